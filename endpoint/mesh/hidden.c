@@ -179,6 +179,16 @@ static void begin(struct hidden *hidden, struct line *line, enum cell_class clas
 		now_ms);
 }
 
+// Draws relays that both ends have told of. Takes others if there are none, or if all of them rest.
+static void draw_path(struct hidden_wish wish, struct line *line)
+{
+	line->count = hidden_path_draw(&wish, line->path, &line->near);
+	if (line->count == 0 && wish.told != 0) {
+		wish.told = 0;
+		line->count = hidden_path_draw(&wish, line->path, &line->near);
+	}
+}
+
 static void build(struct hidden *hidden, struct line *line, uint64_t now_ms)
 {
 	const unsigned failures =
@@ -200,15 +210,11 @@ static void build(struct hidden *hidden, struct line *line, uint64_t now_ms)
 			hidden->failures[(hidden->failure_count - 1) % HIDDEN_FAILURES],
 			sizeof(hidden->failures[0]));
 	know_target(hidden);
-	line->count = hidden_path_draw(&wish, line->path, &line->near);
+	draw_path(wish, line);
 	// All of them rest, perhaps only because our own relay was away for a while.
 	if (line->count == 0 && wish.failure_count > 0) {
 		hidden->failure_count = wish.failure_count = 0;
-		line->count = hidden_path_draw(&wish, line->path, &line->near);
-	}
-	if (line->count == 0 && wish.told != 0) { // the other relay knows none of them
-		wish.told = 0;
-		line->count = hidden_path_draw(&wish, line->path, &line->near);
+		draw_path(wish, line);
 	}
 	if (line->count == 0) {
 		hidden->why = "our own relay knows too few other relays that serve circuits";

@@ -551,6 +551,26 @@ static void relays_that_came_later_are_used(void **state)
 	says_something("two");
 }
 
+// The relay at the end tells of one relay between, as after its restart. Both circuits die with it.
+static void the_only_confirmed_relay_dies(void **state)
+{
+	// The first circuit is drawn before that relay has told anything.
+	do {
+		end_net(state);
+		make_net(state);
+		net.hides[HOME] = true;
+		start(HOME);
+		pass(5000);
+	} while (net.carried[1] > 0);
+	says_something("one");
+	net.dead[2] = true;
+	unsigned seconds = 0;
+	for (; seconds < 200 && net.events[HIDDEN_EVENT_MOVED] == 0; seconds++)
+		pass(1000);
+	assert_in_range(seconds, 1, 40);
+	says_something("two");
+}
+
 // The own relay tells of a relay that the one at the end does not know: it is not used.
 static void one_relay_alone_does_not_choose(void **state)
 {
@@ -633,6 +653,7 @@ int main(void)
 		TEST(another_circuit_takes_over),
 		TEST(the_own_relay_comes_back),
 		TEST(relays_that_came_later_are_used),
+		TEST(the_only_confirmed_relay_dies),
 		TEST(one_relay_alone_does_not_choose),
 		TEST(an_own_relay_without_circuits),
 		TEST(the_own_relay_has_to_show_its_key),
