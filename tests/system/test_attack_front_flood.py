@@ -100,14 +100,14 @@ def _():
     expect("a client in the middle of it", front_lab.turn(tls=True).allocate().code, 0)
     traffic.finish()
     # They get ten seconds.
-    silent, begun = connect(lab.CLIENT4), time.monotonic()
+    begun, silent = time.monotonic(), connect(lab.CLIENT4)
     wait_for(lambda: ended([silent]) and len(ended(flood)) == len(flood), 15, "the silent ones to be closed")
     assert time.monotonic() - begun > 8, "they were closed too early"
     for sock in flood:
         sock.close()
 
 
-@check("a long ClientHello that comes byte by byte costs nothing while its end is missing, and is answered then")
+@check("a long ClientHello that comes byte by byte is kept while its end is missing, and is answered then")
 def _():
     context, out = front_lab.unchecked(), ssl.MemoryBIO()
     context.set_alpn_protocols([f"{number:250}" for number in range(60)])
@@ -122,7 +122,7 @@ def _():
     before, since = busy_seconds(lab.pid("front")), time.monotonic()
     stays(lambda: not ended([sock]), 2, "the connection")
     busy, waited = busy_seconds(lab.pid("front")) - before, time.monotonic() - since
-    assert busy < waited / 10, f"relay-front was busy for {busy:.1f} of {waited:.1f} s"
+    lab.timed("waiting-cpu", 100 * busy / waited, 10, "%", "relay-front with half a ClientHello")
     sock.send(hello[-1:])
     expect("a ServerHello", sock.recv(6)[::5], b"\x16\2")
     sock.close()

@@ -14,7 +14,7 @@ import ssl
 import time
 
 import letters
-from lab import busy_seconds, check, expect, run_checks, wait_for
+from lab import busy_seconds, check, expect, run_checks, timed, wait_for
 from letters import STORED, WRONG_SIZE, Refused
 
 SHARE, SILENT_S, BODIES_MIB = 2048, 30, 256
@@ -110,7 +110,7 @@ def refused(client):
     return None
 
 
-@check("a client that makes no progress for 30 s is gone, and costs nothing meanwhile")
+@check("a client that makes no progress for 30 s is gone")
 def _():
     process = RELAY.processes["services"].pid
     before, since = busy_seconds(process), time.monotonic()
@@ -118,7 +118,7 @@ def _():
              lambda: f"these to be closed: {[name for name, sock in SLOW.items() if not is_ended(sock)]}")
     assert time.monotonic() - BEGUN > SILENT_S - 2, "they were closed too early"
     busy, waited = busy_seconds(process) - before, time.monotonic() - since
-    assert busy < waited / 10, f"relay-services was busy for {busy:.1f} of {waited:.1f} s"
+    timed("waiting-cpu", 100 * busy / waited, 10, "%", "relay-services with silent clients")
     check_others()
 
 

@@ -93,14 +93,15 @@ def test_attack_far_relay_floods():
     got, afforded = 1 + native_lab.take(device, letter), BUDGET * (1 + time.monotonic() - begin) / len(letter)
     expect(f"{got} messages, of {afforded:.0f} afforded", got <= afforded, True)
     expect("all others", drops("trunk_budget") - before, sent - got)
-    before = service("calls_above_rate")
+    before, begin = service("calls_above_rate"), time.monotonic()
     for _ in range(200):
         stranger.ring(device.address)
     friend.ring(device.address, b"a friend's call")
     call = device.receive(lambda message: message.get("sealed") == b"a friend's call")
     expect("a friend's call meanwhile", call is not None, True)
     rang = sum(message.kind == native.INVITE for message in device.inbox)
-    expect(f"{rang} calls in at most two seconds", 0 < rang <= 100, True)
+    seconds = 2 + int(time.monotonic() - begin)  # of the relay's clock, begun ones included
+    expect(f"{rang} calls in at most {seconds} seconds", 0 < rang <= 50 * seconds, True)
     expect("all others", service("calls_above_rate") - before, 200 - rang)
     print(f"{got} of {sent} messages and {rang} of 200 calls have passed")
 

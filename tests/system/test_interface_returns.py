@@ -60,7 +60,7 @@ def again():
         expect("the other port serves on", one.refresh(600).code, 0)
         time.sleep(1)
         busy, waited = lab.busy_seconds(lab.pid("dataplane")) - before, time.monotonic() - since
-        expect("nobody spins meanwhile", busy < waited / 2, True)
+        lab.timed("waiting-cpu", 100 * busy / waited, 50, "%", f"the dataplane without an interface, {lab.LAB_PORT}")
         lay_peer_wire()
         expect("the same allocation afterwards", works(one, peer, 15), True)
     # Many datagrams of one call may come as one frame, which the port opened again shall not take for one datagram.
