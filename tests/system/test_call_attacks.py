@@ -8,6 +8,7 @@ with --relay-only nothing but the relay; to who has not answered, no more than t
     m moves from a cone to another
 """
 import base64
+import functools
 import ipaddress
 import os
 import pathlib
@@ -29,6 +30,7 @@ COOKIE = struct.pack("!I", 0x2112A442)
 # A card may name any address as a relay. These hosts have not asked for it.
 ECHOES = [pairs.echo(number) for number in (71, 72, 73, 74)]
 CHECKS_MAX = 64 + 4  # to an address in ten seconds (endpoint/agent/agent.h)
+SHORT_FINDS = {}  # of the running check: {what: where}
 
 
 @lab.AFTER_CHECK.append
@@ -128,9 +130,10 @@ def host_forms(host):
 
 
 def in_clear(packet, hosts, patterns):
+    """Yields what the datagram shows, and in how many bytes."""
     for pattern, what in patterns.items():
         if pattern in packet.data:
-            return what
+            yield what, len(pattern)
     for host in hosts:
         for packed, forms in host_forms(host).items():
             if packed in packet.raw:
@@ -141,8 +144,26 @@ def in_clear(packet, hosts, patterns):
                 forms.add(bytes(a ^ b for a, b in zip(packed, mask)))
             for form in forms:
                 if form in packet.data:
-                    return f"{ipaddress.ip_address(packed)} of {host.name}"
-    return None
+                    yield f"{ipaddress.ip_address(packed)} of {host.name}", len(form)
+
+
+def beyond_chance(check):
+    """Repeats a check whose ciphertext had a pattern shorter than eight bytes: a leak comes again with other keys.
+
+    Two megabytes hold four given bytes in 1 of 2,000 runs. So one of 16 such patterns is in all three runs less than
+    once in a hundred million."""
+    @functools.wraps(check)
+    def repeated():
+        always = None
+        for _ in range(3):
+            SHORT_FINDS.clear()
+            check()
+            always = dict(SHORT_FINDS) if always is None else {what: always[what] for what in always if what in SHORT_FINDS}
+            if not always:
+                return
+            end()
+        raise AssertionError("in each of three runs: " + "; ".join(always.values()))
+    return repeated
 
 
 def envelope(packet):
@@ -164,11 +185,13 @@ def nothing_in_clear(wires, hosts):
     mapped = b"\1\1\0\x0c" + COOKIE + bytes(12) + b"\0\x20\0\x08\0\1ab" + bytes(a ^ b for a, b in zip(inside, COOKIE))
     for payload in (b"x" + inside, mapped, b"to alice", f"{hosts[1].address6}".encode(),
                     ipaddress.ip_address(hosts[1].address6).packed, next(iter(patterns))):
-        assert in_clear(forged(payload), hosts, patterns), f"{payload} is not found"
+        assert any(in_clear(forged(payload), hosts, patterns)), f"{payload} is not found"
     for where, packets in wires.packets.items():
         for packet in packets:
-            what = in_clear(packet, hosts, patterns)
-            assert what is None, f"at {where}, {packet.source} to {packet.to}: {what} in {packet.data.hex()}"
+            for what, size in in_clear(packet, hosts, patterns):
+                found = f"at {where}, {packet.source} to {packet.to}: {what} in {packet.data.hex()}"
+                assert size < 8, found
+                SHORT_FINDS[what] = found
         # A tone's frames are all alike, as the headers are: sealed, no two of them are.
         sealed = [found for packet in packets if (found := envelope(packet))]
         pieces = [found[at:at + 8] for found in sealed for at in (10, 18, 26)]
@@ -193,6 +216,7 @@ def ended(calling, answering):
 # ---- checks ----
 
 @lab.check("a direct call, IPv4 and IPv6: on no wire an address, a key, a name or voice in clear; after the end nothing")
+@beyond_chance
 def direct():
     wires = Wires("a", "b")
     calling, answering = talk("alice", "bob")
@@ -214,6 +238,7 @@ def direct():
 
 
 @lab.check("a call through the relay, then with the hosts on the move: the same")
+@beyond_chance
 def moving():
     wires = Wires("a", "m")
     calling, answering = talk("alice", "mover", "--relay-after", "0", seconds=5)
@@ -227,6 +252,7 @@ def moving():
 
 
 @lab.check("--relay-only: no datagram to or from anybody but the relay, no STUN, no candidate for the other to try")
+@beyond_chance
 def relay_only():
     wires = Wires("a", "b")
     calling, answering = talk("alice", "bob", "--relay-only")
