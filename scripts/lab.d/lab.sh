@@ -562,6 +562,8 @@ lab_exit() {
 	if [ $status = 0 ] && ! lab_daemons_well; then
 		status=1
 		lab_report
+	elif [ $status != 0 ] && [ $status != 77 ] && [ $status != 130 ]; then
+		lab_daemons_well || true
 	fi
 	if [ -n "$KEEP" ] || { [ -n "$CAPTURE" ] && [ $status != 0 ]; }; then
 		lab_say "kept $LAB_DIR"

@@ -1,8 +1,10 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
-"""tests/run gives a system test a second try, and says so. A real fault, a crash and a fourth flaky test still fail the run.
+"""tests/run and .ci/run: second tries, the closing lines, choosing tests, and what a test is kept from.
 A copy of the runner has made-up tests in a folder of its own."""
+import contextlib
+import os
 import pathlib
 import shutil
 import subprocess
@@ -17,31 +19,50 @@ def once(said):
     return f'[ ! -e "$0.tried" ] || exit 0; : >"$0.tried"; echo "{said}"; exit 1'
 
 
-def run(tests):
-    """Runs the runner on {path: shell commands}. Returns its exit code and its lines."""
-    with tempfile.TemporaryDirectory() as folder:
+@contextlib.contextmanager
+def checkout(tests):
+    """Yields a folder with the runner and {path: shell commands}."""
+    with tempfile.TemporaryDirectory() as top:
+        os.chmod(top, 0o755)
+        folder = pathlib.Path(top, "checkout")
         for name, commands in {"scripts/lab": "", "tests/system/test_good": "", **tests}.items():
-            path = pathlib.Path(folder, name)
+            path = folder / name
             path.parent.mkdir(parents=True, exist_ok=True)
             path.write_text(f"#!/bin/sh\n{commands}\n")
             path.chmod(0o755)
-        runner = shutil.copy(lab.ROOT / "tests/run", f"{folder}/tests")
-        done = subprocess.run([runner], capture_output=True, text=True, check=False)
+        shutil.copy(lab.ROOT / "tests/run", folder / "tests")
+        shutil.copytree(lab.ROOT / "tests/runner", folder / "tests/runner")
+        yield folder
+
+
+def run_in(folder, *command, **environment):
+    """Returns the exit code and the lines of a command."""
+    done = subprocess.run(command, cwd=folder, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False,
+                          env=dict(os.environ, TEST_LOGS=str(folder.parent / "logs"), **environment))
     return done.returncode, done.stdout.splitlines()
+
+
+def run(tests):
+    with checkout(tests) as folder:
+        return run_in(folder, "tests/run")
+
+
+def names(lines):
+    return sorted(line.split()[1] for line in lines if line.startswith(("pass ", "fail ")))
 
 
 @lab.check("a test that passes at its second try is named with its first failure, and does not count as passed")
 def _():
     code, lines = run({"tests/system/test_shaky": once("FAIL too late")})
     expect("result", (code, lines[-1]), (0, "1 passed, 0 failed, 0 skipped, 1 flaky"))
-    expect("the line before", lines[-2], "flaky system/test_shaky: FAIL too late")
+    expect("the lines before", lines[-3:-1], ["flaky system/test_shaky: FAIL too late", "    again: tests/run system/test_shaky"])
 
 
 @lab.check("a test that fails twice fails the run")
 def _():
     code, lines = run({"tests/system/test_wrong": "echo begun; echo FAIL wrong answer; echo a report; exit 1"})
     expect("result", (code, lines[-1]), (1, "1 passed, 1 failed, 0 skipped"))
-    expect("the line before", lines[-2], "failed system/test_wrong: FAIL wrong answer")
+    expect("its cause", lines[-3], "failed system/test_wrong: FAIL wrong answer")
 
 
 @lab.check("three flaky tests pass the run, and four fail it")
@@ -62,6 +83,75 @@ def _():
              "build/tests/test_unit": once("wrong")}
     code, lines = run(tests)
     expect("result", (code, lines[-1]), (1, f"1 passed, {len(tests)} failed, 0 skipped"))
+
+
+@lab.check("the end has the machine, the assertion before a long report, a command that works, and logs outside the checkout")
+def _():
+    said = "echo '[  ERROR   ] --- 1 != 2'; echo '[   LINE   ] --- a.c:7: error: Failure!'; echo ERROR: LeakSanitizer; seq 5000"
+    with checkout({"build/asan/tests/test_a": f"{said}; exit 1", "build/tests/test_a": ""}) as folder:
+        _, (*_, machine, logs, cause, again, _) = run_in(folder, "tests/run")
+        assert machine.startswith(f"Linux {os.uname().release}, ") and " CPUs (" in machine and ", up " in machine, machine
+        expect("the cause", cause, "failed asan/test_a: [ ERROR ] --- 1 != 2 [ LINE ] --- a.c:7: error: Failure!")
+        expect("what the command runs", names(run_in(folder, *again.split()[1:])[1]), ["asan/test_a"])
+        shutil.rmtree(folder)
+        expect("lines in the log", len(pathlib.Path(logs.split(": ")[1], "asan-test_a.log").read_text().splitlines()), 5003)
+
+
+@lab.check("tests are chosen by names, files and patterns, by their last failure, and again and again")
+def _():
+    with checkout({"tests/system/test_b.sh": once("no"), "build/tests/test_b": "", "build/tests/test_c": "exit 1"}) as folder:
+        def chosen(*words):
+            return names(run_in(folder, "tests/run", *words)[1])
+        expect("without a folder", chosen("test_b"), ["system/test_b", "unit/test_b"])
+        expect("several", chosen("unit/test_c", "tests/system/test_good"), ["system/test_good", "unit/test_c"])
+        expect("a pattern", chosen("unit/*"), ["unit/test_b", "unit/test_c"])
+        expect("--failed", chosen("--failed"), ["system/test_b", "unit/test_c"])
+        expect("--failed after one has passed", chosen("--failed"), ["unit/test_c"])
+        expect("--repeat", chosen("test_good", "--repeat", "3"), ["system/test_good"] * 3)
+        code, lines = run_in(folder, "tests/run", "test_good", "test_none")
+        assert code == 1 and len(lines) == 1 and "no test is called test_none" in lines[0], lines
+
+
+@lab.check("the runner sweeps first, and neither waits for a grandchild nor leaves it")
+def _():
+    test = "[ -e swept ] || exit 1; sleep 1000 & echo $! >child; setsid timeout 100 sh -c 'while echo more; do :; done' &"
+    with checkout({"scripts/lab": ": >swept", "tests/privacy/test_parent": test}) as folder:
+        code, lines = run_in(folder, "tests/run")
+        expect("result", (code, lines[-1]), (0, "2 passed, 0 failed, 0 skipped"))
+        child = pathlib.Path("/proc", (folder / "child").read_text().strip(), "cwd")
+        lab.wait_for(lambda: not child.exists(), what="the grandchild to end")
+
+
+@lab.check("a test that runs too long is told to end, and fails with its last line")
+def _():
+    code, lines = run({"tests/privacy/test_slow": "# limit: 3\ntrap 'echo cleaned up; exit 0' TERM; sleep 1000 & wait"})
+    expect("result", (code, lines[-3]), (1, "failed privacy/test_slow: took longer than 3 s, after: cleaned up"))
+
+
+@lab.check("each test has a network of its own with nothing but loopback, also without root")
+def _():
+    # The route is there already if two tests share a namespace.
+    test = '[ "$(ip -o link show up | cut -d: -f2)" = " lo" ] && { [ "$(id -u)" != 0 ] || ip route add blackhole 192.0.2.1; }'
+    with checkout({f"build/tests/test_{number}": test for number in range(3)}) as folder:
+        outer = "unshare", "--net", "sh", "-c", 'ip link add v0 type veth && ip link set v0 up && exec "$@"', "sh"
+        expect("as root", run_in(folder, *outer, "tests/run")[1][-1], "4 passed, 0 failed, 0 skipped")
+        (folder.parent / "logs").chmod(0o777)
+        user = "setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"
+        allowed = run_in(folder, *user, "unshare", "--user", "--net", "--map-current-user", "true")[0] == 0
+        last = run_in(folder, *outer, *user, "tests/run")[1][-1]
+        assert last.startswith("4 passed, 0 failed" if allowed else "tests/run: cannot make the network namespace"), last
+
+
+@lab.check("CI runs the tests after a failed lint, tells of both at the end, and ignores the environment")
+def _():
+    make = ('case $* in *lint) echo "python         FAILED"; echo "a.py:1: wrong"; exit 2 ;; '
+            '*test) echo "tests with [$SEED$T$RELAY$LAB_PORT$MAKEFLAGS]" ;; esac')
+    with checkout({"bin/make": make, ".ci/run": ""}) as folder:
+        shutil.copy(lab.ROOT / ".ci/run", folder / ".ci")
+        code, lines = run_in(folder, ".ci/run", PATH=f"{folder}/bin:{os.environ['PATH']}", SEED="7", T="test_a", RELAY="coturn",
+                             LAB_PORT="tap", MAKEFLAGS="T=test_a")
+    expect("exit code", code, 1)
+    expect("the end", lines[-4:], ["tests with []", "make lint has failed:", "python         FAILED", "a.py:1: wrong"])
 
 
 @lab.check("a lab tells of a daemon that died, also when its test has failed")

@@ -17,6 +17,8 @@
 #include "endpoint/phone/phone_driver.h"
 
 #include <arpa/inet.h>
+#include <ifaddrs.h>
+#include <net/if.h>
 #include <uv.h>
 
 #include <errno.h>
@@ -278,6 +280,18 @@ static void datagrams_of_a_burst_come_in_order(void **state)
 	}
 }
 
+static bool has_only_loopback(void)
+{
+	struct ifaddrs *all;
+	bool only = true;
+
+	assert_int_equal(getifaddrs(&all), 0);
+	for (const struct ifaddrs *one = all; one; one = one->ifa_next)
+		only &= (one->ifa_flags & (IFF_UP | IFF_LOOPBACK)) != IFF_UP;
+	freeifaddrs(all);
+	return only;
+}
+
 static void ports_that_nobody_listens_at_disturb_nothing(void **state)
 {
 	const struct endpoint_transport nobody = at_loopback(9), friend = at_loopback(other_port);
@@ -285,6 +299,10 @@ static void ports_that_nobody_listens_at_disturb_nothing(void **state)
 		.family = 4, .address = {240, 0, 0, 1}, .port = 9};
 
 	(void)state;
+	if (!has_only_loopback()) {
+		print_message("this would send beyond loopback: run it with tests/run\n");
+		skip();
+	}
 	for (unsigned i = 0; i < 10; i++) {
 		phone_says(phone.base[0], &nobody, "anybody?");
 		phone_says(phone.base[0], &nowhere, "anybody?");

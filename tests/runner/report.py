@@ -1,0 +1,112 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""What the runner prints and keeps: a line for each test, whole logs, and the closing lines."""
+import contextlib
+import os
+import pathlib
+import re
+import shutil
+import sys
+import tempfile
+import threading
+import time
+
+from catalogue import ROOT
+
+FLAKY_MOST = 3
+RUNS_KEPT = 30  # folders of logs
+FAILED = ROOT / "build/failed-tests"
+# The first of these that the output has tells most: a failed check, a report of a sanitizer or of a lab, any error.
+FAILURES = [re.compile(pattern, re.M) for pattern in (
+    r"^(?:FAIL\b.*|\[  ERROR   \].*(?:\n\[   LINE   \].*)?|AssertionError.*)$",
+    r"^.*(?:ERROR: \w+Sanitizer|runtime error:|^lab: (?!CAPTURE)).*$",
+    r"^.*(?:FAIL|\w+Error\b|ERROR|error:).*$")]
+COLOURS = {"pass": "32", "fail": "31", "skip": "33", "flaky": "33"} if sys.stdout.isatty() else {}
+
+
+def first_failure(output, reason):
+    """Returns the line of the output that says what failed. Without one, returns the reason and the last line."""
+    for pattern in FAILURES:
+        if found := pattern.search(output):
+            return " ".join(found[0].split())[:400]
+    last = output.strip().rpartition("\n")[2].strip()
+    return f"{reason}, after: {last[:300]}" if last else reason
+
+
+def machine():
+    model = re.search(r"^model name\s*: (.*)$", pathlib.Path("/proc/cpuinfo").read_text(), re.M)
+    minutes = time.clock_gettime(time.CLOCK_BOOTTIME) // 60
+    return (f"Linux {os.uname().release}, {len(os.sched_getaffinity(0))} CPUs ({model[1] if model else os.uname().machine}), "
+            f"up {minutes:.0f} minutes")
+
+
+def log_folder():
+    """Makes a folder for this run's logs outside the checkout, and removes the oldest of this user's."""
+    usual = "/var/tmp" if os.access("/var/tmp", os.W_OK) else tempfile.gettempdir()
+    parent = pathlib.Path(os.environ.get("TEST_LOGS") or usual)
+    parent.mkdir(parents=True, exist_ok=True)
+    prefix = f"blindrelay-tests-{os.geteuid()}-"
+    for old in sorted(parent.glob(prefix + "*"), reverse=True)[RUNS_KEPT - 1:]:
+        shutil.rmtree(old, ignore_errors=True)  # it follows no link
+    return pathlib.Path(tempfile.mkdtemp(prefix=prefix + time.strftime("%Y%m%dT%H%M%S-", time.gmtime()), dir=parent))
+
+
+def failed_before():
+    """Returns the names of the tests that failed or were flaky when they last ran."""
+    try:
+        return set(FAILED.read_text().split())
+    except FileNotFoundError:
+        return set()
+
+
+class Report:
+    def __init__(self, verbose):
+        self.verbose = verbose
+        self.begin = time.monotonic()
+        self.count = {"pass": 0, "fail": 0, "skip": 0, "flaky": 0}
+        self.causes = {}  # by name: "failed" or "flaky", and the first failure
+        self.ran = set()
+        self.processor = 0.0
+        self.folder = log_folder()
+        self.lock = threading.Lock()
+
+    def open_log(self, name):
+        """Opens a new file for a test's output: system-test_turn.log, then system-test_turn.2.log."""
+        number = 1
+        while True:
+            with contextlib.suppress(FileExistsError):
+                return open(self.folder / f"{name.replace('/', '-')}{f'.{number}' if number > 1 else ''}.log", "xb", buffering=0)
+            number += 1
+
+    def say(self, line):
+        with self.lock:
+            print(line, flush=True)
+
+    def result(self, name, result, process, detail="", output=""):
+        word = f"\033[{COLOURS[result]}m{result}\033[0m" if COLOURS else result
+        spent = "" if process.processor is None else f" {process.processor:6.1f} s CPU"
+        lines = [f"{word}  {name:<44} {process.seconds:6.1f} s{spent}{'  ' + detail if detail else ''}"]
+        with self.lock:
+            self.ran.add(name)
+            self.count[result] += 1
+            self.processor += process.processor or 0
+            if result in ("fail", "flaky"):
+                self.causes.setdefault(name, ("failed" if result == "fail" else result, first_failure(output, detail)))
+                lines += [] if self.verbose else ["    " + line for line in output.splitlines()[-200:]]
+        self.say("\n".join(lines))
+
+    def passed(self):
+        return not self.count["fail"] and self.count["flaky"] <= FLAKY_MOST
+
+    def close(self, stopped):
+        with contextlib.suppress(OSError):  # the checkout may be another user's
+            FAILED.parent.mkdir(exist_ok=True)
+            FAILED.write_text("".join(f"{name}\n" for name in sorted(failed_before() - self.ran | set(self.causes))))
+        print(f"{time.monotonic() - self.begin:.0f} s, {self.processor:.0f} s CPU{'; stopped before the end' * stopped}")
+        print(machine())
+        print(f"whole logs: {self.folder}")
+        if self.count["flaky"] > FLAKY_MOST:
+            print(f"more than {FLAKY_MOST} flaky tests fail the run: mend their causes")
+        for name, (result, cause) in self.causes.items():
+            print(f"{result} {name}: {cause}\n    again: tests/run {name}")
+        flaky = f", {self.count['flaky']} flaky" if self.count["flaky"] else ""
+        print("{pass} passed, {fail} failed, {skip} skipped".format(**self.count) + flaky)
