@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Prekeys: owners leave them, strangers take them, within limits that keep one source from taking
-// all items of an owner. Whoever gets no item gets the bundle, so first contact is never refused.
+// all items of an owner. A taker without an item gets the bundle: first contact is never refused.
 #include "controlplane/services/server.h"
 
 #include "lib/wire/native.h"

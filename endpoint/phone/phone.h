@@ -140,7 +140,7 @@ enum phone_event_type {
 	PHONE_STEP,
 	// Over, with all its streams; the id means nothing any more: call, ended.
 	PHONE_ENDED,
-	// Of phone_streams.h. Somebody has called for streams alone: call, incoming.
+	// Of phone_streams.h. A peer has called for streams alone: call, incoming.
 	PHONE_CONNECT,
 	// Streams: call, stream.id; what else: as said there.
 	PHONE_STREAM_OFFERED, // stream.thing

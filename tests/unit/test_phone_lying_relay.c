@@ -225,7 +225,7 @@ static void old_places_are_forgotten(void **state)
 	}
 }
 
-// A card may name anybody as its relay. Who does not answer is asked a few times.
+// A card may name any host as its relay. A host that does not answer is asked a few times.
 static void silent_relays_of_a_card(void **state)
 {
 	(void)state;
