@@ -41,8 +41,8 @@ def machine():
 
 def log_folder():
     """Makes a folder for this run's logs outside the checkout, and removes the oldest of this user's."""
-    usual = "/var/tmp" if os.access("/var/tmp", os.W_OK) else tempfile.gettempdir()
-    parent = pathlib.Path(os.environ.get("TEST_LOGS") or usual)
+    # Not /var/tmp: privacy tests search that for addresses, which their own output has.
+    parent = pathlib.Path(os.environ.get("TEST_LOGS") or tempfile.gettempdir())
     parent.mkdir(parents=True, exist_ok=True)
     prefix = f"blindrelay-tests-{os.geteuid()}-"
     for old in sorted(parent.glob(prefix + "*"), reverse=True)[RUNS_KEPT - 1:]:
