@@ -191,7 +191,11 @@ def _():
                 serve()
                 client.result(5)
         os.unlink(path)
-        assert page()[0].startswith(b"HTTP/1.1 200 OK"), "the page is not back"
+        try:
+            answer = page()[0]
+        except OSError as error:
+            raise AssertionError(f"{error}; {json.loads(lab.relayctl('-j', 'stats').stdout).get('services')}") from None
+        assert answer.startswith(b"HTTP/1.1 200 OK"), "the page is not back"
 
 
 @check("native clients by TLS and by UDP reach each other, by address and by handle")

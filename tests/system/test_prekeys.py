@@ -85,7 +85,7 @@ def _():
         return refused(client.exchange, *path.split(), data)[:2]
     expect("the thief's signature", ask(prekeys.put_body(client, key, month, 1, bundle, [], other)), (403, letters.SIGNATURE))
     expect("the thief's key", ask(body[:84] + other.public + body[116:]), (403, letters.NOT_THE_KEY))
-    expect("another bundle", ask(body[:200] + b"x" + body[201:]), (403, letters.SIGNATURE))
+    expect("another bundle", ask(body[:200] + bytes([body[200] ^ 1]) + body[201:]), (403, letters.SIGNATURE))
     expect("no cookie", ask(bytes(16) + body[16:]), (401, letters.CREDIT_WANTED))
     expect("short", ask(body[:-1]), (400, letters.MALFORMED))
     expect("no credit", ask(bytes(32) + key.address, "POST /v1/prekeys/take"), (401, letters.CREDIT_WANTED))

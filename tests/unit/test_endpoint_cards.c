@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What an application needs around a call: its own card, a contact's card as the phone takes it,
 // lookups that do not block, and words for refusals and ends.
+// wrap: getaddrinfo
 #include "endpoint/phone/phone_contact.h"
 
 #include <sodium.h>
@@ -10,6 +11,7 @@
 #include <stdarg.h>
 #include <cmocka.h>
 #include <errno.h>
+#include <netdb.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -31,6 +33,19 @@ static void fill_config(struct phone_config *config)
 }
 
 // A contact made from the own card has the same keys and relays.
+int __real_getaddrinfo(
+	const char *name, const char *service, const struct addrinfo *hints, struct addrinfo **out);
+int __wrap_getaddrinfo(
+	const char *name, const char *service, const struct addrinfo *hints, struct addrinfo **out);
+// Asks no name server: no name is known.
+int __wrap_getaddrinfo(
+	const char *name, const char *service, const struct addrinfo *hints, struct addrinfo **out)
+{
+	struct addrinfo numeric = *hints;
+	numeric.ai_flags |= AI_NUMERICHOST;
+	return __real_getaddrinfo(name, service, &numeric, out);
+}
+
 static void own_card_leads_to_us(void **state)
 {
 	(void)state;
