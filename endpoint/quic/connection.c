@@ -253,7 +253,7 @@ static void read_packet(struct quic_connection *c, const uint8_t *data, size_t s
 {
 	ngtcp2_path path = connection_path(c);
 	const ngtcp2_pkt_info info = {0};
-	ngtcp2_conn_stat was, is;
+	ngtcp2_conn_stat was = {0}, is;
 	c->seen = now > c->seen ? now : c->seen;
 	c->acknowledged = false;
 	if (c->yields)
