@@ -7,24 +7,37 @@
 #include "dataplane/port/memif_ring.h"
 
 #include <rte_ethdev.h>
+#include <rte_spinlock.h>
 
 #include <sys/socket.h>
 #include <unistd.h>
+
+// Switches a queue's interrupt. Drivers such as ixgbe read and write one mask for all queues of a
+// port, so workers take turns.
+static int interrupt(uint16_t port, uint16_t queue, bool on)
+{
+	static rte_spinlock_t locks[RTE_MAX_ETHPORTS];
+	rte_spinlock_lock(&locks[port]);
+	int result = on ? rte_eth_dev_rx_intr_enable(port, queue)
+			: rte_eth_dev_rx_intr_disable(port, queue);
+	rte_spinlock_unlock(&locks[port]);
+	return result;
+}
 
 void wake_find_interrupt(struct wake *wake, uint16_t port, uint16_t queue)
 {
 	int fd = rte_eth_dev_rx_intr_ctl_q_get_fd(port, queue);
 	// UIO has one descriptor for all that a device says, and lets nobody ask for a queue's.
-	if (fd < 0 || !descriptors_is_event(fd) || rte_eth_dev_rx_intr_enable(port, queue) != 0)
+	if (fd < 0 || !descriptors_is_event(fd) || interrupt(port, queue, true) != 0)
 		return;
-	rte_eth_dev_rx_intr_disable(port, queue);
+	interrupt(port, queue, false);
 	*wake = (struct wake){.kind = WAKE_INTERRUPT, .fd = fd};
 }
 
 int wake_arm(struct wake *wake, uint16_t port, uint16_t queue)
 {
 	if (wake->kind == WAKE_INTERRUPT)
-		rte_eth_dev_rx_intr_enable(port, queue);
+		interrupt(port, queue, true);
 	else if (wake->kind == WAKE_MEMIF)
 		wake->fd = memif_ring_interrupts(port, queue, true);
 	return wake->fd;
@@ -45,7 +58,7 @@ void wake_disarm(const struct wake *wake, uint16_t port, uint16_t queue, bool re
 		memif_ring_interrupts(port, queue, false);
 	if (wake->kind != WAKE_INTERRUPT)
 		return;
-	rte_eth_dev_rx_intr_disable(port, queue);
+	interrupt(port, queue, false);
 	if (readable && read(wake->fd, &count, sizeof(count)) < 0) {
 		// Another reader took it.
 	}
