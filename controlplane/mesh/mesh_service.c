@@ -7,6 +7,7 @@
 #include "controlplane/admin/warnings.h"
 #include "controlplane/identity/node_key.h"
 #include "controlplane/link/dataplane_link.h"
+#include "lib/crypto/cpu.h"
 
 #include <errno.h>
 #include <sodium.h>
@@ -92,6 +93,10 @@ static int read_key(struct mesh *mesh, const struct config *config)
 	struct node_key key;
 	if (config->federation.mode == CONFIG_FEDERATION_OFF || mesh->has_key)
 		return 0;
+	if (!cpu_has_clmul()) { // without a key, the relay neither dials nor answers
+		snprintf(mesh->key_trouble, sizeof(mesh->key_trouble), "%s", CPU_LACKS_CLMUL);
+		return 0;
+	}
 	int result = node_key_open(config->node.state, &key, mesh->key_trouble);
 	if (result == 0) {
 		memcpy(mesh->key.secret, key.secret, sizeof(mesh->key.secret));

@@ -7,6 +7,7 @@
 #include "controlplane/link/dataplane_link.h"
 #include "controlplane/onion/onion.h"
 #include "controlplane/service.h"
+#include "lib/crypto/cpu.h"
 
 #include <errno.h>
 #include <sodium.h>
@@ -108,14 +109,14 @@ static bool box_keys(void *context, uint16_t *day, uint8_t *keys)
 
 // ---- life ----
 
-// What is wrong with the key, registration and mesh tell.
+// What is wrong with the key or the CPU, registration and mesh tell.
 static void reconfigure(struct onion *onion)
 {
 	const struct config *config = onion->context->config;
 	char trouble[NODE_KEY_TEXT_SIZE];
 	struct node_key key;
 	if (config->federation.mode != CONFIG_FEDERATION_OFF && !onion->has_key &&
-		node_key_open(config->node.state, &key, trouble) == 0) {
+		cpu_has_clmul() && node_key_open(config->node.state, &key, trouble) == 0) {
 		memcpy(onion->key.secret, key.secret, sizeof(onion->key.secret));
 		memcpy(onion->key.public_key, key.public_key, sizeof(onion->key.public_key));
 		onion->has_key = true;

@@ -8,11 +8,18 @@
 
 const IMB_MGR *ciphers[WORKERS_MAX];
 
-static const IMB_MGR *fill(IMB_MGR *made, __typeof__(init_mb_mgr_auto) *init)
+// Has a library choose its functions. On a CPU that it cannot use, it leaves them NULL.
+static const IMB_MGR *fill(
+	IMB_MGR *made, __typeof__(init_mb_mgr_auto) *init, __typeof__(free_mb_mgr) *end)
 {
-	if (made != NULL)
-		init(made, NULL);
-	return made;
+	IMB_ARCH chosen = IMB_ARCH_NONE;
+	if (made == NULL)
+		return NULL;
+	init(made, &chosen);
+	if (chosen != IMB_ARCH_NONE && chosen != IMB_ARCH_NOAESNI)
+		return made;
+	end(made);
+	return NULL;
 }
 
 // NULL: there is no room for another copy.
@@ -23,15 +30,16 @@ static const IMB_MGR *of_a_copy(void)
 		return NULL;
 	__typeof__(alloc_mb_mgr) *make = dlsym(copy, "alloc_mb_mgr");
 	__typeof__(init_mb_mgr_auto) *init = dlsym(copy, "init_mb_mgr_auto");
-	return make != NULL && init != NULL ? fill(make(0), init) : NULL;
+	__typeof__(free_mb_mgr) *end = dlsym(copy, "free_mb_mgr");
+	return make != NULL && init != NULL && end != NULL ? fill(make(0), init, end) : NULL;
 }
 
 bool ciphers_open(unsigned workers)
 {
 	static unsigned own = 1; // workers with a set of their own
 	if (ciphers[0] == NULL)
-		ciphers[0] = fill(alloc_mb_mgr(0), init_mb_mgr_auto);
-	if (ciphers[0] == NULL || !(ciphers[0]->features & IMB_FEATURE_AESNI))
+		ciphers[0] = fill(alloc_mb_mgr(0), init_mb_mgr_auto, free_mb_mgr);
+	if (ciphers[0] == NULL)
 		return false;
 	const bool writes = imb_get_version() < IMB_VERSION(1, 4, 0);
 	for (unsigned w = 1; w < workers; w++) {

@@ -22,5 +22,5 @@ static inline const IMB_MGR *cipher_of(unsigned worker)
 }
 
 // For so many workers, by main. What was opened before stays. False: no memory, or a processor
-// without AES instructions.
+// without AES or PCLMULQDQ.
 bool ciphers_open(unsigned workers);

@@ -21,3 +21,12 @@ bool cpu_has_avx512(void)
 	return false;
 #endif
 }
+
+bool cpu_has_clmul(void)
+{
+#ifdef __x86_64__
+	return __builtin_cpu_supports("pclmul");
+#else
+	return false;
+#endif
+}

@@ -20,3 +20,9 @@
 // In a file of their own, so that tests can answer instead: every build that can be run is tested.
 bool cpu_has_avx2(void);
 bool cpu_has_avx512(void);
+
+// Tells if the CPU multiplies without carries. The dataplane's AES-GCM needs that.
+bool cpu_has_clmul(void);
+#define CPU_LACKS_CLMUL                                                                            \
+	"this CPU has no PCLMULQDQ instruction, which trunks and circuits need; give a virtual "   \
+	"machine the CPU type host"

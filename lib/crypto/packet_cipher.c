@@ -37,8 +37,10 @@ static void load(void)
 	IMB_MGR *made = make != NULL && init != NULL ? make(0) : NULL;
 	if (made == NULL)
 		return;
-	init(made, NULL);
-	if (made->features & IMB_FEATURE_AESNI)
+	// On a CPU that it cannot use, the library leaves its functions NULL.
+	IMB_ARCH chosen = IMB_ARCH_NONE;
+	init(made, &chosen);
+	if (chosen != IMB_ARCH_NONE && chosen != IMB_ARCH_NOAESNI)
 		library = made;
 }
 

@@ -10,7 +10,7 @@
 
 struct packet_cipher; // an expanded key
 
-// Whether the library is there, and the processor has AES instructions. The other functions are
+// Whether the library is there, and the processor has AES and PCLMULQDQ. The other functions are
 // only for where it is.
 bool packet_cipher_is_available(void);
 // NULL: there is no memory. key is not kept.

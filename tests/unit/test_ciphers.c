@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
+// wrap: alloc_mb_mgr
 #include "dataplane/table/ciphers.h"
 
 #include <setjmp.h>
@@ -8,6 +9,27 @@
 #include <cmocka.h>
 
 enum { TEXT = 160, TAG = 16 };
+
+static uint64_t lacking; // features that the CPU is to be without
+
+IMB_MGR *__real_alloc_mb_mgr(uint64_t flags);
+IMB_MGR *__wrap_alloc_mb_mgr(uint64_t flags);
+IMB_MGR *__wrap_alloc_mb_mgr(uint64_t flags)
+{
+	IMB_MGR *made = __real_alloc_mb_mgr(flags);
+	made->features &= ~lacking;
+	return made;
+}
+
+// It runs first: a set that was opened stays.
+static void test_a_cpu_without_clmul_has_no_set(void **state)
+{
+	(void)state;
+	lacking = IMB_FEATURE_PCLMULQDQ;
+	assert_false(ciphers_open(2));
+	assert_null(cipher_of(0));
+	lacking = 0;
+}
 
 static void key_set(struct gcm_key_data *key)
 {
@@ -52,6 +74,7 @@ static void test_workers_have_functions_of_their_own(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_a_cpu_without_clmul_has_no_set),
 		cmocka_unit_test(test_all_workers_agree),
 		cmocka_unit_test(test_workers_have_functions_of_their_own),
 	};
