@@ -3,6 +3,7 @@
 #include "controlplane/machine/checks.h"
 
 #include "controlplane/machine/local_ports.h"
+#include "lib/crypto/cpu.h"
 #include "lib/net/address_text.h"
 #include "lib/net/special_ranges.h"
 #include "lib/wire/stun_ports.h"
@@ -18,6 +19,14 @@ enum { HUGEPAGE_MIB = 2 };
 static bool sits_on_interface(const struct config_port *port)
 {
 	return port->type == CONFIG_PORT_AF_XDP || port->type == CONFIG_PORT_AF_PACKET;
+}
+
+static bool has_members(const struct machine *machine, const struct machine_interface *interface)
+{
+	for (size_t i = 0; i < machine->interface_count; i++)
+		if (machine->interfaces[i].master == interface->facts.index)
+			return true;
+	return false;
 }
 
 // starting: also of interfaces that are down or not there. The running relay follows these by
@@ -47,6 +56,15 @@ static void check_ports(const struct machine *machine, const struct config *conf
 			status_tell(warnings,
 				verdict.judgement == INTERFACE_WARNING ? LOG_WARNING : LOG_ERR,
 				"port %s:%s: %s", type, port->target, verdict.text);
+		if (!xdp || verdict.judgement == INTERFACE_REFUSED)
+			continue;
+		// A driver's refusal shows at the start. A virtual function may come later.
+		verdict = interface_xdp_doubt(&interface->facts);
+		const bool passed_by = verdict.judgement == INTERFACE_WARNING;
+		if (starting ? verdict.judgement == INTERFACE_REFUSED
+			     : passed_by && has_members(machine, interface))
+			status_tell(warnings, LOG_ERR, "port af_xdp:%s: %s", port->target,
+				verdict.text);
 	}
 }
 
@@ -227,6 +245,35 @@ static void check_local_ports(
 
 // ---- memory, CPUs ----
 
+struct footprint machine_footprint(const struct machine *machine, const struct config *config)
+{
+	struct footprint_port ports[CONFIG_PORTS_MAX] = {0};
+	for (unsigned i = 0; i < config->dataplane.port_count; i++) {
+		const struct config_port *port = &config->dataplane.ports[i];
+		const struct machine_interface *interface =
+			sits_on_interface(port) ? machine_find(machine, port->target) : NULL;
+		ports[i] = footprint_port_of(config, i, interface ? &interface->facts : NULL);
+	}
+	return footprint_of(config, ports);
+}
+
+static void check_footprint(
+	const struct machine *machine, const struct config *config, struct warnings *warnings)
+{
+	const struct footprint need = machine_footprint(machine, config);
+	const unsigned memory = config->dataplane.memory;
+	if (memory < need.least_mib)
+		status_tell(warnings, LOG_ERR,
+			"memory = %u, but packet buffers and tables need %u MiB: set [dataplane] "
+			"memory = %u",
+			memory, need.least_mib, need.ample_mib);
+	else if (memory < need.ample_mib && need.cards)
+		status_warn(warnings,
+			"memory = %u has no page for each packet buffer, so drivers have to copy "
+			"each packet: set [dataplane] memory = %u",
+			memory, need.ample_mib);
+}
+
 static void check_memory(
 	const struct machine *machine, const struct config *config, struct warnings *warnings)
 {
@@ -255,6 +302,8 @@ static void check_cpus(
 			"%u CPUs are too few for %u workers that never sleep and the main thread: "
 			"lower [dataplane] workers, or set idle = sleep",
 			machine->cpus, config->dataplane.workers);
+	if (machine->lacks_clmul && config->federation.mode != CONFIG_FEDERATION_OFF)
+		status_warn(warnings, "no trunks to other relays: %s", CPU_LACKS_CLMUL);
 }
 
 static void check_firewall(
@@ -283,6 +332,7 @@ void machine_check_start(
 {
 	check_ports(machine, config, true, warnings);
 	check_present(machine, config, warnings);
+	check_footprint(machine, config, warnings);
 	check_memory(machine, config, warnings);
 	check_cpus(machine, config, warnings);
 	check_firewall(machine, config, warnings);

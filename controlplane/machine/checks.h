@@ -5,7 +5,10 @@
 
 #include "controlplane/machine/machine.h"
 #include "controlplane/admin/warnings.h"
-#include "lib/config/config.h"
+#include "lib/config/footprint.h"
+
+// Computes what a configuration needs of [dataplane] memory with the interfaces of this machine.
+struct footprint machine_footprint(const struct machine *machine, const struct config *config);
 
 // Of a relay that runs or is about to.
 void machine_check(

@@ -5,6 +5,7 @@
 
 #include "controlplane/machine/network.h"
 #include "controlplane/machine/sockets.h"
+#include "lib/crypto/cpu.h"
 #include "lib/host/ethtool.h"
 
 #include <dirent.h>
@@ -91,7 +92,7 @@ static bool can_be_whole(const struct machine_interface *interface)
 	if (features[0] && (strlen(features) <= IOMMU_FEATURE || features[IOMMU_FEATURE] != '1'))
 		return false;
 	for (size_t i = 0; i < sizeof(drivers) / sizeof(*drivers); i++)
-		if (strcmp(interface->driver, drivers[i]) == 0)
+		if (strcmp(interface->facts.driver, drivers[i]) == 0)
 			return true;
 	return false;
 }
@@ -100,11 +101,7 @@ static void read_driver(struct machine_interface *interface)
 {
 	struct ethtool_drvinfo info = {.cmd = ETHTOOL_GDRVINFO};
 	ethtool_read(&interface->facts);
-	if (ethtool_ask(interface->facts.name, &info) < 0)
-		return;
-	snprintf(interface->driver, sizeof(interface->driver), "%.*s", MACHINE_DRIVER_SIZE - 1,
-		info.driver);
-	if (!strchr(info.bus_info, ':'))
+	if (ethtool_ask(interface->facts.name, &info) < 0 || !strchr(info.bus_info, ':'))
 		return;
 	snprintf(interface->bus, sizeof(interface->bus), "%.*s", MACHINE_DRIVER_SIZE - 1,
 		info.bus_info);
@@ -145,6 +142,7 @@ static void read_host(struct machine *out)
 	out->memory_mib = read_available_mib();
 	out->hugepages = (unsigned)read_number(
 		"/sys/kernel/mm/hugepages/hugepages-2048kB/free_hugepages", 0);
+	out->lacks_clmul = !cpu_has_clmul();
 	out->iommu = has_entries("/sys/kernel/iommu_groups");
 	out->vfio = access("/sys/bus/pci/drivers/vfio-pci", F_OK) == 0;
 }

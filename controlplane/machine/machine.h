@@ -22,7 +22,6 @@ enum machine_xdp {
 
 struct machine_interface {
 	struct interface_facts facts;
-	char driver[MACHINE_DRIVER_SIZE]; // "" if the kernel does not say
 	enum machine_xdp xdp;
 	char bus[MACHINE_DRIVER_SIZE]; // "0000:01:00.0"; "": no card
 	int numa_node;                 // -1: the machine has one node only, or it is not known
@@ -55,6 +54,7 @@ struct machine {
 	unsigned cpus;             // that this process may use
 	uint64_t memory_mib;       // available; 0: not known
 	unsigned hugepages;        // free ones of 2 MiB
+	bool lacks_clmul;          // the CPU has no PCLMULQDQ
 	bool iommu;
 	bool vfio;     // the module vfio-pci is there
 	bool filtered; // a packet filter decides what comes in

@@ -3,7 +3,9 @@
 // them.
 #include "controlplane/machine/proposal.h"
 
+#include "controlplane/machine/checks.h"
 #include "lib/config/config.h"
+#include "lib/crypto/cpu.h"
 #include "lib/net/address_text.h"
 #include "lib/net/special_ranges.h"
 
@@ -21,7 +23,9 @@ enum {
 	RELAY_FIRST = 49152,
 	RELAY_LAST = 65535,
 	SMALL_MEMORY_MIB = 1500,
-	HUGEPAGES = 256, // for the default of [dataplane] memory
+	SMALL_MIB = 256, // of [dataplane] memory there
+	MEMORY_STEP_MIB = 64,
+	HUGEPAGE_MIB = 2,
 };
 
 struct chosen_port {
@@ -48,6 +52,19 @@ static bool is_chosen(const struct choice *choice, int index)
 	return false;
 }
 
+// Judges an interface as the dataplane will, and af_xdp also as its driver will.
+static struct interface_verdict verdict_on(const struct interface_facts *facts, int use)
+{
+	struct interface_verdict verdict = interface_verdict(facts, (enum interface_use)use, 0);
+	if (use != INTERFACE_AF_XDP || verdict.judgement == INTERFACE_REFUSED)
+		return verdict;
+	struct interface_verdict doubt = interface_xdp_doubt(facts);
+	if (doubt.judgement == INTERFACE_FINE)
+		return verdict;
+	doubt.judgement = INTERFACE_REFUSED;
+	return doubt;
+}
+
 static void choose_port(
 	struct choice *choice, const struct machine_interface *interface, bool cards)
 {
@@ -68,8 +85,7 @@ static void choose_port(
 	}
 	// AF_XDP first: it is faster.
 	for (int use = INTERFACE_AF_XDP; use <= INTERFACE_AF_PACKET; use++) {
-		struct interface_verdict verdict =
-			interface_verdict(&interface->facts, (enum interface_use)use, 0);
+		struct interface_verdict verdict = verdict_on(&interface->facts, use);
 		if (verdict.judgement != INTERFACE_REFUSED) {
 			choice->ports[choice->port_count++] =
 				(struct chosen_port){interface, (enum interface_use)use, false};
@@ -184,16 +200,28 @@ static void choose(
 	choose_listen(machine, wish, choice);
 }
 
-bool proposal_lacks_external(const struct machine *machine, const struct proposal_wish *wish)
+enum proposal_lack proposal_lacks_external(
+	const struct machine *machine, const struct proposal_wish *wish, enum net_family family)
 {
 	struct choice choice;
+	bool reached = false; // by any family
 	choose(machine, wish, &choice);
 	for (unsigned i = 0; i < choice.listen_count; i++) {
 		const struct net_address *address = &choice.listen[i]->address;
-		if (!is_private(address) || external_for(wish, address))
-			return false;
+		if (is_private(address) && !external_for(wish, address))
+			continue;
+		if (address->family == family)
+			return PROPOSAL_LACKS_NOTHING;
+		reached = true;
 	}
-	return choice.listen_count > 0;
+	for (size_t i = 0; i < machine->address_count; i++) {
+		const struct machine_address *address = &machine->addresses[i];
+		// Beside a family that works, only an address with a way out can be behind a NAT.
+		if (address->address.family == family && is_private(&address->address) &&
+			fits(&choice, address) && (!reached || address->way_out))
+			return reached ? PROPOSAL_LACKS_FAMILY : PROPOSAL_LACKS_ALL;
+	}
+	return PROPOSAL_LACKS_NOTHING;
 }
 
 // ---- writing ----
@@ -218,9 +246,9 @@ static void write_ports(const struct choice *choice, FILE *out)
 			[MACHINE_XDP_DRIVER] = ", XDP by the driver",
 			[MACHINE_XDP_ZERO_COPY] = ", XDP by the driver without copies",
 		};
-		const char *driver = choice->ports[i].interface->driver;
+		const char *driver = facts->driver;
 		bool xdp = choice->ports[i].use == INTERFACE_AF_XDP;
-		struct interface_verdict verdict = interface_verdict(facts, INTERFACE_AF_XDP, 0);
+		struct interface_verdict verdict = verdict_on(facts, INTERFACE_AF_XDP);
 		if (choice->ports[i].whole) {
 			because(out,
 				"%s (%s) leads to the clients. The relay drives the whole card. "
@@ -327,16 +355,54 @@ static void write_workers(const struct machine *machine, const struct choice *ch
 	because(out, "A worker without packets sleeps. With idle = poll it answers some "
 		     "microseconds sooner, and takes a whole CPU for that.");
 	fputs("idle = sleep\n", out);
-	because(out,
-		"Memory comes from hugepages, which is faster, if %d are free at the start. "
-		"There are %u; \"sysctl vm.nr_hugepages=%d\" makes them.",
-		HUGEPAGES, machine->hugepages, HUGEPAGES);
-	fputs("hugepages = auto\n", out);
-	if (machine->memory_mib && machine->memory_mib < SMALL_MEMORY_MIB) {
-		because(out, "%llu MiB are free on this machine.",
-			(unsigned long long)machine->memory_mib);
-		fputs("memory = 256\n", out);
+	if (machine->lacks_clmul)
+		because(out, "The relay cannot join others: %s.", CPU_LACKS_CLMUL);
+}
+
+// Chooses [dataplane] memory for the ports and workers, with the usual tables. 0: out of memory.
+static unsigned choose_memory(
+	const struct machine *machine, const struct choice *choice, struct footprint *need)
+{
+	struct config *config = config_usual();
+	if (!config)
+		return 0;
+	config->dataplane.workers = count_workers(machine, choice);
+	config->dataplane.port_count = choice->port_count;
+	for (unsigned i = 0; i < choice->port_count; i++) {
+		const struct chosen_port *chosen = &choice->ports[i];
+		struct config_port *port = &config->dataplane.ports[i];
+		port->type = chosen->whole                     ? CONFIG_PORT_PCI
+			     : chosen->use == INTERFACE_AF_XDP ? CONFIG_PORT_AF_XDP
+							       : CONFIG_PORT_AF_PACKET;
+		snprintf(port->target, sizeof(port->target), "%s", chosen->interface->facts.name);
 	}
+	*need = machine_footprint(machine, config);
+	const bool known = machine->memory_mib != 0;
+	const unsigned usual = known && machine->memory_mib < SMALL_MEMORY_MIB
+				       ? SMALL_MIB
+				       : config->dataplane.memory;
+	config_free(config);
+	unsigned mib =
+		known && machine->memory_mib < need->ample_mib ? need->least_mib : need->ample_mib;
+	mib = (mib + MEMORY_STEP_MIB - 1) / MEMORY_STEP_MIB * MEMORY_STEP_MIB;
+	return mib > usual ? mib : usual;
+}
+
+static int write_memory(const struct machine *machine, const struct choice *choice, FILE *out)
+{
+	struct footprint need;
+	const unsigned mib = choose_memory(machine, choice, &need), pages = mib / HUGEPAGE_MIB;
+	if (mib == 0)
+		return -ENOMEM;
+	because(out, "%u packet buffers and the tables take %u MiB. This machine has %llu free.",
+		need.buffers, need.ample_mib, (unsigned long long)machine->memory_mib);
+	fprintf(out, "memory = %u\n", mib);
+	because(out,
+		"Memory comes from hugepages, which is faster, if %u are free at the start. "
+		"There are %u; \"sysctl vm.nr_hugepages=%u\" makes them.",
+		pages, machine->hugepages, pages);
+	fputs("hugepages = auto\n", out);
+	return 0;
 }
 
 static void write_listen(const struct machine *machine, const struct proposal_wish *wish,
@@ -423,6 +489,10 @@ int proposal_write(const struct machine *machine, const struct proposal_wish *wi
 	write_ports(&choice, out);
 	write_free_cards(machine, &choice, out);
 	write_workers(machine, &choice, out);
+	if (write_memory(machine, &choice, out) != 0) {
+		snprintf(error, PROPOSAL_ERROR_SIZE, "out of memory");
+		return -ENOMEM;
+	}
 	fputs("\n[address]\n", out);
 	write_listen(machine, wish, &choice, out);
 	write_relay_ports(machine, out);

@@ -21,10 +21,17 @@ struct proposal_wish {
 	struct net_address external[2];
 };
 
-// Whether clients on the Internet could not reach the relay with this wish, because all addresses
-// of IPv4, or of a machine without IPv4 all, are private.
-bool proposal_lacks_external(const struct machine *machine, const struct proposal_wish *wish);
+enum proposal_lack {
+	PROPOSAL_LACKS_NOTHING,
+	PROPOSAL_LACKS_FAMILY, // clients reach the relay by the other family only
+	PROPOSAL_LACKS_ALL,    // and by no other
+};
 
-// Writes the configuration. 0, or -ENODEV with one line in error when the relay cannot serve here.
+// Tells if a family has only private addresses, and the wish has no external one for it.
+enum proposal_lack proposal_lacks_external(
+	const struct machine *machine, const struct proposal_wish *wish, enum net_family family);
+
+// Writes the configuration. 0, or -errno and one line in error; -ENODEV: the relay cannot serve
+// here.
 int proposal_write(const struct machine *machine, const struct proposal_wish *wish, FILE *out,
 	char error[static PROPOSAL_ERROR_SIZE]);

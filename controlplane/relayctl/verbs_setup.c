@@ -36,6 +36,7 @@ struct setup {
 	struct proposal_wish wish;
 	char name[CONFIG_NAME_SIZE];
 	char secret[CONFIG_SECRET_SIZE];
+	bool declined[2]; // of each family: there are no clients on the Internet
 	char *text;
 	size_t length;
 	json_t *warnings; // texts, with -j; else NULL
@@ -87,30 +88,58 @@ static bool take_external(struct setup *setup, const char *text)
 	return true;
 }
 
-// All addresses are private. At a terminal, setup asks; else --external has to say it before
-// anything is saved.
-static int ask_external(struct setup *setup)
+static const enum net_family families[] = {NET_IPV4, NET_IPV6};
+
+static const char *name_of(enum net_family family)
+{
+	return family == NET_IPV4 ? "IPv4" : "IPv6";
+}
+
+static int ask_external(struct setup *setup, enum net_family family)
 {
 	char line[LINE_SIZE];
+	struct net_address address;
 
-	if (!isatty(STDIN_FILENO) || !isatty(STDERR_FILENO)) {
-		if (!setup->options->write)
-			return RELAYCTL_OK;
-		return relayctl_complain(
-			"setup: all addresses of this machine are private: give the one that "
-			"clients on the Internet see, --external ADDRESS, or --external "
-			"none if there are no such clients");
-	}
-	fputs("All addresses of this machine are private. Which address do clients on the "
-	      "Internet see?\nAddress (Enter: there are no such clients): ",
-		stderr);
+	fprintf(stderr,
+		"All %s addresses of this machine are private. Which address do clients on the "
+		"Internet see?\nAddress (Enter: there are no such clients): ",
+		name_of(family));
 	while (fgets(line, sizeof(line), stdin) != NULL) {
-		line[strcspn(line, " \t\r\n")] = 0;
-		if (line[0] == 0 || take_external(setup, line))
+		char *word = line + strspn(line, " \t");
+		word[strcspn(word, " \t\r\n")] = 0;
+		if (word[0] == 0) {
+			setup->declined[family == NET_IPV6] = true;
 			return RELAYCTL_OK;
-		fputs("That is no address; expected one like 203.0.113.9: ", stderr);
+		}
+		if (net_address_parse(word, &address) == 0 && address.family == family) {
+			setup->wish.external[family == NET_IPV6] = address;
+			return RELAYCTL_OK;
+		}
+		fprintf(stderr, "That is no address of %s; expected one like %s: ", name_of(family),
+			family == NET_IPV4 ? "203.0.113.9" : "2001:db8::9");
 	}
 	return relayctl_complain("setup: no answer; nothing was done");
+}
+
+// Asks at a terminal for each family that has only private addresses. Without a terminal, nothing
+// is saved that no client on the Internet could reach.
+static int ask_externals(struct setup *setup)
+{
+	const bool terminal = isatty(STDIN_FILENO) && isatty(STDERR_FILENO);
+	int code = RELAYCTL_OK;
+
+	for (unsigned f = 0; f < 2 && code == RELAYCTL_OK; f++) {
+		enum proposal_lack lack =
+			proposal_lacks_external(&setup->machine, &setup->wish, families[f]);
+		if (terminal && lack != PROPOSAL_LACKS_NOTHING)
+			code = ask_external(setup, families[f]);
+		else if (lack == PROPOSAL_LACKS_ALL && setup->options->write)
+			code = relayctl_complain(
+				"setup: all addresses of this machine are private: give the one "
+				"that clients on the Internet see, --external ADDRESS, or "
+				"--external none if there are no such clients");
+	}
+	return code;
 }
 
 // ---- saving ----
@@ -179,13 +208,20 @@ static int answer_json(const struct setup *setup)
 
 // ---- the verb ----
 
-// An --external that the proposal has no use for.
+// Warns of a family that lacks an --external, and of one that the proposal has no use for.
 static void warn_external(
 	const struct setup *setup, const struct config *config, struct warnings *warnings)
 {
 	char text[NET_ADDRESS_TEXT_SIZE];
 
 	for (unsigned f = 0; f < 2; f++) {
+		if (!setup->declined[f] && proposal_lacks_external(&setup->machine, &setup->wish,
+						   families[f]) == PROPOSAL_LACKS_FAMILY)
+			status_warn(warnings,
+				"%s is not served, because its addresses here are private: give "
+				"the "
+				"one that clients on the Internet see with --external ADDRESS",
+				name_of(families[f]));
 		const struct net_address *wanted = &setup->wish.external[f];
 		bool used = wanted->family == NET_UNSPECIFIED;
 		for (unsigned i = 0; i < config->address.listen_count; i++)
@@ -194,8 +230,7 @@ static void warn_external(
 			status_warn(warnings,
 				"--external %s is left out: it is for a private %s address, and "
 				"the relay listens on none",
-				net_address_format(wanted, text),
-				wanted->family == NET_IPV4 ? "IPv4" : "IPv6");
+				net_address_format(wanted, text), name_of(wanted->family));
 	}
 }
 
@@ -230,15 +265,15 @@ static int propose(struct setup *setup)
 
 	for (unsigned i = 0; i < setup->options->external_count; i++) {
 		const char *external = setup->options->external[i];
-		if (strcmp(external, "none") != 0 && !take_external(setup, external))
+		if (strcmp(external, "none") == 0)
+			setup->declined[0] = setup->declined[1] = true;
+		else if (!take_external(setup, external))
 			return relayctl_complain(
 				"setup: --external %s is no address; expected one like "
 				"203.0.113.9, or none",
 				external);
 	}
-	int code = RELAYCTL_OK;
-	if (!asked && proposal_lacks_external(&setup->machine, &setup->wish))
-		code = ask_external(setup);
+	int code = asked ? RELAYCTL_OK : ask_externals(setup);
 	if (code != RELAYCTL_OK)
 		return code;
 	take_name(setup);

@@ -16,23 +16,22 @@
 #include "dataplane/port/port_rings.h"
 #include "dataplane/steering/rss.h"
 #include "ebpf/load.h"
+#include "lib/config/footprint.h"
 
 #include <rte_dev.h>
 #include <rte_errno.h>
 #include <rte_ethdev.h>
 #include <rte_mbuf.h>
 
+#include <assert.h>
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
-enum {
-	// What the kernel may fill, and what may be on its way out.
-	AF_XDP_BUFFERS = PORT_FRAMES + PORT_FRAMES_DRIVER + 512,
-	OTHER_BUFFERS = 2 * PORT_DESCRIPTORS + 256,
-	TAG_BYTES = 8, // two VLAN tags
-};
+static_assert(FOOTPRINT_XDP_QUEUE == PORT_FRAMES + PORT_FRAMES_DRIVER + 512 &&
+		      FOOTPRINT_OTHER_QUEUE == 2 * PORT_DESCRIPTORS + 256,
+	"the pool has the buffers that a queue holds");
 
 static const char *const type_names[] = {
 	[CONFIG_PORT_AF_XDP] = "af_xdp",
@@ -196,37 +195,18 @@ int port_make(struct port *port, const struct config_port *config, unsigned inde
 	return 0;
 }
 
-unsigned port_buffers(const struct port *port)
-{
-	return port->queues * (unsigned)(port->config->type == CONFIG_PORT_AF_XDP ? AF_XDP_BUFFERS
-										  : OTHER_BUFFERS);
-}
-
-unsigned port_room(const struct port *port)
-{
-	unsigned frame = port->mtu + RTE_ETHER_HDR_LEN + TAG_BYTES;
-	// The AF_PACKET driver copies whole frames of its ring.
-	return frame > port->frame_size ? frame : port->frame_size;
-}
-
 // ---- bringing up ----
 
 // The AF_XDP and TAP drivers open a queue's descriptor when it is set up.
-static int find_descriptor(struct port *port, uint16_t queue, const struct descriptors *before,
-	struct rte_mempool *pool, char error[static PORT_ERROR_SIZE])
+static void find_descriptor(struct port *port, uint16_t queue, const struct descriptors *before)
 {
 	if (port->config->type == CONFIG_PORT_TAP)
 		wake_by(&port->wake[queue], descriptors_new(before, DESCRIPTOR_TUN, 0));
 	if (port->config->type != CONFIG_PORT_AF_XDP)
-		return 0;
+		return;
 	int socket = descriptors_new(before, DESCRIPTOR_XDP, 0);
 	wake_by(&port->wake[queue], socket);
 	stall_find(&port->stall[queue], socket);
-	if (umem_find(&port->umem[queue], socket, pool) == 0)
-		return 0;
-	return port_fail(error, port, -ENOENT,
-		"the rings of the AF_XDP socket were not found, so its frames could not be wiped; "
-		"is /proc mounted?");
 }
 
 // Of the drivers that wake only whoever asks.
@@ -292,9 +272,10 @@ static int set_up_queues(
 		port_frames_add(NULL);
 		if (result)
 			return port_kernel_explain(port, pool, result, error);
-		result = find_descriptor(port, q, &before, pool, error);
-		if (result)
-			return result;
+		find_descriptor(port, q, &before);
+		if (af_xdp && port->wake[q].fd < 0)
+			return port_fail(error, port, -ENOENT,
+				"the AF_XDP socket was not found; is /proc mounted?");
 		result = rte_eth_tx_queue_setup(port->id, q, transmit, node, NULL);
 		if (result)
 			return port_fail_device(error, port, result, "setting up a transmit queue");

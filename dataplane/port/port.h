@@ -7,7 +7,6 @@
 #include "dataplane/port/descriptors.h"
 #include "dataplane/port/packet_ring.h"
 #include "dataplane/port/stall.h"
-#include "dataplane/port/umem.h"
 #include "dataplane/port/wake.h"
 #include "dataplane/steering/steering.h"
 #include "ebpf/guard_maps.h"
@@ -22,7 +21,7 @@
 enum {
 	PORT_ERROR_SIZE = 512,
 	PORT_NAME_SIZE = 64,
-	PORT_QUEUES_MAX = 64,
+	PORT_QUEUES_MAX = INTERFACE_XDP_QUEUES_MAX,
 	PORT_DESCRIPTORS = 1024,
 	PORT_PACKET_FRAMES = 1024, // of an AF_PACKET queue, each way
 };
@@ -38,7 +37,6 @@ struct port {
 	uint16_t queues;
 	uint16_t queue_owner[PORT_QUEUES_MAX]; // worker; server/queues.c
 	struct wake wake[PORT_QUEUES_MAX];
-	struct umem umem[PORT_QUEUES_MAX];
 	struct stall stall[PORT_QUEUES_MAX];
 	uint16_t stalls; // how often it was opened again because of them
 	struct packet_ring packet_ring[PORT_QUEUES_MAX];
@@ -49,6 +47,7 @@ struct port {
 	bool has_kernel;           // the kernel sees the port's other packets by itself
 	bool checksums_whole;      // what it receives has no checksum left to an offload
 	bool vlan_reported;        // the driver takes VLAN tags out of the frame
+	bool card;                 // af_xdp on a card, whose driver may work without copies
 	bool memif;                // whose rings are laid out as memif_ring.c knows them
 	uint8_t mac[6];
 	uint16_t mtu;
@@ -72,10 +71,6 @@ int port_check(const struct config_port *config, char error[static PORT_ERROR_SI
 // `may_lock` and what port_inherit took. 0, or -errno and what to do in error.
 int port_make(struct port *port, const struct config_port *config, unsigned index, unsigned workers,
 	char error[static PORT_ERROR_SIZE]);
-// Packet buffers its queues hold at once.
-unsigned port_buffers(const struct port *port);
-// Bytes of a frame that one of them must have room for.
-unsigned port_room(const struct port *port);
 // Sets queues up, starts it, steers the relay's packets to it.
 int port_start(struct port *port, struct rte_mempool *pool, const struct steer_config *steer,
 	char error[static PORT_ERROR_SIZE]);

@@ -7,6 +7,8 @@
 // library, it finds the program's functions first (port_calls.c). These call libxdp's.
 #include "dataplane/port/port_frames.h"
 
+#include "dataplane/port/scrub.h"
+
 #include <rte_mbuf.h>
 #include <rte_mempool.h>
 
@@ -43,6 +45,11 @@ int xsk_umem__create(struct xsk_umem **umem, void *area, __u64 size, struct xsk_
 	struct xsk_ring_cons *completed, const struct xsk_umem_config *config)
 {
 	__typeof__(&xsk_umem__create) create = dlsym(RTLD_NEXT, "xsk_umem__create");
+	// The driver reckons with buffers that follow each other without a gap.
+	if (frames) {
+		const struct rte_mempool_memhdr *memory = STAILQ_FIRST(&frames->mem_list);
+		size = (uintptr_t)memory->addr + memory->len - (uintptr_t)area;
+	}
 	int result = create ? create(umem, area, size, fill, completed, config) : -ENOSYS;
 	if (result == 0 && frames)
 		fill_more(fill, area);
@@ -63,6 +70,8 @@ int xsk_socket__create(struct xsk_socket **socket, const char *interface, __u32 
 		deeper = *config;
 		while (deeper.rx_size < PORT_FRAMES)
 			deeper.rx_size *= 2;
+		if (!scrub_is_paged(frames))
+			deeper.bind_flags |= XDP_COPY;
 		config = &deeper;
 	}
 	return create(socket, interface, queue, umem, receive, transmit, config);

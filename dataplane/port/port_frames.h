@@ -12,6 +12,6 @@ enum {
 	PORT_FRAMES = PORT_FRAMES_DRIVER + PORT_FRAMES_MORE, // of a queue
 };
 
-// While set, a queue that the driver sets up with that pool gets PORT_FRAMES_MORE. NULL: the
-// driver's own. Main lcore.
+// While set, a queue that the driver sets up with that pool gets PORT_FRAMES_MORE, and works
+// without copies only if no buffer of the pool crosses a page. NULL: the driver's own. Main lcore.
 void port_frames_add(struct rte_mempool *pool);

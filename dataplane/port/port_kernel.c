@@ -7,8 +7,8 @@
 #include "dataplane/port/port_cause.h"
 #include "dataplane/port/port_error.h"
 #include "ebpf/load.h"
+#include "lib/config/footprint.h"
 
-#include <rte_common.h>
 #include <rte_mempool.h>
 
 #include <sys/resource.h>
@@ -19,10 +19,6 @@
 #include <string.h>
 
 enum {
-	// Of an AF_PACKET frame, for the ring's header, a VLAN tag and alignment.
-	PACKET_OVERHEAD = 128,
-	PACKET_FRAME_MIN = 2048,
-	PACKET_FRAME_STEP = 128,
 	// Frames follow each other without a gap if a block has a whole number of them. Blocks have
 	// a whole number of pages: 32 * 128 bytes are one.
 	PACKET_FRAMES_PER_BLOCK = 32,
@@ -57,6 +53,7 @@ static int sit_on(
 	memcpy(port->kernel_interface, facts->name, sizeof(port->kernel_interface));
 	port->interface_index = facts->index;
 	port->has_kernel = true;
+	port->card = xdp && interface_is_card(facts);
 	port->mtu = (uint16_t)facts->mtu;
 	return 0;
 }
@@ -95,14 +92,7 @@ static int af_xdp_arguments(struct port *port, const struct interface_facts *fac
 	char arguments[static PORT_ARGUMENTS_SIZE], char error[static PORT_ERROR_SIZE])
 {
 	char foreign[STEER_NAME_SIZE] = "";
-	unsigned queues = interface_receive_queues(facts);
-	if (queues > PORT_QUEUES_MAX)
-		return port_fail(error, port, -EINVAL,
-			"it has %u queues, and af_xdp serves up to %d; run \"ethtool -L %s "
-			"combined "
-			"%d\"",
-			queues, PORT_QUEUES_MAX, facts->name, PORT_QUEUES_MAX);
-	port->queues = (uint16_t)queues;
+	port->queues = (uint16_t)interface_receive_queues(facts);
 	int result = steer_detach_stale(port->config->target, foreign);
 	if (result < 0)
 		return fail_steer(error, port, result, foreign);
@@ -122,9 +112,7 @@ static int af_xdp_arguments(struct port *port, const struct interface_facts *fac
 
 static void af_packet_arguments(struct port *port, char arguments[static PORT_ARGUMENTS_SIZE])
 {
-	unsigned frame = port->mtu + PACKET_OVERHEAD;
-	frame = RTE_ALIGN_CEIL(frame, PACKET_FRAME_STEP);
-	port->frame_size = frame < PACKET_FRAME_MIN ? PACKET_FRAME_MIN : frame;
+	port->frame_size = footprint_packet_frame(port->mtu);
 	port->vlan_reported = true;
 	snprintf(arguments, PORT_ARGUMENTS_SIZE,
 		"iface=%s,qpairs=%u,framesz=%u,blocksz=%u,framecnt=%d", port->config->target,
@@ -189,11 +177,21 @@ int port_kernel_explain(const struct port *port, const struct rte_mempool *pool,
 		.release = system.release,
 		.may_lock = port->may_lock,
 		.lock_limit = limit.rlim_cur == RLIM_INFINITY ? UINT64_MAX : limit.rlim_cur,
-		.locked_bytes = (uint64_t)port->queues * pool->populated_size *
-				rte_mempool_calc_obj_size(pool->elt_size, pool->flags, NULL),
+		.locked_bytes = (uint64_t)port->queues * STAILQ_FIRST(&pool->mem_list)->len,
 	};
-	if (port->config->type == CONFIG_PORT_AF_XDP &&
-		port_cause(&circumstances, cause, sizeof(cause)))
+	if (port->config->type != CONFIG_PORT_AF_XDP)
+		return port_fail_device(error, port, result, "setting up a receive queue");
+	struct interface_facts facts;
+	if (interface_facts(port->config->target, &facts) == 0) {
+		const struct interface_verdict doubt = interface_xdp_doubt(&facts);
+		if (doubt.judgement == INTERFACE_REFUSED)
+			return port_fail(error, port, result, "%s", doubt.text);
+	}
+	if (port_cause(&circumstances, cause, sizeof(cause)))
 		return port_fail(error, port, result, "%s", cause);
-	return port_fail_device(error, port, result, "setting up a receive queue");
+	snprintf(cause, sizeof(cause),
+		"the kernel or the driver refuses XDP here, and \"dmesg\" may say why; set port = "
+		"af_packet:%.15s. Setting up a receive queue",
+		port->config->target);
+	return port_fail_device(error, port, result, cause);
 }

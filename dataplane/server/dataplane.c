@@ -108,10 +108,11 @@ static void tell_no_room(const struct dataplane *dataplane, char error[static DA
 	snprintf(error, DATAPLANE_ERROR_SIZE,
 		"the tables for %u mappings and %u allocations on each of %u workers, %u "
 		"leases and %u handles do not fit; "
-		"raise [dataplane] memory (%u MiB now) or lower one of them",
+		"raise [dataplane] memory (%u MiB now) to %u, or lower one of them",
 		dataplane->config->dataplane.mappings, dataplane->config->dataplane.allocations,
 		dataplane->config->dataplane.workers, dataplane->config->registration.leases,
-		dataplane->config->registration.handles, dataplane->config->dataplane.memory);
+		dataplane->config->registration.handles, dataplane->config->dataplane.memory,
+		ports_footprint(dataplane).ample_mib);
 }
 
 static int make_tables(

@@ -2,6 +2,7 @@
 // See pool.h.
 #include "dataplane/server/pool.h"
 
+#include "dataplane/port/scrub.h"
 #include "dataplane/stage/burst.h"
 
 #include <rte_mbuf.h>
@@ -9,47 +10,48 @@
 
 #include <errno.h>
 
-// Objects lie at equal distances from the piece's start: the last one ends where count times the
-// size does.
-static bool without_gaps(struct rte_mempool *pool)
+static int attach_store(struct rte_mempool *pool, bool paged)
 {
-	const struct rte_mempool_memhdr *memory = STAILQ_FIRST(&pool->mem_list);
-	uintptr_t last = 0;
-	struct rte_mempool_objhdr *header;
-	STAILQ_FOREACH(header, &pool->elt_list, next)
-	if ((uintptr_t)header > last)
-		last = (uintptr_t)header;
-	last += sizeof(*header) - pool->header_size; // the header stands right before the object
-	size_t size = rte_mempool_calc_obj_size(pool->elt_size, pool->flags, NULL);
-	return last + size <= (uintptr_t)memory->addr + (size_t)pool->populated_size * size;
+	struct rte_mempool *store = rte_mempool_create_empty(
+		"packets_store", pool->size, 0, POOL_CACHE, 0, SOCKET_ID_ANY, 0);
+	if (!store)
+		return -ENOMEM;
+	int result = rte_mempool_set_ops_byname(store, POOL_RING, NULL);
+	if (result == 0)
+		result = scrub_attach(pool, store, paged);
+	if (result != 0)
+		rte_mempool_free(store);
+	return result;
 }
 
-int pool_create(
-	unsigned count, uint16_t room, bool physical, bool registered, struct rte_mempool **out)
+int pool_create(unsigned count, uint16_t room, unsigned flags, struct rte_mempool **out)
 {
+	const bool scrubbed = flags & POOL_SCRUBBED;
 	struct rte_pktmbuf_pool_private sizes = {
 		.mbuf_data_room_size = room,
 		.mbuf_priv_size = PACKET_PRIVATE_SIZE,
 	};
-	int result = -ENOMEM;
+	// The AF_XDP driver lets the kernel write up to a buffer's end, with any padding.
 	struct rte_mempool *pool = rte_mempool_create_empty("packets", count,
-		(unsigned)sizeof(struct rte_mbuf) + PACKET_PRIVATE_SIZE + room, POOL_CACHE,
-		sizeof(sizes), SOCKET_ID_ANY, physical ? 0 : RTE_MEMPOOL_F_NO_IOVA_CONTIG);
+		(unsigned)sizeof(struct rte_mbuf) + PACKET_PRIVATE_SIZE + room,
+		scrubbed ? 0 : POOL_CACHE, sizeof(sizes), SOCKET_ID_ANY,
+		(flags & POOL_PHYSICAL ? 0 : RTE_MEMPOOL_F_NO_IOVA_CONTIG) |
+			(scrubbed ? RTE_MEMPOOL_F_NO_SPREAD : 0));
 	if (!pool)
+		return -ENOMEM;
+	int result = scrubbed ? attach_store(pool, flags & POOL_PAGED)
+			      : rte_mempool_set_ops_byname(pool, POOL_RING, NULL);
+	if (result == 0) {
+		rte_pktmbuf_pool_init(pool, &sizes);
+		if (rte_mempool_populate_default(pool) < 0 ||
+			(flags & POOL_ONE_PIECE && pool->nb_mem_chunks != 1))
+			result = -ENOMEM;
+	}
+	if (result != 0) {
+		rte_mempool_free(pool);
 		return result;
-	if (rte_mempool_set_ops_byname(pool, POOL_RING, NULL) != 0)
-		goto failed;
-	rte_pktmbuf_pool_init(pool, &sizes);
-	if (rte_mempool_populate_default(pool) < 0 || pool->nb_mem_chunks != 1)
-		goto failed;
-	if (registered && !without_gaps(pool)) {
-		result = -ENOTSUP;
-		goto failed;
 	}
 	rte_mempool_obj_iter(pool, rte_pktmbuf_init, NULL);
 	*out = pool;
 	return 0;
-failed:
-	rte_mempool_free(pool);
-	return result;
 }

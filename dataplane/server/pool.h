@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The packet buffer pool. Main lcore, at start.
+// The pool of packet buffers. Main lcore, at start.
 #pragma once
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct rte_mempool;
@@ -13,11 +12,15 @@ enum { POOL_CACHE = 256 }; // buffers that an lcore may keep for itself
 // has lost its core; and if it has a real-time policy on that core, it waits in vain.
 #define POOL_RING "ring_mt_rts"
 
-// `count` buffers of `room` bytes (headroom included) side by side in one piece, first in first
-// out. physical: buffers must lie in physically contiguous memory (a PCI port). Without it objects
-// follow each other without a gap, which AF_XDP needs: its driver registers count times the
-// object's size with the kernel, so where the allocator leaves a gap before each page the last
-// buffers could be received into but not sent from. 0 and *out, -ENOMEM, or -ENOTSUP: physical, and
-// there are gaps.
-int pool_create(
-	unsigned count, uint16_t room, bool physical, bool registered, struct rte_mempool **out);
+enum pool_flags {
+	POOL_PHYSICAL = 1,  // a buffer is contiguous for a card, and knows its address there: pci
+	POOL_ONE_PIECE = 2, // all of them can be registered with the kernel at once: af_xdp
+	POOL_SCRUBBED = 4,  // when they are freed (port/scrub.h)
+	// With POOL_SCRUBBED: none crosses a page. The kernel drops such a buffer of a driver
+	// without copies, unless the card sees the two pages side by side.
+	POOL_PAGED = 8,
+};
+
+// Makes `count` buffers of `room` bytes, headroom included, which are used first in, first out.
+// 0 and *out, or -errno.
+int pool_create(unsigned count, uint16_t room, unsigned flags, struct rte_mempool **out);

@@ -3,6 +3,7 @@
 
 #include "dataplane/server/ports.h"
 
+#include "dataplane/port/scrub.h"
 #include "dataplane/server/dataplane.h"
 #include "dataplane/server/pool.h"
 #include "dataplane/server/progress.h"
@@ -15,15 +16,17 @@
 #include <rte_ethdev.h>
 #include <rte_mbuf.h>
 
+#include <assert.h>
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
-enum {
-	HELD_BUFFERS = 1024, // packets that wait for a neighbour, per worker
-	XDP_HEADROOM = 256,
-	ROOM_MIN = RTE_MBUF_DEFAULT_BUF_SIZE,
-};
+enum { HELD_BUFFERS = 1024 }; // packets that wait for a neighbour, per worker
+
+static_assert(FOOTPRINT_WORKER == MACHINE_PUNT_RING + MACHINE_KERNEL_RING + MACHINE_FROM_MAIN_RING +
+					  HELD_BUFFERS + 2 * BURST_MAX &&
+		      FOOTPRINT_HANDOFF == HANDOFF_RING / 4 && FOOTPRINT_CACHE == 2 * POOL_CACHE,
+	"the pool has the buffers that workers hold");
 
 static void tell(const char *doing, const struct config_port *config)
 {
@@ -85,40 +88,54 @@ static bool has_port(const struct dataplane *dataplane, enum config_port_type ty
 	return false;
 }
 
-static int make_pool(struct dataplane *dataplane, char error[static DATAPLANE_ERROR_SIZE])
+struct footprint ports_footprint(const struct dataplane *dataplane)
 {
-	unsigned workers = dataplane->config->dataplane.workers;
-	unsigned count = workers * (MACHINE_PUNT_RING + MACHINE_KERNEL_RING +
-					   MACHINE_FROM_MAIN_RING + HELD_BUFFERS + 2 * BURST_MAX);
-	count += workers * (workers - 1) * HANDOFF_RING / 4 + (workers + 1) * POOL_CACHE * 2;
-	unsigned room = ROOM_MIN;
+	struct footprint_port ports[PORTS_MAX] = {0};
 	for (unsigned p = 0; p < dataplane->port_count; p++) {
 		const struct port *port = &dataplane->ports[p];
-		unsigned need = RTE_PKTMBUF_HEADROOM + port_room(port);
-		if (port->config->type == CONFIG_PORT_AF_XDP)
-			need += XDP_HEADROOM;
-		count += port_buffers(port);
-		room = need > room ? need : room;
+		ports[p] = (struct footprint_port){
+			port->config->type, port->queues, port->mtu, port->card};
 	}
-	room = RTE_ALIGN_CEIL(room, (unsigned)RTE_CACHE_LINE_SIZE);
-	int result = pool_create(count, (uint16_t)room, has_port(dataplane, CONFIG_PORT_PCI),
-		has_port(dataplane, CONFIG_PORT_AF_XDP), &dataplane->pool);
-	if (result == -ENOTSUP) {
+	return footprint_of(dataplane->config, ports);
+}
+
+static void warn_of_copies(struct dataplane *dataplane, unsigned ample_mib)
+{
+	for (unsigned p = 0; p < dataplane->port_count; p++)
+		if (dataplane->ports[p].card)
+			snprintf(dataplane->ports[p].warning, sizeof(dataplane->ports[p].warning),
+				"the driver has to copy each packet, because memory has no page "
+				"for "
+				"each buffer; set [dataplane] memory = %u or more",
+				ample_mib);
+}
+
+static int make_pool(struct dataplane *dataplane, char error[static DATAPLANE_ERROR_SIZE])
+{
+	const struct footprint need = ports_footprint(dataplane);
+	const unsigned memory = dataplane->config->dataplane.memory;
+	const unsigned flags =
+		(has_port(dataplane, CONFIG_PORT_PCI) ? POOL_PHYSICAL | POOL_SCRUBBED : 0) |
+		(has_port(dataplane, CONFIG_PORT_AF_XDP) ? POOL_ONE_PIECE | POOL_SCRUBBED : 0);
+	// Pages must not take what the tables need.
+	if (need.cards && memory >= need.ample_mib &&
+		pool_create(need.buffers, (uint16_t)need.room, flags | POOL_PAGED,
+			&dataplane->pool) == 0)
+		return 0;
+	if (pool_create(need.buffers, (uint16_t)need.room, flags, &dataplane->pool) == 0) {
+		warn_of_copies(dataplane, need.ample_mib);
+		return 0;
+	}
+	if (memory >= need.least_mib && flags & POOL_PHYSICAL && flags & POOL_ONE_PIECE)
 		snprintf(error, DATAPLANE_ERROR_SIZE,
 			"af_xdp and pci ports cannot share packet buffers in this memory; run two "
 			"relays, or use hugepages of 1 GiB");
-		return result;
-	}
-	if (result) {
-		unsigned mib = (unsigned)(((uint64_t)count * (room + 320)) >> 20);
+	else
 		snprintf(error, DATAPLANE_ERROR_SIZE,
-			"%u packet buffers (%u MiB in one piece) do not fit into memory = %u; "
-			"raise "
-			"[dataplane] memory",
-			count, mib, dataplane->config->dataplane.memory);
-		return -ENOMEM;
-	}
-	return 0;
+			"%u packet buffers do not fit into memory = %u; raise [dataplane] memory "
+			"to %u or more",
+			need.buffers, memory, need.ample_mib);
+	return -ENOMEM;
 }
 
 struct steering_relay ports_steering(struct dataplane *dataplane)
@@ -159,6 +176,7 @@ int ports_make(struct dataplane *dataplane, char error[static DATAPLANE_ERROR_SI
 static void equip(const struct dataplane *dataplane, struct worker *worker)
 {
 	worker->pool = dataplane->pool;
+	worker->machine->scrubs = scrub_is_attached(dataplane->pool);
 	for (unsigned p = 0; p < dataplane->port_count; p++) {
 		worker->port_has_kernel[p] = dataplane->ports[p].has_kernel;
 		worker->port_checksums_whole[p] = dataplane->ports[p].checksums_whole;

@@ -5,6 +5,7 @@
 #pragma once
 
 #include "dataplane/server/dataplane.h"
+#include "lib/config/footprint.h"
 
 // Makes the ports of the configuration, and buffers for all of them.
 int ports_make(struct dataplane *dataplane, char error[static DATAPLANE_ERROR_SIZE]);
@@ -13,6 +14,8 @@ int ports_start(struct dataplane *dataplane, char error[static DATAPLANE_ERROR_S
 // Deals out queues to workers, and peers' packets to queues.
 int ports_share(struct dataplane *dataplane, char error[static DATAPLANE_ERROR_SIZE]);
 
+// Computes what the configuration needs of memory, with the ports as they were made.
+struct footprint ports_footprint(const struct dataplane *dataplane);
 // They as the steering room sees them.
 struct steering_relay ports_steering(struct dataplane *dataplane);
 

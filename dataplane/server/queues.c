@@ -27,7 +27,6 @@ static int add_queue(struct worker_machine *machine, const struct port *port, ui
 	entry->vlan_reported = port->vlan_reported;
 	entry->memif = port->memif;
 	entry->sends_to = port->id;
-	entry->umem = port->umem[queue];
 	entry->packet_ring = port->packet_ring[queue];
 	entry->wake = port->wake[queue];
 	struct machine_transmit *transmit = &machine->transmit[port->id];
@@ -35,6 +34,7 @@ static int add_queue(struct worker_machine *machine, const struct port *port, ui
 		transmit->own = true;
 		transmit->queue = queue;
 		transmit->memif = port->memif;
+		transmit->keeps = port->config->type == CONFIG_PORT_PCI;
 	}
 	return 0;
 }

@@ -2,6 +2,7 @@
 // The doors out of the packet stages (stage/worker.h): each takes an mbuf and either passes it on
 // or counts and frees it. None ever waits: a full ring is a drop. Worker's lcore.
 
+#include "dataplane/port/scrub.h"
 #include "dataplane/stage/worker.h"
 #include "dataplane/table/next_hops.h"
 #include "dataplane/worker/front.h"
@@ -82,6 +83,8 @@ void machine_flush_port(struct worker *worker, uint16_t port)
 		return;
 	transmit->count = 0;
 	if (transmit->own) {
+		if (transmit->keeps)
+			scrub_note_sent(transmit->mbufs, count, worker->id);
 		// A driver may take fewer than it has room for, while it frees what it has sent.
 		for (unsigned i = 0; i < TRANSMIT_TRIES && sent < count; i++)
 			sent = (uint16_t)(sent + rte_eth_tx_burst(port, transmit->queue,

@@ -4,6 +4,7 @@
 #include "dataplane/worker/launder.h"
 
 #include "dataplane/port/buffer.h"
+#include "dataplane/port/scrub.h"
 #include "dataplane/worker/worker_machine.h"
 
 #include <rte_cycles.h>
@@ -34,24 +35,34 @@ static void reclaim(struct worker *worker)
 			(void)rte_eth_tx_burst(port, machine->transmit[port].queue, NULL, 0);
 			(void)rte_eth_tx_done_cleanup(port, machine->transmit[port].queue, 0);
 		}
-	struct rte_mempool_cache *cache = rte_mempool_default_cache(worker->pool, rte_lcore_id());
+	struct rte_mempool *store = scrub_store(worker->pool);
+	struct rte_mempool_cache *cache = rte_mempool_default_cache(store, rte_lcore_id());
 	if (cache)
-		rte_mempool_cache_flush(cache, worker->pool);
+		rte_mempool_cache_flush(cache, store);
 }
 
 static void pool_batch(struct worker *worker, struct launder *launder)
 {
+	struct rte_mempool *store = scrub_store(worker->pool);
 	void *mbufs[LAUNDER_BATCH];
 	unsigned count = launder->left < LAUNDER_BATCH ? launder->left : LAUNDER_BATCH;
-	if (rte_mempool_generic_get(worker->pool, mbufs, count, NULL) != 0) {
+	if (rte_mempool_generic_get(store, mbufs, count, NULL) != 0) {
 		launder->left = 0;
 		return;
 	}
 	for (unsigned i = 0; i < count; i++)
 		buffer_wipe(mbufs[i]);
-	rte_mempool_generic_put(worker->pool, mbufs, count, NULL);
+	rte_mempool_generic_put(store, mbufs, count, NULL);
 	launder->left -= count;
 	worker->stats.event[EVENT_laundered_buffers] += count;
+}
+
+static bool cards_keep_buffers(const struct worker_machine *machine)
+{
+	for (uint16_t port = 0; port < machine->port_count; port++)
+		if (machine->transmit[port].own && machine->transmit[port].keeps)
+			return true;
+	return false;
 }
 
 static void begin_walk(struct worker *worker, struct launder *launder)
@@ -59,6 +70,9 @@ static void begin_walk(struct worker *worker, struct launder *launder)
 	launder->walks++;
 	reclaim(worker);
 	launder->left = rte_mempool_avail_count(worker->pool);
+	// At the first walk, a card may still be sending.
+	if (launder->walks > 1 && cards_keep_buffers(worker->machine))
+		launder->sent = scrub_sent(worker->pool, NULL, worker->id);
 	launder_stack();
 	for (unsigned i = 0; i < worker->machine->queue_count; i++)
 		packet_ring_begin(&worker->machine->queues[i].packet_ring);
@@ -70,15 +84,12 @@ void launder_idle(struct worker *worker, uint64_t now)
 	struct launder *launder = &machine->launder;
 	uint64_t hz = rte_get_tsc_hz(), *count = &worker->stats.event[EVENT_laundered_buffers];
 	bool silent = now - launder->last_packet > hz;
-	if (now < launder->next_frames)
-		return;
-	launder->next_frames = now + hz / 1000000 * LAUNDER_FRAMES_US;
-	for (unsigned i = 0; i < machine->queue_count; i++)
-		*count += umem_launder(&machine->queues[i].umem, silent);
 	if (now < launder->next)
 		return;
 	launder->next = now + hz / 1000000 * LAUNDER_INTERVAL_US;
-	if (launder->left == 0 && launder->walks < LAUNDER_WALKS &&
+	if (launder->sent)
+		launder->sent = scrub_sent(worker->pool, launder->sent, worker->id);
+	if (launder->left == 0 && !launder->sent && launder->walks < LAUNDER_WALKS &&
 		now - launder->last_packet >= hz / 1000 * walk_after_ms[launder->walks])
 		begin_walk(worker, launder);
 	for (unsigned i = 0; launder->walks && i < machine->queue_count; i++)

@@ -7,7 +7,7 @@
 // How that comes round to every buffer: the pool is a FIFO ring behind per-lcore caches. Going
 // idle, a worker first has its drivers give back what they have sent and empties its own cache into
 // the ring; then one walk over as many buffers as lie in the ring has met all of them. What drivers
-// keep back is umem.h's (frames waiting in the AF_XDP fill ring). Frames still on their way out
+// keep back was scrubbed when it was freed (port/scrub.h). Frames still on their way out
 // when a walk begins are met by the later ones: there are three, ever longer after the last packet.
 //
 // The worker's stack below its loop carries addresses too (parsed headers, keys); it is zeroed when
@@ -18,6 +18,7 @@
 #pragma once
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 struct worker;
@@ -25,9 +26,6 @@ struct worker;
 enum {
 	LAUNDER_BATCH = 32,
 	LAUNDER_INTERVAL_US = 1000,
-	// Between batches of an AF_XDP socket's frames: a worker that is without packets for a
-	// moment only, because others have the core, does not spend it on them.
-	LAUNDER_FRAMES_US = 20,
 	LAUNDER_WALKS = 3,
 	// Deeper than any call chain here or in the drivers reaches: the deepest frame is the
 	// AF_XDP driver's receive function with 16 KiB.
@@ -37,8 +35,8 @@ enum {
 struct launder {
 	uint64_t last_packet; // TSC
 	uint64_t next;        // TSC of the next batch
-	uint64_t next_frames; // TSC of the next batch of AF_XDP frames
 	uint32_t left;        // buffers until the walk is round
+	const void *sent;     // how far the search for buffers that cards keep is; NULL: none runs
 	uint8_t walks;        // since the last packet
 };
 
@@ -47,12 +45,13 @@ static inline void launder_dirty(struct launder *launder, uint64_t now)
 {
 	launder->last_packet = now;
 	launder->walks = 0;
+	launder->sent = NULL;
 }
 
 // All walks after the last packet are done.
 static inline bool launder_done(const struct launder *launder)
 {
-	return launder->left == 0 && launder->walks == LAUNDER_WALKS;
+	return launder->left == 0 && !launder->sent && launder->walks == LAUNDER_WALKS;
 }
 
 // A turn without.

@@ -6,6 +6,7 @@
 // lock, and reads the TSC once, plus once per received burst. Nothing here waits for anybody.
 
 #include "dataplane/port/memif_ring.h"
+#include "dataplane/port/scrub.h"
 #include "dataplane/stage/expiry.h"
 #include "dataplane/stage/pipeline.h"
 #include "dataplane/stage/worker.h"
@@ -62,6 +63,8 @@ static unsigned receive(struct worker *worker, struct machine_queue *queue, uint
 		return 0;
 	unsigned received = count;
 	worker->machine->received += count;
+	if (worker->machine->scrubs)
+		scrub_note(mbufs, count);
 	if (queue->vlan_reported)
 		count = restore_tags(worker, mbufs, count);
 	uint64_t after = rte_rdtsc();

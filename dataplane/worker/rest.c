@@ -179,8 +179,8 @@ bool rest_gather(struct worker *worker, uint64_t now, uint64_t waited)
 		gather_length(&rest->gather, now, machine->received + machine->handed_in_count);
 	if (length <= 2 * waited)
 		return false;
-	// More packets a nap would overwrite frames faster than they are wiped.
-	if (length <= UMEM_BATCH * rest->gather.gap)
+	// More packets a nap would overwrite buffers faster than they are wiped.
+	if (length <= LAUNDER_BATCH * rest->gather.gap)
 		launder_idle(worker, now);
 	let_gather(machine, now, length - waited);
 	rest->empty_turns = 1;

@@ -13,7 +13,6 @@
 #pragma once
 
 #include "dataplane/port/packet_ring.h"
-#include "dataplane/port/umem.h"
 #include "dataplane/port/wake.h"
 #include "dataplane/stage/burst.h"
 #include "dataplane/stage/worker.h"
@@ -45,13 +44,13 @@ struct machine_queue {
 	bool memif;         // fetched ahead, see port/memif_ring.h
 	uint16_t sends_to;  // the port that its last packets left by
 	struct wake wake;
-	struct umem umem;               // the AF_XDP socket's rings; absent for other drivers
-	struct packet_ring packet_ring; // the AF_PACKET socket's
+	struct packet_ring packet_ring; // of an AF_PACKET socket; absent for other drivers
 };
 
 struct machine_transmit {
 	bool own; // `queue` is ours; otherwise `owner` transmits for us
 	bool memif;
+	bool keeps; // the driver keeps buffers that it has sent: pci
 	uint16_t queue;
 	uint16_t owner;
 	uint16_t count;
@@ -62,6 +61,7 @@ struct worker_machine {
 	struct doorbell *main;    // rung after something was queued for the main lcore
 	const _Atomic bool *stop; // main: rw; ends worker_run
 	bool kernel_door;      // main: rw before it runs; the kernel takes IP packets (API_NO_PORT)
+	bool scrubs;           // main: rw before it runs; the pool does (port/scrub.h)
 	unsigned worker_count; // of all workers; main: rw before it runs
 	unsigned queue_count;
 	struct machine_queue queues[MACHINE_QUEUES_MAX];

@@ -81,6 +81,22 @@ static void set_defaults(struct config *config)
 }
 
 // complete: all that has to be there is, and nothing contradicts something else.
+static void derive_defaults(struct config *config)
+{
+	if (config->dataplane.allocations == 0)
+		config->dataplane.allocations = (config->dataplane.mappings + 3) / 4;
+}
+
+struct config *config_usual(void)
+{
+	struct config *config = calloc(1, sizeof(*config));
+	if (config != NULL) {
+		set_defaults(config);
+		derive_defaults(config);
+	}
+	return config;
+}
+
 static int parse_text(const char *text, size_t length, const char *name, bool complete,
 	struct config **out, char error[static CONFIG_ERROR_SIZE])
 {
@@ -102,8 +118,7 @@ static int parse_text(const char *text, size_t length, const char *name, bool co
 	config_read_text(&parser, text, length);
 	if (parser.failure == 0 && complete)
 		config_check(&parser);
-	if (parser.config->dataplane.allocations == 0)
-		parser.config->dataplane.allocations = (parser.config->dataplane.mappings + 3) / 4;
+	derive_defaults(parser.config);
 	if (parser.failure != 0) {
 		config_free(parser.config);
 		return parser.failure;

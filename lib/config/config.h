@@ -315,6 +315,8 @@ int config_parse(const char *text, const char *name, struct config **out,
 // The same of any bytes: UTF-16, too, as config_load takes it.
 int config_parse_bytes(const char *text, size_t length, const char *name, struct config **out,
 	char error[static CONFIG_ERROR_SIZE]);
+// Makes a configuration of defaults alone, without ports and addresses. NULL: out of memory.
+struct config *config_usual(void);
 // Wipes secrets, then frees. NULL is fine.
 void config_free(struct config *config);
 

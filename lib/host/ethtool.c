@@ -37,6 +37,7 @@ static void read_queues(struct interface_facts *out)
 	out->tx_queues = answer.tx_count;
 	out->combined_queues = answer.combined_count;
 	out->combined_queues_max = answer.max_combined;
+	out->tx_queues_max = answer.max_tx;
 }
 
 // ---- features: the kernel has names for them, whose places in the list differ by kernel ----
@@ -72,18 +73,54 @@ static void read_features(struct interface_facts *out)
 			.cmd = ETHTOOL_GSTRINGS, .string_set = ETH_SS_FEATURES, .len = count};
 		*values = (struct ethtool_gfeatures){.cmd = ETHTOOL_GFEATURES, .size = blocks};
 		if (ethtool_ask(out->name, names) == 0 && names->len <= count &&
-			ethtool_ask(out->name, values) == 0 && is_active(values, names, "rx-gro")) {
+			ethtool_ask(out->name, values) == 0) {
+			const bool gro = is_active(values, names, "rx-gro");
 			out->rx_udp_gro_forwarding =
-				is_active(values, names, "rx-udp-gro-forwarding");
-			out->rx_gro_list = is_active(values, names, "rx-gro-list");
+				gro && is_active(values, names, "rx-udp-gro-forwarding");
+			out->rx_gro_list = gro && is_active(values, names, "rx-gro-list");
+			out->rx_lro = is_active(values, names, "rx-lro");
+			out->rx_gro_hw = is_active(values, names, "rx-gro-hw");
 		}
 	}
 	free(names);
 	free(values);
 }
 
+// ---- drivers ----
+
+// Reads the features that a virtio card has agreed on with its host: a digit for each bit.
+static bool has_fixed_offloads(const char *name)
+{
+	enum { CTRL_GUEST_OFFLOADS = 2, BITS = 64 };
+	// GUEST_ of the specification: CSUM, TSO4, TSO6, ECN, UFO, USO4, USO6.
+	static const unsigned offloads[] = {1, 7, 8, 9, 10, 54, 55};
+	char path[64], bits[BITS + 1] = "";
+	snprintf(path, sizeof(path), "/sys/class/net/%s/device/features", name);
+	FILE *file = fopen(path, "re");
+	if (!file)
+		return false;
+	const bool whole = fread(bits, 1, BITS, file) == BITS;
+	fclose(file);
+	bool any = false;
+	for (size_t i = 0; i < sizeof(offloads) / sizeof(*offloads); i++)
+		any |= bits[offloads[i]] == '1';
+	return whole && any && bits[CTRL_GUEST_OFFLOADS] != '1';
+}
+
+static void read_driver(const char *name, char driver[static INTERFACE_DRIVER_SIZE])
+{
+	struct ethtool_drvinfo info = {.cmd = ETHTOOL_GDRVINFO};
+	snprintf(driver, INTERFACE_DRIVER_SIZE, "%.*s", INTERFACE_DRIVER_SIZE - 1,
+		ethtool_ask(name, &info) == 0 ? info.driver : "");
+}
+
 void ethtool_read(struct interface_facts *out)
 {
+	read_driver(out->name, out->driver);
+	if (out->master[0])
+		read_driver(out->master, out->master_driver);
+	out->fixed_offloads =
+		strcmp(out->driver, "virtio_net") == 0 && has_fixed_offloads(out->name);
 	read_queues(out);
 	read_features(out);
 }

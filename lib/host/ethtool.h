@@ -8,5 +8,6 @@
 // driver does not tell.
 int ethtool_ask(const char *name, void *command);
 
-// Fills the queues and features of out, whose name is set. What the driver does not tell stays 0.
+// Fills the drivers, queues and features of out, whose name and master are set. What the driver
+// does not tell stays 0.
 void ethtool_read(struct interface_facts *out);

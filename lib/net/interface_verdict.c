@@ -107,6 +107,11 @@ static void judge_member(const struct interface_facts *facts, enum interface_use
 			"it is a port of an Open vSwitch bridge; name the bridge's own interface, "
 			"which "
 			"has the addresses and routes");
+	else if (facts->master[0] && strcmp(facts->master_driver, "hv_netvsc") == 0)
+		judge(verdict, INTERFACE_REFUSED,
+			"it is the virtual function of %s, which has the addresses and routes; set "
+			"port = af_packet:%s",
+			facts->master, facts->master);
 }
 
 static void judge_mtu(const struct interface_facts *facts, enum interface_use use,
@@ -131,6 +136,15 @@ unsigned interface_receive_queues(const struct interface_facts *facts)
 	return queues ? queues : 1;
 }
 
+static void command_queues(
+	const struct interface_facts *facts, unsigned count, struct interface_verdict *verdict)
+{
+	if (facts->combined_queues > 0)
+		command(verdict, "ethtool -L %s combined %u", facts->name, count);
+	else
+		command(verdict, "ethtool -L %s rx %u tx %u", facts->name, count, count);
+}
+
 // An AF_XDP socket receives from one queue and sends by the queue of the same number, whether the
 // card calls them combined or has as many of each.
 static void judge_queues(
@@ -148,6 +162,12 @@ static void judge_queues(
 		judge(verdict, INTERFACE_REFUSED,
 			"queues=%u, but the interface has %u; see \"ethtool -l %s\"", wanted, there,
 			facts->name);
+	if (there > INTERFACE_XDP_QUEUES_MAX) {
+		command_queues(facts, INTERFACE_XDP_QUEUES_MAX, verdict);
+		judge(verdict, INTERFACE_REFUSED,
+			"it has %u queues, and af_xdp serves up to %d; run \"%s\"", there,
+			INTERFACE_XDP_QUEUES_MAX, verdict->command);
+	}
 	if (facts->rx_queues > 0 && facts->combined_queues > 0)
 		command(verdict, "ethtool -L %s rx 0 tx 0", facts->name);
 	else if (facts->rx_queues > facts->tx_queues)
@@ -162,10 +182,7 @@ static void judge_queues(
 					       : facts->rx_queues - facts->tx_queues,
 			verdict->command, facts->name);
 	if (wanted > 0 && wanted < there) {
-		if (facts->combined_queues > 0)
-			command(verdict, "ethtool -L %s combined %u", facts->name, wanted);
-		else
-			command(verdict, "ethtool -L %s rx %u tx %u", facts->name, wanted, wanted);
+		command_queues(facts, wanted, verdict);
 		judge(verdict, INTERFACE_REFUSED,
 			"queues=%u, but the interface spreads packets over %u; set them alike with "
 			"\"%s\"",
@@ -203,5 +220,75 @@ struct interface_verdict interface_verdict(
 	}
 	if (use == INTERFACE_AF_PACKET)
 		judge_merging(facts, &verdict);
+	return verdict;
+}
+
+bool interface_is_card(const struct interface_facts *facts)
+{
+	return facts->kind[0] == 0;
+}
+
+// ---- what drivers ask of XDP ----
+
+enum { GVE_MTU_MAX = 2032 }; // a buffer of 2 KiB, less the Ethernet header and a pad
+
+static void refuse_xdp(
+	const struct interface_facts *facts, const char *why, struct interface_verdict *verdict)
+{
+	if (verdict->command[0])
+		judge(verdict, INTERFACE_REFUSED,
+			"%s refuses XDP %s; run \"%s\", or set port = af_packet:%s", facts->driver,
+			why, verdict->command, facts->name);
+	else
+		judge(verdict, INTERFACE_REFUSED, "%s refuses XDP %s; set port = af_packet:%s",
+			facts->driver, why, facts->name);
+}
+
+// Checks that there is a transmit queue for XDP beside each one that is in use.
+static void doubt_queues(
+	const struct interface_facts *facts, unsigned most, struct interface_verdict *verdict)
+{
+	if (most == 0 || 2 * (facts->combined_queues + facts->tx_queues) <= most)
+		return;
+	if (most >= 2)
+		command_queues(facts, most / 2, verdict);
+	refuse_xdp(facts, "with more than half of its queues in use", verdict);
+}
+
+static void doubt_merging(
+	const struct interface_facts *facts, bool gro_hw, struct interface_verdict *verdict)
+{
+	if (!facts->rx_lro && !gro_hw)
+		return;
+	command(verdict, "ethtool -K %s %s off", facts->name, facts->rx_lro ? "lro" : "rx-gro-hw");
+	refuse_xdp(facts, "while the card merges packets", verdict);
+}
+
+struct interface_verdict interface_xdp_doubt(const struct interface_facts *facts)
+{
+	struct interface_verdict verdict = {0};
+
+	if (strcmp(facts->driver, "ena") == 0) {
+		doubt_queues(facts, facts->combined_queues_max, &verdict);
+	} else if (strcmp(facts->driver, "gve") == 0) {
+		if (facts->mtu > GVE_MTU_MAX) {
+			command(&verdict, "ip link set %s mtu 1500", facts->name);
+			refuse_xdp(facts, "with this MTU", &verdict);
+		}
+		doubt_queues(facts, facts->tx_queues_max, &verdict);
+		doubt_merging(facts, facts->rx_gro_hw, &verdict);
+	} else if (strcmp(facts->driver, "hv_netvsc") == 0) {
+		// The program would run on the virtual function, where no socket takes its packets.
+		// The host may add that function at any time.
+		if (facts->rx_lro)
+			refuse_xdp(facts, "with LRO", &verdict);
+		judge(&verdict, INTERFACE_WARNING,
+			"with accelerated networking, hv_netvsc gets packets by a virtual "
+			"function, "
+			"and af_xdp gets none of those; set port = af_packet:%s",
+			facts->name);
+	} else if (facts->fixed_offloads) {
+		refuse_xdp(facts, "because the host's offloads cannot be switched off", &verdict);
+	}
 	return verdict;
 }

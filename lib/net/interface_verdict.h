@@ -8,10 +8,12 @@
 
 enum {
 	INTERFACE_NAME_SIZE = 16, // IFNAMSIZ, also of a kind's name
+	INTERFACE_DRIVER_SIZE = 32,
 	INTERFACE_TEXT_SIZE = 384,
 	INTERFACE_COMMAND_SIZE = 128,
 	// A frame of an AF_XDP port lies in one page, behind the headers of its buffer.
 	INTERFACE_XDP_MTU_MAX = 3400,
+	INTERFACE_XDP_QUEUES_MAX = 64,
 	INTERFACE_PACKET_MTU_MAX = 65000, // of an AF_PACKET port: a buffer has 16 bits of length
 };
 
@@ -32,11 +34,15 @@ struct interface_facts {
 	char kind[INTERFACE_NAME_SIZE];   // IFLA_INFO_KIND: "bond", "veth"; "" for a card
 	char master[INTERFACE_NAME_SIZE]; // IFLA_MASTER's name; "": none
 	char master_kind[INTERFACE_NAME_SIZE]; // the master's IFLA_INFO_KIND
+	char master_driver[INTERFACE_DRIVER_SIZE];
 	// Of ETHTOOL_GCHANNELS, as they are now. All 0: the driver does not say, so there is one.
-	unsigned rx_queues, tx_queues, combined_queues, combined_queues_max;
+	unsigned rx_queues, tx_queues, combined_queues, combined_queues_max, tx_queues_max;
 	// Features by which the kernel merges datagrams before an AF_PACKET socket sees them. They
 	// do so only while generic-receive-offload is on, too.
 	bool rx_udp_gro_forwarding, rx_gro_list;
+	char driver[INTERFACE_DRIVER_SIZE];
+	bool rx_lro, rx_gro_hw; // the card merges packets
+	bool fixed_offloads;    // virtio: the host merges them or leaves checksums, and cannot stop
 };
 
 enum interface_judgement {
@@ -56,6 +62,14 @@ struct interface_verdict {
 // The gravest finding. queues: as configured for the port, 0: as many as there are.
 struct interface_verdict interface_verdict(
 	const struct interface_facts *facts, enum interface_use use, unsigned queues);
+
+// Predicts from the drivers' sources if XDP will fail as the interface is set. INTERFACE_REFUSED:
+// the driver refuses the program, unless it is too old to have XDP of its own. INTERFACE_WARNING:
+// packets may pass it by. The kernel has the last word, so the dataplane tries in any case.
+struct interface_verdict interface_xdp_doubt(const struct interface_facts *facts);
+
+// Tells if a driver of hardware, real or emulated, is behind the interface.
+bool interface_is_card(const struct interface_facts *facts);
 
 // Queues that the interface spreads received packets over: at least 1.
 unsigned interface_receive_queues(const struct interface_facts *facts);

@@ -34,7 +34,7 @@ struct rte_mempool *af_xdp_begin(unsigned core)
 	// The driver registers less memory than a pool of DPDK's own has, whose buffers begin with
 	// a page each. Those behind it could not be sent.
 	struct rte_mempool *pool;
-	int result = pool_create(POOL_SIZE, RTE_MBUF_DEFAULT_BUF_SIZE, false, true, &pool);
+	int result = pool_create(POOL_SIZE, RTE_MBUF_DEFAULT_BUF_SIZE, POOL_ONE_PIECE, &pool);
 	if (result != 0)
 		fail("buffers", strerror(-result));
 	return pool;

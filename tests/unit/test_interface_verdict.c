@@ -178,10 +178,59 @@ static void an_interface_that_is_down_is_named_only_when_it_would_serve(void **s
 	expect_both(&facts, INTERFACE_REFUSED, "no Ethernet frames", "");
 }
 
+static void expect_doubt(const struct interface_facts *facts, enum interface_judgement judgement,
+	const char *command)
+{
+	struct interface_verdict doubt = interface_xdp_doubt(facts);
+
+	assert_int_equal(doubt.judgement, judgement);
+	assert_string_equal(doubt.command, command);
+	if (judgement != INTERFACE_FINE)
+		assert_non_null(strstr(doubt.text, "port = af_packet:eth0"));
+}
+
+// The conditions are those of ena_xdp_allowed, gve_verify_xdp_configuration, netvsc_xdp_set and
+// virtnet_xdp_set in Linux.
+static void drivers_of_clouds(void **state)
+{
+	(void)state;
+	struct interface_facts ena = {
+		CARD, .driver = "ena", .combined_queues = 3, .combined_queues_max = 5};
+	expect_doubt(&ena, INTERFACE_REFUSED, "ethtool -L eth0 combined 2");
+	ena.combined_queues = 2;
+	expect_doubt(&ena, INTERFACE_FINE, "");
+	ena.combined_queues = ena.combined_queues_max = 1;
+	expect_doubt(&ena, INTERFACE_REFUSED, "");
+
+	struct interface_facts gve = {CARD, .driver = "gve", .rx_queues = 4, .tx_queues = 4,
+		.tx_queues_max = 4, .rx_gro_hw = true};
+	expect_doubt(&gve, INTERFACE_REFUSED, "ethtool -L eth0 rx 2 tx 2");
+	gve.rx_queues = gve.tx_queues = 2;
+	expect_doubt(&gve, INTERFACE_REFUSED, "ethtool -K eth0 rx-gro-hw off");
+	gve.rx_gro_hw = false;
+	expect_doubt(&gve, INTERFACE_FINE, "");
+	gve.mtu = 3000;
+	expect_doubt(&gve, INTERFACE_REFUSED, "ip link set eth0 mtu 1500");
+
+	struct interface_facts netvsc = {CARD, .driver = "hv_netvsc", .rx_lro = true};
+	expect_doubt(&netvsc, INTERFACE_REFUSED, "");
+	netvsc.rx_lro = false;
+	expect_doubt(&netvsc, INTERFACE_WARNING, "");
+	const struct interface_facts function = {
+		CARD, .master = "eth1", .master_driver = "hv_netvsc"};
+	expect_both(&function, INTERFACE_REFUSED, "port = af_packet:eth1", "");
+
+	struct interface_facts virtio = {CARD, .driver = "virtio_net", .rx_gro_hw = true};
+	expect_doubt(&virtio, INTERFACE_FINE, ""); // the driver switches it off
+	virtio.fixed_offloads = true;
+	expect_doubt(&virtio, INTERFACE_REFUSED, "");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(ordinary_interfaces_are_fine),
+		cmocka_unit_test(drivers_of_clouds),
 		cmocka_unit_test(an_interface_without_ethernet_frames_is_refused),
 		cmocka_unit_test(a_bond_is_served_by_af_packet_only),
 		cmocka_unit_test(a_member_is_refused_and_its_master_named),

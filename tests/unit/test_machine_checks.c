@@ -213,6 +213,47 @@ static void a_firewall_that_does_not_see_the_relay(void **state)
 		"");
 }
 
+static void memory_that_does_not_hold_the_buffers(void **state)
+{
+	(void)state;
+	struct interface_facts *facts = &machine_add("eth0", "")->facts;
+	machine_add_address("185.1.1.1", "eth0", "eth0");
+	facts->combined_queues = 32;
+	expect(say("port = af_xdp:eth0\n", "listen = 185.1.1.1\n"), '3', "memory = 512, but",
+		"set [dataplane] memory = ");
+	expect(say("port = af_xdp:eth0\nmemory = 704\n", "listen = 185.1.1.1\n"), '4',
+		"drivers have to copy", "set [dataplane] memory = ");
+	strcpy(facts->kind, "veth"); // which copies in any case
+	assert_string_equal(say("port = af_xdp:eth0\nmemory = 704\n", "listen = 185.1.1.1\n"), "");
+}
+
+static void drivers_that_will_not_serve_af_xdp(void **state)
+{
+	(void)state;
+	struct interface_facts *facts = &machine_add("eth0", "")->facts;
+	machine_add_address("185.1.1.1", "eth0", "eth0");
+	strcpy(facts->driver, "hv_netvsc");
+	assert_string_equal(say("port = af_xdp:eth0\n", "listen = 185.1.1.1\n"), "");
+	facts->rx_lro = true;
+	expect(say("port = af_xdp:eth0\n", "listen = 185.1.1.1\n"), '3', "LRO", "af_packet:eth0");
+	facts->rx_lro = false;
+	machine_add("enP1s1", "")->master = facts->index;
+	expect(say("port = af_xdp:eth0\n", "listen = 185.1.1.1\n"), '3', "virtual function",
+		"af_packet:eth0");
+	assert_string_equal(say("port = af_packet:eth0\n", "listen = 185.1.1.1\n"), "");
+}
+
+static void a_federation_on_a_cpu_without_clmul(void **state)
+{
+	(void)state;
+	machine_add("eth0", "");
+	machine_add_address("185.1.1.1", "eth0", "eth0");
+	machine.lacks_clmul = true;
+	assert_string_equal(say("port = af_xdp:eth0\n", "listen = 185.1.1.1\n"), "");
+	expect(say("port = af_xdp:eth0\n", "listen = 185.1.1.1\n[federation]\nmode = closed\n"),
+		'4', "PCLMULQDQ", "CPU type");
+}
+
 int main(void)
 {
 #define ON_A_MACHINE(test) cmocka_unit_test_setup(test, machine_begin)
@@ -227,6 +268,9 @@ int main(void)
 		ON_A_MACHINE(another_server_on_the_relays_ports),
 		ON_A_MACHINE(ports_that_the_hosts_own_connections_may_take),
 		ON_A_MACHINE(memory_and_cpus_that_are_not_there),
+		ON_A_MACHINE(memory_that_does_not_hold_the_buffers),
+		ON_A_MACHINE(drivers_that_will_not_serve_af_xdp),
+		ON_A_MACHINE(a_federation_on_a_cpu_without_clmul),
 		ON_A_MACHINE(a_firewall_that_does_not_see_the_relay),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -61,6 +61,12 @@ static void assert_listens(const char *first, const char *second)
 	assert_true(net_address_equal(&config->address.listen[second ? 1 : 0], &address));
 }
 
+static void assert_lacks(enum proposal_lack ipv4, enum proposal_lack ipv6)
+{
+	assert_int_equal(proposal_lacks_external(&machine, &wish, NET_IPV4), ipv4);
+	assert_int_equal(proposal_lacks_external(&machine, &wish, NET_IPV6), ipv6);
+}
+
 static void assert_refused(const char *why)
 {
 	char error[PROPOSAL_ERROR_SIZE], *unused;
@@ -76,7 +82,7 @@ static void assert_refused(const char *why)
 static void a_server_with_public_addresses(void **state)
 {
 	(void)state;
-	strcpy(machine_add("eth0", "")->driver, "virtio_net");
+	strcpy(machine_add("eth0", "")->facts.driver, "virtio_net");
 	facts_interfaces[0].facts.combined_queues = 2;
 	machine_add_address("185.1.1.1", "eth0", "eth0");
 	machine_add_address("2a00:b10c::1", "eth0", "eth0");
@@ -94,7 +100,7 @@ static void a_server_with_public_addresses(void **state)
 	assert_int_equal(config->dataplane.workers, 2);
 	assert_string_equal(config->node.name, "edge-1");
 	assert_string_equal(config->turn.secrets[0], wish.secret);
-	assert_false(proposal_lacks_external(&machine, &wish));
+	assert_lacks(PROPOSAL_LACKS_NOTHING, PROPOSAL_LACKS_NOTHING);
 	// A reason for each line that sets something.
 	bool reason = false;
 	for (char *line = strtok(text, "\n"); line; line = strtok(NULL, "\n")) {
@@ -133,13 +139,90 @@ static void a_cloud_machine_behind_one_to_one_nat(void **state)
 	machine_add("ens5", "");
 	machine_add_address("10.0.0.5", "ens5", "ens5");
 	machine_add_address("10.0.0.6", "ens5", "ens5");
-	assert_true(proposal_lacks_external(&machine, &wish));
+	assert_lacks(PROPOSAL_LACKS_ALL, PROPOSAL_LACKS_NOTHING);
 	wish.external[0] = address_of("185.1.1.1");
-	assert_false(proposal_lacks_external(&machine, &wish));
+	assert_lacks(PROPOSAL_LACKS_NOTHING, PROPOSAL_LACKS_NOTHING);
 	propose();
 	assert_no_warning();
 	assert_listens("10.0.0.5", NULL);
 	assert_true(net_address_equal(&config->address.external[0], &wish.external[0]));
+}
+
+static void a_cloud_machine_with_public_ipv6(void **state)
+{
+	(void)state;
+	machine_add("ens5", "");
+	machine_add_address("172.31.5.9", "ens5", "ens5");
+	machine_add_address("2a00:b10c::1", "ens5", "ens5");
+	assert_lacks(PROPOSAL_LACKS_FAMILY, PROPOSAL_LACKS_NOTHING);
+	wish.external[0] = address_of("185.1.1.1");
+	assert_lacks(PROPOSAL_LACKS_NOTHING, PROPOSAL_LACKS_NOTHING);
+	propose();
+	assert_no_warning();
+	assert_listens("2a00:b10c::1", "172.31.5.9");
+}
+
+static void local_ipv6_without_a_way_out_is_not_asked_for(void **state)
+{
+	(void)state;
+	machine_add("eth0", "");
+	machine_add_address("185.1.1.1", "eth0", "eth0");
+	machine_add_address("fd00::1", "eth0", "none");
+	assert_lacks(PROPOSAL_LACKS_NOTHING, PROPOSAL_LACKS_NOTHING);
+}
+
+static void drivers_that_refuse_xdp_get_af_packet(void **state)
+{
+	(void)state;
+	struct interface_facts *facts = &machine_add("eth0", "")->facts;
+	machine_add_address("185.1.1.1", "eth0", "eth0");
+	strcpy(facts->driver, "ena");
+	facts->combined_queues = facts->combined_queues_max = 4;
+	propose();
+	assert_no_warning();
+	assert_int_equal(config->dataplane.ports[0].type, CONFIG_PORT_AF_PACKET);
+	assert_non_null(strstr(text, "ethtool -L eth0 combined 2"));
+	facts->combined_queues = 2;
+	propose();
+	assert_int_equal(config->dataplane.ports[0].type, CONFIG_PORT_AF_XDP);
+	strcpy(facts->driver, "hv_netvsc");
+	propose();
+	assert_int_equal(config->dataplane.ports[0].type, CONFIG_PORT_AF_PACKET);
+}
+
+// test_footprint.c shows that the dataplane's tables and buffers fit into ample_mib.
+static void memory_fits_any_cpus_queues_and_mtu(void **state)
+{
+	(void)state;
+	static const unsigned counts[] = {1, 2, 3, 8, 16, 17, 32, 64, 65, 128};
+	static const uint32_t mtus[] = {1280, 1460, 1500, 3400, 3401, 9001, 65000};
+	struct interface_facts *facts = &machine_add("eth0", "")->facts;
+	machine_add_address("185.1.1.1", "eth0", "eth0");
+	machine.memory_mib = 16384;
+	for (unsigned c = 0; c < sizeof(counts) / sizeof(*counts); c++)
+		for (unsigned q = 0; q < sizeof(counts) / sizeof(*counts); q++)
+			for (unsigned m = 0; m < sizeof(mtus) / sizeof(*mtus); m++) {
+				machine.cpus = counts[c];
+				facts->combined_queues = facts->combined_queues_max = counts[q];
+				facts->mtu = mtus[m];
+				propose();
+				assert_no_warning();
+				assert_true(config->dataplane.memory >=
+					    machine_footprint(&machine, config).ample_mib);
+				assert_int_equal(config->dataplane.ports[0].type,
+					counts[q] <= 64 && mtus[m] <= 3400 ? CONFIG_PORT_AF_XDP
+									   : CONFIG_PORT_AF_PACKET);
+			}
+}
+
+static void a_cpu_without_clmul_is_named(void **state)
+{
+	(void)state;
+	machine_add("eth0", "");
+	machine_add_address("185.1.1.1", "eth0", "eth0");
+	machine.lacks_clmul = true;
+	propose();
+	assert_non_null(strstr(text, "PCLMULQDQ"));
 }
 
 static void a_network_of_its_own(void **state)
@@ -297,6 +380,11 @@ int main(void)
 		ON_A_MACHINE(a_server_with_public_addresses),
 		ON_A_MACHINE(a_second_uplink_in_reserve),
 		ON_A_MACHINE(a_cloud_machine_behind_one_to_one_nat),
+		ON_A_MACHINE(a_cloud_machine_with_public_ipv6),
+		ON_A_MACHINE(local_ipv6_without_a_way_out_is_not_asked_for),
+		ON_A_MACHINE(drivers_that_refuse_xdp_get_af_packet),
+		ON_A_MACHINE(memory_fits_any_cpus_queues_and_mtu),
+		ON_A_MACHINE(a_cpu_without_clmul_is_named),
 		ON_A_MACHINE(a_network_of_its_own),
 		ON_A_MACHINE(what_af_xdp_cannot_serve_gets_af_packet),
 		ON_A_MACHINE(what_nothing_can_serve_is_said),

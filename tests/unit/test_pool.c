@@ -1,43 +1,193 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The pool of packet buffers: what an AF_XDP port asks of it (server/pool.h). Its driver registers
-// the buffers' number times their size with the kernel. A port that gets buffers from behind that
-// loses what it sends, and after some thousand packets receives no more.
+// The pool of packet buffers, as an AF_XDP socket uses it. A driver without copies is played after
+// Linux's xsk_buff_pool.c: it takes frames out of the fill ring long before it receives into them,
+// and drops those that cross a page.
+#include "dataplane/port/scrub.h"
 #include "dataplane/server/pool.h"
+#include "dataplane/stage/burst.h"
+#include "lib/config/footprint.h"
 #include "tests/unit/dpdk_env.h"
 
-#include <rte_mbuf.h>
+#include <sodium.h>
 
 #include <setjmp.h>
 #include <stdarg.h>
 
 #include <cmocka.h>
 
-enum { COUNT = 5000 };
+enum { COUNT = 5000, PAGE = 4096, XDP_HEADROOM = 256, FRAMES = 3840, CARD_RING = 2048 };
 
-static void buffers_lie_side_by_side(void **state)
+static const uint16_t rooms[] = {2176, 2432, 3840};
+static void *buffers[COUNT];
+
+// Returns what the AF_XDP driver tells the kernel of a frame's size.
+static uint32_t chunk_of(const struct rte_mempool *pool)
 {
-	static const uint16_t rooms[] = {2176, 2432, 3648};
-	static void *buffers[COUNT];
+	return rte_mempool_calc_obj_size(pool->elt_size, pool->flags, NULL);
+}
+
+static bool is_clean(struct rte_mbuf *mbuf)
+{
+	return sodium_is_zero(rte_mbuf_to_priv(mbuf), (size_t)PACKET_PRIVATE_SIZE + mbuf->buf_len);
+}
+
+// The driver by itself registers the buffers' number times their size with the kernel.
+static void plain_buffers_lie_side_by_side(void **state)
+{
 	(void)state;
-	dpdk_env_start();
 	for (unsigned r = 0; r < sizeof(rooms) / sizeof(*rooms); r++) {
 		struct rte_mempool *pool;
-		assert_int_equal(pool_create(COUNT, rooms[r], false, true, &pool), 0);
-		uint32_t size = rte_mempool_calc_obj_size(pool->elt_size, pool->flags, NULL);
+		assert_int_equal(pool_create(COUNT, rooms[r], POOL_ONE_PIECE, &pool), 0);
 		uintptr_t begin = (uintptr_t)STAILQ_FIRST(&pool->mem_list)->addr;
 		assert_int_equal(pool->populated_size, COUNT);
 		assert_int_equal(rte_mempool_get_bulk(pool, buffers, COUNT), 0);
 		for (unsigned i = 0; i < COUNT; i++) {
 			uintptr_t at = (uintptr_t)buffers[i] - pool->header_size;
-			assert_in_range(at, begin, begin + (uintptr_t)(COUNT - 1) * size);
+			assert_in_range(at, begin, begin + (uintptr_t)(COUNT - 1) * chunk_of(pool));
 		}
 		rte_mempool_put_bulk(pool, buffers, COUNT);
 		rte_mempool_free(pool);
 	}
 }
 
+// xp_check_unaligned, where no two pages are neighbours for the card.
+static void the_kernel_takes_every_paged_buffer(void **state)
+{
+	(void)state;
+	for (unsigned r = 0; r < sizeof(rooms) / sizeof(*rooms); r++) {
+		struct rte_mempool *pool;
+		const unsigned flags = POOL_ONE_PIECE | POOL_SCRUBBED | POOL_PAGED;
+		assert_int_equal(pool_create(COUNT, rooms[r], flags, &pool), 0);
+		assert_true(scrub_is_paged(pool));
+		assert_int_equal(chunk_of(pool), FOOTPRINT_BUFFER_HEAD + rooms[r]);
+		const struct rte_mempool_memhdr *memory = STAILQ_FIRST(&pool->mem_list);
+		assert_int_equal(rte_mempool_avail_count(pool), COUNT);
+		assert_int_equal(rte_mempool_get_bulk(pool, buffers, COUNT), 0);
+		for (unsigned i = 0; i < COUNT; i++) {
+			uintptr_t at = (uintptr_t)buffers[i] - pool->header_size;
+			assert_true(at % PAGE + chunk_of(pool) <= PAGE);
+			assert_in_range(at, (uintptr_t)memory->addr,
+				(uintptr_t)memory->addr + memory->len - chunk_of(pool));
+		}
+		rte_mempool_put_bulk(pool, buffers, COUNT);
+		rte_mempool_free(pool);
+	}
+}
+
+// Writes a packet as a card does. Half of the packets are zeros but for their two ends.
+static void receive_into(struct rte_mbuf *mbuf)
+{
+	const uint16_t size = (uint16_t)(42 + randombytes_uniform(1473));
+	mbuf->data_off = RTE_PKTMBUF_HEADROOM + XDP_HEADROOM;
+	mbuf->pkt_len = mbuf->data_len = size;
+	uint8_t *packet = rte_pktmbuf_mtod(mbuf, uint8_t *);
+	memset(packet, randombytes_uniform(2) ? 0xAA : 0, size);
+	packet[0] = packet[size - 1] = 0xAA;
+	scrub_note(&mbuf, 1);
+}
+
+// Changes a packet as stages do: headers and trailers come and go, and answers are shorter.
+static void relay(struct rte_mbuf *mbuf)
+{
+	memset(rte_mbuf_to_priv(mbuf), 0xBB, PACKET_PRIVATE_SIZE);
+	for (unsigned steps = randombytes_uniform(4); steps > 0; steps--) {
+		const uint16_t more = (uint16_t)(1 + randombytes_uniform(90));
+		switch (randombytes_uniform(3)) {
+		case 0:
+			memset(rte_pktmbuf_prepend(mbuf, more), 0xCC, more);
+			break;
+		case 1:
+			memset(rte_pktmbuf_append(mbuf, more), 0xDD, more);
+			break;
+		default:
+			rte_pktmbuf_adj(
+				mbuf, (uint16_t)randombytes_uniform(mbuf->data_len / 2u + 1));
+			rte_pktmbuf_trim(mbuf, (uint16_t)randombytes_uniform(mbuf->data_len));
+			return;
+		}
+	}
+}
+
+// Traffic ends without an idle moment before. The frames that the kernel has then are clean, and
+// nothing has written to them.
+static void a_driver_gets_only_clean_buffers(void **state)
+{
+	(void)state;
+	static struct rte_mbuf *frames[FRAMES]; // the card's ring, then the fill ring
+	static const unsigned layouts[] = {POOL_SCRUBBED, POOL_SCRUBBED | POOL_PAGED};
+	for (unsigned l = 0; l < 2; l++) {
+		struct rte_mempool *pool;
+		assert_int_equal(pool_create(COUNT, rooms[0], layouts[l], &pool), 0);
+		assert_int_equal(rte_pktmbuf_alloc_bulk(pool, frames, FRAMES), 0);
+		for (unsigned n = 0; n < 5 * FRAMES; n++) {
+			struct rte_mbuf *mbuf = frames[n % FRAMES];
+			assert_true(is_clean(mbuf));
+			receive_into(mbuf);
+			frames[n % FRAMES] = rte_pktmbuf_alloc(pool);
+			relay(mbuf);
+			rte_pktmbuf_free(mbuf);
+		}
+		for (unsigned i = 0; i < FRAMES; i++) {
+			assert_true(is_clean(frames[i]));
+			if (i < CARD_RING) // the card receives, and has not told yet
+				memset(frames[i]->buf_addr, 0xEE, frames[i]->buf_len);
+		}
+		// A worker's walk over the free buffers meets none of the kernel's.
+		const unsigned free = rte_mempool_avail_count(pool);
+		assert_int_equal(free, COUNT - FRAMES);
+		assert_int_equal(rte_mempool_get_bulk(scrub_store(pool), buffers, free), 0);
+		for (unsigned i = 0; i < free; i++)
+			assert_true(is_clean(buffers[i]));
+		rte_mempool_free(pool);
+	}
+}
+
+static void a_buffer_without_a_note_is_scrubbed_whole(void **state)
+{
+	(void)state;
+	struct rte_mempool *pool;
+	assert_int_equal(pool_create(COUNT, rooms[0], POOL_SCRUBBED, &pool), 0);
+	struct rte_mbuf *mbuf = rte_pktmbuf_alloc(pool);
+	receive_into(mbuf);
+	rte_pktmbuf_free(mbuf);
+	assert_ptr_equal(rte_pktmbuf_alloc(pool), mbuf);
+	((uint8_t *)mbuf->buf_addr)[0] = ((uint8_t *)mbuf->buf_addr)[mbuf->buf_len - 1] = 1;
+	rte_pktmbuf_free(mbuf);
+	assert_true(is_clean(mbuf));
+	rte_mempool_free(pool);
+}
+
+static void a_worker_scrubs_what_its_card_keeps(void **state)
+{
+	(void)state;
+	struct rte_mempool *pool;
+	struct rte_mbuf *sent[3]; // by worker 0, by worker 1, and freed since
+	assert_int_equal(pool_create(COUNT, rooms[0], POOL_PHYSICAL | POOL_SCRUBBED, &pool), 0);
+	assert_int_equal(rte_pktmbuf_alloc_bulk(pool, sent, 3), 0);
+	for (unsigned i = 0; i < 3; i++) {
+		receive_into(sent[i]);
+		scrub_note_sent(&sent[i], 1, i % 2);
+	}
+	rte_pktmbuf_free(sent[2]);
+	assert_ptr_equal(rte_pktmbuf_alloc(pool), sent[2]);
+	memset(sent[2]->buf_addr, 0xEE, sent[2]->buf_len); // a card receives into it
+	for (const void *at = scrub_sent(pool, NULL, 0); at;)
+		at = scrub_sent(pool, at, 0);
+	assert_true(is_clean(sent[0]));
+	assert_false(is_clean(sent[1]));
+	assert_false(is_clean(sent[2]));
+	rte_mempool_free(pool);
+}
+
 int main(void)
 {
-	const struct CMUnitTest tests[] = {cmocka_unit_test(buffers_lie_side_by_side)};
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(plain_buffers_lie_side_by_side),
+		cmocka_unit_test(the_kernel_takes_every_paged_buffer),
+		cmocka_unit_test(a_driver_gets_only_clean_buffers),
+		cmocka_unit_test(a_worker_scrubs_what_its_card_keeps),
+		cmocka_unit_test(a_buffer_without_a_note_is_scrubbed_whole),
+	};
+	dpdk_env_start();
+	return sodium_init() < 0 ? 1 : cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// A pool that scrubs each buffer when it is freed, for ports that receive straight into its buffers
+// (af_xdp, pci). Their drivers keep thousands of free buffers, which the kernel or the card may
+// fill at any moment. Nothing may write to those, so they have to be clean before a driver gets
+// them.
+//
+// DPDK's cache of a pool would hand a freed buffer out again without a call. So this pool has no
+// cache. It keeps its free buffers in a second pool, the store, which has the caches and the ring.
+//
+// A whole buffer takes ten times as long to scrub as a packet of voice. So a worker notes where
+// each received packet lies, and only those lines are scrubbed. A buffer without a note is scrubbed
+// whole.
+//
+// Set-up: main lcore. Any thread may free and take buffers.
+#pragma once
+
+#include <stdbool.h>
+
+struct rte_mbuf;
+struct rte_mempool;
+
+// Makes an empty pool without a cache one that scrubs. It then owns `store`, an empty pool of the
+// same count whose ops are set. paged: each buffer lies within a page of 4 KiB. Else they follow
+// each other. 0 or -errno.
+int scrub_attach(struct rte_mempool *pool, struct rte_mempool *store, bool paged);
+
+bool scrub_is_attached(const struct rte_mempool *pool);
+// Tells if no buffer of a pool crosses a page, which a driver without copies needs.
+bool scrub_is_paged(const struct rte_mempool *pool);
+// Returns the pool whose caches and ring hold the free buffers: the store, or any other pool
+// itself.
+struct rte_mempool *scrub_store(struct rte_mempool *pool);
+
+// Notes where packets lie that have just been received into buffers of a pool that scrubs.
+void scrub_note(struct rte_mbuf **mbufs, unsigned count);
+
+// Notes that a worker gives buffers to the driver of a PCI port. That keeps what it has sent until
+// it needs the place in its ring, and not every driver can be told to let go sooner.
+void scrub_note_sent(struct rte_mbuf **mbufs, unsigned count, unsigned worker);
+// Zeroes such buffers of a worker, among the next few of the pool. That worker calls it when they
+// have long been sent. from: NULL, then what the last call returned. NULL: it has seen all.
+const void *scrub_sent(struct rte_mempool *pool, const void *from, unsigned worker);

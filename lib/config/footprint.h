@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// What a configuration needs of [dataplane] memory. The dataplane sizes its pool of packet buffers
+// by this, and `relayctl setup` and `relayctl config check` ask the same. No I/O.
+#pragma once
+
+#include "lib/config/config.h"
+#include "lib/net/interface_verdict.h"
+
+#include <stdbool.h>
+
+// Packet buffers. The dataplane asserts that these are the sizes of its rings and caches.
+enum {
+	FOOTPRINT_XDP_QUEUE = 6400,   // what the kernel may fill, and what is on its way out
+	FOOTPRINT_OTHER_QUEUE = 2304, // the same of any other port
+	FOOTPRINT_WORKER = 2432,      // a worker's rings, and what waits for a neighbour
+	FOOTPRINT_HANDOFF = 256,      // from one worker to another
+	FOOTPRINT_CACHE = 512,        // of each lcore
+	FOOTPRINT_BUFFER_HEAD = 256,  // bytes before a buffer's room
+	FOOTPRINT_PAGE = 4096,
+};
+
+struct footprint_port {
+	enum config_port_type type;
+	unsigned queues;
+	unsigned mtu;
+	bool card; // af_xdp on a card, whose driver may work without copies
+};
+
+struct footprint {
+	unsigned buffers;
+	unsigned room; // bytes of each, headroom included
+	bool cards;    // a port is one
+	unsigned least_mib;
+	// With three leases for each client, and with a page for each buffer if there are cards.
+	// Without a page for each, their drivers have to copy.
+	unsigned ample_mib;
+};
+
+// Describes a configured port. facts: of the interface that it sits on; NULL if there is none.
+struct footprint_port footprint_port_of(
+	const struct config *config, unsigned index, const struct interface_facts *facts);
+
+// Computes the needs of a configuration. ports: one for each of its ports.
+struct footprint footprint_of(const struct config *config, const struct footprint_port *ports);
+
+// Computes the bytes of a frame in the rings of an AF_PACKET socket.
+unsigned footprint_packet_frame(unsigned mtu);
