@@ -177,6 +177,9 @@ static int take_address(const struct nlmsghdr *message, void *context)
 		return MNL_CB_ERROR;
 	address->address = found.local;
 	address->interface = (int)head->ifa_index;
+	// Of IPv4, the bit of IFA_F_TEMPORARY says that it is a second address in its network.
+	if (found.family == AF_INET)
+		found.flags &= ~(uint32_t)IFA_F_SECONDARY;
 	address->lasting = head->ifa_scope == RT_SCOPE_UNIVERSE && !(found.flags & passing);
 	return MNL_CB_OK;
 }
