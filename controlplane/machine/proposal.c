@@ -394,8 +394,7 @@ static int write_memory(const struct machine *machine, const struct choice *choi
 	const unsigned mib = choose_memory(machine, choice, &need), pages = mib / HUGEPAGE_MIB;
 	if (mib == 0)
 		return -ENOMEM;
-	because(out, "%u packet buffers and the tables take %u MiB. This machine has %llu free.",
-		need.buffers, need.ample_mib, (unsigned long long)machine->memory_mib);
+	because(out, "%u packet buffers and the tables take %u MiB.", need.buffers, need.ample_mib);
 	fprintf(out, "memory = %u\n", mib);
 	because(out,
 		"Memory comes from hugepages, which is faster, if %u are free at the start. "

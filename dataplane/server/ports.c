@@ -105,8 +105,7 @@ static void warn_of_copies(struct dataplane *dataplane, unsigned ample_mib)
 		if (dataplane->ports[p].card)
 			snprintf(dataplane->ports[p].warning, sizeof(dataplane->ports[p].warning),
 				"the driver has to copy each packet, because memory has no page "
-				"for "
-				"each buffer; set [dataplane] memory = %u or more",
+				"for each buffer; set [dataplane] memory = %u or more",
 				ample_mib);
 }
 
