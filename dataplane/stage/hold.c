@@ -52,6 +52,28 @@ static struct held_neighbour *place_for(
 	return lowest->rank < rank ? lowest : NULL;
 }
 
+// Finds room for a packet that waits for the routes. Such packets go to any number of neighbours,
+// so they get further places. Only their first place displaces a neighbour.
+static struct held_neighbour *place_for_any(
+	struct held_packets *held, const struct api_neighbour_wanted *wanted)
+{
+	struct held_neighbour *free_place = NULL;
+	unsigned full = 0;
+	for (unsigned i = 0; i < HELD_NEIGHBOURS; i++) {
+		struct held_neighbour *place = &held->neighbours[i];
+		if (place->wanted.ifindex == 0 && free_place == NULL)
+			free_place = place;
+		if (place->wanted.ifindex != HELD_ANY_NEIGHBOUR)
+			continue;
+		if (place->count < HELD_PER_NEIGHBOUR)
+			return place;
+		full++;
+	}
+	if (full == 0)
+		return place_for(held, wanted, HELD_GATEWAY);
+	return full < HELD_ANY_PLACES ? free_place : NULL;
+}
+
 static void place_take(struct worker *worker, struct held_neighbour *place,
 	const struct api_neighbour_wanted *wanted, uint64_t now)
 {
@@ -67,12 +89,13 @@ static void place_take(struct worker *worker, struct held_neighbour *place,
 void held_add(struct worker *worker, const struct api_neighbour_wanted *wanted, uint32_t flow,
 	struct rte_mbuf *mbuf, uint64_t now)
 {
-	enum held_rank rank = HELD_GATEWAY;
-	if (wanted->ifindex != HELD_ANY_NEIGHBOUR)
-		rank = ask(worker, wanted, mbuf, now);
+	struct held_packets *held = worker->mappings->held;
+	const bool any = wanted->ifindex == HELD_ANY_NEIGHBOUR;
+	const enum held_rank rank = any ? HELD_GATEWAY : ask(worker, wanted, mbuf, now);
 	if (mbuf == NULL)
 		return;
-	struct held_neighbour *place = place_for(worker->mappings->held, wanted, rank);
+	struct held_neighbour *place =
+		any ? place_for_any(held, wanted) : place_for(held, wanted, rank);
 	if (place == NULL) {
 		worker_drop(worker, mbuf, DROP_neighbour_unresolved);
 		return;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Packets that wait for a neighbour's MAC: at most 8 for one neighbour and 32 neighbours, 256
 // packets in all, for at most one second. Each is a whole IP packet without Ethernet header.
+// Packets that wait while main writes the routes may fill half of these places.
 // And what clients have sent that waits for a permission or channel, as it was received.
 // Owner worker, which fills them (stage/hold.h); create and free: main.
 #pragma once
@@ -12,6 +13,7 @@
 enum {
 	HELD_NEIGHBOURS = 32,
 	HELD_PER_NEIGHBOUR = 8,
+	HELD_ANY_PLACES = HELD_NEIGHBOURS / 2,
 	HELD_SENDS = 64,
 	HELD_SENDS_EACH = 8, // of one client
 	HELD_SEND_MS = 100,  // after its client has asked for a permission

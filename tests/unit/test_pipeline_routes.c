@@ -204,6 +204,35 @@ static void main_is_writing(void **state)
 	world_close();
 }
 
+// Main may lose its core while it holds the lock.
+static void bursts_wait_for_main(void **state)
+{
+	(void)state;
+	enum { ROOM = HELD_ANY_PLACES * HELD_PER_NEIGHBOUR };
+	struct worker *worker = &world.workers[0];
+	world_open();
+	assert_int_equal(install_allocation_for(0, 0, 1), 0);
+	assert_int_equal(install_channel(0, 1, 0x4001, world_peer[0], 5000), 0);
+	forget_gateway();
+	struct frame f = channel_data(0);
+	run(&f);
+	world_neighbour("192.0.2.254", world_gateway_mac);
+	world_clear();
+	rte_rwlock_write_lock(&world.next_hops->lock);
+	for (unsigned i = 1; i < ROOM; i++) {
+		pipeline_held(worker, world.now);
+		run(&f);
+	}
+	assert_int_equal(world.frame_count + world.dropped, 0);
+	run(&f);
+	assert_int_equal(worker->stats.drop[DROP_neighbour_unresolved], 1);
+	rte_rwlock_write_unlock(&world.next_hops->lock);
+	pipeline_held(worker, world.now);
+	assert_int_equal(world.frame_count, ROOM);
+	assert_int_equal(worker->mappings->held->used, 0);
+	world_close();
+}
+
 static void routes_take_effect_at_once(void **state)
 {
 	(void)state;
@@ -301,6 +330,7 @@ int main(void)
 		cmocka_unit_test(held_places_are_bounded),
 		cmocka_unit_test(dead_neighbours_hold_up_nobody),
 		cmocka_unit_test(main_is_writing),
+		cmocka_unit_test(bursts_wait_for_main),
 		cmocka_unit_test(routes_take_effect_at_once),
 		cmocka_unit_test(sends_for_the_control_plane),
 	};
