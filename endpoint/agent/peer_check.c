@@ -39,6 +39,7 @@ struct check {
 	uint64_t tie_breaker;
 	uint64_t sequence;
 	bool use_candidate;
+	bool data; // no check: the peer's data came from there
 };
 
 static bool check_read(const struct agent *agent, const struct stun_message *m, struct check *out)
@@ -111,7 +112,9 @@ static void learn(struct agent *agent, unsigned base, const struct endpoint_tran
 	if (agent->nominated != 0 && !check->use_candidate)
 		return;
 	struct ice_remote *remote = ice_remote_find(agent, source);
-	if (remote == NULL && !ice_standard(agent) && ice_remote_crowded(agent)) {
+	// A guess gets no check while older pairs use up the budget. So a place that the peer has
+	// chosen for its data displaces one of these.
+	if (remote == NULL && !check->data && !ice_standard(agent) && ice_remote_crowded(agent)) {
 		ice_guess_heard(agent, base, source);
 		return;
 	}
@@ -126,13 +129,6 @@ static void learn(struct agent *agent, unsigned base, const struct endpoint_tran
 	ice_pair_heard(agent, pair);
 	if (check->use_candidate)
 		ice_nominate_remote(agent, pair);
-}
-
-void ice_request_learn(struct agent *agent, unsigned base, const struct endpoint_transport *source,
-	uint32_t priority)
-{
-	const struct check check = {.priority = priority};
-	learn(agent, base, source, &check);
 }
 
 // What has to hold before anything is answered.
@@ -204,7 +200,9 @@ uint32_t agent_heard(
 		!ice_address_usable(&clean, agent->config.allow_loopback))
 		return 0;
 	ice_enter(agent, now);
-	ice_request_learn(agent, base, &clean, ice_base_reflexive_priority(agent, base));
+	const struct check heard = {
+		.priority = ice_base_reflexive_priority(agent, base), .data = true};
+	learn(agent, base, &clean, &heard);
 	struct ice_pair *pair = ice_pair_find(agent, base, &clean);
 	uint32_t id = pair != NULL ? pair->id : 0;
 	ice_leave(agent);

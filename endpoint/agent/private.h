@@ -360,9 +360,6 @@ bool ice_searched(const struct agent *agent, const struct endpoint_transport *ad
 // An indication that may be a probe of the peer's. False: it is none.
 bool ice_probe_receive(struct agent *agent, unsigned base, const struct endpoint_transport *source,
 	const struct stun_message *m);
-// An authentic word of the peer's came to this base from there: its source is a candidate.
-void ice_request_learn(struct agent *agent, unsigned base, const struct endpoint_transport *source,
-	uint32_t priority);
 // A probe came to this base from there.
 void ice_guess_heard(struct agent *agent, unsigned base, const struct endpoint_transport *source);
 void ice_guess_remove_base(struct agent *agent, unsigned base);
