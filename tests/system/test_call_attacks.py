@@ -33,10 +33,12 @@ CHECKS_MAX = 64 + 4  # to an address in ten seconds (endpoint/agent/agent.h)
 SHORT_FINDS = {}  # of the running check: {what: where}
 
 
-@lab.AFTER_CHECK.append
 def end():
     while calls.RUNS:
         calls.RUNS.pop().close()
+
+
+lab.AFTER_CHECK.append(end)
 
 
 def make(who, *relay):

@@ -6,6 +6,7 @@ it by themselves. The relay opens the port again, and the calls go on.
 
     client ---- r0 relay r1 ---- peer: this wire is taken away, with its interfaces, and laid anew
 """
+import itertools
 import os
 import subprocess
 import time
@@ -19,6 +20,7 @@ if "LAB_DIR" not in os.environ and "LAB_PORT" not in os.environ:
         subprocess.run([__file__], env=dict(os.environ, LAB_PORT=port), check=True)
     raise SystemExit
 lab.enter(workers=2)
+ROUNDS = itertools.count()
 
 
 def ip(space, *words):
@@ -34,16 +36,18 @@ def lay_peer_wire():
     ip("peer", "route", "add", "default", "via", "11.0.1.1")
 
 
-def works(one, peer, seconds=0.0):
-    """One packet each way; tried again for some seconds, since the kernel has to find its neighbours first."""
-    deadline = time.monotonic() + seconds
-    while True:
-        one.send_channel(0x4000, b"out")
-        out = receive(peer, 0.5)[0]
-        peer.sendto(b"back", one.relayed[0])
-        back = one.receive(0.5)
-        if (out == b"out" and back is not None) or time.monotonic() > deadline:
-            return out == b"out" and back is not None
+def works(one, peer, seconds):
+    """Sends a packet each way until both have passed: the kernel has to find its neighbours first.
+
+    Late packets from an earlier wire do not count."""
+    deadline, word = time.monotonic() + seconds, b"round %d" % next(ROUNDS)
+    out = back = False
+    while not (out and back) and time.monotonic() < deadline:
+        one.send_channel(0x4000, word)
+        out = out or word in iter(lambda: receive(peer, 0.5)[0], None)
+        peer.sendto(word, one.relayed[0])
+        back = back or any(item[2] == word for item in iter(lambda: one.receive(0.5), None))
+    return out and back
 
 
 @check("calls go on behind an interface that was made again", coturn="has sockets of the kernel")
@@ -51,7 +55,7 @@ def again():
     one, peer = lab.client(), lab.udp("peer", lab.PEER4)
     expect("Allocate", one.allocate().code, 0)
     expect("ChannelBind", one.bind(0x4000, endpoint(peer)).code, 0)
-    expect("before", works(one, peer, 3), True)
+    expect("before", works(one, peer, 15), True)
     for _ in range(2):
         ip("relay", "link", "del", "r1")
         log = f"{lab.LAB_DIR}/dataplane.log"
@@ -68,7 +72,7 @@ def again():
     peer.sendto(b"".join(bytes([n]) * 160 for n in range(8)), one.relayed[0])
     seen = []
     while (item := one.receive(5 if len(seen) < 8 else 0.5)) is not None:
-        seen += [(item[2][0], len(item[2]))] if item[2] != b"back" else []  # that is late
+        seen += [(item[2][0], len(item[2]))] if not item[2].startswith(b"round") else []  # that is late
     expect("first bytes and lengths of one call's datagrams", sorted(seen), [(n, 160) for n in range(8)])
     expect("warnings", lab.status()["warnings"], [])
     buffers = lab.status()

@@ -124,8 +124,13 @@ def _():
 
 @lab.check("a test that runs too long is told to end, and fails with its last line")
 def _():
-    code, lines = run({"tests/privacy/test_slow": "# limit: 3\ntrap 'echo cleaned up; exit 0' TERM; sleep 1000 & wait"})
-    expect("result", (code, lines[-3]), (1, "failed privacy/test_slow: took longer than 3 s, after: cleaned up"))
+    test = "trap 'echo cleaned up; exit 0' TERM; : >ready; sleep 1000 & wait"
+    for limit in 1, 4, 16, 64:  # a slow machine may end the test before it has set its trap
+        with checkout({"tests/privacy/test_slow": f"# limit: {limit}\n{test}"}) as folder:
+            code, lines = run_in(folder, "tests/run")
+            if (folder / "ready").exists():
+                break
+    expect("result", (code, lines[-3]), (1, f"failed privacy/test_slow: took longer than {limit} s, after: cleaned up"))
 
 
 @lab.check("each test has a network of its own with nothing but loopback, also without root")
