@@ -17,6 +17,7 @@ import numpy
 
 PLACES = {"alice": "client", "bob": "peer", "carol": "client", "nowhere": "client"}
 CARDS = {}
+BUILDS = {}  # who runs the relaycall of another folder
 RUNS = []
 RELAY_AFTER = 795  # ms: 800, less the rounding of two clocks
 
@@ -68,8 +69,8 @@ class Run:
         self.error_file = open(path(f"{who}-{Run.count}.err"), "w+")
         extra = ["--stats", self.stats] if verb in ("call", "answer") else []
         self.process = subprocess.Popen(
-            ["ip", "netns", "exec", f"{lab.LAB_NAME}-{PLACES[who]}", lab.LAB_BIN + "/relaycall", "-j", "--identity",
-             path(who + ".id"), verb, *map(str, arguments), *extra],
+            ["ip", "netns", "exec", f"{lab.LAB_NAME}-{PLACES[who]}", BUILDS.get(who, lab.LAB_BIN) + "/relaycall", "-j",
+             "--identity", path(who + ".id"), verb, *map(str, arguments), *extra],
             stdin=stdin, stdout=subprocess.PIPE, stderr=self.error_file, text=True)
         self.reader = threading.Thread(target=self.read, daemon=True)
         self.reader.start()
