@@ -8,6 +8,7 @@ it by themselves. The relay opens the port again, and the calls go on.
 """
 import itertools
 import os
+import pathlib
 import subprocess
 import time
 
@@ -36,6 +37,11 @@ def lay_peer_wire():
     ip("peer", "route", "add", "default", "via", "11.0.1.1")
 
 
+def logged(words, times):
+    log = pathlib.Path(lab.LAB_DIR, "dataplane.log")
+    lab.wait_for(lambda: log.read_text().count(words) >= times, 15, f"the dataplane to say {words}")
+
+
 def works(one, peer, seconds):
     """Sends a packet each way until both have passed: the kernel has to find its neighbours first.
 
@@ -56,16 +62,17 @@ def again():
     expect("Allocate", one.allocate().code, 0)
     expect("ChannelBind", one.bind(0x4000, endpoint(peer)).code, 0)
     expect("before", works(one, peer, 15), True)
-    for _ in range(2):
+    for times in 1, 2:
         ip("relay", "link", "del", "r1")
-        log = f"{lab.LAB_DIR}/dataplane.log"
-        lab.wait_for(lambda: "its interface was deleted" in open(log, encoding="utf-8").read(), what="a word about it")
+        logged("its interface was deleted", times)
         before, since = lab.busy_seconds(lab.pid("dataplane")), time.monotonic()
         expect("the other port serves on", one.refresh(600).code, 0)
         time.sleep(1)
         busy, waited = lab.busy_seconds(lab.pid("dataplane")) - before, time.monotonic() - since
         lab.timed("waiting-cpu", 100 * busy / waited, 50, "%", f"the dataplane without an interface, {lab.LAB_PORT}")
         lay_peer_wire()
+        # Until then the kernel may pass the peer's packets on. Opening an af_packet port makes it forget its neighbours.
+        logged("the ports are open again", times)
         expect("the same allocation afterwards", works(one, peer, 15), True)
     # Many datagrams of one call may come as one frame, which the port opened again shall not take for one datagram.
     peer.setsockopt(socket.IPPROTO_UDP, 103, 160)  # UDP_SEGMENT
