@@ -100,9 +100,10 @@ def in_core(*command):
 def leave_from(port):
     """What relay 2 sends to relay 1 leaves a NAT by that port from now on, and only answers come in."""
     one, two = RELAYS[0].address4, RELAYS[1].address4
-    in_core("nft", "flush table ip rebinding")
-    in_core("nft", f"add rule ip rebinding out ip saddr {two} ip daddr {one} udp sport 3478 snat to {two}:{port}")
-    in_core("nft", f"add rule ip rebinding through ip saddr {one} ip daddr {two} ct state new drop")
+    # One transaction: with the first rule alone, the kernel gives relay 1 another port, too, and relay 2 follows that.
+    in_core("nft", "flush table ip rebinding; "
+            f"add rule ip rebinding out ip saddr {two} ip daddr {one} udp sport 3478 snat to {two}:{port}; "
+            f"add rule ip rebinding through ip saddr {one} ip daddr {two} ct state new drop")
     lab.run_in("core", "conntrack", "-F")
 
 
