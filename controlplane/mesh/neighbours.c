@@ -81,10 +81,11 @@ static const uint8_t *choose_seed(const struct mesh_core *core)
 	return chosen;
 }
 
-static const uint8_t *choose(const struct mesh_core *core, unsigned place)
+static const uint8_t *choose(const struct mesh_core *core, unsigned place, bool *drawn)
 {
 	const struct choice choice = choice_of(core);
 	const struct mesh_entry *entry = NULL;
+	*drawn = false;
 	if (place < MESH_NEIGHBOURS_SEEDS) {
 		const uint8_t *seed = choose_seed(core);
 		// Configured relays have trunks anyway, and are told of records as neighbours are.
@@ -93,7 +94,8 @@ static const uint8_t *choose(const struct mesh_core *core, unsigned place)
 	} else if (place < MESH_NEIGHBOURS_SEEDS + MESH_NEIGHBOURS_OLDEST) {
 		entry = mesh_book_oldest(core->book, may_be_neighbour, &choice);
 	}
-	if (!entry)
+	*drawn = !entry;
+	if (*drawn)
 		entry = mesh_book_draw(core->book, may_be_neighbour, &choice);
 	return entry ? entry->id : NULL;
 }
@@ -144,7 +146,8 @@ static void look_after(struct mesh_core *core, struct mesh_neighbour *place)
 static void take_neighbour(struct mesh_core *core, unsigned i)
 {
 	struct mesh_neighbour *place = &core->neighbours.list[i];
-	const uint8_t *id = choose(core, i);
+	bool drawn;
+	const uint8_t *id = choose(core, i, &drawn);
 	if (!id)
 		return;
 	memcpy(place->id, id, sizeof(place->id));
@@ -154,6 +157,7 @@ static void take_neighbour(struct mesh_core *core, unsigned i)
 	place->set = relay->neighbour = true;
 	place->since_ms = core->now_ms;
 	place->recent = core->gossip.recent;
+	place->among = drawn ? core->book->count : 0;
 	if (relay->link)
 		mesh_gossip_befriend(&core->gossip, relay->link);
 }
@@ -173,6 +177,21 @@ static void replace_full(struct mesh_core *core)
 			continue;
 		entry->full_ms = core->now_ms + MESH_FULL_MS;
 		release(core, place);
+	}
+}
+
+// Replaces one neighbour that was drawn while the book was still coming. The first records are of
+// one relay's choice, and that relay would have chosen all neighbours.
+static void replace_early(struct mesh_core *core)
+{
+	for (unsigned i = 0; i < MESH_NEIGHBOURS; i++) {
+		struct mesh_neighbour *place = &core->neighbours.list[i];
+		if (place->set && place->among > 0 &&
+			core->book->count >= place->among * MESH_GROWN &&
+			core->now_ms < place->since_ms + MESH_YOUNG_MS) {
+			release(core, place);
+			return;
+		}
 	}
 }
 
@@ -224,6 +243,7 @@ void mesh_neighbours_tick(struct mesh_core *core)
 	neighbours->next_ms = core->now_ms + MESH_LOOK_MS;
 	neighbours->settled = true;
 	replace_full(core);
+	replace_early(core);
 	for (unsigned i = 0; i < MESH_NEIGHBOURS; i++) {
 		if (neighbours->list[i].set && !is_open(core))
 			release(core, &neighbours->list[i]);

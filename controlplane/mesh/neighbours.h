@@ -20,9 +20,11 @@ enum {
 	MESH_LOOK_MS = 1000,         // between two looks at them, and
 	MESH_SETTLED_MS = 8000,      // as long as none is missing
 	MESH_REPLACE_MS = 3600000,
-	MESH_TELLS = 16,       // records that come before one that tells of none is replaced, and
-	MESH_FULL_MS = 600000, // before it is drawn again
-	MESH_TRIAL_MS = 30000, // between relays that are only tried
+	MESH_TELLS = 16,        // records that come before one that tells of none is replaced, and
+	MESH_FULL_MS = 600000,  // before it is drawn again
+	MESH_GROWN = 4,         // times the book's size at a draw: then the draw is repeated,
+	MESH_YOUNG_MS = 120000, // unless it is older than this
+	MESH_TRIAL_MS = 30000,  // between relays that are only tried
 	MESH_TRIAL_UP_MS = 5000,
 	MESH_KEPT_MS = 10000,   // how long a look keeps a trunk; longer than to the next one
 	MESH_TRIED_MS = 600000, // before one is tried again, and
@@ -35,6 +37,7 @@ struct mesh_neighbours {
 		bool set;
 		uint64_t since_ms;
 		unsigned recent; // records that had been made lately and come by then
+		unsigned among;  // records in the book when it was drawn; 0: it was not drawn
 	} list[MESH_NEIGHBOURS];
 	bool settled; // all are there, and up
 	uint64_t next_ms, replace_ms, trial_ms;

@@ -254,6 +254,48 @@ static void a_neighbour_that_tells_of_nothing_is_replaced(void **state)
 	assert_true(run(60000, tells_us));
 }
 
+// Returns when c has chosen b as a neighbour, or 0 if b is none.
+static uint64_t chosen_ms(void)
+{
+	const struct mesh_neighbour *list = world.relays[2].core->neighbours.list;
+	for (unsigned i = 0; i < MESH_NEIGHBOURS; i++)
+		if (list[i].set &&
+			memcmp(list[i].id, world.relays[1].key.public_key, TRUNK_ID_SIZE) == 0)
+			return list[i].since_ms;
+	return 0;
+}
+
+static void grow_book(unsigned to)
+{
+	struct mesh_core *core = world.relays[2].core;
+	while (core->book->count < to)
+		learn(core, 0x0B000001 + (core->book->count << 16));
+	run(20000, NULL);
+}
+
+static void a_draw_from_the_first_records_is_repeated(void **state)
+{
+	(void)state;
+	join_all();
+	assert_true(run(30000, tells_us));
+	const uint64_t first_ms = chosen_ms();
+	grow_book(RELAYS * MESH_GROWN - 1);
+	assert_int_equal(chosen_ms(), first_ms);
+	grow_book(RELAYS * MESH_GROWN);
+	assert_int_not_equal(chosen_ms(), first_ms);
+}
+
+static void a_later_flood_of_records_displaces_no_neighbour(void **state)
+{
+	(void)state;
+	join_all();
+	assert_true(run(30000, tells_us));
+	const uint64_t first_ms = chosen_ms();
+	run(MESH_YOUNG_MS, NULL);
+	grow_book(100);
+	assert_int_equal(chosen_ms(), first_ms);
+}
+
 static void a_restarted_relay_remembers_whom_it_knew(void **state)
 {
 	(void)state;
@@ -368,6 +410,8 @@ int main(void)
 		TEST(half_of_all_trunks_are_for_relays_known_for_long),
 		TEST(a_silent_seed_is_dialled_ever_more_seldom),
 		TEST(a_neighbour_that_tells_of_nothing_is_replaced),
+		TEST(a_draw_from_the_first_records_is_repeated),
+		TEST(a_later_flood_of_records_displaces_no_neighbour),
 		TEST(a_restarted_relay_remembers_whom_it_knew),
 		TEST(a_closed_site_knows_its_peers_only),
 		TEST(a_copied_key_is_noticed),
