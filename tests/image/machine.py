@@ -104,7 +104,8 @@ class Machine:
         self.begun, self.heard = len(self.said()), (-1, 0.0)
         firmware = ("-drive", f"if=pflash,format=raw,readonly=on,file={FIRMWARE}/OVMF_CODE_4M.fd",
                     "-drive", f"if=pflash,format=raw,file={self.folder}/variables") if uefi else ()
-        accelerate = ["-enable-kvm", "-cpu", "host"] if os.access("/dev/kvm", os.W_OK) else ["-cpu", "max"]
+        # Inside a virtual machine, KVM may be there and fail at the firmware. An IOMMU needs the split interrupt controller.
+        accelerate = ["-accel", "kvm,kernel-irqchip=split", "-cpu", "host"] if os.environ.get("KVM") == "1" else ["-cpu", "max"]
         self.process = subprocess.Popen(
             ["qemu-system-x86_64", "-M", "q35", *accelerate, "-smp", "2", "-m", "1500M", "-display", "none",
              "-chardev", f"socket,id=console,path={self.folder}/terminal,server=on,logfile={self.console},logappend=on",
