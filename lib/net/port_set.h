@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// A set of UDP or TCP ports, and the text that the kernel has for one: "8080,20000-29999".
+#pragma once
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+enum { PORT_SET_PORTS = 65536 };
+
+struct port_set {
+	uint64_t words[PORT_SET_PORTS / 64];
+};
+
+static inline bool port_set_has(const struct port_set *set, unsigned port)
+{
+	return set->words[port / 64] >> port % 64 & 1;
+}
+
+// Adds the ports from first to last, which is below PORT_SET_PORTS.
+void port_set_add(struct port_set *set, unsigned first, unsigned last);
+void port_set_join(struct port_set *set, const struct port_set *other);
+void port_set_remove(struct port_set *set, const struct port_set *other);
+// Returns how many of the ports from first to last are not in the set.
+unsigned port_set_lacking(const struct port_set *set, unsigned first, unsigned last);
+
+// Adds the ports of a text, as far as it can be read.
+void port_set_parse(struct port_set *set, const char *text);
+// Writes the text. False: it does not fit.
+bool port_set_format(const struct port_set *set, char *text, size_t size);

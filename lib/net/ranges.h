@@ -1,0 +1,18 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Sets of addresses, as lists of ranges. A merged list is sorted, and no two of its ranges overlap
+// or touch. Any thread.
+#pragma once
+
+#include "lib/net/address.h"
+
+// Merges a list in place. Returns its new length.
+unsigned net_ranges_merge(struct net_range *ranges, unsigned count);
+
+// Tells if a merged list holds all addresses of a range.
+bool net_ranges_cover(
+	const struct net_range *merged, unsigned count, const struct net_range *range);
+
+// Writes what is left of one merged list without the addresses of another. out has room for
+// count + hole_count ranges. Returns how many were written.
+unsigned net_ranges_cut(const struct net_range *merged, unsigned count,
+	const struct net_range *holes, unsigned hole_count, struct net_range *out);
