@@ -6,6 +6,7 @@
 
 #include "dataplane/api/messages.h"
 #include "lib/config/config.h"
+#include "lib/net/port_set.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -32,7 +33,8 @@ struct warnings;
 	X(front)                                                                                   \
 	X(metrics)                                                                                 \
 	X(services)                                                                                \
-	X(machine)
+	X(machine)                                                                                 \
+	X(busy_ports)
 
 enum { SERVICE_ERROR_SIZE = 512 };
 
@@ -87,6 +89,7 @@ struct service_context {
 	// Of front: those in use.
 	struct service_certificate certificates[CONFIG_CERTIFICATES_MAX];
 	unsigned certificate_count;
+	struct port_set busy_ports; // of busy_ports: what the kernel uses at our addresses
 	// The relay's own client, by which relay-front probes it; empty until a dataplane has
 	// connected. They come from its secret, so a restart of ours changes nothing.
 	char probe_user[33], probe_password[33];

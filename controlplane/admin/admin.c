@@ -6,6 +6,7 @@
 #include "controlplane/admin/private.h"
 
 #include "dataplane/api/frames.h"
+#include "lib/host/listener.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -16,7 +17,6 @@
 #include <unistd.h>
 
 enum {
-	BACKLOG = 16,
 	TICK_MS = 500,
 	REPLIES_MAX = 64, // requests in work, those of clients that have gone included
 };
@@ -298,7 +298,8 @@ static void on_tick(uv_timer_t *timer)
 	uint64_t now = uv_now(timer->loop);
 	struct admin_client *next;
 
-	if (!uv_is_active((uv_handle_t *)&server->listener))
+	if (listener_renew(server->fd, ADMIN_SOCKET_MODE) > 0 ||
+		!uv_is_active((uv_handle_t *)&server->listener))
 		uv_poll_start(&server->listener, UV_READABLE, on_connection);
 	for (struct admin_client *client = server->clients; client != NULL; client = next) {
 		next = client->next;
@@ -335,30 +336,13 @@ static bool is_abandoned(const struct sockaddr_un *address)
 
 static int open_socket(const char *path, struct sockaddr_un *address)
 {
-	int rc;
-
 	*address = (struct sockaddr_un){.sun_family = AF_UNIX};
 	if (strlen(path) >= sizeof(address->sun_path))
 		return -ENAMETOOLONG;
 	strcpy(address->sun_path, path);
-	int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-	if (fd < 0)
-		return -errno;
 	if (is_abandoned(address))
 		unlink(path);
-	// The file must never be open to more users than its final mode, not even for a moment.
-	mode_t mask = umask(0777 & ~ADMIN_SOCKET_MODE);
-	rc = bind(fd, (const struct sockaddr *)address, sizeof(*address)) < 0 ? -errno : 0;
-	umask(mask);
-	if (rc < 0)
-		goto close_socket;
-	if (listen(fd, BACKLOG) == 0)
-		return fd;
-	rc = -errno;
-	unlink(path);
-close_socket:
-	close(fd);
-	return rc;
+	return listener_open(path, ADMIN_SOCKET_MODE);
 }
 
 static void on_handle_closed(uv_handle_t *handle)

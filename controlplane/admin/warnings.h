@@ -19,8 +19,8 @@ struct warnings {
 // it is left out.
 void status_warn(struct warnings *warnings, const char *format, ...)
 	__attribute__((format(printf, 2, 3)));
-// The same with a priority of its own: LOG_ERR: clients are not served; LOG_WARNING; LOG_INFO: it
-// passes by itself, so it is not written to the log.
+// The same with a priority of its own: LOG_CRIT: no client is served; LOG_ERR: some are not;
+// LOG_WARNING; LOG_INFO: it passes by itself, so it is not written to the log.
 void status_tell(struct warnings *warnings, int priority, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
 

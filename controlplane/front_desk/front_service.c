@@ -9,6 +9,7 @@
 #include "controlplane/link/dataplane_link.h"
 #include "controlplane/service.h"
 #include "lib/config/difference.h"
+#include "lib/host/listener.h"
 
 #include <sodium.h>
 #include <sys/socket.h>
@@ -27,7 +28,7 @@
 
 enum {
 	PATIENCE_MS = 5000, // before a front that is not there is missed
-	BACKLOG = 4,
+	MODE = 0666,        // any user may connect, and is then asked who it is
 	NOBODY = 65534,
 };
 
@@ -119,17 +120,11 @@ static int start_listening(struct front_desk *desk)
 	struct sockaddr_un address;
 	if (path_of(desk, &address) < 0)
 		return -ENAMETOOLONG;
-	int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+	unlink(address.sun_path); // control.sock shows that no other control plane runs here
+	const int fd = listener_open(address.sun_path, MODE);
 	if (fd < 0)
-		return -errno;
-	unlink(address.sun_path);  // control.sock shows that no other control plane runs here
-	mode_t mask = umask(0111); // anybody may knock, and the front's user is let in
-	int result = bind(fd, (const struct sockaddr *)&address, sizeof(address)) ? -errno : 0;
-	umask(mask);
-	if (result == 0 && listen(fd, BACKLOG) != 0)
-		result = -errno;
-	if (result == 0)
-		result = uv_poll_init(desk->context->loop, &desk->listener, fd);
+		return fd;
+	const int result = uv_poll_init(desk->context->loop, &desk->listener, fd);
 	if (result < 0) {
 		close(fd);
 		return result;
@@ -348,12 +343,21 @@ static void warn(const void *self, struct warnings *warnings)
 		warn_port(desk, i, report->port_errors[i], warnings);
 }
 
+static uint64_t tick(void *self)
+{
+	struct front_desk *desk = self;
+	if (desk->listen >= 0 && listener_renew(desk->listen, MODE) > 0)
+		uv_poll_start(&desk->listener, UV_READABLE, on_connection);
+	return LISTENER_LOOK_MS;
+}
+
 const struct service front_service = {
 	.name = "front",
 	.what = "the socket of relay-front",
 	.open = open_desk,
 	.stop = stop_desk,
 	.free = free_desk,
+	.tick = tick,
 	.connected = connected,
 	.prepare = prepare,
 	.commit = commit,

@@ -3,6 +3,7 @@
 #include "controlplane/machine/checks.h"
 
 #include "controlplane/machine/local_ports.h"
+#include "controlplane/machine/sockets.h"
 #include "lib/crypto/cpu.h"
 #include "lib/net/address_text.h"
 #include "lib/net/special_ranges.h"
@@ -117,9 +118,10 @@ static void check_ways(const struct machine *machine, const struct config *confi
 	if (out && !is_port(machine, config, out)) {
 		if (!has_port_as_member(machine, config, out))
 			// told: a listen address
-			status_tell(warnings, LOG_ERR,
+			status_warn(warnings,
 				"replies from %s to the Internet leave by %s, which is no port of "
-				"the relay, so they are not sent: add port = af_xdp:%s, or change "
+				"the relay, so they take the kernel's slow path: add port = "
+				"af_xdp:%s, or change "
 				"the route (ip route, ip rule)",
 				text, out->facts.name, out->facts.name);
 		return;
@@ -165,21 +167,6 @@ static void check_present(
 
 // ---- UDP ports ----
 
-static bool takes(const struct net_endpoint *socket, const struct config *config)
-{
-	static const struct net_address any_v6 = {.family = NET_IPV6};
-	static const struct net_address any_v4 = {.family = NET_IPV4};
-	for (unsigned i = 0; i < config->address.listen_count; i++) {
-		const struct net_address *listen = &config->address.listen[i];
-		if (net_address_equal(&socket->address, listen) ||
-			net_address_equal(&socket->address, &any_v6) ||
-			(listen->family == NET_IPV4 &&
-				net_address_equal(&socket->address, &any_v4)))
-			return true;
-	}
-	return false;
-}
-
 static bool is_served(const struct config *config, uint16_t port)
 {
 	return port == config->address.port || port == config->address.alternate_port ||
@@ -193,7 +180,7 @@ static void check_sockets(
 	unsigned relayed_count = 0;
 	for (size_t i = 0; i < machine->socket_count; i++) {
 		const struct net_endpoint *socket = &machine->sockets[i];
-		if (!takes(socket, config))
+		if (!sockets_meet(socket, config->address.listen, config->address.listen_count))
 			continue;
 		if (is_served(config, socket->port) && (!served || socket->port < served))
 			served = socket->port;
@@ -210,12 +197,12 @@ static void check_sockets(
 			"TURN server: find it with \"ss -lunp sport = :%u\" and stop it (Debian's "
 			"coturn: systemctl disable --now coturn)",
 			served, served);
-	if (relayed)
+	if (relayed && config->guard.unallocated != CONFIG_UNALLOCATED_KERNEL)
 		// told: ports of this machine's own programs
 		status_warn(warnings,
 			"%u sockets of other programs are on relayed ports and get no packets from "
 			"the network, the first on port %u: see \"ss -lunp sport = :%u\", and move "
-			"it or [address] relay-ports",
+			"it or [address] relay-ports, or set [guard] unallocated = kernel",
 			relayed_count, relayed, relayed);
 }
 
@@ -235,8 +222,13 @@ static void check_local_range(const struct machine *machine, const char *what, u
 static void check_local_ports(
 	const struct machine *machine, const struct config *config, struct warnings *warnings)
 {
-	check_local_range(machine, "relayed", config->address.relay_first,
-		config->address.relay_last, warnings);
+	if (machine->masquerades && config->guard.unallocated == CONFIG_UNALLOCATED_DROP)
+		status_warn(warnings, "containers behind this machine's NAT do not get answers "
+				      "that come to relayed "
+				      "ports: remove [guard] unallocated = drop");
+	if (config->guard.unallocated != CONFIG_UNALLOCATED_KERNEL)
+		check_local_range(machine, "relayed", config->address.relay_first,
+			config->address.relay_last, warnings);
 	if (config->address.stun_ports)
 		check_local_range(machine, "STUN", stun_ports_first(config->address.port),
 			stun_ports_last(config->address.port, config->address.stun_ports),

@@ -2,41 +2,26 @@
 // See local_ports.h.
 #include "controlplane/machine/local_ports.h"
 
-#include <stdbool.h>
 #include <stdio.h>
-#include <stdlib.h>
-
-enum { PORTS = 65536 };
-
-// "a-b" or "a" at *text; moves behind it and a following comma.
-static bool take_span(const char **text, unsigned long *from, unsigned long *to)
-{
-	char *end;
-	*from = strtoul(*text, &end, 10);
-	if (end == *text)
-		return false;
-	*to = *from;
-	if (*end == '-') {
-		const char *second = end + 1;
-		*to = strtoul(second, &end, 10);
-		if (end == second)
-			return false;
-	}
-	*text = *end == ',' ? end + 1 : end;
-	return *from <= *to && *to < PORTS;
-}
 
 unsigned local_ports_overlap(const char *range, const char *reserved, uint16_t first, uint16_t last)
 {
-	unsigned from, to, overlap = 0;
-	bool is_reserved[PORTS] = {false};
-	unsigned long a, b;
+	struct port_set set = {0};
+	unsigned from, to;
 	if (sscanf(range, "%u %u", &from, &to) != 2)
 		return 0;
-	while (take_span(&reserved, &a, &b))
-		for (unsigned long port = a; port <= b; port++)
-			is_reserved[port] = true;
-	for (unsigned port = from > first ? from : first; port <= to && port <= last; port++)
-		overlap += !is_reserved[port];
-	return overlap;
+	port_set_parse(&set, reserved);
+	return port_set_lacking(&set, from > first ? from : first, to < last ? to : last);
+}
+
+unsigned local_ports_begin(const struct port_set *before, const struct port_set *reserved,
+	unsigned first, unsigned last)
+{
+	const unsigned had = port_set_lacking(before, first, last);
+	unsigned left = port_set_lacking(reserved, first, last);
+	if (left >= had || left >= LOCAL_PORTS_LEAST)
+		return first;
+	while (first > LOCAL_PORTS_LOWEST && left < had && left < LOCAL_PORTS_WANTED)
+		left += !port_set_has(reserved, --first);
+	return left >= had || left >= LOCAL_PORTS_LEAST ? first : 0;
 }

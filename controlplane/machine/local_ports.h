@@ -3,10 +3,23 @@
 // what comes back to such a connection would go to the relay. Any thread.
 #pragma once
 
+#include "lib/net/port_set.h"
+
 #include <stdint.h>
+
+enum {
+	LOCAL_PORTS_LEAST = 4096,   // that the host keeps for its own connections
+	LOCAL_PORTS_WANTED = 16384, // that it gets if its range has to grow
+	LOCAL_PORTS_LOWEST = 10240, // below, programs listen on fixed ports
+};
 
 // How many ports of first-last the kernel may pick. range: text of net.ipv4.ip_local_port_range
 // ("32768\t60999"); reserved: of net.ipv4.ip_local_reserved_ports ("49152-65535,8080", or empty).
 // What cannot be read counts as nothing.
 unsigned local_ports_overlap(
 	const char *range, const char *reserved, uint16_t first, uint16_t last);
+
+// Returns where the kernel's range first-last has to begin so that it keeps enough ports when
+// `reserved` replaces `before`. 0: it cannot keep enough.
+unsigned local_ports_begin(const struct port_set *before, const struct port_set *reserved,
+	unsigned first, unsigned last);

@@ -6,6 +6,7 @@
 #include "controlplane/machine/network.h"
 #include "controlplane/machine/sockets.h"
 #include "lib/crypto/cpu.h"
+#include "lib/host/conntrack.h"
 #include "lib/host/ethtool.h"
 
 #include <dirent.h>
@@ -169,6 +170,7 @@ int machine_read(struct machine *out)
 		sizeof(out->local_ports));
 	read_text("/proc/sys/net/ipv4/ip_local_reserved_ports", out->reserved_ports,
 		sizeof(out->reserved_ports));
+	out->masquerades = conntrack_forwards() && conntrack_in_use();
 	return 0;
 }
 

@@ -54,6 +54,7 @@ struct machine {
 	unsigned cpus;             // that this process may use
 	uint64_t memory_mib;       // available; 0: not known
 	unsigned hugepages;        // free ones of 2 MiB
+	bool masquerades;          // it forwards packets, and tracks their connections
 	bool lacks_clmul;          // the CPU has no PCLMULQDQ
 	bool iommu;
 	bool vfio;     // the module vfio-pci is there

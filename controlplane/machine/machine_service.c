@@ -45,14 +45,10 @@ static void look(void *self, uint64_t age_ms)
 	seen->read_ms = now;
 }
 
-static void warn(const void *self, struct warnings *warnings)
+static void warn_of_file(const struct config *config, struct warnings *warnings)
 {
-	const struct machine_seen *seen = self;
-	const struct config *config = seen->context->config;
 	char text[CONFIG_WARNING_SIZE];
 	unsigned i = 0;
-	if (seen->machine.interface_count)
-		machine_check(&seen->machine, config, warnings);
 	for (; i < OF_CONFIG_MAX && config_warning_for_log(config, i, text); i++)
 		status_warn(warnings, "%s", text);
 	if (i == OF_CONFIG_MAX && config_warning_for_log(config, i, text))
@@ -60,11 +56,28 @@ static void warn(const void *self, struct warnings *warnings)
 				      "check FILE\" tells all");
 }
 
+static void warn(const void *self, struct warnings *warnings)
+{
+	const struct machine_seen *seen = self;
+	if (seen->machine.interface_count)
+		machine_check(&seen->machine, seen->context->config, warnings);
+	warn_of_file(seen->context->config, warnings);
+}
+
+static int prepare(void *self, const struct config *next, char error[SERVICE_ERROR_SIZE])
+{
+	const struct machine_seen *seen = self;
+	(void)error;
+	warn_of_file(next, seen->context->remarks);
+	return 0;
+}
+
 const struct service machine_service = {
 	.name = "machine",
 	.what = "the state of the machine",
 	.open = open_state,
 	.free = free_state,
+	.prepare = prepare,
 	.look = look,
 	.warn = warn,
 };

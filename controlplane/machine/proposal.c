@@ -4,7 +4,7 @@
 #include "controlplane/machine/proposal.h"
 
 #include "controlplane/machine/checks.h"
-#include "lib/config/config.h"
+#include "controlplane/machine/sockets.h"
 #include "lib/crypto/cpu.h"
 #include "lib/net/address_text.h"
 #include "lib/net/special_ranges.h"
@@ -22,6 +22,7 @@ enum {
 	LISTEN_MAX = 2, // of a family: two switch NAT behaviour discovery on
 	RELAY_FIRST = 49152,
 	RELAY_LAST = 65535,
+	CONTAINERS_END = 61000,
 	SMALL_MEMORY_MIB = 1500,
 	SMALL_MIB = 256, // of [dataplane] memory there
 	MEMORY_STEP_MIB = 64,
@@ -352,20 +353,23 @@ static void write_workers(const struct machine *machine, const struct choice *ch
 		fprintf(out, "cores = %s\n", cores);
 		break;
 	}
-	because(out, "A worker without packets sleeps. With idle = poll it answers some "
-		     "microseconds sooner, and takes a whole CPU for that.");
-	fputs("idle = sleep\n", out);
 	if (machine->lacks_clmul)
 		because(out, "The relay cannot join others: %s.", CPU_LACKS_CLMUL);
 }
 
-// Chooses [dataplane] memory for the ports and workers, with the usual tables. 0: out of memory.
-static unsigned choose_memory(
-	const struct machine *machine, const struct choice *choice, struct footprint *need)
+// Chooses [dataplane] memory for the ports, workers and tables. 0: out of memory.
+static unsigned choose_memory(const struct machine *machine, const struct proposal_wish *wish,
+	const struct choice *choice, struct footprint *need)
 {
 	struct config *config = config_usual();
 	if (!config)
 		return 0;
+	if (wish->kept) {
+		config->dataplane = wish->kept->dataplane;
+		config->registration = wish->kept->registration;
+		config->federation = wish->kept->federation;
+		config->onion = wish->kept->onion;
+	}
 	config->dataplane.workers = count_workers(machine, choice);
 	config->dataplane.port_count = choice->port_count;
 	for (unsigned i = 0; i < choice->port_count; i++) {
@@ -388,10 +392,12 @@ static unsigned choose_memory(
 	return mib > usual ? mib : usual;
 }
 
-static int write_memory(const struct machine *machine, const struct choice *choice, FILE *out)
+static int write_memory(const struct machine *machine, const struct proposal_wish *wish,
+	const struct choice *choice, FILE *out)
 {
 	struct footprint need;
-	const unsigned mib = choose_memory(machine, choice, &need), pages = mib / HUGEPAGE_MIB;
+	const unsigned mib = choose_memory(machine, wish, choice, &need),
+		       pages = mib / HUGEPAGE_MIB;
 	if (mib == 0)
 		return -ENOMEM;
 	because(out, "%u packet buffers and the tables take %u MiB.", need.buffers, need.ample_mib);
@@ -431,13 +437,15 @@ static void write_listen(const struct machine *machine, const struct proposal_wi
 	}
 }
 
-// The longest part of the usual range that no program of this machine has a socket in.
+// Writes the longest part of the usual range that no program of this machine has a socket in.
+// Containers pick ports below CONTAINERS_END, and the kernel's NAT keeps them if it can.
 static void write_relay_ports(const struct machine *machine, FILE *out)
 {
 	static const unsigned last = RELAY_LAST;
-	unsigned first = RELAY_FIRST, best_first = RELAY_FIRST, best_count = 0;
+	const unsigned lowest = machine->masquerades ? CONTAINERS_END : RELAY_FIRST;
+	unsigned first = lowest, best_first = lowest, best_count = 0;
 	uint16_t taken = 0;
-	for (unsigned port = RELAY_FIRST; port <= last + 1; port++) {
+	for (unsigned port = lowest; port <= last + 1; port++) {
 		bool free = port <= last;
 		for (size_t i = 0; free && i < machine->socket_count; i++)
 			free = machine->sockets[i].port != port;
@@ -451,10 +459,37 @@ static void write_relay_ports(const struct machine *machine, FILE *out)
 			taken = (uint16_t)port;
 		first = port + 1;
 	}
-	if (!taken)
+	if (machine->masquerades)
+		because(out,
+			"Containers behind this machine's NAT use the ports below. A wider range "
+			"holds more calls, but answers to a container are lost if a call has its "
+			"port.");
+	if (taken)
+		because(out, "Another program of this machine has UDP port %u.", taken);
+	if (taken || machine->masquerades)
+		fprintf(out, "relay-ports = %u-%u\n", best_first, best_first + best_count - 1);
+}
+
+// The relayed ports of a kept file may be other than the proposed ones.
+static void write_unallocated(const struct machine *machine, const struct proposal_wish *wish,
+	const struct choice *choice, FILE *out)
+{
+	const struct config *kept = wish->kept;
+	struct net_address listen[2 * LISTEN_MAX];
+	if (!kept || !wish->keeps_ports)
 		return;
-	because(out, "Another program of this machine has UDP port %u.", taken);
-	fprintf(out, "relay-ports = %u-%u\n", best_first, best_first + best_count - 1);
+	for (unsigned i = 0; i < choice->listen_count; i++)
+		listen[i] = choice->listen[i]->address;
+	for (size_t i = 0; i < machine->socket_count; i++) {
+		const unsigned port = machine->sockets[i].port;
+		if (port < kept->address.relay_first || port > kept->address.relay_last ||
+			!sockets_meet(&machine->sockets[i], listen, choice->listen_count))
+			continue;
+		because(out, "Another program of this machine has UDP port %u, a relayed one.",
+			port);
+		fputs("unallocated = kernel\n", out);
+		return;
+	}
 }
 
 int proposal_write(const struct machine *machine, const struct proposal_wish *wish, FILE *out,
@@ -482,24 +517,22 @@ int proposal_write(const struct machine *machine, const struct proposal_wish *wi
 	fputs("# Proposed by \"relayctl setup\" for this machine. Every key: man 5 "
 	      "blindrelay.conf.\n",
 		out);
-	if (wish->name)
-		fprintf(out, "\n[node]\nname = %s\n", wish->name);
 	fputs("\n[dataplane]\n", out);
 	write_ports(&choice, out);
 	write_free_cards(machine, &choice, out);
 	write_workers(machine, &choice, out);
-	if (write_memory(machine, &choice, out) != 0) {
+	if (write_memory(machine, wish, &choice, out) != 0) {
 		snprintf(error, PROPOSAL_ERROR_SIZE, "out of memory");
 		return -ENOMEM;
 	}
+	because(out, "A worker without packets sleeps. With idle = poll it answers some "
+		     "microseconds sooner, and takes a whole CPU for that.");
+	fputs("idle = sleep\n", out);
 	fputs("\n[address]\n", out);
 	write_listen(machine, wish, &choice, out);
 	write_relay_ports(machine, out);
-	fputs("\n[turn]\n", out);
-	because(out, "Time-limited credentials, which the application server makes of the secret. "
-		     "For a test: relayctl credential NAME.");
-	fprintf(out, "auth = rest\nsecret = %s\n", wish->secret);
 	fputs("\n[guard]\n", out);
+	write_unallocated(machine, wish, &choice, out);
 	because(out,
 		"The relay takes its packets before the machine's firewall sees them: nftables, "
 		"ufw and fail2ban do not block them.");

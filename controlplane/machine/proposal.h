@@ -1,17 +1,18 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A configuration for this machine, with a reason for each line. No I/O but the stream that it is
-// written to.
+// The part of a configuration that depends on this machine, with a reason for each line. No I/O but
+// the stream that it is written to.
 #pragma once
 
 #include "controlplane/machine/machine.h"
+#include "lib/config/config.h"
 
 #include <stdio.h>
 
 enum { PROPOSAL_ERROR_SIZE = 512 };
 
 struct proposal_wish {
-	const char *name;   // of the node; NULL: the default
-	const char *secret; // for REST credentials
+	const struct config *kept; // its tables have to fit into the memory; NULL: the usual ones
+	bool keeps_ports;          // its relay-ports stay
 	const char *const
 		*interfaces; // to serve on; those that lead to the Internet if there are none
 	size_t interface_count;

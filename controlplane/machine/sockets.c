@@ -77,3 +77,17 @@ int sockets_read(struct net_endpoint **out, size_t *count)
 	int result = read_file("/proc/net/udp", out, count);
 	return result ? result : read_file("/proc/net/udp6", out, count);
 }
+
+bool sockets_meet(
+	const struct net_endpoint *socket, const struct net_address *addresses, unsigned count)
+{
+	static const struct net_address any_v6 = {.family = NET_IPV6};
+	static const struct net_address any_v4 = {.family = NET_IPV4};
+	for (unsigned i = 0; i < count; i++)
+		if (net_address_equal(&socket->address, &addresses[i]) ||
+			net_address_equal(&socket->address, &any_v6) ||
+			(addresses[i].family == NET_IPV4 &&
+				net_address_equal(&socket->address, &any_v4)))
+			return true;
+	return false;
+}

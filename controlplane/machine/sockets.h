@@ -14,3 +14,7 @@ bool sockets_parse_line(const char *line, struct net_endpoint *out);
 
 // All that are not connected, in this process's network namespace; free(*out). 0 or -errno.
 int sockets_read(struct net_endpoint **out, size_t *count);
+
+// Tells if a socket would get packets to one of the addresses.
+bool sockets_meet(
+	const struct net_endpoint *socket, const struct net_address *addresses, unsigned count);

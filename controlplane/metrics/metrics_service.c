@@ -8,6 +8,7 @@
 #include "controlplane/link/dataplane_link.h"
 #include "controlplane/metrics/series.h"
 #include "lib/log/log.h"
+#include "lib/host/listener.h"
 
 #include <sodium.h>
 #include <sys/socket.h>
@@ -25,8 +26,8 @@
 #define FRONT_USER "relay-front"
 
 enum {
-	FRONTS = 4, // one, and during its restart another
-	BACKLOG = 4,
+	FRONTS = 4,  // one, and during its restart another
+	MODE = 0666, // any user may connect, and is then asked who it is
 	ROOM = 1 << 20,
 	NOBODY = 65534,
 	AGAIN_MS = 1000,
@@ -231,6 +232,7 @@ static void hurry(struct metrics *metrics)
 }
 
 static int start_listening(struct metrics *metrics);
+static void on_connection(uv_poll_t *poll, int status, int events);
 
 // The first tick comes when control.sock has shown that no other control plane runs here.
 static uint64_t tick(void *self)
@@ -240,6 +242,11 @@ static uint64_t tick(void *self)
 	if (metrics->listen < 0 && now >= metrics->listen_again_ms) {
 		metrics->listen_again_ms = now + AGAIN_MS;
 		metrics->error = -start_listening(metrics);
+	}
+	if (metrics->listen >= 0 && now >= metrics->listen_again_ms) {
+		metrics->listen_again_ms = now + LISTENER_LOOK_MS;
+		if (listener_renew(metrics->listen, MODE) > 0)
+			uv_poll_start(&metrics->listener, UV_READABLE, on_connection);
 	}
 	bool wanted = metrics->context->config->node.log == LOG_DEBUG;
 	for (unsigned i = 0; i < FRONTS; i++)
@@ -288,18 +295,13 @@ static int start_listening(struct metrics *metrics)
 	const struct passwd *user = getpwnam(FRONT_USER);
 	int result = path_of(metrics, &address);
 	metrics->uid = user ? user->pw_uid : NOBODY;
-	int fd =
-		result < 0 ? -1 : socket(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+	if (result < 0)
+		return result;
+	unlink(address.sun_path); // of an earlier one
+	const int fd = listener_open(address.sun_path, MODE);
 	if (fd < 0)
-		return result < 0 ? result : -errno;
-	unlink(address.sun_path);  // of an earlier one
-	mode_t mask = umask(0111); // anybody may knock, and the front's user is let in
-	if (bind(fd, (const struct sockaddr *)&address, sizeof(address)) != 0 ||
-		listen(fd, BACKLOG) != 0)
-		result = -errno;
-	umask(mask);
-	if (result == 0)
-		result = uv_poll_init(metrics->context->loop, &metrics->listener, fd);
+		return fd;
+	result = uv_poll_init(metrics->context->loop, &metrics->listener, fd);
 	if (result < 0) {
 		close(fd);
 		return result;

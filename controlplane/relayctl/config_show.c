@@ -206,6 +206,9 @@ static json_t *guard(const struct config *config)
 	set_number(section, "punts-with-allocation", config->guard.punts_with_allocation);
 	set_number(section, "punts-total", config->guard.punts_total);
 	set_number(section, "new-allocations", config->guard.new_allocations);
+	static const char *const unallocated[] = {"auto", "kernel", "drop"};
+	json_object_set_new(
+		section, "unallocated", json_string(unallocated[config->guard.unallocated]));
 	return section;
 }
 

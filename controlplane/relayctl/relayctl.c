@@ -68,7 +68,11 @@ static const char usage_text[] =
 	"                               restart into the other version\n"
 	"  config check FILE            check a configuration; needs no running relay\n"
 	"  config show [FILE]           print what was understood, without secrets\n"
+	"  config import COTURN-FILE [--cards] [--external ADDRESS]... [--write [--replace]] "
+	"[--file FILE]\n"
+	"                               as setup, and serve clients as this turnserver.conf does\n"
 	"  config reserve [FILE]        keep the host's own connections off the relayed ports\n"
+	"  config release [FILE]        take that back\n"
 	"  version                      versions of relayctl and of the running daemons\n"
 	"\n"
 	"  -s, --socket SOCKET          admin socket; default: control.sock in the folder that\n"
@@ -144,14 +148,19 @@ static int read_token_words(unsigned count, char **words, struct relayctl_option
 // The words behind "config".
 static int read_config_words(unsigned count, char **words, struct relayctl_options *options)
 {
-	bool checks = count > 0 && strcmp(words[0], "check") == 0;
-	bool others =
-		count > 0 && (strcmp(words[0], "show") == 0 || strcmp(words[0], "reserve") == 0);
+	const char *action = count > 0 ? words[0] : "";
+	const bool imports = strcmp(action, "import") == 0;
+	const bool needs_file = imports || strcmp(action, "check") == 0;
+	const bool others = strcmp(action, "show") == 0 || strcmp(action, "reserve") == 0 ||
+			    strcmp(action, "release") == 0;
 
-	if (!(checks && count == 2) && !(others && count <= 2))
-		return wrong_usage("expected: relayctl config check FILE, config show [FILE] or "
-				   "config reserve [FILE]",
+	if (!(needs_file && count == 2) && !(others && count <= 2))
+		return wrong_usage("expected: relayctl config check FILE, config import FILE, or "
+				   "config show, reserve or release [FILE]",
 			NULL);
+	if (!imports && (options->write || options->cards || options->external_count > 0 ||
+				options->file != NULL))
+		return wrong_usage("an option that this verb does not take", "config");
 	options->action = words[0];
 	options->operand = count == 2 ? words[1] : RELAYCTL_CONFIG_FILE;
 	return RELAYCTL_OK;
@@ -229,6 +238,10 @@ static int run_config(const struct relayctl_options *options)
 		return relayctl_config_show(options);
 	if (strcmp(options->action, "reserve") == 0)
 		return relayctl_config_reserve(options);
+	if (strcmp(options->action, "release") == 0)
+		return relayctl_config_release(options);
+	if (strcmp(options->action, "import") == 0)
+		return relayctl_config_import(options);
 	return relayctl_config_check(options);
 }
 
@@ -254,7 +267,7 @@ static const struct verb verbs[] = {
 		relayctl_credential},
 	{"report", TAKES_FILE, true, read_report_words, relayctl_report},
 	{"image", TAKES_IMAGE, false, read_image_words, relayctl_image},
-	{"config", 0, true, read_config_words, run_config},
+	{"config", TAKES_SETUP | TAKES_REPLACE | TAKES_FILE, true, read_config_words, run_config},
 	{"version", 0, false, read_no_words, relayctl_version},
 };
 

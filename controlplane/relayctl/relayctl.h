@@ -77,4 +77,6 @@ int relayctl_image(const struct relayctl_options *options);
 int relayctl_report(const struct relayctl_options *options);
 int relayctl_config_check(const struct relayctl_options *options);
 int relayctl_config_show(const struct relayctl_options *options);
+int relayctl_config_import(const struct relayctl_options *options);
 int relayctl_config_reserve(const struct relayctl_options *options);
+int relayctl_config_release(const struct relayctl_options *options);

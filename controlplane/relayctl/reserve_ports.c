@@ -2,8 +2,9 @@
 // config reserve: keeps the host's own connections off the relay's ports. The kernel draws the port
 // of a DNS query, say, from ip_local_port_range, which overlaps the usual relayed ports; the answer
 // would be taken for a relayed packet. For this network namespace, until the machine is started
-// again.
+// again. config release takes it back, by a note in the run folder of what was changed.
 
+#include "controlplane/machine/local_ports.h"
 #include "controlplane/relayctl/json.h"
 #include "controlplane/relayctl/print.h"
 #include "controlplane/relayctl/relayctl.h"
@@ -15,16 +16,28 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 static const char reserved_file[] = "/proc/sys/net/ipv4/ip_local_reserved_ports";
+static const char range_file[] = "/proc/sys/net/ipv4/ip_local_port_range";
 
-enum { TEXT_SIZE = 4096 }; // the kernel takes a page less one byte
+enum {
+	TEXT_SIZE = 4096, // the kernel takes a page less one byte
+	NOTE_SIZE = CONFIG_PATH_SIZE + sizeof("/reserved-ports"),
+};
 
-// What is reserved so far, "8080,20000-29999" or empty.
-static int read_reserved(char text[static TEXT_SIZE])
+// The ports that the kernel may give to the host's own connections.
+struct local {
+	struct port_set reserved;
+	unsigned first, last;
+};
+
+// Reads the first line.
+static int read_text(const char *file, char text[static TEXT_SIZE])
 {
-	int fd = open(reserved_file, O_RDONLY | O_CLOEXEC);
+	text[0] = 0;
+	int fd = open(file, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
 	if (fd < 0)
 		return -errno;
 	ssize_t length = read(fd, text, TEXT_SIZE - 1);
@@ -35,22 +48,128 @@ static int read_reserved(char text[static TEXT_SIZE])
 	return rc;
 }
 
-// Replaces the list. All of it goes with one call, because each call starts a new list.
-static int write_reserved(const char *text)
+// Writes a line with one call, because each call starts a new list.
+static int write_text(const char *file, int flags, const char *text)
 {
-	size_t length = strlen(text);
-	int fd = open(reserved_file, O_WRONLY | O_CLOEXEC);
+	char line[TEXT_SIZE + 64];
+	const int length = snprintf(line, sizeof(line), "%s\n", text);
+	int fd = open(file, O_WRONLY | O_CLOEXEC | O_NOFOLLOW | flags, 0644);
 	if (fd < 0)
 		return -errno;
-	ssize_t written = write(fd, text, length);
-	int rc = written < 0 ? -errno : (size_t)written < length ? -E2BIG : 0;
+	ssize_t written = write(fd, line, (size_t)length);
+	int rc = written < 0 ? -errno : written < length ? -E2BIG : 0;
 	close(fd);
 	return rc;
 }
 
+static int local_read(struct local *out)
+{
+	char text[TEXT_SIZE];
+	*out = (struct local){0};
+	int rc = read_text(reserved_file, text);
+	port_set_parse(&out->reserved, text);
+	if (rc == 0)
+		rc = read_text(range_file, text);
+	return rc == 0 && sscanf(text, "%u %u", &out->first, &out->last) != 2 ? -EINVAL : rc;
+}
+
+static int local_write(const struct local *now, const struct local *wanted)
+{
+	char text[TEXT_SIZE];
+	int rc = 0;
+	if (wanted->first != now->first) {
+		snprintf(text, sizeof(text), "%u %u", wanted->first, wanted->last);
+		rc = write_text(range_file, 0, text);
+	}
+	if (rc < 0 || memcmp(&wanted->reserved, &now->reserved, sizeof(now->reserved)) == 0)
+		return rc;
+	return port_set_format(&wanted->reserved, text, sizeof(text) - 1)
+		       ? write_text(reserved_file, 0, text)
+		       : -E2BIG;
+}
+
+// ---- the note: the range's first port before and after, and the ports that were added ----
+
+static void take_back(const char *note, struct local *local)
+{
+	char text[TEXT_SIZE];
+	struct port_set added = {0};
+	unsigned before, after;
+	int ports;
+	if (read_text(note, text) < 0 || sscanf(text, "%u %u%n", &before, &after, &ports) != 2)
+		return;
+	port_set_parse(&added, text + ports);
+	port_set_remove(&local->reserved, &added);
+	if (local->first == after) // else the operator has changed it since
+		local->first = before;
+}
+
+static void write_note(const char *note, const struct local *before, const struct local *after)
+{
+	char text[TEXT_SIZE];
+	struct port_set added = after->reserved;
+	const int length = snprintf(text, sizeof(text), "%u %u ", before->first, after->first);
+	port_set_remove(&added, &before->reserved);
+	port_set_format(&added, text + length, sizeof(text) - (size_t)length);
+	write_text(note, O_CREAT | O_TRUNC, text);
+}
+
+// ---- the verbs ----
+
+static int tell_reserved(
+	const struct relayctl_options *options, const char *ours, unsigned lowered_to)
+{
+	json_t *answer = options->json ? json_pack("{s:s}", "reserved", ours) : NULL;
+	if (answer != NULL && lowered_to != 0)
+		json_object_set_new(answer, "local_ports_from", json_integer(lowered_to));
+	if (options->json)
+		return relayctl_json_answer(answer);
+	printf("reserved against the host's own connections: %s\n", ours);
+	if (lowered_to != 0)
+		printf("too few ports were left for them: net.ipv4.ip_local_port_range begins at "
+		       "%u "
+		       "now\n",
+			lowered_to);
+	return RELAYCTL_OK;
+}
+
+static int reserve(const struct relayctl_options *options, const char *ours, const char *note)
+{
+	struct local now, before, after;
+	int rc = local_read(&now);
+
+	before = now;
+	take_back(note, &before);
+	after = before;
+	port_set_parse(&after.reserved, ours);
+	after.first =
+		local_ports_begin(&before.reserved, &after.reserved, before.first, before.last);
+	if (rc == 0 && after.first == 0) {
+		fprintf(stderr,
+			"%srelayctl: ports %s are not reserved, because that would leave this "
+			"machine "
+			"too few for its own connections: narrow [address] relay-ports, or set "
+			"[guard] "
+			"unallocated = kernel\n",
+			log_prefix(LOG_ERR), ours);
+		return RELAYCTL_FAILED;
+	}
+	if (rc == 0)
+		rc = local_write(&now, &after);
+	if (rc < 0) {
+		fprintf(stderr,
+			"%srelayctl: cannot reserve ports %s against the host's own connections: "
+			"%s; where it may be set: sysctl -w net.ipv4.ip_local_reserved_ports=%s\n",
+			log_prefix(LOG_ERR), ours, strerror(-rc), ours);
+		return RELAYCTL_FAILED;
+	}
+	write_note(note, &before, &after);
+	return tell_reserved(options, ours, after.first != before.first ? after.first : 0);
+}
+
 int relayctl_config_reserve(const struct relayctl_options *options)
 {
-	char error[CONFIG_ERROR_SIZE], text[TEXT_SIZE], ours[64];
+	char error[CONFIG_ERROR_SIZE], ours[64], note[NOTE_SIZE];
 	struct config *config = NULL;
 
 	if (config_load(options->operand, &config, error) < 0) {
@@ -65,27 +184,38 @@ int relayctl_config_reserve(const struct relayctl_options *options)
 		snprintf(ours + length, sizeof(ours) - (size_t)length, ",%u-%u",
 			stun_ports_first(config->address.port),
 			stun_ports_last(config->address.port, stun));
+	mkdir(config->node.run, 0755);
+	snprintf(note, sizeof(note), "%s/reserved-ports", config->node.run);
 	config_free(config);
+	return reserve(options, ours, note);
+}
 
-	int rc = read_reserved(text);
-	size_t used = strlen(text);
-	if (rc == 0 && used + 1 + strlen(ours) >= sizeof(text))
-		rc = -E2BIG;
-	if (rc == 0) {
-		// The kernel merges ranges that meet.
-		snprintf(text + used, sizeof(text) - used, "%s%s", used > 0 ? "," : "", ours);
-		rc = write_reserved(text);
+// A file with a mistake must not keep the ports reserved, so the usual run folder serves then.
+int relayctl_config_release(const struct relayctl_options *options)
+{
+	char error[CONFIG_ERROR_SIZE], note[NOTE_SIZE];
+	struct config *config = NULL;
+	struct local now, before;
+
+	if (config_load(options->operand, &config, error) < 0)
+		config = config_usual();
+	if (config == NULL)
+		return relayctl_complain("out of memory");
+	snprintf(note, sizeof(note), "%s/reserved-ports", config->node.run);
+	config_free(config);
+	const bool noted = access(note, F_OK) == 0;
+	int rc = noted ? local_read(&now) : 0;
+	if (noted && rc == 0) {
+		before = now;
+		take_back(note, &before);
+		rc = local_write(&now, &before);
 	}
-	if (rc < 0) {
-		fprintf(stderr,
-			"%srelayctl: cannot reserve ports %s against the host's own connections: "
-			"%s; "
-			"where it may be set: sysctl -w net.ipv4.ip_local_reserved_ports=%s\n",
-			log_prefix(LOG_ERR), ours, strerror(-rc), ours);
-		return RELAYCTL_FAILED;
-	}
+	if (rc < 0)
+		return relayctl_complain(
+			"cannot release the reserved ports: %s; run this as root", strerror(-rc));
+	unlink(note);
 	if (options->json)
-		return relayctl_json_answer(json_pack("{s:s}", "reserved", ours));
-	printf("reserved against the host's own connections: %s\n", ours);
+		return relayctl_json_answer(json_pack("{s:b}", "released", noted));
+	puts(noted ? "the host's own connections have their ports back" : "no ports were reserved");
 	return RELAYCTL_OK;
 }

@@ -25,28 +25,40 @@ static void sleep_ms(unsigned milliseconds)
 	nanosleep(&time, NULL);
 }
 
-static int fetch_status(const char *path, struct admin_status *status)
+// *carried: circuits, and relays whose trunks lead through this one. Those trunks do not end at the
+// deadline, so they count until then.
+static int fetch_status(const char *path, struct admin_status *status, uint64_t *carried)
 {
 	struct relayctl_client *client;
+	struct admin_circuits circuits;
+	struct admin_mesh mesh;
 	int rc = relayctl_client_open(path, &client);
 
 	if (rc < 0)
 		return rc;
 	rc = relayctl_client_ask(client, ADMIN_STATUS, NULL, 0, status, sizeof(*status));
+	*carried = 0;
+	// An older control plane has neither.
+	if (rc == 0 && relayctl_client_ask(
+			       client, ADMIN_CIRCUITS, NULL, 0, &circuits, sizeof(circuits)) == 0)
+		*carried += (uint64_t)circuits.live[0] + circuits.live[1];
+	if (rc == 0 && status->drain_left_ms != 0 &&
+		relayctl_client_ask(client, ADMIN_MESH, NULL, 0, &mesh, sizeof(mesh)) == 0)
+		*carried += mesh.reservations;
 	relayctl_client_close(client);
 	return rc;
 }
 
-// Until no allocation and no call by handle is left; an exit code.
+// Waits until the relay carries nothing any more. Returns an exit code.
 static int wait_drained(const struct relayctl_options *options)
 {
 	bool terminal = isatty(STDOUT_FILENO);
 	struct admin_status status;
-	uint64_t shown = UINT64_MAX, left;
+	uint64_t shown = UINT64_MAX, left, carried;
 	unsigned lost_ms = 0;
 
 	for (;; sleep_ms(POLL_MS)) {
-		int rc = fetch_status(options->socket, &status);
+		int rc = fetch_status(options->socket, &status, &carried);
 		if (rc < 0 || status.state == ADMIN_STATE_UNREACHABLE) {
 			lost_ms += POLL_MS;
 			if (lost_ms < RECONNECT_MS)
@@ -63,11 +75,11 @@ static int wait_drained(const struct relayctl_options *options)
 				status.allocations);
 			return RELAYCTL_FAILED;
 		}
-		left = status.allocations + status.registration.handles / 2;
+		left = status.allocations + status.registration.handles / 2 + carried;
 		if (left == 0)
 			break;
 		if (left != shown && terminal && !options->json) {
-			printf("allocations and calls left: %" PRIu64 "\n", left);
+			printf("allocations, calls, circuits and trunks left: %" PRIu64 "\n", left);
 			fflush(stdout);
 		}
 		shown = left;

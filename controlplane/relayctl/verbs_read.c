@@ -44,6 +44,14 @@ static int fetch_warnings(struct relayctl_client *client, const struct admin_sta
 	return 0;
 }
 
+static bool can_serve(const struct admin_status *status, const struct relayctl_list *warnings)
+{
+	for (size_t i = 0; i < warnings->count; i++)
+		if (((const struct admin_warning *)warnings->items)[i].priority <= LOG_CRIT)
+			return false;
+	return status->state != ADMIN_STATE_UNREACHABLE;
+}
+
 int relayctl_status(const struct relayctl_options *options)
 {
 	struct relayctl_client *client;
@@ -70,9 +78,11 @@ int relayctl_status(const struct relayctl_options *options)
 	relayctl_clean_status(&status);
 	relayctl_clean_warnings(warnings.items, warnings.count);
 	relayctl_clean_lines(lines.items, lines.count);
+	const bool serves = can_serve(&status, &warnings);
 	rc = RELAYCTL_OK;
 	if (options->json) {
 		json_t *object = relayctl_json_status(&status, warnings.items, warnings.count);
+		json_object_set_new(object, "can_serve", json_boolean(serves));
 		if (lines.count > 0)
 			json_object_set_new(
 				object, "services", relayctl_json_lines(lines.items, lines.count));
@@ -86,7 +96,7 @@ int relayctl_status(const struct relayctl_options *options)
 	free(warnings.items);
 	free(lines.items);
 	// For scripts: a relay that serves nobody is a failure.
-	return status.state == ADMIN_STATE_UNREACHABLE ? RELAYCTL_FAILED : rc;
+	return serves ? rc : RELAYCTL_FAILED;
 }
 
 int relayctl_stats(const struct relayctl_options *options)

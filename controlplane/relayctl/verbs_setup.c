@@ -1,21 +1,18 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// setup: looks at this machine, prints a configuration for it, and with --write saves it. Needs no
-// running relay.
+// setup: looks at this machine, prints a configuration for it, and with --write saves it.
+// config import: the same, with what a file of coturn says. Neither needs a running relay.
 
 #include "controlplane/machine/checks.h"
-#include "controlplane/machine/proposal.h"
 #include "controlplane/relayctl/json.h"
 #include "controlplane/relayctl/place.h"
 #include "controlplane/relayctl/print.h"
-#include "controlplane/relayctl/relayctl.h"
+#include "controlplane/relayctl/setup.h"
 #include "lib/net/address_text.h"
 
-#include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
 #include <limits.h>
-#include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -23,60 +20,12 @@
 #include <unistd.h>
 
 enum {
-	SECRET_BYTES = 32,
 	FILE_MODE = 0640,
 	FOLDER_MODE = 0750,
 	LINE_SIZE = 256,
 };
 
-struct setup {
-	const struct relayctl_options *options;
-	const char *file;
-	struct machine machine;
-	struct proposal_wish wish;
-	char name[CONFIG_NAME_SIZE];
-	char secret[CONFIG_SECRET_SIZE];
-	bool declined[2]; // of each family: there are no clients on the Internet
-	char *text;
-	size_t length;
-	json_t *warnings; // texts, with -j; else NULL
-};
-
 // ---- what the proposal needs beside the machine ----
-
-// The host's name as [node] name takes it.
-static void take_name(struct setup *setup)
-{
-	char host[CONFIG_NAME_SIZE] = "";
-	size_t length = 0;
-
-	gethostname(host, sizeof(host) - 1);
-	for (const char *c = host; *c != 0 && *c != '.'; c++)
-		if (isalnum((unsigned char)*c) || *c == '-')
-			setup->name[length++] = (char)tolower((unsigned char)*c);
-	setup->name[length] = 0;
-	setup->wish.name = length > 0 ? setup->name : NULL;
-}
-
-// A configuration that is replaced gives its secret on: the application server has it, too. One
-// that installing has made is not complete.
-static void take_secret(struct setup *setup)
-{
-	uint8_t bytes[SECRET_BYTES];
-	char error[CONFIG_ERROR_SIZE];
-	struct config *old = NULL;
-
-	setup->wish.secret = setup->secret;
-	if (setup->options->replace && config_load_incomplete(setup->file, &old, error) == 0 &&
-		old->turn.secret_count > 0)
-		memcpy(setup->secret, old->turn.secrets[0], sizeof(setup->secret));
-	config_free(old);
-	if (setup->secret[0] != 0)
-		return;
-	randombytes_buf(bytes, sizeof(bytes));
-	sodium_bin2hex(setup->secret, sizeof(setup->secret), bytes, sizeof(bytes));
-	sodium_memzero(bytes, sizeof(bytes));
-}
 
 static bool take_external(struct setup *setup, const char *text)
 {
@@ -131,6 +80,8 @@ static int ask_externals(struct setup *setup)
 	for (unsigned f = 0; f < 2 && code == RELAYCTL_OK; f++) {
 		enum proposal_lack lack =
 			proposal_lacks_external(&setup->machine, &setup->wish, families[f]);
+		if (setup->declined[f])
+			continue;
 		if (terminal && lack != PROPOSAL_LACKS_NOTHING)
 			code = ask_external(setup, families[f]);
 		else if (lack == PROPOSAL_LACKS_ALL && setup->options->write)
@@ -174,7 +125,7 @@ static int save(const struct setup *setup)
 	return rc;
 }
 
-static int write_file(const struct setup *setup)
+static int write_file(const struct setup *setup, const struct config *config)
 {
 	int rc = save(setup);
 
@@ -186,23 +137,29 @@ static int write_file(const struct setup *setup)
 	if (rc < 0)
 		return relayctl_complain("setup: cannot write %s: %s", setup->file, strerror(-rc));
 	if (!setup->options->json)
-		printf("%s is written. Next:\n"
-		       "  systemctl enable --now relay-dataplane relay-controlplane\n"
+		printf("%s is written. Next:\n%s"
+		       "  systemctl enable --now relay-dataplane relay-controlplane%s\n"
 		       "  relayctl status\n",
-			setup->file);
+			setup->file,
+			setup->left_out != NULL ? "  systemctl disable --now coturn\n" : "",
+			config->front.enabled ? " relay-front" : "");
 	return RELAYCTL_OK;
 }
 
 // As people see it: the text with its secret only if it is not saved.
 static int answer_json(const struct setup *setup)
 {
-	json_t *answer = json_object();
+	json_t *answer = json_object(), *warnings = json_array();
 
+	for (unsigned i = 0; i < setup->warnings.count; i++)
+		json_array_append_new(warnings, json_string(setup->warnings.list[i].text));
 	json_object_set_new(answer, "file", json_string(setup->file));
 	json_object_set_new(answer, "written", json_boolean(setup->options->write));
 	if (!setup->options->write)
 		json_object_set_new(answer, "configuration", json_string(setup->text));
-	json_object_set(answer, "warnings", setup->warnings);
+	json_object_set_new(answer, "warnings", warnings);
+	if (setup->left_out != NULL)
+		json_object_set(answer, "left_out", setup->left_out);
 	return relayctl_json_answer(answer);
 }
 
@@ -234,35 +191,58 @@ static void warn_external(
 	}
 }
 
-// What the machine itself has to change for this configuration.
-static int tell_warnings(const struct setup *setup)
+static void print_remarks(const struct setup *setup)
+{
+	const struct warnings *warnings = &setup->warnings;
+
+	for (size_t i = 0; i < json_array_size(setup->left_out); i++) {
+		const json_t *item = json_array_get(setup->left_out, i);
+		const char *key = json_string_value(json_object_get(item, "key"));
+		fprintf(stderr, "left out: line %lld: %s%s%s\n",
+			(long long)json_integer_value(json_object_get(item, "line")), key,
+			key[0] != 0 ? ": " : "",
+			json_string_value(json_object_get(item, "reason")));
+	}
+	for (unsigned i = 0; i < warnings->count; i++)
+		fprintf(stderr, "%s: %s\n",
+			warnings->list[i].priority <= LOG_ERR ? "error" : "warning",
+			warnings->list[i].text);
+}
+
+// Judges the text as the daemons will, tells what the machine has to change, and saves or prints
+// it.
+static int finish(struct setup *setup)
 {
 	char error[CONFIG_ERROR_SIZE];
 	struct config *config = NULL;
-	struct warnings warnings = {0};
+	const int rc = config_parse(setup->text, "proposal", &config, error);
 
-	if (config_parse(setup->text, "proposal", &config, error) < 0)
-		return relayctl_complain("setup: %s", error);
-	warn_external(setup, config, &warnings);
-	machine_check(&setup->machine, config, &warnings);
-	machine_check_start(&setup->machine, config, &warnings);
-	for (unsigned i = 0; i < warnings.count; i++)
-		if (setup->warnings != NULL)
-			json_array_append_new(setup->warnings, json_string(warnings.list[i].text));
-		else
-			fprintf(stderr, "%s: %s\n",
-				warnings.list[i].priority <= LOG_ERR ? "error" : "warning",
-				warnings.list[i].text);
-	warnings_clear(&warnings);
+	if (rc == 0) {
+		warn_external(setup, config, &setup->warnings);
+		machine_check(&setup->machine, config, &setup->warnings);
+		machine_check_start(&setup->machine, config, &setup->warnings);
+	}
+	relayctl_clean_warnings(setup->warnings.list, setup->warnings.count);
+	if (!setup->options->json || rc < 0)
+		print_remarks(setup);
+	if (rc < 0) {
+		relayctl_clean_text(error, sizeof(error));
+		return relayctl_complain(
+			"setup: nothing was written, because the old file's lines do "
+			"not fit: %s; change that line there",
+			strchr(error, ' ') + 1);
+	}
+	int code = setup->options->write ? write_file(setup, config) : RELAYCTL_OK;
 	config_free(config);
-	return RELAYCTL_OK;
+	if (code == RELAYCTL_OK && setup->options->json)
+		code = answer_json(setup);
+	else if (!setup->options->write)
+		fputs(setup->text, stdout);
+	return code;
 }
 
-static int propose(struct setup *setup)
+static int take_externals(struct setup *setup)
 {
-	char error[PROPOSAL_ERROR_SIZE];
-	bool asked = setup->options->external_count > 0;
-
 	for (unsigned i = 0; i < setup->options->external_count; i++) {
 		const char *external = setup->options->external[i];
 		if (strcmp(external, "none") == 0)
@@ -273,21 +253,28 @@ static int propose(struct setup *setup)
 				"203.0.113.9, or none",
 				external);
 	}
-	int code = asked ? RELAYCTL_OK : ask_externals(setup);
-	if (code != RELAYCTL_OK)
-		return code;
-	take_name(setup);
-	take_secret(setup);
-	FILE *out = open_memstream(&setup->text, &setup->length);
-	if (out == NULL)
-		return relayctl_complain("setup: %s", strerror(errno));
-	int rc = proposal_write(&setup->machine, &setup->wish, out, error);
-	if (fclose(out) == EOF)
-		return relayctl_complain("setup: %s", strerror(errno));
-	return rc < 0 ? relayctl_complain("setup: %s", error) : tell_warnings(setup);
+	return RELAYCTL_OK;
 }
 
-int relayctl_setup(const struct relayctl_options *options)
+// coturn: the path of its file, or NULL.
+static int propose(struct setup *setup, const char *coturn)
+{
+	int code = take_externals(setup);
+
+	if (code == RELAYCTL_OK)
+		code = relayctl_setup_keep(setup);
+	if (code == RELAYCTL_OK && coturn != NULL)
+		code = relayctl_setup_import(setup, coturn);
+	else if (code == RELAYCTL_OK)
+		relayctl_setup_offer_import(setup);
+	if (code == RELAYCTL_OK && setup->options->external_count == 0)
+		code = ask_externals(setup);
+	if (code == RELAYCTL_OK)
+		code = relayctl_setup_compose(setup);
+	return code == RELAYCTL_OK ? finish(setup) : code;
+}
+
+static int run(const struct relayctl_options *options, const char *coturn)
 {
 	const char *file = options->file != NULL ? options->file : RELAYCTL_CONFIG_FILE;
 	char path[PATH_MAX];
@@ -297,27 +284,31 @@ int relayctl_setup(const struct relayctl_options *options)
 		.wish = {.interfaces = options->words,
 			.interface_count = options->word_count,
 			.cards = options->cards},
+		.named.any = {true, true},
 	};
 	if (setup.file == NULL)
 		return relayctl_complain(
 			"setup: %s is no regular file: name another with --file", file);
-	setup.warnings = options->json ? json_array() : NULL;
 	int rc = machine_read_whole(&setup.machine);
 	int code = rc < 0 ? relayctl_complain("setup: cannot read this machine's interfaces: %s",
 				    strerror(-rc))
-			  : propose(&setup);
+			  : propose(&setup, coturn);
 
-	if (code == RELAYCTL_OK && options->write)
-		code = write_file(&setup);
-	if (code == RELAYCTL_OK && options->json)
-		code = answer_json(&setup);
-	else if (code == RELAYCTL_OK && !options->write)
-		fputs(setup.text, stdout);
-	json_decref(setup.warnings);
-	if (setup.text != NULL)
-		sodium_memzero(setup.text, setup.length);
-	free(setup.text);
-	sodium_memzero(setup.secret, sizeof(setup.secret));
+	json_decref(setup.left_out);
+	warnings_clear(&setup.warnings);
+	draft_free(&setup.kept);
+	draft_free(&setup.refused);
+	relayctl_setup_wipe(setup.text);
 	machine_forget(&setup.machine);
 	return code;
+}
+
+int relayctl_setup(const struct relayctl_options *options)
+{
+	return run(options, NULL);
+}
+
+int relayctl_config_import(const struct relayctl_options *options)
+{
+	return run(options, options->operand);
 }

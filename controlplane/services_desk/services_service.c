@@ -15,6 +15,7 @@
 #include "lib/wire/native.h"
 #include "lib/wire/record.h"
 #include "lib/wire/services.h"
+#include "lib/host/listener.h"
 
 #include <sodium.h>
 #include <sys/socket.h>
@@ -30,7 +31,7 @@
 
 enum {
 	PATIENCE_MS = 5000, // for relay-services to connect, and then to say hello
-	BACKLOG = 16,
+	MODE = 0666,        // any user may connect, and is then asked who it is
 	NOBODY = 65534,
 	DIFFICULTY = 18, // of puzzles: some 100 ms of a processor
 };
@@ -284,19 +285,8 @@ static int make_socket(const struct services_desk *desk, const char *name)
 	struct sockaddr_un address;
 	if (address_of(desk, name, &address) < 0)
 		return -ENAMETOOLONG;
-	int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-	if (fd < 0)
-		return -errno;
 	unlink(address.sun_path); // control.sock shows that no other control plane runs here
-	mode_t mask = umask(0111);
-	int result = bind(fd, (const struct sockaddr *)&address, sizeof(address)) ? -errno : 0;
-	umask(mask);
-	if (result == 0 && listen(fd, BACKLOG) != 0)
-		result = -errno;
-	if (result == 0)
-		return fd;
-	close(fd);
-	return result;
+	return listener_open(address.sun_path, MODE);
 }
 
 static void remove_socket(const struct services_desk *desk, const char *name)
@@ -500,12 +490,24 @@ static void warn(const void *self, struct warnings *warnings)
 			"is wrong, set it right within ten minutes, because letters expire by it");
 }
 
+// relay-services has a copy of services.sock, and gets the new one when it connects again.
+static uint64_t tick(void *self)
+{
+	struct services_desk *desk = self;
+	if (desk->listen >= 0 && listener_renew(desk->listen, MODE) > 0)
+		uv_poll_start(&desk->listener, UV_READABLE, on_connection);
+	if (desk->listen >= 0 && listener_renew(desk->handover, MODE) > 0)
+		drop_client(desk);
+	return LISTENER_LOOK_MS;
+}
+
 const struct service services_service = {
 	.name = "services",
 	.what = "the sockets of relay-services",
 	.open = open_desk,
 	.stop = stop_desk,
 	.free = free_desk,
+	.tick = tick,
 	.commit = commit,
 	.verbs = verbs,
 	.counters = counters,

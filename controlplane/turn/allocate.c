@@ -2,6 +2,7 @@
 // Allocate (RFC 8656 7.2): the checks in the RFC's order, ports and quotas taken, the install, and
 // the reply once the dataplane has it. Whatever fails on the way gives everything back.
 #include "controlplane/turn/private.h"
+#include "dataplane/api/ways.h"
 #include "controlplane/turn/external_address.h"
 #include "controlplane/turn/stun_reply.h"
 
@@ -319,7 +320,7 @@ void turn_allocate(struct turn_core *core, struct turn_call *call)
 	// A client by UDP asks again, and then finds all live allocations counted. A 508 would send
 	// it away for good. One by TCP asks only once: its request waits in the dataplane, unless
 	// that is an earlier one.
-	if (!core->ready && !core->draining && request->server.reserved == 0) {
+	if (!core->ready && !core->draining && !way_is_front(request->server.reserved)) {
 		turn_count(core, TURN_COUNTER_allocate_delayed);
 		return;
 	}

@@ -307,6 +307,7 @@ static bool identify(const struct authentication *authentication,
 	result->rest_user = rest.user;
 	result->rest_user_length = rest.user_length;
 	result->expired = rest.expiry <= input->wall_s;
+	result->endless = rest.expiry > REST_NAME_TIME_MAX;
 	return true;
 }
 

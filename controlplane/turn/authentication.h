@@ -70,6 +70,7 @@ struct authentication_result {
 	uint32_t key_id;
 	uint8_t nonce[TOKEN_NONCE_SIZE];
 	bool expired;        // a genuine REST credential whose time is over; error is 0 then
+	bool endless;        // one whose expiry has more than ten digits, as milliseconds have
 	struct stun_key key; // wipe with stun_key_wipe; of the credential, also with error 438
 	enum authentication_integrity integrity; // for replies
 	// The credential's name; borrows the message or the configuration.

@@ -3,6 +3,10 @@
 // given back when nothing comes of it (RFC 8656 7.2). Quotas of reservations move with them.
 #include "controlplane/turn/private.h"
 
+#include <errno.h>
+
+enum { BUSY_DRAWS_MAX = 256 };
+
 static const uint8_t slot_family[2] = {NET_IPV4, NET_IPV6};
 const uint8_t turn_slot_stun_family[2] = {STUN_FAMILY_IPV4, STUN_FAMILY_IPV6};
 
@@ -20,6 +24,35 @@ uint64_t turn_reservation_token(const struct turn_core *core, uint64_t allocatio
 	return turn_tag(core, TURN_TAG_RESERVATION, &allocation_id, sizeof(allocation_id));
 }
 
+// Draws as relay_pool_take or relay_pool_take_pair does, until the kernel does not use the port.
+// Busy ones stay taken meanwhile, so that none is drawn twice.
+static int draw_unused(const struct turn_core *core, struct relay_pool *pool,
+	const struct turn_request *request, uint16_t *port)
+{
+	const struct port_set *busy = core->output.busy_ports;
+	const bool pair = request->reserve_next;
+	uint16_t passed[BUSY_DRAWS_MAX];
+	unsigned count = 0;
+	int result = -ENOSPC;
+
+	while (count < BUSY_DRAWS_MAX) {
+		result = pair ? relay_pool_take_pair(pool, request->worker, port)
+			      : relay_pool_take(pool, request->even_port, request->worker, port);
+		if (result < 0 || busy == NULL ||
+			!(port_set_has(busy, *port) || (pair && port_set_has(busy, *port + 1u))))
+			break;
+		passed[count++] = *port;
+		result = -ENOSPC;
+	}
+	for (unsigned i = 0; i < count; i++) {
+		relay_pool_change(pool, passed[i], RELAY_PORT_ALLOCATED, RELAY_PORT_FREE);
+		if (pair)
+			relay_pool_change(pool, (uint16_t)(passed[i] + 1), RELAY_PORT_RESERVED,
+				RELAY_PORT_FREE);
+	}
+	return result;
+}
+
 // A port of one family: on the address the client talks to if that fits, else on the first with
 // room. 0, or the error code that says why not.
 static unsigned take_port(struct turn_core *core, const struct turn_request *request, unsigned slot,
@@ -32,11 +65,7 @@ static unsigned take_port(struct turn_core *core, const struct turn_request *req
 			bool same = net_address_equal(&pool->address, &request->server.address);
 			if (pool->address.family != slot_family[slot] || same != (pass == 0))
 				continue;
-			uint16_t *port = &allocation->port[slot];
-			int result = request->reserve_next
-					     ? relay_pool_take_pair(pool, request->worker, port)
-					     : relay_pool_take(pool, request->even_port,
-						       request->worker, port);
+			int result = draw_unused(core, pool, request, &allocation->port[slot]);
 			if (result >= 0) {
 				if (result > 0)
 					turn_count(core, TURN_COUNTER_ports_astray);

@@ -17,7 +17,7 @@ static bool read_number(const char *text, size_t length, uint64_t *out)
 
 static bool is_time(uint64_t number)
 {
-	return number >= UINT64_C(1000000000) && number <= UINT64_C(9999999999);
+	return number >= UINT64_C(1000000000) && number <= REST_NAME_TIME_MAX;
 }
 
 bool rest_name_parse(const char *name, size_t length, struct rest_name *out)

@@ -12,6 +12,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#define REST_NAME_TIME_MAX UINT64_C(9999999999)
+
 struct rest_name {
 	uint64_t expiry;  // UNIX seconds
 	const char *user; // borrows the name

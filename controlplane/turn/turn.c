@@ -223,6 +223,8 @@ static bool authenticate(struct turn_core *core, struct turn_call *call, uint64_
 		request->key_id = result.key_id;
 		memcpy(request->nonce, result.nonce, sizeof(request->nonce));
 		request->credential_tag = credential_tag(core, call->context, &result);
+		if (result.endless && request->method == STUN_ALLOCATE)
+			turn_count(core, TURN_COUNTER_endless_credentials);
 		// A credential that was good when the allocation was made goes on serving it, and
 		// nothing else: a call does not end because its credential did.
 		if (result.expired &&

@@ -8,6 +8,7 @@
 
 #include "dataplane/api/messages.h"
 #include "lib/config/config.h"
+#include "lib/net/port_set.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -39,6 +40,7 @@ struct turn_output {
 	struct turn_tokens tokens;
 	// The relay's own client, which may always allocate. NULL, or an empty name: there is none.
 	const char *own_user, *own_password;
+	const struct port_set *busy_ports; // that no allocation gets; NULL: none
 };
 
 struct turn_core;
@@ -133,6 +135,7 @@ uint64_t turn_core_tick(struct turn_core *core, uint64_t now_ms);
 	X(unknown_names)                                                                           \
 	X(wrong_passwords)                                                                         \
 	X(expired_credentials)                                                                     \
+	X(endless_credentials)                                                                     \
 	X(over_quota)                                                                              \
 	X(over_prefix_quota)                                                                       \
 	X(no_port_ipv4)                                                                            \

@@ -25,6 +25,15 @@ static void warn_of_credentials(const struct turn_core *core, struct warnings *w
 	uint64_t wrong = turn_core_recent(core, TURN_COUNTER_wrong_passwords) +
 			 turn_core_recent(core, TURN_COUNTER_unknown_names);
 	uint64_t expired = turn_core_recent(core, TURN_COUNTER_expired_credentials);
+	uint64_t endless = turn_core_recent(core, TURN_COUNTER_endless_credentials);
+	if (endless)
+		status_warn(warnings,
+			"%llu credentials of the last %d minutes never expire, because their time "
+			"seems "
+			"to be in milliseconds: have the application server write seconds, then "
+			"change "
+			"[turn] secret",
+			(unsigned long long)endless, TURN_RECENT_MINUTES);
 	if (turn_core_recent(core, TURN_COUNTER_allocate_ok) ||
 		turn_core_recent(core, TURN_COUNTER_refresh_ok))
 		return;

@@ -30,7 +30,7 @@ static void set_defaults(struct config *config)
 	config->dataplane.latency = 200;
 	config->node.log = LOG_INFO;
 	config->address.port = 3478;
-	config->address.alternate_port = 3479;
+	config->address.alternate_port = CONFIG_ALTERNATE_PORT;
 	config->address.stun_ports = STUN_PORTS_USUAL;
 	config->address.relay_first = 49152;
 	config->address.relay_last = 65535;
@@ -133,11 +133,25 @@ int config_parse(const char *text, const char *name, struct config **out,
 	return parse_text(text, strlen(text), name, true, out, error);
 }
 
-static int parse_bytes(const char *text, size_t length, const char *name, bool complete,
-	struct config **out, char error[static CONFIG_ERROR_SIZE])
+int config_parse_incomplete(
+	const char *text, struct config **out, unsigned *line, char error[static CONFIG_ERROR_SIZE])
+{
+	const int rc = parse_text(text, strlen(text), "", false, out, error);
+	char *words;
+
+	if (rc != -EINVAL)
+		return rc;
+	*line = (unsigned)strtoul(error + strlen(":"), &words, 10);
+	words += strlen(": ");
+	memmove(error, words, strlen(words) + 1);
+	return rc;
+}
+
+int config_parse_bytes(const char *text, size_t length, const char *name, struct config **out,
+	char error[static CONFIG_ERROR_SIZE])
 {
 	if (!config_is_utf16(text, length))
-		return parse_text(text, length, name, complete, out, error);
+		return parse_text(text, length, name, true, out, error);
 
 	size_t size = length / 2 * 3 + 3;
 	char *converted = malloc(size);
@@ -146,16 +160,10 @@ static int parse_bytes(const char *text, size_t length, const char *name, bool c
 		return -ENOMEM;
 	}
 	int rc = parse_text(
-		converted, config_from_utf16(text, length, converted), name, complete, out, error);
+		converted, config_from_utf16(text, length, converted), name, true, out, error);
 	sodium_memzero(converted, size);
 	free(converted);
 	return rc;
-}
-
-int config_parse_bytes(const char *text, size_t length, const char *name, struct config **out,
-	char error[static CONFIG_ERROR_SIZE])
-{
-	return parse_bytes(text, length, name, true, out, error);
 }
 
 // read(2) and one buffer of our own: stdio would keep copies of the secrets in its buffers.
@@ -199,66 +207,89 @@ static int check_mode(const struct stat *st, const struct config *config, const 
 	return 0;
 }
 
-static int load(
-	const char *file, bool complete, struct config **out, char error[static CONFIG_ERROR_SIZE])
-{
-	enum { BUFFER = CONFIG_FILE_MAX + 1 };
-	struct config *config = NULL;
-	struct stat st;
-	int rc;
+enum { BUFFER = CONFIG_FILE_MAX + 1 };
 
+static void free_bytes(char *bytes)
+{
+	if (bytes != NULL)
+		sodium_memzero(bytes, BUFFER);
+	free(bytes);
+}
+
+// Returns the length of the file and its bytes in *out, for free_bytes also after a negative errno.
+static ssize_t read_bytes(
+	const char *file, char **out, struct stat *st, char error[static CONFIG_ERROR_SIZE])
+{
+	*out = NULL;
 	int fd = open(file, O_RDONLY | O_CLOEXEC);
 	if (fd < 0) {
-		rc = -errno;
+		const int rc = -errno;
 		snprintf(error, CONFIG_ERROR_SIZE,
 			"%s: cannot open: %s; expected a readable configuration file", file,
 			strerror(-rc));
 		return rc;
 	}
-	char *text = malloc(BUFFER);
-	if (text == NULL) {
-		rc = -ENOMEM;
+	*out = malloc(BUFFER);
+	ssize_t length = *out == NULL        ? -ENOMEM
+			 : fstat(fd, st) < 0 ? -errno
+					     : read_whole(fd, *out, BUFFER);
+	close(fd);
+	if (*out == NULL)
 		snprintf(error, CONFIG_ERROR_SIZE, "%s: out of memory", file);
-		goto close_file;
-	}
-	ssize_t length = fstat(fd, &st) < 0 ? -errno : read_whole(fd, text, BUFFER);
-	if (length < 0) {
-		rc = (int)length;
+	else if (length < 0)
 		snprintf(error, CONFIG_ERROR_SIZE,
 			"%s: cannot read: %s; expected a readable configuration file", file,
-			strerror(-rc));
-		goto wipe_text;
-	}
-	if (length > CONFIG_FILE_MAX) {
-		rc = -EFBIG;
-		snprintf(error, CONFIG_ERROR_SIZE, "%s: too large; expected at most %d bytes", file,
-			CONFIG_FILE_MAX);
-		goto wipe_text;
-	}
-	rc = parse_bytes(text, (size_t)length, file, complete, &config, error);
+			strerror((int)-length));
+	if (length <= CONFIG_FILE_MAX)
+		return length;
+	snprintf(error, CONFIG_ERROR_SIZE, "%s: too large; expected at most %d bytes", file,
+		CONFIG_FILE_MAX);
+	return -EFBIG;
+}
+
+int config_load(const char *file, struct config **out, char error[static CONFIG_ERROR_SIZE])
+{
+	struct config *config = NULL;
+	struct stat st = {0};
+	char *bytes;
+	const ssize_t length = read_bytes(file, &bytes, &st, error);
+
+	int rc = length < 0 ? (int)length
+			    : config_parse_bytes(bytes, (size_t)length, file, &config, error);
 	if (rc == 0)
 		rc = check_mode(&st, config, file, error);
 	if (rc == 0)
 		*out = config;
 	else
 		config_free(config);
-wipe_text:
-	sodium_memzero(text, BUFFER);
-	free(text);
-close_file:
-	close(fd);
+	free_bytes(bytes);
 	return rc;
 }
 
-int config_load(const char *file, struct config **out, char error[static CONFIG_ERROR_SIZE])
+int config_read_file(const char *file, char **out, char error[static CONFIG_ERROR_SIZE])
 {
-	return load(file, true, out, error);
-}
+	struct stat st;
+	char *bytes;
+	const ssize_t read = read_bytes(file, &bytes, &st, error);
+	char *text = read < 0 ? NULL : calloc((size_t)read / 2 * 3 + 4, 1);
+	size_t length = (size_t)read;
 
-int config_load_incomplete(
-	const char *file, struct config **out, char error[static CONFIG_ERROR_SIZE])
-{
-	return load(file, false, out, error);
+	if (text != NULL && config_is_utf16(bytes, length))
+		length = config_from_utf16(bytes, length, text);
+	else if (text != NULL)
+		memcpy(text, bytes, length);
+	free_bytes(bytes);
+	if (read < 0)
+		return (int)read;
+	if (text == NULL) {
+		snprintf(error, CONFIG_ERROR_SIZE, "%s: out of memory", file);
+		return -ENOMEM;
+	}
+	for (size_t i = 0; i < length; i++)
+		if (text[i] == 0)
+			text[i] = 0x7f;
+	*out = text;
+	return 0;
 }
 
 void config_free(struct config *config)

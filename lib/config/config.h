@@ -33,6 +33,7 @@ enum {
 	CONFIG_FRONT_PORTS_MAX = 3,
 	CONFIG_FRONT_THREADS_MAX = 16,
 	CONFIG_CERTIFICATES_MAX = 16,
+	CONFIG_ALTERNATE_PORT = 3479, // is served for RFC 5780 only; any other one always
 };
 
 enum config_port_type {
@@ -65,6 +66,13 @@ enum config_hugepages {
 enum config_idle {
 	CONFIG_IDLE_POLL,
 	CONFIG_IDLE_SLEEP, // until a packet comes; under load packets gather
+};
+
+// What becomes of datagrams to a relayed port that no allocation has.
+enum config_unallocated {
+	CONFIG_UNALLOCATED_AUTO,   // the kernel's NAT sees them, if this machine forwards
+	CONFIG_UNALLOCATED_KERNEL, // its sockets get them, too
+	CONFIG_UNALLOCATED_DROP,
 };
 
 enum config_auth {
@@ -167,7 +175,7 @@ struct config {
 		// NET_UNSPECIFIED: none.
 		struct net_address external[CONFIG_LISTEN_MAX];
 		uint16_t port;                    // default 3478
-		uint16_t alternate_port;          // RFC 5780, default 3479
+		uint16_t alternate_port;          // default CONFIG_ALTERNATE_PORT
 		unsigned stun_ports;              // how many, 0-64, default 16; which they are:
 						  // lib/wire/stun_ports.h
 		uint16_t relay_first, relay_last; // relay-ports = 49152-65535; must not contain
@@ -208,7 +216,8 @@ struct config {
 		unsigned punts_with_allocation; // requests with one, default 20000
 		// Per second.
 		unsigned punts_total; // requests without an allocation, of everybody, default 50000
-		unsigned new_allocations; // of each worker, default 20000
+		unsigned new_allocations;            // of each worker, default 20000
+		enum config_unallocated unallocated; // default auto
 	} guard;
 	// The native protocol, docs/protocol.md.
 	struct {
@@ -305,16 +314,19 @@ enum { CONFIG_ERROR_SIZE = 512 };
 // (auth=rest without a secret, port inside relay-ports, no listen address, no port...) are errors.
 // The file may hold secrets: -EACCES when others may read it and it holds one.
 int config_load(const char *file, struct config **out, char error[static CONFIG_ERROR_SIZE]);
-// The same of a file that may lack keys that have to be there, or contradict itself, as one may
-// that nobody has completed yet.
-int config_load_incomplete(
-	const char *file, struct config **out, char error[static CONFIG_ERROR_SIZE]);
 // The same as config_load from memory; name stands in for FILE in errors. For tests and fuzzing.
 int config_parse(const char *text, const char *name, struct config **out,
 	char error[static CONFIG_ERROR_SIZE]);
 // The same of any bytes: UTF-16, too, as config_load takes it.
 int config_parse_bytes(const char *text, size_t length, const char *name, struct config **out,
 	char error[static CONFIG_ERROR_SIZE]);
+// The same of a text that may lack keys that have to be there, or contradict itself. The error
+// does not name the place; *line is the number of the line.
+int config_parse_incomplete(const char *text, struct config **out, unsigned *line,
+	char error[static CONFIG_ERROR_SIZE]);
+// Reads a file as config_load does, and gives its text in UTF-8 without looking at it. A zero byte
+// becomes another control character. 0 and *out, to be wiped and freed, or as config_load.
+int config_read_file(const char *file, char **out, char error[static CONFIG_ERROR_SIZE]);
 // Makes a configuration of defaults alone, without ports and addresses. NULL: out of memory.
 struct config *config_usual(void);
 // Wipes secrets, then frees. NULL is fine.

@@ -264,6 +264,7 @@ static const struct row rows[CONFIG_KEY_COUNT] = {
 		PART(guard.punts_with_allocation)},
 	[CONFIG_KEY_GUARD_PUNTS_TOTAL] = {AT_ONCE, walk_plain, PART(guard.punts_total)},
 	[CONFIG_KEY_GUARD_NEW_ALLOCATIONS] = {AT_ONCE, walk_plain, PART(guard.new_allocations)},
+	[CONFIG_KEY_GUARD_UNALLOCATED] = {DATAPLANE, walk_plain, PART(guard.unallocated)},
 	[CONFIG_KEY_REGISTRATION_ENABLED] = {AT_ONCE, walk_plain, PART(registration.enabled)},
 	[CONFIG_KEY_REGISTRATION_ADMISSION] = {AT_ONCE, walk_plain, PART(registration.admission)},
 	[CONFIG_KEY_REGISTRATION_LEASE] = {AT_ONCE, walk_plain, PART(registration.lease)},

@@ -4,6 +4,8 @@
 // empty section. So it gets its lines from a reader of ours that counts them and refuses what
 // libinih would swallow. Its line buffer is wiped behind the last line: it may have held a secret.
 
+#include "lib/config/coturn_keys.h"
+#include "lib/config/lines.h"
 #include "lib/config/parser.h"
 #include "lib/config/typed.h"
 
@@ -17,9 +19,7 @@
 
 struct source {
 	struct config_parser *parser;
-	const char *position;
-	const char *end;
-	char newline; // what ends a line; \r where the file has no \n
+	struct config_lines lines;
 	bool in_section;
 };
 
@@ -161,6 +161,20 @@ static void enter_section(struct source *source, const char *name, size_t length
 		(int)(length < 64 ? length : 64), name);
 }
 
+// Adds to the error what stands for a key of coturn, if the line begins with one.
+static void name_coturn(struct config_parser *parser, const char *line, size_t length)
+{
+	struct coturn_key key;
+	const size_t used = strlen(parser->error);
+
+	if (coturn_key_find(line, length, &key) == 0)
+		return;
+	snprintf(parser->error + used, CONFIG_ERROR_SIZE - used,
+		". coturn's %s %s%s; \"relayctl config import FILE\" converts a file of coturn",
+		key.name, key.ours != NULL ? "is here " : "has no key here",
+		key.ours != NULL ? key.ours : "");
+}
+
 // Refuses what libinih would take in silence. False: nothing on this line for libinih.
 static bool inspect_line(struct source *source, const char *line, size_t length)
 {
@@ -189,6 +203,8 @@ static bool inspect_line(struct source *source, const char *line, size_t length)
 		fail_line(parser, "text before the first section; expected a line like [node]");
 	else if (memchr(line, '=', length) == NULL)
 		fail_line(parser, "neither a section nor a key; expected key = value");
+	if (parser->failure != 0)
+		name_coturn(parser, line, length);
 	return true;
 }
 
@@ -197,20 +213,12 @@ static char *read_line(char *buffer, int size, void *stream)
 {
 	struct source *source = stream;
 	struct config_parser *parser = source->parser;
+	const char *line;
+	size_t length;
 
-	if (parser->failure != 0 || source->position == source->end)
+	if (parser->failure != 0 || !config_lines_next(&source->lines, &line, &length))
 		goto done;
-
-	const char *line = source->position;
-	const char *newline = memchr(line, source->newline, (size_t)(source->end - line));
-	const char *line_end = newline != NULL ? newline : source->end;
-	source->position = newline != NULL ? newline + 1 : source->end;
 	parser->line++;
-	if (line_end > line && line_end[-1] == '\r')
-		line_end--;
-	line += typed_blanks(line, (size_t)(line_end - line)); // a byte-order mark, too
-
-	size_t length = (size_t)(line_end - line);
 	if (length > CONFIG_LINE_MAX || length + 2 > (size_t)size) {
 		fail_line(parser, "line too long; expected at most %d bytes", CONFIG_LINE_MAX);
 		goto done;
@@ -247,6 +255,7 @@ static void fail_unknown_key(struct config_parser *parser, const struct config_s
 			known + length, sizeof(known) - length, "%s%s", gap, section->keys[k].name);
 	}
 	config_fail(parser, "unknown key; expected %s", known);
+	name_coturn(parser, parser->key, strlen(parser->key));
 }
 
 // Values that may hold any character.
@@ -302,12 +311,7 @@ static int take_key(void *user, const char *section_name, const char *name, cons
 
 void config_read_text(struct config_parser *parser, const char *text, size_t length)
 {
-	struct source source = {
-		.parser = parser,
-		.position = text,
-		.end = text + length,
-		.newline = memchr(text, '\n', length) != NULL ? '\n' : '\r',
-	};
+	struct source source = {.parser = parser, .lines = config_lines_begin(text, length)};
 
 	// Settings of the library for the whole process; the same at every call.
 	ini_allow_multiline = false;

@@ -101,6 +101,17 @@ static void parse_new_allocations(struct config_parser *parser, const char *valu
 	config_number(parser, value, 1, RATE_MAX, &parser->config->guard.new_allocations);
 }
 
+static void parse_unallocated(struct config_parser *parser, const char *value)
+{
+	static const char *const choices[] = {"auto", "kernel", "drop", NULL};
+	int choice = config_choice(value, choices);
+
+	if (choice < 0)
+		config_fail(parser, "\"%.40s\" is not known; expected auto, kernel or drop", value);
+	else
+		parser->config->guard.unallocated = (enum config_unallocated)choice;
+}
+
 static const struct config_key keys[] = {
 	{"block", CONFIG_KEY_GUARD_BLOCK, true, parse_block},
 	{"allow", CONFIG_KEY_GUARD_ALLOW, true, parse_allow},
@@ -110,6 +121,7 @@ static const struct config_key keys[] = {
 		parse_punts_with_allocation},
 	{"punts-total", CONFIG_KEY_GUARD_PUNTS_TOTAL, false, parse_punts_total},
 	{"new-allocations", CONFIG_KEY_GUARD_NEW_ALLOCATIONS, false, parse_new_allocations},
+	{"unallocated", CONFIG_KEY_GUARD_UNALLOCATED, false, parse_unallocated},
 };
 
 const struct config_section config_section_guard = {"guard", keys, sizeof(keys) / sizeof(keys[0])};

@@ -241,6 +241,17 @@ static bool needs_quotes(const char *text, size_t length)
 	       strchr(";,", text[length - 1]) != NULL || begins_with(text, length, "0x");
 }
 
+bool typed_needs_quotes(const char *text, size_t length)
+{
+	size_t bytes;
+	uint32_t character;
+
+	for (size_t at = 0; at < length; at++)
+		if (unseen_first(text + at, length - at, &bytes, &character) != NULL)
+			return true;
+	return needs_quotes(text, length);
+}
+
 // Also from "text"; as in many programming languages: what stands behind the quotes is no part of
 // it.
 static bool take_outer_quotes(const char **text, size_t *length)

@@ -33,6 +33,9 @@ struct typed_text {
 bool typed_text(
 	struct config_parser *parser, const char *value, size_t length, struct typed_text *out);
 
+// Tells if typed_text would read something else, or refuse it, without quotes around the text.
+bool typed_needs_quotes(const char *text, size_t length);
+
 // "name:text", with quotes around each of the two, around both together, or none. Without a colon
 // both stay as they are. Wipe both.
 bool typed_pair(struct config_parser *parser, const char *value, struct typed_text *name,

@@ -7,6 +7,7 @@
 #include "lib/config/typed.h"
 
 #include "lib/net/address_text.h"
+#include "lib/net/ranges.h"
 #include "lib/net/special_ranges.h"
 
 #include <stdarg.h>
@@ -83,14 +84,43 @@ static void judge_address(const struct config *config, struct search *search)
 			     : "if this machine has an IPv4 address, add it to [address] listen");
 }
 
+// Relayed clients reach each other at the relay's own address, by either of its names.
+static void judge_own(const struct net_address *own, const struct net_range *denied, unsigned count,
+	struct search *search)
+{
+	char text[NET_ADDRESS_TEXT_SIZE];
+
+	if (net_ranges_cover(denied, count, &(struct net_range){*own, *own}))
+		warn(search,
+			"[peers] deny holds %s, this relay's own address, so two of its clients "
+			"cannot reach each other: end the range before it, and begin another "
+			"behind "
+			"it",
+			net_address_format(own, text));
+}
+
 static void judge_peers(const struct config *config, struct search *search)
 {
-	for (unsigned i = 0; i < config->peers.allow_count; i++) {
+	struct net_range denied[CONFIG_RULES_MAX];
+
+	memcpy(denied, config->peers.deny, config->peers.deny_count * sizeof(*denied));
+	const unsigned count = net_ranges_merge(denied, config->peers.deny_count);
+	for (unsigned i = 0; i < config->address.listen_count; i++) {
+		judge_own(&config->address.listen[i], denied, count, search);
+		judge_own(&config->address.external[i], denied, count, search);
+	}
+	for (unsigned i = 0; i < config->peers.allow_count && !search->found; i++) {
 		const struct net_range *range = &config->peers.allow[i];
 		char first[NET_ADDRESS_TEXT_SIZE], last[NET_ADDRESS_TEXT_SIZE];
 		const char *name = NULL;
-		if (special_range_denied(&range->first, &name) ||
-			special_range_denied(&range->last, &name))
+		if (net_ranges_cover(denied, count, range))
+			warn(search,
+				"[peers] allow %s-%s does nothing, because deny holds it and wins: "
+				"end the denied range before it, and begin another behind it",
+				net_address_format(&range->first, first),
+				net_address_format(&range->last, last));
+		else if (special_range_denied(&range->first, &name) ||
+			 special_range_denied(&range->last, &name))
 			warn(search,
 				"[peers] allow opens %s-%s, a special-purpose range (%s): clients "
 				"reach "

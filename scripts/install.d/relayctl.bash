@@ -89,12 +89,13 @@ _relayctl() {
 		esac
 		;;
 	config)
-		if [[ $previous == check || $previous == show || $previous == reserve ]]; then
+		if [[ $previous =~ ^(check|show|import|reserve|release|--file)$ ]]; then
 			compopt -o filenames 2>/dev/null
 			mapfile -t COMPREPLY < <(compgen -f -- "$word")
 			return
 		fi
-		[[ $previous != config ]] || options='check show reserve'
+		[[ $previous != config ]] || options='check show import reserve release'
+		[[ " ${COMP_WORDS[*]} " != *' import '* ]] || options+=' --write --replace --cards --external --file'
 		;;
 	esac
 	# Options are offered when asked for; otherwise they would hide the verbs.

@@ -34,7 +34,7 @@ static void propose(const char *cpus)
 		.addresses = &address,
 		.address_count = 1,
 		.cpus = 8};
-	struct proposal_wish wish = {.secret = "0123456789abcdef0123456789abcdef"};
+	struct proposal_wish wish = {0};
 	char error[PROPOSAL_ERROR_SIZE > CONFIG_ERROR_SIZE ? PROPOSAL_ERROR_SIZE
 							   : CONFIG_ERROR_SIZE];
 	struct config *config = NULL;
@@ -44,6 +44,7 @@ static void propose(const char *cpus)
 	strncpy(card.cpus, cpus, sizeof(card.cpus) - 1);
 	FILE *out = open_memstream(&text, &length);
 	require(out && proposal_write(&machine, &wish, out, error) == 0);
+	fputs("[turn]\nauth = open\n", out);
 	fclose(out);
 	require(config_parse(text, "proposal", &config, error) == 0);
 	config_free(config);

@@ -186,7 +186,7 @@ def core(plan, relays):
     plan.ip("core", *(f"route add blackhole {prefix}" for prefix in PRIVATE),
             *(f"route add local {prefix} dev lo" for prefix in ECHOES))
     for name, interface, v4, v6 in RELAYS[:relays]:
-        plan.space(name, **{"net/ipv4/ip_local_reserved_ports": os.environ["LAB_RELAY_PORTS"]})
+        plan.space(name, **{"net/ipv4/ip_local_reserved_ports": os.environ["LAB_RELAY_PORTS"]}, **dict.fromkeys(FORWARDING, 0))
         plan.link("core", interface, name, "r0")
         plan.ip("core", f"address add {v4}.254/24 dev {interface}", f"address add {v6}::ffff/64 dev {interface} nodad")
         for last in LISTENS:

@@ -168,7 +168,7 @@ done
 [[ $(complete_words setup --) == *--external*--write* ]] || wrong "completion of setup --: $(complete_words setup --)"
 [[ $(complete_words setup "") == *lo* ]] || wrong "completion of setup offers no interfaces"
 [[ $(complete_words credential alice --) == *--lifetime* ]] || wrong "completion of credential"
-[ "$(complete_words config "")" = "check show reserve " ] || wrong "completion of config: $(complete_words config "")"
+[ "$(complete_words config "")" = "check show import reserve release " ] || wrong "completion of config: $(complete_words config "")"
 [ "$(complete_words config check "$dir/etc/bli")" = "$dir/etc/blindrelay " ] || wrong "completion of config check"
 
 [ "$(complete_of relaycall "")" = "id contacts call answer listen send mail sent token netcheck " ] || wrong "completion of relaycall: $(complete_of relaycall "")"
@@ -224,10 +224,10 @@ if [ "$(id -u)" = 0 ] && unshare -m true 2>/dev/null; then
 			mount -t tmpfs none /etc && PREFIX=$1/machine scripts/install-files >/dev/null &&
 				cat /etc/blindrelay/blindrelay.conf >"$1/machine.conf.$2" || exit 1
 			[ "$(cat $reserved)" = 3480-3495,8080,49152-65535 ] || { echo "reserved: $(cat $reserved)"; exit 1; }
-			# The next one finds a configuration, and reserves what that has.
+			# The next one finds a configuration, and reserves what that has instead. The operator keeps what was there before.
 			sed -i "s/^#relay-ports = .*/relay-ports = 20000-29999/" /etc/blindrelay/blindrelay.conf
 			PREFIX=$1/machine scripts/install-files >/dev/null
-			[ "$(cat $reserved)" = 3480-3495,8080,20000-29999,49152-65535 ] || { echo "reserved: $(cat $reserved)"; exit 1; }
+			[ "$(cat $reserved)" = 3480-3495,8080,20000-29999,50000-50009 ] || { echo "reserved: $(cat $reserved)"; exit 1; }
 		' machine "$dir" $i || wrong "an install without DESTDIR fails"
 		chmod 600 "$dir/machine.conf.$i"
 		"$relayctl" config check "$dir/machine.conf.$i" | grep -q "warning: .*secret" && wrong "the secret made at install is weak"

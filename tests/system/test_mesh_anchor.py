@@ -8,6 +8,7 @@ Each relay is in the LAN of its client's router. No port is open there.
 """
 # light
 import base64
+import subprocess
 import threading
 
 import lab
@@ -98,6 +99,22 @@ def _():
 @lab.check("and so does a call")
 def _():
     talk("a", "b", {who: (home.address4, KEYS[home.number - 1]) for who, home in HOMES.items()})
+
+
+@lab.check("drain --wait at the anchor waits for the trunks that lead through it, until its deadline")
+def _():
+    waiting = subprocess.Popen([lab.LAB_BIN + "/relayctl", "-s", str(RELAYS[0].directory / "run/control.sock"),
+                                "drain", "--wait"],
+                               stdout=subprocess.DEVNULL)
+    try:
+        lab.wait_for(lambda: told(RELAYS[0], "status")["state"] == "draining", 10, "the anchor to drain")
+        lab.stays(lambda: waiting.poll() is None, 2, "the wait")
+        expect("drain with a deadline", RELAYS[0].ctl("drain", "--deadline", "0").returncode, 0)
+        expect("the wait", waiting.wait(30), 0)
+    finally:
+        waiting.kill()
+        waiting.wait()
+        RELAYS[0].ctl("undrain")
 
 
 @lab.check("the trunk leaves the anchor as soon as the NATs let it, and nothing is lost")

@@ -17,7 +17,7 @@ import calls
 import lab
 import pairs
 from lab import expect
-from mesh_lab import join, key, people, talk, told
+from mesh_lab import join, key, people, ring, talk, told
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "privacy"))
 from search import Search  # noqa: E402
@@ -220,6 +220,21 @@ def _():
     calling.interrupt()
     expect(f"exit: {calling.errors()}", calling.wait(20), 0)
     answering.interrupt()
+
+
+@lab.check("drain --wait at a relay between waits for its circuits, which the deadline ends")
+def _():
+    between, = (relay for relay in (RELAYS[1], RELAYS[3]) if relay.ctl("status").returncode == 0)
+    calling, answering, _said = ring("a", "b", HOMES, "--hidden")
+    try:
+        status = told(between, "status")
+        expect("calls there", (status["allocations"], status["registration"]["handles"]), (0, 0))
+        expect("circuits before it", told(between, "circuits")["small"]["live"] > 0, True)
+        expect("drain", between.ctl("drain", "--deadline", "2", "--wait").returncode, 0)
+        expect("circuits after it", told(between, "circuits")["small"]["live"], 0)
+    finally:
+        for run in calling, answering:
+            run.close()
 
 
 lab.run_checks()

@@ -19,7 +19,7 @@ from lab import expect
 from steady_traffic import Traffic
 from turn_client import *  # noqa: F403
 
-lab.enter(relay_ports="50000-50999", workers=2, turn_lines="user = bob:builder")
+lab.enter(relay_ports="50000-50999", workers=2, turn_lines="user = bob:the-builder")
 if lab.coturn():
     lab.skip("turnserver does not reload")
 CLIENTS = 10
@@ -81,7 +81,7 @@ for n in range(1, CLIENTS + 1):
 quiet = [allocate(40 + n) for n in range(3)]
 expect("Allocates", [response.code for _, response in quiet], [0, 0, 0])
 quiet = [client for client, _ in quiet]
-bob, response = allocate(50, user="bob", password="builder")
+bob, response = allocate(50, user="bob", password="the-builder")
 expect("bob's Allocate", response.code, 0)
 
 traffic = Traffic(pairs)
@@ -128,7 +128,7 @@ print("a file with a mistake, or none, changes nothing")
 before = traffic.sent
 change(r"^relay-ports = .*", "relay-ports = 60000-60099")
 change(r"^idle = sleep", "idle = poll")
-change(r"^user = bob:builder\n", "user = carol:singer\nchannels = rfc5766\nmax-lifetime = 900\nquota = 16\n"
+change(r"^user = bob:the-builder\n", "user = carol:the-singer\nchannels = rfc5766\nmax-lifetime = 900\nquota = 16\n"
        "prefix-quota = 300\n[peers]\ndeny = 11.0.1.3\n")
 applied = reload()
 expect("applied", applied, {key: [] for key in (
@@ -145,8 +145,8 @@ talks(1, fresh)
 expect("a channel that rfc5766 allows", fresh.bind(0x7000, (lab.PEER4, 9)).code, 0)
 expect("a denied peer", fresh.permit((lab.PEER4B, 9)).code, 403)
 expect("the longest lifetime", fresh.refresh(3600).number(LIFETIME), 900)
-expect("carol's Allocate", allocate(101, user="carol", password="singer")[1].code, 0)
-expect("bob's Allocate", allocate(102, user="bob", password="builder")[1].code, 401)
+expect("carol's Allocate", allocate(101, user="carol", password="the-singer")[1].code, 0)
+expect("bob's Allocate", allocate(102, user="bob", password="the-builder")[1].code, 401)
 expect("Refresh of bob's allocation", bob.refresh(600).code, 401)
 more = [allocate(110 + n)[1].code for n in range(3)]
 expect("alice's quota of 16, 14 of them live", more, [0, 0, 486])

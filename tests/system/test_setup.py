@@ -160,6 +160,24 @@ def a_new_relay_serves():
     lab.wait_for(lambda: machine.status()["warnings"] == [], 10, f"no warning: {machine.status()['warnings']}")
 
 
+@lab.check("the commands that credential and the pages print work with that file")
+def _():
+    printed = machine.run("relayctl", "credential", "test").stdout
+    command = next(line for line in printed.splitlines() if line.startswith("  turnutils_uclient"))
+    done = lab.run_in("client", "timeout", "100", "sh", "-c", command)
+    expect(f"{command}: {done.stdout[-300:]}", (done.returncode, "Total lost packets 0" in done.stdout), (0, True))
+    # These need other daemons, other files or an appliance, or would change this relay for good.
+    apart = re.compile(r"setup --|import|image|store|queue|token|drain|report")
+    pages = "".join(page.read_text() for page in [lab.ROOT / "README.md", *sorted(lab.ROOT.glob("docs/*.md"))])
+    commands = dict.fromkeys(re.findall(r"(?m)^    relayctl ([^#|\n]*[^#|\s])", pages))
+    expect("commands found", len(commands) > 15, True)
+    for words in commands:
+        if not apart.search(words):
+            done = machine.run("relayctl", *words.replace("FILE", "/etc/blindrelay/blindrelay.conf").split())
+            expect(f"relayctl {words}: {done.stderr}", done.returncode, 0)
+    machine.run("relayctl", "guard", "remove", "198.51.100.7")
+
+
 @lab.check("what setup, report and config reserve print with -j is JSON")
 def _():
     def answer(*words):

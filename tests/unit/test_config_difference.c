@@ -75,6 +75,7 @@ static const struct change {
 	{"guard", "block", NULL, "10.0.0.0/9", 0},
 	{"guard", "allow", "10.0.0.0/8", "11.0.0.0/8", 0},
 	{"guard", "reply-bytes", "2000", "2001", 0},
+	{"guard", "unallocated", "kernel", "drop", CONFIG_RESTART_DATAPLANE},
 	{"guard", "punts", "7", "8", 0},
 	{"guard", "punts-with-allocation", "7", "8", 0},
 	{"guard", "punts-total", "7", "8", 0},

@@ -88,7 +88,7 @@ static void replies_that_leave_by_no_port(void **state)
 	machine_add("eth0", "");
 	machine_add("eth1", "");
 	machine_add_address("185.1.1.1", "eth0", "eth1");
-	expect(say("port = af_xdp:eth0\n", "listen = 185.1.1.1\n"), '3',
+	expect(say("port = af_xdp:eth0\n", "listen = 185.1.1.1\n"), '4',
 		"replies from 185.1.1.1 to the Internet leave by eth1", "port = af_xdp:eth1");
 	assert_string_equal(
 		say("port = af_xdp:eth0\nport = af_xdp:eth1\n", "listen = 185.1.1.1\n"), "");

@@ -14,8 +14,7 @@ static struct proposal_wish wish;
 
 static int begin(void **state)
 {
-	wish = (struct proposal_wish){
-		.name = "edge-1", .secret = "0123456789abcdef0123456789abcdef"};
+	wish = (struct proposal_wish){0};
 	return machine_begin(state);
 }
 
@@ -37,6 +36,7 @@ static void propose(void)
 	FILE *out = open_memstream(&text, &length);
 	if (proposal_write(&machine, &wish, out, error))
 		fail_msg("%s", error);
+	fputs("[turn]\n# Not about the machine.\nauth = open\n", out);
 	fclose(out);
 	if (config_parse(text, "proposal", &config, error))
 		fail_msg("%s\n%s", error, text);
@@ -98,15 +98,12 @@ static void a_server_with_public_addresses(void **state)
 	assert_string_equal(config->dataplane.ports[0].target, "eth0");
 	assert_int_equal(config->dataplane.ports[0].type, CONFIG_PORT_AF_XDP);
 	assert_int_equal(config->dataplane.workers, 2);
-	assert_string_equal(config->node.name, "edge-1");
-	assert_string_equal(config->turn.secrets[0], wish.secret);
 	assert_lacks(PROPOSAL_LACKS_NOTHING, PROPOSAL_LACKS_NOTHING);
 	// A reason for each line that sets something.
 	bool reason = false;
 	for (char *line = strtok(text, "\n"); line; line = strtok(NULL, "\n")) {
 		bool sets = strstr(line, " = ") && line[0] != '#';
-		if (sets && !reason && strncmp(line, "secret", 6) != 0 &&
-			strncmp(line, "name", 4) != 0)
+		if (sets && !reason)
 			fail_msg("no reason for \"%s\"", line);
 		reason = line[0] == '#';
 	}

@@ -1,0 +1,162 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The UDP ports that the kernel uses at the relay's addresses: those of other programs' sockets,
+// and those at which its NAT waits for answers. No allocation gets one of them.
+//
+// Sockets are listed every few seconds. The NAT tells of each new connection at once, and is asked
+// for all of them now and then, so that ended ones are forgotten. Its messages name other hosts:
+// only the port is kept, and the message is wiped.
+#include "controlplane/machine/sockets.h"
+#include "controlplane/service.h"
+#include "lib/host/conntrack.h"
+
+#include <errno.h>
+#include <linux/netfilter/nfnetlink.h>
+#include <stdalign.h>
+#include <stdlib.h>
+#include <sys/socket.h>
+#include <unistd.h>
+#include <uv.h>
+
+enum { LOOK_MS = 5000, LIST_MS = 30000, MESSAGE_SIZE = 32768, MESSAGES_AT_ONCE = 64 };
+
+struct busy {
+	struct service_context *context;
+	struct port_set nat;    // connections of the last list, and later ones
+	struct port_set listed; // those since the list in work was asked for
+	uv_poll_t poll;
+	int fd; // ctnetlink; -1: there has been no NAT so far
+	uint64_t look_ms, list_ms;
+};
+
+static int open_busy(struct service_context *context, void **self, char error[SERVICE_ERROR_SIZE])
+{
+	(void)error;
+	struct busy *busy = calloc(1, sizeof(*busy));
+	if (!busy)
+		return -ENOMEM;
+	busy->context = context;
+	busy->fd = -1;
+	*self = busy;
+	return 0;
+}
+
+static void stop(void *self)
+{
+	struct busy *busy = self;
+	busy->look_ms = UINT64_MAX;
+	if (busy->fd < 0)
+		return;
+	uv_close((uv_handle_t *)&busy->poll, NULL);
+	close(busy->fd);
+}
+
+// ---- the NAT ----
+
+static void take(struct busy *busy, const struct nlmsghdr *message)
+{
+	const struct config *config = busy->context->config;
+	struct conntrack_entry entry;
+
+	if (message->nlmsg_type == NLMSG_DONE)
+		busy->nat = busy->listed;
+	if (!conntrack_parse(message, &entry) || !entry.source_translated ||
+		!sockets_meet(
+			&entry.answers_to, config->address.listen, config->address.listen_count))
+		return;
+	const unsigned port = entry.answers_to.port;
+	port_set_add(&busy->nat, port, port);
+	port_set_add(&busy->listed, port, port);
+	port_set_add(&busy->context->busy_ports, port, port);
+}
+
+static void on_readable(uv_poll_t *poll, int status, int events)
+{
+	struct busy *busy = poll->data;
+	alignas(struct nlmsghdr) uint8_t bytes[MESSAGE_SIZE];
+	ssize_t size;
+
+	(void)events;
+	// libuv stops watching after an error. It means that events were lost: the next list has
+	// them.
+	if (status < 0)
+		uv_poll_start(poll, UV_READABLE, on_readable);
+	for (unsigned n = 0; n < MESSAGES_AT_ONCE &&
+			     (size = recv(busy->fd, bytes, sizeof(bytes), MSG_DONTWAIT)) > 0;
+		n++) {
+		size_t at = 0;
+		while (at + sizeof(struct nlmsghdr) <= (size_t)size) {
+			const struct nlmsghdr *message = (const void *)(bytes + at);
+			if (message->nlmsg_len < sizeof(*message) ||
+				message->nlmsg_len > (size_t)size - at)
+				break;
+			take(busy, message);
+			at += NLMSG_ALIGN(message->nlmsg_len);
+		}
+		explicit_bzero(bytes, (size_t)size);
+	}
+}
+
+static void listen_to_nat(struct busy *busy)
+{
+	const struct sockaddr_nl groups = {
+		.nl_family = AF_NETLINK, .nl_groups = 1 << (NFNLGRP_CONNTRACK_NEW - 1)};
+	const int fd =
+		socket(AF_NETLINK, SOCK_RAW | SOCK_NONBLOCK | SOCK_CLOEXEC, NETLINK_NETFILTER);
+
+	if (fd < 0)
+		return;
+	if (bind(fd, (const struct sockaddr *)&groups, sizeof(groups)) != 0 ||
+		uv_poll_init(busy->context->loop, &busy->poll, fd) != 0) {
+		close(fd);
+		return;
+	}
+	busy->fd = fd;
+	busy->poll.data = busy;
+	uv_poll_start(&busy->poll, UV_READABLE, on_readable);
+}
+
+static void look_at_nat(struct busy *busy, uint64_t now_ms)
+{
+	struct conntrack_request request;
+
+	if (busy->fd < 0 && conntrack_forwards() && conntrack_in_use())
+		listen_to_nat(busy);
+	if (busy->fd < 0 || now_ms < busy->list_ms)
+		return;
+	busy->list_ms = now_ms + LIST_MS;
+	busy->listed = (struct port_set){0};
+	conntrack_ask_translated(&request);
+	send(busy->fd, &request, request.header.nlmsg_len, MSG_DONTWAIT);
+}
+
+// ---- together ----
+
+static uint64_t tick(void *self)
+{
+	struct busy *busy = self;
+	const struct config *config = busy->context->config;
+	const uint64_t now_ms = uv_now(busy->context->loop);
+	struct net_endpoint *sockets;
+	size_t count;
+
+	if (now_ms < busy->look_ms)
+		return busy->look_ms - now_ms < LOOK_MS ? busy->look_ms - now_ms : LOOK_MS;
+	busy->look_ms = now_ms + LOOK_MS;
+	look_at_nat(busy, now_ms);
+	busy->context->busy_ports = busy->nat;
+	sockets_read(&sockets, &count);
+	for (size_t i = 0; i < count; i++)
+		if (sockets_meet(&sockets[i], config->address.listen, config->address.listen_count))
+			port_set_add(&busy->context->busy_ports, sockets[i].port, sockets[i].port);
+	free(sockets);
+	return LOOK_MS;
+}
+
+const struct service busy_ports_service = {
+	.name = "busy",
+	.what = "the list of the kernel's ports",
+	.open = open_busy,
+	.stop = stop,
+	.free = free,
+	.tick = tick,
+};

@@ -1,0 +1,104 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// See coturn_file.h. A key ends at a blank or =, and any run of these stands before the value.
+// Double quotes around the value are dropped. There are no comments behind a value.
+#include "controlplane/relayctl/coturn_file.h"
+
+#include "lib/config/lines.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+static bool is_free_text(const char *name)
+{
+	return strcmp(name, "static-auth-secret") == 0 || strcmp(name, "user") == 0 ||
+	       strcmp(name, "realm") == 0;
+}
+
+// coturn reads numbers up to the first other character, so people write comments behind them.
+static void cut_comment(char *value)
+{
+	for (char *c = value; *c != 0; c++)
+		if (*c == ';' || (*c == '#' && (c == value || c[-1] == ' ' || c[-1] == '\t'))) {
+			*c = 0;
+			return;
+		}
+}
+
+static void cut_blanks(char *value)
+{
+	for (size_t length = strlen(value); length > 0 && strchr(" \t\r\v\f", value[length - 1]);)
+		value[--length] = 0;
+}
+
+static const char *take_value(char *value, bool free_text)
+{
+	value += strspn(value, " \t=");
+	if (!free_text)
+		cut_comment(value);
+	cut_blanks(value);
+	if (*value != '"')
+		return value;
+	const size_t length = strlen(++value);
+	if (length > 0 && value[length - 1] == '"')
+		value[length - 1] = 0;
+	return value;
+}
+
+int coturn_file_read(char *text, struct coturn_file *out)
+{
+	struct config_lines lines = config_lines_begin(text, strlen(text));
+	const char *start;
+	size_t length;
+	bool known = false;
+
+	*out = (struct coturn_file){.lines = calloc(COTURN_LINES_MAX, sizeof(*out->lines))};
+	if (out->lines == NULL)
+		return -ENOMEM;
+	while (config_lines_next(&lines, &start, &length)) {
+		char *line = text + (start - text);
+		if (length == 0 || *line == '#')
+			continue;
+		if (*line == '[')
+			return -EINVAL;
+		if (out->count == COTURN_LINES_MAX)
+			return -E2BIG;
+		line[length] = 0;
+		struct coturn_line *read = &out->lines[out->count++];
+		const size_t name = coturn_key_find(line, length, &read->key);
+		if (name == 0)
+			read->key = (struct coturn_key){.reason = "coturn has no such key"};
+		read->value =
+			name == 0 ? "" : take_value(line + name, is_free_text(read->key.name));
+		read->number = lines.number;
+		read->left_out = read->key.reason;
+		known |= name != 0;
+	}
+	return known ? 0 : -EINVAL;
+}
+
+struct coturn_line *coturn_file_next(
+	const struct coturn_file *file, const char *name, const struct coturn_line *after)
+{
+	for (size_t i = after != NULL ? (size_t)(after - file->lines) + 1 : 0; i < file->count; i++)
+		if (strcmp(file->lines[i].key.name, name) == 0)
+			return &file->lines[i];
+	return NULL;
+}
+
+struct coturn_line *coturn_file_last(const struct coturn_file *file, const char *name)
+{
+	for (size_t i = file->count; i-- > 0;)
+		if (strcmp(file->lines[i].key.name, name) == 0)
+			return &file->lines[i];
+	return NULL;
+}
+
+bool coturn_file_is_on(const struct coturn_file *file, const char *name)
+{
+	const struct coturn_line *line = coturn_file_last(file, name);
+	return line != NULL &&
+	       (line->value[0] == 0 || (strchr("0nNfF", line->value[0]) == NULL &&
+					       strcasecmp(line->value, "off") != 0));
+}

@@ -1,0 +1,142 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Which clients coturn lets in, and how much they may do. See coturn_import.h.
+#include "controlplane/relayctl/coturn_import.h"
+
+#include <stdlib.h>
+
+enum { HASH_DIGITS = 32 };
+
+static const char *quote_for(const char *text)
+{
+	return draft_needs_quotes(text) ? "\"" : "";
+}
+
+static void leave_out(const struct coturn_file *file, const char *name, const char *reason)
+{
+	for (struct coturn_line *line = NULL; (line = coturn_file_next(file, name, line));)
+		line->left_out = reason;
+}
+
+// Tells if a later line of the same key begins with the same `length` bytes.
+static bool comes_again(
+	const struct coturn_file *file, const struct coturn_line *line, size_t length)
+{
+	const struct coturn_line *later = line;
+	while ((later = coturn_file_next(file, line->key.name, later)))
+		if (strncmp(later->value, line->value, length) == 0)
+			return true;
+	return false;
+}
+
+static void take_secrets(const struct coturn_file *file, struct draft *out)
+{
+	for (struct coturn_line *line = NULL;
+		(line = coturn_file_next(file, "static-auth-secret", line));)
+		if (!comes_again(file, line, strlen(line->value) + 1))
+			draft_add(out, line->number, "turn", "secret", NULL, "%s%s%s",
+				quote_for(line->value), line->value, quote_for(line->value));
+}
+
+static bool is_hashed(const char *password)
+{
+	return strncmp(password, "0x", 2) == 0 && strlen(password + 2) == HASH_DIGITS &&
+	       strspn(password + 2, "0123456789abcdefABCDEF") == HASH_DIGITS;
+}
+
+// Returns whether the password is a hash, which holds the realm.
+static bool take_user(const struct coturn_file *file, struct coturn_line *line, struct draft *out)
+{
+	const size_t length = strcspn(line->value, ":");
+
+	if (line->value[length] == 0) {
+		line->left_out = "it is no NAME:PASSWORD";
+		return false;
+	}
+	if (comes_again(file, line, length + 1)) {
+		line->left_out = "a later line has the same name";
+		return false;
+	}
+	char *name = strndup(line->value, length);
+	const char *password = line->value + length + 1;
+	password += strspn(password, " \t");
+	const char *quote = is_hashed(password) ? "" : quote_for(password);
+	out->failed |= name == NULL;
+	if (name != NULL)
+		draft_add(out, line->number, "turn", "user", NULL, "%s%s%s:%s%s%s", quote_for(name),
+			name, quote_for(name), quote, password, quote);
+	free(name);
+	return is_hashed(password);
+}
+
+// Writes no auth line but for open: it follows from the secrets and users that the parser takes.
+// Returns whether the realm is a part of some password.
+static bool take_credentials(
+	const struct coturn_file *file, struct draft *out, struct warnings *warnings)
+{
+	const struct coturn_line *secret = coturn_file_last(file, "static-auth-secret");
+	bool hashed = false;
+
+	// coturn does not look at the value of use-auth-secret.
+	if (secret != NULL || coturn_file_last(file, "use-auth-secret") != NULL) {
+		leave_out(file, "user", "coturn lets no users in beside a secret");
+		leave_out(file, "no-auth", "a secret is set, too");
+		take_secrets(file, out);
+		return false;
+	}
+	if (coturn_file_is_on(file, "no-auth")) {
+		leave_out(file, "user", "coturn asks for no password with no-auth");
+		draft_add(out, 0, "turn", "auth", NULL, "open");
+		return false;
+	}
+	for (struct coturn_line *line = NULL; (line = coturn_file_next(file, "user", line));)
+		hashed |= take_user(file, line, out);
+	if (coturn_file_last(file, "user") == NULL && !coturn_file_is_on(file, "lt-cred-mech"))
+		status_warn(warnings,
+			"coturn lets everybody in with this file, and the relay does "
+			"not: if that is meant, set [turn] auth = open and delete the "
+			"secret");
+	return hashed;
+}
+
+static void take_realm(const struct coturn_file *file, bool needed, struct draft *out)
+{
+	struct coturn_line *line = coturn_file_last(file, "realm");
+
+	if (line == NULL)
+		return;
+	if (strlen(line->value) > CONFIG_REALM_CHALLENGED_MAX && !needed)
+		line->left_out =
+			"a realm has 44 bytes at most; clients take any that they are told";
+	else
+		draft_add(out, line->number, "turn", "realm", NULL, "%s%s%s",
+			quote_for(line->value), line->value, quote_for(line->value));
+}
+
+static void take_limits(const struct coturn_file *file, struct draft *out)
+{
+	const struct coturn_line *quota = coturn_file_last(file, "user-quota");
+	const struct coturn_line *lifetime = coturn_file_last(file, "max-allocate-lifetime");
+	struct coturn_line *family = coturn_file_last(file, "allocation-default-address-family");
+
+	draft_add(out, 0, "turn", "channels", "Clients of coturn may bind channels up to 0x7FFF.",
+		"rfc5766");
+	if (quota != NULL)
+		draft_add(out, quota->number, "turn", "quota", NULL, "%s", quota->value);
+	else
+		draft_add(out, 0, "turn", "quota", "coturn had no limit for a user.", "0");
+	draft_add(out, 0, "turn", "prefix-quota", "coturn had no limit for a network.", "0");
+	if (lifetime != NULL && lifetime->value[0] != 0)
+		draft_add(
+			out, lifetime->number, "turn", "max-lifetime", NULL, "%s", lifetime->value);
+	if (family != NULL && strcmp(family->value, "ipv6") == 0)
+		draft_add(out, family->number, "turn", "default-family", NULL, "ipv6");
+	else if (family != NULL && strcmp(family->value, "ipv4") != 0)
+		family->left_out = "[turn] default-family holds for all clients";
+}
+
+void coturn_import_turn(
+	const struct coturn_file *file, struct draft *out, struct warnings *warnings)
+{
+	take_realm(file, take_credentials(file, out, warnings), out);
+	take_limits(file, out);
+}

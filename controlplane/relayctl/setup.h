@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// What `setup` and `config import` share: a proposal for the machine, and lines that are laid over
+// it. These come from the file that is replaced, and from coturn's.
+#pragma once
+
+#include "controlplane/machine/proposal.h"
+#include "controlplane/relayctl/coturn_import.h"
+#include "controlplane/relayctl/relayctl.h"
+
+#include <jansson.h>
+
+struct setup {
+	const struct relayctl_options *options;
+	const char *file; // that is written
+	struct machine machine;
+	struct proposal_wish wish;
+	bool declined[2]; // of each family: there are no clients on the Internet
+	struct coturn_addresses named;
+	bool replaces; // a file is there
+	bool served;   // it was complete: it has an address
+	struct draft kept;
+	struct draft refused; // lines of the old file with a mistake, as comments
+	struct warnings warnings;
+	json_t *left_out; // of coturn's file; NULL without one
+	char *text;
+	size_t length;
+};
+
+// Each returns an exit code, and has complained unless that is RELAYCTL_OK.
+
+// Keeps the lines of the file that is replaced, but for those about the machine.
+int relayctl_setup_keep(struct setup *setup);
+// Keeps the lines that serve clients as coturn's file does.
+int relayctl_setup_import(struct setup *setup, const char *file);
+// Makes setup->text.
+int relayctl_setup_compose(struct setup *setup);
+
+// Tells of `config import` if this machine has a file of coturn that lets somebody in.
+void relayctl_setup_offer_import(struct setup *setup);
+
+// Reads a file's text. NULL: it has complained, unless `quiet`.
+char *relayctl_setup_read(const char *file, bool quiet);
+void relayctl_setup_wipe(char *text);

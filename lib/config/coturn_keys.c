@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// See coturn_keys.h.
+#include "lib/config/coturn_keys.h"
+
+#include "lib/config/typed.h"
+
+#include <string.h>
+
+static const struct {
+	const char *names; // with blanks between them
+	const char *ours, *reason;
+} rows[] = {
+	{"listening-ip", "[address] listen", NULL},
+	{"relay-ip", "[address] listen", NULL},
+	{"external-ip", "[address] external", NULL},
+	{"listening-port", "[address] port", NULL},
+	{"alt-listening-port aux-server", "[address] alternate-port", NULL},
+	{"min-port max-port", "[address] relay-ports", NULL},
+	{"realm", "[turn] realm", NULL},
+	{"use-auth-secret", "[turn] auth = rest", NULL},
+	{"lt-cred-mech", "[turn] auth = static", NULL},
+	{"no-auth", "[turn] auth = open", NULL},
+	{"static-auth-secret", "[turn] secret", NULL},
+	{"user", "[turn] user", NULL},
+	{"user-quota", "[turn] quota", NULL},
+	{"max-allocate-lifetime", "[turn] max-lifetime", NULL},
+	{"rfc5766-channel-numbers", "[turn] channels", NULL},
+	{"allocation-default-address-family", "[turn] default-family", NULL},
+	{"allowed-peer-ip", "[peers] allow", NULL},
+	{"denied-peer-ip", "[peers] deny", NULL},
+	{"tls-listening-port alt-tls-listening-port no-tcp no-tls", "[front] port", NULL},
+	{"cert pkey", "[front] certificate", NULL},
+
+	{"listening-device relay-device", NULL,
+		"[dataplane] port names the interfaces that lead to the addresses"},
+	{"relay-threads cpus ne sock-buf-size udp-recvmmsg udp-gso multiplex-peer "
+	 "multiplex-peer-port multiplex-peer-max-peers udp-self-balance",
+		NULL, "it tunes coturn's sockets and threads; [dataplane] is set for this machine"},
+	{"total-quota", NULL, "[dataplane] allocations limits the allocations of each worker"},
+	{"max-bps bps-capacity", NULL, "the relay limits no allocation's bandwidth"},
+	{"no-tcp-relay no-multicast-peers no-dtls no-cli no-software-attribute prod no-sslv2 "
+	 "no-sslv3 no-tlsv1 no-tlsv1_1 no-loopback-peers no-auth-pings no-dynamic-ip-list "
+	 "no-dynamic-realms drop-invalid-packets response-origin-only-with-rfc5780 stateless-nonce",
+		NULL, "the relay does so in any case"},
+	{"fingerprint", NULL, "an answer has a fingerprint if its request has one"},
+	{"stale-nonce stateless-nonce-secret channel-lifetime permission-lifetime "
+	 "max-allocate-timeout",
+		NULL, "nonces, channels and permissions have fixed lifetimes"},
+	{"rfc5780 no-rfc5780", NULL, "two listen addresses of one family switch RFC 5780 on"},
+	{"stun-backward-compatibility no-stun-backward-compatibility rfc3489-compatibility", NULL,
+		"clients of RFC 3489 are answered in their own form, and others are not"},
+	{"no-udp no-udp-relay stun-only no-stun secure-stun", NULL,
+		"the relay always serves STUN without credentials, and TURN by UDP"},
+	{"allow-loopback-peers server-relay", NULL,
+		"a peer on this machine needs [peers] allow with its address, and a permission"},
+	{"keep-address-family", NULL, "[turn] default-family holds for all clients"},
+	{"rest-api-separator", NULL, "the colon is the only separator in a user's name"},
+	{"userdb db psql-userdb sql-userdb mysql-userdb mongo-userdb redis-userdb secret-key-file",
+		NULL, "the relay reads no database: copy its users and secrets into [turn]"},
+	{"redis-statsdb", NULL, "the relay keeps no records of calls"},
+	{"prometheus prometheus-port prometheus-address prometheus-path prometheus-username-labels "
+	 "prometheus-tls prometheus-cert prometheus-key",
+		NULL, "relay-front serves metrics with other names, at [front] metrics"},
+	{"verbose log-file no-stdout-log syslog syslog-facility simple-log log-min-level "
+	 "new-log-timestamp new-log-timestamp-format log-binding drop-invalid-packets-log "
+	 "udp-recvmmsg-log udp-sendmmsg-log",
+		NULL, "the log is the journal, and [node] log says how much is written"},
+	{"daemon pidfile proc-user proc-group version", NULL, "systemd runs the daemons"},
+	{"cli cli-ip cli-port cli-password cli-max-output-sessions web-admin web-admin-ip "
+	 "web-admin-port web-admin-listen-on-workers drain-min-allocations",
+		NULL, "relayctl administers the relay"},
+	{"cipher-list dh-file dh566 dh1066 dh2066 ec-curve-name tlsv1 tlsv1_1 no-tlsv1_2 CA-file "
+	 "raw-public-keys",
+		NULL, "TLS has no settings, and clients show no certificates"},
+	{"pkey-pwd", NULL, "the relay reads only keys without a password: openssl pkey -in KEY"},
+	{"unauthorized-ratelimit unauthorized-ratelimit-rps", NULL,
+		"[guard] limits what strangers get"},
+	{"dtls oauth server-name mobility tcp-proxy-port alternate-server tls-alternate-server "
+	 "tcp-alternate-server udp-alternate-server acme-redirect check-origin-consistency "
+	 "software-attribute include-reason-string respond-http-unsupported",
+		NULL, "the relay does not have this feature"},
+};
+
+size_t coturn_key_find(const char *line, size_t length, struct coturn_key *out)
+{
+	size_t typed = 0;
+	while (typed < length && line[typed] != '=' && line[typed] != ' ' && line[typed] != '\t')
+		typed++;
+	for (size_t i = 0; typed < 2 * COTURN_NAME_SIZE && i < sizeof(rows) / sizeof(*rows); i++)
+		for (const char *name = rows[i].names; *name != 0; name += *name == ' ') {
+			const size_t size = strcspn(name, " ");
+			*out = (struct coturn_key){.ours = rows[i].ours, .reason = rows[i].reason};
+			memcpy(out->name, name, size);
+			if (typed_same_name(out->name, line, typed))
+				return typed;
+			name += size;
+		}
+	return 0;
+}

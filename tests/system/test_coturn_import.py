@@ -1,0 +1,225 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: BSD-3-Clause
+"""`relayctl config import`: turnserver runs with a file of coturn/, then the relay with what was made of it. The same clients
+get the same answers. The files have the keys of four kinds of installation.
+
+    client == UDP, TCP, TLS ==> turnserver, then the relay ==> peer
+"""
+# light
+import json
+import os
+import pathlib
+import re
+import subprocess
+
+import front_lab
+import lab
+from lab import check, expect
+from turn_client import LIFETIME, Client, Silence, long_term_key, rest_credentials, u32
+
+lab.enter(listen="v4", quiet=1)
+if lab.coturn():
+    lab.skip("it starts turnserver itself")
+DIR, FILES = pathlib.Path(lab.LAB_DIR), pathlib.Path(__file__).parent / "coturn"
+OLD, NEW = DIR / "turnserver.conf", pathlib.Path(lab.LAB_CONFIG)
+PEERS = [lab.PEER4, lab.PEER4B, "10.0.0.6", "10.0.0.7", "10.0.0.8", "192.168.1.1", "11.0.3.9", "11.0.3.10", "11.0.3.14",
+         "11.0.3.15", "11.0.3.20", "11.0.3.21", "11.0.3.100", "224.0.0.1"]
+SECRETS = ["a secret; with # signs", "0123456789abcdef0123456789abcdef", "the-earlier-secret-of-it",
+           "0xfedcba9876543210fedcba9876543210"]
+USERS = [("anna", "an-earlier-password"), ("anna", 'her "own" password'), ("bert", "his-password"),
+         ("ignored", "beside-a-secret")]
+subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-days", "2",
+                "-subj", "/CN=lab", "-keyout", DIR / "tls.key", "-out", DIR / "tls.pem"], check=True, capture_output=True)
+
+
+def run(script):
+    done = lab.shell("set -e; " + script)
+    expect(f"{script}: {done.stderr}", done.returncode, 0)
+
+
+def relayctl(*words):
+    return lab.run_in("relay", lab.LAB_BIN + "/relayctl", *words, stdin=subprocess.DEVNULL)
+
+
+def text_of(name):
+    text = (FILES / name).read_text().replace("@HASH@", long_term_key("bert", "meet.example.org", "his-password").hex())
+    return text.replace("@CERTIFICATE@", str(DIR / "tls.pem")).replace("@KEY@", str(DIR / "tls.key"))
+
+
+def imported(content, *options):
+    """What `config import` answers for a file with these bytes."""
+    (DIR / "typed.conf").write_bytes(content if isinstance(content, bytes) else content.encode())
+    done = relayctl("-j", "config", "import", str(DIR / "typed.conf"), *options)
+    expect(f"config import ({done.stderr})", done.returncode, 0)
+    return json.loads(done.stdout)
+
+
+def keys(answer):
+    return [line for line in answer["configuration"].splitlines() if line and line[0] not in "#["]
+
+
+def client(port, credentials=(None, None)):
+    made = Client(lab.udp("client", lab.CLIENT4), (lab.RELAY4, port), *credentials)
+    lab.CLIENTS.append(made)
+    return made
+
+
+def answers_binding(port):
+    try:
+        return client(port, ()).binding().code == 0
+    except (Silence, OSError):
+        return False
+
+
+def serves_stream(port, tls, credentials):
+    try:
+        stream = front_lab.Stream(lab.RELAY4, port, tls=front_lab.unchecked() if tls else None)
+    except ConnectionRefusedError:
+        return False
+    one = Client(stream, stream.server, *credentials)
+    try:
+        return one.allocate().code == 0 and one.refresh(0).code == 0
+    finally:
+        one.close()
+
+
+def observe(ports, relayed):
+    """What clients meet, as a dictionary."""
+    lab.wait_for(lambda: answers_binding(ports[0]), 30, "the server")
+    all_credentials = [rest_credentials(secret, f"user{n}") for n, secret in enumerate(SECRETS)] + USERS
+    seen = {"let in": [client(ports[0], one).allocate().code for one in all_credentials]}
+    name = seen["let in"].index(0)
+
+    def fresh(user):
+        return rest_credentials(SECRETS[name], user) if name < len(SECRETS) else all_credentials[name]
+
+    one, peer = client(ports[0], fresh("talker")), lab.udp("peer", lab.PEER4)
+    seen["lifetime"] = one.allocate((LIFETIME, u32(7200))).number(LIFETIME)
+    seen["realm"], seen["relayed"] = one.realm, (one.relayed[0][0], one.relayed[0][1] in relayed)
+    seen["peers"] = {address: one.permit((address, 7000)).code for address in PEERS}
+    seen["high channel"] = one.bind(0x7000, (lab.PEER4, 7000)).code
+    one.send(lab.endpoint(peer), b"there")
+    seen["data"] = lab.receive(peer, 10)[0]
+    seen["quota"] = [client(ports[0], fresh("many")).allocate().code for _ in range(4)]
+    seen["second port"] = [client(port, fresh("second")).allocate().code for port in ports[1:]]
+    seen["streams"] = {(port, tls): serves_stream(port, tls, fresh(f"by{port}"))
+                       for port, tls in [(ports[0], False), (5349, True), (443, True)]}
+    lab.release()
+    front_lab.release()
+    return seen
+
+
+def compare(name, ports, relayed=range(49152, 65536)):
+    run("lab_stop front; lab_stop controlplane; lab_stop dataplane")
+    OLD.write_text(text_of(name) + f"no-cli\nuserdb={DIR}/state/turndb\npidfile={DIR}/turnserver.own-pid\nlog-file=stdout\n")
+    run(f"lab_spawn turnserver relay turnserver -c {OLD}")
+    try:
+        theirs = observe(ports, relayed)
+    finally:
+        run("lab_stop turnserver KILL")
+    done = relayctl("config", "import", str(OLD), "--replace", "--file", str(NEW))
+    expect(f"config import ({done.stderr})", done.returncode, 0)
+    expect("it names relay-front", "relay-controlplane relay-front" in done.stdout, True)
+    NEW.write_text(re.sub("(?m)^workers = .*", "workers = 1", NEW.read_text()) + "[front]\nmetrics = no\n")
+    run("rm -f $LAB_DIR/run/*.sock; lab_dataplane_start; lab_controlplane_start; lab_wait 30 status lab_ctl status;"
+        'lab_spawn front relay "$LAB_BIN/relay-front" -r "$LAB_DIR/run"')
+    lab.wait_for(lambda: lab.run_in("relay", "ss", "-Hltn").stdout.strip(), 10, "relay-front")
+    ours = observe(ports, relayed)
+    for what in theirs:
+        expect(what, ours[what], theirs[what])
+    expect("data", ours["data"], b"there")
+    expect("allow lines without an effect", [text for text in lab.status()["warnings"] if "does nothing" in text], [])
+    return ours
+
+
+@check("a chat server: a secret, a quota, and an allowed address within a denied range")
+def _():
+    seen = compare("chat.conf", [3478])
+    expect("around the allowed one", [seen["peers"][f"10.0.0.{n}"] for n in (6, 7, 8)], [403, 0, 403])
+    expect("quota", seen["quota"], [0, 0, 0, 486])
+
+
+@check("a backend as the only peer: another port, two secrets, all spellings")
+def _():
+    seen = compare("backend.conf", [3480])
+    expect("allowed", [address for address, code in seen["peers"].items() if code == 0],
+           [lab.PEER4, "11.0.3.10", "11.0.3.14", "11.0.3.15", "11.0.3.20"])
+
+
+@check("users, a hashed password, TLS alone")
+def _():
+    seen = compare("meeting.conf", [3478], range(50000, 50100))
+    expect("let in", seen["let in"], [401] * 5 + [0, 0, 401])
+    expect("streams", list(seen["streams"].values()), [False, True, False])
+
+
+@check("TLS on port 443, and a second port for UDP")
+def _():
+    seen = compare("classroom.conf", [3478, 8443], range(32769, 65536))
+    expect("ports", (seen["second port"], seen["streams"][443, True]), ([0], True))
+
+
+@check("each key of turnserver is taken, or left out with a reason; the manual names each")
+def _():
+    usage = subprocess.run(["turnserver", "-h"], capture_output=True, text=True, check=False).stdout
+    names = sorted(set(re.findall(r"(?m)^ (?:-\w, )?--([\w-]+)", usage)))
+    expect("keys in its help", len(names) > 80, True)
+    left_out = imported("\n".join(names))["left_out"]
+    expect("unknown", [names[item["line"] - 1] for item in left_out if not item["key"]], [])
+    table = (lab.ROOT / "lib/config/coturn_keys.c").read_text()
+    ours = set(" ".join(re.findall(r'\{((?:"[^"]*"\s*)+),', table)).replace('"', "").split())
+    page = set(re.findall("`([\\w-]+)`", (lab.ROOT / "docs/coturn.md").read_text()))
+    expect("not on the page", sorted(ours - page), [])
+
+
+@check("a file from Windows, or with other letter case, gives the same")
+def _():
+    text = text_of("classroom.conf")
+    clean = keys(imported(text))
+    shouted = re.sub(r"(?m)^[a-z][\w-]*", lambda key: "  --" + key[0].upper().replace("-", "_"), text)
+    for content in "\ufeff" + text.replace("\n", " \r\n"), text.replace("\n", "\r\n").encode("utf-16"), shouted:
+        expect("keys", keys(imported(content)), clean)
+
+
+@check("what is left out is told by its line, never by its value")
+def _():
+    answer = imported("realm=a\nsecret-pasted-alone\nno-cli\nstatic-auth-secret=change-me\nexternal-ip=turn.example.org\n"
+                      "denied-peer-ip=10.0.0.0-\nmax-allocate-lifetime=60\n")
+    expect("left out", sorted((item["line"], item["key"]) for item in answer["left_out"]),
+           [(2, ""), (3, "no-cli"), (4, "static-auth-secret"), (5, "external-ip"), (6, "denied-peer-ip"),
+            (7, "max-allocate-lifetime")])
+    expect("the stray line", "pasted" in json.dumps(answer), False)
+    expect("a new secret is told of", any("the secret is new" in text for text in answer["warnings"]), True)
+
+
+@check("an open server is imported only if its file says so")
+def _():
+    expect("no-auth", "auth = open" in keys(imported("no-auth\n")), True)
+    answer = imported("syslog\n")
+    expect("nothing", ("auth = rest" in keys(answer), any("lets everybody in" in text for text in answer["warnings"])),
+           (True, True))
+
+
+@check("behind 1:1 NAT the relay's own address is never denied")
+def _():
+    lines = keys(imported("no-auth\nexternal-ip=11.9.0.9/11.0.0.1\ndenied-peer-ip=11.0.0.0-11.255.255.255\n"))
+    expect("lines", [line for line in lines if line.startswith(("listen = 11", "deny", "allow"))],
+           ["listen = 11.0.0.1 external=11.9.0.9", "deny = 11.0.0.0", "deny = 11.0.0.2-11.9.0.8",
+            "deny = 11.9.0.10-11.255.255.255"])
+
+
+@check("our own file, and one that is too large, are refused; the daemons name the verb")
+def _():
+    (DIR / "large.conf").write_text("".join(f"user=u{n}:password-{n}\n" for n in range(9000)))
+    (DIR / "many.conf").write_text("".join(f"user=u{n}:password-{n}\n" for n in range(2000)))
+    for file, words in ((NEW, "expected a turnserver.conf"), (DIR / "large.conf", "at most 8192"),
+                        (DIR / "many.conf", "1024 users")):
+        done = relayctl("config", "import", str(file))
+        expect(f"{file.name}: {done.stderr[-200:]}", (done.returncode, words in done.stderr, done.stdout), (1, True, ""))
+    os.chmod(OLD, 0o600)
+    for program in ["relayctl", "config", "check"], ["relay-dataplane", "-c"], ["relay-controlplane", "-c"]:
+        done = lab.run_in("relay", f"{lab.LAB_BIN}/{program[0]}", *program[1:], str(OLD), timeout=30)
+        expect(f"{program[0]}: {done.stderr}", (done.returncode != 0, "relayctl config import" in done.stderr), (True, True))
+
+
+lab.run_checks()
