@@ -222,7 +222,9 @@ static int start(struct program *program)
 	}
 	progress_step("locking memory and starting workers");
 	warn(program);
-	result = dataplane_launch(dataplane, program->error);
+	result = serve_sharing(&program->serve, program->error);
+	if (result == 0)
+		result = dataplane_launch(dataplane, program->error);
 	if (result == 0)
 		result = socket_listen(&program->serve.api, program->error);
 	if (result)

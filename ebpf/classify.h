@@ -61,6 +61,16 @@ struct {
 	__type(value, __u64);
 } steer_counters SEC(".maps");
 
+// A bit per address and port, set while an allocation has it. Workers write it through a mapping,
+// without a system call.
+struct {
+	__uint(type, BPF_MAP_TYPE_ARRAY);
+	__uint(max_entries, STEER_ADDRESSES_MAX *STEER_PORT_WORDS);
+	__uint(map_flags, BPF_F_MMAPABLE);
+	__type(key, __u32);
+	__type(value, __u64);
+} steer_ports SEC(".maps");
+
 // position moves forward through [position, end). left: bytes of the frame behind position, which
 // may be more than are mapped up to end (tc sees only the linear part of a frame).
 struct steer_cursor {
@@ -144,6 +154,22 @@ static __always_inline bool port_relayed(const struct steer_settings *settings, 
 	       (port >= settings->earlier_first && port <= settings->earlier_last);
 }
 
+// address: its place in the configuration.
+static __always_inline bool port_allocated(__u32 address, __u16 port)
+{
+	__u32 key = address * STEER_PORT_WORDS + port / 64;
+	const __u64 *word = bpf_map_lookup_elem(&steer_ports, &key);
+
+	return word && *word >> (port & 63) & 1;
+}
+
+// Tells if a relayed port is left to the kernel.
+static __always_inline bool port_left(
+	const struct steer_settings *settings, __u32 address, __u16 port)
+{
+	return settings->unallocated != STEER_UNALLOCATED_DROP && !port_allocated(address, port);
+}
+
 // cursor: at the UDP header. length: bytes the IP header promises from there on; 0 when its own
 // length is wrong. A UDP length below that is fine: UDP options follow the datagram (RFC 9868).
 static __always_inline enum steer_counter classify_udp(struct steer_cursor *cursor, __u32 length,
@@ -163,6 +189,8 @@ static __always_inline enum steer_counter classify_udp(struct steer_cursor *curs
 		return client || peer ? STEER_DROP_LENGTH : STEER_PASS_MALFORMED;
 	if (!client && !peer)
 		return STEER_PASS_OTHER_PORT;
+	if (!client && port_left(settings, out->address, port))
+		return STEER_PASS_UNALLOCATED;
 	out->payload = *cursor;
 	out->payload_length = udp_length - (__u32)sizeof(*udp);
 	out->port = port;
@@ -185,7 +213,9 @@ static __always_inline enum steer_counter classify_embedded_udp(struct steer_cur
 					       out->port == settings->alternate_port);
 	if (out->about_client)
 		return STEER_TAKE_ICMP_ERROR;
-	return port_relayed(settings, out->port) ? STEER_TAKE_ICMP_ERROR : STEER_PASS_ICMP;
+	return port_relayed(settings, out->port) && !port_left(settings, out->address, out->port)
+		       ? STEER_TAKE_ICMP_ERROR
+		       : STEER_PASS_ICMP;
 }
 
 // An error comes to the address that sent the embedded datagram; where the two differ it is forged

@@ -7,7 +7,7 @@
 //
 // The second program is that socket's filter. A datagram from one of the relay's own addresses is
 // from this machine, so it must have come over the loopback interface. The kernel checks that for
-// IPv4 only.
+// IPv4 only. The filter also drops what was left to the kernel's NAT and was not for it.
 //
 // The third is the filter of AF_PACKET ports' sockets. A frame of several datagrams is taken apart
 // by the kernel, for the door, and shall not come to them as one.
@@ -25,6 +25,7 @@ enum {
 	LOOPBACK = 1, // the interface's index in every network namespace
 	IPV4_SOURCE = 12,
 	IPV6_SOURCE = 8,
+	UDP_DESTINATION = 2,
 	ACCEPT = -1, // the whole datagram
 };
 
@@ -56,7 +57,9 @@ int blindrelay_door(struct bpf_sk_lookup *context)
 		!port_relayed(settings, port))
 		return SK_PASS;
 	struct steer_address address = local_address(context);
-	if (!address_find(&address))
+	const __u8 *own = address_find(&address);
+	if (!own || (settings->unallocated == STEER_UNALLOCATED_KERNEL &&
+			    port_relayed(settings, port) && !port_allocated(*own, port)))
 		return SK_PASS;
 	struct bpf_sock *socket = bpf_map_lookup_elem(&steer_door, &key);
 	if (!socket)
@@ -66,25 +69,45 @@ int blindrelay_door(struct bpf_sk_lookup *context)
 	return SK_PASS;
 }
 
+// Reads the source (0) or the destination (1). 0 or a negative errno.
+static __always_inline long load_address(
+	struct __sk_buff *datagram, __u32 which, struct steer_address *out)
+{
+	__builtin_memset(out, 0, sizeof(*out));
+	if (datagram->protocol == bpf_htons(ETH_P_IP)) {
+		out->family = 4;
+		return bpf_skb_load_bytes_relative(
+			datagram, IPV4_SOURCE + 4 * which, out->bytes, 4, BPF_HDR_START_NET);
+	}
+	out->family = 6;
+	return bpf_skb_load_bytes_relative(
+		datagram, IPV6_SOURCE + 16 * which, out->bytes, 16, BPF_HDR_START_NET);
+}
+
+static __always_inline bool is_left(struct __sk_buff *datagram)
+{
+	__u32 key = 0;
+	const struct steer_settings *settings = bpf_map_lookup_elem(&steer_settings, &key);
+	struct steer_address destination;
+	__be16 port;
+
+	if (!settings || bpf_skb_load_bytes(datagram, UDP_DESTINATION, &port, sizeof(port)) ||
+		!port_relayed(settings, bpf_ntohs(port)) || load_address(datagram, 1, &destination))
+		return false;
+	const __u8 *own = address_find(&destination);
+	return own && port_left(settings, *own, bpf_ntohs(port));
+}
+
 SEC("socket")
 int blindrelay_wire(struct __sk_buff *datagram)
 {
 	struct steer_address source;
-	long error;
 
 	if (datagram->ingress_ifindex == LOOPBACK)
 		return ACCEPT;
-	__builtin_memset(&source, 0, sizeof(source));
-	if (datagram->protocol == bpf_htons(ETH_P_IP)) {
-		source.family = 4;
-		error = bpf_skb_load_bytes_relative(
-			datagram, IPV4_SOURCE, source.bytes, 4, BPF_HDR_START_NET);
-	} else {
-		source.family = 6;
-		error = bpf_skb_load_bytes_relative(
-			datagram, IPV6_SOURCE, source.bytes, 16, BPF_HDR_START_NET);
-	}
-	return error || address_find(&source) ? 0 : ACCEPT;
+	return load_address(datagram, 0, &source) || address_find(&source) || is_left(datagram)
+		       ? 0
+		       : ACCEPT;
 }
 
 SEC("socket")

@@ -20,16 +20,6 @@ struct {
 	__type(value, struct steer_guard_settings);
 } steer_guard SEC(".maps");
 
-// A bit per address and port, set while an allocation has it. Workers write it through a mapping,
-// without a system call.
-struct {
-	__uint(type, BPF_MAP_TYPE_ARRAY);
-	__uint(max_entries, STEER_ADDRESSES_MAX *STEER_PORT_WORDS);
-	__uint(map_flags, BPF_F_MMAPABLE);
-	__type(key, __u32);
-	__type(value, __u64);
-} steer_ports SEC(".maps");
-
 struct steer_prefix4 {
 	__u32 length;
 	__u8 bytes[4];
@@ -108,14 +98,6 @@ static __always_inline bool guard_source_bad(const struct steer_datagram *datagr
 		return true;
 	}
 	return address_find(&datagram->source);
-}
-
-static __always_inline bool guard_allocated(const struct steer_datagram *datagram)
-{
-	__u32 key = datagram->address * STEER_PORT_WORDS + datagram->port / 64;
-	const __u64 *word = bpf_map_lookup_elem(&steer_ports, &key);
-
-	return word && *word >> (datagram->port & 63) & 1;
 }
 
 static __always_inline __u64 guard_rotate(__u64 x, __u32 bits)
@@ -263,5 +245,5 @@ static __always_inline enum steer_counter guard_judge(
 		return guard_client(guard, datagram);
 	if (datagram->about_client) // which one, only the dataplane knows
 		return counter;
-	return guard_allocated(datagram) ? counter : STEER_DROP_UNALLOCATED;
+	return port_allocated(datagram->address, datagram->port) ? counter : STEER_DROP_UNALLOCATED;
 }

@@ -92,12 +92,23 @@ int steer_guard_open(const char *ifname, struct steer_guard *guard)
 	return result;
 }
 
+_Atomic uint64_t *steer_ports_map(int fd)
+{
+	void *memory = mmap(NULL, PORTS_SIZE, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+	return memory == MAP_FAILED ? NULL : memory;
+}
+
+void steer_ports_unmap(_Atomic uint64_t *ports)
+{
+	munmap((void *)ports, PORTS_SIZE);
+}
+
 void steer_guard_close(struct steer_guard *guard)
 {
 	if (guard->settings)
 		munmap(guard->settings, sizeof(struct steer_guard_settings));
 	if (guard->ports)
-		munmap((void *)guard->ports, PORTS_SIZE);
+		steer_ports_unmap(guard->ports);
 	if (guard->rules4 >= 0)
 		close(guard->rules4);
 	if (guard->rules6 >= 0)

@@ -43,6 +43,11 @@ void steer_guard_enable(struct steer_guard *guard, uint32_t requests, uint16_t c
 int steer_guard_rule(struct steer_guard *guard, const struct net_prefix *prefix,
 	enum steer_rule before, enum steer_rule rule);
 
+// Maps the owned ports of a program without a guard (steer_handles.ports). NULL and errno on a
+// failure.
+_Atomic uint64_t *steer_ports_map(int fd);
+void steer_ports_unmap(_Atomic uint64_t *ports);
+
 // Word and bit of a port. address: place in steer_config.addresses.
 static inline _Atomic uint64_t *steer_guard_port_word(
 	_Atomic uint64_t *ports, unsigned address, uint16_t port)

@@ -43,8 +43,9 @@ struct steer_config {
 struct steer_handles {
 	int counters;
 	int settings;
+	int ports; // those that an allocation has
 };
-#define STEER_HANDLES_NONE ((struct steer_handles){-1, -1})
+#define STEER_HANDLES_NONE ((struct steer_handles){-1, -1, -1})
 void steer_handles_close(struct steer_handles *handles);
 
 // Lays the XDP object out in a sealed memory file. Returns its file descriptor, which the caller
@@ -77,6 +78,10 @@ int steer_tc_attach(const char *ifname, const struct steer_config *config,
 // or within the new earlier range.
 int steer_relay_ports(const struct steer_handles *handles, uint16_t first, uint16_t last,
 	uint16_t earlier_first, uint16_t earlier_last);
+
+// Tells a program that is at work what gets datagrams to relayed ports without an allocation. The
+// program has to know the owned ports by then (guard_maps.h).
+int steer_unallocated(const struct steer_handles *handles, enum steer_unallocated unallocated);
 
 // Removes our tc program. 0, also when it was not there; a foreign one is left alone. The clsact
 // qdisc stays: others may have come to use it. CAP_NET_ADMIN is enough for what this process has

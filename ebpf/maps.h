@@ -50,6 +50,7 @@ enum steer_counter {
 	STEER_PASS_OTHER_PORT,     // UDP to the relay's address, port not the relay's
 	STEER_PASS_ICMP,           // echo, ND, MLD, errors about what the kernel sent
 	STEER_PASS_MERGED,         // several datagrams in one frame: the kernel takes them apart
+	STEER_PASS_UNALLOCATED,    // a relayed port that no allocation has, on a shared machine
 	// To nobody: to an address and port of the relay, but ...
 	STEER_DROP_LENGTH,      // IP and UDP lengths and the frame's contradict each other
 	STEER_DROP_BLOCKED,     // from a prefix that the operator blocks
@@ -61,6 +62,13 @@ enum steer_counter {
 	STEER_DROP_CHANNEL,     // ChannelData whose length is not the datagram's
 	STEER_DROP_BUDGET,      // more requests than the dataplane would take from the prefix
 	STEER_COUNTERS,
+};
+
+// What gets a datagram to a relayed port that no allocation has.
+enum steer_unallocated {
+	STEER_UNALLOCATED_DROP,
+	STEER_UNALLOCATED_NAT,    // the kernel's NAT; the door drops what that does not forward
+	STEER_UNALLOCATED_KERNEL, // the kernel's NAT and sockets
 };
 
 // The only element of STEER_SETTINGS_MAP. Ports in host order. Written by the loader, read by the
@@ -77,8 +85,9 @@ struct steer_settings {
 	// Ports for STUN's Binding requests alone, side by side; none: 0.
 	__u16 stun_first;
 	__u16 stun_count;
+	__u32 unallocated; // enum steer_unallocated
 };
-_Static_assert(sizeof(struct steer_settings) == 20, "value of a map");
+_Static_assert(sizeof(struct steer_settings) == 24, "value of a map");
 
 // Key of STEER_ADDRESSES_MAP, laid out as struct net_address: network order, IPv4 in the first
 // four bytes and zeros behind. The value is one byte: the address's place in the configuration.

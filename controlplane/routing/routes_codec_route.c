@@ -268,7 +268,7 @@ int routes_decode_route(const struct nlmsghdr *message, struct routes_event *out
 	case RTN_BLACKHOLE:
 	case RTN_UNREACHABLE:
 	case RTN_PROHIBIT:
-	case RTN_THROW: // would look into the next table, where we do not look
+	case RTN_THROW:
 		route->blackhole = true;
 		route->throws = info->rtm_type == RTN_THROW;
 		route->count = 0;

@@ -196,11 +196,10 @@ static unsigned apply_route(
 	struct routes_mirror *mirror, const struct routes_event *event, bool dumped)
 {
 	struct routes_route route = event->route;
-	uint8_t tables[ROUTES_LISTEN_MAX];
+	uint8_t tables[API_TABLES];
 	unsigned count = routes_rules_tables(
 		&mirror->rules, route.table, route.prefix.address.family, tables);
 	bool unclear = false;
-	route.throws = route.throws && route.table != RT_TABLE_MAIN;
 	for (unsigned i = 0; i < count; i++) {
 		route.prefix.reserved[API_PREFIX_TABLE] = tables[i];
 		unclear |= routes_prefixes_apply(mirror->prefixes, &route, event->gone, dumped);

@@ -437,7 +437,8 @@ static bool flush_entry(
 	struct api_route route = {.prefix = entry->prefix};
 	if (way) {
 		route.count = way->result.count;
-		route.prefix.reserved[API_PREFIX_BACK] = (uint8_t)way->result.throws;
+		route.prefix.reserved[API_PREFIX_BACK] = way->result.throws;
+		route.prefix.reserved[API_PREFIX_KERNEL] = way->result.kernel;
 		route.reserved[API_ROUTE_MTU] = way->result.mtu;
 		route.reserved[API_ROUTE_MTU_LOCKED] = way->result.mtu_locked;
 		memcpy(route.hops, way->result.hops, sizeof(route.hops));

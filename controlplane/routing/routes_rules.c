@@ -92,14 +92,13 @@ static bool take_attribute(const struct nlattr *attribute, struct parts *parts)
 	case FRA_L3MDEV:  // of a VRF
 		narrow(parts, FOR_NONE);
 		return true;
-	case FRA_DST:
-	case FRA_TUN_ID:
-	case FRA_UID_RANGE:
-	case FRA_SPORT_RANGE:
-	case FRA_DPORT_RANGE:
-		narrow(parts, FOR_SOME);
+	case FRA_PROTOCOL: // these select nothing
+	case FRA_PAD:
+	case FRA_FLOW:
+	case FRA_GOTO:
 		return true;
-	default:
+	default: // destinations, ports, users, and all that newer kernels have
+		narrow(parts, FOR_SOME);
 		return true;
 	}
 }
@@ -153,21 +152,46 @@ void routes_rules_free(struct routes_rules *rules)
 	*rules = (struct routes_rules){0};
 }
 
+static void pass_over(struct routes_lookup *lookup, const struct routes_rule *rule)
+{
+	if (!lookup->other)
+		lookup->other_priority = rule->priority;
+	lookup->other = true;
+}
+
+// A table that was asked before has no answer now either. A rule for some packets is passed over
+// in silence: behind main it takes none that main has a way for.
+static void add_behind(struct routes_lookup *lookup, const struct routes_rule *rule)
+{
+	unsigned k = 0;
+	while (k < API_TABLES_BEHIND && lookup->behind[k] && lookup->behind[k] != rule->table)
+		k++;
+	if (rule->partial || rule->table == RT_TABLE_MAIN || rule->table == lookup->table)
+		return;
+	if (k == API_TABLES_BEHIND)
+		pass_over(lookup, rule);
+	else
+		lookup->behind[k] = rule->table;
+}
+
 static struct routes_lookup look(const struct routes_rules *rules, const struct net_address *from)
 {
 	struct routes_lookup out = {0};
+	bool behind = false;
 	for (size_t i = 0; i < rules->count; i++) {
 		const struct routes_rule *rule = &rules->list[i];
 		if (!net_prefix_contains(&rule->source, from) || rule->table == RT_TABLE_LOCAL)
 			continue;
-		if (rule->table == RT_TABLE_MAIN && !rule->partial)
-			break;
-		if (!rule->table || rule->partial || out.table) {
-			out.other = true;
-			out.other_priority = rule->priority;
-			break;
-		}
-		out.table = rule->table;
+		if (behind && !rule->table && !rule->partial)
+			break; // it refuses what is left
+		if (behind)
+			add_behind(&out, rule);
+		else if (rule->table == RT_TABLE_MAIN && !rule->partial)
+			behind = true;
+		else if (!rule->table || rule->partial || out.table || out.other)
+			pass_over(&out, rule);
+		else
+			out.table = rule->table;
 	}
 	return out;
 }
@@ -177,7 +201,8 @@ static bool look_again(struct routes_rules *rules)
 	bool changed = false;
 	for (unsigned i = 0; i < rules->listen_count; i++) {
 		struct routes_lookup now = look(rules, &rules->listen[i]);
-		changed |= now.table != rules->lookups[i].table;
+		changed |= now.table != rules->lookups[i].table ||
+			   memcmp(now.behind, rules->lookups[i].behind, sizeof(now.behind)) != 0;
 		rules->lookups[i] = now;
 	}
 	return changed;
@@ -186,9 +211,13 @@ static bool look_again(struct routes_rules *rules)
 bool routes_rules_listen(
 	struct routes_rules *rules, const struct net_address *listen, unsigned count)
 {
+	count = count < ROUTES_LISTEN_MAX ? count : ROUTES_LISTEN_MAX;
+	if (count == rules->listen_count &&
+		memcmp(rules->listen, listen, count * sizeof(*listen)) == 0)
+		return false;
 	bool led = routes_rules_lead_elsewhere(rules);
-	rules->listen_count = count < ROUTES_LISTEN_MAX ? count : ROUTES_LISTEN_MAX;
-	memcpy(rules->listen, listen, rules->listen_count * sizeof(*listen));
+	rules->listen_count = count;
+	memcpy(rules->listen, listen, count * sizeof(*listen));
 	memset(rules->lookups, 0, sizeof(rules->lookups));
 	return look_again(rules) || led;
 }
@@ -222,21 +251,25 @@ bool routes_rules_end(struct routes_rules *rules)
 bool routes_rules_lead_elsewhere(const struct routes_rules *rules)
 {
 	for (unsigned i = 0; i < rules->listen_count; i++)
-		if (rules->lookups[i].table)
+		if (rules->lookups[i].table || rules->lookups[i].behind[0])
 			return true;
 	return false;
 }
 
 unsigned routes_rules_tables(const struct routes_rules *rules, uint32_t table, uint8_t family,
-	uint8_t out[static ROUTES_LISTEN_MAX])
+	uint8_t out[static API_TABLES])
 {
 	unsigned count = 0;
 	if (table == RT_TABLE_MAIN) {
 		out[0] = 0;
 		return 1;
 	}
-	for (unsigned i = 0; i < rules->listen_count; i++)
-		if (rules->lookups[i].table == table && rules->listen[i].family == family)
-			out[count++] = (uint8_t)(1 + i);
+	for (unsigned i = 0; i < rules->listen_count && table != 0; i++) {
+		const struct routes_lookup *lookup = &rules->lookups[i];
+		for (unsigned k = 0; k <= API_TABLES_BEHIND && rules->listen[i].family == family;
+			k++)
+			if ((k == 0 ? lookup->table : lookup->behind[k - 1]) == table)
+				out[count++] = (uint8_t)(1 + i + k * API_TABLES_EACH);
+	}
 	return count;
 }

@@ -4,6 +4,7 @@
 // of routes_mirror.
 #pragma once
 
+#include "dataplane/api/route_fields.h"
 #include "lib/net/address.h"
 
 #include <linux/netlink.h>
@@ -13,7 +14,7 @@
 
 enum {
 	ROUTES_RULES_MAX = 1024, // more are not looked at
-	ROUTES_LISTEN_MAX = 16,
+	ROUTES_LISTEN_MAX = API_TABLES_EACH,
 };
 
 struct routes_rule {
@@ -26,11 +27,14 @@ struct routes_rule {
 // RTM_NEWRULE, RTM_DELRULE. 1 and *out; 0: the rule is about no packet of the relay's; -EBADMSG.
 int routes_rule_decode(const struct nlmsghdr *message, struct routes_rule *out);
 
-// Where the kernel looks for the way of a packet from an address: in this table, then in main.
+// Where the kernel looks for the way of a packet from an address: in this table, then in main,
+// then in those behind it.
 struct routes_lookup {
-	uint32_t table; // 0: only in main
-	// A rule that is not followed, and what comes behind it: it leads to a second table before
-	// main, or to none, or it is partial.
+	uint32_t table;                     // 0: none
+	uint32_t behind[API_TABLES_BEHIND]; // 0: no more
+	// The first rule that is not followed: it leads to a second table before main, or to none,
+	// or it is partial, or its table is one too many. No later table before main is followed
+	// either.
 	bool other;
 	uint32_t other_priority;
 };
@@ -56,7 +60,7 @@ bool routes_rules_end(struct routes_rules *rules);
 
 // Whether some other table than main counts.
 bool routes_rules_lead_elsewhere(const struct routes_rules *rules);
-// The dataplane's tables that a route of a kernel's table belongs into: 0 for main, 1 + n for one
-// that packets from listen address n look into. Returns how many.
+// The dataplane's tables that a route of a kernel's table belongs into (route_fields.h).
+// Returns how many.
 unsigned routes_rules_tables(const struct routes_rules *rules, uint32_t table, uint8_t family,
-	uint8_t out[static ROUTES_LISTEN_MAX]);
+	uint8_t out[static API_TABLES]);

@@ -433,6 +433,7 @@ static bool judge(struct routes_ways *ways, struct way *way,
 	uint64_t hash = way->hash;
 	way->exists = all.count || all.blackhole;
 	way->result = result_of(way, ours, count);
+	way->result.kernel = count == 0 && all.count > 0 && !all.blackhole;
 	crypto_shorthash((unsigned char *)&way->hash, (const unsigned char *)&way->result,
 		sizeof(way->result), ways->seed);
 	way->hash += !way->hash;

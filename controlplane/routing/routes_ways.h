@@ -16,7 +16,8 @@ struct way_result {
 	uint16_t count; // 0: a blackhole
 	uint16_t mtu;   // of the route; 0: none
 	uint16_t mtu_locked;
-	uint16_t throws; // 1: no blackhole, the main table knows
+	uint8_t throws; // 1: no blackhole, the next table knows
+	uint8_t kernel; // 1: no blackhole, but only the kernel has these hops
 	struct api_next_hop hops[API_NEXT_HOPS_MAX];
 };
 

@@ -200,9 +200,12 @@ static void counters(const void *self, struct admin_reply *reply)
 
 static void warn_of_dataplane(const struct routing *routing, struct warnings *warnings)
 {
+	bool any_up = false;
+	for (size_t i = 0; i < routing->port_count; i++)
+		any_up |= routes_port_up(routing->routes, routing->ports[i]);
 	for (size_t i = 0; i < routing->port_count; i++)
 		if (!routes_port_up(routing->routes, routing->ports[i]))
-			status_tell(warnings, LOG_ERR,
+			status_tell(warnings, any_up ? LOG_ERR : LOG_CRIT,
 				"interface %s is down or gone: see \"ip link\", and bring it up "
 				"with \"ip link set %s up\"",
 				routing->ports[i], routing->ports[i]);
@@ -223,6 +226,9 @@ static void warn(const void *self, struct warnings *warnings)
 	const struct routing *routing = self;
 	const struct config *config = routing->context->config;
 	unsigned count = config->address.listen_count;
+	bool any_there = false;
+	for (unsigned i = 0; i < count; i++)
+		any_there |= !routing->listen_missing[i];
 	if (dataplane_link_up(routing->context->link))
 		warn_of_dataplane(routing, warnings);
 	for (unsigned i = 0; routing->addresses_known && i < count; i++) {
@@ -230,7 +236,7 @@ static void warn(const void *self, struct warnings *warnings)
 		if (!routing->listen_missing[i])
 			continue;
 		net_address_format(&config->address.listen[i], text);
-		status_warn(warnings,
+		status_tell(warnings, any_there ? LOG_WARNING : LOG_CRIT,
 			"[address] listen %s is on no interface of this host: add it (ip address "
 			"add) or correct the configuration",
 			text);

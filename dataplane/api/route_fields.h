@@ -7,10 +7,15 @@
 
 enum {
 	// In route.prefix.reserved. Which table the prefix is in. 0: the one of all packets. 1 + n:
-	// the one of packets from listen address n, which is asked first.
+	// the one of packets from listen address n, which is asked first. 1 + n + 16 * k, with k
+	// from 1 to API_TABLES_BEHIND: those that are asked behind table 0, in this order.
 	API_PREFIX_TABLE = 0,
-	API_PREFIX_BACK = 1, // 1: what matches is looked up in table 0 instead
-	API_TABLES = 17,
+	API_PREFIX_BACK = 1, // 1: what matches is looked up in the next table instead
+	API_PREFIX_KERNEL =
+		2, // 1: a route without hops is no blackhole, but the kernel's to send by
+	API_TABLES_EACH = 16,
+	API_TABLES_BEHIND = 4,
+	API_TABLES = 1 + API_TABLES_EACH * (1 + API_TABLES_BEHIND),
 	// In route.reserved.
 	API_ROUTE_MTU = 0,        // 0: the link's
 	API_ROUTE_MTU_LOCKED = 1, // 1: no smaller one of a path counts

@@ -40,6 +40,7 @@ static void take_addresses(struct node_addresses *out, const struct config *conf
 		out->listen[i] = config->address.listen[i];
 	out->port = config->address.port;
 	out->alternate_port = config->address.alternate_port;
+	out->second_port = config->address.alternate_port != CONFIG_ALTERNATE_PORT;
 	out->stun_ports = (uint16_t)config->address.stun_ports;
 	out->relay_first = config->address.relay_first;
 	out->channel_last = config->turn.channel_last;
@@ -56,7 +57,7 @@ struct steer_config dataplane_steering(const struct dataplane *dataplane)
 	struct steer_config out = {
 		.address_count = addresses->listen_count,
 		.listen_port = addresses->port,
-		.alternate_port = addresses->behaviour_discovery ? addresses->alternate_port : 0,
+		.alternate_port = own_has_alternate(addresses) ? addresses->alternate_port : 0,
 		.stun_first = (uint16_t)stun_ports_first(addresses->port),
 		.stun_count = addresses->stun_ports,
 		.relay_first = addresses->relay_first,

@@ -8,6 +8,7 @@
 #include "dataplane/server/dataplane.h"
 #include "dataplane/server/host.h"
 #include "dataplane/worker/front.h"
+#include "lib/host/listener.h"
 
 #include <sys/epoll.h>
 #include <sys/mman.h>
@@ -23,7 +24,7 @@
 #include <unistd.h>
 
 enum {
-	BACKLOG = 4,
+	MODE = 0666, // any user may connect, and is then asked who it is
 	DESCRIPTORS = 1 + 2 * FRONT_WORKERS_MAX,
 };
 static_assert((int)FRONT_WORKERS_MAX == (int)WORKERS_MAX, "a ring for each");
@@ -308,23 +309,24 @@ static int listen_on(struct dataplane *dataplane)
 		return result;
 	// Workers write into the front's pipe, which may have lost its reader.
 	signal(SIGPIPE, SIG_IGN);
-	int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-	if (fd < 0)
-		return -errno;
 	unlink(address.sun_path); // [node] run is ours alone (socket_claim)
-	mode_t mask = umask(0111);
-	result = bind(fd, (const struct sockaddr *)&address, sizeof(address)) ? -errno : 0;
-	umask(mask);
-	if (result == 0 && listen(fd, BACKLOG) != 0)
-		result = -errno;
-	if (result == 0)
-		result = watch(server, fd, FRONT_EPOLL_LISTEN);
+	const int fd = listener_open(address.sun_path, MODE);
+	if (fd < 0)
+		return fd;
+	result = watch(server, fd, FRONT_EPOLL_LISTEN);
 	if (result < 0) {
 		close(fd);
 		return result;
 	}
 	server->listen = fd;
 	return 0;
+}
+
+void front_server_keep(struct dataplane *dataplane)
+{
+	struct front_server *server = &dataplane->front;
+	if (server->listen >= 0 && listener_renew(server->listen, MODE) > 0)
+		watch(server, server->listen, FRONT_EPOLL_LISTEN);
 }
 
 static void stop_listening(struct dataplane *dataplane)

@@ -44,3 +44,5 @@ void front_server_reported(struct dataplane *dataplane);
 void front_server_tick(struct dataplane *dataplane, uint64_t now_ms);
 // At the end; no worker runs.
 void front_server_close(struct dataplane *dataplane);
+// Makes rings.sock again if it was deleted.
+void front_server_keep(struct dataplane *dataplane);

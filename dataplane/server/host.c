@@ -7,8 +7,11 @@
 #include "dataplane/port/descriptors.h"
 #include "dataplane/server/dataplane.h"
 #include "dataplane/server/pool.h"
+#include "dataplane/server/redirects.h"
 #include "dataplane/stage/datagram.h"
+#include "dataplane/stage/fragment.h"
 #include "dataplane/table/client_index.h"
+#include "dataplane/table/next_hops.h"
 #include "dataplane/table/own_addresses.h"
 #include "dataplane/table/prefix_shares.h"
 #include "dataplane/table/relay_ports.h"
@@ -20,6 +23,7 @@
 #include <rte_ring.h>
 
 #include <netinet/in.h>
+#include <sys/random.h>
 #include <sys/socket.h>
 
 #include <errno.h>
@@ -34,8 +38,9 @@ enum {
 		  HEADERS_UDP_LENGTH,
 	ROOM = RTE_ALIGN_CEIL(PAYLOAD + HOST_DATAGRAM_MAX + 4, RTE_CACHE_LINE_SIZE),
 	SOCKET_BUFFER = 4 << 20,
-	WINDOW_MS = 100, // in which HOST_RATE is measured
-	QUIET_MS = 100,  // before buffers are wiped
+	WINDOW_MS = 100,  // in which HOST_RATE is measured
+	NARROWEST = 1280, // MTU of an interface, as far as the door cuts packets
+	QUIET_MS = 100,   // before buffers are wiped
 };
 
 struct host {
@@ -44,6 +49,7 @@ struct host {
 	int link;   // keeps the program in its place
 	int one;    // filter for AF_PACKET ports
 	struct steer_handles steering;
+	struct redirects redirects;
 	struct rte_mempool *pool;
 	struct prefix_shares shares; // of the window
 	uint64_t window_ms, used_ms; // when it began; when a datagram came last
@@ -194,6 +200,7 @@ struct host *host_open(const struct steer_config *steer, char error[static HOST_
 		return NULL;
 	}
 	host->socket = host->raw[0] = host->raw[1] = host->link = host->one = -1;
+	host->redirects.socket = -1;
 	host->steering = STEER_HANDLES_NONE;
 	const char *failed = open_all(host, steer);
 	if (failed) {
@@ -221,6 +228,7 @@ void host_close(struct host *host)
 	close_one(host->raw[0]);
 	close_one(host->raw[1]);
 	steer_handles_close(&host->steering);
+	redirects_close(&host->redirects);
 	if (host->shares.taken)
 		prefix_shares_close(&host->shares);
 	rte_mempool_free(host->pool);
@@ -231,7 +239,7 @@ void host_close(struct host *host)
 
 // A received datagram: what the kernel told beside its payload.
 struct arrival {
-	struct net_endpoint source, destination;
+	struct net_endpoint source, destination; // destination.reserved: the way
 	uint8_t ttl, tos;
 };
 
@@ -326,7 +334,7 @@ static enum host_counter hand_over(
 	struct packet_private *private = rte_mbuf_to_priv(mbuf);
 	put_headers(mbuf, arrival);
 	private->kind = PACKET_FROM_HOST;
-	private->port = API_NO_PORT;
+	private->port = arrival->destination.reserved == WAY_KERNEL ? PORT_REDIRECTED : API_NO_PORT;
 	if (rte_ring_sp_enqueue(worker->machine->from_main, mbuf) != 0) {
 		rte_pktmbuf_free(mbuf);
 		return HOST_ring_full;
@@ -386,6 +394,9 @@ static bool receive_one(struct dataplane *dataplane, struct host *host, uint64_t
 	else if (result == HOST_datagrams && message.msg_flags & MSG_TRUNC)
 		result = HOST_too_big;
 	if (result == HOST_datagrams) {
+		if (arrival.destination.port == publish_current(dataplane)->addresses.port &&
+			redirects_has(&host->redirects, &arrival.source, &arrival.destination, now))
+			arrival.destination.reserved = WAY_KERNEL;
 		mbuf->data_off = PAYLOAD;
 		mbuf->data_len = (uint16_t)length;
 		mbuf->pkt_len = (uint32_t)length;
@@ -408,20 +419,80 @@ unsigned host_receive(struct dataplane *dataplane)
 
 // ---- out ----
 
-void host_send(struct host *host, struct rte_mbuf *mbuf)
+// Names the source beside the header's, because the kernel's routing rules go by that. 0 or -errno.
+static int send_raw(const struct host *host, const struct rte_mbuf *mbuf)
 {
-	const uint8_t *ip = rte_pktmbuf_mtod(mbuf, const uint8_t *);
+	uint8_t *ip = rte_pktmbuf_mtod(mbuf, uint8_t *);
+	const bool ipv6 = ip[0] >> 4 == 6;
 	struct sockaddr_in v4 = {.sin_family = AF_INET};
 	struct sockaddr_in6 v6 = {.sin6_family = AF_INET6};
-	bool ipv6 = ip[0] >> 4 == 6;
-	memcpy(&v4.sin_addr, ip + 16, 4);
-	if (ipv6)
+	struct in_pktinfo from4 = {0};
+	struct in6_pktinfo from6 = {0};
+	const size_t size = ipv6 ? sizeof(from6) : sizeof(from4);
+	_Alignas(struct cmsghdr) uint8_t control[CMSG_SPACE(sizeof(from6))] = {0};
+	struct iovec part = {ip, rte_pktmbuf_data_len(mbuf)};
+	const struct msghdr message = {
+		.msg_name = ipv6 ? (void *)&v6 : (void *)&v4,
+		.msg_namelen = ipv6 ? sizeof(v6) : sizeof(v4),
+		.msg_iov = &part,
+		.msg_iovlen = 1,
+		.msg_control = control,
+		.msg_controllen = CMSG_SPACE(size),
+	};
+	const struct cmsghdr head = {.cmsg_len = CMSG_LEN(size),
+		.cmsg_level = ipv6 ? IPPROTO_IPV6 : IPPROTO_IP,
+		.cmsg_type = ipv6 ? IPV6_PKTINFO : IP_PKTINFO};
+
+	if (ipv6) {
+		memcpy(&from6.ipi6_addr, ip + 8, 16);
 		memcpy(&v6.sin6_addr, ip + 24, 16);
-	ssize_t sent = sendto(host->raw[ipv6], ip, rte_pktmbuf_data_len(mbuf), MSG_DONTWAIT,
-		ipv6 ? (const void *)&v6 : (const void *)&v4, ipv6 ? sizeof(v6) : sizeof(v4));
-	host->counters[sent < 0 ? HOST_to_kernel_failed : HOST_to_kernel]++;
+	} else {
+		memcpy(&from4.ipi_spec_dst, ip + 12, 4);
+		memcpy(&v4.sin_addr, ip + 16, 4);
+	}
+	memcpy(control, &head, sizeof(head));
+	memcpy(control + CMSG_LEN(0), ipv6 ? (const void *)&from6 : (const void *)&from4, size);
+	return sendmsg(host->raw[ipv6], &message, MSG_DONTWAIT) < 0 ? -errno : 0;
+}
+
+static void forget(struct rte_mbuf *mbuf)
+{
 	buffer_wipe(mbuf);
 	rte_pktmbuf_free(mbuf);
+}
+
+// A raw socket takes nothing above the interface's MTU. Cuts the packet, unless it has DF.
+static int send_in_fragments(struct host *host, struct rte_mbuf *mbuf)
+{
+	struct rte_mbuf *fragments[FRAGMENTS_MAX];
+	const bool ipv6 = rte_pktmbuf_mtod(mbuf, const uint8_t *)[0] >> 4 == 6;
+	uint32_t identification = 0;
+	int result = 0;
+
+	if (getrandom(&identification, sizeof(identification), 0) < 0)
+		return -errno;
+	rte_mbuf_refcnt_update(mbuf, 1); // it is freed by the caller, who wipes it first
+	const int count =
+		ipv6 ? fragment_ipv6(mbuf, NARROWEST, identification, host->pool, fragments)
+		     : fragment_ipv4(mbuf, NARROWEST, host->pool, fragments);
+	if (count < 0) {
+		rte_mbuf_refcnt_update(mbuf, -1);
+		return count;
+	}
+	for (int i = 0; i < count; i++) {
+		result = result ? result : send_raw(host, fragments[i]);
+		forget(fragments[i]);
+	}
+	return result;
+}
+
+void host_send(struct host *host, struct rte_mbuf *mbuf)
+{
+	int result = send_raw(host, mbuf);
+	if (result == -EMSGSIZE)
+		result = send_in_fragments(host, mbuf);
+	host->counters[result < 0 ? HOST_to_kernel_failed : HOST_to_kernel]++;
+	forget(mbuf);
 }
 
 // ---- nothing is remembered ----

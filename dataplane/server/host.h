@@ -3,7 +3,8 @@
 // put them together (fragments), to cut them up (merged ones), or because they never leave this
 // machine. The kernel gives them all to one UDP socket (ebpf/door.h). Here they get the headers
 // back that they came with, in buffers of their own, and go to the worker that owns the mapping.
-// What the relay sends to this machine leaves by a raw socket.
+// A raw socket takes what the relay sends to this machine, by an interface that is no port, or to
+// clients whose datagrams the kernel has redirected (redirects.h).
 //
 // Memory is bounded by HOST_BUFFERS, work by HOST_RATE, and no network (/24, /56) gets more than a
 // quarter of it. Main lcore; opened before the process gives up its privileges.
@@ -54,7 +55,7 @@ uint64_t host_count(const struct host *host, enum host_counter counter);
 
 // Takes in up to HOST_BATCH datagrams. Returns how many there were.
 unsigned host_receive(struct dataplane *dataplane);
-// Sends an IP packet to this machine; wipes and frees it.
+// Gives an IP packet to the kernel; wipes and frees it.
 void host_send(struct host *host, struct rte_mbuf *mbuf);
 // The buffers, for workers that get large datagrams from elsewhere. They say so by host_used.
 struct rte_mempool *host_buffers(const struct host *host);

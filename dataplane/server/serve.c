@@ -11,6 +11,7 @@
 #include "dataplane/server/say.h"
 #include "dataplane/server/settings.h"
 #include "dataplane/table/narrow.h"
+#include "lib/host/listener.h"
 
 #include <rte_mbuf.h>
 #include <rte_ring.h>
@@ -39,6 +40,7 @@ enum {
 #define READY_EXCEPTION (3ull << 62)
 #define READY_KIND      (3ull << 62)
 #define READY_HOST      (READY_EXCEPTION | PORTS_MAX)
+#define READY_SHARING   (READY_HOST + 1)
 
 static int watch(struct serve *serve, int fd, uint64_t tag)
 {
@@ -52,6 +54,7 @@ int serve_open(struct serve *serve, struct dataplane *dataplane)
 	for (unsigned i = 0; i < PORTS_MAX; i++)
 		serve->exceptions[i] = -1;
 	serve->dataplane = dataplane;
+	serve->sharing.events = -1;
 	socket_init(&serve->api, dataplane);
 	sigset_t set;
 	sigemptyset(&set);
@@ -106,8 +109,23 @@ int serve_host(struct serve *serve, char error[static SOCKET_ERROR_SIZE])
 	return watch(serve, host_socket(dataplane->host), READY_HOST);
 }
 
+int serve_sharing(struct serve *serve, char error[static SOCKET_ERROR_SIZE])
+{
+	int result = sharing_open(&serve->sharing, serve->dataplane);
+	if (result == 0 && serve->sharing.events >= 0)
+		result = watch(serve, serve->sharing.events, READY_SHARING);
+	if (result)
+		snprintf(error, SOCKET_ERROR_SIZE,
+			"relayed ports cannot be shared with the kernel: %s; set [guard] "
+			"unallocated = "
+			"drop",
+			strerror(-result));
+	return result;
+}
+
 void serve_close(struct serve *serve)
 {
+	sharing_close(&serve->sharing);
 	front_server_close(serve->dataplane);
 	host_close(serve->dataplane->host);
 	serve->dataplane->host = NULL;
@@ -165,7 +183,7 @@ static unsigned take_punts(struct serve *serve, struct worker_machine *machine)
 		const struct packet_private *private = rte_mbuf_to_priv(mbufs[i]);
 		const void *event = rte_pktmbuf_mtod(mbufs[i], const void *);
 		const uint32_t length = rte_pktmbuf_data_len(mbufs[i]);
-		if (private->kind == PACKET_PUNT && port_is_front(private->port) &&
+		if (private->kind == PACKET_PUNT && way_is_front(port_way(private->port)) &&
 			!(control && control->counted))
 			unanswered_keep(&serve->unanswered, event, length);
 		else if (control)
@@ -282,6 +300,17 @@ static void end_all(struct dataplane *dataplane)
 	drain->ended = true;
 }
 
+// ---- the run folder ----
+
+static void keep_sockets(struct serve *serve, uint64_t now_ms)
+{
+	if (now_ms < serve->sockets_ms)
+		return;
+	serve->sockets_ms = now_ms + LISTENER_LOOK_MS;
+	if (socket_keep(&serve->api, serve->dataplane->config))
+		front_server_keep(serve->dataplane);
+}
+
 // ---- the loop ----
 
 static int sleep_ms(const struct dataplane *dataplane)
@@ -317,6 +346,10 @@ static bool dispatch(struct serve *serve, const struct epoll_event *event, unsig
 		if (tag >= FRONT_EPOLL_LISTEN) {
 			front_server_ready(serve->dataplane, tag);
 			*work += 1;
+			return true;
+		}
+		if (tag == READY_SHARING) {
+			sharing_follow(&serve->sharing, serve->dataplane);
 			return true;
 		}
 		if (p == PORTS_MAX) {
@@ -372,6 +405,7 @@ bool serve_run(struct serve *serve)
 		trunk_tick(dataplane, serve->api.server.control);
 		circuit_tick(dataplane, serve->api.server.control);
 		socket_work(&serve->api);
+		keep_sockets(serve, dataplane_now_ms());
 		if (!watch_tick(&serve->watch, dataplane, dataplane_now_ms()))
 			return false;
 	}

@@ -4,6 +4,7 @@
 // otherwise; a worker's doorbell wakes it.
 #pragma once
 
+#include "dataplane/server/sharing.h"
 #include "dataplane/server/socket.h"
 #include "dataplane/server/unanswered.h"
 #include "dataplane/server/watch.h"
@@ -16,7 +17,9 @@ struct serve {
 	int epoll;
 	int signals; // signalfd
 	struct watch watch;
-	int exceptions[16]; // of each port; -1: none
+	struct sharing sharing;
+	uint64_t sockets_ms; // when their files are looked for again
+	int exceptions[16];  // of each port; -1: none
 	struct unanswered unanswered;
 };
 
@@ -27,6 +30,8 @@ int serve_open(struct serve *serve, struct dataplane *dataplane);
 int serve_exceptions(struct serve *serve, char error[static SOCKET_ERROR_SIZE]);
 // Opens the kernel's door (server/host.h). -errno and the cause: the relay serves all else.
 int serve_host(struct serve *serve, char error[static SOCKET_ERROR_SIZE]);
+// Follows [guard] unallocated, behind serve_host. 0, or -errno and the message.
+int serve_sharing(struct serve *serve, char error[static SOCKET_ERROR_SIZE]);
 // True when SIGTERM or SIGINT has come; takes signals in. For the time before serve_run.
 bool serve_interrupted(struct serve *serve);
 // Until SIGTERM or SIGINT: true; after that a second one ends the process at once. Or until the

@@ -75,8 +75,7 @@ static int steer_one(const struct steer_handles *steering, const struct ranges *
 		ranges->earlier.first, ranges->earlier.last);
 }
 
-// Of each port, and behind them of the kernel's door.
-static const struct steer_handles *steering_of(const struct dataplane *dataplane, unsigned index)
+const struct steer_handles *settings_steering(const struct dataplane *dataplane, unsigned index)
 {
 	static const struct steer_handles none = STEER_HANDLES_NONE;
 	if (index < dataplane->port_count)
@@ -89,11 +88,11 @@ static int steer(
 	const struct dataplane *dataplane, const struct ranges *wanted, const struct ranges *before)
 {
 	for (unsigned p = 0; p <= dataplane->port_count; p++) {
-		int result = steer_one(steering_of(dataplane, p), wanted);
+		int result = steer_one(settings_steering(dataplane, p), wanted);
 		if (result == 0)
 			continue;
 		for (unsigned back = 0; back <= p; back++)
-			steer_one(steering_of(dataplane, back), before);
+			steer_one(settings_steering(dataplane, back), before);
 		return result;
 	}
 	return 0;

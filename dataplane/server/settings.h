@@ -15,6 +15,7 @@
 
 struct command_request;
 struct dataplane;
+struct steer_handles;
 
 enum {
 	// A port of the earlier range may still be promised to somebody: a TURN reservation lives
@@ -33,3 +34,6 @@ int settings_external(struct dataplane *dataplane,
 	const struct api_external external[API_EXTERNAL_MAX], const struct command_request *from);
 // Once per turn of the loop: gives the earlier range up when nobody has a port there any more.
 void settings_tick(struct dataplane *dataplane);
+
+// Returns the maps of a port's program; with index port_count, those of the kernel's door.
+const struct steer_handles *settings_steering(const struct dataplane *dataplane, unsigned index);

@@ -4,6 +4,8 @@
 #include "dataplane/server/socket.h"
 
 #include "dataplane/server/dataplane.h"
+#include "dataplane/server/say.h"
+#include "lib/host/listener.h"
 
 #include <sys/epoll.h>
 #include <sys/file.h>
@@ -20,6 +22,7 @@
 
 enum {
 	GROUPS_MAX = 64,
+	MODE = 0660,
 	SEND_BUFFER = 1 << 20,
 };
 
@@ -66,6 +69,14 @@ static bool somebody_answers(const struct sockaddr_un *address)
 	return answers;
 }
 
+static int watch_listener(struct api_socket *api, int fd)
+{
+	struct epoll_event event = {.events = EPOLLIN, .data.u64 = SOCKET_EPOLL_LISTEN};
+	struct stat status;
+	api->socket_group = stat(api->path, &status) == 0 ? status.st_gid : 0;
+	return epoll_ctl(api->epoll, EPOLL_CTL_ADD, fd, &event) ? -errno : 0;
+}
+
 int socket_listen(struct api_socket *api, char error[static SOCKET_ERROR_SIZE])
 {
 	struct sockaddr_un address = {.sun_family = AF_UNIX};
@@ -83,25 +94,58 @@ int socket_listen(struct api_socket *api, char error[static SOCKET_ERROR_SIZE])
 			return fail(error, api->path, -EEXIST, "this is not a socket; remove it");
 		unlink(api->path);
 	}
-	int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-	if (fd < 0)
-		return fail(error, api->path, -errno, "making a socket");
-	mode_t mask = umask(0117);
-	int result = bind(fd, (const struct sockaddr *)&address, sizeof(address)) ? -errno : 0;
-	umask(mask);
-	if (result == 0 && listen(fd, CONNECTIONS_MAX) != 0)
-		result = -errno;
-	struct epoll_event event = {.events = EPOLLIN, .data.u64 = SOCKET_EPOLL_LISTEN};
-	if (result == 0 && epoll_ctl(api->epoll, EPOLL_CTL_ADD, fd, &event) != 0)
-		result = -errno;
+	const int fd = listener_open(api->path, MODE);
+	const int result = fd < 0 ? fd : watch_listener(api, fd);
 	if (result) {
-		close(fd);
+		if (fd >= 0)
+			close(fd);
 		return fail(error, api->path, result,
 			"cannot listen; [node] run must be a folder where this user may write");
 	}
 	api->listen = fd;
-	api->socket_group = stat(api->path, &status) == 0 ? status.st_gid : 0;
 	return 0;
+}
+
+// Takes the run folder anew, if it is another one than before. 0, or -errno and the message.
+static int claim_again(
+	struct api_socket *api, const struct config *config, char error[static SOCKET_ERROR_SIZE])
+{
+	struct stat ours, there;
+	const int before = api->run;
+	if (fstat(before, &ours) == 0 && stat(config->node.run, &there) == 0 &&
+		ours.st_ino == there.st_ino && ours.st_dev == there.st_dev)
+		return 0;
+	const int result = socket_claim(api, config, error);
+	if (api->run >= 0 && api->run != before)
+		close(result ? api->run : before);
+	if (result)
+		api->run = before;
+	return result;
+}
+
+bool socket_keep(struct api_socket *api, const struct config *config)
+{
+	char error[SOCKET_ERROR_SIZE];
+	if (api->listen < 0)
+		return false;
+	int result = claim_again(api, config, error);
+	if (result == 0) {
+		result = listener_renew(api->listen, MODE);
+		if (result > 0) {
+			dataplane_say(LOG_NOTICE, "%s was deleted, and is made again", api->path);
+			result = watch_listener(api, api->listen);
+		}
+		if (result < 0)
+			fail(error, api->path, result, "cannot listen");
+	}
+	if (result < 0 && !api->lost)
+		dataplane_say(LOG_ERR,
+			"the socket is gone and cannot be made again (%s); calls go on, but "
+			"restart "
+			"both daemons soon",
+			error);
+	api->lost = result < 0;
+	return !api->lost;
 }
 
 // ---- who ----

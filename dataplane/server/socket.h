@@ -22,6 +22,7 @@ struct api_socket {
 	int listen; // -1: not yet
 	int epoll;  // serve.c's
 	unsigned socket_group;
+	bool lost; // its file is gone for good, and the log knows it
 };
 
 void socket_init(struct api_socket *api, struct dataplane *dataplane);
@@ -44,3 +45,5 @@ void socket_ready(struct api_socket *api, uint64_t serial, uint32_t events);
 // what is to be closed.
 void socket_work(struct api_socket *api);
 struct connection *socket_connection(struct api_socket *api, uint64_t serial);
+// Makes the run folder and the socket again if they were deleted. False: they are not there.
+bool socket_keep(struct api_socket *api, const struct config *config);

@@ -16,7 +16,7 @@ static bool to_the_relay(const struct worker *worker, const struct headers *h)
 	uint16_t port = h->destination_port;
 	return own != OWN_ADDRESS_NONE &&
 	       (port == addresses->port ||
-		       (addresses->behaviour_discovery && port == addresses->alternate_port) ||
+		       (own_has_alternate(addresses) && port == addresses->alternate_port) ||
 		       stun_ports_contain(addresses->port, addresses->stun_ports, port) ||
 		       relay_ports_contains(worker->relay_ports, own, port));
 }

@@ -145,7 +145,7 @@ void stage_classify(struct pass *pass)
 				pass_drop(pass, i, DROP_bad_relayed_source);
 			else
 				pass_add_peer(pass, i, h, own);
-		} else if (addresses->behaviour_discovery && port == addresses->alternate_port) {
+		} else if (own_has_alternate(addresses) && port == addresses->alternate_port) {
 			pass->server[i] = (uint8_t)(own | SERVER_ALTERNATE_PORT);
 			classify_client(pass, i);
 		} else if (stun_ports_contain(addresses->port, addresses->stun_ports, port)) {
@@ -165,8 +165,7 @@ void stage_classify_handed(struct pass *pass)
 		const struct headers *h = &pass->burst.headers[i];
 		unsigned own = own_address_find(addresses, h->family, h->destination);
 		uint16_t port = h->destination_port;
-		bool alternate =
-			addresses->behaviour_discovery && port == addresses->alternate_port;
+		bool alternate = own_has_alternate(addresses) && port == addresses->alternate_port;
 		pass->own[i] = (uint8_t)own;
 		if (own == OWN_ADDRESS_NONE) {
 			pass_drop(pass, i, DROP_not_ours);

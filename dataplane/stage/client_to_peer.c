@@ -67,7 +67,7 @@ static inline __attribute__((always_inline)) bool forward_usual(struct pass *pas
 	usual_parts(pass, at, s, h->payload_offset + (unsigned)CHANNEL_DATA_HEADER_LENGTH,
 		data->length, (unsigned)h->payload_length - data->length, &u);
 	return !(s->relay & (SESSION_PEER_OURS | SESSION_PEER_HOST)) &&
-	       relay_usual(pass, at, family, &u);
+	       !header_fields_cut(family, h, u.length) && relay_usual(pass, at, family, &u);
 }
 
 static uint32_t outgoing_checksum(const struct session *s, const uint8_t *frame,
@@ -104,7 +104,7 @@ static __attribute__((noinline)) void forward_unusual(
 		.payload_offset = (uint16_t)(h->payload_offset + CHANNEL_DATA_HEADER_LENGTH),
 		.payload_length = data->length,
 	};
-	header_fields_set(&path.packet, h, data->length);
+	header_fields_translate(&path.packet, h, data->length);
 	if (!relay_admit(pass, at, &path))
 		return;
 	uint32_t checksum = outgoing_checksum(s, pass_frame(pass, at), h, data, worker);

@@ -16,6 +16,7 @@ struct datagram {
 	uint16_t source_port, destination_port;
 	uint8_t family, ttl, tos;
 	bool dont_fragment;
+	bool cut; // it is to leave in fragments, whatever the MTU
 	uint16_t identification;
 	uint8_t way; // of a client: server_way
 	uint32_t flow_label;

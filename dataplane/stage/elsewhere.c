@@ -9,7 +9,7 @@ bool elsewhere_hand_off_to(struct pass *pass, unsigned at, const struct client_k
 	struct worker *worker = pass->burst.worker;
 	struct rte_mbuf *mbuf = pass->burst.mbufs[at];
 	uint32_t hash;
-	// A front keeps each client at one worker.
+	// A front keeps each client at one worker, and the door finds the owner itself.
 	if (worker->client_index == NULL || pass->handed || pass->way != 0)
 		return false;
 	int owner = client_index_find(worker->client_index, client, &hash);

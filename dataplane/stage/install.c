@@ -440,7 +440,7 @@ static bool end_some(struct worker *worker, uint32_t *position, int front)
 		if (pool->due[*position] == 0)
 			continue;
 		const unsigned way = server_way(m->allocations[*position].server);
-		if (front != ALL && (way == 0 || way_front(way) != (unsigned)front))
+		if (front != ALL && (!way_is_front(way) || way_front(way) != (unsigned)front))
 			continue;
 		end_and_tell(worker, *position);
 		ended++;

@@ -105,7 +105,7 @@ bool path_mtu_from_client_side(struct pass *pass, unsigned at, unsigned own, con
 	struct path_mtu path = {.family = h->family, .mtu = quoted_path_mtu(q, h->family)};
 	bool primary = q->source_port == addresses->port;
 	if (path.mtu == 0 ||
-		(!primary && (!addresses->behaviour_discovery ||
+		(!primary && (!own_has_alternate(addresses) ||
 				     q->source_port != addresses->alternate_port)) ||
 		!quoted_checksum_right(pass_frame(pass, at), h))
 		return false;

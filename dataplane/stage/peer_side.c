@@ -2,13 +2,18 @@
 // From a relayed port to an allocation and its client, see peer_side.h. Owner worker.
 #include "dataplane/stage/peer_side.h"
 
+#include "dataplane/stage/kernel.h"
+
 bool peer_side_owner(struct pass *pass, unsigned at, unsigned address, uint16_t port, bool hand_off,
 	uint32_t *slot, uint32_t *handle)
 {
 	struct worker *worker = pass->burst.worker;
 	struct relay_port_owner owner;
 	if (!relay_ports_find(worker->relay_ports, address, port, &owner)) {
-		pass_drop(pass, at, DROP_no_allocation);
+		if (atomic_load_explicit(&worker->relay_ports->shared, memory_order_relaxed))
+			kernel_or_drop(pass, at, DROP_no_allocation);
+		else
+			pass_drop(pass, at, DROP_no_allocation);
 		return false;
 	}
 	if (owner.worker != worker->id) {

@@ -87,7 +87,8 @@ static inline __attribute__((always_inline)) bool forward_usual(
 	const struct headers *h = &pass->burst.headers[at];
 	const unsigned length = h->payload_length;
 	struct relay_received as;
-	return relay_received_other(pass, at, family, length + CHANNEL_DATA_HEADER_LENGTH, &as) &&
+	return !header_fields_cut(family, h, length + CHANNEL_DATA_HEADER_LENGTH) &&
+	       relay_received_other(pass, at, family, length + CHANNEL_DATA_HEADER_LENGTH, &as) &&
 	       by_channel_usual(pass, at, s, h->payload_offset, length, family, &as);
 }
 
@@ -112,7 +113,7 @@ static __attribute__((noinline)) void by_channel_unusual(
 		.payload_offset = (uint16_t)(h->payload_offset - CHANNEL_DATA_HEADER_LENGTH),
 		.payload_length = (uint16_t)(length + CHANNEL_DATA_HEADER_LENGTH),
 	};
-	header_fields_set(&path.packet, h, path.payload_length);
+	header_fields_translate(&path.packet, h, path.payload_length);
 	if (!relay_admit(pass, at, &path))
 		return;
 	uint64_t goes, comes;
@@ -172,7 +173,7 @@ static void by_indication(struct pass *pass, unsigned at, struct allocation *a)
 		.payload_length = (uint16_t)(prefix_length + length + padding),
 	};
 	peer_side_to_client(worker, a, &path.packet);
-	header_fields_set(&path.packet, h, path.payload_length);
+	header_fields_translate(&path.packet, h, path.payload_length);
 	if (!relay_admit(pass, at, &path))
 		return;
 	const struct datagram *d = &path.packet;

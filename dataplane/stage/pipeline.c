@@ -349,7 +349,10 @@ static void handed_run(struct worker *worker, struct rte_mbuf **mbufs, unsigned 
 			transmit_unrouted(worker, mbufs[i], 0, now);
 			break;
 		case PACKET_FROM_HOST:
-			from_host[from_host_count++] = mbufs[i];
+			if (private->port == PORT_REDIRECTED)
+				aside_run(worker, PORT_REDIRECTED, &mbufs[i], 1, now);
+			else
+				from_host[from_host_count++] = mbufs[i];
 			break;
 		default:
 			if (private->port == PACKET_INTO_TRUNK)

@@ -59,7 +59,12 @@ bool relay_admit(struct pass *pass, unsigned at, struct relay_path *path)
 	path->routed =
 		!path->ours && transmit_hop(worker, &path->cache, packet, path->flow, &path->view);
 	unsigned length = ip_length + HEADERS_UDP_LENGTH + path->payload_length;
-	bool cuttable = packet->family == NET_IPV4 ? !packet->dont_fragment : came_cut;
+	// Fronts and circuits take packets whole, and what they or the door bring has no DF to go
+	// by.
+	packet->cut &= !packet->dont_fragment && !pass->from_host && path->routed &&
+		       path->view.port < PORTS_MAX;
+	bool cuttable =
+		packet->family == NET_IPV4 ? !packet->dont_fragment : came_cut || packet->cut;
 	if (path->routed && length > path->view.mtu && !cuttable) {
 		refuse_too_big(pass, at, path, length);
 		return false;
@@ -107,6 +112,8 @@ void relay_send(
 		worker_drop(worker, mbuf, DROP_no_mbuf);
 	else if (path->ours)
 		to_this_machine(pass, mbuf, path);
+	else if (path->packet.cut && path->view.up)
+		transmit_fragments(worker, mbuf, &path->view, pass->burst.now);
 	else if (path->routed)
 		transmit_routed(worker, mbuf, &path->view, pass->burst.now);
 	else

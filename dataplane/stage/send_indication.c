@@ -108,7 +108,7 @@ static void forward(struct pass *pass, unsigned at, struct allocation *a, uint32
 		.payload_offset = (uint16_t)(parts.data - frame),
 		.payload_length = parts.length,
 	};
-	header_fields_set(&path.packet, h, parts.length);
+	header_fields_translate(&path.packet, h, parts.length);
 	// RFC 8656 section 14; where a translation takes place the attribute is ignored (13).
 	if (parts.dont_fragment && h->family == NET_IPV4)
 		path.packet.dont_fragment = true;

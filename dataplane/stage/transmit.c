@@ -183,7 +183,7 @@ void transmit_by_way(struct worker *worker, struct rte_mbuf *mbuf, unsigned way)
 	transmit_framed(worker, mbuf, &view, 0); // only a circuit wants to know the time
 }
 
-static void transmit_fragments(
+void transmit_fragments(
 	struct worker *worker, struct rte_mbuf *mbuf, const struct next_hop_view *hop, uint64_t now)
 {
 	struct rte_mbuf *fragments[FRAGMENTS_MAX];

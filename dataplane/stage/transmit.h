@@ -28,6 +28,10 @@ void transmit_unrouted(struct worker *worker, struct rte_mbuf *mbuf, uint32_t fl
 void transmit_routed(struct worker *worker, struct rte_mbuf *mbuf, const struct next_hop_view *hop,
 	uint64_t now);
 
+// Sends the packet in fragments: of the hop's MTU over IPv4, of 1,280 bytes over IPv6.
+void transmit_fragments(struct worker *worker, struct rte_mbuf *mbuf,
+	const struct next_hop_view *hop, uint64_t now);
+
 // Has the neighbour of an address resolved ahead of the first packet, which will leave from the own
 // address with this index.
 void transmit_prepare(struct worker *worker, const struct hop_cache *cache, unsigned from,

@@ -21,7 +21,7 @@ static struct listen_ports listen_of(const struct steering_relay *relay)
 	const struct node_addresses *addresses = relay->addresses;
 	return (struct listen_ports){
 		.ports = {addresses->port, addresses->alternate_port},
-		.count = addresses->behaviour_discovery ? 2 : 1,
+		.count = own_has_alternate(addresses) ? 2 : 1,
 	};
 }
 

@@ -48,6 +48,11 @@ static bool goes_back(const struct net_prefix *prefix)
 	return prefix->reserved[API_PREFIX_BACK] != 0;
 }
 
+static bool is_kernels(const struct net_prefix *prefix)
+{
+	return prefix->reserved[API_PREFIX_KERNEL] != 0;
+}
+
 static uint64_t prefix_hash(const struct fib *fib, const struct net_prefix *prefix)
 {
 	uint64_t words[3];
@@ -76,6 +81,7 @@ static bool group_equal(const struct fib_group *group, const struct api_route *r
 {
 	return group->users && group->count == route->count &&
 	       group->back == goes_back(&route->prefix) &&
+	       group->kernel == is_kernels(&route->prefix) &&
 	       group->mtu == route->reserved[API_ROUTE_MTU] &&
 	       group->mtu_locked == (route->reserved[API_ROUTE_MTU_LOCKED] != 0) &&
 	       memcmp(group->hops, route->hops, route->count * sizeof(route->hops[0])) == 0;
@@ -100,6 +106,7 @@ static int group_take(struct fib *fib, const struct api_route *route)
 	*group = (struct fib_group){.users = 1,
 		.count = route->count,
 		.back = goes_back(&route->prefix),
+		.kernel = is_kernels(&route->prefix),
 		.mtu = route->reserved[API_ROUTE_MTU],
 		.mtu_locked = route->reserved[API_ROUTE_MTU_LOCKED] != 0};
 	memcpy(group->hops, route->hops, route->count * sizeof(route->hops[0]));
@@ -203,7 +210,12 @@ const struct fib_group *fib_find(
 	const struct fib *fib, unsigned table, const struct net_address *address)
 {
 	const struct fib_group *group = table != 0 ? find_in(fib, table, address) : NULL;
-	return group != NULL && !group->back ? group : find_in(fib, 0, address);
+	if (group == NULL || group->back)
+		group = find_in(fib, 0, address);
+	for (unsigned k = 1; table != 0 && k <= API_TABLES_BEHIND && (group == NULL || group->back);
+		k++)
+		group = find_in(fib, table + k * API_TABLES_EACH, address);
+	return group != NULL && !group->back ? group : NULL;
 }
 
 void fib_mark(struct fib *fib)

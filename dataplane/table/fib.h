@@ -27,7 +27,8 @@ enum {
 struct fib_group {
 	uint32_t users; // routes; 0: free
 	uint16_t count; // 0: blackhole
-	bool back;      // what matches is looked up in table 0
+	bool back;      // what matches is looked up in the next table
+	bool kernel;    // no blackhole: it leads out of an interface that is no port
 	uint16_t mtu;   // 0: the link's
 	bool mtu_locked;
 	struct api_next_hop hops[API_NEXT_HOPS_MAX];
@@ -58,8 +59,8 @@ void fib_close(struct fib *fib);
 int fib_set(struct fib *fib, const struct api_route *route);
 // 1 or -ENOENT.
 int fib_delete(struct fib *fib, const struct net_prefix *prefix);
-// The group of the longest prefix that holds the address, in the table, then in table 0; NULL: no
-// route.
+// The group of the longest prefix that holds the address, in the table (at most API_TABLES_EACH),
+// then in table 0, then in those behind it; NULL: no route.
 const struct fib_group *fib_find(
 	const struct fib *fib, unsigned table, const struct net_address *address);
 void fib_mark(struct fib *fib);

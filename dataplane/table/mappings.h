@@ -55,7 +55,7 @@ static inline uint8_t server_way(unsigned server)
 	return (uint8_t)(server >> SERVER_WAY_SHIFT);
 }
 
-// The front whose way it is, which is not 0.
+// The front whose way it is, if way_is_front.
 static inline unsigned way_front(unsigned way)
 {
 	return way / (WAYS_MAX / FRONTS_MAX);

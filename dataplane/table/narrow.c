@@ -4,11 +4,26 @@
 
 #include "dataplane/table/next_hops_write.h"
 
-enum { IPV4_FLOOR = 576, IPV6_FLOOR = 1280 };
+enum {
+	IPV4_FLOOR = 576,
+	IPV6_FLOOR = 1280,
+	ETHERNET = 1500,
+	JUMBO_STEP = 100,
+	COARSE_SIZES = 16,
+};
 
-// What tunnels and access networks leave of 1500 bytes: the largest that fits is taken.
-static const uint16_t sizes[NARROW_SIZES] = {576, 768, 1024, 1280, 1300, 1320, 1340, 1360, 1380,
+// What tunnels and access networks leave of 1500 bytes.
+static const uint16_t coarse[COARSE_SIZES] = {576, 768, 1024, 1260, 1280, 1320, 1340, 1360, 1380,
 	1400, 1420, 1440, 1460, 1480, 1492, 1500};
+
+// mtu: at least IPV4_FLOOR.
+static unsigned code_of(unsigned mtu, unsigned round)
+{
+	const unsigned size = mtu <= ETHERNET
+				      ? mtu - IPV4_FLOOR
+				      : ETHERNET - IPV4_FLOOR + (mtu - ETHERNET) / JUMBO_STEP;
+	return 1 + (size < NARROW_SIZES ? size : NARROW_SIZES - 1) * 2 + round;
+}
 
 static unsigned code_round(unsigned learnt)
 {
@@ -17,7 +32,8 @@ static unsigned code_round(unsigned learnt)
 
 static unsigned code_size(unsigned learnt)
 {
-	return sizes[(learnt - 1) / 2];
+	const unsigned mtu = IPV4_FLOOR + (learnt - 1) / 2;
+	return mtu <= ETHERNET ? mtu : ETHERNET + (mtu - ETHERNET) * JUMBO_STEP;
 }
 
 // ---- any worker ----
@@ -46,14 +62,10 @@ unsigned narrow_learnt(const struct next_hops *n, uint16_t hop, uint32_t epoch)
 
 unsigned narrow_learn(const struct next_hops *n, unsigned family, unsigned mtu, unsigned before)
 {
-	unsigned floor = family == NET_IPV4 ? IPV4_FLOOR : IPV6_FLOOR, size = NARROW_SIZES - 1;
-	if (mtu < floor)
-		mtu = floor;
-	while (sizes[size] > mtu)
-		size--;
-	if (before != 0 && code_size(before) <= sizes[size])
-		return before;
-	return 1 + size * 2 + atomic_load_explicit(&n->round, memory_order_relaxed);
+	const unsigned floor = family == NET_IPV4 ? IPV4_FLOOR : IPV6_FLOOR;
+	const unsigned learnt = code_of(
+		mtu < floor ? floor : mtu, atomic_load_explicit(&n->round, memory_order_relaxed));
+	return before != 0 && code_size(before) <= code_size(learnt) ? before : learnt;
 }
 
 // ---- under the lock ----
@@ -76,10 +88,28 @@ static uint32_t copy_find(const struct next_hops *n, uint32_t hop, unsigned limi
 	return at;
 }
 
+// As limit_of, but coarse if the neighbour has many copies and none that fits.
+static unsigned limit_for(
+	const struct next_hops *n, const struct fib_group *route, uint32_t hop, unsigned *learnt)
+{
+	const unsigned limit = limit_of(route, learnt);
+	unsigned copies = 0, size = COARSE_SIZES - 1;
+	if (*learnt == 0 || limit >= n->hops[hop].mtu || copy_find(n, hop, limit, *learnt) != 0)
+		return limit;
+	for (uint32_t at = n->hops[hop].narrower; at != 0; at = n->hops[at].narrower)
+		copies += n->hops[at].learnt != 0;
+	if (copies < NARROW_EXACT)
+		return limit;
+	while (coarse[size] > limit)
+		size--;
+	*learnt = code_of(coarse[size], code_round(*learnt));
+	return coarse[size];
+}
+
 bool narrow_find(const struct next_hops *n, const struct fib_group *route, uint32_t hop,
 	unsigned learnt, uint32_t *line)
 {
-	unsigned limit = limit_of(route, &learnt);
+	unsigned limit = limit_for(n, route, hop, &learnt);
 	*line = hop;
 	if (limit >= n->hops[hop].mtu)
 		return true;
@@ -115,7 +145,7 @@ void narrow_make(struct next_hops *n, const struct fib_group *route, uint32_t ho
 {
 	if (narrow_find(n, route, hop, learnt, line))
 		return;
-	unsigned limit = limit_of(route, &learnt);
+	unsigned limit = limit_for(n, route, hop, &learnt);
 	uint32_t at = copy_take(n);
 	if (at == 0)
 		return;
@@ -124,7 +154,7 @@ void narrow_make(struct next_hops *n, const struct fib_group *route, uint32_t ho
 	hop_write_begin(copy);
 	copy->created = epoch;
 	copy->limit = (uint16_t)limit;
-	copy->learnt = (uint8_t)learnt;
+	copy->learnt = (uint16_t)learnt;
 	copy->narrower = n->hops[hop].narrower;
 	copy_fill(copy, &n->hops[hop]);
 	copy->live = 1;
@@ -146,7 +176,8 @@ static void copy_give(struct next_hops *n, uint32_t at)
 {
 	struct next_hop *copy = &n->hops[at];
 	hop_write_begin(copy);
-	copy->live = copy->up = copy->learnt = 0;
+	copy->live = copy->up = 0;
+	copy->learnt = 0;
 	copy->created = 0;
 	copy->port = copy->mtu = copy->limit = 0;
 	copy->header_length = 0;

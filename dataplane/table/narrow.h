@@ -4,8 +4,10 @@
 //
 // A packet reads its MTU from the line of its next hop. So a smaller MTU is a copy of the
 // neighbour's line with that MTU, and mappings that need it point to the copy: no packet costs
-// more, and no client's address is stored. A path's MTU is rounded down to one of 16 sizes, so
-// that forged errors cannot fill the table. Copies are made when the first packet needs them.
+// more, and no client's address is stored. A path's MTU counts to the byte up to 1,500, and in
+// steps of 100 above. Copies are made when the first packet needs them. If a neighbour has
+// NARROW_EXACT of them, further sizes are rounded down to one of 16, so that forged errors cannot
+// fill the table.
 //
 // A cached next hop also keeps the learnt size while it names no line: NEXT_HOP_NONE minus the
 // size's code. Lines with such numbers are never live, so the fast path need not know.
@@ -20,7 +22,8 @@
 #include "dataplane/table/next_hops.h"
 
 enum {
-	NARROW_SIZES = 16,
+	NARROW_SIZES = 1002, // 576 to 1,500, and 1,600 to 9,200
+	NARROW_EXACT = 16,
 	NARROW_ROUND_MS = 5 * 60 * 1000,
 };
 

@@ -416,11 +416,11 @@ enum next_hop_verdict next_hops_resolve_path(struct next_hops *n, unsigned from,
 			     : rte_rwlock_read_trylock(&n->lock)) != 0)
 			return NEXT_HOP_BUSY;
 		const struct fib_group *group =
-			fib_find(&n->fib, from + 1 < API_TABLES ? from + 1 : 0, destination);
+			fib_find(&n->fib, from < API_TABLES_EACH ? from + 1 : 0, destination);
 		enum next_hop_verdict verdict =
 			group == NULL ? NEXT_HOP_NO_ROUTE
 			: group->count == 0
-				? NEXT_HOP_BLACKHOLE
+				? (group->kernel ? NEXT_HOP_LOCAL : NEXT_HOP_BLACKHOLE)
 				: choose(n, group, destination, flow, &neighbour, wanted);
 		bool missing = verdict == NEXT_HOP_FOUND &&
 			       !narrow_find(n, group, neighbour, learnt, &line);

@@ -27,13 +27,14 @@
 
 enum {
 	NEXT_HOPS_NEIGHBOURS_MAX = 32768,
-	// In the place of a DPDK port, and above it the way: relay-front's rings (api/front.h).
+	// In the place of a DPDK port, and above it the way (api/ways.h).
 	PORT_FRONT = 0x100,
+	PORT_REDIRECTED = PORT_FRONT + WAY_KERNEL,
 	NEXT_HOPS_LINKS_MAX = 256,
 	// Lines: neighbours, their copies with smaller MTUs, and those that are never live
 	// (narrow.h).
 	NEXT_HOP_NONE = 0xFFFF,
-	NEXT_HOP_LEARNT_MAX = 32,
+	NEXT_HOP_LEARNT_MAX = 2004,
 	// Leads to clients behind circuits (table/circuits.h); the first line behind the
 	// neighbours.
 	NEXT_HOP_CIRCUITS = NEXT_HOPS_NEIGHBOURS_MAX,
@@ -58,7 +59,7 @@ struct next_hop {
 	struct net_address address;
 	uint16_t narrower; // the neighbour's next copy; 0: the last
 	uint16_t limit;    // of a copy: its MTU, unless the link's is smaller
-	uint8_t learnt;    // of a copy: the code of a path's MTU (narrow.h); 0: a route's
+	uint16_t learnt;   // of a copy: the code of a path's MTU (narrow.h); 0: a route's
 } __attribute__((aligned(64)));
 static_assert(sizeof(struct next_hop) == 64, "one cache line");
 
@@ -126,7 +127,8 @@ enum next_hop_verdict {
 	NEXT_HOP_BLACKHOLE,
 	NEXT_HOP_LINK_DOWN,
 	NEXT_HOP_BUSY,
-	NEXT_HOP_LOCAL, // not from here: the destination is one of our own addresses
+	NEXT_HOP_LOCAL, // the kernel's: to an address of our own, or by an interface that is no
+			// port
 };
 
 // from: index of the own address that the packet leaves from, as own_address_find tells; its own
@@ -171,16 +173,10 @@ static inline bool next_hop_read(const struct next_hops *next_hops, uint16_t ind
 	return usable && before == after && !(before & 1);
 }
 
-// Whether packets by this port are a front's.
-static inline bool port_is_front(uint16_t port)
-{
-	return port - (unsigned)PORT_FRONT < WAYS_MAX;
-}
-
 // The way (struct allocation's server) of what came by a port.
 static inline uint8_t port_way(uint16_t port)
 {
-	return port_is_front(port) ? (uint8_t)(port - PORT_FRONT) : 0;
+	return port - (unsigned)PORT_FRONT < WAYS_MAX ? (uint8_t)(port - PORT_FRONT) : WAY_UDP;
 }
 
 // Whether routes are still what they were at `epoch`.

@@ -21,6 +21,7 @@ struct node_addresses {
 	uint16_t relay_first, relay_last;
 	uint16_t channel_last;    // highest channel number served
 	bool behaviour_discovery; // RFC 5780: two addresses of a family
+	bool second_port;         // the alternate port is served without it, too
 	bool translated;          // some listen address has an external one
 	// What the world sees instead of listen[i], behind 1:1 NAT. NET_UNSPECIFIED: the same.
 	struct net_address external[16];
@@ -59,11 +60,16 @@ static inline unsigned own_address_find(
 	return OWN_ADDRESS_NONE;
 }
 
+static inline bool own_has_alternate(const struct node_addresses *addresses)
+{
+	return addresses->behaviour_discovery || addresses->second_port;
+}
+
 // Whether we listen on a port of our own addresses.
 static inline bool own_port_listens(const struct node_addresses *addresses, uint16_t port)
 {
 	return port == addresses->port ||
-	       (addresses->behaviour_discovery && port == addresses->alternate_port) ||
+	       (own_has_alternate(addresses) && port == addresses->alternate_port) ||
 	       stun_ports_contain(addresses->port, addresses->stun_ports, port);
 }
 
@@ -138,7 +144,7 @@ static inline int own_server_find(
 		return (int)own | server->reserved << SERVER_WAY_SHIFT;
 	if (server->reserved != 0)
 		return -EINVAL;
-	if (addresses->behaviour_discovery && server->port == addresses->alternate_port)
+	if (own_has_alternate(addresses) && server->port == addresses->alternate_port)
 		return (int)(own | SERVER_ALTERNATE_PORT);
 	return -EINVAL;
 }

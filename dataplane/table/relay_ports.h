@@ -38,8 +38,9 @@ struct relay_ports {
 	_Atomic uint64_t *words; // workers: rw, main: ro
 	// The XDP programs' own view: a bit per port that is owned (ebpf/guard_maps.h). The
 	// pointers are main's, before workers start; the bits workers: rw.
-	_Atomic uint64_t *guards[PORTS_MAX];
+	_Atomic uint64_t *guards[PORTS_MAX + 1]; // the door's, too
 	unsigned guard_count;
+	_Atomic bool shared; // ports without an owner are the kernel's; main: rw, workers: ro
 };
 
 struct relay_range {

@@ -114,11 +114,21 @@ void machine_flush(struct worker *worker)
 		flush_handed(worker, to);
 }
 
+static void transmit_redirected(struct worker *worker, struct rte_mbuf **mbufs, unsigned count)
+{
+	for (unsigned i = 0; i < count; i++) {
+		rte_pktmbuf_adj(mbufs[i], HEADERS_ETHERNET_LENGTH);
+		worker_to_kernel(worker, mbufs[i], API_NO_PORT);
+	}
+}
+
 void worker_transmit(struct worker *worker, struct rte_mbuf **mbufs, unsigned count, uint16_t port)
 {
 	struct worker_machine *machine = worker->machine;
 	if (port >= machine->port_count) {
-		if (port_is_front(port))
+		if (port == PORT_REDIRECTED)
+			transmit_redirected(worker, mbufs, count);
+		else if (way_is_front(port_way(port)))
 			front_transmit(worker, machine->fronts[way_front(port_way(port))], mbufs,
 				count, port);
 		else

@@ -190,7 +190,7 @@ lab_network() {
 	lab_namespace client
 	lab_namespace relay
 	lab_namespace peer
-	lab_in relay sysctl -qw "net.ipv4.ip_local_reserved_ports=$LAB_RELAY_PORTS"
+	lab_in relay sysctl -qw "net.ipv4.ip_local_reserved_ports=$LAB_RELAY_PORTS" net.ipv4.ip_forward=0 net.ipv6.conf.all.forwarding=0
 	if [ -n "$LAB_ONE_SEGMENT" ]; then
 		lab_namespace switch
 		lab_ip switch "link add b0 type bridge" "link set b0 up"
@@ -416,6 +416,8 @@ lab_relay_start() {
 # relay's addresses sit on the exception TAP.
 lab_tap_wires() {
 	local i
+	# A bridge stands for a wire, so the relay's firewall must not see its frames. Without br_netfilter it never does.
+	lab_in relay sysctl -qew net.bridge.bridge-nf-call-ip{,6}tables=0
 	for i in 0 1; do
 		lab_ip relay "link add b$i type bridge" "link set r$i master b$i" "link set t$i master b$i" \
 			"link set b$i up" "link set t$i up" "link set relay$i up"

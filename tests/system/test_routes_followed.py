@@ -71,6 +71,32 @@ def _():
     relay("rule", "del", "priority", "900")
 
 
+@check("tables behind main count, in the order of their rules")
+def _():
+    peer, client = lab.udp("peer", PEER), lab.client()
+    expect("Allocate", client.allocate().code, 0)
+    expect("permission", client.permit(lab.endpoint(peer)).code, 0)
+
+    def lost():
+        client.send(lab.endpoint(peer), b"lost")
+        return lab.receive(peer, 0.5)[0] is None
+    relay("route", "del", "11.0.3.0/24")
+    wait_for(lost, 10, "no way")
+    relay("route", "add", "default", "via", lab.PEER4, "table", "default")
+    reached(client, peer, b"by table default")
+    relay("rule", "add", "lookup", "main", "priority", "999")
+    relay("rule", "add", "from", lab.RELAY4, "lookup", "201", "priority", "20000")
+    relay("route", "add", "blackhole", "11.0.3.0/24", "table", "201")
+    wait_for(lost, 10, "the blackhole of the table before it")
+    relay("route", "replace", "throw", "11.0.3.0/24", "table", "201")
+    relay("route", "add", "throw", "11.0.3.0/24")
+    reached(client, peer, b"past two routes that throw")
+    expect("warnings of rules", [w for w in lab.status()["warnings"] if "routing rule" in str(w)], [])
+    relay("rule", "del", "priority", "999")
+    relay("rule", "del", "priority", "20000")
+    relay("route", "replace", "11.0.3.0/24", "via", lab.PEER4)
+
+
 @check("a route's own MTU is kept to (ip route ... mtu 1300)")
 def _():
     relay("route", "replace", "11.0.2.0/24", "via", lab.CLIENT4, "mtu", "1300")

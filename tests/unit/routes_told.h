@@ -40,9 +40,13 @@ static inline struct api_link_set *told_link(struct told *told, uint32_t ifindex
 
 static inline struct api_route *told_route(struct told *told, const struct net_prefix *prefix)
 {
-	for (size_t i = 0; i < told->route_count; i++)
-		if (memcmp(&told->routes[i].prefix, prefix, sizeof(*prefix)) == 0)
+	for (size_t i = 0; i < told->route_count; i++) {
+		const struct net_prefix *known = &told->routes[i].prefix;
+		if (net_address_equal(&known->address, &prefix->address) &&
+			known->length == prefix->length &&
+			known->reserved[API_PREFIX_TABLE] == prefix->reserved[API_PREFIX_TABLE])
 			return &told->routes[i];
+	}
 	return NULL;
 }
 

@@ -377,6 +377,72 @@ static void a_route_has_its_own(void **state)
 	}
 }
 
+static void a_path_counts_to_the_byte(void **state)
+{
+	(void)state;
+	static const unsigned sizes[] = {1451, 1260, 1006, 577};
+	open_channel(0, 0);
+	for (unsigned i = 0; i < sizeof(sizes) / sizeof(*sizes); i++) {
+		peer_sends(0, 0, sizes[i] + 1, true);
+		too_big(0, sizes[i], 28);
+		peer_sends(0, 0, sizes[i], true);
+		assert_arrives(sizes[i]);
+		peer_sends(0, 0, sizes[i] + 1, true);
+		assert_refused(0, sizes[i] - 4);
+	}
+	world_close();
+}
+
+static void forged_sizes_take_few_lines(void **state)
+{
+	(void)state;
+	open_channel(0, 0);
+	const uint32_t before = world.next_hops->copies_end;
+	peer_sends(0, 0, 1500, true);
+	const __typeof__(world.frames[0]) large = world.frames[0];
+	for (unsigned mtu = 1480; mtu > 576; mtu--) {
+		world.frames[0] = large;
+		too_big(0, mtu, 28);
+		peer_sends(0, 0, 576, true);
+		assert_arrives(576);
+	}
+	assert_in_range(world.next_hops->copies_end - before, NARROW_EXACT, NARROW_EXACT + 16);
+	world_close();
+}
+
+// RFC 7915 section 4.
+static void from_ipv4_without_df_to_ipv6(void **state)
+{
+	(void)state;
+	open_channel(1, 0);
+	peer_sends(1, 0, 1280, false);
+	assert_arrives(1280);
+	peer_sends(1, 0, 1281, false);
+	assert_cut(1280);
+	peer_sends(1, 0, 1281, true);
+	assert_arrives(1281);
+	peer_sends(1, 0, 1510, false); // above the link's MTU
+	assert_cut(1280);
+	world_close();
+}
+
+// RFC 7915 section 5.1: an IPv6 sender goes no lower than 1,280 bytes, whatever a packet grows by
+// here.
+static void from_ipv6_to_ipv4(void **state)
+{
+	(void)state;
+	open_channel(0, 1);
+	for (unsigned received = 1280; received <= 1281; received++) {
+		peer_sends(0, 1, received - 20 + 4, true);
+		assert_arrives(received - 20 + 4);
+		assert_int_equal(world.frames[0].bytes[14 + 6] & 0x40, received > 1280 ? 0x40 : 0);
+	}
+	too_big(0, 1000, 28);
+	peer_sends(0, 1, 1280 - 20 + 4, true);
+	assert_cut(1000);
+	world_close();
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -388,6 +454,10 @@ int main(void)
 		cmocka_unit_test(native_clients),
 		cmocka_unit_test(native_devices),
 		cmocka_unit_test(a_route_has_its_own),
+		cmocka_unit_test(a_path_counts_to_the_byte),
+		cmocka_unit_test(forged_sizes_take_few_lines),
+		cmocka_unit_test(from_ipv4_without_df_to_ipv6),
+		cmocka_unit_test(from_ipv6_to_ipv4),
 	};
 	return cmocka_run_group_tests(tests, world_setup, NULL);
 }

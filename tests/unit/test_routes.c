@@ -114,7 +114,7 @@ static void test_lowest_metric_wins(void **state)
 	assert_int_equal(bench->told.route_count, 0);
 }
 
-static void test_routes_elsewhere_are_blackholes(void **state)
+static void test_routes_elsewhere_are_the_kernels(void **state)
 {
 	struct bench *bench = *state;
 	apply(bench, route_event("10.0.0.0/8", 0, "192.0.2.1@4"));
@@ -126,6 +126,10 @@ static void test_routes_elsewhere_are_blackholes(void **state)
 	expect_route(bench, "10.1.0.0/16", "192.0.2.2@3");
 	expect_route(bench, "10.2.0.0/16", "");
 	expect_route(bench, "10.3.0.0/16", "");
+	assert_true(route_told(bench, "10.0.0.0/8")->prefix.reserved[API_PREFIX_KERNEL]);
+	assert_false(route_told(bench, "10.1.0.0/16")->prefix.reserved[API_PREFIX_KERNEL]);
+	assert_true(route_told(bench, "10.2.0.0/16")->prefix.reserved[API_PREFIX_KERNEL]);
+	assert_false(route_told(bench, "10.3.0.0/16")->prefix.reserved[API_PREFIX_KERNEL]);
 	// When the interface becomes a port's, the route is there at once.
 	routes_mirror_ports(bench->mirror, (const char[][ROUTES_NAME_SIZE]){"r0", "mgmt0"}, 2);
 	flush(bench);
@@ -475,7 +479,7 @@ int main(void)
 		TEST(test_link_changes),
 		TEST(test_vlan_before_its_port),
 		TEST(test_lowest_metric_wins),
-		TEST(test_routes_elsewhere_are_blackholes),
+		TEST(test_routes_elsewhere_are_the_kernels),
 		TEST(test_dead_routes_are_passed_over),
 		TEST(test_gateway_of_other_family),
 		TEST(test_replaced_route),

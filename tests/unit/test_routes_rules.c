@@ -155,6 +155,39 @@ static void test_rules_that_cannot_be_followed(void **state)
 	expect(0, 9);
 }
 
+static void test_a_selector_of_a_newer_kernel(void **state)
+{
+	(void)state;
+	struct nlmsghdr *one = rule(7, 100, NULL);
+	mnl_attr_put_u8(one, FRA_MAX + 100, 46);
+	assert_int_equal(take(one), 1);
+	expect(0, 7);
+	one = rule(7, 100, NULL);
+	mnl_attr_put_u8(one, FRA_PROTOCOL, RTPROT_STATIC); // who has made the rule
+	assert_int_equal(take(one), 1);
+	expect(100, 0);
+}
+
+static void test_tables_behind_main(void **state)
+{
+	(void)state;
+	static const uint32_t order[] = {
+		100, RT_TABLE_MAIN, 201, 100, RT_TABLE_MAIN, 202, 201, 203, 204, 205};
+	const struct net_address listen[] = {address("192.0.2.9"), address("192.0.2.1")};
+	uint8_t tables[API_TABLES];
+	for (uint32_t i = 0; i < sizeof(order) / sizeof(*order); i++)
+		take(rule(10 + i, order[i], order[i] == RT_TABLE_MAIN ? NULL : "192.0.2.1"));
+	routes_rules_listen(&rules, listen, 2);
+	for (uint32_t k = 1; k <= API_TABLES_BEHIND; k++) {
+		assert_int_equal(routes_rules_tables(&rules, 200 + k, NET_IPV4, tables), 1);
+		assert_int_equal(tables[0], 2 + k * API_TABLES_EACH);
+	}
+	assert_int_equal(routes_rules_tables(&rules, 205, NET_IPV4, tables), 0);
+	assert_int_equal(rules.lookups[1].other_priority, 19);
+	assert_false(rules.lookups[0].other);
+	routes_rules_free(&rules);
+}
+
 static void test_malformed(void **state)
 {
 	(void)state;
@@ -186,6 +219,8 @@ int main(void)
 		cmocka_unit_test(test_rules_about_others),
 		cmocka_unit_test(test_tunnel_for_everything),
 		cmocka_unit_test(test_rules_that_cannot_be_followed),
+		cmocka_unit_test(test_a_selector_of_a_newer_kernel),
+		cmocka_unit_test(test_tables_behind_main),
 		cmocka_unit_test(test_malformed),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);

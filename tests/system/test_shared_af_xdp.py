@@ -1,0 +1,11 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: BSD-3-Clause
+# light
+# sanitizers
+"""The checks of shared_machine.py with ports of the kind af_xdp."""
+import lab
+import shared_machine
+
+shared_machine.enter(port="af_xdp")
+shared_machine.own_interface_checks()
+lab.run_checks()
