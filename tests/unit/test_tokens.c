@@ -59,15 +59,25 @@ static void two_purchases_of_one_batch(void **state)
 	assert_int_equal(counter(purse, TOKENS_COUNTER_commits), 1);
 }
 
+// Shows a new token, and returns it when its batch is on its way and the end is not seen yet. A
+// commit may begin and end in one turn of the loop. Then another token tries.
+static struct purse_token show_until_committing(struct purse *purse, struct purse_outcome *outcome)
+{
+	struct purse_token token;
+	do {
+		token = purse_token(purse);
+		assert_int_equal(purse_show(purse, &token, "this", outcome), 0);
+		while (!purse->tokens->committing && outcome->times == 0)
+			uv_run(&purse->loop, UV_RUN_NOWAIT);
+	} while (outcome->times != 0);
+	return token;
+}
+
 static void two_purchases_of_neighbouring_batches(void **state)
 {
 	struct purse *purse = *state;
-	struct purse_token token = purse_token(purse);
 	struct purse_outcome first, second;
-	assert_int_equal(purse_show(purse, &token, "this", &first), 0);
-	// The batch goes on its way, its end is not seen yet.
-	while (!purse->tokens->committing)
-		uv_run(&purse->loop, UV_RUN_NOWAIT);
+	struct purse_token token = show_until_committing(purse, &first);
 	int rc = purse_show(purse, &token, "that", &second);
 	purse_wait(purse, &first);
 	assert_int_equal(first.result, 0);
@@ -331,11 +341,9 @@ static void too_many_wait(void **state)
 static void closed_while_some_wait(void **state)
 {
 	struct purse *purse = *state;
-	struct purse_token token = purse_token(purse), other = purse_token(purse);
+	struct purse_token other = purse_token(purse);
 	struct purse_outcome on_its_way, gathered;
-	assert_int_equal(purse_show(purse, &token, "this", &on_its_way), 0);
-	while (!purse->tokens->committing)
-		uv_run(&purse->loop, UV_RUN_NOWAIT);
+	show_until_committing(purse, &on_its_way);
 	assert_int_equal(purse_show(purse, &other, "this", &gathered), 0);
 	purse_shut(purse);
 	assert_int_equal(on_its_way.times, 1);
