@@ -66,6 +66,8 @@ print(count)
 PY
 }
 
+# An AF_XDP port scrubs each buffer when it is freed, so one search may meet none that is in use.
+some_found() { living=$(found "$PID") && [ "$living" -gt 0 ]; }
 none_left() { [ "$(found "$PID")" = 0 ]; }
 # Datagrams that have come to r0.
 received() { ip netns exec "$NAME-relay" cat /sys/class/net/r0/statistics/rx_packets; }
@@ -82,11 +84,11 @@ for port in af_xdp af_packet; do
 	lab_spawn sender far /usr/bin/python3 "$LAB_DIR/send.py"
 	SENDER=$LAB_PID
 	lab_wait 60 "traffic, many times the 9856 buffers" came $(($(received) + 8 * 9856)) || fail "$port: no traffic"
-	living=$(found "$PID")
+	lab_wait 60 "a search that finds datagrams" some_found ||
+		fail "$port: the search finds nothing while packets come, so it proves nothing"
 	kill -KILL "$SENDER"
 	wait "$SENDER" 2>/dev/null || true
 	SENDER=
-	[ "$living" -gt 0 ] || fail "$port: the search finds nothing while packets come, so it proves nothing"
 	lab_wait 15 "the buffers to be wiped" none_left || fail "$port: $(found "$PID") datagrams are left in buffers"
 	echo "$port: $living datagrams in memory while they came, none afterwards"
 	kill -TERM "$PID"
