@@ -27,6 +27,7 @@ static uv_loop_t loop;
 static struct core_io *io;
 static struct family_sockets sockets;
 static unsigned changes, moves, unreachable, received, closed;
+static unsigned losses;   // changes after which IPv4 had no way
 static unsigned in_order; // datagrams of BULK bytes
 static struct udp_error error;
 
@@ -58,6 +59,7 @@ static void on_network(void *context)
 	changes++;
 	if (family_sockets_moved(&sockets))
 		moves++;
+	losses += sockets.lost[0];
 }
 
 static void on_closed(void *context)
@@ -84,7 +86,7 @@ static void run_for(unsigned ms)
 	}
 }
 
-static void run_until(const unsigned *count, unsigned least)
+static void wait_for_count(const unsigned *count, unsigned least, const char *name, int line)
 {
 	uint64_t end = core_io_now().monotonic_ms + WAIT_MS;
 
@@ -92,8 +94,11 @@ static void run_until(const unsigned *count, unsigned least)
 		uv_run(&loop, UV_RUN_NOWAIT);
 		usleep(500);
 	}
-	assert_true(*count >= least);
+	if (*count < least)
+		fail_msg("line %d: %s is %u; expected at least %u", line, name, *count, least);
 }
+
+#define run_until(count, least) wait_for_count(count, least, #count, __LINE__)
 
 // A host with an address of each family on a link, and another address that it may move to.
 static int make(void **state)
@@ -105,7 +110,7 @@ static int make(void **state)
 		"ip link set far up && "
 		"ip address add 192.0.2.1/24 dev lan && ip address add 2001:db8::1/64 dev lan "
 		"nodad");
-	changes = moves = unreachable = received = closed = 0;
+	changes = moves = losses = unreachable = received = closed = 0;
 	uv_loop_init(&loop);
 	io = core_io_create(&loop, &calls, NULL);
 	return family_sockets_open(&sockets, io, true, true);
@@ -152,7 +157,8 @@ static void the_only_network_comes_back_with_the_same_address(void **state)
 	say(&relay4);
 	run_for(120);
 	command("ip link set lan down");
-	run_until(&changes, 1);
+	// The count of changes proves nothing: the kernel may tell late that the link came up.
+	run_until(&losses, 1);
 	assert_int_equal(moves, 0); // there is nowhere to go
 	command("ip link set lan up");
 	run_until(&moves, 1);
