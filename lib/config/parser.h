@@ -248,6 +248,8 @@ bool config_path(struct config_parser *parser, const char *value, char out[stati
 
 // Index of value in choices (ended by NULL), or -1. Letter case, - and _ do not count.
 int config_choice(const char *value, const char *const *choices);
+// Does the same for a key that takes nothing else. Fails with a list of the choices.
+int config_choose(struct config_parser *parser, const char *value, const char *const *choices);
 
 // Whether the text is well-formed UTF-8 (RFC 3629).
 bool config_text_is_utf8(const char *text);

@@ -116,11 +116,9 @@ static void parse_allocations(struct config_parser *parser, const char *value)
 static void parse_idle(struct config_parser *parser, const char *value)
 {
 	static const char *const choices[] = {"poll", "sleep", NULL};
-	int choice = config_choice(value, choices);
+	int choice = config_choose(parser, value, choices);
 
-	if (choice < 0)
-		config_fail(parser, "\"%.40s\" is not known; expected poll or sleep", value);
-	else
+	if (choice >= 0)
 		parser->config->dataplane.idle = (enum config_idle)choice;
 }
 

@@ -15,11 +15,9 @@ enum {
 static void parse_mode(struct config_parser *parser, const char *value)
 {
 	static const char *const choices[] = {"off", "closed", "open", NULL};
-	int choice = config_choice(value, choices);
+	int choice = config_choose(parser, value, choices);
 
-	if (choice < 0)
-		config_fail(parser, "\"%.40s\" is not known; expected off, closed or open", value);
-	else
+	if (choice >= 0)
 		parser->config->federation.mode = (enum config_federation_mode)choice;
 }
 

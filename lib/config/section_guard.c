@@ -104,11 +104,9 @@ static void parse_new_allocations(struct config_parser *parser, const char *valu
 static void parse_unallocated(struct config_parser *parser, const char *value)
 {
 	static const char *const choices[] = {"auto", "kernel", "drop", NULL};
-	int choice = config_choice(value, choices);
+	int choice = config_choose(parser, value, choices);
 
-	if (choice < 0)
-		config_fail(parser, "\"%.40s\" is not known; expected auto, kernel or drop", value);
-	else
+	if (choice >= 0)
 		parser->config->guard.unallocated = (enum config_unallocated)choice;
 }
 

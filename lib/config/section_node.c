@@ -31,11 +31,8 @@ static void parse_log(struct config_parser *parser, const char *value)
 {
 	static const char *const choices[] = {"error", "warning", "notice", "debug", NULL};
 	static const unsigned priorities[] = {LOG_ERR, LOG_WARNING, LOG_INFO, LOG_DEBUG};
-	int choice = config_choice(value, choices);
-	if (choice < 0)
-		config_fail(parser,
-			"\"%.40s\" is not known; expected error, warning, notice or debug", value);
-	else
+	int choice = config_choose(parser, value, choices);
+	if (choice >= 0)
 		parser->config->node.log = priorities[choice];
 }
 

@@ -17,11 +17,9 @@ static void parse_enabled(struct config_parser *parser, const char *value)
 static void parse_admission(struct config_parser *parser, const char *value)
 {
 	static const char *const choices[] = {"open", "pow", "token", NULL};
-	int choice = config_choice(value, choices);
+	int choice = config_choose(parser, value, choices);
 
-	if (choice < 0)
-		config_fail(parser, "\"%.40s\" is not known; expected open, pow or token", value);
-	else
+	if (choice >= 0)
 		parser->config->registration.admission = (enum config_admission)choice;
 }
 

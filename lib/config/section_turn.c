@@ -218,11 +218,9 @@ static void parse_default_family(struct config_parser *parser, const char *value
 {
 	static const char *const choices[] = {"auto", "ipv4", "ipv6", NULL};
 	static const enum net_family families[] = {NET_UNSPECIFIED, NET_IPV4, NET_IPV6};
-	int choice = config_choice(value, choices);
+	int choice = config_choose(parser, value, choices);
 
-	if (choice < 0)
-		config_fail(parser, "\"%.40s\" is not known; expected auto, ipv4 or ipv6", value);
-	else
+	if (choice >= 0)
 		parser->config->turn.default_family = families[choice];
 }
 

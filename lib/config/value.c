@@ -241,6 +241,24 @@ int config_choice(const char *value, const char *const *choices)
 	return -1;
 }
 
+int config_choose(struct config_parser *parser, const char *value, const char *const *choices)
+{
+	const int choice = config_choice(value, choices);
+	char list[128] = "";
+
+	if (choice >= 0)
+		return choice;
+	for (int i = 0; choices[i] != NULL; i++) {
+		const char *behind = choices[i + 1] == NULL   ? ""
+				     : choices[i + 2] == NULL ? " or "
+							      : ", ";
+		const size_t used = strlen(list);
+		snprintf(list + used, sizeof(list) - used, "%s%s", choices[i], behind);
+	}
+	config_fail(parser, "\"%.40s\" is not known; expected %s", value, list);
+	return -1;
+}
+
 // Length of the well-formed sequence that begins here (RFC 3629, section 4), or 0.
 static unsigned utf8_sequence(const unsigned char *c)
 {
