@@ -12,6 +12,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#define NEW_SUFFIX ".XXXXXX"
+
+enum { LINKS_MAX = 40 }; // as the kernel
+
 int file_read(const char *path, void *out, size_t room, size_t *size)
 {
 	int fd = open(path, O_RDONLY | O_CLOEXEC), result = 0;
@@ -80,9 +84,37 @@ static int put_in_place(const char *from, const char *to, bool replace)
 	return 0;
 }
 
-int file_begin(const char *path, char new_path[static PATH_MAX])
+// Finds where a path leads, also if no file is there yet. Returns 0 or a negative errno.
+static int follow_links(const char *path, char out[static PATH_MAX])
 {
-	const int length = snprintf(new_path, PATH_MAX, "%s.XXXXXX", path);
+	char target[PATH_MAX];
+	struct stat there;
+
+	// The kernel goes first: it refuses loops, and others' links in folders such as /tmp.
+	const bool exists = stat(path, &there) == 0;
+	if (!exists && errno != ENOENT)
+		return -errno;
+	if (exists && !S_ISREG(there.st_mode))
+		return S_ISDIR(there.st_mode) ? -EISDIR : -EOPNOTSUPP;
+	snprintf(out, PATH_MAX, "%s", path);
+	for (unsigned i = 0; i <= LINKS_MAX; i++) {
+		const ssize_t size = readlink(out, target, sizeof(target) - 1);
+		if (size < 0)
+			return 0;
+		target[size] = 0;
+		const char *slash = strrchr(out, '/');
+		const size_t kept =
+			target[0] != '/' && slash != NULL ? (size_t)(slash + 1 - out) : 0;
+		if (kept + (size_t)size >= PATH_MAX)
+			return -ENAMETOOLONG;
+		memcpy(out + kept, target, (size_t)size + 1);
+	}
+	return -ELOOP;
+}
+
+static int begin_beside(const char *path, char new_path[static PATH_MAX])
+{
+	const int length = snprintf(new_path, PATH_MAX, "%s" NEW_SUFFIX, path);
 
 	if (length < 0 || length >= PATH_MAX)
 		return -ENAMETOOLONG;
@@ -90,9 +122,21 @@ int file_begin(const char *path, char new_path[static PATH_MAX])
 	return fd < 0 ? -errno : fd;
 }
 
-static int finish(int fd, const char *new_path, const char *path, const void *data, size_t size,
-	mode_t mode, bool replace)
+int file_begin(const char *path, char new_path[static PATH_MAX])
 {
+	char target[PATH_MAX];
+	const int result = follow_links(path, target);
+
+	return result != 0 ? result : begin_beside(target, new_path);
+}
+
+static int finish(
+	int fd, const char *new_path, const void *data, size_t size, mode_t mode, bool replace)
+{
+	char path[PATH_MAX];
+
+	snprintf(
+		path, sizeof(path), "%.*s", (int)(strlen(new_path) - strlen(NEW_SUFFIX)), new_path);
 	int result = write_all(fd, data, size);
 	if (result == 0 && fchmod(fd, mode) != 0)
 		result = -errno;
@@ -106,17 +150,17 @@ static int finish(int fd, const char *new_path, const char *path, const void *da
 	return sync_folder(path);
 }
 
-int file_finish(int fd, const char *new_path, const char *path, const void *data, size_t size)
+int file_finish(int fd, const char *new_path, const void *data, size_t size)
 {
-	return finish(fd, new_path, path, data, size, 0600, true);
+	return finish(fd, new_path, data, size, 0600, true);
 }
 
 static int put_file(const char *path, const void *data, size_t size, mode_t mode, bool replace)
 {
 	char new_path[PATH_MAX];
-	const int fd = file_begin(path, new_path);
+	const int fd = replace ? file_begin(path, new_path) : begin_beside(path, new_path);
 
-	return fd < 0 ? fd : finish(fd, new_path, path, data, size, mode, replace);
+	return fd < 0 ? fd : finish(fd, new_path, data, size, mode, replace);
 }
 
 int file_replace(const char *path, const void *data, size_t size, mode_t mode)

@@ -10,14 +10,14 @@
 // Reads a file of at most `room` bytes. 0 and *size; -EFBIG; a negative errno.
 int file_read(const char *path, void *out, size_t room, size_t *size);
 // Replaces a file, or makes it, with these bytes and the mode: whole and on the disk, or not at
-// all.
+// all. Follows symbolic links, which stay.
 int file_replace(const char *path, const void *data, size_t size, mode_t mode);
-// The same, but never in the place of another file: -EEXIST.
+// The same, but never in the place of another file, or of a link: -EEXIST.
 int file_create(const char *path, const void *data, size_t size, mode_t mode);
 // file_replace in two steps, for contents that depend on the new file itself. The first returns its
 // descriptor, or a negative errno; the second closes it. Mode 0600.
 int file_begin(const char *path, char new_path[static PATH_MAX]);
-int file_finish(int fd, const char *new_path, const char *path, const void *data, size_t size);
+int file_finish(int fd, const char *new_path, const void *data, size_t size);
 
 // A file that is nobody's business but its owner's: *text gets its bytes and a 0 behind them, until
 // file_private_free, which wipes them. -ENOENT, -EISDIR: not a file; -EPERM: others may read or

@@ -71,6 +71,16 @@ void file_private_free(char *text, size_t size)
 
 void file_private_explain(const char *path, int result, char *error, size_t size)
 {
+	char target[PATH_MAX];
+	const ssize_t length = result == -ENOENT ? readlink(path, target, sizeof(target)) : -1;
+
+	if (length > 0) {
+		snprintf(error, size,
+			"%s is a link to %.*s, which is not there: mount its folder, or remove the "
+			"link",
+			path, (int)length, target);
+		return;
+	}
 	switch (result) {
 	case -EISDIR:
 		snprintf(error, size, "%s is not a file", path);

@@ -76,7 +76,7 @@ static int write_state(struct mail_file *file)
 	mail_state_mark(&file->state, place_of(fd));
 	int result = mail_state_write(&file->state, &bytes, &size);
 	if (result == 0) {
-		result = file_finish(fd, new_path, file->path, bytes, size);
+		result = file_finish(fd, new_path, bytes, size);
 	} else {
 		close(fd);
 		unlink(new_path);
