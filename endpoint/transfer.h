@@ -49,8 +49,9 @@ int endpoint_send_text_at(struct endpoint *endpoint, const struct endpoint_peer 
 // endpoint_printable. -EBADMSG: the message is no text. Any thread.
 int endpoint_read_text(const void *data, size_t size, char text[ENDPOINT_TEXT_MAX + 1]);
 
-// Makes a text fit for a terminal: whatever could command it, turns the direction of reading, or is
-// no UTF-8, becomes '?'. In place. lines: newlines and tabs stay. Any thread.
+// Makes a text fit for a terminal: whatever could command it, makes letters read backwards, or is
+// no UTF-8, becomes '?'. In place. lines: newlines, tabs and marks of direction stay, and a
+// carriage return at the end of a line goes. Without lines, marks of direction go. Any thread.
 void endpoint_printable(char *text, bool lines);
 
 // ---- what a call offers ----

@@ -52,26 +52,41 @@ static size_t character(const unsigned char *c, uint32_t *code)
 	return fits ? size : 0;
 }
 
-// Controls, and marks that turn the direction of what follows, so that it reads as something else.
+// Tells whether it is a control, or an override that makes letters read backwards.
 static bool commands(uint32_t code)
 {
-	return code < 0x20 || (code >= 0x7f && code < 0xa0) || (code >= 0x200e && code <= 0x200f) ||
-	       (code >= 0x202a && code <= 0x202e) || (code >= 0x2066 && code <= 0x2069);
+	return code < 0x20 || (code >= 0x7f && code < 0xa0) || code == 0x202d || code == 0x202e;
+}
+
+// Tells whether it is a mark, an embedding or an isolate (Unicode Annex 9). Keyboards and copied
+// phone numbers bring them. They order words, not letters, and end with their line.
+static bool directs(uint32_t code)
+{
+	return code == 0x200e || code == 0x200f || (code >= 0x202a && code <= 0x202c) ||
+	       (code >= 0x2066 && code <= 0x2069);
 }
 
 void endpoint_printable(char *text, bool lines)
 {
+	char *out = text;
 	size_t size;
-	for (unsigned char *c = (unsigned char *)text; *c != 0; c += size) {
+
+	for (const char *c = text; *c != 0; c += size) {
 		uint32_t code;
-		size = character(c, &code);
-		if (lines && size == 1 && (code == '\n' || code == '\t'))
+		size = character((const unsigned char *)c, &code);
+		const bool spaces = lines && size == 1 && (code == '\n' || code == '\t');
+		const bool ends_line = lines && *c == '\r' && (c[1] == '\n' || c[1] == 0);
+		const bool harms = size == 0 || (commands(code) && !spaces);
+		size = size > 0 ? size : 1;
+		if (ends_line || (!harms && !lines && directs(code)))
 			continue;
-		if (size == 0 || commands(code)) {
-			size = size > 0 ? size : 1;
-			memset(c, '?', size);
-		}
+		if (harms)
+			memset(out, '?', size);
+		else
+			memmove(out, c, size);
+		out += size;
 	}
+	*out = 0;
 }
 
 static void make_safe(char *name)

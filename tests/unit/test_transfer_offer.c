@@ -60,7 +60,8 @@ static void text_commands_no_terminal(void **state)
 	assert_shown("\xe2\x80\xae"
 		     "fdp.exe",
 		"???fdp.exe");
-	assert_shown("a\xe2\x81\xa6z", "a???z");
+	assert_shown("\xe2\x80\xad!", "???!");
+	assert_shown("over\rwritten", "over?written");
 	// Letters of all lengths stay.
 	assert_shown(
 		"\xc3\xa9 \xe4\xbd\xa0 \xf0\x9f\x8e\xb5", "\xc3\xa9 \xe4\xbd\xa0 \xf0\x9f\x8e\xb5");
@@ -72,6 +73,19 @@ static void text_commands_no_terminal(void **state)
 	assert_shown("\xed\xa0\x80", "???");
 	assert_shown("\xf4\x90\x80\x80", "????");
 	assert_shown("\xff\xfe", "??");
+}
+
+static void what_is_invisible_stays_so(void **state)
+{
+	(void)state;
+	static const char *const directed[] = {"\xd7\x90\xe2\x80\x8f!\xe2\x80\x8e",
+		"\xe2\x80\xaa+1 555\xe2\x80\xac", "a\xe2\x81\xa6z\xe2\x81\xa9"};
+	for (size_t i = 0; i < sizeof(directed) / sizeof(directed[0]); i++)
+		assert_shown(directed[i], directed[i]);
+	assert_shown("one\r\n\r\ntwo\r", "one\n\ntwo");
+	assert_name("\xe2\x80\x8eIMG.jpg", "IMG.jpg");
+	assert_name("\xe2\x80\x8e.profile", "_profile");
+	assert_name("\xe2\x80\xaegpj.exe", "???gpj.exe");
 }
 
 static void others_are_no_offers(void **state)
@@ -143,6 +157,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(names_stay_in_their_folder),
 		cmocka_unit_test(text_commands_no_terminal),
+		cmocka_unit_test(what_is_invisible_stays_so),
 		cmocka_unit_test(others_are_no_offers),
 		cmocka_unit_test(texts_by_address),
 		cmocka_unit_test(only_whole_texts_count),
