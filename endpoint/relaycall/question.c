@@ -3,32 +3,63 @@
 #include "endpoint/relaycall/question.h"
 
 #include <errno.h>
+#include <poll.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/epoll.h>
+#include <sys/ioctl.h>
+#include <termios.h>
 #include <unistd.h>
 
-static void show_first(const struct questions *q)
+// A person needs about so long to notice that the question is another one now.
+enum { NOTICE_MS = 1000 };
+
+static uint64_t now_ms(void)
 {
-	if (q->count > 0) {
-		fprintf(stderr, "%s %s [y/N] ", q->queue[0].text, q->asks ? q->asks : "Accept?");
-		fflush(stderr);
-	}
+	return uv_hrtime() / 1000000;
 }
 
-static void take_first(struct questions *q)
+// Discards all that was typed so far, also the line that the terminal still holds.
+static void discard_input(struct questions *q)
+{
+	char bytes[4096];
+	int left = 0;
+
+	q->first = 0;
+	if (isatty(STDIN_FILENO)) {
+		const pid_t foreground = tcgetpgrp(STDIN_FILENO);
+		if (foreground < 0 || foreground == getpgrp()) // or the input is the shell's
+			(void)tcflush(STDIN_FILENO, TCIFLUSH);
+		return;
+	}
+	(void)ioctl(STDIN_FILENO, FIONREAD, &left);
+	for (ssize_t got = 1; left > 0 && got > 0; left -= (int)got)
+		got = read(STDIN_FILENO, bytes,
+			left < (int)sizeof(bytes) ? (size_t)left : sizeof(bytes));
+}
+
+static void show_first(struct questions *q)
+{
+	if (q->count == 0)
+		return;
+	discard_input(q);
+	fprintf(stderr, "%s %s [y/N] ", q->queue[0].text, q->asks ? q->asks : "Accept?");
+	fflush(stderr);
+}
+
+static void remove_at(struct questions *q, unsigned i)
 {
 	q->count--;
-	memmove(q->queue, q->queue + 1, q->count * sizeof(q->queue[0]));
+	memmove(q->queue + i, q->queue + i + 1, (q->count - i) * sizeof(q->queue[0]));
 }
 
 static void answer(struct questions *q, bool yes)
 {
-	if (q->count == 0)
-		return;
-	uint64_t call = q->queue[0].call;
-	take_first(q);
-	q->answered(q->context, call, yes);
+	const uint64_t call = q->queue[0].call;
+
+	remove_at(q, 0);
 	show_first(q);
+	q->answered(q->context, call, yes);
 }
 
 static void end_of_input(struct questions *q)
@@ -39,40 +70,60 @@ static void end_of_input(struct questions *q)
 		answer(q, false);
 }
 
-static void on_readable(uv_poll_t *poll, int status, int events)
+static void end_of_line(struct questions *q)
 {
-	struct questions *q = poll->data;
+	if (now_ms() >= q->noticed_at) {
+		answer(q, q->first == 'y' || q->first == 'Y');
+		return;
+	}
+	fputs("The question has just changed; answer again.\n", stderr);
+	show_first(q);
+}
+
+static void on_readable(uv_poll_t *handle, int status, int events)
+{
+	struct questions *q = handle->data;
+	struct pollfd input = {.fd = STDIN_FILENO, .events = POLLIN};
 	char bytes[256];
 
 	(void)events;
-	ssize_t got = status < 0 ? 0 : read(STDIN_FILENO, bytes, sizeof(bytes));
+	// The input may block, and may have been discarded since the loop has looked.
+	if (status == 0 && poll(&input, 1, 0) <= 0)
+		return;
+	const ssize_t got = status < 0 ? 0 : read(STDIN_FILENO, bytes, sizeof(bytes));
 	if (got < 0 && (errno == EINTR || errno == EAGAIN))
 		return;
 	if (got <= 0) {
 		end_of_input(q);
 		return;
 	}
-	for (ssize_t i = 0; i < got; i++) {
-		if (bytes[i] == '\n') {
-			answer(q, q->length > 0 && (q->line[0] == 'y' || q->line[0] == 'Y'));
-			q->length = 0;
-		} else if (q->length < sizeof(q->line)) {
-			q->line[q->length++] = bytes[i];
-		}
-	}
+	if (q->count == 0)
+		return;
+	if (q->first == 0)
+		q->first = bytes[0];
+	// Further lines were written before the next question was shown.
+	if (memchr(bytes, '\n', (size_t)got) != NULL)
+		end_of_line(q);
 }
 
 void questions_begin(struct questions *questions, uv_loop_t *loop,
 	void (*answered)(void *context, uint64_t call, bool yes), void *context)
 {
+	struct epoll_event wanted = {.events = EPOLLIN};
+
 	questions->answered = answered;
 	questions->context = context;
-	// What cannot be polled, a file or nothing, is nobody who could answer.
-	questions->over = uv_poll_init(loop, &questions->poll, STDIN_FILENO) != 0;
-	questions->open = !questions->over;
+	// libuv makes what it polls non-blocking, and the shell shares that flag. So libuv polls an
+	// epoll of ours. That takes no file and no /dev/null, which cannot answer anyway.
+	questions->watch = epoll_create1(EPOLL_CLOEXEC);
+	questions->open = epoll_ctl(questions->watch, EPOLL_CTL_ADD, STDIN_FILENO, &wanted) == 0 &&
+			  uv_poll_init(loop, &questions->poll, questions->watch) == 0;
+	questions->over = !questions->open;
 	questions->poll.data = questions;
 	if (questions->open)
-		uv_poll_start(&questions->poll, UV_READABLE | UV_DISCONNECT, on_readable);
+		uv_poll_start(&questions->poll, UV_READABLE, on_readable);
+	else if (questions->watch >= 0)
+		close(questions->watch);
 }
 
 bool questions_ask(struct questions *questions, uint64_t call, const char *text)
@@ -88,22 +139,26 @@ bool questions_ask(struct questions *questions, uint64_t call, const char *text)
 
 void questions_forget(struct questions *questions, uint64_t call)
 {
-	for (unsigned i = 0; i < questions->count; i++)
-		if (questions->queue[i].call == call) {
-			questions->count--;
-			memmove(questions->queue + i, questions->queue + i + 1,
-				(questions->count - i) * sizeof(questions->queue[0]));
-			if (i == 0) {
-				fputs("(gone)\n", stderr);
-				show_first(questions);
-			}
-			return;
-		}
+	unsigned i = 0;
+
+	while (i < questions->count && questions->queue[i].call != call)
+		i++;
+	if (i == questions->count)
+		return;
+	remove_at(questions, i);
+	if (i > 0)
+		return;
+	fputs("(gone)\n", stderr);
+	if (isatty(STDIN_FILENO))
+		questions->noticed_at = now_ms() + NOTICE_MS;
+	show_first(questions);
 }
 
 void questions_end(struct questions *questions)
 {
-	if (questions->open)
-		uv_close((uv_handle_t *)&questions->poll, NULL);
+	if (!questions->open)
+		return;
+	uv_close((uv_handle_t *)&questions->poll, NULL);
+	close(questions->watch);
 	questions->open = false;
 }

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Asks on the terminal, one question after the other, whether a call is to be accepted, or made. A
 // line that begins with y is a yes; the end of input is a no to everything.
+//
+// An answer counts only for the question that was shown before it was typed. On a terminal, none
+// counts in the second after a question has gone by itself.
 #pragma once
 
 #include <uv.h>
@@ -12,7 +15,8 @@ enum { QUESTIONS_MAX = 16, QUESTION_SIZE = 512 };
 
 struct questions {
 	uv_poll_t poll;
-	bool open;        // poll is in use
+	int watch;        // an epoll with the input in it
+	bool open;        // poll and watch are in use
 	bool over;        // no more input
 	const char *asks; // NULL: "Accept?"
 	unsigned count;
@@ -20,8 +24,8 @@ struct questions {
 		uint64_t call;
 		char text[QUESTION_SIZE];
 	} queue[QUESTIONS_MAX];
-	char line[64];
-	unsigned length;
+	char first;          // of the line that is being typed; 0: none yet
+	uint64_t noticed_at; // monotonic ms: answers count from then on
 	void (*answered)(void *context, uint64_t call, bool yes);
 	void *context;
 };

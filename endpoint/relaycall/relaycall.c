@@ -5,6 +5,7 @@
 #include "endpoint/relaycall/relaycall.h"
 
 #include "endpoint/relaycall/call_options.h"
+#include "endpoint/relaycall/descriptors.h"
 
 #include <sodium.h>
 
@@ -92,6 +93,7 @@ int main(int argc, char **argv)
 	static struct relaycall_options options;
 	unsigned given = 0;
 
+	descriptors_adopt();
 	core_dump_forbid();
 	if (sodium_init() < 0)
 		return relaycall_fail(RELAYCALL_FAILED, "the system has no randomness");
