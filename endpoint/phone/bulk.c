@@ -408,3 +408,12 @@ void phone_stream_stop(struct phone *phone, uint64_t stream, struct endpoint_tim
 		streams_stop(talk->streams, stream_of(stream));
 	inside_leave(phone);
 }
+
+void phone_stream_retract(struct phone *phone, uint64_t stream, struct endpoint_time now)
+{
+	inside_enter(phone, now);
+	struct talk *talk = talk_of(phone, stream);
+	if (talk != NULL)
+		streams_retract(talk->streams, stream_of(stream));
+	inside_leave(phone);
+}

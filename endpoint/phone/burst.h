@@ -14,6 +14,9 @@ void phone_burst_end(struct phone *phone);
 // voice, as beside a call of the phone's own.
 void phone_yield(struct phone *phone, bool yields);
 
+// Tells the receiver of a stream to discard what it has. PHONE_STREAM_ENDED follows once it knows.
+void phone_stream_retract(struct phone *phone, uint64_t stream, struct endpoint_time now);
+
 // whole: what leaves from now on is lost if it is too long for its way, instead of fragmented; and
 // false, as usual. With it, packets of files get as long as a direct path carries.
 void phone_set_whole(struct phone *phone, void (*whole)(void *context, bool whole));

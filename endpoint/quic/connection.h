@@ -55,6 +55,8 @@ struct quic_output {
 	void (*closed)(void *context, int64_t stream, uint64_t error);
 	// What quic_datagram was given at the other end. NULL: nobody wants it.
 	void (*datagram)(void *context, const uint8_t *data, size_t size);
+	// The peer has called quic_stop; `closed` follows. NULL: nobody wants it.
+	void (*stopped)(void *context, int64_t stream, uint64_t error);
 };
 
 struct quic_config {

@@ -141,12 +141,23 @@ static int on_stream_close(
 	return 0;
 }
 
+static int on_stream_reset(
+	ngtcp2_conn *conn, int64_t id, uint64_t size, uint64_t error, void *user, void *unused)
+{
+	const struct quic_connection *c = user;
+	(void)conn, (void)size, (void)unused;
+	if (c->output.stopped != NULL)
+		c->output.stopped(c->output.context, id, error);
+	return 0;
+}
+
 void connection_hear_streams(ngtcp2_callbacks *callbacks)
 {
 	callbacks->stream_open = on_stream_open;
 	callbacks->recv_stream_data = on_data;
 	callbacks->acked_stream_data_offset = on_acknowledged;
 	callbacks->extend_max_stream_data = on_window;
+	callbacks->stream_reset = on_stream_reset;
 	callbacks->stream_close = on_stream_close;
 }
 

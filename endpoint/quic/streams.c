@@ -222,6 +222,14 @@ static void on_closed(void *context, int64_t id, uint64_t error)
 	thing->state = FREE;
 }
 
+static void on_stopped(void *context, int64_t id, uint64_t error)
+{
+	struct streams *streams = context;
+	struct thing *thing = thing_find(streams, id);
+	if (thing != NULL && !thing->sender && error == RETRACTED)
+		thing_end(streams, thing, STREAMS_DAMAGED, STREAMS_GO_ON);
+}
+
 // ---- the connection ----
 
 static void on_send(void *context, const uint8_t *data, size_t size)
@@ -258,8 +266,8 @@ int streams_begin(struct streams **out, const struct quic_config *config,
 	struct streams *streams = calloc(1, sizeof(*streams));
 	if (streams == NULL)
 		return -ENOMEM;
-	const struct quic_output below = {
-		streams, on_send, on_open, on_ended, on_data, on_room, on_closed, on_datagram};
+	const struct quic_output below = {streams, on_send, on_open, on_ended, on_data, on_room,
+		on_closed, on_datagram, on_stopped};
 	streams->output = *output;
 	int result = quic_begin(&streams->connection, config, &below, now);
 	if (result != 0)

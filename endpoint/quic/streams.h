@@ -9,8 +9,8 @@
 //     receiver  result 1, once it is kept
 //
 // Both ends see all bytes from the first on: the sender writes those that the receiver has as well,
-// and the receiver shows them before it answers. Numbers are big endian. No I/O; connection.h has
-// the rules.
+// and the receiver shows them before it answers. A sender whose file has changed resets the stream
+// with error 2. Numbers are big endian. No I/O; connection.h has the rules.
 #pragma once
 
 #include "endpoint/quic/connection.h"
@@ -78,6 +78,9 @@ int streams_offer(struct streams *streams, const struct streams_thing *thing, in
 uint64_t streams_next(struct streams *streams, int64_t stream);
 // Returns how many were taken. 0: `room` comes when more can be.
 size_t streams_write(struct streams *streams, int64_t stream, const void *data, size_t size);
+// Takes back all that was written. The receiver's stream ends as STREAMS_DAMAGED, that of an
+// older release as STREAMS_BROKEN. Ours ends as STREAMS_BROKEN once the receiver knows.
+void streams_retract(struct streams *streams, int64_t stream);
 
 // Bytes that are there from an earlier try, from the first on.
 void streams_have(struct streams *streams, int64_t stream, const void *data, size_t size);

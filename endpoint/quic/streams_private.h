@@ -13,6 +13,7 @@ enum {
 	OFFSET = 8,
 	WORDS_MAX = HEADER + STREAMS_NAME_MAX,
 	GATHERED = 64 * 1024,
+	RETRACTED = 2, // an error of quic_stop
 };
 
 enum state {

@@ -95,6 +95,15 @@ size_t streams_write(struct streams *streams, int64_t id, const void *data, size
 	return size;
 }
 
+void streams_retract(struct streams *streams, int64_t id)
+{
+	struct thing *thing = thing_find(streams, id);
+	if (thing == NULL || thing->state != SENDING)
+		return;
+	quic_stop(streams->connection, id, RETRACTED);
+	thing->state = WAITING;
+}
+
 void thing_answered(struct streams *streams, struct thing *thing, const uint8_t *words)
 {
 	if (words[0] != STREAMS_GO_ON) {

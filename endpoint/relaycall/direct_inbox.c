@@ -233,9 +233,13 @@ static void on_event(void *context, const struct phone_event *event)
 		whole(inbox, file, event);
 	} else if (event->type == PHONE_STREAM_ENDED) {
 		bool kept = event->stream.result == PHONE_STREAM_KEPT;
-		if (event->stream.result == PHONE_STREAM_DAMAGED)
-			relaycall_fail(
-				0, "what arrived of \"%s\" is not what was sent", file->thing.name);
+		if (event->stream.result == PHONE_STREAM_DAMAGED) {
+			relaycall_fail(0,
+				"what arrived of \"%s\" is not what was to be sent, and is "
+				"removed: ask for it again",
+				file->thing.name);
+			file->file.stays = false;
+		}
 		close_file(inbox, file, event->stream.result != PHONE_STREAM_BROKEN);
 		if (kept)
 			inbox->came(inbox->context);

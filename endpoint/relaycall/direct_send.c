@@ -8,7 +8,6 @@
 #include "endpoint/relaycall/calling.h"
 #include "endpoint/relaycall/presence.h"
 #include "endpoint/relaycall/sending.h"
-#include "endpoint/relaycall/sent_file.h"
 #include "lib/crypto/blake3.h"
 
 #include <jansson.h>
@@ -16,13 +15,13 @@
 
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
 
 enum {
 	ANSWER_MS = 2500,            // for a contact that takes such calls
 	OPEN_MS = 8000,              // from there until the file is offered
 	AGAIN_MS = 2000,             // between two calls
 	GIVE_UP_MS = 10 * 60 * 1000, // without any progress
+	RETRACT_MS = 10000,          // for the contact to confirm
 	PIECE = 64 * 1024,
 	TELL_MS = 10000,
 	LOOK_MS = 300,      // whether somebody talks
@@ -33,11 +32,12 @@ struct direct {
 	struct calling calling;
 	struct phone_contact to;
 	uv_timer_t timer, look;
-	int fd;
+	struct sent_file *file;
 	struct progress progress;
 	struct phone_thing thing;
 	uint64_t call, stream; // 0: none
 	bool offered, began;   // began: the contact has taken the file
+	bool retracted;        // the contact is being told to discard the file
 	bool told;             // that it is silent
 	uint64_t begun_ms, moved_ms;
 	uint64_t at, furthest;
@@ -77,7 +77,7 @@ static void finish(struct direct *s, int code, const char *result, const char *t
 
 static void finish_failed(struct direct *s, enum endpoint_transfer_state state)
 {
-	const struct sending_end end = sending_end(state, true);
+	const struct sending_end end = sending_end(state, s->file);
 	finish(s, end.code, end.result, end.text);
 }
 
@@ -109,8 +109,10 @@ static void write_on(struct direct *s)
 		(at = phone_stream_next(s->calling.phone, s->stream)) < s->thing.size) {
 		uint64_t left = s->thing.size - at, whole = PIECE - at % PIECE;
 		size_t size = (size_t)(left < whole ? left : whole);
-		if (!sent_file_read(s->fd, at, s->bytes, size)) {
-			finish_failed(s, ENDPOINT_TRANSFER_UNREAD);
+		if (!sent_file_read(s->file, at, s->bytes, size)) {
+			s->retracted = true;
+			wake(s, RETRACT_MS);
+			phone_stream_retract(s->calling.phone, s->stream, phone_driver_now());
 			return;
 		}
 		taken = phone_stream_write(
@@ -195,7 +197,9 @@ static void on_timer(uv_timer_t *timer)
 	struct direct *s = timer->data;
 	if (s->calling.ending)
 		return;
-	if (s->offered) {
+	if (s->retracted) {
+		finish_failed(s, ENDPOINT_TRANSFER_UNREAD);
+	} else if (s->offered) {
 		write_on(s);
 	} else if (!s->began) {
 		calling_finish(&s->calling, DIRECT_NO_WAY);
@@ -230,6 +234,11 @@ static void on_event(struct calling *calling, const struct phone_event *event)
 	struct direct *s = calling->context;
 	if (event->call == 0 || event->call != s->call)
 		return;
+	if (s->retracted) {
+		if (event->type == PHONE_STREAM_ENDED || event->type == PHONE_ENDED)
+			finish_failed(s, ENDPOINT_TRANSFER_UNREAD);
+		return;
+	}
 	switch (event->type) {
 	case PHONE_ANSWERED:
 		wake(s, OPEN_MS);
@@ -279,29 +288,27 @@ static void on_ended(struct calling *calling)
 static void identify(struct direct *s)
 {
 	struct blake3 hash;
-	struct stat stat = {0};
-	(void)fstat(s->fd, &stat);
 	blake3_begin(&hash);
 	blake3_add(&hash, s->thing.name, strlen(s->thing.name) + 1);
 	blake3_add(&hash, &s->thing.size, sizeof(s->thing.size));
-	blake3_add(&hash, &stat.st_mtim, sizeof(stat.st_mtim));
+	blake3_add(&hash, &s->file->was.st_mtim, sizeof(s->file->was.st_mtim));
 	blake3_finish(&hash, s->thing.id, sizeof(s->thing.id));
 }
 
 int direct_send(const struct relaycall_options *options, const struct endpoint_contact *contact,
-	int fd, const struct endpoint_offer *file, bool progress)
+	struct sent_file *file, const struct endpoint_offer *offered, bool progress)
 {
 	static struct direct s;
-	s = (struct direct){.fd = fd,
-		.progress = {.size = progress ? file->size : 0},
-		.thing = {.kind = PHONE_FILE, .size = file->size},
+	s = (struct direct){.file = file,
+		.progress = {.size = progress ? offered->size : 0},
+		.thing = {.kind = PHONE_FILE, .size = offered->size},
 		.calling = {.context = &s,
 			.sends_files = true,
 			.event = on_event,
 			.way = on_way,
 			.interrupted = on_interrupted,
 			.ended = on_ended}};
-	memcpy(s.thing.name, file->name, sizeof(s.thing.name));
+	memcpy(s.thing.name, offered->name, sizeof(s.thing.name));
 	identify(&s);
 	if (phone_contact_resolve(contact, &s.to, NULL) != 0)
 		return DIRECT_NO_WAY; // the usual way says why

@@ -4,7 +4,7 @@
 #pragma once
 
 #include "endpoint/relaycall/relaycall.h"
-#include "endpoint/transfer.h"
+#include "endpoint/relaycall/sent_file.h"
 
 enum {
 	DIRECT_LEAST = 1 << 20, // smaller files take the usual way, which is ready sooner
@@ -15,4 +15,4 @@ enum {
 // DIRECT_NO_WAY: the contact is away, or its program is too old for this; nothing was said.
 // DIRECT_GONE: it has left in the middle, and was waited for. Else the exit code, with all said.
 int direct_send(const struct relaycall_options *options, const struct endpoint_contact *contact,
-	int fd, const struct endpoint_offer *offer, bool progress);
+	struct sent_file *file, const struct endpoint_offer *offer, bool progress);

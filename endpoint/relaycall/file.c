@@ -42,6 +42,21 @@ int file_read(const char *path, void *out, size_t room, size_t *size)
 	return result;
 }
 
+bool file_read_at(int fd, uint64_t offset, uint8_t *out, size_t size)
+{
+	while (size > 0) {
+		ssize_t got = pread(fd, out, size, (off_t)offset);
+		if (got < 0 && errno == EINTR)
+			continue;
+		if (got <= 0)
+			return false; // also where it became shorter
+		out += got;
+		offset += (uint64_t)got;
+		size -= (size_t)got;
+	}
+	return true;
+}
+
 static int write_all(int fd, const char *data, size_t size)
 {
 	while (size > 0) {

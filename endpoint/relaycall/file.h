@@ -5,10 +5,13 @@
 #include <limits.h>
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 #include <sys/types.h>
 
 // Reads a file of at most `room` bytes. 0 and *size; -EFBIG; a negative errno.
 int file_read(const char *path, void *out, size_t room, size_t *size);
+// Reads `size` bytes of an open file from offset on. False: it is shorter, or cannot be read.
+bool file_read_at(int fd, uint64_t offset, uint8_t *out, size_t size);
 // Replaces a file, or makes it, with these bytes and the mode: whole and on the disk, or not at
 // all. Follows symbolic links, which stay.
 int file_replace(const char *path, const void *data, size_t size, mode_t mode);

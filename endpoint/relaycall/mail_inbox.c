@@ -2,8 +2,8 @@
 // See mail_inbox.h.
 #include "endpoint/relaycall/mail_inbox.h"
 
+#include "endpoint/relaycall/file.h"
 #include "endpoint/relaycall/mail_words.h"
-#include "endpoint/relaycall/sent_file.h"
 #include "endpoint/relaycall/shown.h"
 #include "endpoint/transfer.h"
 
@@ -153,7 +153,7 @@ static bool write_file(void *context, uint64_t offset, const uint8_t *data, size
 static bool read_file(void *context, uint64_t offset, uint8_t *out, size_t size)
 {
 	const struct mail_inbox *inbox = context;
-	return sent_file_read(inbox->file.fd, offset, out, size);
+	return file_read_at(inbox->file.fd, offset, out, size);
 }
 
 static bool keep_file(void *context, const struct mail_incoming *file, bool damaged)

@@ -20,7 +20,7 @@ struct mail_inbox {
 	bool failed;     // a file could not be written, and waits at the relay; or it is lost
 	bool warned;     // of another device
 	bool unreadable; // letters have come that nobody can open
-	int sent_fd;     // of the file that is left for a contact
+	struct sent_file *sent; // the file that is left for a contact
 };
 
 // What of struct mail_calls an inbox can do.

@@ -127,11 +127,11 @@ struct mailing_result mail_run_leave(
 		return (struct mailing_result){.code = RELAYCALL_FAILED};
 	const unsigned patience_ms =
 		left->patience_ms > 0 ? left->patience_ms : patience(options, LEAVE_S);
-	if (left->fd < 0) {
+	if (left->file == NULL) {
 		mailing_leave_text(run.mailing, left->contact, options->text, patience_ms);
 	} else {
-		mailing_leave_file(
-			run.mailing, left->contact, left->name, left->fd, left->size, patience_ms);
+		mailing_leave_file(run.mailing, left->contact, left->name, left->file, left->size,
+			patience_ms);
 		run.progress.size = left->progress ? left->size : 0;
 	}
 	uv_timer_start(&run.timer, show_progress, PROGRESS_MS, PROGRESS_MS);

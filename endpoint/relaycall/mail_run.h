@@ -7,13 +7,13 @@
 // Fetches what has come, and prints it. Exit code: said why.
 int mail_run_fetch(const struct relaycall_options *options);
 
-// Leaves something for a contact. fd -1: the text of the options. result: what became of it;
+// Leaves something for a contact. file NULL: the text of the options. result: what became of it;
 // nothing was said. *interrupted: by a signal.
 struct mail_left {
 	const struct endpoint_contact *contact;
 	const char *name; // of the file
 	uint64_t size;
-	int fd;
+	struct sent_file *file;
 	unsigned patience_ms;
 	bool progress; // shown on stderr
 };

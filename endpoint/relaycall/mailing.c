@@ -9,7 +9,6 @@
 #include "endpoint/relaycall/mail_patience.h"
 #include "endpoint/relaycall/mail_words.h"
 #include "endpoint/relaycall/purse.h"
-#include "endpoint/relaycall/sent_file.h"
 #include "endpoint/relaycall/session.h"
 #include "lib/crypto/blake3.h"
 
@@ -75,7 +74,7 @@ static void end_core(struct mailing *g)
 static bool read_sent(void *context, uint64_t offset, uint8_t *out, size_t size)
 {
 	const struct mail_inbox *inbox = context;
-	return sent_file_read(inbox->sent_fd, offset, out, size);
+	return sent_file_read(inbox->sent, offset, out, size);
 }
 
 static bool begin_core(struct mailing *g)
@@ -196,6 +195,10 @@ static void end_visit(struct mailing *g)
 		return;
 	}
 	mail_words_trouble(trouble, g->visits[g->visit].place == MAIL_CONTACT, text);
+	if (trouble == MAIL_UNREAD && g->inbox.sent != NULL) {
+		snprintf(text, sizeof(text), "%s", sent_file_trouble(g->inbox.sent));
+		g->visit_count = g->visit + 1; // another relay would not mend it
+	}
 	const int code = mail_words_code(trouble);
 	int64_t after_ms = MAIL_PATIENCE_OVER;
 	if (trouble == MAIL_BUSY)
@@ -439,11 +442,9 @@ void mailing_leave_text(struct mailing *g, const struct endpoint_contact *contac
 }
 
 // The same place, size and times: the same contents.
-static void identify(int fd, uint8_t out[static MAIL_KEY_SIZE])
+static void identify(const struct sent_file *file, uint8_t out[static MAIL_KEY_SIZE])
 {
-	struct stat stat = {0};
-
-	(void)fstat(fd, &stat);
+	const struct stat stat = file->was;
 	const uint64_t all[] = {(uint64_t)stat.st_dev, (uint64_t)stat.st_ino,
 		(uint64_t)stat.st_size, (uint64_t)stat.st_mtim.tv_sec,
 		(uint64_t)stat.st_mtim.tv_nsec, (uint64_t)stat.st_ctim.tv_sec,
@@ -452,10 +453,10 @@ static void identify(int fd, uint8_t out[static MAIL_KEY_SIZE])
 }
 
 void mailing_leave_file(struct mailing *g, const struct endpoint_contact *contact, const char *name,
-	int fd, uint64_t size, unsigned patience_ms)
+	struct sent_file *file, uint64_t size, unsigned patience_ms)
 {
-	g->inbox.sent_fd = fd;
-	identify(fd, g->identity);
+	g->inbox.sent = file;
+	identify(file, g->identity);
 	g->text = NULL;
 	g->name = name;
 	g->size = size;

@@ -6,6 +6,7 @@
 #include "endpoint/mail/mail.h"
 #include "endpoint/relaycall/identity.h"
 #include "endpoint/relaycall/relaycall.h"
+#include "endpoint/relaycall/sent_file.h"
 
 #include <uv.h>
 
@@ -39,7 +40,7 @@ void mailing_fetch(struct mailing *mailing, unsigned patience_ms);
 void mailing_leave_text(struct mailing *mailing, const struct endpoint_contact *contact,
 	const char *text, unsigned patience_ms);
 void mailing_leave_file(struct mailing *mailing, const struct endpoint_contact *contact,
-	const char *name, int fd, uint64_t size, unsigned patience_ms);
+	const char *name, struct sent_file *file, uint64_t size, unsigned patience_ms);
 bool mailing_busy(const struct mailing *mailing);
 // Whether the relay is too busy now, and is asked again later.
 bool mailing_is_put_off(const struct mailing *mailing);

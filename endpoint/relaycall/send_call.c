@@ -2,7 +2,6 @@
 // See send_call.h.
 #include "endpoint/relaycall/send_call.h"
 
-#include "endpoint/relaycall/sent_file.h"
 #include "endpoint/transfer.h"
 
 #include <jansson.h>
@@ -21,11 +20,11 @@ static bool read_bytes(void *context, uint64_t offset, uint8_t *out, size_t size
 {
 	struct sending *s = context;
 
-	if (s->fd < 0) {
+	if (s->file == NULL) {
 		memcpy(out, s->session.options->text + offset, size);
 		return true;
 	}
-	return sent_file_read(s->fd, offset, out, size);
+	return sent_file_read(s->file, offset, out, size);
 }
 
 static void send_frame(void *context, const uint8_t *data, size_t size)
@@ -75,7 +74,7 @@ static void look_after(struct sending *s)
 		code = sending_show_result(s);
 		break;
 	default:
-		end = sending_end(sending_status(s).state, s->fd >= 0);
+		end = sending_end(sending_status(s).state, s->file);
 		code = sending_show_failure(s, end.code, end.result, end.text);
 		break;
 	}

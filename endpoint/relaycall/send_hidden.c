@@ -36,7 +36,7 @@ int send_hidden(struct sending *s, const struct relaycall_options *options)
 			"by address and hidden, a text has up to %d bytes: leave --by-address out",
 			CELL_TEXT_MAX);
 	int code = hiding_relay(&s->contact, &number);
-	if (code == RELAYCALL_OK && s->fd < 0 && s->offer.size <= HIDDEN_TEXT_MAX) {
+	if (code == RELAYCALL_OK && s->file == NULL && s->offer.size <= HIDDEN_TEXT_MAX) {
 		code = box_text_send(options, &s->contact, number, options->text);
 		if (code != BOX_TEXT_NO_WAY)
 			return code;

@@ -5,13 +5,11 @@
 #include "endpoint/relaycall/direct_send.h"
 #include "endpoint/relaycall/send_call.h"
 #include "endpoint/relaycall/send_later.h"
-#include "endpoint/relaycall/sent_file.h"
 #include "endpoint/transfer.h"
 
 #include <sodium.h>
 
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 enum { PATIENCE_MS = 2000 }; // for our relay's word that it passes on
@@ -22,7 +20,7 @@ static int prepare(struct sending *s, const struct relaycall_options *options)
 	if (code != RELAYCALL_OK)
 		return code;
 	if (options->text == NULL)
-		return sent_file_open(options->operand[1], &s->fd, &s->offer);
+		return sent_file_open(s->file, options->operand[1], &s->offer);
 	s->offer =
 		(struct endpoint_offer){.kind = ENDPOINT_OFFER_TEXT, .size = strlen(options->text)};
 	if (s->offer.size > ENDPOINT_OFFER_TEXT_MAX)
@@ -129,15 +127,15 @@ static int run(struct sending *s, const struct relaycall_options *options)
 	struct mail_left left = {.contact = &s->contact,
 		.name = s->offer.name,
 		.size = s->offer.size,
-		.fd = s->fd,
+		.file = s->file,
 		.progress = s->progress.size > 0};
 
 	s->session.options = options;
 	if (options->later)
 		return send_later(options, &left, SEND_LATER_WANTED);
-	if (s->fd >= 0 && s->offer.size >= DIRECT_LEAST) {
+	if (s->file != NULL && s->offer.size >= DIRECT_LEAST) {
 		const int direct =
-			direct_send(options, &s->contact, s->fd, &s->offer, s->progress.size > 0);
+			direct_send(options, &s->contact, s->file, &s->offer, s->progress.size > 0);
 		if (direct == DIRECT_GONE)
 			return leave_after_break(s, &left);
 		if (direct != DIRECT_NO_WAY)
@@ -162,39 +160,20 @@ static int run(struct sending *s, const struct relaycall_options *options)
 	return call(s, options);
 }
 
-// Each part was read once, so its hash is right, and nothing else would tell that the parts are of
-// different times.
-static void tell_changed(const struct sending *s, const struct stat *before)
-{
-	struct stat now;
-
-	if (fstat(s->fd, &now) == 0 &&
-		(now.st_size != before->st_size || now.st_mtim.tv_sec != before->st_mtim.tv_sec ||
-			now.st_mtim.tv_nsec != before->st_mtim.tv_nsec))
-		relaycall_fail(0,
-			"the file changed while it was read: what was sent may be partly old and "
-			"partly new; send it again");
-}
-
 int relaycall_send(const struct relaycall_options *options)
 {
 	static struct sending s;
-	struct stat before = {0};
+	static struct sent_file file = {.fd = -1, .writes = -1};
 
 	if (sodium_init() < 0)
 		return relaycall_fail(RELAYCALL_FAILED, "there is no randomness");
-	s.fd = -1;
+	s.file = options->text == NULL ? &file : NULL;
 	int code = prepare(&s, options);
-	if (s.fd >= 0)
-		(void)fstat(s.fd, &before);
-	if (s.fd >= 0 && !options->json && isatty(STDERR_FILENO))
+	if (s.file != NULL && !options->json && isatty(STDERR_FILENO))
 		s.progress.size = s.offer.size;
 	if (code == RELAYCALL_OK)
 		code = s.hidden || options->hidden ? send_hidden(&s, options) : run(&s, options);
 	endpoint_transfer_free(s.transfer);
-	if (s.fd >= 0 && code == RELAYCALL_OK)
-		tell_changed(&s, &before);
-	if (s.fd >= 0)
-		close(s.fd);
+	sent_file_close(&file);
 	return code;
 }

@@ -39,7 +39,7 @@ int sending_show_result(struct sending *s)
 			(json_int_t)s->offer.size, "seconds", seconds, "blake3", text, "repeated",
 			(json_int_t)status.repeated));
 	else
-		sending_print(s->fd < 0 ? NULL : s->offer.name, s->offer.size, seconds, text);
+		sending_print(s->file == NULL ? NULL : s->offer.name, s->offer.size, seconds, text);
 	return RELAYCALL_OK;
 }
 
@@ -57,19 +57,18 @@ int sending_show_absent(struct sending *s)
 		"the contact is not registered at its relay now: does it listen?");
 }
 
-struct sending_end sending_end(enum endpoint_transfer_state state, bool is_file)
+struct sending_end sending_end(enum endpoint_transfer_state state, const struct sent_file *file)
 {
 	switch (state) {
 	case ENDPOINT_TRANSFER_DAMAGED:
 		return (struct sending_end){RELAYCALL_FAILED, "damaged",
 			"what arrived is not what was sent: did the file change meanwhile?"};
 	case ENDPOINT_TRANSFER_UNREAD:
-		return (struct sending_end){RELAYCALL_FAILED, "unread",
-			"the file could not be read to its end here: did it become shorter?"};
+		return (struct sending_end){RELAYCALL_FAILED, "unread", sent_file_trouble(file)};
 	case ENDPOINT_TRANSFER_UNKEPT:
 		return (struct sending_end){RELAYCALL_FAILED, "unkept",
-			is_file ? "the contact received the file and could not write it"
-				: "the contact received the text and could not show it"};
+			file != NULL ? "the contact received the file and could not write it"
+				     : "the contact received the text and could not show it"};
 	case ENDPOINT_TRANSFER_NO_FILES:
 		return (struct sending_end){RELAYCALL_PEER, "declined",
 			"the contact has declined: it takes no files (its relaycall listen has no "

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "endpoint/relaycall/progress.h"
+#include "endpoint/relaycall/sent_file.h"
 #include "endpoint/relaycall/session.h"
 #include "endpoint/transfer.h"
 
@@ -13,7 +14,7 @@ struct sending {
 	bool passes;       // ours has said so
 	bool hidden;       // it goes by circuits
 	struct endpoint_offer offer;
-	int fd; // -1: a text
+	struct sent_file *file; // NULL: a text
 	uint64_t call, opened_ms;
 	bool open;
 	struct progress progress;
@@ -30,9 +31,10 @@ int sending_show_absent(struct sending *s);
 // The same line for people, also without a struct sending. name: NULL for a text; hash: in hex.
 void sending_print(const char *name, uint64_t size, double seconds, const char *hash);
 
-// What came of a transfer that has failed, also of one without a struct sending.
+// What came of a transfer that has failed, also of one without a struct sending. file: NULL for a
+// text.
 struct sending_end {
 	int code;
 	const char *result, *text;
 };
-struct sending_end sending_end(enum endpoint_transfer_state state, bool is_file);
+struct sending_end sending_end(enum endpoint_transfer_state state, const struct sent_file *file);

@@ -97,19 +97,20 @@ def _():
     assert packets * 1200 < 2 * SIZE - there + SIZE // 4, f"{packets} packets for what was left of {2 * SIZE - there} bytes"
 
 
-@lab.check("a file that changes while it is read is told")
+@lab.check("a file that changes while it is read is not sent, and nothing stays of it")
 def _():
     film = file("changed.mkv", SIZE)
     pairs.host("a").set("out", rate=40000, queue=500)
     sending = pairs.host("a").popen(*relaycall("a", "send", CARDS["b"], film), stdout=subprocess.DEVNULL,
                                     stderr=subprocess.PIPE, text=True)
     wait_for_part(SIZE // 8)
-    os.utime(film)
+    with open(film, "r+b") as saved:
+        saved.write(b"another version")
     said = sending.communicate(timeout=90)[1]
     pairs.host("a").set("out", rate=0)
-    arrived(film)
-    lab.expect("exit of send", sending.returncode, 0)
+    lab.expect("exit of send", sending.returncode, 1)
     assert "changed while it was read" in said, said
+    lab.wait_for(lambda: not list(FOLDER.iterdir()), 15, "the part to be removed")
 
 
 @lab.check("the sender is killed, and goes on where it was")

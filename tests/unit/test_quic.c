@@ -127,7 +127,7 @@ static void both(void)
 {
 	for (unsigned i = 0; i < 2; i++) {
 		const struct quic_output output = {
-			&sides[i], on_wire, opened, ended, data, room, closed, datagram};
+			&sides[i], on_wire, opened, ended, data, room, closed, datagram, NULL};
 		assert_int_equal(
 			quic_begin(&ends[i].connection, &ends[i].config, &output, world_now), 0);
 	}
