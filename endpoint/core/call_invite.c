@@ -63,12 +63,32 @@ void core_invite_repeat(struct endpoint *e, struct call *call)
 	call->request.due = call->setup->wipe_at;
 }
 
+// Tells whether the caller takes its call back (core_open_give_up).
+static bool is_taken_back(
+	const struct endpoint *e, const struct call *call, const struct native_invite *m)
+{
+	uint8_t binding[CORE_BINDING_SIZE + 1] = {0}, offer[NATIVE_SEALED_MAX];
+	struct endpoint_peer caller;
+
+	if (m->sealed_size < SEAL_OFFER_OVERHEAD ||
+		memcmp(m->sealed, call->setup->handshake.remote_ephemeral, SEAL_EPHEMERAL_SIZE) ==
+			0)
+		return false;
+	core_call_binding(binding, call->open_id, call->setup->address);
+	const int result = seal_offer_open(NULL, &e->identity, binding, sizeof(binding), m->sealed,
+		m->sealed_size, &caller, offer);
+	sodium_memzero(offer, sizeof(offer));
+	return result == 0 && memcmp(&caller, &call->peer, sizeof(caller)) == 0;
+}
+
 static void invited_again(struct endpoint *e, struct call *call, const struct native_invite *m)
 {
 	if (call->setup == NULL || call->state == CALL_CANCELLED || call->state == CALL_CLOSING)
 		return;
 	memcpy(call->setup->ticket, m->ticket, sizeof(call->setup->ticket));
-	if (call->state == CALL_INVITED) {
+	if (call->state == CALL_INVITED && is_taken_back(e, call, m)) {
+		core_call_end(e, call, ENDPOINT_END_CANCELLED, 0, 0);
+	} else if (call->state == CALL_INVITED) {
 		call->give_up_at = e->now.monotonic_ms + SILENCE_MS;
 	} else if (call->state == CALL_DECLINING) {
 		core_request_begin(e, &call->request);

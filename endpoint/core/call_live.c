@@ -322,7 +322,9 @@ int endpoint_close(struct endpoint *endpoint, uint64_t id, struct endpoint_time 
 		;
 	else if (call->state == CALL_OPEN)
 		core_live_close(endpoint, call);
-	else if (call->state == CALL_OPENING || call->state == CALL_ACCEPTING)
+	else if (call->state == CALL_OPENING)
+		core_open_give_up(endpoint, call);
+	else if (call->state == CALL_ACCEPTING)
 		core_call_cancel(endpoint, call);
 	else if (call->state == CALL_INVITED)
 		endpoint_decline(endpoint, id, now);

@@ -106,6 +106,25 @@ void core_open_start(struct endpoint *e, struct call *call)
 	send_open(e, call);
 }
 
+// One more OPEN has the same length and another binding. An older callee takes it for a repetition.
+// If it gets lost, the callee notices that the repetitions have stopped.
+void core_open_give_up(struct endpoint *e, struct call *call)
+{
+	uint8_t binding[CORE_BINDING_SIZE + 1] = {0}, ephemeral[SEAL_EPHEMERAL_SIZE];
+	struct call_setup *s = call->setup;
+	const struct lease *lease = core_lease_of_address(e, s->address);
+
+	if (call->state == CALL_OPENING && lease != NULL && lease->held) {
+		core_call_binding(binding, call->open_id, s->peer_address);
+		core_random(e, ephemeral, sizeof(ephemeral));
+		if (seal_offer(NULL, &e->identity, &call->peer, binding, sizeof(binding), ephemeral,
+			    s->offer, s->offer_size, s->sealed) == 0)
+			send_open(e, call);
+		sodium_memzero(ephemeral, sizeof(ephemeral));
+	}
+	core_call_cancel(e, call);
+}
+
 // relay_key: NULL: the peer is registered at our relay.
 static int open_call(struct endpoint *endpoint, const struct endpoint_peer *peer,
 	const uint8_t *relay_key, const void *offer, size_t size, uint64_t *id,
@@ -167,7 +186,7 @@ void core_open_tick(struct endpoint *e, struct call *call)
 		return;
 	if (core_due(e, call->give_up_at)) {
 		uint64_t id = call->id;
-		core_call_cancel(e, call);
+		core_open_give_up(e, call);
 		core_event(e, &(struct endpoint_event){
 				      .type = ENDPOINT_ENDED,
 				      .call = id,

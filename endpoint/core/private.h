@@ -277,7 +277,7 @@ struct call *core_call_of_open_id(
 void core_call_die(struct call *call);
 // Forgotten by the user while a request is on its way; a late OPENED is closed.
 void core_call_cancel(struct endpoint *e, struct call *call);
-// What an offer is bound to.
+// What an offer is bound to. With a zero byte more, the same offer takes the call back.
 void core_call_binding(uint8_t binding[static CORE_BINDING_SIZE], const uint8_t open_id[static 16],
 	const uint8_t callee[static 32]);
 // A new ephemeral key for the relay and our path key from it. -EBADMSG: the relay's key is none.
@@ -297,6 +297,8 @@ bool core_call_refused(struct endpoint *e, const struct native_refused *m);
 // call_open.c
 void core_open_tick(struct endpoint *e, struct call *call);
 void core_open_start(struct endpoint *e, struct call *call);
+// Gives a call up that is not open yet, and tells the callee.
+void core_open_give_up(struct endpoint *e, struct call *call);
 // Our relay does not pass calls on to that one: those that it was to pass on end.
 void core_open_not_passed(
 	struct endpoint *e, const uint8_t relay_key[static NATIVE_KEY_SIZE], uint8_t reason);

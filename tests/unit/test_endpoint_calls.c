@@ -227,12 +227,27 @@ static void rings_long_and_is_cancelled(void **state)
 	assert_int_equal(world_count(bob, ENDPOINT_INVITE), 1);
 	assert_int_equal(world_count(bob, ENDPOINT_ENDED), 0);
 	assert_int_equal(endpoint_close(alice->endpoint, id, world_time(alice)), 0);
-	struct world_event *event = world_wait(&w, bob, 0, ENDPOINT_ENDED, 16000);
+	struct world_event *event = world_wait(&w, bob, 0, ENDPOINT_ENDED, 200);
 	assert_non_null(event);
 	assert_int_equal(event->event.ended.why, ENDPOINT_END_CANCELLED);
 	world_run(&w, 40000);
 	assert_int_equal(usage_calls(alice), 0);
 	assert_int_equal(world_count(alice, ENDPOINT_ENDED), 0);
+	assert_int_equal(world_count(bob, ENDPOINT_INVITE), 1);
+}
+
+static void cancellation_is_lost(void **state)
+{
+	(void)state;
+	uint64_t id = call(alice, bob);
+	assert_non_null(world_wait(&w, bob, 0, ENDPOINT_INVITE, 1000));
+	w.loss = 100;
+	assert_int_equal(endpoint_close(alice->endpoint, id, world_time(alice)), 0);
+	w.loss = 0;
+	assert_null(world_wait(&w, bob, 0, ENDPOINT_ENDED, 10000));
+	struct world_event *event = world_wait(&w, bob, 0, ENDPOINT_ENDED, 6000);
+	assert_non_null(event);
+	assert_int_equal(event->event.ended.why, ENDPOINT_END_CANCELLED);
 }
 
 static void nobody_answers(void **state)
@@ -642,6 +657,7 @@ int main(void)
 		TEST(either_side_closes),
 		TEST(declined),
 		TEST(rings_long_and_is_cancelled),
+		TEST(cancellation_is_lost),
 		TEST(nobody_answers),
 		TEST(accepted_too_late),
 		TEST(no_such_peer),
