@@ -84,7 +84,12 @@ static enum phone_end reason(const struct talk *talk)
 				return PHONE_END_CANCELLED;
 			return talk->state == TALK_RINGING ? PHONE_END_DECLINED : PHONE_END_REFUSED;
 		case ENDPOINT_END_BY_PEER: // it had taken the call
-			return talk->caller ? PHONE_END_DECLINED : PHONE_END_CANCELLED;
+			if (!talk->caller)
+				return PHONE_END_CANCELLED;
+			// An older phone leaves without a word when it has rung for a minute.
+			return inside_due(talk->phone, talk->info.called_ms + PHONE_RING_MS)
+				       ? PHONE_END_NO_ANSWER
+				       : PHONE_END_DECLINED;
 		case ENDPOINT_END_CANCELLED:
 			return PHONE_END_CANCELLED;
 		case ENDPOINT_END_TAKEN:

@@ -59,6 +59,7 @@ int phone_create(
 	sodium_memzero(phone->config.identity_seed, sizeof(phone->config.identity_seed));
 	if (config->relay_after_ms == UINT32_MAX)
 		phone->config.relay_after_ms = 800;
+	phone->rings_for_caller = config->ring_timeout_ms == 0;
 	if (config->ring_timeout_ms == 0)
 		phone->config.ring_timeout_ms = PHONE_RING_MS;
 	if (config->second_mapping_ms == 0)

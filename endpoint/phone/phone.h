@@ -92,7 +92,8 @@ struct phone_config {
 	// Without a direct path the relay carries the call so long after the answer; UINT32_MAX:
 	// 800. 0: at once.
 	uint32_t relay_after_ms;
-	uint32_t ring_timeout_ms;   // 0: 60000
+	// How long a call rings. 0: ours 60000, and one that comes in as long as its caller waits.
+	uint32_t ring_timeout_ms;
 	uint32_t second_mapping_ms; // after which a second socket is opened; 0: 90000
 	bool relay_only; // no direct paths: the peer does not learn our address; relay_after_ms is
 			 // 0
@@ -166,6 +167,7 @@ enum phone_end {
 	PHONE_END_TAKEN,       // answered at another of our devices
 	PHONE_END_RELAY,       // the relays refuse: inner of the last PHONE_TROUBLE
 	PHONE_END_BROKEN,      // the peer breaks the protocol
+	PHONE_END_BUSY,        // the other side is in another call
 };
 
 // Why frames go another way.

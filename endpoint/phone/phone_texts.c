@@ -18,9 +18,10 @@ const char *phone_end_text(enum phone_end why)
 		[PHONE_END_TAKEN] = "answered at another device",
 		[PHONE_END_RELAY] = "the relay does not take us",
 		[PHONE_END_BROKEN] = "the other side breaks the protocol",
+		[PHONE_END_BUSY] = "the contact is busy with another call",
 	};
 
-	return why >= PHONE_END_BY_PEER && why <= PHONE_END_BROKEN ? texts[why] : "ended";
+	return why >= PHONE_END_BY_PEER && why <= PHONE_END_BUSY ? texts[why] : "ended";
 }
 
 const char *phone_step_text(enum phone_step step)

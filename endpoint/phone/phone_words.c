@@ -4,6 +4,8 @@
 //
 //     ANSWER      nothing     the callee's user has answered
 //     HANGUP      nothing     it is over; before the answer: declined, or given up
+//                 why, 1      the same for a reason: 1 busy, 2 nobody has answered
+//     WAITING     nothing     the caller still waits, so it rings on for a minute
 //     CANDIDATES  a list      all candidates of a newer generation (endpoint/agent)
 //     LOSS        percent, 1  how much of the other's voice is missing
 //     PUNCH...    as endpoint/punch says: four types
@@ -32,6 +34,15 @@ void words_say(struct talk *talk, enum word word, const void *body, size_t size)
 		word == WORD_HANGUP ? GIVE_UP_HANGUP_MS : GIVE_UP_MS, phone->now.monotonic_ms);
 }
 
+static enum phone_end end_of(const uint8_t *body, size_t size)
+{
+	const uint8_t why = size > 0 ? body[0] : FAREWELL_DECLINED;
+
+	return why == FAREWELL_BUSY        ? PHONE_END_BUSY
+	       : why == FAREWELL_NO_ANSWER ? PHONE_END_NO_ANSWER
+					   : PHONE_END_DECLINED;
+}
+
 void words_hear(struct talk *talk, uint8_t word, const uint8_t *body, size_t size)
 {
 	switch (word) {
@@ -43,9 +54,13 @@ void words_hear(struct talk *talk, uint8_t word, const uint8_t *body, size_t siz
 		if (talk->state == TALK_TALKING)
 			talk_end(talk, PHONE_END_BY_PEER);
 		else if (talk->state == TALK_RINGING)
-			talk_end(talk, PHONE_END_DECLINED);
+			talk_end(talk, end_of(body, size));
 		else if (talk->state == TALK_INCOMING)
 			talk_end(talk, PHONE_END_CANCELLED);
+		break;
+	case WORD_WAITING:
+		if (talk->state == TALK_INCOMING && talk->phone->rings_for_caller)
+			talk->give_up_at = talk->phone->now.monotonic_ms + PHONE_RING_MS;
 		break;
 	case WORD_CANDIDATES:
 		direct_candidates(talk, body, size);

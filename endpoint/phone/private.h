@@ -59,6 +59,7 @@ enum {
 	PHONE_CALL_ID_SIZE = FRAGMENT_ID_SIZE,
 	PHONE_DIRECT = 2, // first number of a direct path
 	PHONE_RING_MS = 60 * 1000,
+	PHONE_WAITING_MS = 15 * 1000, // between two words WAITING
 	PHONE_SECOND_MAPPING_MS = 90 * 1000,
 	PHONE_LINGER_MS = 1000, // for the peer to confirm that it was told
 	PHONE_LOST_MS = 30 * 1000,
@@ -279,6 +280,8 @@ struct talk {
 	unsigned leg_count; // caller: relays of the contact
 	struct setup *setup;
 	uint64_t give_up_at; // this state lasts no longer
+	uint64_t waiting_at; // caller: when the callee is told that we still wait
+	uint8_t farewell;    // enum farewell, for the word HANGUP
 	uint64_t itself_at;  // caller: when the callee's relays are asked as well
 	struct phone_call_info info;
 
@@ -326,6 +329,8 @@ struct phone {
 	bool has_streams;
 	struct blinding_secret signing;     // for these alone
 	bool takes_no_voice, takes_streams; // of others
+	bool takes_crossing;                // ringing.h
+	bool rings_for_caller;              // the user has set no ring_timeout_ms
 	struct phone_output output;
 	struct endpoint_time now;
 	uint64_t now_ns;                          // the same, more exactly if there is a clock
@@ -386,6 +391,8 @@ struct talk *talk_of_leg(
 	struct phone *phone, const struct known_relay *relay, uint64_t call, unsigned *number);
 // Whether a call needs the relay.
 bool talks_use(const struct phone *phone, const struct known_relay *relay);
+// Whether a call of ours to that peer is not answered yet.
+bool talks_call(const struct phone *phone, const struct endpoint_peer *peer);
 bool talks_none(const struct phone *phone);
 unsigned talks_incoming(const struct phone *phone);
 void talks_tick(struct phone *phone);
@@ -609,7 +616,11 @@ enum word {
 	WORD_ABLE = 32,
 	WORD_PROPOSE,
 	WORD_CONSENT,
+	WORD_WAITING,
 };
+
+// Why a call that rings is not answered.
+enum farewell { FAREWELL_DECLINED, FAREWELL_BUSY, FAREWELL_NO_ANSWER };
 
 void words_say(struct talk *talk, enum word word, const void *body, size_t size);
 void words_hear(struct talk *talk, uint8_t word, const uint8_t *body, size_t size);

@@ -109,7 +109,8 @@ static void dispatch(struct known_relay *relay, const struct endpoint_event *eve
 	case ENDPOINT_INVITE:
 		if (event->size == 0 || !wanted(phone, event->data[0]))
 			tell(relay, PHONE_OTHER, event);
-		else if (relay->home) // elsewhere we only call
+		else if (relay->home ||
+			 (phone->takes_crossing && talks_call(phone, event->invite.caller)))
 			setup_invite(relay, event);
 		return;
 	default:

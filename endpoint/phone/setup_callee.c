@@ -284,7 +284,8 @@ void setup_offered(struct known_relay *relay, const struct fragment_slot *whole)
 
 	if (known_offer(phone, whole))
 		return;
-	if (!relay->home || whole->size > HANDSHAKE_OFFER_MAX || !affordable(phone, whole->id)) {
+	if ((!relay->home && !phone->takes_crossing) || whole->size > HANDSHAKE_OFFER_MAX ||
+		!affordable(phone, whole->id)) {
 		inside_count(phone, PHONE_COUNTER_ignored_handshake);
 		return;
 	}

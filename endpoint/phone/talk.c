@@ -3,6 +3,7 @@
 // until the peer has confirmed that it knows.
 #include "endpoint/phone/private.h"
 #include "endpoint/phone/phone_streams.h"
+#include "endpoint/phone/ringing.h"
 #include "endpoint/quic/streams.h"
 
 #include <sodium.h>
@@ -38,6 +39,7 @@ struct talk *talk_make(struct phone *phone, bool caller, int *error)
 	talk->setup->due = ENDPOINT_NEVER;
 	talk->rekey_at = talk->second_base_at = talk->search_at = ENDPOINT_NEVER;
 	talk->itself_at = ENDPOINT_NEVER;
+	talk->waiting_at = caller ? phone->now.monotonic_ms + PHONE_WAITING_MS : ENDPOINT_NEVER;
 	talk->second_base = -1;
 	talk->info.called_ms = phone->now.monotonic_ms;
 	talk->give_up_at =
@@ -102,6 +104,17 @@ bool talks_use(const struct phone *phone, const struct known_relay *relay)
 	return false;
 }
 
+bool talks_call(const struct phone *phone, const struct endpoint_peer *peer)
+{
+	for (unsigned i = 0; i < PHONE_CALLS_MAX; i++) {
+		const struct talk *talk = phone->talks[i];
+		if (talk != NULL && (talk->state == TALK_CALLING || talk->state == TALK_RINGING) &&
+			memcmp(&talk->peer, peer, sizeof(*peer)) == 0)
+			return true;
+	}
+	return false;
+}
+
 bool talks_none(const struct phone *phone)
 {
 	for (unsigned i = 0; i < PHONE_CALLS_MAX; i++)
@@ -144,7 +157,7 @@ void talk_finish(struct talk *talk, bool tell_peer)
 		return;
 	}
 	if (tell_peer)
-		words_say(talk, WORD_HANGUP, NULL, 0);
+		words_say(talk, WORD_HANGUP, &talk->farewell, talk->farewell != FAREWELL_DECLINED);
 }
 
 void talks_finish(struct phone *phone)
@@ -165,8 +178,9 @@ void talk_end(struct talk *talk, enum phone_end why)
 	uint64_t id = talk->id;
 	bool known = (talk->caller || talk->rang) && talk->state != TALK_ENDING &&
 		     talk->state != TALK_OVER;
-	bool tell_peer =
-		why != PHONE_END_BY_PEER && why != PHONE_END_CANCELLED && why != PHONE_END_DECLINED;
+	bool tell_peer = talk->farewell != FAREWELL_DECLINED ||
+			 (why != PHONE_END_BY_PEER && why != PHONE_END_CANCELLED &&
+				 why != PHONE_END_DECLINED && why != PHONE_END_BUSY);
 
 	talk_finish(talk, tell_peer);
 	if (known)
@@ -204,6 +218,8 @@ void talks_reap(struct phone *phone, bool all)
 static void expired(struct talk *talk)
 {
 	talk->give_up_at = ENDPOINT_NEVER;
+	if (talk->state == TALK_INCOMING)
+		talk->farewell = FAREWELL_NO_ANSWER;
 	if (talk->state == TALK_CALLING)
 		talk_end(talk, PHONE_END_UNREACHABLE);
 	else if (talk->state == TALK_RINGING)
@@ -214,12 +230,24 @@ static void expired(struct talk *talk)
 		over(talk);
 }
 
+static void tell_waiting(struct talk *talk)
+{
+	const bool waits = talk->state == TALK_CALLING || talk->state == TALK_RINGING;
+
+	talk->waiting_at =
+		waits ? talk->phone->now.monotonic_ms + PHONE_WAITING_MS : ENDPOINT_NEVER;
+	if (waits)
+		words_say(talk, WORD_WAITING, NULL, 0);
+}
+
 static void tick(struct talk *talk)
 {
 	struct phone *phone = talk->phone;
 
 	setup_tick(talk);
 	ways_tick(talk);
+	if (inside_due(phone, talk->waiting_at))
+		tell_waiting(talk);
 	for (unsigned i = 0; i < PHONE_LEGS; i++)
 		leg_tick(talk, i);
 	direct_tick(talk);
@@ -264,6 +292,7 @@ uint64_t talks_deadline(const struct phone *phone)
 		at = inside_earlier(at, talk->second_base_at);
 		at = inside_earlier(at, talk->search_at);
 		at = inside_earlier(at, talk->itself_at);
+		at = inside_earlier(at, talk->waiting_at);
 		if (talk->agent != NULL)
 			at = inside_earlier(at, agent_deadline(talk->agent));
 		at = inside_earlier(at, search_deadline(talk));
@@ -376,6 +405,20 @@ int phone_hangup(struct phone *phone, uint64_t call, struct endpoint_time now)
 		talk_finish(talk, true);
 	inside_leave(phone);
 	return talk == NULL ? -ENOENT : 0;
+}
+
+int phone_busy(struct phone *phone, uint64_t call, struct endpoint_time now)
+{
+	struct talk *talk = talk_find(phone, call);
+
+	if (talk != NULL && talk->state == TALK_INCOMING)
+		talk->farewell = FAREWELL_BUSY;
+	return phone_hangup(phone, call, now);
+}
+
+void phone_take_crossing(struct phone *phone)
+{
+	phone->takes_crossing = true;
 }
 
 int phone_call_info(const struct phone *phone, uint64_t call, struct phone_call_info *out)

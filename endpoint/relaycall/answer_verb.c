@@ -1,12 +1,16 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // relaycall answer: is reachable for calls, one at a time, until it is told to stop. Between calls
 // it shows letters, if no `listen` runs.
+#include "endpoint/phone/ringing.h"
 #include "endpoint/relaycall/call_words.h"
 #include "endpoint/relaycall/calling.h"
 #include "endpoint/relaycall/conversation.h"
+#include "endpoint/relaycall/crossing.h"
 #include "endpoint/relaycall/mail_watch.h"
+#include "endpoint/relaycall/presence.h"
 #include "endpoint/relaycall/question.h"
 #include "endpoint/relaycall/refusal.h"
+#include "endpoint/relaycall/ringer.h"
 #include "endpoint/relaycall/session.h"
 #include "endpoint/relaycall/way_words.h"
 
@@ -17,18 +21,25 @@
 #include <string.h>
 #include <unistd.h>
 
+struct caller {
+	uint8_t identity_key[ENDPOINT_KEY_SIZE];
+	struct endpoint_peer peer;
+	bool known, noted;
+	struct crossing crossing;
+};
+
 struct answering {
 	struct calling calling;
 	struct call_view view;
 	struct conversation conversation;
 	struct questions questions;
 	struct mail_watch letters;
+	struct ringer ringer;
+	uv_timer_t look;           // at a call that rings or is held
 	uint64_t ringing, talking; // calls; 0: none
-	struct {
-		uint8_t identity_key[ENDPOINT_KEY_SIZE];
-		struct endpoint_peer peer;
-		bool noted;
-	} caller;
+	struct caller caller;
+	uint64_t held; // a call that crossing.h has not decided yet; 0: none
+	struct caller held_caller;
 	unsigned answered; // calls so far
 	bool registered[PHONE_CORES_MAX];
 	char seen_as[PHONE_CORES_MAX][64];
@@ -37,18 +48,32 @@ struct answering {
 
 // ---- a call ----
 
-static void over_with(struct answering *a, struct call_end end)
+static void stop_ringing(struct answering *a)
+{
+	ringer_stop(&a->ringer);
+	questions_forget(&a->questions, a->ringing);
+}
+
+static void close_call(struct answering *a, struct call_end end)
 {
 	bool talked = a->talking != 0;
 
+	stop_ringing(a);
 	a->ringing = a->talking = 0;
 	a->conversation.record.relay_by = way_words_name(phone_driver_way(a->calling.driver));
 	conversation_end(&a->conversation, end.word, end.text);
 	if (!talked)
 		call_view_line(&a->view, "%s: %s", a->conversation.record.name, end.text);
-	else if (a->calling.options->once)
-		calling_finish(&a->calling, conversation_code(&a->conversation, end.code));
 	mail_watch_pause(&a->letters, false);
+}
+
+static void over_with(struct answering *a, struct call_end end)
+{
+	const bool talked = a->talking != 0;
+
+	close_call(a, end);
+	if (talked && a->calling.options->once)
+		calling_finish(&a->calling, conversation_code(&a->conversation, end.code));
 }
 
 static void hang_up(struct answering *a)
@@ -72,6 +97,7 @@ static void take(struct answering *a)
 {
 	uint64_t call = a->ringing;
 
+	stop_ringing(a);
 	if (!conversation_open(&a->conversation, a->answered + 1)) {
 		hang_up(a);
 		return;
@@ -96,46 +122,119 @@ static void on_answer(void *context, uint64_t call, bool yes)
 		hang_up(a);
 }
 
-static void incoming(struct answering *a, const struct phone_event *event)
+// ---- a call comes in ----
+
+static void turn_away(struct answering *a, uint64_t call, const struct caller *caller)
+{
+	char name[CALLING_NAME_SIZE];
+
+	calling_name(&a->calling, caller->identity_key, name);
+	phone_busy(a->calling.phone, call, phone_driver_now());
+	call_view_event(
+		&a->view, "busy", NULL, a->view.json ? json_pack("{s:s}", "name", name) : NULL);
+	call_view_line(&a->view, "%s has called meanwhile and was told that you are busy", name);
+}
+
+// Lets the held call ring. wanted: the user is calling its caller.
+static void ring(struct answering *a, bool wanted)
 {
 	char name[CALLING_NAME_SIZE], text[QUESTION_SIZE], print[ENDPOINT_CONTACT_FINGERPRINT_SIZE];
-	const uint8_t *key = event->incoming.identity_key;
-	bool known = event->incoming.trust == PHONE_KNOWN;
+	const uint8_t *key = a->caller.identity_key;
 
-	calling_name(&a->calling, key, name);
-	if (a->ringing != 0 || a->talking != 0) {
-		phone_hangup(a->calling.phone, event->call, phone_driver_now());
-		call_view_event(&a->view, "busy", NULL,
-			a->view.json ? json_pack("{s:s}", "name", name) : NULL);
-		call_view_line(&a->view, "%s has called meanwhile and was declined", name);
-		return;
-	}
-	a->ringing = event->call;
+	a->ringing = a->held;
+	a->caller = a->held_caller;
+	a->held = 0;
 	mail_watch_pause(&a->letters, true);
-	memcpy(a->caller.identity_key, key, ENDPOINT_KEY_SIZE);
-	a->caller.peer = *event->incoming.peer;
-	a->caller.noted = false;
-	conversation_record(&a->conversation, true, key, name, known);
+	calling_name(&a->calling, key, name);
+	conversation_record(&a->conversation, true, key, name, a->caller.known);
 	a->conversation.record.ringing_ms = a->conversation.record.start_ms;
-	call_view_event(&a->view, "incoming", &a->conversation.record,
-		a->view.json ? json_pack("{s:b}", "known", known) : NULL);
-	if (known)
+	if (a->caller.known)
 		snprintf(text, sizeof(text), "%s calls.", name);
 	else
 		snprintf(text, sizeof(text), "Somebody calls who is none of your contacts (%s).",
 			endpoint_contact_fingerprint(key, print));
-	if (a->calling.options->automatic) {
+	wanted = wanted || a->calling.options->automatic;
+	// The question goes first, because a program may answer as soon as it has the event.
+	const bool asked = !wanted && questions_ask(&a->questions, a->ringing, text);
+	call_view_event(&a->view, "incoming", &a->conversation.record,
+		a->view.json ? json_pack("{s:b}", "known", a->caller.known) : NULL);
+	if (wanted) {
 		call_view_line(&a->view, "%s", text);
 		take(a);
-	} else if (!questions_ask(&a->questions, event->call, text)) {
+	} else if (asked) {
+		ringer_start(&a->ringer);
+	} else {
 		hang_up(a);
 	}
 }
 
-static void ended(struct answering *a, const struct phone_event *event)
+static bool is_same_caller(const struct answering *a, const struct caller *caller)
 {
-	questions_forget(&a->questions, event->call);
-	over_with(a, call_words_end(event->ended.why));
+	return memcmp(a->caller.identity_key, caller->identity_key, ENDPOINT_KEY_SIZE) == 0;
+}
+
+static enum crossing_verdict judge(const struct answering *a, struct caller *caller)
+{
+	const char *identity = a->calling.options->identity;
+	const uint8_t *key = caller->identity_key;
+	// In this order: a call shows the second before it hides the first.
+	const bool calls = presence_seen(identity, presence_with(PRESENCE_CALLS, key));
+	const bool hears = presence_seen(identity, presence_with(PRESENCE_HEARS, key)) ||
+			   (is_same_caller(a, caller) && conversation_hears(&a->conversation));
+
+	return crossing_judge(&caller->crossing, a->calling.identity_key, key, calls, hears,
+		phone_driver_now().monotonic_ms);
+}
+
+static void decide_held(struct answering *a)
+{
+	const uint64_t current = a->talking != 0 ? a->talking : a->ringing;
+	const enum crossing_verdict verdict = current != 0 && !is_same_caller(a, &a->held_caller)
+						      ? CROSSING_BUSY
+						      : judge(a, &a->held_caller);
+
+	if (verdict == CROSSING_WAIT)
+		return;
+	if (verdict == CROSSING_BUSY) {
+		turn_away(a, a->held, &a->held_caller);
+		a->held = 0;
+		return;
+	}
+	if (current != 0) {
+		phone_hangup(a->calling.phone, current, phone_driver_now());
+		close_call(
+			a, (struct call_end){"replaced", "the contact calls anew", RELAYCALL_PEER});
+	}
+	ring(a, verdict == CROSSING_ANSWER);
+}
+
+// The user may call the caller instead of answering the question.
+static void on_look(uv_timer_t *timer)
+{
+	struct answering *a = timer->data;
+
+	if (a->calling.ending || (a->held == 0 && a->ringing == 0))
+		uv_timer_stop(timer);
+	else if (a->held != 0)
+		decide_held(a);
+	else if (judge(a, &a->caller) == CROSSING_ANSWER)
+		take(a);
+}
+
+static void incoming(struct answering *a, const struct phone_event *event)
+{
+	struct caller caller = {
+		.peer = *event->incoming.peer, .known = event->incoming.trust == PHONE_KNOWN};
+
+	memcpy(caller.identity_key, event->incoming.identity_key, ENDPOINT_KEY_SIZE);
+	if (a->held != 0) {
+		turn_away(a, event->call, &caller);
+		return;
+	}
+	a->held = event->call;
+	a->held_caller = caller;
+	uv_timer_start(&a->look, on_look, CROSSING_LOOK_MS, CROSSING_LOOK_MS);
+	decide_held(a);
 }
 
 // A first message may be an old one that somebody has kept; what comes in the session cannot.
@@ -262,7 +361,9 @@ static void on_event(struct calling *calling, const struct phone_event *event)
 		break;
 	case PHONE_ENDED:
 		if (ours)
-			ended(a, event);
+			over_with(a, call_words_end(event->ended.why));
+		else if (event->call == a->held)
+			a->held = 0;
 		break;
 	case PHONE_OTHER:
 		if (event->relay.inner->type == ENDPOINT_MAIL)
@@ -295,6 +396,8 @@ static void on_ended(struct calling *calling)
 	struct answering *a = calling->context;
 
 	questions_end(&a->questions);
+	ringer_end(&a->ringer);
+	uv_close((uv_handle_t *)&a->look, NULL);
 	mail_watch_end(&a->letters);
 	conversation_close(&a->conversation);
 }
@@ -330,6 +433,9 @@ static int run(struct answering *a, const struct relaycall_options *options)
 	call_view_begin(&a->view, options);
 	conversation_begin(
 		&a->conversation, options, &a->calling.loop, a->calling.phone, &a->view, over, a);
+	ringer_begin(&a->ringer, &a->calling.loop, options);
+	uv_timer_init(&a->calling.loop, &a->look);
+	a->look.data = a;
 	if (!options->automatic)
 		questions_begin(&a->questions, &a->calling.loop, on_answer, a);
 	begin_letters(a);

@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // relaycall call: calls a contact and talks until one of both hangs up.
 #include "endpoint/phone/hiding.h"
+#include "endpoint/phone/ringing.h"
 #include "endpoint/relaycall/call_words.h"
 #include "endpoint/relaycall/calling.h"
 #include "endpoint/relaycall/conversation.h"
+#include "endpoint/relaycall/crossing.h"
 #include "endpoint/relaycall/hiding_words.h"
+#include "endpoint/relaycall/presence.h"
 #include "endpoint/relaycall/question.h"
 #include "endpoint/relaycall/refusal.h"
 #include "endpoint/relaycall/way_words.h"
@@ -27,15 +30,31 @@ struct outgoing {
 	unsigned silent;            // a bit for each relay of the contact that does not answer us
 	struct questions questions; // --cover: whether to call
 	unsigned calls;
+
+	// While nobody has answered (crossing.h).
+	uv_timer_t look;
+	int shown;       // to `answer`, that we call; -1: not
+	uint64_t theirs; // the contact's call to us, which rings here; 0: none
+	struct crossing crossing;
 };
 
 static void ask(struct outgoing *o);
+
+static void stop_waiting(struct outgoing *o)
+{
+	uv_timer_stop(&o->look);
+	presence_hide(&o->shown);
+	if (o->theirs != 0)
+		phone_busy(o->calling.phone, o->theirs, phone_driver_now());
+	o->theirs = 0;
+}
 
 static void finish(struct outgoing *o, struct call_end end)
 {
 	bool answered = o->conversation.record.answered_ms != 0;
 
 	o->call = 0;
+	stop_waiting(o);
 	o->conversation.record.relay_by = way_words_name(phone_driver_way(o->calling.driver));
 	conversation_end(&o->conversation, end.word, end.text);
 	if (!answered && end.code != RELAYCALL_INTERRUPTED)
@@ -58,6 +77,68 @@ static void hang_up(struct outgoing *o)
 static void over(void *context)
 {
 	hang_up(context);
+}
+
+// ---- the contact calls us, too ----
+
+static const struct call_end crossed = {"crossed",
+	"you have called each other: the call runs in your other relaycall", RELAYCALL_OK};
+
+static bool talks_elsewhere(const struct outgoing *o)
+{
+	return o->shown >= 0 && presence_seen(o->calling.options->identity,
+					presence_with(PRESENCE_HEARS, o->card.identity_key));
+}
+
+// Goes on with the contact's call in the place of ours.
+static void take_theirs(struct outgoing *o)
+{
+	phone_hangup(o->calling.phone, o->call, phone_driver_now());
+	o->call = o->theirs;
+	o->theirs = 0;
+	if (phone_answer(o->calling.phone, o->call, phone_driver_now()) != 0)
+		finish(o, call_words_end(PHONE_END_CANCELLED));
+}
+
+static void on_look(uv_timer_t *timer)
+{
+	struct outgoing *o = timer->data;
+	const enum crossing_verdict verdict =
+		crossing_judge(&o->crossing, o->calling.identity_key, o->card.identity_key,
+			o->theirs != 0, talks_elsewhere(o), phone_driver_now().monotonic_ms);
+
+	if (o->calling.ending)
+		return;
+	if (verdict == CROSSING_ANSWER) {
+		take_theirs(o);
+	} else if (verdict == CROSSING_BUSY) {
+		phone_hangup(o->calling.phone, o->call, phone_driver_now());
+		finish(o, crossed);
+	}
+}
+
+// A hidden call takes no part: answering the contact's call would tell where we are.
+static void begin_waiting(struct outgoing *o)
+{
+	if (o->calling.options->hidden ||
+		memcmp(o->calling.identity_key, o->card.identity_key, ENDPOINT_KEY_SIZE) == 0)
+		return;
+	phone_take_crossing(o->calling.phone);
+	o->shown = presence_show(
+		o->calling.options->identity, presence_with(PRESENCE_CALLS, o->card.identity_key));
+	uv_timer_start(&o->look, on_look, CROSSING_LOOK_MS, CROSSING_LOOK_MS);
+}
+
+static void incoming(struct outgoing *o, const struct phone_event *event)
+{
+	if (o->theirs != 0 || !uv_is_active((uv_handle_t *)&o->look) ||
+		memcmp(event->incoming.identity_key, o->card.identity_key, ENDPOINT_KEY_SIZE) !=
+			0) {
+		phone_busy(o->calling.phone, event->call, phone_driver_now());
+		return;
+	}
+	o->theirs = event->call;
+	on_look(&o->look);
 }
 
 // ---- hooks ----
@@ -125,7 +206,12 @@ static void ended(struct outgoing *o, enum phone_end why)
 	struct call_end end = call_words_end(why);
 	char way[WAY_WORDS_SIZE], text[WAY_WORDS_SIZE + 40];
 
-	if (why == PHONE_END_UNREACHABLE && !relay_answers(o)) {
+	if (why == PHONE_END_BUSY && talks_elsewhere(o)) {
+		end = crossed;
+	} else if (why == PHONE_END_UNREACHABLE && o->theirs != 0) {
+		take_theirs(o);
+		return;
+	} else if (why == PHONE_END_UNREACHABLE && !relay_answers(o)) {
 		way_words_trouble(phone_driver_way(o->calling.driver), way);
 		snprintf(text, sizeof(text), "no relay of the contact answers%s",
 			way[0] != 0 ? way : ": does UDP get there and back?");
@@ -141,6 +227,10 @@ static void on_event(struct calling *calling, const struct phone_event *event)
 
 	if (event->type == PHONE_TROUBLE)
 		trouble(o, event);
+	else if (event->type == PHONE_INCOMING)
+		incoming(o, event);
+	else if (event->type == PHONE_ENDED && event->call == o->theirs)
+		o->theirs = 0;
 	if (o->call == 0 || event->call != o->call)
 		return;
 	switch (event->type) {
@@ -151,6 +241,7 @@ static void on_event(struct calling *calling, const struct phone_event *event)
 		break;
 	case PHONE_ANSWERED:
 		conversation_start(c, o->call);
+		stop_waiting(o);
 		call_view_event(&o->view, "answered", &c->record, NULL);
 		call_view_line(&o->view, "answered; Ctrl-C hangs up");
 		break;
@@ -199,6 +290,7 @@ static void on_ended(struct calling *calling)
 	struct outgoing *o = calling->context;
 	conversation_close(&o->conversation);
 	questions_end(&o->questions);
+	uv_close((uv_handle_t *)&o->look, NULL);
 }
 
 // ---- the beginning ----
@@ -244,6 +336,7 @@ static int dial(struct outgoing *o)
 	int result = phone_call(o->calling.phone, &o->contact, &o->call, phone_driver_now());
 	if (result != 0)
 		return relaycall_fail(RELAYCALL_FAILED, "cannot call: %s", strerror(-result));
+	begin_waiting(o);
 	call_view_event(&o->view, "calling", &c->record, NULL);
 	call_view_line(&o->view, "calling %s", o->name);
 	return RELAYCALL_OK;
@@ -334,6 +427,9 @@ static int run(struct outgoing *o, const struct relaycall_options *options)
 	int code = calling_begin(&o->calling, false);
 	if (code != RELAYCALL_OK)
 		return code;
+	uv_timer_init(&o->calling.loop, &o->look);
+	o->look.data = o;
+	o->shown = -1;
 	call_view_begin(&o->view, options);
 	conversation_begin(
 		&o->conversation, options, &o->calling.loop, o->calling.phone, &o->view, over, o);

@@ -109,10 +109,11 @@ struct call_end call_words_end(enum phone_end why)
 		[PHONE_END_TAKEN] = {"taken", RELAYCALL_PEER},
 		[PHONE_END_RELAY] = {"relay", RELAYCALL_UNREACHABLE},
 		[PHONE_END_BROKEN] = {"broken", RELAYCALL_PEER},
+		[PHONE_END_BUSY] = {"busy", RELAYCALL_PEER},
 	};
 	const char *text = phone_end_text(why);
 
-	if (why >= PHONE_END_BY_PEER && why <= PHONE_END_BROKEN)
+	if (why >= PHONE_END_BY_PEER && why <= PHONE_END_BUSY)
 		return (struct call_end){rows[why].word, text, rows[why].code};
 	return (struct call_end){"unknown", text, RELAYCALL_FAILED};
 }

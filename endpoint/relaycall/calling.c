@@ -263,12 +263,15 @@ int calling_begin(struct calling *calling, bool listening)
 		.trust = trust,
 		.trust_context = calling,
 	};
+	struct endpoint_contact card;
 	struct identity identity;
 	bool made;
 
 	int code = relaycall_identity(o, &identity, &made);
 	if (code != RELAYCALL_OK)
 		return code;
+	identity_contact(&identity, &card);
+	memcpy(calling->identity_key, card.identity_key, ENDPOINT_KEY_SIZE);
 	memcpy(config.namespace_id, identity.namespace_id, ENDPOINT_KEY_SIZE);
 	memcpy(config.identity_seed, identity.identity_seed, ENDPOINT_KEY_SIZE);
 	memcpy(config.delivery_seed, identity.delivery_seed, ENDPOINT_KEY_SIZE);

@@ -21,6 +21,7 @@ struct calling {
 	struct phone *phone;
 	struct phone_relay own; // --hidden: the relay where circuits begin
 	struct contacts contacts;
+	uint8_t identity_key[ENDPOINT_KEY_SIZE];                          // ours
 	bool sends_files;                                                 // phone_streams.h
 	size_t relay_count;                                               // our own
 	char relay_text[PHONE_RELAYS_MAX][ENDPOINT_CONTACT_NAME_MAX + 8]; // of these, for messages

@@ -11,7 +11,6 @@
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
-#include <unistd.h>
 
 enum {
 	SEND_AT_ONCE = CONVERSATION_HELD, // frames after a late timer; older ones are not said
@@ -32,7 +31,7 @@ void conversation_begin(struct conversation *conversation, const struct relaycal
 	void *context)
 {
 	memset(conversation, 0, sizeof(*conversation));
-	conversation->shown = -1;
+	conversation->shown = conversation->shown_hears = -1;
 	conversation->options = options;
 	conversation->loop = loop;
 	conversation->phone = phone;
@@ -272,6 +271,20 @@ static void play_due(struct conversation *c, uint64_t now)
 		play_frame(c, now);
 }
 
+bool conversation_hears(const struct conversation *conversation)
+{
+	return conversation->call != 0 && now_ms() < conversation->heard_ms + PRESENCE_HEARD_MS;
+}
+
+static void show_hearing(struct conversation *c)
+{
+	if (!conversation_hears(c))
+		presence_hide(&c->shown_hears);
+	else if (c->shown_hears < 0)
+		c->shown_hears = presence_show(c->options->identity,
+			presence_with(PRESENCE_HEARS, c->record.identity_key));
+}
+
 // An event in between may end the conversation: each step looks whether it still goes on.
 static void on_timer(uv_timer_t *timer)
 {
@@ -283,6 +296,7 @@ static void on_timer(uv_timer_t *timer)
 	if (c->call != 0) {
 		play_due(c, now);
 		refresh(c);
+		show_hearing(c);
 	}
 	if (c->call != 0 && now >= c->look_at) {
 		c->look_at = now + LOOK_MS;
@@ -336,6 +350,8 @@ void conversation_start(struct conversation *conversation, uint64_t call)
 	begin_recording(c);
 	c->call = call;
 	c->shown = presence_show(c->options->identity, PRESENCE_TALKS);
+	c->heard_ms = now;
+	show_hearing(c);
 	c->quality = (struct phone_quality){0};
 	// The phone's own time, from which the relay's 800 ms count; this may run a little later.
 	if (phone_call_info(c->phone, call, &c->record.info) == 0)
@@ -411,6 +427,7 @@ void conversation_voice(struct conversation *conversation, const struct phone_ev
 		event->path.number < 2 ? &c->record.heard_relay_ms : &c->record.heard_direct_ms;
 	if (*first == 0)
 		*first = now;
+	c->heard_ms = now;
 	if (c->call != 0)
 		voice_receiver_receive(c->receiver, event->data, event->size, now);
 }
@@ -438,9 +455,8 @@ void conversation_end(struct conversation *conversation, const char *word, const
 		drain(c);
 	}
 	c->call = 0;
-	if (c->shown >= 0)
-		close(c->shown);
-	c->shown = -1;
+	presence_hide(&c->shown);
+	presence_hide(&c->shown_hears);
 	c->held_count = c->frames = 0;
 	close_sound(c);
 	for (unsigned i = 0; i < PHONE_COUNTER_COUNT; i++)
@@ -451,6 +467,7 @@ void conversation_end(struct conversation *conversation, const char *word, const
 	if (c->options->stats == NULL)
 		return;
 	int result = call_record_append(&c->record, c->options->verbose, c->options->stats);
+	c->incomplete = c->incomplete || result != 0;
 	if (result != 0)
 		relaycall_fail(0, "cannot write into %s: %s", c->options->stats, strerror(-result));
 }

@@ -33,12 +33,14 @@ struct conversation {
 	struct voice_receiver *receiver;
 	uv_timer_t timer;
 	unsigned number;
-	uint64_t call; // 0: not talking
-	int shown;     // to other programs, that somebody talks (presence.h); -1: not
-	bool live;     // the source is a device: what is said before there is a path is gone
-	bool has_path; // there was one; a file begins then
+	uint64_t call;     // 0: not talking
+	int shown;         // to other programs, that somebody talks (presence.h); -1: not
+	int shown_hears;   // the same, that the other side is heard
+	uint64_t heard_ms; // it was last
+	bool live;         // the source is a device: what is said before there is a path is gone
+	bool has_path;     // there was one; a file begins then
 	bool source_over, sink_failed;
-	bool incomplete;                  // a recording, of any call
+	bool incomplete;                  // a recording or the statistics, of any call
 	int source_trouble, sink_trouble; // of devices, as told
 	struct beat sending, playing;
 	struct held_packet held[CONVERSATION_HELD]; // in order
@@ -57,11 +59,13 @@ void conversation_begin(struct conversation *conversation, const struct relaycal
 	void *context);
 // Opens where sound comes from and goes to, of the number-th call (from 1). False: said why.
 bool conversation_open(struct conversation *conversation, unsigned number);
-// relaycall's exit code: RELAYCALL_FAILED in the place of RELAYCALL_OK where a recording is not
-// whole.
+// relaycall's exit code: RELAYCALL_FAILED in the place of RELAYCALL_OK where a recording or
+// the statistics are not whole.
 int conversation_code(const struct conversation *conversation, int code);
 // Whether conversation_open would do, before anybody calls.
 bool conversation_check(struct conversation *conversation);
+// Whether a call runs whose other side was heard within PRESENCE_HEARD_MS.
+bool conversation_hears(const struct conversation *conversation);
 // A new record: called now, or by somebody.
 void conversation_record(struct conversation *conversation, bool incoming,
 	const uint8_t identity_key[ENDPOINT_KEY_SIZE], const char *name, bool known);

@@ -6,6 +6,7 @@
 #include "endpoint/relaycall/mail_watch.h"
 #include "endpoint/relaycall/question.h"
 #include "endpoint/relaycall/receipts.h"
+#include "endpoint/relaycall/ringer.h"
 #include "endpoint/relaycall/shown.h"
 #include "endpoint/relaycall/way_words.h"
 
@@ -125,8 +126,10 @@ static bool ask(struct listening *l, uint64_t call, const struct endpoint_peer *
 	l->asked[i].call = call;
 	l->asked[i].from = *from;
 	l->asked[i].offer = *offer;
-	if (questions_ask(&l->questions, call, text))
+	if (questions_ask(&l->questions, call, text)) {
+		ringer_bell(l->session.options);
 		return true;
+	}
 	l->asked[i].call = 0;
 	return false;
 }

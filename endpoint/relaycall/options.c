@@ -46,6 +46,7 @@ enum {
 	OPTION_LIMIT,
 	OPTION_ASK,
 	OPTION_ONCE,
+	OPTION_SILENT,
 	OPTION_TEXT,
 	OPTION_BY_ADDRESS,
 	OPTION_NOW,
@@ -71,6 +72,7 @@ static const struct option long_options[] = {
 	{"limit", required_argument, NULL, OPTION_LIMIT},
 	{"ask", no_argument, NULL, OPTION_ASK},
 	{"once", no_argument, NULL, OPTION_ONCE},
+	{"silent", no_argument, NULL, OPTION_SILENT},
 	{"text", required_argument, NULL, OPTION_TEXT},
 	{"by-address", no_argument, NULL, OPTION_BY_ADDRESS},
 	{"now", no_argument, NULL, OPTION_NOW},
@@ -163,6 +165,10 @@ static int read_verb_option(int c, struct relaycall_options *o, unsigned *given)
 		return -1;
 	case OPTION_ONCE:
 		o->once = true;
+		*given |= TAKES_ASKING;
+		return -1;
+	case OPTION_SILENT:
+		o->silent = true;
 		*given |= TAKES_ASKING;
 		return -1;
 	case OPTION_TEXT:

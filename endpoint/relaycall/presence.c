@@ -5,6 +5,7 @@
 #include "endpoint/relaycall/identity.h"
 
 #include <fcntl.h>
+#include <string.h>
 #include <unistd.h>
 
 static int open_identity(const char *identity)
@@ -14,7 +15,15 @@ static int open_identity(const char *identity)
 							      : -1;
 }
 
-int presence_show(const char *identity, enum presence what)
+uint64_t presence_with(enum presence_with what, const uint8_t identity_key[static 32])
+{
+	uint64_t bits;
+
+	memcpy(&bits, identity_key, sizeof(bits));
+	return PRESENCE_TALKS + 1 + (bits >> 3 << 1) + what;
+}
+
+int presence_show(const char *identity, uint64_t what)
 {
 	struct flock lock = {
 		.l_type = F_RDLCK, .l_whence = SEEK_SET, .l_start = (off_t)what, .l_len = 1};
@@ -24,7 +33,14 @@ int presence_show(const char *identity, enum presence what)
 	return file;
 }
 
-bool presence_seen(const char *identity, enum presence what)
+void presence_hide(int *shown)
+{
+	if (*shown >= 0)
+		close(*shown);
+	*shown = -1;
+}
+
+bool presence_seen(const char *identity, uint64_t what)
 {
 	struct flock lock = {
 		.l_type = F_WRLCK, .l_whence = SEEK_SET, .l_start = (off_t)what, .l_len = 1};

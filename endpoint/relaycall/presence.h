@@ -1,13 +1,24 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// What other programs of the same user do at this moment. Each shows it by a lock on a byte of the
+// What programs of the same user do at this moment. Each shows it by a lock on a byte of the
 // identity file. Those of file_lock are of another kind, and do not wait for these.
 #pragma once
 
 #include <stdbool.h>
+#include <stdint.h>
 
-enum presence { PRESENCE_LISTENS, PRESENCE_TALKS };
+// Each is the offset of its byte.
+enum { PRESENCE_LISTENS, PRESENCE_TALKS };
 
-// identity: the path that was given, or NULL, as for identity_load. Shows it until the descriptor
-// is closed, or the program ends. -1: it cannot be shown.
-int presence_show(const char *identity, enum presence what);
-bool presence_seen(const char *identity, enum presence what);
+// What is done with one contact: it is being called, or was heard within PRESENCE_HEARD_MS.
+enum presence_with { PRESENCE_CALLS, PRESENCE_HEARS };
+enum { PRESENCE_HEARD_MS = 1500 };
+
+// Returns the offset for that.
+uint64_t presence_with(enum presence_with what, const uint8_t identity_key[static 32]);
+
+// identity: the path that was given, or NULL, as for identity_load. Shows it until presence_hide,
+// or the end of the program. -1: it cannot be shown.
+int presence_show(const char *identity, uint64_t what);
+// Takes what presence_show has returned, and sets it to -1.
+void presence_hide(int *shown);
+bool presence_seen(const char *identity, uint64_t what);

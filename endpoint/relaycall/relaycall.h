@@ -28,6 +28,7 @@ struct relaycall_options {
 	const char *tokens;     // --tokens: a tokens file; NULL: none
 	const char *directory;  // --dir; NULL: files are declined
 	bool ask;               // --ask
+	bool silent;            // --silent
 	bool once;              // --once
 	bool has_limit;         // --limit
 	uint64_t limit;         // bytes of a file
@@ -77,7 +78,7 @@ enum {
 	TAKES_SEND = 8,
 	TAKES_NETWORK = 16,   // --tokens, --epoch
 	TAKES_ID = 32,        // what only id takes
-	TAKES_ASKING = 64,    // --ask, --once
+	TAKES_ASKING = 64,    // --ask, --once, --silent
 	TAKES_PATIENCE = 128, // --timeout
 	TAKES_CALL = 256,     // what only call and answer take
 	TAKES_ANSWER = 512,

@@ -306,6 +306,8 @@ int send_start(struct sending *s, const struct relaycall_options *options,
 		.event = on_event,
 		.due = on_due,
 		.interrupted = on_interrupted,
+		// The timer of send_call decides how long it rings.
+		.config = {.open_timeout_ms = (options->timeout_s + 2 * TIMEOUT_S) * 1000},
 	};
 	int code = session_begin(&s->session, options, identity, relay);
 	identity_wipe(identity);

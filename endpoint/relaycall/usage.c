@@ -73,6 +73,7 @@ const char relaycall_usage[] =
 	"addresses\n"
 	"      --auto, --ask            answer: every call at once; or ask where there is no\n"
 	"                               terminal, too\n"
+	"      --silent                 answer, listen: ask without the bell and the ring tone\n"
 	"      --known                  answer: only contacts that were noted\n"
 	"      --relay HOST[:PORT]      answer, listen: another relay than the noted one; up to 4 "
 	"addresses\n"
