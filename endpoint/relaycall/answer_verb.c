@@ -402,9 +402,9 @@ static void on_ended(struct calling *calling)
 	conversation_close(&a->conversation);
 }
 
-static void letter_came(void *context)
+static void letter_came(void *context, bool kept)
 {
-	(void)context; // it is shown
+	(void)context, (void)kept; // it is shown
 }
 
 // Without letters, calls come all the same.

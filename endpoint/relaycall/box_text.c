@@ -37,7 +37,7 @@ static size_t write_text(void *context, uint8_t *address, uint8_t *payload)
 		hidden_boxes_own(box_way_boxes(s->way), now.monotonic_ms, &s->text.relay);
 	const size_t size = hidden_text_build(message, &s->text);
 	const int result = endpoint_seal_message(
-		s->session.core, &s->contact->peer, message, size, now, address, payload);
+		s->session.relays[0].core, &s->contact->peer, message, size, now, address, payload);
 	sodium_memzero(message, sizeof(message));
 	return result == 0 ? size + SEALED_MESSAGE_OVERHEAD : 0;
 }
@@ -86,8 +86,9 @@ static void confirmed(struct sending *s)
 	session_finish(&s->session, RELAYCALL_OK);
 }
 
-static void on_event(struct session *session, const struct endpoint_event *event)
+static void on_event(struct session_relay *relay, const struct endpoint_event *event)
 {
+	struct session *session = relay->session;
 	struct sending *s = session->context;
 
 	switch (event->type) {
@@ -154,7 +155,7 @@ static void on_ended(struct session *session)
 
 static int open_way(struct sending *s, const struct endpoint_contact_relay *own, size_t number)
 {
-	const struct endpoint_config *config = &s->session.config;
+	const struct endpoint_config *config = &s->session.relays[0].config;
 	const struct hidden_boxes_calls calls = {
 		.context = s, .event = on_box, .write = write_text};
 	struct hidden_boxes_config boxes = {.own_count = config->relay_count,
@@ -167,7 +168,7 @@ static int open_way(struct sending *s, const struct endpoint_contact_relay *own,
 }
 
 int box_text_send(const struct relaycall_options *options, const struct endpoint_contact *contact,
-	size_t number, const char *text)
+	size_t first, size_t number, const char *text)
 {
 	static struct sending s;
 	struct identity identity;
@@ -176,7 +177,7 @@ int box_text_send(const struct relaycall_options *options, const struct endpoint
 	int code = relaycall_identity(options, &identity, &made);
 	if (code != RELAYCALL_OK)
 		return code;
-	const struct endpoint_contact_relay own = identity.relays[0];
+	const struct endpoint_contact_relay own = identity.relays[first];
 	if (identity.relay_count == 0) {
 		identity_wipe(&identity);
 		return BOX_TEXT_NO_WAY;
@@ -189,7 +190,7 @@ int box_text_send(const struct relaycall_options *options, const struct endpoint
 		.contact = contact,
 		.text = {.text = text, .size = strlen(text)}};
 	randombytes_buf(s.text.id, sizeof(s.text.id));
-	code = session_begin(&s.session, options, &identity, &own);
+	code = session_begin(&s.session, options, &identity, &own, 1);
 	identity_wipe(&identity);
 	if (code != RELAYCALL_OK)
 		return code;
@@ -198,7 +199,7 @@ int box_text_send(const struct relaycall_options *options, const struct endpoint
 		&s.session, s.begun_ms + (options->timeout_s > 0 ? options->timeout_s : TIMEOUT_S) *
 						 UINT64_C(1000));
 	if (open_way(&s, &own, number) == 0)
-		endpoint_register(s.session.core, session_now());
+		endpoint_register(s.session.relays[0].core, session_now());
 	else
 		session_finish(&s.session, BOX_TEXT_NO_WAY);
 	return session_run(&s.session);

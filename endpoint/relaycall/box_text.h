@@ -8,7 +8,7 @@
 
 enum { BOX_TEXT_NO_WAY = -1 };
 
-// number: the contact's relay. An exit code, or BOX_TEXT_NO_WAY: boxes do not lead there, and
-// nothing has left.
+// first: our own relay. number: the contact's relay. An exit code, or BOX_TEXT_NO_WAY: boxes do not
+// lead there, and nothing has left.
 int box_text_send(const struct relaycall_options *options, const struct endpoint_contact *contact,
-	size_t number, const char *text);
+	size_t first, size_t number, const char *text);

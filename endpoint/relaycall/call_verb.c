@@ -313,15 +313,6 @@ static int find_contact(struct outgoing *o, const char *word)
 	return RELAYCALL_OK;
 }
 
-static int find_relays(struct outgoing *o, bool hidden)
-{
-	struct endpoint_contact card = o->card;
-
-	for (size_t i = 0; hidden && i < card.relay_count; i++)
-		hiding_unname(&card.relays[i]);
-	return calling_resolve(&card, &o->contact);
-}
-
 static void record(struct outgoing *o)
 {
 	const struct contacts_entry *entry =
@@ -449,19 +440,24 @@ static int run(struct outgoing *o, const struct relaycall_options *options)
 	return calling_run(&o->calling);
 }
 
-// A hidden call goes by one relay of the contact.
-static int keep_relay(struct outgoing *o)
+// Calls by way of one relay of ours to one of the contact's. Nothing of an earlier try stays.
+static int try_way(void *context, size_t own, size_t its)
 {
-	struct phone_contact *contact = &o->contact;
-	size_t number = 0;
+	struct outgoing o = *(const struct outgoing *)context;
+	struct endpoint_contact card = o.card;
 
-	while (number < contact->relay_count && !contact->relays[number].has_key)
-		number++;
-	if (number == contact->relay_count)
-		return hiding_relay(&o->card, &number);
-	contact->relays[0] = contact->relays[number];
-	contact->relay_count = 1;
-	return RELAYCALL_OK;
+	card.relays[0] = card.relays[its];
+	card.relay_count = 1;
+	hiding_unname(&card.relays[0]);
+	o.calling.first_own = own;
+	int code = calling_resolve(&card, &o.contact);
+	if (code == RELAYCALL_OK)
+		code = calling_prepare(&o.calling, o.calling.options);
+	if (code != RELAYCALL_OK)
+		return code;
+	code = run(&o, o.calling.options);
+	contacts_free(&o.calling.contacts);
+	return code;
 }
 
 int relaycall_call(const struct relaycall_options *options)
@@ -480,14 +476,13 @@ int relaycall_call(const struct relaycall_options *options)
 	mine.hidden |= entry != NULL && entry->hidden;
 	mine.cover |= entry != NULL && entry->covered;
 	options = o.calling.options = &mine;
-	if (code == RELAYCALL_OK)
-		code = find_relays(&o, mine.hidden);
-	if (code == RELAYCALL_OK && mine.hidden)
-		code = keep_relay(&o);
+	if (code == RELAYCALL_OK && !mine.hidden)
+		code = calling_resolve(&o.card, &o.contact);
 	if (code == RELAYCALL_OK)
 		code = call_record_begin(options->stats);
 	if (code == RELAYCALL_OK)
-		code = run(&o, options);
+		code = mine.hidden ? hiding_try_ways(options, &o.card, try_way, &o)
+				   : run(&o, options);
 	contacts_free(&o.calling.contacts);
 	return code;
 }

@@ -117,19 +117,10 @@ int calling_resolve(const struct endpoint_contact *contact, struct phone_contact
 static int own_relays(
 	struct calling *c, const struct identity *identity, struct phone_config *config)
 {
-	const struct endpoint_contact_relay *given = &c->options->relays[0];
 	struct endpoint_contact_relay relays[ENDPOINT_CONTACT_RELAYS_MAX];
-	size_t count = identity->relay_count;
+	const size_t count = relaycall_relays(c->options, identity, relays);
 	char why[ENDPOINT_RESOLVE_WHY_SIZE];
 
-	memcpy(relays, identity->relays, sizeof(relays));
-	if (given->address_count > 0) {
-		relays[0] = *given;
-		count = 1;
-	} else if (given->has_key) {
-		relays[0].has_key = true;
-		memcpy(relays[0].key, given->key, ENDPOINT_KEY_SIZE);
-	}
 	if (count == 0)
 		return relaycall_fail(RELAYCALL_USAGE,
 			"no relay is known: relaycall id --relay ADDRESS[:PORT], once");
@@ -209,10 +200,10 @@ void calling_note_place(struct calling *calling, const uint8_t identity_key[ENDP
 }
 
 // A phone that only calls asks its own relay, too, what the network does, and none of a contact.
-static void own_witness(const struct identity *identity, struct phone_config *config)
+static void own_witness(const struct identity *identity, size_t first, struct phone_config *config)
 {
 	// Without it the call has its ways; only the hard ones are not searched for.
-	for (size_t i = 0; i < identity->relay_count && config->witness.address_count == 0; i++)
+	for (size_t i = first; i < identity->relay_count && config->witness.address_count == 0; i++)
 		(void)phone_relay_resolve(&identity->relays[i], &config->witness, NULL);
 }
 
@@ -282,7 +273,7 @@ int calling_begin(struct calling *calling, bool listening)
 	if (listening)
 		code = own_relays(calling, &identity, &config);
 	else
-		own_witness(&identity, &config);
+		own_witness(&identity, calling->first_own, &config);
 	if (o->hidden)
 		keep_own(calling, &config);
 	if (code == RELAYCALL_OK)

@@ -19,6 +19,7 @@ struct calling {
 	uv_timer_t closing; // the loop's end, outside of all callbacks
 	struct phone_driver *driver;
 	struct phone *phone;
+	size_t first_own;       // of the noted relays, for a phone that only calls
 	struct phone_relay own; // --hidden: the relay where circuits begin
 	struct contacts contacts;
 	uint8_t identity_key[ENDPOINT_KEY_SIZE];                          // ours

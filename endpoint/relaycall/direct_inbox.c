@@ -241,8 +241,8 @@ static void on_event(void *context, const struct phone_event *event)
 			file->file.stays = false;
 		}
 		close_file(inbox, file, event->stream.result != PHONE_STREAM_BROKEN);
-		if (kept)
-			inbox->came(inbox->context);
+		if (event->stream.result != PHONE_STREAM_BROKEN)
+			inbox->came(inbox->context, kept);
 	}
 }
 
@@ -264,12 +264,11 @@ static enum phone_trust trust(void *context, const uint8_t identity_key[ENDPOINT
 }
 
 void direct_inbox_begin(struct direct_inbox *inbox, struct session *session,
-	const struct identity *identity, void (*came)(void *context), void *context)
+	const struct identity *identity, void (*came)(void *context, bool kept), void *context)
 {
-	const struct endpoint_config *its = &session->config;
+	const struct endpoint_config *its = &session->relays[0].config;
 	struct phone_config config = {
-		.relays = {{.has_key = its->relay_key_pinned, .address_count = its->relay_count}},
-		.relay_count = 1,
+		.relay_count = session->relay_count,
 		.epoch_seconds = its->epoch_seconds,
 		.relay_after_ms = UINT32_MAX,
 		.relay_only = session->options->relay_only,
@@ -283,8 +282,13 @@ void direct_inbox_begin(struct direct_inbox *inbox, struct session *session,
 	inbox->session = session;
 	inbox->came = came;
 	inbox->context = context;
-	memcpy(config.relays[0].key, its->relay_key, ENDPOINT_KEY_SIZE);
-	memcpy(config.relays[0].addresses, its->relays, sizeof(its->relays));
+	for (size_t i = 0; i < session->relay_count; i++) {
+		its = &session->relays[i].config;
+		config.relays[i].has_key = its->relay_key_pinned;
+		config.relays[i].address_count = its->relay_count;
+		memcpy(config.relays[i].key, its->relay_key, ENDPOINT_KEY_SIZE);
+		memcpy(config.relays[i].addresses, its->relays, sizeof(its->relays));
+	}
 	memcpy(config.namespace_id, identity->namespace_id, ENDPOINT_KEY_SIZE);
 	memcpy(config.identity_seed, identity->identity_seed, ENDPOINT_KEY_SIZE);
 	memcpy(config.delivery_seed, identity->delivery_seed, ENDPOINT_KEY_SIZE);

@@ -25,14 +25,14 @@ struct direct_inbox {
 		uint64_t came_ms; // when something last came of it
 	} files[DIRECT_FILES];
 	bool leaving; // the relay has not confirmed it yet
-	void (*came)(void *context);
+	void (*came)(void *context, bool kept);
 	void *context;
 };
 
-// Begins on the session's loop, with its relay. Without it, files come by the relay: a failure is
-// said, and no more.
+// Begins on the session's loop, with its relays. came: a file is over, and not broken off. Without
+// it, files come by the relay: a failure is said, and no more.
 void direct_inbox_begin(struct direct_inbox *inbox, struct session *session,
-	const struct identity *identity, void (*came)(void *context), void *context);
+	const struct identity *identity, void (*came)(void *context, bool kept), void *context);
 // Gives the phone's lease back. True: session_left follows.
 bool direct_inbox_leave(struct direct_inbox *inbox);
 void direct_inbox_end(struct direct_inbox *inbox);

@@ -2,20 +2,42 @@
 // See hiding_words.h.
 #include "endpoint/relaycall/hiding_words.h"
 
-#include "endpoint/relaycall/relaycall.h"
+#include "endpoint/relaycall/identity.h"
 
 #include <jansson.h>
 
 #include <stdio.h>
 #include <string.h>
 
-int hiding_relay(const struct endpoint_contact *contact, size_t *number)
+int hiding_try_ways(const struct relaycall_options *options, const struct endpoint_contact *contact,
+	int (*try_way)(void *context, size_t own, size_t its), void *context)
 {
-	for (*number = 0; *number < contact->relay_count; ++*number)
-		if (contact->relays[*number].has_key)
-			return RELAYCALL_OK;
-	return relaycall_fail(RELAYCALL_USAGE,
-		"--hidden: the contact's card does not tell its relay's key; ask for a new card");
+	// Both others come second, because people who know each other often have the same relays.
+	static const struct {
+		size_t own, its;
+	} ways[] = {{0, 0}, {1, 1}, {0, 1}, {1, 0}};
+	struct identity identity;
+	bool made, tried = false;
+
+	int code = relaycall_identity(options, &identity, &made);
+	if (code != RELAYCALL_OK)
+		return code;
+	const size_t own_count = identity.relay_count > 0 ? identity.relay_count : 1;
+	identity_wipe(&identity);
+	code = HIDING_NO_WAY;
+	for (size_t i = 0; i < sizeof(ways) / sizeof(ways[0]) && code == HIDING_NO_WAY; i++) {
+		if (ways[i].own >= own_count || ways[i].its >= contact->relay_count ||
+			!contact->relays[ways[i].its].has_key)
+			continue;
+		if (tried)
+			relaycall_fail(0, "trying other relays");
+		tried = true;
+		code = try_way(context, ways[i].own, ways[i].its);
+	}
+	if (!tried)
+		return relaycall_fail(RELAYCALL_USAGE, "--hidden: the contact's card does not tell "
+						       "its relay's key; ask for a new card");
+	return code == HIDING_NO_WAY ? RELAYCALL_UNREACHABLE : code;
 }
 
 void hiding_unname(struct endpoint_contact_relay *relay)
@@ -119,6 +141,6 @@ struct json_t *hiding_json(const struct hidden *hidden)
 
 int hiding_failed(const struct hidden *hidden)
 {
-	return relaycall_fail(RELAYCALL_UNREACHABLE,
-		"there is no hidden way to the contact's relay: %s", hidden_why(hidden));
+	return relaycall_fail(HIDING_NO_WAY, "there is no hidden way to the contact's relay: %s",
+		hidden_why(hidden));
 }

@@ -19,7 +19,7 @@ static struct shown_from from_of(const struct incoming *in)
 static const char *name_of(const struct incoming *in, char text[SHOWN_NAME_SIZE])
 {
 	const struct shown_from from = from_of(in);
-	return shown_name(in->session->options, &from, text);
+	return shown_name(in->relay->session->options, &from, text);
 }
 
 // ---- what the transfer asks for ----
@@ -27,7 +27,7 @@ static const char *name_of(const struct incoming *in, char text[SHOWN_NAME_SIZE]
 static void send_frame(void *context, const uint8_t *data, size_t size)
 {
 	struct incoming *in = context;
-	endpoint_send(in->session->core, in->call, data, size, session_now());
+	endpoint_send(in->relay->core, in->call, data, size, session_now());
 }
 
 static bool write_bytes(void *context, const uint8_t *data, size_t size)
@@ -41,8 +41,8 @@ static bool write_bytes(void *context, const uint8_t *data, size_t size)
 	}
 	int result = inbox_write(&in->file, data, size);
 	if (result != 0)
-		relaycall_fail(0, "cannot write into %s: %s", in->session->options->directory,
-			strerror(-result));
+		relaycall_fail(0, "cannot write into %s: %s",
+			in->relay->session->options->directory, strerror(-result));
 	return result == 0;
 }
 
@@ -52,7 +52,7 @@ static void tell_file(const struct incoming *in)
 	struct endpoint_transfer_status status;
 
 	endpoint_transfer_status(in->transfer, &status);
-	shown_file(in->session->options, &from, in->file.path, in->offer.size, status.hash);
+	shown_file(in->relay->session->options, &from, in->file.path, in->offer.size, status.hash);
 }
 
 static bool keep(void *context)
@@ -61,11 +61,11 @@ static bool keep(void *context)
 	const struct shown_from from = from_of(in);
 
 	if (in->text != NULL)
-		return shown_text(in->session->options, &from, in->text, in->text_size);
+		return shown_text(in->relay->session->options, &from, in->text, in->text_size);
 	int result = inbox_keep(&in->file);
 	if (result != 0) {
 		relaycall_fail(0, "cannot put \"%s\" into %s: %s", in->offer.name,
-			in->session->options->directory, strerror(-result));
+			in->relay->session->options->directory, strerror(-result));
 		return false;
 	}
 	tell_file(in);
@@ -89,7 +89,7 @@ bool incoming_takes(const struct session *session, const struct endpoint_offer *
 // ENDPOINT_TRANSFER_RUNNING: the file is begun. Else why it is not taken.
 static enum endpoint_transfer_state begin_file(struct incoming *in)
 {
-	const struct relaycall_options *options = in->session->options;
+	const struct relaycall_options *options = in->relay->session->options;
 	const struct shown_from from = from_of(in);
 
 	if (options->directory == NULL) {
@@ -112,7 +112,7 @@ static enum endpoint_transfer_state begin_file(struct incoming *in)
 		       : ENDPOINT_TRANSFER_UNKEPT;
 }
 
-bool incoming_begin(struct incoming *in, struct session *session, uint64_t call,
+bool incoming_begin(struct incoming *in, struct session_relay *relay, uint64_t call,
 	const struct endpoint_peer *from, const struct endpoint_offer *offer)
 {
 	const struct endpoint_transfer_output output = {
@@ -120,7 +120,7 @@ bool incoming_begin(struct incoming *in, struct session *session, uint64_t call,
 	enum endpoint_transfer_state state = ENDPOINT_TRANSFER_RUNNING;
 
 	memset(in, 0, sizeof(*in));
-	in->session = session;
+	in->relay = relay;
 	in->from = *from;
 	in->offer = *offer;
 	in->file.fd = -1;
@@ -155,6 +155,14 @@ bool incoming_receive(struct incoming *in, const uint8_t *data, size_t size)
 		relaycall_fail(0, "what arrived of \"%s\" is not what was sent", in->offer.name);
 	in->told = true; // or said where it failed
 	return true;
+}
+
+bool incoming_is_kept(const struct incoming *in)
+{
+	struct endpoint_transfer_status status;
+
+	endpoint_transfer_status(in->transfer, &status);
+	return status.state == ENDPOINT_TRANSFER_DONE;
 }
 
 uint64_t incoming_tick(struct incoming *in)

@@ -9,7 +9,7 @@
 #include "endpoint/transfer.h"
 
 struct incoming {
-	struct session *session;
+	struct session_relay *relay;
 	uint64_t call; // 0: unused
 	struct endpoint_peer from;
 	struct endpoint_offer offer;
@@ -26,11 +26,13 @@ bool incoming_takes(const struct session *session, const struct endpoint_offer *
 // Makes room for the offer of a call. False: none can be made, said on stderr. Where the reason is
 // the folder's or the limit's, said as well, the call is to be accepted all the same: the sender
 // learns the reason in it.
-bool incoming_begin(struct incoming *in, struct session *session, uint64_t call,
+bool incoming_begin(struct incoming *in, struct session_relay *relay, uint64_t call,
 	const struct endpoint_peer *from, const struct endpoint_offer *offer);
 // True when it is over, one way or the other, and was told. The call is to stay a while, for a
 // repetition of the last frame.
 bool incoming_receive(struct incoming *in, const uint8_t *data, size_t size);
+// Whether it has arrived whole, and was kept or shown.
+bool incoming_is_kept(const struct incoming *in);
 uint64_t incoming_tick(struct incoming *in);
 // Frees; an unfinished file is removed, and that is told.
 void incoming_end(struct incoming *in);

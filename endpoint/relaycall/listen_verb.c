@@ -22,7 +22,8 @@ enum { INCOMING_MAX = 16, LINGER_MS = 2000, RECEIPT_MS = 6000 };
 struct listening {
 	struct session session;
 	struct incoming incoming[INCOMING_MAX];
-	struct { // asked about, not answered
+	struct asked { // and not answered; its place is its number among the questions
+		struct session_relay *relay; // NULL: free
 		uint64_t call;
 		struct endpoint_peer from;
 		struct endpoint_offer offer;
@@ -31,14 +32,17 @@ struct listening {
 	struct receipts receipts;
 	struct mail_watch letters;
 	struct direct_inbox direct;
-	char seen_as[64];
+	char seen_as[ENDPOINT_CONTACT_RELAYS_MAX][64];
 	uint64_t stop_at; // --once: when the last repetitions have been answered
+	int code;         // --once: what has come of the one thing
 };
 
-static struct incoming *incoming_of(struct listening *l, uint64_t call)
+// Finds what comes by a call at that relay. NULL and 0 find a free place.
+static struct incoming *incoming_of(
+	struct listening *l, const struct session_relay *relay, uint64_t call)
 {
 	for (unsigned i = 0; i < INCOMING_MAX; i++)
-		if (l->incoming[i].call == call)
+		if (l->incoming[i].relay == relay && l->incoming[i].call == call)
 			return &l->incoming[i];
 	return NULL;
 }
@@ -60,7 +64,7 @@ static void tick_all(struct listening *l)
 	uint64_t next = stop_time(l);
 
 	if (session_now().monotonic_ms >= next) {
-		session_finish(&l->session, RELAYCALL_OK);
+		session_finish(&l->session, l->code);
 		return;
 	}
 	for (unsigned i = 0; i < INCOMING_MAX; i++) {
@@ -72,46 +76,66 @@ static void tick_all(struct listening *l)
 	session_wake(&l->session, next);
 }
 
-// ---- calls ----
-
-static void accept_call(struct listening *l, uint64_t call, const struct endpoint_peer *from,
-	const struct endpoint_offer *offer)
-{
-	const uint8_t answer[] = {1}; // version
-	struct incoming *in = incoming_of(l, 0);
-
-	if (in == NULL || !incoming_begin(in, &l->session, call, from, offer)) {
-		endpoint_decline(l->session.core, call, session_now());
-		return;
-	}
-	if (endpoint_accept(l->session.core, call, answer, sizeof(answer), session_now()) != 0)
-		incoming_end(in);
-}
-
-static void on_answer(void *context, uint64_t call, bool yes)
+// With --once, ends the run in a moment. The sender has still to hear what became of its thing.
+static void came(void *context, bool kept)
 {
 	struct listening *l = context;
 
-	for (unsigned i = 0; i < QUESTIONS_MAX; i++) {
-		if (l->asked[i].call != call)
-			continue;
-		l->asked[i].call = 0;
-		if (yes)
-			accept_call(l, call, &l->asked[i].from, &l->asked[i].offer);
-		else
-			endpoint_decline(l->session.core, call, session_now());
+	if (!l->session.options->once || l->stop_at != ENDPOINT_NEVER)
 		return;
-	}
+	l->code = kept ? RELAYCALL_OK : RELAYCALL_FAILED;
+	l->stop_at = session_now().monotonic_ms + LINGER_MS;
+	tick_all(l);
 }
 
-static bool ask(struct listening *l, uint64_t call, const struct endpoint_peer *from,
-	const struct endpoint_offer *offer)
+// The same at once, for what has no sender that waits.
+static void came_unconfirmed(void *context, bool kept)
+{
+	struct listening *l = context;
+
+	came(l, kept);
+	if (l->session.options->once)
+		session_finish(&l->session, l->code);
+}
+
+// ---- calls ----
+
+static void accept_call(struct listening *l, struct session_relay *relay, uint64_t call,
+	const struct endpoint_peer *from, const struct endpoint_offer *offer)
+{
+	const uint8_t answer[] = {1}; // version
+	struct incoming *in = incoming_of(l, NULL, 0);
+
+	if (in == NULL || !incoming_begin(in, relay, call, from, offer)) {
+		endpoint_decline(relay->core, call, session_now());
+		return;
+	}
+	if (endpoint_accept(relay->core, call, answer, sizeof(answer), session_now()) != 0)
+		incoming_end(in);
+}
+
+static void on_answer(void *context, uint64_t number, bool yes)
+{
+	struct listening *l = context;
+	const struct asked asked = l->asked[number];
+
+	l->asked[number].relay = NULL;
+	if (l->session.ending)
+		return;
+	if (yes)
+		accept_call(l, asked.relay, asked.call, &asked.from, &asked.offer);
+	else
+		endpoint_decline(asked.relay->core, asked.call, session_now());
+}
+
+static bool ask(struct listening *l, struct session_relay *relay, uint64_t call,
+	const struct endpoint_peer *from, const struct endpoint_offer *offer)
 {
 	const struct shown_from shown = {.delivery_key = from->delivery_key};
 	char text[QUESTION_SIZE], name[SHOWN_NAME_SIZE];
 	unsigned i = 0;
 
-	while (i < QUESTIONS_MAX && l->asked[i].call != 0)
+	while (i < QUESTIONS_MAX && l->asked[i].relay != NULL)
 		i++;
 	if (i == QUESTIONS_MAX)
 		return false;
@@ -123,18 +147,15 @@ static bool ask(struct listening *l, uint64_t call, const struct endpoint_peer *
 		snprintf(text, sizeof(text), "%s has a file \"%s\" of %llu bytes.",
 			shown_name(l->session.options, &shown, name), offer->name,
 			(unsigned long long)offer->size);
-	l->asked[i].call = call;
-	l->asked[i].from = *from;
-	l->asked[i].offer = *offer;
-	if (questions_ask(&l->questions, call, text)) {
-		ringer_bell(l->session.options);
-		return true;
-	}
-	l->asked[i].call = 0;
-	return false;
+	if (!questions_ask(&l->questions, i, text))
+		return false;
+	l->asked[i] = (struct asked){.relay = relay, .call = call, .from = *from, .offer = *offer};
+	ringer_bell(l->session.options);
+	return true;
 }
 
-static void invited(struct listening *l, const struct endpoint_event *event)
+static void invited(
+	struct listening *l, struct session_relay *relay, const struct endpoint_event *event)
 {
 	const struct relaycall_options *options = l->session.options;
 	struct endpoint_offer offer;
@@ -146,45 +167,48 @@ static void invited(struct listening *l, const struct endpoint_event *event)
 	bool wanted = endpoint_offer_parse(event->data, event->size, &offer);
 	// A file that cannot be taken needs no question; incoming_begin says why.
 	if (wanted && options->ask && !incoming_takes(&l->session, &offer))
-		accept_call(l, event->call, event->invite.caller, &offer);
+		accept_call(l, relay, event->call, event->invite.caller, &offer);
 	else if (wanted && options->ask)
-		wanted = ask(l, event->call, event->invite.caller, &offer);
+		wanted = ask(l, relay, event->call, event->invite.caller, &offer);
 	else if (wanted)
-		accept_call(l, event->call, event->invite.caller, &offer);
+		accept_call(l, relay, event->call, event->invite.caller, &offer);
 	if (!wanted)
-		endpoint_decline(l->session.core, event->call, session_now());
+		endpoint_decline(relay->core, event->call, session_now());
 }
 
-static void received(struct listening *l, const struct endpoint_event *event)
+static void received(
+	struct listening *l, struct session_relay *relay, const struct endpoint_event *event)
 {
-	struct incoming *in = incoming_of(l, event->call);
+	struct incoming *in = incoming_of(l, relay, event->call);
 
 	if (in == NULL)
 		return;
-	if (incoming_receive(in, event->data, event->size) && l->session.options->once &&
-		l->stop_at == ENDPOINT_NEVER)
-		l->stop_at = session_now().monotonic_ms + LINGER_MS;
+	if (incoming_receive(in, event->data, event->size))
+		came(l, incoming_is_kept(in));
 	tick_all(l);
 }
 
-static void ended(struct listening *l, const struct endpoint_event *event)
+static void ended(
+	struct listening *l, struct session_relay *relay, const struct endpoint_event *event)
 {
-	struct incoming *in = incoming_of(l, event->call);
+	struct incoming *in = incoming_of(l, relay, event->call);
 
 	if (in != NULL) {
 		bool told = in->told && !in->refused;
 		in->told = in->told || event->ended.why == ENDPOINT_END_TAKEN;
 		incoming_end(in);
 		if (told && l->session.options->once)
-			session_finish(&l->session, RELAYCALL_OK);
+			session_finish(&l->session, l->code);
 	}
-	questions_forget(&l->questions, event->call);
 	for (unsigned i = 0; i < QUESTIONS_MAX; i++)
-		if (l->asked[i].call == event->call)
-			l->asked[i].call = 0;
+		if (l->asked[i].relay == relay && l->asked[i].call == event->call) {
+			l->asked[i].relay = NULL;
+			questions_forget(&l->questions, i);
+		}
 }
 
-static void message(struct listening *l, const struct endpoint_event *event)
+static void message(
+	struct listening *l, struct session_relay *relay, const struct endpoint_event *event)
 {
 	char text[ENDPOINT_TEXT_MAX + 1];
 	struct hidden_text hidden = {0};
@@ -193,77 +217,80 @@ static void message(struct listening *l, const struct endpoint_event *event)
 	if (!event->message.sealed)
 		return;
 	const bool by_box = hidden_text_parse(event->data, event->size, &hidden);
-	int length = (int)hidden.size;
-	if (!by_box)
-		length = endpoint_read_text(event->data, event->size, text);
-	else if (receipts_take(&l->receipts, &l->session, event->message.from, &hidden))
-		memcpy(text, hidden.text, hidden.size);
-	else
-		return; // it was shown
+	const int length =
+		by_box ? (int)hidden.size : endpoint_read_text(event->data, event->size, text);
 	if (length < 0)
 		return;
+	if (by_box && receipts_seen(&l->receipts, &hidden)) {
+		receipts_confirm(&l->receipts, relay, event->message.from, &hidden);
+		return;
+	}
+	if (by_box)
+		memcpy(text, hidden.text, hidden.size);
 	const struct shown_from from = {.delivery_key = event->message.from->delivery_key};
-	(void)shown_text(l->session.options, &from, text, (size_t)length);
-	if (l->session.options->once && !by_box) {
-		session_finish(&l->session, RELAYCALL_OK);
-	} else if (l->session.options->once && l->stop_at == ENDPOINT_NEVER) {
-		l->stop_at = session_now().monotonic_ms + LINGER_MS;
-		tick_all(l);
+	const bool shown = shown_text(l->session.options, &from, text, (size_t)length);
+	if (by_box && shown) {
+		receipts_confirm(&l->receipts, relay, event->message.from, &hidden);
+		came(l, true);
+	} else {
+		came_unconfirmed(l, shown);
 	}
 }
 
 // ---- the registration ----
 
-static void registered(struct listening *l, const struct endpoint_event *event)
+static void registered(
+	struct listening *l, struct session_relay *relay, const struct endpoint_event *event)
 {
-	char seen[64], key[64];
+	char seen[64], key[64], *seen_as = l->seen_as[relay - l->session.relays];
 
 	session_transport_text(&event->registered.observed, seen, sizeof(seen));
-	bool moved = strcmp(l->seen_as, seen) != 0;
+	bool moved = strcmp(seen_as, seen) != 0;
 	if (!moved && (event->registered.renewed || !l->session.options->json))
 		return;
-	memcpy(l->seen_as, seen, sizeof(seen));
+	memcpy(seen_as, seen, sizeof(seen));
 	if (l->session.options->json) {
 		sodium_bin2base64(key, sizeof(key), event->registered.relay_key, ENDPOINT_KEY_SIZE,
 			sodium_base64_VARIANT_URLSAFE_NO_PADDING);
 		session_print_json(json_pack("{s:s,s:s,s:s,s:s,s:I,s:I,s:s}", "event", "registered",
-			"relay", l->session.relay_text, "by",
-			way_words_name(endpoint_driver_way(l->session.driver)), "seen_as", seen,
+			"relay", relay->text, "by",
+			way_words_name(endpoint_driver_way(relay->driver)), "seen_as", seen,
 			"lifetime", (json_int_t)event->registered.lifetime, "epoch",
 			(json_int_t)event->registered.epoch, "relay_key", key));
 		return;
 	}
-	printf("registered at %s, seen as %s, for %u s at a time\n", l->session.relay_text, seen,
+	printf("registered at %s, seen as %s, for %u s at a time\n", relay->text, seen,
 		event->registered.lifetime);
 	fflush(stdout);
 }
 
 // ---- hooks ----
 
-static void on_event(struct session *session, const struct endpoint_event *event)
+static void on_event(struct session_relay *relay, const struct endpoint_event *event)
 {
-	struct listening *l = session->context;
+	struct listening *l = relay->session->context;
 
-	if (session_trouble(session, event, true))
+	if (session_trouble(relay, event, true))
 		return;
 	switch (event->type) {
 	case ENDPOINT_UNREACHABLE:
-		l->seen_as[0] = 0; // so that people are told when the relay is back
+		// so that people are told when the relay is back
+		l->seen_as[relay - l->session.relays][0] = 0;
 		break;
 	case ENDPOINT_REGISTERED:
-		registered(l, event);
+		registered(l, relay, event);
 		break;
 	case ENDPOINT_MESSAGE:
-		message(l, event);
+		message(l, relay, event);
 		break;
 	case ENDPOINT_INVITE:
-		invited(l, event);
+		invited(l, relay, event);
 		break;
 	case ENDPOINT_DATA:
-		received(l, event);
+		received(l, relay, event);
 		break;
 	case ENDPOINT_ENDED:
-		ended(l, event);
+		ended(l, relay, event);
 		break;
 	case ENDPOINT_CONNECTED:
 		mail_watch_connected(&l->letters);
@@ -284,8 +311,10 @@ static void on_due(struct session *session)
 // To end is what listening is meant for.
 static void on_interrupted(struct session *session)
 {
+	const struct listening *l = session->context;
+
 	fputs("relaycall: leaving\n", stderr);
-	session_finish(session, RELAYCALL_OK);
+	session_finish(session, l->code);
 }
 
 static bool on_leave(struct session *session)
@@ -301,25 +330,6 @@ static void on_ended(struct session *session)
 	receipts_end(&l->receipts);
 	mail_watch_end(&l->letters);
 	direct_inbox_end(&l->direct);
-}
-
-static void letter_came(void *context)
-{
-	struct listening *l = context;
-
-	if (l->session.options->once)
-		session_finish(&l->session, RELAYCALL_OK);
-}
-
-// The sender has still to hear that the file was kept.
-static void file_came(void *context)
-{
-	struct listening *l = context;
-
-	if (!l->session.options->once || l->stop_at != ENDPOINT_NEVER)
-		return;
-	l->stop_at = session_now().monotonic_ms + LINGER_MS;
-	tick_all(l);
 }
 
 int relaycall_listen(const struct relaycall_options *options)
@@ -340,14 +350,9 @@ int relaycall_listen(const struct relaycall_options *options)
 	code = relaycall_identity(options, &identity, &made);
 	if (code != RELAYCALL_OK)
 		return code;
-	// Of the command line, else the noted one.
-	struct endpoint_contact_relay relay =
-		options->relays[0].address_count > 0 ? options->relays[0] : identity.relays[0];
-	if (options->relays[0].has_key) {
-		relay.has_key = true;
-		memcpy(relay.key, options->relays[0].key, ENDPOINT_KEY_SIZE);
-	}
-	if (relay.address_count == 0)
+	struct endpoint_contact_relay relays[ENDPOINT_CONTACT_RELAYS_MAX];
+	const size_t count = relaycall_relays(options, &identity, relays);
+	if (count == 0)
 		code = relaycall_fail(RELAYCALL_USAGE,
 			"no relay is known: relaycall id --relay ADDRESS[:PORT], once");
 	l.session.context = &l;
@@ -359,18 +364,19 @@ int relaycall_listen(const struct relaycall_options *options)
 	l.session.patient = true;
 	l.stop_at = ENDPOINT_NEVER;
 	if (code == RELAYCALL_OK)
-		code = session_begin(&l.session, options, &identity, &relay);
+		code = session_begin(&l.session, options, &identity, relays, count);
 	if (code == RELAYCALL_OK && !mail_watch_begin(&l.letters, &l.session.loop, options,
-					    &identity, true, letter_came, &l))
+					    &identity, true, came_unconfirmed, &l))
 		session_finish(&l.session, RELAYCALL_FAILED);
 	if (code == RELAYCALL_OK && options->directory != NULL && !options->ask)
-		direct_inbox_begin(&l.direct, &l.session, &identity, file_came, &l);
+		direct_inbox_begin(&l.direct, &l.session, &identity, came, &l);
 	identity_wipe(&identity);
 	if (code != RELAYCALL_OK)
 		return code;
 	if (options->ask)
 		questions_begin(&l.questions, &l.session.loop, on_answer, &l);
-	endpoint_register(l.session.core, session_now());
+	for (size_t i = 0; i < l.session.relay_count; i++)
+		endpoint_register(l.session.relays[i].core, session_now());
 	code = session_run(&l.session);
 	for (unsigned i = 0; i < INCOMING_MAX; i++)
 		incoming_end(&l.incoming[i]);

@@ -32,6 +32,7 @@ static bool show_text(void *context, const struct mail_person *person, const uin
 	inbox->shown++;
 	const bool shown = shown_text(inbox->options, &from, copy, size);
 	sodium_memzero(copy, sizeof(copy));
+	inbox->failed = inbox->failed || !shown;
 	return shown;
 }
 
@@ -181,7 +182,7 @@ static bool keep_file(void *context, const struct mail_incoming *file, bool dama
 	inbox_close(&inbox->file);
 	inbox->open = false;
 	inbox->shown++;
-	inbox->failed = inbox->failed || result != 0;
+	inbox->failed = inbox->failed || damaged || result != 0;
 	return result == 0;
 }
 

@@ -16,10 +16,10 @@ struct mail_inbox {
 	bool open;
 	uint8_t told[MAIL_INBOX_TOLD][MAIL_ID_SIZE]; // files that wait at the relay
 	unsigned told_count;
-	unsigned shown;  // texts and files since the beginning
-	bool failed;     // a file could not be written, and waits at the relay; or it is lost
-	bool warned;     // of another device
-	bool unreadable; // letters have come that nobody can open
+	unsigned shown;         // texts and files since the beginning
+	bool failed;            // something could not be kept or shown, is damaged, or is lost
+	bool warned;            // of another device
+	bool unreadable;        // letters have come that nobody can open
 	struct sent_file *sent; // the file that is left for a contact
 };
 

@@ -59,8 +59,8 @@ static void on_done(void *context, const struct mailing_result *result)
 	uv_timer_start(&w->timer, on_due, next_round(w, result), 0);
 	if (w->again && !w->paused)
 		fetch(w);
-	if (result->shown > 0)
-		w->shown(w->context);
+	if (result->shown > 0 || result->failed)
+		w->shown(w->context, !result->failed);
 }
 
 void mail_watch_notice(struct mail_watch *w)
@@ -89,7 +89,7 @@ void mail_watch_pause(struct mail_watch *w, bool paused)
 
 bool mail_watch_begin(struct mail_watch *w, uv_loop_t *loop,
 	const struct relaycall_options *options, const struct identity *identity, bool listens,
-	void (*shown)(void *context), void *context)
+	void (*shown)(void *context, bool kept), void *context)
 {
 	*w = (struct mail_watch){
 		.options = options, .lock = -1, .shown = shown, .context = context};

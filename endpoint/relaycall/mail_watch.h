@@ -17,14 +17,14 @@ struct mail_watch {
 	bool connected;   // the relay has answered the registration's packets
 	unsigned lost_ms; // no relay was reached, and the next try is after so long; 0: one was
 	enum mail_trouble told;
-	void (*shown)(void *context); // a round has brought something
+	void (*shown)(void *context, bool kept); // a round has brought something; kept: all of it
 	void *context;
 };
 
 // listens: this is `listen`. False: said why; nothing to end.
 bool mail_watch_begin(struct mail_watch *watch, uv_loop_t *loop,
 	const struct relaycall_options *options, const struct identity *identity, bool listens,
-	void (*shown)(void *context), void *context);
+	void (*shown)(void *context, bool kept), void *context);
 // A letter has come.
 void mail_watch_notice(struct mail_watch *watch);
 // ENDPOINT_CONNECTED. After a silence, nobody knows what the relay has told meanwhile.

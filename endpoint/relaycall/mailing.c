@@ -114,6 +114,7 @@ static void on_finished(uv_timer_t *timer)
 	struct mailing_result result = g->result;
 
 	result.shown = g->inbox.shown;
+	result.failed = g->inbox.failed;
 	if (result.code == RELAYCALL_OK && g->inbox.failed) // said why
 		result.code = RELAYCALL_FAILED;
 	g->inbox.shown = 0;
@@ -303,14 +304,15 @@ static void person_of(const struct endpoint_contact *contact, struct mail_person
 	memcpy(out->delivery, contact->peer.delivery_key, MAIL_KEY_SIZE);
 }
 
-// Whether the next visit is at another relay of the same contact.
+// Whether the next visit is at another relay of ours, or of the same contact.
 static bool has_other(const struct mailing *g)
 {
 	const struct visit *visit = &g->visits[g->visit];
 
-	return g->visit + 1 < g->visit_count && visit->place == MAIL_CONTACT &&
-	       visit[1].place == MAIL_CONTACT &&
-	       memcmp(visit->to.identity_key, visit[1].to.identity_key, MAIL_KEY_SIZE) == 0;
+	return g->visit + 1 < g->visit_count && visit[1].place == visit->place &&
+	       (visit->place != MAIL_CONTACT ||
+		       memcmp(visit->to.identity_key, visit[1].to.identity_key, MAIL_KEY_SIZE) ==
+			       0);
 }
 
 // An earlier relay of the contact has taken all receipts.

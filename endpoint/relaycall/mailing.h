@@ -18,6 +18,7 @@ struct mailing_result {
 	enum mail_trouble trouble;
 	uint32_t kept_until; // s since 1970; 0: nothing was left
 	unsigned shown;      // texts and files that have come
+	bool failed;         // something has come that could not be kept or shown
 	bool reached;        // a relay that keeps letters has answered
 	char text[512];
 };

@@ -275,3 +275,20 @@ int relaycall_read_options(int argc, char **argv, struct relaycall_options *o, u
 	}
 	return -1;
 }
+
+size_t relaycall_relays(const struct relaycall_options *options, const struct identity *identity,
+	struct endpoint_contact_relay out[static ENDPOINT_CONTACT_RELAYS_MAX])
+{
+	const struct endpoint_contact_relay *given = &options->relays[0];
+
+	memcpy(out, identity->relays, sizeof(identity->relays));
+	if (given->address_count > 0) {
+		out[0] = *given;
+		return 1;
+	}
+	if (given->has_key) {
+		out[0].has_key = true;
+		memcpy(out[0].key, given->key, ENDPOINT_KEY_SIZE);
+	}
+	return identity->relay_count;
+}

@@ -16,8 +16,8 @@ static void send_one(struct receipts *receipts, const struct receipt *receipt)
 	const struct endpoint_time now = session_now();
 
 	hidden_receipt_build(message, receipt->id);
-	if (endpoint_seal_message(receipts->session->core, &receipt->to, message, sizeof(message),
-		    now, address, sealed) == 0)
+	if (endpoint_seal_message(receipts->own->core, &receipt->to, message, sizeof(message), now,
+		    address, sealed) == 0)
 		(void)hidden_boxes_send(box_way_boxes(receipts->way), &receipt->relay, address,
 			sealed, sizeof(sealed), now.monotonic_ms); // or the sender tries again
 }
@@ -36,7 +36,7 @@ static void send_all(struct receipts *receipts)
 			send_one(receipts, &receipts->owed[receipts->owed_count]);
 	}
 	receipts->left_ms = session_now().monotonic_ms;
-	session_wake(receipts->session, receipts->left_ms); // it may wait for that to end
+	session_wake(receipts->own->session, receipts->left_ms); // it may wait for that to end
 }
 
 static void on_box(void *context, enum hidden_boxes_event event)
@@ -45,35 +45,40 @@ static void on_box(void *context, enum hidden_boxes_event event)
 		send_all(context);
 }
 
-static bool open_way(struct receipts *receipts, struct session *session)
+static bool open_way(struct receipts *receipts, struct session_relay *relay)
 {
-	const struct endpoint_config *config = &session->config;
+	const struct endpoint_config *config = &relay->config;
 	const struct hidden_boxes_calls calls = {.context = receipts, .event = on_box};
 	struct hidden_boxes_config boxes = {
 		.own_count = config->relay_count, .own_pinned = config->relay_key_pinned};
 
-	receipts->session = session;
+	if (receipts->own != relay)
+		receipts_end(receipts);
+	receipts->own = relay;
 	memcpy(boxes.own, config->relays, sizeof(boxes.own));
 	memcpy(boxes.own_key, config->relay_key, sizeof(boxes.own_key));
 	return receipts->way != NULL ||
-	       box_way_open(&receipts->way, &session->loop, &boxes, &calls) == 0;
+	       box_way_open(&receipts->way, &relay->session->loop, &boxes, &calls) == 0;
 }
 
-static bool is_new(struct receipts *receipts, const uint8_t *id)
+bool receipts_seen(const struct receipts *receipts, const struct hidden_text *text)
 {
 	for (unsigned i = 0; i < receipts->seen_count && i < RECEIPTS_SEEN; i++)
-		if (memcmp(receipts->seen[i], id, HIDDEN_TEXT_ID) == 0)
-			return false;
-	memcpy(receipts->seen[receipts->seen_count++ % RECEIPTS_SEEN], id, HIDDEN_TEXT_ID);
-	return true;
+		if (memcmp(receipts->seen[i], text->id, HIDDEN_TEXT_ID) == 0)
+			return true;
+	return false;
 }
 
-bool receipts_take(struct receipts *receipts, struct session *session,
+void receipts_confirm(struct receipts *receipts, struct session_relay *relay,
 	const struct endpoint_peer *from, const struct hidden_text *text)
 {
-	const bool new = is_new(receipts, text->id);
+	const bool new = !receipts_seen(receipts, text);
+
+	if (new)
+		memcpy(receipts->seen[receipts->seen_count++ % RECEIPTS_SEEN], text->id,
+			HIDDEN_TEXT_ID);
 	if (text->wants_receipt && receipts->owed_count < RECEIPTS_OWED &&
-		open_way(receipts, session)) {
+		open_way(receipts, relay)) {
 		struct receipt *receipt = &receipts->owed[receipts->owed_count++];
 		receipt->to = *from;
 		receipt->relay = text->relay;
@@ -84,7 +89,6 @@ bool receipts_take(struct receipts *receipts, struct session *session,
 		box_way_wake(receipts->way);
 		send_all(receipts);
 	}
-	return new;
 }
 
 void receipts_end(struct receipts *receipts)

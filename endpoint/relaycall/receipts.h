@@ -12,7 +12,7 @@ enum { RECEIPTS_OWED = 8, RECEIPTS_SEEN = 64 };
 
 // Zeros: none has come.
 struct receipts {
-	struct session *session;
+	struct session_relay *own; // the relay that the last text has come by
 	struct box_way *way;
 	struct receipt {
 		struct endpoint_peer to;
@@ -25,7 +25,9 @@ struct receipts {
 	unsigned seen_count;
 };
 
-// A text from that peer. Returns whether it is new, and sees to its receipt.
-bool receipts_take(struct receipts *receipts, struct session *session,
+// Tells whether that text was shown already.
+bool receipts_seen(const struct receipts *receipts, const struct hidden_text *text);
+// Notes that a text from that peer has been shown, and sees to its receipt.
+void receipts_confirm(struct receipts *receipts, struct session_relay *relay,
 	const struct endpoint_peer *from, const struct hidden_text *text);
 void receipts_end(struct receipts *receipts);

@@ -104,6 +104,10 @@ bool relaycall_read_number(const char *text, uint64_t least, uint64_t most, uint
 struct identity;
 int relaycall_identity(
 	const struct relaycall_options *options, struct identity *identity, bool *made);
+// Copies the relays to be reachable at: that of the command line, else the noted ones. Returns how
+// many.
+size_t relaycall_relays(const struct relaycall_options *options, const struct identity *identity,
+	struct endpoint_contact_relay out[static ENDPOINT_CONTACT_RELAYS_MAX]);
 // The contacts that belong to the identity; to be freed. Another exit code: said why.
 struct contacts;
 int relaycall_contacts_load(const struct relaycall_options *options, struct contacts *out);

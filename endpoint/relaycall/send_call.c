@@ -11,7 +11,8 @@
 
 enum {
 	TIMEOUT_S = 60,
-	ANSWER_S = 5, // then the relay keeps it for the contact
+	ANSWER_S = 5,      // then the relay keeps it for the contact
+	CONNECT_MS = 5000, // for a relay, if the contact has another one
 	NARROW_MS = 5000,
 	TOO_OLD_MS = 10000, // a contact that takes nothing through circuits
 };
@@ -30,7 +31,7 @@ static bool read_bytes(void *context, uint64_t offset, uint8_t *out, size_t size
 static void send_frame(void *context, const uint8_t *data, size_t size)
 {
 	struct sending *s = context;
-	endpoint_send(s->session.core, s->call, data, size, session_now());
+	endpoint_send(s->session.relays[0].core, s->call, data, size, session_now());
 }
 
 // ---- the transfer ----
@@ -110,16 +111,15 @@ static void ended(struct sending *s, const struct endpoint_event *event)
 	char text[128];
 	const char *result = "failed", *why = text;
 
-	if (send_may_leave(s) && (event->ended.why == ENDPOINT_END_NO_ADDRESS ||
-					 event->ended.why == ENDPOINT_END_NO_ANSWER)) {
-		session_finish(&s->session,
-			event->ended.why == ENDPOINT_END_NO_ADDRESS ? SEND_ABSENT : SEND_SILENT);
+	if (!s->open && s->has_other &&
+		(event->ended.why == ENDPOINT_END_DRAINING ||
+			event->ended.why == ENDPOINT_END_REFUSED)) {
+		session_finish(&s->session, RELAYCALL_UNREACHABLE);
 		return;
 	}
-
 	switch (event->ended.why) {
 	case ENDPOINT_END_NO_ADDRESS:
-		session_finish(&s->session, sending_show_absent(s));
+		session_finish(&s->session, SEND_ABSENT);
 		return;
 	case ENDPOINT_END_NO_ANSWER:
 		result = "no answer";
@@ -155,12 +155,12 @@ static int open_call(struct sending *s)
 	uint8_t offer[ENDPOINT_OFFER_SIZE];
 	size_t size = endpoint_offer_build(offer, &s->offer);
 
-	endpoint_register(s->session.core, session_now());
+	endpoint_register(s->session.relays[0].core, session_now());
 	if (s->at != NULL)
-		return endpoint_open_at(s->session.core, &s->contact.peer, s->at, offer, size,
-			&s->call, session_now());
+		return endpoint_open_at(s->session.relays[0].core, &s->contact.peer, s->at, offer,
+			size, &s->call, session_now());
 	return endpoint_open(
-		s->session.core, &s->contact.peer, offer, size, &s->call, session_now());
+		s->session.relays[0].core, &s->contact.peer, offer, size, &s->call, session_now());
 }
 
 // ---- a line by address ----
@@ -169,10 +169,10 @@ static void send_message(struct sending *s)
 {
 	const char *text = s->session.options->text;
 	size_t length = strlen(text);
-	int result = s->at != NULL ? endpoint_send_text_at(s->session.core, &s->contact.peer, s->at,
-					     text, session_now())
-				   : endpoint_send_text(s->session.core, &s->contact.peer, text,
-					     session_now());
+	int result = s->at != NULL ? endpoint_send_text_at(s->session.relays[0].core,
+					     &s->contact.peer, s->at, text, session_now())
+				   : endpoint_send_text(s->session.relays[0].core, &s->contact.peer,
+					     text, session_now());
 
 	if (result != 0) {
 		session_finish(&s->session,
@@ -191,13 +191,17 @@ static void send_message(struct sending *s)
 
 void send_call(struct sending *s)
 {
+	const uint64_t now = session_now().monotonic_ms;
 	unsigned timeout = s->session.options->timeout_s;
 
 	if (timeout == 0)
 		timeout = send_may_leave(s) ? ANSWER_S : TIMEOUT_S;
-	session_wake(&s->session, session_now().monotonic_ms + timeout * UINT64_C(1000));
+	s->give_up_ms = now + timeout * UINT64_C(1000);
+	session_wake(&s->session, s->has_other && now + CONNECT_MS < s->give_up_ms
+					  ? now + CONNECT_MS
+					  : s->give_up_ms);
 	if (s->session.options->by_address) {
-		endpoint_connect(s->session.core, session_now());
+		endpoint_connect(s->session.relays[0].core, session_now());
 		return;
 	}
 	int result = open_call(s);
@@ -222,11 +226,12 @@ static bool is_not_passed_on(struct sending *s, const struct endpoint_event *eve
 	return true;
 }
 
-static void on_event(struct session *session, const struct endpoint_event *event)
+static void on_event(struct session_relay *relay, const struct endpoint_event *event)
 {
+	struct session *session = relay->session;
 	struct sending *s = session->context;
 
-	if (is_not_passed_on(s, event) || session_trouble(session, event, s->open))
+	if (is_not_passed_on(s, event) || session_trouble(relay, event, s->open))
 		return;
 	if (event->type == ENDPOINT_REACHES) {
 		s->passes = true;
@@ -275,16 +280,20 @@ static void on_due(struct session *session)
 		session_finish(session, SEND_NOT_PASSED_ON);
 		return;
 	}
-	endpoint_usage(session->core, &usage);
+	endpoint_usage(session->relays[0].core, &usage);
 	if (!usage.connected) {
-		session_trouble(
-			session, &(struct endpoint_event){.type = ENDPOINT_UNREACHABLE}, false);
+		session_trouble(&session->relays[0],
+			&(struct endpoint_event){.type = ENDPOINT_UNREACHABLE}, false);
+		return;
+	}
+	if (session_now().monotonic_ms < s->give_up_ms) {
+		session_wake(session, s->give_up_ms);
 		return;
 	}
 	session_finish(session, send_may_leave(s)
 					? SEND_SILENT
 					: sending_show_failure(s, RELAYCALL_PEER, "no answer",
-						  "gave up: nothing came of it in the time given"));
+						  "the contact does not answer in the time given"));
 }
 
 static void on_interrupted(struct session *session)
@@ -307,9 +316,18 @@ int send_start(struct sending *s, const struct relaycall_options *options,
 		.due = on_due,
 		.interrupted = on_interrupted,
 		// The timer of send_call decides how long it rings.
-		.config = {.open_timeout_ms = (options->timeout_s + 2 * TIMEOUT_S) * 1000},
+		.open_timeout_ms = (options->timeout_s + 2 * TIMEOUT_S) * 1000,
 	};
-	int code = session_begin(&s->session, options, identity, relay);
+	int code = session_begin(&s->session, options, identity, relay, 1);
 	identity_wipe(identity);
 	return code;
+}
+
+void send_anew(struct sending *s)
+{
+	endpoint_transfer_free(s->transfer);
+	s->transfer = NULL;
+	s->at = NULL;
+	s->call = 0;
+	s->open = s->passes = false;
 }

@@ -20,5 +20,8 @@ void send_call(struct sending *sending);
 // Whether the relay can keep it for a contact that is away.
 bool send_may_leave(const struct sending *sending);
 
+// Forgets the last call, so that another one can be made.
+void send_anew(struct sending *sending);
+
 // --hidden: all of it, over circuits. An exit code.
 int send_hidden(struct sending *sending, const struct relaycall_options *options);

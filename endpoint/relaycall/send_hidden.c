@@ -14,39 +14,35 @@ static void on_hidden(void *context, enum hidden_event event)
 	char text[HIDING_TEXT_SIZE];
 
 	if (event == HIDDEN_EVENT_READY) {
-		(void)hiding_path(endpoint_driver_hidden(s->session.driver), text);
+		(void)hiding_path(endpoint_driver_hidden(s->session.relays[0].driver), text);
 		send_call(s);
 	} else if (event == HIDDEN_EVENT_FAILED && !s->open) {
-		session_finish(
-			&s->session, hiding_failed(endpoint_driver_hidden(s->session.driver)));
+		session_finish(&s->session,
+			hiding_failed(endpoint_driver_hidden(s->session.relays[0].driver)));
 	}
 }
 
-int send_hidden(struct sending *s, const struct relaycall_options *options)
+static int try_way(void *context, size_t first, size_t number)
 {
+	struct sending *s = context;
+	const struct relaycall_options *options = s->session.options;
 	struct endpoint_transport own[ENDPOINT_RELAYS_MAX];
 	struct hidden_config config;
 	struct identity identity;
-	size_t number, own_count = 0;
+	size_t own_count = 0;
+	int code;
 	bool made;
 
-	s->hidden = true;
-	if (options->by_address && s->offer.size > CELL_TEXT_MAX)
-		return relaycall_fail(RELAYCALL_USAGE,
-			"by address and hidden, a text has up to %d bytes: leave --by-address out",
-			CELL_TEXT_MAX);
-	int code = hiding_relay(&s->contact, &number);
-	if (code == RELAYCALL_OK && s->file == NULL && s->offer.size <= HIDDEN_TEXT_MAX) {
-		code = box_text_send(options, &s->contact, number, options->text);
+	send_anew(s);
+	if (s->file == NULL && s->offer.size <= HIDDEN_TEXT_MAX) {
+		code = box_text_send(options, &s->contact, first, number, options->text);
 		if (code != BOX_TEXT_NO_WAY)
 			return code;
-		code = RELAYCALL_OK;
 	}
-	if (code == RELAYCALL_OK)
-		code = relaycall_identity(options, &identity, &made);
+	code = relaycall_identity(options, &identity, &made);
 	if (code != RELAYCALL_OK)
 		return code;
-	const struct endpoint_contact_relay noted = identity.relays[0];
+	const struct endpoint_contact_relay noted = identity.relays[first];
 	if (identity.relay_count > 0)
 		own_count = endpoint_resolve(&noted, own, NULL);
 	struct endpoint_contact_relay to = s->contact.relays[number];
@@ -55,14 +51,26 @@ int send_hidden(struct sending *s, const struct relaycall_options *options)
 	if (code != RELAYCALL_OK)
 		return code;
 	endpoint_contact_address_format(&s->contact.relays[number].addresses[0],
-		s->session.relay_text, sizeof(s->session.relay_text));
-	const struct endpoint_config *its = &s->session.config;
+		s->session.relays[0].text, sizeof(s->session.relays[0].text));
+	const struct endpoint_config *its = &s->session.relays[0].config;
 	code = hiding_config(&config, own, own_count, noted.has_key ? noted.key : NULL, its->relays,
 		its->relay_count, its->relay_key);
 	if (code == RELAYCALL_OK &&
-		endpoint_driver_hide(s->session.driver, &config, on_hidden, s) != 0)
+		endpoint_driver_hide(s->session.relays[0].driver, &config, on_hidden, s) != 0)
 		code = relaycall_fail(RELAYCALL_FAILED, "there is no memory");
 	if (code != RELAYCALL_OK)
 		session_finish(&s->session, code);
-	return session_run(&s->session);
+	code = session_run(&s->session);
+	return code == RELAYCALL_UNREACHABLE && !s->open ? HIDING_NO_WAY : code;
+}
+
+int send_hidden(struct sending *s, const struct relaycall_options *options)
+{
+	s->hidden = true;
+	s->session.options = options;
+	if (options->by_address && s->offer.size > CELL_TEXT_MAX)
+		return relaycall_fail(RELAYCALL_USAGE,
+			"by address and hidden, a text has up to %d bytes: leave --by-address out",
+			CELL_TEXT_MAX);
+	return hiding_try_ways(options, &s->contact, try_way, s);
 }

@@ -43,70 +43,83 @@ static bool same_address(
 		       0;
 }
 
-// Whether our own relay is another one than the contact's, and could pass it on.
-static bool may_pass_on(const struct sending *s, const struct identity *identity)
+static bool same_relay(
+	const struct endpoint_contact_relay *a, const struct endpoint_contact_relay *b)
 {
-	const struct endpoint_contact_relay *own = &identity->relays[0];
-	const struct endpoint_contact_relay *its = &s->contact.relays[0];
-	struct endpoint_transport found[ENDPOINT_RELAYS_MAX];
-
-	if (identity->relay_count == 0 || !its->has_key ||
-		(own->has_key && memcmp(own->key, its->key, sizeof(own->key)) == 0) ||
-		(s->session.options->by_address && s->offer.size > ENDPOINT_TEXT_FAR_MAX))
-		return false;
-	for (size_t i = 0; i < own->address_count; i++)
-		for (size_t j = 0; j < its->address_count; j++)
-			if (same_address(&own->addresses[i], &its->addresses[j]))
-				return false;
-	return endpoint_resolve(own, found, NULL) > 0;
+	for (size_t i = 0; i < a->address_count; i++)
+		for (size_t j = 0; j < b->address_count; j++)
+			if (same_address(&a->addresses[i], &b->addresses[j]))
+				return true;
+	return a->has_key && b->has_key && memcmp(a->key, b->key, sizeof(a->key)) == 0;
 }
 
-static int run_at(struct sending *s, const struct relaycall_options *options,
-	struct identity *identity, const struct endpoint_contact_relay *relay)
+// Calls at a relay. at: the key of the contact's relay, if this one is to pass it on.
+static int run_at(struct sending *s, const struct endpoint_contact_relay *relay, const uint8_t *at)
 {
-	int code = send_start(s, options, identity, relay);
+	const struct relaycall_options *options = s->session.options;
+	struct identity identity;
+	bool made;
+
+	send_anew(s);
+	s->at = at;
+	int code = relaycall_identity(options, &identity, &made);
+	if (code == RELAYCALL_OK)
+		code = send_start(s, options, &identity, relay);
 	if (code != RELAYCALL_OK)
 		return code;
-	if (s->at == NULL) {
+	if (at == NULL) {
 		send_call(s);
 	} else {
-		endpoint_connect(s->session.core, session_now());
-		endpoint_ask_reach(s->session.core, s->at, session_now());
+		endpoint_connect(s->session.relays[0].core, session_now());
+		endpoint_ask_reach(s->session.relays[0].core, at, session_now());
 		session_wake(&s->session, session_now().monotonic_ms + PATIENCE_MS);
 	}
 	return session_run(&s->session);
 }
 
-// Another call can be made.
-static void begin_anew(struct sending *s)
+// Calls the contact at one of its relays: by way of our own ones, unless it is one of them, and
+// then there.
+static int call_at(struct sending *s, const struct endpoint_contact *own,
+	const struct endpoint_contact_relay *its)
 {
-	endpoint_transfer_free(s->transfer);
-	s->transfer = NULL;
-	s->at = NULL;
-	s->call = 0;
-	s->open = s->passes = false;
+	struct endpoint_transport found[ENDPOINT_RELAYS_MAX];
+	bool passes = its->has_key &&
+		      !(s->session.options->by_address && s->offer.size > ENDPOINT_TEXT_FAR_MAX);
+	int code = SEND_NOT_PASSED_ON;
+
+	for (size_t i = 0; i < own->relay_count; i++)
+		passes = passes && !same_relay(&own->relays[i], its);
+	for (size_t i = 0; passes && i < own->relay_count && code == SEND_NOT_PASSED_ON; i++)
+		if (endpoint_resolve(&own->relays[i], found, NULL) > 0)
+			code = run_at(s, &own->relays[i], its->key);
+	return code == SEND_NOT_PASSED_ON ? run_at(s, its, NULL) : code;
 }
 
+// Calls the contact at one relay after the other. A relay that has answered tells more of the
+// contact than one that has not. A --timeout is spent once.
 static int call(struct sending *s, const struct relaycall_options *options)
 {
+	struct endpoint_contact own;
 	struct identity identity;
 	bool made;
 
-	int code = relaycall_identity(options, &identity, &made);
-	if (code != RELAYCALL_OK)
-		return code;
-	if (may_pass_on(s, &identity)) {
-		const struct endpoint_contact_relay own = identity.relays[0];
-		s->at = s->contact.relays[0].key;
-		code = run_at(s, options, &identity, &own);
-		if (code != SEND_NOT_PASSED_ON)
+	int known = relaycall_identity(options, &identity, &made);
+	if (known != RELAYCALL_OK)
+		return known;
+	identity_contact(&identity, &own);
+	identity_wipe(&identity);
+	known = RELAYCALL_UNREACHABLE;
+	size_t i = 0;
+	do { // a card without relays is told of there
+		s->has_other = i + 1 < s->contact.relay_count || known != RELAYCALL_UNREACHABLE;
+		const int code = call_at(s, &own, &s->contact.relays[i]);
+		const bool silent = code == SEND_SILENT && options->timeout_s == 0;
+		if (s->open || (code != RELAYCALL_UNREACHABLE && code != SEND_ABSENT && !silent))
 			return code;
-		begin_anew(s);
-		code = relaycall_identity(options, &identity, &made);
-		if (code != RELAYCALL_OK)
-			return code;
-	}
-	return run_at(s, options, &identity, &s->contact.relays[0]);
+		if (code != RELAYCALL_UNREACHABLE && known != SEND_SILENT)
+			known = code;
+	} while (++i < s->contact.relay_count);
+	return known;
 }
 
 static int leave_after_break(struct sending *s, struct mail_left *left)
@@ -143,7 +156,7 @@ static int run(struct sending *s, const struct relaycall_options *options)
 	}
 	const int code = call(s, options);
 	const bool unreachable = code == RELAYCALL_UNREACHABLE && send_may_leave(s);
-	if (code != SEND_ABSENT && code != SEND_SILENT && !unreachable)
+	if (!send_may_leave(s) || (code != SEND_ABSENT && code != SEND_SILENT && !unreachable))
 		return code;
 	const int kept = send_later(options, &left,
 		unreachable           ? SEND_LATER_UNREACHED
@@ -151,11 +164,8 @@ static int run(struct sending *s, const struct relaycall_options *options)
 				      : SEND_LATER_SILENT);
 	if (kept != SEND_LATER_IMPOSSIBLE)
 		return kept;
-	if (code == SEND_ABSENT)
-		return sending_show_absent(s);
-	if (unreachable)
+	if (code != SEND_SILENT)
 		return code;
-	begin_anew(s);
 	s->waits = true;
 	return call(s, options);
 }
@@ -173,6 +183,8 @@ int relaycall_send(const struct relaycall_options *options)
 		s.progress.size = s.offer.size;
 	if (code == RELAYCALL_OK)
 		code = s.hidden || options->hidden ? send_hidden(&s, options) : run(&s, options);
+	if (code == SEND_ABSENT)
+		code = sending_show_absent(&s);
 	endpoint_transfer_free(s.transfer);
 	sent_file_close(&file);
 	return code;

@@ -18,6 +18,8 @@ struct sending {
 	uint64_t call, opened_ms;
 	bool open;
 	struct progress progress;
+	bool has_other;      // relay of the contact, which is still to be asked or has answered
+	uint64_t give_up_ms; // if nobody has answered by then
 	bool waits; // the relay keeps nothing for this contact: it gets all the time there is
 	struct endpoint_transfer *transfer; // NULL: not begun
 };

@@ -69,20 +69,17 @@ void session_print_json(struct json_t *object)
 
 // ---- the end ----
 
-static void on_driver_closed(void *context)
-{
-	struct session *s = context;
-	s->driver = NULL;
-}
-
 // The second time the loop has nothing left but what is closed here.
 static void on_closing(uv_timer_t *timer)
 {
 	struct session *s = timer->data;
 
-	resolve_again_end(&s->again);
-	endpoint_driver_close(s->driver, on_driver_closed, s);
-	s->core = NULL;
+	for (size_t i = 0; i < s->relay_count; i++) {
+		resolve_again_end(&s->relays[i].again);
+		endpoint_driver_close(s->relays[i].driver, NULL, NULL);
+		s->relays[i].driver = NULL;
+		s->relays[i].core = NULL;
+	}
 	for (size_t i = 0; i < 3; i++)
 		uv_close((uv_handle_t *)&s->signals[i], NULL);
 	uv_close((uv_handle_t *)&s->timer, NULL);
@@ -103,10 +100,11 @@ void session_finish(struct session *session, int code)
 	session->ending = true;
 	session->code = code;
 	uv_timer_stop(&session->timer);
-	session->leaving = 1;
+	session->leaving = (unsigned)session->relay_count;
 	if (session->leave != NULL && session->leave(session))
 		session->leaving++;
-	endpoint_withdraw(session->core, session_now());
+	for (size_t i = 0; i < session->relay_count; i++)
+		endpoint_withdraw(session->relays[i].core, session_now());
 }
 
 void session_left(struct session *session)
@@ -135,54 +133,64 @@ static void on_signal(uv_signal_t *handle, int number)
 static void on_resolved(
 	struct resolve_again *again, const struct endpoint_transport *addresses, size_t count)
 {
-	struct session *s = again->context;
+	struct session_relay *relay = again->context;
 
-	if (s->core != NULL && !s->ending)
-		endpoint_set_relays(s->core, addresses, count, session_now());
+	if (relay->core != NULL && !relay->session->ending)
+		endpoint_set_relays(relay->core, addresses, count, session_now());
 }
 
 static void on_event(void *context, const struct endpoint_event *event)
 {
-	struct session *s = context;
+	struct session_relay *relay = context;
+	struct session *s = relay->session;
 
 	if (event->type == ENDPOINT_UNREACHABLE && !s->ending)
-		resolve_again(&s->again);
+		resolve_again(&relay->again);
 	if (event->type == ENDPOINT_CONNECTED)
-		s->silence.told = false;
+		relay->silence.told = false;
 	if (event->type == ENDPOINT_WITHDRAWN && s->ending)
 		session_left(s);
 	else if (!s->ending)
-		s->event(s, event);
+		s->event(relay, event);
 }
 
-bool session_trouble(struct session *session, const struct endpoint_event *event, bool patient)
+// Ends the run if no other relay is left. Returns whether it has.
+static bool give_up(struct session_relay *relay)
+{
+	struct session *session = relay->session;
+
+	relay->hopeless = true;
+	for (size_t i = 0; i < session->relay_count; i++)
+		if (!session->relays[i].hopeless)
+			return false;
+	session_finish(session, RELAYCALL_UNREACHABLE);
+	return true;
+}
+
+bool session_trouble(struct session_relay *relay, const struct endpoint_event *event, bool patient)
 {
 	if (event->type == ENDPOINT_UNREACHABLE) {
 		char way[WAY_WORDS_SIZE];
-		way_words_trouble(endpoint_driver_way(session->driver), way);
+		way_words_trouble(endpoint_driver_way(relay->driver), way);
 		if (patient) {
-			if (way_words_is_news(&session->silence, way))
+			if (way_words_is_news(&relay->silence, way))
 				relaycall_fail(0, "no answer from relay %s%s; trying on",
-					session->relay_text, way);
+					relay->text, way);
 			return false;
 		}
 		relaycall_fail(0,
 			way[0] != 0 ? "no answer from relay %s%s"
 				    : "no answer from relay %s%s: does it run, and does UDP get "
 				      "there and back?",
-			session->relay_text, way);
-		session_finish(session, RELAYCALL_UNREACHABLE);
-		return true;
+			relay->text, way);
+		return give_up(relay);
 	}
 	if (event->type != ENDPOINT_REFUSED)
 		return false;
-	bool final = refusal_tell(session->relay_text, event);
+	bool final = refusal_tell(relay->text, event);
 	// The next epoch's address can wait, and so can whoever is patient, where waiting may help.
 	bool hopeless = event->refused.reason > ENDPOINT_REFUSED_LAST;
-	if (!final || (patient && !hopeless))
-		return false;
-	session_finish(session, RELAYCALL_UNREACHABLE);
-	return true;
+	return final && (!patient || hopeless) && give_up(relay);
 }
 
 static void on_way(void *context, const struct relay_way_news *news)
@@ -227,41 +235,74 @@ void session_catch(uv_loop_t *loop, uv_signal_t handles[3], uv_signal_cb caught,
 	}
 }
 
-int session_begin(struct session *session, const struct relaycall_options *options,
-	const struct identity *identity, const struct endpoint_contact_relay *relay)
+// Notes the relays that are found. An exit code.
+static int find_relays(
+	struct session *session, const struct endpoint_contact_relay *relays, size_t count)
 {
-	char error[ENDPOINT_RESOLVE_WHY_SIZE];
-	struct endpoint_config *config = &session->config;
+	char error[ENDPOINT_RESOLVE_WHY_SIZE] = "";
 
-	session->options = options;
+	for (size_t i = 0; i < count; i++) {
+		struct session_relay *relay = &session->relays[session->relay_count];
+		struct endpoint_config *config = &relay->config;
+		const bool waits = session->patient && session->relay_count == 0 && i + 1 == count;
+		config->relay_count = waits ? resolve_patiently(&relays[i], config->relays)
+					    : endpoint_resolve(&relays[i], config->relays, error);
+		if (config->relay_count == 0) {
+			relaycall_fail(0, "the relay's address cannot be found: %s", error);
+			continue;
+		}
+		config->relay_key_pinned = relays[i].has_key;
+		memcpy(config->relay_key, relays[i].key, ENDPOINT_KEY_SIZE);
+		endpoint_contact_address_format(
+			&relays[i].addresses[0], relay->text, sizeof(relay->text));
+		relay->session = session;
+		relay->again = (struct resolve_again){.loop = &session->loop,
+			.relay = relays[i],
+			.found = on_resolved,
+			.context = relay};
+		session->relay_count++;
+	}
+	return session->relay_count > 0 ? RELAYCALL_OK : RELAYCALL_UNREACHABLE;
+}
+
+// Returns 0 or a negative errno.
+static int open_relay(struct session_relay *relay, const struct identity *identity)
+{
+	struct session *session = relay->session;
+	const struct relaycall_options *options = session->options;
+	struct endpoint_config *config = &relay->config;
+
 	memcpy(config->namespace_id, identity->namespace_id, ENDPOINT_KEY_SIZE);
 	memcpy(config->delivery_seed, identity->delivery_seed, ENDPOINT_KEY_SIZE);
 	config->epoch_seconds = options->epoch_seconds;
-	config->relay_key_pinned = relay->has_key;
-	memcpy(config->relay_key, relay->key, ENDPOINT_KEY_SIZE);
+	config->open_timeout_ms = session->open_timeout_ms;
 	if (options->tokens != NULL) {
 		config->token = purse_take;
 		config->token_context = (void *)(uintptr_t)options->tokens;
 	}
-	config->relay_count = session->patient ? resolve_patiently(relay, config->relays)
-					       : endpoint_resolve(relay, config->relays, error);
-	if (config->relay_count == 0)
-		return relaycall_fail(
-			RELAYCALL_UNREACHABLE, "the relay's address cannot be found: %s", error);
-	endpoint_contact_address_format(
-		&relay->addresses[0], session->relay_text, sizeof(session->relay_text));
-	int result = uv_loop_init(&session->loop);
-	if (result == 0)
-		result = endpoint_driver_create(
-			&session->driver, &session->loop, config, on_event, session);
+	const int result =
+		endpoint_driver_create(&relay->driver, &session->loop, config, on_event, relay);
 	sodium_memzero(config->delivery_seed, sizeof(config->delivery_seed));
+	if (result != 0)
+		return result;
+	relay->core = endpoint_driver_core(relay->driver);
+	endpoint_driver_on_way(relay->driver, on_way, session);
+	return 0;
+}
+
+int session_begin(struct session *session, const struct relaycall_options *options,
+	const struct identity *identity, const struct endpoint_contact_relay *relays, size_t count)
+{
+	session->options = options;
+	const int code = find_relays(session, relays, count);
+	if (code != RELAYCALL_OK)
+		return code;
+	int result = uv_loop_init(&session->loop);
+	for (size_t i = 0; result == 0 && i < session->relay_count; i++)
+		result = open_relay(&session->relays[i], identity);
 	if (result != 0)
 		return relaycall_fail(
 			RELAYCALL_FAILED, "cannot open a socket: %s", strerror(-result));
-	session->core = endpoint_driver_core(session->driver);
-	endpoint_driver_on_way(session->driver, on_way, session);
-	session->again = (struct resolve_again){
-		.loop = &session->loop, .relay = *relay, .found = on_resolved, .context = session};
 	uv_timer_init(&session->loop, &session->timer);
 	uv_timer_init(&session->loop, &session->closing);
 	session->timer.data = session->closing.data = session;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// One run of relaycall with a relay: loop, driver, signals, and an end in good order. A verb gives
-// its hooks and gets events; whatever ends it goes through session_finish, which withdraws what the
-// relay holds and waits for the confirmation, shortly.
+// One run of relaycall with one relay or two: loop, drivers, signals, and an end in good order. A
+// verb gives its hooks and gets events; whatever ends it goes through session_finish, which
+// withdraws what the relays hold and waits for the confirmation, shortly.
 #pragma once
 
 #include "endpoint/io/driver_way.h"
@@ -12,25 +12,33 @@
 
 #include <uv.h>
 
+struct session_relay {
+	struct session *session;
+	struct endpoint_driver *driver;
+	struct endpoint *core;
+	struct endpoint_config config;
+	struct resolve_again again;               // while the relay is silent
+	struct way_words_silence silence;         // that was told
+	char text[ENDPOINT_CONTACT_NAME_MAX + 8]; // for messages
+	bool hopeless;                            // it refuses for good
+};
+
 struct session {
 	const struct relaycall_options *options;
 	uv_loop_t loop;
 	uv_signal_t signals[3];
 	uv_timer_t timer;   // of the verb
 	uv_timer_t closing; // the loop's end, outside of all callbacks
-	struct endpoint_driver *driver;
-	struct endpoint *core;
-	struct endpoint_config config;
-	struct resolve_again again;                     // while the relay is silent
-	struct way_words_silence silence;               // that was told
-	char relay_text[ENDPOINT_CONTACT_NAME_MAX + 8]; // for messages
+	struct session_relay relays[ENDPOINT_CONTACT_RELAYS_MAX];
+	size_t relay_count;
+	uint32_t open_timeout_ms; // as in endpoint.h
 	int code;
 	bool ending;
 	unsigned leaving; // withdrawals that no relay has confirmed yet
 	bool patient;     // waits for a name that cannot be resolved yet
 
 	void *context;
-	void (*event)(struct session *session, const struct endpoint_event *event);
+	void (*event)(struct session_relay *relay, const struct endpoint_event *event);
 	void (*due)(struct session *session);         // session_wake's time has come
 	void (*interrupted)(struct session *session); // tell; session_finish follows
 	// The run ends: withdraw what the verb holds besides. True: session_left follows.
@@ -38,10 +46,10 @@ struct session {
 	void (*ended)(struct session *session); // close what is left of the verb's handles
 };
 
-// Resolves the relay's names and makes loop and driver. An exit code other than RELAYCALL_OK: said
-// why, nothing to clean up.
+// Resolves the relays' names and makes loop and drivers. One relay that is found is enough. An exit
+// code other than RELAYCALL_OK: said why, nothing to clean up.
 int session_begin(struct session *session, const struct relaycall_options *options,
-	const struct identity *identity, const struct endpoint_contact_relay *relay);
+	const struct identity *identity, const struct endpoint_contact_relay *relays, size_t count);
 // Runs until session_finish, and returns its code.
 int session_run(struct session *session);
 // Ends the run in order. Again is harmless; the first code counts.
@@ -59,7 +67,7 @@ void session_wake(struct session *session, uint64_t at_ms);
 
 // What the events that concern the relay mean, in words on stderr: true when the verb cannot go on
 // (and session_finish was called).
-bool session_trouble(struct session *session, const struct endpoint_event *event, bool patient);
+bool session_trouble(struct session_relay *relay, const struct endpoint_event *event, bool patient);
 // A transport address as text.
 const char *session_transport_text(
 	const struct endpoint_transport *transport, char *text, size_t size);

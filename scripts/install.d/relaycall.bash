@@ -75,8 +75,8 @@ _relaycall() {
 			return
 		fi
 		;;
-	answer) options+=" $talking --relay --relay-key --auto --ask --known --once" ;;
-	listen) options+=' --relay --relay-key --dir --limit --ask --once --tokens --epoch' ;;
+	answer) options+=" $talking --relay --relay-key --auto --ask --known --once --silent" ;;
+	listen) options+=' --relay --relay-key --dir --limit --ask --once --silent --tokens --epoch' ;;
 	send)
 		options+=' --text --now --later --by-address --hidden --timeout --tokens --epoch'
 		if [[ $word != -* && $operands -ge 1 ]]; then
