@@ -56,6 +56,23 @@ static size_t add_translated(struct endpoint_transport out[ENDPOINT_RELAYS_MAX],
 	return count;
 }
 
+// Asks for the families that this host has. Where that is IPv6 alone, an IPv4 address is still of
+// use behind a NAT64. Returns as getaddrinfo.
+static int look_name_up(const char *name, struct addrinfo **list)
+{
+	static const struct endpoint_transport beyond = {
+		6, {0, 0x64, 0xff, 0x9b, [12] = 192, 0, 0, 170}, 9};
+	static const struct endpoint_transport plain = {4, {192, 0, 0, 170}, 9};
+	struct addrinfo hints = {.ai_socktype = SOCK_DGRAM, .ai_flags = AI_ADDRCONFIG};
+	const int failed = getaddrinfo(name, NULL, &hints, list);
+
+	if (failed == 0 || socket_address_source(&plain).family != 0 ||
+		socket_address_source(&beyond).family == 0)
+		return failed;
+	hints = (struct addrinfo){.ai_family = AF_INET, .ai_socktype = SOCK_DGRAM};
+	return getaddrinfo(name, NULL, &hints, list) == 0 ? 0 : failed;
+}
+
 static size_t resolve(const struct endpoint_contact_relay *relay,
 	struct endpoint_transport out[ENDPOINT_RELAYS_MAX],
 	char why[static ENDPOINT_RESOLVE_WHY_SIZE])
@@ -69,10 +86,8 @@ static size_t resolve(const struct endpoint_contact_relay *relay,
 			out[found++] = address->transport;
 			continue;
 		}
-		const struct addrinfo hints = {
-			.ai_socktype = SOCK_DGRAM, .ai_flags = AI_ADDRCONFIG};
 		struct addrinfo *list = NULL;
-		int failed = getaddrinfo(address->name, NULL, &hints, &list);
+		int failed = look_name_up(address->name, &list);
 		if (failed != 0) {
 			snprintf(why, ENDPOINT_RESOLVE_WHY_SIZE, "%s: %s", address->name,
 				gai_strerror(failed));

@@ -102,6 +102,8 @@ static void take(struct netcheck *netcheck, struct probe *probe, const struct st
 	if (!probe->rtt_known || took < probe->rtt)
 		probe->rtt = took;
 	probe->rtt_known = true;
+	if (took > netcheck->slowest_ms)
+		netcheck->slowest_ms = took;
 	if (probe->kind == PROBE_ROUND_TRIP)
 		others_begin(netcheck, probe);
 	if (message->class == STUN_SUCCESS &&

@@ -110,6 +110,7 @@ static void begin(struct netcheck *netcheck)
 	static const struct endpoint_transport well_known = {6, {0, 0x64, 0xff, 0x9b}, 0};
 	netcheck->begun = true;
 	netcheck->until = netcheck->now + NETCHECK_LIMIT_MS;
+	begin_round_trips(netcheck); // on a narrow line, all else would be in their way
 	for (unsigned family = 0; family < 2; family++) {
 		const struct endpoint_transport *relay = netcheck_relay_address(netcheck, family);
 		if (netcheck->config.own[family].family == 0 || relay == NULL)
@@ -119,7 +120,6 @@ static void begin(struct netcheck *netcheck)
 		if (family == 0)
 			begin_hops(netcheck, relay);
 	}
-	begin_round_trips(netcheck);
 	netcheck_nat64_prefix(netcheck, &well_known, 96, netcheck->now);
 }
 
@@ -210,14 +210,14 @@ void netcheck_receive(struct netcheck *netcheck, unsigned socket,
 	struct stun_message message;
 	unsigned family = socket / NETCHECK_FAMILY_SOCKETS;
 	netcheck->now = now;
-	if (socket >= NETCHECK_SOCKETS || netcheck->done ||
-		(netcheck->discoveries[family] != NULL &&
+	if (socket >= NETCHECK_SOCKETS ||
+		(!netcheck->done && netcheck->discoveries[family] != NULL &&
 			discover_receive(netcheck->discoveries[family],
 				socket % NETCHECK_FAMILY_SOCKETS, source, data, size, now)))
 		return;
 	if (stun_parse(data, size, &message) == 0 && message.method == STUN_BINDING)
 		probe_receive(netcheck, socket, source, &message);
-	else
+	else if (!netcheck->done)
 		others_receive(netcheck, socket, source, data, size);
 }
 

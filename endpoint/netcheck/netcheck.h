@@ -69,6 +69,7 @@ struct netcheck_family {
 	struct behaviour behaviour;
 	enum netcheck_answer hairpin; // whether the outside address leads back in
 	uint16_t mtu;                 // bytes of IP packet that get to the relay; 0: unknown
+	bool too_narrow;              // the relay answers, but to no packet of 576 bytes or more
 };
 
 // The relay by TLS, which is asked if UDP does not reach it.
@@ -127,5 +128,7 @@ void netcheck_reached_by_tcp(struct netcheck *netcheck, uint8_t family);
 bool netcheck_done(const struct netcheck *netcheck);
 // Whether any relay has answered.
 bool netcheck_heard(const struct netcheck *netcheck);
+// Returns the ms that the slowest answer has taken. Answers count also after the check is done.
+uint32_t netcheck_slowest(const struct netcheck *netcheck);
 // What is known by now.
 void netcheck_result(const struct netcheck *netcheck, struct netcheck_result *out);

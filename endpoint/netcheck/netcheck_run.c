@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // See netcheck_run.h. Where no relay answers, its host is called by TCP: whatever comes back says
 // that it is there, and that it is UDP that does not get through. The relay itself is asked by TLS.
+//
+// The core's times are made for fast lines. If answers come late, a second core asks all again from
+// new sockets, on a clock that runs so slowly that the line is a fast one to it.
 #include "endpoint/netcheck/netcheck_run.h"
 
 #include "endpoint/io/background.h"
@@ -15,7 +18,16 @@
 #include <netdb.h>
 #include <stdlib.h>
 
-enum { TCP_AFTER_MS = 350, TCP_CALLS = 4, HTTPS = 443, TLS_LIMIT_MS = 3000 };
+enum {
+	TCP_AFTER_MS = 350,
+	TCP_CALLS = 4,
+	HTTPS = 443,
+	SILENT_MS = 8000, // for any answer
+	SLOW_MS = 450,    // a later answer means a slow line
+	QUIET_MS = 500,   // without answers: the line's queue is empty
+	FAST_MS = 200,    // what the slowest answer is to take on the slowed clock
+	PACE_MAX = 10,
+};
 
 struct call {
 	struct netcheck_run *run;
@@ -34,9 +46,10 @@ struct netcheck_run {
 	struct relay_stream *stream; // by TLS, as long as it is not known whether it works
 	struct netcheck_tls tls;
 	uint32_t tls_rtt_ms;
-	uint64_t tls_until;
 	struct background *lookup; // of a NAT64 prefix
 	uint64_t tcp_at;           // ENDPOINT_NEVER: the relay was called
+	uint64_t begun_ms, heard_ms;
+	unsigned pace; // ms of ours for each of the core's
 	bool finished;
 	void (*told)(void *context, const struct netcheck_result *result);
 	void *context;
@@ -45,6 +58,11 @@ struct netcheck_run {
 static uint64_t now_ms(void)
 {
 	return core_io_now().monotonic_ms;
+}
+
+static uint64_t core_now(const struct netcheck_run *run)
+{
+	return now_ms() / run->pace;
 }
 
 static int send_packet(void *context, const struct netcheck_packet *packet)
@@ -59,8 +77,11 @@ static int send_packet(void *context, const struct netcheck_packet *packet)
 static void on_connected(uv_connect_t *request, int status)
 {
 	const struct call *call = request->data;
-	if (!core_io_closing(call->run->io) && (status == 0 || status == UV_ECONNREFUSED))
-		netcheck_reached_by_tcp(call->run->core, call->family);
+	struct netcheck_run *run = call->run;
+	if (core_io_closing(run->io) || (status != 0 && status != UV_ECONNREFUSED))
+		return;
+	netcheck_reached_by_tcp(run->core, call->family);
+	core_io_deadline(run->io, 0);
 }
 
 static void call_by_tcp(struct netcheck_run *run, struct call *call, struct endpoint_transport to)
@@ -83,7 +104,6 @@ static void end_tls(struct netcheck_run *run)
 	if (run->stream != NULL)
 		relay_stream_close(run->stream);
 	run->stream = NULL;
-	run->tls_until = 0;
 	core_io_deadline(run->io, 0);
 }
 
@@ -125,7 +145,6 @@ static void call_if_silent(struct netcheck_run *run)
 	run->tcp_at = ENDPOINT_NEVER;
 	if (netcheck_heard(run->core))
 		return;
-	run->tls_until = now_ms() + TLS_LIMIT_MS;
 	run->tls.reached = NETCHECK_NO;
 	run->stream = relay_stream_open(run->io, &run->config.relay[0], &tls_calls, run);
 	for (unsigned i = 0; i < TCP_CALLS / 2 && i < run->config.address_count; i++) {
@@ -164,7 +183,7 @@ static void on_looked_up(void *context, const void *data)
 	const struct prefix *prefix = data;
 	run->lookup = NULL;
 	if (prefix->length > 0)
-		netcheck_nat64_prefix(run->core, &prefix->address, prefix->length, now_ms());
+		netcheck_nat64_prefix(run->core, &prefix->address, prefix->length, core_now(run));
 	core_io_deadline(run->io, 0);
 }
 
@@ -174,8 +193,9 @@ static void on_looked_up(void *context, const void *data)
 static void receive(void *context, unsigned socket, const struct endpoint_transport *source,
 	const uint8_t *data, size_t size)
 {
-	const struct netcheck_run *run = context;
-	netcheck_receive(run->core, socket, source, data, size, now_ms());
+	struct netcheck_run *run = context;
+	run->heard_ms = now_ms();
+	netcheck_receive(run->core, socket, source, data, size, core_now(run));
 	core_io_deadline(run->io, 0);
 }
 
@@ -189,8 +209,31 @@ static void unreachable(void *context, unsigned socket, const struct udp_error *
 		.expired = error->expired,
 		.no_route = error->no_route,
 	};
-	netcheck_unreachable(run->core, &told, now_ms());
+	netcheck_unreachable(run->core, &told, core_now(run));
 	core_io_deadline(run->io, 0);
+}
+
+static int begin_core(struct netcheck_run *run);
+
+// Tells whether an answer by UDP may still be on its way: neither ICMP nor TCP has come back.
+static bool may_be_slow(const struct netcheck_run *run, const struct netcheck_result *result)
+{
+	const struct netcheck_family *v4 = &result->families[0], *v6 = &result->families[1];
+
+	return (v4->own.family != 0 || v6->own.family != 0) && v4->relay == NETCHECK_UNSEEN &&
+	       v6->relay == NETCHECK_UNSEEN && run->tls.reached != NETCHECK_YES;
+}
+
+// Asks again on a slower clock, once the line is quiet. Returns the next deadline; 0: it cannot.
+static uint64_t slow_down(struct netcheck_run *run, uint64_t now)
+{
+	const unsigned pace = netcheck_slowest(run->core) / FAST_MS + 1;
+
+	if (now < run->heard_ms + QUIET_MS && now < run->begun_ms + SILENT_MS)
+		return run->heard_ms + QUIET_MS;
+	end_tls(run);
+	run->pace = pace < PACE_MAX ? pace : PACE_MAX;
+	return begin_core(run) == 0 ? now : 0;
 }
 
 static uint64_t tick(void *context)
@@ -200,15 +243,21 @@ static uint64_t tick(void *context)
 
 	if (run->finished)
 		return ENDPOINT_NEVER;
-	uint64_t now = now_ms(), next = netcheck_tick(run->core, now);
+	const uint64_t now = now_ms();
+	uint64_t next = netcheck_tick(run->core, now / run->pace);
 	if (now >= run->tcp_at || (netcheck_done(run->core) && run->tcp_at != ENDPOINT_NEVER))
 		call_if_silent(run);
 	if (!netcheck_done(run->core))
-		return next < run->tcp_at ? next : run->tcp_at;
-	if (run->stream != NULL && !netcheck_heard(run->core) && now < run->tls_until)
-		return run->tls_until;
-	run->finished = true;
+		return next * run->pace < run->tcp_at ? next * run->pace : run->tcp_at;
 	netcheck_result(run->core, &result);
+	result.rtt_ms *= run->pace;
+	if (!netcheck_heard(run->core) && now < run->begun_ms + SILENT_MS &&
+		(run->stream != NULL || may_be_slow(run, &result)))
+		return run->begun_ms + SILENT_MS;
+	if (run->pace == 1 && netcheck_slowest(run->core) > SLOW_MS &&
+		(next = slow_down(run, now)) != 0)
+		return next;
+	run->finished = true;
 	if (result.relay.family == 0) {
 		result.tls = run->tls;
 		if (run->tls.reached == NETCHECK_YES)
@@ -257,6 +306,31 @@ static int open_family(struct netcheck_run *run, unsigned family)
 	return 0;
 }
 
+// Puts a new core with new sockets in the place of what there is. Returns 0 or a negative errno.
+static int begin_core(struct netcheck_run *run)
+{
+	const struct netcheck_output output = {run, send_packet};
+	const struct prefix none = {0};
+	struct netcheck *core;
+
+	for (unsigned i = 0; run->core != NULL && i < NETCHECK_SOCKETS; i++)
+		if (run->config.own[i / NETCHECK_FAMILY_SOCKETS].family != 0)
+			core_io_shut(run->io, i);
+	int result = open_family(run, 0);
+	if (result == 0)
+		result = open_family(run, 1);
+	if (result == 0)
+		result = netcheck_create(&core, &run->config, &output);
+	if (result != 0)
+		return result;
+	netcheck_free(run->core);
+	run->core = core;
+	if (run->config.own[1].family != 0 && run->lookup == NULL)
+		run->lookup = background_start(
+			run->loop, &none, sizeof(none), look_up, on_looked_up, run);
+	return 0;
+}
+
 int netcheck_run_start(struct netcheck_run **out, struct uv_loop_s *loop,
 	const struct netcheck_config *config,
 	void (*told)(void *context, const struct netcheck_result *result), void *context)
@@ -270,26 +344,19 @@ int netcheck_run_start(struct netcheck_run **out, struct uv_loop_s *loop,
 		free(run);
 		return -ENOMEM;
 	}
-	const struct netcheck_output output = {run, send_packet};
 	run->told = told;
 	run->context = context;
 	run->loop = loop;
 	run->config = *config;
 	run->config.random = NULL;
 	run->tcp_at = now_ms() + TCP_AFTER_MS;
-	int result = config->address_count == 0 ? -EINVAL : open_family(run, 0);
-	if (result == 0)
-		result = open_family(run, 1);
-	if (result == 0)
-		result = netcheck_create(&run->core, &run->config, &output);
+	run->begun_ms = now_ms();
+	run->pace = 1;
+	const int result = config->address_count == 0 ? -EINVAL : begin_core(run);
 	if (result != 0) {
 		netcheck_run_close(run);
 		return result;
 	}
-	const struct prefix none = {0};
-	if (run->config.own[1].family != 0)
-		run->lookup =
-			background_start(loop, &none, sizeof(none), look_up, on_looked_up, run);
 	core_io_deadline(run->io, 0);
 	*out = run;
 	return 0;

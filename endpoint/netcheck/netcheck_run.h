@@ -7,7 +7,8 @@
 struct uv_loop_s;
 struct netcheck_run;
 
-// Begins. `told` is called once from the loop, after NETCHECK_LIMIT_MS at the latest. own and
+// Begins. `told` is called once from the loop, after NETCHECK_LIMIT_MS. If the relay is silent or
+// the line slow, it takes up to 25 s. own and
 // random of config are not looked at; -EINVAL, -ENOMEM as for netcheck_create; or why there are no
 // sockets.
 int netcheck_run_start(struct netcheck_run **out, struct uv_loop_s *loop,

@@ -30,7 +30,10 @@ struct netcheck_outlook netcheck_outlook(const struct netcheck_result *result, b
 	const struct netcheck_family *v4 = &result->families[0], *v6 = &result->families[1];
 	struct netcheck_outlook out = {
 		.v6 = v6->relay == NETCHECK_OPEN || result->nat64_length > 0};
-	if (v4->relay == NETCHECK_OPEN)
+	out.too_narrow = (v4->too_narrow || v6->too_narrow) && v4->mtu == 0 && v6->mtu == 0;
+	if (out.too_narrow)
+		out.calls = NETCHECK_CALLS_NONE;
+	else if (v4->relay == NETCHECK_OPEN)
 		out.calls =
 			is_blocked(result->elsewhere) ? NETCHECK_CALLS_RELAYED : by_nat(v4, mapped);
 	else if (out.v6)
@@ -85,6 +88,10 @@ const char *netcheck_sentence(const struct netcheck_outlook *outlook)
 		[NETCHECK_CALLS_DIRECT] = {"Calls from here go directly to almost everybody.",
 			"Calls from here go directly to almost everybody."},
 	};
+	if (outlook->too_narrow)
+		return "Calls from here fail: packets of 576 bytes do not get to the relay. Check "
+		       "the "
+		       "MTU of tunnels on the way.";
 	if (outlook->tls)
 		return "Calls from here go only by the relay, and by TLS: this network lets no UDP "
 		       "out.";

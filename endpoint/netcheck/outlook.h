@@ -19,6 +19,7 @@ struct netcheck_outlook {
 	enum netcheck_calls calls; // to people who have IPv4 alone
 	bool v6;                   // and directly to those who have IPv6
 	bool tls;                  // the relay is reached by TLS alone
+	bool too_narrow;           // only tiny packets get to the relay
 };
 
 // mapped: the router gives ports on request.

@@ -75,6 +75,7 @@ struct netcheck {
 	struct netcheck_config config;
 	struct netcheck_output output;
 	uint64_t now, until;
+	uint32_t slowest_ms; // of all answers
 	bool begun, done;
 	struct discovery_way ways[2];
 	struct discover *discoveries[2]; // IPv4, IPv6; NULL: there is no way

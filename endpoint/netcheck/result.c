@@ -39,6 +39,7 @@ static void family_result(
 		if (probe->kind == PROBE_HAIRPIN && out->hairpin != NETCHECK_YES)
 			out->hairpin = probe->state == PROBE_ANSWERED ? NETCHECK_YES : NETCHECK_NO;
 	}
+	out->too_narrow = out->relay == NETCHECK_OPEN && out->mtu == 0;
 }
 
 // By the address that answers first; an IPv4 one may do so behind NAT64 alone.
@@ -83,4 +84,9 @@ bool netcheck_heard(const struct netcheck *netcheck)
 		if (netcheck->probes[i].rtt_known)
 			return true;
 	return false;
+}
+
+uint32_t netcheck_slowest(const struct netcheck *netcheck)
+{
+	return netcheck->slowest_ms;
 }

@@ -5,11 +5,19 @@
 #include <assert.h>
 #include <string.h>
 
+static_assert(FRAGMENT_TINY_PARTS_MAX * FRAGMENT_TINY_ROOM <= FRAGMENT_MESSAGE_MAX, "a slot");
+
 static size_t room_of(enum fragment_cut cut)
 {
-	return cut == FRAGMENT_CELL    ? FRAGMENT_CELL_ROOM
+	return cut == FRAGMENT_TINY    ? FRAGMENT_TINY_ROOM
+	       : cut == FRAGMENT_CELL  ? FRAGMENT_CELL_ROOM
 	       : cut == FRAGMENT_SMALL ? FRAGMENT_SMALL_ROOM
 				       : FRAGMENT_ROOM;
+}
+
+static unsigned parts_max(enum fragment_cut cut)
+{
+	return cut == FRAGMENT_TINY ? FRAGMENT_TINY_PARTS_MAX : FRAGMENT_PARTS_MAX;
 }
 
 unsigned fragment_count(size_t size, enum fragment_cut cut)
@@ -24,7 +32,7 @@ size_t fragment_make(uint8_t *out, const uint8_t id[static FRAGMENT_ID_SIZE], un
 	unsigned count = fragment_count(size, cut);
 
 	assert(size > 0 && size <= FRAGMENT_MESSAGE_MAX && index < count &&
-		count <= FRAGMENT_PARTS_MAX);
+		count <= parts_max(cut));
 	size_t part = size - offset < room ? size - offset : room;
 	out[0] = FRAGMENT_FIRST_BYTE;
 	out[1] = (uint8_t)(which + 2 * cut);
@@ -73,10 +81,10 @@ const struct fragment_slot *fragments_add(
 	if (size <= FRAGMENT_HEADER || size > ENDPOINT_RAW_MAX || data[0] != FRAGMENT_FIRST_BYTE)
 		return NULL;
 	unsigned which = fragment_which(data), index = data[2] >> 4, count = data[2] & 15;
-	enum fragment_cut cut = (enum fragment_cut)((data[1] - 1) / 2);
+	enum fragment_cut cut = fragment_cut_of(data);
 	size_t part = size - FRAGMENT_HEADER, room = room_of(cut);
 	if ((which != FRAGMENT_OFFER && which != FRAGMENT_ANSWER) || count == 0 ||
-		count > FRAGMENT_PARTS_MAX || index >= count || part > room ||
+		count > parts_max(cut) || index >= count || part > room ||
 		(index + 1 < count && part != room))
 		return NULL;
 	*bad = false;

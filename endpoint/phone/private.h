@@ -195,8 +195,7 @@ struct setup {
 	struct handshake handshake;
 	bool has_offer;  // it was made, or opened
 	bool has_answer; // callee: it was made
-	// Callee: as the offer was. FRAGMENT_SMALL: the caller is at another relay, where only the
-	// leg leads.
+	// Callee: as the offer was. FRAGMENT_TINY also once a repetition was.
 	enum fragment_cut cut;
 	uint8_t message[FRAGMENT_MESSAGE_MAX]; // what we say: offer or answer
 	size_t message_size;

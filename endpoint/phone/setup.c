@@ -17,8 +17,13 @@ enum {
 	ANSWERS_MAX = 8,
 	LONGEST_MS = 4000, // until an offer or answer is repeated
 	SOONEST_MS = 150,  // between two answers
+	TINY_FROM = 4,     // tries of an offer, which are two seconds
 	AGAIN_MS = 50,     // until a relay has a cookie for us
 };
+
+static_assert(
+	HANDSHAKE_OFFER_OVERHEAD + PAYLOAD_MAX <= FRAGMENT_TINY_PARTS_MAX * FRAGMENT_TINY_ROOM,
+	"an offer fits");
 
 static const char prologue_text[] = "Blindrelay call 1";
 
@@ -66,6 +71,25 @@ bool setup_waits(const struct talk *talk)
 
 // ---- by address ----
 
+// Large packets may vanish on the way. So later offers are cut tiny every other time, and those in
+// between are for older callees. The turn changes with each round of epochs and relays.
+static enum fragment_cut cut_of(const struct talk *talk, bool passed_on)
+{
+	const struct setup *setup = talk->setup;
+
+	if (talk->phone->hidden)
+		return FRAGMENT_CELL;
+	if (talk->caller && setup->tries >= TINY_FROM && (setup->tries + setup->tries / 6) % 2 == 0)
+		return FRAGMENT_TINY;
+	return passed_on ? FRAGMENT_SMALL : setup->cut;
+}
+
+// Tells whether the caller may be at another relay, where only the leg leads.
+static bool needs_leg(const struct setup *setup)
+{
+	return setup->cut == FRAGMENT_SMALL || setup->cut == FRAGMENT_TINY;
+}
+
 // at: the key of the relay where the peer is, if ours passes the message on; NULL: it is there.
 static bool send_message(
 	struct talk *talk, const struct known_relay *relay, const uint8_t *at, unsigned which)
@@ -76,9 +100,7 @@ static bool send_message(
 	uint8_t address[ENDPOINT_ADDRESS_SIZE], datagram[ENDPOINT_RAW_MAX];
 	uint32_t seconds = phone->config.epoch_seconds;
 	uint32_t epoch = epoch_at(phone->now.wall_s, seconds != 0 ? seconds : EPOCH_SECONDS);
-	const enum fragment_cut cut = phone->hidden ? FRAGMENT_CELL
-				      : at != NULL  ? FRAGMENT_SMALL
-						    : setup->cut;
+	const enum fragment_cut cut = cut_of(talk, at != NULL);
 
 	epoch += (uint32_t)epochs[setup->tries % 6];
 	if (endpoint_peer_address(&talk->peer, epoch, address) != 0)
@@ -158,7 +180,7 @@ void setup_send_answer(struct talk *talk)
 		setup->due = ENDPOINT_NEVER; // the next copy of the offer
 	else if (send_by_leg(talk))
 		setup->due = now + wait;
-	else if (setup->cut == FRAGMENT_SMALL)
+	else if (needs_leg(setup))
 		setup->due = ENDPOINT_NEVER; // setup_leg_opened
 	else if (send_message(talk, setup->via, NULL, FRAGMENT_ANSWER))
 		setup->due = now + wait;
@@ -169,24 +191,29 @@ void setup_send_answer(struct talk *talk)
 void setup_leg_opened(struct talk *talk)
 {
 	const struct setup *setup = talk->setup;
-	if (!talk->caller && setup != NULL && setup->has_answer && setup->cut == FRAGMENT_SMALL &&
+	if (!talk->caller && setup != NULL && setup->has_answer && needs_leg(setup) &&
 		setup->tries == 0)
 		setup_send_answer(talk);
 }
 
 // ---- both ----
 
-// Part of an offer that was answered: the answer was lost.
-static void repeated(struct phone *phone, const uint8_t *call_id)
+// Part of an offer that was answered: the answer was lost, perhaps for its size.
+static void repeated(struct phone *phone, const uint8_t *part)
 {
+	const uint8_t *call_id = part + 3;
 	struct talk *talk = NULL;
 
-	while ((talk = talk_of_call_id(phone, call_id, talk)) != NULL)
-		if (!talk->caller && talk->setup != NULL && talk->setup->has_answer &&
-			phone->now.monotonic_ms >= talk->setup->answered_at + SOONEST_MS) {
+	while ((talk = talk_of_call_id(phone, call_id, talk)) != NULL) {
+		if (talk->caller || talk->setup == NULL || !talk->setup->has_answer)
+			continue;
+		if (fragment_cut_of(part) == FRAGMENT_TINY)
+			talk->setup->cut = FRAGMENT_TINY;
+		if (phone->now.monotonic_ms >= talk->setup->answered_at + SOONEST_MS) {
 			talk->setup->tries = 0;
 			setup_send_answer(talk);
 		}
+	}
 }
 
 // The call of ours that an answer may be for.
@@ -213,7 +240,7 @@ void setup_fragment(struct known_relay *relay, const uint8_t *data, size_t size)
 		return;
 	}
 	if (!bad && fragment_which(data) == FRAGMENT_OFFER)
-		repeated(phone, data + 3);
+		repeated(phone, data);
 	const struct fragment_slot *whole =
 		fragments_add(&phone->fragments, data, size, phone->now.monotonic_ms, &bad);
 	if (bad)

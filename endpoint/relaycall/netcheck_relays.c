@@ -20,9 +20,8 @@ static bool add(struct netcheck_relays *relays, enum relaymap_source source,
 	if (found.address_count == 0)
 		return false;
 	memcpy(found.key, relay->key, sizeof(found.key));
-	if (relays->count == 0)
-		endpoint_contact_address_format(
-			&relay->addresses[0], relays->name, sizeof(relays->name));
+	endpoint_contact_address_format(
+		&relay->addresses[0], relays->all[relays->count].name, sizeof(relays->all[0].name));
 	relays->all[relays->count].source = source;
 	relays->all[relays->count++].relay = found;
 	return true;
@@ -69,6 +68,7 @@ int netcheck_relays_find(struct netcheck_relays *relays, const struct relaycall_
 	struct identity identity;
 	bool made;
 
+	relays->asked = 1;
 	int code = word == NULL ? RELAYCALL_OK : add_named(relays, word);
 	if (code != RELAYCALL_OK)
 		return code;
@@ -80,6 +80,8 @@ int netcheck_relays_find(struct netcheck_relays *relays, const struct relaycall_
 	for (size_t i = 0; i < identity.relay_count; i++)
 		add(relays, RELAYMAP_OWN, &identity.relays[i], error);
 	identity_wipe(&identity);
+	if (word == NULL && relays->count > 0)
+		relays->asked = relays->count;
 	add_contacts(relays, options);
 	return relays->count > 0 ? RELAYCALL_OK
 				 : relaycall_fail(RELAYCALL_UNREACHABLE,

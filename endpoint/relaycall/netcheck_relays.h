@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The relays that netcheck looks at: the one of the command line or the noted one, which is asked
+// The relays that netcheck looks at: the one of the command line or the noted ones, which are asked
 // about the network, and all others that are known, by identity and contacts.
 #pragma once
 
@@ -9,11 +9,12 @@
 enum { NETCHECK_RELAYS_MAX = 32 };
 
 struct netcheck_relays {
-	char name[ENDPOINT_CONTACT_NAME_MAX + 8]; // of the first, as it was written
-	size_t count;                             // at least 1
+	size_t asked; // the first so many are asked about the network, until one answers
+	size_t count; // at least 1
 	struct {
 		enum relaymap_source source;
 		struct relaymap_relay relay;
+		char name[ENDPOINT_CONTACT_NAME_MAX + 8]; // as it was written
 	} all[NETCHECK_RELAYS_MAX];
 };
 

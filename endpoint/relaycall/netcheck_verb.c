@@ -144,9 +144,12 @@ static void ask_relays(struct check *check)
 			&check->relays.all[i].relay, relaymap_driver_now());
 }
 
-static int run(struct check *check)
+static int run(struct check *check, size_t number)
 {
-	const struct relaymap_relay *relay = &check->relays.all[0].relay;
+	const struct relaymap_relay *relay = &check->relays.all[number].relay;
+	check->report = (struct netcheck_report){
+		.relay = check->relays.all[number].name, .patient = check->report.patient};
+	check->map = NULL;
 	memcpy(check->config.relay, relay->addresses, sizeof(check->config.relay));
 	check->config.address_count = relay->address_count;
 	if (uv_loop_init(&check->loop) != 0)
@@ -178,13 +181,17 @@ int relaycall_netcheck(const struct relaycall_options *options)
 {
 	static struct check check;
 
-	check.report.relay = check.relays.name;
 	check.report.patient = options->patient;
 	check.shows_progress = !options->json && isatty(STDERR_FILENO);
 	int code = netcheck_relays_find(&check.relays, options);
 	if (code != RELAYCALL_OK)
 		return code;
-	code = run(&check);
+	code = run(&check, 0);
+	for (size_t i = 1; i < check.relays.asked && code == RELAYCALL_UNREACHABLE; i++) {
+		relaycall_fail(
+			0, "no answer from relay %s; asking the other one", check.report.relay);
+		code = run(&check, i);
+	}
 	if (code == RELAYCALL_FAILED)
 		return code;
 	if (options->json)

@@ -67,6 +67,8 @@ static void print_nat(const struct netcheck_family *family)
 		row("  MTU", "%u bytes get to the relay%s", family->mtu,
 			family->mtu < WHOLE_MTU ? "; calls and files are cut into smaller pieces"
 						: "");
+	else if (family->too_narrow)
+		row("  MTU", "less than 576 bytes get to the relay");
 }
 
 static void print_family(const struct netcheck_family *family, const char *name)

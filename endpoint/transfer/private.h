@@ -11,6 +11,11 @@
 //               4 no files are taken, 5 it is larger than what is taken, 6 there is no room for it
 //     5 NARROW  as DATA, with TRANSFER_NARROW bytes of each: for circuits. A transfer has one of
 //               both
+//     6 PIECE   index 4, which 1, bytes: a third of what DATA has, the last one perhaps less
+//
+// Large packets may vanish without a word. So from its second timeout in a row, the sender changes
+// between DATA and PIECE with each one, and stays with what was acknowledged. An older receiver
+// ignores PIECE.
 //
 // The sender doubles its window each round trip until something is lost, then halves it, at most
 // once a round trip (RFC 5681's rules in packets). A chunk is taken as lost when three that were
@@ -24,6 +29,8 @@
 enum {
 	TRANSFER_CHUNK = 1190,
 	TRANSFER_NARROW = ENDPOINT_TRANSFER_NARROW,
+	TRANSFER_PIECES = 3,
+	TRANSFER_PIECE = (TRANSFER_CHUNK + TRANSFER_PIECES - 1) / TRANSFER_PIECES,
 	TRANSFER_WINDOW = 512, // chunks on their way at most
 	TRANSFER_BITS = TRANSFER_WINDOW / 8,
 	TRANSFER_HASH_SIZE = ENDPOINT_TRANSFER_HASH_SIZE,
@@ -52,6 +59,7 @@ struct transfer_sender {
 	unsigned in_flight, window, threshold, acknowledged;
 	uint64_t round_trip_ms, variation_ms; // times 8 and 4
 	unsigned backoff;
+	bool in_pieces;
 	uint64_t heard_at, repeat_at;
 	struct transfer_slot slots[TRANSFER_WINDOW];
 	struct blake3 hash;
@@ -72,6 +80,7 @@ struct transfer_receiver {
 	uint8_t expected[TRANSFER_HASH_SIZE];
 	uint8_t (*chunk)[TRANSFER_CHUNK]; // what has overtaken something, index modulo the window
 	bool there[TRANSFER_WINDOW];
+	uint8_t pieces[TRANSFER_WINDOW]; // of a chunk that is not there yet, a bit for each
 };
 
 // size: of the whole, at most UINT32_MAX chunks. each: TRANSFER_CHUNK or TRANSFER_NARROW. Sends at
@@ -108,7 +117,9 @@ enum transfer_frame {
 	TRANSFER_FRAME_FINISH,
 	TRANSFER_FRAME_RESULT,
 	TRANSFER_FRAME_NARROW,
+	TRANSFER_FRAME_PIECE,
 	TRANSFER_DATA_HEADER = 5,
+	TRANSFER_PIECE_HEADER = 6,
 	TRANSFER_ACK_SIZE = 9 + TRANSFER_BITS,
 	TRANSFER_FINISH_SIZE = 13 + TRANSFER_HASH_SIZE,
 	TRANSFER_RESULT_SIZE = 2,
@@ -130,6 +141,14 @@ static inline size_t transfer_chunk_size(uint64_t size, uint32_t index, unsigned
 {
 	uint64_t left = size - (uint64_t)index * each;
 	return left < each ? (size_t)left : each;
+}
+
+// Returns the bytes of a piece of a chunk of that size; 0: it has no such piece.
+static inline size_t transfer_piece_size(size_t chunk_size, unsigned which)
+{
+	const size_t before = (size_t)which * TRANSFER_PIECE;
+	const size_t left = before < chunk_size ? chunk_size - before : 0;
+	return left < TRANSFER_PIECE ? left : TRANSFER_PIECE;
 }
 
 static inline void transfer_put(uint8_t *out, uint64_t number, unsigned size)

@@ -81,6 +81,36 @@ static bool takes(const struct transfer_receiver *r, unsigned each)
 	return r->begun ? each == r->each : r->size <= (uint64_t)UINT32_MAX * each;
 }
 
+// Tells whether that chunk is still wanted, and has a place.
+static bool is_missing(const struct transfer_receiver *r, uint32_t index)
+{
+	return index >= r->next && index - r->next < TRANSFER_WINDOW &&
+	       !r->there[index % TRANSFER_WINDOW];
+}
+
+// Writes what is in order now that this chunk has come, and acknowledges.
+static void chunk_came(struct transfer_receiver *r, uint32_t index, uint64_t now_ms)
+{
+	bool in_order = index == r->next;
+	r->latest = index;
+	if (is_missing(r, index)) {
+		r->there[index % TRANSFER_WINDOW] = true;
+		r->pieces[index % TRANSFER_WINDOW] = 0;
+	}
+	bool gap = false;
+	while (r->next < r->chunks && r->there[r->next % TRANSFER_WINDOW]) {
+		uint32_t at = r->next % TRANSFER_WINDOW;
+		r->there[at] = false;
+		gap = gap || r->next != index;
+		if (!take(r, r->chunk[at], transfer_chunk_size(r->size, r->next, r->each)))
+			return;
+	}
+	if (!in_order || gap || ++r->unacknowledged >= ACKNOWLEDGE_EVERY || r->next == r->chunks)
+		acknowledge(r);
+	else
+		r->acknowledge_at = now_ms + ACKNOWLEDGE_MS;
+}
+
 static void receive_data(
 	struct transfer_receiver *r, const uint8_t *data, size_t size, uint64_t now_ms)
 {
@@ -96,25 +126,33 @@ static void receive_data(
 	r->begun = true;
 	r->each = each;
 	r->chunks = transfer_chunks(r->size, each);
-	bool in_order = index == r->next;
-	r->latest = index;
-	if (index >= r->next && index - r->next < TRANSFER_WINDOW &&
-		!r->there[index % TRANSFER_WINDOW]) {
+	if (is_missing(r, index))
 		memcpy(r->chunk[index % TRANSFER_WINDOW], data, size);
-		r->there[index % TRANSFER_WINDOW] = true;
-	}
-	bool gap = false;
-	while (r->next < r->chunks && r->there[r->next % TRANSFER_WINDOW]) {
-		uint32_t at = r->next % TRANSFER_WINDOW;
-		r->there[at] = false;
-		gap = gap || r->next != index;
-		if (!take(r, r->chunk[at], transfer_chunk_size(r->size, r->next, r->each)))
+	chunk_came(r, index, now_ms);
+}
+
+static void receive_piece(
+	struct transfer_receiver *r, const uint8_t *data, size_t size, uint64_t now_ms)
+{
+	const uint32_t index = (uint32_t)transfer_get(data + 1, 4), at = index % TRANSFER_WINDOW;
+	const unsigned which = data[5];
+
+	if (r->each != TRANSFER_CHUNK || index >= r->chunks)
+		return;
+	const size_t whole = transfer_chunk_size(r->size, index, TRANSFER_CHUNK);
+	const unsigned count = transfer_chunks(whole, TRANSFER_PIECE);
+	size -= TRANSFER_PIECE_HEADER;
+	if (size != transfer_piece_size(whole, which))
+		return;
+	r->begun = true;
+	if (is_missing(r, index)) {
+		memcpy(r->chunk[at] + (size_t)which * TRANSFER_PIECE, data + TRANSFER_PIECE_HEADER,
+			size);
+		r->pieces[at] |= (uint8_t)(1u << which);
+		if (r->pieces[at] != (1u << count) - 1)
 			return;
 	}
-	if (!in_order || gap || ++r->unacknowledged >= ACKNOWLEDGE_EVERY || r->next == r->chunks)
-		acknowledge(r);
-	else
-		r->acknowledge_at = now_ms + ACKNOWLEDGE_MS;
+	chunk_came(r, index, now_ms);
 }
 
 static void receive_finish(struct transfer_receiver *r, const uint8_t *data)
@@ -145,13 +183,15 @@ void transfer_receiver_receive(
 	if (receiver->state != ENDPOINT_TRANSFER_RUNNING) {
 		// The result was lost.
 		if (data[0] == TRANSFER_FRAME_FINISH || data[0] == TRANSFER_FRAME_DATA ||
-			data[0] == TRANSFER_FRAME_NARROW)
+			data[0] == TRANSFER_FRAME_NARROW || data[0] == TRANSFER_FRAME_PIECE)
 			send_result(receiver);
 		return;
 	}
 	if ((data[0] == TRANSFER_FRAME_DATA || data[0] == TRANSFER_FRAME_NARROW) &&
 		size > TRANSFER_DATA_HEADER)
 		receive_data(receiver, data, size, now_ms);
+	else if (data[0] == TRANSFER_FRAME_PIECE && size > TRANSFER_PIECE_HEADER)
+		receive_piece(receiver, data, size, now_ms);
 	else if (data[0] == TRANSFER_FRAME_FINISH && size == TRANSFER_FINISH_SIZE)
 		receive_finish(receiver, data);
 }

@@ -46,6 +46,20 @@ static void measure(struct transfer_sender *s, uint64_t ms)
 	s->round_trip_ms += ms - smooth;
 }
 
+static void send_pieces(
+	struct transfer_sender *s, uint32_t index, const uint8_t *chunk, size_t size)
+{
+	uint8_t frame[TRANSFER_PIECE_HEADER + TRANSFER_PIECE] = {TRANSFER_FRAME_PIECE};
+	size_t part;
+
+	transfer_put(frame + 1, index, 4);
+	for (uint8_t which = 0; (part = transfer_piece_size(size, which)) > 0; which++) {
+		frame[5] = which;
+		memcpy(frame + TRANSFER_PIECE_HEADER, chunk + (size_t)which * TRANSFER_PIECE, part);
+		s->output.send(s->output.context, frame, TRANSFER_PIECE_HEADER + part);
+	}
+}
+
 static bool send_chunk(struct transfer_sender *s, uint32_t index, uint64_t now_ms)
 {
 	uint8_t frame[TRANSFER_DATA_HEADER + TRANSFER_CHUNK];
@@ -72,7 +86,10 @@ static bool send_chunk(struct transfer_sender *s, uint32_t index, uint64_t now_m
 	if (slot->times < UINT8_MAX)
 		slot->times++;
 	s->in_flight++;
-	s->output.send(s->output.context, frame, TRANSFER_DATA_HEADER + size);
+	if (s->in_pieces)
+		send_pieces(s, index, frame + TRANSFER_DATA_HEADER, size);
+	else
+		s->output.send(s->output.context, frame, TRANSFER_DATA_HEADER + size);
 	return true;
 }
 
@@ -244,6 +261,7 @@ void transfer_sender_path_changed(struct transfer_sender *sender, uint64_t now_m
 	sender->recovery_order = sender->order;
 	sender->round_trip_ms = 0;
 	sender->backoff = 0;
+	sender->in_pieces = false;
 	sender->repeat_at = now_ms;
 	transfer_sender_tick(sender, now_ms);
 }
@@ -262,6 +280,8 @@ uint64_t transfer_sender_tick(struct transfer_sender *sender, uint64_t now_ms)
 			take_all_lost(sender);
 			shrink(sender);
 			sender->window = WINDOW_LEAST;
+			if (sender->backoff > 0 && sender->each == TRANSFER_CHUNK)
+				sender->in_pieces = !sender->in_pieces;
 			fill_window(sender, now_ms);
 		}
 		if (sender->backoff < 5)

@@ -23,6 +23,8 @@ static struct transfer_sender sender;
 static struct transfer_receiver receiver;
 static uint64_t now, random_state;
 static unsigned loss, doubled, delay, jitter, each;
+static size_t longest; // frame that does not vanish
+static bool knows_no_pieces;
 static bool cut, change_while_read, disk_full, not_kept, other_lengths;
 static unsigned keeps;
 static uint8_t *source, *sink;
@@ -39,6 +41,8 @@ static void carry(bool to_receiver, const uint8_t *data, size_t size)
 {
 	assert_true(size <= ENDPOINT_DATA_MAX);
 	sent += size;
+	if (size > longest || (knows_no_pieces && to_receiver && data[0] == TRANSFER_FRAME_PIECE))
+		return;
 	for (unsigned copies = random_number(100) < doubled ? 2 : 1; copies > 0; copies--) {
 		if (cut || random_number(100) < loss)
 			continue;
@@ -223,6 +227,8 @@ static int reset(void **state)
 	loss = doubled = jitter = 0;
 	each = TRANSFER_CHUNK;
 	delay = 10;
+	longest = ENDPOINT_DATA_MAX;
+	knows_no_pieces = false;
 	cut = change_while_read = disk_full = not_kept = other_lengths = false;
 	return 0;
 }
@@ -311,6 +317,46 @@ static void wire_is_cut_and_comes_back(void **state)
 	assert_int_equal(sender.state, ENDPOINT_TRANSFER_SILENT);
 	assert_int_equal(transfer_sender_tick(&sender, now), ENDPOINT_NEVER);
 	end_transfer();
+}
+
+// From the beginning, and from the middle on.
+static void large_frames_vanish(void **state)
+{
+	static const size_t sizes[] = {
+		TRANSFER_PIECE + 100, TRANSFER_CHUNK, TRANSFER_CHUNK + 1, 700000};
+	for (size_t i = 0; i < 2 * sizeof(sizes) / sizeof(sizes[0]); i++) {
+		reset(state);
+		loss = i % 2 * 5;
+		jitter = i % 2 * 20;
+		longest = TRANSFER_PIECE_HEADER + TRANSFER_PIECE;
+		begin_transfer(sizes[i / 2], i);
+		run(300000);
+		assert_whole(sizes[i / 2]);
+		end_transfer();
+	}
+	reset(state);
+	begin_transfer(700000, 1);
+	run(60);
+	longest = 500;
+	assert_true(run(60000) < 5000);
+	assert_whole(700000);
+	end_transfer();
+}
+
+static void older_receiver_after_a_silence(void **state)
+{
+	(void)state;
+	knows_no_pieces = true;
+	for (unsigned ms = 300; ms < 20000; ms *= 2) {
+		begin_transfer(400000, ms);
+		run(60);
+		cut = true;
+		run(ms);
+		cut = false;
+		assert_true(run(60000) < 15000);
+		assert_whole(400000);
+		end_transfer();
+	}
 }
 
 static void source_changes(void **state)
@@ -407,7 +453,7 @@ static void any_bytes(void **state)
 		size_t size = random_number(i % 2 ? 100 : sizeof(frame));
 		for (size_t k = 0; k < size && k < 80; k++)
 			frame[k] = (uint8_t)random_number(k < 9 ? 3 : 256);
-		frame[0] = (uint8_t)random_number(6);
+		frame[0] = (uint8_t)random_number(7);
 		if (frame[0] == TRANSFER_FRAME_ACK)
 			size = TRANSFER_ACK_SIZE;
 		if (frame[0] == TRANSFER_FRAME_FINISH)
@@ -433,6 +479,8 @@ int main(void)
 		cmocka_unit_test_setup(good_wire, reset),
 		cmocka_unit_test_setup(bad_wires, reset),
 		cmocka_unit_test_setup(wire_is_cut_and_comes_back, reset),
+		cmocka_unit_test_setup(large_frames_vanish, reset),
+		cmocka_unit_test_setup(older_receiver_after_a_silence, reset),
 		cmocka_unit_test_setup(source_changes, reset),
 		cmocka_unit_test_setup(disk_is_full, reset),
 		cmocka_unit_test_setup(only_whole_frames_count, reset),
