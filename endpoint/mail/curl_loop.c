@@ -13,6 +13,7 @@ struct curl_loop {
 	CURLM *multi;
 	uv_timer_t timeout, due, done; // libcurl's; the owner's; to tell what is over
 	unsigned handles;              // not closed yet
+	curl_socket_t last;
 	bool ended;
 };
 
@@ -120,6 +121,8 @@ static int set_socket(CURL *curl, curl_socket_t socket, int what, void *context,
 	struct watched *watched = known;
 
 	(void)curl;
+	if (what != CURL_POLL_REMOVE || l->last == socket)
+		l->last = what != CURL_POLL_REMOVE ? socket : CURL_SOCKET_BAD;
 	if (what == CURL_POLL_REMOVE) {
 		if (watched != NULL) {
 			uv_poll_stop(&watched->poll);
@@ -153,6 +156,11 @@ void curl_loop_wake(struct curl_loop *l, unsigned after_ms)
 		uv_timer_start(&l->due, on_due, after_ms, 0);
 }
 
+curl_socket_t curl_loop_socket(const struct curl_loop *l)
+{
+	return l->last;
+}
+
 void curl_loop_add(struct curl_loop *l, CURL *curl)
 {
 	curl_multi_add_handle(l->multi, curl);
@@ -180,6 +188,7 @@ struct curl_loop *curl_loop_begin(
 	l->calls = *calls;
 	l->context = context;
 	l->loop = loop;
+	l->last = CURL_SOCKET_BAD;
 	for (unsigned i = 0; i < sizeof(timers) / sizeof(timers[0]); i++) {
 		uv_timer_init(loop, timers[i]); // cannot fail
 		timers[i]->data = l;

@@ -21,5 +21,8 @@ struct curl_loop *curl_loop_begin(
 void curl_loop_end(struct curl_loop *loop);
 void curl_loop_add(struct curl_loop *loop, CURL *curl);
 void curl_loop_remove(struct curl_loop *loop, CURL *curl);
+// Returns the socket that libcurl has begun to wait for last, as long as it does; else
+// CURL_SOCKET_BAD.
+curl_socket_t curl_loop_socket(const struct curl_loop *loop);
 // `due` is called once after this time; 0: not.
 void curl_loop_wake(struct curl_loop *loop, unsigned after_ms);

@@ -4,6 +4,7 @@
 #include "endpoint/mail/https.h"
 
 #include "endpoint/mail/curl_loop.h"
+#include "endpoint/mail/tcp_pace.h"
 #include "endpoint/mail/tls_key.h"
 #include "endpoint/stream/proxy.h"
 #include "lib/wire/services_blobs.h"
@@ -49,6 +50,7 @@ struct https {
 	struct transfer tries[TRIES_MAX], request;
 	unsigned begun, running;
 	bool ready;
+	struct tcp_pace pace;
 	uint8_t tls_key[TLS_KEY_SIZE]; // that the relay has signed
 	char place[PLACE_SIZE];
 	enum https_trouble trouble; // the one that tells most
@@ -347,6 +349,14 @@ void https_send(struct https *https, const struct https_request *request)
 	}
 	curl_easy_setopt(t->curl, CURLOPT_CUSTOMREQUEST, request->method);
 	curl_loop_add(https->loop, t->curl);
+}
+
+void https_yield(struct https *https, bool yields)
+{
+	const curl_socket_t socket = curl_loop_socket(https->loop);
+
+	if (https->ready && socket != CURL_SOCKET_BAD)
+		tcp_pace(&https->pace, socket, yields, uv_hrtime());
 }
 
 // ---- beginning and end ----

@@ -52,5 +52,8 @@ struct https *https_open(uv_loop_t *loop, const struct endpoint_contact_relay *r
 // After trouble: begins anew.
 void https_again(struct https *https);
 void https_send(struct https *https, const struct https_request *request);
+// Tells whether somebody talks on the same line: requests then leave room for the voice. Call it
+// every TCP_PACE_MS (tcp_pace.h) as long as that is so.
+void https_yield(struct https *https, bool yields);
 // Nothing is told any more; freed by the loop. NULL is fine.
 void https_close(struct https *https);

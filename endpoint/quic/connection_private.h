@@ -2,7 +2,7 @@
 // What the files of a QUIC connection share.
 #pragma once
 
-#include "endpoint/quic/bucket.h"
+#include "endpoint/quality/bucket.h"
 #include "endpoint/quic/connection.h"
 #include "endpoint/quic/queue.h"
 

@@ -24,7 +24,6 @@ enum {
 	RETRACT_MS = 10000,          // for the contact to confirm
 	PIECE = 64 * 1024,
 	TELL_MS = 10000,
-	LOOK_MS = 300,      // whether somebody talks
 	AT_ONCE = 32 << 20, // bytes that are read before others have their turn
 };
 
@@ -320,7 +319,7 @@ int direct_send(const struct relaycall_options *options, const struct endpoint_c
 			uv_timer_init(&s.calling.loop, &s.look);
 			s.timer.data = s.look.data = &s;
 			on_look(&s.look);
-			uv_timer_start(&s.look, on_look, LOOK_MS, LOOK_MS);
+			uv_timer_start(&s.look, on_look, PRESENCE_LOOK_MS, PRESENCE_LOOK_MS);
 			s.moved_ms = now_ms();
 			call(&s);
 			code = calling_run(&s.calling);

@@ -2,6 +2,8 @@
 // See mail_run.h.
 #include "endpoint/relaycall/mail_run.h"
 
+#include "endpoint/mail/tcp_pace.h"
+#include "endpoint/relaycall/presence.h"
 #include "endpoint/relaycall/progress.h"
 #include "endpoint/relaycall/session.h"
 
@@ -14,7 +16,8 @@ enum { PROGRESS_MS = 250, FETCH_S = 10, LEAVE_S = 60 };
 struct run {
 	uv_loop_t loop;
 	uv_signal_t signals[3];
-	uv_timer_t timer;
+	uv_timer_t timer, pace;
+	const struct relaycall_options *options;
 	struct mailing *mailing;
 	struct progress progress;
 	bool put_off, silent; // that was said
@@ -30,6 +33,7 @@ static void end(struct run *run)
 	for (unsigned i = 0; i < 3; i++)
 		uv_close((uv_handle_t *)&run->signals[i], NULL);
 	uv_close((uv_handle_t *)&run->timer, NULL);
+	uv_close((uv_handle_t *)&run->pace, NULL);
 }
 
 static void on_done(void *context, const struct mailing_result *result)
@@ -73,6 +77,16 @@ static void show_progress(uv_timer_t *timer)
 		progress_show(&run->progress, "to the relay", done, session_now().monotonic_ms);
 }
 
+// A call of the same user has the first right to the line.
+static void on_pace(uv_timer_t *timer)
+{
+	const struct run *run = timer->data;
+	const bool talks = presence_seen(run->options->identity, PRESENCE_TALKS);
+
+	mailing_yield(run->mailing, talks);
+	uv_timer_start(timer, on_pace, talks ? TCP_PACE_MS : PRESENCE_LOOK_MS, 0);
+}
+
 static bool begin(struct run *run, const struct relaycall_options *options)
 {
 	struct identity identity;
@@ -86,7 +100,9 @@ static bool begin(struct run *run, const struct relaycall_options *options)
 	if (run->mailing == NULL)
 		return false;
 	uv_timer_init(&run->loop, &run->timer);
-	run->timer.data = run;
+	uv_timer_init(&run->loop, &run->pace);
+	run->timer.data = run->pace.data = run;
+	run->options = options;
 	session_catch(&run->loop, run->signals, on_signal, run);
 	signal(SIGPIPE, SIG_IGN);
 	return true;
@@ -133,6 +149,7 @@ struct mailing_result mail_run_leave(
 		mailing_leave_file(run.mailing, left->contact, left->name, left->file, left->size,
 			patience_ms);
 		run.progress.size = left->progress ? left->size : 0;
+		on_pace(&run.pace);
 	}
 	uv_timer_start(&run.timer, show_progress, PROGRESS_MS, PROGRESS_MS);
 	finish(&run);

@@ -465,6 +465,12 @@ void mailing_leave_file(struct mailing *g, const struct endpoint_contact *contac
 	leave(g, contact, patience_ms);
 }
 
+void mailing_yield(struct mailing *g, bool yields)
+{
+	if (g->https != NULL)
+		https_yield(g->https, yields);
+}
+
 bool mailing_busy(const struct mailing *g)
 {
 	return g->busy;

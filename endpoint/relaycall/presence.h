@@ -11,7 +11,10 @@ enum { PRESENCE_LISTENS, PRESENCE_TALKS };
 
 // What is done with one contact: it is being called, or was heard within PRESENCE_HEARD_MS.
 enum presence_with { PRESENCE_CALLS, PRESENCE_HEARS };
-enum { PRESENCE_HEARD_MS = 1500 };
+enum {
+	PRESENCE_HEARD_MS = 1500,
+	PRESENCE_LOOK_MS = 300, // how often a file looks whether somebody talks
+};
 
 // Returns the offset for that.
 uint64_t presence_with(enum presence_with what, const uint8_t identity_key[static 32]);

@@ -2,7 +2,8 @@
 // See send_call.h.
 #include "endpoint/relaycall/send_call.h"
 
-#include "endpoint/transfer.h"
+#include "endpoint/relaycall/presence.h"
+#include "endpoint/transfer/yielding.h"
 
 #include <jansson.h>
 
@@ -48,9 +49,18 @@ static bool is_too_old(const struct sending *s, uint64_t now)
 	       now - s->opened_ms >= TOO_OLD_MS && sending_status(s).arrived == 0;
 }
 
+// A call of the same user has the first right to the line.
+static bool somebody_talks(struct sending *s, uint64_t now)
+{
+	s->look_ms = now + PRESENCE_LOOK_MS;
+	return presence_seen(s->session.options->identity, PRESENCE_TALKS);
+}
+
 static void look_after(struct sending *s)
 {
 	uint64_t now = session_now().monotonic_ms;
+	if (now >= s->look_ms)
+		transfer_yield(s->transfer, somebody_talks(s, now), session_now());
 	uint64_t at = endpoint_transfer_tick(s->transfer, session_now());
 	struct sending_end end;
 	int code;
@@ -88,10 +98,8 @@ static void opened(struct sending *s)
 		.context = s, .send = send_frame, .read = read_bytes};
 	s->open = true;
 	s->opened_ms = session_now().monotonic_ms;
-	int result = s->hidden ? endpoint_transfer_send_narrow(
-					 &s->transfer, &output, s->offer.size, session_now())
-			       : endpoint_transfer_send(
-					 &s->transfer, &output, s->offer.size, session_now());
+	int result = transfer_send_yielding(&s->transfer, &output, s->offer.size, s->hidden,
+		somebody_talks(s, s->opened_ms), session_now());
 	if (result == 0)
 		look_after(s);
 	else

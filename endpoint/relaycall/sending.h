@@ -16,6 +16,7 @@ struct sending {
 	struct endpoint_offer offer;
 	struct sent_file *file; // NULL: a text
 	uint64_t call, opened_ms;
+	uint64_t look_ms; // when to look again whether somebody talks
 	bool open;
 	struct progress progress;
 	bool has_other;      // relay of the contact, which is still to be asked or has answered

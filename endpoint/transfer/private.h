@@ -23,6 +23,7 @@
 // monotonic ms. One thread.
 #pragma once
 
+#include "endpoint/quality/bucket.h"
 #include "endpoint/transfer.h"
 #include "lib/crypto/blake3.h"
 
@@ -34,6 +35,7 @@ enum {
 	TRANSFER_WINDOW = 512, // chunks on their way at most
 	TRANSFER_BITS = TRANSFER_WINDOW / 8,
 	TRANSFER_HASH_SIZE = ENDPOINT_TRANSFER_HASH_SIZE,
+	TRANSFER_ACKNOWLEDGE_MS = 20, // a single chunk that is in order waits so long for another
 	TRANSFER_SILENCE_MS = 60 * 1000, // after which a sender gives up
 };
 // Of a whole: indexes have 32 bits.
@@ -60,6 +62,9 @@ struct transfer_sender {
 	uint64_t round_trip_ms, variation_ms; // times 8 and 4
 	unsigned backoff;
 	bool in_pieces;
+	bool yields;          // to a voice
+	struct bucket bucket; // while it does
+	uint64_t paced_at;    // when the bucket lets the next chunk go; ENDPOINT_NEVER: none waits
 	uint64_t heard_at, repeat_at;
 	struct transfer_slot slots[TRANSFER_WINDOW];
 	struct blake3 hash;
@@ -86,8 +91,9 @@ struct transfer_receiver {
 // size: of the whole, at most UINT32_MAX chunks. each: TRANSFER_CHUNK or TRANSFER_NARROW. Sends at
 // once.
 void transfer_sender_begin(struct transfer_sender *sender,
-	const struct endpoint_transfer_output *output, uint64_t size, unsigned each,
+	const struct endpoint_transfer_output *output, uint64_t size, unsigned each, bool yields,
 	uint64_t now_ms);
+void transfer_sender_yield(struct transfer_sender *sender, bool yields, uint64_t now_ms);
 void transfer_sender_receive(
 	struct transfer_sender *sender, const uint8_t *data, size_t size, uint64_t now_ms);
 // The path is another one: what is on its way may be lost, and it may be wider or narrower.

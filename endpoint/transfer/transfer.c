@@ -2,6 +2,8 @@
 // The public face of transfers (endpoint/transfer.h) over the two state machines of private.h.
 #include "endpoint/transfer/private.h"
 
+#include "endpoint/transfer/yielding.h"
+
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -22,16 +24,20 @@ static struct endpoint_transfer *make(bool sends)
 	return transfer;
 }
 
-static int begin(struct endpoint_transfer **out, const struct endpoint_transfer_output *output,
-	uint64_t size, unsigned each, struct endpoint_time now)
+int transfer_send_yielding(struct endpoint_transfer **out,
+	const struct endpoint_transfer_output *output, uint64_t size, bool narrow, bool yields,
+	struct endpoint_time now)
 {
+	// What is one chunk in any case is understood by each receiver.
+	const unsigned each = narrow && size > TRANSFER_NARROW ? TRANSFER_NARROW : TRANSFER_CHUNK;
+
 	*out = NULL;
 	if (size > (uint64_t)UINT32_MAX * each)
 		return -EFBIG;
 	struct endpoint_transfer *transfer = make(true);
 	if (transfer == NULL)
 		return -ENOMEM;
-	transfer_sender_begin(&transfer->sender, output, size, each, now.monotonic_ms);
+	transfer_sender_begin(&transfer->sender, output, size, each, yields, now.monotonic_ms);
 	*out = transfer;
 	return 0;
 }
@@ -39,15 +45,18 @@ static int begin(struct endpoint_transfer **out, const struct endpoint_transfer_
 int endpoint_transfer_send(struct endpoint_transfer **out,
 	const struct endpoint_transfer_output *output, uint64_t size, struct endpoint_time now)
 {
-	return begin(out, output, size, TRANSFER_CHUNK, now);
+	return transfer_send_yielding(out, output, size, false, false, now);
 }
 
 int endpoint_transfer_send_narrow(struct endpoint_transfer **out,
 	const struct endpoint_transfer_output *output, uint64_t size, struct endpoint_time now)
 {
-	// What is one chunk in any case is understood by each receiver.
-	return begin(
-		out, output, size, size > TRANSFER_NARROW ? TRANSFER_NARROW : TRANSFER_CHUNK, now);
+	return transfer_send_yielding(out, output, size, true, false, now);
+}
+
+void transfer_yield(struct endpoint_transfer *transfer, bool yields, struct endpoint_time now)
+{
+	transfer_sender_yield(&transfer->sender, yields, now.monotonic_ms);
 }
 
 int endpoint_transfer_receive(struct endpoint_transfer **out,

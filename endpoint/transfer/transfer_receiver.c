@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { ACKNOWLEDGE_MS = 20, ACKNOWLEDGE_EVERY = 2 };
+enum { ACKNOWLEDGE_EVERY = 2 };
 
 int transfer_receiver_begin(struct transfer_receiver *receiver,
 	const struct endpoint_transfer_output *output, uint64_t size)
@@ -108,7 +108,7 @@ static void chunk_came(struct transfer_receiver *r, uint32_t index, uint64_t now
 	if (!in_order || gap || ++r->unacknowledged >= ACKNOWLEDGE_EVERY || r->next == r->chunks)
 		acknowledge(r);
 	else
-		r->acknowledge_at = now_ms + ACKNOWLEDGE_MS;
+		r->acknowledge_at = now_ms + TRANSFER_ACKNOWLEDGE_MS;
 }
 
 static void receive_data(

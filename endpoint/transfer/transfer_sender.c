@@ -8,6 +8,7 @@
 #include <string.h>
 
 enum {
+	NS_A_MS = 1000000,
 	WINDOW_FIRST = 16,
 	WINDOW_LEAST = 4,
 	OVERTAKEN_BY = 3,
@@ -86,6 +87,8 @@ static bool send_chunk(struct transfer_sender *s, uint32_t index, uint64_t now_m
 	if (slot->times < UINT8_MAX)
 		slot->times++;
 	s->in_flight++;
+	if (s->yields)
+		bucket_spend(&s->bucket, size);
 	if (s->in_pieces)
 		send_pieces(s, index, frame + TRANSFER_DATA_HEADER, size);
 	else
@@ -102,23 +105,44 @@ static void send_finish(struct transfer_sender *s)
 	s->output.send(s->output.context, frame, sizeof(frame));
 }
 
+// Tells whether a chunk may leave now. If the bucket holds it back, notes until when.
+static bool may_send(struct transfer_sender *s, uint64_t now_ms)
+{
+	const uint64_t due = s->yields ? bucket_due(&s->bucket, now_ms * NS_A_MS) : 0;
+
+	if (due <= now_ms * NS_A_MS)
+		return true;
+	s->paced_at = due / NS_A_MS + 1;
+	return false;
+}
+
 static void fill_window(struct transfer_sender *s, uint64_t now_ms)
 {
 	bool idle = s->in_flight == 0;
 
+	s->paced_at = ENDPOINT_NEVER;
 	for (uint32_t i = s->base; i != s->next && s->in_flight < s->window; i++)
-		if (slot_of(s, i)->lost && !send_chunk(s, i, now_ms))
+		if (slot_of(s, i)->lost && may_send(s, now_ms) && !send_chunk(s, i, now_ms))
 			return;
 	while (s->in_flight < s->window && s->next < s->chunks &&
-		s->next - s->base < TRANSFER_WINDOW)
+		s->next - s->base < TRANSFER_WINDOW && may_send(s, now_ms))
 		if (!send_chunk(s, s->next, now_ms))
 			return;
 	if (idle && s->in_flight > 0)
 		s->repeat_at = now_ms + repeat_time(s);
 }
 
+void transfer_sender_yield(struct transfer_sender *sender, bool yields, uint64_t now_ms)
+{
+	if (yields && !sender->yields)
+		bucket_begin(&sender->bucket, now_ms * NS_A_MS);
+	if (!yields && sender->yields) // it has grown without being tried
+		sender->window = WINDOW_FIRST;
+	sender->yields = yields;
+}
+
 void transfer_sender_begin(struct transfer_sender *sender,
-	const struct endpoint_transfer_output *output, uint64_t size, unsigned each,
+	const struct endpoint_transfer_output *output, uint64_t size, unsigned each, bool yields,
 	uint64_t now_ms)
 {
 	assert(size <= (uint64_t)UINT32_MAX * each);
@@ -131,7 +155,9 @@ void transfer_sender_begin(struct transfer_sender *sender,
 		.threshold = TRANSFER_WINDOW,
 		.heard_at = now_ms,
 		.repeat_at = now_ms,
+		.paced_at = ENDPOINT_NEVER,
 	};
+	transfer_sender_yield(sender, yields, now_ms);
 	blake3_begin(&sender->hash);
 	if (sender->chunks > 0)
 		fill_window(sender, now_ms);
@@ -168,6 +194,16 @@ static void arrived(struct transfer_sender *s, struct transfer_slot *slot)
 		s->window = TRANSFER_WINDOW;
 }
 
+// Gives the bucket the round trip of a chunk that was sent once, without the receiver's wait.
+static void tell_bucket(struct transfer_sender *s, uint32_t latest, uint32_t next, uint64_t now_ms)
+{
+	uint64_t ms = now_ms - slot_of(s, latest)->sent_at + 1;
+
+	if (latest == s->base && next == latest + 1 && ms > TRANSFER_ACKNOWLEDGE_MS)
+		ms -= TRANSFER_ACKNOWLEDGE_MS;
+	bucket_round_trip(&s->bucket, ms * NS_A_MS, now_ms * NS_A_MS);
+}
+
 static void receive_ack(struct transfer_sender *s, const uint8_t *data, uint64_t now_ms)
 {
 	uint32_t next = (uint32_t)transfer_get(data + 1, 4);
@@ -177,8 +213,11 @@ static void receive_ack(struct transfer_sender *s, const uint8_t *data, uint64_t
 	if (next > s->next || latest >= s->next)
 		return; // not of this transfer
 	if (latest >= s->base && !slot_of(s, latest)->acknowledged &&
-		slot_of(s, latest)->times == 1)
+		slot_of(s, latest)->times == 1) {
 		measure(s, now_ms - slot_of(s, latest)->sent_at + 1);
+		if (s->yields)
+			tell_bucket(s, latest, next, now_ms);
+	}
 	for (uint32_t i = s->base; i < s->next; i++) {
 		struct transfer_slot *slot = slot_of(s, i);
 		uint32_t behind = i - next;
@@ -273,7 +312,9 @@ uint64_t transfer_sender_tick(struct transfer_sender *sender, uint64_t now_ms)
 		sender->state = ENDPOINT_TRANSFER_SILENT;
 	if (sender->state != ENDPOINT_TRANSFER_RUNNING)
 		return ENDPOINT_NEVER;
-	if (now_ms >= sender->repeat_at) {
+	if (now_ms >= sender->paced_at)
+		fill_window(sender, now_ms);
+	if (sender->state == ENDPOINT_TRANSFER_RUNNING && now_ms >= sender->repeat_at) {
 		if (sender->base == sender->chunks) {
 			send_finish(sender);
 		} else {
@@ -290,8 +331,10 @@ uint64_t transfer_sender_tick(struct transfer_sender *sender, uint64_t now_ms)
 	}
 	if (sender->state != ENDPOINT_TRANSFER_RUNNING)
 		return ENDPOINT_NEVER;
-	uint64_t silent_at = sender->heard_at + TRANSFER_SILENCE_MS;
-	return sender->repeat_at < silent_at ? sender->repeat_at : silent_at;
+	const uint64_t silent_at = sender->heard_at + TRANSFER_SILENCE_MS;
+	const uint64_t at =
+		sender->paced_at < sender->repeat_at ? sender->paced_at : sender->repeat_at;
+	return at < silent_at ? at : silent_at;
 }
 
 uint64_t transfer_sender_arrived(const struct transfer_sender *sender)

@@ -22,7 +22,8 @@ struct bucket {
 	uint64_t least[2]; // of these 5 s, and of the 5 s before
 	uint64_t least_at;
 	double after; // the rate once a queue is gone; 0: there is none
-	bool found;   // there has been one
+	double limit; // the rate at the last queue
+	bool found;   // there has been one, and the rate is not far above `limit`
 };
 
 void bucket_begin(struct bucket *bucket, uint64_t now);

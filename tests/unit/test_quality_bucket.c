@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A file beside a voice, on lines of several rates: the queue stays short, and most of the line is
 // used. The line is a queue that lets a packet through after another.
-#include "endpoint/quic/bucket.h"
+#include "endpoint/quality/bucket.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,21 +1,24 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // See bucket.h.
-#include "endpoint/quic/bucket.h"
+#include "endpoint/quality/bucket.h"
 
 enum {
 	MS = 1000000,
 	STEP_MS = 100,
 	LEAST_MS = 5000,
 	LATE_MS = 20, // before a step
-	QUEUE_MS = 15,
-	FIRST_QUEUE_MS = 6, // until there has been one, the rate rises twice as fast
-	SOME_MS = 10,       // with so much of a queue it does not rise any more
+	QUEUE_MS = 10,
+	FIRST_QUEUE_MS = 3, // while the rate is searched
+	SOME_MS = 7,        // with so much of a queue it does not rise any more
 	DEPTH_MS = 5,       // of what may leave at once: timers are late
 };
 
 // Bytes in a ns.
-static const double first = 25e-6, lowest = 8e-6, highest = 10;
-static const double GROWTH = 0.2, SAFE = 0.85; // parts of the rate
+static const double first = 25e-6, lowest = 8e-6, highest = 10, wide = 1.25e-3;
+// Parts of the rate. A step that is too high by a tenth makes a queue of 10 ms.
+static const double SEARCH = 0.2, GROWTH = 0.025, SAFE = 0.9, WIDER = 1.3;
+// Above `wide` the way up is long, and a pause of the host is more often taken for a queue.
+static const double WIDE_GROWTH = 3;
 
 void bucket_begin(struct bucket *b, uint64_t now)
 {
@@ -64,7 +67,9 @@ static double steps_late(const struct bucket *b)
 
 static void judge(struct bucket *b)
 {
-	const double late = steps_late(b), growth = (b->found ? GROWTH : 2 * GROWTH) / late / late;
+	const double late = steps_late(b);
+	const double growth =
+		(b->found ? GROWTH : SEARCH) * (b->rate > wide ? WIDE_GROWTH : 1) / late / late;
 	const uint64_t queue = queue_of(b);
 	if (queue >= (b->found ? (uint64_t)QUEUE_MS : FIRST_QUEUE_MS) * MS) {
 		b->found = true;
@@ -72,12 +77,14 @@ static void judge(struct bucket *b)
 			b->after /= 2;
 		else
 			b->after = b->rate / (1 + growth * late) * SAFE;
+		b->limit = b->rate > b->after ? b->rate : b->after;
 		b->rate = b->after / 2;
 		// What is on its way has left before, and the queue needs time to go.
 		b->step_at += round_trip_of(b);
 	} else if (queue < (uint64_t)SOME_MS * MS) {
 		b->rate = b->after > 0 ? b->after : b->rate * (1 + growth);
 		b->after = 0;
+		b->found = b->found && b->rate < b->limit * WIDER;
 	}
 }
 
