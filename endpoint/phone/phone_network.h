@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// What the network of this host does to calls, found out within a second and a half: for a user who
-// asks why a call goes by the relay, or does not come about. `relaycall netcheck` tells more.
+// What the network of this host does to calls, found out within a second and a half, or 25 s on a
+// slow line: for a user who asks why a call goes by the relay, or does not come about. `relaycall
+// netcheck` tells more.
 #pragma once
 
 #include "endpoint/phone/phone.h"

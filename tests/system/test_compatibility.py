@@ -100,10 +100,13 @@ def ring_runs():
     expect("the callee", answering.wait(60), 0)
 
 
+def installed_flags():
+    return run("pkg-config", f"--define-variable=prefix={INSTALLED}", "--cflags", "--libs", "endpoint",
+               env=dict(os.environ, PKG_CONFIG_PATH=str(INSTALLED / "lib/pkgconfig"))).split()
+
+
 def build_installed(source):
-    flags = run("pkg-config", f"--define-variable=prefix={INSTALLED}", "--cflags", "--libs", "endpoint",
-                env=dict(os.environ, PKG_CONFIG_PATH=str(INSTALLED / "lib/pkgconfig"))).split()
-    run("gcc", "-Wall", "-Wextra", "-Werror", "-o", DIR / source.stem, source, *flags, "-lm")
+    run("gcc", "-Wall", "-Wextra", "-Werror", "-o", DIR / source.stem, source, *installed_flags(), "-lm")
     return str(DIR / source.stem)
 
 
@@ -128,6 +131,29 @@ def note_runs():
     expect("note", (done.returncode, done.stderr), (0, "note: it has arrived whole\n"))
     said("dora.log", ": from the example")
     expect("relaycall listen", listening.wait(60), 0)
+
+
+@check("the program of endpoint_transfer(3), as C and as C++, takes what relaycall sends")
+def manual_runs():
+    page = run("groff", "-mdoc", "-Tascii", "-P-cbou", INSTALLED / "share/man/man3/endpoint_transfer_receive.3")
+    source = DIR / "manual.c"
+    source.write_text("#include" + page.split("\nEXAMPLES")[1].split("#include", 1)[1].split("\nSEE ALSO")[0] + "\n")
+    film = DIR / "film"
+    film.write_bytes(os.urandom(1_100_000))  # large enough to try the direct way first
+    for language in "c", "c++":
+        run("clang", "-x", language, "-Wall", "-Werror", "-o", DIR / "manual", source, *installed_flags())
+        program = start("peer", "manual.log", "sh", "-c", 'exec "$0" "$1" >"$2"', DIR / "manual", lab.RELAY4, DIR / "came",
+                        env=dict(os.environ, LD_LIBRARY_PATH=str(INSTALLED / "lib")))
+        try:
+            card = said("manual.log", "blindrelay:")
+            for what in ("--text", "hello"), (film,):
+                done = lab.run_in("client", lab.LAB_BIN + "/relaycall", "--identity", DIR / "fritz", "send", card, *what,
+                                  "--now", timeout=90)
+                expect(f"send to the program in {language}: {done.stderr}", done.returncode, 0)
+        finally:
+            program.kill()
+            program.wait()
+        assert (DIR / "came").read_bytes() == b"hello" + film.read_bytes(), f"the program in {language} wrote something else"
 
 
 @check("the example that calls a person hears the voice of relaycall answer")

@@ -198,9 +198,18 @@ for example in endpoint/example/*.c; do
 	LD_LIBRARY_PATH=$dir/usr/lib "$dir/example" >"$dir/log" 2>&1
 	[ $? = 2 ] || wrong "$example without arguments: $(cat "$dir/log")"
 done
-told=$'\n'$(cat "$dir"/usr/share/man/man3/*.3 | sed -n 's/^\.Fo //p' | sort | uniq -u)$'\n'
+told=$'\n'$(find "$dir/usr/share/man/man3" -type f -exec cat {} + | sed -n 's/^\.Fo //p' | sort | uniq -u)$'\n'
 for name in $(nm -D --defined-only "$dir/usr/lib/libendpoint.so" | awk '$2 == "T" { sub("@.*", "", $3); print $3 }'); do
 	[[ $told == *$'\n'"$name"$'\n'* ]] || wrong "no manual has $name, or two have it"
+	grep -qsx "\.Fo $name" "$dir/usr/share/man/man3/$name.3" || wrong "man $name finds nothing"
+done
+# The first page names each member of the configuration, and each event with its members.
+header=$dir/usr/include/blindrelay/endpoint/endpoint.h
+for word in $(sed -n '/^struct endpoint_config {/,/^};/{s,//.*,,;s/.*(\*\(\w*\)).*/\1/p;s/.*[ *]\(\w*\)\(\[.*\)\?;.*/\1/p}' "$header") \
+	$(sed -n '/^enum endpoint_event_type {/,/^};/s/^\t\(ENDPOINT_\w*\).*/\1/p' "$header") \
+	$(sed -n '/^struct endpoint_event {/,/^};/{s,//.*,,;p}' "$header" | tac |
+		sed -n 's/^\t\t} \(\w*\);/=\1/p;s/^\t\t\t.*[ *]\(\w*\);.*/\1/p' | awk '/^=/ { of = substr($0, 2); next } { print of "." $0 }'); do
+	grep -qwF "$word" "$dir/usr/share/man/man3/endpoint.3" || wrong "endpoint(3) lacks $word"
 done
 exported=$(nm -D --defined-only "$dir/usr/lib/libendpoint.so" | awk '{print $3}' | grep -vE '^(endpoint|phone|voice|LIBENDPOINT)_')
 [ -z "$exported" ] || wrong "libendpoint.so shows what is nobody else's: $exported"
