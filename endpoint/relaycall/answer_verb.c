@@ -40,6 +40,7 @@ struct answering {
 	struct caller caller;
 	uint64_t held; // a call that crossing.h has not decided yet; 0: none
 	struct caller held_caller;
+	int shown;         // to `call`, that we run; -1: not
 	unsigned answered; // calls so far
 	bool registered[PHONE_CORES_MAX];
 	char seen_as[PHONE_CORES_MAX][64];
@@ -433,6 +434,7 @@ static int run(struct answering *a, const struct relaycall_options *options)
 	call_view_begin(&a->view, options);
 	conversation_begin(
 		&a->conversation, options, &a->calling.loop, a->calling.phone, &a->view, over, a);
+	a->shown = presence_show(options->identity, PRESENCE_ANSWERS);
 	ringer_begin(&a->ringer, &a->calling.loop, options);
 	uv_timer_init(&a->calling.loop, &a->look);
 	a->look.data = a;
@@ -448,7 +450,7 @@ static int run(struct answering *a, const struct relaycall_options *options)
 
 int relaycall_answer(const struct relaycall_options *options)
 {
-	static struct answering a;
+	static struct answering a = {.shown = -1};
 
 	if (sodium_init() < 0)
 		return relaycall_fail(RELAYCALL_FAILED, "there is no randomness");
@@ -462,6 +464,7 @@ int relaycall_answer(const struct relaycall_options *options)
 	if (code != RELAYCALL_OK)
 		return code;
 	code = run(&a, options);
+	presence_hide(&a.shown);
 	contacts_free(&a.calling.contacts);
 	return code;
 }

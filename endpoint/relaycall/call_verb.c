@@ -123,7 +123,9 @@ static void begin_waiting(struct outgoing *o)
 	if (o->calling.options->hidden ||
 		memcmp(o->calling.identity_key, o->card.identity_key, ENDPOINT_KEY_SIZE) == 0)
 		return;
-	phone_take_crossing(o->calling.phone);
+	// Of two programs that take one call, the caller may hear the one that has lost it.
+	if (!presence_seen(o->calling.options->identity, PRESENCE_ANSWERS))
+		phone_take_crossing(o->calling.phone);
 	o->shown = presence_show(
 		o->calling.options->identity, presence_with(PRESENCE_CALLS, o->card.identity_key));
 	uv_timer_start(&o->look, on_look, CROSSING_LOOK_MS, CROSSING_LOOK_MS);

@@ -20,7 +20,7 @@ uint64_t presence_with(enum presence_with what, const uint8_t identity_key[stati
 	uint64_t bits;
 
 	memcpy(&bits, identity_key, sizeof(bits));
-	return PRESENCE_TALKS + 1 + (bits >> 3 << 1) + what;
+	return PRESENCE_KINDS + (bits >> 3 << 1) + what;
 }
 
 int presence_show(const char *identity, uint64_t what)

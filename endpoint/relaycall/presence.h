@@ -7,7 +7,7 @@
 #include <stdint.h>
 
 // Each is the offset of its byte.
-enum { PRESENCE_LISTENS, PRESENCE_TALKS };
+enum { PRESENCE_LISTENS, PRESENCE_TALKS, PRESENCE_ANSWERS, PRESENCE_KINDS };
 
 // What is done with one contact: it is being called, or was heard within PRESENCE_HEARD_MS.
 enum presence_with { PRESENCE_CALLS, PRESENCE_HEARS };
