@@ -31,7 +31,7 @@ struct mailing *__wrap_mailing_open(uv_loop_t *loop, const struct relaycall_opti
 void __wrap_mailing_fetch(struct mailing *mailing, unsigned patience_ms);
 bool __wrap_mailing_busy(const struct mailing *mailing);
 void __wrap_mailing_close(struct mailing *mailing);
-int __wrap_presence_show(const char *identity, enum presence what);
+int __wrap_presence_show(const char *identity, uint64_t what);
 int __wrap_uv_timer_start(uv_timer_t *timer, uv_timer_cb run, uint64_t after, uint64_t again);
 
 struct mailing *__wrap_mailing_open(uv_loop_t *loop, const struct relaycall_options *options,
@@ -62,7 +62,7 @@ void __wrap_mailing_close(struct mailing *mailing)
 	(void)mailing;
 }
 
-int __wrap_presence_show(const char *identity, enum presence what)
+int __wrap_presence_show(const char *identity, uint64_t what)
 {
 	(void)identity, (void)what;
 	return 1000; // no descriptor of ours
@@ -75,9 +75,9 @@ int __wrap_uv_timer_start(uv_timer_t *timer, uv_timer_cb run, uint64_t after, ui
 	return 0;
 }
 
-static void shown(void *context)
+static void shown(void *context, bool kept)
 {
-	(void)context;
+	(void)context, (void)kept;
 }
 
 // A round ends; returns minutes until the next one.
