@@ -81,8 +81,8 @@ static void over(void *context)
 
 // ---- the contact calls us, too ----
 
-static const struct call_end crossed = {"crossed",
-	"you have called each other: the call runs in your other relaycall", RELAYCALL_OK};
+static const struct call_end crossed = {
+	"crossed", "you talk with the contact already, in your other relaycall", RELAYCALL_OK};
 
 static bool talks_elsewhere(const struct outgoing *o)
 {

@@ -7,3 +7,5 @@
 // As endpoint_resolve, until there are some; says once that it tries on.
 size_t resolve_patiently(const struct endpoint_contact_relay *relay,
 	struct endpoint_transport out[ENDPOINT_RELAYS_MAX]);
+// Waits in the same way until one of several relays can be found.
+void resolve_wait_for_any(const struct endpoint_contact_relay *relays, size_t count);

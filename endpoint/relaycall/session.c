@@ -241,10 +241,12 @@ static int find_relays(
 {
 	char error[ENDPOINT_RESOLVE_WHY_SIZE] = "";
 
+	if (session->patient && count > 1)
+		resolve_wait_for_any(relays, count);
 	for (size_t i = 0; i < count; i++) {
 		struct session_relay *relay = &session->relays[session->relay_count];
 		struct endpoint_config *config = &relay->config;
-		const bool waits = session->patient && session->relay_count == 0 && i + 1 == count;
+		const bool waits = session->patient && count == 1;
 		config->relay_count = waits ? resolve_patiently(&relays[i], config->relays)
 					    : endpoint_resolve(&relays[i], config->relays, error);
 		if (config->relay_count == 0) {

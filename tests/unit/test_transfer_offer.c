@@ -60,7 +60,7 @@ static void text_commands_no_terminal(void **state)
 	assert_shown("\xe2\x80\xae"
 		     "fdp.exe",
 		"???fdp.exe");
-	assert_shown("\xe2\x80\xad!", "???!");
+	assert_shown("\xe2\x80\xadz", "???z");
 	assert_shown("over\rwritten", "over?written");
 	// Letters of all lengths stay.
 	assert_shown(
