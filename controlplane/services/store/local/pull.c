@@ -14,12 +14,13 @@
 
 struct deletion {
 	struct part *part;
-	uint32_t position, entry;
+	struct store_entry was;
+	uint32_t entry;
 };
 
 struct reading {
 	struct part *part;
-	uint32_t position;
+	struct store_entry entry;
 	uint8_t *letter; // where it is read to
 	bool whole;
 };
@@ -46,7 +47,7 @@ struct pull {
 
 // ---- finding ----
 
-static int delete_letter(struct pull *pull, struct part *part, uint32_t at, uint32_t position)
+static int delete_letter(struct pull *pull, struct part *part, uint32_t at, struct store_entry was)
 {
 	if (pull->deletion_count == pull->deletion_room) {
 		unsigned room = pull->deletion_room ? 2 * pull->deletion_room : 16;
@@ -57,7 +58,7 @@ static int delete_letter(struct pull *pull, struct part *part, uint32_t at, uint
 		pull->deletion_room = room;
 	}
 	const uint32_t entry = store_part_delete(pull->store, part, at);
-	pull->deletions[pull->deletion_count++] = (struct deletion){part, position, entry};
+	pull->deletions[pull->deletion_count++] = (struct deletion){part, was, entry};
 	part->users++;
 	return 0;
 }
@@ -75,15 +76,14 @@ static int visit(struct pull *pull, const struct wish *wish, struct part *part, 
 	const uint64_t number = (uint64_t)part->epoch << 32 | entry->counter;
 	const size_t size = services_letter_size[entry_size(entry)];
 	if (number <= wish->queue->seen)
-		return delete_letter(pull, part, at, entry_position(entry));
+		return delete_letter(pull, part, at, *entry);
 	if (number <= wish->queue->damaged)
 		return 0;
 	if (pull->count == wish->most || pull->size + size > wish->room) {
 		pull->more = true;
 		return 0;
 	}
-	pull->readings[pull->count] =
-		(struct reading){.part = part, .position = entry_position(entry)};
+	pull->readings[pull->count] = (struct reading){.part = part, .entry = *entry};
 	pull->found[pull->count++] = (struct store_found){
 		.queue = wish->place, .size = (uint8_t)entry_size(entry), .number = number};
 	pull->size += size;
@@ -146,19 +146,38 @@ static int visit_queue(struct pull *pull, const struct wish *wish)
 
 // ---- reading ----
 
+// Tells whether the header is that of the entry. A damaged entry may lead to another's letter.
+static bool is_meant(const struct letter_header *header, const struct store_entry *entry)
+{
+	return memcmp(header->mark, entry->mark, ENTRY_MARK_SIZE) == 0 &&
+	       header->counter == entry->counter && header->size == entry_size(entry);
+}
+
+static void overwrite(const struct deletion *deletion)
+{
+	const uint32_t position = entry_position(&deletion->was);
+	struct letter_header header = {0};
+	(void)!pread(deletion->part->letters, &header, sizeof(header), (off_t)position * 1024);
+	if (sodium_is_zero(header.mark, ENTRY_MARK_SIZE) || is_meant(&header, &deletion->was))
+		part_overwrite(deletion->part, position, deletion->entry);
+}
+
 static void work_on(uv_work_t *work)
 {
 	struct pull *pull = work->data;
+	struct letter_header header;
 	for (unsigned i = 0; i < pull->deletion_count; i++)
-		part_overwrite(pull->deletions[i].part, pull->deletions[i].position,
-			pull->deletions[i].entry);
+		overwrite(&pull->deletions[i]);
 	for (unsigned i = 0; i < pull->count; i++) {
 		struct reading *reading = &pull->readings[i];
 		const size_t size = LETTER_HEADER_SIZE + services_letter_size[pull->found[i].size];
 		ssize_t read = pread(reading->part->letters, reading->letter, size,
-			(off_t)reading->position * 1024);
-		reading->whole =
-			read == (ssize_t)size && part_unseal(reading->part, reading->letter, size);
+			(off_t)entry_position(&reading->entry) * 1024);
+		if (read != (ssize_t)size)
+			continue;
+		memcpy(&header, reading->letter, sizeof(header));
+		reading->whole = is_meant(&header, &reading->entry) &&
+				 part_unseal(reading->part, reading->letter, size);
 	}
 }
 
