@@ -195,8 +195,10 @@ struct setup {
 	struct handshake handshake;
 	bool has_offer;  // it was made, or opened
 	bool has_answer; // callee: it was made
-	// Callee: as the offer was. FRAGMENT_TINY also once a repetition was.
+	// Callee: as the offer was. FRAGMENT_SMALL: the caller may be at another relay, where only
+	// the leg leads.
 	enum fragment_cut cut;
+	bool tiny;                             // callee: tiny parts of the offer have come
 	uint8_t message[FRAGMENT_MESSAGE_MAX]; // what we say: offer or answer
 	size_t message_size;
 	struct payload remote;   // callee: of the offer

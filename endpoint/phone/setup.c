@@ -71,40 +71,26 @@ bool setup_waits(const struct talk *talk)
 
 // ---- by address ----
 
-// Large packets may vanish on the way. So later offers are cut tiny every other time, and those in
-// between are for older callees. The turn changes with each round of epochs and relays.
-static enum fragment_cut cut_of(const struct talk *talk, bool passed_on)
+// Tells whether tiny parts follow the usual ones, because large packets may vanish on the way. They
+// do not take their place: where packets get lost, few parts are better. A caller adds them every
+// other time, in another turn with each round of epochs and relays.
+static bool wants_tiny(const struct talk *talk)
 {
 	const struct setup *setup = talk->setup;
 
-	if (talk->phone->hidden)
-		return FRAGMENT_CELL;
-	if (talk->caller && setup->tries >= TINY_FROM && (setup->tries + setup->tries / 6) % 2 == 0)
-		return FRAGMENT_TINY;
-	return passed_on ? FRAGMENT_SMALL : setup->cut;
+	if (!talk->caller)
+		return setup->tiny;
+	return !talk->phone->hidden && setup->tries >= TINY_FROM &&
+	       (setup->tries + setup->tries / 6) % 2 == 0;
 }
 
-// Tells whether the caller may be at another relay, where only the leg leads.
-static bool needs_leg(const struct setup *setup)
+static bool send_parts(struct talk *talk, const struct known_relay *relay, const uint8_t *at,
+	const uint8_t *address, unsigned which, enum fragment_cut cut)
 {
-	return setup->cut == FRAGMENT_SMALL || setup->cut == FRAGMENT_TINY;
-}
+	const struct phone *phone = talk->phone;
+	const struct setup *setup = talk->setup;
+	uint8_t datagram[ENDPOINT_RAW_MAX];
 
-// at: the key of the relay where the peer is, if ours passes the message on; NULL: it is there.
-static bool send_message(
-	struct talk *talk, const struct known_relay *relay, const uint8_t *at, unsigned which)
-{
-	static const int epochs[] = {0, 0, 0, -1, 0, 1};
-	struct phone *phone = talk->phone;
-	struct setup *setup = talk->setup;
-	uint8_t address[ENDPOINT_ADDRESS_SIZE], datagram[ENDPOINT_RAW_MAX];
-	uint32_t seconds = phone->config.epoch_seconds;
-	uint32_t epoch = epoch_at(phone->now.wall_s, seconds != 0 ? seconds : EPOCH_SECONDS);
-	const enum fragment_cut cut = cut_of(talk, at != NULL);
-
-	epoch += (uint32_t)epochs[setup->tries % 6];
-	if (endpoint_peer_address(&talk->peer, epoch, address) != 0)
-		return true;
 	for (unsigned i = 0; i < fragment_count(setup->message_size, cut); i++) {
 		size_t size = fragment_make(datagram, talk->call_id, which, cut, setup->message,
 			setup->message_size, i);
@@ -115,26 +101,58 @@ static bool send_message(
 		if (result != 0)
 			return false;
 	}
+	return true;
+}
+
+// at: the key of the relay where the peer is, if ours passes the message on; NULL: it is there.
+static bool send_message(
+	struct talk *talk, const struct known_relay *relay, const uint8_t *at, unsigned which)
+{
+	static const int epochs[] = {0, 0, 0, -1, 0, 1};
+	struct phone *phone = talk->phone;
+	struct setup *setup = talk->setup;
+	uint8_t address[ENDPOINT_ADDRESS_SIZE];
+	uint32_t seconds = phone->config.epoch_seconds;
+	uint32_t epoch = epoch_at(phone->now.wall_s, seconds != 0 ? seconds : EPOCH_SECONDS);
+	const enum fragment_cut cut = phone->hidden ? FRAGMENT_CELL
+				      : at != NULL  ? FRAGMENT_SMALL
+						    : setup->cut;
+
+	epoch += (uint32_t)epochs[setup->tries % 6];
+	if (endpoint_peer_address(&talk->peer, epoch, address) != 0)
+		return true;
+	if (!send_parts(talk, relay, at, address, which, cut))
+		return false;
+	if (wants_tiny(talk))
+		(void)send_parts(talk, relay, at, address, which, FRAGMENT_TINY);
 	setup->tries++;
 	return true;
+}
+
+static void send_parts_by_leg(const struct talk *talk, const struct leg *leg, enum fragment_cut cut)
+{
+	const struct setup *setup = talk->setup;
+	uint8_t datagram[ENDPOINT_RAW_MAX];
+
+	for (unsigned i = 0; i < fragment_count(setup->message_size, cut); i++) {
+		size_t size = fragment_make(datagram, talk->call_id, FRAGMENT_ANSWER, cut,
+			setup->message, setup->message_size, i);
+		(void)endpoint_send(leg->relay->core, leg->call, datagram, size, talk->phone->now);
+	}
 }
 
 // A leg that is open carries the answer, too.
 static bool send_by_leg(struct talk *talk)
 {
 	struct setup *setup = talk->setup;
-	uint8_t datagram[ENDPOINT_RAW_MAX];
 
 	for (unsigned number = 0; number < PHONE_LEGS; number++) {
 		const struct leg *leg = &talk->legs[number];
 		if (leg->state != LEG_OPEN)
 			continue;
-		for (unsigned i = 0; i < fragment_count(setup->message_size, setup->cut); i++) {
-			size_t size = fragment_make(datagram, talk->call_id, FRAGMENT_ANSWER,
-				setup->cut, setup->message, setup->message_size, i);
-			(void)endpoint_send(
-				leg->relay->core, leg->call, datagram, size, talk->phone->now);
-		}
+		send_parts_by_leg(talk, leg, setup->cut);
+		if (wants_tiny(talk))
+			send_parts_by_leg(talk, leg, FRAGMENT_TINY);
 		setup->tries++;
 		return true;
 	}
@@ -180,7 +198,7 @@ void setup_send_answer(struct talk *talk)
 		setup->due = ENDPOINT_NEVER; // the next copy of the offer
 	else if (send_by_leg(talk))
 		setup->due = now + wait;
-	else if (needs_leg(setup))
+	else if (setup->cut == FRAGMENT_SMALL)
 		setup->due = ENDPOINT_NEVER; // setup_leg_opened
 	else if (send_message(talk, setup->via, NULL, FRAGMENT_ANSWER))
 		setup->due = now + wait;
@@ -191,7 +209,7 @@ void setup_send_answer(struct talk *talk)
 void setup_leg_opened(struct talk *talk)
 {
 	const struct setup *setup = talk->setup;
-	if (!talk->caller && setup != NULL && setup->has_answer && needs_leg(setup) &&
+	if (!talk->caller && setup != NULL && setup->has_answer && setup->cut == FRAGMENT_SMALL &&
 		setup->tries == 0)
 		setup_send_answer(talk);
 }
@@ -202,18 +220,17 @@ void setup_leg_opened(struct talk *talk)
 static void repeated(struct phone *phone, const uint8_t *part)
 {
 	const uint8_t *call_id = part + 3;
+	const bool tiny = fragment_cut_of(part) == FRAGMENT_TINY;
 	struct talk *talk = NULL;
 
-	while ((talk = talk_of_call_id(phone, call_id, talk)) != NULL) {
-		if (talk->caller || talk->setup == NULL || !talk->setup->has_answer)
-			continue;
-		if (fragment_cut_of(part) == FRAGMENT_TINY)
-			talk->setup->cut = FRAGMENT_TINY;
-		if (phone->now.monotonic_ms >= talk->setup->answered_at + SOONEST_MS) {
+	while ((talk = talk_of_call_id(phone, call_id, talk)) != NULL)
+		if (!talk->caller && talk->setup != NULL && talk->setup->has_answer &&
+			(phone->now.monotonic_ms >= talk->setup->answered_at + SOONEST_MS ||
+				(tiny && !talk->setup->tiny))) {
+			talk->setup->tiny = talk->setup->tiny || tiny;
 			talk->setup->tries = 0;
 			setup_send_answer(talk);
 		}
-	}
 }
 
 // The call of ours that an answer may be for.

@@ -264,7 +264,8 @@ static void take_offer(struct known_relay *relay, const struct fragment_slot *wh
 	setup->handshake = *handshake;
 	setup->remote = *payload;
 	setup->via = relay;
-	setup->cut = (enum fragment_cut)whole->cut;
+	setup->tiny = whole->cut == FRAGMENT_TINY;
+	setup->cut = setup->tiny ? FRAGMENT_SMALL : (enum fragment_cut)whole->cut;
 	setup->due = ENDPOINT_NEVER;
 	setup->has_offer = true;
 	talk->peer = payload->peer;

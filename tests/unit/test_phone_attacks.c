@@ -168,7 +168,8 @@ static bool hold(struct town *town, struct town_packet *p)
 	if (at == 0)
 		return true;
 	unsigned index = p->data[at + 2] >> 4;
-	if (p->data[0] == NATIVE_FIRST_ADDRESS && index == record_count && record_count < 3) {
+	if (p->data[0] == NATIVE_FIRST_ADDRESS && index == record_count && record_count < 3 &&
+		fragment_cut_of(p->data + at) == FRAGMENT_LARGE) {
 		held->at = at;
 		record(p);
 	}
