@@ -17,6 +17,8 @@ struct run {
 	uv_loop_t loop;
 	uv_signal_t signals[3];
 	uv_timer_t timer, pace;
+	bool talks;       // somebody did at the last look
+	uint64_t look_ms; // the next one
 	const struct relaycall_options *options;
 	struct mailing *mailing;
 	struct progress progress;
@@ -80,11 +82,14 @@ static void show_progress(uv_timer_t *timer)
 // A call of the same user has the first right to the line.
 static void on_pace(uv_timer_t *timer)
 {
-	const struct run *run = timer->data;
-	const bool talks = presence_seen(run->options->identity, PRESENCE_TALKS);
+	struct run *run = timer->data;
 
-	mailing_yield(run->mailing, talks);
-	uv_timer_start(timer, on_pace, talks ? TCP_PACE_MS : PRESENCE_LOOK_MS, 0);
+	if (uv_now(&run->loop) >= run->look_ms) {
+		run->talks = presence_seen(run->options->identity, PRESENCE_TALKS);
+		run->look_ms = uv_now(&run->loop) + PRESENCE_LOOK_MS;
+	}
+	mailing_yield(run->mailing, run->talks);
+	uv_timer_start(timer, on_pace, run->talks ? TCP_PACE_MS : PRESENCE_LOOK_MS, 0);
 }
 
 static bool begin(struct run *run, const struct relaycall_options *options)
