@@ -5,7 +5,7 @@
     caller ==07== relay 1 ==08== relay 2 or 4 ==08== relay 3 --06-- callee
 """
 # light
-# limit: 240
+# limit: 400
 import collections
 import json
 import os
@@ -220,6 +220,26 @@ def _():
     calling.interrupt()
     expect(f"exit: {calling.errors()}", calling.wait(20), 0)
     answering.interrupt()
+
+
+@lab.check("if the first relay of the caller is dead, hidden calls and texts begin at the second")
+def _():
+    dead, = (relay for relay in (RELAYS[1], RELAYS[3]) if relay.ctl("status").returncode != 0)
+    calls.PLACES["moved"] = "a"
+    expect("id", calls.Run("moved", "id", "--relay", dead.address6, "--second-relay", HOMES["a"][0]).wait(10), 0)
+    quiet = "--in", "tone", "--out", "none"
+    waiting = calls.answer("b", *quiet), calls.Run("b", "listen")
+    waiting[1].event("registered")
+    runs = (calls.call("moved", "b", "--hidden", *quiet, "--duration", 1),
+            calls.Run("moved", "send", calls.CARDS["b"], "--hidden", "--text", "x" * 2000))
+    try:
+        for run in runs:
+            expect(f"exit: {run.errors()}", run.wait(90), 0)
+            assert "trying other relays" in run.errors(), run.errors()
+    finally:
+        for run in waiting:
+            run.interrupt()
+            run.wait(10)
 
 
 @lab.check("drain --wait at a relay between waits for its circuits, which the deadline ends")
