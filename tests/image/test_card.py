@@ -35,6 +35,17 @@ def addresses(machine):
             if one.get("addr_info")}
 
 
+def tell_start(machine, begun, took):
+    """Prints where the seconds from power to serving have gone."""
+    def at(name, unit=""):
+        return int(machine.ssh(f"systemctl show --value --property={name}TimestampMonotonic {unit}")) / 1e6
+    uptime = float(machine.ssh("cat /proc/uptime").split()[0])
+    firmware = time.monotonic() - begun - uptime
+    kernel, system, relay = at("Userspace"), at("ActiveEnter", "basic.target"), at("InactiveExit", "relay-dataplane")
+    print(f"      serves {took:.0f} s after power: firmware and loader {firmware:.0f}, kernel {kernel:.0f}, systemd until its "
+          f"basic.target {system - kernel:.0f}, network and setup {relay - system:.0f}, relay {took - firmware - relay:.0f}")
+
+
 def test_calls_through_a_whole_card(machine):
     run("ip", "tuntap", "add", "relay-card", "mode", "tap")
     run("ip", "link", "set", "relay-card", "address", CLIENT_MAC, "up")
@@ -52,8 +63,7 @@ def test_calls_through_a_whole_card(machine):
     machine.relay = RELAY, 3478
     machine.wait_until_serving()
     took = time.monotonic() - begun
-    kernel = int(machine.ssh("systemctl show --value --property=UserspaceTimestampMonotonic")) / 1e6
-    print(f"      serves {took:.0f} s after power, of which the kernel took {kernel:.0f} s")
+    tell_start(machine, begun, took)
     assert "pci:" in machine.ssh("relayctl config show /etc/blindrelay/blindrelay.conf")
     assert call(400) == 400
 
