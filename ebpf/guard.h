@@ -4,10 +4,10 @@
 // the relay's and have a socket to go to; XDP only, since an AF_PACKET socket has its copy of a
 // frame before any program runs.
 //
-// Nothing is dropped here that the dataplane would not drop: tests/unit/test_steer_guard_frames.c
-// holds the two against each other. What asks for more than the frame and these maps (checksums,
-// attributes, permissions) is the dataplane's to find. First bytes 4 to 8 are kept for protocols to
-// come (RFC 7983, RFC 9443) and pass.
+// Nothing is dropped here that the dataplane would not drop:
+// tests/unit/ebpf/test_steer_guard_frames.c holds the two against each other. What asks for more
+// than the frame and these maps (checksums, attributes, permissions) is the dataplane's to find.
+// First bytes 4 to 8 are kept for protocols to come (RFC 7983, RFC 9443) and pass.
 #pragma once
 
 #include "ebpf/classify.h"

@@ -15,8 +15,8 @@
 // buckets of its search are full. At 96.8 % 13 of 100 buckets have room, but chance is not all:
 // who lies in its second bucket leads back to a first one that was full. Measured: with a search
 // of 128 buckets 19 of some 620 tables refused a key on the way there, with 512 none of 2,000.
-// Measured (tests/unit/test_flow_table.c prints it): of 100 keys 99 are in their first bucket at
-// 50 %, 94 at 75 %, 87 at 90 %, 81 at 96.8 %. Two keys of one bucket share a signature with
+// Measured (tests/unit/table/test_flow_table.c prints it): of 100 keys 99 are in their first bucket
+// at 50 %, 94 at 75 %, 87 at 90 %, 81 at 96.8 %. Two keys of one bucket share a signature with
 // probability 16/65536 * load, so a look-up compares 1.0002 keys on average.
 // Flooding. Buckets and signature come from a hash under a random key (keyed_hash.h): chosen
 // tuples fall like random ones, and at worst an insert is refused; lookups stay two lines.

@@ -12,10 +12,10 @@
 // Occupancy. A word never moves while its address lives, so that readers cannot miss it: it lies in
 // its first bucket when that had fewer than LEASES_FIRST words, else in the emptier of its two.
 // There are at least two words for a lease, so that two full buckets are next to impossible
-// (tests/unit/test_leases.c fills tables and prints it); an address that meets them is refused as
-// if the table were full. Most readers find theirs in the first bucket. Buckets come from a hash
-// under a random key (keyed_hash.h), so chosen addresses fall like random ones; tags are compared
-// before lines, and the 32 bytes themselves decide.
+// (tests/unit/table/test_leases.c fills tables and prints it); an address that meets them is
+// refused as if the table were full. Most readers find theirs in the first bucket. Buckets come
+// from a hash under a random key (keyed_hash.h), so chosen addresses fall like random ones; tags
+// are compared before lines, and the 32 bytes themselves decide.
 //
 // Concurrency. Main alone makes, changes and ends leases. A worker writes nothing but the next hop
 // that it has looked up (leases_hop_set), which routes' changes make rare; no packet writes. Who

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// See footprint.h. tests/unit/test_footprint.c holds these figures against what the tables take.
+// See footprint.h. tests/unit/config/test_footprint.c holds these figures against what the tables
+// take.
 #include "lib/config/footprint.h"
 
 #include <stdint.h>

@@ -4,7 +4,7 @@
 that the headers below INCLUDE declare and LIBRARY exports, the values of enumerators, and the place of each member of a
 struct.
 
-The lines of each release are kept in tests/compat/RELEASE/interface; tests/system/test_compatibility.py compares."""
+The lines of each release are kept in tests/compat/RELEASE/interface; tests/system/scripts/test_compatibility.py compares."""
 import json
 import pathlib
 import re

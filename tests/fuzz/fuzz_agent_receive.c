@@ -5,7 +5,7 @@
 // them is reached; or they answer a check of the agent's. After each step what must always hold is
 // looked at: nothing goes to a base that is not there, and no more than may be is sent unasked.
 #define FORGE_SENT 8192
-#include "tests/unit/agent_forge.h"
+#include "tests/unit/fixtures/agent_forge.h"
 // Fuzzing programs are linked with what is shipped alone.
 #include "tests/sim/dice.c"
 

@@ -7,7 +7,7 @@
 // inputs: 300
 #include "endpoint/mesh/hidden_text.h"
 #include "tests/fuzz/demand.h"
-#include "tests/unit/onion_boxes.h"
+#include "tests/unit/fixtures/onion_boxes.h"
 
 static const struct hpke_text info = {"Blindrelay box 1", 16};
 

@@ -4,7 +4,7 @@
 // Datagrams of the relay are delivered whole, altered, or not at all, as the input says.
 // inputs: 100
 #include "endpoint/endpoint.h"
-#include "tests/unit/endpoint_world.h"
+#include "tests/unit/fixtures/endpoint_world.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -7,7 +7,7 @@
 //
 // inputs: 100
 #include "endpoint/mesh/circuit.h"
-#include "tests/unit/onion_world.h"
+#include "tests/unit/fixtures/onion_world.h"
 
 static struct hidden_circuit circuit;
 

@@ -5,7 +5,7 @@
 // safer than its outside.
 // inputs: 100
 #include "endpoint/phone/private.h"
-#include "tests/unit/phone_world.h"
+#include "tests/unit/fixtures/phone_world.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

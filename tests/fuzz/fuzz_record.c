@@ -5,7 +5,7 @@
 // message that fits a trunk. If the input is a record, it is signed and sent, too.
 #include "controlplane/mesh/gossip.h"
 #include "tests/fuzz/reproducible.h"
-#include "tests/unit/record_make.h"
+#include "tests/unit/fixtures/record_make.h"
 
 #include <errno.h>
 

@@ -5,7 +5,7 @@
 // nobody else, and keeps nothing in the end.
 #include "tests/fuzz/demand.h"
 #include "tests/fuzz/reproducible.h"
-#include "tests/unit/registration_desk.h"
+#include "tests/unit/fixtures/registration_desk.h"
 
 enum { LETTERS = 16, PENDING = 64 };
 

@@ -7,7 +7,7 @@
 // inputs: 100
 #include "tests/fuzz/demand.h"
 #include "tests/fuzz/reproducible.h"
-#include "tests/unit/file_world.h"
+#include "tests/unit/fixtures/file_world.h"
 
 #include <errno.h>
 #include <fcntl.h>

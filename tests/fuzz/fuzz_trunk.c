@@ -4,7 +4,7 @@
 // core, as the dataplane would hand them in while a handshake of its own and one of another relay's
 // are under way: no input makes a trunk, and none costs more than its slots.
 #include "lib/wire/onion.h"
-#include "tests/unit/mesh_world.h"
+#include "tests/unit/fixtures/mesh_world.h"
 
 static void require(bool condition)
 {

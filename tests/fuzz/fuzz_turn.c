@@ -10,7 +10,7 @@
 #include "lib/wire/stun_integrity.h"
 #include "tests/fuzz/demand.h"
 #include "tests/fuzz/reproducible.h"
-#include "tests/unit/turn_invariants.h"
+#include "tests/unit/fixtures/turn_invariants.h"
 
 #include <errno.h>
 #include <sodium.h>

@@ -3,7 +3,7 @@
 // works. The input is a list of records: what to do (one byte), a length, and bytes for it.
 // Datagrams of the server arrive whole, altered, signed anew after that, or not at all, as the
 // input says.
-#include "tests/unit/turn_world.h"
+#include "tests/unit/fixtures/turn_world.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -23,7 +23,7 @@ class Test:
     environment: dict = dataclasses.field(default_factory=dict)
 
     def is_system(self):
-        return self.path.parent == ROOT / "tests/system"
+        return self.path.is_relative_to(ROOT / "tests/system")
 
     def answers_to(self, pattern):
         """Tells if a name or a pattern of the shell means this test: as printed, without its folder, or as a file."""
@@ -53,7 +53,7 @@ def sanitized(path):
 
 def system_tests():
     for folder in "system", "privacy":
-        for path in executables(f"tests/{folder}"):
+        for path in sorted(executables(f"tests/{folder}", "**/test_*"), key=lambda path: path.name):
             kind = " ".join(word for word in ("quiet", "light", BESIDE) if line_of(path, word)) or "alone"
             limit = limit_of(path) * (PATIENCE if kind == BESIDE else 1)
             # Of two dataplanes that start at once each may take the same free hugepages for its own.

@@ -4,7 +4,7 @@
 
 #include "lib/wire/stun.h"
 #include "tests/sim/clock.h"
-#include "tests/unit/endpoint_relay_receive.h"
+#include "tests/unit/fixtures/endpoint_relay_receive.h"
 
 static struct {
 	struct relay relay;

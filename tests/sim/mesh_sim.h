@@ -9,7 +9,7 @@
 #include "tests/sim/clock.h"
 #include "tests/sim/dice.h"
 #include "tests/sim/map.h"
-#include "tests/unit/mesh_played.h"
+#include "tests/unit/fixtures/mesh_played.h"
 
 enum {
 	SEEDS = 4,

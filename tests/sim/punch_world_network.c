@@ -3,7 +3,7 @@
 // with its wires, and the relay.
 #include "tests/sim/punch_world.h"
 
-#include "tests/unit/relay_binding.h"
+#include "tests/unit/fixtures/relay_binding.h"
 
 #include <string.h>
 

@@ -19,7 +19,7 @@
 #include "tests/sim/relay_memory.h"
 #include "tests/sim/sim.h"
 #include "tests/sim/trace.h"
-#include "tests/unit/dpdk_env.h"
+#include "tests/unit/fixtures/dpdk_env.h"
 
 #include <rte_mempool.h>
 

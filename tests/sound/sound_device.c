@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// endpoint/voice's sound devices as a program, for tests/system/test_sound.py: 20 ms every 20 ms,
-// as in a call.
+// endpoint/voice's sound devices as a program, for tests/system/voice/test_sound.py: 20 ms every 20
+// ms, as in a call.
 //
 //   sound-device play DEVICE SECONDS         a tone of 440 Hz
 //   sound-device record DEVICE SECONDS FILE  into a WAV file

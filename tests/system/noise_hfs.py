@@ -4,7 +4,7 @@
 its extension for hybrid forward secrecy, sharing no code with endpoint/session. Curves and AES-GCM are
 python3-cryptography's, ML-KEM is mlkem.py.
 
-`tests/system/noise_hfs.py >tests/vectors/handshake.h` writes the vectors that tests/unit/test_session_handshake.c holds
+`tests/system/noise_hfs.py >tests/vectors/handshake.h` writes the vectors that tests/unit/session/test_session_handshake.c holds
 endpoint/session to; test_noise_hfs.py sees that they are still what this makes."""
 import hashlib
 import hmac

@@ -3,7 +3,7 @@
 """Cells and boxes once more, written from docs/protocol.md ("Cells", "Boxes") and RFC 9180, sharing no code with lib/wire.
 Curves and AES-GCM are python3-cryptography's.
 
-`tests/system/onion_peer.py >tests/vectors/onion.h` writes what tests/unit/test_onion_peer.c holds lib/wire to, both ways;
+`tests/system/onion_peer.py >tests/vectors/onion.h` writes what tests/unit/onion/test_onion_peer.c holds lib/wire to, both ways;
 test_onion_peer.py sees that it is still what this makes."""
 import hmac
 import struct

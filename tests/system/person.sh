@@ -3,7 +3,7 @@
 # For tests that use a program as a person without a network does. They source this file with the
 # program's name, and get an empty home in $dir, which goes with the test:
 #
-#     . "$(dirname "$0")/person.sh" relaycall    # $RELAYCALL or build/bin/relaycall, in $program
+#     . "$(dirname "$0")/../person.sh" relaycall    # $RELAYCALL or build/bin/relaycall, in $program
 #     expect 2 "no verb given"                   # exit code, words in the output, arguments
 #     exit $failed
 set -u

@@ -5,6 +5,10 @@ drain outlives the control plane, and undrain takes it back.
 
     clients == TURN ==> relay <-- relayctl drain, undrain
 """
+import pathlib
+import sys
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 # light
 # sanitizers
 import lab

@@ -7,8 +7,10 @@ import json
 import pathlib
 import shutil
 import socket
+import sys
 import time
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import front_lab
 import lab
 import letters

@@ -11,8 +11,10 @@ import os
 import pathlib
 import re
 import signal
+import sys
 import time
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 import short_lifetimes
 from lab import expect

@@ -5,12 +5,16 @@
     agent_peer == TURN ==> [ relayed <--> relayed ] <== TURN == aioice
       client                      relay                          peer
 """
+import pathlib
+import sys
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 # light
 import lab
 
 lab.enter()
-from agent_peers import Aioice, Ours, meet  # noqa: E402
-from lab import check, expect  # noqa: E402
+from agent_peers import Aioice, Ours, meet
+from lab import check, expect
 
 ROLES = (True, False)
 

@@ -6,13 +6,17 @@ allocations of ours, theirs and both.
     a, b: public addresses    c: cone    d: other ports (eim)    e: symmetric
     agent_peer behind one of them <--> core, relay (STUN, TURN) <--> nice_peer behind another one
 """
+import pathlib
+import sys
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 # light
 import pairs
 
 pairs.enter("a=none/v6 b=none/v6 c=cone d=eim e=symmetric")
-import lab  # noqa: E402
-from agent_peers import Nice, Ours, meet  # noqa: E402
-from lab import check, expect  # noqa: E402
+import lab
+from agent_peers import Nice, Ours, meet
+from lab import check, expect
 
 if not (lab.ROOT / "build/tests/nice_peer").exists():
     lab.skip("build/tests/nice_peer is missing: make test-programs with libnice-dev")

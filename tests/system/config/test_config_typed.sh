@@ -3,7 +3,7 @@
 # light
 # A configuration as people type it: what the programs say about it. Needs no network.
 set -u
-cd "$(dirname "$0")/../.." || exit 1
+cd "$(dirname "$0")/../../.." || exit 1
 . scripts/lab.d/wait.sh
 bin=$PWD/${LAB_BIN:-build/bin}
 dir=$(mktemp -d)

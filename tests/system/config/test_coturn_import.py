@@ -11,7 +11,9 @@ import os
 import pathlib
 import re
 import subprocess
+import sys
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import front_lab
 import lab
 from lab import check, expect
@@ -20,7 +22,7 @@ from turn_client import LIFETIME, Client, Silence, long_term_key, rest_credentia
 lab.enter(listen="v4", quiet=1)
 if lab.coturn():
     lab.skip("it starts turnserver itself")
-DIR, FILES = pathlib.Path(lab.LAB_DIR), pathlib.Path(__file__).parent / "coturn"
+DIR, FILES = pathlib.Path(lab.LAB_DIR), lab.ROOT / "tests/system/coturn"
 OLD, NEW = DIR / "turnserver.conf", pathlib.Path(lab.LAB_CONFIG)
 PEERS = [lab.PEER4, lab.PEER4B, "10.0.0.6", "10.0.0.7", "10.0.0.8", "192.168.1.1", "11.0.3.9", "11.0.3.10", "11.0.3.14",
          "11.0.3.15", "11.0.3.20", "11.0.3.21", "11.0.3.100", "224.0.0.1"]

@@ -11,7 +11,7 @@ import subprocess
 import sys
 import tempfile
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
+ROOT = pathlib.Path(__file__).resolve().parents[3]
 RELAYCTL = ROOT / os.environ.get("LAB_BIN", "build/bin") / "relayctl"
 # Nothing here is in the way of any port.
 BASE = {"dataplane": ["port = ring"], "address": ["listen = 192.0.2.1"],

@@ -6,7 +6,7 @@
 # have given away, must have none. What valgrind has to say is shown when something is wrong; the reports on the cases that leak on
 # purpose are in it.
 set -uo pipefail
-cd "$(dirname "$0")/../.." || exit
+cd "$(dirname "$0")/../../.." || exit
 programs=(build/secrets/crypto build/secrets/session)
 if ! command -v valgrind >/dev/null; then
 	echo "valgrind is not installed"

@@ -8,8 +8,11 @@ call having ended; rules outlive a restart of either daemon.
 """
 import ipaddress
 import json
+import pathlib
 import struct
+import sys
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 from lab import check, expect
 from turn_client import *  # noqa: F403

@@ -5,7 +5,7 @@
 # Next hops change while it runs and no packet of a flow gets lost for good.
 #
 #   client -- ping, TCP, other UDP --> relay's kernel       client == ChannelData ==> relay --> peer (new MAC)
-. "$(dirname "$0")/lab.sh"
+. "$(dirname "$0")/../lab.sh"
 lab_up
 peer_echo
 host_answers

@@ -10,7 +10,7 @@
 #
 # test_steer.c shows that the program passes everything until it is configured.
 set -euo pipefail
-cd "$(dirname "$(readlink -f "$0")")/../.."
+cd "$(dirname "$(readlink -f "$0")")/../../.."
 . scripts/lab.d/wait.sh
 
 skip() { echo "skipped: $*"; exit 77; }

@@ -7,11 +7,14 @@ packets is lost, and clients of other networks still get in.
 """
 # light
 # limit: 60
+import pathlib
 import select
 import socket
 import ssl
+import sys
 import time
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import front_lab
 import lab
 from lab import busy_seconds, check, expect, stays, wait_for

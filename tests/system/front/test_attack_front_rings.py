@@ -10,9 +10,12 @@ must not reach clients by UDP, and must not hold up the dataplane.
 # sanitizers
 import mmap
 import os
+import pathlib
 import socket
 import struct
+import sys
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 from lab import check, expect, wait_for
 from native_lab import counted

@@ -7,12 +7,15 @@ all the while.
 """
 # light
 import os
+import pathlib
 import resource
 import signal
 import socket
 import ssl
+import sys
 import time
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import letters
 from lab import busy_seconds, check, expect, run_checks, timed, wait_for
 from letters import STORED, WRONG_SIZE, Refused

@@ -16,11 +16,13 @@ import signal
 import socket
 import ssl
 import subprocess
+import sys
 from concurrent.futures import ThreadPoolExecutor
 
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import front_lab
 import lab
 import native

@@ -12,8 +12,10 @@ import os
 import pathlib
 import re
 import socket
+import sys
 from concurrent.futures import ThreadPoolExecutor
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import front_lab
 import lab
 import native

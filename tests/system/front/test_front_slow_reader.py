@@ -6,8 +6,11 @@
     peer == 50 packets/s =================================> clients that do
 """
 # light
+import pathlib
+import sys
 import time
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import front_lab
 import lab
 from lab import check, expect

@@ -4,7 +4,7 @@
 # Clients whose network lets no UDP out: over TCP, over TLS, and over IPv6.
 #
 #   turnutils_uclient == TCP, TLS ==> relay-front == rings ==> relay -- UDP --> turnutils_peer
-. "$(dirname "$0")/lab.sh"
+. "$(dirname "$0")/../lab.sh"
 export LAB_FRONT_LINES="enabled = yes"
 lab_up
 peer_echo

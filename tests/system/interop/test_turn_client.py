@@ -3,16 +3,19 @@
 """libendpoint's TURN client with our relay: what any server gives (turn_client_checks.py), and what is ours: SHA-256, blind
 tokens, quotas, a control plane that restarts, lifetimes that end."""
 # light
+import pathlib
 import subprocess
+import sys
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 
 lab.enter(auth="static token", turn_lines="quota = 4")
 if lab.coturn():
     lab.skip("test_turn_client_coturn.py has it")
-import token_client  # noqa: E402
-from lab import check, expect  # noqa: E402
-from turn_client_checks import QUOTA, allocated, echo  # noqa: E402
+import token_client
+from lab import check, expect
+from turn_client_checks import QUOTA, allocated, echo
 
 
 def tokens(count):

@@ -4,18 +4,21 @@
 go stale each second, and agents that meet through it."""
 # light
 import os
+import pathlib
 import shutil
+import sys
 import time
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 
 if shutil.which("turnserver") is None:
     lab.skip("coturn is not installed")
 os.environ["RELAY"] = "coturn"
 lab.enter(coturn_lines="stale-nonce=1")
-from agent_peers import Aioice, Ours, meet  # noqa: E402
-from lab import check, expect  # noqa: E402
-from turn_client_checks import allocated, echo  # noqa: E402
+from agent_peers import Aioice, Ours, meet
+from lab import check, expect
+from turn_client_checks import allocated, echo
 
 
 @check("nonces that go stale are replaced, and nothing is lost over it")

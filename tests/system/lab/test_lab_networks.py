@@ -7,10 +7,13 @@ beside and before it. And so is the wire program's own NAT, in all its behaviour
     one host for each network == its router == core with 11.0.8.1-5 == relay
 """
 import contextlib
+import pathlib
 import socket
 import subprocess
+import sys
 import time
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 import pairs
 import turn_client

@@ -6,11 +6,13 @@
     scripts/lab shell: [client == relay -- peer]     DELAY=10 scripts/lab shell: [a == core == b, relay]
 """
 import os
+import pathlib
 import pty
 import signal
 import subprocess
 import sys
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 from lab import expect
 

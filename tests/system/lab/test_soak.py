@@ -7,7 +7,7 @@ afterwards nothing is left over. `make soak` goes on for longer, with other seed
 import pathlib
 import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "soak"))
-import soak  # noqa: E402
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "soak"))
+import soak
 
 sys.exit(soak.main(["--minutes", "2", "--seed", "1"]))

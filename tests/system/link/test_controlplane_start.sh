@@ -4,7 +4,7 @@
 # Starting relay-controlplane: what it says to mistakes, to a service manager and to signals, and what it
 # has taken away from itself once it runs. The dataplane is played by fake_dataplane.py.
 set -euo pipefail
-cd "$(dirname "$0")/../.."
+cd "$(dirname "$0")/../../.."
 . scripts/lab.d/wait.sh
 BIN=${LAB_BIN:-build/bin}
 NAMESPACE=br$$-start

@@ -6,6 +6,10 @@ what it has to know it knows again (refreshes, ports, quota, expiry).
     10 clients == numbered ChannelData, 20 ms ==> relay-dataplane --> peer   (both directions, not an echo)
                                                   relay-controlplane killed and started again
 """
+import pathlib
+import sys
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 # sanitizers
 import lab
 import short_lifetimes

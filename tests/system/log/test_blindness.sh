@@ -4,7 +4,7 @@
 # The house keeps its arrows, and nothing that could write or format an address is reachable from the dataplane, neither in its
 # sources nor in the linked program; and the check would notice: the control plane, which may format, does not pass it.
 set -euo pipefail
-cd "$(dirname "$0")/../.."
+cd "$(dirname "$0")/../../.."
 scripts/lint arrows blindness logs
 
 # The same for what is given to a log.

@@ -18,7 +18,9 @@ import re
 import socket
 import struct
 import subprocess
+import sys
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 from lab import expect
 

@@ -7,7 +7,9 @@ import json
 import pathlib
 import socket
 import subprocess
+import sys
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 from lab import check, expect
 

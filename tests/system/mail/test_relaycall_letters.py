@@ -11,7 +11,9 @@ import os
 import pathlib
 import random
 import subprocess
+import sys
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import calls
 import lab
 from lab import check, expect

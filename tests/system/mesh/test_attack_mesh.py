@@ -9,9 +9,11 @@ import base64
 import json
 import os
 import pathlib
+import sys
 import threading
 import time
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 import native
 import native_lab

@@ -13,8 +13,10 @@ import ipaddress
 import os
 import pathlib
 import struct
+import sys
 import time
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 import native
 import native_lab

@@ -8,8 +8,11 @@
 # sanitizers
 import json
 import os
+import pathlib
 import re
+import sys
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 import pairs
 from lab import expect

@@ -8,9 +8,12 @@ Each relay is in the LAN of its client's router. No port is open there.
 """
 # light
 import base64
+import pathlib
 import subprocess
+import sys
 import threading
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 import native
 import native_lab

@@ -5,6 +5,10 @@
     a -- relay 3 -- NAT ==08== relay 1 ==08== NAT -- relay 4 -- b
                         ==08== relay 2 ==08==
 """
+import pathlib
+import sys
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 # light
 import lab
 import pairs

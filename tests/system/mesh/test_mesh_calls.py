@@ -9,7 +9,10 @@ Their voice goes through the trunk between both relays, or directly. In the midd
 keys are renewed, and the direct path is cut.
 """
 import os
+import pathlib
+import sys
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import calls
 import lab
 import pairs

@@ -3,7 +3,10 @@
 """A peer line that gives no trunk: the relay names the cause, and is silent once that is mended."""
 # light
 import json
+import pathlib
+import sys
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 import pairs
 from lab import check, expect, wait_for

@@ -9,8 +9,11 @@ While it flows, control planes are killed and keys are renewed, and nothing is l
 # light
 import base64
 import os
+import pathlib
+import sys
 import threading
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 import native
 import native_lab

@@ -11,7 +11,9 @@ import json
 import os
 import pathlib
 import struct
+import sys
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 import native
 import native_lab

@@ -8,8 +8,11 @@ Relays that a message or a call does not concern learn nothing of it.
 # light
 import base64
 import json
+import pathlib
+import sys
 import time
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 import native
 import native_lab

@@ -8,8 +8,11 @@
 The first to join is behind a NAT and has IPv4 only. The last has IPv6 only, so no two of their addresses fit.
 """
 # light
+import pathlib
 import re
+import sys
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 import pairs
 from lab import expect

@@ -16,18 +16,19 @@ import sys
 import time
 import urllib.parse
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parent.parent / "privacy"))
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "privacy"))
 
-import front_lab  # noqa: E402
-import lab  # noqa: E402
-from lab import check, endpoint, expect, wait_for  # noqa: E402
-from native import call  # noqa: E402
-from native_lab import arrived, registered  # noqa: E402
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+import front_lab
+import lab
+from lab import check, endpoint, expect, wait_for
+from native import call
+from native_lab import arrived, registered
 
 lab.enter(auth="static rest", node_lines="log = debug", front_lines="enabled = yes\nmetrics = 127.0.0.1:9478",
           turn_lines="# secret = secret-of-last-year", relay_ports="50000-50999")
 
-from search import Search  # noqa: E402
+from search import Search
 
 HOSTS = lab.CLIENT4, lab.CLIENT6, lab.PEER4, lab.PEER6
 FOLDER = pathlib.Path(lab.LAB_DIR)

@@ -14,8 +14,10 @@ import pathlib
 import re
 import socket
 import subprocess
+import sys
 import urllib.parse
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import front_lab
 import lab
 from lab import check, expect, wait_for

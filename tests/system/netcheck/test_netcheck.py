@@ -10,8 +10,10 @@ import json
 import os
 import pathlib
 import select
+import sys
 import threading
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 import pairs
 from lab import check, expect

@@ -13,14 +13,15 @@ import pathlib
 import subprocess
 import sys
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import calls
 import lab
 import pairs
 from lab import expect
 from mesh_lab import join, key, people, ring, talk, told
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "privacy"))
-from search import Search  # noqa: E402
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "privacy"))
+from search import Search
 
 pairs.enter("a=none/v6 b=none/v6", relays=4, front_lines="enabled = yes")
 if lab.coturn():

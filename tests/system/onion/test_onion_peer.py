@@ -6,13 +6,14 @@ tests/vectors. test_onion_peer, a unit test, opens that and makes the same bytes
 import pathlib
 import sys
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 try:
     import onion_peer
 except ImportError as error:
     print(f"python3-cryptography is not installed: {error}")
     sys.exit(77)
 
-KEPT = pathlib.Path(__file__).resolve().parent.parent / "vectors" / "onion.h"
+KEPT = pathlib.Path(__file__).resolve().parents[2] / "vectors" / "onion.h"
 
 # But for how it is laid out.
 kept, made = ("".join(text.split()) for text in (KEPT.read_text(), onion_peer.header()))

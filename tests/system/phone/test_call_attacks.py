@@ -14,8 +14,10 @@ import os
 import pathlib
 import re
 import struct
+import sys
 import time
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import calls
 import lab
 import pairs

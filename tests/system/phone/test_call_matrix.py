@@ -10,6 +10,10 @@ and of those that need no search at 0 and 75 ms, each class is tried.
 A search promises to succeed in 95 of 100 calls, so a pair whose search finds nothing dials again. With seven calls each, one
 of a hundred pairs fails by chance in less than one run of ten million.
 """
+import pathlib
+import sys
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import call_matrix
 import call_matrix_table
 import lab

@@ -11,8 +11,11 @@ The gaps are printed for `make bench B=real-time`. It allows 20 ms where nothing
 else what `found_out` says. MOVE_DELAYS names the milliseconds of a wire; the benchmark has four.
 """
 import os
+import pathlib
+import sys
 import threading
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import call_moves
 import lab
 import pairs

@@ -6,6 +6,10 @@ was registered with it.
 
     client == 20,000 Refresh, one after the other ==> relay (AF_XDP)
 """
+import pathlib
+import sys
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 from lab import expect
 from turn_client import *  # noqa: F403

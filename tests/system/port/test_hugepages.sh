@@ -4,7 +4,7 @@
 # clear word where it is told to use them and there are none.
 #
 #   client ==> relay (packet buffers in 2 MiB pages) --> peer
-. "$(dirname "$0")/lab.sh"
+. "$(dirname "$0")/../lab.sh"
 [ "$RELAY" != coturn ] || skip "turnserver has no hugepages"
 pages=/sys/kernel/mm/hugepages/hugepages-2048kB/nr_hugepages
 [ -w $pages ] || skip "this kernel has no 2 MiB pages"

@@ -10,8 +10,10 @@ import itertools
 import os
 import pathlib
 import subprocess
+import sys
 import time
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 from lab import check, endpoint, expect, receive
 from turn_client import *  # noqa: F403

@@ -4,11 +4,11 @@
 # The interface of a port is not an ordinary card: the relay serves all clients on it, or refuses to start and says what
 # to do. What this kernel lacks (bonds, VLANs, WireGuard) is tried by tests/kernel.
 set -euo pipefail
-. "$(dirname "${BASH_SOURCE[0]}")/lab.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../lab.sh"
 [ "$(id -u)" = 0 ] || skip "namespaces need root"
 [ "$RELAY" != coturn ] || skip "turnserver has no ports"
 
-. "$(dirname "${BASH_SOURCE[0]}")/interfaces.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../interfaces.sh"
 
 queues_that_are_not_combined() {
 	wire numrxqueues 4 numtxqueues 4

@@ -5,7 +5,7 @@
 # tests run with offload on, where a sender leaves the sum to the card.)
 #
 #   client == whole checksums ==> relay == whole checksums ==> peer
-. "$(dirname "$0")/lab.sh"
+. "$(dirname "$0")/../lab.sh"
 LAB_OFFLOAD=off
 lab_up
 peer_echo

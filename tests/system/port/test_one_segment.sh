@@ -6,7 +6,7 @@
 #   client ---+
 #             +--- switch --- [r0] relay
 #   peer -----+
-. "$(dirname "$0")/lab.sh"
+. "$(dirname "$0")/../lab.sh"
 LAB_ONE_SEGMENT=1
 lab_up
 peer_echo

@@ -15,8 +15,10 @@ import shutil
 import signal
 import socket
 import subprocess
+import sys
 import time
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 from lab import check, endpoint, expect, receive
 
@@ -99,7 +101,7 @@ def silent():
         one.send_channel(0x4000, b"lost")
         lab.wait_for(lambda: "no longer takes its packets" in log(), 5, "a word about it")
         seconds = time.monotonic() - begin
-    print(f"noticed after {seconds:.1f} s")  # tests/unit/test_stall.c holds it to a second
+    print(f"noticed after {seconds:.1f} s")  # tests/unit/port/test_stall.c holds it to a second
     lab.wait_for(lambda: "the ports are open again" in log(), 10, "the port")
     one.send_channel(0x4000, b"again")
     first = receive(peer)[0]  # what waited may have gone out just before the port was closed

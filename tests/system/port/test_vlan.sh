@@ -4,7 +4,7 @@
 # The client segment is a VLAN, the peers' is not.
 #
 #   client [c0.100] == tagged ==> [r0, r0.100] relay [r1] -- untagged --> peer
-. "$(dirname "$0")/lab.sh"
+. "$(dirname "$0")/../lab.sh"
 ip link add link lo name "vlan$$" type vlan id 9 2>/dev/null || skip "this kernel has no VLAN interfaces (8021q)"
 ip link delete "vlan$$"
 LAB_VLAN=100

@@ -8,9 +8,12 @@ frame that is not the relay's goes to the kernel and is not answered.
 """
 # light
 import os
+import pathlib
 import socket
 import struct
+import sys
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 from lab import check, expect
 from turn_client import *  # noqa: F403

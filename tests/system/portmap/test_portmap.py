@@ -9,9 +9,12 @@ would not let them.
     upnp, beside == router, miniupnpd           ==
     natpmp, denied, double (behind a second NAT), plain (a cone that maps nothing), each with a router of its own
 """
+import pathlib
 import signal
 import subprocess
+import sys
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import calls
 import lab
 import pairs

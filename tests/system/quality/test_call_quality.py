@@ -10,8 +10,11 @@ depends on a quiet machine: test_quality_law, test_phone_levels and test_quality
                relay                carries the second one
 """
 import json
+import pathlib
 import subprocess
+import sys
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import calls
 import lab
 import pairs

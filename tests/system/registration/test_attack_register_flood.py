@@ -7,8 +7,11 @@ make the puzzle harder, and it is gone again when they stop.
     attacker (raw frames, sources 12.0.0.0/8) == 1,000,000 REGISTER ==> relay <== call by handle ==> two clients
 """
 # limit: 180
+import pathlib
+import sys
 import time
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 import native_keys
 from lab import expect

@@ -10,8 +10,11 @@ an address learns nothing about it.
 """
 # sanitizers
 import os
+import pathlib
 import random
+import sys
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 import native_keys
 from lab import check, expect

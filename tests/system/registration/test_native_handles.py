@@ -9,7 +9,10 @@ is told, whom data reaches, who may move or close a handle, and who may not.
 # sanitizers
 # light
 import os
+import pathlib
+import sys
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 from lab import check, expect
 from native import *  # noqa: F403

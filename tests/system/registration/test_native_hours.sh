@@ -3,7 +3,7 @@
 # The hour turns every two seconds: bob is found at each moment, under four addresses or more one after the other,
 # and none of alice's lines is lost, whichever side of a turn it is sent on.
 : "${LAB_REGISTRATION_LINES:=epoch = 2}"
-. "$(dirname "$0")/lab.sh"
+. "$(dirname "$0")/../lab.sh"
 [ "$RELAY" != coturn ] || skip "turnserver knows nothing of the native protocol"
 lab_up
 

@@ -6,9 +6,12 @@ lost, save for what was on its way between a NAT's forgetting and the end of the
 
     alice 192.168.1.2 == NAT (client) 11.0.0.2 == relay 11.0.0.1:3478 == 11.0.1.2 NAT (peer) == bob 192.168.2.2
 """
+import pathlib
 import subprocess
+import sys
 import time
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 import native_traffic
 from lab import expect

@@ -10,8 +10,10 @@ afterwards. Clients and relay were written apart, from docs/protocol.md.
 import os
 import pathlib
 import re
+import sys
 import time
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 import native_keys
 from lab import check, expect

@@ -5,7 +5,7 @@
 # and files with relaycall. What arrives is what was sent; what goes wrong is said, with its exit code.
 #
 #     alice (client) 11.0.0.2 == relay 11.0.0.1:3478 == 11.0.1.2 bob (peer)
-. "$(dirname "$0")/lab.sh"
+. "$(dirname "$0")/../lab.sh"
 [ "$RELAY" != coturn ] || skip "turnserver knows nothing of the native protocol"
 [ -x "$LAB_BIN/relaycall" ] || fail "$LAB_BIN/relaycall is missing: make build"
 lab_up

@@ -12,7 +12,9 @@ pairs of messages share six bytes by chance in less than one run of 100 million.
 import os
 import pathlib
 import subprocess
+import sys
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 from lab import expect
 from native import *  # noqa: F403

@@ -6,8 +6,11 @@
 
     alice, carol (cone) == core == relay == core == bob (cone)
 """
+import pathlib
+import sys
 import time
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 import numpy
 import pairs

@@ -17,6 +17,7 @@ import subprocess
 import sys
 import tempfile
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 
 RELAYCALL = os.path.abspath(os.environ.get("LAB_BIN", "build/bin") + "/relaycall")

@@ -9,8 +9,11 @@
 import contextlib
 import fcntl
 import os
+import pathlib
 import subprocess
+import sys
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 import pairs
 import people

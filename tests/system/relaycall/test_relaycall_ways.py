@@ -8,7 +8,10 @@
 """
 import contextlib
 import json
+import pathlib
+import sys
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 import pairs
 import people

@@ -13,9 +13,11 @@ import re
 import signal
 import struct
 import subprocess
+import sys
 import termios
 import time
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import calls
 import lab
 

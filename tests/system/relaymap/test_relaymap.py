@@ -10,15 +10,18 @@ to it when the first is silent.
 import base64
 import json
 import os
+import pathlib
 import re
+import sys
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 import pairs
 
 pairs.enter("a=cone", delay=5, relays=2)
-import native  # noqa: E402
-from lab import check, expect  # noqa: E402
-from peer_program import Program  # noqa: E402
+import native
+from lab import check, expect
+from peer_program import Program
 
 FIRST, SECOND = pairs.relay(1), pairs.relay(2)
 PLACES = [[SECOND.address4, 3478], [SECOND.address6, 3478]]

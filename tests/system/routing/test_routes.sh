@@ -12,7 +12,7 @@
 # limit: 180
 # light
 set -euo pipefail
-cd "$(dirname "$0")/../.."
+cd "$(dirname "$0")/../../.."
 . scripts/lab.d/wait.sh
 BIN=${LAB_BIN:-build/bin}
 RELAY=br$$-routes FAR=br$$-far

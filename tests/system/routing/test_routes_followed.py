@@ -5,8 +5,11 @@
 
 The topology is the lab's (scripts/lab.d/lab.sh) with two listen addresses: 11.0.0.1 and 11.0.0.3. The peer 11.0.3.9 is
 behind 11.0.1.2; a packet to it that leaves towards 11.0.0.2 is seen in the client's namespace."""
+import pathlib
 import socket
+import sys
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 from lab import check, expect, wait_for
 

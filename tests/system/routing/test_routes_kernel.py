@@ -21,9 +21,10 @@ import subprocess
 import sys
 import tempfile
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 
-ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
+ROOT = pathlib.Path(__file__).resolve().parents[3]
 BIN = os.environ.get("LAB_BIN", str(ROOT / "build/bin"))
 RELAY, FAR = f"br{os.getpid()}-rk", f"br{os.getpid()}-rf"
 SEED = int(sys.argv[1]) if len(sys.argv) > 1 else 1

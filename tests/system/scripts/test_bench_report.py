@@ -12,7 +12,7 @@ import sys
 import tempfile
 import xml.etree.ElementTree
 
-RUN = pathlib.Path(__file__).resolve().parents[2] / "perf" / "run"
+RUN = pathlib.Path(__file__).resolve().parents[3] / "perf" / "run"
 LINES = [
     {"name": "veth", "value": 900000, "unit": "packets/s", "baseline": 300000, "ratio": 3.0, "min": 2.5, "max": 3.25},
     {"name": "veth-p99", "value": 900.0, "unit": "us", "baseline": 2000.0, "ratio": 0.45, "min": 0.4, "max": 0.5},

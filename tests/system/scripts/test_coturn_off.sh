@@ -5,7 +5,7 @@
 # at boot, unless an administrator wants it. Everything happens in a mount namespace, on a copy of /etc and an empty
 # folder for the marks of Debian's maintainer scripts.
 set -u
-cd "$(dirname "$0")/../.." || exit 1
+cd "$(dirname "$0")/../../.." || exit 1
 [ "$(id -u)" = 0 ] && unshare -m true 2>/dev/null || { echo "needs root and mount namespaces"; exit 77; }
 
 if [ -z "${INSIDE:-}" ]; then

@@ -6,7 +6,7 @@
 # survives the next install, and what is written about the configuration is complete. Needs no
 # namespaces; the last part uses a mount namespace of its own.
 set -u
-cd "$(dirname "$0")/../.." || exit 1
+cd "$(dirname "$0")/../../.." || exit 1
 dir=$(mktemp -d)
 trap 'rm -rf "$dir"' EXIT
 failed=0

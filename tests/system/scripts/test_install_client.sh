@@ -3,7 +3,7 @@
 # light
 # A developer who is not root installs the client into a folder of their own. All else is read-only, and there is no network.
 set -u
-cd "$(dirname "$0")/../.." || exit 1
+cd "$(dirname "$0")/../../.." || exit 1
 dir=$(mktemp -d)
 trap 'rm -rf "$dir"' EXIT
 failed=0

@@ -8,7 +8,7 @@ import subprocess
 import sys
 import tempfile
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
+ROOT = pathlib.Path(__file__).resolve().parents[3]
 FILES = {
     "README.md": "# Blindrelay\n\n[page](docs/page.md), [configuration](docs/configuration.md)\n",
     "lib/wire/stun.h": "", "lib/wire/stun.c": "", "tests/unit/test_stun.c": "",

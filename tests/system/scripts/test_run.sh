@@ -4,7 +4,7 @@
 # scripts/run as a person starts it: one round in its own lab; and on an interface, here one of a lab's.
 #
 #   ONCE=1 scripts/run: [client == relay -- peer]     IFACE=r0 scripts/run in a relay namespace <== client
-. "$(dirname "$0")/lab.sh"
+. "$(dirname "$0")/../lab.sh"
 shown=$(timeout -k 10 120 env ONCE=1 "$LAB_ROOT/scripts/run" </dev/null | tee /dev/stderr) || fail "scripts/run ended with $?"
 if [ "$RELAY" != coturn ]; then
 	grep -Eq 'by handle [1-9][0-9]* of [0-9]+; [1-9][0-9]* leases, [1-9][0-9]* handles' <<<"$shown" || fail "no registration and no call by handle is shown"

@@ -6,9 +6,12 @@ memory, or keeps other networks' fragments out for good.
 
     attacker (raw socket, forged sources) -- 40,000 frames, then 80,000 --> relay <--> client with a live channel
 """
+import pathlib
 import socket
 import struct
+import sys
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 from lab import check, endpoint, expect, receive, wait_for
 from turn_client import *  # noqa: F403

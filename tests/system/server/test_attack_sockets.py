@@ -8,10 +8,13 @@ a wrong version, a wrong user, and a peer that never reads. All are refused, and
 # light
 # sanitizers
 import os
+import pathlib
 import random
 import socket
 import struct
+import sys
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 from lab import check, endpoint, expect, receive
 from turn_client import *  # noqa: F403

@@ -8,7 +8,7 @@
 #    | r0 (up)   d0 (down) --|----- f0, g0
 #    +-----------------------+
 set -euo pipefail
-. "$(dirname "${BASH_SOURCE[0]}")/lab.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../lab.sh"
 [ "$(id -u)" = 0 ] || skip "namespaces need root"
 
 NAME=brstart$$

@@ -4,6 +4,10 @@
 
     client -- 1,469 to 9,000 bytes, in fragments --> relay (IPv4 and IPv6, translation between them) --> peer, and back
 """
+import pathlib
+import sys
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 # light
 # sanitizers
 import lab

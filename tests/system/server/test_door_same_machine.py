@@ -7,8 +7,11 @@ relay as its clients, and clients reach them as their peers where [peers] allow 
 """
 # light
 # sanitizers
+import pathlib
 import struct
+import sys
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 from lab import check, endpoint, expect, receive
 from native import call

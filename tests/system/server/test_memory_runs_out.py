@@ -16,6 +16,7 @@ import struct
 import subprocess
 import sys
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 import native
 import native_lab
@@ -29,7 +30,7 @@ if lab.coturn():
 if "asan" in lab.LAB_BIN:
     lab.skip("the sanitizer has its own malloc")
 sys.path.insert(0, str(lab.ROOT / "tests/soak"))
-import beliefs  # noqa: E402
+import beliefs
 
 
 class Scarcity:

@@ -8,7 +8,10 @@ test_letters_disk.py.)
 """
 # light
 import os
+import pathlib
+import sys
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import letter_files
 import letters
 from lab import check, expect, run_checks

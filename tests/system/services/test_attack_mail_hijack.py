@@ -3,9 +3,12 @@
 """A sender, who knows the address, tries to read or empty its queue. 10,000 tries, no success."""
 # light
 import os
+import pathlib
 import random
 import struct
+import sys
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import letters
 from lab import expect
 from letters import NOT_THE_KEY, SIGNATURE, Refused

@@ -14,6 +14,7 @@ import pathlib
 import socket
 import ssl
 import struct
+import sys
 import tempfile
 import threading
 import time
@@ -23,6 +24,7 @@ from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat, PublicFormat
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import letters
 from lab import check, expect, run_checks
 from native_keys import SODIUM

@@ -4,9 +4,12 @@
 relay; and spends a token twice."""
 # light
 import os
+import pathlib
 import struct
 import subprocess
+import sys
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import letters
 import token_client
 from lab import check, expect, run_checks, wait_for

@@ -4,10 +4,13 @@
 # light
 import json
 import os
+import pathlib
 import shutil
 import signal
 import subprocess
+import sys
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import letters
 from lab import check, expect, run_checks, wait_for
 

@@ -11,12 +11,15 @@ KILLS=100 kills relay-services that often, at random moments, instead of 6 times
 # sanitizers
 import http.client
 import os
+import pathlib
 import random
 import shutil
 import socket
+import sys
 import threading
 import time
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import letters
 from lab import check, expect, run_checks, wait_for
 from letters import ALREADY_THERE, QUEUE_FULL, STORED, Refused

@@ -12,8 +12,10 @@ import os
 import pathlib
 import shutil
 import subprocess
+import sys
 import threading
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 import letters
 import prekeys

@@ -9,12 +9,15 @@ KILLS=100 kills relay-services that often, at random moments, instead of 4 times
 # sanitizers
 import http.client
 import os
+import pathlib
 import random
 import socket
 import struct
+import sys
 import threading
 import time
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import letter_files
 import letters
 from lab import check, expect, run_checks, wait_for

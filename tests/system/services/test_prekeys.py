@@ -8,11 +8,14 @@
 # sanitizers
 import http.client
 import os
+import pathlib
 import random
 import struct
+import sys
 import threading
 import time
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import letters
 import prekeys
 from lab import check, expect, run_checks, wait_for

@@ -9,6 +9,7 @@ import json
 import pathlib
 import sys
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 try:
     import noise_hfs
 except ImportError as error:
@@ -16,7 +17,7 @@ except ImportError as error:
     sys.exit(77)
 import mlkem
 
-ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
+ROOT = pathlib.Path(__file__).resolve().parents[3]
 KEPT = ROOT / "tests" / "vectors" / "handshake.h"
 SHARED = ROOT.parent / "shared" / "vectors"
 failed = False

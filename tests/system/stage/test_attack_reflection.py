@@ -6,8 +6,11 @@ them; and all of them together are held to a budget per source prefix (/24, /56)
 
     attacker (forged source 11.0.2.x) -- small requests --> relay -- few, small replies --> victim 11.0.2.x
 """
+import pathlib
+import sys
 import time
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 from lab import check, expect
 from turn_client import *  # noqa: F403

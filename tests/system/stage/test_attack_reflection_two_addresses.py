@@ -5,8 +5,11 @@ bare request. A few such replies are what NAT discovery needs; in sum a prefix s
 
     attacker == bare Binding, CHANGE-REQUEST ==> relay A:3478 A:3479 B:3478 B:3479 -- replies --> victim
 """
+import pathlib
+import sys
 import time
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 from lab import check, expect
 from turn_client import *  # noqa: F403

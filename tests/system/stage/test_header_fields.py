@@ -8,8 +8,11 @@ peers as Data indications with ICMP (section 11.5).
 """
 # light
 # sanitizers
+import pathlib
 import struct
+import sys
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 from lab import check, endpoint, expect, receive
 from turn_client import *  # noqa: F403

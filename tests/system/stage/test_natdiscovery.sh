@@ -5,7 +5,7 @@
 # CHANGE-REQUEST in all four directions. There is no NAT, and that is what has to come out.
 #
 #   turnutils_natdiscovery <--> relay A:3478  A:3479  B:3478  B:3479
-. "$(dirname "$0")/lab.sh"
+. "$(dirname "$0")/../lab.sh"
 LAB_SECOND=1
 lab_up
 for set in "$CLIENT4 $RELAY4 $RELAY4B" "$CLIENT6 $RELAY6 $RELAY6B"; do

@@ -10,7 +10,9 @@ relay itself sees nothing but its own address.
 import pathlib
 import re
 import subprocess
+import sys
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 import native
 import native_lab

@@ -6,7 +6,7 @@
 #
 #   far [f1] == MTU 1300 == [f0] client [c0] ---- [r0] relay [r1] ---- peer
 #    11.0.5.2, 2a00:b10c:5::2
-. "$(dirname "$0")/lab.sh"
+. "$(dirname "$0")/../lab.sh"
 eval "lab_plain_$(declare -f lab_network)"
 lab_network() {
 	lab_plain_lab_network
@@ -23,7 +23,7 @@ lab_network() {
 	lab_in client sysctl -qw net.ipv4.ip_forward=1 net.ipv6.conf.all.forwarding=1
 }
 lab_up
-cd "$(dirname "$0")" || exit
+cd "$(dirname "$0")/.." || exit
 /usr/bin/python3 - <<'PY'
 import os
 import socket

@@ -8,9 +8,12 @@ nothing but Binding requests is served there. And the relay as a witness of wher
 """
 import hashlib
 import os
+import pathlib
 import struct
+import sys
 import time
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 import native_keys
 import pairs

@@ -4,7 +4,7 @@
 # STUN clients see their own address: coturn's over both families, and Debian's, which speaks RFC 3489.
 #
 #   turnutils_stunclient, stun -- Binding --> relay
-. "$(dirname "$0")/lab.sh"
+. "$(dirname "$0")/../lab.sh"
 lab_up
 for pair in "$CLIENT4 $RELAY4" "$CLIENT6 $RELAY6"; do
 	read -r client server <<<"$pair"

@@ -11,7 +11,9 @@ import contextlib
 import os
 import pathlib
 import shutil
+import sys
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import calls
 import lab
 import pairs

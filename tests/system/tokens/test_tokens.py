@@ -11,7 +11,9 @@ import asyncio
 import json
 import pathlib
 import subprocess
+import sys
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 import token_client
 from lab import check, expect

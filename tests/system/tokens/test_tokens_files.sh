@@ -6,7 +6,7 @@
 #
 #   relayctl token --> control.sock --> relay-controlplane (no dataplane) --> state/ (tmpfs)
 set -euo pipefail
-cd "$(dirname "$0")/../.."
+cd "$(dirname "$0")/../../.."
 . scripts/lab.d/wait.sh
 [ "$(id -u)" = 0 ] || { echo "needs root for a mount namespace"; exit 77; }
 [ -n "${INSIDE_MOUNTS:-}" ] || INSIDE_MOUNTS=1 exec unshare -m "$0"

@@ -7,7 +7,10 @@
 """
 # light
 import asyncio
+import pathlib
+import sys
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import front_lab
 import lab
 

@@ -9,16 +9,19 @@ SCTP of both sides pass the relay, which is relay to relay here.
 # light
 import asyncio
 import fractions
+import pathlib
+import sys
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 
 lab.enter()
 
 import aioice  # noqa: E402  (only inside the lab)
-import aioice.ice  # noqa: E402
-import av  # noqa: E402
-from aiortc import RTCConfiguration, RTCIceServer, RTCPeerConnection, RTCSessionDescription  # noqa: E402
-from aiortc.mediastreams import AudioStreamTrack  # noqa: E402
+import aioice.ice
+import av
+from aiortc import RTCConfiguration, RTCIceServer, RTCPeerConnection, RTCSessionDescription
+from aiortc.mediastreams import AudioStreamTrack
 
 FRAMES, MESSAGES = 100, 50
 

@@ -6,8 +6,11 @@ again, with reservations and at random; what was given comes back, and where the
     clients 11.0.2.1 ... .254 == Allocate, Refresh 0 ==> relay (relayed ports 50000-50031)
 """
 # light
+import pathlib
 import random
+import sys
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 from lab import check, expect
 from turn_client import *  # noqa: F403

@@ -8,9 +8,12 @@ lengths, padding leak", "learning from data", "stale fast-path entry", "nonce" a
 """
 # light
 # sanitizers
+import pathlib
 import random
 import struct
+import sys
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 from lab import check, endpoint, expect, receive
 from turn_client import *  # noqa: F403

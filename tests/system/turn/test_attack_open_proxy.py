@@ -9,7 +9,10 @@ every spelling of an address and on every path that could install or use a permi
 """
 # light
 import ipaddress
+import pathlib
+import sys
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 from lab import check, endpoint, expect, receive
 from turn_client import *  # noqa: F403

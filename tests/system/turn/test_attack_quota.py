@@ -4,6 +4,10 @@
 
     clients of 11.0.2.0/24 and 11.0.0.0/24 == Allocate as alice, bob ==> relay (quota 4, prefix quota 6)
 """
+import pathlib
+import sys
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 # light
 # sanitizers
 import lab

@@ -7,10 +7,13 @@ was being served goes on.
     attacker (raw socket, sources 12.0.0.0/8) -- 1,000,000 packets --> relay <--> client with a live channel
 """
 # limit: 180
+import pathlib
 import random
 import socket
 import struct
+import sys
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 from lab import expect
 from turn_client import *  # noqa: F403

@@ -15,9 +15,11 @@ import json
 import pathlib
 import re
 import subprocess
+import sys
 import time
 import urllib.parse
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import browser
 import lab
 from lab import check, expect
@@ -26,7 +28,7 @@ lab.enter(auth="static rest", second=1, front_lines="enabled = yes")
 if lab.coturn():
     lab.skip("this is about relay-front")
 DIR = pathlib.Path(lab.LAB_DIR)
-CALL = pathlib.Path(__file__).with_name("browser_call.js").read_text(encoding="utf-8")
+CALL = pathlib.Path(lab.ROOT, "tests/system/browser_call.js").read_text(encoding="utf-8")
 ANSWER = """new Promise(resolve => {
     const look = () => document.querySelector("#answer.wait") ? setTimeout(look, 50)
         : resolve(document.querySelector("main").innerText);

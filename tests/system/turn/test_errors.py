@@ -8,7 +8,10 @@
 # light
 # sanitizers
 import os
+import pathlib
+import sys
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 from lab import check, expect
 from turn_client import *  # noqa: F403  (its constants are the vocabulary of these tests)

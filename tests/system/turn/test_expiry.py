@@ -5,6 +5,10 @@ also when the control plane was killed in between. short_lifetimes.py makes minu
 
     client == TURN ==> relay <-- UDP --> peer
 """
+import pathlib
+import sys
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 # light
 # sanitizers
 import lab
@@ -14,7 +18,7 @@ from turn_client import *  # noqa: F403
 lab.enter(turn_lines="quota = 4", relay_ports="50000-50015")
 if lab.coturn():
     lab.skip("turnserver's lifetimes cannot be shortened")
-import short_lifetimes  # noqa: E402
+import short_lifetimes
 
 short = short_lifetimes.ShortLifetimes()
 

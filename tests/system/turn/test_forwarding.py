@@ -6,6 +6,10 @@ relay, both families and translation between them (RFC 8656 sections 10 to 12).
     client 11.0.0.2  == TURN ==> relay <-- UDP --> peer 11.0.1.2, .3
            2a00:b10c:1::2                              2a00:b10c:2::2
 """
+import pathlib
+import sys
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 # light
 # sanitizers
 import lab

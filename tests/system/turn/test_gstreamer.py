@@ -17,8 +17,10 @@ import re
 import socket
 import struct
 import subprocess
+import sys
 import tempfile
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 from lab import check, expect
 

@@ -9,8 +9,11 @@ through relayed candidates and exchange packets. The C library is driven directl
 # light
 import ctypes
 import json
+import pathlib
+import sys
 import time
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 
 lab.enter()

@@ -6,7 +6,7 @@
 #
 #   turnutils_uclient == ChannelData ==> relay -- UDP --> turnutils_peer
 #         client      <== ChannelData ==       <-- UDP --     peer
-. "$(dirname "$0")/lab.sh"
+. "$(dirname "$0")/../lab.sh"
 lab_up
 peer_echo
 uclient 1000 -n 250 -m 4 -l 172 -e "$PEER4" "$RELAY4"

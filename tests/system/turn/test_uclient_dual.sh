@@ -5,7 +5,7 @@
 #
 #   turnutils_uclient == one 5-tuple ==> relay v4 --> turnutils_peer v4
 #         client                         relay v6 --> turnutils_peer v6
-. "$(dirname "$0")/lab.sh"
+. "$(dirname "$0")/../lab.sh"
 lab_up
 peer_echo
 echo "to the v4 peer" && uclient 200 -Z -n 50 -m 4 -l 172 -e "$PEER4" "$RELAY4"

@@ -6,7 +6,7 @@
 #
 #   turnutils_uclient ==> [ relayed a -> relayed b ] ==> turnutils_uclient
 #              client            relay                   client
-. "$(dirname "$0")/lab.sh"
+. "$(dirname "$0")/../lab.sh"
 lab_up
 uclient 400 -y -n 100 -m 4 -l 172 "$RELAY4"
 uclient 400 -y -s -n 100 -m 4 -l 172 "$RELAY4"

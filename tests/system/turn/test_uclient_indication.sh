@@ -5,7 +5,7 @@
 #
 #   turnutils_uclient == Send ==> relay -- UDP --> turnutils_peer
 #         client      <== Data ==       <-- UDP --     peer
-. "$(dirname "$0")/lab.sh"
+. "$(dirname "$0")/../lab.sh"
 lab_up
 peer_echo
 uclient 400 -s -g -n 100 -m 4 -l 172 -e "$PEER4" "$RELAY4"

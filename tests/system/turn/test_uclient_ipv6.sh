@@ -5,7 +5,7 @@
 #
 #   client v6 ==> relay --> peer v6     client v4 ==> relay --> peer v6
 #   client v6 ==> relay --> peer v4     (-x: ask for a v6 relayed address, -X: for a v4 one)
-. "$(dirname "$0")/lab.sh"
+. "$(dirname "$0")/../lab.sh"
 lab_up
 peer_echo
 echo "v6 client, v6 peer" && uclient 200 -x -n 50 -m 4 -l 172 -e "$PEER6" "$RELAY6"

@@ -6,7 +6,7 @@
 #
 #   turnutils_uclient == damaged messages ==> relay     turnutils_peer
 #         client      == then clean ones  ==>       -->      peer
-. "$(dirname "$0")/lab.sh"
+. "$(dirname "$0")/../lab.sh"
 lab_up
 peer_echo
 for mode in -N -R; do

@@ -4,7 +4,7 @@
 # auth = open: no credentials are asked for.
 #
 #   turnutils_uclient (no user) ==> relay --> turnutils_peer
-. "$(dirname "$0")/lab.sh"
+. "$(dirname "$0")/../lab.sh"
 LAB_AUTH=open
 lab_up
 peer_echo

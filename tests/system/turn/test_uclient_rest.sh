@@ -4,7 +4,7 @@
 # Time-limited credentials: turnutils_uclient derives them from the shared secret itself.
 #
 #   turnutils_uclient (user "expiry:id", password HMAC) ==> relay --> turnutils_peer
-. "$(dirname "$0")/lab.sh"
+. "$(dirname "$0")/../lab.sh"
 LAB_AUTH=rest
 lab_up
 peer_echo

@@ -13,6 +13,7 @@ import wave
 
 import numpy
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import compare_speech as c
 
 # Without commas and full stops, as pauses cannot be judged.
@@ -142,7 +143,7 @@ def replaced(sent, coded, folder):
 
 def command(folder, sent_path, sent):
     def run(*arguments):
-        return subprocess.run([sys.executable, pathlib.Path(__file__).with_name("compare_speech.py"), *map(str, arguments)],
+        return subprocess.run([sys.executable, c.__file__, *map(str, arguments)],
                               capture_output=True, text=True, check=False, timeout=60)
 
     path = folder / "received.wav"

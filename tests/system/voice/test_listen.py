@@ -2,12 +2,14 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # computes
 """listen.py hears the same as the same, whenever it comes and however loud it is, and hears what is missing or dull."""
+import pathlib
 import subprocess
 import sys
 import tempfile
 
 import numpy
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import listen
 
 FAILED = []

@@ -14,14 +14,16 @@ import contextlib
 import os
 import pathlib
 import subprocess
+import sys
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 import numpy
 from sound_server import RATE, SoundServer
 
 SECONDS = 12
 TONE_HZ = 440
-PROGRAM = pathlib.Path(__file__).resolve().parents[2] / "build/tests/sound-device"
+PROGRAM = pathlib.Path(__file__).resolve().parents[3] / "build/tests/sound-device"
 PLAYED = [(22, 256), (43, 512), (43, 1024), (213, 256), (213, 2048)]  # latency in ms, samples at once
 RECORDED = [256, 1024, 2048]
 

@@ -8,9 +8,12 @@ are handed to the owner, requests as well as data, and nothing is lost. A strang
 # light
 import ipaddress
 import json
+import pathlib
 import socket
 import struct
+import sys
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 from lab import endpoint, expect, receive
 from turn_client import *  # noqa: F403

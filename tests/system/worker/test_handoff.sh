@@ -5,7 +5,7 @@
 # there and are handed to the owner. Nothing is lost, and the hand-offs are counted.
 #
 #    client == r0, worker 0 (owner) <== hand-off rings ==> worker 1, r1 -- peer
-. "$(dirname "$0")/lab.sh"
+. "$(dirname "$0")/../lab.sh"
 LAB_WORKERS=2
 lab_up
 peer_echo

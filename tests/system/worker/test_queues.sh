@@ -5,7 +5,7 @@
 # one worker comes into the other, and relayctl says which way it is.
 #
 #   client -- veth r0 -- bridge -- [t0 tap, 2 queues] worker 0, worker 1 [t1 tap, 2 queues] -- bridge -- r1 veth -- peer
-. "$(dirname "$0")/lab.sh"
+. "$(dirname "$0")/../lab.sh"
 [ "$RELAY" != coturn ] || skip "turnserver has no ports"
 export LAB_PORT=tap LAB_WORKERS=2
 lab_up

@@ -11,7 +11,7 @@
 #   memif               client -- veth r0 -- testpmd -- [memif0] relay [memif1] -- testpmd -- r1 veth -- peer
 #
 # The last two have no kernel interface of their own: exception TAPs, relay0 and relay1, have the relay's addresses.
-. "$(dirname "$0")/lab.sh"
+. "$(dirname "$0")/../lab.sh"
 [ "$RELAY" != coturn ] || skip "turnserver has no workers"
 
 worker_switches() {

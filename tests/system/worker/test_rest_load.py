@@ -10,9 +10,12 @@ high rates.
     10 clients == ChannelData ==> relay (AF_XDP) --> 10 peers, and back
 """
 import itertools
+import pathlib
 import random
+import sys
 import time
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 from lab import expect
 

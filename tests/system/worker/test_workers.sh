@@ -5,7 +5,7 @@
 # one and is handed over.
 #
 #   client ==> [r0] worker 0  <- hand-off ->  worker 1 [r1] <== peer
-. "$(dirname "$0")/lab.sh"
+. "$(dirname "$0")/../lab.sh"
 LAB_WORKERS=2
 lab_up
 peer_echo

@@ -3,7 +3,7 @@
 // the socket's file is.
 // wrap: uv_now
 
-#include "tests/unit/admin_bench.h"
+#include "tests/unit/fixtures/admin_bench.h"
 
 // ---- requests ----
 

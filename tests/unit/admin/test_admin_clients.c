@@ -2,7 +2,7 @@
 // The clients of the admin socket: none can hold up another, nor do what only root may.
 // wrap: uv_now
 
-#include "tests/unit/admin_bench.h"
+#include "tests/unit/fixtures/admin_bench.h"
 
 #include <poll.h>
 #include <sys/wait.h>

@@ -2,7 +2,7 @@
 // What others can do to an agent, and what a peer can do with it: forged, altered and repeated
 // messages change nothing, and nothing but what is capped goes to who has not answered.
 #include "endpoint/core/transport.h"
-#include "tests/unit/agent_forge.h"
+#include "tests/unit/fixtures/agent_forge.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

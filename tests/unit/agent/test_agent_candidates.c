@@ -2,7 +2,7 @@
 // Candidates: which are taken and in what order, what servers say, and how lists look as bytes and
 // as text.
 #include "endpoint/core/transport.h"
-#include "tests/unit/agent_forge.h"
+#include "tests/unit/fixtures/agent_forge.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

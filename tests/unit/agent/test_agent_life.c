@@ -2,8 +2,8 @@
 // What becomes of pairs during a call: paths that are cut, NATs that forget, sockets that come and
 // go, lists of candidates that replace each other, and calls that may not show an address at all.
 #include "endpoint/core/transport.h"
-#include "tests/unit/agent_forge.h"
-#include "tests/unit/agent_world.h"
+#include "tests/unit/fixtures/agent_forge.h"
+#include "tests/unit/fixtures/agent_world.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

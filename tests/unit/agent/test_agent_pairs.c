@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Which networks two agents get through, and how fast. What is possible is computed first, from the
 // NAT model alone (tests/sim/reach.h). The agents have to find a way exactly where there is one.
-#include "tests/unit/agent_world.h"
+#include "tests/unit/fixtures/agent_world.h"
 
 #include "tests/sim/reach.h"
 

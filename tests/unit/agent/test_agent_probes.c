@@ -2,7 +2,7 @@
 // Probes are no weapon: whatever the owner of an agent asks for, pace, budget and what an address
 // gets without a proof hold; and a probe that arrives counts once, from where it was sent.
 #include "endpoint/core/transport.h"
-#include "tests/unit/agent_forge.h"
+#include "tests/unit/fixtures/agent_forge.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

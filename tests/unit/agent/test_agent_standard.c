@@ -2,8 +2,8 @@
 // As an agent of RFC 8445 among others: nomination, roles and their conflicts, peers that only
 // answer, checks that are faster than signalling, and what a check looks like to who reads it.
 #include "endpoint/core/transport.h"
-#include "tests/unit/agent_forge.h"
-#include "tests/unit/agent_world.h"
+#include "tests/unit/fixtures/agent_forge.h"
+#include "tests/unit/fixtures/agent_world.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

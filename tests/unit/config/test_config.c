@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // lib/config: every key and its default, and what is usable but deserves a warning.
-#include "tests/unit/config_text.h"
+#include "tests/unit/fixtures/config_text.h"
 
 #include "lib/net/address_text.h"
 

@@ -4,7 +4,7 @@
 #include "controlplane/reload.h"
 #include "lib/config/difference.h"
 #include "lib/config/parser.h"
-#include "tests/unit/config_text.h"
+#include "tests/unit/fixtures/config_text.h"
 
 #include <sodium.h>
 

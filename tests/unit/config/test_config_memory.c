@@ -5,7 +5,7 @@
 // wrap: malloc wrap: calloc wrap: realloc wrap: reallocarray wrap: strdup wrap: strndup
 // wrap: aligned_alloc wrap: posix_memalign wrap: open_memstream
 #include "lib/config/config.h"
-#include "tests/unit/scarce_memory.h"
+#include "tests/unit/fixtures/scarce_memory.h"
 
 #include <sys/stat.h>
 #include <unistd.h>

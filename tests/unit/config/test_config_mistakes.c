@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // lib/config: every mistake in a file is told with its line, what is wrong and what is expected.
-#include "tests/unit/config_text.h"
+#include "tests/unit/fixtures/config_text.h"
 
 #include <sodium.h>
 

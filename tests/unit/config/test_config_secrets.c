@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // lib/config: files that cannot be used or that others may read, and that secrets leave no trace in
 // freed memory. wrap: free wrap: ini_parse_stream
-#include "tests/unit/config_text.h"
+#include "tests/unit/fixtures/config_text.h"
 
 #include "lib/config/parser.h"
 

@@ -3,7 +3,7 @@
 // secret is in it.
 #include "controlplane/relayctl/config_show.h"
 #include "lib/config/difference.h"
-#include "tests/unit/config_text.h"
+#include "tests/unit/fixtures/config_text.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -3,7 +3,7 @@
 // understood; what may be part of a secret stays, with a warning; what nobody can have meant is
 // refused by name.
 #include "lib/config/difference.h"
-#include "tests/unit/config_text.h"
+#include "tests/unit/fixtures/config_text.h"
 
 #include <errno.h>
 #include <stdlib.h>

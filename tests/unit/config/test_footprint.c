@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The formula of lib/config/footprint.h against what the dataplane's tables ask for. test_pool.c
-// has the size of a buffer, and tests/system/test_setup_sizes.py starts a dataplane in that memory.
+// has the size of a buffer, and tests/system/machine/test_setup_sizes.py starts a dataplane in that
+// memory.
+//
 // wrap: table_memory_take
 #include "dataplane/table/client_index.h"
 #include "dataplane/table/guard_budgets.h"
@@ -9,7 +11,7 @@
 #include "dataplane/table/mappings.h"
 #include "dataplane/table/next_hops.h"
 #include "lib/config/footprint.h"
-#include "tests/unit/dpdk_env.h"
+#include "tests/unit/fixtures/dpdk_env.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

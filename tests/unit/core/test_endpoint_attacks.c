@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What others than the relay and the peer can do to an endpoint: nothing. Forged messages of every
 // type, replays of everything that came, other sources; and what an observer can link.
-#include "tests/unit/endpoint_world.h"
+#include "tests/unit/fixtures/endpoint_world.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

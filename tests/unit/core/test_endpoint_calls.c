@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Calls between endpoints: opening, accepting, declining, cancelling, closing; what is lost,
 // doubled and reordered; clients that move, relays that restart. Virtual clock.
-#include "tests/unit/endpoint_world.h"
+#include "tests/unit/fixtures/endpoint_world.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Calls and questions about other relays, as the endpoint core has them: what our relay passes on,
 // what it refuses, and a relay that is too old to know of it. Virtual clock.
-#include "tests/unit/endpoint_world.h"
+#include "tests/unit/fixtures/endpoint_world.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Registration: from the first SOLICIT over the turn of epochs, renewals and a relay that comes and
 // goes, to the withdrawal. Virtual clock, losses from seeds.
-#include "tests/unit/endpoint_world.h"
+#include "tests/unit/fixtures/endpoint_world.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

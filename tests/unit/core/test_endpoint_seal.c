@@ -2,7 +2,7 @@
 // What is sealed end to end: offers, answers, frames, messages by address. Every byte counts, every
 // replay is seen, and each only opens where it belongs.
 #include "endpoint/core/seal.h"
-#include "tests/unit/endpoint_world.h"
+#include "tests/unit/fixtures/endpoint_world.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

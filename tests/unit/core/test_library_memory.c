@@ -15,7 +15,7 @@
 #include "endpoint/relaymap/relaymap_driver.h"
 #include "endpoint/turn/turn_base.h"
 #include "endpoint/turn/turn_client.h"
-#include "tests/unit/scarce_memory.h"
+#include "tests/unit/fixtures/scarce_memory.h"
 
 #include <arpa/inet.h>
 #include <sodium.h>

@@ -4,7 +4,7 @@
 // wrap: cpu_has_avx2
 // wrap: cpu_has_avx512
 #include "lib/crypto/blake3.h"
-#include "tests/unit/cpu_builds.h"
+#include "tests/unit/fixtures/cpu_builds.h"
 #include "tests/vectors/blake3.h"
 
 #include <jansson.h>

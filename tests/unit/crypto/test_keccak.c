@@ -5,7 +5,7 @@
 // wrap: cpu_has_avx2
 // wrap: cpu_has_avx512
 #include "lib/crypto/keccak.h"
-#include "tests/unit/cpu_builds.h"
+#include "tests/unit/fixtures/cpu_builds.h"
 
 #include <sodium.h>
 

@@ -6,7 +6,7 @@
 // wrap: cpu_has_avx512
 #include "lib/crypto/keccak.h"
 #include "lib/crypto/mlkem1024.h"
-#include "tests/unit/cpu_builds.h"
+#include "tests/unit/fixtures/cpu_builds.h"
 #include "tests/vectors/mlkem1024.h"
 
 #include <jansson.h>

@@ -9,7 +9,7 @@
 #include "ebpf/embed.h"
 #include "ebpf/program.h"
 #include "lib/wire/headers.h"
-#include "tests/unit/steer_frames.h"
+#include "tests/unit/fixtures/steer_frames.h"
 
 #include <bpf/bpf.h>
 #include <bpf/libbpf.h>

@@ -2,7 +2,7 @@
 // Frames of each kind through the guard in the XDP program and through a worker: messages, sources,
 // ICMP errors and random frames. The dataplane drops what the guard drops, and nothing that the
 // guard is there for gets past it. Needs root.
-#include "tests/unit/guard_world.h"
+#include "tests/unit/fixtures/guard_world.h"
 
 #include <stdio.h>
 #include <unistd.h>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Maps that the guard in the XDP program asks: owners of relayed ports, blocked prefixes and
 // budgets of requests. They agree with the dataplane's own tables. Needs root.
-#include "tests/unit/guard_world.h"
+#include "tests/unit/fixtures/guard_world.h"
 
 #include <bpf/bpf.h>
 #include <errno.h>

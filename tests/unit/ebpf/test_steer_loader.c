@@ -8,7 +8,7 @@
 // and the process a mount namespace, for the BPF file system that libxdp's dispatcher wants.
 
 #include "ebpf/program.h"
-#include "tests/unit/steer_frames.h"
+#include "tests/unit/fixtures/steer_frames.h"
 
 #include <bpf/bpf.h>
 #include <bpf/libbpf.h>

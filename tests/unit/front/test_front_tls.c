@@ -8,7 +8,7 @@
 #include <gnutls/gnutls.h>
 #include <sys/socket.h>
 
-#include "tests/unit/front_world.h"
+#include "tests/unit/fixtures/front_world.h"
 
 static int with_certificate(void **state)
 {

@@ -13,7 +13,7 @@
 
 #include <errno.h>
 
-#include "tests/unit/front_world.h"
+#include "tests/unit/fixtures/front_world.h"
 
 enum { PATIENCE_MS = 20000 }; // what the kernel has to tell comes much earlier
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The TURN client's life with a server that keeps to the rules: allocation, permissions, channels,
 // data, an hour of keeping all that, other networks, and the end. Virtual clock, losses from seeds.
-#include "tests/unit/turn_world.h"
+#include "tests/unit/fixtures/turn_world.h"
 
 #include <errno.h>
 #include <setjmp.h>

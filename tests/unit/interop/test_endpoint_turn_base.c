@@ -5,7 +5,7 @@
 //
 //     agent a -- TURN base -- [ turn_server.h ] -- agent b, a host at world_peer(1)
 #include "endpoint/turn/turn_base.h"
-#include "tests/unit/turn_world.h"
+#include "tests/unit/fixtures/turn_world.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What the TURN client makes of servers that refuse, of others' datagrams, and of owners that ask
 // for too much. Virtual clock.
-#include "tests/unit/turn_world.h"
+#include "tests/unit/fixtures/turn_world.h"
 
 #include <errno.h>
 #include <setjmp.h>

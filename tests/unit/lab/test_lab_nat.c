@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The lab's NAT does what RFC 4787 says of each behaviour: all combinations of mapping, filtering
 // and allocation, hairpin, timers, caps, and that a seed repeats.
-#include "tests/unit/nat_packets.h"
+#include "tests/unit/fixtures/nat_packets.h"
 
 static void maps_as_it_says(void **state)
 {

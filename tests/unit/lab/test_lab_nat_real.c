@@ -2,7 +2,7 @@
 // What real NATs do beside what RFC 4787 says, as the lab's does it: ports lent to several
 // sessions, flows of others in between, routers that keep a port for themselves, thousands of
 // sessions.
-#include "tests/unit/nat_packets.h"
+#include "tests/unit/fixtures/nat_packets.h"
 
 // A block of 16 ports carries 160 sessions, and each of them is answered alone.
 static void lends_a_port_to_several(void **state)

@@ -5,8 +5,8 @@
 //
 // wrap: malloc wrap: calloc wrap: realloc wrap: reallocarray wrap: strdup wrap: strndup
 // wrap: aligned_alloc wrap: posix_memalign wrap: open_memstream
-#include "tests/unit/dataplane_link_seen.h"
-#include "tests/unit/scarce_memory.h"
+#include "tests/unit/fixtures/dataplane_link_seen.h"
+#include "tests/unit/fixtures/scarce_memory.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The session with the dataplane alone, on a clock of the test's.
-#include "tests/unit/dataplane_link_seen.h"
+#include "tests/unit/fixtures/dataplane_link_seen.h"
 
 #include <errno.h>
 #include <stdlib.h>

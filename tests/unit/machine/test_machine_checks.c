@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What is said of a configuration that does not fit the machine.
 #include "controlplane/machine/checks.h"
-#include "tests/unit/machine_facts.h"
+#include "tests/unit/fixtures/machine_facts.h"
 
 #include <stdlib.h>
 

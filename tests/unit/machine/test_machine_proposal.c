@@ -3,7 +3,7 @@
 // own checks have nothing against.
 #include "controlplane/machine/checks.h"
 #include "controlplane/machine/proposal.h"
-#include "tests/unit/machine_facts.h"
+#include "tests/unit/fixtures/machine_facts.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Letters between two people who are never there at the same time.
-#include "mail_world.h"
+#include "tests/unit/fixtures/mail_world.h"
 
 static void test_text(void **state)
 {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Files that are left for somebody who is away: interrupted at both ends, lost, or too slow.
-#include "mail_world.h"
+#include "tests/unit/fixtures/mail_world.h"
 
 enum { PHOTO = 5000000 };
 

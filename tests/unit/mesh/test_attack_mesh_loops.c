@@ -2,7 +2,7 @@
 // A client makes relays send a box to and fro, so that one datagram costs them many. How many
 // relays may follow is sealed into each layer, and no relay sends a box back. Circuits are in
 // test_onion.
-#include "tests/unit/onion_boxes.h"
+#include "tests/unit/fixtures/onion_boxes.h"
 
 static uint64_t passed_on(void)
 {

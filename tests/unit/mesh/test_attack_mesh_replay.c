@@ -3,7 +3,7 @@
 // the middle, after minutes, after a restart of the control plane, and after its clock was set
 // back. None is opened twice. Handshakes, frames and cells have their windows tested beside them:
 // test_mesh_handshake, test_trunk_frames, test_cell.
-#include "tests/unit/onion_boxes.h"
+#include "tests/unit/fixtures/onion_boxes.h"
 
 enum { MINUTE_MS = 60000, RECORDER = 1 };
 

@@ -6,7 +6,7 @@
 // wrap: install_addresses
 // wrap: next_hops_mark
 
-#include "tests/unit/far_bench.h"
+#include "tests/unit/fixtures/far_bench.h"
 
 // ---- requests ----
 

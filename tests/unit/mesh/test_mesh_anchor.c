@@ -4,8 +4,8 @@
 //
 //    y1, y2   public, in two networks      b, c   behind NATs      x   public, with both families
 #define WORLD_RELAYS 5
-#include "tests/unit/mesh_world.h"
-#include "tests/unit/record_make.h"
+#include "tests/unit/fixtures/mesh_world.h"
+#include "tests/unit/fixtures/record_make.h"
 
 #define OPEN    "mode = open\n"
 #define JOIN_Y1 OPEN "seed = %a 60.1.0.1\n"

@@ -2,7 +2,7 @@
 // Relays that tell each other of records, on a virtual clock: how news get around, how books become
 // the same, and what a liar can cause. Each message takes 20 ms, and a test may lose some.
 #include "controlplane/mesh/gossip.h"
-#include "tests/unit/record_make.h"
+#include "tests/unit/fixtures/record_make.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // When a trunk ends that a relay has dialled for its clients: five minutes after the last use, of
 // which only the dataplane knows. Cores on a virtual clock (mesh_world.h).
-#include "tests/unit/mesh_world.h"
+#include "tests/unit/fixtures/mesh_world.h"
 
 #define OPEN    "mode = open\nprivate = yes\n"
 #define MINUTES 60000

@@ -2,8 +2,8 @@
 // Relays that join a mesh, on the virtual clock of mesh_world.h: one seed is enough, an address may
 // change, and closed sites keep to themselves.
 #include "lib/wire/onion.h"
-#include "tests/unit/mesh_world.h"
-#include "tests/unit/record_make.h"
+#include "tests/unit/fixtures/mesh_world.h"
+#include "tests/unit/fixtures/record_make.h"
 
 #define OPEN "mode = open\nprivate = yes\n"
 

@@ -2,7 +2,7 @@
 // Records of relays: one typed out byte by byte, what is refused, whose signature counts; and what
 // the address book takes from strangers.
 #include "controlplane/mesh/book.h"
-#include "tests/unit/record_make.h"
+#include "tests/unit/fixtures/record_make.h"
 
 #include <errno.h>
 #include <setjmp.h>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The states of trunks between relays on a virtual clock: who dials, how long and where; who is
 // admitted; new keys; what a lost control plane, a silent relay and a changed configuration do.
-#include "tests/unit/mesh_world.h"
+#include "tests/unit/fixtures/mesh_world.h"
 
 #define TO_B "mode = closed\npeer = %b 192.0.1.1\n"
 #define TO_A "mode = closed\npeer = %a 192.0.0.1\n"

@@ -2,7 +2,7 @@
 // Calls between clients of two relays, packet by packet: a pair of handles at each, joined by a
 // trunk. What one client sends reaches the other under that one's own handle, what either relay
 // ends is ended at both, and nobody else can use a handle.
-#include "tests/unit/trunk_wires.h"
+#include "tests/unit/fixtures/trunk_wires.h"
 
 static const uint8_t voice[1500] = {0x80, 0x60, 1, 2, 3, 4, 5, [170] = 0xAB, [1231] = 0xCD};
 static const uint8_t no_cookie[12];

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Frames between two relays: what goes in at one comes out at the other, once, and nothing else
 // does.
-#include "tests/unit/trunk_world.h"
+#include "tests/unit/fixtures/trunk_world.h"
 
 static const uint8_t letter[FAR_DATA_PAYLOAD_MAX] = {0x11, 0x22, 0x33, [200] = 0xAB, [1100] = 0xCD};
 static uint8_t message[2048];

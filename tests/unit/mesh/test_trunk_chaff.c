@@ -12,8 +12,8 @@
 // wrap: install_addresses
 // wrap: next_hops_mark
 // wrap: dataplane_now_ms
-#include "tests/unit/far_bench.h"
-#include "tests/unit/observer.h"
+#include "tests/unit/fixtures/far_bench.h"
+#include "tests/unit/fixtures/observer.h"
 
 #include "dataplane/stage/trunk.h"
 #include "endpoint/mesh/circuit.h"

@@ -9,7 +9,7 @@
 // wrap: next_hops_mark
 // wrap: rte_get_tsc_hz
 
-#include "tests/unit/trunk_bench.h"
+#include "tests/unit/fixtures/trunk_bench.h"
 
 static void who_was_asked_asks_until_it_hears(void **state)
 {

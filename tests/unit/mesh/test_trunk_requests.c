@@ -8,7 +8,7 @@
 // wrap: next_hops_mark
 // wrap: rte_get_tsc_hz
 
-#include "tests/unit/trunk_bench.h"
+#include "tests/unit/fixtures/trunk_bench.h"
 
 static void a_hello_has_a_cookie_for_the_far_relay(void **state)
 {

@@ -5,7 +5,7 @@
 
 #include "tests/lab/nat.h"
 #include "tests/sim/dice.h"
-#include "tests/unit/binding_relay.h"
+#include "tests/unit/fixtures/binding_relay.h"
 
 #include <errno.h>
 #include <setjmp.h>

@@ -8,7 +8,7 @@
 #include "lib/net/address_text.h"
 #include "tests/lab/nat.h"
 #include "tests/sim/dice.h"
-#include "tests/unit/binding_relay.h"
+#include "tests/unit/fixtures/binding_relay.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

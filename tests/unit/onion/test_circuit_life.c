@@ -5,7 +5,7 @@
 // wrap: pipeline_trunk_send
 // wrap: install_addresses
 // wrap: next_hops_mark
-#include "tests/unit/far_bench.h"
+#include "tests/unit/fixtures/far_bench.h"
 
 #include "dataplane/table/circuits.h"
 

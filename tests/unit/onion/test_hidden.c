@@ -5,8 +5,8 @@
 #include "endpoint/core/transport.h"
 #include "endpoint/mesh/hidden.h"
 #include "lib/wire/cell_relay.h"
-#include "tests/unit/onion_world.h"
-#include "tests/unit/record_make.h"
+#include "tests/unit/fixtures/onion_world.h"
+#include "tests/unit/fixtures/record_make.h"
 
 enum { PACKETS = 256, DELAY_MS = 10, OWN = 0, HOME = 3 };
 

@@ -3,8 +3,8 @@
 // goes, how often it is tried, and what the client says when there is no way. Each datagram between
 // the client and its relay takes 10 ms.
 #include "endpoint/mesh/box.h"
-#include "tests/unit/onion_boxes.h"
-#include "tests/unit/record_make.h"
+#include "tests/unit/fixtures/onion_boxes.h"
+#include "tests/unit/fixtures/record_make.h"
 
 enum { OWN = 0, HOME = 3, DELAY_MS = 10, PACKETS = 32 };
 

@@ -2,7 +2,7 @@
 // A client reads which relays there are from its own relay, and one of them is wanted. What it asks
 // does not tell which: it is the same for all relays of a region.
 #include "endpoint/mesh/directory.h"
-#include "tests/unit/record_make.h"
+#include "tests/unit/fixtures/record_make.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

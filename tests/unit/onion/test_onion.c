@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Circuits as clients build them: over several relays, with lost and repeated pieces, up to each
 // limit, and against relays and clients that do not keep to the rules.
-#include "tests/unit/onion_world.h"
+#include "tests/unit/fixtures/onion_world.h"
 
 static struct net_endpoint place_of(unsigned relay)
 {

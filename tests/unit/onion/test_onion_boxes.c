@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Boxes over the onion cores of relays: where they arrive, how long they wait, which keys open
 // them, and what a relay drops.
-#include "tests/unit/onion_boxes.h"
+#include "tests/unit/fixtures/onion_boxes.h"
 
 static void a_box_arrives(void **state)
 {

@@ -4,8 +4,8 @@
 //
 // The client's side of the circuit and the stages of all three relays are the real ones. The clock
 // is virtual, and goes in milliseconds.
-#include "tests/unit/circuit_world.h"
-#include "tests/unit/observer.h"
+#include "tests/unit/fixtures/circuit_world.h"
+#include "tests/unit/fixtures/observer.h"
 
 #include "endpoint/mesh/hidden.h"
 

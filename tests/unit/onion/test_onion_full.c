@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What is full refuses and counts, and harms nobody who is there already: the table of circuits,
 // the share of one network, the budget of one circuit.
-#include "tests/unit/circuit_world.h"
+#include "tests/unit/fixtures/circuit_world.h"
 
 #include "dataplane/table/prefix_shares.h"
 

@@ -3,7 +3,7 @@
 // a cell, the honest one between them drops. On the way back the client does.
 #include "dataplane/stage/pipeline.h"
 #include "lib/wire/cell_relay.h"
-#include "tests/unit/circuit_world.h"
+#include "tests/unit/fixtures/circuit_world.h"
 
 #include <errno.h>
 

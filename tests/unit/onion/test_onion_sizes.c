@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Sizes tell an observer of the wires nothing: whatever a client sends or gets, and wherever on its
 // path one looks, each packet of a circuit is as long as all others of its class.
-#include "tests/unit/circuit_world.h"
+#include "tests/unit/fixtures/circuit_world.h"
 
 // Payload sizes on one wire, while something is on its way.
 struct wire {

@@ -2,8 +2,8 @@
 // The messages about circuits and relays' records: each typed out once in hex, as docs/protocol.md
 // has it.
 #include "lib/wire/onion.h"
-#include "tests/unit/record_make.h"
-#include "tests/unit/wire_rows.h"
+#include "tests/unit/fixtures/record_make.h"
+#include "tests/unit/fixtures/wire_rows.h"
 
 #define NUMBER "5051525354555657"
 #define COOKIE "c0c1c2c3c4c5c6c7c8c9cacb"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A client behind a circuit of three relays: what it sends leaves the last one as if it were there,
 // what is sent to it comes back through all, and it can do what clients do.
-#include "tests/unit/circuit_world.h"
+#include "tests/unit/fixtures/circuit_world.h"
 
 static const uint8_t voice[160] = {0x80, 0x60, 1, 2, 3, [159] = 0xAB};
 static uint8_t message[2048];

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // endpoint/paths between two ends: which path voice begins on, and planned switches.
-#include "tests/unit/path_pair.h"
+#include "tests/unit/fixtures/path_pair.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Frames and the control channel: formats are exact, messages come once whatever the wire does.
-#include "tests/unit/path_pair.h"
+#include "tests/unit/fixtures/path_pair.h"
 
 #include <errno.h>
 #include <setjmp.h>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // endpoint/paths when paths die: cuts, one-way cuts, relays that die, bad paths that are no dead
 // ones, nothing at all, and whatever a seed thinks of.
-#include "tests/unit/path_pair.h"
+#include "tests/unit/fixtures/path_pair.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Calls from one phone to another: direct, by the relay, declined, refused, given up, to nobody and
 // to somebody else than was meant. Virtual clock, NATs of tests/lab, relays of endpoint_relay.h.
-#include "tests/unit/phone_pair.h"
+#include "tests/unit/fixtures/phone_pair.h"
 
 static void goes_direct(void **state)
 {

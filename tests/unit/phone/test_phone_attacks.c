@@ -3,7 +3,7 @@
 // again, by itself and from elsewhere, at once and later. Nothing of it is an event, a state, or a
 // second ringing, and the genuine copies bring the call about. Virtual clock.
 #include "endpoint/phone/private.h"
-#include "tests/unit/phone_world.h"
+#include "tests/unit/fixtures/phone_world.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

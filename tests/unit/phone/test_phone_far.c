@@ -2,7 +2,7 @@
 // Calls between people who are registered at different relays, of which each reaches only his own:
 // by the trunk between both, or directly. And when the caller goes to the callee's relay himself:
 // if his own has no trunk there, is too old to pass calls on, or the callee is. Virtual clock.
-#include "tests/unit/phone_world.h"
+#include "tests/unit/fixtures/phone_world.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What a peer can do that has proven who it is and then misbehaves. It gets no more out of us than
 // what is capped, learns nothing before it is answered, and costs nothing.
-#include "tests/unit/phone_hostile.h"
+#include "tests/unit/fixtures/phone_hostile.h"
 
 // ---- a peer before it is answered, and one that is to learn nothing ----
 

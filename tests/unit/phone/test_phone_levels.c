@@ -2,7 +2,7 @@
 // Two phones that know levels, one that does not, and programs of either kind: what the network
 // does to their voice, and what comes of it. The control law by itself is test_quality_law.
 #include "endpoint/phone/hiding.h"
-#include "tests/unit/phone_world.h"
+#include "tests/unit/fixtures/phone_world.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

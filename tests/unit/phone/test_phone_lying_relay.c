@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What a relay can do that lies: it can stop a call that goes through it, and no more.
 // wrap: payload_write
-#include "tests/unit/phone_hostile.h"
+#include "tests/unit/fixtures/phone_hostile.h"
 
 static bool answers_wrongly;
 

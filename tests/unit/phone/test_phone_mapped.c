@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Phones whose routers let peers in at a port: a direct way where the NATs alone have none, first
 // offers that wait for it, and ports that come and go during a call. Virtual clock.
-#include "tests/unit/phone_world.h"
+#include "tests/unit/fixtures/phone_world.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

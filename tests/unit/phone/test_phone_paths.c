@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What becomes of a call: what is lost and comes again, paths that are cut, relays that die, keys
 // that are replaced. Virtual clock, NATs of tests/lab, relays of endpoint_relay.h.
-#include "tests/unit/phone_pair.h"
+#include "tests/unit/fixtures/phone_pair.h"
 
 static void in_bad_weather(void **state)
 {

@@ -3,7 +3,7 @@
 // answers. Calls also begin where large packets vanish.
 #include "endpoint/phone/ringing.h"
 #include "endpoint/relaycall/crossing.h"
-#include "tests/unit/phone_pair.h"
+#include "tests/unit/fixtures/phone_pair.h"
 
 static size_t longest;         // datagram that does not vanish
 static struct town_user *deaf; // to whom larger ones vanish; NULL: everywhere

@@ -2,7 +2,7 @@
 // Calls between phones behind hard NATs: which ways are tried in which order, what is told of them,
 // who does not want that, and what a phone remembers of its network.
 #include "endpoint/phone/private.h"
-#include "tests/unit/phone_world.h"
+#include "tests/unit/fixtures/phone_world.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

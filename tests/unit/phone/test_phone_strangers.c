@@ -3,7 +3,7 @@
 // invitations, call ids of others, keys that are not theirs. Our own calls go on and come about,
 // contacts get through, and nobody is asked about, or warned of, what was only said. Virtual clock.
 #include "endpoint/phone/private.h"
-#include "tests/unit/phone_world.h"
+#include "tests/unit/fixtures/phone_world.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

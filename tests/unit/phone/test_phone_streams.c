@@ -3,7 +3,7 @@
 // call has to be made anew.
 #include "endpoint/phone/phone_streams.h"
 #include "endpoint/phone/private.h"
-#include "tests/unit/phone_world.h"
+#include "tests/unit/fixtures/phone_world.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

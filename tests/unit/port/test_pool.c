@@ -6,7 +6,7 @@
 #include "dataplane/server/pool.h"
 #include "dataplane/stage/burst.h"
 #include "lib/config/footprint.h"
-#include "tests/unit/dpdk_env.h"
+#include "tests/unit/fixtures/dpdk_env.h"
 
 #include <sodium.h>
 

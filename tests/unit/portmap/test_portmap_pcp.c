@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The PCP client with a router that keeps to RFC 6887, that loses packets, forgets, refuses, is
 // another one, and with others on the LAN who would like to be it.
-#include "tests/unit/pcp_router.h"
+#include "tests/unit/fixtures/pcp_router.h"
 
 static void assert_mapped(const struct pcp_event *event, uint16_t port)
 {

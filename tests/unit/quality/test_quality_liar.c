@@ -7,7 +7,7 @@
 //     alice <-- 3 -- relay <-- 2 -- bob
 #include "endpoint/phone/private.h"
 #include "endpoint/relaycall/quality_words.h"
-#include "tests/unit/phone_world.h"
+#include "tests/unit/fixtures/phone_world.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Admission: puzzles whose difficulty follows the load and comes down again, tokens that buy a
 // lease or come back, and devices that need neither.
-#include "tests/unit/registration_desk.h"
+#include "tests/unit/fixtures/registration_desk.h"
 
 static struct desk *desk;
 

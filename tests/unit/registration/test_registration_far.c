@@ -4,7 +4,7 @@
 // told if nothing comes of it.
 //
 //     caller -- a ==trunk== b -- callee
-#include "tests/unit/registration_desk.h"
+#include "tests/unit/fixtures/registration_desk.h"
 
 static struct desk *a, *b;
 static struct desk_client caller, callee;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // LIST at the registration core: what the configuration says of other relays comes to who asks, in
 // as many parts as it takes, each no larger than what it answers.
-#include "tests/unit/registration_desk.h"
+#include "tests/unit/fixtures/registration_desk.h"
 
 static struct desk *desk;
 static struct desk_client client;

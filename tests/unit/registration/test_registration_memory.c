@@ -4,8 +4,8 @@
 //
 // wrap: malloc wrap: calloc wrap: realloc wrap: reallocarray wrap: strdup wrap: strndup
 // wrap: aligned_alloc wrap: posix_memalign wrap: open_memstream
-#include "tests/unit/registration_desk.h"
-#include "tests/unit/scarce_memory.h"
+#include "tests/unit/fixtures/registration_desk.h"
+#include "tests/unit/fixtures/scarce_memory.h"
 
 static void make_core(void)
 {

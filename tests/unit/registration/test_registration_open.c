@@ -2,7 +2,7 @@
 // OPEN and ACCEPT: a pair of handles comes about, over a restart of the control plane too; who may
 // ask for what; tickets that are forged, old, or of another dataplane; declining, doing it twice,
 // and coming second.
-#include "tests/unit/registration_desk.h"
+#include "tests/unit/fixtures/registration_desk.h"
 
 static struct desk *desk;
 static struct desk_client caller, callee;

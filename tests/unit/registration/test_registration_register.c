@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // REGISTER: what becomes of good ones, the reason for which each bad one is refused and in which
 // order that is looked at, what the dataplane may answer, epochs, and what does not fit.
-#include "tests/unit/registration_desk.h"
+#include "tests/unit/fixtures/registration_desk.h"
 
 static struct desk *desk;
 

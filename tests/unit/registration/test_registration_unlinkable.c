@@ -2,7 +2,7 @@
 // What a client sends in one epoch cannot be told to be of the same client as what it sends in
 // another: REGISTERs share no four bytes, wherever they stand, but the protocol's constants. What
 // the relay tells them both (cookie, epoch) is the relay's.
-#include "tests/unit/registration_desk.h"
+#include "tests/unit/fixtures/registration_desk.h"
 
 // Fields of REGISTER that are the same for everybody, or the relay's; the rest is the client's.
 static const struct {

@@ -5,7 +5,7 @@
 #include "controlplane/admin/admin.h"
 #include "controlplane/relayctl/control_socket.h"
 #include "controlplane/relayctl/relayctl.h"
-#include "tests/unit/admin_answers.h"
+#include "tests/unit/fixtures/admin_answers.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

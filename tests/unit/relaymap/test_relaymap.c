@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // endpoint/relaymap as it should go: relays are measured and sorted, the nearest is chosen and
 // kept, silence and other networks are noticed, and our relays tell of others.
-#include "tests/unit/relaymap_world.h"
+#include "tests/unit/fixtures/relaymap_world.h"
 
 #include <errno.h>
 

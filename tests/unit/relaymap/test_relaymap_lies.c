@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // endpoint/relaymap among those who lie: cards and relays that claim others' names, keys and
 // addresses, that would have somebody else's network scanned, and answers of nobody who was asked.
-#include "tests/unit/relaymap_world.h"
+#include "tests/unit/fixtures/relaymap_world.h"
 
 #include <errno.h>
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The mirror of the kernel's routing: what a dataplane ends up knowing after events, dumps, lost
 // events, full queues and restarts.
-#include "tests/unit/routes_bench.h"
+#include "tests/unit/fixtures/routes_bench.h"
 
 static struct api_route *route_told(struct bench *bench, const char *prefix)
 {

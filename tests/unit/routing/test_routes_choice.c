@@ -2,7 +2,7 @@
 // Which of several routes the mirror tells: the one that the kernel would use. The events are as
 // Linux 6.18 reports them for the `ip` command in each test's first line.
 #include "dataplane/api/route_fields.h"
-#include "tests/unit/routes_bench.h"
+#include "tests/unit/fixtures/routes_bench.h"
 
 static void expect_hops(struct bench *bench, const char *prefix, const char *hops)
 {

@@ -2,7 +2,7 @@
 // The mirror with a table of the whole Internet behind one gateway: what one event costs, and how
 // long one turn of the event loop takes. Steps are counted, not timed; times are printed.
 #include "controlplane/routing/routes_prefixes.h"
-#include "tests/unit/routes_bench.h"
+#include "tests/unit/fixtures/routes_bench.h"
 
 #include <stdio.h>
 #include <time.h>

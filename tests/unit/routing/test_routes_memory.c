@@ -4,8 +4,8 @@
 //
 // wrap: malloc wrap: calloc wrap: realloc wrap: reallocarray wrap: strdup wrap: strndup
 // wrap: aligned_alloc wrap: posix_memalign wrap: open_memstream
-#include "tests/unit/routes_bench.h"
-#include "tests/unit/scarce_memory.h"
+#include "tests/unit/fixtures/routes_bench.h"
+#include "tests/unit/fixtures/scarce_memory.h"
 
 enum { GATEWAYS = 20, EVENTS = 128 };
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The mirror of the kernel's routing beside a kernel that does anything in any order: what the
 // dataplane knows is what that kernel has.
-#include "tests/unit/routes_bench.h"
+#include "tests/unit/fixtures/routes_bench.h"
 
 #include <stdio.h>
 

@@ -3,7 +3,7 @@
 // more work than asked for; and random lives against a model, so that pools and counts stay right.
 #include "dataplane/stage/expiry.h"
 
-#include "tests/unit/relay_world.h"
+#include "tests/unit/fixtures/relay_world.h"
 
 #include <errno.h>
 

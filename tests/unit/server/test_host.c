@@ -4,7 +4,7 @@
 // root; in a network namespace of its own, whose loopback interface has the relay's addresses.
 // wrap: dataplane_now_ms
 // wrap: steer_door_open
-#include "tests/unit/dpdk_env.h"
+#include "tests/unit/fixtures/dpdk_env.h"
 
 #include "dataplane/server/dataplane.h"
 #include "dataplane/server/host.h"

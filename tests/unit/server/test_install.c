@@ -3,7 +3,7 @@
 // a mapping stays in memory once it has ended.
 #include "dataplane/stage/expiry.h"
 
-#include "tests/unit/relay_world.h"
+#include "tests/unit/fixtures/relay_world.h"
 
 #include <errno.h>
 #include <stddef.h>

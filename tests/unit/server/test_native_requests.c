@@ -7,8 +7,8 @@
 // wrap: install_addresses
 // wrap: next_hops_mark
 
-#include "tests/unit/dpdk_env.h"
-#include "tests/unit/socket_bench.h"
+#include "tests/unit/fixtures/dpdk_env.h"
+#include "tests/unit/fixtures/socket_bench.h"
 
 #include "dataplane/table/own_addresses.h"
 #include "lib/wire/native.h"

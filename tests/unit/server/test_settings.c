@@ -7,7 +7,7 @@
 // wrap: steer_relay_ports
 // wrap: steer_guard_rule
 // wrap: next_hops_mark
-#include "tests/unit/socket_bench.h"
+#include "tests/unit/fixtures/socket_bench.h"
 
 #include "dataplane/server/command_all.h"
 #include "dataplane/server/guard_requests.h"

@@ -3,7 +3,7 @@
 // wrap: install_addresses
 // wrap: next_hops_mark
 
-#include "tests/unit/socket_bench.h"
+#include "tests/unit/fixtures/socket_bench.h"
 
 // The workers have no tables.
 void __wrap_install_addresses(struct worker *worker, const struct node_addresses *addresses);

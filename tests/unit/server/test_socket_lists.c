@@ -4,7 +4,7 @@
 // wrap: mappings_usage
 // wrap: next_hops_mark
 
-#include "tests/unit/socket_bench.h"
+#include "tests/unit/fixtures/socket_bench.h"
 
 enum { LIVE = 60 }; // allocations of each worker
 

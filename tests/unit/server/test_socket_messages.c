@@ -10,7 +10,7 @@
 // wrap: next_hops_route_set
 // wrap: next_hops_link_set
 
-#include "tests/unit/socket_bench.h"
+#include "tests/unit/fixtures/socket_bench.h"
 
 static unsigned executed, sent, marked, swept, routes;
 static uint64_t executed_id[4096];

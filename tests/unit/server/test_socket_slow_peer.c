@@ -4,7 +4,7 @@
 // wrap: install_execute
 // wrap: next_hops_mark
 
-#include "tests/unit/socket_bench.h"
+#include "tests/unit/fixtures/socket_bench.h"
 
 #include "dataplane/server/socket.h"
 

@@ -6,7 +6,7 @@
 
 #include "controlplane/admin/service_verbs.h"
 #include "controlplane/admin/status.h"
-#include "tests/unit/admin_bench.h"
+#include "tests/unit/fixtures/admin_bench.h"
 
 // ---- a service that counts greetings ----
 

@@ -2,7 +2,7 @@
 // Bodies, paths and headers of chunks: typed out as docs/services.md has them, and each mistake in
 // them.
 #include "lib/wire/services_blobs.h"
-#include "tests/unit/wire_rows.h"
+#include "tests/unit/fixtures/wire_rows.h"
 
 static union {
 	struct services_chunk chunk;

@@ -2,7 +2,7 @@
 // The bodies about prekeys in docs/services.md: typed out in hex where they are short, and built
 // from numbers where they hold keys.
 #include "lib/wire/services_prekeys.h"
-#include "tests/unit/wire_rows.h"
+#include "tests/unit/fixtures/wire_rows.h"
 
 static union {
 	struct services_take take;

@@ -4,7 +4,7 @@
 #include "lib/wire/native.h"
 #include "lib/wire/record.h"
 #include "lib/wire/services.h"
-#include "tests/unit/wire_rows.h"
+#include "tests/unit/fixtures/wire_rows.h"
 
 static union {
 	struct services_error error;

@@ -2,7 +2,7 @@
 // The store of letters: what is stored once, in which order it comes, what expires, and what can be
 // read afterwards. test_store_crash.c has what goes wrong.
 #include "controlplane/services/store/local/chain.h"
-#include "tests/unit/store_world.h"
+#include "tests/unit/fixtures/store_world.h"
 
 #include <errno.h>
 #include <fcntl.h>

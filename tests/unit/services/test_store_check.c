@@ -3,8 +3,8 @@
 // helps; and that a store of format 1 opens.
 #include "controlplane/services/store/check.h"
 
-#include "tests/unit/file_world.h"
-#include "tests/unit/pile_world.h"
+#include "tests/unit/fixtures/file_world.h"
+#include "tests/unit/fixtures/pile_world.h"
 
 #include <dirent.h>
 #include <errno.h>

@@ -8,7 +8,7 @@
 // wrap: fsync
 // wrap: openat
 // wrap: renameat
-#include "tests/unit/store_crash.h"
+#include "tests/unit/fixtures/store_crash.h"
 
 enum { LETTERS = 40 };
 

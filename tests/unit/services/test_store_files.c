@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Chunks of files in the store: who may write, read and delete them, how writing goes on after each
 // kind of interruption, and when they are gone.
-#include "tests/unit/file_world.h"
+#include "tests/unit/fixtures/file_world.h"
 
 #include <dirent.h>
 #include <errno.h>

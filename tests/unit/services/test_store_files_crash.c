@@ -8,8 +8,8 @@
 // wrap: fsync
 // wrap: openat
 // wrap: renameat
-#include "tests/unit/file_world.h"
-#include "tests/unit/store_crash.h"
+#include "tests/unit/fixtures/file_world.h"
+#include "tests/unit/fixtures/store_crash.h"
 
 enum { CHUNKS = 4, BLOCKS = 4 }; // each of size 1
 

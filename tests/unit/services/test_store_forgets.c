@@ -7,8 +7,8 @@
 //
 // Letters that wait for their owners can be read like this, which shows that the thief knows how.
 #include "controlplane/services/store/local/chain.h"
-#include "tests/unit/file_world.h"
-#include "tests/unit/raw_disk.h"
+#include "tests/unit/fixtures/file_world.h"
+#include "tests/unit/fixtures/raw_disk.h"
 
 #include <fcntl.h>
 #include <sys/mman.h>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Prekeys in the store: each item leaves once, whatever happens to the program; versions only grow;
 // and a month that is over cannot be read any more, also from a copy.
-#include "tests/unit/pile_world.h"
+#include "tests/unit/fixtures/pile_world.h"
 
 #include <errno.h>
 #include <signal.h>

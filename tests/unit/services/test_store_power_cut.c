@@ -6,9 +6,9 @@
 //     store -- ext4 -- loop device -- image -- copy -- ext4 -- the same store, a moment later
 //
 // test_store_crash and test_store_files_crash cut the power at other moments, without a disk.
-#include "tests/unit/file_world.h"
-#include "tests/unit/pile_world.h"
-#include "tests/unit/raw_disk.h"
+#include "tests/unit/fixtures/file_world.h"
+#include "tests/unit/fixtures/pile_world.h"
+#include "tests/unit/fixtures/raw_disk.h"
 
 static void open_world(struct store_world *world)
 {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A route with several next hops, some of which nobody answers for: whatever a client sends, by
 // Send indications, channels or from the relay itself, reaches the peer over one that works.
-#include "tests/unit/relay_world.h"
+#include "tests/unit/fixtures/relay_world.h"
 
 #include <stdio.h>
 

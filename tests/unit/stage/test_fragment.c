@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Cutting IPv6 packets: put together again as RFC 8200 4.5 says, the fragments are the packet.
-#include "tests/unit/dpdk_env.h"
+#include "tests/unit/fixtures/dpdk_env.h"
 
 #include "dataplane/stage/fragment.h"
 

@@ -3,7 +3,7 @@
 // Larger ones are then cut or refused, for ten minutes at most. Forged errors change nothing beyond
 // the floor. And the MTU that a route has of its own.
 #include "dataplane/table/narrow.h"
-#include "tests/unit/native_world.h"
+#include "tests/unit/fixtures/native_world.h"
 
 static uint8_t data[1480];
 static const uint8_t router_mac[6] = {2, 0, 0, 0, 0, 0x99};

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The ways through the pipeline: what is whose, hairpin and hand-off (once, never in circles),
 // punts and their context, stale entries.
-#include "tests/unit/voice_frames.h"
+#include "tests/unit/fixtures/voice_frames.h"
 
 #include <errno.h>
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The relay's own datagrams to all devices of an address (API_NATIVE_DELIVER, which invitations go
 // by): to whom, in which family, and no more of them than data for the address may be.
-#include "tests/unit/native_world.h"
+#include "tests/unit/fixtures/native_world.h"
 
 static const uint8_t letter[1000 - 28];
 

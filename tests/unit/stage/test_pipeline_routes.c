@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Where the pipeline sends: packets that wait for a neighbour, routes that change, datagrams of our
 // own.
-#include "tests/unit/voice_frames.h"
+#include "tests/unit/fixtures/voice_frames.h"
 
 #include <errno.h>
 #include <stdio.h>

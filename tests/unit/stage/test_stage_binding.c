@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Binding: what is answered, how, from where, and never with more than 1.4 times the request's IP
 // bytes beyond the small allowance of a prefix.
-#include "tests/unit/binding_world.h"
+#include "tests/unit/fixtures/binding_world.h"
 
 static void success(void **state)
 {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What comes right behind the request for its permission or channel, as browsers send the first
 // check of a candidate pair.
-#include "tests/unit/relay_world.h"
+#include "tests/unit/fixtures/relay_world.h"
 
 static const char data[] = "first check";
 

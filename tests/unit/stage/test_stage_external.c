@@ -3,7 +3,7 @@
 // it for the relay's own.
 //
 //   client .10 port 40000 -- 192.0.2.1 (the world sees 203.0.113.1) -- client .10 port 40001
-#include "tests/unit/binding_world.h"
+#include "tests/unit/fixtures/binding_world.h"
 
 #include "dataplane/table/own_addresses.h"
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // ICMP: errors about relayed datagrams become Data indications (RFC 8656 11.5), forged or foreign
 // ones become nothing; packets that do not fit are cut or answered with an ICMP error of ours.
-#include "tests/unit/relay_world.h"
+#include "tests/unit/fixtures/relay_world.h"
 
 static const char *const router[2] = {"198.51.100.254", "2001:db8:e::1"};
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // MEASURE: what the relay counts and for whom, how often it tells, and that nothing of it stays.
 #include "dataplane/table/tallies.h"
-#include "tests/unit/native_world.h"
+#include "tests/unit/fixtures/native_world.h"
 
 static uint8_t message[2048];
 static const uint8_t voice[160] = {0x80, 0x60, 1, 2, 3};

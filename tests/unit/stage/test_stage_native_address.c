@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Data by address: to all devices that hold a lease and to nobody else, without the cookie, within
 // the sender's and the address's budget.
-#include "tests/unit/native_world.h"
+#include "tests/unit/fixtures/native_world.h"
 
 static const uint8_t letter[1500] = {0x11, 0x22, 0x33, [200] = 0xAB, [1400] = 0xCD};
 static uint8_t message[2048];

@@ -3,7 +3,7 @@
 // control plane and with which context, what is dropped, and that nobody who has proven nothing is
 // ever sent more than he sent.
 #include "lib/wire/onion.h"
-#include "tests/unit/native_world.h"
+#include "tests/unit/fixtures/native_world.h"
 
 // ---- messages of every type that clients send, with fields that parse ----
 

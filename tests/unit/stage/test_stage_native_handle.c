@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Data by handle: relayed between both families with right checksums, under the peer's handle, from
 // nowhere but where the handle is bound to.
-#include "tests/unit/native_world.h"
+#include "tests/unit/fixtures/native_world.h"
 
 static const uint8_t voice[1500] = {0x80, 0x60, 1, 2, 3, 4, 5, [170] = 0xAB, [1499] = 0xCD};
 static uint8_t message[2048];

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Keeping a handle alive, moving one of its sides, closing it: who may, what each side gets, and
 // what a replay is worth.
-#include "tests/unit/native_world.h"
+#include "tests/unit/fixtures/native_world.h"
 
 static uint8_t message[2048];
 static const uint8_t no_cookie[12];

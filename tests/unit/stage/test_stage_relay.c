@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Relaying in every direction and between both families: addresses, framing, checksums recomputed
 // in full, and the IP header fields that RFC 8656 sections 13 and 14 speak of.
-#include "tests/unit/relay_world.h"
+#include "tests/unit/fixtures/relay_world.h"
 
 static const uint8_t voice[171] = {0x80, 0x60, 1, 2, 3, 4, 5, [170] = 0xAB};
 

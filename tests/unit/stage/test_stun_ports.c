@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Ports for Binding requests alone: which they are, that a worker answers there as on its own port,
 // serves nothing else, and that CHANGE-REQUEST finds another port on a node with one address.
-#include "tests/unit/binding_world.h"
+#include "tests/unit/fixtures/binding_world.h"
 
 #include "lib/wire/stun_ports.h"
 

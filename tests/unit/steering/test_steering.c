@@ -11,7 +11,7 @@
 #include "dataplane/steering/rss.h"
 #include "dataplane/steering/steering.h"
 #include "dataplane/table/relay_ports.h"
-#include "tests/unit/dpdk_env.h"
+#include "tests/unit/fixtures/dpdk_env.h"
 
 #include <rte_dev.h>
 #include <rte_ethdev.h>

@@ -2,7 +2,7 @@
 // The shared index of clients against a model, full, and from two threads; and that nothing stays.
 #include "dataplane/table/client_index.h"
 
-#include "tests/unit/dpdk_env.h"
+#include "tests/unit/fixtures/dpdk_env.h"
 
 #include <pthread.h>
 #include <setjmp.h>

@@ -5,7 +5,7 @@
 #include "dataplane/table/bucket_match_avx512.h"
 #include "dataplane/table/flow_table.h"
 #include "dataplane/table/keyed_hash.h"
-#include "tests/unit/dpdk_env.h"
+#include "tests/unit/fixtures/dpdk_env.h"
 
 #include <sodium.h>
 

@@ -7,7 +7,7 @@
 
 #include "dataplane/stage/worker.h"
 #include "dataplane/table/ticks.h"
-#include "tests/unit/dpdk_env.h"
+#include "tests/unit/fixtures/dpdk_env.h"
 
 #include <rte_cycles.h>
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Pairs of handles: the rules of struct api_handles_install, keepalives, moves and ends, fill and
 // drain, and that nothing stays. What others may see meanwhile is in test_handles_race.c.
-#include "tests/unit/handles_open.h"
+#include "tests/unit/fixtures/handles_open.h"
 
 #include <errno.h>
 #include <stdio.h>

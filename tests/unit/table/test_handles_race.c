@@ -2,8 +2,8 @@
 // Handles in several hands: a reader, a keepalive and a look at a path key, overtaken at each of
 // their instructions by a move or by another life of the line; and workers that move and read the
 // two sides of pairs while main closes them and makes them anew.
-#include "tests/unit/handles_open.h"
-#include "tests/unit/single_step.h"
+#include "tests/unit/fixtures/handles_open.h"
+#include "tests/unit/fixtures/single_step.h"
 
 #include <pthread.h>
 #include <stdio.h>

@@ -2,7 +2,7 @@
 // Leases: every rule of struct api_lease, that a table can be filled, drained and filled again
 // without losing an entry, and that nothing stays. Readers beside the writer: test_leases_race.c.
 #include "dataplane/table/next_hops.h"
-#include "tests/unit/leases_open.h"
+#include "tests/unit/fixtures/leases_open.h"
 
 static void assert_empty(struct leases *leases)
 {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Leases as a reader may find them while main writes: overtaken at each instruction of a look-up,
 // and beside a writer on another core.
-#include "tests/unit/leases_open.h"
-#include "tests/unit/single_step.h"
+#include "tests/unit/fixtures/leases_open.h"
+#include "tests/unit/fixtures/single_step.h"
 
 #include <pthread.h>
 

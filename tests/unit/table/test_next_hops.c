@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Routes, links and neighbours: longest prefix, replacement, equal cost, mark and sweep, and that a
 // cached next hop is never used for another neighbour than the one it was found for.
-#include "tests/unit/relay_world.h"
+#include "tests/unit/fixtures/relay_world.h"
 
 #include <errno.h>
 

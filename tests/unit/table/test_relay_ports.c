@@ -3,7 +3,7 @@
 // limits.
 #include "dataplane/table/own_addresses.h"
 #include "dataplane/table/relay_ports.h"
-#include "tests/unit/dpdk_env.h"
+#include "tests/unit/fixtures/dpdk_env.h"
 
 #include <errno.h>
 #include <setjmp.h>

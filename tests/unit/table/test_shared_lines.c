@@ -9,7 +9,7 @@
 // wrap: mappings_create
 // wrap: guard_create
 #include "dataplane/table/memory.h"
-#include "tests/unit/native_world.h"
+#include "tests/unit/fixtures/native_world.h"
 
 #include <sys/mman.h>
 

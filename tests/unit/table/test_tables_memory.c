@@ -16,8 +16,8 @@
 #include "dataplane/worker/handoff.h"
 #include "dataplane/worker/worker_machine.h"
 #include "lib/net/address_text.h"
-#include "tests/unit/dpdk_env.h"
-#include "tests/unit/scarce_memory.h"
+#include "tests/unit/fixtures/dpdk_env.h"
+#include "tests/unit/fixtures/scarce_memory.h"
 
 #include <rte_malloc.h>
 

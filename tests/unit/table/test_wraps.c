@@ -6,7 +6,7 @@
 #include "dataplane/table/asked.h"
 #include "dataplane/worker/command.h"
 #include "dataplane/worker/event_ring.h"
-#include "tests/unit/native_world.h"
+#include "tests/unit/fixtures/native_world.h"
 
 #include <stdio.h>
 

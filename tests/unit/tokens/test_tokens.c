@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Tokens are spent once: within a batch, across batches, across restarts, whatever happens to keys
 // and disk; what bought nothing can be returned.
-#include "tests/unit/token_purse.h"
+#include "tests/unit/fixtures/token_purse.h"
 
 static int setup(void **state)
 {

@@ -3,7 +3,7 @@
 // is ever bought with twice, and none is lost but what was on its way in that instant.
 //
 //     shop (child): spend, spend, return ... SIGKILL     ledger (shared memory): what it was told
-#include "tests/unit/token_purse.h"
+#include "tests/unit/fixtures/token_purse.h"
 
 #include <signal.h>
 #include <stdatomic.h>

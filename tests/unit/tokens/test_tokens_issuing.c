@@ -2,7 +2,7 @@
 // Tokens from a client's request over the issuer to what is spent: the formats of their files,
 // lying issuers, and that what the issuer saw has nothing to do with what is shown later.
 #include "endpoint/tokens.h"
-#include "tests/unit/token_purse.h"
+#include "tests/unit/fixtures/token_purse.h"
 
 struct issued {
 	unsigned times;

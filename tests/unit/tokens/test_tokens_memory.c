@@ -6,8 +6,8 @@
 // wrap: aligned_alloc wrap: posix_memalign wrap: open_memstream
 // wrap: mdb_txn_begin wrap: mdb_txn_commit wrap: mdb_put wrap: mdb_del wrap: mdb_drop
 // wrap: mdb_cursor_open wrap: mdb_env_create wrap: mdb_env_open
-#include "tests/unit/scarce_memory.h"
-#include "tests/unit/token_purse.h"
+#include "tests/unit/fixtures/scarce_memory.h"
+#include "tests/unit/fixtures/token_purse.h"
 
 #include "controlplane/tokens/issuing.h"
 

@@ -4,7 +4,7 @@
 // wrap: packet_cipher_is_available
 #include "endpoint/quic/connection_private.h"
 #include "lib/crypto/cpu.h"
-#include "tests/unit/quic_world.h"
+#include "tests/unit/fixtures/quic_world.h"
 
 #include <errno.h>
 

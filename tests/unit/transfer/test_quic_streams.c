@@ -2,7 +2,7 @@
 // Files by QUIC on a virtual clock: whole, refused, and where an earlier try has ended.
 #include "endpoint/quic/streams.h"
 #include "lib/crypto/blake3.h"
-#include "tests/unit/quic_world.h"
+#include "tests/unit/fixtures/quic_world.h"
 
 enum { SIZE = 2000000 };
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Allocate without authentication: its errors, and the ports that it gives: those that steer to the
 // owner, pairs and reservations, one of each family.
-#include "tests/unit/turn_desk.h"
+#include "tests/unit/fixtures/turn_desk.h"
 
 #define DUAL "listen = 2001:db8::1\n"
 #define OPEN "[turn]\nauth = open\n"

@@ -2,7 +2,7 @@
 // The TURN core's challenge and the requests that answer it (RFC 8489 9.2): nonces bound to the
 // source, integrity, SHA-256 negotiation and bid-down, and the size of every reply that an
 // unauthenticated request can draw.
-#include "tests/unit/turn_login.h"
+#include "tests/unit/fixtures/turn_login.h"
 
 static void test_missing_attributes(void **state)
 {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Credentials that open the TURN core (RFC 8489 9.2): static users, also hashed ones and by
 // USERHASH, REST names until they expire, and 441 for an allocation of another user.
-#include "tests/unit/turn_login.h"
+#include "tests/unit/fixtures/turn_login.h"
 
 #define REST                                                                                       \
 	"[turn]\nrealm = relay.example\nauth = rest\nsecret = old secret\nsecret = new secret\n"

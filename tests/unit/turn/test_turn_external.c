@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Which addresses clients are given and may name: the external one behind 1:1 NAT, and the family
 // that a client gets that asks for none.
-#include "tests/unit/turn_desk.h"
+#include "tests/unit/fixtures/turn_desk.h"
 
 #define OPEN     "[turn]\nauth = open\n"
 #define EXTERNAL "external = 203.0.113.9\n"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The TURN core without authentication: the whole life of an allocation, every error of Refresh,
 // CreatePermission and ChannelBind, and retransmissions.
-#include "tests/unit/turn_desk.h"
+#include "tests/unit/fixtures/turn_desk.h"
 
 #define OPEN "[turn]\nauth = open\n"
 

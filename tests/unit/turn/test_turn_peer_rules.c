@@ -2,7 +2,7 @@
 // Peer rules: special ranges, exceptions, deny over allow, own relay addresses, addresses of the
 // host, and every embedding of an IPv4 address, in the rules and through CreatePermission and
 // ChannelBind.
-#include "tests/unit/turn_desk.h"
+#include "tests/unit/fixtures/turn_desk.h"
 
 #include "controlplane/turn/peer_rules.h"
 

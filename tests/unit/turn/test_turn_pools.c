@@ -3,7 +3,7 @@
 // pool, ports are drawn from all that is free, and the hash table under quotas and allocations
 // behaves as a plain array would.
 // wrap: mmap
-#include "tests/unit/turn_desk.h"
+#include "tests/unit/fixtures/turn_desk.h"
 
 #include "controlplane/table/id_table.h"
 #include "controlplane/turn/quota.h"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Quotas and conservation through the TURN core: 486 and 508, fill, drain and refill, restarts
 // with a snapshot, and what is left of a request once it is answered.
-#include "tests/unit/turn_desk.h"
+#include "tests/unit/fixtures/turn_desk.h"
 
 #define SMALL "relay-ports = 50000-50019\n"
 #define OPEN  "[turn]\nauth = open\n"

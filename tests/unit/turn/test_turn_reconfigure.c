@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A core that gets another configuration while allocations live: what counts from now on, what
 // stays as it was, and that ports and quotas are conserved whatever the ranges do.
-#include "tests/unit/turn_desk.h"
+#include "tests/unit/fixtures/turn_desk.h"
 
 #define STATIC      "[turn]\nauth = static\nrealm = example.org\n"
 #define ALICE       "user = alice:in wonderland\n"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What the core believes of live allocations, compared with what the dataplane has: after a lost
 // event, while allocations come and go, and over a connection that was lost.
-#include "tests/unit/turn_desk.h"
+#include "tests/unit/fixtures/turn_desk.h"
 
 #define TURN "relay-ports = 50000-50009\n[turn]\nauth = open\nprefix-quota = 3\n"
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Users by token through the TURN core: paid before it is installed, one allocation for one token,
 // what is given back, and how much work strangers can make.
-#include "tests/unit/turn_desk.h"
+#include "tests/unit/fixtures/turn_desk.h"
 
 #define TOKEN  "[turn]\nrealm = relay.example\nauth = token\n"
 #define STATIC "[turn]\nrealm = relay.example\nauth = static\nuser = alice:secret\n"

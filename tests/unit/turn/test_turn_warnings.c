@@ -2,7 +2,7 @@
 // What `relayctl status` tells while TURN clients are refused: one warning for each setting in the
 // way, none where a client has only mistyped, and none when it is over.
 #include "controlplane/turn/turn_warnings.h"
-#include "tests/unit/turn_desk.h"
+#include "tests/unit/fixtures/turn_desk.h"
 
 // How many warnings there are; text, if not NULL: in the last of them.
 static unsigned told(const struct desk *desk, const char *text)

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Voice, frame by frame: what each payload becomes, that an even path changes no bit of the sound,
 // copies, numbers that wrap around, a sender that starts again, and payloads that are none.
-#include "tests/unit/voice_call.h"
+#include "tests/unit/fixtures/voice_call.h"
 
 #include <opus/opus.h>
 

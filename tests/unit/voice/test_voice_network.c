@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Voice over networks that lose, delay, and change: how much of it is heard, with which delay.
-#include "tests/unit/voice_call.h"
+#include "tests/unit/fixtures/voice_call.h"
 
 static struct call call;
 static unsigned lossy, jittery; // percent; ms

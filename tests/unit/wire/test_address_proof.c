@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Proofs of address: against values from BLAKE2b and SipHash-2-4-128 of others than libsodium, that
 // nobody gets one for where he is not, and what a worker answers who asks for one.
-#include "tests/unit/binding_world.h"
+#include "tests/unit/fixtures/binding_world.h"
 
 #include "lib/wire/address_proof.h"
 

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The native protocol's control messages against the table of their specification
-// (tests/unit/native_rows.h): golden bytes both ways, and each byte that is not as it must be.
-#include "tests/unit/native_rows.h"
+// (tests/unit/fixtures/native_rows.h): golden bytes both ways, and each byte that is not as it must
+// be.
+#include "tests/unit/fixtures/native_rows.h"
 
 #include <sodium.h>
 

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Messages as a client makes them (tests/unit/native_messages.h): each is signed by the key of its
-// address, no byte of it can be another one, and what it shows for admission is bound to it.
-#include "tests/unit/native_messages.h"
+// Messages as a client makes them (tests/unit/fixtures/native_messages.h): each is signed by the
+// key of its address, no byte of it can be another one, and what it shows for admission is bound to
+// it.
+#include "tests/unit/fixtures/native_messages.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

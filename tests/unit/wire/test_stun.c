@@ -3,7 +3,7 @@
 // and what the visible part of a message is.
 #include "lib/wire/stun.h"
 
-#include "tests/unit/stun_vectors.h"
+#include "tests/unit/fixtures/stun_vectors.h"
 
 #include <zlib.h>
 

@@ -3,7 +3,7 @@
 // not verify.
 #include "lib/wire/stun_integrity.h"
 
-#include "tests/unit/stun_vectors.h"
+#include "tests/unit/fixtures/stun_vectors.h"
 
 #include <sodium.h>
 
