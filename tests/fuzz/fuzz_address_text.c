@@ -2,6 +2,8 @@
 // Any text as an address, an endpoint, a prefix and a range. Held: what one parser accepts, its
 // formatted form gives again; prefixes have no bit behind their length; ranges are in order and
 // hold their ends; the canonical form is stable and never more allowed than the address.
+//
+// topic: net
 #include "lib/net/address_text.h"
 #include "lib/net/special_ranges.h"
 

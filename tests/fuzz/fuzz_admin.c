@@ -3,6 +3,8 @@
 // bytes}; its first byte says who is at the other end. Held: nothing runs before the hello, nothing
 // that changes something runs for a stranger, nothing runs after the connection was to be closed
 // over, and what runs is a whole request of the verb's exact size.
+//
+// topic: admin
 #include "controlplane/admin/verbs.h"
 #include "dataplane/api/frames.h"
 

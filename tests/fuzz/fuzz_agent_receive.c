@@ -4,6 +4,8 @@
 // are, or are given the right lengths, integrity and fingerprint first, so that what lies behind
 // them is reached; or they answer a check of the agent's. After each step what must always hold is
 // looked at: nothing goes to a base that is not there, and no more than may be is sent unasked.
+//
+// topic: agent
 #define FORGE_SENT 8192
 #include "tests/unit/fixtures/agent_forge.h"
 // Fuzzing programs are linked with what is shipped alone.

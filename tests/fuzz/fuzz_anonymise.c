@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Any text as part of a report. Held: a secret that is known is not in what is written, in whatever
 // letter case; neither is an address with blanks around it.
+//
+// topic: relayctl
 #include "controlplane/relayctl/anonymise.h"
 #include "lib/net/address_text.h"
 #include "tests/fuzz/demand.h"

@@ -4,6 +4,8 @@
 // most, which is a box of the same size, or no longer than what was sent.
 //
 // The first byte says which.
+//
+// topic: onion
 // inputs: 300
 #include "endpoint/mesh/hidden_text.h"
 #include "tests/fuzz/demand.h"

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Any fields as a bundle and as a one-time item, rightly signed and sealed by a hostile owner.
 // Held: what is accepted is the same bytes when it is sealed again. inputs: 500
+//
+// topic: mail
 #include "endpoint/mail/bundle.h"
 #include "tests/fuzz/demand.h"
 

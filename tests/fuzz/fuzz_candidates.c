@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The two codecs of candidates read any bytes. What reads well is written as the same bytes (lists)
 // or reads the same again (text).
+//
+// topic: agent
 #include "endpoint/agent/agent.h"
 
 #include <stdlib.h>

@@ -2,6 +2,8 @@
 // Cells with any bytes: for a relay from its client, for a relay from inside, and for a client.
 // Invariants beyond memory safety: what nobody has sealed does not open; what the client has sealed
 // opens at each relay to what was sent; a datagram that opens is no longer than a cell's room.
+//
+// topic: onion
 #include "lib/wire/cell.h"
 #include "lib/wire/cell_relay.h"
 

@@ -2,6 +2,8 @@
 // Any bytes as ChannelData. Held: what is accepted has a valid channel and lies inside the datagram
 // with at most three bytes behind it; the header written again is the one that was read; what is
 // refused leaves the result alone.
+//
+// topic: wire
 #include "lib/wire/channel_data.h"
 
 #include <stdbool.h>

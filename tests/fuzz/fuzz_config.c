@@ -2,6 +2,8 @@
 // Any bytes as a configuration file. Held: what is accepted keeps the promises of
 // lib/config/config.h, what is refused is told in one line with its place, and everything can be
 // freed.
+//
+// topic: config
 #include "lib/config/config.h"
 
 #include <errno.h>

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Any bytes as a message of ctnetlink. Held: what is understood is an endpoint that stands in them.
+//
+// topic: machine
 #include "lib/host/conntrack.h"
 #include "tests/fuzz/demand.h"
 

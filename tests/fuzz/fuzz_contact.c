@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Contact cards and addresses of relays of any text. What parses is written again as the same text;
 // bytes with a right check get behind it.
+//
+// topic: core
 #include "endpoint/contact.h"
 #include "lib/crypto/blake3.h"
 

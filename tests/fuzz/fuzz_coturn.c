@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Any text as a turnserver.conf. Held: no line of it becomes another key's, a secret that is taken
 // is the one that coturn reads, and no allowed range is denied.
+//
+// topic: relayctl
 #include "controlplane/relayctl/coturn_import.h"
 #include "lib/net/ranges.h"
 #include "tests/fuzz/demand.h"

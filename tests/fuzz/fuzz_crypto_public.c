@@ -2,6 +2,8 @@
 // Any bytes where lib/crypto takes what others say: signatures, public keys, elements, proofs,
 // stored keys. The first byte chooses. Held: what is accepted is what the arithmetic allows, found
 // out in another way; what is refused leaves nothing usable behind.
+//
+// topic: crypto
 #include "lib/crypto/epoch.h"
 #include "lib/crypto/voprf.h"
 #include "tests/vectors/voprf.h"

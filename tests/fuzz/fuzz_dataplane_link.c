@@ -2,6 +2,8 @@
 // Any bytes as the dataplane's datagrams, between requests of ours. Held: every request is answered
 // to its end exactly once, whatever comes; payloads have the size of their type; nothing is read
 // outside the datagram; and what came is wiped.
+//
+// topic: link
 #include "controlplane/link/dataplane_session.h"
 
 #include <errno.h>

@@ -2,6 +2,8 @@
 // The dataplane's socket against any bytes a peer may send, without I/O: a control connection and
 // an observer, two workers whose commands are executed now and then, output that is taken now and
 // then. Input: steps of one action byte, and for datagrams a 16-bit length and that many bytes.
+//
+// topic: server
 // wrap: install_execute
 // wrap: install_end_all
 // wrap: install_addresses

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Any text as a configuration that is replaced. Held: what is written of it says what its good
 // lines say, and nothing is refused of a text that the parser takes.
+//
+// topic: relayctl
 #include "lib/config/difference.h"
 #include "lib/config/draft.h"
 #include "tests/fuzz/demand.h"

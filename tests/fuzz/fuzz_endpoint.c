@@ -2,6 +2,8 @@
 // The endpoint core receives any bytes, in any state, between its own exchanges with a relay that
 // works. The input is a list of records: what to do (one byte), a length, and bytes for it.
 // Datagrams of the relay are delivered whole, altered, or not at all, as the input says.
+//
+// topic: core
 // inputs: 100
 #include "endpoint/endpoint.h"
 #include "tests/unit/fixtures/endpoint_world.h"

@@ -2,6 +2,8 @@
 // Two ends of a session and whatever can happen between them: each byte is a step, some take those
 // behind them as their subject. Held: only what was sealed opens, once, as it was, and only at the
 // other end; strangers change nothing; the two are never more than one phase apart.
+//
+// topic: session
 #include "endpoint/session/envelope.h"
 #include "tests/fuzz/reproducible.h"
 

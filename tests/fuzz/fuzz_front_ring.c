@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Memory that a hijacked front has written, read as the worker reads it. Held: whatever stands
 // there, a message lies inside of the ring, the reader never takes more than there is, and it ends.
+//
+// topic: front
 #include "dataplane/api/front.h"
 
 #include <stdlib.h>

@@ -2,6 +2,8 @@
 // Any bytes as a client's stream, and as a ClientHello. Held: a datagram lies inside of what it
 // takes of the stream, and that inside of what has come; a shorter part of the same stream holds
 // the same datagram or none yet; what is enclosed again is what was read, but for the padding.
+//
+// topic: front
 #include "controlplane/front/hello.h"
 #include "lib/wire/stream.h"
 

@@ -2,6 +2,8 @@
 // Any bytes as an offer or an answer; good ones altered bit by bit; and offers that are authentic
 // but say anything: an identity, a payload and an ML-KEM key of the caller's choice. The first byte
 // chooses. Held: nothing opens but what was sent, and only under the identity that was proven.
+//
+// topic: session
 // wrap: mlkem1024_derive
 #include "endpoint/session/handshake.h"
 #include "tests/fuzz/reproducible.h"

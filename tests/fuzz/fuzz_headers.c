@@ -3,6 +3,8 @@
 // inside the frame and agrees with a second, plain reading of it; cutting an accepted datagram
 // anywhere makes it truncated; padding behind it changes nothing. Frames rarely have right
 // checksums by chance, so each IPv4 frame is tried a second time with its checksum put right.
+//
+// topic: wire
 #include "lib/wire/headers.h"
 
 #include "lib/wire/checksum.h"

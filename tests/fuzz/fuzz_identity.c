@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Identity files and contacts books of any bytes. What parses is written again as the same.
+//
+// topic: relaycall
 #include "endpoint/relaycall/contacts.h"
 #include "endpoint/relaycall/identity.h"
 

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The appliance's updates: any bytes as the lines at their beginning, whose signature counts as
 // good, and as a kernel file. Held: both parts lie one behind the other, and texts end.
+//
+// topic: relayctl
 // wrap: crypto_sign_verify_detached
 // inputs: 500
 #include "controlplane/relayctl/image_place.h"

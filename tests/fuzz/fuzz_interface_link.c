@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Any bytes as rtnetlink's description of an interface, and whatever comes out of it as facts to
 // judge. Held: names end, and a refusal has a text.
+//
+// topic: port
 #include "dataplane/port/interface_link.h"
 
 #include <stdlib.h>

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // rtnetlink of any bytes, and what the phone is told of it: never more hosts than there is room
 // for, and the classes in order.
+//
+// topic: phone
 #include "endpoint/phone/interfaces.h"
 
 #include <stdlib.h>

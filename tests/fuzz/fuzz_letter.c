@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Any bytes as a letter, and any content that a hostile sender seals rightly. Held: a content lies
 // within its letter, and is the same bytes when it is written again.
+//
+// topic: mail
 #include "endpoint/mail/letter.h"
 #include "tests/fuzz/demand.h"
 

@@ -2,6 +2,8 @@
 // What the kernel tells about a machine as text: a line of /proc/net/udp, a list of CPUs. Held: a
 // socket that is found has a port and a family; and whatever the CPUs are called, the proposal for
 // such a machine is a configuration that the programs take.
+//
+// topic: machine
 #include "controlplane/machine/proposal.h"
 #include "controlplane/machine/sockets.h"
 #include "lib/config/config.h"

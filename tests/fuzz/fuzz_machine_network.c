@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Netlink messages of any bytes where the kernel's answers about interfaces, addresses, routes, XDP
 // and packet filters are read. Held: every name ends, whatever is told.
+//
+// topic: machine
 // wrap: netlink_ask
 #include "controlplane/machine/netlink.h"
 #include "controlplane/machine/network.h"

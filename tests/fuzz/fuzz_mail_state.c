@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Any bytes as the tables of a user's letters, in a file whose hash is right. Held: what is read is
 // the same bytes when it is written again.
+//
+// topic: mail
 // inputs: 300
 #include "endpoint/mail/mail_state.h"
 #include "lib/crypto/blake3.h"

@@ -2,6 +2,8 @@
 // A relay that answers MEASURE with anything, and reports of a peer beside it. Held: MEASURED is
 // read and written alike; what follows from the counts stays within what the reports tell; no way
 // loses more than all, and no queue is longer than a clock may differ.
+//
+// topic: quality
 #include "endpoint/quality/judge.h"
 #include "endpoint/quality/report.h"
 #include "lib/wire/native.h"

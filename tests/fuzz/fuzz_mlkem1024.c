@@ -3,6 +3,8 @@
 // first byte chooses; what follows is added, bit by bit, to a good one, so that short inputs reach
 // far. Held: keys are refused exactly when the standard's checks, written down here once more, say
 // so; an altered ciphertext gives the hash that it must; every build for a processor agrees.
+//
+// topic: crypto
 // wrap: cpu_has_avx2
 // wrap: cpu_has_avx512
 #include "lib/crypto/cpu.h"

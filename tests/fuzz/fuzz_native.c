@@ -3,6 +3,8 @@
 // one type and is accepted as no other; all that it borrows lies inside; built again it is the same
 // bytes, so that there is one form of each message; one byte less or more is none, and one byte
 // less of room is too little. What is computed over messages takes whatever was accepted.
+//
+// topic: wire
 #include "tests/unit/fixtures/native_codecs.h"
 
 #include <sodium.h>

@@ -3,6 +3,8 @@
 // routers that tell of datagrams nobody sent. The input is a list of records: what happens (one
 // byte), a length, bytes for it. However it goes, the check ends in time, has sent no more than it
 // may, and next to nothing to addresses that only a relay has named.
+//
+// topic: netcheck
 #include "endpoint/netcheck/lifetime.h"
 #include "endpoint/netcheck/netcheck.h"
 

@@ -5,6 +5,7 @@
 //
 // The input is cut into messages: a byte that says whose it is, two of length, and the message.
 //
+// topic: onion
 // inputs: 100
 #include "endpoint/mesh/circuit.h"
 #include "tests/unit/fixtures/onion_world.h"

@@ -6,6 +6,8 @@
 // is room for.
 //
 // The input is a list of records: what (1), how many ms later (1), a size (1) and bytes.
+//
+// topic: paths
 #include "endpoint/paths/path_control.h"
 #include "endpoint/paths/paths.h"
 

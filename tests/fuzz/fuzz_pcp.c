@@ -2,6 +2,8 @@
 // A PCP client that hears anything, at any time, from the router and from others. An input is rows:
 // how many ms later, what it is (bits), size, bytes. A port is mapped only by who knows the nonce,
 // and however the answers are, requests stay seldom.
+//
+// topic: portmap
 #include "endpoint/portmap/pcp.h"
 
 #include <stdlib.h>

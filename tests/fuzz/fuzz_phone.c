@@ -3,6 +3,8 @@
 // relay that work. The input is a list of records: what to do (one byte), a length, and bytes for
 // it. What the peer itself would seal comes from the input, too: the inside of an envelope is no
 // safer than its outside.
+//
+// topic: phone
 // inputs: 100
 #include "endpoint/phone/private.h"
 #include "tests/unit/fixtures/phone_world.h"

@@ -3,6 +3,8 @@
 // live mappings. Invariants beyond memory safety: every mbuf comes back exactly once, whatever
 // leaves is one whole segment, pools and counts agree in the end, and a native message without a
 // good cookie never makes more than it is.
+//
+// topic: stage
 #include "dataplane/stage/cookies.h"
 #include "dataplane/stage/datagram.h"
 #include "dataplane/stage/expiry.h"

@@ -2,6 +2,8 @@
 // Any bytes as https_proxy, as no_proxy and as what a proxy answers. Held: a proxy that is taken
 // has a host and a port, and its request is whole and has one line for each header; a shorter part
 // of an answer says the same or nothing yet, and what stands behind the head changes nothing.
+//
+// topic: stream
 #include "endpoint/stream/proxy.h"
 
 #include <errno.h>

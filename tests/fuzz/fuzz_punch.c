@@ -3,6 +3,8 @@
 // may do. The input is a list of records: what to do (one byte), a length, bytes for it. Words are
 // the bytes as they are; answers are given the transaction of a question first, so that what lies
 // behind it is reached. After each step what must always hold is looked at (inside.h).
+//
+// topic: punch
 #include "endpoint/punch/private.h"
 #include "endpoint/core/transport.h"
 #include "lib/wire/address_proof.h"

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What the other end of a call says on QUIC streams, in pieces of any size: to a receiver on two
 // streams, and to the sender of a file. The connection below takes all that it is given.
+//
+// topic: transfer
 // wrap: quic_begin
 // wrap: quic_free
 // wrap: quic_stream

@@ -3,6 +3,8 @@
 // bytes when it is built again. Then the input goes to the gossip of a relay, as messages of a
 // neighbour: nothing gets into the book but what its own relay has signed, and every answer is a
 // message that fits a trunk. If the input is a record, it is signed and sent, too.
+//
+// topic: mesh
 #include "controlplane/mesh/gossip.h"
 #include "tests/fuzz/reproducible.h"
 #include "tests/unit/fixtures/record_make.h"

@@ -3,6 +3,8 @@
 // changed bytes, answers, tokens, reconnections and time, all chosen by the input. Only what a
 // client signed, unchanged, may become a lease or a pair; answers go to those who asked; what is
 // sent can be parsed; in the end nothing is in flight and every slot is wiped.
+//
+// topic: registration
 #include "controlplane/registration/private.h"
 #include "lib/crypto/epoch.h"
 #include "lib/net/address_text.h"

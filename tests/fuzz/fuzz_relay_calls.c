@@ -3,6 +3,8 @@
 // trunk get lost, come twice, late, altered or from nowhere; dataplanes refuse; control planes
 // restart. Held: a relay makes pairs for the client that has asked and into the trunk alone, tells
 // nobody else, and keeps nothing in the end.
+//
+// topic: registration
 #include "tests/fuzz/demand.h"
 #include "tests/fuzz/reproducible.h"
 #include "tests/unit/fixtures/registration_desk.h"

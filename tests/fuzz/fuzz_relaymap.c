@@ -3,6 +3,8 @@
 // transactions that were really asked. Held: no word of theirs changes a key or an address that was
 // given, sends anything into a special-purpose range, or more to strangers than is allowed; the
 // list is sorted and its choice is one of it.
+//
+// topic: relaymap
 #include "endpoint/relaymap/relaymap.h"
 #include "endpoint/core/transport.h"
 #include "lib/net/special_ranges.h"

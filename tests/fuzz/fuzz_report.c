@@ -2,6 +2,8 @@
 // What a peer puts behind the number of a voice frame. Held: the packet and its copy lie inside of
 // it and have their level's size; written again it is what was read. And reports, true or not, lead
 // the control law to no level that there is not, and to no datagram that is too large.
+//
+// topic: quality
 #include "endpoint/quality/law.h"
 #include "endpoint/quality/meter.h"
 #include "endpoint/quality/report.h"

@@ -2,6 +2,8 @@
 // Any bytes as what the netlink socket delivers, applied to a mirror whose dataplane has little
 // room. Held: decoding stays inside each message; the dataplane is told to delete only what it has;
 // what the mirror counts as told is what was told; a second flush has nothing to say.
+//
+// topic: routing
 #include "controlplane/routing/routes_mirror.h"
 
 #include <stdlib.h>

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Any bytes as each body, path and header of chunks. Held: what is accepted is the same bytes when
 // it is built again, and a range lies inside its chunk.
+//
+// topic: services
 #include "lib/wire/services_blobs.h"
 #include "tests/fuzz/demand.h"
 

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Answers of any bytes to the search for a UPnP gateway: what is taken is a place at the one who
 // says so, and text that is safe to pass on.
+//
+// topic: portmap
 #include "endpoint/portmap/ssdp.h"
 
 #include <stdlib.h>

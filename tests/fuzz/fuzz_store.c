@@ -4,6 +4,7 @@
 // sent, and comes once; a new one has the highest number; and if the letters themselves are whole,
 // all of them are there once the indexes are made anew. So is a file that was not touched.
 //
+// topic: services
 // inputs: 100
 #include "tests/fuzz/demand.h"
 #include "tests/fuzz/reproducible.h"

@@ -3,6 +3,7 @@
 // pages of LMDB's file that lead to others. Held: nothing crashes, also when more is written; each
 // address gets its own bundle or none; and what is left afterwards is there again after a restart.
 //
+// topic: services
 // inputs: 100
 #include "controlplane/services/store/local/piles_month.h"
 #include "controlplane/services/store/local/records.h"

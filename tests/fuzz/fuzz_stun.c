@@ -2,6 +2,8 @@
 // Any bytes as a STUN message. Held: what is visible lies inside the message and in order; readers
 // and integrity checks stay inside (the sanitizers see to that); the visible attributes rebuilt by
 // the builder parse to the same attributes; rebuilding once more changes no byte.
+//
+// topic: wire
 #include "lib/wire/stun_integrity.h"
 
 #include <zlib.h>

@@ -3,6 +3,8 @@
 // them, a client's tokens file, and what an admin's request of any content does. Held: what was
 // parsed is built and parsed to the same; a tokens file only ever gets shorter, and holds as many
 // tokens as it gives.
+//
+// topic: tokens
 #include "controlplane/admin/verbs.h"
 #include "dataplane/api/frames.h"
 #include "endpoint/tokens.h"

@@ -2,6 +2,8 @@
 // What a peer says around texts and files, of any bytes: offers, texts by address, and the frames
 // of a transfer to either side. What is shown or used as a name is harmless, and nothing is written
 // beyond what was offered.
+//
+// topic: transfer
 #include "endpoint/transfer.h"
 
 #include <stdlib.h>

@@ -3,6 +3,8 @@
 // accepted has one type, and built again it is the same bytes. Then the same bytes go to a mesh
 // core, as the dataplane would hand them in while a handshake of its own and one of another relay's
 // are under way: no input makes a trunk, and none costs more than its slots.
+//
+// topic: mesh
 #include "lib/wire/onion.h"
 #include "tests/unit/fixtures/mesh_world.h"
 

@@ -4,6 +4,8 @@
 // data by handle of a call across the trunk. Invariants beyond memory safety: every mbuf comes
 // back, what leaves is a whole datagram, a frame that comes again does nothing, and what is not
 // sealed never makes more bytes than it has.
+//
+// topic: mesh
 #include "dataplane/stage/datagram.h"
 #include "dataplane/stage/pipeline.h"
 #include "dataplane/stage/trunk.h"

@@ -3,6 +3,8 @@
 // all chosen by the input, against a small model of the dataplane. After every step pools and
 // quotas must count what is held; the model must never be asked for a port twice, nor for a peer
 // that is forbidden; in the end everything returns to zero.
+//
+// topic: turn
 #include "controlplane/turn/private.h"
 #include "lib/net/address_text.h"
 #include "lib/net/special_ranges.h"

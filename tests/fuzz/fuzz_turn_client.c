@@ -3,6 +3,8 @@
 // works. The input is a list of records: what to do (one byte), a length, and bytes for it.
 // Datagrams of the server arrive whole, altered, signed anew after that, or not at all, as the
 // input says.
+//
+// topic: interop
 #include "tests/unit/fixtures/turn_world.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -2,6 +2,8 @@
 // The jitter buffer, given any payloads at any times. An input is a list of steps: what kind of
 // payload, how far its number is from the one before, how long until the next. Frames that Opus
 // itself has made are among them, so that the buffer fills. Afterwards the account must be whole.
+//
+// topic: voice
 #include "endpoint/voice/voice.h"
 
 #include <stdlib.h>

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // WAV files of any bytes. What is accepted can be read to its end, which comes; what is refused
 // says why.
+//
+// topic: voice
 #include "endpoint/voice/wav.h"
 
 #include <stdio.h>

@@ -1,5 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: BSD-3-Clause
+# topic: port
 # Packet buffers after a burst that went round all of them many times: a driver's ring holds thousands of
 # frames that were freed while they were warm, and each still carries its packet. While packets come, the
 # search finds them; two seconds of silence later there is none, with either kind of kernel port.

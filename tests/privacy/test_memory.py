@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
+# topic: turn
 """Nothing is remembered. Real traffic of clients and peers with conspicuous addresses, v4 and v6, then its end: one
 allocation is deleted by its client, the other expires by itself. After that neither process's memory, nor a
 file, nor an answer on a socket, nor a line of output holds one of the addresses in any form. While the mappings

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
+# topic: front
 """What clients by TCP and TLS leave behind: when their connections have ended, relay-front's memory holds no address and
 nothing that they sent or got. While they are connected the search does find their addresses, which shows that it can.
 The memory stays out of swap and of core dumps.

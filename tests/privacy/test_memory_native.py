@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
+# topic: registration
 """Nothing of the native protocol is remembered: addresses and the keys that own them, devices, transport addresses, path
 keys, what was sealed and what was sent are gone from both processes' memory, files, answers and output when leases and
 handles have ended: by withdrawal and CLOSE, by their time, and with the control plane killed in between. While they

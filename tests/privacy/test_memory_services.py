@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
+# topic: services
 """What letters, files and prekeys leave behind: when they were fetched and the connections have ended, neither memory nor files
 nor answers of relay-services, relay-front and relay-controlplane hold an address of its clients, an address and key of a queue
 or of prekeys, a file's id and secrets, or a piece of a letter or file. While a client waits for a letter the search does find

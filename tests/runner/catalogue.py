@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Which tests there are, what each is called, and when it runs."""
+"""Which tests there are, what each is called, what it needs, and when it runs."""
 import dataclasses
 import fnmatch
 import os
@@ -11,34 +11,45 @@ LIMIT = 120
 FUZZ_INPUTS = 1000  # for each target, seeds included; a line "// inputs: N" in a slow one tells fewer
 PATIENCE = 10  # times its limit, for a test that runs on what the others leave
 BESIDE = "computes"  # the kind of such a test
+LAB_NEEDS = "build/bin/%", "build/lib/%", "build/tests/wire"  # what any system test may start
 
 
 @dataclasses.dataclass
 class Test:
-    name: str  # as it is printed: system/test_turn
+    name: str  # as it is printed: system/test_mesh
     path: pathlib.Path
     kind: str  # light, alone, quiet light, quiet or BESIDE
     limit: int
     command: list
+    topic: str
+    needs: list  # what make has to build for it: files, or patterns with %
     environment: dict = dataclasses.field(default_factory=dict)
 
     def is_system(self):
         return self.path.is_relative_to(ROOT / "tests/system")
 
     def answers_to(self, pattern):
-        """Tells if a name or a pattern of the shell means this test: as printed, without its folder, or as a file."""
+        """Tells if a word means this test: its topic, its file, or its name or a pattern of it, with or without its folder."""
         names = self.name, self.path.stem, self.path.name
-        if any(fnmatch.fnmatchcase(name, pattern) for name in names):
+        if pattern == self.topic or any(fnmatch.fnmatchcase(name, pattern) for name in names):
             return True
         return not self.name.startswith("asan/") and pathlib.Path(pattern).resolve() == self.path
 
 
 def executables(folder, pattern="test_*"):
-    return sorted(p for p in (ROOT / folder).glob(pattern) if p.is_file() and os.access(p, os.X_OK))
+    found = (path for path in (ROOT / folder).glob(pattern) if path.is_file() and os.access(path, os.X_OK))
+    return sorted(found, key=lambda path: path.name)
 
 
 def line_of(path, pattern):
-    return re.search(f"^# {pattern}$", path.read_text(errors="replace"), re.M)
+    """Finds a comment line by which a test asks for something."""
+    return re.search(f"^(?:#|//) {pattern}$", path.read_text(errors="replace"), re.M)
+
+
+def value_of(path, key, default=""):
+    """Returns what follows the colon in a comment line such as "# limit: 300"."""
+    found = line_of(path, rf"{key}: (.+)")
+    return found[1] if found else default
 
 
 def limit_of(path):
@@ -46,44 +57,51 @@ def limit_of(path):
     return int(found[1]) if found else LIMIT
 
 
-def sanitized(path):
-    return (line_of(path, "sanitizers") is not None and (ROOT / "build/asan/bin/relay-dataplane").exists()
+def sanitized(path, built):
+    return (line_of(path, "sanitizers") is not None and (not built or (ROOT / "build/asan/bin/relay-dataplane").exists())
             and os.environ.get("RELAY") != "coturn" and "LAB_BIN" not in os.environ)
 
 
-def system_tests():
+def system_tests(built):
     for folder in "system", "privacy":
-        for path in sorted(executables(f"tests/{folder}", "**/test_*"), key=lambda path: path.name):
+        for path in executables(f"tests/{folder}", "**/test_*"):
             kind = " ".join(word for word in ("quiet", "light", BESIDE) if line_of(path, word)) or "alone"
             limit = limit_of(path) * (PATIENCE if kind == BESIDE else 1)
             # Of two dataplanes that start at once each may take the same free hugepages for its own.
             environment = {"LAB_HUGEPAGES": os.environ.get("LAB_HUGEPAGES", "no")} if "light" in kind else {}
-            yield Test(f"{folder}/{path.stem}", path, kind, limit, [path], environment)
-            if sanitized(path):
-                yield Test(f"asan/{path.stem}", path, kind, limit, [path], dict(environment, LAB_BIN="build/asan/bin"))
+            topic = path.parent.name if folder == "system" else value_of(path, "topic")
+            needs = [*LAB_NEEDS, *value_of(path, "needs").split()]
+            yield Test(f"{folder}/{path.stem}", path, kind, limit, [path], topic, needs, environment)
+            if sanitized(path, built):
+                yield Test(f"asan/{path.stem}", path, kind, limit, [path], topic, [*needs, "build/asan/bin/%"],
+                           dict(environment, LAB_BIN="build/asan/bin"))
 
 
 def simulations():
     for path in executables("tests/sim"):
-        yield Test(f"sim/{path.stem}", path, BESIDE, PATIENCE * limit_of(path), [path])
+        yield Test(f"sim/{path.stem}", path, BESIDE, PATIENCE * limit_of(path), [path], value_of(path, "topic"),
+                   value_of(path, "needs").split())
 
 
-def fuzz_targets():
-    for path in executables("build/fuzz", "fuzz_*"):
-        source = ROOT / f"tests/fuzz/{path.name}.c"
-        if source.exists():  # else it is left over from another commit
-            fewer = re.search(r"^// inputs: (\d+)$", source.read_text(), re.M)
+def fuzz_targets(built):
+    for source in sorted(ROOT.glob("tests/fuzz/fuzz_*.c")):
+        program = f"build/fuzz/{source.stem}"
+        if not built or os.access(ROOT / program, os.X_OK):
             # The number ends it, not the time: the inputs are the same on a busy machine.
-            command = [ROOT / "tests/fuzz/run", path.name, str(PATIENCE * LIMIT), fewer[1] if fewer else str(FUZZ_INPUTS)]
-            yield Test(f"fuzz/{path.name}", path, BESIDE, PATIENCE * LIMIT, command)
+            command = [ROOT / "tests/fuzz/run", source.stem, str(PATIENCE * LIMIT), value_of(source, "inputs", str(FUZZ_INPUTS))]
+            yield Test(f"fuzz/{source.stem}", ROOT / program, BESIDE, PATIENCE * LIMIT, command, value_of(source, "topic"),
+                       [program])
 
 
-def unit_tests(*folders):
+def unit_tests(folders, built):
+    topics = {source.stem: source.parent.name for source in ROOT.glob("tests/unit/*/test_*.c")}
     for folder in folders:
-        for path in executables(folder):
-            yield Test(("asan/" if "asan" in folder else "unit/") + path.name, path, BESIDE, PATIENCE * LIMIT, [path])
+        for name in [path.name for path in executables(folder)] if built else sorted(topics):
+            path = ROOT / folder / name
+            yield Test(("asan/" if "asan" in folder else "unit/") + name, path, BESIDE, PATIENCE * LIMIT, [path],
+                       topics.get(name, ""), [f"{folder}/{name}"])
 
 
-def everything():
-    """Lists all tests that are built. Of those that run beside the others, the longest come first."""
-    return [*simulations(), *system_tests(), *fuzz_targets(), *unit_tests("build/tests", "build/asan/tests")]
+def everything(built):
+    """Lists the tests that are built, or all that have a source. Of those that run beside others, the longest come first."""
+    return [*simulations(), *system_tests(built), *fuzz_targets(built), *unit_tests(["build/tests", "build/asan/tests"], built)]

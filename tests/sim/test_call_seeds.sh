@@ -3,6 +3,8 @@
 # The simulation of calls from a few fixed seeds, with changing links from others, and from every seed that ever failed
 # (call_seeds.txt), two at a time, and one seed twice: it must repeat itself exactly.
 # limit: 120
+# topic: phone
+# needs: build/tests/sim-calls
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
 sim=build/tests/sim-calls

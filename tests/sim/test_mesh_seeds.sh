@@ -3,6 +3,8 @@
 # Meshes of relays from two fixed seeds and from every seed that ever failed (mesh_seeds.txt), and one of them twice: it
 # must repeat itself exactly.
 # limit: 120
+# topic: mesh
+# needs: build/tests/sim-mesh
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
 sim=build/tests/sim-mesh

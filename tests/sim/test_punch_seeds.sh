@@ -3,6 +3,8 @@
 # Searches between three thousand random pairs of NATs, always the same, and between every pair that ever failed
 # (punch_seeds.txt), two programs at a time; and a few pairs twice: they must repeat themselves exactly.
 # limit: 120
+# topic: punch
+# needs: build/tests/sim-punch
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
 sim=build/tests/sim-punch

@@ -3,6 +3,8 @@
 # The simulation from a few fixed seeds and from every seed that ever failed (seeds.txt), two at a time, and one seed
 # twice: it must repeat itself exactly.
 # limit: 300
+# topic: registration
+# needs: build/tests/sim
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
 sim=build/tests/sim

@@ -10,6 +10,7 @@ import sys
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 # light
+# needs: build/tests/agent_peer
 import lab
 
 lab.enter()

@@ -11,6 +11,7 @@ import sys
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 # light
+# needs: build/tests/agent_peer build/tests/nice_peer
 import pairs
 
 pairs.enter("a=none/v6 b=none/v6 c=cone d=eim e=symmetric")

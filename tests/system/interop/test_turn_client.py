@@ -3,6 +3,7 @@
 """libendpoint's TURN client with our relay: what any server gives (turn_client_checks.py), and what is ours: SHA-256, blind
 tokens, quotas, a control plane that restarts, lifetimes that end."""
 # light
+# needs: build/tests/turn_peer
 import pathlib
 import subprocess
 import sys

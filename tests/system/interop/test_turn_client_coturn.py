@@ -3,6 +3,7 @@
 """libendpoint's TURN client with a server that others wrote, coturn's: the checks of turn_client_checks.py, and nonces that
 go stale each second, and agents that meet through it."""
 # light
+# needs: build/tests/turn_peer
 import os
 import pathlib
 import shutil

@@ -3,6 +3,7 @@
 # light
 """tests/run and .ci/run: second tries, the closing lines, choosing tests, and what a test is kept from.
 A copy of the runner has made-up tests in a folder of its own."""
+import collections
 import contextlib
 import os
 import pathlib
@@ -112,6 +113,35 @@ def _():
         expect("--repeat", chosen("test_good", "--repeat", "3"), ["system/test_good"] * 3)
         code, lines = run_in(folder, "tests/run", "test_good", "test_none")
         assert code == 1 and len(lines) == 1 and "no test is called test_none" in lines[0], lines
+
+
+@lab.check("a topic has tests of every kind, and needs only their programs, also before they are built")
+def _():
+    tests = {"tests/system/a/test_s": "# sanitizers\n# needs: build/tests/peer", "tests/system/b/test_t": "# needs: other",
+             "tests/unit/a/test_u.c": "", "tests/unit/b/test_v.c": "", "tests/unit/a/test_unbuilt.c": "",
+             "build/tests/test_u": "", "build/tests/test_v": "", "tests/sim/test_w": "# topic: a\n# needs: build/tests/sim",
+             "tests/fuzz/fuzz_x.c": "// topic: a", "tests/fuzz/fuzz_y.c": "// topic: b", "build/fuzz/fuzz_x": "",
+             "tests/fuzz/run": ""}
+    with checkout(tests) as folder:
+        expect("what runs", sorted(names(run_in(folder, "tests/run", "a")[1])),
+               ["fuzz/fuzz_x", "sim/test_w", "system/test_s", "unit/test_u"])
+        expect("what a topic needs", run_in(folder, "tests/run", "--needs", "a")[1][0].replace("build/", "").split(),
+               ["asan/bin/%", "asan/tests/test_u", "asan/tests/test_unbuilt", "bin/%", "fuzz/fuzz_x", "lib/%", "tests/peer",
+                "tests/sim", "tests/test_u", "tests/test_unbuilt", "tests/wire"])
+        expect("what one test needs", run_in(folder, "tests/run", "--needs", "asan/test_v"), (0, ["build/asan/tests/test_v"]))
+        expect("a wrong name", run_in(folder, "tests/run", "--needs", "c")[0], 1)
+
+
+@lab.check("each test of this repository has a name of its own, and a topic that has a folder")
+def _():
+    sys.path.insert(0, str(lab.ROOT / "tests/runner"))
+    import catalogue
+    sources = [*lab.ROOT.glob("tests/unit/**/test_*.c"), *lab.ROOT.glob("tests/system/**/test_*.[ps][yh]")]
+    expect("outside a topic's folder", [path.name for path in sources if path.parents[2].name != "tests"], [])
+    counts = collections.Counter((path.parents[1].name, path.stem) for path in sources)
+    expect("names in two folders", [name for name, count in counts.items() if count > 1], [])
+    topics = {path.parent.name for path in sources}
+    expect("without a topic", [test.name for test in catalogue.everything(built=False) if test.topic not in topics], [])
 
 
 @lab.check("the runner sweeps first, and neither waits for a grandchild nor leaves it")

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
+# needs: build/tests/portmap_peer
 """Routers that let in what they are asked to, by PCP, NAT-PMP and UPnP (miniupnpd): a port is mapped, kept, mapped again when the
 router has forgotten it, and given back; and two people reach each other directly because of it, where their NATs alone
 would not let them.

@@ -7,6 +7,7 @@ to it when the first is silent.
                                \\===== relay 2: two, in south
 """
 # light
+# needs: build/tests/relaymap_peer
 import base64
 import json
 import os

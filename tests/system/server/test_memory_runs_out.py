@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
+# needs: build/tests/scarce-memory.so
 # limit: 400
 """Each allocation of memory fails once in the running daemons and in relayctl, their libraries included, in the middle
 of each thing that they are asked for. The daemon lives, the same request works afterwards, and no memory is lost.

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
+# needs: build/tests/sound-device
 # quiet
 """A call's sound on real devices of PulseAudio: headsets whose sound is heard 200 ms later, and cards that take or deliver
 up to 43 ms at once. The tone must arrive at its pitch.
