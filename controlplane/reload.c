@@ -79,8 +79,6 @@ static bool holds(const struct config *config, uint16_t port)
 // Fills the report, and puts back into `next` what cannot change now.
 static void compare(const struct node *node, struct config *next, struct reload_report *report)
 {
-	static_assert(sizeof(report->changes) / sizeof(report->changes[0]) == RELOAD_KEYS_MAX, "");
-	assert(config_keys() <= RELOAD_KEYS_MAX);
 	for (unsigned key = 0; key < config_keys(); key++) {
 		bool differs;
 		unsigned needed = judge(node, next, key, &differs);
@@ -99,8 +97,7 @@ static void compare(const struct node *node, struct config *next, struct reload_
 	config_key_copy(range, next, node->config);
 	for (unsigned i = 0; i < report->count; i++)
 		if (report->changes[i].key == range)
-			report->changes[i].restart =
-				CONFIG_RESTART_DATAPLANE | CONFIG_RESTART_CONTROLPLANE;
+			report->changes[i].restart = CONFIG_RESTART_BOTH;
 }
 
 static void add_renewed(struct reload_report *report, unsigned key)
@@ -292,7 +289,7 @@ static void keys_answered(void *context, const struct dataplane_answer *answer)
 	memcpy(&item, answer->payload, sizeof(item));
 	item.section[sizeof(item.section) - 1] = item.name[sizeof(item.name) - 1] = '\0';
 	int key = config_key_find(item.section, item.name);
-	if (key < 0 || key >= RELOAD_KEYS_MAX)
+	if (key < 0)
 		return; // of another version
 	node->reload.dataplane[key].known = true;
 	memcpy(node->reload.dataplane[key].digest, item.digest, sizeof(item.digest));
@@ -317,9 +314,9 @@ bool reload_connected(struct node *node)
 // another value than we were; -1: none. Begin with from 0, go on from the last one + 1.
 static int disagreement(const struct node *node, unsigned from)
 {
-	const unsigned both = CONFIG_RESTART_DATAPLANE | CONFIG_RESTART_CONTROLPLANE;
 	for (unsigned key = from; key < config_keys(); key++)
-		if (config_key_restart(key) == both && node->reload.dataplane[key].known &&
+		if (config_key_restart(key) == CONFIG_RESTART_BOTH &&
+			node->reload.dataplane[key].known &&
 			dataplane_differs(node, node->config, key))
 			return (int)key;
 	return -1;

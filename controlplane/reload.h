@@ -21,10 +21,8 @@
 
 struct node;
 
-enum { RELOAD_KEYS_MAX = 160 };
-
 struct reload_change {
-	unsigned key;     // lib/config/difference.h
+	unsigned key;     // lib/config/keys.h
 	unsigned restart; // set of enum config_restart; 0: it counts now
 };
 
@@ -34,7 +32,7 @@ struct reload_report {
 	bool dataplane_down;            // it learns what concerns it when it is back
 	const struct warnings *remarks; // without an error: what needs attention; NULL: none
 	unsigned count;
-	struct reload_change changes[RELOAD_KEYS_MAX];
+	struct reload_change changes[CONFIG_KEYS_MAX];
 };
 
 typedef void (*reload_done)(void *context, const struct reload_report *report);
@@ -46,7 +44,7 @@ struct reload {
 	struct {
 		bool known;
 		uint8_t digest[CONFIG_DIGEST_SIZE];
-	} dataplane[RELOAD_KEYS_MAX];
+	} dataplane[CONFIG_KEYS_MAX];
 	uint8_t dataplane_secret[16]; // under which the digests are made
 	bool settings_refused;        // by the dataplane that is connected
 	struct warnings remarks;      // of the last one

@@ -10,13 +10,13 @@ static void check_dataplane(struct config_parser *parser)
 	struct config *config = parser->config;
 
 	if (config->dataplane.port_count == 0) {
-		config_fail_key(parser, CONFIG_KEY_DATAPLANE_PORT,
+		config_fail_key(parser, CONFIG_KEY(dataplane.ports),
 			"not given; expected at least one, such as port = af_xdp:eth0");
 		return;
 	}
 	if (config->dataplane.core_count != 0 &&
 		config->dataplane.core_count != config->dataplane.workers + 1)
-		config_fail_key(parser, CONFIG_KEY_DATAPLANE_CORES,
+		config_fail_key(parser, CONFIG_KEY(dataplane.cores),
 			"%u cores do not fit workers = %u; expected %u: one for the main thread, "
 			"then one per worker",
 			config->dataplane.core_count, config->dataplane.workers,
@@ -25,7 +25,7 @@ static void check_dataplane(struct config_parser *parser)
 
 // The error belongs to the port if that was written, else to the range.
 static void check_outside_relay_ports(
-	struct config_parser *parser, enum config_key_id key, const char *name, unsigned port)
+	struct config_parser *parser, unsigned key, const char *name, unsigned port)
 {
 	const struct config *config = parser->config;
 
@@ -36,7 +36,7 @@ static void check_outside_relay_ports(
 			"%u lies inside relay-ports %u-%u; expected a port outside", port,
 			config->address.relay_first, config->address.relay_last);
 	else
-		config_fail_key(parser, CONFIG_KEY_ADDRESS_RELAY_PORTS,
+		config_fail_key(parser, CONFIG_KEY(address.relay_first),
 			"%u-%u holds %s (%u); expected a range without it",
 			config->address.relay_first, config->address.relay_last, name, port);
 }
@@ -48,24 +48,24 @@ static void check_stun_ports(struct config_parser *parser)
 	uint16_t port = config->address.port, alternate = config->address.alternate_port;
 	unsigned count = config->address.stun_ports;
 	unsigned first = stun_ports_first(port), last = stun_ports_last(port, count);
-	bool given = parser->key_line[CONFIG_KEY_ADDRESS_STUN_PORTS] != 0;
+	bool given = parser->key_line[CONFIG_KEY(address.stun_ports)] != 0;
 
 	if (count > 0 && last > UINT16_MAX)
 		config_fail_key(parser,
-			given ? CONFIG_KEY_ADDRESS_STUN_PORTS : CONFIG_KEY_ADDRESS_PORT,
+			given ? CONFIG_KEY(address.stun_ports) : CONFIG_KEY(address.port),
 			"%u stun-ports from port %u on would end at %u; expected fewer (0: none), "
 			"or a lower port",
 			count, port, last);
 	else if (stun_ports_contain(port, count, alternate))
 		config_fail_key(parser,
-			given ? CONFIG_KEY_ADDRESS_STUN_PORTS : CONFIG_KEY_ADDRESS_ALTERNATE_PORT,
+			given ? CONFIG_KEY(address.stun_ports) : CONFIG_KEY(address.alternate_port),
 			"alternate-port %u is one of the %u stun-ports, %u-%u; expected another "
 			"one, or fewer of them (0: none)",
 			alternate, count, first, last);
 	else if (stun_ports_meet(
 			 port, count, config->address.relay_first, config->address.relay_last))
 		config_fail_key(parser,
-			given ? CONFIG_KEY_ADDRESS_STUN_PORTS : CONFIG_KEY_ADDRESS_RELAY_PORTS,
+			given ? CONFIG_KEY(address.stun_ports) : CONFIG_KEY(address.relay_first),
 			"relay-ports %u-%u and the %u stun-ports, %u-%u, overlap; expected a range "
 			"without them, or fewer of them (0: none)",
 			config->address.relay_first, config->address.relay_last, count, first,
@@ -77,17 +77,17 @@ static void check_address(struct config_parser *parser)
 	struct config *config = parser->config;
 
 	if (config->address.listen_count == 0)
-		config_fail_key(parser, CONFIG_KEY_ADDRESS_LISTEN,
+		config_fail_key(parser, CONFIG_KEY(address.listen),
 			"not given; expected at least one, such as listen = 192.0.2.1");
 	if (config->address.port == config->address.alternate_port)
 		config_fail_key(parser,
-			parser->key_line[CONFIG_KEY_ADDRESS_ALTERNATE_PORT] != 0
-				? CONFIG_KEY_ADDRESS_ALTERNATE_PORT
-				: CONFIG_KEY_ADDRESS_PORT,
+			parser->key_line[CONFIG_KEY(address.alternate_port)] != 0
+				? CONFIG_KEY(address.alternate_port)
+				: CONFIG_KEY(address.port),
 			"port and alternate-port are both %u; expected two different ones",
 			config->address.port);
-	check_outside_relay_ports(parser, CONFIG_KEY_ADDRESS_PORT, "port", config->address.port);
-	check_outside_relay_ports(parser, CONFIG_KEY_ADDRESS_ALTERNATE_PORT, "alternate-port",
+	check_outside_relay_ports(parser, CONFIG_KEY(address.port), "port", config->address.port);
+	check_outside_relay_ports(parser, CONFIG_KEY(address.alternate_port), "alternate-port",
 		config->address.alternate_port);
 	check_stun_ports(parser);
 	config_check_external(parser);
@@ -100,23 +100,23 @@ static void check_turn(struct config_parser *parser)
 
 	// No default: who may use the relay is the operator's decision.
 	if (auth == 0)
-		config_fail_key(parser, CONFIG_KEY_TURN_AUTH,
+		config_fail_key(parser, CONFIG_KEY(turn.auth),
 			"not given; expected open, or static, rest, token or several");
 	if ((auth & CONFIG_AUTH_REST) && config->turn.secret_count == 0)
-		config_fail_key(parser, CONFIG_KEY_TURN_AUTH,
+		config_fail_key(parser, CONFIG_KEY(turn.auth),
 			"rest without a secret; expected at least one secret = line");
 	if ((auth & CONFIG_AUTH_STATIC) && config->turn.user_count == 0)
-		config_fail_key(parser, CONFIG_KEY_TURN_AUTH,
+		config_fail_key(parser, CONFIG_KEY(turn.auth),
 			"static without a user; expected at least one user = name:password line");
 	if (!(auth & CONFIG_AUTH_REST) && config->turn.secret_count > 0)
-		config_fail_key(parser, CONFIG_KEY_TURN_SECRET,
+		config_fail_key(parser, CONFIG_KEY(turn.secrets),
 			"given, but auth does not name rest; expected auth = rest, or no secret");
 	if (!(auth & CONFIG_AUTH_STATIC) && config->turn.user_count > 0)
-		config_fail_key(parser, CONFIG_KEY_TURN_USER,
+		config_fail_key(parser, CONFIG_KEY(turn.users),
 			"given, but auth does not name static; expected auth = static, or no user");
 	if (config->turn.default_family != NET_UNSPECIFIED &&
 		config_default_family(config) != config->turn.default_family)
-		config_fail_key(parser, CONFIG_KEY_TURN_DEFAULT_FAMILY,
+		config_fail_key(parser, CONFIG_KEY(turn.default_family),
 			"ipv%d, but no listen address is of that family; expected auto, or a "
 			"listen address of it",
 			config->turn.default_family);
@@ -126,7 +126,7 @@ static void check_turn(struct config_parser *parser)
 	// Allocate (56): with a longer realm such a client would get no answer at all.
 	size_t realm = strlen(config->turn.realm);
 	if (auth != CONFIG_AUTH_OPEN && realm > CONFIG_REALM_CHALLENGED_MAX)
-		config_fail_key(parser, CONFIG_KEY_TURN_REALM,
+		config_fail_key(parser, CONFIG_KEY(turn.realm),
 			"%zu bytes long; expected at most %d, or challenges would be too large to "
 			"be sent",
 			realm, CONFIG_REALM_CHALLENGED_MAX);

@@ -4,7 +4,6 @@
 
 #include "lib/config/config.h"
 #include "lib/config/parser.h"
-#include "lib/wire/stun_ports.h"
 
 #include <sodium.h>
 
@@ -13,74 +12,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
-#include <syslog.h>
 #include <unistd.h>
 
-static void set_defaults(struct config *config)
-{
-	strcpy(config->node.name, "relay");
-	strcpy(config->node.state, "/var/lib/blindrelay");
-	strcpy(config->node.run, "/run/blindrelay");
-	config->dataplane.workers = 1;
-	config->dataplane.hugepages = CONFIG_HUGEPAGES_AUTO;
-	config->dataplane.memory = 512;
-	config->dataplane.routes = 131072;
-	config->dataplane.mappings = 65536;
-	config->dataplane.idle = CONFIG_IDLE_POLL;
-	config->dataplane.latency = 200;
-	config->node.log = LOG_INFO;
-	config->address.port = 3478;
-	config->address.alternate_port = CONFIG_ALTERNATE_PORT;
-	config->address.stun_ports = STUN_PORTS_USUAL;
-	config->address.relay_first = 49152;
-	config->address.relay_last = 65535;
-	config->turn.channel_last = 0x4FFF;
-	config->turn.max_lifetime = 3600;
-	config->turn.quota = 64;
-	config->turn.prefix_quota = 2048;
-	config->guard.reply_bytes = 256 * 1024;
-	config->guard.punts = 2000;
-	config->guard.punts_with_allocation = 20000;
-	config->guard.punts_total = 50000;
-	config->guard.new_allocations = 20000;
-	config->registration.enabled = true;
-	config->registration.lease = 600;
-	config->registration.keepalive = 20;
-	config->registration.epoch = 3600;
-	config->registration.leases = 65536;
-	config->registration.handles = 65536;
-	config->registration.sender_bytes = 1024 * 1024;
-	config->registration.address_bytes = 4 * 1024 * 1024;
-	config->registration.new_leases = 20000;
-	config->registration.puzzle_above = 5000;
-	config->tokens.spent = 4 * 1024 * 1024;
-	config->federation.trunks = 1024;
-	config->federation.trunk_bytes = 12500000;
-	config->federation.anchor = 1;
-	config->federation.reservations = 128;
-	config->federation.transit_bytes = 1000000;
-	config->onion.circuits = 16384;
-	config->onion.creations = 200;
-	config->onion.boxes = 500;
-	config->onion.delay = 100;
-	config->front.ports[0] = 443;
-	config->front.ports[1] = 5349;
-	config->front.ports[2] = 3478;
-	config->front.metrics = (struct net_endpoint){
-		.address = {.family = NET_IPV4, .bytes = {127, 0, 0, 1}}, .port = 9478};
-	config->front.connections = 100000;
-	config->front.prefix_connections = 4096;
-	config->front.linger = 3600;
-	config->front.threads = 1;
-	config->services.source_mib = 4096;
-	config->store.reserve = 5;
-	config->store.blobs = 50;
-	config->letters.days = 30;
-	config->letters.count = 512;
-	config->letters.kib = 2048;
-}
-
-// complete: all that has to be there is, and nothing contradicts something else.
 static void derive_defaults(struct config *config)
 {
 	if (config->dataplane.allocations == 0)
@@ -91,12 +24,13 @@ struct config *config_usual(void)
 {
 	struct config *config = calloc(1, sizeof(*config));
 	if (config != NULL) {
-		set_defaults(config);
+		config_set_defaults(config);
 		derive_defaults(config);
 	}
 	return config;
 }
 
+// complete: all that has to be there is, and nothing contradicts something else.
 static int parse_text(const char *text, size_t length, const char *name, bool complete,
 	struct config **out, char error[static CONFIG_ERROR_SIZE])
 {
@@ -114,7 +48,7 @@ static int parse_text(const char *text, size_t length, const char *name, bool co
 		snprintf(error, CONFIG_ERROR_SIZE, "%s: out of memory", name);
 		return -ENOMEM;
 	}
-	set_defaults(parser.config);
+	config_set_defaults(parser.config);
 	config_read_text(&parser, text, length);
 	if (parser.failure == 0 && complete)
 		config_check(&parser);

@@ -131,72 +131,60 @@ enum config_note_kind {
 };
 
 struct config_note {
-	unsigned line, key; // lib/config/difference.h
+	unsigned line, key; // key: lib/config/keys.h
 	enum config_note_kind kind;
 	uint32_t character; // code point
 };
 
+// Each member has a row in the section_*.c of its section, with its range, default and meaning.
 struct config {
 	struct {
-		char name[CONFIG_NAME_SIZE];     // [a-z0-9-], default "relay"
-		char region[CONFIG_REGION_SIZE]; // the same, default empty
-		char state[CONFIG_PATH_SIZE];    // default /var/lib/blindrelay
-		char run[CONFIG_PATH_SIZE]; // default /run/blindrelay; holds dataplane.sock and
-					    // control.sock
-		unsigned log; // the least urgent lines that are written: LOG_ERR, LOG_WARNING,
-			      // LOG_INFO (notice, the default) or LOG_DEBUG
+		char name[CONFIG_NAME_SIZE];
+		char region[CONFIG_REGION_SIZE];
+		char state[CONFIG_PATH_SIZE];
+		char run[CONFIG_PATH_SIZE];
+		unsigned log; // LOG_ERR, LOG_WARNING, LOG_INFO (notice) or LOG_DEBUG
 	} node;
 	struct {
-		struct config_port ports[CONFIG_PORTS_MAX]; // port =, repeatable
+		struct config_port ports[CONFIG_PORTS_MAX];
 		unsigned port_count;
-		unsigned workers;                 // 1-64, default 1
-		unsigned cores[CONFIG_CORES_MAX]; // cores = 0,2-5: the first is the main lcore's,
-						  // then the workers'; empty: main on the first
-						  // core available to the process, workers on the
-						  // following, wrapping when there are fewer
+		unsigned workers;
+		// The main lcore's, then the workers'. Empty: main on the first core available to
+		// the process, workers on the following, wrapping when there are fewer.
+		unsigned cores[CONFIG_CORES_MAX];
 		unsigned core_count;
 		enum config_hugepages hugepages;
-		unsigned memory;       // MiB for DPDK, default 512
-		unsigned routes;       // prefixes of both families, default 131072
-		unsigned mappings;     // channels (and as many permissions) per worker, default
-				       // 65536
-		unsigned allocations;  // per worker, default a quarter of mappings; not 0 once
-				       // parsed
-		enum config_idle idle; // default poll
-		unsigned latency;      // us that packets may gather with idle = sleep; default 200
-		unsigned real_time;    // 1: priority of workers that sleep; default 0
+		unsigned memory; // MiB for DPDK
+		unsigned routes;
+		unsigned mappings;    // per worker
+		unsigned allocations; // per worker; not 0 once parsed
+		enum config_idle idle;
+		unsigned latency;   // us
+		unsigned real_time; // 0 or 1
 	} dataplane;
 	struct {
-		struct net_address
-			listen[CONFIG_LISTEN_MAX]; // repeatable; at least one, no duplicates; two
-						   // of a family switch RFC 5780 on
+		struct net_address listen[CONFIG_LISTEN_MAX]; // at least one, no duplicates
 		unsigned listen_count;
 		// What the world sees instead of listen[i], behind 1:1 NAT; the same family, or
 		// NET_UNSPECIFIED: none.
 		struct net_address external[CONFIG_LISTEN_MAX];
-		uint16_t port;                    // default 3478
-		uint16_t alternate_port;          // default CONFIG_ALTERNATE_PORT
-		unsigned stun_ports;              // how many, 0-64, default 16; which they are:
-						  // lib/wire/stun_ports.h
-		uint16_t relay_first, relay_last; // relay-ports = 49152-65535; must not contain
-						  // any of the others
+		uint16_t port;
+		uint16_t alternate_port;
+		unsigned stun_ports;              // how many; which they are: lib/wire/stun_ports.h
+		uint16_t relay_first, relay_last; // none of the other ports lies between them
 	} address;
 	struct {
-		char realm[CONFIG_REALM_SIZE]; // default: node name
-		unsigned auth;                 // set of enum config_auth; auth = static rest
-		char secrets[CONFIG_SECRETS_MAX][CONFIG_SECRET_SIZE]; // repeatable: rotation
+		char realm[CONFIG_REALM_SIZE];
+		unsigned auth; // set of enum config_auth
+		char secrets[CONFIG_SECRETS_MAX][CONFIG_SECRET_SIZE];
 		unsigned secret_count;
-		struct config_user *users; // user = name:password, repeatable
+		struct config_user *users;
 		unsigned user_count;
-		uint16_t channel_last; // channels = rfc8656 (to 0x4FFF, default) or rfc5766 (to
-				       // 0x7FFF)
-		unsigned max_lifetime; // seconds, default 3600, at least 600
-		unsigned quota;        // allocations per user, default 64, 0: no limit
-		unsigned prefix_quota; // allocations per source prefix (/24, /56), default 2048,
-				       // 0: no limit
-		// Of relayed addresses for clients that name none. NET_UNSPECIFIED: auto; see
-		// config_default_family.
-		enum net_family default_family;
+		uint16_t channel_last;          // the highest channel number that clients may bind
+		unsigned max_lifetime;          // seconds
+		unsigned quota;                 // 0: no limit
+		unsigned prefix_quota;          // 0: no limit
+		enum net_family default_family; // NET_UNSPECIFIED: auto; see config_default_family
 	} turn;
 	struct {
 		struct net_range allow[CONFIG_RULES_MAX];
@@ -205,99 +193,94 @@ struct config {
 		unsigned deny_count;
 	} peers;
 	struct {
-		struct net_prefix block[CONFIG_PREFIXES_MAX]; // sources that get nothing
+		struct net_prefix block[CONFIG_PREFIXES_MAX];
 		unsigned block_count;
-		struct net_prefix allow[CONFIG_PREFIXES_MAX]; // exceptions; the longest prefix
-							      // decides
+		struct net_prefix allow[CONFIG_PREFIXES_MAX];
 		unsigned allow_count;
 		// Per second and source prefix (/24, /56); a burst is one second's worth.
-		unsigned reply_bytes;           // of unauthenticated replies, default 262144
-		unsigned punts;                 // requests without an allocation, default 2000
-		unsigned punts_with_allocation; // requests with one, default 20000
+		unsigned reply_bytes;
+		unsigned punts;
+		unsigned punts_with_allocation;
 		// Per second.
-		unsigned punts_total; // requests without an allocation, of everybody, default 50000
-		unsigned new_allocations;            // of each worker, default 20000
-		enum config_unallocated unallocated; // default auto
+		unsigned punts_total;
+		unsigned new_allocations; // of each worker
+		enum config_unallocated unallocated;
 	} guard;
 	// The native protocol, docs/protocol.md.
 	struct {
-		bool enabled;                    // default yes
-		enum config_admission admission; // default open
-		unsigned lease;                  // seconds, the longest; 60-3600, default 600
-		unsigned keepalive;              // seconds, what clients are told; default 20
-		unsigned epoch;        // seconds, the same for all who use an address; default 3600
-		unsigned leases;       // at one time, default 65536
-		unsigned handles;      // at one time, even: a pair is two; default 65536
-		unsigned sender_bytes; // per second, of data by address from one source, default 1
-				       // MiB
-		unsigned address_bytes; // per second, of data for one address, default 4 MiB
-		unsigned new_leases;    // per second, default 20000
-		unsigned puzzle_above; // registrations per second that need no puzzle, default 5000
+		bool enabled;
+		enum config_admission admission;
+		unsigned lease;     // seconds
+		unsigned keepalive; // seconds
+		unsigned epoch;     // seconds
+		unsigned leases;
+		unsigned handles; // even: a pair is two
+		// Per second.
+		unsigned sender_bytes;
+		unsigned address_bytes;
+		unsigned new_leases;
+		unsigned puzzle_above;
 	} registration;
 	// The store of tokens in <state>/tokens; see config_uses_tokens.
 	struct {
-		bool issue;     // also while nobody is admitted by token, default no
-		unsigned spent; // remembered at one time, over all keys, default 4194304
+		bool issue;
+		unsigned spent;
 	} tokens;
 	// What clients are told who ask for other relays. This one may be among them.
 	struct {
-		struct config_relay list[CONFIG_RELAYS_MAX]; // relay =, repeatable
+		struct config_relay list[CONFIG_RELAYS_MAX];
 		unsigned count;
 	} relays;
 	// Trunks to other relays.
 	struct {
-		enum config_federation_mode mode;                      // default off
-		struct config_peer peers[CONFIG_FEDERATION_PEERS_MAX]; // peer =, repeatable
+		enum config_federation_mode mode;
+		struct config_peer peers[CONFIG_FEDERATION_PEERS_MAX];
 		unsigned peer_count;
-		struct config_peer seeds[CONFIG_FEDERATION_SEEDS_MAX]; // seed =, repeatable
+		struct config_peer seeds[CONFIG_FEDERATION_SEEDS_MAX];
 		unsigned seed_count;
-		uint8_t refuse[CONFIG_FEDERATION_REFUSED_MAX]
-			      [CONFIG_KEY_SIZE]; // refuse =, repeatable
+		uint8_t refuse[CONFIG_FEDERATION_REFUSED_MAX][CONFIG_KEY_SIZE];
 		unsigned refuse_count;
-		unsigned trunks;      // at one time, of relays that are no peers; default 1024
-		unsigned trunk_bytes; // per second, of data that each of these brings; default
-				      // 12500000
-		unsigned reservations;  // for so many relays behind NATs; default 128
-		unsigned transit_bytes; // per second, to each of these; default 1000000
-		unsigned anchor;        // 1: for them, if this relay is public (default); 0: never
-		bool private_addresses; // private =: of other relays are taken; default no
-		char operator_word[CONFIG_OPERATOR_SIZE]; // operator =, default empty
+		unsigned trunks;
+		unsigned trunk_bytes; // per second
+		unsigned reservations;
+		unsigned transit_bytes; // per second
+		unsigned anchor;        // 0 or 1
+		bool private_addresses;
+		char operator_word[CONFIG_OPERATOR_SIZE];
 	} federation;
 	// Circuits that clients build through this relay; only with trunks.
 	struct {
-		unsigned circuits;  // at one time; 0: none; default 16384
-		unsigned creations; // handshakes a second; default 200
-		unsigned boxes;     // single messages a second; 0: none; default 500
-		unsigned delay;     // ms that each waits on average; default 100
+		unsigned circuits;  // 0: none
+		unsigned creations; // per second
+		unsigned boxes;     // per second; 0: none
+		unsigned delay;     // ms
 	} onion;
 	// Clients by TCP and TLS, relay-front.
 	struct {
-		unsigned enabled;                       // 1: yes; default 0
-		unsigned ports[CONFIG_FRONT_PORTS_MAX]; // default 443, 5349, 3478; 0: no more
-		struct config_certificate certificates[CONFIG_CERTIFICATES_MAX]; // repeatable
+		unsigned enabled;                       // 0 or 1
+		unsigned ports[CONFIG_FRONT_PORTS_MAX]; // 0: no more
+		struct config_certificate certificates[CONFIG_CERTIFICATES_MAX];
 		unsigned certificate_count;  // 0: the relay makes one itself
-		struct net_endpoint metrics; // where they are served; default 127.0.0.1:9478,
-					     // NET_UNSPECIFIED: nowhere
-		unsigned connections;        // at one time, default 100000
-		unsigned prefix_connections; // of a /24 or /56, default 4096
-		unsigned linger;             // seconds after it was replaced, default 3600
-		unsigned threads;            // default 1
+		struct net_endpoint metrics; // NET_UNSPECIFIED: nowhere
+		unsigned connections;
+		unsigned prefix_connections;
+		unsigned linger; // seconds
+		unsigned threads;
 	} front;
 	// relay-services.
 	struct {
-		unsigned enabled;           // 1: yes; default 0
-		struct net_endpoint listen; // beside what relay-front hands over; port 0: none
-		unsigned source_mib; // that a source network may leave in an hour, up to a day's at
-				     // once; default 4096
+		unsigned enabled;           // 0 or 1
+		struct net_endpoint listen; // port 0: none
+		unsigned source_mib;        // per hour
 	} services;
 	struct {
 		char folder[CONFIG_PATH_SIZE]; // empty: config_store_folder
-		unsigned reserve;              // percent of the disk that stay free; default 5
-		unsigned blobs;                // percent of it that files may take; default 50
+		unsigned reserve;              // percent
+		unsigned blobs;                // percent
 	} store;
 	struct {
-		unsigned days;       // that they are kept; default 30
-		unsigned count, kib; // of an address in an hour; default 512, 2048
+		unsigned days;
+		unsigned count, kib; // per address and hour
 	} letters;
 	// Of the file, not of a key.
 	struct {

@@ -1,33 +1,17 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// What differs between two configurations, key by key, and what a change of a key takes to become
-// true. One row per key of the file stands in difference.c; a test insists that every member of
-// struct config belongs to exactly one. No function here writes a value anywhere but into a struct
-// config. Any thread.
+// Compares and copies the values of two configurations, key by key. A test insists that every
+// member of struct config belongs to exactly one key. No function here writes a value anywhere but
+// into a struct config. Any thread.
 #pragma once
 
 #include "lib/config/config.h"
+#include "lib/config/keys.h"
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-// The daemons that must restart before a changed key counts; a set. Empty: it counts at once.
-enum config_restart {
-	CONFIG_RESTART_DATAPLANE = 1,
-	CONFIG_RESTART_CONTROLPLANE = 2,
-	CONFIG_RESTART_FRONT = 4,
-};
-
 enum { CONFIG_DIGEST_SIZE = 16 };
-
-// Keys are numbered from 0; the numbers are those of this build and are not to be sent to another
-// program.
-unsigned config_keys(void);
-const char *config_key_section(unsigned key); // "turn"
-const char *config_key_name(unsigned key);    // "max-lifetime"
-unsigned config_key_restart(unsigned key);    // set of enum config_restart
-// The key of that name, or -1.
-int config_key_find(const char *section, const char *name);
 
 // Whether the key has another value. Lists are compared in order.
 bool config_key_differs(unsigned key, const struct config *a, const struct config *b);

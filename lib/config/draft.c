@@ -74,7 +74,7 @@ struct reading {
 static const struct config_section *section_of(const char *line, size_t length)
 {
 	const char *end = memchr(line, ']', length);
-	for (unsigned s = 0; end != NULL && s < CONFIG_SECTION_COUNT; s++)
+	for (unsigned s = 0; end != NULL && s < config_sections(); s++)
 		if (typed_same_name(config_section_at(s)->name, line + 1, (size_t)(end - line - 1)))
 			return config_section_at(s);
 	return NULL;
@@ -311,7 +311,7 @@ void draft_write(const struct draft *base, const struct draft *over, FILE *out)
 {
 	for (size_t i = 0; i < base->count && base->lines[i].section == NULL; i++)
 		write_line(&base->lines[i], out);
-	for (unsigned s = 0; s < CONFIG_SECTION_COUNT; s++) {
+	for (unsigned s = 0; s < config_sections(); s++) {
 		const char *section = config_section_at(s)->name;
 		if (draft_has(base, section, NULL) || draft_has(over, section, NULL))
 			fprintf(out, "\n[%s]\n", section);

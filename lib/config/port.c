@@ -2,7 +2,9 @@
 // One "port =" value: TYPE:TARGET[,option=value...]. Network interface names, whether used or made,
 // are one space: the same name twice in the file is an error.
 
+#include "lib/config/feed.h"
 #include "lib/config/parser.h"
+#include "lib/config/printer.h"
 #include "lib/config/typed.h"
 
 #include <stdio.h>
@@ -276,4 +278,36 @@ void config_port_parse(struct config_parser *parser, const char *value)
 	snprintf(text, sizeof(text), "%s", value);
 	for (char *next = text; next != NULL;)
 		next = parse_port(parser, next);
+}
+
+void config_port_print(const struct config *config, unsigned item, struct config_printer *out)
+{
+	const struct config_port *port = &config->dataplane.ports[item];
+	char text[CONFIG_PRINTED_SIZE] = "";
+
+	config_append(text, "%s:%s", type_names[port->type], port->target);
+	if (port->type == CONFIG_PORT_MEMIF)
+		config_append(text, ",id=%u,role=%s", port->memif_id,
+			port->memif_server ? "server" : "client");
+	if (port->queues != 0)
+		config_append(text, ",queues=%u", port->queues);
+	if (port->kernel[0] != 0)
+		config_append(text, ",kernel=%s", port->kernel);
+	out->text(out, text);
+}
+
+void config_port_walk(const struct config *config, struct config_feed *feed)
+{
+	const unsigned count =
+		config_feed_count(feed, config->dataplane.port_count, CONFIG_PORTS_MAX);
+
+	for (unsigned i = 0; i < count; i++) {
+		const struct config_port *port = &config->dataplane.ports[i];
+		config_feed_bytes(feed, &port->type, sizeof(port->type));
+		config_feed_text(feed, port->target, sizeof(port->target));
+		config_feed_bytes(feed, &port->queues, sizeof(port->queues));
+		config_feed_bytes(feed, &port->memif_id, sizeof(port->memif_id));
+		config_feed_bytes(feed, &port->memif_server, sizeof(port->memif_server));
+		config_feed_text(feed, port->kernel, sizeof(port->kernel));
+	}
 }

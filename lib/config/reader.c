@@ -23,29 +23,6 @@ struct source {
 	bool in_section;
 };
 
-static const struct config_section *const sections[CONFIG_SECTION_COUNT] = {
-	[CONFIG_SECTION_NODE] = &config_section_node,
-	[CONFIG_SECTION_DATAPLANE] = &config_section_dataplane,
-	[CONFIG_SECTION_ADDRESS] = &config_section_address,
-	[CONFIG_SECTION_TURN] = &config_section_turn,
-	[CONFIG_SECTION_PEERS] = &config_section_peers,
-	[CONFIG_SECTION_GUARD] = &config_section_guard,
-	[CONFIG_SECTION_REGISTRATION] = &config_section_registration,
-	[CONFIG_SECTION_TOKENS] = &config_section_tokens,
-	[CONFIG_SECTION_RELAYS] = &config_section_relays,
-	[CONFIG_SECTION_FEDERATION] = &config_section_federation,
-	[CONFIG_SECTION_ONION] = &config_section_onion,
-	[CONFIG_SECTION_FRONT] = &config_section_front,
-	[CONFIG_SECTION_SERVICES] = &config_section_services,
-	[CONFIG_SECTION_STORE] = &config_section_store,
-	[CONFIG_SECTION_LETTERS] = &config_section_letters,
-};
-
-const struct config_section *config_section_at(enum config_section_id id)
-{
-	return sections[id];
-}
-
 static void note_error(
 	struct config_parser *parser, const char *where, const char *format, va_list arguments)
 {
@@ -63,37 +40,29 @@ void config_fail(struct config_parser *parser, const char *format, ...)
 	va_list arguments;
 
 	if (parser->key != NULL)
-		snprintf(where, sizeof(where), "[%s] %.64s: ", sections[parser->section]->name,
-			parser->key);
+		snprintf(where, sizeof(where),
+			"[%s] %.64s: ", config_section_at(parser->section)->name, parser->key);
 	else
-		snprintf(where, sizeof(where), "[%s]: ", sections[parser->section]->name);
+		snprintf(where, sizeof(where), "[%s]: ", config_section_at(parser->section)->name);
 	va_start(arguments, format);
 	note_error(parser, where, format, arguments);
 	va_end(arguments);
 }
 
-// Puts the key's name into where; its section.
-static enum config_section_id place_key(enum config_key_id id, char where[static 128])
+static void name_key(unsigned key, char where[static 128])
 {
-	for (unsigned s = 0; s < CONFIG_SECTION_COUNT; s++)
-		for (unsigned k = 0; k < sections[s]->key_count; k++)
-			if (sections[s]->keys[k].id == id) {
-				snprintf(where, 128, "[%s] %s: ", sections[s]->name,
-					sections[s]->keys[k].name);
-				return (enum config_section_id)s;
-			}
-	assert(!"a key of no section");
-	return CONFIG_SECTION_NODE;
+	snprintf(where, 128, "[%s] %s: ", config_key_section(key), config_key_name(key));
 }
 
-void config_fail_key(struct config_parser *parser, enum config_key_id id, const char *format, ...)
+void config_fail_key(struct config_parser *parser, unsigned key, const char *format, ...)
 {
-	char where[128] = "";
+	const unsigned section = config_key_section_number(key);
+	char where[128];
 	va_list arguments;
-	enum config_section_id section = place_key(id, where);
 
-	if (parser->key_line[id] != 0)
-		parser->line = parser->key_line[id];
+	name_key(key, where);
+	if (parser->key_line[key] != 0)
+		parser->line = parser->key_line[key];
 	else if (parser->section_line[section] != 0)
 		parser->line = parser->section_line[section];
 	va_start(arguments, format);
@@ -102,16 +71,29 @@ void config_fail_key(struct config_parser *parser, enum config_key_id id, const 
 }
 
 void config_fail_line(
-	struct config_parser *parser, unsigned line, enum config_key_id id, const char *format, ...)
+	struct config_parser *parser, unsigned line, unsigned key, const char *format, ...)
 {
-	char where[128] = "";
+	char where[128];
 	va_list arguments;
 
-	place_key(id, where);
+	name_key(key, where);
 	parser->line = line;
 	va_start(arguments, format);
 	note_error(parser, where, format, arguments);
 	va_end(arguments);
+}
+
+void config_list_add(char list[static CONFIG_ERROR_SIZE], unsigned left, const char *format, ...)
+{
+	size_t used = strlen(list);
+	va_list arguments;
+
+	va_start(arguments, format);
+	vsnprintf(list + used, CONFIG_ERROR_SIZE - used, format, arguments);
+	va_end(arguments);
+	used = strlen(list);
+	if (left > 0)
+		snprintf(list + used, CONFIG_ERROR_SIZE - used, "%s", left > 1 ? ", " : " or ");
 }
 
 // For lines that belong to no section or key.
@@ -144,21 +126,22 @@ static size_t visible_length(const char *line, size_t length)
 static void enter_section(struct source *source, const char *name, size_t length)
 {
 	struct config_parser *parser = source->parser;
+	char known[CONFIG_ERROR_SIZE] = "";
 
-	for (unsigned s = 0; s < CONFIG_SECTION_COUNT; s++) {
-		if (typed_same_name(sections[s]->name, name, length)) {
-			parser->section = (enum config_section_id)s;
+	for (unsigned s = 0; s < config_sections(); s++) {
+		if (typed_same_name(config_section_at(s)->name, name, length)) {
+			parser->section = s;
 			if (parser->section_line[s] == 0)
 				parser->section_line[s] = parser->line;
 			source->in_section = true;
 			return;
 		}
 	}
-	fail_line(parser,
-		"[%.*s]: unknown section; expected [node], [dataplane], [address], [turn], "
-		"[peers], [guard], [registration], [tokens], [relays], "
-		"[federation], [onion], [front], [services], [store] or [letters]",
-		(int)(length < 64 ? length : 64), name);
+	for (unsigned s = 0; s < config_sections(); s++)
+		config_list_add(
+			known, config_sections() - 1 - s, "[%s]", config_section_at(s)->name);
+	fail_line(parser, "[%.*s]: unknown section; expected %s", (int)(length < 64 ? length : 64),
+		name, known);
 }
 
 // Adds to the error what stands for a key of coturn, if the line begins with one.
@@ -246,45 +229,66 @@ static const struct config_key *find_key(const struct config_section *section, c
 
 static void fail_unknown_key(struct config_parser *parser, const struct config_section *section)
 {
-	char known[256] = "";
-	size_t length = 0;
+	char known[CONFIG_ERROR_SIZE] = "";
 
-	for (unsigned k = 0; k < section->key_count; k++) {
-		const char *gap = k == 0 ? "" : k + 1 == section->key_count ? " or " : ", ";
-		length += (size_t)snprintf(
-			known + length, sizeof(known) - length, "%s%s", gap, section->keys[k].name);
-	}
+	for (unsigned k = 0; k < section->key_count; k++)
+		config_list_add(known, section->key_count - 1 - k, "%s", section->keys[k].name);
 	config_fail(parser, "unknown key; expected %s", known);
 	name_coturn(parser, parser->key, strlen(parser->key));
 }
 
-// Values that may hold any character.
-static bool is_text(enum config_key_id id)
+static void parse_by_row(struct config_parser *parser, const char *value)
 {
-	return id == CONFIG_KEY_TURN_REALM || id == CONFIG_KEY_TURN_SECRET ||
-	       id == CONFIG_KEY_TURN_USER;
+	const struct config_key *row = config_key_row(parser->key_id);
+
+	if (row->parse != NULL)
+		row->parse(parser, value);
+	else
+		config_parse_plain(parser, value);
 }
 
-static void parse_value(
-	struct config_parser *parser, const struct config_key *key, const char *value)
+void config_set_defaults(struct config *config)
 {
+	char error[CONFIG_ERROR_SIZE];
+	struct config_parser parser = {.config = config, .file = "", .error = error};
+
+	for (; parser.key_id < config_keys(); parser.key_id++)
+		if (config_key_row(parser.key_id)->usual != NULL)
+			parse_by_row(&parser, config_key_row(parser.key_id)->usual);
+	assert(parser.failure == 0); // a row whose default is no value of its key
+}
+
+static void take_value(struct config_parser *parser, unsigned key, const char *value)
+{
+	const struct config_key *row = config_key_row(key);
 	char plain[CONFIG_LINE_MAX + 1];
 
-	parser->key_id = key->id;
-	if (is_text(key->id)) {
-		key->parse(parser, value);
+	if (!row->repeatable && parser->key_line[key] != 0)
+		config_fail(parser, "given twice, first on line %u; expected once",
+			parser->key_line[key]);
+	else if (*value == 0)
+		config_fail(parser, "empty; expected a value, or no such line");
+	else if (!config_text_is_utf8(value))
+		config_fail(parser, "not well-formed UTF-8; expected text in UTF-8");
+	if (parser->failure != 0)
+		return;
+	if (parser->key_line[key] == 0)
+		parser->key_line[key] = parser->line;
+	parser->key_id = key;
+	if (row->free_text) {
+		parse_by_row(parser, value);
 		return;
 	}
 	snprintf(plain, sizeof(plain), "%s", value);
 	if (typed_plain(parser, plain))
-		key->parse(parser, plain);
+		parse_by_row(parser, plain);
 }
 
 // ini_handler; 1: go on. The section is the one our reader has seen.
 static int take_key(void *user, const char *section_name, const char *name, const char *value)
 {
 	struct config_parser *parser = user;
-	const struct config_section *section = sections[parser->section];
+	const struct config_section *section = config_section_at(parser->section);
 	const struct config_key *key = find_key(section, name);
 
 	(void)section_name;
@@ -293,18 +297,10 @@ static int take_key(void *user, const char *section_name, const char *name, cons
 	parser->key = key != NULL ? key->name : name;
 	if (key == NULL)
 		fail_unknown_key(parser, section);
-	else if (!key->repeatable && parser->key_line[key->id] != 0)
-		config_fail(parser, "given twice, first on line %u; expected once",
-			parser->key_line[key->id]);
-	else if (*value == 0)
-		config_fail(parser, "empty; expected a value, or no such line");
-	else if (!config_text_is_utf8(value))
-		config_fail(parser, "not well-formed UTF-8; expected text in UTF-8");
-	else {
-		if (parser->key_line[key->id] == 0)
-			parser->key_line[key->id] = parser->line;
-		parse_value(parser, key, value);
-	}
+	else
+		take_value(parser,
+			config_section_first_key(parser->section) + (unsigned)(key - section->keys),
+			value);
 	parser->key = NULL;
 	return 1;
 }

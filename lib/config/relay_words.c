@@ -71,3 +71,16 @@ unsigned config_relay_addresses(struct config_parser *parser, const char *text,
 	}
 	return count;
 }
+
+void config_relay_print(struct config_printer *out, const char *before,
+	const uint8_t key[static CONFIG_KEY_SIZE], const struct net_endpoint *addresses,
+	unsigned count)
+{
+	char text[CONFIG_PRINTED_SIZE] = "", word[CONFIG_RELAY_WORD_SIZE];
+
+	sodium_bin2base64(word, sizeof(word), key, CONFIG_KEY_SIZE, sodium_base64_VARIANT_ORIGINAL);
+	config_append(text, "%s%s", before, word);
+	for (unsigned i = 0; i < count; i++)
+		config_append(text, " %s", out->endpoint(&addresses[i], word));
+	out->text(out, text);
+}

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "lib/config/parser.h"
+#include "lib/config/printer.h"
 
 enum { CONFIG_RELAY_WORD_SIZE = 128 };
 
@@ -18,3 +19,8 @@ bool config_relay_key(
 // All that is left of text. The number of addresses; errors are noted.
 unsigned config_relay_addresses(struct config_parser *parser, const char *text,
 	struct net_endpoint out[static CONFIG_RELAY_ADDRESSES_MAX]);
+
+// Prints a line that names a relay: the words in `before`, its key, then `count` addresses.
+void config_relay_print(struct config_printer *out, const char *before,
+	const uint8_t key[static CONFIG_KEY_SIZE], const struct net_endpoint *addresses,
+	unsigned count);

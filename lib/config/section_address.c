@@ -3,6 +3,7 @@
 // from.
 
 #include "lib/config/parser.h"
+#include "lib/config/printer.h"
 
 #include "lib/wire/stun_ports.h"
 
@@ -152,7 +153,7 @@ static int listen_of(struct config_parser *parser, const struct config_external 
 				: listen->family != entry->external.family)
 			continue;
 		if (found >= 0) {
-			config_fail_line(parser, entry->line, CONFIG_KEY_ADDRESS_EXTERNAL,
+			config_fail_line(parser, entry->line, CONFIG_KEY(address.external),
 				"several addresses in listen could be meant; expected listen = "
 				"ADDRESS external=PUBLIC for each that has one");
 			return -1;
@@ -160,7 +161,7 @@ static int listen_of(struct config_parser *parser, const struct config_external 
 		found = (int)i;
 	}
 	if (found < 0)
-		config_fail_line(parser, entry->line, CONFIG_KEY_ADDRESS_EXTERNAL,
+		config_fail_line(parser, entry->line, CONFIG_KEY(address.external),
 			"belongs to no address in listen; expected one of the same family there");
 	return found;
 }
@@ -175,17 +176,17 @@ void config_check_external(struct config_parser *parser)
 		if (i < 0)
 			return;
 		if (config->address.listen[i].family != entry->external.family)
-			config_fail_line(parser, entry->line, CONFIG_KEY_ADDRESS_EXTERNAL,
+			config_fail_line(parser, entry->line, CONFIG_KEY(address.external),
 				"of another family than its address in listen; expected both IPv4 "
 				"or both IPv6");
 		if (config->address.external[i].family != NET_UNSPECIFIED)
-			config_fail_line(parser, entry->line, CONFIG_KEY_ADDRESS_EXTERNAL,
+			config_fail_line(parser, entry->line, CONFIG_KEY(address.external),
 				"a second one for the same address in listen; expected one");
 		for (unsigned k = 0; k < config->address.listen_count; k++)
 			if (net_address_equal(&config->address.external[k], &entry->external) ||
 				(k != (unsigned)i && net_address_equal(&config->address.listen[k],
 							     &entry->external)))
-				config_fail_line(parser, entry->line, CONFIG_KEY_ADDRESS_EXTERNAL,
+				config_fail_line(parser, entry->line, CONFIG_KEY(address.external),
 					"belongs to another address in listen, too; expected a "
 					"public address for each");
 		config->address.external[i] = entry->external;
@@ -194,29 +195,6 @@ void config_check_external(struct config_parser *parser)
 	for (unsigned i = 0; i < config->address.listen_count; i++)
 		if (net_address_equal(&config->address.external[i], &config->address.listen[i]))
 			config->address.external[i] = (struct net_address){0};
-}
-
-static void parse_port_number(struct config_parser *parser, const char *value, uint16_t *out)
-{
-	unsigned number;
-
-	if (config_number(parser, value, 1, UINT16_MAX, &number))
-		*out = (uint16_t)number;
-}
-
-static void parse_port(struct config_parser *parser, const char *value)
-{
-	parse_port_number(parser, value, &parser->config->address.port);
-}
-
-static void parse_alternate_port(struct config_parser *parser, const char *value)
-{
-	parse_port_number(parser, value, &parser->config->address.alternate_port);
-}
-
-static void parse_stun_ports(struct config_parser *parser, const char *value)
-{
-	config_number(parser, value, 0, STUN_PORTS_MAX, &parser->config->address.stun_ports);
 }
 
 // Digits at *text, moved behind them and the blanks that follow.
@@ -256,14 +234,102 @@ static void parse_relay_ports(struct config_parser *parser, const char *value)
 	parser->config->address.relay_last = (uint16_t)last;
 }
 
+static void print_listen(const struct config *config, unsigned item, struct config_printer *out)
+{
+	char text[NET_ADDRESS_TEXT_SIZE];
+
+	out->text(out, out->address(&config->address.listen[item], text));
+}
+
+static void print_external(const struct config *config, unsigned item, struct config_printer *out)
+{
+	char external[NET_ADDRESS_TEXT_SIZE], listen[NET_ADDRESS_TEXT_SIZE];
+
+	if (config->address.external[item].family != NET_UNSPECIFIED)
+		config_print(out, "%s/%s", out->address(&config->address.external[item], external),
+			out->address(&config->address.listen[item], listen));
+}
+
+static void print_relay_ports(
+	const struct config *config, unsigned item, struct config_printer *out)
+{
+	(void)item;
+	config_print(out, "%u-%u", config->address.relay_first, config->address.relay_last);
+}
+
+static_assert(CONFIG_ALTERNATE_PORT == 3479 && STUN_PORTS_USUAL == 16, "the defaults below");
+
 static const struct config_key keys[] = {
-	{"listen", CONFIG_KEY_ADDRESS_LISTEN, true, parse_listen},
-	{"external", CONFIG_KEY_ADDRESS_EXTERNAL, true, parse_external},
-	{"port", CONFIG_KEY_ADDRESS_PORT, false, parse_port},
-	{"alternate-port", CONFIG_KEY_ADDRESS_ALTERNATE_PORT, false, parse_alternate_port},
-	{"stun-ports", CONFIG_KEY_ADDRESS_STUN_PORTS, false, parse_stun_ports},
-	{"relay-ports", CONFIG_KEY_ADDRESS_RELAY_PORTS, false, parse_relay_ports},
+	{
+		.name = "listen",
+		CONFIG_LIST(address.listen, address.listen_count),
+		.repeatable = true,
+		.required = true,
+		.restart = CONFIG_RESTART_BOTH,
+		.parse = parse_listen,
+		.print = print_listen,
+		.values = "unicast address",
+		.example = "192.0.2.1\n"
+			   "2001:db8::1\n"
+			   "10.0.0.5 external=203.0.113.9",
+		.help = "An address of this machine that clients use and peers see.\n\n"
+			"Two addresses of one family switch NAT behaviour discovery (RFC 5780) on. "
+			"Behind 1:1 NAT, as on AWS, GCP, Azure and OpenStack, the machine has a "
+			"private address and the world sees a public one. Name both on one line, "
+			"the private one first: `listen = 10.0.0.5 external=203.0.113.9`.",
+	},
+	{
+		.name = "external",
+		CONFIG_OWN(address.external),
+		.most = CONFIG_LISTEN_MAX,
+		.repeatable = true,
+		.parse = parse_external,
+		.print = print_external,
+		.values = "`PUBLIC` or `PUBLIC/LISTEN`",
+		.example = "203.0.113.9",
+		.help = "The public address behind 1:1 NAT, on a line of its own.\n\n"
+			"Clients and peers are told it instead of the `listen` address of the same "
+			"family. If there are several of that family, the one that it belongs to "
+			"follows behind a slash.",
+	},
+	{
+		.name = "port",
+		CONFIG_NUMBER(address.port, 1, UINT16_MAX),
+		.usual = "3478",
+		.restart = CONFIG_RESTART_BOTH,
+		.help = "UDP port of STUN, TURN and the native protocol.",
+	},
+	{
+		.name = "alternate-port",
+		CONFIG_NUMBER(address.alternate_port, 1, UINT16_MAX),
+		.usual = "3479",
+		.restart = CONFIG_RESTART_BOTH,
+		.help = "Second UDP port of STUN and TURN.\n\n"
+			"It is served if RFC 5780 is on, or if it is not the default. So "
+			"`alternate-port = 443` offers TURN there, too.",
+	},
+	{
+		.name = "stun-ports",
+		CONFIG_NUMBER(address.stun_ports, 0, STUN_PORTS_MAX),
+		.usual = "16",
+		.restart = CONFIG_RESTART_BOTH,
+		.help = "How many ports from `port` + 2 on answer STUN Binding requests and "
+			"nothing else. 0: none.\n\n"
+			"With the defaults these are 3480-3495. Clients ask several at once to "
+			"learn what their NAT does.",
+		.details = "A program of this machine that serves UDP on such a port of a `listen` "
+			   "address is no longer reached.",
+	},
+	{
+		.name = "relay-ports",
+		.type = CONFIG_TYPE_OWN,
+		.value = {offsetof(struct config, address.relay_first), 2 * sizeof(uint16_t)},
+		.usual = "49152-65535",
+		.parse = parse_relay_ports,
+		.print = print_relay_ports,
+		.values = "`FIRST-LAST` within 1024 to 65535",
+		.help = "Ports of relayed addresses. No other port of this section may lie inside.",
+	},
 };
 
-const struct config_section config_section_address = {
-	"address", keys, sizeof(keys) / sizeof(keys[0])};
+const struct config_section config_section_address = CONFIG_SECTION("address", keys);

@@ -2,18 +2,12 @@
 // [dataplane]: ports, workers, cores and memory of relay-dataplane.
 
 #include "lib/config/parser.h"
-
-#include <stdio.h>
+#include "lib/config/printer.h"
 
 enum {
 	WORKERS_MAX = 64,
 	CORE_MAX = 1023, // what a kernel CPU mask holds
 };
-
-static void parse_workers(struct config_parser *parser, const char *value)
-{
-	config_number(parser, value, 1, WORKERS_MAX, &parser->config->dataplane.workers);
-}
 
 static bool add_core(struct config_parser *parser, unsigned core)
 {
@@ -77,76 +71,170 @@ static void parse_cores(struct config_parser *parser, const char *value)
 		CORE_MAX);
 }
 
-static void parse_hugepages(struct config_parser *parser, const char *value)
+static void print_cores(const struct config *config, unsigned item, struct config_printer *out)
 {
-	// After auto, odd ones mean yes.
-	static const char *const choices[] = {
-		"auto", "yes", "no", "true", "false", "on", "off", NULL};
-	int choice = config_choice(value, choices);
+	char text[CONFIG_PRINTED_SIZE] = "";
 
-	if (choice < 0)
-		config_fail(parser, "\"%.40s\" is not known; expected auto, yes or no", value);
-	else if (choice == 0)
-		parser->config->dataplane.hugepages = CONFIG_HUGEPAGES_AUTO;
-	else
-		parser->config->dataplane.hugepages =
-			choice % 2 == 1 ? CONFIG_HUGEPAGES_YES : CONFIG_HUGEPAGES_NO;
+	(void)item;
+	for (unsigned i = 0; i < config->dataplane.core_count; i++)
+		config_append(text, "%s%u", i > 0 ? "," : "", config->dataplane.cores[i]);
+	out->text(out, text);
 }
 
-static void parse_memory(struct config_parser *parser, const char *value)
-{
-	config_mebibytes(parser, value, 64, 1024 * 1024, &parser->config->dataplane.memory);
-}
-
-static void parse_routes(struct config_parser *parser, const char *value)
-{
-	config_number(parser, value, 1024, 16 * 1024 * 1024, &parser->config->dataplane.routes);
-}
-
-static void parse_mappings(struct config_parser *parser, const char *value)
-{
-	config_number(parser, value, 16, 16 * 1024 * 1024, &parser->config->dataplane.mappings);
-}
-
-static void parse_allocations(struct config_parser *parser, const char *value)
-{
-	config_number(parser, value, 16, 4 * 1024 * 1024, &parser->config->dataplane.allocations);
-}
-
-static void parse_idle(struct config_parser *parser, const char *value)
-{
-	static const char *const choices[] = {"poll", "sleep", NULL};
-	int choice = config_choose(parser, value, choices);
-
-	if (choice >= 0)
-		parser->config->dataplane.idle = (enum config_idle)choice;
-}
-
-static void parse_latency(struct config_parser *parser, const char *value)
-{
-	config_number_of(parser, value, "us", 0, 1000, &parser->config->dataplane.latency);
-}
-
-static void parse_real_time(struct config_parser *parser, const char *value)
-{
-	bool yes;
-	if (config_yes_no(parser, value, &yes))
-		parser->config->dataplane.real_time = yes;
-}
-
-static const struct config_key keys[] = {
-	{"port", CONFIG_KEY_DATAPLANE_PORT, true, config_port_parse},
-	{"workers", CONFIG_KEY_DATAPLANE_WORKERS, false, parse_workers},
-	{"cores", CONFIG_KEY_DATAPLANE_CORES, false, parse_cores},
-	{"hugepages", CONFIG_KEY_DATAPLANE_HUGEPAGES, false, parse_hugepages},
-	{"memory", CONFIG_KEY_DATAPLANE_MEMORY, false, parse_memory},
-	{"routes", CONFIG_KEY_DATAPLANE_ROUTES, false, parse_routes},
-	{"mappings", CONFIG_KEY_DATAPLANE_MAPPINGS, false, parse_mappings},
-	{"allocations", CONFIG_KEY_DATAPLANE_ALLOCATIONS, false, parse_allocations},
-	{"idle", CONFIG_KEY_DATAPLANE_IDLE, false, parse_idle},
-	{"latency", CONFIG_KEY_DATAPLANE_LATENCY, false, parse_latency},
-	{"real-time", CONFIG_KEY_DATAPLANE_REAL_TIME, false, parse_real_time},
+static const struct config_choice hugepages[] = {
+	{.name = "auto", .value = CONFIG_HUGEPAGES_AUTO},
+	{.name = "yes", .value = CONFIG_HUGEPAGES_YES},
+	{.name = "no", .value = CONFIG_HUGEPAGES_NO},
+	{.name = "true", .value = CONFIG_HUGEPAGES_YES},
+	{.name = "false", .value = CONFIG_HUGEPAGES_NO},
+	{.name = "on", .value = CONFIG_HUGEPAGES_YES},
+	{.name = "off", .value = CONFIG_HUGEPAGES_NO},
+	{0},
 };
 
-const struct config_section config_section_dataplane = {
-	"dataplane", keys, sizeof(keys) / sizeof(keys[0])};
+static const struct config_choice idle_modes[] = {
+	{.name = "poll", .value = CONFIG_IDLE_POLL},
+	{.name = "sleep", .value = CONFIG_IDLE_SLEEP},
+	{0},
+};
+
+static const struct config_key keys[] = {
+	{
+		.name = "port",
+		CONFIG_LIST(dataplane.ports, dataplane.port_count),
+		.repeatable = true,
+		.required = true,
+		.restart = CONFIG_RESTART_DATAPLANE,
+		.parse = config_port_parse,
+		.print = config_port_print,
+		.walk = config_port_walk,
+		.values = "`TYPE:TARGET,OPTION...`",
+		.example = "af_xdp:eth0",
+		.help = "A network port of the relay.\n\n"
+			"The value begins with a type and its target:\n\n"
+			"- `af_xdp:INTERFACE`: an AF_XDP socket. The interface stays the kernel's, "
+			"and the relay takes only its own UDP.\n"
+			"- `af_packet:INTERFACE`: the same through a packet socket. It is slower, "
+			"for interfaces without AF_XDP.\n"
+			"- `pci:ADDRESS`: a card bound to vfio-pci, such as `pci:0000:01:00.0`. "
+			"The kernel keeps its traffic through a TAP.\n"
+			"- `tap:NAME`: a TAP interface that the relay makes.\n"
+			"- `memif:PATH`: shared memory with another DPDK program.\n"
+			"- `ring` or `ring:NAME`: a ring inside the process, for tests.\n\n"
+			"Options follow behind commas, as in "
+			"`memif:/run/other.sock,id=1,role=server,queues=2`:\n\n"
+			"- `queues=`: 1 to 64 queues. The default is one for each worker, or what "
+			"the port has.\n"
+			"- `kernel=`: name of the TAP by which the kernel gets its own packets, "
+			"for `pci`, `tap`, `memif` and `ring`. The default is `relayN`.\n"
+			"- `id=`: number of a `memif` connection. The default is 0.\n"
+			"- `role=`: `client` or `server`, for `memif`. The default is `client`.",
+	},
+	{
+		.name = "workers",
+		CONFIG_NUMBER(dataplane.workers, 1, WORKERS_MAX),
+		.usual = "1",
+		.restart = CONFIG_RESTART_DATAPLANE,
+		.help = "Threads that forward packets.",
+	},
+	{
+		.name = "cores",
+		CONFIG_LIST(dataplane.cores, dataplane.core_count),
+		.without = "the first that the process may use",
+		.restart = CONFIG_RESTART_DATAPLANE,
+		.parse = parse_cores,
+		.print = print_cores,
+		.values = "list such as `0,2-5`",
+		.example = "0,1",
+		.help = "CPUs: the main thread's first, then exactly one for each worker.",
+	},
+	{
+		.name = "hugepages",
+		CONFIG_CHOICE(dataplane.hugepages, hugepages),
+		.usual = "auto",
+		.restart = CONFIG_RESTART_DATAPLANE,
+		.help = "Whether 2 MiB hugepages are used.\n\n"
+			"With `auto` the relay uses them if enough are free (sysctl "
+			"`vm.nr_hugepages`). With `yes` it demands them.",
+	},
+	{
+		.name = "memory",
+		CONFIG_NUMBER(dataplane.memory, 64, 1024 * 1024),
+		.unit = &config_mebibytes,
+		.usual = "512",
+		.restart = CONFIG_RESTART_DATAPLANE,
+		.help = "Memory for packets and tables. `relayctl config check` says if they need "
+			"more.",
+	},
+	{
+		.name = "routes",
+		CONFIG_NUMBER(dataplane.routes, 1024, 16 * 1024 * 1024),
+		.usual = "131072",
+		.restart = CONFIG_RESTART_DATAPLANE,
+		.shown_behind = "allocations",
+		.help = "Prefixes of the kernel's routing tables that the relay can hold, about 50 "
+			"bytes each.\n\n"
+			"A table of the whole Internet has more than a million prefixes: set "
+			"2000000.",
+		.details = "IPv4 and IPv6 count together. If there are more prefixes, the rest is "
+			   "not routed, and `relayctl status` warns.",
+	},
+	{
+		.name = "mappings",
+		CONFIG_NUMBER(dataplane.mappings, 16, 16 * 1024 * 1024),
+		.usual = "65536",
+		.restart = CONFIG_RESTART_DATAPLANE,
+		.help = "Channels, and as many permissions, of one worker. Each takes about 150 "
+			"bytes of `memory`.",
+	},
+	{
+		.name = "allocations",
+		CONFIG_NUMBER(dataplane.allocations, 16, 4 * 1024 * 1024),
+		.without = "a quarter of `mappings`",
+		.restart = CONFIG_RESTART_DATAPLANE,
+		.example = "16384",
+		.help = "TURN allocations of one worker, about 170 bytes each.",
+	},
+	{
+		.name = "idle",
+		CONFIG_CHOICE(dataplane.idle, idle_modes),
+		.usual = "poll",
+		.help = "What a worker without packets does.\n\n"
+			"With `poll` a worker looks for packets without a pause. It uses its whole "
+			"CPU, and latency is lowest. With `sleep` it sleeps until a packet comes, "
+			"which suits machines with other work.",
+		.details = "A worker goes to sleep after some microseconds without a packet. With "
+			   "ring ports, and with PCI devices without an interrupt for each queue, "
+			   "it makes pauses of up to 40 us instead. After a reload to `sleep`, a "
+			   "`pci` or `memif` port that was started with `poll` makes such pauses "
+			   "until the next start.",
+	},
+	{
+		.name = "latency",
+		CONFIG_NUMBER(dataplane.latency, 0, 1000),
+		.unit = &config_microseconds,
+		.usual = "200",
+		.restart = CONFIG_RESTART_DATAPLANE,
+		.help = "With `idle = sleep`: how long packets may gather under load.\n\n"
+			"A longer time saves CPU. With 0, packets never wait, and each wakes the "
+			"worker.",
+		.details = "If several packets are to be expected within that time, the worker "
+			   "lets them gather and relays them together. That costs much less CPU "
+			   "than being woken for each. Relaying them takes its time on top. A lone "
+			   "packet leaves at once.",
+	},
+	{
+		.name = "real-time",
+		CONFIG_CHOICE(dataplane.real_time, config_yes_no),
+		.usual = "no",
+		.restart = CONFIG_RESTART_DATAPLANE,
+		.help = "With `idle = sleep`: whether a worker that wakes gets its CPU at once.\n\n"
+			"Set `yes` only where nothing else needs the workers' CPUs.",
+		.details = "Without it, a worker may get its CPU up to 4 ms later. With it, a "
+			   "worker has the lowest real-time priority while it rests for at least a "
+			   "quarter of the time. Busy programs that share the CPU, such as other "
+			   "relays, may then get little more than that quarter.",
+	},
+};
+
+const struct config_section config_section_dataplane = CONFIG_SECTION("dataplane", keys);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // [federation]: other relays that this one has trunks to.
 
+#include "lib/config/feed.h"
 #include "lib/config/relay_words.h"
 
 #include <string.h>
@@ -11,15 +12,6 @@ enum {
 	BYTES_MIN = 2048,
 	BYTES_MAX = 1000000000, // a second's worth fits the dataplane's 31-bit purses
 };
-
-static void parse_mode(struct config_parser *parser, const char *value)
-{
-	static const char *const choices[] = {"off", "closed", "open", NULL};
-	int choice = config_choose(parser, value, choices);
-
-	if (choice >= 0)
-		parser->config->federation.mode = (enum config_federation_mode)choice;
-}
 
 static bool is_refused(const struct config *config, const uint8_t *key)
 {
@@ -106,58 +98,164 @@ static void parse_refuse(struct config_parser *parser, const char *value)
 			sizeof(key));
 }
 
-static void parse_trunks(struct config_parser *parser, const char *value)
-{
-	config_number(parser, value, 1, TRUNKS_MAX, &parser->config->federation.trunks);
-}
-
-static void parse_trunk_bytes(struct config_parser *parser, const char *value)
-{
-	config_bytes(parser, value, BYTES_MIN, BYTES_MAX, &parser->config->federation.trunk_bytes);
-}
-
-static void parse_private(struct config_parser *parser, const char *value)
-{
-	config_yes_no(parser, value, &parser->config->federation.private_addresses);
-}
-
+// Calls the value a word in errors, where a plain row would use the key's name.
 static void parse_operator(struct config_parser *parser, const char *value)
 {
 	config_word(parser, value, parser->config->federation.operator_word, CONFIG_OPERATOR_SIZE,
 		"word");
 }
 
-static void parse_anchor(struct config_parser *parser, const char *value)
+static void print_peer(const struct config *config, unsigned item, struct config_printer *out)
 {
-	bool anchor = parser->config->federation.anchor;
-	config_yes_no(parser, value, &anchor);
-	parser->config->federation.anchor = anchor;
+	const struct config_peer *peer = &config->federation.peers[item];
+
+	config_relay_print(out, "", peer->key, peer->addresses, peer->address_count);
 }
 
-static void parse_reservations(struct config_parser *parser, const char *value)
+static void print_seed(const struct config *config, unsigned item, struct config_printer *out)
 {
-	config_number(parser, value, 0, RESERVATIONS_MAX, &parser->config->federation.reservations);
+	const struct config_peer *seed = &config->federation.seeds[item];
+
+	config_relay_print(out, "", seed->key, seed->addresses, seed->address_count);
 }
 
-static void parse_transit_bytes(struct config_parser *parser, const char *value)
+static void print_refuse(const struct config *config, unsigned item, struct config_printer *out)
 {
-	config_bytes(
-		parser, value, BYTES_MIN, BYTES_MAX, &parser->config->federation.transit_bytes);
+	config_relay_print(out, "", config->federation.refuse[item], NULL, 0);
 }
 
-static const struct config_key keys[] = {
-	{"mode", CONFIG_KEY_FEDERATION_MODE, false, parse_mode},
-	{"peer", CONFIG_KEY_FEDERATION_PEER, true, parse_peer},
-	{"seed", CONFIG_KEY_FEDERATION_SEED, true, parse_seed},
-	{"refuse", CONFIG_KEY_FEDERATION_REFUSE, true, parse_refuse},
-	{"trunks", CONFIG_KEY_FEDERATION_TRUNKS, false, parse_trunks},
-	{"trunk-bytes", CONFIG_KEY_FEDERATION_TRUNK_BYTES, false, parse_trunk_bytes},
-	{"private", CONFIG_KEY_FEDERATION_PRIVATE, false, parse_private},
-	{"operator", CONFIG_KEY_FEDERATION_OPERATOR, false, parse_operator},
-	{"anchor", CONFIG_KEY_FEDERATION_ANCHOR, false, parse_anchor},
-	{"reservations", CONFIG_KEY_FEDERATION_RESERVATIONS, false, parse_reservations},
-	{"transit-bytes", CONFIG_KEY_FEDERATION_TRANSIT_BYTES, false, parse_transit_bytes},
+static void walk_relays(
+	struct config_feed *feed, const struct config_peer *list, unsigned count, unsigned most)
+{
+	count = config_feed_count(feed, count, most);
+	for (unsigned i = 0; i < count; i++) {
+		config_feed_bytes(feed, list[i].key, sizeof(list[i].key));
+		// All of them: those behind the count are zero.
+		config_feed_bytes(feed, list[i].addresses, sizeof(list[i].addresses));
+	}
+}
+
+static void walk_peers(const struct config *config, struct config_feed *feed)
+{
+	walk_relays(feed, config->federation.peers, config->federation.peer_count,
+		CONFIG_FEDERATION_PEERS_MAX);
+}
+
+static void walk_seeds(const struct config *config, struct config_feed *feed)
+{
+	walk_relays(feed, config->federation.seeds, config->federation.seed_count,
+		CONFIG_FEDERATION_SEEDS_MAX);
+}
+
+static const struct config_choice modes[] = {
+	{.name = "off", .value = CONFIG_FEDERATION_OFF},
+	{.name = "closed", .value = CONFIG_FEDERATION_CLOSED},
+	{.name = "open", .value = CONFIG_FEDERATION_OPEN},
+	{0},
 };
 
-const struct config_section config_section_federation = {
-	"federation", keys, sizeof(keys) / sizeof(keys[0])};
+static const struct config_key keys[] = {
+	{
+		.name = "mode",
+		CONFIG_CHOICE(federation.mode, modes),
+		.usual = "off",
+		.help = "Which relays get a trunk.\n\n"
+			"With `off` there are no trunks. With `closed` the relays of `peer` lines "
+			"get one, and they have to admit this relay, too. With `open` any other "
+			"relay that dials gets one as well.",
+	},
+	{
+		.name = "peer",
+		CONFIG_LIST(federation.peers, federation.peer_count),
+		.repeatable = true,
+		.parse = parse_peer,
+		.print = print_peer,
+		.walk = walk_peers,
+		.values = "`KEY ADDRESS...`",
+		.example =
+			"W8F+RIOgn+/Jf+Ork2JmlbZoGTZMOyWEg+P6PfTxdHE= 192.0.2.7 [2001:db8::7]:3478",
+		.help = "A relay to have a trunk to.\n\n"
+			"`KEY` is what `relayctl status` prints on that relay. Up to four "
+			"addresses follow, written as in `[relays]`. A peer without an address has "
+			"to dial this relay.",
+	},
+	{
+		.name = "seed",
+		CONFIG_LIST(federation.seeds, federation.seed_count),
+		.repeatable = true,
+		.parse = parse_seed,
+		.print = print_seed,
+		.walk = walk_seeds,
+		.values = "`KEY ADDRESS...`",
+		.example = "W8F+RIOgn+/Jf+Ork2JmlbZoGTZMOyWEg+P6PfTxdHE= 192.0.2.7",
+		.help = "With `mode = open`: a relay by which this one joins a mesh.\n\n"
+			"A seed is written like a `peer`, but needs an address. One seed is "
+			"enough, because the other relays become known from it.",
+	},
+	{
+		.name = "refuse",
+		CONFIG_LIST(federation.refuse, federation.refuse_count),
+		.repeatable = true,
+		.parse = parse_refuse,
+		.print = print_refuse,
+		.values = "`KEY`",
+		.example = "f3Zx9mB0qk7yQ1sLr5nT8uVw2aCdEjGhIoPKNMXzRlY=",
+		.help = "With `mode = open`: a relay that gets no trunk.",
+	},
+	{
+		.name = "trunks",
+		CONFIG_NUMBER(federation.trunks, 1, TRUNKS_MAX),
+		.usual = "1024",
+		.help = "Trunks at one time to relays that are no peers.",
+		.details = "The dataplane makes room for them when `mode` is first switched on. "
+			   "After that, a larger number needs a restart of `relay-dataplane`.",
+	},
+	{
+		.name = "trunk-bytes",
+		CONFIG_NUMBER(federation.trunk_bytes, BYTES_MIN, BYTES_MAX),
+		.unit = &config_bytes,
+		.usual = "12500000",
+		.help = "Bytes of data a second that each relay that is no peer may bring.",
+	},
+	{
+		.name = "private",
+		CONFIG_CHOICE(federation.private_addresses, config_yes_no),
+		.usual = "no",
+		.shown_behind = "transit-bytes",
+		.help = "Whether relays at private addresses are taken, and this one tells its "
+			"own, for a mesh inside one network.",
+	},
+	{
+		.name = "operator",
+		CONFIG_WORD(federation.operator_word),
+		.parse = parse_operator,
+		.shown_behind = "private",
+		.example = "example",
+		.help = "A word that all relays of one operator share.",
+		.details = "Other relays see a hash of it, so that a path does not lead through "
+			   "two relays of one operator.",
+	},
+	{
+		.name = "anchor",
+		CONFIG_CHOICE(federation.anchor, config_yes_no),
+		.usual = "yes",
+		.help = "Whether this relay, if it is public, passes on what others send to relays "
+			"behind NATs.",
+	},
+	{
+		.name = "reservations",
+		CONFIG_NUMBER(federation.reservations, 0, RESERVATIONS_MAX),
+		.usual = "128",
+		.help = "Relays behind NATs that others reach by way of this one at one time.",
+	},
+	{
+		.name = "transit-bytes",
+		CONFIG_NUMBER(federation.transit_bytes, BYTES_MIN, BYTES_MAX),
+		.unit = &config_bytes,
+		.usual = "1000000",
+		.help = "Bytes a second that each relay behind a NAT may get by way of this one, "
+			"for each worker.",
+	},
+};
+
+const struct config_section config_section_federation = CONFIG_SECTION("federation", keys);

@@ -1,20 +1,15 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // [front]: clients by TCP and TLS.
 
+#include "lib/config/feed.h"
 #include "lib/config/parser.h"
+#include "lib/config/printer.h"
 #include "lib/net/address_text.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 enum { CONNECTIONS_MAX = 1000000, LINGER_MAX = 65535 };
-
-static void parse_enabled(struct config_parser *parser, const char *value)
-{
-	bool enabled = false;
-	config_yes_no(parser, value, &enabled);
-	parser->config->front.enabled = enabled;
-}
 
 // "443 5349 3478", also with commas.
 static void parse_port(struct config_parser *parser, const char *value)
@@ -84,36 +79,124 @@ static void parse_metrics(struct config_parser *parser, const char *value)
 			value);
 }
 
-static void parse_connections(struct config_parser *parser, const char *value)
+static void print_port(const struct config *config, unsigned item, struct config_printer *out)
 {
-	config_number(parser, value, 1, CONNECTIONS_MAX, &parser->config->front.connections);
+	char text[CONFIG_PRINTED_SIZE] = "";
+
+	(void)item;
+	for (unsigned i = 0; i < CONFIG_FRONT_PORTS_MAX && config->front.ports[i] != 0; i++)
+		config_append(text, "%s%u", i > 0 ? " " : "", config->front.ports[i]);
+	out->text(out, text);
 }
 
-static void parse_prefix_connections(struct config_parser *parser, const char *value)
+static void print_certificate(
+	const struct config *config, unsigned item, struct config_printer *out)
 {
-	config_number(parser, value, 1, CONNECTIONS_MAX, &parser->config->front.prefix_connections);
+	const struct config_certificate *certificate = &config->front.certificates[item];
+
+	config_print(out, "%s %s", certificate->chain, certificate->key);
 }
 
-static void parse_linger(struct config_parser *parser, const char *value)
+static void print_metrics(const struct config *config, unsigned item, struct config_printer *out)
 {
-	config_number(parser, value, 0, LINGER_MAX, &parser->config->front.linger);
+	const struct net_endpoint *place = &config->front.metrics;
+	char text[NET_ENDPOINT_TEXT_SIZE];
+
+	(void)item;
+	out->text(out, place->port != 0 ? out->endpoint(place, text) : "no");
 }
 
-static void parse_threads(struct config_parser *parser, const char *value)
+static void walk_certificates(const struct config *config, struct config_feed *feed)
 {
-	config_number(parser, value, 1, CONFIG_FRONT_THREADS_MAX, &parser->config->front.threads);
+	const unsigned count =
+		config_feed_count(feed, config->front.certificate_count, CONFIG_CERTIFICATES_MAX);
+
+	for (unsigned i = 0; i < count; i++) {
+		const struct config_certificate *certificate = &config->front.certificates[i];
+		config_feed_text(feed, certificate->chain, sizeof(certificate->chain));
+		config_feed_text(feed, certificate->key, sizeof(certificate->key));
+	}
 }
 
 static const struct config_key keys[] = {
-	{"enabled", CONFIG_KEY_FRONT_ENABLED, false, parse_enabled},
-	{"port", CONFIG_KEY_FRONT_PORT, false, parse_port},
-	{"certificate", CONFIG_KEY_FRONT_CERTIFICATE, true, parse_certificate},
-	{"metrics", CONFIG_KEY_FRONT_METRICS, false, parse_metrics},
-	{"connections", CONFIG_KEY_FRONT_CONNECTIONS, false, parse_connections},
-	{"prefix-connections", CONFIG_KEY_FRONT_PREFIX_CONNECTIONS, false,
-		parse_prefix_connections},
-	{"linger", CONFIG_KEY_FRONT_LINGER, false, parse_linger},
-	{"threads", CONFIG_KEY_FRONT_THREADS, false, parse_threads},
+	{
+		.name = "enabled",
+		CONFIG_CHOICE(front.enabled, config_yes_no),
+		.usual = "no",
+		.help = "Whether `relay-front` may serve clients. `systemctl enable --now "
+			"relay-front` starts it.",
+	},
+	{
+		.name = "port",
+		CONFIG_OWN(front.ports),
+		.usual = "443 5349 3478",
+		.parse = parse_port,
+		.print = print_port,
+		.values = "one to three TCP ports",
+		.help = "The ports on each address of `[address] listen`. Each takes TCP and TLS.",
+	},
+	{
+		.name = "certificate",
+		CONFIG_LIST(front.certificates, front.certificate_count),
+		.without = "one that the relay makes",
+		.repeatable = true,
+		.parse = parse_certificate,
+		.print = print_certificate,
+		.walk = walk_certificates,
+		.values = "`CHAIN KEY`, two PEM files",
+		.example = "/etc/ssl/relay.pem /etc/ssl/relay.key",
+		.help = "A chain of certificates and its key. The server name that a client asks "
+			"for chooses among several.\n\n"
+			"Browsers refuse the certificate that the relay makes and signs itself. "
+			"The control plane reads the files at its start and at each `relayctl "
+			"reload`.",
+		.details = "It reads them as root without further privileges: root has to own "
+			   "them, or their mode has to let root read them. Its unit sees nothing "
+			   "below `/home` and `/root`. `relayctl config check` and `relayctl "
+			   "reload --check` tell if a file cannot be read, if a certificate has "
+			   "expired, or if its key is another one's. The server name that a client "
+			   "asks for may hold letters, digits, `-` and `.` alone. With other "
+			   "characters the TLS handshake fails.",
+	},
+	{
+		.name = "metrics",
+		CONFIG_OWN(front.metrics),
+		.usual = "127.0.0.1:9478",
+		.parse = parse_metrics,
+		.print = print_metrics,
+		.values = "address with a port, or `no` for nowhere",
+		.help = "Where `relay-front` serves [metrics](operation.md#metrics) for Prometheus "
+			"and health, also with `enabled = no`.\n\n"
+			"There is no password, so keep the address within your own network.",
+	},
+	{
+		.name = "connections",
+		CONFIG_NUMBER(front.connections, 1, CONNECTIONS_MAX),
+		.usual = "100000",
+		.help = "Connections at one time.",
+	},
+	{
+		.name = "prefix-connections",
+		CONFIG_NUMBER(front.prefix_connections, 1, CONNECTIONS_MAX),
+		.usual = "4096",
+		.help = "Connections of one source network (/24, or /56 for IPv6) at one time.",
+	},
+	{
+		.name = "linger",
+		CONFIG_NUMBER(front.linger, 0, LINGER_MAX),
+		.usual = "3600",
+		.values = "without a unit",
+		.help = "Seconds that a `relay-front` goes on serving its connections after "
+			"`systemctl reload relay-front` has replaced it.",
+	},
+	{
+		.name = "threads",
+		CONFIG_NUMBER(front.threads, 1, CONFIG_FRONT_THREADS_MAX),
+		.usual = "1",
+		.restart = CONFIG_RESTART_FRONT,
+		.help = "Threads of `relay-front` that share the connections. A change counts "
+			"after `systemctl reload relay-front`.",
+	},
 };
 
-const struct config_section config_section_front = {"front", keys, sizeof(keys) / sizeof(keys[0])};
+const struct config_section config_section_front = CONFIG_SECTION("front", keys);

@@ -2,6 +2,7 @@
 // [guard]: whose packets are dropped unseen, and how much strangers may make the relay do.
 
 #include "lib/config/parser.h"
+#include "lib/config/printer.h"
 
 #include "lib/net/address_text.h"
 
@@ -76,50 +77,106 @@ static void parse_allow(struct config_parser *parser, const char *value)
 	config_each_range(parser, value, add_allow);
 }
 
-static void parse_reply_bytes(struct config_parser *parser, const char *value)
+static void print_prefix(const struct net_prefix *prefix, struct config_printer *out)
 {
-	config_bytes(parser, value, REPLY_BYTES_MIN, RATE_MAX, &parser->config->guard.reply_bytes);
+	char address[NET_ADDRESS_TEXT_SIZE];
+
+	config_print(out, "%s/%u", out->address(&prefix->address, address), prefix->length);
 }
 
-static void parse_punts(struct config_parser *parser, const char *value)
+static void print_block(const struct config *config, unsigned item, struct config_printer *out)
 {
-	config_number(parser, value, 1, RATE_MAX, &parser->config->guard.punts);
+	print_prefix(&config->guard.block[item], out);
 }
 
-static void parse_punts_with_allocation(struct config_parser *parser, const char *value)
+static void print_allow(const struct config *config, unsigned item, struct config_printer *out)
 {
-	config_number(parser, value, 1, RATE_MAX, &parser->config->guard.punts_with_allocation);
+	print_prefix(&config->guard.allow[item], out);
 }
 
-static void parse_punts_total(struct config_parser *parser, const char *value)
-{
-	config_number(parser, value, 1, RATE_MAX, &parser->config->guard.punts_total);
-}
-
-static void parse_new_allocations(struct config_parser *parser, const char *value)
-{
-	config_number(parser, value, 1, RATE_MAX, &parser->config->guard.new_allocations);
-}
-
-static void parse_unallocated(struct config_parser *parser, const char *value)
-{
-	static const char *const choices[] = {"auto", "kernel", "drop", NULL};
-	int choice = config_choose(parser, value, choices);
-
-	if (choice >= 0)
-		parser->config->guard.unallocated = (enum config_unallocated)choice;
-}
-
-static const struct config_key keys[] = {
-	{"block", CONFIG_KEY_GUARD_BLOCK, true, parse_block},
-	{"allow", CONFIG_KEY_GUARD_ALLOW, true, parse_allow},
-	{"reply-bytes", CONFIG_KEY_GUARD_REPLY_BYTES, false, parse_reply_bytes},
-	{"punts", CONFIG_KEY_GUARD_PUNTS, false, parse_punts},
-	{"punts-with-allocation", CONFIG_KEY_GUARD_PUNTS_WITH_ALLOCATION, false,
-		parse_punts_with_allocation},
-	{"punts-total", CONFIG_KEY_GUARD_PUNTS_TOTAL, false, parse_punts_total},
-	{"new-allocations", CONFIG_KEY_GUARD_NEW_ALLOCATIONS, false, parse_new_allocations},
-	{"unallocated", CONFIG_KEY_GUARD_UNALLOCATED, false, parse_unallocated},
+static const struct config_choice receivers[] = {
+	{.name = "auto", .value = CONFIG_UNALLOCATED_AUTO},
+	{.name = "kernel", .value = CONFIG_UNALLOCATED_KERNEL},
+	{.name = "drop", .value = CONFIG_UNALLOCATED_DROP},
+	{0},
 };
 
-const struct config_section config_section_guard = {"guard", keys, sizeof(keys) / sizeof(keys[0])};
+static const struct config_key keys[] = {
+	{
+		.name = "block",
+		CONFIG_LIST(guard.block, guard.block_count),
+		.repeatable = true,
+		.parse = parse_block,
+		.print = print_block,
+		.values = "address or prefix",
+		.example = "198.51.100.0/24",
+		.help = "Sources whose packets to the relay are dropped unseen.",
+		.details = "The machine's own services still get their packets, and no allocation "
+			   "ends by such a rule.",
+	},
+	{
+		.name = "allow",
+		CONFIG_LIST(guard.allow, guard.allow_count),
+		.repeatable = true,
+		.parse = parse_allow,
+		.print = print_allow,
+		.values = "address or prefix",
+		.example = "198.51.100.7",
+		.help = "Exceptions from `block`. The longest prefix that holds a source decides.",
+		.details = "The same prefix may not be in both.",
+	},
+	{
+		.name = "reply-bytes",
+		CONFIG_NUMBER(guard.reply_bytes, REPLY_BYTES_MIN, RATE_MAX),
+		.unit = &config_bytes,
+		.usual = "262144",
+		.help = "Bytes a second of unauthenticated replies to one source network.",
+		.details = "A burst is one second's worth.",
+	},
+	{
+		.name = "punts",
+		CONFIG_NUMBER(guard.punts, 1, RATE_MAX),
+		.usual = "2000",
+		.help = "Requests a second that one source network may send to the control plane "
+			"from addresses without an allocation.",
+	},
+	{
+		.name = "punts-with-allocation",
+		CONFIG_NUMBER(guard.punts_with_allocation, 1, RATE_MAX),
+		.usual = "20000",
+		.help = "Requests a second that one source network may send from addresses with an "
+			"allocation.",
+		.details = "Registered clients get an eighth of it, because their requests are "
+			   "signed, and a signature is costly to check.",
+	},
+	{
+		.name = "punts-total",
+		CONFIG_NUMBER(guard.punts_total, 1, RATE_MAX),
+		.usual = "50000",
+		.help = "Requests a second from addresses without an allocation, of all networks "
+			"together.\n\n"
+			"A quarter is kept for networks that have an allocation and for registered "
+			"clients.",
+		.details = "A signed request of the native protocol counts as three, with a lease "
+			   "or without.",
+	},
+	{
+		.name = "new-allocations",
+		CONFIG_NUMBER(guard.new_allocations, 1, RATE_MAX),
+		.usual = "20000",
+		.help = "New allocations a second of each worker. Existing ones are not touched.",
+	},
+	{
+		.name = "unallocated",
+		CONFIG_CHOICE(guard.unallocated, receivers),
+		.usual = "auto",
+		.restart = CONFIG_RESTART_DATAPLANE,
+		.help = "[What gets datagrams](operation.md#beside-containers-and-other-programs) "
+			"to a relayed port that no allocation has.\n\n"
+			"With `auto` the kernel's NAT gets them while this machine forwards "
+			"packets, as it does for containers. With `kernel` its NAT and the sockets "
+			"of other programs always get them. With `drop` nothing does.",
+	},
+};
+
+const struct config_section config_section_guard = CONFIG_SECTION("guard", keys);

@@ -1,30 +1,29 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // [letters]: how long, and how many.
 
-#include "lib/config/parser.h"
+#include "lib/config/schema.h"
 
 enum { DAYS_MAX = 30, COUNT_MAX = 4096, KIB_MAX = 65536 };
 
-static void parse_days(struct config_parser *parser, const char *value)
-{
-	config_number(parser, value, 1, DAYS_MAX, &parser->config->letters.days);
-}
-
-static void parse_count(struct config_parser *parser, const char *value)
-{
-	config_number(parser, value, 1, COUNT_MAX, &parser->config->letters.count);
-}
-
-static void parse_kib(struct config_parser *parser, const char *value)
-{
-	config_number(parser, value, 16, KIB_MAX, &parser->config->letters.kib);
-}
-
 static const struct config_key keys[] = {
-	{"days", CONFIG_KEY_LETTERS_DAYS, false, parse_days},
-	{"count", CONFIG_KEY_LETTERS_COUNT, false, parse_count},
-	{"kib", CONFIG_KEY_LETTERS_KIB, false, parse_kib},
+	{
+		.name = "days",
+		CONFIG_NUMBER(letters.days, 1, DAYS_MAX),
+		.usual = "30",
+		.help = "Days for which a letter is kept if nobody fetches it.",
+	},
+	{
+		.name = "count",
+		CONFIG_NUMBER(letters.count, 1, COUNT_MAX),
+		.usual = "512",
+		.help = "Letters that an address can get in an hour.",
+	},
+	{
+		.name = "kib",
+		CONFIG_NUMBER(letters.kib, 16, KIB_MAX),
+		.usual = "2048",
+		.help = "KiB of letters that an address can get in an hour.",
+	},
 };
 
-const struct config_section config_section_letters = {
-	"letters", keys, sizeof(keys) / sizeof(keys[0])};
+const struct config_section config_section_letters = CONFIG_SECTION("letters", keys);

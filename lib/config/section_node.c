@@ -1,47 +1,54 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // [node]: what this relay is called and where it keeps its files.
 
-#include "lib/config/parser.h"
+#include "lib/config/schema.h"
 
 #include <syslog.h>
 
-static void parse_name(struct config_parser *parser, const char *value)
-{
-	config_word(parser, value, parser->config->node.name, CONFIG_NAME_SIZE, "name");
-}
-
-static void parse_region(struct config_parser *parser, const char *value)
-{
-	config_word(parser, value, parser->config->node.region, CONFIG_REGION_SIZE, "region");
-}
-
-static void parse_state(struct config_parser *parser, const char *value)
-{
-	config_path(parser, value, parser->config->node.state, CONFIG_PATH_SIZE);
-}
-
-// Leaves room for the sockets' names in sun_path.
-static void parse_run(struct config_parser *parser, const char *value)
-{
-	config_path(parser, value, parser->config->node.run,
-		CONFIG_PATH_SIZE - strlen("/dataplane.sock"));
-}
-
-static void parse_log(struct config_parser *parser, const char *value)
-{
-	static const char *const choices[] = {"error", "warning", "notice", "debug", NULL};
-	static const unsigned priorities[] = {LOG_ERR, LOG_WARNING, LOG_INFO, LOG_DEBUG};
-	int choice = config_choose(parser, value, choices);
-	if (choice >= 0)
-		parser->config->node.log = priorities[choice];
-}
-
-static const struct config_key keys[] = {
-	{"name", CONFIG_KEY_NODE_NAME, false, parse_name},
-	{"region", CONFIG_KEY_NODE_REGION, false, parse_region},
-	{"state", CONFIG_KEY_NODE_STATE, false, parse_state},
-	{"run", CONFIG_KEY_NODE_RUN, false, parse_run},
-	{"log", CONFIG_KEY_NODE_LOG, false, parse_log},
+static const struct config_choice levels[] = {
+	{.name = "error", .value = LOG_ERR},
+	{.name = "warning", .value = LOG_WARNING},
+	{.name = "notice", .value = LOG_INFO},
+	{.name = "debug", .value = LOG_DEBUG},
+	{0},
 };
 
-const struct config_section config_section_node = {"node", keys, sizeof(keys) / sizeof(keys[0])};
+static const struct config_key keys[] = {
+	{
+		.name = "name",
+		CONFIG_WORD(node.name),
+		.usual = "relay",
+		.help = "Name of this relay in the answers of `relayctl`, and for clients who ask.",
+	},
+	{
+		.name = "region",
+		CONFIG_WORD(node.region),
+		.example = "eu-west",
+		.help = "Where the relay is, in your own words. Clients who ask are told it.",
+	},
+	{
+		.name = "state",
+		CONFIG_PATH(node.state, 0),
+		.usual = "/var/lib/blindrelay",
+		.restart = CONFIG_RESTART_CONTROLPLANE,
+		.help = "Folder of the relay's key, the store of tokens and other files that last.",
+	},
+	{
+		.name = "run",
+		CONFIG_PATH(node.run, sizeof("/dataplane.sock") - 1),
+		.usual = "/run/blindrelay",
+		.restart = CONFIG_RESTART_BOTH,
+		.help = "Folder of the sockets, such as `dataplane.sock` and `control.sock`.",
+	},
+	{
+		.name = "log",
+		CONFIG_CHOICE(node.log, levels),
+		.usual = "notice",
+		.help = "What is written to the log. Each level includes those before it.\n\n"
+			"The level `debug` tells every ten seconds what was decided and why. No "
+			"line names a client. The dataplane goes by a new level from its next "
+			"start.",
+	},
+};
+
+const struct config_section config_section_node = CONFIG_SECTION("node", keys);

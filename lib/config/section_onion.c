@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // [onion]: circuits that clients build through this relay, and their boxes.
 
-#include "lib/config/parser.h"
+#include "lib/config/schema.h"
 
 enum {
 	CIRCUITS_MAX = 65535, // the dataplane's table has room for these
@@ -10,31 +10,38 @@ enum {
 	DELAY_MAX = 10000,    // clients wait for a receipt
 };
 
-static void parse_circuits(struct config_parser *parser, const char *value)
-{
-	config_number(parser, value, 0, CIRCUITS_MAX, &parser->config->onion.circuits);
-}
-
-static void parse_creations(struct config_parser *parser, const char *value)
-{
-	config_number(parser, value, 1, CREATIONS_MAX, &parser->config->onion.creations);
-}
-
-static void parse_boxes(struct config_parser *parser, const char *value)
-{
-	config_number(parser, value, 0, BOXES_MAX, &parser->config->onion.boxes);
-}
-
-static void parse_delay(struct config_parser *parser, const char *value)
-{
-	config_number_of(parser, value, "ms", 0, DELAY_MAX, &parser->config->onion.delay);
-}
-
 static const struct config_key keys[] = {
-	{"circuits", CONFIG_KEY_ONION_CIRCUITS, false, parse_circuits},
-	{"creations", CONFIG_KEY_ONION_CREATIONS, false, parse_creations},
-	{"boxes", CONFIG_KEY_ONION_BOXES, false, parse_boxes},
-	{"delay", CONFIG_KEY_ONION_DELAY, false, parse_delay},
+	{
+		.name = "circuits",
+		CONFIG_NUMBER(onion.circuits, 0, CIRCUITS_MAX),
+		.usual = "16384",
+		.help = "[Circuits](onion.md) that lead through this relay at one time. 0: none.",
+		.details = "The dataplane makes room for them when they are first served. After "
+			   "that, a larger number needs a restart of `relay-dataplane`.",
+	},
+	{
+		.name = "creations",
+		CONFIG_NUMBER(onion.creations, 1, CREATIONS_MAX),
+		.usual = "200",
+		.help = "Handshakes for circuits that this relay does a second.",
+	},
+	{
+		.name = "boxes",
+		CONFIG_NUMBER(onion.boxes, 0, BOXES_MAX),
+		.usual = "500",
+		.help = "[Boxes](onion.md#boxes), single hidden messages, that this relay opens "
+			"and passes on a second. 0: none.",
+		.details = "There are no boxes without circuits.",
+	},
+	{
+		.name = "delay",
+		CONFIG_NUMBER(onion.delay, 0, DELAY_MAX),
+		.unit = &config_milliseconds,
+		.usual = "100",
+		.help = "How long a box waits on average before it goes on.\n\n"
+			"The time is drawn for each box, so that the order in which boxes leave "
+			"tells nothing.",
+	},
 };
 
-const struct config_section config_section_onion = {"onion", keys, sizeof(keys) / sizeof(keys[0])};
+const struct config_section config_section_onion = CONFIG_SECTION("onion", keys);

@@ -2,6 +2,7 @@
 // [peers]: operator's rules about where traffic may be relayed to.
 
 #include "lib/config/parser.h"
+#include "lib/config/printer.h"
 
 #include "lib/net/address_text.h"
 
@@ -77,9 +78,54 @@ static void parse_deny(struct config_parser *parser, const char *value)
 	config_each_range(parser, value, add_deny);
 }
 
+static void print_range(const struct net_range *range, struct config_printer *out)
+{
+	char first[NET_ADDRESS_TEXT_SIZE], last[NET_ADDRESS_TEXT_SIZE];
+
+	out->address(&range->first, first);
+	if (net_address_equal(&range->first, &range->last))
+		out->text(out, first);
+	else
+		config_print(out, "%s-%s", first, out->address(&range->last, last));
+}
+
+static void print_allow(const struct config *config, unsigned item, struct config_printer *out)
+{
+	print_range(&config->peers.allow[item], out);
+}
+
+static void print_deny(const struct config *config, unsigned item, struct config_printer *out)
+{
+	print_range(&config->peers.deny[item], out);
+}
+
+static_assert(sizeof(struct net_range) == 2 * sizeof(struct net_address), "compared as bytes");
+
 static const struct config_key keys[] = {
-	{"allow", CONFIG_KEY_PEERS_ALLOW, true, parse_allow},
-	{"deny", CONFIG_KEY_PEERS_DENY, true, parse_deny},
+	{
+		.name = "allow",
+		CONFIG_LIST(peers.allow, peers.allow_count),
+		.repeatable = true,
+		.parse = parse_allow,
+		.print = print_allow,
+		.values = "address, prefix or `FIRST-LAST`",
+		.example = "10.20.0.0/16",
+		.help = "Addresses that are relayed to although they are special-purpose.",
+		.details = "If a line names one address of this machine alone, clients also reach "
+			   "the programs on this machine at that address, such as a media server. "
+			   "That holds for all ports but the relay's own. A network that holds the "
+			   "address does not open them.",
+	},
+	{
+		.name = "deny",
+		CONFIG_LIST(peers.deny, peers.deny_count),
+		.repeatable = true,
+		.parse = parse_deny,
+		.print = print_deny,
+		.values = "address, prefix or `FIRST-LAST`",
+		.example = "198.51.100.0/24",
+		.help = "Addresses that are never relayed to. The relay looks at these first.",
+	},
 };
 
-const struct config_section config_section_peers = {"peers", keys, sizeof(keys) / sizeof(keys[0])};
+const struct config_section config_section_peers = CONFIG_SECTION("peers", keys);

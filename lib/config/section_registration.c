@@ -9,87 +9,117 @@ enum {
 	TABLE_MAX = 1 << 24,   // dataplane/table/leases.h, handles.h
 };
 
-static void parse_enabled(struct config_parser *parser, const char *value)
-{
-	config_yes_no(parser, value, &parser->config->registration.enabled);
-}
-
-static void parse_admission(struct config_parser *parser, const char *value)
-{
-	static const char *const choices[] = {"open", "pow", "token", NULL};
-	int choice = config_choose(parser, value, choices);
-
-	if (choice >= 0)
-		parser->config->registration.admission = (enum config_admission)choice;
-}
-
-static void parse_lease(struct config_parser *parser, const char *value)
-{
-	config_seconds(parser, value, 60, 3600, &parser->config->registration.lease);
-}
-
-static void parse_keepalive(struct config_parser *parser, const char *value)
-{
-	config_seconds(parser, value, 1, 600, &parser->config->registration.keepalive);
-}
-
-static void parse_epoch(struct config_parser *parser, const char *value)
-{
-	config_seconds(parser, value, 2, 86400, &parser->config->registration.epoch);
-}
-
-static void parse_leases(struct config_parser *parser, const char *value)
-{
-	config_number(parser, value, 1, TABLE_MAX, &parser->config->registration.leases);
-}
-
 static void parse_handles(struct config_parser *parser, const char *value)
 {
-	unsigned handles;
-
-	if (!config_number(parser, value, 2, TABLE_MAX, &handles))
-		return;
-	if (handles % 2 != 0)
-		config_fail(parser, "%u is odd; expected an even number: a call has two", handles);
-	else
-		parser->config->registration.handles = handles;
+	config_parse_plain(parser, value);
+	if (parser->config->registration.handles % 2 != 0)
+		config_fail(parser, "%u is odd; expected an even number: a call has two",
+			parser->config->registration.handles);
 }
 
-static void parse_sender_bytes(struct config_parser *parser, const char *value)
-{
-	config_bytes(
-		parser, value, BYTES_MIN, RATE_MAX, &parser->config->registration.sender_bytes);
-}
-
-static void parse_address_bytes(struct config_parser *parser, const char *value)
-{
-	config_bytes(
-		parser, value, BYTES_MIN, RATE_MAX, &parser->config->registration.address_bytes);
-}
-
-static void parse_new_leases(struct config_parser *parser, const char *value)
-{
-	config_number(parser, value, 1, RATE_MAX, &parser->config->registration.new_leases);
-}
-
-static void parse_puzzle_above(struct config_parser *parser, const char *value)
-{
-	config_number(parser, value, 1, RATE_MAX, &parser->config->registration.puzzle_above);
-}
-
-static const struct config_key keys[] = {
-	{"enabled", CONFIG_KEY_REGISTRATION_ENABLED, false, parse_enabled},
-	{"admission", CONFIG_KEY_REGISTRATION_ADMISSION, false, parse_admission},
-	{"lease", CONFIG_KEY_REGISTRATION_LEASE, false, parse_lease},
-	{"keepalive", CONFIG_KEY_REGISTRATION_KEEPALIVE, false, parse_keepalive},
-	{"epoch", CONFIG_KEY_REGISTRATION_EPOCH, false, parse_epoch},
-	{"leases", CONFIG_KEY_REGISTRATION_LEASES, false, parse_leases},
-	{"handles", CONFIG_KEY_REGISTRATION_HANDLES, false, parse_handles},
-	{"sender-bytes", CONFIG_KEY_REGISTRATION_SENDER_BYTES, false, parse_sender_bytes},
-	{"address-bytes", CONFIG_KEY_REGISTRATION_ADDRESS_BYTES, false, parse_address_bytes},
-	{"new-leases", CONFIG_KEY_REGISTRATION_NEW_LEASES, false, parse_new_leases},
-	{"puzzle-above", CONFIG_KEY_REGISTRATION_PUZZLE_ABOVE, false, parse_puzzle_above},
+static const struct config_choice admissions[] = {
+	{.name = "open", .value = CONFIG_ADMISSION_OPEN},
+	{.name = "pow", .value = CONFIG_ADMISSION_POW},
+	{.name = "token", .value = CONFIG_ADMISSION_TOKEN},
+	{0},
 };
 
-const struct config_section config_section_registration = {
-	"registration", keys, sizeof(keys) / sizeof(keys[0])};
+static const struct config_key keys[] = {
+	{
+		.name = "enabled",
+		CONFIG_CHOICE(registration.enabled, config_yes_no),
+		.usual = "yes",
+		.help = "Whether the native protocol is served. With `no` its packets are dropped.",
+	},
+	{
+		.name = "admission",
+		CONFIG_CHOICE(registration.admission, admissions),
+		.usual = "open",
+		.help = "The proof that a device needs to register.\n\n"
+			"There are three kinds:\n\n"
+			"- `open`: no proof.\n"
+			"- `pow`: a solved puzzle, while there are more than `puzzle-above` "
+			"registrations a second. The more there are, the harder it is.\n"
+			"- `token`: a [token](#tokens) from `relayctl token`, which the "
+			"registration spends.",
+	},
+	{
+		.name = "lease",
+		CONFIG_NUMBER(registration.lease, 60, 3600),
+		.unit = &config_seconds,
+		.usual = "600",
+		.help = "Longest lease of an address.",
+	},
+	{
+		.name = "keepalive",
+		CONFIG_NUMBER(registration.keepalive, 1, 600),
+		.unit = &config_seconds,
+		.usual = "20",
+		.help = "How often clients are told to show that they are still there.\n\n"
+			"A call ends when one side has been silent for three times that, and not "
+			"before 30 seconds.",
+	},
+	{
+		.name = "epoch",
+		CONFIG_NUMBER(registration.epoch, 2, 86400),
+		.unit = &config_seconds,
+		.usual = "3600",
+		.restart = CONFIG_RESTART_CONTROLPLANE,
+		.help = "How long an address lasts. All relays and clients that are to meet need "
+			"the same.",
+	},
+	{
+		.name = "leases",
+		CONFIG_NUMBER(registration.leases, 1, TABLE_MAX),
+		.usual = "65536",
+		.restart = CONFIG_RESTART_DATAPLANE,
+		.help = "Registered clients at one time. Each takes about 560 bytes of "
+			"`[dataplane] memory`.\n\n"
+			"One source network (/24, or /56 for IPv6) gets at most a quarter of them, "
+			"or 256 if that is more.",
+		.details = "A client has two leases, and three in the last quarter of an epoch. If "
+			   "the memory does not hold three for each, there is room for fewer.",
+	},
+	{
+		.name = "handles",
+		CONFIG_NUMBER(registration.handles, 2, TABLE_MAX),
+		.usual = "65536",
+		.restart = CONFIG_RESTART_DATAPLANE,
+		.parse = parse_handles,
+		.values = "even",
+		.help = "Ends of calls at one time, two for a call. Each takes up to 107 bytes of "
+			"`[dataplane] memory`.\n\n"
+			"One source network gets the same share of them as of `leases`.",
+		.details = "A handle takes 64 bytes more if its client "
+			   "[measures](protocol.md#measure) the way to the relay.",
+	},
+	{
+		.name = "sender-bytes",
+		CONFIG_NUMBER(registration.sender_bytes, BYTES_MIN, RATE_MAX),
+		.unit = &config_bytes,
+		.usual = "1048576",
+		.help = "Bytes a second of data by address that each worker takes from one sender.",
+	},
+	{
+		.name = "address-bytes",
+		CONFIG_NUMBER(registration.address_bytes, BYTES_MIN, RATE_MAX),
+		.unit = &config_bytes,
+		.usual = "4194304",
+		.help = "Bytes a second of data by address, and of invitations to calls, that each "
+			"worker takes for one address.",
+	},
+	{
+		.name = "new-leases",
+		CONFIG_NUMBER(registration.new_leases, 1, RATE_MAX),
+		.usual = "20000",
+		.help = "New leases a second. Existing ones are renewed regardless of it.",
+	},
+	{
+		.name = "puzzle-above",
+		CONFIG_NUMBER(registration.puzzle_above, 1, RATE_MAX),
+		.usual = "5000",
+		.help = "Registrations a second above which `admission = pow` asks for a puzzle.",
+	},
+};
+
+const struct config_section config_section_registration = CONFIG_SECTION("registration", keys);

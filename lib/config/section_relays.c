@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // [relays]: other relays that clients are told of when they ask this one.
 
+#include "lib/config/feed.h"
 #include "lib/config/relay_words.h"
 
 #include <string.h>
@@ -42,9 +43,48 @@ static void parse_relay(struct config_parser *parser, const char *value)
 		config->relays.list[config->relays.count++] = relay;
 }
 
+static void print_relay(const struct config *config, unsigned item, struct config_printer *out)
+{
+	const struct config_relay *relay = &config->relays.list[item];
+	char words[CONFIG_PRINTED_SIZE] = "";
+
+	config_append(words, "%s %s ", relay->name, relay->region[0] != 0 ? relay->region : "-");
+	config_relay_print(out, words, relay->key, relay->addresses, relay->address_count);
+}
+
+static void walk_relays(const struct config *config, struct config_feed *feed)
+{
+	const unsigned count = config_feed_count(feed, config->relays.count, CONFIG_RELAYS_MAX);
+
+	for (unsigned i = 0; i < count; i++) {
+		const struct config_relay *relay = &config->relays.list[i];
+		config_feed_text(feed, relay->name, sizeof(relay->name));
+		config_feed_text(feed, relay->region, sizeof(relay->region));
+		config_feed_bytes(feed, relay->key, sizeof(relay->key));
+		// All of them: those behind the count are zero.
+		config_feed_bytes(feed, relay->addresses, sizeof(relay->addresses));
+	}
+}
+
 static const struct config_key keys[] = {
-	{"relay", CONFIG_KEY_RELAYS_RELAY, true, parse_relay},
+	{
+		.name = "relay",
+		CONFIG_LIST(relays.list, relays.count),
+		.repeatable = true,
+		.parse = parse_relay,
+		.print = print_relay,
+		.walk = walk_relays,
+		.values = "`NAME REGION KEY ADDRESS...`",
+		.example = "ams-1 eu-west W8F+RIOgn+/Jf+Ork2JmlbZoGTZMOyWEg+P6PfTxdHE= 192.0.2.7 "
+			   "[2001:db8::7]:3478",
+		.help = "Another relay that clients are told of.\n\n"
+			"`NAME` and `REGION` are what that relay has in `[node]`, with `-` for no "
+			"region. `KEY` is what `relayctl status` prints there. One to four "
+			"addresses follow, with a port if it is not 3478. An IPv6 address with a "
+			"port stands in brackets.",
+		.details = "    relay = ams-1 eu-west W8F+RIOgn+/Jf+Ork2JmlbZoGTZMOyWEg+P6PfTxdHE= "
+			   "192.0.2.7 [2001:db8::7]:443",
+	},
 };
 
-const struct config_section config_section_relays = {
-	"relays", keys, sizeof(keys) / sizeof(keys[0])};
+const struct config_section config_section_relays = CONFIG_SECTION("relays", keys);

@@ -2,16 +2,10 @@
 // [services]: relay-services, which keeps letters for people who are away.
 
 #include "lib/config/parser.h"
+#include "lib/config/printer.h"
 #include "lib/net/address_text.h"
 
 enum { SOURCE_MIB_MAX = 1 << 20 };
-
-static void parse_enabled(struct config_parser *parser, const char *value)
-{
-	bool enabled = false;
-	config_yes_no(parser, value, &enabled);
-	parser->config->services.enabled = enabled;
-}
 
 static void parse_listen(struct config_parser *parser, const char *value)
 {
@@ -25,16 +19,47 @@ static void parse_listen(struct config_parser *parser, const char *value)
 			value);
 }
 
-static void parse_source_mib(struct config_parser *parser, const char *value)
+static void print_listen(const struct config *config, unsigned item, struct config_printer *out)
 {
-	config_mebibytes(parser, value, 1, SOURCE_MIB_MAX, &parser->config->services.source_mib);
+	const struct net_endpoint *place = &config->services.listen;
+	char text[NET_ENDPOINT_TEXT_SIZE];
+
+	(void)item;
+	out->text(out, place->port != 0 ? out->endpoint(place, text) : "");
 }
 
 static const struct config_key keys[] = {
-	{"enabled", CONFIG_KEY_SERVICES_ENABLED, false, parse_enabled},
-	{"listen", CONFIG_KEY_SERVICES_LISTEN, false, parse_listen},
-	{"source-mib", CONFIG_KEY_SERVICES_SOURCE_MIB, false, parse_source_mib},
+	{
+		.name = "enabled",
+		CONFIG_CHOICE(services.enabled, config_yes_no),
+		.usual = "no",
+		.help = "Whether `relay-services` may serve clients. `systemctl enable --now "
+			"relay-services` starts it.",
+	},
+	{
+		.name = "listen",
+		CONFIG_OWN(services.listen),
+		.parse = parse_listen,
+		.print = print_listen,
+		.values = "`ADDRESS:PORT`",
+		.example = "127.0.0.1:8443",
+		.help = "A port of its own, beside the connections that `relay-front` hands over.",
+	},
+	{
+		.name = "source-mib",
+		CONFIG_NUMBER(services.source_mib, 1, SOURCE_MIB_MAX),
+		.unit = &config_mebibytes,
+		.usual = "4096",
+		.help = "Letters and files that one source network (/24, or /56 for IPv6) may "
+			"leave in an hour.\n\n"
+			"What a network does not use adds up for a day.",
+		.details = "So a person's file of 5 GB goes at once. It adds up to a quarter of "
+			   "the room that is left at most, so that others can leave something, "
+			   "too. For files, that is the room which `[store] blobs` gives them. "
+			   "With the defaults, an empty disk of 50 GB takes such a file at once. "
+			   "On a smaller disk the end of the file has to wait. A flood that lasts "
+			   "gets `source-mib` an hour.",
+	},
 };
 
-const struct config_section config_section_services = {
-	"services", keys, sizeof(keys) / sizeof(keys[0])};
+const struct config_section config_section_services = CONFIG_SECTION("services", keys);

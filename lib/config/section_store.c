@@ -1,29 +1,47 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // [store]: where relay-services keeps them.
 
-#include "lib/config/parser.h"
+#include "lib/config/printer.h"
 
 enum { RESERVE_MAX = 90, BLOBS_MAX = 100 };
 
-static void parse_folder(struct config_parser *parser, const char *value)
+static void print_folder(const struct config *config, unsigned item, struct config_printer *out)
 {
-	config_path(parser, value, parser->config->store.folder, CONFIG_PATH_SIZE);
-}
+	char folder[CONFIG_STORE_FOLDER_SIZE];
 
-static void parse_reserve(struct config_parser *parser, const char *value)
-{
-	config_number_of(parser, value, "%", 0, RESERVE_MAX, &parser->config->store.reserve);
-}
-
-static void parse_blobs(struct config_parser *parser, const char *value)
-{
-	config_number_of(parser, value, "%", 0, BLOBS_MAX, &parser->config->store.blobs);
+	(void)item;
+	config_store_folder(config, folder);
+	out->text(out, folder);
 }
 
 static const struct config_key keys[] = {
-	{"folder", CONFIG_KEY_STORE_FOLDER, false, parse_folder},
-	{"reserve", CONFIG_KEY_STORE_RESERVE, false, parse_reserve},
-	{"blobs", CONFIG_KEY_STORE_BLOBS, false, parse_blobs},
+	{
+		.name = "folder",
+		CONFIG_PATH(store.folder, 0),
+		.without = "that of `[node] state` with `-store` behind it",
+		.print = print_folder,
+		.example = "/var/lib/blindrelay-store",
+		.help = "Where letters and files lie, encrypted. Another folder begins empty.",
+		.details =
+			"The unit of `relay-services` can write to the default folder only. For "
+			"another one, add `ReadWritePaths=` with `systemctl edit relay-services`.",
+	},
+	{
+		.name = "reserve",
+		CONFIG_NUMBER(store.reserve, 0, RESERVE_MAX),
+		.unit = &config_percent,
+		.usual = "5",
+		.help = "The share of the disk that stays free. Below that, no new letters are "
+			"taken.",
+	},
+	{
+		.name = "blobs",
+		CONFIG_NUMBER(store.blobs, 0, BLOBS_MAX),
+		.unit = &config_percent,
+		.usual = "50",
+		.help = "The share of the disk that files for people who are away may take. With "
+			"0, no new files are taken.",
+	},
 };
 
-const struct config_section config_section_store = {"store", keys, sizeof(keys) / sizeof(keys[0])};
+const struct config_section config_section_store = CONFIG_SECTION("store", keys);

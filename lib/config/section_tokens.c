@@ -1,27 +1,34 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // [tokens]: the store of what admission = token and auth = token spend.
 
-#include "lib/config/parser.h"
+#include "lib/config/schema.h"
 
 enum { SPENT_MAX = 100000000 }; // 12 GiB of disk
 
-static void parse_issue(struct config_parser *parser, const char *value)
-{
-	config_yes_no(parser, value, &parser->config->tokens.issue);
-}
-
-static void parse_spent(struct config_parser *parser, const char *value)
-{
-	config_number(parser, value, 1, SPENT_MAX, &parser->config->tokens.spent);
-}
-
 static const struct config_key keys[] = {
-	{"issue", CONFIG_KEY_TOKENS_ISSUE, false, parse_issue},
-	{"spent", CONFIG_KEY_TOKENS_SPENT, false, parse_spent},
+	{
+		.name = "issue",
+		CONFIG_CHOICE(tokens.issue, config_yes_no),
+		.usual = "no",
+		.restart = CONFIG_RESTART_CONTROLPLANE,
+		.help = "Whether the relay keeps keys and issues tokens before `admission = token` "
+			"or `auth = token` is set.",
+	},
+	{
+		.name = "spent",
+		CONFIG_NUMBER(tokens.spent, 1, SPENT_MAX),
+		.usual = "4194304",
+		.restart = CONFIG_RESTART_CONTROLPLANE,
+		.help = "Spent tokens that are remembered, over all keys. Each takes at most 128 "
+			"bytes of disk.\n\n"
+			"When the store is full, no token is accepted until a key is retired with "
+			"`relayctl token rotate`.",
+		.details = "A token takes about 64 bytes as a rule. The store may take 192 MiB on "
+			   "top.",
+	},
 };
 
-const struct config_section config_section_tokens = {
-	"tokens", keys, sizeof(keys) / sizeof(keys[0])};
+const struct config_section config_section_tokens = CONFIG_SECTION("tokens", keys);
 
 bool config_uses_tokens(const struct config *config)
 {

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // [turn]: who may allocate, and how much. No error text here holds a secret or a password.
 
+#include "lib/config/feed.h"
 #include "lib/config/parser.h"
+#include "lib/config/printer.h"
 #include "lib/config/typed.h"
 
 #include <sodium.h>
@@ -37,11 +39,16 @@ static void parse_realm(struct config_parser *parser, const char *value)
 			parser, realm.text, parser->config->turn.realm, CONFIG_REALM_SIZE, "realm");
 }
 
+static const struct config_choice methods[] = {
+	{.name = "open", .value = CONFIG_AUTH_OPEN},
+	{.name = "static", .value = CONFIG_AUTH_STATIC},
+	{.name = "rest", .value = CONFIG_AUTH_REST},
+	{.name = "token", .value = CONFIG_AUTH_TOKEN},
+	{0},
+};
+
 static void parse_auth(struct config_parser *parser, const char *value)
 {
-	static const char *const names[] = {"open", "static", "rest", "token", NULL};
-	static const unsigned bits[] = {
-		CONFIG_AUTH_OPEN, CONFIG_AUTH_STATIC, CONFIG_AUTH_REST, CONFIG_AUTH_TOKEN};
 	static const char blanks[] = " \t,";
 	unsigned set = 0;
 
@@ -50,19 +57,19 @@ static void parse_auth(struct config_parser *parser, const char *value)
 		size_t length = strcspn(c, blanks);
 		if (length < sizeof(word))
 			memcpy(word, c, length);
-		int choice = config_choice(word, names);
-		if (choice < 0) {
+		const struct config_choice *method = config_choice_find(methods, word);
+		if (method == NULL) {
 			config_fail(parser,
 				"\"%.*s\" is not known; expected open, or static, rest, token or "
 				"several",
 				(int)(length < 40 ? length : 40), c);
 			return;
 		}
-		if (set & bits[choice]) {
+		if (set & method->value) {
 			config_fail(parser, "%s listed twice; expected once", word);
 			return;
 		}
-		set |= bits[choice];
+		set |= method->value;
 		c += length;
 	}
 	if (set == 0) {
@@ -184,56 +191,202 @@ static void parse_user(struct config_parser *parser, const char *value)
 	sodium_memzero(&password, sizeof(password));
 }
 
+static void print_realm(const struct config *config, unsigned item, struct config_printer *out)
+{
+	(void)item;
+	out->text(out, config->turn.realm);
+}
+
+static void print_auth(const struct config *config, unsigned item, struct config_printer *out)
+{
+	char text[CONFIG_PRINTED_SIZE] = "";
+
+	(void)item;
+	for (const struct config_choice *method = methods; method->name != NULL; method++)
+		if (config->turn.auth & method->value)
+			config_append(text, "%s%s", text[0] != 0 ? ", " : "", method->name);
+	out->text(out, text);
+}
+
+static void print_secret(const struct config *config, unsigned item, struct config_printer *out)
+{
+	out->secret(out, NULL, strlen(config->turn.secrets[item]));
+}
+
+static void print_user(const struct config *config, unsigned item, struct config_printer *out)
+{
+	const struct config_user *user = &config->turn.users[item];
+
+	out->secret(out, user->name, user->hashed ? 0 : strlen(user->password));
+}
+
+static void walk_realm(const struct config *config, struct config_feed *feed)
+{
+	config_feed_text(feed, config->turn.realm, sizeof(config->turn.realm));
+}
+
+static void walk_secrets(const struct config *config, struct config_feed *feed)
+{
+	const unsigned count =
+		config_feed_count(feed, config->turn.secret_count, CONFIG_SECRETS_MAX);
+
+	for (unsigned i = 0; i < count; i++)
+		config_feed_text(feed, config->turn.secrets[i], sizeof(config->turn.secrets[i]));
+}
+
+static void walk_users(const struct config *config, struct config_feed *feed)
+{
+	const unsigned count = config_feed_count(
+		feed, config->turn.users != NULL ? config->turn.user_count : 0, CONFIG_USERS_MAX);
+
+	for (unsigned i = 0; i < count; i++) {
+		const struct config_user *user = &config->turn.users[i];
+		config_feed_text(feed, user->name, sizeof(user->name));
+		config_feed_text(feed, user->password, sizeof(user->password));
+		config_feed_bytes(feed, &user->hashed, sizeof(user->hashed));
+		config_feed_bytes(feed, user->key, sizeof(user->key));
+	}
+}
+
 // RFC 8656 12 reserves 0x5000-0x7FFF, which RFC 5766 11 had given to clients.
-static void parse_channels(struct config_parser *parser, const char *value)
-{
-	static const char *const choices[] = {"rfc8656", "rfc5766", NULL};
-	int choice = config_choice(value, choices);
-
-	if (choice >= 0)
-		parser->config->turn.channel_last = choice == 0 ? 0x4FFF : 0x7FFF;
-	else
-		config_fail(parser,
-			"\"%.40s\" is not known; expected rfc8656 (0x4000-0x4FFF) or rfc5766 "
-			"(0x4000-0x7FFF)",
-			value);
-}
-
-static void parse_max_lifetime(struct config_parser *parser, const char *value)
-{
-	config_seconds(parser, value, 600, 86400, &parser->config->turn.max_lifetime);
-}
-
-static void parse_quota(struct config_parser *parser, const char *value)
-{
-	config_number(parser, value, 0, 1000000, &parser->config->turn.quota);
-}
-
-static void parse_prefix_quota(struct config_parser *parser, const char *value)
-{
-	config_number(parser, value, 0, 1000000, &parser->config->turn.prefix_quota);
-}
-
-static void parse_default_family(struct config_parser *parser, const char *value)
-{
-	static const char *const choices[] = {"auto", "ipv4", "ipv6", NULL};
-	static const enum net_family families[] = {NET_UNSPECIFIED, NET_IPV4, NET_IPV6};
-	int choice = config_choose(parser, value, choices);
-
-	if (choice >= 0)
-		parser->config->turn.default_family = families[choice];
-}
-
-static const struct config_key keys[] = {
-	{"realm", CONFIG_KEY_TURN_REALM, false, parse_realm},
-	{"auth", CONFIG_KEY_TURN_AUTH, false, parse_auth},
-	{"secret", CONFIG_KEY_TURN_SECRET, true, parse_secret},
-	{"user", CONFIG_KEY_TURN_USER, true, parse_user},
-	{"channels", CONFIG_KEY_TURN_CHANNELS, false, parse_channels},
-	{"max-lifetime", CONFIG_KEY_TURN_MAX_LIFETIME, false, parse_max_lifetime},
-	{"quota", CONFIG_KEY_TURN_QUOTA, false, parse_quota},
-	{"prefix-quota", CONFIG_KEY_TURN_PREFIX_QUOTA, false, parse_prefix_quota},
-	{"default-family", CONFIG_KEY_TURN_DEFAULT_FAMILY, false, parse_default_family},
+static const struct config_choice channel_ranges[] = {
+	{.name = "rfc8656", .value = 0x4FFF, .remark = "0x4000-0x4FFF"},
+	{.name = "rfc5766", .value = 0x7FFF, .remark = "0x4000-0x7FFF"},
+	{0},
 };
 
-const struct config_section config_section_turn = {"turn", keys, sizeof(keys) / sizeof(keys[0])};
+static const struct config_choice families[] = {
+	{.name = "auto", .value = NET_UNSPECIFIED},
+	{.name = "ipv4", .value = NET_IPV4},
+	{.name = "ipv6", .value = NET_IPV6},
+	{0},
+};
+
+static const struct config_key keys[] = {
+	{
+		.name = "realm",
+		CONFIG_OWN(turn.realm),
+		.without = "the node's name",
+		.free_text = true,
+		.parse = parse_realm,
+		.print = print_realm,
+		.walk = walk_realm,
+		.values = "at most 44 bytes, or 127 with `auth = open`",
+		.example = "example.org",
+		.help = "The realm that clients are told.",
+		.details = "It may hold no quote or backslash. A challenge with a longer realm "
+			   "would exceed what may be sent to a client that has proven nothing yet.",
+	},
+	{
+		.name = "auth",
+		CONFIG_OWN(turn.auth),
+		.choices = methods,
+		.required = true,
+		.parse = parse_auth,
+		.print = print_auth,
+		.values = "`static`, `rest`, `token`, several of them, or `open`",
+		.example = "rest",
+		.help = "The proof that a client needs to allocate.\n\n"
+			"Several methods may be listed, as in `static rest`:\n\n"
+			"- `static`: the name and password of a `user` line.\n"
+			"- `rest`: time-limited credentials that your application server makes of "
+			"a `secret`.\n"
+			"- `token`: a [token](#tokens) that this relay has issued (`relayctl "
+			"token`). Each buys one allocation.\n"
+			"- `open`: no proof. Everybody may relay, which is for closed networks and "
+			"tests only.",
+		.details = "With `rest`, the user name is `EXPIRY:NAME`, `NAME:EXPIRY` or "
+			   "`EXPIRY`, in seconds of UNIX time. The password is the base64 text of "
+			   "HMAC-SHA1 over the user name, keyed with a `secret`. If a name can "
+			   "consist of ten digits, put the expiry first, because ten digits in the "
+			   "first place are read as the expiry. An expiry in milliseconds lies "
+			   "thousands of years ahead. The relay serves such credentials, and "
+			   "`relayctl status` warns of them.\n\n"
+			   "With `token`, the user name is `t.` and the base64url text of key id "
+			   "and nonce. The password is the base64url text of the token's key. A "
+			   "second Allocate with the same token draws error 486.",
+	},
+	{
+		.name = "secret",
+		CONFIG_LIST(turn.secrets, turn.secret_count),
+		.repeatable = true,
+		.free_text = true,
+		.parse = parse_secret,
+		.print = print_secret,
+		.walk = walk_secrets,
+		.values = "text of up to 255 bytes",
+		.example = "change-me",
+		.sample_sets = true,
+		.help = "A secret for `auth = rest`. `openssl rand -hex 32` makes one.\n\n"
+			"While you change the secret, list the new and the old one: the relay "
+			"accepts credentials of each. The relay does not start with the secret of "
+			"the sample file, because everybody knows it.",
+	},
+	{
+		.name = "user",
+		.type = CONFIG_TYPE_OWN,
+		.value = {offsetof(struct config, turn.users), sizeof(void *)},
+		.count = CONFIG_PART(turn.user_count),
+		.most = CONFIG_USERS_MAX,
+		.repeatable = true,
+		.free_text = true,
+		.parse = parse_user,
+		.print = print_user,
+		.walk = walk_users,
+		.values = "`NAME:PASSWORD`",
+		.example = "alice:a-long-password",
+		.help = "A user for `auth = static`, one a line.",
+		.details = "The relay does not start with the password of the sample file, because "
+			   "everybody knows it. A password may be given as coturn stores it: `0x` "
+			   "and the 32 hexadecimal digits of MD5 over `name:realm:password`. That "
+			   "hash holds for one realm only. No SHA-256 key can be made of it, so "
+			   "all clients use MD5 keys while there is such a user. Put a password "
+			   "that looks like a hash in quotes.",
+	},
+	{
+		.name = "channels",
+		CONFIG_CHOICE(turn.channel_last, channel_ranges),
+		.usual = "rfc8656",
+		.help = "Channel numbers that clients may bind.\n\n"
+			"Older clients choose higher numbers and need `rfc5766`. coturn's "
+			"`turnutils_uclient` is one of them.",
+	},
+	{
+		.name = "max-lifetime",
+		CONFIG_NUMBER(turn.max_lifetime, 600, 86400),
+		.unit = &config_seconds,
+		.usual = "3600",
+		.help = "Longest lifetime of an allocation.",
+	},
+	{
+		.name = "quota",
+		CONFIG_NUMBER(turn.quota, 0, 1000000),
+		.usual = "64",
+		.help = "Most allocations of one user. 0: no limit.",
+		.details = "All `rest` credentials of one name are one user. Without a name, each "
+			   "credential is a user of its own.",
+	},
+	{
+		.name = "prefix-quota",
+		CONFIG_NUMBER(turn.prefix_quota, 0, 1000000),
+		.usual = "2048",
+		.help = "Most allocations of one source network (/24, or /56 for IPv6). 0: no "
+			"limit.\n\n"
+			"A call of 12 people without a media server takes 264 allocations, often "
+			"all from one office's address.",
+		.details = "Each browser makes one for every other participant and each of its "
+			   "network interfaces. The default is an eighth of the default "
+			   "`relay-ports`.",
+	},
+	{
+		.name = "default-family",
+		CONFIG_CHOICE(turn.default_family, families),
+		.usual = "auto",
+		.help = "Family of the relayed address for clients that name none, as all browsers "
+			"do.\n\n"
+			"With `auto`, clients get IPv4 if the relay listens on an IPv4 address, "
+			"else IPv6.",
+	},
+};
+
+const struct config_section config_section_turn = CONFIG_SECTION("turn", keys);

@@ -275,8 +275,8 @@ static void note(struct config_parser *parser, enum config_note_kind kind, uint3
 	struct config *config = parser->config;
 
 	if (config->notes.count < CONFIG_NOTES_MAX)
-		config->notes.list[config->notes.count++] = (struct config_note){
-			parser->line, (unsigned)parser->key_id, kind, character};
+		config->notes.list[config->notes.count++] =
+			(struct config_note){parser->line, parser->key_id, kind, character};
 }
 
 // Characters that nobody sees: at the ends they are a mistake, inside they may be meant.

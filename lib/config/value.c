@@ -9,109 +9,49 @@
 #include <stdint.h>
 #include <stdio.h>
 
-struct unit {
-	const char *names[5];
-	unsigned factor;
-};
-
-// The factor of the unit at the end of a number, or 0. No unit: 1.
-static unsigned factor_of(const struct unit *units, const char *name)
+// Returns the factor that the text behind a number names, or 0. An empty text is 1.
+static unsigned factor_of(const struct config_unit *unit, const char *name)
 {
 	if (*name == 0)
 		return 1;
-	for (; units != NULL && units->factor != 0; units++)
-		for (unsigned i = 0; i < 5 && units->names[i] != NULL; i++)
-			if (typed_same_name(units->names[i], name, strlen(name)))
-				return units->factor;
+	if (unit == NULL)
+		return 0;
+	for (const struct config_multiple *m = unit->multiples; m->factor != 0; m++)
+		for (unsigned i = 0; i < 5 && m->names[i] != NULL; i++)
+			if (typed_same_name(m->names[i], name, strlen(name)))
+				return m->factor;
 	return 0;
 }
 
-static bool read_number(struct config_parser *parser, const char *text, unsigned least,
-	unsigned most, const struct unit *units, const char *explained, unsigned *out)
+bool config_number_of(struct config_parser *parser, const char *text,
+	const struct config_unit *unit, unsigned least, unsigned most, unsigned *out)
 {
+	char explained[64] = "";
 	uint64_t number = 0;
 	const char *c = text;
 
 	for (; *c >= '0' && *c <= '9' && number <= UINT32_MAX; c++)
 		number = number * 10 + (unsigned)(*c - '0');
-	unsigned factor = c > text ? factor_of(units, c + strspn(c, " \t")) : 0;
+	unsigned factor = c > text ? factor_of(unit, c + strspn(c, " \t")) : 0;
 	number *= factor;
-	if (factor == 0 || number < least || number > most) {
-		config_fail(parser, "\"%.40s\" is not usable; expected a number from %u to %u%s",
-			text, least, most, explained);
-		return false;
+	if (factor != 0 && number >= least && number <= most) {
+		*out = (unsigned)number;
+		return true;
 	}
-	*out = (unsigned)number;
-	return true;
+	if (unit != NULL && unit->examples != NULL)
+		snprintf(explained, sizeof(explained), " %s, or like %s", unit->name,
+			unit->examples);
+	else if (unit != NULL)
+		snprintf(explained, sizeof(explained), " %s", unit->name);
+	config_fail(parser, "\"%.40s\" is not usable; expected a number from %u to %u%s", text,
+		least, most, explained);
+	return false;
 }
 
 bool config_number(struct config_parser *parser, const char *text, unsigned least, unsigned most,
 	unsigned *out)
 {
-	return read_number(parser, text, least, most, NULL, "", out);
-}
-
-bool config_number_of(struct config_parser *parser, const char *text, const char *unit,
-	unsigned least, unsigned most, unsigned *out)
-{
-	const struct unit units[] = {{{unit}, 1}, {{0}, 0}};
-	char explained[16];
-
-	snprintf(explained, sizeof(explained), " %s", unit);
-	return read_number(parser, text, least, most, units, explained, out);
-}
-
-bool config_seconds(struct config_parser *parser, const char *text, unsigned least, unsigned most,
-	unsigned *out)
-{
-	static const struct unit units[] = {
-		{{"s", "sec", "secs", "second", "seconds"}, 1},
-		{{"m", "min", "mins", "minute", "minutes"}, 60},
-		{{"h", "hour", "hours"}, 3600},
-		{{"d", "day", "days"}, 86400},
-		{{0}, 0},
-	};
-
-	return read_number(parser, text, least, most, units, " seconds, or like 10m or 1h", out);
-}
-
-bool config_bytes(struct config_parser *parser, const char *text, unsigned least, unsigned most,
-	unsigned *out)
-{
-	static const struct unit units[] = {
-		{{"b", "byte", "bytes"}, 1},
-		{{"k", "kb", "kib"}, 1u << 10},
-		{{"m", "mb", "mib"}, 1u << 20},
-		{{"g", "gb", "gib"}, 1u << 30},
-		{{0}, 0},
-	};
-
-	return read_number(parser, text, least, most, units, " bytes, or like 256K or 1M", out);
-}
-
-bool config_mebibytes(struct config_parser *parser, const char *text, unsigned least, unsigned most,
-	unsigned *out)
-{
-	static const struct unit units[] = {
-		{{"m", "mb", "mib"}, 1},
-		{{"g", "gb", "gib"}, 1u << 10},
-		{{"t", "tb", "tib"}, 1u << 20},
-		{{0}, 0},
-	};
-
-	return read_number(parser, text, least, most, units, " MiB, or like 512M or 2G", out);
-}
-
-bool config_yes_no(struct config_parser *parser, const char *text, bool *out)
-{
-	static const char *const choices[] = {"no", "yes", "false", "true", "off", "on", NULL};
-	int choice = config_choice(text, choices);
-
-	if (choice < 0)
-		config_fail(parser, "\"%.40s\" is not known; expected yes or no", text);
-	else
-		*out = choice % 2 == 1;
-	return choice >= 0;
+	return config_number_of(parser, text, NULL, least, most, out);
 }
 
 // Whether a blank stands beside a sign that belongs to a range: "FIRST - LAST".
@@ -238,24 +178,6 @@ int config_choice(const char *value, const char *const *choices)
 	for (int i = 0; choices[i] != NULL; i++)
 		if (typed_same_name(choices[i], value, strlen(value)))
 			return i;
-	return -1;
-}
-
-int config_choose(struct config_parser *parser, const char *value, const char *const *choices)
-{
-	const int choice = config_choice(value, choices);
-	char list[128] = "";
-
-	if (choice >= 0)
-		return choice;
-	for (int i = 0; choices[i] != NULL; i++) {
-		const char *behind = choices[i + 1] == NULL   ? ""
-				     : choices[i + 2] == NULL ? " or "
-							      : ", ";
-		const size_t used = strlen(list);
-		snprintf(list + used, sizeof(list) - used, "%s%s", choices[i], behind);
-	}
-	config_fail(parser, "\"%.40s\" is not known; expected %s", value, list);
 	return -1;
 }
 

@@ -3,7 +3,7 @@
 // addresses (the operator's own rules), which the dataplane must not be able to.
 
 #include "lib/config/config.h"
-#include "lib/config/difference.h"
+#include "lib/config/keys.h"
 #include "lib/config/typed.h"
 
 #include "lib/net/address_text.h"

@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Differences of two configurations: every key of the file has a row, every member of struct config
 // belongs to exactly one, and a changed value is noticed by its own key and no other.
-#include "controlplane/reload.h"
 #include "lib/config/difference.h"
-#include "lib/config/parser.h"
 #include "tests/unit/fixtures/config_text.h"
 
 #include <sodium.h>
@@ -15,8 +13,6 @@
 #include <stdlib.h>
 
 #include <cmocka.h>
-
-static_assert((int)CONFIG_KEY_COUNT <= (int)RELOAD_KEYS_MAX, "relayctl reload takes all");
 
 // A line per key: its value in one file and in the other. NULL: not given there.
 static const struct change {
@@ -168,6 +164,7 @@ static struct config *parse_with(const struct change *change, const char *value)
 static void test_every_key_has_a_row_and_a_line(void **state)
 {
 	(void)state;
+	assert_true(config_keys() <= CONFIG_KEYS_MAX); // relayctl reload takes all
 	for (unsigned key = 0; key < config_keys(); key++) {
 		const char *section = config_key_section(key), *name = config_key_name(key);
 		assert_int_equal(config_key_find(section, name), key);
@@ -211,6 +208,7 @@ static void test_every_member_belongs_to_one_key(void **state)
 	SECTION(tokens);
 	SECTION(relays);
 	SECTION(federation);
+	SECTION(onion);
 	SECTION(front);
 	SECTION(services);
 	SECTION(store);
@@ -225,7 +223,7 @@ static void test_every_member_belongs_to_one_key(void **state)
 			owners += config_key_covers(key, offset);
 		if (bytes[offset] == 0xFF && owners != 1)
 			fail_msg("byte %zu of struct config belongs to %u keys: a new member wants "
-				 "a row in lib/config/difference.c",
+				 "a row in lib/config/section_*.c",
 				offset, owners);
 	}
 	free(config);

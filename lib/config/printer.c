@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// See printer.h.
+
+#include "lib/config/printer.h"
+
+#include <assert.h>
+#include <stdarg.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <string.h>
+
+void config_print(struct config_printer *out, const char *format, ...)
+{
+	char text[CONFIG_PRINTED_SIZE];
+	va_list arguments;
+
+	va_start(arguments, format);
+	vsnprintf(text, sizeof(text), format, arguments);
+	va_end(arguments);
+	out->text(out, text);
+}
+
+void config_append(char text[static CONFIG_PRINTED_SIZE], const char *format, ...)
+{
+	const size_t used = strlen(text);
+	va_list arguments;
+
+	va_start(arguments, format);
+	vsnprintf(text + used, CONFIG_PRINTED_SIZE - used, format, arguments);
+	va_end(arguments);
+}
+
+static unsigned load(const void *place, size_t size)
+{
+	if (size == sizeof(uint8_t))
+		return *(const uint8_t *)place;
+	if (size == sizeof(uint16_t))
+		return *(const uint16_t *)place;
+	return *(const unsigned *)place;
+}
+
+static const char *name_of(const struct config_choice *choices, unsigned value)
+{
+	for (; choices->name != NULL; choices++)
+		if (choices->value == value)
+			return choices->name;
+	return "";
+}
+
+static void print_plain(
+	const struct config_key *row, const struct config *config, struct config_printer *out)
+{
+	const void *place = config_part_in(config, row->value);
+
+	switch (row->type) {
+	case CONFIG_TYPE_NUMBER:
+		out->number(out, load(place, row->value.size));
+		break;
+	case CONFIG_TYPE_CHOICE:
+		out->text(out, name_of(row->choices, load(place, row->value.size)));
+		break;
+	case CONFIG_TYPE_WORD:
+	case CONFIG_TYPE_PATH:
+		out->text(out, place);
+		break;
+	case CONFIG_TYPE_OWN:
+		assert(!"a row of its own type without a print function");
+	}
+}
+
+void config_print_key(
+	const struct config_key *row, const struct config *config, struct config_printer *out)
+{
+	const unsigned items = row->repeatable ? config_list_length(row, config) : 1;
+
+	if (row->print == NULL) {
+		print_plain(row, config, out);
+		return;
+	}
+	for (unsigned i = 0; i < items; i++)
+		row->print(config, i, out);
+}
