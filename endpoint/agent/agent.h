@@ -62,7 +62,6 @@ enum {
 	AGENT_CONSENT_MS = 30 * 1000,
 	AGENT_CONSENT_CHECK_MS = 5000, // 4 to 6 s
 
-	AGENT_CANDIDATE_TEXT_MAX = 256, // agent_candidate_format, with the final zero
 	AGENT_CANDIDATES_SIZE = 6 + AGENT_LOCAL_MAX * 23, // agent_candidates_write at most
 };
 
@@ -332,14 +331,6 @@ int agent_candidates_write(uint32_t generation, const struct agent_candidate *ca
 // agent_candidates_write does not make, bytes behind the list included.
 int agent_candidates_read(const uint8_t *data, size_t size,
 	struct agent_candidate out[static AGENT_REMOTE_MAX], uint32_t *generation);
-
-// RFC 8839 5.1: "candidate:FOUNDATION 1 UDP PRIORITY ADDRESS PORT typ TYPE ...", without "a=" and
-// end of line. out: AGENT_CANDIDATE_TEXT_MAX bytes. Returns the length.
-size_t agent_candidate_format(
-	const struct agent_candidate *candidate, char out[static AGENT_CANDIDATE_TEXT_MAX]);
-// With or without "a=", and blanks at the end. 0; -EBADMSG: no candidate; -ENOTSUP: one that is not
-// for us (TCP, another component than 1, a name instead of an address): to be skipped.
-int agent_candidate_parse(const char *text, size_t length, struct agent_candidate *out);
 
 // ---- for showing and tests ----
 

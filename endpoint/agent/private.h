@@ -19,7 +19,7 @@
 //     peer_probe.c     showing where we come from, where nobody is known to be
 //     guess.c          checks to where the peer's probes came from
 //     peer_address.c   where nobody can be
-//     candidate_list.c candidate_text.c  the two codecs
+//     candidate_list.c the codec of lists of candidates
 //
 // Invariants:
 // - Time stands still within one entry (agent->now).

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Onion cells (first byte 7): datagrams of one size that pass several relays, each of which knows
 // only its neighbours. This is the client's side, which has the keys of all relays of its path; one
-// relay's work is in cell_relay.h. docs/protocol.md specifies the bytes.
+// relay's work is in tests/unit/fixtures/cell_relay.h. docs/protocol.md specifies the bytes.
 //
 //    offset  size
 //         0     2   7, class

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What both sides of a cell (cell.h) do with bytes: numbers, nonces, and a layer without a tag. For
-// cell.c and cell_relay.c.
+// cell.c and the tests' cell_relay.c.
 #pragma once
 
 #include "lib/wire/cell.h"

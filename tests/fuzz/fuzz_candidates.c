@@ -4,6 +4,7 @@
 //
 // topic: agent
 #include "endpoint/agent/agent.h"
+#include "tests/interop/candidate_text.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -5,7 +5,7 @@
 //
 // topic: onion
 #include "lib/wire/cell.h"
-#include "lib/wire/cell_relay.h"
+#include "tests/unit/fixtures/cell_relay.h"
 
 #include <sodium.h>
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The agent of endpoint/agent on real sockets, one for each address, and with TURN allocations of
-// endpoint/turn where it is told to, for tests with agents that others wrote. Wishes:
+// tests/interop/turn where it is told to, for tests with agents that others wrote. Wishes:
 //
 //     {"wish": "start", "controlling": bool, "native": bool, "relay_only": bool, "bind": [[a,
 //     p]...],
@@ -12,8 +12,9 @@
 // Told: local (credentials), candidate, turn (allocated, failed...), gathered, valid, nominated,
 // lost, exhausted, data, usage, released. With echo what comes goes back where it came from.
 #include "endpoint/agent/agent.h"
-#include "endpoint/turn/turn_base.h"
+#include "tests/interop/turn/turn_base.h"
 #include "tests/interop/io.h"
+#include "tests/interop/candidate_text.h"
 
 #include <sodium.h>
 

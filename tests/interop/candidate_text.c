@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Candidates as text, for standard agents (RFC 8839 5.1, RFC 8445's types). Words are read one by
 // one, so no line can be too long for a buffer; what is longer than it may be is no candidate.
-#include "endpoint/agent/private.h"
+#include "tests/interop/candidate_text.h"
 
+#include "endpoint/core/transport.h"
 #include "lib/net/address_text.h"
 
 #include <errno.h>
 #include <stdio.h>
+#include <string.h>
 #include <strings.h>
 
 struct words {

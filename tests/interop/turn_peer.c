@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The TURN client of endpoint/turn on a real socket, for tests with real servers. Wishes:
+// The TURN client of tests/interop/turn on a real socket, for tests with real servers. Wishes:
 //
 //     {"wish": "start", "server": [a, p], "bind": [a, p], "family": 4, "user": u, "password": w,
 //      "lifetime": s, "keepalive": ms, "first": ms}
@@ -8,7 +8,7 @@
 //     another socket
 //
 // Told: allocated failed released data permitted denied bound, and result of wishes with a peer.
-#include "endpoint/turn/turn_client.h"
+#include "tests/interop/turn/turn_client.h"
 #include "tests/interop/io.h"
 
 #include <stdlib.h>

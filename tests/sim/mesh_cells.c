@@ -4,7 +4,7 @@
 // mesh_onion.h.
 #include "tests/sim/mesh_onion.h"
 
-#include "lib/wire/cell_relay.h"
+#include "tests/unit/fixtures/cell_relay.h"
 
 #include <errno.h>
 #include <string.h>

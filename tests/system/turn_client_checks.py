@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """What libendpoint's TURN client has to get from any server: checks for test_turn_client.py and test_turn_client_coturn.py.
 
-    turn_peer (endpoint/turn) ==> server ==> [ relayed ] <--> peer
+    turn_peer (tests/interop/turn) ==> server ==> [ relayed ] <--> peer
       client                      relay                        peer
 """
 import lab

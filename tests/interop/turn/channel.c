@@ -3,7 +3,7 @@
 // when it was used. A peer keeps its number as long as the server may remember it, and numbers go
 // round, so that none comes to another peer within the five minutes more that the RFC asks for.
 // What a channel is refused for is no failure: data goes as Send indications.
-#include "endpoint/turn/private.h"
+#include "tests/interop/turn/private.h"
 
 #include <sodium.h>
 

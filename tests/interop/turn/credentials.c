@@ -2,7 +2,7 @@
 // Long-term credentials as a client shows them (RFC 8489 9.2.3 - 9.2.5). An attacker who alters a
 // 401 could take the better algorithm out of it; the nonce says that it was there, and the server
 // verifies the nonce, so such a 401 is ignored.
-#include "endpoint/turn/private.h"
+#include "tests/interop/turn/private.h"
 
 #include <sodium.h>
 

@@ -3,7 +3,7 @@
 // 8489 6.2.1). RTO is spread by an eighth, so that clients which lost a server together do not come
 // back together. A message is built anew each time it is sent, with the youngest nonce: nothing but
 // the transaction has to be kept.
-#include "endpoint/turn/private.h"
+#include "tests/interop/turn/private.h"
 
 #include <sodium.h>
 

@@ -16,7 +16,7 @@
 //   sent when the outermost entry leaves; what wishes begin, at once.
 #pragma once
 
-#include "endpoint/turn/turn_client.h"
+#include "tests/interop/turn/turn_client.h"
 #include "endpoint/core/transport.h"
 
 #include "lib/wire/channel_data.h"

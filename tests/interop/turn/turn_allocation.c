@@ -6,7 +6,7 @@
 // After a change of network nobody can tell whether the server still sees the same 5-tuple.
 // Allocate tells in one round trip: it makes the new allocation where the tuple is another one, and
 // 437 says that the old one may be there still, which Refresh then proves.
-#include "endpoint/turn/private.h"
+#include "tests/interop/turn/private.h"
 
 #include <sodium.h>
 

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // See turn_base.h. Between two cores that may call each other: the agent's `send` leads to
 // turn_client_send, which tells no events, so nothing comes back into the agent from inside of it.
-#include "endpoint/turn/turn_base.h"
+#include "tests/interop/turn/turn_base.h"
 
-#include "endpoint/turn/private.h"
+#include "tests/interop/turn/private.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -16,7 +16,7 @@
 #pragma once
 
 #include "endpoint/agent/agent.h"
-#include "endpoint/turn/turn_client.h"
+#include "tests/interop/turn/turn_client.h"
 
 #ifdef __cplusplus
 extern "C" {

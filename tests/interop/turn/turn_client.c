@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // See turn_client.h and private.h.
-#include "endpoint/turn/private.h"
+#include "tests/interop/turn/private.h"
 
 #include <sodium.h>
 

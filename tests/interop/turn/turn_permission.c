@@ -3,7 +3,7 @@
 // five minutes. One request each, so that one refusal concerns one peer. Renewed after four minutes
 // when something went to or came from there since; an unused one lapses, and so do those of
 // candidates that led nowhere.
-#include "endpoint/turn/private.h"
+#include "tests/interop/turn/private.h"
 
 #include <sodium.h>
 

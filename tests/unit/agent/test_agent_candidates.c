@@ -3,6 +3,7 @@
 // as text.
 #include "endpoint/core/transport.h"
 #include "tests/unit/fixtures/agent_forge.h"
+#include "tests/interop/candidate_text.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

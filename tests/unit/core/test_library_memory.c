@@ -13,8 +13,8 @@
 #include "endpoint/portmap/portmap.h"
 #include "endpoint/punch/punch.h"
 #include "endpoint/relaymap/relaymap_driver.h"
-#include "endpoint/turn/turn_base.h"
-#include "endpoint/turn/turn_client.h"
+#include "tests/interop/turn/turn_base.h"
+#include "tests/interop/turn/turn_client.h"
 #include "tests/unit/fixtures/scarce_memory.h"
 
 #include <arpa/inet.h>

@@ -4,7 +4,7 @@
 // Virtual clock.
 //
 //     agent a -- TURN base -- [ turn_server.h ] -- agent b, a host at world_peer(1)
-#include "endpoint/turn/turn_base.h"
+#include "tests/interop/turn/turn_base.h"
 #include "tests/unit/fixtures/turn_world.h"
 
 #include <setjmp.h>

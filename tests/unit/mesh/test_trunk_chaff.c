@@ -18,7 +18,7 @@
 #include "dataplane/stage/trunk.h"
 #include "endpoint/mesh/circuit.h"
 #include "lib/crypto/random_wait.h"
-#include "lib/wire/cell_relay.h"
+#include "tests/unit/fixtures/cell_relay.h"
 
 enum {
 	PACKETS = 50000,

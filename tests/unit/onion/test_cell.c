@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // lib/wire/cell: a client's cells through up to five relays and back.
 #include "lib/wire/cell.h"
-#include "lib/wire/cell_relay.h"
+#include "tests/unit/fixtures/cell_relay.h"
 
 #include <setjmp.h>
 #include <sodium.h>

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A client that reaches a relay by circuits, against the onion cores of relays. The dataplane is
-// played: cookies, cells by the plain functions of lib/wire/cell_relay.h, and a relay at the end
-// that says everything back. Each datagram takes 10 ms.
+// played: cookies, cells by the plain functions of tests/unit/fixtures/cell_relay.h, and a relay at
+// the end that says everything back. Each datagram takes 10 ms.
 #include "endpoint/core/transport.h"
 #include "endpoint/mesh/hidden.h"
-#include "lib/wire/cell_relay.h"
+#include "tests/unit/fixtures/cell_relay.h"
 #include "tests/unit/fixtures/onion_world.h"
 #include "tests/unit/fixtures/record_make.h"
 

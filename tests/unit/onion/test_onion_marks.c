@@ -2,7 +2,7 @@
 // Two relays of a path that belong to one owner cannot mark a circuit: what the first one alters in
 // a cell, the honest one between them drops. On the way back the client does.
 #include "dataplane/stage/pipeline.h"
-#include "lib/wire/cell_relay.h"
+#include "tests/unit/fixtures/cell_relay.h"
 #include "tests/unit/fixtures/circuit_world.h"
 
 #include <errno.h>

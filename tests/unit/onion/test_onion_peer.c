@@ -2,7 +2,7 @@
 // Cells and boxes of another implementation, tests/system/onion_peer.py: what it makes opens here
 // at each of five relays, and here the same bytes are made from the same keys.
 #include "lib/wire/box.h"
-#include "lib/wire/cell_relay.h"
+#include "tests/unit/fixtures/cell_relay.h"
 #include "tests/vectors/onion.h"
 
 #include <sodium.h>
