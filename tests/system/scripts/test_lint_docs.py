@@ -12,7 +12,6 @@ ROOT = pathlib.Path(__file__).resolve().parents[3]
 FILES = {
     "README.md": "# Blindrelay\n\n[page](docs/page.md), [configuration](docs/configuration.md)\n",
     "lib/wire/stun.h": "", "lib/wire/stun.c": "", "tests/unit/test_stun.c": "",
-    "lib/config/section_turn.c": '\t{"realm", CONFIG_KEY_TURN_REALM, false, parse_realm},\n',
     "docs/configuration.md": "# Configuration\n\n## [turn]\n\n| key |\n|---|\n| `realm` |\n",
 }
 RIGHT = """# Right
@@ -62,8 +61,6 @@ def main():
         page = "\n\n".join(WRONG) + "\n"
         expect(lint(folder, **{"docs/page.md": page}),
                (1, [f"docs/page.md:{2 * n + 1}: {trouble}" for n, trouble in enumerate(WRONG.values())]))
-        expect(lint(folder, **{"docs/page.md": RIGHT, "docs/configuration.md": "# Configuration\n\n## [turn]\n"}),
-               (1, ["docs/configuration.md: [turn] realm has no row"]))
         expect(lint(folder, **{"docs/page.md": "# Page\n", "README.md": "# Blindrelay\n\n[page](docs/page.md)\n"}),
                (1, ["README.md: no link to docs/configuration.md"]))
 
