@@ -129,7 +129,9 @@ struct agent_config {
 	size_t server_count;
 	uint16_t pace_ms;      // Ta, between checks that are no answers; 0: 5 native, 50 standard
 	uint16_t first_rto_ms; // until a check is repeated, doubled each time; 0: 50 and 500
-	uint32_t keepalive_ms; // of bases that have no other; 0: 15000
+	// How often something is sent on each valid pair and to the servers, so that NATs keep
+	// their mappings; at most AGENT_CONSENT_CHECK_MS for pairs anyway. 0: 15000.
+	uint32_t keepalive_ms;
 	uint16_t probe_rate;   // agent_probe, a second: 1 to 1000; 0: 500
 	uint32_t probe_budget; // of it in the life of the agent; 0: 8192
 	// Random bytes for everything. NULL: libsodium's.
@@ -215,9 +217,6 @@ int agent_base_add(struct agent *agent, unsigned base, uint8_t family, enum agen
 	uint64_t now);
 // Its pairs are lost, its candidates gone. -ENOENT.
 int agent_base_remove(struct agent *agent, unsigned base, uint64_t now);
-// How often something is sent on each valid pair of the base, and to the servers from it, so that
-// NATs between keep their mappings; at most AGENT_CONSENT_CHECK_MS for pairs anyway. -ENOENT.
-int agent_base_keepalive(struct agent *agent, unsigned base, uint32_t keepalive_ms, uint64_t now);
 
 // A local candidate of a base: an address of its own (AGENT_HOST, of that class), one that somebody
 // told (AGENT_SERVER_REFLEXIVE: the relay has seen it; AGENT_MAPPED), or AGENT_RELAYED for

@@ -19,12 +19,6 @@ bool ice_base_searches(const struct agent *agent, const struct ice_base *base)
 	return base->kind != AGENT_QUIET;
 }
 
-uint32_t ice_base_keepalive(const struct agent *agent, unsigned base)
-{
-	uint32_t own = agent->bases[base].keepalive_ms;
-	return own != 0 ? own : agent->keepalive_ms;
-}
-
 int agent_base_add(
 	struct agent *agent, unsigned base, uint8_t family, enum agent_base_kind kind, uint64_t now)
 {
@@ -63,32 +57,6 @@ int agent_base_remove(struct agent *agent, unsigned base, uint64_t now)
 	ice_remote_sweep(agent);
 	// There may be room now for pairs that the table had none for.
 	ice_pair_form(agent);
-	ice_leave(agent);
-	return 0;
-}
-
-int agent_base_keepalive(struct agent *agent, unsigned base, uint32_t keepalive_ms, uint64_t now)
-{
-	struct ice_base *found = ice_base_find(agent, base);
-	if (found == NULL)
-		return -ENOENT;
-	ice_enter(agent, now);
-	found->keepalive_ms = keepalive_ms;
-	for (unsigned i = 0; i < AGENT_PAIRS_MAX; i++) {
-		struct ice_pair *pair = &agent->pairs[i];
-		if (pair->state != ICE_PAIR_LIVE || pair->base != base)
-			continue;
-		uint64_t due = ice_check_consent_due(agent, pair);
-		if (due < pair->due)
-			pair->due = due;
-	}
-	for (unsigned i = 0; i < AGENT_GATHERS_MAX; i++) {
-		struct ice_gather *gather = &agent->gathers[i];
-		uint64_t due = agent->now + ice_base_keepalive(agent, base);
-		if (gather->used && gather->base == base && due < gather->due &&
-			gather->due != ENDPOINT_NEVER)
-			gather->due = due;
-	}
 	ice_leave(agent);
 	return 0;
 }

@@ -19,13 +19,12 @@ uint64_t ice_check_interval(const struct agent *agent, unsigned tries)
 	return interval < ICE_INTERVAL_MAX_MS ? interval : ICE_INTERVAL_MAX_MS;
 }
 
-uint64_t ice_check_consent_due(struct agent *agent, const struct ice_pair *pair)
+uint64_t ice_check_consent_due(struct agent *agent)
 {
 	const uint64_t fifth = AGENT_CONSENT_CHECK_MS / 5;
 	uint64_t wait = ice_random_between(
 		agent, AGENT_CONSENT_CHECK_MS - fifth, AGENT_CONSENT_CHECK_MS + fifth);
-	uint32_t keepalive = ice_base_keepalive(agent, pair->base);
-	return agent->now + (keepalive < wait ? keepalive : wait);
+	return agent->now + (agent->keepalive_ms < wait ? agent->keepalive_ms : wait);
 }
 
 static void check_send(struct agent *agent, struct ice_pair *pair)
@@ -46,7 +45,7 @@ static void check_live(struct agent *agent, struct ice_pair *pair)
 	ice_count(agent, AGENT_COUNTER_checks_consent);
 	check_send(agent, pair);
 	if (pair->urgent == 0) {
-		pair->due = ice_check_consent_due(agent, pair);
+		pair->due = ice_check_consent_due(agent);
 		pair->tell_silent = pair->doubted && !pair->silent;
 		pair->silent |= pair->doubted;
 		pair->doubted = false;

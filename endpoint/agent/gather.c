@@ -80,7 +80,7 @@ static void gather_give_up(struct agent *agent, struct ice_gather *gather)
 	gather->first = false;
 	gather->tries = 0;
 	gather->due = gather->known || gather->sent < ICE_GATHER_SILENT
-			      ? agent->now + ice_base_keepalive(agent, gather->base)
+			      ? agent->now + agent->keepalive_ms
 			      : ENDPOINT_NEVER;
 	ice_local_reflexive(agent, gather->base, gather->server, &nothing);
 }
@@ -151,7 +151,7 @@ bool ice_gather_answer(struct agent *agent, unsigned base, const struct endpoint
 	gather->first = false;
 	gather->known = true;
 	gather->tries = gather->sent = 0;
-	gather->due = agent->now + ice_base_keepalive(agent, base);
+	gather->due = agent->now + agent->keepalive_ms;
 	struct endpoint_transport transport = transport_of(&mapped);
 	ice_local_reflexive(agent, base, gather->server, &transport);
 	return true;

@@ -32,7 +32,7 @@ static void select_pair(struct agent *agent, struct ice_pair *pair)
 	pair->nominated = true;
 	pair->tell_nominated = true;
 	pair->urgent = 0;
-	pair->due = ice_check_consent_due(agent, pair);
+	pair->due = ice_check_consent_due(agent);
 	for (unsigned i = 0; i < AGENT_PAIRS_MAX; i++) {
 		struct ice_pair *other = &agent->pairs[i];
 		if (other == pair ||

@@ -88,7 +88,7 @@ void ice_pair_answered(struct agent *agent, struct ice_pair *pair, uint64_t sent
 	if (pair->nominating && !pair->nominated && pair->urgent > 0)
 		return;
 	pair->urgent = 0;
-	pair->due = ice_check_consent_due(agent, pair);
+	pair->due = ice_check_consent_due(agent);
 }
 
 void ice_pair_lose(struct agent *agent, struct ice_pair *pair, enum agent_lost why)

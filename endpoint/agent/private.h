@@ -80,7 +80,6 @@ struct ice_base {
 	uint8_t family;
 	uint8_t kind;     // enum agent_base_kind
 	uint16_t ordinal; // of adding: decides between equals
-	uint32_t keepalive_ms;
 };
 
 enum { ICE_TOLD_BY_OWNER = 1 }; // and 2 << server
@@ -269,7 +268,6 @@ bool ice_address_link_local(const struct endpoint_transport *transport);
 struct ice_base *ice_base_find(struct agent *agent, unsigned base);
 // Whether checks begin there.
 bool ice_base_searches(const struct agent *agent, const struct ice_base *base);
-uint32_t ice_base_keepalive(const struct agent *agent, unsigned base);
 // Of the best candidate of a base, for priorities of pairs; and what PRIORITY says in checks.
 uint32_t ice_base_priority(const struct agent *agent, unsigned base);
 uint32_t ice_base_reflexive_priority(const struct agent *agent, unsigned base);
@@ -332,7 +330,7 @@ void ice_pair_sweep(struct agent *agent, struct ice_pair *pair);
 void ice_check_tick(struct agent *agent);
 uint64_t ice_check_deadline(const struct agent *agent);
 // When the next check of a live pair is due.
-uint64_t ice_check_consent_due(struct agent *agent, const struct ice_pair *pair);
+uint64_t ice_check_consent_due(struct agent *agent);
 uint64_t ice_check_interval(const struct agent *agent, unsigned tries);
 void ice_budget_begin(struct agent *agent);
 // Whether a check to this address that has not answered may be sent now, and takes its share; when

@@ -46,11 +46,6 @@ static uint8_t *put_header(
 	return put_address(put_u32(put_u16(at, 0), lifetime_s), client);
 }
 
-void pcp_announce_write(uint8_t out[static PCP_ANNOUNCE_SIZE], const struct net_address *client)
-{
-	put_header(out, PCP_ANNOUNCE, 0, client);
-}
-
 void pcp_map_write(uint8_t out[static PCP_MAP_SIZE], const struct net_address *client,
 	uint32_t lifetime_s, const struct pcp_map *map)
 {

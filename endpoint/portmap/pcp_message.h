@@ -13,7 +13,6 @@ enum {
 	PCP_VERSION = 2,
 	PCP_ANNOUNCE = 0, // opcodes
 	PCP_MAP = 1,
-	PCP_ANNOUNCE_SIZE = 24,
 	PCP_MAP_SIZE = 60,
 	PCP_MESSAGE_MAX = 1100,
 	PCP_NONCE_SIZE = 12,
@@ -52,8 +51,6 @@ struct pcp_answer {
 	struct pcp_map map;  // PCP_MAP
 };
 
-// client: our own address, as the server sees it, IPv4.
-void pcp_announce_write(uint8_t out[static PCP_ANNOUNCE_SIZE], const struct net_address *client);
 // Asks for a UDP port; lifetime 0 gives it back.
 void pcp_map_write(uint8_t out[static PCP_MAP_SIZE], const struct net_address *client,
 	uint32_t lifetime_s, const struct pcp_map *map);

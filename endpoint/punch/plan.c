@@ -108,11 +108,6 @@ enum punch_method punch_plan_method(
 	return affordable ? PUNCH_BLOCKS : PUNCH_NOTHING;
 }
 
-enum punch_method punch_method_for(const struct behaviour *own, const struct behaviour *peer)
-{
-	return punch_plan_method(own, peer, 0);
-}
-
 static unsigned birthday_sockets(const struct behaviour *hard)
 {
 	uint32_t wanted = kind_of(hard) == KIND_SEQUENTIAL ? 0 : range_size(hard) / SOCKETS_SHARE;

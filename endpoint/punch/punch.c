@@ -77,17 +77,6 @@ int punch_socket_open(struct punch *punch)
 	return base;
 }
 
-void punch_socket_close(struct punch *punch, int base)
-{
-	for (unsigned i = 0; i < punch->socket_count; i++) {
-		if (punch->sockets[i] != base)
-			continue;
-		punch->sockets[i] = punch->sockets[--punch->socket_count];
-		punch->output.close(punch->output.context, (unsigned)base);
-		return;
-	}
-}
-
 void punch_sockets_close(struct punch *punch, int keep)
 {
 	while (punch->socket_count > 0) {

@@ -133,9 +133,6 @@ void punch_lost(struct punch *punch, uint64_t now);
 uint64_t punch_tick(struct punch *punch, uint64_t now);
 uint64_t punch_deadline(const struct punch *punch);
 
-// What both ends would do at their first try, from what they know of each other. Any order of the
-// two gives the same method.
-enum punch_method punch_method_for(const struct behaviour *own, const struct behaviour *peer);
 // "walk", "birthday"...
 const char *punch_method_name(enum punch_method method);
 const char *punch_why_name(enum punch_why why);

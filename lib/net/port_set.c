@@ -13,12 +13,6 @@ void port_set_add(struct port_set *set, unsigned first, unsigned last)
 		set->words[port / 64] |= 1ull << port % 64;
 }
 
-void port_set_join(struct port_set *set, const struct port_set *other)
-{
-	for (unsigned i = 0; i < WORDS; i++)
-		set->words[i] |= other->words[i];
-}
-
 void port_set_remove(struct port_set *set, const struct port_set *other)
 {
 	for (unsigned i = 0; i < WORDS; i++)

@@ -19,7 +19,6 @@ static inline bool port_set_has(const struct port_set *set, unsigned port)
 
 // Adds the ports from first to last, which is below PORT_SET_PORTS.
 void port_set_add(struct port_set *set, unsigned first, unsigned last);
-void port_set_join(struct port_set *set, const struct port_set *other);
 void port_set_remove(struct port_set *set, const struct port_set *other);
 // Returns how many of the ports from first to last are not in the set.
 unsigned port_set_lacking(const struct port_set *set, unsigned first, unsigned last);

@@ -111,9 +111,6 @@ static void owner(struct forge *f, const uint8_t *bytes, size_t size)
 	case 5:
 		agent_heard(f->agent, bytes[1] % 8, &transport, f->now);
 		break;
-	case 6:
-		agent_base_keepalive(f->agent, bytes[1] % 8, bytes[2] * 100u, f->now);
-		break;
 	case 7:
 		for (size_t i = 0; i < count; i++)
 			agent_pair_check(f->agent, pairs[i], f->now);

@@ -103,14 +103,12 @@ static void test_keepalive_meets_short_timers(void **state)
 	struct nat_behaviour forgetful = port_restricted;
 	// Forgets after two seconds of silence from inside.
 	forgetful.timeout_ms = 2000;
-	world_begin(&w, 8, NULL);
+	world_begin(&w, 8, &(struct agent_config){.keepalive_ms = 1000});
 	w.wire.quality.delay_us = 25000;
 	w.signal_us = 50000;
 	world_nat(&w, 0, forgetful);
 	world_nat(&w, 1, forgetful);
 	world_start(&w);
-	for (unsigned i = 0; i < 2; i++)
-		assert_int_equal(agent_base_keepalive(w.sides[i].agent, 0, 1000, world_ms(&w)), 0);
 	assert_true(world_until(&w, 3000, world_both_confirmed));
 	world_run(&w, 1000);
 	struct agent_pair_info before = best(&w, 0);
