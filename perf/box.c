@@ -3,6 +3,7 @@
 // leaving by another one; and opening the same bytes by HPKE, and nothing else. Rounds take turns.
 #include "controlplane/onion/onion.h"
 #include "lib/wire/box.h"
+#include "tests/unit/fixtures/hpke_seal.h"
 
 #include <sodium.h>
 

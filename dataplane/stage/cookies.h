@@ -33,12 +33,6 @@ static inline uint32_t cookie_issued(const uint8_t *cookie)
 	return __builtin_bswap32(word);
 }
 
-// Of two that were issued by this start: whether a is newer than b.
-static inline bool cookie_newer(uint32_t a, uint32_t b)
-{
-	return (int32_t)(a - b) > 0;
-}
-
 // How old a cookie of so many seconds is at most, in ticks. hz: TSC frequency.
 static inline uint32_t cookie_ticks(unsigned seconds, uint64_t hz)
 {

@@ -465,10 +465,3 @@ void install_end_client(struct worker *worker, const struct client_key *client)
 	if (slot != MAPPINGS_NONE)
 		end_and_tell(worker, slot);
 }
-
-void install_end_all(struct worker *worker)
-{
-	uint32_t position = 0;
-	while (!install_end_some(worker, &position)) {
-	}
-}

@@ -16,9 +16,8 @@ int install_execute(
 	struct worker *worker, uint32_t type, const void *payload, uint32_t size, uint64_t now);
 // Turns to other addresses (worker_settings.h), between two bursts.
 void install_addresses(struct worker *worker, const struct node_addresses *addresses);
-// Ends every allocation, wipes it and tells its end (drain deadline). install_end_some does a
+// Ends every allocation, wipes it and tells its end (drain deadline). One call does a
 // bounded part of it, from *position (at first 0) on; true when that was the last.
-void install_end_all(struct worker *worker);
 bool install_end_some(struct worker *worker, uint32_t *position);
 // The same for the clients of one front (way_front).
 bool install_end_front(struct worker *worker, unsigned front, uint32_t *position);

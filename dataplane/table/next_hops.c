@@ -10,11 +10,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-struct next_hops *next_hops_create(void)
-{
-	return next_hops_create_for(FIB_ROUTES);
-}
-
 struct next_hops *next_hops_create_for(uint32_t routes)
 {
 	struct next_hops *n = aligned_alloc(64, sizeof(*n));

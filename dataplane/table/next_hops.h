@@ -6,8 +6,8 @@
 // speeds:
 // - Per packet: struct next_hop of a cached index, a seqlock on one cache line that is written only
 //   when that neighbour's MAC or link changes. No lock, no shared written line.
-// - When nothing usable is cached: next_hops_resolve under a read-trylock. While main writes it
-//   answers NEXT_HOP_BUSY; the caller goes on with what it had, or holds the packet. It never
+// - When nothing usable is cached: next_hops_resolve_path under a read-trylock. While main writes
+//   it answers NEXT_HOP_BUSY; the caller goes on with what it had, or holds the packet. It never
 //   waits.
 // What makes a cached index usable: routes have not changed since it was found (routes_epoch), and
 // the neighbour's slot has not been given to another one since (created).
@@ -100,10 +100,8 @@ struct next_hops {
 
 // ---- main lcore ----
 
-// With room for so many routes; next_hops_create: FIB_ROUTES. NULL: no memory.
+// With room for so many routes. NULL: no memory.
 struct next_hops *next_hops_create_for(uint32_t routes);
-
-struct next_hops *next_hops_create(void);
 void next_hops_free(struct next_hops *next_hops);
 // What a port is called in the kernel, its DPDK id, MTU. Before workers start.
 int next_hops_port(struct next_hops *next_hops, uint16_t port, const char *kernel_interface);
@@ -139,14 +137,6 @@ enum next_hop_verdict {
 enum next_hop_verdict next_hops_resolve_path(struct next_hops *next_hops, unsigned from,
 	const struct net_address *destination, uint32_t flow, unsigned learnt, uint16_t *index,
 	uint32_t *epoch, struct api_neighbour_wanted *wanted);
-
-static inline enum next_hop_verdict next_hops_resolve(struct next_hops *next_hops,
-	const struct net_address *destination, uint32_t flow, uint16_t *index, uint32_t *epoch,
-	struct api_neighbour_wanted *wanted)
-{
-	return next_hops_resolve_path(
-		next_hops, UINT8_MAX, destination, flow, 0, index, epoch, wanted);
-}
 
 // A consistent copy of one neighbour's line, taken by next_hop_read.
 struct next_hop_view {

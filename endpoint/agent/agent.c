@@ -246,14 +246,6 @@ void agent_usage(const struct agent *agent, struct agent_usage *out)
 	}
 }
 
-const char *agent_counter_name(enum agent_counter counter)
-{
-#define NAME(name) #name,
-	static const char *const names[] = {AGENT_COUNTERS(NAME)};
-#undef NAME
-	return (unsigned)counter < AGENT_COUNTER_COUNT ? names[counter] : NULL;
-}
-
 uint64_t agent_counter(const struct agent *agent, enum agent_counter counter)
 {
 	return (unsigned)counter < AGENT_COUNTER_COUNT ? agent->counters[counter] : 0;

@@ -374,6 +374,4 @@ void agent_usage(const struct agent *agent, struct agent_usage *out);
 	X(skipped_cap)         /* remote candidates above AGENT_REMOTE_MAX */
 #define AGENT_ENUM_COUNTER(name) AGENT_COUNTER_##name,
 enum agent_counter { AGENT_COUNTERS(AGENT_ENUM_COUNTER) AGENT_COUNTER_COUNT };
-// Name of a counter, static; NULL: no such counter.
-const char *agent_counter_name(enum agent_counter counter);
 uint64_t agent_counter(const struct agent *agent, enum agent_counter counter);

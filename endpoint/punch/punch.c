@@ -184,30 +184,3 @@ void punch_lost(struct punch *punch, uint64_t now)
 }
 
 // ---- names ----
-
-const char *punch_method_name(enum punch_method method)
-{
-	static const char *const names[PUNCH_METHODS] = {
-		[PUNCH_NOTHING] = "nothing",
-		[PUNCH_WALK] = "walk",
-		[PUNCH_FRESH_PORT] = "fresh port",
-		[PUNCH_BIRTHDAY] = "birthday",
-		[PUNCH_BLOCKS] = "blocks",
-	};
-	return (unsigned)method < PUNCH_METHODS ? names[method] : "unknown";
-}
-
-const char *punch_why_name(enum punch_why why)
-{
-	static const char *const names[] = {
-		[PUNCH_FOUND] = "found",
-		[PUNCH_NO_MEETING] = "no meeting",
-		[PUNCH_NO_ANSWER] = "no answer",
-		[PUNCH_NO_PROOF] = "no proof",
-		[PUNCH_SPENT] = "spent",
-		[PUNCH_UNWANTED] = "unwanted",
-		[PUNCH_HOPELESS] = "hopeless",
-		[PUNCH_STOPPED] = "stopped",
-	};
-	return why >= PUNCH_FOUND && why <= PUNCH_STOPPED ? names[why] : "unknown";
-}

@@ -132,7 +132,3 @@ void punch_lost(struct punch *punch, uint64_t now);
 
 uint64_t punch_tick(struct punch *punch, uint64_t now);
 uint64_t punch_deadline(const struct punch *punch);
-
-// "walk", "birthday"...
-const char *punch_method_name(enum punch_method method);
-const char *punch_why_name(enum punch_why why);

@@ -7,14 +7,6 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#define COUNTER_NAME(name) #name,
-static const char *const counter_names[RELAYMAP_COUNTER_COUNT] = {RELAYMAP_COUNTERS(COUNTER_NAME)};
-
-const char *relaymap_counter_name(enum relaymap_counter counter)
-{
-	return (unsigned)counter < RELAYMAP_COUNTER_COUNT ? counter_names[counter] : NULL;
-}
-
 uint64_t relaymap_counter(const struct relaymap *map, enum relaymap_counter counter)
 {
 	return map->counters[counter];
@@ -134,14 +126,4 @@ bool relaymap_receive(struct relaymap *map, const struct endpoint_transport *sou
 				: map_measure_answer(map, &from, data, size);
 	map_leave(map);
 	return taken;
-}
-
-int relaymap_remove(struct relaymap *map, uint32_t id, uint64_t now)
-{
-	map_enter(map, now);
-	struct map_relay *relay = map_find(map, id);
-	if (relay != NULL)
-		map_forget(map, relay);
-	map_leave(map);
-	return relay != NULL ? 0 : -ENOENT;
 }

@@ -126,8 +126,6 @@ void relaymap_free(struct relaymap *map);
 // another key, which stays; -ENOSPC: RELAYMAP_RELAYS_MAX are known by better sources.
 int64_t relaymap_add(struct relaymap *map, enum relaymap_source source,
 	const struct relaymap_relay *relay, uint64_t now);
-// Forgets it, until somebody names it again. -ENOENT.
-int relaymap_remove(struct relaymap *map, uint32_t id, uint64_t now);
 
 // The host is on another network: what was measured is void, the choice stays for
 // RELAYMAP_SILENT_MS until it answers.
@@ -166,6 +164,4 @@ size_t relaymap_list(
 	X(ignored_transaction) /* answers nothing that was asked */
 #define RELAYMAP_ENUM_COUNTER(name) RELAYMAP_COUNTER_##name,
 enum relaymap_counter { RELAYMAP_COUNTERS(RELAYMAP_ENUM_COUNTER) RELAYMAP_COUNTER_COUNT };
-// Name of a counter, static; NULL: no such counter.
-const char *relaymap_counter_name(enum relaymap_counter counter);
 uint64_t relaymap_counter(const struct relaymap *map, enum relaymap_counter counter);

@@ -113,30 +113,6 @@ void hpke_sender_end(struct hpke_sender *sender)
 	sodium_memzero(sender, sizeof(*sender));
 }
 
-int hpke_seal_by(const uint8_t ephemeral[static HPKE_KEY_SIZE],
-	const uint8_t public_key[static HPKE_KEY_SIZE], struct hpke_text info, struct hpke_text aad,
-	struct hpke_text plain, uint8_t encapsulated[static HPKE_KEY_SIZE], uint8_t *out)
-{
-	struct hpke_sender sender;
-	const int result = hpke_sender_begin(&sender, ephemeral, public_key, info, encapsulated);
-	if (result == 0) {
-		hpke_sender_seal(&sender, aad, plain, out);
-		hpke_sender_end(&sender);
-	}
-	return result;
-}
-
-int hpke_seal(const uint8_t public_key[static HPKE_KEY_SIZE], struct hpke_text info,
-	struct hpke_text aad, struct hpke_text plain, uint8_t encapsulated[static HPKE_KEY_SIZE],
-	uint8_t *out)
-{
-	uint8_t ephemeral[HPKE_KEY_SIZE];
-	randombytes_buf(ephemeral, sizeof(ephemeral));
-	const int result = hpke_seal_by(ephemeral, public_key, info, aad, plain, encapsulated, out);
-	sodium_memzero(ephemeral, sizeof(ephemeral));
-	return result;
-}
-
 int hpke_open(const uint8_t secret_key[static HPKE_KEY_SIZE],
 	const uint8_t public_key[static HPKE_KEY_SIZE],
 	const uint8_t encapsulated[static HPKE_KEY_SIZE], struct hpke_text info,

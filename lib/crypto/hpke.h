@@ -20,18 +20,8 @@ struct hpke_text {
 	size_t size;
 };
 
-// Seals `plain` for the public key. encapsulated: goes with the message. out: plain.size +
-// HPKE_OVERHEAD bytes, no part of plain. info: what both sides use the key for, to 256 bytes.
-// 0; -EINVAL: a public key that gives no secret, or info is too long; -ENOMEM.
-int hpke_seal(const uint8_t public_key[static HPKE_KEY_SIZE], struct hpke_text info,
-	struct hpke_text aad, struct hpke_text plain, uint8_t encapsulated[static HPKE_KEY_SIZE],
-	uint8_t *out);
-// The same with an ephemeral secret key that the caller has drawn, for tests.
-int hpke_seal_by(const uint8_t ephemeral[static HPKE_KEY_SIZE],
-	const uint8_t public_key[static HPKE_KEY_SIZE], struct hpke_text info, struct hpke_text aad,
-	struct hpke_text plain, uint8_t encapsulated[static HPKE_KEY_SIZE], uint8_t *out);
 // public_key: of secret_key. out: sealed.size - HPKE_OVERHEAD bytes. -EBADMSG: not for this key,
-// info and aad, or altered; others as above.
+// info and aad, or altered; others as hpke_sender_begin.
 int hpke_open(const uint8_t secret_key[static HPKE_KEY_SIZE],
 	const uint8_t public_key[static HPKE_KEY_SIZE],
 	const uint8_t encapsulated[static HPKE_KEY_SIZE], struct hpke_text info,
@@ -43,10 +33,14 @@ struct hpke_sender {
 	struct aes256gcm cipher;
 	uint8_t nonce[AES256GCM_NONCE_SIZE];
 };
-// As hpke_seal_by. After 0, hpke_sender_end wipes it.
+// Makes a sender for the public key. ephemeral: a secret key that the caller has drawn.
+// encapsulated: goes with the message. info: what both sides use the key for, to 256 bytes.
+// 0, and then hpke_sender_end wipes it; -EINVAL: a public key that gives no secret, or info is too
+// long; -ENOMEM.
 int hpke_sender_begin(struct hpke_sender *sender, const uint8_t ephemeral[static HPKE_KEY_SIZE],
 	const uint8_t public_key[static HPKE_KEY_SIZE], struct hpke_text info,
 	uint8_t encapsulated[static HPKE_KEY_SIZE]);
+// Seals `plain`. out: plain.size + HPKE_OVERHEAD bytes, no part of plain.
 void hpke_sender_seal(const struct hpke_sender *sender, struct hpke_text aad,
 	struct hpke_text plain, uint8_t *out);
 void hpke_sender_end(struct hpke_sender *sender);

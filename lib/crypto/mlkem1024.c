@@ -168,16 +168,6 @@ int mlkem1024_derive(uint8_t public_key[static MLKEM1024_PUBLIC_SIZE],
 	return 0;
 }
 
-int mlkem1024_generate(
-	uint8_t public_key[static MLKEM1024_PUBLIC_SIZE], struct mlkem1024_secret *secret)
-{
-	uint8_t seed[MLKEM1024_SEED_SIZE];
-	randombytes_buf(seed, sizeof(seed));
-	int result = mlkem1024_derive(public_key, secret, seed);
-	sodium_memzero(seed, sizeof(seed));
-	return result;
-}
-
 // The modulus check (7.2).
 static bool reduced(const struct mlkem_transformed t[static K])
 {
@@ -206,17 +196,6 @@ int mlkem1024_encapsulate_with(uint8_t ciphertext[static MLKEM1024_CIPHERTEXT_SI
 	pke_encrypt(ciphertext, t, public_key + VECTOR, message, randomness);
 	sodium_memzero(randomness, sizeof(randomness));
 	return 0;
-}
-
-int mlkem1024_encapsulate(uint8_t ciphertext[static MLKEM1024_CIPHERTEXT_SIZE],
-	uint8_t shared[static MLKEM1024_SHARED_SIZE],
-	const uint8_t public_key[static MLKEM1024_PUBLIC_SIZE])
-{
-	uint8_t message[MLKEM1024_MESSAGE_SIZE];
-	randombytes_buf(message, sizeof(message));
-	int result = mlkem1024_encapsulate_with(ciphertext, shared, public_key, message);
-	sodium_memzero(message, sizeof(message));
-	return result;
 }
 
 int mlkem1024_decapsulate(uint8_t shared[static MLKEM1024_SHARED_SIZE],

@@ -28,23 +28,14 @@ struct mlkem1024_secret {
 	uint8_t bytes[MLKEM1024_SECRET_SIZE];
 };
 
-// A new pair from the system's randomness (algorithm 19).
-int mlkem1024_generate(
-	uint8_t public_key[static MLKEM1024_PUBLIC_SIZE], struct mlkem1024_secret *secret);
-
 // The pair of a seed: the standard's d, then z (algorithm 16). The seed is as secret as the key.
 int mlkem1024_derive(uint8_t public_key[static MLKEM1024_PUBLIC_SIZE],
 	struct mlkem1024_secret *secret, const uint8_t seed[static MLKEM1024_SEED_SIZE]);
 
-// A ciphertext for public_key, and the secret shared by it (algorithm 20). public_key may be
-// anything. -EINVAL: a coefficient of it is not below q (the modulus check of section 7.2);
-// ciphertext and shared are then zeros, which is no secret.
-int mlkem1024_encapsulate(uint8_t ciphertext[static MLKEM1024_CIPHERTEXT_SIZE],
-	uint8_t shared[static MLKEM1024_SHARED_SIZE],
-	const uint8_t public_key[static MLKEM1024_PUBLIC_SIZE]);
-
-// The same with the randomness given, the standard's m (algorithm 17): for tests. Who knows it
-// knows the shared secret.
+// Makes a ciphertext for public_key, and the secret shared by it (algorithm 17). message is the
+// standard's m: random, and as secret as the shared secret. public_key may be anything. -EINVAL: a
+// coefficient of it is not below q (the modulus check of section 7.2); ciphertext and shared are
+// then zeros, which is no secret.
 int mlkem1024_encapsulate_with(uint8_t ciphertext[static MLKEM1024_CIPHERTEXT_SIZE],
 	uint8_t shared[static MLKEM1024_SHARED_SIZE],
 	const uint8_t public_key[static MLKEM1024_PUBLIC_SIZE],

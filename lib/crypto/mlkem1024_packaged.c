@@ -31,15 +31,13 @@ static bool get_bytes(const EVP_PKEY *key, const char *name, uint8_t *bytes, siz
 	       length == size;
 }
 
-// seed may be NULL: then the key is a new one.
-static int make_pair(uint8_t public_key[static MLKEM1024_PUBLIC_SIZE],
-	struct mlkem1024_secret *secret, const uint8_t *seed)
+int mlkem1024_derive(uint8_t public_key[static MLKEM1024_PUBLIC_SIZE],
+	struct mlkem1024_secret *secret, const uint8_t seed[static MLKEM1024_SEED_SIZE])
 {
 	EVP_PKEY *key = NULL;
 	EVP_PKEY_CTX *context = EVP_PKEY_CTX_new_from_name(NULL, algorithm, NULL);
-	OSSL_PARAM params[2] = {OSSL_PARAM_construct_end()};
-	if (seed != NULL)
-		set_bytes(params, OSSL_PKEY_PARAM_ML_KEM_SEED, seed, MLKEM1024_SEED_SIZE);
+	OSSL_PARAM params[2];
+	set_bytes(params, OSSL_PKEY_PARAM_ML_KEM_SEED, seed, MLKEM1024_SEED_SIZE);
 	bool made = context != NULL && EVP_PKEY_keygen_init(context) == 1 &&
 		    EVP_PKEY_CTX_set_params(context, params) == 1 &&
 		    EVP_PKEY_generate(context, &key) == 1 &&
@@ -55,30 +53,17 @@ static int make_pair(uint8_t public_key[static MLKEM1024_PUBLIC_SIZE],
 	return made ? 0 : -EIO;
 }
 
-int mlkem1024_generate(
-	uint8_t public_key[static MLKEM1024_PUBLIC_SIZE], struct mlkem1024_secret *secret)
-{
-	return make_pair(public_key, secret, NULL);
-}
-
-int mlkem1024_derive(uint8_t public_key[static MLKEM1024_PUBLIC_SIZE],
-	struct mlkem1024_secret *secret, const uint8_t seed[static MLKEM1024_SEED_SIZE])
-{
-	return make_pair(public_key, secret, seed);
-}
-
-// message may be NULL: then it is a new one.
-static int encapsulate(uint8_t ciphertext[static MLKEM1024_CIPHERTEXT_SIZE],
+int mlkem1024_encapsulate_with(uint8_t ciphertext[static MLKEM1024_CIPHERTEXT_SIZE],
 	uint8_t shared[static MLKEM1024_SHARED_SIZE],
-	const uint8_t public_key[static MLKEM1024_PUBLIC_SIZE], const uint8_t *message)
+	const uint8_t public_key[static MLKEM1024_PUBLIC_SIZE],
+	const uint8_t message[static MLKEM1024_MESSAGE_SIZE])
 {
 	size_t ciphertext_size = MLKEM1024_CIPHERTEXT_SIZE, shared_size = MLKEM1024_SHARED_SIZE;
 	EVP_PKEY *key = EVP_PKEY_new_raw_public_key_ex(
 		NULL, algorithm, NULL, public_key, MLKEM1024_PUBLIC_SIZE);
 	EVP_PKEY_CTX *context = key != NULL ? EVP_PKEY_CTX_new_from_pkey(NULL, key, NULL) : NULL;
-	OSSL_PARAM params[2] = {OSSL_PARAM_construct_end()};
-	if (message != NULL)
-		set_bytes(params, OSSL_KEM_PARAM_IKME, message, MLKEM1024_MESSAGE_SIZE);
+	OSSL_PARAM params[2];
+	set_bytes(params, OSSL_KEM_PARAM_IKME, message, MLKEM1024_MESSAGE_SIZE);
 	bool made = context != NULL && EVP_PKEY_encapsulate_init(context, params) == 1 &&
 		    EVP_PKEY_encapsulate(
 			    context, ciphertext, &ciphertext_size, shared, &shared_size) == 1;
@@ -91,21 +76,6 @@ static int encapsulate(uint8_t ciphertext[static MLKEM1024_CIPHERTEXT_SIZE],
 	EVP_PKEY_CTX_free(context);
 	EVP_PKEY_free(key);
 	return result;
-}
-
-int mlkem1024_encapsulate(uint8_t ciphertext[static MLKEM1024_CIPHERTEXT_SIZE],
-	uint8_t shared[static MLKEM1024_SHARED_SIZE],
-	const uint8_t public_key[static MLKEM1024_PUBLIC_SIZE])
-{
-	return encapsulate(ciphertext, shared, public_key, NULL);
-}
-
-int mlkem1024_encapsulate_with(uint8_t ciphertext[static MLKEM1024_CIPHERTEXT_SIZE],
-	uint8_t shared[static MLKEM1024_SHARED_SIZE],
-	const uint8_t public_key[static MLKEM1024_PUBLIC_SIZE],
-	const uint8_t message[static MLKEM1024_MESSAGE_SIZE])
-{
-	return encapsulate(ciphertext, shared, public_key, message);
 }
 
 int mlkem1024_decapsulate(uint8_t shared[static MLKEM1024_SHARED_SIZE],

@@ -100,29 +100,6 @@ static inline bool trunk_frame_parse(const uint8_t *data, size_t size, struct tr
 	return true;
 }
 
-static inline void trunk_frame_write(
-	uint8_t out[static TRUNK_FRAME_HEADER], const struct trunk_frame *frame)
-{
-	uint32_t index = __builtin_bswap32(frame->index);
-	uint64_t number = __builtin_bswap64(frame->number);
-	out[0] = TRUNK_FIRST;
-	out[1] = TRUNK_FRAME;
-	out[2] = frame->lane;
-	out[3] = 0;
-	memcpy(out + 4, &index, sizeof(index));
-	memcpy(out + 8, &number, sizeof(number));
-}
-
-// AES-256-GCM's, of a frame: lane, three zeros, number.
-static inline void trunk_frame_nonce(
-	uint8_t out[static TRUNK_NONCE_SIZE], const struct trunk_frame *frame)
-{
-	uint64_t number = __builtin_bswap64(frame->number);
-	memset(out, 0, 4);
-	out[0] = frame->lane;
-	memcpy(out + 4, &number, sizeof(number));
-}
-
 // ---- the handshake's datagrams. Parsers: 0 or -EBADMSG ----
 
 struct trunk_versions {

@@ -163,7 +163,7 @@ void world_open(
 		.listen_count = listen};
 	for (unsigned i = 0; i < listen; i++)
 		a->listen[i] = ipv4(0xC0000201u + i);
-	world->next_hops = next_hops_create();
+	world->next_hops = next_hops_create_for(FIB_ROUTES);
 	need(world->next_hops != NULL, "no memory for routes");
 	for (uint16_t w = 0; w < workers; w++)
 		open_route(world, w);

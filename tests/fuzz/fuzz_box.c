@@ -10,6 +10,7 @@
 #include "endpoint/mesh/hidden_text.h"
 #include "tests/fuzz/demand.h"
 #include "tests/unit/fixtures/onion_boxes.h"
+#include "tests/unit/fixtures/hpke_seal.h"
 
 static const struct hpke_text info = {"Blindrelay box 1", 16};
 

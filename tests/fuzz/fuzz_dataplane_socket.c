@@ -5,7 +5,6 @@
 //
 // topic: server
 // wrap: install_execute
-// wrap: install_end_all
 // wrap: install_addresses
 // wrap: pipeline_send
 // wrap: pipeline_deliver
@@ -80,12 +79,6 @@ int __wrap_install_execute(
 	}
 	read_all(payload, size);
 	return size & 4 ? -ENOENT : 0;
-}
-
-void __wrap_install_end_all(struct worker *worker);
-void __wrap_install_end_all(struct worker *worker)
-{
-	(void)worker;
 }
 
 // Whatever a peer asks for, clients' packets stay clients'.

@@ -22,6 +22,7 @@
 #include "dataplane/table/relay_ports.h"
 #include "lib/net/cursor.h"
 #include "lib/wire/stun.h"
+#include "tests/unit/fixtures/install_end_all.h"
 
 #include <rte_cycles.h>
 #include <rte_eal.h>
@@ -255,7 +256,7 @@ int LLVMFuzzerInitialize(int *argc, char ***argv)
 		.addresses = &addresses,
 		.mappings = mappings_create(8, 32, -1),
 		.relay_ports = relay_ports_create(&addresses),
-		.next_hops = next_hops_create(),
+		.next_hops = next_hops_create_for(FIB_ROUTES),
 		.guard = guard_create(1, -1),
 		.pool = rte_pktmbuf_pool_create(
 			"fuzz", 1023, 0, PACKET_PRIVATE_SIZE, RTE_MBUF_DEFAULT_BUF_SIZE, -1),

@@ -7,6 +7,7 @@
 // topic: mesh
 #include "lib/wire/onion.h"
 #include "tests/unit/fixtures/mesh_world.h"
+#include "tests/unit/fixtures/trunk_frame.h"
 
 static void require(bool condition)
 {

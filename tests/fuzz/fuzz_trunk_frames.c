@@ -201,7 +201,7 @@ int LLVMFuzzerInitialize(int *argc, char ***argv)
 		.native = &native,
 		.mappings = mappings_create(8, 32, -1),
 		.relay_ports = relay_ports_create(&addresses),
-		.next_hops = next_hops_create(),
+		.next_hops = next_hops_create_for(FIB_ROUTES),
 		.guard = guard_create(1, -1),
 		.leases = leases_create(16, -1),
 		.handles = handles_create(8, -1),

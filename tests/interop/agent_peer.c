@@ -308,13 +308,16 @@ static void candidate(const json_t *wish)
 		io_say(json_pack("{ssss}", "event", "skipped", "text", text));
 }
 
+#define COUNTER_NAME(name) #name,
+static const char *const counter_names[] = {AGENT_COUNTERS(COUNTER_NAME)};
+
 static void usage(void)
 {
 	struct agent_usage used;
 	json_t *counters = json_object();
 	agent_usage(agent, &used);
 	for (unsigned i = 0; i < AGENT_COUNTER_COUNT; i++)
-		json_object_set_new(counters, agent_counter_name((enum agent_counter)i),
+		json_object_set_new(counters, counter_names[i],
 			json_integer((json_int_t)agent_counter(agent, (enum agent_counter)i)));
 	io_say(json_pack("{sssisisbso}", "event", "usage", "pairs", (int)used.pairs, "valid",
 		(int)used.valid, "controlling", (int)used.controlling, "counters", counters));

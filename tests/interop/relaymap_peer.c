@@ -47,6 +47,9 @@ static json_t *relay_of(const struct relaymap_entry *entry)
 		"chosen", entry->chosen, "rtt", (json_int_t)entry->rtt_ms, "addresses", addresses);
 }
 
+#define COUNTER_NAME(name) #name,
+static const char *const counter_names[RELAYMAP_COUNTER_COUNT] = {RELAYMAP_COUNTERS(COUNTER_NAME)};
+
 static void show(void)
 {
 	static struct relaymap_entry entries[RELAYMAP_RELAYS_MAX];
@@ -56,7 +59,7 @@ static void show(void)
 	for (size_t i = 0; i < count; i++)
 		json_array_append_new(relays, relay_of(&entries[i]));
 	for (unsigned i = 0; i < RELAYMAP_COUNTER_COUNT; i++)
-		json_object_set_new(counters, relaymap_counter_name((enum relaymap_counter)i),
+		json_object_set_new(counters, counter_names[i],
 			json_integer((json_int_t)relaymap_counter(map, (enum relaymap_counter)i)));
 	io_say(json_pack("{sssoso}", "event", "list", "relays", relays, "counters", counters));
 }

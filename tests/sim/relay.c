@@ -93,7 +93,7 @@ static struct net_address address_of(const struct net_endpoint *endpoint)
 static void open_routes(struct dataplane *dataplane)
 {
 	static const uint8_t v4[4] = {192, 0, 2, 254}, v6[16] = {0xfe, 0x80, [15] = 0xfe};
-	struct next_hops *hops = dataplane->next_hops = next_hops_create();
+	struct next_hops *hops = dataplane->next_hops = next_hops_create_for(FIB_ROUTES);
 	struct api_link_set link = {
 		.ifindex = IFINDEX, .mtu = LINK_MTU, .up = true, .port_interface = "eth-sim"};
 	memcpy(link.mac, frame_relay_mac, 6);

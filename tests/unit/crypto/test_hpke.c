@@ -2,6 +2,7 @@
 // lib/crypto/hpke against RFC 9180: the first message of its suite with X25519, HKDF-SHA256 and
 // AES-256-GCM in base mode. And what does not open.
 #include "lib/crypto/hpke.h"
+#include "tests/unit/fixtures/hpke_seal.h"
 
 #include <sodium.h>
 

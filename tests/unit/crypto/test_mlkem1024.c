@@ -8,6 +8,7 @@
 #include "lib/crypto/mlkem1024.h"
 #include "tests/unit/fixtures/cpu_builds.h"
 #include "tests/vectors/mlkem1024.h"
+#include "tests/unit/fixtures/mlkem_random.h"
 
 #include <jansson.h>
 #include <sodium.h>

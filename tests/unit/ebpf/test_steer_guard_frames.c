@@ -3,6 +3,7 @@
 // ICMP errors and random frames. The dataplane drops what the guard drops, and nothing that the
 // guard is there for gets past it. Needs root.
 #include "tests/unit/fixtures/guard_world.h"
+#include "tests/unit/fixtures/install_end_all.h"
 
 #include <stdio.h>
 #include <unistd.h>

@@ -2,6 +2,7 @@
 // Maps that the guard in the XDP program asks: owners of relayed ports, blocked prefixes and
 // budgets of requests. They agree with the dataplane's own tables. Needs root.
 #include "tests/unit/fixtures/guard_world.h"
+#include "tests/unit/fixtures/install_end_all.h"
 
 #include <bpf/bpf.h>
 #include <errno.h>

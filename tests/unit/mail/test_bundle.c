@@ -2,6 +2,7 @@
 // Prekeys from their owner to a stranger with the contact card: what was sealed opens, and only as
 // what it is, for whom and for the month it was made. And a letter that is written with it.
 #include "endpoint/mail/bundle.h"
+#include "tests/unit/fixtures/mlkem_random.h"
 
 #include <sodium.h>
 

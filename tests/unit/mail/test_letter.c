@@ -2,6 +2,7 @@
 // Letters from end to end: only the recipient opens them, each once, in any order, and what was
 // stolen from either side opens none of before. And that all parts count: no flipped bit passes.
 #include "endpoint/mail/letter.h"
+#include "tests/unit/fixtures/mlkem_random.h"
 
 #include <sodium.h>
 

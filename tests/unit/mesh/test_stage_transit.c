@@ -5,6 +5,7 @@
 //   caller -- A ==== C ==== B -- callee        A and B: a trunk inside the other two
 #define WORLD_WORKERS 3
 #include "tests/unit/fixtures/trunk_world.h"
+#include "tests/unit/fixtures/trunk_frame.h"
 
 #include <errno.h>
 

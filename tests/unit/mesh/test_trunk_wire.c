@@ -5,6 +5,7 @@
 #include "lib/wire/reach.h"
 #include "lib/wire/trunk_calls.h"
 #include "tests/unit/fixtures/wire_rows.h"
+#include "tests/unit/fixtures/trunk_frame.h"
 
 #define COOKIE  "c0c1c2c3c4c5c6c7c8c9cacb"
 #define FRESH   "f0f1f2f3f4f5f6f7f8f9fafb"

@@ -2,6 +2,7 @@
 // endpoint/relaymap as it should go: relays are measured and sorted, the nearest is chosen and
 // kept, silence and other networks are noticed, and our relays tell of others.
 #include "tests/unit/fixtures/relaymap_world.h"
+#include "endpoint/relaymap/private.h"
 
 #include <errno.h>
 
@@ -195,6 +196,17 @@ static void other_network(void **state)
 	assert_int_equal(chosen_place(), B);
 	pass(1);
 	assert_int_equal(chosen_place(), A);
+}
+
+// Forgets a relay, until somebody names it again. -ENOENT.
+static int relaymap_remove(struct relaymap *map, uint32_t id, uint64_t now)
+{
+	map_enter(map, now);
+	struct map_relay *relay = map_find(map, id);
+	if (relay != NULL)
+		map_forget(map, relay);
+	map_leave(map);
+	return relay != NULL ? 0 : -ENOENT;
 }
 
 static void forgotten(void **state)

@@ -4,6 +4,7 @@
 #include "dataplane/stage/expiry.h"
 
 #include "tests/unit/fixtures/relay_world.h"
+#include "tests/unit/fixtures/install_end_all.h"
 
 #include <errno.h>
 #include <stddef.h>

@@ -2,6 +2,7 @@
 // Cookies and path tokens: the hash they say they are, bound to their holder in every bit, good for
 // as long as the protocol says and not again, one kind never good for the other.
 #include "dataplane/stage/cookies.h"
+#include "tests/unit/fixtures/cookie_newer.h"
 
 #include <gnutls/crypto.h>
 #include <setjmp.h>

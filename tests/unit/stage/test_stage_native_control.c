@@ -4,6 +4,7 @@
 // ever sent more than he sent.
 #include "lib/wire/onion.h"
 #include "tests/unit/fixtures/native_world.h"
+#include "tests/unit/fixtures/cookie_newer.h"
 
 // ---- messages of every type that clients send, with fields that parse ----
 

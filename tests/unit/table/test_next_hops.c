@@ -19,7 +19,8 @@ static struct answer ask(const char *destination, uint32_t flow)
 {
 	struct answer a = {.index = NEXT_HOP_NONE};
 	struct net_address to = address(destination);
-	a.verdict = next_hops_resolve(world.next_hops, &to, flow, &a.index, &a.epoch, &a.wanted);
+	a.verdict = next_hops_resolve_path(
+		world.next_hops, UINT8_MAX, &to, flow, 0, &a.index, &a.epoch, &a.wanted);
 	if (a.verdict == NEXT_HOP_FOUND)
 		assert_true(next_hop_read(world.next_hops, a.index, a.epoch, &a.view));
 	return a;
