@@ -5,6 +5,7 @@
 #include "controlplane/admin/service_verbs.h"
 #include "controlplane/admin/verbs.h"
 #include "controlplane/sandbox.h"
+#include "controlplane/service_messages.h"
 
 #include <errno.h>
 #include <sodium.h>
@@ -64,41 +65,16 @@ static void link_is_down(void *context)
 	node->news(node, NODE_WAITING);
 }
 
-static void link_punt(void *context, const struct api_punt *punt, const uint8_t *payload)
+static bool link_event(void *context, uint32_t type, const void *message, uint32_t size)
 {
-	EACH(context, event, API_PUNT, punt, payload);
+	const struct node *node = context;
+	return service_messages_deliver(node->places, node->place_count, type, message, size);
 }
 
-static void link_native_punt(
-	void *context, const struct api_native_punt *punt, const uint8_t *payload)
+static const struct dataplane_layout *link_layout(void *context, uint32_t type)
 {
-	EACH(context, event, API_NATIVE_PUNT, punt, payload);
-}
-
-static void link_trunk_punt(
-	void *context, const struct api_trunk_punt *punt, const uint8_t *payload)
-{
-	EACH(context, event, API_TRUNK_PUNT, punt, payload);
-}
-
-static void link_expired(void *context, const struct api_expired *expired)
-{
-	EACH(context, event, API_EXPIRED, expired, NULL);
-}
-
-static void link_circuit_ended(void *context, const struct api_circuit_name *ended)
-{
-	EACH(context, event, API_CIRCUIT_ENDED, ended, NULL);
-}
-
-static void link_neighbour_wanted(void *context, const struct api_neighbour_wanted *wanted)
-{
-	EACH(context, event, API_NEIGHBOUR_WANTED, wanted, NULL);
-}
-
-static void link_resync(void *context)
-{
-	EACH(context, event, API_RESYNC, NULL, NULL);
+	const struct node *node = context;
+	return service_messages_layout(node->places, node->place_count, type);
 }
 
 static void link_room(void *context)
@@ -245,13 +221,8 @@ static int open_link(struct node *node)
 		.context = node,
 		.up = link_is_up,
 		.down = link_is_down,
-		.punt = link_punt,
-		.native_punt = link_native_punt,
-		.trunk_punt = link_trunk_punt,
-		.expired = link_expired,
-		.circuit_ended = link_circuit_ended,
-		.neighbour_wanted = link_neighbour_wanted,
-		.resync = link_resync,
+		.event = link_event,
+		.layout = link_layout,
 		.room = link_room,
 	};
 	char path[CONFIG_PATH_SIZE * 2];

@@ -15,6 +15,8 @@
 struct admin_reply;
 struct admin_request;
 struct admin_status;
+struct dataplane_event;
+struct dataplane_layout;
 struct dataplane_link;
 struct tokens;
 struct uv_loop_s;
@@ -150,10 +152,11 @@ struct service {
 	void (*disconnected)(void *self);
 	// Whether all has been exchanged that serving needs. Called between both of the above.
 	bool (*ready)(const void *self);
-	// What it says by itself: API_PUNT, API_NATIVE_PUNT (payload: what the client sent),
-	// API_TRUNK_PUNT (payload: what another relay sent), API_EXPIRED, API_CIRCUIT_ENDED,
-	// API_NEIGHBOUR_WANTED, API_RESYNC. Each service gets all of them.
-	void (*event)(void *self, enum api_type type, const void *message, const uint8_t *payload);
+	// The events that the service takes, and the answers that it asks for, as rows of
+	// link/dataplane_message.h. Several services may take the same event. Answers that several
+	// ask for stand in admin/dataplane_service.c.
+	const struct dataplane_event *events;
+	const struct dataplane_layout *answers;
 	// There is room for requests that can wait (dataplane_link_request_bulk).
 	void (*room)(void *self);
 	void (*drain)(void *self, bool on);

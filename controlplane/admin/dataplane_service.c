@@ -152,12 +152,24 @@ static void warn(const void *self, struct warnings *warnings)
 			dataplane->stalled.name, dataplane->stalled.stalls);
 }
 
+// Those that the node, the status or several services ask for.
+static const struct dataplane_layout answers[] = {
+	DATAPLANE_LIST(API_COUNTERS, struct api_counter),
+	DATAPLANE_LIST(API_PORTS, struct api_port),
+	DATAPLANE_LIST(API_WORKERS, struct api_worker),
+	DATAPLANE_LIST(API_CONFIG_KEYS, struct api_config_key),
+	DATAPLANE_ANSWER(API_GAUGES, struct api_gauges),
+	DATAPLANE_ANSWER(API_NATIVE_DELIVER, struct api_native_delivered),
+	{0},
+};
+
 const struct service dataplane_service = {
 	.name = "dataplane",
 	.what = "the state of the dataplane",
 	.open = open_state,
 	.free = free,
 	.connected = connected,
+	.answers = answers,
 	.look = look,
 	.counters = counters,
 	.warn = warn,

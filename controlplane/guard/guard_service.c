@@ -393,12 +393,19 @@ static void warn(const void *self, struct warnings *warnings)
 		own, own);
 }
 
+static const struct dataplane_layout answers[] = {
+	DATAPLANE_LIST(API_GUARD_RULES, struct api_guard_rule),
+	DATAPLANE_ANSWER(API_GUARD_LIMITS, struct api_guard_limits),
+	{0},
+};
+
 const struct service guard_service = {
 	.name = "guard",
 	.what = "the guard's rules",
 	.open = open_guard,
 	.free = free_guard,
 	.connected = connected,
+	.answers = answers,
 	.commit = commit,
 	.verbs = verbs,
 	.warn = warn,

@@ -116,48 +116,16 @@ static void session_refused(void *context, int error)
 	link->trouble = error == -EBUSY ? DATAPLANE_LINK_BUSY : DATAPLANE_LINK_VERSION;
 }
 
-static void session_punt(void *context, const struct api_punt *punt, const uint8_t *payload)
+static bool session_event(void *context, uint32_t type, const void *message, uint32_t size)
 {
 	struct dataplane_link *link = context;
-	link->events.punt(link->events.context, punt, payload);
+	return link->events.event(link->events.context, type, message, size);
 }
 
-static void session_native_punt(
-	void *context, const struct api_native_punt *punt, const uint8_t *payload)
+static const struct dataplane_layout *session_layout(void *context, uint32_t type)
 {
 	struct dataplane_link *link = context;
-	link->events.native_punt(link->events.context, punt, payload);
-}
-
-static void session_trunk_punt(
-	void *context, const struct api_trunk_punt *punt, const uint8_t *payload)
-{
-	struct dataplane_link *link = context;
-	link->events.trunk_punt(link->events.context, punt, payload);
-}
-
-static void session_expired(void *context, const struct api_expired *expired)
-{
-	struct dataplane_link *link = context;
-	link->events.expired(link->events.context, expired);
-}
-
-static void session_circuit_ended(void *context, const struct api_circuit_name *ended)
-{
-	struct dataplane_link *link = context;
-	link->events.circuit_ended(link->events.context, ended);
-}
-
-static void session_neighbour_wanted(void *context, const struct api_neighbour_wanted *wanted)
-{
-	struct dataplane_link *link = context;
-	link->events.neighbour_wanted(link->events.context, wanted);
-}
-
-static void session_resync(void *context)
-{
-	struct dataplane_link *link = context;
-	link->events.resync(link->events.context);
+	return link->events.layout(link->events.context, type);
 }
 
 // ---- moving datagrams ----
@@ -332,13 +300,8 @@ int dataplane_link_open(uv_loop_t *loop, const char *path,
 		.context = link,
 		.connected = session_connected,
 		.refused = session_refused,
-		.punt = session_punt,
-		.native_punt = session_native_punt,
-		.trunk_punt = session_trunk_punt,
-		.expired = session_expired,
-		.circuit_ended = session_circuit_ended,
-		.neighbour_wanted = session_neighbour_wanted,
-		.resync = session_resync,
+		.event = session_event,
+		.layout = session_layout,
 	};
 	link->address.sun_family = AF_UNIX;
 	int rc = -ENAMETOOLONG;

@@ -21,15 +21,9 @@ struct dataplane_link_events {
 	void (*up)(void *context, const struct api_hello_answer *hello);
 	// After up. Called behind the -ENOTCONN answers.
 	void (*down)(void *context);
-	void (*punt)(void *context, const struct api_punt *punt, const uint8_t *payload);
-	void (*native_punt)(
-		void *context, const struct api_native_punt *punt, const uint8_t *payload);
-	void (*trunk_punt)(
-		void *context, const struct api_trunk_punt *punt, const uint8_t *payload);
-	void (*expired)(void *context, const struct api_expired *expired);
-	void (*circuit_ended)(void *context, const struct api_circuit_name *ended);
-	void (*neighbour_wanted)(void *context, const struct api_neighbour_wanted *wanted);
-	void (*resync)(void *context);
+	// Both as in struct dataplane_events.
+	bool (*event)(void *context, uint32_t type, const void *message, uint32_t size);
+	const struct dataplane_layout *(*layout)(void *context, uint32_t type);
 	// There is room for bulk requests; called once a turn while the link is up.
 	void (*room)(void *context);
 };

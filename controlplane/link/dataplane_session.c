@@ -239,53 +239,6 @@ void dataplane_session_end(struct dataplane_session *session)
 
 // ---- receiving ----
 
-// Size of one item of a streamed answer; 0: not a stream.
-static uint32_t stream_item_size(uint32_t type)
-{
-	switch (type) {
-	case API_SNAPSHOT:
-		return sizeof(struct api_snapshot_item);
-	case API_COUNTERS:
-		return sizeof(struct api_counter);
-	case API_PORTS:
-		return sizeof(struct api_port);
-	case API_WORKERS:
-		return sizeof(struct api_worker);
-	case API_STEERING:
-		return sizeof(struct api_steering);
-	case API_CONFIG_KEYS:
-		return sizeof(struct api_config_key);
-	case API_GUARD_RULES:
-		return sizeof(struct api_guard_rule);
-	case API_TRUNKS:
-		return sizeof(struct api_trunk);
-	default:
-		return 0;
-	}
-}
-
-static uint32_t single_answer_size(uint32_t type)
-{
-	switch (type) {
-	case API_GAUGES:
-		return sizeof(struct api_gauges);
-	case API_GUARD_LIMITS:
-		return sizeof(struct api_guard_limits);
-	case API_HANDLES_INSTALL:
-		return sizeof(struct api_handles_installed);
-	case API_NATIVE_DELIVER:
-		return sizeof(struct api_native_delivered);
-	case API_TRUNK_SET:
-		return sizeof(struct api_trunk_name);
-	case API_CIRCUIT_SET:
-		return sizeof(struct api_circuit_made);
-	case API_CIRCUITS:
-		return sizeof(struct api_circuits);
-	default:
-		return 0;
-	}
-}
-
 static int receive_hello(struct dataplane_session *session, const struct api_frame *frame)
 {
 	if (frame->header.length < 0) {
@@ -366,10 +319,11 @@ static int receive_answer(struct dataplane_session *session, const struct api_fr
 		request_finish(session, request);
 		return receive_hello(session, frame);
 	}
-	uint32_t item_size = stream_item_size(request->type);
-	if (item_size)
-		return receive_stream(session, request, frame, item_size);
-	if (frame->header.length >= 0 && frame->size != single_answer_size(request->type))
+	const struct dataplane_layout *layout =
+		session->events.layout(session->events.context, request->type);
+	if (layout && layout->is_list)
+		return receive_stream(session, request, frame, layout->size);
+	if (frame->header.length >= 0 && frame->size != (layout ? layout->size : 0))
 		return -EBADMSG;
 	memcpy(session->scratch, frame->payload, frame->size);
 	const struct dataplane_answer answer = {
@@ -391,55 +345,12 @@ static int receive_answer(struct dataplane_session *session, const struct api_fr
 static int receive_event(struct dataplane_session *session, const struct api_frame *frame)
 {
 	const struct dataplane_events *events = &session->events;
-	const void *payload = session->scratch;
 	if (session->phase != SESSION_READY || frame->header.length < 0)
 		return -EBADMSG;
 	memcpy(session->scratch, frame->payload, frame->size);
-	switch (frame->header.type) {
-	case API_PUNT: {
-		const struct api_punt *punt = payload;
-		if (frame->size < sizeof(*punt) || frame->size != sizeof(*punt) + punt->length)
-			return -EBADMSG;
-		events->punt(events->context, punt, session->scratch + sizeof(*punt));
-		return 0;
-	}
-	case API_NATIVE_PUNT: {
-		const struct api_native_punt *punt = payload;
-		if (frame->size < sizeof(*punt) || frame->size != sizeof(*punt) + punt->length)
-			return -EBADMSG;
-		events->native_punt(events->context, punt, session->scratch + sizeof(*punt));
-		return 0;
-	}
-	case API_TRUNK_PUNT: {
-		const struct api_trunk_punt *punt = payload;
-		if (frame->size < sizeof(*punt) || frame->size != sizeof(*punt) + punt->length)
-			return -EBADMSG;
-		events->trunk_punt(events->context, punt, session->scratch + sizeof(*punt));
-		return 0;
-	}
-	case API_EXPIRED:
-		if (frame->size != sizeof(struct api_expired))
-			return -EBADMSG;
-		events->expired(events->context, payload);
-		return 0;
-	case API_CIRCUIT_ENDED:
-		if (frame->size != sizeof(struct api_circuit_name))
-			return -EBADMSG;
-		events->circuit_ended(events->context, payload);
-		return 0;
-	case API_NEIGHBOUR_WANTED:
-		if (frame->size != sizeof(struct api_neighbour_wanted))
-			return -EBADMSG;
-		events->neighbour_wanted(events->context, payload);
-		return 0;
-	case API_RESYNC:
-		if (frame->size)
-			return -EBADMSG;
-		events->resync(events->context);
-		return 0;
-	default:
+	if (!events->event(events->context, frame->header.type, session->scratch, frame->size))
 		return -EBADMSG;
-	}
+	return 0;
 }
 
 int dataplane_session_receive(

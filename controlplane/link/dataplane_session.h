@@ -5,6 +5,7 @@
 // since punted packets and installs carry clients' addresses. One thread (the event loop's).
 #pragma once
 
+#include "controlplane/link/dataplane_message.h"
 #include "dataplane/api/messages.h"
 
 #include <stdbool.h>
@@ -43,15 +44,11 @@ struct dataplane_events {
 	// It refused: -EBUSY while an earlier control plane is connected, -EPROTONOSUPPORT (its
 	// word) and -EPROTO (ours) another version.
 	void (*refused)(void *context, int error);
-	void (*punt)(void *context, const struct api_punt *punt, const uint8_t *payload);
-	void (*native_punt)(
-		void *context, const struct api_native_punt *punt, const uint8_t *payload);
-	void (*trunk_punt)(
-		void *context, const struct api_trunk_punt *punt, const uint8_t *payload);
-	void (*expired)(void *context, const struct api_expired *expired);
-	void (*circuit_ended)(void *context, const struct api_circuit_name *ended);
-	void (*neighbour_wanted)(void *context, const struct api_neighbour_wanted *wanted);
-	void (*resync)(void *context);
+	// Takes an event of any type. message is aligned for any struct. Returns false if the type
+	// is unknown or the size is wrong, which ends the connection.
+	bool (*event)(void *context, uint32_t type, const void *message, uint32_t size);
+	// Returns what the answer to a request holds, or NULL if it is empty.
+	const struct dataplane_layout *(*layout)(void *context, uint32_t type);
 };
 
 struct dataplane_session;

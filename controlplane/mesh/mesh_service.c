@@ -180,14 +180,30 @@ static void disconnected(void *self)
 	mesh_core_disconnected(mesh->core);
 }
 
-static void event(void *self, enum api_type type, const void *message, const uint8_t *payload)
+static void take_punt(void *self, const void *message, const uint8_t *packet)
 {
 	struct mesh *mesh = self;
-	if (type == API_TRUNK_PUNT)
-		mesh_core_punt(mesh->core, message, payload, uv_now(mesh->context->loop));
-	else if (type == API_RESYNC)
-		mesh_core_resync(mesh->core);
+	mesh_core_punt(mesh->core, message, packet, uv_now(mesh->context->loop));
 }
+
+static void take_resync(void *self, const void *message, const uint8_t *packet)
+{
+	struct mesh *mesh = self;
+	(void)message, (void)packet;
+	mesh_core_resync(mesh->core);
+}
+
+static const struct dataplane_event events[] = {
+	DATAPLANE_PACKET_EVENT(API_TRUNK_PUNT, struct api_trunk_punt, take_punt),
+	DATAPLANE_EMPTY_EVENT(API_RESYNC, take_resync),
+	{0},
+};
+
+static const struct dataplane_layout answers[] = {
+	DATAPLANE_ANSWER(API_TRUNK_SET, struct api_trunk_name),
+	DATAPLANE_LIST(API_TRUNKS, struct api_trunk),
+	{0},
+};
 
 static void drain(void *self, bool on)
 {
@@ -298,7 +314,8 @@ const struct service mesh_service = {
 	.tick = tick,
 	.connected = connected,
 	.disconnected = disconnected,
-	.event = event,
+	.events = events,
+	.answers = answers,
 	.drain = drain,
 	.prepare = prepare,
 	.commit = commit,

@@ -189,18 +189,39 @@ static void disconnected(void *self)
 	onion_core_disconnected(onion->core);
 }
 
-static void event(void *self, enum api_type type, const void *message, const uint8_t *payload)
+static void take_punt(void *self, const void *message, const uint8_t *packet)
 {
 	struct onion *onion = self;
-	if (type == API_NATIVE_PUNT) {
-		onion_core_punt(onion->core, message, payload, now(onion), wall_ms(onion));
-		wait_for_boxes(onion);
-	} else if (type == API_CIRCUIT_ENDED) {
-		onion_core_ended(onion->core, message);
-	} else if (type == API_RESYNC) {
-		onion_core_ended(onion->core, NULL);
-	}
+	onion_core_punt(onion->core, message, packet, now(onion), wall_ms(onion));
+	wait_for_boxes(onion);
 }
+
+static void take_ended(void *self, const void *message, const uint8_t *packet)
+{
+	struct onion *onion = self;
+	(void)packet;
+	onion_core_ended(onion->core, message);
+}
+
+static void take_resync(void *self, const void *message, const uint8_t *packet)
+{
+	struct onion *onion = self;
+	(void)message, (void)packet;
+	onion_core_ended(onion->core, NULL);
+}
+
+static const struct dataplane_event events[] = {
+	DATAPLANE_PACKET_EVENT(API_NATIVE_PUNT, struct api_native_punt, take_punt),
+	DATAPLANE_EVENT(API_CIRCUIT_ENDED, struct api_circuit_name, take_ended),
+	DATAPLANE_EMPTY_EVENT(API_RESYNC, take_resync),
+	{0},
+};
+
+static const struct dataplane_layout answers[] = {
+	DATAPLANE_ANSWER(API_CIRCUIT_SET, struct api_circuit_made),
+	DATAPLANE_ANSWER(API_CIRCUITS, struct api_circuits),
+	{0},
+};
 
 static void drain(void *self, bool on)
 {
@@ -297,7 +318,8 @@ const struct service onion_service = {
 	.tick = tick,
 	.connected = connected,
 	.disconnected = disconnected,
-	.event = event,
+	.events = events,
+	.answers = answers,
 	.drain = drain,
 	.commit = commit,
 	.verbs = verbs,

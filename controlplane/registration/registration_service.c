@@ -145,13 +145,22 @@ static void connected(void *self, const struct api_hello_answer *hello, bool res
 		registration->core, hello, uv_now(registration->context->loop), wall_s());
 }
 
-static void event(void *self, enum api_type type, const void *message, const uint8_t *payload)
+static void take_punt(void *self, const void *message, const uint8_t *packet)
 {
 	struct registration *registration = self;
-	if (type == API_NATIVE_PUNT)
-		registration_core_punt(registration->core, message, payload,
-			uv_now(registration->context->loop), wall_s());
+	registration_core_punt(
+		registration->core, message, packet, uv_now(registration->context->loop), wall_s());
 }
+
+static const struct dataplane_event events[] = {
+	DATAPLANE_PACKET_EVENT(API_NATIVE_PUNT, struct api_native_punt, take_punt),
+	{0},
+};
+
+static const struct dataplane_layout answers[] = {
+	DATAPLANE_ANSWER(API_HANDLES_INSTALL, struct api_handles_installed),
+	{0},
+};
 
 static void drain(void *self, bool on)
 {
@@ -231,7 +240,8 @@ const struct service registration_service = {
 	.free = free_core,
 	.tick = tick,
 	.connected = connected,
-	.event = event,
+	.events = events,
+	.answers = answers,
 	.drain = drain,
 	.commit = commit,
 	.counters = counters,

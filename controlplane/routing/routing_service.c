@@ -127,13 +127,17 @@ static bool ready(const void *self)
 	return routing->synced;
 }
 
-static void event(void *self, enum api_type type, const void *message, const uint8_t *payload)
+static void take_neighbour_wanted(void *self, const void *message, const uint8_t *packet)
 {
 	struct routing *routing = self;
-	(void)payload;
-	if (type == API_NEIGHBOUR_WANTED)
-		routes_neighbour_wanted(routing->routes, message);
+	(void)packet;
+	routes_neighbour_wanted(routing->routes, message);
 }
+
+static const struct dataplane_event events[] = {
+	DATAPLANE_EVENT(API_NEIGHBOUR_WANTED, struct api_neighbour_wanted, take_neighbour_wanted),
+	{0},
+};
 
 static void room(void *self)
 {
@@ -253,7 +257,7 @@ const struct service routing_service = {
 	.connected = connected,
 	.disconnected = disconnected,
 	.ready = ready,
-	.event = event,
+	.events = events,
 	.room = room,
 	.counters = counters,
 	.warn = warn,

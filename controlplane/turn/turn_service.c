@@ -148,19 +148,40 @@ static bool ready(const void *self)
 	return turn->counted;
 }
 
-static void event(void *self, enum api_type type, const void *message, const uint8_t *payload)
+static void take_punt(void *self, const void *message, const uint8_t *packet)
+{
+	struct turn_service *turn = self;
+	turn_core_punt(turn->core, message, packet, loop_ms(turn), (uint64_t)time(NULL));
+}
+
+static void take_expired(void *self, const void *message, const uint8_t *packet)
 {
 	struct turn_service *turn = self;
 	const struct api_expired *expired = message;
-	if (type == API_PUNT) {
-		turn_core_punt(turn->core, message, payload, loop_ms(turn), (uint64_t)time(NULL));
-	} else if (type == API_EXPIRED) {
-		turn_core_expired(turn->core, expired->allocation_id);
-	} else if (type == API_RESYNC) {
-		turn->resyncs++;
-		snapshot_take(turn);
-	}
+	(void)packet;
+	turn_core_expired(turn->core, expired->allocation_id);
 }
+
+static void take_resync(void *self, const void *message, const uint8_t *packet)
+{
+	struct turn_service *turn = self;
+	(void)message, (void)packet;
+	turn->resyncs++;
+	snapshot_take(turn);
+}
+
+static const struct dataplane_event events[] = {
+	DATAPLANE_PACKET_EVENT(API_PUNT, struct api_punt, take_punt),
+	DATAPLANE_EVENT(API_EXPIRED, struct api_expired, take_expired),
+	DATAPLANE_EMPTY_EVENT(API_RESYNC, take_resync),
+	{0},
+};
+
+static const struct dataplane_layout answers[] = {
+	DATAPLANE_LIST(API_SNAPSHOT, struct api_snapshot_item),
+	DATAPLANE_LIST(API_STEERING, struct api_steering),
+	{0},
+};
 
 static void drain(void *self, bool on)
 {
@@ -291,7 +312,8 @@ const struct service turn_service = {
 	.connected = connected,
 	.disconnected = disconnected,
 	.ready = ready,
-	.event = event,
+	.events = events,
+	.answers = answers,
 	.drain = drain,
 	.addresses = addresses,
 	.prepare = prepare,

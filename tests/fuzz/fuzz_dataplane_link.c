@@ -5,6 +5,7 @@
 //
 // topic: link
 #include "controlplane/link/dataplane_session.h"
+#include "tests/unit/fixtures/real_services.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -55,46 +56,68 @@ static void refused(void *context, int error)
 	require(error < 0);
 }
 
-static void punt(void *context, const struct api_punt *message, const uint8_t *payload)
+static void punt(void *context, const void *event, const uint8_t *payload)
 {
+	const struct api_punt *message = event;
 	(void)context;
 	touch(payload, message->length);
 	if (message->length == 77) // the owner may end the connection at any point
 		dataplane_session_end(session);
 }
 
-static void native_punt(
-	void *context, const struct api_native_punt *message, const uint8_t *payload)
+static void native_punt(void *context, const void *event, const uint8_t *payload)
 {
+	const struct api_native_punt *message = event;
 	(void)context;
 	touch(payload, message->length);
 	if (message->length == 78)
 		dataplane_session_end(session);
 }
 
-static void trunk_punt(void *context, const struct api_trunk_punt *message, const uint8_t *payload)
+static void trunk_punt(void *context, const void *event, const uint8_t *payload)
 {
+	const struct api_trunk_punt *message = event;
 	(void)context;
 	touch(payload, message->length);
 	if (message->length == 79)
 		dataplane_session_end(session);
 }
 
-static void expired(void *context, const struct api_expired *message)
+static void expired(void *context, const void *event, const uint8_t *payload)
 {
+	const struct api_expired *message = event;
+	(void)payload;
 	(void)context;
 	touch(message, sizeof(*message));
 }
 
-static void neighbour_wanted(void *context, const struct api_neighbour_wanted *message)
+static void neighbour_wanted(void *context, const void *event, const uint8_t *payload)
 {
+	const struct api_neighbour_wanted *message = event;
+	(void)payload;
 	(void)context;
 	touch(message, sizeof(*message));
 }
 
-static void resync(void *context)
+static void resync(void *context, const void *message, const uint8_t *payload)
 {
+	(void)message, (void)payload;
 	(void)context;
+}
+
+static bool take_event(void *context, uint32_t type, const void *message, uint32_t size)
+{
+	static const struct dataplane_event events[] = {
+		DATAPLANE_PACKET_EVENT(API_PUNT, struct api_punt, punt),
+		DATAPLANE_PACKET_EVENT(API_NATIVE_PUNT, struct api_native_punt, native_punt),
+		DATAPLANE_PACKET_EVENT(API_TRUNK_PUNT, struct api_trunk_punt, trunk_punt),
+		DATAPLANE_EVENT(API_EXPIRED, struct api_expired, expired),
+		DATAPLANE_EVENT(
+			API_NEIGHBOUR_WANTED, struct api_neighbour_wanted, neighbour_wanted),
+		DATAPLANE_EMPTY_EVENT(API_RESYNC, resync),
+		{0},
+	};
+	return dataplane_event_deliver(events, context, type, message, size) == 0;
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -105,12 +128,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		API_NATIVE_SETTINGS, API_GUARD_LIMITS, API_CONFIG_KEYS};
 	const struct dataplane_events events = {.connected = connected,
 		.refused = refused,
-		.punt = punt,
-		.native_punt = native_punt,
-		.trunk_punt = trunk_punt,
-		.expired = expired,
-		.neighbour_wanted = neighbour_wanted,
-		.resync = resync};
+		.event = take_event,
+		.layout = real_layout};
 	bool open[64] = {0};
 	unsigned made = 0;
 	open_requests = 0;

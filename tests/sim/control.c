@@ -10,6 +10,7 @@
 #include "tests/sim/relay.h"
 #include "tests/sim/sim.h"
 #include "tests/sim/trace.h"
+#include "tests/unit/fixtures/real_services.h"
 
 #include <sodium.h>
 
@@ -156,8 +157,9 @@ static void connected(void *context, const struct api_hello_answer *hello)
 	registration_core_connected(control.core, hello, clock_monotonic_ms(), clock_wall_s());
 }
 
-static void native_punt(void *context, const struct api_native_punt *punt, const uint8_t *payload)
+static void native_punt(void *context, const void *message, const uint8_t *payload)
 {
+	const struct api_native_punt *punt = message;
 	(void)context;
 	registration_core_punt(control.core, punt, payload, clock_monotonic_ms(), clock_wall_s());
 }
@@ -169,29 +171,26 @@ static void refused(void *context, int error)
 		strerror(-error));
 }
 
-static void punt(void *context, const struct api_punt *m, const uint8_t *payload)
+static void punt(void *context, const void *message, const uint8_t *payload)
 {
-	(void)context;
-	(void)m;
-	(void)payload;
+	(void)context, (void)message, (void)payload;
 	sim_fail(SIM_NOBODY, SIM_NOBODY, "STUN, where nobody speaks it");
 }
 
-static void expired(void *context, const struct api_expired *m)
+static void expired(void *context, const void *message, const uint8_t *payload)
 {
-	(void)context;
-	(void)m;
+	(void)context, (void)message, (void)payload;
 }
 
-static void neighbour_wanted(void *context, const struct api_neighbour_wanted *m)
+static void neighbour_wanted(void *context, const void *message, const uint8_t *payload)
 {
-	(void)context;
-	(void)m;
+	(void)context, (void)message, (void)payload;
 	sim_fail(SIM_NOBODY, SIM_NOBODY, "the relay does not know its gateway");
 }
 
-static void resync(void *context)
+static void resync(void *context, const void *message, const uint8_t *payload)
 {
+	(void)message, (void)payload;
 	(void)context; // punts were lost: clients repeat themselves
 }
 
@@ -227,10 +226,25 @@ void control_open(uint64_t seed, const struct config *config)
 }
 
 // No relay here has a federation.
-static void trunk_punt(void *context, const struct api_trunk_punt *punt, const uint8_t *payload)
+static void trunk_punt(void *context, const void *message, const uint8_t *payload)
 {
-	(void)context, (void)punt, (void)payload;
+	(void)context, (void)message, (void)payload;
 	abort();
+}
+
+static bool take_event(void *context, uint32_t type, const void *message, uint32_t size)
+{
+	static const struct dataplane_event events[] = {
+		DATAPLANE_PACKET_EVENT(API_PUNT, struct api_punt, punt),
+		DATAPLANE_PACKET_EVENT(API_NATIVE_PUNT, struct api_native_punt, native_punt),
+		DATAPLANE_PACKET_EVENT(API_TRUNK_PUNT, struct api_trunk_punt, trunk_punt),
+		DATAPLANE_EVENT(API_EXPIRED, struct api_expired, expired),
+		DATAPLANE_EVENT(
+			API_NEIGHBOUR_WANTED, struct api_neighbour_wanted, neighbour_wanted),
+		DATAPLANE_EMPTY_EVENT(API_RESYNC, resync),
+		{0},
+	};
+	return dataplane_event_deliver(events, context, type, message, size) == 0;
 }
 
 void control_launch(void)
@@ -238,12 +252,8 @@ void control_launch(void)
 	const struct dataplane_events events = {
 		.connected = connected,
 		.refused = refused,
-		.punt = punt,
-		.native_punt = native_punt,
-		.trunk_punt = trunk_punt,
-		.expired = expired,
-		.neighbour_wanted = neighbour_wanted,
-		.resync = resync,
+		.event = take_event,
+		.layout = real_layout,
 	};
 	const struct registration_output output = {.install = install, .send = send_packet};
 	control.session = dataplane_session_create(&events);

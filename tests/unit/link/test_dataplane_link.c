@@ -53,12 +53,8 @@ static int link_set_up(void **state)
 	const struct dataplane_link_events events = {.context = &stage->seen,
 		.up = seen_up,
 		.down = seen_down,
-		.punt = seen_punt,
-		.native_punt = seen_native_punt,
-		.trunk_punt = seen_trunk_punt,
-		.expired = seen_expired,
-		.neighbour_wanted = seen_wanted,
-		.resync = seen_resync,
+		.event = seen_event,
+		.layout = real_layout,
 		.room = seen_room};
 	assert_int_equal(dataplane_link_open(&stage->loop, stage->path, &events, &stage->link), 0);
 	*state = stage;

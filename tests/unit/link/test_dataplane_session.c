@@ -20,12 +20,8 @@ static int session_set_up_greeting(void **state)
 	const struct dataplane_events events = {.context = &bench->seen,
 		.connected = seen_up,
 		.refused = seen_refused,
-		.punt = seen_punt,
-		.native_punt = seen_native_punt,
-		.trunk_punt = seen_trunk_punt,
-		.expired = seen_expired,
-		.neighbour_wanted = seen_wanted,
-		.resync = seen_resync};
+		.event = seen_event,
+		.layout = real_layout};
 	bench->now = 1000;
 	bench->session = dataplane_session_create(&events);
 	assert_non_null(bench->session);
