@@ -120,11 +120,13 @@ struct service_context {
 // later.
 struct service_verb {
 	// enum admin_type, for a question with a layout of its own in admin/messages.h. 0: one of
-	// `relayctl service NAME VERB [ARGUMENT]`, answered with admin_reply_line. It may not end
+	// `relayctl service NAME VERB [ARGUMENT]`, answered with lines or a table. It may not end
 	// with -ENOENT, which tells relayctl that there is no such verb.
 	uint32_t type;
-	const char *name, *help; // of type 0
-	bool privileged;         // of type 0: only for root and the control plane's own user
+	const char *name; // of type 0
+	const char *help; // of type 0; NULL: `relayctl service` does not list it
+	bool is_table;    // of type 0: answered with admin_reply_table, not with admin_reply_line
+	bool privileged;  // of type 0: only for root and the control plane's own user
 	void (*run)(void *self, const struct admin_request *request, struct admin_reply *reply);
 };
 

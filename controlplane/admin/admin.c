@@ -4,6 +4,7 @@
 
 #include "controlplane/admin/admin.h"
 #include "controlplane/admin/private.h"
+#include "controlplane/admin/table_writer.h"
 
 #include "dataplane/api/frames.h"
 #include "lib/host/listener.h"
@@ -43,6 +44,7 @@ struct admin_reply {
 	admin_take take;     // of a question of our own, which has no client; else NULL
 	void *context;
 	uint64_t started_at;
+	struct admin_table_writer writer;
 	struct api_batch batch;
 	uint8_t data[API_DATAGRAM_MAX];
 };
@@ -91,6 +93,11 @@ static void answer_hello(struct admin_client *client, uint32_t id)
 	admin_client_send(client, data, batch.length);
 }
 
+static void send_part(void *reply, const struct admin_table_part *part)
+{
+	admin_reply_item(reply, part, sizeof(*part));
+}
+
 static struct admin_reply *begin_reply(
 	struct admin_server *server, const struct admin_request *request)
 {
@@ -106,6 +113,7 @@ static struct admin_reply *begin_reply(
 	reply->service = "";
 	reply->started_at = uv_now(server->timer.loop);
 	reply->batch = (struct api_batch){.data = reply->data};
+	admin_table_writer_begin(&reply->writer, send_part, reply);
 	server->replies++;
 	server->references++;
 	return reply;
@@ -202,12 +210,18 @@ void admin_reply_line(struct admin_reply *reply, const char *name, const char *f
 	admin_reply_item(reply, &line, sizeof(line));
 }
 
+struct admin_table *admin_reply_table(struct admin_reply *reply)
+{
+	return reply->type == ADMIN_SERVICE_TABLE ? &reply->writer.table : NULL;
+}
+
 void admin_reply_end(struct admin_reply *reply, int result)
 {
 	struct admin_server *server = reply->server;
 	const admin_take take = reply->take;
 	void *context = reply->context;
 
+	admin_table_writer_flush(&reply->writer);
 	// What has one item is ended by it; lists and empty answers by a length of 0.
 	if (result < 0 || admin_answer_is_list(reply->type) ||
 		admin_answer_size(reply->type) == 0) {

@@ -11,6 +11,7 @@
 #pragma once
 
 #include "controlplane/admin/messages.h"
+#include "controlplane/admin/table.h"
 
 #include <uv.h>
 
@@ -66,6 +67,9 @@ void admin_reply_counter(struct admin_reply *reply, uint16_t kind, uint64_t valu
 // A struct admin_line. Text that is too long is cut.
 void admin_reply_line(struct admin_reply *reply, const char *name, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
+// Returns the table that takes the fields of this answer, or NULL if the request is not
+// ADMIN_SERVICE_TABLE. It is valid until admin_reply_end.
+struct admin_table *admin_reply_table(struct admin_reply *reply);
 
 // Ends the answer with 0 or a negative errno and frees reply.
 void admin_reply_end(struct admin_reply *reply, int result);

@@ -67,9 +67,11 @@ enum admin_type {
 				  // each does
 	ADMIN_SERVICE_RUN, // struct admin_words; stream of struct admin_line. -ENOENT: there is no
 			   // such verb; -EPERM: it is for privileged users; others are the verb's
-	ADMIN_PEERS = 96,  // stream of struct admin_peer; for anybody
-	ADMIN_MESH,        // one struct admin_mesh; for anybody
-	ADMIN_CIRCUITS,    // one struct admin_circuits; for anybody
+	ADMIN_SERVICE_TABLE, // struct admin_words; stream of struct admin_table_part; errors as RUN
+	// Earlier versions of relayctl ask for these instead of tables; drain reads the last two.
+	ADMIN_PEERS = 96, // stream of struct admin_peer; for anybody
+	ADMIN_MESH,       // one struct admin_mesh; for anybody
+	ADMIN_CIRCUITS,   // one struct admin_circuits; for anybody
 };
 
 struct admin_hello {
@@ -313,3 +315,39 @@ struct admin_line {
 	char text[208];
 };
 static_assert(sizeof(struct admin_line) == 256, "wire");
+
+enum {
+	ADMIN_FIELD_NAMED = 0x80,    // in a field's first byte
+	ADMIN_FIELD_TEXT_SIZE = 256, // of each string, with its zero
+	ADMIN_COLUMNS_MAX = 16,      // labels in a row
+};
+
+// admin/table.h tells how fields make tables. The list is closed: relayctl refuses another kind.
+enum admin_field_kind {
+	// These begin a table. The label is its title, and the text stands for an empty table.
+	ADMIN_FIELD_RECORD = 1,
+	ADMIN_FIELD_LIST,
+	ADMIN_FIELD_MAP,
+	// This begins a row. Only the first row of a table needs to name its values.
+	ADMIN_FIELD_ROW,
+	// Values that are their text.
+	ADMIN_FIELD_TEXT,
+	ADMIN_FIELD_FIGURE,
+	// Values that are their number. People see the text behind it.
+	ADMIN_FIELD_FLAG,
+	ADMIN_FIELD_COUNT,
+	ADMIN_FIELD_BYTES,
+	ADMIN_FIELD_DURATION,   // ms
+	ADMIN_FIELD_BYTES_LEFT, // bytes that are aligned like text
+};
+
+// The parts of an answer, joined, hold its fields back to back, and then zeros. A field is:
+//
+//	1 byte       enum admin_field_kind, perhaps with ADMIN_FIELD_NAMED
+//	1-10 bytes   the number, in LEB128; only from ADMIN_FIELD_FLAG on
+//	string       the text, ended by a zero
+//	2 strings    the key and the label; only with ADMIN_FIELD_NAMED
+struct admin_table_part {
+	uint8_t bytes[256];
+};
+static_assert(sizeof(struct admin_table_part) == 256, "wire");

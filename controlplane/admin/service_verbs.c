@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Looks verbs up in the services' tables; see service_verbs.h. Verbs and lines without a message of
-// their own are answered in text, so that relayctl need not know them.
+// their own are answered in text or as tables, so that relayctl need not know them.
 #include "controlplane/admin/service_verbs.h"
 
 #include "controlplane/admin/admin.h"
@@ -25,7 +25,7 @@ static void tell_verbs(const struct service_place *places, size_t count, struct 
 		const struct service_verb *verb = places[i].service->verbs;
 		admin_reply_of(reply, places[i].service->name);
 		for (; verb && verb->run; verb++)
-			if (!verb->type)
+			if (!verb->type && verb->help)
 				admin_reply_line(reply, verb->name, "%s", verb->help);
 	}
 	admin_reply_end(reply, 0);
@@ -34,9 +34,10 @@ static void tell_verbs(const struct service_place *places, size_t count, struct 
 static bool is_meant(const struct service *service, const struct service_verb *verb,
 	const struct admin_request *request)
 {
-	if (verb->type || request->type != ADMIN_SERVICE_RUN)
+	if (verb->type)
 		return verb->type == request->type;
-	return strcmp(service->name, request->words.service) == 0 &&
+	return request->type == (verb->is_table ? ADMIN_SERVICE_TABLE : ADMIN_SERVICE_RUN) &&
+	       strcmp(service->name, request->words.service) == 0 &&
 	       strcmp(verb->name, request->words.verb) == 0;
 }
 
@@ -66,5 +67,7 @@ void service_verbs_run(const struct service_place *places, size_t count,
 			verb->run(places[i].self, request, reply);
 		return;
 	}
-	admin_reply_end(reply, request->type == ADMIN_SERVICE_RUN ? -ENOENT : -EOPNOTSUPP);
+	const bool by_name =
+		request->type == ADMIN_SERVICE_RUN || request->type == ADMIN_SERVICE_TABLE;
+	admin_reply_end(reply, by_name ? -ENOENT : -EOPNOTSUPP);
 }

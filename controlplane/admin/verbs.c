@@ -47,6 +47,8 @@ static const struct verb verbs[] = {
 	// The service's own table tells for whom a verb is.
 	{ADMIN_SERVICE_RUN, sizeof(struct admin_words), sizeof(struct admin_line), true,
 		ACCESS_ALL},
+	{ADMIN_SERVICE_TABLE, sizeof(struct admin_words), sizeof(struct admin_table_part), true,
+		ACCESS_ALL},
 	{ADMIN_PEERS, 0, sizeof(struct admin_peer), true, ACCESS_ALL},
 	{ADMIN_MESH, 0, sizeof(struct admin_mesh), false, ACCESS_ALL},
 	{ADMIN_CIRCUITS, 0, sizeof(struct admin_circuits), false, ACCESS_ALL},
@@ -121,7 +123,7 @@ enum admin_verdict admin_session_judge(struct admin_session *session, const uint
 		memcpy(&out->retire, frame.payload, sizeof(out->retire));
 	if (out->type == ADMIN_TOKEN_ISSUE)
 		memcpy(&out->tokens, frame.payload, sizeof(out->tokens));
-	if (out->type == ADMIN_SERVICE_RUN) {
+	if (out->type == ADMIN_SERVICE_RUN || out->type == ADMIN_SERVICE_TABLE) {
 		memcpy(&out->words, frame.payload, sizeof(out->words));
 		out->words.service[sizeof(out->words.service) - 1] = 0;
 		out->words.verb[sizeof(out->words.verb) - 1] = 0;

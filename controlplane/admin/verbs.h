@@ -24,7 +24,7 @@ struct admin_request {
 	struct api_guard_rule rule;        // of ADMIN_GUARD_SET; its prefix of ADMIN_GUARD_REMOVE
 	struct admin_token_retire retire;  // of ADMIN_TOKEN_RETIRE
 	struct admin_token_request tokens; // of ADMIN_TOKEN_ISSUE
-	struct admin_words words;          // of ADMIN_SERVICE_RUN; terminated
+	struct admin_words words;          // of ADMIN_SERVICE_RUN and _TABLE; terminated
 };
 
 enum admin_verdict {

@@ -9,6 +9,7 @@
 #include "controlplane/admin/admin.h"
 #include "controlplane/admin/verbs.h"
 #include "controlplane/admin/warnings.h"
+#include "controlplane/guard/show.h"
 #include "controlplane/link/dataplane_link.h"
 #include "lib/net/address_text.h"
 
@@ -363,7 +364,15 @@ static void drop(void *self, const struct admin_request *request, struct admin_r
 		ask(self, reply, API_GUARD_REMOVE, &rule, changed);
 }
 
+static void show(void *self, const struct admin_request *request, struct admin_reply *reply)
+{
+	const struct guard *guard = self;
+	(void)request;
+	guard_show(guard->context, reply);
+}
+
 static const struct service_verb verbs[] = {
+	{.name = "show", .is_table = true, .run = show},
 	{.type = ADMIN_GUARD_RULES, .run = rules},
 	{.type = ADMIN_GUARD_LIMITS, .run = limits},
 	{.type = ADMIN_GUARD_SET, .run = set},

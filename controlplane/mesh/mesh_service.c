@@ -304,7 +304,12 @@ static void warn(const void *self, struct warnings *warnings)
 }
 
 static const struct service_verb verbs[] = {
-	{.type = ADMIN_PEERS, .run = mesh_peers}, {.type = ADMIN_MESH, .run = mesh_tell}, {0}};
+	{.name = "peers", .is_table = true, .run = mesh_peers},
+	{.name = "figures", .is_table = true, .run = mesh_tell},
+	{.type = ADMIN_PEERS, .run = mesh_peers},
+	{.type = ADMIN_MESH, .run = mesh_tell},
+	{0},
+};
 
 const struct service mesh_service = {
 	.name = "mesh",

@@ -3,6 +3,7 @@
 #include "controlplane/mesh/service.h"
 
 #include "controlplane/link/dataplane_link.h"
+#include "controlplane/mesh/tables.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -71,14 +72,20 @@ static void tell(struct question *question, int result)
 {
 	const struct mesh *mesh = question->mesh;
 	uint64_t now_ms = uv_now(mesh->context->loop);
+	struct admin_table *table = admin_reply_table(question->reply);
 	struct mesh_relay_status relay;
+	if (table)
+		mesh_table_peers(table);
 	for (unsigned i = 0; !result && mesh_core_relay(mesh->core, i, now_ms, &relay); i++) {
 		const struct api_trunk *trunk = NULL;
 		for (unsigned k = 0; k < question->count && !trunk; k++)
 			if (memcmp(question->trunks[k].relay_id, relay.id, sizeof(relay.id)) == 0)
 				trunk = &question->trunks[k];
 		const struct admin_peer peer = describe(mesh, &relay, trunk);
-		admin_reply_item(question->reply, &peer, sizeof(peer));
+		if (table)
+			mesh_table_peer(table, &peer);
+		else
+			admin_reply_item(question->reply, &peer, sizeof(peer));
 	}
 	admin_reply_end(question->reply, result);
 	free(question->trunks);
@@ -142,7 +149,11 @@ void mesh_tell(void *self, const struct admin_request *request, struct admin_rep
 		.reservations = figures.reservations,
 		.trunks = figures.trunks,
 	};
-	admin_reply_item(reply, &out, sizeof(out));
+	struct admin_table *table = admin_reply_table(reply);
+	if (table)
+		mesh_table_figures(table, &out);
+	else
+		admin_reply_item(reply, &out, sizeof(out));
 	admin_reply_end(reply, 0);
 }
 

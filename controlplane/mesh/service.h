@@ -35,9 +35,10 @@ void mesh_file_close(struct mesh *mesh);
 
 // ---- peers.c ----
 
-// ADMIN_PEERS: what the core knows of each relay, with what the dataplane counts of its trunk.
+// Tells what the core knows of each relay, and what the dataplane counts of its trunk. Answers with
+// a table, or with the structs of ADMIN_PEERS.
 void mesh_peers(void *self, const struct admin_request *request, struct admin_reply *reply);
-// ADMIN_MESH: what this relay knows of the mesh.
+// Tells what this relay knows of the mesh. Answers with a table, or with the struct of ADMIN_MESH.
 void mesh_tell(void *self, const struct admin_request *request, struct admin_reply *reply);
 // Configured relays that have had no trunk for a while.
 void mesh_warn_peers(const struct mesh *mesh, struct warnings *warnings);

@@ -6,6 +6,7 @@
 #include "controlplane/identity/node_key.h"
 #include "controlplane/link/dataplane_link.h"
 #include "controlplane/onion/onion.h"
+#include "controlplane/onion/tables.h"
 #include "controlplane/service.h"
 #include "lib/crypto/cpu.h"
 
@@ -275,7 +276,11 @@ static void tell(const struct question *question, const struct api_circuits *liv
 	for (unsigned i = 0; i < ADMIN_CIRCUIT_REFUSALS; i++)
 		out.refused[i] = onion_core_counter(
 			core, (enum onion_counter)(ONION_COUNTER_refused_full + i));
-	admin_reply_item(question->reply, &out, sizeof(out));
+	struct admin_table *table = admin_reply_table(question->reply);
+	if (table)
+		onion_table_circuits(table, &out);
+	else
+		admin_reply_item(question->reply, &out, sizeof(out));
 	admin_reply_end(question->reply, 0);
 }
 
@@ -307,7 +312,11 @@ static void circuits(void *self, const struct admin_request *request, struct adm
 	}
 }
 
-static const struct service_verb verbs[] = {{.type = ADMIN_CIRCUITS, .run = circuits}, {0}};
+static const struct service_verb verbs[] = {
+	{.name = "circuits", .is_table = true, .run = circuits},
+	{.type = ADMIN_CIRCUITS, .run = circuits},
+	{0},
+};
 
 const struct service onion_service = {
 	.name = "onion",

@@ -23,7 +23,6 @@ json_t *relayctl_json_workers(const struct api_worker *workers, size_t count,
 json_t *relayctl_json_changes(const struct admin_change *changes, size_t count, int check);
 json_t *relayctl_json_stats(const struct api_counter *counters, size_t count);
 json_t *relayctl_json_lines(const struct admin_line *lines, size_t count);
-json_t *relayctl_json_mesh(const struct admin_mesh *mesh); // verbs_mesh.c
 
 // Prints one line, or indented; releases value. 0, or -ENOMEM when value is NULL, or -EIO.
 int relayctl_json_print(json_t *value, int indented, FILE *out);

@@ -54,3 +54,5 @@ void relayctl_clean_counters(struct api_counter *counters, size_t count);
 void relayctl_clean_lines(struct admin_line *lines, size_t count);
 void relayctl_clean_changes(struct admin_change *changes, size_t count);
 void relayctl_clean_text(char *text, size_t size);
+// Replaces with "?" each byte of a control character (C0, DEL, C1) and of what is not UTF-8.
+void relayctl_clean_utf8(char *text);

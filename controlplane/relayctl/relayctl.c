@@ -230,6 +230,7 @@ struct verb {
 	bool alone; // needs no running relay
 	int (*read_words)(unsigned count, char **words, struct relayctl_options *options);
 	int (*run)(const struct relayctl_options *options);
+	const char *service, *table; // without run: the verb prints this table of this service
 };
 
 static int run_config(const struct relayctl_options *options)
@@ -246,29 +247,31 @@ static int run_config(const struct relayctl_options *options)
 }
 
 static const struct verb verbs[] = {
-	{"status", 0, false, read_no_words, relayctl_status},
-	{"stats", TAKES_ALL, false, read_no_words, relayctl_stats},
-	{"top", TAKES_RATES, false, read_no_words, relayctl_top},
-	{"ports", 0, false, read_no_words, relayctl_ports},
-	{"workers", 0, false, read_no_words, relayctl_workers},
-	{"peers", 0, false, read_no_words, relayctl_peers},
-	{"mesh", 0, false, read_no_words, relayctl_mesh},
-	{"circuits", 0, false, read_no_words, relayctl_circuits},
-	{"drain", TAKES_DRAIN, false, read_no_words, relayctl_drain},
-	{"undrain", 0, false, read_no_words, relayctl_undrain},
-	{"reload", TAKES_RELOAD, false, read_no_words, relayctl_reload},
-	{"guard", 0, false, read_guard_words, relayctl_guard},
-	{"token", TAKES_TOKEN, false, read_token_words, relayctl_token},
-	{"queue", 0, false, read_no_words, relayctl_queue},
-	{"store", TAKES_FILE | TAKES_REPLACE, false, read_store_words, relayctl_store},
-	{"service", 0, false, read_all_words, relayctl_service},
-	{"setup", TAKES_SETUP | TAKES_REPLACE | TAKES_FILE, true, read_all_words, relayctl_setup},
+	{"status", 0, false, read_no_words, .run = relayctl_status},
+	{"stats", TAKES_ALL, false, read_no_words, .run = relayctl_stats},
+	{"top", TAKES_RATES, false, read_no_words, .run = relayctl_top},
+	{"ports", 0, false, read_no_words, .run = relayctl_ports},
+	{"workers", 0, false, read_no_words, .run = relayctl_workers},
+	{"peers", .read_words = read_no_words, .service = "mesh", .table = "peers"},
+	{"mesh", .read_words = read_no_words, .service = "mesh", .table = "figures"},
+	{"circuits", .read_words = read_no_words, .service = "onion", .table = "circuits"},
+	{"drain", TAKES_DRAIN, false, read_no_words, .run = relayctl_drain},
+	{"undrain", 0, false, read_no_words, .run = relayctl_undrain},
+	{"reload", TAKES_RELOAD, false, read_no_words, .run = relayctl_reload},
+	{"guard", 0, false, read_guard_words, .run = relayctl_guard},
+	{"token", TAKES_TOKEN, false, read_token_words, .run = relayctl_token},
+	{"queue", 0, false, read_no_words, .run = relayctl_queue},
+	{"store", TAKES_FILE | TAKES_REPLACE, false, read_store_words, .run = relayctl_store},
+	{"service", 0, false, read_all_words, .run = relayctl_service},
+	{"setup", TAKES_SETUP | TAKES_REPLACE | TAKES_FILE, true, read_all_words,
+		.run = relayctl_setup},
 	{"credential", TAKES_LIFETIME | TAKES_FILE, true, read_credential_words,
-		relayctl_credential},
-	{"report", TAKES_FILE, true, read_report_words, relayctl_report},
-	{"image", TAKES_IMAGE, false, read_image_words, relayctl_image},
-	{"config", TAKES_SETUP | TAKES_REPLACE | TAKES_FILE, true, read_config_words, run_config},
-	{"version", 0, false, read_no_words, relayctl_version},
+		.run = relayctl_credential},
+	{"report", TAKES_FILE, true, read_report_words, .run = relayctl_report},
+	{"image", TAKES_IMAGE, false, read_image_words, .run = relayctl_image},
+	{"config", TAKES_SETUP | TAKES_REPLACE | TAKES_FILE, true, read_config_words,
+		.run = run_config},
+	{"version", 0, false, read_no_words, .run = relayctl_version},
 };
 
 // ---- options ----
@@ -494,5 +497,8 @@ int main(int argc, char **argv)
 		find_socket(path);
 		options.socket = path;
 	}
+	if (verb->run == NULL)
+		return finish(
+			relayctl_service_table(&options, verb->name, verb->service, verb->table));
 	return finish(verb->run(&options));
 }

@@ -53,9 +53,6 @@ int relayctl_complain(const char *format, ...) __attribute__((format(printf, 1, 
 int relayctl_status(const struct relayctl_options *options);
 int relayctl_version(const struct relayctl_options *options);
 int relayctl_ports(const struct relayctl_options *options);
-int relayctl_peers(const struct relayctl_options *options);
-int relayctl_mesh(const struct relayctl_options *options);
-int relayctl_circuits(const struct relayctl_options *options);
 int relayctl_queue(const struct relayctl_options *options);
 int relayctl_store(const struct relayctl_options *options);
 int relayctl_store_room(const struct relayctl_options *options);
@@ -80,3 +77,7 @@ int relayctl_config_show(const struct relayctl_options *options);
 int relayctl_config_import(const struct relayctl_options *options);
 int relayctl_config_reserve(const struct relayctl_options *options);
 int relayctl_config_release(const struct relayctl_options *options);
+
+// Prints the table that a service has under `verb`. Messages call it `name`. Returns the exit code.
+int relayctl_service_table(const struct relayctl_options *options, const char *name,
+	const char *service, const char *verb);

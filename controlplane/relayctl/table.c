@@ -3,12 +3,14 @@
 
 #include "controlplane/relayctl/table.h"
 
+#include "controlplane/admin/messages.h"
+
 #include <stdarg.h>
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 
-enum { COLUMNS_MAX = 16, GAP = 2 };
+enum { COLUMNS_MAX = ADMIN_COLUMNS_MAX, GAP = 2 };
 
 struct relayctl_table {
 	char columns[COLUMNS_MAX + 1];

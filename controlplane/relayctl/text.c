@@ -160,6 +160,36 @@ void relayctl_clean_text(char *text, size_t size)
 			*c = '?';
 }
 
+// Returns the bytes of the first character, or 0 if it is a control character or breaks RFC 3629.
+static size_t harmless_length(const uint8_t *text)
+{
+	static const uint32_t lowest[] = {[2] = 0xa0, [3] = 0x800, [4] = 0x10000};
+
+	if (text[0] < 0x80)
+		return text[0] >= 0x20 && text[0] != 0x7f;
+	if (text[0] < 0xc0 || text[0] >= 0xf8)
+		return 0;
+	const size_t length = text[0] < 0xe0 ? 2 : text[0] < 0xf0 ? 3 : 4;
+	uint32_t code = text[0] & (0x7fu >> length);
+	for (size_t i = 1; i < length; i++) {
+		if ((text[i] & 0xc0) != 0x80)
+			return 0;
+		code = code << 6 | (text[i] & 0x3fu);
+	}
+	const bool is_surrogate = code >= 0xd800 && code <= 0xdfff;
+	return code < lowest[length] || code > 0x10ffff || is_surrogate ? 0 : length;
+}
+
+void relayctl_clean_utf8(char *text)
+{
+	while (*text != 0) {
+		const size_t length = harmless_length((const uint8_t *)text);
+		if (length == 0)
+			*text++ = '?';
+		text += length;
+	}
+}
+
 void relayctl_clean_status(struct admin_status *status)
 {
 	relayctl_clean_text(status->name, sizeof(status->name));

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Verbs that ask once and print: status, stats, ports, workers, version.
 
+#include "controlplane/relayctl/ask_table.h"
 #include "controlplane/relayctl/control_socket.h"
 #include "controlplane/relayctl/json.h"
 #include "controlplane/relayctl/print.h"
@@ -44,6 +45,20 @@ static int fetch_warnings(struct relayctl_client *client, const struct admin_sta
 	return 0;
 }
 
+// Sets *out to what `relayctl -j mesh` prints, if the control plane tells it. Returns 0 or -ENOMEM.
+static int fetch_mesh(struct relayctl_client *client, const char *path, json_t **out)
+{
+	const struct admin_words words = {.service = "mesh", .verb = "figures"};
+	struct relayctl_answer answer;
+
+	relayctl_answer_begin(&answer);
+	int rc = relayctl_ask_table(client, path, &words, &answer);
+	if (rc == 0)
+		*out = relayctl_answer_json(&answer);
+	relayctl_answer_free(&answer);
+	return rc == -ENOMEM ? rc : 0;
+}
+
 static bool can_serve(const struct admin_status *status, const struct relayctl_list *warnings)
 {
 	for (size_t i = 0; i < warnings->count; i++)
@@ -57,7 +72,7 @@ int relayctl_status(const struct relayctl_options *options)
 	struct relayctl_client *client;
 	struct relayctl_list warnings = {0}, lines = {0};
 	struct admin_status status;
-	struct admin_mesh mesh;
+	json_t *mesh = NULL;
 	int rc = relayctl_client_open(options->socket, &client);
 
 	if (rc < 0)
@@ -69,12 +84,14 @@ int relayctl_status(const struct relayctl_options *options)
 	if (rc == 0)
 		relayctl_client_list(
 			client, ADMIN_SERVICE_LINES, sizeof(struct admin_line), &lines);
-	const bool has_mesh =
-		rc == 0 && options->json &&
-		relayctl_client_ask(client, ADMIN_MESH, NULL, 0, &mesh, sizeof(mesh)) == 0;
+	if (rc == 0 && options->json)
+		rc = fetch_mesh(client, options->socket, &mesh);
 	relayctl_client_close(client);
-	if (rc < 0)
+	if (rc < 0) {
+		free(warnings.items);
+		free(lines.items);
 		return relayctl_client_explain(options->socket, "status", rc);
+	}
 	relayctl_clean_status(&status);
 	relayctl_clean_warnings(warnings.items, warnings.count);
 	relayctl_clean_lines(lines.items, lines.count);
@@ -86,8 +103,8 @@ int relayctl_status(const struct relayctl_options *options)
 		if (lines.count > 0)
 			json_object_set_new(
 				object, "services", relayctl_json_lines(lines.items, lines.count));
-		if (has_mesh)
-			json_object_set_new(object, "mesh", relayctl_json_mesh(&mesh));
+		if (mesh != NULL)
+			json_object_set_new(object, "mesh", mesh);
 		rc = relayctl_json_answer(object);
 	} else {
 		relayctl_print_status(&status, warnings.items, warnings.count, stdout);

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // relayctl service: verbs that a service of the control plane has and this program does not know.
-// Words go in, lines of text come out.
+// Words go in, and lines of text or tables come out.
 
+#include "controlplane/relayctl/ask_table.h"
 #include "controlplane/relayctl/control_socket.h"
 #include "controlplane/relayctl/json.h"
 #include "controlplane/relayctl/print.h"
@@ -32,34 +33,47 @@ static bool read_words(const struct relayctl_options *options, struct admin_word
 	return fits;
 }
 
-static int ask(const struct relayctl_options *options, const struct admin_words *words,
-	struct relayctl_list *out)
+// Asks for lines, and prints them. words NULL: the list of verbs. Returns an exit code, or a
+// negative errno that is still to be explained.
+static int print_lines(const struct relayctl_options *options, struct relayctl_client *client,
+	const struct admin_words *words)
 {
-	struct relayctl_client *client;
-	int rc = relayctl_client_open(options->socket, &client);
+	struct relayctl_list list = {0};
+	int rc = words != NULL ? relayctl_client_list_of(client, ADMIN_SERVICE_RUN, words,
+					 sizeof(*words), sizeof(struct admin_line), &list)
+			       : relayctl_client_list(client, ADMIN_SERVICE_VERBS,
+					 sizeof(struct admin_line), &list);
 
 	if (rc < 0)
-		return relayctl_client_explain(options->socket, NULL, rc);
-	if (words != NULL)
-		rc = relayctl_client_list_of(client, ADMIN_SERVICE_RUN, words, sizeof(*words),
-			sizeof(struct admin_line), out);
+		return rc;
+	relayctl_clean_lines(list.items, list.count);
+	if (options->json)
+		rc = relayctl_json_answer(relayctl_json_lines(list.items, list.count));
 	else
-		rc = relayctl_client_list(
-			client, ADMIN_SERVICE_VERBS, sizeof(struct admin_line), out);
-	relayctl_client_close(client);
-	if (rc == -ENOENT && words != NULL) {
-		fprintf(stderr,
-			"relayctl: no service of the relay has this verb: %s %s\n"
-			"Try: relayctl service\n",
-			words->service, words->verb);
-		return RELAYCTL_USAGE;
-	}
-	return rc < 0 ? relayctl_client_explain(options->socket, "service", rc) : RELAYCTL_OK;
+		relayctl_print_lines(list.items, list.count, stdout);
+	free(list.items);
+	return rc;
+}
+
+// Asks for a table, and prints it. Returns as print_lines.
+static int print_table(const struct relayctl_options *options, struct relayctl_client *client,
+	const struct admin_words *words)
+{
+	struct relayctl_answer answer;
+
+	relayctl_answer_begin(&answer);
+	int rc = relayctl_ask_table(client, options->socket, words, &answer);
+	if (rc == 0 && options->json)
+		rc = relayctl_json_answer(relayctl_answer_json(&answer));
+	else if (rc == 0)
+		relayctl_answer_print(&answer, stdout);
+	relayctl_answer_free(&answer);
+	return rc;
 }
 
 int relayctl_service(const struct relayctl_options *options)
 {
-	struct relayctl_list list = {0};
+	struct relayctl_client *client;
 	struct admin_words words;
 	bool runs = options->word_count > 0;
 
@@ -69,16 +83,38 @@ int relayctl_service(const struct relayctl_options *options)
 			stderr);
 		return RELAYCTL_USAGE;
 	}
-	int rc = ask(options, runs ? &words : NULL, &list);
-	if (rc != RELAYCTL_OK)
-		return rc;
-	relayctl_clean_lines(list.items, list.count);
-	if (options->json)
-		rc = relayctl_json_answer(relayctl_json_lines(list.items, list.count));
-	else
-		relayctl_print_lines(list.items, list.count, stdout);
-	free(list.items);
-	return rc;
+	int rc = relayctl_client_open(options->socket, &client);
+	if (rc < 0)
+		return relayctl_client_explain(options->socket, NULL, rc);
+	// Lines first, because an older control plane ends the connection when asked for a table.
+	rc = print_lines(options, client, runs ? &words : NULL);
+	if (rc == -ENOENT && runs)
+		rc = print_table(options, client, &words);
+	relayctl_client_close(client);
+	if (rc == -ENOENT && runs) {
+		fprintf(stderr,
+			"relayctl: no service of the relay has this verb: %s %s\n"
+			"Try: relayctl service\n",
+			words.service, words.verb);
+		return RELAYCTL_USAGE;
+	}
+	return rc < 0 ? relayctl_client_explain(options->socket, "service", rc) : rc;
+}
+
+int relayctl_service_table(const struct relayctl_options *options, const char *name,
+	const char *service, const char *verb)
+{
+	struct relayctl_client *client;
+	struct admin_words words = {0};
+	int rc = relayctl_client_open(options->socket, &client);
+
+	if (rc < 0)
+		return relayctl_client_explain(options->socket, NULL, rc);
+	snprintf(words.service, sizeof(words.service), "%s", service);
+	snprintf(words.verb, sizeof(words.verb), "%s", verb);
+	rc = print_table(options, client, &words);
+	relayctl_client_close(client);
+	return rc < 0 ? relayctl_client_explain(options->socket, name, rc) : rc;
 }
 
 static int ask_services(const struct relayctl_options *options, const char *verb)

@@ -33,6 +33,7 @@ static uint32_t request_size(uint32_t type)
 	case ADMIN_TOKEN_ISSUE:
 		return sizeof(struct admin_token_request);
 	case ADMIN_SERVICE_RUN:
+	case ADMIN_SERVICE_TABLE:
 		return sizeof(struct admin_words);
 	default:
 		return 0;

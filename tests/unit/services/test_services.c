@@ -32,6 +32,16 @@ static void forget(void *self, const struct admin_request *request, struct admin
 	admin_reply_end(reply, 0);
 }
 
+static void tally(void *self, const struct admin_request *request, struct admin_reply *reply)
+{
+	struct hello *hello = self;
+
+	(void)request;
+	admin_table_record(admin_reply_table(reply), NULL, NULL, NULL);
+	admin_table_count(admin_reply_table(reply), "n", NULL, hello->greetings);
+	admin_reply_end(reply, 0);
+}
+
 static void versions(void *self, const struct admin_request *request, struct admin_reply *reply)
 {
 	struct admin_versions item = {.controlplane = "hello"};
@@ -53,6 +63,7 @@ static const struct service_verb hello_verbs[] = {
 	{.type = ADMIN_VERSIONS, .run = versions},
 	{.name = "greet", .help = "says hello to WORD", .run = greet},
 	{.name = "forget", .help = "counts anew", .privileged = true, .run = forget},
+	{.name = "tally", .is_table = true, .privileged = true, .run = tally},
 	{0},
 };
 
@@ -171,6 +182,26 @@ static void test_strangers_may_not_run_a_privileged_verb(void **state)
 	assert_int_equal(hello.greetings, 0);
 }
 
+static void test_table_is_for_its_own_request_and_its_own_users(void **state)
+{
+	static const uint8_t fields[sizeof(struct admin_table_part)] = {
+		ADMIN_FIELD_RECORD, 0, ADMIN_FIELD_COUNT | ADMIN_FIELD_NAMED, 0xac, 0x02, 0, 'n'};
+	const struct admin_words table = {"hello", "tally", ""}, line = {"hello", "greet", ""};
+	struct admin_line out[4]; // as large as a part
+	unsigned count;
+
+	(void)state;
+	hello.greetings = 300;
+	assert_int_equal(ask_lines(ADMIN_SERVICE_TABLE, &table, out, 4, &count), 0);
+	assert_int_equal(count, 1);
+	assert_memory_equal(out, fields, sizeof(fields));
+	assert_int_equal(ask_lines(ADMIN_SERVICE_RUN, &table, out, 4, &count), -ENOENT);
+	assert_int_equal(ask_lines(ADMIN_SERVICE_TABLE, &line, out, 4, &count), -ENOENT);
+	stranger = true;
+	assert_int_equal(ask_lines(ADMIN_SERVICE_TABLE, &table, out, 4, &count), -EPERM);
+	assert_int_equal(count, 0);
+}
+
 static void test_unknown_verb_is_refused(void **state)
 {
 	const struct admin_words unknown[] = {
@@ -204,6 +235,7 @@ int main(void)
 		SERVED(test_verbs_are_listed_with_what_they_do),
 		SERVED(test_verb_gets_its_words_and_answers_in_lines),
 		SERVED(test_strangers_may_not_run_a_privileged_verb),
+		SERVED(test_table_is_for_its_own_request_and_its_own_users),
 		SERVED(test_unknown_verb_is_refused),
 		SERVED(test_verbs_with_a_message_of_their_own_are_found_by_type),
 	};

@@ -1,0 +1,162 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The tables of `relayctl guard`: what was dropped and why, the limits, and the rules. relayctl
+// includes this file, too, for the structs of an older control plane (relayctl/ask_older.c). So no
+// member of a struct is trusted.
+#pragma once
+
+#include "controlplane/admin/table.h"
+#include "lib/net/address_text.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+// A reason to drop a packet, and its counters in the XDP programs and in the workers.
+static const struct guard_reason {
+	const char *key, *text;
+	const char *xdp;        // NULL: only workers can tell
+	const char *workers[2]; // names of drops or events
+} guard_reasons[] = {
+	{"blocked", "source is blocked", "steer_drop_blocked", {"blocked"}},
+	{"source", "source nobody can answer", "steer_drop_source", {"bad_relayed_source"}},
+	{"unallocated", "relayed port nobody has", "steer_drop_unallocated", {"no_allocation"}},
+	{"length", "contradicting lengths", "steer_drop_length", {"bad_length"}},
+	{"short", "shorter than any message", "steer_drop_short", {"truncated"}},
+	{"first_byte", "unknown protocol", "steer_drop_first_byte", {"first_byte_unknown"}},
+	{"stun", "no STUN a client sends", "steer_drop_stun",
+		{"stun_malformed", "stun_unexpected"}},
+	{"channel_data", "malformed ChannelData", "steer_drop_channel", {"channel_malformed"}},
+	{"requests", "requests of one network", "steer_drop_budget", {"punt_budget"}},
+	{"requests_total", "requests of all networks", NULL, {"punt_total"}},
+	{"replies", "replies to one network", NULL, {"reply_budget"}},
+	{"new_allocations", "new allocations", NULL, {"flood_refused"}},
+	{"native", "nothing a native client sends", NULL, {"native_malformed", "native_type"}},
+	{"sender", "data by address of one sender", NULL, {"sender_budget"}},
+	{"address", "data for one address", NULL, {"address_budget"}},
+};
+
+enum {
+	GUARD_REASONS = sizeof(guard_reasons) / sizeof(guard_reasons[0]),
+	GUARD_PREFIX_TEXT_SIZE = NET_ADDRESS_TEXT_SIZE + 4,
+};
+
+struct guard_facts {
+	uint64_t by_xdp[GUARD_REASONS], by_workers[GUARD_REASONS];
+	struct api_guard_limits limits;
+	struct admin_registration registration;
+	struct api_guard_rule *rules;
+	size_t rule_count;
+};
+
+static inline bool guard_counter_is(const struct api_counter *counter, const char *name)
+{
+	return name && strncmp(counter->name, name, sizeof(counter->name)) == 0;
+}
+
+// Adds a counter of `relayctl stats` to its reason, if it has one.
+static inline void guard_facts_count(struct guard_facts *facts, const struct api_counter *counter)
+{
+	if (counter->kind != API_COUNTER_DROP && counter->kind != API_COUNTER_EVENT)
+		return;
+	for (size_t i = 0; i < GUARD_REASONS; i++) {
+		const struct guard_reason *reason = &guard_reasons[i];
+		if (counter->worker == API_NO_PORT) {
+			if (guard_counter_is(counter, reason->xdp))
+				facts->by_xdp[i] += counter->value;
+		} else if (guard_counter_is(counter, reason->workers[0]) ||
+			   guard_counter_is(counter, reason->workers[1])) {
+			facts->by_workers[i] += counter->value;
+		}
+	}
+}
+
+// Writes a prefix with its length into text, and returns text.
+static inline const char *guard_prefix_text(
+	const struct net_prefix *prefix, char text[static GUARD_PREFIX_TEXT_SIZE])
+{
+	char address[NET_ADDRESS_TEXT_SIZE];
+
+	snprintf(text, GUARD_PREFIX_TEXT_SIZE, "%s/%u",
+		net_address_format(&prefix->address, address), prefix->length);
+	return text;
+}
+
+static inline void guard_table_drops(struct admin_table *table, const struct guard_facts *facts)
+{
+	admin_table_map(table, "drops", NULL, NULL);
+	for (size_t i = 0; i < GUARD_REASONS; i++) {
+		admin_table_row(table, guard_reasons[i].key);
+		admin_table_text(table, NULL, "DROPPED BECAUSE OF", "%s", guard_reasons[i].text);
+		admin_table_count(table, "xdp", NULL, facts->by_xdp[i]);
+		if (guard_reasons[i].xdp)
+			admin_table_count(table, NULL, "XDP", facts->by_xdp[i]);
+		else
+			admin_table_figure(table, "XDP", "-");
+		admin_table_count(table, "workers", "WORKERS", facts->by_workers[i]);
+		admin_table_count(table, NULL, "TOTAL", facts->by_xdp[i] + facts->by_workers[i]);
+	}
+}
+
+static inline void guard_table_limits(struct admin_table *table, const struct guard_facts *facts)
+{
+	const struct api_guard_limits *guard = &facts->limits;
+	const struct admin_registration *registration = &facts->registration;
+	const struct {
+		const char *key, *label;
+		uint32_t value;
+	} limits[] = {
+		{"reply_bytes", "bytes of replies to one network", guard->reply_bytes},
+		{"punts", "requests of one network, without an allocation", guard->punts},
+		{"punts_with_allocation", "requests of one network, with one",
+			guard->punts_with_allocation},
+		{"punts_total", "requests of all networks, without an allocation",
+			guard->punts_total},
+		{"new_allocations", "new allocations of each worker", guard->new_allocations},
+		{"sender_bytes", "bytes by address of one sender, on each worker",
+			registration->sender_bytes},
+		{"address_bytes", "bytes for one address, on each worker",
+			registration->address_bytes},
+		{"new_leases", "new leases", registration->new_leases},
+		{"puzzle_above", "registrations without a puzzle (admission = pow)",
+			registration->puzzle_above},
+	};
+
+	admin_table_record(table, "limits", "Limits, per second", NULL);
+	for (size_t i = 0; i < sizeof(limits) / sizeof(limits[0]); i++)
+		admin_table_count(table, limits[i].key, limits[i].label, limits[i].value);
+}
+
+static inline int guard_compare_rules(const void *a, const void *b)
+{
+	const struct net_prefix *p = &((const struct api_guard_rule *)a)->prefix;
+	const struct net_prefix *q = &((const struct api_guard_rule *)b)->prefix;
+	int order = net_address_compare(&p->address, &q->address);
+
+	return order ? order : (int)p->length - (int)q->length;
+}
+
+static inline void guard_table_rule(struct admin_table *table, const struct api_guard_rule *rule)
+{
+	const char *action = rule->action == API_GUARD_BLOCK   ? "block"
+			     : rule->action == API_GUARD_ALLOW ? "allow"
+							       : "unknown";
+	char prefix[GUARD_PREFIX_TEXT_SIZE];
+
+	admin_table_row(table, NULL);
+	admin_table_text(table, NULL, "RULE", "%s", action);
+	admin_table_text(table, "prefix", "PREFIX", "%s", guard_prefix_text(&rule->prefix, prefix));
+	admin_table_text(table, "rule", NULL, "%s", action);
+	admin_table_text(table, "from", "FROM", "%s",
+		rule->origin == API_GUARD_CONFIGURED ? "configuration" : "relayctl");
+}
+
+// Sorts the rules, and adds the three tables.
+static inline void guard_table_all(struct admin_table *table, struct guard_facts *facts)
+{
+	guard_table_drops(table, facts);
+	guard_table_limits(table, facts);
+	if (facts->rule_count > 0)
+		qsort(facts->rules, facts->rule_count, sizeof(*facts->rules), guard_compare_rules);
+	admin_table_list(table, "rules", "Rules", "Rules: none");
+	for (size_t i = 0; i < facts->rule_count; i++)
+		guard_table_rule(table, &facts->rules[i]);
+}
