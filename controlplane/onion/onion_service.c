@@ -265,7 +265,8 @@ static void tell(const struct question *question, const struct api_circuits *liv
 			onion_core_counter(core, ONION_COUNTER_begun_large)},
 		.extended = onion_core_counter(core, ONION_COUNTER_extended),
 	};
-	static_assert(ONION_COUNTER_COUNT - ONION_COUNTER_refused_full == ADMIN_CIRCUIT_REFUSALS,
+	static_assert(ONION_COUNTER_refused_hops + 1 - ONION_COUNTER_refused_full ==
+			      ADMIN_CIRCUIT_REFUSALS,
 		"told as they are");
 	static_assert(
 		ONION_COUNTER_refused_full - ONION_COUNTER_boxes_passed_on == ADMIN_BOX_COUNTS,
