@@ -2,6 +2,8 @@
 // Any bytes as the table that a control plane sends to relayctl. If they are taken, it holds that
 // text and JSON are UTF-8 without a control character but the line end, that the JSON can be read
 // again, and that the fields, written anew, are printed the same.
+//
+// topic: relayctl
 #include "controlplane/admin/table_writer.h"
 #include "controlplane/relayctl/answer.h"
 
