@@ -400,20 +400,22 @@ void phone_stream_keep(struct phone *phone, uint64_t stream, bool kept, struct e
 	inside_leave(phone);
 }
 
-void phone_stream_stop(struct phone *phone, uint64_t stream, struct endpoint_time now)
+static void end_stream(
+	struct phone *phone, uint64_t stream, struct endpoint_time now, typeof(streams_stop) *end)
 {
 	inside_enter(phone, now);
 	struct talk *talk = talk_of(phone, stream);
 	if (talk != NULL)
-		streams_stop(talk->streams, stream_of(stream));
+		end(talk->streams, stream_of(stream));
 	inside_leave(phone);
+}
+
+void phone_stream_stop(struct phone *phone, uint64_t stream, struct endpoint_time now)
+{
+	end_stream(phone, stream, now, streams_stop);
 }
 
 void phone_stream_retract(struct phone *phone, uint64_t stream, struct endpoint_time now)
 {
-	inside_enter(phone, now);
-	struct talk *talk = talk_of(phone, stream);
-	if (talk != NULL)
-		streams_retract(talk->streams, stream_of(stream));
-	inside_leave(phone);
+	end_stream(phone, stream, now, streams_retract);
 }
