@@ -149,11 +149,10 @@ static void choose_servers(const struct talk *talk, struct agent_config *config)
 	}
 }
 
-int direct_begin(struct talk *talk)
+static int make_agent(struct talk *talk)
 {
 	struct phone *phone = talk->phone;
 	uint64_t now = phone->now.monotonic_ms;
-	uint8_t secret[32];
 	struct agent_config config = {
 		.selection = AGENT_NATIVE,
 		.controlling = talk->caller,
@@ -166,11 +165,6 @@ int direct_begin(struct talk *talk)
 	};
 	const struct agent_output output = {.context = talk, .send = agent_send, .event = on_event};
 
-	if (phone->config.relay_only || talk->agent != NULL)
-		return 0;
-	inside_random(phone, secret, sizeof(secret));
-	agent_credentials_make(&talk->credentials, secret);
-	sodium_memzero(secret, sizeof(secret));
 	config.local = talk->credentials;
 	choose_servers(talk, &config);
 	int result = agent_create(&talk->agent, &config, &output);
@@ -186,6 +180,33 @@ int direct_begin(struct talk *talk)
 	direct_add_observed(talk);
 	search_make(talk);
 	return 0;
+}
+
+int direct_begin(struct talk *talk)
+{
+	uint8_t secret[32];
+
+	if (talk->phone->config.relay_only || talk->agent != NULL)
+		return 0;
+	inside_random(talk->phone, secret, sizeof(secret));
+	agent_credentials_make(&talk->credentials, secret);
+	sodium_memzero(secret, sizeof(secret));
+	return make_agent(talk);
+}
+
+void direct_anew(struct talk *talk)
+{
+	struct agent_credentials credentials = talk->credentials;
+
+	if (talk->agent != NULL) {
+		direct_end(talk);
+		talk->credentials = credentials;
+		talk->told_generation = talk->searches = 0;
+		talk->search_at = ENDPOINT_NEVER;
+		talk->found = talk->pairs_changed = false;
+		(void)make_agent(talk); // without one, the relay carries the call
+	}
+	sodium_memzero(&credentials, sizeof(credentials));
 }
 
 void direct_remote(struct talk *talk, const struct payload *payload)

@@ -6,7 +6,11 @@
 
 #include <string.h>
 
-enum { RETRY_FIRST_MS = 500, RETRY_LONGEST_MS = 8000 };
+enum {
+	RETRY_FIRST_MS = 500,
+	RETRY_LONGEST_MS = 8000,
+	GIVEN_UP_MS = 3 * PHONE_LINGER_MS, // until the other device has forgotten the call
+};
 
 void leg_open(struct talk *talk, unsigned number)
 {
@@ -60,6 +64,18 @@ void legs_close(struct talk *talk)
 			endpoint_close(leg->relay->core, leg->call, talk->phone->now);
 		*leg = (struct leg){.retry_at = ENDPOINT_NEVER};
 	}
+}
+
+void leg_give_up(struct talk *talk, unsigned number)
+{
+	struct leg *leg = &talk->legs[number];
+
+	if (leg->state != LEG_OPENING && leg->state != LEG_OPEN)
+		return;
+	leg->state = LEG_RESTING;
+	leg->retry_at = talk->phone->now.monotonic_ms + GIVEN_UP_MS;
+	endpoint_close(leg->relay->core, leg->call, talk->phone->now);
+	media_usable(talk, number, false, 0);
 }
 
 static void rest(struct talk *talk, struct leg *leg)
@@ -128,9 +144,11 @@ static void ended(struct talk *talk, unsigned number, const struct endpoint_even
 	leg->state = LEG_NONE;
 	leg->why = why;
 	// The peer leaves a leg only when it hangs up. Where a direct path lives its own word is
-	// waited for: the relay's is not enough.
+	// waited for: the relay's is not enough. A leg that has brought nothing may have led to
+	// another device.
 	if (talk->state == TALK_TALKING && why == ENDPOINT_END_BY_PEER &&
-		talk->info.paths >> PHONE_DIRECT == 0)
+		talk->info.paths >> PHONE_DIRECT == 0 &&
+		(talk->info.path[number].received > 0 || !legs_any(talk, LEG_OPEN)))
 		talk_end(talk, PHONE_END_BY_PEER);
 	media_usable(talk, number, false, 0);
 	if (talk->state == TALK_ENDING || talk->state == TALK_OVER)

@@ -214,7 +214,7 @@ void media_from_quic(struct talk *talk, int path, const uint8_t *data, size_t si
 void media_from_leg(struct talk *talk, unsigned number, const uint8_t *data, size_t size)
 {
 	if (size > 0 && data[0] == FRAGMENT_FIRST_BYTE) {
-		setup_fragment(talk->legs[number].relay, data, size);
+		setup_fragment(talk->legs[number].relay, talk, number, data, size);
 		return;
 	}
 	if (size > 0 && quic_is(data[0])) {

@@ -6,6 +6,7 @@
 //     bases.c        sockets and the addresses of this host
 //     talk.c         the table of calls, their states and end
 //     setup.c        until there is a session, with setup_caller.c and setup_callee.c
+//     rivals.c       two devices of the callee that take a call at once
 //     payload.c      what handshakes carry
 //     handshake_fragment.c  handshake messages in datagrams
 //     leg.c          the relays' legs of a call
@@ -280,10 +281,11 @@ struct talk {
 	struct leg legs[PHONE_LEGS];
 	unsigned leg_count; // caller: relays of the contact
 	struct setup *setup;
-	uint64_t give_up_at; // this state lasts no longer
-	uint64_t waiting_at; // caller: when the callee is told that we still wait
-	uint8_t farewell;    // enum farewell, for the word HANGUP
-	uint64_t itself_at;  // caller: when the callee's relays are asked as well
+	struct rivals *rivals; // caller, for some seconds after the answer; else NULL
+	uint64_t give_up_at;   // this state lasts no longer
+	uint64_t waiting_at;   // caller: when the callee is told that we still wait
+	uint8_t farewell;      // enum farewell, for the word HANGUP
+	uint64_t itself_at;    // caller: when the callee's relays are asked as well
 	struct phone_call_info info;
 
 	bool has_session;
@@ -423,20 +425,32 @@ void setup_send_answer(struct talk *talk);
 void setup_offered(struct known_relay *relay, const struct fragment_slot *whole);
 // Callee: no offer could be opened in time.
 void setup_misfit(struct talk *talk);
-void setup_answered(struct talk *talk, const uint8_t *message, size_t size);
+void setup_answered(struct talk *talk, const uint8_t *message, size_t size, bool by_leg);
 
 // The caller's side, as soon as its relay has registered us.
 void setup_begin(struct talk *talk);
 void setup_go_on(struct phone *phone); // the same of all calls
 void setup_trouble(struct known_relay *relay, const struct endpoint_event *event);
 void setup_invite(struct known_relay *relay, const struct endpoint_event *event);
-void setup_fragment(struct known_relay *relay, const uint8_t *data, size_t size);
+// Takes a part of a handshake. by: the call by whose leg `number` it has come; NULL: by address.
+void setup_fragment(struct known_relay *relay, struct talk *by, unsigned number,
+	const uint8_t *data, size_t size);
 void setup_tick(struct talk *talk);
 void setup_wipe(struct talk *talk);
 // Whether something may still come that brings the call about, though no leg is there.
 bool setup_waits(const struct talk *talk);
 // Callee: a leg is open, so the user may be told.
 void setup_ring(struct talk *talk);
+
+// ---- rivals.c ----
+
+// Keeps the handshake as it was before the answer that the session is made of.
+void rivals_begin(struct talk *talk, const struct handshake *handshake, const uint8_t *answer,
+	size_t size, bool by_leg);
+// Takes a later answer that has come by a leg.
+void rivals_answered(struct talk *talk, unsigned number, const uint8_t *answer, size_t size);
+uint64_t rivals_deadline(const struct talk *talk);
+void rivals_end(struct talk *talk);
 
 // ---- payload.c ----
 
@@ -466,12 +480,16 @@ void leg_open(struct talk *talk, unsigned number);   // caller
 void leg_accept(struct talk *talk, unsigned number); // callee
 void leg_event(struct talk *talk, unsigned number, const struct endpoint_event *event);
 void leg_tick(struct talk *talk, unsigned number);
+// Closes a leg that may lead to another device, and opens it again later.
+void leg_give_up(struct talk *talk, unsigned number);
 void legs_close(struct talk *talk);
 bool legs_any(const struct talk *talk, enum leg_state state);
 
 // ---- direct.c ----
 
 int direct_begin(struct talk *talk); // makes the agent
+// Forgets the peer, and keeps the credentials that our offer has told.
+void direct_anew(struct talk *talk);
 void direct_remote(struct talk *talk, const struct payload *payload);
 void direct_candidates(
 	struct talk *talk, const uint8_t *data, size_t size); // the peer's newer list

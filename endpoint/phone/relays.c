@@ -102,7 +102,7 @@ static void dispatch(struct known_relay *relay, const struct endpoint_event *eve
 	case ENDPOINT_MESSAGE:
 		if (!event->message.sealed && event->size > 0 &&
 			event->data[0] == FRAGMENT_FIRST_BYTE)
-			setup_fragment(relay, event->data, event->size);
+			setup_fragment(relay, NULL, 0, event->data, event->size);
 		else
 			tell(relay, PHONE_OTHER, event);
 		return;

@@ -244,14 +244,17 @@ static struct talk *calling(struct phone *phone, const uint8_t *call_id)
 	return NULL;
 }
 
-void setup_fragment(struct known_relay *relay, const uint8_t *data, size_t size)
+void setup_fragment(struct known_relay *relay, struct talk *by, unsigned number,
+	const uint8_t *data, size_t size)
 {
 	struct phone *phone = relay->phone;
 	struct talk *talk = NULL;
 	bool bad = size < FRAGMENT_HEADER;
 
 	// Answers to what nobody has asked take no place of those that are waited for.
-	if (!bad && fragment_which(data) == FRAGMENT_ANSWER &&
+	const bool rival = !bad && by != NULL && by->rivals != NULL &&
+			   memcmp(by->call_id, data + 3, sizeof(by->call_id)) == 0;
+	if (!bad && !rival && fragment_which(data) == FRAGMENT_ANSWER &&
 		(talk = calling(phone, data + 3)) == NULL) {
 		inside_count(phone, PHONE_COUNTER_ignored_handshake);
 		return;
@@ -266,8 +269,10 @@ void setup_fragment(struct known_relay *relay, const uint8_t *data, size_t size)
 		return;
 	if (whole->which == FRAGMENT_OFFER)
 		setup_offered(relay, whole);
+	else if (rival)
+		rivals_answered(by, number, whole->bytes, whole->size);
 	else
-		setup_answered(talk, whole->bytes, whole->size);
+		setup_answered(talk, whole->bytes, whole->size, by == talk);
 }
 
 void setup_tick(struct talk *talk)

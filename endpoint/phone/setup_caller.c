@@ -95,17 +95,26 @@ void setup_trouble(struct known_relay *relay, const struct endpoint_event *event
 	}
 }
 
-void setup_answered(struct talk *talk, const uint8_t *message, size_t size)
+static bool open_answer(
+	struct talk *talk, const uint8_t *message, size_t size, bool by_leg, uint8_t *payload)
+{
+	struct handshake copy = talk->setup->handshake;
+	const bool good = handshake_answer_open(&copy, message, size, payload, &talk->session) == 0;
+
+	handshake_wipe(&copy);
+	if (good)
+		rivals_begin(talk, &talk->setup->handshake, message, size, by_leg);
+	return good;
+}
+
+void setup_answered(struct talk *talk, const uint8_t *message, size_t size, bool by_leg)
 {
 	struct phone *phone = talk->phone;
 	uint8_t bytes[HANDSHAKE_PAYLOAD_MAX];
 	struct payload payload;
 
 	if (!talk->caller || talk->state != TALK_CALLING || talk->setup == NULL ||
-		!talk->setup->has_offer || size < HANDSHAKE_ANSWER_OVERHEAD ||
-		size > HANDSHAKE_ANSWER_MAX ||
-		handshake_answer_open(
-			&talk->setup->handshake, message, size, bytes, &talk->session) != 0) {
+		!talk->setup->has_offer || !open_answer(talk, message, size, by_leg, bytes)) {
 		inside_count(phone, PHONE_COUNTER_ignored_handshake);
 		return;
 	}

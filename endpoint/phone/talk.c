@@ -140,6 +140,7 @@ static void over(struct talk *talk)
 	legs_close(talk);
 	direct_end(talk);
 	setup_wipe(talk);
+	rivals_end(talk);
 	envelope_wipe(&talk->session);
 	talk->has_session = false;
 	talk->state = TALK_OVER;
@@ -151,6 +152,7 @@ void talk_finish(struct talk *talk, bool tell_peer)
 		return;
 	bool knows_us = talk->has_session;
 	talk->state = TALK_ENDING;
+	rivals_end(talk);
 	talk->give_up_at = talk->phone->now.monotonic_ms + PHONE_LINGER_MS;
 	if (!knows_us) {
 		over(talk);
@@ -180,7 +182,8 @@ void talk_end(struct talk *talk, enum phone_end why)
 		     talk->state != TALK_OVER;
 	bool tell_peer = talk->farewell != FAREWELL_DECLINED ||
 			 (why != PHONE_END_BY_PEER && why != PHONE_END_CANCELLED &&
-				 why != PHONE_END_DECLINED && why != PHONE_END_BUSY);
+				 why != PHONE_END_DECLINED && why != PHONE_END_BUSY &&
+				 why != PHONE_END_TAKEN);
 
 	talk_finish(talk, tell_peer);
 	if (known)
@@ -245,6 +248,8 @@ static void tick(struct talk *talk)
 	struct phone *phone = talk->phone;
 
 	setup_tick(talk);
+	if (inside_due(phone, rivals_deadline(talk)))
+		rivals_end(talk);
 	ways_tick(talk);
 	if (inside_due(phone, talk->waiting_at))
 		tell_waiting(talk);
@@ -293,6 +298,7 @@ uint64_t talks_deadline(const struct phone *phone)
 		at = inside_earlier(at, talk->search_at);
 		at = inside_earlier(at, talk->itself_at);
 		at = inside_earlier(at, talk->waiting_at);
+		at = inside_earlier(at, rivals_deadline(talk));
 		if (talk->agent != NULL)
 			at = inside_earlier(at, agent_deadline(talk->agent));
 		at = inside_earlier(at, search_deadline(talk));
