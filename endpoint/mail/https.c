@@ -13,16 +13,21 @@
 #include <sodium.h>
 
 #include <errno.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
+#include <unistd.h>
 
 enum {
 	PORT = 443,
 	APART_MS = 250,
 	CONNECT_S = 10,
-	STALLED_S = 30, // without a byte
+	STALLED_S = 30,       // without a byte
+	SEGMENT = 1140,       // of TCP, in packets of at most 1,200 bytes
+	SEGMENT_NARROW = 516, // and of 576
 	TRIES_MAX = 2 * ENDPOINT_CONTACT_ADDRESSES_MAX,
 	ANSWER_MAX = SERVICES_CHUNK_MAX,
 	URL_SIZE = ENDPOINT_CONTACT_NAME_MAX + 128,
@@ -50,6 +55,9 @@ struct https {
 	struct transfer tries[TRIES_MAX], request;
 	unsigned begun, running;
 	bool ready;
+	bool connected;  // a socket of this round of tries was, when it was closed
+	bool narrow;     // larger packets seem to vanish
+	unsigned stalls; // requests since the last one that has moved a block
 	struct tcp_pace pace;
 	uint8_t tls_key[TLS_KEY_SIZE]; // that the relay has signed
 	char place[PLACE_SIZE];
@@ -88,6 +96,28 @@ static int on_connected(void *context, char *to, char *from, int to_port, int fr
 	return t != &t->https->request || memcmp(t->tls_key, t->https->tls_key, TLS_KEY_SIZE) == 0
 		       ? CURL_PREREQFUNC_OK
 		       : CURL_PREREQFUNC_ABORT;
+}
+
+// Limits the segments of both directions, because TCP waits for ever where large packets vanish.
+static int on_socket(void *context, curl_socket_t socket, curlsocktype purpose)
+{
+	const struct https *https = context;
+	const int size = https->narrow ? SEGMENT_NARROW : SEGMENT;
+
+	(void)purpose;
+	(void)setsockopt(socket, IPPROTO_TCP, TCP_MAXSEG, &size, sizeof(size));
+	return CURL_SOCKOPT_OK;
+}
+
+// Notes how far a socket has come. libcurl tells that only once TLS stands.
+static int on_socket_closed(void *context, curl_socket_t socket)
+{
+	struct https *https = context;
+	struct sockaddr_storage peer;
+	socklen_t size = sizeof(peer);
+
+	https->connected |= getpeername(socket, (struct sockaddr *)&peer, &size) == 0;
+	return close(socket);
 }
 
 static void end_transfer(struct transfer *t)
@@ -161,6 +191,10 @@ static bool make_transfer(struct transfer *t, struct https *https,
 	curl_easy_setopt(t->curl, CURLOPT_CAPATH, NULL);
 	curl_easy_setopt(t->curl, CURLOPT_PREREQFUNCTION, on_connected);
 	curl_easy_setopt(t->curl, CURLOPT_PREREQDATA, t);
+	curl_easy_setopt(t->curl, CURLOPT_SOCKOPTFUNCTION, on_socket);
+	curl_easy_setopt(t->curl, CURLOPT_SOCKOPTDATA, https);
+	curl_easy_setopt(t->curl, CURLOPT_CLOSESOCKETFUNCTION, on_socket_closed);
+	curl_easy_setopt(t->curl, CURLOPT_CLOSESOCKETDATA, https);
 	curl_easy_setopt(t->curl, CURLOPT_WRITEFUNCTION, on_bytes);
 	curl_easy_setopt(t->curl, CURLOPT_WRITEDATA, t);
 	curl_easy_setopt(t->curl, CURLOPT_ERRORBUFFER, t->error);
@@ -278,6 +312,12 @@ static void on_tried(struct https *https, struct transfer *t, CURLcode result)
 	uint8_t node[SERVICES_NODE_SIZE], relay_key[ENDPOINT_KEY_SIZE];
 
 	https->running--;
+	// The small packets of TCP's handshake have passed, and those of TLS have not.
+	if (!https->narrow && result == CURLE_OPERATION_TIMEDOUT && https->connected) {
+		https->narrow = true;
+		https_again(https);
+		return;
+	}
 	if (result != CURLE_OK) {
 		note_silence(https, t, result);
 	} else if (is_genuine(https, t, relay_key)) {
@@ -303,7 +343,13 @@ static void on_answered(struct https *https, struct transfer *t, CURLcode result
 	struct https_answer answer = {.broken = result != CURLE_OK};
 	char text[TEXT_SIZE];
 	long status = 0;
+	curl_off_t sent = 0;
 
+	curl_easy_getinfo(t->curl, CURLINFO_SIZE_UPLOAD_T, &sent);
+	if (result == CURLE_OPERATION_TIMEDOUT && ++https->stalls > 1) // one may be an outage
+		https->narrow = true;
+	else if (result == CURLE_OK && t->size + (size_t)sent >= SERVICES_BLOCK_SIZE)
+		https->stalls = 0;
 	curl_easy_getinfo(t->curl, CURLINFO_RESPONSE_CODE, &status);
 	snprintf(text, sizeof(text), "%s: %s", t->place,
 		t->error[0] != 0 ? t->error : curl_easy_strerror(result));
@@ -351,6 +397,25 @@ void https_send(struct https *https, const struct https_request *request)
 	curl_loop_add(https->loop, t->curl);
 }
 
+void https_cut(struct https *https)
+{
+	struct transfer *t = &https->request;
+	long status = 0;
+
+	if (t->curl == NULL)
+		return;
+	curl_easy_getinfo(t->curl, CURLINFO_RESPONSE_CODE, &status);
+	uint8_t *bytes = t->bytes;
+	const struct https_answer answer = {.status = status / 100 == 2 ? (unsigned)status : 0,
+		.body = bytes,
+		.size = t->size,
+		.broken = true};
+	t->bytes = NULL;
+	end_transfer(t);
+	https->calls->answer(https->context, &answer);
+	free(bytes);
+}
+
 void https_yield(struct https *https, bool yields)
 {
 	const curl_socket_t socket = curl_loop_socket(https->loop);
@@ -388,7 +453,7 @@ void https_again(struct https *https)
 	for (unsigned i = 0; i < TRIES_MAX; i++)
 		end_transfer(&https->tries[i]);
 	end_transfer(&https->request);
-	https->ready = false;
+	https->ready = https->connected = false;
 	https->begun = https->running = 0;
 	https->text[0] = 0;
 	curl_loop_wake(https->loop, 1);

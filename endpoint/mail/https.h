@@ -55,5 +55,7 @@ void https_send(struct https *https, const struct https_request *request);
 // Tells whether somebody talks on the same line: requests then leave room for the voice. Call it
 // every TCP_PACE_MS (tcp_pace.h) as long as that is so.
 void https_yield(struct https *https, bool yields);
+// Ends the request on its way, if there is one. What has come is its answer, as a broken one.
+void https_cut(struct https *https);
 // Nothing is told any more; freed by the loop. NULL is fine.
 void https_close(struct https *https);

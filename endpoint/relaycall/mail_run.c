@@ -2,8 +2,6 @@
 // See mail_run.h.
 #include "endpoint/relaycall/mail_run.h"
 
-#include "endpoint/mail/tcp_pace.h"
-#include "endpoint/relaycall/presence.h"
 #include "endpoint/relaycall/progress.h"
 #include "endpoint/relaycall/session.h"
 
@@ -16,10 +14,7 @@ enum { PROGRESS_MS = 250, FETCH_S = 10, LEAVE_S = 60 };
 struct run {
 	uv_loop_t loop;
 	uv_signal_t signals[3];
-	uv_timer_t timer, pace;
-	bool talks;       // somebody did at the last look
-	uint64_t look_ms; // the next one
-	const struct relaycall_options *options;
+	uv_timer_t timer;
 	struct mailing *mailing;
 	struct progress progress;
 	bool put_off, silent; // that was said
@@ -35,7 +30,6 @@ static void end(struct run *run)
 	for (unsigned i = 0; i < 3; i++)
 		uv_close((uv_handle_t *)&run->signals[i], NULL);
 	uv_close((uv_handle_t *)&run->timer, NULL);
-	uv_close((uv_handle_t *)&run->pace, NULL);
 }
 
 static void on_done(void *context, const struct mailing_result *result)
@@ -79,19 +73,6 @@ static void show_progress(uv_timer_t *timer)
 		progress_show(&run->progress, "to the relay", done, session_now().monotonic_ms);
 }
 
-// A call of the same user has the first right to the line.
-static void on_pace(uv_timer_t *timer)
-{
-	struct run *run = timer->data;
-
-	if (uv_now(&run->loop) >= run->look_ms) {
-		run->talks = presence_seen(run->options->identity, PRESENCE_TALKS);
-		run->look_ms = uv_now(&run->loop) + PRESENCE_LOOK_MS;
-	}
-	mailing_yield(run->mailing, run->talks);
-	uv_timer_start(timer, on_pace, run->talks ? TCP_PACE_MS : PRESENCE_LOOK_MS, 0);
-}
-
 static bool begin(struct run *run, const struct relaycall_options *options)
 {
 	struct identity identity;
@@ -105,9 +86,7 @@ static bool begin(struct run *run, const struct relaycall_options *options)
 	if (run->mailing == NULL)
 		return false;
 	uv_timer_init(&run->loop, &run->timer);
-	uv_timer_init(&run->loop, &run->pace);
-	run->timer.data = run->pace.data = run;
-	run->options = options;
+	run->timer.data = run;
 	session_catch(&run->loop, run->signals, on_signal, run);
 	signal(SIGPIPE, SIG_IGN);
 	return true;
@@ -154,7 +133,6 @@ struct mailing_result mail_run_leave(
 		mailing_leave_file(run.mailing, left->contact, left->name, left->file, left->size,
 			patience_ms);
 		run.progress.size = left->progress ? left->size : 0;
-		on_pace(&run.pace);
 	}
 	uv_timer_start(&run.timer, show_progress, PROGRESS_MS, PROGRESS_MS);
 	finish(&run);

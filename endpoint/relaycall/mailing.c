@@ -8,6 +8,7 @@
 #include "endpoint/relaycall/mail_inbox.h"
 #include "endpoint/relaycall/mail_patience.h"
 #include "endpoint/relaycall/mail_words.h"
+#include "endpoint/relaycall/mail_yield.h"
 #include "endpoint/relaycall/purse.h"
 #include "endpoint/relaycall/session.h"
 #include "lib/crypto/blake3.h"
@@ -47,6 +48,7 @@ struct mailing {
 	struct visit visits[VISITS_MAX];
 	unsigned visit, visit_count;
 	struct https *https; // of the visit
+	struct mail_yield yield;
 	struct mail_patience patience;
 	struct mailing_result result;
 
@@ -123,10 +125,16 @@ static void on_finished(uv_timer_t *timer)
 	g->done(g->context, &result);
 }
 
-static void finish(struct mailing *g)
+static void leave_relay(struct mailing *g)
 {
+	mail_yield_visit(&g->yield, NULL);
 	https_close(g->https);
 	g->https = NULL;
+}
+
+static void finish(struct mailing *g)
+{
+	leave_relay(g);
 	uv_timer_start(&g->timer, on_finished, 0, 0);
 }
 
@@ -134,8 +142,7 @@ static void finish(struct mailing *g)
 // left. Receipts for what has come follow in the same round.
 static void next_visit(struct mailing *g)
 {
-	https_close(g->https);
-	g->https = NULL;
+	leave_relay(g);
 	g->sealed = g->sealed || (g->mail != NULL && !mail_is_posting(g->mail));
 	end_core(g);
 	g->visit++;
@@ -228,12 +235,7 @@ static void go_on(struct mailing *g)
 		step = MAIL_NOTHING;
 	}
 	if (step == MAIL_ASK)
-		https_send(g->https,
-			&(struct https_request){.method = request.method,
-				.path = request.path,
-				.body = request.body,
-				.size = request.size,
-				.header = request.header[0] != 0 ? request.header : NULL});
+		mail_yield_send(&g->yield, &request);
 	else if (step == MAIL_AGAIN)
 		uv_timer_start(&g->timer, on_again, 0, 0);
 	else if (step == MAIL_NOTHING)
@@ -273,9 +275,12 @@ static void on_ready(void *context, const uint8_t *node, const uint8_t *relay_ke
 static void on_answer(void *context, const struct https_answer *answer)
 {
 	struct mailing *g = context;
+	struct https_answer whole = *answer;
 
 	mail_patience_heard(&g->patience, session_now().monotonic_ms);
-	if (hear(g, answer))
+	if (!mail_yield_answer(&g->yield, &whole))
+		return;
+	if (hear(g, &whole))
 		go_on(g);
 	else
 		give_up_unwritten(g);
@@ -344,6 +349,7 @@ static void begin_visit(struct mailing *g)
 	const bool is_hasty = has_other(g) || g->visits[g->visit].place == MAIL_OWN_KEYS;
 	mail_patience_begin(&g->patience, session_now().monotonic_ms, is_hasty);
 	g->https = https_open(g->loop, &g->visits[g->visit].relay, &calls, g);
+	mail_yield_visit(&g->yield, g->https);
 	if (g->https == NULL)
 		give_up_visit(g, RELAYCALL_FAILED, MAIL_NO_MEMORY, "there is no memory");
 }
@@ -465,12 +471,6 @@ void mailing_leave_file(struct mailing *g, const struct endpoint_contact *contac
 	leave(g, contact, patience_ms);
 }
 
-void mailing_yield(struct mailing *g, bool yields)
-{
-	if (g->https != NULL)
-		https_yield(g->https, yields);
-}
-
 bool mailing_busy(const struct mailing *g)
 {
 	return g->busy;
@@ -530,6 +530,7 @@ struct mailing *mailing_open(uv_loop_t *loop, const struct relaycall_options *op
 	choose_relays(g, identity);
 	uv_timer_init(loop, &g->timer);
 	g->timer.data = g;
+	mail_yield_begin(&g->yield, loop, options->identity);
 	return g;
 }
 
@@ -538,11 +539,20 @@ static void on_closed(uv_handle_t *handle)
 	free(handle->data);
 }
 
+static void on_yield_closed(uv_handle_t *handle)
+{
+	struct mailing *g = handle->data;
+
+	uv_close((uv_handle_t *)&g->timer, on_closed);
+}
+
 void mailing_close(struct mailing *g)
 {
 	if (g == NULL)
 		return;
-	https_close(g->https);
+	leave_relay(g);
 	end_core(g);
-	uv_close((uv_handle_t *)&g->timer, on_closed);
+	uv_timer_stop(&g->timer);
+	g->yield.timer.data = g;
+	uv_close((uv_handle_t *)&g->yield.timer, on_yield_closed);
 }

@@ -42,8 +42,6 @@ void mailing_leave_text(struct mailing *mailing, const struct endpoint_contact *
 	const char *text, unsigned patience_ms);
 void mailing_leave_file(struct mailing *mailing, const struct endpoint_contact *contact,
 	const char *name, struct sent_file *file, uint64_t size, unsigned patience_ms);
-// Passes https_yield on to the relay that is visited.
-void mailing_yield(struct mailing *mailing, bool yields);
 bool mailing_busy(const struct mailing *mailing);
 // Whether the relay is too busy now, and is asked again later.
 bool mailing_is_put_off(const struct mailing *mailing);
