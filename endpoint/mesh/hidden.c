@@ -12,6 +12,7 @@
 
 enum {
 	FAILURES_MAX = 6,     // circuits in a row, before the user is told
+	FAILURES_HASTY = 3,   // the same with config.hasty
 	CONFIRM_MS = 2000,    // for the relay at the end to tell which relays it knows
 	AGAIN_FIRST_MS = 500, // after a failure
 	VOICE_AGAIN_MS = 3000,
@@ -55,7 +56,8 @@ struct hidden {
 	uint64_t voice_ms;              // not before that time
 	struct hidden_circuit *answers; // where what is being delivered has come from; else NULL
 	bool told_ready, told_covered;
-	unsigned draws; // of networks, after the first
+	unsigned draws;     // of networks, since the beginning or the last failure
+	unsigned drawn_for; // `failed`, then
 	uint64_t confirm_until;
 	uint64_t again_ms;
 	unsigned failed; // in a row
@@ -254,7 +256,7 @@ static void use(struct hidden *hidden, unsigned number, uint64_t now_ms)
 {
 	const bool first = !hidden->told_ready;
 	hidden->active = (int)number;
-	hidden->failed = hidden->read = 0;
+	hidden->failed = hidden->read = hidden->drawn_for = 0;
 	hidden->told_ready = true;
 	flush(hidden, now_ms);
 	if (!hidden->config.cover || hidden->told_covered)
@@ -371,12 +373,14 @@ static bool knows_enough(const struct hidden *hidden)
 // Nearly all that were drawn may be hostile or gone. So others are drawn after each failure.
 static bool draws_were_bad(const struct hidden *hidden)
 {
-	return !hidden->told_ready && hidden->failed > hidden->draws;
+	return hidden->active < 0 && hidden->failed > hidden->drawn_for &&
+	       (!hidden->told_ready || !knows_enough(hidden));
 }
 
 static void draw_again(struct hidden *hidden, uint64_t now_ms)
 {
-	hidden->draws++;
+	hidden->draws = draws_were_bad(hidden) ? 1 : hidden->draws + 1;
+	hidden->drawn_for = hidden->failed;
 	hidden_records_draw_again(&hidden->records, draw, hidden);
 	hidden_teller_begin(&hidden->own, 0, now_ms);
 }
@@ -412,10 +416,10 @@ static void ask_own(struct hidden *hidden, uint64_t now_ms)
 		hidden->why = other ? "our own relay shows another key than the one that is noted"
 			      : hidden->own.serves_none ? "our own relay serves no circuits"
 							: "our own relay does not answer";
-		hidden->failed++;
+		hidden->failed += hidden->config.hasty && !hidden->told_ready ? FAILURES_HASTY : 1;
 		hidden_teller_begin(&hidden->own, 0, now_ms + AGAIN_FIRST_MS);
-	} else if (hidden->own.done && hidden->draws < DRAWS_MAX &&
-		   (!knows_enough(hidden) || draws_were_bad(hidden))) {
+	} else if (hidden->own.done && (draws_were_bad(hidden) || (hidden->draws < DRAWS_MAX &&
+									  !knows_enough(hidden)))) {
 		draw_again(hidden, now_ms);
 	}
 }
@@ -458,7 +462,9 @@ uint64_t hidden_tick(struct hidden *hidden, uint64_t now_ms)
 		next = hidden->own.due;
 	if (hidden->end.bit != 0 && !hidden->end.done && hidden->end.due < next)
 		next = hidden->end.due;
-	if (failed < FAILURES_MAX && hidden->failed >= FAILURES_MAX)
+	const unsigned most =
+		hidden->config.hasty && !hidden->told_ready ? FAILURES_HASTY : FAILURES_MAX;
+	if (failed < most && hidden->failed >= most)
 		tell(hidden, HIDDEN_EVENT_FAILED);
 	return next > now_ms ? next : now_ms + 10;
 }

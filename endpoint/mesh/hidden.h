@@ -46,6 +46,7 @@ struct hidden_config {
 	// Cells leave in slots of one length from the beginning to the end, whether there is
 	// something to send or not. Wants voice.
 	bool cover;
+	bool hasty; // the owner has another way to try, so HIDDEN_EVENT_FAILED comes sooner
 };
 
 struct hidden_calls {

@@ -14,16 +14,25 @@
 #include <stdio.h>
 #include <string.h>
 
-enum { TIMEOUT_S = 60 };
+enum {
+	TIMEOUT_S = 60,
+	TURN_MS = 12000, // two tries, before the contact's other relay has its turn
+};
 
 struct sending {
 	struct session session;
 	const struct endpoint_contact *contact;
 	struct hidden_text text;
 	struct box_way *way;
-	uint64_t begun_ms;
-	bool registered, ready, left;
+	struct endpoint_contact_relay own;
+	size_t number;  // of the contact's relay that the way leads to
+	json_t *relays; // of the last box
+	uint64_t begun_ms, end_ms;
+	bool registered, left;
+	bool ready, left_this_way;
 };
+
+static int open_way(struct sending *s);
 
 // ---- by boxes ----
 
@@ -44,7 +53,7 @@ static size_t write_text(void *context, uint8_t *address, uint8_t *payload)
 
 static void begin(struct sending *s)
 {
-	if (s->registered && s->ready && !s->left)
+	if (s->registered && s->ready && !s->left_this_way)
 		hidden_boxes_post(box_way_boxes(s->way), session_now().monotonic_ms);
 }
 
@@ -58,7 +67,9 @@ static void on_box(void *context, enum hidden_boxes_event event)
 		s->ready = true;
 		begin(s);
 	} else if (event == HIDDEN_BOXES_LEFT) {
-		s->left = true;
+		s->left = s->left_this_way = true;
+		json_decref(s->relays);
+		s->relays = hiding_boxes_json(boxes);
 		const char *path = hiding_boxes_path(boxes, text);
 		if (s->session.options->verbose)
 			relaycall_fail(0, "sent by way of %s", path);
@@ -77,9 +88,9 @@ static void confirmed(struct sending *s)
 
 	hidden_boxes_received(box_way_boxes(s->way));
 	if (s->session.options->json)
-		session_print_json(json_pack("{s:s,s:I,s:f,s:b,s:o}", "result", "sent", "bytes",
+		session_print_json(json_pack("{s:s,s:I,s:f,s:b,s:O}", "result", "sent", "bytes",
 			(json_int_t)s->text.size, "seconds", seconds, "confirmed", true, "relays",
-			hiding_boxes_json(box_way_boxes(s->way))));
+			s->relays));
 	else
 		printf("sent a text, %zu bytes in %.1f s; the contact has it\n", s->text.size,
 			seconds);
@@ -123,15 +134,47 @@ static void give_up(struct sending *s, int code, const char *result, const char 
 	session_finish(&s->session, code);
 }
 
+static void wake(struct sending *s, uint64_t now_ms)
+{
+	const uint64_t third_ms = (s->end_ms - s->begun_ms) / 3;
+	const uint64_t turn_ms = now_ms + (third_ms < TURN_MS ? third_ms : TURN_MS);
+	const bool has_other =
+		s->contact->relay_count > 1 && s->contact->relays[!s->number].has_key;
+
+	session_wake(&s->session, has_other && turn_ms < s->end_ms ? turn_ms : s->end_ms);
+}
+
+// Sends the text to the contact's other relay. It keeps its id, so the contact shows it once.
+static void turn(struct sending *s)
+{
+	struct box_way *old = s->way;
+
+	s->number = !s->number;
+	s->way = NULL;
+	if (open_way(s) != 0) {
+		s->number = !s->number;
+		s->way = old;
+		return;
+	}
+	box_way_close(old);
+	s->ready = s->left_this_way = false;
+}
+
 static void on_due(struct session *session)
 {
 	struct sending *s = session->context;
+	const uint64_t now_ms = session_now().monotonic_ms;
 
-	if (s->left)
+	if (now_ms < s->end_ms) {
+		if (s->left)
+			turn(s);
+		wake(s, now_ms);
+	} else if (s->left) {
 		give_up(s, RELAYCALL_PEER, "no answer",
 			"no receipt has come in the time given: the contact may be away");
-	else
+	} else {
 		session_finish(session, BOX_TEXT_NO_WAY);
+	}
 }
 
 static void on_interrupted(struct session *session)
@@ -149,21 +192,23 @@ static void on_ended(struct session *session)
 
 	box_way_close(s->way);
 	s->way = NULL;
+	json_decref(s->relays);
+	s->relays = NULL;
 }
 
 // ---- the beginning ----
 
-static int open_way(struct sending *s, const struct endpoint_contact_relay *own, size_t number)
+static int open_way(struct sending *s)
 {
 	const struct endpoint_config *config = &s->session.relays[0].config;
 	const struct hidden_boxes_calls calls = {
 		.context = s, .event = on_box, .write = write_text};
 	struct hidden_boxes_config boxes = {.own_count = config->relay_count,
-		.own_pinned = own->has_key,
-		.relay_key = s->contact->relays[number].key};
+		.own_pinned = s->own.has_key,
+		.relay_key = s->contact->relays[s->number].key};
 
 	memcpy(boxes.own, config->relays, sizeof(boxes.own));
-	memcpy(boxes.own_key, own->key, sizeof(boxes.own_key));
+	memcpy(boxes.own_key, s->own.key, sizeof(boxes.own_key));
 	return box_way_open(&s->way, &s->session.loop, &boxes, &calls);
 }
 
@@ -188,6 +233,8 @@ int box_text_send(const struct relaycall_options *options, const struct endpoint
 				     .interrupted = on_interrupted,
 				     .ended = on_ended},
 		.contact = contact,
+		.own = own,
+		.number = number,
 		.text = {.text = text, .size = strlen(text)}};
 	randombytes_buf(s.text.id, sizeof(s.text.id));
 	code = session_begin(&s.session, options, &identity, &own, 1);
@@ -195,10 +242,10 @@ int box_text_send(const struct relaycall_options *options, const struct endpoint
 	if (code != RELAYCALL_OK)
 		return code;
 	s.begun_ms = session_now().monotonic_ms;
-	session_wake(
-		&s.session, s.begun_ms + (options->timeout_s > 0 ? options->timeout_s : TIMEOUT_S) *
-						 UINT64_C(1000));
-	if (open_way(&s, &own, number) == 0)
+	s.end_ms = s.begun_ms +
+		   (options->timeout_s > 0 ? options->timeout_s : TIMEOUT_S) * UINT64_C(1000);
+	wake(&s, s.begun_ms);
+	if (open_way(&s) == 0)
 		endpoint_register(s.session.relays[0].core, session_now());
 	else
 		session_finish(&s.session, BOX_TEXT_NO_WAY);

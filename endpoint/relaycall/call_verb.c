@@ -30,6 +30,7 @@ struct outgoing {
 	unsigned silent;            // a bit for each relay of the contact that does not answer us
 	struct questions questions; // --cover: whether to call
 	unsigned calls;
+	bool hasty; // --hidden: as struct hiding_way says
 
 	// While nobody has answered (crossing.h).
 	uv_timer_t look;
@@ -404,6 +405,7 @@ static int hide(struct outgoing *o)
 	if (code != RELAYCALL_OK)
 		return code;
 	config.voice = true;
+	config.hasty = o->hasty;
 	config.cover = o->calling.options->cover;
 	int result = phone_driver_hide(o->calling.driver, &config, on_hidden, o);
 	return result == 0 ? RELAYCALL_OK
@@ -443,15 +445,16 @@ static int run(struct outgoing *o, const struct relaycall_options *options)
 }
 
 // Calls by way of one relay of ours to one of the contact's. Nothing of an earlier try stays.
-static int try_way(void *context, size_t own, size_t its)
+static int try_way(void *context, struct hiding_way way)
 {
 	struct outgoing o = *(const struct outgoing *)context;
 	struct endpoint_contact card = o.card;
 
-	card.relays[0] = card.relays[its];
+	card.relays[0] = card.relays[way.its];
 	card.relay_count = 1;
 	hiding_unname(&card.relays[0]);
-	o.calling.first_own = own;
+	o.calling.first_own = way.own;
+	o.hasty = way.hasty;
 	int code = calling_resolve(&card, &o.contact);
 	if (code == RELAYCALL_OK)
 		code = calling_prepare(&o.calling, o.calling.options);

@@ -9,34 +9,54 @@
 #include <stdio.h>
 #include <string.h>
 
-int hiding_try_ways(const struct relaycall_options *options, const struct endpoint_contact *contact,
-	int (*try_way)(void *context, size_t own, size_t its), void *context)
+enum { PAIRS = 4, WAYS_MAX = PAIRS + 1 };
+
+// Lists the ways in the order in which they are tried: each in haste, then the first one with
+// patience. Returns how many.
+static size_t list_ways(size_t own_count, const struct endpoint_contact *contact,
+	struct hiding_way out[static WAYS_MAX])
 {
 	// Both others come second, because people who know each other often have the same relays.
-	static const struct {
-		size_t own, its;
-	} ways[] = {{0, 0}, {1, 1}, {0, 1}, {1, 0}};
+	static const struct hiding_way ways[PAIRS] = {{.own = 0, .its = 0}, {.own = 1, .its = 1},
+		{.own = 0, .its = 1}, {.own = 1, .its = 0}};
+	size_t count = 0;
+
+	for (size_t i = 0; i < PAIRS; i++) {
+		if (ways[i].own >= own_count || ways[i].its >= contact->relay_count ||
+			!contact->relays[ways[i].its].has_key)
+			continue;
+		out[count] = ways[i];
+		out[count++].hasty = true;
+	}
+	if (count > 1)
+		out[count++] = out[0];
+	if (count > 0)
+		out[count - 1].hasty = false;
+	return count;
+}
+
+int hiding_try_ways(const struct relaycall_options *options, const struct endpoint_contact *contact,
+	int (*try_way)(void *context, struct hiding_way way), void *context)
+{
+	struct hiding_way ways[WAYS_MAX];
 	struct identity identity;
-	bool made, tried = false;
+	bool made;
 
 	int code = relaycall_identity(options, &identity, &made);
 	if (code != RELAYCALL_OK)
 		return code;
-	const size_t own_count = identity.relay_count > 0 ? identity.relay_count : 1;
+	const size_t count =
+		list_ways(identity.relay_count > 0 ? identity.relay_count : 1, contact, ways);
 	identity_wipe(&identity);
-	code = HIDING_NO_WAY;
-	for (size_t i = 0; i < sizeof(ways) / sizeof(ways[0]) && code == HIDING_NO_WAY; i++) {
-		if (ways[i].own >= own_count || ways[i].its >= contact->relay_count ||
-			!contact->relays[ways[i].its].has_key)
-			continue;
-		if (tried)
-			relaycall_fail(0, "trying other relays");
-		tried = true;
-		code = try_way(context, ways[i].own, ways[i].its);
-	}
-	if (!tried)
+	if (count == 0)
 		return relaycall_fail(RELAYCALL_USAGE, "--hidden: the contact's card does not tell "
 						       "its relay's key; ask for a new card");
+	code = HIDING_NO_WAY;
+	for (size_t i = 0; i < count && code == HIDING_NO_WAY; i++) {
+		if (i > 0)
+			relaycall_fail(0, "trying other relays");
+		code = try_way(context, ways[i]);
+	}
 	return code == HIDING_NO_WAY ? RELAYCALL_UNREACHABLE : code;
 }
 

@@ -11,11 +11,16 @@
 
 enum { HIDING_TEXT_SIZE = CELL_HOPS_MAX * 66 };
 
-// Calls try_way with the number of one of our relays, and of one of the contact's that has a key,
-// until it returns something else than HIDING_NO_WAY. Returns the exit code, with all said.
+struct hiding_way {
+	size_t own, its; // numbers of one of our relays, and of one of the contact's that has a key
+	bool hasty;      // another way is still to be tried
+};
+
+// Calls try_way until it returns something else than HIDING_NO_WAY. Returns the exit code, with all
+// said.
 enum { HIDING_NO_WAY = -20 };
 int hiding_try_ways(const struct relaycall_options *options, const struct endpoint_contact *contact,
-	int (*try_way)(void *context, size_t own, size_t its), void *context);
+	int (*try_way)(void *context, struct hiding_way way), void *context);
 // Puts addresses in the place of names. A hidden way leads there by the relay's key, and the
 // address is only what the phone knows it by. To look a name up would tell the resolver, and those
 // who watch the wire, whose relay it is.

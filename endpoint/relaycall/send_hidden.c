@@ -22,7 +22,7 @@ static void on_hidden(void *context, enum hidden_event event)
 	}
 }
 
-static int try_way(void *context, size_t first, size_t number)
+static int try_way(void *context, struct hiding_way way)
 {
 	struct sending *s = context;
 	const struct relaycall_options *options = s->session.options;
@@ -35,26 +35,27 @@ static int try_way(void *context, size_t first, size_t number)
 
 	send_anew(s);
 	if (s->file == NULL && s->offer.size <= HIDDEN_TEXT_MAX) {
-		code = box_text_send(options, &s->contact, first, number, options->text);
+		code = box_text_send(options, &s->contact, way.own, way.its, options->text);
 		if (code != BOX_TEXT_NO_WAY)
 			return code;
 	}
 	code = relaycall_identity(options, &identity, &made);
 	if (code != RELAYCALL_OK)
 		return code;
-	const struct endpoint_contact_relay noted = identity.relays[first];
+	const struct endpoint_contact_relay noted = identity.relays[way.own];
 	if (identity.relay_count > 0)
 		own_count = endpoint_resolve(&noted, own, NULL);
-	struct endpoint_contact_relay to = s->contact.relays[number];
+	struct endpoint_contact_relay to = s->contact.relays[way.its];
 	hiding_unname(&to);
 	code = send_start(s, options, &identity, &to);
 	if (code != RELAYCALL_OK)
 		return code;
-	endpoint_contact_address_format(&s->contact.relays[number].addresses[0],
+	endpoint_contact_address_format(&s->contact.relays[way.its].addresses[0],
 		s->session.relays[0].text, sizeof(s->session.relays[0].text));
 	const struct endpoint_config *its = &s->session.relays[0].config;
 	code = hiding_config(&config, own, own_count, noted.has_key ? noted.key : NULL, its->relays,
 		its->relay_count, its->relay_key);
+	config.hasty = way.hasty;
 	if (code == RELAYCALL_OK &&
 		endpoint_driver_hide(s->session.relays[0].driver, &config, on_hidden, s) != 0)
 		code = relaycall_fail(RELAYCALL_FAILED, "there is no memory");

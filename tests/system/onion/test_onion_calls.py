@@ -143,6 +143,23 @@ def _():
     expect("the texts", [event["text"] for event in listening.events if "text" in event], ["before", "after"])
 
 
+@lab.check("if the contact is not at its first relay, a hidden line goes to the second, and is shown once")
+def _():
+    calls.PLACES["two"] = "b"
+    both = calls.Run("two", "id", "--relay", RELAYS[1].address6, "--relay-key", KEYS[1],
+                     "--second-relay", HOMES["b"][0], "--second-relay-key", KEYS[2])
+    expect("id", both.wait(10), 0)
+    expect("id", calls.Run("two", "id", "--relay", HOMES["b"][0], "--relay-key", KEYS[2], "--no-second-relay").wait(10), 0)
+    listening = calls.Run("two", "listen")
+    listening.event("registered")
+    sent = calls.Run("a", "send", both.events[0]["contact"], "--hidden", "--text", "by the second", "--timeout", 90)
+    expect(f"exit of send: {sent.errors()}", sent.wait(120), 0)
+    expect("the last relay", sent.events[0]["relays"][-1], "relay-3")
+    listening.interrupt()
+    expect("exit of listen", listening.wait(10), 0)
+    expect("the texts", [event["text"] for event in listening.events if "text" in event], ["by the second"])
+
+
 @lab.check("a longer line and a file arrive by circuits")
 def _():
     send_line("long " * 150)

@@ -551,6 +551,19 @@ static void relays_that_came_later_are_used(void **state)
 	says_something("two");
 }
 
+// A relay tells of one relay in each network, so the first draws may all miss the one that lives.
+static void failures_bring_new_draws(void **state)
+{
+	(void)state;
+	net.hides[OWN] = net.dead[2] = true;
+	start(HOME);
+	pass(3000);
+	net.hides[OWN] = false;
+	pass(30000);
+	assert_int_equal(net.events[HIDDEN_EVENT_FAILED], 0);
+	says_something("one");
+}
+
 // The relay at the end tells of one relay between, as after its restart. Both circuits die with it.
 static void the_only_confirmed_relay_dies(void **state)
 {
@@ -652,6 +665,7 @@ int main(void)
 		TEST(the_own_relay_at_both_ends),
 		TEST(another_circuit_takes_over),
 		TEST(the_own_relay_comes_back),
+		TEST(failures_bring_new_draws),
 		TEST(relays_that_came_later_are_used),
 		TEST(the_only_confirmed_relay_dies),
 		TEST(one_relay_alone_does_not_choose),
