@@ -59,6 +59,7 @@ def _():
         found = netcheck()
     finally:
         pairs.host("a").set(delay=2)
+    # The wire holds packets back for that long. A slow machine adds to it, so there is no upper bound.
     assert found["relay"]["by"] == "udp" and found["relay"]["rtt_ms"] > 1900, found
     lab.expect("what it has found", (found["ipv4"]["mtu"], found["ipv4"]["mapping"], found["calls"]),
                (1500, "endpoint-independent", "direct"))
