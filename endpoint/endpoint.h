@@ -157,7 +157,7 @@ enum endpoint_event_type {
 };
 
 // Why a registration is refused. Those up to ENDPOINT_REFUSED_LAST are the relay's words (the
-// numbers of docs/protocol.md, "Reasons of REFUSED").
+// numbers of docs/protocol.md, "Reasons").
 enum endpoint_refusal {
 	ENDPOINT_REFUSED_EPOCH = 2,   // the clocks disagree; detail: the relay's epoch
 	ENDPOINT_REFUSED_DEVICES = 6, // as many devices as may be have this address
@@ -219,7 +219,7 @@ struct endpoint_event {
 			uint32_t lifetime;                  // seconds granted
 			struct endpoint_transport observed; // our own, as the relay sees it
 			const uint8_t *relay_key;           // 32
-			uint8_t devices;                    // that hold the address now
+			uint8_t devices;                    // most that an address may have
 			bool renewed;                       // the lease was there before
 		} registered;
 		struct {

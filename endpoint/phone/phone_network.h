@@ -13,7 +13,7 @@ extern "C" {
 // From the worst to the best, for calls to people who have IPv4 alone.
 enum phone_outlook {
 	PHONE_OUTLOOK_UNKNOWN, // no relay answers, and the reason is not known
-	PHONE_OUTLOOK_NONE,    // this network lets no UDP out
+	PHONE_OUTLOOK_NONE,    // this network lets no UDP out, and TLS gets no answer
 	PHONE_OUTLOOK_RELAYED, // only by the relay
 	PHONE_OUTLOOK_PERHAPS, // by the relay, perhaps directly: it cannot show what the NAT does
 	PHONE_OUTLOOK_SOME,    // directly to people whose network is simpler

@@ -59,7 +59,7 @@ struct phone_quality {
 	uint32_t loss_percent; // of our frames, in the last second
 	uint32_t queue_ms;     // how long our frames wait on the way
 	bool adapts;           // the other side reports what arrives
-	// Of releases after 0.2.0, if a relay carries the call. Its counts may be false.
+	// If a relay carries the call. Its counts may be false.
 	enum phone_quality_where where;            // why the level has changed
 	uint32_t where_percent;                    // of our frames got lost there
 	uint32_t uplink_percent, downlink_percent; // lost between us and our relay
