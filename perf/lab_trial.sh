@@ -2,17 +2,22 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # One relay in a lab network, one run of the generator against it. Prints turn_load's JSON lines.
 #
-#   lab_trial.sh blindrelay|coturn|nat|testpmd TURN_LOAD-ARGUMENTS...
+#   lab_trial.sh blindrelay|coturn|nat|xdp|testpmd TURN_LOAD-ARGUMENTS...
 #
 #   client [c0] ==veth== [r0] relay under test [r1] ==veth== [p0] peer
 #
 # nat is the kernel forwarding the same flows, with the destination and the source of every packet translated (nftables), as a relay does it.
+# xdp is a program on r0 and r1 that relays bound channels inside the kernel (xdp/channels.bpf.c). If the kernel refuses it, the exit status is 77.
 #
 # The generator, both ends of it, has core 0; everything of the relay under test has core 1, and both go first there whatever else the machine does.
 # On veth the sender's core also runs the receiver's interrupt work, so core 0 pays for what comes into r0 and core 1 for what goes out of it as far
 # as p0's XDP socket. The kernel's NAT would happen on core 0 altogether, so r0's packets are received by a thread on core 1 (threaded NAPI), as if they
 # came from a network card whose interrupt is there; core 1 then pays for receiving, too. Receive packet steering (RPS) would do it with an interrupt from core
 # to core for nearly every packet, which a virtual machine's generator cannot afford: 150,000 packets/s instead of 550,000. Neighbours are permanent on the relay's side: AF_XDP takes every frame at the ends, ARP too.
+#
+# The XDP program runs where r0 receives, so it gets the same thread. It hands each frame to p0's NAPI, which runs on core 1, as it does for a relay.
+# GATHER_US=N gives that thread to blindrelay as well, so that both pay for receiving. While packets keep coming, the thread then wakes
+# every N microseconds and not for each packet, like a card with interrupt moderation.
 set -euo pipefail
 export RELAY=$1 LAB_IDLE=${LAB_IDLE:-poll}
 # Core 1 is the server's alone.
@@ -21,20 +26,35 @@ shift
 export LAB_COTURN_LINES="no-software-attribute"$'\n'"${COTURN_OPTIONS:-relay-threads=1}"
 . "$(dirname "${BASH_SOURCE[0]}")/../scripts/lab.d/lab.sh"
 
-FLOWS=50 PLAIN_PORT=30000
+FLOWS=50 PLAIN_PORT=30000 GATHER_US=${GATHER_US:-}
 
 # Where the kernel groups threads by session, a session has to be preferred, not a thread.
 prefer() { echo -20 >"/proc/$1/autogroup" 2>/dev/null || true; }
 
+mac() { lab_in "$1" cat "/sys/class/net/$2/address"; }
+
 # Kernel threads are in nobody's namespace; this one carries the number of a NAPI context made since.
-nat_threads() {
+napi_threads() {
 	local all
 	all=$(pgrep '^napi/r0-') && comm -13 <(sort <<<"$NAPI_BEFORE") <(sort <<<"$all") | grep .
 }
 
-nat() {
-	local port pid
+# Moves r0's NAPI, which must exist, into a thread on core 1.
+receive_on_core_1() {
+	local pid
 	NAPI_BEFORE=$(pgrep '^napi/r0-' || true)
+	lab_in relay sh -c 'echo 1 >/sys/class/net/r0/threaded'
+	lab_wait 5 "the thread of r0's NAPI" napi_threads
+	for pid in $(napi_threads); do
+		taskset -cp 1 "$pid" >/dev/null
+		renice -n -20 -p "$pid" >/dev/null
+	done
+	[ -z "$GATHER_US" ] ||
+		lab_in relay sh -c "cd /sys/class/net/r0 && echo $((GATHER_US * 1000)) >gro_flush_timeout && echo 2 >napi_defer_hard_irqs"
+}
+
+nat() {
+	local port
 	lab_names
 	trap lab_exit EXIT
 	lab_network
@@ -53,12 +73,34 @@ nat() {
 	# r0 gets NAPI, and uses it for what comes from an interface without segmentation offload.
 	lab_in relay ethtool -K r0 gro on
 	lab_in client ethtool -K c0 tso off
-	lab_in relay sh -c 'echo 1 >/sys/class/net/r0/threaded'
-	lab_wait 5 "the thread of r0's NAPI" nat_threads
-	for pid in $(nat_threads); do
-		taskset -cp 1 "$pid" >/dev/null
-		renice -n -20 -p "$pid" >/dev/null
-	done
+	receive_on_core_1
+}
+
+xdp_serving() { grep -qx serving "$LAB_DIR/xdp.log"; }
+xdp_serving_or_gone() { xdp_serving || lab_gone "$LAB_PID"; }
+
+# Sets features of c0 and p0.
+ends() {
+	lab_in client ethtool -K c0 "$@" >/dev/null
+	lab_in peer ethtool -K p0 "$@" >/dev/null
+}
+
+xdp() {
+	lab_names
+	trap lab_exit EXIT
+	lab_network
+	lab_spawn xdp relay "$LAB_ROOT/build/perf/xdp_relay" "$LAB_ROOT/build/obj/perf/xdp/channels.bpf.o" "$RELAY4" \
+		"r0,$(mac relay r0),$(mac client c0)" "r1,$(mac relay r1),$(mac peer p0)"
+	lab_wait 10 "the XDP program" xdp_serving_or_gone
+	if ! xdp_serving; then
+		! grep 'the kernel does not' "$LAB_DIR/xdp.log" || exit 77
+		lab_die "xdp_relay did not start"
+	fi
+	# A veth takes redirected frames only if it has NAPI: by GRO for the check, later by the generator's XDP program.
+	ends gro on tx off
+	"$LAB_ROOT/build/perf/xdp_check" "$NS_CLIENT" "$CLIENT4" "$NS_PEER" "$PEER4:4999" "$RELAY4:3478"
+	ends gro off tx on
+	receive_on_core_1
 }
 
 # DPDK's own forwarder, which decides nothing, on the relay's interfaces.
@@ -83,8 +125,14 @@ nat)
 	how=(--plain)
 	port=$PLAIN_PORT
 	;;
+xdp)
+	xdp >&2
+	how=()
+	port=3478
+	;;
 *)
 	lab_up >&2
+	[ -z "$GATHER_US" ] || receive_on_core_1 >&2
 	how=()
 	port=3478
 	;;
@@ -100,7 +148,6 @@ for name in turnserver dataplane controlplane testpmd; do
 	done
 done
 
-mac() { lab_in "$1" cat "/sys/class/net/$2/address"; }
 ip -n "$NS_RELAY" neighbour replace $CLIENT4 lladdr "$(mac client c0)" dev r0 nud permanent
 ip -n "$NS_RELAY" neighbour replace $PEER4 lladdr "$(mac peer p0)" dev r1 nud permanent
 
