@@ -4,6 +4,9 @@
 Everything here is a function of the JSON in results/ and of targets.json: the same files give the same bytes. A result
 is {"machine": {...}, "figures": [{"name", "value", "unit", "baseline", "ratio", "min", "max", ...}]}; a target is
 {"name", "of": "ratio" or "value", "at": "most" or "least", "target", "question"}.
+
+A figure with "floor" has a baseline that does only a part of the relay's work. "floor": "time" says that both are times,
+"floor": "rate" that both are rates. A target with "or_limit" is also met if that was the figure's "limit" in every round.
 """
 import json
 import math
@@ -21,6 +24,10 @@ Row = tuple[Target, Figure, float, float, float]  # with the attainment: median,
 MACHINE = ("cpu", "cores", "kernel", "dpdk", "version", "date")
 FIGURE = ("name", "value", "unit", "ratio", "min", "max")
 NUMBERS = ("value", "baseline", "ratio", "min", "max")
+SPREAD_MOST = 1.25  # the highest ratio of the rounds, by the lowest
+ROUNDING = 0.0005  # scenarios print ratios with three decimals
+ALLOWANCE = "what is allowed"  # a baseline that is a fixed bound
+MET, MISSED, NOT_VALID, NOT_MEASURED = "met", "MISSED", "not valid", "-"
 
 
 class Malformed(Exception):
@@ -53,6 +60,8 @@ def check_figure(path: str, figure: Figure) -> None:
             raise Malformed(f"{path}: {wrong}, expected a number or null")
     if figure["value"] is None:
         raise Malformed(f"{path}: figure {figure['name']!r} has no value")
+    if figure.get("floor") not in (None, "time", "rate"):
+        raise Malformed(f"{path}: 'floor' of figure {figure['name']!r} is {figure['floor']!r}, expected time or rate")
 
 
 def check_result(path: str, result: Result) -> Result:
@@ -93,12 +102,39 @@ def figures_of(results: Results) -> dict[str, Figure]:
     return {figure["name"]: figure for result in results.values() for figure in result["figures"]}
 
 
-def verdict(target: Target, figure: Figure | None) -> bool | None:
-    """True, False, or None: not measured."""
-    value = None if figure is None else figure[target["of"]]
-    if value is None:
+def flaw(figure: Figure) -> str | None:
+    """Returns why the figure is not valid, or None. One round with a floor that is slower than the relay is enough."""
+    ratios = [figure[key] for key in ("ratio", "min", "max") if figure[key] is not None]
+    if not ratios:
+        return "its baseline is zero" if figure.get("baseline") == 0 else None
+    low, high = min(ratios), max(ratios)
+    if low < 0 or (figure.get("floor") == "time" and low < 1) or (figure.get("floor") == "rate" and high > 1):
+        return "its floor is slower than the relay"
+    # Calls may differ widely if even the worst stays within a fixed bound. A figure beyond the bound is simply missed.
+    if figure.get("baseline_is") == ALLOWANCE and (high <= 1 or (figure["ratio"] or 0) > 1):
         return None
-    return bool(value <= target["target"] if target["at"] == "most" else value >= target["target"])
+    if high - ROUNDING > SPREAD_MOST * (low + ROUNDING):
+        return "its rounds differ by more than a quarter"
+    return None
+
+
+def verdict(target: Target, figure: Figure | None) -> str:
+    """Returns MET, MISSED, NOT_VALID or NOT_MEASURED."""
+    if figure is None:
+        return NOT_MEASURED
+    if flaw(figure):
+        return NOT_VALID
+    value = figure[target["of"]]
+    if value is None:
+        return NOT_MEASURED
+    reached = value <= target["target"] if target["at"] == "most" else value >= target["target"]
+    return MET if reached or ("or_limit" in target and figure.get("limit") == [target["or_limit"]]) else MISSED
+
+
+def judgement(targets: list[Target], figure: Figure | None) -> str:
+    """Returns the verdicts in words. A figure that is not valid says so and why, also if it has no target."""
+    reason = flaw(figure) if figure else None
+    return f"{NOT_VALID}: {reason}" if reason else ", ".join(verdict(target, figure) for target in targets)
 
 
 def short(value: float | None) -> str:
@@ -114,7 +150,8 @@ def short(value: float | None) -> str:
 
 
 def wanted(target: Target) -> str:
-    return f"{'≤' if target['at'] == 'most' else '≥'} {short(target['target'])}{' x' if target['of'] == 'ratio' else ''}"
+    bound = f"{'≤' if target['at'] == 'most' else '≥'} {short(target['target'])}{' x' if target['of'] == 'ratio' else ''}"
+    return bound + (f" or the {target['or_limit']}'s limit" if "or_limit" in target else "")
 
 
 def found(target: Target, figure: Figure | None) -> str:
@@ -123,14 +160,11 @@ def found(target: Target, figure: Figure | None) -> str:
     return short(figure["ratio"]) + " x" if target["of"] == "ratio" else f"{short(figure['value'])} {figure['unit']}"
 
 
-WORDS = {True: "met", False: "MISSED", None: "-"}
-
-
 def summary(results: Results, targets: list[Target]) -> list[str]:
     """Lines for a terminal."""
     figures = figures_of(results)
     pairs = [(target, figures.get(target["name"])) for target in targets]
-    rows = [(target["name"], wanted(target), found(target, figure), WORDS[verdict(target, figure)], target["question"])
+    rows = [(target["name"], wanted(target), found(target, figure), judgement([target], figure), target["question"])
             for target, figure in pairs]
     widths = [max(len(row[i]) for row in rows) for i in range(4)]
     return ["  ".join(cell.ljust(width) for cell, width in zip(row, widths)) + "  " + row[4] for row in rows]
@@ -164,8 +198,7 @@ def table(results: Results, targets: list[Target]) -> str:
             mine = by_name.get(figure["name"], [])
             spread = f"{short(figure['min'])}-{short(figure['max'])}" if figure["min"] is not None else ""
             cells = (f"`{figure['name']}`", f"{short(figure['value'])} {figure['unit']}", short(figure.get("baseline")),
-                     short(figure["ratio"]), spread, ", ".join(wanted(t) for t in mine),
-                     ", ".join(WORDS[verdict(t, figure)] for t in mine))
+                     short(figure["ratio"]), spread, ", ".join(wanted(t) for t in mine), judgement(mine, figure))
             lines.append(f"| {' | '.join(cells)} |")
         beside = sorted({figure["baseline_is"] for figure in result["figures"] if figure.get("baseline_is")})
         if beside:
@@ -216,11 +249,13 @@ def decades(low: float, high: float) -> list[float]:
 
 
 def ratio_rows(results: Results, targets: list[Target]) -> list[Row]:
-    """Attainment of each target that was measured: 1 is the target itself, above is better, whatever the direction."""
+    """Attainment of each target that was measured: 1 is the target itself, above is better, whatever the direction.
+
+    Leaves out figures that are not valid, and zero and less, which have no place on a logarithmic axis."""
     figures, rows = figures_of(results), []
     for target in targets:
         figure = figures.get(target["name"])
-        if figure is None or not figure[target["of"]] or not target["target"]:
+        if figure is None or flaw(figure) or (figure[target["of"]] or 0) <= 0 or target["target"] <= 0:
             continue
         values = [figure[target["of"]]]
         if target["of"] == "ratio" and figure["min"] and figure["max"]:
@@ -241,7 +276,7 @@ def draw_ratios(rows: list[Row], top: int) -> tuple[list[str], int]:
                 tag("text", f"{value:g} x", class_="soft", x=x(value), y=top - 12, text_anchor="middle")]
     for i, (target, figure, middle, worst, best) in enumerate(rows):
         y = top + ROW * i + ROW / 2
-        kind = "met" if verdict(target, figure) else "missed"
+        kind = "met" if verdict(target, figure) == MET else "missed"
         out += [tag("text", target["name"], x=LEFT - 12, y=y + 4, text_anchor="end"),
                 tag("line", class_=kind, x1=x(worst), x2=x(best), y1=y, y2=y, stroke_width=3),
                 tag("circle", class_=kind, cx=x(middle), cy=y, r=5),
@@ -257,7 +292,7 @@ def curves(results: Results) -> list[Figure]:
 
 
 def draw_curve(figure: Figure, left: int, right: int, top: int) -> list[str]:
-    series = [(kind, quantile, {int(p): q[quantile] for p, q in figure.get(key, {}).items() if q.get(quantile)})
+    series = [(kind, quantile, {int(p): q[quantile] for p, q in figure.get(key, {}).items() if (q.get(quantile) or 0) > 0})
               for key, kind in (("curve", "ours"), ("baseline_curve", "baseline")) for quantile in ("p50_us", "p99_us")]
     values = [value for _, _, points in series for value in points.values()]
     if not values:

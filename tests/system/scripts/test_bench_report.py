@@ -2,8 +2,8 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 """perf/run: what scenarios print becomes results, a table and a plot, the same from the same files; a scenario that fails
-or prints nonsense is told and does not stop the others, and a damaged result is told by name. Made-up scenarios in a folder
-of their own; no namespaces, no traffic."""
+or prints nonsense is told and does not stop the others, and a damaged result is told by name. A figure that cannot be
+trusted meets no target. Made-up scenarios in a folder of their own; no namespaces, no traffic."""
 import json
 import os
 import pathlib
@@ -13,8 +13,12 @@ import tempfile
 import xml.etree.ElementTree
 
 RUN = pathlib.Path(__file__).resolve().parents[3] / "perf" / "run"
+sys.dont_write_bytecode = True
+sys.path.insert(0, str(RUN.parent))
+import report
+
 LINES = [
-    {"name": "veth", "value": 900000, "unit": "packets/s", "baseline": 300000, "ratio": 3.0, "min": 2.5, "max": 3.25},
+    {"name": "veth", "value": 900000, "unit": "packets/s", "baseline": 300000, "ratio": 3.0, "min": 2.75, "max": 3.25},
     {"name": "veth-p99", "value": 900.0, "unit": "us", "baseline": 2000.0, "ratio": 0.45, "min": 0.4, "max": 0.5},
     {"name": "memif-64", "value": 5e6, "unit": "packets/s", "baseline": 6e6, "ratio": 0.83, "min": 0.8, "max": 0.9,
      "curve": {"10": {"p50_us": 4.0, "p99_us": 9.0}, "90": {"p50_us": 12.0, "p99_us": 300.0}},
@@ -42,7 +46,61 @@ def row(text, name):
     return next(line for line in text.splitlines() if line.startswith(f"| `{name}` |"))
 
 
+def judge(name, ratio, low, high, **more):
+    """Draws that figure beside a sound one. Returns the table's verdict, and whether the figure is plotted."""
+    figure = {"name": name, "value": 100 * (ratio or 0), "unit": "cycles", "baseline": 100, "ratio": ratio,
+              "min": low, "max": high, **more}
+    sound = dict(LINES[2], name="memif-200-capacity")
+    results = {"made-up": report.check_result(name, {"machine": {}, "figures": [figure, sound]})}
+    targets = report.read_targets(str(RUN.parent / "targets.json"))
+    table, summary = report.table(results, targets), report.summary(results, targets)
+    assert row(table, sound["name"]).endswith("| met |"), table
+    words = row(table, name).split("|")[-2].strip()
+    assert all(f"  {words}  " in line for line in summary if line.startswith(f"{name} ")), summary
+    return words, f">{name}</text>" in report.plot(results, targets)
+
+
+def only_valid_figures_meet_targets():
+    slow_floor = "not valid: its floor is slower than the relay", False
+    scattered = "not valid: its rounds differ by more than a quarter", False
+    met, missed = ("met", True), ("MISSED", True)
+
+    assert judge("trunk-above", 1.1, 1.0, 1.2, floor="time") == met
+    assert judge("trunk-above", 0.9, 0.85, 0.95, floor="time") == slow_floor
+    assert judge("trunk-above", 1.05, 0.99, 1.1, floor="time") == slow_floor
+    assert judge("box", 0.95, 0.9, 1.0, floor="rate") == met
+    assert judge("box", 1.1, 1.05, 1.15, floor="rate") == slow_floor
+
+    # A difference that is negative, in all rounds or in one, with a target for its ratio or for its value.
+    assert judge("trunk-above", -0.1, -0.2, -0.05) == slow_floor
+    assert judge("trunk-above", 0.1, -0.2, 0.1) == slow_floor
+    assert judge("hops", -0.1, -0.2, -0.05) == slow_floor
+
+    assert judge("path-1M", 0.35, 0.32, 0.4) == met
+    assert judge("path-1M", 0.35, 0.32, 0.41) == scattered
+    assert judge("path-1M", 0.35, 0, 0.35) == scattered
+    assert judge("without-target", 1, 0.33, 2.5) == scattered
+    assert judge("idle-cpu-memif", 0.004, 0.003, 0.004) == met  # the last decimal alone is no spread
+
+    # Zero and less have no place in the plot, and do not stop it.
+    assert judge("scale", 0, 0, 0) == ("MISSED", False)
+    assert judge("scale", None, None, None, baseline=0) == ("not valid: its baseline is zero", False)
+    assert judge("beside-direct", None, None, None, baseline=None, value=-0.5) == ("met", False)
+    assert judge("scale", 2, 2, 2, curve={"10": {"p50_us": -1, "p99_us": 0}, "90": {"p50_us": 3, "p99_us": 9}}) == met
+
+    # Against a fixed bound, the spread counts only if it puts the verdict in doubt.
+    assert judge("call-late", 0.2, 0, 0.8, baseline_is="what is allowed")[0] == "met"
+    assert judge("call-late", 0.2, 0, 1.2, baseline_is="what is allowed") == scattered
+    assert judge("call-late", 1.2, 0.2, 1.2, baseline_is="what is allowed") == missed
+
+    # The generator's limit counts only if it ended the search of every round.
+    assert judge("veth", 2, 1.9, 2.1, limit=["generator"]) == met
+    assert judge("veth", 2, 1.9, 2.1, limit=["device", "generator"]) == missed
+    assert judge("veth", 2, 1, 2.1, limit=["generator"]) == scattered
+
+
 def main():
+    only_valid_figures_meet_targets()
     with tempfile.TemporaryDirectory() as name:
         folder = pathlib.Path(name)
         scenarios, results = folder / "scenarios", folder / "results"
@@ -72,7 +130,7 @@ def main():
         assert " met " in judged["veth"] and "MISSED" in judged["veth-p99"] and "not measured" in judged["scale"], judged
 
         table, plot = (results / "TABLE.md").read_text(), (results / "plot.svg").read_text()
-        cells = f"| 900,000 packets/s | 300,000 | 3.00 | 2.50-3.25 | ≥ {target:.2f} x | met |"
+        cells = f"| 900,000 packets/s | 300,000 | 3.00 | 2.75-3.25 | ≥ {target:.2f} x or the generator's limit | met |"
         assert cells in row(table, "veth"), row(table, "veth")
         assert row(table, "veth-p99").endswith("| MISSED |"), table
         assert "`scale`" in table.split("Not measured:")[1], table
