@@ -48,14 +48,22 @@ static bool take_share(struct server *server, const struct exchange *exchange,
 	const struct services_letter *letter, int32_t amount)
 {
 	struct {
-		uint64_t source;
+		uint64_t source, unit;
 		uint8_t address[EPOCH_ADDRESS_SIZE];
-	} share = {.source = exchange->source};
-	const uint32_t now = server_time(), most = (server->settings.count + 1) / 2;
-	memcpy(share.address, letter->address, sizeof(share.address));
-	if (amount > 0 && budget_used(&server->shares, &share, sizeof(share), now) >= most)
+	} count = {.source = exchange->source}, kib;
+	const struct budget *shares = &server->shares;
+	const uint32_t now = server_time();
+	memcpy(count.address, letter->address, sizeof(count.address));
+	kib = count;
+	kib.unit = 1;
+	if (amount > 0 && (budget_used(shares, &count, sizeof(count), now) >=
+					  (server->settings.count + 1) / 2 ||
+				  budget_used(shares, &kib, sizeof(kib), now) >=
+					  (server->settings.kib + 1) / 2))
 		return false;
-	budget_use(&server->shares, &share, sizeof(share), now, now + HOUR_S, amount);
+	budget_use(&server->shares, &count, sizeof(count), now, now + HOUR_S, amount);
+	budget_use(&server->shares, &kib, sizeof(kib), now, now + HOUR_S,
+		amount * (1 << 2 * letter->size));
 	return true;
 }
 

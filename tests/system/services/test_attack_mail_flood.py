@@ -3,8 +3,8 @@
 """One network floods a queue, and then the relay. Letters of others are taken all the same. (A full disk:
 test_letters_disk.py.)
 
-    flooder 127.0.7.1, friend 127.0.8.1 == HTTPS ==> relay-services: 16 letters a queue, 1 MiB an hour from one network,
-                                                     of which a day's may come at once
+    flooder 127.0.7.1, friend 127.0.8.1 == HTTPS ==> relay-services: 16 letters and 128 KiB a queue, 1 MiB an hour from
+                                                     one network, of which a day's may come at once
 """
 # light
 import os
@@ -18,7 +18,7 @@ from lab import check, expect, run_checks
 from letters import QUEUE_FULL, STORED, Refused
 
 BUSY = 429, 12
-RELAY = letters.Relay("source-mib = 1\n[letters]\ncount = 16\n").start()
+RELAY = letters.Relay("source-mib = 1\n[letters]\ncount = 16\nkib = 128\n").start()
 
 
 def from_network(number):
@@ -37,6 +37,16 @@ def _():
     assert wanted in [letter for _, _, letter in friend.pull((key, 0))[1]], "the friend's letter is not there"
     for client in flooder, friend, again:
         client.close()
+
+
+@check("with large letters, a flooder fills half of the queue's bytes")
+def _():
+    flooder, friend, owner = from_network(17), from_network(18), letters.owner()
+    address = owner.at(flooder.epoch()).address
+    expect("of the flooder", flooder.put(*[(address, os.urandom(16320)) for _ in range(8)]), [STORED] * 4 + [QUEUE_FULL] * 4)
+    expect("of the friend", friend.put((address, os.urandom(16320))), [STORED])
+    flooder.close()
+    friend.close()
 
 
 @check("a flooder that uses a new queue for each letter is stopped, too, and others are not")
