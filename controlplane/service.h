@@ -98,7 +98,7 @@ struct service_context {
 
 	// ---- what a service may tell the node ----
 	void *node;
-	// Set by prepare: the key (lib/config/difference.h) that names the same files as before,
+	// Set by prepare: the key (lib/config/keys.h) that names the same files as before,
 	// while they have other contents. -1: none.
 	int renewed_key;
 	// For prepare: what is wrong with the next configuration and does not keep it from being

@@ -28,10 +28,9 @@
 //
 // One source network gets a share of the handles (prefix_shares.h), closed pairs included.
 //
-// Memory per handle: 64 line, 32 half of a pair, 4.2 to 8.3 half of a place in main's own index of
-// open ids, 2 half of a place in its free list: at most 107 bytes, and 256 KiB for the shares. All
-// of it is taken at the start, locked, and kept out of dumps. A relay with trunks takes 4 bytes
-// more, and one that is counted 64 (tallies.h).
+// All memory is taken at the start, locked, and kept out of dumps (docs/performance.md, "Memory").
+// The shares take 256 KiB. A handle takes 4 bytes more in a relay with trunks, and 64 more where it
+// is counted (tallies.h).
 #pragma once
 
 #include "dataplane/table/flow_table.h"

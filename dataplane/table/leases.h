@@ -34,9 +34,8 @@
 // One source network gets a share of the entries (prefix_shares.h), tombstones included: making and
 // withdrawing would take the table as well.
 //
-// Memory per lease: 128 entry, 16 to 32 index, 8.3 to 16.5 main's own index of devices, 4 deadline,
-// 4 free list, 2 whose share: at most 187 bytes, and 256 KiB for the shares. All of it is taken at
-// the start, locked, and kept out of dumps.
+// All memory is taken at the start, locked, and kept out of dumps (docs/performance.md, "Memory").
+// The shares take 256 KiB.
 #pragma once
 
 #include "dataplane/table/flow_table.h"

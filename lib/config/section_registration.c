@@ -73,8 +73,9 @@ static const struct config_key keys[] = {
 		CONFIG_NUMBER(registration.leases, 1, TABLE_MAX),
 		.usual = "65536",
 		.restart = CONFIG_RESTART_DATAPLANE,
-		.help = "Registered clients at one time. Each takes about 560 bytes of "
-			"`[dataplane] memory`.\n\n"
+		.help = "Registered clients at one time. Their leases lie in "
+			"`[dataplane] memory`. The page about performance has their "
+			"size.\n\n"
 			"One source network (/24, or /56 for IPv6) gets at most a quarter of them, "
 			"or 256 if that is more.",
 		.details = "A client has two leases, and three in the last quarter of an epoch. If "
@@ -87,8 +88,8 @@ static const struct config_key keys[] = {
 		.restart = CONFIG_RESTART_DATAPLANE,
 		.parse = parse_handles,
 		.values = "even",
-		.help = "Ends of calls at one time, two for a call. Each takes up to 107 bytes of "
-			"`[dataplane] memory`.\n\n"
+		.help = "Ends of calls at one time, two for a call. They lie in "
+			"`[dataplane] memory`, too.\n\n"
 			"One source network gets the same share of them as of `leases`.",
 		.details = "A handle takes 64 bytes more if its client "
 			   "[measures](protocol.md#measure) the way to the relay.",
