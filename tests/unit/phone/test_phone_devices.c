@@ -6,7 +6,7 @@
 enum { SEEDS = 48 };
 
 static struct town_user *twin;
-static unsigned farther_ms[TOWN_USERS][TOWN_RELAYS];
+static uint64_t farther_ms[TOWN_USERS][TOWN_RELAYS];
 static bool drops_first_answer;
 
 // Gives each device its own distance from each relay, and lets the first answer get lost.
