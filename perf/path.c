@@ -8,6 +8,9 @@
 // Of the native protocol (data by handle, data by address) there is one way, beside the channel's
 // with the same two ends.
 //
+// The sides of a ratio alternate in slices of about a millisecond. The speed of a virtual core
+// changes with the other work of its host, and such a change must hit all sides alike.
+//
 // wrap: mappings_fetch
 // wrap: mappings_compare
 #include "dataplane/stage/pipeline.h"
@@ -27,6 +30,7 @@
 #include <string.h>
 
 enum { BURSTS = 4, SIZE = 160, POOL = 8191, BOTH_WAYS = 2 };
+enum { SLICE_ROUNDS = 10, SLICE_WARM_ROUNDS = 2 }; // a round is BURSTS bursts
 
 enum look_up { LOOK_UP_OURS, LOOK_UP_HASH, LOOK_UP_NONE, LOOK_UPS };
 static const char *const look_up_names[LOOK_UPS] = {"ours", "rte_hash", "none"};
@@ -155,68 +159,118 @@ static double median_of(double *values, unsigned count)
 	return values[count / 2];
 }
 
-// Cycles per packet of all, and of each stage: medians over bursts, which a burst that was
-// interrupted does not move.
-struct figures {
-	double cycles, stage[STATS_STAGE_COUNT];
+// One of the things that a run compares, and its cycles per packet in each burst.
+struct subject {
+	const char *name;
+	enum look_up look_up;
+	unsigned way; // an enum world_way, unless mixed
+	bool mixed;
+	unsigned bursts;
+	double *cycles, *stage[STATS_STAGE_COUNT];
 };
 
-// native: WORLD_HANDLE or WORLD_ADDRESS instead of `way`, or 0.
-static void measure(struct mapping_world *world, struct rte_mempool *pool, unsigned way,
-	unsigned native, unsigned rounds, uint64_t *random, struct figures *figures)
-{
+struct run {
+	struct mapping_world *world;
 	struct rte_mbuf *mbufs[BURSTS][BURST_MAX];
+	unsigned rounds; // that count, of each subject
+	uint64_t random;
+};
+
+// Reads the session lines of a burst into the cache, and notes them for `none`. The fence in
+// front of the clock waits for these loads. Prefetches would not do: nothing waits for them, and
+// the burst then misses the cache line by line, which takes longer than a look-up.
+static void know_burst(
+	const struct mapping_world *world, const uint32_t *which, const enum world_way *ways)
+{
+	const struct session *sessions = world->workers[0]->mappings->sessions;
+	unsigned count[2] = {0, 0};
+	for (unsigned i = 0; i < BURST_MAX; i++) {
+		const uint32_t session = world->session[which[i]];
+		known[ways[i]][count[ways[i]]++] = session;
+		(void)*(const volatile uint8_t *)&sessions[session];
+	}
+}
+
+static void time_burst(struct run *run, struct subject *subject, struct rte_mbuf **mbufs)
+{
+	struct worker *worker = run->world->workers[0];
+	finished = 0;
+	memset(worker->stats.stage, 0, sizeof(worker->stats.stage));
+	const uint64_t start = rte_rdtsc_precise();
+	pipeline_run(worker, 0, mbufs, BURST_MAX, run->world->now);
+	const uint64_t end = rte_rdtsc_precise();
+	if (finished != BURST_MAX)
+		lost("lost");
+	const unsigned at = subject->bursts++;
+	subject->cycles[at] = (double)(end - start) / BURST_MAX;
+	for (unsigned s = 0; s < STATS_STAGE_COUNT; s++)
+		subject->stage[s][at] = (double)worker->stats.stage[s].cycles / BURST_MAX;
+}
+
+static void time_round(struct run *run, struct subject *subject)
+{
 	uint32_t which[BURSTS][BURST_MAX];
 	enum world_way ways[BURSTS][BURST_MAX];
-	double *cycles = calloc(rounds * BURSTS, sizeof(*cycles));
-	double *stages = calloc((size_t)rounds * BURSTS * STATS_STAGE_COUNT, sizeof(*stages));
-	struct worker *worker = world->workers[0];
-	if (cycles == NULL || stages == NULL)
-		lost("without memory");
 	for (unsigned b = 0; b < BURSTS; b++)
-		if (rte_pktmbuf_alloc_bulk(pool, mbufs[b], BURST_MAX))
-			lost("without a buffer");
-	for (unsigned r = 0; r < rounds; r++) {
-		for (unsigned b = 0; b < BURSTS; b++)
-			for (unsigned i = 0; i < BURST_MAX; i++) {
-				uint32_t at = (uint32_t)(random_next(random) % world->mappings);
-				which[b][i] = at;
-				ways[b][i] = native             ? native
-					     : way == BOTH_WAYS ? random_next(random) >> 40 & 1
-								: way;
-				world_frame(world, 0, at, ways[b][i], SIZE, mbufs[b][i]);
-			}
-		for (unsigned b = 0; b < BURSTS; b++) {
-			unsigned count[2] = {0, 0};
-			for (unsigned i = 0; look_up == LOOK_UP_NONE && i < BURST_MAX; i++) {
-				uint32_t session = world->session[which[b][i]];
-				known[ways[b][i]][count[ways[b][i]]++] = session;
-				rte_prefetch0(&worker->mappings->sessions[session]);
-			}
-			if (look_up == LOOK_UP_NONE)
-				rte_delay_us_block(5);
-			finished = 0;
-			memset(worker->stats.stage, 0, sizeof(worker->stats.stage));
-			uint64_t start = rte_rdtsc_precise();
-			pipeline_run(worker, 0, mbufs[b], BURST_MAX, world->now);
-			uint64_t end = rte_rdtsc_precise();
-			unsigned at = r * BURSTS + b;
-			cycles[at] = (double)(end - start) / BURST_MAX;
-			for (unsigned s = 0; s < STATS_STAGE_COUNT; s++)
-				stages[(size_t)s * rounds * BURSTS + at] =
-					(double)worker->stats.stage[s].cycles / BURST_MAX;
-			if (finished != BURST_MAX)
-				lost("lost");
+		for (unsigned i = 0; i < BURST_MAX; i++) {
+			which[b][i] = (uint32_t)(random_next(&run->random) % run->world->mappings);
+			ways[b][i] =
+				subject->mixed ? random_next(&run->random) >> 40 & 1 : subject->way;
+			world_frame(run->world, 0, which[b][i], ways[b][i], SIZE, run->mbufs[b][i]);
 		}
+	for (unsigned b = 0; b < BURSTS; b++) {
+		if (look_up == LOOK_UP_NONE)
+			know_burst(run->world, which[b], ways[b]);
+		time_burst(run, subject, run->mbufs[b]);
 	}
-	for (unsigned b = 0; b < BURSTS; b++)
-		rte_pktmbuf_free_bulk(mbufs[b], BURST_MAX);
-	figures->cycles = median_of(cycles, rounds * BURSTS);
-	for (unsigned s = 0; s < STATS_STAGE_COUNT; s++)
-		figures->stage[s] =
-			median_of(stages + (size_t)s * rounds * BURSTS, rounds * BURSTS);
-	free(cycles);
-	free(stages);
+}
+
+// Measures one slice. Its first rounds train the branch predictor and do not count.
+static void time_slice(struct run *run, struct subject *subject)
+{
+	const unsigned counted = subject->bursts;
+	look_up = subject->look_up;
+	for (unsigned r = 0; r < SLICE_WARM_ROUNDS; r++) {
+		time_round(run, subject);
+		subject->bursts = counted;
+	}
+	for (unsigned r = 0; r < SLICE_ROUNDS && subject->bursts < run->rounds * BURSTS; r++)
+		time_round(run, subject);
+}
+
+// Prints medians over bursts, which a burst that was interrupted does not move.
+static void print_figures(struct subject *subject, uint32_t mappings)
+{
+	printf("{\"way\":\"%s\",\"table\":\"%s\",\"mappings\":%u,\"cycles\":%.1f", subject->name,
+		look_up_names[subject->look_up], mappings,
+		median_of(subject->cycles, subject->bursts));
+	for (unsigned s = 0; s < STATS_STAGE_COUNT; s++) {
+		const double cycles = median_of(subject->stage[s], subject->bursts);
+		if (cycles > 0)
+			printf(",\"%s\":%.1f", stats_stage_names[s], cycles);
+	}
+	printf("}\n");
+	fflush(stdout);
+}
+
+// Measures the subjects in alternating slices, and prints a line for each.
+static void measure(struct run *run, struct subject *subjects, unsigned count)
+{
+	const size_t bursts = (size_t)run->rounds * BURSTS;
+	for (unsigned i = 0; i < count; i++) {
+		subjects[i].cycles = calloc(bursts * (1 + STATS_STAGE_COUNT), sizeof(double));
+		if (subjects[i].cycles == NULL)
+			lost("without memory");
+		for (unsigned s = 0; s < STATS_STAGE_COUNT; s++)
+			subjects[i].stage[s] = subjects[i].cycles + (1 + s) * bursts;
+	}
+	while (subjects[0].bursts < bursts)
+		for (unsigned i = 0; i < count; i++)
+			time_slice(run, &subjects[i]);
+	for (unsigned i = 0; i < count; i++) {
+		print_figures(&subjects[i], run->world->mappings);
+		free(subjects[i].cycles);
+	}
 }
 
 // Session indices by mapping, for `none`.
@@ -255,41 +309,27 @@ static void warm_up(
 	rte_pktmbuf_free_bulk(mbufs, BURST_MAX);
 }
 
-static void print_figures(const char *way, uint32_t mappings, const struct figures *f)
+static void run_ways(struct run *run, unsigned first)
 {
-	printf("{\"way\":\"%s\",\"table\":\"%s\",\"mappings\":%u,\"cycles\":%.1f", way,
-		look_up_names[look_up], mappings, f->cycles);
-	for (unsigned i = 0; i < STATS_STAGE_COUNT; i++)
-		if (f->stage[i] > 0)
-			printf(",\"%s\":%.1f", stats_stage_names[i], f->stage[i]);
-	printf("}\n");
-	fflush(stdout);
+	static const char *const names[] = {"client_to_peer", "peer_to_client", "mixed"};
+	for (unsigned way = first; way <= BOTH_WAYS; way++) {
+		struct subject subjects[LOOK_UPS];
+		for (enum look_up table = 0; table < LOOK_UPS; table++)
+			subjects[table] = (struct subject){.name = names[way],
+				.look_up = table,
+				.way = way,
+				.mixed = way == BOTH_WAYS};
+		measure(run, subjects, LOOK_UPS);
+	}
 }
 
-static void run_ways(struct mapping_world *world, struct rte_mempool *pool, unsigned first,
-	unsigned rounds, uint64_t *random)
+static void run_native(struct run *run, unsigned native)
 {
-	static const char *const ways[] = {"client_to_peer", "peer_to_client", "mixed"};
-	for (unsigned way = first; way <= BOTH_WAYS; way++)
-		for (look_up = 0; look_up < LOOK_UPS; look_up++) {
-			struct figures f;
-			measure(world, pool, way, 0, rounds / 4 + 1, random, &f);
-			measure(world, pool, way, 0, rounds, random, &f);
-			print_figures(ways[way], world->mappings, &f);
-		}
-}
-
-static void run_native(struct mapping_world *world, struct rte_mempool *pool, unsigned native,
-	unsigned rounds, uint64_t *random)
-{
-	struct figures f;
-	look_up = LOOK_UP_OURS;
-	measure(world, pool, 0, 0, rounds / 4 + 1, random, &f);
-	measure(world, pool, 0, 0, rounds, random, &f);
-	print_figures("client_to_peer", world->mappings, &f);
-	measure(world, pool, 0, native, rounds / 4 + 1, random, &f);
-	measure(world, pool, 0, native, rounds, random, &f);
-	print_figures(native == WORLD_HANDLE ? "handle" : "address", world->mappings, &f);
+	struct subject subjects[] = {
+		{.name = "client_to_peer", .way = WORLD_CLIENT_TO_PEER},
+		{.name = native == WORLD_HANDLE ? "handle" : "address", .way = native},
+	};
+	measure(run, subjects, RTE_DIM(subjects));
 }
 
 // 0: the ways of TURN. -1: not known.
@@ -335,12 +375,15 @@ int main(int argc, char **argv)
 		fill_hashes(&world);
 		learn_sessions(&world);
 	}
-	uint64_t random = 88172645463325252u;
+	struct run run = {.world = &world, .rounds = rounds, .random = 88172645463325252u};
+	for (unsigned b = 0; b < BURSTS; b++)
+		if (rte_pktmbuf_alloc_bulk(pool, run.mbufs[b], BURST_MAX))
+			lost("without a buffer");
 	for (unsigned repeat = 0; repeat < repeats; repeat++)
 		if (native)
-			run_native(&world, pool, (unsigned)native, rounds, &random);
+			run_native(&run, (unsigned)native);
 		else
-			run_ways(&world, pool, first, rounds, &random);
+			run_ways(&run, first);
 	rte_hash_free(hash_channels);
 	rte_hash_free(hash_peers);
 	if (native)
