@@ -4,7 +4,8 @@
 //   address, handle     within one relay
 //   to, handle_to       at the sender's relay: from the client's datagram to the frame
 //   from, handle_from   at the other relay: from the frame to the client's datagram
-//   seal, open          AES-256-GCM of as many bytes by IPsec-MB alone
+//   seal, open          AES-256-GCM of as many bytes by IPsec-MB alone, between the bursts by
+//                       address; handle_seal and handle_open between those by handle
 // One relay plays both: its trunks lead to itself, and what leaves is turned round. With two
 // workers, both do it at the same time.
 #include "dataplane/stage/pipeline.h"
@@ -27,9 +28,21 @@
 
 enum { SIZE = 160, POOL = 8191, TRUNKS = 16, INSIDE = FAR_DATA_INNER_HEADER + SIZE };
 
-enum part { ADDRESS, TO, FROM, HANDLE, HANDLE_TO, HANDLE_FROM, SEAL, OPEN, PARTS };
-static const char *const part_names[PARTS] = {
-	"address", "to", "from", "handle", "handle_to", "handle_from", "seal", "open"};
+enum part {
+	ADDRESS,
+	TO,
+	FROM,
+	HANDLE,
+	HANDLE_TO,
+	HANDLE_FROM,
+	SEAL,
+	OPEN,
+	HANDLE_SEAL,
+	HANDLE_OPEN,
+	PARTS
+};
+static const char *const part_names[PARTS] = {"address", "to", "from", "handle", "handle_to",
+	"handle_from", "seal", "open", "handle_seal", "handle_open"};
 
 struct lane {
 	struct mapping_world *world;
@@ -272,6 +285,8 @@ static int lane_run(void *argument)
 		cycles[HANDLE_TO][r] = timed(lane, HANDLE_TO, mbufs);
 		turn_round(mbufs);
 		cycles[HANDLE_FROM][r] = timed(lane, HANDLE_FROM, mbufs);
+		timed_alone(
+			lane->worker->id, mbufs, &cycles[HANDLE_SEAL][r], &cycles[HANDLE_OPEN][r]);
 	}
 	for (unsigned p = 0; p < PARTS; p++) {
 		qsort(cycles[p] + warm, lane->rounds, sizeof(double), compare);
