@@ -16,6 +16,7 @@
 //   curve        latency at 10, 30, 50, 70 and 90 % of that rate
 //   rate=R       one trial; rate=R,seconds=S
 //   flood=F      from here on F spoofed packets/s beside what the steps send
+//   -            the steps on standard input, one a line, until its end
 //
 // A JSON line each. Frame sizes are the clients' frames without FCS; a peer's frame is the same
 // payload, so 4 bytes less.
@@ -257,13 +258,22 @@ static void do_step(struct generator *g, const char *step)
 			step);
 }
 
+static void read_steps(struct generator *g)
+{
+	char step[64];
+	while (fgets(step, sizeof(step), stdin) != NULL) {
+		step[strcspn(step, "\n")] = 0;
+		do_step(g, step);
+	}
+}
+
 // ---- options ----
 
 static void usage(FILE *out)
 {
 	fputs("usage: packet_load --socket PATH --relay-mac MAC --server ADDRESS:PORT [OPTION]... "
 	      "STEP...\n"
-	      "steps: verify capacity search curve rate=R[,seconds=S] flood=F\n"
+	      "steps: verify capacity search curve rate=R[,seconds=S] flood=F, or - to read them\n"
 	      "  --flows N[,N]...      how many flows (default 100)\n"
 	      "  --frames N[,N]...     bytes of a client's frame, without FCS (200)\n"
 	      "  --mix N[,N]...        frames of these sizes, in turns, instead\n"
@@ -501,7 +511,10 @@ int main(int argc, char **argv)
 			make_flows(g, o->flows.values[f], &o->frames.values[z]);
 			g->capacity = g->found = 0;
 			for (int i = optind; i < argc; i++)
-				do_step(g, argv[i]);
+				if (strcmp(argv[i], "-") == 0)
+					read_steps(g);
+				else
+					do_step(g, argv[i]);
 		}
 	close_sets(g);
 	turn_calls_close(&g->calls);

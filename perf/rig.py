@@ -194,7 +194,8 @@ class Device:
         self.rig = rig
         self.queues = queues
         self.processes: dict[str, Process] = {}
-        self.socket = rig.path("memif.sock")
+        self.workers: list[int] = []  # ids of the forwarding threads
+        self.socket = rig.path(f"{self.name}-memif.sock")
 
     def spawn(self, name: str, *words: str) -> Process:
         with open(self.rig.path(f"{name}.log"), "ab") as log:
@@ -208,8 +209,9 @@ class Device:
             return [task for task in tasks if "-worker" in read_text(f"/proc/{process.pid}/task/{task}/comm")]
         wait_for("forwarding threads", workers, process=process)
         prefer(process.pid)
-        for task in workers():
-            os.setpriority(os.PRIO_PROCESS, int(task), PRIORITY)
+        self.workers = [int(task) for task in workers()]
+        for task in self.workers:
+            os.setpriority(os.PRIO_PROCESS, task, PRIORITY)
 
     def last_words(self) -> str:
         text = ""
@@ -245,13 +247,15 @@ class Device:
     def generator_options(self) -> list[str]:
         return []
 
+    def generator_words(self, *arguments: str) -> list[str]:
+        return [PACKET_LOAD, "--socket", self.socket, "--relay-mac", self.mac, "--server", f"{ADDRESS}:3478", "--core", "0",
+                "--queues", str(self.queues), "--memory", str(GENERATOR_MEMORY), "--login", f"{USER}:{PASSWORD}",
+                *self.generator_options(), *arguments]
+
     def load(self, *arguments: str, priority: tuple[str, ...] = ("nice", "-n", str(PRIORITY)),
              on_line: collections.abc.Callable[[Figure], object] | None = None) -> list[Figure]:
         """Runs the generator; returns its JSON lines. on_line(figure) is called as each arrives."""
-        words = [*WITH_US, *priority, PACKET_LOAD, "--socket", self.socket, "--relay-mac", self.mac, "--server",
-                 f"{ADDRESS}:3478", "--core", "0", "--queues", str(self.queues), "--memory", str(GENERATOR_MEMORY),
-                 "--login", f"{USER}:{PASSWORD}",
-                 *self.generator_options(), *arguments]
+        words = [*WITH_US, *priority, *self.generator_words(*arguments)]
         figures: list[Figure] = []
         with subprocess.Popen(words, stdout=subprocess.PIPE, text=True, start_new_session=True) as process:
             try:

@@ -136,6 +136,8 @@ static unsigned receive(struct run *run)
 		for (uint16_t i = 0; i < n; i++)
 			take(run, mbufs[i], now);
 		memif_port_free(port->receive_pool, mbufs, n);
+		if (now - run->heard > run->trial->silence)
+			run->trial->silence = now - run->heard;
 		run->heard = now;
 		total += n;
 	}

@@ -17,6 +17,7 @@ struct trial {
 	uint64_t other;           // received, but not of this trial's flows
 	uint64_t foul;            // ours, but not as it should have come back
 	double busy;              // share of the generator's time in which it had work
+	uint64_t silence;         // TSC: the longest time in which no packet came back
 	struct histogram latency; // TSC
 };
 
