@@ -15,7 +15,7 @@ import xml.etree.ElementTree
 RUN = pathlib.Path(__file__).resolve().parents[3] / "perf" / "run"
 sys.dont_write_bytecode = True
 sys.path.insert(0, str(RUN.parent))
-import report
+from report import plot, reading, tables
 
 LINES = [
     {"name": "veth", "value": 900000, "unit": "packets/s", "baseline": 300000, "ratio": 3.0, "min": 2.75, "max": 3.25},
@@ -51,13 +51,13 @@ def judge(name, ratio, low, high, **more):
     figure = {"name": name, "value": 100 * (ratio or 0), "unit": "cycles", "baseline": 100, "ratio": ratio,
               "min": low, "max": high, **more}
     sound = dict(LINES[2], name="memif-200-capacity")
-    results = {"made-up": report.check_result(name, {"machine": {}, "figures": [figure, sound]})}
-    targets = report.read_targets(str(RUN.parent / "targets.json"))
-    table, summary = report.table(results, targets), report.summary(results, targets)
+    results = {"made-up": reading.check_result(name, {"machine": {}, "figures": [figure, sound]})}
+    targets = reading.read_targets(str(RUN.parent / "targets.json"))
+    table, summary = tables.table(results, targets), tables.summary(results, targets)
     assert row(table, sound["name"]).endswith("| met |"), table
     words = row(table, name).split("|")[-2].strip()
     assert all(f"  {words}  " in line for line in summary if line.startswith(f"{name} ")), summary
-    return words, f">{name}</text>" in report.plot(results, targets)
+    return words, f">{name}</text>" in plot.plot(results, targets)
 
 
 def only_valid_figures_meet_targets():
@@ -120,7 +120,8 @@ def main():
         assert sorted(p.name for p in results.iterdir()) == ["TABLE.md", "b-good.json", "plot.svg"], list(results.iterdir())
         kept = json.loads((results / "b-good.json").read_text())
         assert kept["figures"] == LINES, kept
-        assert set(kept["machine"]) == {"cpu", "cores", "kernel", "dpdk", "version", "date"}, kept["machine"]
+        assert set(kept["machine"]) == {"cpu", "cpu_model", "cores", "kernel", "dpdk", "version", "commit", "changed",
+                                        "date"}, kept["machine"]
         assert os.uname().nodename not in (results / "b-good.json").read_text() or len(os.uname().nodename) < 4
 
         # The summary judges by targets.json.
@@ -129,21 +130,21 @@ def main():
         judged = {line.split()[0]: line for line in done.stdout.split("== targets")[1].splitlines() if line.strip()}
         assert " met " in judged["veth"] and "MISSED" in judged["veth-p99"] and "not measured" in judged["scale"], judged
 
-        table, plot = (results / "TABLE.md").read_text(), (results / "plot.svg").read_text()
+        table, drawn = (results / "TABLE.md").read_text(), (results / "plot.svg").read_text()
         cells = f"| 900,000 packets/s | 300,000 | 3.00 | 2.75-3.25 | ≥ {target:.2f} x or the generator's limit | met |"
         assert cells in row(table, "veth"), row(table, "veth")
         assert row(table, "veth-p99").endswith("| MISSED |"), table
         assert "`scale`" in table.split("Not measured:")[1], table
-        svg = xml.etree.ElementTree.fromstring(plot)
+        svg = xml.etree.ElementTree.fromstring(drawn)
         texts = [element.text for element in svg.iter("{http://www.w3.org/2000/svg}text")]
         assert "veth" in texts and "memif-64: latency, us" in texts, texts
         assert len(list(svg.iter("{http://www.w3.org/2000/svg}polyline"))) == 4
-        assert "prefers-color-scheme: dark" in plot
+        assert "prefers-color-scheme: dark" in drawn
 
         # The same files give the same bytes.
         done = run(folder, "--report")
         assert done.returncode == 0, done
-        assert (table, plot) == ((results / "TABLE.md").read_text(), (results / "plot.svg").read_text())
+        assert (table, drawn) == ((results / "TABLE.md").read_text(), (results / "plot.svg").read_text())
 
         # One scenario by its name; one that is not there.
         assert run(folder, "b-good").returncode == 0

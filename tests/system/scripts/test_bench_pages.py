@@ -1,0 +1,179 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: BSD-3-Clause
+# light
+"""perf/run writes the figures of README.md and docs/performance.md only from a full run of one machine and one commit,
+and resumes such a run. A copy of it runs made-up scenarios in a repository of its own; no namespaces, no traffic."""
+import json
+import os
+import pathlib
+import shutil
+import subprocess
+import sys
+import tempfile
+
+ROOT = pathlib.Path(__file__).resolve().parents[3]
+sys.dont_write_bytecode = True
+sys.path.insert(0, str(ROOT / "perf"))
+from report import origin, pages, reading
+
+FIGURES = {
+    "fast": {"value": 934786, "baseline": 398014, "ratio": 2.314, "min": 2.2, "max": 2.4, "limit": ["generator"],
+             "baseline_is": "coturn 9.9, relay-threads=1"},
+    "noisy": {"value": 5572490, "baseline": 8188751, "ratio": 0.68, "min": 0.58, "max": 0.81},
+    "plain": {"value": 3.391, "baseline": None, "ratio": None, "min": None, "max": None},
+}
+ROWS = {
+    "headline": [{"figure": "fast", "sentence": "It has {ratio} times the rate of {program}."},
+                 {"figure": "noisy", "sentence": "It is noisy at {ratio}."}, {"figure": "absent", "sentence": "It is absent."}],
+    "table": [{"figure": "fast", "question": "rate", "baseline": "{program}"},
+              {"figure": "noisy", "question": "capacity", "baseline": "testpmd"},
+              {"figure": "plain", "question": "seconds"}, {"figure": "absent", "question": "nothing"}],
+}
+TABLE = """
+| rate | at least 935,000 | 398,000, coturn 9.9 | at least 2.31 |
+| capacity | 5.57 M | 8.19 M, testpmd | not valid (0.68) |
+| seconds | 3.39 |  |  |
+| nothing | not measured |  |  |
+"""
+OLD = f"above\n{pages.BEGIN}\nold figures\n{pages.END}\nbelow\n"
+ENVIRONMENT = {key: value for key, value in os.environ.items()
+               if key not in ("RESULTS", "SCENARIOS", "ROUNDS") and not key.startswith("GIT_")}
+ENVIRONMENT |= {"GIT_CONFIG_GLOBAL": os.devnull, "GIT_CONFIG_NOSYSTEM": "1"}
+
+
+class Repository:
+    def __init__(self, root):
+        self.root = root
+        shutil.copytree(ROOT / "perf/report", root / "perf/report")
+        for name in "perf/run", "perf/targets.json":
+            shutil.copy(ROOT / name, root / name)
+        for name, text in ("Makefile", "VERSION := 1.2.3\n"), ("perf/figures.json", json.dumps(ROWS)):
+            self.write(name, text)
+        for name, figure in FIGURES.items():
+            line = json.dumps({"name": name, "unit": "things", **figure})
+            self.write(f"perf/scenarios/{name}", f"#!/bin/sh\n$DURING\necho '{line}'\n").chmod(0o755)
+        self.reset_pages()
+        self.git("init", "-q")
+
+    def write(self, name, text):
+        (self.root / name).parent.mkdir(exist_ok=True)
+        (self.root / name).write_text(text)
+        return self.root / name
+
+    def git(self, *words):
+        return subprocess.run(["git", "-c", "user.name=Test", "-c", "user.email=test@example.org", *words], cwd=self.root,
+                              env=ENVIRONMENT, stdout=subprocess.PIPE, text=True, check=True).stdout.strip()
+
+    def commit(self):
+        self.git("add", "-A")
+        self.git("commit", "-qm", "a change")
+        return self.git("rev-parse", "HEAD")[:12]
+
+    def run(self, *arguments, status=0, **environment):
+        """Returns all that perf/run prints."""
+        done = subprocess.run([self.root / "perf/run", *arguments], cwd=self.root, env=ENVIRONMENT | environment, text=True,
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False, timeout=60)
+        assert done.returncode == status, done.stdout
+        return done.stdout
+
+    def result(self, name):
+        return json.loads((self.root / f"perf/results/{name}.json").read_text())
+
+    def pages(self):
+        return [(self.root / name).read_text() for name in ("README.md", "docs/performance.md")]
+
+    def reset_pages(self):
+        for name in "README.md", "docs/performance.md":
+            self.write(name, OLD)
+
+    def asks_for(self, names, *arguments, **environment):
+        """Checks that a run leaves the pages alone, and names exactly these scenarios."""
+        self.reset_pages()
+        said = self.run(*arguments, **environment)
+        assert f"B=--resume`: {names}\n" in said and self.pages() == [OLD, OLD], said
+        return said
+
+
+def resumed_run_writes_both_pages(repository):
+    commit = repository.commit()
+    repository.asks_for("noisy plain", "fast")
+    repository.write("docs/more.md", "Results and pages are no measured code, committed or not.")
+    assert repository.commit() != commit
+    repository.write("docs/more.md", "changed")
+    said = repository.run("--resume", ROUNDS="3")
+    assert [name for name in FIGURES if f"== {name}\n" in said] == ["noisy", "plain"], said
+    assert "No scenario has printed 'absent'" in said, said
+    result = repository.result("plain")
+    assert (result["machine"]["commit"], result["machine"]["changed"], result["rounds"]) == (commit, False, 3), result
+    assert isinstance(result["seconds"], int), result
+
+    readme, performance = repository.pages()
+    for page in readme, performance:
+        assert page.startswith(f"above\n{pages.BEGIN}\n") and page.endswith(f"\n{pages.END}\nbelow\n"), page
+        assert page.count(commit) == 1 and page.count("1.2.3") == 1 and "old figures" not in page, page
+    assert "It has at least 2.31 times the rate of coturn 9.9. These figures" in readme, readme
+    assert TABLE in performance and "ran at least 3," in performance.replace("\n", " "), performance
+    repository.run("--report")
+    assert repository.pages() == [readme, performance]
+
+    # Results in another folder never reach the pages.
+    repository.reset_pages()
+    with tempfile.TemporaryDirectory() as elsewhere:
+        repository.run(RESULTS=elsewhere)
+    assert repository.pages() == [OLD, OLD]
+
+
+def mixed_results_leave_the_pages_alone(repository):
+    result = repository.result("noisy")
+    result["machine"]["cpu_model"] = "another"
+    repository.write("perf/results/noisy.json", json.dumps(result))
+    repository.asks_for("noisy", "--report")
+    repository.run("--resume")
+
+    # A full run of an older commit is still good for the pages, until a newer result joins it.
+    repository.write("relay.c", "new code")
+    repository.reset_pages()
+    repository.commit()
+    repository.run("--report")
+    assert TABLE in repository.pages()[1]
+    repository.asks_for("fast noisy", "plain")
+
+    repository.write("relay.c", "changed code")
+    assert "commit it first" in repository.asks_for("fast noisy plain")
+    assert repository.result("fast")["machine"]["changed"]
+    repository.commit()
+    repository.asks_for("fast noisy plain", "fast", DURING="touch new.c")
+    assert repository.result("fast")["machine"]["changed"]
+
+
+def damage_is_told(repository):
+    repository.commit()
+    repository.reset_pages()
+    repository.write("docs/performance.md", "no markers")
+    assert "docs/performance.md: the markers are missing" in repository.run(status=1)
+    assert repository.pages() == [OLD, "no markers"]
+    repository.write("perf/figures.json", json.dumps(ROWS | {"table": [{"figure": "fast"}]}))
+    assert "expected figure and question" in repository.run("--report", status=1)
+
+
+def own_pages_match_own_results():
+    results, rows = reading.read_results(str(ROOT / "perf/results")), reading.read_rows(str(ROOT / "perf/figures.json"))
+    assert pages.unmeasured(results, rows) == []
+    made = pages.texts(results, rows)
+    if origin.one_run(os.listdir(ROOT / "perf/scenarios"), results):
+        for path, text in made.items():
+            assert path.read_text() == text, f"{path.name} differs from perf/results; run perf/run --report"
+
+
+def main():
+    with tempfile.TemporaryDirectory() as folder:
+        repository = Repository(pathlib.Path(folder))
+        resumed_run_writes_both_pages(repository)
+        mixed_results_leave_the_pages_alone(repository)
+        damage_is_told(repository)
+    own_pages_match_own_results()
+    print("the pages have the figures of one machine and one commit, or stay as they are")
+
+
+if __name__ == "__main__":
+    sys.exit(main())
