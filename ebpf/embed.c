@@ -15,6 +15,7 @@
 
 // The paths are the Makefile's.
 EMBED("steer_xdp_object", "build/obj/ebpf/steer.bpf.o");
+EMBED("steer_cache_object", "build/obj/ebpf/cache.bpf.o");
 EMBED("steer_pass_object", "build/obj/ebpf/pass.bpf.o");
 EMBED("steer_tc_object", "build/obj/ebpf/steer_tc.bpf.o");
 EMBED("steer_lookup_object", "build/obj/ebpf/door.bpf.o");

@@ -7,7 +7,7 @@
 // Nothing is dropped here that the dataplane would not drop:
 // tests/unit/ebpf/test_steer_guard_frames.c holds the two against each other. What asks for more
 // than the frame and these maps (checksums, attributes, permissions) is the dataplane's to find.
-// First bytes 4 to 8 are kept for protocols to come (RFC 7983, RFC 9443) and pass.
+// First bytes 4 to 8 are the native protocol's (RFC 7983, RFC 9443) and pass.
 #pragma once
 
 #include "ebpf/classify.h"

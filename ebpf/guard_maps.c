@@ -19,31 +19,9 @@ enum {
 	PORTS_SIZE = STEER_ADDRESSES_MAX * STEER_PORT_WORDS * 8,
 };
 
-// The descriptor of a program's map, or a negative errno.
-static int map_find(int program_fd, const char *name)
-{
-	uint32_t ids[16];
-	struct bpf_prog_info info = {.nr_map_ids = 16, .map_ids = (uintptr_t)ids};
-	uint32_t size = sizeof(info);
-	int error = bpf_obj_get_info_by_fd(program_fd, &info, &size);
-
-	for (uint32_t i = 0; !error && i < info.nr_map_ids && i < 16; i++) {
-		struct bpf_map_info map = {0};
-		int fd = bpf_map_get_fd_by_id(ids[i]);
-		if (fd < 0)
-			return fd;
-		size = sizeof(map);
-		error = bpf_obj_get_info_by_fd(fd, &map, &size);
-		if (!error && !strcmp(map.name, name))
-			return fd;
-		close(fd);
-	}
-	return error ? error : -ENOENT;
-}
-
 static int map_into(int program_fd, const char *name, size_t size, void **out)
 {
-	int fd = map_find(program_fd, name);
+	int fd = steer_map_find(program_fd, name);
 
 	if (fd < 0)
 		return fd;
@@ -67,8 +45,8 @@ int steer_guard_open_program(int program_fd, struct steer_guard *guard)
 		error = map_into(program_fd, STEER_PORTS_MAP, PORTS_SIZE, &ports);
 	guard->ports = ports;
 	if (!error) {
-		guard->rules4 = map_find(program_fd, STEER_RULES4_MAP);
-		guard->rules6 = map_find(program_fd, STEER_RULES6_MAP);
+		guard->rules4 = steer_map_find(program_fd, STEER_RULES4_MAP);
+		guard->rules6 = steer_map_find(program_fd, STEER_RULES6_MAP);
 		error = guard->rules4 < 0 ? guard->rules4 : guard->rules6 < 0 ? guard->rules6 : 0;
 	}
 	if (!error && getrandom(guard->settings->seed, sizeof(guard->settings->seed), 0) !=

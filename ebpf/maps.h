@@ -21,6 +21,7 @@
 #define STEER_RULES4_MAP    "steer_rules4"
 #define STEER_RULES6_MAP    "steer_rules6"
 #define STEER_BUDGETS_MAP   "steer_budgets"
+#define STEER_INSTEAD_MAP   "steer_instead"
 #define STEER_DOOR_MAP      "steer_door"
 
 enum {
@@ -51,6 +52,8 @@ enum steer_counter {
 	STEER_PASS_ICMP,           // echo, ND, MLD, errors about what the kernel sent
 	STEER_PASS_MERGED,         // several datagrams in one frame: the kernel takes them apart
 	STEER_PASS_UNALLOCATED,    // a relayed port that no allocation has, on a shared machine
+	// Back to the wire.
+	STEER_CACHED, // relayed by the channel cache (cache.h)
 	// To nobody: to an address and port of the relay, but ...
 	STEER_DROP_LENGTH,      // IP and UDP lengths and the frame's contradict each other
 	STEER_DROP_BLOCKED,     // from a prefix that the operator blocks

@@ -220,6 +220,7 @@ void dataplane_stop(struct dataplane *dataplane)
 
 void dataplane_close(struct dataplane *dataplane)
 {
+	xdp_cache_close(dataplane);
 	ports_close(dataplane);
 	for (unsigned w = 0; w < dataplane->worker_count; w++) {
 		struct worker *worker = dataplane->workers[w];

@@ -11,6 +11,7 @@
 #include "dataplane/server/publish.h"
 #include "dataplane/server/circuit_requests.h"
 #include "dataplane/server/trunk_requests.h"
+#include "dataplane/server/xdp_cache.h"
 #include "dataplane/stage/worker.h"
 #include "dataplane/steering/homes.h"
 #include "dataplane/table/guard_budgets.h"
@@ -61,6 +62,7 @@ struct dataplane {
 
 	struct host *host;            // server/host.h; NULL: no door
 	struct front_server front;    // main: rw
+	struct xdp_cache xdp_cache;   // main: rw; its table: workers, too
 	struct port ports[PORTS_MAX]; // index: DPDK port id
 	struct port *earlier;         // those in whose place others are being opened; NULL: none
 	unsigned port_count;

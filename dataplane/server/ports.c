@@ -197,7 +197,7 @@ int ports_start(struct dataplane *dataplane, char error[static DATAPLANE_ERROR_S
 		if (result)
 			return result;
 	}
-	return 0;
+	return xdp_cache_arrange(dataplane, error, DATAPLANE_ERROR_SIZE);
 }
 
 int ports_share(struct dataplane *dataplane, char error[static DATAPLANE_ERROR_SIZE])

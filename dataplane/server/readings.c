@@ -27,7 +27,14 @@ enum {
 // ---- counters: of each worker, of the ports' steering programs, of main and the kernel's door
 // ----
 
-static void worker_counter(const struct worker *worker, unsigned index, struct api_counter *out)
+static uint64_t worker_event(
+	const struct dataplane *dataplane, const struct worker *worker, enum stats_event event)
+{
+	return worker->stats.event[event] + xdp_cache_event(dataplane, worker->id, event);
+}
+
+static void worker_counter(const struct dataplane *dataplane, const struct worker *worker,
+	unsigned index, struct api_counter *out)
 {
 	const struct stats *stats = &worker->stats;
 	const char *name;
@@ -45,7 +52,7 @@ static void worker_counter(const struct worker *worker, unsigned index, struct a
 	} else {
 		index -= STATS_STAGE_COUNT + STATS_DROP_COUNT;
 		out->kind = API_COUNTER_EVENT;
-		out->value = stats->event[index];
+		out->value = worker_event(dataplane, worker, (enum stats_event)index);
 		name = stats_event_names[index];
 	}
 	snprintf(out->name, sizeof(out->name), "%s", name);
@@ -95,7 +102,7 @@ static bool counter_item(
 	unsigned worker = position / COUNTERS_PER_WORKER, index = position % COUNTERS_PER_WORKER;
 	memset(out, 0, sizeof(*out));
 	if (worker < dataplane->worker_count) {
-		worker_counter(dataplane->workers[worker], index, out);
+		worker_counter(dataplane, dataplane->workers[worker], index, out);
 		return true;
 	}
 	index = position - dataplane->worker_count * COUNTERS_PER_WORKER;
@@ -164,6 +171,7 @@ static bool port_item(const struct dataplane *dataplane, uint32_t position, stru
 		out->tx_bytes = stats.obytes;
 		out->tx_errors = stats.oerrors;
 	}
+	xdp_cache_add_frames(dataplane, port, out);
 	return true;
 }
 
@@ -295,17 +303,21 @@ void reading_continue(struct connection *connection)
 }
 
 // What was passed on for clients. Data by handle and by address goes from one client to another.
-static void add_traffic(const struct stats *stats, struct api_gauges *out)
+static void add_traffic(
+	const struct dataplane *dataplane, const struct worker *worker, struct api_gauges *out)
 {
-	const uint64_t *event = stats->event;
-	out->relayed_to_peer_packets += event[EVENT_relayed_to_peer_packets];
-	out->relayed_to_peer_bytes += event[EVENT_relayed_to_peer_bytes];
+	const uint64_t *event = worker->stats.event;
+	out->relayed_to_peer_packets +=
+		worker_event(dataplane, worker, EVENT_relayed_to_peer_packets);
+	out->relayed_to_peer_bytes += worker_event(dataplane, worker, EVENT_relayed_to_peer_bytes);
 	out->relayed_to_client_packets +=
-		event[EVENT_relayed_to_client_packets] + event[EVENT_by_handle_packets] +
-		event[EVENT_by_address_packets] + event[EVENT_from_relay_packets];
+		worker_event(dataplane, worker, EVENT_relayed_to_client_packets) +
+		event[EVENT_by_handle_packets] + event[EVENT_by_address_packets] +
+		event[EVENT_from_relay_packets];
 	out->relayed_to_client_bytes +=
-		event[EVENT_relayed_to_client_bytes] + event[EVENT_by_handle_bytes] +
-		event[EVENT_by_address_bytes] + event[EVENT_from_relay_bytes];
+		worker_event(dataplane, worker, EVENT_relayed_to_client_bytes) +
+		event[EVENT_by_handle_bytes] + event[EVENT_by_address_bytes] +
+		event[EVENT_from_relay_bytes];
 }
 
 void reading_gauges(struct connection *connection, uint32_t id)
@@ -328,7 +340,7 @@ void reading_gauges(struct connection *connection, uint32_t id)
 		struct mappings_usage usage;
 		mappings_usage(dataplane->workers[w]->mappings, &usage);
 		out.allocations += usage.allocations;
-		add_traffic(stats, &out);
+		add_traffic(dataplane, dataplane->workers[w], &out);
 		for (unsigned d = 0; d < STATS_DROP_COUNT; d++)
 			out.drops += stats->drop[d];
 	}

@@ -4,6 +4,7 @@
 
 #include "dataplane/stage/elsewhere.h"
 #include "dataplane/stage/transmit.h"
+#include "dataplane/table/cached_channels.h"
 #include "dataplane/table/leases.h"
 #include "dataplane/table/own_addresses.h"
 #include "lib/wire/native.h"
@@ -25,6 +26,7 @@ static void allocation_learn(struct worker *worker, uint32_t slot, const struct 
 		struct session *s = &m->sessions[i];
 		cache = (struct hop_cache){&s->to_client, &s->to_peer, &s->hop_epoch};
 		transmit_learn(worker, &cache, path->family, path->mtu);
+		cached_channels_changed(m->cached, i);
 	}
 }
 
@@ -142,5 +144,6 @@ void path_mtu_of_peer(struct pass *pass, uint32_t slot, unsigned family, const s
 			continue;
 		cache = (struct hop_cache){&s->to_peer, &s->to_client, &s->hop_epoch};
 		transmit_learn(worker, &cache, family, mtu);
+		cached_channels_changed(m->cached, i);
 	}
 }

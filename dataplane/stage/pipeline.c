@@ -12,6 +12,7 @@
 #include "dataplane/stage/relay.h"
 #include "dataplane/stage/trunk.h"
 #include "dataplane/table/byte_budget.h"
+#include "dataplane/table/cached_channels.h"
 #include "dataplane/table/guard_budgets.h"
 #include "dataplane/table/held.h"
 #include "dataplane/table/leases.h"
@@ -87,11 +88,21 @@ static uint64_t look_up(struct pass *pass, uint64_t start)
 	return pass_count(pass->burst.worker, STAGE_look_up, count, start);
 }
 
+// Offers the sessions that a stage has just served to the channel cache, if there is one.
+static void offer(const struct pass *pass, enum pass_flow flow, enum cache_direction direction)
+{
+	struct cached_channels *cached = pass->burst.worker->mappings->cached;
+	if (cached != NULL)
+		cached_channels_offer(
+			cached, direction, pass->flow[flow].session, pass->flow[flow].count);
+}
+
 static uint64_t peers_and_transmit(struct pass *pass, bool hand_off, uint64_t start)
 {
 	struct worker *worker = pass->burst.worker;
 	if (pass->flow[PASS_PEER].count) {
 		stage_peer_to_client(pass, hand_off);
+		offer(pass, PASS_PEER, CACHE_TO_CLIENT);
 		start = pass_count(
 			worker, STAGE_peer_to_client, pass->flow[PASS_PEER].count, start);
 	}
@@ -236,6 +247,7 @@ static uint64_t clients_side(struct pass *pass, uint64_t start)
 	}
 	if (pass->flow[PASS_CHANNEL_DATA].count) {
 		stage_client_to_peer(pass);
+		offer(pass, PASS_CHANNEL_DATA, CACHE_TO_PEER);
 		start = pass_count(
 			worker, STAGE_client_to_peer, pass->flow[PASS_CHANNEL_DATA].count, start);
 	}

@@ -42,15 +42,11 @@ bool relay_admit(struct pass *pass, unsigned at, struct relay_path *path)
 		return false;
 	}
 	unsigned ip_length = HEADERS_IPV4_LENGTH;
+	path->flow = relay_packet_flow(worker->mappings, packet);
 	if (packet->family == NET_IPV6) {
 		ip_length = HEADERS_IPV6_LENGTH;
-		path->flow = relay_flow(worker->mappings, packet->source, packet->destination,
-			packet->source_port | (uint32_t)packet->destination_port << 16);
 		packet->flow_label = path->flow & 0xFFFFF;
 	} else {
-		// For equal-cost routes; only looked at when the next hop is not cached.
-		path->flow = ((uint32_t)packet->source_port << 16 | packet->destination_port) *
-			     0x9E3779B1u;
 		packet->identification = relay_identification(worker->mappings);
 		// From IPv6 there is no such bit, and header_fields_set guesses.
 		if (came_cut && pass->burst.headers[at].family == NET_IPV6)

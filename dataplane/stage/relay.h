@@ -45,6 +45,16 @@ static inline uint32_t relay_flow(const struct mappings *m, const uint8_t source
 	return (uint32_t)keyed_hash(&m->label_key, words, 5);
 }
 
+// Returns what chooses a datagram's next hop among equal ones. Its low 20 bits are IPv6's flow
+// label.
+static inline uint32_t relay_packet_flow(const struct mappings *m, const struct datagram *packet)
+{
+	if (packet->family == NET_IPV6)
+		return relay_flow(m, packet->source, packet->destination,
+			packet->source_port | (uint32_t)packet->destination_port << 16);
+	return ((uint32_t)packet->source_port << 16 | packet->destination_port) * 0x9E3779B1u;
+}
+
 // The next IPv4 identification of this worker. RFC 6864: unique per address pair while fragments
 // live. An odd multiple of a counter visits all 65536 values before one comes back, and does not
 // show how much is relayed as a counter would.

@@ -3,6 +3,7 @@
 // worker.
 #include "dataplane/table/mappings.h"
 
+#include "dataplane/table/cached_channels.h"
 #include "dataplane/table/memory.h"
 #include "dataplane/table/next_hops.h"
 #include "lib/wire/checksum.h"
@@ -68,8 +69,10 @@ void allocation_set_deadline(struct mappings *m, uint32_t slot, uint32_t deadlin
 {
 	struct allocation *a = &m->allocations[slot];
 	a->deadline = m->allocation_pool.due[slot] = deadline;
-	for (uint32_t i = a->first_session; i != MAPPINGS_NONE; i = m->session_chains[i].next)
+	for (uint32_t i = a->first_session; i != MAPPINGS_NONE; i = m->session_chains[i].next) {
 		m->sessions[i].deadline = ticks_earlier(m->session_pool.due[i], deadline);
+		cached_channels_changed(m->cached, i);
+	}
 }
 
 void allocation_remove(struct mappings *m, uint32_t slot)
@@ -156,8 +159,10 @@ static void permission_tell_sessions(
 	for (uint32_t i = a->first_session; i != MAPPINGS_NONE; i = m->session_chains[i].next) {
 		struct session *s = &m->sessions[i];
 		unsigned family = s->relay & SESSION_PEER_IPV6 ? NET_IPV6 : NET_IPV4;
-		if (family == p->peer_family && mappings_address_equal(s->peer, p->peer))
+		if (family == p->peer_family && mappings_address_equal(s->peer, p->peer)) {
 			s->permission_deadline = deadline;
+			cached_channels_changed(m->cached, i);
+		}
 	}
 }
 
@@ -266,6 +271,7 @@ void session_set_deadline(struct mappings *m, uint32_t index, uint32_t deadline)
 	struct session *s = &m->sessions[index];
 	m->session_pool.due[index] = deadline;
 	s->deadline = ticks_earlier(deadline, m->allocations[mappings_slot(s->handle)].deadline);
+	cached_channels_changed(m->cached, index);
 }
 
 void session_end(struct mappings *m, uint32_t index)
@@ -275,6 +281,7 @@ void session_end(struct mappings *m, uint32_t index)
 	struct allocation *a = &m->allocations[mappings_slot(s->handle)];
 	struct client_key channel;
 	struct peer_key peer;
+	cached_channels_end(m->cached, index);
 	session_keys(s, &channel, &peer);
 	flow_table_remove(&m->by_channel, client_key_hash(m, &channel), index);
 	flow_table_remove(&m->by_peer, peer_key_hash(m, &peer), index);

@@ -134,6 +134,7 @@ struct mappings_pool {
 };
 
 struct held_packets;
+struct cached_channels;
 
 struct mappings {
 	struct allocation *allocations;
@@ -149,6 +150,7 @@ struct mappings {
 	struct keyed_hash_key label_key;    // of IPv6 flow labels; guards nothing else
 	uint64_t transactions;
 	struct held_packets *held;              // packets that wait for a neighbour
+	struct cached_channels *cached;         // NULL: no port has the channel cache
 	const struct node_addresses *addresses; // set with the first install, for snapshots
 	uint16_t worker;
 	// worker: rw, any: ro

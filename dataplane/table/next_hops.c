@@ -172,6 +172,7 @@ int next_hops_neighbour_set(struct next_hops *n, const struct api_neighbour *nei
 			memcpy(hop->header, neighbour->mac, 6);
 			hop_write_end(hop);
 			narrow_follow(n, at);
+			next_hops_epoch_next(n); // the channel cache has copies of the MAC
 		}
 		goto out;
 	}

@@ -7,9 +7,12 @@
 
 #include "dataplane/port/memif_ring.h"
 #include "dataplane/port/scrub.h"
+#include "dataplane/stage/cache_upkeep.h"
 #include "dataplane/stage/expiry.h"
 #include "dataplane/stage/pipeline.h"
 #include "dataplane/stage/worker.h"
+#include "dataplane/table/cached_channels.h"
+#include "dataplane/table/mappings.h"
 #include "dataplane/worker/front.h"
 #include "dataplane/worker/worker_machine.h"
 
@@ -127,6 +130,15 @@ static unsigned expire(struct worker *worker, uint64_t now, uint64_t *next)
 		worker, now, budget > EXPIRY_BUDGET_MAX ? EXPIRY_BUDGET_MAX : (unsigned)budget);
 }
 
+static void keep_cache(struct worker *worker)
+{
+	const struct cached_channels *cached = worker->mappings->cached;
+	if (cached == NULL)
+		return;
+	const uint64_t kernel_ns = steer_cache_now(cached->shared);
+	cache_upkeep(worker, rte_rdtsc(), kernel_ns);
+}
+
 unsigned worker_turn(struct worker *worker, uint64_t now, uint64_t *next_expiry)
 {
 	struct worker_machine *machine = worker->machine;
@@ -141,6 +153,7 @@ unsigned worker_turn(struct worker *worker, uint64_t now, uint64_t *next_expiry)
 	pipeline_held(worker, now);
 	packets += expire(worker, now, next_expiry);
 	machine_flush(worker);
+	keep_cache(worker);
 	for (unsigned i = 0; i < FRONTS_MAX; i++)
 		if (machine->fronts[i])
 			front_flush(machine->fronts[i]);

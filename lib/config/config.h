@@ -69,6 +69,12 @@ enum config_idle {
 };
 
 // What becomes of datagrams to a relayed port that no allocation has.
+enum config_channel_cache {
+	CONFIG_CHANNEL_CACHE_AUTO, // on cards whose driver has XDP and copies
+	CONFIG_CHANNEL_CACHE_YES,
+	CONFIG_CHANNEL_CACHE_NO,
+};
+
 enum config_unallocated {
 	CONFIG_UNALLOCATED_AUTO,   // the kernel's NAT sees them, if this machine forwards
 	CONFIG_UNALLOCATED_KERNEL, // its sockets get them, too
@@ -161,6 +167,7 @@ struct config {
 		enum config_idle idle;
 		unsigned latency;   // us
 		unsigned real_time; // 0 or 1
+		enum config_channel_cache channel_cache;
 	} dataplane;
 	struct {
 		struct net_address listen[CONFIG_LISTEN_MAX]; // at least one, no duplicates

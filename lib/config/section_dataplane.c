@@ -98,6 +98,17 @@ static const struct config_choice idle_modes[] = {
 	{0},
 };
 
+static const struct config_choice caches[] = {
+	{.name = "auto", .value = CONFIG_CHANNEL_CACHE_AUTO},
+	{.name = "yes", .value = CONFIG_CHANNEL_CACHE_YES},
+	{.name = "no", .value = CONFIG_CHANNEL_CACHE_NO},
+	{.name = "true", .value = CONFIG_CHANNEL_CACHE_YES},
+	{.name = "false", .value = CONFIG_CHANNEL_CACHE_NO},
+	{.name = "on", .value = CONFIG_CHANNEL_CACHE_YES},
+	{.name = "off", .value = CONFIG_CHANNEL_CACHE_NO},
+	{0},
+};
+
 static const struct config_key keys[] = {
 	{
 		.name = "port",
@@ -234,6 +245,19 @@ static const struct config_key keys[] = {
 			   "worker has the lowest real-time priority while it rests for at least a "
 			   "quarter of the time. Busy programs that share the CPU, such as other "
 			   "relays, may then get little more than that quarter.",
+	},
+	{
+		.name = "channel-cache",
+		CONFIG_CHOICE(dataplane.channel_cache, caches),
+		.usual = "auto",
+		.restart = CONFIG_RESTART_DATAPLANE,
+		.help = "Whether the XDP program of an `af_xdp` port [relays channels "
+			"itself](operation.md#the-channel-cache), if the driver has XDP and copies "
+			"packets.\n\n"
+			"With `auto` it does on cards, for packets that leave by the same card. "
+			"With `yes` it also does on virtual interfaces, and between ports.",
+		.details = "Set `yes` only if each of these interfaces can send the frames of an "
+			   "XDP program. If one cannot, its calls go silent.",
 	},
 };
 

@@ -26,6 +26,7 @@
 #   LAB_ONE_SEGMENT=1         client and peer on one L2 segment, the relay has r0 only
 #   LAB_VLAN=100              the client segment is a VLAN with that tag
 #   LAB_OFFLOAD=off           checksum offload off on all veth interfaces
+#   LAB_CACHE=1               the XDP programs relay channels (channel-cache = yes)
 #   LAB_TABLES=small|usual    rows of the dataplane's tables: filling large ones takes longer than many tests
 #   LAB_RELAY_PORTS=49152-65535
 #   LAB_NODE_LINES LAB_DATAPLANE_LINES LAB_ADDRESS_LINES LAB_TURN_LINES LAB_PEERS_LINES LAB_GUARD_LINES
@@ -158,6 +159,11 @@ lab_ip() {
 lab_wire() {
 	lab_ip "$1" "link add $2 type veth peer name $4 netns $LAB_NAME-$3" "link set $2 up"
 	ip -n "$LAB_NAME-$3" link set "$4" up
+	if [ -n "${LAB_CACHE:-}" ]; then
+		# A veth takes the frames of an XDP program only if it has NAPI, which GRO gives it.
+		lab_in "$1" ethtool -K "$2" gro on >/dev/null
+		lab_in "$3" ethtool -K "$4" gro on >/dev/null
+	fi
 	if [ "$LAB_OFFLOAD" = off ]; then
 		lab_in "$1" ethtool -K "$2" tx off rx off >/dev/null
 		lab_in "$3" ethtool -K "$4" tx off rx off >/dev/null
@@ -281,6 +287,7 @@ lab_configure() {
 			echo "workers = $LAB_WORKERS"
 			echo "idle = $LAB_IDLE"
 			echo "hugepages = $LAB_HUGEPAGES"
+			[ -z "${LAB_CACHE:-}" ] || echo "channel-cache = yes"
 			printf '%s' "${LAB_DATAPLANE_LINES:+$LAB_DATAPLANE_LINES$'\n'}"
 			lab_tables "${LAB_DATAPLANE_LINES:-}" "routes = 4096" "mappings = 4096"
 			echo "[address]"

@@ -75,6 +75,10 @@ def wait_until_it_serves():
     lab.wait_for(lambda: lab.run_in("world", "ping", "-c1", "-W1", RELAY).returncode == 0, 60, "the kernel to answer")
 
 
+def cached():
+    return json.loads(lab.relayctl("-j", "stats").stdout)["system"]["events"].get("steer_cached", 0)
+
+
 def call(pause):
     """Makes a call of two parts with a pause between. Every packet has to arrive. Returns the client."""
     credential = json.loads(lab.relayctl("-j", "credential", "alice", "--file", str(CONFIG)).stdout)
@@ -89,6 +93,16 @@ def call(pause):
     lab.wait_for(answers, 60, "an answer")
     expect("Allocate", client.allocate().code, 0)
     expect("ChannelBind", client.bind(0x4000, lab.endpoint(peer)).code, 0)
+
+    def is_cached():
+        before = cached()
+        client.send_channel(0x4000, bytes(100))
+        assert lab.receive(peer, 30)[0], "the peer lacks a first packet"
+        peer.sendto(bytes(100), client.relayed[0])
+        assert client.receive(30), "the client lacks a first packet"
+        return cached() == before + 2
+    if "copy" in WORDS:
+        lab.wait_for(is_cached, 60, "the channel cache to relay both directions")
     for part in range(2):
         time.sleep(pause * part)
         for burst in range(BURSTS):
@@ -146,6 +160,7 @@ def _():
 def _():
     client, _ = call(pause=3)
     expect("Refresh", client.refresh(0).code, 0)
+    expect("the channel cache has relayed it", cached() > BURST * BURSTS, "copy" in WORDS)
     sockets = lab.xdp_statistics(DAEMONS["dataplane"].pid)
     expect("AF_XDP sockets", len(sockets), int("pci" not in WORDS))
     for counted in sockets:

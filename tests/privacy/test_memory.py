@@ -11,6 +11,7 @@ live the search does find them, which shows that it can.
            2a0d:9e3b:71c5:d2f7:8a91:...  == TURN ==> (routers at .2) -- UDP -->  2a0e:83d9:5b17:c9e3:94b5:...
 """
 # limit: 240
+import os
 import pathlib
 import socket
 import struct
@@ -162,6 +163,8 @@ for address in LIVING:
     count = sum(address in hit for hit in found)
     print(f"while the mappings live: {address} found in {count} places")
     assert count, f"the search does not find {address} although a mapping with it lives"
+    if os.environ.get("LAB_CACHE"):
+        assert any(address in hit and "bpf-map" in hit for hit in found), f"the channel cache does not have {address}"
 in_control = [hit for hit in found if hit.startswith("controlplane")]
 print(f"of those in the control plane: {len(in_control)}")
 if not lab.coturn():

@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Gives the channel cache (ebpf/cache.h) to the ports that are to have it, and reads its counts.
+// Main lcore.
+#pragma once
+
+#include "dataplane/stage/stats.h"
+#include "dataplane/table/limits.h"
+#include "ebpf/cache_maps.h"
+
+#include <stddef.h>
+
+struct api_port;
+struct dataplane;
+struct port;
+
+struct xdp_cache {
+	struct steer_cache table;
+	// In the order of the configuration: DPDK may number ports anew when they are opened again.
+	struct steer_cache_program programs[PORTS_MAX];
+};
+
+// Switches the cache on or off for each port. Call it whenever the ports were started, while no
+// worker runs. Only the first call loads programs, because that takes privileges. Returns 0, or
+// -errno and a message if the configuration asks for a cache that the kernel refuses.
+int xdp_cache_arrange(struct dataplane *dataplane, char *error, size_t size);
+// Wipes and unloads the cache. Call it before the workers' mappings are freed.
+void xdp_cache_close(struct dataplane *dataplane);
+
+// Returns what the programs add to an event of the worker, because they relayed for its sessions.
+uint64_t xdp_cache_event(
+	const struct dataplane *dataplane, unsigned worker, enum stats_event event);
+// Adds the frames that the programs have received and sent by the port.
+void xdp_cache_add_frames(
+	const struct dataplane *dataplane, const struct port *port, struct api_port *out);

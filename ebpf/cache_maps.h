@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Loads the channel cache (cache.h) for the dataplane. The table lies in the dataplane's memory, so
+// workers write it without system calls. Nothing is pinned: the kernel frees table and programs
+// when the dataplane ends.
+//
+// Main lcore, but for steer_cache_now. Errors as in load.h.
+#pragma once
+
+#include "ebpf/cache.h"
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct steer_cache {
+	struct cache_set *sets; // CACHE_SETS; NULL: not open
+	int map;
+	int64_t clock_offset; // ns that this process's monotonic clock is ahead of the kernel's
+};
+
+// The program of one port.
+struct steer_cache_program {
+	bool loaded;
+	int program, instead, tallies;
+};
+
+int steer_cache_open(struct steer_cache *cache);
+// Wipes the table and lets it go. Does nothing if it is not open.
+void steer_cache_close(struct steer_cache *cache);
+// Reads the clock of cache_entry.expires. Any thread; no system call.
+uint64_t steer_cache_now(const struct steer_cache *cache);
+
+// Loads the program with the maps of steering_fd, the port's XDP program. It is switched off.
+int steer_cache_load(
+	const struct steer_cache *cache, int steering_fd, struct steer_cache_program *out);
+void steer_cache_unload(struct steer_cache_program *program);
+// Lets the program run in the place of the port's, or ends that. Needs no privilege.
+int steer_cache_switch(const struct steer_cache_program *program, bool on);
+// Adds one of the program's tallies to *sum. Needs no privilege.
+int steer_cache_tally(
+	const struct steer_cache_program *program, uint32_t key, struct cache_tally *sum);
+
+// Tells if the interface's driver runs its XDP program, and not the kernel's generic code.
+bool steer_runs_in_driver(int ifindex);
