@@ -2,12 +2,12 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # One relay in a lab network, one run of the generator against it. Prints turn_load's JSON lines.
 #
-#   lab_trial.sh blindrelay|coturn|nat|xdp|testpmd TURN_LOAD-ARGUMENTS...
+#   lab_trial.sh blindrelay|cache|coturn|nat|xdp|testpmd TURN_LOAD-ARGUMENTS...
 #
 #   client [c0] ==veth== [r0] relay under test [r1] ==veth== [p0] peer
 #
 # nat is the kernel forwarding the same flows, with the destination and the source of every packet translated (nftables), as a relay does it.
-# xdp is a program on r0 and r1 that relays bound channels inside the kernel (xdp/channels.bpf.c). If the kernel refuses it, the exit status is 77.
+# xdp is a program on r0 and r1 that relays bound channels inside the kernel (xdp/channels.bpf.c).
 #
 # The generator, both ends of it, has core 0; everything of the relay under test has core 1, and both go first there whatever else the machine does.
 # On veth the sender's core also runs the receiver's interrupt work, so core 0 pays for what comes into r0 and core 1 for what goes out of it as far
@@ -16,8 +16,7 @@
 # to core for nearly every packet, which a virtual machine's generator cannot afford: 150,000 packets/s instead of 550,000. Neighbours are permanent on the relay's side: AF_XDP takes every frame at the ends, ARP too.
 #
 # The XDP program runs where r0 receives, so it gets the same thread. It hands each frame to p0's NAPI, which runs on core 1, as it does for a relay.
-# GATHER_US=N gives that thread to blindrelay as well, so that both pay for receiving. While packets keep coming, the thread then wakes
-# every N microseconds and not for each packet, like a card with interrupt moderation.
+# cache is blindrelay with the channel cache, and with that thread.
 set -euo pipefail
 export RELAY=$1 LAB_IDLE=${LAB_IDLE:-poll}
 # Core 1 is the server's alone.
@@ -26,7 +25,7 @@ shift
 export LAB_COTURN_LINES="no-software-attribute"$'\n'"${COTURN_OPTIONS:-relay-threads=1}"
 . "$(dirname "${BASH_SOURCE[0]}")/../scripts/lab.d/lab.sh"
 
-FLOWS=50 PLAIN_PORT=30000 GATHER_US=${GATHER_US:-}
+FLOWS=50 PLAIN_PORT=30000
 
 # Where the kernel groups threads by session, a session has to be preferred, not a thread.
 prefer() { echo -20 >"/proc/$1/autogroup" 2>/dev/null || true; }
@@ -49,8 +48,6 @@ receive_on_core_1() {
 		taskset -cp 1 "$pid" >/dev/null
 		renice -n -20 -p "$pid" >/dev/null
 	done
-	[ -z "$GATHER_US" ] ||
-		lab_in relay sh -c "cd /sys/class/net/r0 && echo $((GATHER_US * 1000)) >gro_flush_timeout && echo 2 >napi_defer_hard_irqs"
 }
 
 nat() {
@@ -92,10 +89,7 @@ xdp() {
 	lab_spawn xdp relay "$LAB_ROOT/build/perf/xdp_relay" "$LAB_ROOT/build/obj/perf/xdp/channels.bpf.o" "$RELAY4" \
 		"r0,$(mac relay r0),$(mac client c0)" "r1,$(mac relay r1),$(mac peer p0)"
 	lab_wait 10 "the XDP program" xdp_serving_or_gone
-	if ! xdp_serving; then
-		! grep 'the kernel does not' "$LAB_DIR/xdp.log" || exit 77
-		lab_die "xdp_relay did not start"
-	fi
+	xdp_serving || lab_die "xdp_relay did not start: $(cat "$LAB_DIR/xdp.log")"
 	# A veth takes redirected frames only if it has NAPI: by GRO for the check, later by the generator's XDP program.
 	ends gro on tx off
 	"$LAB_ROOT/build/perf/xdp_check" "$NS_CLIENT" "$CLIENT4" "$NS_PEER" "$PEER4:4999" "$RELAY4:3478"
@@ -130,17 +124,25 @@ xdp)
 	how=()
 	port=3478
 	;;
+cache)
+	RELAY=blindrelay LAB_DATAPLANE_LINES+=$'\n'"channel-cache = yes"
+	lab_up >&2
+	receive_on_core_1 >&2
+	how=()
+	port=3478
+	;;
 *)
 	lab_up >&2
-	[ -z "$GATHER_US" ] || receive_on_core_1 >&2
 	how=()
 	port=3478
 	;;
 esac
 
+pids=
 for name in turnserver dataplane controlplane testpmd; do
 	[ -e "$LAB_DIR/$name.pid" ] || continue
 	pid=$(cat "$LAB_DIR/$name.pid")
+	pids+=${pids:+,}$pid
 	prefer "$pid"
 	for task in /proc/"$pid"/task/*; do
 		taskset -cp 1 "${task##*/}" >/dev/null
@@ -151,6 +153,7 @@ done
 ip -n "$NS_RELAY" neighbour replace $CLIENT4 lladdr "$(mac client c0)" dev r0 nud permanent
 ip -n "$NS_RELAY" neighbour replace $PEER4 lladdr "$(mac peer p0)" dev r1 nud permanent
 
+echo "{\"trial\":\"server\",\"pids\":[$pids]}"
 prefer self
-nice -n -20 timeout 300 "$LAB_ROOT/build/perf/turn_load" --client "$NS_CLIENT,c0,$CLIENT4" --peer "$NS_PEER,p0,$PEER4" \
+nice -n -20 timeout --foreground 300 "$LAB_ROOT/build/perf/turn_load" --client "$NS_CLIENT,c0,$CLIENT4" --peer "$NS_PEER,p0,$PEER4" \
 	--server "$RELAY4:$port" --relay-mac "$(mac relay r0)" --login "$LAB_USER:$LAB_PASSWORD" --core 0 --watch 1 "${how[@]}" "$@"

@@ -9,7 +9,8 @@
 // FIRST:HIGHEST` looks for the highest rate without a lost packet (RFC 2544 section 26.1, by
 // bisection, a rate counts only when it holds twice). `--plain` is for what is no TURN relay but a
 // NAT: the same payloads in plain UDP, flow i to the server's port + i. `--watch CORE` adds how
-// much of that core was not idle during a trial, interrupts included.
+// much of that core was not idle during a trial, interrupts included. `--paced` reads rates from
+// standard input, and runs a trial for each line.
 #include "lib/net/address_text.h"
 #include "lib/wire/channel_data.h"
 #include "lib/wire/headers.h"
@@ -61,6 +62,7 @@ struct options {
 	double seconds, rate_seconds, rates[RATES_MAX], search_first, search_highest, resolution;
 	unsigned rate_count;
 	bool plain;
+	bool paced;
 	int watch; // core; -1: none
 };
 
@@ -297,7 +299,7 @@ static void usage(FILE *out)
 	      "--relay-mac MAC\n"
 	      "                 [--login USER:PASSWORD] [--allocations N] [--size BYTES] "
 	      "[--seconds S] [--core N]\n"
-	      "                 [--plain] [--watch CORE]\n"
+	      "                 [--plain] [--watch CORE] [--paced]\n"
 	      "                 [--search FIRST:HIGHEST] [--rate PACKETS/S|best,...] "
 	      "[--rate-seconds "
 	      "S]\n",
@@ -334,7 +336,7 @@ static void parse_options(int argc, char **argv, struct options *o)
 		{"allocations", 1, NULL, 'a'}, {"size", 1, NULL, 'z'}, {"seconds", 1, NULL, 't'},
 		{"core", 1, NULL, 'k'}, {"rate", 1, NULL, 'r'}, {"search", 1, NULL, 'f'},
 		{"rate-seconds", 1, NULL, 'T'}, {"plain", 0, NULL, 'P'}, {"watch", 1, NULL, 'w'},
-		{"help", 0, NULL, 'h'}, {0}};
+		{"paced", 0, NULL, 'i'}, {"help", 0, NULL, 'h'}, {0}};
 	*o = (struct options){.allocations = 50,
 		.size = 172,
 		.seconds = 1,
@@ -391,6 +393,9 @@ static void parse_options(int argc, char **argv, struct options *o)
 		case 'P':
 			o->plain = true;
 			break;
+		case 'i':
+			o->paced = true;
+			break;
 		case 'w':
 			o->watch = (int)strtol(value, NULL, 10);
 			break;
@@ -403,7 +408,7 @@ static void parse_options(int argc, char **argv, struct options *o)
 		}
 	}
 	if (!o->client_namespace || !o->peer_namespace || !o->relay_mac || o->server.port == 0 ||
-		(o->rate_count == 0 && o->search_highest <= o->search_first) ||
+		(!o->paced && o->rate_count == 0 && o->search_highest <= o->search_first) ||
 		o->allocations == 0 || o->allocations > SESSIONS_MAX || o->size < PAYLOAD_MIN ||
 		o->size > 1400 || o->seconds <= 0) {
 		usage(stderr);
@@ -435,6 +440,10 @@ int main(int argc, char **argv)
 	for (unsigned i = 0; i < load->options.rate_count; i++) {
 		double rate = load->options.rates[i] > 0 ? load->options.rates[i] : best;
 		run_trial(load, rate, trial);
+		print_trial("rate", trial);
+	}
+	for (char line[32]; load->options.paced && fgets(line, sizeof(line), stdin) != NULL;) {
+		run_trial(load, strtod(line, NULL), trial);
 		print_trial("rate", trial);
 	}
 	for (unsigned i = 0; i < load->options.allocations; i++)

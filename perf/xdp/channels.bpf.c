@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: (BSD-3-Clause OR GPL-2.0-only)
-// A baseline of scenarios/veth: the least that an XDP program must do to relay a bound channel
+// A baseline of scenarios/xdp: the least that an XDP program must do to relay a bound channel
 // (RFC 8656 section 12). It makes one lookup, takes the ChannelData header off or puts it on,
 // writes new headers and sends the frame. IPv4 only; no lifetimes, budgets or counters. Every other
 // frame goes to the kernel, and so does ChannelData with padding.
