@@ -222,9 +222,8 @@ static uint64_t timed_open(const struct bench *b, struct rte_mbuf **mbufs, struc
 	for (unsigned i = 0; i < BURST_MAX; i++) {
 		if (!one_key && i + KEYS_AHEAD < BURST_MAX)
 			circuit_key_prefetch(b->circuits, &of[i + KEYS_AHEAD]->away, class);
-		IMB_AES256_GCM_DEC(cipher_of(0), &of[one_key ? 0 : i]->away, &context,
-			text_of(mbufs[i]), text_of(mbufs[i]), cell_text(class), iv, NULL, 0, tag,
-			sizeof(tag));
+		cipher_of(0)->decrypt(&of[one_key ? 0 : i]->away, &context, text_of(mbufs[i]),
+			text_of(mbufs[i]), cell_text(class), iv, NULL, 0, tag, sizeof(tag));
 	}
 	return rte_rdtsc() - start;
 }
@@ -241,8 +240,8 @@ static uint64_t timed_seal(
 	for (unsigned i = 0; i < BURST_MAX; i++) {
 		if (i + KEYS_AHEAD < BURST_MAX)
 			circuit_key_prefetch(b->circuits, &of[i + KEYS_AHEAD]->back, class);
-		IMB_AES256_GCM_ENC(cipher_of(0), &of[i]->back, &context, text_of(mbufs[i]),
-			text_of(mbufs[i]), size, iv, NULL, 0, tag, sizeof(tag));
+		cipher_of(0)->encrypt(&of[i]->back, &context, text_of(mbufs[i]), text_of(mbufs[i]),
+			size, iv, NULL, 0, tag, sizeof(tag));
 	}
 	return rte_rdtsc() - start;
 }

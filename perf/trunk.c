@@ -226,20 +226,20 @@ static double timed(struct lane *lane, enum part part, struct rte_mbuf **mbufs)
 
 static void timed_alone(unsigned worker, struct rte_mbuf **mbufs, double *seal, double *open)
 {
-	const IMB_MGR *cipher = cipher_of(worker);
+	const struct cipher *cipher = cipher_of(worker);
 	struct gcm_context_data context;
 	uint8_t nonce[TRUNK_NONCE_SIZE] = {0}, header[TRUNK_FRAME_HEADER] = {0}, tag[16];
 	const uint64_t start = rte_rdtsc_precise();
 	for (unsigned i = 0; i < BURST_MAX; i++) {
 		uint8_t *data = payload_of(mbufs[i]);
-		IMB_AES256_GCM_ENC(cipher, &trunks->send[i % TRUNKS * TRUNK_SETS], &context, data,
-			data, INSIDE, nonce, header, sizeof(header), data + INSIDE, sizeof(tag));
+		cipher->encrypt(&trunks->send[i % TRUNKS * TRUNK_SETS], &context, data, data,
+			INSIDE, nonce, header, sizeof(header), data + INSIDE, sizeof(tag));
 	}
 	const uint64_t middle = rte_rdtsc_precise();
 	for (unsigned i = 0; i < BURST_MAX; i++) {
 		uint8_t *data = payload_of(mbufs[i]);
-		IMB_AES256_GCM_DEC(cipher, &trunks->send[i % TRUNKS * TRUNK_SETS], &context, data,
-			data, INSIDE, nonce, header, sizeof(header), tag, sizeof(tag));
+		cipher->decrypt(&trunks->send[i % TRUNKS * TRUNK_SETS], &context, data, data,
+			INSIDE, nonce, header, sizeof(header), tag, sizeof(tag));
 	}
 	const uint64_t end = rte_rdtsc_precise();
 	*seal = (double)(middle - start) / BURST_MAX;

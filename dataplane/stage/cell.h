@@ -47,13 +47,11 @@ static inline void cell_store32(uint8_t *p, uint32_t value)
 static inline void cell_seal_text(unsigned worker, struct circuit *circuit, uint8_t *cell)
 {
 	const uint32_t number = cell_next_number(circuit);
-	struct gcm_context_data context;
 	uint8_t iv[16];
 	cell_iv(iv, 0, number);
 	cell_store32(cell + CELL_NUMBER, number | CELL_NUMBER_BIT);
-	IMB_AES256_GCM_ENC(cipher_of(worker), &circuit->back, &context, cell + CELL_TEXT,
-		cell + CELL_TEXT, cell_text(circuit->class), iv, NULL, 0, cell + CELL_TAG,
-		AES256GCM_TAG_SIZE);
+	cipher_seal(cipher_of(worker), &circuit->back, iv, NULL, 0, cell + CELL_TEXT,
+		cell_text(circuit->class), cell + CELL_TAG);
 }
 
 // A finished cell, which headers[at] describes, to the client's side. There are TRUNK_FRAME_HEADER

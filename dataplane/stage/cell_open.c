@@ -169,23 +169,13 @@ static inline void send_for_key(const struct circuits *c, const struct opening *
 		c, o->way == CIRCUIT_AWAY ? &circuit->away : &circuit->back, circuit->class);
 }
 
-static inline bool same_tag(const uint8_t *a, const uint8_t *b)
-{
-	uint64_t x[2], y[2];
-	memcpy(x, a, sizeof(x));
-	memcpy(y, b, sizeof(y));
-	return ((x[0] ^ y[0]) | (x[1] ^ y[1])) == 0;
-}
-
 static inline bool open_cell(struct pass *pass, const struct opening *o)
 {
 	uint8_t *cell = cell_of(pass, o->at), *text = cell + CELL_TEXT;
-	struct gcm_context_data context;
-	uint8_t iv[16], tag[AES256GCM_TAG_SIZE];
+	uint8_t iv[16];
 	cell_iv(iv, 0, o->number);
-	IMB_AES256_GCM_DEC(cipher_of(pass->burst.worker->id), &o->circuit->away, &context, text,
-		text, cell_text(o->circuit->class), iv, NULL, 0, tag, sizeof(tag));
-	if (__builtin_expect(same_tag(tag, cell + CELL_TAG), 1))
+	if (cipher_open(cipher_of(pass->burst.worker->id), &o->circuit->away, iv, NULL, 0, text,
+		    cell_text(o->circuit->class), cell + CELL_TAG))
 		return true;
 	pass_drop(pass, o->at, DROP_cell_forged);
 	return false;
@@ -197,12 +187,10 @@ static inline void wrap(struct pass *pass, struct circuits *c, const struct open
 	struct headers *h = &pass->burst.headers[o->at];
 	uint8_t *inside = cell_of(pass, o->at) + CELL_NUMBER;
 	const uint32_t number = cell_next_number(o->circuit);
-	struct gcm_context_data context;
 	uint8_t iv[16], tag[AES256GCM_TAG_SIZE];
 	cell_iv(iv, 1, number);
-	IMB_AES256_GCM_ENC(cipher_of(pass->burst.worker->id), &o->circuit->back, &context, inside,
-		inside, h->payload_length - (unsigned)(CELL_NUMBER + CELL_CUT), iv, NULL, 0, tag,
-		sizeof(tag));
+	cipher_seal(cipher_of(pass->burst.worker->id), &o->circuit->back, iv, NULL, 0, inside,
+		h->payload_length - (unsigned)(CELL_NUMBER + CELL_CUT), tag);
 	cell_store32(inside - CELL_CUT, number | CELL_NUMBER_BIT);
 	h->payload_offset = (uint16_t)(h->payload_offset - CELL_CUT);
 	cell_send(pass, o->at, c, o->circuit);

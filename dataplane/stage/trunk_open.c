@@ -126,14 +126,6 @@ static inline void inside(
 	}
 }
 
-static inline bool same_tag(const uint8_t *a, const uint8_t *b)
-{
-	uint64_t x[2], y[2];
-	memcpy(x, a, sizeof(x));
-	memcpy(y, b, sizeof(y));
-	return ((x[0] ^ y[0]) | (x[1] ^ y[1])) == 0;
-}
-
 // False: it does not open, and is gone.
 static inline bool open_frame(struct pass *pass, struct opening *o)
 {
@@ -142,16 +134,14 @@ static inline bool open_frame(struct pass *pass, struct opening *o)
 	uint8_t *data = header + TRUNK_FRAME_HEADER;
 	const unsigned size = h->payload_length - (unsigned)TRUNK_FRAME_OVERHEAD;
 	struct trunk_window *window = &o->receive->windows[o->frame.lane];
-	struct gcm_context_data context;
-	uint8_t nonce[16], tag[TRUNK_TAG_SIZE];
+	uint8_t nonce[16];
 	if (trunk_window_has(window, o->frame.number)) {
 		pass_drop(pass, o->at, DROP_trunk_replay);
 		return false;
 	}
 	trunk_nonce(nonce, &o->frame);
-	IMB_AES256_GCM_DEC(cipher_of(pass->burst.worker->id), &o->receive->key, &context, data,
-		data, size, nonce, header, TRUNK_FRAME_HEADER, tag, sizeof(tag));
-	if (__builtin_expect(!same_tag(tag, data + size), 0)) {
+	if (!cipher_open(cipher_of(pass->burst.worker->id), &o->receive->key, nonce, header,
+		    TRUNK_FRAME_HEADER, data, size, data + size)) {
 		pass_drop(pass, o->at, DROP_trunk_forged);
 		return false;
 	}

@@ -16,12 +16,11 @@ static inline __attribute__((always_inline)) size_t seal(
 	const struct worker *worker, struct trunk_line *line, uint8_t *inside, size_t size)
 {
 	const struct trunk_frame frame = {(uint8_t)worker->id, line->index, line->number++};
-	struct gcm_context_data context;
 	uint8_t nonce[16], *header = inside - TRUNK_FRAME_HEADER;
 	trunk_header(header, &frame);
 	trunk_nonce(nonce, &frame);
-	IMB_AES256_GCM_ENC(cipher_of(worker->id), line->key, &context, inside, inside, size, nonce,
-		header, TRUNK_FRAME_HEADER, inside + size, TRUNK_TAG_SIZE);
+	cipher_seal(cipher_of(worker->id), line->key, nonce, header, TRUNK_FRAME_HEADER, inside,
+		size, inside + size);
 	line->sent_packets++;
 	line->sent_bytes += size;
 	return size + TRUNK_FRAME_OVERHEAD;

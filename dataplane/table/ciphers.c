@@ -1,56 +1,57 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The sets stay until the process ends. The dynamic linker has room for about ten copies of the
-// library; further workers share them. A copy takes 1 ms and 300 KB, its code being that of the
-// first.
+// See ciphers.h. Worker 0 calls the library itself, and so does a worker for which no copy can be
+// made. The copies stay until the process ends.
 #include "dataplane/table/ciphers.h"
 
-#include <dlfcn.h>
+#include "dataplane/table/ciphers_copy.h"
 
-const IMB_MGR *ciphers[WORKERS_MAX];
+struct cipher ciphers[WORKERS_MAX];
 
-// Has a library choose its functions. On a CPU that it cannot use, it leaves them NULL.
-static const IMB_MGR *fill(
-	IMB_MGR *made, __typeof__(init_mb_mgr_auto) *init, __typeof__(free_mb_mgr) *end)
+static const IMB_MGR *library;
+
+// Has the library choose its functions. Returns NULL on a CPU that it cannot use.
+static const IMB_MGR *library_open(void)
 {
+	IMB_MGR *made = alloc_mb_mgr(0);
 	IMB_ARCH chosen = IMB_ARCH_NONE;
 	if (made == NULL)
 		return NULL;
-	init(made, &chosen);
+	init_mb_mgr_auto(made, &chosen);
 	if (chosen != IMB_ARCH_NONE && chosen != IMB_ARCH_NOAESNI)
 		return made;
-	end(made);
+	free_mb_mgr(made);
 	return NULL;
 }
 
-// NULL: there is no room for another copy.
-static const IMB_MGR *of_a_copy(void)
+static aes_gcm_enc_dec_t moved(aes_gcm_enc_dec_t function, uintptr_t distance)
 {
-	void *copy = dlmopen(LM_ID_NEWLM, "libIPSec_MB.so.1", RTLD_NOW | RTLD_LOCAL);
-	if (copy == NULL)
-		return NULL;
-	__typeof__(alloc_mb_mgr) *make = dlsym(copy, "alloc_mb_mgr");
-	__typeof__(init_mb_mgr_auto) *init = dlsym(copy, "init_mb_mgr_auto");
-	__typeof__(free_mb_mgr) *end = dlsym(copy, "free_mb_mgr");
-	return make != NULL && init != NULL && end != NULL ? fill(make(0), init, end) : NULL;
+	return (aes_gcm_enc_dec_t)((uintptr_t)function + distance);
 }
 
 bool ciphers_open(unsigned workers)
 {
-	static unsigned own = 1; // workers with a set of their own
-	if (ciphers[0] == NULL)
-		ciphers[0] = fill(alloc_mb_mgr(0), init_mb_mgr_auto, free_mb_mgr);
-	if (ciphers[0] == NULL)
+	if (library == NULL)
+		library = library_open();
+	if (library == NULL)
 		return false;
 	const bool writes = imb_get_version() < IMB_VERSION(1, 4, 0);
-	for (unsigned w = 1; w < workers; w++) {
-		if (ciphers[w] != NULL)
+	for (unsigned w = 0; w < workers; w++) {
+		if (ciphers[w].encrypt != NULL)
 			continue;
-		if (writes && own == w)
-			ciphers[w] = of_a_copy();
-		if (ciphers[w] != NULL)
-			own++;
-		else
-			ciphers[w] = ciphers[w % own];
+		const uintptr_t distance =
+			writes && w > 0 ? ciphers_copy((const void *)library->gcm256_enc) : 0;
+		ciphers[w].encrypt = moved(library->gcm256_enc, distance);
+		ciphers[w].decrypt = moved(library->gcm256_dec, distance);
 	}
 	return true;
+}
+
+void ciphers_expand(const uint8_t key[static AES256GCM_KEY_SIZE], struct gcm_key_data *out)
+{
+	IMB_AES256_GCM_PRE(library, key, out);
+}
+
+bool ciphers_use_vaes(void)
+{
+	return library->features & IMB_FEATURE_VAES;
 }

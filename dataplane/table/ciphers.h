@@ -1,26 +1,61 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// AES-256-GCM for workers: IPsec-MB's functions, for each worker a set of its own.
+// AES-256-GCM for workers, by IPsec-MB: nonces of 12 bytes, tags of 16, always in place.
 //
 // Up to version 1.3 of the library, each call clears its variable imb_errno. Workers that seal and
-// open at the same time would wait for that variable's cache line at each packet. So each has a
-// copy of the library, in which the variable is its own.
+// open at the same time would wait for that variable's cache line at each packet. So each worker
+// calls a copy of the library, in which the variable is its own (ciphers_copy.h).
 #pragma once
 
 #include "dataplane/table/limits.h"
+#include "lib/crypto/aes256gcm.h"
 
 #include <intel-ipsec-mb.h>
 
 #include <stdbool.h>
+#include <string.h>
+
+struct cipher {
+	aes_gcm_enc_dec_t encrypt, decrypt;
+};
 
 // Main: w before a worker needs it; workers: ro.
-extern const IMB_MGR *ciphers[WORKERS_MAX];
+extern struct cipher ciphers[WORKERS_MAX];
 
-// Only its functions are used, which keep nothing in it.
-static inline const IMB_MGR *cipher_of(unsigned worker)
+static inline const struct cipher *cipher_of(unsigned worker)
 {
-	return ciphers[worker];
+	return &ciphers[worker];
 }
 
-// For so many workers, by main. What was opened before stays. False: no memory, or a processor
-// without AES or PCLMULQDQ.
+// Encrypts `size` bytes of `text` and writes their tag.
+static inline void cipher_seal(const struct cipher *cipher, const struct gcm_key_data *key,
+	const uint8_t *nonce, const uint8_t *aad, size_t aad_size, uint8_t *text, size_t size,
+	uint8_t tag[static AES256GCM_TAG_SIZE])
+{
+	struct gcm_context_data context;
+	cipher->encrypt(
+		key, &context, text, text, size, nonce, aad, aad_size, tag, AES256GCM_TAG_SIZE);
+}
+
+// Decrypts `size` bytes of `text`. Returns false if the tag is wrong; the text is then not to be
+// used. The comparison takes the same time for all tags.
+static inline bool cipher_open(const struct cipher *cipher, const struct gcm_key_data *key,
+	const uint8_t *nonce, const uint8_t *aad, size_t aad_size, uint8_t *text, size_t size,
+	const uint8_t tag[static AES256GCM_TAG_SIZE])
+{
+	struct gcm_context_data context;
+	uint64_t right[2], given[2];
+	cipher->decrypt(key, &context, text, text, size, nonce, aad, aad_size, (uint8_t *)right,
+		sizeof(right));
+	memcpy(given, tag, sizeof(given));
+	return ((right[0] ^ given[0]) | (right[1] ^ given[1])) == 0;
+}
+
+// ---- for main ----
+
+// Prepares the ciphers of so many workers. What was opened before stays. Returns false without
+// memory, or on a processor without AES or PCLMULQDQ.
 bool ciphers_open(unsigned workers);
+// Expands a key for all workers. Needs ciphers_open.
+void ciphers_expand(const uint8_t key[static AES256GCM_KEY_SIZE], struct gcm_key_data *out);
+// Tells whether the library uses VAES, which reads other parts of a key. Needs ciphers_open.
+bool ciphers_use_vaes(void);

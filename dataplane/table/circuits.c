@@ -176,7 +176,7 @@ struct circuits *circuits_create(uint32_t count, unsigned workers, uint64_t hz)
 	c->circuits = table_pages_take(count, sizeof(*c->circuits));
 	c->workers = table_pages_take(workers, sizeof(*c->workers));
 	const bool encrypts = ciphers_open(workers);
-	if (encrypts && cipher_of(0)->features & IMB_FEATURE_VAES) {
+	if (encrypts && ciphers_use_vaes()) {
 		c->key_lines[CELL_SMALL] = 11 << 4 | 15;
 		c->key_lines[CELL_LARGE] = 4 << 4 | 15;
 	}
@@ -299,8 +299,8 @@ static void fill(struct circuits *c, struct circuit *circuit, const struct api_c
 	circuit->hop = NEXT_HOP_NONE;
 	// Numbers that tell nothing, and half of all are left.
 	circuit->number = randombytes_random() % (CELL_NUMBER_BIT / 2);
-	IMB_AES256_GCM_PRE(cipher_of(0), set->key_away, &circuit->away);
-	IMB_AES256_GCM_PRE(cipher_of(0), set->key_back, &circuit->back);
+	ciphers_expand(set->key_away, &circuit->away);
+	ciphers_expand(set->key_back, &circuit->back);
 }
 
 int circuits_set(struct circuits *c, const struct api_circuit_set *set, unsigned server,

@@ -170,8 +170,8 @@ static void fill(struct trunks *trunks, struct trunk *trunk, struct trunk_set *s
 		.since = now,
 		.mark = mark_of(trunks, in),
 	};
-	IMB_AES256_GCM_PRE(cipher_of(0), in->receive_key, &receive->key);
-	IMB_AES256_GCM_PRE(cipher_of(0), in->send_key, &trunks->send[place]);
+	ciphers_expand(in->receive_key, &receive->key);
+	ciphers_expand(in->send_key, &trunks->send[place]);
 	receive->slot = trunks_slot(trunks, trunk);
 	receive->deadline = set->deadline;
 	atomic_store_explicit(&receive->heard, false, memory_order_relaxed);

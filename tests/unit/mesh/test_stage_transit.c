@@ -179,9 +179,8 @@ static void the_third_relay_reads_and_changes_nothing(void **state)
 	assert_non_null(key);
 	assert_true(trunk_frame_parse(first.payload, first.size, &frame));
 	trunk_frame_nonce(nonce, &frame);
-	IMB_AES256_GCM_DEC(cipher_of(0), &key->key, &context, inside,
-		first.payload + TRUNK_FRAME_HEADER, size, nonce, first.payload, TRUNK_FRAME_HEADER,
-		tag, sizeof(tag));
+	cipher_of(0)->decrypt(&key->key, &context, inside, first.payload + TRUNK_FRAME_HEADER, size,
+		nonce, first.payload, TRUNK_FRAME_HEADER, tag, sizeof(tag));
 	struct trunk_transit transit;
 	assert_int_equal(trunk_transit_parse(inside, size, &transit), 0);
 	assert_memory_equal(transit.relay, relays[B].native.relay_id, TRUNK_ID_SIZE);

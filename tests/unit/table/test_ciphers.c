@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // wrap: alloc_mb_mgr
+// wrap: dladdr
 #include "dataplane/table/ciphers.h"
+#include "dataplane/table/ciphers_copy.h"
 
+#include <dlfcn.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -21,62 +24,109 @@ IMB_MGR *__wrap_alloc_mb_mgr(uint64_t flags)
 	return made;
 }
 
+static const char *replaced_by; // the file that is to stand in the library's place
+
+int __real_dladdr(const void *address, Dl_info *info);
+int __wrap_dladdr(const void *address, Dl_info *info);
+int __wrap_dladdr(const void *address, Dl_info *info)
+{
+	const int found = __real_dladdr(address, info);
+	if (replaced_by != NULL)
+		info->dli_fname = replaced_by;
+	return found;
+}
+
 // It runs first: a set that was opened stays.
 static void test_a_cpu_without_clmul_has_no_set(void **state)
 {
 	(void)state;
 	lacking = IMB_FEATURE_PCLMULQDQ;
 	assert_false(ciphers_open(2));
-	assert_null(cipher_of(0));
+	assert_null(cipher_of(0)->encrypt);
 	lacking = 0;
 }
 
-static void key_set(struct gcm_key_data *key)
+static const uint8_t nonce[16] = {7}, voice[TEXT] = "a voice frame";
+static struct gcm_key_data key;
+
+static void open_all(void)
 {
 	static const uint8_t bytes[32] = {1, 2, 3};
-	IMB_AES256_GCM_PRE(cipher_of(0), bytes, key);
-}
-
-// What one worker seals, all others open: also those for which there was no copy of the library.
-static void test_all_workers_agree(void **state)
-{
-	(void)state;
-	static struct gcm_key_data key;
-	uint8_t text[TEXT] = "a voice frame", sealed[TEXT], tag[TAG], nonce[16] = {7};
-	struct gcm_context_data context;
 	assert_true(ciphers_open(2));
 	assert_true(ciphers_open(WORKERS_MAX));
-	key_set(&key);
-	IMB_AES256_GCM_ENC(
-		cipher_of(0), &key, &context, sealed, text, TEXT, nonce, text, 16, tag, TAG);
-	assert_memory_not_equal(sealed, text, TEXT);
+	ciphers_expand(bytes, &key);
+}
+
+static void test_each_worker_opens_what_another_has_sealed(void **state)
+{
+	(void)state;
+	open_all();
 	for (unsigned w = 0; w < WORKERS_MAX; w++) {
-		uint8_t opened[TEXT], its[TAG];
-		IMB_AES256_GCM_DEC(cipher_of(w), &key, &context, opened, sealed, TEXT, nonce, text,
-			16, its, TAG);
-		assert_memory_equal(opened, text, TEXT);
-		assert_memory_equal(its, tag, TAG);
+		const struct cipher *other = cipher_of((w + 1) % WORKERS_MAX);
+		uint8_t text[TEXT], tag[TAG];
+		memcpy(text, voice, TEXT);
+		cipher_seal(other, &key, nonce, voice, 16, text, TEXT, tag);
+		assert_memory_not_equal(text, voice, TEXT);
+		assert_true(cipher_open(cipher_of(w), &key, nonce, voice, 16, text, TEXT, tag));
+		assert_memory_equal(text, voice, TEXT);
+		cipher_seal(other, &key, nonce, voice, 16, text, TEXT, tag);
+		tag[w % TAG] ^= 1;
+		assert_false(cipher_open(cipher_of(w), &key, nonce, voice, 16, text, TEXT, tag));
 	}
 }
 
-// With a library that writes to a variable at each call, workers must not share it.
-static void test_workers_have_functions_of_their_own(void **state)
+// Reads the error variable of the library that this worker calls.
+static int error_of(unsigned worker)
+{
+	const uintptr_t distance =
+		(uintptr_t)cipher_of(worker)->encrypt - (uintptr_t)cipher_of(0)->encrypt;
+	return ((__typeof__(imb_get_errno) *)((uintptr_t)imb_get_errno + distance))(NULL);
+}
+
+// A call without a key leaves an error in the variable. Good calls of all other workers must not
+// clear it, and the worker's own next call must.
+static void test_no_worker_writes_the_variable_of_another(void **state)
 {
 	(void)state;
-	assert_true(ciphers_open(4));
-	const bool writes = imb_get_version() < IMB_VERSION(1, 4, 0);
-	for (unsigned w = 1; w < 4; w++)
-		for (unsigned other = 0; other < w; other++)
-			assert_int_equal(
-				cipher_of(w)->gcm256_enc != cipher_of(other)->gcm256_enc, writes);
+	uint8_t text[TEXT] = {0}, tag[TAG];
+	if (imb_get_version() >= IMB_VERSION(1, 4, 0))
+		skip();
+	open_all();
+	for (unsigned w = 0; w < WORKERS_MAX; w++) {
+		cipher_seal(cipher_of(w), NULL, nonce, NULL, 0, text, TEXT, tag);
+		for (unsigned other = 0; other < WORKERS_MAX; other++) {
+			if (other == w)
+				continue;
+			cipher_seal(cipher_of(other), &key, nonce, NULL, 0, text, TEXT, tag);
+			assert_true(cipher_open(
+				cipher_of(other), &key, nonce, NULL, 0, text, TEXT, tag));
+		}
+		assert_int_equal(error_of(w), IMB_ERR_NULL_EXP_KEY);
+		cipher_seal(cipher_of(w), &key, nonce, NULL, 0, text, TEXT, tag);
+		assert_int_equal(error_of(w), 0);
+	}
+}
+
+// The code of another version would not fit the data and the keys of the running one.
+static void test_a_replaced_library_is_not_copied(void **state)
+{
+	(void)state;
+	const void *function = (const void *)imb_get_errno;
+	assert_int_not_equal(ciphers_copy(function), 0);
+	replaced_by = "/proc/self/exe";
+	assert_int_equal(ciphers_copy(function), 0);
+	replaced_by = "/nonexistent";
+	assert_int_equal(ciphers_copy(function), 0);
+	replaced_by = NULL;
 }
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_a_cpu_without_clmul_has_no_set),
-		cmocka_unit_test(test_all_workers_agree),
-		cmocka_unit_test(test_workers_have_functions_of_their_own),
+		cmocka_unit_test(test_each_worker_opens_what_another_has_sealed),
+		cmocka_unit_test(test_no_worker_writes_the_variable_of_another),
+		cmocka_unit_test(test_a_replaced_library_is_not_copied),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
