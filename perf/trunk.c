@@ -1,17 +1,24 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Scenario trunk: cycles per packet by address and by handle across a trunk, of the workers' own
 // stage functions over packets in memory, as perf/path.c has them:
-//   address, handle     within one relay
-//   to, handle_to       at the sender's relay: from the client's datagram to the frame
-//   from, handle_from   at the other relay: from the frame to the client's datagram
-//   seal, open          AES-256-GCM of as many bytes by IPsec-MB alone, between the bursts by
-//                       address; handle_seal and handle_open between those by handle
-// One relay plays both: its trunks lead to itself, and what leaves is turned round. With two
-// workers, both do it at the same time.
+//   near                within one relay
+//   to                  at the sender's relay: from the client's datagram to the frame
+//   from                at the other relay: from the frame to the client's datagram
+//   seal, open          AES-256-GCM of as many bytes by IPsec-MB alone, after each such burst
+// and of the other parts that the protocol makes unavoidable:
+//   hop                 a second relay parses the packet and writes its headers: a packet by handle
+//                       whose line is in the cache
+//   checksum            it sums the bytes for the client's UDP checksum
+//   window              it asks the replay window, and marks it
+// One relay plays both: its trunks lead to itself, and what leaves is turned round.
+//
+// Two workers take turns in slices of 2 ms: the first alone, both, the second alone, both. So a
+// change in the speed of a core meets both sides of the ratio. The clock alone tells the turn.
 #include "dataplane/stage/pipeline.h"
 #include "dataplane/stage/trunk.h"
 #include "dataplane/table/handles_far.h"
 #include "lib/wire/far_data.h"
+#include "lib/wire/headers_plain.h"
 #include "perf/world/doors.h"
 #include "perf/world/native_world.h"
 
@@ -26,32 +33,37 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { SIZE = 160, POOL = 8191, TRUNKS = 16, INSIDE = FAR_DATA_INNER_HEADER + SIZE };
-
-enum part {
-	ADDRESS,
-	TO,
-	FROM,
-	HANDLE,
-	HANDLE_TO,
-	HANDLE_FROM,
-	SEAL,
-	OPEN,
-	HANDLE_SEAL,
-	HANDLE_OPEN,
-	PARTS
+enum {
+	SIZE = 160,
+	POOL = 8191,
+	TRUNKS = 16,
+	INSIDE = FAR_DATA_INNER_HEADER + SIZE,
+	WORKERS = 2,
+	SLICES_A_SECOND = 500,
 };
-static const char *const part_names[PARTS] = {"address", "to", "from", "handle", "handle_to",
-	"handle_from", "seal", "open", "handle_seal", "handle_open"};
+
+enum way { BY_ADDRESS, BY_HANDLE, WAYS };
+static const char *const way_names[WAYS] = {"address", "handle"};
+
+enum part { NEAR, TO, FROM, SEAL, OPEN, HOP, CHECKSUM, WINDOW, PARTS };
+static const char *const part_names[PARTS] = {
+	"near", "to", "from", "seal", "open", "hop", "checksum", "window"};
+
+enum turn { ALONE, TOGETHER, TURNS, RESTING = TURNS };
+
+// Cycles per packet of each burst.
+struct samples {
+	unsigned count;
+	double *cycles[PARTS];
+};
 
 struct lane {
-	struct mapping_world *world;
-	struct rte_mempool *pool;
+	_Alignas(64) struct mapping_world *world;
 	struct worker *worker;
-	unsigned rounds, lanes;
-	double cycles[PARTS];                      // medians per packet
-	uint64_t stages[PARTS][STATS_STAGE_COUNT]; // sums
-	_Atomic unsigned *ready;
+	struct rte_mbuf *mbufs[BURST_MAX];
+	uint64_t random;
+	unsigned rounds;
+	struct samples samples[WAYS][TURNS];
 };
 
 static struct trunks *trunks;
@@ -164,16 +176,21 @@ static uint8_t *payload_of(struct rte_mbuf *mbuf)
 		HEADERS_ETHERNET_LENGTH + HEADERS_IPV4_LENGTH + HEADERS_UDP_LENGTH);
 }
 
+static uint32_t any(struct lane *lane, uint32_t count)
+{
+	return (uint32_t)(random_next(&lane->random) % count);
+}
+
 // A client's datagram by address; across a trunk the relay's id stands where data would begin.
-static void make(const struct lane *lane, struct rte_mbuf **mbufs, bool far, uint64_t *random)
+static void make_by_address(struct lane *lane, bool far, uint32_t clients)
 {
 	for (unsigned i = 0; i < BURST_MAX; i++) {
-		const uint32_t at = (uint32_t)(random_next(random) % lane->world->mappings);
+		const uint32_t at = any(lane, clients);
 		world_frame(lane->world, 0, at, WORLD_ADDRESS,
-			far ? SIZE + (unsigned)TRUNK_ID_SIZE : SIZE, mbufs[i]);
+			far ? SIZE + (unsigned)TRUNK_ID_SIZE : SIZE, lane->mbufs[i]);
 		if (!far)
 			continue;
-		uint8_t *payload = payload_of(mbufs[i]);
+		uint8_t *payload = payload_of(lane->mbufs[i]);
 		payload[1] = FAR_DATA_VERSION;
 		payload[2] = 2;
 		id_of(at % TRUNKS, payload + FAR_DATA_RELAY);
@@ -181,14 +198,13 @@ static void make(const struct lane *lane, struct rte_mbuf **mbufs, bool far, uin
 }
 
 // A client's datagram by handle.
-static void make_by_handle(
-	const struct lane *lane, struct rte_mbuf **mbufs, bool far, uint64_t *random)
+static void make_by_handle(struct lane *lane, bool far, uint32_t clients)
 {
 	for (unsigned i = 0; i < BURST_MAX; i++) {
-		const uint32_t at = (uint32_t)(random_next(random) % lane->world->mappings);
-		world_frame(lane->world, 0, at, WORLD_HANDLE, SIZE, mbufs[i]);
+		const uint32_t at = any(lane, clients);
+		world_frame(lane->world, 0, at, WORLD_HANDLE, SIZE, lane->mbufs[i]);
 		if (far)
-			native_handle_write(payload_of(mbufs[i]), &far_callers[at]);
+			native_handle_write(payload_of(lane->mbufs[i]), &far_callers[at]);
 	}
 }
 
@@ -209,19 +225,21 @@ static void turn_round(struct rte_mbuf **mbufs)
 
 // ---- measuring ----
 
-static double timed(struct lane *lane, enum part part, struct rte_mbuf **mbufs)
+static double per_packet(uint64_t start)
+{
+	return (double)(rte_rdtsc_precise() - start) / BURST_MAX;
+}
+
+static double timed(struct lane *lane)
 {
 	finished = 0;
-	memset(lane->worker->stats.stage, 0, sizeof(lane->worker->stats.stage));
 	const uint64_t start = rte_rdtsc_precise();
-	pipeline_run(lane->worker, 0, mbufs, BURST_MAX, lane->world->now);
-	const uint64_t end = rte_rdtsc_precise();
+	pipeline_run(lane->worker, 0, lane->mbufs, BURST_MAX, lane->world->now);
+	const double cycles = per_packet(start);
 	if (finished != BURST_MAX)
 		lost("lost");
-	memcpy(mbufs, out, sizeof(out));
-	for (unsigned s = 0; s < STATS_STAGE_COUNT; s++)
-		lane->stages[part][s] += lane->worker->stats.stage[s].cycles;
-	return (double)(end - start) / BURST_MAX;
+	memcpy(lane->mbufs, out, sizeof(out));
+	return cycles;
 }
 
 static void timed_alone(unsigned worker, struct rte_mbuf **mbufs, double *seal, double *open)
@@ -246,77 +264,201 @@ static void timed_alone(unsigned worker, struct rte_mbuf **mbufs, double *seal, 
 	*open = (double)(end - middle) / BURST_MAX;
 }
 
+static double timed_checksum(struct rte_mbuf **mbufs)
+{
+	uint64_t sum = 0;
+	const uint64_t start = rte_rdtsc_precise();
+	for (unsigned i = 0; i < BURST_MAX; i++)
+		sum += checksum_sum(
+			payload_of(mbufs[i]), mbufs[i]->data_len - (unsigned)HEADERS_PLAIN_IPV4);
+	const double cycles = per_packet(start);
+	return sum == 0 ? 0 : cycles;
+}
+
+static double timed_window(void)
+{
+	static struct trunk_window window;
+	static uint64_t next;
+	unsigned good = 0;
+	const uint64_t start = rte_rdtsc_precise();
+	for (unsigned i = 0; i < BURST_MAX; i++)
+		good += !trunk_window_has(&window, next + i);
+	for (unsigned i = 0; i < BURST_MAX; i++)
+		good += trunk_window_take(&window, next + i);
+	const double cycles = per_packet(start);
+	if (good != 2 * BURST_MAX)
+		lost("taken for a repetition");
+	next += BURST_MAX;
+	return cycles;
+}
+
+// Relays one burst within the relay and one across trunks, and runs the cipher alone.
+static void run_round(struct lane *lane, enum way way, double cycles[static PARTS])
+{
+	__typeof__(make_by_handle) *make = way == BY_HANDLE ? make_by_handle : make_by_address;
+	make(lane, false, lane->world->mappings);
+	cycles[NEAR] = timed(lane);
+	make(lane, true, lane->world->mappings);
+	cycles[TO] = timed(lane);
+	turn_round(lane->mbufs);
+	cycles[FROM] = timed(lane);
+	timed_alone(lane->worker->id, lane->mbufs, &cycles[SEAL], &cycles[OPEN]);
+}
+
+// Follows run_round, whose packets it sums.
+static void run_apart(struct lane *lane, double cycles[static PARTS])
+{
+	cycles[CHECKSUM] = timed_checksum(lane->mbufs);
+	cycles[WINDOW] = timed_window();
+	// The first burst brings code and line into the cache.
+	for (unsigned i = 0; i < 2; i++) {
+		make_by_handle(lane, false, 1);
+		cycles[HOP] = timed(lane);
+	}
+}
+
+// Meets nearly every device once, so that its next hop is known.
+static void warm_up(struct lane *lane, enum way way)
+{
+	double cycles[PARTS];
+	for (unsigned r = 0; r < lane->world->mappings / BURST_MAX * 8; r++)
+		run_round(lane, way, cycles);
+}
+
+static void keep(
+	const struct lane *lane, struct samples *samples, const double cycles[static PARTS])
+{
+	if (samples->count == lane->rounds)
+		return;
+	for (unsigned p = 0; p < PARTS; p++)
+		samples->cycles[p][samples->count] = cycles[p];
+	samples->count++;
+}
+
 static int compare(const void *a, const void *b)
 {
 	double x = *(const double *)a, y = *(const double *)b;
 	return (x > y) - (x < y);
 }
 
-static int lane_run(void *argument)
+static double median(const struct samples *samples, enum part part)
+{
+	qsort(samples->cycles[part], samples->count, sizeof(double), compare);
+	return samples->cycles[part][samples->count / 2];
+}
+
+// ---- one worker ----
+
+static void run_one(struct lane *lane, enum way way)
+{
+	struct samples *samples = &lane->samples[way][ALONE];
+	double cycles[PARTS];
+	warm_up(lane, way);
+	while (samples->count < lane->rounds) {
+		run_round(lane, way, cycles);
+		run_apart(lane, cycles);
+		keep(lane, samples, cycles);
+	}
+	for (unsigned p = 0; p < PARTS; p++)
+		printf(",\"%s_%s\":%.1f", way_names[way], part_names[p], median(samples, p));
+}
+
+// ---- two workers ----
+
+static enum way shared_way;
+static _Atomic unsigned unfinished; // workers that need more samples
+
+static enum turn turn_of(const struct lane *lane)
+{
+	const uint64_t slice = rte_rdtsc() / (rte_get_tsc_hz() / SLICES_A_SECOND);
+	if (slice % 2 == 1)
+		return TOGETHER;
+	return slice / 2 % WORKERS == lane->worker->id ? ALONE : RESTING;
+}
+
+// Goes on until the other worker has its samples, too. A round counts if it ends in its turn.
+static int take_turns(void *argument)
 {
 	struct lane *lane = argument;
-	struct rte_mbuf *mbufs[BURST_MAX];
-	double *cycles[PARTS];
-	uint64_t random = 88172645463325252u + lane->worker->id;
-	// Each device once at least, so that its next hop is known.
-	const unsigned warm = lane->world->mappings / BURST_MAX * 8;
-	for (unsigned p = 0; p < PARTS; p++)
-		if ((cycles[p] = calloc(warm + lane->rounds, sizeof(double))) == NULL)
-			lost("without memory");
-	if (rte_pktmbuf_alloc_bulk(lane->pool, mbufs, BURST_MAX))
-		lost("without a buffer");
-	atomic_fetch_add(lane->ready, 1);
-	while (atomic_load(lane->ready) < lane->lanes)
-		rte_pause();
-	for (unsigned r = 0; r < warm + lane->rounds; r++) {
-		make(lane, mbufs, false, &random);
-		cycles[ADDRESS][r] = timed(lane, ADDRESS, mbufs);
-		make(lane, mbufs, true, &random);
-		cycles[TO][r] = timed(lane, TO, mbufs);
-		turn_round(mbufs);
-		cycles[FROM][r] = timed(lane, FROM, mbufs);
-		timed_alone(lane->worker->id, mbufs, &cycles[SEAL][r], &cycles[OPEN][r]);
+	struct samples *samples = lane->samples[shared_way];
+	double cycles[PARTS] = {0};
+	bool done = false;
+	while (atomic_load(&unfinished) > 0) {
+		const enum turn turn = turn_of(lane);
+		if (turn == RESTING) {
+			rte_pause();
+			continue;
+		}
+		run_round(lane, shared_way, cycles);
+		// Both turns keep samples of the same time, though TOGETHER comes twice as often.
+		if (done || turn_of(lane) != turn)
+			continue;
+		keep(lane, &samples[turn], cycles);
+		done = samples[TOGETHER].count == lane->rounds;
+		if (done)
+			atomic_fetch_sub(&unfinished, 1);
 	}
-	// Apart, so that neither way's tables push the other's out of the caches.
-	for (unsigned r = 0; r < warm + lane->rounds; r++) {
-		make_by_handle(lane, mbufs, false, &random);
-		cycles[HANDLE][r] = timed(lane, HANDLE, mbufs);
-		make_by_handle(lane, mbufs, true, &random);
-		cycles[HANDLE_TO][r] = timed(lane, HANDLE_TO, mbufs);
-		turn_round(mbufs);
-		cycles[HANDLE_FROM][r] = timed(lane, HANDLE_FROM, mbufs);
-		timed_alone(
-			lane->worker->id, mbufs, &cycles[HANDLE_SEAL][r], &cycles[HANDLE_OPEN][r]);
-	}
-	for (unsigned p = 0; p < PARTS; p++) {
-		qsort(cycles[p] + warm, lane->rounds, sizeof(double), compare);
-		lane->cycles[p] = cycles[p][warm + lane->rounds / 2];
-		free(cycles[p]);
-	}
-	rte_pktmbuf_free_bulk(mbufs, BURST_MAX);
 	return 0;
 }
 
-// On stderr: means, which an interrupted burst moves, over all rounds.
-static void print_stages(const struct lane *lane, unsigned rounds)
+// Returns the packets a second of two parts in a row: with both workers, or the mean of each alone.
+static double rate(
+	const struct lane *lanes, enum way way, enum turn turn, enum part first, enum part second)
 {
-	const unsigned all = rounds + lane->world->mappings / BURST_MAX * 8;
-	for (unsigned p = ADDRESS; p <= HANDLE_FROM; p++) {
-		fprintf(stderr, "%s:", part_names[p]);
-		for (unsigned s = 0; s < STATS_STAGE_COUNT; s++)
-			if (lane->stages[p][s] != 0)
-				fprintf(stderr, " %s %.0f", stats_stage_names[s],
-					(double)lane->stages[p][s] / BURST_MAX / all);
-		fprintf(stderr, "\n");
+	double sum = 0;
+	for (unsigned w = 0; w < WORKERS; w++) {
+		const struct samples *samples = &lanes[w].samples[way][turn];
+		sum += (double)rte_get_tsc_hz() /
+		       (median(samples, first) + median(samples, second));
 	}
+	return turn == TOGETHER ? sum : sum / WORKERS;
+}
+
+static void run_two(struct lane *lanes, enum way way)
+{
+	warm_up(&lanes[0], way);
+	shared_way = way;
+	unfinished = WORKERS;
+	if (rte_eal_remote_launch(
+		    take_turns, &lanes[1], rte_get_next_lcore(rte_get_main_lcore(), 1, 1)) != 0)
+		lost("without a second worker");
+	take_turns(&lanes[0]);
+	rte_eal_mp_wait_lcore();
+	for (enum turn turn = ALONE; turn < TURNS; turn++) {
+		const char *name = turn == ALONE ? "one" : "two";
+		printf(",\"%s_%s\":%.0f,\"%s_cipher_%s\":%.0f", way_names[way], name,
+			rate(lanes, way, turn, TO, FROM), way_names[way], name,
+			rate(lanes, way, turn, SEAL, OPEN));
+	}
+}
+
+// ---- the program ----
+
+static void lane_open(struct lane *lane, struct mapping_world *world, unsigned worker,
+	struct rte_mempool *pool, unsigned rounds)
+{
+	*lane = (struct lane){.world = world,
+		.worker = world->workers[worker],
+		.random = 88172645463325252u + worker,
+		.rounds = rounds};
+	lane->worker->leases = world->native->leases;
+	lane->worker->handles = world->native->handles;
+	lane->worker->native = &world->native->settings;
+	if (rte_pktmbuf_alloc_bulk(pool, lane->mbufs, BURST_MAX))
+		lost("without a buffer");
+	for (unsigned way = 0; way < WAYS; way++)
+		for (unsigned turn = 0; turn < TURNS; turn++)
+			for (unsigned p = 0; p < PARTS; p++)
+				if ((lane->samples[way][turn].cycles[p] =
+						    calloc(rounds, sizeof(double))) == NULL)
+					lost("without memory");
 }
 
 int main(int argc, char **argv)
 {
 	static struct mapping_world world;
 	static struct native_world native;
-	static struct lane lanes[WORLD_WORKERS_MAX];
-	_Atomic unsigned ready = 0;
+	static struct lane lanes[WORKERS];
 	int used = rte_eal_init(argc, argv);
 	if (used < 0)
 		return 1;
@@ -325,8 +467,8 @@ int main(int argc, char **argv)
 	const unsigned workers = argc == 4 ? (unsigned)strtoul(argv[1], NULL, 10) : 0;
 	const uint32_t mappings = argc == 4 ? (uint32_t)strtoul(argv[2], NULL, 10) : 0;
 	const unsigned rounds = argc == 4 ? (unsigned)strtoul(argv[3], NULL, 10) : 0;
-	if (workers == 0 || workers > WORLD_WORKERS_MAX || workers > rte_lcore_count() ||
-		mappings < TRUNKS || rounds == 0) {
+	if (workers == 0 || workers > WORKERS || workers > rte_lcore_count() || mappings < TRUNKS ||
+		rounds == 0) {
 		fprintf(stderr, "usage: trunk [EAL OPTIONS] -- WORKERS DEVICES ROUNDS\n");
 		return 2;
 	}
@@ -339,36 +481,16 @@ int main(int argc, char **argv)
 	world.native = &native;
 	open_trunks(&world, &native.settings);
 	open_calls(&native, &world);
-	unsigned lcore = rte_get_main_lcore();
-	for (unsigned w = 0; w < workers; w++) {
-		world.workers[w]->leases = native.leases;
-		world.workers[w]->handles = native.handles;
-		world.workers[w]->native = &native.settings;
-		lanes[w] = (struct lane){.world = &world,
-			.pool = pool,
-			.worker = world.workers[w],
-			.rounds = rounds,
-			.lanes = workers,
-			.ready = &ready};
-	}
-	for (unsigned w = 1; w < workers; w++) {
-		lcore = rte_get_next_lcore(lcore, 1, 0);
-		if (rte_eal_remote_launch(lane_run, &lanes[w], lcore))
-			return 1;
-	}
-	lane_run(&lanes[0]);
-	rte_eal_mp_wait_lcore();
-	double rate = 0, handle_rate = 0;
-	for (unsigned w = 0; w < workers; w++) {
-		const double *cycles = lanes[w].cycles, hz = (double)rte_get_tsc_hz();
-		rate += hz / (cycles[TO] + cycles[FROM]);
-		handle_rate += hz / (cycles[HANDLE_TO] + cycles[HANDLE_FROM]);
-	}
-	printf("{\"workers\":%u,\"rate\":%.0f,\"handle_rate\":%.0f", workers, rate, handle_rate);
-	for (unsigned p = 0; p < PARTS; p++)
-		printf(",\"%s\":%.1f", part_names[p], lanes[0].cycles[p]);
+	for (unsigned w = 0; w < workers; w++)
+		lane_open(&lanes[w], &world, w, pool, rounds);
+	printf("{\"workers\":%u", workers);
+	// One way after the other, so that neither's tables push the other's out of the caches.
+	for (enum way way = BY_ADDRESS; way < WAYS; way++)
+		if (workers == 1)
+			run_one(&lanes[0], way);
+		else
+			run_two(lanes, way);
 	printf("}\n");
-	print_stages(&lanes[0], rounds);
 	trunks_free(trunks);
 	free(far_callers);
 	native_world_close(&native);
