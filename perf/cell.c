@@ -300,17 +300,18 @@ static void timed_apart(struct bench *b, struct rte_mbuf **mbufs, const struct w
 		b->cycles[p][round] = (double)cycles[p] / BURST_MAX;
 }
 
-// part: AWAY, BACK, or LINES for all that are measured apart.
-static void run_part(
-	struct bench *b, struct rte_mbuf **mbufs, enum cell_class class, enum part part)
+// Runs a slice of up to WAITING bursts, from round `first` on. part: AWAY, BACK, or LINES for all
+// that are measured apart.
+static void run_slice(struct bench *b, struct rte_mbuf **mbufs, enum cell_class class,
+	enum part part, unsigned first)
 {
-	for (unsigned r = 0; r < b->rounds; r++) {
-		struct waiting *burst = b->waiting[r % WAITING];
-		for (unsigned i = 0; r % WAITING == 0 && i < WAITING; i++)
-			if (part == BACK)
-				make_back(b, b->waiting[i], class);
-			else
-				make_away(b, b->waiting[i]);
+	for (unsigned i = 0; i < WAITING; i++)
+		if (part == BACK)
+			make_back(b, b->waiting[i], class);
+		else
+			make_away(b, b->waiting[i]);
+	for (unsigned r = first; r < first + WAITING && r < b->rounds; r++) {
+		const struct waiting *burst = b->waiting[r - first];
 		// No circuit may run out of its budget.
 		b->world.now += rte_get_tsc_hz() / 100;
 		for (unsigned i = 0; i < BURST_MAX; i++)
@@ -331,8 +332,10 @@ static int compare(const void *a, const void *b)
 static void run_class(struct bench *b, struct rte_mbuf **mbufs, enum cell_class class)
 {
 	open_circuits(b, class);
-	for (enum part p = AWAY; p <= LINES; p++)
-		run_part(b, mbufs, class, p);
+	// The sides of a ratio alternate, because the speed of a virtual core changes within a run.
+	for (unsigned first = 0; first < b->rounds; first += WAITING)
+		for (enum part p = AWAY; p <= LINES; p++)
+			run_slice(b, mbufs, class, p, first);
 	for (unsigned p = 0; p < PARTS; p++) {
 		qsort(b->cycles[p], b->rounds, sizeof(double), compare);
 		printf(",\"%s_%s\":%.1f", class == CELL_SMALL ? "small" : "large", part_names[p],
