@@ -67,7 +67,9 @@ static inline void into_frame(struct pass *pass, unsigned at, uint32_t slot)
 	uint8_t *received = pass_frame(pass, at) + h->payload_offset, *inner = received + MOVED;
 	const uint8_t first[4] = {
 		NATIVE_FIRST_ADDRESS, FAR_DATA_VERSION, (uint8_t)(received[2] - 1), 0};
-	memmove(inner + FAR_DATA_INNER_ADDRESS, received + FAR_DATA_ADDRESS, NATIVE_ADDRESS_SIZE);
+	uint8_t address[NATIVE_ADDRESS_SIZE]; // memmove would be a call
+	memcpy(address, received + FAR_DATA_ADDRESS, sizeof(address));
+	memcpy(inner + FAR_DATA_INNER_ADDRESS, address, sizeof(address));
 	memcpy(inner, first, sizeof(first));
 	h->payload_offset = (uint16_t)(h->payload_offset + MOVED);
 	h->payload_length = (uint16_t)(h->payload_length - MOVED);
@@ -82,8 +84,8 @@ struct to_relay {
 };
 
 // First pass. The budget of the sender is sent for.
-static inline void admit(struct pass *pass, unsigned at, uint32_t oldest,
-	struct byte_budget *senders, struct to_relay *all)
+static inline void admit(struct pass *pass, unsigned at, const struct cookie_mac *mac,
+	uint32_t oldest, struct byte_budget *senders, struct to_relay *all)
 {
 	const struct worker *worker = pass->burst.worker;
 	const struct headers *h = &pass->burst.headers[at];
@@ -97,7 +99,8 @@ static inline void admit(struct pass *pass, unsigned at, uint32_t oldest,
 	} else if (data.hops < 2) {
 		// The home relay takes one as well.
 		pass_drop(pass, at, DROP_native_hops);
-	} else if (!cookie_check(worker->native, &holder, pass->burst.now, oldest, data.cookie)) {
+	} else if (!cookie_check_by(
+			   mac, worker->native, &holder, pass->burst.now, oldest, data.cookie)) {
 		native_answer_challenge(pass, at, data.cookie + 4);
 	} else {
 		all->at[all->count] = (uint8_t)at;
@@ -134,9 +137,11 @@ void stage_to_relay(struct pass *pass)
 	const uint32_t oldest = cookie_ticks(NATIVE_DATA_COOKIE_S, worker->mappings->hz);
 	struct byte_budget *senders = guard_senders(worker->guard);
 	struct to_relay all;
+	struct cookie_mac mac;
 	all.count = 0;
+	cookie_mac_open(&mac, worker->native->cookie_key);
 	for (unsigned i = 0; i < pass->to_relay.count; i++)
-		admit(pass, pass->to_relay.at[i], oldest, senders, &all);
+		admit(pass, pass->to_relay.at[i], &mac, oldest, senders, &all);
 	for (unsigned i = 0; i < all.count; i++)
 		one(pass, all.at[i], all.sender[i], senders);
 }
