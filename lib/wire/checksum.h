@@ -37,12 +37,32 @@ static inline uint64_t checksum_sum16(const void *data)
 	return (words[0] >> 32) + (uint32_t)words[0] + (words[1] >> 32) + (uint32_t)words[1];
 }
 
+// Sums the 32-bit words of blocks of 32 bytes, without widening each. `whole` adds them in pairs
+// and may overflow. Less the sum of the upper words, it leaves that of the lower ones.
+static inline uint64_t checksum_sum_blocks(const uint8_t *p, size_t blocks)
+{
+	uint64_t __attribute__((vector_size(16))) whole = {0}, upper = {0}, first, second;
+	for (; blocks > 0; blocks--, p += 32) {
+		memcpy(&first, p, 16);
+		memcpy(&second, p + 16, 16);
+		whole += first + second;
+		upper += (first >> 32) + (second >> 32);
+	}
+	whole += upper - (upper << 32);
+	return whole[0] + whole[1];
+}
+
 // Unfolded sum of `length` bytes starting at an even offset of the checksummed data (an odd last
 // byte is padded with zero).
 static inline uint64_t checksum_sum(const void *data, size_t length)
 {
 	const uint8_t *p = data;
 	uint64_t sum = 0;
+	if (length >= 32) {
+		sum = checksum_sum_blocks(p, length / 32);
+		p += length - length % 32;
+		length %= 32;
+	}
 	while (length >= 4) {
 		uint32_t word;
 		memcpy(&word, p, 4);
