@@ -110,27 +110,15 @@ static inline void one(struct pass *pass, unsigned at, const struct lease_place 
 	}
 }
 
+// trunk_open has found the place of each address (trunk_prefetch.h).
 void stage_from_relay(struct pass *pass)
 {
 	struct worker *worker = pass->burst.worker;
-	const struct leases *leases = worker->leases;
 	const struct pass_list *list = &pass->from_relay;
-	const unsigned count = list->count;
 	struct byte_budget *addresses = guard_addresses(worker->guard);
-	struct lease_place place[BURST_MAX];
 	struct relay_tally tally = {0};
-	for (unsigned i = 0; i < count; i++)
-		leases_prefetch_bucket(
-			leases, payload_of(pass, list->at[i]) + FAR_DATA_INNER_ADDRESS, &place[i]);
-	for (unsigned i = 0; i < count; i++) {
-		if (!leases_prefetch_entry(
-			    leases, leases_bucket(leases, place[i].hash, 0), &place[i]))
-			leases_prefetch_entry(
-				leases, leases_bucket(leases, place[i].hash, 1), &place[i]);
-		byte_budget_prefetch(addresses, place[i].hash);
-	}
-	for (unsigned i = 0; i < count; i++)
-		one(pass, list->at[i], &place[i], addresses, &tally);
+	for (unsigned i = 0; i < list->count; i++)
+		one(pass, list->at[i], &pass->place[list->at[i]], addresses, &tally);
 	worker->stats.event[EVENT_from_relay_packets] += tally.packets;
 	worker->stats.event[EVENT_from_relay_bytes] += tally.bytes;
 }

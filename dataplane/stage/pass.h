@@ -7,6 +7,7 @@
 #include "dataplane/stage/burst.h"
 #include "dataplane/stage/worker.h"
 #include "dataplane/table/handles.h"
+#include "dataplane/table/leases.h"
 #include "dataplane/table/lookup.h"
 #include "dataplane/table/next_hops.h"
 #include "dataplane/table/own_addresses.h"
@@ -49,7 +50,8 @@ struct pass {
 	struct pass_list native[PASS_NATIVES]; // by first byte
 	// Of trunks (stage/trunk.h): what came in them, and what goes into one.
 	struct pass_list trunk, transit, from_relay, from_far, to_relay, seal;
-	uint32_t trunk_slot[BURST_MAX]; // of `transit`, `from_far`, `seal`, `cell`
+	uint32_t trunk_slot[BURST_MAX];      // of `transit`, `from_far`, `seal`, `cell`
+	struct lease_place place[BURST_MAX]; // of `from_relay`
 	// Of circuits (stage/cell.h): cells, and what was in those as frames for this relay.
 	struct pass_list cell, datagram;
 	bool checksums_whole;  // of the port

@@ -60,6 +60,14 @@ static inline struct net_endpoint trunk_source(const struct headers *h)
 	return source;
 }
 
+// Compares an address of the packet's family with its source. A memcmp whose length is not a
+// constant would be a call.
+static inline bool same_source(const uint8_t *address, const struct headers *h)
+{
+	return h->family == NET_IPV4 ? memcmp(address, h->source, 4) == 0
+				     : memcmp(address, h->source, 16) == 0;
+}
+
 // Frames that have come inside those of other trunks. headers[] describe them.
 void trunk_open_carried(struct pass *pass, const struct pass_list *list);
 // HELLO, COOKIE and PART.

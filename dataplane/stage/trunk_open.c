@@ -4,7 +4,8 @@
 // What does not open is counted by reason, and answered by nobody. Owner worker.
 #include "dataplane/stage/datagram.h"
 #include "dataplane/stage/trunk.h"
-#include "dataplane/table/handles_far.h"
+#include "dataplane/stage/trunk_prefetch.h"
+#include "dataplane/table/guard_budgets.h"
 #include "lib/wire/cell.h"
 #include "lib/wire/far_data.h"
 
@@ -12,25 +13,22 @@
 
 // A frame on its way through this stage.
 struct opening {
+	uint8_t nonce[16];
 	struct trunk_receive *receive;
 	struct trunk_frame frame;
+	uint8_t *inside;
+	uint16_t size; // of what is inside
 	uint8_t at;
 };
-
-// In line for IPv4: of a length that is not known, memcmp is a call.
-static inline bool same_source(const struct trunk_line *line, const struct headers *h)
-{
-	return h->family == NET_IPV4 ? memcmp(line->remote, h->source, 4) == 0
-				     : memcmp(line->remote, h->source, 16) == 0;
-}
 
 // The frame has come from elsewhere than its trunk leads to. Only lane 0 tells: the others have
 // ports of their own.
 static inline bool elsewhere(
 	const struct trunk_line *line, const struct headers *h, const struct trunk_frame *frame)
 {
-	return frame->lane == 0 && (line->remote_port != h->source_port ||
-					   line->family != h->family || !same_source(line, h));
+	return frame->lane == 0 &&
+	       (line->remote_port != h->source_port || line->family != h->family ||
+		       !same_source(line->remote, h));
 }
 
 static __attribute__((noinline)) void tell(
@@ -88,15 +86,14 @@ static inline bool affords(
 }
 
 // headers[at] describes what was inside.
-static inline void inside(
+static inline __attribute__((always_inline)) void inside(
 	struct pass *pass, struct trunk_line *line, const struct opening *o, bool carried)
 {
 	const struct headers *h = &pass->burst.headers[o->at];
-	const uint8_t *data = pass_frame(pass, o->at) + h->payload_offset;
+	const uint8_t *data = o->inside;
 	struct far_data far;
 	if (h->payload_length >= NATIVE_BY_HANDLE_HEADER && data[0] == NATIVE_FIRST_HANDLE &&
 		data[1] == 0) {
-		handles_prefetch(pass->burst.worker->handles, handles_far_name(data).index);
 		pass->trunk_slot[o->at] = o->receive->slot;
 		pass_list_add(&pass->from_far, o->at);
 	} else if (far_data_inner_parse(data, h->payload_length, &far) == 0) {
@@ -127,21 +124,17 @@ static inline void inside(
 }
 
 // False: it does not open, and is gone.
-static inline bool open_frame(struct pass *pass, struct opening *o)
+static inline bool open_frame(
+	struct pass *pass, const struct cipher *cipher, const struct opening *o)
 {
-	const struct headers *h = &pass->burst.headers[o->at];
-	uint8_t *header = pass_frame(pass, o->at) + h->payload_offset;
-	uint8_t *data = header + TRUNK_FRAME_HEADER;
-	const unsigned size = h->payload_length - (unsigned)TRUNK_FRAME_OVERHEAD;
-	struct trunk_window *window = &o->receive->windows[o->frame.lane];
-	uint8_t nonce[16];
-	if (trunk_window_has(window, o->frame.number)) {
+	if (trunk_window_has(&o->receive->windows[o->frame.lane], o->frame.number)) {
 		pass_drop(pass, o->at, DROP_trunk_replay);
 		return false;
 	}
-	trunk_nonce(nonce, &o->frame);
-	if (!cipher_open(cipher_of(pass->burst.worker->id), &o->receive->key, nonce, header,
-		    TRUNK_FRAME_HEADER, data, size, data + size)) {
+	if (__builtin_expect(
+		    !cipher_open(cipher, &o->receive->key, o->nonce, o->inside - TRUNK_FRAME_HEADER,
+			    TRUNK_FRAME_HEADER, o->inside, o->size, o->inside + o->size),
+		    0)) {
 		pass_drop(pass, o->at, DROP_trunk_forged);
 		return false;
 	}
@@ -150,7 +143,7 @@ static inline bool open_frame(struct pass *pass, struct opening *o)
 
 // Marks its number and passes on what was inside. A pass of its own: the mark is an atomic
 // exchange, which waits until all that was written before has left the core.
-static inline void take(
+static inline __attribute__((always_inline)) void take(
 	struct pass *pass, const struct trunks *trunks, const struct opening *o, bool carried)
 {
 	struct worker *worker = pass->burst.worker;
@@ -167,41 +160,70 @@ static inline void take(
 	inside(pass, line, o, carried);
 }
 
+// Finds the key of packet `at`. Returns false if the packet is no frame under a live key; it is
+// then gone.
+static inline __attribute__((always_inline)) bool look(struct pass *pass,
+	const struct trunks *trunks, unsigned at, bool carried, struct opening *o)
+{
+	const struct headers *h = &pass->burst.headers[at];
+	uint8_t *payload = pass_frame(pass, at) + h->payload_offset;
+	if (!trunk_frame_parse(payload, h->payload_length, &o->frame)) {
+		if (carried)
+			pass_drop(pass, at, DROP_trunk_inside);
+		else
+			trunk_handshake(pass, at);
+		return false;
+	}
+	o->receive = trunks_receive(trunks, o->frame.index);
+	if (o->receive == NULL || ticks_passed(o->receive->deadline, pass->tick)) {
+		pass_drop(pass, at, DROP_trunk_unknown);
+		return false;
+	}
+	rte_prefetch0(trunk_window_word(&o->receive->windows[o->frame.lane], o->frame.number));
+	trunk_nonce(o->nonce, &o->frame);
+	o->inside = payload + TRUNK_FRAME_HEADER;
+	o->size = (uint16_t)(h->payload_length - TRUNK_FRAME_OVERHEAD);
+	o->at = (uint8_t)at;
+	return true;
+}
+
 // carried: the frames came inside those of other trunks. A constant.
 static inline __attribute__((always_inline)) void open_all(
 	struct pass *pass, const struct pass_list *list, bool carried)
 {
-	const struct trunks *trunks = trunks_of(pass->burst.worker);
+	const struct worker *worker = pass->burst.worker;
+	const struct trunks *trunks = trunks_of(worker);
+	const struct cipher *cipher = cipher_of(worker->id);
+	const struct byte_budget *addresses = guard_addresses(worker->guard);
 	struct opening all[BURST_MAX];
-	unsigned count = 0;
-	for (unsigned i = 0; i < list->count; i++) {
-		const unsigned at = list->at[i];
-		const struct headers *h = &pass->burst.headers[at];
-		const uint8_t *payload = pass_frame(pass, at) + h->payload_offset;
-		struct opening *o = &all[count];
-		o->at = (uint8_t)at;
-		if (!trunk_frame_parse(payload, h->payload_length, &o->frame)) {
-			if (carried)
-				pass_drop(pass, at, DROP_trunk_inside);
-			else
-				trunk_handshake(pass, at);
-			continue;
+	const struct opening *opened[BURST_MAX], *o;
+	unsigned count = 0, good = 0;
+	unsigned first = 0, second = 0; // of the opened frames, so many have had that prefetch
+	for (unsigned i = 0; i < list->count; i++)
+		count += look(pass, trunks, list->at[i], carried, &all[count]);
+	for (unsigned i = 0; i < count; i++) {
+		if (open_frame(pass, cipher, &all[i]))
+			opened[good++] = &all[i];
+		if (first + TRUNK_PREFETCH_FIRST < good) {
+			o = opened[first++];
+			trunk_prefetch_first(pass, addresses, o->at, o->inside, o->size);
 		}
-		o->receive = trunks_receive(trunks, o->frame.index);
-		if (o->receive == NULL || ticks_passed(o->receive->deadline, pass->tick)) {
-			pass_drop(pass, at, DROP_trunk_unknown);
-			continue;
+		if (second + TRUNK_PREFETCH_SECOND < good) {
+			o = opened[second++];
+			trunk_prefetch_second(pass, o->at, o->inside, o->size);
 		}
-		rte_prefetch0(
-			trunk_window_word(&o->receive->windows[o->frame.lane], o->frame.number));
-		count++;
 	}
-	unsigned opened = 0;
-	for (unsigned i = 0; i < count; i++)
-		if (open_frame(pass, &all[i]))
-			all[opened++] = all[i];
-	for (unsigned i = 0; i < opened; i++)
-		take(pass, trunks, &all[i], carried);
+	while (first < good) {
+		o = opened[first++];
+		trunk_prefetch_first(pass, addresses, o->at, o->inside, o->size);
+	}
+	while (second < good) {
+		o = opened[second++];
+		trunk_prefetch_second(pass, o->at, o->inside, o->size);
+	}
+	// Last, because it frees some of the packets.
+	for (unsigned i = 0; i < good; i++)
+		take(pass, trunks, opened[i], carried);
 }
 
 void stage_trunk_open(struct pass *pass)

@@ -125,6 +125,54 @@ static void every_flipped_bit_is_dropped(void **state)
 	relays_close();
 }
 
+// Bursts of every length. Of five frames one is forged and one repeats the frame before it. Each
+// other frame is for an address of its own, and has to reach that address's device.
+static void a_burst_keeps_its_frames_apart(void **state)
+{
+	(void)state;
+	enum { FORGED = 1, REPEATED = 3, PORT = 7000 };
+	const struct net_endpoint from = party(CALLER, 0);
+	struct net_endpoint to = party(CALLEE, 0);
+	relays_open(0);
+	for (unsigned i = 0; i < BURST_MAX; i++) {
+		to.port = (uint16_t)(PORT + i);
+		lease_at_b(1 + i, 0, &to);
+	}
+	for (unsigned count = 1; count <= BURST_MAX; count++) {
+		struct rte_mbuf *burst[BURST_MAX];
+		struct carried c;
+		for (unsigned i = 0; i < count; i++) {
+			if (i % 5 != REPEATED) {
+				send_to_relay(A, &from, message,
+					far_data(message, &from, 1 + i, B, letter, i));
+				c = carry();
+			}
+			c.payload[c.size - 1] ^= i % 5 == FORGED;
+			burst[i] = frame_to_relay(B, &c.from, c.payload, c.size);
+		}
+		pipeline_run(&world.workers[B], 0, burst, (uint16_t)count, world.now);
+		unsigned forged = 0, repeated = 0, got[BURST_MAX] = {0};
+		// A device's first packet has no next hop yet, and may overtake those of others.
+		for (unsigned frame = 0; frame < world.frame_count; frame++) {
+			const struct seen s = seen_at(frame);
+			const unsigned i = s.destination.port - (unsigned)PORT;
+			assert_true(i < count);
+			assert_int_equal(s.checksum, SEEN_RIGHT);
+			assert_int_equal(s.h.payload_length, NATIVE_DELIVERED_HEADER + i);
+			got[i]++;
+		}
+		for (unsigned i = 0; i < count; i++) {
+			forged += i % 5 == FORGED;
+			repeated += i % 5 == REPEATED;
+			assert_int_equal(got[i], i % 5 != FORGED && i % 5 != REPEATED);
+		}
+		assert_int_equal(world.workers[B].stats.drop[DROP_trunk_forged], forged);
+		assert_int_equal(world.workers[B].stats.drop[DROP_trunk_replay], repeated);
+		world_clear();
+	}
+	relays_close();
+}
+
 // At once, later, from elsewhere, out of order, and once it is too old to tell.
 static void every_replay_is_dropped(void **state)
 {
@@ -415,6 +463,7 @@ int main(void)
 		cmocka_unit_test(a_letter_crosses),
 		cmocka_unit_test(all_devices_get_it),
 		cmocka_unit_test(every_flipped_bit_is_dropped),
+		cmocka_unit_test(a_burst_keeps_its_frames_apart),
 		cmocka_unit_test(every_replay_is_dropped),
 		cmocka_unit_test(keys_change_while_frames_are_on_their_way),
 		cmocka_unit_test(keys_are_useless_when_their_time_is_over),
