@@ -18,19 +18,17 @@
 
 #include <rte_prefetch.h>
 
-enum { KEYS_AHEAD = 7 };
+enum { CELLS_AHEAD = 4 };
 
 struct opening {
+	uint8_t iv[16]; // of one from the client
+	uint8_t *cell;
 	struct circuit *circuit;
 	uint32_t number;
 	uint8_t at;
+	uint8_t class;
 	uint8_t way; // enum circuit_way
 };
-
-static inline uint8_t *cell_of(const struct pass *pass, unsigned at)
-{
-	return pass_frame(pass, at) + pass->burst.headers[at].payload_offset;
-}
 
 static inline uint32_t load32(const uint8_t *p)
 {
@@ -60,7 +58,7 @@ static __attribute__((noinline)) void box_punt(struct pass *pass, unsigned at, c
 // First look: form, and whose it may be. False: dropped.
 static inline bool look(struct pass *pass, const struct circuits *c, unsigned at, struct opening *o)
 {
-	const uint8_t *cell = cell_of(pass, at);
+	uint8_t *cell = pass_frame(pass, at) + pass->burst.headers[at].payload_offset;
 	const unsigned length = pass->burst.headers[at].payload_length;
 	if ((length != CELL_SMALL_SIZE && length != CELL_LARGE_SIZE) ||
 		length - CELL_TEXT != cell_text(cell[1]) || !(cell[CELL_NUMBER] & 0x80)) {
@@ -76,19 +74,37 @@ static inline bool look(struct pass *pass, const struct circuits *c, unsigned at
 		pass_drop(pass, at, DROP_cell_unknown);
 		return false;
 	}
-	*o = (struct opening){.circuit = circuit,
-		.number = load32(cell + CELL_NUMBER) & ~CELL_NUMBER_BIT,
-		.at = (uint8_t)at,
-		.way = index & 1 ? CIRCUIT_BACK : CIRCUIT_AWAY};
+	o->cell = cell;
+	o->circuit = circuit;
+	o->number = load32(cell + CELL_NUMBER) & ~CELL_NUMBER_BIT;
+	o->at = (uint8_t)at;
+	o->class = cell[1];
+	o->way = index & 1 ? CIRCUIT_BACK : CIRCUIT_AWAY;
+	cell_iv(o->iv, 0, o->number);
 	return true;
 }
 
-// Apart from the first look: requests that stand close together look for their pages together.
-static inline void send_for_lines(const struct opening *o)
+static inline const struct gcm_key_data *key_of(const struct opening *o)
+{
+	return o->way == CIRCUIT_AWAY ? &o->circuit->away : &o->circuit->back;
+}
+
+// Prefetches the first and the last line that the cell needs, which may lie in two pages. This is
+// done for a whole burst, because prefetches that stand close together look for their pages
+// together.
+static inline void prefetch_pages(const struct opening *o)
 {
 	rte_prefetch0(o->circuit);
-	rte_prefetch0((uint8_t *)o->circuit + 64);
+	rte_prefetch0((const uint8_t *)key_of(o) + sizeof(struct gcm_key_data) - 1);
+}
+
+// Prefetches the other lines, while the cipher works on earlier cells. The keys of a whole burst
+// do not fit into the first cache beside its cells.
+static inline void prefetch_lines(const struct circuits *c, const struct opening *o)
+{
+	rte_prefetch0(&o->circuit->number);
 	rte_prefetch0(trunk_window_word(&o->circuit->window, o->number));
+	circuit_key_prefetch(c, key_of(o), o->class);
 }
 
 // The trunk that has brought it, as handles_far_word; 0: it came from a client.
@@ -116,8 +132,7 @@ static inline bool right_source(const struct pass *pass, const struct opening *o
 	if (circuit->family == NET_TRUNK || trunk != 0)
 		return circuit->family == NET_TRUNK && trunk == word;
 	return circuit->family == h->family && circuit->client_port == h->source_port &&
-	       circuit->server == pass->server[o->at] &&
-	       memcmp(circuit->client, h->source, datagram_address_length(h->family)) == 0;
+	       circuit->server == pass->server[o->at] && same_source(circuit->client, h);
 }
 
 // What is behind it, if this worker has a lane there. NULL: the circuit ends here.
@@ -130,12 +145,12 @@ static inline struct trunk_line *next_line(const struct worker *worker, uint64_t
 // Second look: life, source, window, budget. False: it is gone.
 static inline bool admit(struct pass *pass, const struct circuits *c, struct opening *o)
 {
-	const uint8_t *cell = cell_of(pass, o->at);
+	const uint8_t *cell = o->cell;
 	struct circuit *circuit = o->circuit;
 	const uint16_t generation = (uint16_t)(cell[2] << 8 | cell[3]);
 	if (generation == 0 ||
 		atomic_load_explicit(&circuit->generation, memory_order_acquire) != generation ||
-		circuit->class != cell[1]) {
+		circuit->class != o->class) {
 		pass_drop(pass, o->at, DROP_cell_unknown);
 		return false;
 	}
@@ -160,22 +175,11 @@ static inline bool admit(struct pass *pass, const struct circuits *c, struct ope
 	return true;
 }
 
-// Of one that is opened soon. Keys of a whole burst do not fit into the first cache beside its
-// cells.
-static inline void send_for_key(const struct circuits *c, const struct opening *o)
-{
-	const struct circuit *circuit = o->circuit;
-	circuit_key_prefetch(
-		c, o->way == CIRCUIT_AWAY ? &circuit->away : &circuit->back, circuit->class);
-}
-
 static inline bool open_cell(struct pass *pass, const struct opening *o)
 {
-	uint8_t *cell = cell_of(pass, o->at), *text = cell + CELL_TEXT;
-	uint8_t iv[16];
-	cell_iv(iv, 0, o->number);
-	if (cipher_open(cipher_of(pass->burst.worker->id), &o->circuit->away, iv, NULL, 0, text,
-		    cell_text(o->circuit->class), cell + CELL_TAG))
+	uint8_t *cell = o->cell, *text = cell + CELL_TEXT;
+	if (cipher_open(cipher_of(pass->burst.worker->id), &o->circuit->away, o->iv, NULL, 0, text,
+		    cell_text(o->class), cell + CELL_TAG))
 		return true;
 	pass_drop(pass, o->at, DROP_cell_forged);
 	return false;
@@ -185,7 +189,7 @@ static inline bool open_cell(struct pass *pass, const struct opening *o)
 static inline void wrap(struct pass *pass, struct circuits *c, const struct opening *o)
 {
 	struct headers *h = &pass->burst.headers[o->at];
-	uint8_t *inside = cell_of(pass, o->at) + CELL_NUMBER;
+	uint8_t *inside = o->cell + CELL_NUMBER;
 	const uint32_t number = cell_next_number(o->circuit);
 	uint8_t iv[16], tag[AES256GCM_TAG_SIZE];
 	cell_iv(iv, 1, number);
@@ -205,7 +209,7 @@ static inline void pass_on(struct pass *pass, const struct opening *o)
 	const struct circuit *circuit = o->circuit;
 	const uint64_t next = atomic_load_explicit(&circuit->next, memory_order_acquire);
 	const struct trunk_line *line = next_line(worker, next);
-	uint8_t *cell = cell_of(pass, o->at) + CELL_LAYER;
+	uint8_t *cell = o->cell + CELL_LAYER;
 	const unsigned end =
 		(unsigned)mbuf->data_off + h->payload_offset + h->payload_length + CELL_LAYER;
 	if (line == NULL) {
@@ -270,7 +274,7 @@ static inline bool take(
 {
 	struct worker *worker = pass->burst.worker;
 	struct circuit *circuit = o->circuit;
-	uint8_t *text = cell_of(pass, o->at) + CELL_TEXT;
+	uint8_t *text = o->cell + CELL_TEXT;
 	const unsigned length = (unsigned)text[0] << 8 | text[1];
 	if (__builtin_expect(!trunk_window_take(&circuit->window, o->number), 0)) {
 		pass_drop(pass, o->at, DROP_cell_replay);
@@ -293,7 +297,7 @@ static inline bool take(
 		// The client learns that the whole path is there.
 		worker->stats.event[EVENT_cells_empty]++;
 		memset(text, 0, cell_text(circuit->class));
-		cell_seal_text(pass->burst.worker->id, circuit, cell_of(pass, o->at));
+		cell_seal_text(pass->burst.worker->id, circuit, o->cell);
 		cell_send(pass, o->at, c, circuit);
 		return false;
 	}
@@ -312,33 +316,33 @@ void stage_cell_open(struct pass *pass)
 	struct worker *worker = pass->burst.worker;
 	struct circuits *c = circuits_of(worker);
 	struct opening all[BURST_MAX];
-	unsigned count = 0, admitted = 0, opened = 0;
+	unsigned count = 0, opened = 0;
+	const struct opening *good[BURST_MAX];
 	struct paced paced;
 	paced.count = 0;
 	circuits_enter(c, worker->id);
 	for (unsigned i = 0; i < pass->cell.count; i++)
 		count += look(pass, c, pass->cell.at[i], &all[count]);
 	for (unsigned i = 0; i < count; i++)
-		send_for_lines(&all[i]);
-	for (unsigned i = 0; i < count; i++)
-		if (admit(pass, c, &all[i]))
-			all[admitted++] = all[i];
-	for (unsigned i = 0; i < KEYS_AHEAD && i < admitted; i++)
-		send_for_key(c, &all[i]);
-	for (unsigned i = 0; i < admitted; i++) {
-		if (i + KEYS_AHEAD < admitted)
-			send_for_key(c, &all[i + KEYS_AHEAD]);
+		prefetch_pages(&all[i]);
+	for (unsigned i = 0; i < CELLS_AHEAD && i < count; i++)
+		prefetch_lines(c, &all[i]);
+	for (unsigned i = 0; i < count; i++) {
+		if (i + CELLS_AHEAD < count)
+			prefetch_lines(c, &all[i + CELLS_AHEAD]);
+		if (!admit(pass, c, &all[i]))
+			continue;
 		if (all[i].way == CIRCUIT_BACK) {
 			worker->stats.event[EVENT_cells_back]++;
 			wrap(pass, c, &all[i]);
 		} else if (open_cell(pass, &all[i])) {
-			all[opened++] = all[i];
+			good[opened++] = &all[i];
 		}
 	}
 	// As in trunk_open: the mark waits until all that was written before has left the core.
 	for (unsigned i = 0; i < opened; i++)
-		if (take(pass, c, &all[i], &paced))
-			pass_list_add(&pass->datagram, all[i].at);
+		if (take(pass, c, good[i], &paced))
+			pass_list_add(&pass->datagram, good[i]->at);
 	if (__builtin_expect(paced.count != 0, 0))
 		cell_answer(worker, c, paced.circuits, paced.count, pass->burst.now);
 	circuits_leave(c, worker->id);

@@ -238,6 +238,36 @@ static void a_cell_counts_once(void **state)
 	circuits_close_all();
 }
 
+// Of four cells in one burst, one is forged and one repeats the cell before it. The others arrive,
+// in their order.
+static void a_burst_keeps_its_cells_apart(void **state)
+{
+	(void)state;
+	enum { CELLS = 16, FORGED = 1, REPEATED = 3 };
+	const struct net_endpoint client = party(CALLER, 0), callee = party(CALLEE, 0);
+	struct rte_mbuf *burst[CELLS];
+	uint8_t cell[CELL_SIZE_MAX];
+	circuits_open(0);
+	circuit_build(CELL_SMALL, 3, &client);
+	const struct pair pair = pair_at_end(&callee);
+	for (unsigned i = 0; i < CELLS; i++) {
+		const size_t size = data_make(message, &pair.handle[0], voice, 1 + i);
+		if (i % 4 != REPEATED)
+			assert_int_equal(
+				cell_seal(&circuit.path, message, size, cell), CELL_SMALL_SIZE);
+		cell[CELL_TAG] ^= i % 4 == FORGED;
+		burst[i] = frame_to_relay(A, &client, cell, CELL_SMALL_SIZE);
+	}
+	pipeline_run(&world.workers[A], 0, burst, CELLS, world.now);
+	network();
+	assert_int_equal(dropped(A, DROP_cell_forged), CELLS / 4);
+	assert_int_equal(dropped(A, DROP_cell_replay), CELLS / 4);
+	assert_int_equal(arrived_count, CELLS / 2);
+	for (unsigned i = 0; i < CELLS / 2; i++)
+		assert_int_equal(arrived[i].size, NATIVE_BY_HANDLE_HEADER + 1 + 2 * i);
+	circuits_close_all();
+}
+
 // What nobody behind a circuit may get or send.
 static void nothing_else_goes_in_or_out(void **state)
 {
@@ -318,6 +348,7 @@ int main(void)
 		cmocka_unit_test(voice_does_not_fill_a_large_one),
 		cmocka_unit_test(a_worker_without_a_lane_hands_cells_over),
 		cmocka_unit_test(a_cell_counts_once),
+		cmocka_unit_test(a_burst_keeps_its_cells_apart),
 		cmocka_unit_test(nothing_else_goes_in_or_out),
 		cmocka_unit_test(a_circuit_ends),
 	};
