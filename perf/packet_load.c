@@ -7,19 +7,18 @@
 //   peers   12.0.0.0/10  ---+
 //
 // Calls are set up through the relay's control plane (generator/turn_calls.h). Then packets of N
-// flows go from clients to peers, from peers to clients, or both, for each number of flows and each
-// frame size asked for, step by step:
+// flows go from clients to peers, from peers to clients, or both, step by step:
 //
 //   verify       each flow once, every byte of what comes back looked at
 //   capacity     packets/s with a fixed number under way: how fast the device is, whatever the ring
-//   search       the highest rate without a lost packet (RFC 2544 26.1); starts at the capacity
-//   curve        latency at 10, 30, 50, 70 and 90 % of that rate
 //   rate=R       one trial; rate=R,seconds=S
+//   flows=N      from here on only the first N flows
+//   frames=N,... from here on frames of these sizes
 //   flood=F      from here on F spoofed packets/s beside what the steps send
 //   -            the steps on standard input, one a line, until its end
 //
-// A JSON line each. Frame sizes are the clients' frames without FCS; a peer's frame is the same
-// payload, so 4 bytes less.
+// Each trial prints a JSON line. Frame sizes are the clients' frames without FCS; a peer's frame is
+// the same payload, so 4 bytes less.
 #include "lib/net/address_text.h"
 #include "perf/generator/flow_check.h"
 #include "perf/generator/load.h"
@@ -35,8 +34,6 @@
 enum {
 	LIST_MAX = 16,
 	WINDOW = MEMIF_PORT_RING / 2,
-	HELD_IN_ROW = 2, // trials without loss that make a rate count
-	ATTEMPTS = 3,    // trials there are for it
 	VERIFY_RATE = 200000,
 	REFLECTOR_TRIES = 50,
 	REFLECTOR_WAIT_US = 100000,
@@ -54,12 +51,11 @@ struct options {
 	struct memif_port_options port;
 	const char *relay_mac, *user, *password;
 	struct net_endpoint server;
-	struct list flows, frames;
-	unsigned mix; // frame sizes that one set of flows has; the list is cut into groups of it
-	unsigned channels, bindings;
+	struct list frames;
+	unsigned flows, channels, bindings;
 	enum direction direction;
 	bool reflector;
-	double seconds, resolution;
+	double seconds;
 	unsigned nap_us;
 };
 
@@ -70,8 +66,9 @@ struct generator {
 	struct flow_path path;
 	struct load load;
 	struct flood flood;
-	struct trial trial, best;
-	double capacity, found;
+	struct trial trial;
+	unsigned flows; // in use, of those that are set up
+	struct list frames;
 	char extra[64]; // what is measured now, as JSON members
 };
 
@@ -111,11 +108,12 @@ static void close_sets(struct generator *g)
 		flow_set_close(&g->load.sets[q]);
 }
 
-static void make_flows(struct generator *g, unsigned flows, const unsigned *frames)
+static void make_flows(struct generator *g)
 {
 	const struct options *o = &g->options;
 	// Few flows have all the sizes in turns, many have one each.
-	unsigned packets = (flows + o->mix - 1) / o->mix * o->mix;
+	const unsigned sizes = g->frames.count, packets = (g->flows + sizes - 1) / sizes * sizes;
+	snprintf(g->extra, sizeof(g->extra), "\"flows\":%u,", o->bindings ? o->bindings : g->flows);
 	close_sets(g);
 	for (unsigned q = 0; q < g->port.queues; q++)
 		if (flow_set_open(&g->load.sets[q], 2 * (o->bindings ? o->bindings : packets)))
@@ -125,7 +123,7 @@ static void make_flows(struct generator *g, unsigned flows, const unsigned *fram
 		flow_add_binding(set_of(g, i), &g->path, &source, &o->server);
 	}
 	for (unsigned i = 0; o->bindings == 0 && i < packets; i++)
-		add_flow(g, i % flows, (uint16_t)frames[i % o->mix]);
+		add_flow(g, i % g->flows, (uint16_t)g->frames.values[i % sizes]);
 	for (unsigned q = 0; q < g->port.queues; q++)
 		flow_set_shuffle(&g->load.sets[q], 88172645463325252ull + q);
 }
@@ -182,50 +180,7 @@ static void verify(struct generator *g)
 static void capacity(struct generator *g)
 {
 	run(g, 0, 2 * g->options.seconds);
-	g->capacity = g->trial.rate_back;
 	print(g, "capacity", &g->trial);
-}
-
-static bool holds(void *context, double rate)
-{
-	struct generator *g = context;
-	unsigned held = 0;
-	for (unsigned i = 0; i < ATTEMPTS && held < HELD_IN_ROW; i++) {
-		run(g, rate, g->options.seconds);
-		print(g, "search", &g->trial);
-		held = trial_loss_free(&g->trial) ? held + 1 : 0;
-		if (held + (ATTEMPTS - 1 - i) < HELD_IN_ROW)
-			return false;
-	}
-	g->best = g->trial;
-	return true;
-}
-
-static void search(struct generator *g)
-{
-	memset(&g->best, 0, sizeof(g->best));
-	if (g->capacity == 0)
-		capacity(g);
-	const struct rate_search search = {.try = 0.85 * g->capacity,
-		.high = 1.05 * g->capacity,
-		.resolution = g->options.resolution,
-		.holds = holds,
-		.context = g};
-	g->found = rate_search_run(&search);
-	print(g, "best", &g->best);
-}
-
-static void curve(struct generator *g)
-{
-	static const unsigned percents[] = {10, 30, 50, 70, 90};
-	char kind[16];
-	if (g->found == 0)
-		search(g);
-	for (unsigned i = 0; i < sizeof(percents) / sizeof(percents[0]); i++) {
-		run(g, g->found * percents[i] / 100, g->options.seconds);
-		snprintf(kind, sizeof(kind), "curve%u", percents[i]);
-		print(g, kind, &g->trial);
-	}
 }
 
 static bool rate_step(struct generator *g, const char *step)
@@ -241,21 +196,49 @@ static bool rate_step(struct generator *g, const char *step)
 	return true;
 }
 
-static void do_step(struct generator *g, const char *step)
+static bool parse_frames(char *text, struct list *out)
+{
+	char *save;
+	out->count = 0;
+	for (char *part = strtok_r(text, ",", &save); part; part = strtok_r(NULL, ",", &save)) {
+		const unsigned long size = strtoul(part, NULL, 10);
+		if (out->count == LIST_MAX || size < FLOW_FRAME_MIN || size > FLOW_FRAME_MAX)
+			return false;
+		out->values[out->count++] = (unsigned)size;
+	}
+	return out->count > 0;
+}
+
+static void use_flows(struct generator *g, const char *text)
+{
+	const unsigned long flows = strtoul(text, NULL, 10);
+	if (flows == 0 || flows > g->options.flows)
+		fail("expected a number of flows from 1 to that of --flows", text);
+	g->flows = (unsigned)flows;
+	make_flows(g);
+}
+
+static void use_frames(struct generator *g, char *text)
+{
+	if (!parse_frames(text, &g->frames))
+		fail("expected frames of 62 to 1514 bytes", NULL);
+	make_flows(g);
+}
+
+static void do_step(struct generator *g, char *step)
 {
 	if (strcmp(step, "verify") == 0)
 		verify(g);
 	else if (strcmp(step, "capacity") == 0)
 		capacity(g);
-	else if (strcmp(step, "search") == 0)
-		search(g);
-	else if (strcmp(step, "curve") == 0)
-		curve(g);
+	else if (strncmp(step, "flows=", 6) == 0)
+		use_flows(g, step + 6);
+	else if (strncmp(step, "frames=", 7) == 0)
+		use_frames(g, step + 7);
 	else if (strncmp(step, "flood=", 6) == 0)
 		g->load.flood_rate = strtod(step + 6, NULL);
 	else if (strncmp(step, "rate=", 5) != 0 || !rate_step(g, step + 5))
-		fail("expected verify, capacity, search, curve, rate=R[,seconds=S] or flood=F",
-			step);
+		fail("expected a step that --help lists", step);
 }
 
 static void read_steps(struct generator *g)
@@ -273,34 +256,20 @@ static void usage(FILE *out)
 {
 	fputs("usage: packet_load --socket PATH --relay-mac MAC --server ADDRESS:PORT [OPTION]... "
 	      "STEP...\n"
-	      "steps: verify capacity search curve rate=R[,seconds=S] flood=F, or - to read them\n"
-	      "  --flows N[,N]...      how many flows (default 100)\n"
-	      "  --frames N[,N]...     bytes of a client's frame, without FCS (200)\n"
-	      "  --mix N[,N]...        frames of these sizes, in turns, instead\n"
+	      "steps: verify capacity rate=R[,seconds=S] flows=N frames=N[,N]... flood=F,\n"
+	      "       or - to read them\n"
+	      "  --flows N             how many flows (default 100)\n"
+	      "  --frames N[,N]...     bytes of a client's frames, in turns, 62 to 1514 (200)\n"
 	      "  --channels N          flows of one allocation, at most 64 (64)\n"
 	      "  --direction both|to-peers|to-clients\n"
 	      "  --bindings N          Binding requests from N /24s instead of flows\n"
 	      "  --reflector           the device swaps addresses: nothing is set up\n"
-	      "  --login USER:PASSWORD --seconds S (of a trial; 0.25) --resolution F (0.02)\n"
+	      "  --login USER:PASSWORD --seconds S (of a trial; 0.25)\n"
 	      "  --role client|server --id N --queues N --core N\n"
 	      "  --memory MIB          of hugepages (256; 0: ordinary memory)\n"
 	      "  --copy                no zero-copy memif\n"
 	      "  --nap US              sleep when idle instead of polling\n",
 		out);
-}
-
-static bool parse_list(char *text, struct list *out)
-{
-	char *save;
-	out->count = 0;
-	for (char *part = strtok_r(text, ",", &save); part; part = strtok_r(NULL, ",", &save)) {
-		if (out->count == LIST_MAX)
-			return false;
-		out->values[out->count] = (unsigned)strtoul(part, NULL, 10);
-		if (out->values[out->count++] == 0)
-			return false;
-	}
-	return out->count > 0;
 }
 
 static bool parse_direction(const char *text, enum direction *out)
@@ -327,15 +296,10 @@ static bool parse_option(struct options *o, int c, char *value)
 		return net_endpoint_parse(value, &o->server) == 0 &&
 		       o->server.address.family == NET_IPV4;
 	case 'f':
-		return parse_list(value, &o->flows);
+		o->flows = (unsigned)strtoul(value, NULL, 10);
+		return o->flows > 0 && o->flows <= FLOWS_MAX;
 	case 'z':
-		o->mix = 1;
-		return parse_list(value, &o->frames);
-	case 'x':
-		if (!parse_list(value, &o->frames))
-			return false;
-		o->mix = o->frames.count;
-		return true;
+		return parse_frames(value, &o->frames);
 	case 'c':
 		o->channels = (unsigned)strtoul(value, NULL, 10);
 		return o->channels > 0 && o->channels <= TURN_CALLS_CHANNELS_MAX;
@@ -357,9 +321,6 @@ static bool parse_option(struct options *o, int c, char *value)
 	case 't':
 		o->seconds = strtod(value, NULL);
 		return o->seconds > 0;
-	case 'r':
-		o->resolution = strtod(value, NULL);
-		return o->resolution > 0;
 	case 'o':
 		o->port.server = strcmp(value, "server") == 0;
 		return o->port.server || strcmp(value, "client") == 0;
@@ -390,20 +351,17 @@ static void parse_options(int argc, char **argv, struct options *o)
 {
 	static const struct option names[] = {{"socket", 1, NULL, 's'}, {"relay-mac", 1, NULL, 'm'},
 		{"server", 1, NULL, 'e'}, {"flows", 1, NULL, 'f'}, {"frames", 1, NULL, 'z'},
-		{"mix", 1, NULL, 'x'}, {"channels", 1, NULL, 'c'}, {"direction", 1, NULL, 'd'},
-		{"bindings", 1, NULL, 'b'}, {"reflector", 0, NULL, 'R'}, {"login", 1, NULL, 'l'},
-		{"seconds", 1, NULL, 't'}, {"resolution", 1, NULL, 'r'}, {"role", 1, NULL, 'o'},
-		{"id", 1, NULL, 'i'}, {"queues", 1, NULL, 'q'}, {"core", 1, NULL, 'k'},
-		{"memory", 1, NULL, 'y'}, {"copy", 0, NULL, 'p'}, {"nap", 1, NULL, 'n'},
-		{"help", 0, NULL, 'h'}, {0}};
+		{"channels", 1, NULL, 'c'}, {"direction", 1, NULL, 'd'}, {"bindings", 1, NULL, 'b'},
+		{"reflector", 0, NULL, 'R'}, {"login", 1, NULL, 'l'}, {"seconds", 1, NULL, 't'},
+		{"role", 1, NULL, 'o'}, {"id", 1, NULL, 'i'}, {"queues", 1, NULL, 'q'},
+		{"core", 1, NULL, 'k'}, {"memory", 1, NULL, 'y'}, {"copy", 0, NULL, 'p'},
+		{"nap", 1, NULL, 'n'}, {"help", 0, NULL, 'h'}, {0}};
 	*o = (struct options){.port = {.queues = 1, .memory = 256, .zero_copy = true},
-		.flows = {1, {100}},
+		.flows = 100,
 		.frames = {1, {200}},
-		.mix = 1,
 		.channels = TURN_CALLS_CHANNELS_MAX,
 		.direction = BOTH,
 		.seconds = 0.25,
-		.resolution = 0.02,
 		.user = "user",
 		.password = "password"};
 	char none[] = "";
@@ -417,12 +375,6 @@ static void parse_options(int argc, char **argv, struct options *o)
 			exit(2);
 		}
 	}
-	for (unsigned i = 0; i < o->frames.count; i++)
-		if (o->frames.values[i] < FLOW_FRAME_MIN || o->frames.values[i] > FLOW_FRAME_MAX)
-			fail("frames have 62 to 1514 bytes", NULL);
-	for (unsigned i = 0; i < o->flows.count; i++)
-		if (o->flows.values[i] > FLOWS_MAX)
-			fail("too many flows", NULL);
 	if (o->port.socket == NULL || o->relay_mac == NULL || o->server.port == 0 ||
 		optind == argc) {
 		usage(stderr);
@@ -432,19 +384,11 @@ static void parse_options(int argc, char **argv, struct options *o)
 
 // ---- main ----
 
-static unsigned most(const struct list *list)
-{
-	unsigned value = 0;
-	for (unsigned i = 0; i < list->count; i++)
-		value = list->values[i] > value ? list->values[i] : value;
-	return value;
-}
-
 static void set_up_calls(struct generator *g)
 {
 	const struct options *o = &g->options;
 	char error[256];
-	unsigned flows = most(&o->flows);
+	const unsigned flows = o->flows;
 	g->calls = (struct turn_calls){.port = &g->port,
 		.path = g->path,
 		.server = o->server,
@@ -491,6 +435,9 @@ static void set_up(struct generator *g)
 	}
 	flood_make(&g->flood, &g->path, &o->server);
 	g->load.flood = &g->flood;
+	g->flows = o->flows;
+	g->frames = o->frames;
+	make_flows(g);
 }
 
 int main(int argc, char **argv)
@@ -499,23 +446,12 @@ int main(int argc, char **argv)
 	if (g == NULL)
 		fail("no memory", NULL);
 	parse_options(argc, argv, &g->options);
-	const struct options *o = &g->options;
 	set_up(g);
-	for (unsigned f = 0; f < o->flows.count; f++)
-		for (unsigned z = 0; z < o->frames.count; z += o->mix) {
-			snprintf(g->extra, sizeof(g->extra), "\"flows\":%u,\"frame\":%u,",
-				o->bindings ? o->bindings : o->flows.values[f],
-				o->bindings   ? (unsigned)FLOW_FRAME_MIN
-				: o->mix == 1 ? o->frames.values[z]
-					      : 0);
-			make_flows(g, o->flows.values[f], &o->frames.values[z]);
-			g->capacity = g->found = 0;
-			for (int i = optind; i < argc; i++)
-				if (strcmp(argv[i], "-") == 0)
-					read_steps(g);
-				else
-					do_step(g, argv[i]);
-		}
+	for (int i = optind; i < argc; i++)
+		if (strcmp(argv[i], "-") == 0)
+			read_steps(g);
+		else
+			do_step(g, argv[i]);
 	close_sets(g);
 	turn_calls_close(&g->calls);
 	memif_port_close(&g->port);

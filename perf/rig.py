@@ -252,10 +252,9 @@ class Device:
                 "--queues", str(self.queues), "--memory", str(GENERATOR_MEMORY), "--login", f"{USER}:{PASSWORD}",
                 *self.generator_options(), *arguments]
 
-    def load(self, *arguments: str, priority: tuple[str, ...] = ("nice", "-n", str(PRIORITY)),
-             on_line: collections.abc.Callable[[Figure], object] | None = None) -> list[Figure]:
-        """Runs the generator; returns its JSON lines. on_line(figure) is called as each arrives."""
-        words = [*WITH_US, *priority, *self.generator_words(*arguments)]
+    def load(self, *arguments: str) -> list[Figure]:
+        """Runs the generator. Returns its JSON lines."""
+        words = [*WITH_US, "nice", "-n", str(PRIORITY), *self.generator_words(*arguments)]
         figures: list[Figure] = []
         with subprocess.Popen(words, stdout=subprocess.PIPE, text=True, start_new_session=True) as process:
             try:
@@ -263,8 +262,6 @@ class Device:
                 for line in process.stdout or ():
                     if line.startswith("{"):
                         figures.append(json.loads(line))
-                        if on_line:
-                            on_line(figures[-1])
                     if os.environ.get("VERBOSE"):
                         sys.stderr.write(line)
             except BaseException:
@@ -381,12 +378,6 @@ def result(name: str, unit: str, ours: Floats, theirs: Floats, **more: typing.An
             "max": round(max(ratios), 3) if ratios else None, **more}
     say(json.dumps(line))
     return line
-
-
-def limit(figures: list[Figure]) -> str:
-    """What ended a search: the device lost packets or left its ring full, or the generator did not reach the rate."""
-    failed = [f for f in figures if f.get("trial") == "search" and (f["lost"] or f["generator_limit"])]
-    return "generator" if failed and not any(f["lost"] for f in failed) else "device"
 
 
 ROUNDS = int(os.environ.get("ROUNDS", "5"))

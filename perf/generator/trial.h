@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// One run at one rate: what was asked, what was sent, what came back, and how late. And the search
-// for the highest rate that loses nothing (RFC 2544 section 26.1). Any clock; one thread.
+// One run at one rate: what was asked, what was sent, what came back, and how late. Any clock; one
+// thread.
 #pragma once
 
 #include "perf/generator/histogram.h"
@@ -33,20 +33,5 @@ static inline bool trial_offered(const struct trial *t)
 	return t->offered >= t->asked * 0.95;
 }
 
-static inline bool trial_loss_free(const struct trial *t)
-{
-	return t->sent == t->received && t->foul == 0 && trial_offered(t);
-}
-
 // Prints one JSON object. extra: further members (`"frame":64,`) or "". hz: of the TSC.
 void trial_print(const char *kind, const char *extra, const struct trial *t, double hz);
-
-// The highest rate at which `holds` is true: from `try` up by halves until it fails (or down by
-// halves until it holds), then bisection until the bounds are `resolution` apart (a fraction), 16
-// probes at most. 0 when none below `high` held.
-struct rate_search {
-	double try, high, resolution;
-	bool (*holds)(void *context, double rate);
-	void *context;
-};
-double rate_search_run(const struct rate_search *search);
