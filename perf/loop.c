@@ -4,6 +4,9 @@
 // makes its own packets, outside of what is timed, from mappings in random order, and gives the
 // worker one full burst a turn. With two workers both run at the same time, and share what workers
 // share: relayed ports, routes, the packet pool.
+//
+// Each line on standard input starts one measurement, which prints a JSON line. So a scenario can
+// alternate short measurements with those of its baseline.
 #include "dataplane/server/dataplane.h"
 #include "dataplane/worker/worker_machine.h"
 #include "perf/world/mapping_world.h"
@@ -17,6 +20,7 @@
 #include <rte_mbuf.h>
 #include <rte_ring.h>
 
+#include <stdalign.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -24,12 +28,13 @@
 enum { SIZE = 160, POOL = 8191, WARM = 64 };
 
 struct lane {
-	struct mapping_world *world;
+	alignas(RTE_CACHE_LINE_SIZE * 2) struct mapping_world *world;
 	struct rte_mempool *pool;
 	struct worker *worker;
 	struct rte_ring *in, *out;
 	unsigned rounds;
-	double cycles; // median per packet
+	uint64_t random, next; // what chooses the next mapping
+	double cycles;         // median per packet
 	_Atomic unsigned *ready;
 	unsigned lanes;
 };
@@ -74,11 +79,12 @@ static void open_port(struct lane *lane, uint16_t port, struct rte_mempool *pool
 }
 
 // Every mapping once each way first: a first packet finds its next hop, later ones know it.
-static void burst_make(struct lane *lane, struct rte_mbuf **mbufs, uint64_t *random, uint64_t *next)
+static void burst_make(struct lane *lane, struct rte_mbuf **mbufs)
 {
 	const struct mapping_world *world = lane->world;
 	for (unsigned i = 0; i < BURST_MAX; i++) {
-		uint64_t at = *next < 2ull * world->mappings ? (*next)++ : random_next(random);
+		uint64_t at = lane->next < 2ull * world->mappings ? lane->next++
+								  : random_next(&lane->random);
 		world_frame(world, lane->worker->id, (uint32_t)(at % world->mappings),
 			at / world->mappings & 1 ? WORLD_PEER_TO_CLIENT : WORLD_CLIENT_TO_PEER,
 			SIZE, mbufs[i]);
@@ -91,15 +97,15 @@ static int lane_run(void *argument)
 	struct worker *worker = lane->worker;
 	struct rte_mbuf *mbufs[BURST_MAX];
 	double *cycles = calloc(lane->rounds, sizeof(*cycles));
-	uint64_t random = 88172645463325252u + worker->id, next = 0, next_expiry = UINT64_MAX;
-	unsigned warm = 2 * lane->world->mappings / BURST_MAX + WARM;
+	uint64_t next_expiry = UINT64_MAX;
+	unsigned warm = WARM + (lane->next == 0 ? 2 * lane->world->mappings / BURST_MAX : 0);
 	if (cycles == NULL || rte_pktmbuf_alloc_bulk(lane->pool, mbufs, BURST_MAX))
 		fail("no memory");
 	atomic_fetch_add(lane->ready, 1);
 	while (atomic_load(lane->ready) < lane->lanes)
 		rte_pause();
 	for (unsigned r = 0; r < warm + lane->rounds; r++) {
-		burst_make(lane, mbufs, &random, &next);
+		burst_make(lane, mbufs);
 		if (rte_ring_sp_enqueue_bulk(lane->in, (void **)mbufs, BURST_MAX, NULL) == 0)
 			fail("the port's ring is full");
 		uint64_t start = rte_rdtsc_precise();
@@ -116,6 +122,26 @@ static int lane_run(void *argument)
 	lane->cycles = cycles[lane->rounds / 2];
 	free(cycles);
 	return 0;
+}
+
+// Runs all lanes at the same time, and prints what they took.
+static void measure(struct lane *lanes, unsigned workers)
+{
+	unsigned lcore = rte_get_main_lcore();
+	atomic_store(lanes[0].ready, 0);
+	for (unsigned w = 1; w < workers; w++) {
+		lcore = rte_get_next_lcore(lcore, 1, 0);
+		if (rte_eal_remote_launch(lane_run, &lanes[w], lcore))
+			fail("no lcore");
+	}
+	lane_run(&lanes[0]);
+	rte_eal_mp_wait_lcore();
+	double rate = 0;
+	for (unsigned w = 0; w < workers; w++)
+		rate += (double)rte_get_tsc_hz() / lanes[w].cycles;
+	printf("{\"workers\":%u,\"mappings\":%u,\"cycles\":%.1f,\"rate\":%.0f}\n", workers,
+		lanes[0].world->mappings, lanes[0].cycles, rate);
+	fflush(stdout);
 }
 
 int main(int argc, char **argv)
@@ -146,13 +172,13 @@ int main(int argc, char **argv)
 	world_open(&world, workers, mappings, pool);
 	dataplane.worker_count = workers;
 	dataplane.doorbell.fd = -1;
-	unsigned lcore = rte_get_main_lcore();
 	for (unsigned w = 0; w < workers; w++) {
 		struct lane *lane = &lanes[w];
 		lane->world = &world;
 		lane->pool = pool;
 		lane->worker = world.workers[w];
 		lane->rounds = rounds;
+		lane->random = 88172645463325252u + w;
 		lane->ready = &ready;
 		lane->lanes = workers;
 		open_port(lane, (uint16_t)w, pool);
@@ -168,18 +194,9 @@ int main(int argc, char **argv)
 		machine->transmit[w].own = true;
 		lane->worker->machine = machine;
 	}
-	for (unsigned w = 1; w < workers; w++) {
-		lcore = rte_get_next_lcore(lcore, 1, 0);
-		if (rte_eal_remote_launch(lane_run, &lanes[w], lcore))
-			fail("no lcore");
-	}
-	lane_run(&lanes[0]);
-	rte_eal_mp_wait_lcore();
-	double rate = 0;
-	for (unsigned w = 0; w < workers; w++)
-		rate += (double)rte_get_tsc_hz() / lanes[w].cycles;
-	printf("{\"workers\":%u,\"mappings\":%u,\"cycles\":%.1f,\"rate\":%.0f}\n", workers,
-		mappings, lanes[0].cycles, rate);
+	for (int c; (c = getchar()) != EOF;)
+		if (c == '\n')
+			measure(lanes, workers);
 	for (unsigned w = 0; w < workers; w++) {
 		machine_free(lanes[w].worker->machine);
 		lanes[w].worker->machine = NULL;
