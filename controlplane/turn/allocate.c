@@ -233,12 +233,21 @@ static void undo(struct turn_core *core, const struct turn_request *request)
 	turn_allocation_release(core, request->allocation_id);
 }
 
+// Returns an unused id. Draws the next one ahead, so that its slot is in the cache when it is used.
+static uint64_t take_id(struct turn_core *core)
+{
+	uint64_t id;
+	do {
+		id = core->next_id;
+		randombytes_buf(&core->next_id, sizeof(core->next_id));
+	} while (id == 0 || id_table_find(&core->allocations, id) != NULL);
+	id_table_prefetch(&core->allocations, core->next_id);
+	return id;
+}
+
 static struct turn_allocation *new_allocation(struct turn_core *core, struct turn_request *request)
 {
-	do {
-		randombytes_buf(&request->allocation_id, sizeof(request->allocation_id));
-	} while (request->allocation_id == 0 ||
-		 id_table_find(&core->allocations, request->allocation_id) != NULL);
+	request->allocation_id = take_id(core);
 	struct turn_allocation *allocation =
 		id_table_insert(&core->allocations, request->allocation_id);
 	if (allocation == NULL)
@@ -275,7 +284,7 @@ static void pay(struct turn_core *core, struct turn_request *request, uint64_t n
 {
 	uint64_t purchase = TURN_PURCHASE + ++core->purchases;
 	int result = -EAGAIN;
-	if (turn_in_flight_full(&core->in_flight)) {
+	if (!turn_in_flight_reserve(&core->in_flight)) {
 		turn_count(core, TURN_COUNTER_in_flight_full);
 		undo(core, request);
 		return;
@@ -329,7 +338,6 @@ void turn_allocate(struct turn_core *core, struct turn_call *call)
 	// another server, told 486 it blames its own quota.
 	if (code == 0 && (core->draining || !core->ready))
 		code = 508;
-	request->prefix_tag = turn_prefix_tag(core, &request->client.address);
 	if (code == 0 && !within_quota(core, request))
 		code = 486;
 	if (code != 0) {

@@ -69,6 +69,7 @@ struct turn_core {
 	struct turn_steering steering[2]; // [0] IPv4, [1] IPv6
 	struct quota credential_quota, prefix_quota;
 	struct id_table allocations; // id -> struct turn_allocation
+	uint64_t next_id;            // for the next allocation; 0: not drawn yet
 	struct id_table ended;       // ids that expired while a snapshot is told
 	struct reservations reservations;
 	struct turn_in_flight in_flight;

@@ -121,7 +121,7 @@ void turn_core_drain(struct turn_core *core, bool on)
 bool turn_install(struct turn_core *core, const struct turn_request *request, enum api_type type,
 	const void *payload, uint32_t size, uint64_t now_ms)
 {
-	if (turn_in_flight_full(&core->in_flight)) {
+	if (!turn_in_flight_reserve(&core->in_flight)) {
 		turn_count(core, TURN_COUNTER_in_flight_full);
 		return false;
 	}
@@ -305,6 +305,11 @@ void turn_core_punt(struct turn_core *core, const struct api_punt *punt, const u
 			.worker = punt->worker,
 			.has_fingerprint = message.has_fingerprint}};
 	memcpy(call.request.transaction, stun_transaction(&message), STUN_TRANSACTION_LENGTH);
+	if (message.method == STUN_ALLOCATE) {
+		// The quota's cache line arrives while the request is authenticated.
+		call.request.prefix_tag = turn_prefix_tag(core, &punt->source.address);
+		quota_prefetch(&core->prefix_quota, call.request.prefix_tag);
+	}
 	if (turn_in_flight_duplicate(&core->in_flight, &call.request))
 		turn_count(core, TURN_COUNTER_retransmissions);
 	else if (authenticate(core, &call, wall_s))

@@ -19,14 +19,6 @@ int turn_in_flight_init(struct turn_in_flight *flight)
 		turn_in_flight_free(flight);
 		return -ENOMEM;
 	}
-	// The indexes take their full size now: adding a request later needs no memory.
-	for (uint32_t i = 1; i <= TURN_IN_FLIGHT_MAX; i++) {
-		if (id_table_insert(&flight->by_install, i) == NULL ||
-			id_table_insert(&flight->by_duplicate, i) == NULL) {
-			turn_in_flight_free(flight);
-			return -ENOMEM;
-		}
-	}
 	turn_in_flight_clear(flight);
 	return 0;
 }
@@ -58,9 +50,12 @@ uint32_t turn_in_flight_count(const struct turn_in_flight *flight)
 	return TURN_IN_FLIGHT_MAX - flight->unused_count;
 }
 
-bool turn_in_flight_full(const struct turn_in_flight *flight)
+// The indexes grow only as far as needed, because small ones stay in the cache.
+bool turn_in_flight_reserve(struct turn_in_flight *flight)
 {
-	return flight->unused_count == 0;
+	const uint32_t count = turn_in_flight_count(flight) + 1;
+	return flight->unused_count > 0 && id_table_reserve(&flight->by_install, count) &&
+	       id_table_reserve(&flight->by_duplicate, count);
 }
 
 static uint64_t duplicate_key(

@@ -75,7 +75,9 @@ void turn_in_flight_free(struct turn_in_flight *flight);
 // Forgets all of them.
 void turn_in_flight_clear(struct turn_in_flight *flight);
 uint32_t turn_in_flight_count(const struct turn_in_flight *flight);
-bool turn_in_flight_full(const struct turn_in_flight *flight);
+// Makes room for one more request, so that turn_in_flight_add needs no memory. Returns false if all
+// slots are taken or there is no memory.
+bool turn_in_flight_reserve(struct turn_in_flight *flight);
 
 // True when the same transaction of the same 5-tuple waits already.
 bool turn_in_flight_duplicate(
