@@ -91,7 +91,7 @@ struct leases {
 	// since start; main: ro, workers: ro
 	struct lease *entries;
 	_Atomic uint64_t *words; // main: rw, workers: ro
-	uint64_t mask;           // buckets - 1
+	uint64_t buckets;
 	struct keyed_hash_key key;
 	uint32_t capacity;
 	struct leases_main *main; // leases.c's own; main: rw
@@ -114,13 +114,13 @@ static inline uint64_t leases_tag(uint64_t hash)
 	return 1ull << 31 | hash >> 33;
 }
 
-// which: 0 or 1. The second by bits that the first one does not use.
+// Returns bucket 0 or 1 of a hash. The second also takes bits that the first one does not use. A
+// multiplication maps 32 bits to any number of buckets, so the index need not be a power of two.
 static inline _Atomic uint64_t *leases_bucket(
 	const struct leases *leases, uint64_t hash, unsigned which)
 {
-	uint64_t first = hash & leases->mask;
-	uint64_t second = (first ^ (hash >> 32) * 0x9E3779B1u) & leases->mask;
-	return &leases->words[(which ? second : first) * LEASES_SLOTS];
+	const uint32_t bits = (uint32_t)(which ? hash ^ (hash >> 32) * 0x9E3779B1u : hash);
+	return &leases->words[(bits * leases->buckets >> 32) * LEASES_SLOTS];
 }
 
 // ---- for workers ----

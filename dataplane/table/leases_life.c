@@ -9,14 +9,6 @@
 
 enum { RATE_DEFAULT = 20000 };
 
-static uint64_t buckets_for(uint32_t capacity)
-{
-	uint64_t buckets = 1;
-	while (buckets * LEASES_SLOTS < (uint64_t)capacity * 2)
-		buckets *= 2;
-	return buckets;
-}
-
 static void main_free(struct leases_main *m, uint32_t capacity)
 {
 	if (m == NULL)
@@ -58,10 +50,10 @@ struct leases *leases_create(uint32_t capacity, int socket)
 	struct leases *leases = table_memory_take(1, sizeof(*leases), socket);
 	if (leases == NULL)
 		return NULL;
-	uint64_t buckets = buckets_for(capacity);
+	const uint64_t buckets = ((uint64_t)capacity * 2 + LEASES_SLOTS - 1) / LEASES_SLOTS;
 	randombytes_buf(&leases->key, sizeof(leases->key));
 	leases->capacity = capacity;
-	leases->mask = buckets - 1;
+	leases->buckets = buckets;
 	leases->entries = table_memory_take(capacity, sizeof(*leases->entries), socket);
 	leases->words = table_memory_take(buckets, LEASES_SLOTS * sizeof(*leases->words), socket);
 	leases->main = main_create(capacity, socket);
@@ -79,7 +71,7 @@ void leases_free(struct leases *leases)
 		return;
 	table_memory_give(leases->entries, leases->capacity, sizeof(*leases->entries));
 	table_memory_give(
-		(void *)leases->words, leases->mask + 1, LEASES_SLOTS * sizeof(*leases->words));
+		(void *)leases->words, leases->buckets, LEASES_SLOTS * sizeof(*leases->words));
 	main_free(leases->main, leases->capacity);
 	table_memory_give(leases, 1, sizeof(*leases));
 }

@@ -9,7 +9,7 @@ static void assert_empty(struct leases *leases)
 	assert_true(leases_empty(leases));
 	assert_int_equal(leases->used, 0);
 	assert_int_equal(leases->tombstones, 0);
-	for (uint64_t i = 0; i < (leases->mask + 1) * LEASES_SLOTS; i++)
+	for (uint64_t i = 0; i < leases->buckets * LEASES_SLOTS; i++)
 		assert_int_equal(leases->words[i], 0);
 	for (uint32_t i = 0; i < leases->capacity; i++) {
 		struct lease empty = {.sequence = leases->entries[i].sequence};
@@ -411,7 +411,7 @@ static bool holds(const void *memory, size_t size, const void *what, size_t leng
 static bool table_holds(const struct leases *leases, const void *what, size_t length)
 {
 	return holds(leases->entries, leases->capacity * sizeof(struct lease), what, length) ||
-	       holds(leases->words, (leases->mask + 1) * LEASES_SLOTS * 8, what, length);
+	       holds(leases->words, leases->buckets * LEASES_SLOTS * 8, what, length);
 }
 
 static void test_wiped(void **state)
@@ -453,7 +453,7 @@ static void test_memory(void **state)
 	(void)state;
 	const uint32_t capacity = 65536;
 	struct leases *leases = leases_for_test(capacity);
-	double words = (double)(leases->mask + 1) * LEASES_SLOTS * 8 / capacity;
+	double words = (double)leases->buckets * LEASES_SLOTS * 8 / capacity;
 	struct flow_table devices;
 	assert_int_equal(flow_table_open(&devices, capacity, -1), 0);
 	double main_index = (double)(devices.mask + 1) * sizeof(struct flow_bucket) / capacity;
