@@ -7,6 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+enum { CACHE_LINE = 64, PREFETCH_AHEAD = 3072 };
+
 static uint8_t **block_of(struct queue *queue, uint64_t offset)
 {
 	return &queue->blocks[offset / QUEUE_BLOCK % QUEUE_BLOCKS];
@@ -77,8 +79,12 @@ unsigned queue_next(const struct queue *queue, struct queue_part parts[static 2]
 	return count;
 }
 
+// Prefetches as many bytes as have left, some packets ahead. They arrive while a packet is sealed.
 void queue_passed(struct queue *queue, size_t size)
 {
+	const uint64_t ahead = queue->passed + PREFETCH_AHEAD;
+	for (uint64_t at = ahead; at < ahead + size && at < queue->end; at += CACHE_LINE)
+		__builtin_prefetch(*block_of(queue, at) + at % QUEUE_BLOCK);
 	queue->passed += size;
 }
 

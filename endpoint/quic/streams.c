@@ -39,27 +39,34 @@ void thing_hash_gathered(struct thing *thing)
 	thing->gathered_size = 0;
 }
 
-void thing_hash_add(struct thing *thing, const uint8_t *data, size_t size)
+// Copies at most as much as completes a batch. Returns how much that is.
+static size_t gather(struct thing *thing, const uint8_t *data, size_t size)
 {
-	for (; thing->gathered_size == 0 && size >= GATHERED; data += GATHERED, size -= GATHERED)
-		blake3_add(&thing->hash, data, GATHERED);
-	if (size == 0)
-		return;
 	if (thing->gathered == NULL)
 		thing->gathered = malloc(GATHERED);
 	if (thing->gathered == NULL) { // it takes longer, and is the same
 		blake3_add(&thing->hash, data, size);
-		return;
+		return size;
 	}
+	size_t part = HASH_BATCH - thing->gathered_size % HASH_BATCH;
+	part = part < size ? part : size;
+	memcpy(thing->gathered + thing->gathered_size, data, part);
+	thing->gathered_size += part;
+	if (thing->gathered_size % HASH_BATCH == 0)
+		thing_hash_gathered(thing);
+	return part;
+}
+
+void thing_hash_add(struct thing *thing, const uint8_t *data, size_t size)
+{
 	while (size > 0) {
-		size_t part = GATHERED - thing->gathered_size;
-		part = part < size ? part : size;
-		memcpy(thing->gathered + thing->gathered_size, data, part);
-		thing->gathered_size += part;
+		size_t part = thing->gathered_size == 0 ? size - size % HASH_BATCH : 0;
+		if (part > 0)
+			blake3_add(&thing->hash, data, part);
+		else
+			part = gather(thing, data, size);
 		data += part;
 		size -= part;
-		if (thing->gathered_size == GATHERED)
-			thing_hash_gathered(thing);
 	}
 }
 

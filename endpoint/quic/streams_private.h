@@ -13,7 +13,8 @@ enum {
 	OFFSET = 8,
 	WORDS_MAX = HEADER + STREAMS_NAME_MAX,
 	GATHERED = 64 * 1024,
-	RETRACTED = 2, // an error of quic_stop
+	HASH_BATCH = 16 * 1024, // BLAKE3 hashes so many bytes in parallel
+	RETRACTED = 2,          // an error of quic_stop
 };
 
 enum state {

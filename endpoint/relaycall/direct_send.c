@@ -40,6 +40,7 @@ struct direct {
 	bool told;             // that it is silent
 	uint64_t begun_ms, moved_ms;
 	uint64_t at, furthest;
+	uint64_t bytes_at, bytes_end; // the part of the file that `bytes` holds
 	uint8_t bytes[PIECE];
 };
 
@@ -100,22 +101,34 @@ static void finish_whole(struct direct *s, const uint8_t *hash)
 
 // ---- the file ----
 
+// Reads the piece from `at` on, unless it is still there because the stream did not take all of it.
+static bool read_piece(struct direct *s, uint64_t at)
+{
+	if (at >= s->bytes_at && at < s->bytes_end)
+		return true;
+	const uint64_t left = s->thing.size - at, whole = PIECE - at % PIECE;
+	const size_t size = (size_t)(left < whole ? left : whole);
+	const bool read = sent_file_read(s->file, at, s->bytes, size);
+	s->bytes_at = at;
+	s->bytes_end = read ? at + size : at;
+	return read;
+}
+
 static void write_on(struct direct *s)
 {
 	size_t read = 0, taken = 1;
 	uint64_t at;
 	while (taken > 0 && read < AT_ONCE &&
 		(at = phone_stream_next(s->calling.phone, s->stream)) < s->thing.size) {
-		uint64_t left = s->thing.size - at, whole = PIECE - at % PIECE;
-		size_t size = (size_t)(left < whole ? left : whole);
-		if (!sent_file_read(s->file, at, s->bytes, size)) {
+		if (!read_piece(s, at)) {
 			s->retracted = true;
 			wake(s, RETRACT_MS);
 			phone_stream_retract(s->calling.phone, s->stream, phone_driver_now());
 			return;
 		}
-		taken = phone_stream_write(
-			s->calling.phone, s->stream, s->bytes, size, phone_driver_now());
+		taken = phone_stream_write(s->calling.phone, s->stream,
+			s->bytes + (at - s->bytes_at), (size_t)(s->bytes_end - at),
+			phone_driver_now());
 		read += taken;
 		s->at = at + taken;
 	}
