@@ -13,6 +13,7 @@
 
 #include <sodium.h>
 #include <string.h>
+#include <unistd.h>
 
 enum {
 	SAMPLE_EVERY = 64,
@@ -21,6 +22,8 @@ enum {
 	CHANNEL = 0x4001,
 	PEER_PORT = 5000,
 	ERROR_WITHOUT_CODE = 1,
+	// coturn frees a deleted allocation a second later. That must not fall into the next pass.
+	SETTLE_US = 1500000,
 };
 
 struct load {
@@ -167,6 +170,8 @@ static void run_pass(struct load *load, unsigned pass)
 		.of_held = true,
 		.seconds = 1e9};
 	char checked[32];
+	if (pass > 0)
+		usleep(SETTLE_US);
 	clients_begin_pass(clients, pass);
 	for (uint32_t i = 0; i < clients->options.count; i++)
 		make_request(load, i, TURN_STEP_CHALLENGE);
