@@ -461,7 +461,7 @@ static void test_memory(void **state)
 	double all = (double)sizeof(struct lease) + words + main_index + 10;
 	print_message("bytes per lease: %.1f (entry %zu, index %.1f, devices %.1f, lists 10)\n",
 		all, sizeof(struct lease), words, main_index);
-	assert_true(all <= 187);
+	assert_true(all <= 171);
 	leases_free(leases);
 }
 
