@@ -8,6 +8,8 @@
 //
 // Prints a JSON line: cycles per packet, the median of all bursts; and how many cycles a second
 // has.
+#include "dataplane/table/fetch.h"
+
 #include <rte_cycles.h>
 
 #include <sys/mman.h>
@@ -55,12 +57,15 @@ static inline const uint64_t *line_of(const struct table *table, uint64_t number
 
 static uint64_t burst(const struct table *tables, unsigned count, uint64_t numbers[static BURST])
 {
+	const void *lines[BURST];
 	const uint64_t start = rte_rdtsc_precise();
 	for (unsigned t = 0; t < count; t++) {
+		for (unsigned i = 0; i < BURST; i++) {
+			lines[i] = line_of(&tables[t], numbers[i]);
+			fetch_start(lines[i]);
+		}
 		for (unsigned i = 0; i < BURST; i++)
-			__builtin_prefetch(line_of(&tables[t], numbers[i]));
-		for (unsigned i = 0; i < BURST; i++)
-			numbers[i] = *line_of(&tables[t], numbers[i]);
+			numbers[i] = *(const uint64_t *)lines[i];
 	}
 	return rte_rdtsc_precise() - start;
 }

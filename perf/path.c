@@ -14,6 +14,7 @@
 // wrap: mappings_fetch
 // wrap: mappings_compare
 #include "dataplane/stage/pipeline.h"
+#include "dataplane/table/fetch.h"
 #include "dataplane/table/lookup.h"
 #include "perf/world/doors.h"
 #include "perf/world/native_world.h"
@@ -56,25 +57,34 @@ void __wrap_mappings_compare(
 		__real_mappings_compare(m, wanted, side);
 }
 
-// The bulk call, then the session lines: fetched together, and read as ours reads them.
-static void find_by_hash(
-	const struct mappings *m, const struct rte_hash *hash, struct mappings_wanted *wanted)
+// Makes the bulk call, and starts to fetch the session lines as ours does. Returns how many.
+static unsigned find_by_hash(const struct mappings *m, const struct rte_hash *hash,
+	struct mappings_wanted *wanted, const void **lines)
 {
 	const void *pointers[BURST_MAX];
 	void *data[BURST_MAX];
 	uint64_t hits = 0;
 	const unsigned count = wanted->count;
 	if (count == 0)
-		return;
+		return 0;
 	for (unsigned i = 0; i < count; i++)
 		pointers[i] = &wanted->key[i];
 	rte_hash_lookup_bulk_data(hash, pointers, count, &hits, data);
 	for (unsigned i = 0; i < count; i++) {
 		uint32_t found = hits >> i & 1 ? (uint32_t)(uintptr_t)data[i] : MAPPINGS_NONE;
 		wanted->session[i] = found;
-		if (found != MAPPINGS_NONE)
-			__builtin_prefetch(&m->sessions[found]);
+		lines[i] = &m->sessions[found != MAPPINGS_NONE ? found : 0];
+		fetch_start(lines[i]);
 	}
+	return count;
+}
+
+static void fetch_by_hash(const struct mappings *m, struct mappings_wanted wanted[MAPPINGS_SIDES])
+{
+	const void *lines[MAPPINGS_SIDES * BURST_MAX];
+	unsigned count = find_by_hash(m, hash_channels, &wanted[MAPPINGS_CHANNELS], lines);
+	count += find_by_hash(m, hash_peers, &wanted[MAPPINGS_PEERS], lines + count);
+	fetch_wait(lines, count);
 }
 
 static void know_all(struct mappings_wanted *wanted, const uint32_t *sessions)
@@ -89,8 +99,7 @@ void __wrap_mappings_fetch(const struct mappings *m, struct mappings_wanted want
 		__real_mappings_fetch(m, wanted);
 		return;
 	case LOOK_UP_HASH:
-		find_by_hash(m, hash_channels, &wanted[MAPPINGS_CHANNELS]);
-		find_by_hash(m, hash_peers, &wanted[MAPPINGS_PEERS]);
+		fetch_by_hash(m, wanted);
 		return;
 	default:
 		know_all(&wanted[MAPPINGS_CHANNELS], known[WORLD_CLIENT_TO_PEER]);

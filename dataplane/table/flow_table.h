@@ -101,13 +101,15 @@ static inline unsigned flow_table_candidates(
 	return count;
 }
 
-// The first candidate of one bucket, for prefetching its pool entry; FLOW_TABLE_NONE: not in there.
-static inline uint32_t flow_table_candidate(
-	const struct flow_table *table, uint32_t bucket, uint16_t signature)
+// Finds the first index in a bucket that has the hash's signature. False: there is none.
+static inline bool flow_table_candidate(
+	const struct flow_bucket *bucket, uint64_t hash, uint32_t *index)
 {
-	const struct flow_bucket *b = &table->buckets[bucket];
-	unsigned mask = bucket_match(b->signature, signature);
-	return mask ? b->index[__builtin_ctz(mask)] : FLOW_TABLE_NONE;
+	const unsigned mask = bucket_match(bucket->signature, flow_table_signature(hash));
+	if (mask == 0)
+		return false;
+	*index = bucket->index[(unsigned)__builtin_ctz(mask)];
+	return true;
 }
 
 // True when pool entry `index` has the key that `key` points to.

@@ -2,50 +2,66 @@
 // See lookup.h. Owner worker.
 #include "dataplane/table/lookup.h"
 
+#include "dataplane/table/fetch.h"
+
 static_assert(sizeof(struct client_key) == sizeof(struct peer_key), "of one shape");
 
-static inline void hash_all(
-	const struct mappings *m, const struct flow_table *table, struct mappings_wanted *w)
+// One direction of a burst on its way through the steps.
+struct search {
+	struct flow_table table;
+	struct mappings_wanted *wanted;
+	const void **line; // what each key waits for: a bucket, then a session
+	uint64_t second;   // a bit for each key without a candidate in its first bucket
+};
+static_assert(BURST_MAX <= 64, "a bit for each key");
+
+// Returns how many lines it has started to fetch.
+static inline unsigned hash_all(const struct mappings *m, const struct search *s)
 {
+	const struct keyed_hash_key key = m->key;
+	struct mappings_wanted *w = s->wanted;
 	const unsigned count = w->count;
 	for (unsigned i = 0; i < count; i++) {
-		uint64_t hash = client_key_hash(m, &w->key[i]);
-		flow_table_prefetch(table, hash);
-		w->hash[i] = hash;
+		w->hash[i] = keyed_hash(&key, w->key[i].words, 3);
+		s->line[i] = &s->table.buckets[flow_table_bucket(&s->table, w->hash[i])];
+		fetch_start(s->line[i]);
+	}
+	return count;
+}
+
+static inline const struct flow_bucket *second_bucket(const struct flow_table *table, uint64_t hash)
+{
+	return &table->buckets[flow_table_other(
+		table, flow_table_bucket(table, hash), flow_table_signature(hash))];
+}
+
+static inline void try_first(const struct session *sessions, struct search *s)
+{
+	struct mappings_wanted *w = s->wanted;
+	const unsigned count = w->count;
+	for (unsigned i = 0; i < count; i++) {
+		if (__builtin_expect(
+			    flow_table_candidate(s->line[i], w->hash[i], &w->session[i]), 1)) {
+			s->line[i] = &sessions[w->session[i]];
+		} else {
+			s->line[i] = second_bucket(&s->table, w->hash[i]);
+			s->second |= 1ull << i;
+		}
+		fetch_start(s->line[i]);
 	}
 }
 
-static inline void fetch_all(
-	const struct mappings *m, const struct flow_table *table, struct mappings_wanted *w)
+static inline void try_second(const struct session *sessions, const struct search *s)
 {
-	const struct session *sessions = m->sessions;
-	const unsigned count = w->count;
-	for (unsigned i = 0; i < count; i++) {
-		uint16_t signature = flow_table_signature(w->hash[i]);
-		uint32_t bucket = flow_table_bucket(table, w->hash[i]);
-		uint32_t found = flow_table_candidate(table, bucket, signature);
-		if (__builtin_expect(found != FLOW_TABLE_NONE, 1))
-			__builtin_prefetch(&sessions[found]);
-		else
-			__builtin_prefetch(
-				&table->buckets[flow_table_other(table, bucket, signature)]);
-		w->session[i] = found;
-	}
-}
-
-static inline void fetch_second(
-	const struct mappings *m, const struct flow_table *table, struct mappings_wanted *w)
-{
-	for (unsigned i = 0; i < w->count; i++) {
-		if (__builtin_expect(w->session[i] != FLOW_TABLE_NONE, 1))
-			continue;
-		uint16_t signature = flow_table_signature(w->hash[i]);
-		uint32_t bucket = flow_table_bucket(table, w->hash[i]);
-		uint32_t found = flow_table_candidate(
-			table, flow_table_other(table, bucket, signature), signature);
-		if (found != FLOW_TABLE_NONE)
-			__builtin_prefetch(&m->sessions[found]);
-		w->session[i] = found;
+	struct mappings_wanted *w = s->wanted;
+	for (uint64_t left = s->second; left != 0; left &= left - 1) {
+		const unsigned i = (unsigned)__builtin_ctzll(left);
+		if (flow_table_candidate(s->line[i], w->hash[i], &w->session[i])) {
+			s->line[i] = &sessions[w->session[i]];
+			fetch_start(s->line[i]);
+		} else {
+			w->session[i] = MAPPINGS_NONE;
+		}
 	}
 }
 
@@ -66,12 +82,18 @@ static inline __attribute__((always_inline)) void compare(const struct mappings 
 
 void mappings_fetch(const struct mappings *m, struct mappings_wanted wanted[MAPPINGS_SIDES])
 {
-	hash_all(m, &m->by_channel, &wanted[MAPPINGS_CHANNELS]);
-	hash_all(m, &m->by_peer, &wanted[MAPPINGS_PEERS]);
-	fetch_all(m, &m->by_channel, &wanted[MAPPINGS_CHANNELS]);
-	fetch_all(m, &m->by_peer, &wanted[MAPPINGS_PEERS]);
-	fetch_second(m, &m->by_channel, &wanted[MAPPINGS_CHANNELS]);
-	fetch_second(m, &m->by_peer, &wanted[MAPPINGS_PEERS]);
+	const struct session *sessions = m->sessions;
+	const void *lines[MAPPINGS_SIDES * BURST_MAX];
+	struct search channels = {m->by_channel, &wanted[MAPPINGS_CHANNELS], lines, 0};
+	const unsigned first = hash_all(m, &channels);
+	struct search peers = {m->by_peer, &wanted[MAPPINGS_PEERS], lines + first, 0};
+	const unsigned count = first + hash_all(m, &peers);
+	fetch_wait(lines, count);
+	try_first(sessions, &channels);
+	try_first(sessions, &peers);
+	try_second(sessions, &channels);
+	try_second(sessions, &peers);
+	fetch_wait(lines, count);
 }
 
 void mappings_compare(

@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Finding the sessions of a whole burst, so that its cache misses overlap. A key takes four steps,
 // each over all packets before the next:
-//   1. hash; its bucket is sent for
-//   2. the candidate in the bucket; its line is sent for, or the second bucket's
-//   3. the candidate of the second bucket, if there was none in the first
-//   4. the comparison
+//   1. hash; fetch its bucket
+//   2. take the candidate in the bucket; fetch its line, or the second bucket
+//   3. take the candidate of the second bucket, if there was none in the first
+//   4. compare the keys
 // mappings_fetch takes three, and mappings_compare the last for one direction, just before its
-// packets are rewritten. Prefetches stand close together, because a processor that has to look for
-// a page does not go past one until it has found it. Steps between the parsing of packets, or
-// between their rewriting, are slower. Owner worker.
+// packets are rewritten. Steps between the parsing of packets, or between their rewriting, are
+// slower (fetch.h). Owner worker.
 #pragma once
 
 #include "dataplane/table/limits.h"
