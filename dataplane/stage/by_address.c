@@ -7,8 +7,9 @@
 #include "dataplane/stage/native_punt.h"
 #include "dataplane/stage/relay_usual.h"
 #include "dataplane/table/byte_budget.h"
+#include "dataplane/table/fetch.h"
 #include "dataplane/table/guard_budgets.h"
-#include "dataplane/table/leases.h"
+#include "dataplane/table/leases_burst.h"
 #include "dataplane/table/own_addresses.h"
 #include "lib/wire/far_data.h"
 
@@ -50,12 +51,11 @@ static inline uint64_t word_at(const uint8_t *p)
 }
 
 // Sum of what goes under the checksum: both addresses, which are neighbours in the packet, ports,
-// the length twice, and what stands before the address. The pseudo-header's protocol stays.
+// and what stands before the address. The datagram gets shorter, and its length is there twice.
 static inline __attribute__((always_inline)) uint64_t goes_sum(
 	const uint8_t *frame, const struct headers *h, unsigned family)
 {
-	const uint64_t udp = word_at(frame + h->l4_offset);
-	uint64_t sum = (uint32_t)udp + 2 * (udp >> 32 & 0xFFFF) +
+	uint64_t sum = checksum_sum4(frame + h->l4_offset) + 2u * datagram_be16(SHORTER) +
 		       checksum_sum16(frame + h->payload_offset);
 	if (family != NET_IPV4)
 		return sum + checksum_sum16(h->source) + checksum_sum16(h->destination);
@@ -71,18 +71,18 @@ static inline __attribute__((always_inline)) uint64_t comes_sum(const struct wor
 	const uint8_t *source = listen_address(worker, to->server);
 	const uint64_t sum = datagram_be16(own_server_port(worker->addresses, to->server)) +
 			     (uint64_t)datagram_be16(to->client_port) +
-			     2u * datagram_be16(h->l4_length - (unsigned)SHORTER) +
 			     delivered_word(frame + h->payload_offset);
 	return family == NET_IPV4 ? sum + checksum_sum4(source) + checksum_sum4(to->client)
 				  : sum + checksum_sum16(source) + checksum_sum16(to->client);
 }
 
-// from: the packet's family, to: the device's; constants. False: nothing has changed.
-static inline __attribute__((always_inline)) bool deliver_usual(
-	struct pass *pass, unsigned at, const struct lease_line *line, unsigned from, unsigned to)
+// Sends a packet to a device whose next hop is known. plain: the packet is plain IPv4, from: its
+// family, to: the device's; all three are constants. False: nothing has changed.
+static inline __attribute__((always_inline)) bool deliver_usual(struct pass *pass, unsigned at,
+	const struct headers *h, const struct lease_line *line, bool plain, unsigned from,
+	unsigned to)
 {
 	const struct worker *worker = pass->burst.worker;
-	const struct headers *h = &pass->burst.headers[at];
 	uint8_t *frame = pass_frame(pass, at), *payload = frame + h->payload_offset;
 	const uint32_t word = delivered_word(payload);
 	const struct target target = {
@@ -102,39 +102,23 @@ static inline __attribute__((always_inline)) bool deliver_usual(
 		.goes = goes_sum(frame, h, from),
 		.comes = comes_sum(worker, frame, h, &target, to),
 	};
-	if (!relay_usual(pass, at, to, &u))
+	if (!(plain ? relay_usual_plain(pass, at, frame, &u) : relay_usual(pass, at, to, &u)))
 		return false;
 	relay_store32(payload + SHORTER, word);
 	return true;
 }
 
-// Functions of their own, so that IPv4's body has the loop for itself.
-static __attribute__((noinline)) bool deliver_4_to_6(
-	struct pass *pass, unsigned at, struct lease_line line)
-{
-	return deliver_usual(pass, at, &line, NET_IPV4, NET_IPV6);
-}
-
-static __attribute__((noinline)) bool deliver_6_to_6(
-	struct pass *pass, unsigned at, struct lease_line line)
-{
-	return deliver_usual(pass, at, &line, NET_IPV6, NET_IPV6);
-}
-
-static __attribute__((noinline)) bool deliver_6_to_4(
-	struct pass *pass, unsigned at, struct lease_line line)
-{
-	return deliver_usual(pass, at, &line, NET_IPV6, NET_IPV4);
-}
-
-static inline __attribute__((always_inline)) bool deliver_line(
+// Does the same for all but plain IPv4 to IPv4. noinline: that case has the loop for itself.
+static __attribute__((noinline)) bool deliver_other(
 	struct pass *pass, unsigned at, const struct lease_line *line)
 {
+	const struct headers *h = &pass->burst.headers[at];
 	const bool to_ipv4 = (uint8_t)(line->way >> 24) == NET_IPV4;
-	if (__builtin_expect(pass->burst.headers[at].family != NET_IPV4, 0))
-		return to_ipv4 ? deliver_6_to_4(pass, at, *line) : deliver_6_to_6(pass, at, *line);
-	return __builtin_expect(to_ipv4, 1) ? deliver_usual(pass, at, line, NET_IPV4, NET_IPV4)
-					    : deliver_4_to_6(pass, at, *line);
+	if (h->family == NET_IPV4)
+		return to_ipv4 ? deliver_usual(pass, at, h, line, false, NET_IPV4, NET_IPV4)
+			       : deliver_usual(pass, at, h, line, false, NET_IPV4, NET_IPV6);
+	return to_ipv4 ? deliver_usual(pass, at, h, line, false, NET_IPV6, NET_IPV4)
+		       : deliver_usual(pass, at, h, line, false, NET_IPV6, NET_IPV6);
 }
 
 static uint32_t outgoing_checksum(struct worker *worker, const struct headers *h,
@@ -207,17 +191,21 @@ static void deliver_copy(struct pass *pass, unsigned at, const struct lease_view
 
 // ---- a burst ----
 
-// Those that are well formed, and what is known of them so far.
+// The packets that have a good cookie, and what is known of them so far.
 struct by_address {
-	unsigned count;
+	struct leases_burst leases; // has their count
+	unsigned plain;             // so many come first that are plain IPv4, see struct pass
+	uint64_t over;              // a bit for each one whose sender is over its budget
 	uint8_t at[BURST_MAX];
-	uint64_t sender[BURST_MAX]; // hash
-	struct lease_place place[BURST_MAX];
+	uint32_t bytes[BURST_MAX];  // of the IP packet
+	uint64_t sender[BURST_MAX]; // its key, then the hash of that
 };
 
-static inline const uint8_t *payload_of(const struct pass *pass, unsigned at)
+// Fills in the headers of a packet that leaves the fast path, if parse has not.
+static inline void describe(struct pass *pass, unsigned at, bool plain)
 {
-	return pass_frame(pass, at) + pass->burst.headers[at].payload_offset;
+	if (plain)
+		headers_plain_fields(pass_frame(pass, at), &pass->burst.headers[at]);
 }
 
 // What may be asked without keys. DROP_* or STATS_DROP_COUNT: well formed.
@@ -234,59 +222,87 @@ static inline enum stats_drop malformed(const struct headers *h, const uint8_t *
 	return STATS_DROP_COUNT;
 }
 
-struct budgets {
-	struct byte_budget *senders, *addresses;
-};
-
-// First pass: form and cookie, and the bucket of the address is sent for.
-static void admit(struct pass *pass, struct by_address *all, const struct budgets *budgets)
+// Takes a packet that is malformed or has no good cookie. Data for another relay looks malformed.
+static __attribute__((noinline)) void refuse(struct pass *pass, unsigned at, enum stats_drop reason)
 {
-	const struct worker *worker = pass->burst.worker;
-	const struct native_settings *native = worker->native;
-	const struct pass_list *list = &pass->native[PASS_BY_ADDRESS];
-	const uint32_t oldest = cookie_ticks(NATIVE_DATA_COOKIE_S, worker->mappings->hz);
-	struct cookie_mac mac;
-	unsigned count = 0;
-	cookie_mac_open(&mac, native->cookie_key);
-	for (unsigned i = 0; i < list->count; i++) {
-		unsigned at = list->at[i];
-		const struct headers *h = &pass->burst.headers[at];
-		const uint8_t *frame = pass_frame(pass, at), *payload = frame + h->payload_offset;
-		const struct cookie_holder holder = native_holder(h);
-		enum stats_drop reason = malformed(h, payload);
-		if (__builtin_expect(reason != STATS_DROP_COUNT, 0)) {
-			if (native->trunks != NULL && far_data_first_bytes(payload))
-				pass_list_add(&pass->to_relay, at);
-			else
-				pass_drop(pass, at, reason);
-			continue;
-		}
-		if (__builtin_expect(!cookie_check_by(&mac, native, &holder, pass->burst.now,
-					     oldest, payload + NATIVE_BY_ADDRESS_COOKIE),
-			    0)) {
-			native_answer_challenge(pass, at, payload + NATIVE_BY_ADDRESS_COOKIE + 4);
-			continue;
-		}
-		all->at[count] = (uint8_t)at;
-		all->sender[count] = byte_budget_sender(budgets->senders, h->source, h->family);
-		leases_prefetch_bucket(
-			worker->leases, payload + NATIVE_BY_ADDRESS_ADDRESS, &all->place[count++]);
-	}
-	all->count = count;
+	const uint8_t *payload = pass_frame(pass, at) + pass->burst.headers[at].payload_offset;
+	if (reason == STATS_DROP_COUNT)
+		native_answer_challenge(pass, at, payload + NATIVE_BY_ADDRESS_COOKIE + 4);
+	else if (pass->burst.worker->native->trunks != NULL && far_data_first_bytes(payload))
+		pass_list_add(&pass->to_relay, at);
+	else
+		pass_drop(pass, at, reason);
 }
 
-// Second pass: the entries are sent for, as many at once as the processor can wait for, so there is
-// nothing else in this loop.
-static void find(const struct worker *worker, struct by_address *all)
+// Checks form and cookie of the packets from `first` to before `end` of the stage's list. plain:
+// they are plain IPv4, a constant.
+static inline __attribute__((always_inline)) void admit(struct pass *pass, struct by_address *all,
+	const struct cookie_mac *mac, unsigned first, unsigned end, bool plain)
 {
-	const struct leases *leases = worker->leases;
-	for (unsigned i = 0; i < all->count; i++) {
-		struct lease_place *place = &all->place[i];
-		if (__builtin_expect(!leases_prefetch_entry(
-					     leases, leases_bucket(leases, place->hash, 0), place),
-			    0))
-			leases_prefetch_entry(leases, leases_bucket(leases, place->hash, 1), place);
+	const struct native_settings *native = pass->burst.worker->native;
+	const uint32_t oldest =
+		cookie_ticks(NATIVE_DATA_COOKIE_S, pass->burst.worker->mappings->hz);
+	const uint64_t now = pass->burst.now;
+	unsigned count = all->leases.count;
+	for (unsigned i = first; i < end; i++) {
+		const unsigned at = pass->native[PASS_BY_ADDRESS].at[i];
+		const uint8_t *frame = pass_frame(pass, at);
+		struct headers fields;
+		if (plain)
+			headers_plain_fields(frame, &fields);
+		const struct headers *h = plain ? &fields : &pass->burst.headers[at];
+		const uint8_t *payload = frame + h->payload_offset;
+		const struct cookie_holder holder = native_holder(h);
+		const enum stats_drop reason = malformed(h, payload);
+		if (__builtin_expect(reason != STATS_DROP_COUNT ||
+					     !cookie_check_by(mac, native, &holder, now, oldest,
+						     payload + NATIVE_BY_ADDRESS_COOKIE),
+			    0)) {
+			describe(pass, at, plain);
+			refuse(pass, at, reason);
+			continue;
+		}
+		all->bytes[count] = (unsigned)(h->l4_offset - h->l3_offset) + h->l4_length;
+		all->sender[count] = byte_budget_sender_key(h->source, h->family);
+		all->leases.address[count] = payload + NATIVE_BY_ADDRESS_ADDRESS;
+		all->at[count++] = (uint8_t)at;
 	}
+	all->leases.count = count;
+}
+
+static void admit_all(struct pass *pass, struct by_address *all)
+{
+	struct cookie_mac mac;
+	cookie_mac_open(&mac, pass->burst.worker->native->cookie_key);
+	all->leases.count = 0;
+	admit(pass, all, &mac, 0, pass->plain_addresses, true);
+	all->plain = all->leases.count;
+	admit(pass, all, &mac, pass->plain_addresses, pass->native[PASS_BY_ADDRESS].count, false);
+}
+
+// Hashes the senders, and starts to fetch both budgets of each packet. slots: where those are.
+static void budgets_fetch(struct by_address *restrict all,
+	const struct byte_budget *restrict senders, const struct byte_budget *restrict addresses,
+	const void **restrict slots)
+{
+	for (unsigned i = 0; i < all->leases.count; i++) {
+		all->sender[i] = byte_budget_hash(senders, all->sender[i]);
+		fetch_start(*slots++ = byte_budget_slot(senders, all->sender[i]));
+		fetch_start(*slots++ = byte_budget_slot(addresses, all->leases.place[i].hash));
+	}
+}
+
+static void senders_charge(
+	const struct pass *pass, struct by_address *all, struct byte_budget *senders)
+{
+	const uint32_t rate = pass->burst.worker->native->sender_bytes, tick = pass->tick;
+	const unsigned count = all->leases.count;
+	all->over = 0;
+	for (unsigned i = 0; i < count; i++)
+		if (__builtin_expect(
+			    !byte_budget_spend(senders, all->sender[i], all->bytes[i], rate, tick),
+			    0))
+			all->over |= 1ull << i;
 }
 
 static void unknown(struct pass *pass, unsigned at)
@@ -303,21 +319,24 @@ static void unknown(struct pass *pass, unsigned at)
 }
 
 // Whatever is not usual: no device or several, a lease that is being written, no next hop yet.
-static __attribute__((noinline)) void one_unusual(struct pass *pass, unsigned at,
-	const struct lease_place *place, struct byte_budget *addresses, unsigned bytes)
+static __attribute__((noinline)) void one_unusual(
+	struct pass *pass, const struct by_address *all, unsigned i, struct byte_budget *addresses)
 {
 	struct worker *worker = pass->burst.worker;
+	const struct lease_place *place = &all->leases.place[i];
+	const unsigned at = all->at[i];
 	struct lease_view devices[NATIVE_DEVICES_MAX];
+	describe(pass, at, i < all->plain);
 	unsigned length =
 		pass->burst.headers[at].payload_length - (unsigned)NATIVE_BY_ADDRESS_HEADER;
-	int count = leases_devices(worker->leases, payload_of(pass, at) + NATIVE_BY_ADDRESS_ADDRESS,
-		place, pass->tick, devices);
+	int count =
+		leases_devices(worker->leases, all->leases.address[i], place, pass->tick, devices);
 	if (count == 0) {
 		unknown(pass, at);
 	} else if (count < 0) {
 		pass_drop(pass, at, DROP_address_busy);
-	} else if (!byte_budget_spend(addresses, place->hash, bytes, worker->native->address_bytes,
-			   pass->tick)) {
+	} else if (!byte_budget_spend(addresses, place->hash, all->bytes[i],
+			   worker->native->address_bytes, pass->tick)) {
 		pass_drop(pass, at, DROP_address_budget);
 	} else {
 		// The first gets the packet itself, so the copies for the others come before.
@@ -330,54 +349,72 @@ static __attribute__((noinline)) void one_unusual(struct pass *pass, unsigned at
 	}
 }
 
-// Third pass: budgets, the device, the rewrite.
-static inline __attribute__((always_inline)) void one(struct pass *pass,
-	const struct by_address *all, unsigned i, const struct budgets *budgets,
-	struct relay_tally *tally)
+// Sends the i-th packet to the only device of its address, and charges the address. Returns the
+// application's bytes, or -1: not usual, and nothing has changed.
+static inline __attribute__((always_inline)) int one_usual(
+	struct pass *pass, const struct by_address *all, unsigned i, struct byte_budget *addresses)
 {
-	struct worker *worker = pass->burst.worker;
-	const struct native_settings *native = worker->native;
-	const struct lease_place *place = &all->place[i];
-	unsigned at = all->at[i];
-	const struct headers *h = &pass->burst.headers[at];
-	const unsigned bytes = (unsigned)(h->l4_offset - h->l3_offset) + h->l4_length;
-	const unsigned length = h->payload_length - (unsigned)NATIVE_BY_ADDRESS_HEADER;
-	struct lease_line line;
-	if (!byte_budget_spend(
-		    budgets->senders, all->sender[i], bytes, native->sender_bytes, pass->tick)) {
-		pass_drop(pass, at, DROP_sender_budget);
-		return;
-	}
-	if (__builtin_expect(leases_one_device(worker->leases,
-				     payload_of(pass, at) + NATIVE_BY_ADDRESS_ADDRESS, place,
-				     pass->tick, &line),
-		    1) &&
-		byte_budget_affords(budgets->addresses, place->hash, bytes, native->address_bytes,
-			pass->tick) &&
-		deliver_line(pass, at, &line)) {
-		byte_budget_charge(budgets->addresses, place->hash, bytes);
-		tally->packets++;
-		tally->bytes += length;
+	const struct worker *worker = pass->burst.worker;
+	const struct lease_place *place = &all->leases.place[i];
+	const struct lease_line *line = &all->leases.device[i];
+	const unsigned at = all->at[i];
+	int length;
+	if (__builtin_expect(all->leases.unusual >> i & 1 ||
+				     !byte_budget_affords(addresses, place->hash, all->bytes[i],
+					     worker->native->address_bytes, pass->tick),
+		    0))
+		return -1;
+	if (__builtin_expect(i < all->plain && (uint8_t)(line->way >> 24) == NET_IPV4, 1)) {
+		struct headers h;
+		headers_plain_fields(pass_frame(pass, at), &h);
+		length = h.payload_length;
+		if (!deliver_usual(pass, at, &h, line, true, NET_IPV4, NET_IPV4))
+			return -1;
 	} else {
-		one_unusual(pass, at, place, budgets->addresses, bytes);
+		describe(pass, at, i < all->plain);
+		length = pass->burst.headers[at].payload_length;
+		if (!deliver_other(pass, at, line))
+			return -1;
 	}
+	byte_budget_charge(addresses, place->hash, all->bytes[i]);
+	return length - NATIVE_BY_ADDRESS_HEADER;
 }
 
+static __attribute__((noinline)) void deliver_all(
+	struct pass *pass, const struct by_address *all, struct byte_budget *addresses)
+{
+	struct relay_tally tally = {0};
+	for (unsigned i = 0; i < all->leases.count; i++) {
+		if (__builtin_expect(all->over >> i & 1, 0)) {
+			pass_drop(pass, all->at[i], DROP_sender_budget);
+			continue;
+		}
+		const int length = one_usual(pass, all, i, addresses);
+		if (__builtin_expect(length >= 0, 1)) {
+			tally.packets++;
+			tally.bytes += (unsigned)length;
+		} else {
+			one_unusual(pass, all, i, addresses);
+		}
+	}
+	relay_count(pass->burst.worker, &tally, EVENT_by_address_packets, EVENT_by_address_bytes);
+}
+
+// The work on budgets stands between the steps of the look-up, where it hides their waits.
 void stage_by_address(struct pass *pass)
 {
 	struct worker *worker = pass->burst.worker;
-	const struct budgets budgets = {
-		guard_senders(worker->guard), guard_addresses(worker->guard)};
-	struct relay_tally tally = {0};
+	struct byte_budget *senders = guard_senders(worker->guard);
+	struct byte_budget *addresses = guard_addresses(worker->guard);
 	struct by_address all;
-	admit(pass, &all, &budgets);
-	find(worker, &all);
-	for (unsigned i = 0; i < all.count; i++) {
-		byte_budget_prefetch(budgets.senders, all.sender[i]);
-		byte_budget_prefetch(budgets.addresses, all.place[i].hash);
-	}
-	for (unsigned i = 0; i < all.count; i++)
-		one(pass, &all, i, &budgets, &tally);
-	worker->stats.stage[STAGE_guard].packets += all.count;
-	relay_count(worker, &tally, EVENT_by_address_packets, EVENT_by_address_bytes);
+	const void *slots[2 * BURST_MAX];
+	admit_all(pass, &all);
+	leases_burst_hash(worker->leases, &all.leases);
+	budgets_fetch(&all, senders, addresses, slots);
+	leases_burst_find(worker->leases, &all.leases);
+	fetch_wait(slots, 2 * all.leases.count);
+	senders_charge(pass, &all, senders);
+	leases_burst_read(worker->leases, &all.leases, pass->tick);
+	deliver_all(pass, &all, addresses);
+	worker->stats.stage[STAGE_guard].packets += all.leases.count;
 }

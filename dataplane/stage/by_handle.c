@@ -8,6 +8,7 @@
 #include "dataplane/stage/handle_line.h"
 #include "dataplane/stage/native_answer.h"
 #include "dataplane/stage/relay_usual.h"
+#include "dataplane/table/fetch.h"
 #include "dataplane/table/handles.h"
 #include "dataplane/table/own_addresses.h"
 #include "dataplane/table/tallies.h"
@@ -119,24 +120,36 @@ static __attribute__((noinline)) void forward_patient(struct pass *pass, unsigne
 		refuse(pass, at, word, verdict);
 }
 
-// h: of the packet, and whether it is a plain one; from, to: families; all but h constants. True:
-// relayed. False: nothing has changed. The plain way does not count, and so asks no more than it
-// would without.
+// Returns the line of an index, or the first line if the index is outside of the table.
+static inline const struct handle *line_of(const struct handles *handles, uint32_t index)
+{
+	return &handles->lines[index < handles->count ? index : 0];
+}
+
+// handle: line_of the word. h: of the packet, and whether it is a plain one; from, to: families;
+// all but h constants. True: relayed. False: nothing has changed. The plain way does not count, and
+// so asks no more than it would without.
 static inline __attribute__((always_inline)) bool forward_usual(struct pass *pass, unsigned at,
-	uint64_t word, const struct headers *h, bool plain, unsigned from, unsigned to)
+	uint64_t word, const struct handle *handle, const struct headers *h, bool plain,
+	unsigned from, unsigned to)
 {
 	const unsigned other = HANDLE_PEER_IPV6 | HANDLE_PEER_FAR | (plain ? HANDLE_COUNTED : 0u);
 	const struct worker *worker = pass->burst.worker;
 	uint8_t *payload = pass_frame(pass, at) + h->payload_offset;
 	struct handle_line line;
-	if (!handle_well_formed(h, word) || (uint32_t)word >= worker->handles->count)
-		return false;
-	handle_line_read(&worker->handles->lines[(uint32_t)word], h->source, from, to, &line);
-	// A line that is not live has zeros for a client, which no source is (source.h).
-	line.different |= handle_line_other(&line, word, pass->server[at], h->source_port);
-	line.different |= (line.flags & other) ^ (to == NET_IPV6 ? HANDLE_PEER_IPV6 : 0u);
 	if (__builtin_expect(
-		    line.different != 0 || ticks_passed((uint32_t)(line.ports >> 32), pass->tick),
+		    !handle_well_formed(h, word) || (uint32_t)word >= worker->handles->count, 0))
+		return false;
+	handle_line_read(handle, h->source, from, to, &line);
+	// A line that is not live has zeros for a client, which no source is (source.h).
+	if (__builtin_expect(
+		    line.different != 0 ||
+			    (line.flags & other) != (to == NET_IPV6 ? HANDLE_PEER_IPV6 : 0u),
+		    0))
+		return false;
+	if (__builtin_expect(
+		    handle_line_other(&line, word, pass->server[at], h->source_port) != 0 ||
+			    ticks_passed((uint32_t)(line.ports >> 32), pass->tick),
 		    0))
 		return false;
 	const unsigned peer_server = (unsigned)(line.names >> 56);
@@ -151,14 +164,9 @@ static inline __attribute__((always_inline)) bool forward_usual(struct pass *pas
 		.length = h->payload_length,
 		.comes = line.way >> 48,
 	};
-	if (plain) {
-		struct relay_received as;
-		if (!relay_received_plain(pass, pass_frame(pass, at), &as) ||
-			!relay_usual_write(pass, at, to, &u, &as))
-			return false;
-	} else if (!relay_usual(pass, at, to, &u)) {
+	if (!(plain ? relay_usual_plain(pass, at, pass_frame(pass, at), &u)
+		    : relay_usual(pass, at, to, &u)))
 		return false;
-	}
 	peer_name(payload, word);
 	return true;
 }
@@ -166,22 +174,26 @@ static inline __attribute__((always_inline)) bool forward_usual(struct pass *pas
 // Functions of their own, so that the usual of the usual has the loop for itself.
 static __attribute__((noinline)) bool forward_4_to_6(struct pass *pass, unsigned at, uint64_t word)
 {
-	return forward_usual(pass, at, word, &pass->burst.headers[at], false, NET_IPV4, NET_IPV6);
+	return forward_usual(pass, at, word, line_of(pass->burst.worker->handles, (uint32_t)word),
+		&pass->burst.headers[at], false, NET_IPV4, NET_IPV6);
 }
 
 static __attribute__((noinline)) bool forward_6_to_6(struct pass *pass, unsigned at, uint64_t word)
 {
-	return forward_usual(pass, at, word, &pass->burst.headers[at], false, NET_IPV6, NET_IPV6);
+	return forward_usual(pass, at, word, line_of(pass->burst.worker->handles, (uint32_t)word),
+		&pass->burst.headers[at], false, NET_IPV6, NET_IPV6);
 }
 
 static __attribute__((noinline)) bool forward_6_to_4(struct pass *pass, unsigned at, uint64_t word)
 {
-	return forward_usual(pass, at, word, &pass->burst.headers[at], false, NET_IPV6, NET_IPV4);
+	return forward_usual(pass, at, word, line_of(pass->burst.worker->handles, (uint32_t)word),
+		&pass->burst.headers[at], false, NET_IPV6, NET_IPV4);
 }
 
 static __attribute__((noinline)) bool forward_4_to_4(struct pass *pass, unsigned at, uint64_t word)
 {
-	return forward_usual(pass, at, word, &pass->burst.headers[at], false, NET_IPV4, NET_IPV4);
+	return forward_usual(pass, at, word, line_of(pass->burst.worker->handles, (uint32_t)word),
+		&pass->burst.headers[at], false, NET_IPV4, NET_IPV4);
 }
 
 // Flags of a line, as a first look.
@@ -236,29 +248,33 @@ static __attribute__((noinline)) void forward(struct pass *pass, unsigned at, ui
 }
 
 // A plain packet between two ends with IPv4. Returns the application's bytes, or -1: not usual.
-static inline __attribute__((always_inline)) int forward_plain(struct pass *pass, unsigned at)
+static inline __attribute__((always_inline)) int forward_plain(
+	struct pass *pass, unsigned at, const struct handle *handle)
 {
 	const uint8_t *frame = pass_frame(pass, at);
 	struct headers h;
 	headers_plain_fields(frame, &h);
 	const uint64_t word = __builtin_bswap64(headers_load64(frame + HEADERS_PLAIN_IPV4));
 	const int bytes = h.payload_length - NATIVE_BY_HANDLE_HEADER;
-	return forward_usual(pass, at, word, &h, true, NET_IPV4, NET_IPV4) ? bytes : -1;
+	return forward_usual(pass, at, word, handle, &h, true, NET_IPV4, NET_IPV4) ? bytes : -1;
 }
 
-// All lines are sent for at once. A processor that has to look for a page does not go past its
-// prefetch until it has found it, so prefetches wait together only if they stand close together.
-static void lines_fetch(const struct pass *pass, const struct pass_list *list)
+// Brings the lines of all handles into the cache. No work could overlap with them, and fetch_start
+// measures slower than the loads alone.
+static void lines_fetch(
+	const struct pass *pass, const struct pass_list *list, const void **restrict lines)
 {
 	const struct handles *handles = pass->burst.worker->handles;
-	for (unsigned i = 0; i < list->count; i++) {
-		const struct rte_mbuf *mbuf = pass->burst.mbufs[list->at[i]];
-		const uint8_t *payload = rte_pktmbuf_mtod_offset(mbuf, const uint8_t *,
-			i < pass->plain_handles ? HEADERS_PLAIN_IPV4
-						: pass->burst.headers[list->at[i]].payload_offset);
-		handles_prefetch(handles,
-			__builtin_bswap32(relay_load32(payload + NATIVE_BY_HANDLE_HEADER - 4)));
+	const unsigned count = list->count, plain = pass->plain_handles;
+	for (unsigned i = 0; i < count; i++) {
+		const unsigned at = list->at[i];
+		const unsigned offset =
+			i < plain ? HEADERS_PLAIN_IPV4 : pass->burst.headers[at].payload_offset;
+		const uint32_t index = __builtin_bswap32(
+			relay_load32(pass_frame(pass, at) + offset + NATIVE_BY_HANDLE_HEADER - 4));
+		lines[i] = line_of(handles, index);
 	}
+	fetch_wait(lines, count);
 }
 
 void stage_by_handle(struct pass *pass)
@@ -269,11 +285,12 @@ void stage_by_handle(struct pass *pass)
 	struct relay_tally tally = {.packets = plain};
 	struct counted counted;
 	counted.count = 0;
-	lines_fetch(pass, list);
+	const void *lines[BURST_MAX];
+	lines_fetch(pass, list, lines);
 	for (unsigned i = 0; i < count; i++) {
 		const unsigned at = list->at[i];
 		if (__builtin_expect(i < plain, 1)) {
-			int bytes = forward_plain(pass, at);
+			int bytes = forward_plain(pass, at, lines[i]);
 			if (__builtin_expect(bytes >= 0, 1)) {
 				tally.bytes += (unsigned)bytes;
 				continue;

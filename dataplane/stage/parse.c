@@ -44,6 +44,7 @@ struct known {
 	const struct node_addresses *addresses;
 	unsigned port;
 	unsigned first[PASS_FLOWS], span[PASS_FLOWS];
+	bool native; // is served
 };
 
 static void know(struct known *known, const struct worker *worker)
@@ -51,6 +52,7 @@ static void know(struct known *known, const struct worker *worker)
 	struct relay_range now, earlier;
 	known->addresses = worker->addresses;
 	known->port = worker->addresses->port;
+	known->native = worker->native != NULL && worker->native->served;
 	relay_ports_ranges(worker->relay_ports, &now, &earlier);
 	known->first[PASS_PEER] = now.first;
 	known->span[PASS_PEER] = (unsigned)(now.last - now.first);
@@ -59,25 +61,38 @@ static void know(struct known *known, const struct worker *worker)
 		(unsigned)(worker->addresses->channel_last - CHANNEL_NUMBER_FIRST);
 }
 
-// The native protocol's and other relays', to the listen port. False: left to classify.
-static __attribute__((noinline)) bool tell_native(
+// Sorts the native protocol's control messages and other relays' frames, sent to the listen port.
+// False: left to classify.
+static __attribute__((noinline)) bool tell_control(
 	struct pass *pass, unsigned at, const uint8_t *frame, unsigned own)
 {
 	const struct worker *worker = pass->burst.worker;
-	const uint8_t *payload = frame + HEADERS_PLAIN_IPV4;
-	const unsigned which = payload[0] - (unsigned)NATIVE_FIRST_CONTROL;
-	const bool trunk = payload[0] == TRUNK_FIRST;
+	const uint8_t first = frame[HEADERS_PLAIN_IPV4];
+	const bool trunk = first == TRUNK_FIRST;
 	// Cells come by classify.
-	if (worker->native == NULL || (trunk ? worker->native->trunks == NULL
-					     : which >= PASS_NATIVES || !worker->native->served))
+	if (worker->native == NULL ||
+		(trunk ? worker->native->trunks == NULL
+		       : first != NATIVE_FIRST_CONTROL || !worker->native->served))
 		return false;
-	if (which != PASS_BY_HANDLE)
-		headers_plain_fields(frame, &pass->burst.headers[at]);
+	headers_plain_fields(frame, &pass->burst.headers[at]);
 	pass->own[at] = pass->server[at] = (uint8_t)own;
-	if (trunk)
-		pass_list_add(&pass->trunk, at);
+	pass_list_add(trunk ? &pass->trunk : &pass->native[PASS_CONTROL], at);
+	return true;
+}
+
+// Sorts what has come to the listen port and is no ChannelData. Native data stays on the fast path,
+// so its headers are not written down. False: left to classify.
+static inline __attribute__((always_inline)) bool tell_native(struct pass *pass,
+	const struct known *known, unsigned at, const uint8_t *frame, unsigned own)
+{
+	const uint8_t *payload = frame + HEADERS_PLAIN_IPV4;
+	if (known->native && payload[0] == NATIVE_FIRST_HANDLE)
+		pass_add_native(pass, at, PASS_BY_HANDLE, payload);
+	else if (known->native && payload[0] == NATIVE_FIRST_ADDRESS)
+		pass_add_native(pass, at, PASS_BY_ADDRESS, payload);
 	else
-		pass_add_native(pass, at, which, payload);
+		return tell_control(pass, at, frame, own);
+	pass->own[at] = pass->server[at] = (uint8_t)own;
 	return true;
 }
 
@@ -105,7 +120,7 @@ static inline __attribute__((always_inline)) bool tell_apart(struct pass *pass,
 	const unsigned channel = (unsigned)payload[0] << 8 | payload[1];
 	const unsigned middle = h.destination_port ^ ((h.destination_port ^ channel) & -flow);
 	if (__builtin_expect(middle - known->first[flow] > known->span[flow], 0))
-		return flow == PASS_CHANNEL_DATA && tell_native(pass, at, frame, own);
+		return flow == PASS_CHANNEL_DATA && tell_native(pass, known, at, frame, own);
 	struct mappings_wanted *wanted = &pass->flow[flow];
 	struct client_key *key = &wanted->key[wanted->count];
 	uint32_t source;
@@ -170,4 +185,5 @@ void stage_parse(struct pass *pass, bool early)
 	pass->plain[PASS_PEER] = pass->flow[PASS_PEER].count;
 	pass->plain[PASS_CHANNEL_DATA] = pass->flow[PASS_CHANNEL_DATA].count;
 	pass->plain_handles = pass->native[PASS_BY_HANDLE].count;
+	pass->plain_addresses = pass->native[PASS_BY_ADDRESS].count;
 }

@@ -41,8 +41,9 @@ struct pass {
 	// headers, they read from the frame (headers_plain_fields). pass_describe fills in the rest
 	// for a packet that takes another way.
 	unsigned plain[PASS_FLOWS];
-	unsigned plain_handles; // the same of native[PASS_BY_HANDLE], but for own and server
-	bool handed;            // by another worker: what is not ours now is nobody's
+	unsigned plain_handles;   // the same of native[PASS_BY_HANDLE], but for own and server
+	unsigned plain_addresses; // and of native[PASS_BY_ADDRESS]
+	bool handed;              // by another worker: what is not ours now is nobody's
 	bool from_host; // by the kernel's door or a front: programs on this machine are among the
 			// senders
 	uint8_t way;    // of a front, as in `server`; 0: none

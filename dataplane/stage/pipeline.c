@@ -37,7 +37,7 @@ void pass_begin(struct pass *pass, struct worker *worker, uint16_t port, uint64_
 		pass->flow[i].count = 0;
 		pass->plain[i] = 0;
 	}
-	pass->plain_handles = 0;
+	pass->plain_handles = pass->plain_addresses = 0;
 	pass->binding.count = pass->send.count = pass->punt.count = pass->icmp.count = 0;
 	for (unsigned i = 0; i < PASS_NATIVES; i++)
 		pass->native[i].count = 0;
@@ -193,7 +193,7 @@ static __attribute__((noinline)) uint64_t relays_side(struct pass *pass, uint64_
 	}
 	if (pass->to_relay.count) {
 		struct pass_list *own = &pass->native[PASS_BY_ADDRESS];
-		own->count = 0;
+		own->count = pass->plain_addresses = 0;
 		stage_to_relay(pass);
 		start = pass_count(worker, STAGE_to_relay, pass->to_relay.count, start);
 		if (own->count) {

@@ -11,8 +11,9 @@
 
 struct relay_usual {
 	const uint8_t *source, *destination; // 4 or 16 bytes, outside of the packet
-	uint16_t source_port, destination_port;
-	uint16_t hop; // cached, found at `epoch`
+	// Not 16 bits: gcc spills those and reloads 32, and such a load waits for the store.
+	unsigned source_port, destination_port;
+	unsigned hop; // cached, found at `epoch`
 	uint32_t epoch;
 	unsigned offset;      // of the outgoing UDP payload in the frame as received
 	unsigned length;      // of it
@@ -103,7 +104,7 @@ static inline __attribute__((always_inline)) void relay_usual_ipv6(uint8_t *p,
 	unsigned length)
 {
 	uint32_t label = relay_flow(m, u->source, u->destination,
-				 u->source_port | (uint32_t)u->destination_port << 16) &
+				 u->source_port | u->destination_port << 16) &
 			 0xFFFFF;
 	uint32_t first = __builtin_bswap32(6u << 28 | (uint32_t)r->tos << 20 | label);
 	uint32_t second = datagram_be16(length - HEADERS_IPV6_LENGTH) | 17u << 16 |
@@ -126,7 +127,7 @@ static inline __attribute__((always_inline)) bool relay_usual_write(struct pass 
 	const struct next_hop *hop = &worker->next_hops->hops[u->hop];
 	const uint32_t sequence = atomic_load_explicit(&hop->sequence, memory_order_acquire);
 	const unsigned ethernet = hop->header_length + 2u;
-	const uint16_t port = hop->port;
+	const unsigned port = hop->port;
 	uint64_t header[2];
 	memcpy(header, hop->header, sizeof(header));
 	// Questions that all packets answer alike, each cheaper as a branch than as a number.
@@ -147,7 +148,7 @@ static inline __attribute__((always_inline)) bool relay_usual_write(struct pass 
 	mbuf->ol_flags = 0;
 	mbuf->packet_type = 0;
 	relay_store64(
-		p + ip, __builtin_bswap32((uint32_t)u->source_port << 16 | u->destination_port) |
+		p + ip, __builtin_bswap32(u->source_port << 16 | u->destination_port) |
 				(uint64_t)datagram_be16(HEADERS_UDP_LENGTH + u->length) << 32 |
 				(uint64_t)checksum << 48);
 	// Both words of the Ethernet header, of which only a tagged one needs all. What is too much
@@ -160,8 +161,17 @@ static inline __attribute__((always_inline)) bool relay_usual_write(struct pass 
 		relay_usual_ipv4(p, worker->mappings, u, r, headers + u->length);
 	else
 		relay_usual_ipv6(p, worker->mappings, u, r, headers + u->length);
-	pass_send(pass, mbuf, port);
+	pass_send(pass, mbuf, (uint16_t)port);
 	return true;
+}
+
+// Does the same for a plain frame that leaves as IPv4.
+static inline __attribute__((always_inline)) bool relay_usual_plain(
+	struct pass *pass, unsigned at, const uint8_t *frame, const struct relay_usual *u)
+{
+	struct relay_received received;
+	return relay_received_plain(pass, frame, &received) &&
+	       relay_usual_write(pass, at, NET_IPV4, u, &received);
 }
 
 // The same of a packet whose headers are known.

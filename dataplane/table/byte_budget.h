@@ -38,9 +38,8 @@ void byte_budget_close(struct byte_budget *budget);
 // The rate has changed, or is the first.
 void byte_budget_rate(struct byte_budget *budget, uint32_t rate);
 
-// Of a sender: an IPv4 address or an IPv6 /56, whatever ports it has.
-static inline uint64_t byte_budget_sender(
-	const struct byte_budget *budget, const uint8_t *source, unsigned family)
+// Makes the key of a sender: an IPv4 address or an IPv6 /56, whatever ports it has.
+static inline uint64_t byte_budget_sender_key(const uint8_t *source, unsigned family)
 {
 	// Whole words that exist in both forms: what is stored in pieces and read back as a word
 	// waits for the store.
@@ -53,8 +52,18 @@ static inline uint64_t byte_budget_sender(
 		memcpy(&word, source, sizeof(word));
 		word &= 0xFFFFFFFFFFFFFF;
 	}
-	word |= (uint64_t)family << 56;
-	return keyed_hash(&budget->key, &word, 1);
+	return word | (uint64_t)family << 56;
+}
+
+static inline uint64_t byte_budget_hash(const struct byte_budget *budget, uint64_t key)
+{
+	return keyed_hash(&budget->key, &key, 1);
+}
+
+static inline uint64_t byte_budget_sender(
+	const struct byte_budget *budget, const uint8_t *source, unsigned family)
+{
+	return byte_budget_hash(budget, byte_budget_sender_key(source, family));
 }
 
 static inline struct byte_slot *byte_budget_slot(const struct byte_budget *budget, uint64_t hash)

@@ -2,9 +2,9 @@
 // Leases of the native protocol: which transport addresses an address (32 bytes,
 // docs/protocol.md) is delivered to. One table for all workers.
 //
-// An entry is one device of one address, 128 bytes: the address in its first line, everything else
-// in its second, of which the sequence guards both. Entries of one address are a chain, newest
-// first; the index leads to its head:
+// An entry is one device of one address, 128 bytes. Its first line has all that a packet to an IPv4
+// device needs. The sequence guards both lines. Entries of one address are a chain, newest first;
+// the index leads to its head:
 //
 //    hash of address -> two buckets of eight words -> head entry -> next device -> ...
 //    a word: 1 | tag (31) | entry (32), from the top; 0: free
@@ -20,8 +20,8 @@
 // Concurrency. Main alone makes, changes and ends leases. A worker writes nothing but the next hop
 // that it has looked up (leases_hop_set), which routes' changes make rare; no packet writes. Who
 // writes an entry takes it by compare-and-swap of its sequence from even to odd, and gives it back
-// even. Readers copy a second line between two equal even readings of the sequence, compare the
-// first between the same two, and begin again when an entry is not (any more) what led to it. The
+// even. Readers copy an entry between two equal even readings of the sequence, compare the
+// address between the same two, and begin again when an entry is not (any more) what led to it. The
 // order of main's writes is what lets them notice: an entry is whole before a word or a neighbour
 // leads to it, and nothing leads to it before it is wiped. A reader gives up after LEASES_TRIES
 // (the writer has lost its core in the middle): that packet is dropped.
@@ -66,26 +66,24 @@ enum {
 // main: rw, workers: hop and hop_epoch rw, the rest ro; each by way of sequence.
 struct lease {
 	uint8_t address[NATIVE_ADDRESS_SIZE];
-	uint64_t mark; // keyed hash of address and device, while this is a lease or a tombstone
-	uint8_t reserved[24];
-
 	_Atomic uint32_t sequence;
 	uint32_t deadline; // tick; 0: no lease
-	uint8_t client[16];
 	uint16_t client_port;
 	uint8_t server; // as struct allocation's
 	uint8_t family; // enum net_family
 	uint16_t hop;
-	uint16_t reserved2;
+	uint16_t reserved;
 	uint32_t hop_epoch;
+	uint32_t next;      // device of the address
+	uint8_t client[16]; // the second line begins in its middle
 	uint32_t issued;
 	uint32_t changed; // tick of the message that `issued` is of
-	uint32_t next;    // device of the address
+	uint64_t mark;    // keyed hash of address and device, while this is a lease or a tombstone
 	uint8_t device[NATIVE_DEVICE_SIZE];
-	uint8_t reserved3[8];
+	uint8_t reserved2[32];
 } __attribute__((aligned(64)));
 static_assert(sizeof(struct lease) == 128, "two cache lines");
-static_assert(offsetof(struct lease, sequence) == 64, "the second line");
+static_assert(offsetof(struct lease, client) + 8 == 64, "an IPv4 address is in the first line");
 
 struct leases {
 	// since start; main: ro, workers: ro
@@ -176,20 +174,29 @@ static inline unsigned leases_match(const _Atomic uint64_t *bucket, uint64_t tag
 	return mask;
 }
 
-// False: not in this bucket.
-static inline bool leases_prefetch_entry(
+// Notes the word of a bucket that has the place's tag. Returns its entry, or NULL if there is none.
+static inline const struct lease *leases_candidate(
 	const struct leases *leases, const _Atomic uint64_t *bucket, struct lease_place *place)
 {
 	// No early end: which word it is would be guessed, and guessed wrong.
 	unsigned found = leases_match(bucket, leases_tag(place->hash));
 	if (__builtin_expect(found == 0, 0))
-		return false;
-	const _Atomic uint64_t *at = &bucket[__builtin_ctz(found)];
-	uint32_t index = (uint32_t)atomic_load_explicit(at, memory_order_relaxed);
-	// Freed meanwhile: entry 0, which does no harm.
-	__builtin_prefetch(&leases->entries[index]);
-	__builtin_prefetch(&leases->entries[index].sequence);
+		return NULL;
+	const _Atomic uint64_t *at = &bucket[(unsigned)__builtin_ctz(found)];
 	place->word = (uint32_t)(at - leases->words);
+	// Freed meanwhile: entry 0, which does no harm.
+	return &leases->entries[(uint32_t)atomic_load_explicit(at, memory_order_relaxed)];
+}
+
+// False: not in this bucket.
+static inline bool leases_prefetch_entry(
+	const struct leases *leases, const _Atomic uint64_t *bucket, struct lease_place *place)
+{
+	const struct lease *e = leases_candidate(leases, bucket, place);
+	if (__builtin_expect(e == NULL, 0))
+		return false;
+	__builtin_prefetch(e);
+	__builtin_prefetch(&e->issued);
 	return true;
 }
 
@@ -205,8 +212,8 @@ struct lease_line {
 	uint64_t way; // client_port 16, server 8, family 8, hop 16, from below
 	uint32_t hop_epoch;
 };
-static_assert(offsetof(struct lease, client_port) == 88 && offsetof(struct lease, server) == 90 &&
-		      offsetof(struct lease, family) == 91 && offsetof(struct lease, hop) == 92,
+static_assert(offsetof(struct lease, client_port) == 40 && offsetof(struct lease, server) == 42 &&
+		      offsetof(struct lease, family) == 43 && offsetof(struct lease, hop) == 44,
 	"the bytes of `way`");
 
 // The same as leases_devices, in line, for what is usual: one device, and nobody writing it. False:
@@ -215,24 +222,30 @@ static inline __attribute__((always_inline)) bool leases_one_device(const struct
 	const uint8_t address[static NATIVE_ADDRESS_SIZE], const struct lease_place *place,
 	uint32_t tick, struct lease_line *out)
 {
-	uint64_t want[4], have[4], word;
 	if (__builtin_expect(place->word == LEASES_NONE, 0))
 		return false;
-	word = atomic_load_explicit(&leases->words[place->word], memory_order_acquire);
+	const uint64_t word =
+		atomic_load_explicit(&leases->words[place->word], memory_order_acquire);
 	const struct lease *e = &leases->entries[(uint32_t)word];
-	memcpy(want, address, sizeof(want));
-	uint32_t before = atomic_load_explicit(&e->sequence, memory_order_acquire);
-	memcpy(have, e->address, sizeof(have));
-	memcpy(out->client, e->client, sizeof(out->client));
+	const uint32_t before = atomic_load_explicit(&e->sequence, memory_order_acquire);
+	if (__builtin_expect(word >> 32 != leases_tag(place->hash) || (before & 1) ||
+				     !mappings_address_equal(e->address, address) ||
+				     !mappings_address_equal(e->address + 16, address + 16),
+		    0))
+		return false;
+	const uint32_t deadline = e->deadline;
+	if (__builtin_expect(
+		    deadline == 0 || ticks_passed(deadline, tick) || e->next != LEASES_NONE, 0))
+		return false;
 	memcpy(&out->way, &e->client_port, sizeof(out->way));
 	out->hop_epoch = e->hop_epoch;
-	uint32_t deadline = e->deadline, next = e->next;
+	// Only an IPv6 device touches the second line. No branch, because the families come mixed.
+	const uint64_t ipv6 = (uint8_t)(out->way >> 24) == NET_IPV6;
+	memcpy(&out->client[0], e->client, 8);
+	memcpy(&out->client[1], e->client + 8 * ipv6, 8);
+	out->client[1] &= -ipv6;
 	atomic_thread_fence(memory_order_acquire);
-	uint32_t after = atomic_load_explicit(&e->sequence, memory_order_relaxed);
-	bool same = ((have[0] ^ want[0]) | (have[1] ^ want[1]) | (have[2] ^ want[2]) |
-			    (have[3] ^ want[3])) == 0;
-	return (before == after) & !(before & 1) & (word >> 32 == leases_tag(place->hash)) & same &
-	       (deadline != 0) & !ticks_passed(deadline, tick) & (next == LEASES_NONE);
+	return atomic_load_explicit(&e->sequence, memory_order_relaxed) == before;
 }
 
 // The same of one address without a burst around it.

@@ -396,6 +396,48 @@ static void bursts(void **state)
 	world_close();
 }
 
+// IPv4 and IPv6 on both sides in one burst, with cookies of others between them. Each packet has a
+// length of its own. The first burst looks up the next hops, and the second takes the fast path.
+static void families_in_one_burst(void **state)
+{
+	(void)state;
+	enum { PACKETS = 60, SHORTEST = 50 };
+	native_open();
+	const struct net_endpoint to[2] = {party(CALLEE, 0), party(CALLEE, 1)};
+	lease(0, 0, &to[0]);
+	lease(1, 0, &to[1]);
+	for (unsigned round = 0; round < 2; round++) {
+		struct rte_mbuf *mbufs[PACKETS];
+		uint64_t delivered = 0;
+		for (unsigned i = 0; i < PACKETS; i++) {
+			const struct net_endpoint from = party(CALLER, i / 2 % 2),
+						  other = moved(from);
+			const size_t size =
+				data_for(i % 2, i % 5 == 0 ? &other : &from, 3, SHORTEST + i);
+			struct frame f = native_frame(&from, message, size);
+			mbufs[i] = frame_make(&f);
+		}
+		pipeline_run(&world.workers[0], 0, mbufs, PACKETS, world.now);
+		assert_int_equal(
+			world.workers[0].stats.event[EVENT_native_challenges], PACKETS / 5);
+		assert_int_equal(world.frame_count, PACKETS);
+		for (unsigned frame = 0; frame < PACKETS; frame++) {
+			const struct seen s = seen_at(frame);
+			if (s.payload[0] != NATIVE_FIRST_ADDRESS)
+				continue;
+			const unsigned i =
+				s.h.payload_length - (unsigned)(NATIVE_DELIVERED_HEADER + SHORTEST);
+			assert_in_range(i, 0, PACKETS - 1);
+			check_delivered(frame, i % 2, &to[i % 2], 2, SHORTEST + i, SEEN_RIGHT);
+			delivered |= 1ull << i;
+		}
+		for (unsigned i = 0; i < PACKETS; i++)
+			assert_int_equal(delivered >> i & 1, i % 5 != 0);
+		world_clear();
+	}
+	world_close();
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -411,6 +453,7 @@ int main(void)
 		cmocka_unit_test(next_hops_are_found_and_kept),
 		cmocka_unit_test(mtu),
 		cmocka_unit_test(bursts),
+		cmocka_unit_test(families_in_one_burst),
 	};
 	return sodium_init() < 0 ? 1 : cmocka_run_group_tests(tests, world_setup, NULL);
 }

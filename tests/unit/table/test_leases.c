@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Leases: every rule of struct api_lease, that a table can be filled, drained and filled again
 // without losing an entry, and that nothing stays. Readers beside the writer: test_leases_race.c.
+#include "dataplane/table/leases_burst.h"
 #include "dataplane/table/next_hops.h"
 #include "tests/unit/fixtures/leases_open.h"
 
@@ -310,6 +311,48 @@ static void test_burst(void **state)
 	leases_free(leases);
 }
 
+// Of each eight addresses one has no device and one has two. The others have one, of either family.
+static void test_burst_in_steps(void **state)
+{
+	(void)state;
+	enum { ADDRESSES = 4096 };
+	static const int devices[8] = {1, 1, 1, 0, 1, 1, 2, 1};
+	struct leases *leases = leases_for_test(ADDRESSES);
+	unsigned in_second_bucket = 0;
+	for (unsigned i = 0; i < ADDRESSES; i++)
+		for (int d = 0; d < devices[i % 8]; d++)
+			assert_int_equal(set(leases, lease_of(i, (unsigned)d, i, 100)), 0);
+	for (unsigned base = 0; base < ADDRESSES; base += BURST_MAX) {
+		struct api_lease asked[BURST_MAX];
+		struct leases_burst burst = {.count = BURST_MAX};
+		for (unsigned i = 0; i < BURST_MAX; i++) {
+			asked[i] = lease_of(base + i, 0, base + i, 100);
+			burst.address[i] = asked[i].address;
+		}
+		leases_burst_hash(leases, &burst);
+		leases_burst_find(leases, &burst);
+		leases_burst_read(leases, &burst, ticks_of(now));
+		for (unsigned i = 0; i < BURST_MAX; i++) {
+			const struct lease_place *place = &burst.place[i];
+			struct lease_view view[NATIVE_DEVICES_MAX];
+			assert_int_equal(leases_devices(leases, asked[i].address, place,
+						 ticks_of(now), view),
+				devices[i % 8]);
+			assert_int_equal(burst.unusual >> i & 1, devices[i % 8] != 1);
+			if (devices[i % 8] != 1)
+				continue;
+			assert_memory_equal(
+				burst.device[i].client, asked[i].client.address.bytes, 16);
+			assert_int_equal((uint16_t)burst.device[i].way, asked[i].client.port);
+			const _Atomic uint64_t *bucket =
+				&leases->words[place->word - place->word % LEASES_SLOTS];
+			in_second_bucket += bucket != leases_bucket(leases, place->hash, 0);
+		}
+	}
+	assert_true(in_second_bucket > 0);
+	leases_free(leases);
+}
+
 // To the last entry, some hundred times over: the index has room for all of them, and none is lost.
 static void test_fill_drain_refill(void **state)
 {
@@ -476,6 +519,7 @@ int main(void)
 		cmocka_unit_test(test_full_draining_and_rate),
 		cmocka_unit_test(test_share_of_a_network),
 		cmocka_unit_test(test_burst),
+		cmocka_unit_test(test_burst_in_steps),
 		cmocka_unit_test(test_fill_drain_refill),
 		cmocka_unit_test(test_model),
 		cmocka_unit_test(test_wiped),
