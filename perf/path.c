@@ -6,7 +6,8 @@
 //   hash    rte_hash, lock-free readers, bulk look-up, the same keys and the same session lines
 //   none    the session is known beforehand and warm: parsing and rewriting alone
 // Of the native protocol (data by handle, data by address) there is one way, beside the channel's
-// with the same two ends.
+// with the same two ends. `apart` times the parts of a packet by address instead: parsing and
+// rewriting alone, and its checks alone (native_world_checks).
 //
 // The sides of a ratio alternate in slices of about a millisecond. The speed of a virtual core
 // changes with the other work of its host, and such a change must hit all sides alike.
@@ -174,6 +175,7 @@ struct subject {
 	enum look_up look_up;
 	unsigned way; // an enum world_way, unless mixed
 	bool mixed;
+	bool checks; // native_world_checks stands in the place of the stages
 	unsigned bursts;
 	double *cycles, *stage[STATS_STAGE_COUNT];
 };
@@ -206,7 +208,10 @@ static void time_burst(struct run *run, struct subject *subject, struct rte_mbuf
 	finished = 0;
 	memset(worker->stats.stage, 0, sizeof(worker->stats.stage));
 	const uint64_t start = rte_rdtsc_precise();
-	pipeline_run(worker, 0, mbufs, BURST_MAX, run->world->now);
+	if (subject->checks)
+		finished = native_world_checks(run->world, mbufs);
+	else
+		pipeline_run(worker, 0, mbufs, BURST_MAX, run->world->now);
 	const uint64_t end = rte_rdtsc_precise();
 	if (finished != BURST_MAX)
 		lost("lost");
@@ -341,6 +346,16 @@ static void run_native(struct run *run, unsigned native)
 	measure(run, subjects, RTE_DIM(subjects));
 }
 
+static void run_apart(struct run *run)
+{
+	struct subject subjects[] = {
+		{.name = "client_to_peer", .way = WORLD_CLIENT_TO_PEER},
+		{.name = "client_to_peer", .way = WORLD_CLIENT_TO_PEER, .look_up = LOOK_UP_NONE},
+		{.name = "checks", .way = WORLD_ADDRESS, .checks = true},
+	};
+	measure(run, subjects, RTE_DIM(subjects));
+}
+
 // 0: the ways of TURN. -1: not known.
 static int native_of(const char *word)
 {
@@ -359,10 +374,14 @@ int main(int argc, char **argv)
 	argc -= used;
 	argv += used;
 	unsigned first = argc == 5 && strcmp(argv[4], "mixed") == 0 ? BOTH_WAYS : 0;
-	int native = first ? 0 : argc == 4 || argc == 5 ? native_of(argv[4]) : -1;
+	const bool apart = argc == 5 && strcmp(argv[4], "apart") == 0;
+	int native = apart                    ? WORLD_ADDRESS
+		     : first                  ? 0
+		     : argc == 4 || argc == 5 ? native_of(argv[4])
+					      : -1;
 	if (native < 0) {
 		fprintf(stderr, "usage: path [EAL OPTIONS] -- MAPPINGS REPEATS ROUNDS "
-				"[mixed|handle|address]\n");
+				"[mixed|handle|address|apart]\n");
 		return 2;
 	}
 	uint32_t mappings = (uint32_t)strtoul(argv[1], NULL, 10);
@@ -382,14 +401,17 @@ int main(int argc, char **argv)
 		warm_up(&world, pool, (unsigned)native, (unsigned)native);
 	} else {
 		fill_hashes(&world);
-		learn_sessions(&world);
 	}
+	if (apart || !native)
+		learn_sessions(&world);
 	struct run run = {.world = &world, .rounds = rounds, .random = 88172645463325252u};
 	for (unsigned b = 0; b < BURSTS; b++)
 		if (rte_pktmbuf_alloc_bulk(pool, run.mbufs[b], BURST_MAX))
 			lost("without a buffer");
 	for (unsigned repeat = 0; repeat < repeats; repeat++)
-		if (native)
+		if (apart)
+			run_apart(&run);
+		else if (native)
 			run_native(&run, (unsigned)native);
 		else
 			run_ways(&run, first);
