@@ -158,9 +158,11 @@ def damage_is_told(repository):
 
 def own_pages_match_own_results():
     results, rows = reading.read_results(str(ROOT / "perf/results")), reading.read_rows(str(ROOT / "perf/figures.json"))
-    assert pages.unmeasured(results, rows) == []
+    scenarios = os.listdir(ROOT / "perf/scenarios")
+    if set(scenarios) <= set(results):  # only a scenario's result tells which figures it has
+        assert pages.unmeasured(results, rows) == [], pages.unmeasured(results, rows)
     made = pages.texts(results, rows)
-    if origin.one_run(os.listdir(ROOT / "perf/scenarios"), results):
+    if origin.one_run(scenarios, results):
         for path, text in made.items():
             assert path.read_text() == text, f"{path.name} differs from perf/results; run perf/run --report"
 
