@@ -50,42 +50,35 @@ void __real_mappings_compare(
 void __wrap_mappings_compare(
 	const struct mappings *m, struct mappings_wanted *wanted, enum mappings_side side);
 
-// Only ours compares keys when the packets are rewritten.
+// Both tables wait for their session lines here. Only ours still has keys to compare.
 void __wrap_mappings_compare(
 	const struct mappings *m, struct mappings_wanted *wanted, enum mappings_side side)
 {
 	if (look_up == LOOK_UP_OURS)
 		__real_mappings_compare(m, wanted, side);
+	else if (look_up == LOOK_UP_HASH)
+		fetch_wait(wanted->line, wanted->count);
 }
 
-// Makes the bulk call, and starts to fetch the session lines as ours does. Returns how many.
-static unsigned find_by_hash(const struct mappings *m, const struct rte_hash *hash,
-	struct mappings_wanted *wanted, const void **lines)
+// Makes the bulk call, and starts to fetch the session lines as ours does.
+static void find_by_hash(
+	const struct mappings *m, const struct rte_hash *hash, struct mappings_wanted *wanted)
 {
 	const void *pointers[BURST_MAX];
 	void *data[BURST_MAX];
 	uint64_t hits = 0;
 	const unsigned count = wanted->count;
 	if (count == 0)
-		return 0;
+		return;
 	for (unsigned i = 0; i < count; i++)
 		pointers[i] = &wanted->key[i];
 	rte_hash_lookup_bulk_data(hash, pointers, count, &hits, data);
 	for (unsigned i = 0; i < count; i++) {
 		uint32_t found = hits >> i & 1 ? (uint32_t)(uintptr_t)data[i] : MAPPINGS_NONE;
 		wanted->session[i] = found;
-		lines[i] = &m->sessions[found != MAPPINGS_NONE ? found : 0];
-		fetch_start(lines[i]);
+		wanted->line[i] = &m->sessions[found != MAPPINGS_NONE ? found : 0];
+		fetch_start(wanted->line[i]);
 	}
-	return count;
-}
-
-static void fetch_by_hash(const struct mappings *m, struct mappings_wanted wanted[MAPPINGS_SIDES])
-{
-	const void *lines[MAPPINGS_SIDES * BURST_MAX];
-	unsigned count = find_by_hash(m, hash_channels, &wanted[MAPPINGS_CHANNELS], lines);
-	count += find_by_hash(m, hash_peers, &wanted[MAPPINGS_PEERS], lines + count);
-	fetch_wait(lines, count);
 }
 
 static void know_all(struct mappings_wanted *wanted, const uint32_t *sessions)
@@ -100,7 +93,8 @@ void __wrap_mappings_fetch(const struct mappings *m, struct mappings_wanted want
 		__real_mappings_fetch(m, wanted);
 		return;
 	case LOOK_UP_HASH:
-		fetch_by_hash(m, wanted);
+		find_by_hash(m, hash_channels, &wanted[MAPPINGS_CHANNELS]);
+		find_by_hash(m, hash_peers, &wanted[MAPPINGS_PEERS]);
 		return;
 	default:
 		know_all(&wanted[MAPPINGS_CHANNELS], known[WORLD_CLIENT_TO_PEER]);

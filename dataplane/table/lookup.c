@@ -10,23 +10,20 @@ static_assert(sizeof(struct client_key) == sizeof(struct peer_key), "of one shap
 struct search {
 	struct flow_table table;
 	struct mappings_wanted *wanted;
-	const void **line; // what each key waits for: a bucket, then a session
-	uint64_t second;   // a bit for each key without a candidate in its first bucket
+	uint64_t second; // a bit for each key without a candidate in its first bucket
 };
 static_assert(BURST_MAX <= 64, "a bit for each key");
 
-// Returns how many lines it has started to fetch.
-static inline unsigned hash_all(const struct mappings *m, const struct search *s)
+static inline void hash_all(const struct mappings *m, const struct search *s)
 {
 	const struct keyed_hash_key key = m->key;
 	struct mappings_wanted *w = s->wanted;
 	const unsigned count = w->count;
 	for (unsigned i = 0; i < count; i++) {
 		w->hash[i] = keyed_hash(&key, w->key[i].words, 3);
-		s->line[i] = &s->table.buckets[flow_table_bucket(&s->table, w->hash[i])];
-		fetch_start(s->line[i]);
+		w->line[i] = &s->table.buckets[flow_table_bucket(&s->table, w->hash[i])];
+		fetch_start(w->line[i]);
 	}
-	return count;
 }
 
 static inline const struct flow_bucket *second_bucket(const struct flow_table *table, uint64_t hash)
@@ -39,15 +36,16 @@ static inline void try_first(const struct session *sessions, struct search *s)
 {
 	struct mappings_wanted *w = s->wanted;
 	const unsigned count = w->count;
+	fetch_wait(w->line, count);
 	for (unsigned i = 0; i < count; i++) {
 		if (__builtin_expect(
-			    flow_table_candidate(s->line[i], w->hash[i], &w->session[i]), 1)) {
-			s->line[i] = &sessions[w->session[i]];
+			    flow_table_candidate(w->line[i], w->hash[i], &w->session[i]), 1)) {
+			w->line[i] = &sessions[w->session[i]];
 		} else {
-			s->line[i] = second_bucket(&s->table, w->hash[i]);
+			w->line[i] = second_bucket(&s->table, w->hash[i]);
 			s->second |= 1ull << i;
 		}
-		fetch_start(s->line[i]);
+		fetch_start(w->line[i]);
 	}
 }
 
@@ -56,9 +54,9 @@ static inline void try_second(const struct session *sessions, const struct searc
 	struct mappings_wanted *w = s->wanted;
 	for (uint64_t left = s->second; left != 0; left &= left - 1) {
 		const unsigned i = (unsigned)__builtin_ctzll(left);
-		if (flow_table_candidate(s->line[i], w->hash[i], &w->session[i])) {
-			s->line[i] = &sessions[w->session[i]];
-			fetch_start(s->line[i]);
+		if (flow_table_candidate(w->line[i], w->hash[i], &w->session[i])) {
+			w->line[i] = &sessions[w->session[i]];
+			fetch_start(w->line[i]);
 		} else {
 			w->session[i] = MAPPINGS_NONE;
 		}
@@ -71,6 +69,7 @@ static inline __attribute__((always_inline)) void compare(const struct mappings 
 {
 	const struct session *sessions = m->sessions;
 	const unsigned count = w->count;
+	fetch_wait(w->line, count);
 	for (unsigned i = 0; i < count; i++) {
 		uint32_t found = w->session[i];
 		if (__builtin_expect(
@@ -83,17 +82,14 @@ static inline __attribute__((always_inline)) void compare(const struct mappings 
 void mappings_fetch(const struct mappings *m, struct mappings_wanted wanted[MAPPINGS_SIDES])
 {
 	const struct session *sessions = m->sessions;
-	const void *lines[MAPPINGS_SIDES * BURST_MAX];
-	struct search channels = {m->by_channel, &wanted[MAPPINGS_CHANNELS], lines, 0};
-	const unsigned first = hash_all(m, &channels);
-	struct search peers = {m->by_peer, &wanted[MAPPINGS_PEERS], lines + first, 0};
-	const unsigned count = first + hash_all(m, &peers);
-	fetch_wait(lines, count);
+	struct search channels = {.table = m->by_channel, .wanted = &wanted[MAPPINGS_CHANNELS]};
+	struct search peers = {.table = m->by_peer, .wanted = &wanted[MAPPINGS_PEERS]};
+	hash_all(m, &channels);
+	hash_all(m, &peers);
 	try_first(sessions, &channels);
 	try_first(sessions, &peers);
 	try_second(sessions, &channels);
 	try_second(sessions, &peers);
-	fetch_wait(lines, count);
 }
 
 void mappings_compare(

@@ -6,8 +6,9 @@
 //   3. take the candidate of the second bucket, if there was none in the first
 //   4. compare the keys
 // mappings_fetch takes three, and mappings_compare the last for one direction, just before its
-// packets are rewritten. Steps between the parsing of packets, or between their rewriting, are
-// slower (fetch.h). Owner worker.
+// packets are rewritten. So one direction's lines arrive during the work on the other. Steps
+// between the parsing of packets, or between their rewriting, are slower (fetch.h).
+// Owner worker.
 #pragma once
 
 #include "dataplane/table/limits.h"
@@ -20,6 +21,7 @@ struct mappings_wanted {
 	uint8_t at[BURST_MAX];            // which packet of the burst
 	struct client_key key[BURST_MAX]; // or struct peer_key, of the same shape
 	uint64_t hash[BURST_MAX];
+	const void *line[BURST_MAX]; // what each key waits for: a bucket, then a session
 	// The candidate; behind mappings_compare the index of the session, or MAPPINGS_NONE.
 	// Deadlines are the caller's to check.
 	uint32_t session[BURST_MAX];
