@@ -140,7 +140,7 @@ static void read_and_written_members_lie_apart(void **state)
 	assert_int_not_equal(LINE(struct handles, lines), LINE(struct handles, used));
 	assert_int_not_equal(LINE(struct handles, count), LINE(struct handles, used));
 	assert_int_not_equal(LINE(struct leases, entries), LINE(struct leases, used));
-	assert_int_not_equal(LINE(struct leases, mask), LINE(struct leases, used));
+	assert_int_not_equal(LINE(struct leases, buckets), LINE(struct leases, used));
 	// Entries are whole lines, so neighbours share none.
 	assert_int_equal(sizeof(struct next_hop) % RTE_CACHE_LINE_SIZE, 0);
 	assert_int_equal(sizeof(struct handle) % RTE_CACHE_LINE_SIZE, 0);
