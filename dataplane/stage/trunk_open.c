@@ -214,6 +214,7 @@ static inline __attribute__((always_inline)) void open_all(
 		}
 	}
 	while (first < good) {
+		// cppcheck-suppress uninitvar ; the first `good` are set
 		o = opened[first++];
 		trunk_prefetch_first(pass, addresses, o->at, o->inside, o->size);
 	}
