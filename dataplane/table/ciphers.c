@@ -3,7 +3,7 @@
 // made. The copies stay until the process ends.
 #include "dataplane/table/ciphers.h"
 
-#include "dataplane/table/ciphers_copy.h"
+#include "lib/host/library_copy.h"
 
 struct cipher ciphers[WORKERS_MAX];
 
@@ -39,7 +39,7 @@ bool ciphers_open(unsigned workers)
 		if (ciphers[w].encrypt != NULL)
 			continue;
 		const uintptr_t distance =
-			writes && w > 0 ? ciphers_copy((const void *)library->gcm256_enc) : 0;
+			writes && w > 0 ? library_copy((const void *)library->gcm256_enc) : 0;
 		ciphers[w].encrypt = moved(library->gcm256_enc, distance);
 		ciphers[w].decrypt = moved(library->gcm256_dec, distance);
 	}

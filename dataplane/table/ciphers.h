@@ -3,7 +3,7 @@
 //
 // Up to version 1.3 of the library, each call clears its variable imb_errno. Workers that seal and
 // open at the same time would wait for that variable's cache line at each packet. So each worker
-// calls a copy of the library, in which the variable is its own (ciphers_copy.h).
+// calls a copy of the library, in which the variable is its own (lib/host/library_copy.h).
 #pragma once
 
 #include "dataplane/table/limits.h"

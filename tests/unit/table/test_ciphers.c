@@ -2,7 +2,7 @@
 // wrap: alloc_mb_mgr
 // wrap: dladdr
 #include "dataplane/table/ciphers.h"
-#include "dataplane/table/ciphers_copy.h"
+#include "lib/host/library_copy.h"
 
 #include <dlfcn.h>
 #include <setjmp.h>
@@ -112,11 +112,11 @@ static void test_a_replaced_library_is_not_copied(void **state)
 {
 	(void)state;
 	const void *function = (const void *)imb_get_errno;
-	assert_int_not_equal(ciphers_copy(function), 0);
+	assert_int_not_equal(library_copy(function), 0);
 	replaced_by = "/proc/self/exe";
-	assert_int_equal(ciphers_copy(function), 0);
+	assert_int_equal(library_copy(function), 0);
 	replaced_by = "/nonexistent";
-	assert_int_equal(ciphers_copy(function), 0);
+	assert_int_equal(library_copy(function), 0);
 	replaced_by = NULL;
 }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// See ciphers_copy.h.
-#include "dataplane/table/ciphers_copy.h"
+// See library_copy.h.
+#include "lib/host/library_copy.h"
 
 #include <sys/mman.h>
 
@@ -59,7 +59,7 @@ static uintptr_t image_copy(int file, const uint8_t *original)
 	return (uintptr_t)copy - (uintptr_t)original;
 }
 
-uintptr_t ciphers_copy(const void *function)
+uintptr_t library_copy(const void *function)
 {
 	Dl_info library;
 	if (dladdr(function, &library) == 0)

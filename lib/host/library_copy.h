@@ -13,5 +13,5 @@
 
 // Copies the library that has this function. Returns what to add to an address in the library to
 // get the same place in the copy. Returns 0 without memory, or if an upgrade has replaced the
-// library's file. Main only.
-uintptr_t ciphers_copy(const void *function);
+// library's file. Not for a packet path: it reads that file.
+uintptr_t library_copy(const void *function);
