@@ -3,18 +3,7 @@
 // but the driver makes no socket without one of its own. This one needs no privilege to read
 // packets, and is replaced at once.
 
-#include <linux/bpf.h>
-
-#include <bpf/bpf_helpers.h>
-
-#include "ebpf/maps.h"
-
-struct {
-	__uint(type, BPF_MAP_TYPE_XSKMAP);
-	__uint(max_entries, STEER_QUEUES_MAX);
-	__type(key, __u32);
-	__type(value, __u32);
-} xsks_map SEC(".maps");
+#include "ebpf/sockets.h"
 
 SEC("xdp")
 int blindrelay_pass(struct xdp_md *context)

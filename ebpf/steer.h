@@ -8,13 +8,7 @@
 #pragma once
 
 #include "ebpf/guard.h"
-
-struct {
-	__uint(type, BPF_MAP_TYPE_XSKMAP);
-	__uint(max_entries, STEER_QUEUES_MAX);
-	__type(key, __u32);
-	__type(value, __u32);
-} xsks_map SEC(".maps");
+#include "ebpf/sockets.h"
 
 static __always_inline bool has_socket(__u32 queue)
 {
