@@ -414,8 +414,8 @@ static void relayed_ports_move_while_it_works(void **state)
 		{FIRST, LAST, 2000, 2001, true, true},
 		{FIRST, LAST, FIRST, LAST, true, false},
 	};
-	struct steer_handles xdp = {-1, bench->xdp_maps.settings};
-	struct steer_handles tc = {-1, bench->tc_maps.settings};
+	struct steer_handles xdp = {-1, bench->xdp_maps.settings, -1};
+	struct steer_handles tc = {-1, bench->tc_maps.settings, -1};
 
 	for (size_t i = 0; i < sizeof(steps) / sizeof(steps[0]); i++) {
 		const struct steer_handles *both[] = {&xdp, &tc};
