@@ -272,8 +272,7 @@ static void check_memory(
 	unsigned memory = config->dataplane.memory;
 	if (!machine->memory_mib)
 		return;
-	if (config->dataplane.hugepages == CONFIG_HUGEPAGES_YES &&
-		machine->hugepages * HUGEPAGE_MIB < memory)
+	if (config->dataplane.hugepages == CONFIG_YES && machine->hugepages * HUGEPAGE_MIB < memory)
 		status_tell(warnings, LOG_ERR,
 			"hugepages = yes, but %u MiB of them are free and memory = %u: reserve "
 			"them with \"sysctl vm.nr_hugepages=%u\", or set hugepages = auto",

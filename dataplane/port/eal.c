@@ -76,7 +76,7 @@ static int choose_hugepages(
 {
 	long free_mib = read_number(HUGEPAGES_FREE) * HUGEPAGE_MIB;
 	bool enough = free_mib >= (long)config->dataplane.memory;
-	if (config->dataplane.hugepages == CONFIG_HUGEPAGES_YES && !enough) {
+	if (config->dataplane.hugepages == CONFIG_YES && !enough) {
 		snprintf(error, EAL_ERROR_SIZE,
 			"hugepages = yes, but only %ld MiB of 2 MiB pages are free and memory = "
 			"%u; "
@@ -85,7 +85,7 @@ static int choose_hugepages(
 			config->dataplane.memory / HUGEPAGE_MIB);
 		return -ENOMEM;
 	}
-	eal->hugepages = config->dataplane.hugepages != CONFIG_HUGEPAGES_NO && enough;
+	eal->hugepages = config->dataplane.hugepages != CONFIG_NO && enough;
 	return 0;
 }
 

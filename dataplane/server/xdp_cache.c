@@ -32,8 +32,8 @@ static bool copies(const struct port *port)
 // with XDP has: back out of the same card. A veth loses frames unless its far end has NAPI.
 static bool is_wanted(const struct dataplane *dataplane, const struct port *port)
 {
-	const enum config_channel_cache asked = dataplane->config->dataplane.channel_cache;
-	if (asked == CONFIG_CHANNEL_CACHE_NO || (asked == CONFIG_CHANNEL_CACHE_AUTO && !port->card))
+	const enum config_switch asked = dataplane->config->dataplane.channel_cache;
+	if (asked == CONFIG_NO || (asked == CONFIG_AUTO && !port->card))
 		return false;
 	// Generic XDP sends the received skb, with a VLAN tag or a checksum offset that is then
 	// wrong.
@@ -68,8 +68,7 @@ static int arrange_port(
 	int result = wanted && !port->inherits ? load(dataplane, port) : 0;
 	if (result == 0 && program->loaded)
 		result = steer_cache_switch(program, wanted);
-	if (!wanted && !port->inherits &&
-		dataplane->config->dataplane.channel_cache == CONFIG_CHANNEL_CACHE_YES)
+	if (!wanted && !port->inherits && dataplane->config->dataplane.channel_cache == CONFIG_YES)
 		dataplane_say(LOG_NOTICE,
 			"port %s: it has no channel cache, which is for af_xdp ports whose driver "
 			"has XDP and copies",
@@ -79,7 +78,7 @@ static int arrange_port(
 	*exit = (struct cached_exit){
 		.ifindex = (uint32_t)port->interface_index,
 		.tally = (uint8_t)place,
-		.redirects = dataplane->config->dataplane.channel_cache == CONFIG_CHANNEL_CACHE_YES,
+		.redirects = dataplane->config->dataplane.channel_cache == CONFIG_YES,
 	};
 	if (!port->inherits)
 		dataplane_say(LOG_NOTICE,
@@ -96,7 +95,7 @@ int xdp_cache_arrange(struct dataplane *dataplane, char *error, size_t size)
 		const int result = arrange_port(dataplane, port, &exits[p]);
 		if (result == 0)
 			continue;
-		if (dataplane->config->dataplane.channel_cache == CONFIG_CHANNEL_CACHE_YES) {
+		if (dataplane->config->dataplane.channel_cache == CONFIG_YES) {
 			snprintf(error, size,
 				"port %s: loading the channel cache: %s; set [dataplane] "
 				"channel-cache = no",

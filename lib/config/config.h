@@ -57,10 +57,11 @@ struct config_port {
 			   // interface of their own
 };
 
-enum config_hugepages {
-	CONFIG_HUGEPAGES_AUTO, // use them when enough are free
-	CONFIG_HUGEPAGES_YES,
-	CONFIG_HUGEPAGES_NO,
+// Whether a feature is used. With CONFIG_AUTO the relay decides by the machine.
+enum config_switch {
+	CONFIG_AUTO,
+	CONFIG_YES,
+	CONFIG_NO,
 };
 
 enum config_idle {
@@ -69,12 +70,6 @@ enum config_idle {
 };
 
 // What becomes of datagrams to a relayed port that no allocation has.
-enum config_channel_cache {
-	CONFIG_CHANNEL_CACHE_AUTO, // on cards whose driver has XDP and copies
-	CONFIG_CHANNEL_CACHE_YES,
-	CONFIG_CHANNEL_CACHE_NO,
-};
-
 enum config_unallocated {
 	CONFIG_UNALLOCATED_AUTO,   // the kernel's NAT sees them, if this machine forwards
 	CONFIG_UNALLOCATED_KERNEL, // its sockets get them, too
@@ -159,15 +154,15 @@ struct config {
 		// the process, workers on the following, wrapping when there are fewer.
 		unsigned cores[CONFIG_CORES_MAX];
 		unsigned core_count;
-		enum config_hugepages hugepages;
-		unsigned memory; // MiB for DPDK
+		enum config_switch hugepages; // auto: when enough are free
+		unsigned memory;              // MiB for DPDK
 		unsigned routes;
 		unsigned mappings;    // per worker
 		unsigned allocations; // per worker; not 0 once parsed
 		enum config_idle idle;
-		unsigned latency;   // us
-		unsigned real_time; // 0 or 1
-		enum config_channel_cache channel_cache;
+		unsigned latency;                 // us
+		unsigned real_time;               // 0 or 1
+		enum config_switch channel_cache; // auto: on cards whose driver has XDP and copies
 	} dataplane;
 	struct {
 		struct net_address listen[CONFIG_LISTEN_MAX]; // at least one, no duplicates

@@ -81,31 +81,20 @@ static void print_cores(const struct config *config, unsigned item, struct confi
 	out->text(out, text);
 }
 
-static const struct config_choice hugepages[] = {
-	{.name = "auto", .value = CONFIG_HUGEPAGES_AUTO},
-	{.name = "yes", .value = CONFIG_HUGEPAGES_YES},
-	{.name = "no", .value = CONFIG_HUGEPAGES_NO},
-	{.name = "true", .value = CONFIG_HUGEPAGES_YES},
-	{.name = "false", .value = CONFIG_HUGEPAGES_NO},
-	{.name = "on", .value = CONFIG_HUGEPAGES_YES},
-	{.name = "off", .value = CONFIG_HUGEPAGES_NO},
+static const struct config_choice switches[] = {
+	{.name = "auto", .value = CONFIG_AUTO},
+	{.name = "yes", .value = CONFIG_YES},
+	{.name = "no", .value = CONFIG_NO},
+	{.name = "true", .value = CONFIG_YES},
+	{.name = "false", .value = CONFIG_NO},
+	{.name = "on", .value = CONFIG_YES},
+	{.name = "off", .value = CONFIG_NO},
 	{0},
 };
 
 static const struct config_choice idle_modes[] = {
 	{.name = "poll", .value = CONFIG_IDLE_POLL},
 	{.name = "sleep", .value = CONFIG_IDLE_SLEEP},
-	{0},
-};
-
-static const struct config_choice caches[] = {
-	{.name = "auto", .value = CONFIG_CHANNEL_CACHE_AUTO},
-	{.name = "yes", .value = CONFIG_CHANNEL_CACHE_YES},
-	{.name = "no", .value = CONFIG_CHANNEL_CACHE_NO},
-	{.name = "true", .value = CONFIG_CHANNEL_CACHE_YES},
-	{.name = "false", .value = CONFIG_CHANNEL_CACHE_NO},
-	{.name = "on", .value = CONFIG_CHANNEL_CACHE_YES},
-	{.name = "off", .value = CONFIG_CHANNEL_CACHE_NO},
 	{0},
 };
 
@@ -161,7 +150,7 @@ static const struct config_key keys[] = {
 	},
 	{
 		.name = "hugepages",
-		CONFIG_CHOICE(dataplane.hugepages, hugepages),
+		CONFIG_CHOICE(dataplane.hugepages, switches),
 		.usual = "auto",
 		.restart = CONFIG_RESTART_DATAPLANE,
 		.help = "Whether 2 MiB hugepages are used.\n\n"
@@ -248,7 +237,7 @@ static const struct config_key keys[] = {
 	},
 	{
 		.name = "channel-cache",
-		CONFIG_CHOICE(dataplane.channel_cache, caches),
+		CONFIG_CHOICE(dataplane.channel_cache, switches),
 		.usual = "auto",
 		.restart = CONFIG_RESTART_DATAPLANE,
 		.help = "Whether the XDP program of an `af_xdp` port [relays channels "

@@ -29,7 +29,7 @@ static void test_minimal_file_gets_documented_defaults(void **state)
 	assert_int_equal(c->dataplane.port_count, 1);
 	assert_int_equal(c->dataplane.workers, 1);
 	assert_int_equal(c->dataplane.core_count, 0);
-	assert_int_equal(c->dataplane.hugepages, CONFIG_HUGEPAGES_AUTO);
+	assert_int_equal(c->dataplane.hugepages, CONFIG_AUTO);
 	assert_int_equal(c->dataplane.memory, 512);
 	assert_int_equal(c->dataplane.routes, 131072);
 	assert_int_equal(c->dataplane.mappings, 65536);
@@ -270,7 +270,7 @@ static void test_every_key_arrives(void **state)
 	assert_int_equal(c->dataplane.core_count, 5);
 	const unsigned cores[] = {0, 2, 3, 4, 7};
 	assert_memory_equal(c->dataplane.cores, cores, sizeof(cores));
-	assert_int_equal(c->dataplane.hugepages, CONFIG_HUGEPAGES_NO);
+	assert_int_equal(c->dataplane.hugepages, CONFIG_NO);
 	assert_int_equal(c->dataplane.memory, 2048);
 	assert_int_equal(c->dataplane.routes, 2000000);
 	assert_int_equal(c->dataplane.mappings, 100000);
@@ -404,7 +404,7 @@ static void test_choices(void **state)
 
 	(void)state;
 	assert_int_equal(c->turn.auth, CONFIG_AUTH_OPEN);
-	assert_int_equal(c->dataplane.hugepages, CONFIG_HUGEPAGES_YES);
+	assert_int_equal(c->dataplane.hugepages, CONFIG_YES);
 	assert_int_equal(c->dataplane.idle, CONFIG_IDLE_POLL);
 	config_free(c);
 
