@@ -10,7 +10,7 @@
 
 #include <errno.h>
 
-enum { NS_A_MS = 1000000, TICK_MS = 2, TURNS_MAX = 256 };
+enum { NS_A_MS = 1000000, TICK_MS = 2, TURNS_MAX = 256, CARRIED_MS = 100 };
 
 // A stream's id for the user: the call's, and QUIC's own.
 static uint64_t id_of(const struct talk *talk, int64_t stream)
@@ -38,6 +38,14 @@ static void tell(struct talk *talk, enum phone_event_type type, struct phone_eve
 
 // ---- what the streams want ----
 
+// Tells whether the streams' own packets show that a path works. A file fills its line, where the
+// call's frames then get lost. One lost frame makes a path count as not alive.
+static bool carries(const struct talk *talk, unsigned path, uint32_t rtt_ms)
+{
+	return path == talk->streams_way && talk->streams_carried_ms != 0 &&
+	       talk->phone->now.monotonic_ms - talk->streams_carried_ms <= CARRIED_MS + rtt_ms;
+}
+
 // The best direct path that is alive, else a relay's leg; PHONE_PATHS: none.
 static unsigned way(const struct talk *talk)
 {
@@ -45,7 +53,8 @@ static unsigned way(const struct talk *talk)
 	unsigned best = PHONE_PATHS, least = UINT32_MAX;
 	for (unsigned path = PHONE_DIRECT; path < PHONE_PATHS; path++) {
 		struct paths_status status = paths_status(&talk->paths, path, now);
-		if (status.usable && status.alive && status.rtt_ms < least) {
+		const bool works = status.alive || carries(talk, path, status.rtt_ms);
+		if (status.usable && works && status.rtt_ms < least) {
 			best = path;
 			least = status.rtt_ms;
 		}
@@ -271,6 +280,7 @@ static void choose_way(struct talk *talk)
 	if (path != talk->streams_way || pair != talk->streams_pair) { // another line
 		talk->streams_way = path;
 		talk->streams_pair = pair;
+		talk->streams_carried_ms = 0;
 		quic_moved(connection, pair != 0 && talk->phone->whole != NULL);
 		quic_yield(connection, false, now_ns(talk));
 	}
@@ -293,8 +303,11 @@ void bulk_settle(struct talk *talk)
 		at = quic_tick(streams_connection(talk->streams), talk->streams_at);
 	}
 	// A full line may lose the call's own frames.
-	if (quic_heard(streams_connection(talk->streams)))
+	if (quic_heard(streams_connection(talk->streams))) {
 		talk->heard_at = talk->phone->now.monotonic_ms;
+		if (talk->streams_from == (int)talk->streams_way)
+			talk->streams_carried_ms = talk->heard_at;
+	}
 	talk->streams_due = at == QUIC_NEVER ? ENDPOINT_NEVER : at / NS_A_MS;
 	if (talk->streams_heard && talk->streams_due <= talk->phone->now.monotonic_ms)
 		talk->streams_due = talk->phone->now.monotonic_ms + tick_ms;
@@ -317,6 +330,7 @@ void bulk_end(struct talk *talk)
 		quic_close(streams_connection(streams), now_ns(talk));
 	talk->streams = NULL;
 	talk->streams_over = false;
+	talk->streams_carried_ms = 0;
 	streams_free(streams);
 }
 

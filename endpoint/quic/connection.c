@@ -15,8 +15,9 @@ enum {
 	// Packets. Fewer are acknowledged after an eighth of the round trip, or when one is
 	// missing.
 	ACKNOWLEDGED_AT_ONCE = 1000,
-	SHORT_MAX = 300, // bytes of what is held
+	SHORT_MAX = 300, // bytes of an acknowledgement
 	HOLD_MS = 3,
+	KEPT_LONGER_MS = 2, // the peer sends an acknowledgement with its next tick
 	LATE_MS = 10,
 	TURNS_MAX = 64,
 	LONG_LOST_MS = 1000, // without any acknowledgement, long packets may be the reason
@@ -241,12 +242,19 @@ bool quic_begins(const uint8_t *data, size_t size, const uint8_t id[static QUIC_
 	return accepts(&first, data, size, id);
 }
 
-// The latest, without the time that the peer kept its acknowledgement. ngtcp2 takes that off only
-// in the average, of which the latest is an eighth.
+// Returns the latest round trip, without the time that the peer kept its acknowledgement. ngtcp2
+// takes that off only in the average, of which the latest is an eighth. It takes nothing off if
+// less than the shortest round trip would remain (RFC 9002 5.3). Such a packet has met no queue.
 static uint64_t round_trip(const ngtcp2_conn_stat *was, const ngtcp2_conn_stat *is)
 {
-	const uint64_t latest = 8 * is->smoothed_rtt - 7 * was->smoothed_rtt;
-	return latest < is->latest_rtt ? latest : is->latest_rtt;
+	const uint64_t averaged = 8 * is->smoothed_rtt - 7 * was->smoothed_rtt;
+	if (averaged >= is->min_rtt && averaged < is->latest_rtt - NGTCP2_MICROSECONDS)
+		return averaged;
+	uint64_t kept = is->smoothed_rtt / 8;
+	kept = kept < NGTCP2_DEFAULT_MAX_ACK_DELAY ? kept : NGTCP2_DEFAULT_MAX_ACK_DELAY;
+	return is->latest_rtt - is->min_rtt <= kept + (uint64_t)KEPT_LONGER_MS * MS
+		       ? is->min_rtt
+		       : is->latest_rtt;
 }
 
 static void read_packet(struct quic_connection *c, const uint8_t *data, size_t size, uint64_t now)
@@ -285,6 +293,13 @@ static void read_held(struct quic_connection *c, uint64_t now)
 	read_packet(c, first->bytes, first->size, now);
 }
 
+// Tells whether a packet is read later. A sender holds long ones too, because those that validate a
+// path carry acknowledgements. BBR would keep one short round trip for ten seconds.
+static bool holds(const struct quic_connection *c, size_t size)
+{
+	return !c->open || (size > SHORT_MAX ? connection_sends(c) : connection_has_streams(c));
+}
+
 void quic_receive(struct quic_connection *c, const uint8_t *data, size_t size, uint64_t now)
 {
 	if (c->over || size == 0 || size > QUIC_PACKET_MAX)
@@ -298,7 +313,7 @@ void quic_receive(struct quic_connection *c, const uint8_t *data, size_t size, u
 			return;
 		}
 	}
-	if (c->open && (size > SHORT_MAX || !connection_has_streams(c))) {
+	if (!holds(c, size)) {
 		read_packet(c, data, size, now);
 		return;
 	}

@@ -84,6 +84,8 @@ ngtcp2_ssize connection_write(
 	struct quic_connection *c, uint8_t packet[static QUIC_PACKET_MAX], uint64_t now);
 // Whether there are any.
 bool connection_has_streams(const struct quic_connection *c);
+// Tells whether a stream has more than one packet of data that the peer has not acknowledged.
+bool connection_sends(const struct quic_connection *c);
 
 // ---- connection_datagrams.c ----
 

@@ -32,6 +32,16 @@ bool connection_has_streams(const struct quic_connection *c)
 	return c->used != 0;
 }
 
+bool connection_sends(const struct quic_connection *c)
+{
+	for (uint64_t left = c->used; left != 0; left &= left - 1) {
+		const struct queue *queue = &c->streams[__builtin_ctzll(left)].queue;
+		if (queue->end - queue->begin > QUIC_PACKET_MAX)
+			return true;
+	}
+	return false;
+}
+
 int quic_stream(struct quic_connection *c, int64_t *id)
 {
 	if (c->over)

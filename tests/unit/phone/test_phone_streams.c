@@ -3,6 +3,7 @@
 // call has to be made anew.
 #include "endpoint/phone/phone_streams.h"
 #include "endpoint/phone/private.h"
+#include "endpoint/quic/connection.h"
 #include "tests/unit/fixtures/phone_world.h"
 
 #include <setjmp.h>
@@ -164,9 +165,8 @@ static void goes_by_the_relay(void **state)
 	assert_true(t.relay_packets - relayed > SIZE / 1200);
 }
 
-static void beside_voice_while_the_path_goes(void **state)
+static void offer_while_talking(void)
 {
-	(void)state;
 	struct phone_contact contact;
 	begin(&cone, &cone);
 	phone_take(bob->phone, PHONE_TAKE_VOICE | PHONE_TAKE_STREAMS, bob->config.identity_seed);
@@ -178,6 +178,20 @@ static void beside_voice_while_the_path_goes(void **state)
 	town_talk(bob);
 	town_run(&t, 2000);
 	offer();
+}
+
+// With a round trip of 100 ms, the peer keeps each acknowledgement for 13 ms. That is no queue.
+static void beside_voice(void **state)
+{
+	(void)state;
+	offer_while_talking();
+	assert_arrived(12);
+}
+
+static void beside_voice_while_the_path_goes(void **state)
+{
+	(void)state;
+	offer_while_talking();
 	town_run(&t, 300);
 	t.direct_cut = true;
 	assert_arrived(30);
@@ -325,6 +339,42 @@ static void searches_on_a_full_line(void **state)
 	assert_true(until_direct(15000) < 10000);
 }
 
+// Counts as count_data, and loses all on the direct path that is not QUIC.
+static bool lose_frames(struct town *town, struct town_packet *packet)
+{
+	return count_data(town, packet) &&
+	       (quic_is(packet->data[0]) || town_relay_at(town, &packet->source) != NULL ||
+		       town_relay_at(town, &packet->destination) != NULL);
+}
+
+// A file fills its line, and the call's own frames get lost there. The path still carries the file.
+static void stays_direct_while_frames_get_lost(void **state)
+{
+	(void)state;
+	bool doubted = false;
+	begin(&cone, &cone);
+	t.look = count_data;
+	there_is = 0;
+	connect_and_offer();
+	assert_true(until_direct(15000) < 5000);
+	const struct talk *talk = alice->phone->talks[0];
+	const unsigned path = talk->streams_way;
+	by_relay = 0;
+	t.look = lose_frames;
+	for (unsigned i = 0; i < 40; i++) {
+		there_is += 5000;
+		write_on();
+		town_run(&t, 10);
+		doubted |= !paths_status(&talk->paths, path, alice->phone->now.monotonic_ms).alive;
+	}
+	assert_true(doubted);
+	assert_int_equal(by_relay, 0);
+	t.look = NULL;
+	there_is = SIZE;
+	write_on();
+	assert_arrived(20);
+}
+
 // A phone that was not told to take them leaves such calls alone.
 static void not_taken(void **state)
 {
@@ -348,12 +398,14 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_teardown(goes_directly, end),
 		cmocka_unit_test_teardown(goes_by_the_relay, end),
+		cmocka_unit_test_teardown(beside_voice, end),
 		cmocka_unit_test_teardown(beside_voice_while_the_path_goes, end),
 		cmocka_unit_test_teardown(beside_another_call, end),
 		cmocka_unit_test_teardown(while_another_call_begins, end),
 		cmocka_unit_test_teardown(goes_on_in_the_next_call, end),
 		cmocka_unit_test_teardown(directly_again_after_a_nat_forgets, end),
 		cmocka_unit_test_teardown(searches_on_a_full_line, end),
+		cmocka_unit_test_teardown(stays_direct_while_frames_get_lost, end),
 		cmocka_unit_test_teardown(not_taken, end),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -329,6 +329,30 @@ static void a_longer_way_is_measured_anew(void **unused)
 	assert_int_equal(sides[1].taken, FILE_SIZE);
 }
 
+// The packets that validate a new path are long, and carry acknowledgements. BBR would keep one
+// short round trip for ten seconds, and send a tenth of what the line carries.
+static void a_move_between_neighbours_keeps_the_delay(void **unused)
+{
+	ngtcp2_conn_stat stat;
+	(void)unused;
+	world_delay_ns = WORLD_MS / 20;
+	both();
+	world_run(200);
+	assert_int_equal(quic_stream(ends[0].connection, &sides[0].stream), 0);
+	write_on(&sides[0]);
+	for (unsigned moves = 0; moves < 4; moves++) {
+		for (unsigned i = 0; i < 2; i++)
+			quic_moved(ends[i].connection, false);
+		ends[0].wake = world_now;
+		world_run(40);
+		assert_in_range(sides[1].taken, 1, FILE_SIZE - 1);
+		ngtcp2_conn_get_conn_stat(ends[0].connection->conn, &stat);
+		assert_in_range(stat.min_rtt, 3 * WORLD_MS, 20 * WORLD_MS);
+	}
+	world_run(500);
+	assert_int_equal(sides[1].taken, FILE_SIZE);
+}
+
 static void datagrams_go_before_a_file(void **unused)
 {
 	uint8_t voice[QUIC_DATAGRAM_MAX + 1] = {0};
@@ -367,6 +391,8 @@ int main(void)
 		cmocka_unit_test_setup_teardown(a_narrow_line_is_found_out, setup, teardown),
 		cmocka_unit_test_setup_teardown(a_line_that_gets_narrow_goes_on, setup, teardown),
 		cmocka_unit_test_setup_teardown(a_longer_way_is_measured_anew, setup, teardown),
+		cmocka_unit_test_setup_teardown(
+			a_move_between_neighbours_keeps_the_delay, setup, teardown),
 		cmocka_unit_test_setup_teardown(datagrams_go_before_a_file, setup, teardown),
 	};
 	if (sodium_init() < 0)
