@@ -55,14 +55,16 @@ static inline uint64_t word_at(const uint8_t *p)
 static inline __attribute__((always_inline)) uint64_t goes_sum(
 	const uint8_t *frame, const struct headers *h, unsigned family)
 {
-	uint64_t sum = checksum_sum4(frame + h->l4_offset) + 2u * datagram_be16(SHORTER) +
-		       checksum_sum16(frame + h->payload_offset);
-	if (family != NET_IPV4)
-		return sum + checksum_sum16(h->source) + checksum_sum16(h->destination);
-	const uint64_t addresses = word_at(h->source);
-	return sum + (uint32_t)addresses + (addresses >> 32);
+	const uint8_t *payload = frame + h->payload_offset;
+	uint64_t words = checksum_add(word_at(payload), word_at(payload + 8));
+	uint64_t sum = checksum_sum4(frame + h->l4_offset) + 2u * datagram_be16(SHORTER);
+	if (family == NET_IPV4)
+		words = checksum_add(words, word_at(h->source));
+	else
+		sum += checksum_sum16(h->source) + checksum_sum16(h->destination);
+	return sum + (uint32_t)words + (words >> 32);
 }
-static_assert(BEFORE_ADDRESS == 16, "checksum_sum16");
+static_assert(BEFORE_ADDRESS == 16, "two words");
 
 // Of what comes.
 static inline __attribute__((always_inline)) uint64_t comes_sum(const struct worker *worker,
@@ -84,12 +86,15 @@ static inline __attribute__((always_inline)) bool deliver_usual(struct pass *pas
 {
 	const struct worker *worker = pass->burst.worker;
 	uint8_t *frame = pass_frame(pass, at), *payload = frame + h->payload_offset;
-	const uint32_t word = delivered_word(payload);
 	const struct target target = {
 		.client = (const uint8_t *)line->client,
 		.client_port = (uint16_t)line->way,
 		.server = (uint8_t)(line->way >> 16),
 	};
+	const uint32_t word = delivered_word(payload);
+	uint64_t difference = goes_sum(frame, h, from) - comes_sum(worker, frame, h, &target, to);
+	// Without this, gcc adds only after the next hop's checks, and spills all terms.
+	__asm__ volatile("" : "+r"(difference));
 	const struct relay_usual u = {
 		.source = listen_address(worker, target.server),
 		.destination = target.client,
@@ -99,8 +104,7 @@ static inline __attribute__((always_inline)) bool deliver_usual(struct pass *pas
 		.epoch = line->hop_epoch,
 		.offset = h->payload_offset + (unsigned)SHORTER,
 		.length = h->payload_length - (unsigned)SHORTER,
-		.goes = goes_sum(frame, h, from),
-		.comes = comes_sum(worker, frame, h, &target, to),
+		.goes = difference, // may wrap; relay_checksum_update adds a larger number
 	};
 	if (!(plain ? relay_usual_plain(pass, at, frame, &u) : relay_usual(pass, at, to, &u)))
 		return false;
@@ -197,8 +201,9 @@ struct by_address {
 	unsigned plain;             // so many come first that are plain IPv4, see struct pass
 	uint64_t over;              // a bit for each one whose sender is over its budget
 	uint8_t at[BURST_MAX];
-	uint32_t bytes[BURST_MAX];  // of the IP packet
-	uint64_t sender[BURST_MAX]; // its key, then the hash of that
+	uint32_t bytes[BURST_MAX];                         // of the IP packet
+	uint64_t *sender[BURST_MAX], *receiver[BURST_MAX]; // slots of their budgets
+	struct byte_clock receivers;                       // of the addresses' budget
 };
 
 // Fills in the headers of a packet that leaves the fast path, if parse has not.
@@ -213,10 +218,8 @@ static inline enum stats_drop malformed(const struct headers *h, const uint8_t *
 {
 	if (h->payload_length < NATIVE_BY_ADDRESS_HEADER)
 		return DROP_native_malformed;
-	if (payload[1] != NATIVE_VERSION)
-		return DROP_native_version;
-	if (payload[3] != 0)
-		return DROP_native_malformed;
+	if ((relay_load32(payload) & 0xFF00FF00) != NATIVE_VERSION << 8) // the fourth byte is 0
+		return payload[1] != NATIVE_VERSION ? DROP_native_version : DROP_native_malformed;
 	if ((uint8_t)(payload[2] - 1) >= NATIVE_HOPS_MAX)
 		return DROP_native_hops;
 	return STATS_DROP_COUNT;
@@ -242,6 +245,7 @@ static inline __attribute__((always_inline)) void admit(struct pass *pass, struc
 	const struct native_settings *native = pass->burst.worker->native;
 	const uint32_t oldest =
 		cookie_ticks(NATIVE_DATA_COOKIE_S, pass->burst.worker->mappings->hz);
+	const struct byte_budget *senders = guard_senders(pass->burst.worker->guard);
 	const uint64_t now = pass->burst.now;
 	unsigned count = all->leases.count;
 	for (unsigned i = first; i < end; i++) {
@@ -263,7 +267,8 @@ static inline __attribute__((always_inline)) void admit(struct pass *pass, struc
 			continue;
 		}
 		all->bytes[count] = (unsigned)(h->l4_offset - h->l3_offset) + h->l4_length;
-		all->sender[count] = byte_budget_sender_key(h->source, h->family);
+		all->sender[count] = byte_budget_slot(
+			senders, byte_budget_sender(senders, h->source, h->family));
 		all->leases.address[count] = payload + NATIVE_BY_ADDRESS_ADDRESS;
 		all->at[count++] = (uint8_t)at;
 	}
@@ -280,29 +285,27 @@ static void admit_all(struct pass *pass, struct by_address *all)
 	admit(pass, all, &mac, pass->plain_addresses, pass->native[PASS_BY_ADDRESS].count, false);
 }
 
-// Hashes the senders, and starts to fetch both budgets of each packet. slots: where those are.
-static void budgets_fetch(struct by_address *restrict all,
-	const struct byte_budget *restrict senders, const struct byte_budget *restrict addresses,
-	const void **restrict slots)
+// Starts to fetch both budgets of each packet.
+static void budgets_fetch(
+	struct by_address *restrict all, const struct byte_budget *restrict addresses)
 {
 	for (unsigned i = 0; i < all->leases.count; i++) {
-		all->sender[i] = byte_budget_hash(senders, all->sender[i]);
-		fetch_start(*slots++ = byte_budget_slot(senders, all->sender[i]));
-		fetch_start(*slots++ = byte_budget_slot(addresses, all->leases.place[i].hash));
+		fetch_start(all->sender[i]);
+		fetch_start(
+			all->receiver[i] = byte_budget_slot(addresses, all->leases.place[i].hash));
 	}
 }
 
-static void senders_charge(
-	const struct pass *pass, struct by_address *all, struct byte_budget *senders)
+// Charges the senders, and waits for the slots of the receivers.
+static void senders_charge(struct by_address *all, struct byte_clock clock)
 {
-	const uint32_t rate = pass->burst.worker->native->sender_bytes, tick = pass->tick;
 	const unsigned count = all->leases.count;
 	all->over = 0;
-	for (unsigned i = 0; i < count; i++)
-		if (__builtin_expect(
-			    !byte_budget_spend(senders, all->sender[i], all->bytes[i], rate, tick),
-			    0))
+	for (unsigned i = 0; i < count; i++) {
+		fetch_wait((const void *[]){all->receiver[i]}, 1);
+		if (!byte_slot_spend(all->sender[i], clock, all->bytes[i]))
 			all->over |= 1ull << i;
+	}
 }
 
 static void unknown(struct pass *pass, unsigned at)
@@ -320,7 +323,7 @@ static void unknown(struct pass *pass, unsigned at)
 
 // Whatever is not usual: no device or several, a lease that is being written, no next hop yet.
 static __attribute__((noinline)) void one_unusual(
-	struct pass *pass, const struct by_address *all, unsigned i, struct byte_budget *addresses)
+	struct pass *pass, const struct by_address *all, unsigned i)
 {
 	struct worker *worker = pass->burst.worker;
 	const struct lease_place *place = &all->leases.place[i];
@@ -335,8 +338,7 @@ static __attribute__((noinline)) void one_unusual(
 		unknown(pass, at);
 	} else if (count < 0) {
 		pass_drop(pass, at, DROP_address_busy);
-	} else if (!byte_budget_spend(addresses, place->hash, all->bytes[i],
-			   worker->native->address_bytes, pass->tick)) {
+	} else if (!byte_slot_spend(all->receiver[i], all->receivers, all->bytes[i])) {
 		pass_drop(pass, at, DROP_address_budget);
 	} else {
 		// The first gets the packet itself, so the copies for the others come before.
@@ -352,50 +354,48 @@ static __attribute__((noinline)) void one_unusual(
 // Sends the i-th packet to the only device of its address, and charges the address. Returns the
 // application's bytes, or -1: not usual, and nothing has changed.
 static inline __attribute__((always_inline)) int one_usual(
-	struct pass *pass, const struct by_address *all, unsigned i, struct byte_budget *addresses)
+	struct pass *pass, const struct by_address *all, unsigned i)
 {
-	const struct worker *worker = pass->burst.worker;
-	const struct lease_place *place = &all->leases.place[i];
+	const bool plain = i < all->plain;
+	const uint64_t charged =
+		byte_slot_charged(*all->receiver[i], all->receivers, all->bytes[i]);
 	const struct lease_line *line = &all->leases.device[i];
 	const unsigned at = all->at[i];
 	int length;
-	if (__builtin_expect(all->leases.unusual >> i & 1 ||
-				     !byte_budget_affords(addresses, place->hash, all->bytes[i],
-					     worker->native->address_bytes, pass->tick),
-		    0))
+	if (__builtin_expect(charged > all->receivers.limit, 0))
 		return -1;
-	if (__builtin_expect(i < all->plain && (uint8_t)(line->way >> 24) == NET_IPV4, 1)) {
+	if (__builtin_expect(plain && (uint8_t)(line->way >> 24) == NET_IPV4, 1)) {
 		struct headers h;
 		headers_plain_fields(pass_frame(pass, at), &h);
 		length = h.payload_length;
 		if (!deliver_usual(pass, at, &h, line, true, NET_IPV4, NET_IPV4))
 			return -1;
 	} else {
-		describe(pass, at, i < all->plain);
+		describe(pass, at, plain);
 		length = pass->burst.headers[at].payload_length;
 		if (!deliver_other(pass, at, line))
 			return -1;
 	}
-	byte_budget_charge(addresses, place->hash, all->bytes[i]);
+	*all->receiver[i] = charged;
 	return length - NATIVE_BY_ADDRESS_HEADER;
 }
 
-static __attribute__((noinline)) void deliver_all(
-	struct pass *pass, const struct by_address *all, struct byte_budget *addresses)
+static __attribute__((noinline)) void deliver_all(struct pass *pass, const struct by_address *all)
 {
-	struct relay_tally tally = {0};
+	const uint64_t aside = all->over | all->leases.unusual;
+	struct relay_tally tally = {.packets = all->leases.count};
 	for (unsigned i = 0; i < all->leases.count; i++) {
-		if (__builtin_expect(all->over >> i & 1, 0)) {
-			pass_drop(pass, all->at[i], DROP_sender_budget);
+		const int length =
+			__builtin_expect(aside >> i & 1, 0) ? -1 : one_usual(pass, all, i);
+		if (__builtin_expect(length >= 0, 1)) {
+			tally.bytes += (unsigned)length;
 			continue;
 		}
-		const int length = one_usual(pass, all, i, addresses);
-		if (__builtin_expect(length >= 0, 1)) {
-			tally.packets++;
-			tally.bytes += (unsigned)length;
-		} else {
-			one_unusual(pass, all, i, addresses);
-		}
+		tally.packets--;
+		if (all->over >> i & 1)
+			pass_drop(pass, all->at[i], DROP_sender_budget);
+		else
+			one_unusual(pass, all, i);
 	}
 	relay_count(pass->burst.worker, &tally, EVENT_by_address_packets, EVENT_by_address_bytes);
 }
@@ -407,14 +407,13 @@ void stage_by_address(struct pass *pass)
 	struct byte_budget *senders = guard_senders(worker->guard);
 	struct byte_budget *addresses = guard_addresses(worker->guard);
 	struct by_address all;
-	const void *slots[2 * BURST_MAX];
+	all.receivers = byte_budget_clock(addresses, worker->native->address_bytes, pass->tick);
 	admit_all(pass, &all);
 	leases_burst_hash(worker->leases, &all.leases);
-	budgets_fetch(&all, senders, addresses, slots);
+	budgets_fetch(&all, addresses);
 	leases_burst_find(worker->leases, &all.leases);
-	fetch_wait(slots, 2 * all.leases.count);
-	senders_charge(pass, &all, senders);
-	leases_burst_read(worker->leases, &all.leases, pass->tick);
-	deliver_all(pass, &all, addresses);
+	senders_charge(&all, byte_budget_clock(senders, worker->native->sender_bytes, pass->tick));
+	leases_burst_read(&all.leases, pass->tick);
+	deliver_all(pass, &all);
 	worker->stats.stage[STAGE_guard].packets += all.leases.count;
 }

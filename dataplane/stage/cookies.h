@@ -61,7 +61,7 @@ static inline bool cookie_good(const uint8_t *cookie, uint64_t hash, int32_t age
 {
 	uint64_t have;
 	memcpy(&have, cookie + 4, 8);
-	return (hash == have) & (age <= (int32_t)oldest) & (age >= -COOKIE_AHEAD_TICKS);
+	return (hash == have) & ((uint32_t)age + COOKIE_AHEAD_TICKS <= oldest + COOKIE_AHEAD_TICKS);
 }
 
 // ---- cookies. now: TSC; oldest: cookie_ticks ----

@@ -185,7 +185,7 @@ static inline const struct lease *leases_candidate(
 	const _Atomic uint64_t *at = &bucket[(unsigned)__builtin_ctz(found)];
 	place->word = (uint32_t)(at - leases->words);
 	// Freed meanwhile: entry 0, which does no harm.
-	return &leases->entries[(uint32_t)atomic_load_explicit(at, memory_order_relaxed)];
+	return &leases->entries[(uint32_t)atomic_load_explicit(at, memory_order_acquire)];
 }
 
 // False: not in this bucket.
@@ -216,22 +216,27 @@ static_assert(offsetof(struct lease, client_port) == 40 && offsetof(struct lease
 		      offsetof(struct lease, family) == 43 && offsetof(struct lease, hop) == 44,
 	"the bytes of `way`");
 
-// The same as leases_devices, in line, for what is usual: one device, and nobody writing it. False:
-// ask leases_devices.
-static inline __attribute__((always_inline)) bool leases_one_device(const struct leases *leases,
-	const uint8_t address[static NATIVE_ADDRESS_SIZE], const struct lease_place *place,
-	uint32_t tick, struct lease_line *out)
+// Compares all 32 bytes.
+static inline bool lease_has_address(
+	const struct lease *e, const uint8_t address[static NATIVE_ADDRESS_SIZE])
 {
-	if (__builtin_expect(place->word == LEASES_NONE, 0))
-		return false;
-	const uint64_t word =
-		atomic_load_explicit(&leases->words[place->word], memory_order_acquire);
-	const struct lease *e = &leases->entries[(uint32_t)word];
+#ifdef __SSE2__
+	const __m128i *have = (const __m128i *)(const void *)e->address;
+	const __m128i *want = (const __m128i *)(const void *)address;
+	return _mm_movemask_epi8(_mm_and_si128(_mm_cmpeq_epi8(_mm_loadu_si128(want), have[0]),
+		       _mm_cmpeq_epi8(_mm_loadu_si128(want + 1), have[1]))) == 0xFFFF;
+#else
+	return memcmp(e->address, address, NATIVE_ADDRESS_SIZE) == 0;
+#endif
+}
+
+// Reads what is usual: an address with one device that nobody writes. e: what the index has led to
+// in this burst. A device that is added since then may be missed. False: ask leases_devices.
+static inline __attribute__((always_inline)) bool lease_only_device(const struct lease *e,
+	const uint8_t address[static NATIVE_ADDRESS_SIZE], uint32_t tick, struct lease_line *out)
+{
 	const uint32_t before = atomic_load_explicit(&e->sequence, memory_order_acquire);
-	if (__builtin_expect(word >> 32 != leases_tag(place->hash) || (before & 1) ||
-				     !mappings_address_equal(e->address, address) ||
-				     !mappings_address_equal(e->address + 16, address + 16),
-		    0))
+	if (__builtin_expect((before & 1) || !lease_has_address(e, address), 0))
 		return false;
 	const uint32_t deadline = e->deadline;
 	if (__builtin_expect(
@@ -248,7 +253,19 @@ static inline __attribute__((always_inline)) bool leases_one_device(const struct
 	return atomic_load_explicit(&e->sequence, memory_order_relaxed) == before;
 }
 
-// The same of one address without a burst around it.
+// Does the same for a place whose entry is not at hand.
+static inline __attribute__((always_inline)) bool leases_one_device(const struct leases *leases,
+	const uint8_t address[static NATIVE_ADDRESS_SIZE], const struct lease_place *place,
+	uint32_t tick, struct lease_line *out)
+{
+	if (__builtin_expect(place->word == LEASES_NONE, 0))
+		return false;
+	const uint64_t word =
+		atomic_load_explicit(&leases->words[place->word], memory_order_acquire);
+	return lease_only_device(&leases->entries[(uint32_t)word], address, tick, out);
+}
+
+// Does what leases_devices does, for one address without a burst around it.
 int leases_look_up(const struct leases *leases, const uint8_t address[static NATIVE_ADDRESS_SIZE],
 	uint32_t tick, struct lease_view out[static NATIVE_DEVICES_MAX]);
 

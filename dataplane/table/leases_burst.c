@@ -11,42 +11,42 @@ void leases_burst_hash(const struct leases *restrict leases, struct leases_burst
 	for (unsigned i = 0; i < burst->count; i++) {
 		const uint64_t hash = leases_hash(leases, burst->address[i]);
 		burst->place[i] = (struct lease_place){.hash = hash, .word = LEASES_NONE};
-		burst->line[i] = leases_bucket(leases, hash, 0);
+		fetch_start(burst->line[i] = leases_bucket(leases, hash, 0));
 	}
-	fetch_start_all(burst->line, burst->count);
 }
 
 void leases_burst_find(const struct leases *restrict leases, struct leases_burst *restrict burst)
 {
+	// A copy stays in registers. The table's own members would be read again after each word.
+	const struct leases index = {.entries = leases->entries, .words = leases->words};
+	const unsigned count = burst->count;
 	uint64_t second = 0;
-	fetch_wait(burst->line, burst->count);
-	for (unsigned i = 0; i < burst->count; i++) {
-		const void *line = leases_candidate(leases, burst->line[i], &burst->place[i]);
+	fetch_wait(burst->line, count);
+	for (unsigned i = 0; i < count; i++) {
+		const void *line = leases_candidate(&index, burst->line[i], &burst->place[i]);
 		if (__builtin_expect(line == NULL, 0)) {
 			line = leases_bucket(leases, burst->place[i].hash, 1);
+			fetch_start(line); // before the entries, because one more line follows it
 			second |= 1ull << i;
 		}
 		burst->line[i] = line;
 	}
-	fetch_start_all(burst->line, burst->count);
+	fetch_start_all(burst->line, count);
 	for (; second != 0; second &= second - 1) {
 		const unsigned i = (unsigned)__builtin_ctzll(second);
 		const struct lease *e = leases_candidate(leases, burst->line[i], &burst->place[i]);
-		if (e != NULL) {
-			burst->line[i] = e;
-			fetch_start(e);
-		}
+		// Without a candidate any entry will do, because it has another address.
+		fetch_start(burst->line[i] = e != NULL ? e : leases->entries);
 	}
 }
 
-// Fetches the second lines of IPv6 devices. The family is only a hint here, so no seqlock is asked.
-static void second_lines_fetch(const struct leases_burst *burst)
+// Waits for the entries, and then for the second lines of IPv6 devices. The family is only a hint
+// here, so no seqlock is asked.
+static void entries_wait(const struct leases_burst *burst)
 {
 	const void *lines[BURST_MAX];
 	unsigned count = 0;
 	for (unsigned i = 0; i < burst->count; i++) {
-		if (burst->place[i].word == LEASES_NONE)
-			continue;
 		const struct lease *e = burst->line[i];
 		lines[count] = &e->issued;
 		count += e->family == NET_IPV6;
@@ -54,15 +54,15 @@ static void second_lines_fetch(const struct leases_burst *burst)
 	fetch_wait(lines, count);
 }
 
-void leases_burst_read(
-	const struct leases *restrict leases, struct leases_burst *restrict burst, uint32_t tick)
+void leases_burst_read(struct leases_burst *restrict burst, uint32_t tick)
 {
-	fetch_wait(burst->line, burst->count);
-	second_lines_fetch(burst);
-	burst->unusual = 0;
-	for (unsigned i = 0; i < burst->count; i++)
-		if (__builtin_expect(!leases_one_device(leases, burst->address[i], &burst->place[i],
-					     tick, &burst->device[i]),
+	entries_wait(burst);
+	const unsigned count = burst->count;
+	uint64_t unusual = 0;
+	for (unsigned i = 0; i < count; i++)
+		if (__builtin_expect(!lease_only_device(burst->line[i], burst->address[i], tick,
+					     &burst->device[i]),
 			    0))
-			burst->unusual |= 1ull << i;
+			unusual |= 1ull << i;
+	burst->unusual = unusual;
 }

@@ -23,4 +23,4 @@ void leases_burst_hash(const struct leases *leases, struct leases_burst *burst);
 // Completes the places, and starts to fetch their entries.
 void leases_burst_find(const struct leases *leases, struct leases_burst *burst);
 // Waits for the entries, and sets unusual and device.
-void leases_burst_read(const struct leases *leases, struct leases_burst *burst, uint32_t tick);
+void leases_burst_read(struct leases_burst *burst, uint32_t tick);

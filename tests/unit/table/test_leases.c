@@ -331,7 +331,7 @@ static void test_burst_in_steps(void **state)
 		}
 		leases_burst_hash(leases, &burst);
 		leases_burst_find(leases, &burst);
-		leases_burst_read(leases, &burst, ticks_of(now));
+		leases_burst_read(&burst, ticks_of(now));
 		for (unsigned i = 0; i < BURST_MAX; i++) {
 			const struct lease_place *place = &burst.place[i];
 			struct lease_view view[NATIVE_DEVICES_MAX];
