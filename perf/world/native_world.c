@@ -3,14 +3,9 @@
 #include "perf/world/native_world.h"
 
 #include "dataplane/stage/cookies.h"
-#include "dataplane/table/byte_budget.h"
-#include "dataplane/table/fetch.h"
-#include "dataplane/table/guard_budgets.h"
 #include "dataplane/table/handles.h"
 #include "dataplane/table/leases.h"
-#include "lib/wire/headers_plain.h"
 
-#include <rte_mbuf.h>
 #include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -59,6 +54,10 @@ static void make_lease(struct native_world *native, struct mapping_world *world,
 	int result = leases_set(native->leases, &world->addresses, &lease, false, world->now);
 	if (result < 0)
 		refused("a lease", result);
+	struct lease_view devices[NATIVE_DEVICES_MAX];
+	if (leases_look_up(native->leases, lease.address, ticks_of(world->now), devices) != 1)
+		refused("a lease is not found", 0);
+	native->lease[i] = devices[0].index;
 }
 
 void native_world_open(struct native_world *native, struct mapping_world *world, enum world_way way)
@@ -72,7 +71,9 @@ void native_world_open(struct native_world *native, struct mapping_world *world,
 	native->handles = handles_create(handles ? 2 * world->mappings : 2, -1);
 	native->leases = leases_create(handles ? 1 : world->mappings, -1);
 	native->caller = calloc(world->mappings, sizeof(*native->caller));
-	if (native->handles == NULL || native->leases == NULL || native->caller == NULL)
+	native->lease = calloc(world->mappings, sizeof(*native->lease));
+	if (native->handles == NULL || native->leases == NULL || native->caller == NULL ||
+		native->lease == NULL)
 		refused("the tables do not fit into EAL's memory", 0);
 	leases_rate_set(native->leases, LEASES_A_SECOND);
 	for (uint32_t i = 0; i < world->mappings; i++)
@@ -90,6 +91,7 @@ void native_world_close(struct native_world *native)
 	handles_free(native->handles);
 	leases_free(native->leases);
 	free(native->caller);
+	free(native->lease);
 }
 
 unsigned native_world_header(const struct native_world *native, const struct mapping_world *world,
@@ -105,43 +107,4 @@ unsigned native_world_header(const struct native_world *native, const struct map
 	cookie_make(&native->settings, &holder, world->now, cookie);
 	const struct native_by_address m = {.hops = 1, .cookie = cookie, .address = address};
 	return (unsigned)native_by_address_build(out, NATIVE_BY_ADDRESS_HEADER, &m);
-}
-
-unsigned native_world_checks(
-	const struct mapping_world *world, struct rte_mbuf *const mbufs[static BURST_MAX])
-{
-	const struct worker *worker = world->workers[0];
-	const struct native_settings *native = worker->native;
-	struct byte_budget *senders = guard_senders(worker->guard);
-	struct byte_budget *addresses = guard_addresses(worker->guard);
-	const uint32_t oldest = cookie_ticks(NATIVE_DATA_COOKIE_S, worker->mappings->hz);
-	const uint32_t tick = ticks_of(world->now);
-	uint64_t sender[BURST_MAX], address[BURST_MAX];
-	const void *slots[2 * BURST_MAX];
-	unsigned count = 0, passed = 0;
-	struct cookie_mac mac;
-	cookie_mac_open(&mac, native->cookie_key);
-	for (unsigned i = 0; i < BURST_MAX; i++) {
-		const uint8_t *frame = rte_pktmbuf_mtod(mbufs[i], const uint8_t *);
-		const uint8_t *payload = frame + HEADERS_PLAIN_IPV4;
-		struct headers h;
-		headers_plain_fields(frame, &h);
-		const struct cookie_holder holder = {h.source, h.source_port, NET_IPV4};
-		if (!cookie_check_by(&mac, native, &holder, world->now, oldest,
-			    payload + NATIVE_BY_ADDRESS_COOKIE))
-			continue;
-		sender[count] = byte_budget_sender(senders, h.source, NET_IPV4);
-		address[count++] = leases_hash(worker->leases, payload + NATIVE_BY_ADDRESS_ADDRESS);
-	}
-	for (unsigned i = 0; i < count; i++) {
-		slots[i] = byte_budget_slot(senders, sender[i]);
-		slots[count + i] = byte_budget_slot(addresses, address[i]);
-	}
-	fetch_start_all(slots, 2 * count);
-	fetch_wait(slots, 2 * count);
-	for (unsigned i = 0; i < count; i++)
-		passed +=
-			byte_budget_spend(senders, sender[i], mbufs[i]->data_len, BUDGET, tick) &&
-			byte_budget_spend(addresses, address[i], mbufs[i]->data_len, BUDGET, tick);
-	return passed;
 }

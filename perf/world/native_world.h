@@ -15,6 +15,7 @@ struct native_world {
 	struct handles *handles;
 	struct leases *leases;
 	struct native_handle *caller; // mapping -> its client's handle
+	uint32_t *lease;              // mapping -> the entry of its peer's lease
 };
 
 // What to make: WORLD_HANDLE or WORLD_ADDRESS. Ends the program when memory does not do.
@@ -26,8 +27,3 @@ void native_world_close(struct native_world *native);
 // NATIVE_BY_ADDRESS_HEADER. client: of the frame, IPv4 in network order, and its port.
 unsigned native_world_header(const struct native_world *native, const struct mapping_world *world,
 	uint32_t i, enum world_way way, const uint8_t *client, uint16_t port, uint8_t *out);
-
-// Does for a burst of frames by address only what a channel's packets do not need: it checks the
-// cookies, hashes addresses and senders, and charges both budgets. Returns how many have passed.
-unsigned native_world_checks(
-	const struct mapping_world *world, struct rte_mbuf *const mbufs[static BURST_MAX]);
