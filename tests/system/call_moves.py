@@ -150,6 +150,13 @@ class Call:
         with self.told():
             return lab.wait_for(settled, seconds, f"{path} at both ends") == "there"
 
+    def let_copies_end(self, seconds):
+        """Waits, at most so long, until each end sends on one path. An end that does not know a long round trip yet sends copies
+        for a second. `wait_for_better` would take their end for the switch."""
+        until = time.monotonic() + seconds
+        while time.monotonic() < until and any(" and " in now for now, _ in self.paths()):
+            time.sleep(0.05)
+
     def wait_for_path(self, path, seconds):
         with self.told():
             lab.wait_for(lambda: all(calls.on(path, now) for now, _ in self.paths()), seconds, f"{path} at both ends")
@@ -198,6 +205,8 @@ def begin(move):
         call = Call(move)
         try:
             if call.settle(move.path, 20):
+                if move.planned:
+                    call.let_copies_end(2)
                 return call
             call.hang_up()
         except BaseException:
