@@ -323,10 +323,10 @@ struct talk {
 	uint32_t streams_pair; // behind it; 0: none
 	int streams_from;      // the path by which a packet has come last; negative: none
 	bool voice_by_quic;
-	uint64_t streams_at;         // ns: the time that the connection has seen
-	uint64_t streams_due;        // ms
-	uint64_t streams_carried_ms; // when streams_way last brought data or an acknowledgement; 0:
-				     // never
+	uint64_t streams_at;  // ns: the time that the connection has seen
+	uint64_t streams_due; // ms
+	// When streams_way last brought data or an acknowledgement; 0: never.
+	uint64_t streams_carried_ms;
 };
 
 struct phone {
