@@ -8,12 +8,13 @@
 #include <rte_mbuf.h>
 #include <rte_mbuf_dyn.h>
 #include <rte_mempool.h>
+#include <rte_prefetch.h>
 
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
-enum { LINE = RTE_CACHE_LINE_SIZE, PAGE = 4096, SENT_BATCH = 256 };
+enum { LINE = RTE_CACHE_LINE_SIZE, PAGE = 4096, SENT_BATCH = 256, FIRST_LINES = 10 };
 
 struct scrub {
 	struct rte_mempool *store;
@@ -35,9 +36,16 @@ static struct note *note_of(struct rte_mbuf *mbuf)
 
 void scrub_note(struct rte_mbuf **mbufs, unsigned count)
 {
-	for (unsigned i = 0; i < count; i++)
+	for (unsigned i = 0; i < count; i++) {
+		const uint8_t *packet = rte_pktmbuf_mtod(mbufs[i], const uint8_t *);
 		*note_of(mbufs[i]) = (struct note){.first = mbufs[i]->data_off,
 			.end = (uint16_t)(mbufs[i]->data_off + mbufs[i]->data_len)};
+		// scrub_buffer needs these lines, and nothing else brings them into the cache.
+		// Drivers free buffers one by one, so it cannot prefetch them for a burst itself.
+		rte_prefetch1(packet - LINE);
+		rte_prefetch1(packet + mbufs[i]->data_len + LINE - 1);
+		rte_prefetch1(rte_mbuf_to_priv(mbufs[i]));
+	}
 }
 
 void scrub_note_sent(struct rte_mbuf **mbufs, unsigned count, unsigned worker)
@@ -121,9 +129,24 @@ static int put(struct rte_mempool *pool, void *const *mbufs, unsigned count)
 	return 0;
 }
 
+// Prefetches the buffer that this lcore takes next: its header, and the room of a small packet.
+// The store's ring gives out the buffers that have been free for the longest time.
+static void prefetch_next(struct rte_mempool *store)
+{
+	const struct rte_mempool_cache *cache = rte_mempool_default_cache(store, rte_lcore_id());
+	if (cache == NULL || cache->len == 0)
+		return;
+	for (size_t i = 0; i < FIRST_LINES; i++)
+		rte_prefetch1((const uint8_t *)cache->objs[cache->len - 1] + i * LINE);
+}
+
 static int take(struct rte_mempool *pool, void **mbufs, unsigned count)
 {
-	return rte_mempool_get_bulk(scrub_of(pool)->store, mbufs, count);
+	const int result = rte_mempool_get_bulk(scrub_of(pool)->store, mbufs, count);
+	// Drivers take buffers in bulk, and do not write packets into them.
+	if (count == 1)
+		prefetch_next(scrub_of(pool)->store);
+	return result;
 }
 
 static unsigned count_free(const struct rte_mempool *pool)

@@ -31,7 +31,8 @@ bool scrub_is_paged(const struct rte_mempool *pool);
 // itself.
 struct rte_mempool *scrub_store(struct rte_mempool *pool);
 
-// Notes where packets lie that have just been received into buffers of a pool that scrubs.
+// Notes where packets lie that have just been received or copied into buffers of a pool that
+// scrubs.
 void scrub_note(struct rte_mbuf **mbufs, unsigned count);
 
 // Notes that a worker gives buffers to the driver of a PCI port. That keeps what it has sent until

@@ -3,6 +3,7 @@
 
 #include "dataplane/worker/front.h"
 
+#include "dataplane/port/scrub.h"
 #include "dataplane/stage/datagram.h"
 #include "dataplane/stage/install.h"
 #include "dataplane/stage/pipeline.h"
@@ -55,8 +56,11 @@ static struct rte_mbuf *copy_in(struct worker *worker, struct worker_front *fron
 							  : NULL;
 	if (p != NULL) {
 		memcpy(p, bytes, m->length);
-		if (datagram_frame(mbuf, &d))
+		if (datagram_frame(mbuf, &d)) {
+			if (scrub_is_attached(pool))
+				scrub_note(&mbuf, 1);
 			return mbuf;
+		}
 	}
 	rte_pktmbuf_free(mbuf);
 	return NULL;

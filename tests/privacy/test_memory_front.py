@@ -2,9 +2,9 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 # topic: front
-"""What clients by TCP and TLS leave behind: when their connections have ended, relay-front's memory holds no address and
-nothing that they sent or got. While they are connected the search does find their addresses, which shows that it can.
-The memory stays out of swap and of core dumps.
+"""What clients by TCP and TLS leave behind: when their connections have ended, relay-front and relay-dataplane hold no
+address and nothing that they sent or got. While they are connected the search does find their addresses, which shows that
+it can. The front's memory stays out of swap and of core dumps.
 
     client 185.233.147.211 == TURN and native protocol by TCP, TLS ==> relay-front ==> relay == UDP ==> peer 91.199.173.137
 """
@@ -63,12 +63,14 @@ needed = memory["VmRSS"] if re.search("^Max locked memory +unlimited", limits, r
 assert memory["VmLck"] >= needed and memory["VmSwap"] == 0, f"memory is not locked: {memory}"
 assert re.search(r"^Max core file size +0 +0 ", limits, re.M), "it may dump core"
 
+native.withdraw()  # a lease outlives its connection, and holds the address
 front_lab.release()
 lab.release()
 lab.wait_for(lambda: lab.status()["allocations"] == 0, 10, "the allocations to end")
-until(lambda: not search.in_memory(FRONT)[0], PATIENCE)
-left, size, unreadable = search.in_memory(FRONT)
-for hit in left[:40]:
-    print("  LEFT", hit)
-assert not left, f"{len(left)} traces are left"
-print(f"afterwards: nothing, in {size >> 20} MiB; cannot be read: {', '.join(unreadable) or 'nothing'}")
+for daemon in "front", "dataplane":
+    until(lambda: not search.in_memory(lab.pid(daemon))[0], PATIENCE)
+    left, size, unreadable = search.in_memory(lab.pid(daemon))
+    for hit in left[:40]:
+        print("  LEFT", hit)
+    assert not left, f"{len(left)} traces are left in relay-{daemon}"
+    print(f"afterwards: nothing, in {size >> 20} MiB of relay-{daemon}; cannot be read: {', '.join(unreadable) or 'nothing'}")
