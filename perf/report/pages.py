@@ -92,9 +92,25 @@ def table(results: Results, rows: Rows) -> str:
     return "\n".join(lines)
 
 
+def named(rows: Rows) -> set[str]:
+    """Returns the figures that the pages ask for."""
+    return {row["figure"] for row in rows["headline"] + rows["table"]}
+
+
+def quoted(results: Results, rows: Rows) -> Results:
+    """Returns the results that have a figure of the pages."""
+    return {name: result for name, result in results.items() if named(rows) & set(figures_of({name: result}))}
+
+
+def needed(scenarios: list[str], results: Results, rows: Rows) -> list[str]:
+    """Returns the scenarios that the pages need. One without a result is among them, because its figures are unknown."""
+    others = set(results) - set(quoted(results, rows))
+    return [name for name in scenarios if name not in others]
+
+
 def unmeasured(results: Results, rows: Rows) -> list[str]:
     """Returns the figures that the pages ask for and no result has."""
-    return sorted({row["figure"] for row in rows["headline"] + rows["table"]} - set(figures_of(results)))
+    return sorted(named(rows) - set(figures_of(results)))
 
 
 def texts(results: Results, rows: Rows) -> dict[pathlib.Path, str]:

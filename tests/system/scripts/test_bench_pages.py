@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
-"""perf/run writes the figures of README.md and docs/performance.md only from a full run of one machine and one commit,
+"""perf/run writes the figures of README.md and docs/performance.md only from a run of one machine and one commit,
 and resumes such a run. A copy of it runs made-up scenarios in a repository of its own; no namespaces, no traffic."""
 import json
 import os
@@ -90,7 +90,7 @@ class Repository:
         """Checks that a run leaves the pages alone, and names exactly these scenarios."""
         self.reset_pages()
         said = self.run(*arguments, **environment)
-        assert f"B=--resume`: {names}\n" in said and self.pages() == [OLD, OLD], said
+        assert f"B=--pages`: {names}\n" in said and self.pages() == [OLD, OLD], said
         return said
 
 
@@ -146,6 +146,22 @@ def mixed_results_leave_the_pages_alone(repository):
     assert repository.result("fast")["machine"]["changed"]
 
 
+def pages_need_only_what_they_quote(repository):
+    line = json.dumps({"name": "aside", "unit": "things", **FIGURES["plain"]})
+    repository.write("perf/scenarios/aside", f"#!/bin/sh\necho '{line}'\n").chmod(0o755)
+    old = repository.commit()
+    repository.asks_for("aside", *FIGURES)
+    repository.run("--pages", ROUNDS="1")
+    repository.write("relay.c", "newer code")
+    new = repository.commit()
+    repository.run("--pages")
+    assert repository.result("aside")["machine"]["commit"] == old
+    assert all(new in page and old not in page for page in repository.pages()), repository.pages()
+    assert "ran at least 5," in repository.pages()[1].replace("\n", " ")
+    repository.run("--resume")
+    assert repository.result("aside")["machine"]["commit"] == new
+
+
 def damage_is_told(repository):
     repository.commit()
     repository.reset_pages()
@@ -161,8 +177,9 @@ def own_pages_match_own_results():
     scenarios = os.listdir(ROOT / "perf/scenarios")
     if set(scenarios) <= set(results):  # only a scenario's result tells which figures it has
         assert pages.unmeasured(results, rows) == [], pages.unmeasured(results, rows)
-    made = pages.texts(results, rows)
-    if origin.one_run(scenarios, results):
+    quoted = pages.quoted(results, rows)
+    made = pages.texts(quoted, rows)
+    if origin.one_run(pages.needed(scenarios, results, rows), quoted):
         for path, text in made.items():
             assert path.read_text() == text, f"{path.name} differs from perf/results; run perf/run --report"
 
@@ -172,6 +189,7 @@ def main():
         repository = Repository(pathlib.Path(folder))
         resumed_run_writes_both_pages(repository)
         mixed_results_leave_the_pages_alone(repository)
+        pages_need_only_what_they_quote(repository)
         damage_is_told(repository)
     own_pages_match_own_results()
     print("the pages have the figures of one machine and one commit, or stay as they are")
