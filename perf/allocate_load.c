@@ -6,6 +6,7 @@
 // making all requests with their integrity, the three requests of each (the part that counts), and
 // deletion, so that passes can be repeated. Answers are checked: class, transaction; of every 64th
 // client the integrity too, after the clock has stopped. Prints a JSON line a phase.
+// With --paced, each pass waits for a line of input, and the caller makes the pauses between them.
 #include "lib/net/address_text.h"
 #include "perf/generator/clients.h"
 #include "perf/generator/fail.h"
@@ -30,6 +31,7 @@ struct load {
 	struct clients clients;
 	struct net_address peer;
 	char *user, *password;
+	bool paced;
 	struct turn_frame_login login;
 	char realm[REALM_MAX];
 	struct turn_frame (*frames)[TURN_STEPS];
@@ -170,8 +172,6 @@ static void run_pass(struct load *load, unsigned pass)
 		.of_held = true,
 		.seconds = 1e9};
 	char checked[32];
-	if (pass > 0)
-		usleep(SETTLE_US);
 	clients_begin_pass(clients, pass);
 	for (uint32_t i = 0; i < clients->options.count; i++)
 		make_request(load, i, TURN_STEP_CHALLENGE);
@@ -194,14 +194,26 @@ static void run_pass(struct load *load, unsigned pass)
 	memset(load->nonce_lengths, 0, clients->options.count);
 }
 
+// Waits until the pass may begin. Returns false if the input has ended.
+static bool await_pass(const struct load *load, unsigned pass)
+{
+	char line[32];
+	if (load->paced)
+		return fgets(line, sizeof(line), stdin) != NULL;
+	if (pass > 0)
+		usleep(SETTLE_US);
+	return true;
+}
+
 // ---- set-up ----
 
 static void parse_options(int argc, char **argv, struct load *load)
 {
 	static const struct option names[] = {CLIENTS_OPTIONS, {"peer", 1, NULL, 'p'},
-		{"login", 1, NULL, 'l'}, {"help", 0, NULL, 'h'}, {0}};
-	static const char usage[] = "usage: allocate_load --peer ADDRESS --login USER:PASSWORD\n"
-				    "       " CLIENTS_USAGE CLIENTS_USAGE_MORE;
+		{"login", 1, NULL, 'l'}, {"paced", 0, NULL, 'i'}, {"help", 0, NULL, 'h'}, {0}};
+	static const char usage[] =
+		"usage: allocate_load --peer ADDRESS --login USER:PASSWORD [--paced]\n"
+		"       " CLIENTS_USAGE CLIENTS_USAGE_MORE;
 	struct clients_options *o = &load->clients.options;
 	bool wrong = false;
 	*o = (struct clients_options){.count = 16384, .window = 256, .passes = 1, .seconds = 1e6};
@@ -215,6 +227,9 @@ static void parse_options(int argc, char **argv, struct load *load)
 		case 'l':
 			load->user = strtok_r(optarg, ":", &save);
 			load->password = strtok_r(NULL, "", &save);
+			break;
+		case 'i':
+			load->paced = true;
 			break;
 		case 'h':
 			fputs(usage, stdout);
@@ -244,7 +259,8 @@ int main(int argc, char **argv)
 	load->sample_lengths = take(count / SAMPLE_EVERY + 1, sizeof(*load->sample_lengths));
 	load->login.user = load->user;
 	clients_open(&load->clients);
-	for (unsigned pass = 0; pass < load->clients.options.passes; pass++)
+	for (unsigned pass = 0; pass < load->clients.options.passes && await_pass(load, pass);
+		pass++)
 		run_pass(load, pass);
 	clients_close(&load->clients);
 	return 0;

@@ -14,6 +14,7 @@ export LAB_COTURN_LINES="no-software-attribute"$'\n'"${COTURN_OPTIONS:-relay-thr
 ulimit -n "$(ulimit -Hn)"
 . "$(dirname "${BASH_SOURCE[0]}")/lab_cores.sh"
 server_up
+server_announce
 
 [ -z "${WATCH:-}" ] || eval "$WATCH" # a profiler, say
 clients_run allocate_load --peer "$PEER4" --login "$LAB_USER:$LAB_PASSWORD" "$@"

@@ -15,6 +15,7 @@ MODES = (
     ("relay-threads=1", "multiplex-peer", "udp-gso"),
     ("relay-threads=0", "multiplex-peer", "udp-gso"),
 )
+TRIES = 3  # of each mode, in turns: a slow moment of the machine must not rule out the fastest
 
 
 def ask(option: str) -> str:
@@ -44,13 +45,12 @@ def choose(rate: Callable[[], float], one_peer: bool = False) -> str:
     version = ask("--version").split()[-1]
     if "COTURN_OPTIONS" in os.environ:
         return ", ".join([f"coturn {version}", *os.environ["COTURN_OPTIONS"].splitlines()])
-    rates = {}
-    for mode in known_modes():
-        if one_peer and "multiplex-peer" in mode:
-            continue
+    modes = [mode for mode in known_modes() if not (one_peer and "multiplex-peer" in mode)]
+    rates: dict[tuple[str, ...], list[float]] = {mode: [] for mode in modes}
+    for mode in modes * TRIES:
         use(mode)
-        rates[mode] = rate()
-        rig.say(f"coturn {version}, {', '.join(mode)}: {rates[mode]:.0f}/s")
-    best = max(rates, key=lambda mode: rates[mode])
+        rates[mode].append(rate())
+        rig.say(f"coturn {version}, {', '.join(mode)}: {rates[mode][-1]:.0f}/s")
+    best = max(modes, key=lambda mode: rig.median(rates[mode]))
     use(best)
     return f"coturn {version}, {', '.join(best)}"

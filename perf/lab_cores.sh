@@ -52,8 +52,11 @@ server_up() {
 	ip -n "$NS_RELAY" route add 11.64.0.0/11 via "$CLIENT4"
 }
 
+# Tells labs.py that the server is up.
+server_announce() { echo "{\"pids\":[$(server_pids | paste -sd,)]}"; }
+
 preferred() { # COMMAND...
-	setsid -w bash -c 'echo -20 >/proc/$$/autogroup || true; exec timeout -s KILL 120 nice -n -20 "$@"' - "$@"
+	setsid -w bash -c 'echo -20 >/proc/$$/autogroup || true; exec timeout -s KILL 300 nice -n -20 "$@"' - "$@"
 }
 
 # clients_run GENERATOR ARGUMENTS...

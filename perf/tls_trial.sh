@@ -1,6 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: BSD-3-Clause
 # One server in a lab network, and clients by TLS. Prints a JSON line of tls_load for each trial.
+# Without trials as arguments, it reads one from each line of its input.
 #
 #   tls_trial.sh coturn|blindrelay "calls N SECONDS RATE"|"idle N"|"new N"...
 #
@@ -18,7 +19,9 @@ server_up
 ip -n "$NS_CLIENT" route add local 11.64.0.0/11 dev lo
 
 [ -z "${WATCH:-}" ] || eval "$WATCH" # a profiler, say
-for trial; do
+server_announce
+[ $# = 0 ] || exec < <(printf '%s\n' "$@")
+while read -r trial; do
 	# shellcheck disable=SC2086
 	preferred taskset -c 0 "$LAB_ROOT/build/perf/tls_load" "$NS_CLIENT" "$NS_PEER" "$PEER4" "$RELAY4:5349" "$LAB_USER" "$LAB_PASSWORD" \
 		"$(server_pids | paste -sd,)" $trial

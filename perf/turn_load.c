@@ -228,7 +228,8 @@ static void run_trial(struct load *load, double rate, struct trial *trial)
 	idle = idle_seconds(load->options.watch) - idle;
 	trial->busy = 1 - idle / load->options.seconds;
 	trial->offered = (double)trial->sent / load->options.seconds;
-	for (uint64_t stop = rte_rdtsc() + (uint64_t)(DRAIN_MS * hz / 1000); rte_rdtsc() < stop;)
+	const uint64_t stop = rte_rdtsc() + (uint64_t)(DRAIN_MS * hz / 1000);
+	while (trial->received < trial->sent && rte_rdtsc() < stop)
 		receive(load, trial);
 }
 
