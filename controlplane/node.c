@@ -233,9 +233,10 @@ static int open_link(struct node *node)
 int node_start(struct node *node, uv_loop_t *loop, const char **what)
 {
 	node->loop = loop;
+	config_view_show(&node->view, node->config);
 	node->context = (struct service_context){
 		.loop = loop,
-		.config = node->config,
+		.config = &node->view.config,
 		.node = node,
 		.is_ready = service_is_ready,
 		.has_addresses = host_has_addresses,
@@ -331,16 +332,18 @@ static void abandon_first(struct node *node, size_t count)
 
 int node_prepare(struct node *node, const struct config *next, char error[SERVICE_ERROR_SIZE])
 {
-	for (size_t i = 0; i < node->place_count; i++) {
-		const struct service_place *place = &node->places[i];
-		int rc = place->service->prepare ? place->service->prepare(place->self, next, error)
-						 : 0;
-		if (rc) {
-			abandon_first(node, i);
-			return rc;
-		}
+	size_t asked = 0;
+	int rc = 0;
+	config_view_show(&node->view, next);
+	while (rc == 0 && asked < node->place_count) {
+		const struct service_place *place = &node->places[asked++];
+		if (place->service->prepare)
+			rc = place->service->prepare(place->self, error);
 	}
-	return 0;
+	config_view_show(&node->view, node->config);
+	if (rc)
+		abandon_first(node, asked - 1);
+	return rc;
 }
 
 void node_abandon(struct node *node)
@@ -348,11 +351,10 @@ void node_abandon(struct node *node)
 	abandon_first(node, node->place_count);
 }
 
-struct config *node_commit(struct node *node, struct config *next)
+void node_commit(struct node *node, struct config *next)
 {
-	struct config *before = node->config;
+	config_free(node->config);
 	node->config = next;
-	node->context.config = next;
-	EACH(node, commit, before);
-	return before;
+	config_view_show(&node->view, next);
+	EACH(node, commit);
 }

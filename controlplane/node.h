@@ -6,6 +6,7 @@
 
 #include "controlplane/admin/admin.h"
 #include "controlplane/admin/status.h"
+#include "controlplane/config_view.h"
 #include "controlplane/link/dataplane_link.h"
 #include "controlplane/reload.h"
 #include "controlplane/service.h"
@@ -20,11 +21,12 @@ enum node_news {
 
 struct node {
 	uv_loop_t *loop;
-	struct config *config; // what is in force; owned, replaced by reload
+	struct config *config; // what is in force; owned, replaced by reload, hidden from services
 	void (*news)(struct node *node, enum node_news news);
 	// The configuration was read again; not told of a mere check.
 	void (*reloaded)(struct node *node, const struct reload_report *report);
 
+	struct config_view view;
 	struct service_context context;
 	// Those that are open: the node's own verbs, the status, then the services.
 	struct service_place places[2 + SERVICE_COUNT];
@@ -57,5 +59,5 @@ void node_reload(struct node *node, bool check, reload_done done, void *context)
 // Another configuration in two steps, see service.h. prepare: 0, or a negative errno and one line.
 int node_prepare(struct node *node, const struct config *next, char error[SERVICE_ERROR_SIZE]);
 void node_abandon(struct node *node);
-// Takes next over and returns the earlier one, which the caller frees.
-struct config *node_commit(struct node *node, struct config *next);
+// Takes next over, and frees the earlier one.
+void node_commit(struct node *node, struct config *next);

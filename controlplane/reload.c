@@ -155,7 +155,8 @@ static void give_up(struct node *node)
 static void commit(struct node *node)
 {
 	struct reload *reload = &node->reload;
-	reload->next = node_commit(node, reload->next);
+	node_commit(node, reload->next);
+	reload->next = NULL;
 	end(node);
 }
 
@@ -252,7 +253,7 @@ void reload_start(struct node *node, bool check, reload_done done, void *context
 		return;
 	}
 	if (!applies) {
-		config_free(node_commit(node, next));
+		node_commit(node, next);
 		done(context, &report);
 		return;
 	}

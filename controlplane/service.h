@@ -84,7 +84,7 @@ struct service_context {
 	struct uv_loop_s *loop;        // uv_now(loop) is the clock
 	struct dataplane_link *link;   // NULL during open
 	struct tokens *tokens;         // the store of spent tokens; NULL: there is none
-	const struct config *config;   // in force
+	const struct config *config;   // in force; always the same address (config_view.h)
 	struct api_hello_answer hello; // of the last connection, without its secret
 	struct service_calls calls;
 	struct service_circuits circuits;
@@ -165,11 +165,13 @@ struct service {
 
 	// ---- the host and the configuration ----
 	void (*addresses)(void *self, const struct net_address *addresses, size_t count);
-	// Another configuration in two steps. prepare takes all memory and changes nothing: 0, or a
-	// negative errno and one line in error. commit cannot fail; context->config is the new one
-	// then, and `before` is freed after it. Each prepare with 0 is followed by one of both.
-	int (*prepare)(void *self, const struct config *next, char error[SERVICE_ERROR_SIZE]);
-	void (*commit)(void *self, const struct config *before);
+	// Take over another configuration in two steps. prepare takes all memory and changes
+	// nothing: 0, or a negative errno and one line in error. Each prepare with 0 is followed by
+	// commit, which cannot fail, or by abandon. context->config has the new values during
+	// prepare and from commit on, and the old ones in between. To see what has changed, a
+	// service keeps its own copy of a value.
+	int (*prepare)(void *self, char error[SERVICE_ERROR_SIZE]);
+	void (*commit)(void *self);
 	void (*abandon)(void *self);
 
 	// ---- relayctl: nothing that names a client ----

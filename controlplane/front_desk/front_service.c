@@ -42,6 +42,7 @@ struct front_desk {
 	struct service_context *context;
 	uv_poll_t listener;
 	int listen;   // -1: none
+	bool enabled; // [front] enabled, as of the last commit
 	bool stopped; // the program ends
 	uid_t uid;    // of relay-front
 	struct visitors visitors;
@@ -187,7 +188,8 @@ static int open_desk(struct service_context *context, void **self, char error[SE
 	desk->listen = -1;
 	visitors_open(&desk->visitors, context, &desk->certificates);
 	*self = desk;
-	if (!context->config->front.enabled)
+	desk->enabled = context->config->front.enabled;
+	if (!desk->enabled)
 		return 0;
 	// What is wrong with a certificate keeps no client by UDP from being served.
 	read_certificates(context->config, &desk->certificates, desk->trouble);
@@ -215,16 +217,16 @@ static void free_desk(void *self)
 	free(desk);
 }
 
-static int prepare(void *self, const struct config *next, char error[SERVICE_ERROR_SIZE])
+static int prepare(void *self, char error[SERVICE_ERROR_SIZE])
 {
 	struct front_desk *desk = self;
 	char trouble[CERTIFICATES_TEXT_SIZE];
+	const struct config *next = desk->context->config;
 	if (!next->front.enabled)
 		return 0;
 	if (read_certificates(next, &desk->next, trouble) == 0) {
 		// Switched off, the front had none.
-		if (desk->context->config->front.enabled &&
-			!certificates_equal(&desk->next, &desk->certificates))
+		if (desk->enabled && !certificates_equal(&desk->next, &desk->certificates))
 			desk->context->renewed_key = config_key_find("front", "certificate");
 		if (next->front.certificate_count > 0)
 			certificates_warn(
@@ -236,7 +238,7 @@ static int prepare(void *self, const struct config *next, char error[SERVICE_ERR
 	return -EINVAL;
 }
 
-static void commit(void *self, const struct config *before)
+static void commit(void *self)
 {
 	struct front_desk *desk = self;
 	const bool on = desk->context->config->front.enabled;
@@ -251,8 +253,9 @@ static void commit(void *self, const struct config *before)
 		start_listening(desk);
 	else
 		visitors_tell(&desk->visitors);
-	if (on != (before->front.enabled != 0))
+	if (on != desk->enabled)
 		tell_dataplane(desk);
+	desk->enabled = on;
 }
 
 static void abandon(void *self)

@@ -29,6 +29,9 @@ struct guard_copy {
 struct guard {
 	struct service_context *context;
 	struct guard_copy copy;
+	// The rules of [guard] as of the last commit, which show what a reload changes.
+	struct api_guard_rule file[2 * CONFIG_PREFIXES_MAX];
+	unsigned file_count;
 };
 
 // ---- the copy ----
@@ -152,36 +155,47 @@ static void tell_limits(struct guard *guard)
 		dataplane_link_restart(guard->context->link);
 }
 
-static void drop_missing(struct guard *guard, const struct net_prefix *list, unsigned count)
+static void remember_file(struct guard *guard)
 {
-	for (unsigned i = 0; i < count; i++)
-		if (!configured(guard->context->config, &list[i]).action)
-			drop_rule(guard, &list[i]);
+	const struct config *config = guard->context->config;
+	guard->file_count = 0;
+	for (unsigned i = 0; i < config->guard.block_count; i++)
+		guard->file[guard->file_count++] = configured(config, &config->guard.block[i]);
+	for (unsigned i = 0; i < config->guard.allow_count; i++)
+		guard->file[guard->file_count++] = configured(config, &config->guard.allow[i]);
 }
 
-static void set_new(struct guard *guard, const struct config *before, const struct net_prefix *list,
-	unsigned count)
+static void drop_missing(struct guard *guard)
+{
+	for (unsigned i = 0; i < guard->file_count; i++)
+		if (!configured(guard->context->config, &guard->file[i].prefix).action)
+			drop_rule(guard, &guard->file[i].prefix);
+}
+
+static void set_new(struct guard *guard, const struct net_prefix *list, unsigned count)
 {
 	for (unsigned i = 0; i < count; i++) {
+		const struct api_guard_rule *before =
+			find(guard->file, guard->file_count, &list[i]);
 		struct api_guard_rule rule = configured(guard->context->config, &list[i]);
-		if (rule.action != configured(before, &list[i]).action)
+		if (!before || rule.action != before->action)
 			set_rule(guard, &rule);
 	}
 }
 
 // Rules that relayctl has set stay, but for prefixes that the configuration names anew.
-static void commit(void *self, const struct config *before)
+static void commit(void *self)
 {
 	struct guard *guard = self;
 	const struct config *now = guard->context->config;
 	if (dataplane_link_up(guard->context->link))
 		tell_limits(guard);
-	if (!guard->copy.known)
-		return; // the first connection sees to it
-	drop_missing(guard, before->guard.block, before->guard.block_count);
-	drop_missing(guard, before->guard.allow, before->guard.allow_count);
-	set_new(guard, before, now->guard.block, now->guard.block_count);
-	set_new(guard, before, now->guard.allow, now->guard.allow_count);
+	if (guard->copy.known) { // else the first connection sees to it
+		drop_missing(guard);
+		set_new(guard, now->guard.block, now->guard.block_count);
+		set_new(guard, now->guard.allow, now->guard.allow_count);
+	}
+	remember_file(guard);
 }
 
 // What the dataplane was told by a configuration that was not ours.
@@ -263,6 +277,7 @@ static int open_guard(struct service_context *context, void **self, char error[S
 	if (!guard)
 		return -ENOMEM;
 	guard->context = context;
+	remember_file(guard);
 	*self = guard;
 	return 0;
 }

@@ -64,11 +64,11 @@ static void warn(const void *self, struct warnings *warnings)
 	warn_of_file(seen->context->config, warnings);
 }
 
-static int prepare(void *self, const struct config *next, char error[SERVICE_ERROR_SIZE])
+static int prepare(void *self, char error[SERVICE_ERROR_SIZE])
 {
 	const struct machine_seen *seen = self;
 	(void)error;
-	warn_of_file(next, seen->context->remarks);
+	warn_of_file(seen->context->config, seen->context->remarks);
 	return 0;
 }
 

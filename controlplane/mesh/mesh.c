@@ -114,8 +114,13 @@ void mesh_core_reconfigure(struct mesh_core *core, const struct config *config,
 	const struct noise_key_pair *key, uint64_t now_ms)
 {
 	core->now_ms = now_ms;
+	if (!key && config->federation.mode != CONFIG_FEDERATION_OFF) {
+		core->config = NULL;
+		return;
+	}
 	core->config = config;
-	core->key = *key;
+	if (key)
+		core->key = *key;
 	core->gossip.judge.private_addresses = config->federation.private_addresses;
 	mesh_book_prune(core->book, &core->gossip.judge);
 	mesh_self_reconfigure(core);

@@ -44,7 +44,8 @@ struct mesh_core *mesh_core_create(const struct mesh_output *output);
 void mesh_core_free(struct mesh_core *core);
 
 // config is borrowed and must outlive the core, or the next call of this. key: the relay's; copied.
-// Trunks to relays that are no longer admitted end.
+// It is NULL until the relay has one, and nothing is dialled or answered until then. Trunks to
+// relays that are no longer admitted end.
 void mesh_core_reconfigure(struct mesh_core *core, const struct config *config,
 	const struct noise_key_pair *key, uint64_t now_ms);
 

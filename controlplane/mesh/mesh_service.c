@@ -88,8 +88,9 @@ static unsigned reach(void *context, const uint8_t *relay, struct api_trunk_name
 // ---- life ----
 
 // The key, if trunks are wanted and it has not been read yet.
-static int read_key(struct mesh *mesh, const struct config *config)
+static int read_key(struct mesh *mesh)
 {
+	const struct config *config = mesh->context->config;
 	struct node_key key;
 	if (config->federation.mode == CONFIG_FEDERATION_OFF || mesh->has_key)
 		return 0;
@@ -109,9 +110,8 @@ static int read_key(struct mesh *mesh, const struct config *config)
 
 static void reconfigure(struct mesh *mesh)
 {
-	const struct config *config = mesh->context->config;
-	if (config->federation.mode == CONFIG_FEDERATION_OFF || mesh->has_key)
-		mesh_core_reconfigure(mesh->core, config, &mesh->key, uv_now(mesh->context->loop));
+	mesh_core_reconfigure(mesh->core, mesh->context->config, mesh->has_key ? &mesh->key : NULL,
+		uv_now(mesh->context->loop));
 }
 
 static int open_mesh(struct service_context *context, void **self, char error[SERVICE_ERROR_SIZE])
@@ -132,7 +132,7 @@ static int open_mesh(struct service_context *context, void **self, char error[SE
 		free(mesh);
 		return -ENOMEM;
 	}
-	read_key(mesh, context->config); // without it the relay serves all else
+	read_key(mesh); // without it the relay serves all else
 	reconfigure(mesh);
 	mesh_file_open(mesh);
 	context->calls.mesh = mesh;
@@ -211,18 +211,17 @@ static void drain(void *self, bool on)
 	mesh_core_drain(mesh->core, on);
 }
 
-static int prepare(void *self, const struct config *next, char error[SERVICE_ERROR_SIZE])
+static int prepare(void *self, char error[SERVICE_ERROR_SIZE])
 {
 	struct mesh *mesh = self;
-	int result = read_key(mesh, next);
+	int result = read_key(mesh);
 	if (result < 0)
 		snprintf(error, SERVICE_ERROR_SIZE, "[federation] mode: %s", mesh->key_trouble);
 	return result;
 }
 
-static void commit(void *self, const struct config *before)
+static void commit(void *self)
 {
-	(void)before;
 	reconfigure(self);
 }
 

@@ -376,9 +376,8 @@ static void drain(void *self, bool on)
 	hurry(self);
 }
 
-static void commit(void *self, const struct config *before)
+static void commit(void *self)
 {
-	(void)before;
 	hurry(self);
 }
 

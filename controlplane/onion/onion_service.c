@@ -230,9 +230,8 @@ static void drain(void *self, bool on)
 	onion_core_drain(onion->core, on);
 }
 
-static void commit(void *self, const struct config *before)
+static void commit(void *self)
 {
-	(void)before;
 	reconfigure(self);
 }
 

@@ -168,11 +168,10 @@ static void drain(void *self, bool on)
 	registration_core_drain(registration->core, on);
 }
 
-static void commit(void *self, const struct config *before)
+static void commit(void *self)
 {
 	struct registration *registration = self;
 	const struct service_context *context = registration->context;
-	(void)before;
 	registration_core_reconfigure(
 		registration->core, context->config, uv_now(context->loop), wall_s());
 }

@@ -396,10 +396,9 @@ static void free_desk(void *self)
 	free(self);
 }
 
-static void commit(void *self, const struct config *before)
+static void commit(void *self)
 {
 	struct services_desk *desk = self;
-	(void)before;
 	if (!desk->context->config->services.enabled)
 		stop_listening(desk);
 	else if (desk->listen < 0 && !uv_is_closing((uv_handle_t *)&desk->listener))

@@ -43,9 +43,10 @@ static void stop(void *self)
 
 // Files for writing are opened at start only (sandbox.h); so is the store, and only when it is
 // used.
-static int prepare(void *self, const struct config *next, char error[SERVICE_ERROR_SIZE])
+static int prepare(void *self, char error[SERVICE_ERROR_SIZE])
 {
 	const struct service_context *context = self;
+	const struct config *next = context->config;
 	if (context->tokens || !config_uses_tokens(next))
 		return 0;
 	snprintf(error, SERVICE_ERROR_SIZE,

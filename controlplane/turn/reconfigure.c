@@ -33,13 +33,12 @@ struct turn_change *turn_core_prepare(const struct turn_core *core, const struct
 		return NULL;
 	assert(config->address.listen_count == core->pool_count);
 	change->config = config;
-	change->other_ports = config->address.relay_first != core->config->address.relay_first ||
-			      config->address.relay_last != core->config->address.relay_last;
+	change->other_ports = config->address.relay_first != core->pools[0].first ||
+			      config->address.relay_last != core->pools[0].last;
 	if (authentication_init(&change->authentication, config) != 0)
 		goto failed;
 	for (unsigned i = 0; change->other_ports && i < core->pool_count; i++) {
-		assert(net_address_equal(
-			&config->address.listen[i], &core->config->address.listen[i]));
+		assert(net_address_equal(&config->address.listen[i], &core->pools[i].address));
 		if (relay_pool_init(&change->pools[i], &config->address.listen[i],
 			    config->address.relay_first, config->address.relay_last) != 0)
 			goto failed;
@@ -89,6 +88,7 @@ void turn_core_reconfigure(struct turn_core *core, struct turn_change *change)
 	core->credential_quota.limit = config->turn.quota;
 	core->prefix_quota.limit = config->turn.prefix_quota;
 	if (change->other_ports) {
+		peer_rules_earlier_ports(&core->peers, core->pools[0].first, core->pools[0].last);
 		count_ports(core, change->pools);
 		for (unsigned i = 0; i < core->pool_count; i++) {
 			struct relay_pool pool = core->pools[i];

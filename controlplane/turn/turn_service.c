@@ -234,20 +234,19 @@ static uint64_t tick(void *self)
 	return turn_core_tick(turn->core, now_ms());
 }
 
-static int prepare(void *self, const struct config *next, char error[SERVICE_ERROR_SIZE])
+static int prepare(void *self, char error[SERVICE_ERROR_SIZE])
 {
 	struct turn_service *turn = self;
-	turn->change = turn_core_prepare(turn->core, next);
+	turn->change = turn_core_prepare(turn->core, turn->context->config);
 	if (turn->change)
 		return 0;
 	snprintf(error, SERVICE_ERROR_SIZE, "out of memory");
 	return -ENOMEM;
 }
 
-static void commit(void *self, const struct config *before)
+static void commit(void *self)
 {
 	struct turn_service *turn = self;
-	(void)before;
 	turn_core_reconfigure(turn->core, turn->change);
 	turn->change = NULL;
 }
