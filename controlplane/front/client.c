@@ -323,13 +323,13 @@ static void begin_tls(struct front *front, struct client *client, const struct h
 {
 	want(client, 1);
 	watch_hello(front, client, false);
-	int given = hello->http && !hello->browser ? services_give(front, client->fd) : -ENOTCONN;
+	int given = hello_is_for_services(hello) ? services_give(front, client->fd) : -ENOTCONN;
 	if (given != -ENOTCONN) {
 		clients_end(front, client,
 			given == 0 ? FRONT_COUNT_to_services : FRONT_COUNT_services_busy);
 		return;
 	}
-	client->tls = front->tls ? tls_begin(front->tls, client->fd, hello->http) : NULL;
+	client->tls = front->tls ? tls_begin(front->tls, client->fd) : NULL;
 	if (!client->tls) {
 		clients_end(front, client, FRONT_COUNT_handshakes_failed);
 		return;

@@ -9,7 +9,10 @@
 enum {
 	HANDSHAKE_CLIENT_HELLO = 1,
 	VERSION_AND_RANDOM = 2 + 32,
+	EXTENSION_SERVER_NAME = 0,
 	EXTENSION_ALPN = 16,
+	EXTENSION_SUPPORTED_VERSIONS = 43,
+	TLS_1_3 = 0x0304,
 };
 
 struct part {
@@ -54,6 +57,13 @@ static bool is(const struct part *name, const char *text)
 	return (size_t)(name->end - name->at) == length && memcmp(name->at, text, length) == 0;
 }
 
+// Recognises the values of RFC 8701, which name no protocol: 0A0A, 1A1A, ... FAFA.
+static bool is_grease(const struct part *name)
+{
+	return name->end - name->at == 2 && name->at[0] == name->at[1] &&
+	       (name->at[0] & 0xF) == 0xA;
+}
+
 static bool read_alpn(struct part extension, struct hello *hello)
 {
 	struct part names, name;
@@ -62,10 +72,25 @@ static bool read_alpn(struct part extension, struct hello *hello)
 	while (names.at < names.end) {
 		if (!take_part(&names, 1, &name))
 			return false;
-		hello->browser |= is(&name, "h2");
-		hello->http |= hello->browser || is(&name, "http/1.1");
+		if (is(&name, "http/1.1"))
+			hello->http = true;
+		else if (!is_grease(&name))
+			hello->other_protocol = true;
 	}
 	return true;
+}
+
+static bool read_versions(struct part extension, struct hello *hello)
+{
+	struct part versions;
+	size_t version;
+	if (!take_part(&extension, 1, &versions))
+		return false;
+	while (take_number(&versions, 2, &version)) {
+		hello->tls13 |= version == TLS_1_3;
+		hello->older_version |= version < TLS_1_3;
+	}
+	return versions.at == versions.end;
 }
 
 static bool read_extensions(struct part extensions, struct hello *hello)
@@ -77,6 +102,9 @@ static bool read_extensions(struct part extensions, struct hello *hello)
 			return false;
 		if (type == EXTENSION_ALPN && !read_alpn(extension, hello))
 			return false;
+		if (type == EXTENSION_SUPPORTED_VERSIONS && !read_versions(extension, hello))
+			return false;
+		hello->server_name |= type == EXTENSION_SERVER_NAME;
 	}
 	return true;
 }
@@ -92,27 +120,47 @@ static bool read_body(struct part body, struct hello *hello)
 	return take_part(&body, 2, &extensions) && read_extensions(extensions, hello);
 }
 
+// Checks the record that begins at `at`, and sets *end. Returns as hello_read does.
+static int find_record(const uint8_t *bytes, size_t count, size_t at, size_t *end)
+{
+	*end = at + HELLO_RECORD_HEADER + 1;
+	if (count > at && bytes[at] != HELLO_FIRST)
+		return -EBADMSG;
+	if (count < *end)
+		return 0;
+	const size_t length = (size_t)bytes[at + 3] << 8 | bytes[at + 4];
+	if (bytes[at + 1] != 3 || length == 0 || length > HELLO_MAX - HELLO_RECORD_HEADER ||
+		bytes[HELLO_RECORD_HEADER] != HANDSHAKE_CLIENT_HELLO)
+		return -EBADMSG;
+	*end = at + HELLO_RECORD_HEADER + length;
+	return count >= *end;
+}
+
 int hello_read(const uint8_t *bytes, size_t count, struct hello *hello, size_t *needed)
 {
+	uint8_t message[HELLO_MAX];
+	size_t length = 0;
 	*hello = (struct hello){0};
-	*needed = HELLO_RECORD_HEADER + 1;
-	if (count > 0 && bytes[0] != HELLO_FIRST)
-		return -EBADMSG;
-	if (count < *needed)
-		return 0;
-	*needed = HELLO_RECORD_HEADER + ((size_t)bytes[3] << 8 | bytes[4]);
-	if (bytes[1] != 3 || *needed > HELLO_MAX || *needed <= HELLO_RECORD_HEADER ||
-		bytes[5] != HANDSHAKE_CLIENT_HELLO)
-		return -EBADMSG;
-	if (count < *needed)
-		return 0;
-	struct part record = {bytes + HELLO_RECORD_HEADER + 1, bytes + *needed}, body;
-	// One that goes on in a further record is left to the TLS library, which knows it whole.
-	struct part length = record;
-	size_t whole;
-	if (!take_number(&length, 3, &whole))
-		return -EBADMSG;
-	if (whole > (size_t)(length.end - length.at))
-		return 1;
-	return take_part(&record, 3, &body) && read_body(body, hello) ? 1 : -EBADMSG;
+	for (size_t at = 0;; at = *needed) {
+		const int found = find_record(bytes, count, at, needed);
+		if (found >= 0 && *needed > HELLO_MAX) { // left to the TLS library
+			*needed = count;
+			return 1;
+		}
+		if (found <= 0)
+			return found;
+		at += HELLO_RECORD_HEADER;
+		memcpy(message + length, bytes + at, *needed - at);
+		length += *needed - at;
+		struct part after_type = {message + 1, message + length}, body;
+		if (take_part(&after_type, 3, &body))
+			return read_body(body, hello) ? 1 : -EBADMSG;
+	}
+}
+
+bool hello_is_for_services(const struct hello *hello)
+{
+	// Browsers and proxies without HTTP/2 look like this. They need the operator's certificate.
+	const bool checks_name = hello->server_name && hello->older_version;
+	return hello->http && !hello->other_protocol && hello->tls13 && !checks_name;
 }

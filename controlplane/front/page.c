@@ -6,13 +6,23 @@
 
 #include <string.h>
 
-// Head and body, as page/answer writes them.
 EMBED("front_page", "build/obj/controlplane/front/page.http");
-extern const char front_page[];
-extern const size_t front_page_length;
 
+static const char end[] = "\r\n\r\n";
 static const char missing[] = "HTTP/1.1 404 Not Found\r\nContent-Length: 0\r\n"
 			      "Connection: close\r\nCache-Control: no-store\r\n\r\n";
+
+static const char misdirected[] =
+	"HTTP/1.1 404 Not Found\r\nContent-Type: text/plain\r\n"
+	"Connection: close\r\nCache-Control: no-store\r\n\r\n"
+	"This connection does not reach relay-services. If the relay keeps letters, "
+	"offer only TLS 1.3, and only http/1.1 by ALPN.\n";
+
+size_t page_head_size(void)
+{
+	const char *last = memmem(front_page, front_page_length, end, strlen(end));
+	return (size_t)(last - front_page) + strlen(end);
+}
 
 bool page_begins(uint8_t first)
 {
@@ -29,17 +39,18 @@ static bool asks(const uint8_t *request, size_t length, const char *words)
 
 const char *page_answer(const uint8_t *request, size_t length, size_t *size)
 {
-	static const char end[] = "\r\n\r\n";
-	const size_t end_size = sizeof(end) - 1;
-	if (!memmem(request, length, end, end_size))
+	if (!memmem(request, length, end, strlen(end)))
 		return NULL;
 	*size = front_page_length;
 	if (asks(request, length, "GET /"))
 		return front_page;
 	if (asks(request, length, "HEAD /")) {
-		const char *body = memmem(front_page, front_page_length, end, end_size);
-		*size = (size_t)(body - front_page) + end_size;
+		*size = page_head_size();
 		return front_page;
+	}
+	if (asks(request, length, "GET /v1/node")) {
+		*size = sizeof(misdirected) - 1;
+		return misdirected;
 	}
 	*size = sizeof(missing) - 1;
 	return missing;

@@ -8,6 +8,12 @@
 
 enum { PAGE_REQUEST_MAX = 8192 };
 
+// Head and body of the HTTP answer, as page/answer writes them.
+extern const char front_page[];
+extern const size_t front_page_length;
+
+// Returns the size of the head, with its empty line.
+size_t page_head_size(void);
 // Whether a request may begin so: GET or HEAD.
 bool page_begins(uint8_t first);
 // The whole answer to a whole request, which is static; NULL: the request is not whole yet.

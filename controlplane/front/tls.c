@@ -138,10 +138,20 @@ void tls_store_release(struct tls_store *store)
 	free(store);
 }
 
-struct tls_session *tls_begin(struct tls_store *store, int fd, bool http)
+// Answers ALPN with the names of RFC 7443 first. The answer binds nothing: the first byte inside
+// TLS decides what a connection speaks.
+static int offer_protocols(gnutls_session_t session)
 {
-	static const char http_name[] = "http/1.1";
-	const gnutls_datum_t protocol = {(void *)(uintptr_t)http_name, sizeof(http_name) - 1};
+	static unsigned char turn[] = "stun.turn", stun[] = "stun.nat-discovery",
+			     http[] = "http/1.1";
+	const gnutls_datum_t names[] = {
+		{turn, sizeof(turn) - 1}, {stun, sizeof(stun) - 1}, {http, sizeof(http) - 1}};
+	return gnutls_alpn_set_protocols(
+		session, names, sizeof(names) / sizeof(*names), GNUTLS_ALPN_SERVER_PRECEDENCE);
+}
+
+struct tls_session *tls_begin(struct tls_store *store, int fd)
+{
 	struct tls_session *session = calloc(1, sizeof(*session));
 	if (!session)
 		return NULL;
@@ -153,7 +163,7 @@ struct tls_session *tls_begin(struct tls_store *store, int fd, bool http)
 		gnutls_priority_set(session->gnutls, store->priorities) != 0 ||
 		gnutls_credentials_set(
 			session->gnutls, GNUTLS_CRD_CERTIFICATE, store->credentials) != 0 ||
-		(http && gnutls_alpn_set_protocols(session->gnutls, &protocol, 1, 0) != 0)) {
+		offer_protocols(session->gnutls) != 0) {
 		tls_end(session);
 		return NULL;
 	}

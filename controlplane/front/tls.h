@@ -23,9 +23,8 @@ int tls_store_add(struct tls_store *store, const char *chain, size_t chain_lengt
 struct tls_store *tls_store_hold(struct tls_store *store);
 void tls_store_release(struct tls_store *store);
 
-// For a connection whose first bytes are still in the socket. http: it gets http/1.1 by ALPN. NULL:
-// no memory.
-struct tls_session *tls_begin(struct tls_store *store, int fd, bool http);
+// Begins a session on a connection whose first bytes are still in the socket. NULL: no memory.
+struct tls_session *tls_begin(struct tls_store *store, int fd);
 // 0: done; -EAGAIN: more has to come, or to go (tls_wants_write); others: it has failed.
 int tls_shake(struct tls_session *session);
 // Whether tls_read has something to give that epoll does not tell of, because it was taken from the

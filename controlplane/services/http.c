@@ -3,6 +3,7 @@
 #include "controlplane/services/http.h"
 
 #include "controlplane/services/greetings.h"
+#include "controlplane/services/test_page.h"
 #include "lib/wire/native.h"
 #include "lib/wire/services.h"
 
@@ -282,6 +283,8 @@ static enum MHD_Result handle(void *context, struct MHD_Connection *connection, 
 	struct http *http = context;
 	struct exchange *exchange = *own;
 	(void)version;
+	if (test_page_is_requested(method, path))
+		return test_page_send(connection) ? MHD_YES : MHD_NO;
 	if (!exchange)
 		return begin(http, connection, path, method, own);
 	if (*size > 0) {

@@ -46,8 +46,13 @@ static void read_hello(const uint8_t *data, size_t size)
 	if (result != 1)
 		return;
 	require(needed <= size);
-	require(hello_read(data, needed, &again, &less) == 1 && again.http == hello.http);
-	require(hello_read(data, needed - 1, &again, &less) == 0 && less == needed);
+	require(hello_read(data, needed, &again, &less) == 1 &&
+		memcmp(&again, &hello, sizeof(hello)) == 0);
+	// Only records that are too long together are given up before their end.
+	const struct hello empty = {0};
+	result = hello_read(data, needed - 1, &again, &less);
+	require(result == 0 ? less == needed
+			    : result == 1 && memcmp(&hello, &empty, sizeof(hello)) == 0);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -63,9 +63,9 @@ static void test_protocols(void **state)
 	(void)state;
 	static const struct {
 		const char *protocol;
-		bool http, browser;
-	} cases[] = {{NULL, false, false}, {"http/1.1", true, false}, {"h2", true, true},
-		{"stun.turn", false, false}};
+		bool http, other;
+	} cases[] = {{NULL, false, false}, {"http/1.1", true, false}, {"h2", false, true},
+		{"stun.turn", false, true}, {"\x3A\x3A", false, false}};
 	for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
 		struct made *made = make(cases[i].protocol);
 		struct hello hello;
@@ -73,7 +73,8 @@ static void test_protocols(void **state)
 		assert_int_equal(hello_read(made->bytes, made->length, &hello, &needed), 1);
 		assert_int_equal(needed, made->length);
 		assert_int_equal(hello.http, cases[i].http);
-		assert_int_equal(hello.browser, cases[i].browser);
+		assert_int_equal(hello.other_protocol, cases[i].other);
+		assert_true(hello.tls13 && hello.older_version && hello.server_name);
 		// In pieces: nothing is told before it is whole, but how much is missing.
 		for (size_t part = 0; part < made->length; part++) {
 			assert_int_equal(hello_read(made->bytes, part, &hello, &needed), 0);
@@ -81,6 +82,28 @@ static void test_protocols(void **state)
 		}
 		free(made);
 	}
+}
+
+static void test_records_of_any_size(void **state)
+{
+	(void)state;
+	struct made *made = make("http/1.1"), *cut = malloc(sizeof(*cut));
+	for (size_t most = 1; most <= UINT8_MAX; most++) {
+		struct hello hello;
+		size_t needed = 0;
+		cut->length = 0;
+		for (size_t at = HELLO_RECORD_HEADER; at < made->length; at += most) {
+			const size_t size = made->length - at < most ? made->length - at : most;
+			const uint8_t header[] = {HELLO_FIRST, 3, 1, 0, (uint8_t)size};
+			assert_int_equal(hello_read(cut->bytes, cut->length, &hello, &needed), 0);
+			keep(cut, header, sizeof(header));
+			keep(cut, made->bytes + at, size);
+		}
+		assert_int_equal(hello_read(cut->bytes, cut->length, &hello, &needed), 1);
+		assert_true(needed == cut->length && hello.http && hello.tls13);
+	}
+	free(cut);
+	free(made);
 }
 
 // A length that reaches behind its part, wherever it stands.
@@ -124,6 +147,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_protocols),
+		cmocka_unit_test(test_records_of_any_size),
 		cmocka_unit_test(test_false_lengths),
 		cmocka_unit_test(test_others),
 	};

@@ -21,10 +21,10 @@ enum { PATIENCE_MS = 20000 }; // what the kernel has to tell comes much earlier
 static const uint8_t hello[] = {
 	22, 3, 1, 0, 45, 1, 0, 0, 41, 3, 3, [11 + 32] = 0, 0, 2, 0x13, 1, 1, 0};
 
-struct tls_session *__wrap_tls_begin(struct tls_store *store, int fd, bool http);
-struct tls_session *__wrap_tls_begin(struct tls_store *store, int fd, bool http)
+struct tls_session *__wrap_tls_begin(struct tls_store *store, int fd);
+struct tls_session *__wrap_tls_begin(struct tls_store *store, int fd)
 {
-	(void)fd, (void)http;
+	(void)fd;
 	return (struct tls_session *)store;
 }
 
