@@ -325,12 +325,15 @@ static void begin_tls(struct front *front, struct client *client, const struct h
 	watch_hello(front, client, false);
 	int given = hello_is_for_services(hello) ? services_give(front, client->fd) : -ENOTCONN;
 	if (given != -ENOTCONN) {
+		if (given != 0)
+			tls_refuse(client->fd, TLS_INTERNAL_ERROR);
 		clients_end(front, client,
 			given == 0 ? FRONT_COUNT_to_services : FRONT_COUNT_services_busy);
 		return;
 	}
 	client->tls = front->tls ? tls_begin(front->tls, client->fd) : NULL;
 	if (!client->tls) {
+		tls_refuse(client->fd, TLS_INTERNAL_ERROR);
 		clients_end(front, client, FRONT_COUNT_handshakes_failed);
 		return;
 	}
@@ -359,6 +362,7 @@ static void look(struct front *front, struct client *client, bool ended)
 	if (found > 0) {
 		begin_tls(front, client, &hello);
 	} else if (found < 0 || ended) {
+		tls_refuse(client->fd, TLS_DECODE_ERROR);
 		clients_end(front, client, FRONT_COUNT_closed_unknown);
 	} else {
 		watch_hello(front, client, client->wanted == needed);

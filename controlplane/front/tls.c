@@ -12,13 +12,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-// X25519 comes first because it takes the library the least time.
+// Every key exchange is ephemeral, so a stolen key opens no recorded connection. RFC 8489 6.2.3
+// demands DHE-RSA beside ECDHE-RSA. X25519 comes first because it takes the library the least time.
 #define PRIORITIES                                                                                 \
-	"PERFORMANCE:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2:-GROUP-ALL:+GROUP-X25519:+GROUP-"         \
-	"SECP256R1:"                                                                               \
-	"+GROUP-SECP384R1:+GROUP-SECP521R1:%SERVER_PRECEDENCE"
+	"PERFORMANCE:%SERVER_PRECEDENCE:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2:"                      \
+	"-KX-ALL:+ECDHE-ECDSA:+ECDHE-RSA:+DHE-RSA:-GROUP-ALL:+GROUP-X25519:"                       \
+	"+GROUP-SECP256R1:+GROUP-SECP384R1:+GROUP-SECP521R1:+GROUP-FFDHE2048"
 
-enum { INPUT_SIZE = 32 * 1024 };
+enum { INPUT_SIZE = 32 * 1024, RECORD_ALERT = 21 };
 
 struct tls_store {
 	gnutls_certificate_credentials_t credentials;
@@ -33,7 +34,7 @@ struct tls_session {
 	bool shaking;  // what goes out waits for the rest of the flight
 	bool pending;  // a record that the socket has not taken whole
 	bool ended;    // by the other side, with a goodbye or without one
-	bool gone;     // it has closed its end, and reads no goodbye
+	bool gone;     // it has closed its end or the session has failed: no goodbye follows
 	uint8_t *kept; // came behind the handshake's last message
 	size_t kept_length;
 };
@@ -103,6 +104,9 @@ struct tls_store *tls_store_new(void)
 		return NULL;
 	store->users = 1;
 	if (gnutls_certificate_allocate_credentials(&store->credentials) == 0 &&
+		// For DHE with a client that names no group of RFC 7919.
+		gnutls_certificate_set_known_dh_params(
+			store->credentials, GNUTLS_SEC_PARAM_MEDIUM) == 0 &&
 		gnutls_priority_init(&store->priorities, PRIORITIES, NULL) == 0)
 		return store;
 	tls_store_release(store);
@@ -181,6 +185,23 @@ static int code(ssize_t result)
 	return result == GNUTLS_E_AGAIN || result == GNUTLS_E_INTERRUPTED ? -EAGAIN : -EPROTO;
 }
 
+// Tells the client why the session ends (RFC 8446 6.2). A fatal alert of the client gets no answer.
+static void fail(struct tls_session *session, int error)
+{
+	if (error != GNUTLS_E_FATAL_ALERT_RECEIVED && !session->pending)
+		gnutls_alert_send_appropriate(session->gnutls, error);
+	session->ended = session->gone = true;
+}
+
+void tls_refuse(int fd, enum tls_alert alert)
+{
+	const uint8_t record[] = {RECORD_ALERT, 3, 3, 0, 2, GNUTLS_AL_FATAL, (uint8_t)alert};
+	// Closing a socket with unread bytes sends a reset, which may make the client lose the
+	// alert.
+	recv(fd, input.bytes, sizeof(input.bytes), MSG_DONTWAIT | MSG_TRUNC);
+	send(fd, record, sizeof(record), MSG_DONTWAIT | MSG_NOSIGNAL);
+}
+
 int tls_shake(struct tls_session *session)
 {
 	const int yes = 1;
@@ -193,6 +214,8 @@ int tls_shake(struct tls_session *session)
 		result = gnutls_handshake(session->gnutls);
 	} while (result < 0 && result != GNUTLS_E_AGAIN && !gnutls_error_is_fatal(result));
 	session->shaking = false;
+	if (result < 0 && code(result) != -EAGAIN)
+		fail(session, result);
 	// Sends what the flight has gathered, in one segment instead of two.
 	setsockopt(session->fd, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof(yes));
 	if (!keep_rest(session))
@@ -226,6 +249,8 @@ ssize_t tls_read(struct tls_session *session, uint8_t *bytes, size_t room)
 	} while (result > 0 || (code(result) == -EAGAIN && input.at < input.length));
 	input.at = input.length = 0;
 	session->ended = result == 0;
+	if (result < 0 && gnutls_error_is_fatal((int)result))
+		fail(session, (int)result);
 	if (taken > 0)
 		return (ssize_t)taken;
 	return result == 0 ? 0 : code(result);

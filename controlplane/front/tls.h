@@ -12,6 +12,7 @@ struct tls_session;
 struct tls_store;
 
 enum { TLS_READ_MIN = 48 * 1024 };
+enum tls_alert { TLS_DECODE_ERROR = 50, TLS_INTERNAL_ERROR = 80 }; // RFC 8446 6
 
 // NULL: no memory.
 struct tls_store *tls_store_new(void);
@@ -25,6 +26,8 @@ void tls_store_release(struct tls_store *store);
 
 // Begins a session on a connection whose first bytes are still in the socket. NULL: no memory.
 struct tls_session *tls_begin(struct tls_store *store, int fd);
+// Sends a fatal alert on a connection that gets no session. The caller then closes it.
+void tls_refuse(int fd, enum tls_alert alert);
 // 0: done; -EAGAIN: more has to come, or to go (tls_wants_write); others: it has failed.
 int tls_shake(struct tls_session *session);
 // Whether tls_read has something to give that epoll does not tell of, because it was taken from the

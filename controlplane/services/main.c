@@ -7,10 +7,12 @@
 #include "controlplane/services/server.h"
 #include "lib/log/log.h"
 
+#include <gnutls/gnutls.h>
 #include <sodium.h>
 #include <systemd/sd-daemon.h>
 #include <uv.h>
 
+#include <dlfcn.h>
 #include <errno.h>
 #include <getopt.h>
 #include <signal.h>
@@ -81,6 +83,20 @@ static const char *parse_options(int argc, char **argv)
 	fprintf(stderr, "relay-services: \"%s\" is not expected here\n", argv[optind]);
 	usage(stderr);
 	exit(EXIT_USAGE);
+}
+
+// ---- alerts ----
+
+static int (*library_handshake)(gnutls_session_t session); // set before the first thread starts
+
+// Adds the alert of RFC 8446 6.2 to a failed handshake. libmicrohttpd sends none, and shuts the
+// socket down before any callback learns of the error. So this program interposes the function.
+int gnutls_handshake(gnutls_session_t session)
+{
+	const int result = library_handshake(session);
+	if (result < 0 && gnutls_error_is_fatal(result) && result != GNUTLS_E_FATAL_ALERT_RECEIVED)
+		gnutls_alert_send_appropriate(session, result);
+	return result;
 }
 
 // ---- what the loop calls ----
@@ -185,7 +201,8 @@ static int begin(const char *path)
 {
 	static const int numbers[] = {SIGTERM, SIGINT};
 	const struct desk_output output = {.settings = on_settings, .connection = on_connection};
-	int result = uv_loop_init(&program.loop);
+	library_handshake = (int (*)(gnutls_session_t))dlsym(RTLD_NEXT, "gnutls_handshake");
+	int result = library_handshake ? uv_loop_init(&program.loop) : -ELIBACC;
 	if (result == 0)
 		result = tls_key_make(&program.tls, server_time());
 	if (result != 0)
