@@ -74,6 +74,8 @@ int letter_read_first(const uint8_t *letter, size_t size, const struct letter_ow
 
 // ---- the next ones ----
 
+// Writes a letter as release 0.2 does, for tests of the reader. Never call it with a thread that
+// was stored: after a rollback of the disk, its key and nonce would be used twice.
 int letter_write_next(uint8_t *letter, size_t size, const struct letter_content *content,
 	struct thread_writer *thread);
 // -ENOENT: of another thread, or read before; -EBADMSG: altered, it may still come whole.

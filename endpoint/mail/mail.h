@@ -20,6 +20,8 @@
 
 struct mail;
 
+enum { MAIL_TEXT_MAX = SERVICES_LETTER_MAX - LETTER_FIRST_OVERHEAD }; // bytes
+
 enum mail_step { MAIL_NOTHING, MAIL_ASK, MAIL_AGAIN, MAIL_DONE, MAIL_FAILED };
 
 // MAIL_AGAIN: a piece of work is done; the loop may turn, then mail_next goes on.

@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Leaves letters at a contact's relay: first those that got no answer, then what is posted, then
-// receipts. Without a thread the first one takes prekeys of the contact. A letter is sealed once
-// and noted, so a repetition has the same bytes, and the relay stores it once.
+// receipts. A letter is sealed once and noted, so a repetition has the same bytes, and the relay
+// stores it once.
+//
+// Each letter takes prekeys of the contact and begins a new thread. A stored chain key would seal
+// two letters after the disk was rolled back, and a program cannot notice a rollback.
 #include "endpoint/mail/private.h"
 
 #include "endpoint/mail/bundle.h"
@@ -10,16 +13,12 @@
 
 #include <string.h>
 
-enum {
-	THREAD_SECONDS = 7 * 86400, // then a new one begins
-	THREAD_LETTERS = 1000,
-	RECEIPT_PAUSE_S = 3600, // after one could not be sent
-};
+enum { RECEIPT_PAUSE_S = 3600 }; // after one could not be sent
 
 // What the next letter holds.
 struct content {
 	struct letter_content letter;
-	uint8_t data[SERVICES_LETTER_MAX];
+	uint8_t data[MAIL_TEXT_MAX];
 };
 
 // ---- what is to be said ----
@@ -49,7 +48,7 @@ static size_t write_file(const struct mail *m, const struct mail_state *state, u
 		.hash = hash,
 		.name = (const uint8_t *)m->name,
 		.name_size = (uint8_t)strlen(m->name)};
-	return services_file_build(out, SERVICES_LETTER_MAX, &file);
+	return services_file_build(out, MAIL_TEXT_MAX, &file);
 }
 
 static size_t write_receipts(const struct mail *m, const struct mail_state *state, uint8_t *out)
@@ -87,12 +86,12 @@ static bool choose(const struct mail *m, const struct mail_state *state, struct 
 
 // ---- sealing ----
 
-// The smallest letter that holds it; SERVICES_LETTER_SIZES: none does.
+// Returns the smallest size of a letter that holds so many bytes.
 static uint8_t size_for(size_t size)
 {
 	uint8_t number = 0;
 
-	while (number < SERVICES_LETTER_SIZES && services_letter_size[number] < size)
+	while (number < SERVICES_LETTER_SIZES - 1 && services_letter_size[number] < size)
 		number++;
 	return number;
 }
@@ -146,85 +145,17 @@ static void note(struct mail *m, struct mail_state *state, const struct content 
 	forget_content(m, state, content);
 }
 
-// ---- threads ----
-
-static struct mail_writer *find_writer_at(const struct mail *m, struct mail_state *state,
-	const uint8_t relay_key[static MAIL_KEY_SIZE])
-{
-	for (uint32_t i = 0; i < state->writer_count; i++)
-		if (mail_same_person(&state->writers[i].to, &m->person) &&
-			memcmp(state->writers[i].relay_key, relay_key, MAIL_KEY_SIZE) == 0)
-			return &state->writers[i];
-	return NULL;
-}
-
-static struct mail_writer *find_writer(const struct mail *m, struct mail_state *state)
-{
-	return find_writer_at(m, state, m->relay_key);
-}
-
-// A contact that has lost its file of letters opens no letter of our thread any more. It has begun
-// a thread since, and not confirmed what we had sent before.
-static bool is_lost(const struct mail_state *state, const struct mail_writer *writer)
-{
-	uint32_t begun = 0; // the contact's last thread
-
-	for (uint32_t i = 0; i < state->reader_count; i++)
-		if (mail_same_person(&state->readers[i].from, &writer->to) &&
-			state->readers[i].begun > begun)
-			begun = state->readers[i].begun;
-	for (uint32_t i = 0; i < state->sent_count; i++)
-		if (state->sents[i].state == MAIL_STORED && state->sents[i].time >= writer->begun &&
-			state->sents[i].time <= begun &&
-			mail_same_person(&state->sents[i].to, &writer->to))
-			return true;
-	return false;
-}
-
-static bool is_fresh(
-	const struct mail *m, const struct mail_state *state, const struct mail_writer *writer)
-{
-	return writer != NULL && m->now - writer->begun < THREAD_SECONDS &&
-	       writer->letters < THREAD_LETTERS && !is_lost(state, writer);
-}
-
-static int write_next(struct mail *m, struct mail_state *state, const struct content *content)
-{
-	const uint8_t size = size_for(LETTER_NEXT_OVERHEAD + content->letter.size);
-
-	if (size == SERVICES_LETTER_SIZES)
-		return mail_fail(m, MAIL_TOO_LONG);
-	struct mail_outgoing *letter = mail_add_outgoing(state);
-	struct mail_writer *writer = find_writer(m, state);
-	if (letter == NULL)
-		return mail_fail(m, MAIL_NO_MEMORY);
-	letter->size = size;
-	(void)letter_write_next(
-		letter->bytes, services_letter_size[size], &content->letter, &writer->thread);
-	writer->letters++;
-	note(m, state, content, letter);
-	return MAIL_NOTHING;
-}
-
-// A new thread with these keys of the contact.
-static void write_first(struct mail *m, struct mail_state *state, const struct content *content,
+static void seal(struct mail *m, struct mail_state *state, const struct content *content,
 	const struct bundle *bundle, const struct bundle_item *item)
 {
-	const uint8_t size = size_for(LETTER_FIRST_OVERHEAD + content->letter.size);
+	struct mail_outgoing *letter = mail_add_outgoing(state);
 	struct pqxdh_bundle keys;
 	struct letter_ids ids;
 	struct letter_sender sender;
 	struct pqxdh_fresh fresh;
+	struct thread_writer thread;
 
-	if (size == SERVICES_LETTER_SIZES) {
-		mail_fail(m, MAIL_TOO_LONG);
-		return;
-	}
-	struct mail_outgoing *letter = mail_add_outgoing(state);
-	struct mail_writer *writer = find_writer(m, state);
-	if (writer == NULL)
-		writer = mail_add_writer(state);
-	if (letter == NULL || writer == NULL) {
+	if (letter == NULL) {
 		mail_fail(m, MAIL_NO_MEMORY);
 		return;
 	}
@@ -232,25 +163,54 @@ static void write_first(struct mail *m, struct mail_state *state, const struct c
 	memcpy(sender.identity, m->self.identity, MAIL_KEY_SIZE);
 	memcpy(sender.delivery, m->self.delivery, MAIL_KEY_SIZE);
 	mail_random(m, &fresh, sizeof(fresh));
-	letter->size = size;
-	const int result = letter_write_first(letter->bytes, services_letter_size[size],
-		&content->letter, &keys, &ids, &sender, m->identity_seed, &fresh, &writer->thread);
+	letter->size = size_for(LETTER_FIRST_OVERHEAD + content->letter.size);
+	const int result = letter_write_first(letter->bytes, services_letter_size[letter->size],
+		&content->letter, &keys, &ids, &sender, m->identity_seed, &fresh, &thread);
 	sodium_memzero(&fresh, sizeof(fresh));
-	writer->to = m->person;
-	memcpy(writer->relay_key, m->relay_key, MAIL_KEY_SIZE);
-	writer->begun = m->now;
-	writer->letters = 1;
-	writer->keys = bundle->time;
+	sodium_memzero(&thread, sizeof(thread));
 	if (result == 0) {
 		note(m, state, content, letter);
 		return;
 	}
-	mail_remove_outgoing(state, (uint32_t)(letter - state->outgoings));
-	mail_remove_writer(state, (uint32_t)(writer - state->writers));
+	mail_remove_outgoing(state, state->outgoing_count - 1);
 	mail_fail(m, MAIL_BAD_KEYS);
 }
 
 // ---- the contact's keys ----
+
+static struct mail_writer *find_writer(const struct mail *m, struct mail_state *state)
+{
+	for (uint32_t i = 0; i < state->writer_count; i++)
+		if (mail_same_person(&state->writers[i].to, &m->person) &&
+			memcmp(state->writers[i].relay_key, m->relay_key, MAIL_KEY_SIZE) == 0)
+			return &state->writers[i];
+	return NULL;
+}
+
+// Returns true if the relay has served a newer bundle before. A new month's bundle was left in
+// advance, so it may be older than the last one of the month before.
+static bool is_stale(const struct mail *m, struct mail_state *state, const struct bundle *bundle)
+{
+	const struct mail_writer *writer = find_writer(m, state);
+
+	return writer != NULL && bundle->time < writer->keys &&
+	       services_month(mail_epoch(m)) <=
+		       services_month(epoch_at(writer->begun, m->epoch_seconds));
+}
+
+static void note_bundle(const struct mail *m, struct mail_state *state, const struct bundle *bundle)
+{
+	struct mail_writer *writer = find_writer(m, state);
+
+	if (writer == NULL)
+		writer = mail_add_writer(state);
+	if (writer == NULL)
+		return;
+	*writer = (struct mail_writer){
+		.to = m->person, .begun = m->now, .letters = UINT32_MAX, .keys = bundle->time};
+	memcpy(writer->relay_key, m->relay_key, MAIL_KEY_SIZE);
+	state->changed = true;
+}
 
 static int ask_keys(struct mail *m, struct mail_request *request)
 {
@@ -275,21 +235,21 @@ static void take_keys(struct mail *m, struct mail_state *state, const uint8_t *b
 	struct bundle bundle;
 	struct bundle_item item;
 
-	const struct mail_writer *writer = find_writer(m, state);
 	if (services_taken_parse(body, size, &taken) != 0 ||
 		bundle_month_make(&month, m->to.peer.namespace_id, m->person.delivery,
 			services_month(mail_epoch(m))) != 0 ||
 		bundle_open(&bundle, taken.bundle, &month, m->person.identity) != 0 ||
 		(taken.item != NULL &&
 			bundle_item_open(&item, taken.item, &month, m->person.identity) != 0) ||
-		(writer != NULL && bundle.time < writer->keys)) {
+		is_stale(m, state, &bundle)) {
 		mail_fail(m, MAIL_BAD_KEYS);
 		return;
 	}
+	note_bundle(m, state, &bundle);
 	// The relay gives the same item again for a while, but it opens one letter only.
 	const bool has_item = taken.item != NULL && item.id != m->used_item;
 	if (choose(m, state, &content))
-		write_first(m, state, &content, &bundle, has_item ? &item : NULL);
+		seal(m, state, &content, &bundle, has_item ? &item : NULL);
 	if (has_item)
 		m->used_item = item.id;
 	sodium_memzero(&content, sizeof(content));
@@ -357,7 +317,6 @@ static void confirm(const struct mail *m, struct mail_state *state, const uint8_
 	state->changed = true;
 }
 
-// A letter that is not taken breaks its thread: the next one begins anew.
 static void put_answer(struct mail *m, struct mail_state *state, const uint8_t *body, size_t size)
 {
 	uint32_t at = 0;
@@ -372,14 +331,10 @@ static void put_answer(struct mail *m, struct mail_state *state, const uint8_t *
 	if (at == state->outgoing_count)
 		return; // another program of ours has left it, too
 	const bool stored = body[0] != SERVICES_QUEUE_FULL;
-	const struct mail_writer *writer = find_writer_at(m, state, state->outgoings[at].relay_key);
 	confirm(m, state, m->leaving, stored);
 	mail_remove_outgoing(state, at);
-	if (stored)
-		return;
-	if (writer != NULL)
-		mail_remove_writer(state, (uint32_t)(writer - state->writers));
-	mail_fail(m, MAIL_QUEUE_FULL);
+	if (!stored)
+		mail_fail(m, MAIL_QUEUE_FULL);
 }
 
 // What became of the letter with what was posted, whichever program has left it.
@@ -402,15 +357,9 @@ static int letters_next(struct mail *m, struct mail_state *state, struct mail_re
 	look_up_posted(m, state);
 	if (at < state->outgoing_count)
 		return put_letter(m, &state->outgoings[at], request);
-	if (!choose(m, state, &content))
-		return MAIL_NOTHING;
-	if (!is_fresh(m, state, find_writer(m, state)))
-		return ask_keys(m, request);
-	const int result = write_next(m, state, &content);
+	const bool has_content = choose(m, state, &content);
 	sodium_memzero(&content, sizeof(content));
-	return result == MAIL_NOTHING
-		       ? put_letter(m, &state->outgoings[find_outgoing(m, state)], request)
-		       : result;
+	return has_content ? ask_keys(m, request) : MAIL_NOTHING;
 }
 
 // Without keys there is no way to send a receipt; perhaps later.

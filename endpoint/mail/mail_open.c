@@ -7,7 +7,7 @@
 #include <errno.h>
 #include <string.h>
 
-enum { READERS_MAX = 1024, REMEMBERED = 62 * 86400 };
+enum { READERS_MAX = 1024, READERS_OF_SENDER = 16, REMEMBERED = 62 * 86400 };
 
 // ---- what letters say ----
 
@@ -116,9 +116,12 @@ static bool was_read(const struct mail_state *state, const uint8_t *id)
 	return false;
 }
 
-// It may come again: the sender repeats what got no answer, and an hour later into another queue.
+// Notes a letter, because it may come again: the sender repeats what got no answer, and the relay
+// can replay it.
 static void remember(const struct mail *m, struct mail_state *state, const uint8_t *id)
 {
+	if (state->read_count == MAIL_TABLE_MAX)
+		mail_remove_read(state, 0);
 	struct mail_read *read = mail_add_read(state);
 
 	if (read == NULL)
@@ -167,6 +170,30 @@ static int read_first(struct mail *m, const struct mail_state *state, const uint
 	return 0;
 }
 
+// Keeps a new thread, because a sender of release 0.2 goes on with it. Other senders begin one with
+// each letter. So the sender's own oldest thread makes room, or else the oldest with only one
+// letter.
+static void keep_reader(struct mail_state *state, const struct mail_reader *reader)
+{
+	uint32_t own = 0, oldest_own = 0, oldest_single = 0;
+
+	for (uint32_t i = state->reader_count; i-- > 0;) {
+		if (state->readers[i].thread.next == reader->thread.next)
+			oldest_single = i;
+		if (mail_same_person(&state->readers[i].from, &reader->from)) {
+			oldest_own = i;
+			own++;
+		}
+	}
+	if (own >= READERS_OF_SENDER)
+		mail_remove_reader(state, oldest_own);
+	else if (state->reader_count >= READERS_MAX)
+		mail_remove_reader(state, oldest_single);
+	struct mail_reader *kept = mail_add_reader(state);
+	if (kept != NULL)
+		*kept = *reader;
+}
+
 static bool open_first(struct mail *m, struct mail_state *state, const uint8_t *bytes, size_t size,
 	const uint8_t *id)
 {
@@ -182,11 +209,7 @@ static bool open_first(struct mail *m, struct mail_state *state, const uint8_t *
 	}
 	const bool taken = take(m, state, &reader.from, id, &content);
 	if (taken) {
-		if (state->reader_count >= READERS_MAX)
-			mail_remove_reader(state, 0);
-		struct mail_reader *kept = mail_add_reader(state);
-		if (kept != NULL)
-			*kept = reader;
+		keep_reader(state, &reader);
 		remember(m, state, id);
 		if (ids.item != 0)
 			forget_one_time(state, ids.item);

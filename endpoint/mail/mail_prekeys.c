@@ -247,8 +247,10 @@ static void prekeys_answer(struct mail *m, struct mail_state *state, unsigned st
 		look_elsewhere(m, pile, left.version);
 		if (!m->asks_left)
 			pile->time = m->now;
-		else if (left.items < FEW)
-			pile->time = 0;
+		else if (left.items < FEW || left.version != pile->version)
+			pile->time = 0; // versions differ after a rollback, here or at the relay
+		if (left.version > pile->version)
+			pile->version = left.version;
 	}
 }
 

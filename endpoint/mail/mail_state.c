@@ -286,40 +286,6 @@ void mail_state_free(struct mail_state *state)
 	*state = (struct mail_state){0};
 }
 
-// ---- the place of the file ----
-
-// It stands among the queues, as that of no relay: earlier releases keep it and do not look at it.
-static struct mail_seen *find_place(struct mail_state *state)
-{
-	for (uint32_t i = 0; i < state->seen_count; i++)
-		if (state->seens[i].epoch == UINT32_MAX &&
-			sodium_is_zero(state->seens[i].relay_key, MAIL_KEY_SIZE))
-			return &state->seens[i];
-	return NULL;
-}
-
-void mail_state_mark(struct mail_state *state, uint64_t place)
-{
-	struct mail_seen *mark = find_place(state);
-
-	if (mark == NULL)
-		mark = mail_add_seen(state);
-	if (mark == NULL)
-		return;
-	mark->epoch = UINT32_MAX;
-	mark->number = place;
-}
-
-void mail_state_check(struct mail_state *state, uint64_t place)
-{
-	const struct mail_seen *mark = find_place(state);
-
-	if (mark == NULL || mark->number == place)
-		return;
-	while (state->writer_count > 0)
-		mail_remove_writer(state, state->writer_count - 1);
-}
-
 // ---- time ----
 
 #define EXPIRE(name, plural, condition)                                                            \

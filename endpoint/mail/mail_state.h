@@ -47,7 +47,8 @@ struct mail_pile {
 	uint32_t checked; // when we last asked how many items are left
 };
 
-// Our letters to one person by one relay. A thread that the relay has not taken yet is not used.
+// The newest bundle that one relay has served of one person. Release 0.2 keeps its thread here. We
+// write no chain key, and UINT32_MAX letters, so that release regards the thread as used up.
 struct mail_writer {
 	struct mail_person to;
 	uint8_t relay_key[MAIL_KEY_SIZE];
@@ -162,12 +163,5 @@ int mail_state_read(struct mail_state *state, const uint8_t *data, size_t size);
 int mail_state_write(const struct mail_state *state, uint8_t **out, size_t *size);
 void mail_state_free(struct mail_state *state);
 
-// `place` is a number of the file in which the state lies, and no copy of the file has the same. A
-// state from a backup, or from another device, would use the keys of its threads for a second time:
-// then the contact could not open the letters, and the relay could compare two of them. So
-// mail_state_check, after reading, ends our threads if the place is another one than
-// mail_state_mark has noted before writing.
-void mail_state_mark(struct mail_state *state, uint64_t place);
-void mail_state_check(struct mail_state *state, uint64_t place);
 // Wipes what is over.
 void mail_state_expire(struct mail_state *state, uint32_t now);

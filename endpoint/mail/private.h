@@ -12,7 +12,7 @@ enum {
 	MAIL_ASK_FOR_CREDIT = 100, // a work's answer to mail.c: nothing can be done without
 	MAIL_BODY_MAX = SERVICES_CHUNK_MAX,
 	MAIL_HASHED = 1 << 20, // bytes of a file that are read and hashed at a time
-	MAIL_RECEIPTS = 32,    // in one letter
+	MAIL_RECEIPTS = 128,   // in one letter of 4,032 bytes
 };
 
 // BLAKE3 of a file that grows, or that is read again from its beginning.

@@ -137,7 +137,7 @@ static int begin_beside(const char *path, char new_path[static PATH_MAX])
 	return fd < 0 ? -errno : fd;
 }
 
-int file_begin(const char *path, char new_path[static PATH_MAX])
+static int begin_at_target(const char *path, char new_path[static PATH_MAX])
 {
 	char target[PATH_MAX];
 	const int result = follow_links(path, target);
@@ -165,15 +165,10 @@ static int finish(
 	return sync_folder(path);
 }
 
-int file_finish(int fd, const char *new_path, const void *data, size_t size)
-{
-	return finish(fd, new_path, data, size, 0600, true);
-}
-
 static int put_file(const char *path, const void *data, size_t size, mode_t mode, bool replace)
 {
 	char new_path[PATH_MAX];
-	const int fd = replace ? file_begin(path, new_path) : begin_beside(path, new_path);
+	const int fd = replace ? begin_at_target(path, new_path) : begin_beside(path, new_path);
 
 	return fd < 0 ? fd : finish(fd, new_path, data, size, mode, replace);
 }

@@ -17,10 +17,6 @@ bool file_read_at(int fd, uint64_t offset, uint8_t *out, size_t size);
 int file_replace(const char *path, const void *data, size_t size, mode_t mode);
 // The same, but never in the place of another file, or of a link: -EEXIST.
 int file_create(const char *path, const void *data, size_t size, mode_t mode);
-// file_replace in two steps, for contents that depend on the new file itself. The first returns its
-// descriptor, or a negative errno; the second closes it. Mode 0600.
-int file_begin(const char *path, char new_path[static PATH_MAX]);
-int file_finish(int fd, const char *new_path, const void *data, size_t size);
 
 // A file that is nobody's business but its owner's: *text gets its bytes and a 0 behind them, until
 // file_private_free, which wipes them. -ENOENT, -EISDIR: not a file; -EPERM: others may read or

@@ -5,12 +5,9 @@
 #include "endpoint/relaycall/file.h"
 #include "endpoint/relaycall/identity.h"
 #include "endpoint/relaycall/relaycall.h"
-#include "lib/crypto/blake3.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 enum { SIZE_MAX_OF_FILE = 256 << 20 };
@@ -48,39 +45,14 @@ static int read_state(struct mail_file *file)
 	return result != 0 ? relaycall_fail(result, "%s: %s", file->path, strerror(-result)) : 0;
 }
 
-// Each file that is written has a time of birth of its own, which nobody can set. Some file systems
-// have none; there the number of the file has to be enough.
-static uint64_t place_of(int fd)
+static int write_state(const struct mail_file *file)
 {
-	struct statx it = {0};
-	uint8_t hash[BLAKE3_HASH_LENGTH];
-	uint64_t place;
-
-	(void)statx(fd, "", AT_EMPTY_PATH, STATX_INO | STATX_BTIME, &it);
-	const uint64_t all[] = {
-		it.stx_ino, (uint64_t)it.stx_btime.tv_sec, (uint64_t)it.stx_btime.tv_nsec};
-	blake3_hash(all, sizeof(all), hash);
-	memcpy(&place, hash, sizeof(place));
-	return place;
-}
-
-static int write_state(struct mail_file *file)
-{
-	char new_path[PATH_MAX];
 	uint8_t *bytes = NULL;
 	size_t size = 0;
-	const int fd = file_begin(file->path, new_path);
 
-	if (fd < 0)
-		return fd;
-	mail_state_mark(&file->state, place_of(fd));
 	int result = mail_state_write(&file->state, &bytes, &size);
-	if (result == 0) {
-		result = file_finish(fd, new_path, bytes, size);
-	} else {
-		close(fd);
-		unlink(new_path);
-	}
+	if (result == 0)
+		result = file_replace(file->path, bytes, size, 0600);
 	file_private_free((char *)bytes, size);
 	return result;
 }
@@ -100,8 +72,6 @@ int mail_file_open(struct mail_file *file)
 	const int result = read_state(file);
 	if (result != 0)
 		file_unlock(file->lock);
-	else
-		mail_state_check(&file->state, place_of(file->lock));
 	return result;
 }
 

@@ -12,7 +12,7 @@ static void test_text(void **state)
 	assert_int_equal(say(&w.alice, &w.bob, "again"), MAIL_NO_TROUBLE);
 	assert_int_equal(w.relay->letter_count, 2);
 	assert_int_equal(w.relay->letters[0].size, 1); // with keys
-	assert_int_equal(w.relay->letters[1].size, 0);
+	assert_int_equal(w.relay->letters[1].size, 1);
 	assert_int_equal(fetch(&w.bob), MAIL_NO_TROUBLE);
 	assert_int_equal(w.bob.texts, 2);
 	assert_string_equal(w.bob.text, "again");
@@ -92,7 +92,7 @@ static void test_old_keys_served_again(void **state)
 	fetch(&w.bob);
 	const struct relay_bundle old = *served;
 	for (unsigned week = 0; week < 2; week++) {
-		w.relay->now += 8 * 86400; // then keys and threads are renewed
+		w.relay->now += 8 * 86400; // then keys are renewed
 		fetch(&w.bob);
 		assert_int_equal(say(&w.alice, &w.bob, "hello"), MAIL_NO_TROUBLE);
 	}
@@ -128,7 +128,7 @@ static void test_repeated_an_hour_later(void **state)
 	say(&w.alice, &w.bob, "first");
 	fetch(&w.bob);
 	mail_post_text(w.alice.mail, "once");
-	visit(&w.alice, MAIL_CONTACT, &w.bob, 1);
+	visit(&w.alice, MAIL_CONTACT, &w.bob, 2); // keys, letter
 	fetch(&w.bob);
 	assert_int_equal(w.bob.texts, 2);
 	w.relay->now += 3600;
@@ -199,8 +199,11 @@ static void test_relay_refuses(void **state)
 	fetch(&w.bob);
 	assert_int_equal(say(&w.alice, &w.bob, "first"), MAIL_NO_TROUBLE);
 	for (unsigned i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+		mail_post_text(w.alice.mail, "later");
+		visit(&w.alice, MAIL_CONTACT, &w.bob, 2); // it is sealed,
+		w.relay->letter_count--;                  // and lost on its way
 		w.relay->refuses = cases[i].status;
-		assert_int_equal(say(&w.alice, &w.bob, "later"), cases[i].trouble);
+		assert_int_equal(visit(&w.alice, MAIL_CONTACT, &w.bob, 0), cases[i].trouble);
 		w.relay->refuses = 0;
 		assert_int_equal(visit(&w.alice, MAIL_CONTACT, &w.bob, 0), MAIL_NO_TROUBLE);
 	}
@@ -257,7 +260,7 @@ static void test_weeks_later(void **state)
 {
 	(void)state;
 	fetch(&w.bob);
-	// Threads are renewed on the way, and the month's keys with them.
+	// A new month with other keys begins on the way.
 	for (unsigned day = 0; day < 28; day += 4) {
 		w.relay->now += 4 * 86400;
 		assert_int_equal(say(&w.alice, &w.bob, "hello"), MAIL_NO_TROUBLE);
@@ -288,12 +291,16 @@ static void test_too_long(void **state)
 	text[sizeof(text) - 1] = 0;
 	assert_int_equal(fetch(&w.bob), MAIL_NO_TROUBLE);
 	assert_int_equal(say(&w.alice, &w.bob, text), MAIL_TOO_LONG);
-	text[SERVICES_LETTER_MAX - 100] = 0; // with what a letter needs, too
+	text[MAIL_TEXT_MAX + 1] = 0;
 	assert_int_equal(say(&w.alice, &w.bob, text), MAIL_TOO_LONG);
 	assert_int_equal(w.relay->letter_count, 0);
+	text[MAIL_TEXT_MAX] = 0;
+	assert_int_equal(say(&w.alice, &w.bob, text), MAIL_NO_TROUBLE);
+	fetch(&w.bob);
+	assert_int_equal(w.bob.texts, 1);
 }
 
-// Alice's thread is of no use to Bob then, and his own tells her so.
+// Bob leaves new prekeys, and Alice's next letter uses them.
 static void test_lost_keys(void **state)
 {
 	(void)state;
@@ -306,19 +313,9 @@ static void test_lost_keys(void **state)
 	fetch(&w.bob);
 	assert_int_equal(w.bob.texts, 0);
 	w.relay->now += 60;
-	say(&w.bob, &w.alice, "hello?");
-	fetch(&w.alice);
 	say(&w.alice, &w.bob, "hello again");
 	fetch(&w.bob);
 	assert_string_equal(w.bob.text, "hello again");
-	// What was confirmed needs no new thread.
-	visit(&w.bob, MAIL_CONTACT, &w.alice, 0);
-	fetch(&w.alice);
-	w.relay->now += 60;
-	say(&w.alice, &w.bob, "and again");
-	struct mail_state alices = load(&w.alice);
-	assert_int_equal(alices.writers[0].begun, w.relay->now - 60);
-	mail_state_free(&alices);
 }
 
 static void test_copied_identity(void **state)

@@ -208,34 +208,6 @@ static void test_many(void **unused)
 	mail_state_free(&state);
 }
 
-// Threads of ours go on in the file that was written, and end in a copy of it.
-static void test_copied(void **unused)
-{
-	struct mail_state state = {0};
-	uint8_t *bytes;
-	size_t size;
-
-	(void)unused;
-	assert_non_null(mail_add_writer(&state));
-	assert_non_null(mail_add_reader(&state));
-	mail_state_check(&state, 7); // of an earlier release
-	assert_int_equal(state.writer_count, 1);
-	mail_state_mark(&state, 6);
-	mail_state_mark(&state, 7);
-	assert_int_equal(mail_state_write(&state, &bytes, &size), 0);
-	mail_state_free(&state);
-	assert_int_equal(mail_state_read(&state, bytes, size), 0);
-	mail_state_check(&state, 7);
-	assert_int_equal(state.writer_count, 1);
-	assert_false(state.changed);
-	mail_state_check(&state, 8);
-	assert_int_equal(state.writer_count, 0);
-	assert_int_equal(state.reader_count, 1);
-	assert_true(state.changed);
-	mail_state_free(&state);
-	free(bytes);
-}
-
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
@@ -244,7 +216,6 @@ int main(int argc, char **argv)
 		cmocka_unit_test(test_empty),
 		cmocka_unit_test(test_damaged),
 		cmocka_unit_test(test_many),
-		cmocka_unit_test(test_copied),
 	};
 	if (sodium_init() < 0)
 		return 1;
