@@ -304,5 +304,7 @@ void mail_state_expire(struct mail_state *state, uint32_t now)
 	EXPIRE(upload, uploads, now > item->time && now - item->time > DAY)
 	EXPIRE(incoming, incomings, item->expiry < now)
 	EXPIRE(owed, oweds, now > item->time && now - item->time > SENT_DAYS / 2 * DAY)
+	// Release 0.2 notes such a receipt for each contact when a letter cannot be opened.
+	EXPIRE(owed, oweds, memcmp(item->id, item->to.identity, MAIL_ID_SIZE) == 0)
 	EXPIRE(sent, sents, now > item->expiry && now - item->expiry > SENT_DAYS * DAY)
 }

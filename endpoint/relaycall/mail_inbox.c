@@ -38,12 +38,11 @@ static bool show_text(void *context, const struct mail_person *person, const uin
 
 static void show_unreadable(void *context, unsigned count)
 {
-	struct mail_inbox *inbox = context;
-
-	inbox->unreadable = true;
+	(void)context;
 	relaycall_fail(0,
-		"%u letters could not be opened: another device with this identity has their keys, "
-		"or they are gone; ask your contacts to send again",
+		"%u letters could not be opened: they are junk, or their keys are lost or on "
+		"another "
+		"device; if you miss one, ask your contacts to send again (relaycall send --later)",
 		count);
 }
 

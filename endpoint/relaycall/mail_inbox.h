@@ -19,7 +19,6 @@ struct mail_inbox {
 	unsigned shown;         // texts and files since the beginning
 	bool failed;            // something could not be kept or shown, is damaged, or is lost
 	bool warned;            // of another device
-	bool unreadable;        // letters have come that nobody can open
 	struct sent_file *sent; // the file that is left for a contact
 };
 

@@ -368,25 +368,6 @@ static void add_visit(struct mailing *g, enum mail_place place,
 		visit->to = *to;
 }
 
-// Letters have come that nobody can open. If our file of letters was lost, so were the threads of
-// our contacts, who would go on with them for days. A receipt, here for no letter, has them begin
-// new ones.
-static void tell_lost(struct mail_state *state, const struct mail_person *to)
-{
-	for (uint32_t i = 0; i < state->reader_count; i++)
-		if (memcmp(&state->readers[i].from, to, sizeof(*to)) == 0)
-			return;
-	for (uint32_t i = 0; i < state->writer_count; i++)
-		if (memcmp(&state->writers[i].to, to, sizeof(*to)) == 0)
-			return;
-	struct mail_owed *owed = mail_add_owed(state);
-	if (owed == NULL)
-		return;
-	owed->to = *to;
-	owed->time = (uint32_t)time(NULL);
-	memcpy(owed->id, to->identity, MAIL_ID_SIZE); // each has its own
-}
-
 static void add_owed(struct mailing *g)
 {
 	struct contacts book;
@@ -400,8 +381,6 @@ static void add_owed(struct mailing *g)
 			person_of(to, &person);
 			if (to->relay_count == 0 || book.entries[i].hidden)
 				continue;
-			if (g->inbox.unreadable)
-				tell_lost(&g->file.state, &person);
 			const bool waits =
 				mail_waits(&g->file.state, &person, (uint32_t)time(NULL));
 			for (size_t k = 0; waits && k < to->relay_count; k++)
@@ -417,7 +396,6 @@ static void begin_round(struct mailing *g, bool leaving, unsigned patience_ms)
 	g->busy = true;
 	g->leaving = leaving;
 	g->receipts = g->sealed = false;
-	g->inbox.unreadable = false;
 	g->patience.usual_ms = patience_ms;
 	g->visit = g->visit_count = 0;
 	g->result = (struct mailing_result){0};
