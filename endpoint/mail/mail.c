@@ -219,7 +219,9 @@ void mail_answer(struct mail *m, struct mail_state *state, uint32_t now, unsigne
 	struct services_error error = {0};
 
 	m->now = (uint32_t)(now + m->ahead);
-	if (status == 0 || status / 100 == 2 || status == 404 || status == 409) {
+	// A sender can leave a chunk that is too short. That must not hold up the other files.
+	const bool is_short = status == 416 && m->current == &mail_work_fetch;
+	if (status == 0 || status / 100 == 2 || status == 404 || status == 409 || is_short) {
 		m->unanswered = 0;
 		m->current->answer(m, state, status, body, size, whole);
 		return;
@@ -272,7 +274,7 @@ void mail_visit(struct mail *m, const uint8_t node[static SERVICES_NODE_SIZE],
 	m->unanswered = 0;
 	m->begun = m->pulled = m->chunk_announced = false;
 	m->from = m->last = 0;
-	m->skipped_count = 0;
+	m->has_skipped = false;
 }
 
 void mail_post_text(struct mail *m, const char *text)

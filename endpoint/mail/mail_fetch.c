@@ -7,33 +7,26 @@
 
 #include <string.h>
 
-static bool is_skipped(const struct mail *m, const uint8_t *id)
-{
-	for (unsigned i = 0; i < m->skipped_count; i++)
-		if (memcmp(m->skipped[i], id, MAIL_ID_SIZE) == 0)
-			return true;
-	return false;
-}
-
 static void skip(struct mail *m, const struct mail_incoming *file)
 {
-	const unsigned room = sizeof(m->skipped) / sizeof(m->skipped[0]);
-
-	memcpy(m->skipped[m->skipped_count % room], file->id, MAIL_ID_SIZE);
-	if (m->skipped_count < room)
-		m->skipped_count++;
+	memcpy(m->skipped, file->id, MAIL_ID_SIZE);
+	m->has_skipped = true;
+	m->open = false;
 }
 
-static uint32_t find_file(const struct mail *m, const struct mail_state *state)
+static bool is_here(const struct mail *m, const struct mail_incoming *file)
 {
-	uint32_t i = 0;
+	return memcmp(file->relay_key, m->relay_key, MAIL_KEY_SIZE) == 0;
+}
 
-	while (i < state->incoming_count &&
-		(memcmp(state->incomings[i].relay_key, m->relay_key, MAIL_KEY_SIZE) != 0 ||
-			(m->open ? memcmp(state->incomings[i].id, m->open_id, MAIL_ID_SIZE) != 0
-				 : is_skipped(m, state->incomings[i].id))))
-		i++;
-	return i;
+// Returns the place of the last file with that id, or incoming_count.
+static uint32_t find_file(const struct mail *m, const struct mail_state *state, const uint8_t *id)
+{
+	for (uint32_t i = state->incoming_count; i-- > 0;)
+		if (is_here(m, &state->incomings[i]) &&
+			memcmp(state->incomings[i].id, id, MAIL_ID_SIZE) == 0)
+			return i;
+	return state->incoming_count;
 }
 
 static int ask_chunk(struct mail *m, const struct mail_incoming *file, const char *method,
@@ -71,7 +64,6 @@ static int keep(struct mail *m, struct mail_state *state, uint32_t at)
 	const bool damaged = memcmp(hash, file->hash, sizeof(hash)) != 0;
 	if (!m->calls.keep(m->calls.context, file, damaged)) {
 		skip(m, file);
-		m->open = false;
 		return MAIL_AGAIN;
 	}
 	const struct mail_incoming copy = *file;
@@ -93,20 +85,34 @@ static uint64_t whole_blocks(uint64_t size, uint64_t have)
 	return have - (have - chunk.offset) % CHUNK_PART;
 }
 
-static int open_next(struct mail *m, const struct mail_incoming *file)
+static bool open_file(struct mail *m, const struct mail_incoming *file)
 {
 	int64_t have = file->kept != 0 ? 0 : m->calls.open(m->calls.context, file);
 
 	if (have < 0 || (uint64_t)have > file->size) {
 		skip(m, file);
-		return MAIL_AGAIN;
+		return false;
 	}
 	memcpy(m->open_id, file->id, MAIL_ID_SIZE);
 	m->open = true;
 	m->have = whole_blocks(file->size, (uint64_t)have);
 	m->deleted = 0;
 	mail_hash_begin(&m->hash);
-	return MAIL_AGAIN;
+	return true;
+}
+
+// Opens the first file behind the skipped one that can be kept. If another program has fetched the
+// skipped one, the search begins again.
+static int open_next(struct mail *m, const struct mail_state *state)
+{
+	const uint32_t count = state->incoming_count;
+	const uint32_t last = m->has_skipped ? find_file(m, state, m->skipped) : count;
+
+	m->open = false;
+	for (uint32_t i = last < count ? last + 1 : 0; i < count; i++)
+		if (is_here(m, &state->incomings[i]) && open_file(m, &state->incomings[i]))
+			return MAIL_AGAIN;
+	return MAIL_NOTHING;
 }
 
 // The block in which the next byte is.
@@ -117,22 +123,17 @@ static uint32_t block_of(const struct mail *m, const struct chunk *chunk)
 
 static int fetch_next(struct mail *m, struct mail_state *state, struct mail_request *request)
 {
-	const uint32_t at = find_file(m, state);
+	const uint32_t at = find_file(m, state, m->open_id);
 
-	if (at == state->incoming_count) {
-		m->open = false;
-		return MAIL_NOTHING;
-	}
+	if (!m->open || at == state->incoming_count)
+		return open_next(m, state);
 	const struct mail_incoming *file = &state->incomings[at];
-	if (!m->open)
-		return open_next(m, file);
 	if (file->kept != 0)
 		return delete_next(m, state, at, request);
 	m->progress = m->have;
 	const int hashed = mail_hash_up(m, m->have, m->calls.read);
 	if (hashed == MAIL_FAILED) {
 		skip(m, file);
-		m->open = false;
 		return MAIL_AGAIN;
 	}
 	if (hashed != MAIL_NOTHING)
@@ -176,7 +177,7 @@ static bool take_blocks(
 static void fetch_answer(struct mail *m, struct mail_state *state, unsigned status,
 	const uint8_t *body, size_t size, bool whole)
 {
-	const uint32_t at = find_file(m, state);
+	const uint32_t at = find_file(m, state, m->open_id);
 
 	(void)whole;
 	if (!m->open || at == state->incoming_count)
@@ -195,7 +196,6 @@ static void fetch_answer(struct mail *m, struct mail_state *state, unsigned stat
 		m->open = false;
 	} else if (status / 100 != 2 || !take_blocks(m, file, body, size)) {
 		skip(m, file);
-		m->open = false;
 	}
 }
 

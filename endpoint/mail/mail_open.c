@@ -14,6 +14,9 @@ enum { READERS_MAX = 1024, READERS_OF_SENDER = 16, REMEMBERED = 62 * 86400 };
 void mail_owe(struct mail *m, struct mail_state *state, const struct mail_person *to,
 	const uint8_t id[static MAIL_ID_SIZE])
 {
+	// Receipts for strangers never leave, so they can fill the table.
+	if (state->owed_count == MAIL_TABLE_MAX)
+		mail_remove_owed(state, 0);
 	struct mail_owed *owed = mail_add_owed(state);
 
 	if (owed == NULL)
@@ -41,22 +44,25 @@ static void take_receipts(struct mail *m, struct mail_state *state, const struct
 		}
 }
 
-static void take_file(struct mail *m, struct mail_state *state, const struct mail_person *from,
+// Returns false if the table of waiting files is full. The letter stays at the relay then.
+static bool take_file(struct mail *m, struct mail_state *state, const struct mail_person *from,
 	const uint8_t *id, const struct letter_content *content)
 {
 	struct services_file file;
 
 	if (services_file_parse(content->data, content->size, &file) != 0)
-		return;
+		return true;
 	struct mail_incoming *incoming = mail_add_incoming(state);
 	if (incoming == NULL)
-		return;
+		return false;
 	incoming->from = *from;
 	memcpy(incoming->relay_key, m->relay_key, MAIL_KEY_SIZE);
 	memcpy(incoming->id, id, MAIL_ID_SIZE);
 	incoming->size = file.size;
 	incoming->epoch = file.epoch;
-	incoming->expiry = (file.epoch + m->epochs) * m->epoch_seconds;
+	// The sender names the epoch. One in the future must not keep the item for ever.
+	const uint32_t epoch = file.epoch < mail_epoch(m) ? file.epoch : mail_epoch(m);
+	incoming->expiry = (epoch + m->epochs) * m->epoch_seconds;
 	memcpy(incoming->key, file.key, MAIL_KEY_SIZE);
 	memcpy(incoming->reader_seed, file.reader_seed, MAIL_KEY_SIZE);
 	memcpy(incoming->hash, file.hash, MAIL_KEY_SIZE);
@@ -64,6 +70,7 @@ static void take_file(struct mail *m, struct mail_state *state, const struct mai
 	memcpy(incoming->name, file.name, file.name_size);
 	if (m->calls.announced != NULL)
 		m->calls.announced(m->calls.context, incoming);
+	return true;
 }
 
 // false: it could not be shown.
@@ -80,8 +87,7 @@ static bool take(struct mail *m, struct mail_state *state, const struct mail_per
 		mail_owe(m, state, from, id);
 		return true;
 	case 'f':
-		take_file(m, state, from, id, content);
-		return true;
+		return take_file(m, state, from, id, content);
 	case 'r':
 		take_receipts(m, state, from, content);
 		return true;

@@ -77,8 +77,8 @@ struct mail {
 	uint8_t open_id[MAIL_ID_SIZE];
 	uint64_t have;
 	uint32_t deleted;
-	uint8_t skipped[16][MAIL_ID_SIZE]; // files for which there is no place
-	unsigned skipped_count;
+	bool has_skipped;
+	uint8_t skipped[MAIL_ID_SIZE]; // this file and those before it wait for the next visit
 
 	uint8_t *part; // CHUNK_PART or MAIL_HASHED bytes
 	uint8_t *body; // MAIL_BODY_MAX
@@ -87,7 +87,7 @@ struct mail {
 struct mail_work {
 	// MAIL_NOTHING, MAIL_ASK, MAIL_AGAIN, MAIL_FAILED, MAIL_ASK_FOR_CREDIT.
 	int (*next)(struct mail *m, struct mail_state *state, struct mail_request *request);
-	// status is 0 or 200 to 299, or 404 or 409.
+	// status is 0 or 200 to 299, or 404 or 409; for the download of a chunk also 416.
 	void (*answer)(struct mail *m, struct mail_state *state, unsigned status,
 		const uint8_t *body, size_t size, bool whole);
 };

@@ -72,23 +72,15 @@ static void safe_name(const struct mail_incoming *file, char name[ENDPOINT_OFFER
 	memcpy(name, offer.name, sizeof(offer.name));
 }
 
-static bool is_told(struct mail_inbox *inbox, const uint8_t *id)
-{
-	for (unsigned i = 0; i < inbox->told_count && i < MAIL_INBOX_TOLD; i++)
-		if (memcmp(inbox->told[i], id, MAIL_ID_SIZE) == 0)
-			return true;
-	memcpy(inbox->told[inbox->told_count++ % MAIL_INBOX_TOLD], id, MAIL_ID_SIZE);
-	return false;
-}
-
 static int64_t leave_there(
 	struct mail_inbox *inbox, const struct mail_incoming *file, const char *why)
 {
 	const struct shown_from from = from_of(&file->from, 0);
 	char name[ENDPOINT_OFFER_NAME_MAX + 1], who[SHOWN_NAME_SIZE], day[MAIL_WORDS_DAY_SIZE];
 
-	if (is_told(inbox, file->id))
+	if (id_set_has(&inbox->told, file->id))
 		return -1;
+	id_set_add(&inbox->told, file->id);
 	safe_name(file, name);
 	relaycall_fail(0,
 		"%s has sent the file \"%s\" of %llu bytes; it waits at the relay until %s: %s",

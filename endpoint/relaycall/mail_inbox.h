@@ -4,18 +4,16 @@
 #pragma once
 
 #include "endpoint/mail/mail.h"
+#include "endpoint/relaycall/id_set.h"
 #include "endpoint/relaycall/inbox.h"
 #include "endpoint/relaycall/relaycall.h"
-
-enum { MAIL_INBOX_TOLD = 32 };
 
 // Zeros and the options: empty.
 struct mail_inbox {
 	const struct relaycall_options *options;
 	struct inbox file; // the one that comes
 	bool open;
-	uint8_t told[MAIL_INBOX_TOLD][MAIL_ID_SIZE]; // files that wait at the relay
-	unsigned told_count;
+	struct id_set told;     // files that were named as waiting; the owner clears it
 	unsigned shown;         // texts and files since the beginning
 	bool failed;            // something could not be kept or shown, is damaged, or is lost
 	bool warned;            // of another device

@@ -21,7 +21,7 @@
 #include <sys/stat.h>
 #include <time.h>
 
-enum { VISITS_MAX = 32 }; // of a round; the rest has time until the next one
+enum { VISITS_MAX = 2 * ENDPOINT_CONTACT_RELAYS_MAX }; // one contact's relays, and our own
 
 struct visit {
 	enum mail_place place;
@@ -43,8 +43,8 @@ struct mailing {
 
 	// ---- of the round ----
 	bool busy;
-	bool leaving;  // something for a contact; else our own letters
-	bool receipts; // their visits were added
+	bool leaving;        // something for a contact; else our own letters
+	size_t next_contact; // in the book: those before it have had their receipts
 	struct visit visits[VISITS_MAX];
 	unsigned visit, visit_count;
 	struct https *https; // of the visit
@@ -149,10 +149,6 @@ static void next_visit(struct mailing *g)
 	while (g->visit < g->visit_count && g->leaving &&
 		g->sealed == (g->visits[g->visit].place == MAIL_CONTACT))
 		g->visit++;
-	if (g->visit == g->visit_count && !g->leaving && !g->receipts) {
-		g->receipts = true;
-		add_owed(g);
-	}
 	begin_visit(g);
 }
 
@@ -341,6 +337,8 @@ static void begin_visit(struct mailing *g)
 
 	while (g->visit < g->visit_count && is_done(g))
 		g->visit++;
+	if (g->visit == g->visit_count && g->visit > 0 && !g->leaving)
+		add_owed(g);
 	if (g->visit == g->visit_count) {
 		finish(g);
 		return;
@@ -359,8 +357,6 @@ static void begin_visit(struct mailing *g)
 static void add_visit(struct mailing *g, enum mail_place place,
 	const struct endpoint_contact_relay *relay, const struct endpoint_contact *to)
 {
-	if (g->visit_count == VISITS_MAX)
-		return;
 	struct visit *visit = &g->visits[g->visit_count++];
 	visit->place = place;
 	visit->relay = *relay;
@@ -368,14 +364,17 @@ static void add_visit(struct mailing *g, enum mail_place place,
 		visit->to = *to;
 }
 
+// Replaces the finished visits by those of the next contact for whom something waits.
 static void add_owed(struct mailing *g)
 {
 	struct contacts book;
 
+	g->visit = g->visit_count = 0;
 	if (relaycall_contacts_load(g->options, &book) != RELAYCALL_OK)
 		return;
 	if (mail_file_open(&g->file) == 0) {
-		for (size_t i = 0; i < book.count; i++) {
+		while (g->visit_count == 0 && g->next_contact < book.count) {
+			const size_t i = g->next_contact++;
 			const struct endpoint_contact *to = &book.entries[i].contact;
 			struct mail_person person;
 			person_of(to, &person);
@@ -395,7 +394,8 @@ static void begin_round(struct mailing *g, bool leaving, unsigned patience_ms)
 {
 	g->busy = true;
 	g->leaving = leaving;
-	g->receipts = g->sealed = false;
+	g->sealed = false;
+	g->next_contact = 0;
 	g->patience.usual_ms = patience_ms;
 	g->visit = g->visit_count = 0;
 	g->result = (struct mailing_result){0};
@@ -530,6 +530,7 @@ void mailing_close(struct mailing *g)
 		return;
 	leave_relay(g);
 	end_core(g);
+	id_set_clear(&g->inbox.told);
 	uv_timer_stop(&g->timer);
 	g->yield.timer.data = g;
 	uv_close((uv_handle_t *)&g->yield.timer, on_yield_closed);

@@ -60,4 +60,30 @@ def _():
         expect("connections", select.select([contacts_relay], [], [], 0)[0], [])
 
 
+@check("40 contacts leave a file each: all are named once, fetched, and confirmed in one run")
+def _():
+    names, folder = [f"sender{number}" for number in range(40)], pathlib.Path(calls.path("files"))
+    folder.mkdir()
+    run("bob", "mail")
+    for name in names:
+        calls.PLACES[name] = "client"
+        run("bob", "contacts", "add", name, run(name, "id", "--relay", lab.RELAY4, "--relay-key", KEY).events[0]["contact"])
+        pathlib.Path(calls.path(name)).write_text(name)
+        run(name, "send", calls.CARDS["bob"], "--later", calls.path(name))
+    expect("named by mail", run("bob", "mail").errors().count("it waits at the relay"), len(names))
+    answering = calls.answer("bob", "--in", "silence", "--out", "none")
+    lab.wait_for(lambda: answering.errors().count("it waits at the relay") >= len(names), 30, "the files to be named")
+    for number in 1, 2, 3:  # each makes it look at the files again
+        run("carol", "send", calls.CARDS["bob"], "--later", "--text", "hello")
+        answering.event("text", number)
+    answering.interrupt()
+    expect("exit of answer", answering.wait(10), 0)
+    expect("named by answer", answering.errors().count("it waits at the relay"), len(names))
+    run("bob", "mail", "--dir", folder)
+    expect("files", {file.name: file.read_text() for file in folder.iterdir()}, {name: name for name in names})
+    for name in names:
+        run(name, "mail")
+        expect(f"state at {name}", run(name, "sent").events[0]["state"], "received")
+
+
 lab.run_checks()

@@ -127,6 +127,53 @@ static void test_empty_file(void **state)
 	assert_int_equal(w.bob.files, 1);
 }
 
+static void leave_file(uint64_t size)
+{
+	static const uint8_t which[32] = {6};
+
+	mail_post_file(w.alice.mail, "photo.jpg", size, which);
+	assert_int_equal(visit(&w.alice, MAIL_CONTACT, &w.bob, 0), MAIL_NO_TROUBLE);
+}
+
+// The visit ends, and one more file is not lost: its letter waits at the relay.
+static void test_table_of_files_is_full(void **state)
+{
+	(void)state;
+	fetch(&w.bob);
+	leave_file(0);
+	struct mail_state bobs = load(&w.bob);
+	for (uint32_t i = 0; i < MAIL_TABLE_MAX; i++) {
+		struct mail_incoming *file = mail_add_incoming(&bobs);
+		memcpy(file->relay_key, w.relay->key, MAIL_KEY_SIZE);
+		memcpy(file->id, &i, sizeof(i));
+		file->expiry = w.relay->now;
+	}
+	save(&w.bob, &bobs);
+	assert_int_equal(fetch(&w.bob), MAIL_NO_TROUBLE);
+	assert_int_equal(w.relay->letter_count, 1);
+	bobs = load(&w.bob);
+	mail_state_expire(&bobs, w.relay->now + 1);
+	save(&w.bob, &bobs);
+	w.bob.has_folder = true;
+	fetch(&w.bob);
+	assert_int_equal(w.bob.files, 1);
+}
+
+static void test_short_chunk_holds_up_no_other_file(void **state)
+{
+	static uint8_t photo[300000];
+
+	(void)state;
+	w.alice.sent = photo;
+	fetch(&w.bob);
+	leave_file(sizeof(photo));
+	w.relay->chunks[0].size = SERVICES_BLOCK_SIZE;
+	leave_file(sizeof(photo));
+	w.bob.has_folder = true;
+	assert_int_equal(fetch(&w.bob), MAIL_NO_TROUBLE);
+	assert_int_equal(w.bob.files, 1);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -135,6 +182,9 @@ int main(void)
 		cmocka_unit_test_setup_teardown(test_file_at_other_relay, begin, end),
 		cmocka_unit_test_setup_teardown(test_file_takes_a_day, begin, end),
 		cmocka_unit_test_setup_teardown(test_empty_file, begin, end),
+		cmocka_unit_test_setup_teardown(test_table_of_files_is_full, begin, end),
+		cmocka_unit_test_setup_teardown(
+			test_short_chunk_holds_up_no_other_file, begin, end),
 	};
 	if (sodium_init() < 0)
 		return 1;
