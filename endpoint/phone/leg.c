@@ -108,6 +108,8 @@ static enum phone_end reason(const struct talk *talk)
 				       : PHONE_END_DECLINED;
 		case ENDPOINT_END_CANCELLED:
 			return PHONE_END_CANCELLED;
+		case ENDPOINT_END_NOT_SEALED:
+			return PHONE_END_NOT_PEER;
 		case ENDPOINT_END_TAKEN:
 			return PHONE_END_TAKEN;
 		case ENDPOINT_END_REFUSED:

@@ -4,6 +4,7 @@
 #include "endpoint/relaycall/direct_inbox.h"
 
 #include "endpoint/relaycall/calling.h"
+#include "endpoint/relaycall/direct_send.h"
 #include "endpoint/relaycall/shown.h"
 #include "endpoint/transfer.h"
 #include "lib/crypto/blake3.h"
@@ -251,15 +252,25 @@ bool direct_inbox_takes(const struct direct_inbox *inbox, const uint8_t *offer, 
 	return inbox->driver != NULL && size > 0 && offer[0] == QUIET;
 }
 
+bool direct_inbox_has_refused(const struct direct_inbox *inbox, const struct endpoint_peer *from,
+	const struct endpoint_offer *offer)
+{
+	return offer->size >= DIRECT_LEAST && id_set_has(&inbox->refused, from->delivery_key);
+}
+
 static enum phone_trust trust(void *context, const uint8_t identity_key[ENDPOINT_KEY_SIZE],
 	const struct endpoint_peer *peer)
 {
-	const struct direct_inbox *inbox = context;
+	struct direct_inbox *inbox = context;
 	struct contacts contacts;
 	if (relaycall_contacts_load(inbox->options, &contacts) != RELAYCALL_OK)
 		return PHONE_REFUSED;
 	enum phone_trust result = calling_trust(inbox->options, &contacts, identity_key, peer);
 	contacts_free(&contacts);
+	if (result == PHONE_REFUSED)
+		id_set_add(&inbox->refused, peer->delivery_key);
+	else
+		id_set_remove(&inbox->refused, peer->delivery_key);
 	return result == PHONE_KNOWN ? PHONE_KNOWN : PHONE_REFUSED;
 }
 
@@ -318,4 +329,5 @@ void direct_inbox_end(struct direct_inbox *inbox)
 		close_file(inbox, &inbox->files[i], false);
 	phone_driver_close(inbox->driver, NULL, NULL);
 	inbox->driver = NULL;
+	id_set_clear(&inbox->refused);
 }

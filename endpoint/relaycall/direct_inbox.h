@@ -6,8 +6,10 @@
 
 #include "endpoint/phone/phone_driver.h"
 #include "endpoint/phone/phone_streams.h"
+#include "endpoint/relaycall/id_set.h"
 #include "endpoint/relaycall/inbox.h"
 #include "endpoint/relaycall/session.h"
+#include "endpoint/transfer.h"
 
 enum { DIRECT_FILES = 8 };
 
@@ -24,7 +26,8 @@ struct direct_inbox {
 		uint64_t size;    // of what is there
 		uint64_t came_ms; // when something last came of it
 	} files[DIRECT_FILES];
-	bool leaving; // the relay has not confirmed it yet
+	struct id_set refused; // contacts' delivery keys that last came with another identity
+	bool leaving;          // the relay has not confirmed it yet
 	void (*came)(void *context, bool kept);
 	void *context;
 };
@@ -39,3 +42,7 @@ void direct_inbox_end(struct direct_inbox *inbox);
 
 // Whether an invitation is for us, and is to be left alone by others.
 bool direct_inbox_takes(const struct direct_inbox *inbox, const uint8_t *offer, size_t size);
+// Returns true for a large file whose sender has just failed the identity check. That sender offers
+// the file again by the relay, where it shows no identity.
+bool direct_inbox_has_refused(const struct direct_inbox *inbox, const struct endpoint_peer *from,
+	const struct endpoint_offer *offer);

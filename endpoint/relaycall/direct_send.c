@@ -270,7 +270,12 @@ static void on_event(struct calling *calling, const struct phone_event *event)
 	case PHONE_ENDED:
 		s->call = 0;
 		s->offered = false;
-		wake(s, s->began ? AGAIN_MS : 0);
+		// PHONE_END_REFUSED does not tell a wrong identity from a contact who has not noted
+		// us. So the next transport checks the identity, too.
+		if (event->ended.why == PHONE_END_NOT_PEER)
+			finish(s, RELAYCALL_PEER, "forged", SENDING_NOT_CONTACT);
+		else
+			wake(s, s->began ? AGAIN_MS : 0);
 		break;
 	default:
 		break;

@@ -2,6 +2,7 @@
 // relaycall listen: is reachable, shows lines and keeps files that others send, until it is told to
 // stop.
 #include "endpoint/relaycall/direct_inbox.h"
+#include "endpoint/relaycall/identity_proof.h"
 #include "endpoint/relaycall/incoming.h"
 #include "endpoint/relaycall/mail_watch.h"
 #include "endpoint/relaycall/question.h"
@@ -32,6 +33,7 @@ struct listening {
 	struct receipts receipts;
 	struct mail_watch letters;
 	struct direct_inbox direct;
+	uint8_t proof[IDENTITY_PROOF_SIZE];
 	char seen_as[ENDPOINT_CONTACT_RELAYS_MAX][64];
 	uint64_t stop_at; // --once: when the last repetitions have been answered
 	int code;         // --once: what has come of the one thing
@@ -103,14 +105,13 @@ static void came_unconfirmed(void *context, bool kept)
 static void accept_call(struct listening *l, struct session_relay *relay, uint64_t call,
 	const struct endpoint_peer *from, const struct endpoint_offer *offer)
 {
-	const uint8_t answer[] = {1}; // version
 	struct incoming *in = incoming_of(l, NULL, 0);
 
 	if (in == NULL || !incoming_begin(in, relay, call, from, offer)) {
 		endpoint_decline(relay->core, call, session_now());
 		return;
 	}
-	if (endpoint_accept(relay->core, call, answer, sizeof(answer), session_now()) != 0)
+	if (endpoint_accept(relay->core, call, l->proof, sizeof(l->proof), session_now()) != 0)
 		incoming_end(in);
 }
 
@@ -164,7 +165,8 @@ static void invited(
 		return; // for `answer`, another device of the same address
 	if (direct_inbox_takes(&l->direct, event->data, event->size))
 		return;
-	bool wanted = endpoint_offer_parse(event->data, event->size, &offer);
+	bool wanted = endpoint_offer_parse(event->data, event->size, &offer) &&
+		      !direct_inbox_has_refused(&l->direct, event->invite.caller, &offer);
 	// A file that cannot be taken needs no question; incoming_begin says why.
 	if (wanted && options->ask && !incoming_takes(&l->session, &offer))
 		accept_call(l, relay, event->call, event->invite.caller, &offer);
@@ -355,6 +357,7 @@ int relaycall_listen(const struct relaycall_options *options)
 	if (count == 0)
 		code = relaycall_fail(RELAYCALL_USAGE,
 			"no relay is known: relaycall id --relay ADDRESS[:PORT], once");
+	identity_proof_make(l.proof, &identity);
 	l.session.context = &l;
 	l.session.event = on_event;
 	l.session.due = on_due;

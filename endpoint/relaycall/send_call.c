@@ -2,11 +2,14 @@
 // See send_call.h.
 #include "endpoint/relaycall/send_call.h"
 
+#include "endpoint/relaycall/direct_send.h"
+#include "endpoint/relaycall/identity_proof.h"
 #include "endpoint/relaycall/presence.h"
 #include "endpoint/transfer/yielding.h"
 
 #include <jansson.h>
 
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -90,6 +93,22 @@ static void look_after(struct sending *s)
 		break;
 	}
 	session_finish(&s->session, code);
+}
+
+// Returns false, and ends the attempt, if another identity than the contact's has accepted the
+// call.
+static bool check_identity(struct sending *s, const struct endpoint_event *event)
+{
+	const int result = identity_proof_check(event->data, event->size, &s->contact);
+
+	if (result == -EBADMSG)
+		session_finish(&s->session,
+			sending_show_failure(s, RELAYCALL_PEER, "forged", SENDING_NOT_CONTACT));
+	else if (result != 0 && s->offer.size >= DIRECT_LEAST)
+		relaycall_fail(
+			0, "the contact's program does not prove its identity, so the file goes to "
+			   "the delivery key of its card: ask the contact to upgrade");
+	return result != -EBADMSG;
 }
 
 static void opened(struct sending *s)
@@ -253,7 +272,8 @@ static void on_event(struct session_relay *relay, const struct endpoint_event *e
 		return;
 	switch (event->type) {
 	case ENDPOINT_OPENED:
-		opened(s);
+		if (check_identity(s, event))
+			opened(s);
 		break;
 	case ENDPOINT_DATA:
 		if (s->transfer == NULL)

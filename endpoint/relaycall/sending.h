@@ -7,6 +7,10 @@
 #include "endpoint/relaycall/session.h"
 #include "endpoint/transfer.h"
 
+#define SENDING_NOT_CONTACT                                                                        \
+	"another identity than the contact's has answered, and got no content: ask the contact "   \
+	"for a new card, and compare the fingerprints"
+
 struct sending {
 	struct session session;
 	struct endpoint_contact contact;
