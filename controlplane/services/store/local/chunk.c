@@ -87,7 +87,8 @@ static int open_with(struct chunk *chunk, int folder, const char *name,
 	return 0;
 }
 
-int chunk_open(struct chunk *chunk, int folder, const char *name, const uint8_t secret[static 32])
+int chunk_open_file(
+	struct chunk *chunk, int folder, const char *name, const uint8_t secret[static 32])
 {
 	return open_with(chunk, folder, name, secret, O_RDWR);
 }

@@ -26,7 +26,7 @@ struct chunk_header {
 	uint32_t size; // of the whole chunk, in bytes of data
 	uint32_t readers;
 	uint8_t salt[32];
-	uint8_t run[16];                                       // chunk_open
+	uint8_t run[16];                                       // chunk_open_file
 	uint8_t writer[CHUNK_MARK_SIZE];                       // keyed hashes of secrets
 	uint8_t reader[SERVICES_READERS_MAX][CHUNK_MARK_SIZE]; // zeros: this one is done
 };
@@ -44,7 +44,8 @@ struct chunk {
 int chunk_make(struct chunk *chunk, int folder, const char *name, const struct chunk_header *header,
 	const uint8_t secret[static 32]);
 // 0 or a negative errno: -EBADMSG the header is not whole.
-int chunk_open(struct chunk *chunk, int folder, const char *name, const uint8_t secret[static 32]);
+int chunk_open_file(
+	struct chunk *chunk, int folder, const char *name, const uint8_t secret[static 32]);
 // The same for one that is only read.
 int chunk_look(struct chunk *chunk, int folder, const char *name, const uint8_t secret[static 32]);
 // Before more is written to an open chunk. run: differs in each run of the program. If another run

@@ -146,7 +146,7 @@ int files_find(struct files *files, struct files_place *place, bool finished, st
 	for (uint8_t size = SERVICES_CHUNK_SIZES; size > 0 && result == -ENOENT; size--) {
 		place->size = size - 1;
 		files_name(place, finished, name);
-		result = chunk_open(out, files->folder, name, place->secret);
+		result = chunk_open_file(out, files->folder, name, place->secret);
 	}
 	if (result != -EBADMSG)
 		return result;
