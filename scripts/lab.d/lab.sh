@@ -18,6 +18,8 @@
 # Knobs, all environment variables read by lab_up:
 #   RELAY=blindrelay|coturn   what is started in the relay namespace (coturn: a reference to test tests)
 #   LAB_BIN=build/bin         whose daemons; build/asan/bin for the sanitizer builds
+#   LAB_PROFILE=everything    TLS, letters, metrics, an open mesh, circuits, tokens, the channel cache and two
+#                             workers; further relays join the first. Other knobs overrule it
 #   LAB_PORT=af_xdp|af_packet|tap|memif
 #   LAB_WORKERS=1   LAB_IDLE=sleep|poll   LAB_HUGEPAGES=auto|yes|no
 #   LAB_AUTH="static"         open | static | rest | "static rest"
@@ -30,6 +32,7 @@
 #   LAB_TABLES=small|usual    rows of the dataplane's tables: filling large ones takes longer than many tests
 #   LAB_RELAY_PORTS=49152-65535
 #   LAB_NODE_LINES LAB_DATAPLANE_LINES LAB_ADDRESS_LINES LAB_TURN_LINES LAB_PEERS_LINES LAB_GUARD_LINES
+#   LAB_FEDERATION_LINES LAB_ONION_LINES
 #   LAB_REGISTRATION_LINES    further lines of the configuration's sections
 #   LAB_FRONT_LINES="enabled = yes"  the same of [front]; relay-front runs, too
 #   LAB_SERVICES_LINES="enabled = yes"  the same of [services]; relay-services runs, too
@@ -47,6 +50,18 @@
 # All are exported, so a child may source this file and call lab_controlplane_start and the like.
 
 LAB_ROOT=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
+
+case ${LAB_PROFILE:-} in
+'') ;;
+everything)
+	: "${LAB_WORKERS:=2}" "${LAB_CACHE=1}" "${LAB_AUTH:=static rest token}"
+	: "${LAB_FRONT_LINES=$(printf '%s\n' 'enabled = yes' 'metrics = 127.0.0.1:9478')}" "${LAB_SERVICES_LINES=enabled = yes}"
+	: "${LAB_FEDERATION_LINES=$(printf '%s\n' 'mode = open' 'trunks = 16')}" "${LAB_ONION_LINES=circuits = 256}"
+	# turnutils_uclient binds channel numbers of RFC 5766.
+	: "${LAB_TURN_LINES=channels = rfc5766}"
+	;;
+*) echo "LAB_PROFILE=$LAB_PROFILE is unknown; use LAB_PROFILE=everything" >&2 && exit 1 ;;
+esac
 
 : "${RELAY:=blindrelay}" "${LAB_BIN:=build/bin}" "${LAB_PORT:=af_xdp}" "${LAB_WORKERS:=1}"
 : "${LAB_IDLE:=sleep}" "${LAB_HUGEPAGES:=auto}" "${LAB_AUTH:=static}" "${LAB_LISTEN:=v4 v6}"
@@ -306,6 +321,8 @@ lab_configure() {
 			# Their probe has two allocations, which tests would count.
 			[ -z "${LAB_FRONT_LINES:-}" ] || [[ $LAB_FRONT_LINES == *metrics* ]] || echo "metrics = no"
 			[ -z "${LAB_SERVICES_LINES:-}" ] || printf '[services]\n%s\n' "$LAB_SERVICES_LINES"
+			[ -z "${LAB_FEDERATION_LINES:-}" ] || printf '[federation]\n%s\n' "$LAB_FEDERATION_LINES"
+			[ -z "${LAB_ONION_LINES:-}" ] || printf '[onion]\n%s\n' "$LAB_ONION_LINES"
 			[ -z "${LAB_GUARD_LINES:-}" ] || printf '[guard]\n%s\n' "$LAB_GUARD_LINES"
 			printf '[registration]\n%s' "${LAB_REGISTRATION_LINES:+$LAB_REGISTRATION_LINES$'\n'}"
 			lab_tables "${LAB_REGISTRATION_LINES:-}" "leases = 4096" "handles = 4096"
@@ -379,6 +396,8 @@ lab_front_listens() { lab_in "$LAB_RELAY_SPACE" ss -Hltn "sport = :3478" | grep 
 lab_controlplane_stop() { lab_stop controlplane "${1:-TERM}"; }
 
 lab_ctl() { "$LAB_BIN/relayctl" -s "$LAB_CONTROL" "$@"; }
+
+lab_relay_key() { lab_ctl -j status | sed -n 's/.*"relay_key": *"\([^"]*\)".*/\1/p'; }
 
 lab_answers() { # one Binding through the network to each address
 	# shellcheck disable=SC2046  # one word each
@@ -480,6 +499,7 @@ lab_up() {
 	for ((number = 2; number <= LAB_RELAYS; number++)); do
 		(
 			trap - EXIT
+			[[ ${LAB_FEDERATION_LINES:-} != *"mode = open"* ]] || LAB_FEDERATION_LINES+=$'\n'"seed = $(lab_relay_key) $RELAY4"
 			lab_further_relay "$number"
 			lab_configure
 			lab_relay_start
@@ -543,7 +563,7 @@ lab_inhabitants() {
 # A daemon that ended unasked, or what a sanitizer build found, fails whatever ran in the lab.
 lab_daemons_well() {
 	local name logs
-	for name in dataplane controlplane front services turnserver wire relay{2..9}/{dataplane,controlplane}; do
+	for name in dataplane controlplane front services turnserver wire relay{2..9}/{dataplane,controlplane,front,services}; do
 		if [ -e "$LAB_DIR/$name.pid" ] && ! lab_running "$(cat "$LAB_DIR/$name.pid")"; then
 			lab_say "$name ended by itself"
 			return 1

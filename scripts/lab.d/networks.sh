@@ -15,6 +15,12 @@ lab_networks() {
 	lab_namespace core
 	lab_spawn wire core "$LAB_ROOT/build/tests/wire" "$LAB_DIR/wire.sock"
 	/usr/bin/python3 "$LAB_ROOT/tests/lab/build.py" || lab_die "the networks could not be made"
+	[ -n "${LAB_CACHE:-}" ] || return 0
+	# A veth takes the frames of an XDP program only if it has GRO on.
+	local link
+	for link in $(lab_in core ls /sys/class/net | grep ^to-relay); do
+		lab_in core ethtool -K "$link" gro on >/dev/null
+	done
 }
 
 # lab_further_relay N: what follows is about that relay, from 2 to LAB_RELAYS, within a subshell.
