@@ -1,0 +1,175 @@
+# SPDX-License-Identifier: BSD-3-Clause
+# Builds the programs and libendpoint: flags, sources and rules.
+
+# SANITIZE=1 builds everything with ASan and UBSan into its own folder, as libFuzzer needs it, too.
+ifdef SANITIZE
+CC := $(CLANG)
+OUT := build/asan
+MODE_FLAGS := -O1 -gline-tables-only -fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=undefined -fno-omit-frame-pointer
+# One thread: as many links run at once as there are processors.
+LDFLAGS += -fuse-ld=lld -Wl,--threads=1
+# clang and lld spend a sixth of their time on page faults that large pages save (glibc's manual, "Memory Allocation Tunables").
+$(OUT)/obj/%.o $(OUT)/tests/% build/fuzz/%: export GLIBC_TUNABLES = glibc.malloc.hugetlb=1:glibc.malloc.top_pad=33554432
+else
+OUT := build
+MODE_FLAGS := -O3 -g -D_FORTIFY_SOURCE=2 -fstack-protector-strong
+endif
+
+# CC=clang: it says of partial designated initialisers, of what is branch-free on purpose, and of headers within larger structures what gcc does not.
+WARNINGS := -Wall -Wextra -Wshadow -Wconversion -Werror $(if $(findstring clang,$(CC)),-Wno-missing-field-initializers -Wno-bitwise-instead-of-logical -Wno-string-conversion -Wno-gnu-variable-sized-type-not-at-end)
+CFLAGS += -std=gnu17 $(WARNINGS) $(MODE_FLAGS) -fPIE -I. -D_GNU_SOURCE -DVERSION='"$(VERSION)"' -DPREFIX='"$(PREFIX)"'
+LDFLAGS += $(MODE_FLAGS) -pie -Wl,-z,relro,-z,now
+
+# What the dataplane is compiled for; MARCH=native is for this machine alone. AES: table/keyed_hash_aes.h.
+DATAPLANE_CPU = -march=$(or $(MARCH),x86-64-v2) -maes
+
+# Dependencies appear only after scripts/install has run, so they are asked for lazily and once.
+pkg = $(eval $(1)_$(2) := $$(shell pkg-config --$(1) $(3)))$($(1)_$(2))
+# Its own -march would come behind ours and win.
+DPDK_CFLAGS = -isystem dataplane/x86 $(filter-out -march=%,$(subst -I/,-isystem /,$(call pkg,cflags,dpdk,libdpdk))) -DALLOW_EXPERIMENTAL_API
+DPDK_LIBS = $(call pkg,libs,dpdk,libdpdk) -lrte_net_ring -lIPSec_MB
+BPF_LIBS = $(call pkg,libs,bpf,libbpf libxdp)
+CLIENT_LIBS = $(BLAKE3_LIBS) $(MLKEM_LIBS) -lgnutls -lsodium -lz
+LIB_LIBS = $(CLIENT_LIBS) -linih
+DATAPLANE_LIBS = $(DPDK_LIBS) $(BPF_LIBS) $(BLAKE3_LIBS) -linih -lsodium -lz -lseccomp -lcap-ng -lsystemd
+CONTROLPLANE_LIBS = -luv -llmdb -lmnl -ljansson -lsystemd -lseccomp -lcap-ng -lm $(LIB_LIBS)
+FRONT_LIBS = -lmicrohttpd -lgnutls -lsystemd -lseccomp -lcap-ng $(LIB_LIBS)
+SERVICES_LIBS = -lmicrohttpd -luv -llmdb -lsystemd -lseccomp -lcap-ng $(LIB_LIBS)
+RELAYCTL_LIBS = -lmnl -ljansson -llmdb $(LIB_LIBS)
+PORTMAP_LIBS = -lnatpmp -lminiupnpc
+QUIC_LIBS = -lngtcp2_crypto_gnutls -lngtcp2
+RELAYCALL_LIBS = $(PORTMAP_LIBS) $(QUIC_LIBS) -luv -lcurl -ljansson -lopus -lqrencode -lasound -lm $(CLIENT_LIBS)
+
+# A packaged libblake3 rather than our own, where there is one (lib/crypto/blake3.h).
+blake3 := $(shell pkg-config --exists libblake3 2>/dev/null && echo packaged || echo own)
+ifeq ($(blake3),packaged)
+BLAKE3_CFLAGS = -DPACKAGED_BLAKE3 $(call pkg,cflags,blake3,libblake3)
+BLAKE3_LIBS = $(call pkg,libs,blake3,libblake3)
+CFLAGS += $(BLAKE3_CFLAGS)
+endif
+
+# The same for ML-KEM, which OpenSSL has since 3.5 (lib/crypto/mlkem1024.h).
+mlkem := $(shell pkg-config --exists 'libcrypto >= 3.5' 2>/dev/null && echo packaged || echo own)
+ifeq ($(mlkem),packaged)
+MLKEM_CFLAGS = -DPACKAGED_MLKEM $(call pkg,cflags,mlkem,libcrypto)
+MLKEM_LIBS = $(call pkg,libs,mlkem,libcrypto)
+CFLAGS += $(MLKEM_CFLAGS)
+endif
+
+lib_not := $(if $(filter own,$(blake3)),blake3_packaged,blake3 blake3_wide) $(if $(filter own,$(mlkem)),mlkem1024_packaged,mlkem1024)
+lib_c := $(filter-out $(lib_not:%=lib/crypto/%.c),$(wildcard lib/*/*.c))
+# What relaycall and libendpoint may use of it: they build without the libraries of the daemons.
+client_lib_c := $(filter-out lib/config/% lib/sandbox/% lib/host/hardening.c,$(lib_c))
+dataplane_c := $(filter-out dataplane/main.c,$(wildcard dataplane/*.c dataplane/*/*.c)) $(filter-out %.bpf.c,$(wildcard ebpf/*.c))
+relayctl_c := $(filter-out controlplane/relayctl/relayctl.c,$(wildcard controlplane/relayctl/*.c controlplane/machine/*.c)) controlplane/admin/warnings.c
+front_c := $(filter-out controlplane/front/main.c,$(wildcard controlplane/front/*.c))
+services_c := $(filter-out controlplane/services/main.c,$(wildcard $(patsubst %,controlplane/services/%.c,* */* */*/*)))
+controlplane_c := $(filter-out controlplane/main.c controlplane/relayctl/% controlplane/front/% controlplane/services/%,$(wildcard controlplane/*.c controlplane/*/*.c))
+# Of voice/ the library has what needs no device, and of mail/ what needs no libcurl; relaycall has all of it.
+https_c := $(patsubst %,endpoint/mail/%.c,https curl_loop tls_key tcp_pace)
+endpoint_c := $(filter-out $(https_c),$(wildcard $(patsubst %,endpoint/%/*.c,core io contact session behaviour agent punch paths portmap quality phone relaymap netcheck transfer mesh stream mail quic))) \
+	$(patsubst %,endpoint/voice/%.c,arrivals encode playout receiver timescale)
+relaycall_c := $(filter-out endpoint/relaycall/relaycall.c $(endpoint_c),$(wildcard endpoint/relaycall/*.c endpoint/voice/*.c)) $(https_c)
+bpf_c := $(wildcard ebpf/*.bpf.c)
+
+object = $(patsubst %.c,$(OUT)/obj/%.o,$(1))
+bpf_objects := $(patsubst %.bpf.c,build/obj/%.bpf.o,$(bpf_c))
+
+programs := $(patsubst %,$(OUT)/bin/%,relay-dataplane relay-controlplane relay-front relay-services relayctl relaycall) $(if $(SANITIZE),,$(OUT)/lib/$(libendpoint))
+.PHONY: programs
+programs: $(programs)
+
+# ---- objects ----
+
+$(OUT)/obj/dataplane/%.o $(OUT)/obj/ebpf/%.o: CFLAGS += $(DATAPLANE_CPU) $(DPDK_CFLAGS)
+# ebpf/embed.c takes them in with .incbin, which no compiler lists as a dependency.
+$(OUT)/obj/ebpf/embed.o: $(bpf_objects)
+$(OUT)/obj/controlplane/front/page.o: build/obj/controlplane/front/page.http
+
+# Objects made with one BLAKE3 do not fit those made with the other: this file changes when a choice does.
+.PHONY: always
+$(sort $(OUT)/packaged build/packaged): always
+	@mkdir -p $(@D)
+	@echo $(blake3) $(mlkem) | cmp -s - $@ || echo $(blake3) $(mlkem) >$@
+# The same for those that hold the version.
+$(OUT)/version: always
+	@mkdir -p $(@D)
+	@echo $(VERSION) | cmp -s - $@ || echo $(VERSION) >$@
+$(call object,$(shell grep -rlw --include='*.c' VERSION controlplane dataplane endpoint)): $(OUT)/version
+
+# Makes the target's folder, once for all objects in it.
+folder = $(if $(made_$(@D)),,$(eval made_$(@D) := yes)$(shell mkdir -p $(@D)))
+
+# make starts a plain command itself if it need not ask bash.
+$(OUT)/obj/%.o: SHELL := /bin/sh
+# The pragma in it keeps clang quiet, but not the notes of gcc.
+$(OUT)/obj/lib/crypto/blake3_wide.o: CFLAGS += -Wno-psabi
+# With sanitizers, optimising these takes longer than `make test` gains by it.
+ifdef SANITIZE
+$(patsubst %,$(OUT)/obj/%.o,controlplane/% dataplane/server/% dataplane/port/% dataplane/steering/% endpoint/relaycall/% lib/config/% tests/fuzz/% lib/crypto/blake3_wide): CFLAGS += -O0
+endif
+$(OUT)/obj/%.o: %.c $(OUT)/packaged
+	$(folder)$(CC) $(CFLAGS) -MMD -MP -c -o $@ $<
+
+build/obj/%.bpf.o: %.bpf.c
+	@mkdir -p $(@D)
+	$(CLANG) -std=gnu17 -O2 -g $(filter -ffile-prefix-map=%,$(CFLAGS)) -target bpf -mcpu=v3 -Wall -Wextra -Werror -I. -I/usr/include/$(shell uname -m)-linux-gnu -MMD -MP -c -o $@ $<
+
+# The test page as relay-front sends it.
+build/obj/controlplane/front/page.http: controlplane/front/page/index.html controlplane/front/page/answer
+	@mkdir -p $(@D)
+	controlplane/front/page/answer $< >$@.new
+	@mv $@.new $@
+
+$(OUT)/lib.a: $(call object,$(lib_c))
+$(OUT)/client.a: $(call object,$(client_lib_c))
+$(OUT)/dataplane.a: $(call object,$(dataplane_c))
+$(OUT)/controlplane.a: $(call object,$(controlplane_c))
+$(OUT)/front.a: $(call object,$(front_c))
+$(OUT)/services.a: $(call object,$(services_c) controlplane/front/page.c)
+$(OUT)/relayctl.a: $(call object,$(relayctl_c))
+$(OUT)/endpoint.a: $(call object,$(endpoint_c))
+$(OUT)/relaycall.a: $(call object,$(relaycall_c))
+$(OUT)/%.a:
+	@mkdir -p $(@D)
+	@rm -f $@
+	ar rcs $@ $^
+
+# ---- programs ----
+
+$(OUT)/bin/relay-dataplane: $(OUT)/obj/dataplane/main.o $(OUT)/dataplane.a $(OUT)/lib.a
+	@mkdir -p $(@D)
+	$(CC) $(LDFLAGS) -o $@ $^ $(DATAPLANE_LIBS)
+
+$(OUT)/bin/relay-controlplane: $(OUT)/obj/controlplane/main.o $(OUT)/controlplane.a $(OUT)/lib.a
+	@mkdir -p $(@D)
+	$(CC) $(LDFLAGS) -o $@ $^ $(CONTROLPLANE_LIBS)
+
+$(OUT)/bin/relay-front: $(OUT)/obj/controlplane/front/main.o $(OUT)/front.a $(OUT)/lib.a
+	@mkdir -p $(@D)
+	$(CC) $(LDFLAGS) -o $@ $^ $(FRONT_LIBS)
+
+$(OUT)/bin/relay-services: $(OUT)/obj/controlplane/services/main.o $(OUT)/services.a $(OUT)/lib.a
+	@mkdir -p $(@D)
+	$(CC) $(LDFLAGS) -o $@ $^ $(SERVICES_LIBS)
+
+$(OUT)/bin/relayctl: $(OUT)/obj/controlplane/relayctl/relayctl.o $(OUT)/relayctl.a $(OUT)/services.a $(OUT)/lib.a
+	@mkdir -p $(@D)
+	$(CC) $(LDFLAGS) -o $@ $^ $(RELAYCTL_LIBS)
+
+$(OUT)/bin/relaycall: $(OUT)/obj/endpoint/relaycall/relaycall.o $(OUT)/relaycall.a $(OUT)/endpoint.a $(OUT)/client.a
+	@mkdir -p $(@D)
+	$(CC) $(LDFLAGS) -o $@ $^ $(RELAYCALL_LIBS)
+
+# The table of configuration keys as JSON, for scripts/config-pages. It is not installed.
+$(OUT)/config-schema: $(OUT)/obj/scripts/config-pages.d/schema.o $(OUT)/lib.a
+	$(CC) $(LDFLAGS) -o $@ $^ -ljansson $(LIB_LIBS)
+
+# ---- libendpoint: what others link with; exports what its public headers declare ----
+
+# The programs have the same objects. Nobody may put other functions in the place of ours, so they cost what those of -fPIE do.
+$(OUT)/obj/lib/%.o $(OUT)/obj/endpoint/%.o: CFLAGS += -fPIC -fno-semantic-interposition
+$(OUT)/lib/$(libendpoint): $(call object,$(endpoint_c)) $(OUT)/client.a endpoint/libendpoint.map
+	@mkdir -p $(@D)
+	$(CC) -shared $(MODE_FLAGS) -Wl,-z,relro,-z,now,--no-undefined,--no-undefined-version,-Bsymbolic-functions,-soname,$(basename $(basename $(libendpoint))) \
+		-Wl,--version-script=endpoint/libendpoint.map -o $@ $(filter %.o %.a,$^) $(PORTMAP_LIBS) $(QUIC_LIBS) -luv -lopus -lm $(CLIENT_LIBS)

@@ -1,0 +1,58 @@
+# SPDX-License-Identifier: BSD-3-Clause
+# Makes packages and images of the commit, without uncommitted changes (scripts/packaging/).
+
+.PHONY: deb-dependencies package-dependencies image-dependencies
+deb-dependencies:
+	@scripts/install deb
+
+package-dependencies:
+	@scripts/install package
+
+image-dependencies:
+	@scripts/install image
+
+# What the three targets below that need packages say without them.
+need_packages = @ls build/packages/*.deb >/dev/null 2>&1 || { echo "make $@: build/packages/ has no packages: run make deb first" >&2; exit 1; }
+
+.PHONY: deb
+deb: deb-dependencies ## Debian packages of the commit, into build/packages/
+	@scripts/packaging/deb
+
+.PHONY: apt
+apt: package-dependencies ## a signed repository of them, into build/apt/: KEY=you@example.org
+	$(need_packages)
+	@scripts/packaging/apt '$(KEY)'
+
+.PHONY: container
+container: package-dependencies ## a container image made of them, build/blindrelay-container.tar
+	$(need_packages)
+	@scripts/packaging/container-image
+
+.PHONY: image test-image
+image: image-dependencies ## the appliance's disk image, build/image/, and with KEY=FILE an update that is signed with it
+	@scripts/packaging/deb
+	@KEY='$(KEY)' scripts/packaging/image
+
+test-image: image ## start the image in emulated machines: many minutes; T=name runs one test
+	@scripts/install test
+	@tests/image/run $(T)
+
+.PHONY: sbom
+sbom: deb-dependencies ## what they consist of and need, as SPDX 2.3, into build/blindrelay.spdx.json
+	$(need_packages)
+	@scripts/packaging/sbom build/packages/*.deb >build/blindrelay.spdx.json
+	@echo build/blindrelay.spdx.json
+
+.PHONY: reproduce
+reproduce: deb-dependencies ## build them twice under different circumstances, and compare every byte
+	@scripts/packaging/reproduce
+
+.PHONY: reproduce-image
+reproduce-image: image-dependencies ## the same for the disk image
+	@scripts/packaging/deb
+	@scripts/packaging/reproduce-image
+
+.PHONY: test-packages
+test-packages: package-dependencies ## install, upgrade and purge them on a new Debian 12 in a container: some minutes
+	@scripts/packaging/deb
+	@tests/packages/run

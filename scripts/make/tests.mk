@@ -1,0 +1,221 @@
+# SPDX-License-Identifier: BSD-3-Clause
+# Builds and runs tests, simulations, fuzz targets and benchmarks. It uses the variables of build.mk.
+
+unit_c := $(wildcard tests/unit/*/test_*.c)
+unit_names := $(basename $(notdir $(unit_c)))
+# The sanitizer build has all of them. Where optimisation matters (cryptography, vector instructions, races), `make test` also runs them as they are shipped.
+shipped := $(addprefix test_,blake3 blinding checksum channel_data flow_table handles_race keccak leases_race mlkem1024 mlkem_poly native_signed relaycall_contacts_race session_handshake session_noise stun_integrity voprf)
+# They count over thousands of runs, which takes the sanitizer build many times as long: only as shipped. Other tests have the sanitizers look at the same code.
+counted := $(addprefix test_,behaviour onion_cover paths_silence punch routes_full_table rss_plan trunk_chaff)
+fuzz_c := $(wildcard tests/fuzz/fuzz_*.c)
+secrets_c := $(wildcard tests/secrets/*.c)
+calls_c := $(wildcard tests/sim/calls_*.c)
+punch_world_c := $(wildcard tests/sim/punch_world*.c)
+punch_c := $(filter-out $(punch_world_c),$(wildcard tests/sim/punch_*.c))
+mesh_sim_c := $(wildcard tests/sim/mesh_*.c)
+sim_c := $(filter-out $(mesh_sim_c) $(calls_c) $(punch_c) $(punch_world_c) tests/sim/reach.c,$(wildcard tests/sim/*.c))
+mesh_sim_c += $(patsubst %,tests/sim/%.c,clock dice map number) tests/lab/nat.c tests/lab/sessions.c
+# What the first two simulations have: the clock, chance, and the relay.
+calls_c += $(patsubst %,tests/sim/%.c,account clock control dice frame map number relay relay_memory relay_turn trace)
+lab_c := $(filter-out tests/lab/wire_main.c,$(wildcard tests/lab/*.c)) $(patsubst %,tests/sim/%.c,dice reach) $(punch_world_c)
+# What only tests use: a TURN client, candidates as text, a relay's plain functions for cells.
+fixtures_c := $(wildcard tests/interop/turn/*.c) tests/interop/candidate_text.c tests/unit/fixtures/cell_relay.c
+peers := $(patsubst tests/interop/%.c,$(OUT)/tests/%,$(wildcard tests/interop/*_peer.c))
+perf_c := $(wildcard perf/*.c)
+
+.PHONY: test
+test: test-dependencies ## install, build and run every test; T="topics, names or patterns" builds and runs only those
+	@needs=$(if $(T),$$(tests/run --needs $(T:%='%')),%) && \
+		$(MAKE) --no-print-directory $(jobs) needed NEEDS="$$needs" && \
+		$(MAKE) --no-print-directory $(jobs) needed NEEDS="$$needs" SANITIZE=1
+	@tests/run $(T:%='%')
+
+.PHONY: unit
+unit: test-dependencies ## only the unit tests; T as for test, SANITIZE=1 under ASan and UBSan
+	@needs=$$(tests/run --unit $(OUT)/tests --needs $(T:%='%')) && $(MAKE) --no-print-directory $(jobs) $$needs
+	@tests/run --unit $(OUT)/tests $(T:%='%')
+
+.PHONY: test-long
+test-long: ## proofs at full size, in containers and in emulated machines: hours; T=name runs one
+	@MAKEFLAGS= T= tests/long $(T)
+
+.PHONY: test-kernel
+test-kernel: test-dependencies ## bonds, VLANs and cards with Debian's kernels, in emulated machines: half an hour
+	@scripts/install kernel
+	@$(MAKE) --no-print-directory $(jobs) programs
+	@tests/kernel/run; first=$$?; tests/kernel/matrix && exit $$first
+
+unit_programs := $(unit_names:%=$(OUT)/tests/%)
+secrets_programs := $(patsubst tests/secrets/%.c,build/secrets/%,$(secrets_c))
+ifdef SANITIZE
+test_programs := $(filter-out $(counted:%=$(OUT)/tests/%),$(unit_programs))
+fuzz_programs := $(patsubst tests/fuzz/%.c,build/fuzz/%,$(fuzz_c))
+else
+test_programs := $(addprefix $(OUT)/tests/,$(shipped) $(counted) sim sim-calls sim-punch sim-mesh wire sound-device scarce-memory.so) $(peers) $(secrets_programs)
+endif
+
+# What `make test` builds: NEEDS has files and patterns. The runner also takes what `make unit` has left, so that is kept up to date.
+.PHONY: needed
+needed: $(filter $(NEEDS),$(programs) $(test_programs) $(fuzz_programs) $(wildcard $(unit_programs)))
+	@:
+
+.PHONY: unit-programs test-programs secrets-programs fuzz-programs perf-programs
+unit-programs: $(unit_programs)
+test-programs: $(test_programs)
+secrets-programs: $(secrets_programs)
+ifdef SANITIZE
+fuzz-programs: $(fuzz_programs)
+else
+fuzz-programs:
+	@$(MAKE) --no-print-directory SANITIZE=1 fuzz-programs
+endif
+perf-programs: $(patsubst perf/%.c,build/perf/%,$(perf_c)) build/obj/perf/xdp/channels.bpf.o
+
+.PHONY: fuzz
+fuzz: test-dependencies ## fuzz one target for long: F=name, TIME=600 seconds
+	@tests/fuzz/run --check '$(F)' '$(or $(TIME),600)'
+	@$(MAKE) --no-print-directory $(jobs) SANITIZE=1 $(if $(filter-out all,$(F)),'build/fuzz/$(F)',fuzz-programs)
+	@tests/fuzz/run '$(F)' '$(or $(TIME),600)'
+
+.PHONY: sim
+sim: test-dependencies ## simulate clients and a relay from a seed: SEED=n, CLIENTS=n, FOLLOW=client
+	@$(MAKE) --no-print-directory $(OUT)/tests/sim
+	@$(OUT)/tests/sim --seed '$(or $(SEED),1)' --clients '$(or $(CLIENTS),1000)' $(if $(FOLLOW),--follow '$(FOLLOW)')
+
+.PHONY: sim-calls
+sim-calls: test-dependencies ## simulate pairs of phones behind NATs from a seed: SEED=n, PAIRS=n, LINKS=1, FOLLOW=user
+	@$(MAKE) --no-print-directory $(OUT)/tests/sim-calls
+	@$(OUT)/tests/sim-calls --seed '$(or $(SEED),1)' --pairs '$(or $(PAIRS),4)' $(if $(LINKS),--links) $(if $(FOLLOW),--follow '$(FOLLOW)')
+
+.PHONY: sim-punch
+sim-punch: test-dependencies ## simulate searches through random pairs of NATs from a seed: SEED=n, PAIRS=n, FOLLOW=1
+	@$(MAKE) --no-print-directory $(OUT)/tests/sim-punch
+	@$(OUT)/tests/sim-punch --seed '$(or $(SEED),1)' --pairs '$(or $(PAIRS),10000)' $(if $(FOLLOW),--follow)
+
+.PHONY: sim-mesh
+sim-mesh: test-dependencies ## simulate relays that form a mesh from a seed: SEED=n, RELAYS=n, SYBILS=n
+	@$(MAKE) --no-print-directory $(OUT)/tests/sim-mesh
+	@$(OUT)/tests/sim-mesh --seed '$(or $(SEED),1)' --relays '$(or $(RELAYS),1000)' $(if $(SYBILS),--sybils '$(SYBILS)')
+
+.PHONY: soak
+soak: build test-dependencies ## mixed traffic while everything around the relay fails, from a seed: T=10 minutes, SEED=n
+	@tests/soak/soak.py --minutes '$(or $(T),10)' $(if $(SEED),--seed '$(SEED)')
+
+.PHONY: away
+away: build test-dependencies ## a file to somebody who is away, with everything on its way interrupted: SIZE=5G, OUTAGE=seconds
+	@tests/soak/away.py --size '$(or $(SIZE),256M)' --outage '$(or $(OUTAGE),2)'
+
+.PHONY: direct
+direct: build test-dependencies ## a file that goes directly beside a call, with everything around it failing: SIZE=4G
+	@$(MAKE) --no-print-directory $(jobs) $(OUT)/tests/wire
+	@tests/soak/direct.py --size '$(or $(SIZE),64M)'
+
+.PHONY: bench
+bench: build test-dependencies ## run the benchmarks of perf/; B=name runs one
+	@$(MAKE) --no-print-directory $(jobs) perf-programs $(OUT)/tests/wire $(OUT)/tests/sim-mesh $(OUT)/tests/sound-device
+	@perf/run $(B)
+
+.PHONY: matrix
+matrix: build test-dependencies ## calls between all pairs of NATs: path and time of each, into perf/results/; SHORT=1: a subset, only printed
+	@$(MAKE) --no-print-directory $(jobs) $(OUT)/tests/wire
+	@$(if $(SHORT),RESULTS=build/results )SHORT='$(SHORT)' perf/run matrix matrix-tls
+
+.PHONY: lint
+lint: build test-dependencies ## check sources, scripts and documentation: some minutes; scripts/lint STEP runs one step
+	@$(MAKE) --no-print-directory $(jobs) perf-programs
+	@scripts/lint
+
+# ---- tests: a line "// wrap: symbol" in a test replaces that neighbour ----
+
+$(OUT)/lab.a: $(call object,$(lab_c))
+$(OUT)/fixtures.a: $(call object,$(fixtures_c))
+
+wraps = $(shell grep '^//' $(1) | grep -oE 'wrap: \w+' | sed 's/wrap: /-Wl,--wrap=/')
+archives := $(OUT)/fixtures.a $(OUT)/lab.a $(OUT)/dataplane.a $(OUT)/front.a $(OUT)/services.a $(OUT)/controlplane.a $(OUT)/relayctl.a $(OUT)/relaycall.a $(OUT)/endpoint.a $(OUT)/lib.a
+
+$(OUT)/obj/tests/%.o: CFLAGS += $(DATAPLANE_CPU) $(DPDK_CFLAGS)
+# What they test is optimised; the tests themselves are compiled once and run once. So DPDK's inline functions are calls, and only fuzz targets
+# need to know what was covered. Races need the inline functions as they are shipped.
+$(OUT)/obj/tests/unit/%.o: CFLAGS += -O0 -U_FORTIFY_SOURCE -Dalways_inline=unused $(if $(SANITIZE),-fno-sanitize=fuzzer-no-link)
+$(OUT)/obj/tests/unit/%_race.o: CFLAGS += $(filter -O%,$(MODE_FLAGS)) -Ualways_inline
+# It hashes millions of packets with an inline function of DPDK.
+$(OUT)/obj/tests/unit/steering/test_rss_plan.o: CFLAGS += -O1
+# A simulation and a fuzz target use it, too.
+$(OUT)/obj/tests/unit/fixtures/cell_relay.o: CFLAGS += $(MODE_FLAGS)
+comma := ,
+# Half of the time that clang needs to link one is its own start. gcc starts at once, and gets the sanitizers' functions by name.
+sanitizers = $(eval sanitizers := $$(shell $(CLANG) -print-file-name=libclang_rt.asan-x86_64.a))$(sanitizers)
+link_unit = $(if $(SANITIZE),gcc $(filter -pie -L% -Wl%,$(LDFLAGS)) -fuse-ld=lld -Wl$(comma)--whole-archive $(subst asan-,asan_static-,$(sanitizers)) \
+	$(sanitizers) -Wl$(comma)--no-whole-archive$(comma)--dynamic-list=$(sanitizers).syms -lpthread -lrt -lm -ldl,$(CC) $(LDFLAGS))
+# The programs of all topics lie in one folder.
+unit_source = $(filter %/$(notdir $(1)).c,$(unit_c))
+$(foreach source,$(unit_c),$(eval $(OUT)/tests/$(basename $(notdir $(source))): $(call object,$(source))))
+$(unit_programs): $(call object,tests/unit/fixtures/seed.c) $(archives)
+	@mkdir -p $(@D)
+	$(link_unit) $(call wraps,$(call unit_source,$@)) -o $@ $(call object,$(call unit_source,$@)) $< -Wl,--start-group $(archives) -Wl,--end-group \
+		-Wl,--as-needed -lcmocka $(DPDK_LIBS) $(BPF_LIBS) $(CONTROLPLANE_LIBS) $(SERVICES_LIBS) $(RELAYCTL_LIBS) $(RELAYCALL_LIBS)
+
+$(OUT)/tests/sim: $(call object,$(sim_c)) $(archives)
+	@mkdir -p $(@D)
+	$(CC) $(LDFLAGS) $(call wraps,$(sim_c)) -o $@ $(call object,$(sim_c)) -Wl,--start-group $(archives) -Wl,--end-group \
+		-Wl,--as-needed $(DPDK_LIBS) $(BPF_LIBS) $(CONTROLPLANE_LIBS) $(SERVICES_LIBS) $(RELAYCTL_LIBS) $(RELAYCALL_LIBS)
+
+$(OUT)/tests/sim-calls: $(call object,$(calls_c)) $(archives)
+	@mkdir -p $(@D)
+	$(CC) $(LDFLAGS) $(call wraps,$(calls_c)) -o $@ $(call object,$(calls_c)) -Wl,--start-group $(archives) -Wl,--end-group \
+		-Wl,--as-needed $(DPDK_LIBS) $(BPF_LIBS) $(CONTROLPLANE_LIBS) $(SERVICES_LIBS) $(RELAYCTL_LIBS) $(RELAYCALL_LIBS)
+
+$(OUT)/tests/sim-punch: $(call object,$(punch_c) tests/sim/number.c) $(OUT)/lab.a $(OUT)/endpoint.a $(OUT)/lib.a
+	@mkdir -p $(@D)
+	$(CC) $(LDFLAGS) -o $@ $^ $(LIB_LIBS) -lm
+
+$(OUT)/tests/sim-mesh: $(call object,$(mesh_sim_c)) $(OUT)/fixtures.a $(OUT)/endpoint.a $(OUT)/controlplane.a $(OUT)/lib.a
+	@mkdir -p $(@D)
+	$(CC) $(LDFLAGS) $(call wraps,$(mesh_sim_c)) -o $@ $^ $(LIB_LIBS) -lm
+
+$(OUT)/tests/wire: $(OUT)/obj/tests/lab/wire_main.o $(OUT)/lab.a $(OUT)/lib.a
+	@mkdir -p $(@D)
+	$(CC) $(LDFLAGS) -o $@ $^ -lsodium -lm
+
+$(OUT)/tests/sound-device: $(OUT)/obj/tests/sound/sound_device.o $(OUT)/relaycall.a $(OUT)/endpoint.a $(OUT)/lib.a
+	@mkdir -p $(@D)
+	$(CC) $(LDFLAGS) -o $@ $^ -luv -lopus -lasound -lm
+
+# Cores of libendpoint on real sockets, for tests with what others wrote.
+$(peers): $(OUT)/tests/%: $(OUT)/obj/tests/interop/%.o $(OUT)/obj/tests/interop/io.o $(OUT)/fixtures.a $(OUT)/endpoint.a $(OUT)/lib.a
+	@mkdir -p $(@D)
+	$(CC) $(LDFLAGS) -o $@ $^ $(PORTMAP_LIBS) $(QUIC_LIBS) -luv -ljansson $(LIB_LIBS) $(PEER_LIBS)
+$(OUT)/obj/tests/interop/nice_peer.o: CFLAGS += $(subst -I/,-isystem /,$(call pkg,cflags,nice,nice))
+$(OUT)/tests/nice_peer: PEER_LIBS = $(call pkg,libs,nice,nice)
+
+# In the place of libc's malloc, in a program that a test runs.
+$(OUT)/tests/scarce-memory.so: tests/interop/scarce_memory.c
+	@mkdir -p $(@D)
+	$(CC) $(CFLAGS) -fPIC -fno-builtin -shared -o $@ $<
+
+# Run under valgrind, so only as they are shipped.
+build/secrets/%: build/obj/tests/secrets/%.o build/endpoint.a build/lib.a
+	@mkdir -p $(@D)
+	$(CC) $(LDFLAGS) $(call wraps,tests/secrets/$*.c) -o $@ $^ $(LIB_LIBS)
+
+$(OUT)/obj/perf/%.o: CFLAGS += $(DATAPLANE_CPU) $(DPDK_CFLAGS)
+generator_o := $(patsubst %.c,build/obj/%.o,$(filter-out %/look_ups.c,$(wildcard perf/generator/*.c perf/world/*.c)))
+build/perf/path: build/obj/perf/world/look_ups.o
+build/perf/%: build/obj/perf/%.o $(generator_o) build/dataplane.a build/lib.a
+	@mkdir -p $(@D)
+	$(CC) $(LDFLAGS) $(call wraps,perf/$*.c) -o $@ $(filter %.o,$^) -Wl,--start-group $(perf_archives) build/dataplane.a build/lib.a -Wl,--end-group -Wl,--as-needed $(DATAPLANE_LIBS) $(LIB_LIBS) -lm
+build/perf/box: perf_archives = build/controlplane.a
+build/perf/box: build/controlplane.a
+build/perf/cell_load: perf_archives = build/endpoint.a
+build/perf/cell_load: build/endpoint.a
+
+build/perf/letters: build/obj/perf/letters.o build/services.a build/lib.a
+	@mkdir -p $(@D)
+	$(CC) $(LDFLAGS) -o $@ $^ $(SERVICES_LIBS)
+
+# ---- fuzzing ----
+
+build/fuzz/fuzz_%: $(OUT)/obj/tests/fuzz/fuzz_%.o $(archives)
+	@mkdir -p $(@D)
+	$(CC) $(LDFLAGS) -fsanitize=fuzzer $(call wraps,tests/fuzz/fuzz_$*.c) -o $@ $< -Wl,--start-group $(archives) -Wl,--end-group \
+		-Wl,--as-needed -lcmocka $(DPDK_LIBS) $(BPF_LIBS) $(CONTROLPLANE_LIBS) $(SERVICES_LIBS) $(RELAYCTL_LIBS) $(RELAYCALL_LIBS)
