@@ -72,6 +72,10 @@ endpoint_c := $(filter-out $(https_c),$(wildcard $(patsubst %,endpoint/%/*.c,cor
 relaycall_c := $(filter-out endpoint/relaycall/relaycall.c $(endpoint_c),$(wildcard endpoint/relaycall/*.c endpoint/voice/*.c)) $(https_c)
 bpf_c := $(wildcard ebpf/*.bpf.c)
 
+# Prints one short line in place of the command that follows. V=1 prints the command, and make -s prints neither.
+silent := $(findstring s,$(filter-out --%,$(firstword -$(MAKEFLAGS))))
+show = $(if $(filter 1,$(V)),,$(if $(silent),,$(info $(1) $(or $(2),$@)))@)
+
 object = $(patsubst %.c,$(OUT)/obj/%.o,$(1))
 bpf_objects := $(patsubst %.bpf.c,build/obj/%.bpf.o,$(bpf_c))
 
@@ -109,16 +113,16 @@ ifdef SANITIZE
 $(patsubst %,$(OUT)/obj/%.o,controlplane/% dataplane/server/% dataplane/port/% dataplane/steering/% endpoint/relaycall/% lib/config/% tests/fuzz/% lib/crypto/blake3_wide): CFLAGS += -O0
 endif
 $(OUT)/obj/%.o: %.c $(OUT)/packaged
-	$(folder)$(CC) $(CFLAGS) -MMD -MP -c -o $@ $<
+	$(call show,CC,$<)$(folder)$(CC) $(CFLAGS) -MMD -MP -c -o $@ $<
 
 build/obj/%.bpf.o: %.bpf.c
 	@mkdir -p $(@D)
-	$(CLANG) -std=gnu17 -O2 -g $(filter -ffile-prefix-map=%,$(CFLAGS)) -target bpf -mcpu=v3 -Wall -Wextra -Werror -I. -I/usr/include/$(shell uname -m)-linux-gnu -MMD -MP -c -o $@ $<
+	$(call show,BPF,$<)$(CLANG) -std=gnu17 -O2 -g $(filter -ffile-prefix-map=%,$(CFLAGS)) -target bpf -mcpu=v3 -Wall -Wextra -Werror -I. -I/usr/include/$(shell uname -m)-linux-gnu -MMD -MP -c -o $@ $<
 
 # The test page as relay-front sends it.
 build/obj/controlplane/front/page.http: controlplane/front/page/index.html controlplane/front/page/answer
 	@mkdir -p $(@D)
-	controlplane/front/page/answer $< >$@.new
+	$(call show,GEN)controlplane/front/page/answer $< >$@.new
 	@mv $@.new $@
 
 $(OUT)/lib.a: $(call object,$(lib_c))
@@ -133,37 +137,37 @@ $(OUT)/relaycall.a: $(call object,$(relaycall_c))
 $(OUT)/%.a:
 	@mkdir -p $(@D)
 	@rm -f $@
-	ar rcs $@ $^
+	$(call show,AR)ar rcs $@ $^
 
 # ---- programs ----
 
 $(OUT)/bin/relay-dataplane: $(OUT)/obj/dataplane/main.o $(OUT)/dataplane.a $(OUT)/lib.a
 	@mkdir -p $(@D)
-	$(CC) $(LDFLAGS) -o $@ $^ $(DATAPLANE_LIBS)
+	$(call show,LD)$(CC) $(LDFLAGS) -o $@ $^ $(DATAPLANE_LIBS)
 
 $(OUT)/bin/relay-controlplane: $(OUT)/obj/controlplane/main.o $(OUT)/controlplane.a $(OUT)/lib.a
 	@mkdir -p $(@D)
-	$(CC) $(LDFLAGS) -o $@ $^ $(CONTROLPLANE_LIBS)
+	$(call show,LD)$(CC) $(LDFLAGS) -o $@ $^ $(CONTROLPLANE_LIBS)
 
 $(OUT)/bin/relay-front: $(OUT)/obj/controlplane/front/main.o $(OUT)/front.a $(OUT)/lib.a
 	@mkdir -p $(@D)
-	$(CC) $(LDFLAGS) -o $@ $^ $(FRONT_LIBS)
+	$(call show,LD)$(CC) $(LDFLAGS) -o $@ $^ $(FRONT_LIBS)
 
 $(OUT)/bin/relay-services: $(OUT)/obj/controlplane/services/main.o $(OUT)/services.a $(OUT)/lib.a
 	@mkdir -p $(@D)
-	$(CC) $(LDFLAGS) -o $@ $^ $(SERVICES_LIBS)
+	$(call show,LD)$(CC) $(LDFLAGS) -o $@ $^ $(SERVICES_LIBS)
 
 $(OUT)/bin/relayctl: $(OUT)/obj/controlplane/relayctl/relayctl.o $(OUT)/relayctl.a $(OUT)/services.a $(OUT)/lib.a
 	@mkdir -p $(@D)
-	$(CC) $(LDFLAGS) -o $@ $^ $(RELAYCTL_LIBS)
+	$(call show,LD)$(CC) $(LDFLAGS) -o $@ $^ $(RELAYCTL_LIBS)
 
 $(OUT)/bin/relaycall: $(OUT)/obj/endpoint/relaycall/relaycall.o $(OUT)/relaycall.a $(OUT)/endpoint.a $(OUT)/client.a
 	@mkdir -p $(@D)
-	$(CC) $(LDFLAGS) -o $@ $^ $(RELAYCALL_LIBS)
+	$(call show,LD)$(CC) $(LDFLAGS) -o $@ $^ $(RELAYCALL_LIBS)
 
 # The table of configuration keys as JSON, for scripts/config-pages. It is not installed.
 $(OUT)/config-schema: $(OUT)/obj/scripts/config-pages.d/schema.o $(OUT)/lib.a
-	$(CC) $(LDFLAGS) -o $@ $^ -ljansson $(LIB_LIBS)
+	$(call show,LD)$(CC) $(LDFLAGS) -o $@ $^ -ljansson $(LIB_LIBS)
 
 # ---- libendpoint: what others link with; exports what its public headers declare ----
 
@@ -171,5 +175,5 @@ $(OUT)/config-schema: $(OUT)/obj/scripts/config-pages.d/schema.o $(OUT)/lib.a
 $(OUT)/obj/lib/%.o $(OUT)/obj/endpoint/%.o: CFLAGS += -fPIC -fno-semantic-interposition
 $(OUT)/lib/$(libendpoint): $(call object,$(endpoint_c)) $(OUT)/client.a endpoint/libendpoint.map
 	@mkdir -p $(@D)
-	$(CC) -shared $(MODE_FLAGS) -Wl,-z,relro,-z,now,--no-undefined,--no-undefined-version,-Bsymbolic-functions,-soname,$(basename $(basename $(libendpoint))) \
+	$(call show,LD)$(CC) -shared $(MODE_FLAGS) -Wl,-z,relro,-z,now,--no-undefined,--no-undefined-version,-Bsymbolic-functions,-soname,$(basename $(basename $(libendpoint))) \
 		-Wl,--version-script=endpoint/libendpoint.map -o $@ $(filter %.o %.a,$^) $(PORTMAP_LIBS) $(QUIC_LIBS) -luv -lopus -lm $(CLIENT_LIBS)

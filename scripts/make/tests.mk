@@ -152,58 +152,58 @@ unit_source = $(filter %/$(notdir $(1)).c,$(unit_c))
 $(foreach source,$(unit_c),$(eval $(OUT)/tests/$(basename $(notdir $(source))): $(call object,$(source))))
 $(unit_programs): $(call object,tests/unit/fixtures/seed.c) $(archives)
 	@mkdir -p $(@D)
-	$(link_unit) $(call wraps,$(call unit_source,$@)) -o $@ $(call object,$(call unit_source,$@)) $< -Wl,--start-group $(archives) -Wl,--end-group \
+	$(call show,LD)$(link_unit) $(call wraps,$(call unit_source,$@)) -o $@ $(call object,$(call unit_source,$@)) $< -Wl,--start-group $(archives) -Wl,--end-group \
 		-Wl,--as-needed -lcmocka $(DPDK_LIBS) $(BPF_LIBS) $(CONTROLPLANE_LIBS) $(SERVICES_LIBS) $(RELAYCTL_LIBS) $(RELAYCALL_LIBS)
 
 $(OUT)/tests/sim: $(call object,$(sim_c)) $(archives)
 	@mkdir -p $(@D)
-	$(CC) $(LDFLAGS) $(call wraps,$(sim_c)) -o $@ $(call object,$(sim_c)) -Wl,--start-group $(archives) -Wl,--end-group \
+	$(call show,LD)$(CC) $(LDFLAGS) $(call wraps,$(sim_c)) -o $@ $(call object,$(sim_c)) -Wl,--start-group $(archives) -Wl,--end-group \
 		-Wl,--as-needed $(DPDK_LIBS) $(BPF_LIBS) $(CONTROLPLANE_LIBS) $(SERVICES_LIBS) $(RELAYCTL_LIBS) $(RELAYCALL_LIBS)
 
 $(OUT)/tests/sim-calls: $(call object,$(calls_c)) $(archives)
 	@mkdir -p $(@D)
-	$(CC) $(LDFLAGS) $(call wraps,$(calls_c)) -o $@ $(call object,$(calls_c)) -Wl,--start-group $(archives) -Wl,--end-group \
+	$(call show,LD)$(CC) $(LDFLAGS) $(call wraps,$(calls_c)) -o $@ $(call object,$(calls_c)) -Wl,--start-group $(archives) -Wl,--end-group \
 		-Wl,--as-needed $(DPDK_LIBS) $(BPF_LIBS) $(CONTROLPLANE_LIBS) $(SERVICES_LIBS) $(RELAYCTL_LIBS) $(RELAYCALL_LIBS)
 
 $(OUT)/tests/sim-punch: $(call object,$(punch_c) tests/sim/number.c) $(OUT)/lab.a $(OUT)/endpoint.a $(OUT)/lib.a
 	@mkdir -p $(@D)
-	$(CC) $(LDFLAGS) -o $@ $^ $(LIB_LIBS) -lm
+	$(call show,LD)$(CC) $(LDFLAGS) -o $@ $^ $(LIB_LIBS) -lm
 
 $(OUT)/tests/sim-mesh: $(call object,$(mesh_sim_c)) $(OUT)/fixtures.a $(OUT)/endpoint.a $(OUT)/controlplane.a $(OUT)/lib.a
 	@mkdir -p $(@D)
-	$(CC) $(LDFLAGS) $(call wraps,$(mesh_sim_c)) -o $@ $^ $(LIB_LIBS) -lm
+	$(call show,LD)$(CC) $(LDFLAGS) $(call wraps,$(mesh_sim_c)) -o $@ $^ $(LIB_LIBS) -lm
 
 $(OUT)/tests/wire: $(OUT)/obj/tests/lab/wire_main.o $(OUT)/lab.a $(OUT)/lib.a
 	@mkdir -p $(@D)
-	$(CC) $(LDFLAGS) -o $@ $^ -lsodium -lm
+	$(call show,LD)$(CC) $(LDFLAGS) -o $@ $^ -lsodium -lm
 
 $(OUT)/tests/sound-device: $(OUT)/obj/tests/sound/sound_device.o $(OUT)/relaycall.a $(OUT)/endpoint.a $(OUT)/lib.a
 	@mkdir -p $(@D)
-	$(CC) $(LDFLAGS) -o $@ $^ -luv -lopus -lasound -lm
+	$(call show,LD)$(CC) $(LDFLAGS) -o $@ $^ -luv -lopus -lasound -lm
 
 # Cores of libendpoint on real sockets, for tests with what others wrote.
 $(peers): $(OUT)/tests/%: $(OUT)/obj/tests/interop/%.o $(OUT)/obj/tests/interop/io.o $(OUT)/fixtures.a $(OUT)/endpoint.a $(OUT)/lib.a
 	@mkdir -p $(@D)
-	$(CC) $(LDFLAGS) -o $@ $^ $(PORTMAP_LIBS) $(QUIC_LIBS) -luv -ljansson $(LIB_LIBS) $(PEER_LIBS)
+	$(call show,LD)$(CC) $(LDFLAGS) -o $@ $^ $(PORTMAP_LIBS) $(QUIC_LIBS) -luv -ljansson $(LIB_LIBS) $(PEER_LIBS)
 $(OUT)/obj/tests/interop/nice_peer.o: CFLAGS += $(subst -I/,-isystem /,$(call pkg,cflags,nice,nice))
 $(OUT)/tests/nice_peer: PEER_LIBS = $(call pkg,libs,nice,nice)
 
 # In the place of libc's malloc, in a program that a test runs.
 $(OUT)/tests/scarce-memory.so: tests/interop/scarce_memory.c
 	@mkdir -p $(@D)
-	$(CC) $(CFLAGS) -fPIC -fno-builtin -shared -o $@ $<
+	$(call show,LD)$(CC) $(CFLAGS) -fPIC -fno-builtin -shared -o $@ $<
 
 # Run under valgrind, so only as they are shipped.
 build/secrets/%: build/obj/tests/secrets/%.o build/endpoint.a build/lib.a
 	@mkdir -p $(@D)
-	$(CC) $(LDFLAGS) $(call wraps,tests/secrets/$*.c) -o $@ $^ $(LIB_LIBS)
+	$(call show,LD)$(CC) $(LDFLAGS) $(call wraps,tests/secrets/$*.c) -o $@ $^ $(LIB_LIBS)
 
 $(OUT)/obj/perf/%.o: CFLAGS += $(DATAPLANE_CPU) $(DPDK_CFLAGS)
 generator_o := $(patsubst %.c,build/obj/%.o,$(filter-out %/look_ups.c,$(wildcard perf/generator/*.c perf/world/*.c)))
 build/perf/path: build/obj/perf/world/look_ups.o
 build/perf/%: build/obj/perf/%.o $(generator_o) build/dataplane.a build/lib.a
 	@mkdir -p $(@D)
-	$(CC) $(LDFLAGS) $(call wraps,perf/$*.c) -o $@ $(filter %.o,$^) -Wl,--start-group $(perf_archives) build/dataplane.a build/lib.a -Wl,--end-group -Wl,--as-needed $(DATAPLANE_LIBS) $(LIB_LIBS) -lm
+	$(call show,LD)$(CC) $(LDFLAGS) $(call wraps,perf/$*.c) -o $@ $(filter %.o,$^) -Wl,--start-group $(perf_archives) build/dataplane.a build/lib.a -Wl,--end-group -Wl,--as-needed $(DATAPLANE_LIBS) $(LIB_LIBS) -lm
 build/perf/box: perf_archives = build/controlplane.a
 build/perf/box: build/controlplane.a
 build/perf/cell_load: perf_archives = build/endpoint.a
@@ -211,11 +211,11 @@ build/perf/cell_load: build/endpoint.a
 
 build/perf/letters: build/obj/perf/letters.o build/services.a build/lib.a
 	@mkdir -p $(@D)
-	$(CC) $(LDFLAGS) -o $@ $^ $(SERVICES_LIBS)
+	$(call show,LD)$(CC) $(LDFLAGS) -o $@ $^ $(SERVICES_LIBS)
 
 # ---- fuzzing ----
 
 build/fuzz/fuzz_%: $(OUT)/obj/tests/fuzz/fuzz_%.o $(archives)
 	@mkdir -p $(@D)
-	$(CC) $(LDFLAGS) -fsanitize=fuzzer $(call wraps,tests/fuzz/fuzz_$*.c) -o $@ $< -Wl,--start-group $(archives) -Wl,--end-group \
+	$(call show,LD)$(CC) $(LDFLAGS) -fsanitize=fuzzer $(call wraps,tests/fuzz/fuzz_$*.c) -o $@ $< -Wl,--start-group $(archives) -Wl,--end-group \
 		-Wl,--as-needed -lcmocka $(DPDK_LIBS) $(BPF_LIBS) $(CONTROLPLANE_LIBS) $(SERVICES_LIBS) $(RELAYCTL_LIBS) $(RELAYCALL_LIBS)
