@@ -54,7 +54,7 @@ LAB_ROOT=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 case ${LAB_PROFILE:-} in
 '') ;;
 everything)
-	: "${LAB_WORKERS:=2}" "${LAB_CACHE=1}" "${LAB_AUTH:=static rest token}"
+	: "${LAB_WORKERS:=2}" "${LAB_CACHE=1}" "${LAB_AUTH:=static rest token}" "${LAB_SECRET:=queen-of-hearts-and-her-tarts}"
 	: "${LAB_FRONT_LINES=$(printf '%s\n' 'enabled = yes' 'metrics = 127.0.0.1:9478')}" "${LAB_SERVICES_LINES=enabled = yes}"
 	: "${LAB_FEDERATION_LINES=$(printf '%s\n' 'mode = open' 'trunks = 16')}" "${LAB_ONION_LINES=circuits = 256}"
 	# turnutils_uclient binds channel numbers of RFC 5766.
