@@ -172,7 +172,7 @@ struct admin_status {
 	uint64_t mbufs_free, mbufs_total;
 	uint32_t workers;
 	uint32_t ports;
-	uint32_t auth;      // set of enum config_auth
+	uint32_t auth;      // set of enum config_auth; empty: TURN is off
 	uint32_t hugepages; // 1: in use
 	uint16_t port, alternate_port;
 	uint16_t relay_first, relay_last;

@@ -147,7 +147,7 @@ static void fill_configured(const struct status_desk *desk, struct admin_status 
 	snprintf(status->realm, sizeof(status->realm), "%s", config->turn.realm);
 	snprintf(status->controlplane_version, sizeof(status->controlplane_version), "%s", VERSION);
 	status->controlplane_uptime_ms = uv_hrtime() / 1000000 - desk->started_ms;
-	status->auth = config->turn.auth;
+	status->auth = config->turn.enabled ? config->turn.auth : 0;
 	status->port = config->address.port;
 	status->alternate_port = config->address.alternate_port;
 	if (config->address.stun_ports) {

@@ -57,6 +57,8 @@ static json_t *auth_list(uint32_t auth)
 		json_array_append_new(list, json_string("static"));
 	if (auth & CONFIG_AUTH_REST)
 		json_array_append_new(list, json_string("rest"));
+	if (auth & CONFIG_AUTH_TOKEN)
+		json_array_append_new(list, json_string("token"));
 	return list;
 }
 
@@ -144,6 +146,7 @@ json_t *relayctl_json_status(
 		set_number(object, "relay_ports_free_ipv4", ipv4);
 		set_number(object, "relay_ports_free_ipv6", s->relay_ports_free - ipv4);
 	}
+	json_object_set_new(object, "turn_enabled", json_boolean(s->auth != 0));
 	json_object_set_new(object, "auth", auth_list(s->auth));
 	set_text(object, "realm", s->realm);
 	set_number(object, "allocations", s->allocations);

@@ -210,7 +210,8 @@ int relayctl_setup_compose(struct setup *setup)
 	if (rc < 0)
 		return relayctl_complain("setup: %s", rc == -E2BIG ? error : strerror(-rc));
 	complete_name(setup, kept);
-	complete_auth(setup, kept);
+	if (kept->turn.enabled || kept->turn.auth != 0)
+		complete_auth(setup, kept);
 	int code = propose(setup, kept, &proposal);
 	config_free(kept);
 	name_addresses(&setup->named, &proposal);

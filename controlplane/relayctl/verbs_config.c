@@ -114,12 +114,12 @@ static void report(const char *file, const struct config *config, const struct f
 	const struct warnings *warnings = &findings->warnings;
 	char auth[RELAYCTL_TEXT_SIZE];
 
-	printf("%s: ok: %s, %u port%s, %u worker%s, %u address%s, auth %s\n", file,
-		config->node.name, config->dataplane.port_count,
-		config->dataplane.port_count == 1 ? "" : "s", config->dataplane.workers,
-		config->dataplane.workers == 1 ? "" : "s", config->address.listen_count,
-		config->address.listen_count == 1 ? "" : "es",
-		relayctl_text_auth(config->turn.auth, auth));
+	printf("%s: ok: %s, %u port%s, %u worker%s, %u address%s, %s %s\n", file, config->node.name,
+		config->dataplane.port_count, config->dataplane.port_count == 1 ? "" : "s",
+		config->dataplane.workers, config->dataplane.workers == 1 ? "" : "s",
+		config->address.listen_count, config->address.listen_count == 1 ? "" : "es",
+		config->turn.enabled ? "auth" : "TURN",
+		config->turn.enabled ? relayctl_text_auth(config->turn.auth, auth) : "off");
 	for (unsigned i = 0; i < warnings->count; i++)
 		printf("warning: %s\n", warnings->list[i].text);
 	if (findings->certificate[0] != 0)

@@ -135,6 +135,12 @@ int relayctl_credential(const struct relayctl_options *options)
 	if (config_load(file, &config, error) < 0)
 		return relayctl_complain("credential: %s", error);
 	int code = RELAYCTL_FAILED;
+	if (!config->turn.enabled) {
+		relayctl_complain("credential: TURN is off in %s, and STUN needs no credential; "
+				  "set [turn] enabled = yes to relay",
+			file);
+		goto free_config;
+	}
 	if (config->turn.secret_count == 0) {
 		relayctl_complain("credential: there is no secret in %s", file);
 		fputs("Time-limited credentials need [turn] auth = rest and secret = ...; "

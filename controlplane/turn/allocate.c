@@ -184,6 +184,11 @@ static bool within_quota(struct turn_core *core, const struct turn_request *requ
 		turn_count(core, TURN_COUNTER_over_prefix_quota);
 		return false;
 	}
+	const unsigned total = core->config->turn.total_quota;
+	if (total != 0 && core->allocations.count >= total) {
+		turn_count(core, TURN_COUNTER_over_total_quota);
+		return false;
+	}
 	return true;
 }
 

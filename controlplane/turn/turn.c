@@ -310,7 +310,9 @@ void turn_core_punt(struct turn_core *core, const struct api_punt *punt, const u
 		call.request.prefix_tag = turn_prefix_tag(core, &punt->source.address);
 		quota_prefetch(&core->prefix_quota, call.request.prefix_tag);
 	}
-	if (turn_in_flight_duplicate(&core->in_flight, &call.request))
+	if (!core->config->turn.enabled)
+		turn_reply_error(core, &call.request, 403);
+	else if (turn_in_flight_duplicate(&core->in_flight, &call.request))
 		turn_count(core, TURN_COUNTER_retransmissions);
 	else if (authenticate(core, &call, wall_s))
 		dispatch(core, &call);

@@ -138,6 +138,7 @@ uint64_t turn_core_tick(struct turn_core *core, uint64_t now_ms);
 	X(endless_credentials)                                                                     \
 	X(over_quota)                                                                              \
 	X(over_prefix_quota)                                                                       \
+	X(over_total_quota)                                                                        \
 	X(no_port_ipv4)                                                                            \
 	X(no_port_ipv6)                                                                            \
 	X(over_new_allocations)                                                                    \

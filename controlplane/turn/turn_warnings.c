@@ -61,6 +61,9 @@ void turn_warnings_gather(
 	snprintf(why, sizeof(why), "their network had %u already", config->turn.prefix_quota);
 	warn_of_limit(
 		core, warnings, TURN_COUNTER_over_prefix_quota, why, "raise [turn] prefix-quota");
+	snprintf(why, sizeof(why), "the relay had %u already", config->turn.total_quota);
+	warn_of_limit(
+		core, warnings, TURN_COUNTER_over_total_quota, why, "raise [turn] total-quota");
 	warn_of_limit(core, warnings, TURN_COUNTER_no_port_ipv4,
 		"no relayed port was free for IPv4", "widen [address] relay-ports");
 	warn_of_limit(core, warnings, TURN_COUNTER_no_port_ipv6,

@@ -98,8 +98,11 @@ static void check_turn(struct config_parser *parser)
 	struct config *config = parser->config;
 	unsigned auth = config->turn.auth;
 
+	// A STUN server relays by the native protocol only if its file says so.
+	if (!config->turn.enabled && parser->key_line[CONFIG_KEY(registration.enabled)] == 0)
+		config->registration.enabled = false;
 	// No default: who may use the relay is the operator's decision.
-	if (auth == 0)
+	if (auth == 0 && config->turn.enabled)
 		config_fail_key(parser, CONFIG_KEY(turn.auth),
 			"not given; expected open, or static, rest, token or several");
 	if ((auth & CONFIG_AUTH_REST) && config->turn.secret_count == 0)
@@ -125,7 +128,7 @@ static void check_turn(struct config_parser *parser)
 	// A challenge, which holds the realm, may have 2.5 times the IP bytes of the smallest
 	// Allocate (56): with a longer realm such a client would get no answer at all.
 	size_t realm = strlen(config->turn.realm);
-	if (auth != CONFIG_AUTH_OPEN && realm > CONFIG_REALM_CHALLENGED_MAX)
+	if (config->turn.enabled && auth != CONFIG_AUTH_OPEN && realm > CONFIG_REALM_CHALLENGED_MAX)
 		config_fail_key(parser, CONFIG_KEY(turn.realm),
 			"%zu bytes long; expected at most %d, or challenges would be too large to "
 			"be sent",

@@ -176,8 +176,9 @@ struct config {
 		uint16_t relay_first, relay_last; // none of the other ports lies between them
 	} address;
 	struct {
+		unsigned enabled; // 0 or 1
 		char realm[CONFIG_REALM_SIZE];
-		unsigned auth; // set of enum config_auth
+		unsigned auth; // set of enum config_auth; not empty if enabled
 		char secrets[CONFIG_SECRETS_MAX][CONFIG_SECRET_SIZE];
 		unsigned secret_count;
 		struct config_user *users;
@@ -186,6 +187,7 @@ struct config {
 		unsigned max_lifetime;          // seconds
 		unsigned quota;                 // 0: no limit
 		unsigned prefix_quota;          // 0: no limit
+		unsigned total_quota;           // 0: no limit
 		enum net_family default_family; // NET_UNSPECIFIED: auto; see config_default_family
 	} turn;
 	struct {

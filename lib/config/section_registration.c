@@ -30,6 +30,7 @@ static const struct config_key keys[] = {
 		CONFIG_CHOICE(registration.enabled, config_yes_no),
 		.usual = "yes",
 		.help = "Whether the native protocol is served. With `no` its packets are dropped.",
+		.details = "With `[turn] enabled = no`, the default is `no`.",
 	},
 	{
 		.name = "admission",

@@ -264,6 +264,17 @@ static const struct config_choice families[] = {
 
 static const struct config_key keys[] = {
 	{
+		.name = "enabled",
+		CONFIG_CHOICE(turn.enabled, config_yes_no),
+		.usual = "yes",
+		.help = "Whether TURN is served. With `no` the relay is a STUN server, and needs "
+			"no `auth`.",
+		.details =
+			"With `no`, each TURN request draws error 403. The native protocol relays "
+			"too, so `[registration] enabled` then defaults to `no`. `[federation]` "
+			"and `[services]` have switches of their own, which are off by default.",
+	},
+	{
 		.name = "realm",
 		CONFIG_OWN(turn.realm),
 		.without = "the node's name",
@@ -377,6 +388,14 @@ static const struct config_key keys[] = {
 		.details = "Each browser makes one for every other participant and each of its "
 			   "network interfaces. The default is an eighth of the default "
 			   "`relay-ports`.",
+	},
+	{
+		.name = "total-quota",
+		CONFIG_NUMBER(turn.total_quota, 0, 100000000),
+		.usual = "0",
+		.help = "Most allocations of all clients together. 0: no limit.",
+		.details = "The relay's own probe takes two of them while `relay-front` serves "
+			   "metrics.",
 	},
 	{
 		.name = "default-family",

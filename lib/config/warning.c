@@ -56,6 +56,8 @@ static void judge_turn(const struct config *config, struct search *search)
 {
 	char label[LABEL_SIZE];
 
+	if (!config->turn.enabled)
+		return;
 	if (config->turn.auth & CONFIG_AUTH_OPEN)
 		warn(search, "[turn] auth = open: everybody may relay through this node");
 	for (unsigned i = 0; i < config->turn.secret_count; i++)
@@ -78,7 +80,7 @@ static void judge_address(const struct config *config, struct search *search)
 
 	for (unsigned i = 0; i < config->address.listen_count; i++)
 		ipv4 = ipv4 || config->address.listen[i].family == NET_IPV4;
-	if (config_default_family(config) == NET_IPV6)
+	if (config->turn.enabled && config_default_family(config) == NET_IPV6)
 		warn(search, "browsers get IPv6 relayed addresses and cannot reach IPv4 peers: %s",
 			ipv4 ? "remove [turn] default-family if that is not meant"
 			     : "if this machine has an IPv4 address, add it to [address] listen");

@@ -64,6 +64,8 @@ static const struct change {
 	{"turn", "max-lifetime", "700", "701", 0},
 	{"turn", "quota", "7", "8", 0},
 	{"turn", "prefix-quota", "7", "8", 0},
+	{"turn", "total-quota", "7", "8", 0},
+	{"turn", "enabled", "yes\n[registration]\nenabled = no", "no", 0},
 	{"turn", "default-family", "auto", "ipv4", 0},
 	{"peers", "allow", "10.0.0.0/8", "10.0.0.0/9", 0},
 	{"peers", "allow", NULL, "10.0.0.0/9", 0},
