@@ -2,15 +2,52 @@
 // Peer rules; the order of judgement is in peer_rules.h.
 #include "controlplane/turn/peer_rules.h"
 
-#include "controlplane/turn/external_address.h"
+#include "lib/net/ranges.h"
 #include "lib/net/special_ranges.h"
 #include "lib/wire/stun_ports.h"
 
 #include <stdlib.h>
 
+static_assert(CONFIG_RULES_MAX + CONFIG_LISTEN_MAX <= PEER_LIST_MAX, "each rule fits");
+
+static void add(struct peer_lists *lists, enum peer_list list, struct net_range range)
+{
+	lists->ranges[list][lists->count[list]++] = range;
+}
+
+static void merge(struct peer_lists *lists, enum peer_list list)
+{
+	lists->count[list] = net_ranges_merge(lists->ranges[list], lists->count[list]);
+}
+
+static void make_lists(struct peer_lists *lists, const struct config *config)
+{
+	memset(lists->count, 0, sizeof(lists->count));
+	for (unsigned i = 0; i < config->peers.deny_count; i++)
+		add(lists, PEER_LIST_DENY, config->peers.deny[i]);
+	for (unsigned i = 0; i < config->peers.allow_count; i++) {
+		const struct net_range *range = &config->peers.allow[i];
+		add(lists, PEER_LIST_ALLOW, *range);
+		if (net_address_equal(&range->first, &range->last))
+			add(lists, PEER_LIST_HOST, *range);
+	}
+	for (enum peer_list list = 0; list < PEER_LISTS; list++) {
+		merge(lists, list);
+		// Behind 1:1 NAT an address of ours has two names, and a rule may use either.
+		for (unsigned i = 0; i < config->address.listen_count; i++) {
+			const struct net_address *own = &config->address.listen[i];
+			if (!peer_lists_hold(lists, list, &config->address.external[i]))
+				continue;
+			add(lists, list, (struct net_range){*own, *own});
+			merge(lists, list);
+		}
+	}
+}
+
 void peer_rules_init(struct peer_rules *rules, const struct config *config)
 {
 	*rules = (struct peer_rules){.config = config};
+	make_lists(&rules->lists, config);
 }
 
 void peer_rules_free(struct peer_rules *rules)
@@ -36,6 +73,7 @@ void peer_rules_reconfigure(struct peer_rules *rules, const struct config *confi
 		peer_rules_earlier_ports(
 			rules, before->address.relay_first, before->address.relay_last);
 	rules->config = config;
+	make_lists(&rules->lists, config);
 }
 
 bool peer_rules_set_local(
@@ -54,16 +92,6 @@ bool peer_rules_set_local(
 	return true;
 }
 
-static bool in_ranges(
-	const struct net_range *ranges, unsigned count, const struct net_address *address)
-{
-	for (unsigned i = 0; i < count; i++) {
-		if (net_range_contains(&ranges[i], address))
-			return true;
-	}
-	return false;
-}
-
 static bool in_list(const struct net_address *list, size_t count, const struct net_address *address)
 {
 	for (size_t i = 0; i < count; i++) {
@@ -80,37 +108,13 @@ static bool is_ours(const struct config *config, const struct net_address *addre
 	       in_list(config->address.external, config->address.listen_count, address);
 }
 
-// Behind 1:1 NAT an address of ours has two names, and a rule may use either.
-static bool denied(const struct config *config, const struct net_address *address)
-{
-	struct net_address told = *address;
-	external_tell(config, &told);
-	return in_ranges(config->peers.deny, config->peers.deny_count, address) ||
-	       in_ranges(config->peers.deny, config->peers.deny_count, &told);
-}
-
-static bool open_to_all(const struct config *config, const struct net_address *address)
-{
-	return in_ranges(config->peers.allow, config->peers.allow_count, address) ||
-	       !special_range_denied(address, NULL);
-}
-
 bool peer_rules_reach_host(const struct peer_rules *rules, const struct net_address *peer)
 {
 	const struct config *config = rules->config;
-	if (!in_list(config->address.listen, config->address.listen_count, peer) &&
-		!in_list(rules->local, rules->local_count, peer))
-		return false;
-	struct net_address told = *peer;
-	external_tell(config, &told);
-	for (unsigned i = 0; i < config->peers.allow_count; i++) {
-		const struct net_range *range = &config->peers.allow[i];
-		if (net_address_equal(&range->first, &range->last) &&
-			(net_address_equal(&range->first, peer) ||
-				net_address_equal(&range->first, &told)))
-			return !denied(config, peer);
-	}
-	return false;
+	return (in_list(config->address.listen, config->address.listen_count, peer) ||
+		       in_list(rules->local, rules->local_count, peer)) &&
+	       peer_lists_hold(&rules->lists, PEER_LIST_HOST, peer) &&
+	       !peer_lists_deny(&rules->lists, peer);
 }
 
 // *ours: the address is one of our relay addresses, where only the relayed ports may be reached.
@@ -121,7 +125,7 @@ static bool permitted(const struct peer_rules *rules, const struct net_address *
 	if (peer->family != NET_IPV4 && peer->family != NET_IPV6)
 		return false;
 	struct net_address canonical = net_address_canonical(peer);
-	if (denied(config, peer) || denied(config, &canonical))
+	if (peer_lists_deny(&rules->lists, peer))
 		return false;
 	if (is_ours(config, peer)) {
 		*ours = true;
@@ -132,7 +136,7 @@ static bool permitted(const struct peer_rules *rules, const struct net_address *
 	if (is_ours(config, &canonical) || in_list(rules->local, rules->local_count, peer) ||
 		in_list(rules->local, rules->local_count, &canonical))
 		return false;
-	return open_to_all(config, peer) && open_to_all(config, &canonical);
+	return peer_lists_open(&rules->lists, peer);
 }
 
 bool peer_rules_permit_address(const struct peer_rules *rules, const struct net_address *peer)

@@ -14,6 +14,7 @@
 #pragma once
 
 #include "lib/config/config.h"
+#include "lib/net/peer_lists.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -22,6 +23,7 @@ struct peer_rules {
 	const struct config *config; // borrowed
 	struct net_address *local;   // owned; addresses of this host, none of ours to serve
 	size_t local_count;
+	struct peer_lists lists; // of config
 	// Relayed ports before the range changed; live allocations may still have them, and calls
 	// between two clients of this relay go through them. first 0: none. Wider than need be at
 	// worst: the dataplane sends to own addresses only where an allocation is.

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// CreatePermission and ChannelBind (RFC 8656 10.2, 12.2): peers are judged here, once, before
+// CreatePermission and ChannelBind (RFC 8656 10.2, 12.2): peers are judged here, before
 // anything towards them is installed.
 #include "controlplane/turn/private.h"
 #include "controlplane/turn/external_address.h"

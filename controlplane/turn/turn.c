@@ -113,6 +113,11 @@ void turn_core_local_addresses(
 	peer_rules_set_local(&core->peers, addresses, count);
 }
 
+const struct peer_lists *turn_core_peer_lists(const struct turn_core *core)
+{
+	return &core->peers.lists;
+}
+
 void turn_core_drain(struct turn_core *core, bool on)
 {
 	core->draining = on;

@@ -8,6 +8,7 @@
 
 #include "dataplane/api/messages.h"
 #include "lib/config/config.h"
+#include "lib/net/peer_lists.h"
 #include "lib/net/port_set.h"
 
 #include <stdbool.h>
@@ -59,14 +60,17 @@ void turn_core_free(struct turn_core *core);
 //  - who is no longer a user gets 401, also for a Refresh: their allocations end when their
 //  lifetime
 //    is over;
-//  - quotas, the longest lifetime, channel numbers and peer rules count for what is asked from now
-//    on; permissions and channels that were granted end in their own time.
+//  - quotas, the longest lifetime and channel numbers count for what is asked from now on;
+//  - so do peer rules; the caller has the dataplane apply turn_core_peer_lists to live peers.
 // Nonces stay good.
 struct turn_change;
 struct turn_change *turn_core_prepare(const struct turn_core *core, const struct config *config);
 void turn_core_reconfigure(struct turn_core *core, struct turn_change *change);
 // A prepared change that is not made. NULL is fine.
 void turn_change_free(struct turn_change *change);
+
+// Returns the rules about peers that are in force.
+const struct peer_lists *turn_core_peer_lists(const struct turn_core *core);
 
 // A (new) dataplane connection: the key for quota tags, number of workers. Another dataplane than
 // before has other allocations: what is known is dropped. A snapshot follows.

@@ -120,6 +120,39 @@ static void steering_answered(void *context, const struct dataplane_answer *answ
 		turn_core_steering_end(turn->core);
 }
 
+// ---- peers: only the dataplane knows the live ones, so it gets the rules ----
+
+static bool send_peer_list(
+	struct dataplane_link *link, const struct peer_lists *lists, enum peer_list list)
+{
+	for (uint32_t first = 0; first < lists->count[list]; first += API_PEER_RANGES) {
+		struct api_peer_list piece = {.list = list, .first = first};
+		for (uint32_t i = 0; i < API_PEER_RANGES && first + i < lists->count[list]; i++)
+			piece.ranges[i] = lists->ranges[list][first + i];
+		if (!dataplane_link_request(link, API_PEER_LIST, &piece, sizeof(piece), NULL, NULL))
+			return false;
+	}
+	return true;
+}
+
+static void review_peers(struct turn_service *turn)
+{
+	struct dataplane_link *link = turn->context->link;
+	const struct peer_lists *lists = turn_core_peer_lists(turn->core);
+	struct api_peer_review review = {.turn_off = !turn->context->config->turn.enabled};
+	bool sent = true;
+	turn->review_due = false;
+	if (!dataplane_link_speaks(link, API_PEER_REVIEW))
+		return;
+	for (enum peer_list list = 0; list < PEER_LISTS; list++) {
+		review.count[list] = lists->count[list];
+		sent = sent && send_peer_list(link, lists, list);
+	}
+	if (!sent ||
+		!dataplane_link_request(link, API_PEER_REVIEW, &review, sizeof(review), NULL, NULL))
+		turn->review_due = true;
+}
+
 // ---- the dataplane ----
 
 static void connected(void *self, const struct api_hello_answer *hello, bool restarted)
@@ -134,6 +167,14 @@ static void connected(void *self, const struct api_hello_answer *hello, bool res
 		snapshot_take(turn);
 	turn_core_steering_begin(turn->core);
 	ask(turn, API_STEERING, steering_answered);
+	review_peers(turn);
+}
+
+static void room(void *self)
+{
+	struct turn_service *turn = self;
+	if (turn->review_due)
+		review_peers(turn);
 }
 
 static void disconnected(void *self)
@@ -249,6 +290,7 @@ static void commit(void *self)
 	struct turn_service *turn = self;
 	turn_core_reconfigure(turn->core, turn->change);
 	turn->change = NULL;
+	review_peers(turn);
 }
 
 static void abandon(void *self)
@@ -313,6 +355,7 @@ const struct service turn_service = {
 	.ready = ready,
 	.events = events,
 	.answers = answers,
+	.room = room,
 	.drain = drain,
 	.addresses = addresses,
 	.prepare = prepare,

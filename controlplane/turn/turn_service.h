@@ -11,7 +11,8 @@ struct turn_service {
 	struct turn_core *core;
 	struct turn_change *change; // prepared; NULL: none
 	bool snapshot_running, snapshot_again;
-	bool counted; // the first snapshot of this connection is complete
+	bool counted;    // the first snapshot of this connection is complete
+	bool review_due; // the link was too busy for the rules about peers
 	uint64_t resyncs;
 };
 

@@ -28,7 +28,7 @@
 #include <stdint.h>
 
 enum {
-	API_VERSION = 7,
+	API_VERSION = 8,
 	API_VERSION_OLDEST = 2,
 	API_DATAGRAM_MAX = 65536,
 	API_PAYLOAD_MAX = 16384,
@@ -74,6 +74,8 @@ enum api_type {
 	API_CONFIG_KEYS,   // stream of api_config_key
 	API_EXTERNAL_SET,  // struct api_external[API_EXTERNAL_MAX]: replaces all; answered as
 			   // SETTINGS
+	API_PEER_LIST,     // struct api_peer_list
+	API_PEER_REVIEW,   // struct api_peer_review
 	// reading; any role
 	API_STEERING = 104, // stream of api_steering
 	// the guard
@@ -136,6 +138,9 @@ static inline uint32_t api_type_since(uint32_t type)
 		return 6;
 	case API_FRONT_SERVE:
 		return 7;
+	case API_PEER_LIST:
+	case API_PEER_REVIEW:
+		return 8;
 	default:
 		return API_VERSION_OLDEST;
 	}
@@ -288,6 +293,24 @@ struct api_external {
 	struct net_address external;
 };
 static_assert(sizeof(struct api_external) == 40, "wire");
+
+// A piece of a merged list of lib/net/peer_lists.h, for the next API_PEER_REVIEW. -EINVAL: there is
+// no such list, or the piece ends behind PEER_LIST_MAX.
+enum { API_PEER_RANGES = 16 };
+struct api_peer_list {
+	uint32_t list;  // enum peer_list
+	uint32_t first; // place of ranges[0] in the list
+	struct net_range ranges[API_PEER_RANGES];
+};
+static_assert(sizeof(struct api_peer_list) == 648, "wire");
+
+// Ends the permissions and channels that the lists forbid. The answer comes when the workers begin
+// with that. A later review replaces one that is under way. -EINVAL: a list is too long.
+struct api_peer_review {
+	uint32_t count[3]; // ranges of each list
+	uint32_t turn_off; // not 0: all allocations end
+};
+static_assert(sizeof(struct api_peer_review) == 16, "wire");
 
 // Whether relay-front may connect to <run>/rings.sock (api/front.h), and as which user. Off ends
 // its connection, and with it what its clients have. -errno: the socket cannot be made.

@@ -8,6 +8,7 @@
 #include "dataplane/port/port.h"
 #include "dataplane/server/front_server.h"
 #include "dataplane/server/native_requests.h"
+#include "dataplane/server/peer_review.h"
 #include "dataplane/server/publish.h"
 #include "dataplane/server/circuit_requests.h"
 #include "dataplane/server/trunk_requests.h"
@@ -77,6 +78,7 @@ struct dataplane {
 	uint64_t started_ms;
 	bool hugepages;
 	struct drain drain; // main: rw
+	struct peer_review peer_review;
 
 	struct doorbell doorbell; // workers ring it, main waits on it
 	_Atomic bool stop;        // main: rw, workers: ro

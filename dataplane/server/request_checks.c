@@ -39,6 +39,10 @@ bool request_size_is_right(const struct api_frame *frame)
 		return frame->size == sizeof(struct api_settings);
 	case API_EXTERNAL_SET:
 		return frame->size == API_EXTERNAL_MAX * sizeof(struct api_external);
+	case API_PEER_LIST:
+		return frame->size == sizeof(struct api_peer_list);
+	case API_PEER_REVIEW:
+		return frame->size == sizeof(struct api_peer_review);
 	case API_LINK_SET:
 		return frame->size == sizeof(struct api_link_set);
 	case API_LINK_DELETE:

@@ -63,6 +63,9 @@ static int hello(struct connection *connection, const struct api_frame *frame)
 		memcpy(out.secret, dataplane->secret, sizeof(out.secret));
 		server->control = connection;
 		next_hops_mark(dataplane->next_hops);
+		// An older control plane installs peers by rules that it does not tell.
+		if (hello.version < api_type_since(API_PEER_REVIEW))
+			dataplane->peer_review.current = false;
 	}
 	connection->role = hello.role;
 	connection->version = hello.version;
@@ -375,6 +378,12 @@ int request_execute(struct connection *connection, const struct api_frame *frame
 		return settings(connection, frame);
 	case API_GUARD_LIMITS_SET:
 		return answer(connection, frame, limits(dataplane, frame));
+	case API_PEER_LIST:
+		return answer(connection, frame, peer_review_stage(dataplane, frame->payload));
+	case API_PEER_REVIEW: {
+		const int result = peer_review_start(dataplane, frame->payload);
+		return result == -EAGAIN ? result : answer(connection, frame, result);
+	}
 	case API_FRONT_SERVE:
 		return answer(connection, frame, serve_front(dataplane, frame));
 	case API_LEASE_SET:

@@ -235,6 +235,16 @@ static unsigned take_events(struct serve *serve, struct worker_machine *machine)
 	return count;
 }
 
+// Tells if a command that works piece by piece has a next piece.
+static bool goes_on(struct dataplane *dataplane, struct command *command)
+{
+	if (command->kind == COMMAND_REVOKE)
+		return peer_review_reported(dataplane, command);
+	return command->result == -EAGAIN &&
+	       (command->kind == COMMAND_FRONT ||
+		       (command->kind == COMMAND_END_ALL && dataplane->drain.ended));
+}
+
 static unsigned take_commands(struct serve *serve, struct worker_machine *machine)
 {
 	struct command *command;
@@ -250,10 +260,7 @@ static unsigned take_commands(struct serve *serve, struct worker_machine *machin
 		if (connection)
 			connection_completed(connection, command);
 		count++;
-		// Ending many goes on piece by piece, unless the drain was taken back.
-		if (command->result == -EAGAIN && (command->kind == COMMAND_FRONT ||
-							  (command->kind == COMMAND_END_ALL &&
-								  serve->dataplane->drain.ended))) {
+		if (goes_on(serve->dataplane, command)) {
 			command_submit(&machine->lane, command);
 			doorbell_ring(&machine->rest.bell);
 			break;

@@ -5,6 +5,7 @@
 
 #include "dataplane/stage/install.h"
 #include "dataplane/stage/pipeline.h"
+#include "dataplane/stage/revoke.h"
 #include "dataplane/stage/worker.h"
 #include "dataplane/stage/worker_settings.h"
 #include "dataplane/table/mappings.h"
@@ -133,6 +134,14 @@ static void execute(
 	case COMMAND_END_ALL:
 		command->result = install_end_some(worker, &command->position) ? 0 : -EAGAIN;
 		break;
+	case COMMAND_REVOKE: {
+		const struct command_revoke *revoke = (const void *)command->payload;
+		const bool done = revoke->lists
+					  ? revoke_some(worker, revoke->lists, &command->position)
+					  : install_end_some(worker, &command->position);
+		command->result = done ? 0 : -EAGAIN;
+		break;
+	}
 	case COMMAND_SETTINGS:
 		use_settings(worker, ((const struct command_settings *)command->payload)->settings);
 		command->result = 0;

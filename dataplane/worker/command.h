@@ -10,6 +10,7 @@
 #include <stdint.h>
 
 struct api_snapshot_item;
+struct peer_lists;
 struct rte_ring;
 struct trunks; // table/trunks.h
 struct worker;
@@ -33,6 +34,12 @@ enum command_kind {
 	COMMAND_TRUNK,       // payload: struct command_trunk; id: the slot
 	COMMAND_TRUNK_SEND,  // API_TRUNK_SEND
 	COMMAND_FRONT,       // payload: struct command_front; id: its place; -EAGAIN: not done yet
+	COMMAND_REVOKE,      // payload: struct command_revoke; -EAGAIN: not done yet
+};
+
+// End the permissions and channels that the lists forbid. NULL: end all allocations.
+struct command_revoke {
+	const struct peer_lists *lists;
 };
 
 struct command_settings {
