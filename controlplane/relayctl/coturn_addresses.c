@@ -56,21 +56,37 @@ static void take_listening(const struct coturn_file *file, struct coturn_address
 			out->any[address.family == NET_IPV6] = true;
 		else
 			add(out, line, &address);
-	if (out->count == 0 && !out->any[0] && !out->any[1])
-		out->any[0] = out->any[1] = true;
+	if (out->count > 0 || out->any[0] || out->any[1])
+		return;
+	out->any[0] = out->any[1] = true;
+	coturn_line_refuse(coturn_file_last(file, "listening-ip"),
+		"the relay listens on no name and no loopback address, and would take all "
+		"addresses instead");
 }
 
-// The relay has one list of addresses for listening and for relaying.
+// Adds an address that coturn relays from. The relay listens on each of those, too.
+static int add_relaying(
+	struct coturn_addresses *out, struct coturn_line *line, const struct net_address *at)
+{
+	if (place_of(out, at) >= 0 || out->any[at->family == NET_IPV6])
+		return add(out, line, at);
+	coturn_line_refuse(line,
+		"the relay would serve clients at this address too, and no listening-ip names it");
+	return -1;
+}
+
 static void take_relaying(const struct coturn_file *file, struct coturn_addresses *out)
 {
 	struct net_address address;
 	for (struct coturn_line *line = NULL; (line = coturn_file_next(file, "relay-ip", line));)
 		if (net_address_parse(line->value, &address) < 0)
 			line->left_out = NO_ADDRESS;
-		else if (is_any(&address) || is_loopback(&address))
+		else if (is_loopback(&address))
+			coturn_line_refuse(line, "the relay cannot relay from a loopback address");
+		else if (is_any(&address))
 			line->left_out = "the relay relays from the addresses that it listens on";
 		else
-			add(out, line, &address);
+			add_relaying(out, line, &address);
 }
 
 // Takes "PUBLIC" or "PUBLIC/PRIVATE".
@@ -90,23 +106,26 @@ static void take_external(struct coturn_line *line, struct coturn_addresses *out
 		return;
 	}
 	if (paired)
-		place = add(out, line, &inside);
+		place = add_relaying(out, line, &inside);
 	else if (place_of(out, &outside) >= 0)
 		return;
 	for (unsigned i = 0; !paired && place < 0 && i < out->count; i++)
 		if (out->listen[i].family == outside.family)
 			place = (int)i;
-	if (place >= 0)
+	if (place >= 0) {
 		out->external[place] = outside;
-	else if (!paired)
+		out->paired[place] |= paired;
+	} else if (!paired) {
 		out->outside[outside.family == NET_IPV6] = outside;
+	}
 }
 
 void coturn_import_addresses(const struct coturn_file *file, struct coturn_addresses *out)
 {
 	*out = (struct coturn_addresses){0};
 	take_listening(file, out);
-	take_relaying(file, out);
+	if (coturn_import_relays(file))
+		take_relaying(file, out);
 	for (struct coturn_line *line = NULL; (line = coturn_file_next(file, "external-ip", line));)
 		take_external(line, out);
 	for (unsigned i = 0; i < out->count; i++)
@@ -181,12 +200,15 @@ static void take_range(const struct coturn_file *file, unsigned port, unsigned s
 	draft_add(out, 0, "address", "relay-ports", NULL, "%u-%u", first, last);
 }
 
-static void take_front(const struct coturn_file *file, unsigned port, struct draft *out)
+static void take_front(
+	const struct coturn_file *file, unsigned port, struct draft *out, struct warnings *warnings)
 {
-	struct coturn_line *chain = coturn_file_last(file, "cert");
-	struct coturn_line *key = coturn_file_last(file, "pkey");
-	const bool tls = chain != NULL && key != NULL && !coturn_file_is_on(file, "no-tls");
-	const unsigned wanted[] = {coturn_file_is_on(file, "no-tcp") ? 0 : port,
+	const struct coturn_line *chain = coturn_file_last(file, "cert");
+	const struct coturn_line *key = coturn_file_last(file, "pkey");
+	const bool tls = coturn_import_has_tls(file);
+	const bool tcp = !coturn_file_is_on(file, "no-tcp") &&
+			 coturn_file_last(file, "tcp-proxy-port") == NULL;
+	const unsigned wanted[] = {tcp ? port : 0,
 		tls ? port_of(file, "tls-listening-port", TLS_PORT) : 0,
 		tls ? port_of(file, "alt-tls-listening-port", 0) : 0};
 	static const char *const of_tls[] = {
@@ -197,8 +219,8 @@ static void take_front(const struct coturn_file *file, unsigned port, struct dra
 	for (unsigned i = 0; !tls && i < sizeof(of_tls) / sizeof(*of_tls); i++)
 		for (struct coturn_line *line = NULL;
 			(line = coturn_file_next(file, of_tls[i], line));)
-			line->left_out =
-				"coturn serves no TLS with no-tls, or without cert and pkey";
+			line->left_out = "coturn serves no TLS with no-tls or tcp-proxy-port, or "
+					 "without cert and pkey";
 	for (unsigned i = 0; i < 3; i++)
 		if ((i < 1 || wanted[i] != wanted[0]) && (i < 2 || wanted[i] != wanted[1]) &&
 			wanted[i] != 0)
@@ -206,6 +228,9 @@ static void take_front(const struct coturn_file *file, unsigned port, struct dra
 				ports + length, sizeof(ports) - length, " %u", wanted[i]);
 	if (length == 0)
 		return;
+	if (!tcp)
+		status_warn(warnings, "no-tcp: the TLS port also takes plain TCP, with the same "
+				      "credentials as UDP");
 	draft_add(out, 0, "front", "enabled", "relay-front serves clients by TCP and TLS.", "yes");
 	draft_add(out, 0, "front", "port", NULL, "%s", ports + 1);
 	if (tls)
@@ -224,5 +249,5 @@ void coturn_import_ports(
 		draft_add(out, 0, "address", "alternate-port", NULL, "%u", second);
 	draft_add(out, 0, "address", "stun-ports", "coturn took no further ports for STUN.", "0");
 	take_range(file, port, second, out, warnings);
-	take_front(file, port, out);
+	take_front(file, port, out, warnings);
 }

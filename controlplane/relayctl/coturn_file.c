@@ -10,10 +10,12 @@
 #include <string.h>
 #include <strings.h>
 
+// Tells if a comment behind the value is a part of it. coturn allows no peer by such a line.
 static bool is_free_text(const char *name)
 {
 	return strcmp(name, "static-auth-secret") == 0 || strcmp(name, "user") == 0 ||
-	       strcmp(name, "realm") == 0;
+	       strcmp(name, "realm") == 0 || strcmp(name, "allowed-peer-ip") == 0 ||
+	       strcmp(name, "rest-api-separator") == 0;
 }
 
 // coturn reads numbers up to the first other character, so people write comments behind them.
@@ -69,6 +71,7 @@ int coturn_file_read(char *text, struct coturn_file *out)
 		const size_t name = coturn_key_find(line, length, &read->key);
 		if (name == 0)
 			read->key = (struct coturn_key){.reason = "coturn has no such key"};
+		read->misspelt = strncmp(line, read->key.name, name) != 0;
 		read->value =
 			name == 0 ? "" : take_value(line + name, is_free_text(read->key.name));
 		read->number = lines.number;
@@ -101,4 +104,12 @@ bool coturn_file_is_on(const struct coturn_file *file, const char *name)
 	return line != NULL &&
 	       (line->value[0] == 0 || (strchr("0nNfF", line->value[0]) == NULL &&
 					       strcasecmp(line->value, "off") != 0));
+}
+
+void coturn_line_refuse(struct coturn_line *line, const char *reason)
+{
+	if (line == NULL)
+		return;
+	line->left_out = reason;
+	line->restricts = true;
 }

@@ -14,6 +14,8 @@ struct coturn_line {
 	const char *value;     // within the text; may be empty
 	unsigned number;
 	const char *left_out; // the reason, once the import has found one
+	bool restricts;       // without this line the relay would admit more, so the import fails
+	bool misspelt;        // coturn ignores the line
 };
 
 struct coturn_file {
@@ -32,3 +34,5 @@ struct coturn_line *coturn_file_next(
 struct coturn_line *coturn_file_last(const struct coturn_file *file, const char *name);
 // Tells if a switch is there, and not set to no.
 bool coturn_file_is_on(const struct coturn_file *file, const char *name);
+// Notes that the relay cannot keep a line's restriction. line may be NULL.
+void coturn_line_refuse(struct coturn_line *line, const char *reason);

@@ -4,7 +4,7 @@
 
 #include <stdlib.h>
 
-enum { HASH_DIGITS = 32 };
+enum { HASH_DIGITS = 32, LIFETIME_LEAST = 600 };
 
 static const char *quote_for(const char *text)
 {
@@ -83,7 +83,12 @@ static bool take_credentials(
 		take_secrets(file, out);
 		return false;
 	}
-	if (coturn_file_is_on(file, "no-auth")) {
+	if (coturn_file_is_on(file, "lt-cred-mech")) {
+		leave_out(file, "no-auth", "lt-cred-mech is set, too");
+	} else if (coturn_file_is_on(file, "no-auth") &&
+		   coturn_file_last(file, "no-auth")->misspelt) {
+		leave_out(file, "no-auth", "coturn ignores it in this spelling");
+	} else if (coturn_file_is_on(file, "no-auth")) {
 		leave_out(file, "user", "coturn asks for no password with no-auth");
 		draft_add(out, 0, "turn", "auth", NULL, "open");
 		return false;
@@ -112,22 +117,43 @@ static void take_realm(const struct coturn_file *file, bool needed, struct draft
 			quote_for(line->value), line->value, quote_for(line->value));
 }
 
+// Reads the number as coturn does, up to the first other character. Returns false without a line.
+static bool take_limit(
+	const struct coturn_file *file, const char *name, const char *key, struct draft *out)
+{
+	const struct coturn_line *line = coturn_file_last(file, name);
+
+	if (line != NULL)
+		draft_add(
+			out, line->number, "turn", key, NULL, "%ld", strtol(line->value, NULL, 10));
+	return line != NULL;
+}
+
+static void take_lifetime(const struct coturn_file *file, struct draft *out)
+{
+	struct coturn_line *line = coturn_file_last(file, "max-allocate-lifetime");
+
+	if (line == NULL || line->value[0] == 0)
+		return;
+	long seconds = strtol(line->value, NULL, 10);
+	if (seconds < LIFETIME_LEAST) {
+		line->left_out = "[turn] max-lifetime has its lowest value, 600 seconds";
+		seconds = LIFETIME_LEAST;
+	}
+	draft_add(out, line->number, "turn", "max-lifetime", NULL, "%ld", seconds);
+}
+
 static void take_limits(const struct coturn_file *file, struct draft *out)
 {
-	const struct coturn_line *quota = coturn_file_last(file, "user-quota");
-	const struct coturn_line *lifetime = coturn_file_last(file, "max-allocate-lifetime");
 	struct coturn_line *family = coturn_file_last(file, "allocation-default-address-family");
 
 	draft_add(out, 0, "turn", "channels", "Clients of coturn may bind channels up to 0x7FFF.",
 		"rfc5766");
-	if (quota != NULL)
-		draft_add(out, quota->number, "turn", "quota", NULL, "%s", quota->value);
-	else
+	if (!take_limit(file, "user-quota", "quota", out))
 		draft_add(out, 0, "turn", "quota", "coturn had no limit for a user.", "0");
 	draft_add(out, 0, "turn", "prefix-quota", "coturn had no limit for a network.", "0");
-	if (lifetime != NULL && lifetime->value[0] != 0)
-		draft_add(
-			out, lifetime->number, "turn", "max-lifetime", NULL, "%s", lifetime->value);
+	take_limit(file, "total-quota", "total-quota", out);
+	take_lifetime(file, out);
 	if (family != NULL && strcmp(family->value, "ipv6") == 0)
 		draft_add(out, family->number, "turn", "default-family", NULL, "ipv6");
 	else if (family != NULL && strcmp(family->value, "ipv4") != 0)
@@ -137,6 +163,16 @@ static void take_limits(const struct coturn_file *file, struct draft *out)
 void coturn_import_turn(
 	const struct coturn_file *file, struct draft *out, struct warnings *warnings)
 {
+	static const char *const unused[] = {"no-auth", "lt-cred-mech", "use-auth-secret",
+		"static-auth-secret", "user", "realm", "user-quota", "total-quota",
+		"max-allocate-lifetime", "allocation-default-address-family", "relay-ip"};
+
+	if (!coturn_import_relays(file)) {
+		draft_add(out, 0, "turn", "enabled", "coturn relayed no UDP.", "no");
+		for (size_t i = 0; i < sizeof(unused) / sizeof(*unused); i++)
+			leave_out(file, unused[i], "the relay serves STUN only");
+		return;
+	}
 	take_realm(file, take_credentials(file, out, warnings), out);
 	take_limits(file, out);
 }

@@ -10,6 +10,7 @@
 struct import {
 	struct setup *setup;
 	struct coturn_file file;
+	bool admits_more; // than coturn did
 };
 
 // key: empty if coturn has no such one. The line itself is not told, because it may be a secret.
@@ -24,15 +25,46 @@ static void tell_left_out(struct setup *setup, unsigned number, const char *key,
 					 "reason", reason));
 }
 
+static void tell_lost(struct import *import, unsigned number, const char *key, const char *why)
+{
+	char reason[CONFIG_ERROR_SIZE];
+
+	snprintf(reason, sizeof(reason), "%s", why);
+	relayctl_clean_text(reason, sizeof(reason));
+	if (number != 0)
+		relayctl_complain("config import: line %u: %s: %s", number, key, reason);
+	else if (!import->admits_more)
+		relayctl_complain("config import: %s", reason);
+	import->admits_more = true;
+}
+
+static void tell_lines(struct import *import)
+{
+	for (size_t i = 0; i < import->file.count; i++) {
+		const struct coturn_line *line = &import->file.lines[i];
+		if (line->restricts)
+			tell_lost(import, line->number, line->key.name, line->left_out);
+		else if (line->left_out != NULL)
+			tell_left_out(import->setup, line->number, line->key.name, line->left_out);
+		else if (line->misspelt)
+			status_warn(&import->setup->warnings,
+				"line %u is taken as %s, but coturn ignores it in this spelling: "
+				"delete it if it is not meant",
+				line->number, line->key.name);
+	}
+}
+
 static void tell_refused(void *context, const struct draft_line *line, const char *why)
 {
-	const struct import *import = context;
+	struct import *import = context;
 	const char *key = "";
 
 	for (size_t i = 0; i < import->file.count; i++)
 		if (import->file.lines[i].number == line->source)
 			key = import->file.lines[i].key.name;
-	if (line->source == 0)
+	if (strcmp(line->key, "deny") == 0 || strstr(line->key, "quota") != NULL)
+		tell_lost(import, line->source, key, why);
+	else if (line->source == 0)
 		status_warn(&import->setup->warnings, "a line is left out: %s", why);
 	else
 		tell_left_out(import->setup, line->source, key, why);
@@ -68,6 +100,27 @@ static void follow_addresses(struct setup *setup)
 	}
 }
 
+// Switches off what relays or stores without TURN's credentials. Beside TURN, a line of the
+// replaced file stays, because the operator has chosen it.
+static void close_other_services(struct setup *setup, bool relays, struct draft *lines)
+{
+	static const char *const switches[][2] = {
+		{"registration", "enabled"}, {"federation", "mode"}, {"services", "enabled"}};
+
+	for (size_t i = 0; !relays && i < sizeof(switches) / sizeof(*switches); i++)
+		draft_remove(&setup->kept, switches[i][0], switches[i][1]);
+	if (draft_has(&setup->kept, "registration", "enabled"))
+		return;
+	draft_add(lines, 0, "registration", "enabled",
+		"With yes, everybody may call with relaycall, without credentials.", "no");
+	if (setup->served)
+		status_warn(&setup->warnings,
+			"%s off, because coturn had no such service: change that in the new file "
+			"if relaycall is to work here",
+			relays ? "[registration] is"
+			       : "[registration], [federation] and [services] are");
+}
+
 static int translate(struct import *import)
 {
 	static const char *const replaced[] = {"address", "turn", "peers", "front"};
@@ -82,18 +135,18 @@ static int translate(struct import *import)
 	coturn_import_ports(file, &lines, &setup->warnings);
 	coturn_import_turn(file, &lines, &setup->warnings);
 	coturn_import_peers(file, &setup->named, &lines, &setup->warnings);
-	if (!setup->served && !draft_has(&setup->kept, "registration", "enabled"))
-		draft_add(&lines, 0, "registration", "enabled",
-			"With yes, everybody may call with relaycall, without credentials.", "no");
-	for (size_t i = 0; i < file->count; i++)
-		if (file->lines[i].left_out != NULL)
-			tell_left_out(setup, file->lines[i].number, file->lines[i].key.name,
-				file->lines[i].left_out);
+	coturn_import_restrictions(file);
+	close_other_services(setup, coturn_import_relays(file), &lines);
+	tell_lines(import);
 	const int rc = draft_sift(&lines, tell_refused, import, &config, error);
 	config_free(config);
 	for (size_t i = 0; i < sizeof(replaced) / sizeof(*replaced); i++)
 		draft_remove(&setup->kept, replaced[i], NULL);
 	draft_take(&setup->kept, &lines);
+	if (import->admits_more)
+		return relayctl_complain("config import: nothing was written, because the relay "
+					 "would admit more than coturn did: change these lines in "
+					 "a copy of the file, or delete them there to accept that");
 	if (rc != -E2BIG)
 		return rc < 0 ? relayctl_complain("config import: %s", strerror(-rc)) : RELAYCTL_OK;
 	relayctl_clean_text(error, sizeof(error));
@@ -132,8 +185,8 @@ int relayctl_setup_import(struct setup *setup, const char *file)
 // The file that a package installs lets everybody in, and nobody wants that one.
 static bool has_credentials(const char *path)
 {
-	static const char *const keys[] = {
-		"static-auth-secret", "use-auth-secret", "user", "lt-cred-mech", "no-auth"};
+	static const char *const keys[] = {"static-auth-secret", "use-auth-secret", "user",
+		"lt-cred-mech", "no-auth", "stun-only"};
 	struct coturn_file file = {0};
 	char *text = relayctl_setup_read(path, true);
 	bool found = false;

@@ -23,6 +23,8 @@ static const struct {
 	{"static-auth-secret", "[turn] secret", NULL},
 	{"user", "[turn] user", NULL},
 	{"user-quota", "[turn] quota", NULL},
+	{"total-quota", "[turn] total-quota", NULL},
+	{"stun-only no-udp-relay", "[turn] enabled = no", NULL},
 	{"max-allocate-lifetime", "[turn] max-lifetime", NULL},
 	{"rfc5766-channel-numbers", "[turn] channels", NULL},
 	{"allocation-default-address-family", "[turn] default-family", NULL},
@@ -32,11 +34,10 @@ static const struct {
 	{"cert pkey", "[front] certificate", NULL},
 
 	{"listening-device relay-device", NULL,
-		"[dataplane] port names the interfaces that lead to the addresses"},
+		"the relay is bound to addresses, not to a device: name them with listening-ip"},
 	{"relay-threads cpus ne sock-buf-size udp-recvmmsg udp-gso multiplex-peer "
 	 "multiplex-peer-port multiplex-peer-max-peers udp-self-balance",
 		NULL, "it tunes coturn's sockets and threads; [dataplane] is set for this machine"},
-	{"total-quota", NULL, "[dataplane] allocations limits the allocations of each worker"},
 	{"max-bps bps-capacity", NULL, "the relay limits no allocation's bandwidth"},
 	{"no-tcp-relay no-multicast-peers no-dtls no-cli no-software-attribute prod no-sslv2 "
 	 "no-sslv3 no-tlsv1 no-tlsv1_1 no-loopback-peers no-auth-pings no-dynamic-ip-list "
@@ -49,14 +50,16 @@ static const struct {
 	{"rfc5780 no-rfc5780", NULL, "two listen addresses of one family switch RFC 5780 on"},
 	{"stun-backward-compatibility no-stun-backward-compatibility rfc3489-compatibility", NULL,
 		"clients of RFC 3489 are answered in their own form, and others are not"},
-	{"no-udp no-udp-relay stun-only no-stun secure-stun", NULL,
-		"the relay always serves STUN without credentials, and TURN by UDP"},
+	{"no-udp no-stun secure-stun", NULL,
+		"the relay always listens on UDP, and answers STUN without credentials"},
 	{"allow-loopback-peers server-relay", NULL,
 		"a peer on this machine needs [peers] allow with its address, and a permission"},
 	{"keep-address-family", NULL, "[turn] default-family holds for all clients"},
 	{"rest-api-separator", NULL, "the colon is the only separator in a user's name"},
 	{"userdb db psql-userdb sql-userdb mysql-userdb mongo-userdb redis-userdb secret-key-file",
-		NULL, "the relay reads no database: copy its users and secrets into [turn]"},
+		NULL,
+		"the relay reads no database: copy its users and secrets into [turn], and its "
+		"denied peers into [peers]"},
 	{"redis-statsdb", NULL, "the relay keeps no records of calls"},
 	{"prometheus prometheus-port prometheus-address prometheus-path prometheus-username-labels "
 	 "prometheus-tls prometheus-cert prometheus-key",

@@ -18,6 +18,8 @@ static void refused(void *context, const struct draft_line *line, const char *wh
 static void judge(const struct coturn_file *file, struct config *config)
 {
 	DEMAND(config->dataplane.port_count == 0 && config->address.listen_count == 0);
+	DEMAND(!config->turn.enabled || !coturn_file_is_on(file, "stun-only"));
+	DEMAND(config->turn.auth != CONFIG_AUTH_OPEN || !coturn_file_is_on(file, "lt-cred-mech"));
 	for (unsigned i = 0; i < config->turn.secret_count; i++) {
 		const struct coturn_line *line = NULL;
 		do
@@ -45,6 +47,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		coturn_import_ports(&file, &draft, &warnings);
 		coturn_import_turn(&file, &draft, &warnings);
 		coturn_import_peers(&file, &addresses, &draft, &warnings);
+		coturn_import_restrictions(&file);
 		const int result = draft_sift(&draft, refused, NULL, &config, error);
 		DEMAND(result == 0 || result == -E2BIG);
 		if (result == 0)

@@ -56,6 +56,15 @@ def imported(content, *options):
     return json.loads(done.stdout)
 
 
+def refused(content):
+    """The keys for which `config import` refuses this file."""
+    (DIR / "typed.conf").write_text(content)
+    done = relayctl("config", "import", str(DIR / "typed.conf"), "--write", "--file", str(DIR / "never.conf"))
+    expect(f"{content[:80]!r}: {done.stderr}",
+           (done.returncode, "would admit more" in done.stderr, (DIR / "never.conf").exists()), (1, True, False))
+    return re.findall(r"line \d+: ([\w-]+):", done.stderr)
+
+
 def keys(answer):
     return [line for line in answer["configuration"].splitlines() if line and line[0] not in "#["]
 
@@ -111,12 +120,13 @@ def observe(ports, relayed):
     return seen
 
 
-def compare(name, ports, relayed=range(49152, 65536)):
+def move(text, look):
+    """What `look` sees with turnserver, and with the relay."""
     run("lab_stop front; lab_stop controlplane; lab_stop dataplane")
-    OLD.write_text(text_of(name) + f"no-cli\nuserdb={DIR}/state/turndb\npidfile={DIR}/turnserver.own-pid\nlog-file=stdout\n")
+    OLD.write_text(text + f"no-cli\nuserdb={DIR}/state/turndb\npidfile={DIR}/turnserver.own-pid\nlog-file=stdout\n")
     run(f"lab_spawn turnserver relay turnserver -c {OLD}")
     try:
-        theirs = observe(ports, relayed)
+        theirs = look()
     finally:
         run("lab_stop turnserver KILL")
     done = relayctl("config", "import", str(OLD), "--replace", "--file", str(NEW))
@@ -126,7 +136,11 @@ def compare(name, ports, relayed=range(49152, 65536)):
     run("rm -f $LAB_DIR/run/*.sock; lab_dataplane_start; lab_controlplane_start; lab_wait 30 status lab_ctl status;"
         'lab_spawn front relay "$LAB_BIN/relay-front" -r "$LAB_DIR/run"')
     lab.wait_for(lambda: lab.run_in("relay", "ss", "-Hltn").stdout.strip(), 10, "relay-front")
-    ours = observe(ports, relayed)
+    return theirs, look()
+
+
+def compare(name, ports, relayed=range(49152, 65536)):
+    theirs, ours = move(text_of(name), lambda: observe(ports, relayed))
     for what in theirs:
         expect(what, ours[what], theirs[what])
     expect("data", ours["data"], b"there")
@@ -161,11 +175,64 @@ def _():
     expect("ports", (seen["second port"], seen["streams"][443, True]), ([0], True))
 
 
+@check("a total quota, an open end of a denied range, and allowed lines that coturn does not follow")
+def _():
+    peers = [lab.PEER4, "10.0.0.7", "10.1.0.1", "126.0.0.1", "127.0.0.1", "223.0.0.1", "224.0.0.1"]
+
+    def look():
+        lab.wait_for(lambda: answers_binding(3478), 30, "the server")
+        clients = [client(3478, rest_credentials(SECRETS[1], f"user{n}")) for n in range(3)]
+        seen = [one.allocate().code for one in clients], [peer for peer in peers if clients[0].permit((peer, 9)).code == 0]
+        lab.release()
+        return seen
+    theirs, ours = move(f"static-auth-secret={SECRETS[1]}\nrealm=a\ntotal-quota=2\nno-multicast-peers\ndenied-peer-ip=::-::5\n"
+                        "allowed-peer-ip=10.0.0.0/24\nallowed-peer-ip=10.1.0.1 # media\nallowed-peer-ip=126.0.0.0-225.0.0.0\n", look)
+    expect("turnserver", theirs, ([0, 0, 486], ["126.0.0.1", "223.0.0.1"]))
+    expect("the relay", ours, theirs)
+
+
+@check("a STUN server relays by no protocol, whatever the replaced file had switched on")
+def _():
+    target = DIR / "replaced.conf"
+    for line in "stun-only", "no-udp-relay=yes":
+        target.write_text("[registration]\nenabled = yes\n[federation]\nmode = open\n[services]\nenabled = yes\n")
+        imported(f"{line}\nno-auth\nmax-bps=5\n", "--replace", "--file", str(target))
+        shown = relayctl("config", "show", str(target)).stdout
+        for section, wanted in (("turn", "enabled = no"), ("registration", "enabled = no"), ("federation", "mode = off"),
+                                ("services", "enabled = no")):
+            expect(f"{line}: {section}", wanted in shown.split(f"[{section}]")[1].split("\n[")[0], True)
+    expect("switched off again", "auth = open" in keys(imported("stun-only\nno-auth\nstun-only=0\n")), True)
+
+
+@check("a restriction that the relay cannot keep stops the import")
+def _():
+    lines = ["no-udp", "no-stun", "secure-stun", "listening-device=r0", "relay-device=r0", "max-bps=1000", "bps-capacity=9000",
+             "check-origin-consistency", "rest-api-separator=#", "CA-file=/ca.pem", "no-tlsv1_2", "relay-ip=11.0.1.1",
+             "external-ip=11.9.0.9/11.0.1.1", "denied-peer-ip=db.example.org", "denied-peer-ip=10.0.0.0-",
+             *(f"{kind}alternate-server=11.0.0.9" for kind in ("", "udp-", "tcp-", "tls-")), "total-quota=-1"]
+    expect("named", refused("no-auth\nlistening-ip=11.0.0.1\ncert=/c\npkey=/k\n" + "\n".join(lines)),
+           [line.split("=")[0] for line in lines])
+    expect("loopback alone", refused("no-auth\nlistening-ip=127.0.0.1\n"), ["listening-ip"])
+    refused("".join(f"denied-peer-ip=12.{n // 256}.{n % 256}.1\n" for n in range(1025)))
+    imported("no-auth\nno-udp=no\nmax-bps=0\nCA-file=/ca.pem\nrest-api-separator=:\n")
+
+
+@check("a permission that coturn did not grant is not written")
+def _():
+    for text, line in (("no-auth\nlt-cred-mech\n", "auth = open"), ("NO_AUTH\nuser=a:a-password\n", "auth = open"),
+                       ("no-auth\ntcp-proxy-port=5555\n", "enabled = yes")):
+        expect(text, line in keys(imported(text)), False)
+    expect("its own address", "deny = 11.0.0.1" in keys(imported(
+        "listening-ip=11.0.0.1\nexternal-ip=11.9.0.9\ndenied-peer-ip=11.0.0.1\n")), True)
+
+
 @check("each key of turnserver is taken, or left out with a reason; the manual names each")
 def _():
     usage = subprocess.run(["turnserver", "-h"], capture_output=True, text=True, check=False).stdout
     names = sorted(set(re.findall(r"(?m)^ (?:-\w, )?--([\w-]+)", usage)))
     expect("keys in its help", len(names) > 80, True)
+    stopping = refused("\n".join(names))
+    names = [name for name in names if name not in stopping]
     left_out = imported("\n".join(names))["left_out"]
     expect("unknown", [names[item["line"] - 1] for item in left_out if not item["key"]], [])
     table = (lab.ROOT / "lib/config/coturn_keys.c").read_text()
@@ -186,9 +253,9 @@ def _():
 @check("what is left out is told by its line, never by its value")
 def _():
     answer = imported("realm=a\nsecret-pasted-alone\nno-cli\nstatic-auth-secret=change-me\nexternal-ip=turn.example.org\n"
-                      "denied-peer-ip=10.0.0.0-\nmax-allocate-lifetime=60\n")
+                      "allowed-peer-ip=10.0.0.0-\nmax-allocate-lifetime=60\n")
     expect("left out", sorted((item["line"], item["key"]) for item in answer["left_out"]),
-           [(2, ""), (3, "no-cli"), (4, "static-auth-secret"), (5, "external-ip"), (6, "denied-peer-ip"),
+           [(2, ""), (3, "no-cli"), (4, "static-auth-secret"), (5, "external-ip"), (6, "allowed-peer-ip"),
             (7, "max-allocate-lifetime")])
     expect("the stray line", "pasted" in json.dumps(answer), False)
     expect("a new secret is told of", any("the secret is new" in text for text in answer["warnings"]), True)

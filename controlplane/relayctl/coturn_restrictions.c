@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The options by which coturn refuses something that the relay would serve. See coturn_import.h.
+#include "controlplane/relayctl/coturn_import.h"
+
+#include <stdlib.h>
+
+bool coturn_import_relays(const struct coturn_file *file)
+{
+	return !coturn_file_is_on(file, "stun-only") && !coturn_file_is_on(file, "no-udp-relay");
+}
+
+bool coturn_import_has_tls(const struct coturn_file *file)
+{
+	return coturn_file_last(file, "cert") != NULL && coturn_file_last(file, "pkey") != NULL &&
+	       !coturn_file_is_on(file, "no-tls") &&
+	       coturn_file_last(file, "tcp-proxy-port") == NULL;
+}
+
+static bool has_value(const struct coturn_file *file, const char *name)
+{
+	const struct coturn_line *line = coturn_file_last(file, name);
+	return line != NULL && line->value[0] != 0;
+}
+
+static bool is_not_zero(const struct coturn_file *file, const char *name)
+{
+	return has_value(file, name) && strtoul(coturn_file_last(file, name)->value, NULL, 10) != 0;
+}
+
+static bool is_no_colon(const struct coturn_file *file, const char *name)
+{
+	return has_value(file, name) && coturn_file_last(file, name)->value[0] != ':';
+}
+
+void coturn_import_restrictions(const struct coturn_file *file)
+{
+	const bool relays = coturn_import_relays(file), tls = coturn_import_has_tls(file);
+	const struct {
+		const char *name;
+		bool (*is_set)(const struct coturn_file *file, const char *name);
+		bool matters;
+	} rows[] = {
+		{"no-udp", coturn_file_is_on, true},
+		{"no-stun", coturn_file_is_on, true},
+		{"secure-stun", coturn_file_is_on, true},
+		{"listening-device", has_value, true},
+		{"relay-device", has_value, relays},
+		{"max-bps", is_not_zero, relays},
+		{"bps-capacity", is_not_zero, relays},
+		{"check-origin-consistency", coturn_file_is_on, relays},
+		// The relay would take a part of the user's name for the expiry.
+		{"rest-api-separator", is_no_colon, relays},
+		// coturn sends clients there instead of serving them.
+		{"alternate-server", has_value, relays},
+		{"udp-alternate-server", has_value, relays},
+		{"tcp-alternate-server", has_value, relays},
+		{"tls-alternate-server", has_value, relays && tls},
+		{"CA-file", has_value, tls},
+		{"no-tlsv1_2", coturn_file_is_on, tls},
+	};
+
+	for (size_t i = 0; i < sizeof(rows) / sizeof(*rows); i++) {
+		struct coturn_line *line = coturn_file_last(file, rows[i].name);
+		if (rows[i].matters && rows[i].is_set(file, rows[i].name))
+			coturn_line_refuse(line, line->key.reason);
+	}
+}
