@@ -6,6 +6,8 @@
 // topic: server
 // wrap: install_execute
 // wrap: install_addresses
+// wrap: install_end_some
+// wrap: revoke_some
 // wrap: pipeline_send
 // wrap: pipeline_deliver
 // wrap: pipeline_trunk_send
@@ -79,6 +81,21 @@ int __wrap_install_execute(
 	}
 	read_all(payload, size);
 	return size & 4 ? -ENOENT : 0;
+}
+
+bool __wrap_install_end_some(struct worker *worker, uint32_t *position);
+bool __wrap_install_end_some(struct worker *worker, uint32_t *position)
+{
+	DEMAND(worker->id < WORKERS && *position == 0);
+	return true;
+}
+
+bool __wrap_revoke_some(struct worker *worker, const struct peer_lists *lists, uint32_t *position);
+bool __wrap_revoke_some(struct worker *worker, const struct peer_lists *lists, uint32_t *position)
+{
+	for (unsigned list = 0; list < PEER_LISTS; list++)
+		DEMAND(lists->count[list] <= PEER_LIST_MAX);
+	return __wrap_install_end_some(worker, position);
 }
 
 // Whatever a peer asks for, clients' packets stay clients'.
@@ -318,6 +335,8 @@ static unsigned work(unsigned budget)
 		while ((command = command_completed(&worker->machine->lane)) != NULL) {
 			if (command->kind == COMMAND_SETTINGS)
 				publish_reported(&dataplane);
+			if (command->kind == COMMAND_REVOKE)
+				DEMAND(!peer_review_reported(&dataplane, command));
 			if (command->kind == COMMAND_TRUNK)
 				trunk_adopted(&dataplane, command->id);
 			for (unsigned i = 0; i < server.count; i++)
