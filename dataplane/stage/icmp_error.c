@@ -71,7 +71,7 @@ void stage_icmp_error(struct pass *pass, bool hand_off)
 		struct allocation *a = peer_side_allocation(pass, at, slot, handle);
 		if (a == NULL)
 			continue;
-		if (!peer_side_permitted(
+		if (!peer_side_permission(
 			    worker->mappings, handle, q.destination, h->family, pass->tick)) {
 			pass_drop(pass, at, DROP_no_permission);
 			continue;

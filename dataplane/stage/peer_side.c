@@ -46,13 +46,14 @@ struct allocation *peer_side_allocation(
 	return a;
 }
 
-bool peer_side_permitted(const struct mappings *m, uint32_t handle, const uint8_t *peer,
-	unsigned family, uint32_t tick)
+const struct permission *peer_side_permission(const struct mappings *m, uint32_t handle,
+	const uint8_t *peer, unsigned family, uint32_t tick)
 {
 	struct permission_key key;
 	permission_key_set(&key, peer, family, handle);
 	uint32_t index = mappings_find_permission(m, permission_key_hash(m, &key), &key);
-	return index != MAPPINGS_NONE && permission_lives(m, index, tick);
+	return index != MAPPINGS_NONE && permission_lives(m, index, tick) ? &m->permissions[index]
+									  : NULL;
 }
 
 uint16_t peer_side_server_port(const struct node_addresses *addresses, unsigned server)

@@ -17,8 +17,9 @@ struct allocation *peer_side_allocation(
 	struct pass *pass, unsigned at, uint32_t slot, uint32_t handle);
 
 // True when a live permission covers the peer.
-bool peer_side_permitted(const struct mappings *m, uint32_t handle, const uint8_t *peer,
-	unsigned family, uint32_t tick);
+// Returns the live permission for the peer, or NULL.
+const struct permission *peer_side_permission(const struct mappings *m, uint32_t handle,
+	const uint8_t *peer, unsigned family, uint32_t tick);
 
 // Addresses and ports of what goes to the client; header fields are the caller's.
 void peer_side_to_client(

@@ -203,8 +203,12 @@ static void without_channel(struct pass *pass, unsigned at, bool hand_off)
 	struct allocation *a = peer_side_allocation(pass, at, slot, handle);
 	if (a == NULL)
 		return;
-	if (!peer_side_permitted(
-		    pass->burst.worker->mappings, handle, h->source, h->family, pass->tick))
+	const struct worker *worker = pass->burst.worker;
+	const struct permission *p =
+		peer_side_permission(worker->mappings, handle, h->source, h->family, pass->tick);
+	// Without PEER_HOST, a permission for our own address is for the relayed ports alone.
+	if (p == NULL || (p->peer_ours == PEER_OURS && !relay_ports_contains(worker->relay_ports,
+							       pass->own[at], h->source_port)))
 		pass_drop(pass, at, DROP_no_permission);
 	else
 		by_indication(pass, at, a);
