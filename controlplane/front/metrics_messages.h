@@ -25,10 +25,10 @@ struct metrics_relay {
 // All text is terminated.
 struct metrics_message {
 	uint32_t version;
-	uint32_t log;              // [node] log
-	struct net_endpoint serve; // NET_UNSPECIFIED: nowhere
-	struct net_endpoint self;  // the relay, for its own probe; NET_UNSPECIFIED: not now
-	char user[40], password[40];
+	uint32_t log;                // [node] log
+	struct net_endpoint serve;   // NET_UNSPECIFIED: nowhere
+	struct net_endpoint self;    // the relay, for its own probe; NET_UNSPECIFIED: not now
+	char user[40], password[40]; // empty: the probe sends Binding requests
 	struct metrics_relay relays[METRICS_RELAYS_MAX];
 	uint32_t relay_count;
 	uint32_t length;                    // bytes of text

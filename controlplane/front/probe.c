@@ -105,7 +105,7 @@ static void ask(struct probe *probe, unsigned i, uint16_t method, uint64_t now_u
 static uint16_t next_request(const struct probe *probe, unsigned i, uint64_t now_us)
 {
 	const struct probe_client *client = &probe->clients[i];
-	if (!probe->wanted)
+	if (!probe->wanted || !probe->user[0])
 		return client->relayed.port ? STUN_REFRESH : 0;
 	if (!client->relayed.port)
 		return STUN_ALLOCATE;
@@ -196,24 +196,27 @@ static void send_datagram(struct probe *probe, uint64_t now_us)
 	}
 	memcpy(payload, &probe->number, NUMBER_SIZE);
 	memcpy(payload + NUMBER_SIZE, probe->mark, sizeof(probe->mark));
-	randombytes_buf(transaction, sizeof(transaction));
-	struct stun_builder b =
-		stun_begin(bytes, sizeof(bytes), STUN_SEND, STUN_INDICATION, transaction);
-	stun_add_xor_address(&b, STUN_XOR_PEER_ADDRESS, &probe->clients[1].relayed);
-	stun_add(&b, STUN_DATA_ATTRIBUTE, payload, sizeof(payload));
+	struct stun_builder b;
+	if (probe->user[0]) {
+		randombytes_buf(transaction, sizeof(transaction));
+		b = stun_begin(bytes, sizeof(bytes), STUN_SEND, STUN_INDICATION, transaction);
+		stun_add_xor_address(&b, STUN_XOR_PEER_ADDRESS, &probe->clients[1].relayed);
+		stun_add(&b, STUN_DATA_ATTRIBUTE, payload, sizeof(payload));
+	} else {
+		static_assert(sizeof(payload) == sizeof(transaction), "the answer repeats it");
+		b = stun_begin(bytes, sizeof(bytes), STUN_BINDING, STUN_REQUEST, payload);
+	}
 	*sent_us = now_us;
 	probe->number++;
 	probe->send(probe->context, 0, bytes, stun_finish(&b));
 }
 
-static void arrived(struct probe *probe, const struct stun_message *m, uint64_t now_us)
+static void arrived(struct probe *probe, const uint8_t *payload, uint64_t now_us)
 {
-	struct stun_attribute a;
 	uint32_t number;
-	if (!stun_find(m, STUN_DATA_ATTRIBUTE, &a) || a.length != PAYLOAD ||
-		memcmp(a.value + NUMBER_SIZE, probe->mark, sizeof(probe->mark)) != 0)
+	if (memcmp(payload + NUMBER_SIZE, probe->mark, sizeof(probe->mark)) != 0)
 		return;
-	memcpy(&number, a.value, NUMBER_SIZE);
+	memcpy(&number, payload, NUMBER_SIZE);
 	uint64_t *sent_us = &probe->sent_us[number % PROBE_PATIENCE];
 	if (probe->number - number - 1 >= PROBE_PATIENCE || !*sent_us)
 		return; // too late, or a copy
@@ -228,10 +231,14 @@ void probe_take(
 {
 	struct probe_client *client = &probe->clients[i];
 	struct stun_message m;
+	struct stun_attribute a;
 	if (stun_parse(datagram, length, &m) != 0)
 		return;
-	if (i == 1 && m.class == STUN_INDICATION && m.method == STUN_DATA)
-		arrived(probe, &m, now_us);
+	if (i == 1 && m.class == STUN_INDICATION && m.method == STUN_DATA &&
+		stun_find(&m, STUN_DATA_ATTRIBUTE, &a) && a.length == PAYLOAD)
+		arrived(probe, a.value, now_us);
+	if (m.class == STUN_SUCCESS && m.method == STUN_BINDING)
+		arrived(probe, stun_transaction(&m), now_us);
 	if (m.method != client->asked || !client->asked ||
 		memcmp(stun_transaction(&m), client->transaction, sizeof(client->transaction)) != 0)
 		return;
@@ -258,7 +265,8 @@ void probe_tick(struct probe *probe, uint64_t now_us)
 		probe->slot = (probe->slot + 1) % PROBE_SLOTS;
 		memset(&probe->recent[probe->slot], 0, sizeof(probe->recent[0]));
 	}
-	if (one->relayed.port && other->relayed.port && one->permitted_us && other->permitted_us)
+	if (!probe->user[0] || (one->relayed.port && other->relayed.port && one->permitted_us &&
+				       other->permitted_us))
 		send_datagram(probe, now_us);
 	else if (now_us - probe->begun_us >= BEGIN_US)
 		count(probe, true);

@@ -2,6 +2,8 @@
 // The relay's own two clients: each has an allocation, and every 100 ms the first sends a datagram
 // to the relayed address of the second. So it passes the relay twice, as a call between two clients
 // does. No I/O: datagrams and the time go in, datagrams come out. One thread.
+//
+// Without a user name they have no allocations, and the datagram is a Binding request.
 #pragma once
 
 #include "lib/net/address.h"

@@ -72,6 +72,15 @@ static void begin_own(struct probes *probes, const char *user, const char *passw
 		now_us());
 }
 
+// Gives the allocations back, and waits for no answer.
+static void end_own(struct probes *probes)
+{
+	if (probes->self.wanted) {
+		probe_end(&probes->self);
+		probe_tick(&probes->self, now_us());
+	}
+}
+
 static void set_own(struct probes *probes, const struct metrics_message *message)
 {
 	struct probe *self = &probes->self;
@@ -82,6 +91,8 @@ static void set_own(struct probes *probes, const struct metrics_message *message
 	}
 	if (probe_idle(self) || !net_endpoint_equal(&message->self, &probes->at) ||
 		strcmp(self->user, message->user) != 0) {
+		if (!message->user[0])
+			end_own(probes);
 		probes->at = message->self;
 		begin_own(probes, message->user, message->password);
 	} else if (!self->wanted) {
@@ -171,10 +182,7 @@ void probes_open(struct probes *probes, int epoll)
 
 void probes_close(struct probes *probes)
 {
-	if (probes->self.wanted) {
-		probe_end(&probes->self);
-		probe_tick(&probes->self, now_us());
-	}
+	end_own(probes);
 	for (unsigned i = 0; i < 2; i++) {
 		close_socket(&probes->own[i]);
 		close_socket(&probes->away[i]);

@@ -93,6 +93,20 @@ static void add_relays(
 	}
 }
 
+// Tells if two TURN clients of this relay may reach each other, as those of the probe have to.
+static bool relays_to_itself(const struct config *config)
+{
+	for (unsigned i = 0; i < config->peers.deny_count; i++)
+		for (unsigned a = 0; a < config->address.listen_count; a++)
+			if (config->address.listen[a].family == config->address.listen[0].family &&
+				(net_range_contains(
+					 &config->peers.deny[i], &config->address.listen[a]) ||
+					net_range_contains(&config->peers.deny[i],
+						&config->address.external[a])))
+				return false;
+	return config->turn.enabled;
+}
+
 static void fill(const struct metrics *metrics, struct metrics_message *out, size_t length)
 {
 	const struct service_context *context = metrics->context;
@@ -110,6 +124,8 @@ static void fill(const struct metrics *metrics, struct metrics_message *out, siz
 		return;
 	out->self = (struct net_endpoint){
 		.address = config->address.listen[0], .port = config->address.port};
+	if (!relays_to_itself(config))
+		return;
 	static_assert(sizeof(out->user) >= sizeof(context->probe_user), "it has room");
 	memcpy(out->user, context->probe_user, sizeof(context->probe_user));
 	memcpy(out->password, context->probe_password, sizeof(context->probe_password));
