@@ -9,6 +9,8 @@
 
 #include <string.h>
 
+enum { COMPRESS_STACK = 1024 }; // bytes; more than the frame of compress has
+
 // Between rounds word i becomes word permutation[i].
 static const uint8_t permutation[16] = {2, 6, 3, 10, 7, 0, 4, 13, 1, 11, 12, 5, 9, 14, 15, 8};
 
@@ -37,7 +39,8 @@ static void mix(uint32_t v[static 16], unsigned a, unsigned b, unsigned c, unsig
 	v[b] = rotate(v[b] ^ v[c], 7);
 }
 
-static void compress(const struct output *in, uint32_t out[static 16])
+// noinline: keeps its copies of key and input in a frame that blake3_finish can wipe.
+__attribute__((noinline)) static void compress(const struct output *in, uint32_t out[static 16])
 {
 	uint32_t v[16], m[16];
 	memcpy(v, in->chain, 32);
@@ -245,8 +248,11 @@ void blake3_finish(const struct blake3 *state, uint8_t *out, size_t length)
 		compress(&root, words);
 		for (unsigned byte = 0; byte < BLAKE3_BLOCK_LENGTH && length > 0; byte++, length--)
 			*out++ = (uint8_t)(words[byte / 4] >> 8 * (byte % 4));
+		sodium_memzero(words, sizeof(words));
 	}
 	sodium_memzero(&root, sizeof(root));
+	if (state->flags & (BLAKE3_KEYED_HASH | BLAKE3_DERIVE_KEY_MATERIAL))
+		sodium_stackzero(COMPRESS_STACK);
 }
 
 void blake3_wipe(struct blake3 *state)
