@@ -66,11 +66,10 @@ static int keep(struct mail *m, struct mail_state *state, uint32_t at)
 		skip(m, file);
 		return MAIL_AGAIN;
 	}
-	const struct mail_incoming copy = *file;
 	file->kept = 1;
 	state->changed = true;
 	if (!damaged)
-		mail_owe(m, state, &copy.from, copy.id);
+		mail_owe(m, state, &file->from, file->id);
 	return MAIL_AGAIN;
 }
 

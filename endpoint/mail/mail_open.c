@@ -224,6 +224,28 @@ static bool open_first(struct mail *m, struct mail_state *state, const uint8_t *
 	return taken;
 }
 
+// ---- next letters ----
+
+static bool open_next(struct mail *m, struct mail_state *state, struct mail_reader *reader,
+	const uint8_t *bytes, size_t size, const uint8_t *id)
+{
+	struct thread_reader before = reader->thread;
+	struct letter_content content;
+	bool done = true;
+
+	state->changed = true;
+	if (letter_read_next(bytes, size, &reader->thread, m->part, &content) != 0) {
+		m->unreadable++;
+	} else if (!take(m, state, &reader->from, id, &content)) {
+		reader->thread = before; // its key is needed again
+		done = false;
+	} else if (state->read_count < MAIL_TABLE_MAX / 2) { // the rest is for first letters
+		remember(m, state, id);
+	}
+	sodium_memzero(&before, sizeof(before));
+	return done;
+}
+
 // ---- all letters ----
 
 bool mail_open_letter(
@@ -231,29 +253,10 @@ bool mail_open_letter(
 {
 	const size_t size = services_letter_size[letter->size];
 	uint8_t hash[BLAKE3_HASH_LENGTH];
-	struct letter_content content;
 
 	blake3_hash(letter->bytes, size, hash);
-	for (uint32_t i = 0; i < state->reader_count; i++) {
-		struct mail_reader *reader = &state->readers[i];
-		if (thread_reader_find(&reader->thread, letter->bytes) == NULL)
-			continue;
-		const struct thread_reader before = reader->thread;
-		const int result =
-			letter_read_next(letter->bytes, size, &reader->thread, m->part, &content);
-		state->changed = true;
-		if (result != 0) {
-			m->unreadable++;
-			return true;
-		}
-		const struct mail_person from = reader->from;
-		if (take(m, state, &from, hash, &content)) {
-			if (state->read_count < MAIL_TABLE_MAX / 2) // the rest is for first letters
-				remember(m, state, hash);
-			return true;
-		}
-		state->readers[i].thread = before; // its key is needed again
-		return false;
-	}
+	for (uint32_t i = 0; i < state->reader_count; i++)
+		if (thread_reader_find(&state->readers[i].thread, letter->bytes) != NULL)
+			return open_next(m, state, &state->readers[i], letter->bytes, size, hash);
 	return open_first(m, state, letter->bytes, size, hash);
 }

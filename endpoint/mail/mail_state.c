@@ -231,6 +231,15 @@ static void all_tables(struct native_fields *f, struct mail_state *state)
 #undef X
 }
 
+// Hashes the state, and wipes the copies of its secrets that BLAKE3 leaves on the stack.
+static void checksum(const uint8_t *data, size_t size, uint8_t out[static BLAKE3_HASH_LENGTH])
+{
+	enum { HASH_STACK = 32 << 10 };
+
+	blake3_hash(data, size, out);
+	sodium_stackzero(HASH_STACK);
+}
+
 int mail_state_read(struct mail_state *state, const uint8_t *data, size_t size)
 {
 	uint8_t hash[BLAKE3_HASH_LENGTH];
@@ -241,7 +250,7 @@ int mail_state_read(struct mail_state *state, const uint8_t *data, size_t size)
 	if (size < MAGIC_SIZE + 4 + sizeof(hash) || memcmp(data, magic, MAGIC_SIZE) != 0)
 		return -EBADMSG;
 	size -= sizeof(hash);
-	blake3_hash(data, size, hash);
+	checksum(data, size, hash);
 	if (memcmp(hash, data + size, sizeof(hash)) != 0)
 		return -EBADMSG;
 	struct native_fields f = {.in = cursor_make(data + MAGIC_SIZE, size - MAGIC_SIZE)};
@@ -270,7 +279,7 @@ int mail_state_write(const struct mail_state *state, uint8_t **out, size_t *size
 	memcpy(*out, magic, MAGIC_SIZE);
 	struct native_fields f = {.out = *out, .room = room, .written = MAGIC_SIZE};
 	all_tables(&f, &copy);
-	blake3_hash(*out, f.written, *out + f.written);
+	checksum(*out, f.written, *out + f.written);
 	*size = f.written + BLAKE3_HASH_LENGTH;
 	return 0;
 }
