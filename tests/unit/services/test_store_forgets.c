@@ -158,6 +158,82 @@ static void test_after_acknowledgement(void **state)
 	world_remove(&world);
 }
 
+// ---- marks ----
+
+enum { QUEUES = 12 };
+static uint8_t marks[QUEUES][ENTRY_MARK_SIZE];
+
+// Returns a bit for each queue whose mark the raw image holds.
+static unsigned marks_on_disk(void)
+{
+	const int there = open(disk_mounted, O_RDONLY | O_DIRECTORY),
+		  file = open(disk_image, O_RDONLY);
+	static const uint8_t zeros[CHAIN_PAGE];
+	uint8_t page[CHAIN_PAGE];
+	unsigned found = 0;
+	assert_int_equal(syncfs(there), 0);
+	while (read(file, page, sizeof(page)) == sizeof(page))
+		for (unsigned i = 0; i < QUEUES && memcmp(page, zeros, sizeof(page)) != 0; i++)
+			found |=
+				memmem(page, sizeof(page), marks[i], ENTRY_MARK_SIZE) ? 1u << i : 0;
+	close(there);
+	close(file);
+	return found;
+}
+
+static void fill_sorted(struct store_world *world)
+{
+	uint8_t address[32];
+	world_make_in(world, disk_mounted);
+	open_world(world);
+	for (unsigned i = 0; i < QUEUES; i++) {
+		put(world, i, 10 * i, 1 + i % 3);
+		letter_address(i, address);
+		part_mark(world->store->parts[0], address, marks[i]);
+	}
+	assert_int_equal(marks_on_disk(), (1u << QUEUES) - 1);
+	world_tick(world, WORLD_EPOCH + 2);
+}
+
+static void test_marks(void **state)
+{
+	(void)state;
+	struct store_world world;
+	fill_sorted(&world);
+	for (unsigned i = QUEUES; i-- > 0;) {
+		assert_int_equal(world_pull(&world, i, WORLD_EPOCH, 0, 9), 1 + i % 3);
+		acknowledge(&world, i, WORLD_EPOCH);
+		world_tick(&world, WORLD_EPOCH + 2);
+		assert_int_equal(marks_on_disk(), (1u << i) - 1);
+	}
+	world_close(&world);
+	world_remove(&world);
+}
+
+// A power cut, or an earlier release, has left marks in deleted entries, also out of order.
+static void test_marks_at_start(void **state)
+{
+	(void)state;
+	struct store_world world;
+	fill_sorted(&world);
+	for (unsigned i = 2; i < QUEUES; i++)
+		acknowledge(&world, i, WORLD_EPOCH);
+	const struct letter_index *index = &world.store->parts[0]->index;
+	for (uint32_t i = 1; i < index->count; i++)
+		if (!entry_live(&index->entries[i]))
+			memcpy(index->entries[i].mark, marks[i % QUEUES], ENTRY_MARK_SIZE);
+	world_close(&world);
+	open_world(&world);
+	assert_int_equal(marks_on_disk(), 3);
+	assert_int_equal(store_counts(world.store).mended, 0);
+	for (unsigned i = 0; i < 2; i++)
+		assert_int_equal(world_pull(&world, i, WORLD_EPOCH, 0, 9), 1 + i);
+	world_close(&world);
+	world_remove(&world);
+}
+
+// ---- files, free space and expiry ----
+
 static void test_files(void **state)
 {
 	(void)state;
@@ -239,6 +315,8 @@ int main(void)
 		ON_DISK(test_room_comes_back),
 		ON_DISK(test_after_expiry),
 		ON_DISK(test_files),
+		ON_DISK(test_marks),
+		ON_DISK(test_marks_at_start),
 	};
 	if (sodium_init() < 0)
 		return 1;

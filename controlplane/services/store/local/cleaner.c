@@ -44,6 +44,8 @@ static void work_on(uv_work_t *work)
 	if (job->sorted && job->result == 0)
 		job->result = letter_index_write(
 			job->sorted->folder, &job->sorted->table, job->sorted->highest);
+	if (job->sorted && job->result == 0)
+		part_remove_entries(job->sorted);
 	if (job->freed)
 		part_free_room(job->freed);
 }
@@ -163,7 +165,6 @@ static int finish_sorting(struct part *part)
 	delete_late(part);
 	part->state = PART_SORTED;
 	letter_table_free(&part->table);
-	unlinkat(part->folder, "entries", 0);
 	return 0;
 }
 

@@ -141,6 +141,19 @@ int letter_index_look(struct letter_index *index, int folder)
 	return map(index, folder, O_RDONLY, PROT_READ);
 }
 
+// Leaves nothing of a deleted letter in its entry. Returns false if the entry was clean already.
+static bool scrub(struct store_entry *entry)
+{
+	struct store_entry clean = {.place = (uint32_t)ENTRY_GONE << ENTRY_PLACE_BITS};
+	memcpy(clean.mark, entry[-1].mark, ENTRY_MARK_SIZE);
+	if (memcmp(entry, &clean, sizeof(clean)) == 0)
+		return false;
+	// The place comes first, so that a crash leaves no live entry with another's mark.
+	__atomic_store_n(&entry->place, clean.place, __ATOMIC_SEQ_CST);
+	memcpy(entry, &clean, offsetof(struct store_entry, place));
+	return true;
+}
+
 bool letter_index_is_sound(struct letter_index *index, uint32_t kib)
 {
 	struct letters_left left = {0};
@@ -148,11 +161,13 @@ bool letter_index_is_sound(struct letter_index *index, uint32_t kib)
 		index->entries[0].counter >> 31 != 0) // no epoch has as many letters
 		return false;
 	for (uint32_t i = 1; i < index->count; i++) {
-		const struct store_entry *entry = &index->entries[i];
+		struct store_entry *entry = &index->entries[i];
+		if (entry_size(entry) == ENTRY_GONE) {
+			scrub(entry);
+			continue;
+		}
 		if (memcmp(entry[-1].mark, entry->mark, ENTRY_MARK_SIZE) > 0)
 			return false;
-		if (!entry_live(entry) && entry_size(entry) == ENTRY_GONE)
-			continue;
 		if (!entry_live(entry) || entry_position(entry) + entry_kib(entry) > kib ||
 			entry->counter > index->entries[0].counter)
 			return false;
@@ -198,8 +213,8 @@ void letter_index_delete(struct letter_index *index, uint32_t at)
 	struct letters_left left = letter_index_left(index);
 	left.letters--;
 	left.kib -= entry_kib(entry);
-	memcpy(entry->mark, entry[-1].mark, ENTRY_MARK_SIZE);
-	memset(entry->digest, 0, ENTRY_DIGEST_SIZE);
-	entry->place = (uint32_t)ENTRY_GONE << ENTRY_PLACE_BITS;
+	// The deleted entries behind this one hold copies of its mark.
+	while (scrub(entry) && ++at < index->count && !entry_live(entry + 1))
+		entry++;
 	memcpy(index->entries[0].digest, &left, sizeof(left));
 }

@@ -22,6 +22,7 @@ int letter_index_open(struct letter_index *index, int folder);
 int letter_index_look(struct letter_index *index, int folder);
 // After a start: whether letters are found with it, as far as it alone can tell. kib: the size of
 // the file of letters. Counts anew what is left, which a power cut may have kept from the disk.
+// Scrubs the marks that a crash or an earlier release has left in deleted entries.
 bool letter_index_is_sound(struct letter_index *index, uint32_t kib);
 void letter_index_close(struct letter_index *index);
 
@@ -38,5 +39,6 @@ struct letters_left letter_index_left(const struct letter_index *index);
 // Where the letters of a mark begin; those that are gone have another mark, or no place.
 uint32_t letter_index_find(
 	const struct letter_index *index, const uint8_t mark[static ENTRY_MARK_SIZE]);
-// The letter is gone. Its entry gets the mark of the one before it, so the order stays.
+// Deletes a letter. Each deleted entry has the mark of the last live one before it, or zeros. So
+// the order stays, and the index holds only marks of letters that wait.
 void letter_index_delete(struct letter_index *index, uint32_t at);

@@ -72,14 +72,15 @@ void part_remove(uint32_t epoch, uint32_t number, int letters)
 	char name[NAME_SIZE];
 	name_of(epoch, number, name);
 	int folder = openat(letters, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	int file = folder < 0 ? -1 : openat(folder, files[0], O_RDWR | O_CLOEXEC | O_NOFOLLOW);
-	// What has overwritten deleted letters may be in memory only, and would never get to the
-	// disk.
-	if (file >= 0)
-		fdatasync(file);
-	close_file(&file);
-	for (unsigned i = 0; folder >= 0 && i < sizeof(files) / sizeof(*files); i++)
+	for (unsigned i = 0; folder >= 0 && i < sizeof(files) / sizeof(*files); i++) {
+		int file = openat(folder, files[i], O_RDWR | O_CLOEXEC | O_NOFOLLOW);
+		// What has overwritten deleted letters and their marks may be in memory only, and
+		// would never get to the disk.
+		if (file >= 0)
+			fdatasync(file);
+		close_file(&file);
 		unlinkat(folder, files[i], 0);
+	}
 	close_file(&folder);
 	unlinkat(letters, name, AT_REMOVEDIR);
 }
@@ -146,6 +147,23 @@ void part_overwrite(const struct part *part, uint32_t position, uint32_t entry)
 		return;
 	write_at(part->entries, zeros, offsetof(struct store_entry, counter), at);
 	write_at(part->entries, &gone, 1, at + (off_t)sizeof(struct store_entry) - 1);
+}
+
+void part_remove_entries(const struct part *part)
+{
+	static const uint8_t zeros[64 << 10];
+	struct stat st;
+	int file = openat(part->folder, "entries", O_RDWR | O_CLOEXEC | O_NOFOLLOW);
+	// A crash may have come between the index and the sync of its name.
+	if (file >= 0 && fstat(file, &st) == 0 && fsync(part->folder) == 0) {
+		for (off_t at = 0; at < st.st_size; at += (off_t)sizeof(zeros)) {
+			const size_t left = (size_t)(st.st_size - at);
+			write_at(file, zeros, left < sizeof(zeros) ? left : sizeof(zeros), at);
+		}
+		fdatasync(file);
+		unlinkat(part->folder, "entries", 0);
+	}
+	close_file(&file);
 }
 
 // ---- what is there after a crash ----
@@ -320,7 +338,7 @@ int part_load(struct part *part, int letters)
 	}
 	if (result != 0)
 		return result;
-	unlinkat(part->folder, "entries", 0);
+	part_remove_entries(part);
 	part_close_entries(part);
 	part->state = PART_SORTED;
 	part->end = kib_of(&st);

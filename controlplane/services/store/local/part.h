@@ -69,6 +69,9 @@ int part_look(struct part *part, int letters);
 void part_close(struct part *part);
 // Once the index is there, what only an open part needs. No thread may use the part.
 void part_close_entries(struct part *part);
+// Overwrites and deletes `entries`, whose marks the raw disk would keep. The index is on disk. Any
+// thread.
+void part_remove_entries(const struct part *part);
 // Gives the room of deleted letters back to the file system, in blocks of 64 KiB. The part is
 // sorted. Any thread.
 void part_free_room(const struct part *part);

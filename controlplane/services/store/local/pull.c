@@ -97,10 +97,12 @@ static int visit_index(struct pull *pull, const struct wish *wish, struct part *
 	const struct letter_index *index = &part->index;
 	int result = 0;
 	uint32_t i = letter_index_find(index, mark);
-	for (; i < index->count && memcmp(index->entries[i].mark, mark, ENTRY_MARK_SIZE) == 0 &&
+	// A deletion lowers the marks of the deleted entries behind it.
+	for (; i < index->count && memcmp(index->entries[i].mark, mark, ENTRY_MARK_SIZE) <= 0 &&
 		result == 0 && !pull->more;
 		i++)
-		if (entry_live(&index->entries[i]))
+		if (entry_live(&index->entries[i]) &&
+			memcmp(index->entries[i].mark, mark, ENTRY_MARK_SIZE) == 0)
 			result = visit(pull, wish, part, i);
 	return result;
 }
