@@ -16,8 +16,12 @@ enum {
 	COOKIE_LIFE_S = 600,
 	CREDIT_LIFE_S = 3600,
 	CREDIT_KIB = 65536,
-	LEVEL_MAX = 1 << 30, // KiB, so that a day's fits into a place of the budget
-	AHEAD_S = 60,        // clocks of relays with one key
+	// A network's leaky bucket counts parts of its daily share, however large that is.
+	LEVEL_HOUR = 1 << 25,
+	LEVEL_DAY = 24 * LEVEL_HOUR,
+	LEVEL_LETTERS = LEVEL_DAY / 8 * 9, // the letter that names a file follows it
+	DAILY_LEAST_KIB = 64,
+	AHEAD_S = 60, // clocks of relays with one key
 	COOKIE_FIELDS = 4,
 	CREDIT_FIELDS = 16,
 	ID_SIZE = 8,
@@ -86,41 +90,53 @@ bool credit_good(const struct server *server, const uint8_t credit[static SERVIC
 	       sodium_memcmp(hash, credit + CREDIT_FIELDS, sizeof(hash)) == 0;
 }
 
-// KiB an hour.
-static uint32_t rate_of(const struct server *server)
+void credit_set_room(struct server *server, enum room room, uint64_t left_kib, uint64_t held_kib)
 {
-	return server->settings.source_mib * 1024;
+	struct room_share *share = &server->rooms[room];
+	if (left_kib + held_kib > share->whole_kib)
+		share->whole_kib = left_kib + held_kib;
+	// A network is forgotten after a day, but its letters stay for 30. A plain quarter a day
+	// would leave e^-7.5 of the space. With the free fraction x as a factor, dx/dt = -x^2 / 4
+	// leaves 1 / 8.5.
+	const double fraction = left_kib ? (double)left_kib / (double)share->whole_kib : 0;
+	const uint64_t quarter = (uint64_t)((double)left_kib * fraction / 4);
+	const uint64_t daily = room == ROOM_FILES ? quarter : quarter * 8 / 9; // see LEVEL_LETTERS
+	share->daily_kib = left_kib == 0 || daily > DAILY_LEAST_KIB ? daily : DAILY_LEAST_KIB;
 }
 
-// How much of a source may be there that has not run out: an hour's, and up to a day's at once,
-// because files come at once. That leaves others three quarters of the room.
-static uint64_t most_of(const struct server *server, enum room room)
+// Returns the KiB that a network may leave in a day.
+static uint64_t daily_of(const struct server *server, enum room room)
 {
-	const uint64_t hour = rate_of(server), part = server->room_kib[room] / 4;
-	const uint64_t day = hour * 24 < LEVEL_MAX ? hour * 24 : LEVEL_MAX;
-	const uint64_t more = part < day ? part : day;
-	const uint64_t most = more > hour ? more : hour;
-	return room == ROOM_FILES ? most
-				  : most + most / 8; // the letter that names a file follows it
+	const uint64_t configured = (uint64_t)server->settings.source_mib * 1024 * 24;
+	return room == ROOM_NONE || configured < server->rooms[room].daily_kib
+		       ? configured
+		       : server->rooms[room].daily_kib;
 }
 
 bool credit_take(struct server *server, struct exchange *exchange,
 	const uint8_t credit[static SERVICES_CREDIT_SIZE], uint32_t kib, enum room room)
 {
-	const uint32_t now = server_time(), rate = rate_of(server);
-	const uint64_t source = exchange->source;
+	const uint32_t now = server_time();
+	const uint64_t source = exchange->source, daily = daily_of(server, room);
 	if (budget_used(&server->credits, credit, ID_SIZE, now) + kib > get_u32(credit + 12)) {
 		server_refuse(server, exchange, 401, SERVICES_CREDIT_WANTED, 0);
 		return false;
 	}
-	const uint32_t level = budget_level(&server->sources, &source, sizeof(source), now, rate);
-	if ((uint64_t)level + kib > most_of(server, room)) {
+	if (daily == 0 || kib > daily) {
+		server_refuse_store(server, exchange, -ENOSPC);
+		return false;
+	}
+	const uint32_t cost = (uint32_t)(((uint64_t)kib * LEVEL_DAY + daily - 1) / daily);
+	const uint32_t level =
+		budget_level(&server->sources, &source, sizeof(source), now, LEVEL_HOUR);
+	if (level + cost > (room == ROOM_FILES ? LEVEL_DAY : LEVEL_LETTERS)) {
 		server_count(server, DESK_COUNT_refused_source);
 		server_refuse(server, exchange, 429, NATIVE_REFUSED_BUSY, 60000);
 		return false;
 	}
 	budget_use(&server->credits, credit, ID_SIZE, now, get_u32(credit + 8), (int32_t)kib);
-	budget_pour(&server->sources, &source, sizeof(source), now, rate, (int32_t)kib);
+	budget_pour(&server->sources, &source, sizeof(source), now, LEVEL_HOUR, (int32_t)cost);
+	exchange->cost = cost;
 	return true;
 }
 
@@ -131,7 +147,8 @@ void credit_return(struct server *server, const struct exchange *exchange,
 	const uint64_t source = exchange->source;
 	if (budget_used(&server->credits, credit, ID_SIZE, now) >= kib)
 		budget_use(&server->credits, credit, ID_SIZE, now, now, -(int32_t)kib);
-	budget_pour(&server->sources, &source, sizeof(source), now, rate_of(server), -(int32_t)kib);
+	budget_pour(&server->sources, &source, sizeof(source), now, LEVEL_HOUR,
+		-(int32_t)exchange->cost);
 }
 
 void credit_tick(struct server *server)
@@ -140,7 +157,7 @@ void credit_tick(struct server *server)
 	budget_sweep(&server->credits, now, 0);
 	budget_sweep(&server->shares, now, 0);
 	budget_sweep(&server->items, now, 0);
-	budget_sweep(&server->sources, now, rate_of(server));
+	budget_sweep(&server->sources, now, LEVEL_HOUR);
 }
 
 // ---- GET /v1/node ----

@@ -22,6 +22,7 @@ struct exchange {
 	void *connection; // struct MHD_Connection
 	const struct route *route;
 	uint64_t source; // its network (/24, /56)
+	uint32_t cost;   // that credit_take has charged to the network
 	uint8_t *body;
 	size_t size, room;
 	unsigned status; // of the answer; 0: there is none yet

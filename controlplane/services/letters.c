@@ -95,8 +95,10 @@ void letters_run_put(struct server *server, struct exchange *exchange)
 		if ((result != 0 || letters[i].result != 0) && !letters[i].unwanted)
 			take_share(server, exchange, &put.letters[i], -1);
 	}
-	if (result != 0)
+	if (result != 0) {
+		credit_return(server, exchange, put.credit, kib);
 		put_done(exchange, result);
+	}
 }
 
 // ---- pulling ----

@@ -192,7 +192,7 @@ void prekeys_run_take(struct server *server, struct exchange *exchange)
 	struct services_take take;
 	struct store_pile_take wanted = {.month = month_now(server)};
 	services_take_parse(exchange->body, exchange->size, &take);
-	if (!credit_take(server, exchange, take.credit, TAKE_KIB, ROOM_LETTERS))
+	if (!credit_take(server, exchange, take.credit, TAKE_KIB, ROOM_NONE))
 		return;
 	exchange->counted = use_limits(server, exchange, take.address, 1);
 	wanted.address = take.address;

@@ -126,17 +126,19 @@ static void look_at_room(struct server *server)
 {
 	const struct desk_settings *settings = &server->settings;
 	const struct store_counts counts = store_counts(server->store);
-	const uint64_t reserve = counts.disk_bytes / 100 * settings->reserve;
 	const uint64_t files = counts.disk_bytes / 100 * settings->blobs;
-	const uint64_t all = counts.disk_free > reserve ? counts.disk_free - reserve : 0;
+	const uint64_t all = counts.usable;
 	const uint64_t left = files > counts.chunk_bytes ? files - counts.chunk_bytes : 0;
-	server->room_kib[ROOM_LETTERS] = all / 1024;
-	server->room_kib[ROOM_FILES] = (left < all ? left : all) / 1024;
+	credit_set_room(server, ROOM_LETTERS, (all + 1023) / 1024,
+		(counts.bytes + counts.chunk_bytes) / 1024);
+	credit_set_room(
+		server, ROOM_FILES, (left < all ? left : all) / 1024, counts.chunk_bytes / 1024);
 }
 
 int server_open(struct server *server, char error[static STORE_ERROR_SIZE])
 {
 	memset(server->counters, 0, sizeof(server->counters));
+	memset(server->rooms, 0, sizeof(server->rooms));
 	server->http = NULL;
 	server->store = NULL;
 	server->waiting = NULL;

@@ -18,7 +18,12 @@ struct notices;
 struct waiting;
 
 // Files may take a part of the disk only.
-enum room { ROOM_LETTERS, ROOM_FILES, ROOMS };
+enum room { ROOM_LETTERS, ROOM_FILES, ROOMS, ROOM_NONE = ROOMS };
+
+struct room_share {
+	uint64_t whole_kib; // the most space that the store has had since its start
+	uint64_t daily_kib; // that one network may leave in a day
+};
 
 struct server {
 	struct uv_loop_s *loop;
@@ -32,9 +37,11 @@ struct server {
 	struct store *store;
 	struct waiting *waiting;
 	struct notices *notices;
-	struct budget credits, sources, shares; // KiB, KiB, letters of one source for one address
-	uint64_t room_kib[ROOMS];               // that is left, a second ago at most
-	struct budget items;                    // one-time items of an address
+	struct budget credits;          // KiB
+	struct budget sources;          // parts of a daily share
+	struct budget shares;           // letters of one source for one address
+	struct room_share rooms[ROOMS]; // a second old at most
+	struct budget items;            // one-time items of an address
 	atomic_uint_least64_t counters[DESK_COUNTER_COUNT];
 };
 
@@ -67,6 +74,8 @@ size_t credit_node(const struct server *server, uint8_t out[static SERVICES_NODE
 bool credit_cookie_good(
 	const struct server *server, const uint8_t cookie[static SERVICES_COOKIE_SIZE]);
 bool credit_good(const struct server *server, const uint8_t credit[static SERVICES_CREDIT_SIZE]);
+// Sets the daily share of a network from the free space, and from what the store holds.
+void credit_set_room(struct server *server, enum room room, uint64_t left_kib, uint64_t held_kib);
 // Takes so many KiB from the credit and from what the source may leave. False: it was refused.
 bool credit_take(struct server *server, struct exchange *exchange,
 	const uint8_t credit[static SERVICES_CREDIT_SIZE], uint32_t kib, enum room room);

@@ -53,12 +53,12 @@ static const struct config_key keys[] = {
 		.help = "Letters and files that one source network (/24, or /56 for IPv6) may "
 			"leave in an hour.\n\n"
 			"What a network does not use adds up for a day.",
-		.details = "So a person's file of 5 GB goes at once. It adds up to a quarter of "
-			   "the room that is left at most, so that others can leave something, "
-			   "too. For files, that is the room which `[store] blobs` gives them. "
-			   "With the defaults, an empty disk of 50 GB takes such a file at once. "
-			   "On a smaller disk the end of the file has to wait. A flood that lasts "
-			   "gets `source-mib` an hour.",
+		.details = "So a person's file of 5 GB goes at once. A day's share is a quarter of "
+			   "the free space at most, and a smaller part as the store fills. For "
+			   "files, that is the space which `[store] blobs` gives them. With the "
+			   "defaults, an empty disk of 50 GB takes such a file at once. On a "
+			   "smaller disk the end of the file has to wait. One network that floods "
+			   "an empty store for 30 days leaves about a tenth of it to others.",
 	},
 };
 

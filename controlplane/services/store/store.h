@@ -89,6 +89,7 @@ struct store_counts {
 	uint64_t mended;              // damaged files that were made anew
 	uint64_t chunks, chunk_bytes; // of files, also of unfinished ones
 	uint64_t disk_free, disk_bytes;
+	uint64_t usable;   // bytes until the store is full
 	int failed;        // errno of the disk; 0: it works
 	bool full;         // less is free than `reserve`, so nothing new is taken
 	bool clock_jumped; // so nothing expires for some minutes

@@ -8,6 +8,7 @@ this test alone.
 # light
 # sanitizers
 import ctypes
+import itertools
 import os
 import pathlib
 import shutil
@@ -25,7 +26,8 @@ from letters import STORED, Refused
 CLONE_NEWNS = 0x20000
 MIB = 1 << 20
 DISK, OTHER = pathlib.Path("/mnt"), pathlib.Path("/mnt/other")
-FULL, CANNOT_WRITE = (507, 11), (503, 36)
+FULL, CANNOT_WRITE, BUSY = (507, 11), (503, 36), (429, 12)
+NETWORKS = itertools.count(256)
 
 if lab.LIBC.unshare(CLONE_NEWNS):
     lab.skip(f"a mount namespace cannot be made: {os.strerror(ctypes.get_errno())}")
@@ -44,8 +46,12 @@ def put(client, key, sent):
     return None
 
 
+def from_new_network():
+    return RELAY.client(source="127.{}.{}.1".format(*divmod(next(NETWORKS), 256)))
+
+
 def one_more():
-    client = RELAY.client()
+    client = from_new_network()
     try:
         return put(client, letters.owner().at(client.epoch()), [os.urandom(960)])
     finally:
@@ -60,7 +66,7 @@ def read(client, key, wanted):
 
 
 class Sender(threading.Thread):
-    """Leaves letters until that is refused."""
+    """Leaves letters from one network after the other, until the disk is full."""
 
     def __init__(self, answered):
         super().__init__()
@@ -68,13 +74,25 @@ class Sender(threading.Thread):
         self.start()
 
     def run(self):
-        client = RELAY.client()
+        client = from_new_network()
         while self.end is None:
             key, sent = letters.owner().at(client.epoch()), [os.urandom(16320) for _ in range(4)]
             self.end = put(client, key, sent)
             if self.end is None:
                 self.answered.append((key, sent))
+            elif self.end == BUSY:
+                client.close()
+                client, self.end = from_new_network(), None
         client.close()
+
+
+@check("one network gets a quarter of the 6 MiB that the store may use, and another one can still leave a letter")
+def _():
+    client, kib = from_new_network(), 0
+    while not (end := put(client, letters.owner().at(client.epoch()), [os.urandom(16320) for _ in range(4)])):
+        kib += 64
+    expect(f"after {kib} KiB", (end, 1024 <= kib <= 1536, one_more()), (BUSY, True, None))
+    client.close()
 
 
 @check("the disk fills up while letters come and go: new ones are refused, none that was answered is lost")

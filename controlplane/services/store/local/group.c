@@ -150,12 +150,22 @@ static int put_one(struct store *store, struct store_group *group,
 	return 0;
 }
 
-bool store_is_full(const struct store *store)
+uint64_t store_usable(const struct store *store)
 {
 	struct statvfs disk;
-	return fstatvfs(store->folder, &disk) != 0 ||
-	       disk.f_bavail * 100 < (uint64_t)store->config.reserve * disk.f_blocks ||
-	       (uint64_t)disk.f_bavail * disk.f_frsize < (uint64_t)GROUP_ROOM_KIB * 1024;
+	if (fstatvfs(store->folder, &disk) != 0)
+		return 0;
+	const uint64_t available = (uint64_t)disk.f_bavail * disk.f_frsize;
+	const uint64_t reserve =
+		(uint64_t)disk.f_blocks * disk.f_frsize * store->config.reserve / 100;
+	const uint64_t group = (uint64_t)GROUP_ROOM_KIB * 1024;
+	const uint64_t kept = reserve > group ? reserve : group;
+	return available > kept ? available - kept : 0;
+}
+
+bool store_is_full(const struct store *store)
+{
+	return store_usable(store) == 0;
 }
 
 // The part that a new group goes into: the last one, while it has room. After the clock was far

@@ -83,6 +83,8 @@ uint32_t store_part_delete(struct store *store, struct part *part, uint32_t at);
 // ---- group.c ----
 int store_group_open(struct store *store);
 void store_group_close(struct store *store);
+// Returns the bytes that the store may still take. Any thread.
+uint64_t store_usable(const struct store *store);
 // Too little of the disk is free to take more. Any thread.
 bool store_is_full(const struct store *store);
 // Starts writing, if there is something and nothing is on its way.

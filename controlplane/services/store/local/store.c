@@ -397,7 +397,8 @@ struct store_counts store_counts(struct store *store)
 {
 	struct store_counts counts = store->counts;
 	struct statvfs disk;
-	counts.full = store_is_full(store);
+	counts.usable = store_usable(store);
+	counts.full = counts.usable == 0;
 	counts.clock_jumped = uv_now(store->loop) < store->settled_ms;
 	files_add_counts(&store->files, &counts);
 	if (fstatvfs(store->folder, &disk) == 0) {

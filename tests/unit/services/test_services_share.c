@@ -1,0 +1,103 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// One network floods a store for as long as letters are kept, on a virtual clock.
+// wrap: server_time
+// wrap: server_refuse
+// wrap: server_refuse_store
+#include "controlplane/services/server.h"
+
+#include <setjmp.h>
+#include <sodium.h>
+#include <stdarg.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+enum { FLOODER = 1, OTHER, STEP_S = 600, DAY_S = 86400 };
+
+static struct server server;
+static uint32_t now = 1800000000;
+static unsigned refusal;
+
+uint32_t __wrap_server_time(void);
+uint32_t __wrap_server_time(void)
+{
+	return now;
+}
+
+__typeof__(server_refuse) __wrap_server_refuse;
+void __wrap_server_refuse(const struct server *by, struct exchange *exchange, unsigned status,
+	unsigned reason, uint32_t detail)
+{
+	(void)by, (void)exchange, (void)reason, (void)detail;
+	refusal = status;
+}
+
+__typeof__(server_refuse_store) __wrap_server_refuse_store;
+void __wrap_server_refuse_store(const struct server *by, struct exchange *exchange, int result)
+{
+	(void)by, (void)exchange, (void)result;
+	refusal = 507;
+}
+
+static bool takes(uint64_t source, uint32_t kib, enum room room)
+{
+	// Its time is over, so it counts nothing.
+	static const uint8_t credit[SERVICES_CREDIT_SIZE] = {[12] = 1};
+	struct exchange exchange = {.source = source};
+	return credit_take(&server, &exchange, credit, kib, room);
+}
+
+static void flood(enum room room, uint64_t whole, uint32_t kib)
+{
+	uint64_t left = whole;
+	server = (struct server){.settings.source_mib = 4096};
+	assert_int_equal(
+		budget_open(&server.credits, 1) | budget_open(&server.sources, 1 << 16), 0);
+	memset(server.sources.key, 0, sizeof(server.sources.key));
+	for (unsigned step = 0; step < 30 * DAY_S / STEP_S; step++) {
+		now += STEP_S;
+		// Prekeys and deleted letters take space that the store does not count as held.
+		credit_set_room(&server, room, left, 0);
+		while (left >= kib && takes(FLOODER, kib, room))
+			left -= kib;
+		if (step == 0)
+			assert_in_range(whole - left, whole / 5, whole / 4);
+	}
+	assert_int_equal(refusal, 429);
+	assert_in_range(left, whole / 10, whole / 5);
+	assert_true(takes(OTHER, kib, room));
+
+	// A full store still gives out prekeys, and forgets the flooder.
+	credit_set_room(&server, room, 0, whole);
+	now += 27 * 3600;
+	for (unsigned i = 0; i < 60; i++)
+		budget_sweep(&server.sources, now, 1 << 25);
+	assert_true(sodium_is_zero(
+		(const uint8_t *)server.sources.places, sizeof(*server.sources.places) << 16));
+	assert_false(takes(OTHER, 1, room));
+	assert_int_equal(refusal, 507);
+	assert_true(takes(OTHER, 4, ROOM_NONE));
+	budget_close(&server.credits);
+	budget_close(&server.sources);
+}
+
+static void test_letters(void **state)
+{
+	(void)state;
+	flood(ROOM_LETTERS, 30 << 10, 16);
+	flood(ROOM_LETTERS, 4 << 20, 1024);
+}
+
+static void test_files(void **state)
+{
+	(void)state;
+	flood(ROOM_FILES, 24 << 10, 64);
+	flood(ROOM_FILES, 100 << 20, 4096);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_letters), cmocka_unit_test(test_files)};
+	return sodium_init() < 0 ? 1 : cmocka_run_group_tests(tests, NULL, NULL);
+}
