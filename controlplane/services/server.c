@@ -16,6 +16,7 @@
 
 enum {
 	DAY_S = 86400,
+	SPARE_FILES = 1024,
 	CREDIT_PLACES = 1 << 18,
 	SOURCE_PLACES = 1 << 16,
 	SHARE_PLACES = 1 << 20,
@@ -98,6 +99,7 @@ static int open_store(struct server *server, char error[static STORE_ERROR_SIZE]
 		.kib = settings->kib,
 		.reserve = settings->reserve,
 		.blobs = settings->blobs,
+		.spares = SPARE_FILES,
 	};
 	server->epochs = (uint16_t)config.epochs;
 	return store_open(&config, server->loop, server_epoch(server), &server->store, error);

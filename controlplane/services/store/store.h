@@ -25,6 +25,7 @@ struct store_config {
 	uint32_t count, kib; // of an address in one epoch
 	unsigned reserve;    // percent of the disk that stay free
 	unsigned blobs;      // percent of the disk that chunks of files may take
+	unsigned spares;     // new files of an epoch whose time of birth is hidden
 };
 
 struct store_letter {

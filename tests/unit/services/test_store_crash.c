@@ -8,6 +8,7 @@
 // wrap: fsync
 // wrap: openat
 // wrap: renameat
+// wrap: renameat2
 #include "tests/unit/fixtures/store_crash.h"
 
 enum { LETTERS = 40 };

@@ -37,13 +37,11 @@ static void make_key(struct chunk *chunk, const uint8_t secret[static 32])
 
 // ---- life ----
 
-int chunk_make(struct chunk *chunk, int folder, const char *name, const struct chunk_header *header,
-	const uint8_t secret[static 32])
+int chunk_make(struct chunk *chunk, struct spares *spares, int folder, const char *name,
+	const struct chunk_header *header, const uint8_t secret[static 32])
 {
 	uint8_t page[CHUNK_HEADER_SIZE] = {0};
-	*chunk = (struct chunk){
-		.fd = openat(folder, name, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600),
-		.header = *header};
+	*chunk = (struct chunk){.fd = spares_make_file(spares, folder, name), .header = *header};
 	if (chunk->fd < 0)
 		return -errno;
 	memcpy(chunk->header.form, CHUNK_FORM, sizeof(chunk->header.form));
@@ -72,6 +70,8 @@ static int open_with(struct chunk *chunk, int folder, const char *name,
 	*chunk = (struct chunk){.fd = openat(folder, name, access | O_CLOEXEC | O_NOFOLLOW)};
 	if (chunk->fd < 0)
 		return -errno;
+	fcntl(chunk->fd, F_SETFL,
+		O_NOATIME); // as a flag of openat, it fails on another user's file
 	const ssize_t read = pread(chunk->fd, &chunk->header, sizeof(chunk->header), 0);
 	if (read < 0 || fstat(chunk->fd, &st) != 0 || read != sizeof(chunk->header) ||
 		!is_sound(&chunk->header)) {

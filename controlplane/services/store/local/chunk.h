@@ -6,6 +6,7 @@
 // A struct chunk belongs to one thread at a time.
 #pragma once
 
+#include "controlplane/services/store/local/spares.h"
 #include "lib/wire/services_blobs.h"
 
 #include <assert.h>
@@ -41,8 +42,8 @@ struct chunk {
 
 // Makes the file. size, readers and marks of the header are set. secret: 32, of the chunk's epoch.
 // folder: descriptor. 0 or a negative errno: -EEXIST.
-int chunk_make(struct chunk *chunk, int folder, const char *name, const struct chunk_header *header,
-	const uint8_t secret[static 32]);
+int chunk_make(struct chunk *chunk, struct spares *spares, int folder, const char *name,
+	const struct chunk_header *header, const uint8_t secret[static 32]);
 // 0 or a negative errno: -EBADMSG the header is not whole.
 int chunk_open_file(
 	struct chunk *chunk, int folder, const char *name, const uint8_t secret[static 32]);

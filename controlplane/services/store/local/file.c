@@ -169,16 +169,16 @@ int store_file_read(
 
 // ---- finishing ----
 
-static void make_folder(const struct files *files, uint32_t epoch)
+static void make_folder(struct store *store, uint32_t epoch)
 {
 	char name[16];
 	snprintf(name, sizeof(name), "%u", epoch);
-	if (mkdirat(files->folder, name, 0700) == 0)
-		fsync(files->folder);
+	if (spares_make_folder(&store->spares, store->files.folder, name) == 0)
+		fsync(store->files.folder);
 }
 
 // A chunk that is all there moves to its place, where readers find it.
-static int sync_file(struct store_file *file)
+static int sync_file(struct store *store, struct store_file *file)
 {
 	const struct files *files = file->files;
 	char from[FILES_NAME_SIZE], to[FILES_NAME_SIZE];
@@ -190,7 +190,7 @@ static int sync_file(struct store_file *file)
 	if (result != 0)
 		return result;
 	if (chunk_stored(&file->chunk) == file->chunk.header.size) {
-		make_folder(files, file->place.epoch);
+		make_folder(store, file->place.epoch);
 		if (renameat(files->folder, from, files->folder, to) != 0)
 			return -errno;
 		file->finished = true;
@@ -211,7 +211,7 @@ struct file_job {
 static void finish(struct pool_job *base)
 {
 	struct file_job *job = (struct file_job *)base;
-	base->result = sync_file(job->file);
+	base->result = sync_file(base->store, job->file);
 	job->filed.size = store_file_size(job->file);
 	job->filed.stored = store_file_stored(job->file);
 }
@@ -266,7 +266,8 @@ static int make(struct file_job *job)
 	if (!files_has_room(store, job->header.size))
 		return -ENOSPC;
 	files_name(&job->place, false, name);
-	int result = chunk_make(&chunk, store->files.folder, name, &job->header, job->place.secret);
+	int result = chunk_make(
+		&chunk, &store->spares, store->files.folder, name, &job->header, job->place.secret);
 	if (result != 0)
 		return result == -EEXIST ? -EAGAIN : result;
 	chunk_close(&chunk);
@@ -294,7 +295,7 @@ static void announce(struct pool_job *base)
 	if (header->size != job->header.size || header->readers != job->header.readers)
 		base->result = -EEXIST;
 	else if (chunk_stored(&file->chunk) == header->size)
-		base->result = sync_file(file); // its last answer was never sent
+		base->result = sync_file(base->store, file); // its last answer was never sent
 	job->filed.stored = store_file_stored(file);
 	store_file_close(file);
 }

@@ -234,10 +234,10 @@ static int write_whole(int fd, const void *bytes, size_t size, off_t at)
 }
 
 // On a thread of the pool. Entries are synced now and then only: part_load finds letters without.
-static int write_group(const struct store *store, const struct store_group *group)
+static int write_group(struct store *store, const struct store_group *group)
 {
 	struct part *part = group->part;
-	int result = part->letters < 0 ? part_make(part, store->letters) : 0;
+	int result = part->letters < 0 ? part_make(part, &store->spares, store->letters) : 0;
 	if (result == 0)
 		result = write_whole(part->letters, group->bytes, (size_t)group->kib * 1024,
 			(off_t)group->begin * 1024);

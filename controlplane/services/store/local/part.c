@@ -23,19 +23,17 @@ static void name_of(uint32_t epoch, uint32_t number, char out[static NAME_SIZE])
 
 // ---- files ----
 
-int part_make(struct part *part, int letters)
+int part_make(struct part *part, struct spares *spares, int letters)
 {
 	char name[NAME_SIZE];
 	name_of(part->epoch, part->number, name);
-	if (mkdirat(letters, name, 0700) != 0 && errno != EEXIST)
+	if (spares_make_folder(spares, letters, name) != 0 && errno != EEXIST)
 		return -errno;
 	part->folder = openat(letters, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (part->folder < 0)
 		return -errno;
-	part->letters =
-		openat(part->folder, "letters", O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-	part->entries =
-		openat(part->folder, "entries", O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+	part->letters = spares_make_file(spares, part->folder, "letters");
+	part->entries = spares_make_file(spares, part->folder, "entries");
 	if (part->letters < 0 || part->entries < 0 || fsync(part->folder) != 0 ||
 		fsync(letters) != 0)
 		return -errno;

@@ -13,6 +13,7 @@
 
 #include "controlplane/services/store/local/chain.h"
 #include "controlplane/services/store/local/letter_index.h"
+#include "controlplane/services/store/local/spares.h"
 
 #include <stddef.h>
 
@@ -60,7 +61,7 @@ static inline uint32_t part_behind(const struct part *part)
 }
 
 // Makes the folder and its files; on disk when it returns. Any thread.
-int part_make(struct part *part, int letters);
+int part_make(struct part *part, struct spares *spares, int letters);
 // What a program that has ended left behind. Blocks. 0, or a negative errno.
 int part_load(struct part *part, int letters);
 // The same for a process that only reads, beside the one whose store it is: with an index, or with

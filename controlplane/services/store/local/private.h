@@ -38,6 +38,16 @@ struct store_group {
 	int result;
 };
 
+// The sweep over the times of files.
+struct store_times {
+	struct pool_job job;
+	uint64_t due_ms;
+	uint64_t touched; // job: w
+	uint32_t epoch;   // in which the spares were last refilled
+	bool refills;     // job: ro
+	bool running;
+};
+
 struct store_job; // cleaner.c
 
 struct store {
@@ -61,6 +71,8 @@ struct store {
 
 	struct piles piles;
 	struct files files;
+	struct spares spares;
+	struct store_times times;
 	struct store_job *job;
 	uint64_t free_ms; // when the cleaner next gives back room
 	unsigned busy;    // on threads
@@ -89,6 +101,12 @@ uint64_t store_usable(const struct store *store);
 bool store_is_full(const struct store *store);
 // Starts writing, if there is something and nothing is on its way.
 void store_group_send(struct store *store);
+
+// ---- times.c ----
+// Sets the times of all files to the present. Returns how many there are. Blocks; any thread.
+uint64_t store_times_sweep(const struct store *store);
+// Starts a sweep when one is due. The first one of an epoch also refills the spares.
+void store_times_tick(struct store *store);
 
 // ---- cleaner.c ----
 // Begins the next thing to do, if there is one: forget expired epochs, sort a part, give back room.

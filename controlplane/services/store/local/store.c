@@ -276,6 +276,7 @@ static void free_store(struct store *store)
 	piles_close(store);
 	files_close(store);
 	chain_close(&store->chain);
+	close_fd(store->spares.folder);
 	close_fd(store->letters);
 	close_fd(store->folder);
 	close_fd(store->format);
@@ -311,7 +312,7 @@ int store_open(const struct store_config *config, struct uv_loop_s *loop, uint32
 	store->loop = loop;
 	store->config = *config;
 	store->folder = store->letters = store->format = store->chain.fd = -1;
-	store->files.folder = -1;
+	store->files.folder = store->spares.folder = -1;
 	pthread_mutex_init(&store->files.lock, NULL);
 	store->now = epoch;
 	int result = open_folder(store, config->folder, error);
@@ -328,6 +329,8 @@ int store_open(const struct store_config *config, struct uv_loop_s *loop, uint32
 		return result;
 	}
 	store->config.folder = NULL;
+	spares_open(&store->spares, store->folder, config->spares);
+	store->times.epoch = epoch;
 	store->arrival =
 		store->part_count ? store->parts[store->part_count - 1]->epoch : store->chain.epoch;
 	const uint32_t newest = files_newest(&store->files);
@@ -365,6 +368,7 @@ void store_close(struct store *store)
 	if (!store)
 		return;
 	store_settle(store);
+	store_times_sweep(store);
 	uv_prepare_stop(&store->prepare);
 	uv_close((uv_handle_t *)&store->prepare, on_closed);
 	uv_run(store->loop, UV_RUN_NOWAIT);
@@ -375,6 +379,7 @@ void store_tick(struct store *store, uint32_t epoch)
 	look_at_clock(store, epoch, store->now);
 	store_clean(store);
 	files_tick(store);
+	store_times_tick(store);
 }
 
 void store_count_days(
