@@ -16,7 +16,6 @@ bool peer_side_owner(struct pass *pass, unsigned at, unsigned address, uint16_t 
 struct allocation *peer_side_allocation(
 	struct pass *pass, unsigned at, uint32_t slot, uint32_t handle);
 
-// True when a live permission covers the peer.
 // Returns the live permission for the peer, or NULL.
 const struct permission *peer_side_permission(const struct mappings *m, uint32_t handle,
 	const uint8_t *peer, unsigned family, uint32_t tick);
