@@ -180,6 +180,13 @@ static void on_tick(uv_timer_t *timer)
 	uv_timer_start(&node->tick, on_tick, wait > 0 ? wait : 1, 0);
 }
 
+// Reads the relay's key for all services. Without it they serve what needs none.
+static void open_key(struct node *node)
+{
+	if (node_key_open(node->config->node.state, &node->key, node->key_trouble) == 0)
+		node->context.key = &node->key;
+}
+
 static int open_services(struct node *node, const char **what)
 {
 #define SERVICE_ADDRESS(name) &name##_service,
@@ -237,6 +244,7 @@ int node_start(struct node *node, uv_loop_t *loop, const char **what)
 	node->context = (struct service_context){
 		.loop = loop,
 		.config = &node->view.config,
+		.key_trouble = node->key_trouble,
 		.node = node,
 		.is_ready = service_is_ready,
 		.has_addresses = host_has_addresses,
@@ -251,6 +259,7 @@ int node_start(struct node *node, uv_loop_t *loop, const char **what)
 	int rc = open_admin(node);
 	if (rc)
 		return rc;
+	open_key(node);
 	rc = open_services(node, what);
 	if (rc)
 		return rc;
@@ -356,5 +365,8 @@ void node_commit(struct node *node, struct config *next)
 	config_free(node->config);
 	node->config = next;
 	config_view_show(&node->view, next);
+	// The operator may have repaired the key. The sandbox forbids making a new one.
+	if (!node->context.key && node_key_exists(next->node.state))
+		open_key(node);
 	EACH(node, commit);
 }

@@ -7,6 +7,7 @@
 #include "controlplane/admin/admin.h"
 #include "controlplane/admin/status.h"
 #include "controlplane/config_view.h"
+#include "controlplane/identity/node_key.h"
 #include "controlplane/link/dataplane_link.h"
 #include "controlplane/reload.h"
 #include "controlplane/service.h"
@@ -27,6 +28,8 @@ struct node {
 	void (*reloaded)(struct node *node, const struct reload_report *report);
 
 	struct config_view view;
+	struct node_key key;
+	char key_trouble[NODE_KEY_TEXT_SIZE];
 	struct service_context context;
 	// Those that are open: the node's own verbs, the status, then the services.
 	struct service_place places[2 + SERVICE_COUNT];

@@ -18,6 +18,7 @@ struct admin_status;
 struct dataplane_event;
 struct dataplane_layout;
 struct dataplane_link;
+struct node_key;
 struct tokens;
 struct uv_loop_s;
 struct warnings;
@@ -86,6 +87,10 @@ struct service_context {
 	struct tokens *tokens;         // the store of spent tokens; NULL: there is none
 	const struct config *config;   // in force; always the same address (config_view.h)
 	struct api_hello_answer hello; // of the last connection, without its secret
+	// The relay's key, or NULL and the reason. A commit may bring the key. It never changes
+	// then.
+	const struct node_key *key;
+	const char *key_trouble;
 	struct service_calls calls;
 	struct service_circuits circuits;
 	// Of front: those in use.

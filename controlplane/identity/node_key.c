@@ -3,8 +3,12 @@
 // another one first, and linked, which fails when somebody else was faster; theirs counts then.
 #include "controlplane/identity/node_key.h"
 
+#include "lib/crypto/cpu.h"
+#include "lib/crypto/noise.h"
+
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <sodium.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -140,4 +144,22 @@ int node_key_open(const char *state, struct node_key *key, char trouble[static N
 	else
 		sodium_memzero(key, sizeof(*key));
 	return result;
+}
+
+const struct noise_key_pair *node_key_for_trunks(
+	const struct node_key *key, struct noise_key_pair *pair)
+{
+	if (!key || !cpu_has_clmul())
+		return NULL;
+	memcpy(pair->secret, key->secret, sizeof(pair->secret));
+	memcpy(pair->public_key, key->public_key, sizeof(pair->public_key));
+	return pair;
+}
+
+bool node_key_exists(const char *state)
+{
+	char path[PATH_MAX];
+	struct stat st;
+	snprintf(path, sizeof(path), "%s/" FILE_NAME, state);
+	return lstat(path, &st) == 0;
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Trunks as a service: the core of mesh.h between the dataplane's link, the relay's key, the clock
-// and relayctl. Without [federation] the key is not read.
+// and relayctl.
 #include "controlplane/mesh/service.h"
 
 #include "controlplane/admin/admin.h"
@@ -87,31 +87,14 @@ static unsigned reach(void *context, const uint8_t *relay, struct api_trunk_name
 
 // ---- life ----
 
-// The key, if trunks are wanted and it has not been read yet.
-static int read_key(struct mesh *mesh)
-{
-	const struct config *config = mesh->context->config;
-	struct node_key key;
-	if (config->federation.mode == CONFIG_FEDERATION_OFF || mesh->has_key)
-		return 0;
-	if (!cpu_has_clmul()) { // without a key, the relay neither dials nor answers
-		snprintf(mesh->key_trouble, sizeof(mesh->key_trouble), "%s", CPU_LACKS_CLMUL);
-		return 0;
-	}
-	int result = node_key_open(config->node.state, &key, mesh->key_trouble);
-	if (result == 0) {
-		memcpy(mesh->key.secret, key.secret, sizeof(mesh->key.secret));
-		memcpy(mesh->key.public_key, key.public_key, sizeof(mesh->key.public_key));
-		mesh->has_key = true;
-	}
-	sodium_memzero(&key, sizeof(key));
-	return result;
-}
-
 static void reconfigure(struct mesh *mesh)
 {
-	mesh_core_reconfigure(mesh->core, mesh->context->config, mesh->has_key ? &mesh->key : NULL,
-		uv_now(mesh->context->loop));
+	const struct service_context *context = mesh->context;
+	struct noise_key_pair pair;
+	const struct noise_key_pair *key = node_key_for_trunks(context->key, &pair);
+	mesh->has_key = key != NULL;
+	mesh_core_reconfigure(mesh->core, context->config, key, uv_now(context->loop));
+	sodium_memzero(&pair, sizeof(pair));
 }
 
 static int open_mesh(struct service_context *context, void **self, char error[SERVICE_ERROR_SIZE])
@@ -132,7 +115,6 @@ static int open_mesh(struct service_context *context, void **self, char error[SE
 		free(mesh);
 		return -ENOMEM;
 	}
-	read_key(mesh); // without it the relay serves all else
 	reconfigure(mesh);
 	mesh_file_open(mesh);
 	context->calls.mesh = mesh;
@@ -211,15 +193,6 @@ static void drain(void *self, bool on)
 	mesh_core_drain(mesh->core, on);
 }
 
-static int prepare(void *self, char error[SERVICE_ERROR_SIZE])
-{
-	struct mesh *mesh = self;
-	int result = read_key(mesh);
-	if (result < 0)
-		snprintf(error, SERVICE_ERROR_SIZE, "[federation] mode: %s", mesh->key_trouble);
-	return result;
-}
-
 static void commit(void *self)
 {
 	reconfigure(self);
@@ -290,7 +263,8 @@ static void warn(const void *self, struct warnings *warnings)
 	if (config->federation.mode == CONFIG_FEDERATION_OFF)
 		return;
 	if (!mesh->has_key)
-		status_warn(warnings, "no trunks to other relays: %s", mesh->key_trouble);
+		status_warn(warnings, "no trunks to other relays: %s",
+			mesh->context->key ? CPU_LACKS_CLMUL : mesh->context->key_trouble);
 	else if (link && dataplane_link_up(link) && !mesh_core_ready(mesh->core))
 		status_warn(warnings,
 			"no trunks to other relays: relay-dataplane has none; install "
@@ -321,7 +295,6 @@ const struct service mesh_service = {
 	.events = events,
 	.answers = answers,
 	.drain = drain,
-	.prepare = prepare,
 	.commit = commit,
 	.verbs = verbs,
 	.counters = counters,

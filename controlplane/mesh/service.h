@@ -19,9 +19,7 @@ struct mesh_file {
 struct mesh {
 	struct service_context *context;
 	struct mesh_core *core;
-	struct noise_key_pair key;
-	bool has_key;
-	char key_trouble[NODE_KEY_TEXT_SIZE]; // why there is none
+	bool has_key; // and a CPU that can use it
 	struct mesh_file file;
 };
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Circuits as a service: the core of onion.h between the dataplane's link, the relay's key, other
-// relays and the clock. Without [federation] there are none, and the key is not read.
+// relays and the clock. Without [federation] there are none.
 #include "controlplane/admin/admin.h"
 #include "controlplane/admin/verbs.h"
 #include "controlplane/identity/node_key.h"
@@ -8,7 +8,6 @@
 #include "controlplane/onion/onion.h"
 #include "controlplane/onion/tables.h"
 #include "controlplane/service.h"
-#include "lib/crypto/cpu.h"
 
 #include <errno.h>
 #include <sodium.h>
@@ -19,8 +18,6 @@
 struct onion {
 	struct service_context *context;
 	struct onion_core *core;
-	struct noise_key_pair key;
-	bool has_key;
 	uv_timer_t boxes; // the next one leaves
 };
 
@@ -113,17 +110,11 @@ static bool box_keys(void *context, uint16_t *day, uint8_t *keys)
 // What is wrong with the key or the CPU, registration and mesh tell.
 static void reconfigure(struct onion *onion)
 {
-	const struct config *config = onion->context->config;
-	char trouble[NODE_KEY_TEXT_SIZE];
-	struct node_key key;
-	if (config->federation.mode != CONFIG_FEDERATION_OFF && !onion->has_key &&
-		cpu_has_clmul() && node_key_open(config->node.state, &key, trouble) == 0) {
-		memcpy(onion->key.secret, key.secret, sizeof(onion->key.secret));
-		memcpy(onion->key.public_key, key.public_key, sizeof(onion->key.public_key));
-		onion->has_key = true;
-		sodium_memzero(&key, sizeof(key));
-	}
-	onion_core_reconfigure(onion->core, config, onion->has_key ? &onion->key : NULL);
+	const struct service_context *context = onion->context;
+	struct noise_key_pair pair;
+	onion_core_reconfigure(
+		onion->core, context->config, node_key_for_trunks(context->key, &pair));
+	sodium_memzero(&pair, sizeof(pair));
 }
 
 static int open_onion(struct service_context *context, void **self, char error[SERVICE_ERROR_SIZE])

@@ -29,11 +29,16 @@ struct registration_core *registration_core_create(const struct config *config,
 		return NULL;
 	}
 	core->config = config;
+	registration_core_set_key(core, key);
+	core->output = *output;
+	return core;
+}
+
+void registration_core_set_key(struct registration_core *core, const struct node_key *key)
+{
 	core->has_key = key != NULL;
 	if (key != NULL)
 		core->key = *key;
-	core->output = *output;
-	return core;
 }
 
 void registration_core_free(struct registration_core *core)

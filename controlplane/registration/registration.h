@@ -46,6 +46,8 @@ struct registration_core;
 // served whatever the configuration says. NULL only without memory.
 struct registration_core *registration_core_create(const struct config *config,
 	const struct node_key *key, const struct registration_output *output);
+// Sets the key as registration_core_create does. Call registration_core_reconfigure next.
+void registration_core_set_key(struct registration_core *core, const struct node_key *key);
 // No redemption of a token may be under way any more.
 void registration_core_free(struct registration_core *core);
 

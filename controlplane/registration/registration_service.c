@@ -12,7 +12,6 @@
 #include "lib/crypto/epoch.h"
 
 #include <errno.h>
-#include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
@@ -22,8 +21,6 @@ enum { STRAYED_ENOUGH = 3 }; // fewer are a client's own clock
 struct registration {
 	struct service_context *context;
 	struct registration_core *core;
-	uint8_t relay_key[32];                // public; zero without one
-	char key_trouble[NODE_KEY_TEXT_SIZE]; // why there is none; empty: there is
 };
 
 static uint64_t wall_s(void)
@@ -105,13 +102,7 @@ static int open_core(struct service_context *context, void **self, char error[SE
 		.redeem = redeem,
 		.give_back = give_back,
 		.reach = reach};
-	struct node_key key;
-	int result = node_key_open(context->config->node.state, &key, registration->key_trouble);
-	if (result == 0)
-		memcpy(registration->relay_key, key.public_key, sizeof(key.public_key));
-	registration->core =
-		registration_core_create(context->config, result == 0 ? &key : NULL, &output);
-	sodium_memzero(&key, sizeof(key));
+	registration->core = registration_core_create(context->config, context->key, &output);
 	if (!registration->core) {
 		free(registration);
 		return -ENOMEM;
@@ -172,6 +163,7 @@ static void commit(void *self)
 {
 	struct registration *registration = self;
 	const struct service_context *context = registration->context;
+	registration_core_set_key(registration->core, context->key);
 	registration_core_reconfigure(
 		registration->core, context->config, uv_now(context->loop), wall_s());
 }
@@ -208,7 +200,9 @@ static void status(const void *self, const struct api_gauges *gauges, struct adm
 		.puzzle_above = config->registration.puzzle_above,
 		.relays = config->relays.count,
 	};
-	memcpy(out->relay_key, registration->relay_key, sizeof(out->relay_key));
+	if (registration->context->key)
+		memcpy(out->relay_key, registration->context->key->public_key,
+			sizeof(out->relay_key));
 	if (gauges) {
 		out->leases = gauges->leases;
 		// Clients, as configured. The table has three places for each.
@@ -223,9 +217,9 @@ static void warn(const void *self, struct warnings *warnings)
 	const struct registration *registration = self;
 	struct registration_usage usage;
 	registration_core_usage(registration->core, &usage);
-	if (registration->context->config->registration.enabled && registration->key_trouble[0])
+	if (registration->context->config->registration.enabled && !registration->context->key)
 		status_warn(warnings, "serving TURN only, no registrations: %s",
-			registration->key_trouble);
+			registration->context->key_trouble);
 	if (usage.strayed >= STRAYED_ENOUGH)
 		status_warn(warnings,
 			"the last registrations were refused, because the clients' clocks and this "

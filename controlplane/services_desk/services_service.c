@@ -55,7 +55,6 @@ struct services_desk {
 	// of the relay's key
 	uint8_t relay_key[32], secret[32];
 	struct record_signer signer;
-	char key_trouble[NODE_KEY_TEXT_SIZE];
 	struct desk_hello hello;
 	struct desk_report report; // zeros: none has come
 	uint64_t told, busy;       // devices that learned of a letter; notices that were dropped
@@ -71,6 +70,13 @@ struct spending {
 static uint64_t now_ms(const struct services_desk *desk)
 {
 	return uv_now(desk->context->loop);
+}
+
+// Tells if relay-services is to serve. Without the key, its cookies and credit would have no
+// secret.
+static bool is_wanted(const struct services_desk *desk)
+{
+	return desk->context->config->services.enabled && desk->context->key;
 }
 
 // ---- relay-services ----
@@ -352,17 +358,16 @@ static void stop_listening(struct services_desk *desk)
 static void take_key(struct services_desk *desk)
 {
 	static const char context[] = "Blindrelay 2026-12 services secret";
-	struct node_key key;
+	const struct node_key *key = desk->context->key;
 	struct blake3 state;
-	if (node_key_open(desk->context->config->node.state, &key, desk->key_trouble) != 0)
+	if (!key)
 		return;
-	memcpy(desk->relay_key, key.public_key, sizeof(desk->relay_key));
-	record_signer_make(&desk->signer, key.secret);
+	memcpy(desk->relay_key, key->public_key, sizeof(desk->relay_key));
+	record_signer_make(&desk->signer, key->secret);
 	blake3_begin_derive(&state, context, sizeof(context) - 1);
-	blake3_add(&state, key.secret, sizeof(key.secret));
+	blake3_add(&state, key->secret, sizeof(key->secret));
 	blake3_finish(&state, desk->secret, sizeof(desk->secret));
 	blake3_wipe(&state);
-	sodium_memzero(&key, sizeof(key));
 }
 
 static int open_desk(struct service_context *context, void **self, char error[SERVICE_ERROR_SIZE])
@@ -374,7 +379,7 @@ static int open_desk(struct service_context *context, void **self, char error[SE
 	desk->listen = desk->fd = desk->handover = -1;
 	take_key(desk);
 	*self = desk;
-	int result = context->config->services.enabled ? start_listening(desk) : 0;
+	int result = is_wanted(desk) ? start_listening(desk) : 0;
 	if (result < 0) {
 		snprintf(error, SERVICE_ERROR_SIZE, "cannot make desk.sock in %s: %s",
 			context->config->node.run, strerror(-result));
@@ -399,7 +404,8 @@ static void free_desk(void *self)
 static void commit(void *self)
 {
 	struct services_desk *desk = self;
-	if (!desk->context->config->services.enabled)
+	take_key(desk);
+	if (!is_wanted(desk))
 		stop_listening(desk);
 	else if (desk->listen < 0 && !uv_is_closing((uv_handle_t *)&desk->listener))
 		start_listening(desk);
@@ -471,8 +477,9 @@ static void warn(const void *self, struct warnings *warnings)
 			"clients cannot leave or fetch letters, because they come by way of "
 			"relay-front: set [front] enabled = yes, run relayctl reload, then "
 			"systemctl enable --now relay-front");
-	if (desk->key_trouble[0])
-		status_tell(warnings, LOG_ERR, "letters are not taken: %s", desk->key_trouble);
+	if (!desk->context->key)
+		status_tell(
+			warnings, LOG_ERR, "letters are not taken: %s", desk->context->key_trouble);
 	else if (desk->report.trouble[0])
 		status_tell(warnings, LOG_ERR, "letters are not taken: %s", desk->report.trouble);
 	else if (!desk->report.version && now_ms(desk) - desk->missed_ms >= PATIENCE_MS)
