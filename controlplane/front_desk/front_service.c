@@ -41,10 +41,11 @@ static const char *const counter_names[] = {
 struct front_desk {
 	struct service_context *context;
 	uv_poll_t listener;
-	int listen;   // -1: none
-	bool enabled; // [front] enabled, as of the last commit
-	bool stopped; // the program ends
-	uid_t uid;    // of relay-front
+	int listen;       // -1: none
+	int listen_error; // errno of the last attempt to listen
+	bool enabled;     // [front] enabled, as of the last commit
+	bool stopped;     // the program ends
+	uid_t uid;        // of relay-front
 	struct visitors visitors;
 	struct certificates certificates, next; // next: between prepare and commit
 	char trouble[CERTIFICATES_TEXT_SIZE];   // with the certificates; empty: none
@@ -119,6 +120,7 @@ static void look_up_user(struct front_desk *desk)
 static int start_listening(struct front_desk *desk)
 {
 	struct sockaddr_un address;
+	look_up_user(desk); // the dataplane is told it, also if listening fails
 	if (path_of(desk, &address) < 0)
 		return -ENAMETOOLONG;
 	unlink(address.sun_path); // control.sock shows that no other control plane runs here
@@ -130,20 +132,25 @@ static int start_listening(struct front_desk *desk)
 		close(fd);
 		return result;
 	}
-	look_up_user(desk);
 	desk->listen = fd;
 	desk->listener.data = desk;
 	desk->visitors.missed_ms = uv_now(desk->context->loop);
 	return uv_poll_start(&desk->listener, UV_READABLE, on_connection);
 }
 
-// It may have been switched on again meanwhile.
+// Opens the socket if it is wanted and missing. After a failure, the next tick tries again.
+static void resume_listening(struct front_desk *desk)
+{
+	if (desk->context->config->front.enabled && !desk->stopped && desk->listen < 0 &&
+		!uv_is_closing((uv_handle_t *)&desk->listener))
+		desk->listen_error = -start_listening(desk);
+}
+
 static void listener_closed(uv_handle_t *handle)
 {
 	struct front_desk *desk = handle->data;
 	memset(handle, 0, sizeof(desk->listener));
-	if (desk->context->config->front.enabled && !desk->stopped)
-		start_listening(desk);
+	resume_listening(desk);
 }
 
 static void stop_listening(struct front_desk *desk)
@@ -249,10 +256,8 @@ static void commit(void *self)
 	desk->trouble[0] = '\0';
 	if (!on)
 		stop_listening(desk);
-	else if (desk->listen < 0 && !uv_is_closing((uv_handle_t *)&desk->listener))
-		start_listening(desk);
-	else
-		visitors_tell(&desk->visitors);
+	resume_listening(desk);
+	visitors_tell(&desk->visitors);
 	if (on != desk->enabled)
 		tell_dataplane(desk);
 	desk->enabled = on;
@@ -323,7 +328,12 @@ static void warn(const void *self, struct warnings *warnings)
 		return;
 	warn_certificates(desk, warnings);
 	if (!desk->visitors.serving) {
-		if (uv_now(desk->context->loop) - desk->visitors.missed_ms >= PATIENCE_MS)
+		if (desk->listen_error)
+			status_tell(warnings, LOG_ERR,
+				"clients by TCP and TLS are not served, because front.sock cannot "
+				"be made in %s: %s; check that folder",
+				desk->context->config->node.run, strerror(desk->listen_error));
+		else if (uv_now(desk->context->loop) - desk->visitors.missed_ms >= PATIENCE_MS)
 			status_tell(warnings, LOG_ERR,
 				"clients by TCP and TLS are not served, because relay-front does "
 				"not run: systemctl enable --now relay-front");
@@ -349,6 +359,7 @@ static void warn(const void *self, struct warnings *warnings)
 static uint64_t tick(void *self)
 {
 	struct front_desk *desk = self;
+	resume_listening(desk);
 	if (desk->listen >= 0 && listener_renew(desk->listen, MODE) > 0)
 		uv_poll_start(&desk->listener, UV_READABLE, on_connection);
 	return LISTENER_LOOK_MS;

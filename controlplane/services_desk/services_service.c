@@ -47,6 +47,7 @@ struct services_desk {
 	uv_poll_t listener, client;
 	int listen, fd, handover; // -1: none
 	bool polls;               // `client` is in use, or being closed
+	int listen_error;         // errno of the last attempt to listen
 	bool greeted;
 	unsigned connection; // how many there have been
 	bool stopped;        // the program ends
@@ -330,13 +331,19 @@ static int start_listening(struct services_desk *desk)
 	return uv_poll_start(&desk->listener, UV_READABLE, on_connection);
 }
 
-// It may have been switched on again meanwhile.
+// Opens the sockets if they are wanted and missing. After a failure, the next tick tries again.
+static void resume_listening(struct services_desk *desk)
+{
+	if (is_wanted(desk) && !desk->stopped && desk->listen < 0 &&
+		!uv_is_closing((uv_handle_t *)&desk->listener))
+		desk->listen_error = -start_listening(desk);
+}
+
 static void listener_closed(uv_handle_t *handle)
 {
 	struct services_desk *desk = handle->data;
 	memset(handle, 0, sizeof(desk->listener));
-	if (desk->context->config->services.enabled && !desk->stopped)
-		start_listening(desk);
+	resume_listening(desk);
 }
 
 static void stop_listening(struct services_desk *desk)
@@ -407,9 +414,8 @@ static void commit(void *self)
 	take_key(desk);
 	if (!is_wanted(desk))
 		stop_listening(desk);
-	else if (desk->listen < 0 && !uv_is_closing((uv_handle_t *)&desk->listener))
-		start_listening(desk);
-	else if (desk->greeted)
+	resume_listening(desk);
+	if (desk->greeted)
 		send_settings(desk);
 }
 
@@ -480,6 +486,11 @@ static void warn(const void *self, struct warnings *warnings)
 	if (!desk->context->key)
 		status_tell(
 			warnings, LOG_ERR, "letters are not taken: %s", desk->context->key_trouble);
+	else if (desk->listen_error)
+		status_tell(warnings, LOG_ERR,
+			"letters are not taken, because desk.sock or services.sock cannot be made "
+			"in %s: %s; check that folder",
+			config->node.run, strerror(desk->listen_error));
 	else if (desk->report.trouble[0])
 		status_tell(warnings, LOG_ERR, "letters are not taken: %s", desk->report.trouble);
 	else if (!desk->report.version && now_ms(desk) - desk->missed_ms >= PATIENCE_MS)
@@ -500,6 +511,7 @@ static void warn(const void *self, struct warnings *warnings)
 static uint64_t tick(void *self)
 {
 	struct services_desk *desk = self;
+	resume_listening(desk);
 	if (desk->listen >= 0 && listener_renew(desk->listen, MODE) > 0)
 		uv_poll_start(&desk->listener, UV_READABLE, on_connection);
 	if (desk->listen >= 0 && listener_renew(desk->handover, MODE) > 0)
