@@ -166,6 +166,10 @@ static void on_message(uv_poll_t *poll, int status, int events)
 		take_settings(desk, &message.settings, passed);
 	} else if (size == sizeof(message.spent) && message.type == DESK_SPENT) {
 		take_spent(desk, &message.spent);
+	} else if (size == sizeof(message.type) && message.type == DESK_OFF) {
+		sodium_memzero(&desk->settings, sizeof(desk->settings));
+		disconnect(desk);
+		desk->output.settings(desk->output.context, NULL);
 	} else {
 		desk->refused = !desk->settings.version;
 		disconnect(desk);

@@ -104,8 +104,12 @@ int gnutls_handshake(gnutls_session_t session)
 static void on_settings(void *context, const struct desk_settings *settings)
 {
 	(void)context;
-	program.server.settings = *settings;
-	program.has_settings = program.changed = true;
+	if (settings)
+		program.server.settings = *settings;
+	else
+		say(LOG_INFO, "not serving, because [services] enabled = no");
+	program.has_settings = settings != NULL;
+	program.changed = true;
 	uv_stop(&program.loop);
 }
 
@@ -192,7 +196,7 @@ static void run(void)
 		}
 		if (program.renews)
 			use_next_key();
-		if (program.changed && !program.stops)
+		if (program.changed && program.has_settings && !program.stops)
 			serve();
 	}
 }

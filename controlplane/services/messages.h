@@ -19,7 +19,15 @@ enum {
 	DESK_TROUBLE_SIZE = 384,
 };
 
-enum desk_type { DESK_HELLO = 1, DESK_SETTINGS, DESK_SPEND, DESK_SPENT, DESK_REPORT, DESK_MAIL };
+enum desk_type {
+	DESK_HELLO = 1,
+	DESK_SETTINGS,
+	DESK_SPEND,
+	DESK_SPENT,
+	DESK_REPORT,
+	DESK_MAIL,
+	DESK_OFF, // only the type: stop serving, and hang up
+};
 
 struct desk_hello {
 	uint32_t type, version;

@@ -149,6 +149,17 @@ static void send_settings(struct services_desk *desk)
 	sodium_memzero(&settings, sizeof(settings));
 }
 
+// Sends the settings, or DESK_OFF. relay-services hangs up after that one. If this side did, a
+// reset could overtake the message.
+static void instruct(struct services_desk *desk)
+{
+	const uint32_t off = DESK_OFF;
+	if (desk->listen >= 0)
+		send_settings(desk);
+	else if (send(desk->fd, &off, sizeof(off), MSG_DONTWAIT | MSG_NOSIGNAL) < 0)
+		drop_client(desk);
+}
+
 static void spent(void *context, int result)
 {
 	struct spending *spending = context;
@@ -232,7 +243,7 @@ static void on_message(uv_poll_t *poll, int status, int events)
 		message.hello.version == DESK_VERSION) {
 		desk->hello = message.hello;
 		desk->greeted = true;
-		send_settings(desk);
+		instruct(desk);
 	} else if (desk->greeted && size == sizeof(message.report) && message.type == DESK_REPORT) {
 		desk->report = message.report;
 		desk->report.trouble[DESK_TROUBLE_SIZE - 1] = '\0';
@@ -348,7 +359,6 @@ static void listener_closed(uv_handle_t *handle)
 
 static void stop_listening(struct services_desk *desk)
 {
-	drop_client(desk);
 	if (desk->listen < 0)
 		return;
 	remove_socket(desk, "desk.sock");
@@ -399,6 +409,7 @@ static int open_desk(struct service_context *context, void **self, char error[SE
 static void stop_desk(void *self)
 {
 	((struct services_desk *)self)->stopped = true;
+	drop_client(self);
 	stop_listening(self);
 }
 
@@ -416,7 +427,7 @@ static void commit(void *self)
 		stop_listening(desk);
 	resume_listening(desk);
 	if (desk->greeted)
-		send_settings(desk);
+		instruct(desk);
 }
 
 // ---- telling ----
