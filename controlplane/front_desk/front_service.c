@@ -47,6 +47,7 @@ struct front_desk {
 	bool stopped;     // the program ends
 	uid_t uid;        // of relay-front
 	struct visitors visitors;
+	struct own_certificate own;
 	struct certificates certificates, next; // next: between prepare and commit
 	char trouble[CERTIFICATES_TEXT_SIZE];   // with the certificates; empty: none
 };
@@ -54,11 +55,12 @@ struct front_desk {
 // ---- certificates ----
 
 static int read_certificates(
-	const struct config *config, struct certificates *out, char trouble[CERTIFICATES_TEXT_SIZE])
+	struct front_desk *desk, struct certificates *out, char trouble[CERTIFICATES_TEXT_SIZE])
 {
+	const struct config *config = desk->context->config;
 	trouble[0] = '\0';
 	int result = certificates_read(config, out, trouble);
-	if (out->count == 0 && certificate_own(config, &out->list[0]) == 0)
+	if (out->count == 0 && certificate_own(config, &desk->own, &out->list[0]) == 0)
 		out->count = 1;
 	return result;
 }
@@ -186,6 +188,15 @@ static void connected(void *self, const struct api_hello_answer *hello, bool res
 
 // ---- life ----
 
+static void free_desk(void *self)
+{
+	struct front_desk *desk = self;
+	certificates_clear(&desk->certificates);
+	certificates_clear(&desk->next);
+	sodium_memzero(&desk->own, sizeof(desk->own));
+	free(desk);
+}
+
 static int open_desk(struct service_context *context, void **self, char error[SERVICE_ERROR_SIZE])
 {
 	struct front_desk *desk = calloc(1, sizeof(*desk));
@@ -199,13 +210,13 @@ static int open_desk(struct service_context *context, void **self, char error[SE
 	if (!desk->enabled)
 		return 0;
 	// What is wrong with a certificate keeps no client by UDP from being served.
-	read_certificates(context->config, &desk->certificates, desk->trouble);
+	read_certificates(desk, &desk->certificates, desk->trouble);
 	publish_certificates(desk);
 	int result = start_listening(desk);
 	if (result < 0) {
 		snprintf(error, SERVICE_ERROR_SIZE, "cannot make %s/front.sock: %s",
 			context->config->node.run, strerror(-result));
-		free(desk);
+		free_desk(desk);
 	}
 	return result;
 }
@@ -216,14 +227,6 @@ static void stop_desk(void *self)
 	stop_listening(self);
 }
 
-static void free_desk(void *self)
-{
-	struct front_desk *desk = self;
-	certificates_clear(&desk->certificates);
-	certificates_clear(&desk->next);
-	free(desk);
-}
-
 static int prepare(void *self, char error[SERVICE_ERROR_SIZE])
 {
 	struct front_desk *desk = self;
@@ -231,7 +234,7 @@ static int prepare(void *self, char error[SERVICE_ERROR_SIZE])
 	const struct config *next = desk->context->config;
 	if (!next->front.enabled)
 		return 0;
-	if (read_certificates(next, &desk->next, trouble) == 0) {
+	if (read_certificates(desk, &desk->next, trouble) == 0) {
 		// Switched off, the front had none.
 		if (desk->enabled && !certificates_equal(&desk->next, &desk->certificates))
 			desk->context->renewed_key = config_key_find("front", "certificate");

@@ -14,7 +14,7 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { DAY_S = 86400, SERIAL_SIZE = 16, CERTIFICATE_MAX = 4096 };
+enum { DAY_S = 86400, SERIAL_SIZE = 16 };
 
 static int fill(
 	gnutls_x509_crt_t certificate, gnutls_x509_privkey_t key, const struct config *config)
@@ -44,11 +44,11 @@ static int fill(
 }
 
 // Both in one text, in which each reader finds its part.
-static int make(const struct config *config, char text[static CERTIFICATE_MAX], size_t *length)
+static int make(const struct config *config, char text[static OWN_CERTIFICATE_MAX], size_t *length)
 {
 	gnutls_x509_crt_t certificate = NULL;
 	gnutls_x509_privkey_t key = NULL;
-	size_t first = CERTIFICATE_MAX, second = 0;
+	size_t first = OWN_CERTIFICATE_MAX, second = 0;
 	int result = -ENOMEM;
 	if (gnutls_x509_crt_init(&certificate) == 0 && gnutls_x509_privkey_init(&key) == 0 &&
 		gnutls_x509_privkey_generate(key, GNUTLS_PK_EC,
@@ -56,7 +56,7 @@ static int make(const struct config *config, char text[static CERTIFICATE_MAX], 
 		result = fill(certificate, key, config);
 	if (result == 0 &&
 		gnutls_x509_crt_export(certificate, GNUTLS_X509_FMT_PEM, text, &first) == 0) {
-		second = CERTIFICATE_MAX - first;
+		second = OWN_CERTIFICATE_MAX - first;
 		if (gnutls_x509_privkey_export(key, GNUTLS_X509_FMT_PEM, text + first, &second) !=
 			0)
 			result = -EIO;
@@ -89,21 +89,24 @@ static char *copy_of(const char *text, size_t length)
 	return copy;
 }
 
-int certificate_own(const struct config *config, struct certificate *out)
+int certificate_own(
+	const struct config *config, struct own_certificate *made, struct certificate *out)
 {
-	char path[CONFIG_PATH_SIZE + 16], text[CERTIFICATE_MAX];
-	size_t length = 0;
+	char path[CONFIG_PATH_SIZE + 16];
 	snprintf(path, sizeof(path), "%s/front.pem", config->node.state);
 	if (certificate_read(path, path, out, NULL) == 0)
 		return 0;
-	int result = make(config, text, &length);
-	if (result < 0)
-		return result;
-	store(path, text, length);
-	out->chain = copy_of(text, length);
-	out->key = copy_of(text, length);
-	out->chain_length = out->key_length = length;
-	sodium_memzero(text, sizeof(text));
+	if (made->length == 0) {
+		size_t length = 0;
+		int result = make(config, made->text, &length);
+		if (result < 0)
+			return result;
+		made->length = length;
+		store(path, made->text, length);
+	}
+	out->chain = copy_of(made->text, made->length);
+	out->key = copy_of(made->text, made->length);
+	out->chain_length = out->key_length = made->length;
 	if (out->chain && out->key)
 		return 0;
 	certificate_clear(out);
