@@ -16,7 +16,7 @@ typedef void (*desk_spent)(void *context, int result);
 
 struct desk_output {
 	void *context;
-	// Others than before have come. NULL: the operator has switched the service off.
+	// Others than before have come. NULL: stop serving until there are others.
 	void (*settings)(void *context, const struct desk_settings *settings);
 	// relay-front has handed over a connection; takes the descriptor.
 	void (*connection)(void *context, int fd);

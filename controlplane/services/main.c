@@ -106,8 +106,8 @@ static void on_settings(void *context, const struct desk_settings *settings)
 	(void)context;
 	if (settings)
 		program.server.settings = *settings;
-	else
-		say(LOG_INFO, "not serving, because [services] enabled = no");
+	else if (program.has_settings)
+		say(LOG_INFO, "not serving: [services] is switched off, or the relay has no key");
 	program.has_settings = settings != NULL;
 	program.changed = true;
 	uv_stop(&program.loop);

@@ -73,13 +73,6 @@ static uint64_t now_ms(const struct services_desk *desk)
 	return uv_now(desk->context->loop);
 }
 
-// Tells if relay-services is to serve. Without the key, its cookies and credit would have no
-// secret.
-static bool is_wanted(const struct services_desk *desk)
-{
-	return desk->context->config->services.enabled && desk->context->key;
-}
-
 // ---- relay-services ----
 
 static void client_closed(uv_handle_t *handle)
@@ -154,7 +147,8 @@ static void send_settings(struct services_desk *desk)
 static void instruct(struct services_desk *desk)
 {
 	const uint32_t off = DESK_OFF;
-	if (desk->listen >= 0)
+	// Without the key, cookies and credit would have no secret.
+	if (desk->listen >= 0 && desk->context->key)
 		send_settings(desk);
 	else if (send(desk->fd, &off, sizeof(off), MSG_DONTWAIT | MSG_NOSIGNAL) < 0)
 		drop_client(desk);
@@ -345,7 +339,7 @@ static int start_listening(struct services_desk *desk)
 // Opens the sockets if they are wanted and missing. After a failure, the next tick tries again.
 static void resume_listening(struct services_desk *desk)
 {
-	if (is_wanted(desk) && !desk->stopped && desk->listen < 0 &&
+	if (desk->context->config->services.enabled && !desk->stopped && desk->listen < 0 &&
 		!uv_is_closing((uv_handle_t *)&desk->listener))
 		desk->listen_error = -start_listening(desk);
 }
@@ -396,7 +390,7 @@ static int open_desk(struct service_context *context, void **self, char error[SE
 	desk->listen = desk->fd = desk->handover = -1;
 	take_key(desk);
 	*self = desk;
-	int result = is_wanted(desk) ? start_listening(desk) : 0;
+	int result = context->config->services.enabled ? start_listening(desk) : 0;
 	if (result < 0) {
 		snprintf(error, SERVICE_ERROR_SIZE, "cannot make desk.sock in %s: %s",
 			context->config->node.run, strerror(-result));
@@ -423,7 +417,7 @@ static void commit(void *self)
 {
 	struct services_desk *desk = self;
 	take_key(desk);
-	if (!is_wanted(desk))
+	if (!desk->context->config->services.enabled)
 		stop_listening(desk);
 	resume_listening(desk);
 	if (desk->greeted)
