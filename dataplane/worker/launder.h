@@ -10,6 +10,8 @@
 // keep back was scrubbed when it was freed (port/scrub.h). Frames still on their way out
 // when a walk begins are met by the later ones: there are three, ever longer after the last packet.
 //
+// A PCI driver keeps what it has sent. The later walks wipe those buffers in its ring.
+//
 // The worker's stack below its loop carries addresses too (parsed headers, keys); it is zeroed when
 // a walk begins.
 //
