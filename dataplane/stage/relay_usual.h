@@ -85,12 +85,13 @@ static inline __attribute__((always_inline)) bool relay_received_other(const str
 	       datagram_checksum_kind(frame, h, &r->checksum) != DATAGRAM_PARTIAL;
 }
 
-static inline __attribute__((always_inline)) void relay_usual_ipv4(uint8_t *p, struct mappings *m,
-	const struct relay_usual *u, const struct relay_received *r, unsigned length)
+static inline __attribute__((always_inline)) void relay_usual_ipv4(uint8_t *p,
+	uint16_t identification, const struct relay_usual *u, const struct relay_received *r,
+	unsigned length)
 {
 	const uint32_t source = relay_load32(u->source), destination = relay_load32(u->destination);
-	const uint64_t first = r->first | (uint64_t)datagram_be16(length) << 16 |
-			       (uint64_t)relay_identification(m) << 32;
+	const uint64_t first =
+		r->first | (uint64_t)datagram_be16(length) << 16 | (uint64_t)identification << 32;
 	uint64_t second = (r->ttl - 1u) | 17u << 8 | (uint64_t)source << 32;
 	const uint64_t sum = checksum_add(checksum_add(first, second), destination);
 	second |= (uint32_t)(uint16_t)~checksum_fold(sum) << 16;
@@ -114,9 +115,11 @@ static inline __attribute__((always_inline)) void relay_usual_ipv6(uint8_t *p,
 	memcpy(p + 24, u->destination, 16);
 }
 
-// True: written and on its way. False: nothing has changed.
-static inline __attribute__((always_inline)) bool relay_usual_write(struct pass *pass, unsigned at,
-	unsigned family, const struct relay_usual *u, const struct relay_received *r)
+// True: written and on its way. False: nothing has changed. identification: of IPv4, in host order;
+// NULL: the worker's next one.
+static inline __attribute__((always_inline)) bool relay_usual_identified(struct pass *pass,
+	unsigned at, unsigned family, const struct relay_usual *u, const struct relay_received *r,
+	const uint16_t *identification)
 {
 	const struct worker *worker = pass->burst.worker;
 	struct rte_mbuf *mbuf = pass->burst.mbufs[at];
@@ -158,11 +161,20 @@ static inline __attribute__((always_inline)) bool relay_usual_write(struct pass 
 	const uint16_t type = family == NET_IPV4 ? 0x0008 : 0xDD86;
 	memcpy(p - 2, &type, 2);
 	if (family == NET_IPV4)
-		relay_usual_ipv4(p, worker->mappings, u, r, headers + u->length);
+		relay_usual_ipv4(p,
+			identification ? datagram_be16(*identification)
+				       : relay_identification(worker->mappings),
+			u, r, headers + u->length);
 	else
 		relay_usual_ipv6(p, worker->mappings, u, r, headers + u->length);
 	pass_send(pass, mbuf, (uint16_t)port);
 	return true;
+}
+
+static inline __attribute__((always_inline)) bool relay_usual_write(struct pass *pass, unsigned at,
+	unsigned family, const struct relay_usual *u, const struct relay_received *r)
+{
+	return relay_usual_identified(pass, at, family, u, r, NULL);
 }
 
 // Does the same for a plain frame that leaves as IPv4.

@@ -116,7 +116,8 @@ static inline void trunk_seal_later(struct pass *pass, unsigned at, uint32_t slo
 	pass_list_add(&pass->seal, at);
 }
 
-// Packets of other workers that have no lane in their trunks (PACKET_INTO_TRUNK): all of the burst.
+// Packets of other workers that are to use this worker's lane (PACKET_INTO_TRUNK): all of the
+// burst.
 void trunk_seal_handed(struct pass *pass);
 
 // Seals `size` bytes at `inside` in place: the header goes before them, the tag behind. The frame's

@@ -4,7 +4,9 @@
 //
 // Over IPv4 a frame has no UDP checksum: its tag covers all that a checksum would. Over IPv6 there
 // has to be one (RFC 8200 8.1).
-#include "dataplane/stage/originate.h"
+//
+// No header may tell chaff from a large cell. So every frame leaves by send_frame, and large cells
+// use lane 0 as chaff does.
 #include "dataplane/stage/pipeline.h"
 #include "dataplane/stage/relay_usual.h"
 #include "dataplane/stage/trunk.h"
@@ -42,10 +44,17 @@ static const uint8_t *listen_address(const struct worker *worker, const struct t
 	return worker->addresses->listen[line->server].bytes;
 }
 
+// Computes the IPv4 identification of the frame that was sealed last, from its lane and number.
+// The worker's counter would show whether a frame has caused packets on other wires, as cells do.
+static inline uint16_t identification_of(const struct pass *pass, const struct trunk_line *line)
+{
+	return (uint16_t)(line->number + pass->burst.worker->id * (65536u / TRUNK_LANES_MAX));
+}
+
 // offset, length: of the frame in the mbuf's data. Its IP header begins here: nothing of the
 // datagram that brought the data goes on.
-static inline bool send_usual(struct pass *pass, unsigned at, const struct trunk_line *line,
-	unsigned offset, unsigned length)
+static inline __attribute__((always_inline)) bool send_usual(struct pass *pass, unsigned at,
+	const struct trunk_line *line, unsigned offset, unsigned length)
 {
 	const struct relay_usual u = {
 		.source = listen_address(pass->burst.worker, line),
@@ -58,7 +67,9 @@ static inline bool send_usual(struct pass *pass, unsigned at, const struct trunk
 		.length = length,
 	};
 	const struct relay_received begins = {.first = RELAY_IPV4_FIRST, .ttl = DATAGRAM_TTL + 1};
-	return line->family == NET_IPV4 && relay_usual_write(pass, at, NET_IPV4, &u, &begins);
+	const uint16_t identification = identification_of(pass, line);
+	return line->family == NET_IPV4 &&
+	       relay_usual_identified(pass, at, NET_IPV4, &u, &begins, &identification);
 }
 
 // The trunk into whose frames those of `line` go. NULL: it has ended, or cannot take any.
@@ -93,6 +104,13 @@ static size_t carry(struct worker *worker, const struct trunk_line *line,
 static void send_unusual(
 	struct pass *pass, unsigned at, struct trunk_line *line, unsigned offset, unsigned length);
 
+static inline __attribute__((always_inline)) void send_frame(
+	struct pass *pass, unsigned at, struct trunk_line *line, unsigned offset, unsigned length)
+{
+	if (!send_usual(pass, at, line, offset, length))
+		send_unusual(pass, at, line, offset, length);
+}
+
 static void send_carried(struct pass *pass, unsigned at, const struct trunk_line *line,
 	unsigned offset, unsigned length)
 {
@@ -113,8 +131,8 @@ static void send_carried(struct pass *pass, unsigned at, const struct trunk_line
 		worker, line, carrier, pass_frame(pass, at) + offset + CARRIED_BEFORE, length);
 	if (length == 0)
 		pass_drop(pass, at, DROP_trunk_room);
-	else if (!send_usual(pass, at, carrier, offset, length))
-		send_unusual(pass, at, carrier, offset, length);
+	else
+		send_frame(pass, at, carrier, offset, length);
 }
 
 static __attribute__((noinline)) void send_unusual(
@@ -139,26 +157,25 @@ static __attribute__((noinline)) void send_unusual(
 		.payload_length = (uint16_t)length,
 	};
 	path.packet.ttl = DATAGRAM_TTL;
-	if (relay_admit(pass, at, &path))
-		relay_send(pass, pass->burst.mbufs[at], &path,
-			line->family == NET_IPV4 ? 0 : DATAGRAM_COMPUTE);
+	if (!relay_admit(pass, at, &path))
+		return;
+	path.packet.identification = identification_of(pass, line);
+	relay_send(pass, pass->burst.mbufs[at], &path,
+		line->family == NET_IPV4 ? 0 : DATAGRAM_COMPUTE);
 }
 
-// To a worker that has a lane in that trunk. False: this one has, or the packet was handed over
-// before.
-static bool seal_elsewhere(struct pass *pass, unsigned at, const struct trunk_line *line)
+// Hands the packet to another worker, which seals it in its own lane.
+static void seal_elsewhere(
+	struct pass *pass, unsigned at, const struct trunk_line *line, uint16_t lane)
 {
 	struct worker *worker = pass->burst.worker;
 	const struct headers *h = &pass->burst.headers[at];
 	struct packet_private *private = rte_mbuf_to_priv(pass->burst.mbufs[at]);
-	if (line->generation == 0 || worker->id < line->lanes || pass->handed)
-		return false;
 	private->flow = pass->trunk_slot[at];
 	private->offset = h->payload_offset;
 	private->length = h->payload_length;
 	private->generation = line->generation;
-	worker_hand_off(worker, worker->id % line->lanes, pass->burst.mbufs[at], PACKET_INTO_TRUNK);
-	return true;
+	worker_hand_off(worker, lane, pass->burst.mbufs[at], PACKET_INTO_TRUNK);
 }
 
 void trunk_seal_handed(struct pass *pass)
@@ -191,8 +208,17 @@ void stage_trunk_seal(struct pass *pass)
 		uint8_t *frame = pass_frame(pass, at);
 		const unsigned end =
 			(unsigned)mbuf->data_off + h->payload_offset + h->payload_length;
+		// This may be the packet's second handover. It is the last, because worker 0 always
+		// has a lane.
+		if (h->payload_length == CELL_LARGE_SIZE && worker->id != 0 &&
+			frame[h->payload_offset] == CELL_FIRST) {
+			seal_elsewhere(pass, at, line, 0);
+			continue;
+		}
 		if (!may_seal(line, pass->tick)) {
-			if (!seal_elsewhere(pass, at, line))
+			if (line->generation != 0 && worker->id >= line->lanes && !pass->handed)
+				seal_elsewhere(pass, at, line, worker->id % line->lanes);
+			else
 				pass_drop(pass, at, DROP_trunk_down);
 			continue;
 		}
@@ -204,16 +230,45 @@ void stage_trunk_seal(struct pass *pass)
 		const unsigned length =
 			(unsigned)seal(worker, line, frame + h->payload_offset, h->payload_length);
 		const unsigned offset = h->payload_offset - (unsigned)TRUNK_FRAME_HEADER;
-		if (!send_usual(pass, at, line, offset, length))
-			send_unusual(pass, at, line, offset, length);
+		send_frame(pass, at, line, offset, length);
 	}
+}
+
+// Seals a message of this relay into a new buffer, and sends it. remote: NULL, or another place
+// than where the trunk leads.
+static int send_message(struct pass *pass, struct trunk_line *line,
+	const struct net_endpoint *remote, const uint8_t *message, uint16_t size)
+{
+	struct rte_mbuf *mbuf = rte_pktmbuf_alloc(pass->burst.worker->pool);
+	uint8_t *frame =
+		mbuf ? (uint8_t *)rte_pktmbuf_append(mbuf, (uint16_t)(size + TRUNK_FRAME_OVERHEAD))
+		     : NULL;
+	if (frame == NULL) {
+		rte_pktmbuf_free(mbuf);
+		return -ENOBUFS;
+	}
+	pass->burst.mbufs[0] = mbuf;
+	pass->burst.headers[0] = (struct headers){0};
+	pass->burst.count = 1;
+	memcpy(frame + TRUNK_FRAME_HEADER, message, size);
+	const size_t length = trunk_seal_bytes(
+		pass->burst.worker, line, frame + TRUNK_FRAME_HEADER, size, pass->tick);
+	struct trunk_line detour;
+	if (remote != NULL) {
+		detour = *line;
+		memcpy(detour.remote, remote->address.bytes, sizeof(detour.remote));
+		detour.remote_port = remote->port;
+		detour.family = remote->address.family;
+		detour.hop = NEXT_HOP_NONE;
+	}
+	send_frame(pass, 0, remote != NULL ? &detour : line, 0, (unsigned)length);
+	stage_transmit(pass);
+	return 0;
 }
 
 int pipeline_trunk_send(struct worker *worker, const struct api_trunk_send *send,
 	const uint8_t *message, uint64_t now)
 {
-	uint8_t buffer[CARRIED_BEFORE + TRUNK_DATAGRAM_LARGE + TRUNK_TAG_SIZE];
-	uint8_t *frame = buffer + CARRIED_BEFORE;
 	const struct trunks *trunks = trunks_of(worker);
 	struct trunk_line *line = trunks ? trunks_line(trunks, worker->id, send->slot) : NULL;
 	if (line == NULL || line->generation != send->generation)
@@ -221,26 +276,13 @@ int pipeline_trunk_send(struct worker *worker, const struct api_trunk_send *send
 	if (send->length == 0 || send->length > line->room ||
 		send->length > TRUNK_DATAGRAM_LARGE - TRUNK_FRAME_OVERHEAD)
 		return -EMSGSIZE;
-	memcpy(frame + TRUNK_FRAME_HEADER, message, send->length);
+	struct pass pass;
+	pass_begin(&pass, worker, API_NO_PORT, now);
 	if (message[0] == NATIVE_FIRST_ADDRESS || message[0] == CELL_FIRST)
-		line->used_tick = ticks_of(now);
-	size_t size = trunk_seal_bytes(
-		worker, line, frame + TRUNK_FRAME_HEADER, send->length, ticks_of(now));
+		line->used_tick = pass.tick;
 	const bool elsewhere = send->remote.address.family != NET_UNSPECIFIED;
-	if (size != 0 && !elsewhere && line->family == NET_TRUNK) {
-		struct trunk_line *carrier = carrier_of(worker, line, ticks_of(now));
-		size = carrier ? carry(worker, line, carrier, frame, size) : 0;
-		line = carrier;
-		frame = buffer;
-	}
-	if (size == 0)
+	if (!may_seal(line, pass.tick) ||
+		(!elsewhere && line->family == NET_TRUNK && !carrier_of(worker, line, pass.tick)))
 		return -EAGAIN;
-	struct datagram out = {
-		.source = listen_address(worker, line),
-		.destination = elsewhere ? send->remote.address.bytes : line->remote,
-		.source_port = line->source_port,
-		.destination_port = elsewhere ? send->remote.port : line->remote_port,
-		.family = elsewhere ? send->remote.address.family : line->family,
-	};
-	return originate(worker, &out, frame, (unsigned)size, now);
+	return send_message(&pass, line, elsewhere ? &send->remote : NULL, message, send->length);
 }

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Another relay's side of a trunk, written from docs/protocol.md ("Between relays") and sharing no code with the relay. Noise
 is noise_hfs.py's, ML-KEM mlkem.py's, AES-GCM python3-cryptography's."""
+import ipaddress
 import os
 import struct
 import time
@@ -170,5 +171,6 @@ class Peer:
 
     def observed(self, transaction):
         """The relay's place, masked."""
-        plain = struct.pack(">H", self.place[1]) + bytes(map(int, self.place[0].split("."))) + bytes(12)
-        return b"\x04\0" + bytes(byte ^ transaction[at % 8] for at, byte in enumerate(plain))
+        address = ipaddress.ip_address(self.place[0])
+        plain = struct.pack(">H", self.place[1]) + address.packed.ljust(16, b"\0")
+        return bytes([address.version, 0]) + bytes(byte ^ transaction[at % 8] for at, byte in enumerate(plain))
