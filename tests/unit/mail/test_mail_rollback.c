@@ -31,6 +31,7 @@ static void test_sender_restored(void **state)
 	fetch(&w.bob);
 	fetch(&w.alice);
 	say(&w.alice, &w.bob, "hello");
+	fetch(&w.bob);
 	say(&w.bob, &w.alice, "this wants a receipt");
 	fetch(&w.alice);
 	for (unsigned i = 0; i < 2; i++) {
@@ -40,7 +41,7 @@ static void test_sender_restored(void **state)
 		visit(&w.alice, MAIL_CONTACT, &w.bob, 0);
 		restore(&w.alice, &snapshot);
 	}
-	assert_int_equal(w.relay->letter_count, 1 + 2 * 3); // text, receipt, file
+	assert_int_equal(w.relay->letter_count, 2 * 3); // text, receipt, file
 	assert_no_shared_key_stream();
 	w.bob.has_folder = true;
 	fetch(&w.bob);
