@@ -18,15 +18,13 @@ bool id_set_has(const struct id_set *set, const uint8_t id[static ID_SET_ID_SIZE
 
 void id_set_add(struct id_set *set, const uint8_t id[static ID_SET_ID_SIZE])
 {
-	void **node = id_set_has(set, id) ? NULL : tsearch(id, &set->root, compare);
+	void *copy = id_set_has(set, id) ? NULL : malloc(ID_SET_ID_SIZE);
 
-	if (node == NULL)
+	if (copy == NULL)
 		return;
-	void *copy = malloc(ID_SET_ID_SIZE);
-	if (copy != NULL)
-		*node = memcpy(copy, id, ID_SET_ID_SIZE);
-	else
-		tdelete(id, &set->root, compare);
+	memcpy(copy, id, ID_SET_ID_SIZE);
+	if (tsearch(copy, &set->root, compare) == NULL)
+		free(copy);
 }
 
 void id_set_remove(struct id_set *set, const uint8_t id[static ID_SET_ID_SIZE])
