@@ -114,14 +114,12 @@ void relayctl_print_status(
 	else
 		relayctl_table_cell(table, "control plane %s", DURATION(s->controlplane_uptime_ms));
 	add_listen(table, s);
-	if (s->auth == 0) {
-		relayctl_table_cell(table, "TURN");
-		relayctl_table_cell(table, "off; STUN is served");
-	} else {
-		relayctl_table_cell(table, "authentication");
+	relayctl_table_cell(table, "authentication");
+	if (s->auth == 0)
+		relayctl_table_cell(table, "TURN is off; STUN is served");
+	else
 		relayctl_table_cell(
 			table, "%s (realm %s)", relayctl_text_auth(s->auth, auth), s->realm);
-	}
 	add_registration(table, &s->registration);
 	add_relay_ports(table, s);
 	if (reachable) {
