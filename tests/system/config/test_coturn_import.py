@@ -186,7 +186,8 @@ def _():
         lab.release()
         return seen
     theirs, ours = move(f"static-auth-secret={SECRETS[1]}\nrealm=a\ntotal-quota=2\nno-multicast-peers\ndenied-peer-ip=::-::5\n"
-                        "allowed-peer-ip=10.0.0.0/24\nallowed-peer-ip=10.1.0.1 # media\nallowed-peer-ip=126.0.0.0-225.0.0.0\n", look)
+                        "allowed-peer-ip=10.0.0.0/24\nallowed-peer-ip=10.1.0.1 # media\nallowed-peer-ip=126.0.0.0-225.0.0.0\n",
+                        look)
     expect("turnserver", theirs, ([0, 0, 486], ["126.0.0.1", "223.0.0.1"]))
     expect("the relay", ours, theirs)
 
