@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Reservations (reach.h). A relay that nobody can dial has two anchors, in different networks as
 // far as there are such, and names them in its record. An anchor passes on what is for it.
+//
+// In a small mesh, a public relay may never get the proof that it is public (self.c). So if no
+// record offers an anchor, a relay that answers at its own address serves until one does.
 #include "controlplane/mesh/private.h"
 
 #include <sodium.h>
@@ -39,19 +42,41 @@ static void give_up(struct mesh_core *core, struct mesh_anchor *anchor, uint64_t
 	anchor->set = false;
 }
 
+// How sure it is that other relays can dial a relay.
+enum rank {
+	RANK_NONE,
+	RANK_ANSWERS, // at an address of its record, perhaps through a firewall that it has opened
+	RANK_CONFIGURED, // and it is a seed, or a peer with an address
+	RANK_PUBLIC,
+};
+
+static enum rank rank_of(const struct mesh_core *core, const struct mesh_entry *entry)
+{
+	if (!entry)
+		return RANK_NONE;
+	if (entry->flags & RECORD_PUBLIC)
+		return entry->flags & RECORD_ANCHOR ? RANK_PUBLIC : RANK_NONE;
+	const struct mesh_relay *relay = mesh_find(core, entry->id);
+	if (!relay || !relay->heard || relay->carried || entry->flags & RECORD_CLOSED ||
+		core->now_ms < relay->since_ms + MESH_ANCHORS_UNPROVEN_MS)
+		return RANK_NONE;
+	return relay->address_count > 0 ? RANK_CONFIGURED : RANK_ANSWERS;
+}
+
 struct choice {
 	struct mesh_core *core;
 	const struct mesh_entry *other; // the other anchor, if its network is to be another one
 	uint8_t families;
+	enum rank rank;
+	bool may_dial; // a relay without a trunk will do
 };
 
 static bool fits(const void *context, const struct mesh_entry *entry)
 {
 	const struct choice *choice = context;
 	const struct mesh_anchors *anchors = &choice->core->anchors;
-	const unsigned both = RECORD_PUBLIC | RECORD_ANCHOR;
-	if (entry->own || (entry->flags & both) != both || !(entry->families & choice->families) ||
-		find(choice->core, entry->id) ||
+	if (entry->own || !(entry->families & choice->families) ||
+		rank_of(choice->core, entry) != choice->rank || find(choice->core, entry->id) ||
 		(choice->other && choice->other->wide == entry->wide))
 		return false;
 	for (unsigned i = 0; i < MESH_AVOIDED; i++)
@@ -74,14 +99,19 @@ static const struct mesh_entry *choose_one(const struct choice *choice)
 		if (entry && fits(choice, entry))
 			return entry;
 	}
-	return mesh_book_draw(core->book, fits, choice);
+	return choice->may_dial ? mesh_book_draw(core->book, fits, choice) : NULL;
 }
 
-static void choose(struct mesh_core *core, struct mesh_anchor *anchor)
+// Returns a relay of that rank for the place of `anchor`, or NULL.
+static const struct mesh_entry *choose_of(
+	struct mesh_core *core, const struct mesh_anchor *anchor, enum rank rank)
 {
-	struct choice choice = {.core = core, .families = mesh_families(core)};
+	struct choice choice = {.core = core,
+		.families = mesh_families(core),
+		.rank = rank,
+		.may_dial = rank == RANK_PUBLIC && !anchor->set};
 	for (unsigned i = 0; i < MESH_ANCHORS; i++)
-		if (core->anchors.list[i].set)
+		if (core->anchors.list[i].set && &core->anchors.list[i] != anchor)
 			choice.other =
 				mesh_book_find(core->book, core->anchors.list[i].id, TRUNK_ID_SIZE);
 	const struct mesh_entry *entry = choose_one(&choice);
@@ -89,10 +119,7 @@ static void choose(struct mesh_core *core, struct mesh_anchor *anchor)
 		choice.other = NULL;
 		entry = choose_one(&choice);
 	}
-	if (!entry)
-		return;
-	*anchor = (struct mesh_anchor){.set = true};
-	memcpy(anchor->id, entry->id, TRUNK_ID_SIZE);
+	return entry;
 }
 
 static void ask(struct mesh_core *core, const struct mesh_relay *relay, uint32_t lifetime)
@@ -102,6 +129,31 @@ static void ask(struct mesh_core *core, const struct mesh_relay *relay, uint32_t
 	const struct reach_reserve reserve = {transaction, lifetime};
 	mesh_say(core, &relay->trunk, NULL, message,
 		reach_reserve_build(message, sizeof(message), &reserve));
+}
+
+static void release(struct mesh_core *core, struct mesh_anchor *anchor)
+{
+	const struct mesh_relay *relay = anchor->set ? mesh_find(core, anchor->id) : NULL;
+	if (relay && relay->heard && anchor->reserved)
+		ask(core, relay, 0);
+	set_reserved(core, anchor, false);
+	*anchor = (struct mesh_anchor){0};
+}
+
+// Fills an empty place, or replaces its anchor by one of a higher rank that has a trunk.
+static void choose(struct mesh_core *core, struct mesh_anchor *anchor)
+{
+	const enum rank has =
+		anchor->set ? rank_of(core, mesh_book_find(core->book, anchor->id, TRUNK_ID_SIZE))
+			    : RANK_NONE;
+	const struct mesh_entry *entry = NULL;
+	for (enum rank rank = RANK_PUBLIC; rank > has && !entry; rank--)
+		entry = choose_of(core, anchor, rank);
+	if (!entry)
+		return;
+	release(core, anchor);
+	anchor->set = true;
+	memcpy(anchor->id, entry->id, TRUNK_ID_SIZE);
 }
 
 static void look_after(struct mesh_core *core, struct mesh_anchor *anchor)
@@ -177,13 +229,8 @@ static void tell(struct mesh_core *core)
 
 static void release_all(struct mesh_core *core)
 {
-	for (unsigned i = 0; i < MESH_ANCHORS; i++) {
-		struct mesh_anchor *anchor = &core->anchors.list[i];
-		const struct mesh_relay *relay = anchor->set ? mesh_find(core, anchor->id) : NULL;
-		if (relay && relay->heard && anchor->reserved)
-			ask(core, relay, 0);
-		*anchor = (struct mesh_anchor){0};
-	}
+	for (unsigned i = 0; i < MESH_ANCHORS; i++)
+		release(core, &core->anchors.list[i]);
 	if (core->anchors.told_count > 0)
 		core->self.stale = true;
 	core->anchors.told_count = 0;
@@ -282,7 +329,7 @@ void mesh_anchors_tick(struct mesh_core *core)
 		core->anchors.choose_ms = core->now_ms + MESH_ANCHORS_CHOOSE_MS;
 	for (unsigned i = 0; i < MESH_ANCHORS; i++) {
 		struct mesh_anchor *anchor = &core->anchors.list[i];
-		if (!anchor->set && may_choose)
+		if (may_choose && (!anchor->set || anchor->reserved))
 			choose(core, anchor);
 		if (anchor->set)
 			look_after(core, anchor);

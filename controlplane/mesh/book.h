@@ -47,6 +47,7 @@ struct mesh_entry {
 	uint8_t key[RECORD_KEY_SIZE]; // of X25519
 	uint64_t made_ms, over_ms;    // wall: of the record, and the end of its life
 	uint64_t since_ms, proven_ms; // wall: the first and the last handshake, no two a day apart
+	uint64_t direct_ms;           // wall: the last handshake that passed no third relay
 	uint64_t tried_ms;            // now: when a handshake was last tried
 	uint64_t full_ms;             // now: until then it is not drawn as a neighbour
 	uint64_t taken;               // grows with each record that is new here

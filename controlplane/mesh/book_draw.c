@@ -171,6 +171,7 @@ int mesh_book_read(struct mesh_book *book, const uint8_t *data, size_t size,
 			*own_size = length;
 		} else if (mesh_book_take(book, data + at, length, judge, &entry) == MESH_TAKEN) {
 			mesh_book_proved(book, entry);
+			entry->direct_ms = book->wall_ms;
 			if (since_ms < entry->since_ms)
 				entry->since_ms = since_ms;
 		}

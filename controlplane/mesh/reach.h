@@ -24,6 +24,7 @@ enum {
 	MESH_ANCHORS_CHOOSE_MS = 1000,
 	MESH_ANCHORS_SETTLE_MS = 3000,    // before one alone is told of
 	MESH_ANCHORS_RECALLED_MS = 10000, // before those of the last record are given up
+	MESH_ANCHORS_UNPROVEN_MS = 30000, // age of a trunk before a relay that is not public serves
 	MESH_AVOIDED = 8,
 	MESH_AVOID_SILENT_MS = 60000,
 	MESH_AVOID_FULL_MS = 600000,

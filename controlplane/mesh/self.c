@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What other relays learn of this one, and what it learns of them when they prove themselves. A
 // relay is public once another one has dialled it from a place to which it has sent nothing itself:
-// a NAT would not have let that in.
+// a NAT would not have let that in. It stays public for a day after that. In a small mesh all
+// relays keep their trunks, and no such dial comes again. So the day begins anew while no relay is
+// missing.
 #include "controlplane/mesh/private.h"
 
 #include "lib/net/special_ranges.h"
@@ -14,6 +16,8 @@ enum {
 	LIFE_HOURS = 48,
 	RENEWED_MS = 24 * 3600000, // the record, before its life is over
 	PUBLIC_MS = 24 * 3600000,
+	MISSING_MS = 3600000, // longer than trunks keep their keys, and than clocks may differ
+	COUNTED_MS = 60000,   // between two searches for a missing relay
 	TWIN_RENEWED_MS = 10 * 60000, // after a record of a relay that has our key
 	TWIN_SHOWN_MS = 3 * TWIN_RENEWED_MS,
 };
@@ -23,6 +27,25 @@ static_assert((int)MESH_SELF_CHANGE_MS > (int)MESH_BOOK_OF_KEY_MS, "no faster th
 bool mesh_self_is_public(const struct mesh_core *core)
 {
 	return core->self.reached_ms != 0 && core->self.reached_ms + PUBLIC_MS > core->now_ms;
+}
+
+// Tells whether a relay runs, but has not reached this one for long: it has signed its record well
+// after our last direct handshake. A relay that is switched off signs none.
+static bool is_missing(const void *context, const struct mesh_entry *entry)
+{
+	return !entry->own && (entry->families == 0 || entry->families & mesh_families(context)) &&
+	       entry->made_ms > entry->direct_ms + MISSING_MS;
+}
+
+static void stay_public(struct mesh_core *core)
+{
+	if (!mesh_self_is_public(core) || core->now_ms < core->self.counted_ms + COUNTED_MS)
+		return;
+	core->self.counted_ms = core->now_ms;
+	const struct mesh_entry *own =
+		mesh_book_find(core->book, core->key.public_key, TRUNK_ID_SIZE);
+	if (own && own->families != 0 && !mesh_book_draw(core->book, is_missing, core))
+		core->self.reached_ms = core->now_ms;
 }
 
 // Behind a NAT whose outside is not configured, any public address may be ours.
@@ -216,6 +239,7 @@ void mesh_self_tick(struct mesh_core *core)
 {
 	struct mesh_self *self = &core->self;
 	look_at_boxes(core);
+	stay_public(core);
 	const uint8_t flags = flags_of(core);
 	// If a copy of this relay has told where it is, others look for us there until they have a
 	// later record.
@@ -315,6 +339,8 @@ void mesh_self_met(struct mesh_core *core, struct mesh_relay *relay,
 		mesh_gossip_tell(&core->gossip, entry, relay->link);
 	mesh_know(core, relay);
 	entry = mesh_book_find(core->book, relay->id, sizeof(relay->id));
+	if (entry && at->address.family != NET_TRUNK)
+		entry->direct_ms = core->book->wall_ms;
 	if (entry && names_place(core, entry->record, entry->size, at))
 		mesh_book_proved(core->book, entry);
 }

@@ -17,7 +17,8 @@ struct mesh_self {
 	struct mesh_told record;
 	struct mesh_allowance changes;
 	uint64_t made_ms;    // wall; 0: there is none yet
-	uint64_t reached_ms; // when a relay to which we had sent nothing has dialled us; 0: never
+	uint64_t reached_ms; // when this relay was last found to be public; 0: never
+	uint64_t counted_ms; // when the book was last searched for a missing relay
 	uint64_t unsure_ms;  // until then, an earlier control plane may have sent to anybody
 	uint32_t spoken[MESH_SPOKEN];     // seconds: when something went to an address of that hash
 	uint8_t flags;                    // of the record
