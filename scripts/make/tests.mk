@@ -6,7 +6,7 @@ unit_names := $(basename $(notdir $(unit_c)))
 # The sanitizer build has all of them. Where optimisation matters (cryptography, vector instructions, races), `make test` also runs them as they are shipped.
 shipped := $(addprefix test_,blake3 blinding checksum channel_data flow_table handles_race keccak leases_race mlkem1024 mlkem_poly native_signed relaycall_contacts_race session_handshake session_noise stun_integrity voprf)
 # They count over thousands of runs, which takes the sanitizer build many times as long: only as shipped. Other tests have the sanitizers look at the same code.
-counted := $(addprefix test_,behaviour onion_cover paths_silence punch routes_full_table rss_plan trunk_chaff)
+counted := $(addprefix test_,behaviour mesh_months onion_cover paths_silence punch routes_full_table rss_plan trunk_chaff)
 fuzz_c := $(wildcard tests/fuzz/fuzz_*.c)
 secrets_c := $(wildcard tests/secrets/*.c)
 calls_c := $(wildcard tests/sim/calls_*.c)
@@ -140,6 +140,8 @@ $(OUT)/obj/tests/unit/%.o: CFLAGS += -O0 -U_FORTIFY_SOURCE -Dalways_inline=unuse
 $(OUT)/obj/tests/unit/%_race.o: CFLAGS += $(filter -O%,$(MODE_FLAGS)) -Ualways_inline
 # It hashes millions of packets with an inline function of DPDK.
 $(OUT)/obj/tests/unit/steering/test_rss_plan.o: CFLAGS += -O1
+# It simulates days with the inline functions of its fixture.
+$(OUT)/obj/tests/unit/mesh/test_mesh_months.o: CFLAGS += -O1
 # A simulation and a fuzz target use it, too.
 $(OUT)/obj/tests/unit/fixtures/cell_relay.o: CFLAGS += $(MODE_FLAGS)
 comma := ,
