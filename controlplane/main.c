@@ -5,9 +5,9 @@
 #include "controlplane/admin/dataplane_service.h"
 #include "controlplane/node.h"
 #include "controlplane/routing/routing_service.h"
-#include "controlplane/sandbox.h"
 #include "lib/config/config.h"
 #include "lib/log/log.h"
+#include "lib/sandbox/sandbox.h"
 
 #include <errno.h>
 #include <getopt.h>
@@ -238,18 +238,20 @@ static void watch_signals(void)
 
 // ---- start ----
 
-static void confine(void)
+static int confine(void)
 {
-	int rc = sandbox_drop_capabilities();
-	if (rc == -EPERM)
-		say(LOG_WARNING, "no CAP_NET_ADMIN: the kernel cannot be asked to resolve "
-				 "neighbours; run as "
-				 "root, or give the capability");
-	else if (rc)
-		say(LOG_WARNING, "capabilities could not be dropped: %s", strerror(-rc));
-	rc = sandbox_restrict_calls();
+	static const struct sandbox sandbox = {
+		.capabilities = SANDBOX_BIT(CAP_NET_ADMIN),
+		.files = SANDBOX_FILES_READ,
+	};
+	char error[SANDBOX_ERROR_SIZE];
+	const int rc = sandbox_enter(&sandbox, error);
 	if (rc)
-		say(LOG_WARNING, "system calls could not be restricted: %s", strerror(-rc));
+		say(LOG_ERR, "%s", error);
+	else if (!sandbox_has_capability(CAP_NET_ADMIN))
+		say(LOG_WARNING, "no CAP_NET_ADMIN: the kernel cannot be asked to resolve "
+				 "neighbours; run as root, or give the capability");
+	return rc;
 }
 
 static int start(void)
@@ -286,10 +288,11 @@ static int run(void)
 	}
 	watch_signals();
 	rc = start();
+	if (!rc)
+		rc = confine();
 	if (rc)
 		stop();
 	else {
-		confine();
 		on_warnings(&program.warnings);
 		uv_timer_start(&program.warnings, on_warnings, WARNINGS_MS, WARNINGS_MS);
 	}
@@ -337,7 +340,12 @@ int main(int argc, char **argv)
 {
 	const char *file = parse_options(argc, argv);
 	log_begin();
-	sandbox_hide_memory();
+	char error[CONFIG_ERROR_SIZE];
+	if (sandbox_begin(error) != 0) {
+		say(LOG_ERR, "%s", error);
+		return EXIT_FAILURE;
+	}
+	sandbox_lock_memory();
 	// The loop's pool commits tokens and nothing else; a thread is started when it is first
 	// used.
 	setenv("UV_THREADPOOL_SIZE", "1", 1);
@@ -347,7 +355,6 @@ int main(int argc, char **argv)
 		say(LOG_ERR, "libsodium cannot start");
 		return EXIT_FAILURE;
 	}
-	char error[CONFIG_ERROR_SIZE];
 	if (config_load(file, &program.node.config, error)) {
 		say(LOG_ERR, "%s", error);
 		return EXIT_FAILURE;

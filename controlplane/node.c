@@ -4,8 +4,8 @@
 
 #include "controlplane/admin/service_verbs.h"
 #include "controlplane/admin/verbs.h"
-#include "controlplane/sandbox.h"
 #include "controlplane/service_messages.h"
+#include "lib/sandbox/sandbox.h"
 
 #include <errno.h>
 #include <sodium.h>

@@ -6,7 +6,7 @@
 #include "dataplane/port/eal.h"
 #include "dataplane/server/dataplane.h"
 #include "dataplane/server/progress.h"
-#include "dataplane/server/sandbox.h"
+#include "dataplane/server/privileges.h"
 #include "dataplane/server/say.h"
 #include "dataplane/server/serve.h"
 #include "lib/config/config.h"
@@ -133,13 +133,13 @@ static void warn(const struct program *program)
 			"there are fewer CPUs than the %u workers and the main thread need, and "
 			"workers that poll share them; add cores, or set [dataplane] idle = sleep",
 			program->config->dataplane.workers);
-	int result = sandbox_memory();
+	int result = privileges_lock_memory();
 	if (result)
 		dataplane_say(LOG_WARNING,
 			"memory is not locked (%s): the kernel may swap tables out; raise "
 			"RLIMIT_MEMLOCK or grant CAP_IPC_LOCK",
 			strerror(-result));
-	result = program->config->dataplane.real_time ? sandbox_real_time() : 0;
+	result = program->config->dataplane.real_time ? privileges_real_time() : 0;
 	if (result)
 		dataplane_say(LOG_NOTICE,
 			"workers get no real-time priority (%s), so other programs on their cores "
@@ -187,7 +187,7 @@ static int wait_for_interfaces(struct program *program)
 static int start(struct program *program)
 {
 	struct dataplane *dataplane = program->dataplane;
-	const char *missing = sandbox_missing();
+	const char *missing = privileges_missing();
 	if (missing) {
 		snprintf(program->error, sizeof(program->error),
 			"no permission to bring up ports: %s is missing; run as root (in a "
@@ -224,17 +224,12 @@ static int start(struct program *program)
 	warn(program);
 	result = serve_sharing(&program->serve, program->error);
 	if (result == 0)
-		result = dataplane_launch(dataplane, program->error);
-	if (result == 0)
 		result = socket_listen(&program->serve.api, program->error);
 	if (result)
 		return result;
 	progress_end();
-	result = sandbox_enter();
-	if (result)
-		snprintf(program->error, sizeof(program->error),
-			"entering the sandbox (seccomp): %s", strerror(-result));
-	return result;
+	result = privileges_drop(program->error);
+	return result ? result : dataplane_launch(dataplane, program->error);
 }
 
 static int run(struct program *program)
@@ -269,9 +264,8 @@ int main(int argc, char **argv)
 	if (!file)
 		return code;
 	log_begin();
-	sandbox_begin();
 	char error[CONFIG_ERROR_SIZE] = "";
-	if (config_load(file, &program.config, error) != 0) {
+	if (sandbox_begin(error) != 0 || config_load(file, &program.config, error) != 0) {
 		dataplane_say(LOG_ERR, "%s", error);
 		return EXIT_FAILED;
 	}

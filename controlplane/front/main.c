@@ -5,8 +5,8 @@
 #include "controlplane/front/private.h"
 
 #include "controlplane/front/metrics.h"
-#include "controlplane/front/sandbox.h"
 #include "lib/log/log.h"
+#include "lib/sandbox/sandbox.h"
 
 #include <sodium.h>
 #include <sys/epoll.h>
@@ -22,6 +22,12 @@
 #include <stdlib.h>
 
 enum { EXIT_USAGE = 2 };
+
+static const struct sandbox sandbox = {
+	.capabilities = SANDBOX_BIT(CAP_NET_BIND_SERVICE),
+	.files = SANDBOX_FILES_NONE,
+	.network = true,
+};
 
 static struct front front = {
 	.run = "/run/blindrelay",
@@ -146,7 +152,12 @@ int main(int argc, char **argv)
 		front_say(LOG_ERR, "cannot start another process: %s", strerror(-result));
 		return EXIT_FAILURE;
 	}
-	sandbox_front_begin();
+	char error[SANDBOX_ERROR_SIZE];
+	if (sandbox_begin(error) != 0) {
+		front_say(LOG_ERR, "%s", error);
+		return EXIT_FAILURE;
+	}
+	sandbox_lock_memory();
 	if (sodium_init() < 0) {
 		front_say(LOG_ERR, "libsodium cannot start");
 		return EXIT_FAILURE;
@@ -157,10 +168,10 @@ int main(int argc, char **argv)
 		front_say(LOG_ERR, "cannot start: %s", strerror(-result));
 		return EXIT_FAILURE;
 	}
-	result = sandbox_front_enter();
-	if (result < 0)
-		front_say(
-			LOG_WARNING, "system calls could not be restricted: %s", strerror(-result));
+	if (sandbox_enter(&sandbox, error) != 0) {
+		front_say(LOG_ERR, "%s", error);
+		return EXIT_FAILURE;
+	}
 	front_say(LOG_INFO, "started; settings come from relay-controlplane");
 	if (!replace)
 		sd_notify(0, "READY=1");

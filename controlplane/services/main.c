@@ -3,9 +3,9 @@
 // its settings from relay-controlplane. With other settings than before it closes everything and
 // begins anew. README.md draws the way of a letter.
 #include "controlplane/services/desk.h"
-#include "controlplane/services/sandbox.h"
 #include "controlplane/services/server.h"
 #include "lib/log/log.h"
+#include "lib/sandbox/sandbox.h"
 
 #include <gnutls/gnutls.h>
 #include <sodium.h>
@@ -27,6 +27,9 @@ enum {
 	TICK_MS = 1000,
 	PATIENCE_TICKS = 3, // for the process before this one to end
 };
+
+// The store needs files, and HTTPS may have a listener of its own. The unit limits the folders.
+static const struct sandbox sandbox = {.files = SANDBOX_FILES_CREATE, .network = true};
 
 static struct program {
 	uv_loop_t loop;
@@ -250,7 +253,11 @@ int main(int argc, char **argv)
 {
 	const char *path = parse_options(argc, argv);
 	log_begin();
-	sandbox_services_begin();
+	char error[SANDBOX_ERROR_SIZE];
+	if (sandbox_begin(error) != 0) {
+		say(LOG_ERR, "%s", error);
+		return EXIT_FAILURE;
+	}
 	if (sodium_init() < 0) {
 		say(LOG_ERR, "libsodium cannot start");
 		return EXIT_FAILURE;
@@ -261,9 +268,10 @@ int main(int argc, char **argv)
 		say(LOG_ERR, "cannot start: %s", strerror(-result));
 		return EXIT_FAILURE;
 	}
-	result = sandbox_services_enter();
-	if (result < 0)
-		say(LOG_WARNING, "system calls could not be restricted: %s", strerror(-result));
+	if (sandbox_enter(&sandbox, error) != 0) {
+		say(LOG_ERR, "%s", error);
+		return EXIT_FAILURE;
+	}
 	say(LOG_INFO, "started; settings come from relay-controlplane");
 	sd_notify(0, "READY=1");
 	run();

@@ -6,7 +6,6 @@
 #include "dataplane/port/eal.h"
 #include "dataplane/server/guard_requests.h"
 #include "dataplane/server/ports.h"
-#include "dataplane/server/sandbox.h"
 #include "dataplane/table/client_index.h"
 #include "dataplane/table/guard_rules.h"
 #include "dataplane/table/next_hops.h"
@@ -187,7 +186,6 @@ int dataplane_open(struct dataplane *dataplane, const struct config *config, con
 
 static int run_worker(void *worker)
 {
-	sandbox_thread();
 	return worker_run(worker);
 }
 

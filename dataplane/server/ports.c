@@ -8,10 +8,10 @@
 #include "dataplane/server/pool.h"
 #include "dataplane/server/progress.h"
 #include "dataplane/server/queues.h"
-#include "dataplane/server/sandbox.h"
 #include "dataplane/steering/steering.h"
 #include "dataplane/table/next_hops.h"
 #include "dataplane/worker/handoff.h"
+#include "lib/sandbox/sandbox.h"
 
 #include <rte_ethdev.h>
 #include <rte_mbuf.h>
@@ -51,7 +51,7 @@ static int make_ports(struct dataplane *dataplane, char error[static DATAPLANE_E
 	for (unsigned i = 0; i < config->dataplane.port_count; i++) {
 		struct port port = {
 			.sleeps = config->dataplane.idle == CONFIG_IDLE_SLEEP,
-			.may_lock = sandbox_may_lock(),
+			.may_lock = sandbox_has_capability(CAP_IPC_LOCK),
 		};
 		struct port *earlier = find_earlier(dataplane, &config->dataplane.ports[i]);
 		if (earlier)

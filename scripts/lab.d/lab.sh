@@ -378,16 +378,15 @@ lab_controlplane_start() {
 	lab_spawn controlplane "$LAB_RELAY_SPACE" "$LAB_BIN/relay-controlplane" -c "$LAB_CONFIG"
 }
 
-# Returns when it listens on its TCP ports. The environment is that of its unit.
+# Returns when it listens on its TCP ports.
 lab_front_start() {
-	lab_spawn front "$LAB_RELAY_SPACE" env GLIBC_TUNABLES=glibc.malloc.perturb=85 "$LAB_BIN/relay-front" -r "$LAB_DIR/run"
+	lab_spawn front "$LAB_RELAY_SPACE" "$LAB_BIN/relay-front" -r "$LAB_DIR/run"
 	lab_wait 10 "relay-front to listen" lab_front_listens
 }
 
 # It serves as soon as it has its settings, and its clients try again until then.
-lab_services_start() { # as its unit does: freed memory is overwritten
-	lab_spawn services "$LAB_RELAY_SPACE" env GLIBC_TUNABLES=glibc.malloc.perturb=85:glibc.malloc.tcache_count=0 \
-		"$LAB_BIN/relay-services" -r "$LAB_DIR/run"
+lab_services_start() {
+	lab_spawn services "$LAB_RELAY_SPACE" "$LAB_BIN/relay-services" -r "$LAB_DIR/run"
 }
 
 lab_front_listens() { lab_in "$LAB_RELAY_SPACE" ss -Hltn "sport = :3478" | grep -q .; }

@@ -31,10 +31,10 @@ DPDK_LIBS = $(call pkg,libs,dpdk,libdpdk) -lrte_net_ring -lIPSec_MB
 BPF_LIBS = $(call pkg,libs,bpf,libbpf libxdp)
 CLIENT_LIBS = $(BLAKE3_LIBS) $(MLKEM_LIBS) -lgnutls -lsodium -lz
 LIB_LIBS = $(CLIENT_LIBS) -linih
-DATAPLANE_LIBS = $(DPDK_LIBS) $(BPF_LIBS) $(BLAKE3_LIBS) -linih -lsodium -lz -lseccomp -lcap-ng -lsystemd
-CONTROLPLANE_LIBS = -luv -llmdb -lmnl -ljansson -lsystemd -lseccomp -lcap-ng -lm $(LIB_LIBS)
-FRONT_LIBS = -lmicrohttpd -lgnutls -lsystemd -lseccomp -lcap-ng $(LIB_LIBS)
-SERVICES_LIBS = -lmicrohttpd -luv -llmdb -lsystemd -lseccomp -lcap-ng $(LIB_LIBS)
+DATAPLANE_LIBS = $(DPDK_LIBS) $(BPF_LIBS) $(BLAKE3_LIBS) -linih -lsodium -lz -lseccomp -lsystemd
+CONTROLPLANE_LIBS = -luv -llmdb -lmnl -ljansson -lsystemd -lseccomp -lm $(LIB_LIBS)
+FRONT_LIBS = -lmicrohttpd -lgnutls -lsystemd -lseccomp $(LIB_LIBS)
+SERVICES_LIBS = -lmicrohttpd -luv -llmdb -lsystemd -lseccomp $(LIB_LIBS)
 RELAYCTL_LIBS = -lmnl -ljansson -llmdb $(LIB_LIBS)
 PORTMAP_LIBS = -lnatpmp -lminiupnpc
 QUIC_LIBS = -lngtcp2_crypto_gnutls -lngtcp2
@@ -57,9 +57,9 @@ CFLAGS += $(MLKEM_CFLAGS)
 endif
 
 lib_not := $(if $(filter own,$(blake3)),blake3_packaged,blake3 blake3_wide) $(if $(filter own,$(mlkem)),mlkem1024_packaged,mlkem1024)
-lib_c := $(filter-out $(lib_not:%=lib/crypto/%.c),$(wildcard lib/*/*.c))
+lib_c := $(filter-out $(lib_not:%=lib/crypto/%.c) lib/sandbox/freed_memory.c,$(wildcard lib/*/*.c))
 # What relaycall and libendpoint may use of it: they build without the libraries of the daemons.
-client_lib_c := $(filter-out lib/config/% lib/sandbox/% lib/host/hardening.c,$(lib_c))
+client_lib_c := $(filter-out lib/config/% lib/sandbox/%,$(lib_c))
 dataplane_c := $(filter-out dataplane/main.c,$(wildcard dataplane/*.c dataplane/*/*.c)) $(filter-out %.bpf.c,$(wildcard ebpf/*.c))
 relayctl_c := $(filter-out controlplane/relayctl/relayctl.c,$(wildcard controlplane/relayctl/*.c controlplane/machine/*.c)) controlplane/admin/warnings.c
 front_c := $(filter-out controlplane/front/main.c,$(wildcard controlplane/front/*.c))
@@ -140,6 +140,9 @@ $(OUT)/%.a:
 	$(call show,AR)ar rcs $@ $^
 
 # ---- programs ----
+
+# It replaces free and realloc. From an archive, every program would get it.
+$(patsubst %,$(OUT)/bin/relay-%,dataplane controlplane front services): $(OUT)/obj/lib/sandbox/freed_memory.o
 
 $(OUT)/bin/relay-dataplane: $(OUT)/obj/dataplane/main.o $(OUT)/dataplane.a $(OUT)/lib.a
 	@mkdir -p $(@D)

@@ -1,0 +1,18 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The privileges that the dataplane needs for its start, and those that it keeps in the sandbox
+// (lib/sandbox/sandbox.h). Main thread.
+#pragma once
+
+#include "lib/sandbox/sandbox.h"
+
+// Returns the capability that is missing for bringing up interfaces ("CAP_NET_ADMIN", ...), or
+// NULL.
+const char *privileges_missing(void);
+// Lets workers take a real-time policy when they have no capabilities any more (real_time.h). 0, or
+// -errno when it may not (containers): the caller says so and goes on.
+int privileges_real_time(void);
+// Locks all memory, also later one, and excludes DPDK's from dumps. Call it once memory and devices
+// are set up. 0, or -errno when it may not (containers): the caller warns and goes on.
+int privileges_lock_memory(void);
+// Enters the sandbox. Call it before the workers read their first packet. Returns as sandbox_enter.
+int privileges_drop(char error[static SANDBOX_ERROR_SIZE]);

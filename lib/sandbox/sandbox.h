@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The sandbox of all four daemons. It does not depend on a service manager or on the environment.
+// If sandbox_begin or sandbox_enter fails, the daemon must end without serving. The main thread
+// calls these functions, and they change the whole process.
+#pragma once
+
+#include <linux/capability.h>
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#if defined(__SANITIZE_ADDRESS__)
+#define SANDBOX_SANITIZED 1
+#elif defined(__has_feature)
+#if __has_feature(address_sanitizer)
+#define SANDBOX_SANITIZED 1
+#endif
+#endif
+#ifndef SANDBOX_SANITIZED
+#define SANDBOX_SANITIZED 0
+#endif
+
+#define SANDBOX_BIT(capability) (UINT64_C(1) << (capability))
+
+enum { SANDBOX_ERROR_SIZE = 192 };
+
+// Each level includes those before it. Open descriptors stay usable at every level.
+enum sandbox_files {
+	SANDBOX_FILES_NONE,
+	SANDBOX_FILES_READ,     // read files; remove names and set modes, as UNIX listeners need
+	SANDBOX_FILES_EXISTING, // write to devices and files that exist; make folders
+	SANDBOX_FILES_CREATE,   // create, rename and truncate files
+};
+
+// What a daemon keeps. All zeros is the tightest sandbox.
+struct sandbox {
+	uint64_t capabilities;        // of the calling thread and those that it starts later
+	uint64_t thread_capabilities; // of the other threads that already run
+	enum sandbox_files files;
+	bool network; // may open other sockets than UNIX and netlink ones
+	bool bpf;
+};
+
+// Forbids core dumps and tracing, and raises the limit of open files. Call it before any secret is
+// in memory. Returns 0, or a negative errno and a message for the operator.
+int sandbox_begin(char error[static SANDBOX_ERROR_SIZE]);
+
+// Drops capabilities and filters system calls, in all threads and for good. A capability to keep
+// may be absent. From now on, an attempt to start a process or a program kills the daemon.
+// Interrupts the other threads with SIGURG. Returns as sandbox_begin does.
+int sandbox_enter(const struct sandbox *sandbox, char error[static SANDBOX_ERROR_SIZE]);
+
+// Returns true if the capability (CAP_NET_ADMIN, ...) is effective in the calling thread.
+bool sandbox_has_capability(unsigned capability);
+
+// Keeps pages out of swap from their first use, as far as the system allows. Later mappings are
+// locked only if RLIMIT_MEMLOCK can be lifted, because they would fail at the limit.
+void sandbox_lock_memory(void);
+// Pauses and resumes the locking of new mappings, for a file that should not stay in memory.
+void sandbox_lock_new_memory(bool on);

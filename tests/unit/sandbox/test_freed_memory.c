@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Freed blocks hold nothing, whatever their size and however they were freed. The test reads them
+// through /proc, because reading a freed block directly is undefined.
+#include "lib/sandbox/freed_memory.c" // no archive has it
+
+#include <fcntl.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+enum { LARGEST = 100000, MARK = 'S' };
+
+static bool holds_marks(uintptr_t address, size_t size)
+{
+	static uint8_t copy[LARGEST];
+	const int memory = open("/proc/self/mem", O_RDONLY);
+	assert_true(memory >= 0);
+	const ssize_t length = pread(memory, copy, size, (off_t)address);
+	close(memory);
+	return length > 0 && memmem(copy, (size_t)length, "SSSSSSSS", 8);
+}
+
+static void test_all_sizes(void **state)
+{
+	(void)state;
+	for (size_t size = 24; size <= LARGEST; size += size / 3) {
+		uint8_t *block = memset(malloc(size), MARK, size);
+		const volatile uintptr_t address = (uintptr_t)block;
+		assert_true(holds_marks(address, size));
+		free(block);
+		assert_false(holds_marks(address, size));
+	}
+}
+
+// glibc's reallocarray stands for a library that calls realloc.
+static void test_growing_and_shrinking(void **state)
+{
+	(void)state;
+	for (size_t size = 64; size <= LARGEST; size += size / 3) {
+		for (size_t next = size / 4; next <= size * 4; next *= 4) {
+			uint8_t *block = memset(malloc(size), MARK, size);
+			const volatile uintptr_t address = (uintptr_t)block;
+			block = reallocarray(block, next, 1);
+			for (size_t i = 0; i < size && i < next; i++)
+				assert_int_equal(block[i], MARK);
+			free(block);
+			assert_false(holds_marks(address, size));
+		}
+	}
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_all_sizes),
+		cmocka_unit_test(test_growing_and_shrinking),
+	};
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
