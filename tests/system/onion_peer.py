@@ -1,10 +1,11 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""Cells and boxes once more, written from docs/protocol.md ("Cells", "Boxes") and RFC 9180, sharing no code with lib/wire.
+"""A circuit's handshake, cells and boxes, written from docs/protocol.md and RFC 9180, sharing no code with lib/wire.
 Curves and AES-GCM are python3-cryptography's.
 
 `tests/system/onion_peer.py >tests/vectors/onion.h` writes what tests/unit/onion/test_onion_peer.c holds lib/wire to, both ways;
 test_onion_peer.py sees that it is still what this makes."""
+import hashlib
 import hmac
 import struct
 
@@ -12,6 +13,7 @@ from cryptography.exceptions import InvalidTag
 from cryptography.hazmat.primitives.asymmetric.x25519 import X25519PrivateKey, X25519PublicKey
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
+from noise_hfs import Handshake, KeyPair
 
 HOPS = 5
 
@@ -184,16 +186,30 @@ def wires():
     return found
 
 
+def handshake():
+    """Returns the SHA-256 of both messages of a circuit's handshake, and its keys: away, back, path."""
+    protocol = b"Noise_NKhfs_25519+MLKEM1024_AESGCM_SHA512", ("e es e1", "e ee ekem1")
+    key = KeyPair(SECRETS[0])
+    client = Handshake(*protocol, True, b"Blindrelay circuit 1", None, key.public)
+    relay = Handshake(*protocol, False, b"Blindrelay circuit 1", key)
+    question = client.write(bytes([1, 1, 0, 0]), FILLING[:96])
+    relay.read(question)
+    answer = relay.write(bytes(8) + struct.pack(">IHH", 14400, 60, 0), FILLING[96:192])
+    client.read(answer)
+    away, back, third = client.split()
+    return hashlib.sha256(question + answer).digest(), away + back + third[:16]
+
+
 def header():
-    """The first and the last wire of each."""
+    """The first and the last wire of each, and the handshake."""
     lines = ["// SPDX-License-Identifier: BSD-3-Clause",
-             "// Made by tests/system/onion_peer.py: cells and boxes over five relays, as they are on wires.", "#pragma once", ""]
-    for name, seen in wires().items():
-        for end, data in ("first", seen[0]), ("last", seen[-1]):
-            lines.append(f"static const char {name}_{end}[] =")
-            text = data.hex()
-            pieces = [f'\t"{text[at:at + 88]}"' for at in range(0, len(text), 88)]
-            lines += pieces[:-1] + [pieces[-1] + ";", ""]
+             "// Made by tests/system/onion_peer.py: cells and boxes over five relays, and a handshake.", "#pragma once", ""]
+    rows = [(f"{name}_{end}", seen[at]) for name, seen in wires().items() for end, at in (("first", 0), ("last", -1))]
+    for name, data in (*rows, *zip(("handshake_sha256", "handshake_keys"), handshake())):
+        lines.append(f"static const char {name}[] =")
+        text = data.hex()
+        pieces = [f'\t"{text[at:at + 88]}"' for at in range(0, len(text), 88)]
+        lines += pieces[:-1] + [pieces[-1] + ";", ""]
     return "\n".join(lines[:-1]) + "\n"
 
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Made by tests/system/onion_peer.py: cells and boxes over five relays, as they are on wires.
+// Made by tests/system/onion_peer.py: cells and boxes over five relays, and a handshake.
 #pragma once
 
 static const char away_first[] =
@@ -99,3 +99,10 @@ static const char box_last[] =
 	"4c01fb9256966597cd4620a62db8f6ceb04eddcd000000000000000000000000000000000000000000000000"
 	"0000000000000000000000000000000000000000000000000000000000000000000000000000000000000000"
 	"00000000";
+
+static const char handshake_sha256[] =
+	"b7170afc390c46fab6296642017031ac2e201604d8711b75b1d77fabf70698fa";
+
+static const char handshake_keys[] =
+	"0ad172433aa02f93f840c07f51a820b9a08a51f61bf38f3e6183ea6e37aab6273e7578887339f9a820572683"
+	"67ce63158127a4c0edd4565df801ab7d05b4d839f33c0f2dd86e78ac4a797e67f8289175";

@@ -518,6 +518,25 @@ static void others_choose_few_of_the_relays_that_are_dialled(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, make_networks, end_world)
 
+// The anchor names c as the sender, but the handshake proves x's key.
+static void a_carried_handshake_proves_its_senders_key(void **state)
+{
+	(void)state;
+	symmetric();
+	join_all();
+	reach(C, B);
+	const struct mesh_relay *b =
+		mesh_find(world.relays[C].core, world.relays[B].key.public_key);
+	for (unsigned ms = 0; ms < 1000 && !b->dial; ms++)
+		run(1, NULL);
+	assert_non_null(b->dial);
+	b->dial->handshake.noise.own_static = world.relays[X].key;
+	run(500, NULL);
+	assert_non_null(trunk_to(C, B)); // c has sent its last message
+	assert_null(trunk_to(B, X));
+	assert_null(trunk_to(B, C));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -537,6 +556,7 @@ int main(void)
 		TEST(a_closed_relay_has_no_anchors),
 		TEST(places_of_others_get_few_packets),
 		TEST(others_choose_few_of_the_relays_that_are_dialled),
+		TEST(a_carried_handshake_proves_its_senders_key),
 	};
 	return cmocka_run_group_tests(tests, sodium, NULL);
 }

@@ -653,6 +653,21 @@ static void it_tells_why_there_is_no_way(void **state)
 	assert_int_equal(net.events[HIDDEN_EVENT_READY], 1);
 }
 
+static void relays_with_forged_records_are_not_used(void **state)
+{
+	(void)state;
+	for (unsigned i = OWN + 1; i < HOME; i++)
+		net.records[i][net.record_sizes[i] - 40] ^= 1; // in the signature
+	start(HOME);
+	pass(3000);
+	for (unsigned i = OWN + 1; i < HOME; i++) {
+		assert_int_equal(world.relays[i].circuit_count, 0);
+		net.records[i][net.record_sizes[i] - 40] ^= 1;
+	}
+	pass(70000);
+	assert_int_equal(net.events[HIDDEN_EVENT_READY], 1);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, make_net, end_net)
@@ -672,6 +687,7 @@ int main(void)
 		TEST(an_own_relay_without_circuits),
 		TEST(the_own_relay_has_to_show_its_key),
 		TEST(it_tells_why_there_is_no_way),
+		TEST(relays_with_forged_records_are_not_used),
 	};
 	return sodium_init() < 0 ? 1 : cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -119,12 +119,26 @@ static void no_byte_can_be_changed(void **state)
 	assert_int_equal(onion_answered(&question, answered, &told, &keys), 0);
 }
 
+// X25519 with such a key gives zeros, whatever the client's secret is.
+static void a_key_of_small_order_is_refused(void **state)
+{
+	(void)state;
+	uint8_t asked[ONION_ASKED_SIZE], key[NOISE_KEY_SIZE] = {0};
+	const struct noise_fresh random = fresh();
+	struct onion_question question;
+	for (; key[0] < 2; key[0]++) {
+		assert_int_equal(onion_ask(&question, key, &small, &random, asked), -EBADMSG);
+		assert_true(sodium_is_zero((const uint8_t *)&question, sizeof(question)));
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(both_get_the_same_keys),
 		cmocka_unit_test(another_relay_cannot_answer),
 		cmocka_unit_test(no_byte_can_be_changed),
+		cmocka_unit_test(a_key_of_small_order_is_refused),
 	};
 	return cmocka_run_group_tests(tests, set_up, NULL);
 }

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Cells and boxes of another implementation, tests/system/onion_peer.py: what it makes opens here
-// at each of five relays, and here the same bytes are made from the same keys.
+// at each of five relays, and here the same bytes are made from the same keys. So are the
+// messages and keys of a circuit's handshake.
 #include "lib/wire/box.h"
+#include "lib/wire/onion_handshake.h"
 #include "tests/unit/fixtures/cell_relay.h"
 #include "tests/vectors/onion.h"
 
@@ -159,12 +161,41 @@ static void boxes(void **state)
 	assert_memory_equal(box_payload(&opened), datagram, DATAGRAM);
 }
 
+static void handshake(void **state)
+{
+	uint8_t messages[ONION_ASKED_SIZE + ONION_ANSWER_SIZE], hash[32], kept_hash[32];
+	uint8_t *const answered = messages + ONION_ASKED_SIZE;
+	struct onion_terms terms = {.class = CELL_SMALL, .paced = true};
+	struct onion_grant grant = {.lifetime = 14400, .keepalive = 60};
+	struct onion_keys at_relay, at_client, kept;
+	struct noise_key_pair relay;
+	struct noise_fresh fresh[2];
+	struct onion_question question;
+	struct onion_answer answer;
+	(void)state;
+	memset(relay.secret, 0x30, sizeof(relay.secret));
+	crypto_scalarmult_base(relay.public_key, relay.secret);
+	count_up(fresh, sizeof(fresh));
+	assert_int_equal(onion_ask(&question, relay.public_key, &terms, &fresh[0], messages), 0);
+	assert_int_equal(
+		onion_answer_begin(&answer, &relay, &fresh[1], messages, &terms, &at_relay), 0);
+	assert_true(onion_answer_end(&answer, &grant, answered));
+	assert_int_equal(onion_answered(&question, answered, &grant, &at_client), 0);
+	crypto_hash_sha256(hash, messages, sizeof(messages));
+	from_hex(handshake_sha256, kept_hash, sizeof(kept_hash));
+	assert_memory_equal(hash, kept_hash, sizeof(hash));
+	from_hex(handshake_keys, (uint8_t *)&kept, sizeof(kept));
+	assert_memory_equal(&at_relay, &kept, sizeof(kept));
+	assert_memory_equal(&at_client, &kept, sizeof(kept));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(cells_to_the_relay),
 		cmocka_unit_test(cells_to_the_client),
 		cmocka_unit_test(boxes),
+		cmocka_unit_test(handshake),
 	};
 	if (sodium_init() < 0 || randombytes_set_implementation(&counting) != 0)
 		return 1;
