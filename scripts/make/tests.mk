@@ -4,7 +4,7 @@
 unit_c := $(wildcard tests/unit/*/test_*.c)
 unit_names := $(basename $(notdir $(unit_c)))
 # The sanitizer build has all of them. Where optimisation matters (cryptography, vector instructions, races), `make test` also runs them as they are shipped.
-shipped := $(addprefix test_,blake3 blinding checksum channel_data flow_table freed_memory handles_race keccak leases_race mlkem1024 mlkem_poly native_signed relaycall_contacts_race session_handshake session_noise stun_integrity voprf)
+shipped := $(addprefix test_,blake3 blinding checksum channel_data flow_table freed_memory handles_race keccak leases_race mail_secrets mesh_secrets mlkem1024 mlkem_poly native_signed onion_secrets relaycall_contacts_race session_handshake session_noise session_secrets stun_integrity voprf)
 # They count over thousands of runs, which takes the sanitizer build many times as long: only as shipped. Other tests have the sanitizers look at the same code.
 counted := $(addprefix test_,behaviour mesh_months onion_cover paths_silence punch routes_full_table rss_plan trunk_chaff)
 fuzz_c := $(wildcard tests/fuzz/fuzz_*.c)
