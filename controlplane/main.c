@@ -317,7 +317,7 @@ static const char *parse_options(int argc, char **argv)
 			usage(stdout);
 			exit(EXIT_SUCCESS);
 		case 'V':
-			puts("relay-controlplane " VERSION);
+			puts("relay-controlplane " FULL_VERSION);
 			exit(EXIT_SUCCESS);
 		default:
 			usage(stderr);

@@ -70,7 +70,7 @@ static const char *parse_arguments(int argc, char **argv, int *code)
 			*code = EXIT_CLEAN;
 			return NULL;
 		case 'V':
-			puts("relay-dataplane " VERSION);
+			puts("relay-dataplane " FULL_VERSION);
 			*code = EXIT_CLEAN;
 			return NULL;
 		default:

@@ -78,7 +78,7 @@ static bool parse_options(int argc, char **argv)
 			usage(stdout);
 			exit(EXIT_SUCCESS);
 		case 'V':
-			puts("relay-front " VERSION);
+			puts("relay-front " FULL_VERSION);
 			exit(EXIT_SUCCESS);
 		default:
 			usage(stderr);

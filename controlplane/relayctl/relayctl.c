@@ -376,7 +376,7 @@ static int read_options(int argc, char **argv, struct relayctl_options *options,
 			fputs(usage_text, stdout);
 			return RELAYCTL_OK;
 		case 'V':
-			puts("relayctl " VERSION);
+			puts("relayctl " FULL_VERSION);
 			return RELAYCTL_OK;
 		case 'a':
 			options->all = true;

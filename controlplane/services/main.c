@@ -74,7 +74,7 @@ static const char *parse_options(int argc, char **argv)
 			usage(stdout);
 			exit(EXIT_SUCCESS);
 		case 'V':
-			puts("relay-services " VERSION);
+			puts("relay-services " FULL_VERSION);
 			exit(EXIT_SUCCESS);
 		default:
 			usage(stderr);

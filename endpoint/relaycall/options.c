@@ -233,7 +233,7 @@ static int read_option(int c, struct relaycall_options *o, unsigned *given)
 		fputs(relaycall_usage, stdout);
 		return RELAYCALL_OK;
 	case OPTION_VERSION:
-		puts("relaycall " VERSION);
+		o->version = true;
 		return RELAYCALL_OK;
 	case OPTION_IDENTITY:
 		o->identity = optarg;

@@ -98,6 +98,8 @@ int main(int argc, char **argv)
 	if (sodium_init() < 0)
 		return relaycall_fail(RELAYCALL_FAILED, "the system has no randomness");
 	int code = relaycall_read_options(argc, argv, &options, &given);
+	if (options.version)
+		puts("relaycall " FULL_VERSION);
 	if (code >= 0)
 		return finish(code);
 	if (optind == argc)

@@ -16,6 +16,7 @@ enum {
 };
 
 struct relaycall_options {
+	bool version;
 	const char *identity; // --identity; NULL: the usual place
 	bool json;            // -j
 	// --relay, --relay-key; --second-relay, --second-relay-key. No address: not given

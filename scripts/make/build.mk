@@ -100,6 +100,17 @@ $(OUT)/version: always
 	@mkdir -p $(@D)
 	@echo $(VERSION) | cmp -s - $@ || echo $(VERSION) >$@
 $(call object,$(shell grep -rlw --include='*.c' VERSION controlplane dataplane endpoint)): $(OUT)/version
+# What --version prints. Only the files with main() hold it, so a commit relinks no test. If git cannot tell, the version
+# of the last build stays. Packages are built outside the clone, and pass it in.
+ifndef FULL_VERSION
+FULL_VERSION := $(shell scripts/version 2>/dev/null || grep -s '^$(VERSION)+' $(OUT)/full-version || echo $(VERSION)+unknown)
+endif
+$(OUT)/full-version: always
+	@mkdir -p $(@D)
+	@echo $(FULL_VERSION) | cmp -s - $@ || echo $(FULL_VERSION) >$@
+mains := $(call object,$(shell grep -rlw --include='*.c' FULL_VERSION controlplane dataplane endpoint))
+$(mains): $(OUT)/full-version
+$(mains): CFLAGS += -DFULL_VERSION='"$(FULL_VERSION)"'
 
 # Makes the target's folder, once for all objects in it.
 folder = $(if $(made_$(@D)),,$(eval made_$(@D) := yes)$(shell mkdir -p $(@D)))

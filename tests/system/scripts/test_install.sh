@@ -188,9 +188,9 @@ done
 # ---- the library, as somebody who knows pkg-config alone ----
 
 flags=$(PKG_CONFIG_PATH=$dir/usr/lib/pkgconfig pkg-config --define-variable=prefix="$dir/usr" --cflags --libs endpoint)
-[ "$(PKG_CONFIG_PATH=$dir/usr/lib/pkgconfig pkg-config --modversion endpoint)" = "$("$dir/usr/bin/relaycall" --version | sed 's/.* //')" ] ||
+[ "$(PKG_CONFIG_PATH=$dir/usr/lib/pkgconfig pkg-config --modversion endpoint)" = "$("$dir/usr/bin/relaycall" --version | sed 's/.* //; s/+.*//')" ] ||
 	wrong "endpoint.pc tells another version than relaycall"
-grep -q "^#define ENDPOINT_VERSION *\"$("$dir/usr/bin/relaycall" --version | sed 's/.* //')\"$" "$dir/usr/include/blindrelay/endpoint/endpoint.h" ||
+grep -q "^#define ENDPOINT_VERSION *\"$("$dir/usr/bin/relaycall" --version | sed 's/.* //; s/+.*//')\"$" "$dir/usr/include/blindrelay/endpoint/endpoint.h" ||
 	wrong "endpoint.h tells another version than relaycall"
 for example in endpoint/example/*.c; do
 	# shellcheck disable=SC2086

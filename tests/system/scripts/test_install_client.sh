@@ -32,7 +32,7 @@ install -d -o 65534 "$dir/home"
 prefix=$dir/home/.local
 
 # What it would build in a fresh checkout names nothing of the daemons.
-plan=$(env -u MAKEFLAGS make -n OUT="$dir/build" "$dir/build/bin/relaycall" "$dir/build/lib/$(basename build/lib/libendpoint.so.0.*)")
+plan=$(env -u MAKEFLAGS make -n OUT="$dir/build" "$dir/build/bin/relaycall" "$dir/build/lib/libendpoint.so.$(sed -n 's/^INTERFACE := //p' Makefile)")
 [[ $plan == *endpoint/relaycall/relaycall.c* ]] || wrong "make -n plans no relaycall: $plan"
 grep -oiE 'dpdk|rte_|bpf|seccomp|systemd|inih|lib/config/' <<<"$plan" | sort -u | grep . && wrong "the client needs these"
 
