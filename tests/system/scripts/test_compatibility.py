@@ -11,6 +11,7 @@ import json
 import os
 import pathlib
 import shutil
+import ssl
 import subprocess
 import sys
 
@@ -26,6 +27,7 @@ from interface import interface  # noqa: E402  (needs the line above)
 
 RELEASES = sorted(path.parent for path in (lab.ROOT / "tests/compat").glob("*/interface"))
 DIR = pathlib.Path(lab.LAB_DIR)
+CONFIGURATION = pathlib.Path(lab.LAB_CONFIG).read_text()
 INSTALLED = DIR / "root/usr"
 
 
@@ -191,15 +193,16 @@ def same(title, answer, text):
     expect(title, missing(json.loads(answer.read_text()), json.loads(text)), [])
 
 
-def restart_with(state):
+def restart_with(state, lines=""):
     """The relay of the lab with another one's key and store, admission by token."""
+    lab.shell("lab_stop controlplane; lab_stop dataplane")
     shutil.rmtree(DIR / "state")
     shutil.copytree(state, DIR / "state")
     private(DIR / "state")
     config = pathlib.Path(lab.LAB_CONFIG)
-    text = config.read_text().replace("auth = static", "auth = static token")
-    config.write_text(text + "[registration]\nadmission = token\n")
-    done = lab.shell("lab_stop controlplane; lab_stop dataplane; lab_relay_start")
+    text = CONFIGURATION.replace("auth = static", "auth = static token")
+    config.write_text(text + "[registration]\nadmission = token\n" + lines)
+    done = lab.shell("lab_relay_start")
     expect(f"the relay starts with it: {done.stderr}", done.returncode, 0)
 
 
@@ -209,9 +212,7 @@ def private(folder):
         path.chmod(0o700 if path.is_dir() else 0o600)
 
 
-@check("what 0.1.0 has left on disk opens whole, and its tokens are honoured")
-def state_opens():
-    old = lab.ROOT / "tests/compat/0.1.0"
+def state_opens(old):
     restart_with(old / "relay")
     key = (old / "answers/relay-key").read_text().strip()
     expect("the relay's key", lab.status()["registration"]["relay_key"], key)
@@ -221,6 +222,7 @@ def state_opens():
     same("keys of tokens", old / "answers/token-keys", lab.relayctl("-j", "token", "keys").stdout)
     command = {}
     for who in "alice", "bob":
+        shutil.rmtree(DIR / who, ignore_errors=True)
         shutil.copytree(old / who, DIR / who)
         private(DIR / who)
         command[who] = [lab.LAB_BIN + "/relaycall", "--identity", str(DIR / who / "identity")]
@@ -239,5 +241,30 @@ def state_opens():
     expect("bob", listening.wait(60), 0)
 
 
+def backup_opens(old):
+    """Restores the backup, and starts a relay with it."""
+    backup, restored = DIR / f"backup-{old.name}", DIR / f"restored-{old.name}"
+    shutil.copytree(old / "backup", backup)
+    private(backup)
+    restored.mkdir()
+    run("unshare", "--mount", "sh", "-ec", 'mount --bind "$0" /var/lib; mount -t tmpfs none /run; exec "$@"', restored,
+        lab.LAB_BIN + "/relayctl", "store", "restore", backup, "--file", restored / "conf")
+    expect("the configuration", (restored / "conf").read_bytes(), (backup / "blindrelay.conf").read_bytes())
+    for name in "node.key", "front.pem", "mesh.book":
+        expect(name, (restored / "blindrelay" / name).read_bytes(), (old / "relay" / name).read_bytes())
+    restart_with(restored / "blindrelay", "[federation]\nmode = open\n[front]\nenabled = yes\n")
+    same("keys of tokens", old / "answers/token-keys", lab.relayctl("-j", "token", "keys").stdout)
+    assert "mesh.book" not in lab.relayctl("status").stdout, lab.relayctl("status").stdout
+    expect("relay-front starts", lab.shell("lab_front_start").returncode, 0)
+    with lab.namespace("client"):
+        shown = ssl.get_server_certificate((lab.RELAY4, 443), timeout=20)
+    lab.shell("lab_stop front")
+    assert shown.strip() in (old / "relay/front.pem").read_text(), "the relay shows another certificate"
+
+
+for kept in RELEASES:
+    check(f"what {kept.name} has left on disk opens whole, and its tokens are honoured")(lambda old=kept: state_opens(old))
+    if (kept / "backup").exists():
+        check(f"a backup of {kept.name} is restored, and serves")(lambda old=kept: backup_opens(old))
 run("scripts/install-files", env=dict(os.environ, DESTDIR=str(DIR / "root"), PREFIX="/usr"))
 lab.run_checks()

@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdio.h>
 
 #include <cmocka.h>
 
@@ -579,6 +580,21 @@ static void the_longest_proven_are_kept_in_a_file(void **state)
 	assert_int_equal(read_book(file, 0), -EINVAL);
 }
 
+// The file has the relay's own record and that of one other relay.
+static void a_released_book_opens(void **state)
+{
+	(void)state;
+	static uint8_t file[MESH_BOOK_FILE_MAX];
+	const uint64_t written_ms = UINT64_C(1798373060000);
+	FILE *kept = fopen("tests/compat/0.2.0-24132ca/relay/mesh.book", "rb");
+	assert_non_null(kept);
+	const size_t length = fread(file, 1, sizeof(file), kept);
+	fclose(kept);
+	pass_time(written_ms + HOUR - WALL - now_ms);
+	assert_int_equal(read_book(file, length), 0);
+	assert_int_equal(book->count, 2);
+}
+
 static int sodium(void **state)
 {
 	(void)state;
@@ -610,6 +626,7 @@ int main(void)
 		TEST(a_full_book_keeps_who_is_proven),
 		TEST(a_draw_chooses_the_network_first),
 		TEST(the_longest_proven_are_kept_in_a_file),
+		TEST(a_released_book_opens),
 	};
 	return cmocka_run_group_tests(tests, sodium, NULL);
 }

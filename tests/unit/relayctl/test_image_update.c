@@ -538,6 +538,40 @@ static void test_command_line(void **state)
 	assert_int_equal(image_place_parse("relay.root=ab relay.key=0011", &place), -EINVAL);
 }
 
+static size_t read_released(const char *name, void *out, size_t room)
+{
+	char path[128];
+
+	snprintf(path, sizeof(path), "tests/compat/0.2.0-24132ca/image/%s", name);
+	FILE *file = fopen(path, "r");
+	assert_non_null(file);
+	const size_t size = fread(out, 1, room, file);
+	fclose(file);
+	return size;
+}
+
+static void test_released_formats(void **state)
+{
+	struct image_place *place = &((struct world *)*state)->place;
+	char bytes[IMAGE_HEAD_SIZE], oldest[IMAGE_VERSION_SIZE];
+	struct image_file update;
+	enum image_service wanted;
+
+	assert_int_equal(read_released("key", place->keys[0], IMAGE_KEY_SIZE), IMAGE_KEY_SIZE);
+	const size_t size = read_released("update", bytes, sizeof(bytes));
+	assert_int_equal(image_file_parse(bytes, size, place->keys, 1, &update), 0);
+	assert_string_equal(update.version, "0.2.0+20261227.062501.24132ca");
+	assert_memory_equal(bytes + update.root.begin, "root\n", 5);
+	assert_memory_equal(bytes + update.kernel.begin, "kernel\n", 7);
+
+	strcpy(place->state, "tests/compat/0.2.0-24132ca/image");
+	strcpy(place->oldest, "0.1.0");
+	image_oldest(place, oldest);
+	assert_string_equal(oldest, "0.2.0");
+	assert_int_equal(image_on_trial(place, &wanted), 0);
+	assert_int_equal(wanted, IMAGE_SERVICE_ERRORS);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -548,6 +582,7 @@ int main(void)
 		cmocka_unit_test_setup_teardown(test_refused, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_power_cuts, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_names, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(test_released_formats, set_up, tear_down),
 		cmocka_unit_test(test_command_line),
 	};
 
