@@ -21,6 +21,7 @@ OPTIONS = ("--headless=new --no-sandbox --disable-gpu --disable-dev-shm-usage --
            "--disable-sync --disable-extensions --disable-component-update --disable-background-timer-throttling "
            "--disable-renderer-backgrounding --disable-backgrounding-occluded-windows --renderer-process-limit=1 "
            "--remote-debugging-pipe").split()
+CALL = pathlib.Path(lab.ROOT, "tests/system/browser_call.js").read_text(encoding="utf-8")
 
 
 def trust(folder, authority):
@@ -29,6 +30,30 @@ def trust(folder, authority):
     store.mkdir(parents=True)
     for command in ("-N", "--empty-password"), ("-A", "-t", "C,,", "-n", "lab", "-i", str(authority)):
         subprocess.run(["certutil", "-d", f"sql:{store}", *command], check=True, capture_output=True)
+
+
+def certify(folder):
+    """Gives the relay a certificate from an authority that a browser in this folder trusts."""
+    def run(*command):
+        subprocess.run(command, check=True, capture_output=True, cwd=folder)
+    curve = ("-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-days", "2")
+    run("openssl", "req", "-x509", *curve, "-subj", "/CN=Lab authority", "-keyout", "ca.key", "-out", "ca.pem")
+    run("openssl", "req", "-x509", *curve, "-subj", "/CN=relay.lab", "-addext",
+        f"subjectAltName=IP:{lab.RELAY4},IP:{lab.RELAY4B}", "-addext", "basicConstraints=critical,CA:FALSE",
+        "-CA", "ca.pem", "-CAkey", "ca.key", "-keyout", "relay.key", "-out", "relay.pem")
+    trust(folder, folder / "ca.pem")
+    config = pathlib.Path(lab.LAB_CONFIG)
+    config.write_text(config.read_text().replace("[front]\n", f"[front]\ncertificate = {folder}/relay.pem {folder}/relay.key\n"))
+    lab.expect("reload", lab.relayctl("reload").returncode, 0)
+
+
+def call_by_each_transport(page):
+    """Has the page call itself through the relay by UDP, TCP and TLS."""
+    urls = {f"turn:{lab.RELAY4}:3478": "udp", f"turn:{lab.RELAY4}:3478?transport=tcp": "tcp",
+            f"turns:{lab.RELAY4}:443?transport=tcp": "tls"}
+    for url, way in urls.items():
+        server = {"urls": url, "username": lab.LAB_USER, "credential": lab.LAB_PASSWORD}
+        lab.expect(url, page.evaluate(f"({CALL})({json.dumps(server)}, 50)"), {"received": 50, "ways": [way]})
 
 
 class Browser:

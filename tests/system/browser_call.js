@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// test_browser.py runs it in a page: two connections speak through the relay by this server.
+// browser.py runs it in a page: two connections speak through the relay by this server.
 async (server, messages) => {
 	const how = {iceServers: [server], iceTransportPolicy: "relay"};
 	const [one, other] = [new RTCPeerConnection(how), new RTCPeerConnection(how)];

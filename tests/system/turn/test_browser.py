@@ -14,7 +14,6 @@ import hmac
 import json
 import pathlib
 import re
-import subprocess
 import sys
 import time
 import urllib.parse
@@ -28,27 +27,11 @@ lab.enter(auth="static rest", second=1, front_lines="enabled = yes")
 if lab.coturn():
     lab.skip("this is about relay-front")
 DIR = pathlib.Path(lab.LAB_DIR)
-CALL = pathlib.Path(lab.ROOT, "tests/system/browser_call.js").read_text(encoding="utf-8")
 ANSWER = """new Promise(resolve => {
     const look = () => document.querySelector("#answer.wait") ? setTimeout(look, 50)
         : resolve(document.querySelector("main").innerText);
     look();
 })"""
-
-
-def certify():
-    """A certificate for the relay's addresses by an authority that the browser knows."""
-    def run(*command):
-        subprocess.run(command, check=True, capture_output=True, cwd=DIR)
-    curve = ("-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-days", "2")
-    run("openssl", "req", "-x509", *curve, "-subj", "/CN=Lab authority", "-keyout", "ca.key", "-out", "ca.pem")
-    run("openssl", "req", "-x509", *curve, "-subj", "/CN=relay.lab", "-addext",
-        f"subjectAltName=IP:{lab.RELAY4},IP:{lab.RELAY4B}", "-addext", "basicConstraints=critical,CA:FALSE",
-        "-CA", "ca.pem", "-CAkey", "ca.key", "-keyout", "relay.key", "-out", "relay.pem")
-    browser.trust(DIR, DIR / "ca.pem")
-    config = pathlib.Path(lab.LAB_CONFIG)
-    config.write_text(config.read_text().replace("[front]\n", f"[front]\ncertificate = {DIR}/relay.pem {DIR}/relay.key\n"))
-    expect("reload", lab.relayctl("reload").returncode, 0)
 
 
 def link_until(expiry):
@@ -58,7 +41,7 @@ def link_until(expiry):
     return f"https://{lab.RELAY4}/#" + urllib.parse.urlencode({"user": name, "password": password})
 
 
-certify()
+browser.certify(DIR)
 made = lab.relayctl("-j", "credential", "test", "--file", lab.LAB_CONFIG)
 LINK = json.loads(made.stdout)["test_page"]
 CHROMIUM = browser.Browser(DIR)
@@ -78,11 +61,7 @@ def ways(page):
 
 @check("calls by UDP, by TCP, and by TLS with a certificate that the browser trusts")
 def _():
-    urls = {f"turn:{lab.RELAY4}:3478": "udp", f"turn:{lab.RELAY4}:3478?transport=tcp": "tcp",
-            f"turns:{lab.RELAY4}:443?transport=tcp": "tls"}
-    for url, way in urls.items():
-        server = {"urls": url, "username": lab.LAB_USER, "credential": lab.LAB_PASSWORD}
-        expect(url, PAGE.evaluate(f"({CALL})({json.dumps(server)}, 50)"), {"received": 50, "ways": [way]})
+    browser.call_by_each_transport(PAGE)
 
 
 @check("the test page: without a credential it tells how to get one, or takes a name and a password")

@@ -1,0 +1,145 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: BSD-3-Clause
+# limit: 400
+"""Real clients use relays that have every feature on, before and after the daemons restart.
+
+    a: turnutils_uclient, Chromium, alice --+-- relay 1 ==+== relay 2
+    b: turnutils_peer, bob, carol ----------+-- relay 3 ==+              carol is at relay 3, the others at relay 1
+"""
+import concurrent.futures
+import http.client
+import itertools
+import pathlib
+import re
+import sys
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+import browser
+import calls
+import lab
+import mesh_lab
+import pairs
+import people
+from lab import check, expect
+
+pairs.enter("a=none/v6 b=none/v6", relays=3, profile="everything")
+if lab.coturn():
+    lab.skip("turnserver has only TURN")
+DIR, CONFIG = pathlib.Path(lab.LAB_DIR), pathlib.Path(lab.LAB_CONFIG)
+RELAYS, PEER = [pairs.relay(number) for number in (1, 2, 3)], pairs.host("b")
+RELAY = RELAYS[0]
+TOKENS = {}  # each person's options, once the relay wants tokens
+NUMBERS = itertools.count()
+
+
+def start(who, *arguments):
+    return calls.Run(who, *arguments, *TOKENS.get(who, ()))
+
+
+def run(who, *arguments):
+    started = start(who, *arguments)
+    expect(f"{who}'s {arguments[0]}", (started.wait(60), started.errors() if started.process.returncode else ""), (0, ""))
+    return started.events
+
+
+def metrics(path):
+    with lab.namespace("relay"):
+        connection = http.client.HTTPConnection("127.0.0.1", 9478, timeout=20)
+        connection.request("GET", path)
+    with connection.getresponse() as answer:
+        return answer.status, answer.read().decode()
+
+
+def wait_until_ready():
+    lab.wait_for(lambda: metrics("/ready")[0] == 200, 30, lambda: f"/ready: {metrics('/ready')}")
+    lab.wait_for(lambda: {mesh_lab.told(relay, "mesh")["records"] for relay in RELAYS} == {2}, 60, "the mesh")
+
+
+def uclient(options):
+    said = pairs.host("a").run("turnutils_uclient", "-c", "-n", "50", "-u", lab.LAB_USER, "-w", lab.LAB_PASSWORD,
+                               *options.split(), timeout=90).stdout
+    expect(f"turnutils_uclient {options}: {said[-300:]}",
+           re.findall(r"tot_send_msgs=(\d+), tot_recv_msgs=(\d+)", said)[-1:], [("50", "50")])
+
+
+def call(callee, *options):
+    answering = start(callee, "answer", "--auto", "--once", *people.QUIET)
+    answering.event("registered")
+    calling = start("alice", "call", calls.CARDS[callee], *people.QUIET, *options)
+    for side in calling, answering:
+        side.hears(25)
+        assert side.is_on("relay"), side.last("path")
+    expect("lost frames", mesh_lab.hang_up(calling, answering), [0, 0])
+
+
+def leave_letters():
+    file = people.file(f"file-{next(NUMBERS)}", 300_000)
+    for what in ("--text", file.name), (file,):
+        run("alice", "send", calls.CARDS["bob"], "--later", *what)
+    return file
+
+
+def fetch_letters(file):
+    expect("texts", [event["text"] for event in run("bob", "mail", "--dir", INBOX) if "text" in event], [file.name])
+    assert (INBOX / file.name).read_bytes() == file.read_bytes(), "the file has changed"
+
+
+def chromium_calls():
+    page = CHROMIUM.open(f"https://{RELAY.address4}/")
+    assert page.evaluate('document.querySelector("#answer") !== null'), "the browser did not get the test page"
+    browser.call_by_each_transport(page)
+
+
+def serves_all_clients():
+    """Runs Chromium and relaycall while coturn's client sends by each transport."""
+    wait_until_ready()
+    by_ipv4, by_ipv6 = f"-e {PEER.address4} {RELAY.address4}", f"-x -e {PEER.address6} {RELAY.address6}"
+    with concurrent.futures.ThreadPoolExecutor(5) as pool:
+        results = pool.map(uclient, (by_ipv4, f"-s {by_ipv6}", f"-t {by_ipv4}", f"-t -S -p 443 {by_ipv4}", f"-t -S {by_ipv6}"))
+        chromium_calls()
+        fetch_letters(leave_letters())
+        call("bob", "--relay-only")
+        list(results)
+
+
+@check("coturn's client, Chromium, letters and calls share one relay")
+def _():
+    run("bob", "mail")  # leaves prekeys
+    serves_all_clients()
+    assert mesh_lab.told(RELAY, "stats")["system"]["events"].get("steer_cached"), "the channel cache has relayed nothing"
+    expect("workers", len(mesh_lab.told(RELAY, "workers")), 2)
+    assert "blindrelay_" in metrics("/metrics")[1]
+
+
+@check("calls cross the mesh by a trunk and by a circuit")
+def _():
+    call("carol", "--relay-only")
+    call("carol", "--hidden")
+
+
+@check("a reload demands tokens, and all four daemons restart: waiting letters arrive, and all clients are served")
+def _():
+    waiting = leave_letters()
+    CONFIG.write_text(CONFIG.read_text() + "[registration]\nadmission = token\n")
+    expect("reload", RELAY.ctl("reload").returncode, 0)
+    expect("exit of listen without a token", start("bob", "listen").wait(30), 3)
+    for who in "alice", "bob":
+        request, answer, tokens = (DIR / f"{who}.{ending}" for ending in ("request", "answer", "tokens"))
+        run(who, "token", "request", 30, request)
+        answer.write_text(RELAY.ctl("token", "issue", str(request)).stdout)
+        run(who, "token", "take", request, answer, tokens)
+        TOKENS[who] = "--tokens", tokens
+    RELAY.shell("for name in services front controlplane dataplane; do lab_stop $name; done; lab_relay_start")
+    fetch_letters(waiting)
+    serves_all_clients()
+    call("carol", "--relay-only")
+
+
+browser.certify(DIR)
+INBOX = people.folder("inbox")
+RELAY.shell(f"lab_spawn echo b turnutils_peer -L {PEER.address4} -L {PEER.address6}")
+for name, host, home in ("alice", "a", RELAY), ("bob", "b", RELAY), ("carol", "b", RELAYS[2]):
+    calls.PLACES[name] = host
+    calls.CARDS[name] = run(name, "id", "--relay", home.address4, "--relay-key", mesh_lab.key(home))[0]["contact"]
+with browser.Browser(DIR, space="a") as CHROMIUM:
+    lab.run_checks()
