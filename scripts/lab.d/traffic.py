@@ -2,10 +2,11 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Voice-like traffic through the lab's relay and what a person wants to see of it.
 
-turnutils_uclient (two clients, 160 bytes every 20 ms, by channels, to turnutils_peer and back) is the
+turnutils_uclient (by UDP and by TLS, 160 bytes every 20 ms, by channels, to turnutils_peer and back) is the
 traffic that counts. Its clock has milliseconds only, so a client of our own sends the same kind of packet
 beside it and measures the round trip. So does a call by handle of the native protocol, and relaycall sends a
-line now and then. With a terminal: a view that is redrawn every second, until Ctrl-C.
+text message now and then. A letter waits at the relay until the first round has ended.
+With a terminal: a view that is redrawn every second, until Ctrl-C.
 Without one, or with ONCE=1: one round, and Ctrl-C ends it with 130. Otherwise the exit code is 0 only when traffic
 flowed and nothing was lost.
 """
@@ -22,10 +23,12 @@ import time
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent.parent / "tests/system"))
 import lab  # noqa: E402
 import turn_client  # noqa: E402
+from letter import Letter  # noqa: E402
 from native_call import HandleCall, Lines  # noqa: E402
 
 CLIENTS, PACKETS, BYTES, INTERVAL_MS, CHANNEL = 2, 500, 160, 20, 0x4000
 ECHO_PORT = 3480
+TRANSPORTS = {"UDP": [], "TLS": ["-t", "-S", "-p", "5349"]}  # options of turnutils_uclient
 
 
 class Probe(threading.Thread):
@@ -100,13 +103,14 @@ def latency_text(ordered: list[float]) -> str:
 class Round:
     """One run of turnutils_uclient, read while it goes."""
 
-    def __init__(self) -> None:
+    def __init__(self, transport: str) -> None:
+        self.transport = transport
         self.sent = self.back = 0
         self.lost: int | None = None
         self.process = subprocess.Popen(
             ["ip", "netns", "exec", lab.NS_CLIENT, "stdbuf", "-oL", "turnutils_uclient", "-c", "-n", str(PACKETS),
              "-m", str(CLIENTS), "-l", str(BYTES), "-z", str(INTERVAL_MS), "-u", lab.LAB_USER, "-w", lab.LAB_PASSWORD,
-             "-e", lab.PEER4, lab.RELAY4],
+             *TRANSPORTS[transport], "-e", lab.PEER4, lab.RELAY4],
             stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, start_new_session=True)
         self.reader = threading.Thread(target=self.read, daemon=True)
         self.reader.start()
@@ -143,27 +147,31 @@ def leases_and_handles() -> str:
     return f"{status['leases']} leases, {status['handles']} handles"
 
 
-def native_lines(call: HandleCall | None, lines: Lines | None) -> list[str]:
-    return [] if call is None or lines is None else [
+def native_lines(call: HandleCall | None, lines: Lines | None, letter: Letter | None) -> list[str]:
+    return [] if call is None or lines is None or letter is None else [
         f"call by handle      sent {call.sent:>7}   back {call.back:>7}"
         f"      round trip, last 5 s: {latency_text(call.latencies())}",
-        f"relaycall           sent {lines.sent:>7}   read {len(lines.heard):>7}      lines, each in a call of its own",
+        f"relaycall           sent {lines.sent:>7}   read {len(lines.heard):>7}      text messages, each in a call of its own",
+        f"letter              {letter.state}",
     ]
 
 
-def view(number: int, begun: float, totals: list[int], current: Round, probe: Probe,
-         native: tuple[HandleCall | None, Lines | None]) -> list[str]:
-    sent, back = totals[0] + current.sent, totals[1] + current.back
-    flight = current.sent - current.back if current.running() else 0
+def turn_line(run: Round, before: list[int]) -> str:
+    lost = before[0] - before[1] + (0 if run.running() else run.sent - run.back)
+    return (f"TURN by {run.transport}         sent {before[0] + run.sent:>7}   back {before[1] + run.back:>7}   lost {lost:>4}"
+            f"      turnutils_uclient, {BYTES} bytes every {INTERVAL_MS} ms")
+
+
+def view(number: int, begun: float, totals: dict[str, list[int]], current: list[Round], probe: Probe,
+         native: list[str]) -> list[str]:
     return [
         f"lab   client {lab.CLIENT4} ==> relay {lab.RELAY4} --> peer {lab.PEER4} and back"
         f"      round {number}, {time.monotonic() - begun:.0f} s",
         "",
-        f"turnutils_uclient   sent {sent:>7}   back {back:>7}   lost {sent - back - flight:>4}"
-        f"      {CLIENTS} clients, {BYTES} bytes every {INTERVAL_MS} ms",
+        *(turn_line(run, totals[run.transport]) for run in current),
         f"own probe           sent {probe.sent:>7}   back {probe.back:>7}"
         f"      round trip, last 5 s: {latency_text(probe.latencies())}",
-        *native_lines(*native),
+        *native,
         "",
         *("  " + line for line in status_lines()),
         "",
@@ -177,43 +185,49 @@ def main() -> int:
     probe = Probe()
     probe.start()
     # turnserver knows nothing of the native protocol.
-    call, letters = (None, None) if lab.coturn() else (HandleCall(BYTES, INTERVAL_MS / 1000), Lines())
-    for one in call, letters:
+    call, texts = (None, None) if lab.coturn() else (HandleCall(BYTES, INTERVAL_MS / 1000), Lines())
+    letter = None if lab.coturn() else Letter()
+    for one in call, texts, letter:
         if one:
             one.start()
-    begun, number, totals, bad, finished, drawn, stopped = time.monotonic(), 0, [0, 0], 0, 0, 0, False
-    current = None
+    begun, number, bad, finished, drawn, stopped = time.monotonic(), 0, 0, 0, 0, False
+    totals = {transport: [0, 0] for transport in TRANSPORTS}
+    current: list[Round] = []
     try:
         while True:
             number += 1
-            current = Round()
-            while current.running():
+            current = [Round(transport) for transport in TRANSPORTS]
+            while any(run.running() for run in current):
                 time.sleep(1)
                 if once:
-                    print(f"{time.monotonic() - begun:4.0f} s  sent {current.sent:5}  back {current.back:5}"
+                    counts = "  ".join(f"{run.transport} {run.back:4} of {run.sent:4}" for run in current)
+                    print(f"{time.monotonic() - begun:4.0f} s  {counts}"
                           f"  round trip {latency_text(probe.latencies())}"
                           + (f"  by handle {call.back} of {call.sent}; {leases_and_handles()}" if call else ""), flush=True)
                 else:
-                    lines = view(number, begun, totals, current, probe, (call, letters))
+                    lines = view(number, begun, totals, current, probe, native_lines(call, texts, letter))
                     print(f"\033[{drawn}A\033[J" * bool(drawn) + "\n".join(lines), flush=True)
                     drawn = len(lines)
-            current.end()
-            totals[0] += current.sent
-            totals[1] += current.back
+            for run in current:
+                run.end()
+                totals[run.transport][0] += run.sent
+                totals[run.transport][1] += run.back
+                bad += not run.good()
             finished += 1
-            bad += not current.good()
-            current = None
+            current = []
+            if letter:
+                letter.due.set()
             if once:
                 break
     except KeyboardInterrupt:
         print()
         stopped = True
     signal.signal(signal.SIGINT, signal.SIG_IGN)
-    if current is not None:
-        current.end()
-        print(f"the round that was cut short: sent {current.sent}, back {current.back}, the rest on its way")
+    for run in current:
+        run.end()
+        print(f"the round by {run.transport} that was cut short: sent {run.sent}, back {run.back}, the rest on its way")
     probe.stop()
-    for one in call, letters:
+    for one in call, texts, letter:
         if one:
             one.stop()
             if one.trouble:
@@ -223,13 +237,15 @@ def main() -> int:
         print("the relay did not answer the probe's last Refresh")
         bad += 1
     lost = probe.sent - probe.back
-    print(f"turnutils_uclient: sent {totals[0]}, back {totals[1]}, lost {totals[0] - totals[1]} in {finished} rounds")
+    for transport, (sent, back) in totals.items():
+        print(f"TURN by {transport}:       sent {sent}, back {back}, lost {sent - back} in {finished} rounds")
     print(f"own probe:         sent {probe.sent}, back {probe.back}, lost {lost}; round trip {latency_text(sorted(probe.all))}")
-    if call and letters:
+    if call and texts and letter:
         bad += call.sent != call.back
         print(f"call by handle:    sent {call.sent}, back {call.back}, lost {call.sent - call.back};"
               f" round trip {latency_text(sorted(call.all))}")
-        print(f"relaycall:         sent {letters.sent} lines, {len(letters.heard)} arrived")
+        print(f"relaycall:         sent {texts.sent} text messages, {len(texts.heard)} arrived")
+        print(f"letter:            {letter.state}")
     if once:
         print("relayctl status:", *("  " + line for line in status_lines()), sep="\n")
     good = not bad and probe.back > 0 and lost == 0 and (finished > 0 or stopped)
