@@ -122,7 +122,7 @@ def _():
     waiting = leave_letters()
     CONFIG.write_text(CONFIG.read_text() + "[registration]\nadmission = token\n")
     expect("reload", RELAY.ctl("reload").returncode, 0)
-    expect("exit of listen without a token", start("bob", "listen").wait(30), 3)
+    expect("exit of a call without a token", start("alice", "call", calls.CARDS["bob"], *people.QUIET).wait(30), 3)
     for who in "alice", "bob":
         request, answer, tokens = (DIR / f"{who}.{ending}" for ending in ("request", "answer", "tokens"))
         run(who, "token", "request", 30, request)
