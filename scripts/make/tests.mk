@@ -48,10 +48,10 @@ test-kernel: test-dependencies ## bonds, VLANs and cards with Debian's kernels, 
 unit_programs := $(unit_names:%=$(OUT)/tests/%)
 secrets_programs := $(patsubst tests/secrets/%.c,build/secrets/%,$(secrets_c))
 ifdef SANITIZE
-test_programs := $(filter-out $(counted:%=$(OUT)/tests/%),$(unit_programs))
+test_programs := $(filter-out $(counted:%=$(OUT)/tests/%),$(unit_programs)) $(OUT)/tests/controlplane-without-clmul
 fuzz_programs := $(patsubst tests/fuzz/%.c,build/fuzz/%,$(fuzz_c))
 else
-test_programs := $(addprefix $(OUT)/tests/,$(shipped) $(counted) sim sim-calls sim-punch sim-mesh wire sound-device scarce-memory.so) $(peers) $(secrets_programs)
+test_programs := $(addprefix $(OUT)/tests/,$(shipped) $(counted) sim sim-calls sim-punch sim-mesh wire sound-device scarce-memory.so) $(peers) $(secrets_programs) $(OUT)/config-schema
 endif
 
 # What `make test` builds: NEEDS has files and patterns. The runner also takes what `make unit` has left, so that is kept up to date.
@@ -156,6 +156,10 @@ $(unit_programs): $(call object,tests/unit/fixtures/seed.c) $(archives)
 	@mkdir -p $(@D)
 	$(call show,LD)$(link_unit) $(call wraps,$(call unit_source,$@)) -o $@ $(call object,$(call unit_source,$@)) $< -Wl,--start-group $(archives) -Wl,--end-group \
 		-Wl,--as-needed -lcmocka $(DPDK_LIBS) $(BPF_LIBS) $(CONTROLPLANE_LIBS) $(SERVICES_LIBS) $(RELAYCTL_LIBS) $(RELAYCALL_LIBS)
+
+$(OUT)/tests/controlplane-without-clmul: $(call object,controlplane/main.c tests/system/without_clmul.c) $(OUT)/controlplane.a $(OUT)/lib.a
+	@mkdir -p $(@D)
+	$(call show,LD)$(CC) $(LDFLAGS) $(call wraps,tests/system/without_clmul.c) -o $@ $^ $(CONTROLPLANE_LIBS)
 
 $(OUT)/tests/sim: $(call object,$(sim_c)) $(archives)
 	@mkdir -p $(@D)
