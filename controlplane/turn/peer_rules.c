@@ -67,11 +67,6 @@ void peer_rules_earlier_ports(struct peer_rules *rules, uint16_t first, uint16_t
 
 void peer_rules_reconfigure(struct peer_rules *rules, const struct config *config)
 {
-	const struct config *before = rules->config;
-	if (before->address.relay_first != config->address.relay_first ||
-		before->address.relay_last != config->address.relay_last)
-		peer_rules_earlier_ports(
-			rules, before->address.relay_first, before->address.relay_last);
 	rules->config = config;
 	make_lists(&rules->lists, config);
 }

@@ -36,7 +36,7 @@ void peer_rules_free(struct peer_rules *rules);
 bool peer_rules_set_local(
 	struct peer_rules *rules, const struct net_address *addresses, size_t count);
 
-// Another configuration; the addresses of this host stay, and the earlier relayed ports are noted.
+// Takes over another configuration. The addresses of this host stay.
 void peer_rules_reconfigure(struct peer_rules *rules, const struct config *config);
 // Live allocations have ports in that range, outside of the configured one.
 void peer_rules_earlier_ports(struct peer_rules *rules, uint16_t first, uint16_t last);
