@@ -52,7 +52,8 @@ RANGES = {
     **dict.fromkeys(("guard reply-bytes", "guard punts", "guard punts-with-allocation", "guard punts-total",
                      "guard new-allocations", "registration new-leases", "registration puzzle-above"), (100000, 10 ** 9)),
     # The calls and the probes need room.
-    "turn quota": (2, 4), "turn prefix-quota": (2, 4), "front connections": (16, 10 ** 6), "front prefix-connections": (16, 10 ** 6),
+    "turn quota": (2, 4), "turn prefix-quota": (2, 4),
+    "front connections": (16, 10 ** 6), "front prefix-connections": (16, 10 ** 6),
     # Larger tables make each fresh start slow.
     "federation trunks": (4, 64), "onion circuits": (0, 256),
     # A larger reserve would judge the machine's disk.

@@ -24,14 +24,16 @@ from config_walk import value_in
 SILENCE = 0.3  # seconds; the caller repeats a probe whose result is not the expected one
 IPV4 = turn_client.REQUESTED_ADDRESS_FAMILY, turn_client.u8x4(1)
 BYE_IDLE = bytes([4, 0, 0, 0])
-# Warnings that count past events, or that come when other relays have been missing for some time.
-TIMED = re.compile("in the last 5 minutes|no trunk to relay|none answers|names none|in no mesh yet")
+# Warnings that count past events, or that come when other relays have been missing for some time. The last one asks
+# for a restart, and a fresh start with the values in force needs none.
+PASSING = re.compile("in the last 5 minutes|no trunk to relay|none answers|names none|in no mesh yet|number of threads")
 # Fields of relayctl that tell the past or the moment, and not how the relay serves.
 HISTORY = {"guard drops", *(f"status {name}" for name in (
     "controlplane_uptime_ms", "dataplane_uptime_ms", "to_clients", "to_peers", "dropped", "buffers_free",
     "registration load", "mesh public", "mesh signatures_per_s", "mesh gossip_bytes_per_min",
     # A caller cannot hang up after a reload has taken its credentials or its service away.
-    "allocations", "relay_ports_free", "relay_ports_free_ipv4", "relay_ports_free_ipv6", "registration leases", "registration handles"))}
+    "allocations", "relay_ports_free", "relay_ports_free_ipv4", "relay_ports_free_ipv6",
+    "registration leases", "registration handles"))}
 
 
 def token():
@@ -181,7 +183,7 @@ def status(_config, _key):
     seen = {}
     for verb in "status", "guard", "circuits":
         seen.update(fields(json.loads(lab.relayctl("-j", verb).stdout.replace(lab.LAB_DIR, "@")), verb))
-    seen.update(dict.fromkeys((text for text in seen.pop("status warnings") if not TIMED.search(text)), "a warning"))
+    seen.update(dict.fromkeys((text for text in seen.pop("status warnings") if not PASSING.search(text)), "a warning"))
     return seen
 
 

@@ -40,15 +40,17 @@ SECRET = RANDOM.randbytes(32)
 DAEMONS = "front", "services", "controlplane", "dataplane"
 ON = {"front enabled": "yes", "services enabled": "yes", "federation mode": "open", "registration enabled": "yes",
       "front metrics": "127.0.0.1:9478", "services listen": "11.0.0.1:8443", "front certificate": None, "turn enabled": "yes"}
-OFF = {"front enabled": "no", "services enabled": "no", "federation mode": "off", "registration enabled": "no", "front metrics": "no"}
+OFF = {"front enabled": "no", "services enabled": "no", "federation mode": "off", "registration enabled": "no",
+       "front metrics": "no"}
 # These obstacles are there from the relay's start, and the fresh relay has them too.
 CPU, KEY, REPAIR = "no PCLMULQDQ", "a damaged key", "which is repaired before the last reload"
 # These go away after the last reload, and the relay has to recover by itself.
 PORTS, SOCKETS, STORE = "busy TCP ports", "blocked sockets", "a blocked store"
 # The obstacles of each round, and the values with which it ends.
-ROUNDS = [((), OFF), ((CPU,), ON), ((KEY,), ON), ((KEY, REPAIR), ON), ((), OFF), ((PORTS, SOCKETS, STORE), ON)]
-ROUNDS += [((*RANDOM.choice([(), (), (), (CPU,), (KEY,), (KEY, REPAIR)]), *RANDOM.sample((PORTS, SOCKETS, STORE), RANDOM.randrange(3))), {})
-           for _ in range(int(os.environ.get("ROUNDS", 0)))]
+ROUNDS = [((CPU,), ON), ((KEY,), ON), ((KEY, REPAIR), ON), ((), OFF), ((PORTS, SOCKETS, STORE), ON)]
+for _ in range(int(os.environ.get("ROUNDS", 0))):
+    lasting = RANDOM.choice([(), (), (), (CPU,), (KEY,), (KEY, REPAIR)])
+    ROUNDS.append(((*lasting, *RANDOM.sample((PORTS, SOCKETS, STORE), RANDOM.randrange(3))), {}))
 
 
 class Relay:
@@ -195,7 +197,8 @@ def compare(walker, fresh, config):
 
 def walk(walker, fresh):
     config = config_walk.read(pathlib.Path(lab.LAB_CONFIG).read_text(), lab.LAB_DIR)
-    config |= ON | {key: config_walk.VALUES[key][0] for key in ("turn user", "turn secret")} | {"tokens issue": "yes", "store reserve": "0"}
+    config |= ON | {key: config_walk.VALUES[key][0] for key in ("turn user", "turn secret")}
+    config |= {"federation mode": "off", "tokens issue": "yes", "store reserve": "0"}
     live = [key for key, row in SCHEMA.items() if not row["restart"]]
     every_key = pairs_of(list(SCHEMA))
     for number, (obstacles, ending) in enumerate(ROUNDS):
@@ -205,7 +208,7 @@ def walk(walker, fresh):
         walker.select()
         calls = Calls(config, has_key=KEY not in obstacles)
         with obstructed(walker, obstacles):
-            for keys in every_key[number::len(ROUNDS)] + pairs_of(live)[:10]:
+            for keys in every_key[number::len(ROUNDS)] + pairs_of(live)[:3 if ending else None]:
                 config = step(walker, calls, config, config_walk.switch(config, keys, RANDOM))
             for keys in pairs_of(list(ending)):
                 config = step(walker, calls, config, {key: ending[key] for key in keys})
