@@ -216,7 +216,7 @@ void stage_trunk_seal(struct pass *pass)
 			continue;
 		}
 		if (!may_seal(line, pass->tick)) {
-			if (line->generation != 0 && worker->id >= line->lanes && !pass->handed)
+			if (line->lanes != 0 && worker->id >= line->lanes && !pass->handed)
 				seal_elsewhere(pass, at, line, worker->id % line->lanes);
 			else
 				pass_drop(pass, at, DROP_trunk_down);

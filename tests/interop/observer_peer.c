@@ -38,6 +38,10 @@ int main(void)
 			before[i / 2] = word;
 		}
 	}
+	if (observer.count < 2) {
+		fputs("give at least two packets\n", stderr);
+		exit(2);
+	}
 	printf("%.3f\n", observer_judge_by(&observer, values, FEATURES));
 	return 0;
 }

@@ -44,7 +44,8 @@ PORT = 4000
 
 def make_circuit(peer):
     """Makes a circuit that comes through the trunk and ends at the relay. Returns its handle and its key."""
-    noise = Handshake(b"Noise_NKhfs_25519+MLKEM1024_AESGCM_SHA512", ("e es e1", "e ee ekem1"), True, b"Blindrelay circuit 1", None, KEY)
+    noise = Handshake(b"Noise_NKhfs_25519+MLKEM1024_AESGCM_SHA512", ("e es e1", "e ee ekem1"), True,
+                      b"Blindrelay circuit 1", None, KEY)
     first = noise.write(bytes([LARGE, 0, 0, 0]), os.urandom(96))
     head, half = peer.control(EXTEND, struct.pack(">HHI", 0x0600, 1, 1 << 31 | 1)), len(first) // 2
     for piece in 0, 1:
@@ -99,7 +100,8 @@ def observe(family, own, relay):
     # With 800 frames to judge, a coin has a standard deviation of 0.02.
     assert found < 0.6, f"the observer tells chaff from cells: area {found}"
     counts = collections.Counter((is_cell, *byte) for is_cell, headers in seen for byte in enumerate(headers))
-    telling = [(at, value) for (is_cell, at, value), count in counts.items() if count >= 40 and not counts[not is_cell, at, value]]
+    telling = [(at, value) for (is_cell, at, value), count in counts.items()
+               if count >= 40 and not counts[not is_cell, at, value]]
     expect("offsets and values of bytes that only one kind has", telling, [])
     handed = native_lab.counted()["handoff_out"] - handed
     assert 0 < handed < sum(is_cell for is_cell, _ in seen), f"one worker got all cells: {handed} were handed over"
