@@ -9,7 +9,6 @@
 enum {
 	HANDSHAKE_CLIENT_HELLO = 1,
 	VERSION_AND_RANDOM = 2 + 32,
-	EXTENSION_SERVER_NAME = 0,
 	EXTENSION_ALPN = 16,
 	EXTENSION_SUPPORTED_VERSIONS = 43,
 	TLS_1_3 = 0x0304,
@@ -86,10 +85,8 @@ static bool read_versions(struct part extension, struct hello *hello)
 	size_t version;
 	if (!take_part(&extension, 1, &versions))
 		return false;
-	while (take_number(&versions, 2, &version)) {
+	while (take_number(&versions, 2, &version))
 		hello->tls13 |= version == TLS_1_3;
-		hello->older_version |= version < TLS_1_3;
-	}
 	return versions.at == versions.end;
 }
 
@@ -104,7 +101,6 @@ static bool read_extensions(struct part extensions, struct hello *hello)
 			return false;
 		if (type == EXTENSION_SUPPORTED_VERSIONS && !read_versions(extension, hello))
 			return false;
-		hello->server_name |= type == EXTENSION_SERVER_NAME;
 	}
 	return true;
 }
@@ -160,7 +156,5 @@ int hello_read(const uint8_t *bytes, size_t count, struct hello *hello, size_t *
 
 bool hello_is_for_services(const struct hello *hello)
 {
-	// Browsers and proxies without HTTP/2 look like this. They need the operator's certificate.
-	const bool checks_name = hello->server_name && hello->older_version;
-	return hello->http && !hello->other_protocol && hello->tls13 && !checks_name;
+	return hello->http && !hello->other_protocol && hello->tls13;
 }

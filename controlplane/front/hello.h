@@ -17,8 +17,6 @@ struct hello {
 	bool http;           // ALPN (RFC 7301) offers http/1.1
 	bool other_protocol; // ALPN offers something else
 	bool tls13;          // supported_versions offers TLS 1.3
-	bool older_version;  // supported_versions offers an earlier version
-	bool server_name;    // SNI
 };
 
 // Reads a ClientHello, which may span several records. Returns 1 and fills *hello; 0 if bytes are

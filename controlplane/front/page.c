@@ -16,7 +16,7 @@ static const char misdirected[] =
 	"HTTP/1.1 404 Not Found\r\nContent-Type: text/plain\r\n"
 	"Connection: close\r\nCache-Control: no-store\r\n\r\n"
 	"This connection does not reach relay-services. If the relay keeps letters, "
-	"offer only TLS 1.3, and only http/1.1 by ALPN.\n";
+	"offer TLS 1.3, and only http/1.1 by ALPN.\n";
 
 size_t page_head_size(void)
 {

@@ -29,7 +29,7 @@ OLD, NEW = ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3
 HTTP = ("http/1.1",)
 LISTS = [names for count in range(4) for names in itertools.permutations(("http/1.1", "h2", "stun.turn", "webrtc"), count)]
 OFFERS = list(itertools.product(LISTS, (None, "relay.lab"), ((OLD, OLD), (OLD, NEW), (NEW, NEW))))
-LETTERS = [(HTTP, None, (NEW, NEW)), (HTTP, "relay.lab", (NEW, NEW)), (HTTP, None, (OLD, NEW))]
+LETTERS = [(HTTP, name, (least, NEW)) for name in (None, "relay.lab") for least in (NEW, OLD)]
 PAGE = (lab.ROOT / "controlplane/front/page/index.html").read_bytes()
 
 
@@ -71,8 +71,8 @@ def _():
     for offer in LETTERS:
         status, _, node = get(offer, "/v1/node")
         expect(offer, (status, len(node)), (200, 256))
-    status, _, text = get((HTTP, "relay.lab", (OLD, NEW)), "/v1/node")
-    assert status == 404 and b"only TLS 1.3" in text, (status, text)
+    status, _, text = get((HTTP, "relay.lab", (OLD, OLD)), "/v1/node")
+    assert status == 404 and b"offer TLS 1.3" in text, (status, text)
 
 
 @check("all other clients reach the relay, see one certificate, and get stun.turn if they offer it")
@@ -97,9 +97,9 @@ def _():
         expect(offer, (status, seen, body == PAGE), (200, headers, True))
 
 
-@check("a native client that offers http/1.1 registers")
+@check("a native client that offers http/1.1 beside h2 registers")
 def _():
-    expect("REGISTER", front_lab.device(port=443, tls=offering(HTTP, (OLD, NEW))).register().kind, native.REGISTERED)
+    expect("REGISTER", front_lab.device(port=443, tls=offering(("h2", *HTTP), (OLD, NEW))).register().kind, native.REGISTERED)
 
 
 @check("coturn's client, which offers http/1.1 beside stun.turn, relays")

@@ -74,7 +74,7 @@ static void test_protocols(void **state)
 		assert_int_equal(needed, made->length);
 		assert_int_equal(hello.http, cases[i].http);
 		assert_int_equal(hello.other_protocol, cases[i].other);
-		assert_true(hello.tls13 && hello.older_version && hello.server_name);
+		assert_true(hello.tls13);
 		// In pieces: nothing is told before it is whole, but how much is missing.
 		for (size_t part = 0; part < made->length; part++) {
 			assert_int_equal(hello_read(made->bytes, part, &hello, &needed), 0);
