@@ -169,6 +169,7 @@ static void on_message(uv_poll_t *poll, int status, int events)
 	} else if (size == sizeof(message.type) && message.type == DESK_OFF) {
 		sodium_memzero(&desk->settings, sizeof(desk->settings));
 		disconnect(desk);
+		handover_close(&desk->handover); // relay-front keeps its HTTP clients again
 		desk->output.settings(desk->output.context, NULL);
 	} else {
 		desk->refused = !desk->settings.version;

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // relay-services as a service of the control plane: it gets its settings here, the relay's
 // signature over its TLS key, and tokens spent; and it tells how it does. The socket on which
-// relay-front hands over connections is made here, because the folder is root's. Without [services]
-// there is neither.
+// relay-front hands over connections is made here, because the folder is root's. desk.sock also
+// exists without [services], because a relay-services that outlives a restart has to learn that it
+// is off.
 #include "controlplane/admin/admin.h"
 #include "controlplane/admin/warnings.h"
 #include "controlplane/identity/node_key.h"
@@ -148,7 +149,7 @@ static void instruct(struct services_desk *desk)
 {
 	const uint32_t off = DESK_OFF;
 	// Without the key, cookies and credit would have no secret.
-	if (desk->listen >= 0 && desk->context->key)
+	if (desk->handover >= 0 && desk->context->key)
 		send_settings(desk);
 	else if (send(desk->fd, &off, sizeof(off), MSG_DONTWAIT | MSG_NOSIGNAL) < 0)
 		drop_client(desk);
@@ -316,52 +317,60 @@ static uid_t uid_of(const char *name)
 
 static int start_listening(struct services_desk *desk)
 {
-	int fd = make_socket(desk, "desk.sock");
-	int handover = fd < 0 ? fd : make_socket(desk, "services.sock");
-	int result =
-		handover < 0 ? handover : uv_poll_init(desk->context->loop, &desk->listener, fd);
+	const int fd = make_socket(desk, "desk.sock");
+	if (fd < 0)
+		return fd;
+	const int result = uv_poll_init(desk->context->loop, &desk->listener, fd);
 	if (result < 0) {
-		if (fd >= 0)
-			close(fd);
-		if (handover >= 0)
-			close(handover);
+		close(fd);
 		return result;
 	}
 	desk->uid = uid_of("relay-services");
-	desk->front_uid = uid_of("relay-front");
 	desk->listen = fd;
-	desk->handover = handover;
 	desk->listener.data = desk;
-	desk->missed_ms = now_ms(desk);
 	return uv_poll_start(&desk->listener, UV_READABLE, on_connection);
 }
 
-// Opens the sockets if they are wanted and missing. After a failure, the next tick tries again.
-static void resume_listening(struct services_desk *desk)
+static int open_handover(struct services_desk *desk)
 {
-	if (desk->context->config->services.enabled && !desk->stopped && desk->listen < 0 &&
-		!uv_is_closing((uv_handle_t *)&desk->listener))
-		desk->listen_error = -start_listening(desk);
+	const int fd = make_socket(desk, "services.sock");
+	if (fd < 0)
+		return fd;
+	desk->uid = uid_of("relay-services"); // the user may be newer than desk.sock
+	desk->front_uid = uid_of("relay-front");
+	desk->handover = fd;
+	desk->missed_ms = now_ms(desk);
+	return 0;
 }
 
-static void listener_closed(uv_handle_t *handle)
+static void close_handover(struct services_desk *desk)
 {
-	struct services_desk *desk = handle->data;
-	memset(handle, 0, sizeof(desk->listener));
-	resume_listening(desk);
+	if (desk->handover < 0)
+		return;
+	remove_socket(desk, "services.sock");
+	close(desk->handover);
+	desk->handover = -1;
+}
+
+// Opens the sockets that are wanted and missing. After a failure, the next tick tries again.
+static void resume_listening(struct services_desk *desk)
+{
+	if (desk->stopped)
+		return;
+	desk->listen_error = desk->listen < 0 ? -start_listening(desk) : 0;
+	if (!desk->listen_error && desk->context->config->services.enabled && desk->handover < 0)
+		desk->listen_error = -open_handover(desk);
 }
 
 static void stop_listening(struct services_desk *desk)
 {
+	close_handover(desk);
 	if (desk->listen < 0)
 		return;
 	remove_socket(desk, "desk.sock");
-	remove_socket(desk, "services.sock");
-	uv_poll_stop(&desk->listener);
+	uv_close((uv_handle_t *)&desk->listener, NULL);
 	close(desk->listen);
-	close(desk->handover);
-	desk->listen = desk->handover = -1;
-	uv_close((uv_handle_t *)&desk->listener, listener_closed);
+	desk->listen = -1;
 }
 
 // ---- life ----
@@ -390,14 +399,9 @@ static int open_desk(struct service_context *context, void **self, char error[SE
 	desk->listen = desk->fd = desk->handover = -1;
 	take_key(desk);
 	*self = desk;
-	int result = context->config->services.enabled ? start_listening(desk) : 0;
-	if (result < 0) {
-		snprintf(error, SERVICE_ERROR_SIZE, "cannot make desk.sock in %s: %s",
-			context->config->node.run, strerror(-result));
-		sodium_memzero(desk, sizeof(*desk)); // it has the relay's key
-		free(desk);
-	}
-	return result;
+	(void)error; // status tells of a socket that is missing
+	resume_listening(desk);
+	return 0;
 }
 
 static void stop_desk(void *self)
@@ -418,7 +422,7 @@ static void commit(void *self)
 	struct services_desk *desk = self;
 	take_key(desk);
 	if (!desk->context->config->services.enabled)
-		stop_listening(desk);
+		close_handover(desk);
 	resume_listening(desk);
 	if (desk->greeted)
 		instruct(desk);
@@ -429,10 +433,10 @@ static void commit(void *self)
 static void counters(const void *self, struct admin_reply *reply)
 {
 	const struct services_desk *desk = self;
-	for (unsigned i = 0; i < DESK_COUNTER_COUNT && desk->listen >= 0; i++)
+	for (unsigned i = 0; i < DESK_COUNTER_COUNT && desk->handover >= 0; i++)
 		admin_reply_counter(reply, ADMIN_COUNTER_SERVICE, desk->report.counters[i], "%s",
 			counter_names[i]);
-	if (desk->listen >= 0) {
+	if (desk->handover >= 0) {
 		admin_reply_counter(reply, ADMIN_COUNTER_SERVICE, desk->told, "devices_told");
 		admin_reply_counter(reply, ADMIN_COUNTER_SERVICE, desk->busy, "notices_dropped");
 	}
@@ -519,7 +523,7 @@ static uint64_t tick(void *self)
 	resume_listening(desk);
 	if (desk->listen >= 0 && listener_renew(desk->listen, MODE) > 0)
 		uv_poll_start(&desk->listener, UV_READABLE, on_connection);
-	if (desk->listen >= 0 && listener_renew(desk->handover, MODE) > 0)
+	if (desk->handover >= 0 && listener_renew(desk->handover, MODE) > 0)
 		drop_client(desk);
 	return LISTENER_LOOK_MS;
 }

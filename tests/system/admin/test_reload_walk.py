@@ -132,7 +132,7 @@ def obstructed(relay, obstacles):
         for port in config_walk.FRONT_PORTS + config_walk.LETTER_PORTS + config_walk.METRICS_PORTS if PORTS in obstacles else ():
             with lab.namespace("relay"), contextlib.suppress(OSError):
                 undo.enter_context(socket.create_server(("", port)))
-        for path in (relay.folder / "run" / name for name in ("front.sock", "desk.sock") if SOCKETS in obstacles):
+        for path in (relay.folder / "run" / name for name in ("front.sock", "services.sock") if SOCKETS in obstacles):
             if not path.exists():
                 path.mkdir()
                 undo.callback(path.rmdir)

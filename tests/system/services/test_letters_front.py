@@ -6,6 +6,7 @@
     device <== UDP, or TLS by relay-front == dataplane <-- relay-controlplane <-- "a letter has come" --'
 """
 # light
+import http.client
 import os
 import pathlib
 import sys
@@ -118,6 +119,32 @@ def _():
     wait_for(lambda: "services_stored" in lab.relayctl("stats", "-a").stdout, 10, "the counters")
     counted = lab.relayctl("stats", "-a").stdout
     assert "services_letters" in counted and lab.CLIENT4 not in counted, counted
+
+
+def status_of(path):
+    context = front_lab.unchecked()
+    context.set_alpn_protocols(["http/1.1"])
+    connection = http.client.HTTPSConnection(lab.RELAY4, context=context, timeout=10)
+    try:
+        with lab.namespace("client"):
+            connection.request("GET", path)
+        return connection.getresponse().status
+    except OSError:
+        return None
+    finally:
+        connection.close()
+
+
+@check("letters are switched off and on by a reload, and by a restart of the control plane; the test page stays")
+def _():
+    config = pathlib.Path(lab.LAB_CONFIG)
+    on = config.read_text()
+    for apply in "lab_ctl reload", "lab_controlplane_stop KILL; lab_controlplane_start":
+        for text, status in (on.replace("[services]\nenabled = yes", "[services]\nenabled = no"), 404), (on, 200):
+            config.write_text(text)
+            lab.shell(apply)
+            wait_for(lambda wanted=status: status_of("/v1/node") == wanted, 10, f"{status} after {apply}")
+            expect("the test page", status_of("/"), 200)
 
 
 lab.run_checks()
