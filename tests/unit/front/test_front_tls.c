@@ -13,12 +13,13 @@
 static int with_certificate(void **state)
 {
 	static struct config config = {.node = {.name = "lab", .state = "/nonexistent"}};
+	static struct own_certificate made;
 	struct certificate own = {0};
 	front_set_up(state);
 	struct front *front = *state;
 	front->tls = tls_store_new();
 	front->handshakes_left = 1;
-	assert_int_equal(certificate_own(&config, &own), 0);
+	assert_int_equal(certificate_own(&config, &made, &own), 0);
 	assert_int_equal(
 		tls_store_add(front->tls, own.chain, own.chain_length, own.key, own.key_length), 0);
 	certificate_clear(&own);
