@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Voice-like traffic through the lab's relay and what a person wants to see of it.
 
-turnutils_uclient (by UDP and by TLS, 160 bytes every 20 ms, by channels, to turnutils_peer and back) is the
+turnutils_uclient (by UDP and by TLS, 160 bytes a packet, by channels, to turnutils_peer and back) is the
 traffic that counts. Its clock has milliseconds only, so a client of our own sends the same kind of packet
 beside it and measures the round trip. So does a call by handle of the native protocol, and relaycall sends a
 text message now and then. A letter waits at the relay until the first round has ended.
@@ -29,6 +29,8 @@ from native_call import HandleCall, Lines  # noqa: E402
 CLIENTS, PACKETS, BYTES, INTERVAL_MS, CHANNEL = 2, 500, 160, 20, 0x4000
 ECHO_PORT = 3480
 TRANSPORTS = {"UDP": [], "TLS": ["-t", "-S", "-p", "5349"]}  # options of turnutils_uclient
+# Packets of each client, and the ms between them. turnutils_uclient counts all messages in one TLS record as one.
+PACE = {"UDP": (PACKETS, INTERVAL_MS), "TLS": (20, 500)}
 
 
 class Probe(threading.Thread):
@@ -105,11 +107,12 @@ class Round:
 
     def __init__(self, transport: str) -> None:
         self.transport = transport
+        self.packets, self.interval_ms = PACE[transport]
         self.sent = self.back = 0
         self.lost: int | None = None
         self.process = subprocess.Popen(
-            ["ip", "netns", "exec", lab.NS_CLIENT, "stdbuf", "-oL", "turnutils_uclient", "-c", "-n", str(PACKETS),
-             "-m", str(CLIENTS), "-l", str(BYTES), "-z", str(INTERVAL_MS), "-u", lab.LAB_USER, "-w", lab.LAB_PASSWORD,
+            ["ip", "netns", "exec", lab.NS_CLIENT, "stdbuf", "-oL", "turnutils_uclient", "-c", "-n", str(self.packets),
+             "-m", str(CLIENTS), "-l", str(BYTES), "-z", str(self.interval_ms), "-u", lab.LAB_USER, "-w", lab.LAB_PASSWORD,
              *TRANSPORTS[transport], "-e", lab.PEER4, lab.RELAY4],
             stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, start_new_session=True)
         self.reader = threading.Thread(target=self.read, daemon=True)
@@ -132,7 +135,7 @@ class Round:
         self.reader.join(2)
 
     def good(self) -> bool:
-        return self.lost == 0 and self.sent == self.back == CLIENTS * PACKETS
+        return self.lost == 0 and self.sent == self.back == CLIENTS * self.packets
 
 
 def status_lines() -> list[str]:
@@ -159,7 +162,7 @@ def native_lines(call: HandleCall | None, lines: Lines | None, letter: Letter | 
 def turn_line(run: Round, before: list[int]) -> str:
     lost = before[0] - before[1] + (0 if run.running() else run.sent - run.back)
     return (f"TURN by {run.transport}         sent {before[0] + run.sent:>7}   back {before[1] + run.back:>7}   lost {lost:>4}"
-            f"      turnutils_uclient, {BYTES} bytes every {INTERVAL_MS} ms")
+            f"      turnutils_uclient, {BYTES} bytes every {run.interval_ms} ms")
 
 
 def view(number: int, begun: float, totals: dict[str, list[int]], current: list[Round], probe: Probe,

@@ -56,10 +56,12 @@ def wait_until_ready():
 
 
 def uclient(options):
-    said = pairs.host("a").run("turnutils_uclient", "-c", "-n", "50", "-u", lab.LAB_USER, "-w", lab.LAB_PASSWORD,
-                               *options.split(), timeout=90).stdout
+    # turnutils_uclient counts all messages in one TLS record as one.
+    count, interval_ms = ("10", "500") if "-S" in options else ("50", "20")
+    said = pairs.host("a").run("turnutils_uclient", "-c", "-n", count, "-z", interval_ms, "-u", lab.LAB_USER,
+                               "-w", lab.LAB_PASSWORD, *options.split(), timeout=90).stdout
     expect(f"turnutils_uclient {options}: {said[-300:]}",
-           re.findall(r"tot_send_msgs=(\d+), tot_recv_msgs=(\d+)", said)[-1:], [("50", "50")])
+           re.findall(r"tot_send_msgs=(\d+), tot_recv_msgs=(\d+)", said)[-1:], [(count, count)])
 
 
 def call(callee, *options):
