@@ -105,9 +105,9 @@ static bool check_identity(struct sending *s, const struct endpoint_event *event
 		session_finish(&s->session,
 			sending_show_failure(s, RELAYCALL_PEER, "forged", SENDING_NOT_CONTACT));
 	else if (result != 0 && s->offer.size >= DIRECT_LEAST)
-		relaycall_fail(
-			0, "the contact's program does not prove its identity, so the file goes to "
-			   "the delivery key of its card: ask the contact to upgrade");
+		relaycall_fail(0,
+			"the contact's program does not prove its identity, so the file goes to "
+			"the delivery key of its card: ask the contact to upgrade");
 	return result != -EBADMSG;
 }
 
