@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Freed blocks hold nothing, whatever their size and however they were freed. The test reads them
 // through /proc, because reading a freed block directly is undefined.
-#include "lib/sandbox/freed_memory.c" // no archive has it
+// NOLINTNEXTLINE(bugprone-suspicious-include): no archive has it
+#include "lib/sandbox/freed_memory.c"
 
 #include <fcntl.h>
 #include <setjmp.h>
