@@ -339,7 +339,7 @@ static void warn(const void *self, struct warnings *warnings)
 		else if (uv_now(desk->context->loop) - desk->visitors.missed_ms >= PATIENCE_MS)
 			status_tell(warnings, LOG_ERR,
 				"clients by TCP and TLS are not served, because relay-front does "
-				"not run: systemctl enable --now relay-front");
+				"not run: systemctl start relay-front");
 		return;
 	}
 	const struct front_report *report = &desk->visitors.serving->report;

@@ -369,9 +369,8 @@ static int tell_restored(const struct backup *backup, bool json)
 		return list_files(backup);
 	printf("\nNext:\n"
 	       "  relayctl config check %s    # whether it fits this machine\n"
-	       "  systemctl start relay-dataplane relay-controlplane%s%s\n",
-		backup->config_file, backup->config->front.enabled ? " relay-front" : "",
-		backup->config->services.enabled ? " relay-services" : "");
+	       "  systemctl start relay-dataplane relay-controlplane\n",
+		backup->config_file);
 	if (backup->sums[BACKUP_TOKENS][0])
 		puts("Tokens that were spent since the backup can be spent again. To end that, "
 		     "run\n"

@@ -490,8 +490,7 @@ static void warn(const void *self, struct warnings *warnings)
 	if (!config->front.enabled && config->services.listen.port == 0)
 		status_tell(warnings, LOG_ERR,
 			"clients cannot leave or fetch letters, because they come by way of "
-			"relay-front: set [front] enabled = yes, run relayctl reload, then "
-			"systemctl enable --now relay-front");
+			"relay-front: set [front] enabled = yes, then run relayctl reload");
 	if (!desk->context->key)
 		status_tell(
 			warnings, LOG_ERR, "letters are not taken: %s", desk->context->key_trouble);
@@ -505,7 +504,7 @@ static void warn(const void *self, struct warnings *warnings)
 	else if (!desk->report.version && now_ms(desk) - desk->missed_ms >= PATIENCE_MS)
 		status_tell(warnings, LOG_ERR,
 			"letters are not taken, because relay-services does not run: systemctl "
-			"enable --now relay-services (package blindrelay-services)");
+			"start relay-services (package blindrelay-services)");
 	if (desk->report.counters[DESK_COUNT_mended])
 		status_tell(warnings, LOG_WARNING,
 			"files of [store] folder were damaged, and were made anew from what is "
