@@ -15,8 +15,11 @@ OUT := build
 MODE_FLAGS := -O3 -g -D_FORTIFY_SOURCE=2 -fstack-protector-strong
 endif
 
+# A warning stops the build only with the compilers that CI has, those of Debian 12. WERROR=1 or WERROR=0 overrides that.
+WERROR ?= $(shell $(CC) --version 2>/dev/null | grep -cE 'Debian (12|clang version 14)\.')
+werror := $(if $(filter 1,$(WERROR)),-Werror)
 # CC=clang: it says of partial designated initialisers, of what is branch-free on purpose, and of headers within larger structures what gcc does not.
-WARNINGS := -Wall -Wextra -Wshadow -Wconversion -Werror $(if $(findstring clang,$(CC)),-Wno-missing-field-initializers -Wno-bitwise-instead-of-logical -Wno-string-conversion -Wno-gnu-variable-sized-type-not-at-end)
+WARNINGS := -Wall -Wextra -Wshadow -Wconversion $(werror) $(if $(findstring clang,$(CC)),-Wno-missing-field-initializers -Wno-bitwise-instead-of-logical -Wno-string-conversion -Wno-gnu-variable-sized-type-not-at-end)
 CFLAGS += -std=gnu17 $(WARNINGS) $(MODE_FLAGS) -fPIE -I. -D_GNU_SOURCE -DVERSION='"$(VERSION)"' -DPREFIX='"$(PREFIX)"'
 LDFLAGS += $(MODE_FLAGS) -pie -Wl,-z,relro,-z,now
 
@@ -128,7 +131,7 @@ $(OUT)/obj/%.o: %.c $(OUT)/packaged
 
 build/obj/%.bpf.o: %.bpf.c
 	@mkdir -p $(@D)
-	$(call show,BPF,$<)$(CLANG) -std=gnu17 -O2 -g $(filter -ffile-prefix-map=%,$(CFLAGS)) -target bpf -mcpu=v3 -Wall -Wextra -Werror -I. -I/usr/include/$(shell uname -m)-linux-gnu -MMD -MP -c -o $@ $<
+	$(call show,BPF,$<)$(CLANG) -std=gnu17 -O2 -g $(filter -ffile-prefix-map=%,$(CFLAGS)) -target bpf -mcpu=v3 -Wall -Wextra $(werror) -I. -I/usr/include/$(shell uname -m)-linux-gnu -MMD -MP -c -o $@ $<
 
 # The test page as relay-front sends it.
 build/obj/controlplane/front/page.http: controlplane/front/page/index.html controlplane/front/page/answer
