@@ -31,6 +31,13 @@ static void end(struct quic_connection *c, enum quic_end why)
 	c->output.ended(c->output.context, why);
 }
 
+// Returns the time to pass to ngtcp2, which aborts if its clock goes back.
+static uint64_t advance(struct quic_connection *c, uint64_t now)
+{
+	c->seen = now > c->seen ? now : c->seen;
+	return c->seen;
+}
+
 // ---- what ngtcp2 tells ----
 
 // The client's is confirmed by the server; the server's, once it is complete.
@@ -109,7 +116,7 @@ static int make(struct quic_connection *c, const ngtcp2_pkt_hd *first, uint64_t 
 	connection_hear_streams(&all);
 	connection_hear_datagrams(&all);
 	ngtcp2_settings_default(&settings);
-	settings.initial_ts = now;
+	settings.initial_ts = advance(c, now);
 	settings.cc_algo = NGTCP2_CC_ALGO_BBR;
 	settings.max_tx_udp_payload_size = QUIC_PACKET_MAX;
 	settings.ack_thresh = ACKNOWLEDGED_AT_ONCE;
@@ -129,6 +136,9 @@ static int make(struct quic_connection *c, const ngtcp2_pkt_hd *first, uint64_t 
 	draw(own.data, own.datalen, &c->config);
 	if (first != NULL) {
 		params.original_dcid = first->dcid;
+#if NGTCP2_VERSION_NUM >= 0x010000
+		params.original_dcid_present = 1;
+#endif
 		result = ngtcp2_conn_server_new(&c->conn, &first->scid, &own, &path,
 			NGTCP2_PROTO_VER_V1, &all, &settings, &params, NULL, c);
 	} else {
@@ -185,15 +195,14 @@ void quic_free(struct quic_connection *c)
 static void say_goodbye(struct quic_connection *c, int error, uint64_t now)
 {
 	uint8_t packet[QUIC_PACKET_MAX];
-	ngtcp2_connection_close_error why;
-	ngtcp2_connection_close_error_default(&why);
+	ngtcp2_ccerr why;
+	ngtcp2_ccerr_default(&why);
 	if (error == NGTCP2_ERR_CRYPTO)
-		ngtcp2_connection_close_error_set_transport_error_tls_alert(
-			&why, ngtcp2_conn_get_tls_alert(c->conn), NULL, 0);
+		ngtcp2_ccerr_set_tls_alert(&why, ngtcp2_conn_get_tls_alert(c->conn), NULL, 0);
 	else if (error != 0)
-		ngtcp2_connection_close_error_set_transport_error_liberr(&why, error, NULL, 0);
+		ngtcp2_ccerr_set_liberr(&why, error, NULL, 0);
 	ngtcp2_ssize size = ngtcp2_conn_write_connection_close(
-		c->conn, NULL, NULL, packet, sizeof(packet), &why, now);
+		c->conn, NULL, NULL, packet, sizeof(packet), &why, advance(c, now));
 	if (size > 0)
 		c->output.send(c->output.context, packet, (size_t)size);
 }
@@ -245,7 +254,7 @@ bool quic_begins(const uint8_t *data, size_t size, const uint8_t id[static QUIC_
 // Returns the latest round trip, without the time that the peer kept its acknowledgement. ngtcp2
 // takes that off only in the average, of which the latest is an eighth. It takes nothing off if
 // less than the shortest round trip would remain (RFC 9002 5.3). Such a packet has met no queue.
-static uint64_t round_trip(const ngtcp2_conn_stat *was, const ngtcp2_conn_stat *is)
+static uint64_t round_trip(const ngtcp2_conn_info *was, const ngtcp2_conn_info *is)
 {
 	const uint64_t averaged = 8 * is->smoothed_rtt - 7 * was->smoothed_rtt;
 	if (averaged >= is->min_rtt && averaged < is->latest_rtt - NGTCP2_MICROSECONDS)
@@ -261,16 +270,16 @@ static void read_packet(struct quic_connection *c, const uint8_t *data, size_t s
 {
 	ngtcp2_path path = connection_path(c);
 	const ngtcp2_pkt_info info = {0};
-	ngtcp2_conn_stat was = {0}, is;
-	c->seen = now > c->seen ? now : c->seen;
+	ngtcp2_conn_info was = {0}, is;
+	now = advance(c, now);
 	c->acknowledged = false;
 	if (c->yields)
-		ngtcp2_conn_get_conn_stat(c->conn, &was);
+		ngtcp2_conn_get_conn_info(c->conn, &was);
 	int result = ngtcp2_conn_read_pkt(c->conn, &path, &info, data, size, now);
 	if (c->acknowledged)
 		c->progress_at = now;
 	if (c->yields && c->acknowledged) {
-		ngtcp2_conn_get_conn_stat(c->conn, &is);
+		ngtcp2_conn_get_conn_info(c->conn, &is);
 		bucket_round_trip(&c->bucket, round_trip(&was, &is), now);
 	}
 	if (result != 0)
@@ -357,8 +366,8 @@ bool quic_tries(const struct quic_connection *c, size_t size)
 // The line may become another one, and nobody notices. What is lost is sent again in short packets.
 static void watch_long(struct quic_connection *c, uint64_t now)
 {
-	ngtcp2_conn_stat stat;
-	ngtcp2_conn_get_conn_stat(c->conn, &stat);
+	ngtcp2_conn_info stat;
+	ngtcp2_conn_get_conn_info(c->conn, &stat);
 	if (stat.bytes_in_flight == 0)
 		c->progress_at = now;
 	else if (now >= c->progress_at + (uint64_t)LONG_LOST_MS * MS)
@@ -444,6 +453,5 @@ uint64_t quic_tick(struct quic_connection *c, uint64_t now)
 		c->seen = at;
 		at = tick(c, at);
 	}
-	c->seen = now > c->seen ? now : c->seen;
-	return c->due = tick(c, c->seen);
+	return c->due = tick(c, advance(c, now));
 }

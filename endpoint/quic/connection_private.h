@@ -4,10 +4,10 @@
 
 #include "endpoint/quality/bucket.h"
 #include "endpoint/quic/connection.h"
+#include "endpoint/quic/ngtcp2_names.h"
 #include "endpoint/quic/queue.h"
 
 #include <netinet/in.h>
-#include <ngtcp2/ngtcp2.h>
 
 struct stream {
 	int64_t id;

@@ -50,7 +50,7 @@ int quic_stream(struct quic_connection *c, int64_t *id)
 		return -EAGAIN;
 	if (add(c, *id) != NULL)
 		return 0;
-	ngtcp2_conn_shutdown_stream(c->conn, *id, 0);
+	ngtcp2_conn_shutdown_stream(c->conn, 0, *id, 0);
 	return -EAGAIN;
 }
 
@@ -80,7 +80,7 @@ void quic_stop(struct quic_connection *c, int64_t id, uint64_t error)
 	if (stream == NULL || c->over)
 		return;
 	stream->last = stream->finished = true;
-	ngtcp2_conn_shutdown_stream(c->conn, id, error);
+	ngtcp2_conn_shutdown_stream(c->conn, 0, id, error);
 }
 
 // ---- what ngtcp2 tells ----

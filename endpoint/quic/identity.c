@@ -63,8 +63,9 @@ static int on_secrets(gnutls_session_t session, gnutls_record_encryption_level_t
 {
 	struct quic_identity *identity = of(session);
 	ngtcp2_conn *connection = identity->reference.get_conn(&identity->reference);
-	ngtcp2_crypto_level there = ngtcp2_crypto_gnutls_from_gnutls_record_encryption_level(level);
-	bool lasting = there == NGTCP2_CRYPTO_LEVEL_APPLICATION;
+	ngtcp2_encryption_level there =
+		ngtcp2_crypto_gnutls_from_gnutls_record_encryption_level(level);
+	bool lasting = there == NGTCP2_ENCRYPTION_LEVEL_1RTT;
 	uint8_t in[64], out[64];
 	int result = size <= sizeof(in) ? 0 : -1;
 	if (lasting && result == 0 && receive != NULL) {

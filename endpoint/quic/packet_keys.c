@@ -78,7 +78,7 @@ static int install(ngtcp2_conn *conn, const uint8_t *secret, size_t size,
 
 int packet_keys_install(ngtcp2_conn *conn, const uint8_t *receive, const uint8_t *send, size_t size)
 {
-	const ngtcp2_crypto_level level = NGTCP2_CRYPTO_LEVEL_APPLICATION;
+	const ngtcp2_encryption_level level = NGTCP2_ENCRYPTION_LEVEL_1RTT;
 	const bool ours = packet_cipher_is_available();
 	int result = 0;
 	if (receive != NULL)

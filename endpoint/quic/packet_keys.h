@@ -3,6 +3,8 @@
 // left to ngtcp2 and GnuTLS.
 #pragma once
 
+#include "endpoint/quic/ngtcp2_names.h"
+
 #include <ngtcp2/ngtcp2_crypto.h>
 
 #include <stdint.h>

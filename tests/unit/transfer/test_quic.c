@@ -333,7 +333,7 @@ static void a_longer_way_is_measured_anew(void **unused)
 // short round trip for ten seconds, and send a tenth of what the line carries.
 static void a_move_between_neighbours_keeps_the_delay(void **unused)
 {
-	ngtcp2_conn_stat stat;
+	ngtcp2_conn_info stat;
 	(void)unused;
 	world_delay_ns = WORLD_MS / 20;
 	both();
@@ -346,7 +346,7 @@ static void a_move_between_neighbours_keeps_the_delay(void **unused)
 		ends[0].wake = world_now;
 		world_run(40);
 		assert_in_range(sides[1].taken, 1, FILE_SIZE - 1);
-		ngtcp2_conn_get_conn_stat(ends[0].connection->conn, &stat);
+		ngtcp2_conn_get_conn_info(ends[0].connection->conn, &stat);
 		assert_in_range(stat.min_rtt, 3 * WORLD_MS, 20 * WORLD_MS);
 	}
 	world_run(500);
