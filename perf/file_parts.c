@@ -192,7 +192,7 @@ int main(int argc, char **argv)
 	}
 	if (sodium_init() < 0 || !packet_cipher_is_available() ||
 		(cipher = packet_cipher_new(key)) == NULL)
-		fail("no cipher: install libipsec-mb1");
+		fail("no cipher: install libipsec-mb-dev");
 	blake3_begin(&hash);
 	struct sockaddr_in place = {.sin_family = AF_INET,
 		.sin_port = htons((uint16_t)strtoul(argv[argc - 1], NULL, 10))};

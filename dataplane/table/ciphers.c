@@ -17,7 +17,7 @@ static const IMB_MGR *library_open(void)
 	if (made == NULL)
 		return NULL;
 	init_mb_mgr_auto(made, &chosen);
-	if (chosen != IMB_ARCH_NONE && chosen != IMB_ARCH_NOAESNI)
+	if (chosen >= IMB_ARCH_SSE)
 		return made;
 	free_mb_mgr(made);
 	return NULL;

@@ -10,4 +10,5 @@
 #else
 #include <nmmintrin.h>
 #include <wmmintrin.h>
+#include <x86gprintrin.h>
 #endif

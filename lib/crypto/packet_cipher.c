@@ -40,7 +40,7 @@ static void load(void)
 	// On a CPU that it cannot use, the library leaves its functions NULL.
 	IMB_ARCH chosen = IMB_ARCH_NONE;
 	init(made, &chosen);
-	if (chosen != IMB_ARCH_NONE && chosen != IMB_ARCH_NOAESNI)
+	if (chosen >= IMB_ARCH_SSE)
 		library = made;
 }
 

@@ -31,7 +31,7 @@ echo "no packet was lost between the workers"
 # In a mesh both encrypt. A cipher that writes to a shared variable at each packet is there once for each of them.
 printf '[federation]\nmode = open\n' >>"$LAB_CONFIG"
 lab_ctl reload
-version=$(dpkg-query -Wf '${Version}' libipsec-mb1)
+version=$(dpkg-query -Wf '${Version}' libipsec-mb-dev)
 dpkg --compare-versions "$version" lt 1.4 && copies=2 || copies=1
 has_copies() { [ "$(grep -c 'r-xp.*libIPSec_MB' "/proc/$(cat "$LAB_DIR/dataplane.pid")/maps")" = $copies ]; }
 lab_wait 5 "$copies of libipsec-mb $version for two workers" has_copies
