@@ -275,6 +275,7 @@ void mail_visit(struct mail *m, const uint8_t node[static SERVICES_NODE_SIZE],
 	m->begun = m->pulled = m->chunk_announced = false;
 	m->from = m->last = 0;
 	m->has_skipped = false;
+	m->checks_prekeys = place == MAIL_OWN;
 }
 
 void mail_post_text(struct mail *m, const char *text)

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Leaves keys at our own relay, for this month and the next one, by which strangers can write a
-// first letter. New ones follow when few are left, or when they are a week old.
+// first letter. New ones follow when few are left, when they are a week old, or when the relay
+// does not hold our newest ones.
 #include "endpoint/mail/private.h"
 
 #include "endpoint/mail/bundle.h"
@@ -16,6 +17,9 @@ enum {
 	DAY = 86400,
 	RENEWED = 7 * DAY,
 	KEPT = 31 * DAY, // secrets, after their keys were replaced
+	// With so many secrets only the daily check remains. Otherwise a relay that forgets on
+	// purpose could fill the state.
+	MANY_SECRETS = 4096,
 };
 
 static struct mail_pile *find_pile(const struct mail *m, struct mail_state *state, uint32_t month)
@@ -168,7 +172,7 @@ static int upload(
 		.bundle = bundle,
 		.items = items};
 	m->month = number;
-	m->asks_left = false;
+	m->asks_left = m->checks_prekeys = false;
 	state->changed = true;
 	const int result = ask_signed(m, request, "PUT", "/v1/prekeys",
 		services_prekeys_build(m->body, MAIL_BODY_MAX, &body), &secret, blinded);
@@ -191,6 +195,7 @@ static int ask_left(struct mail *m, uint32_t number, struct mail_request *reques
 		.cookie = m->cookie, .month = number, .address = month.address, .key = blinded};
 	m->month = number;
 	m->asks_left = true;
+	m->checks_prekeys = false;
 	const int result = ask_signed(m, request, "POST", "/v1/prekeys/left",
 		services_ask_left_build(m->body, MAIL_BODY_MAX, &body), &secret, blinded);
 	sodium_memzero(&secret, sizeof(secret));
@@ -201,12 +206,14 @@ static int ask_left(struct mail *m, uint32_t number, struct mail_request *reques
 
 static int prekeys_next(struct mail *m, struct mail_state *state, struct mail_request *request)
 {
+	const bool checks = m->checks_prekeys && state->secret_count < MANY_SECRETS;
+
 	for (uint32_t i = 0; i < 2; i++) {
 		const uint32_t month = month_now(m) + i;
 		const struct mail_pile *pile = find_pile(m, state, month);
 		if (pile == NULL || pile->time == 0 || m->now - pile->time > RENEWED)
 			return upload(m, state, month, request);
-		if (i == 0 && m->now - pile->checked > DAY)
+		if (i == 0 && (checks || m->now - pile->checked > DAY))
 			return ask_left(m, month, request);
 	}
 	return MAIL_NOTHING;
@@ -217,6 +224,16 @@ static void look_elsewhere(const struct mail *m, const struct mail_pile *pile, u
 {
 	if (version > pile->version && m->calls.elsewhere != NULL)
 		m->calls.elsewhere(m->calls.context);
+}
+
+// Marks the keys of both months for a new upload.
+static void renew_all(const struct mail *m, struct mail_state *state)
+{
+	for (uint32_t i = 0; i < 2; i++) {
+		struct mail_pile *pile = find_pile(m, state, m->month + i);
+		if (pile != NULL)
+			pile->time = 0;
+	}
 }
 
 // A state that was restored, another program of ours, or another device: the next version is
@@ -230,28 +247,34 @@ static void prekeys_answer(struct mail *m, struct mail_state *state, unsigned st
 
 	if (status == 0 || !whole || pile == NULL)
 		return;
-	state->changed = true;
 	if (status == 409 && services_error_parse(body, size, &error) == 0) {
 		// The first one of a month cannot collide with an earlier one of ours.
 		look_elsewhere(m, pile, error.detail + (pile->version == 1 ? 1 : 0));
 		pile->version = error.detail;
 	} else if (status == 404 && m->asks_left) { // the relay has lost them
-		pile->time = 0;
+		renew_all(m, state);
 	} else if (status == 404) { // it takes none: tomorrow again
 		pile->time = pile->checked = m->now;
 	} else if (status != 200 || services_left_parse(body, size, &left) != 0) {
 		mail_fail(m, MAIL_UNKNOWN);
 	} else {
-		pile->checked = m->now;
-		m->looks_back |= m->asks_left; // once a day, too
+		const bool daily = m->asks_left && m->now - pile->checked > DAY;
+		if (daily || !m->asks_left)
+			pile->checked = m->now;
+		m->looks_back |= daily;
 		look_elsewhere(m, pile, left.version);
 		if (!m->asks_left)
 			pile->time = m->now;
-		else if (left.items < FEW || left.version != pile->version)
-			pile->time = 0; // versions differ after a rollback, here or at the relay
+		else if (left.version != pile->version) // a rollback, here or at the relay
+			renew_all(m, state);
+		else if (daily && left.items < FEW) // senders must not decide how often we pay
+			pile->time = 0;
+		else if (!daily)
+			return; // nothing has changed, so the state's file is not written
 		if (left.version > pile->version)
 			pile->version = left.version;
 	}
+	state->changed = true;
 }
 
 const struct mail_work mail_work_prekeys = {.next = prekeys_next, .answer = prekeys_answer};

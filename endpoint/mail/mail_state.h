@@ -44,7 +44,7 @@ struct mail_pile {
 	uint32_t month, version;
 	uint32_t prekey;  // its id
 	uint32_t time;    // of the upload; 0: it has not been answered
-	uint32_t checked; // when we last asked how many items are left
+	uint32_t checked; // the time of the last upload or daily check
 };
 
 // The newest bundle that one relay has served of one person. Release 0.2 keeps its thread here. We

@@ -60,7 +60,8 @@ struct mail {
 
 	// ---- prekeys ----
 	bool asks_left;
-	uint32_t month; // that the last request was about
+	bool checks_prekeys; // this visit has yet to ask whether the relay holds them
+	uint32_t month;      // that the last request was about
 
 	// ---- queues ----
 	bool pulled, looks_back;

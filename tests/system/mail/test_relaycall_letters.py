@@ -257,4 +257,16 @@ def _():
     expect("states", [state for _, text, state in sent("alice") if text in lines], ["received"] * 6)
 
 
+@check("one run of mail repairs the prekeys after the relay has lost its store, and after the client is restored")
+def _():
+    state = pathlib.Path(calls.path("bob.id.letters"))
+    snapshot = state.read_bytes()
+    expect("restart", lab.shell('lab_stop services TERM; rm -r "$LAB_DIR"/state-store/*; lab_services_start').returncode, 0)
+    for text in "store lost", "client restored":
+        expect("mail", calls.Run("bob", "mail").wait(60), 0)
+        run("alice", "send", "bob", "--later", "--text", text)
+        expect("texts", [event["text"] for event in run("bob", "mail")], [text])
+        state.write_bytes(snapshot)
+
+
 lab.run_checks()

@@ -59,6 +59,13 @@ static void renew_bobs_prekeys(void)
 	assert_int_equal(w.relay->bundles[0].version, 2);
 }
 
+static void lose_prekeys(void)
+{
+	memset(w.relay->bundles, 0, sizeof(w.relay->bundles));
+	w.relay->bundle_count = 0;
+	w.relay->now += 60;
+}
+
 // The relay serves prekeys whose secrets are not in the snapshot.
 static void test_recipient_restored(void **state)
 {
@@ -72,6 +79,39 @@ static void test_recipient_restored(void **state)
 	say(&w.alice, &w.bob, "hello");
 	fetch(&w.bob);
 	assert_int_equal(w.bob.texts, 1);
+}
+
+// The client keeps running meanwhile, and is then away until the next month.
+static void test_relay_loses_its_store(void **state)
+{
+	(void)state;
+	w.relay->now -= w.relay->now % MONTH + DAY;
+	fetch(&w.bob);
+	lose_prekeys();
+	fetch(&w.bob);
+	assert_int_equal(say(&w.alice, &w.bob, "this month"), MAIL_NO_TROUBLE);
+	w.relay->now += 2 * DAY;
+	assert_int_equal(say(&w.alice, &w.bob, "next month"), MAIL_NO_TROUBLE);
+	fetch(&w.bob);
+	assert_int_equal(w.bob.texts, 2);
+}
+
+static void test_forgetful_relay_cannot_fill_the_state(void **state)
+{
+	(void)state;
+	fetch(&w.bob);
+	struct mail_state bobs = load(&w.bob);
+	while (bobs.secret_count < 4000)
+		mail_add_secret(&bobs)->until = UINT32_MAX;
+	save(&w.bob, &bobs);
+	for (unsigned i = 0; i < 2; i++) {
+		lose_prekeys();
+		fetch(&w.bob);
+		assert_int_equal(w.relay->bundle_count, i == 0 ? 2 : 0);
+	}
+	w.relay->now += DAY;
+	fetch(&w.bob);
+	assert_int_equal(w.relay->bundle_count, 2);
 }
 
 static void test_new_month_has_older_bundle(void **state)
@@ -168,6 +208,9 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(test_sender_restored, begin, end),
 		cmocka_unit_test_setup_teardown(test_recipient_restored, begin, end),
+		cmocka_unit_test_setup_teardown(test_relay_loses_its_store, begin, end),
+		cmocka_unit_test_setup_teardown(
+			test_forgetful_relay_cannot_fill_the_state, begin, end),
 		cmocka_unit_test_setup_teardown(test_new_month_has_older_bundle, begin, end),
 		cmocka_unit_test_setup_teardown(test_many_letters, begin, end),
 		cmocka_unit_test_setup_teardown(test_stored_thread_outlives_full_table, begin, end),
