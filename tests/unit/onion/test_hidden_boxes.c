@@ -24,6 +24,8 @@ static struct {
 	unsigned events[4], written;
 	unsigned through[RELAYS]; // boxes that a relay was asked to pass on
 	bool dead[RELAYS];
+	const uint8_t *drawn; // the ephemeral keys of the box that is being sealed
+	unsigned wiped;
 } net;
 
 static void post(bool to_client, const void *data, size_t size)
@@ -40,6 +42,8 @@ static void client_sends(
 {
 	(void)context;
 	assert_memory_equal(destination, &own_at, sizeof(own_at)); // nothing goes elsewhere
+	net.wiped += net.drawn && sodium_is_zero(net.drawn, sizeof(struct box_random));
+	net.drawn = NULL;
 	post(false, data, size);
 }
 
@@ -47,6 +51,8 @@ static void client_draws(void *context, void *out, size_t size)
 {
 	(void)context;
 	randombytes_buf(out, size);
+	if (size == sizeof(struct box_random))
+		net.drawn = out;
 }
 
 static void client_hears(void *context, enum hidden_boxes_event event)
@@ -185,6 +191,7 @@ static void over_two_relays_more(void **state)
 	pass(3000);
 	assert_int_equal(net.events[HIDDEN_BOXES_READY], 1);
 	assert_int_equal(net.events[HIDDEN_BOXES_LEFT], 1);
+	assert_int_equal(net.wiped, 1);
 	assert_int_equal(hidden_boxes_path(net.boxes, names, &near), 4);
 	assert_int_equal(world.relays[HOME].delivered, 1);
 	for (unsigned i = 0; i < HOME; i++)
