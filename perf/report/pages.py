@@ -3,10 +3,10 @@
 
 perf/figures.json says what they show:
 
-    "headline": [{"figure", "sentence"}]            a sentence is left out if its figure is not valid or not measured
     "table": [{"figure", "question", "baseline"}]   "baseline" is optional, and says in words what the baseline is
+    "headline": the same                            a row is left out if its figure is not valid or not measured
 
-Sentences and baselines may have {value}, {baseline}, {ratio} and {program}. The program is the figure's "baseline_is" up
+A baseline may have {value}, {baseline}, {ratio} and {program}. The program is the figure's "baseline_is" up
 to its first comma, such as "coturn 4.17.1".
 """
 import pathlib
@@ -37,7 +37,7 @@ def rounded(value: float | None) -> str:
 
 
 def numbers(figure: Figure) -> dict[str, str]:
-    """Returns what a sentence may name. A rate is only a lower bound if the generator was its limit in some round."""
+    """Returns what a row may name. A rate is only a lower bound if the generator was its limit in some round."""
     ours, theirs = ("generator" in (limit if isinstance(limit, list) else [limit])
                     for limit in (figure.get("limit"), figure.get("baseline_limit")))
     bound = "" if ours == theirs or figure["ratio"] is None else "at least " if ours else "at most "
@@ -63,12 +63,6 @@ def source(results: Results) -> str:
     return f"These figures are from one machine and one commit: {origin.words(machine)}, {origin.days(results.values())}."
 
 
-def headline(results: Results, rows: Rows) -> str:
-    figures = figures_of(results)
-    shown = [(row["sentence"], figures.get(row["figure"])) for row in rows["headline"]]
-    return paragraph(*(filled(sentence, figure) for sentence, figure in shown if figure and not flaw(figure)), source(results))
-
-
 def cells(row: Row, figure: Figure | None) -> tuple[str, str, str]:
     """Returns the relay's figure, the baseline and the ratio."""
     if figure is None:
@@ -81,15 +75,25 @@ def cells(row: Row, figure: Figure | None) -> tuple[str, str, str]:
     return its["value"], baseline, ratio
 
 
+def grid(rows: list[Row], figures: dict[str, Figure]) -> str:
+    lines = ["| question | relay | baseline | ratio |", "|---|--:|---|--:|"]
+    lines += [f"| {' | '.join((row['question'], *cells(row, figures.get(row['figure']))))} |" for row in rows]
+    return "\n".join(lines)
+
+
+def headline(results: Results, rows: Rows) -> str:
+    valid = {name: figure for name, figure in figures_of(results).items() if not flaw(figure)}
+    shown = [row for row in rows["headline"] if row["figure"] in valid]
+    return f"{grid(shown, valid)}\n\n{paragraph(source(results))}"
+
+
 def table(results: Results, rows: Rows) -> str:
     figures = figures_of(results)
     rounds = min(result.get("rounds", 1) for result in results.values())
     intro = paragraph(source(results), f"Scenarios with rounds ran at least {rounds}, and a figure is their median.",
                       "A ratio is the median of the rounds' ratios, so it can differ from the quotient of its row.",
                       "A row that is [not valid](#method) shows only the order of magnitude.")
-    lines = [intro, "", "| question | relay | baseline | ratio |", "|---|--:|---|--:|"]
-    lines += [f"| {' | '.join((row['question'], *cells(row, figures.get(row['figure']))))} |" for row in rows["table"]]
-    return "\n".join(lines)
+    return f"{intro}\n\n{grid(rows['table'], figures)}"
 
 
 def named(rows: Rows) -> set[str]:

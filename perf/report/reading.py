@@ -89,9 +89,10 @@ def read_targets(path: str) -> list[Target]:
 
 
 def read_rows(path: str) -> Rows:
-    """Returns the sentences of the headline and the rows of the table, as pages.py describes them."""
+    """Returns the rows of the headline and of the table, as pages.py describes them."""
     rows = read_json(path)
-    for part, keys in ("headline", ("figure", "sentence")), ("table", ("figure", "question")):
+    keys = "figure", "question"
+    for part in "headline", "table":
         if not (isinstance(rows, dict) and isinstance(rows.get(part), list)):
             raise Malformed(f"{path}: expected an object with a list {part!r}")
         for row in rows[part]:

@@ -23,8 +23,8 @@ FIGURES = {
     "plain": {"value": 3.391, "baseline": None, "ratio": None, "min": None, "max": None},
 }
 ROWS = {
-    "headline": [{"figure": "fast", "sentence": "It has {ratio} times the rate of {program}."},
-                 {"figure": "noisy", "sentence": "It is noisy at {ratio}."}, {"figure": "absent", "sentence": "It is absent."}],
+    "headline": [{"figure": "fast", "question": "speed", "baseline": "{program}"},
+                 {"figure": "noisy", "question": "noisy"}, {"figure": "absent", "question": "absent"}],
     "table": [{"figure": "fast", "question": "rate", "baseline": "{program}"},
               {"figure": "noisy", "question": "capacity", "baseline": "testpmd"},
               {"figure": "plain", "question": "seconds"}, {"figure": "absent", "question": "nothing"}],
@@ -111,7 +111,7 @@ def resumed_run_writes_both_pages(repository):
     for page in readme, performance:
         assert page.startswith(f"above\n{pages.BEGIN}\n") and page.endswith(f"\n{pages.END}\nbelow\n"), page
         assert page.count(commit) == 1 and page.count("1.2.3") == 1 and "old figures" not in page, page
-    assert "It has at least 2.31 times the rate of coturn 9.9. These figures" in readme, readme
+    assert "| speed | at least 935,000 | 398,000, coturn 9.9 | at least 2.31 |\n\nThese figures" in readme, readme
     assert TABLE in performance and "ran at least 3," in performance.replace("\n", " "), performance
     repository.run("--report")
     assert repository.pages() == [readme, performance]
