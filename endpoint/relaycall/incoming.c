@@ -11,6 +11,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+enum { STALL_MS = 90 * 1000 }; // a sender gives up after a minute
+
 static struct shown_from from_of(const struct incoming *in)
 {
 	return (struct shown_from){.delivery_key = in->from.delivery_key};
@@ -140,6 +142,7 @@ bool incoming_begin(struct incoming *in, struct session_relay *relay, uint64_t c
 		return false;
 	}
 	in->call = call;
+	in->stall_at = session_now().monotonic_ms + STALL_MS;
 	return true;
 }
 
@@ -149,6 +152,10 @@ bool incoming_receive(struct incoming *in, const uint8_t *data, size_t size)
 
 	endpoint_transfer_data(in->transfer, data, size, session_now());
 	endpoint_transfer_status(in->transfer, &status);
+	if (status.arrived > in->arrived) {
+		in->arrived = status.arrived;
+		in->stall_at = session_now().monotonic_ms + STALL_MS;
+	}
 	if (status.state == ENDPOINT_TRANSFER_RUNNING || in->refused)
 		return false;
 	if (status.state == ENDPOINT_TRANSFER_DAMAGED && !in->told)
@@ -167,7 +174,22 @@ bool incoming_is_kept(const struct incoming *in)
 
 uint64_t incoming_tick(struct incoming *in)
 {
-	return endpoint_transfer_tick(in->transfer, session_now());
+	const struct endpoint_time now = session_now();
+	char name[SHOWN_NAME_SIZE];
+
+	if (now.monotonic_ms < in->stall_at) {
+		const uint64_t at = endpoint_transfer_tick(in->transfer, now);
+		return at < in->stall_at ? at : in->stall_at;
+	}
+	if (!in->told)
+		relaycall_fail(0,
+			"%s has sent nothing for %d s, after %llu of %llu bytes: ask for it again",
+			name_of(in, name), STALL_MS / 1000, (unsigned long long)in->arrived,
+			(unsigned long long)in->offer.size);
+	in->told = true;
+	endpoint_close(in->relay->core, in->call, now);
+	incoming_end(in);
+	return ENDPOINT_NEVER;
 }
 
 void incoming_end(struct incoming *in)

@@ -17,6 +17,8 @@ struct incoming {
 	struct inbox file; // or
 	char *text;
 	size_t text_size;
+	uint64_t arrived;  // bytes
+	uint64_t stall_at; // monotonic ms: the call ends then, unless more bytes arrive
 	bool told, refused;
 };
 
@@ -33,6 +35,8 @@ bool incoming_begin(struct incoming *in, struct session_relay *relay, uint64_t c
 bool incoming_receive(struct incoming *in, const uint8_t *data, size_t size);
 // Whether it has arrived whole, and was kept or shown.
 bool incoming_is_kept(const struct incoming *in);
+// Does what is due, and returns the time of the next tick. Closes the call and frees `in` if the
+// transfer has stalled, or if it is over and the sender does not leave.
 uint64_t incoming_tick(struct incoming *in);
 // Frees; an unfinished file is removed, and that is told.
 void incoming_end(struct incoming *in);

@@ -102,17 +102,30 @@ static void came_unconfirmed(void *context, bool kept)
 
 // ---- calls ----
 
+static void tell_full(const struct listening *l, const struct endpoint_peer *from, unsigned count,
+	const char *what)
+{
+	const struct shown_from shown = {.delivery_key = from->delivery_key};
+	char name[SHOWN_NAME_SIZE];
+
+	relaycall_fail(0, "declined a text or file of %s, because %u %s: ask for it again later",
+		shown_name(l->session.options, &shown, name), count, what);
+}
+
 static void accept_call(struct listening *l, struct session_relay *relay, uint64_t call,
 	const struct endpoint_peer *from, const struct endpoint_offer *offer)
 {
 	struct incoming *in = incoming_of(l, NULL, 0);
 
+	if (in == NULL)
+		tell_full(l, from, INCOMING_MAX, "transfers are running");
 	if (in == NULL || !incoming_begin(in, relay, call, from, offer)) {
 		endpoint_decline(relay->core, call, session_now());
 		return;
 	}
 	if (endpoint_accept(relay->core, call, l->proof, sizeof(l->proof), session_now()) != 0)
 		incoming_end(in);
+	session_wake(&l->session, 0); // the sender may never send anything
 }
 
 static void on_answer(void *context, uint64_t number, bool yes)
@@ -138,8 +151,10 @@ static bool ask(struct listening *l, struct session_relay *relay, uint64_t call,
 
 	while (i < QUESTIONS_MAX && l->asked[i].relay != NULL)
 		i++;
-	if (i == QUESTIONS_MAX)
+	if (i == QUESTIONS_MAX) {
+		tell_full(l, from, QUESTIONS_MAX, "questions are waiting");
 		return false;
+	}
 	if (offer->kind == ENDPOINT_OFFER_TEXT)
 		snprintf(text, sizeof(text), "%s has a text of %llu bytes.",
 			shown_name(l->session.options, &shown, name),
