@@ -12,13 +12,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { BLOCK_S = 60 }; // in which a block has to come or go: 1 KiB/s
-
 // One request for data.
 struct transfer {
 	struct store_file *file;
 	struct services_range range; // of the chunk
-	uint32_t begun;              // when the last block had come or gone; server_time
+	uint32_t begun;              // of a GET: when the last block had gone; server_time
 	uint32_t filled;             // of a PUT: bytes in `block`
 	uint8_t block[];             // the same: STORE_BLOCK_ROOM
 };
@@ -123,18 +121,14 @@ static void begin_put(const struct server *server, struct exchange *exchange)
 		server_refuse(server, exchange, 409, SERVICES_CONFLICT,
 			store_file_stored(transfer->file));
 	transfer->range = range;
-	transfer->begun = server_time();
 	sodium_memzero(&path, sizeof(path));
 }
 
-static bool take_data(
+static void take_data(
 	const struct server *server, struct exchange *exchange, const uint8_t *data, size_t size)
 {
 	struct transfer *transfer = exchange->transfer;
-	const uint32_t now = server_time();
 	int result = 0;
-	if (now > transfer->begun + BLOCK_S)
-		return false; // the blocks that are there stay
 	while (size > 0 && result == 0) {
 		const size_t room = SERVICES_BLOCK_SIZE - transfer->filled;
 		const size_t part = size < room ? size : room;
@@ -146,13 +140,11 @@ static bool take_data(
 			break;
 		result = store_file_write(transfer->file, transfer->block);
 		transfer->filled = 0;
-		transfer->begun = now;
 	}
 	if (result == -EFBIG)
 		server_refuse(server, exchange, 413, SERVICES_WRONG_SIZE, 0);
 	else if (result != 0)
 		refuse(server, exchange, result == -ESTALE ? -EAGAIN : result);
-	return true;
 }
 
 void blobs_check_put(const struct server *server, struct exchange *exchange)
@@ -206,7 +198,7 @@ static ssize_t read_data(struct exchange *exchange, size_t at, uint8_t *out, siz
 	const uint32_t place = transfer->range.begin + (uint32_t)at, now = server_time();
 	const uint32_t from = place % SERVICES_BLOCK_SIZE;
 	size_t size = SERVICES_BLOCK_SIZE - from;
-	if (now > transfer->begun + BLOCK_S ||
+	if (now > transfer->begun + HTTP_BLOCK_S ||
 		store_file_read(transfer->file, place / SERVICES_BLOCK_SIZE, block) != 0)
 		return -1;
 	size = size < room ? size : room;

@@ -21,6 +21,7 @@
 #include <string.h>
 #include <strings.h>
 #include <sys/socket.h>
+#include <time.h>
 #include <unistd.h>
 
 enum {
@@ -30,6 +31,7 @@ enum {
 	SOURCES = 1 << 16,
 	SILENT_S = 30,
 	BODIES_MAX = 256 << 20, // bytes of all requests that are not answered
+	SOURCE_BODIES = BODIES_MAX / 4,
 	FIRST_ROOM = 4096,
 };
 
@@ -43,8 +45,52 @@ struct http {
 	atomic_size_t bodies;
 	struct greetings *greetings;
 	uint8_t key[crypto_shorthash_KEYBYTES];
-	atomic_ushort sources[SOURCES]; // connections; networks that share a place share the limit
+	struct source {
+		atomic_uint connections, bodies;
+	} sources[SOURCES]; // networks that share a place share the limits
 };
+
+// ---- limits ----
+
+static struct source *place_of(struct http *http, uint64_t source)
+{
+	uint64_t hash;
+	crypto_shorthash((uint8_t *)&hash, (const uint8_t *)&source, sizeof(source), http->key);
+	return &http->sources[hash % SOURCES];
+}
+
+static void release_room(struct http *http, struct exchange *exchange, size_t bytes)
+{
+	atomic_fetch_sub(&http->bodies, bytes);
+	atomic_fetch_sub(&place_of(http, exchange->source)->bodies, (unsigned)bytes);
+	exchange->room -= bytes;
+}
+
+// Counts more memory for a request. Returns false if the relay or the source network has too much.
+static bool reserve_room(struct http *http, struct exchange *exchange, size_t bytes)
+{
+	const size_t all = atomic_fetch_add(&http->bodies, bytes);
+	const size_t own =
+		atomic_fetch_add(&place_of(http, exchange->source)->bodies, (unsigned)bytes);
+	exchange->room += bytes;
+	if (all + bytes <= BODIES_MAX && own + bytes <= SOURCE_BODIES)
+		return true;
+	release_room(http, exchange, bytes);
+	return false;
+}
+
+// Counts bytes of a body. Returns false if they are late: single bytes must not hold memory for
+// ever.
+static bool keeps_pace(struct exchange *exchange, size_t size)
+{
+	const time_t now = time(NULL);
+	if (now > exchange->block_time + HTTP_BLOCK_S)
+		return false;
+	if (exchange->block_size + size >= SERVICES_BLOCK_SIZE)
+		exchange->block_time = now;
+	exchange->block_size = (exchange->block_size + size) % SERVICES_BLOCK_SIZE;
+	return true;
+}
 
 // ---- answering ----
 
@@ -129,7 +175,7 @@ static void ended(void *context, struct MHD_Connection *connection, void **own,
 		return;
 	if (exchange->transfer)
 		exchange->route->stream->end(exchange);
-	atomic_fetch_sub(&http->bodies, exchange->room);
+	release_room(http, exchange, exchange->room);
 	free(exchange->body);
 	free(exchange->answer);
 	free(exchange);
@@ -182,8 +228,7 @@ static const struct route *find_route(const struct http *http, const char *metho
 static bool begin_stream(struct http *http, struct exchange *exchange)
 {
 	const struct route_stream *stream = exchange->route->stream;
-	exchange->room = stream->room;
-	if (atomic_fetch_add(&http->bodies, stream->room) + stream->room > BODIES_MAX)
+	if (!reserve_room(http, exchange, stream->room))
 		exchange->status = MHD_HTTP_SERVICE_UNAVAILABLE;
 	else if (stream->begin)
 		stream->begin(http->config.server, exchange);
@@ -206,6 +251,7 @@ static enum MHD_Result begin(struct http *http, struct MHD_Connection *connectio
 	exchange->route = route;
 	exchange->source = source_of(address_of(connection));
 	exchange->path = path;
+	exchange->block_time = time(NULL);
 	exchange->body = malloc(1); // of an empty body
 	*own = exchange;
 	if (!exchange->body)
@@ -226,38 +272,32 @@ static void collect(struct http *http, struct exchange *exchange, const char *da
 		size_t room = exchange->room ? exchange->room : FIRST_ROOM;
 		while (room < exchange->size + size)
 			room *= 2;
-		const size_t more = room - exchange->room;
-		uint8_t *body = atomic_fetch_add(&http->bodies, more) + more > BODIES_MAX
-					? NULL
-					: realloc(exchange->body, room);
+		uint8_t *body = reserve_room(http, exchange, room - exchange->room)
+					? realloc(exchange->body, room)
+					: NULL;
 		if (!body) {
-			atomic_fetch_sub(&http->bodies, more);
 			exchange->status = MHD_HTTP_SERVICE_UNAVAILABLE;
 			return;
 		}
 		exchange->body = body;
-		exchange->room = room;
 	}
 	memcpy(exchange->body + exchange->size, data, size);
 	exchange->size += size;
 }
 
-// False: the connection ends.
-static bool take(struct http *http, struct exchange *exchange, const char *data, size_t size)
+static void take(struct http *http, struct exchange *exchange, const char *data, size_t size)
 {
 	const struct route_stream *stream = exchange->route->stream;
 	if (exchange->status)
-		return true;
+		return;
 	if (size > exchange->route->most - exchange->size) {
 		exchange->status = MHD_HTTP_CONTENT_TOO_LARGE;
-		return true;
-	}
-	if (!stream) {
+	} else if (!stream) {
 		collect(http, exchange, data, size);
-		return true;
+	} else {
+		exchange->size += size;
+		stream->take(http->config.server, exchange, (const uint8_t *)data, size);
 	}
-	exchange->size += size;
-	return stream->take(http->config.server, exchange, (const uint8_t *)data, size);
 }
 
 // Hands it to the loop. False: nothing is taken any more.
@@ -288,9 +328,11 @@ static enum MHD_Result handle(void *context, struct MHD_Connection *connection, 
 	if (!exchange)
 		return begin(http, connection, path, method, own);
 	if (*size > 0) {
-		const bool goes_on = take(http, exchange, data, *size);
+		if (!keeps_pace(exchange, *size))
+			return MHD_NO;
+		take(http, exchange, data, *size);
 		*size = 0;
-		return goes_on ? MHD_YES : MHD_NO;
+		return MHD_YES;
 	}
 	if (!exchange->status)
 		exchange->route->check(http->config.server, exchange);
@@ -303,23 +345,16 @@ static enum MHD_Result handle(void *context, struct MHD_Connection *connection, 
 
 // ---- connections ----
 
-static atomic_ushort *place_of(struct http *http, const struct sockaddr *address)
-{
-	const uint64_t source = source_of(address);
-	uint64_t hash;
-	crypto_shorthash((uint8_t *)&hash, (const uint8_t *)&source, sizeof(source), http->key);
-	return &http->sources[hash % SOURCES];
-}
-
 // One network cannot keep out the others.
 static enum MHD_Result admits(void *context, const struct sockaddr *address, socklen_t size)
 {
 	(void)size;
-	return *place_of(context, address) < SOURCE_CONNECTIONS ? MHD_YES : MHD_NO;
+	return place_of(context, source_of(address))->connections < SOURCE_CONNECTIONS ? MHD_YES
+										       : MHD_NO;
 }
 
 struct visitor {
-	atomic_ushort *place;
+	atomic_uint *place;
 	struct greeting greeting;
 };
 
@@ -337,7 +372,7 @@ static void count(void *context, struct MHD_Connection *connection, void **own,
 				SHUT_RDWR);
 			return;
 		}
-		visitor->place = place_of(http, address_of(connection));
+		visitor->place = &place_of(http, source_of(address_of(connection)))->connections;
 		atomic_fetch_add(visitor->place, 1);
 		greeting_begin(http->greetings, &visitor->greeting, connection);
 	} else if (visitor) {

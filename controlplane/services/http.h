@@ -11,6 +11,8 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+enum { HTTP_BLOCK_S = 60 }; // in which SERVICES_BLOCK_SIZE bytes have to come or go: 1 KiB/s
+
 struct http;
 struct server;
 struct uv_loop_s;
@@ -25,7 +27,9 @@ struct exchange {
 	uint32_t cost;   // that credit_take has charged to the network
 	uint8_t *body;
 	size_t size, room;
-	unsigned status; // of the answer; 0: there is none yet
+	size_t block_size; // bytes of the body that have come since its last whole block
+	time_t block_time; // when that block had come, or the headers
+	unsigned status;   // of the answer; 0: there is none yet
 	uint8_t *answer;
 	size_t answer_size;
 	uint32_t retry_ms; // for Retry-After; 0: none
@@ -45,8 +49,8 @@ struct route_stream {
 	size_t room; // bytes that a request takes meanwhile
 	// The headers have come. If it answers, the body is read and forgotten.
 	void (*begin)(const struct server *server, struct exchange *exchange);
-	// The next bytes. False ends the connection.
-	bool (*take)(const struct server *server, struct exchange *exchange, const uint8_t *data,
+	// Takes the next bytes.
+	void (*take)(const struct server *server, struct exchange *exchange, const uint8_t *data,
 		size_t size);
 	// The request is over, whether it was answered or not.
 	void (*end)(struct exchange *exchange);

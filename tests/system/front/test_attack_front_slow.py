@@ -12,6 +12,7 @@ import resource
 import signal
 import socket
 import ssl
+import subprocess
 import sys
 import time
 
@@ -22,6 +23,8 @@ from letters import STORED, WRONG_SIZE, Refused
 
 SHARE, SILENT_S, BODIES_MIB = 2048, 30, 256
 LONGEST = 36 + 64 * (68 + 16320)  # of a request that leaves letters
+BLOCK = 64 << 10
+FAKETIME = "/usr/lib/x86_64-linux-gnu/faketime/libfaketime.so.1"
 HALF_A_HANDSHAKE = bytes.fromhex("160301020001000100")
 RELAY = letters.Relay().start()
 resource.setrlimit(resource.RLIMIT_NOFILE, (2 * SHARE, resource.getrlimit(resource.RLIMIT_NOFILE)[1]))
@@ -31,8 +34,8 @@ def tcp(source="127.0.0.1"):
     return socket.create_connection(RELAY.place, 20, (source, 0))
 
 
-def tls(said):
-    sock = letters.unchecked().wrap_socket(tcp())
+def tls(said, source="127.0.0.1"):
+    sock = letters.unchecked().wrap_socket(tcp(source))
     sock.sendall(said)
     return sock
 
@@ -92,7 +95,8 @@ def _():
 @check("long requests that never end take so much memory, and no more")
 def _():
     part = header(LONGEST) + bytes(LONGEST - 1)
-    held = [tls(part) for _ in range(BODIES_MIB // 2)]  # room grows by doubling: 2 MiB each
+    # Room grows by doubling: 2 MiB each.
+    held = [tls(part, f"127.0.{16 + number % 8}.1") for number in range(BODIES_MIB // 2)]
     client = RELAY.client()
     try:
         wait_for(lambda: refused(client) == 503, 20, "a request to be refused")
@@ -101,6 +105,22 @@ def _():
             sock.close()
     wait_for(lambda: refused(client) is None, 20, "it to be taken")
     client.close()
+
+
+@check("one network gets its share of that memory, and others are served")
+def _():
+    part = header(LONGEST) + bytes(LONGEST - 1)
+    held = [tls(part, "127.0.9.1") for _ in range(BODIES_MIB // 4 // 2 + 8)]
+    same, other = RELAY.client(source="127.0.9.2"), RELAY.client(source="127.0.10.1")
+    try:
+        wait_for(lambda: refused(same) == 503, 20, "a request of that network to be refused")
+        expect("refusal for another network", refused(other), None)
+    finally:
+        for sock in held:
+            sock.close()
+    wait_for(lambda: refused(same) is None, 20, "that network to be served again")
+    same.close()
+    other.close()
 
 
 def refused(client):
@@ -123,6 +143,36 @@ def _():
     busy, waited = busy_seconds(process) - before, time.monotonic() - since
     timed("waiting-cpu", 100 * busy / waited, 10, "%", "relay-services with silent clients")
     check_others()
+
+
+@check("a body that drips in is ended, and one with 64 KiB a minute is not")
+def _():
+    clock = RELAY.folder / "clock"
+    clock.write_text("+0")
+    RELAY.kill()
+    RELAY.start("services", LD_PRELOAD=FAKETIME, FAKETIME_TIMESTAMP_FILE=str(clock), FAKETIME_NO_CACHE="1",
+                FAKETIME_DONT_FAKE_MONOTONIC="1")
+    check_others()
+    dripping, steady = (tls(header(size)[:-2] + b"Expect: 100-continue\r\n\r\n") for size in (2, 2 * BLOCK))
+    for sock in dripping, steady:
+        expect("the first answer", sock.recv(4096)[:12], b"HTTP/1.1 100")
+    for seconds in 35, 70:
+        clock.with_suffix(".new").write_text(f"+{seconds}")
+        clock.with_suffix(".new").replace(clock)
+        dripping.sendall(bytes(1))
+        steady.sendall(bytes(BLOCK))
+        wait_for(lambda: is_read(steady), 20, "the relay to read the block")
+        check_others()
+    expect("answer to the dripping body", dripping.recv(4096)[:12], b"")
+    expect("answer to the steady body of zeros", steady.recv(4096)[:12], b"HTTP/1.1 400")
+
+
+def is_read(sock):
+    """Tells whether the relay has read all that was sent."""
+    address = "%s:%d" % sock.getsockname()
+    ours, its = (subprocess.check_output(["ss", "-Htn", side, address, other, RELAY.place[0]]).split()
+                 for side, other in (("src", "dst"), ("dst", "src")))
+    return ours[2] == b"0" and its[1:2] in ([], [b"0"])
 
 
 @check("a program that connects in its place and says nothing does not keep it away from the control plane")
