@@ -13,6 +13,7 @@
 
 enum {
 	AGAIN_MS = 1000,
+	WARN_MS = 60000,
 	BACKLOG = 1024,
 	BATCH = 64,
 	UNSENT = 16 * 1024, // bytes that wait in the kernel instead of here
@@ -86,6 +87,30 @@ static void note_errors(struct front *front, const int errors[static FRONT_PORTS
 	memcpy(front->port_errors, errors, sizeof(front->port_errors));
 }
 
+// Stops watching a listener whose client cannot be accepted, because epoll would report it again at
+// once. The client waits in the backlog.
+static void pause_listener(struct front *front, unsigned place, int error)
+{
+	front->listeners[place].paused = true;
+	front_watch(front, front->listeners[place].fd, TAG_LISTENERS + place, 0, false);
+	if (front->now_ms < front->warn_again_ms)
+		return;
+	front->warn_again_ms = front->now_ms + WARN_MS;
+	front_say(LOG_WARNING,
+		"new connections have to wait: %s; raise that limit, or lower [front] connections",
+		strerror(error));
+}
+
+static void resume_listeners(struct front *front)
+{
+	for (unsigned i = 0; i < sizeof(front->listeners) / sizeof(*front->listeners); i++) {
+		struct listener *listener = &front->listeners[i];
+		if (listener->fd >= 0 && listener->paused)
+			front_watch(front, listener->fd, TAG_LISTENERS + i, EPOLLIN, false);
+		listener->paused = false;
+	}
+}
+
 void accept_tick(struct front *front)
 {
 	int errors[FRONT_PORTS_MAX] = {0};
@@ -94,6 +119,7 @@ void accept_tick(struct front *front)
 		accept_close(front);
 		return;
 	}
+	resume_listeners(front);
 	// While one front replaces the other, the sockets are only handed on.
 	if (front->now_ms < front->listen_again_ms ||
 		(front->handover.state != HANDOVER_NONE && front->handover.state != HANDOVER_GIVES))
@@ -171,6 +197,8 @@ void accept_ready(struct front *front, unsigned number)
 		socklen_t size = sizeof(from);
 		int fd = accept4(listener->fd, (struct sockaddr *)&from, &size,
 			SOCK_NONBLOCK | SOCK_CLOEXEC);
+		if (fd < 0 && (errno == EMFILE || errno == ENFILE || errno == ENOMEM))
+			pause_listener(front, number, errno);
 		if (fd < 0)
 			return;
 		struct client client = {.fd = fd, .listen = listener->listen, .way = listener->way};

@@ -64,6 +64,7 @@ struct client {
 struct listener {
 	int fd; // -1: none
 	uint8_t listen, way;
+	bool paused; // until the next tick
 };
 
 // What the limits count, for all threads together.
@@ -146,7 +147,7 @@ struct front {
 	// accept.c (*)
 	struct listener listeners[FRONT_LISTEN_MAX * FRONT_PORTS_MAX];
 	int port_errors[FRONT_PORTS_MAX];
-	uint64_t listen_again_ms;
+	uint64_t listen_again_ms, warn_again_ms;
 
 	// clients.c
 	struct client **slots, **buckets;

@@ -1,0 +1,47 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: BSD-3-Clause
+"""relay-front has fewer file descriptors than [front] connections, as in a container with a low limit.
+
+    client == TCP ==> relay-front
+"""
+# light
+import pathlib
+import resource
+import sys
+import time
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+import front_lab
+import lab
+
+lab.enter(front_lines="enabled = yes\nthreads = 1")
+if lab.coturn():
+    lab.skip("relay-front is not coturn's")
+PROCESS = pathlib.Path("/proc", str(lab.pid("front")))
+
+
+def descriptors():
+    return [int(file.name) for file in (PROCESS / "fd").iterdir()]
+
+
+def sleeps():
+    time.sleep(0.005)
+    return "State:\tS" in (PROCESS / "status").read_text()
+
+
+@lab.check("without a free descriptor the front sleeps, and serves the waiting client once one is free")
+def _():
+    limit = max(descriptors()) + 4
+    resource.prlimit(lab.pid("front"), resource.RLIMIT_NOFILE, (limit, limit))
+    others = [front_lab.Stream(lab.RELAY4) for _ in range(limit - len(descriptors()) + 1)]
+    waiting = front_lab.turn()
+    lab.wait_for(lambda: len(descriptors()) == limit, 5, "all descriptors to be in use")
+    lab.wait_for(lambda: all(sleeps() for _ in range(8)) and len(descriptors()) == limit, 2,
+                 "the front to sleep between its tries")
+    for other in others:
+        other.close()
+    lab.wait_for(lambda: len(descriptors()) < limit, 10, "a free descriptor")
+    lab.expect("XOR-MAPPED-ADDRESS", waiting.binding().address(), waiting.sock.getsockname())
+
+
+lab.run_checks()
