@@ -121,7 +121,9 @@ void mesh_gossip_take_list(
 	if (count == 0)
 		return;
 	gossip->ask.wanted += count;
-	gossip->ask.until_ms = gossip->book->now_ms + MESH_SUM_WAIT_MS;
+	// Endless lists must not keep the other neighbours from their turn.
+	if (gossip->book->now_ms <= gossip->ask.since_ms + MESH_SUM_ONE_MS)
+		gossip->ask.until_ms = gossip->book->now_ms + MESH_SUM_WAIT_MS;
 	mesh_gossip_send_want(gossip, link, ids, count);
 }
 

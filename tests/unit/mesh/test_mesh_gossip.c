@@ -2,6 +2,7 @@
 // Relays that tell each other of records, on a virtual clock: how news get around, how books become
 // the same, and what a liar can cause. Each message takes 20 ms, and a test may lose some.
 #include "controlplane/mesh/gossip.h"
+#include "controlplane/mesh/gossip_private.h"
 #include "tests/unit/fixtures/record_make.h"
 
 #include <setjmp.h>
@@ -328,6 +329,25 @@ static void closed_relays_are_not_told_of(void **state)
 	assert_int_equal(nodes[1].book->count, 0);
 }
 
+// A relay compares its book with one neighbour at a time. That one lists a record again and again,
+// and never sends it.
+static void endless_lists_keep_no_neighbour_waiting(void **state)
+{
+	const struct record record = record_at(0x01000000, WALL);
+	uint8_t item[GOSSIP_HAVE_ITEM];
+	(void)state;
+	gossip_item_write(item, nodes[3].relay.key, (uint32_t)(WALL / 1000));
+	put(2, NULL, &record);
+	join(0, 1);
+	join(0, 2);
+	for (unsigned ms = 0; ms < MESH_SUM_ONE_MS + 3 * MESH_SUM_WAIT_MS; ms += 1000) {
+		mesh_gossip_send_have(
+			&nodes[1].gossip, nodes[1].links[0], GOSSIP_HAVE_LIST, item, 1);
+		run(1000, NULL);
+	}
+	assert_int_equal(nodes[0].news, 1);
+}
+
 static int sodium(void **state)
 {
 	(void)state;
@@ -345,6 +365,7 @@ int main(void)
 		TEST(the_newer_record_wins_on_both_sides),
 		TEST(who_passes_a_forgery_on_is_not_heard_any_more),
 		TEST(told_of_nothing),
+		TEST(endless_lists_keep_no_neighbour_waiting),
 		TEST(answers_are_bounded),
 		TEST(closed_relays_are_not_told_of),
 	};
