@@ -14,6 +14,7 @@ enum {
 	PAGES_MAX = 64,
 	DRAWN_LEAST = 4, // two ways' relays between
 	DRAWS_MAX = 8,
+	ANSWER_ROOM = 32, // more records than one answer holds
 };
 
 void hidden_directory_begin(struct hidden_directory *directory, const uint8_t *wanted,
@@ -167,12 +168,28 @@ size_t hidden_directory_ask(struct hidden_directory *directory,
 	return size;
 }
 
+// Keeps room for the next answer. The size of a region is an estimate, and relays choose their ids,
+// so a region may exceed the table. Only the wanted relay and the drawn ones are needed.
+static void make_room(struct hidden_directory *directory)
+{
+	struct hidden_records *records = &directory->records;
+	unsigned kept = 0;
+	if (records->count + ANSWER_ROOM <= HIDDEN_KNOWN_MAX)
+		return;
+	for (unsigned i = 0; i < records->count; i++)
+		if ((records->known[i].told & HIDDEN_DRAWN) != 0 ||
+			memcmp(records->known[i].key, directory->wanted, NATIVE_RELAY_ID_SIZE) == 0)
+			records->known[kept++] = records->known[i];
+	records->count = kept;
+}
+
 bool hidden_directory_take(
 	struct hidden_directory *directory, const uint8_t *data, size_t size, uint64_t now_ms)
 {
 	struct hidden_teller *teller = &directory->teller;
 	struct onion_recorded recorded;
 	const unsigned asked = teller->next;
+	make_room(directory);
 	if (!hidden_teller_take(teller, &directory->records, data, size, now_ms))
 		return false;
 	if (teller->next > asked && onion_recorded_parse(data, size, &recorded) == 0) {

@@ -83,13 +83,14 @@ static size_t answer(const struct onion_records *asked, uint8_t *out)
 	return onion_recorded_build(out, NATIVE_MESSAGE_MAX, &recorded);
 }
 
-static void read_all(struct hidden_directory *directory, const uint8_t *wanted)
+static void read_sampled(struct hidden_directory *directory, const uint8_t *wanted,
+	void (*sample)(void *context, void *out, size_t size))
 {
 	static const uint8_t cookie[NATIVE_COOKIE_SIZE] = {1};
 	uint64_t now_ms = 1000;
 	own.asked_count = 0;
 	memset(own.drawn, 0, sizeof(own.drawn));
-	hidden_directory_begin(directory, wanted, draw, NULL, now_ms);
+	hidden_directory_begin(directory, wanted, sample, NULL, now_ms);
 	while (!directory->done) {
 		uint8_t message[NATIVE_MESSAGE_MAX], back[NATIVE_MESSAGE_MAX];
 		struct onion_records asked;
@@ -106,6 +107,11 @@ static void read_all(struct hidden_directory *directory, const uint8_t *wanted)
 	}
 	assert_false(directory->failed);
 	assert_int_equal(directory->clock_ms, 4000);
+}
+
+static void read_all(struct hidden_directory *directory, const uint8_t *wanted)
+{
+	read_sampled(directory, wanted, draw);
 }
 
 static const struct hidden_relay *find(const struct hidden_directory *directory, const uint8_t *id)
@@ -198,11 +204,33 @@ static void three_are_drawn_if_none_is_wanted(void **state)
 		assert_non_null(find(&directory, told[i].id));
 }
 
+static void draw_middle(void *context, void *out, size_t size)
+{
+	(void)context;
+	memset(out, 0x80, size);
+}
+
+// All ids are low and the samples are not, so the client takes the whole mesh for one region.
+static void a_region_may_exceed_the_table(void **state)
+{
+	static struct hidden_directory directory;
+	(void)state;
+	begin_mesh(MANY);
+	own.count = HIDDEN_KNOWN_MAX + 40;
+	for (unsigned wanted = 20; wanted < own.count; wanted += HIDDEN_KNOWN_MAX) {
+		read_sampled(&directory, told[wanted].id, draw_middle);
+		assert_non_null(find(&directory, told[wanted].id));
+		for (unsigned i = 0; i < own.count; i++)
+			assert_true(!own.drawn[i] || find(&directory, told[i].id) != NULL);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_small_mesh_is_read_whole),
 		cmocka_unit_test(a_region_tells_no_relay),
+		cmocka_unit_test(a_region_may_exceed_the_table),
 		cmocka_unit_test(relays_for_ways_are_drawn),
 		cmocka_unit_test(three_are_drawn_if_none_is_wanted),
 	};
