@@ -248,9 +248,6 @@ static int confine(void)
 	const int rc = sandbox_enter(&sandbox, error);
 	if (rc)
 		say(LOG_ERR, "%s", error);
-	else if (!sandbox_has_capability(CAP_NET_ADMIN))
-		say(LOG_WARNING, "no CAP_NET_ADMIN: the kernel cannot be asked to resolve "
-				 "neighbours; run as root, or give the capability");
 	return rc;
 }
 

@@ -182,6 +182,11 @@ static void settings_answered(void *context, const struct dataplane_answer *answ
 			"holds both holds a port that clients use; try again when those have "
 			"ended");
 		break;
+	case ERANGE:
+		fail(&reload->report, "[address] relay-ports: relay-dataplane lacks the "
+				      "capabilities to take further "
+				      "ports while it runs: restart the relay");
+		break;
 	case EINVAL:
 		fail(&reload->report,
 			"[address] relay-ports: relay-dataplane listens on a port inside; it was "

@@ -5,6 +5,7 @@
 
 #include "dataplane/port/eal.h"
 #include "dataplane/server/dataplane.h"
+#include "dataplane/server/placeholders.h"
 #include "dataplane/server/progress.h"
 #include "dataplane/server/privileges.h"
 #include "dataplane/server/say.h"
@@ -183,17 +184,30 @@ static int wait_for_interfaces(struct program *program)
 	}
 }
 
+static int open_placeholders(struct program *program)
+{
+	const struct steer_config steer = dataplane_steering(program->dataplane);
+	const int result = placeholders_open(&steer);
+	if (result)
+		snprintf(program->error, sizeof(program->error),
+			"cannot open a socket on each of the relay's UDP ports: %s; %sgrant "
+			"CAP_NET_ADMIN, CAP_BPF, CAP_PERFMON and CAP_SYS_ADMIN",
+			strerror(-result),
+			result == -EMFILE ? "narrow [address] relay-ports, or " : "");
+	return result;
+}
+
 // 0, INTERRUPTED, or -errno with a message in program->error.
 static int start(struct program *program)
 {
 	struct dataplane *dataplane = program->dataplane;
-	const char *missing = privileges_missing();
+	const char *missing = privileges_missing(program->config);
 	if (missing) {
 		snprintf(program->error, sizeof(program->error),
 			"no permission to bring up ports: %s is missing; run as root (in a "
 			"container: "
 			"with CAP_NET_ADMIN, CAP_NET_RAW, CAP_BPF, CAP_SYS_ADMIN, and "
-			"CAP_IPC_LOCK)",
+			"CAP_IPC_LOCK; for af_packet ports, CAP_NET_RAW and CAP_CHOWN are enough)",
 			missing);
 		return -EPERM;
 	}
@@ -211,6 +225,8 @@ static int start(struct program *program)
 	result = dataplane_open(dataplane, program->config, &program->eal, program->error);
 	if (result == 0)
 		result = serve_exceptions(&program->serve, program->error);
+	if (result == 0 && privileges_without_programs())
+		result = open_placeholders(program);
 	if (result)
 		return result;
 	if (serve_interrupted(&program->serve))

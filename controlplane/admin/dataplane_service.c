@@ -143,7 +143,8 @@ static void warn(const void *self, struct warnings *warnings)
 		status_warn(warnings,
 			"datagrams in fragments and programs on this machine are not served, "
 			"because the kernel refused what relay-dataplane needs for them (%s): see "
-			"its log; it takes Linux 5.9 or later",
+			"its log; it takes Linux 5.9 or later, CAP_NET_ADMIN, CAP_BPF and "
+			"CAP_SYS_ADMIN",
 			strerror(dataplane->host_error));
 	if (dataplane->stalled.stalls)
 		status_warn(warnings,

@@ -2,6 +2,8 @@
 // The reader of sockets.h.
 #include "controlplane/machine/sockets.h"
 
+#include "lib/host/placeholder_owner.h"
+
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -34,11 +36,11 @@ static bool parse_address(const char *text, size_t digits, struct net_address *o
 bool sockets_parse_line(const char *line, struct net_endpoint *out)
 {
 	char local[33], remote[33];
-	unsigned port, remote_port;
+	unsigned port, remote_port, uid = 0;
 	struct net_endpoint found = {0};
-	if (sscanf(line, " %*u: %32[0-9A-F]:%4x %32[0-9A-F]:%4x", local, &port, remote,
-		    &remote_port) != 4 ||
-		remote_port != 0 || port == 0 ||
+	if (sscanf(line, " %*u: %32[0-9A-F]:%4x %32[0-9A-F]:%4x %*s %*s %*s %*s %u", local, &port,
+		    remote, &remote_port, &uid) < 4 ||
+		uid == PLACEHOLDER_UID || remote_port != 0 || port == 0 ||
 		!parse_address(local, strlen(local), &found.address))
 		return false;
 	found.port = (uint16_t)port;

@@ -4,6 +4,7 @@
 #include "controlplane/routing/routes.h"
 
 #include "controlplane/link/dataplane_session.h"
+#include "controlplane/routing/routes_probe.h"
 
 #include <errno.h>
 #include <libmnl/libmnl.h>
@@ -54,6 +55,7 @@ struct flight {
 struct routes {
 	struct routes_owner owner;
 	struct routes_mirror *mirror;
+	struct routes_probe probe;
 	int fd;
 	uint32_t port; // the socket's own nl_pid
 	uint32_t sequence;
@@ -362,7 +364,8 @@ static void resolve(void *context, uint32_t ifindex, const struct net_address *a
 	const struct nlmsghdr *message =
 		routes_encode_resolve(request, routes->sequence, ifindex, address);
 	routes->counters.resolves++;
-	if (netlink_send(routes, message))
+	if (routes->probe.needed ? routes_probe_send(&routes->probe, ifindex, address)
+				 : netlink_send(routes, message))
 		routes->counters.resolves_failed++;
 	sodium_memzero(request, sizeof(request));
 }
@@ -515,6 +518,7 @@ int routes_open(uv_loop_t *loop, const struct routes_owner *owner, struct routes
 	rc = uv_poll_init(loop, &routes->poll, routes->fd);
 	if (rc)
 		goto close_socket;
+	routes_probe_open(&routes->probe);
 	routes->owner = *owner;
 	routes->dumping = -1;
 	routes->dumps_missing = ALL_DUMPS;
@@ -548,6 +552,7 @@ static void handle_closed(uv_handle_t *handle)
 	if (--routes->open_handles)
 		return;
 	close(routes->fd);
+	routes_probe_close(&routes->probe);
 	routes_mirror_free(routes->mirror);
 	sodium_memzero(routes, sizeof(*routes));
 	free(routes);

@@ -44,6 +44,7 @@ struct port {
 	int interface_index;       // of it, when the port was made; 0: not on an interface
 	bool sleeps;               // its workers may, so interrupts are of use
 	bool may_lock;             // the process has CAP_IPC_LOCK
+	bool without_program;      // the process may not attach the tc program
 	bool has_kernel;           // the kernel sees the port's other packets by itself
 	bool checksums_whole;      // what it receives has no checksum left to an offload
 	bool vlan_reported;        // the driver takes VLAN tags out of the frame

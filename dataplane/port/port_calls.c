@@ -12,7 +12,8 @@
 // a packet. Meanwhile the worker would serve nothing else.
 //
 // ioctl: the driver counts combined queues only. Where a card has as many receive as transmit
-// queues instead, they are the same to a socket, which has one of each.
+// queues instead, they are the same to a socket, which has one of each. The AF_PACKET driver
+// writes the interface's flags back at its start, which takes CAP_NET_ADMIN even if none changes.
 
 #include "dataplane/port/port_calls.h"
 
@@ -74,6 +75,13 @@ void port_calls_combine(bool on)
 	combine = on;
 }
 
+static bool has_flags(int fd, const struct ifreq *wanted)
+{
+	struct ifreq now = *wanted;
+	return syscall(SYS_ioctl, fd, SIOCGIFFLAGS, &now) == 0 &&
+	       now.ifr_flags == wanted->ifr_flags;
+}
+
 int ioctl(int fd, unsigned long request, ...)
 {
 	va_list arguments;
@@ -81,6 +89,8 @@ int ioctl(int fd, unsigned long request, ...)
 	void *argument = va_arg(arguments, void *);
 	va_end(arguments);
 	int result = (int)syscall(SYS_ioctl, fd, request, argument);
+	if (request == SIOCSIFFLAGS && result < 0 && errno == EPERM && has_flags(fd, argument))
+		return 0;
 	if (!combine || request != SIOCETHTOOL || result < 0)
 		return result;
 	struct ethtool_channels *channels = (void *)((struct ifreq *)argument)->ifr_data;

@@ -148,6 +148,8 @@ int port_kernel_steer(
 {
 	char foreign[STEER_NAME_SIZE] = "";
 	int result;
+	if (port->without_program)
+		return 0;
 	if (port->inherits) {
 		result = steer_again(port);
 		return result < 0 ? fail_steer(error, port, result, foreign) : 0;

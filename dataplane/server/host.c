@@ -7,6 +7,7 @@
 #include "dataplane/port/descriptors.h"
 #include "dataplane/server/dataplane.h"
 #include "dataplane/server/pool.h"
+#include "dataplane/server/privileges.h"
 #include "dataplane/server/redirects.h"
 #include "dataplane/stage/datagram.h"
 #include "dataplane/stage/fragment.h"
@@ -166,6 +167,11 @@ int host_filter(const struct host *host)
 static const char *open_all(struct host *host, const struct steer_config *steer)
 {
 	bool ipv4 = serves(steer, NET_IPV4), ipv6 = serves(steer, NET_IPV6);
+	// Without the tc program, the socket would get a second copy of each datagram.
+	if (privileges_without_programs()) {
+		errno = EPERM;
+		return "attaching BPF programs (CAP_NET_ADMIN, CAP_BPF, CAP_SYS_ADMIN)";
+	}
 	host->pool = rte_pktmbuf_pool_create_by_ops(
 		"host", HOST_BUFFERS, 0, PACKET_PRIVATE_SIZE, ROOM, SOCKET_ID_ANY, POOL_RING);
 	if (!host->pool || !prefix_shares_open(&host->shares,

@@ -6,6 +6,7 @@
 #include "dataplane/port/scrub.h"
 #include "dataplane/server/dataplane.h"
 #include "dataplane/server/pool.h"
+#include "dataplane/server/privileges.h"
 #include "dataplane/server/progress.h"
 #include "dataplane/server/queues.h"
 #include "dataplane/steering/steering.h"
@@ -52,6 +53,7 @@ static int make_ports(struct dataplane *dataplane, char error[static DATAPLANE_E
 		struct port port = {
 			.sleeps = config->dataplane.idle == CONFIG_IDLE_SLEEP,
 			.may_lock = sandbox_has_capability(CAP_IPC_LOCK),
+			.without_program = privileges_without_programs(),
 		};
 		struct port *earlier = find_earlier(dataplane, &config->dataplane.ports[i]);
 		if (earlier)

@@ -33,7 +33,7 @@ const char *__asan_default_options(void)
 }
 #endif
 
-const char *privileges_missing(void)
+static const char *missing_for_programs(void)
 {
 	static const struct {
 		unsigned capability;
@@ -48,6 +48,25 @@ const char *privileges_missing(void)
 		if (!sandbox_has_capability(needed[i].capability))
 			return needed[i].name;
 	return NULL;
+}
+
+static bool without_programs;
+
+const char *privileges_missing(const struct config *config)
+{
+	const char *missing = missing_for_programs();
+	without_programs = missing != NULL;
+	for (unsigned i = 0; i < config->dataplane.port_count; i++)
+		if (!missing || config->dataplane.ports[i].type != CONFIG_PORT_AF_PACKET)
+			return missing;
+	if (!sandbox_has_capability(CAP_NET_RAW))
+		return "CAP_NET_RAW";
+	return sandbox_has_capability(CAP_CHOWN) ? NULL : missing;
+}
+
+bool privileges_without_programs(void)
+{
+	return without_programs;
 }
 
 // Raising the limit takes CAP_SYS_RESOURCE. Where that is missing, workers keep CAP_SYS_NICE

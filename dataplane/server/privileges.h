@@ -3,11 +3,14 @@
 // (lib/sandbox/sandbox.h). Main thread.
 #pragma once
 
+#include "lib/config/config.h"
 #include "lib/sandbox/sandbox.h"
 
-// Returns the capability that is missing for bringing up interfaces ("CAP_NET_ADMIN", ...), or
-// NULL.
-const char *privileges_missing(void);
+// Returns the capability that is missing for bringing up the ports ("CAP_NET_ADMIN", ...), or NULL.
+// If all ports are af_packet, CAP_NET_RAW and CAP_CHOWN are enough.
+const char *privileges_missing(const struct config *config);
+// Returns true if privileges_missing has found that no BPF program may be attached.
+bool privileges_without_programs(void);
 // Lets workers take a real-time policy when they have no capabilities any more (real_time.h). 0, or
 // -errno when it may not (containers): the caller says so and goes on.
 int privileges_real_time(void);

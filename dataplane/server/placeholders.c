@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// See placeholders.h.
+#include "dataplane/server/placeholders.h"
+
+#include "lib/host/placeholder_owner.h"
+
+#include <linux/filter.h>
+#include <netinet/in.h>
+#include <sys/socket.h>
+
+#include <errno.h>
+#include <string.h>
+#include <unistd.h>
+
+static uint16_t covered_first, covered_last = UINT16_MAX;
+
+static int open_one(const struct net_address *address, uint16_t port)
+{
+	struct sock_filter drop = BPF_STMT(BPF_RET | BPF_K, 0);
+	const struct sock_fprog filter = {1, &drop};
+	struct sockaddr_in v4 = {.sin_family = AF_INET, .sin_port = htons(port)};
+	struct sockaddr_in6 v6 = {.sin6_family = AF_INET6, .sin6_port = htons(port)};
+	const bool ipv6 = address->family == NET_IPV6;
+	const struct sockaddr *name = ipv6 ? (void *)&v6 : (void *)&v4;
+	const int on = 1, fd = socket(ipv6 ? AF_INET6 : AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+
+	if (fd < 0)
+		return -errno;
+	memcpy(&v4.sin_addr, address->bytes, sizeof(v4.sin_addr));
+	memcpy(&v6.sin6_addr, address->bytes, sizeof(v6.sin6_addr));
+	// IP_FREEBIND counts for both families. A floating address may come later.
+	if (setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &filter, sizeof(filter)) == 0 &&
+		setsockopt(fd, IPPROTO_IP, IP_FREEBIND, &on, sizeof(on)) == 0 &&
+		fchown(fd, PLACEHOLDER_UID, (gid_t)-1) == 0 &&
+		bind(fd, name, ipv6 ? sizeof(v6) : sizeof(v4)) == 0)
+		return 0;
+	const int result = errno == EADDRINUSE ? 0 : -errno;
+	close(fd);
+	return result;
+}
+
+static bool is_served(const struct steer_config *config, unsigned port)
+{
+	return port == config->listen_port || port == config->alternate_port ||
+	       port - config->stun_first < config->stun_count ||
+	       (port >= config->relay_first && port <= config->relay_last);
+}
+
+int placeholders_open(const struct steer_config *config)
+{
+	int result = 0;
+
+	covered_first = config->relay_first;
+	covered_last = config->relay_last;
+	for (unsigned i = 0; i < config->address_count; i++)
+		for (unsigned port = 1; result == 0 && port <= UINT16_MAX; port++)
+			if (is_served(config, port))
+				result = open_one(&config->addresses[i], (uint16_t)port);
+	return result;
+}
+
+bool placeholders_cover(uint16_t first, uint16_t last)
+{
+	return first >= covered_first && last <= covered_last;
+}
