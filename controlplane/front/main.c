@@ -131,11 +131,11 @@ static int begin(void)
 	return result ? result : front_watch(&front, signals, TAG_SIGNALS, EPOLLIN, true);
 }
 
-// Settings come by this socket, and without them nothing is served.
+// Warns if no control plane runs here, because all settings come from it.
 static void look_for_control_plane(const char *run)
 {
 	char path[256];
-	snprintf(path, sizeof(path), "%s/front.sock", run);
+	snprintf(path, sizeof(path), "%s/control.sock", run);
 	if (access(path, F_OK) != 0)
 		front_say(LOG_WARNING,
 			"waiting for relay-controlplane: %s: %s; start it, and see that --run is "

@@ -236,16 +236,15 @@ static void end(void)
 	sodium_memzero(&program, sizeof(program));
 }
 
-// Settings come by this socket, and without them nothing is served.
+// Warns if no control plane runs here, because all settings come from it.
 static void look_for_control_plane(const char *run)
 {
 	char path[256];
-	snprintf(path, sizeof(path), "%s/desk.sock", run);
+	snprintf(path, sizeof(path), "%s/control.sock", run);
 	if (access(path, F_OK) != 0)
 		say(LOG_WARNING,
-			"waiting for relay-controlplane: %s: %s; it makes this socket with "
-			"[services] "
-			"enabled = yes, in the folder of [node] run",
+			"waiting for relay-controlplane: %s: %s; start it, and see that --run is "
+			"the folder of [node] run",
 			path, strerror(errno));
 }
 

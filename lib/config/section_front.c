@@ -123,8 +123,7 @@ static const struct config_key keys[] = {
 		.name = "enabled",
 		CONFIG_CHOICE(front.enabled, config_yes_no),
 		.usual = "no",
-		.help = "Whether `relay-front` may serve clients. `systemctl enable --now "
-			"relay-front` starts it.",
+		.help = "Whether `relay-front` serves clients.",
 	},
 	{
 		.name = "port",

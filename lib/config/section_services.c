@@ -33,8 +33,7 @@ static const struct config_key keys[] = {
 		.name = "enabled",
 		CONFIG_CHOICE(services.enabled, config_yes_no),
 		.usual = "no",
-		.help = "Whether `relay-services` may serve clients. `systemctl enable --now "
-			"relay-services` starts it.",
+		.help = "Whether `relay-services` serves clients.",
 	},
 	{
 		.name = "listen",
