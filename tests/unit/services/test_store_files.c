@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Chunks of files in the store: who may write, read and delete them, how writing goes on after each
 // kind of interruption, and when they are gone.
+// wrap: unlinkat
+// wrap: pthread_mutex_lock
 #include "tests/unit/fixtures/file_world.h"
 
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <stdatomic.h>
 #include <sys/stat.h>
 
 enum { EPOCH = WORLD_EPOCH, MIB = 2 }; // sizes' numbers
@@ -275,12 +278,66 @@ static void test_room(void **state)
 	assert_int_equal(file_put(&world, 1, EPOCH, 1), 0);
 }
 
+static pthread_t rival;
+static atomic_bool rival_wanted, rival_waits;
+static int rival_result;
+
+static void *write_as_rival(void *unused)
+{
+	const struct services_chunk_path path = file_path(1, EPOCH, 0);
+	struct store_file *file;
+	rival_result = store_file_open(world.store, &path, true, &file);
+	return unused;
+}
+
+int __real_pthread_mutex_lock(pthread_mutex_t *mutex);
+int __wrap_pthread_mutex_lock(pthread_mutex_t *mutex);
+int __wrap_pthread_mutex_lock(pthread_mutex_t *mutex)
+{
+	if (pthread_mutex_trylock(mutex) == 0)
+		return 0;
+	rival_waits = true;
+	return __real_pthread_mutex_lock(mutex);
+}
+
+int __real_unlinkat(int folder, const char *name, int flags);
+int __wrap_unlinkat(int folder, const char *name, int flags);
+int __wrap_unlinkat(int folder, const char *name, int flags)
+{
+	if (atomic_exchange(&rival_wanted, false)) {
+		rival_waits = false;
+		assert_int_equal(pthread_create(&rival, NULL, write_as_rival, NULL), 0);
+		while (!rival_waits)
+			usleep(1000);
+	}
+	return __real_unlinkat(folder, name, flags);
+}
+
+// A second writer comes while the first one removes a chunk that has no header.
+static void test_two_writers_of_damaged_chunk(void **state)
+{
+	char path[256];
+	(void)state;
+	assert_int_equal(file_announce(&world, 1, EPOCH, 0, 1), 0);
+	assert_int_equal(files_in("unfinished", path), 1);
+	assert_int_equal(truncate(path, 0), 0);
+	alarm(30); // ends a deadlock
+	rival_wanted = true;
+	assert_int_equal(file_put(&world, 1, EPOCH, 1), -ENOENT);
+	assert_false(rival_wanted);
+	assert_int_equal(pthread_join(rival, NULL), 0);
+	alarm(0);
+	assert_int_equal(rival_result, -ENOENT);
+	assert_int_equal(store_counts(world.store).chunks, 0);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(test_##name, setup, teardown)
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {TEST(life), TEST(strangers), TEST(replaced),
 		TEST(unanswered), TEST(damaged_end), TEST(damaged_header), TEST(forgotten),
-		TEST(expiry), TEST(expired_meanwhile), TEST(clock_was_ahead), TEST(room)};
+		TEST(expiry), TEST(expired_meanwhile), TEST(clock_was_ahead), TEST(room),
+		TEST(two_writers_of_damaged_chunk)};
 	return sodium_init() < 0 ? 1 : cmocka_run_group_tests(tests, NULL, NULL);
 }

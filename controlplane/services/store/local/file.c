@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 struct store_file {
-	struct store_file *next; // of the writers; files->lock
+	struct store_file *next; // of the writers; files->writers_lock
 	struct files *files;
 	struct files_place place;
 	pthread_mutex_t lock; // of what follows, for a writer
@@ -25,7 +25,7 @@ struct store_file {
 // ---- writers: a chunk has one at most ----
 
 // If a client comes again because its connection broke, the earlier one may not have ended here.
-// Called with files->lock.
+// Called with files->writers_lock.
 static bool replace_writers(struct files *files, const struct files_place *place)
 {
 	bool replaced = true;
@@ -45,13 +45,13 @@ static bool replace_writers(struct files *files, const struct files_place *place
 
 static void forget_writer(struct store_file *file)
 {
-	pthread_mutex_lock(&file->files->lock);
+	pthread_mutex_lock(&file->files->writers_lock);
 	for (struct store_file **link = &file->files->writers; *link; link = &(*link)->next)
 		if (*link == file) {
 			*link = file->next;
 			break;
 		}
-	pthread_mutex_unlock(&file->files->lock);
+	pthread_mutex_unlock(&file->files->writers_lock);
 }
 
 // ---- opening ----
@@ -96,11 +96,11 @@ static int open_file(
 		// The lock keeps away the next writer until this one knows how much is there.
 		pthread_mutex_lock(&file->lock);
 		file->state = WRITES;
-		pthread_mutex_lock(&files->lock);
+		pthread_mutex_lock(&files->writers_lock);
 		result = replace_writers(files, place) ? 0 : -EAGAIN;
 		file->next = files->writers;
 		files->writers = file;
-		pthread_mutex_unlock(&files->lock);
+		pthread_mutex_unlock(&files->writers_lock);
 		if (result == 0)
 			result = open_written(file);
 		pthread_mutex_unlock(&file->lock);

@@ -330,6 +330,7 @@ void files_close(struct store *store)
 		sodium_memzero(files->epochs, files->epoch_count * sizeof(*files->epochs));
 	free(files->epochs);
 	pthread_mutex_destroy(&files->lock);
+	pthread_mutex_destroy(&files->writers_lock);
 }
 
 // ---- what goes ----

@@ -30,7 +30,9 @@ struct files {
 	pthread_mutex_t lock;
 	struct files_epoch *epochs; // locked
 	unsigned epoch_count;       // locked
-	struct store_file *writers; // locked
+	// Its holder waits for a writer, and that writer may need `lock`.
+	pthread_mutex_t writers_lock;
+	struct store_file *writers; // writers_lock
 	struct pool_job *waiting;   // the first; each may hold a thread for long, so few run
 	unsigned running;
 	bool cleans;

@@ -314,6 +314,7 @@ int store_open(const struct store_config *config, struct uv_loop_s *loop, uint32
 	store->folder = store->letters = store->format = store->chain.fd = -1;
 	store->files.folder = store->spares.folder = -1;
 	pthread_mutex_init(&store->files.lock, NULL);
+	pthread_mutex_init(&store->files.writers_lock, NULL);
 	store->now = epoch;
 	int result = open_folder(store, config->folder, error);
 	if (result == 0)
