@@ -68,7 +68,7 @@ void desk_spend(struct desk *desk, const uint8_t covered[static DESK_COVERED_SIZ
 	struct spend *spend = desk->spend_count < SPENDS_MAX ? malloc(sizeof(*spend)) : NULL;
 	memcpy(message.covered, covered, sizeof(message.covered));
 	memcpy(message.mac, mac, sizeof(message.mac));
-	if (!spend || desk->fd < 0 ||
+	if (!spend || !desk_is_up(desk) ||
 		send(desk->fd, &message, sizeof(message), MSG_DONTWAIT | MSG_NOSIGNAL) < 0) {
 		free(spend);
 		spent(context, -EAGAIN);
@@ -124,7 +124,7 @@ static void disconnected(uv_handle_t *handle)
 
 static void disconnect(struct desk *desk)
 {
-	if (desk->fd < 0 || uv_is_closing((uv_handle_t *)&desk->poll))
+	if (!desk_is_up(desk))
 		return;
 	desk_cancel(desk);
 	uv_close((uv_handle_t *)&desk->poll, disconnected);
@@ -204,7 +204,7 @@ static void connect_again(uv_timer_t *timer)
 
 bool desk_is_up(const struct desk *desk)
 {
-	return desk->fd >= 0;
+	return desk->fd >= 0 && !uv_is_closing((const uv_handle_t *)&desk->poll);
 }
 
 void desk_greet(struct desk *desk)
