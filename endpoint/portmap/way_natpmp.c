@@ -183,6 +183,14 @@ static uint64_t retry_at(const struct asking *asking)
 	return asking_now(asking) + (ms > 0 ? (uint64_t)ms : 0);
 }
 
+// Returns when to report that the router does not speak NAT-PMP.
+static uint64_t silent_at(const struct natpmp_way *way)
+{
+	const bool unknown = way->step == NATPMP_ADDRESS && !way->granted && !way->silent;
+
+	return unknown ? way->asked_at + PORTMAP_SILENT_MS : ENDPOINT_NEVER;
+}
+
 uint64_t natpmp_way_deadline(const struct asking *asking)
 {
 	const struct natpmp_way *way = &asking->natpmp;
@@ -191,8 +199,8 @@ uint64_t natpmp_way_deadline(const struct asking *asking)
 		return ENDPOINT_NEVER;
 	if (way->step == NATPMP_WAITING)
 		return way->due;
-	uint64_t silent_at = way->asked_at + PORTMAP_SILENT_MS, at = retry_at(asking);
-	return !way->silent && silent_at < at ? silent_at : at;
+	uint64_t at = retry_at(asking);
+	return silent_at(way) < at ? silent_at(way) : at;
 }
 
 void natpmp_way_tick(struct asking *asking)
@@ -206,8 +214,7 @@ void natpmp_way_tick(struct asking *asking)
 		return;
 	}
 	go_on(asking);
-	if (way->step == NATPMP_ADDRESS && !way->granted && !way->silent &&
-		asking_now(asking) >= way->asked_at + PORTMAP_SILENT_MS) {
+	if (asking_now(asking) >= silent_at(way)) {
 		way->silent = true; // it is asked on for two minutes
 		asking_found(asking, PORTMAP_NATPMP, PORTMAP_SILENT, "no answer", NULL);
 	}
