@@ -7,17 +7,17 @@
 #include "endpoint/stream/proxy.h"
 
 #include <pthread.h>
+#include <stdlib.h>
 #include <string.h>
 
-enum { NAMES_MAX = 64 }; // later ones are not noted
+enum { NAMES_MAX = UINT16_MAX }; // as many as there are ports; later ones are not noted
 
 static const struct endpoint_transport nowhere = {.family = 4, .address = {255, 255, 255, 255}};
 
 static struct {
 	pthread_mutex_t lock;
 	unsigned count;
-	struct endpoint_contact_address
-		names[NAMES_MAX]; // transport: without address, it stands in
+	struct endpoint_contact_address *names; // transport: without address, it stands in
 } table = {.lock = PTHREAD_MUTEX_INITIALIZER};
 
 // It becomes a part of what a proxy is asked.
@@ -26,6 +26,17 @@ static bool is_plain(const char *name)
 	const size_t length = strlen(name);
 	return length > 0 && length <= ENDPOINT_CONTACT_NAME_MAX &&
 	       strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789-._") == length;
+}
+
+// Makes room for one more name. Called with the lock.
+static bool grow(void)
+{
+	if (table.count == NAMES_MAX)
+		return false;
+	void *grown = realloc(table.names, (table.count + 1) * sizeof(*table.names));
+	if (grown != NULL)
+		table.names = grown;
+	return grown != NULL;
 }
 
 // Returns its place, or -1.
@@ -42,13 +53,14 @@ static int keep(const struct endpoint_transport *address, const char *name, bool
 					strcmp(table.names[i].name, name) == 0
 			  : transport_same_host(&table.names[i].transport, address)))
 		i++;
-	if (i == table.count && i < NAMES_MAX) {
-		table.names[i].transport = *address;
+	if (i == table.count && grow()) {
+		table.names[i] = (struct endpoint_contact_address){.transport = *address};
 		strcpy(table.names[i].name, name);
 		table.count++;
 	}
+	const int place = i < table.count ? (int)i : -1;
 	pthread_mutex_unlock(&table.lock);
-	return i < NAMES_MAX ? (int)i : -1;
+	return place;
 }
 
 void relay_names_note(const struct endpoint_transport *address, const char *name)
