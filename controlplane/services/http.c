@@ -501,6 +501,7 @@ void http_add(struct http *http, int fd)
 	else // closes it if it fails
 		MHD_add_connection(http->daemon, fd, (struct sockaddr *)&address, size);
 	sodium_memzero(&address, sizeof(address));
+	sodium_stackzero(16 * 1024); // libmicrohttpd 1.0 leaves a copy of the address there
 }
 
 static void on_closed(uv_handle_t *handle)
