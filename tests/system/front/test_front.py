@@ -240,7 +240,7 @@ def served_name(asked):
     with context.wrap_socket(plain, server_hostname=asked) as secure:
         text = subprocess.run(["openssl", "x509", "-inform", "der", "-noout", "-subject"], capture_output=True, check=True,
                               input=secure.getpeercert(True)).stdout.decode()
-    return text.strip().rsplit("= ", 1)[-1]
+    return text.rsplit("=", 1)[-1].strip()
 
 
 def configure(*lines, options=()):

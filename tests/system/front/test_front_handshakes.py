@@ -104,7 +104,8 @@ def _():
 for server, offer in ("relay-front", "-tls1_3"), ("relay-services", SERVICES):
     @check(f"{server} sends an alert without a common suite or signature, and for a malformed server name")
     def _(offer=offer):
-        for options, wanted in (("-ciphersuites TLS_AES_128_CCM_8_SHA256", HANDSHAKE_FAILURE),
+        # OpenSSL 3.5 offers a suite with a short tag only at level 0.
+        for options, wanted in (("-ciphersuites TLS_AES_128_CCM_8_SHA256 -cipher DEFAULT:@SECLEVEL=0", HANDSHAKE_FAILURE),
                                 ("-sigalgs ed448", HANDSHAKE_FAILURE), ("-servername relay/lab", ILLEGAL_PARAMETER)):
             expect(options, alert(f"{offer} {options}"), wanted)
 

@@ -272,7 +272,8 @@ static void a_file_beside_a_voice_changes_its_line(void **unused)
 	assert_int_equal(sides[1].taken, FILE_SIZE);
 }
 
-// Sends a file on a line that carries so much, and less after a while; returns how many packets.
+// Sends a file on a line that carries so much, and less after a while. Returns the packets with
+// data.
 static uint64_t send_long(size_t carries, size_t later)
 {
 	world_carries = carries;
@@ -287,7 +288,7 @@ static uint64_t send_long(size_t carries, size_t later)
 	world_carries = later;
 	world_run(8000);
 	assert_int_equal(sides[1].taken, FILE_SIZE);
-	return ends[0].sent;
+	return ends[0].sent - ends[0].bare;
 }
 
 static void packets_get_as_long_as_the_line_carries(void **unused)
