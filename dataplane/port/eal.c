@@ -42,8 +42,10 @@ static void words_open(void)
 void eal_last_words(char *out, size_t size)
 {
 	out[0] = '\0';
-	if (!words || fflush(words) != 0)
+	if (!words)
 		return;
+	flockfile(words); // a driver's thread may write, which moves words_text
+	fflush(words);
 	size_t from = words_size > size - 1 ? words_size - (size - 1) : 0;
 	size_t length = 0;
 	for (size_t i = from; i < words_size; i++) {
@@ -57,6 +59,13 @@ void eal_last_words(char *out, size_t size)
 		length--;
 	out[length] = '\0';
 	rewind(words);
+	funlockfile(words);
+}
+
+void eal_forget_words(void)
+{
+	if (words)
+		rewind(words);
 }
 
 static long read_number(const char *path)

@@ -26,3 +26,5 @@ void eal_stop(void);
 // What DPDK's libraries and drivers have printed since the last call, its last lines that fit into
 // size, on one line. For error messages about devices.
 void eal_last_words(char *out, size_t size);
+// Discards that text.
+void eal_forget_words(void);

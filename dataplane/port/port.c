@@ -13,8 +13,8 @@
 #include "dataplane/port/port_error.h"
 #include "dataplane/port/port_frames.h"
 #include "dataplane/port/port_kernel.h"
+#include "dataplane/port/port_pci.h"
 #include "dataplane/port/port_rings.h"
-#include "dataplane/steering/rss.h"
 #include "ebpf/load.h"
 #include "lib/config/footprint.h"
 
@@ -91,8 +91,7 @@ static int make_device(struct port *port, unsigned index, char error[static PORT
 		result = port_rings_make(port->device, index, port->queues);
 		return result ? port_fail_device(error, port, result, "making rings") : 0;
 	case CONFIG_PORT_PCI:
-		snprintf(port->device, sizeof(port->device), "%.31s", port->config->target);
-		return 0;
+		return port_pci_probe(port, error);
 	}
 	if (result)
 		return result;
@@ -167,9 +166,7 @@ int port_make(struct port *port, const struct config_port *config, unsigned inde
 		return result;
 	result = rte_eth_dev_get_port_by_name(port->device, &port->id);
 	if (result)
-		return port_fail(error, port, result,
-			"DPDK found no device there; is it bound to vfio-pci (dpdk-devbind.py "
-			"-s)?");
+		return port_fail_device(error, port, result, "finding the DPDK device");
 	port->made = true;
 	struct rte_eth_dev_info info;
 	struct rte_ether_addr mac;
@@ -189,6 +186,8 @@ int port_make(struct port *port, const struct config_port *config, unsigned inde
 		config->type == CONFIG_PORT_MEMIF || config->type == CONFIG_PORT_RING ||
 		(config->type == CONFIG_PORT_PCI && strstr(port->driver, "virtio") == NULL &&
 			strstr(port->driver, "vmxnet") == NULL);
+	if (config->type == CONFIG_PORT_PCI)
+		port_pci_limit_queues(port, &info);
 	if (port->queues > info.max_rx_queues || port->queues > info.max_tx_queues)
 		return port_fail(error, port, -EINVAL, "queues=%u, but the device has %u",
 			port->queues, RTE_MIN(info.max_rx_queues, info.max_tx_queues));
@@ -209,61 +208,19 @@ static void find_descriptor(struct port *port, uint16_t queue, const struct desc
 	stall_find(&port->stall[queue], socket);
 }
 
-// Of the drivers that wake only whoever asks.
-static void find_interrupts(struct port *port)
-{
-	for (uint16_t q = 0; port->sleeps && q < port->queues; q++)
-		if (port->config->type == CONFIG_PORT_PCI)
-			wake_find_interrupt(&port->wake[q], port->id, q);
-		else if (port->memif)
-			port->wake[q] = (struct wake){.kind = WAKE_MEMIF, .fd = -1};
-}
-
-// What a device does not do of what we like, it is not asked for a second time: an interrupt for
-// each queue (its worker naps then), our hash key (it may have nothing against its own).
-static int configure(struct port *port, const struct rte_eth_dev_info *info)
-{
-	bool pci = port->config->type == CONFIG_PORT_PCI;
-	for (;;) {
-		struct rte_eth_conf configuration = {.intr_conf.rxq = pci && port->sleeps};
-		if (port->ways.planned) {
-			rss_configure(&configuration, &port->ways.plan, info);
-		} else if (pci && port->queues > 1) {
-			configuration.rxmode.mq_mode = RTE_ETH_MQ_RX_RSS;
-			configuration.rx_adv_conf.rss_conf.rss_hf =
-				(RTE_ETH_RSS_IP | RTE_ETH_RSS_UDP) & info->flow_type_rss_offloads;
-		}
-		int result =
-			rte_eth_dev_configure(port->id, port->queues, port->queues, &configuration);
-		if (result && configuration.intr_conf.rxq) {
-			configuration.intr_conf.rxq = 0;
-			result = rte_eth_dev_configure(
-				port->id, port->queues, port->queues, &configuration);
-		}
-		if (result == 0 || !port->ways.planned)
-			return result;
-		port->ways.planned = false;
-	}
-}
-
 static int set_up_queues(
 	struct port *port, struct rte_mempool *pool, char error[static PORT_ERROR_SIZE])
 {
-	struct rte_eth_dev_info info;
 	const bool af_xdp = port->config->type == CONFIG_PORT_AF_XDP;
 	uint16_t receive = af_xdp ? PORT_FRAMES_DRIVER : PORT_DESCRIPTORS;
 	uint16_t transmit = PORT_DESCRIPTORS;
-	int result = rte_eth_dev_info_get(port->id, &info);
-	if (result)
-		return port_fail_device(error, port, result, "asking the device");
-	result = configure(port, &info);
-	if (result)
-		return port_fail_device(error, port, result, "configuring its queues");
-	result = rte_eth_dev_adjust_nb_rx_tx_desc(port->id, &receive, &transmit);
+	if (strcmp(port->driver, "net_vmxnet3") == 0)
+		receive /= 2; // it fills two rings of this size
+	int result = rte_eth_dev_adjust_nb_rx_tx_desc(port->id, &receive, &transmit);
 	if (result)
 		return port_fail_device(error, port, result, "choosing ring sizes");
 	int socket = rte_eth_dev_socket_id(port->id);
-	unsigned node = socket < 0 ? 0 : (unsigned)socket;
+	unsigned node = socket < 0 ? rte_socket_id() : (unsigned)socket;
 	for (uint16_t q = 0; q < port->queues; q++) {
 		struct descriptors before;
 		descriptors_note(&before);
@@ -293,8 +250,9 @@ static int part_tap_mac(const struct port *port)
 	return interface_set_mac(port->config->target, mac);
 }
 
-int port_start(struct port *port, struct rte_mempool *pool, const struct steer_config *config,
-	char error[static PORT_ERROR_SIZE])
+// Sets up the queues of a configured device, and starts it.
+static int start_device(
+	struct port *port, struct rte_mempool *pool, char error[static PORT_ERROR_SIZE])
 {
 	descriptors_note(&port->before);
 	int result = set_up_queues(port, pool, error);
@@ -309,17 +267,32 @@ int port_start(struct port *port, struct rte_mempool *pool, const struct steer_c
 	if (result)
 		return port_fail_device(error, port, result, "starting it");
 	port->started = true;
+	return 0;
+}
+
+int port_start(struct port *port, struct rte_mempool *pool, const struct steer_config *config,
+	char error[static PORT_ERROR_SIZE])
+{
+	static const struct rte_eth_conf plain;
+	if (port->config->type == CONFIG_PORT_PCI)
+		return port_pci_start(port, pool, start_device, error);
+	int result = rte_eth_dev_configure(port->id, port->queues, port->queues, &plain);
+	if (result)
+		return port_fail_device(error, port, result, "configuring its queues");
+	result = start_device(port, pool, error);
+	if (result)
+		return result;
 	port->memif = port->config->type == CONFIG_PORT_MEMIF;
 	for (uint16_t q = 0; port->memif && q < port->queues; q++)
 		port->memif = memif_ring_known(port->id, q, pool);
-	find_interrupts(port);
+	for (uint16_t q = 0; port->memif && port->sleeps && q < port->queues; q++)
+		port->wake[q] = (struct wake){.kind = WAKE_MEMIF, .fd = -1};
 	if (port->config->type == CONFIG_PORT_TAP) {
 		result = part_tap_mac(port);
 		if (result)
 			return port_fail(error, port, result,
 				"setting the MAC of its kernel side: %s", strerror(-result));
 	}
-	// A NIC of ours alone takes what is sent to its MAC; the others are given what arrives.
 	return port_sits_on_interface(port->config) ? port_kernel_steer(port, config, error) : 0;
 }
 
@@ -339,6 +312,8 @@ static void close_device(struct port *port)
 	// So that a device of the same name can be made again.
 	if (port_sits_on_interface(port->config))
 		rte_eal_hotplug_remove("vdev", port->device);
+	else if (port->config->type == CONFIG_PORT_PCI)
+		rte_eal_hotplug_remove("pci", port->device);
 }
 
 void port_close(struct port *port)

@@ -5,6 +5,7 @@
 #pragma once
 
 #include "dataplane/port/descriptors.h"
+#include "dataplane/port/multicast.h"
 #include "dataplane/port/packet_ring.h"
 #include "dataplane/port/stall.h"
 #include "dataplane/port/wake.h"
@@ -19,7 +20,7 @@
 #include <stdint.h>
 
 enum {
-	PORT_ERROR_SIZE = 512,
+	PORT_ERROR_SIZE = 1024,
 	PORT_NAME_SIZE = 64,
 	PORT_QUEUES_MAX = INTERFACE_XDP_QUEUES_MAX,
 	PORT_DESCRIPTORS = 1024,
@@ -54,7 +55,8 @@ struct port {
 	uint16_t mtu;
 	uint32_t frame_size; // of AF_PACKET's rings
 	bool made, started;
-	char warning[INTERFACE_TEXT_SIZE]; // about the interface it sits on; "": none
+	char warning[INTERFACE_TEXT_SIZE]; // about its interface or NIC; "": none
+	struct multicast multicast;        // of a pci port
 	struct steer_handles steering;
 	struct port_steering ways; // of what peers send, to the worker that owns it
 	struct steer_guard guard;  // of the XDP program; none for other ports

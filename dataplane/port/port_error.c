@@ -23,8 +23,8 @@ int port_fail(char error[static PORT_ERROR_SIZE], const struct port *port, int r
 int port_fail_device(
 	char error[static PORT_ERROR_SIZE], const struct port *port, int result, const char *what)
 {
-	char words[256];
+	char words[640];
 	eal_last_words(words, sizeof(words));
-	return port_fail(
-		error, port, result, "%s: %s; DPDK says: %s", what, strerror(-result), words);
+	return port_fail(error, port, result, "%s: %s%s%s", what, strerror(-result),
+		words[0] ? "; DPDK says: " : "", words);
 }

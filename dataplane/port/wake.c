@@ -28,17 +28,18 @@ void wake_find_interrupt(struct wake *wake, uint16_t port, uint16_t queue)
 {
 	int fd = rte_eth_dev_rx_intr_ctl_q_get_fd(port, queue);
 	// UIO has one descriptor for all that a device says, and lets nobody ask for a queue's.
-	if (fd < 0 || !descriptors_is_event(fd) || interrupt(port, queue, true) != 0)
+	if (fd < 0 || !descriptors_is_event(fd) || interrupt(port, queue, true) != 0 ||
+		interrupt(port, queue, false) != 0)
 		return;
-	interrupt(port, queue, false);
 	*wake = (struct wake){.kind = WAKE_INTERRUPT, .fd = fd};
 }
 
 int wake_arm(struct wake *wake, uint16_t port, uint16_t queue)
 {
-	if (wake->kind == WAKE_INTERRUPT)
-		interrupt(port, queue, true);
-	else if (wake->kind == WAKE_MEMIF)
+	// A driver refuses while it recovers from a reset, and has closed the descriptor then.
+	if (wake->kind == WAKE_INTERRUPT && interrupt(port, queue, true) != 0)
+		return -1;
+	if (wake->kind == WAKE_MEMIF)
 		wake->fd = memif_ring_interrupts(port, queue, true);
 	return wake->fd;
 }
@@ -58,8 +59,8 @@ void wake_disarm(const struct wake *wake, uint16_t port, uint16_t queue, bool re
 		memif_ring_interrupts(port, queue, false);
 	if (wake->kind != WAKE_INTERRUPT)
 		return;
-	interrupt(port, queue, false);
-	if (readable && read(wake->fd, &count, sizeof(count)) < 0) {
+	if (interrupt(port, queue, false) == 0 && readable &&
+		read(wake->fd, &count, sizeof(count)) < 0) {
 		// Another reader took it.
 	}
 }

@@ -27,7 +27,7 @@ struct wake {
 void wake_find_interrupt(struct wake *wake, uint16_t port, uint16_t queue);
 
 // Asks for a word. Returns the descriptor to wait for; -1: no packet can come (memif without a
-// peer).
+// peer, a NIC in a reset).
 int wake_arm(struct wake *wake, uint16_t port, uint16_t queue);
 // The descriptor says that something is wrong, and would do so, and wake the worker, for ever: a
 // packet socket whose interface went down.

@@ -36,16 +36,6 @@ static void tell(const char *doing, const struct config_port *config)
 	progress_step(step);
 }
 
-// What the port was before all were closed; NULL: they are opened for the first time.
-static struct port *find_earlier(
-	const struct dataplane *dataplane, const struct config_port *config)
-{
-	for (unsigned p = 0; dataplane->earlier && p < PORTS_MAX; p++)
-		if (dataplane->earlier[p].config == config)
-			return &dataplane->earlier[p];
-	return NULL;
-}
-
 static int make_ports(struct dataplane *dataplane, char error[static DATAPLANE_ERROR_SIZE])
 {
 	const struct config *config = dataplane->config;
@@ -55,12 +45,15 @@ static int make_ports(struct dataplane *dataplane, char error[static DATAPLANE_E
 			.may_lock = sandbox_has_capability(CAP_IPC_LOCK),
 			.without_program = privileges_without_programs(),
 		};
-		struct port *earlier = find_earlier(dataplane, &config->dataplane.ports[i]);
+		// DPDK gives out the lowest free id. In their earlier order, ports keep theirs.
+		struct port *earlier = dataplane->earlier ? &dataplane->earlier[i] : NULL;
+		const struct config_port *wanted =
+			earlier ? earlier->config : &config->dataplane.ports[i];
 		if (earlier)
 			port_inherit(&port, earlier);
-		tell("making the port of", &config->dataplane.ports[i]);
-		int result = port_make(
-			&port, &config->dataplane.ports[i], i, config->dataplane.workers, error);
+		tell("making the port of", wanted);
+		int result = port_make(&port, wanted, (unsigned)(wanted - config->dataplane.ports),
+			config->dataplane.workers, error);
 		if (result) {
 			if (earlier)
 				port_inherit(earlier, &port); // for the next attempt
@@ -82,7 +75,7 @@ static int make_ports(struct dataplane *dataplane, char error[static DATAPLANE_E
 	return 0;
 }
 
-static bool has_port(const struct dataplane *dataplane, enum config_port_type type)
+bool ports_include(const struct dataplane *dataplane, enum config_port_type type)
 {
 	for (unsigned p = 0; p < dataplane->port_count; p++)
 		if (dataplane->ports[p].config->type == type)
@@ -116,8 +109,8 @@ static int make_pool(struct dataplane *dataplane, char error[static DATAPLANE_ER
 	const struct footprint need = ports_footprint(dataplane);
 	const unsigned memory = dataplane->config->dataplane.memory;
 	const unsigned flags =
-		(has_port(dataplane, CONFIG_PORT_PCI) ? POOL_PHYSICAL | POOL_SCRUBBED : 0) |
-		(has_port(dataplane, CONFIG_PORT_AF_XDP) ? POOL_ONE_PIECE | POOL_SCRUBBED : 0);
+		(ports_include(dataplane, CONFIG_PORT_PCI) ? POOL_PHYSICAL | POOL_SCRUBBED : 0) |
+		(ports_include(dataplane, CONFIG_PORT_AF_XDP) ? POOL_ONE_PIECE | POOL_SCRUBBED : 0);
 	// Pages must not take what the tables need.
 	if (need.cards && memory >= need.ample_mib &&
 		pool_create(need.buffers, (uint16_t)need.room, flags | POOL_PAGED,

@@ -23,3 +23,5 @@ struct steering_relay ports_steering(struct dataplane *dataplane);
 void ports_close(struct dataplane *dataplane);
 // Behind the last one that frees a buffer.
 void ports_free_buffers(struct dataplane *dataplane);
+// Returns true if a port of this type is open.
+bool ports_include(const struct dataplane *dataplane, enum config_port_type type);

@@ -4,22 +4,31 @@
 
 #include "dataplane/server/reopen.h"
 
+#include "dataplane/port/interface.h"
+#include "dataplane/port/port_error.h"
 #include "dataplane/port/port_kernel.h"
 #include "dataplane/server/host.h"
 #include "dataplane/server/ports.h"
 #include "dataplane/table/held.h"
 #include "dataplane/table/mappings.h"
 
+#include <systemd/sd-daemon.h>
+
 #include <errno.h>
 #include <string.h>
 #include <unistd.h>
 
-enum { ATTEMPTS = 5, PAUSE_MS = 100 };
+enum {
+	ATTEMPTS = 5,
+	PAUSE_MS = 100,
+	PCI_PATIENCE_MS = 30000, // a virtual function is away while its host resets the NIC
+};
 
 bool dataplane_may_reopen(const struct dataplane *dataplane)
 {
 	for (unsigned p = 0; p < dataplane->port_count; p++)
-		if (!port_sits_on_interface(dataplane->ports[p].config))
+		if (!port_sits_on_interface(dataplane->ports[p].config) &&
+			dataplane->ports[p].config->type != CONFIG_PORT_PCI)
 			return false;
 	return true;
 }
@@ -46,11 +55,30 @@ static void let_go(struct dataplane *dataplane, struct port earlier[static PORTS
 	ports_free_buffers(dataplane);
 }
 
+// Gives each TAP its NIC's MAC address. A host resets a virtual function to change that address.
+static int renew_macs(const struct dataplane *dataplane, char error[static DATAPLANE_ERROR_SIZE])
+{
+	for (unsigned p = 0; p < dataplane->port_count; p++) {
+		const struct port *port = &dataplane->ports[p];
+		struct interface_facts tap;
+		if (port->has_kernel || interface_facts(port->kernel_interface, &tap) != 0 ||
+			memcmp(tap.mac, port->mac, sizeof(tap.mac)) == 0)
+			continue;
+		const int result = interface_set_mac(port->kernel_interface, port->mac);
+		if (result)
+			return port_fail(error, port, result, "setting the MAC of %s: %s",
+				port->kernel_interface, strerror(-result));
+	}
+	return 0;
+}
+
 static int open_all(struct dataplane *dataplane, char error[static DATAPLANE_ERROR_SIZE])
 {
 	int result = ports_make(dataplane, error);
 	if (result == 0)
 		result = ports_start(dataplane, error);
+	if (result == 0)
+		result = renew_macs(dataplane, error);
 	if (result == 0 && dataplane->host)
 		result = host_filter(dataplane->host);
 	if (result == 0)
@@ -61,6 +89,9 @@ static int open_all(struct dataplane *dataplane, char error[static DATAPLANE_ERR
 int dataplane_reopen(struct dataplane *dataplane, char error[static DATAPLANE_ERROR_SIZE])
 {
 	static struct port earlier[PORTS_MAX];
+	const uint64_t end_ms = ports_include(dataplane, CONFIG_PORT_PCI)
+					? dataplane_now_ms() + PCI_PATIENCE_MS
+					: 0;
 	int result = -EAGAIN;
 	memset(earlier, 0, sizeof(earlier));
 	error[0] = '\0';
@@ -68,7 +99,9 @@ int dataplane_reopen(struct dataplane *dataplane, char error[static DATAPLANE_ER
 	dataplane->earlier = earlier;
 	// Live mappings are worth more than one attempt: memory may be short for a moment only, and
 	// an interface that was just made may still change.
-	for (unsigned attempt = 0; result != 0 && attempt < ATTEMPTS; attempt++) {
+	for (unsigned attempt = 0;
+		result != 0 && (attempt < ATTEMPTS || dataplane_now_ms() < end_ms); attempt++) {
+		sd_notify(0, "WATCHDOG=1");
 		if (attempt > 0)
 			usleep(PAUSE_MS * 1000);
 		let_go(dataplane, earlier);

@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Opens the ports a second time while allocations live: an interface was deleted and made again, or
-// the kernel no longer takes a port's packets. Ports share their buffers, and what a broken one
-// holds of them is lost. So all ports get new buffers, for which the workers stop for some 100 ms.
+// Opens the ports a second time while allocations live: an interface was deleted and made again,
+// the kernel no longer takes a port's packets, or a NIC was reset. Ports share their buffers, and
+// what a broken one holds of them is lost. So all ports get new buffers, and the workers stop
+// meanwhile.
 #pragma once
 
 #include "dataplane/server/dataplane.h"
 
-// All ports sit on interfaces of the kernel. Others have a far end that would see them go.
+// Returns true if all ports are kernel interfaces or NICs. Others have a far end that would see
+// them go.
 bool dataplane_may_reopen(const struct dataplane *dataplane);
 // Main lcore, while the workers run. 0, or -errno and a message: then no port is open.
 int dataplane_reopen(struct dataplane *dataplane, char error[static DATAPLANE_ERROR_SIZE]);

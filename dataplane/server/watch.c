@@ -4,7 +4,9 @@
 
 #include "dataplane/server/watch.h"
 
+#include "dataplane/port/eal.h"
 #include "dataplane/port/interface.h"
+#include "dataplane/port/port_pci.h"
 #include "dataplane/server/dataplane.h"
 #include "dataplane/server/reopen.h"
 #include "dataplane/server/say.h"
@@ -12,6 +14,7 @@
 #include <systemd/sd-daemon.h>
 
 #include <assert.h>
+#include <string.h>
 
 static_assert(sizeof(((struct watch *)0)->cycles) / sizeof(uint64_t) == WORKERS_MAX, "one each");
 
@@ -61,7 +64,8 @@ static bool all_can_open(const struct dataplane *dataplane)
 {
 	char error[PORT_ERROR_SIZE];
 	for (unsigned p = 0; p < dataplane->port_count; p++)
-		if (port_check(dataplane->ports[p].config, error) != 0)
+		if (port_check(dataplane->ports[p].config, error) != 0 ||
+			port_pci_health(&dataplane->ports[p]) == PORT_RECOVERING)
 			return false;
 	return true;
 }
@@ -77,6 +81,11 @@ static bool open_again(struct dataplane *dataplane)
 	}
 	dataplane_say(LOG_NOTICE, "the ports are open again, after %u ms",
 		(unsigned)(dataplane_now_ms() - begin));
+	for (unsigned p = 0; p < dataplane->port_count; p++) {
+		const struct port *port = &dataplane->ports[p];
+		if (port->warning[0])
+			dataplane_say(LOG_WARNING, "port %s: %s", port->name, port->warning);
+	}
 	return true;
 }
 
@@ -133,16 +142,51 @@ static bool watch_sockets(struct watch *watch, struct dataplane *dataplane, uint
 	return open_again(dataplane);
 }
 
+// ---- NICs of pci ports ----
+
+static bool watch_resets(struct dataplane *dataplane)
+{
+	for (unsigned p = 0; p < dataplane->port_count; p++) {
+		const struct port *port = &dataplane->ports[p];
+		if (port_pci_health(port) != PORT_RESET || !all_can_open(dataplane))
+			continue;
+		const bool may_reopen = dataplane_may_reopen(dataplane);
+		dataplane_say(LOG_WARNING, "port %s: the NIC was reset; %s", port->name,
+			may_reopen ? "opening it again" : "start relay-dataplane again");
+		return may_reopen && open_again(dataplane);
+	}
+	return true;
+}
+
+static void watch_groups(struct dataplane *dataplane)
+{
+	for (unsigned p = 0; p < dataplane->port_count; p++) {
+		struct port *port = &dataplane->ports[p];
+		if (port->config->type != CONFIG_PORT_PCI || port_pci_health(port) != PORT_HEALTHY)
+			continue;
+		const int result =
+			multicast_follow(&port->multicast, port->id, port->kernel_interface);
+		if (result)
+			dataplane_say(LOG_WARNING,
+				"port %s: the NIC did not take all multicast groups (%s), so IPv6 "
+				"may be unreachable. If it is a virtual function, set \"trust on\" "
+				"for it on the host",
+				port->name, strerror(-result));
+	}
+}
+
 bool watch_tick(struct watch *watch, struct dataplane *dataplane, uint64_t now_ms)
 {
 	if (now_ms - watch->sockets_ms >= STALL_LOOK_MS) {
 		watch->sockets_ms = now_ms;
-		if (!watch_sockets(watch, dataplane, now_ms))
+		if (!watch_sockets(watch, dataplane, now_ms) || !watch_resets(dataplane))
 			return false;
 	}
 	if (now_ms - watch->looked_ms < WATCH_INTERVAL_MS)
 		return true;
 	watch->looked_ms = now_ms;
 	watch_workers(watch, dataplane);
+	watch_groups(dataplane);
+	eal_forget_words(); // or a talkative driver would fill the memory
 	return watch_interfaces(watch, dataplane);
 }

@@ -1,0 +1,204 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// See port_pci.h.
+
+#include "dataplane/port/port_pci.h"
+
+#include "dataplane/port/eal.h"
+#include "dataplane/port/port_error.h"
+#include "dataplane/steering/rss.h"
+
+#include <rte_dev.h>
+#include <rte_ethdev.h>
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+// ---- resets ----
+
+static _Atomic enum port_health health[RTE_MAX_ETHPORTS]; // drivers' threads: w, main: rw
+
+static int note_event(uint16_t id, enum rte_eth_event_type event, void *context, void *details)
+{
+	(void)context;
+	(void)details;
+	// Even a successful recovery replaces the descriptors of the interrupts.
+	health[id] = event == RTE_ETH_EVENT_ERR_RECOVERING ? PORT_RECOVERING : PORT_RESET;
+	return 0;
+}
+
+// Subscribes to the device's events. DPDK ignores a second subscription.
+static int follow_events(uint16_t id)
+{
+	static const enum rte_eth_event_type events[] = {RTE_ETH_EVENT_INTR_RESET,
+		RTE_ETH_EVENT_ERR_RECOVERING, RTE_ETH_EVENT_RECOVERY_SUCCESS,
+		RTE_ETH_EVENT_RECOVERY_FAILED};
+	int result = 0;
+	health[id] = PORT_HEALTHY;
+	for (size_t i = 0; result == 0 && i < RTE_DIM(events); i++)
+		result = rte_eth_dev_callback_register(id, events[i], note_event, NULL);
+	return result;
+}
+
+enum port_health port_pci_health(const struct port *port)
+{
+	return port->config->type == CONFIG_PORT_PCI ? health[port->id] : PORT_HEALTHY;
+}
+
+// ---- the device ----
+
+int port_pci_probe(struct port *port, char error[static PORT_ERROR_SIZE])
+{
+	uint16_t id;
+	snprintf(port->device, sizeof(port->device), "%.31s", port->config->target);
+	if (rte_eth_dev_get_port_by_name(port->device, &id) == 0)
+		return 0;
+	eal_forget_words();
+	if (rte_eal_hotplug_add("pci", port->device, "") == 0)
+		return 0;
+	return port_fail_device(error, port, -ENODEV,
+		"DPDK cannot drive this NIC. Bind its whole IOMMU group to vfio-pci "
+		"(dpdk-devbind.py -s) and install its librte-net package, or use af_xdp. Probing");
+}
+
+// Replaces the device by a fresh one, because drivers do not undo a failed start. It gets the
+// lowest free id, which is the one that it had.
+static int probe_again(struct port *port, char error[static PORT_ERROR_SIZE])
+{
+	rte_eth_dev_close(port->id);
+	rte_eal_hotplug_remove("pci", port->device);
+	const int result = port_pci_probe(port, error);
+	port->made = result == 0;
+	return result;
+}
+
+// Recognises the driver of e1000 and e1000e. It reports two queues but receives on one, and it
+// delays interrupts by up to 17 ms.
+static bool is_e1000(const struct port *port)
+{
+	return strcmp(port->driver, "net_e1000_em") == 0;
+}
+
+void port_pci_limit_queues(struct port *port, const struct rte_eth_dev_info *info)
+{
+	uint16_t most = (uint16_t)RTE_MIN(info->max_rx_queues, info->max_tx_queues);
+	if (is_e1000(port))
+		most = 1;
+	if (port->config->queues == 0 && most > 0 && port->queues > most)
+		port->queues = most;
+}
+
+// ---- settings ----
+
+struct settings {
+	uint16_t queues;
+	bool interrupts;
+	bool planned; // with the RSS key of the steering plan
+};
+
+static int configure(
+	struct port *port, const struct settings *settings, char error[static PORT_ERROR_SIZE])
+{
+	struct rte_eth_conf configuration = {.intr_conf.rxq = settings->interrupts};
+	struct rte_eth_dev_info info;
+	eal_forget_words();
+	int result = rte_eth_dev_info_get(port->id, &info);
+	if (result)
+		return port_fail_device(error, port, result, "asking the device");
+	port->queues = settings->queues;
+	port->ways.planned = settings->planned;
+	// virtio without RSS refuses that mode. Its host spreads the packets.
+	const uint64_t hashes = (RTE_ETH_RSS_IP | RTE_ETH_RSS_UDP) & info.flow_type_rss_offloads;
+	if (settings->planned) {
+		rss_configure(&configuration, &port->ways.plan, &info);
+	} else if (port->queues > 1 && hashes) {
+		configuration.rxmode.mq_mode = RTE_ETH_MQ_RX_RSS;
+		configuration.rx_adv_conf.rss_conf.rss_hf = hashes;
+	}
+	result = rte_eth_dev_configure(port->id, port->queues, port->queues, &configuration);
+	// Earlier events do not count: iavf gets more queues by a reset, and reports that too.
+	if (result == 0)
+		result = follow_events(port->id);
+	return result ? port_fail_device(error, port, result, "configuring its queues") : 0;
+}
+
+// Steps to the next best settings. Returns false if none are left.
+static bool lower(struct settings *settings, const struct settings *wanted, bool fixed_queues)
+{
+	if (settings->interrupts) {
+		settings->interrupts = false;
+		return true;
+	}
+	settings->interrupts = wanted->interrupts;
+	if (settings->planned) {
+		settings->planned = false;
+		return true;
+	}
+	if (fixed_queues || settings->queues == 1)
+		return false;
+	// ixgbevf and vmxnet3 accept only powers of two.
+	settings->queues = (uint16_t)rte_align32prevpow2(settings->queues - 1u);
+	return true;
+}
+
+// Finds each queue's interrupt. A shared one is of no use, because one worker would switch it off
+// while another sleeps.
+static void find_interrupts(struct port *port)
+{
+	struct wake found[PORT_QUEUES_MAX];
+	for (uint16_t q = 0; q < port->queues; q++) {
+		found[q] = port->wake[q];
+		wake_find_interrupt(&found[q], port->id, q);
+	}
+	for (uint16_t q = 0; q < port->queues; q++) {
+		unsigned users = 0;
+		for (uint16_t other = 0; other < port->queues; other++)
+			users += found[other].fd == found[q].fd;
+		if (users == 1)
+			port->wake[q] = found[q];
+	}
+}
+
+// Writes the port's warning. `refusal` is the message of the first attempt; "": that one worked.
+static void warn(struct port *port, const char *refusal)
+{
+	unsigned interrupts = 0;
+	for (uint16_t q = 0; q < port->queues; q++)
+		interrupts += port->wake[q].kind == WAKE_INTERRUPT;
+	const char *reason = strstr(refusal, ": "); // behind the port's name
+	const bool naps = port->sleeps && interrupts < port->queues;
+	if (reason || naps)
+		snprintf(port->warning, sizeof(port->warning),
+			"the NIC runs with queues=%u%s%s%.240s", port->queues,
+			naps ? " and lacks an interrupt for each, so idle workers poll with pauses"
+			     : "",
+			reason ? ". It refused better settings" : "", reason ? reason : "");
+}
+
+int port_pci_start(struct port *port, struct rte_mempool *pool,
+	int (*start)(struct port *, struct rte_mempool *, char[static PORT_ERROR_SIZE]),
+	char error[static PORT_ERROR_SIZE])
+{
+	const struct settings wanted = {
+		port->queues, port->sleeps && !is_e1000(port), port->ways.planned};
+	struct settings settings = wanted;
+	char refusal[PORT_ERROR_SIZE] = "";
+	for (;;) {
+		int result = configure(port, &settings, error);
+		if (result == 0)
+			result = start(port, pool, error);
+		if (result == 0)
+			break;
+		if (!refusal[0])
+			snprintf(refusal, sizeof(refusal), "%s", error);
+		if (!lower(&settings, &wanted, port->config->queues != 0) ||
+			probe_again(port, error) != 0)
+			return result;
+	}
+	error[0] = '\0';
+	if (settings.interrupts)
+		find_interrupts(port);
+	warn(port, refusal);
+	multicast_begin(&port->multicast, port->id);
+	return 0;
+}

@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// A NIC that DPDK drives: probes it, finds settings that it accepts, and notes its resets.
+// README.md lists what each driver does. Main thread. Functions that take `error` return 0, or a
+// negative errno and a message.
+#pragma once
+
+#include "dataplane/port/port.h"
+
+struct rte_eth_dev_info;
+
+enum port_health {
+	PORT_HEALTHY,
+	PORT_RECOVERING, // the driver is at work, and the device must not be stopped
+	PORT_RESET,      // the port has to be closed and made again
+};
+
+// Probes the device, unless DPDK has it already.
+int port_pci_probe(struct port *port, char error[static PORT_ERROR_SIZE]);
+// Lowers the default number of queues to what the device reports.
+void port_pci_limit_queues(struct port *port, const struct rte_eth_dev_info *info);
+// Configures the device and calls `start`. After a failure it tries again with less: without
+// interrupts, without the planned RSS key, with fewer queues. port->warning says what is missing.
+int port_pci_start(struct port *port, struct rte_mempool *pool,
+	int (*start)(struct port *, struct rte_mempool *, char[static PORT_ERROR_SIZE]),
+	char error[static PORT_ERROR_SIZE]);
+// Returns what the driver has reported since the start. Other types of ports are always healthy.
+enum port_health port_pci_health(const struct port *port);
