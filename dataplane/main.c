@@ -218,6 +218,8 @@ static int start(struct program *program)
 	progress_step("starting DPDK");
 	if (result == 0)
 		result = eal_start(program->config, &program->eal, program->error);
+	if (program->eal.warning[0])
+		dataplane_say(LOG_WARNING, "%s", program->eal.warning);
 	if (result)
 		return result;
 	if (serve_interrupted(&program->serve))

@@ -65,12 +65,17 @@ static long read_number(const char *path, long otherwise)
 	return end == text ? otherwise : number;
 }
 
+static bool has_several_nodes(void)
+{
+	return access("/sys/devices/system/node/node1", F_OK) == 0;
+}
+
 static void read_node(struct machine_interface *interface)
 {
 	char path[96];
 	snprintf(path, sizeof(path), "/sys/bus/pci/devices/%s/numa_node", interface->bus);
 	int node = (int)read_number(path, -1);
-	if (node < 0 || access("/sys/devices/system/node/node1", F_OK))
+	if (node < 0 || !has_several_nodes())
 		return;
 	interface->numa_node = node;
 	snprintf(path, sizeof(path), "/sys/devices/system/node/node%d/cpulist", node);
@@ -144,6 +149,7 @@ static void read_host(struct machine *out)
 	out->hugepages = (unsigned)read_number(
 		"/sys/kernel/mm/hugepages/hugepages-2048kB/free_hugepages", 0);
 	out->lacks_clmul = !cpu_has_clmul();
+	out->numa = has_several_nodes();
 	out->iommu = has_entries("/sys/kernel/iommu_groups");
 	out->vfio = access("/sys/bus/pci/drivers/vfio-pci", F_OK) == 0;
 }

@@ -56,6 +56,7 @@ struct machine {
 	unsigned hugepages;        // free ones of 2 MiB
 	bool masquerades;          // it forwards packets, and tracks their connections
 	bool lacks_clmul;          // the CPU has no PCLMULQDQ
+	bool numa;                 // it has several NUMA nodes
 	bool iommu;
 	bool vfio;     // the module vfio-pci is there
 	bool filtered; // a packet filter decides what comes in

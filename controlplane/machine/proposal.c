@@ -334,9 +334,11 @@ static bool take_cpus(const char *list, unsigned wanted, char *out, size_t size)
 	return !wanted;
 }
 
-static void write_workers(const struct machine *machine, const struct choice *choice, FILE *out)
+// Returns the NUMA node of the main thread.
+static int write_workers(const struct machine *machine, const struct choice *choice, FILE *out)
 {
 	unsigned workers = count_workers(machine, choice);
+	int node = 0;
 	char cores[(WORKERS_MAX + 1) * sizeof("1023,")];
 	because(out, "%u CPU%s, and as many workers as the ports have queues for.", machine->cpus,
 		machine->cpus == 1 ? "" : "s");
@@ -351,10 +353,12 @@ static void write_workers(const struct machine *machine, const struct choice *ch
 			"each worker.",
 			card->numa_node, card->facts.name);
 		fprintf(out, "cores = %s\n", cores);
+		node = card->numa_node;
 		break;
 	}
 	if (machine->lacks_clmul)
 		because(out, "The relay cannot join others: %s.", CPU_LACKS_CLMUL);
+	return node;
 }
 
 // Chooses [dataplane] memory for the ports, workers and tables. 0: out of memory.
@@ -393,7 +397,7 @@ static unsigned choose_memory(const struct machine *machine, const struct propos
 }
 
 static int write_memory(const struct machine *machine, const struct proposal_wish *wish,
-	const struct choice *choice, FILE *out)
+	const struct choice *choice, int node, FILE *out)
 {
 	struct footprint need;
 	const unsigned mib = choose_memory(machine, wish, choice, &need),
@@ -402,10 +406,19 @@ static int write_memory(const struct machine *machine, const struct proposal_wis
 		return -ENOMEM;
 	because(out, "%u packet buffers and the tables take %u MiB.", need.buffers, need.ample_mib);
 	fprintf(out, "memory = %u\n", mib);
-	because(out,
-		"Memory comes from hugepages, which is faster, if %u are free at the start. "
-		"There are %u; \"sysctl vm.nr_hugepages=%u\" makes them.",
-		pages, machine->hugepages, pages);
+	if (machine->numa)
+		because(out,
+			"Memory comes from hugepages, which is faster, if %u are free on NUMA node "
+			"%d. \"echo %u "
+			">/sys/devices/system/node/node%d/hugepages/hugepages-2048kB/"
+			"nr_hugepages\" makes them.",
+			pages, node, pages, node);
+	else
+		because(out,
+			"Memory comes from hugepages, which is faster, if %u are free at the "
+			"start. "
+			"There are %u; \"sysctl vm.nr_hugepages=%u\" makes them.",
+			pages, machine->hugepages, pages);
 	fputs("hugepages = auto\n", out);
 	return 0;
 }
@@ -520,8 +533,8 @@ int proposal_write(const struct machine *machine, const struct proposal_wish *wi
 	fputs("\n[dataplane]\n", out);
 	write_ports(&choice, out);
 	write_free_cards(machine, &choice, out);
-	write_workers(machine, &choice, out);
-	if (write_memory(machine, wish, &choice, out) != 0) {
+	const int node = write_workers(machine, &choice, out);
+	if (write_memory(machine, wish, &choice, node, out) != 0) {
 		snprintf(error, PROPOSAL_ERROR_SIZE, "out of memory");
 		return -ENOMEM;
 	}

@@ -3,6 +3,8 @@
 
 #include "dataplane/port/eal.h"
 
+#include "dataplane/port/hugepages.h"
+
 #include <rte_cpuflags.h>
 #include <rte_eal.h>
 #include <rte_errno.h>
@@ -19,12 +21,9 @@
 
 enum {
 	ARGUMENTS_MAX = 64,
-	ARGUMENT_SIZE = 64,
-	HUGEPAGE_MIB = 2,
+	ARGUMENT_SIZE = 64 + 2 * RTE_MAX_NUMA_NODES,
 	LCORES_TEXT = 64 * 12 + 16,
 };
-
-#define HUGEPAGES_FREE "/sys/kernel/mm/hugepages/hugepages-2048kB/free_hugepages"
 
 // DPDK writes its log here. It is never shown while all goes well, and nothing in it is about a
 // packet: the drivers speak of devices only.
@@ -66,36 +65,6 @@ void eal_forget_words(void)
 {
 	if (words)
 		rewind(words);
-}
-
-static long read_number(const char *path)
-{
-	FILE *file = fopen(path, "re");
-	long number = 0;
-	if (!file)
-		return 0;
-	if (fscanf(file, "%ld", &number) != 1)
-		number = 0;
-	fclose(file);
-	return number;
-}
-
-static int choose_hugepages(
-	const struct config *config, struct eal *eal, char error[static EAL_ERROR_SIZE])
-{
-	long free_mib = read_number(HUGEPAGES_FREE) * HUGEPAGE_MIB;
-	bool enough = free_mib >= (long)config->dataplane.memory;
-	if (config->dataplane.hugepages == CONFIG_YES && !enough) {
-		snprintf(error, EAL_ERROR_SIZE,
-			"hugepages = yes, but only %ld MiB of 2 MiB pages are free and memory = "
-			"%u; "
-			"reserve them with \"sysctl vm.nr_hugepages=%u\", or set hugepages = auto",
-			free_mib, config->dataplane.memory,
-			config->dataplane.memory / HUGEPAGE_MIB);
-		return -ENOMEM;
-	}
-	eal->hugepages = config->dataplane.hugepages != CONFIG_NO && enough;
-	return 0;
 }
 
 // The CPUs this process may use, in order. Returns how many were written to cpus.
@@ -181,6 +150,14 @@ static void arguments_lcores(struct arguments *arguments, const struct eal *eal,
 	arguments->argv[arguments->count++] = arguments->lcores;
 }
 
+static void arguments_memory(struct arguments *arguments, int node, unsigned mib)
+{
+	char before[2 * RTE_MAX_NUMA_NODES] = ""; // "0," for each lower node
+	for (int i = 0; i < 2 * node; i++)
+		before[i] = i % 2 ? ',' : '0';
+	argument(arguments, "%s%s%u", node < 0 ? "-m" : "--socket-mem=", before, mib);
+}
+
 static void arguments_build(
 	struct arguments *arguments, const struct config *config, const struct eal *eal)
 {
@@ -188,7 +165,7 @@ static void arguments_build(
 	arguments_lcores(arguments, eal, config->dataplane.workers);
 	argument(arguments, "--main-lcore=0");
 	argument(arguments, "--no-telemetry");
-	argument(arguments, "-m%u", config->dataplane.memory);
+	arguments_memory(arguments, eal->node, config->dataplane.memory);
 	// Both keep everything in anonymous memory; EAL does not take --in-memory and --no-huge
 	// together.
 	if (eal->hugepages) {
@@ -223,9 +200,9 @@ int eal_start(const struct config *config, struct eal *eal, char error[static EA
 		return -ENOTSUP;
 	}
 #endif
-	int result = choose_hugepages(config, eal, error);
+	int result = choose_cores(config, eal, error);
 	if (result == 0)
-		result = choose_cores(config, eal, error);
+		result = hugepages_choose(config, eal, error);
 	if (result)
 		return result;
 

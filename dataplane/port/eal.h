@@ -12,6 +12,8 @@ enum { EAL_ERROR_SIZE = 1024 };
 
 struct eal {
 	bool hugepages;
+	int node;          // the NUMA node that they come from; -1: any
+	char warning[256]; // about them; "": none
 	unsigned main_core;
 	unsigned worker_cores[64];  // CPU of each worker
 	unsigned worker_lcores[64]; // EAL's lcore id of each worker

@@ -23,7 +23,9 @@ void *table_memory_take(size_t count, size_t size, int socket)
 		memset(memory, 0, bytes);
 	return memory;
 #else
-	return rte_zmalloc_socket(NULL, bytes, 64, socket);
+	void *memory = rte_zmalloc_socket(NULL, bytes, 64, socket);
+	// A worker may run on a NUMA node without hugepages.
+	return memory || socket == SOCKET_ID_ANY ? memory : rte_zmalloc(NULL, bytes, 64);
 #endif
 }
 
