@@ -4,6 +4,7 @@
 // about the start, the end and what is wrong, never about a packet.
 
 #include "dataplane/port/eal.h"
+#include "dataplane/port/fallback.h"
 #include "dataplane/server/dataplane.h"
 #include "dataplane/server/placeholders.h"
 #include "dataplane/server/progress.h"
@@ -102,6 +103,7 @@ static void forget_secrets(struct config *config)
 
 struct program {
 	struct config *config;
+	struct fallback fallback;
 	struct eal eal;
 	struct dataplane *dataplane;
 	struct serve serve;
@@ -149,11 +151,29 @@ static void warn(const struct program *program)
 			strerror(-result));
 }
 
+static void warn_of_fallbacks(const struct program *program)
+{
+	const struct fallback *fallback = &program->fallback;
+	for (unsigned i = 0; i < fallback->config.dataplane.port_count; i++) {
+		const struct config_port *wanted = &program->config->dataplane.ports[i];
+		const struct config_port *port = &fallback->config.dataplane.ports[i];
+		const bool xdp = port->type == CONFIG_PORT_AF_XDP;
+		if (port->type != wanted->type)
+			// told: the relay's own port
+			dataplane_say(LOG_WARNING,
+				"port pci:%s: the NIC is not bound to vfio-pci; falling back to "
+				"%s:%s%s%s",
+				wanted->target, xdp ? "af_xdp" : "af_packet", port->target,
+				xdp ? "" : ". af_xdp would be faster, but: ", fallback->no_xdp[i]);
+	}
+}
+
 // 0, or the first port that cannot be made now.
 static int check_ports(struct program *program)
 {
-	const struct config *config = program->config;
+	const struct config *config = &program->fallback.config;
 	int result = 0;
+	fallback_choose(program->config, &program->fallback);
 	for (unsigned i = 0; result == 0 && i < config->dataplane.port_count; i++)
 		result = port_check(&config->dataplane.ports[i], program->error);
 	return result;
@@ -214,17 +234,20 @@ static int start(struct program *program)
 	int result = socket_claim(&program->serve.api, program->config, program->error);
 	if (result == 0)
 		result = wait_for_interfaces(program);
+	warn_of_fallbacks(program);
 	progress_begin();
 	progress_step("starting DPDK");
 	if (result == 0)
-		result = eal_start(program->config, &program->eal, program->error);
+		result = eal_start(&program->fallback.config, &program->eal, program->error);
 	if (program->eal.warning[0])
 		dataplane_say(LOG_WARNING, "%s", program->eal.warning);
 	if (result)
 		return result;
 	if (serve_interrupted(&program->serve))
 		return INTERRUPTED;
-	result = dataplane_open(dataplane, program->config, &program->eal, program->error);
+	dataplane->configured = program->config;
+	result =
+		dataplane_open(dataplane, &program->fallback.config, &program->eal, program->error);
 	if (result == 0)
 		result = serve_exceptions(&program->serve, program->error);
 	if (result == 0 && privileges_without_programs())

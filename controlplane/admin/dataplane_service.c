@@ -19,7 +19,8 @@ struct dataplane {
 	uint64_t opened_ms;
 	uint64_t looked_ms;
 	int host_error; // errno: the kernel refused what the dataplane needs; 0: it did not
-	struct api_port stalled; // the port that stopped sending most often; stalls 0: none
+	struct api_port stalled;  // the port that stopped sending most often; stalls 0: none
+	struct api_port fallback; // a pci port that runs on a kernel interface; name "": none
 };
 
 static uint64_t now_ms(void)
@@ -84,6 +85,8 @@ static void connected(void *self, const struct api_hello_answer *hello, bool res
 	(void)hello;
 	(void)restarted;
 	dataplane->host_error = 0;
+	dataplane->fallback.name[0] = '\0';
+	dataplane->looked_ms = 0;
 	dataplane_link_request(
 		dataplane->context->link, API_GAUGES, NULL, 0, gauges_answered, dataplane);
 }
@@ -95,6 +98,8 @@ static void ports_answered(void *context, const struct dataplane_answer *answer)
 	if (answer->last || answer->size != sizeof(port))
 		return;
 	memcpy(&port, answer->payload, sizeof(port));
+	if (strncmp(port.name, "pci:", 4) == 0 && !port.has_exception)
+		dataplane->fallback = port;
 	// The same port again may have fewer: the dataplane was restarted.
 	if (port.port != dataplane->stalled.port && port.stalls <= dataplane->stalled.stalls)
 		return;
@@ -146,6 +151,13 @@ static void warn(const void *self, struct warnings *warnings)
 			"its log; it takes Linux 5.9 or later, CAP_NET_ADMIN, CAP_BPF and "
 			"CAP_SYS_ADMIN",
 			strerror(dataplane->host_error));
+	if (dataplane->fallback.name[0])
+		// told: the name of a driver
+		status_warn(warnings,
+			"port %.63s has fallen back to %.31s on %.15s, which is slower, because "
+			"the NIC is not bound to vfio-pci: see \"journalctl -u relay-dataplane\"",
+			dataplane->fallback.name, dataplane->fallback.driver,
+			dataplane->fallback.kernel_interface);
 	if (dataplane->stalled.stalls)
 		status_warn(warnings,
 			"port %s stopped sending and was opened again, %u times since "

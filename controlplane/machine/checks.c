@@ -83,6 +83,10 @@ static bool is_port(const struct machine *machine, const struct config *config,
 				sits_on_interface(port) ? port->target : port->kernel);
 		else
 			snprintf(name, sizeof(name), "relay%u", i);
+		// The dataplane falls back to the interface of a NIC that the kernel drives.
+		if (port->type == CONFIG_PORT_PCI &&
+			strcmp(port->target, (lower ? lower : interface)->bus) == 0)
+			return true;
 		if (strcmp(name, interface->facts.name) == 0 ||
 			(lower && strcmp(name, lower->facts.name) == 0))
 			return true;

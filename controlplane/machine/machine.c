@@ -11,6 +11,7 @@
 
 #include <dirent.h>
 #include <errno.h>
+#include <glob.h>
 #include <linux/ethtool.h>
 #include <sched.h>
 #include <stdio.h>
@@ -82,9 +83,31 @@ static void read_node(struct machine_interface *interface)
 	read_text(path, interface->cpus, sizeof(interface->cpus));
 }
 
-// Of the drivers that DPDK has an equal of, those that need no file of firmware. A virtual card has
-// to go through the IOMMU, too.
-static bool can_be_whole(const struct machine_interface *interface)
+// Returns true if the kernel drives another device of the NIC's IOMMU group. vfio gives out only
+// whole groups, but it tolerates PCIe ports and placeholders.
+static bool shares_group(const char *bus)
+{
+	char pattern[112];
+	glob_t paths = {0};
+	unsigned driven = 0;
+	snprintf(pattern, sizeof(pattern), "/sys/bus/pci/devices/%s/iommu_group/devices/*/driver",
+		bus);
+	glob(pattern, 0, NULL, &paths);
+	for (size_t i = 0; i < paths.gl_pathc; i++) {
+		char link[256] = "";
+		if (readlink(paths.gl_pathv[i], link, sizeof(link) - 1) < 0)
+			continue;
+		const char *driver = basename(link);
+		driven += strcmp(driver, "pcieport") != 0 && strcmp(driver, "pci-stub") != 0 &&
+			  strcmp(driver, "vfio-pci") != 0;
+	}
+	globfree(&paths);
+	return driven > 1;
+}
+
+// Returns why the NIC should not be bound to vfio-pci, or NULL. DPDK has a counterpart of each
+// listed driver, and that needs no firmware file.
+static const char *why_not_whole(const struct machine_interface *interface)
 {
 	static const char *const drivers[] = {"virtio_net", "e1000", "e1000e", "igb", "igc",
 		"ixgbe", "ixgbevf", "i40e", "iavf", "bnxt_en"};
@@ -92,15 +115,17 @@ static bool can_be_whole(const struct machine_interface *interface)
 	char path[96], features[80];
 	snprintf(path, sizeof(path), "/sys/bus/pci/devices/%s/iommu_group", interface->bus);
 	if (!interface->bus[0] || access(path, F_OK))
-		return false;
+		return "no IOMMU serves it; switch on VT-d or AMD-Vi in the firmware";
+	if (shares_group(interface->bus))
+		return "another device is in its IOMMU group";
 	snprintf(path, sizeof(path), "/sys/class/net/%s/device/features", interface->facts.name);
 	read_text(path, features, sizeof(features));
 	if (features[0] && (strlen(features) <= IOMMU_FEATURE || features[IOMMU_FEATURE] != '1'))
-		return false;
+		return "it bypasses the IOMMU; set iommu_platform=on in the hypervisor";
 	for (size_t i = 0; i < sizeof(drivers) / sizeof(*drivers); i++)
 		if (strcmp(interface->facts.driver, drivers[i]) == 0)
-			return true;
-	return false;
+			return NULL;
+	return "setup does not choose DPDK for its driver";
 }
 
 static void read_driver(struct machine_interface *interface)
@@ -111,7 +136,8 @@ static void read_driver(struct machine_interface *interface)
 		return;
 	snprintf(interface->bus, sizeof(interface->bus), "%.*s", MACHINE_DRIVER_SIZE - 1,
 		info.bus_info);
-	interface->whole = can_be_whole(interface);
+	interface->not_whole = why_not_whole(interface);
+	interface->whole = !interface->not_whole;
 	read_node(interface);
 }
 

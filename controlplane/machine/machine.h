@@ -27,6 +27,7 @@ struct machine_interface {
 	int numa_node;                 // -1: the machine has one node only, or it is not known
 	char cpus[MACHINE_CPUS_SIZE];  // of that node: "0-15,32-47"
 	bool whole;                    // DPDK can drive it, if vfio-pci has it
+	const char *not_whole;         // why it cannot; NULL: it can, or it is no NIC
 	int master;                    // index; 0: none
 	int lower;                     // of a VLAN: the interface that it is on
 };

@@ -19,7 +19,8 @@
 
 enum {
 	WORKERS_MAX = 16,
-	LISTEN_MAX = 2, // of a family: two switch NAT behaviour discovery on
+	IXGBE_INTERRUPTS = 15, // with more queues, DPDK's driver has none
+	LISTEN_MAX = 2,        // of a family: two switch NAT behaviour discovery on
 	RELAY_FIRST = 49152,
 	RELAY_LAST = 65535,
 	CONTAINERS_END = 61000,
@@ -237,7 +238,7 @@ __attribute__((format(printf, 2, 3))) static void because(FILE *out, const char 
 	fputc('\n', out);
 }
 
-static void write_ports(const struct choice *choice, FILE *out)
+static void write_ports(const struct choice *choice, bool cards, FILE *out)
 {
 	for (unsigned i = 0; i < choice->port_count; i++) {
 		const struct interface_facts *facts = &choice->ports[i].interface->facts;
@@ -260,6 +261,9 @@ static void write_ports(const struct choice *choice, FILE *out)
 				facts->name);
 			continue;
 		}
+		const char *why = choice->ports[i].interface->not_whole;
+		if (cards && why)
+			because(out, "The relay does not take %s whole: %s.", facts->name, why);
 		if (xdp)
 			because(out,
 				"%s (%s%s) leads to the clients. The interface stays the kernel's; "
@@ -283,7 +287,7 @@ static void write_free_cards(const struct machine *machine, const struct choice 
 		for (size_t a = 0; !used && a < machine->address_count; a++)
 			used = machine->addresses[a].lasting &&
 			       machine->addresses[a].interface == card->facts.index;
-		if (used)
+		if (used || card->not_whole)
 			continue;
 		because(out,
 			"%s has no address: nothing would miss it if the relay had the whole card, "
@@ -306,6 +310,9 @@ static unsigned count_workers(const struct machine *machine, const struct choice
 		unsigned has = port->whole || port->use == INTERFACE_AF_XDP
 				       ? interface_receive_queues(&port->interface->facts)
 				       : cpus;
+		if (port->whole && strcmp(port->interface->facts.driver, "ixgbe") == 0 &&
+			cpus > IXGBE_INTERRUPTS)
+			cpus = IXGBE_INTERRUPTS;
 		queues = has > queues ? has : queues;
 	}
 	unsigned workers = queues < cpus ? queues : cpus;
@@ -385,6 +392,10 @@ static unsigned choose_memory(const struct machine *machine, const struct propos
 		snprintf(port->target, sizeof(port->target), "%s", chosen->interface->facts.name);
 	}
 	*need = machine_footprint(machine, config);
+	for (unsigned i = 0; i < choice->port_count; i++)
+		if (choice->ports[i].whole)
+			config->dataplane.ports[i].type = CONFIG_PORT_AF_XDP;
+	const unsigned fallback_mib = machine_footprint(machine, config).least_mib;
 	const bool known = machine->memory_mib != 0;
 	const unsigned usual = known && machine->memory_mib < SMALL_MEMORY_MIB
 				       ? SMALL_MIB
@@ -392,6 +403,9 @@ static unsigned choose_memory(const struct machine *machine, const struct propos
 	config_free(config);
 	unsigned mib =
 		known && machine->memory_mib < need->ample_mib ? need->least_mib : need->ample_mib;
+	// If memory is plenty, leave enough for pci ports to fall back to af_xdp.
+	if (fallback_mib > mib && fallback_mib < machine->memory_mib / 4)
+		mib = fallback_mib;
 	mib = (mib + MEMORY_STEP_MIB - 1) / MEMORY_STEP_MIB * MEMORY_STEP_MIB;
 	return mib > usual ? mib : usual;
 }
@@ -531,7 +545,7 @@ int proposal_write(const struct machine *machine, const struct proposal_wish *wi
 	      "blindrelay.conf.\n",
 		out);
 	fputs("\n[dataplane]\n", out);
-	write_ports(&choice, out);
+	write_ports(&choice, wish->cards, out);
 	write_free_cards(machine, &choice, out);
 	const int node = write_workers(machine, &choice, out);
 	if (write_memory(machine, wish, &choice, node, out) != 0) {

@@ -44,8 +44,9 @@ struct settings {
 };
 
 struct dataplane {
-	const struct config *config; // as at start
-	struct publish publish;      // main: rw
+	const struct config *config;     // as at start
+	const struct config *configured; // the same before port/fallback.h has replaced ports
+	struct publish publish;          // main: rw
 	struct settings settings;
 	struct rte_mempool *pool;
 	struct relay_ports *relay_ports;
@@ -85,7 +86,8 @@ struct dataplane {
 };
 
 // Makes ports, packet buffers, tables and workers, and starts the ports. *dataplane is zeroed by
-// the caller, but for the doorbell. 0, or -errno and a message; dataplane_close in both cases.
+// the caller, but for the doorbell and `configured`. 0, or -errno and a message; dataplane_close in
+// both cases.
 int dataplane_open(struct dataplane *dataplane, const struct config *config, const struct eal *eal,
 	char error[static DATAPLANE_ERROR_SIZE]);
 // What the steering programs are told at start.

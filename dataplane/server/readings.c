@@ -150,6 +150,12 @@ static bool port_item(const struct dataplane *dataplane, uint32_t position, stru
 	memcpy(out->steering, port->ways.way, sizeof(out->steering));
 	memcpy(out->mac, port->mac, sizeof(out->mac));
 	memcpy(out->name, port->name, sizeof(out->name));
+	for (unsigned i = 0; i < dataplane->configured->dataplane.port_count; i++) {
+		const struct config_port *wanted = &dataplane->configured->dataplane.ports[i];
+		if (port->config == &dataplane->config->dataplane.ports[i] &&
+			port->config->type != wanted->type)
+			snprintf(out->name, sizeof(out->name), "pci:%.50s", wanted->target);
+	}
 	memcpy(out->driver, port->driver, sizeof(out->driver));
 	memcpy(out->kernel_interface, port->kernel_interface, sizeof(out->kernel_interface));
 	if (rte_eth_link_get_nowait(port->id, &link) == 0) {
@@ -242,7 +248,7 @@ static bool config_key_item(
 	memset(out, 0, sizeof(*out));
 	snprintf(out->section, sizeof(out->section), "%s", config_key_section(key));
 	snprintf(out->name, sizeof(out->name), "%s", config_key_name(key));
-	config_key_digest(key, dataplane->config, dataplane->tag_key, out->digest);
+	config_key_digest(key, dataplane->configured, dataplane->tag_key, out->digest);
 	return true;
 }
 

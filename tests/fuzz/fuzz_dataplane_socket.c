@@ -257,7 +257,7 @@ static void make_dataplane(void)
 	config.dataplane.allocations = 16;
 	config.registration.leases = 8;
 	config.registration.handles = 8;
-	dataplane.config = &config;
+	dataplane.config = dataplane.configured = &config;
 	dataplane.publish.slots[0].addresses = (struct node_addresses){.listen_count = 1,
 		.listen = {{.bytes = {192, 0, 2, 1}, .family = NET_IPV4}},
 		.port = 3478,

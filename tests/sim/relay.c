@@ -145,7 +145,7 @@ void relay_start(void)
 	struct dataplane *dataplane = calloc(1, sizeof(*dataplane));
 	require(dataplane != NULL);
 	relay.dataplane = dataplane;
-	dataplane->config = relay.config;
+	dataplane->config = dataplane->configured = relay.config;
 	dataplane->pool = relay.pool;
 	struct node_addresses *node = &dataplane->publish.slots[0].addresses;
 	*node = (struct node_addresses){.listen = {address_of(network_relay(NET_IPV4)),

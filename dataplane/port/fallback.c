@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// See fallback.h.
+
+#include "dataplane/port/fallback.h"
+
+#include "dataplane/port/interface.h"
+#include "dataplane/port/port_kernel.h"
+#include "lib/config/footprint.h"
+
+#include <glob.h>
+#include <stdio.h>
+#include <string.h>
+
+// Reads the kernel's interface of a PCI device. Returns false if there is none.
+static bool find_interface(const char *address, struct interface_facts *out)
+{
+	char pattern[96];
+	glob_t paths = {0};
+	snprintf(pattern, sizeof(pattern), "/sys/bus/pci/devices/%.32s/{,virtio*/}net/*", address);
+	const bool found = glob(pattern, GLOB_BRACE, NULL, &paths) == 0 &&
+			   interface_facts(strrchr(paths.gl_pathv[0], '/') + 1, out) == 0;
+	globfree(&paths);
+	return found;
+}
+
+// Returns true if DPDK drives this NIC through the kernel's driver, without vfio.
+static bool is_bifurcated(const struct interface_facts *facts)
+{
+	return strncmp(facts->driver, "mlx", 3) == 0 || strcmp(facts->driver, "mana") == 0;
+}
+
+// Writes why af_xdp would not start on a port. Leaves `out` alone if it would.
+static void judge_xdp(const struct config *config, const struct interface_facts *facts,
+	unsigned index, char out[static INTERFACE_TEXT_SIZE])
+{
+	struct footprint_port ports[CONFIG_PORTS_MAX] = {0};
+	for (unsigned i = 0; i < config->dataplane.port_count; i++)
+		ports[i] = footprint_port_of(config, i, facts[i].index ? &facts[i] : NULL);
+	const struct footprint need = footprint_of(config, ports);
+	const struct interface_verdict verdict =
+		interface_verdict(&facts[index], INTERFACE_AF_XDP, 0);
+	const struct interface_verdict doubt = interface_xdp_doubt(&facts[index]);
+	if (verdict.judgement == INTERFACE_REFUSED)
+		memcpy(out, verdict.text, INTERFACE_TEXT_SIZE);
+	else if (doubt.judgement != INTERFACE_FINE)
+		memcpy(out, doubt.text, INTERFACE_TEXT_SIZE);
+	else if (config->dataplane.memory < need.least_mib)
+		snprintf(out, INTERFACE_TEXT_SIZE, "it needs [dataplane] memory = %u",
+			need.ample_mib);
+}
+
+void fallback_choose(const struct config *configured, struct fallback *out)
+{
+	struct interface_facts facts[CONFIG_PORTS_MAX] = {0};
+	struct config_port *ports = out->config.dataplane.ports;
+	out->config = *configured;
+	memset(out->no_xdp, 0, sizeof(out->no_xdp));
+	for (unsigned i = 0; i < configured->dataplane.port_count; i++) {
+		if (port_sits_on_interface(&ports[i])) {
+			interface_facts(ports[i].target, &facts[i]); // port_check reports a failure
+		} else if (ports[i].type == CONFIG_PORT_PCI &&
+			   find_interface(ports[i].target, &facts[i]) &&
+			   !is_bifurcated(&facts[i])) {
+			ports[i] = (struct config_port){.type = CONFIG_PORT_AF_XDP};
+			memcpy(ports[i].target, facts[i].name, sizeof(facts[i].name));
+		}
+	}
+	for (unsigned i = 0; i < configured->dataplane.port_count; i++) {
+		if (ports[i].type == configured->dataplane.ports[i].type)
+			continue;
+		judge_xdp(&out->config, facts, i, out->no_xdp[i]);
+		if (out->no_xdp[i][0])
+			ports[i].type = CONFIG_PORT_AF_PACKET;
+	}
+}
