@@ -298,6 +298,7 @@ static void cpus_beside_the_card(void **state)
 	machine_add_address("185.1.1.1", "eth0", "eth0");
 	card->facts.combined_queues = 4;
 	card->numa_node = 1;
+	machine.numa = true;
 	strcpy(card->cpus, "8-9,24-31");
 	machine.cpus = 32;
 	propose();
@@ -306,6 +307,7 @@ static void cpus_beside_the_card(void **state)
 	const unsigned cores[] = {8, 9, 24, 25, 26};
 	assert_int_equal(config->dataplane.core_count, 5);
 	assert_memory_equal(config->dataplane.cores, cores, sizeof(cores));
+	assert_non_null(strstr(text, "/node1/hugepages/"));
 }
 
 static void a_small_machine(void **state)
@@ -361,6 +363,24 @@ static void whole_cards(void **state)
 	assert_listens("185.1.1.1", "185.2.1.1");
 }
 
+static void a_whole_ixgbe_keeps_interrupts_and_can_fall_back(void **state)
+{
+	(void)state;
+	struct machine_interface *card = machine_add("eth0", "");
+	strcpy(card->bus, "0000:01:00.0");
+	strcpy(card->facts.driver, "ixgbe");
+	card->facts.combined_queues = 63;
+	card->whole = wish.cards = true;
+	machine_add_address("185.1.1.1", "eth0", "eth0");
+	machine.cpus = 64;
+	machine.memory_mib = 65536;
+	propose();
+	assert_int_equal(config->dataplane.workers, 15);
+	config->dataplane.ports[0] =
+		(struct config_port){.type = CONFIG_PORT_AF_XDP, .target = "eth0"};
+	assert_true(config->dataplane.memory >= machine_footprint(&machine, config).least_mib);
+}
+
 static void cards_of_a_running_relay(void **state)
 {
 	(void)state;
@@ -391,6 +411,7 @@ int main(void)
 		ON_A_MACHINE(a_small_machine),
 		ON_A_MACHINE(a_card_to_spare),
 		ON_A_MACHINE(whole_cards),
+		ON_A_MACHINE(a_whole_ixgbe_keeps_interrupts_and_can_fall_back),
 		ON_A_MACHINE(cards_of_a_running_relay),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
