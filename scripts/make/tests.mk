@@ -42,7 +42,7 @@ test-long: ## proofs at full size, in containers and in emulated machines: hours
 .PHONY: test-kernel
 test-kernel: test-dependencies ## bonds, VLANs and cards with Debian's kernels, in emulated machines: half an hour
 	@scripts/install kernel
-	@$(MAKE) --no-print-directory $(jobs) programs
+	@$(MAKE) --no-print-directory $(jobs) programs build/tests/report-reset.so
 	@tests/kernel/run; first=$$?; tests/kernel/matrix && exit $$first
 
 unit_programs := $(unit_names:%=$(OUT)/tests/%)
@@ -198,6 +198,10 @@ $(OUT)/tests/nice_peer: PEER_LIBS = $(call pkg,libs,nice,nice)
 $(OUT)/tests/scarce-memory.so: tests/interop/scarce_memory.c
 	@mkdir -p $(@D)
 	$(call show,LD)$(CC) $(CFLAGS) -fPIC -fno-builtin -shared -o $@ $<
+
+build/tests/report-reset.so: tests/kernel/report_reset.c
+	@mkdir -p $(@D)
+	$(call show,LD)$(CC) $(CFLAGS) $(DATAPLANE_CPU) $(DPDK_CFLAGS) -fPIC -shared -o $@ $<
 
 # Run under valgrind, so only as they are shipped.
 build/secrets/%: build/obj/tests/secrets/%.o build/endpoint.a build/lib.a

@@ -3,76 +3,27 @@
 """A relay on a card, as `relayctl setup` configures it: calls flow with pauses, the dataplane is killed and started again, and
 afterwards its memory holds no address. Runs in the machines of tests/kernel/matrix.
 
-    client, peer -- router (namespace world) == two virtio cards == eth0 relay
-
 CHECKS has words: the port is to be `copy`, `zero-copy` or `pci`; the machine has `hugepages`, an `old-cpu` or `little-memory`.
 """
 import base64
 import json
-import os
 import pathlib
 import re
-import subprocess
-import sys
 import time
 
-sys.path[:0] = [str(pathlib.Path(__file__).resolve().parent.parent / folder) for folder in ("system", "privacy")]
-import lab  # noqa: E402
-import relay_peer  # noqa: E402
-from lab import check, expect  # noqa: E402
-from search import Search  # noqa: E402
-from turn_client import Client, Silence  # noqa: E402
+from guest import CLIENT, CONFIG, DAEMONS, PEER, RELAY, ROUTER, WORDS
+from guest import lay_network, open_channel, serves, shell, start, wait_until_it_serves
+import lab
+import relay_peer
+from lab import check, expect
+from search import Search
 
-WORDS = os.environ["CHECKS"].split()
-RELAY, ROUTER, CLIENT, PEER = "11.0.0.1", "11.0.0.2", "185.233.147.211", "91.199.173.137"
-CONFIG = pathlib.Path("/run/blindrelay.conf")
 BURST, BURSTS = 50, 40  # a call's packets both ways go once through all frames of a queue
-DAEMONS = {}
-os.environ.update(LAB_NAME="card", LAB_BIN=str(lab.ROOT / "build/bin"), LAB_CONTROL="/run/blindrelay/control.sock")
-
-
-def shell(commands):
-    return subprocess.run(["bash", "-ec", commands], check=True, text=True, stdout=subprocess.PIPE).stdout
-
-
-def give_addresses():
-    shell(f"ip link set eth0 up; ip address replace {RELAY}/24 dev eth0; ip route replace default via {ROUTER}")
-
-
-def lay_network():
-    names = {path.read_text().strip()[-1]: path.parent.name for path in pathlib.Path("/sys/class/net").glob("eth*/address")}
-    shell(f"""ip netns add card-world; ip link set {names["2"]} netns card-world name wire; ip link set {names["1"]} name eth0
-              world="ip -n card-world"; $world link set lo up; $world link set wire up; $world address add {ROUTER}/24 dev wire
-              $world address add {CLIENT}/32 dev lo; $world address add {PEER}/32 dev lo
-              mount -t tmpfs none /var/lib; mkdir /run/blindrelay
-              sysctl -qw net.ipv4.ip_local_reserved_ports=3480-3495,49152-65535""")
-    give_addresses()
-    # DPDK loads each driver that it finds, and an emulated machine reads them slowly.
-    shell("""cd /usr/lib/x86_64-linux-gnu/dpdk/pmds-*; mkdir /run/drivers
-             cp -P librte_{bus_{pci,vdev},mempool_ring,net_{af_packet,af_xdp,ring,tap,virtio}}.so* /run/drivers
-             mount --bind /run/drivers .""")
 
 
 def give_card_to_vfio(address):
     shell(f"""cd /sys/bus/pci; echo vfio-pci >devices/{address}/driver_override
               echo {address} >devices/{address}/driver/unbind; echo {address} >drivers_probe""")
-
-
-def start(name):
-    DAEMONS[name] = subprocess.Popen([lab.ROOT / f"build/bin/relay-{name}", "-c", CONFIG], stdin=subprocess.DEVNULL)
-
-
-def serves():
-    assert all(daemon.poll() is None for daemon in DAEMONS.values()), "a daemon has ended"
-    told = lab.relayctl("-j", "status").stdout
-    return told and json.loads(told)["state"] == "serving"
-
-
-def wait_until_it_serves():
-    lab.wait_for(serves, 240, "the relay to serve")
-    if "pci" in WORDS:
-        give_addresses()  # the kernel's interface is a new TAP
-    lab.wait_for(lambda: lab.run_in("world", "ping", "-c1", "-W1", RELAY).returncode == 0, 60, "the kernel to answer")
 
 
 def cached():
@@ -81,18 +32,7 @@ def cached():
 
 def call(pause):
     """Makes a call of two parts with a pause between. Every packet has to arrive. Returns the client."""
-    credential = json.loads(lab.relayctl("-j", "credential", "alice", "--file", str(CONFIG)).stdout)
-    client = Client(lab.udp("world", CLIENT), (RELAY, 3478), credential["username"], credential["credential"])
-    peer = lab.udp("world", PEER)
-
-    def answers():
-        try:
-            return client.binding()
-        except Silence:
-            return None
-    lab.wait_for(answers, 60, "an answer")
-    expect("Allocate", client.allocate().code, 0)
-    expect("ChannelBind", client.bind(0x4000, lab.endpoint(peer)).code, 0)
+    client, peer = open_channel()
 
     def is_cached():
         before = cached()

@@ -1,0 +1,79 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""The network and the daemons inside a machine of tests/kernel/matrix.
+
+    client, peer -- router (namespace world) == two emulated NICs == eth0 relay
+"""
+import json
+import os
+import pathlib
+import subprocess
+import sys
+
+sys.path[:0] = [str(pathlib.Path(__file__).resolve().parent.parent / folder) for folder in ("system", "privacy")]
+import lab  # noqa: E402
+from turn_client import REQUESTED_ADDRESS_FAMILY, Client, Silence, u8x4  # noqa: E402
+
+WORDS = os.environ["CHECKS"].split()
+RELAY, ROUTER, CLIENT, PEER = "11.0.0.1", "11.0.0.2", "185.233.147.211", "91.199.173.137"
+RELAY6, ROUTER6 = "2a00:b10c:1::1", "2a00:b10c:1::2"
+CONFIG = pathlib.Path("/run/blindrelay.conf")
+DAEMONS = {}
+os.environ.update(LAB_NAME="card", LAB_BIN=str(lab.ROOT / "build/bin"), LAB_CONTROL="/run/blindrelay/control.sock")
+
+
+def shell(commands):
+    return subprocess.run(["bash", "-ec", commands], check=True, text=True, stdout=subprocess.PIPE).stdout
+
+
+def give_addresses():
+    shell(f"ip link set eth0 up; ip address replace {RELAY}/24 dev eth0; ip route replace default via {ROUTER}")
+    if "ipv6" in WORDS:
+        shell(f"ip address replace {RELAY6}/64 dev eth0 nodad; ip route replace default via {ROUTER6}")
+
+
+def lay_network():
+    names = {path.read_text().strip()[-1]: path.parent.name for path in pathlib.Path("/sys/class/net").glob("eth*/address")}
+    shell(f"""ip netns add card-world; ip link set {names["2"]} netns card-world name wire; ip link set {names["1"]} name eth0
+              world="ip -n card-world"; $world link set lo up; $world link set wire up; $world address add {ROUTER}/24 dev wire
+              $world address add {CLIENT}/32 dev lo; $world address add {PEER}/32 dev lo
+              $world address add {ROUTER6}/64 dev wire nodad
+              mount -t tmpfs none /var/lib; mkdir /run/blindrelay
+              sysctl -qw net.ipv4.ip_local_reserved_ports=3480-3495,49152-65535""")
+    give_addresses()
+    # DPDK loads each driver that it finds, and an emulated machine reads them slowly.
+    shell("""cd /usr/lib/x86_64-linux-gnu/dpdk/pmds-*; mkdir /run/drivers
+             cp -P librte_{bus_{pci,vdev},mempool_ring,net_{af_packet,af_xdp,ring,tap,virtio,e1000,vmxnet3}}.so* /run/drivers
+             mount --bind /run/drivers .""")
+
+
+def start(name, **how):
+    DAEMONS[name] = subprocess.Popen([lab.ROOT / f"build/bin/relay-{name}", "-c", CONFIG], stdin=subprocess.DEVNULL, **how)
+
+
+def serves():
+    assert all(daemon.poll() is None for daemon in DAEMONS.values()), "a daemon has ended"
+    told = lab.relayctl("-j", "status").stdout
+    return told and json.loads(told)["state"] == "serving"
+
+
+def wait_until_it_serves():
+    lab.wait_for(serves, 240, "the relay to serve")
+    give_addresses()  # a pci port has made a new TAP
+    lab.wait_for(lambda: lab.run_in("world", "ping", "-c1", "-W1", RELAY).returncode == 0, 60, "the kernel to answer")
+
+
+def open_channel(relay=RELAY, source=CLIENT, target=PEER):
+    """Allocates, and binds channel 0x4000. Returns the client and the peer's socket."""
+    credential = json.loads(lab.relayctl("-j", "credential", "alice", "--file", str(CONFIG)).stdout)
+    client = Client(lab.udp("world", source), (relay, 3478), credential["username"], credential["credential"])
+    peer = lab.udp("world", target)
+
+    def answers():
+        try:
+            return client.binding()
+        except Silence:
+            return None
+    lab.wait_for(answers, 60, "an answer")
+    lab.expect("Allocate", client.allocate((REQUESTED_ADDRESS_FAMILY, u8x4(2 if ":" in relay else 1))).code, 0)
+    lab.expect("ChannelBind", client.bind(0x4000, lab.endpoint(peer)).code, 0)
+    return client, peer

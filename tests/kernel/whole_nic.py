@@ -1,0 +1,161 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: BSD-3-Clause
+"""What `relayctl setup --cards` writes starts and serves, after the appliance's script has prepared hugepages and NICs.
+Runs in the machines of tests/kernel/matrix. CHECKS has words:
+
+    pci, af_xdp     the port that setup is to choose; the test then configures pci in either case
+    ipv6            the relay has both families
+    queues          the NIC has two
+    node1           the NIC is on the second NUMA node
+    small-pages     hugepages = no
+    second-port     an af_xdp port stands before the NIC in the configuration
+    shared-group    another device is in the NIC's IOMMU group, and vm.nr_hugepages reserves the pages
+    no-driver       at the end, DPDK loses its driver for the NIC
+"""
+import os
+import pathlib
+import re
+import signal
+
+from guest import CONFIG, DAEMONS, RELAY6, ROUTER6, WORDS
+from guest import give_addresses, lay_network, open_channel, shell, start, wait_until_it_serves
+import lab
+from lab import check, expect
+
+LOG = pathlib.Path("/run/dataplane.log")
+WHOLE = "shared-group" not in WORDS
+CALLS = []
+
+
+def check_if(condition, title):
+    return check(title) if condition else lambda function: None
+
+
+def cards(verb, variables=""):
+    script = lab.ROOT / "scripts/packaging/image.d/root/usr/lib/blindrelay-image/cards"
+    return shell(f"PATH=$LAB_BIN:$PATH {variables} bash <(sed s,/etc/blindrelay/,/run/, {script}) {verb}")
+
+
+def start_dataplane():
+    with LOG.open("a") as log:
+        start("dataplane", stderr=log, env={**os.environ, "LD_PRELOAD": str(lab.ROOT / "build/tests/report-reset.so")})
+
+
+def says(text, pattern):
+    assert re.search(pattern, text), f"{pattern!r} is not in: {text}"
+
+
+def open_calls():
+    shell("ip -n card-world neighbour flush all")
+    CALLS[:] = [open_channel() for _ in range(2)]
+    if "ipv6" in WORDS:
+        CALLS.extend(open_channel(RELAY6, ROUTER6, ROUTER6) for _ in range(2))
+
+
+def talk():
+    assert CALLS, "no call is open"
+    for client, peer in CALLS:
+        for number in range(7):
+            data = b"%d" % number + bytes(200 * number)
+            client.send_channel(0x4000, data)
+            expect("at the peer", lab.receive(peer, 30)[0], data)
+            peer.sendto(data, client.relayed[0])
+            expect("at the client", (client.receive(30) or [None] * 3)[2], data)
+
+
+def expect_fallback():
+    says(LOG.read_text(), f"port pci:{ADDRESS}: .* falling back to af_xdp:eth0")
+    lab.wait_for(lambda: "has fallen back to net_af_xdp" in str(lab.status()["warnings"]), 60, "a warning in status")
+    told = lab.relayctl("reload")
+    expect("reload, and its demand for a restart", (told.returncode, "restart" in told.stdout), (0, False))
+
+
+lay_network()
+ADDRESS = re.findall(r"0000:\w\w:\w\w\.\d", os.path.realpath("/sys/class/net/eth0"))[-1]
+
+
+@check("the configuration of setup starts")
+def _():
+    lab.wait_for(lambda: "state UP" in shell("ip link show eth0"), 60, "the link")
+    text = lab.relayctl("setup", "--cards").stdout
+    says(text, "\nport = pci:" if "pci" in WORDS else "does not take eth0 whole.*\n.*\nport = af_xdp:eth0")
+    text = text.replace("port = af_xdp:eth0", f"port = pci:{ADDRESS},kernel=eth0")
+    if "small-pages" in WORDS:
+        text = text.replace("hugepages = auto", "hugepages = no")
+    if "second-port" in WORDS:
+        shell("ip link add near up type veth peer name far; ip link set far up")
+        text = text.replace("[dataplane]", "[dataplane]\nport = af_xdp:near")
+    CONFIG.touch(mode=0o600)
+    CONFIG.write_text(text)
+    said = cards("take")
+    pages = int(re.search(r"^memory = (\d+)", text, re.M)[1]) // 2
+    if "small-pages" not in WORDS:
+        path = f"/sys/devices/system/node/node{int('node1' in WORDS)}/hugepages/hugepages-2048kB/nr_hugepages"
+        expect("hugepages of the node, and of all", shell(f"cat {path} /proc/sys/vm/nr_hugepages").split(), [str(pages)] * 2)
+    if not WHOLE:
+        says(said, "is in its IOMMU group")
+        shell(f"sysctl -qw vm.nr_hugepages=0 vm.nr_hugepages={pages}")
+    start_dataplane()
+    start("controlplane")
+    wait_until_it_serves()
+    says(LOG.read_text(), ", hugepages" if WHOLE and "small-pages" not in WORDS else ", no hugepages")
+    says(LOG.read_text(), f"port {'pci:' + ADDRESS if WHOLE else 'af_xdp:eth0'}: {1 + ('queues' in WORDS)} queue")
+    says(pathlib.Path(f"/proc/{DAEMONS['dataplane'].pid}/status").read_text(), r"Seccomp:\s2")
+
+
+@check("a router without neighbour entries finds the relay, and calls lose nothing")
+def _():
+    open_calls()
+    talk()
+
+
+@check_if(not WHOLE, "the relay says that it has neither the whole NIC nor hugepages")
+def _():
+    expect_fallback()
+    says(LOG.read_text(), "NUMA node 0 has only .*node0/hugepages")
+
+
+@check_if(WHOLE, "calls go on after each of two resets inside the sandbox")
+def _():
+    assert CALLS, "no call is open"
+    for count in (1, 2):
+        # Without the bit for bus mastering the NIC is dead, as after a function level reset.
+        with open(f"/sys/bus/pci/devices/{ADDRESS}/config", "r+b", buffering=0) as space:
+            os.pwrite(space.fileno(), bytes([os.pread(space.fileno(), 1, 4)[0] & ~4]), 4)
+        if count == 2:
+            shell("ip link set eth0 address 02:00:00:00:00:99")  # as if the host had changed the NIC's
+        DAEMONS["dataplane"].send_signal(signal.SIGUSR1)
+        lab.wait_for(lambda: LOG.read_text().count("are open again") == count or DAEMONS["dataplane"].poll(), 120, "the port")
+        shell("ip -n card-world neighbour flush all")
+        wait_until_it_serves()
+        if "ipv6" in WORDS:
+            expect("ping by IPv6", lab.run_in("world", "ping", "-c1", "-w30", RELAY6).returncode, 0)
+        talk()
+
+
+@check("the dataplane stops cleanly")
+def _():
+    DAEMONS["dataplane"].terminate()
+    expect("exit code", DAEMONS["dataplane"].wait(120), 0)
+
+
+@check_if("no-driver" in WORDS, "if DPDK cannot drive the NIC, the log has its reason, and the next start serves by af_xdp")
+def _():
+    shell("rm /run/drivers/librte_net_e1000*")
+    start_dataplane()
+    code = DAEMONS["dataplane"].wait(240)
+    says(LOG.read_text(), "DPDK says: .*cannot attach the device")
+    cards("return", f"EXIT_STATUS={code}")
+    give_addresses()
+    says(cards("take"), "the kernel keeps them")
+    start_dataplane()
+    wait_until_it_serves()
+    open_calls()
+    talk()
+    expect_fallback()
+
+
+try:
+    lab.run_checks()
+finally:
+    print(LOG.read_text())
