@@ -117,7 +117,8 @@ static const struct config_key keys[] = {
 			"- `af_packet:INTERFACE`: the same through a packet socket. It is slower, "
 			"for interfaces without AF_XDP.\n"
 			"- `pci:ADDRESS`: a card bound to vfio-pci, such as `pci:0000:01:00.0`. "
-			"The kernel keeps its traffic through a TAP.\n"
+			"The kernel keeps its traffic through a TAP. If the kernel still drives "
+			"the NIC, the port falls back to `af_xdp`.\n"
 			"- `tap:NAME`: a TAP interface that the relay makes.\n"
 			"- `memif:PATH`: shared memory with another DPDK program.\n"
 			"- `ring` or `ring:NAME`: a ring inside the process, for tests.\n\n"
@@ -155,7 +156,8 @@ static const struct config_key keys[] = {
 		.restart = CONFIG_RESTART_DATAPLANE,
 		.help = "Whether 2 MiB hugepages are used.\n\n"
 			"With `auto` the relay uses them if enough are free (sysctl "
-			"`vm.nr_hugepages`). With `yes` it demands them.",
+			"`vm.nr_hugepages`). They belong on the NUMA node of the main thread. With "
+			"`yes` it demands them.",
 	},
 	{
 		.name = "memory",
