@@ -83,8 +83,9 @@ object = $(patsubst %.c,$(OUT)/obj/%.o,$(1))
 bpf_objects := $(patsubst %.bpf.c,build/obj/%.bpf.o,$(bpf_c))
 
 programs := $(patsubst %,$(OUT)/bin/%,relay-dataplane relay-controlplane relay-front relay-services relayctl relaycall) $(if $(SANITIZE),,$(OUT)/lib/$(libendpoint))
-.PHONY: programs
+.PHONY: programs client
 programs: $(programs)
+client: $(OUT)/bin/relaycall $(OUT)/lib/$(libendpoint)
 
 # ---- objects ----
 
@@ -192,5 +193,5 @@ $(OUT)/config-schema: $(OUT)/obj/scripts/config-pages.d/schema.o $(OUT)/lib.a
 $(OUT)/obj/lib/%.o $(OUT)/obj/endpoint/%.o: CFLAGS += -fPIC -fno-semantic-interposition
 $(OUT)/lib/$(libendpoint): $(call object,$(endpoint_c)) $(OUT)/client.a endpoint/libendpoint.map
 	@mkdir -p $(@D)
-	$(call show,LD)$(CC) -shared $(MODE_FLAGS) -Wl,-z,relro,-z,now,--no-undefined,--no-undefined-version,-Bsymbolic-functions,-soname,$(basename $(basename $(libendpoint))) \
+	$(call show,LD)$(CC) -shared $(filter -fuse-ld=%,$(LDFLAGS)) $(MODE_FLAGS) -Wl,-z,relro,-z,now,--no-undefined,--no-undefined-version,-Bsymbolic-functions,-soname,$(basename $(basename $(libendpoint))) \
 		-Wl,--version-script=endpoint/libendpoint.map -o $@ $(filter %.o %.a,$^) $(PORTMAP_LIBS) $(QUIC_LIBS) -luv -lopus -lm $(CLIENT_LIBS)

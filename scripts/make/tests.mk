@@ -131,9 +131,16 @@ $(OUT)/lab.a: $(call object,$(lab_c))
 $(OUT)/fixtures.a: $(call object,$(fixtures_c))
 
 wraps = $(shell grep '^//' $(1) | grep -oE 'wrap: \w+' | sed 's/wrap: /-Wl,--wrap=/')
+# CLIENT_ONLY=1 builds unit tests without the daemons, which need x86-64 (tests/arm64).
+ifdef CLIENT_ONLY
+archives := $(OUT)/fixtures.a $(OUT)/lab.a $(OUT)/relaycall.a $(OUT)/endpoint.a $(OUT)/client.a
+TEST_LIBS = $(RELAYCALL_LIBS)
+else
 archives := $(OUT)/fixtures.a $(OUT)/lab.a $(OUT)/dataplane.a $(OUT)/front.a $(OUT)/services.a $(OUT)/controlplane.a $(OUT)/relayctl.a $(OUT)/relaycall.a $(OUT)/endpoint.a $(OUT)/lib.a
-
+TEST_LIBS = $(DPDK_LIBS) $(BPF_LIBS) $(CONTROLPLANE_LIBS) $(SERVICES_LIBS) $(RELAYCTL_LIBS) $(RELAYCALL_LIBS)
 $(OUT)/obj/tests/%.o: CFLAGS += $(DATAPLANE_CPU) $(DPDK_CFLAGS)
+endif
+
 # What they test is optimised; the tests themselves are compiled once and run once. So DPDK's inline functions are calls, and only fuzz targets
 # need to know what was covered. Races need the inline functions as they are shipped.
 $(OUT)/obj/tests/unit/%.o: CFLAGS += -O0 -U_FORTIFY_SOURCE -Dalways_inline=unused $(if $(SANITIZE),-fno-sanitize=fuzzer-no-link)
@@ -155,7 +162,7 @@ $(foreach source,$(unit_c),$(eval $(OUT)/tests/$(basename $(notdir $(source))): 
 $(unit_programs): $(call object,tests/unit/fixtures/seed.c) $(archives)
 	@mkdir -p $(@D)
 	$(call show,LD)$(link_unit) $(call wraps,$(call unit_source,$@)) -o $@ $(call object,$(call unit_source,$@)) $< -Wl,--start-group $(archives) -Wl,--end-group \
-		-Wl,--as-needed -lcmocka $(DPDK_LIBS) $(BPF_LIBS) $(CONTROLPLANE_LIBS) $(SERVICES_LIBS) $(RELAYCTL_LIBS) $(RELAYCALL_LIBS)
+		-Wl,--as-needed -lcmocka $(TEST_LIBS)
 
 $(OUT)/tests/controlplane-without-clmul: $(call object,controlplane/main.c tests/system/without_clmul.c) $(OUT)/controlplane.a $(OUT)/lib.a
 	@mkdir -p $(@D)
@@ -164,12 +171,12 @@ $(OUT)/tests/controlplane-without-clmul: $(call object,controlplane/main.c tests
 $(OUT)/tests/sim: $(call object,$(sim_c)) $(archives)
 	@mkdir -p $(@D)
 	$(call show,LD)$(CC) $(LDFLAGS) $(call wraps,$(sim_c)) -o $@ $(call object,$(sim_c)) -Wl,--start-group $(archives) -Wl,--end-group \
-		-Wl,--as-needed $(DPDK_LIBS) $(BPF_LIBS) $(CONTROLPLANE_LIBS) $(SERVICES_LIBS) $(RELAYCTL_LIBS) $(RELAYCALL_LIBS)
+		-Wl,--as-needed $(TEST_LIBS)
 
 $(OUT)/tests/sim-calls: $(call object,$(calls_c)) $(archives)
 	@mkdir -p $(@D)
 	$(call show,LD)$(CC) $(LDFLAGS) $(call wraps,$(calls_c)) -o $@ $(call object,$(calls_c)) -Wl,--start-group $(archives) -Wl,--end-group \
-		-Wl,--as-needed $(DPDK_LIBS) $(BPF_LIBS) $(CONTROLPLANE_LIBS) $(SERVICES_LIBS) $(RELAYCTL_LIBS) $(RELAYCALL_LIBS)
+		-Wl,--as-needed $(TEST_LIBS)
 
 $(OUT)/tests/sim-punch: $(call object,$(punch_c) tests/sim/number.c) $(OUT)/lab.a $(OUT)/endpoint.a $(OUT)/lib.a
 	@mkdir -p $(@D)
@@ -228,4 +235,4 @@ build/perf/letters: build/obj/perf/letters.o build/services.a build/lib.a
 build/fuzz/fuzz_%: $(OUT)/obj/tests/fuzz/fuzz_%.o $(archives)
 	@mkdir -p $(@D)
 	$(call show,LD)$(CC) $(LDFLAGS) -fsanitize=fuzzer $(call wraps,tests/fuzz/fuzz_$*.c) -o $@ $< -Wl,--start-group $(archives) -Wl,--end-group \
-		-Wl,--as-needed -lcmocka $(DPDK_LIBS) $(BPF_LIBS) $(CONTROLPLANE_LIBS) $(SERVICES_LIBS) $(RELAYCTL_LIBS) $(RELAYCALL_LIBS)
+		-Wl,--as-needed -lcmocka $(TEST_LIBS)
