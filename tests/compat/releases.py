@@ -5,6 +5,8 @@
     a --+-- relay 1, of today --+-- b        a and b run either relaycall, at either relay
         |        || trunk       |
         +-- relay 2, released --+
+
+With RELEASE=debian13, the other programs are those of today as Debian 13 builds them.
 """
 import base64
 import itertools
@@ -12,6 +14,7 @@ import os
 import pathlib
 import subprocess
 import sys
+import tempfile
 
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent / "system"))
@@ -31,20 +34,28 @@ if "LAB_DIR" not in os.environ and "RELEASE" not in os.environ:
     codes = [subprocess.call([__file__, *sys.argv[1:]], env=dict(os.environ, RELEASE=commit)) for commit in RELEASES]
     sys.exit(1 if any(codes) else 0)
 RELEASE = os.environ["RELEASE"]
-TREE = subprocess.run([HERE / "build", RELEASE], check=True, text=True, stdout=subprocess.PIPE).stdout.strip()
-pairs.enter("a=cone b=cone", relays=2, tables="usual")
+SAME_SOURCE = RELEASE == "debian13"
+if "LAB_DIR" not in os.environ:
+    os.environ["TREE"] = subprocess.check_output([HERE / "build", RELEASE], text=True).strip()
+TREE = os.environ["TREE"]
+WITH_LETTERS = {"front_lines": "enabled = yes", "services_lines": "enabled = yes"} if SAME_SOURCE else {}
+pairs.enter("a=cone b=cone", relays=2, tables="usual", **WITH_LETTERS)
 BUILDS = {"today": lab.LAB_BIN, RELEASE: f"{TREE}/build/bin"}
 RELAYS = {"today": pairs.relay(1), RELEASE: pairs.relay(2)}
 
 
 def start_released_relay():
-    RELAYS[RELEASE].shell("lab_stop controlplane TERM; lab_stop dataplane TERM")
+    daemons = (["services", "front"] if WITH_LETTERS else []) + ["controlplane", "dataplane"]
+    RELAYS[RELEASE].shell("; ".join(f"lab_stop {name} TERM" for name in daemons))
     os.environ["LAB_BIN"] = BUILDS[RELEASE]
     RELAYS[RELEASE].start()
+    if WITH_LETTERS:
+        RELAYS[RELEASE].shell("lab_services_start; lab_front_start")
     os.environ["LAB_BIN"] = BUILDS["today"]
-    for name in "dataplane", "controlplane":
+    folder = lab.ROOT / "build/debian13/bin" if SAME_SOURCE else BUILDS[RELEASE]
+    for name in daemons:
         process = (RELAYS[RELEASE].directory / f"{name}.pid").read_text().strip()
-        expect("program of relay 2", os.readlink(f"/proc/{process}/exe"), f"{BUILDS[RELEASE]}/relay-{name}")
+        lab.wait_for(lambda: os.readlink(f"/proc/{process}/exe") == f"{folder}/relay-{name}", 10, f"{name} of {RELEASE}")
 
 
 def meet(relay, caller, callee):
@@ -66,6 +77,32 @@ def meet(relay, caller, callee):
     sent = calls.Run("a", "send", calls.CARDS["b"], "--text", "across releases")
     expect(f"exits of send and listen: {sent.errors()}", (sent.wait(20), listening.wait(20)), (0, 0))
     assert "across releases" in str(listening.events), listening.events
+    if SAME_SOURCE:
+        send_file()
+        send_letter()
+
+
+def finish(run):
+    code = run.wait(60)
+    expect(f"exit of relaycall: {run.errors()}", code, 0)
+    return run.events
+
+
+def send_file():
+    file = pathlib.Path(calls.path("file"))
+    file.write_bytes(os.urandom(8_000_000))
+    finish(calls.Run("b", "contacts", "add", "a", calls.CARDS["a"]))
+    listening = calls.Run("b", "listen", "--once", "--dir", tempfile.mkdtemp(dir=lab.LAB_DIR))
+    listening.event("registered")
+    expect("the file's path", finish(calls.Run("a", "send", calls.CARDS["b"], file))[0]["way"], "direct")
+    finish(listening)
+    assert pathlib.Path(listening.event("file")["path"]).read_bytes() == file.read_bytes(), "another file has arrived"
+
+
+def send_letter():
+    finish(calls.Run("b", "mail"))  # leaves prekeys
+    finish(calls.Run("a", "send", calls.CARDS["b"], "--later", "--text", "while you were away"))
+    expect("the letter", finish(calls.Run("b", "mail"))[0].get("text"), "while you were away")
 
 
 def send_by_trunk():
