@@ -35,7 +35,15 @@ struct ring {
 
 static_assert(offsetof(struct ring, slots) == 128, "as in the protocol");
 
-// ---- DPDK 22.11 ----
+// ---- DPDK 22.11 and 24.11 ----
+
+#if RTE_VER_YEAR == 22
+#define RELEASE "DPDK 22.11."
+enum { DEVICE_FUNCTIONS = 6, DEVICE_INNER = 5, CALLBACKS_AT = 104, COUNTERS = 2 };
+#else
+#define RELEASE "DPDK 24.11."
+enum { DEVICE_FUNCTIONS = 9, DEVICE_INNER = 6, CALLBACKS_AT = 136, COUNTERS = 3 };
+#endif
 
 enum { CLIENT_TO_SERVER = 0 };
 
@@ -48,7 +56,7 @@ struct driver_queue {
 	uint32_t ring_offset;
 	uint16_t last_head, last_tail;
 	void *buffers;
-	uint64_t packets, bytes;
+	uint64_t counters[COUNTERS]; // packets, bytes, errors
 	const struct rte_intr_handle *interrupt;
 	uint8_t size_shift; // a ring has 1 << size_shift slots
 };
@@ -64,15 +72,15 @@ struct ethernet_data {
 };
 
 struct ethernet_device {
-	void *functions[6];
+	void *functions[DEVICE_FUNCTIONS];
 	const struct ethernet_data *data;
 	const struct driver_region *const *regions; // the driver's process_private begins with them
-	void *inner[5];
+	void *inner[DEVICE_INNER];
 	void *receive_callbacks[];
 };
 
-static_assert(offsetof(struct driver_queue, interrupt) == 56, "as in 22.11");
-static_assert(offsetof(struct ethernet_device, receive_callbacks) == 104, "as in 22.11");
+static_assert(offsetof(struct driver_queue, counters) == 40, "as in DPDK");
+static_assert(offsetof(struct ethernet_device, receive_callbacks) == CALLBACKS_AT, "as in DPDK");
 
 static const struct driver_queue *receive_queue(uint16_t port, uint16_t queue)
 {
@@ -89,12 +97,13 @@ static const struct ethernet_device *ethernet_device(uint16_t port)
 
 bool memif_ring_known(uint16_t port, uint16_t queue, const struct rte_mempool *pool)
 {
-	if (RTE_VER_YEAR != 22 || RTE_VER_MONTH != 11 ||
-		strncmp(rte_version(), "DPDK 22.11.", 11) != 0)
+	if (strncmp(rte_version(), RELEASE, strlen(RELEASE)) != 0)
 		return false;
 	const struct driver_queue *known = receive_queue(port, queue);
+	// Early releases of 24.11 count no errors, and have `interrupt` in that place.
 	return ethernet_device(port)->data->receive_queues == rte_eth_fp_ops[port].rxq.data &&
-	       known->pool == pool && known->port == port && known->interrupt;
+	       known->pool == pool && known->port == port && known->interrupt &&
+	       known->counters[COUNTERS - 1] == 0;
 }
 
 // A ring lives as long as the link is up. DPDK's interrupt thread takes it away some time after it

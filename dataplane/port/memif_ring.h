@@ -12,8 +12,8 @@
 // other packets are relayed. The lines after the first follow by themselves.
 //
 // What has to be known of the driver for that (where a queue keeps its eventfd, and where its ring
-// lies) is in no public header. The layout in memif_ring.c is that of DPDK 22.11, an ABI that does
-// not change within the release; memif_ring_known refuses any other. Then the worker naps, and
+// lies) is in no public header. memif_ring.c has the layouts of DPDK 22.11 and 24.11.8.
+// memif_ring_known refuses any other. Then the worker naps, and
 // fetches nothing ahead.
 #pragma once
 

@@ -34,6 +34,7 @@ static int add_queue(struct worker_machine *machine, const struct port *port, ui
 		transmit->own = true;
 		transmit->queue = queue;
 		transmit->memif = port->memif;
+		transmit->xdp = port->config->type == CONFIG_PORT_AF_XDP;
 		transmit->keeps = port->config->type == CONFIG_PORT_PCI;
 	}
 	return 0;

@@ -28,13 +28,14 @@ __attribute__((noinline)) void launder_stack(void)
 static void reclaim(struct worker *worker)
 {
 	struct worker_machine *machine = worker->machine;
-	// Sending nothing makes the AF_XDP driver collect what the kernel has finished with.
+	// Sending nothing makes the AF_XDP driver collect what the kernel has finished with. Other
+	// drivers may read the first buffer even of an empty burst, as memif does in DPDK 24.11.
 	//
 	// A PCI driver is not asked: scrub_sent wipes the buffers in its ring. In DPDK 22.11,
 	// rte_eth_tx_done_cleanup frees buffers twice on iavf's vector path. The vector paths of
 	// i40e, ice and ixgbe refuse it, and most other drivers lack it.
 	for (uint16_t port = 0; port < machine->port_count; port++)
-		if (machine->transmit[port].own && !machine->transmit[port].keeps)
+		if (machine->transmit[port].own && machine->transmit[port].xdp)
 			(void)rte_eth_tx_burst(port, machine->transmit[port].queue, NULL, 0);
 	struct rte_mempool *store = scrub_store(worker->pool);
 	struct rte_mempool_cache *cache = rte_mempool_default_cache(store, rte_lcore_id());

@@ -49,7 +49,7 @@ struct machine_queue {
 
 struct machine_transmit {
 	bool own; // `queue` is ours; otherwise `owner` transmits for us
-	bool memif;
+	bool memif, xdp;
 	bool keeps; // the driver keeps buffers that it has sent: pci
 	uint16_t queue;
 	uint16_t owner;

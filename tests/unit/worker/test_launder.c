@@ -75,7 +75,7 @@ static void send_and_pause(bool pci)
 	rte_eth_fp_ops[0].txq = (struct rte_ethdev_qdata){queues, callbacks};
 	driver = (struct driver){0};
 	machine.port_count = 1;
-	machine.transmit[0] = (struct machine_transmit){.own = true, .keeps = pci};
+	machine.transmit[0] = (struct machine_transmit){.own = true, .keeps = pci, .xdp = !pci};
 	machine.launder = (struct launder){0};
 	assert_int_equal(pool_create(BUFFERS, ROOM, POOL_SCRUBBED, &worker.pool), 0);
 	for (unsigned i = 0; i < PACKETS; i++) {
