@@ -16,10 +16,15 @@ MODE_FLAGS := -O3 -g -D_FORTIFY_SOURCE=2 -fstack-protector-strong
 endif
 
 # A warning stops the build only with the compilers that CI has, those of Debian 12. WERROR=1 or WERROR=0 overrides that.
-WERROR ?= $(shell $(CC) --version 2>/dev/null | grep -cE 'Debian (12|clang version 14)\.')
+ci_compiler := $(shell $(CC) --version 2>/dev/null | grep -cE 'Debian (12|clang version 14)\.')
+WERROR ?= $(ci_compiler)
 werror := $(if $(filter 1,$(WERROR)),-Werror)
 # CC=clang: it says of partial designated initialisers, of what is branch-free on purpose, and of headers within larger structures what gcc does not.
 WARNINGS := -Wall -Wextra -Wshadow -Wconversion $(werror) $(if $(findstring clang,$(CC)),-Wno-missing-field-initializers -Wno-bitwise-instead-of-logical -Wno-string-conversion -Wno-gnu-variable-sized-type-not-at-end)
+# Constants are enumerators here, and clang 19 warns of arithmetic with them.
+ifeq ($(findstring clang,$(CC))$(ci_compiler),clang0)
+WARNINGS += -Wno-enum-float-conversion -Wno-enum-enum-conversion -Wno-anon-enum-enum-conversion
+endif
 CFLAGS += -std=gnu17 $(WARNINGS) $(MODE_FLAGS) -fPIE -I. -D_GNU_SOURCE -DVERSION='"$(VERSION)"' -DPREFIX='"$(PREFIX)"'
 LDFLAGS += $(MODE_FLAGS) -pie -Wl,-z,relro,-z,now
 

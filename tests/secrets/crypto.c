@@ -393,7 +393,7 @@ static void key_encapsulation(void)
 	require(memcmp(same, shared, sizeof(same)) == 0, "the rejected secret is right");
 }
 
-static void key_encapsulation_in_vectors(void)
+__attribute__((unused)) static void key_encapsulation_in_vectors(void)
 {
 	vectors = true;
 	key_encapsulation();

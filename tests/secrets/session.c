@@ -186,7 +186,7 @@ static void speak(struct envelope_session *from, struct envelope_session *to)
 	require(envelope_open(to, frame, sizeof(frame), opened) < 0, "another does not open");
 }
 
-static void a_call(void)
+__attribute__((unused)) static void a_call(void)
 {
 	static const char prologue[] = "secrets";
 	struct handshake_identity alice, bob;
