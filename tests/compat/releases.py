@@ -124,6 +124,16 @@ def send_by_trunk():
         assert came, f"nothing came from relay {here.number}"
 
 
+def reload_with_released_dataplane():
+    relay = RELAYS[RELEASE]
+    relay.shell("lab_stop controlplane TERM; lab_controlplane_start; lab_wait 30 status lab_ctl status")
+    for lines, advised in ("[peers]\ndeny = 11.9.0.0/16\n", True), ("", False), ("[turn]\nenabled = no\n", True):
+        with open(relay.directory / "blindrelay.conf", "a", encoding="utf-8") as file:
+            file.write(lines)
+        done = relay.ctl("reload")
+        expect(done.stdout + done.stderr, (done.returncode, "too old" in done.stdout), (0, advised))
+
+
 start_released_relay()
 for home, one, another in itertools.product(BUILDS, repeat=3):
     if RELEASE in (home, one, another):
@@ -131,4 +141,5 @@ for home, one, another in itertools.product(BUILDS, repeat=3):
             lambda home=home, one=one, another=another: meet(RELAYS[home], one, another))
 if RELEASE != WITHOUT_TRUNKS:
     lab.check(f"a trunk joins a relay of today and one of {RELEASE}, both ways")(send_by_trunk)
+lab.check(f"reload says that a dataplane of {RELEASE} keeps live channels")(reload_with_released_dataplane)
 lab.run_checks()
