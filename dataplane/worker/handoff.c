@@ -49,7 +49,7 @@ static unsigned release(struct handoff *handoff)
 {
 	unsigned left = rte_ring_count(handoff->ring);
 	while (handoff->enqueued - handoff->released > left)
-		handoff->held[handoff->bucket_of[handoff->released++ % HANDOFF_RING]]--;
+		handoff->held[handoff->bucket_of[handoff->released++ % HANDOFF_NOTED]]--;
 	return left;
 }
 
@@ -66,13 +66,13 @@ void handoff_flush(struct handoff *handoff, struct handoff_result *result)
 			continue;
 		}
 		handoff->held[of]++;
-		handoff->bucket_of[(handoff->enqueued + admitted) % HANDOFF_RING] = of;
+		handoff->bucket_of[(handoff->enqueued + admitted) % HANDOFF_NOTED] = of;
 		handoff->waiting[admitted++] = handoff->waiting[i];
 	}
 	result->sent =
 		rte_ring_sp_enqueue_burst(handoff->ring, (void **)handoff->waiting, admitted, NULL);
 	for (unsigned i = result->sent; i < admitted; i++)
-		handoff->held[handoff->bucket_of[(handoff->enqueued + i) % HANDOFF_RING]]--;
+		handoff->held[handoff->bucket_of[(handoff->enqueued + i) % HANDOFF_NOTED]]--;
 	handoff->enqueued += result->sent;
 	result->full = admitted - result->sent;
 	for (unsigned i = 0; i < result->unfair; i++)

@@ -24,6 +24,7 @@ struct rte_ring;
 
 enum {
 	HANDOFF_RING = 1024,
+	HANDOFF_NOTED = 2 * HANDOFF_RING,     // a full ring, and a burst that finds no room
 	HANDOFF_CONTENDED = HANDOFF_RING / 2, // above this, shares
 	HANDOFF_SHARE = HANDOFF_RING / 16,
 	HANDOFF_BUCKET_BITS = 10,
@@ -38,8 +39,8 @@ struct handoff {
 	uint16_t count; // waiting for the next enqueue
 	struct rte_mbuf *waiting[BURST_MAX];
 	uint32_t flows[BURST_MAX];
-	uint16_t held[HANDOFF_BUCKETS];   // packets of a bucket in the ring
-	uint16_t bucket_of[HANDOFF_RING]; // of the packets enqueued, by their number
+	uint16_t held[HANDOFF_BUCKETS];    // packets of a bucket in the ring
+	uint16_t bucket_of[HANDOFF_NOTED]; // of the packets enqueued, by their number
 };
 
 // Takes what waits out of `waiting`: the first `sent` are in the ring, the next `full` found no

@@ -177,6 +177,21 @@ static void test_counts_are_exact(void **state)
 	handoff_free(handoff);
 }
 
+// Packets that find the ring full leave no trace in the counts.
+static void test_full_ring(void **state)
+{
+	(void)state;
+	struct handoff *handoff = handoff_create();
+	handoff->multiplier = 1u << (32 - HANDOFF_BUCKET_BITS) | 1; // a bucket for each flow
+	for (uint32_t flow = 0; flow < 2 * HANDOFF_RING / BURST_MAX; flow++)
+		push(handoff, flow, BURST_MAX);
+	while (consume(handoff, 64, NULL, 0))
+		;
+	handoff_flush(handoff, &(struct handoff_result){0});
+	assert_int_equal(sum_held(handoff), 0);
+	handoff_free(handoff);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -185,6 +200,7 @@ int main(void)
 		cmocka_unit_test(test_elephant_and_mice),
 		cmocka_unit_test(test_eight_elephants),
 		cmocka_unit_test(test_counts_are_exact),
+		cmocka_unit_test(test_full_ring),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
