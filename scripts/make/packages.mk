@@ -30,11 +30,12 @@ container: package-dependencies ## a container image made of them, build/blindre
 
 .PHONY: image test-image
 image: image-dependencies ## the appliance's disk image, build/image/, and with KEY=FILE an update that is signed with it
-	@scripts/packaging/deb
-	@KEY='$(KEY)' scripts/packaging/image
+	@MAKEFLAGS= scripts/debian13 make deb
+	@KEY='$(KEY)' SECURE_BOOT='$(SECURE_BOOT)' scripts/packaging/image
 
 test-image: image ## start the image in emulated machines: many minutes; T=name runs one test
 	@scripts/install test
+	@$(MAKE) --no-print-directory $(jobs) client
 	@tests/image/run $(T)
 
 .PHONY: sbom
@@ -49,7 +50,7 @@ reproduce: deb-dependencies ## build them twice under different circumstances, a
 
 .PHONY: reproduce-image
 reproduce-image: image-dependencies ## the same for the disk image
-	@scripts/packaging/deb
+	@MAKEFLAGS= scripts/debian13 make deb
 	@scripts/packaging/reproduce-image
 
 .PHONY: test-packages
