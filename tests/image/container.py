@@ -34,15 +34,22 @@ class Container(Machine):
         self.terminal, inside = os.openpty()
         self.process = subprocess.Popen(
             ["systemd-nspawn", "--quiet", f"--directory={self.folder}/root", "--boot", "--register=no", "--keep-unit",
-             "--machine=box", "--console=interactive", "--network-veth", "--capability=all",
+             "--machine=box", "--resolv-conf=off", "--console=interactive", "--network-veth", "--capability=all",
              "--system-call-filter=bpf perf_event_open", "--bind-ro=/sys/module", f"--bind={self.folder}/state:/state",
              *(f"--load-credential={name}:{file}" for name, file in credentials.items()), *more, *SYSTEM],
-            stdin=inside, stdout=inside, stderr=inside, start_new_session=True)
+            stdin=inside, stdout=inside, stderr=inside, start_new_session=True,
+            env={**os.environ, "SYSTEMD_NSPAWN_UNIFIED_HIERARCHY": "1"})  # the image's systemd refuses cgroup v1
         os.close(inside)
         threading.Thread(target=self.keep_log, args=[self.terminal], daemon=True).start()
         wait_for(lambda: "ve-box" in dict(map(reversed, socket.if_nameindex())), "the container's interface")
         run("ip", "link", "set", "ve-box", "up")
         run("ip", "address", "add", "10.0.2.2/24", "dev", "ve-box")
+
+    def start_with(self, files, *more):
+        """Starts it with a read-only root, as on its disk, and gives it these texts as credentials."""
+        for name, text in files.items():
+            (self.folder / name).write_text(text, newline="")
+        self.start("--read-only", "--tmpfs=/var", *more, **{name: self.folder / name for name in files})
 
     def keep_log(self, terminal):
         with contextlib.suppress(OSError), open(self.console, "ab", buffering=0) as log:
@@ -74,3 +81,4 @@ class Container(Machine):
                 self.process.wait()
             os.close(self.terminal)
             self.process = None
+            wait_for(lambda: "ve-box" not in dict(map(reversed, socket.if_nameindex())), "the end of its interface")

@@ -17,6 +17,7 @@ import time
 FIRMWARE = pathlib.Path("/usr/share/OVMF")
 PATIENCE = 1200  # seconds, for a machine without KVM beside other work
 FIRMWARE_PATIENCE = 180  # seconds from a start to the firmware's first words, which take 6 s on a quiet machine
+PROCESSOR = "qemu64,+ssse3,+sse4.1,+sse4.2,+popcnt,+aes,+pclmulqdq,+rdrand"  # a plain one, because QEMU emulates AVX slowly
 INTERFACE = "enp0s3"
 CONFIGURATION = f"""[node]\r
 name = appliance\r
@@ -49,7 +50,7 @@ def wait_for(condition, what, patience=PATIENCE, pause=0.2):
 
 def answers(address, port=3478):
     """Whether the relay tells us our address (RFC 8489) within a second."""
-    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as one:
+    with socket.socket(socket.AF_INET6 if ":" in address else socket.AF_INET, socket.SOCK_DGRAM) as one:
         one.settimeout(1)
         request = struct.pack(">HHI", 1, 0, 0x2112A442) + os.urandom(12)
         try:
@@ -66,6 +67,10 @@ def partition(disk, name):
     return int(re.search(rf'start=\s*(\d+),.*name="{name}"', table)[1]) * 512
 
 
+class Skipped(Exception):
+    """The test lacks something that it cannot make. The text says what."""
+
+
 class Machine:
     """A disk with the image in `folder`, and a stick with `files`. `start` after `end` goes on with the same disk, as after a
     power cut."""
@@ -79,6 +84,12 @@ class Machine:
         run("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", self.key)
         run("cp", "--sparse=always", image, self.disk)
         shutil.copy(FIRMWARE / "OVMF_VARS_4M.fd", folder / "variables")
+        # A test may choose other hardware before a start.
+        self.firmware, self.ssh_host, self.serial = "OVMF_CODE_4M.fd", "127.0.0.1", 0
+        self.storage = "-drive", f"if=virtio,format=raw,file={self.disk}"
+        self.network = ("-netdev", f"user,id=net,hostfwd=udp:127.0.0.1:{self.port}-10.0.2.15:3478"
+                                   f",hostfwd=tcp:127.0.0.1:{self.ssh_port}-10.0.2.15:22", "-device", "virtio-net-pci,netdev=net")
+        self.at_end = contextlib.ExitStack()  # `run` closes it after the test
         self.stick = folder / "stick"
         self.fill_stick({"blindrelay.conf": CONFIGURATION} if files is None else files)
 
@@ -94,7 +105,7 @@ class Machine:
         """What the command prints in the machine."""
         return subprocess.run(
             ["ssh", "-q", "-i", self.key, "-p", str(self.ssh_port), "-o", "StrictHostKeyChecking=no",
-             "-o", "UserKnownHostsFile=/dev/null", "-o", "ConnectTimeout=60", "root@127.0.0.1", command],
+             "-o", "UserKnownHostsFile=/dev/null", "-o", "ConnectTimeout=60", f"root@{self.ssh_host}", command],
             check=True, capture_output=True, text=True, timeout=patience, stdin=subprocess.DEVNULL).stdout
 
     def start(self, *more, first=(), uefi=True):
@@ -102,20 +113,17 @@ class Machine:
         Without `uefi` its firmware is a BIOS."""
         self.switched_on = functools.partial(self.start, *more, first=first, uefi=uefi)
         self.begun, self.heard = len(self.said()), (-1, 0.0)
-        firmware = ("-drive", f"if=pflash,format=raw,readonly=on,file={FIRMWARE}/OVMF_CODE_4M.fd",
+        firmware = ("-drive", f"if=pflash,format=raw,readonly=on,file={FIRMWARE}/{self.firmware}",
                     "-drive", f"if=pflash,format=raw,file={self.folder}/variables") if uefi else ()
         # Inside a virtual machine, KVM may be there and fail at the firmware. An IOMMU needs the split interrupt controller.
-        accelerate = ["-accel", "kvm,kernel-irqchip=split", "-cpu", "host"] if os.environ.get("KVM") == "1" else ["-cpu", "max"]
+        cpu = ["-accel", "kvm,kernel-irqchip=split", "-cpu", "host"] if os.environ.get("KVM") == "1" else ["-cpu", PROCESSOR]
         self.process = subprocess.Popen(
-            ["qemu-system-x86_64", "-M", "q35", *accelerate, "-smp", "2", "-m", "1500M", "-display", "none",
+            ["qemu-system-x86_64", "-M", "q35", *cpu, "-smp", "2", "-m", "1500M", "-display", "none",
              "-chardev", f"socket,id=console,path={self.folder}/terminal,server=on,logfile={self.console},logappend=on",
-             "-serial", "chardev:console", *first,
-             *firmware, "-drive", f"if=virtio,format=raw,file={self.disk}",
-             "-drive", f"if=none,id=stick,format=raw,file={self.stick}",
-             "-device", "qemu-xhci", "-device", "usb-storage,drive=stick",
-             "-netdev", f"user,id=net,hostfwd=udp:127.0.0.1:{self.port}-10.0.2.15:3478"
-                        f",hostfwd=tcp:127.0.0.1:{self.ssh_port}-10.0.2.15:22",
-             "-device", "virtio-net-pci,netdev=net", *more], stdin=subprocess.DEVNULL)
+             *("-serial", "null") * self.serial, "-serial", "chardev:console",
+             "-monitor", f"unix:{self.folder}/buttons,server=on,wait=off", *first, *firmware,
+             "-drive", f"if=none,id=stick,format=raw,file={self.stick}", "-device", "qemu-xhci",
+             "-device", "usb-storage,drive=stick", *self.network, *self.storage, *more], stdin=subprocess.DEVNULL)
         # The machine waits for its terminal. What it says there is in the log as well, so it is only taken off the line.
         wait_for(self.connects, "the machine's terminal")
         threading.Thread(target=self.drain, args=[self.terminal], daemon=True).start()
@@ -138,6 +146,14 @@ class Machine:
             self.terminal.close()
             self.process = None
 
+    def press_power_button(self):
+        """Waits until the system has switched the machine off."""
+        with socket.socket(socket.AF_UNIX) as monitor:
+            monitor.connect(f"{self.folder}/buttons")
+            monitor.sendall(b"system_powerdown\n")
+            assert self.process.wait(PATIENCE) == 0
+        self.end()
+
     def wake(self):
         """Switches it off and on if it has begun or restarted and stays silent. OVMF waits for ever for a processor that has
         missed its start signal, which happens on busy hosts (edk2, pull request 13164)."""
@@ -145,7 +161,7 @@ class Machine:
         if len(said) != self.heard[0]:
             self.heard = len(said), time.monotonic()
         begins = len(said) == self.begun or said.rstrip().endswith("reboot: Restarting system")
-        if begins and time.monotonic() - self.heard[1] > FIRMWARE_PATIENCE:
+        if begins and self.serial == 0 and time.monotonic() - self.heard[1] > FIRMWARE_PATIENCE:
             print(f"      silent for {FIRMWARE_PATIENCE} s from its start on: switched off and on", flush=True)
             self.end()
             self.switched_on()

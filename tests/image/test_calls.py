@@ -1,38 +1,17 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Calls through a relay that took its files from the firmware of a virtual machine, and what they leave behind."""
 import contextlib
-import re
-import subprocess
 
+from clients import CLIENT, CLIENT_MAC, GATEWAY, PEER, RELAY, SECRET, USER, call
 from container import Container
-from machine import run, wait_for
+from machine import run
 
-RELAY, CLIENT, PEER, GATEWAY = "11.77.93.1", "11.77.93.201", "11.77.93.202", "11.77.93.254"
-USER, SECRET = "zwetschge-7731", "0123456789abcdef0123456789abcdef"
-CLIENT_MAC = "52:54:00:77:93:c9"
 # Names and line ends as other systems make them, and a mistake. The relay finds its port and address by itself.
 FILES = {
     "blindrelay.conf.txt": f"[node]\r\nname = mirabelle\r\n[turn]\r\nauth = rest\r\nsecret = {SECRET}\r\nchannels = rfc5766\r\n",
     "network": f"[Match]\nName=host0\n[Network]\nAddress={RELAY}/24\nGateway={GATEWAY}\n",
     "other.network.txt": "Address=192.168.8.1/24\n",
 }
-
-
-def call(count, relay=RELAY):
-    """Sends this number of voice packets through the relay to an echo and back; how many came."""
-    echo = subprocess.Popen(["turnutils_peer", "-p", "3480", "-L", PEER], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-    try:
-        wait_for(lambda: subprocess.run(["ss", "-Hlun", "sport = :3480"], capture_output=True, check=True).stdout, "the echo")
-        said = subprocess.run(
-            ["turnutils_uclient", "-u", USER, "-W", SECRET, "-c", "-n", str(count // 4), "-m", "4", "-l", "172", "-L", CLIENT,
-             "-e", PEER, relay], capture_output=True, text=True, check=True, timeout=600).stdout
-    finally:
-        echo.kill()
-        echo.wait()
-    sent, received = map(int, re.findall(r"start_mclient: tot_send_msgs=(\d+), tot_recv_msgs=(\d+)$", said, re.M)[-1])
-    print(f"      {received} of {sent} voice packets came back")
-    assert sent == count
-    return received
 
 
 def traces():

@@ -9,8 +9,10 @@ import mmap
 import os
 import time
 
-from machine import partition, run, wait_for
-from test_calls import CLIENT, CLIENT_MAC, GATEWAY, PEER, RELAY, SECRET, call, traces
+from clients import GATEWAY, RELAY, SECRET, call
+from machine import partition, wait_for
+from network import tap
+from test_calls import traces
 
 CARD, BONDED, SSH = "52:54:00:77:93:01", "52:54:00:77:93:02", "52:54:00:12:34:56"
 FILES = {
@@ -47,16 +49,13 @@ def tell_start(machine, begun, took):
 
 
 def test_calls_through_a_whole_card(machine):
-    run("ip", "tuntap", "add", "relay-card", "mode", "tap")
-    run("ip", "link", "set", "relay-card", "address", CLIENT_MAC, "up")
-    for address in GATEWAY, CLIENT, PEER:
-        run("ip", "address", "add", f"{address}/24", "dev", "relay-card")
+    card = tap(machine)
     machine.fill_stick(FILES, label="CIDATA")
     size = os.path.getsize(machine.disk)
     os.truncate(machine.disk, size + (1 << 30))
 
     begun = time.monotonic()
-    machine.start("-netdev", "tap,id=card,ifname=relay-card,script=no,downscript=no",
+    machine.start("-netdev", card,
                   "-device", f"virtio-net-pci,netdev=card,mac={CARD},iommu_platform=on,disable-legacy=on",
                   "-netdev", "user,id=bonded,net=10.0.9.0/24,ipv6=off",
                   "-device", f"virtio-net-pci,netdev=bonded,mac={BONDED}", first=("-device", "intel-iommu,intremap=on"))

@@ -4,6 +4,7 @@ import contextlib
 import subprocess
 
 from container import Container
+from machine import PATIENCE
 
 MENU = "5  restart the machine"
 
@@ -45,7 +46,9 @@ def test_first_start_by_the_menu(machine):
         person.answers("10.0.2.15", "That is no address", "Its address")
         person.answers("10.0.2.15/24", "Gateway")
         person.answers("10.0.2.2/24", "That is no address", "Gateway")
-        person.answers("10.0.2.2", MENU)
+        person.answers("10.0.2.2", "DNS server")
+        person.answers("10.0.2.53", "NTP server")
+        person.answers("", MENU)
 
         person.answers("3", "Which address do clients on the Internet see?")
         person.answers("the blue one", "That is no address")
@@ -56,3 +59,27 @@ def test_first_start_by_the_menu(machine):
         person.answers("4", "Enter: back to the menu")
         person.answers("", MENU)
         assert second in box.ssh("cat /state/ssh/authorized_keys")
+        assert "nameserver 10.0.2.53" in box.ssh("cat /etc/resolv.conf")
+
+        # The relay follows an address that is typed later.
+        box.address = "10.0.2.16"
+        for line, then in ("1", "Its address"), ("10.0.2.16/24", "Gateway"), ("10.0.2.2", "DNS"), ("", "NTP"):
+            person.answers(line, then)
+        person.answers("", "10.0.2.16:3478")
+        box.wait_until_serving()
+
+        state = box.folder / "state"
+        own_key = (state / "ssh/ssh_host_ed25519_key").read_text()
+        for name in "image/oldest", "store/letters", "lib/key":
+            (state / name).write_text("7.2")
+        person.answers("9", "Type erase")
+        person.answers("yes", "Nothing was changed", MENU)
+        person.answers("9", "Type erase")
+        box.type("erase")
+        box.process.wait(PATIENCE)
+        box.close()
+        box.start()
+        person.sees("no configuration yet", "was reset", "no key yet")
+        assert {file.name for file in state.rglob("*") if file.is_file()} == {
+            "oldest", "80-ask.network", "ssh_host_ed25519_key", "ssh_host_ed25519_key.pub"}
+        assert (state / "ssh/ssh_host_ed25519_key").read_text() != own_key

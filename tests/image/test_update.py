@@ -1,9 +1,12 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Updates of the appliance, from a disk that has them: a good one, whose writing a power cut ends at first, and bad ones."""
+import os
 import subprocess
 import threading
 
-from machine import partition, run, wait_for
+from clients import check_node, files_of_node, leave_letter, takes_ssh
+from machine import Skipped, partition, run, wait_for
+from network import connect
 from versions import BLOCK, Versions
 
 
@@ -26,6 +29,12 @@ def update(machine, file, version):
 
 def versions_of(machine):
     return dict(line.split(maxsplit=1) for line in machine.ssh("relayctl image").splitlines()[1:])
+
+
+def disk_with(files):
+    """Returns QEMU's arguments for a disk with the files of this folder."""
+    run("mksquashfs", files, f"{files}.disk", "-quiet", "-no-progress", "-noD", "-noF")
+    return "-drive", f"if=virtio,format=raw,readonly=on,file={files}.disk"
 
 
 def end_while_writing(machine, file, length):
@@ -55,8 +64,7 @@ def test_updates_and_returns(machine):
     altered = bytearray((files / "good").read_bytes())
     altered[len(altered) // 2] ^= 1
     (files / "altered").write_bytes(altered)
-    run("mksquashfs", files, machine.folder / "updates.disk", "-quiet", "-no-progress", "-noD", "-noF")
-    disk = "-drive", f"if=virtio,format=raw,readonly=on,file={machine.folder}/updates.disk"
+    disk = disk_with(files)
 
     machine.start(*disk)
     machine.wait_until_serving()
@@ -72,3 +80,34 @@ def test_updates_and_returns(machine):
 
     update(machine, "silent", "7.3")
     assert versions_of(machine) == {"7.2": "runs", "7.3": "failed"}
+
+
+def test_an_earlier_release_updates_with_its_state(machine):
+    if "OLD" not in os.environ:
+        raise Skipped("run `make image` in a checkout of that release, and name its blindrelay.img with OLD=FILE")
+    files = machine.folder / "updates"
+    files.mkdir()
+    Versions(machine).make_update(files / "new", "7.2")
+    run("cp", "--sparse=always", os.environ["OLD"], machine.disk)
+    old = Versions(machine)
+    node = files_of_node(machine.folder)
+    for name in "fullchain.pem", "privkey.pem":
+        (files / name).write_text(node[name])
+    machine.fill_stick(node)
+    connect(machine, "virtio-net-pci")
+
+    machine.start(*disk_with(files))
+    machine.wait_for_text("key(s)")
+    wait_for(lambda: takes_ssh(machine.ssh_host), "ssh", pause=3)
+    # Release 0.2 takes no certificate from a stick, and does not start these daemons.
+    machine.ssh("mount /dev/vdb /mnt && install -m 600 /mnt/*.pem /etc/blindrelay/ && "
+                "systemctl restart relay-controlplane relay-front relay-services")
+    machine.wait_until_serving()
+    leave_letter(machine.folder)
+    settings = "cat /etc/blindrelay/blindrelay.conf /state/ssh/*.pub"
+    before = machine.ssh(settings)
+
+    update(machine, "new", "7.2")
+    wait_for(lambda: versions_of(machine) == {"7.2": "runs", old.name: "previous"}, "the end of the trial", pause=2)
+    assert machine.ssh(settings) == before
+    check_node(machine.folder)

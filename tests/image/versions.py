@@ -10,6 +10,7 @@ from machine import partition, run
 
 PARTS = pathlib.Path(__file__).resolve().parents[2] / "scripts/packaging/image.d"
 BLOCK = 4096
+SECTIONS = "cmdline", "osrel", "linux", "initrd"
 
 
 class Versions:
@@ -18,13 +19,15 @@ class Versions:
     def __init__(self, machine):
         self.folder, self.disk = machine.folder, machine.disk
         self.signer = self.folder / "image-key"
-        run("openssl", "genpkey", "-algorithm", "ed25519", "-out", self.signer)
+        if not self.signer.exists():
+            run("openssl", "genpkey", "-algorithm", "ed25519", "-out", self.signer)
         key = subprocess.run([PARTS / "public-key", self.signer], capture_output=True, text=True, check=True).stdout.strip()
         esp = f"{self.disk}@@{partition(self.disk, 'esp')}"
         name, kernel = "::EFI/Linux/blindrelay_1.efi", self.folder / "kernel"
-        run("mcopy", "-i", esp, name, kernel)
-        for part in "cmdline", "osrel", "linux", "initrd":
+        run("mcopy", "-n", "-i", esp, name, kernel)
+        for part in SECTIONS:
             run("objcopy", "-O", "binary", f"--only-section=.{part}", kernel, self.folder / part)
+        run("objcopy", *(f"--remove-section=.{part}" for part in SECTIONS), kernel, self.folder / "stub")
         self.name = re.search("^VERSION_ID=(.*)", (self.folder / "osrel").read_text(), re.M)[1]
         self.line = re.sub(r"relay\.key=\S+ ", "", (self.folder / "cmdline").read_text().strip("\0\n")) + f" relay.key={key}"
         self.root = self.folder / "root"
@@ -36,7 +39,7 @@ class Versions:
 
     def make_kernel(self, name, line, out):
         (self.folder / "line").write_text(line + "\n")
-        run(PARTS / "kernel", name, self.folder / "line", self.folder / "linux", self.folder / "initrd", out)
+        run(PARTS / "kernel", name, *(self.folder / part for part in ("stub", "line", "linux", "initrd")), out)
 
     def make_update(self, out, name, *words):
         """An update to this version, which has further words on its command line; how long its root is."""

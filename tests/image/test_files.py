@@ -1,0 +1,70 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""The operator's files decide what runs. They come as cloud-init data here."""
+import base64
+import contextlib
+import json
+
+from clients import GATEWAY, RELAY, check_node, files_of_node, leave_letter
+from container import Container
+from machine import wait_for
+from network import add_addresses
+
+NETWORK = f"""version: 1
+config:
+  - type: physical
+    name: host0
+    subnets: [{{type: static, address: {RELAY}, netmask: 255.255.255.0, gateway: {GATEWAY}}}]
+"""
+BIRD = "router id 10.0.0.1;\nprotocol kernel { ipv4 { export all; }; }\nprotocol static { ipv4; route 10.71.0.0/16 blackhole; }\n"
+FRR = "ip route 10.72.0.0/16 blackhole\nrouter bgp 64512\n"
+OPENSTACK = {"links": [{"id": "a", "type": "phy", "ethernet_mac_address": "52:54:00:00:00:0a"}],
+             "networks": [{"id": "b", "link": "a", "type": "ipv4", "ip_address": "10.8.0.5", "netmask": "255.255.255.0"}]}
+ADVISED = ("systemctl enable --now relay-dataplane relay-controlplane relay-front relay-services", "systemctl reload relay-front",
+           "journalctl -u relay-dataplane", "timedatectl", "ethtool -k host0", "ss -lunp", "tc qdisc", "sysctl vm.nr_hugepages",
+           "openssl rand -hex 32", "dpdk-devbind.py --help", "man 5 blindrelay.conf", "editor --version",
+           "relayctl report /tmp/report")
+
+
+def test_cloud_init_data_starts_a_whole_node(machine):
+    box = machine.at_end.enter_context(contextlib.closing(Container(machine)))
+    box.address = RELAY
+    files = {**files_of_node(box.folder), "bird.conf": BIRD, "frr.conf": FRR}
+    box.start_with({"network-config": NETWORK, "blindrelay.cfg": "[turn]\n", "user-data": "\ufeff#cloud-config\r\n" + json.dumps({
+        "ssh_authorized_keys": [machine.key.with_suffix(".pub").read_text()], "runcmd": ["true"],
+        "users": ["default", {"name": "guest"}],
+        "write_files": [{"path": f"/etc/{name}", "encoding": "b64", "content": base64.b64encode(text.encode()).decode()}
+                        for name, text in files.items()]})})
+    add_addresses("ve-box")
+    box.wait_for_text("key(s)")
+    for text in "blindrelay.cfg of the firmware was ignored", "were ignored: runcmd", "guest was ignored":
+        assert text in box.said(), text
+    assert "not taken" not in box.said()
+    box.wait_until_serving()
+    box.close()
+
+    # Files with mistakes change nothing.
+    mistakes = {"bird.conf": "rooter id 1;\n", "frr.conf": "rooter bgp 1\n", "privkey.pem": "none\n", "user-data": "#!/bin/sh\n",
+                "network-config": "version: 2\nethernet: {}\n"}
+    before = len(box.said())
+    box.start_with(mistakes)
+    add_addresses("ve-box")
+    box.wait_for_text("key(s)", before)
+    for name in mistakes:
+        assert any(name in line and "not taken" in line for line in box.said()[before:].splitlines()), name
+    leave_letter(box.folder)
+    check_node(box.folder)
+    wait_for(lambda: box.ssh("ip route").count("blackhole") == 2, "the routes of BIRD and FRR", pause=2)
+    assert "bgpd" in box.ssh("vtysh -c 'show daemons'")
+    assert "200 OK" in box.ssh(r"exec 3<>/dev/tcp/127.0.0.1/9478; "
+                               r"printf 'GET /metrics HTTP/1.1\r\nHost: a\r\n\r\n' >&3; head -n 1 <&3")
+    for command in ADVISED:
+        box.ssh(command)
+    box.close()
+
+    # Another network replaces the first one.
+    before = len(box.said())
+    box.start_with({"network_data.json": json.dumps(OPENSTACK), "meta_data.json": json.dumps(
+        {"public_keys": dict.fromkeys("ab", machine.key.with_suffix(".pub").read_text())})})
+    box.wait_for_text("with 2 key(s)", before)
+    network = "".join(file.read_text() for file in (box.folder / "state/network").iterdir())
+    assert "Address=10.8.0.5/24" in network and RELAY not in network
