@@ -176,6 +176,9 @@ static int read_first(struct mail *m, const struct mail_state *state, const uint
 	return 0;
 }
 
+// Bytes. The user's callback may save registers that still hold a key, as printf does on arm64.
+enum { STACK_WIPED = 16 * 1024 };
+
 // Keeps a new thread, because a sender of release 0.2 goes on with it. Other senders begin one with
 // each letter. So the sender's own oldest thread makes room, or else the oldest with only one
 // letter.
@@ -221,6 +224,7 @@ static bool open_first(struct mail *m, struct mail_state *state, const uint8_t *
 			forget_one_time(state, ids.item);
 	}
 	sodium_memzero(&reader, sizeof(reader));
+	sodium_stackzero(STACK_WIPED);
 	return taken;
 }
 
@@ -243,6 +247,7 @@ static bool open_next(struct mail *m, struct mail_state *state, struct mail_read
 		remember(m, state, id);
 	}
 	sodium_memzero(&before, sizeof(before));
+	sodium_stackzero(STACK_WIPED);
 	return done;
 }
 
