@@ -1,0 +1,30 @@
+# SPDX-License-Identifier: BSD-3-Clause
+# shellcheck shell=bash
+# How the tests of this folder wait, report and end.
+
+cannot() {
+	echo "this cannot be tested here: $*"
+	exit 77
+}
+fail() {
+	echo "FAILED: $*"
+	exit 1
+}
+say() { printf '%4d s  %s\n' $SECONDS "$*"; }
+
+need() { # PROGRAM...
+	local program
+	[ "$(id -u)" = 0 ] || cannot "a container needs root"
+	for program; do
+		command -v "$program" >/dev/null || cannot "$program is missing; run make build package-dependencies test-dependencies"
+	done
+}
+
+wait_for() { # SECONDS COMMAND...
+	local until=$((SECONDS + $1))
+	shift
+	until "$@"; do
+		[ $SECONDS -lt $until ] || return 1
+		sleep 0.2
+	done
+}
