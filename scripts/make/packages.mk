@@ -57,3 +57,9 @@ reproduce-image: image-dependencies ## the same for the disk image
 test-packages: package-dependencies ## install, upgrade and purge them on a new Debian 12 in a container: some minutes
 	@scripts/packaging/deb
 	@tests/packages/run
+
+.PHONY: test-container
+test-container: package-dependencies test-dependencies programs ## load the container image, and run it behind a NAT: some minutes
+	@scripts/packaging/deb
+	@scripts/packaging/container-image
+	@tests/packages/container
