@@ -141,5 +141,6 @@ for home, one, another in itertools.product(BUILDS, repeat=3):
             lambda home=home, one=one, another=another: meet(RELAYS[home], one, another))
 if RELEASE != WITHOUT_TRUNKS:
     lab.check(f"a trunk joins a relay of today and one of {RELEASE}, both ways")(send_by_trunk)
-lab.check(f"reload says that a dataplane of {RELEASE} keeps live channels")(reload_with_released_dataplane)
+if not SAME_SOURCE:
+    lab.check(f"reload says that a dataplane of {RELEASE} keeps live channels")(reload_with_released_dataplane)
 lab.run_checks()
