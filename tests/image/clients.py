@@ -82,4 +82,5 @@ def check_node(folder, relay=RELAY):
     context = ssl.create_default_context(cafile=folder / "tls-chain")
     context.wrap_socket(socket.create_connection((relay, 443), PATIENCE), server_hostname=NAME).close()
     assert call(100, relay) == 100
-    assert call(100, relay, "-t", "-S", "-p", "443") == 100
+    # turnutils_uclient counts all messages in one TLS record as one, so they must not queue up in a slow guest.
+    assert call(100, relay, "-t", "-S", "-p", "443", "-z", "500") == 100
