@@ -6,7 +6,7 @@
 #include "dataplane/port/eal.h"
 #include "dataplane/port/fallback.h"
 #include "dataplane/server/dataplane.h"
-#include "dataplane/server/placeholders.h"
+#include "dataplane/server/sink_sockets.h"
 #include "dataplane/server/progress.h"
 #include "dataplane/server/privileges.h"
 #include "dataplane/server/say.h"
@@ -204,10 +204,10 @@ static int wait_for_interfaces(struct program *program)
 	}
 }
 
-static int open_placeholders(struct program *program)
+static int open_sink_sockets(struct program *program)
 {
 	const struct steer_config steer = dataplane_steering(program->dataplane);
-	const int result = placeholders_open(&steer);
+	const int result = sink_sockets_open(&steer);
 	if (result)
 		snprintf(program->error, sizeof(program->error),
 			"cannot open a socket on each of the relay's UDP ports: %s; %sgrant "
@@ -251,7 +251,7 @@ static int start(struct program *program)
 	if (result == 0)
 		result = serve_exceptions(&program->serve, program->error);
 	if (result == 0 && privileges_without_programs())
-		result = open_placeholders(program);
+		result = open_sink_sockets(program);
 	if (result)
 		return result;
 	if (serve_interrupted(&program->serve))

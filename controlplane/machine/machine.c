@@ -84,7 +84,7 @@ static void read_node(struct machine_interface *interface)
 }
 
 // Returns true if the kernel drives another device of the NIC's IOMMU group. vfio gives out only
-// whole groups, but it tolerates PCIe ports and placeholders.
+// whole groups, but it tolerates PCIe ports and the driver pci-stub.
 static bool shares_group(const char *bus)
 {
 	char pattern[112];

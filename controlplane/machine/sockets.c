@@ -2,7 +2,7 @@
 // The reader of sockets.h.
 #include "controlplane/machine/sockets.h"
 
-#include "lib/host/placeholder_owner.h"
+#include "lib/host/sink_owner.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -40,7 +40,7 @@ bool sockets_parse_line(const char *line, struct net_endpoint *out)
 	struct net_endpoint found = {0};
 	if (sscanf(line, " %*u: %32[0-9A-F]:%4x %32[0-9A-F]:%4x %*s %*s %*s %*s %u", local, &port,
 		    remote, &remote_port, &uid) < 4 ||
-		uid == PLACEHOLDER_UID || remote_port != 0 || port == 0 ||
+		uid == SINK_UID || remote_port != 0 || port == 0 ||
 		!parse_address(local, strlen(local), &found.address))
 		return false;
 	found.port = (uint16_t)port;

@@ -8,7 +8,7 @@
 #include <stddef.h>
 
 // One line of either file. False: the heading, a socket that is connected (nothing but its peer
-// reaches it), a placeholder of the dataplane, or nothing that can be understood. An address of
+// reaches it), a sink socket of the dataplane, or nothing that can be understood. An address of
 // zeros takes packets to all addresses of its family; the one of IPv6 those to IPv4 addresses, too.
 bool sockets_parse_line(const char *line, struct net_endpoint *out);
 

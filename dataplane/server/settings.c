@@ -7,7 +7,7 @@
 #include "dataplane/server/dataplane.h"
 #include "dataplane/server/guard_requests.h"
 #include "dataplane/server/host.h"
-#include "dataplane/server/placeholders.h"
+#include "dataplane/server/sink_sockets.h"
 #include "dataplane/server/ports.h"
 #include "dataplane/table/own_addresses.h"
 #include "dataplane/table/relay_ports.h"
@@ -111,7 +111,7 @@ static int change_range(struct dataplane *dataplane, const struct relay_range *w
 	relay_ports_ranges(dataplane->relay_ports, &before.now, &before.earlier);
 	if (same(&before.now, wanted))
 		return 0;
-	if (!placeholders_cover(wanted->first, wanted->last))
+	if (!sink_sockets_cover(wanted->first, wanted->last))
 		return -ERANGE;
 	int result = keep_earlier(dataplane, wanted, &before, &after.earlier);
 	if (result == 0)

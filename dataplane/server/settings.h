@@ -26,7 +26,7 @@ enum {
 
 // API_SETTINGS. 0: nothing to do, all workers go by it already. 1: on its way to the workers; the
 // last of them answers the request. -EAGAIN: workers are still busy with the change before.
-// -ERANGE: the ports have no placeholders. Other errno as struct api_settings says, or of the
+// -ERANGE: the ports have no sink sockets. Other errno as struct api_settings says, or of the
 // kernel; then nothing has changed.
 int settings_set(struct dataplane *dataplane, const struct api_settings *settings,
 	const struct command_request *from);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// See placeholders.h.
-#include "dataplane/server/placeholders.h"
+// See sink_sockets.h.
+#include "dataplane/server/sink_sockets.h"
 
-#include "lib/host/placeholder_owner.h"
+#include "lib/host/sink_owner.h"
 
 #include <linux/filter.h>
 #include <netinet/in.h>
@@ -31,7 +31,7 @@ static int open_one(const struct net_address *address, uint16_t port)
 	// IP_FREEBIND counts for both families. A floating address may come later.
 	if (setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &filter, sizeof(filter)) == 0 &&
 		setsockopt(fd, IPPROTO_IP, IP_FREEBIND, &on, sizeof(on)) == 0 &&
-		fchown(fd, PLACEHOLDER_UID, (gid_t)-1) == 0 &&
+		fchown(fd, SINK_UID, (gid_t)-1) == 0 &&
 		bind(fd, name, ipv6 ? sizeof(v6) : sizeof(v4)) == 0)
 		return 0;
 	const int result = errno == EADDRINUSE ? 0 : -errno;
@@ -46,7 +46,7 @@ static bool is_served(const struct steer_config *config, unsigned port)
 	       (port >= config->relay_first && port <= config->relay_last);
 }
 
-int placeholders_open(const struct steer_config *config)
+int sink_sockets_open(const struct steer_config *config)
 {
 	int result = 0;
 
@@ -59,7 +59,7 @@ int placeholders_open(const struct steer_config *config)
 	return result;
 }
 
-bool placeholders_cover(uint16_t first, uint16_t last)
+bool sink_sockets_cover(uint16_t first, uint16_t last)
 {
 	return first >= covered_first && last <= covered_last;
 }

@@ -10,6 +10,6 @@
 
 // Opens the sockets. Skips a port that another program has. Needs CAP_CHOWN, so call it before the
 // sandbox. Returns 0 or a negative errno; -EMFILE if there are more ports than open files allowed.
-int placeholders_open(const struct steer_config *config);
-// Returns false if placeholders are in use, and were not opened for all of these relayed ports.
-bool placeholders_cover(uint16_t first, uint16_t last);
+int sink_sockets_open(const struct steer_config *config);
+// Returns false if sink sockets are in use, and were not opened for all of these relayed ports.
+bool sink_sockets_cover(uint16_t first, uint16_t last);
