@@ -24,7 +24,8 @@ static const struct config_key keys[] = {
 		.help = "Where letters and files lie, encrypted. Another folder begins empty.",
 		.details =
 			"The unit of `relay-services` can write to the default folder only. For "
-			"another one, add `ReadWritePaths=` with `systemctl edit relay-services`.",
+			"another one, add `ReadWritePaths=` with `systemctl edit relay-services`. "
+			"The appliance has only the default folder.",
 	},
 	{
 		.name = "reserve",
