@@ -11,7 +11,7 @@ package-dependencies:
 image-dependencies:
 	@scripts/install image
 
-# What the three targets below that need packages say without them.
+# What the targets below that need packages say without them.
 need_packages = @ls build/packages/*.deb >/dev/null 2>&1 || { echo "make $@: build/packages/ has no packages: run make deb first" >&2; exit 1; }
 
 .PHONY: deb
@@ -23,14 +23,17 @@ apt: package-dependencies ## a signed repository of them, into build/apt/: KEY=y
 	$(need_packages)
 	@scripts/packaging/apt '$(KEY)'
 
+# Both images are of Debian 13, whatever the machine that builds them runs.
+.PHONY: deb13
+deb13:
+	@[ -e "build/debian13/packages/blindrelay_$$(scripts/version)_amd64.deb" ] || MAKEFLAGS= scripts/debian13 make deb
+
 .PHONY: container
-container: package-dependencies ## a container image made of them, build/blindrelay-container.tar
-	$(need_packages)
+container: package-dependencies deb13 ## a container image, build/blindrelay-container.tar
 	@scripts/packaging/container-image
 
 .PHONY: image test-image
-image: image-dependencies ## the appliance's disk image, build/image/, and with KEY=FILE an update that is signed with it
-	@MAKEFLAGS= scripts/debian13 make deb
+image: image-dependencies deb13 ## the appliance's disk image, build/image/, and with KEY=FILE an update that is signed with it
 	@KEY='$(KEY)' SECURE_BOOT='$(SECURE_BOOT)' scripts/packaging/image
 
 test-image: image ## start the image in emulated machines: many minutes; T=name runs one test
@@ -39,7 +42,7 @@ test-image: image ## start the image in emulated machines: many minutes; T=name 
 	@tests/image/run $(T)
 
 .PHONY: sbom
-sbom: deb-dependencies ## what they consist of and need, as SPDX 2.3, into build/blindrelay.spdx.json
+sbom: deb-dependencies ## what the packages consist of and need, as SPDX 2.3, into build/blindrelay.spdx.json
 	$(need_packages)
 	@scripts/packaging/sbom build/packages/*.deb >build/blindrelay.spdx.json
 	@echo build/blindrelay.spdx.json
@@ -49,8 +52,7 @@ reproduce: deb-dependencies ## build them twice under different circumstances, a
 	@scripts/packaging/reproduce
 
 .PHONY: reproduce-image
-reproduce-image: image-dependencies ## the same for the disk image
-	@MAKEFLAGS= scripts/debian13 make deb
+reproduce-image: image-dependencies deb13 ## the same for the disk image
 	@scripts/packaging/reproduce-image
 
 .PHONY: test-packages
@@ -59,7 +61,5 @@ test-packages: package-dependencies ## install, upgrade and purge them on a new 
 	@tests/packages/run
 
 .PHONY: test-container
-test-container: package-dependencies test-dependencies programs ## load the container image, and run it behind a NAT: some minutes
-	@scripts/packaging/deb
-	@scripts/packaging/container-image
+test-container: container test-dependencies programs ## load the container image, and run it behind a NAT: some minutes
 	@tests/packages/container
