@@ -243,8 +243,8 @@ static const struct config_key keys[] = {
 		.usual = "auto",
 		.restart = CONFIG_RESTART_DATAPLANE,
 		.help = "Whether the XDP program of an `af_xdp` port [relays channels "
-			"itself](operation.md#the-channel-cache), if the driver has XDP and copies "
-			"packets.\n\n"
+			"itself](interfaces.md#the-channel-cache), if the driver has XDP and "
+			"copies packets.\n\n"
 			"With `auto` it does on cards, for packets that leave by the same card. "
 			"With `yes` it also does on virtual interfaces, and between ports.",
 		.details = "Set `yes` only if each of these interfaces can send the frames of an "

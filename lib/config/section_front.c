@@ -164,8 +164,8 @@ static const struct config_key keys[] = {
 		.parse = parse_metrics,
 		.print = print_metrics,
 		.values = "address with a port, or `no` for nowhere",
-		.help = "Where `relay-front` serves [metrics](operation.md#metrics) for Prometheus "
-			"and health, also with `enabled = no`.\n\n"
+		.help = "Where `relay-front` serves [metrics](monitoring.md#metrics) for "
+			"Prometheus and health, also with `enabled = no`.\n\n"
 			"There is no password, so keep the address within your own network.",
 	},
 	{

@@ -171,7 +171,7 @@ static const struct config_key keys[] = {
 		CONFIG_CHOICE(guard.unallocated, receivers),
 		.usual = "auto",
 		.restart = CONFIG_RESTART_DATAPLANE,
-		.help = "[What gets datagrams](operation.md#beside-containers-and-other-programs) "
+		.help = "[What gets datagrams](interfaces.md#containers-and-other-programs) "
 			"to a relayed port that no allocation has.\n\n"
 			"With `auto` the kernel's NAT gets them while this machine forwards "
 			"packets, as it does for containers. With `kernel` its NAT and the sockets "
