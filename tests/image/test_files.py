@@ -6,7 +6,7 @@ import json
 
 from clients import GATEWAY, RELAY, check_node, files_of_node, leave_letter
 from container import Container
-from machine import wait_for
+from machine import run, wait_for
 from network import add_addresses
 
 NETWORK = f"""version: 1
@@ -68,3 +68,38 @@ def test_cloud_init_data_starts_a_whole_node(machine):
     box.wait_for_text("with 2 key(s)", before)
     network = "".join(file.read_text() for file in (box.folder / "state/network").iterdir())
     assert "Address=10.8.0.5/24" in network and RELAY not in network
+
+
+def test_renewals_keep_what_works(machine):
+    box = machine.at_end.enter_context(contextlib.closing(Container(machine)))
+    state = box.folder / "state"
+    run("mount", "-t", "tmpfs", "-o", "size=16M,mode=755", "none", state)
+    machine.at_end.callback(run, "umount", "--lazy", state)
+    key = machine.key.with_suffix(".pub").read_text()
+    cloud = {"user-data": "#cloud-config\n" + json.dumps({"ssh_authorized_keys": [f"{key.strip()} leaver"]})}
+    old, new = files_of_node(box.folder), files_of_node(box.folder)
+
+    def start(files):
+        """Returns what the console says at a start with the cloud's data and these files."""
+        before = len(box.said())
+        box.start_with({**cloud, **files})
+        box.wait_for_text("key(s)", before)
+        box.close()
+        return box.said()[before:]
+
+    def has(files):
+        return all((state / "blindrelay" / name).read_text().split() == files[name].split()
+                   for name in ("fullchain.pem", "privkey.pem"))
+
+    start(old)
+    assert "leaver" in (state / "ssh/authorized_keys").read_text()
+    said = start({"fullchain.pem": new["fullchain.pem"], "authorized_keys": f"{key}{key[:40]}\n{key[40:]}"})
+    assert has(old) and "does not belong to the certificate" in said
+    assert "with 1 key(s)" in said and "lines that are no key" in said
+    start(new)
+    assert has(new) and "leaver" not in (state / "ssh/authorized_keys").read_text()
+
+    with contextlib.suppress(OSError):
+        (state / "ballast").write_bytes(bytes(16 << 20))
+    assert "privkey.pem of the firmware was not taken: /state is full" in start(old)
+    assert has(new)
