@@ -105,7 +105,7 @@ static void tell(const struct relaycall_options *options, const struct mail_sent
 	else if (strcmp(state, "received") == 0)
 		printf("received %s\n", mail_words_day(sent->received, day));
 	else if (strcmp(state, "unsure") == 0)
-		puts("unsure: the relay has not answered; relaycall mail asks again");
+		puts("unsure: the relay has not confirmed it; relaycall mail asks again");
 	else
 		puts(state);
 }

@@ -117,6 +117,7 @@ static void on_finished(uv_timer_t *timer)
 
 	result.shown = g->inbox.shown;
 	result.failed = g->inbox.failed;
+	result.queued = g->leaving && g->sealed && result.code == RELAYCALL_UNREACHABLE;
 	if (result.code == RELAYCALL_OK && g->inbox.failed) // said why
 		result.code = RELAYCALL_FAILED;
 	g->inbox.shown = 0;

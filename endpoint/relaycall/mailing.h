@@ -20,6 +20,7 @@ struct mailing_result {
 	unsigned shown;      // texts and files that have come
 	bool failed;         // something has come that could not be kept or shown
 	bool reached;        // a relay that keeps letters has answered
+	bool queued;         // the letter is sealed, and the next round tries to leave it again
 	char text[512];
 };
 

@@ -58,5 +58,8 @@ int send_later(
 		session_print_json(json_pack("{s:s,s:s}", "result",
 			result.code == RELAYCALL_INTERRUPTED ? "interrupted" : "not kept",
 			"message", result.text));
-	return relaycall_fail(result.code, "%s", result.text);
+	return relaycall_fail(result.code, "%s%s", result.text,
+		result.queued
+			? "; the letter waits here, so retry with relaycall mail, not with send"
+			: "");
 }

@@ -104,4 +104,13 @@ def _():
     lab.expect("what is kept", list(inbox.iterdir()), [])
 
 
+@lab.check("send says that a letter which the relay has not taken waits, and mail then delivers it once")
+def _():
+    with passing("a", f"ip daddr {pairs.relay().address4} ip protocol tcp quota over 12 kbytes reject with tcp reset"):
+        Run("alice", "send", "bob", "--later", "--timeout", "5", "--text", "at noon" + "." * 14000).ends(
+            3, "retry with relaycall mail", seconds=90)
+    Run("alice", "mail").ends(0)
+    lab.expect("copies", Run("bob", "mail").ends(0).count("at noon"), 1)
+
+
 lab.run_checks()
