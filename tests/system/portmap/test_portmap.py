@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
+# limit: 300
 # needs: build/tests/portmap_peer
 """Routers that let in what they are asked to, by PCP, NAT-PMP and UPnP (miniupnpd): a port is mapped, kept, mapped again when the
 router has forgotten it, and given back; and two people reach each other directly because of it, where their NATs alone
@@ -101,8 +102,9 @@ def renewal():
         program.process.kill()  # without a word
         program.process.wait()
         peer_program.RUNNING.remove(program)
-    for host in "all", "natpmp", "upnp":
-        lab.wait_for(lambda host=host: not let_in(host), 20, f"the mapping of {host} to end")
+    # miniupnpd 2.3.9 grants at least 120 s by PCP (RFC 6887 15), whatever its min_lifetime says.
+    for host, seconds in ("natpmp", 20), ("upnp", 20), ("all", 120):
+        lab.wait_for(lambda host=host: not let_in(host), seconds, f"the mapping of {host} to end")
 
 
 @check("a router that was started anew is asked again at once")

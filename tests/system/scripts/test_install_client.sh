@@ -17,7 +17,7 @@ wrong() {
 as_developer() {
 	# shellcheck disable=SC2016
 	unshare --mount --net bash -ec 'mount -t tmpfs none /mnt; mkdir /mnt/home /mnt/source
-		mount --bind "$0" /mnt/home; mount --no-canonicalize --bind -o ro . /mnt/source
+		mount --bind "$0" /mnt/home; mount --no-canonicalize --rbind -o ro . /mnt/source
 		for place in /etc /usr /tmp /var; do mount --bind $place $place; mount -o remount,bind,ro $place; done
 		cd /mnt/source
 		exec setpriv --reuid 65534 --regid 65534 --clear-groups --inh-caps +dac_read_search --ambient-caps +dac_read_search \

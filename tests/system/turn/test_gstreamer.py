@@ -63,7 +63,8 @@ class Peer:
         self.pipeline.set_state(Gst.State.PLAYING)
 
     def tell(self, _, line, candidate):
-        self.candidates.append(candidate)
+        if candidate:  # GStreamer 1.26 marks the end with an empty one
+            self.candidates.append(candidate)
         self.other.webrtc.emit("add-ice-candidate", line, candidate)
 
     def use(self, channel):
