@@ -183,12 +183,21 @@ def _():
 def _():
     make = ('case $* in *lint) echo "python         FAILED"; echo "a.py:1: wrong"; exit 2 ;; '
             '*test) echo "tests with [$SEED$T$RELAY$LAB_PORT$MAKEFLAGS]" ;; esac')
-    with checkout({"bin/make": make, ".ci/run": ""}) as folder:
+    with checkout({"bin/make": make, "scripts/lint": "true", ".ci/run": ""}) as folder:
         shutil.copy(lab.ROOT / ".ci/run", folder / ".ci")
         code, lines = run_in(folder, ".ci/run", PATH=f"{folder}/bin:{os.environ['PATH']}", SEED="7", T="test_a", RELAY="coturn",
                              LAB_PORT="tap", MAKEFLAGS="T=test_a")
     expect("exit code", code, 1)
     expect("the end", lines[-4:], ["tests with []", "make lint has failed:", "python         FAILED", "a.py:1: wrong"])
+
+
+@lab.check("CI fails if only cppcheck does, which runs beside the installation")
+def _():
+    with checkout({"bin/make": "true", "bin/cppcheck": "true", "scripts/lint": 'echo "$1 FAILED"; exit 1',
+                   ".ci/run": ""}) as folder:
+        shutil.copy(lab.ROOT / ".ci/run", folder / ".ci")
+        code, lines = run_in(folder, ".ci/run", PATH=f"{folder}/bin:{os.environ['PATH']}")
+    expect("the end", (code, lines[-2:]), (1, ["make lint has failed:", "cppcheck FAILED"]))
 
 
 @lab.check("a lab tells of a daemon that died, also when its test has failed")
