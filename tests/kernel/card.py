@@ -12,7 +12,7 @@ import re
 import time
 
 from guest import CLIENT, CONFIG, DAEMONS, PEER, RELAY, ROUTER, WORDS
-from guest import lay_network, open_channel, serves, shell, start, wait_until_it_serves
+from guest import check_tls_and_a_letter, lay_network, open_channel, serves, shell, start, wait_until_it_serves
 import lab
 import relay_peer
 from lab import check, expect
@@ -125,4 +125,5 @@ def _():
     lab.wait_for(is_clean, 90, lambda: f"these to be wiped: {len(hits)}, such as {hits[:6]}")
 
 
+check("after that second start it relays by TLS and delivers a letter")(check_tls_and_a_letter)
 lab.run_checks()

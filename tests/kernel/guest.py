@@ -11,6 +11,7 @@ import sys
 
 sys.path[:0] = [str(pathlib.Path(__file__).resolve().parent.parent / folder) for folder in ("system", "privacy")]
 import lab  # noqa: E402
+from front_lab import Stream  # noqa: E402
 from turn_client import REQUESTED_ADDRESS_FAMILY, Client, Silence, u8x4  # noqa: E402
 
 WORDS = os.environ["CHECKS"].split()
@@ -47,7 +48,8 @@ def lay_network():
 
 
 def start(name, **how):
-    DAEMONS[name] = subprocess.Popen([lab.ROOT / f"build/bin/relay-{name}", "-c", CONFIG], stdin=subprocess.DEVNULL, **how)
+    options = ("-c", CONFIG) if name.endswith("plane") else ()
+    DAEMONS[name] = subprocess.Popen([lab.ROOT / f"build/bin/relay-{name}", *options], stdin=subprocess.DEVNULL, **how)
 
 
 def serves():
@@ -62,10 +64,11 @@ def wait_until_it_serves():
     lab.wait_for(lambda: lab.run_in("world", "ping", "-c1", "-W1", RELAY).returncode == 0, 60, "the kernel to answer")
 
 
-def open_channel(relay=RELAY, source=CLIENT, target=PEER):
+def open_channel(relay=RELAY, source=CLIENT, target=PEER, tls=False):
     """Allocates, and binds channel 0x4000. Returns the client and the peer's socket."""
     credential = json.loads(lab.relayctl("-j", "credential", "alice", "--file", str(CONFIG)).stdout)
-    client = Client(lab.udp("world", source), (relay, 3478), credential["username"], credential["credential"])
+    transport = Stream(relay, 443, tls=True, where="world", address=source) if tls else lab.udp("world", source)
+    client = Client(transport, (relay, 3478), credential["username"], credential["credential"])
     peer = lab.udp("world", target)
 
     def answers():
@@ -77,3 +80,31 @@ def open_channel(relay=RELAY, source=CLIENT, target=PEER):
     lab.expect("Allocate", client.allocate((REQUESTED_ADDRESS_FAMILY, u8x4(2 if ":" in relay else 1))).code, 0)
     lab.expect("ChannelBind", client.bind(0x4000, lab.endpoint(peer)).code, 0)
     return client, peer
+
+
+def relaycall(person, *words):
+    done = lab.run_in("world", lab.ROOT / "build/bin/relaycall", "--identity", f"/run/{person}/identity", *words,
+                      stdin=subprocess.DEVNULL, timeout=300)
+    assert done.returncode == 0, done.stderr
+    return done.stdout
+
+
+def check_tls_and_a_letter():
+    """Switches both on. Their TCP passes the port on its way to the kernel."""
+    CONFIG.write_text(CONFIG.read_text() + "[front]\nenabled = yes\n[services]\nenabled = yes\n")
+    lab.expect("reload", lab.relayctl("reload").returncode, 0)
+    start("front")
+    start("services")
+    curl = f"curl -fk --http1.1 -m 20 -o /dev/null https://{RELAY}/v1/node".split()
+    lab.wait_for(lambda: lab.run_in("world", *curl).returncode == 0, 240, "relay-services")
+    client, peer = open_channel(tls=True)
+    client.send_channel(0x4000, b"ping")
+    lab.expect("at the peer", lab.receive(peer, 30)[0], b"ping")
+    peer.sendto(b"pong", client.relayed[0])
+    lab.expect("at the client", (client.receive(30) or [None] * 3)[2], b"pong")
+    for person in "sender", "recipient":
+        os.mkdir(f"/run/{person}", 0o700)
+        card = relaycall(person, "id", "--relay", RELAY).strip()
+    relaycall("recipient", "mail")  # leaves its prekeys
+    relaycall("sender", "send", card, "--later", "--text", "see you at noon")
+    assert "see you at noon" in relaycall("recipient", "mail")

@@ -18,7 +18,7 @@ import re
 import signal
 
 from guest import CONFIG, DAEMONS, RELAY6, ROUTER6, WORDS
-from guest import give_addresses, lay_network, open_channel, shell, start, wait_until_it_serves
+from guest import check_tls_and_a_letter, give_addresses, lay_network, open_channel, shell, start, wait_until_it_serves
 import lab
 from lab import check, expect
 
@@ -39,6 +39,11 @@ def cards(verb, variables=""):
 def start_dataplane():
     with LOG.open("a") as log:
         start("dataplane", stderr=log, env={**os.environ, "LD_PRELOAD": str(lab.ROOT / "build/tests/report-reset.so")})
+
+
+def stop_dataplane():
+    DAEMONS["dataplane"].terminate()
+    expect("exit code", DAEMONS["dataplane"].wait(120), 0)
 
 
 def says(text, pattern):
@@ -133,10 +138,15 @@ def _():
         talk()
 
 
-@check("the dataplane stops cleanly")
+@check("the dataplane stops cleanly; after its second start it relays by UDP and TLS, and a letter arrives")
 def _():
-    DAEMONS["dataplane"].terminate()
-    expect("exit code", DAEMONS["dataplane"].wait(120), 0)
+    stop_dataplane()
+    start_dataplane()
+    wait_until_it_serves()
+    open_calls()
+    talk()
+    check_tls_and_a_letter()
+    stop_dataplane()
 
 
 @check_if("no-driver" in WORDS, "if DPDK cannot drive the NIC, the log has its reason, and the next start serves by af_xdp")
