@@ -26,7 +26,7 @@ apt: package-dependencies ## a signed repository of them, into build/apt/: KEY=y
 # Both images are of Debian 13, whatever the machine that builds them runs.
 .PHONY: deb13
 deb13:
-	@[ -e "build/debian13/packages/blindrelay_$$(scripts/version)_amd64.deb" ] || MAKEFLAGS= scripts/debian13 make deb
+	@[ -e "build/debian13/packages/blindrelay_$$(scripts/version)_amd64.deb" ] || MAKEFLAGS= scripts/debian13 make -s deb
 
 .PHONY: container
 container: package-dependencies deb13 ## a container image, build/blindrelay-container.tar
@@ -61,5 +61,7 @@ test-packages: package-dependencies ## install, upgrade and purge them on a new 
 	@tests/packages/run
 
 .PHONY: test-container
-test-container: container test-dependencies programs ## load the container image, and run it behind a NAT: some minutes
+test-container: container test-dependencies programs ## run the container image behind a NAT, also by Docker and podman: many minutes
 	@tests/packages/container
+	@scripts/install kernel
+	@tests/packages/engines
