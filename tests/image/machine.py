@@ -77,6 +77,7 @@ class Machine:
 
     def __init__(self, folder, image, files=None):
         self.folder, self.disk, self.port = folder, folder / "disk", free_port()
+        self.image = image
         self.relay = "127.0.0.1", self.port
         self.console, self.process, self.terminal = folder / "console", None, None
         self.switched_on, self.begun, self.heard = None, 0, (-1, 0.0)
@@ -86,6 +87,7 @@ class Machine:
         shutil.copy(FIRMWARE / "OVMF_VARS_4M.fd", folder / "variables")
         # A test may choose other hardware before a start.
         self.firmware, self.ssh_host, self.serial = "OVMF_CODE_4M.fd", "127.0.0.1", 0
+        self.cpus = 1  # QEMU emulates one CPU much faster than each of two
         self.storage = "-drive", f"if=virtio,format=raw,file={self.disk}"
         self.network = ("-netdev", f"user,id=net,hostfwd=udp:127.0.0.1:{self.port}-10.0.2.15:3478"
                                    f",hostfwd=tcp:127.0.0.1:{self.ssh_port}-10.0.2.15:22", "-device", "virtio-net-pci,netdev=net")
@@ -118,7 +120,7 @@ class Machine:
         # Inside a virtual machine, KVM may be there and fail at the firmware. An IOMMU needs the split interrupt controller.
         cpu = ["-accel", "kvm,kernel-irqchip=split", "-cpu", "host"] if os.environ.get("KVM") == "1" else ["-cpu", PROCESSOR]
         self.process = subprocess.Popen(
-            ["qemu-system-x86_64", "-M", "q35", *cpu, "-smp", "2", "-m", "1500M", "-display", "none",
+            ["qemu-system-x86_64", "-M", "q35", *cpu, "-smp", str(self.cpus), "-m", "1500M", "-display", "none",
              "-chardev", f"socket,id=console,path={self.folder}/terminal,server=on,logfile={self.console},logappend=on",
              *("-serial", "null") * self.serial, "-serial", "chardev:console",
              "-monitor", f"unix:{self.folder}/buttons,server=on,wait=off", *first, *firmware,

@@ -49,7 +49,7 @@ def tell_start(machine, begun, took):
 
 
 def test_calls_through_a_whole_card(machine):
-    card = tap(machine)
+    card, machine.cpus = tap(machine), 2
     machine.fill_stick(FILES, label="CIDATA")
     size = os.path.getsize(machine.disk)
     os.truncate(machine.disk, size + (1 << 30))
