@@ -5,8 +5,8 @@
 
 #include "endpoint/phone/phone_driver.h"
 #include "endpoint/phone/relay_moved.h"
-#include "endpoint/relaycall/contacts.h"
-#include "endpoint/relaycall/identity.h"
+#include "endpoint/account/contacts.h"
+#include "endpoint/account/identity.h"
 #include "endpoint/relaycall/relaycall.h"
 #include "endpoint/relaycall/resolve_again.h"
 

@@ -2,7 +2,7 @@
 // See card.h.
 #include "endpoint/relaycall/card.h"
 
-#include "endpoint/relaycall/contacts.h"
+#include "endpoint/account/contacts.h"
 
 #include <jansson.h>
 #include <sodium.h>

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // relaycall contacts: who is in the book, and changes of it.
 #include "endpoint/relaycall/card.h"
-#include "endpoint/relaycall/contacts.h"
-#include "endpoint/relaycall/identity.h"
+#include "endpoint/account/contacts.h"
+#include "endpoint/account/identity.h"
 #include "endpoint/relaycall/session.h"
 
 #include <jansson.h>

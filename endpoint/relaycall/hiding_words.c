@@ -2,7 +2,7 @@
 // See hiding_words.h.
 #include "endpoint/relaycall/hiding_words.h"
 
-#include "endpoint/relaycall/identity.h"
+#include "endpoint/account/identity.h"
 
 #include <jansson.h>
 

@@ -2,8 +2,8 @@
 // relaycall id: who we are, as a card for others, in text or as a code. Makes the identity at first
 // use and notes the relays that it is given.
 #include "endpoint/relaycall/card.h"
-#include "endpoint/relaycall/contacts.h"
-#include "endpoint/relaycall/identity.h"
+#include "endpoint/account/contacts.h"
+#include "endpoint/account/identity.h"
 #include "endpoint/relaycall/qr.h"
 #include "endpoint/relaycall/session.h"
 

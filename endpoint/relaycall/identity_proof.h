@@ -6,7 +6,7 @@
 #pragma once
 
 #include "endpoint/contact.h"
-#include "endpoint/relaycall/identity.h"
+#include "endpoint/account/identity.h"
 
 enum { IDENTITY_PROOF_SIZE = 1 + 64 }; // version, signature
 

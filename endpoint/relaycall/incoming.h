@@ -3,7 +3,7 @@
 // until it is whole. Ends with what is told on stdout.
 #pragma once
 
-#include "endpoint/relaycall/contacts.h"
+#include "endpoint/account/contacts.h"
 #include "endpoint/relaycall/inbox.h"
 #include "endpoint/relaycall/session.h"
 #include "endpoint/transfer.h"

@@ -2,8 +2,8 @@
 // See mail_file.h.
 #include "endpoint/relaycall/mail_file.h"
 
-#include "endpoint/relaycall/file.h"
-#include "endpoint/relaycall/identity.h"
+#include "lib/file/file.h"
+#include "endpoint/account/identity.h"
 #include "endpoint/relaycall/relaycall.h"
 
 #include <errno.h>

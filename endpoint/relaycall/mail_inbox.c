@@ -2,7 +2,7 @@
 // See mail_inbox.h.
 #include "endpoint/relaycall/mail_inbox.h"
 
-#include "endpoint/relaycall/file.h"
+#include "lib/file/file.h"
 #include "endpoint/relaycall/mail_words.h"
 #include "endpoint/relaycall/shown.h"
 #include "endpoint/transfer.h"

@@ -3,7 +3,7 @@
 #include "endpoint/relaycall/mailing.h"
 
 #include "endpoint/mail/https.h"
-#include "endpoint/relaycall/contacts.h"
+#include "endpoint/account/contacts.h"
 #include "endpoint/relaycall/mail_file.h"
 #include "endpoint/relaycall/mail_inbox.h"
 #include "endpoint/relaycall/mail_patience.h"

@@ -4,7 +4,7 @@
 #pragma once
 
 #include "endpoint/mail/mail.h"
-#include "endpoint/relaycall/identity.h"
+#include "endpoint/account/identity.h"
 #include "endpoint/relaycall/relaycall.h"
 #include "endpoint/relaycall/sent_file.h"
 

@@ -2,8 +2,8 @@
 // See netcheck_relays.h. No identity is made for it.
 #include "endpoint/relaycall/netcheck_relays.h"
 
-#include "endpoint/relaycall/contacts.h"
-#include "endpoint/relaycall/identity.h"
+#include "endpoint/account/contacts.h"
+#include "endpoint/account/identity.h"
 #include "endpoint/resolve.h"
 
 #include <string.h>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The options of relaycall's command line.
 #include "endpoint/relaycall/call_options.h"
-#include "endpoint/relaycall/identity.h"
+#include "endpoint/account/identity.h"
 #include "endpoint/relaycall/qr.h"
 #include "endpoint/relaycall/relaycall.h"
 

@@ -2,7 +2,7 @@
 // See presence.h.
 #include "endpoint/relaycall/presence.h"
 
-#include "endpoint/relaycall/identity.h"
+#include "endpoint/account/identity.h"
 
 #include <fcntl.h>
 #include <string.h>

@@ -2,7 +2,7 @@
 // See purse.h.
 #include "endpoint/relaycall/purse.h"
 
-#include "endpoint/relaycall/file.h"
+#include "lib/file/file.h"
 #include "endpoint/relaycall/relaycall.h"
 #include "endpoint/tokens.h"
 

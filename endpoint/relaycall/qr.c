@@ -2,7 +2,7 @@
 // See qr.h.
 #include "endpoint/relaycall/qr.h"
 
-#include "endpoint/relaycall/file.h"
+#include "lib/file/file.h"
 
 #include <qrencode.h>
 

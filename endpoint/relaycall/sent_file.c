@@ -2,7 +2,7 @@
 // See sent_file.h.
 #include "endpoint/relaycall/sent_file.h"
 
-#include "endpoint/relaycall/file.h"
+#include "lib/file/file.h"
 #include "endpoint/relaycall/relaycall.h"
 
 #include <errno.h>

@@ -5,7 +5,7 @@
 #pragma once
 
 #include "endpoint/io/driver_way.h"
-#include "endpoint/relaycall/identity.h"
+#include "endpoint/account/identity.h"
 #include "endpoint/relaycall/relaycall.h"
 #include "endpoint/relaycall/resolve_again.h"
 #include "endpoint/relaycall/way_words.h"

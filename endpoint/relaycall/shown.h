@@ -2,7 +2,7 @@
 // What others have sent, as lines on stdout for people or programs.
 #pragma once
 
-#include "endpoint/relaycall/contacts.h"
+#include "endpoint/account/contacts.h"
 #include "endpoint/relaycall/relaycall.h"
 
 // The sender, by the key that was proven.

@@ -4,8 +4,8 @@
 //     request COUNT FILE            FILE for the operator (relayctl token issue), FILE.pending kept
 //     take FILE ANSWER TOKENS       makes tokens of the operator's answer; FILE.pending goes
 //     count TOKENS                  how many are left
-#include "endpoint/relaycall/file.h"
-#include "endpoint/relaycall/identity.h"
+#include "lib/file/file.h"
+#include "endpoint/account/identity.h"
 #include "endpoint/relaycall/session.h"
 #include "endpoint/tokens.h"
 

@@ -75,7 +75,7 @@ services_c := $(filter-out controlplane/services/main.c,$(wildcard $(patsubst %,
 controlplane_c := $(filter-out controlplane/main.c controlplane/relayctl/% controlplane/front/% controlplane/services/%,$(wildcard controlplane/*.c controlplane/*/*.c))
 # Of voice/ the library has what needs no device, and of mail/ what needs no libcurl; relaycall has all of it.
 https_c := $(patsubst %,endpoint/mail/%.c,https curl_loop tls_key tcp_pace)
-endpoint_c := $(filter-out $(https_c),$(wildcard $(patsubst %,endpoint/%/*.c,core io contact session behaviour agent punch paths portmap quality phone relaymap netcheck transfer mesh stream mail quic))) \
+endpoint_c := $(filter-out $(https_c),$(wildcard $(patsubst %,endpoint/%/*.c,core io contact session behaviour agent punch paths portmap quality phone relaymap netcheck transfer mesh stream mail quic account messages))) \
 	$(patsubst %,endpoint/voice/%.c,arrivals encode playout receiver timescale)
 relaycall_c := $(filter-out endpoint/relaycall/relaycall.c $(endpoint_c),$(wildcard endpoint/relaycall/*.c endpoint/voice/*.c)) $(https_c)
 bpf_c := $(wildcard ebpf/*.bpf.c)

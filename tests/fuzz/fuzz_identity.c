@@ -2,8 +2,8 @@
 // Identity files and contacts books of any bytes. What parses is written again as the same.
 //
 // topic: relaycall
-#include "endpoint/relaycall/contacts.h"
-#include "endpoint/relaycall/identity.h"
+#include "endpoint/account/contacts.h"
+#include "endpoint/account/identity.h"
 
 #include <sodium.h>
 

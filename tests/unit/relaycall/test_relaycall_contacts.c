@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The contacts book: names bound to identities, what contradicts them refused in words that help,
 // and files that are none. wrap: write
-#include "endpoint/relaycall/contacts.h"
+#include "endpoint/account/contacts.h"
 
 #include <sodium.h>
 

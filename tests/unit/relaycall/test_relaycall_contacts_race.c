@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Processes that change one contacts book at once, and one that is killed at random instants:
 // nothing that was done is lost, and whoever reads finds a whole book at any time.
-#include "endpoint/relaycall/contacts.h"
+#include "endpoint/account/contacts.h"
 
 #include <sodium.h>
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The identity file: made once, upgraded from version 1 without losing anything, changed whole or
 // not at all, by many processes at once; and everything that is none. wrap: write wrap: rename
-#include "endpoint/relaycall/identity.h"
+#include "endpoint/account/identity.h"
 
 #include <sodium.h>
 

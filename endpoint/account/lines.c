@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // See lines.h.
-#include "endpoint/relaycall/lines.h"
+#include "endpoint/account/lines.h"
 
 #include <errno.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // See file.h.
-#include "endpoint/relaycall/file.h"
+#include "lib/file/file.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -2,7 +2,7 @@
 // What the files of the contacts book share.
 #pragma once
 
-#include "endpoint/relaycall/contacts.h"
+#include "endpoint/account/contacts.h"
 
 // Writes the message and returns result.
 int contacts_fail(char error[CONTACTS_ERROR_SIZE], int result, const char *format, ...)

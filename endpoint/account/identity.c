@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The identity file on the disk: found, made, upgraded, changed; see identity.h.
-#include "endpoint/relaycall/identity.h"
+#include "endpoint/account/identity.h"
 
-#include "endpoint/relaycall/file.h"
+#include "lib/file/file.h"
 
 #include <sodium.h>
 

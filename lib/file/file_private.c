@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Files for their owner alone, and their locks; see file.h.
-#include "endpoint/relaycall/file.h"
+#include "lib/file/file.h"
 
 #include <sodium.h>
 

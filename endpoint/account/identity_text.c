@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What is in an identity file, both ways; see identity.h.
-#include "endpoint/relaycall/identity.h"
-#include "endpoint/relaycall/lines.h"
+#include "endpoint/account/identity.h"
+#include "endpoint/account/lines.h"
 
 #include "lib/wire/base64.h"
 

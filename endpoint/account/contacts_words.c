@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The contacts book and people: what they mean by CONTACT, and what they have to know when a key
 // has changed; see contacts.h.
-#include "endpoint/relaycall/contacts_private.h"
+#include "endpoint/account/private.h"
 
 #include <errno.h>
 #include <stdio.h>

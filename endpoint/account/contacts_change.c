@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Changes of the contacts book, each under its lock; see contacts.h.
-#include "endpoint/relaycall/contacts_private.h"
-#include "endpoint/relaycall/file.h"
+#include "endpoint/account/private.h"
+#include "lib/file/file.h"
 
 #include <errno.h>
 #include <stdlib.h>

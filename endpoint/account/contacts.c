@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The contacts book in memory: read, looked up, written as text; see contacts.h.
-#include "endpoint/relaycall/contacts.h"
+#include "endpoint/account/contacts.h"
 
-#include "endpoint/relaycall/contacts_private.h"
-#include "endpoint/relaycall/file.h"
-#include "endpoint/relaycall/identity.h"
-#include "endpoint/relaycall/lines.h"
+#include "endpoint/account/private.h"
+#include "lib/file/file.h"
+#include "endpoint/account/identity.h"
+#include "endpoint/account/lines.h"
 #include "endpoint/transfer.h"
 
 #include <errno.h>
