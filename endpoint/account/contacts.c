@@ -180,24 +180,60 @@ int contacts_parse(
 				 contacts->path, lines.number);
 }
 
-int contacts_load(struct contacts *contacts, const char *path, char error[CONTACTS_ERROR_SIZE])
+static int parse_marks(
+	struct contacts *contacts, char *text, size_t size, char error[CONTACTS_ERROR_SIZE])
+{
+	char key[MARK_VALUE_SIZE];
+	unsigned line;
+
+	const int result = marks_parse(&contacts->marks, text, size, &line);
+	if (result != 0)
+		return contacts_fail(error, result, "%s" CONTACTS_MARKS_SUFFIX ", line %u: %s",
+			contacts->path, line,
+			result == -EILSEQ   ? "no plain text: save the file as UTF-8"
+			: result == -EINVAL ? "not understood (KIND = KEY)"
+					    : "too many marks: remove some lines");
+	for (size_t i = 0; i < contacts->count; i++) {
+		struct contacts_entry *entry = &contacts->entries[i];
+		marks_key(entry->contact.identity_key, key);
+		entry->blocked = marks_has(&contacts->marks, MARK_BLOCKED, key);
+		entry->hybrid = marks_has(&contacts->marks, MARK_HYBRID, key);
+	}
+	return 0;
+}
+
+static int load_file(struct contacts *contacts, const char *path, size_t most,
+	int (*parse)(struct contacts *contacts, char *text, size_t size, char *error), char *error)
 {
 	char *text;
 	size_t size;
 
-	memset(contacts, 0, sizeof(*contacts));
-	if (snprintf(contacts->path, sizeof(contacts->path), "%s", path) >= PATH_MAX)
-		return contacts_fail(
-			error, -ENAMETOOLONG, "the path of the contacts file is too long");
-	int result = file_private_read(path, (size_t)CONTACTS_MAX * ENTRY_TEXT_MAX, &text, &size);
+	int result = file_private_read(path, most, &text, &size);
 	if (result == -ENOENT)
 		return 0;
 	if (result != 0) {
 		file_private_explain(path, result, error, CONTACTS_ERROR_SIZE);
 		return result;
 	}
-	result = contacts_parse(contacts, text, size, error);
+	result = parse(contacts, text, size, error);
 	file_private_free(text, size);
+	return result;
+}
+
+int contacts_load(struct contacts *contacts, const char *path, char error[CONTACTS_ERROR_SIZE])
+{
+	char marks[PATH_MAX];
+
+	memset(contacts, 0, sizeof(*contacts));
+	if (snprintf(marks, sizeof(marks), "%s" CONTACTS_MARKS_SUFFIX, path) >= PATH_MAX)
+		return contacts_fail(
+			error, -ENAMETOOLONG, "the path of the contacts file is too long");
+	snprintf(contacts->path, sizeof(contacts->path), "%s", path);
+	int result = load_file(
+		contacts, path, (size_t)CONTACTS_MAX * ENTRY_TEXT_MAX, contacts_parse, error);
+	if (result == 0)
+		result = load_file(
+			contacts, marks, (size_t)MARKS_MAX * MARK_LINE_MAX, parse_marks, error);
 	if (result != 0)
 		contacts_free(contacts);
 	return result;
@@ -205,6 +241,7 @@ int contacts_load(struct contacts *contacts, const char *path, char error[CONTAC
 
 void contacts_free(struct contacts *contacts)
 {
+	marks_free(&contacts->marks);
 	free(contacts->entries);
 	contacts->entries = NULL;
 	contacts->count = 0;

@@ -12,6 +12,7 @@
 // has said so, and proven its identity).
 #pragma once
 
+#include "endpoint/account/marks.h"
 #include "endpoint/contact.h"
 
 #include <limits.h>
@@ -26,12 +27,14 @@ struct contacts_entry {
 	char name[CONTACTS_NAME_MAX + 1];
 	struct endpoint_contact contact;
 	bool hidden, covered;
+	bool blocked, hybrid; // the marks on its identity key
 };
 
 struct contacts {
 	char path[PATH_MAX];
 	struct contacts_entry *entries; // in the order in which they were noted
 	size_t count;
+	struct marks marks; // from the file at path + ".marks", which the same lock guards
 };
 
 // "contacts" beside an identity file that is called "identity", else its name with ".contacts"
@@ -79,7 +82,7 @@ int contacts_card(const char *word, struct endpoint_contact *out, char error[CON
 // Notes somebody new. Again with the same card is harmless.
 int contacts_add(const char *path, const char *name, const struct endpoint_contact *contact,
 	char error[CONTACTS_ERROR_SIZE]);
-// The owner of this card is NAME from now on.
+// The owner of this card is NAME from now on. Clears the hybrid mark, also with the same card.
 int contacts_accept(const char *path, const char *name, const struct endpoint_contact *contact,
 	char error[CONTACTS_ERROR_SIZE]);
 // The contact with this identity key is reached as its card says from now on. Only for what it has
@@ -89,6 +92,10 @@ int contacts_update(
 int contacts_remove(const char *path, const char *name, char error[CONTACTS_ERROR_SIZE]);
 // Whether calls to NAME are hidden from now on, and covered.
 int contacts_hide(const char *path, const char *name, bool hidden, bool covered,
+	char error[CONTACTS_ERROR_SIZE]);
+// Notes that a contact has used the hybrid handshake for messages. Stores nothing for a stranger,
+// and returns 0 then, too.
+int contacts_note_hybrid(const char *path, const uint8_t identity_key[ENDPOINT_KEY_SIZE],
 	char error[CONTACTS_ERROR_SIZE]);
 
 // The book's text there and back. The parser adds to *contacts; it takes anything of `size` bytes

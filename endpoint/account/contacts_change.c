@@ -4,29 +4,33 @@
 #include "lib/file/file.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 struct change {
 	const char *name;
 	const struct endpoint_contact *contact;
+	const uint8_t *identity_key;
 	bool hidden, covered;
-	// 1: changed; 0: it is as it should be already.
+	// Returns 1 if it has changed an entry, else 0 or a negative errno.
 	int (*make)(struct contacts *book, const struct change *change, char *error);
 };
 
-static int save(const struct contacts *book, char error[CONTACTS_ERROR_SIZE])
+static int save(const struct contacts *book, bool marks, char error[CONTACTS_ERROR_SIZE])
 {
+	char path[PATH_MAX + sizeof(CONTACTS_MARKS_SUFFIX)];
 	size_t size;
-	char *text = contacts_format(book, &size);
+	char *text = marks ? marks_format(&book->marks, &size) : contacts_format(book, &size);
 
 	if (text == NULL)
 		return contacts_fail(error, -ENOMEM, "there is no memory");
-	int result = file_replace(book->path, text, size, 0600);
+	snprintf(path, sizeof(path), "%s%s", book->path, marks ? CONTACTS_MARKS_SUFFIX : "");
+	int result = file_replace(path, text, size, 0600);
 	free(text);
 	return result == 0 ? 0
-			   : contacts_fail(error, result, "cannot write %s: %s", book->path,
-				     strerror(-result));
+			   : contacts_fail(
+				     error, result, "cannot write %s: %s", path, strerror(-result));
 }
 
 static int change_book(
@@ -43,9 +47,14 @@ static int change_book(
 		return contacts_fail(error, lock, "cannot change %s: %s", path, strerror(-lock));
 	int result = contacts_load(&book, path, error);
 	if (result == 0) {
-		result = change->make(&book, change, error);
-		if (result > 0)
-			result = save(&book, error);
+		const int made = change->make(&book, change, error);
+		result = made < 0 ? made : 0;
+		// The marks go first, so that a blocked contact's new card is never without its
+		// mark.
+		if (result == 0 && book.marks.changed)
+			result = save(&book, true, error);
+		if (result == 0 && made > 0)
+			result = save(&book, false, error);
 		contacts_free(&book);
 	}
 	file_unlock(lock);
@@ -56,6 +65,40 @@ static int unknown_name(const char *name, char error[CONTACTS_ERROR_SIZE])
 {
 	return contacts_fail(
 		error, -ENOENT, "there is no contact \"%s\": relaycall contacts lists them", name);
+}
+
+// ---- marks ----
+
+static int mark(struct contacts *book, const char *kind, const char *value, bool set, char *error)
+{
+	const int result = marks_set(&book->marks, kind, value, set);
+
+	if (result == -ENOSPC)
+		return contacts_fail(error, result,
+			"%s" CONTACTS_MARKS_SUFFIX " is full: unblock some keys", book->path);
+	return result == 0 ? 0 : contacts_fail(error, result, "there is no memory");
+}
+
+static int mark_hybrid(
+	struct contacts *book, const struct contacts_entry *entry, bool set, char *error)
+{
+	char key[MARK_VALUE_SIZE];
+	return mark(book, MARK_HYBRID, marks_key(entry->contact.identity_key, key), set, error);
+}
+
+static int make_hybrid(struct contacts *book, const struct change *change, char *error)
+{
+	const struct contacts_entry *entry = contacts_find_identity(book, change->identity_key);
+	return entry == NULL ? 0 : mark_hybrid(book, entry, true, error);
+}
+
+int contacts_note_hybrid(const char *path, const uint8_t identity_key[ENDPOINT_KEY_SIZE],
+	char error[CONTACTS_ERROR_SIZE])
+{
+	const struct change change = {.identity_key = identity_key, .make = make_hybrid};
+	const int result = change_book(path, &change, false, error);
+
+	return result == -ENOENT ? 0 : result;
 }
 
 // ---- add ----
@@ -142,8 +185,11 @@ static int put_card(struct contacts *book, const struct contacts_entry *entry,
 static int make_accept(struct contacts *book, const struct change *change, char *error)
 {
 	const struct contacts_entry *entry = contacts_find_name(book, change->name);
-	return entry == NULL ? unknown_name(change->name, error)
-			     : put_card(book, entry, change->contact, error);
+
+	if (entry == NULL)
+		return unknown_name(change->name, error);
+	(void)mark_hybrid(book, entry, false, error);
+	return put_card(book, entry, change->contact, error);
 }
 
 int contacts_accept(const char *path, const char *name, const struct endpoint_contact *contact,
@@ -178,6 +224,7 @@ static int make_remove(struct contacts *book, const struct change *change, char 
 
 	if (entry == NULL)
 		return unknown_name(change->name, error);
+	(void)mark_hybrid(book, entry, false, error);
 	size_t at = (size_t)(entry - book->entries);
 	memmove(&book->entries[at], &book->entries[at + 1],
 		(book->count - at - 1) * sizeof(*book->entries));

@@ -4,6 +4,8 @@
 
 #include "endpoint/account/contacts.h"
 
+#define CONTACTS_MARKS_SUFFIX ".marks"
+
 // Writes the message and returns result.
 int contacts_fail(char error[CONTACTS_ERROR_SIZE], int result, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));

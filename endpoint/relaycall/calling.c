@@ -2,6 +2,7 @@
 // See calling.h.
 #include "endpoint/relaycall/calling.h"
 
+#include "endpoint/account/trust.h"
 #include "endpoint/phone/phone_contact.h"
 #include "endpoint/phone/phone_streams.h"
 #include "endpoint/phone/phone_quality.h"
@@ -161,16 +162,18 @@ enum phone_trust calling_trust(const struct relaycall_options *options,
 	const struct contacts_entry *entry;
 	char error[CONTACTS_ERROR_SIZE];
 
-	switch (contacts_check(contacts, identity_key, peer, &entry)) {
-	case CONTACTS_KNOWN:
-	case CONTACTS_MOVED: // the identity is what was proven
+	switch (trust_check(
+		contacts, identity_key, peer, options->known_only ? TRUST_KNOWN_ONLY : 0, &entry)) {
+	case TRUST_CONTACT:
 		return PHONE_KNOWN;
-	case CONTACTS_CHANGED:
+	case TRUST_STRANGER:
+		return PHONE_STRANGER;
+	case TRUST_CHANGED:
 		contacts_explain(entry, identity_key, error);
 		relaycall_fail(0, "a call was refused: %s", error);
 		return PHONE_REFUSED;
 	default:
-		return options->known_only ? PHONE_REFUSED : PHONE_STRANGER;
+		return PHONE_REFUSED;
 	}
 }
 

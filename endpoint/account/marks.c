@@ -1,0 +1,123 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// See marks.h.
+#include "endpoint/account/marks.h"
+
+#include "endpoint/account/lines.h"
+
+#include <sodium.h>
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { SHORT_KEY = 10, SHORT_FINGERPRINT = 9 };
+
+// Sets *at to the mark's index, or to the index at which it belongs.
+static bool find(const struct marks *marks, const char *kind, const char *value, size_t *at)
+{
+	size_t low = 0, high = marks->count;
+
+	while (low < high) {
+		*at = low + (high - low) / 2;
+		int order = strcmp(kind, marks->all[*at].kind);
+		if (order == 0)
+			order = strcmp(value, marks->all[*at].value);
+		if (order == 0)
+			return true;
+		if (order < 0)
+			high = *at;
+		else
+			low = *at + 1;
+	}
+	*at = low;
+	return false;
+}
+
+bool marks_has(const struct marks *marks, const char *kind, const char *value)
+{
+	size_t at;
+	return find(marks, kind, value, &at);
+}
+
+static int insert(struct marks *marks, size_t at, const char *kind, const char *value)
+{
+	struct mark mark = {0};
+
+	if (snprintf(mark.kind, MARK_KIND_SIZE, "%s", kind) >= MARK_KIND_SIZE ||
+		snprintf(mark.value, MARK_VALUE_SIZE, "%s", value) >= MARK_VALUE_SIZE)
+		return -EINVAL;
+	if (marks->count == MARKS_MAX)
+		return -ENOSPC;
+	if (marks->count == marks->capacity) {
+		const size_t capacity = 2 * marks->capacity + 8;
+		struct mark *more = realloc(marks->all, capacity * sizeof(mark));
+		if (more == NULL)
+			return -ENOMEM;
+		marks->all = more;
+		marks->capacity = capacity;
+	}
+	memmove(&marks->all[at + 1], &marks->all[at], (marks->count++ - at) * sizeof(mark));
+	marks->all[at] = mark;
+	return 0;
+}
+
+int marks_set(struct marks *marks, const char *kind, const char *value, bool set)
+{
+	size_t at;
+
+	if (find(marks, kind, value, &at) == set)
+		return 0;
+	marks->changed = true;
+	if (set)
+		return insert(marks, at, kind, value);
+	memmove(&marks->all[at], &marks->all[at + 1], (--marks->count - at) * sizeof(struct mark));
+	return 0;
+}
+
+void marks_free(struct marks *marks)
+{
+	free(marks->all);
+	*marks = (struct marks){0};
+}
+
+const char *marks_key(const uint8_t key[ENDPOINT_KEY_SIZE], char text[MARK_VALUE_SIZE])
+{
+	return sodium_bin2base64(text, MARK_VALUE_SIZE, key, ENDPOINT_KEY_SIZE,
+		sodium_base64_VARIANT_URLSAFE_NO_PADDING);
+}
+
+void marks_key_forms(const uint8_t key[ENDPOINT_KEY_SIZE], char forms[MARK_FORMS][MARK_VALUE_SIZE])
+{
+	memcpy(forms[1], marks_key(key, forms[0]), SHORT_KEY);
+	forms[1][SHORT_KEY] = 0;
+	memcpy(forms[3], endpoint_contact_fingerprint(key, forms[2]), SHORT_FINGERPRINT);
+	forms[3][SHORT_FINGERPRINT] = 0;
+}
+
+int marks_parse(struct marks *marks, char *text, size_t size, unsigned *line)
+{
+	struct lines lines = lines_make(text, size);
+	char *kind, *value;
+	int result = 0;
+
+	while (result == 0 && (result = lines_next(&lines, &kind, &value)) > 0)
+		result = marks_set(marks, kind, value, true);
+	*line = lines.number;
+	marks->changed = false;
+	return result;
+}
+
+char *marks_format(const struct marks *marks, size_t *size)
+{
+	static const char opening[] = "# Marks on keys. To change them: relaycall contacts\n";
+	char *text = malloc(sizeof(opening) + marks->count * MARK_LINE_MAX);
+
+	if (text == NULL)
+		return NULL;
+	*size = (size_t)sprintf(text, "%s", opening);
+	for (size_t i = 0; i < marks->count; i++)
+		*size += (size_t)sprintf(
+			text + *size, "%s = %s\n", marks->all[i].kind, marks->all[i].value);
+	return text;
+}

@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Marks on keys, as a sorted set and as text. They have a file of their own, because released
+// programs refuse a contacts file with words that they do not know.
+//
+//     blocked = FORM     the user has blocked the key with this form (marks_key_forms)
+//     hybrid = KEY       this identity has used the hybrid handshake for messages
+//
+// Other kinds are kept, so that a later release can add some. No I/O; any thread.
+#pragma once
+
+#include "endpoint/contact.h"
+
+#define MARK_BLOCKED "blocked"
+#define MARK_HYBRID  "hybrid"
+
+enum {
+	MARK_KIND_SIZE = 16,
+	MARK_VALUE_SIZE = 44,
+	MARK_FORMS = 4,
+	MARKS_MAX = 65536,
+	MARK_LINE_MAX = MARK_KIND_SIZE + MARK_VALUE_SIZE + 4,
+};
+
+struct mark {
+	char kind[MARK_KIND_SIZE], value[MARK_VALUE_SIZE];
+};
+
+struct marks {
+	struct mark *all;
+	size_t count, capacity;
+	bool changed; // by marks_set
+};
+
+bool marks_has(const struct marks *marks, const char *kind, const char *value);
+// Adds or removes a mark. Returns 0; adding can fail with -EINVAL (too long), -ENOSPC or -ENOMEM.
+int marks_set(struct marks *marks, const char *kind, const char *value, bool set);
+void marks_free(struct marks *marks);
+
+// Writes a key as base64url, and returns text.
+const char *marks_key(const uint8_t key[ENDPOINT_KEY_SIZE], char text[MARK_VALUE_SIZE]);
+// Writes each form in which a stranger's key is shown: base64url and its first 10 characters, the
+// fingerprint and its first two groups.
+void marks_key_forms(const uint8_t key[ENDPOINT_KEY_SIZE], char forms[MARK_FORMS][MARK_VALUE_SIZE]);
+
+// Parses `size` bytes with a 0 behind them into an empty set, and writes to them. Returns 0, or a
+// negative errno and the number of the line. The caller frees the set in both cases.
+int marks_parse(struct marks *marks, char *text, size_t size, unsigned *line);
+// Returns the text from malloc, or NULL without memory.
+char *marks_format(const struct marks *marks, size_t *size);

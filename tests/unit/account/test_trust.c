@@ -1,0 +1,147 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The trust check, with contacts and marks as they come from the disk.
+#include "endpoint/account/trust.h"
+#include "lib/file/file.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <cmocka.h>
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+static char folder[64], path[96], marks_path[112], error[CONTACTS_ERROR_SIZE];
+static char named[CONTACTS_NAME_MAX + 1]; // by the last check
+static struct endpoint_contact alice, stranger;
+
+static struct endpoint_contact person(uint8_t number)
+{
+	const uint8_t space[32] = {number}, identity[32] = {number, 1}, delivery[32] = {number, 2};
+	struct endpoint_contact c;
+
+	endpoint_contact_make(&c, space, identity, delivery);
+	c.relay_count = c.relays[0].address_count = 1;
+	assert_int_equal(endpoint_contact_address_parse("192.0.2.1", &c.relays[0].addresses[0]), 0);
+	return c;
+}
+
+static int set_up(void **state)
+{
+	(void)state;
+	snprintf(folder, sizeof(folder), "/tmp/test_trust_XXXXXX");
+	assert_non_null(mkdtemp(folder));
+	snprintf(path, sizeof(path), "%s/contacts", folder);
+	snprintf(marks_path, sizeof(marks_path), "%s.marks", path);
+	alice = person(1);
+	stranger = person(2);
+	return contacts_add(path, "alice", &alice, error);
+}
+
+static int tear_down(void **state)
+{
+	(void)state;
+	unlink(path);
+	unlink(marks_path);
+	return rmdir(folder);
+}
+
+// Checks a peer who has proven the identity key of one card and the delivery key of another.
+static enum trust check(const struct endpoint_contact *identity,
+	const struct endpoint_contact *delivery, unsigned flags)
+{
+	const struct contacts_entry *entry;
+	struct contacts book;
+
+	assert_int_equal(contacts_load(&book, path, error), 0);
+	const enum trust trust =
+		trust_check(&book, identity != NULL ? identity->identity_key : NULL,
+			delivery != NULL ? &delivery->peer : NULL, flags, &entry);
+	snprintf(named, sizeof(named), "%s", entry != NULL ? entry->name : "");
+	contacts_free(&book);
+	return trust;
+}
+
+static const char *text_of(const char *file, char text[1024])
+{
+	size_t size;
+
+	assert_int_equal(file_read(file, text, 1023, &size), 0);
+	text[size] = 0;
+	return text;
+}
+
+static void the_identity_key_decides(void **state)
+{
+	(void)state;
+	assert_int_equal(
+		check(&alice, &alice, TRUST_KNOWN_ONLY | TRUST_HYBRID_ONLY), TRUST_CONTACT);
+	assert_int_equal(check(&alice, NULL, 0), TRUST_CONTACT);
+	assert_int_equal(check(&alice, &stranger, 0), TRUST_CONTACT);
+	assert_string_equal(named, "alice");
+	assert_int_equal(check(&stranger, &alice, 0), TRUST_CHANGED);
+	assert_string_equal(named, "alice");
+	assert_int_equal(check(&stranger, &stranger, 0), TRUST_STRANGER);
+	assert_string_equal(named, "");
+	assert_int_equal(check(&stranger, NULL, TRUST_KNOWN_ONLY), TRUST_UNKNOWN_REFUSED);
+	assert_int_equal(check(NULL, &stranger, TRUST_KNOWN_ONLY), TRUST_UNKNOWN_REFUSED);
+	for (enum trust trust = TRUST_CONTACT; trust <= TRUST_DOWNGRADED; trust++)
+		assert_int_equal(trust_admits(trust), trust <= TRUST_STRANGER);
+}
+
+static void no_downgrade_until_the_user_accepts(void **state)
+{
+	(void)state;
+	char before[1024], after[1024];
+
+	assert_int_equal(check(NULL, &alice, 0), TRUST_CONTACT);
+	assert_int_equal(check(NULL, &alice, TRUST_HYBRID_ONLY | TRUST_DATAGRAM), TRUST_DOWNGRADED);
+	assert_int_equal(check(NULL, &stranger, TRUST_HYBRID_ONLY), TRUST_DOWNGRADED);
+	assert_int_equal(contacts_note_hybrid(path, stranger.identity_key, error), 0);
+	assert_int_equal(access(marks_path, F_OK), -1);
+
+	text_of(path, before);
+	assert_int_equal(contacts_note_hybrid(path, alice.identity_key, error), 0);
+	assert_string_equal(text_of(path, after), before);
+	assert_int_equal(contacts_add(path, "alice", &alice, error), 0);
+	alice.peer = person(3).peer;
+	assert_int_equal(contacts_update(path, &alice, error), 0);
+	assert_int_equal(check(NULL, &alice, 0), TRUST_DOWNGRADED);
+	assert_int_equal(check(NULL, &alice, TRUST_DATAGRAM), TRUST_CONTACT);
+	assert_int_equal(check(&alice, &alice, 0), TRUST_CONTACT);
+
+	assert_int_equal(contacts_accept(path, "alice", &alice, error), 0);
+	assert_int_equal(check(NULL, &alice, 0), TRUST_CONTACT);
+}
+
+static void an_edited_marks_file(void **state)
+{
+	(void)state;
+	char text[1024], key[MARK_VALUE_SIZE];
+	struct contacts book;
+
+	sprintf(text, "\xef\xbb\xbflater = kept\r\n  hybrid=%s \r\n",
+		marks_key(alice.identity_key, key));
+	assert_int_equal(file_replace(marks_path, text, strlen(text), 0600), 0);
+	assert_int_equal(check(NULL, &alice, 0), TRUST_DOWNGRADED);
+	assert_int_equal(contacts_remove(path, "alice", error), 0);
+	assert_non_null(strstr(text_of(marks_path, text), "later = kept\n"));
+	assert_null(strstr(text, key));
+
+	assert_int_equal(file_replace(marks_path, "\nblocked\n", 9, 0600), 0);
+	assert_int_equal(contacts_load(&book, path, error), -EINVAL);
+	assert_non_null(strstr(error, "contacts.marks, line 2"));
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		TEST(the_identity_key_decides),
+		TEST(no_downgrade_until_the_user_accepts),
+		TEST(an_edited_marks_file),
+	};
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
