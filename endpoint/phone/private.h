@@ -37,7 +37,7 @@
 #include "endpoint/paths/path_control.h"
 #include "endpoint/paths/path_frame.h"
 #include "endpoint/paths/paths.h"
-#include "endpoint/phone/handshake_fragment.h"
+#include "endpoint/session/handshake_fragment.h"
 #include "endpoint/phone/phone_quality.h"
 #include "endpoint/punch/punch.h"
 #include "endpoint/quality/agree.h"

@@ -5,6 +5,7 @@
 
 #include "endpoint/io/box_way.h"
 #include "endpoint/mesh/hidden_text.h"
+#include "endpoint/relaycall/admission.h"
 #include "endpoint/relaycall/hiding_words.h"
 #include "endpoint/relaycall/session.h"
 
@@ -87,10 +88,11 @@ static void confirmed(struct sending *s)
 	const double seconds = (double)(session_now().monotonic_ms - s->begun_ms) / 1000;
 
 	hidden_boxes_received(box_way_boxes(s->way));
+	admission_warn(s->session.options, "for both, add --post-quantum");
 	if (s->session.options->json)
-		session_print_json(json_pack("{s:s,s:I,s:f,s:b,s:O}", "result", "sent", "bytes",
+		session_print_json(json_pack("{s:s,s:I,s:f,s:b,s:O,s:b}", "result", "sent", "bytes",
 			(json_int_t)s->text.size, "seconds", seconds, "confirmed", true, "relays",
-			s->relays));
+			s->relays, "post_quantum", false));
 	else
 		printf("sent a text, %zu bytes in %.1f s; the contact has it\n", s->text.size,
 			seconds);

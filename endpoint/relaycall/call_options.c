@@ -32,10 +32,11 @@ int call_option_read(
 	struct relaycall_options *o = options;
 	uint64_t number;
 
-	*given |= c == CALL_OPTION_HIDDEN                           ? TAKES_HIDDEN
-		  : c == CALL_OPTION_COVER                          ? TAKES_COVER
-		  : c == CALL_OPTION_AUTO || c == CALL_OPTION_KNOWN ? TAKES_ANSWER
-								    : TAKES_CALL;
+	*given |= c == CALL_OPTION_HIDDEN  ? TAKES_HIDDEN
+		  : c == CALL_OPTION_COVER ? TAKES_COVER
+		  : c == CALL_OPTION_KNOWN ? TAKES_KNOWN
+		  : c == CALL_OPTION_AUTO  ? TAKES_ANSWER
+					   : TAKES_CALL;
 	switch (c) {
 	case CALL_OPTION_IN:
 	case CALL_OPTION_OUT:

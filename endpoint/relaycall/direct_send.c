@@ -91,9 +91,9 @@ static void finish_whole(struct direct *s, const uint8_t *hash)
 	progress_end(&s->progress);
 	sodium_bin2hex(hex, sizeof(hex), hash, BLAKE3_HASH_LENGTH);
 	if (s->calling.options->json)
-		session_print_json(json_pack("{s:s,s:I,s:f,s:s,s:i,s:s}", "result", "sent", "bytes",
-			(json_int_t)s->thing.size, "seconds", seconds, "blake3", hex, "repeated", 0,
-			"way", way));
+		session_print_json(json_pack("{s:s,s:I,s:f,s:s,s:i,s:s,s:b}", "result", "sent",
+			"bytes", (json_int_t)s->thing.size, "seconds", seconds, "blake3", hex,
+			"repeated", 0, "way", way, "post_quantum", true));
 	else
 		sending_print(s->thing.name, s->thing.size, seconds, hex);
 	calling_finish(&s->calling, RELAYCALL_OK);

@@ -2,6 +2,8 @@
 // See incoming.h.
 #include "endpoint/relaycall/incoming.h"
 
+#include "endpoint/relaycall/admission.h"
+#include "endpoint/relaycall/ringer.h"
 #include "endpoint/relaycall/shown.h"
 
 #include <sodium.h>
@@ -11,11 +13,15 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define NO_MEMORY "declined what a contact sends: not enough memory"
+
 enum { STALL_MS = 90 * 1000 }; // a sender gives up after a minute
 
 static struct shown_from from_of(const struct incoming *in)
 {
-	return (struct shown_from){.delivery_key = in->from.delivery_key};
+	return (struct shown_from){.delivery_key = in->from.delivery_key,
+		.identity_key = live_status(in->live).identity_key,
+		.live = true};
 }
 
 static const char *name_of(const struct incoming *in, char text[SHOWN_NAME_SIZE])
@@ -51,10 +57,9 @@ static bool write_bytes(void *context, const uint8_t *data, size_t size)
 static void tell_file(const struct incoming *in)
 {
 	const struct shown_from from = from_of(in);
-	struct endpoint_transfer_status status;
+	const struct endpoint_transfer_status status = live_status(in->live).transfer;
 
-	endpoint_transfer_status(in->transfer, &status);
-	shown_file(in->relay->session->options, &from, in->file.path, in->offer.size, status.hash);
+	shown_file(in->relay->session->options, &from, in->file.path, in->offer->size, status.hash);
 }
 
 static bool keep(void *context)
@@ -66,7 +71,7 @@ static bool keep(void *context)
 		return shown_text(in->relay->session->options, &from, in->text, in->text_size);
 	int result = inbox_keep(&in->file);
 	if (result != 0) {
-		relaycall_fail(0, "cannot put \"%s\" into %s: %s", in->offer.name,
+		relaycall_fail(0, "cannot put \"%s\" into %s: %s", in->offer->name,
 			in->relay->session->options->directory, strerror(-result));
 		return false;
 	}
@@ -82,12 +87,6 @@ static bool too_large(const struct relaycall_options *options, const struct endp
 	       (options->has_limit && offer->size > options->limit);
 }
 
-bool incoming_takes(const struct session *session, const struct endpoint_offer *offer)
-{
-	return offer->kind != ENDPOINT_OFFER_FILE ||
-	       (session->options->directory != NULL && !too_large(session->options, offer));
-}
-
 // ENDPOINT_TRANSFER_RUNNING: the file is begun. Else why it is not taken.
 static enum endpoint_transfer_state begin_file(struct incoming *in)
 {
@@ -95,81 +94,145 @@ static enum endpoint_transfer_state begin_file(struct incoming *in)
 	const struct shown_from from = from_of(in);
 
 	if (options->directory == NULL) {
-		shown_declined(options, &from, in->offer.name, in->offer.size,
+		shown_declined(options, &from, in->offer->name, in->offer->size,
 			"there is no folder for files (--dir FOLDER)");
 		return ENDPOINT_TRANSFER_NO_FILES;
 	}
-	if (too_large(options, &in->offer)) {
-		shown_declined(options, &from, in->offer.name, in->offer.size,
+	if (too_large(options, in->offer)) {
+		shown_declined(options, &from, in->offer->name, in->offer->size,
 			"that is more than --limit allows");
 		return ENDPOINT_TRANSFER_TOO_LARGE;
 	}
-	int result = inbox_open(&in->file, options->directory, in->offer.name, in->offer.size);
+	int result = inbox_open(&in->file, options->directory, in->offer->name, in->offer->size);
 	if (result == 0)
 		return ENDPOINT_TRANSFER_RUNNING;
-	shown_declined(options, &from, in->offer.name, in->offer.size,
+	shown_declined(options, &from, in->offer->name, in->offer->size,
 		"it cannot be kept in %s: %s", options->directory, strerror(-result));
 	return result == -ENOSPC || result == -EDQUOT || result == -EFBIG
 		       ? ENDPOINT_TRANSFER_NO_ROOM
 		       : ENDPOINT_TRANSFER_UNKEPT;
 }
 
-bool incoming_begin(struct incoming *in, struct session_relay *relay, uint64_t call,
-	const struct endpoint_peer *from, const struct endpoint_offer *offer)
+// ---- the decision ----
+
+static void take(struct incoming *in)
 {
-	const struct endpoint_transfer_output output = {
-		.context = in, .send = send_frame, .write = write_bytes, .keep = keep};
 	enum endpoint_transfer_state state = ENDPOINT_TRANSFER_RUNNING;
 
-	memset(in, 0, sizeof(*in));
-	in->relay = relay;
-	in->from = *from;
-	in->offer = *offer;
-	in->file.fd = -1;
-	if (offer->kind == ENDPOINT_OFFER_FILE)
+	if (in->offer->kind == ENDPOINT_OFFER_FILE) {
 		state = begin_file(in);
-	else
-		in->text = malloc(offer->size + 1);
-	in->told = in->refused = state != ENDPOINT_TRANSFER_RUNNING;
-	int result = in->refused ? endpoint_transfer_refuse(&in->transfer, &output, state)
-				 : endpoint_transfer_receive(&in->transfer, &output, offer->size);
-	if (result != 0 || (offer->kind != ENDPOINT_OFFER_FILE && in->text == NULL)) {
-		relaycall_fail(0, "declined what a contact sends: not enough memory");
-		inbox_close(&in->file);
-		free(in->text);
-		endpoint_transfer_free(in->transfer);
-		memset(in, 0, sizeof(*in));
-		return false;
+	} else {
+		in->text = malloc(in->offer->size + 1);
+		state = in->text != NULL ? state : ENDPOINT_TRANSFER_UNKEPT;
 	}
-	in->call = call;
-	in->stall_at = session_now().monotonic_ms + STALL_MS;
-	return true;
+	in->taken = state == ENDPOINT_TRANSFER_RUNNING;
+	live_take(in->live, state);
 }
+
+void incoming_answer(struct incoming *in, bool yes)
+{
+	struct endpoint *core = in->relay->core;
+
+	in->asking = false;
+	in->stall_at = session_now().monotonic_ms + STALL_MS;
+	if (in->accepted && yes) {
+		take(in);
+	} else if (in->accepted) {
+		live_decline(in->live);
+	} else if (yes && endpoint_accept(core, in->call, LIVE_ANSWER, sizeof(LIVE_ANSWER),
+				  session_now()) == 0) {
+		in->accepted = true;
+	} else {
+		endpoint_decline(core, in->call, session_now());
+		incoming_end(in);
+	}
+}
+
+static void ask(struct incoming *in)
+{
+	const struct relaycall_options *options = in->relay->session->options;
+	const bool is_file = in->offer->kind == ENDPOINT_OFFER_FILE;
+	char text[QUESTION_SIZE], name[SHOWN_NAME_SIZE];
+
+	// A file that cannot be taken needs no question; begin_file says why.
+	if (in->questions == NULL ||
+		(is_file && (options->directory == NULL || too_large(options, in->offer)))) {
+		incoming_answer(in, true);
+		return;
+	}
+	if (is_file)
+		snprintf(text, sizeof(text), "%s has a file \"%s\" of %llu bytes.",
+			name_of(in, name), in->offer->name, (unsigned long long)in->offer->size);
+	else
+		snprintf(text, sizeof(text), "%s has a text of %llu bytes.", name_of(in, name),
+			(unsigned long long)in->offer->size);
+	in->asking = questions_ask(in->questions, in->number, text);
+	if (in->asking)
+		ringer_bell(options);
+	else
+		incoming_answer(in, false);
+}
+
+static void offered(void *context)
+{
+	struct incoming *in = context;
+	const struct live_status status = live_status(in->live);
+
+	if (!admission_of_message(in->relay->session->options, status.identity_key, &in->from))
+		live_decline(in->live);
+	else if (status.name_withheld)
+		ask(in);
+	else
+		take(in);
+}
+
+void incoming_begin(struct incoming *in, const struct handshake_identity *self,
+	const struct endpoint_event *invite)
+{
+	struct live_config config = {.self = self,
+		.sender = *invite->invite.caller,
+		.output = {.context = in, .send = send_frame, .write = write_bytes, .keep = keep},
+		.offered = offered};
+
+	in->call = invite->call;
+	in->from = config.sender;
+	in->file.fd = -1;
+	in->stall_at = ENDPOINT_NEVER;
+	endpoint_self(in->relay->core, &config.receiver);
+	if (live_invited(&in->live, &config, invite->data, invite->size) != 0) {
+		relaycall_fail(0, NO_MEMORY);
+		incoming_answer(in, false);
+		return;
+	}
+	in->offer = live_status(in->live).offer;
+	// The user is asked as soon as the offer is complete.
+	if (live_status(in->live).name_withheld)
+		incoming_answer(in, true);
+	else
+		ask(in);
+}
+
+// ---- the transfer ----
 
 bool incoming_receive(struct incoming *in, const uint8_t *data, size_t size)
 {
-	struct endpoint_transfer_status status;
-
-	endpoint_transfer_data(in->transfer, data, size, session_now());
-	endpoint_transfer_status(in->transfer, &status);
-	if (status.arrived > in->arrived) {
+	live_data(in->live, data, size, session_now());
+	const struct endpoint_transfer_status status = live_status(in->live).transfer;
+	if (status.arrived > in->arrived || in->asking) {
 		in->arrived = status.arrived;
 		in->stall_at = session_now().monotonic_ms + STALL_MS;
 	}
-	if (status.state == ENDPOINT_TRANSFER_RUNNING || in->refused)
+	if (status.state == ENDPOINT_TRANSFER_RUNNING || !in->taken)
 		return false;
 	if (status.state == ENDPOINT_TRANSFER_DAMAGED && !in->told)
-		relaycall_fail(0, "what arrived of \"%s\" is not what was sent", in->offer.name);
+		relaycall_fail(0, "what arrived of \"%s\" is not what was sent", in->offer->name);
 	in->told = true; // or said where it failed
 	return true;
 }
 
 bool incoming_is_kept(const struct incoming *in)
 {
-	struct endpoint_transfer_status status;
-
-	endpoint_transfer_status(in->transfer, &status);
-	return status.state == ENDPOINT_TRANSFER_DONE;
+	return live_status(in->live).transfer.state == ENDPOINT_TRANSFER_DONE;
 }
 
 uint64_t incoming_tick(struct incoming *in)
@@ -177,15 +240,17 @@ uint64_t incoming_tick(struct incoming *in)
 	const struct endpoint_time now = session_now();
 	char name[SHOWN_NAME_SIZE];
 
-	if (now.monotonic_ms < in->stall_at) {
-		const uint64_t at = endpoint_transfer_tick(in->transfer, now);
+	if (live_status(in->live).state == LIVE_FAILED) {
+		relaycall_fail(0, NO_MEMORY);
+	} else if (now.monotonic_ms < in->stall_at) {
+		const uint64_t at = live_tick(in->live, now);
 		return at < in->stall_at ? at : in->stall_at;
-	}
-	if (!in->told)
+	} else if (in->taken && !in->told) {
 		relaycall_fail(0,
 			"%s has sent nothing for %d s, after %llu of %llu bytes: ask for it again",
 			name_of(in, name), STALL_MS / 1000, (unsigned long long)in->arrived,
-			(unsigned long long)in->offer.size);
+			(unsigned long long)in->offer->size);
+	}
 	in->told = true;
 	endpoint_close(in->relay->core, in->call, now);
 	incoming_end(in);
@@ -194,19 +259,19 @@ uint64_t incoming_tick(struct incoming *in)
 
 void incoming_end(struct incoming *in)
 {
-	struct endpoint_transfer_status status;
 	char name[SHOWN_NAME_SIZE];
 
 	if (in->call == 0)
 		return;
-	endpoint_transfer_status(in->transfer, &status);
-	if (!in->told)
+	if (in->asking && !in->relay->session->ending)
+		questions_forget(in->questions, in->number);
+	if (in->taken && !in->told)
 		relaycall_fail(0, "%s has broken off after %llu of %llu bytes", name_of(in, name),
-			(unsigned long long)status.arrived, (unsigned long long)in->offer.size);
+			(unsigned long long)in->arrived, (unsigned long long)in->offer->size);
 	inbox_close(&in->file);
 	if (in->text != NULL)
-		sodium_memzero(in->text, in->offer.size);
+		sodium_memzero(in->text, in->offer->size);
 	free(in->text);
-	endpoint_transfer_free(in->transfer);
+	live_free(in->live);
 	memset(in, 0, sizeof(*in));
 }

@@ -3,33 +3,36 @@
 // until it is whole. Ends with what is told on stdout.
 #pragma once
 
-#include "endpoint/account/contacts.h"
+#include "endpoint/messages/live.h"
 #include "endpoint/relaycall/inbox.h"
+#include "endpoint/relaycall/question.h"
 #include "endpoint/relaycall/session.h"
-#include "endpoint/transfer.h"
 
 struct incoming {
-	struct session_relay *relay;
-	uint64_t call; // 0: unused
+	// Set by the caller of incoming_begin.
+	struct session_relay *relay; // NULL: unused
+	struct questions *questions; // NULL: the user is not asked
+	unsigned number;             // of its question
+
+	uint64_t call;
 	struct endpoint_peer from;
-	struct endpoint_offer offer;
-	struct endpoint_transfer *transfer;
-	struct inbox file; // or
+	struct live *live;
+	const struct endpoint_offer *offer; // belongs to live
+	struct inbox file;                  // or
 	char *text;
 	size_t text_size;
 	uint64_t arrived;  // bytes
 	uint64_t stall_at; // monotonic ms: the call ends then, unless more bytes arrive
-	bool told, refused;
+	bool asking, accepted;
+	bool taken; // and not refused
+	bool told;
 };
 
-// Whether the options allow what is offered: a folder is given, and the size is within the limit.
-bool incoming_takes(const struct session *session, const struct endpoint_offer *offer);
-
-// Makes room for the offer of a call. False: none can be made, said on stderr. Where the reason is
-// the folder's or the limit's, said as well, the call is to be accepted all the same: the sender
-// learns the reason in it.
-bool incoming_begin(struct incoming *in, struct session_relay *relay, uint64_t call,
-	const struct endpoint_peer *from, const struct endpoint_offer *offer);
+// Handles an ENDPOINT_INVITE of a text message or file. Asks the user, and accepts or declines.
+void incoming_begin(struct incoming *in, const struct handshake_identity *self,
+	const struct endpoint_event *invite);
+// Goes on with the user's answer.
+void incoming_answer(struct incoming *in, bool yes);
 // True when it is over, one way or the other, and was told. The call is to stay a while, for a
 // repetition of the last frame.
 bool incoming_receive(struct incoming *in, const uint8_t *data, size_t size);

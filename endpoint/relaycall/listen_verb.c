@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // relaycall listen: is reachable, shows lines and keeps files that others send, until it is told to
 // stop.
+#include "endpoint/relaycall/admission.h"
 #include "endpoint/relaycall/direct_inbox.h"
-#include "endpoint/relaycall/identity_proof.h"
 #include "endpoint/relaycall/incoming.h"
 #include "endpoint/relaycall/mail_watch.h"
 #include "endpoint/relaycall/question.h"
 #include "endpoint/relaycall/receipts.h"
-#include "endpoint/relaycall/ringer.h"
 #include "endpoint/relaycall/shown.h"
 #include "endpoint/relaycall/way_words.h"
 
@@ -23,17 +22,11 @@ enum { INCOMING_MAX = 16, LINGER_MS = 2000, RECEIPT_MS = 6000 };
 struct listening {
 	struct session session;
 	struct incoming incoming[INCOMING_MAX];
-	struct asked { // and not answered; its place is its number among the questions
-		struct session_relay *relay; // NULL: free
-		uint64_t call;
-		struct endpoint_peer from;
-		struct endpoint_offer offer;
-	} asked[QUESTIONS_MAX];
 	struct questions questions;
 	struct receipts receipts;
 	struct mail_watch letters;
 	struct direct_inbox direct;
-	uint8_t proof[IDENTITY_PROOF_SIZE];
+	struct handshake_identity self;
 	char seen_as[ENDPOINT_CONTACT_RELAYS_MAX][64];
 	uint64_t stop_at; // --once: when the last repetitions have been answered
 	int code;         // --once: what has come of the one thing
@@ -102,72 +95,25 @@ static void came_unconfirmed(void *context, bool kept)
 
 // ---- calls ----
 
-static void tell_full(const struct listening *l, const struct endpoint_peer *from, unsigned count,
-	const char *what)
+static void tell_full(const struct listening *l, const struct endpoint_peer *from)
 {
 	const struct shown_from shown = {.delivery_key = from->delivery_key};
 	char name[SHOWN_NAME_SIZE];
 
-	relaycall_fail(0, "declined a text or file of %s, because %u %s: ask for it again later",
-		shown_name(l->session.options, &shown, name), count, what);
-}
-
-static void accept_call(struct listening *l, struct session_relay *relay, uint64_t call,
-	const struct endpoint_peer *from, const struct endpoint_offer *offer)
-{
-	struct incoming *in = incoming_of(l, NULL, 0);
-
-	if (in == NULL)
-		tell_full(l, from, INCOMING_MAX, "transfers are running");
-	if (in == NULL || !incoming_begin(in, relay, call, from, offer)) {
-		endpoint_decline(relay->core, call, session_now());
-		return;
-	}
-	if (endpoint_accept(relay->core, call, l->proof, sizeof(l->proof), session_now()) != 0)
-		incoming_end(in);
-	session_wake(&l->session, 0); // the sender may never send anything
+	relaycall_fail(0,
+		"declined a text or file of %s, because %d transfers are running or waiting for an "
+		"answer: ask for it again later",
+		shown_name(l->session.options, &shown, name), INCOMING_MAX);
 }
 
 static void on_answer(void *context, uint64_t number, bool yes)
 {
 	struct listening *l = context;
-	const struct asked asked = l->asked[number];
 
-	l->asked[number].relay = NULL;
 	if (l->session.ending)
 		return;
-	if (yes)
-		accept_call(l, asked.relay, asked.call, &asked.from, &asked.offer);
-	else
-		endpoint_decline(asked.relay->core, asked.call, session_now());
-}
-
-static bool ask(struct listening *l, struct session_relay *relay, uint64_t call,
-	const struct endpoint_peer *from, const struct endpoint_offer *offer)
-{
-	const struct shown_from shown = {.delivery_key = from->delivery_key};
-	char text[QUESTION_SIZE], name[SHOWN_NAME_SIZE];
-	unsigned i = 0;
-
-	while (i < QUESTIONS_MAX && l->asked[i].relay != NULL)
-		i++;
-	if (i == QUESTIONS_MAX) {
-		tell_full(l, from, QUESTIONS_MAX, "questions are waiting");
-		return false;
-	}
-	if (offer->kind == ENDPOINT_OFFER_TEXT)
-		snprintf(text, sizeof(text), "%s has a text of %llu bytes.",
-			shown_name(l->session.options, &shown, name),
-			(unsigned long long)offer->size);
-	else
-		snprintf(text, sizeof(text), "%s has a file \"%s\" of %llu bytes.",
-			shown_name(l->session.options, &shown, name), offer->name,
-			(unsigned long long)offer->size);
-	if (!questions_ask(&l->questions, i, text))
-		return false;
-	l->asked[i] = (struct asked){.relay = relay, .call = call, .from = *from, .offer = *offer};
-	ringer_bell(l->session.options);
-	return true;
+	incoming_answer(&l->incoming[number], yes);
+	session_wake(&l->session, 0);
 }
 
 static void invited(
@@ -180,17 +126,21 @@ static void invited(
 		return; // for `answer`, another device of the same address
 	if (direct_inbox_takes(&l->direct, event->data, event->size))
 		return;
-	bool wanted = endpoint_offer_parse(event->data, event->size, &offer) &&
-		      !direct_inbox_has_refused(&l->direct, event->invite.caller, &offer);
-	// A file that cannot be taken needs no question; incoming_begin says why.
-	if (wanted && options->ask && !incoming_takes(&l->session, &offer))
-		accept_call(l, relay, event->call, event->invite.caller, &offer);
-	else if (wanted && options->ask)
-		wanted = ask(l, relay, event->call, event->invite.caller, &offer);
-	else if (wanted)
-		accept_call(l, relay, event->call, event->invite.caller, &offer);
-	if (!wanted)
+	const bool wanted = endpoint_offer_parse(event->data, event->size, &offer) &&
+			    !direct_inbox_has_refused(&l->direct, event->invite.caller, &offer) &&
+			    admission_of_invitation(options, event->invite.caller);
+	struct incoming *in = incoming_of(l, NULL, 0);
+	if (wanted && in == NULL)
+		tell_full(l, event->invite.caller);
+	if (!wanted || in == NULL) {
 		endpoint_decline(relay->core, event->call, session_now());
+		return;
+	}
+	*in = (struct incoming){.relay = relay,
+		.questions = options->ask ? &l->questions : NULL,
+		.number = (unsigned)(in - l->incoming)};
+	incoming_begin(in, &l->self, event);
+	session_wake(&l->session, 0); // the sender may never send anything
 }
 
 static void received(
@@ -210,18 +160,12 @@ static void ended(
 {
 	struct incoming *in = incoming_of(l, relay, event->call);
 
-	if (in != NULL) {
-		bool told = in->told && !in->refused;
-		in->told = in->told || event->ended.why == ENDPOINT_END_TAKEN;
-		incoming_end(in);
-		if (told && l->session.options->once)
-			session_finish(&l->session, l->code);
-	}
-	for (unsigned i = 0; i < QUESTIONS_MAX; i++)
-		if (l->asked[i].relay == relay && l->asked[i].call == event->call) {
-			l->asked[i].relay = NULL;
-			questions_forget(&l->questions, i);
-		}
+	if (in == NULL)
+		return;
+	const bool told = in->told;
+	incoming_end(in);
+	if (told && l->session.options->once)
+		session_finish(&l->session, l->code);
 }
 
 static void message(
@@ -236,7 +180,7 @@ static void message(
 	const bool by_box = hidden_text_parse(event->data, event->size, &hidden);
 	const int length =
 		by_box ? (int)hidden.size : endpoint_read_text(event->data, event->size, text);
-	if (length < 0)
+	if (length < 0 || !admission_of_datagram(l->session.options, event->message.from))
 		return;
 	if (by_box && receipts_seen(&l->receipts, &hidden)) {
 		receipts_confirm(&l->receipts, relay, event->message.from, &hidden);
@@ -372,7 +316,7 @@ int relaycall_listen(const struct relaycall_options *options)
 	if (count == 0)
 		code = relaycall_fail(RELAYCALL_USAGE,
 			"no relay is known: relaycall id --relay ADDRESS[:PORT], once");
-	identity_proof_make(l.proof, &identity);
+	handshake_identity_make(&l.self, identity.identity_seed);
 	l.session.context = &l;
 	l.session.event = on_event;
 	l.session.due = on_due;
@@ -398,5 +342,6 @@ int relaycall_listen(const struct relaycall_options *options)
 	code = session_run(&l.session);
 	for (unsigned i = 0; i < INCOMING_MAX; i++)
 		incoming_end(&l.incoming[i]);
+	handshake_identity_wipe(&l.self);
 	return code;
 }

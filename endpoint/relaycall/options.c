@@ -51,6 +51,7 @@ enum {
 	OPTION_BY_ADDRESS,
 	OPTION_NOW,
 	OPTION_LATER,
+	OPTION_POST_QUANTUM,
 	OPTION_TIMEOUT,
 	OPTION_EPOCH,
 	OPTION_LONG,
@@ -77,6 +78,7 @@ static const struct option long_options[] = {
 	{"by-address", no_argument, NULL, OPTION_BY_ADDRESS},
 	{"now", no_argument, NULL, OPTION_NOW},
 	{"later", no_argument, NULL, OPTION_LATER},
+	{"post-quantum", no_argument, NULL, OPTION_POST_QUANTUM},
 	{"timeout", required_argument, NULL, OPTION_TIMEOUT},
 	{"epoch", required_argument, NULL, OPTION_EPOCH},
 	{"long", no_argument, NULL, OPTION_LONG},
@@ -186,6 +188,10 @@ static int read_verb_option(int c, struct relaycall_options *o, unsigned *given)
 	case OPTION_LATER:
 		o->later = true;
 		*given |= TAKES_SEND;
+		return -1;
+	case OPTION_POST_QUANTUM:
+		o->post_quantum = true;
+		*given |= TAKES_POST_QUANTUM;
 		return -1;
 	case OPTION_TIMEOUT:
 		if (!relaycall_read_number(optarg, 1, 86400, &number))

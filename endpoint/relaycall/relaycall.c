@@ -30,15 +30,21 @@ static const struct verb verbs[] = {
 			TAKES_NETWORK,
 		1, 1, " a CONTACT", relaycall_call},
 	{"answer",
-		TAKES_RELAY | TAKES_KEY | TAKES_CALL | TAKES_VERBOSE | TAKES_ANSWER | TAKES_ASKING |
-			TAKES_NETWORK,
+		TAKES_RELAY | TAKES_KEY | TAKES_CALL | TAKES_VERBOSE | TAKES_ANSWER | TAKES_KNOWN |
+			TAKES_ASKING | TAKES_NETWORK,
 		0, 0, "", relaycall_answer},
-	{"listen", TAKES_RELAY | TAKES_KEY | TAKES_FILES | TAKES_ASKING | TAKES_NETWORK, 0, 0, "",
-		relaycall_listen},
-	{"send", TAKES_SEND | TAKES_VERBOSE | TAKES_HIDDEN | TAKES_PATIENCE | TAKES_NETWORK, 1, 2,
-		" CONTACT and --text LINE or FILE", relaycall_send},
-	{"mail", TAKES_RELAY | TAKES_KEY | TAKES_FILES | TAKES_PATIENCE | TAKES_NETWORK, 0, 0, "",
-		relaycall_mail},
+	{"listen",
+		TAKES_RELAY | TAKES_KEY | TAKES_FILES | TAKES_KNOWN | TAKES_POST_QUANTUM |
+			TAKES_ASKING | TAKES_NETWORK,
+		0, 0, "", relaycall_listen},
+	{"send",
+		TAKES_SEND | TAKES_POST_QUANTUM | TAKES_VERBOSE | TAKES_HIDDEN | TAKES_PATIENCE |
+			TAKES_NETWORK,
+		1, 2, " CONTACT and --text LINE or FILE", relaycall_send},
+	{"mail",
+		TAKES_RELAY | TAKES_KEY | TAKES_FILES | TAKES_KNOWN | TAKES_PATIENCE |
+			TAKES_NETWORK,
+		0, 0, "", relaycall_mail},
 	{"sent", 0, 0, 0, "", relaycall_sent},
 	{"token", TAKES_KEY, 0, 4, "", relaycall_token},
 	{"netcheck", TAKES_NETCHECK, 0, 1, "", relaycall_netcheck},
@@ -69,6 +75,10 @@ static int check_send(const struct relaycall_options *o, int operands)
 	if (o->now + o->later + o->by_address > 1)
 		return relaycall_wrong_usage(
 			"only one of --now, --later and --by-address makes sense", NULL);
+	if (o->by_address && o->post_quantum)
+		return relaycall_wrong_usage("a datagram is too small for ML-KEM: leave out "
+					     "--by-address or --post-quantum",
+			NULL);
 	if (o->later && o->hidden)
 		return relaycall_wrong_usage("letters do not go by circuits: leave out --hidden "
 					     "or --later",

@@ -54,10 +54,11 @@ struct relaycall_options {
 	bool hangup_at_end;     // --hangup-at-end
 	bool automatic;         // --auto
 	bool known_only;        // --known
+	bool post_quantum;      // --post-quantum
 	bool verbose;           // -v
 	bool patient;           // --long
 	const char *operand[4]; // words behind the verb
-	const char *first[15];  // the first option of each kind (TAKES_, by its bit); NULL: none
+	const char *first[16];  // the first option of each kind (TAKES_, by its bit); NULL: none
 };
 
 // Each runs one verb, prints to stdout (errors and progress to stderr) and returns the exit code.
@@ -76,6 +77,7 @@ int relaycall_netcheck(const struct relaycall_options *options);
 enum {
 	TAKES_RELAY = 1,
 	TAKES_KEY = 2,
+	TAKES_KNOWN = 4,
 	TAKES_SEND = 8,
 	TAKES_NETWORK = 16,   // --tokens, --epoch
 	TAKES_ID = 32,        // what only id takes
@@ -88,6 +90,7 @@ enum {
 	TAKES_VERBOSE = 4096,  // -v
 	TAKES_COVER = 8192,    // --cover
 	TAKES_FILES = 16384,   // --dir, --limit
+	TAKES_POST_QUANTUM = 32768,
 };
 
 // Reads the options of the command line and sets TAKES_ bits of *given; optind is the first word

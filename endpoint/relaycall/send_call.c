@@ -2,14 +2,11 @@
 // See send_call.h.
 #include "endpoint/relaycall/send_call.h"
 
-#include "endpoint/relaycall/direct_send.h"
-#include "endpoint/relaycall/identity_proof.h"
+#include "endpoint/relaycall/admission.h"
 #include "endpoint/relaycall/presence.h"
-#include "endpoint/transfer/yielding.h"
 
 #include <jansson.h>
 
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -48,8 +45,9 @@ static bool is_too_narrow(const struct sending *s, uint64_t now)
 
 static bool is_too_old(const struct sending *s, uint64_t now)
 {
-	return s->hidden && s->offer.size > ENDPOINT_TRANSFER_NARROW &&
-	       now - s->opened_ms >= TOO_OLD_MS && sending_status(s).arrived == 0;
+	return s->hidden && live_status(s->live).identity_key == NULL &&
+	       s->offer.size > ENDPOINT_TRANSFER_NARROW && now - s->opened_ms >= TOO_OLD_MS &&
+	       sending_status(s).arrived == 0;
 }
 
 // A call of the same user has the first right to the line.
@@ -59,12 +57,8 @@ static bool somebody_talks(struct sending *s, uint64_t now)
 	return presence_seen(s->session.options->identity, PRESENCE_TALKS);
 }
 
-static void look_after(struct sending *s)
+static void follow_transfer(struct sending *s, uint64_t now, uint64_t at)
 {
-	uint64_t now = session_now().monotonic_ms;
-	if (now >= s->look_ms)
-		transfer_yield(s->transfer, somebody_talks(s, now), session_now());
-	uint64_t at = endpoint_transfer_tick(s->transfer, session_now());
 	struct sending_end end;
 	int code;
 
@@ -95,35 +89,74 @@ static void look_after(struct sending *s)
 	session_finish(&s->session, code);
 }
 
-// Returns false, and ends the attempt, if another identity than the contact's has accepted the
-// call.
-static bool check_identity(struct sending *s, const struct endpoint_event *event)
+static void fail(struct sending *s, int code, const char *result, const char *text)
 {
-	const int result = identity_proof_check(event->data, event->size, &s->contact);
-
-	if (result == -EBADMSG)
-		session_finish(&s->session,
-			sending_show_failure(s, RELAYCALL_PEER, "forged", SENDING_NOT_CONTACT));
-	else if (result != 0 && s->offer.size >= DIRECT_LEAST)
-		relaycall_fail(0,
-			"the contact's program does not prove its identity, so the file goes to "
-			"the delivery key of its card: ask the contact to upgrade");
-	return result != -EBADMSG;
+	session_finish(&s->session, sending_show_failure(s, code, result, text));
 }
 
-static void opened(struct sending *s)
+static void give_up(struct sending *s)
 {
-	const struct endpoint_transfer_output output = {
-		.context = s, .send = send_frame, .read = read_bytes};
-	s->open = true;
-	s->opened_ms = session_now().monotonic_ms;
-	int result = transfer_send_yielding(&s->transfer, &output, s->offer.size, s->hidden,
-		somebody_talks(s, s->opened_ms), session_now());
-	if (result == 0)
-		look_after(s);
+	if (send_may_leave(s))
+		session_finish(&s->session, SEND_SILENT);
 	else
-		session_finish(&s->session,
-			sending_show_failure(s, RELAYCALL_FAILED, "failed", strerror(-result)));
+		fail(s, RELAYCALL_PEER, "no answer",
+			"the contact does not answer in the time given");
+}
+
+static void look_after(struct sending *s)
+{
+	const uint64_t now = session_now().monotonic_ms;
+
+	if (now >= s->look_ms)
+		live_yield(s->live, somebody_talks(s, now), session_now());
+	const uint64_t at = live_tick(s->live, session_now());
+	const struct live_status status = live_status(s->live);
+	if (status.identity_key != NULL && !s->shown_hybrid) {
+		s->shown_hybrid = true;
+		admission_note_hybrid(s->session.options, status.identity_key);
+	}
+	// Without the file's name, the contact accepts the call before it decides.
+	s->open = s->open || !status.name_withheld || status.state == LIVE_TRANSFER;
+	switch (status.state) {
+	case LIVE_TRANSFER:
+		s->opened_ms = s->opened_ms != 0 ? s->opened_ms : now;
+		follow_transfer(s, now, at);
+		break;
+	case LIVE_DECLINED:
+		fail(s, RELAYCALL_PEER, "declined", "the contact has declined");
+		break;
+	case LIVE_WRONG_IDENTITY:
+		fail(s, RELAYCALL_PEER, "forged", SENDING_NOT_CONTACT);
+		break;
+	case LIVE_NOT_HYBRID:
+		fail(s, RELAYCALL_PEER, "not post-quantum",
+			s->session.options->post_quantum
+				? "the contact's program has no post-quantum handshake, and got no "
+				  "content: ask the contact to upgrade, or use --later"
+				: "a program without the contact's usual post-quantum handshake "
+				  "has answered, and got no content: " ADMISSION_DOWNGRADE_ADVICE);
+		break;
+	case LIVE_SILENT:
+		fail(s, RELAYCALL_PEER, "silent", "the contact has stopped answering");
+		break;
+	case LIVE_FAILED:
+		fail(s, RELAYCALL_FAILED, "failed",
+			"memory is short, or the file is too large for the relay: free some, or "
+			"split it");
+		break;
+	default:
+		if (!s->open && now >= s->give_up_ms)
+			give_up(s);
+		else
+			session_wake(
+				&s->session, s->open || at < s->give_up_ms ? at : s->give_up_ms);
+		break;
+	}
+}
+
+static bool is_accepted(const struct sending *s)
+{
+	return s->live != NULL && live_status(s->live).state != LIVE_INVITED;
 }
 
 // Whether the relay can keep it for a contact that is away.
@@ -174,14 +207,25 @@ static void ended(struct sending *s, const struct endpoint_event *event)
 			(unsigned long long)s->offer.size);
 		break;
 	}
-	session_finish(&s->session, sending_show_failure(s, RELAYCALL_PEER, result, why));
+	fail(s, RELAYCALL_PEER, result, why);
 }
 
 static int open_call(struct sending *s)
 {
 	uint8_t offer[ENDPOINT_OFFER_SIZE];
-	size_t size = endpoint_offer_build(offer, &s->offer);
+	struct live_config config = {.self = &s->self,
+		.receiver = s->contact.peer,
+		.output = {.context = s, .send = send_frame, .read = read_bytes},
+		.hybrid_only = s->shown_hybrid || s->session.options->post_quantum,
+		.narrow = s->hidden};
 
+	endpoint_self(s->session.relays[0].core, &config.sender);
+	memcpy(config.receiver_identity, s->contact.identity_key, ENDPOINT_KEY_SIZE);
+	live_free(s->live);
+	const int result = live_invite(&s->live, &config, &s->offer, offer);
+	if (result < 0)
+		return result;
+	const size_t size = (size_t)result;
 	endpoint_register(s->session.relays[0].core, session_now());
 	if (s->at != NULL)
 		return endpoint_open_at(s->session.relays[0].core, &s->contact.peer, s->at, offer,
@@ -207,10 +251,11 @@ static void send_message(struct sending *s)
 		return;
 	}
 	if (s->session.options->json)
-		session_print_json(json_pack("{s:s,s:I,s:b}", "result", "sent", "bytes",
-			(json_int_t)length, "confirmed", false));
+		session_print_json(json_pack("{s:s,s:I,s:b,s:b}", "result", "sent", "bytes",
+			(json_int_t)length, "confirmed", false, "post_quantum", false));
 	else
 		printf("sent a text, %zu bytes; nobody confirms what is sent by address\n", length);
+	admission_warn(s->session.options, "for both, leave out --by-address");
 	session_finish(&s->session, RELAYCALL_OK);
 }
 
@@ -272,19 +317,20 @@ static void on_event(struct session_relay *relay, const struct endpoint_event *e
 		return;
 	switch (event->type) {
 	case ENDPOINT_OPENED:
-		if (check_identity(s, event))
-			opened(s);
+		live_yield(s->live, somebody_talks(s, session_now().monotonic_ms), session_now());
+		live_opened(s->live, event->data, event->size, session_now());
+		look_after(s);
 		break;
 	case ENDPOINT_DATA:
-		if (s->transfer == NULL)
+		if (!is_accepted(s))
 			break;
-		endpoint_transfer_data(s->transfer, event->data, event->size, session_now());
+		live_data(s->live, event->data, event->size, session_now());
 		look_after(s);
 		break;
 	case ENDPOINT_PATH_CHANGED:
-		if (s->transfer == NULL)
+		if (!is_accepted(s))
 			break;
-		endpoint_transfer_path_changed(s->transfer, session_now());
+		live_path_changed(s->live, session_now());
 		look_after(s);
 		break;
 	case ENDPOINT_ENDED:
@@ -300,7 +346,7 @@ static void on_due(struct session *session)
 	struct sending *s = session->context;
 	struct endpoint_usage usage;
 
-	if (s->open) {
+	if (is_accepted(s)) {
 		look_after(s);
 		return;
 	}
@@ -318,10 +364,7 @@ static void on_due(struct session *session)
 		session_wake(session, s->give_up_ms);
 		return;
 	}
-	session_finish(session, send_may_leave(s)
-					? SEND_SILENT
-					: sending_show_failure(s, RELAYCALL_PEER, "no answer",
-						  "the contact does not answer in the time given"));
+	give_up(s);
 }
 
 static void on_interrupted(struct session *session)
@@ -347,15 +390,16 @@ int send_start(struct sending *s, const struct relaycall_options *options,
 		.open_timeout_ms = (options->timeout_s + 2 * TIMEOUT_S) * 1000,
 	};
 	int code = session_begin(&s->session, options, identity, relay, 1);
+	handshake_identity_make(&s->self, identity->identity_seed);
 	identity_wipe(identity);
 	return code;
 }
 
 void send_anew(struct sending *s)
 {
-	endpoint_transfer_free(s->transfer);
-	s->transfer = NULL;
+	live_free(s->live);
+	s->live = NULL;
 	s->at = NULL;
-	s->call = 0;
+	s->call = s->opened_ms = 0;
 	s->open = s->passes = false;
 }

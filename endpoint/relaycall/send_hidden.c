@@ -34,7 +34,7 @@ static int try_way(void *context, struct hiding_way way)
 	bool made;
 
 	send_anew(s);
-	if (s->file == NULL && s->offer.size <= HIDDEN_TEXT_MAX) {
+	if (s->file == NULL && s->offer.size <= HIDDEN_TEXT_MAX && !options->post_quantum) {
 		code = box_text_send(options, &s->contact, way.own, way.its, options->text);
 		if (code != BOX_TEXT_NO_WAY)
 			return code;

@@ -2,6 +2,7 @@
 // relaycall send: a line of text or a file to a contact, by a call, or a line by address without
 // waiting for anything. If the contact is at another relay than we are, ours passes it on; we go
 // there ourselves if it does not.
+#include "endpoint/relaycall/admission.h"
 #include "endpoint/relaycall/direct_send.h"
 #include "endpoint/relaycall/send_call.h"
 #include "endpoint/relaycall/send_later.h"
@@ -17,6 +18,9 @@ enum { PATIENCE_MS = 2000 }; // for our relay's word that it passes on
 static int prepare(struct sending *s, const struct relaycall_options *options)
 {
 	int code = relaycall_contact(options, options->operand[0], &s->contact, &s->hidden);
+	if (code != RELAYCALL_OK)
+		return code;
+	code = admission_of_receiver(options, &s->contact, &s->shown_hybrid);
 	if (code != RELAYCALL_OK)
 		return code;
 	if (options->text == NULL)
@@ -185,7 +189,8 @@ int relaycall_send(const struct relaycall_options *options)
 		code = s.hidden || options->hidden ? send_hidden(&s, options) : run(&s, options);
 	if (code == SEND_ABSENT)
 		code = sending_show_absent(&s);
-	endpoint_transfer_free(s.transfer);
+	live_free(s.live);
+	handshake_identity_wipe(&s.self);
 	sent_file_close(&file);
 	return code;
 }

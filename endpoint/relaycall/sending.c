@@ -2,6 +2,8 @@
 // See sending.h.
 #include "endpoint/relaycall/sending.h"
 
+#include "endpoint/relaycall/admission.h"
+
 #include <jansson.h>
 #include <sodium.h>
 
@@ -9,10 +11,8 @@
 
 struct endpoint_transfer_status sending_status(const struct sending *s)
 {
-	struct endpoint_transfer_status status = {0};
-	if (s->transfer != NULL)
-		endpoint_transfer_status(s->transfer, &status);
-	return status;
+	return s->live != NULL ? live_status(s->live).transfer
+			       : (struct endpoint_transfer_status){0};
 }
 
 void sending_print(const char *name, uint64_t size, double seconds, const char *hash)
@@ -29,15 +29,18 @@ void sending_print(const char *name, uint64_t size, double seconds, const char *
 int sending_show_result(struct sending *s)
 {
 	const struct endpoint_transfer_status status = sending_status(s);
+	const bool hybrid = live_status(s->live).identity_key != NULL;
 	char text[2 * ENDPOINT_TRANSFER_HASH_SIZE + 1];
 	double seconds = (double)(session_now().monotonic_ms - s->opened_ms) / 1000;
 
 	progress_end(&s->progress);
+	if (!hybrid)
+		admission_warn(s->session.options, "ask the contact to upgrade");
 	sodium_bin2hex(text, sizeof(text), status.hash, sizeof(status.hash));
 	if (s->session.options->json)
-		session_print_json(json_pack("{s:s,s:I,s:f,s:s,s:I}", "result", "sent", "bytes",
+		session_print_json(json_pack("{s:s,s:I,s:f,s:s,s:I,s:b}", "result", "sent", "bytes",
 			(json_int_t)s->offer.size, "seconds", seconds, "blake3", text, "repeated",
-			(json_int_t)status.repeated));
+			(json_int_t)status.repeated, "post_quantum", hybrid));
 	else
 		sending_print(s->file == NULL ? NULL : s->offer.name, s->offer.size, seconds, text);
 	return RELAYCALL_OK;

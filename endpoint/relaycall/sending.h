@@ -2,10 +2,10 @@
 // One run of relaycall send, and what it shows.
 #pragma once
 
+#include "endpoint/messages/live.h"
 #include "endpoint/relaycall/progress.h"
 #include "endpoint/relaycall/sent_file.h"
 #include "endpoint/relaycall/session.h"
-#include "endpoint/transfer.h"
 
 #define SENDING_NOT_CONTACT                                                                        \
 	"another identity than the contact's has answered, and got no content: ask the contact "   \
@@ -19,14 +19,17 @@ struct sending {
 	bool hidden;       // it goes by circuits
 	struct endpoint_offer offer;
 	struct sent_file *file; // NULL: a text
-	uint64_t call, opened_ms;
-	uint64_t look_ms; // when to look again whether somebody talks
-	bool open;
+	uint64_t call;
+	uint64_t opened_ms; // when the transfer began; 0: not yet
+	uint64_t look_ms;   // when to look again whether somebody talks
+	bool open;          // the contact has accepted the message
 	struct progress progress;
 	bool has_other;      // relay of the contact, which is still to be asked or has answered
 	uint64_t give_up_ms; // if nobody has answered by then
 	bool waits; // the relay keeps nothing for this contact: it gets all the time there is
-	struct endpoint_transfer *transfer; // NULL: not begun
+	struct handshake_identity self;
+	struct live *live; // NULL: not called yet
+	bool shown_hybrid; // by the contact, now or before
 };
 
 struct endpoint_transfer_status sending_status(const struct sending *s);

@@ -57,8 +57,8 @@ const char *shown_name(const struct relaycall_options *options, const struct sho
 
 	if (!find_name(options, from, text, delivery_key))
 		snprintf(text, SHOWN_NAME_SIZE, "unknown %.10s",
-			key_text(from->identity_key != NULL ? from->identity_key
-							    : from->delivery_key,
+			key_text(from->identity_key != NULL && !from->live ? from->identity_key
+									   : from->delivery_key,
 				whole));
 	return text;
 }
@@ -72,7 +72,7 @@ static json_t *event_json(
 	json_t *object = json_pack("{s:s}", "event", event);
 	const bool known = find_name(options, from, name, delivery_key);
 
-	if (from->identity_key == NULL)
+	if (from->identity_key == NULL || from->live)
 		json_object_set_new(object, "from", json_string(key_text(from->delivery_key, key)));
 	else if (known)
 		json_object_set_new(object, "from", json_string(key_text(delivery_key, key)));
@@ -81,6 +81,7 @@ static json_t *event_json(
 	if (from->identity_key != NULL)
 		json_object_set_new(
 			object, "identity_key", json_string(key_text(from->identity_key, key)));
+	json_object_set_new(object, "post_quantum", json_boolean(from->identity_key != NULL));
 	if (from->written != 0)
 		json_object_set_new(object, "written", json_integer(from->written));
 	return object;
@@ -115,8 +116,13 @@ static void print_rows(
 	char first[SHOWN_NAME_SIZE + WRITTEN_SIZE + 2];
 	struct winsize window;
 
-	snprintf(first, sizeof(first), "%s%s: ", shown_name(options, from, name),
-		written_text(from, written));
+	shown_name(options, from, name);
+	if (from->identity_key == NULL)
+		relaycall_fail(0,
+			"this message of %s is not post-quantum, and proves no identity: listen "
+			"--post-quantum refuses such messages",
+			name);
+	snprintf(first, sizeof(first), "%s%s: ", name, written_text(from, written));
 	rows_print(stdout, first, text,
 		ioctl(STDOUT_FILENO, TIOCGWINSZ, &window) == 0 ? window.ws_col : 0);
 }

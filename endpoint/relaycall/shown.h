@@ -7,9 +7,10 @@
 
 // The sender, by the key that was proven.
 struct shown_from {
-	const uint8_t *delivery_key; // proven, unless there is an
-	const uint8_t *identity_key; // which is then
-	uint32_t written;            // of a letter: when, s since 1970; 0: now
+	const uint8_t *delivery_key; // proven if there is no identity key, or if `live`
+	const uint8_t *identity_key; // NULL: not proven, and the message is not post-quantum
+	bool live;
+	uint32_t written; // of a letter: when, s since 1970; 0: now
 };
 
 // The name for a person: the one that is noted with the proven key, else "unknown" and the first

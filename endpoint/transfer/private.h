@@ -76,8 +76,9 @@ struct transfer_receiver {
 	enum endpoint_transfer_state state;
 	uint64_t size, written;
 	uint32_t chunks, next, latest;
-	unsigned each; // bytes of a chunk
-	bool begun;    // a chunk has come
+	unsigned each;   // bytes of a chunk
+	unsigned margin; // shape.h
+	bool begun;      // a chunk has come
 	uint64_t acknowledge_at;
 	unsigned unacknowledged;
 	struct blake3 hash;
@@ -88,8 +89,8 @@ struct transfer_receiver {
 	uint8_t pieces[TRANSFER_WINDOW]; // of a chunk that is not there yet, a bit for each
 };
 
-// size: of the whole, at most UINT32_MAX chunks. each: TRANSFER_CHUNK or TRANSFER_NARROW. Sends at
-// once.
+// size: of the whole, at most UINT32_MAX chunks. each: TRANSFER_CHUNK or TRANSFER_NARROW, less
+// the margin. Sends at once.
 void transfer_sender_begin(struct transfer_sender *sender,
 	const struct endpoint_transfer_output *output, uint64_t size, unsigned each, bool yields,
 	uint64_t now_ms);
@@ -106,7 +107,7 @@ void transfer_sender_end(struct transfer_sender *sender); // wipes
 
 // size: as the sender has announced it. -ENOMEM (600 KiB).
 int transfer_receiver_begin(struct transfer_receiver *receiver,
-	const struct endpoint_transfer_output *output, uint64_t size);
+	const struct endpoint_transfer_output *output, uint64_t size, unsigned margin);
 // Takes nothing, and tells the sender why: one of the last three states.
 void transfer_receiver_refuse(struct transfer_receiver *receiver,
 	const struct endpoint_transfer_output *output, enum endpoint_transfer_state why);

@@ -2,7 +2,7 @@
 // The public face of transfers (endpoint/transfer.h) over the two state machines of private.h.
 #include "endpoint/transfer/private.h"
 
-#include "endpoint/transfer/yielding.h"
+#include "endpoint/transfer/shape.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -24,12 +24,12 @@ static struct endpoint_transfer *make(bool sends)
 	return transfer;
 }
 
-int transfer_send_yielding(struct endpoint_transfer **out,
-	const struct endpoint_transfer_output *output, uint64_t size, bool narrow, bool yields,
-	struct endpoint_time now)
+int transfer_send(struct endpoint_transfer **out, const struct endpoint_transfer_output *output,
+	uint64_t size, struct transfer_shape shape, struct endpoint_time now)
 {
 	// What is one chunk in any case is understood by each receiver.
-	const unsigned each = narrow && size > TRANSFER_NARROW ? TRANSFER_NARROW : TRANSFER_CHUNK;
+	const bool narrow = shape.narrow && size > TRANSFER_NARROW - shape.margin;
+	const unsigned each = (narrow ? TRANSFER_NARROW : TRANSFER_CHUNK) - shape.margin;
 
 	*out = NULL;
 	if (size > (uint64_t)UINT32_MAX * each)
@@ -37,7 +37,8 @@ int transfer_send_yielding(struct endpoint_transfer **out,
 	struct endpoint_transfer *transfer = make(true);
 	if (transfer == NULL)
 		return -ENOMEM;
-	transfer_sender_begin(&transfer->sender, output, size, each, yields, now.monotonic_ms);
+	transfer_sender_begin(
+		&transfer->sender, output, size, each, shape.yields, now.monotonic_ms);
 	*out = transfer;
 	return 0;
 }
@@ -45,13 +46,13 @@ int transfer_send_yielding(struct endpoint_transfer **out,
 int endpoint_transfer_send(struct endpoint_transfer **out,
 	const struct endpoint_transfer_output *output, uint64_t size, struct endpoint_time now)
 {
-	return transfer_send_yielding(out, output, size, false, false, now);
+	return transfer_send(out, output, size, (struct transfer_shape){0}, now);
 }
 
 int endpoint_transfer_send_narrow(struct endpoint_transfer **out,
 	const struct endpoint_transfer_output *output, uint64_t size, struct endpoint_time now)
 {
-	return transfer_send_yielding(out, output, size, true, false, now);
+	return transfer_send(out, output, size, (struct transfer_shape){.narrow = true}, now);
 }
 
 void transfer_yield(struct endpoint_transfer *transfer, bool yields, struct endpoint_time now)
@@ -62,13 +63,19 @@ void transfer_yield(struct endpoint_transfer *transfer, bool yields, struct endp
 int endpoint_transfer_receive(struct endpoint_transfer **out,
 	const struct endpoint_transfer_output *output, uint64_t size)
 {
+	return transfer_receive(out, output, size, 0);
+}
+
+int transfer_receive(struct endpoint_transfer **out, const struct endpoint_transfer_output *output,
+	uint64_t size, unsigned margin)
+{
 	*out = NULL;
-	if (size > TRANSFER_SIZE_MAX)
+	if (size > (uint64_t)UINT32_MAX * (TRANSFER_CHUNK - margin))
 		return -EFBIG;
 	struct endpoint_transfer *transfer = make(false);
 	if (transfer == NULL)
 		return -ENOMEM;
-	int result = transfer_receiver_begin(&transfer->receiver, output, size);
+	int result = transfer_receiver_begin(&transfer->receiver, output, size, margin);
 	if (result == 0)
 		*out = transfer;
 	else

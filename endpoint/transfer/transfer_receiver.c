@@ -12,13 +12,14 @@
 enum { ACKNOWLEDGE_EVERY = 2 };
 
 int transfer_receiver_begin(struct transfer_receiver *receiver,
-	const struct endpoint_transfer_output *output, uint64_t size)
+	const struct endpoint_transfer_output *output, uint64_t size, unsigned margin)
 {
 	*receiver = (struct transfer_receiver){
 		.output = *output,
 		.size = size,
-		.chunks = transfer_chunks(size, TRANSFER_CHUNK),
-		.each = TRANSFER_CHUNK,
+		.chunks = transfer_chunks(size, TRANSFER_CHUNK - margin),
+		.each = TRANSFER_CHUNK - margin,
+		.margin = margin,
 		.acknowledge_at = ENDPOINT_NEVER,
 	};
 	receiver->chunk = calloc(TRANSFER_WINDOW, sizeof(*receiver->chunk));
@@ -115,7 +116,8 @@ static void receive_data(
 	struct transfer_receiver *r, const uint8_t *data, size_t size, uint64_t now_ms)
 {
 	const uint32_t index = (uint32_t)transfer_get(data + 1, 4);
-	const unsigned each = data[0] == TRANSFER_FRAME_NARROW ? TRANSFER_NARROW : TRANSFER_CHUNK;
+	const unsigned each =
+		(data[0] == TRANSFER_FRAME_NARROW ? TRANSFER_NARROW : TRANSFER_CHUNK) - r->margin;
 
 	data += TRANSFER_DATA_HEADER;
 	size -= TRANSFER_DATA_HEADER;
@@ -137,9 +139,9 @@ static void receive_piece(
 	const uint32_t index = (uint32_t)transfer_get(data + 1, 4), at = index % TRANSFER_WINDOW;
 	const unsigned which = data[5];
 
-	if (r->each != TRANSFER_CHUNK || index >= r->chunks)
+	if (r->each <= TRANSFER_NARROW || index >= r->chunks)
 		return;
-	const size_t whole = transfer_chunk_size(r->size, index, TRANSFER_CHUNK);
+	const size_t whole = transfer_chunk_size(r->size, index, r->each);
 	const unsigned count = transfer_chunks(whole, TRANSFER_PIECE);
 	size -= TRANSFER_PIECE_HEADER;
 	if (size != transfer_piece_size(whole, which))

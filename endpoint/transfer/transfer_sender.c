@@ -67,7 +67,7 @@ static bool send_chunk(struct transfer_sender *s, uint32_t index, uint64_t now_m
 	struct transfer_slot *slot = slot_of(s, index);
 	size_t size = transfer_chunk_size(s->size, index, s->each);
 
-	frame[0] = s->each == TRANSFER_CHUNK ? TRANSFER_FRAME_DATA : TRANSFER_FRAME_NARROW;
+	frame[0] = s->each > TRANSFER_NARROW ? TRANSFER_FRAME_DATA : TRANSFER_FRAME_NARROW;
 	transfer_put(frame + 1, index, 4);
 	if (!s->output.read(s->output.context, (uint64_t)index * s->each,
 		    frame + TRANSFER_DATA_HEADER, size)) {
@@ -321,7 +321,7 @@ uint64_t transfer_sender_tick(struct transfer_sender *sender, uint64_t now_ms)
 			take_all_lost(sender);
 			shrink(sender);
 			sender->window = WINDOW_LEAST;
-			if (sender->backoff > 0 && sender->each == TRANSFER_CHUNK)
+			if (sender->backoff > 0 && sender->each > TRANSFER_NARROW)
 				sender->in_pieces = !sender->in_pieces;
 			fill_window(sender, now_ms);
 		}

@@ -105,6 +105,34 @@ def send_letter():
     expect("the letter", finish(calls.Run("b", "mail"))[0].get("text"), "while you were away")
 
 
+def return_to_release():
+    """Has b use the release, upgrade, and go back. Each end sends a file to the other."""
+    def exchange(build):
+        calls.BUILDS["b"], codes, flags = BUILDS[build], [], []
+        for sender, receiver in "ab", "ba":
+            folder = pathlib.Path(tempfile.mkdtemp(dir=lab.LAB_DIR))
+            listening = calls.Run(receiver, "listen", "--dir", folder)
+            listening.event("registered")
+            sending = calls.Run(sender, "send", receiver, file, "--timeout", 30)
+            codes.append(sending.wait(60))
+            listening.interrupt()
+            listening.wait(20)
+            expect("files", {came.name: came.read_bytes() for came in folder.iterdir()}, {} if codes[-1] else {file.name: content})
+            flags += [event["post_quantum"] for event in (sending if sender == "a" else listening).events if "post_quantum" in event]
+        return codes, flags
+
+    file, content = pathlib.Path(calls.path("report")), os.urandom(50_000)
+    file.write_bytes(content)
+    meet(RELAYS["today"], "today", RELEASE)
+    for who, whom in "ab", "ba":
+        finish(calls.Run(who, "contacts", "add", whom, calls.CARDS[whom]))
+    expect("before the upgrade", exchange(RELEASE), ([0, 0], [False, False]))
+    expect("after it", exchange("today"), ([0, 0], [True, True]))
+    expect("after the downgrade", exchange(RELEASE), ([4, 1], []))
+    finish(calls.Run("a", "contacts", "accept", "b", calls.CARDS["b"]))
+    expect("after contacts accept", exchange(RELEASE), ([0, 0], [False, False]))
+
+
 def send_by_trunk():
     keys = {relay: mesh_lab.key(relay) for relay in RELAYS.values()}
     for relay, other in itertools.permutations(keys):
@@ -142,5 +170,6 @@ for home, one, another in itertools.product(BUILDS, repeat=3):
 if RELEASE != WITHOUT_TRUNKS:
     lab.check(f"a trunk joins a relay of today and one of {RELEASE}, both ways")(send_by_trunk)
 if not SAME_SOURCE:
+    lab.check(f"a contact that returns to {RELEASE} is refused until its card is accepted")(return_to_release)
     lab.check(f"reload says that a dataplane of {RELEASE} keeps live channels")(reload_with_released_dataplane)
 lab.run_checks()

@@ -40,9 +40,10 @@ def _():
     with mock.patch.dict(os.environ, LD_PRELOAD=FAKETIME, FAKETIME_TIMESTAMP_FILE=str(CLOCK), FAKETIME_NO_CACHE="1"):
         bob = calls.Run("bob", "listen", "--dir", FOLDER)
     bob.event("registered")
-    # Data of a call begins with the byte 6.
+    # Data of a call begins with the byte 6. The handshake and the short last chunk pass; full chunks and their pieces do not.
     lab.expect("nft", lab.run_in("client", "nft", "add table inet stall; add chain inet stall out { type filter hook output "
-                                 "priority 0; }; add rule inet stall out meta l4proto udp @th,64,8 6 drop").returncode, 0)
+                                 "priority 0; }; add rule inet stall out meta l4proto udp @th,64,8 6 "
+                                 "udp length { 469, 600-1500 } drop").returncode, 0)
     stalled = [calls.Run(SENDERS[number % len(SENDERS)], "send", calls.CARDS["bob"], "--now", FILE) for number in range(SLOTS)]
     lab.wait_for(lambda: len(list(FOLDER.glob(".relaycall-*"))) == SLOTS, 30, "all transfers to begin")
     extra = send_text()

@@ -29,10 +29,10 @@ def run(who, *arguments, code=0):
     return started.events[0]
 
 
-def listen(who):
+def listen(who, *options):
     folder = pathlib.Path(calls.path(who + "-files"))
-    folder.mkdir()
-    listening = calls.Run(who, "listen", "--dir", folder)
+    folder.mkdir(exist_ok=True)
+    listening = calls.Run(who, "listen", "--dir", folder, *options)
     listening.event("registered")
     return listening, folder
 
@@ -58,20 +58,36 @@ def _():
     assert "not the contact's" in said, said
 
 
-@check("a large file of a refused sender does not come by the relay instead, until that sender is a stranger")
+@check("nothing of a sender with another identity arrives, until that sender is a stranger")
 def _():
     listening, _ = listen("alice")
-
-    def is_refused():  # on a slow machine, send may give up the direct call before any identity is shown
-        sending = calls.Run("carol", "send", calls.CARDS["alice"], LARGE, "--timeout", 30)
-        codes.append(sending.wait(60))
-        return "a call was refused" in listening.errors()
-    codes = []
-    lab.wait_for(is_refused, 60, "the refusal")
-    expect("exit of send", codes[-1], 4)
+    for what in [LARGE], [SMALL], ["--text", "as Bob"]:
+        expect(f"result of {what}", run("carol", "send", calls.CARDS["alice"], *what, "--timeout", 30, code=4)["result"], "declined")
+    assert "a message was refused" in listening.errors(), listening.errors()
     run("alice", "contacts", "remove", "bob")
-    lab.wait_for(lambda: is_refused() and codes[-1] == 0, 60, "the stranger's file")
-    expect("files", len(stop(listening)), codes.count(0))
+    expect("post-quantum", run("carol", "send", calls.CARDS["alice"], SMALL, "--now")["post_quantum"], True)
+    carol = run("carol", "id")
+    expect("files", [(came.get("name"), came["identity_key"], came["from"], came["post_quantum"]) for came in stop(listening)],
+           [(None, carol["identity_key"], carol["delivery_key"], True)])
+
+
+@check("--known, a block and --post-quantum hold for sessions and for datagrams")
+def _():
+    def send(text, code):
+        expect("post-quantum", run("alice", "send", calls.CARDS["bob"], "--by-address", "--text", "datagram")["post_quantum"], False)
+        run("alice", "send", calls.CARDS["bob"], "--now", "--text", text, code=code)
+
+    listening, _ = listen("bob", "--known")
+    send("stranger", 4)
+    run("bob", "contacts", "add", "alice", calls.CARDS["alice"])
+    send("contact", 0)
+    run("bob", "contacts", "block", "alice")
+    send("blocked", 4)
+    expect("texts", [(came["text"], came["post_quantum"]) for came in stop(listening)], [("datagram", False), ("contact", True)])
+    run("bob", "contacts", "unblock", "alice")
+    listening, _ = listen("bob", "--post-quantum")
+    send("hybrid", 0)
+    expect("texts", [came["text"] for came in stop(listening)], ["hybrid"])
 
 
 lab.run_checks()

@@ -47,6 +47,17 @@ def _():
     lab.expect("files", list(inbox.iterdir()), [])
 
 
+@lab.check("listen asks with the name of a file whose invitation had none")
+def _():
+    inbox, file = people.folder("sealed"), people.file("diagnosis.pdf", 3000)
+    listen = waits("bob", "listen", "--ask", "--dir", inbox, terminal=True)
+    for number, (answer, code) in enumerate([("n\n", 4), ("y\n", 0)], 1):
+        alice = Run("alice", "send", "bob", file, "--post-quantum", *PATIENT)
+        listen.says('alice has a file "diagnosis.pdf"', number).says("\a", number).types(answer)
+        alice.ends(code)
+    lab.expect("files", [(came.name, came.read_bytes()) for came in inbox.iterdir()], [(file.name, file.read_bytes())])
+
+
 @lab.check("a call rings by the bell, unless that is not wanted; no answer, busy and declined differ")
 def _():
     answer = waits("bob", "answer", *QUIET, terminal=True)

@@ -133,7 +133,14 @@ def note_runs():
                       env=dict(os.environ, LD_LIBRARY_PATH=str(INSTALLED / "lib")))
     expect("note", (done.returncode, done.stderr), (0, "note: it has arrived whole\n"))
     said("dora.log", ": from the example")
+    said("dora.log", "is not post-quantum")
     expect("relaycall listen", listening.wait(60), 0)
+    listening, card = relaycall_waits("dora", "listen", "--post-quantum")
+    done = lab.run_in("client", str(DIR / "note"), card, "unwanted", timeout=60,
+                      env=dict(os.environ, LD_LIBRARY_PATH=str(INSTALLED / "lib")))
+    listening.terminate()
+    listening.wait(60)
+    expect("note to listen --post-quantum", (done.returncode, "unwanted" in (DIR / "dora.log").read_text()), (1, False))
 
 
 @check("the program of endpoint_transfer(3), as C and as C++, takes what relaycall sends")

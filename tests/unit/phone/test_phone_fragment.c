@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Handshake messages in parts: in any order, twice, mixed, incomplete, and no parts at all.
-#include "endpoint/phone/handshake_fragment.h"
+#include "endpoint/session/handshake_fragment.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

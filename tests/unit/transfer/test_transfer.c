@@ -196,7 +196,7 @@ static void begin_other(size_t size, size_t offered, uint64_t seed)
 	sink = malloc(offered + 1);
 	for (size_t i = 0; i < size; i++)
 		source[i] = (uint8_t)random_number(256);
-	assert_int_equal(transfer_receiver_begin(&receiver, &in, offered), 0);
+	assert_int_equal(transfer_receiver_begin(&receiver, &in, offered, 0), 0);
 	transfer_sender_begin(&sender, &out, size, each, false, now);
 }
 

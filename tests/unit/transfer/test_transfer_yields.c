@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A file beside a call on a modem that queues for a second, on a virtual clock: the voice waits
 // hardly longer than without it, and the file still gets most of the line.
-#include "endpoint/transfer/yielding.h"
+#include "endpoint/transfer/shape.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -106,7 +106,9 @@ static double run(unsigned kbit, unsigned round_trip_ms, bool yields)
 	delay_ms = round_trip_ms / 2;
 	now.monotonic_ms += 10000;
 	assert_int_equal(endpoint_transfer_receive(&receiver, &in, UINT32_MAX), 0);
-	assert_int_equal(transfer_send_yielding(&sender, &out, UINT32_MAX, false, yields, now), 0);
+	assert_int_equal(transfer_send(&sender, &out, UINT32_MAX,
+				 (struct transfer_shape){.yields = yields}, now),
+		0);
 	for (unsigned ms = 0; ms < RUN_MS; ms++, now.monotonic_ms++) {
 		deliver(&up, receiver);
 		deliver(&down, sender);

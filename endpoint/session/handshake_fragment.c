@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // See handshake_fragment.h.
-#include "endpoint/phone/handshake_fragment.h"
+#include "endpoint/session/handshake_fragment.h"
 
 #include <assert.h>
 #include <string.h>
