@@ -40,7 +40,8 @@ static void send_frame(void *context, const uint8_t *data, size_t size)
 // A trunk over a narrow path carries no whole packets of a file, though all else.
 static bool is_too_narrow(const struct sending *s, uint64_t now)
 {
-	return s->at != NULL && now - s->opened_ms >= NARROW_MS && sending_status(s).arrived == 0;
+	return s->at != NULL && s->offer.size > 0 && now - s->opened_ms >= NARROW_MS &&
+	       sending_status(s).arrived == 0;
 }
 
 static bool is_too_old(const struct sending *s, uint64_t now)

@@ -46,12 +46,28 @@ int sending_show_result(struct sending *s)
 	return RELAYCALL_OK;
 }
 
+// Returns true if the contact has all bytes, and its result has not come.
+static bool may_have_arrived(const struct sending *s)
+{
+	const struct endpoint_transfer_status status = sending_status(s);
+
+	return s->opened_ms != 0 && live_status(s->live).state == LIVE_TRANSFER &&
+	       status.arrived == status.size &&
+	       (status.state == ENDPOINT_TRANSFER_RUNNING ||
+		       status.state == ENDPOINT_TRANSFER_SILENT);
+}
+
 int sending_show_failure(struct sending *s, int code, const char *result, const char *text)
 {
+	const bool unknown = may_have_arrived(s);
+
 	progress_end(&s->progress);
 	if (s->session.options->json)
-		session_print_json(json_pack("{s:s,s:s}", "result", result, "message", text));
-	return relaycall_fail(code, "%s", text);
+		session_print_json(json_pack("{s:s,s:s,s:o*}", "result", result, "message", text,
+			"may_have_arrived", unknown ? json_true() : NULL));
+	return relaycall_fail(code, "%s%s", text,
+		unknown ? "; it may have arrived, so ask the contact before you send it again"
+			: "");
 }
 
 int sending_show_absent(struct sending *s)

@@ -90,4 +90,16 @@ def _():
     expect("texts", [came["text"] for came in stop(listening)], ["hybrid"])
 
 
+@check("send says that a text may have arrived if its result is lost")
+def _():
+    listening, _ = listen("bob")
+    # Data of a call begins with the byte 6, and only a result has this length.
+    expect("nft", lab.run_in("peer", "nft", "add table inet lose; add chain inet lose out { type filter hook output priority 0; }; "
+                             "add rule inet lose out udp length 68 @th,64,8 6 drop").returncode, 0)
+    sending = calls.Run("alice", "send", calls.CARDS["bob"], "--now", "--text", "once")
+    listening.event("text")
+    stop(listening)
+    expect("send", (sending.wait(70), sending.events[0].get("may_have_arrived")), (4, True))
+
+
 lab.run_checks()
