@@ -160,6 +160,10 @@ def manual_runs():
                 done = lab.run_in("client", lab.LAB_BIN + "/relaycall", "--identity", DIR / "fritz", "send", card, *what,
                                   "--now", timeout=90)
                 expect(f"send to the program in {language}: {done.stderr}", done.returncode, 0)
+                assert "is not post-quantum" in done.stderr, done.stderr
+            done = lab.run_in("client", lab.LAB_BIN + "/relaycall", "--identity", DIR / "fritz", "send", card, "--text", "no",
+                              "--now", "--post-quantum", timeout=90)
+            assert done.returncode == 4 and "got no content" in done.stderr, done.stderr
         finally:
             program.kill()
             program.wait()
