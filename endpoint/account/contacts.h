@@ -93,6 +93,10 @@ int contacts_remove(const char *path, const char *name, char error[CONTACTS_ERRO
 // Whether calls to NAME are hidden from now on, and covered.
 int contacts_hide(const char *path, const char *name, bool hidden, bool covered,
 	char error[CONTACTS_ERROR_SIZE]);
+// Blocks or unblocks a contact by name, or a stranger by card or by a form of marks_form_parse. A
+// block outlasts contacts_accept and contacts_remove. -EKEYREJECTED as for contacts_meant.
+int contacts_block(
+	const char *path, const char *word, bool blocked, char error[CONTACTS_ERROR_SIZE]);
 // Notes that a contact has used the hybrid handshake for messages. Stores nothing for a stranger,
 // and returns 0 then, too.
 int contacts_note_hybrid(const char *path, const uint8_t identity_key[ENDPOINT_KEY_SIZE],

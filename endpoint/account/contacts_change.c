@@ -12,7 +12,7 @@ struct change {
 	const char *name;
 	const struct endpoint_contact *contact;
 	const uint8_t *identity_key;
-	bool hidden, covered;
+	bool hidden, covered, blocked;
 	// Returns 1 if it has changed an entry, else 0 or a negative errno.
 	int (*make)(struct contacts *book, const struct change *change, char *error);
 };
@@ -99,6 +99,64 @@ int contacts_note_hybrid(const char *path, const uint8_t identity_key[ENDPOINT_K
 	const int result = change_book(path, &change, false, error);
 
 	return result == -ENOENT ? 0 : result;
+}
+
+// Blocks the whole key, or unblocks each form of it.
+static int block_key(struct contacts *book, const uint8_t *key, bool blocked, char *error)
+{
+	char forms[MARK_FORMS][MARK_VALUE_SIZE];
+
+	marks_key_forms(key, forms);
+	for (unsigned i = 1; i < MARK_FORMS && !blocked; i++)
+		(void)mark(book, MARK_BLOCKED, forms[i], false, error);
+	return mark(book, MARK_BLOCKED, forms[0], blocked, error);
+}
+
+static int block_form(struct contacts *book, const char *form, bool blocked, char *error)
+{
+	char text[MARK_VALUE_SIZE];
+
+	if (!blocked && !marks_has(&book->marks, MARK_BLOCKED, form))
+		return contacts_fail(
+			error, -ENOENT, "%s is not blocked: see relaycall contacts blocked", form);
+	for (size_t i = 0; i < book->count && blocked; i++) {
+		const struct endpoint_contact *card = &book->entries[i].contact;
+		if (strcmp(form, marks_key(card->identity_key, text)) == 0 ||
+			strcmp(form, marks_key(card->peer.delivery_key, text)) == 0 ||
+			strcmp(form, endpoint_contact_fingerprint(card->identity_key, text)) == 0)
+			return contacts_fail(error, -EEXIST,
+				"this is %s: block a contact by its name", book->entries[i].name);
+	}
+	return mark(book, MARK_BLOCKED, form, blocked, error);
+}
+
+static int make_block(struct contacts *book, const struct change *change, char *error)
+{
+	char form[MARK_VALUE_SIZE];
+	struct endpoint_contact card;
+	const char *name;
+
+	int result = contacts_meant(book, change->name, &card, &name, error);
+	if (result == -ENOENT && marks_form_parse(change->name, form))
+		return block_form(book, form, change->blocked, error);
+	if (result == -ENOENT)
+		return contacts_fail(error, result,
+			"there is no contact \"%s\": for a stranger, give the card, the "
+			"fingerprint, or \"unknown ...\" as it was shown",
+			change->name);
+	if (result == 0)
+		result = block_key(book, card.identity_key, change->blocked, error);
+	// A contact's delivery key needs no mark, because it leads to the entry.
+	if (result == 0 && (name == NULL || !change->blocked))
+		result = block_key(book, card.peer.delivery_key, change->blocked, error);
+	return result;
+}
+
+int contacts_block(
+	const char *path, const char *word, bool blocked, char error[CONTACTS_ERROR_SIZE])
+{
+	const struct change change = {.name = word, .blocked = blocked, .make = make_block};
+	return change_book(path, &change, blocked, error);
 }
 
 // ---- add ----
@@ -189,7 +247,9 @@ static int make_accept(struct contacts *book, const struct change *change, char 
 	if (entry == NULL)
 		return unknown_name(change->name, error);
 	(void)mark_hybrid(book, entry, false, error);
-	return put_card(book, entry, change->contact, error);
+	const int result =
+		entry->blocked ? block_key(book, change->contact->identity_key, true, error) : 0;
+	return result != 0 ? result : put_card(book, entry, change->contact, error);
 }
 
 int contacts_accept(const char *path, const char *name, const struct endpoint_contact *contact,
@@ -225,6 +285,10 @@ static int make_remove(struct contacts *book, const struct change *change, char 
 	if (entry == NULL)
 		return unknown_name(change->name, error);
 	(void)mark_hybrid(book, entry, false, error);
+	const int result =
+		entry->blocked ? block_key(book, entry->contact.peer.delivery_key, true, error) : 0;
+	if (result != 0)
+		return result;
 	size_t at = (size_t)(entry - book->entries);
 	memmove(&book->entries[at], &book->entries[at + 1],
 		(book->count - at - 1) * sizeof(*book->entries));

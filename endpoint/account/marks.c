@@ -2,16 +2,19 @@
 // See marks.h.
 #include "endpoint/account/marks.h"
 
+#include "endpoint/account/identity.h"
 #include "endpoint/account/lines.h"
 
 #include <sodium.h>
 
+#include <ctype.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
-enum { SHORT_KEY = 10, SHORT_FINGERPRINT = 9 };
+enum { SHORT_KEY = 10, SHORT_FINGERPRINT = 9, SHORT_DIGITS = 8, DIGITS = 32 };
 
 // Sets *at to the mark's index, or to the index at which it belongs.
 static bool find(const struct marks *marks, const char *kind, const char *value, size_t *at)
@@ -93,6 +96,42 @@ void marks_key_forms(const uint8_t key[ENDPOINT_KEY_SIZE], char forms[MARK_FORMS
 	forms[1][SHORT_KEY] = 0;
 	memcpy(forms[3], endpoint_contact_fingerprint(key, forms[2]), SHORT_FINGERPRINT);
 	forms[3][SHORT_FINGERPRINT] = 0;
+}
+
+bool marks_form_parse(const char *word, char form[MARK_VALUE_SIZE])
+{
+	static const char label[] = "unknown ";
+	char bare[MARK_VALUE_SIZE + 1] = {0};
+	uint8_t key[ENDPOINT_KEY_SIZE];
+	size_t length = 0;
+	bool hex = true, base64 = true;
+
+	word += strspn(word, " \t");
+	const bool labelled = strncasecmp(word, label, strlen(label)) == 0;
+	for (word += labelled ? strlen(label) : 0; *word != 0; word++) {
+		const unsigned char c = (unsigned char)*word;
+		if (isspace(c))
+			continue;
+		if (length == MARK_VALUE_SIZE)
+			return false;
+		hex = hex && isxdigit(c);
+		base64 = base64 && (isalnum(c) || c == '-' || c == '_');
+		bare[length++] = *word;
+	}
+	if (hex && (length == DIGITS || (labelled && length == SHORT_DIGITS))) {
+		for (size_t i = 0; i < length; i++) {
+			*form++ = (char)tolower((unsigned char)bare[i]);
+			if (i % 4 == 3)
+				*form++ = i + 1 < length ? ' ' : '\0';
+		}
+	} else if (labelled && base64 && length == SHORT_KEY) {
+		memcpy(form, bare, SHORT_KEY + 1);
+	} else if (identity_key_parse(bare, key)) {
+		marks_key(key, form);
+	} else {
+		return false;
+	}
+	return true;
 }
 
 int marks_parse(struct marks *marks, char *text, size_t size, unsigned *line)

@@ -41,6 +41,9 @@ const char *marks_key(const uint8_t key[ENDPOINT_KEY_SIZE], char text[MARK_VALUE
 // Writes each form in which a stranger's key is shown: base64url and its first 10 characters, the
 // fingerprint and its first two groups.
 void marks_key_forms(const uint8_t key[ENDPOINT_KEY_SIZE], char forms[MARK_FORMS][MARK_VALUE_SIZE]);
+// Reads one of these forms as a user gives it. The short ones need "unknown" in front, so that a
+// mistyped name is none. Returns false if the word is no such form.
+bool marks_form_parse(const char *word, char form[MARK_VALUE_SIZE]);
 
 // Parses `size` bytes with a 0 behind them into an empty set, and writes to them. Returns 0, or a
 // negative errno and the number of the line. The caller frees the set in both cases.

@@ -80,6 +80,8 @@ static void print_json(const struct contacts_entry *entry)
 	endpoint_contact_format(&entry->contact, card);
 	json_t *object = card_json(&entry->contact, card);
 	json_object_set_new(object, "name", json_string(entry->name));
+	json_object_set_new(object, "blocked", json_boolean(entry->blocked));
+	json_object_set_new(object, "hybrid", json_boolean(entry->hybrid));
 	session_print_json(object);
 }
 
@@ -106,12 +108,39 @@ static int list(const struct contacts *book, bool json)
 		if (json)
 			print_json(entry);
 		else
-			printf("%s%*s  %s\n", entry->name, widest - columns(entry->name), "",
+			printf("%s%*s  %s%s\n", entry->name, widest - columns(entry->name), "",
 				endpoint_contact_fingerprint(
-					entry->contact.identity_key, fingerprint));
+					entry->contact.identity_key, fingerprint),
+				entry->blocked ? "  blocked" : "");
 	}
 	if (book->count == 0 && !json)
 		fputs("relaycall: no contacts yet: relaycall contacts add NAME CARD\n", stderr);
+	return RELAYCALL_OK;
+}
+
+// Prints each block in the form that `contacts unblock` takes.
+static int list_blocked(const struct contacts *book, bool json)
+{
+	for (size_t i = 0; i < book->marks.count; i++) {
+		const struct mark *mark = &book->marks.all[i];
+		uint8_t key[ENDPOINT_KEY_SIZE];
+		char name[CONTACTS_NAME_MAX + 1];
+
+		if (strcmp(mark->kind, MARK_BLOCKED) != 0)
+			continue;
+		const struct contacts_entry *entry = identity_key_parse(mark->value, key)
+							     ? contacts_find_identity(book, key)
+							     : NULL;
+		if (entry != NULL)
+			snprintf(name, sizeof(name), "%s", entry->name);
+		else
+			snprintf(name, sizeof(name), "unknown %s", mark->value);
+		if (json)
+			session_print_json(
+				json_pack("{s:s,s:b}", "name", name, "known", entry != NULL));
+		else
+			puts(name);
+	}
 	return RELAYCALL_OK;
 }
 
@@ -130,6 +159,8 @@ static int show(const struct contacts *book, const char *name, bool json)
 	printf("name         %s\n", entry->name);
 	printf("fingerprint  %s\n",
 		endpoint_contact_fingerprint(entry->contact.identity_key, text));
+	if (entry->blocked)
+		puts("blocked      yes");
 	card_print_relays(&entry->contact, "relay        ", stdout);
 	endpoint_contact_format(&entry->contact, text);
 	printf("card         %s\n", text);
@@ -161,6 +192,12 @@ static int change(const struct contacts *book, const struct relaycall_options *o
 			"this card is your own; for the one of %s: relaycall contacts accept %s "
 			"CARD",
 			name, name);
+	char key[MARK_VALUE_SIZE];
+	const struct contacts_entry *before = contacts_find_name(book, name);
+	if ((before != NULL && before->blocked) ||
+		marks_has(&book->marks, MARK_BLOCKED, marks_key(contact.identity_key, key)))
+		relaycall_fail(
+			0, "%s is blocked; to end that: relaycall contacts unblock %s", name, name);
 	endpoint_contact_fingerprint(contact.identity_key, fingerprint);
 	if (options->json)
 		session_print_json(json_pack("{s:s,s:s,s:s}", "result", result, "name", name,
@@ -199,9 +236,36 @@ static int hide(const struct contacts *book, const struct relaycall_options *opt
 	return RELAYCALL_OK;
 }
 
+static int block(const struct contacts *book, const struct relaycall_options *options, bool blocked)
+{
+	char error[CONTACTS_ERROR_SIZE];
+	const char *word = options->operand[1], *result = blocked ? "blocked" : "unblocked";
+
+	if (contacts_block(book->path, word, blocked, error) != 0)
+		return relaycall_fail(RELAYCALL_FAILED, "%s", error);
+	if (options->json)
+		session_print_json(json_pack("{s:s,s:s}", "result", result, "name", word));
+	else
+		printf("%s %s\n", result, word);
+	return RELAYCALL_OK;
+}
+
 // ---- the verb ----
 
-enum action { LIST, SHOW, ADD, ACCEPT, REMOVE, HIDE, UNHIDE, COVER, UNCOVER };
+enum action {
+	LIST,
+	SHOW,
+	ADD,
+	ACCEPT,
+	REMOVE,
+	HIDE,
+	UNHIDE,
+	COVER,
+	UNCOVER,
+	BLOCK,
+	UNBLOCK,
+	BLOCKED
+};
 
 static const struct {
 	const char *word;
@@ -216,6 +280,9 @@ static const struct {
 	[UNHIDE] = {"unhide", 1},
 	[COVER] = {"cover", 1},
 	[UNCOVER] = {"uncover", 1},
+	[BLOCK] = {"block", 1},
+	[UNBLOCK] = {"unblock", 1},
+	[BLOCKED] = {"blocked", 0},
 };
 
 static int find_action(const char *const operand[4])
@@ -242,6 +309,8 @@ int relaycall_contacts(const struct relaycall_options *options)
 			"contacts [list], contacts show NAME, contacts add NAME CARD,\n"
 			"           contacts accept NAME CARD, contacts remove NAME,\n"
 			"           contacts hide NAME, contacts unhide NAME,\n"
+			"           contacts block|unblock NAME|CARD|\"unknown ...\", contacts "
+			"blocked,\n"
 			"           contacts cover NAME, or contacts uncover NAME");
 	int code = relaycall_contacts_load(options, &book);
 	if (code != RELAYCALL_OK)
@@ -270,6 +339,13 @@ int relaycall_contacts(const struct relaycall_options *options)
 		break;
 	case UNCOVER:
 		code = hide(&book, options, true, false, "hidden and not covered");
+		break;
+	case BLOCK:
+	case UNBLOCK:
+		code = block(&book, options, action == BLOCK);
+		break;
+	case BLOCKED:
+		code = list_blocked(&book, options->json);
 		break;
 	default:
 		code = drop(&book, options);

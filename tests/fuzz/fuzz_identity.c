@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Identity files and contacts books of any bytes. What parses is written again as the same.
+// Identity files, contacts and marks of any bytes. What parses is written again as the same.
 //
 // topic: relaycall
 #include "endpoint/account/contacts.h"
@@ -7,6 +7,7 @@
 
 #include <sodium.h>
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -46,6 +47,30 @@ static void book(char *text, size_t size)
 	contacts_free(&second);
 }
 
+static void marks(char *text, size_t size)
+{
+	struct marks first = {.count = 0}, second = {.count = 0};
+	char form[MARK_VALUE_SIZE], same[MARK_VALUE_SIZE], word[64];
+	unsigned line;
+
+	if (marks_form_parse(text, form)) {
+		snprintf(word, sizeof(word), "unknown %s", form);
+		if (!marks_form_parse(word, same) || strcmp(form, same) != 0)
+			abort();
+	}
+	if (marks_parse(&first, text, size, &line) == 0) {
+		char *again = marks_format(&first, &size);
+		if (marks_parse(&second, again, size, &line) != 0 || first.count != second.count)
+			abort();
+		for (size_t i = 0; i < first.count; i++)
+			if (!marks_has(&second, first.all[i].kind, first.all[i].value))
+				abort();
+		free(again);
+	}
+	marks_free(&first);
+	marks_free(&second);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	if (size == 0 || sodium_init() < 0)
@@ -55,7 +80,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		return 0;
 	memcpy(text, data + 1, size - 1);
 	text[size - 1] = 0;
-	if (data[0] & 1)
+	if (data[0] == 'm')
+		marks(text, size - 1);
+	else if (data[0] & 1)
 		identity(text, size - 1);
 	else
 		book(text, size - 1);

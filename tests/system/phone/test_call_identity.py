@@ -135,4 +135,23 @@ def moved():
     lab.expect("files beside bob's identity", beside, ["bob.id", "bob.id.contacts"])
 
 
+@lab.check("a blocked contact and a blocked stranger do not ring until they are unblocked")
+def blocked():
+    contacts("bob", "remove", "alice")
+    bob = calls.answer("bob", "--in", "tone", "--out", "none")
+    talk("carol", calls.CARDS["bob"])
+    for count, name in enumerate((bob.event("incoming")["name"], "carol"), 1):
+        bob.event("ended", count)
+        contacts("bob", "block", name)
+        carol = calls.Run("carol", "call", calls.CARDS["bob"], "--in", "tone", "--out", "none")
+        lab.expect("exit of carol's call", carol.wait(20), 4)
+        contacts("bob", "unblock", name)
+        talk("carol", calls.CARDS["bob"])
+        contacts("bob", "add", "carol", calls.CARDS["carol"])
+    bob.event("ended", 3)
+    bob.interrupt()
+    lab.expect("bob's exit", bob.wait(10), 0)
+    lab.expect("calls that rang", sum(e.get("event") == "incoming" for e in bob.events), 3)
+
+
 lab.run_checks()

@@ -130,6 +130,19 @@ grep -q "^bob = blindrelay:.* hidden covered$" "$contacts" || wrong "the book do
 expect 0 "hidden and not covered" contacts uncover bob
 expect 0 '"result":"not hidden"' -j contacts unhide bob
 ! grep -q hidden "$contacts" || wrong "bob is still hidden"
+expect 0 "blocked bob" contacts block bob
+expect 0 "  blocked" contacts
+expect 0 '"blocked":true' -j contacts show bob
+expect 0 "bob is blocked" contacts accept bob "$eve"
+expect 1 'there is no contact "bib"' contacts block bib
+expect 0 '"result":"blocked"' -j contacts block "$card"
+expect 0 '{"name":"bob","known":true}' -j contacts blocked
+mapfile -t blocks < <("$program" contacts blocked)
+[ ${#blocks[@]} = 3 ] || wrong "bob and the two keys of a card are listed as: ${blocks[*]}"
+for block in "${blocks[@]}"; do
+	expect 0 "unblocked $block" contacts unblock "$block"
+done
+[ -z "$("$program" contacts blocked)" ] || wrong "a block is left"
 expect 0 '"result":"removed"' -j contacts remove bob
 expect 2 'there is no contact "bob"' send bob --text hello
 [ ! -e "$HOME/.config/blindrelay/identity" ] || wrong "contacts need no identity, and made one"

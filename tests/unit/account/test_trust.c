@@ -134,6 +134,61 @@ static void an_edited_marks_file(void **state)
 	assert_non_null(strstr(error, "contacts.marks, line 2"));
 }
 
+static void a_block_follows_the_contact(void **state)
+{
+	(void)state;
+	const struct endpoint_contact renewed = person(3);
+	char card[ENDPOINT_CONTACT_TEXT_SIZE];
+
+	assert_int_equal(contacts_block(path, "ALICE", true, error), 0);
+	assert_int_equal(check(&alice, &stranger, 0), TRUST_BLOCKED);
+	assert_int_equal(check(NULL, &alice, TRUST_DATAGRAM), TRUST_BLOCKED);
+	assert_int_equal(check(&stranger, &stranger, 0), TRUST_STRANGER);
+	assert_int_equal(contacts_accept(path, "alice", &renewed, error), 0);
+	assert_int_equal(check(&renewed, &renewed, 0), TRUST_BLOCKED);
+	assert_int_equal(contacts_remove(path, "alice", error), 0);
+	assert_int_equal(check(&renewed, NULL, 0), TRUST_BLOCKED);
+	assert_int_equal(check(NULL, &renewed, 0), TRUST_BLOCKED);
+	endpoint_contact_format(&renewed, card);
+	assert_int_equal(contacts_block(path, card, false, error), 0);
+	assert_int_equal(check(&renewed, &renewed, 0), TRUST_STRANGER);
+}
+
+static void a_stranger_is_blocked_as_shown(void **state)
+{
+	(void)state;
+	char forms[MARK_FORMS][MARK_VALUE_SIZE], word[256];
+
+	marks_key_forms(stranger.identity_key, forms);
+	for (unsigned i = 0; i < MARK_FORMS; i++) {
+		sprintf(word, " Unknown  %s\r\n", forms[i]);
+		assert_int_equal(contacts_block(path, word, true, error), 0);
+		assert_int_equal(check(&stranger, &stranger, 0), TRUST_BLOCKED);
+		assert_int_equal(contacts_block(path, word, false, error), 0);
+		assert_int_equal(check(&stranger, &stranger, 0), TRUST_STRANGER);
+		assert_int_equal(contacts_block(path, word, false, error), -ENOENT);
+	}
+	assert_int_equal(contacts_block(path, "alexandria", true, error), -ENOENT);
+	assert_true(marks_form_parse("unknown 1A2B3C4D", word));
+	assert_string_equal(word, "1a2b 3c4d");
+}
+
+static void a_stranger_cannot_get_a_contact_blocked(void **state)
+{
+	(void)state;
+	char forms[MARK_FORMS][MARK_VALUE_SIZE], word[ENDPOINT_CONTACT_TEXT_SIZE];
+
+	marks_key_forms(alice.identity_key, forms);
+	for (unsigned i = 0; i < MARK_FORMS; i++) {
+		sprintf(word, "unknown %s", forms[i]);
+		assert_int_equal(contacts_block(path, word, true, error), i % 2 == 0 ? -EEXIST : 0);
+	}
+	memcpy(stranger.identity_key, alice.identity_key, ENDPOINT_KEY_SIZE);
+	endpoint_contact_format(&stranger, word);
+	assert_int_equal(contacts_block(path, word, true, error), -EKEYREJECTED);
+	assert_int_equal(check(&alice, &alice, 0), TRUST_CONTACT);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -142,6 +197,9 @@ int main(void)
 		TEST(the_identity_key_decides),
 		TEST(no_downgrade_until_the_user_accepts),
 		TEST(an_edited_marks_file),
+		TEST(a_block_follows_the_contact),
+		TEST(a_stranger_is_blocked_as_shown),
+		TEST(a_stranger_cannot_get_a_contact_blocked),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
