@@ -2,7 +2,7 @@
 // See card.h.
 #include "endpoint/relaycall/card.h"
 
-#include "endpoint/account/contacts.h"
+#include "endpoint/account/safety_number.h"
 
 #include <jansson.h>
 #include <sodium.h>
@@ -33,15 +33,16 @@ static json_t *relay_json(const struct endpoint_contact_relay *relay)
 struct json_t *card_json(const struct endpoint_contact *contact, const char *text)
 {
 	char identity_key[KEY_TEXT_SIZE], delivery_key[KEY_TEXT_SIZE];
-	char fingerprint[ENDPOINT_CONTACT_FINGERPRINT_SIZE];
+	char fingerprint[ENDPOINT_CONTACT_FINGERPRINT_SIZE], number[SAFETY_NUMBER_SIZE];
 	json_t *relays = json_array();
 
 	for (size_t i = 0; i < contact->relay_count; i++)
 		json_array_append_new(relays, relay_json(&contact->relays[i]));
-	return json_pack("{s:s,s:s,s:s,s:s,s:o}", "contact", text, "identity_key",
+	return json_pack("{s:s,s:s,s:s,s:s,s:o,s:s}", "contact", text, "identity_key",
 		key_text(contact->identity_key, identity_key), "fingerprint",
 		endpoint_contact_fingerprint(contact->identity_key, fingerprint), "delivery_key",
-		key_text(contact->peer.delivery_key, delivery_key), "relays", relays);
+		key_text(contact->peer.delivery_key, delivery_key), "relays", relays,
+		"safety_number", safety_number(contact, number));
 }
 
 void card_print_relays(const struct endpoint_contact *contact, const char *indent, FILE *out)

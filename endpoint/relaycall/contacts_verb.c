@@ -3,6 +3,7 @@
 #include "endpoint/relaycall/card.h"
 #include "endpoint/account/contacts.h"
 #include "endpoint/account/identity.h"
+#include "endpoint/account/safety_number.h"
 #include "endpoint/relaycall/session.h"
 
 #include <jansson.h>
@@ -96,7 +97,7 @@ static int columns(const char *text)
 
 static int list(const struct contacts *book, bool json)
 {
-	char fingerprint[ENDPOINT_CONTACT_FINGERPRINT_SIZE];
+	char fingerprint[ENDPOINT_CONTACT_FINGERPRINT_SIZE], number[SAFETY_NUMBER_SIZE];
 	int widest = 0;
 
 	for (size_t i = 0; i < book->count; i++) {
@@ -108,9 +109,10 @@ static int list(const struct contacts *book, bool json)
 		if (json)
 			print_json(entry);
 		else
-			printf("%s%*s  %s%s\n", entry->name, widest - columns(entry->name), "",
+			printf("%s%*s  %s  %s%s\n", entry->name, widest - columns(entry->name), "",
 				endpoint_contact_fingerprint(
 					entry->contact.identity_key, fingerprint),
+				safety_number(&entry->contact, number),
 				entry->blocked ? "  blocked" : "");
 	}
 	if (book->count == 0 && !json)
@@ -159,6 +161,7 @@ static int show(const struct contacts *book, const char *name, bool json)
 	printf("name         %s\n", entry->name);
 	printf("fingerprint  %s\n",
 		endpoint_contact_fingerprint(entry->contact.identity_key, text));
+	printf("safety no.   %s\n", safety_number(&entry->contact, text));
 	if (entry->blocked)
 		puts("blocked      yes");
 	card_print_relays(&entry->contact, "relay        ", stdout);
@@ -175,6 +178,7 @@ static int change(const struct contacts *book, const struct relaycall_options *o
 	const char *result)
 {
 	char error[CONTACTS_ERROR_SIZE], fingerprint[ENDPOINT_CONTACT_FINGERPRINT_SIZE];
+	char key[MARK_VALUE_SIZE], number[SAFETY_NUMBER_SIZE];
 	const char *name = options->operand[1];
 	struct endpoint_contact contact;
 
@@ -192,18 +196,20 @@ static int change(const struct contacts *book, const struct relaycall_options *o
 			"this card is your own; for the one of %s: relaycall contacts accept %s "
 			"CARD",
 			name, name);
-	char key[MARK_VALUE_SIZE];
 	const struct contacts_entry *before = contacts_find_name(book, name);
 	if ((before != NULL && before->blocked) ||
 		marks_has(&book->marks, MARK_BLOCKED, marks_key(contact.identity_key, key)))
 		relaycall_fail(
 			0, "%s is blocked; to end that: relaycall contacts unblock %s", name, name);
 	endpoint_contact_fingerprint(contact.identity_key, fingerprint);
+	safety_number(&contact, number);
 	if (options->json)
-		session_print_json(json_pack("{s:s,s:s,s:s}", "result", result, "name", name,
-			"fingerprint", fingerprint));
+		session_print_json(json_pack("{s:s,s:s,s:s,s:s}", "result", result, "name", name,
+			"fingerprint", fingerprint, "safety_number", number));
 	else
-		printf("%s %s, fingerprint %s\n", result, name, fingerprint);
+		printf("%s %s, fingerprint %s\nsafety number %s\n"
+		       "Compare it with the one that `relaycall id --fingerprint` shows to %s.\n",
+			result, name, fingerprint, number, name);
 	return RELAYCALL_OK;
 }
 

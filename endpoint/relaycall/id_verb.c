@@ -4,6 +4,7 @@
 #include "endpoint/relaycall/card.h"
 #include "endpoint/account/contacts.h"
 #include "endpoint/account/identity.h"
+#include "endpoint/account/safety_number.h"
 #include "endpoint/relaycall/qr.h"
 #include "endpoint/relaycall/session.h"
 
@@ -101,6 +102,13 @@ static int show(const struct identity *identity, const struct relaycall_options 
 	identity_contact(identity, &contact);
 	if (options->fingerprint && !options->json) { // no relay is needed for it
 		puts(endpoint_contact_fingerprint(contact.identity_key, fingerprint));
+		// Scripts read the fingerprint from stdout, so it stays alone there.
+		fflush(stdout);
+		fprintf(stderr,
+			"safety number %s\n"
+			"Compare the safety number: it covers every key of your card.\n"
+			"If your contact's relaycall shows none, compare the fingerprint above.\n",
+			safety_number(&contact, text));
 		return RELAYCALL_OK;
 	}
 	if (identity->relay_count == 0)

@@ -105,6 +105,14 @@ assert (entry["name"], entry["contact"], entry["fingerprint"]) == ("bob", card, 
 assert entry["relays"] == [{"addresses": ["192.0.2.2:3478"]}], entry
 END
 
+number=$("$program" --identity bob id --fingerprint 2>&1 | sed -n 's/^safety number //p')
+[[ $number =~ ^[0-9]{5}(\ [0-9]{5}){7}$ ]] || wrong "safety number: $number"
+expect 0 "safety number $number" contacts add bob "$bob"
+expect 0 "$number" contacts
+expect 0 "$number" contacts show bob
+expect 0 "\"safety_number\":\"$number\"" -j contacts
+expect 0 "\"safety_number\":\"$number\"" -j contacts add bob "$bob"
+
 before=$(cat "$contacts")
 expect 1 "bob is somebody else now" contacts add bob "$eve"
 [[ $output == *"noted  $fingerprint"*"shown  $("$program" --identity eve id --fingerprint)"*"relaycall contacts accept bob CARD"* ]] ||
