@@ -76,9 +76,9 @@ _relaycall() {
 		fi
 		;;
 	answer) options+=" $talking --relay --relay-key --auto --ask --known --once --silent" ;;
-	listen) options+=' --relay --relay-key --dir --limit --ask --once --silent --tokens --epoch' ;;
+	listen) options+=' --relay --relay-key --dir --limit --ask --known --post-quantum --once --silent --tokens --epoch' ;;
 	send)
-		options+=' --text --now --later --by-address --hidden --timeout --tokens --epoch'
+		options+=' --text --now --later --by-address --post-quantum --hidden --timeout --tokens --epoch'
 		if [[ $word != -* && $operands -ge 1 ]]; then
 			_relaycall_files -f
 			return
@@ -87,7 +87,7 @@ _relaycall() {
 			return
 		fi
 		;;
-	mail) options+=' --relay --relay-key --dir --limit --timeout --tokens --epoch' ;;
+	mail) options+=' --relay --relay-key --dir --limit --known --timeout --tokens --epoch' ;;
 	netcheck) options+=' --long' ;;
 	token)
 		if [[ $operands -eq 0 ]]; then
