@@ -156,7 +156,7 @@ static void tell_warning(void *context, const struct admin_warning *warning, boo
 {
 	(void)context;
 	if (gone)
-		say(LOG_NOTICE, "mended: %s", warning->text);
+		say(LOG_NOTICE, "resolved: %s", warning->text);
 	else
 		say((int)warning->priority, "%s: %s",
 			warning->priority <= LOG_ERR ? "error" : "warning", warning->text);

@@ -80,7 +80,7 @@ static void choose_port(
 	}
 	if (cards && strcmp(interface->facts.kind, "tun") == 0) {
 		snprintf(choice->refusal, sizeof(choice->refusal),
-			"%s stands for a card that a running relay has: stop it first "
+			"%s stands for a NIC that a running relay has: stop it first "
 			"(systemctl stop relay-dataplane)",
 			interface->facts.name);
 		return;
@@ -253,7 +253,7 @@ static void write_ports(const struct choice *choice, bool cards, FILE *out)
 		struct interface_verdict verdict = verdict_on(facts, INTERFACE_AF_XDP);
 		if (choice->ports[i].whole) {
 			because(out,
-				"%s (%s) leads to the clients. The relay drives the whole card. "
+				"%s (%s) leads to the clients. The relay drives the whole NIC. "
 				"The "
 				"kernel gets its own packets by a TAP of the same name.",
 				facts->name, driver);
@@ -290,7 +290,7 @@ static void write_free_cards(const struct machine *machine, const struct choice 
 		if (used || card->not_whole)
 			continue;
 		because(out,
-			"%s has no address: nothing would miss it if the relay had the whole card, "
+			"%s has no address: nothing would miss it if the relay had the whole NIC, "
 			"which is faster.",
 			card->facts.name);
 		because(out,

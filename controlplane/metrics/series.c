@@ -141,7 +141,7 @@ static void write_clients(const struct series_facts *facts, FILE *out)
 	sample(out, "allocations", "transport=\"udp\"", less(status->allocations, tcp + tls));
 	sample(out, "allocations", "transport=\"tcp\"", tcp);
 	sample(out, "allocations", "transport=\"tls\"", tls);
-	gauge(out, "allocations_max", "Allocations that the relay has room for.",
+	gauge(out, "allocations_max", "Allocations that the relay can hold.",
 		status->allocations_max);
 	family(out, "relayed_ports_free", "gauge", "Relayed ports that no allocation has.");
 	sample(out, "relayed_ports_free", "family=\"ipv4\"", ipv4);

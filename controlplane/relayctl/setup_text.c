@@ -219,7 +219,7 @@ int relayctl_setup_compose(struct setup *setup)
 	if (out != NULL)
 		draft_write(&proposal, &setup->kept, out);
 	if (out != NULL && setup->refused.count > 0) {
-		fputs("\n# These lines of the old file have a mistake. Mend them and move them "
+		fputs("\n# These lines of the old file have a mistake. Fix them and move them "
 		      "into their section.\n",
 			out);
 		draft_write(&setup->refused, &(struct draft){0}, out);

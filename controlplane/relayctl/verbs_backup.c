@@ -354,7 +354,7 @@ static int put_all(const struct backup *backup, bool replace, bool json)
 		const int result = put_file(backup, i, path, replace);
 		if (result != 0)
 			return relayctl_complain(
-				"cannot write %s: %s; the relay is half restored: mend "
+				"cannot write %s: %s; the relay is half restored: fix "
 				"that, then repeat this command",
 				path, strerror(-result));
 		if (!json)

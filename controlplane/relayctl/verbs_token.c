@@ -88,7 +88,8 @@ static int explain(const struct relayctl_options *options, int error)
 			stderr);
 		break;
 	case -ENOSPC:
-		fputs("relayctl: token: the disk under [node] state is full: make room\n", stderr);
+		fputs("relayctl: token: the disk under [node] state is full: free some space\n",
+			stderr);
 		break;
 	case -EIO:
 		fputs("relayctl: token: the store cannot be written: relayctl status tells more\n",

@@ -218,7 +218,7 @@ static void warn_of_dataplane(const struct routing *routing, struct warnings *wa
 			"the kernel's routes are still being copied to the dataplane");
 	if (routing->refused)
 		status_warn(warnings,
-			"the dataplane has no room for %llu of the kernel's routes, links or "
+			"the dataplane cannot hold %llu of the kernel's routes, links or "
 			"neighbours, and does not use them: raise [dataplane] routes (%u now) and "
 			"restart relay-dataplane",
 			(unsigned long long)routing->refused,

@@ -226,11 +226,12 @@ void server_report(const struct server *server, struct desk_report *report)
 	}
 	if (counts.failed)
 		snprintf(report->trouble, sizeof(report->trouble),
-			"the disk of [store] folder fails (%s), so no letters are taken: mend it, "
+			"the disk of [store] folder fails (%s), so no letters are taken: repair "
+			"it, "
 			"then restart relay-services",
 			strerror(counts.failed));
 	else if (counts.full)
 		snprintf(report->trouble, sizeof(report->trouble),
 			"the disk of [store] folder has less free than [store] reserve wants: make "
-			"room there, lower reserve, or give the store a larger disk");
+			"space there, lower reserve, or give the store a larger disk");
 }

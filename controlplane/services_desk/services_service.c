@@ -464,7 +464,7 @@ static void store(void *self, const struct admin_request *request, struct admin_
 
 static const struct service_verb verbs[] = {
 	{.name = "queue", .help = "letters that wait, came, went and were refused", .run = queue},
-	{.name = "store", .help = "the room that letters and files take", .run = store},
+	{.name = "store", .help = "the disk space of letters and files", .run = store},
 	{0},
 };
 

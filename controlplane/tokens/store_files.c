@@ -62,8 +62,8 @@ static int reserve_lock_file(
 	if (file >= 0)
 		close(file);
 	if (rc == ENOSPC || rc == EDQUOT)
-		return fail(error, -ENOSPC,
-			"%s: no room on the disk for the store of tokens: make some", path);
+		return fail(
+			error, -ENOSPC, "%s: no disk space for the token store: free some", path);
 	return rc == 0 ? 0 : fail(error, -rc, "%s/lock.mdb: %s", path, strerror(rc));
 }
 

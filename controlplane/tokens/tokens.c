@@ -88,8 +88,7 @@ int tokens_open(struct uv_loop_s *loop, const char *state, uint64_t spent_max, s
 			rc = make_first_key(tokens);
 		if (rc == -ENOSPC)
 			snprintf(error, TOKENS_ERROR_SIZE,
-				"%s/tokens: no room on the disk for the store of tokens: make some",
-				state);
+				"%s/tokens: no disk space for the token store: free some", state);
 		else if (rc != 0)
 			snprintf(error, TOKENS_ERROR_SIZE,
 				"%s/tokens: keys cannot be read or made: %s", state,
@@ -361,7 +360,8 @@ const char *tokens_trouble(const struct tokens *tokens)
 		return "the store of tokens cannot be written, and none is spent: look after the "
 		       "disk under [node] state, then restart relay-controlplane";
 	if (tokens->disk_full)
-		return "the disk under [node] state is full, and no token can be spent: make room";
+		return "the disk under [node] state is full, and no token can be spent: free some "
+		       "space";
 	if (tokens->spent >= tokens->spent_max)
 		return "the store of spent tokens is full: relayctl token rotate, then --retire "
 		       "the old key, or raise [tokens] spent";

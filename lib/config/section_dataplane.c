@@ -116,7 +116,7 @@ static const struct config_key keys[] = {
 			"and the relay takes only its own UDP.\n"
 			"- `af_packet:INTERFACE`: the same through a packet socket. It is slower, "
 			"for interfaces without AF_XDP.\n"
-			"- `pci:ADDRESS`: a card bound to vfio-pci, such as `pci:0000:01:00.0`. "
+			"- `pci:ADDRESS`: a NIC bound to vfio-pci, such as `pci:0000:01:00.0`. "
 			"The kernel keeps its traffic through a TAP. If the kernel still drives "
 			"the NIC, the port falls back to `af_xdp`.\n"
 			"- `tap:NAME`: a TAP interface that the relay makes.\n"
@@ -245,7 +245,7 @@ static const struct config_key keys[] = {
 		.help = "Whether the XDP program of an `af_xdp` port [relays channels "
 			"itself](interfaces.md#the-channel-cache), if the driver has XDP and "
 			"copies packets.\n\n"
-			"With `auto` it does on cards, for packets that leave by the same card. "
+			"With `auto` it does on NICs, for packets that leave by the same NIC. "
 			"With `yes` it also does on virtual interfaces, and between ports.",
 		.details = "Set `yes` only if each of these interfaces can send the frames of an "
 			   "XDP program. If one cannot, its calls go silent.",

@@ -207,7 +207,7 @@ static const struct config_key keys[] = {
 		CONFIG_NUMBER(federation.trunks, 1, TRUNKS_MAX),
 		.usual = "1024",
 		.help = "Trunks at one time to relays that are no peers.",
-		.details = "The dataplane makes room for them when `mode` is first switched on. "
+		.details = "The dataplane allocates their table when `mode` is first switched on. "
 			   "After that, a larger number needs a restart of `relay-dataplane`.",
 	},
 	{

@@ -46,7 +46,7 @@ static const struct config_key keys[] = {
 		.usual = "notice",
 		.help = "What is written to the log. Each level includes those before it.\n\n"
 			"The level `debug` tells every ten seconds what was decided and why. No "
-			"line names a client. The dataplane goes by a new level from its next "
+			"line names a client. The dataplane uses a new level from its next "
 			"start.",
 	},
 };

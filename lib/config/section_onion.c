@@ -16,7 +16,7 @@ static const struct config_key keys[] = {
 		CONFIG_NUMBER(onion.circuits, 0, CIRCUITS_MAX),
 		.usual = "16384",
 		.help = "[Circuits](onion.md) that lead through this relay at one time. 0: none.",
-		.details = "The dataplane makes room for them when they are first served. After "
+		.details = "The dataplane allocates their table when they are first served. After "
 			   "that, a larger number needs a restart of `relay-dataplane`.",
 	},
 	{

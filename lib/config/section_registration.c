@@ -80,7 +80,7 @@ static const struct config_key keys[] = {
 			"One source network (/24, or /56 for IPv6) gets at most a quarter of them, "
 			"or 256 if that is more.",
 		.details = "A client has two leases, and three in the last quarter of an epoch. If "
-			   "the memory does not hold three for each, there is room for fewer.",
+			   "the memory does not hold three for each, the limit is lower.",
 	},
 	{
 		.name = "handles",

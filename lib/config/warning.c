@@ -63,7 +63,7 @@ static void judge_turn(const struct config *config, struct search *search)
 	for (unsigned i = 0; i < config->turn.secret_count; i++)
 		if (strlen(config->turn.secrets[i]) < SECRET_ENOUGH)
 			warn(search,
-				"[turn] secret number %u has fewer than %d bytes: whoever holds "
+				"[turn] secret number %u has fewer than %d bytes: a user who holds "
 				"one "
 				"credential can guess it; openssl rand -hex 32 makes a good one",
 				i + 1, SECRET_ENOUGH);

@@ -261,7 +261,7 @@ static void doubt_merging(
 	if (!facts->rx_lro && !gro_hw)
 		return;
 	command(verdict, "ethtool -K %s %s off", facts->name, facts->rx_lro ? "lro" : "rx-gro-hw");
-	refuse_xdp(facts, "while the card merges packets", verdict);
+	refuse_xdp(facts, "while the NIC merges packets", verdict);
 }
 
 struct interface_verdict interface_xdp_doubt(const struct interface_facts *facts)

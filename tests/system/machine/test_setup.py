@@ -207,7 +207,7 @@ def another_server():
     expect("what a relayctl before the list of warnings sees", "UDP port 3478" in old_status(machine), True)
     lab.wait_for(lambda: machine.log_says("warning: another program has a socket"), 5, "the warning in the log")
     other.close()
-    lab.wait_for(lambda: machine.log_says("mended: another program has a socket"), 15, "the log to say that it is mended")
+    lab.wait_for(lambda: machine.log_says("resolved: another program has a socket"), 15, "the log to say that it is mended")
     expect("warnings", machine.status()["warnings"], [])
 
 

@@ -142,7 +142,7 @@ for free in 0 4 8 12 16 24 32 48 100; do
 		wait $pid || code=$?
 		pid=
 		[ $code = 1 ] || fail "with $free KiB free it ended with $code"
-		grep -qF "no room on the disk" "$dir/log" || fail "with $free KiB free it does not tell of the disk"
+		grep -qF "no disk space" "$dir/log" || fail "with $free KiB free it does not tell of the disk"
 	fi
 done
 [ "$started" = 100 ] || fail "does not start with 100 KiB free"
