@@ -107,6 +107,22 @@ static int change_file(struct identity *identity,
 	return result;
 }
 
+// Removes copies of keys that a killed process has left. A copy of the identity must have the same
+// keys, so none is lost.
+static void remove_leftovers(const struct identity *identity)
+{
+	char text[IDENTITY_TEXT_SIZE], letters[PATH_MAX];
+
+	identity_format(identity, text);
+	char *relays = strstr(text, "\nrelay");
+	if (relays != NULL)
+		*relays = 0;
+	file_remove_leftovers(identity->path, text);
+	sodium_memzero(text, sizeof(text));
+	if (identity_beside(identity->path, "letters", letters) == 0)
+		file_remove_leftovers(letters, "blindrelay-mail\n");
+}
+
 int identity_load(
 	struct identity *identity, const char *path, bool *made, char error[IDENTITY_ERROR_SIZE])
 {
@@ -128,6 +144,8 @@ int identity_load(
 		result = change_file(identity, NULL, NULL, error);
 	if (result != 0)
 		identity_wipe(identity);
+	else
+		remove_leftovers(identity);
 	return result;
 }
 

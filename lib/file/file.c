@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// See file.h.
+// See file.h. A new version is written without a name (O_TMPFILE), so a kill leaves nothing. Linux
+// cannot link over a file, so it is PATH.~new~ just before the rename; without O_TMPFILE it has
+// that name from the start. Its writer holds its lock, so such a file without a lock is a leftover.
 #include "lib/file/file.h"
 
 #include <errno.h>
@@ -7,12 +9,12 @@
 #include <libgen.h>
 #include <limits.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define NEW_SUFFIX ".XXXXXX"
+#define NEW_SUFFIX ".~new~"
 
 enum { LINKS_MAX = 40 }; // as the kernel
 
@@ -57,7 +59,7 @@ bool file_read_at(int fd, uint64_t offset, uint8_t *out, size_t size)
 	return true;
 }
 
-static int write_all(int fd, const char *data, size_t size)
+static int write_all(int fd, const char *data, size_t size, mode_t mode)
 {
 	while (size > 0) {
 		ssize_t put = write(fd, data, size);
@@ -68,16 +70,21 @@ static int write_all(int fd, const char *data, size_t size)
 		data += put;
 		size -= (size_t)put;
 	}
-	return fsync(fd) == 0 ? 0 : -errno;
+	return fchmod(fd, mode) == 0 && fsync(fd) == 0 ? 0 : -errno;
+}
+
+static int open_folder(const char *path, int flags)
+{
+	char copy[PATH_MAX];
+
+	snprintf(copy, sizeof(copy), "%s", path);
+	return open(dirname(copy), flags | O_CLOEXEC, 0600);
 }
 
 // A rename is kept when the folder is.
 static int sync_folder(const char *path)
 {
-	char copy[PATH_MAX];
-
-	snprintf(copy, sizeof(copy), "%s", path);
-	int fd = open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	int fd = open_folder(path, O_RDONLY | O_DIRECTORY);
 	if (fd < 0) // may be written to and not be read
 		return errno == EACCES ? 0 : -errno;
 	int result = fsync(fd) == 0 || errno == EINVAL ? 0 : -errno;
@@ -127,55 +134,105 @@ static int follow_links(const char *path, char out[static PATH_MAX])
 	return -ELOOP;
 }
 
-static int begin_beside(const char *path, char new_path[static PATH_MAX])
+// Waits for the lock of fd, and returns true if path still names that file.
+static bool lock_named(int fd, const char *path)
 {
-	const int length = snprintf(new_path, PATH_MAX, "%s" NEW_SUFFIX, path);
+	struct stat held, there;
 
-	if (length < 0 || length >= PATH_MAX)
-		return -ENAMETOOLONG;
-	const int fd = mkostemp(new_path, O_CLOEXEC); // mode 0600
-	return fd < 0 ? -errno : fd;
+	while (flock(fd, LOCK_EX) != 0 && errno == EINTR)
+		continue;
+	return fstat(fd, &held) == 0 && lstat(path, &there) == 0 && held.st_ino == there.st_ino &&
+	       held.st_dev == there.st_dev;
 }
 
-static int begin_at_target(const char *path, char new_path[static PATH_MAX])
+// Waits until the writer of new_path has ended, and removes what it has left.
+static int remove_new(const char *new_path)
 {
-	char target[PATH_MAX];
-	const int result = follow_links(path, target);
+	const int fd = open(new_path, O_RDWR | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+	if (fd < 0 && errno != EACCES && errno != ELOOP)
+		return errno == ENOENT ? 0 : -errno;
+	const bool left = fd < 0 || lock_named(fd, new_path);
+	const int result = left && unlink(new_path) != 0 && errno != ENOENT ? -errno : 0;
 
-	return result != 0 ? result : begin_beside(target, new_path);
+	if (fd >= 0)
+		close(fd);
+	return result;
 }
 
-static int finish(
-	int fd, const char *new_path, const void *data, size_t size, mode_t mode, bool replace)
+void file_remove_unfinished(const char *path)
 {
-	char path[PATH_MAX];
+	char target[PATH_MAX], new_path[PATH_MAX];
 
-	snprintf(
-		path, sizeof(path), "%.*s", (int)(strlen(new_path) - strlen(NEW_SUFFIX)), new_path);
-	int result = write_all(fd, data, size);
-	if (result == 0 && fchmod(fd, mode) != 0)
-		result = -errno;
-	close(fd);
-	if (result == 0)
-		result = put_in_place(new_path, path, replace);
-	if (result != 0) {
-		unlink(new_path);
-		return result;
+	if (follow_links(path, target) == 0 &&
+		snprintf(new_path, PATH_MAX, "%s" NEW_SUFFIX, target) < PATH_MAX)
+		(void)remove_new(new_path);
+}
+
+// Creates new_path, and returns its locked descriptor or a negative errno.
+static int create_new(const char *new_path)
+{
+	for (;;) {
+		const int fd = open(new_path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+		if (fd >= 0 && lock_named(fd, new_path))
+			return fd;
+		if (fd >= 0) // another writer took it for a leftover
+			close(fd);
+		else if (errno != EEXIST)
+			return -errno;
+		const int result = remove_new(new_path);
+		if (result != 0)
+			return result;
 	}
-	return sync_folder(path);
+}
+
+// Gives a file of O_TMPFILE a name. AT_EMPTY_PATH would need a capability.
+static bool give_name(int fd, const char *path)
+{
+	char self[32];
+
+	snprintf(self, sizeof(self), "/proc/self/fd/%d", fd);
+	return linkat(AT_FDCWD, self, AT_FDCWD, path, AT_SYMLINK_FOLLOW) == 0;
 }
 
 static int put_file(const char *path, const void *data, size_t size, mode_t mode, bool replace)
 {
 	char new_path[PATH_MAX];
-	const int fd = replace ? begin_at_target(path, new_path) : begin_beside(path, new_path);
+	int result = 0;
 
-	return fd < 0 ? fd : finish(fd, new_path, data, size, mode, replace);
+	if (snprintf(new_path, PATH_MAX, "%s" NEW_SUFFIX, path) >= PATH_MAX)
+		return -ENAMETOOLONG;
+	int fd = open_folder(path, O_WRONLY | O_TMPFILE);
+	if (fd >= 0) {
+		result = write_all(fd, data, size, mode);
+		(void)remove_new(new_path);
+		if (result != 0 || give_name(fd, path))
+			goto done;
+		if (flock(fd, LOCK_EX) != 0 || !give_name(fd, new_path)) {
+			close(fd);
+			fd = -1;
+		}
+	}
+	if (fd < 0) {
+		fd = create_new(new_path);
+		if (fd < 0)
+			return fd;
+		result = write_all(fd, data, size, mode);
+	}
+	if (result == 0)
+		result = put_in_place(new_path, path, replace);
+	if (result != 0)
+		unlink(new_path);
+done:
+	close(fd);
+	return result != 0 ? result : sync_folder(path);
 }
 
 int file_replace(const char *path, const void *data, size_t size, mode_t mode)
 {
-	return put_file(path, data, size, mode, true);
+	char target[PATH_MAX];
+	const int result = follow_links(path, target);
+
+	return result != 0 ? result : put_file(target, data, size, mode, true);
 }
 
 int file_create(const char *path, const void *data, size_t size, mode_t mode)

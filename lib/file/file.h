@@ -17,6 +17,12 @@ bool file_read_at(int fd, uint64_t offset, uint8_t *out, size_t size);
 int file_replace(const char *path, const void *data, size_t size, mode_t mode);
 // The same, but never in the place of another file, or of a link: -EEXIST.
 int file_create(const char *path, const void *data, size_t size, mode_t mode);
+// Removes PATH.~new~, which a killed writer of path may have left. file_replace and file_lock do
+// that, too. Call it before you unlink a file with secrets.
+void file_remove_unfinished(const char *path);
+// Does the same, and removes each PATH.XXXXXX that starts with `beginning`: the temporary files of
+// releases up to 0.2. Keeps a file whose suffix a person may have chosen. Reads the whole folder.
+void file_remove_leftovers(const char *path, const char *beginning);
 
 // A file that is nobody's business but its owner's: *text gets its bytes and a 0 behind them, until
 // file_private_free, which wipes them. -ENOENT, -EISDIR: not a file; -EPERM: others may read or

@@ -99,6 +99,7 @@ void file_private_explain(const char *path, int result, char *error, size_t size
 
 int file_lock(const char *path, bool make)
 {
+	file_remove_unfinished(path);
 	for (;;) {
 		struct stat locked, there;
 		int fd = open(path, O_RDWR | O_NONBLOCK | O_CLOEXEC | (make ? O_CREAT : 0), 0600);
