@@ -2,17 +2,17 @@
 // See own_certificate.h.
 #include "controlplane/front_desk/own_certificate.h"
 
+#include "lib/file/file.h"
+
 #include <gnutls/gnutls.h>
 #include <gnutls/x509.h>
 #include <sodium.h>
 
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
-#include <unistd.h>
 
 enum { DAY_S = 86400, SERIAL_SIZE = 16 };
 
@@ -67,20 +67,6 @@ static int make(const struct config *config, char text[static OWN_CERTIFICATE_MA
 	return result;
 }
 
-static void store(const char *path, const char *text, size_t length)
-{
-	char temporary[CONFIG_PATH_SIZE + 32];
-	snprintf(temporary, sizeof(temporary), "%s.new", path);
-	unlink(temporary);
-	int fd = open(temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-	if (fd < 0)
-		return;
-	bool whole = write(fd, text, length) == (ssize_t)length && fsync(fd) == 0;
-	close(fd);
-	if (!whole || rename(temporary, path) != 0)
-		unlink(temporary);
-}
-
 static char *copy_of(const char *text, size_t length)
 {
 	char *copy = malloc(length);
@@ -102,7 +88,7 @@ int certificate_own(
 		if (result < 0)
 			return result;
 		made->length = length;
-		store(path, made->text, length);
+		(void)file_replace(path, made->text, length, 0600);
 	}
 	out->chain = copy_of(made->text, made->length);
 	out->key = copy_of(made->text, made->length);
