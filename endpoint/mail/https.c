@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // See https.h. Each attempt to reach the relay is a transfer of its own; the one that wins serves
 // all requests, and libcurl keeps its connection open between them.
+//
+// The TLS key is known only from the first answer. With GnuTLS we read the key of that connection.
+// With another backend we ask again on a new connection, for which libcurl pins the signed key.
 #include "endpoint/mail/https.h"
 
 #include "endpoint/mail/curl_loop.h"
@@ -40,6 +43,7 @@ struct transfer {
 	CURL *curl; // NULL: not begun, or over
 	struct curl_slist *headers, *proxy_headers;
 	bool by_proxy;
+	bool pinned; // libcurl accepts only tls_key
 	char place[PLACE_SIZE];
 	uint8_t tls_key[TLS_KEY_SIZE]; // of its connection
 	uint8_t *bytes;
@@ -55,6 +59,7 @@ struct https {
 	struct transfer tries[TRIES_MAX], request;
 	unsigned begun, running;
 	bool ready;
+	bool pins;       // the TLS backend is not GnuTLS
 	bool connected;  // a socket of this round of tries was, when it was closed
 	bool narrow;     // larger packets seem to vanish
 	unsigned stalls; // requests since the last one that has moved a block
@@ -90,6 +95,9 @@ static int on_connected(void *context, char *to, char *from, int to_port, int fr
 	struct curl_tlssessioninfo *session = NULL;
 
 	(void)to, (void)from, (void)to_port, (void)from_port;
+	if (t->https->pins)
+		return t->pinned || t != &t->https->request ? CURL_PREREQFUNC_OK
+							    : CURL_PREREQFUNC_ABORT;
 	if (curl_easy_getinfo(t->curl, CURLINFO_TLS_SSL_PTR, &session) != CURLE_OK ||
 		session == NULL || !tls_key_read(session->internals, t->tls_key))
 		return CURL_PREREQFUNC_ABORT;
@@ -165,7 +173,28 @@ static bool set_proxy(struct transfer *t, const struct endpoint_contact_address 
 	return true;
 }
 
-// The certificate proves nothing: on_connected compares the key instead.
+static bool uses_gnutls(CURL *curl)
+{
+	struct curl_tlssessioninfo *session = NULL;
+
+	return curl_easy_getinfo(curl, CURLINFO_TLS_SSL_PTR, &session) == CURLE_OK &&
+	       session != NULL && session->backend == CURLSSLBACKEND_GNUTLS;
+}
+
+// Makes libcurl refuse each other TLS key, and sets t->pinned if the backend can do that. libcurl
+// reuses a connection only for the same pin.
+static void pin(struct transfer *t, const uint8_t key[TLS_KEY_SIZE])
+{
+	char text[64] = "sha256//";
+	const size_t at = strlen(text);
+
+	sodium_bin2base64(
+		text + at, sizeof(text) - at, key, TLS_KEY_SIZE, sodium_base64_VARIANT_ORIGINAL);
+	t->pinned = curl_easy_setopt(t->curl, CURLOPT_PINNEDPUBLICKEY, text) == CURLE_OK;
+	curl_easy_setopt(t->curl, CURLOPT_FORBID_REUSE, 0L);
+}
+
+// The certificate proves nothing: on_connected or the pin compares the key instead.
 static bool make_transfer(struct transfer *t, struct https *https,
 	const struct endpoint_contact_address *to, const char *place, const char *path)
 {
@@ -177,6 +206,9 @@ static bool make_transfer(struct transfer *t, struct https *https,
 	t->curl = curl_easy_init();
 	if (t->curl == NULL)
 		return false;
+	t->pinned = false;
+	https->pins = !uses_gnutls(t->curl);
+	curl_easy_setopt(t->curl, CURLOPT_FORBID_REUSE, (long)https->pins);
 	if (t->place != place)
 		snprintf(t->place, sizeof(t->place), "%s", place);
 	snprintf(url, sizeof(url), "https://%s%s", place, path);
@@ -207,6 +239,9 @@ static bool make_transfer(struct transfer *t, struct https *https,
 }
 
 // ---- reaching the relay ----
+
+static const char other_key[] =
+	"something else than the relay answers at its address, with another key";
 
 static void note(struct https *https, enum https_trouble trouble, const char *text)
 {
@@ -261,8 +296,8 @@ static void go_on(struct https *https)
 		fail(https);
 }
 
-// Whether the relay's key has signed the TLS key of this connection.
-static bool is_genuine(struct https *https, const struct transfer *t, uint8_t *relay_key)
+// Whether the relay's key has signed the TLS key of this connection, or the one to be pinned.
+static bool is_genuine(struct https *https, struct transfer *t, uint8_t *relay_key)
 {
 	const uint32_t now = (uint32_t)time(NULL);
 	struct services_node node;
@@ -271,6 +306,8 @@ static bool is_genuine(struct https *https, const struct transfer *t, uint8_t *r
 		note(https, HTTPS_NO_SERVICES, "the relay keeps nothing for people who are away");
 		return false;
 	}
+	if (https->pins && !t->pinned)
+		memcpy(t->tls_key, node.tls_key, TLS_KEY_SIZE);
 	if (https->relay.has_key)
 		memcpy(relay_key, https->relay.key, ENDPOINT_KEY_SIZE);
 	else if (crypto_sign_ed25519_pk_to_curve25519(relay_key, node.signer) != 0)
@@ -281,8 +318,7 @@ static bool is_genuine(struct https *https, const struct transfer *t, uint8_t *r
 		note(https, HTTPS_CLOCK,
 			"the clock of this machine differs by days from the relay's: set it");
 	else
-		note(https, HTTPS_STRANGER,
-			"something else than the relay answers at its address, with another key");
+		note(https, HTTPS_STRANGER, other_key);
 	return false;
 }
 
@@ -307,6 +343,23 @@ static void note_silence(struct https *https, const struct transfer *t, CURLcode
 	note(https, HTTPS_SILENT, text);
 }
 
+// Repeats a try with the key of its answer pinned. Returns false if libcurl cannot pin.
+static bool try_pinned(struct https *https, struct transfer *t)
+{
+	pin(t, t->tls_key);
+	if (!t->pinned) {
+		note(https, HTTPS_BACKEND,
+			"this libcurl cannot check the relay's key: install a libcurl that uses "
+			"GnuTLS or OpenSSL");
+		return false;
+	}
+	t->size = 0;
+	https->running++;
+	curl_loop_remove(https->loop, t->curl);
+	curl_loop_add(https->loop, t->curl);
+	return true;
+}
+
 static void on_tried(struct https *https, struct transfer *t, CURLcode result)
 {
 	uint8_t node[SERVICES_NODE_SIZE], relay_key[ENDPOINT_KEY_SIZE];
@@ -318,8 +371,13 @@ static void on_tried(struct https *https, struct transfer *t, CURLcode result)
 		https_again(https);
 		return;
 	}
-	if (result != CURLE_OK) {
+	if (result == CURLE_SSL_PINNEDPUBKEYNOTMATCH) {
+		note(https, HTTPS_STRANGER, other_key);
+	} else if (result != CURLE_OK) {
 		note_silence(https, t, result);
+	} else if (https->pins && !t->pinned) {
+		if (is_genuine(https, t, relay_key) && try_pinned(https, t))
+			return;
 	} else if (is_genuine(https, t, relay_key)) {
 		https->ready = true;
 		memcpy(https->tls_key, t->tls_key, TLS_KEY_SIZE);
@@ -387,6 +445,8 @@ void https_send(struct https *https, const struct https_request *request)
 		https->calls->trouble(https->context, HTTPS_BROKEN, "there is no memory");
 		return;
 	}
+	if (https->pins)
+		pin(t, https->tls_key);
 	t->headers = headers_of(request);
 	curl_easy_setopt(t->curl, CURLOPT_HTTPHEADER, t->headers);
 	if (request->size > 0) {

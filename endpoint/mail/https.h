@@ -21,6 +21,7 @@ enum https_trouble {
 	HTTPS_STRANGER,    // something with another key answers
 	HTTPS_CLOCK,       // the relay's key is right, and its clock differs by days from ours
 	HTTPS_PROXY,       // https_proxy names none that can be used
+	HTTPS_BACKEND,     // libcurl's TLS backend cannot pin a key
 	HTTPS_BROKEN,      // no answer to a request; it may have been done
 };
 
