@@ -5,11 +5,13 @@
 #include "lib/file/file.h"
 #include "endpoint/relaycall/relaycall.h"
 
+#include <sodium.h>
+
 #include <errno.h>
 #include <fcntl.h>
-#include <libgen.h>
 #include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/inotify.h>
 #include <sys/ioctl.h>
@@ -39,6 +41,8 @@ bool sent_file_read(struct sent_file *file, uint64_t offset, uint8_t *out, size_
 {
 	const bool whole = file_read_at(file->fd, offset, out, size);
 
+	if (whole && file->spooled)
+		spool_crypt(file->key, offset, out, size);
 	file->changed = file->changed || has_changed(file);
 	return whole && !file->changed;
 }
@@ -58,6 +62,7 @@ void sent_file_close(struct sent_file *file)
 	if (file->writes >= 0)
 		close(file->writes);
 	file->fd = file->writes = -1;
+	sodium_memzero(file->key, sizeof(file->key));
 }
 
 static void watch_writes(struct sent_file *file, const char *path)
@@ -69,56 +74,68 @@ static void watch_writes(struct sent_file *file, const char *path)
 	}
 }
 
-// What the system tells no size of (a pipe, /proc) is read to its end first. 0 or a negative errno.
-static int spool(int fd)
+static int cannot_read(const char *name)
 {
-	uint8_t bytes[65536];
-	FILE *copy = tmpfile();
-	ssize_t got = 0;
+	return relaycall_fail(RELAYCALL_FAILED, "cannot read %s: %s", name, strerror(errno));
+}
 
-	if (copy == NULL)
-		return -errno;
-	while ((got = read(fd, bytes, sizeof(bytes))) > 0 || (got < 0 && errno == EINTR)) {
-		if (got > 0 && fwrite(bytes, 1, (size_t)got, copy) != (size_t)got)
-			break;
-	}
-	int result = got != 0 || fflush(copy) != 0 ? -errno : 0;
-	if (result == 0 && dup3(fileno(copy), fd, O_CLOEXEC) < 0)
-		result = -errno;
-	fclose(copy);
-	return result;
+static int use_copy(struct sent_file *file, int copy)
+{
+	close(file->fd);
+	file->fd = copy;
+	file->spooled = true;
+	return copy < 0 ? RELAYCALL_FAILED : RELAYCALL_OK;
+}
+
+static int pack(struct sent_file *file, const char *path, struct endpoint_offer *offer)
+{
+	char whole[PATH_MAX];
+
+	if (realpath(path, whole) == NULL)
+		return cannot_read(path);
+	const char *name = basename(whole);
+	size_t length = strnlen(name, ENDPOINT_OFFER_NAME_MAX - strlen(".tar"));
+	if (length == 0)
+		return relaycall_fail(
+			RELAYCALL_FAILED, "%s is the root folder: name one within it", path);
+	while (length > 1 && (name[length] & 0xc0) == 0x80) // cuts between characters of UTF-8
+		length--;
+	memcpy(mempcpy(offer->name, name, length), ".tar", sizeof(".tar"));
+	return use_copy(file, spool_folder(whole, file->key));
 }
 
 int sent_file_open(struct sent_file *file, const char *path, struct endpoint_offer *offer)
 {
+	const bool is_input = strcmp(path, "-") == 0;
+	const char *shown = is_input ? "standard input" : path;
+	int code = RELAYCALL_OK;
 	struct stat stat;
-	char copy[PATH_MAX];
-	uint64_t size;
 
-	*file = (struct sent_file){.fd = open(path, O_RDONLY | O_CLOEXEC), .writes = -1};
+	*file = (struct sent_file){.writes = -1};
+	file->fd = is_input ? fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 0)
+			    : open(path, O_RDONLY | O_CLOEXEC);
 	if (file->fd < 0 || fstat(file->fd, &stat) != 0)
-		return relaycall_fail(
-			RELAYCALL_FAILED, "cannot read %s: %s", path, strerror(errno));
+		return cannot_read(shown);
+	if (is_input)
+		path = "/dev/stdin";
+	if (is_input && isatty(file->fd))
+		relaycall_fail(0, "reading the file from the terminal: end it with Ctrl-D");
+	*offer = (struct endpoint_offer){.kind = ENDPOINT_OFFER_FILE};
+	snprintf(offer->name, sizeof(offer->name), "%s", basename(path));
 	if (S_ISDIR(stat.st_mode))
-		return relaycall_fail(RELAYCALL_FAILED,
-			"%s is not a file but a folder: pack it into a file first, for example "
-			"with tar",
-			path);
-	if (!S_ISREG(stat.st_mode) && !S_ISFIFO(stat.st_mode))
-		return relaycall_fail(RELAYCALL_FAILED, "%s is not a file", path);
-	if (stat.st_size > 0)
+		code = pack(file, path, offer);
+	else if (S_ISREG(stat.st_mode) && stat.st_size > 0 && lseek(file->fd, 0, SEEK_CUR) <= 0)
 		watch_writes(file, path);
-	int result = stat.st_size == 0 ? spool(file->fd) : 0;
-	if (result == 0 && fstat(file->fd, &file->was) != 0)
-		result = -errno;
-	size = (uint64_t)file->was.st_size;
-	if (result != 0)
-		return relaycall_fail(
-			RELAYCALL_FAILED, "cannot read %s: %s", path, strerror(-result));
-	if (size > ENDPOINT_TRANSFER_SIZE_MAX)
-		return relaycall_fail(RELAYCALL_FAILED, "%s is too large", path);
-	*offer = (struct endpoint_offer){.kind = ENDPOINT_OFFER_FILE, .size = size};
-	snprintf(copy, sizeof(copy), "%s", path);
-	snprintf(offer->name, sizeof(offer->name), "%s", basename(copy));
+	else if (is_input || S_ISREG(stat.st_mode) || S_ISFIFO(stat.st_mode)) // /proc has no sizes
+		code = use_copy(file, spool_stream(file->fd, shown, file->key));
+	else
+		code = relaycall_fail(RELAYCALL_FAILED, "%s is not a file", shown);
+	if (code != RELAYCALL_OK)
+		return code;
+	if (fstat(file->fd, &file->was) != 0)
+		return cannot_read(shown);
+	offer->size = (uint64_t)file->was.st_size;
+	if (offer->size > ENDPOINT_TRANSFER_SIZE_MAX)
+		return relaycall_fail(RELAYCALL_FAILED, "%s is too large", shown);
 	return RELAYCALL_OK;
 }

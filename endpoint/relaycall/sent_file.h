@@ -3,6 +3,7 @@
 // program has written to it, nothing more is read. Writes through a memory mapping may escape that.
 #pragma once
 
+#include "endpoint/relaycall/sent_file_spool.h"
 #include "endpoint/transfer.h"
 
 #include <sys/stat.h>
@@ -12,10 +13,13 @@ struct sent_file {
 	int writes;      // inotify; -1: none
 	struct stat was; // when it was opened
 	bool changed;
+	bool spooled; // fd is an encrypted copy: use only sent_file_read
+	uint8_t key[SPOOL_KEY_SIZE];
 };
 
 // Opens it, and fills in the offer's kind, size and name. An exit code other than RELAYCALL_OK:
-// said why. Call sent_file_close in either case.
+// said why. Call sent_file_close in either case. The path "-" is standard input, which gets the
+// name "stdin". A folder becomes NAME.tar.
 int sent_file_open(struct sent_file *file, const char *path, struct endpoint_offer *offer);
 // Reads `size` bytes from offset on. False: it has changed, or cannot be read.
 bool sent_file_read(struct sent_file *file, uint64_t offset, uint8_t *out, size_t size);

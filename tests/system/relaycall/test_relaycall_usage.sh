@@ -108,7 +108,8 @@ expect 2 "this is no contact card, or not a whole one" send "${contact%?}" --tex
 # ---- files ----
 
 expect 1 "cannot read $dir/nothing" send "$contact" "$dir/nothing"
-expect 1 "is not a file but a folder: pack it" send "$contact" "$dir"
+expect 1 "is not a file" send "$contact" /dev/null
+expect 1 "is the root folder" send "$contact" /
 expect 1 "is no folder" listen --dir "$dir/nothing"
 expect 1 "is no folder" listen --dir "$identity"
 expect 2 "do not go by address" send "$contact" --by-address --text "$(head -c 2000 /dev/zero | tr '\0' x)"
