@@ -103,6 +103,8 @@ void relay_send(
 	struct pass *pass, struct rte_mbuf *mbuf, const struct relay_path *path, uint32_t checksum)
 {
 	struct worker *worker = pass->burst.worker;
+	if (path->routed && path->view.up)
+		transmit_queued(pass, path->view.port);
 	datagram_cut(mbuf, path->payload_offset, path->payload_length);
 	if (!datagram_wrap(mbuf, &path->packet, checksum))
 		worker_drop(worker, mbuf, DROP_no_mbuf);

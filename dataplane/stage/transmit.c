@@ -219,6 +219,22 @@ void transmit_routed(
 	transmit_framed(worker, mbuf, hop, now);
 }
 
+void transmit_queued(struct pass *pass, uint16_t port)
+{
+	unsigned kept = 0;
+	if (port == CIRCUITS_PORT)
+		return;
+	for (unsigned i = 0; i < pass->out_count; i++) {
+		if (pass->out_port[i] == port) {
+			worker_transmit(pass->burst.worker, &pass->out[i], 1, port);
+		} else {
+			pass->out_port[kept] = pass->out_port[i];
+			pass->out[kept++] = pass->out[i];
+		}
+	}
+	pass->out_count = kept;
+}
+
 // Usually all of a burst goes to one port.
 void stage_transmit(struct pass *pass)
 {

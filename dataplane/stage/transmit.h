@@ -28,6 +28,10 @@ void transmit_unrouted(struct worker *worker, struct rte_mbuf *mbuf, uint32_t fl
 void transmit_routed(struct worker *worker, struct rte_mbuf *mbuf, const struct next_hop_view *hop,
 	uint64_t now);
 
+// Sends the burst's finished frames for one port now, so that a packet of the slow path does not
+// overtake them. Leaves those for circuits, because the caller may be inside the circuit table.
+void transmit_queued(struct pass *pass, uint16_t port);
+
 // Sends the packet in fragments: of the hop's MTU over IPv4, of 1,280 bytes over IPv6.
 void transmit_fragments(struct worker *worker, struct rte_mbuf *mbuf,
 	const struct next_hop_view *hop, uint64_t now);

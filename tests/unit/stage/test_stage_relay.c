@@ -102,6 +102,31 @@ static void channel_data_both_ways(void **state)
 	}
 }
 
+// A partial checksum takes the slow path. One whole checksum in 65,536 looks partial, too.
+static void the_slow_path_keeps_its_place_in_a_burst(void **state)
+{
+	(void)state;
+	for (unsigned variant = 0; variant < 4; variant++) {
+		const unsigned family = variant % 2, to_client = variant / 2;
+		struct rte_mbuf *burst[8];
+		uint8_t buffer[256];
+		open_channel(family, family);
+		for (uint16_t i = 0; i < 8; i++) {
+			const uint16_t length = (uint16_t)(100 + i);
+			struct frame f = to_client ? peer_frame(family, length)
+						   : channel_frame(family, buffer, length, 0);
+			f.checksum = i % 3 == 2 ? FRAME_PARTIAL : FRAME_WHOLE;
+			burst[i] = frame_make(&f);
+		}
+		pipeline_run(&world.workers[0], 0, burst, 8, world.now);
+		assert_int_equal(world.frame_count, 8);
+		for (unsigned i = 0; i < 8; i++)
+			assert_int_equal(seen_at(i).h.payload_length, 100 + i + 4 * to_client);
+		world_clear();
+		world_close();
+	}
+}
+
 // UDP options are for the host that the datagram was sent to. The relay does not know them: the
 // datagram goes on without, and with a checksum that is right.
 static void udp_options_are_left_out(void **state)
@@ -573,6 +598,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(channel_data_both_ways),
+		cmocka_unit_test(the_slow_path_keeps_its_place_in_a_burst),
 		cmocka_unit_test(udp_options_are_left_out),
 		cmocka_unit_test(damaged_payload_stays_detectable),
 		cmocka_unit_test(absent_checksum),
