@@ -291,7 +291,8 @@ static void on_interrupted(struct calling *calling)
 {
 	struct direct *s = calling->context;
 	finish(s, RELAYCALL_INTERRUPTED, "interrupted",
-		s->began ? "interrupted; the same command goes on where it was" : "interrupted");
+		s->began && !s->file->spooled ? "interrupted; the same command goes on where it was"
+					      : "interrupted");
 }
 
 static void on_ended(struct calling *calling)

@@ -133,8 +133,11 @@ static int leave_after_break(struct sending *s, struct mail_left *left)
 	return kept != SEND_LATER_IMPOSSIBLE
 		       ? kept
 		       : sending_show_failure(s, RELAYCALL_PEER, "broken off",
-				 "the contact has not answered for ten minutes; the same command "
-				 "goes on where it was");
+				 s->file->spooled ? "the contact has not answered for ten minutes; "
+						    "send it again"
+						  : "the contact has not answered for ten minutes; "
+						    "the same command "
+						    "goes on where it was");
 }
 
 // A call, and if the contact is away, its relay keeps what there is. If that keeps nothing, the

@@ -9,7 +9,7 @@
 
 #define SENDING_NOT_CONTACT                                                                        \
 	"another identity than the contact's has answered, and got no content: ask the contact "   \
-	"for a new card, and compare the fingerprints"
+	"for a new card, and compare the safety numbers"
 
 struct sending {
 	struct session session;
