@@ -27,7 +27,7 @@ int bundle_month_make(struct bundle_month *out,
 	const uint8_t namespace_id[static EPOCH_NAMESPACE_SIZE],
 	const uint8_t delivery_key[static BLINDING_KEY_SIZE], uint32_t month);
 
-enum bundle_flag { BUNDLE_WANTS_WAKING = 1 };
+enum bundle_flag { BUNDLE_WANTS_WAKING = 1, BUNDLE_READS_FORMAT_2 = 2 };
 
 struct bundle {
 	uint8_t flags; // set of enum bundle_flag; unknown ones are allowed

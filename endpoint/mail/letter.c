@@ -2,6 +2,7 @@
 // See letter.h.
 #include "endpoint/mail/letter.h"
 
+#include "lib/crypto/hkdf.h"
 #include "lib/wire/native_fields.h"
 
 #include <sodium.h>
@@ -14,6 +15,14 @@ enum {
 	AT_KEM = AT_IDS + LETTER_IDS_SIZE + LETTER_TAG_SIZE,
 	AT_SENDER = AT_KEM + MLKEM1024_CIPHERTEXT_SIZE,
 	AT_CONTENT = AT_SENDER + LETTER_SENDER_SIZE + LETTER_TAG_SIZE,
+};
+
+static const struct layout {
+	enum pqxdh_key ids, sender;
+	size_t id_size, mac_size;
+} layouts[] = {
+	[LETTER_FORMAT_1] = {PQXDH_IDS, PQXDH_SENDER, 0, 0},
+	[LETTER_FORMAT_2] = {PQXDH_IDS_2, PQXDH_SENDER_2, LETTER_MESSAGE_ID_SIZE, LETTER_MAC_SIZE},
 };
 
 static const uint8_t nonce[crypto_aead_xchacha20poly1305_ietf_NPUBBYTES];
@@ -119,6 +128,52 @@ static int read_content(const uint8_t *in, size_t room, struct letter_content *c
 	return fields_read_end(&f);
 }
 
+// ---- the MAC of format 2 ----
+
+// Computes HMAC-SHA-512 of all before the MAC. Its first 16 bytes are the MAC of a text or a file,
+// and the next 16 that of other kinds.
+static int make_macs(uint8_t out[static HKDF_HASH_MAX], const uint8_t *letter, size_t size,
+	const uint8_t *own_seed, const uint8_t *other)
+{
+	uint8_t key[PQXDH_KEY_SIZE];
+
+	const int result = pqxdh_pair_key(own_seed, other, key);
+	if (result == 0)
+		hkdf_extract(HKDF_SHA512, key, sizeof(key), letter, size - LETTER_MAC_SIZE, out);
+	sodium_memzero(key, sizeof(key));
+	return result;
+}
+
+static int write_mac(
+	uint8_t *letter, size_t size, uint8_t kind, const uint8_t *own_seed, const uint8_t *other)
+{
+	uint8_t macs[HKDF_HASH_MAX];
+
+	const int result = make_macs(macs, letter, size, own_seed, other);
+	if (result == 0)
+		memcpy(letter + size - LETTER_MAC_SIZE,
+			kind == 't' || kind == 'f' ? macs : macs + LETTER_MAC_SIZE,
+			LETTER_MAC_SIZE);
+	return result;
+}
+
+int letter_read_sender(const uint8_t *letter, size_t size, const struct letter_owner *owner,
+	const struct pqxdh *agreement, struct letter_sender *sender)
+{
+	const uint8_t *const mac = letter + size - LETTER_MAC_SIZE;
+	uint8_t keys[LETTER_SENDER_SIZE], macs[HKDF_HASH_MAX];
+
+	if (open_by(keys, letter, AT_SENDER, LETTER_SENDER_SIZE, owner->identity, agreement,
+		    PQXDH_SENDER_2) != 0 ||
+		make_macs(macs, letter, size, owner->seed, keys) != 0)
+		return -EBADMSG;
+	memcpy(sender->identity, keys, PQXDH_KEY_SIZE);
+	memcpy(sender->delivery, keys + PQXDH_KEY_SIZE, PQXDH_KEY_SIZE);
+	if (sodium_memcmp(mac, macs, LETTER_MAC_SIZE) == 0)
+		return 1;
+	return sodium_memcmp(mac, macs + LETTER_MAC_SIZE, LETTER_MAC_SIZE) == 0 ? 0 : -EBADMSG;
+}
+
 // ---- the first letter ----
 
 int letter_write_first(uint8_t *letter, size_t size, const struct letter_content *content,
@@ -127,63 +182,89 @@ int letter_write_first(uint8_t *letter, size_t size, const struct letter_content
 	const struct pqxdh_fresh *fresh, struct thread_writer *thread)
 {
 	struct native_fields f = {.out = letter + AT_IDS, .room = LETTER_IDS_SIZE};
+	const struct layout *layout = &layouts[ids->format];
+	const size_t overhead = LETTER_FIRST_OVERHEAD + layout->id_size + layout->mac_size;
 	struct letter_ids copy = *ids;
 	struct pqxdh agreement;
 	struct thread_step step;
 	uint8_t secret[PQXDH_KEY_SIZE];
 
-	if (size < LETTER_FIRST_OVERHEAD || content->size > size - LETTER_FIRST_OVERHEAD)
+	if (size < overhead || content->size > size - overhead)
 		return -EMSGSIZE;
 	int result = pqxdh_send(&agreement, bundle, identity_seed, fresh, letter, letter + AT_KEM);
 	if (result != 0)
 		return result;
 	ids_fields(&f, &copy);
-	seal_by(letter, AT_IDS, LETTER_IDS_SIZE, bundle->identity, &agreement, PQXDH_IDS);
+	seal_by(letter, AT_IDS, LETTER_IDS_SIZE, bundle->identity, &agreement, layout->ids);
 	memcpy(letter + AT_SENDER, sender->identity, PQXDH_KEY_SIZE);
 	memcpy(letter + AT_SENDER + PQXDH_KEY_SIZE, sender->delivery, PQXDH_KEY_SIZE);
-	seal_by(letter, AT_SENDER, LETTER_SENDER_SIZE, bundle->identity, &agreement, PQXDH_SENDER);
+	seal_by(letter, AT_SENDER, LETTER_SENDER_SIZE, bundle->identity, &agreement,
+		layout->sender);
 	pqxdh_key(&agreement, PQXDH_THREAD, secret);
 	thread_writer_begin(thread, secret);
 	thread_writer_next(thread, &step);
-	write_content(letter + AT_CONTENT, size - AT_CONTENT - LETTER_TAG_SIZE, content);
-	seal(letter, AT_CONTENT, size - AT_CONTENT - LETTER_TAG_SIZE, bundle->identity, step.key);
+	const size_t room = size - AT_CONTENT - LETTER_TAG_SIZE - layout->mac_size;
+	if (layout->id_size > 0)
+		memcpy(letter + AT_CONTENT, content->id, layout->id_size);
+	write_content(letter + AT_CONTENT + layout->id_size, room - layout->id_size, content);
+	seal(letter, AT_CONTENT, room, bundle->identity, step.key);
 	sodium_memzero(secret, sizeof(secret));
 	sodium_memzero(&step, sizeof(step));
 	pqxdh_wipe(&agreement);
+	if (layout->mac_size == 0)
+		return 0;
+	return write_mac(letter, size, content->kind, identity_seed, bundle->identity);
+}
+
+// Opens the ids. The key that opens them tells the format.
+static int open_ids(const uint8_t *letter, size_t size, const uint8_t *identity,
+	const struct pqxdh *agreement, struct letter_ids *ids)
+{
+	uint8_t plain[LETTER_IDS_SIZE];
+
+	if (size >= LETTER_FORMAT_2_OVERHEAD && open_by(plain, letter, AT_IDS, sizeof(plain),
+							identity, agreement, PQXDH_IDS_2) == 0)
+		*ids = (struct letter_ids){.format = LETTER_FORMAT_2};
+	else if (open_by(plain, letter, AT_IDS, sizeof(plain), identity, agreement, PQXDH_IDS) == 0)
+		*ids = (struct letter_ids){.format = LETTER_FORMAT_1};
+	else
+		return -EBADMSG;
+	struct native_fields f = {.in = cursor_make(plain, sizeof(plain))};
+	ids_fields(&f, ids);
 	return 0;
 }
 
 int letter_read_ids(const uint8_t *letter, size_t size, const struct letter_owner *owner,
 	struct pqxdh *agreement, struct letter_ids *ids)
 {
-	uint8_t plain[LETTER_IDS_SIZE];
-
 	if (size < LETTER_FIRST_OVERHEAD)
 		return -EBADMSG;
 	int result = pqxdh_receive(agreement, owner->seed, letter);
 	if (result == 0)
-		result = open_by(plain, letter, AT_IDS, LETTER_IDS_SIZE, owner->identity, agreement,
-			PQXDH_IDS);
-	if (result != 0) {
+		result = open_ids(letter, size, owner->identity, agreement, ids);
+	if (result != 0)
 		pqxdh_wipe(agreement);
-		return result;
-	}
-	struct native_fields f = {.in = cursor_make(plain, sizeof(plain))};
-	ids_fields(&f, ids);
-	return 0;
+	return result;
 }
 
 int letter_read_first(const uint8_t *letter, size_t size, const struct letter_owner *owner,
 	struct pqxdh *agreement, const struct pqxdh_secrets *secrets, uint8_t *plain,
 	struct letter_sender *sender, struct letter_content *content, struct thread_reader *thread)
 {
-	const size_t room = size - AT_CONTENT - LETTER_TAG_SIZE;
+	struct letter_ids ids;
 	uint8_t keys[LETTER_SENDER_SIZE], secret[PQXDH_KEY_SIZE];
 
+	if (open_ids(letter, size, owner->identity, agreement, &ids) != 0)
+		return -EBADMSG;
+	const struct layout *layout = &layouts[ids.format];
+	const size_t room = size - AT_CONTENT - LETTER_TAG_SIZE - layout->mac_size;
+	// Without this check, a relay could alter the MAC and pass a replay off as a new letter.
+	if (layout->mac_size > 0 && letter_read_sender(letter, size, owner, agreement, sender) < 0)
+		return -EBADMSG;
 	int result = pqxdh_receive_keys(agreement, secrets, letter, letter + AT_KEM);
 	if (result == 0)
 		result = open_by(keys, letter, AT_SENDER, LETTER_SENDER_SIZE, owner->identity,
-			agreement, PQXDH_SENDER);
+			agreement, layout->sender);
 	if (result == 0)
 		result = pqxdh_receive_sender(agreement, secrets, keys);
 	if (result != 0)
@@ -194,12 +275,13 @@ int letter_read_first(const uint8_t *letter, size_t size, const struct letter_ow
 	const struct thread_step *step = &thread->kept[0].step;
 	result = open_part(plain, letter, AT_CONTENT, room, owner->identity, step->key);
 	if (result == 0)
-		result = read_content(plain, room, content);
+		result = read_content(plain + layout->id_size, room - layout->id_size, content);
 	if (result != 0) {
 		sodium_memzero(thread, sizeof(*thread));
 		return result;
 	}
 	thread_reader_used(thread, step);
+	content->id = layout->id_size > 0 ? plain : NULL;
 	memcpy(sender->identity, keys, PQXDH_KEY_SIZE);
 	memcpy(sender->delivery, keys + PQXDH_KEY_SIZE, PQXDH_KEY_SIZE);
 	return 0;

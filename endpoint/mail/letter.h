@@ -5,6 +5,9 @@
 //     next    tag 16, content + 16
 //     content kind 1, zero 3, time 4, expiry 4, size 4, data, zeros
 //
+// A letter of format 2 is a first letter with a message id 16 before the content, and a MAC 16 at
+// its end. The recipient can read its sender and check the MAC without any prekey.
+//
 // Each part is sealed with XChaCha20-Poly1305 under a key for this part alone, so nonces are zero.
 // Everything before a part is authenticated with it; in a first letter the recipient's identity,
 // too.
@@ -21,26 +24,33 @@
 enum {
 	LETTER_TAG_SIZE = 16, // of the cipher
 	LETTER_IDS_SIZE = 12,
+	LETTER_MESSAGE_ID_SIZE = 16,
+	LETTER_MAC_SIZE = 16,
 	LETTER_SENDER_SIZE = 2 * PQXDH_KEY_SIZE,
 	LETTER_FIRST_HEAD = PQXDH_KEY_SIZE + LETTER_IDS_SIZE + LETTER_TAG_SIZE +
 			    MLKEM1024_CIPHERTEXT_SIZE + LETTER_SENDER_SIZE + LETTER_TAG_SIZE,
 	LETTER_CONTENT_HEAD = 16,
 	// Beside the data of a content.
 	LETTER_FIRST_OVERHEAD = LETTER_FIRST_HEAD + LETTER_CONTENT_HEAD + LETTER_TAG_SIZE,
+	LETTER_FORMAT_2_OVERHEAD = LETTER_FIRST_OVERHEAD + LETTER_MESSAGE_ID_SIZE + LETTER_MAC_SIZE,
 	LETTER_NEXT_OVERHEAD = THREAD_TAG_SIZE + LETTER_CONTENT_HEAD + LETTER_TAG_SIZE,
 };
 
 struct letter_content {
-	uint8_t kind;    // 't' text, 'f' file, 'r' receipt, 'd' devices
+	uint8_t kind;    // 't' text, 'f' file, 'r' receipt, 'a' request to send again, 'd' devices
 	uint32_t time;   // s since 1970
 	uint32_t expiry; // the same; 0: none
 	const uint8_t *data;
 	size_t size;
+	const uint8_t *id; // of the message; only in format 2
 };
+
+enum letter_format { LETTER_FORMAT_1, LETTER_FORMAT_2 };
 
 // Which of its keys the recipient has to take. item: 0: none, the last resort stands in.
 struct letter_ids {
 	uint32_t prekey, item, last_resort;
+	enum letter_format format;
 };
 
 // ---- the first letter of a thread ----
@@ -71,6 +81,11 @@ int letter_read_ids(const uint8_t *letter, size_t size, const struct letter_owne
 int letter_read_first(const uint8_t *letter, size_t size, const struct letter_owner *owner,
 	struct pqxdh *agreement, const struct pqxdh_secrets *secrets, uint8_t *plain,
 	struct letter_sender *sender, struct letter_content *content, struct thread_reader *thread);
+
+// Finds the sender of a letter of format 2 after letter_read_ids, and checks its MAC. Returns 1 if
+// the letter holds a text or a file, 0 if it holds something else, or -EBADMSG.
+int letter_read_sender(const uint8_t *letter, size_t size, const struct letter_owner *owner,
+	const struct pqxdh *agreement, struct letter_sender *sender);
 
 // ---- the next ones ----
 

@@ -15,7 +15,8 @@ enum {
 	PUZZLE_SLICE = 4096,
 	PUZZLE_BITS_MAX = 24,
 	UNANSWERED_MAX = 3,
-	BUSY_S = 60, // if the relay does not say how long
+	BUSY_S = 60,      // if the relay does not say how long
+	RESENDS_MAX = 32, // in one visit, so that they do not fill the contact's queue
 };
 
 static const struct mail_work *const own_works[] = {
@@ -53,7 +54,7 @@ int mail_ask(struct mail_request *request, const char *method, const char *path,
 
 uint32_t mail_epoch(const struct mail *m)
 {
-	return epoch_at(m->now, m->epoch_seconds);
+	return epoch_at(m->relay_now, m->epoch_seconds);
 }
 
 bool mail_same_person(const struct mail_person *a, const struct mail_person *b)
@@ -96,7 +97,7 @@ static void take_node(struct mail *m, const uint8_t *body, uint32_t now)
 	m->epoch_seconds = node.epoch_seconds;
 	m->epochs = node.epochs;
 	m->ahead = (int64_t)node.time - now;
-	m->now = node.time;
+	mail_clock_set(m, now);
 	memcpy(m->cookie, node.cookie, sizeof(m->cookie));
 	m->has_credit = node.credit != NULL;
 	if (m->has_credit)
@@ -169,16 +170,11 @@ static const struct mail_work buying = {.next = buy_next, .answer = buy_answer};
 
 // ---- steps ----
 
-enum mail_step mail_next(
-	struct mail *m, struct mail_state *state, uint32_t now, struct mail_request *request)
+static enum mail_step next_step(
+	struct mail *m, struct mail_state *state, struct mail_request *request)
 {
-	m->now = (uint32_t)(now + m->ahead);
 	if (m->trouble != MAIL_NO_TROUBLE)
 		return MAIL_FAILED;
-	// A relay whose clock is ahead must not have us forget keys.
-	if (!m->begun)
-		mail_state_expire(state, now < m->now ? now : m->now);
-	m->begun = true;
 	for (const struct mail_work *const *work = m->works; *work != NULL; work++) {
 		m->current = *work;
 		int step = m->current->next(m, state, request);
@@ -189,7 +185,21 @@ enum mail_step mail_next(
 		if (step != MAIL_NOTHING)
 			return (enum mail_step)step;
 	}
-	return MAIL_DONE;
+	m->trouble = m->prekeys_trouble;
+	return m->trouble == MAIL_NO_TROUBLE ? MAIL_DONE : MAIL_FAILED;
+}
+
+enum mail_step mail_next(
+	struct mail *m, struct mail_state *state, uint32_t now, struct mail_request *request)
+{
+	mail_clock_set(m, now);
+	// At our own relay letters come first, because a wrong clock would wipe their keys.
+	if (!m->aged && (m->works != own_works || m->pulled))
+		mail_age(m, state);
+	const enum mail_step step = next_step(m, state, request);
+	if (!m->aged && step == MAIL_FAILED)
+		mail_age(m, state);
+	return step;
 }
 
 static void refuse(struct mail *m, unsigned status, const struct services_error *error)
@@ -218,7 +228,7 @@ void mail_answer(struct mail *m, struct mail_state *state, uint32_t now, unsigne
 {
 	struct services_error error = {0};
 
-	m->now = (uint32_t)(now + m->ahead);
+	mail_clock_set(m, now);
 	// A sender can leave a chunk that is too short. That must not hold up the other files.
 	const bool is_short = status == 416 && m->current == &mail_work_fetch;
 	if (status == 0 || status / 100 == 2 || status == 404 || status == 409 || is_short) {
@@ -227,11 +237,12 @@ void mail_answer(struct mail *m, struct mail_state *state, uint32_t now, unsigne
 		return;
 	}
 	(void)services_error_parse(body, size, &error);
-	if (status == 401 && error.node != NULL && ++m->unanswered < UNANSWERED_MAX) {
+	if (status == 401 && error.node != NULL && ++m->unanswered < UNANSWERED_MAX)
 		take_node(m, error.node, now);
-		return;
-	}
-	refuse(m, status, &error);
+	else
+		refuse(m, status, &error);
+	if (m->current->refused != NULL)
+		m->current->refused(m, state, status);
 }
 
 // ---- beginning and end ----
@@ -272,10 +283,13 @@ void mail_visit(struct mail *m, const uint8_t node[static SERVICES_NODE_SIZE],
 			     ? MAIL_NO_TROUBLE
 			     : MAIL_NOT_OFFERED;
 	m->unanswered = 0;
-	m->begun = m->pulled = m->chunk_announced = false;
+	m->aged = m->pulled = m->chunk_announced = false;
 	m->from = m->last = 0;
 	m->has_skipped = false;
 	m->checks_prekeys = place == MAIL_OWN;
+	m->prekeys_trouble = MAIL_NO_TROUBLE;
+	// A program that only posts has not fetched its receipts.
+	m->resends_left = mail_is_posting(m) ? 0 : RESENDS_MAX;
 }
 
 void mail_post_text(struct mail *m, const char *text)
@@ -284,6 +298,7 @@ void mail_post_text(struct mail *m, const char *text)
 	m->text = text;
 	m->size = strlen(text);
 	m->posted = 0;
+	mail_random(m, m->id, sizeof(m->id));
 }
 
 void mail_post_file(struct mail *m, const char *name, uint64_t size,
@@ -294,8 +309,14 @@ void mail_post_file(struct mail *m, const char *name, uint64_t size,
 	m->size = size;
 	memcpy(m->file, identity, MAIL_KEY_SIZE);
 	m->posted = 0;
+	mail_random(m, m->id, sizeof(m->id));
 	m->upload_begun = false;
 	mail_hash_begin(&m->hash);
+}
+
+void mail_post_id(struct mail *m, const uint8_t id[static MAIL_ID_SIZE])
+{
+	memcpy(m->id, id, MAIL_ID_SIZE);
 }
 
 struct mail *mail_create(const struct mail_owner *owner, const struct mail_calls *calls)

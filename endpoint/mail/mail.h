@@ -7,8 +7,8 @@
 //     mail_answer  its answer; then mail_next again, until MAIL_DONE or MAIL_FAILED
 //
 // At our own relay, prekeys are left there, then letters come, then files. At a contact's, a file
-// goes first, then letters and receipts. What comes next is decided from the state alone, so a
-// visit that broke off goes on where it was, also in another process.
+// goes first, then letters, receipts, and messages that are sent again. What comes next is decided
+// from the state alone, so a visit that broke off goes on where it was, also in another process.
 //
 // Both functions change the state (mail_state.h). Their caller holds its lock, has read it since it
 // took the lock, and writes it, if it has changed, before it lets go. One thread; times are seconds
@@ -49,6 +49,14 @@ enum mail_trouble {
 	MAIL_UNREAD,       // the file cannot be read, or has changed meanwhile
 	MAIL_NO_MEMORY,
 	MAIL_TOO_SLOW, // the file has not reached the relay within a day
+	MAIL_OLD_KEYS, // the contact's prekeys are outdated, or a clock is wrong
+};
+
+enum mail_trust {
+	MAIL_TRUST_CONTACT,
+	MAIL_TRUST_STRANGER,
+	MAIL_TRUST_REFUSED,   // texts and files are dropped without a receipt
+	MAIL_TRUST_UNDECIDED, // the contacts cannot be read: the letter stays at the relay
 };
 
 // Callbacks come from inside mail_next and mail_answer, and may not call them.
@@ -60,12 +68,21 @@ struct mail_calls {
 	bool (*token)(void *context, struct endpoint_token *out);
 	void *token_context;
 
-	// A text has come. false: it could not be shown, and comes again.
+	// Judges a sender. A letter proves only the identity key.
+	enum mail_trust (*trust)(void *context, const struct mail_person *from);
+	// Reports a text or a file that was dropped because `trust` refuses its sender.
+	void (*refused)(void *context, const struct mail_person *from);
+	// Hands over a text. It comes again with the same id if this returns false, or if the state
+	// is not written afterwards.
 	bool (*text)(void *context, const struct mail_person *from, const uint8_t *text,
-		size_t size, uint32_t written);
+		size_t size, uint32_t written, const uint8_t id[static MAIL_ID_SIZE]);
 	// A file has come to the relay, and is fetched if there is a place for it.
 	void (*announced)(void *context, const struct mail_incoming *file);
 	void (*received)(void *context, const struct mail_sent *sent);
+	// Reports a message whose time has ended without a receipt.
+	void (*expired)(void *context, const struct mail_sent *sent);
+	// Reports a contact's letter that cannot be opened. The contact is asked to send it again.
+	void (*asked)(void *context, const struct mail_person *from);
 	// Letters that nobody can read any more.
 	void (*unreadable)(void *context, unsigned count);
 	// Another program with our keys has left prekeys: each letter reaches one of the two.
@@ -107,6 +124,14 @@ void mail_post_text(struct mail *mail, const char *text);
 // identity: 32 bytes that tell this file and its contents from all others.
 void mail_post_file(struct mail *mail, const char *name, uint64_t size,
 	const uint8_t identity[static MAIL_KEY_SIZE]);
+// Replaces the random id of the message that was just posted. A recipient takes one id of one
+// sender once.
+void mail_post_id(struct mail *mail, const uint8_t id[static MAIL_ID_SIZE]);
+// Ends the attempt to leave the posted message, and changes the state as mail_next does. Returns
+//     MAIL_STORED   a relay has it; see mail_posted
+//     MAIL_UNSURE   a relay may have it; later visits go on with it
+//     MAIL_REFUSED  no relay has it, and no later visit sends it once the state is written
+enum mail_sent_state mail_post_end(struct mail *mail, struct mail_state *state);
 
 enum mail_step mail_next(
 	struct mail *mail, struct mail_state *state, uint32_t now, struct mail_request *request);
@@ -124,5 +149,6 @@ uint32_t mail_posted(const struct mail *mail);
 // Bytes of the file that is on its way, in either direction.
 uint64_t mail_progress(const struct mail *mail);
 
-// Whether there is something for this person: a letter without an answer, or a receipt.
+// Returns true if this person's relay is to be visited: for a letter without an answer, a receipt,
+// or a message that may have to be sent again.
 bool mail_waits(const struct mail_state *state, const struct mail_person *to, uint32_t now);

@@ -69,7 +69,7 @@ static int keep(struct mail *m, struct mail_state *state, uint32_t at)
 	file->kept = 1;
 	state->changed = true;
 	if (!damaged)
-		mail_owe(m, state, &file->from, file->id);
+		mail_acknowledge(m, state, &file->from, file->id);
 	return MAIL_AGAIN;
 }
 

@@ -1,23 +1,20 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Leaves letters at a contact's relay: first those that got no answer, then what is posted, then
-// receipts. A letter is sealed once and noted, so a repetition has the same bytes, and the relay
-// stores it once.
+// receipts and requests, then messages that are sent again. A letter is sealed once and noted, so a
+// repetition has the same bytes, and the relay stores it once.
 //
 // Each letter takes prekeys of the contact and begins a new thread. A stored chain key would seal
 // two letters after the disk was rolled back, and a program cannot notice a rollback.
 #include "endpoint/mail/private.h"
 
-#include "endpoint/mail/bundle.h"
-
 #include <sodium.h>
 
 #include <string.h>
 
-enum { RECEIPT_PAUSE_S = 3600 }; // after one could not be sent
-
 // What the next letter holds.
 struct content {
 	struct letter_content letter;
+	struct mail_sent *again; // the message that is sent again, or NULL
 	uint8_t data[MAIL_TEXT_MAX];
 };
 
@@ -51,13 +48,15 @@ static size_t write_file(const struct mail *m, const struct mail_state *state, u
 	return services_file_build(out, MAIL_TEXT_MAX, &file);
 }
 
-static size_t write_receipts(const struct mail *m, const struct mail_state *state, uint8_t *out)
+static size_t write_owed(
+	const struct mail *m, const struct mail_state *state, bool asks, uint8_t *out)
 {
 	size_t size = 0;
 
 	for (uint32_t i = 0; i < state->owed_count && size < MAIL_RECEIPTS * MAIL_ID_SIZE; i++) {
 		const struct mail_owed *owed = &state->oweds[i];
-		if (!mail_same_person(&owed->to, &m->person) || owed->next > m->now)
+		if (!mail_same_person(&owed->to, &m->person) || owed->asks != asks ||
+			!mail_is_due(owed->next, m->now))
 			continue;
 		memcpy(out + size, owed->id, MAIL_ID_SIZE);
 		size += MAIL_ID_SIZE;
@@ -65,23 +64,39 @@ static size_t write_receipts(const struct mail *m, const struct mail_state *stat
 	return size;
 }
 
-// False: nothing.
-static bool choose(const struct mail *m, const struct mail_state *state, struct content *out)
+// Chooses what the next letter holds. Returns false if there is nothing to send.
+static bool choose(const struct mail *m, struct mail_state *state, struct content *out)
 {
-	size_t size = 0;
+	static const uint8_t no_id[MAIL_ID_SIZE];
+	struct letter_content *letter = &out->letter;
 
-	out->letter = (struct letter_content){.kind = m->kind, .time = m->now, .data = out->data};
+	*letter = (struct letter_content){
+		.kind = m->kind, .time = m->now, .data = out->data, .id = m->id};
+	out->again = NULL;
 	if (m->kind == 't') {
-		memcpy(out->data, m->text, m->size);
-		size = m->size;
-	} else if (m->kind == 'f') {
-		size = write_file(m, state, out->data);
-	} else if (m->kind == 0) {
-		out->letter.kind = 'r';
-		size = write_receipts(m, state, out->data);
+		letter->data = (const uint8_t *)m->text;
+		letter->size = m->size;
+		return true;
 	}
-	out->letter.size = size;
-	return size > 0 || m->kind == 't';
+	if (m->kind == 'f') {
+		letter->size = write_file(m, state, out->data);
+		return letter->size > 0;
+	}
+	letter->id = no_id;
+	for (const char *kind = "ra"; *kind != 0; kind++) {
+		letter->kind = (uint8_t)*kind;
+		letter->size = write_owed(m, state, *kind == 'a', out->data);
+		if (letter->size > 0)
+			return true;
+	}
+	const struct mail_sent *sent = out->again = mail_outbox_due(m, state);
+	if (sent != NULL)
+		*letter = (struct letter_content){.kind = sent->kind,
+			.time = sent->time,
+			.data = sent->copy,
+			.size = sent->copy_size,
+			.id = sent->id};
+	return sent != NULL;
 }
 
 // ---- sealing ----
@@ -96,53 +111,48 @@ static uint8_t size_for(size_t size)
 	return number;
 }
 
-static void note_sent(
-	struct mail *m, struct mail_state *state, const struct content *content, const uint8_t *id)
+static void forget_owed(
+	const struct mail *m, struct mail_state *state, const struct letter_content *content)
 {
-	struct mail_sent *sent = mail_add_sent(state);
-
-	memcpy(m->id, id, MAIL_ID_SIZE);
-	if (sent == NULL)
-		return;
-	sent->to = m->person;
-	memcpy(sent->id, id, MAIL_ID_SIZE);
-	sent->kind = content->letter.kind;
-	sent->state = MAIL_UNSURE;
-	sent->time = m->now;
-	sent->expiry = m->now + m->epochs * m->epoch_seconds;
-	sent->size = m->size;
-	const char *title = m->kind == 'f' ? m->name : m->text;
-	memcpy(sent->title, title, strnlen(title, MAIL_TITLE_SIZE - 1));
-}
-
-static void forget_content(struct mail *m, struct mail_state *state, const struct content *content)
-{
-	const struct mail_upload *upload = m->kind == 'f' ? find_upload(m, state) : NULL;
-
-	if (upload != NULL)
-		mail_remove_upload(state, (uint32_t)(upload - state->uploads));
-	for (uint32_t i = state->owed_count; content->letter.kind == 'r' && i-- > 0;)
-		for (size_t at = 0; at < content->letter.size; at += MAIL_ID_SIZE)
+	for (uint32_t i = state->owed_count; i-- > 0;) {
+		if (!mail_same_person(&state->oweds[i].to, &m->person))
+			continue;
+		for (size_t at = 0; at < content->size; at += MAIL_ID_SIZE)
 			if (memcmp(state->oweds[i].id, content->data + at, MAIL_ID_SIZE) == 0) {
 				mail_remove_owed(state, i);
 				break;
 			}
-	if (content->letter.kind != 'r')
-		m->kind = 0;
+	}
 }
 
-static void note(struct mail *m, struct mail_state *state, const struct content *content,
-	struct mail_outgoing *letter)
+// Records a sealed letter and what it holds. Returns false without memory.
+static bool note(struct mail *m, struct mail_state *state, const struct content *content,
+	const struct letter_ids *ids, struct mail_outgoing *letter)
 {
+	const struct mail_upload *upload = m->kind == 'f' ? find_upload(m, state) : NULL;
+	struct mail_sent *sent = content->again;
 	uint8_t hash[BLAKE3_HASH_LENGTH];
 
 	blake3_hash(letter->bytes, services_letter_size[letter->size], hash);
 	letter->to = m->person;
+	letter->time = m->now;
 	memcpy(letter->relay_key, m->relay_key, MAIL_KEY_SIZE);
 	memcpy(letter->id, hash, MAIL_ID_SIZE);
-	if (content->letter.kind != 'r')
-		note_sent(m, state, content, hash);
-	forget_content(m, state, content);
+	if (sent == NULL && !mail_is_posting(m)) {
+		forget_owed(m, state, &content->letter);
+		return true;
+	}
+	if (sent != NULL)
+		m->resends_left--;
+	else
+		sent = mail_outbox_add(m, state, &content->letter, ids->format == LETTER_FORMAT_2);
+	if (sent == NULL)
+		return false;
+	mail_outbox_sealed(m, sent, hash, ids->prekey);
+	if (upload != NULL)
+		mail_remove_upload(state, (uint32_t)(upload - state->uploads));
+	m->kind = 0;
+	return true;
 }
 
 static void seal(struct mail *m, struct mail_state *state, const struct content *content,
@@ -163,17 +173,20 @@ static void seal(struct mail *m, struct mail_state *state, const struct content 
 	memcpy(sender.identity, m->self.identity, MAIL_KEY_SIZE);
 	memcpy(sender.delivery, m->self.delivery, MAIL_KEY_SIZE);
 	mail_random(m, &fresh, sizeof(fresh));
-	letter->size = size_for(LETTER_FIRST_OVERHEAD + content->letter.size);
+	size_t size = LETTER_FORMAT_2_OVERHEAD + content->letter.size;
+	if ((bundle->flags & BUNDLE_READS_FORMAT_2) != 0 && size <= SERVICES_LETTER_MAX)
+		ids.format = LETTER_FORMAT_2;
+	else
+		size = LETTER_FIRST_OVERHEAD + content->letter.size;
+	letter->size = size_for(size);
 	const int result = letter_write_first(letter->bytes, services_letter_size[letter->size],
 		&content->letter, &keys, &ids, &sender, m->identity_seed, &fresh, &thread);
 	sodium_memzero(&fresh, sizeof(fresh));
 	sodium_memzero(&thread, sizeof(thread));
-	if (result == 0) {
-		note(m, state, content, letter);
+	if (result == 0 && note(m, state, content, &ids, letter))
 		return;
-	}
 	mail_remove_outgoing(state, state->outgoing_count - 1);
-	mail_fail(m, MAIL_BAD_KEYS);
+	mail_fail(m, result == 0 ? MAIL_NO_MEMORY : MAIL_BAD_KEYS);
 }
 
 // ---- the contact's keys ----
@@ -193,7 +206,10 @@ static bool is_stale(const struct mail *m, struct mail_state *state, const struc
 {
 	const struct mail_writer *writer = find_writer(m, state);
 
-	return writer != NULL && bundle->time < writer->keys &&
+	// A time in the future comes from a clock that was wrong, and is no lower bound.
+	if (writer == NULL || writer->keys > m->now + MAIL_DAY || writer->begun > m->now + MAIL_DAY)
+		return false;
+	return bundle->time < writer->keys &&
 	       services_month(mail_epoch(m)) <=
 		       services_month(epoch_at(writer->begun, m->epoch_seconds));
 }
@@ -202,12 +218,14 @@ static void note_bundle(const struct mail *m, struct mail_state *state, const st
 {
 	struct mail_writer *writer = find_writer(m, state);
 
+	if (m->relay_now > m->now) // an implausible clock must not erase what we have seen
+		return;
 	if (writer == NULL)
 		writer = mail_add_writer(state);
 	if (writer == NULL)
 		return;
-	*writer = (struct mail_writer){
-		.to = m->person, .begun = m->now, .letters = UINT32_MAX, .keys = bundle->time};
+	*writer =
+		(struct mail_writer){.to = m->person, .begun = m->relay_now, .keys = bundle->time};
 	memcpy(writer->relay_key, m->relay_key, MAIL_KEY_SIZE);
 	state->changed = true;
 }
@@ -245,7 +263,12 @@ static void take_keys(struct mail *m, struct mail_state *state, const uint8_t *b
 		mail_fail(m, MAIL_BAD_KEYS);
 		return;
 	}
+	if (m->now > (uint64_t)bundle.time + MAIL_KEY_LIFE) {
+		mail_fail(m, MAIL_OLD_KEYS);
+		return;
+	}
 	note_bundle(m, state, &bundle);
+	mail_outbox_review(m, state, &bundle);
 	// The relay gives the same item again for a while, but it opens one letter only.
 	const bool has_item = taken.item != NULL && item.id != m->used_item;
 	if (choose(m, state, &content))
@@ -260,7 +283,7 @@ static void take_keys(struct mail *m, struct mail_state *state, const uint8_t *b
 static bool names_file(const struct mail_state *state, const struct mail_outgoing *letter)
 {
 	for (uint32_t i = 0; i < state->sent_count; i++)
-		if (memcmp(state->sents[i].id, letter->id, MAIL_ID_SIZE) == 0)
+		if (memcmp(state->sents[i].letter, letter->id, MAIL_ID_SIZE) == 0)
 			return state->sents[i].kind == 'f';
 	return false;
 }
@@ -284,8 +307,8 @@ static uint32_t find_outgoing(const struct mail *m, const struct mail_state *sta
 	return i;
 }
 
-static int put_letter(
-	struct mail *m, const struct mail_outgoing *letter, struct mail_request *request)
+static int put_letter(struct mail *m, struct mail_state *state, struct mail_outgoing *letter,
+	struct mail_request *request)
 {
 	const uint32_t epoch = mail_epoch(m);
 	uint8_t blinded[BLINDING_KEY_SIZE], address[EPOCH_ADDRESS_SIZE];
@@ -299,52 +322,51 @@ static int put_letter(
 		.count = 1,
 		.letters = {{.address = address, .size = letter->size, .bytes = letter->bytes}}};
 	m->taking = false;
+	letter->unanswered++;
+	state->changed = true;
 	memcpy(m->leaving, letter->id, MAIL_ID_SIZE);
 	return mail_ask(request, "POST", "/v1/letters", m,
 		services_put_build(m->body, MAIL_BODY_MAX, &put));
 }
 
-static void confirm(const struct mail *m, struct mail_state *state, const uint8_t *id, bool stored)
+// Notes that the relay has not stored the letter. After a server error other than a full disk, that
+// is not known.
+static void letters_refused(struct mail *m, struct mail_state *state, unsigned status)
 {
-	for (uint32_t i = 0; i < state->sent_count; i++) {
-		struct mail_sent *sent = &state->sents[i];
-		if (memcmp(sent->id, id, MAIL_ID_SIZE) != 0 || sent->state != MAIL_UNSURE)
-			continue;
-		sent->state = stored ? MAIL_STORED : MAIL_REFUSED;
-		if (stored)
-			sent->expiry = m->now + m->epochs * m->epoch_seconds;
-	}
+	const uint32_t at = mail_find_outgoing(state, m->leaving);
+
+	if (m->taking || at == state->outgoing_count || (status >= 500 && status != 507))
+		return;
+	state->outgoings[at].unanswered--;
 	state->changed = true;
 }
 
 static void put_answer(struct mail *m, struct mail_state *state, const uint8_t *body, size_t size)
 {
-	uint32_t at = 0;
+	const uint32_t at = mail_find_outgoing(state, m->leaving);
 
 	if (size != 1) {
 		mail_fail(m, MAIL_UNKNOWN);
-		return;
-	}
-	while (at < state->outgoing_count &&
-		memcmp(state->outgoings[at].id, m->leaving, MAIL_ID_SIZE) != 0)
-		at++;
-	if (at == state->outgoing_count)
-		return; // another program of ours has left it, too
-	const bool stored = body[0] != SERVICES_QUEUE_FULL;
-	confirm(m, state, m->leaving, stored);
-	mail_remove_outgoing(state, at);
-	if (!stored)
+	} else if (body[0] == SERVICES_QUEUE_FULL) {
+		letters_refused(m, state, 200);
 		mail_fail(m, MAIL_QUEUE_FULL);
+	} else if (at < state->outgoing_count) { // else another program of ours has left it, too
+		mail_outbox_stored(m, state, m->leaving);
+		mail_remove_outgoing(state, at);
+	}
 }
 
-// What became of the letter with what was posted, whichever program has left it.
-static void look_up_posted(struct mail *m, const struct mail_state *state)
+// Looks up what became of the posted message, whichever program has left it. An id that the caller
+// has posted before is sealed again only after a refusal or its expiry.
+static void look_up_posted(struct mail *m, struct mail_state *state)
 {
-	for (uint32_t i = 0; i < state->sent_count; i++)
-		if (memcmp(state->sents[i].id, m->id, MAIL_ID_SIZE) == 0 &&
-			(state->sents[i].state == MAIL_STORED ||
-				state->sents[i].state == MAIL_RECEIVED))
-			m->posted = state->sents[i].expiry;
+	const struct mail_sent *sent = mail_outbox_find(m, state, m->id);
+
+	if (sent == NULL || sent->state == MAIL_REFUSED || sent->state == MAIL_EXPIRED)
+		return;
+	m->kind = 0;
+	if (sent->state != MAIL_UNSURE)
+		m->posted = sent->expiry;
 }
 
 static int letters_next(struct mail *m, struct mail_state *state, struct mail_request *request)
@@ -352,23 +374,14 @@ static int letters_next(struct mail *m, struct mail_state *state, struct mail_re
 	static struct content content;
 	const uint32_t at = find_outgoing(m, state);
 
-	if (m->kind == 't' && m->size > sizeof(content.data))
+	if (m->kind == 't' && m->size > MAIL_TEXT_MAX)
 		return mail_fail(m, MAIL_TOO_LONG);
 	look_up_posted(m, state);
 	if (at < state->outgoing_count)
-		return put_letter(m, &state->outgoings[at], request);
+		return put_letter(m, state, &state->outgoings[at], request);
 	const bool has_content = choose(m, state, &content);
 	sodium_memzero(&content, sizeof(content));
 	return has_content ? ask_keys(m, request) : MAIL_NOTHING;
-}
-
-// Without keys there is no way to send a receipt; perhaps later.
-static void postpone(struct mail *m, struct mail_state *state)
-{
-	for (uint32_t i = 0; i < state->owed_count; i++)
-		if (mail_same_person(&state->oweds[i].to, &m->person))
-			state->oweds[i].next = m->now + RECEIPT_PAUSE_S;
-	state->changed = true;
 }
 
 static void letters_answer(struct mail *m, struct mail_state *state, unsigned status,
@@ -381,20 +394,10 @@ static void letters_answer(struct mail *m, struct mail_state *state, unsigned st
 	else if (status == 200)
 		put_answer(m, state, body, size);
 	else if (status == 404 && m->taking && m->kind == 0)
-		postpone(m, state);
+		mail_outbox_postpone(m, state);
 	else
 		mail_fail(m, status == 404 && m->taking ? MAIL_NO_KEYS : MAIL_UNKNOWN);
 }
 
-const struct mail_work mail_work_letters = {.next = letters_next, .answer = letters_answer};
-
-bool mail_waits(const struct mail_state *state, const struct mail_person *to, uint32_t now)
-{
-	for (uint32_t i = 0; i < state->outgoing_count; i++)
-		if (mail_same_person(&state->outgoings[i].to, to))
-			return true;
-	for (uint32_t i = 0; i < state->owed_count; i++)
-		if (mail_same_person(&state->oweds[i].to, to) && state->oweds[i].next <= now)
-			return true;
-	return false;
-}
+const struct mail_work mail_work_letters = {
+	.next = letters_next, .answer = letters_answer, .refused = letters_refused};

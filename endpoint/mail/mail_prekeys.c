@@ -4,8 +4,6 @@
 // does not hold our newest ones.
 #include "endpoint/mail/private.h"
 
-#include "endpoint/mail/bundle.h"
-
 #include <sodium.h>
 
 #include <assert.h>
@@ -14,9 +12,7 @@
 enum {
 	ITEMS = 50, // one-time items of an upload
 	FEW = 20,
-	DAY = 86400,
-	RENEWED = 7 * DAY,
-	KEPT = 31 * DAY, // secrets, after their keys were replaced
+	RENEWED = 7 * MAIL_DAY,
 	// With so many secrets only the daily check remains. Otherwise a relay that forgets on
 	// purpose could fill the state.
 	MANY_SECRETS = 4096,
@@ -74,6 +70,30 @@ static uint32_t new_id(struct mail *m)
 	return id;
 }
 
+// Returns when the secrets of a month are wiped. The relay says only how far the month's end is.
+static uint32_t end_of_secrets(const struct mail *m, uint32_t month)
+{
+	const uint64_t end = (month + UINT64_C(1)) * SERVICES_MONTH_EPOCHS * m->epoch_seconds;
+	const uint64_t life = end - m->relay_now + MAIL_KEY_GRACE;
+
+	return m->now + (life < MAIL_KEY_LIFE ? (uint32_t)life : MAIL_KEY_LIFE);
+}
+
+// Returns the time for a new bundle. Senders refuse a bundle that is older than one they have seen.
+// So the time grows also if a clock goes back, and no single clock can move it into the future.
+static uint32_t bundle_time(const struct mail *m, const struct mail_state *state)
+{
+	uint32_t time = mail_clock_earlier(m);
+
+	for (uint32_t i = 0; i < state->pile_count; i++) {
+		const uint32_t dated = state->piles[i].dated;
+		if (dated > time && dated <= (uint64_t)mail_clock_later(m) + MAIL_DAY)
+			time = dated;
+	}
+	// If the relay's clock stands, senders must still be able to tell the newer bundle.
+	return mail_clock_beyond(m, time, MAIL_DAY) ? time + 1 : time;
+}
+
 // A new key pair whose secret is noted. bundle: the prekey's id, 0: this is it. x25519, kem: NULL:
 // not needed. 0: no memory.
 static uint32_t make_secret(struct mail *m, struct mail_state *state, enum mail_secret_kind kind,
@@ -87,7 +107,7 @@ static uint32_t make_secret(struct mail *m, struct mail_state *state, enum mail_
 	secret->kind = (uint8_t)kind;
 	secret->id = new_id(m);
 	secret->bundle = bundle != 0 ? bundle : secret->id;
-	secret->until = (month + 1) * SERVICES_MONTH_EPOCHS * m->epoch_seconds + KEPT;
+	secret->until = end_of_secrets(m, month);
 	mail_random(m, secret->x25519, sizeof(secret->x25519));
 	mail_random(m, secret->kem_seed, sizeof(secret->kem_seed));
 	if (x25519 != NULL)
@@ -102,21 +122,23 @@ static uint32_t make_secret(struct mail *m, struct mail_state *state, enum mail_
 static void replace_secrets(const struct mail *m, struct mail_state *state, uint32_t prekey)
 {
 	for (uint32_t i = 0; prekey != 0 && i < state->secret_count; i++)
-		if (state->secrets[i].bundle == prekey && state->secrets[i].until > m->now + KEPT)
-			state->secrets[i].until = m->now + KEPT;
+		if (state->secrets[i].bundle == prekey &&
+			state->secrets[i].until > m->now + MAIL_KEY_GRACE)
+			state->secrets[i].until = m->now + MAIL_KEY_GRACE;
 }
 
 static bool make_bundle(struct mail *m, struct mail_state *state, const struct bundle_month *month,
 	struct mail_pile *pile, uint8_t *sealed)
 {
 	const uint32_t number = pile->month;
-	struct bundle bundle = {.time = m->now};
+	struct bundle bundle = {.flags = BUNDLE_READS_FORMAT_2, .time = bundle_time(m, state)};
 	uint8_t nonce[BUNDLE_NONCE_SIZE];
 
 	memcpy(bundle.identity, m->self.identity, MAIL_KEY_SIZE);
 	replace_secrets(m, state, pile->prekey);
 	bundle.prekey_id = make_secret(m, state, MAIL_PREKEY, number, 0, bundle.prekey, NULL);
 	pile->prekey = bundle.prekey_id;
+	pile->dated = bundle.time;
 	bundle.last_resort_id = make_secret(
 		m, state, MAIL_LAST_RESORT, number, pile->prekey, NULL, bundle.last_resort);
 	mail_random(m, nonce, sizeof(nonce));
@@ -208,12 +230,13 @@ static int prekeys_next(struct mail *m, struct mail_state *state, struct mail_re
 {
 	const bool checks = m->checks_prekeys && state->secret_count < MANY_SECRETS;
 
-	for (uint32_t i = 0; i < 2; i++) {
+	for (uint32_t i = 0; i < 2 && m->prekeys_trouble == MAIL_NO_TROUBLE; i++) {
 		const uint32_t month = month_now(m) + i;
 		const struct mail_pile *pile = find_pile(m, state, month);
-		if (pile == NULL || pile->time == 0 || m->now - pile->time > RENEWED)
+		if (pile == NULL || pile->time == 0 || mail_clock_beyond(m, pile->time, RENEWED) ||
+			mail_find_secret(state, MAIL_PREKEY, pile->prekey) == NULL)
 			return upload(m, state, month, request);
-		if (i == 0 && (checks || m->now - pile->checked > DAY))
+		if (i == 0 && (checks || mail_clock_beyond(m, pile->checked, MAIL_DAY)))
 			return ask_left(m, month, request);
 	}
 	return MAIL_NOTHING;
@@ -226,9 +249,11 @@ static void look_elsewhere(const struct mail *m, const struct mail_pile *pile, u
 		m->calls.elsewhere(m->calls.context);
 }
 
-// Marks the keys of both months for a new upload.
-static void renew_all(const struct mail *m, struct mail_state *state)
+// Marks the keys of both months for a new upload, after the relay or we have lost data.
+static void renew_all(struct mail *m, struct mail_state *state)
 {
+	mail_pull_reset(m, state);
+	mail_outbox_store_lost(m, state);
 	for (uint32_t i = 0; i < 2; i++) {
 		struct mail_pile *pile = find_pile(m, state, m->month + i);
 		if (pile != NULL)
@@ -251,6 +276,7 @@ static void prekeys_answer(struct mail *m, struct mail_state *state, unsigned st
 		// The first one of a month cannot collide with an earlier one of ours.
 		look_elsewhere(m, pile, error.detail + (pile->version == 1 ? 1 : 0));
 		pile->version = error.detail;
+		mail_pull_reset(m, state);
 	} else if (status == 404 && m->asks_left) { // the relay has lost them
 		renew_all(m, state);
 	} else if (status == 404) { // it takes none: tomorrow again
@@ -258,7 +284,7 @@ static void prekeys_answer(struct mail *m, struct mail_state *state, unsigned st
 	} else if (status != 200 || services_left_parse(body, size, &left) != 0) {
 		mail_fail(m, MAIL_UNKNOWN);
 	} else {
-		const bool daily = m->asks_left && m->now - pile->checked > DAY;
+		const bool daily = m->asks_left && mail_clock_beyond(m, pile->checked, MAIL_DAY);
 		if (daily || !m->asks_left)
 			pile->checked = m->now;
 		m->looks_back |= daily;
@@ -277,4 +303,20 @@ static void prekeys_answer(struct mail *m, struct mail_state *state, unsigned st
 	state->changed = true;
 }
 
-const struct mail_work mail_work_prekeys = {.next = prekeys_next, .answer = prekeys_answer};
+// Lets the visit go on if the relay's disk is full, because fetching letters frees space there.
+static void prekeys_refused(struct mail *m, struct mail_state *state, unsigned status)
+{
+	const struct mail_pile *pile = find_pile(m, state, m->month);
+
+	if (status != 507)
+		return;
+	m->prekeys_trouble = m->trouble;
+	m->trouble = MAIL_NO_TROUBLE;
+	// The secrets of refused uploads would fill the state.
+	for (uint32_t i = state->secret_count; pile != NULL && pile->time == 0 && i-- > 0;)
+		if (!m->asks_left && state->secrets[i].bundle == pile->prekey)
+			mail_remove_secret(state, i);
+}
+
+const struct mail_work mail_work_prekeys = {
+	.next = prekeys_next, .answer = prekeys_answer, .refused = prekeys_refused};

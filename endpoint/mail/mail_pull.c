@@ -47,6 +47,15 @@ static bool set_seen(struct mail *m, struct mail_state *state, uint32_t epoch, u
 	return true;
 }
 
+void mail_pull_reset(struct mail *m, struct mail_state *state)
+{
+	// A new store may number its letters lower than the old one did.
+	for (uint32_t i = state->seen_count; i-- > 0;)
+		if (memcmp(state->seens[i].relay_key, m->relay_key, MAIL_KEY_SIZE) == 0)
+			mail_remove_seen(state, i);
+	(void)set_seen(m, state, 0, 1);
+}
+
 // Up to `last` all queues were read to their end.
 static void complete(struct mail *m, struct mail_state *state)
 {

@@ -67,6 +67,26 @@ static void remove_item(void *items, uint32_t *count, size_t size, uint32_t at)
 MAIL_TABLES(X)
 #undef X
 
+void mail_sent_wipe_copy(struct mail_sent *sent)
+{
+	if (sent->copy != NULL)
+		sodium_memzero(sent->copy, sent->copy_size);
+	free(sent->copy);
+	sent->copy = NULL;
+	sent->copy_size = 0;
+}
+
+bool mail_sent_keep_copy(struct mail_sent *sent, const uint8_t *data, uint16_t size)
+{
+	mail_sent_wipe_copy(sent);
+	sent->copy = calloc(1, size + 1U);
+	if (sent->copy == NULL)
+		return false;
+	memcpy(sent->copy, data, size);
+	sent->copy_size = size;
+	return true;
+}
+
 // ---- fields ----
 
 static void field_array(struct native_fields *f, void *array, size_t size)
@@ -204,6 +224,56 @@ static void seen_fields(struct native_fields *f, struct mail_seen *s)
 	field_u64(f, &s->number);
 }
 
+// ---- fields that version 2 has added ----
+
+static void resend_fields(struct native_fields *f, struct mail_sent *s)
+{
+	const uint8_t *copy = s->copy;
+	uint16_t size = s->copy_size;
+	bool has_copy = copy != NULL;
+
+	field_array(f, s->letter, MAIL_ID_SIZE);
+	field_array(f, s->relay_key, MAIL_KEY_SIZE);
+	field_u32(f, &s->prekey);
+	field_u32(f, &s->next);
+	field_u8(f, &s->letters);
+	field_bool(f, &has_copy);
+	if (!has_copy)
+		return;
+	field_u16(f, &size);
+	fields_require(f, size <= SERVICES_LETTER_MAX - LETTER_FORMAT_2_OVERHEAD);
+	if (copy != NULL) { // only while writing
+		field_bytes(f, &copy, size);
+		return;
+	}
+	copy = fields_taken(f, size);
+	fields_require(f, copy != NULL && mail_sent_keep_copy(s, copy, size));
+}
+
+static void version_2_fields(struct native_fields *f, struct mail_state *state)
+{
+	for (uint32_t i = 0; i < state->pile_count; i++)
+		field_u32(f, &state->piles[i].dated);
+	for (uint32_t i = 0; i < state->outgoing_count; i++) {
+		field_u32(f, &state->outgoings[i].time);
+		field_u32(f, &state->outgoings[i].unanswered);
+	}
+	for (uint32_t i = 0; i < state->sent_count; i++)
+		resend_fields(f, &state->sents[i]);
+	for (uint32_t i = 0; i < state->owed_count; i++)
+		field_bool(f, &state->oweds[i].asks);
+}
+
+static void migrate_version_1(struct mail_state *state)
+{
+	for (uint32_t i = 0; i < state->pile_count; i++)
+		state->piles[i].dated = state->piles[i].time;
+	for (uint32_t i = 0; i < state->outgoing_count; i++)
+		state->outgoings[i].unanswered = 1;
+	for (uint32_t i = 0; i < state->sent_count; i++)
+		memcpy(state->sents[i].letter, state->sents[i].id, MAIL_ID_SIZE);
+}
+
 // ---- the whole file ----
 
 #define X(name, plural)                                                                            \
@@ -229,6 +299,10 @@ static void all_tables(struct native_fields *f, struct mail_state *state)
 #define X(name, plural) name##_table(f, state);
 	MAIL_TABLES(X)
 #undef X
+	if (version >= 2)
+		version_2_fields(f, state);
+	else
+		migrate_version_1(state);
 }
 
 // Hashes the state, and wipes the copies of its secrets that BLAKE3 leaves on the stack.
@@ -273,6 +347,8 @@ int mail_state_write(const struct mail_state *state, uint8_t **out, size_t *size
 #define X(name, plural) room += 4 + state->name##_count * sizeof(state->plural[0]);
 	MAIL_TABLES(X)
 #undef X
+	for (uint32_t i = 0; i < state->sent_count; i++)
+		room += state->sents[i].copy_size;
 	*out = malloc(room);
 	if (*out == NULL)
 		return -ENOMEM;
@@ -286,6 +362,8 @@ int mail_state_write(const struct mail_state *state, uint8_t **out, size_t *size
 
 void mail_state_free(struct mail_state *state)
 {
+	for (uint32_t i = 0; i < state->sent_count; i++)
+		mail_sent_wipe_copy(&state->sents[i]);
 #define X(name, plural)                                                                            \
 	if (state->plural != NULL)                                                                 \
 		sodium_memzero(state->plural, state->name##_count * sizeof(state->plural[0]));     \
@@ -297,23 +375,37 @@ void mail_state_free(struct mail_state *state)
 
 // ---- time ----
 
+// Removes items in one pass, and wipes the places that become free.
 #define EXPIRE(name, plural, condition)                                                            \
-	for (uint32_t i = state->name##_count; i-- > 0;) {                                         \
-		const struct mail_##name *item = &state->plural[i];                                \
-		if (condition)                                                                     \
-			mail_remove_##name(state, i);                                              \
+	{                                                                                          \
+		uint32_t kept = 0;                                                                 \
+		for (uint32_t i = 0; i < state->name##_count; i++) {                               \
+			const struct mail_##name *item = &state->plural[i];                        \
+			if (!(condition) && kept++ != i)                                           \
+				state->plural[kept - 1] = *item;                                   \
+		}                                                                                  \
+		while (state->name##_count > kept)                                                 \
+			mail_remove_##name(state, state->name##_count - 1);                        \
 	}
+
+void mail_state_expire_keys(struct mail_state *state, uint32_t now)
+{
+	EXPIRE(secret, secrets, item->until < now)
+	EXPIRE(reader, readers, now > item->begun && now - item->begun > SENT_DAYS * DAY)
+}
 
 void mail_state_expire(struct mail_state *state, uint32_t now)
 {
-	EXPIRE(secret, secrets, item->until < now)
 	EXPIRE(read, reads, item->until < now)
-	EXPIRE(reader, readers, now > item->begun && now - item->begun > SENT_DAYS * DAY)
+	EXPIRE(outgoing, outgoings,
+		item->time != 0 && now > item->time && now - item->time > SENT_DAYS / 2 * DAY)
 	EXPIRE(writer, writers, now > item->begun && now - item->begun > SENT_DAYS * DAY)
 	EXPIRE(upload, uploads, now > item->time && now - item->time > DAY)
 	EXPIRE(incoming, incomings, item->expiry < now)
 	EXPIRE(owed, oweds, now > item->time && now - item->time > SENT_DAYS / 2 * DAY)
 	// Release 0.2 notes such a receipt for each contact when a letter cannot be opened.
 	EXPIRE(owed, oweds, memcmp(item->id, item->to.identity, MAIL_ID_SIZE) == 0)
-	EXPIRE(sent, sents, now > item->expiry && now - item->expiry > SENT_DAYS * DAY)
+	EXPIRE(sent, sents,
+		item->copy == NULL && item->state > MAIL_STORED && now > item->expiry &&
+			now - item->expiry > SENT_DAYS * DAY)
 }

@@ -16,9 +16,9 @@
 
 enum {
 	MAIL_KEY_SIZE = 32,
-	MAIL_ID_SIZE = 16, // of a letter: the first bytes of its BLAKE3
+	MAIL_ID_SIZE = 16, // of a message: random; of a letter: the first bytes of its BLAKE3
 	MAIL_TITLE_SIZE = 96,
-	MAIL_STATE_VERSION = 1,
+	MAIL_STATE_VERSION = 2,
 	MAIL_TABLE_MAX = 65536, // items
 };
 
@@ -45,10 +45,11 @@ struct mail_pile {
 	uint32_t prekey;  // its id
 	uint32_t time;    // of the upload; 0: it has not been answered
 	uint32_t checked; // the time of the last upload or daily check
+	uint32_t dated;   // the time that its bundle states
 };
 
-// The newest bundle that one relay has served of one person. Release 0.2 keeps its thread here. We
-// write no chain key, and UINT32_MAX letters, so that release regards the thread as used up.
+// The newest bundle that one relay has served of one person. Only release 0.2 has used `letters`
+// and `thread`.
 struct mail_writer {
 	struct mail_person to;
 	uint8_t relay_key[MAIL_KEY_SIZE];
@@ -63,7 +64,7 @@ struct mail_reader {
 	struct thread_reader thread;
 };
 
-// A letter that was read, if it comes again. The last resort would open a first one again.
+// A letter or a message that was read, so that a repeat is dropped.
 struct mail_read {
 	uint8_t id[MAIL_ID_SIZE];
 	uint32_t until;
@@ -75,11 +76,13 @@ struct mail_outgoing {
 	uint8_t relay_key[MAIL_KEY_SIZE], id[MAIL_ID_SIZE];
 	uint8_t size; // number in services_letter_size
 	uint8_t bytes[SERVICES_LETTER_MAX];
+	uint32_t time;       // of sealing; 0: unknown
+	uint32_t unanswered; // requests with it that a relay may have carried out
 };
 
-enum mail_sent_state { MAIL_UNSURE, MAIL_STORED, MAIL_RECEIVED, MAIL_REFUSED };
+enum mail_sent_state { MAIL_UNSURE, MAIL_STORED, MAIL_RECEIVED, MAIL_REFUSED, MAIL_EXPIRED };
 
-// For `relaycall sent`.
+// A message that was sent. Its receipt wipes the copy, and the title of a text.
 struct mail_sent {
 	struct mail_person to;
 	uint8_t id[MAIL_ID_SIZE];
@@ -87,6 +90,15 @@ struct mail_sent {
 	uint32_t time, expiry, received; // s since 1970
 	uint64_t size;
 	char title[MAIL_TITLE_SIZE]; // the file's name, or how the text begins
+
+	// ---- of its newest letter ----
+	uint8_t letter[MAIL_ID_SIZE], relay_key[MAIL_KEY_SIZE];
+	uint32_t prekey; // that it was sealed for; 0: the message is to be sent again
+	uint32_t next;   // when the contact's prekeys are checked
+	uint8_t letters; // so far
+
+	uint8_t *copy; // the content's data, for sending again; NULL: none
+	uint16_t copy_size;
 };
 
 // A file that is being uploaded. Which one it is, tell its place and its times.
@@ -111,11 +123,12 @@ struct mail_incoming {
 	uint8_t name[SERVICES_FILE_NAME_MAX];
 };
 
-// A receipt for a letter.
+// A receipt for a message, or a request to send a letter again.
 struct mail_owed {
 	struct mail_person to;
 	uint8_t id[MAIL_ID_SIZE];
 	uint32_t time, next; // since when; not before
+	bool asks;           // it is a request
 };
 
 // How far the queues of one of our relays were read. epoch 0: up to which all were.
@@ -156,6 +169,11 @@ struct mail_state {
 MAIL_TABLES(X)
 #undef X
 
+// Replaces the copy of a message, which the state owns. Returns false without memory.
+bool mail_sent_keep_copy(struct mail_sent *sent, const uint8_t *data, uint16_t size);
+// Wipes and frees the copy. Call it before mail_remove_sent.
+void mail_sent_wipe_copy(struct mail_sent *sent);
+
 // -EBADMSG: damaged; -EPROTONOSUPPORT: of a later version; -ENOMEM. There is nothing to free then.
 // size 0: an empty state.
 int mail_state_read(struct mail_state *state, const uint8_t *data, size_t size);
@@ -163,5 +181,7 @@ int mail_state_read(struct mail_state *state, const uint8_t *data, size_t size);
 int mail_state_write(const struct mail_state *state, uint8_t **out, size_t *size);
 void mail_state_free(struct mail_state *state);
 
-// Wipes what is over.
+// Wipes the keys whose time is over.
+void mail_state_expire_keys(struct mail_state *state, uint32_t now);
+// Removes the other records whose time is over.
 void mail_state_expire(struct mail_state *state, uint32_t now);

@@ -15,6 +15,8 @@ static const char *const infos[] = {
 	[PQXDH_IDS] = "Blindrelay_CURVE25519_SHA-512_ML-KEM-1024 ids",
 	[PQXDH_SENDER] = "Blindrelay_CURVE25519_SHA-512_ML-KEM-1024 sender",
 	[PQXDH_THREAD] = "Blindrelay_CURVE25519_SHA-512_ML-KEM-1024 thread",
+	[PQXDH_IDS_2] = "Blindrelay_CURVE25519_SHA-512_ML-KEM-1024 ids 2",
+	[PQXDH_SENDER_2] = "Blindrelay_CURVE25519_SHA-512_ML-KEM-1024 sender 2",
 };
 
 // X25519 refuses the few keys that would give everybody the same secret.
@@ -95,24 +97,48 @@ int pqxdh_receive_sender(struct pqxdh *agreement, const struct pqxdh_secrets *se
 	return agree(agreement->agreed[0], secrets->prekey, converted);
 }
 
+// Puts F into the first part, derives a key from all parts, and wipes them.
+static void derive(uint8_t (*input)[PQXDH_KEY_SIZE], size_t parts, const char *info, uint8_t *out)
+{
+	static const uint8_t salt[SALT];
+	uint8_t extracted[HKDF_HASH_MAX];
+
+	memset(input[0], 0xFF, PQXDH_KEY_SIZE);
+	hkdf_extract(HKDF_SHA512, salt, sizeof(salt), input, parts * PQXDH_KEY_SIZE, extracted);
+	hkdf_expand(HKDF_SHA512, extracted, hkdf_hash_size(HKDF_SHA512), info, strlen(info), out,
+		PQXDH_KEY_SIZE);
+	sodium_memzero(input, parts * PQXDH_KEY_SIZE);
+	sodium_memzero(extracted, sizeof(extracted));
+}
+
 void pqxdh_key(
 	const struct pqxdh *agreement, enum pqxdh_key which, uint8_t out[static PQXDH_KEY_SIZE])
 {
-	static const uint8_t salt[SALT];
-	uint8_t input[PARTS_MAX][PQXDH_KEY_SIZE], extracted[HKDF_HASH_MAX];
-	size_t parts = 0;
+	const bool hybrid = which == PQXDH_SENDER || which == PQXDH_THREAD;
+	uint8_t input[PARTS_MAX][PQXDH_KEY_SIZE];
+	size_t parts = 1;
 
-	memset(input[parts++], 0xFF, PQXDH_KEY_SIZE);
 	for (unsigned i = which == PQXDH_THREAD ? 0 : 1; i < 4; i++)
-		if (i == 1 || (which != PQXDH_IDS && (i != 3 || agreement->item)))
+		if (i == 1 || (hybrid && (i != 3 || agreement->item)))
 			memcpy(input[parts++], agreement->agreed[i], PQXDH_KEY_SIZE);
-	if (which != PQXDH_IDS)
+	if (hybrid)
 		memcpy(input[parts++], agreement->kem, PQXDH_KEY_SIZE);
-	hkdf_extract(HKDF_SHA512, salt, sizeof(salt), input, parts * PQXDH_KEY_SIZE, extracted);
-	hkdf_expand(HKDF_SHA512, extracted, hkdf_hash_size(HKDF_SHA512), infos[which],
-		strlen(infos[which]), out, PQXDH_KEY_SIZE);
-	sodium_memzero(input, sizeof(input));
-	sodium_memzero(extracted, sizeof(extracted));
+	derive(input, parts, infos[which], out);
+}
+
+int pqxdh_pair_key(const uint8_t identity_seed[static PQXDH_KEY_SIZE],
+	const uint8_t other[static PQXDH_KEY_SIZE], uint8_t out[static PQXDH_KEY_SIZE])
+{
+	uint8_t own[PQXDH_KEY_SIZE], converted[PQXDH_KEY_SIZE], input[2][PQXDH_KEY_SIZE];
+
+	if (crypto_sign_ed25519_pk_to_curve25519(converted, other) != 0)
+		return -EBADMSG;
+	exchange_secret(own, identity_seed);
+	const int result = agree(input[1], own, converted);
+	sodium_memzero(own, sizeof(own));
+	if (result == 0)
+		derive(input, 2, "Blindrelay_CURVE25519_SHA-512_ML-KEM-1024 pair", out);
+	return result;
 }
 
 void pqxdh_wipe(struct pqxdh *agreement)

@@ -11,7 +11,9 @@
 //     sender   HKDF(F, D2, D3, D4, S)          opens A, so that the relay does not learn it
 //     thread   HKDF(F, D1, D2, D3, D4, S)      for the text, and the letters after it
 //
-// F is 32 bytes 0xFF, the salt is zeros, and info names the three and the primitives. Identity keys
+// In format 2, the keys of ids and sender both come from HKDF(F, D2), with names of their own.
+//
+// F is 32 bytes 0xFF, the salt is zeros, and info names the key and the primitives. Identity keys
 // are those of contact cards, converted from Ed25519.
 //
 // Plain functions of any thread, constant time in secrets, no randomness of its own. sodium_init
@@ -32,7 +34,7 @@ struct pqxdh {
 	bool item;
 };
 
-enum pqxdh_key { PQXDH_IDS, PQXDH_SENDER, PQXDH_THREAD };
+enum pqxdh_key { PQXDH_IDS, PQXDH_SENDER, PQXDH_THREAD, PQXDH_IDS_2, PQXDH_SENDER_2 };
 
 // What the recipient has published. one_time: NULL when none is left; kem is then its last resort.
 struct pqxdh_bundle {
@@ -72,3 +74,8 @@ int pqxdh_receive_sender(struct pqxdh *agreement, const struct pqxdh_secrets *se
 void pqxdh_key(
 	const struct pqxdh *agreement, enum pqxdh_key which, uint8_t out[static PQXDH_KEY_SIZE]);
 void pqxdh_wipe(struct pqxdh *agreement);
+
+// Derives the key that two identities share: HKDF(F, DH(A, I)). It is not post-quantum.
+// Returns -EBADMSG if `other` is no Ed25519 key.
+int pqxdh_pair_key(const uint8_t identity_seed[static PQXDH_KEY_SIZE],
+	const uint8_t other[static PQXDH_KEY_SIZE], uint8_t out[static PQXDH_KEY_SIZE]);

@@ -5,6 +5,7 @@
 
 #include "endpoint/mail/mail.h"
 
+#include "endpoint/mail/bundle.h"
 #include "endpoint/mail/chunks.h"
 #include "lib/crypto/blake3.h"
 
@@ -13,6 +14,11 @@ enum {
 	MAIL_BODY_MAX = SERVICES_CHUNK_MAX,
 	MAIL_HASHED = 1 << 20, // bytes of a file that are read and hashed at a time
 	MAIL_RECEIPTS = 128,   // in one letter of 4,032 bytes
+
+	MAIL_DAY = 86400,
+	MAIL_KEY_GRACE = 31 * MAIL_DAY, // a secret outlives its published key by so much
+	MAIL_KEY_LIFE = 60 * MAIL_DAY + MAIL_KEY_GRACE, // and is never older
+	MAIL_PAUSE_MAX = 4 * MAIL_DAY,                  // between two checks of a contact's prekeys
 };
 
 // BLAKE3 of a file that grows, or that is read again from its beginning.
@@ -29,7 +35,7 @@ struct mail {
 
 	// ---- of the visit ----
 	const struct mail_work *const *works, *current;
-	bool begun;
+	bool aged; // mail_age has run
 	uint8_t relay_key[MAIL_KEY_SIZE];
 	struct endpoint_contact to;
 	struct mail_person person; // the same one
@@ -38,7 +44,9 @@ struct mail {
 	uint8_t admission, difficulty, offers;
 	uint32_t epoch_seconds, epochs;
 	int64_t ahead;       // the relay's clock before ours
-	uint32_t now;        // by the relay's clock
+	uint32_t own_now;    // by our clock
+	uint32_t relay_now;  // by the relay's clock; names epochs and months
+	uint32_t now;        // ages keys and messages (mail_clock.c)
 	unsigned unanswered; // 401 in a row
 	enum mail_trouble trouble;
 	uint32_t busy;
@@ -52,16 +60,18 @@ struct mail {
 	char name[SERVICES_FILE_NAME_MAX + 1];
 	uint64_t size;
 	uint8_t file[MAIL_KEY_SIZE]; // as struct mail_upload has it
-	uint8_t id[MAIL_ID_SIZE];    // of its letter
+	uint8_t id[MAIL_ID_SIZE];    // of the message
 	uint32_t posted;
 	bool taking;                   // the last request was for the contact's keys
 	uint32_t used_item;            // the last one-time item that a letter was sealed with
 	uint8_t leaving[MAIL_ID_SIZE]; // else the letter in it
+	unsigned resends_left;         // in this visit
 
 	// ---- prekeys ----
 	bool asks_left;
-	bool checks_prekeys; // this visit has yet to ask whether the relay holds them
-	uint32_t month;      // that the last request was about
+	enum mail_trouble prekeys_trouble; // reported when letters and files have come
+	bool checks_prekeys;               // this visit has yet to ask whether the relay holds them
+	uint32_t month;                    // that the last request was about
 
 	// ---- queues ----
 	bool pulled, looks_back;
@@ -91,6 +101,8 @@ struct mail_work {
 	// status is 0 or 200 to 299, or 404 or 409; for the download of a chunk also 416.
 	void (*answer)(struct mail *m, struct mail_state *state, unsigned status,
 		const uint8_t *body, size_t size, bool whole);
+	// Runs after any other status. NULL: nothing to do.
+	void (*refused)(struct mail *m, struct mail_state *state, unsigned status);
 };
 extern const struct mail_work mail_work_prekeys, mail_work_pull, mail_work_fetch, mail_work_upload,
 	mail_work_letters;
@@ -108,8 +120,72 @@ int mail_hash_up(struct mail *m, uint64_t size,
 	bool (*read)(void *context, uint64_t offset, uint8_t *out, size_t size));
 void mail_hash_begin(struct mail_hash *hash);
 
-// A letter has come (mail_open.c). false: it could not be shown, and is to come again.
+// ---- mail_clock.c ----
+
+void mail_clock_set(struct mail *m, uint32_t own_now);
+// Return the earlier and the later of our clock and the relay's.
+uint32_t mail_clock_earlier(const struct mail *m);
+uint32_t mail_clock_later(const struct mail *m);
+// Returns true if `time` is more than `seconds` away, in the past or in the future.
+bool mail_clock_beyond(const struct mail *m, uint32_t time, uint32_t seconds);
+// Returns true if `time` has come, or is further ahead than any pause.
+bool mail_is_due(uint32_t time, uint32_t now);
+// Wipes keys, messages and records whose time is over.
+void mail_age(struct mail *m, struct mail_state *state);
+
+// ---- mail_pull.c ----
+
+// Makes the next pull read all queues of this relay from their beginning.
+void mail_pull_reset(struct mail *m, struct mail_state *state);
+
+// ---- mail_open.c ----
+
+// Opens a letter and acts on it. Returns false if it has to come again.
 bool mail_open_letter(
 	struct mail *m, struct mail_state *state, const struct services_pulled_letter *letter);
-void mail_owe(struct mail *m, struct mail_state *state, const struct mail_person *to,
-	const uint8_t id[static MAIL_ID_SIZE]);
+const struct mail_secret *mail_find_secret(
+	const struct mail_state *state, enum mail_secret_kind kind, uint32_t id);
+
+// ---- mail_accept.c ----
+
+// Acts on the content of a letter. Returns false if the letter has to come again.
+bool mail_accept(struct mail *m, struct mail_state *state, const struct mail_person *from,
+	const uint8_t *letter_id, const struct letter_content *content);
+// Notes that the application has taken a message, and owes its receipt.
+void mail_acknowledge(struct mail *m, struct mail_state *state, const struct mail_person *from,
+	const uint8_t *id);
+// Owes a request to send a letter again.
+void mail_ask_again(struct mail *m, struct mail_state *state, const struct mail_person *from,
+	const uint8_t *letter_id);
+bool mail_was_read(const struct mail_state *state, const uint8_t *id);
+void mail_remember_letter(const struct mail *m, struct mail_state *state, const uint8_t *id);
+bool mail_is_contact(const struct mail *m, const struct mail_person *person);
+
+// ---- mail_outbox.c ----
+
+// Returns the record of a message for the visited contact, or NULL.
+struct mail_sent *mail_outbox_find(
+	const struct mail *m, struct mail_state *state, const uint8_t *id);
+// Records the posted message. Returns NULL without memory.
+struct mail_sent *mail_outbox_add(const struct mail *m, struct mail_state *state,
+	const struct letter_content *content, bool keeps_copy);
+// Records the newest letter of a message.
+void mail_outbox_sealed(
+	const struct mail *m, struct mail_sent *sent, const uint8_t *letter_id, uint32_t prekey);
+// Records that the relay has stored a letter.
+void mail_outbox_stored(const struct mail *m, struct mail_state *state, const uint8_t *letter_id);
+// Returns a message for which the visited contact's prekeys are needed now, or NULL.
+struct mail_sent *mail_outbox_due(const struct mail *m, struct mail_state *state);
+// Decides from the contact's bundle which messages are sent again, and postpones the others.
+void mail_outbox_review(
+	const struct mail *m, struct mail_state *state, const struct bundle *bundle);
+// Postpones all that is due for the visited contact, who has no prekeys here.
+void mail_outbox_postpone(const struct mail *m, struct mail_state *state);
+// Makes the messages due that lie at the visited relay, which has lost its store.
+void mail_outbox_store_lost(const struct mail *m, struct mail_state *state);
+// Acts on receipts, or on requests to send again.
+void mail_outbox_hear(const struct mail *m, struct mail_state *state,
+	const struct mail_person *from, const struct letter_content *content);
+void mail_outbox_expire(const struct mail *m, struct mail_state *state);
+// Returns the place of a sealed letter, or outgoing_count.
+uint32_t mail_find_outgoing(const struct mail_state *state, const uint8_t *letter_id);

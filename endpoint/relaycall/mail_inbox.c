@@ -3,6 +3,7 @@
 #include "endpoint/relaycall/mail_inbox.h"
 
 #include "lib/file/file.h"
+#include "endpoint/account/trust.h"
 #include "endpoint/relaycall/mail_words.h"
 #include "endpoint/relaycall/shown.h"
 #include "endpoint/transfer.h"
@@ -21,13 +22,72 @@ static struct shown_from from_of(const struct mail_person *person, uint32_t writ
 		.written = written};
 }
 
+static enum trust check_trust(const struct mail_inbox *inbox, const struct mail_person *person)
+{
+	return trust_check(&inbox->contacts, person->identity, NULL,
+		inbox->options->known_only ? TRUST_KNOWN_ONLY : 0, NULL);
+}
+
+static enum mail_trust judge(void *context, const struct mail_person *person)
+{
+	struct mail_inbox *inbox = context;
+
+	if (!inbox->has_contacts &&
+		relaycall_contacts_load(inbox->options, &inbox->contacts) != RELAYCALL_OK) {
+		inbox->failed = true;
+		return MAIL_TRUST_UNDECIDED;
+	}
+	inbox->has_contacts = true;
+	const enum trust trust = check_trust(inbox, person);
+	if (!trust_admits(trust))
+		return MAIL_TRUST_REFUSED;
+	return trust == TRUST_CONTACT ? MAIL_TRUST_CONTACT : MAIL_TRUST_STRANGER;
+}
+
+static void show_refused(void *context, const struct mail_person *person)
+{
+	const struct mail_inbox *inbox = context;
+	const struct shown_from from = from_of(person, 0);
+	char who[SHOWN_NAME_SIZE];
+
+	if (check_trust(inbox, person) == TRUST_UNKNOWN_REFUSED)
+		relaycall_fail(0, "dropped a letter of %s: --known admits only noted contacts",
+			shown_name(inbox->options, &from, who));
+}
+
+static void show_asked(void *context, const struct mail_person *person)
+{
+	const struct mail_inbox *inbox = context;
+	const struct shown_from from = from_of(person, 0);
+	char who[SHOWN_NAME_SIZE];
+
+	relaycall_fail(0,
+		"the key for a letter of %s is lost; that contact's program is asked to send it "
+		"again",
+		shown_name(inbox->options, &from, who));
+}
+
+static void show_expired(void *context, const struct mail_sent *sent)
+{
+	const struct mail_inbox *inbox = context;
+	const struct shown_from to = from_of(&sent->to, 0);
+	char who[SHOWN_NAME_SIZE], day[MAIL_WORDS_DAY_SIZE];
+
+	relaycall_fail(0,
+		"the %s of %s for %s has expired without a receipt, and may not have arrived; see "
+		"relaycall sent",
+		sent->kind == 'f' ? "file" : "text", mail_words_day(sent->time, day),
+		shown_name(inbox->options, &to, who));
+}
+
 static bool show_text(void *context, const struct mail_person *person, const uint8_t *text,
-	size_t size, uint32_t written)
+	size_t size, uint32_t written, const uint8_t id[static MAIL_ID_SIZE])
 {
 	struct mail_inbox *inbox = context;
 	const struct shown_from from = from_of(person, written);
 	static char copy[SERVICES_LETTER_MAX + 1];
 
+	(void)id;
 	memcpy(copy, text, size);
 	inbox->shown++;
 	const bool shown = shown_text(inbox->options, &from, copy, size);
@@ -96,6 +156,10 @@ static int64_t open_file(void *context, const struct mail_incoming *file)
 	char name[ENDPOINT_OFFER_NAME_MAX + 1], id[2 * MAIL_ID_SIZE + 1];
 	uint64_t have = 0;
 
+	// The user may have blocked the sender since the letter came.
+	const enum mail_trust trust = judge(inbox, &file->from);
+	if (trust == MAIL_TRUST_REFUSED || trust == MAIL_TRUST_UNDECIDED)
+		return -1;
 	if (options->directory == NULL || options->ask)
 		return leave_there(inbox, file, "relaycall mail --dir FOLDER fetches it");
 	if (options->has_limit && file->size > options->limit)
@@ -197,6 +261,10 @@ struct mail_calls mail_inbox_calls(struct mail_inbox *inbox)
 {
 	return (struct mail_calls){
 		.context = inbox,
+		.trust = judge,
+		.refused = show_refused,
+		.asked = show_asked,
+		.expired = show_expired,
 		.text = show_text,
 		.unreadable = show_unreadable,
 		.elsewhere = show_elsewhere,
@@ -210,6 +278,9 @@ struct mail_calls mail_inbox_calls(struct mail_inbox *inbox)
 
 void mail_inbox_end(struct mail_inbox *inbox)
 {
+	if (inbox->has_contacts)
+		contacts_free(&inbox->contacts);
+	inbox->has_contacts = false;
 	if (inbox->open)
 		inbox_close(&inbox->file);
 	inbox->open = false;

@@ -3,6 +3,7 @@
 // there until the rest comes, in this run or another one.
 #pragma once
 
+#include "endpoint/account/contacts.h"
 #include "endpoint/mail/mail.h"
 #include "endpoint/relaycall/id_set.h"
 #include "endpoint/relaycall/inbox.h"
@@ -13,14 +14,16 @@ struct mail_inbox {
 	const struct relaycall_options *options;
 	struct inbox file; // the one that comes
 	bool open;
-	struct id_set told;     // files that were named as waiting; the owner clears it
-	unsigned shown;         // texts and files since the beginning
-	bool failed;            // something could not be kept or shown, is damaged, or is lost
-	bool warned;            // of another device
-	struct sent_file *sent; // the file that is left for a contact
+	struct id_set told;       // files that were named as waiting; the owner clears it
+	unsigned shown;           // texts and files since the beginning
+	bool failed;              // something could not be kept or shown, is damaged, or is lost
+	bool warned;              // of another device
+	struct sent_file *sent;   // the file that is left for a contact
+	struct contacts contacts; // read once in a visit
+	bool has_contacts;
 };
 
 // What of struct mail_calls an inbox can do.
 struct mail_calls mail_inbox_calls(struct mail_inbox *inbox);
-// Closes the file that comes; its part stays.
+// Ends a visit. The part of an incoming file stays.
 void mail_inbox_end(struct mail_inbox *inbox);

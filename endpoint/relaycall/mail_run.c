@@ -45,9 +45,7 @@ static void on_signal(uv_signal_t *handle, int number)
 	struct run *run = handle->data;
 
 	(void)number;
-	run->result = (struct mailing_result){.code = RELAYCALL_INTERRUPTED};
-	snprintf(run->result.text, sizeof(run->result.text),
-		"interrupted; the same command goes on where it was");
+	run->result = mailing_interrupt(run->mailing);
 	end(run);
 }
 

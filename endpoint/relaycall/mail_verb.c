@@ -41,7 +41,7 @@ static const char *state_word(const struct mail_sent *sent)
 		return "received";
 	if (sent->state == MAIL_REFUSED)
 		return "refused";
-	if (sent->expiry < time(NULL))
+	if (sent->state == MAIL_EXPIRED || sent->expiry < time(NULL))
 		return "expired";
 	return sent->state == MAIL_STORED ? "stored" : "unsure";
 }
@@ -97,9 +97,12 @@ static void tell(const struct relaycall_options *options, const struct mail_sent
 
 	const bool goes_on = title_of(sent, title);
 	endpoint_printable(title, false);
-	printf("%s  to %s: %s%s%s  ", mail_words_day(sent->time, day),
-		shown_name(options, &to, name), sent->kind == 'f' ? "file \"" : "\"", title,
-		goes_on ? "...\"" : "\"");
+	printf("%s  to %s: ", mail_words_day(sent->time, day), shown_name(options, &to, name));
+	if (sent->kind == 't' && title[0] == 0) // wiped by its receipt
+		printf("text of %llu bytes  ", (unsigned long long)sent->size);
+	else
+		printf("%s\"%s%s\"  ", sent->kind == 'f' ? "file " : "", title,
+			goes_on ? "..." : "");
 	if (strcmp(state, "stored") == 0)
 		printf("stored until %s\n", mail_words_day(sent->expiry, day));
 	else if (strcmp(state, "received") == 0)

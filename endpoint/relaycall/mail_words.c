@@ -24,6 +24,10 @@ const char *mail_words_trouble(enum mail_trouble trouble, bool contact, char tex
 		what = "the keys at the relay are not the contact's: compare the fingerprint with "
 		       "it, and ask for a new card";
 		break;
+	case MAIL_OLD_KEYS:
+		what = "the contact's keys for letters look over three months old: check the date "
+		       "here, at the contact and at its relay";
+		break;
 	case MAIL_QUEUE_FULL:
 		what = "the contact's letter box is full: try again in an hour";
 		break;
@@ -66,6 +70,7 @@ int mail_words_code(enum mail_trouble trouble)
 		return RELAYCALL_OK;
 	case MAIL_NO_KEYS:
 	case MAIL_BAD_KEYS:
+	case MAIL_OLD_KEYS:
 	case MAIL_QUEUE_FULL:
 		return RELAYCALL_PEER;
 	case MAIL_TOO_LONG:

@@ -101,11 +101,31 @@ static bool begin_core(struct mailing *g)
 	identity_wipe(&identity);
 	if (g->mail == NULL)
 		return false;
-	if (g->leaving && !g->sealed && g->text != NULL)
+	if (!g->leaving || g->sealed)
+		return true;
+	if (g->text != NULL)
 		mail_post_text(g->mail, g->text);
-	else if (g->leaving && !g->sealed)
+	else
 		mail_post_file(g->mail, g->name, g->size, g->identity);
+	mail_post_id(g->mail, g->result.id);
 	return true;
+}
+
+// Settles what this relay has done with the message. A refused one may go to the next relay.
+static void end_post(struct mailing *g)
+{
+	enum mail_sent_state outcome = MAIL_UNSURE;
+
+	if (!g->leaving || g->sealed || g->mail == NULL || mail_is_posting(g->mail))
+		return;
+	if (mail_file_open(&g->file) == 0) {
+		outcome = mail_post_end(g->mail, &g->file.state);
+		if (mail_file_close(&g->file) != 0)
+			outcome = MAIL_UNSURE;
+	}
+	g->sealed = outcome != MAIL_REFUSED;
+	g->result.kept_until = mail_posted(g->mail);
+	g->result.queued = outcome == MAIL_UNSURE;
 }
 
 // ---- rounds ----
@@ -117,7 +137,6 @@ static void on_finished(uv_timer_t *timer)
 
 	result.shown = g->inbox.shown;
 	result.failed = g->inbox.failed;
-	result.queued = g->leaving && g->sealed && result.code == RELAYCALL_UNREACHABLE;
 	if (result.code == RELAYCALL_OK && g->inbox.failed) // said why
 		result.code = RELAYCALL_FAILED;
 	g->inbox.shown = 0;
@@ -144,7 +163,7 @@ static void finish(struct mailing *g)
 static void next_visit(struct mailing *g)
 {
 	leave_relay(g);
-	g->sealed = g->sealed || (g->mail != NULL && !mail_is_posting(g->mail));
+	end_post(g);
 	end_core(g);
 	g->visit++;
 	while (g->visit < g->visit_count && g->leaving &&
@@ -191,10 +210,8 @@ static void end_visit(struct mailing *g)
 	const enum mail_trouble trouble = mail_trouble(g->mail);
 	char text[MAIL_WORDS_SIZE];
 
-	if (mail_posted(g->mail) != 0)
-		g->result.kept_until = mail_posted(g->mail);
 	if (trouble == MAIL_NO_TROUBLE) {
-		if (g->leaving && g->result.kept_until != 0)
+		if (g->leaving && mail_posted(g->mail) != 0)
 			g->result.code = RELAYCALL_OK;
 		next_visit(g);
 		return;
@@ -379,7 +396,8 @@ static void add_owed(struct mailing *g)
 			const struct endpoint_contact *to = &book.entries[i].contact;
 			struct mail_person person;
 			person_of(to, &person);
-			if (to->relay_count == 0 || book.entries[i].hidden)
+			if (to->relay_count == 0 || book.entries[i].hidden ||
+				book.entries[i].blocked)
 				continue;
 			const bool waits =
 				mail_waits(&g->file.state, &person, (uint32_t)time(NULL));
@@ -414,6 +432,7 @@ void mailing_fetch(struct mailing *g, unsigned patience_ms)
 static void leave(struct mailing *g, const struct endpoint_contact *contact, unsigned patience_ms)
 {
 	begin_round(g, true, patience_ms);
+	randombytes_buf(g->result.id, sizeof(g->result.id));
 	for (size_t i = 0; i < contact->relay_count; i++)
 		add_visit(g, MAIL_CONTACT, &contact->relays[i], contact);
 	for (size_t i = 0; i < g->own_count; i++)
@@ -448,6 +467,15 @@ void mailing_leave_file(struct mailing *g, const struct endpoint_contact *contac
 	g->name = name;
 	g->size = size;
 	leave(g, contact, patience_ms);
+}
+
+struct mailing_result mailing_interrupt(struct mailing *g)
+{
+	end_post(g);
+	g->result.code = RELAYCALL_INTERRUPTED;
+	snprintf(g->result.text, sizeof(g->result.text), "interrupted%s",
+		g->sealed ? "" : "; the same command goes on where it was");
+	return g->result;
 }
 
 bool mailing_busy(const struct mailing *g)

@@ -20,7 +20,8 @@ struct mailing_result {
 	unsigned shown;      // texts and files that have come
 	bool failed;         // something has come that could not be kept or shown
 	bool reached;        // a relay that keeps letters has answered
-	bool queued;         // the letter is sealed, and the next round tries to leave it again
+	bool queued;         // the relay may have the letter, and the next round leaves it again
+	uint8_t id[MAIL_ID_SIZE]; // of the message that was left
 	char text[512];
 };
 
@@ -43,6 +44,8 @@ void mailing_leave_text(struct mailing *mailing, const struct endpoint_contact *
 	const char *text, unsigned patience_ms);
 void mailing_leave_file(struct mailing *mailing, const struct endpoint_contact *contact,
 	const char *name, struct sent_file *file, uint64_t size, unsigned patience_ms);
+// Returns what has become of the message so far. Only mailing_close may follow.
+struct mailing_result mailing_interrupt(struct mailing *mailing);
 bool mailing_busy(const struct mailing *mailing);
 // Whether the relay is too busy now, and is asked again later.
 bool mailing_is_put_off(const struct mailing *mailing);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Any bytes as the tables of a user's letters, in a file whose hash is right. Held: what is read is
-// the same bytes when it is written again.
+// the same bytes when it is written again. An older version is written as a file that opens.
 //
 // topic: mail
 // inputs: 300
@@ -39,7 +39,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	if (mail_state_read(&state, file, size) != 0)
 		return 0;
 	DEMAND(mail_state_write(&state, &again, &again_size) == 0);
-	DEMAND(again_size == size && memcmp(again, file, size) == 0);
+	if (data[3] == MAIL_STATE_VERSION)
+		DEMAND(again_size == size && memcmp(again, file, size) == 0);
+	mail_state_free(&state);
+	DEMAND(mail_state_read(&state, again, again_size) == 0);
+	mail_state_expire_keys(&state, 1797800000);
 	mail_state_expire(&state, 1797800000);
 	mail_state_free(&state);
 	free(again);

@@ -7,6 +7,7 @@ It shares no code with endpoint/mail. XChaCha20-Poly1305 and Ed25519 are libsodi
 test_letter_peer.py checks that the file is up to date."""
 import ctypes
 import hashlib
+import hmac
 import struct
 
 import mlkem
@@ -73,11 +74,14 @@ def content(kind, time, expiry, data):
 class Thread:
     """The sender's side of a thread. `numbers` are those of P, of O and of the last resort."""
 
-    def __init__(self, sender, delivery, recipient, numbers, prekey, one_time, kem, ephemeral, kem_random):
+    def __init__(self, sender, delivery, recipient, numbers, prekey, one_time, kem, ephemeral, kem_random, form=1):
         s, ciphertext = mlkem.encapsulate(kem, kem_random)
         d1, d2, d3 = dh(sender.scalar, prekey), dh(ephemeral, montgomery(recipient)), dh(ephemeral, prekey)
         d4 = dh(ephemeral, one_time) if one_time else b""
         k0, k1 = derive(b"ids", d2), derive(b"sender", d2, d3, d4, s)
+        if form == 2:
+            k0, k1 = derive(b"ids 2", d2), derive(b"sender 2", d2)
+        self.pair = derive(b"pair", dh(sender.scalar, montgomery(recipient)))
         self.chain = derive(b"thread", d1, d2, d3, d4, s)
         self.recipient, self.head = recipient, public(ephemeral)
         self.head += seal(k0, struct.pack("!III", *numbers), recipient + self.head) + ciphertext
@@ -89,6 +93,11 @@ class Thread:
         head, additional = (self.head, self.recipient + self.head) if self.head else (tag, tag)
         self.head = None
         return head + seal(key, plain.ljust(size - len(head) - 16, b"\0"), additional)
+
+    def letter_of_format_2(self, message_id, plain, size):
+        sealed = self.letter(message_id + plain, size - 16)
+        macs = hmac.digest(self.pair, sealed, "sha512")
+        return sealed + (macs[:16] if plain[:1] in b"tf" else macs[16:32])
 
 
 def chunk_blocks(size):
@@ -138,6 +147,10 @@ def vectors():
         thread = Thread(alice, given("alice's delivery"), bob.public, *keys, given("ephemeral"), given("kem message"))
         for n, size in enumerate((4032, 960, 16320)):
             yield f"letter {n} by {name}", thread.letter(content(b"t", TIME + n, EXPIRY, b"hello"), size)
+    for kind in "tfra":
+        thread = Thread(alice, given("alice's delivery"), bob.public, (PREKEY, ITEM, 0), prekey, one_time, kem,
+                        given("ephemeral"), given("kem message"), form=2)
+        yield f"format 2 {kind}", thread.letter_of_format_2(given("id", 16), content(kind.encode(), TIME, 0, b"hello"), 4032)
     yield "chunk id", chunk_id(given("file"), CHUNK)
     yield "chunk secret", chunk_secret(given("reader"), CHUNK)
     for block in 0, 63:

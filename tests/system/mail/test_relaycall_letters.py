@@ -40,7 +40,7 @@ def stored_bytes():
 
 
 def sent(who):
-    return [(line["to"], line.get("text") or line.get("name"), line["state"]) for line in run(who, "sent")]
+    return [(line["to"], line.get("text", line.get("name")), line["state"]) for line in run(who, "sent")]
 
 
 @contextlib.contextmanager
@@ -95,7 +95,9 @@ def _():
     expect("sent, where nothing can be written", (there.returncode, 'to bob: "hello"  stored until' in there.stdout), (0, True))
     expect("text", [(event["name"], event["text"]) for event in run("bob", "mail")], [("alice", "hello")])
     run("alice", "mail")
-    expect("sent", sent("alice"), [("bob", "hello", "received")])
+    expect("sent", sent("alice"), [("bob", "", "received")])
+    expect("id", run("alice", "sent")[0]["id"], kept[0]["id"])
+    assert b"hello" not in pathlib.Path(calls.path("alice.id.letters")).read_bytes(), "the text stays after its receipt"
 
 
 @check("how a text begins is told in whole characters, and what is no text in others")
@@ -181,7 +183,7 @@ def _():
     run("nowhere", "send", calls.CARDS["alice"], "--later", "--text", "answer", "--timeout", 600)
     expect("answer", [event["text"] for event in run("alice", "mail", "--timeout", 1)], ["answer"])
     run("nowhere", "mail", "--timeout", 1, code=3, said=gone)
-    expect("state", [state for _, text, state in sent("nowhere") if text == "answer"], ["received"])
+    expect("state", [state for _, _, state in sent("nowhere")], ["received"])
     run("alice", "contacts", "remove", "nowhere")
 
 
@@ -190,6 +192,25 @@ def _():
     contact, before = card("--relay", lab.RELAY4, "--relay-key", OTHER_KEY, "--no-second-relay"), sent("alice")
     run("alice", "send", contact, "--later", "--text", "secret", code=3, said="something else than the relay answers")
     expect("sent", sent("alice"), before)
+
+
+@check("a closed pipe or a closed stdout loses no letter")
+def _():
+    run("alice", "send", "bob", "--later", "--text", "for a reader")
+    for closing in "r, w = os.pipe(); os.dup2(w, 1)", "os.close(1)":
+        done = lab.run_in("peer", sys.executable, "-c",
+                          f"import os, signal, sys; signal.signal(signal.SIGPIPE, signal.SIG_DFL); {closing}; "
+                          "os.execv(sys.argv[1], sys.argv[1:])",
+                          lab.LAB_BIN + "/relaycall", "--identity", calls.path("bob.id"), "mail")
+        expect(f"{closing}: {done.stderr}", (done.returncode, "cannot print" in done.stderr), (1, True))
+    expect("texts", [event["text"] for event in run("bob", "mail")], ["for a reader"])
+
+
+@check("--known drops the letter of a stranger")
+def _():
+    for who in "carol", "alice":
+        run(who, "send", calls.CARDS["bob"], "--later", "--text", who)
+    expect("texts", [event["text"] for event in run("bob", "mail", "--known", said="dropped a letter")], ["alice"])
 
 
 @check("the disk with the keys is full: what came is shown once, and comes again when there is room")
@@ -231,16 +252,15 @@ def _():
     expect("line", [event["text"] for event in run("bob", "mail")], ["restored"])
 
 
-@check("who has lost the keys of letters gets the next ones")
+@check("a recipient that has lost its keys asks for the letter, and gets it")
 def _():
     run("alice", "send", "bob", "--later", "--text", "before the loss")
     run("bob", "mail")
     pathlib.Path(calls.path("bob.id.letters")).unlink()
     run("alice", "send", "bob", "--later", "--text", "lost")
-    expect("texts", run("bob", "mail", said="ask your contacts to send again"), [])
+    expect("texts", run("bob", "mail", said="is asked to send it again"), [])
     run("alice", "mail")
-    run("alice", "send", "bob", "--later", "--text", "sent again")
-    expect("texts", [event["text"] for event in run("bob", "mail")], ["sent again"])
+    expect("texts", [event["text"] for event in run("bob", "mail")], ["lost"])
 
 
 @check("eight programs of one user at once lose and double nothing")
@@ -254,7 +274,7 @@ def _():
     came = [event["text"] for reader in readers for event in finish(reader)]
     expect("lines", sorted(came), lines)
     run("alice", "mail")
-    expect("states", [state for _, text, state in sent("alice") if text in lines], ["received"] * 6)
+    expect("states", [state for _, _, state in sent("alice")[-6:]], ["received"] * 6)
 
 
 @check("one run of mail repairs the prekeys after the relay has lost its store, and after the client is restored")
@@ -267,6 +287,17 @@ def _():
         run("alice", "send", "bob", "--later", "--text", text)
         expect("texts", [event["text"] for event in run("bob", "mail")], [text])
         state.write_bytes(snapshot)
+
+
+@check("a blocked contact's letter is dropped without a word or a receipt")
+def _():
+    expect("mail", calls.Run("bob", "mail").wait(60), 0)  # repairs the prekeys
+    run("alice", "send", "bob", "--later", "--text", "blocked")
+    for verb in "block", "unblock":
+        run("bob", "contacts", verb, "alice")
+        expect("events", run("bob", "mail"), [])
+    run("alice", "mail")
+    expect("sent", sent("alice")[-1], ("bob", "blocked", "stored"))
 
 
 lab.run_checks()

@@ -105,7 +105,8 @@ static void check_thread(
 	static const size_t sizes[] = {4032, 960, 16320};
 	static uint8_t letter[16320], plain[16320];
 	const struct letter_owner bob = {given("bob"), bundle.identity};
-	struct letter_content content = {'t', TIME, EXPIRY, (const uint8_t *)"hello", 5}, read;
+	struct letter_content content = {'t', TIME, EXPIRY, (const uint8_t *)"hello", 5, NULL},
+			      read;
 	struct letter_ids ids, read_ids;
 	struct letter_sender sender;
 	struct pqxdh_bundle keys;
@@ -135,6 +136,28 @@ static void check_thread(
 		assert_vector(letter, sizes[i], "letter %u by %s", i, name);
 		assert_int_equal(letter_read_next(letter, sizes[i], &reader, plain, &read), 0);
 		assert_content(&read, &content);
+	}
+}
+
+static void format_2(void **state)
+{
+	(void)state;
+	static uint8_t letter[4032];
+	struct letter_ids ids;
+	struct pqxdh_bundle keys;
+	struct pqxdh_fresh fresh;
+	struct thread_writer writer;
+	memcpy(fresh.ephemeral, given("ephemeral"), sizeof(fresh.ephemeral));
+	memcpy(fresh.kem, given("kem message"), sizeof(fresh.kem));
+	bundle_choose(&bundle, &item, &keys, &ids);
+	ids.format = LETTER_FORMAT_2;
+	for (const char *kind = "tfra"; *kind != 0; kind++) {
+		const struct letter_content content = {
+			(uint8_t)*kind, TIME, 0, (const uint8_t *)"hello", 5, given("id")};
+		assert_int_equal(letter_write_first(letter, sizeof(letter), &content, &keys, &ids,
+					 &alice, given("alice"), &fresh, &writer),
+			0);
+		assert_vector(letter, sizeof(letter), "format 2 %c", *kind);
 	}
 }
 
@@ -223,6 +246,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(prekeys),
+		cmocka_unit_test(format_2),
 		cmocka_unit_test(thread_by_one_time_item),
 		cmocka_unit_test(thread_by_last_resort),
 		cmocka_unit_test(blocks_of_a_chunk),

@@ -180,6 +180,7 @@ static void test_queue_full(void **state)
 	fetch(&w.bob);
 	w.relay->queue_full = true;
 	assert_int_equal(say(&w.alice, &w.bob, "lost"), MAIL_QUEUE_FULL);
+	assert_int_equal(end_post(&w.alice), MAIL_REFUSED);
 	assert_int_equal(state_of(&w.alice, 0), MAIL_REFUSED);
 	w.relay->queue_full = false;
 	assert_int_equal(say(&w.alice, &w.bob, "found"), MAIL_NO_TROUBLE);
@@ -247,10 +248,12 @@ static void test_clock_was_ahead(void **state)
 	(void)state;
 	fetch(&w.bob);
 	say(&w.alice, &w.bob, "hello");
+	w.bob.clock = w.relay->now;
 	w.relay->now += 400 * 86400;
 	assert_int_equal(fetch(&w.bob), MAIL_NO_TROUBLE);
 	assert_int_equal(w.bob.texts, 0);
 	w.relay->now -= 390 * 86400;
+	w.bob.clock = 0;
 	assert_int_equal(fetch(&w.bob), MAIL_NO_TROUBLE);
 	assert_int_equal(w.bob.unreadable, 0);
 	assert_int_equal(w.bob.texts, 1);

@@ -132,6 +132,7 @@ static void test_many_letters(void **state)
 {
 	(void)state;
 	fetch(&w.bob);
+	announce_format_1(&w.bob);
 	for (unsigned i = 0; i < 60; i++, w.relay->now += 60)
 		assert_int_equal(say(&w.alice, &w.bob, "hello"), MAIL_NO_TROUBLE);
 	static struct relay_letter copies[60];
@@ -155,6 +156,7 @@ static void say_both_ways(struct thread_writer *thread)
 	const struct letter_content content = {
 		.kind = 't', .data = (const uint8_t *)"old", .size = 3};
 
+	announce_format_1(&w.bob);
 	say(&w.alice, &w.bob, "new");
 	struct relay_letter *letter = &w.relay->letters[w.relay->letter_count++];
 	*letter = letter[-1];
@@ -177,21 +179,22 @@ static void test_stored_thread_outlives_full_table(void **state)
 	struct mail_state bobs = load(&w.bob);
 	struct mail_reader *reader = mail_add_reader(&bobs);
 	reader->from = w.alice.keys;
+	reader->begun = w.relay->now;
 	thread_reader_begin(&reader->thread, secret);
+	// The contact's thread is the oldest and has one letter. Those of strangers have two.
+	thread_reader_used(&bobs.readers[0].thread, &bobs.readers[0].thread.kept[0].step);
+	while (bobs.reader_count < 1024)
+		*mail_add_reader(&bobs) = (struct mail_reader){
+			.begun = w.relay->now, .thread.next = THREAD_AHEAD + 3};
 	save(&w.bob, &bobs);
 	say_both_ways(&thread);
 	fetch(&w.bob);
-	bobs = load(&w.bob);
-	while (bobs.reader_count < 1024) // of strangers, with one letter each
-		mail_add_reader(&bobs)->thread.next = THREAD_AHEAD + 2;
-	save(&w.bob, &bobs);
 	say_both_ways(&thread);
 	fetch(&w.bob);
 	assert_int_equal(w.bob.texts, 4);
 	assert_string_equal(w.bob.text, "old");
 }
 
-// Release 0.2 goes on with a stored thread that has fewer than 1,000 letters.
 static void test_no_thread_is_stored(void **state)
 {
 	(void)state;
@@ -199,7 +202,6 @@ static void test_no_thread_is_stored(void **state)
 	say(&w.alice, &w.bob, "hello");
 	struct mail_state alices = load(&w.alice);
 	assert_true(sodium_is_zero(alices.writers[0].thread.chain, THREAD_KEY_SIZE));
-	assert_true(alices.writers[0].letters >= 1000);
 	mail_state_free(&alices);
 }
 

@@ -223,7 +223,7 @@ static void a_stolen_state_opens_no_letter_that_was_read(void **state)
 	assert_false(is_stored(&one_time));
 
 	struct mail_state stolen = load(&w.bob);
-	mail_remove_read(&stolen, 0); // a thief does not check for replays
+	stolen.read_count = 0; // a thief does not check for replays
 	mail_open_letter(
 		w.bob.mail, &stolen, &(struct services_pulled_letter){.size = 1, .bytes = letter});
 	key_watch_stack();

@@ -26,7 +26,7 @@ static struct mail_person person(uint8_t which)
 	return made;
 }
 
-// One item in each table, or two; each field has a value of its own.
+// One item in each table, or two; each field of version 1 has a value of its own.
 static struct mail_state make(void)
 {
 	struct mail_state s = {0};
@@ -43,7 +43,8 @@ static struct mail_state make(void)
 		.version = 9,
 		.prekey = 10,
 		.time = 11,
-		.checked = 12};
+		.checked = 12,
+		.dated = 11};
 	*mail_add_writer(&s) = (struct mail_writer){.to = person(13),
 		.relay_key = {14},
 		.begun = 15,
@@ -56,11 +57,12 @@ static struct mail_state make(void)
 	thread_reader_begin(&reader->thread, (const uint8_t[THREAD_KEY_SIZE]){21});
 	*mail_add_read(&s) = (struct mail_read){.id = {22}, .until = 23};
 	struct mail_outgoing *outgoing = mail_add_outgoing(&s);
-	*outgoing =
-		(struct mail_outgoing){.to = person(24), .relay_key = {25}, .id = {26}, .size = 1};
+	*outgoing = (struct mail_outgoing){
+		.to = person(24), .relay_key = {25}, .id = {26}, .size = 1, .unanswered = 1};
 	memset(outgoing->bytes, 27, services_letter_size[1]);
 	*mail_add_sent(&s) = (struct mail_sent){.to = person(28),
 		.id = {29},
+		.letter = {29},
 		.kind = 'f',
 		.state = MAIL_RECEIVED,
 		.time = 30,
@@ -158,6 +160,31 @@ static void test_first_release(void **unused)
 	mail_state_free(&state);
 }
 
+static void test_fields_of_version_2(void **unused)
+{
+	struct mail_state made = make(), read;
+	uint8_t *bytes;
+	size_t size;
+
+	(void)unused;
+	made.piles[0].dated = 60;
+	made.outgoings[0].time = 61;
+	made.oweds[0].asks = true;
+	made.sents[0].letters = 62;
+	assert_true(mail_sent_keep_copy(&made.sents[0], (const uint8_t *)"copy", 4));
+	assert_int_equal(mail_state_write(&made, &bytes, &size), 0);
+	assert_int_equal(mail_state_read(&read, bytes, size), 0);
+	assert_int_equal(read.piles[0].dated, 60);
+	assert_int_equal(read.outgoings[0].time, 61);
+	assert_true(read.oweds[0].asks);
+	assert_int_equal(read.sents[0].letters, 62);
+	assert_int_equal(read.sents[0].copy_size, 4);
+	assert_memory_equal(read.sents[0].copy, "copy", 4);
+	mail_state_free(&made);
+	mail_state_free(&read);
+	free(bytes);
+}
+
 static void test_empty(void **unused)
 {
 	struct mail_state state;
@@ -213,6 +240,7 @@ int main(int argc, char **argv)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_all_tables),
 		cmocka_unit_test(test_first_release),
+		cmocka_unit_test(test_fields_of_version_2),
 		cmocka_unit_test(test_empty),
 		cmocka_unit_test(test_damaged),
 		cmocka_unit_test(test_many),

@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Decides which clock counts for what. Ours and the relay's may both be wrong, and the relay may
+// lie.
+//
+//     epochs and months    the relay's clock
+//     keys and messages    ours, or the relay's if that is ahead by a day at most
+//     other records        the earlier one, because keeping them longer does no harm
+#include "endpoint/mail/private.h"
+
+enum { CLOCK_IS_SET = 1767225600 }; // 2026-01-01; a machine without a battery starts earlier
+
+void mail_clock_set(struct mail *m, uint32_t own_now)
+{
+	const bool plausible = m->ahead <= MAIL_DAY || own_now < CLOCK_IS_SET;
+
+	m->own_now = own_now;
+	m->relay_now = (uint32_t)(own_now + m->ahead);
+	m->now = plausible ? mail_clock_later(m) : own_now;
+}
+
+uint32_t mail_clock_earlier(const struct mail *m)
+{
+	return m->now < m->relay_now ? m->now : m->relay_now;
+}
+
+uint32_t mail_clock_later(const struct mail *m)
+{
+	return m->own_now > m->relay_now ? m->own_now : m->relay_now;
+}
+
+bool mail_clock_beyond(const struct mail *m, uint32_t time, uint32_t seconds)
+{
+	return (time < m->now ? m->now - time : time - m->now) > seconds;
+}
+
+bool mail_is_due(uint32_t time, uint32_t now)
+{
+	return time <= now || time - now > MAIL_PAUSE_MAX + MAIL_DAY;
+}
+
+// Moves a stored time back to `latest` if it is over a day later. Returns by how much.
+static uint32_t limit(struct mail_state *state, uint32_t *time, uint64_t latest)
+{
+	if (*time <= latest + MAIL_DAY)
+		return 0;
+	const uint32_t excess = *time - (uint32_t)latest;
+	*time -= excess;
+	state->changed = true;
+	return excess;
+}
+
+// Corrects times that were stored while a clock was ahead.
+static void correct_times(struct mail_state *state, uint32_t now)
+{
+	for (uint32_t i = 0; i < state->secret_count; i++)
+		limit(state, &state->secrets[i].until, (uint64_t)now + MAIL_KEY_LIFE);
+	for (uint32_t i = 0; i < state->reader_count; i++)
+		limit(state, &state->readers[i].begun, now);
+	for (uint32_t i = 0; i < state->outgoing_count; i++)
+		limit(state, &state->outgoings[i].time, now);
+	for (uint32_t i = 0; i < state->sent_count; i++)
+		state->sents[i].expiry -= limit(state, &state->sents[i].time, now);
+}
+
+void mail_age(struct mail *m, struct mail_state *state)
+{
+	m->aged = true;
+	correct_times(state, mail_clock_later(m));
+	mail_state_expire_keys(state, m->now);
+	mail_outbox_expire(m, state);
+	mail_state_expire(state, mail_clock_earlier(m));
+}

@@ -1,0 +1,272 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// A message arrives once, or its sender is told: receipts, sending again, refusals and expiry.
+#include "tests/unit/fixtures/mail_world.h"
+
+enum { DAY = 86400 };
+
+static const char text[] = "the door code is 4711";
+
+static void meet(void)
+{
+	w.relay->now -= w.relay->now % (30 * DAY);
+	fetch(&w.alice);
+	fetch(&w.bob);
+}
+
+static void meet_and_write(void)
+{
+	meet();
+	assert_int_equal(say(&w.alice, &w.bob, text), MAIL_NO_TROUBLE);
+}
+
+static void exchange_twice(void)
+{
+	for (unsigned i = 0; i < 2; i++, w.relay->now += 60) {
+		exchange(&w.bob);
+		exchange(&w.alice);
+	}
+}
+
+static void assert_delivered_once(void)
+{
+	exchange_twice();
+	assert_int_equal(w.bob.texts, 1);
+	assert_string_equal(w.bob.text, text);
+	assert_int_equal(state_of(&w.alice, 0), MAIL_RECEIVED);
+	assert_null(memmem(w.alice.stored, w.alice.stored_size, text, 8));
+}
+
+static void test_recipient_asks_after_reinstallation(void **state)
+{
+	(void)state;
+	meet_and_write();
+	w.relay->now += DAY / 2; // before the sender's first check
+	w.bob.stored_size = 0;
+	assert_delivered_once();
+	assert_int_equal(w.bob.asked, 1);
+	assert_int_equal(w.bob.unreadable, 0);
+}
+
+static void test_only_a_contacts_mac_causes_a_request(void **state)
+{
+	static const size_t altered[] = {0, 40, 100, 1650, 2000, 4031};
+
+	(void)state;
+	meet_and_write();
+	const struct relay_letter genuine = w.relay->letters[0];
+	w.bob.stored_size = 0;
+	w.bob.trust = MAIL_TRUST_STRANGER;
+	assert_false(exchange(&w.bob));
+	w.bob.trust = MAIL_TRUST_CONTACT;
+	for (unsigned i = 0; i < 8; i++) { // the last two are replays
+		w.relay->letter_count = 1;
+		w.relay->letters[0] = genuine;
+		w.relay->letters[0].number = ++w.relay->last_number;
+		if (i < 6)
+			w.relay->letters[0].bytes[altered[i]] ^= 1;
+		assert_int_equal(exchange(&w.bob), i == 6);
+	}
+}
+
+static void test_unreadable_receipt_causes_no_request(void **state)
+{
+	(void)state;
+	meet_and_write();
+	exchange(&w.bob);
+	w.alice.stored_size = 0;
+	assert_false(exchange(&w.alice));
+	assert_int_equal(w.relay->letter_count, 0);
+}
+
+// The last resort opens a letter again, and a repeated message is confirmed again.
+static void test_replay_with_altered_mac_causes_no_receipt(void **state)
+{
+	(void)state;
+	fetch(&w.bob);
+	w.relay->bundles[0].items = 0;
+	say(&w.alice, &w.bob, text);
+	struct relay_letter replay = w.relay->letters[0];
+	assert_true(exchange(&w.bob));
+	replay.bytes[4031] ^= 1;
+	replay.number = ++w.relay->last_number;
+	w.relay->letters[w.relay->letter_count++] = replay;
+	assert_false(exchange(&w.bob));
+}
+
+static void test_copies_are_bounded(void **state)
+{
+	static const uint8_t copy[8192];
+
+	(void)state;
+	fetch(&w.bob);
+	struct mail_state alices = {0};
+	for (unsigned i = 0; i < 2048; i++) {
+		struct mail_sent *sent = mail_add_sent(&alices);
+		sent->time = sent->expiry = w.relay->now;
+		assert_true(mail_sent_keep_copy(sent, copy, sizeof(copy)));
+	}
+	save(&w.alice, &alices);
+	assert_int_equal(say(&w.alice, &w.bob, text), MAIL_NO_TROUBLE);
+	alices = load(&w.alice);
+	assert_null(alices.sents[2048].copy);
+	mail_state_free(&alices);
+}
+
+static void test_relay_loses_its_store(void **state)
+{
+	(void)state;
+	meet_and_write();
+	w.relay->last_number = w.relay->letter_count = w.relay->bundle_count = 0;
+	assert_delivered_once();
+}
+
+static void test_receipt_is_lost(void **state)
+{
+	(void)state;
+	meet_and_write();
+	exchange(&w.bob);
+	w.relay->letter_count = 0;
+	w.relay->now += 8 * DAY;
+	assert_delivered_once();
+}
+
+static void test_repeated_file_is_confirmed_only_when_kept(void **state)
+{
+	(void)state;
+	meet();
+	mail_post_file(w.alice.mail, "photo.jpg", 0, namespace_id);
+	visit(&w.alice, MAIL_CONTACT, &w.bob, 0);
+	w.relay->now += 8 * DAY;
+	exchange_twice();
+	assert_int_equal(w.relay->last_number, 2);
+	assert_int_equal(w.alice.receipts, 0);
+	w.bob.has_folder = true;
+	exchange(&w.bob);
+	w.relay->letter_count = 0; // the receipt
+	w.relay->now += 8 * DAY;
+	exchange_twice();
+	assert_int_equal(w.bob.files, 1);
+	assert_int_equal(w.alice.receipts, 1);
+}
+
+static void test_absence_causes_no_copy_and_expiry_is_told_once(void **state)
+{
+	(void)state;
+	meet_and_write();
+	for (unsigned day = 11; day <= 44; day += 11) {
+		w.relay->now += 11 * DAY;
+		assert_int_equal(exchange(&w.alice), day < 30);
+		assert_int_equal(w.alice.expired, day > 30);
+	}
+	assert_int_equal(w.relay->letter_count, 1);
+}
+
+static void test_released_recipient_gets_no_second_letter(void **state)
+{
+	(void)state;
+	meet();
+	announce_format_1(&w.bob);
+	say(&w.alice, &w.bob, text);
+	w.relay->now += 8 * DAY;
+	fetch(&w.bob);
+	assert_false(exchange(&w.alice));
+	assert_delivered_once();
+}
+
+static void test_refused_message_never_arrives(void **state)
+{
+	(void)state;
+	meet();
+	w.relay->disk_full = true;
+	assert_int_equal(say(&w.alice, &w.bob, text), MAIL_DISK_FULL);
+	assert_int_equal(end_post(&w.alice), MAIL_REFUSED);
+	w.relay->disk_full = false;
+	exchange_twice();
+	assert_int_equal(w.bob.texts, 0);
+}
+
+static void test_refusal_after_lost_answer_is_unsure(void **state)
+{
+	(void)state;
+	meet();
+	mail_post_text(w.alice.mail, text);
+	visit(&w.alice, MAIL_CONTACT, &w.bob, 2); // keys, letter
+	w.relay->disk_full = true;
+	assert_int_equal(visit(&w.alice, MAIL_CONTACT, &w.bob, 0), MAIL_DISK_FULL);
+	assert_int_equal(end_post(&w.alice), MAIL_UNSURE);
+	w.relay->disk_full = false;
+	assert_delivered_once();
+}
+
+static void test_full_relay_still_gives_letters(void **state)
+{
+	(void)state;
+	meet_and_write();
+	w.relay->now += 8 * DAY;
+	w.relay->disk_full = true;
+	assert_int_equal(fetch(&w.bob), MAIL_DISK_FULL);
+	assert_int_equal(w.bob.texts, 1);
+	const size_t size = w.bob.stored_size;
+	fetch(&w.bob);
+	assert_int_equal(w.bob.stored_size, size);
+}
+
+static void test_callers_id_arrives_once(void **state)
+{
+	(void)state;
+	meet();
+	for (unsigned i = 0; i < 2; i++) {
+		w.alice.stored_size = 0;
+		mail_post_text(w.alice.mail, text);
+		mail_post_id(w.alice.mail, namespace_id);
+		visit(&w.alice, MAIL_CONTACT, &w.bob, 0);
+	}
+	assert_int_equal(w.relay->letter_count, 2);
+	fetch(&w.alice);
+	assert_delivered_once();
+}
+
+static void test_refused_sender_gets_no_receipt(void **state)
+{
+	(void)state;
+	meet_and_write();
+	w.bob.trust = MAIL_TRUST_UNDECIDED;
+	assert_false(exchange(&w.bob));
+	assert_int_equal(w.relay->letter_count, 1);
+	w.bob.trust = MAIL_TRUST_REFUSED;
+	assert_false(exchange(&w.bob));
+	assert_int_equal(w.relay->letter_count, 0);
+	assert_int_equal(w.bob.texts, 0);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test_setup_teardown(
+			test_recipient_asks_after_reinstallation, begin, end),
+		cmocka_unit_test_setup_teardown(
+			test_only_a_contacts_mac_causes_a_request, begin, end),
+		cmocka_unit_test_setup_teardown(
+			test_unreadable_receipt_causes_no_request, begin, end),
+		cmocka_unit_test_setup_teardown(
+			test_replay_with_altered_mac_causes_no_receipt, begin, end),
+		cmocka_unit_test_setup_teardown(test_copies_are_bounded, begin, end),
+		cmocka_unit_test_setup_teardown(test_relay_loses_its_store, begin, end),
+		cmocka_unit_test_setup_teardown(test_receipt_is_lost, begin, end),
+		cmocka_unit_test_setup_teardown(
+			test_repeated_file_is_confirmed_only_when_kept, begin, end),
+		cmocka_unit_test_setup_teardown(
+			test_absence_causes_no_copy_and_expiry_is_told_once, begin, end),
+		cmocka_unit_test_setup_teardown(
+			test_released_recipient_gets_no_second_letter, begin, end),
+		cmocka_unit_test_setup_teardown(test_refused_message_never_arrives, begin, end),
+		cmocka_unit_test_setup_teardown(
+			test_refusal_after_lost_answer_is_unsure, begin, end),
+		cmocka_unit_test_setup_teardown(test_full_relay_still_gives_letters, begin, end),
+		cmocka_unit_test_setup_teardown(test_callers_id_arrives_once, begin, end),
+		cmocka_unit_test_setup_teardown(test_refused_sender_gets_no_receipt, begin, end),
+	};
+	if (sodium_init() < 0)
+		return 1;
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
