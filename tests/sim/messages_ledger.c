@@ -1,0 +1,137 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Records what was sent and what has arrived, and checks the promises against that.
+#include "tests/sim/messages_sim.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+// A prekey is renewed within 8 days, the sender looks within 5, and the recipient fetches within 1.
+enum { REPAIR_DAYS = 14, RESEND_DAYS = 29 };
+
+void require(bool holds, const char *format, ...)
+{
+	va_list list;
+
+	if (holds)
+		return;
+	printf("FAILED on day %u: ", sim.day);
+	va_start(list, format);
+	vprintf(format, list);
+	va_end(list);
+	printf("\nagain: make sim-messages SEED=%" PRIu64 " PEOPLE=%u DAYS=%u%s FOLLOW=1\n",
+		sim.seed, sim.people_count, sim.days, sim.real_crypto ? " REAL=1" : "");
+	exit(1);
+}
+
+void follow(const char *format, ...)
+{
+	va_list list;
+
+	if (!sim.follows)
+		return;
+	printf("day %u: ", sim.day);
+	va_start(list, format);
+	vprintf(format, list);
+	va_end(list);
+	putchar('\n');
+}
+
+unsigned ledger_add(struct person *from, struct person *to)
+{
+	require(sim.message_count < MESSAGES_MAX, "the ledger is full: take fewer days");
+	sim.messages[sim.message_count] =
+		(struct message){.from = from, .to = to, .day = sim.day, .is_file = one_in(12)};
+	return sim.message_count++;
+}
+
+void ledger_id(unsigned number, uint8_t id[static MAIL_ID_SIZE])
+{
+	memset(id, 0xA5, MAIL_ID_SIZE);
+	memcpy(id, &number, sizeof(number));
+}
+
+unsigned ledger_number(const uint8_t id[static MAIL_ID_SIZE])
+{
+	unsigned number;
+
+	memcpy(&number, id, sizeof(number));
+	require(number < sim.message_count, "identity: a message has an id that was never sent");
+	return number;
+}
+
+size_t ledger_body(unsigned number, char out[static BODY_MAX])
+{
+	return (size_t)snprintf(
+		out, BODY_MAX, "message %u.%*s", number, number % 16 == 0 ? 5000 : 0, "");
+}
+
+void ledger_arrived(const struct person *at, const struct mail_person *from, unsigned number,
+	const void *body, size_t size)
+{
+	struct message *m = &sim.messages[number];
+	char sent[BODY_MAX];
+
+	follow("person %u takes message %u", at->number, number);
+	require(!m->forged && at == m->to && mail_same_person(from, &m->from->keys),
+		"identity: message %u is shown under a wrong name", number);
+	require(!at->blocks[m->from->number], "identity: message %u of a blocked sender is shown",
+		number);
+	require(size == ledger_body(number, sent) && memcmp(body, sent, size) == 0,
+		"identity: message %u was altered", number);
+	require(m->outcome != REFUSED, "delivery: message %u arrives after its refusal", number);
+	m->arrivals++;
+}
+
+// Returns true if an accepted message is missing, and its sender's disk still knows it.
+static bool is_owed(unsigned number)
+{
+	const struct message *m = &sim.messages[number];
+
+	return m->arrivals == 0 && !m->forged && m->from->disk.holds[number] == HOLDS_SENT;
+}
+
+void ledger_check_day(void)
+{
+	for (unsigned i = 0; i < sim.message_count; i++) {
+		struct message *m = &sim.messages[i];
+		const unsigned age = sim.day - m->day;
+		m->mistimed |= abs(m->from->skew) >= DAY;
+		// The sender keeps no copy of a file's chunks.
+		if (!is_owed(i) || m->is_file || m->mistimed || m->to->blocks[m->from->number] ||
+			age <= REPAIR_DAYS || age > RESEND_DAYS)
+			continue;
+		require(sim.day - m->from->disturbed <= REPAIR_DAYS ||
+				sim.day - m->to->disturbed <= REPAIR_DAYS,
+			"delivery: message %u is missing after %u days without a fault", i,
+			(unsigned)REPAIR_DAYS);
+	}
+}
+
+void ledger_check_end(void)
+{
+	unsigned outcomes[OUTCOMES] = {0}, arrived = 0, repeated = 0, told = 0, forgotten = 0;
+
+	for (unsigned i = 0; i < sim.message_count; i++) {
+		const struct message *m = &sim.messages[i];
+		require(!is_owed(i) || m->told,
+			"delivery: message %u is lost, and its sender is not told", i);
+		if (m->forged)
+			continue;
+		outcomes[m->outcome]++;
+		if (m->outcome != STORED && m->outcome != UNSURE)
+			continue;
+		arrived += m->arrivals > 0;
+		repeated += m->arrivals > 1;
+		told += m->arrivals == 0 && m->told;
+		forgotten += m->arrivals == 0 && !m->told;
+	}
+	require(arrived > 0, "delivery: no message has arrived");
+	printf("seed %" PRIu64 ": %u stored, %u unsure, %u refused; %u arrived (%u again after "
+	       "lost state), %u told as expired, %u lost with the sender's state; "
+	       "%u faults, %u crashes, %u requests\n",
+		sim.seed, outcomes[STORED], outcomes[UNSURE], outcomes[REFUSED], arrived, repeated,
+		told, forgotten, sim.faults, sim.crashes, sim.requests_to_resend);
+}

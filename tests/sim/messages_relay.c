@@ -1,0 +1,161 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The relays: the unit tests' model for each mailbox, with expiry, backups and attacks.
+#include "tests/sim/messages_sim.h"
+
+#include "tests/unit/fixtures/mail_relay.h"
+
+static struct mail_relay *mailboxes[PEOPLE_MAX], *backups[PEOPLE_MAX];
+static const struct person *bundle_forger;
+
+static struct mail_relay *made(struct mail_relay **r)
+{
+	if (*r == NULL)
+		*r = calloc(1, sizeof(**r));
+	if (*r == NULL)
+		abort();
+	return *r;
+}
+
+static void remove_chunk(struct mail_relay *r, unsigned at)
+{
+	free(r->chunks[at].bytes);
+	r->chunks[at] = r->chunks[--r->chunk_count];
+}
+
+static void expire(struct mail_relay *r)
+{
+	const uint32_t epoch = r->now / EPOCH_SECONDS;
+
+	for (unsigned i = r->letter_count; i-- > 0;)
+		if (r->letters[i].time / EPOCH_SECONDS + RELAY_EPOCHS < epoch)
+			r->letters[i] = r->letters[--r->letter_count];
+	for (unsigned i = r->bundle_count; i-- > 0;)
+		if (r->bundles[i].month < services_month(epoch))
+			r->bundles[i] = r->bundles[--r->bundle_count];
+	for (unsigned i = r->chunk_count; i-- > 0;)
+		if (r->chunks[i].epoch + RELAY_EPOCHS + SERVICES_CHUNK_EPOCHS < epoch)
+			remove_chunk(r, i);
+}
+
+void mailbox_connect(const struct person *owner, uint8_t *node, uint8_t *key)
+{
+	const struct relay *relay = &sim.relays[owner->number % RELAYS];
+	struct mail_relay *r = made(&mailboxes[owner->number]);
+
+	r->key[0] = (uint8_t)(1 + owner->number % RELAYS);
+	r->offers = SERVICES_LETTERS | SERVICES_PREKEYS | SERVICES_BLOBS;
+	r->now = relay->stands_at != 0 ? relay->stands_at : sim.now + (uint32_t)relay->skew;
+	r->disk_full = sim.day < relay->full_until;
+	// The real store's numbers follow its clock, too.
+	if (r->last_number < (uint64_t)r->now << 16)
+		r->last_number = (uint64_t)r->now << 16;
+	expire(r);
+	for (unsigned i = 0; i < r->bundle_count; i++)
+		r->bundles[i].taken = 0; // each connection has its own credit
+	relay_node(r, node);
+	memcpy(key, r->key, sizeof(r->key));
+}
+
+// Answers with a bundle that the forger has signed, sealed as the owner's card says.
+static size_t forge_bundle(struct mail_relay *r, const struct person *owner)
+{
+	static const uint8_t seed[MLKEM1024_SEED_SIZE] = {1};
+	struct bundle bundle = {.time = r->now, .prekey_id = 1, .prekey = {9}, .last_resort_id = 2};
+	uint8_t sealed[SERVICES_BUNDLE_SIZE], nonce[BUNDLE_NONCE_SIZE];
+	struct mlkem1024_secret secret;
+	struct bundle_month month;
+
+	memcpy(bundle.identity, bundle_forger->keys.identity, MAIL_KEY_SIZE);
+	randombytes_buf(nonce, sizeof(nonce));
+	require(mlkem1024_derive(bundle.last_resort, &secret, seed) == 0 &&
+			bundle_month_make(&month, sim_namespace, owner->keys.delivery,
+				services_month(r->now / EPOCH_SECONDS)) == 0 &&
+			bundle_seal(sealed, &bundle, &month, bundle_forger->identity_seed, nonce) ==
+				0,
+		"the forger cannot make a bundle");
+	return services_taken_build(r->answer, sizeof(r->answer),
+		&(struct services_taken){.version = 1, .bundle = sealed});
+}
+
+struct mailbox_answer mailbox_ask(struct person *owner, const struct mail_request *request)
+{
+	struct mail_relay *r = mailboxes[owner->number];
+	struct mailbox_answer answer = {.status = 200, .body = r->answer};
+	bool broken;
+
+	r->queue_full = r->letter_count == RELAY_LETTERS;
+	if (r->queue_full)
+		owner->disturbed = sim.day;
+	if (bundle_forger != NULL && strcmp(request->path, "/v1/prekeys/take") == 0)
+		answer.size = forge_bundle(r, owner);
+	else
+		answer.status = relay_answer(r, request, &answer.size, &broken);
+	return answer;
+}
+
+void mailbox_forge_bundles(const struct person *forger)
+{
+	bundle_forger = forger;
+}
+
+void mailbox_lose(const struct person *owner)
+{
+	struct mail_relay *r = made(&mailboxes[owner->number]);
+
+	r->last_number = r->letter_count = r->bundle_count = 0;
+	while (r->chunk_count > 0)
+		remove_chunk(r, 0);
+}
+
+static void copy_store(struct mail_relay *to, const struct mail_relay *from)
+{
+	to->letter_count = from->letter_count;
+	to->bundle_count = from->bundle_count;
+	to->last_number = from->last_number;
+	memcpy(to->letters, from->letters, from->letter_count * sizeof(from->letters[0]));
+	memcpy(to->bundles, from->bundles, from->bundle_count * sizeof(from->bundles[0]));
+}
+
+void mailbox_back_up(const struct person *owner)
+{
+	copy_store(made(&backups[owner->number]), made(&mailboxes[owner->number]));
+}
+
+void mailbox_restore(const struct person *owner)
+{
+	copy_store(made(&mailboxes[owner->number]), made(&backups[owner->number]));
+}
+
+void mailbox_tamper(struct person *owner)
+{
+	struct mail_relay *r = made(&mailboxes[owner->number]);
+
+	if (r->letter_count == 0 || r->letter_count == RELAY_LETTERS)
+		return;
+	struct relay_letter *letter = &r->letters[dice_below(&sim.dice, r->letter_count)];
+	if (one_in(3)) {
+		*letter = r->letters[--r->letter_count];
+	} else if (one_in(2)) {
+		letter->bytes[dice_below(&sim.dice, services_letter_size[letter->size])] ^= 1;
+	} else {
+		r->letters[r->letter_count] = *letter;
+		r->letters[r->letter_count++].number = ++r->last_number;
+	}
+}
+
+bool mailbox_peek(const struct person *owner, struct services_pulled_letter *out)
+{
+	const struct mail_relay *r = made(&mailboxes[owner->number]);
+
+	*out = (struct services_pulled_letter){
+		.size = r->letters[0].size, .bytes = r->letters[0].bytes};
+	return r->letter_count > 0;
+}
+
+void mailbox_free_all(void)
+{
+	for (unsigned i = 0; i < sim.people_count; i++) {
+		relay_free(made(&mailboxes[i]));
+		free(backups[i]);
+	}
+}

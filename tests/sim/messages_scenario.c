@@ -1,0 +1,193 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// What happens each day. After the last day, faults end and people go on fetching until each
+// message has had its time.
+#include "tests/sim/messages_sim.h"
+
+#include <stdlib.h>
+
+enum { BEGIN = 1830000000, AFTERMATH_DAYS = 70, NEIGHBOURS = 2 };
+
+static const struct disk empty;
+static struct person forger;
+
+static unsigned days_on(unsigned most)
+{
+	const unsigned day = sim.day + (unsigned)dice_between(&sim.dice, 1, most);
+
+	return day < sim.days ? day : sim.days;
+}
+
+static int32_t draw_skew(void)
+{
+	static const int32_t sizes[] = {600, 7200, 3 * DAY, 40 * DAY, 365 * DAY};
+
+	const int32_t size = sizes[dice_below(&sim.dice, sizeof(sizes) / sizeof(sizes[0]))];
+	return one_in(2) ? size : -size;
+}
+
+// ---- faults ----
+
+static bool strikes(struct person *p, unsigned every_days, const char *what)
+{
+	if (!one_in(every_days))
+		return false;
+	follow("person %u %s", p->number, what);
+	p->disturbed = sim.day;
+	sim.faults++;
+	return true;
+}
+
+static void disturb_person(struct person *p)
+{
+	if (one_in(10))
+		disk_copy(&p->backup, &p->disk);
+	if (strikes(p, 150, "restores a backup"))
+		disk_copy(&p->disk, &p->backup);
+	if (strikes(p, 300, "reinstalls"))
+		disk_copy(&p->disk, &empty);
+	if (strikes(p, 200, "goes away"))
+		p->away_until = days_on(70);
+	if (strikes(p, 300, "has a full disk"))
+		p->full_until = days_on(3);
+	if (strikes(p, 200, "has a wrong clock")) {
+		p->skew = draw_skew();
+		p->skewed_until = days_on(10);
+		follow("person %u is off by %d s until day %u", p->number, p->skew,
+			p->skewed_until);
+	}
+	if (strikes(p, 60, "has a letter tampered with"))
+		mailbox_tamper(p);
+}
+
+static void disturb_relay(unsigned number)
+{
+	struct relay *relay = &sim.relays[number];
+	const bool backs_up = one_in(10), loses = one_in(120), restores = one_in(120);
+
+	for (unsigned i = number; i < sim.people_count; i += RELAYS) {
+		struct person *p = &sim.people[i];
+		if (backs_up)
+			mailbox_back_up(p);
+		if (loses && strikes(p, 1, "has a relay that loses its store"))
+			mailbox_lose(p);
+		if (restores && strikes(p, 1, "has a relay that is rolled back"))
+			mailbox_restore(p);
+	}
+	if (one_in(150))
+		relay->full_until = days_on(3);
+	if (one_in(100)) {
+		const bool stands = one_in(4);
+		relay->stands_at = stands ? sim.now : 0;
+		relay->skew = stands ? 0 : draw_skew();
+		relay->skewed_until = days_on(stands ? 60 : 5);
+		follow("relay %u is off by %d s (0: stands) until day %u", number, relay->skew,
+			relay->skewed_until);
+	}
+}
+
+static void end_faults(struct person *p)
+{
+	struct relay *relay = &sim.relays[p->number % RELAYS];
+
+	if (sim.day >= p->skewed_until)
+		p->skew = 0;
+	if (sim.day >= relay->skewed_until)
+		*relay = (struct relay){.full_until = relay->full_until};
+	if (sim.day < p->skewed_until || sim.day < p->away_until || sim.day < p->full_until ||
+		sim.day < relay->skewed_until || sim.day < relay->full_until)
+		p->disturbed = sim.day;
+}
+
+// ---- messages ----
+
+static struct person *other(const struct person *p, unsigned most_steps)
+{
+	const unsigned steps = (unsigned)dice_between(&sim.dice, 1, most_steps);
+
+	return &sim.people[(p->number + (one_in(2) ? steps : sim.people_count - steps)) %
+			   sim.people_count];
+}
+
+// Writes only to neighbours, so that each person has contacts whom no packet may reach.
+static enum outcome write_message(struct person *p)
+{
+	struct person *to = other(p, NEIGHBOURS);
+
+	while (p->blocks[to->number])
+		to = other(p, NEIGHBOURS);
+	p->in_touch[to->number] = to->in_touch[p->number] = true;
+	return person_send(p, ledger_add(p, to));
+}
+
+static void write_messages(struct person *p)
+{
+	if (strikes(p, 150, "goes back to a snapshot between two messages")) {
+		disk_copy(&p->backup, &p->disk);
+		write_message(p);
+		disk_copy(&p->disk, &p->backup);
+		write_message(p);
+	}
+	while (one_in(4))
+		write_message(p);
+}
+
+static void attack(struct person *p)
+{
+	if (one_in(40)) {
+		const unsigned number = ledger_add(other(p, sim.people_count - 1), p);
+		sim.messages[number].forged = true;
+		disk_copy(&forger.disk, &empty);
+		person_send(&forger, number);
+	}
+	if (one_in(80)) {
+		mailbox_forge_bundles(&forger);
+		const enum outcome outcome = write_message(p);
+		require(outcome == REFUSED || outcome == CRASHED,
+			"identity: a message is sealed for the forger's keys");
+		mailbox_forge_bundles(NULL);
+	}
+	if (one_in(20))
+		person_break_x25519(p);
+}
+
+static void play_day(void)
+{
+	const bool eventful = sim.day > 0 && sim.day < sim.days;
+
+	for (unsigned i = 0; eventful && i < RELAYS; i++)
+		disturb_relay(i);
+	for (unsigned i = 0; i < sim.people_count; i++) {
+		if (eventful)
+			disturb_person(&sim.people[i]);
+		end_faults(&sim.people[i]);
+	}
+	for (unsigned i = 0; i < sim.people_count; i++) {
+		struct person *p = &sim.people[i];
+		if (sim.day < p->away_until)
+			continue;
+		if (eventful) {
+			write_messages(p);
+			attack(p);
+		}
+		while (!person_fetch(p) && sim.day >= p->full_until)
+			follow("person %u starts the program again", i);
+	}
+}
+
+void scenario_play(void)
+{
+	const uint32_t begin = BEGIN + (uint32_t)dice_below(&sim.dice, 30 * DAY);
+
+	person_make(&forger, sim.people_count);
+	for (unsigned i = 0; i < sim.people_count; i++)
+		person_make(&sim.people[i], i);
+	sim.people[0].blocks[1] = true;
+	for (; sim.day <= sim.days + AFTERMATH_DAYS; sim.day += sim.day < sim.days ? 1 : 14) {
+		sim.now = begin + sim.day * DAY;
+		play_day();
+		if (sim.day <= sim.days)
+			ledger_check_day();
+	}
+	ledger_check_end();
+	mailbox_free_all();
+}
