@@ -38,7 +38,7 @@ SAME_SOURCE = RELEASE == "debian13"
 if "LAB_DIR" not in os.environ:
     os.environ["TREE"] = subprocess.check_output([HERE / "build", RELEASE], text=True).strip()
 TREE = os.environ["TREE"]
-WITH_LETTERS = {"front_lines": "enabled = yes", "services_lines": "enabled = yes"} if SAME_SOURCE else {}
+WITH_LETTERS = {"front_lines": "enabled = yes", "services_lines": "enabled = yes"} if RELEASE not in RELEASES[:2] else {}
 pairs.enter("a=cone b=cone", relays=2, tables="usual", **WITH_LETTERS)
 BUILDS = {"today": lab.LAB_BIN, RELEASE: f"{TREE}/build/bin"}
 RELAYS = {"today": pairs.relay(1), RELEASE: pairs.relay(2)}
@@ -79,6 +79,7 @@ def meet(relay, caller, callee):
     assert "across releases" in str(listening.events), listening.events
     if SAME_SOURCE:
         send_file()
+    if WITH_LETTERS:
         send_letter()
 
 
@@ -101,8 +102,12 @@ def send_file():
 
 def send_letter():
     finish(calls.Run("b", "mail"))  # leaves prekeys
-    finish(calls.Run("a", "send", calls.CARDS["b"], "--later", "--text", "while you were away"))
-    expect("the letter", finish(calls.Run("b", "mail"))[0].get("text"), "while you were away")
+    finish(calls.Run("b", "contacts", "add", "a", calls.CARDS["a"]))
+    for text in "while you were away", "and once more":
+        finish(calls.Run("a", "send", calls.CARDS["b"], "--later", "--text", text))
+        expect("the letter", [event["text"] for event in finish(calls.Run("b", "mail")) if "text" in event], [text])
+    finish(calls.Run("a", "mail"))
+    expect("receipts", [line["state"] for line in finish(calls.Run("a", "sent")) if "state" in line], ["received"] * 2)
 
 
 def return_to_release():
