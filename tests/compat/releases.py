@@ -122,8 +122,10 @@ def return_to_release():
             codes.append(sending.wait(60))
             listening.interrupt()
             listening.wait(20)
-            expect("files", {came.name: came.read_bytes() for came in folder.iterdir()}, {} if codes[-1] else {file.name: content})
-            flags += [event["post_quantum"] for event in (sending if sender == "a" else listening).events if "post_quantum" in event]
+            files = {came.name: came.read_bytes() for came in folder.iterdir()}
+            expect("files", files, {} if codes[-1] else {file.name: content})
+            events = (sending if sender == "a" else listening).events
+            flags += [event["post_quantum"] for event in events if "post_quantum" in event]
         return codes, flags
 
     file, content = pathlib.Path(calls.path("report")), os.urandom(50_000)

@@ -62,7 +62,7 @@ def _():
 def _():
     listening, _ = listen("alice")
     for what in [LARGE], [SMALL], ["--text", "as Bob"]:
-        expect(f"result of {what}", run("carol", "send", calls.CARDS["alice"], *what, "--timeout", 30, code=4)["result"], "declined")
+        expect(str(what), run("carol", "send", calls.CARDS["alice"], *what, "--timeout", 30, code=4)["result"], "declined")
     assert "a message was refused" in listening.errors(), listening.errors()
     run("alice", "contacts", "remove", "bob")
     expect("post-quantum", run("carol", "send", calls.CARDS["alice"], SMALL, "--now")["post_quantum"], True)
@@ -74,7 +74,7 @@ def _():
 @check("--known, a block and --post-quantum hold for sessions and for datagrams")
 def _():
     def send(text, code):
-        expect("post-quantum", run("alice", "send", calls.CARDS["bob"], "--by-address", "--text", "datagram")["post_quantum"], False)
+        expect("hybrid", run("alice", "send", calls.CARDS["bob"], "--by-address", "--text", "datagram")["post_quantum"], False)
         run("alice", "send", calls.CARDS["bob"], "--now", "--text", text, code=code)
 
     listening, _ = listen("bob", "--known")
@@ -94,8 +94,8 @@ def _():
 def _():
     listening, _ = listen("bob")
     # Data of a call begins with the byte 6, and only a result has this length.
-    expect("nft", lab.run_in("peer", "nft", "add table inet lose; add chain inet lose out { type filter hook output priority 0; }; "
-                             "add rule inet lose out udp length 68 @th,64,8 6 drop").returncode, 0)
+    expect("nft", lab.run_in("peer", "nft", "add table inet lose; add chain inet lose out { type filter hook output "
+                             "priority 0; }; add rule inet lose out udp length 68 @th,64,8 6 drop").returncode, 0)
     sending = calls.Run("alice", "send", calls.CARDS["bob"], "--now", "--text", "once")
     listening.event("text")
     stop(listening)
