@@ -1,0 +1,21 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Where a client keeps its identity, contacts and letters: named records behind callbacks. The
+// default is files. Records hold secret keys. The callbacks run on the client's thread, and return
+// a negative errno if they fail.
+#pragma once
+
+#include <stddef.h>
+
+// A name has up to 63 characters of a-z, 0-9, '.' and '-'.
+struct br_storage {
+	void *context;
+	// Reads a whole record into memory from malloc, which the caller wipes and frees. Returns
+	// 0, or -ENOENT if there is no such record.
+	int (*read)(void *context, const char *name, void **data, size_t *size);
+	// Replaces a record atomically and durably, or removes it if data is NULL. Returns 0.
+	int (*write)(void *context, const char *name, const void *data, size_t size);
+	// Waits until no other client holds the lock of this name. Returns a number from 0 up for
+	// unlock. Both may be NULL if only one client uses the storage at a time.
+	int (*lock)(void *context, const char *name);
+	void (*unlock)(void *context, int lock);
+};
