@@ -269,3 +269,18 @@ char *contacts_format(const struct contacts *contacts, size_t *size)
 	}
 	return text;
 }
+
+int contacts_load_beside(
+	struct contacts *contacts, const char *identity, char error[CONTACTS_ERROR_SIZE])
+{
+	char path[PATH_MAX], book[PATH_MAX];
+	const int result = identity_find_path(path, identity, error);
+
+	memset(contacts, 0, sizeof(*contacts));
+	if (result != 0)
+		return result;
+	if (contacts_path(path, book) != 0)
+		return contacts_fail(
+			error, -ENAMETOOLONG, "the path of the contacts file is too long");
+	return contacts_load(contacts, book, error);
+}

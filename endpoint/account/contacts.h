@@ -43,6 +43,9 @@ int contacts_path(const char *identity_path, char path[PATH_MAX]);
 // Reads the book; where there is no file it is empty. A negative errno and in error what is wrong:
 // then there is nothing to free.
 int contacts_load(struct contacts *contacts, const char *path, char error[CONTACTS_ERROR_SIZE]);
+// Reads the book of the identity at this path, or at the default one if that is NULL.
+int contacts_load_beside(
+	struct contacts *contacts, const char *identity, char error[CONTACTS_ERROR_SIZE]);
 void contacts_free(struct contacts *contacts);
 
 // NULL: none. Valid until the book is freed. Names are compared without ASCII's case.

@@ -22,6 +22,11 @@
 
 enum { IDENTITY_ERROR_SIZE = 512, IDENTITY_TEXT_SIZE = 4096 };
 
+// Tells the user of `upgraded`. Takes the path.
+#define IDENTITY_UPGRADED                                                                          \
+	"%s has an identity key of its own now: replace your old card at your contacts by the "    \
+	"one that relaycall id prints"
+
 struct identity {
 	char path[PATH_MAX];
 	uint8_t namespace_id[ENDPOINT_KEY_SIZE];

@@ -113,3 +113,10 @@ const char *relay_names_find(
 	pthread_mutex_unlock(&table.lock);
 	return found;
 }
+
+const char *relay_names_format(const struct endpoint_transport *transport, char *text, size_t size)
+{
+	struct endpoint_contact_address address = {.transport = *transport};
+	(void)relay_names_behind(transport, &address);
+	return endpoint_contact_address_format(&address, text, size);
+}

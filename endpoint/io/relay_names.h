@@ -18,3 +18,6 @@ bool relay_names_stand_in(
 // The name and port behind such an address. False: it is a usual one.
 bool relay_names_behind(
 	const struct endpoint_transport *address, struct endpoint_contact_address *out);
+
+// Writes an address, or the name that it stands in for. Returns text.
+const char *relay_names_format(const struct endpoint_transport *transport, char *text, size_t size);

@@ -80,7 +80,7 @@ int call_option_read(
 		if (!relaycall_read_number(argument, 1, DURATION_MAX_S, &number))
 			return relaycall_wrong_usage(
 				"--duration wants seconds from 1 to 604800", argument);
-		o->duration_ms = number * 1000;
+		o->duration_s = (unsigned)number;
 		return -1;
 	case CALL_OPTION_HANGUP_AT_END:
 		o->hangup_at_end = true;

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // relaycall contacts: who is in the book, and changes of it.
-#include "endpoint/relaycall/card.h"
+#include "endpoint/account/card_json.h"
 #include "endpoint/account/contacts.h"
 #include "endpoint/account/identity.h"
 #include "endpoint/account/safety_number.h"
-#include "endpoint/relaycall/session.h"
+#include "endpoint/relaycall/output.h"
 
 #include <jansson.h>
 
@@ -12,21 +12,6 @@
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
-
-int relaycall_contacts_load(const struct relaycall_options *options, struct contacts *out)
-{
-	char path[PATH_MAX], book[PATH_MAX], error[CONTACTS_ERROR_SIZE];
-
-	memset(out, 0, sizeof(*out));
-	if (identity_find_path(path, options->identity, error) != 0)
-		return relaycall_fail(RELAYCALL_FAILED, "%s", error);
-	if (contacts_path(path, book) != 0)
-		return relaycall_fail(
-			RELAYCALL_FAILED, "the path of the contacts file is too long");
-	if (contacts_load(out, book, error) != 0)
-		return relaycall_fail(RELAYCALL_FAILED, "%s", error);
-	return RELAYCALL_OK;
-}
 
 // Makes no identity.
 static bool is_own(const struct relaycall_options *options, const struct endpoint_contact *contact)
@@ -44,47 +29,7 @@ static bool is_own(const struct relaycall_options *options, const struct endpoin
 	return memcmp(own.identity_key, contact->identity_key, ENDPOINT_KEY_SIZE) == 0;
 }
 
-void relaycall_tell_own(
-	const struct relaycall_options *options, const struct endpoint_contact *contact)
-{
-	if (is_own(options, contact))
-		relaycall_fail(0, "this card is your own; ask your contact for its card");
-}
-
-int relaycall_contact(const struct relaycall_options *options, const char *word,
-	struct endpoint_contact *out, bool *hidden)
-{
-	char error[CONTACTS_ERROR_SIZE];
-	struct contacts book;
-	const char *name;
-
-	int code = relaycall_contacts_load(options, &book);
-	if (code != RELAYCALL_OK)
-		return code;
-	int result = contacts_meant(&book, word, out, &name, error);
-	*hidden = result == 0 && name != NULL && contacts_find_name(&book, name)->hidden;
-	if (result == 0 && name == NULL)
-		relaycall_tell_own(options, out);
-	contacts_free(&book);
-	if (result == 0)
-		return RELAYCALL_OK;
-	return relaycall_fail(
-		result == -EKEYREJECTED ? RELAYCALL_FAILED : RELAYCALL_USAGE, "%s", error);
-}
-
 // ---- showing ----
-
-static void print_json(const struct contacts_entry *entry)
-{
-	char card[ENDPOINT_CONTACT_TEXT_SIZE];
-
-	endpoint_contact_format(&entry->contact, card);
-	json_t *object = card_json(&entry->contact, card);
-	json_object_set_new(object, "name", json_string(entry->name));
-	json_object_set_new(object, "blocked", json_boolean(entry->blocked));
-	json_object_set_new(object, "hybrid", json_boolean(entry->hybrid));
-	session_print_json(object);
-}
 
 // Columns of UTF-8 on a terminal, as far as characters are one column wide.
 static int columns(const char *text)
@@ -107,7 +52,7 @@ static int list(const struct contacts *book, bool json)
 	for (size_t i = 0; i < book->count; i++) {
 		const struct contacts_entry *entry = &book->entries[i];
 		if (json)
-			print_json(entry);
+			output_json(card_json_entry(entry));
 		else
 			printf("%s%*s  %s  %s%s\n", entry->name, widest - columns(entry->name), "",
 				endpoint_contact_fingerprint(
@@ -138,12 +83,26 @@ static int list_blocked(const struct contacts *book, bool json)
 		else
 			snprintf(name, sizeof(name), "unknown %s", mark->value);
 		if (json)
-			session_print_json(
-				json_pack("{s:s,s:b}", "name", name, "known", entry != NULL));
+			output_json(json_pack("{s:s,s:b}", "name", name, "known", entry != NULL));
 		else
 			puts(name);
 	}
 	return RELAYCALL_OK;
+}
+
+static void card_print_relays(const struct endpoint_contact *contact, const char *indent, FILE *out)
+{
+	char text[ENDPOINT_CONTACT_NAME_MAX + 8];
+
+	for (size_t i = 0; i < contact->relay_count; i++) {
+		const struct endpoint_contact_relay *relay = &contact->relays[i];
+		fputs(indent, out);
+		for (size_t k = 0; k < relay->address_count; k++)
+			fprintf(out, "%s%s", k == 0 ? "" : ", ",
+				endpoint_contact_address_format(
+					&relay->addresses[k], text, sizeof(text)));
+		fputs(relay->has_key ? "\n" : " (its key is not known)\n", out);
+	}
 }
 
 static int show(const struct contacts *book, const char *name, bool json)
@@ -155,7 +114,7 @@ static int show(const struct contacts *book, const char *name, bool json)
 		return relaycall_fail(RELAYCALL_FAILED,
 			"there is no contact \"%s\": relaycall contacts lists them", name);
 	if (json) {
-		print_json(entry);
+		output_json(card_json_entry(entry));
 		return RELAYCALL_OK;
 	}
 	printf("name         %s\n", entry->name);
@@ -204,7 +163,7 @@ static int change(const struct contacts *book, const struct relaycall_options *o
 	endpoint_contact_fingerprint(contact.identity_key, fingerprint);
 	safety_number(&contact, number);
 	if (options->json)
-		session_print_json(json_pack("{s:s,s:s,s:s,s:s}", "result", result, "name", name,
+		output_json(json_pack("{s:s,s:s,s:s,s:s}", "result", result, "name", name,
 			"fingerprint", fingerprint, "safety_number", number));
 	else
 		printf("%s %s, fingerprint %s\nsafety number %s\n"
@@ -221,7 +180,7 @@ static int drop(const struct contacts *book, const struct relaycall_options *opt
 	if (contacts_remove(book->path, name, error) != 0)
 		return relaycall_fail(RELAYCALL_FAILED, "%s", error);
 	if (options->json)
-		session_print_json(json_pack("{s:s,s:s}", "result", "removed", "name", name));
+		output_json(json_pack("{s:s,s:s}", "result", "removed", "name", name));
 	else
 		printf("removed %s\n", name);
 	return RELAYCALL_OK;
@@ -236,7 +195,7 @@ static int hide(const struct contacts *book, const struct relaycall_options *opt
 	if (contacts_hide(book->path, name, hidden, covered, error) != 0)
 		return relaycall_fail(RELAYCALL_FAILED, "%s", error);
 	if (options->json)
-		session_print_json(json_pack("{s:s,s:s}", "result", result, "name", name));
+		output_json(json_pack("{s:s,s:s}", "result", result, "name", name));
 	else
 		printf("calls to %s are %s from now on\n", name, result);
 	return RELAYCALL_OK;
@@ -250,7 +209,7 @@ static int block(const struct contacts *book, const struct relaycall_options *op
 	if (contacts_block(book->path, word, blocked, error) != 0)
 		return relaycall_fail(RELAYCALL_FAILED, "%s", error);
 	if (options->json)
-		session_print_json(json_pack("{s:s,s:s}", "result", result, "name", word));
+		output_json(json_pack("{s:s,s:s}", "result", result, "name", word));
 	else
 		printf("%s %s\n", result, word);
 	return RELAYCALL_OK;
@@ -318,9 +277,10 @@ int relaycall_contacts(const struct relaycall_options *options)
 			"           contacts block|unblock NAME|CARD|\"unknown ...\", contacts "
 			"blocked,\n"
 			"           contacts cover NAME, or contacts uncover NAME");
-	int code = relaycall_contacts_load(options, &book);
-	if (code != RELAYCALL_OK)
-		return code;
+	char error[CONTACTS_ERROR_SIZE];
+	if (contacts_load_beside(&book, options->identity, error) != 0)
+		return relaycall_fail(RELAYCALL_FAILED, "%s", error);
+	int code;
 	switch (action) {
 	case LIST:
 		code = list(&book, options->json);

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // relaycall id: who we are, as a card for others, in text or as a code. Makes the identity at first
 // use and notes the relays that it is given.
-#include "endpoint/relaycall/card.h"
+#include "endpoint/account/card_json.h"
 #include "endpoint/account/contacts.h"
 #include "endpoint/account/identity.h"
 #include "endpoint/account/safety_number.h"
 #include "endpoint/relaycall/qr.h"
-#include "endpoint/relaycall/session.h"
+#include "endpoint/relaycall/output.h"
 
 #include <jansson.h>
 
@@ -127,7 +127,7 @@ static int show(const struct identity *identity, const struct relaycall_options 
 		json_t *object = card_json(&contact, text);
 		json_object_set_new(object, "identity", json_string(identity->path));
 		json_object_set_new(object, "made", json_boolean(made));
-		session_print_json(object);
+		output_json(object);
 		return RELAYCALL_OK;
 	}
 	int code = options->qr ? show_code(text) : RELAYCALL_OK;
@@ -136,8 +136,7 @@ static int show(const struct identity *identity, const struct relaycall_options 
 	return code;
 }
 
-int relaycall_identity(
-	const struct relaycall_options *options, struct identity *identity, bool *made)
+static int load(const struct relaycall_options *options, struct identity *identity, bool *made)
 {
 	char error[IDENTITY_ERROR_SIZE];
 
@@ -146,11 +145,7 @@ int relaycall_identity(
 	if (*made && !options->json)
 		relaycall_fail(0, "made %s", identity->path);
 	if (identity->upgraded)
-		relaycall_fail(0,
-			"%s has an identity key of its own now: whoever has your old card needs "
-			"the one "
-			"that relaycall id prints",
-			identity->path);
+		relaycall_fail(0, IDENTITY_UPGRADED, identity->path);
 	return RELAYCALL_OK;
 }
 
@@ -160,7 +155,7 @@ int relaycall_id(const struct relaycall_options *options)
 	struct identity identity;
 	bool made;
 
-	int code = relaycall_identity(options, &identity, &made);
+	int code = load(options, &identity, &made);
 	if (code != RELAYCALL_OK)
 		return code;
 	if (gives_relays(options)) {

@@ -2,9 +2,10 @@
 // What relaycall netcheck prints with -j: one object, every field there, null where nothing is
 // known.
 #include "endpoint/relaycall/netcheck_view.h"
-#include "endpoint/relaycall/session.h"
+#include "endpoint/relaycall/output.h"
 
 #include "lib/net/address_text.h"
+#include "endpoint/io/relay_names.h"
 
 #include <jansson.h>
 
@@ -27,7 +28,7 @@ static json_t *transport(const struct endpoint_transport *transport)
 	char text[64];
 	return transport->family == 0
 		       ? json_null()
-		       : json_string(session_transport_text(transport, text, sizeof(text)));
+		       : json_string(relay_names_format(transport, text, sizeof(text)));
 }
 
 static json_t *dependence(uint8_t value)
@@ -129,9 +130,9 @@ void netcheck_print_json(const struct netcheck_report *report)
 	json_t *nat64 = result->nat64_length == 0
 				? json_null()
 				: json_string(netcheck_prefix_text(result, prefix, sizeof(prefix)));
-	session_print_json(json_pack("{s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:s,s:s}", "relay",
-		relay, "relays", relays_json(report), "ipv4", family_json(&result->families[0]),
-		"ipv6", family_json(&result->families[1]), "udp_elsewhere", way(result->elsewhere),
+	output_json(json_pack("{s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:o,s:s,s:s}", "relay", relay,
+		"relays", relays_json(report), "ipv4", family_json(&result->families[0]), "ipv6",
+		family_json(&result->families[1]), "udp_elsewhere", way(result->elsewhere),
 		"double_nat", answer(netcheck_double_nat(report)), "port_mapping",
 		router_json(&report->router), "nat64", nat64, "binding_lifetime",
 		lifetime_json(&report->lifetime), "calls", netcheck_calls_name(outlook.calls),

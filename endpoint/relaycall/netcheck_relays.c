@@ -30,10 +30,9 @@ static bool add(struct netcheck_relays *relays, enum relaymap_source source,
 // Looking up the names of everybody's relays might take long: only addresses.
 static void add_contacts(struct netcheck_relays *relays, const struct relaycall_options *options)
 {
-	char path[PATH_MAX], book[PATH_MAX], error[CONTACTS_ERROR_SIZE];
+	char error[CONTACTS_ERROR_SIZE];
 	struct contacts contacts;
-	if (identity_find_path(path, options->identity, error) != 0 ||
-		contacts_path(path, book) != 0 || contacts_load(&contacts, book, error) != 0)
+	if (contacts_load_beside(&contacts, options->identity, error) != 0)
 		return;
 	for (size_t i = 0; i < contacts.count; i++)
 		for (size_t j = 0; j < contacts.entries[i].contact.relay_count; j++) {

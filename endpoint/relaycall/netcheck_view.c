@@ -2,9 +2,10 @@
 // See netcheck_view.h: for people, short; netcheck_json.c is for programs.
 #include "endpoint/relaycall/netcheck_view.h"
 
-#include "endpoint/relaycall/session.h"
+#include "endpoint/relaycall/output.h"
 
 #include "lib/net/address_text.h"
+#include "endpoint/io/relay_names.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -84,13 +85,13 @@ static void print_family(const struct netcheck_family *family, const char *name)
 		row(name, "none");
 		return;
 	}
-	session_transport_text(&family->own, own, sizeof(own));
+	relay_names_format(&family->own, own, sizeof(own));
 	if (family->relay != NETCHECK_OPEN) {
 		row(name, "%s, %s", own,
 			family->asked ? ways[family->relay] : "not asked: the relay has none");
 		return;
 	}
-	session_transport_text(&family->behaviour.mapped, mapped, sizeof(mapped));
+	relay_names_format(&family->behaviour.mapped, mapped, sizeof(mapped));
 	if (family->nat == NETCHECK_YES)
 		row(name, "%s, outside %s", own, mapped);
 	else
@@ -101,8 +102,8 @@ static void print_family(const struct netcheck_family *family, const char *name)
 static const char *relay_text(const struct relaymap_entry *entry, char *text, size_t size)
 {
 	char address[64];
-	session_transport_text(&entry->relay.addresses[entry->answers ? entry->fastest : 0],
-		address, sizeof(address));
+	relay_names_format(&entry->relay.addresses[entry->answers ? entry->fastest : 0], address,
+		sizeof(address));
 	if (entry->relay.name[0] == 0)
 		snprintf(text, size, "%s", address);
 	else

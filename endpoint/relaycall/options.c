@@ -178,15 +178,15 @@ static int read_verb_option(int c, struct relaycall_options *o, unsigned *given)
 		*given |= TAKES_SEND;
 		return -1;
 	case OPTION_BY_ADDRESS:
-		o->by_address = true;
+		o->flags |= BR_BY_ADDRESS;
 		*given |= TAKES_SEND;
 		return -1;
 	case OPTION_NOW:
-		o->now = true;
+		o->flags |= BR_NOW;
 		*given |= TAKES_SEND;
 		return -1;
 	case OPTION_LATER:
-		o->later = true;
+		o->flags |= BR_LATER;
 		*given |= TAKES_SEND;
 		return -1;
 	case OPTION_POST_QUANTUM:
@@ -280,21 +280,4 @@ int relaycall_read_options(int argc, char **argv, struct relaycall_options *o, u
 				c == 'v' ? "verbose" : long_options[at].name;
 	}
 	return -1;
-}
-
-size_t relaycall_relays(const struct relaycall_options *options, const struct identity *identity,
-	struct endpoint_contact_relay out[static ENDPOINT_CONTACT_RELAYS_MAX])
-{
-	const struct endpoint_contact_relay *given = &options->relays[0];
-
-	memcpy(out, identity->relays, sizeof(identity->relays));
-	if (given->address_count > 0) {
-		out[0] = *given;
-		return 1;
-	}
-	if (given->has_key) {
-		out[0].has_key = true;
-		memcpy(out[0].key, given->key, ENDPOINT_KEY_SIZE);
-	}
-	return identity->relay_count;
 }

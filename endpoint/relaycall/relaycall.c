@@ -70,19 +70,6 @@ static int check_send(const struct relaycall_options *o, int operands)
 {
 	if ((o->text != NULL) == (operands == 2))
 		return relaycall_wrong_usage("send wants either --text LINE or a FILE", NULL);
-	if (o->by_address && o->text == NULL)
-		return relaycall_wrong_usage("only a line goes by address", NULL);
-	if (o->now + o->later + o->by_address > 1)
-		return relaycall_wrong_usage(
-			"only one of --now, --later and --by-address makes sense", NULL);
-	if (o->by_address && o->post_quantum)
-		return relaycall_wrong_usage("a datagram is too small for ML-KEM: leave out "
-					     "--by-address or --post-quantum",
-			NULL);
-	if (o->later && o->hidden)
-		return relaycall_wrong_usage("letters do not go by circuits: leave out --hidden "
-					     "or --later",
-			NULL);
 	return -1;
 }
 

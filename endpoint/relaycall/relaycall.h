@@ -2,16 +2,17 @@
 // What relaycall's verbs share: options of the command line and exit codes. One thread.
 #pragma once
 
+#include "endpoint/client.h"
 #include "endpoint/contact.h"
 
 #include <stdbool.h>
 
 enum {
-	RELAYCALL_OK = 0,
-	RELAYCALL_FAILED = 1,
-	RELAYCALL_USAGE = 2,
-	RELAYCALL_UNREACHABLE = 3, // the relay does not answer, or will not have us
-	RELAYCALL_PEER = 4,        // the peer is not there, does not answer, or declines
+	RELAYCALL_OK = BR_OK,
+	RELAYCALL_FAILED = BR_ERROR,
+	RELAYCALL_USAGE = BR_INVALID,
+	RELAYCALL_UNREACHABLE = BR_UNREACHABLE, // the relay does not answer, or will not have us
+	RELAYCALL_PEER = BR_PEER, // the peer is not there, does not answer, or declines
 	RELAYCALL_INTERRUPTED = 130,
 };
 
@@ -34,8 +35,7 @@ struct relaycall_options {
 	bool has_limit;         // --limit
 	uint64_t limit;         // bytes of a file
 	const char *text;       // --text
-	bool by_address;        // --by-address
-	bool now, later;        // --now, --later
+	unsigned flags;         // of br_send_text
 	unsigned timeout_s;     // --timeout; 0: as usual
 	const char *in;         // --in: a file or a signal; NULL: the microphone
 	const char *out;        // --out: a file or "none"; NULL: the loudspeakers
@@ -50,7 +50,7 @@ struct relaycall_options {
 	bool no_search;         // --no-search
 	bool quic;              // --quic
 	unsigned probe_rate;    // --probe-rate; 0: as usual
-	uint64_t duration_ms;   // --duration; 0: until somebody hangs up
+	unsigned duration_s;    // --duration; 0: until somebody hangs up
 	bool hangup_at_end;     // --hangup-at-end
 	bool automatic;         // --auto
 	bool known_only;        // --known
@@ -102,26 +102,6 @@ int relaycall_wrong_usage(const char *what, const char *detail);
 extern const char relaycall_usage[];
 // A decimal number, and nothing else, from least to most.
 bool relaycall_read_number(const char *text, uint64_t least, uint64_t most, uint64_t *out);
-
-// The identity that the options name, made where there is none; to be wiped. Another exit code:
-// said why.
-struct identity;
-int relaycall_identity(
-	const struct relaycall_options *options, struct identity *identity, bool *made);
-// Copies the relays to be reachable at: that of the command line, else the noted ones. Returns how
-// many.
-size_t relaycall_relays(const struct relaycall_options *options, const struct identity *identity,
-	struct endpoint_contact_relay out[static ENDPOINT_CONTACT_RELAYS_MAX]);
-// The contacts that belong to the identity; to be freed. Another exit code: said why.
-struct contacts;
-int relaycall_contacts_load(const struct relaycall_options *options, struct contacts *out);
-// The contact that a word of the command line means. hidden: the book wants circuits for it.
-// Another exit code: said why.
-int relaycall_contact(const struct relaycall_options *options, const char *word,
-	struct endpoint_contact *out, bool *hidden);
-// Says it if somebody has copied the card that their own relaycall has printed.
-void relaycall_tell_own(
-	const struct relaycall_options *options, const struct endpoint_contact *contact);
 
 // "relaycall: ..." and a newline to stderr; returns code.
 int relaycall_fail(int code, const char *format, ...) __attribute__((format(printf, 2, 3)));

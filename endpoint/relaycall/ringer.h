@@ -2,7 +2,7 @@
 // Calls a person to the screen: by the terminal's bell, and by a tone on the loudspeakers.
 #pragma once
 
-#include "endpoint/relaycall/beat.h"
+#include "endpoint/voice/beat.h"
 #include "endpoint/relaycall/relaycall.h"
 #include "endpoint/voice/audio.h"
 

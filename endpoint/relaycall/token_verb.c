@@ -6,7 +6,7 @@
 //     count TOKENS                  how many are left
 #include "lib/file/file.h"
 #include "endpoint/account/identity.h"
-#include "endpoint/relaycall/session.h"
+#include "endpoint/relaycall/output.h"
 #include "endpoint/tokens.h"
 
 #include <jansson.h>
@@ -24,7 +24,7 @@ enum { TOKENS_MAX = 1024 * 1024 };
 static int tell_count(const struct relaycall_options *options, unsigned count, const char *file)
 {
 	if (options->json)
-		session_print_json(json_pack("{s:i,s:s}", "tokens", (int)count, "file", file));
+		output_json(json_pack("{s:i,s:s}", "tokens", (int)count, "file", file));
 	else
 		printf("%u token%s in %s\n", count, count == 1 ? "" : "s", file);
 	return RELAYCALL_OK;

@@ -13,6 +13,7 @@
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include <stdlib.h>
 
 #define NEW_SUFFIX ".~new~"
 
@@ -238,4 +239,19 @@ int file_replace(const char *path, const void *data, size_t size, mode_t mode)
 int file_create(const char *path, const void *data, size_t size, mode_t mode)
 {
 	return put_file(path, data, size, mode, false);
+}
+
+int file_open_unnamed(const char *folder)
+{
+	char path[PATH_MAX];
+	int fd = open(folder, O_TMPFILE | O_RDWR | O_EXCL | O_CLOEXEC, 0600);
+
+	if (fd >= 0)
+		return fd;
+	snprintf(path, sizeof(path), "%s/.XXXXXX", folder); // not each file system has O_TMPFILE
+	fd = mkostemp(path, O_CLOEXEC);
+	if (fd < 0)
+		return -errno;
+	unlink(path);
+	return fd;
 }

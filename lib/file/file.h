@@ -40,3 +40,7 @@ void file_unlock(int fd);
 
 // Makes the folders above a path, for their owner alone. Errors show when the file is made.
 void file_make_folders(const char *path);
+
+// Opens an empty file in a folder, which has no name and goes with its descriptor. Returns the
+// descriptor or a negative errno.
+int file_open_unnamed(const char *folder);

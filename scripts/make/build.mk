@@ -73,11 +73,10 @@ relayctl_c := $(filter-out controlplane/relayctl/relayctl.c,$(wildcard controlpl
 front_c := $(filter-out controlplane/front/main.c,$(wildcard controlplane/front/*.c))
 services_c := $(filter-out controlplane/services/main.c,$(wildcard $(patsubst %,controlplane/services/%.c,* */* */*/*)))
 controlplane_c := $(filter-out controlplane/main.c controlplane/relayctl/% controlplane/front/% controlplane/services/%,$(wildcard controlplane/*.c controlplane/*/*.c))
-# Of voice/ the library has what needs no device, and of mail/ what needs no libcurl; relaycall has all of it.
-https_c := $(patsubst %,endpoint/mail/%.c,https curl_loop tls_key tcp_pace)
-endpoint_c := $(filter-out $(https_c),$(wildcard $(patsubst %,endpoint/%/*.c,core io contact session behaviour agent punch paths portmap quality phone relaymap netcheck transfer mesh stream mail quic account messages))) \
+# Of voice/ the library has what needs no device; relaycall has all of it.
+endpoint_c := $(wildcard $(patsubst %,endpoint/%/*.c,core io contact session behaviour agent punch paths portmap quality phone relaymap netcheck transfer mesh stream mail quic account messages client)) \
 	$(patsubst %,endpoint/voice/%.c,arrivals encode playout receiver timescale)
-relaycall_c := $(filter-out endpoint/relaycall/relaycall.c $(endpoint_c),$(wildcard endpoint/relaycall/*.c endpoint/voice/*.c)) $(https_c)
+relaycall_c := $(filter-out endpoint/relaycall/relaycall.c $(endpoint_c),$(wildcard endpoint/relaycall/*.c endpoint/voice/*.c))
 bpf_c := $(wildcard ebpf/*.bpf.c)
 
 # Prints one short line in place of the command that follows. V=1 prints the command, and make -s prints neither.
@@ -130,7 +129,7 @@ $(OUT)/obj/%.o: SHELL := /bin/sh
 $(OUT)/obj/lib/crypto/blake3_wide.o: CFLAGS += -Wno-psabi
 # With sanitizers, optimising these takes longer than `make test` gains by it.
 ifdef SANITIZE
-$(patsubst %,$(OUT)/obj/%.o,controlplane/% dataplane/server/% dataplane/port/% dataplane/steering/% endpoint/relaycall/% lib/config/% tests/fuzz/% lib/crypto/blake3_wide): CFLAGS += -O0
+$(patsubst %,$(OUT)/obj/%.o,controlplane/% dataplane/server/% dataplane/port/% dataplane/steering/% endpoint/relaycall/% endpoint/client/% lib/config/% tests/fuzz/% lib/crypto/blake3_wide): CFLAGS += -O0
 endif
 $(OUT)/obj/%.o: %.c $(OUT)/packaged
 	$(call show,CC,$<)$(folder)$(CC) $(CFLAGS) -MMD -MP -c -o $@ $<
@@ -199,4 +198,4 @@ $(OUT)/obj/lib/%.o $(OUT)/obj/endpoint/%.o: CFLAGS += -fPIC -fno-semantic-interp
 $(OUT)/lib/$(libendpoint): $(call object,$(endpoint_c)) $(OUT)/client.a endpoint/libendpoint.map
 	@mkdir -p $(@D)
 	$(call show,LD)$(CC) -shared $(filter -fuse-ld=%,$(LDFLAGS)) $(MODE_FLAGS) -Wl,-z,relro,-z,now,--no-undefined,--no-undefined-version,-Bsymbolic-functions,-soname,$(basename $(basename $(libendpoint))) \
-		-Wl,--version-script=endpoint/libendpoint.map -o $@ $(filter %.o %.a,$^) $(PORTMAP_LIBS) $(QUIC_LIBS) -luv -lopus -lm $(CLIENT_LIBS)
+		-Wl,--version-script=endpoint/libendpoint.map -o $@ $(filter %.o %.a,$^) $(PORTMAP_LIBS) $(QUIC_LIBS) -luv -lcurl -ljansson -lopus -lm $(CLIENT_LIBS)

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A person's program: drives the core as endpoint/relaycall/mailing.c does. It can crash before or
+// A person's program: drives the core as endpoint/client/mailing.c does. It can crash before or
 // after any write, its disk can fill up, and requests and answers get lost.
 #include "tests/sim/messages_sim.h"
 

@@ -6,7 +6,7 @@
 //   sound-device record DEVICE SECONDS FILE  into a WAV file
 //
 // Closes with "underruns N" and, of a device that failed, "error TEXT".
-#include "endpoint/relaycall/beat.h"
+#include "endpoint/voice/beat.h"
 #include "endpoint/voice/audio.h"
 
 #include <uv.h>

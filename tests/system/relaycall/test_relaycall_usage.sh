@@ -23,7 +23,7 @@ expect 2 "does not take: listen" listen --text x
 expect 2 "send wants CONTACT" send
 expect 2 "either --text LINE or a FILE" send X
 expect 2 "either --text LINE or a FILE" send X file --text line
-expect 2 "only a line goes by address" send X file --by-address
+expect 2 "only a text message goes by address" send X file --by-address
 expect 2 "--timeout wants" send X file --timeout 0
 expect 2 "--limit wants" listen --limit 1M
 expect 2 "--epoch wants" listen --epoch 1

@@ -6,9 +6,9 @@
 // wrap: mailing_close
 // wrap: presence_show
 // wrap: uv_timer_start
-#include "endpoint/relaycall/mail_watch.h"
+#include "endpoint/client/mail_watch.h"
 
-#include "endpoint/relaycall/presence.h"
+#include "endpoint/client/presence.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -25,7 +25,7 @@ static struct played {
 	uint64_t next_ms; // as the timer was set
 } played;
 
-struct mailing *__wrap_mailing_open(uv_loop_t *loop, const struct relaycall_options *options,
+struct mailing *__wrap_mailing_open(uv_loop_t *loop, struct operation *op,
 	const struct identity *identity,
 	void (*done)(void *context, const struct mailing_result *result), void *context);
 void __wrap_mailing_fetch(struct mailing *mailing, unsigned patience_ms);
@@ -34,11 +34,11 @@ void __wrap_mailing_close(struct mailing *mailing);
 int __wrap_presence_show(const char *identity, uint64_t what);
 int __wrap_uv_timer_start(uv_timer_t *timer, uv_timer_cb run, uint64_t after, uint64_t again);
 
-struct mailing *__wrap_mailing_open(uv_loop_t *loop, const struct relaycall_options *options,
+struct mailing *__wrap_mailing_open(uv_loop_t *loop, struct operation *op,
 	const struct identity *identity,
 	void (*done)(void *context, const struct mailing_result *result), void *context)
 {
-	(void)loop, (void)options, (void)identity;
+	(void)loop, (void)op, (void)identity;
 	played = (struct played){.done = done, .context = context};
 	return (struct mailing *)&played;
 }
@@ -91,9 +91,9 @@ static uint64_t end_round(int code, enum mail_trouble trouble)
 
 static void begin(struct mail_watch *watch, uv_loop_t *loop)
 {
-	static const struct relaycall_options options;
+	static struct operation op;
 	uv_loop_init(loop);
-	assert_true(mail_watch_begin(watch, loop, &options, NULL, true, shown, NULL));
+	assert_true(mail_watch_begin(watch, loop, &op, NULL, true, shown, NULL));
 	assert_int_equal(played.rounds, 1);
 }
 
@@ -111,12 +111,12 @@ static void a_relay_that_is_there_again_is_asked_at_once(void **state)
 	uv_loop_t loop;
 	begin(&watch, &loop);
 	mail_watch_connected(&watch); // the first time, which the round at the beginning covers
-	assert_int_equal(end_round(RELAYCALL_OK, MAIL_NO_TROUBLE), 15);
+	assert_int_equal(end_round(BR_OK, MAIL_NO_TROUBLE), 15);
 	assert_int_equal(played.rounds, 1);
 	mail_watch_connected(&watch);
 	assert_int_equal(played.rounds, 2);
 	mail_watch_connected(&watch); // in the middle of a round: one more follows
-	end_round(RELAYCALL_OK, MAIL_NO_TROUBLE);
+	end_round(BR_OK, MAIL_NO_TROUBLE);
 	assert_int_equal(played.rounds, 3);
 	end(&watch, &loop);
 }
@@ -127,7 +127,7 @@ static void a_program_that_starts_without_a_network_asks_when_there_is_one(void 
 	struct mail_watch watch;
 	uv_loop_t loop;
 	begin(&watch, &loop);
-	end_round(RELAYCALL_UNREACHABLE, MAIL_NO_TROUBLE);
+	end_round(BR_UNREACHABLE, MAIL_NO_TROUBLE);
 	mail_watch_connected(&watch);
 	assert_int_equal(played.rounds, 2);
 	end(&watch, &loop);
@@ -141,15 +141,15 @@ static void a_relay_that_is_gone_is_asked_ever_more_slowly(void **state)
 	uv_loop_t loop;
 	begin(&watch, &loop);
 	for (unsigned i = 0; i < 6; i++) {
-		assert_int_equal(end_round(RELAYCALL_UNREACHABLE, MAIL_NO_TROUBLE), minutes[i]);
+		assert_int_equal(end_round(BR_UNREACHABLE, MAIL_NO_TROUBLE), minutes[i]);
 		mail_watch_notice(&watch);
 	}
-	assert_int_equal(end_round(RELAYCALL_OK, MAIL_NO_TROUBLE), 15);
+	assert_int_equal(end_round(BR_OK, MAIL_NO_TROUBLE), 15);
 	mail_watch_notice(&watch);
-	assert_int_equal(end_round(RELAYCALL_UNREACHABLE, MAIL_NO_TROUBLE), 1);
+	assert_int_equal(end_round(BR_UNREACHABLE, MAIL_NO_TROUBLE), 1);
 	// That it keeps no letters does not change within minutes.
 	mail_watch_notice(&watch);
-	assert_int_equal(end_round(RELAYCALL_UNREACHABLE, MAIL_NOT_OFFERED), 15);
+	assert_int_equal(end_round(BR_UNREACHABLE, MAIL_NOT_OFFERED), 15);
 	end(&watch, &loop);
 }
 

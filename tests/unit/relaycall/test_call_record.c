@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The file of --stats: what earlier calls have written is replaced, and anything else stays.
-#include "endpoint/relaycall/call_record.h"
+#include "endpoint/client/call_record.h"
 #include "endpoint/relaycall/relaycall.h"
+#include "endpoint/relaycall/stats_file.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -43,10 +44,12 @@ static off_t size_now(void)
 
 static void add_calls(void)
 {
-	struct call_record record = {.name = "alice"};
-	assert_int_equal(call_record_append(&record, false, path), 0);
-	record.incoming = true;
-	assert_int_equal(call_record_append(&record, true, path), 0);
+	for (int incoming = 0; incoming < 2; incoming++) {
+		json_t *call = call_record_json(
+			&(struct call_record){.name = "alice", .incoming = incoming}, incoming);
+		assert_int_equal(stats_file_append(call, path), 0);
+		json_decref(call);
+	}
 }
 
 static void add(const char *text, size_t size)
@@ -60,24 +63,24 @@ static void add(const char *text, size_t size)
 static void earlier_calls_are_replaced(void **state)
 {
 	(void)state;
-	assert_int_equal(call_record_begin(NULL), RELAYCALL_OK);
-	assert_int_equal(call_record_begin(path), RELAYCALL_OK); // there was none
+	assert_int_equal(stats_file_begin(NULL), RELAYCALL_OK);
+	assert_int_equal(stats_file_begin(path), RELAYCALL_OK); // there was none
 	assert_int_equal(size_now(), 0);
 	add_calls();
 	assert_int_not_equal(size_now(), 0);
-	assert_int_equal(call_record_begin(path), RELAYCALL_OK);
+	assert_int_equal(stats_file_begin(path), RELAYCALL_OK);
 	assert_int_equal(size_now(), 0);
 	// The disk was full.
 	add_calls();
 	assert_int_equal(truncate(path, size_now() - 100), 0);
-	assert_int_equal(call_record_begin(path), RELAYCALL_OK);
+	assert_int_equal(stats_file_begin(path), RELAYCALL_OK);
 	assert_int_equal(size_now(), 0);
 	// An editor has saved it.
 	add("\xef\xbb\xbf", 3);
 	add_calls();
-	assert_int_equal(call_record_begin(path), RELAYCALL_OK);
+	assert_int_equal(stats_file_begin(path), RELAYCALL_OK);
 	assert_int_equal(size_now(), 0);
-	assert_int_equal(call_record_begin("/dev/null"), RELAYCALL_OK);
+	assert_int_equal(stats_file_begin("/dev/null"), RELAYCALL_OK);
 }
 
 static void anything_else_stays(void **state)
@@ -93,7 +96,7 @@ static void anything_else_stays(void **state)
 			add_calls();
 		add(others[i / 2].text, others[i / 2].size);
 		const off_t size = size_now();
-		assert_int_equal(call_record_begin(path), RELAYCALL_FAILED);
+		assert_int_equal(stats_file_begin(path), RELAYCALL_FAILED);
 		assert_int_equal(size_now(), size);
 	}
 }

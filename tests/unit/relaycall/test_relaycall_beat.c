@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The 20 ms of a call under timers that come late: no drift, no burst of more than is allowed.
-#include "endpoint/relaycall/beat.h"
+#include "endpoint/voice/beat.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,0 +1,166 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The Blindrelay client: identity, contacts, text messages, files and calls. endpoint_client(3) is
+// the manual, and lists the settings and the fields of each event.
+//
+// Sending, listening, fetching and calling are operations. Each has an id, runs beside the others
+// while the loop turns, and ends with BR_DONE. A pointer for an id may be NULL.
+//
+// One thread at a time uses a client. A callback may call each function except br_process, br_wait
+// and br_close. The client copies its arguments. It catches no signal and prints nothing.
+#pragma once
+
+#include "endpoint/storage.h"
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct br;
+struct br_event;
+struct uv_loop_s;
+
+typedef uint64_t br_id; // of an operation, an offer or a call; never 0
+
+// The result of functions that return int, and of operations. br_error has the reason.
+enum br_result {
+	BR_OK,
+	BR_ERROR,       // a fault on this machine, or a damaged transfer
+	BR_INVALID,     // a wrong argument or setting
+	BR_UNREACHABLE, // the relay does not answer, or refuses
+	BR_PEER,        // the contact is absent, declines, or has another identity
+	BR_STOPPED,     // by br_end or br_close
+	BR_RUNNING,     // br_wait's time is over, and the operation goes on
+};
+
+// ---- events ----
+
+// A later library may add types. Ignore those that you do not know.
+enum br_event_type {
+	BR_NOTICE = 1,       // the user should read its description
+	BR_IDENTITY_CHANGED, // a message or call was refused, because the contact has another key
+	BR_DONE,             // the last event of an operation
+	BR_ITEM,             // of br_contacts and br_outbox
+	BR_REGISTERED,       // the client is reachable at a relay
+	BR_TEXT,
+	BR_FILE,  // lies whole in the folder
+	BR_OFFER, // waits for br_accept or br_end
+	BR_OFFER_GONE,
+	BR_RECEIPT,  // a stored message has been received, or has expired
+	BR_INCOMING, // a call waits for br_accept or br_end
+	BR_ANSWERED,
+	BR_CALL, // other news of a call
+	BR_HUNG_UP,
+	BR_PROGRESS, // of a file that is sent
+	// Each sent message has exactly one of these outcomes.
+	BR_DELIVERED, // the contact has it
+	BR_STORED,    // the contact's relay keeps it
+	BR_SENT,      // by address, without a confirmation
+	BR_FAILED,
+};
+
+// Takes an event, which is valid until the callback returns. Returns true, unless it cannot take a
+// BR_TEXT: then the sender gets no receipt.
+typedef bool br_event_fn(void *context, const struct br_event *event);
+
+enum br_event_type br_event_type(const struct br_event *event);
+br_id br_event_id(const struct br_event *event);
+// Returns a field that is a string, else NULL. The field "description" is an English sentence for
+// the user, or "".
+const char *br_event_text(const struct br_event *event, const char *field);
+// Returns a field that is an integer, 1 for true, else 0.
+int64_t br_event_number(const struct br_event *event, const char *field);
+// Returns the fields as a JSON object, which the caller frees. NULL: no memory.
+char *br_event_json(const struct br_event *event);
+
+// ---- the client ----
+
+// Opens a client, and sends nothing yet. identity: the path of the identity file, which is made at
+// first use; NULL: relaycall's default. event may be NULL. *out is NULL after a failure.
+int br_open(struct br **out, const char *identity, br_event_fn *event, void *context);
+// Ends all operations, waits up to four seconds for the relays, and frees. NULL is fine.
+void br_close(struct br *br);
+// Changes a setting for the operations that begin from now on. value NULL: the default.
+int br_set(struct br *br, const char *key, const char *value);
+// Returns the reason of the last failure. br may be NULL, after br_open has failed.
+const char *br_error(const struct br *br);
+
+// ---- identity and contacts ----
+
+// Stores the user's first (0) or second (1) relay. addresses: up to four HOST[:PORT] with spaces
+// between; NULL removes the second relay. key: base64, or NULL if it is not known.
+int br_relay(struct br *br, unsigned number, const char *addresses, const char *key);
+// Returns the user's card, valid until the next br_card. NULL: see br_error.
+const char *br_card(struct br *br);
+// Stores a contact. The same name and card again are no failure.
+int br_contact_add(struct br *br, const char *name, const char *card);
+// Changes a contact. action: "accept" with a new card; else card is NULL, and action is "remove",
+// "block", "unblock", "hide", "unhide", "cover" or "uncover".
+int br_contact_change(struct br *br, const char *name, const char *action, const char *card);
+// Calls `each` with a BR_ITEM for each contact, until it returns false.
+int br_contacts(struct br *br, br_event_fn *each, void *context);
+
+// ---- messages ----
+
+enum {
+	BR_NOW = 1,        // only to a contact who listens
+	BR_LATER = 2,      // only as a letter
+	BR_BY_ADDRESS = 4, // as one datagram
+	BR_HIDDEN = 8,     // through several relays; also for br_call
+	BR_COVER = 16,     // br_call: hidden, with cover traffic between calls
+};
+
+// Begins to send. to: a contact's name, or a card. text: up to 65,536 bytes.
+int br_send_text(struct br *br, const char *to, const char *text, unsigned flags, br_id *id);
+// Begins to send a file. Blocks while it copies a folder, a pipe or "-" (standard input).
+int br_send_file(struct br *br, const char *to, const char *path, unsigned flags, br_id *id);
+// Calls `each` with a BR_ITEM for each message that was sent as a letter, until it returns false.
+int br_outbox(struct br *br, br_event_fn *each, void *context);
+// Receives text messages, files and letters until br_end.
+int br_listen(struct br *br, br_id *id);
+// Fetches letters once, and sends the receipts and letters that are due.
+int br_sync(struct br *br, br_id *id);
+
+// ---- calls ----
+
+enum { BR_FRAME_SAMPLES = 960 }; // 20 ms, mono, 48 kHz
+
+// The sound of calls. Each callback may be NULL. BR_HUNG_UP ends their use for a call.
+struct br_sound {
+	void *context;
+	// Prepares for a call that is about to be made or answered. Returns false to give it up.
+	bool (*open)(void *context, br_id call);
+	// Fills a frame, which begins as silence. Until the call has a path, `sent` is false and
+	// the frame is discarded. Returns false to hang up half a second later.
+	bool (*capture)(void *context, br_id call, int16_t *frame, bool sent);
+	void (*play)(void *context, br_id call, const int16_t *frame);
+};
+
+// Calls a contact. sound NULL: silence.
+int br_call(struct br *br, const char *to, const struct br_sound *sound, unsigned flags, br_id *id);
+// Receives calls, one at a time, until br_end. Fetches letters, too, if no br_listen runs.
+int br_listen_calls(struct br *br, const struct br_sound *sound, br_id *id);
+
+// Accepts an offer or a call, at the loop's next turn. An id that has gone is ignored.
+int br_accept(struct br *br, br_id id);
+// Declines an offer, hangs up a call, or ends an operation, in the same way.
+int br_end(struct br *br, br_id id);
+
+// ---- the loop ----
+
+// Turns the loop until an operation has ended, and returns its result. id 0: until all have ended,
+// with BR_OK. timeout_ms below 0: no limit.
+int br_wait(struct br *br, br_id id, int timeout_ms);
+// Returns a descriptor for another event loop. It is readable when br_process has work.
+int br_fd(const struct br *br);
+// Does what is due without waiting. Returns the ms until it is due again, or -1 for no limit. Call
+// it before each wait for br_fd.
+int br_process(struct br *br);
+// Returns the client's libuv loop. Close your own handles on it before br_close.
+struct uv_loop_s *br_loop(struct br *br);
+
+#ifdef __cplusplus
+}
+#endif

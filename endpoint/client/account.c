@@ -1,0 +1,131 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Reads the identity and the contacts for an operation. See operation.h.
+#include "endpoint/client/hiding.h"
+#include "endpoint/client/operation.h"
+
+#include "lib/file/inbox.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+int operation_identity(struct operation *op, struct identity *out)
+{
+	char error[IDENTITY_ERROR_SIZE], text[PATH_MAX + 8];
+	bool made;
+
+	if (identity_load(out, op->settings.identity, &made, error) != 0)
+		return operation_fail(op, BR_ERROR, "%s", error);
+	if (made) {
+		snprintf(text, sizeof(text), "made %s", out->path);
+		operation_emit(op, (struct br_event){.type = BR_NOTICE,
+					   .fields = json_pack("{s:b}", "made", true),
+					   .description = text});
+	}
+	if (out->upgraded)
+		operation_warn(op, IDENTITY_UPGRADED, out->path);
+	return BR_OK;
+}
+
+int operation_contacts(struct operation *op, struct contacts *out)
+{
+	char error[CONTACTS_ERROR_SIZE];
+
+	return contacts_load_beside(out, op->settings.identity, error) == 0
+		       ? BR_OK
+		       : operation_fail(op, BR_ERROR, "%s", error);
+}
+
+static void copy_relays(struct operation_relay *to, const struct endpoint_contact *card)
+{
+	for (size_t i = 0; i < card->relay_count; i++) {
+		to[i].card = card->relays[i];
+		endpoint_contact_address_format(
+			&to[i].card.addresses[0], to[i].text, sizeof(to[i].text));
+	}
+}
+
+int operation_find_self(struct operation *op)
+{
+	const struct endpoint_contact_relay *given = &op->settings.relay;
+	struct identity identity;
+	const int code = operation_identity(op, &identity);
+
+	if (code != BR_OK)
+		return code;
+	identity_contact(&identity, &op->self);
+	identity_wipe(&identity);
+	if (given->address_count > 0) {
+		op->self.relays[0] = *given;
+		op->self.relay_count = 1;
+	} else if (given->has_key) {
+		op->self.relays[0].has_key = true;
+		memcpy(op->self.relays[0].key, given->key, ENDPOINT_KEY_SIZE);
+	}
+	copy_relays(op->relays, &op->self);
+	return BR_OK;
+}
+
+int operation_find_contact(struct operation *op, const char *word, unsigned flags)
+{
+	char error[CONTACTS_ERROR_SIZE];
+	struct contacts contacts;
+	const char *name;
+
+	if (word == NULL)
+		return operation_fail(op, BR_INVALID, "the contact is NULL: give a name or a card");
+	int code = operation_contacts(op, &contacts);
+	if (code != BR_OK)
+		return code;
+	const int result = contacts_meant(&contacts, word, &op->contact, &name, error);
+	const struct contacts_entry *entry =
+		contacts_find_identity(&contacts, op->contact.identity_key);
+	const bool known = entry != NULL;
+	op->flags = flags | (known && entry->hidden ? BR_HIDDEN : 0) |
+		    (known && entry->covered ? BR_COVER : 0);
+	contacts_free(&contacts);
+	if (result != 0)
+		return operation_fail(
+			op, result == -EKEYREJECTED ? BR_ERROR : BR_INVALID, "%s", error);
+	copy_relays(op->relays + OPERATION_ITS, &op->contact);
+	code = operation_find_self(op);
+	if (code != BR_OK)
+		return code;
+	if (!known &&
+		memcmp(op->self.identity_key, op->contact.identity_key, ENDPOINT_KEY_SIZE) == 0)
+		operation_warn(op, "this card is your own; ask your contact for its card");
+	return (op->flags & BR_HIDDEN) != 0 ? hiding_prepare(op) : BR_OK;
+}
+
+static int check_folder(struct operation *op, const char *folder)
+{
+	struct stat status;
+
+	if (stat(folder, &status) != 0 || !S_ISDIR(status.st_mode))
+		return operation_fail(op, BR_ERROR, "%s is no folder", folder);
+	if (access(folder, W_OK | X_OK) != 0)
+		return operation_fail(
+			op, BR_ERROR, "cannot write into %s: %s", folder, strerror(errno));
+	inbox_sweep(folder);
+	return BR_OK;
+}
+
+int operation_prepare_receiving(struct operation *op)
+{
+	struct contacts contacts;
+	int code =
+		op->settings.directory != NULL ? check_folder(op, op->settings.directory) : BR_OK;
+
+	if (code == BR_OK)
+		code = operation_contacts(op, &contacts);
+	if (code != BR_OK)
+		return code;
+	contacts_free(&contacts);
+	code = operation_find_self(op);
+	if (code == BR_OK && op->self.relay_count == 0)
+		return operation_fail(op, BR_INVALID,
+			"no relay is known: relaycall id --relay ADDRESS[:PORT], once");
+	return code;
+}

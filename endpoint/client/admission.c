@@ -1,0 +1,113 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// See admission.h.
+#include "endpoint/client/admission.h"
+
+#include "endpoint/account/trust.h"
+
+#include <stdio.h>
+
+static void report_changed(struct operation *op, const char *what,
+	const struct contacts_entry *entry, const uint8_t *identity_key)
+{
+	char error[CONTACTS_ERROR_SIZE], text[OPERATION_TEXT_SIZE];
+
+	contacts_explain(entry, identity_key, error);
+	snprintf(text, sizeof(text), "a %s was refused: %s", what, error);
+	operation_emit(op, (struct br_event){.type = BR_IDENTITY_CHANGED,
+				   .description = text,
+				   .fields = json_pack("{s:s,s:o}", "name", entry->name,
+					   "identity_key", event_key(identity_key))});
+}
+
+enum phone_trust admission_of_caller(struct operation *op, const struct contacts *contacts,
+	const uint8_t *identity_key, const struct endpoint_peer *from)
+{
+	const struct contacts_entry *entry;
+	const enum trust trust = trust_check(contacts, identity_key, from,
+		op->settings.known_only ? TRUST_KNOWN_ONLY : 0, &entry);
+
+	if (trust == TRUST_CHANGED)
+		report_changed(op, "call", entry, identity_key);
+	if (!trust_admits(trust))
+		return PHONE_REFUSED;
+	return trust == TRUST_CONTACT ? PHONE_KNOWN : PHONE_STRANGER;
+}
+
+static void note_hybrid(
+	struct operation *op, const struct contacts *contacts, const uint8_t *identity_key)
+{
+	const struct contacts_entry *entry = contacts_find_identity(contacts, identity_key);
+	char error[CONTACTS_ERROR_SIZE];
+
+	if (entry != NULL && !entry->hybrid &&
+		contacts_note_hybrid(contacts->path, identity_key, error) != 0)
+		operation_warn(op, "%s", error);
+}
+
+static bool admits(struct operation *op, const uint8_t *identity_key,
+	const struct endpoint_peer *from, unsigned flags)
+{
+	const struct contacts_entry *entry;
+	struct contacts contacts;
+
+	if (operation_contacts(op, &contacts) != BR_OK)
+		return false;
+	flags |= op->settings.known_only ? TRUST_KNOWN_ONLY : 0;
+	const enum trust trust = trust_check(&contacts, identity_key, from, flags, &entry);
+	if (trust == TRUST_CHANGED) {
+		report_changed(op, "message", entry, identity_key);
+	} else if (trust == TRUST_DOWNGRADED) {
+		operation_warn(op, "refused a message of %s, because it is not post-quantum: %s",
+			entry != NULL ? entry->name : "a stranger",
+			op->settings.post_quantum ? "ask the sender to use send --post-quantum"
+						  : ADMISSION_DOWNGRADE_ADVICE);
+	} else if (trust == TRUST_CONTACT && identity_key != NULL) {
+		note_hybrid(op, &contacts, identity_key);
+	}
+	contacts_free(&contacts);
+	return trust_admits(trust);
+}
+
+static unsigned demanded(const struct operation *op)
+{
+	return op->settings.post_quantum ? TRUST_HYBRID_ONLY : 0;
+}
+
+bool admission_of_invitation(struct operation *op, const struct endpoint_peer *from)
+{
+	return admits(op, NULL, from, TRUST_DATAGRAM);
+}
+
+bool admission_of_message(
+	struct operation *op, const uint8_t *identity_key, const struct endpoint_peer *from)
+{
+	return admits(op, identity_key, from, demanded(op));
+}
+
+bool admission_of_datagram(struct operation *op, const struct endpoint_peer *from)
+{
+	return admits(op, NULL, from, TRUST_DATAGRAM | demanded(op));
+}
+
+int admission_of_receiver(struct operation *op, const struct endpoint_contact *to, bool *hybrid)
+{
+	struct contacts contacts;
+	const int code = operation_contacts(op, &contacts);
+
+	if (code != BR_OK)
+		return code;
+	const struct contacts_entry *entry = contacts_find_identity(&contacts, to->identity_key);
+	*hybrid = entry != NULL && entry->hybrid;
+	contacts_free(&contacts);
+	return BR_OK;
+}
+
+void admission_note_hybrid(struct operation *op, const uint8_t *identity_key)
+{
+	struct contacts contacts;
+
+	if (operation_contacts(op, &contacts) != BR_OK)
+		return;
+	note_hybrid(op, &contacts, identity_key);
+	contacts_free(&contacts);
+}

@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The trust check (endpoint/account/trust.h) of operations. Each function reads the
+// contacts anew, and reports a refusal that the user has to act on. If the contacts cannot be read,
+// no sender is admitted.
+#pragma once
+
+#include "endpoint/client/operation.h"
+
+#define ADMISSION_DOWNGRADE_ADVICE                                                                 \
+	"if the contact confirms using an older program, run relaycall contacts accept NAME CARD"
+
+// Judges the caller of a phone, by contacts that were read already.
+enum phone_trust admission_of_caller(struct operation *op, const struct contacts *contacts,
+	const uint8_t *identity_key, const struct endpoint_peer *from);
+// Judges a sender by its delivery key, before the user is asked.
+bool admission_of_invitation(struct operation *op, const struct endpoint_peer *from);
+// Judges a sender after its handshake, and notes a hybrid one. identity_key: NULL if not proven.
+bool admission_of_message(
+	struct operation *op, const uint8_t *identity_key, const struct endpoint_peer *from);
+// Judges the sender of a text message by address or in a box.
+bool admission_of_datagram(struct operation *op, const struct endpoint_peer *from);
+
+// Finds out whether a receiver has shown the hybrid handshake before. Returns a result.
+int admission_of_receiver(struct operation *op, const struct endpoint_contact *to, bool *hybrid);
+// Notes that the owner of this key has shown the hybrid handshake, if it is a contact.
+void admission_note_hybrid(struct operation *op, const uint8_t *identity_key);

@@ -1,0 +1,131 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// See arrival.h.
+#include "endpoint/client/arrival.h"
+
+#include "endpoint/transfer.h"
+
+#include <jansson.h>
+#include <sodium.h>
+
+#include <limits.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+// The book is read each time: it may have changed since. delivery_key: where the contact is
+// reached.
+static bool find_name(struct operation *op, const struct arrival_from *from,
+	char text[ARRIVAL_NAME_SIZE], uint8_t delivery_key[ENDPOINT_KEY_SIZE])
+{
+	struct contacts book;
+
+	if (operation_contacts(op, &book) != BR_OK)
+		return false;
+	const struct contacts_entry *entry =
+		from->identity_key != NULL ? contacts_find_identity(&book, from->identity_key)
+					   : contacts_find_delivery(&book, from->delivery_key);
+	if (entry != NULL) {
+		snprintf(text, ARRIVAL_NAME_SIZE, "%s", entry->name);
+		memcpy(delivery_key, entry->contact.peer.delivery_key, ENDPOINT_KEY_SIZE);
+	}
+	contacts_free(&book);
+	return entry != NULL;
+}
+
+const char *arrival_name(
+	struct operation *op, const struct arrival_from *from, char text[ARRIVAL_NAME_SIZE])
+{
+	uint8_t delivery_key[ENDPOINT_KEY_SIZE];
+	char whole[MARK_VALUE_SIZE];
+
+	if (!find_name(op, from, text, delivery_key))
+		snprintf(text, ARRIVAL_NAME_SIZE, "unknown %.10s",
+			marks_key(from->identity_key != NULL && !from->live ? from->identity_key
+									    : from->delivery_key,
+				whole));
+	return text;
+}
+
+// "from" is a delivery key that was proven, or that is noted with the identity that was.
+static json_t *event_json(struct operation *op, const char *event, const struct arrival_from *from)
+{
+	uint8_t delivery_key[ENDPOINT_KEY_SIZE];
+	char name[ARRIVAL_NAME_SIZE];
+	json_t *object = json_pack("{s:s}", "event", event);
+	const bool known = find_name(op, from, name, delivery_key);
+
+	if (from->identity_key == NULL || from->live)
+		json_object_set_new(object, "from", event_key(from->delivery_key));
+	else if (known)
+		json_object_set_new(object, "from", event_key(delivery_key));
+	if (known)
+		json_object_set_new(object, "name", json_string(name));
+	if (from->identity_key != NULL)
+		json_object_set_new(object, "identity_key", event_key(from->identity_key));
+	json_object_set_new(object, "post_quantum", json_boolean(from->identity_key != NULL));
+	json_object_set_new(
+		object, "sender", json_string(known ? name : arrival_name(op, from, name)));
+	if (from->written != 0)
+		json_object_set_new(object, "written", json_integer(from->written));
+	return object;
+}
+
+bool arrival_text(struct operation *op, const struct arrival_from *from, char *text, size_t size)
+{
+	json_t *fields = event_json(op, "text", from);
+
+	text[size] = 0;
+	json_object_set_new(fields, "bytes", json_integer((json_int_t)size));
+	return fields != NULL &&
+	       operation_emit(
+		       op, (struct br_event){.type = BR_TEXT, .fields = fields, .text = text});
+}
+
+void arrival_file(struct operation *op, const struct arrival_from *from, const char *path,
+	uint64_t size, const uint8_t hash[32])
+{
+	json_t *fields = event_json(op, "file", from);
+
+	json_object_set_new(fields, "path", json_string_nocheck(path));
+	json_object_set_new(fields, "bytes", json_integer((json_int_t)size));
+	json_object_set_new(fields, "blake3", event_hex(hash, ENDPOINT_TRANSFER_HASH_SIZE));
+	operation_emit(op, (struct br_event){.type = BR_FILE, .fields = fields});
+}
+
+br_id arrival_offer(
+	struct operation *op, const struct arrival_from *from, const struct endpoint_offer *offer)
+{
+	const bool is_file = offer->kind == ENDPOINT_OFFER_FILE;
+	const unsigned long long size = offer->size;
+	const br_id id = operation_new_id(op);
+	char text[OPERATION_TEXT_SIZE], name[ARRIVAL_NAME_SIZE];
+
+	arrival_name(op, from, name);
+	if (is_file)
+		snprintf(text, sizeof(text), "%s has a file \"%s\" of %llu bytes.", name,
+			offer->name, size);
+	else
+		snprintf(text, sizeof(text), "%s has a text of %llu bytes.", name, size);
+	operation_emit(
+		op, (struct br_event){.type = BR_OFFER,
+			    .id = id,
+			    .description = text,
+			    .fields = json_pack("{s:s,s:s,s:I,s:s*}", "kind",
+				    is_file ? "file" : "text", "sender", name, "bytes",
+				    (json_int_t)size, "file", is_file ? offer->name : NULL)});
+	return id;
+}
+
+void arrival_declined(struct operation *op, const struct arrival_from *from, const char *name,
+	uint64_t size, const char *format, ...)
+{
+	char who[ARRIVAL_NAME_SIZE], why[PATH_MAX + 128];
+	va_list list;
+
+	va_start(list, format);
+	vsnprintf(why, sizeof(why), format, list);
+	va_end(list);
+	operation_warn(op, "declined a file of %s, \"%s\" of %llu bytes: %s",
+		arrival_name(op, from, who), name, (unsigned long long)size, why);
+}

@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Hands what others have sent to the application.
+#pragma once
+
+#include "endpoint/account/contacts.h"
+#include "endpoint/client/operation.h"
+#include "endpoint/transfer.h"
+
+// The sender, by the key that was proven.
+struct arrival_from {
+	const uint8_t *delivery_key; // proven if there is no identity key, or if `live`
+	const uint8_t *identity_key; // NULL: not proven, and the message is not post-quantum
+	bool live;
+	uint32_t written; // of a letter: when, s since 1970; 0: now
+};
+
+// The name for a person: the one that is noted with the proven key, else "unknown" and the first
+// characters of that key.
+enum { ARRIVAL_NAME_SIZE = CONTACTS_NAME_MAX + 1 };
+const char *arrival_name(
+	struct operation *op, const struct arrival_from *from, char text[ARRIVAL_NAME_SIZE]);
+// Emits a text of `size` bytes, with space for one more. Returns false if it was not taken.
+bool arrival_text(struct operation *op, const struct arrival_from *from, char *text, size_t size);
+// Emits a file that lies in its folder now.
+void arrival_file(struct operation *op, const struct arrival_from *from, const char *path,
+	uint64_t size, const uint8_t hash[32]);
+// Reports a file that is not taken. The format tells why.
+void arrival_declined(struct operation *op, const struct arrival_from *from, const char *name,
+	uint64_t size, const char *format, ...) __attribute__((format(printf, 5, 6)));
+
+// Emits a BR_OFFER, and returns its id.
+br_id arrival_offer(
+	struct operation *op, const struct arrival_from *from, const struct endpoint_offer *offer);

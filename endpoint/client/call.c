@@ -1,0 +1,466 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// br_call: calls a contact, until one of both hangs up. With cover traffic it stays, and offers the
+// user one call after the other.
+#include "endpoint/phone/hiding.h"
+#include "endpoint/phone/ringing.h"
+#include "endpoint/client/call_words.h"
+#include "endpoint/client/calling.h"
+#include "endpoint/client/conversation.h"
+#include "endpoint/client/crossing.h"
+#include "endpoint/client/hiding.h"
+#include "endpoint/client/presence.h"
+#include "endpoint/client/registration.h"
+#include "endpoint/client/way_words.h"
+
+#include <jansson.h>
+#include <sodium.h>
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+struct outgoing {
+	struct operation op;
+	struct route_message message; // of a hidden call
+	struct route route;
+	struct calling calling;
+	struct conversation conversation;
+	struct phone_contact contact;
+	char name[CALLING_NAME_SIZE];
+	uint64_t call;
+	unsigned silent; // a bit for each relay of the contact that does not answer us
+	br_id offer;     // to call, with cover traffic; 0: none
+
+	// While nobody has answered (crossing.h).
+	uv_timer_t look;
+	int shown;       // to `answer`, that we call; -1: not
+	uint64_t theirs; // the contact's call to us, which rings here; 0: none
+	struct crossing crossing;
+};
+
+static void ask(struct outgoing *o);
+
+static bool is_covered(const struct outgoing *o)
+{
+	return (o->op.flags & BR_COVER) != 0;
+}
+
+static void stop_waiting(struct outgoing *o)
+{
+	uv_timer_stop(&o->look);
+	presence_hide(&o->shown);
+	if (o->theirs != 0)
+		phone_busy(o->calling.phone, o->theirs, phone_driver_now());
+	o->theirs = 0;
+}
+
+static void finish(struct outgoing *o, struct call_end end)
+{
+	bool answered = o->conversation.record.answered_ms != 0;
+
+	o->call = 0;
+	stop_waiting(o);
+	o->conversation.record.relay_by = way_words_name(phone_driver_way(o->calling.driver));
+	conversation_end(&o->conversation, end.word, end.text);
+	if (!answered && end.code != BR_STOPPED)
+		operation_warn(&o->op, "%s", end.text);
+	else
+		snprintf(o->op.notice, sizeof(o->op.notice), "%s", end.text);
+	if (is_covered(o) && !o->op.stopped)
+		ask(o);
+	else
+		calling_finish(&o->calling, end.code);
+}
+
+static void hang_up(struct outgoing *o)
+{
+	bool answered = o->conversation.record.answered_ms != 0;
+
+	phone_hangup(o->calling.phone, o->call, phone_driver_now());
+	finish(o, answered ? (struct call_end){"by_self", "hung up", BR_OK}
+			   : (struct call_end){"interrupted", "", BR_STOPPED});
+}
+
+static void over(void *context)
+{
+	hang_up(context);
+}
+
+// ---- the contact calls us, too ----
+
+static const struct call_end crossed = {
+	"crossed", "you talk with the contact already, in your other relaycall", BR_OK};
+
+static bool talks_elsewhere(const struct outgoing *o)
+{
+	return o->shown >= 0 && presence_seen(o->op.settings.identity,
+					presence_with(PRESENCE_HEARS, o->op.contact.identity_key));
+}
+
+// Goes on with the contact's call in the place of ours.
+static void take_theirs(struct outgoing *o)
+{
+	phone_hangup(o->calling.phone, o->call, phone_driver_now());
+	o->call = o->theirs;
+	o->theirs = 0;
+	if (phone_answer(o->calling.phone, o->call, phone_driver_now()) != 0)
+		finish(o, call_words_end(PHONE_END_CANCELLED));
+}
+
+static void on_look(uv_timer_t *timer)
+{
+	struct outgoing *o = timer->data;
+	const enum crossing_verdict verdict =
+		crossing_judge(&o->crossing, o->op.self.identity_key, o->op.contact.identity_key,
+			o->theirs != 0, talks_elsewhere(o), phone_driver_now().monotonic_ms);
+
+	if (o->calling.ending)
+		return;
+	if (verdict == CROSSING_ANSWER) {
+		take_theirs(o);
+	} else if (verdict == CROSSING_BUSY) {
+		phone_hangup(o->calling.phone, o->call, phone_driver_now());
+		finish(o, crossed);
+	}
+}
+
+// A hidden call takes no part: answering the contact's call would tell where we are.
+static void begin_waiting(struct outgoing *o)
+{
+	if ((o->op.flags & BR_HIDDEN) != 0 ||
+		memcmp(o->op.self.identity_key, o->op.contact.identity_key, ENDPOINT_KEY_SIZE) == 0)
+		return;
+	// Of two programs that take one call, the caller may hear the one that has lost it.
+	if (!presence_seen(o->op.settings.identity, PRESENCE_ANSWERS))
+		phone_take_crossing(o->calling.phone);
+	o->shown = presence_show(
+		o->op.settings.identity, presence_with(PRESENCE_CALLS, o->op.contact.identity_key));
+	uv_timer_start(&o->look, on_look, CROSSING_LOOK_MS, CROSSING_LOOK_MS);
+}
+
+static void incoming(struct outgoing *o, const struct phone_event *event)
+{
+	if (o->theirs != 0 || !uv_is_active((uv_handle_t *)&o->look) ||
+		memcmp(event->incoming.identity_key, o->op.contact.identity_key,
+			ENDPOINT_KEY_SIZE) != 0) {
+		phone_busy(o->calling.phone, event->call, phone_driver_now());
+		return;
+	}
+	o->theirs = event->call;
+	on_look(&o->look);
+}
+
+// ---- hooks ----
+
+// Which of the contact's relays that is; -1: it is our own, which passes calls on.
+static int relay_of_contact(const struct outgoing *o, const struct phone_relay *relay)
+{
+	const struct endpoint_transport *at = &relay->addresses[0];
+
+	for (size_t i = 0; i < o->contact.relay_count; i++) {
+		const struct endpoint_transport *its = &o->contact.relays[i].addresses[0];
+		if (its->family == at->family && its->port == at->port &&
+			memcmp(its->address, at->address, sizeof(at->address)) == 0)
+			return (int)i;
+	}
+	return -1;
+}
+
+static const char *relay_text(const struct outgoing *o, int number, char *text, size_t size)
+{
+	size_t known = (size_t)number < o->op.contact.relay_count ? (size_t)number : 0;
+	return endpoint_contact_address_format(
+		&o->op.contact.relays[known].addresses[0], text, size);
+}
+
+// If it is our own relay that does not register us, or not answer, the phone goes to the contact's.
+static void trouble(struct outgoing *o, const struct phone_event *event)
+{
+	char text[ENDPOINT_CONTACT_NAME_MAX + 8], way[WAY_WORDS_SIZE];
+	int number = relay_of_contact(o, event->relay.is);
+
+	if (number < 0)
+		return;
+	relay_text(o, number, text, sizeof(text));
+	const struct endpoint_event *inner = event->relay.inner;
+	if (inner->type == ENDPOINT_REFUSED) {
+		bool lasts = refusal_tell(&o->op, text, inner) &&
+			     (inner->refused.reason == ENDPOINT_REFUSED_EPOCH ||
+				     !refusal_may_pass(inner));
+		// `call` does not wait for a clock to be set. A second relay may take us.
+		if (lasts && o->call != 0 && o->contact.relay_count == 1 &&
+			o->conversation.record.answered_ms == 0) {
+			phone_hangup(o->calling.phone, o->call, phone_driver_now());
+			finish(o, call_words_end(PHONE_END_RELAY));
+		}
+		return;
+	}
+	o->silent |= 1u << number;
+	operation_warn(&o->op, "no answer from relay %s%s; trying on", text,
+		way_words_trouble(phone_driver_way(o->calling.driver), way));
+}
+
+static bool relay_answers(const struct outgoing *o)
+{
+	struct endpoint_usage usage = {0};
+
+	for (size_t i = 0; i < PHONE_CORES_MAX && !usage.connected; i++)
+		if (phone_core(o->calling.phone, i) != NULL)
+			endpoint_usage(phone_core(o->calling.phone, i), &usage);
+	return usage.connected && o->silent != (1u << o->contact.relay_count) - 1;
+}
+
+static void ended(struct outgoing *o, enum phone_end why)
+{
+	struct call_end end = call_words_end(why);
+	char way[WAY_WORDS_SIZE], text[WAY_WORDS_SIZE + 40];
+
+	if (why == PHONE_END_BUSY && talks_elsewhere(o)) {
+		end = crossed;
+	} else if (why == PHONE_END_UNREACHABLE && o->theirs != 0) {
+		take_theirs(o);
+		return;
+	} else if (why == PHONE_END_UNREACHABLE && !relay_answers(o)) {
+		way_words_trouble(phone_driver_way(o->calling.driver), way);
+		snprintf(text, sizeof(text), "no relay of the contact answers%s",
+			way[0] != 0 ? way : ": does UDP get there and back?");
+		end = (struct call_end){"relay_silent", text, BR_UNREACHABLE};
+	}
+	finish(o, end);
+}
+
+static void on_event(struct calling *calling, const struct phone_event *event)
+{
+	struct outgoing *o = calling->context;
+	struct conversation *c = &o->conversation;
+
+	if (event->type == PHONE_TROUBLE)
+		trouble(o, event);
+	else if (event->type == PHONE_INCOMING)
+		incoming(o, event);
+	else if (event->type == PHONE_ENDED && event->call == o->theirs)
+		o->theirs = 0;
+	if (o->call == 0 || event->call != o->call)
+		return;
+	switch (event->type) {
+	case PHONE_RINGING:
+		c->record.ringing_ms = phone_driver_now().monotonic_ms;
+		call_event(&o->op, &c->record, BR_CALL, "ringing", NULL, "it rings");
+		break;
+	case PHONE_ANSWERED:
+		conversation_start(c, o->call);
+		stop_waiting(o);
+		call_event(&o->op, &c->record, BR_ANSWERED, "answered", NULL, NULL);
+		break;
+	case PHONE_VOICE:
+		conversation_voice(c, event);
+		break;
+	case PHONE_PATH:
+		conversation_path(c, event);
+		break;
+	case PHONE_STEP:
+		conversation_step(c, event);
+		break;
+	case PHONE_LOSS:
+		conversation_loss(c, event);
+		break;
+	case PHONE_LEVEL:
+		conversation_level(c, event);
+		break;
+	case PHONE_ENDED:
+		ended(o, event->ended.why);
+		break;
+	default:
+		break;
+	}
+}
+
+static void on_interrupted(struct calling *calling)
+{
+	struct outgoing *o = calling->context;
+
+	if (o->call != 0 || !is_covered(o))
+		hang_up(o);
+	else
+		calling_finish(calling, BR_OK);
+}
+
+static void on_ended(struct calling *calling)
+{
+	struct outgoing *o = calling->context;
+	presence_hide(&o->shown);
+	if (o->offer != 0 && !o->op.stopped)
+		operation_emit(&o->op, (struct br_event){.type = BR_OFFER_GONE, .id = o->offer});
+	o->offer = o->silent = 0;
+	conversation_close(&o->conversation);
+	uv_close((uv_handle_t *)&o->look, NULL);
+}
+
+// ---- dialling ----
+
+static void record(struct outgoing *o, br_id id)
+{
+	const struct contacts_entry *entry =
+		contacts_find_identity(&o->calling.contacts, o->op.contact.identity_key);
+
+	conversation_record(
+		&o->conversation, id, false, o->op.contact.identity_key, o->name, entry != NULL);
+}
+
+static int dial(struct outgoing *o)
+{
+	struct conversation *c = &o->conversation;
+	char text[OPERATION_TEXT_SIZE];
+
+	if (!conversation_open(c))
+		return BR_ERROR;
+	int result = phone_call(o->calling.phone, &o->contact, &o->call, phone_driver_now());
+	if (result != 0) {
+		conversation_end(c, "unknown", "");
+		return operation_fail(&o->op, BR_ERROR, "cannot call: %s", strerror(-result));
+	}
+	begin_waiting(o);
+	snprintf(text, sizeof(text), "calling %s", o->name);
+	call_event(&o->op, &c->record, BR_CALL, "calling", NULL, text);
+	return BR_OK;
+}
+
+// ---- cover traffic ----
+
+// Cells pass all the time; only the user knows when one of them has a call inside.
+static void ask(struct outgoing *o)
+{
+	char text[CALLING_NAME_SIZE + 64];
+
+	snprintf(text, sizeof(text), "The way to %s is covered.", o->name);
+	o->offer = operation_new_id(&o->op);
+	operation_emit(&o->op, (struct br_event){.type = BR_OFFER,
+				       .id = o->offer,
+				       .fields = json_pack("{s:s}", "kind", "call"),
+				       .description = text});
+}
+
+static void on_answer(struct operation *op, br_id id, bool yes)
+{
+	struct outgoing *o = (struct outgoing *)op;
+
+	if (o->calling.ending)
+		return;
+	if (id == o->offer) {
+		o->offer = 0;
+		record(o, id);
+		if (!yes || dial(o) != BR_OK)
+			ask(o);
+	} else if (!yes && o->call != 0 && id == o->conversation.record.id) {
+		hang_up(o);
+	}
+}
+
+// ---- circuits ----
+
+static void on_hidden(void *context, enum hidden_event event)
+{
+	struct outgoing *o = context;
+	const struct hidden *hidden = phone_driver_hidden(o->calling.driver);
+	char path[HIDING_TEXT_SIZE], text[OPERATION_TEXT_SIZE];
+	int code = BR_OK;
+
+	if (o->calling.ending)
+		return;
+	if (event != HIDDEN_EVENT_FAILED) {
+		snprintf(text, sizeof(text), "hidden by way of %s",
+			hiding_path(&o->op, hidden, path));
+		call_event(&o->op, &o->conversation.record, BR_CALL, "hidden", hiding_json(hidden),
+			o->op.settings.verbose ? text : NULL);
+		if (event == HIDDEN_EVENT_READY && is_covered(o))
+			ask(o);
+		else if (event == HIDDEN_EVENT_READY)
+			code = dial(o);
+	} else if (o->call == 0) {
+		code = hiding_failed(&o->op, hidden);
+	}
+	if (code != BR_OK)
+		calling_finish(&o->calling, code);
+}
+
+// ---- the operation ----
+
+static void on_found(struct operation *op)
+{
+	struct outgoing *o = (struct outgoing *)op;
+	const bool hidden = (op->flags & BR_HIDDEN) != 0;
+	struct hidden_config config = {0};
+
+	o->calling = (struct calling){
+		.context = o, .event = on_event, .interrupted = on_interrupted, .ended = on_ended};
+	if (!calling_contact(op, &o->contact)) {
+		operation_resume(
+			op, operation_fail(op, BR_UNREACHABLE,
+				    "the address of the contact's relay cannot be found: %s",
+				    op->relays[OPERATION_ITS].why));
+		return;
+	}
+	if ((hidden && !hiding_config(op, &o->route, &config)) ||
+		!calling_begin(&o->calling, op, false))
+		return;
+	uv_timer_init(op->loop, &o->look);
+	o->look.data = o;
+	o->shown = -1;
+	calling_name(&o->calling, op->contact.identity_key, o->name);
+	conversation_begin(&o->conversation, op, o->calling.phone, over, o);
+	record(o, op->id);
+	config.voice = true;
+	config.cover = is_covered(o);
+	if (hidden && phone_driver_hide(o->calling.driver, &config, on_hidden, o) != 0)
+		calling_finish(&o->calling, operation_fail(op, BR_ERROR, OPERATION_NO_MEMORY));
+	else if (!hidden && dial(o) != BR_OK)
+		calling_finish(&o->calling, BR_ERROR);
+}
+
+static void start(struct operation *op)
+{
+	const struct route *route = &((struct outgoing *)op)->route;
+	const unsigned pair = 1u << route->own | 1u << (OPERATION_ITS + route->its);
+
+	operation_lookup(
+		op, (op->flags & BR_HIDDEN) != 0 ? pair : OPERATION_ALL_SET, false, on_found);
+}
+
+static void resume(struct operation *op)
+{
+	struct outgoing *o = (struct outgoing *)op;
+
+	if (op->code != ROUTE_UNUSABLE) {
+		operation_finish(op, op->code);
+	} else if (op->stopped || !o->route.has_other) {
+		operation_finish(op, BR_UNREACHABLE);
+	} else {
+		o->route = route_next(&o->message, o->route, ROUTE_UNUSABLE);
+		operation_warn(op, "trying other relays");
+		start(op);
+	}
+}
+
+int br_call(struct br *br, const char *to, const struct br_sound *sound, unsigned flags, br_id *id)
+{
+	static const struct operation_kind kind = {.size = sizeof(struct outgoing),
+		.start = start,
+		.resume = resume,
+		.answer = on_answer};
+	struct outgoing *o = operation_create(br, &kind, id);
+
+	if (o == NULL)
+		return BR_ERROR;
+	struct operation *op = &o->op;
+	const int code =
+		(flags & ~(unsigned)(BR_HIDDEN | BR_COVER)) != 0
+			? operation_fail(
+				  op, BR_INVALID, "a flag is not one of a call: leave it out")
+			: operation_find_contact(op, to, flags != 0 ? flags | BR_HIDDEN : 0);
+	if (sound != NULL)
+		op->sound = *sound;
+	o->message =
+		(struct route_message){.from = &op->self, .to = &op->contact, .flags = BR_HIDDEN};
+	o->route = route_first(&o->message);
+	return operation_submit(op, code, id);
+}

@@ -1,0 +1,248 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// See calling.h.
+#include "endpoint/client/calling.h"
+
+#include "endpoint/client/admission.h"
+#include "endpoint/phone/phone_contact.h"
+#include "endpoint/phone/phone_streams.h"
+#include "endpoint/phone/phone_quality.h"
+#include "endpoint/client/purse.h"
+#include "endpoint/client/way_words.h"
+
+#include <sodium.h>
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+enum { WITHDRAW_MS = 3500 }; // longer than the phone takes to give up
+
+// ---- the end ----
+
+static void on_closed(uv_handle_t *closing)
+{
+	struct calling *c = closing->data;
+
+	contacts_free(&c->contacts);
+	operation_resume(c->op, c->code);
+}
+
+static void on_closing(uv_timer_t *timer)
+{
+	struct calling *c = timer->data;
+
+	for (size_t i = 0; i < c->relay_count; i++)
+		resolve_again_end(&c->again[i]);
+	phone_driver_close(c->driver, NULL, NULL);
+	c->driver = NULL;
+	c->phone = NULL;
+	uv_close((uv_handle_t *)&c->closing, on_closed);
+	if (c->ended != NULL)
+		c->ended(c);
+}
+
+static void close_within(struct calling *c, uint64_t ms)
+{
+	if (!uv_is_closing((uv_handle_t *)&c->closing))
+		uv_timer_start(&c->closing, on_closing, ms, 0);
+}
+
+void calling_finish(struct calling *calling, int code)
+{
+	if (calling->ending)
+		return;
+	calling->ending = true;
+	calling->code = code;
+	close_within(calling, phone_withdraw(calling->phone, phone_driver_now()) ? 0 : WITHDRAW_MS);
+}
+
+static void stop(void *stage)
+{
+	struct calling *c = stage;
+
+	if (c->ending) // asked twice: at once
+		close_within(c, 0);
+	else if (c->interrupted != NULL)
+		c->interrupted(c);
+	else
+		calling_finish(c, BR_STOPPED);
+}
+
+static void on_resolved(
+	struct resolve_again *again, const struct endpoint_transport *addresses, size_t count)
+{
+	struct calling *c = again->context;
+
+	if (c->phone != NULL && !c->ending)
+		phone_set_relay(
+			c->phone, (size_t)(again - c->again), addresses, count, phone_driver_now());
+}
+
+static void on_way(void *context, const struct relay_way_news *news)
+{
+	struct calling *c = context;
+	if (!c->ending && !c->sends_files)
+		way_words_tell(c->op, news);
+}
+
+static void on_event(void *context, const struct phone_event *event)
+{
+	struct calling *c = context;
+
+	if (event->type == PHONE_TROUBLE && event->relay.inner->type == ENDPOINT_UNREACHABLE &&
+		event->relay.number < c->relay_count && !c->ending)
+		resolve_again(&c->again[event->relay.number]);
+	if (!c->ending)
+		c->event(c, event);
+	else if (event->type == PHONE_OTHER && event->relay.inner->type == ENDPOINT_WITHDRAWN &&
+		 phone_withdraw(c->phone, phone_driver_now()))
+		close_within(c, 0);
+}
+
+// ---- the beginning ----
+
+bool calling_contact(const struct operation *op, struct phone_contact *out)
+{
+	*out = (struct phone_contact){.peer = op->contact.peer};
+	memcpy(out->identity_key, op->contact.identity_key, ENDPOINT_KEY_SIZE);
+	for (size_t i = OPERATION_ITS; i < OPERATION_RELAYS; i++)
+		if (op->relays[i].found.address_count > 0)
+			out->relays[out->relay_count++] = op->relays[i].found;
+	return out->relay_count > 0;
+}
+
+static void own_relays(struct calling *c, struct phone_config *config)
+{
+	for (size_t i = 0; i < OPERATION_ITS; i++) {
+		const struct operation_relay *relay = &c->op->relays[i];
+		if (relay->found.address_count == 0)
+			continue;
+		config->relays[config->relay_count++] = relay->found;
+		memcpy(c->relay_text[c->relay_count], relay->text, sizeof(relay->text));
+		c->again[c->relay_count++] = (struct resolve_again){.loop = c->op->loop,
+			.relay = relay->card,
+			.found = on_resolved,
+			.context = c};
+	}
+}
+
+// What was noted meanwhile counts. A book that cannot be read now changes nothing.
+static void read_contacts_again(struct calling *c)
+{
+	char error[CONTACTS_ERROR_SIZE];
+	struct contacts now;
+
+	if (contacts_load(&now, c->contacts.path, error) != 0)
+		return;
+	contacts_free(&c->contacts);
+	c->contacts = now;
+}
+
+static enum phone_trust trust(void *context, const uint8_t identity_key[ENDPOINT_KEY_SIZE],
+	const struct endpoint_peer *peer)
+{
+	struct calling *c = context;
+
+	read_contacts_again(c);
+	return admission_of_caller(c->op, &c->contacts, identity_key, peer);
+}
+
+void calling_note_place(struct calling *calling, const uint8_t identity_key[ENDPOINT_KEY_SIZE],
+	const struct endpoint_peer *peer)
+{
+	const struct contacts_entry *entry;
+	char error[CONTACTS_ERROR_SIZE];
+
+	if (contacts_check(&calling->contacts, identity_key, peer, &entry) != CONTACTS_MOVED)
+		return;
+	struct endpoint_contact contact = entry->contact;
+	contact.peer = *peer;
+	if (contacts_update(calling->contacts.path, &contact, error) == 0)
+		operation_warn(calling->op, "%s has another delivery key now: noted", entry->name);
+	else
+		operation_warn(calling->op, "%s", error);
+}
+
+static int begin(struct calling *c, struct phone_config *config)
+{
+	const int result = phone_driver_create(&c->driver, c->op->loop, config, on_event, c);
+	if (result == -ENOSYS)
+		return operation_fail(
+			c->op, BR_ERROR, "this machine's processor has no AES instructions");
+	if (result != 0)
+		return operation_fail(
+			c->op, BR_ERROR, "cannot open a socket: %s", strerror(-result));
+	c->phone = phone_driver_phone(c->driver);
+	if (c->sends_files)
+		phone_take(c->phone, 0, config->identity_seed);
+	else if ((c->op->flags & BR_HIDDEN) == 0)
+		phone_take(c->phone, PHONE_TAKE_VOICE, config->identity_seed);
+	(void)phone_set(c->phone, PHONE_SETTING_QUIC, c->op->settings.quic);
+	(void)phone_set(c->phone, PHONE_SETTING_LEVELS, 1);
+	phone_driver_on_way(c->driver, on_way, c);
+	uv_timer_init(c->op->loop, &c->closing);
+	c->closing.data = c;
+	c->op->stop = stop;
+	c->op->stage = c;
+	return BR_OK;
+}
+
+bool calling_begin(struct calling *calling, struct operation *op, bool listening)
+{
+	const struct settings *o = &op->settings;
+	const bool hidden = (op->flags & BR_HIDDEN) != 0;
+	struct phone_config config = {
+		.epoch_seconds = o->epoch_seconds,
+		.relay_after_ms = o->relay_after_ms,
+		.ring_timeout_ms = o->timeout_s * 1000,
+		.relay_only = o->relay_only || hidden,
+		.no_port_mapping = o->no_port_mapping,
+		.search = o->no_search || hidden ? PHONE_SEARCH_OFF : PHONE_SEARCH_ALL,
+		.probe_rate = (uint16_t)o->probe_rate,
+		.trust = trust,
+		.trust_context = calling,
+	};
+	struct identity identity = {0};
+	int code = operation_contacts(op, &calling->contacts);
+
+	calling->op = op;
+	if (code == BR_OK)
+		code = operation_identity(op, &identity);
+	memcpy(config.namespace_id, identity.namespace_id, ENDPOINT_KEY_SIZE);
+	memcpy(config.identity_seed, identity.identity_seed, ENDPOINT_KEY_SIZE);
+	memcpy(config.delivery_seed, identity.delivery_seed, ENDPOINT_KEY_SIZE);
+	if (o->tokens != NULL) {
+		config.token = purse_take;
+		config.token_context = op;
+	}
+	// A phone that only calls asks our relay what the network does, unless circuits begin
+	// there.
+	if (listening)
+		own_relays(calling, &config);
+	else if (!hidden)
+		config.witness = op->relays[op->relays[0].found.address_count > 0 ? 0 : 1].found;
+	if (code == BR_OK)
+		code = begin(calling, &config);
+	sodium_memzero(config.identity_seed, sizeof(config.identity_seed));
+	sodium_memzero(config.delivery_seed, sizeof(config.delivery_seed));
+	identity_wipe(&identity);
+	if (code != BR_OK) {
+		contacts_free(&calling->contacts);
+		operation_resume(op, code);
+	}
+	return code == BR_OK;
+}
+
+const char *calling_name(const struct calling *calling,
+	const uint8_t identity_key[ENDPOINT_KEY_SIZE], char text[CALLING_NAME_SIZE])
+{
+	const struct contacts_entry *entry =
+		contacts_find_identity(&calling->contacts, identity_key);
+	char fingerprint[ENDPOINT_CONTACT_FINGERPRINT_SIZE];
+
+	if (entry != NULL)
+		return strcpy(text, entry->name);
+	snprintf(text, CALLING_NAME_SIZE, "unknown %.9s",
+		endpoint_contact_fingerprint(identity_key, fingerprint));
+	return text;
+}

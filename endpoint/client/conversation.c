@@ -1,0 +1,360 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// See conversation.h.
+#include "endpoint/client/conversation.h"
+
+#include "endpoint/phone/phone_driver.h"
+#include "endpoint/phone/phone_quality.h"
+#include "endpoint/client/presence.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+enum {
+	SEND_AT_ONCE = CONVERSATION_HELD, // frames after a late timer; older ones are not said
+	ENCODE_MS = 3,                    // longer than it takes, whatever is said
+	PLAY_AT_ONCE = 100,               // and 2 s of what is heard
+	DRAIN_MS = 1000,                  // of the buffer, at the end
+	LOOK_MS = 1000,                   // how it goes
+	TAIL_MS = 500,                    //   for the last words to arrive
+};
+
+_Static_assert((int)BR_FRAME_SAMPLES == VOICE_FRAME_SAMPLES, "client.h");
+
+static uint64_t now_ms(void)
+{
+	return phone_driver_now().monotonic_ms;
+}
+
+void conversation_begin(struct conversation *conversation, struct operation *op,
+	struct phone *phone, void (*over)(void *context), void *context)
+{
+	memset(conversation, 0, sizeof(*conversation));
+	conversation->shown = conversation->shown_hears = -1;
+	conversation->op = op;
+	conversation->phone = phone;
+	conversation->over = over;
+	conversation->context = context;
+	uv_timer_init(op->loop, &conversation->timer);
+	conversation->timer.data = conversation;
+}
+
+void conversation_close(struct conversation *conversation)
+{
+	uv_close((uv_handle_t *)&conversation->timer, NULL);
+}
+
+// ---- sound ----
+
+static void close_sound(struct conversation *c)
+{
+	voice_sender_free(c->sender);
+	voice_receiver_free(c->receiver);
+	c->sender = NULL;
+	c->receiver = NULL;
+}
+
+bool conversation_open(struct conversation *conversation)
+{
+	struct conversation *c = conversation;
+	const struct br_sound *sound = &c->op->sound;
+
+	if (voice_sender_create(&c->sender, &(struct voice_sender_config){0}) != 0 ||
+		voice_receiver_create(&c->receiver, &(struct voice_receiver_config){0}) != 0)
+		operation_warn(c->op, "no memory for a call");
+	else if (sound->open == NULL || sound->open(sound->context, c->record.id))
+		return true;
+	else
+		snprintf(c->op->notice, sizeof(c->op->notice),
+			"the call's sound could not be opened");
+	close_sound(c);
+	return false;
+}
+
+// ---- every 20 ms ----
+
+static void set_timer(struct conversation *c);
+
+// Once a call has ended there is nothing to be asked any more.
+static void refresh(struct conversation *c)
+{
+	struct phone_call_info info;
+
+	if (phone_call_info(c->phone, c->call, &info) == 0)
+		c->record.info = info;
+	voice_receiver_statistics(c->receiver, &c->record.voice);
+}
+
+// The phone may tell that the call is over, and then nothing is held any more.
+static void send_first(struct conversation *c)
+{
+	const struct held_packet first = c->held[0];
+
+	memmove(c->held, c->held + 1, --c->held_count * sizeof(c->held[0]));
+	if (phone_voice(c->phone, c->call, first.payload, first.size, phone_driver_now()) == 0)
+		c->record.sent += first.frames;
+	else
+		c->record.unsent += first.frames;
+}
+
+static void send_held(struct conversation *c, uint64_t now)
+{
+	while (c->held_count > 0 && c->held[0].at_ms <= now)
+		send_first(c);
+}
+
+static void hold(struct conversation *c, const uint8_t *payload, size_t size, uint64_t at_ms)
+{
+	if (c->held_count == CONVERSATION_HELD)
+		send_first(c);
+	struct held_packet *held = &c->held[c->held_count++];
+	held->at_ms = at_ms;
+	held->frames = c->frames;
+	held->size = size;
+	memcpy(held->payload, payload, size);
+}
+
+static void send_frame(struct conversation *c, uint64_t now)
+{
+	const struct br_sound *sound = &c->op->sound;
+	int16_t pcm[VOICE_FRAME_SAMPLES] = {0};
+	uint8_t payload[VOICE_PAYLOAD_MAX];
+
+	if (sound->capture != NULL &&
+		!sound->capture(sound->context, c->record.id, pcm, c->has_path) &&
+		now + TAIL_MS < c->end_at)
+		c->end_at = now + TAIL_MS;
+	if (!c->has_path)
+		return;
+	c->frames++;
+	size_t size = voice_sender_encode(c->sender, pcm, payload);
+	if (size == 0) // a longer packet is not full yet
+		return;
+	hold(c, payload, size, c->sending.next_ms - VOICE_FRAME_MS + ENCODE_MS);
+	c->frames = 0;
+}
+
+static void send_due(struct conversation *c, uint64_t now)
+{
+	unsigned due = beat_due(&c->sending, now, SEND_AT_ONCE);
+
+	while (due-- > 0 && c->call != 0)
+		send_frame(c, now);
+}
+
+static void play_frame(struct conversation *c, uint64_t now)
+{
+	int16_t pcm[VOICE_FRAME_SAMPLES];
+
+	voice_receiver_play(c->receiver, pcm, now);
+	if (c->op->sound.play != NULL)
+		c->op->sound.play(c->op->sound.context, c->record.id, pcm);
+}
+
+static void play_due(struct conversation *c, uint64_t now)
+{
+	unsigned due = beat_due(&c->playing, now, PLAY_AT_ONCE);
+
+	while (due-- > 0)
+		play_frame(c, now);
+}
+
+bool conversation_hears(const struct conversation *conversation)
+{
+	return conversation->call != 0 && now_ms() < conversation->heard_ms + PRESENCE_HEARD_MS;
+}
+
+static void show_hearing(struct conversation *c)
+{
+	if (!conversation_hears(c))
+		presence_hide(&c->shown_hears);
+	else if (c->shown_hears < 0)
+		c->shown_hears = presence_show(c->op->settings.identity,
+			presence_with(PRESENCE_HEARS, c->record.identity_key));
+}
+
+// An event in between may end the conversation: each step looks whether it still goes on.
+static void on_timer(uv_timer_t *timer)
+{
+	struct conversation *c = timer->data;
+	uint64_t now = now_ms();
+
+	send_held(c, now);
+	send_due(c, now);
+	if (c->call != 0) {
+		play_due(c, now);
+		refresh(c);
+		show_hearing(c);
+	}
+	if (c->call != 0 && now >= c->look_at) {
+		c->look_at = now + LOOK_MS;
+		(void)phone_report_loss(
+			c->phone, c->call, c->record.voice.loss_percent, phone_driver_now());
+		call_event_status(c->op, &c->record, now);
+	}
+	if (c->call != 0 && now >= c->end_at)
+		c->over(c->context);
+	set_timer(c);
+}
+
+static void set_timer(struct conversation *c)
+{
+	uint64_t at =
+		c->sending.next_ms < c->playing.next_ms ? c->sending.next_ms : c->playing.next_ms;
+
+	if (c->call == 0)
+		return;
+	if (c->held_count > 0 && c->held[0].at_ms < at)
+		at = c->held[0].at_ms;
+	uv_update_time(c->op->loop);
+	uint64_t now = uv_now(c->op->loop);
+	uv_timer_start(&c->timer, on_timer, at > now ? at - now : 1, 0);
+}
+
+// ---- what happens ----
+
+void conversation_record(struct conversation *conversation, br_id id, bool incoming,
+	const uint8_t identity_key[ENDPOINT_KEY_SIZE], const char *name, bool known)
+{
+	struct call_record *r = &conversation->record;
+	struct timespec wall;
+
+	memset(r, 0, sizeof(*r));
+	clock_gettime(CLOCK_REALTIME, &wall);
+	r->start_wall_ms = (uint64_t)wall.tv_sec * 1000 + (uint64_t)wall.tv_nsec / 1000000;
+	r->start_ms = now_ms();
+	r->id = id;
+	r->incoming = incoming;
+	r->known = known;
+	memcpy(r->identity_key, identity_key, sizeof(r->identity_key));
+	snprintf(r->name, sizeof(r->name), "%s", name);
+	conversation->has_path = false;
+}
+
+void conversation_start(struct conversation *conversation, uint64_t call)
+{
+	struct conversation *c = conversation;
+	uint64_t now = now_ms();
+
+	c->call = call;
+	c->shown = presence_show(c->op->settings.identity, PRESENCE_TALKS);
+	c->heard_ms = now;
+	show_hearing(c);
+	c->quality = (struct phone_quality){0};
+	// The phone's own time, from which the relay's 800 ms count; this may run a little later.
+	if (phone_call_info(c->phone, call, &c->record.info) == 0)
+		c->record.answered_ms = c->record.info.answered_ms;
+	else
+		c->record.answered_ms = now;
+	// A callee that answers at once does so in the moment in which it rings.
+	if (c->record.answered_ms < c->record.ringing_ms)
+		c->record.ringing_ms = c->record.answered_ms;
+	if (c->record.start_ms > c->record.answered_ms)
+		c->record.start_ms = c->record.answered_ms;
+	c->sending = c->playing = (struct beat){.next_ms = now, .period_ms = VOICE_FRAME_MS};
+	c->look_at = now + LOOK_MS;
+	c->end_at = c->op->settings.duration_s > 0
+			    ? now + c->op->settings.duration_s * UINT64_C(1000)
+			    : UINT64_MAX;
+	set_timer(c);
+}
+
+void conversation_path(struct conversation *conversation, const struct phone_event *event)
+{
+	struct conversation *c = conversation;
+	uint64_t now = now_ms();
+
+	call_record_change(&c->record, now, event->path.before, event->path.now, event->path.why);
+	phone_call_info(c->phone, event->call, &c->record.info);
+	call_event_path(c->op, &c->record);
+	if (c->has_path || event->path.now == 0)
+		return;
+	c->has_path = true;
+	if (c->call == 0)
+		return;
+	// Not at the next beat of a clock that began at the answer.
+	c->sending.next_ms = now;
+	send_due(c, now);
+	set_timer(c);
+}
+
+void conversation_step(struct conversation *c, const struct phone_event *event)
+{
+	phone_call_info(c->phone, event->call, &c->record.info);
+	call_event_step(c->op, &c->record, event->step);
+}
+
+void conversation_loss(struct conversation *c, const struct phone_event *event)
+{
+	if (c->sender != NULL)
+		voice_sender_expect_loss(c->sender, event->loss.percent);
+}
+
+void conversation_level(struct conversation *c, const struct phone_event *event)
+{
+	struct phone_quality quality;
+
+	if (c->sender != NULL)
+		(void)voice_sender_set_packet(c->sender, event->level.ms, event->level.bytes);
+	if (phone_quality(c->phone, event->call, &quality, sizeof(quality)) != 0)
+		return;
+	// The second event brings where it is. The queue may be gone by then.
+	if (c->quality.where == PHONE_QUALITY_PENDING) {
+		quality.queue_ms = c->quality.queue_ms;
+		quality.loss_percent = c->quality.loss_percent;
+	}
+	c->quality = quality;
+	if (quality.where != PHONE_QUALITY_PENDING)
+		call_event_quality(c->op, &c->record, &quality);
+}
+
+void conversation_voice(struct conversation *conversation, const struct phone_event *event)
+{
+	struct conversation *c = conversation;
+	uint64_t now = now_ms();
+
+	uint64_t *first =
+		event->path.number < 2 ? &c->record.heard_relay_ms : &c->record.heard_direct_ms;
+	if (*first == 0)
+		*first = now;
+	c->heard_ms = now;
+	if (c->call != 0)
+		voice_receiver_receive(c->receiver, event->data, event->size, now);
+}
+
+// What lies in the buffer was said before the other side has hung up.
+static void drain(struct conversation *c)
+{
+	uint64_t at = c->playing.next_ms, end = at + DRAIN_MS;
+
+	for (; at < end; at += VOICE_FRAME_MS) {
+		voice_receiver_statistics(c->receiver, &c->record.voice);
+		if (c->record.voice.buffered == 0)
+			return;
+		play_frame(c, at);
+	}
+}
+
+void conversation_end(struct conversation *conversation, const char *word, const char *text)
+{
+	struct conversation *c = conversation;
+
+	uv_timer_stop(&c->timer);
+	if (c->call != 0) {
+		refresh(c);
+		drain(c);
+	}
+	c->call = 0;
+	presence_hide(&c->shown);
+	presence_hide(&c->shown_hears);
+	c->held_count = c->frames = 0;
+	close_sound(c);
+	for (unsigned i = 0; i < PHONE_COUNTER_COUNT; i++)
+		c->record.counters[i] = phone_counter(c->phone, (enum phone_counter)i);
+	c->record.ended_ms = now_ms();
+	c->record.ended = word;
+	json_t *more = json_pack("{s:s,s:o}", "why", word, "call",
+		call_record_json(&c->record, c->op->settings.verbose));
+	call_event(c->op, &c->record, BR_HUNG_UP, "ended", more, text);
+}

@@ -1,0 +1,334 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// See direct_inbox.h. What has come of a file stays in the folder under a hidden name, so that the
+// next call goes on there.
+#include "endpoint/client/direct_inbox.h"
+
+#include "endpoint/client/admission.h"
+#include "endpoint/messages/route.h"
+#include "endpoint/client/arrival.h"
+#include "endpoint/transfer.h"
+#include "lib/crypto/blake3.h"
+
+#include <sodium.h>
+
+#include <errno.h>
+#include <string.h>
+#include <unistd.h>
+
+enum {
+	PIECE = 32 * 1024,
+	QUIET = 'D',
+	GONE_MS = 2000, // nothing has come of a file for so long: its sender may be gone
+};
+
+static struct direct_file *file_of_call(struct direct_inbox *inbox, uint64_t call)
+{
+	for (unsigned i = 0; i < DIRECT_FILES; i++)
+		if (inbox->files[i].call == call)
+			return &inbox->files[i];
+	return NULL;
+}
+
+static struct phone *phone_of(const struct direct_inbox *inbox)
+{
+	return phone_driver_phone(inbox->driver);
+}
+
+static struct arrival_from from_of(const struct direct_file *file)
+{
+	return (struct arrival_from){.identity_key = file->identity_key};
+}
+
+static const char *name_of(const struct direct_inbox *inbox, const struct direct_file *file,
+	char text[ARRIVAL_NAME_SIZE])
+{
+	const struct arrival_from from = from_of(file);
+	return arrival_name(inbox->op, &from, text);
+}
+
+static void close_file(struct direct_inbox *inbox, struct direct_file *file, bool told)
+{
+	char name[ARRIVAL_NAME_SIZE];
+	if (file->open && !told)
+		operation_warn(inbox->op,
+			"%s has broken off after %llu of %llu bytes; they stay for the next time",
+			name_of(inbox, file, name), (unsigned long long)file->size,
+			(unsigned long long)file->thing.size);
+	if (file->open)
+		inbox_close(&file->file);
+	file->open = false;
+}
+
+// ---- a file ----
+
+// Shows the phone what is there from an earlier call. False: it cannot be read.
+static bool show_have(struct direct_inbox *inbox, struct direct_file *file)
+{
+	uint8_t bytes[PIECE];
+	for (uint64_t at = 0; at < file->size;) {
+		uint64_t left = file->size - at;
+		ssize_t got =
+			pread(file->file.fd, bytes, left < PIECE ? (size_t)left : PIECE, (off_t)at);
+		if (got <= 0)
+			return false;
+		phone_stream_have(phone_of(inbox), file->stream, bytes, (size_t)got);
+		at += (uint64_t)got;
+	}
+	return lseek(file->file.fd, (off_t)file->size, SEEK_SET) >= 0;
+}
+
+// What the same contact has sent under the same id.
+static void part_name(const struct direct_file *file, char hex[static 33])
+{
+	struct blake3 hash;
+	uint8_t id[16];
+	blake3_begin(&hash);
+	blake3_add(&hash, file->identity_key, sizeof(file->identity_key));
+	blake3_add(&hash, file->thing.id, sizeof(file->thing.id));
+	blake3_finish(&hash, id, sizeof(id));
+	sodium_bin2hex(hex, 33, id, sizeof(id));
+}
+
+// The call of a sender that was killed lives on for a while. If the contact offers the same file
+// again, that call ends here, so that the file goes on where it was.
+static void release_gone(struct direct_inbox *inbox, const struct direct_file *file)
+{
+	const struct endpoint_time now = phone_driver_now();
+	for (unsigned i = 0; i < DIRECT_FILES; i++) {
+		struct direct_file *old = &inbox->files[i];
+		if (old == file || !old->open || now.monotonic_ms < old->came_ms + GONE_MS ||
+			memcmp(old->identity_key, file->identity_key, ENDPOINT_KEY_SIZE) != 0 ||
+			memcmp(old->thing.id, file->thing.id, sizeof(file->thing.id)) != 0)
+			continue;
+		close_file(inbox, old, true);
+		phone_hangup(phone_of(inbox), old->call, now);
+		old->call = 0;
+	}
+}
+
+static enum phone_stream_answer decide(struct direct_inbox *inbox, struct direct_file *file)
+{
+	struct operation *op = inbox->op;
+	struct endpoint_offer offer = {.kind = ENDPOINT_OFFER_FILE, .size = file->thing.size};
+	uint8_t bytes[ENDPOINT_OFFER_SIZE];
+	const struct arrival_from from = from_of(file);
+	char hex[33];
+	if (file->thing.kind != PHONE_FILE)
+		return PHONE_STREAM_DECLINED;
+	memcpy(offer.name, file->thing.name, sizeof(offer.name));
+	if (!endpoint_offer_parse(bytes, endpoint_offer_build(bytes, &offer), &offer))
+		return PHONE_STREAM_DECLINED;
+	memcpy(file->thing.name, offer.name, sizeof(offer.name)); // the parser has made it safe
+	if (file->thing.size > op->settings.limit) {
+		arrival_declined(
+			op, &from, offer.name, offer.size, "that is more than --limit allows");
+		return PHONE_STREAM_TOO_LARGE;
+	}
+	part_name(file, hex);
+	release_gone(inbox, file);
+	int result = inbox_resume(
+		&file->file, op->settings.directory, offer.name, offer.size, hex, &file->size);
+	file->open = result == 0;
+	file->came_ms = phone_driver_now().monotonic_ms;
+	if (result == 0 && show_have(inbox, file))
+		return PHONE_STREAM_GO_ON;
+	if (result == -EBUSY)
+		arrival_declined(op, &from, offer.name, offer.size, "it is on its way already");
+	else
+		arrival_declined(op, &from, offer.name, offer.size, "it cannot be kept in %s: %s",
+			op->settings.directory, strerror(result != 0 ? -result : EIO));
+	return result == -ENOSPC || result == -EDQUOT || result == -EFBIG ? PHONE_STREAM_NO_ROOM
+									  : PHONE_STREAM_DECLINED;
+}
+
+static void offered(
+	struct direct_inbox *inbox, struct direct_file *file, const struct phone_event *event)
+{
+	if (file->stream != 0 && file->open) { // one at a time in a call
+		phone_stream_answer(phone_of(inbox), event->stream.id, PHONE_STREAM_DECLINED,
+			phone_driver_now());
+		return;
+	}
+	file->stream = event->stream.id;
+	file->thing = *event->stream.thing;
+	enum phone_stream_answer answer = decide(inbox, file);
+	if (answer != PHONE_STREAM_GO_ON)
+		close_file(inbox, file, true);
+	phone_stream_answer(phone_of(inbox), file->stream, answer, phone_driver_now());
+}
+
+static void data(
+	struct direct_inbox *inbox, struct direct_file *file, const struct phone_event *event)
+{
+	int result = 0;
+	file->came_ms = phone_driver_now().monotonic_ms;
+	if (event->stream.offset == 0 && file->size > 0) { // of another file
+		result = ftruncate(file->file.fd, 0) == 0 && lseek(file->file.fd, 0, SEEK_SET) == 0
+				 ? 0
+				 : -errno;
+		file->size = 0;
+	}
+	if (result == 0)
+		result = inbox_write(&file->file, event->data, event->size);
+	file->size += event->size;
+	if (result == 0)
+		return;
+	operation_warn(inbox->op, "cannot write into %s: %s", inbox->op->settings.directory,
+		strerror(-result));
+	phone_stream_keep(phone_of(inbox), file->stream, false, phone_driver_now());
+}
+
+static void whole(
+	struct direct_inbox *inbox, struct direct_file *file, const struct phone_event *event)
+{
+	const struct arrival_from from = from_of(file);
+	int result = inbox_keep(&file->file);
+	if (result == 0)
+		arrival_file(inbox->op, &from, file->file.path, file->thing.size, event->data);
+	else
+		operation_warn(inbox->op, "cannot put \"%s\" into %s: %s", file->thing.name,
+			inbox->op->settings.directory, strerror(-result));
+	phone_stream_keep(phone_of(inbox), file->stream, result == 0, phone_driver_now());
+}
+
+// ---- calls ----
+
+static void connected(struct direct_inbox *inbox, const struct phone_event *event)
+{
+	struct direct_file *file = file_of_call(inbox, 0);
+	if (file == NULL || event->incoming.trust != PHONE_KNOWN) {
+		phone_hangup(phone_of(inbox), event->call, phone_driver_now());
+		return;
+	}
+	*file = (struct direct_file){.call = event->call};
+	memcpy(file->identity_key, event->incoming.identity_key, ENDPOINT_KEY_SIZE);
+	phone_answer(phone_of(inbox), event->call, phone_driver_now());
+}
+
+static void on_event(void *context, const struct phone_event *event)
+{
+	struct direct_inbox *inbox = context;
+	if (event->type == PHONE_CONNECT) {
+		connected(inbox, event);
+		return;
+	}
+	if (inbox->leaving && event->type == PHONE_OTHER &&
+		event->relay.inner->type == ENDPOINT_WITHDRAWN &&
+		phone_withdraw(phone_of(inbox), phone_driver_now())) {
+		inbox->leaving = false;
+		session_left(inbox->session);
+		return;
+	}
+	struct direct_file *file = event->call != 0 ? file_of_call(inbox, event->call) : NULL;
+	if (file == NULL)
+		return;
+	if (event->type == PHONE_STREAM_OFFERED)
+		offered(inbox, file, event);
+	else if (event->type == PHONE_ENDED)
+		close_file(inbox, file, false), file->call = 0;
+	if (!file->open || event->stream.id != file->stream)
+		return;
+	if (event->type == PHONE_STREAM_DATA) {
+		data(inbox, file, event);
+	} else if (event->type == PHONE_STREAM_WHOLE) {
+		whole(inbox, file, event);
+	} else if (event->type == PHONE_STREAM_ENDED) {
+		bool kept = event->stream.result == PHONE_STREAM_KEPT;
+		if (event->stream.result == PHONE_STREAM_DAMAGED) {
+			operation_warn(inbox->op,
+				"what arrived of \"%s\" is not what was to be sent, and is "
+				"removed: ask for it again",
+				file->thing.name);
+			file->file.stays = false;
+		}
+		close_file(inbox, file, event->stream.result != PHONE_STREAM_BROKEN);
+		if (event->stream.result != PHONE_STREAM_BROKEN)
+			inbox->came(inbox->context, kept);
+	}
+}
+
+bool direct_inbox_takes(const struct direct_inbox *inbox, const uint8_t *offer, size_t size)
+{
+	return inbox->driver != NULL && size > 0 && offer[0] == QUIET;
+}
+
+bool direct_inbox_has_refused(const struct direct_inbox *inbox, const struct endpoint_peer *from,
+	const struct endpoint_offer *offer)
+{
+	return offer->size >= ROUTE_DIRECT_LEAST && id_set_has(&inbox->refused, from->delivery_key);
+}
+
+static enum phone_trust trust(void *context, const uint8_t identity_key[ENDPOINT_KEY_SIZE],
+	const struct endpoint_peer *peer)
+{
+	struct direct_inbox *inbox = context;
+	struct contacts contacts;
+	if (operation_contacts(inbox->op, &contacts) != BR_OK)
+		return PHONE_REFUSED;
+	enum phone_trust result = admission_of_caller(inbox->op, &contacts, identity_key, peer);
+	contacts_free(&contacts);
+	if (result == PHONE_REFUSED)
+		id_set_add(&inbox->refused, peer->delivery_key);
+	else
+		id_set_remove(&inbox->refused, peer->delivery_key);
+	return result == PHONE_KNOWN ? PHONE_KNOWN : PHONE_REFUSED;
+}
+
+void direct_inbox_begin(struct direct_inbox *inbox, struct session *session,
+	const struct identity *identity, void (*came)(void *context, bool kept), void *context)
+{
+	const struct endpoint_config *its = &session->relays[0].config;
+	struct phone_config config = {
+		.relay_count = session->relay_count,
+		.epoch_seconds = its->epoch_seconds,
+		.relay_after_ms = UINT32_MAX,
+		.relay_only = session->op->settings.relay_only,
+		.no_port_mapping = session->op->settings.no_port_mapping,
+		.trust = trust,
+		.trust_context = inbox,
+		.token = its->token,
+		.token_context = its->token_context,
+	};
+	inbox->op = session->op;
+	inbox->session = session;
+	inbox->came = came;
+	inbox->context = context;
+	for (size_t i = 0; i < session->relay_count; i++) {
+		its = &session->relays[i].config;
+		config.relays[i].has_key = its->relay_key_pinned;
+		config.relays[i].address_count = its->relay_count;
+		memcpy(config.relays[i].key, its->relay_key, ENDPOINT_KEY_SIZE);
+		memcpy(config.relays[i].addresses, its->relays, sizeof(its->relays));
+	}
+	memcpy(config.namespace_id, identity->namespace_id, ENDPOINT_KEY_SIZE);
+	memcpy(config.identity_seed, identity->identity_seed, ENDPOINT_KEY_SIZE);
+	memcpy(config.delivery_seed, identity->delivery_seed, ENDPOINT_KEY_SIZE);
+	int result =
+		phone_driver_create(&inbox->driver, session->op->loop, &config, on_event, inbox);
+	if (result == 0)
+		phone_take(phone_of(inbox), PHONE_TAKE_STREAMS, config.identity_seed);
+	sodium_memzero(&config, sizeof(config));
+	if (result != 0) {
+		operation_warn(inbox->op, "large files come by the relay: %s", strerror(-result));
+		return;
+	}
+	phone_listen(phone_of(inbox), phone_driver_now());
+}
+
+bool direct_inbox_leave(struct direct_inbox *inbox)
+{
+	inbox->leaving =
+		inbox->driver != NULL && !phone_withdraw(phone_of(inbox), phone_driver_now());
+	return inbox->leaving;
+}
+
+void direct_inbox_end(struct direct_inbox *inbox)
+{
+	if (inbox->driver == NULL)
+		return;
+	for (unsigned i = 0; i < DIRECT_FILES; i++)
+		close_file(inbox, &inbox->files[i], false);
+	phone_driver_close(inbox->driver, NULL, NULL);
+	inbox->driver = NULL;
+	id_set_clear(&inbox->refused);
+}

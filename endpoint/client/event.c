@@ -1,0 +1,107 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Events: how operations emit them, and how an application reads them.
+#include "endpoint/client/private.h"
+#include "endpoint/transfer.h"
+
+#include <sodium.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+bool operation_emit(struct operation *op, struct br_event event)
+{
+	const struct br *br = op->br;
+
+	if (event.id == 0)
+		event.id = op->id;
+	const bool taken = br->event != NULL && br->event(br->context, &event);
+	json_decref(event.fields);
+	return taken;
+}
+
+int operation_fail(struct operation *op, int code, const char *format, ...)
+{
+	char text[OPERATION_TEXT_SIZE];
+	va_list list;
+
+	va_start(list, format);
+	vsnprintf(text, sizeof(text), format, list);
+	va_end(list);
+	endpoint_printable(text, true);
+	operation_emit(op, (struct br_event){.type = BR_NOTICE, .description = text});
+	snprintf(op->notice, sizeof(op->notice), "%s", text);
+	if (op->id == 0)
+		snprintf(op->br->error, sizeof(op->br->error), "%s", text);
+	return code;
+}
+
+json_t *event_key(const uint8_t key[ENDPOINT_KEY_SIZE])
+{
+	char text[MARK_VALUE_SIZE];
+
+	return json_string(marks_key(key, text));
+}
+
+json_t *event_hex(const uint8_t *bytes, size_t size)
+{
+	char text[2 * ENDPOINT_KEY_SIZE + 1];
+
+	return json_string(sodium_bin2hex(text, sizeof(text), bytes, size));
+}
+
+enum br_event_type br_event_type(const struct br_event *event)
+{
+	return event->type;
+}
+
+br_id br_event_id(const struct br_event *event)
+{
+	return event->id;
+}
+
+const char *br_event_text(const struct br_event *event, const char *field)
+{
+	if (strcmp(field, "description") == 0)
+		return event->description != NULL ? event->description : "";
+	if (event->text != NULL && strcmp(field, "text") == 0)
+		return event->text;
+	return json_string_value(json_object_get(event->fields, field));
+}
+
+int64_t br_event_number(const struct br_event *event, const char *field)
+{
+	const json_t *value = json_object_get(event->fields, field);
+
+	return json_is_true(value) ? 1 : json_integer_value(value);
+}
+
+// Adds a text message, as base64 if it is no UTF-8.
+static bool add_text(json_t *object, const char *text, size_t size)
+{
+	if (json_object_set_new(object, "text", json_stringn(text, size)) == 0)
+		return true;
+	const size_t capacity = sodium_base64_encoded_len(size, sodium_base64_VARIANT_ORIGINAL);
+	char *coded = malloc(capacity);
+	if (coded != NULL)
+		sodium_bin2base64(coded, capacity, (const uint8_t *)text, size,
+			sodium_base64_VARIANT_ORIGINAL);
+	const int result = json_object_set_new(object, "base64", json_string(coded));
+	free(coded);
+	return result == 0;
+}
+
+char *br_event_json(const struct br_event *event)
+{
+	json_t *object = event->fields != NULL ? json_copy(event->fields) : json_object();
+	char *text = NULL;
+
+	// A path need not be UTF-8.
+	if (json_object_set_new(object, "path", json_string(br_event_text(event, "path"))) != 0)
+		json_object_del(object, "path");
+	if (event->text == NULL ||
+		add_text(object, event->text, (size_t)br_event_number(event, "bytes")))
+		text = json_dumps(object, JSON_COMPACT);
+	json_decref(object);
+	return text;
+}

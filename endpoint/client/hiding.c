@@ -1,0 +1,139 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// See hiding.h.
+#include "endpoint/client/hiding.h"
+
+#include "endpoint/account/identity.h"
+
+#include <jansson.h>
+
+#include <stdio.h>
+#include <string.h>
+
+#define NO_OWN_RELAY                                                                               \
+	"--hidden begins at our own relay, and none is noted or found: relaycall id --relay "      \
+	"ADDRESS[:PORT], once"
+
+static void remove_names(struct endpoint_contact_relay *relay)
+{
+	for (size_t i = 0; i < relay->address_count; i++) {
+		struct endpoint_contact_address *address = &relay->addresses[i];
+		if (address->name[0] == 0)
+			continue;
+		// 192.0.2.0/24 is nobody's (RFC 5737).
+		address->transport = (struct endpoint_transport){.family = 4,
+			.port = address->transport.port,
+			.address = {192, 0, 2, (uint8_t)(1 + i)}};
+		address->name[0] = 0;
+	}
+}
+
+int hiding_prepare(struct operation *op)
+{
+	const struct route_message message = {
+		.from = &op->self, .to = &op->contact, .flags = BR_HIDDEN};
+
+	for (size_t i = 0; i < op->contact.relay_count; i++)
+		remove_names(&op->relays[OPERATION_ITS + i].card);
+	if (op->self.relay_count == 0)
+		return operation_fail(op, BR_INVALID, NO_OWN_RELAY);
+	if (route_first(&message).transport == ROUTE_NONE)
+		return operation_fail(op, BR_INVALID,
+			"--hidden: the contact's card does not tell its relay's key; ask for a new "
+			"card");
+	return BR_OK;
+}
+
+bool hiding_config(struct operation *op, const struct route *route, struct hidden_config *out)
+{
+	const struct phone_relay *own = &op->relays[route->own].found;
+	const struct phone_relay *its = &op->relays[OPERATION_ITS + route->its].found;
+
+	*out = (struct hidden_config){.own_count = own->address_count,
+		.own_pinned = own->has_key,
+		.relay_count = its->address_count,
+		.hasty = route->has_other};
+	memcpy(out->own_key, own->key, sizeof(out->own_key));
+	memcpy(out->own, own->addresses, sizeof(own->addresses));
+	memcpy(out->relay_key, its->key, sizeof(out->relay_key));
+	memcpy(out->relay, its->addresses, sizeof(its->addresses));
+	if (own->address_count == 0)
+		operation_resume(
+			op, operation_fail(op, route->has_other ? ROUTE_UNUSABLE : BR_INVALID,
+				    NO_OWN_RELAY));
+	return own->address_count > 0;
+}
+
+// Returns the length. Warns of relays that are too close to each other.
+static size_t write_names(struct operation *op, char names[][64], unsigned count, bool near,
+	char text[static HIDING_TEXT_SIZE])
+{
+	size_t size = 0;
+
+	text[0] = 0;
+	for (unsigned i = 0; i < count; i++)
+		size += (size_t)snprintf(text + size, HIDING_TEXT_SIZE - size, "%s%.48s",
+			i > 0 ? ", " : "", names[i]);
+	if (near)
+		operation_warn(op, "two relays of the hidden way are in one network or have one "
+				   "operator, who may see both ends: no others are known");
+	return size;
+}
+
+const char *hiding_path(
+	struct operation *op, const struct hidden *hidden, char text[static HIDING_TEXT_SIZE])
+{
+	char names[CELL_HOPS_MAX][64];
+	unsigned round_trip;
+	bool near;
+
+	const unsigned count = hidden_path(hidden, names, &round_trip, &near);
+	const size_t size = write_names(op, names, count, near, text);
+	snprintf(text + size, HIDING_TEXT_SIZE - size, " (%u ms)", round_trip);
+	return text;
+}
+
+const char *hiding_boxes_path(
+	struct operation *op, const struct hidden_boxes *boxes, char text[static HIDING_TEXT_SIZE])
+{
+	char names[CELL_HOPS_MAX][64];
+	bool near;
+
+	const unsigned count = hidden_boxes_path(boxes, names, &near);
+	write_names(op, names, count, near, text);
+	return text;
+}
+
+static json_t *json_names(char names[][64], unsigned count)
+{
+	json_t *relays = json_array();
+
+	for (unsigned i = 0; i < count; i++)
+		json_array_append_new(relays, json_string(names[i]));
+	return relays;
+}
+
+struct json_t *hiding_boxes_json(const struct hidden_boxes *boxes)
+{
+	char names[CELL_HOPS_MAX][64];
+	bool near;
+
+	const unsigned count = hidden_boxes_path(boxes, names, &near);
+	return json_names(names, count);
+}
+
+struct json_t *hiding_json(const struct hidden *hidden)
+{
+	char names[CELL_HOPS_MAX][64];
+	unsigned round_trip = 0;
+	bool near;
+
+	const unsigned count = hidden_path(hidden, names, &round_trip, &near);
+	return json_pack(
+		"{s:o,s:i}", "relays", json_names(names, count), "round_trip_ms", (int)round_trip);
+}
+
+int hiding_failed(struct operation *op, const struct hidden *hidden)
+{
+	return operation_fail(op, ROUTE_UNUSABLE,
+		"there is no hidden way to the contact's relay: %s", hidden_why(hidden));
+}

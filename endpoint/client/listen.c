@@ -1,0 +1,307 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// br_listen: stays reachable, and takes the text messages, files and letters that others send.
+#include "endpoint/client/admission.h"
+#include "endpoint/client/direct_inbox.h"
+#include "endpoint/client/incoming.h"
+#include "endpoint/client/mail_watch.h"
+#include "endpoint/client/receipts.h"
+#include "endpoint/client/arrival.h"
+#include "endpoint/client/registration.h"
+
+#include <jansson.h>
+#include <sodium.h>
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { INCOMING_MAX = 16, LINGER_MS = 2000, RECEIPT_MS = 6000 };
+
+struct listening {
+	struct operation op;
+	struct session session;
+	struct incoming incoming[INCOMING_MAX];
+	struct receipts receipts;
+	struct mail_watch letters;
+	struct direct_inbox direct;
+	struct handshake_identity self;
+	char seen_as[ENDPOINT_CONTACT_RELAYS_MAX][REGISTRATION_SEEN_SIZE];
+	uint64_t stop_at; // "once": when the last repetitions have been answered
+	int code;         // "once": what has come of the one thing
+};
+
+// Finds what comes by a call at that relay. NULL and 0 find a free place.
+static struct incoming *incoming_of(
+	struct listening *l, const struct session_relay *relay, uint64_t call)
+{
+	for (unsigned i = 0; i < INCOMING_MAX; i++)
+		if (l->incoming[i].relay == relay && l->incoming[i].call == call)
+			return &l->incoming[i];
+	return NULL;
+}
+
+// Receipts leave once our relay has told which others there are, which takes some round trips.
+static uint64_t stop_time(const struct listening *l)
+{
+	const uint64_t answered = l->receipts.left_ms + LINGER_MS;
+
+	if (l->stop_at == ENDPOINT_NEVER)
+		return ENDPOINT_NEVER;
+	if (l->receipts.owed_count > 0)
+		return l->stop_at + RECEIPT_MS;
+	return answered > l->stop_at ? answered : l->stop_at;
+}
+
+static void tick_all(struct listening *l)
+{
+	uint64_t next = stop_time(l);
+
+	if (endpoint_driver_now().monotonic_ms >= next) {
+		session_finish(&l->session, l->code);
+		return;
+	}
+	for (unsigned i = 0; i < INCOMING_MAX; i++) {
+		if (l->incoming[i].call == 0)
+			continue;
+		uint64_t at = incoming_tick(&l->incoming[i]);
+		next = at < next ? at : next;
+	}
+	session_wake(&l->session, next);
+}
+
+// With "once", ends the run in a moment. The sender has still to hear what became of its thing.
+static void came(void *context, bool kept)
+{
+	struct listening *l = context;
+
+	if (!l->op.settings.once || l->stop_at != ENDPOINT_NEVER)
+		return;
+	l->code = kept ? BR_OK : BR_ERROR;
+	l->stop_at = endpoint_driver_now().monotonic_ms + LINGER_MS;
+	tick_all(l);
+}
+
+// The same at once, for what has no sender that waits.
+static void came_unconfirmed(void *context, bool kept)
+{
+	struct listening *l = context;
+
+	came(l, kept);
+	if (l->op.settings.once)
+		session_finish(&l->session, l->code);
+}
+
+// ---- calls ----
+
+static void tell_full(struct listening *l, const struct endpoint_peer *from)
+{
+	const struct arrival_from shown = {.delivery_key = from->delivery_key};
+	char name[ARRIVAL_NAME_SIZE];
+
+	operation_warn(&l->op,
+		"declined a text or file of %s, because %d transfers are running or waiting for an "
+		"answer: ask for it again later",
+		arrival_name(&l->op, &shown, name), INCOMING_MAX);
+}
+
+static void on_answer(struct operation *op, br_id id, bool yes)
+{
+	struct listening *l = (struct listening *)op;
+
+	for (unsigned i = 0; i < INCOMING_MAX && !l->session.ending; i++) {
+		if (l->incoming[i].asking != id)
+			continue;
+		incoming_answer(&l->incoming[i], yes);
+		session_wake(&l->session, 0);
+	}
+}
+
+static void invited(
+	struct listening *l, struct session_relay *relay, const struct endpoint_event *event)
+{
+	struct operation *op = &l->op;
+	struct endpoint_offer offer;
+
+	if (endpoint_offer_is_voice(event->data, event->size))
+		return; // for `answer`, another device of the same address
+	if (direct_inbox_takes(&l->direct, event->data, event->size))
+		return;
+	const bool wanted = endpoint_offer_parse(event->data, event->size, &offer) &&
+			    !direct_inbox_has_refused(&l->direct, event->invite.caller, &offer) &&
+			    admission_of_invitation(op, event->invite.caller);
+	struct incoming *in = incoming_of(l, NULL, 0);
+	if (wanted && in == NULL)
+		tell_full(l, event->invite.caller);
+	if (!wanted || in == NULL) {
+		endpoint_decline(relay->core, event->call, endpoint_driver_now());
+		return;
+	}
+	*in = (struct incoming){.relay = relay};
+	incoming_begin(in, &l->self, event);
+	session_wake(&l->session, 0); // the sender may never send anything
+}
+
+static void received(
+	struct listening *l, struct session_relay *relay, const struct endpoint_event *event)
+{
+	struct incoming *in = incoming_of(l, relay, event->call);
+
+	if (in == NULL)
+		return;
+	if (incoming_receive(in, event->data, event->size))
+		came(l, incoming_is_kept(in));
+	tick_all(l);
+}
+
+static void ended(
+	struct listening *l, struct session_relay *relay, const struct endpoint_event *event)
+{
+	struct incoming *in = incoming_of(l, relay, event->call);
+
+	if (in == NULL)
+		return;
+	const bool told = in->told;
+	incoming_end(in);
+	if (told && l->op.settings.once)
+		session_finish(&l->session, l->code);
+}
+
+static void message(
+	struct listening *l, struct session_relay *relay, const struct endpoint_event *event)
+{
+	char text[ENDPOINT_TEXT_MAX + 1];
+	struct hidden_text hidden = {0};
+
+	// What is not proven to come from somebody is not shown.
+	if (!event->message.sealed)
+		return;
+	const bool by_box = hidden_text_parse(event->data, event->size, &hidden);
+	const int length =
+		by_box ? (int)hidden.size : endpoint_read_text(event->data, event->size, text);
+	if (length < 0 || !admission_of_datagram(&l->op, event->message.from))
+		return;
+	if (by_box && receipts_seen(&l->receipts, &hidden)) {
+		receipts_confirm(&l->receipts, relay, event->message.from, &hidden);
+		return;
+	}
+	if (by_box)
+		memcpy(text, hidden.text, hidden.size);
+	const struct arrival_from from = {.delivery_key = event->message.from->delivery_key};
+	const bool shown = arrival_text(&l->op, &from, text, (size_t)length);
+	if (by_box && shown) {
+		receipts_confirm(&l->receipts, relay, event->message.from, &hidden);
+		came(l, true);
+	} else {
+		came_unconfirmed(l, shown);
+	}
+}
+
+// ---- hooks ----
+
+static void on_event(struct session_relay *relay, const struct endpoint_event *event)
+{
+	struct listening *l = relay->session->context;
+
+	if (session_trouble(relay, event, true))
+		return;
+	switch (event->type) {
+	case ENDPOINT_UNREACHABLE:
+		// so that people are told when the relay is back
+		l->seen_as[relay - l->session.relays][0] = 0;
+		break;
+	case ENDPOINT_REGISTERED:
+		registration_report(&l->op, relay->text, endpoint_driver_way(relay->driver), event,
+			l->seen_as[relay - l->session.relays]);
+		break;
+	case ENDPOINT_MESSAGE:
+		message(l, relay, event);
+		break;
+	case ENDPOINT_INVITE:
+		invited(l, relay, event);
+		break;
+	case ENDPOINT_DATA:
+		received(l, relay, event);
+		break;
+	case ENDPOINT_ENDED:
+		ended(l, relay, event);
+		break;
+	case ENDPOINT_CONNECTED:
+		mail_watch_connected(&l->letters);
+		break;
+	case ENDPOINT_MAIL:
+		mail_watch_notice(&l->letters);
+		break;
+	default:
+		break;
+	}
+}
+
+static void on_due(struct session *session)
+{
+	tick_all(session->context);
+}
+
+// To end is what listening is meant for.
+static void on_interrupted(struct session *session)
+{
+	const struct listening *l = session->context;
+
+	session_finish(session, l->code);
+}
+
+static bool on_leave(struct session *session)
+{
+	struct listening *l = session->context;
+	return direct_inbox_leave(&l->direct);
+}
+
+static void on_ended(struct session *session)
+{
+	struct listening *l = session->context;
+	receipts_end(&l->receipts);
+	mail_watch_end(&l->letters);
+	direct_inbox_end(&l->direct);
+	for (unsigned i = 0; i < INCOMING_MAX; i++)
+		incoming_end(&l->incoming[i]);
+}
+
+static void on_found(struct operation *op)
+{
+	struct listening *l = (struct listening *)op;
+	struct identity identity;
+
+	l->stop_at = ENDPOINT_NEVER;
+	l->session = (struct session){.context = l,
+		.event = on_event,
+		.due = on_due,
+		.interrupted = on_interrupted,
+		.leave = on_leave,
+		.ended = on_ended};
+	if (!session_begin(&l->session, op, 0, op->self.relay_count))
+		return;
+	if (operation_identity(op, &identity) == BR_OK &&
+		mail_watch_begin(&l->letters, op->loop, op, &identity, true, came_unconfirmed, l)) {
+		handshake_identity_make(&l->self, identity.identity_seed);
+		if (op->settings.directory != NULL && !op->settings.ask)
+			direct_inbox_begin(&l->direct, &l->session, &identity, came, l);
+		for (size_t i = 0; i < l->session.relay_count; i++)
+			endpoint_register(l->session.relays[i].core, endpoint_driver_now());
+	} else {
+		session_finish(&l->session, BR_ERROR);
+	}
+	identity_wipe(&identity);
+}
+
+static void start(struct operation *op)
+{
+	operation_lookup(op, OPERATION_OWN_SET, true, on_found);
+}
+
+int br_listen(struct br *br, br_id *id)
+{
+	static const struct operation_kind kind = {
+		.size = sizeof(struct listening), .start = start, .answer = on_answer};
+	struct operation *op = operation_create(br, &kind, id);
+
+	return op != NULL ? operation_submit(op, operation_prepare_receiving(op), id) : BR_ERROR;
+}

@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Looks up the relays of an operation without blocking the loop. See operation.h.
+#include "endpoint/client/operation.h"
+
+#include <stdio.h>
+#include <string.h>
+
+enum { AGAIN_MS = 2000 };
+
+static void look_up_next(struct operation *op);
+
+static void on_found(
+	void *context, const struct endpoint_transport *addresses, size_t count, const char *why)
+{
+	struct operation *op = context;
+	struct operation_relay *relay = &op->relays[op->lookup.at++];
+
+	op->lookup.running = NULL;
+	op->lookup.patient = op->lookup.patient && count == 0;
+	relay->found.address_count = count;
+	relay->found.has_key = relay->card.has_key;
+	memcpy(relay->found.key, relay->card.key, ENDPOINT_KEY_SIZE);
+	memcpy(relay->found.addresses, addresses, count * sizeof(*addresses));
+	snprintf(relay->why, sizeof(relay->why), "%s", why);
+	look_up_next(op);
+}
+
+static void on_again(uv_timer_t *timer)
+{
+	look_up_next(timer->data);
+}
+
+static void look_up_next(struct operation *op)
+{
+	for (; op->lookup.at < OPERATION_RELAYS; op->lookup.at++) {
+		struct operation_relay *relay = &op->relays[op->lookup.at];
+		relay->found = (struct phone_relay){0};
+		if ((op->lookup.set >> op->lookup.at & 1) == 0 || relay->card.address_count == 0)
+			continue;
+		if (endpoint_lookup_start(
+			    &op->lookup.running, op->loop, &relay->card, on_found, op) != 0)
+			operation_resume(op, operation_fail(op, BR_ERROR,
+						     "cannot look up a relay: free some memory, "
+						     "threads or descriptors"));
+		return;
+	}
+	op->lookup.at = 0;
+	if (!op->lookup.patient) {
+		op->lookup.done(op);
+		return;
+	}
+	if (!op->lookup.reported)
+		operation_warn(op, "the relay's address cannot be found yet: %s; trying on",
+			op->relays[0].why);
+	op->lookup.reported = true;
+	uv_timer_start(&op->timer, on_again, AGAIN_MS, 0);
+}
+
+static void stop(void *stage)
+{
+	struct operation *op = stage;
+
+	endpoint_lookup_cancel(op->lookup.running);
+	operation_resume(op, BR_STOPPED);
+}
+
+void operation_lookup(
+	struct operation *op, unsigned set, bool patient, void (*done)(struct operation *op))
+{
+	op->lookup.set = set;
+	op->lookup.patient = patient;
+	op->lookup.done = done;
+	op->stop = stop;
+	op->stage = op;
+	look_up_next(op);
+}

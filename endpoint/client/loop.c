@@ -1,0 +1,137 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Opens and closes a client, and turns its loop.
+#include "endpoint/client/private.h"
+
+#include <search.h>
+#include <sodium.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+int br_open(struct br **out, const char *identity, br_event_fn *event, void *context)
+{
+	struct br *br = calloc(1, sizeof(*br));
+
+	*out = NULL;
+	if (br == NULL || sodium_init() < 0 || uv_loop_init(&br->loop) != 0) {
+		free(br);
+		return BR_ERROR;
+	}
+	br->event = event;
+	br->context = context;
+	br->base.br = br->work.data = br;
+	br->base.settings = settings_default;
+	TAILQ_INIT(&br->operations);
+	STAILQ_INIT(&br->answers);
+	uv_idle_init(&br->loop, &br->work);
+	uv_async_init(&br->loop, &br->alive, NULL);
+	uv_timer_init(&br->loop, &br->deadline);
+	br->base.settings.identity = identity != NULL ? client_keep_string(br, identity) : NULL;
+	if (identity != NULL && br->base.settings.identity == NULL) {
+		br_close(br);
+		return BR_ERROR;
+	}
+	*out = br;
+	return BR_OK;
+}
+
+static void turn(struct br *br, uv_run_mode mode)
+{
+	br->turning = true;
+	uv_run(&br->loop, mode);
+	br->turning = false;
+}
+
+void br_close(struct br *br)
+{
+	if (br == NULL)
+		return;
+	br->closing = true;
+	while (!STAILQ_EMPTY(&br->answers))
+		turn(br, UV_RUN_NOWAIT);
+	uv_update_time(&br->loop);
+	for (struct operation *op = TAILQ_FIRST(&br->operations); op != NULL;
+		op = TAILQ_NEXT(op, link))
+		if (!op->stopped)
+			client_stop(op);
+	(void)br_wait(br, 0, -1);
+	uv_close((uv_handle_t *)&br->work, NULL);
+	uv_close((uv_handle_t *)&br->alive, NULL);
+	uv_close((uv_handle_t *)&br->deadline, NULL);
+	turn(br, UV_RUN_DEFAULT);
+	uv_loop_close(&br->loop);
+	for (size_t i = 0; i < CLIENT_OPERATIONS_MAX; i++)
+		free(br->results[i].reason);
+	tdestroy(br->strings, free);
+	free(br);
+}
+
+const char *br_error(const struct br *br)
+{
+	return br != NULL ? br->error : "cannot open a client: free some memory or descriptors";
+}
+
+static bool runs(const struct br *br, br_id id)
+{
+	for (const struct operation *op = TAILQ_FIRST(&br->operations); op != NULL;
+		op = TAILQ_NEXT(op, link))
+		if (id == 0 || op->id == id)
+			return true;
+	return false;
+}
+
+static int result_of(struct br *br, br_id id)
+{
+	for (size_t i = 0; i < CLIENT_OPERATIONS_MAX; i++) {
+		const struct client_result *result = &br->results[i];
+		if (result->id != id)
+			continue;
+		if (result->reason != NULL)
+			snprintf(br->error, sizeof(br->error), "%s", result->reason);
+		return result->code;
+	}
+	return operation_fail(&br->base, BR_INVALID,
+		"br_wait got an id of none of the last 1,024 operations: use the event BR_DONE");
+}
+
+// Keeps this turn of the loop from waiting.
+static void on_deadline(uv_timer_t *timer)
+{
+	uv_stop(timer->loop);
+}
+
+int br_wait(struct br *br, br_id id, int timeout_ms)
+{
+	if (br->turning) {
+		snprintf(br->error, sizeof(br->error),
+			"a callback cannot call br_wait: use the event BR_DONE");
+		return BR_INVALID;
+	}
+	uv_update_time(&br->loop);
+	if (timeout_ms >= 0)
+		uv_timer_start(&br->deadline, on_deadline, (uint64_t)timeout_ms, 0);
+	while (runs(br, id) && (timeout_ms < 0 || uv_is_active((uv_handle_t *)&br->deadline)))
+		turn(br, UV_RUN_ONCE);
+	uv_timer_stop(&br->deadline);
+	if (!runs(br, id))
+		return id == 0 ? BR_OK : result_of(br, id);
+	snprintf(br->error, sizeof(br->error), "the operation still runs: wait again, or end it");
+	return BR_RUNNING;
+}
+
+int br_fd(const struct br *br)
+{
+	return uv_backend_fd(&br->loop);
+}
+
+int br_process(struct br *br)
+{
+	if (!br->turning)
+		turn(br, UV_RUN_NOWAIT);
+	uv_update_time(&br->loop);
+	return uv_backend_timeout(&br->loop);
+}
+
+struct uv_loop_s *br_loop(struct br *br)
+{
+	return &br->loop;
+}

@@ -1,0 +1,301 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// See mail_inbox.h.
+#include "endpoint/client/mail_inbox.h"
+
+#include "lib/file/file.h"
+#include "endpoint/account/trust.h"
+#include "endpoint/client/mail_words.h"
+#include "endpoint/client/arrival.h"
+#include "endpoint/transfer.h"
+#include "endpoint/client/outbox.h"
+
+#include <sodium.h>
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+static struct arrival_from from_of(const struct mail_person *person, uint32_t written)
+{
+	return (struct arrival_from){.delivery_key = person->delivery,
+		.identity_key = person->identity,
+		.written = written};
+}
+
+static enum trust check_trust(const struct mail_inbox *inbox, const struct mail_person *person)
+{
+	return trust_check(&inbox->contacts, person->identity, NULL,
+		inbox->op->settings.known_only ? TRUST_KNOWN_ONLY : 0, NULL);
+}
+
+static enum mail_trust judge(void *context, const struct mail_person *person)
+{
+	struct mail_inbox *inbox = context;
+
+	if (!inbox->has_contacts && operation_contacts(inbox->op, &inbox->contacts) != BR_OK) {
+		inbox->failed = true;
+		return MAIL_TRUST_UNDECIDED;
+	}
+	inbox->has_contacts = true;
+	const enum trust trust = check_trust(inbox, person);
+	if (!trust_admits(trust))
+		return MAIL_TRUST_REFUSED;
+	return trust == TRUST_CONTACT ? MAIL_TRUST_CONTACT : MAIL_TRUST_STRANGER;
+}
+
+static void show_refused(void *context, const struct mail_person *person)
+{
+	const struct mail_inbox *inbox = context;
+	const struct arrival_from from = from_of(person, 0);
+	char who[ARRIVAL_NAME_SIZE];
+
+	if (check_trust(inbox, person) == TRUST_UNKNOWN_REFUSED)
+		operation_warn(inbox->op,
+			"dropped a letter of %s: --known admits only noted contacts",
+			arrival_name(inbox->op, &from, who));
+}
+
+static void show_asked(void *context, const struct mail_person *person)
+{
+	const struct mail_inbox *inbox = context;
+	const struct arrival_from from = from_of(person, 0);
+	char who[ARRIVAL_NAME_SIZE];
+
+	operation_warn(inbox->op,
+		"the key for a letter of %s is lost; that contact's program is asked to send it "
+		"again",
+		arrival_name(inbox->op, &from, who));
+}
+
+static void report_receipt(void *context, const struct mail_sent *sent)
+{
+	const struct mail_inbox *inbox = context;
+
+	operation_emit(inbox->op,
+		(struct br_event){.type = BR_RECEIPT, .fields = outbox_fields(inbox->op, sent)});
+}
+
+static void show_expired(void *context, const struct mail_sent *sent)
+{
+	const struct mail_inbox *inbox = context;
+	const struct arrival_from to = from_of(&sent->to, 0);
+	char who[ARRIVAL_NAME_SIZE], day[MAIL_WORDS_DAY_SIZE];
+
+	operation_warn(inbox->op,
+		"the %s of %s for %s has expired without a receipt, and may not have arrived; see "
+		"relaycall sent",
+		sent->kind == 'f' ? "file" : "text", mail_words_day(sent->time, day),
+		arrival_name(inbox->op, &to, who));
+	report_receipt(context, sent);
+}
+
+static bool show_text(void *context, const struct mail_person *person, const uint8_t *text,
+	size_t size, uint32_t written, const uint8_t id[static MAIL_ID_SIZE])
+{
+	struct mail_inbox *inbox = context;
+	const struct arrival_from from = from_of(person, written);
+	char copy[SERVICES_LETTER_MAX + 1];
+
+	(void)id;
+	memcpy(copy, text, size);
+	inbox->shown++;
+	const bool shown = arrival_text(inbox->op, &from, copy, size);
+	sodium_memzero(copy, sizeof(copy));
+	inbox->failed = inbox->failed || !shown;
+	return shown;
+}
+
+static void show_unreadable(void *context, unsigned count)
+{
+	const struct mail_inbox *inbox = context;
+
+	operation_warn(inbox->op,
+		"%u letters could not be opened: they are junk, or their keys are lost or on "
+		"another "
+		"device; if you miss one, ask your contacts to send again (relaycall send --later)",
+		count);
+}
+
+static void show_elsewhere(void *context)
+{
+	struct mail_inbox *inbox = context;
+
+	if (!inbox->warned)
+		operation_warn(inbox->op,
+			"another device has a copy of this identity, and each letter reaches only "
+			"one of them: give that one an identity of its own");
+	inbox->warned = true;
+}
+
+// ---- files ----
+
+// As an offer of a call makes it safe.
+static void safe_name(const struct mail_incoming *file, char name[ENDPOINT_OFFER_NAME_MAX + 1])
+{
+	struct endpoint_offer offer = {.kind = ENDPOINT_OFFER_FILE, .size = file->size};
+	uint8_t bytes[ENDPOINT_OFFER_SIZE];
+
+	memcpy(offer.name, file->name, file->name_size);
+	const size_t size = endpoint_offer_build(bytes, &offer);
+	if (!endpoint_offer_parse(bytes, size, &offer))
+		snprintf(offer.name, sizeof(offer.name), "file");
+	memcpy(name, offer.name, sizeof(offer.name));
+}
+
+static int64_t leave_there(
+	struct mail_inbox *inbox, const struct mail_incoming *file, const char *why)
+{
+	const struct arrival_from from = from_of(&file->from, 0);
+	char name[ENDPOINT_OFFER_NAME_MAX + 1], who[ARRIVAL_NAME_SIZE], day[MAIL_WORDS_DAY_SIZE];
+
+	if (id_set_has(&inbox->told, file->id))
+		return -1;
+	id_set_add(&inbox->told, file->id);
+	safe_name(file, name);
+	operation_warn(inbox->op,
+		"%s has sent the file \"%s\" of %llu bytes; it waits at the relay until %s: %s",
+		arrival_name(inbox->op, &from, who), name, (unsigned long long)file->size,
+		mail_words_day(file->expiry, day), why);
+	return -1;
+}
+
+static int64_t open_file(void *context, const struct mail_incoming *file)
+{
+	struct mail_inbox *inbox = context;
+	struct operation *op = inbox->op;
+	char name[ENDPOINT_OFFER_NAME_MAX + 1], id[2 * MAIL_ID_SIZE + 1];
+	uint64_t have = 0;
+
+	// The user may have blocked the sender since the letter came.
+	const enum mail_trust trust = judge(inbox, &file->from);
+	if (trust == MAIL_TRUST_REFUSED || trust == MAIL_TRUST_UNDECIDED)
+		return -1;
+	if (op->settings.directory == NULL || op->settings.ask)
+		return leave_there(inbox, file, "relaycall mail --dir FOLDER fetches it");
+	if (file->size > op->settings.limit)
+		return leave_there(inbox, file, "it is larger than --limit allows");
+	if (inbox->open)
+		inbox_close(&inbox->file);
+	inbox->open = false;
+	safe_name(file, name);
+	sodium_bin2hex(id, sizeof(id), file->id, MAIL_ID_SIZE);
+	const int result =
+		inbox_resume(&inbox->file, op->settings.directory, name, file->size, id, &have);
+	if (result == -EBUSY)
+		return -1;
+	if (result == -ENOSPC) {
+		inbox->failed = true;
+		return leave_there(inbox, file, "--dir has no room for it; free some");
+	}
+	if (result != 0) {
+		inbox->failed = true;
+		return leave_there(inbox, file, strerror(-result));
+	}
+	inbox->open = true;
+	return (int64_t)have;
+}
+
+static bool write_file(void *context, uint64_t offset, const uint8_t *data, size_t size)
+{
+	struct mail_inbox *inbox = context;
+
+	while (size > 0) {
+		const ssize_t put = pwrite(inbox->file.fd, data, size, (off_t)offset);
+		if (put < 0 && errno == EINTR)
+			continue;
+		if (put <= 0) {
+			operation_warn(inbox->op,
+				"cannot write into %s: %s; the file waits at the relay",
+				inbox->op->settings.directory, strerror(errno));
+			inbox->failed = true;
+			return false;
+		}
+		data += put;
+		offset += (uint64_t)put;
+		size -= (size_t)put;
+	}
+	return true;
+}
+
+static bool read_file(void *context, uint64_t offset, uint8_t *out, size_t size)
+{
+	const struct mail_inbox *inbox = context;
+	return file_read_at(inbox->file.fd, offset, out, size);
+}
+
+static bool keep_file(void *context, const struct mail_incoming *file, bool damaged)
+{
+	struct mail_inbox *inbox = context;
+	const struct arrival_from from = from_of(&file->from, 0);
+	char name[ENDPOINT_OFFER_NAME_MAX + 1], who[ARRIVAL_NAME_SIZE];
+	int result = 0;
+
+	if (damaged) {
+		safe_name(file, name);
+		operation_warn(inbox->op,
+			"the file \"%s\" of %s is not what was to be sent: it changed meanwhile; "
+			"ask for it again",
+			name, arrival_name(inbox->op, &from, who));
+		inbox->file.stays = false;
+	} else {
+		result = inbox_keep(&inbox->file);
+		if (result != 0)
+			operation_warn(inbox->op,
+				"cannot put a file into %s: %s; it waits at the relay",
+				inbox->op->settings.directory, strerror(-result));
+		else
+			arrival_file(inbox->op, &from, inbox->file.path, file->size, file->hash);
+	}
+	inbox_close(&inbox->file);
+	inbox->open = false;
+	inbox->shown++;
+	inbox->failed = inbox->failed || damaged || result != 0;
+	return result == 0;
+}
+
+// What has come of it is of no use to anybody.
+static void lose_file(void *context, const struct mail_incoming *file)
+{
+	struct mail_inbox *inbox = context;
+	const struct arrival_from from = from_of(&file->from, 0);
+	char name[ENDPOINT_OFFER_NAME_MAX + 1], who[ARRIVAL_NAME_SIZE];
+
+	safe_name(file, name);
+	operation_warn(inbox->op, "the relay has lost the file \"%s\" of %s: ask for it again",
+		name, arrival_name(inbox->op, &from, who));
+	inbox->file.stays = false;
+	inbox_close(&inbox->file);
+	inbox->open = false;
+	inbox->failed = true;
+}
+
+struct mail_calls mail_inbox_calls(struct mail_inbox *inbox)
+{
+	return (struct mail_calls){
+		.context = inbox,
+		.trust = judge,
+		.refused = show_refused,
+		.asked = show_asked,
+		.received = report_receipt,
+		.expired = show_expired,
+		.text = show_text,
+		.unreadable = show_unreadable,
+		.elsewhere = show_elsewhere,
+		.open = open_file,
+		.write = write_file,
+		.read = read_file,
+		.keep = keep_file,
+		.lost = lose_file,
+	};
+}
+
+void mail_inbox_end(struct mail_inbox *inbox)
+{
+	if (inbox->has_contacts)
+		contacts_free(&inbox->contacts);
+	inbox->has_contacts = false;
+	if (inbox->open)
+		inbox_close(&inbox->file);
+	inbox->open = false;
+}

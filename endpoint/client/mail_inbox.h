@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// What letters bring: shows texts, and keeps files in the folder of --dir. A part of a file stays
+// there until the rest comes, in this run or another one.
+#pragma once
+
+#include "endpoint/account/contacts.h"
+#include "endpoint/mail/mail.h"
+#include "endpoint/client/id_set.h"
+#include "lib/file/inbox.h"
+#include "endpoint/client/operation.h"
+
+// Zeros and the op: empty.
+struct mail_inbox {
+	struct operation *op;
+	struct inbox file; // the one that comes
+	bool open;
+	struct id_set told;       // files that were named as waiting; the owner clears it
+	unsigned shown;           // texts and files since the beginning
+	bool failed;              // something could not be kept or shown, is damaged, or is lost
+	bool warned;              // of another device
+	struct sent_file *sent;   // the file that is left for a contact
+	struct contacts contacts; // read once in a visit
+	bool has_contacts;
+};
+
+// What of struct mail_calls an inbox can do.
+struct mail_calls mail_inbox_calls(struct mail_inbox *inbox);
+// Ends a visit. The part of an incoming file stays.
+void mail_inbox_end(struct mail_inbox *inbox);

@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Letters for a run that is reachable: they are fetched at its beginning, when the relay says that
+// one has come or is there again after a silence, and every 15 minutes. Of the programs with one
+// identity, `listen` comes first.
+#pragma once
+
+#include "endpoint/client/mailing.h"
+
+struct mail_watch {
+	struct mailing *mailing; // NULL: not begun
+	uv_timer_t timer;
+	struct operation *op;
+	int lock;   // on the identity file, if this is `listen`; else -1: nothing is fetched beside
+		    // one
+	bool again; // something has come during the round, or the pause
+	bool paused;
+	bool connected;   // the relay has answered the registration's packets
+	unsigned lost_ms; // no relay was reached, and the next try is after so long; 0: one was
+	enum mail_trouble told;
+	void (*shown)(void *context, bool kept); // a round has brought something; kept: all of it
+	void *context;
+};
+
+// listens: this is `listen`. False: said why; nothing to end.
+bool mail_watch_begin(struct mail_watch *watch, uv_loop_t *loop, struct operation *op,
+	const struct identity *identity, bool listens, void (*shown)(void *context, bool kept),
+	void *context);
+// A letter has come.
+void mail_watch_notice(struct mail_watch *watch);
+// ENDPOINT_CONNECTED. After a silence, nobody knows what the relay has told meanwhile.
+void mail_watch_connected(struct mail_watch *watch);
+// While there is something else to look at, nothing more is fetched.
+void mail_watch_pause(struct mail_watch *watch, bool paused);
+void mail_watch_end(struct mail_watch *watch);

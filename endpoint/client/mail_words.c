@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// See mail_words.h.
+#include "endpoint/client/mail_words.h"
+
+#include "endpoint/client/operation.h"
+
+#include <stdio.h>
+#include <time.h>
+
+const char *mail_words_trouble(enum mail_trouble trouble, bool contact, char text[MAIL_WORDS_SIZE])
+{
+	const char *what = "the relay refuses; ask its operator";
+
+	switch (trouble) {
+	case MAIL_NOT_OFFERED:
+		what = contact ? "the contact's relay keeps nothing for people who are away"
+			       : "the relay keeps nothing for people who are away";
+		break;
+	case MAIL_NO_KEYS:
+		what = "the contact has left no keys for letters: it has to run relaycall "
+		       "listen, answer or mail once";
+		break;
+	case MAIL_BAD_KEYS:
+		what = "the keys at the relay are not the contact's: compare the fingerprint with "
+		       "it, and ask for a new card";
+		break;
+	case MAIL_OLD_KEYS:
+		what = "the contact's keys for letters look over three months old: check the date "
+		       "here, at the contact and at its relay";
+		break;
+	case MAIL_QUEUE_FULL:
+		what = "the contact's letter box is full: try again in an hour";
+		break;
+	case MAIL_DISK_FULL:
+		what = "the relay's disk is full: try again later, or tell its operator";
+		break;
+	case MAIL_BUSY:
+		what = "the relay is busy: try again later";
+		break;
+	case MAIL_TOKEN_WANTED:
+		what = "the relay wants a token: relaycall token, and --tokens FILE";
+		break;
+	case MAIL_PUZZLE:
+		what = "the relay wants a puzzle solved that is too hard: try again later";
+		break;
+	case MAIL_TOO_LONG:
+		what = "the text is too long for a letter: send it as a file";
+		break;
+	case MAIL_UNREAD:
+		what = "the file could not be read to its end: did it become shorter?";
+		break;
+	case MAIL_TOO_SLOW:
+		what = "the file has not reached the relay within a day, which is the limit: send "
+		       "it in smaller parts";
+		break;
+	case MAIL_NO_MEMORY:
+		what = "there is no memory";
+		break;
+	default:
+		break;
+	}
+	snprintf(text, MAIL_WORDS_SIZE, "%s", what);
+	return text;
+}
+
+int mail_words_code(enum mail_trouble trouble)
+{
+	switch (trouble) {
+	case MAIL_NO_TROUBLE:
+		return BR_OK;
+	case MAIL_NO_KEYS:
+	case MAIL_BAD_KEYS:
+	case MAIL_OLD_KEYS:
+	case MAIL_QUEUE_FULL:
+		return BR_PEER;
+	case MAIL_TOO_LONG:
+	case MAIL_UNREAD:
+	case MAIL_NO_MEMORY:
+	case MAIL_TOO_SLOW:
+		return BR_ERROR;
+	default:
+		return BR_UNREACHABLE;
+	}
+}
+
+const char *mail_words_day(uint32_t time, char text[MAIL_WORDS_DAY_SIZE])
+{
+	const time_t at = time;
+	struct tm local;
+
+	if (localtime_r(&at, &local) == NULL ||
+		strftime(text, MAIL_WORDS_DAY_SIZE, "%e %B", &local) == 0)
+		snprintf(text, MAIL_WORDS_DAY_SIZE, "later");
+	return text[0] == ' ' ? text + 1 : text;
+}

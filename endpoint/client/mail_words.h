@@ -1,0 +1,13 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// What goes wrong with letters, in words and results.
+#pragma once
+
+#include "endpoint/mail/mail.h"
+
+enum { MAIL_WORDS_SIZE = 256, MAIL_WORDS_DAY_SIZE = 32 };
+
+// What happened, then what to do. contact: at a contact's relay; else at our own.
+const char *mail_words_trouble(enum mail_trouble trouble, bool contact, char text[MAIL_WORDS_SIZE]);
+int mail_words_code(enum mail_trouble trouble);
+// "12 January", by the local clock.
+const char *mail_words_day(uint32_t time, char text[MAIL_WORDS_DAY_SIZE]);

@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Letters on the loop of a run: reaches one relay after the other, asks what endpoint/mail/mail.h
+// wants to know, and keeps its state on disk. What comes is shown as if it came by a call.
+#pragma once
+
+#include "endpoint/mail/mail.h"
+#include "endpoint/account/identity.h"
+#include "endpoint/client/operation.h"
+#include "endpoint/client/sent_file.h"
+
+#include <uv.h>
+
+struct mailing;
+
+// How a round has ended. text: what went wrong, for people; "": nothing.
+struct mailing_result {
+	int code; // BR_OK, _UNREACHABLE, _PEER, _FAILED
+	enum mail_trouble trouble;
+	uint32_t kept_until; // s since 1970; 0: nothing was left
+	unsigned shown;      // texts and files that have come
+	bool failed;         // something has come that could not be kept or shown
+	bool reached;        // a relay that keeps letters has answered
+	bool queued;         // the relay may have the letter, and the next round leaves it again
+	uint8_t id[MAIL_ID_SIZE]; // of the message that was left
+	char text[512];
+};
+
+// identity: its place and relays are copied; secrets are read again when they are needed. NULL:
+// said why.
+struct mailing *mailing_open(uv_loop_t *loop, struct operation *op, const struct identity *identity,
+	void (*done)(void *context, const struct mailing_result *result), void *context);
+// Nothing is told any more; freed by the loop. NULL is fine.
+void mailing_close(struct mailing *mailing);
+
+// One round at a time; `done` is called at its end, never from inside.
+// Our own relays, then those of contacts who get something. patience_ms: how long a relay is tried
+// that is silent from the beginning; one that has answered is tried for a minute at least, and in
+// the middle of a file for ten.
+void mailing_fetch(struct mailing *mailing, unsigned patience_ms);
+// Leaves a text, or a file that is open (and stays so), for a contact at its first relay that takes
+// it. contact stays where it is.
+void mailing_leave_text(struct mailing *mailing, const uint8_t id[static MAIL_ID_SIZE],
+	const struct endpoint_contact *contact, const char *text, unsigned patience_ms);
+void mailing_leave_file(struct mailing *mailing, const uint8_t id[static MAIL_ID_SIZE],
+	const struct endpoint_contact *contact, const char *name, struct sent_file *file,
+	uint64_t size, unsigned patience_ms);
+// Returns what has become of the message so far. Only mailing_close may follow.
+struct mailing_result mailing_interrupt(struct mailing *mailing);
+bool mailing_busy(const struct mailing *mailing);
+// Whether the relay is too busy now, and is asked again later.
+bool mailing_is_put_off(const struct mailing *mailing);
+// Whether the relay has stopped answering in the middle of a file, and is tried on.
+bool mailing_is_silent(const struct mailing *mailing);
+// Bytes of the file that is on its way.
+uint64_t mailing_progress(const struct mailing *mailing);

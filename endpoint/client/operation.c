@@ -1,0 +1,201 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Starts, resumes and ends operations. See operation.h.
+#include "endpoint/client/private.h"
+
+#include <sodium.h>
+#include <stdlib.h>
+#include <string.h>
+
+// Each running message takes a device's place at the relay.
+enum { LANES_MAX = 4 };
+
+struct lanes {
+	const struct operation *running[LANES_MAX];
+	unsigned count;
+};
+
+static void on_work(uv_idle_t *work);
+
+static void destroy(struct operation *op)
+{
+	if (op->kind->destroy != NULL)
+		op->kind->destroy(op);
+	sodium_memzero(op, op->kind->size);
+	free(op);
+}
+
+static void on_closed(uv_handle_t *timer)
+{
+	destroy(timer->data);
+}
+
+static void retire(struct operation *op)
+{
+	struct br *br = op->br;
+	struct client_result *result = &br->results[br->result_count++ % CLIENT_OPERATIONS_MAX];
+	const char *reason = op->code == BR_STOPPED ? "interrupted" : op->notice;
+
+	free(result->reason);
+	*result =
+		(struct client_result){op->id, op->code, op->code != BR_OK ? strdup(reason) : NULL};
+	TAILQ_REMOVE(&br->operations, op, link);
+	br->operation_count--;
+	operation_emit(op, (struct br_event){.type = BR_DONE,
+				   .fields = json_pack("{s:i}", "code", op->code),
+				   .description = result->reason});
+	uv_close((uv_handle_t *)&op->timer, on_closed);
+	uv_idle_start(&br->work, on_work); // its lane is free
+}
+
+static bool take_lane(struct lanes *lanes, const struct operation *op)
+{
+	if (op->lane == 0)
+		return true;
+	if (lanes->count == LANES_MAX)
+		return false;
+	for (unsigned i = 0; i < lanes->count; i++)
+		if (lanes->running[i]->lane == op->lane &&
+			memcmp(lanes->running[i]->contact.identity_key, op->contact.identity_key,
+				ENDPOINT_KEY_SIZE) == 0)
+			return false;
+	lanes->running[lanes->count++] = op;
+	return true;
+}
+
+void client_stop(struct operation *op)
+{
+	op->stopped = true;
+	if (op->state == OPERATION_NEW)
+		operation_resume(op, BR_STOPPED);
+	else if (op->stop != NULL)
+		op->stop(op->stage);
+}
+
+static void pass_answer(struct br *br)
+{
+	struct client_answer *answer = STAILQ_FIRST(&br->answers);
+
+	STAILQ_REMOVE_HEAD(&br->answers, link);
+	for (struct operation *op = TAILQ_FIRST(&br->operations); op != NULL;
+		op = TAILQ_NEXT(op, link)) {
+		if (op->id == answer->id && !answer->yes)
+			client_stop(op);
+		else if (op->state == OPERATION_RUNS && op->kind->answer != NULL)
+			op->kind->answer(op, answer->id, answer->yes);
+	}
+	free(answer);
+}
+
+static void on_work(uv_idle_t *work)
+{
+	struct br *br = work->data;
+	struct lanes lanes = {0};
+	struct operation *op, *next;
+
+	// One in each turn, because an answer may cause the next one.
+	if (!STAILQ_EMPTY(&br->answers)) {
+		pass_answer(br);
+		if (!STAILQ_EMPTY(&br->answers))
+			return;
+	}
+	uv_idle_stop(work);
+	for (op = TAILQ_FIRST(&br->operations); op != NULL; op = TAILQ_NEXT(op, link))
+		if (op->state != OPERATION_NEW)
+			(void)take_lane(&lanes, op);
+	for (op = TAILQ_FIRST(&br->operations); op != NULL; op = next) {
+		next = TAILQ_NEXT(op, link);
+		if (op->state == OPERATION_NEW && take_lane(&lanes, op)) {
+			op->state = OPERATION_RUNS;
+			op->kind->start(op);
+		} else if (op->state == OPERATION_RESUMES) {
+			op->state = op->kind->resume != NULL ? OPERATION_RUNS : OPERATION_OVER;
+			if (op->kind->resume != NULL)
+				op->kind->resume(op);
+		}
+		if (op->state == OPERATION_OVER)
+			retire(op);
+	}
+}
+
+void operation_resume(struct operation *op, int code)
+{
+	op->code = code;
+	op->stop = NULL;
+	op->state = OPERATION_RESUMES;
+	uv_timer_stop(&op->timer);
+	uv_idle_start(&op->br->work, on_work);
+}
+
+void operation_finish(struct operation *op, int code)
+{
+	op->code = code;
+	op->state = OPERATION_OVER;
+}
+
+br_id operation_new_id(struct operation *op)
+{
+	return ++op->br->last_id;
+}
+
+void *operation_create(struct br *br, const struct operation_kind *kind, br_id *id)
+{
+	const bool full = br->operation_count >= CLIENT_OPERATIONS_MAX;
+	struct operation *op = full || br->closing ? NULL : calloc(1, kind->size);
+
+	if (id != NULL)
+		*id = 0;
+	if (op == NULL) {
+		operation_fail(&br->base, BR_ERROR, "%s",
+			br->closing ? "the client is closing: begin nothing more"
+			: full      ? "1,024 operations are unfinished: wait until one has ended"
+				    : OPERATION_NO_MEMORY);
+		return NULL;
+	}
+	op->br = br;
+	op->loop = &br->loop;
+	op->kind = kind;
+	op->settings = br->base.settings;
+	return op;
+}
+
+int operation_submit(struct operation *op, int code, br_id *id)
+{
+	struct br *br = op->br;
+
+	if (code != BR_OK) {
+		destroy(op);
+		return code;
+	}
+	op->id = operation_new_id(op);
+	if (id != NULL)
+		*id = op->id;
+	uv_timer_init(op->loop, &op->timer);
+	op->timer.data = op;
+	TAILQ_INSERT_TAIL(&br->operations, op, link);
+	br->operation_count++;
+	uv_idle_start(&br->work, on_work);
+	return BR_OK;
+}
+
+static int queue_answer(struct br *br, br_id id, bool yes)
+{
+	if (id == 0 || br->closing)
+		return BR_OK;
+	struct client_answer *answer = malloc(sizeof(*answer));
+	if (answer == NULL)
+		return operation_fail(&br->base, BR_ERROR, OPERATION_NO_MEMORY);
+	*answer = (struct client_answer){.id = id, .yes = yes};
+	STAILQ_INSERT_TAIL(&br->answers, answer, link);
+	uv_idle_start(&br->work, on_work);
+	return BR_OK;
+}
+
+int br_accept(struct br *br, br_id id)
+{
+	return queue_answer(br, id, true);
+}
+
+int br_end(struct br *br, br_id id)
+{
+	return queue_answer(br, id, false);
+}

@@ -1,0 +1,134 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// One operation of a client: a message that is sent, a listener, a fetch, or a call.
+//
+//     operation_create -> operation_submit -> start -> a stage -> operation_resume -> resume
+//     -> the next stage, or operation_finish -> BR_DONE -> destroy
+//
+// A stage is a lookup, a session, a phone or a round of letters. One runs at a time, and sets
+// `stop`. The loop calls start, resume, stop and answer outside of all other callbacks. Functions
+// that return int return an enum br_result, and have reported the reason of a failure.
+#pragma once
+
+#include "endpoint/account/contacts.h"
+#include "endpoint/account/identity.h"
+#include "endpoint/client.h"
+#include "endpoint/client/settings.h"
+#include "endpoint/driver.h"
+#include "endpoint/phone/phone_contact.h"
+
+#include <jansson.h>
+#include <sys/queue.h>
+#include <uv.h>
+
+#define OPERATION_NO_MEMORY "there is no memory"
+
+enum {
+	OPERATION_TEXT_SIZE = 2048,
+	OPERATION_ITS = ENDPOINT_CONTACT_RELAYS_MAX, // index of the contact's first relay
+	OPERATION_RELAYS = 2 * ENDPOINT_CONTACT_RELAYS_MAX,
+	OPERATION_OWN_SET = (1 << OPERATION_ITS) - 1,
+	OPERATION_ALL_SET = (1 << OPERATION_RELAYS) - 1,
+};
+
+struct br_event {
+	enum br_event_type type;
+	br_id id;                // 0: the operation's
+	json_t *fields;          // NULL: none
+	const char *description; // NULL: none
+	const char *text;        // of BR_TEXT; no field holds it, so that it can be wiped
+};
+
+struct operation_relay {
+	struct endpoint_contact_relay card; // no address: there is no such relay
+	char text[ENDPOINT_CONTACT_NAME_MAX + 8];
+	struct phone_relay found; // by the last lookup; no address: `why` has the reason
+	char why[ENDPOINT_RESOLVE_WHY_SIZE];
+};
+
+struct operation;
+
+struct operation_kind {
+	size_t size; // of a struct that begins with the operation
+	void (*start)(struct operation *op);
+	// The others may be NULL.
+	void (*resume)(struct operation *op); // a stage has ended with op->code; NULL: finishes
+	void (*answer)(struct operation *op, br_id id, bool yes); // perhaps for another's id
+	void (*destroy)(struct operation *op);
+};
+
+struct operation {
+	struct br *br;
+	uv_loop_t *loop;
+	br_id id;
+	const struct operation_kind *kind;
+	struct settings settings;
+	unsigned flags; // of client.h, with those that the contact demands
+	struct br_sound sound;
+	struct endpoint_contact self, contact;
+	struct operation_relay relays[OPERATION_RELAYS]; // ours, then the contact's
+	char lane; // operations with the same lane and contact run in order; 0: none
+	int code;
+	bool stopped;              // by br_end
+	uv_timer_t timer;          // for the stage
+	void (*stop)(void *stage); // ends it; the second time without waiting for relays
+	void *stage;
+	char notice[OPERATION_TEXT_SIZE]; // the last one
+	struct {
+		char relay[ENDPOINT_CONTACT_NAME_MAX + 8];
+		enum endpoint_refusal reason;
+	} refusal; // the last one that was reported
+	struct {
+		struct endpoint_lookup *running;
+		unsigned set, at;
+		bool patient, reported;
+		void (*done)(struct operation *op);
+	} lookup;
+	enum { OPERATION_NEW, OPERATION_RUNS, OPERATION_RESUMES, OPERATION_OVER } state;
+	TAILQ_ENTRY(operation) link;
+};
+
+// ---- operation.c ----
+
+// Makes an operation, and sets *id to 0. NULL: the reason is reported.
+void *operation_create(struct br *br, const struct operation_kind *kind, br_id *id);
+// Hands the operation to the loop if code is BR_OK, and else destroys it. Returns code.
+int operation_submit(struct operation *op, int code, br_id *id);
+// Ends a stage, whose handles are closed.
+void operation_resume(struct operation *op, int code);
+// Ends the operation. Only from `resume`.
+void operation_finish(struct operation *op, int code);
+// Returns an id for an offer or a call.
+br_id operation_new_id(struct operation *op);
+
+// ---- event.c ----
+
+// Passes an event to the application, and releases its fields. Returns the callback's result.
+bool operation_emit(struct operation *op, struct br_event event);
+// Emits a BR_NOTICE, and returns code.
+int operation_fail(struct operation *op, int code, const char *format, ...)
+	__attribute__((format(printf, 3, 4)));
+#define operation_warn(op, ...) ((void)operation_fail(op, BR_OK, __VA_ARGS__))
+// Return new strings for fields. size: up to 32.
+json_t *event_key(const uint8_t key[ENDPOINT_KEY_SIZE]);
+json_t *event_hex(const uint8_t *bytes, size_t size);
+
+// ---- account.c ----
+
+// Reads the identity, or makes it. The caller wipes it.
+int operation_identity(struct operation *op, struct identity *out);
+// Reads the contacts. The caller frees them.
+int operation_contacts(struct operation *op, struct contacts *out);
+// Sets op->self and our relays.
+int operation_find_self(struct operation *op);
+// Sets op->contact and its relays from a name or a card, op->flags, and then what
+// operation_find_self sets.
+int operation_find_contact(struct operation *op, const char *word, unsigned flags);
+// Checks the folder and the contacts, calls operation_find_self, and demands a relay.
+int operation_prepare_receiving(struct operation *op);
+
+// ---- lookup.c ----
+
+// Runs a stage that looks up a set of op->relays, and then calls done. Forgets the addresses of the
+// other relays. patient: repeats until one relay is found.
+void operation_lookup(
+	struct operation *op, unsigned set, bool patient, void (*done)(struct operation *op));

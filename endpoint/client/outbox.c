@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// See outbox.h.
+#include "endpoint/client/outbox.h"
+
+#include "endpoint/client/arrival.h"
+#include "endpoint/client/mail_file.h"
+#include "endpoint/client/private.h"
+#include "endpoint/transfer.h"
+
+#include <jansson.h>
+#include <sodium.h>
+
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+static const char *state_word(const struct mail_sent *sent)
+{
+	if (sent->state == MAIL_RECEIVED)
+		return "received";
+	if (sent->state == MAIL_REFUSED)
+		return "refused";
+	if (sent->state == MAIL_EXPIRED || sent->expiry < time(NULL))
+		return "expired";
+	return sent->state == MAIL_STORED ? "stored" : "unsure";
+}
+
+// True: only how it begins is known. A character that was cut in two is left out.
+static bool title_of(const struct mail_sent *sent, char title[static MAIL_TITLE_SIZE])
+{
+	const size_t size = MAIL_TITLE_SIZE - 1;
+	size_t last = size - 1;
+
+	memcpy(title, sent->title, MAIL_TITLE_SIZE);
+	if (strlen(title) < size)
+		return false;
+	while (last > size - 4 && ((unsigned char)title[last] & 0xc0) == 0x80)
+		last--;
+	const unsigned char first = (unsigned char)title[last];
+	const size_t whole = first < 0xc0 ? 1 : first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
+	if (size - last < whole)
+		title[last] = 0;
+	return true;
+}
+
+json_t *outbox_fields(struct operation *op, const struct mail_sent *sent)
+{
+	const struct arrival_from to = {
+		.delivery_key = sent->to.delivery, .identity_key = sent->to.identity};
+	char name[ARRIVAL_NAME_SIZE], id[2 * MAIL_ID_SIZE + 1], title[MAIL_TITLE_SIZE];
+	json_t *line = json_pack("{s:s,s:s,s:s,s:I,s:I,s:I,s:s}", "to", arrival_name(op, &to, name),
+		"id", sodium_bin2hex(id, sizeof(id), sent->id, sizeof(sent->id)), "kind",
+		sent->kind == 'f' ? "file" : "text", "bytes", (json_int_t)sent->size, "time",
+		(json_int_t)sent->time, "until", (json_int_t)sent->expiry, "state",
+		state_word(sent));
+
+	if (title_of(sent, title))
+		json_object_set_new(line, "shortened", json_true());
+	json_t *string = json_string(title);
+	if (string == NULL) { // no UTF-8
+		endpoint_printable(title, false);
+		string = json_string(title);
+	}
+	json_object_set_new(line, sent->kind == 'f' ? "name" : "text", string);
+	if (sent->state == MAIL_RECEIVED)
+		json_object_set_new(line, "received", json_integer(sent->received));
+	return line;
+}
+
+int br_outbox(struct br *br, br_event_fn *each, void *context)
+{
+	char path[PATH_MAX], error[IDENTITY_ERROR_SIZE];
+	struct operation *op = &br->base;
+	struct mail_file file = {.op = op};
+	bool more = true;
+
+	if (identity_find_path(path, op->settings.identity, error) != 0)
+		return operation_fail(op, BR_ERROR, "%s", error);
+	if (!mail_file_find(&file, path) || mail_file_read(&file) != 0)
+		return BR_ERROR;
+	for (uint32_t i = 0; more && i < file.state.sent_count; i++) {
+		const struct br_event item = {
+			.type = BR_ITEM, .fields = outbox_fields(op, &file.state.sents[i])};
+		more = each(context, &item);
+		json_decref(item.fields);
+	}
+	mail_state_free(&file.state);
+	return BR_OK;
+}

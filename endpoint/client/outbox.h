@@ -1,0 +1,9 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The messages that were sent as letters, for br_outbox and BR_RECEIPT.
+#pragma once
+
+#include "endpoint/client/operation.h"
+#include "endpoint/mail/mail_state.h"
+
+// Returns a new object with the fields of such an event.
+json_t *outbox_fields(struct operation *op, const struct mail_sent *sent);

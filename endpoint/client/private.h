@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The client itself. Operations see only operation.h.
+#pragma once
+
+#include "endpoint/client/operation.h"
+
+enum { CLIENT_OPERATIONS_MAX = 1024 };
+
+// A br_accept or br_end that waits for the loop.
+struct client_answer {
+	br_id id;
+	bool yes;
+	STAILQ_ENTRY(client_answer) link;
+};
+
+// An operation that has ended.
+struct client_result {
+	br_id id;
+	int code;
+	char *reason; // of a failure, from malloc
+};
+
+struct br {
+	uv_loop_t loop;
+	uv_idle_t work;      // active while an operation or an answer waits
+	uv_async_t alive;    // keeps the loop alive, so that it reports its time-out
+	uv_timer_t deadline; // of br_wait
+	br_event_fn *event;
+	void *context;
+	struct operation base; // never runs; has the settings, and reports for other functions
+	TAILQ_HEAD(, operation) operations;
+	STAILQ_HEAD(, client_answer) answers;
+	unsigned operation_count;
+	br_id last_id;
+	struct client_result results[CLIENT_OPERATIONS_MAX]; // a ring
+	uint64_t result_count;
+	void *strings; // a tree of tsearch
+	bool turning, closing;
+	char error[OPERATION_TEXT_SIZE], card[ENDPOINT_CONTACT_TEXT_SIZE];
+};
+
+// Returns a copy that stays until br_close, or NULL.
+const char *client_keep_string(struct br *br, const char *text);
+// Asks an operation to end.
+void client_stop(struct operation *op);

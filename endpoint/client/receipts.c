@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// See receipts.h.
+#include "endpoint/client/receipts.h"
+
+#include <string.h>
+
+enum {
+	FRESH_MS = 60000, // for what is known of relays
+	WAYS = 2,         // for each receipt: a relay on one of them may lose it
+};
+
+static void send_one(struct receipts *receipts, const struct receipt *receipt)
+{
+	uint8_t address[ENDPOINT_ADDRESS_SIZE], message[HIDDEN_RECEIPT_SIZE];
+	uint8_t sealed[HIDDEN_RECEIPT_SIZE + SEALED_MESSAGE_OVERHEAD];
+	const struct endpoint_time now = endpoint_driver_now();
+
+	hidden_receipt_build(message, receipt->id);
+	if (endpoint_seal_message(receipts->own->core, &receipt->to, message, sizeof(message), now,
+		    address, sealed) == 0)
+		(void)hidden_boxes_send(box_way_boxes(receipts->way), &receipt->relay, address,
+			sealed, sizeof(sealed), now.monotonic_ms); // or the sender tries again
+}
+
+// Until relays are known, receipts wait.
+static void send_all(struct receipts *receipts)
+{
+	struct box_relay own;
+
+	if (receipts->owed_count == 0 || !hidden_boxes_own(box_way_boxes(receipts->way),
+						 endpoint_driver_now().monotonic_ms, &own))
+		return;
+	while (receipts->owed_count > 0) {
+		receipts->owed_count--;
+		for (unsigned i = 0; i < WAYS; i++)
+			send_one(receipts, &receipts->owed[receipts->owed_count]);
+	}
+	receipts->left_ms = endpoint_driver_now().monotonic_ms;
+	session_wake(receipts->own->session, receipts->left_ms); // it may wait for that to end
+}
+
+static void on_box(void *context, enum hidden_boxes_event event)
+{
+	if (event == HIDDEN_BOXES_READY)
+		send_all(context);
+}
+
+static bool open_way(struct receipts *receipts, struct session_relay *relay)
+{
+	const struct endpoint_config *config = &relay->config;
+	const struct hidden_boxes_calls calls = {.context = receipts, .event = on_box};
+	struct hidden_boxes_config boxes = {
+		.own_count = config->relay_count, .own_pinned = config->relay_key_pinned};
+
+	if (receipts->own != relay)
+		receipts_end(receipts);
+	receipts->own = relay;
+	memcpy(boxes.own, config->relays, sizeof(boxes.own));
+	memcpy(boxes.own_key, config->relay_key, sizeof(boxes.own_key));
+	return receipts->way != NULL ||
+	       box_way_open(&receipts->way, relay->session->op->loop, &boxes, &calls) == 0;
+}
+
+bool receipts_seen(const struct receipts *receipts, const struct hidden_text *text)
+{
+	for (unsigned i = 0; i < receipts->seen_count && i < RECEIPTS_SEEN; i++)
+		if (memcmp(receipts->seen[i], text->id, HIDDEN_TEXT_ID) == 0)
+			return true;
+	return false;
+}
+
+void receipts_confirm(struct receipts *receipts, struct session_relay *relay,
+	const struct endpoint_peer *from, const struct hidden_text *text)
+{
+	const bool new = !receipts_seen(receipts, text);
+
+	if (new)
+		memcpy(receipts->seen[receipts->seen_count++ % RECEIPTS_SEEN], text->id,
+			HIDDEN_TEXT_ID);
+	if (text->wants_receipt && receipts->owed_count < RECEIPTS_OWED &&
+		open_way(receipts, relay)) {
+		struct receipt *receipt = &receipts->owed[receipts->owed_count++];
+		receipt->to = *from;
+		receipt->relay = text->relay;
+		memcpy(receipt->id, text->id, sizeof(receipt->id));
+		// A text that comes again has got no receipt: our relay may have other keys now.
+		hidden_boxes_renew(box_way_boxes(receipts->way), new ? FRESH_MS : 0,
+			endpoint_driver_now().monotonic_ms);
+		box_way_wake(receipts->way);
+		send_all(receipts);
+	}
+}
+
+void receipts_end(struct receipts *receipts)
+{
+	box_way_close(receipts->way);
+	receipts->way = NULL;
+}

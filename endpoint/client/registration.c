@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// See registration.h.
+#include "endpoint/client/registration.h"
+
+#include "endpoint/contact.h"
+#include "endpoint/client/operation.h"
+#include "endpoint/io/relay_names.h"
+
+#include <stdio.h>
+#include <string.h>
+
+bool refusal_may_pass(const struct endpoint_event *event)
+{
+	switch (event->refused.reason) {
+	case ENDPOINT_REFUSED_EPOCH: // the clock is set soon after a start
+	case ENDPOINT_REFUSED_DEVICES:
+	case ENDPOINT_REFUSED_PUZZLE:
+	case ENDPOINT_REFUSED_FULL:
+	case ENDPOINT_REFUSED_BUSY:
+	case ENDPOINT_REFUSED_DRAINING:
+		return true;
+	default:
+		return false;
+	}
+}
+
+static bool told_before(struct operation *op, const char *relay, const struct endpoint_event *event)
+{
+	bool same = op->refusal.reason == event->refused.reason &&
+		    strcmp(op->refusal.relay, relay) == 0;
+
+	op->refusal.reason = event->refused.reason;
+	snprintf(op->refusal.relay, sizeof(op->refusal.relay), "%s", relay);
+	return same;
+}
+
+bool refusal_tell(struct operation *op, const char *relay, const struct endpoint_event *event)
+{
+	const enum endpoint_refusal reason = event->refused.reason;
+	char hint[64] = "";
+
+	if (reason == ENDPOINT_REFUSED_DEVICES)
+		snprintf(hint, sizeof(hint), "; waiting for a place");
+	else if (reason == ENDPOINT_REFUSED_TOKEN_WANTED)
+		snprintf(hint, sizeof(hint), ": relaycall token, and --tokens FILE");
+	else if (reason == ENDPOINT_REFUSED_EPOCH_SECONDS)
+		snprintf(hint, sizeof(hint), ": --epoch %u", event->refused.detail);
+	else if (strcmp(endpoint_refusal_text(reason), endpoint_refusal_text(0)) == 0)
+		snprintf(hint, sizeof(hint), " (%u)", (unsigned)reason);
+	if (!told_before(op, relay, event))
+		operation_warn(op, "relay %s does not register us: %s%s", relay,
+			endpoint_refusal_text(reason), hint);
+	return reason != ENDPOINT_REFUSED_DEVICES && reason != ENDPOINT_REFUSED_FULL &&
+	       reason != ENDPOINT_REFUSED_BUSY;
+}
+
+void registration_report(struct operation *op, const char *relay, const struct relay_way_news *way,
+	const struct endpoint_event *event, char seen_as[static REGISTRATION_SEEN_SIZE])
+{
+	char seen[REGISTRATION_SEEN_SIZE], text[OPERATION_TEXT_SIZE] = "";
+
+	relay_names_format(&event->registered.observed, seen, sizeof(seen));
+	if (strcmp(seen_as, seen) != 0)
+		snprintf(text, sizeof(text), "registered at %s, seen as %s, for %u s at a time",
+			relay, seen, event->registered.lifetime);
+	else if (event->registered.renewed)
+		return;
+	memcpy(seen_as, seen, sizeof(seen));
+	json_t *fields = json_pack("{s:s,s:s,s:s,s:s,s:I,s:I,s:o}", "event", "registered", "relay",
+		relay, "by", way_words_name(way), "seen_as", seen, "lifetime",
+		(json_int_t)event->registered.lifetime, "epoch",
+		(json_int_t)event->registered.epoch, "relay_key",
+		event_key(event->registered.relay_key));
+	operation_emit(op,
+		(struct br_event){.type = BR_REGISTERED, .fields = fields, .description = text});
+}

@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// See resolve_again.h.
+#include "endpoint/client/resolve_again.h"
+
+static void found(
+	void *context, const struct endpoint_transport *addresses, size_t count, const char *why)
+{
+	struct resolve_again *again = context;
+
+	(void)why; // the next time may do
+	again->lookup = NULL;
+	if (count > 0)
+		again->found(again, addresses, count);
+}
+
+void resolve_again(struct resolve_again *again)
+{
+	bool named = false;
+
+	for (size_t i = 0; i < again->relay.address_count; i++)
+		named = named || again->relay.addresses[i].name[0] != 0;
+	if (named && again->lookup == NULL)
+		(void)endpoint_lookup_start(
+			&again->lookup, again->loop, &again->relay, found, again);
+}
+
+void resolve_again_end(struct resolve_again *again)
+{
+	endpoint_lookup_cancel(again->lookup);
+	again->lookup = NULL;
+}

@@ -1,0 +1,198 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// br_send_text and br_send_file: run the transports that messages/route.h chooses.
+#include "endpoint/client/sending.h"
+#include "endpoint/mesh/hidden_text.h"
+
+#include <sodium.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum {
+	CELL_TEXT_MAX = 860, // by address: fits into a cell over four relays, sealed
+	EXCLUSIVE = BR_NOW | BR_LATER | BR_BY_ADDRESS,
+};
+
+static void free_stage(struct sending *s)
+{
+	if (s->stage != NULL)
+		sodium_memzero(s->stage, s->stage_size);
+	free(s->stage);
+	s->stage = NULL;
+}
+
+// Returns the set of relays whose addresses a route needs.
+static unsigned relays_of(const struct route *route)
+{
+	const unsigned own = 1u << route->own, its = 1u << (OPERATION_ITS + route->its);
+
+	switch (route->transport) {
+	case ROUTE_DIRECT:
+		return OPERATION_ALL_SET;
+	case ROUTE_RELAY:
+		return route->own != ROUTE_NO_RELAY ? own : its;
+	case ROUTE_LETTER:
+		return 0; // libcurl looks them up
+	default:
+		return own | its;
+	}
+}
+
+static void run_route(struct operation *op)
+{
+	static const struct sending_transport *const transports[] = {[ROUTE_DIRECT] = &send_direct,
+		[ROUTE_RELAY] = &send_by_relay,
+		[ROUTE_BOX] = &send_by_box,
+		[ROUTE_CIRCUIT] = &send_by_circuit,
+		[ROUTE_LETTER] = &send_letter};
+	struct sending *s = (struct sending *)op;
+	const struct sending_transport *transport = transports[s->route.transport];
+
+	s->accepted = false;
+	s->stage_size = transport->size;
+	s->stage = calloc(1, transport->size);
+	if (s->stage == NULL)
+		operation_resume(op, operation_fail(op, BR_ERROR, OPERATION_NO_MEMORY));
+	else
+		operation_lookup(op, relays_of(&s->route), false, transport->begin);
+}
+
+static void start(struct operation *op)
+{
+	struct sending *s = (struct sending *)op;
+
+	s->message = (struct route_message){.from = &op->self,
+		.to = &op->contact,
+		.flags = op->flags,
+		.size = s->offer.size,
+		.fits_box = s->text != NULL && s->offer.size <= HIDDEN_TEXT_MAX &&
+			    !op->settings.post_quantum,
+		.has_timeout = op->settings.timeout_s > 0};
+	s->route = route_first(&s->message);
+	run_route(op);
+}
+
+// Reports a failure that no transport has reported.
+static int give_up(struct sending *s, int code)
+{
+	if (s->op.stopped)
+		return sending_fail(s, BR_STOPPED, "interrupted", "interrupted");
+	switch (code) {
+	case ROUTE_ABSENT:
+		return sending_fail(s, BR_PEER, "absent",
+			"the contact is not registered at its relay now: does it listen?");
+	case ROUTE_GONE:
+		return sending_fail(s, BR_PEER, "broken off",
+			s->file.spooled
+				? "the contact has not answered for ten minutes; send it again"
+				: "the contact has not answered for ten minutes; the same command "
+				  "goes on where it was");
+	case ROUTE_UNREACHABLE:
+	case BR_UNREACHABLE:
+		return sending_fail(s, BR_UNREACHABLE, "unreachable", NULL);
+	default:
+		return sending_fail(s, code == BR_INVALID ? code : BR_ERROR, "failed", NULL);
+	}
+}
+
+static void resume(struct operation *op)
+{
+	struct sending *s = (struct sending *)op;
+	int code = op->code == BR_UNREACHABLE && !s->accepted ? ROUTE_UNREACHABLE : op->code;
+	const unsigned pair = s->route.pair;
+
+	free_stage(s);
+	if (code < 0 && !s->reported && !op->stopped) {
+		s->route = route_next(&s->message, s->route, code);
+		code = s->route.failure;
+		if (s->route.pair != pair)
+			operation_warn(op, "trying other relays");
+		if (s->route.transport != ROUTE_NONE) {
+			run_route(op);
+			return;
+		}
+	}
+	operation_finish(op, s->reported ? op->code : give_up(s, code));
+}
+
+static void destroy(struct operation *op)
+{
+	struct sending *s = (struct sending *)op;
+
+	if (s->text != NULL)
+		sodium_memzero(s->text, s->offer.size);
+	free(s->text);
+	sent_file_close(&s->file);
+}
+
+static int check_flags(struct operation *op, unsigned flags)
+{
+	const char *wrong = NULL;
+
+	if ((flags & ~(unsigned)(EXCLUSIVE | BR_HIDDEN)) != 0)
+		wrong = "a flag is not one of a message: leave it out";
+	else if (__builtin_popcount(flags & EXCLUSIVE) > 1)
+		wrong = "only one of --now, --later and --by-address makes sense";
+	else if ((flags & BR_BY_ADDRESS) != 0 && op->lane != ENDPOINT_OFFER_TEXT)
+		wrong = "only a text message goes by address: leave out --by-address";
+	else if ((flags & BR_BY_ADDRESS) != 0 && op->settings.post_quantum)
+		wrong = "a datagram is too small for ML-KEM: leave out --by-address or "
+			"--post-quantum";
+	else if ((flags & BR_LATER) != 0 && (flags & BR_HIDDEN) != 0)
+		wrong = "letters do not go by circuits: leave out --hidden or --later";
+	return wrong == NULL ? BR_OK : operation_fail(op, BR_INVALID, "%s", wrong);
+}
+
+static int copy_text(struct sending *s, const char *text)
+{
+	struct operation *op = &s->op;
+	const bool by_address = (op->flags & BR_BY_ADDRESS) != 0;
+
+	s->offer = (struct endpoint_offer){.kind = ENDPOINT_OFFER_TEXT, .size = strlen(text)};
+	if (s->offer.size > ENDPOINT_OFFER_TEXT_MAX)
+		return operation_fail(op, BR_INVALID, "a text of more than %u bytes is a file",
+			ENDPOINT_OFFER_TEXT_MAX);
+	if (by_address && s->offer.size > ENDPOINT_TEXT_MAX)
+		return operation_fail(op, BR_INVALID, "more than %u bytes do not go by address",
+			ENDPOINT_TEXT_MAX);
+	if (by_address && (op->flags & BR_HIDDEN) != 0 && s->offer.size > CELL_TEXT_MAX)
+		return operation_fail(op, BR_INVALID,
+			"by address and hidden, a text has up to %d bytes: leave --by-address out",
+			CELL_TEXT_MAX);
+	s->text = strdup(text);
+	return s->text != NULL ? BR_OK : operation_fail(op, BR_ERROR, OPERATION_NO_MEMORY);
+}
+
+// content: the text, or the file's path.
+static int submit(struct br *br, const char *to, enum endpoint_offer_kind what, const char *content,
+	unsigned flags, br_id *id)
+{
+	static const struct operation_kind kind = {.size = sizeof(struct sending),
+		.start = start,
+		.resume = resume,
+		.destroy = destroy};
+	struct sending *s = operation_create(br, &kind, id);
+
+	if (s == NULL)
+		return BR_ERROR;
+	s->file.fd = s->file.writes = -1;
+	s->op.lane = (char)what;
+	randombytes_buf(s->id, sizeof(s->id));
+	int code = check_flags(&s->op, flags);
+	if (code == BR_OK)
+		code = operation_find_contact(&s->op, to, flags);
+	if (code == BR_OK)
+		code = what == ENDPOINT_OFFER_TEXT
+			       ? copy_text(s, content)
+			       : sent_file_open(&s->op, &s->file, content, &s->offer);
+	return operation_submit(&s->op, code, id);
+}
+
+int br_send_text(struct br *br, const char *to, const char *text, unsigned flags, br_id *id)
+{
+	return submit(br, to, ENDPOINT_OFFER_TEXT, text, flags, id);
+}
+
+int br_send_file(struct br *br, const char *to, const char *path, unsigned flags, br_id *id)
+{
+	return submit(br, to, ENDPOINT_OFFER_FILE, path, flags, id);
+}

@@ -1,0 +1,494 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Sends a message at one relay, perhaps through circuits: in a call, or as a datagram by address.
+// See sending.h.
+
+#include "endpoint/client/admission.h"
+#include "endpoint/client/presence.h"
+#include "endpoint/client/hiding.h"
+#include "endpoint/client/sending.h"
+#include "endpoint/client/session.h"
+#include "endpoint/io/hidden_way.h"
+#include "endpoint/messages/live.h"
+
+#include <jansson.h>
+
+#include <stdio.h>
+#include <string.h>
+
+enum {
+	TIMEOUT_S = 60,
+	ANSWER_S = 5,      // then the relay keeps it for the contact
+	CONNECT_MS = 5000, // for a relay, if the contact has another one
+	REACH_MS = 2000,   // for our relay's word that it passes on
+	NARROW_MS = 5000,
+	TOO_OLD_MS = 10000, // a contact that takes nothing through circuits
+};
+
+struct attempt {
+	struct session session;
+	struct sending *sending;
+	const uint8_t *at; // the key of the contact's relay, if ours passes on; NULL: we are there
+	bool passes;       // ours has said so
+	bool hidden;
+	bool shown_hybrid; // by the contact, now or before
+	uint64_t call;
+	uint64_t opened_ms;  // when the transfer began; 0: not yet
+	uint64_t look_ms;    // when to look again whether the user talks
+	uint64_t give_up_ms; // if the contact has not answered by then
+	struct handshake_identity self;
+	struct live *live; // NULL: not called yet
+};
+
+static bool by_address(const struct attempt *s)
+{
+	return (s->session.op->flags & BR_BY_ADDRESS) != 0;
+}
+
+static bool has_other(const struct attempt *s)
+{
+	return !s->hidden && s->sending->route.has_other;
+}
+
+static struct endpoint_transfer_status transfer_of(const struct attempt *s)
+{
+	return s->live != NULL ? live_status(s->live).transfer
+			       : (struct endpoint_transfer_status){0};
+}
+
+static void fail(struct attempt *s, int code, const char *result, const char *text)
+{
+	session_finish(&s->session, sending_fail(s->sending, code, result, text));
+}
+
+static bool read_bytes(void *context, uint64_t offset, uint8_t *out, size_t size)
+{
+	struct attempt *s = context;
+
+	if (s->sending->text != NULL) {
+		memcpy(out, s->sending->text + offset, size);
+		return true;
+	}
+	return sent_file_read(&s->sending->file, offset, out, size);
+}
+
+static void send_frame(void *context, const uint8_t *data, size_t size)
+{
+	struct attempt *s = context;
+	endpoint_send(s->session.relays[0].core, s->call, data, size, endpoint_driver_now());
+}
+
+// ---- the transfer ----
+
+// A trunk over a narrow path carries no whole packets of a file, though all else.
+static bool is_too_narrow(const struct attempt *s, uint64_t now)
+{
+	return s->at != NULL && s->sending->offer.size > 0 && now - s->opened_ms >= NARROW_MS &&
+	       transfer_of(s).arrived == 0;
+}
+
+static bool is_too_old(const struct attempt *s, uint64_t now)
+{
+	return s->hidden && live_status(s->live).identity_key == NULL &&
+	       s->sending->offer.size > ENDPOINT_TRANSFER_NARROW &&
+	       now - s->opened_ms >= TOO_OLD_MS && transfer_of(s).arrived == 0;
+}
+
+// A call of the same user has the first right to the line.
+static bool somebody_talks(struct attempt *s, uint64_t now)
+{
+	s->look_ms = now + PRESENCE_LOOK_MS;
+	return presence_seen(s->session.op->settings.identity, PRESENCE_TALKS);
+}
+
+static void follow_transfer(struct attempt *s, uint64_t now, uint64_t at)
+{
+	const struct endpoint_transfer_status status = transfer_of(s);
+	const bool runs = status.state == ENDPOINT_TRANSFER_RUNNING;
+
+	s->sending->may_have_arrived =
+		status.arrived == status.size && (runs || status.state == ENDPOINT_TRANSFER_SILENT);
+	sending_progress(s->sending, "by the relay",
+		status.state == ENDPOINT_TRANSFER_DONE ? status.size : status.arrived);
+	if (status.state == ENDPOINT_TRANSFER_DONE) {
+		json_t *fields = json_pack("{s:s,s:f,s:o,s:I,s:b}", "result", "sent", "seconds",
+			(double)(now - s->opened_ms) / 1000, "blake3",
+			event_hex(status.hash, sizeof(status.hash)), "repeated",
+			(json_int_t)status.repeated, "post_quantum",
+			live_status(s->live).identity_key != NULL);
+		session_finish(&s->session, sending_succeed(s->sending, BR_DELIVERED, fields));
+	} else if (!runs) {
+		session_finish(&s->session, sending_fail_transfer(s->sending, status.state));
+	} else if (is_too_narrow(s, now)) {
+		session_finish(&s->session, ROUTE_UNUSABLE);
+	} else if (is_too_old(s, now)) {
+		fail(s, BR_PEER, "silent",
+			"nothing arrives: a relaycall as old as the contact's takes only short "
+			"texts through circuits; ask for a newer one there");
+	} else {
+		session_wake(&s->session, at);
+	}
+}
+
+static void give_up(struct attempt *s)
+{
+	if (s->sending->route.may_store)
+		session_finish(&s->session, ROUTE_SILENT);
+	else
+		fail(s, BR_PEER, "no answer", "the contact does not answer in the time given");
+}
+
+static void look_after(struct attempt *s)
+{
+	const uint64_t now = endpoint_driver_now().monotonic_ms;
+
+	if (now >= s->look_ms)
+		live_yield(s->live, somebody_talks(s, now), endpoint_driver_now());
+	const uint64_t at = live_tick(s->live, endpoint_driver_now());
+	const struct live_status status = live_status(s->live);
+	if (status.identity_key != NULL && !s->shown_hybrid) {
+		s->shown_hybrid = true;
+		admission_note_hybrid(s->session.op, status.identity_key);
+	}
+	// Without the file's name, the contact accepts the call before it decides.
+	s->sending->accepted =
+		s->sending->accepted || !status.name_withheld || status.state == LIVE_TRANSFER;
+	switch (status.state) {
+	case LIVE_TRANSFER:
+		s->opened_ms = s->opened_ms != 0 ? s->opened_ms : now;
+		follow_transfer(s, now, at);
+		break;
+	case LIVE_DECLINED:
+		fail(s, BR_PEER, "declined", "the contact has declined");
+		break;
+	case LIVE_WRONG_IDENTITY:
+		fail(s, BR_PEER, "forged", SENDING_NOT_CONTACT);
+		break;
+	case LIVE_NOT_HYBRID:
+		fail(s, BR_PEER, "not post-quantum",
+			s->session.op->settings.post_quantum
+				? "the contact's program has no post-quantum handshake, and got no "
+				  "content: ask the contact to upgrade, or use --later"
+				: "a program without the contact's usual post-quantum handshake "
+				  "has answered, and got no content: " ADMISSION_DOWNGRADE_ADVICE);
+		break;
+	case LIVE_SILENT:
+		fail(s, BR_PEER, "silent", "the contact has stopped answering");
+		break;
+	case LIVE_FAILED:
+		fail(s, BR_ERROR, "failed",
+			"memory is short, or the file is too large for the relay: free some, or "
+			"split it");
+		break;
+	default:
+		if (!s->sending->accepted && now >= s->give_up_ms)
+			give_up(s);
+		else
+			session_wake(&s->session,
+				s->sending->accepted || at < s->give_up_ms ? at : s->give_up_ms);
+		break;
+	}
+}
+
+static bool is_accepted(const struct attempt *s)
+{
+	return s->live != NULL && live_status(s->live).state != LIVE_INVITED;
+}
+
+static void ended(struct attempt *s, const struct endpoint_event *event)
+{
+	char text[128];
+	const char *result = "failed", *why = text;
+
+	if (!s->sending->accepted && has_other(s) &&
+		(event->ended.why == ENDPOINT_END_DRAINING ||
+			event->ended.why == ENDPOINT_END_REFUSED)) {
+		session_finish(&s->session, BR_UNREACHABLE);
+		return;
+	}
+	switch (event->ended.why) {
+	case ENDPOINT_END_NO_ADDRESS:
+		session_finish(&s->session, ROUTE_ABSENT);
+		return;
+	case ENDPOINT_END_NO_ANSWER:
+		result = "no answer";
+		why = "the contact does not answer";
+		break;
+	case ENDPOINT_END_DECLINED:
+		result = "declined";
+		why = "the contact has declined";
+		break;
+	case ENDPOINT_END_NOT_SEALED:
+		result = "forged";
+		why = "somebody else than the contact has answered";
+		break;
+	case ENDPOINT_END_DRAINING:
+		why = "the relay is being emptied";
+		break;
+	case ENDPOINT_END_REFUSED:
+		snprintf(text, sizeof(text), "the relay refuses the call (reason %u)",
+			event->ended.reason);
+		break;
+	default:
+		result = "broken off";
+		snprintf(text, sizeof(text), "the call has ended after %llu of %llu bytes",
+			(unsigned long long)transfer_of(s).arrived,
+			(unsigned long long)s->sending->offer.size);
+		break;
+	}
+	fail(s, BR_PEER, result, why);
+}
+
+static int open_call(struct attempt *s)
+{
+	uint8_t offer[ENDPOINT_OFFER_SIZE];
+	struct live_config config = {.self = &s->self,
+		.receiver = s->session.op->contact.peer,
+		.output = {.context = s, .send = send_frame, .read = read_bytes},
+		.hybrid_only = s->shown_hybrid || s->session.op->settings.post_quantum,
+		.narrow = s->hidden};
+
+	endpoint_self(s->session.relays[0].core, &config.sender);
+	memcpy(config.receiver_identity, s->session.op->contact.identity_key, ENDPOINT_KEY_SIZE);
+	live_free(s->live);
+	const int result = live_invite(&s->live, &config, &s->sending->offer, offer);
+	if (result < 0)
+		return result;
+	const size_t size = (size_t)result;
+	endpoint_register(s->session.relays[0].core, endpoint_driver_now());
+	if (s->at != NULL)
+		return endpoint_open_at(s->session.relays[0].core, &s->session.op->contact.peer,
+			s->at, offer, size, &s->call, endpoint_driver_now());
+	return endpoint_open(s->session.relays[0].core, &s->session.op->contact.peer, offer, size,
+		&s->call, endpoint_driver_now());
+}
+
+// ---- a text message by address ----
+
+static void send_message(struct attempt *s)
+{
+	const char *text = s->sending->text;
+	int result =
+		s->at != NULL
+			? endpoint_send_text_at(s->session.relays[0].core,
+				  &s->session.op->contact.peer, s->at, text, endpoint_driver_now())
+			: endpoint_send_text(s->session.relays[0].core,
+				  &s->session.op->contact.peer, text, endpoint_driver_now());
+
+	if (result != 0) {
+		session_finish(&s->session, operation_fail(s->session.op, BR_ERROR,
+						    "cannot send: %s", strerror(-result)));
+		return;
+	}
+	json_t *fields = json_pack(
+		"{s:s,s:b,s:b}", "result", "sent", "confirmed", false, "post_quantum", false);
+	session_finish(&s->session, sending_succeed(s->sending, BR_SENT, fields));
+}
+
+// ---- hooks ----
+
+static void send_call(struct attempt *s)
+{
+	const uint64_t now = endpoint_driver_now().monotonic_ms;
+	unsigned timeout = s->session.op->settings.timeout_s;
+
+	if (timeout == 0)
+		timeout = s->sending->route.may_store ? ANSWER_S : TIMEOUT_S;
+	s->give_up_ms = now + timeout * UINT64_C(1000);
+	session_wake(&s->session, has_other(s) && now + CONNECT_MS < s->give_up_ms
+					  ? now + CONNECT_MS
+					  : s->give_up_ms);
+	if (by_address(s)) {
+		endpoint_connect(s->session.relays[0].core, endpoint_driver_now());
+		return;
+	}
+	int result = open_call(s);
+	if (result != 0)
+		session_finish(&s->session, operation_fail(s->session.op, BR_ERROR,
+						    "cannot call: %s", strerror(-result)));
+}
+
+// Our own relay is of no use here: it does not answer, does not register us, or passes nothing on
+// to the contact's. True: that was it.
+static bool is_not_passed_on(struct attempt *s, const struct endpoint_event *event)
+{
+	bool useless = event->type == ENDPOINT_UNREACHABLE || event->type == ENDPOINT_REFUSED ||
+		       (event->type == ENDPOINT_REACHES && event->reaches.reason != 0) ||
+		       (event->type == ENDPOINT_ENDED && event->ended.why == ENDPOINT_END_REFUSED &&
+			       (event->ended.reason == ENDPOINT_RELAY_UNKNOWN ||
+				       event->ended.reason == ENDPOINT_RELAY_SILENT));
+
+	if (s->at == NULL || s->sending->accepted || !useless)
+		return false;
+	session_finish(&s->session, ROUTE_UNUSABLE);
+	return true;
+}
+
+static void on_event(struct session_relay *relay, const struct endpoint_event *event)
+{
+	struct session *session = relay->session;
+	struct attempt *s = session->context;
+
+	if (is_not_passed_on(s, event) || session_trouble(relay, event, s->sending->accepted))
+		return;
+	if (event->type == ENDPOINT_REACHES) {
+		s->passes = true;
+		send_call(s);
+		if (by_address(s))
+			send_message(s); // there is contact already
+	}
+	if (event->type == ENDPOINT_CONNECTED && s->at == NULL && by_address(s))
+		send_message(s);
+	if (event->call == 0 || event->call != s->call)
+		return;
+	switch (event->type) {
+	case ENDPOINT_OPENED:
+		live_yield(s->live, somebody_talks(s, endpoint_driver_now().monotonic_ms),
+			endpoint_driver_now());
+		live_opened(s->live, event->data, event->size, endpoint_driver_now());
+		look_after(s);
+		break;
+	case ENDPOINT_DATA:
+		if (!is_accepted(s))
+			break;
+		live_data(s->live, event->data, event->size, endpoint_driver_now());
+		look_after(s);
+		break;
+	case ENDPOINT_PATH_CHANGED:
+		if (!is_accepted(s))
+			break;
+		live_path_changed(s->live, endpoint_driver_now());
+		look_after(s);
+		break;
+	case ENDPOINT_ENDED:
+		ended(s, event);
+		break;
+	default:
+		break;
+	}
+}
+
+static void on_due(struct session *session)
+{
+	struct attempt *s = session->context;
+	struct endpoint_usage usage;
+
+	if (is_accepted(s)) {
+		look_after(s);
+		return;
+	}
+	if (s->at != NULL && !s->passes) {
+		session_finish(session, ROUTE_UNUSABLE);
+		return;
+	}
+	endpoint_usage(session->relays[0].core, &usage);
+	if (!usage.connected) {
+		session_trouble(&session->relays[0],
+			&(struct endpoint_event){.type = ENDPOINT_UNREACHABLE}, false);
+		return;
+	}
+	if (endpoint_driver_now().monotonic_ms < s->give_up_ms) {
+		session_wake(session, s->give_up_ms);
+		return;
+	}
+	give_up(s);
+}
+
+static void on_interrupted(struct session *session)
+{
+	struct attempt *s = session->context;
+	char text[96];
+
+	snprintf(text, sizeof(text), "interrupted; %llu of %llu bytes had arrived",
+		(unsigned long long)transfer_of(s).arrived,
+		(unsigned long long)s->sending->offer.size);
+	fail(s, BR_STOPPED, "interrupted", text);
+}
+
+static void on_ended(struct session *session)
+{
+	const struct attempt *s = session->context;
+
+	live_free(s->live);
+}
+
+// ---- the beginning ----
+
+// Begins the session at op->relays[relay]. Returns NULL if the stage has failed.
+static struct attempt *begin_at(struct sending *sending, size_t relay)
+{
+	struct operation *op = &sending->op;
+	struct attempt *s = sending->stage;
+	struct identity identity;
+
+	if (admission_of_receiver(op, &op->contact, &s->shown_hybrid) != BR_OK ||
+		operation_identity(op, &identity) != BR_OK) {
+		operation_resume(op, BR_ERROR);
+		return NULL;
+	}
+	handshake_identity_make(&s->self, identity.identity_seed);
+	identity_wipe(&identity);
+	s->sending = sending;
+	s->session = (struct session){.context = s,
+		.event = on_event,
+		.due = on_due,
+		.interrupted = on_interrupted,
+		.ended = on_ended,
+		// The timer of send_call decides how long it rings.
+		.open_timeout_ms = (op->settings.timeout_s + 2 * TIMEOUT_S) * 1000};
+	return session_begin(&s->session, op, relay, 1) ? s : NULL;
+}
+
+static void begin(struct operation *op)
+{
+	struct sending *sending = (struct sending *)op;
+	const struct route *route = &sending->route;
+	const bool passed_on = route->own != ROUTE_NO_RELAY;
+
+	if (passed_on && op->relays[route->own].found.address_count == 0) {
+		operation_resume(op, ROUTE_UNUSABLE);
+		return;
+	}
+	struct attempt *s = begin_at(sending, passed_on ? route->own : OPERATION_ITS + route->its);
+	if (s != NULL && passed_on) {
+		s->at = op->contact.relays[route->its].key;
+		endpoint_connect(s->session.relays[0].core, endpoint_driver_now());
+		endpoint_ask_reach(s->session.relays[0].core, s->at, endpoint_driver_now());
+		session_wake(&s->session, endpoint_driver_now().monotonic_ms + REACH_MS);
+	} else if (s != NULL) {
+		send_call(s);
+	}
+}
+
+static void on_hidden(void *context, enum hidden_event event)
+{
+	struct attempt *s = context;
+	char text[HIDING_TEXT_SIZE];
+
+	if (s->session.ending)
+		return;
+	const struct hidden *hidden = endpoint_driver_hidden(s->session.relays[0].driver);
+	if (event == HIDDEN_EVENT_READY) {
+		(void)hiding_path(s->session.op, hidden, text);
+		send_call(s);
+	} else if (event == HIDDEN_EVENT_FAILED && !s->sending->accepted) {
+		session_finish(&s->session, hiding_failed(s->session.op, hidden));
+	}
+}
+
+static void begin_hidden(struct operation *op)
+{
+	struct sending *sending = (struct sending *)op;
+	struct hidden_config config;
+
+	if (!hiding_config(op, &sending->route, &config))
+		return;
+	struct attempt *s = begin_at(sending, OPERATION_ITS + sending->route.its);
+	if (s == NULL)
+		return;
+	s->hidden = true;
+	if (endpoint_driver_hide(s->session.relays[0].driver, &config, on_hidden, s) != 0)
+		fail(s, BR_ERROR, "failed", OPERATION_NO_MEMORY);
+}
+
+const struct sending_transport send_by_relay = {sizeof(struct attempt), begin};
+const struct sending_transport send_by_circuit = {sizeof(struct attempt), begin_hidden};

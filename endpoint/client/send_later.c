@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Sends a message as a letter, which the contact's relay keeps. See sending.h.
+#include "endpoint/client/arrival.h"
+#include "endpoint/client/mail_round.h"
+#include "endpoint/client/sending.h"
+
+enum { TIMEOUT_S = 60 };
+
+static int report_stored(struct sending *s, uint32_t until)
+{
+	const struct arrival_from to = {.identity_key = s->op.contact.identity_key};
+	const char *why = s->route.failure == ROUTE_UNREACHABLE ? NULL
+			  : s->route.failure == ROUTE_ABSENT    ? "absent"
+								: "silent";
+	char name[ARRIVAL_NAME_SIZE];
+
+	return sending_succeed(s, BR_STORED,
+		json_pack("{s:s,s:I,s:s,s:s*}", "result", "kept", "until", (json_int_t)until, "to",
+			arrival_name(&s->op, &to, name), "why", why));
+}
+
+static int on_done(struct operation *op, const struct mailing_result *result)
+{
+	struct sending *s = (struct sending *)op;
+
+	if (result->kept_until != 0)
+		return report_stored(s, result->kept_until);
+	if (result->code == BR_OK) // a notice has the reason
+		return BR_ERROR;
+	if ((op->flags & BR_LATER) == 0 && !result->reached)
+		return ROUTE_UNUSABLE;
+	s->may_have_arrived = result->queued;
+	return sending_fail(s, result->code,
+		result->code == BR_STOPPED ? "interrupted" : "not kept", result->text);
+}
+
+static void on_progress(struct operation *op, uint64_t bytes)
+{
+	sending_progress((struct sending *)op, "to the relay", bytes);
+}
+
+static void begin(struct operation *op)
+{
+	struct sending *s = (struct sending *)op;
+	struct mail_round *round = s->stage;
+	const unsigned timeout_s = op->settings.timeout_s > 0 ? op->settings.timeout_s : TIMEOUT_S;
+	// After a call, the relay has just answered or is silent, so one try is enough.
+	const unsigned patience_ms = (op->flags & BR_LATER) != 0 ? timeout_s * 1000 : 1;
+
+	*round = (struct mail_round){.op = op, .done = on_done, .progress = on_progress};
+	if (!mail_round_begin(round))
+		return;
+	if (s->text != NULL)
+		mailing_leave_text(round->mailing, s->id, &op->contact, s->text, patience_ms);
+	else
+		mailing_leave_file(round->mailing, s->id, &op->contact, s->offer.name, &s->file,
+			s->offer.size, patience_ms);
+}
+
+const struct sending_transport send_letter = {sizeof(struct mail_round), begin};

@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Reports the progress and the outcome of a message. See sending.h.
+#include "endpoint/client/sending.h"
+
+#include <string.h>
+
+enum { PROGRESS_MS = 250 };
+
+static void report(struct sending *s, struct br_event event)
+{
+	s->reported = true;
+	json_object_set_new(event.fields, "id", event_hex(s->id, sizeof(s->id)));
+	operation_emit(&s->op, event);
+}
+
+int sending_succeed(struct sending *s, enum br_event_type type, json_t *fields)
+{
+	char name[sizeof(s->offer.name)];
+
+	memcpy(name, s->offer.name, sizeof(name));
+	endpoint_printable(name, false);
+	json_object_set_new(fields, "bytes", json_integer((json_int_t)s->offer.size));
+	if (s->text == NULL)
+		json_object_set_new(fields, "file", json_string(name));
+	report(s, (struct br_event){.type = type, .fields = fields});
+	return BR_OK;
+}
+
+int sending_fail(struct sending *s, int code, const char *result, const char *text)
+{
+	const char *advice =
+		s->route.transport == ROUTE_LETTER
+			? "; the letter may have reached the relay and waits here, too, so retry "
+			  "with relaycall mail, not with send"
+			: "; it may have arrived, so ask the contact before you send it again";
+
+	if (text != NULL)
+		operation_warn(&s->op, "%s%s", text, s->may_have_arrived ? advice : "");
+	json_t *fields = json_pack("{s:s,s:s,s:o*}", "result", result, "message",
+		text != NULL ? text : s->op.notice, "may_have_arrived",
+		s->may_have_arrived ? json_true() : NULL);
+	report(s, (struct br_event){
+			  .type = BR_FAILED, .fields = fields, .description = s->op.notice});
+	return code;
+}
+
+int sending_fail_transfer(struct sending *s, enum endpoint_transfer_state state)
+{
+	switch (state) {
+	case ENDPOINT_TRANSFER_DAMAGED:
+		return sending_fail(s, BR_ERROR, "damaged",
+			"what arrived is not what was sent: did the file change meanwhile?");
+	case ENDPOINT_TRANSFER_UNREAD:
+		return sending_fail(s, BR_ERROR, "unread", sent_file_trouble(&s->file));
+	case ENDPOINT_TRANSFER_UNKEPT:
+		return sending_fail(s, BR_ERROR, "unkept",
+			s->text == NULL ? "the contact received the file and could not write it"
+					: "the contact received the text and could not show it");
+	case ENDPOINT_TRANSFER_NO_FILES:
+		return sending_fail(s, BR_PEER, "declined",
+			"the contact has declined: it takes no files (its relaycall listen has no "
+			"--dir)");
+	case ENDPOINT_TRANSFER_TOO_LARGE:
+		return sending_fail(s, BR_PEER, "declined",
+			"the contact has declined: the file is larger than it takes (its "
+			"--limit)");
+	case ENDPOINT_TRANSFER_NO_ROOM:
+		return sending_fail(s, BR_PEER, "declined",
+			"the contact has declined: it has no room for a file of this size");
+	default:
+		return sending_fail(s, BR_PEER, "silent", "the contact has stopped answering");
+	}
+}
+
+void sending_progress(struct sending *s, const char *way, uint64_t done)
+{
+	const uint64_t now_ms = uv_now(s->op.loop);
+
+	if (s->text != NULL || (done < s->offer.size && now_ms < s->progress_ms))
+		return;
+	s->progress_ms = now_ms + PROGRESS_MS;
+	json_t *fields = json_pack("{s:s,s:I,s:I}", "way", way, "done", (json_int_t)done, "bytes",
+		(json_int_t)s->offer.size);
+	operation_emit(&s->op, (struct br_event){.type = BR_PROGRESS, .fields = fields});
+}

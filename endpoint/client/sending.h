@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// One message that is sent. Each transport is a stage of its operation. A stage either reports the
+// outcome and resumes with an enum br_result, or resumes with an enum route_failure.
+#pragma once
+
+#include "endpoint/client/operation.h"
+#include "endpoint/client/sent_file.h"
+#include "endpoint/messages/route.h"
+
+#define SENDING_NOT_CONTACT                                                                        \
+	"another identity than the contact's has answered, and got no content: ask the contact "   \
+	"for a new card, and compare the safety numbers"
+
+enum { SENDING_ID_SIZE = 16 };
+
+struct sending {
+	struct operation op;
+	uint8_t id[SENDING_ID_SIZE];
+	struct endpoint_offer offer;
+	char *text; // or
+	struct sent_file file;
+	struct route_message message;
+	struct route route;
+	void *stage; // the transport's state, which begins as zeros
+	size_t stage_size;
+	uint64_t progress_ms;  // of the next BR_PROGRESS
+	bool accepted;         // by the contact, in this stage
+	bool may_have_arrived; // only the confirmation is missing
+	bool reported;         // the outcome
+};
+
+struct sending_transport {
+	size_t size;                         // of its state
+	void (*begin)(struct operation *op); // after the lookup of the route's relays
+};
+
+extern const struct sending_transport send_direct, send_by_relay, send_by_box, send_by_circuit,
+	send_letter;
+
+// Emits the outcome, and releases its fields. Returns BR_OK.
+int sending_succeed(struct sending *s, enum br_event_type type, json_t *fields);
+// Emits a notice and BR_FAILED, and returns code. result: the word for programs. text NULL: the
+// last notice has the reason.
+int sending_fail(struct sending *s, int code, const char *result, const char *text);
+// Does the same for a transfer that has ended in this state.
+int sending_fail_transfer(struct sending *s, enum endpoint_transfer_state state);
+// Emits the progress of a file, four times a second at most and at its end.
+void sending_progress(struct sending *s, const char *way, uint64_t done);

@@ -1,0 +1,245 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// See session.h.
+#include "endpoint/client/session.h"
+
+#include "endpoint/client/purse.h"
+#include "endpoint/client/registration.h"
+#include "endpoint/client/way_words.h"
+
+#include <jansson.h>
+#include <sodium.h>
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+// ---- the end ----
+
+static void on_closed(uv_handle_t *closing)
+{
+	const struct session *s = closing->data;
+
+	operation_resume(s->op, s->code);
+}
+
+static void on_closing(uv_timer_t *timer)
+{
+	struct session *s = timer->data;
+
+	for (size_t i = 0; i < s->relay_count; i++) {
+		resolve_again_end(&s->relays[i].again);
+		endpoint_driver_close(s->relays[i].driver, NULL, NULL);
+		s->relays[i].driver = NULL;
+		s->relays[i].core = NULL;
+	}
+	uv_close((uv_handle_t *)&s->closing, on_closed);
+	if (s->ended != NULL)
+		s->ended(s);
+}
+
+static void close_soon(struct session *s)
+{
+	uv_timer_start(&s->closing, on_closing, 0, 0);
+}
+
+void session_finish(struct session *session, int code)
+{
+	if (session->ending)
+		return;
+	session->ending = true;
+	session->code = code;
+	uv_timer_stop(&session->op->timer);
+	session->leaving = (unsigned)session->relay_count;
+	if (session->leave != NULL && session->leave(session))
+		session->leaving++;
+	for (size_t i = 0; i < session->relay_count; i++)
+		endpoint_withdraw(session->relays[i].core, endpoint_driver_now());
+}
+
+void session_left(struct session *session)
+{
+	if (--session->leaving == 0)
+		close_soon(session);
+}
+
+static void stop(void *stage)
+{
+	struct session *s = stage;
+
+	if (s->ending) { // asked twice: at once
+		if (!uv_is_closing((uv_handle_t *)&s->closing))
+			close_soon(s);
+		return;
+	}
+	if (s->interrupted != NULL)
+		s->interrupted(s);
+	session_finish(s, BR_STOPPED);
+}
+
+// ---- events ----
+
+static void on_resolved(
+	struct resolve_again *again, const struct endpoint_transport *addresses, size_t count)
+{
+	struct session_relay *relay = again->context;
+
+	if (relay->core != NULL && !relay->session->ending)
+		endpoint_set_relays(relay->core, addresses, count, endpoint_driver_now());
+}
+
+static void on_event(void *context, const struct endpoint_event *event)
+{
+	struct session_relay *relay = context;
+	struct session *s = relay->session;
+
+	if (event->type == ENDPOINT_UNREACHABLE && !s->ending)
+		resolve_again(&relay->again);
+	if (event->type == ENDPOINT_CONNECTED)
+		relay->silence.told = false;
+	if (event->type == ENDPOINT_WITHDRAWN && s->ending)
+		session_left(s);
+	else if (!s->ending)
+		s->event(relay, event);
+}
+
+// Ends the run if no other relay is left. Returns whether it has.
+static bool give_up(struct session_relay *relay)
+{
+	struct session *session = relay->session;
+
+	relay->hopeless = true;
+	for (size_t i = 0; i < session->relay_count; i++)
+		if (!session->relays[i].hopeless)
+			return false;
+	session_finish(session, BR_UNREACHABLE);
+	return true;
+}
+
+bool session_trouble(struct session_relay *relay, const struct endpoint_event *event, bool patient)
+{
+	if (event->type == ENDPOINT_UNREACHABLE) {
+		char way[WAY_WORDS_SIZE];
+		way_words_trouble(endpoint_driver_way(relay->driver), way);
+		if (patient) {
+			if (way_words_is_news(&relay->silence, way))
+				operation_warn(relay->session->op,
+					"no answer from relay %s%s; trying on", relay->text, way);
+			return false;
+		}
+		operation_warn(relay->session->op,
+			way[0] != 0 ? "no answer from relay %s%s"
+				    : "no answer from relay %s%s: does it run, and does UDP get "
+				      "there and back?",
+			relay->text, way);
+		return give_up(relay);
+	}
+	if (event->type != ENDPOINT_REFUSED)
+		return false;
+	bool final = refusal_tell(relay->session->op, relay->text, event);
+	// The next epoch's address can wait, and so can whoever is patient, where waiting may help.
+	bool hopeless = event->refused.reason > ENDPOINT_REFUSED_LAST;
+	return final && (!patient || hopeless) && give_up(relay);
+}
+
+static void on_way(void *context, const struct relay_way_news *news)
+{
+	const struct session *s = context;
+	if (!s->ending)
+		way_words_tell(s->op, news);
+}
+
+static void on_due(uv_timer_t *timer)
+{
+	const struct operation *op = timer->data;
+	struct session *s = op->stage;
+	if (!s->ending && s->due != NULL)
+		s->due(s);
+}
+
+void session_wake(struct session *session, uint64_t at_ms)
+{
+	uint64_t now = endpoint_driver_now().monotonic_ms;
+
+	if (at_ms == ENDPOINT_NEVER || session->ending) {
+		uv_timer_stop(&session->op->timer);
+		return;
+	}
+	uv_update_time(session->op->loop);
+	uv_timer_start(&session->op->timer, on_due, at_ms > now ? at_ms - now : 0, 0);
+}
+
+// ---- the beginning ----
+
+static void set_up_relay(struct session *session, const struct operation_relay *from)
+{
+	struct session_relay *relay = &session->relays[session->relay_count];
+	struct endpoint_config *config = &relay->config;
+
+	config->relay_count = from->found.address_count;
+	config->relay_key_pinned = from->found.has_key;
+	memcpy(config->relays, from->found.addresses, sizeof(config->relays));
+	memcpy(config->relay_key, from->found.key, ENDPOINT_KEY_SIZE);
+	memcpy(relay->text, from->text, sizeof(relay->text));
+	relay->session = session;
+	relay->again = (struct resolve_again){.loop = session->op->loop,
+		.relay = from->card,
+		.found = on_resolved,
+		.context = relay};
+}
+
+// Returns 0 or a negative errno.
+static int open_relay(struct session_relay *relay, const struct identity *identity)
+{
+	struct session *session = relay->session;
+	struct operation *op = session->op;
+	struct endpoint_config *config = &relay->config;
+
+	memcpy(config->namespace_id, identity->namespace_id, ENDPOINT_KEY_SIZE);
+	memcpy(config->delivery_seed, identity->delivery_seed, ENDPOINT_KEY_SIZE);
+	config->epoch_seconds = op->settings.epoch_seconds;
+	config->open_timeout_ms = session->open_timeout_ms;
+	if (op->settings.tokens != NULL) {
+		config->token = purse_take;
+		config->token_context = op;
+	}
+	const int result =
+		endpoint_driver_create(&relay->driver, session->op->loop, config, on_event, relay);
+	sodium_memzero(config->delivery_seed, sizeof(config->delivery_seed));
+	if (result != 0)
+		return result;
+	relay->core = endpoint_driver_core(relay->driver);
+	endpoint_driver_on_way(relay->driver, on_way, session);
+	return 0;
+}
+
+bool session_begin(struct session *session, struct operation *op, size_t first, size_t count)
+{
+	struct identity identity;
+	int code = operation_identity(op, &identity);
+
+	session->op = op;
+	for (size_t i = first; code == BR_OK && i < first + count; i++) {
+		if (op->relays[i].found.address_count == 0) {
+			operation_warn(
+				op, "the relay's address cannot be found: %s", op->relays[i].why);
+			continue;
+		}
+		set_up_relay(session, &op->relays[i]);
+		const int result = open_relay(&session->relays[session->relay_count], &identity);
+		if (result == 0)
+			session->relay_count++;
+		else
+			code = operation_fail(
+				op, BR_ERROR, "cannot open a socket: %s", strerror(-result));
+	}
+	identity_wipe(&identity);
+	if (session->relay_count == 0) {
+		operation_resume(op, code == BR_OK ? BR_UNREACHABLE : code);
+		return false;
+	}
+	uv_timer_init(op->loop, &session->closing);
+	op->stage = session->closing.data = session;
+	op->stop = stop;
+	return true;
+}

@@ -1,0 +1,161 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// See settings.h.
+#include "endpoint/client/settings.h"
+
+#include "endpoint/client/private.h"
+
+#include <errno.h>
+#include <search.h>
+#include <sodium.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define SPACE        " \t\r\n"
+#define MEMBER(name) offsetof(struct settings, name), sizeof(settings_default.name)
+
+const struct settings settings_default = {.limit = UINT64_MAX, .relay_after_ms = UINT32_MAX};
+
+enum kind { SWITCH, NUMBER, PATH, ADDRESSES, KEY };
+
+static const struct setting {
+	const char *key;
+	enum kind kind;
+	size_t offset, size;
+	uint64_t least, most;
+} table[] = {
+	{"ask", SWITCH, MEMBER(ask), 0, 0},
+	{"dir", PATH, MEMBER(directory), 0, 0},
+	{"duration", NUMBER, MEMBER(duration_s), 1, 604800},
+	{"epoch", NUMBER, MEMBER(epoch_seconds), 2, UINT32_MAX},
+	{"known", SWITCH, MEMBER(known_only), 0, 0},
+	{"limit", NUMBER, MEMBER(limit), 0, UINT64_MAX},
+	{"no-port-mapping", SWITCH, MEMBER(no_port_mapping), 0, 0},
+	{"no-search", SWITCH, MEMBER(no_search), 0, 0},
+	{"once", SWITCH, MEMBER(once), 0, 0},
+	{"post-quantum", SWITCH, MEMBER(post_quantum), 0, 0},
+	{"probe-rate", NUMBER, MEMBER(probe_rate), 1, 1000},
+	{"quic", SWITCH, MEMBER(quic), 0, 0},
+	{"relay", ADDRESSES, MEMBER(relay.address_count), 0, 0},
+	{"relay-after", NUMBER, MEMBER(relay_after_ms), 0, 60000},
+	{"relay-key", KEY, MEMBER(relay.has_key), 0, 0},
+	{"relay-only", SWITCH, MEMBER(relay_only), 0, 0},
+	{"timeout", NUMBER, MEMBER(timeout_s), 1, 86400},
+	{"tokens", PATH, MEMBER(tokens), 0, 0},
+	{"verbose", SWITCH, MEMBER(verbose), 0, 0},
+};
+
+bool settings_parse_addresses(const char *list, struct endpoint_contact_relay *relay)
+{
+	char word[ENDPOINT_CONTACT_NAME_MAX + 8];
+
+	relay->address_count = 0;
+	for (list += strspn(list, SPACE); *list != 0; list += strspn(list, SPACE)) {
+		const size_t length = strcspn(list, SPACE);
+		if (length >= sizeof(word) ||
+			relay->address_count == ENDPOINT_CONTACT_ADDRESSES_MAX)
+			return false;
+		snprintf(word, sizeof(word), "%.*s", (int)length, list);
+		struct endpoint_contact_address *address =
+			&relay->addresses[relay->address_count++];
+		if (endpoint_contact_address_parse(word, address) != 0 ||
+			(address->name[0] == 0 && sodium_is_zero(address->transport.address,
+							  sizeof(address->transport.address))))
+			return false;
+		list += length;
+	}
+	return relay->address_count > 0;
+}
+
+static int compare(const void *a, const void *b)
+{
+	return strcmp(a, b);
+}
+
+const char *client_keep_string(struct br *br, const char *text)
+{
+	char *copy = strdup(text);
+	char *const *kept = copy != NULL ? tsearch(copy, &br->strings, compare) : NULL;
+
+	if (kept == NULL || *kept != copy)
+		free(copy);
+	return kept != NULL ? *kept : NULL;
+}
+
+static bool parse_switch(const char *value, bool *out)
+{
+	static const char *const words[] = {"no", "yes", "0", "1", "false", "true", "off", "on"};
+
+	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
+		*out = i % 2 == 1;
+		if (strcasecmp(value, words[i]) == 0)
+			return true;
+	}
+	return false;
+}
+
+static bool parse_number(const struct setting *row, const char *value, void *out)
+{
+	char *end;
+
+	errno = 0;
+	const uint64_t wide = strtoull(value, &end, 10);
+	const unsigned narrow = (unsigned)wide;
+	if (row->size == sizeof(wide))
+		memcpy(out, &wide, sizeof(wide));
+	else
+		memcpy(out, &narrow, sizeof(narrow));
+	return value[0] >= '0' && value[0] <= '9' && errno == 0 && *end == 0 &&
+	       wide >= row->least && wide <= row->most;
+}
+
+static bool parse(struct br *br, const struct setting *row, const char *value, struct settings *out)
+{
+	void *member = (char *)out + row->offset;
+
+	if (value == NULL) {
+		memcpy(member, (const char *)&settings_default + row->offset, row->size);
+		return true;
+	}
+	switch (row->kind) {
+	case SWITCH:
+		return parse_switch(value, member);
+	case NUMBER:
+		return parse_number(row, value, member);
+	case ADDRESSES:
+		return settings_parse_addresses(value, &out->relay);
+	case KEY:
+		out->relay.has_key = true;
+		return identity_key_parse(value, out->relay.key);
+	default:
+		*(const char **)member = client_keep_string(br, value);
+		return *(const char **)member != NULL;
+	}
+}
+
+int br_set(struct br *br, const char *key, const char *value)
+{
+	static const char *const wanted[] = {[SWITCH] = "yes or no",
+		[PATH] = "a shorter path",
+		[ADDRESSES] = "up to four HOST[:PORT]",
+		[KEY] = "32 bytes in base64"};
+	struct settings changed = br->base.settings;
+
+	for (size_t i = 0; i < sizeof(table) / sizeof(table[0]); i++) {
+		const struct setting *row = &table[i];
+		if (strcasecmp(row->key, key) != 0)
+			continue;
+		if (parse(br, row, value, &changed)) {
+			br->base.settings = changed;
+			return BR_OK;
+		}
+		if (row->kind == NUMBER)
+			return operation_fail(&br->base, BR_INVALID,
+				"%s cannot be \"%s\": give a number from %llu to %llu", key, value,
+				(unsigned long long)row->least, (unsigned long long)row->most);
+		return operation_fail(&br->base, BR_INVALID, "%s cannot be \"%s\": give %s", key,
+			value, wanted[row->kind]);
+	}
+	return operation_fail(&br->base, BR_INVALID,
+		"there is no setting \"%s\": endpoint_client(3) lists them", key);
+}

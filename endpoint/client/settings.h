@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The settings of br_set. Each operation has a copy of those that held at its start.
+#pragma once
+
+#include "endpoint/contact.h"
+
+// Strings belong to the client, and stay until it is closed. Zeros are the defaults, except for the
+// members that say so.
+struct settings {
+	const char *identity, *tokens, *directory;
+	struct endpoint_contact_relay relay; // in the place of the stored ones
+	uint64_t limit;                      // bytes of an incoming file; default UINT64_MAX
+	unsigned relay_after_ms;             // default UINT32_MAX
+	unsigned epoch_seconds, timeout_s, duration_s, probe_rate;
+	bool ask, once, known_only, post_quantum, verbose;
+	bool relay_only, no_port_mapping, no_search, quic;
+};
+
+extern const struct settings settings_default;
+
+// Replaces the addresses of a relay by those of a list with spaces. Returns false for a wrong list.
+bool settings_parse_addresses(const char *list, struct endpoint_contact_relay *relay);

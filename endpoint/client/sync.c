@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// br_sync: fetches letters once.
+#include "endpoint/client/mail_round.h"
+
+enum { TIMEOUT_S = 10 };
+
+struct syncing {
+	struct operation op;
+	struct mail_round round;
+};
+
+static int on_done(struct operation *op, const struct mailing_result *result)
+{
+	return result->text[0] == 0 ? result->code
+				    : operation_fail(op, result->code, "%s", result->text);
+}
+
+static void start(struct operation *op)
+{
+	struct mail_round *round = &((struct syncing *)op)->round;
+	const unsigned timeout_s = op->settings.timeout_s > 0 ? op->settings.timeout_s : TIMEOUT_S;
+
+	*round = (struct mail_round){.op = op, .done = on_done};
+	if (mail_round_begin(round))
+		mailing_fetch(round->mailing, timeout_s * 1000);
+}
+
+int br_sync(struct br *br, br_id *id)
+{
+	static const struct operation_kind kind = {.size = sizeof(struct syncing), .start = start};
+	struct operation *op = operation_create(br, &kind, id);
+
+	return op != NULL ? operation_submit(op, operation_prepare_receiving(op), id) : BR_ERROR;
+}

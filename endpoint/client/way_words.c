@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// See way_words.h.
+#include "endpoint/client/way_words.h"
+
+#include "endpoint/client/operation.h"
+
+#include <stdio.h>
+#include <string.h>
+
+void way_words_tell(struct operation *op, const struct relay_way_news *news)
+{
+	if (news->way == RELAY_WAY_TLS)
+		operation_warn(op, "UDP to the relay is blocked; it is reached by TLS on port %u%s",
+			news->port, news->by_proxy ? ", through the proxy" : "");
+	else if (news->way == RELAY_WAY_UDP)
+		operation_warn(op, "UDP to the relay works again");
+}
+
+const char *way_words_trouble(const struct relay_way_news *news, char text[static WAY_WORDS_SIZE])
+{
+	char why[RELAY_STREAM_WORDS_SIZE];
+
+	text[0] = 0;
+	if (news->relay.family != 0 && news->way == RELAY_WAY_NONE)
+		snprintf(text, WAY_WORDS_SIZE, " by UDP, and %s",
+			relay_stream_words(&news->failure, why));
+	return text;
+}
+
+bool way_words_is_news(struct way_words_silence *silence, const char *trouble)
+{
+	if (silence->told && strcmp(silence->trouble, trouble) == 0)
+		return false;
+	silence->told = true;
+	snprintf(silence->trouble, sizeof(silence->trouble), "%s", trouble);
+	return true;
+}
+
+const char *way_words_name(const struct relay_way_news *news)
+{
+	return news->way == RELAY_WAY_TLS ? "tls" : "udp";
+}

@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The one choice of a transport for a message, and of the next one after a failure. Pure functions.
+// Only the failures below lead to another transport, so a refused identity ends the attempt.
+#pragma once
+
+#include "endpoint/contact.h"
+
+enum {
+	ROUTE_DIRECT_LEAST = 1 << 20, // bytes; the relay is ready sooner for smaller files
+	ROUTE_NO_RELAY = ENDPOINT_CONTACT_RELAYS_MAX,
+};
+
+enum route_transport {
+	ROUTE_NONE,   // nothing is left to try
+	ROUTE_DIRECT, // QUIC on the best path between two phones
+	ROUTE_RELAY,  // a call by the relay, or a datagram by address
+	ROUTE_BOX,
+	ROUTE_CIRCUIT, // as ROUTE_RELAY, through circuits
+	ROUTE_LETTER,
+};
+
+// Negative, so that one int holds either this or an enum br_result.
+enum route_failure {
+	ROUTE_UNUSABLE = -1,    // the transport does not lead to the contact
+	ROUTE_UNREACHABLE = -2, // the relay does not answer, or refuses
+	ROUTE_ABSENT = -3,      // the contact has no lease there
+	ROUTE_SILENT = -4,      // the contact does not answer
+	ROUTE_GONE = -5,        // the contact has left in the middle of a file
+};
+
+struct route_message {
+	const struct endpoint_contact *from, *to;
+	unsigned flags; // of client.h
+	uint64_t size;
+	bool fits_box;
+	bool has_timeout; // of the user, which is spent at one relay only
+};
+
+struct route {
+	enum route_transport transport;
+	unsigned own; // our relay; with ROUTE_RELAY it passes the message on, or is ROUTE_NO_RELAY
+	unsigned its; // the contact's relay
+	bool has_other;             // another relay is still to be tried, or has answered
+	bool may_store;             // a letter follows if the contact is away
+	enum route_failure failure; // the most telling one so far
+	unsigned pair;              // how many pairs of relays were tried for a hidden message
+};
+
+struct route route_first(const struct route_message *message);
+struct route route_next(
+	const struct route_message *message, struct route route, enum route_failure failure);

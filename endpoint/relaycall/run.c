@@ -1,0 +1,148 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// See run.h.
+#include "endpoint/relaycall/run.h"
+
+#include "endpoint/relaycall/shown.h"
+
+#include <signal.h>
+#include <sodium.h>
+#include <stdio.h>
+#include <string.h>
+
+static bool on_event(void *context, const struct br_event *event)
+{
+	struct run *run = context;
+	const char *description = br_event_text(event, "description");
+
+	switch (br_event_type(event)) {
+	case BR_NOTICE:
+	case BR_IDENTITY_CHANGED:
+		if (!run->options->json || br_event_number(event, "made") == 0)
+			relaycall_fail(0, "%s", description);
+		break;
+	case BR_REGISTERED:
+		if (run->options->json)
+			output_json(output_fields(event));
+		else if (description[0] != 0)
+			output_line("%s", description);
+		break;
+	case BR_TEXT:
+	case BR_FILE:
+		return shown_message(event, run->options->json);
+	case BR_OFFER_GONE:
+		questions_forget(&run->questions, br_event_id(event));
+		break;
+	case BR_RECEIPT:
+	case BR_DONE:
+		break;
+	default:
+		if (run->event != NULL)
+			run->event(run, event);
+		break;
+	}
+	return true;
+}
+
+static int set_relay(struct br *br, const struct endpoint_contact_relay *relay)
+{
+	enum { ADDRESS_SIZE = ENDPOINT_CONTACT_NAME_MAX + 8 };
+	char text[ENDPOINT_CONTACT_ADDRESSES_MAX * ADDRESS_SIZE + 1] = "";
+	size_t at = 0;
+
+	for (size_t i = 0; i < relay->address_count; i++) {
+		text[at++] = ' ';
+		at += strlen(endpoint_contact_address_format(
+			&relay->addresses[i], text + at, ADDRESS_SIZE));
+	}
+	const int code = br_set(br, "relay", at > 0 ? text : NULL);
+	sodium_bin2base64(
+		text, sizeof(text), relay->key, sizeof(relay->key), sodium_base64_VARIANT_ORIGINAL);
+	return code == BR_OK && relay->has_key ? br_set(br, "relay-key", text) : code;
+}
+
+int run_open(struct run *run)
+{
+	const struct relaycall_options *o = run->options;
+	const struct {
+		const char *key;
+		unsigned long long value;
+		bool also_zero;
+	} numbers[] = {
+		{"ask", o->ask, false},
+		{"duration", o->duration_s, false},
+		{"epoch", o->epoch_seconds, false},
+		{"known", o->known_only, false},
+		{"limit", o->limit, o->has_limit},
+		{"no-port-mapping", o->no_port_mapping, false},
+		{"no-search", o->no_search, false},
+		{"once", o->once, false},
+		{"post-quantum", o->post_quantum, false},
+		{"probe-rate", o->probe_rate, false},
+		{"quic", o->quic, false},
+		{"relay-after", o->relay_after_ms, o->has_relay_after},
+		{"relay-only", o->relay_only, false},
+		{"timeout", o->timeout_s, false},
+		{"verbose", o->verbose, false},
+	};
+	char text[24];
+
+	if (br_open(&run->br, o->identity, on_event, run) != BR_OK)
+		return relaycall_fail(RELAYCALL_FAILED, "%s", br_error(NULL));
+	int code = set_relay(run->br, &o->relays[0]);
+	for (size_t i = 0; code == BR_OK && i < sizeof(numbers) / sizeof(numbers[0]); i++) {
+		snprintf(text, sizeof(text), "%llu", numbers[i].value);
+		if (numbers[i].value != 0 || numbers[i].also_zero)
+			code = br_set(run->br, numbers[i].key, text);
+	}
+	if (code == BR_OK)
+		code = br_set(run->br, "dir", o->directory);
+	return code == BR_OK ? br_set(run->br, "tokens", o->tokens) : code;
+}
+
+static void on_answer(void *context, uint64_t id, bool yes)
+{
+	const struct run *run = context;
+
+	(void)(yes ? br_accept(run->br, id) : br_end(run->br, id));
+}
+
+void run_read_answers(struct run *run)
+{
+	if (run->questions.answered == NULL)
+		questions_begin(&run->questions, br_loop(run->br), on_answer, run);
+}
+
+static void on_signal(uv_signal_t *handle, int number)
+{
+	struct run *run = handle->data;
+
+	(void)number;
+	if (run->farewell != NULL)
+		relaycall_fail(0, "%s", run->farewell);
+	run->farewell = NULL;
+	(void)br_end(run->br, run->call != 0 ? run->call : run->id);
+}
+
+int run_wait(struct run *run, int code)
+{
+	static const int numbers[] = {SIGINT, SIGTERM, SIGHUP};
+	struct sigaction before;
+
+	if (code != BR_OK)
+		return code;
+	signal(SIGPIPE, SIG_IGN);
+	for (size_t i = 0; i < 3; i++) {
+		uv_signal_init(br_loop(run->br), &run->signals[i]);
+		run->signals[i].data = run;
+		// Under nohup, the program outlives its terminal.
+		if (numbers[i] != SIGHUP || sigaction(SIGHUP, NULL, &before) != 0 ||
+			before.sa_handler != SIG_IGN)
+			uv_signal_start(&run->signals[i], on_signal, numbers[i]);
+	}
+	code = br_wait(run->br, run->id, -1);
+	for (size_t i = 0; i < 3; i++)
+		uv_close((uv_handle_t *)&run->signals[i], NULL);
+	questions_end(&run->questions);
+	output_end_status();
+	return code == BR_STOPPED ? RELAYCALL_INTERRUPTED : code;
+}

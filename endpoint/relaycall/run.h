@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// One run of a verb on the library's client: its settings, signals, questions and common events.
+#pragma once
+
+#include "endpoint/relaycall/output.h"
+#include "endpoint/relaycall/question.h"
+
+struct run {
+	const struct relaycall_options *options;
+	struct br *br;
+	br_id id;             // the verb's operation
+	br_id call;           // a signal ends this instead; 0: none
+	const char *farewell; // is printed at the first signal; may be NULL
+	struct questions questions;
+	uv_signal_t signals[3];
+	// Gets the events that are not common. The verb's struct begins with its run. May be NULL.
+	void (*event)(struct run *run, const struct br_event *event);
+};
+
+// Opens the client with the settings of the options. Returns an exit code.
+int run_open(struct run *run);
+// Begins to read answers from the standard input. Each accepts or ends the id of its question.
+void run_read_answers(struct run *run);
+// Waits for run->id, if code is BR_OK. Returns the exit code. The verb then calls br_close.
+int run_wait(struct run *run, int code);
