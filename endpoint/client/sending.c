@@ -13,13 +13,16 @@ static void report(struct sending *s, struct br_event event)
 	operation_emit(&s->op, event);
 }
 
-int sending_succeed(struct sending *s, enum br_event_type type, json_t *fields)
+int sending_succeed(struct sending *s, enum br_event_type type, json_t *more)
 {
 	char name[sizeof(s->offer.name)];
 
 	memcpy(name, s->offer.name, sizeof(name));
 	endpoint_printable(name, false);
-	json_object_set_new(fields, "bytes", json_integer((json_int_t)s->offer.size));
+	// Scripts rely on these two coming first.
+	json_t *fields = json_pack("{s:O,s:I}", "result", json_object_get(more, "result"), "bytes",
+		(json_int_t)s->offer.size);
+	json_object_update_new(fields, more);
 	if (s->text == NULL)
 		json_object_set_new(fields, "file", json_string(name));
 	report(s, (struct br_event){.type = type, .fields = fields});

@@ -37,8 +37,8 @@ struct sending_transport {
 extern const struct sending_transport send_direct, send_by_relay, send_by_box, send_by_circuit,
 	send_letter;
 
-// Emits the outcome, and releases its fields. Returns BR_OK.
-int sending_succeed(struct sending *s, enum br_event_type type, json_t *fields);
+// Emits the outcome, with the fields of `more`, which it releases. Returns BR_OK.
+int sending_succeed(struct sending *s, enum br_event_type type, json_t *more);
 // Emits a notice and BR_FAILED, and returns code. result: the word for programs. text NULL: the
 // last notice has the reason.
 int sending_fail(struct sending *s, int code, const char *result, const char *text);
