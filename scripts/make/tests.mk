@@ -49,7 +49,7 @@ test-kernel: test-dependencies ## bonds, VLANs and cards with Debian's kernels, 
 unit_programs := $(unit_names:%=$(OUT)/tests/%)
 secrets_programs := $(patsubst tests/secrets/%.c,build/secrets/%,$(secrets_c))
 ifdef SANITIZE
-test_programs := $(filter-out $(counted:%=$(OUT)/tests/%),$(unit_programs)) $(OUT)/tests/controlplane-without-clmul
+test_programs := $(filter-out $(counted:%=$(OUT)/tests/%),$(unit_programs)) $(OUT)/tests/controlplane-without-clmul $(OUT)/tests/application
 fuzz_programs := $(patsubst tests/fuzz/%.c,build/fuzz/%,$(fuzz_c))
 else
 test_programs := $(addprefix $(OUT)/tests/,$(shipped) $(counted) sim sim-calls sim-punch sim-mesh sim-messages wire sound-device scarce-memory.so) $(peers) $(secrets_programs) $(OUT)/config-schema
@@ -208,6 +208,10 @@ $(OUT)/tests/wire: $(OUT)/obj/tests/lab/wire_main.o $(OUT)/lab.a $(OUT)/lib.a
 $(OUT)/tests/sound-device: $(OUT)/obj/tests/sound/sound_device.o $(OUT)/relaycall.a $(OUT)/endpoint.a $(OUT)/lib.a
 	@mkdir -p $(@D)
 	$(call show,LD)$(CC) $(LDFLAGS) -o $@ $^ -luv -lopus -lasound -lm
+
+$(OUT)/tests/application: $(OUT)/obj/tests/interop/application.o $(OUT)/endpoint.a $(OUT)/client.a
+	@mkdir -p $(@D)
+	$(call show,LD)$(CC) $(LDFLAGS) -o $@ $^ $(RELAYCALL_LIBS)
 
 # Cores of libendpoint on real sockets, for tests with what others wrote.
 $(peers): $(OUT)/tests/%: $(OUT)/obj/tests/interop/%.o $(OUT)/obj/tests/interop/io.o $(OUT)/fixtures.a $(OUT)/endpoint.a $(OUT)/lib.a

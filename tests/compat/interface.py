@@ -12,7 +12,7 @@ import subprocess
 import sys
 import tempfile
 
-OURS = re.compile(r"(endpoint|phone|voice)_", re.I)
+OURS = re.compile(r"(br|endpoint|phone|voice)_", re.I)
 
 
 def shown(*command):

@@ -62,14 +62,14 @@ class Run:
 
     count = 0
 
-    def __init__(self, who, verb, *arguments, stdin=subprocess.DEVNULL):
+    def __init__(self, who, verb, *arguments, stdin=subprocess.DEVNULL, program=None):
         Run.count += 1
         self.stats = path(f"{who}-{Run.count}.json")
         self.events, self.said = [], threading.Condition()
         self.error_file = open(path(f"{who}-{Run.count}.err"), "w+")
         extra = ["--stats", self.stats] if verb in ("call", "answer") else []
         self.process = subprocess.Popen(
-            ["ip", "netns", "exec", f"{lab.LAB_NAME}-{PLACES[who]}", BUILDS.get(who, lab.LAB_BIN) + "/relaycall", "-j",
+            ["ip", "netns", "exec", f"{lab.LAB_NAME}-{PLACES[who]}", program or BUILDS.get(who, lab.LAB_BIN) + "/relaycall", "-j",
              "--identity", path(who + ".id"), verb, *map(str, arguments), *extra],
             stdin=stdin, stdout=subprocess.PIPE, stderr=self.error_file, text=True)
         self.reader = threading.Thread(target=self.read, daemon=True)

@@ -211,7 +211,11 @@ for word in $(sed -n '/^struct endpoint_config {/,/^};/{s,//.*,,;s/.*(\*\(\w*\))
 		sed -n 's/^\t\t} \(\w*\);/=\1/p;s/^\t\t\t.*[ *]\(\w*\);.*/\1/p' | awk '/^=/ { of = substr($0, 2); next } { print of "." $0 }'); do
 	grep -qwF "$word" "$dir/usr/share/man/man3/endpoint.3" || wrong "endpoint(3) lacks $word"
 done
-exported=$(nm -D --defined-only "$dir/usr/lib/libendpoint.so" | awk '{print $3}' | grep -vE '^(endpoint|phone|voice|LIBENDPOINT)_')
+# The client's page names each constant and each setting.
+while read -r word; do
+	grep -qw -- "$word" "$dir/usr/share/man/man3/endpoint_client.3" || wrong "endpoint_client(3) lacks $word"
+done < <(grep -o 'BR_[A-Z_]*' endpoint/client.h | sort -u; sed -n 's/^\t{"\([a-z-]*\)", .*/\1/p' endpoint/client/settings.c)
+exported=$(nm -D --defined-only "$dir/usr/lib/libendpoint.so" | awk '{print $3}' | grep -vE '^(br|endpoint|phone|voice|LIBENDPOINT)_')
 [ -z "$exported" ] || wrong "libendpoint.so shows what is nobody else's: $exported"
 if command -v g++ >/dev/null; then
 	for header in "$dir"/usr/include/blindrelay/endpoint/{,phone/,voice/}*.h; do

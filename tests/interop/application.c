@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// An application of client.h on its own poll loop. It reads commands by lines, and prints each
+// event as JSON, with "type" and its id as "of". Usage, as relaycall: application -j --identity
+// FILE run
+#include "endpoint/client.h"
+
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+static bool takes = true, heard;
+
+static bool on_event(void *context, const struct br_event *event)
+{
+	char *fields = br_event_json(event);
+
+	(void)context;
+	printf("{\"type\":%d,\"of\":%llu%s%s\n", (int)br_event_type(event),
+		(unsigned long long)br_event_id(event), fields[1] != '}' ? "," : "", fields + 1);
+	free(fields);
+	return takes;
+}
+
+static bool capture(void *context, br_id call, int16_t *frame, bool sent)
+{
+	(void)context, (void)call, (void)sent;
+	for (int i = 0; i < BR_FRAME_SAMPLES; i++)
+		frame[i] = (int16_t)(i % 96 * 200 - 9600);
+	return true;
+}
+
+static void play(void *context, br_id call, const int16_t *frame)
+{
+	(void)context, (void)call;
+	for (int i = 0; i < BR_FRAME_SAMPLES && !heard; i++)
+		if (frame[i] > 3000)
+			heard = puts("{\"event\":\"heard\"}") >= 0;
+}
+
+static int obey(struct br *br, char *line)
+{
+	const struct br_sound sound = {.capture = capture, .play = play};
+	const char *verb = strsep(&line, " \n"), *first = strsep(&line, " \n"),
+		   *rest = strsep(&line, "\n");
+
+	if (strcmp(verb, "add") == 0)
+		return br_contact_add(br, first, rest);
+	if (strcmp(verb, "set") == 0)
+		return br_set(br, first, rest);
+	if (strcmp(verb, "text") == 0)
+		return br_send_text(br, first, rest, 0, NULL);
+	if (strcmp(verb, "file") == 0)
+		return br_send_file(br, first, rest, 0, NULL);
+	if (strcmp(verb, "call") == 0)
+		return br_call(br, first, &sound, 0, NULL);
+	if (strcmp(verb, "calls") == 0)
+		return br_listen_calls(br, &sound, NULL);
+	if (strcmp(verb, "listen") == 0)
+		return br_listen(br, NULL);
+	if (strcmp(verb, "sync") == 0)
+		return br_sync(br, NULL);
+	if (strcmp(verb, "accept") == 0)
+		return br_accept(br, strtoull(first, NULL, 10));
+	if (strcmp(verb, "end") == 0)
+		return br_end(br, strtoull(first, NULL, 10));
+	takes = false;
+	return strcmp(verb, "refuse") == 0 ? BR_OK : BR_INVALID;
+}
+
+int main(int argc, char **argv)
+{
+	char line[4096];
+	struct br *br;
+
+	setvbuf(stdin, NULL, _IONBF, 0);
+	setvbuf(stdout, NULL, _IOLBF, 0);
+	if (argc != 5 || br_open(&br, argv[3], on_event, NULL) != BR_OK)
+		return 2;
+	for (;;) {
+		struct pollfd inputs[] = {
+			{.fd = 0, .events = POLLIN}, {.fd = br_fd(br), .events = POLLIN}};
+		if (poll(inputs, 2, br_process(br)) <= 0 || inputs[0].revents == 0)
+			continue;
+		if (fgets(line, sizeof(line), stdin) == NULL)
+			break;
+		if (obey(br, line) != BR_OK)
+			fprintf(stderr, "%s: %s\n", line, br_error(br));
+	}
+	br_close(br);
+	return 0;
+}

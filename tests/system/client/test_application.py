@@ -1,0 +1,103 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: BSD-3-Clause
+# light
+# needs: build/asan/tests/application
+"""Applications of client.h: those of docs/library.md, and one under ASan that does everything on its own event loop."""
+import os
+import pathlib
+import re
+import subprocess
+import sys
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+import calls
+import lab
+from lab import check, expect
+
+lab.enter(front_lines="enabled = yes", services_lines="enabled = yes")
+calls.begin()
+DIR = pathlib.Path(lab.LAB_DIR)
+HEADER = re.search(r"enum br_event_type \{(.*?)\};", (lab.ROOT / "endpoint/client.h").read_text(), re.S)[1]
+TYPES = dict(enumerate(re.findall(r"^\tBR_(\w+)", HEADER, re.M), 1))
+
+
+class Application(calls.Run):
+    def __init__(self, who, *commands):
+        super().__init__(who, "run", stdin=subprocess.PIPE, program=lab.ROOT / "build/asan/tests/application")
+        self.say("\n".join(commands))
+
+    def all(self, kind):
+        return [event for event in list(self.events) if TYPES.get(event.get("type")) == kind]
+
+    def got(self, kind, count=1):
+        lab.wait_for(lambda: len(self.all(kind)) >= count, 30, lambda: f"{count} of {kind}: {self.events[-5:]} {self.errors()}")
+        return self.all(kind)
+
+    def quit(self):
+        self.process.stdin.close()
+        expect("exit and stderr", (self.wait(30), self.errors()), (0, ""))
+
+
+@check("the programs of the manual have 25 lines at most, and reach a contact who is away")
+def _():
+    page = (lab.ROOT / "docs/library.md").read_text()
+    for name, source in zip(("inbox", "tell"), re.findall(r"```c\n(.*?)```", page, re.S), strict=True):
+        assert source.count("\n") <= 25
+        (DIR / f"{name}.c").write_text(source)
+    env = dict(os.environ, PREFIX="/opt/client", DESTDIR=str(DIR), RELAY=lab.RELAY4, PKG_CONFIG_SYSROOT_DIR=str(DIR),
+               PKG_CONFIG_PATH=f"{DIR}/opt/client/lib/pkgconfig", LD_LIBRARY_PATH=f"{DIR}/opt/client/lib")
+    subprocess.run(["scripts/install-files", "client"], cwd=lab.ROOT, env=env, check=True, stdout=subprocess.DEVNULL)
+    done = lab.run_in("client", "bash", "-ec", re.search(r"```sh\n(.*?)```", page, re.S)[1], cwd=DIR, env=env, timeout=90)
+    assert done.returncode == 0 and re.match(r"unknown \S+: at noon\?\n", done.stdout), done
+
+
+@check("one process listens, talks and sends at once, and texts keep their order")
+def _():
+    (DIR / "in").mkdir()
+    (DIR / "large").write_bytes(os.urandom(1 << 21))
+    bob = Application("bob", f"add alice {calls.CARDS['alice']}", f"set dir {DIR}/in", "listen", "calls")
+    bob.got("REGISTERED", 2)
+    alice = Application("alice", f"add bob {calls.CARDS['bob']}", "set timeout 30", "listen", "call bob")
+    call = bob.got("INCOMING")[0]["of"]
+    bob.say(f"accept {call}")
+    alice.got("ANSWERED")
+    alice.say("\n".join([f"file bob {DIR}/large", *(f"text bob {i}" for i in range(12))]))
+    expect("texts", [(e["name"], e["text"]) for e in bob.got("TEXT", 12)], [("alice", str(i)) for i in range(12)])
+    assert pathlib.Path(bob.got("FILE")[0]["path"]).read_bytes() == (DIR / "large").read_bytes()
+    expect("ids", len({event["id"] for event in alice.got("DELIVERED", 13)}), 13)
+    bob.event("heard")
+    bob.say(f"end {call}")
+    expect("the end", alice.got("HUNG_UP")[0]["why"], "by_peer")
+    alice.quit()
+    bob.quit()
+
+
+@check("a letter has its receipt only after the application has taken it")
+def _():
+    alice = Application("alice", "listen", "text bob later")
+    stored = alice.got("STORED")[0]
+    for commands, code in (("refuse", "sync"), 1), (("sync",), 0):
+        expect("receipts", alice.all("RECEIPT"), [])
+        bob = Application("bob", *commands)
+        expect("sync", (bob.got("DONE")[0]["code"], [event["text"] for event in bob.all("TEXT")]), (code, ["later"]))
+        bob.quit()
+    expect("receipt", [(event["id"], event["state"]) for event in alice.got("RECEIPT")], [(stored["id"], "received")])
+    alice.quit()
+
+
+@check("closing ends each operation, gives each message one outcome, and leaks nothing")
+def _():
+    bob = Application("bob", "set ask yes", "listen", "calls")
+    bob.got("REGISTERED", 2)
+    alice = Application("alice", "set timeout 600", "call bob", "text bob asked", "text bob waits",
+                        f"file {calls.CARDS['nowhere']} {DIR}/large", "listen", "calls", "sync")
+    offer = bob.got("OFFER")[0]["of"]
+    bob.got("INCOMING")
+    alice.quit()
+    expect("outcomes", [event["result"] for event in alice.all("FAILED")], ["interrupted"] * 3)
+    expect("ends", sorted(event["of"] for event in alice.all("DONE")), list(range(1, 8)))
+    expect("the offer", bob.got("OFFER_GONE")[0]["of"], offer)
+    bob.quit()
+
+
+lab.run_checks()
