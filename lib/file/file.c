@@ -169,6 +169,14 @@ void file_remove_unfinished(const char *path)
 		(void)remove_new(new_path);
 }
 
+int file_remove(const char *path)
+{
+	file_remove_unfinished(path);
+	if (unlink(path) != 0)
+		return errno == ENOENT ? 0 : -errno;
+	return sync_folder(path);
+}
+
 // Creates new_path, and returns its locked descriptor or a negative errno.
 static int create_new(const char *new_path)
 {

@@ -23,6 +23,8 @@ void file_remove_unfinished(const char *path);
 // Does the same, and removes each PATH.XXXXXX that starts with `beginning`: the temporary files of
 // releases up to 0.2. Keeps a file whose suffix a person may have chosen. Reads the whole folder.
 void file_remove_leftovers(const char *path, const char *beginning);
+// Removes a file durably, with its PATH.~new~. Returns 0, also if there was none.
+int file_remove(const char *path);
 
 // A file that is nobody's business but its owner's: *text gets its bytes and a 0 behind them, until
 // file_private_free, which wipes them. -ENOENT, -EISDIR: not a file; -EPERM: others may read or

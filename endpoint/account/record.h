@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Calls a storage's callbacks, and explains their failures. Each function that fails returns a
+// negative errno, and writes a message that names the record into `error`.
+#pragma once
+
+#include "endpoint/storage.h"
+
+#include <limits.h>
+
+enum { RECORD_ERROR_SIZE = 512 };
+
+// Reads a record of at most `most` bytes, and puts a 0 behind them. -ENOENT: there is none.
+int record_read(const struct br_storage *storage, const char *name, size_t most, char **data,
+	size_t *size, char error[RECORD_ERROR_SIZE]);
+// Wipes and frees a record's bytes. Takes NULL.
+void record_free(void *data, size_t size);
+// Replaces a record, or removes it if data is NULL.
+int record_write(const struct br_storage *storage, const char *name, const void *data, size_t size,
+	char error[RECORD_ERROR_SIZE]);
+// Returns a number from 0 up for record_unlock, also if the storage has no locks.
+int record_lock(const struct br_storage *storage, const char *name, char error[RECORD_ERROR_SIZE]);
+void record_unlock(const struct br_storage *storage, int lock);
+// Writes the record's location for messages, such as its path, and returns text.
+const char *record_location(
+	const struct br_storage *storage, const char *name, char text[PATH_MAX]);

@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The default storage: one file for each record, which only its owner can read. The record
+// "identity" is the identity file. If that file is called "identity", the record NAME is the file
+// NAME beside it. Otherwise it is the identity's path with ".NAME" behind it.
+#pragma once
+
+#include "endpoint/storage.h"
+
+#include <limits.h>
+#include <stdbool.h>
+
+struct file_storage {
+	struct br_storage storage; // points to this struct, which must not move
+	char identity[PATH_MAX];
+	bool creating; // the identity is locked and has no file yet
+};
+
+// Sets the storage up, and touches no file. identity is a path, or NULL for blindrelay/identity
+// below $XDG_CONFIG_HOME or ~/.config. Returns NULL, or a message that says what is wrong.
+const char *file_storage_init(struct file_storage *files, const char *identity);
+// Writes the path of a record. Returns 0 or -ENAMETOOLONG.
+int file_storage_path(const struct file_storage *files, const char *name, char path[PATH_MAX]);
