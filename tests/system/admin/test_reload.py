@@ -218,6 +218,7 @@ def hup():
     """Returns what the control plane says to SIGHUP. Its timers write into the same log."""
     def answers():
         return re.findall(r"^(.*\breloaded\b.*)\n", LOG.read_text(), re.M)
+    lab.status()  # a reload is answered first and logged then, but before the next request
     before = len(answers())
     os.kill(lab.pid("controlplane"), signal.SIGHUP)
     return lab.wait_for(lambda: answers()[before:], 10, "a line about SIGHUP")[0]
