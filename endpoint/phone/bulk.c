@@ -433,3 +433,9 @@ void phone_stream_retract(struct phone *phone, uint64_t stream, struct endpoint_
 {
 	end_stream(phone, stream, now, streams_retract);
 }
+
+uint8_t *phone_stream_message_id(struct phone *phone, uint64_t stream)
+{
+	struct talk *talk = talk_of(phone, stream);
+	return talk != NULL ? streams_message_id(talk->streams, stream_of(stream)) : NULL;
+}

@@ -17,6 +17,9 @@ void phone_yield(struct phone *phone, bool yields);
 // Tells the receiver of a stream to discard what it has. PHONE_STREAM_ENDED follows once it knows.
 void phone_stream_retract(struct phone *phone, uint64_t stream, struct endpoint_time now);
 
+// Returns the 16 bytes of streams_message_id (endpoint/quic/streams.h), or NULL.
+uint8_t *phone_stream_message_id(struct phone *phone, uint64_t stream);
+
 // whole: what leaves from now on is lost if it is too long for its way, instead of fragmented; and
 // false, as usual. With it, packets of files get as long as a direct path carries.
 void phone_set_whole(struct phone *phone, void (*whole)(void *context, bool whole));

@@ -117,6 +117,12 @@ void streams_stop(struct streams *streams, int64_t id)
 		thing_stop(streams, thing);
 }
 
+uint8_t *streams_message_id(struct streams *streams, int64_t id)
+{
+	struct thing *thing = thing_find(streams, id);
+	return thing != NULL ? thing->message_id : NULL;
+}
+
 // ---- what comes ----
 
 // How many bytes of words are wanted before anything can be said of them; 0: these are contents.
@@ -129,8 +135,11 @@ static size_t wanted_words(const struct thing *thing)
 	case OFFERED:
 		return thing->sender ? ANSWER : 0;
 	case TAKING:
-		return !thing->placed ? OFFSET
-				      : (thing->at == thing->is.size ? BLAKE3_HASH_LENGTH : 0);
+		if (thing->placed)
+			return thing->at == thing->is.size ? BLAKE3_HASH_LENGTH : 0;
+		return thing->heard_size > 0 && (thing->heard[0] & HAS_ID) != 0
+			       ? OFFSET + STREAMS_ID_SIZE
+			       : OFFSET;
 	case SENDING:
 	case WAITING:
 		return 1;
@@ -152,7 +161,7 @@ static bool understood(struct streams *streams, struct thing *thing)
 		return true;
 	case TAKING:
 		if (!thing->placed)
-			return thing_placed(thing);
+			return thing->heard_size < wanted_words(thing) || thing_placed(thing);
 		thing_checked(streams, thing);
 		return true;
 	default:

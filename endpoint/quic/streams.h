@@ -3,10 +3,13 @@
 // earlier try has ended.
 //
 //     sender    version 1 (1), kind 1, name n 2, size 8, id 16, name n
-//     receiver  answer 1, zero 3, have 8, BLAKE3 of these bytes 32
+//     receiver  answer 1, flags 1, zero 2, have 8, BLAKE3 of these bytes 32
 //     sender    the bytes from `have` on, or from 0 if that hash is not that of its own bytes;
 //               before them the offset 8; behind them the BLAKE3 of the whole 32
 //     receiver  result 1, once it is kept
+//
+// With flag 1, the receiver takes a message id. The sender may then set the offset's highest bit,
+// and put the id, 16 bytes, behind the offset.
 //
 // Both ends see all bytes from the first on: the sender writes those that the receiver has as well,
 // and the receiver shows them before it answers. A sender whose file has changed resets the stream
@@ -87,5 +90,8 @@ void streams_have(struct streams *streams, int64_t stream, const void *data, siz
 void streams_answer(struct streams *streams, int64_t stream, enum streams_answer answer);
 // false: at any time after the answer.
 void streams_keep(struct streams *streams, int64_t stream, bool kept);
+// Returns the stream's message id, or NULL without such a stream. The sender may fill it right
+// after streams_offer. The receiver has it with the first data. Zeros: none.
+uint8_t *streams_message_id(struct streams *streams, int64_t stream);
 // Either end gives up.
 void streams_stop(struct streams *streams, int64_t stream);

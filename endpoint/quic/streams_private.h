@@ -11,6 +11,8 @@ enum {
 	HEADER = 28,
 	ANSWER = 44,
 	OFFSET = 8,
+	TAKES_ID = 1,  // a flag of the answer
+	HAS_ID = 0x80, // in the first byte of the offset
 	WORDS_MAX = HEADER + STREAMS_NAME_MAX,
 	GATHERED = 64 * 1024,
 	HASH_BATCH = 16 * 1024, // BLAKE3 hashes so many bytes in parallel
@@ -33,6 +35,8 @@ struct thing {
 	bool sender;
 	int64_t id;
 	struct streams_thing is;
+	uint8_t message_id[STREAMS_ID_SIZE];
+	bool says_id;  // sender: it has one, and the receiver takes it
 	uint64_t at;   // sender: written; receiver: has come
 	uint64_t have; // what the receiver has
 	uint8_t have_hash[BLAKE3_HASH_LENGTH];
@@ -45,7 +49,7 @@ struct thing {
 	size_t heard_size;
 	bool placed; // receiver: the offset has come
 	// What could not be written yet: the offset, the hash.
-	uint8_t said[OFFSET + BLAKE3_HASH_LENGTH];
+	uint8_t said[OFFSET + STREAMS_ID_SIZE + BLAKE3_HASH_LENGTH];
 	size_t said_size;
 	bool said_last;
 };

@@ -18,7 +18,7 @@ void streams_have(struct streams *streams, int64_t id, const void *data, size_t 
 
 void streams_answer(struct streams *streams, int64_t id, enum streams_answer answer)
 {
-	uint8_t words[ANSWER] = {(uint8_t)answer};
+	uint8_t words[ANSWER] = {(uint8_t)answer, TAKES_ID};
 	struct thing *thing = thing_find(streams, id);
 	if (thing == NULL || thing->sender || thing->state != OFFERED)
 		return;
@@ -81,6 +81,8 @@ bool thing_headed(struct streams *streams, struct thing *thing)
 
 bool thing_placed(struct thing *thing)
 {
+	memcpy(thing->message_id, thing->heard + OFFSET, thing->heard_size - OFFSET);
+	thing->heard[0] &= (uint8_t)~HAS_ID;
 	thing->at = get(thing->heard, OFFSET);
 	thing->heard_size = 0;
 	thing->placed = true;

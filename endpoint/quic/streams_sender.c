@@ -2,6 +2,8 @@
 // The sender's end of a stream: offers, writes, compares what the receiver has.
 #include "endpoint/quic/streams_private.h"
 
+#include <sodium.h>
+
 #include <errno.h>
 #include <string.h>
 
@@ -38,6 +40,11 @@ static void say_offset(struct streams *streams, struct thing *thing)
 {
 	put(thing->said, thing->have, OFFSET);
 	thing->said_size = OFFSET;
+	if (thing->says_id) {
+		thing->said[0] |= HAS_ID;
+		memcpy(thing->said + OFFSET, thing->message_id, STREAMS_ID_SIZE);
+		thing->said_size += STREAMS_ID_SIZE;
+	}
 	(void)thing_say(streams, thing);
 }
 
@@ -112,6 +119,8 @@ void thing_answered(struct streams *streams, struct thing *thing, const uint8_t 
 		quic_write(streams->connection, id, NULL, 0, true);
 		return;
 	}
+	thing->says_id =
+		(words[1] & TAKES_ID) != 0 && !sodium_is_zero(thing->message_id, STREAMS_ID_SIZE);
 	thing->have = get(words + 4, 8);
 	memcpy(thing->have_hash, words + 12, BLAKE3_HASH_LENGTH);
 	if (thing->have > thing->is.size)
