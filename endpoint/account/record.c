@@ -52,6 +52,17 @@ int record_read(const struct br_storage *storage, const char *name, size_t most,
 	return result;
 }
 
+bool record_is_missing(const struct br_storage *storage, const char *name)
+{
+	void *data = NULL;
+	size_t size = 0;
+	const int result = storage->read(storage->context, name, &data, &size);
+
+	if (result == 0)
+		record_free(data, size);
+	return result == -ENOENT;
+}
+
 void record_free(void *data, size_t size)
 {
 	if (data != NULL)

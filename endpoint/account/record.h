@@ -6,12 +6,14 @@
 #include "endpoint/storage.h"
 
 #include <limits.h>
+#include <stdbool.h>
 
 enum { RECORD_ERROR_SIZE = 512 };
 
 // Reads a record of at most `most` bytes, and puts a 0 behind them. -ENOENT: there is none.
 int record_read(const struct br_storage *storage, const char *name, size_t most, char **data,
 	size_t *size, char error[RECORD_ERROR_SIZE]);
+bool record_is_missing(const struct br_storage *storage, const char *name);
 // Wipes and frees a record's bytes. Takes NULL.
 void record_free(void *data, size_t size);
 // Replaces a record, or removes it if data is NULL.

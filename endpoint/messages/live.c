@@ -19,7 +19,9 @@ enum {
 	FRAME_OFFER = 65,
 	FRAME_TAKEN = 66,
 	FRAME_DECLINED = 67,
+	FRAME_THREAD_KEPT = 68,
 
+	OFFER_SIZE = HANDSHAKE_OFFER_OVERHEAD + MESSAGE_ID_SIZE,
 	NAMELESS_SIZE = ENDPOINT_OFFER_SIZE - ENDPOINT_OFFER_NAME_MAX,
 	REPEAT_FIRST_MS = 500,
 	REPEAT_LONGEST_MS = 2000,
@@ -40,13 +42,13 @@ struct live {
 	struct live_config config;
 	enum live_state state;
 	bool sends, name_withheld, yields;
-	bool has_session;
+	bool has_session, has_id, thread_kept;
 	bool proven; // the peer has used the session, so its handshake was no replay
 	uint8_t peer_identity[ENDPOINT_KEY_SIZE];
 	struct endpoint_offer offer;
 	struct prologue prologue;
 	struct handshake handshake;
-	uint8_t own_message[HANDSHAKE_OFFER_OVERHEAD]; // of the handshake; the answer is shorter
+	uint8_t own_message[OFFER_SIZE]; // of the handshake; the answer is shorter
 	struct fragments fragments;
 	struct envelope_session session;
 	struct endpoint_transfer *transfer;
@@ -76,7 +78,7 @@ static void send_byte(struct live *live, uint8_t frame)
 static void send_handshake(const struct live *live)
 {
 	static const uint8_t id[FRAGMENT_ID_SIZE];
-	const size_t size = live->sends ? HANDSHAKE_OFFER_OVERHEAD : HANDSHAKE_ANSWER_OVERHEAD;
+	const size_t size = live->sends ? OFFER_SIZE : HANDSHAKE_ANSWER_OVERHEAD;
 	const unsigned which = live->sends ? FRAGMENT_OFFER : FRAGMENT_ANSWER;
 	uint8_t frame[ENDPOINT_RAW_MAX];
 
@@ -142,7 +144,7 @@ int live_invite(struct live **out, const struct live_config *config,
 	*out = make(config, offer, invitation, size);
 	if (*out == NULL)
 		return -ENOMEM;
-	(*out)->sends = true;
+	(*out)->sends = (*out)->has_id = true;
 	memcpy((*out)->peer_identity, config->receiver_identity, ENDPOINT_KEY_SIZE);
 	return (int)size;
 }
@@ -176,8 +178,8 @@ void live_opened(struct live *live, const uint8_t *answer, size_t size, struct e
 		return;
 	}
 	const int result = handshake_offer(&live->handshake, live->config.self, live->peer_identity,
-		&live->prologue, sizeof(live->prologue), live->config.random, "", 0,
-		live->own_message);
+		&live->prologue, sizeof(live->prologue), live->config.random, live->config.id,
+		MESSAGE_ID_SIZE, live->own_message);
 	if (result == 0)
 		begin_repeating(live, LIVE_HANDSHAKE, now);
 	else
@@ -205,6 +207,8 @@ static void sender_frame(
 {
 	if (data[0] == FRAME_DECLINED)
 		live->state = LIVE_DECLINED;
+	else if (data[0] == FRAME_THREAD_KEPT)
+		live->thread_kept = live->proven;
 	else if (live->state == LIVE_OFFERED && data[0] == FRAME_TAKEN)
 		begin_sending(live, now);
 	else if (live->state == LIVE_TRANSFER)
@@ -251,6 +255,9 @@ static void answer_offer(struct live *live, const struct fragment_slot *offer)
 	int result = handshake_offer_open(&live->handshake, live->config.self, &live->prologue,
 		sizeof(live->prologue), offer->bytes, offer->size, live->peer_identity, payload);
 
+	live->has_id = result == 0 && offer->size >= OFFER_SIZE;
+	if (live->has_id)
+		memcpy(live->config.id, payload, MESSAGE_ID_SIZE);
 	if (result == 0)
 		result = handshake_answer(&live->handshake, live->config.random, "", 0,
 			live->own_message, &live->session);
@@ -304,6 +311,13 @@ void live_take(struct live *live, enum endpoint_transfer_state state)
 		send_byte(live, FRAME_TAKEN);
 }
 
+// The frame is not repeated. If it is lost, the next message takes a session again.
+void live_confirm_thread(struct live *live)
+{
+	live->thread_kept = true;
+	send_byte(live, FRAME_THREAD_KEPT);
+}
+
 void live_decline(struct live *live)
 {
 	if (!live->has_session) { // such a sender knows only the results of a transfer
@@ -315,6 +329,11 @@ void live_decline(struct live *live)
 }
 
 // ---- both ----
+
+void live_thread_key(const struct live *live, uint8_t key[static THREADS_KEY_SIZE])
+{
+	envelope_export(&live->session, "message thread 1", key, THREADS_KEY_SIZE);
+}
 
 static void take_fragment(
 	struct live *live, const uint8_t *data, size_t size, struct endpoint_time now)
@@ -394,6 +413,8 @@ struct live_status live_status(const struct live *live)
 	struct live_status status = {.state = live->state,
 		.offer = &live->offer,
 		.name_withheld = live->name_withheld,
+		.id = live->proven && live->has_id ? live->config.id : NULL,
+		.thread_kept = live->thread_kept,
 		.identity_key = live->proven ? live->peer_identity : NULL};
 
 	if (live->transfer != NULL)

@@ -13,6 +13,8 @@
 // whether that is allowed. No I/O. One thread. Callbacks do not free the struct.
 #pragma once
 
+#include "endpoint/account/threads.h"
+#include "endpoint/messages/message_id.h"
 #include "endpoint/session/handshake.h"
 #include "endpoint/transfer.h"
 
@@ -38,6 +40,7 @@ struct live_config {
 
 	// Of the sender.
 	uint8_t receiver_identity[ENDPOINT_KEY_SIZE];
+	uint8_t id[MESSAGE_ID_SIZE];
 	bool hybrid_only; // also keeps a file's name out of the invitation
 	bool narrow;      // the call goes through circuits
 
@@ -51,6 +54,8 @@ struct live_status {
 	const struct endpoint_offer *offer;
 	bool name_withheld; // from the invitation; the receiver has it from LIVE_OFFERED on
 	const uint8_t *identity_key; // the peer's, proven by the hybrid session; else NULL
+	const uint8_t *id;           // of the message; NULL without the hybrid session
+	bool thread_kept;            // the receiver has stored live_thread_key
 	struct endpoint_transfer_status transfer;
 };
 
@@ -69,9 +74,13 @@ int live_invited(struct live **out, const struct live_config *config, const uint
 	size_t size);
 // Answers the offer. state: ENDPOINT_TRANSFER_RUNNING, or a reason of endpoint_transfer_refuse.
 void live_take(struct live *live, enum endpoint_transfer_state state);
+// Tells the sender that the receiver has stored live_thread_key.
+void live_confirm_thread(struct live *live);
 // Declines the offer without a reason.
 void live_decline(struct live *live);
 
+// Writes the key for later messages from the sender to the receiver. Needs a proven identity.
+void live_thread_key(const struct live *live, uint8_t key[static THREADS_KEY_SIZE]);
 // Handles ENDPOINT_DATA.
 void live_data(struct live *live, const uint8_t *data, size_t size, struct endpoint_time now);
 // Handles ENDPOINT_PATH_CHANGED.

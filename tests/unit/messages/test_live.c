@@ -166,6 +166,29 @@ static void gives_up_a_silent_handshake(void **state)
 	assert_int_equal(live_status(pair.sender.live).state, LIVE_SILENT);
 }
 
+static void carries_the_id_and_agrees_on_a_thread(void **state)
+{
+	uint8_t keys[2][2][THREADS_KEY_SIZE];
+
+	(void)state;
+	for (unsigned kept = 0; kept < 2; kept++) {
+		begin(100);
+		memset(pair.sender.config.id, 'i', MESSAGE_ID_SIZE);
+		pair_open(true);
+		run();
+		if (kept)
+			live_confirm_thread(pair.receiver.live);
+		pair_round_trip(copies);
+		assert_memory_equal(
+			live_status(pair.receiver.live).id, pair.sender.config.id, MESSAGE_ID_SIZE);
+		assert_int_equal(live_status(pair.sender.live).thread_kept, kept);
+		live_thread_key(pair.sender.live, keys[kept][0]);
+		live_thread_key(pair.receiver.live, keys[kept][1]);
+		assert_memory_equal(keys[kept][0], keys[kept][1], THREADS_KEY_SIZE);
+	}
+	assert_memory_not_equal(keys[0][0], keys[1][0], THREADS_KEY_SIZE);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -176,6 +199,7 @@ int main(void)
 		cmocka_unit_test(takes_no_plain_frame_after_a_replayed_handshake),
 		cmocka_unit_test(waits_for_a_person_and_repeats_the_answer),
 		cmocka_unit_test(gives_up_a_silent_handshake),
+		cmocka_unit_test(carries_the_id_and_agrees_on_a_thread),
 	};
 	const int failed = cmocka_run_group_tests(tests, NULL, NULL);
 

@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// A short message under the key of a thread (docs/messages.md):
+//
+//     1, 'k', nonce 24, XChaCha20-Poly1305 of: message id 16, content; tag 16
+//
+// The nonce is random, so a restored snapshot repeats none. No I/O; any thread.
+#pragma once
+
+#include "endpoint/account/threads.h"
+#include "endpoint/messages/message_id.h"
+
+enum {
+	THREADED_OVERHEAD = 2 + 24 + MESSAGE_ID_SIZE + 16,
+	THREADED_CONTENT_MAX = ENDPOINT_MESSAGE_MAX - THREADED_OVERHEAD,
+};
+
+struct threaded {
+	uint8_t id[MESSAGE_ID_SIZE];
+	uint8_t content[THREADED_CONTENT_MAX];
+	size_t size; // of the content
+};
+
+// Writes THREADED_OVERHEAD + message->size bytes, and returns that number.
+size_t threaded_seal(
+	const uint8_t key[static THREADS_KEY_SIZE], const struct threaded *message, uint8_t *out);
+// Returns true if the bytes have this format, under any key.
+bool threaded_is(const uint8_t *data, size_t size);
+// Returns false if the bytes are no message under this key.
+bool threaded_open(const uint8_t key[static THREADS_KEY_SIZE], const uint8_t *data, size_t size,
+	struct threaded *out);
