@@ -80,6 +80,10 @@ char *br_event_json(const struct br_event *event);
 // Opens a client, and sends nothing yet. identity: the path of the identity file, which is made at
 // first use; NULL: relaycall's default. event may be NULL. *out is NULL after a failure.
 int br_open(struct br **out, const char *identity, br_event_fn *event, void *context);
+// Opens a client that keeps its records in this storage, not in files. The storage's context must
+// stay valid until br_close has returned.
+int br_open_storage(
+	struct br **out, const struct br_storage *storage, br_event_fn *event, void *context);
 // Ends all operations, waits up to four seconds for the relays, and frees. NULL is fine.
 void br_close(struct br *br);
 // Changes a setting for the operations that begin from now on. value NULL: the default.

@@ -16,8 +16,8 @@ struct br_storage {
 	int (*write)(void *context, const char *name, const void *data, size_t size);
 	// Waits until no other client holds the lock of this name. Returns a number from 0 up for
 	// unlock. Both may be NULL if only one client uses the storage at a time. Locking may
-	// create an empty record. Writing the record of this name may end the lock, so the client
-	// writes that record last, and once.
+	// create an empty record, except "identity". Writing the record of this name may end the
+	// lock, so the client writes that record last, and once.
 	int (*lock)(void *context, const char *name);
 	void (*unlock)(void *context, int lock);
 	// Writes a text for error messages: the record's location if result is 0, else a sentence

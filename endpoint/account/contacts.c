@@ -3,8 +3,6 @@
 #include "endpoint/account/contacts.h"
 
 #include "endpoint/account/private.h"
-#include "lib/file/file.h"
-#include "endpoint/account/identity.h"
 #include "endpoint/account/lines.h"
 #include "endpoint/transfer.h"
 
@@ -27,11 +25,6 @@ int contacts_fail(char error[CONTACTS_ERROR_SIZE], int result, const char *forma
 	vsnprintf(error, CONTACTS_ERROR_SIZE, format, list);
 	va_end(list);
 	return result;
-}
-
-int contacts_path(const char *identity_path, char path[PATH_MAX])
-{
-	return identity_beside(identity_path, "contacts", path);
 }
 
 static bool begins_like_card(const char *word)
@@ -183,13 +176,13 @@ int contacts_parse(
 static int parse_marks(
 	struct contacts *contacts, char *text, size_t size, char error[CONTACTS_ERROR_SIZE])
 {
-	char key[MARK_VALUE_SIZE];
+	char key[MARK_VALUE_SIZE], location[PATH_MAX];
 	unsigned line;
 
 	const int result = marks_parse(&contacts->marks, text, size, &line);
 	if (result != 0)
-		return contacts_fail(error, result, "%s" CONTACTS_MARKS_SUFFIX ", line %u: %s",
-			contacts->path, line,
+		return contacts_fail(error, result, "%s, line %u: %s",
+			record_location(contacts->storage, MARKS_RECORD, location), line,
 			result == -EILSEQ   ? "no plain text: save the file as UTF-8"
 			: result == -EINVAL ? "not understood (KIND = KEY)"
 					    : "too many marks: remove some lines");
@@ -202,38 +195,30 @@ static int parse_marks(
 	return 0;
 }
 
-static int load_file(struct contacts *contacts, const char *path, size_t most,
+static int load_record(struct contacts *contacts, const char *name, size_t most,
 	int (*parse)(struct contacts *contacts, char *text, size_t size, char *error), char *error)
 {
 	char *text;
 	size_t size;
 
-	int result = file_private_read(path, most, &text, &size);
-	if (result == -ENOENT)
-		return 0;
-	if (result != 0) {
-		file_private_explain(path, result, error, CONTACTS_ERROR_SIZE);
-		return result;
-	}
+	int result = record_read(contacts->storage, name, most, &text, &size, error);
+	if (result != 0)
+		return result == -ENOENT ? 0 : result;
 	result = parse(contacts, text, size, error);
-	file_private_free(text, size);
+	record_free(text, size);
 	return result;
 }
 
-int contacts_load(struct contacts *contacts, const char *path, char error[CONTACTS_ERROR_SIZE])
+int contacts_load(struct contacts *contacts, const struct br_storage *storage,
+	char error[CONTACTS_ERROR_SIZE])
 {
-	char marks[PATH_MAX];
-
-	memset(contacts, 0, sizeof(*contacts));
-	if (snprintf(marks, sizeof(marks), "%s" CONTACTS_MARKS_SUFFIX, path) >= PATH_MAX)
-		return contacts_fail(
-			error, -ENAMETOOLONG, "the path of the contacts file is too long");
-	snprintf(contacts->path, sizeof(contacts->path), "%s", path);
-	int result = load_file(
-		contacts, path, (size_t)CONTACTS_MAX * ENTRY_TEXT_MAX, contacts_parse, error);
+	*contacts = (struct contacts){.storage = storage};
+	record_location(storage, CONTACTS_RECORD, contacts->path);
+	int result = load_record(contacts, CONTACTS_RECORD, (size_t)CONTACTS_MAX * ENTRY_TEXT_MAX,
+		contacts_parse, error);
 	if (result == 0)
-		result = load_file(
-			contacts, marks, (size_t)MARKS_MAX * MARK_LINE_MAX, parse_marks, error);
+		result = load_record(contacts, MARKS_RECORD, (size_t)MARKS_MAX * MARK_LINE_MAX,
+			parse_marks, error);
 	if (result != 0)
 		contacts_free(contacts);
 	return result;
@@ -268,19 +253,4 @@ char *contacts_format(const struct contacts *contacts, size_t *size)
 			contacts->entries[i].covered ? " covered" : "");
 	}
 	return text;
-}
-
-int contacts_load_beside(
-	struct contacts *contacts, const char *identity, char error[CONTACTS_ERROR_SIZE])
-{
-	char path[PATH_MAX], book[PATH_MAX];
-	const int result = identity_find_path(path, identity, error);
-
-	memset(contacts, 0, sizeof(*contacts));
-	if (result != 0)
-		return result;
-	if (contacts_path(path, book) != 0)
-		return contacts_fail(
-			error, -ENAMETOOLONG, "the path of the contacts file is too long");
-	return contacts_load(contacts, book, error);
 }

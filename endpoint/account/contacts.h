@@ -14,6 +14,7 @@
 
 #include "endpoint/account/marks.h"
 #include "endpoint/contact.h"
+#include "endpoint/storage.h"
 
 #include <limits.h>
 
@@ -31,21 +32,17 @@ struct contacts_entry {
 };
 
 struct contacts {
-	char path[PATH_MAX];
+	const struct br_storage *storage;
+	char path[PATH_MAX];            // the record's location, for messages
 	struct contacts_entry *entries; // in the order in which they were noted
 	size_t count;
-	struct marks marks; // from the file at path + ".marks", which the same lock guards
+	struct marks marks; // from the record "contacts.marks", which the same lock guards
 };
 
-// "contacts" beside an identity file that is called "identity", else its name with ".contacts"
-// behind it. -ENAMETOOLONG.
-int contacts_path(const char *identity_path, char path[PATH_MAX]);
-// Reads the book; where there is no file it is empty. A negative errno and in error what is wrong:
+// Reads the book; without a record it is empty. A negative errno and in error what is wrong:
 // then there is nothing to free.
-int contacts_load(struct contacts *contacts, const char *path, char error[CONTACTS_ERROR_SIZE]);
-// Reads the book of the identity at this path, or at the default one if that is NULL.
-int contacts_load_beside(
-	struct contacts *contacts, const char *identity, char error[CONTACTS_ERROR_SIZE]);
+int contacts_load(struct contacts *contacts, const struct br_storage *storage,
+	char error[CONTACTS_ERROR_SIZE]);
 void contacts_free(struct contacts *contacts);
 
 // NULL: none. Valid until the book is freed. Names are compared without ASCII's case.
@@ -83,27 +80,29 @@ int contacts_card(const char *word, struct endpoint_contact *out, char error[CON
 // -EINVAL: no name; -ENOENT: not in the book; -EEXIST: the name, the identity or the delivery key
 // is there already and is somebody or somewhere else; -ENOSPC: the book, or the disk, is full.
 // Notes somebody new. Again with the same card is harmless.
-int contacts_add(const char *path, const char *name, const struct endpoint_contact *contact,
-	char error[CONTACTS_ERROR_SIZE]);
-// The owner of this card is NAME from now on. Clears the hybrid mark, also with the same card.
-int contacts_accept(const char *path, const char *name, const struct endpoint_contact *contact,
-	char error[CONTACTS_ERROR_SIZE]);
+int contacts_add(const struct br_storage *storage, const char *name,
+	const struct endpoint_contact *contact, char error[CONTACTS_ERROR_SIZE]);
+// The owner of this card is NAME from now on. Clears the hybrid mark and the threads, also with the
+// same card.
+int contacts_accept(const struct br_storage *storage, const char *name,
+	const struct endpoint_contact *contact, char error[CONTACTS_ERROR_SIZE]);
 // The contact with this identity key is reached as its card says from now on. Only for what it has
 // proven: a card alone proves nothing.
-int contacts_update(
-	const char *path, const struct endpoint_contact *contact, char error[CONTACTS_ERROR_SIZE]);
-int contacts_remove(const char *path, const char *name, char error[CONTACTS_ERROR_SIZE]);
+int contacts_update(const struct br_storage *storage, const struct endpoint_contact *contact,
+	char error[CONTACTS_ERROR_SIZE]);
+int contacts_remove(
+	const struct br_storage *storage, const char *name, char error[CONTACTS_ERROR_SIZE]);
 // Whether calls to NAME are hidden from now on, and covered.
-int contacts_hide(const char *path, const char *name, bool hidden, bool covered,
+int contacts_hide(const struct br_storage *storage, const char *name, bool hidden, bool covered,
 	char error[CONTACTS_ERROR_SIZE]);
 // Blocks or unblocks a contact by name, or a stranger by card or by a form of marks_form_parse. A
 // block outlasts contacts_accept and contacts_remove. -EKEYREJECTED as for contacts_meant.
-int contacts_block(
-	const char *path, const char *word, bool blocked, char error[CONTACTS_ERROR_SIZE]);
+int contacts_block(const struct br_storage *storage, const char *word, bool blocked,
+	char error[CONTACTS_ERROR_SIZE]);
 // Notes that a contact has used the hybrid handshake for messages. Stores nothing for a stranger,
 // and returns 0 then, too.
-int contacts_note_hybrid(const char *path, const uint8_t identity_key[ENDPOINT_KEY_SIZE],
-	char error[CONTACTS_ERROR_SIZE]);
+int contacts_note_hybrid(const struct br_storage *storage,
+	const uint8_t identity_key[ENDPOINT_KEY_SIZE], char error[CONTACTS_ERROR_SIZE]);
 
 // The book's text there and back. The parser adds to *contacts; it takes anything of `size` bytes
 // with a 0 behind them and writes to it. -EINVAL, -ENOSPC, -ENOMEM and error; whatever comes, the

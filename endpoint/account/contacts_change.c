@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Changes of the contacts book, each under its lock; see contacts.h.
 #include "endpoint/account/private.h"
-#include "lib/file/file.h"
+#include "endpoint/account/threads.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -19,33 +19,28 @@ struct change {
 
 static int save(const struct contacts *book, bool marks, char error[CONTACTS_ERROR_SIZE])
 {
-	char path[PATH_MAX + sizeof(CONTACTS_MARKS_SUFFIX)];
 	size_t size;
 	char *text = marks ? marks_format(&book->marks, &size) : contacts_format(book, &size);
 
 	if (text == NULL)
 		return contacts_fail(error, -ENOMEM, "there is no memory");
-	snprintf(path, sizeof(path), "%s%s", book->path, marks ? CONTACTS_MARKS_SUFFIX : "");
-	int result = file_replace(path, text, size, 0600);
+	const int result = record_write(
+		book->storage, marks ? MARKS_RECORD : CONTACTS_RECORD, text, size, error);
 	free(text);
-	return result == 0 ? 0
-			   : contacts_fail(
-				     error, result, "cannot write %s: %s", path, strerror(-result));
+	return result;
 }
 
-static int change_book(
-	const char *path, const struct change *change, bool make, char error[CONTACTS_ERROR_SIZE])
+static int change_book(const struct br_storage *storage, const struct change *change, bool make,
+	char error[CONTACTS_ERROR_SIZE])
 {
 	struct contacts book;
 
-	if (make)
-		file_make_folders(path);
-	int lock = file_lock(path, make);
-	if (lock == -ENOENT && !make)
+	if (!make && record_is_missing(storage, CONTACTS_RECORD))
 		return contacts_fail(error, -ENOENT, "there are no contacts yet");
+	const int lock = record_lock(storage, CONTACTS_RECORD, error);
 	if (lock < 0)
-		return contacts_fail(error, lock, "cannot change %s: %s", path, strerror(-lock));
-	int result = contacts_load(&book, path, error);
+		return lock;
+	int result = contacts_load(&book, storage, error);
 	if (result == 0) {
 		const int made = change->make(&book, change, error);
 		result = made < 0 ? made : 0;
@@ -57,7 +52,7 @@ static int change_book(
 			result = save(&book, false, error);
 		contacts_free(&book);
 	}
-	file_unlock(lock);
+	record_unlock(storage, lock);
 	return result;
 }
 
@@ -72,10 +67,11 @@ static int unknown_name(const char *name, char error[CONTACTS_ERROR_SIZE])
 static int mark(struct contacts *book, const char *kind, const char *value, bool set, char *error)
 {
 	const int result = marks_set(&book->marks, kind, value, set);
+	char location[PATH_MAX];
 
 	if (result == -ENOSPC)
-		return contacts_fail(error, result,
-			"%s" CONTACTS_MARKS_SUFFIX " is full: unblock some keys", book->path);
+		return contacts_fail(error, result, "%s is full: unblock some keys",
+			record_location(book->storage, MARKS_RECORD, location));
 	return result == 0 ? 0 : contacts_fail(error, result, "there is no memory");
 }
 
@@ -86,17 +82,23 @@ static int mark_hybrid(
 	return mark(book, MARK_HYBRID, marks_key(entry->contact.identity_key, key), set, error);
 }
 
+static int forget_hybrid(struct contacts *book, const struct contacts_entry *entry, char *error)
+{
+	(void)mark_hybrid(book, entry, false, error);
+	return threads_forget(book->storage, entry->contact.identity_key, error);
+}
+
 static int make_hybrid(struct contacts *book, const struct change *change, char *error)
 {
 	const struct contacts_entry *entry = contacts_find_identity(book, change->identity_key);
 	return entry == NULL ? 0 : mark_hybrid(book, entry, true, error);
 }
 
-int contacts_note_hybrid(const char *path, const uint8_t identity_key[ENDPOINT_KEY_SIZE],
-	char error[CONTACTS_ERROR_SIZE])
+int contacts_note_hybrid(const struct br_storage *storage,
+	const uint8_t identity_key[ENDPOINT_KEY_SIZE], char error[CONTACTS_ERROR_SIZE])
 {
 	const struct change change = {.identity_key = identity_key, .make = make_hybrid};
-	const int result = change_book(path, &change, false, error);
+	const int result = change_book(storage, &change, false, error);
 
 	return result == -ENOENT ? 0 : result;
 }
@@ -152,11 +154,11 @@ static int make_block(struct contacts *book, const struct change *change, char *
 	return result;
 }
 
-int contacts_block(
-	const char *path, const char *word, bool blocked, char error[CONTACTS_ERROR_SIZE])
+int contacts_block(const struct br_storage *storage, const char *word, bool blocked,
+	char error[CONTACTS_ERROR_SIZE])
 {
 	const struct change change = {.name = word, .blocked = blocked, .make = make_block};
-	return change_book(path, &change, blocked, error);
+	return change_book(storage, &change, blocked, error);
 }
 
 // ---- add ----
@@ -207,13 +209,13 @@ static int check_new(const char *name, const struct endpoint_contact *contact, c
 	return 0;
 }
 
-int contacts_add(const char *path, const char *name, const struct endpoint_contact *contact,
-	char error[CONTACTS_ERROR_SIZE])
+int contacts_add(const struct br_storage *storage, const char *name,
+	const struct endpoint_contact *contact, char error[CONTACTS_ERROR_SIZE])
 {
 	const struct change change = {.name = name, .contact = contact, .make = make_add};
 
 	int result = check_new(name, contact, error);
-	return result == 0 ? change_book(path, &change, true, error) : result;
+	return result == 0 ? change_book(storage, &change, true, error) : result;
 }
 
 // ---- accept, update, remove ----
@@ -246,19 +248,19 @@ static int make_accept(struct contacts *book, const struct change *change, char 
 
 	if (entry == NULL)
 		return unknown_name(change->name, error);
-	(void)mark_hybrid(book, entry, false, error);
-	const int result =
-		entry->blocked ? block_key(book, change->contact->identity_key, true, error) : 0;
+	int result = forget_hybrid(book, entry, error);
+	if (result == 0 && entry->blocked)
+		result = block_key(book, change->contact->identity_key, true, error);
 	return result != 0 ? result : put_card(book, entry, change->contact, error);
 }
 
-int contacts_accept(const char *path, const char *name, const struct endpoint_contact *contact,
-	char error[CONTACTS_ERROR_SIZE])
+int contacts_accept(const struct br_storage *storage, const char *name,
+	const struct endpoint_contact *contact, char error[CONTACTS_ERROR_SIZE])
 {
 	const struct change change = {.name = name, .contact = contact, .make = make_accept};
 
 	int result = check_new(name, contact, error);
-	return result == 0 ? change_book(path, &change, false, error) : result;
+	return result == 0 ? change_book(storage, &change, false, error) : result;
 }
 
 static int make_update(struct contacts *book, const struct change *change, char *error)
@@ -269,13 +271,13 @@ static int make_update(struct contacts *book, const struct change *change, char 
 			     : put_card(book, entry, change->contact, error);
 }
 
-int contacts_update(
-	const char *path, const struct endpoint_contact *contact, char error[CONTACTS_ERROR_SIZE])
+int contacts_update(const struct br_storage *storage, const struct endpoint_contact *contact,
+	char error[CONTACTS_ERROR_SIZE])
 {
 	const struct change change = {.contact = contact, .make = make_update};
 
 	int result = check_new("name", contact, error);
-	return result == 0 ? change_book(path, &change, false, error) : result;
+	return result == 0 ? change_book(storage, &change, false, error) : result;
 }
 
 static int make_remove(struct contacts *book, const struct change *change, char *error)
@@ -284,9 +286,9 @@ static int make_remove(struct contacts *book, const struct change *change, char 
 
 	if (entry == NULL)
 		return unknown_name(change->name, error);
-	(void)mark_hybrid(book, entry, false, error);
-	const int result =
-		entry->blocked ? block_key(book, entry->contact.peer.delivery_key, true, error) : 0;
+	int result = forget_hybrid(book, entry, error);
+	if (result == 0 && entry->blocked)
+		result = block_key(book, entry->contact.peer.delivery_key, true, error);
 	if (result != 0)
 		return result;
 	size_t at = (size_t)(entry - book->entries);
@@ -296,10 +298,11 @@ static int make_remove(struct contacts *book, const struct change *change, char 
 	return 1;
 }
 
-int contacts_remove(const char *path, const char *name, char error[CONTACTS_ERROR_SIZE])
+int contacts_remove(
+	const struct br_storage *storage, const char *name, char error[CONTACTS_ERROR_SIZE])
 {
 	const struct change change = {.name = name, .make = make_remove};
-	return change_book(path, &change, false, error);
+	return change_book(storage, &change, false, error);
 }
 
 static int make_hide(struct contacts *book, const struct change *change, char *error)
@@ -315,10 +318,10 @@ static int make_hide(struct contacts *book, const struct change *change, char *e
 	return 1;
 }
 
-int contacts_hide(const char *path, const char *name, bool hidden, bool covered,
+int contacts_hide(const struct br_storage *storage, const char *name, bool hidden, bool covered,
 	char error[CONTACTS_ERROR_SIZE])
 {
 	const struct change change = {
 		.name = name, .hidden = hidden, .covered = covered, .make = make_hide};
-	return change_book(path, &change, false, error);
+	return change_book(storage, &change, false, error);
 }

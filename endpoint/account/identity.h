@@ -16,11 +16,12 @@
 // with an identity seed when it is first read.
 #pragma once
 
+#include "endpoint/account/record.h"
 #include "endpoint/contact.h"
 
 #include <limits.h>
 
-enum { IDENTITY_ERROR_SIZE = 512, IDENTITY_TEXT_SIZE = 4096 };
+enum { IDENTITY_ERROR_SIZE = RECORD_ERROR_SIZE, IDENTITY_TEXT_SIZE = 4096 };
 
 // Tells the user of `upgraded`. Takes the path.
 #define IDENTITY_UPGRADED                                                                          \
@@ -28,7 +29,8 @@ enum { IDENTITY_ERROR_SIZE = 512, IDENTITY_TEXT_SIZE = 4096 };
 	"one that relaycall id prints"
 
 struct identity {
-	char path[PATH_MAX];
+	const struct br_storage *storage;
+	char path[PATH_MAX]; // the record's location, for messages
 	uint8_t namespace_id[ENDPOINT_KEY_SIZE];
 	uint8_t identity_seed[ENDPOINT_KEY_SIZE]; // RFC 8032 private keys; wiped by identity_wipe
 	uint8_t delivery_seed[ENDPOINT_KEY_SIZE];
@@ -37,11 +39,10 @@ struct identity {
 	bool upgraded; // from version 1 by this reading: the contact is another one now
 };
 
-// Reads the file at path (NULL: $XDG_CONFIG_HOME/blindrelay/identity, or the same below
-// ~/.config), or makes one where there is none; *made says so. Processes that do so at once end up
-// with one and the same. Negative errno, and in error what is wrong and what to do about it.
-int identity_load(
-	struct identity *identity, const char *path, bool *made, char error[IDENTITY_ERROR_SIZE]);
+// Reads the record "identity", or makes one if there is none; *made says so. Clients that do so at
+// once get the same identity. Returns 0, or a negative errno and a message in error.
+int identity_load(struct identity *identity, const struct br_storage *storage, bool *made,
+	char error[IDENTITY_ERROR_SIZE]);
 // Reads the file of an identity that was loaded again, lets `change` change it, and writes it, all
 // under its lock. Negative errno, and error; the file is as it was then.
 int identity_change(struct identity *identity,
@@ -51,13 +52,6 @@ void identity_wipe(struct identity *identity);
 
 // What others get to know of it.
 void identity_contact(const struct identity *identity, struct endpoint_contact *out);
-
-// Where the identity file is, as for identity_load, without looking whether it is there.
-int identity_find_path(char out[PATH_MAX], const char *path, char error[IDENTITY_ERROR_SIZE]);
-
-// Another file of the same user: `name` beside an identity file that is called "identity", else its
-// name with ".name" behind it. -ENAMETOOLONG.
-int identity_beside(const char *identity_path, const char *name, char path[PATH_MAX]);
 
 // The file's text there and back. The parser takes anything of `size` bytes with a 0 behind them
 // and writes to it. -EINVAL and error, which begins with the identity's path; *version is 1 or 2:

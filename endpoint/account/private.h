@@ -3,8 +3,10 @@
 #pragma once
 
 #include "endpoint/account/contacts.h"
+#include "endpoint/account/record.h"
 
-#define CONTACTS_MARKS_SUFFIX ".marks"
+#define CONTACTS_RECORD "contacts"
+#define MARKS_RECORD    "contacts.marks"
 
 // Writes the message and returns result.
 int contacts_fail(char error[CONTACTS_ERROR_SIZE], int result, const char *format, ...)

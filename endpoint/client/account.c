@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Reads the identity and the contacts for an operation. See operation.h.
 #include "endpoint/client/hiding.h"
-#include "endpoint/client/operation.h"
+#include "endpoint/client/private.h"
 
 #include "lib/file/inbox.h"
 
@@ -16,8 +16,10 @@ int operation_identity(struct operation *op, struct identity *out)
 	char error[IDENTITY_ERROR_SIZE], text[PATH_MAX + 8];
 	bool made;
 
-	if (identity_load(out, op->settings.identity, &made, error) != 0)
+	if (identity_load(out, op->storage, &made, error) != 0)
 		return operation_fail(op, BR_ERROR, "%s", error);
+	if (op->storage->context == &op->br->files)
+		file_storage_remove_leftovers(&op->br->files, out);
 	if (made) {
 		snprintf(text, sizeof(text), "made %s", out->path);
 		operation_emit(op, (struct br_event){.type = BR_NOTICE,
@@ -33,7 +35,7 @@ int operation_contacts(struct operation *op, struct contacts *out)
 {
 	char error[CONTACTS_ERROR_SIZE];
 
-	return contacts_load_beside(out, op->settings.identity, error) == 0
+	return contacts_load(out, op->storage, error) == 0
 		       ? BR_OK
 		       : operation_fail(op, BR_ERROR, "%s", error);
 }

@@ -40,7 +40,7 @@ static void note_hybrid(
 	char error[CONTACTS_ERROR_SIZE];
 
 	if (entry != NULL && !entry->hybrid &&
-		contacts_note_hybrid(contacts->path, identity_key, error) != 0)
+		contacts_note_hybrid(contacts->storage, identity_key, error) != 0)
 		operation_warn(op, "%s", error);
 }
 

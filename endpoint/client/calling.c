@@ -132,7 +132,7 @@ static void read_contacts_again(struct calling *c)
 	char error[CONTACTS_ERROR_SIZE];
 	struct contacts now;
 
-	if (contacts_load(&now, c->contacts.path, error) != 0)
+	if (contacts_load(&now, c->contacts.storage, error) != 0)
 		return;
 	contacts_free(&c->contacts);
 	c->contacts = now;
@@ -157,7 +157,7 @@ void calling_note_place(struct calling *calling, const uint8_t identity_key[ENDP
 		return;
 	struct endpoint_contact contact = entry->contact;
 	contact.peer = *peer;
-	if (contacts_update(calling->contacts.path, &contact, error) == 0)
+	if (contacts_update(calling->contacts.storage, &contact, error) == 0)
 		operation_warn(calling->op, "%s has another delivery key now: noted", entry->name);
 	else
 		operation_warn(calling->op, "%s", error);

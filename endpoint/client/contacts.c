@@ -56,23 +56,24 @@ const char *br_card(struct br *br)
 }
 
 // Returns 0 or a negative errno, or 1 if there is no such action.
-static int apply(const char *path, const char *name, const char *action,
+static int apply(const struct br_storage *storage, const char *name, const char *action,
 	const struct endpoint_contact *card, char error[CONTACTS_ERROR_SIZE])
 {
 	const bool on = strncmp(action, "un", 2) != 0;
 	const char *stem = on ? action : action + 2;
 
 	if (card != NULL && strcmp(action, "add") == 0)
-		return contacts_add(path, name, card, error);
+		return contacts_add(storage, name, card, error);
 	if (card != NULL)
-		return strcmp(action, "accept") == 0 ? contacts_accept(path, name, card, error) : 1;
+		return strcmp(action, "accept") == 0 ? contacts_accept(storage, name, card, error)
+						     : 1;
 	if (strcmp(action, "remove") == 0)
-		return contacts_remove(path, name, error);
+		return contacts_remove(storage, name, error);
 	if (strcmp(stem, "block") == 0)
-		return contacts_block(path, name, on, error);
+		return contacts_block(storage, name, on, error);
 	if (strcmp(stem, "hide") == 0)
-		return contacts_hide(path, name, on, false, error);
-	return strcmp(stem, "cover") == 0 ? contacts_hide(path, name, true, on, error) : 1;
+		return contacts_hide(storage, name, on, false, error);
+	return strcmp(stem, "cover") == 0 ? contacts_hide(storage, name, true, on, error) : 1;
 }
 
 int br_contact_change(struct br *br, const char *name, const char *action, const char *card)
@@ -88,7 +89,7 @@ int br_contact_change(struct br *br, const char *name, const char *action, const
 	if (code != BR_OK)
 		return code;
 	const int result =
-		apply(contacts.path, name, action, card != NULL ? &contact : NULL, error);
+		apply(contacts.storage, name, action, card != NULL ? &contact : NULL, error);
 	contacts_free(&contacts);
 	if (result > 0)
 		return operation_fail(op, BR_INVALID,

@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-int br_open(struct br **out, const char *identity, br_event_fn *event, void *context)
+static int create(struct br **out, br_event_fn *event, void *context)
 {
 	struct br *br = calloc(1, sizeof(*br));
 
@@ -25,12 +25,36 @@ int br_open(struct br **out, const char *identity, br_event_fn *event, void *con
 	uv_idle_init(&br->loop, &br->work);
 	uv_async_init(&br->loop, &br->alive, NULL);
 	uv_timer_init(&br->loop, &br->deadline);
-	br->base.settings.identity = identity != NULL ? client_keep_string(br, identity) : NULL;
-	if (identity != NULL && br->base.settings.identity == NULL) {
-		br_close(br);
-		return BR_ERROR;
-	}
+	br->base.storage = &br->storage;
+	br->presence = -1;
 	*out = br;
+	return BR_OK;
+}
+
+int br_open(struct br **out, const char *identity, br_event_fn *event, void *context)
+{
+	if (create(out, event, context) != BR_OK)
+		return BR_ERROR;
+	struct br *br = *out;
+	(void)file_storage_init(&br->files, identity); // the first read reports a problem
+	br->storage = br->files.storage;
+	br->base.settings.identity = br->files.identity;
+	return BR_OK;
+}
+
+int br_open_storage(
+	struct br **out, const struct br_storage *storage, br_event_fn *event, void *context)
+{
+	*out = NULL;
+	if (storage == NULL || storage->read == NULL || storage->write == NULL ||
+		(storage->lock == NULL) != (storage->unlock == NULL))
+		return BR_INVALID;
+	if (create(out, event, context) != BR_OK)
+		return BR_ERROR;
+	struct br *br = *out;
+	br->storage = *storage;
+	br->presence = presence_in_memory(br->presence_path);
+	br->base.settings.identity = br->presence_path;
 	return BR_OK;
 }
 
@@ -61,13 +85,16 @@ void br_close(struct br *br)
 	uv_loop_close(&br->loop);
 	for (size_t i = 0; i < CLIENT_OPERATIONS_MAX; i++)
 		free(br->results[i].reason);
+	presence_hide(&br->presence);
 	tdestroy(br->strings, free);
 	free(br);
 }
 
 const char *br_error(const struct br *br)
 {
-	return br != NULL ? br->error : "cannot open a client: free some memory or descriptors";
+	return br != NULL ? br->error
+			  : "cannot open a client: memory or descriptors are short, or its storage "
+			    "lacks a callback";
 }
 
 static bool runs(const struct br *br, br_id id)

@@ -5,11 +5,8 @@
 
 #include "endpoint/mail/mail_state.h"
 
-#include <limits.h>
-
 struct mail_file {
 	struct operation *op; // gets the notices
-	char path[PATH_MAX];
 	int lock;
 	struct mail_state state; // between mail_file_open and mail_file_close
 };
@@ -21,5 +18,3 @@ int mail_file_open(struct mail_file *file);
 int mail_file_read(struct mail_file *file);
 // Writes what has changed, wipes the state and unlocks. The same.
 int mail_file_close(struct mail_file *file);
-// The file of an identity. False: said why.
-bool mail_file_find(struct mail_file *file, const char *identity_path);

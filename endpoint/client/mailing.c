@@ -529,10 +529,6 @@ struct mailing *mailing_open(uv_loop_t *loop, struct operation *op, const struct
 	g->done = done;
 	g->context = context;
 	g->inbox.op = g->file.op = op;
-	if (!mail_file_find(&g->file, identity->path)) {
-		free(g);
-		return NULL;
-	}
 	choose_relays(g, identity);
 	uv_timer_init(loop, &g->timer);
 	g->timer.data = g;

@@ -59,6 +59,7 @@ struct operation_kind {
 struct operation {
 	struct br *br;
 	uv_loop_t *loop;
+	const struct br_storage *storage;
 	br_id id;
 	const struct operation_kind *kind;
 	struct settings settings;

@@ -69,14 +69,11 @@ json_t *outbox_fields(struct operation *op, const struct mail_sent *sent)
 
 int br_outbox(struct br *br, br_event_fn *each, void *context)
 {
-	char path[PATH_MAX], error[IDENTITY_ERROR_SIZE];
 	struct operation *op = &br->base;
 	struct mail_file file = {.op = op};
 	bool more = true;
 
-	if (identity_find_path(path, op->settings.identity, error) != 0)
-		return operation_fail(op, BR_ERROR, "%s", error);
-	if (!mail_file_find(&file, path) || mail_file_read(&file) != 0)
+	if (mail_file_read(&file) != 0)
 		return BR_ERROR;
 	for (uint32_t i = 0; more && i < file.state.sent_count; i++) {
 		const struct br_event item = {

@@ -2,17 +2,18 @@
 // See presence.h.
 #include "endpoint/client/presence.h"
 
-#include "endpoint/account/identity.h"
-
 #include <fcntl.h>
+#include <stdio.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
-static int open_identity(const char *identity)
+int presence_in_memory(char path[static PRESENCE_PATH_SIZE])
 {
-	char path[PATH_MAX], error[IDENTITY_ERROR_SIZE];
-	return identity_find_path(path, identity, error) == 0 ? open(path, O_RDONLY | O_CLOEXEC)
-							      : -1;
+	const int file = memfd_create("presence", MFD_CLOEXEC);
+
+	snprintf(path, PRESENCE_PATH_SIZE, "/proc/self/fd/%d", file);
+	return file;
 }
 
 uint64_t presence_with(enum presence_with what, const uint8_t identity_key[static 32])
@@ -27,7 +28,7 @@ int presence_show(const char *identity, uint64_t what)
 {
 	struct flock lock = {
 		.l_type = F_RDLCK, .l_whence = SEEK_SET, .l_start = (off_t)what, .l_len = 1};
-	int file = open_identity(identity);
+	int file = open(identity, O_RDONLY | O_CLOEXEC);
 	if (file >= 0)
 		(void)fcntl(file, F_OFD_SETLK, &lock);
 	return file;
@@ -44,7 +45,7 @@ bool presence_seen(const char *identity, uint64_t what)
 {
 	struct flock lock = {
 		.l_type = F_WRLCK, .l_whence = SEEK_SET, .l_start = (off_t)what, .l_len = 1};
-	int file = open_identity(identity);
+	int file = open(identity, O_RDONLY | O_CLOEXEC);
 	if (file < 0)
 		return false;
 	bool seen = fcntl(file, F_OFD_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;

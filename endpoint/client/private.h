@@ -3,6 +3,8 @@
 #pragma once
 
 #include "endpoint/client/operation.h"
+#include "endpoint/client/presence.h"
+#include "endpoint/io/file_storage.h"
 
 enum { CLIENT_OPERATIONS_MAX = 1024 };
 
@@ -27,6 +29,10 @@ struct br {
 	uv_timer_t deadline; // of br_wait
 	br_event_fn *event;
 	void *context;
+	struct br_storage storage;
+	struct file_storage files; // of br_open
+	int presence;              // of br_open_storage; else -1
+	char presence_path[PRESENCE_PATH_SIZE];
 	struct operation base; // never runs; has the settings, and reports for other functions
 	TAILQ_HEAD(, operation) operations;
 	STAILQ_HEAD(, client_answer) answers;

@@ -7,7 +7,8 @@
 // Strings belong to the client, and stay until it is closed. Zeros are the defaults, except for the
 // members that say so.
 struct settings {
-	const char *identity, *tokens, *directory;
+	const char *identity; // the path for presence.h
+	const char *tokens, *directory;
 	struct endpoint_contact_relay relay; // in the place of the stored ones
 	uint64_t limit;                      // bytes of an incoming file; default UINT64_MAX
 	unsigned relay_after_ms;             // default UINT32_MAX

@@ -4,10 +4,14 @@
 
 #include "lib/file/file.h"
 
+#include <sodium.h>
+
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+#define TOO_LONG "the path of the identity file is too long"
 
 enum { RECORD_MAX = 256 << 20, LOCK_WITHOUT_FILE = INT_MAX };
 
@@ -28,7 +32,7 @@ int file_storage_path(const struct file_storage *files, const char *name, char p
 		length = snprintf(path, PATH_MAX, "%.*s%s", folder, identity, name);
 	else
 		length = snprintf(path, PATH_MAX, "%s.%s", identity, name);
-	return length < PATH_MAX ? 0 : -ENAMETOOLONG;
+	return length < PATH_MAX && files->problem == NULL ? 0 : -ENAMETOOLONG;
 }
 
 static int read_record(void *context, const char *name, void **data, size_t *size)
@@ -87,11 +91,15 @@ static void unlock_record(void *context, int lock)
 
 static void describe_record(void *context, const char *name, int result, char *text, size_t size)
 {
+	const struct file_storage *files = context;
 	char path[PATH_MAX];
 
-	if (file_storage_path(context, name, path) != 0)
-		return;
-	if (result == 0)
+	if (file_storage_path(files, name, path) != 0)
+		snprintf(text, size, "%s",
+			result == 0              ? name
+			: files->problem != NULL ? files->problem
+						 : TOO_LONG);
+	else if (result == 0)
 		snprintf(text, size, "%s", path);
 	else
 		file_private_explain(path, result, text, size);
@@ -101,7 +109,7 @@ const char *file_storage_init(struct file_storage *files, const char *identity)
 {
 	const char *config = getenv("XDG_CONFIG_HOME"), *home = getenv("HOME");
 	char *path = files->identity;
-	int length;
+	int length = 0;
 
 	*files = (struct file_storage){.storage = {files, read_record, write_record, lock_record,
 					       unlock_record, describe_record}};
@@ -112,6 +120,25 @@ const char *file_storage_init(struct file_storage *files, const char *identity)
 	else if (home != NULL && home[0] == '/')
 		length = snprintf(path, PATH_MAX, "%s/.config/blindrelay/identity", home);
 	else
-		return "there is no home folder: name a file with --identity";
-	return length < PATH_MAX ? NULL : "the path of the identity file is too long";
+		files->problem = "there is no home folder: name a file with --identity";
+	if (length >= PATH_MAX)
+		files->problem = TOO_LONG;
+	return files->problem;
+}
+
+void file_storage_remove_leftovers(
+	const struct file_storage *files, const struct identity *identity)
+{
+	char text[IDENTITY_TEXT_SIZE], path[PATH_MAX];
+
+	identity_format(identity, text);
+	char *relays = strstr(text, "\nrelay");
+	if (relays != NULL)
+		*relays = 0;
+	file_remove_leftovers(files->identity, text);
+	sodium_memzero(text, sizeof(text));
+	if (file_storage_path(files, "letters", path) == 0)
+		file_remove_leftovers(path, "blindrelay-mail\n");
+	if (file_storage_path(files, "threads", path) == 0)
+		file_remove_unfinished(path);
 }

@@ -4,7 +4,7 @@
 // NAME beside it. Otherwise it is the identity's path with ".NAME" behind it.
 #pragma once
 
-#include "endpoint/storage.h"
+#include "endpoint/account/identity.h"
 
 #include <limits.h>
 #include <stdbool.h>
@@ -12,11 +12,17 @@
 struct file_storage {
 	struct br_storage storage; // points to this struct, which must not move
 	char identity[PATH_MAX];
-	bool creating; // the identity is locked and has no file yet
+	const char *problem; // the result of file_storage_init
+	bool creating;       // the identity is locked and has no file yet
 };
 
 // Sets the storage up, and touches no file. identity is a path, or NULL for blindrelay/identity
-// below $XDG_CONFIG_HOME or ~/.config. Returns NULL, or a message that says what is wrong.
+// below $XDG_CONFIG_HOME or ~/.config. Returns NULL, or a message that says what is wrong. Each
+// read then fails with that message.
 const char *file_storage_init(struct file_storage *files, const char *identity);
-// Writes the path of a record. Returns 0 or -ENAMETOOLONG.
+// Writes the path of a record. Returns 0, or -ENAMETOOLONG if it has none.
 int file_storage_path(const struct file_storage *files, const char *name, char path[PATH_MAX]);
+// Removes copies of keys that a killed process has left. A copy of the identity must have the keys
+// of the loaded one, so none is lost.
+void file_storage_remove_leftovers(
+	const struct file_storage *files, const struct identity *identity);

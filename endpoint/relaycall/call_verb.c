@@ -137,9 +137,9 @@ static void ask_to_call(struct call_run *c, const struct br_event *event)
 	if (!questions_ask(
 		    &c->run.questions, br_event_id(event), br_event_text(event, "description"))) {
 		if (!c->asked)
-			c->code = relaycall_fail(
-				RELAYCALL_USAGE, "--cover always waits for your word to call, and "
-						 "there is no terminal to ask on");
+			c->code = relaycall_fail(RELAYCALL_USAGE,
+				"--cover always waits for your word to call, and "
+				"there is no terminal to ask on");
 		(void)br_end(c->run.br, c->run.id);
 	}
 	c->asked = true;
@@ -218,8 +218,8 @@ int relaycall_call(const struct relaycall_options *options)
 int relaycall_answer(const struct relaycall_options *options)
 {
 	if (!options->automatic && !options->ask && !isatty(STDIN_FILENO))
-		return relaycall_fail(
-			RELAYCALL_USAGE, "there is no terminal to ask at: --auto answers every "
-					 "call, --ask reads y or n from the input");
+		return relaycall_fail(RELAYCALL_USAGE,
+			"there is no terminal to ask at: --auto answers every "
+			"call, --ask reads y or n from the input");
 	return talk(options, true);
 }

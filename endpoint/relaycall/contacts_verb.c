@@ -2,7 +2,7 @@
 // relaycall contacts: who is in the book, and changes of it.
 #include "endpoint/account/card_json.h"
 #include "endpoint/account/contacts.h"
-#include "endpoint/account/identity.h"
+#include "endpoint/io/file_storage.h"
 #include "endpoint/account/safety_number.h"
 #include "endpoint/relaycall/output.h"
 
@@ -16,13 +16,13 @@
 // Makes no identity.
 static bool is_own(const struct relaycall_options *options, const struct endpoint_contact *contact)
 {
-	char path[PATH_MAX], error[IDENTITY_ERROR_SIZE];
+	char error[IDENTITY_ERROR_SIZE];
 	struct endpoint_contact own;
 	struct identity identity;
 	bool made;
 
-	if (identity_find_path(path, options->identity, error) != 0 || access(path, F_OK) != 0 ||
-		identity_load(&identity, path, &made, error) != 0)
+	if (access(relaycall_files(options)->identity, F_OK) != 0 ||
+		identity_load(&identity, &relaycall_files(options)->storage, &made, error) != 0)
 		return false;
 	identity_contact(&identity, &own);
 	identity_wipe(&identity);
@@ -132,8 +132,8 @@ static int show(const struct contacts *book, const char *name, bool json)
 // ---- changing ----
 
 static int change(const struct contacts *book, const struct relaycall_options *options,
-	int (*make)(const char *path, const char *name, const struct endpoint_contact *contact,
-		char *error),
+	int (*make)(const struct br_storage *storage, const char *name,
+		const struct endpoint_contact *contact, char *error),
 	const char *result)
 {
 	char error[CONTACTS_ERROR_SIZE], fingerprint[ENDPOINT_CONTACT_FINGERPRINT_SIZE];
@@ -146,7 +146,7 @@ static int change(const struct contacts *book, const struct relaycall_options *o
 			endpoint_contact_parse(name, &contact) == 0
 				? "the name comes first, then the card"
 				: error);
-	if (make(book->path, name, &contact, error) != 0)
+	if (make(book->storage, name, &contact, error) != 0)
 		return relaycall_fail(
 			contacts_name_valid(name) ? RELAYCALL_FAILED : RELAYCALL_USAGE, "%s",
 			error);
@@ -177,7 +177,7 @@ static int drop(const struct contacts *book, const struct relaycall_options *opt
 	char error[CONTACTS_ERROR_SIZE];
 	const char *name = options->operand[1];
 
-	if (contacts_remove(book->path, name, error) != 0)
+	if (contacts_remove(book->storage, name, error) != 0)
 		return relaycall_fail(RELAYCALL_FAILED, "%s", error);
 	if (options->json)
 		output_json(json_pack("{s:s,s:s}", "result", "removed", "name", name));
@@ -192,7 +192,7 @@ static int hide(const struct contacts *book, const struct relaycall_options *opt
 	char error[CONTACTS_ERROR_SIZE];
 	const char *name = options->operand[1];
 
-	if (contacts_hide(book->path, name, hidden, covered, error) != 0)
+	if (contacts_hide(book->storage, name, hidden, covered, error) != 0)
 		return relaycall_fail(RELAYCALL_FAILED, "%s", error);
 	if (options->json)
 		output_json(json_pack("{s:s,s:s}", "result", result, "name", name));
@@ -206,7 +206,7 @@ static int block(const struct contacts *book, const struct relaycall_options *op
 	char error[CONTACTS_ERROR_SIZE];
 	const char *word = options->operand[1], *result = blocked ? "blocked" : "unblocked";
 
-	if (contacts_block(book->path, word, blocked, error) != 0)
+	if (contacts_block(book->storage, word, blocked, error) != 0)
 		return relaycall_fail(RELAYCALL_FAILED, "%s", error);
 	if (options->json)
 		output_json(json_pack("{s:s,s:s}", "result", result, "name", word));
@@ -278,7 +278,7 @@ int relaycall_contacts(const struct relaycall_options *options)
 			"blocked,\n"
 			"           contacts cover NAME, or contacts uncover NAME");
 	char error[CONTACTS_ERROR_SIZE];
-	if (contacts_load_beside(&book, options->identity, error) != 0)
+	if (contacts_load(&book, &relaycall_files(options)->storage, error) != 0)
 		return relaycall_fail(RELAYCALL_FAILED, "%s", error);
 	int code;
 	switch (action) {

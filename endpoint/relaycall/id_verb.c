@@ -3,7 +3,7 @@
 // use and notes the relays that it is given.
 #include "endpoint/account/card_json.h"
 #include "endpoint/account/contacts.h"
-#include "endpoint/account/identity.h"
+#include "endpoint/io/file_storage.h"
 #include "endpoint/account/safety_number.h"
 #include "endpoint/relaycall/qr.h"
 #include "endpoint/relaycall/output.h"
@@ -136,12 +136,21 @@ static int show(const struct identity *identity, const struct relaycall_options 
 	return code;
 }
 
+const struct file_storage *relaycall_files(const struct relaycall_options *options)
+{
+	static struct file_storage files;
+
+	(void)file_storage_init(&files, options->identity); // the first read reports a problem
+	return &files;
+}
+
 static int load(const struct relaycall_options *options, struct identity *identity, bool *made)
 {
 	char error[IDENTITY_ERROR_SIZE];
 
-	if (identity_load(identity, options->identity, made, error) != 0)
+	if (identity_load(identity, &relaycall_files(options)->storage, made, error) != 0)
 		return relaycall_fail(RELAYCALL_FAILED, "%s", error);
+	file_storage_remove_leftovers(relaycall_files(options), identity);
 	if (*made && !options->json)
 		relaycall_fail(0, "made %s", identity->path);
 	if (identity->upgraded)

@@ -3,7 +3,7 @@
 #include "endpoint/relaycall/netcheck_relays.h"
 
 #include "endpoint/account/contacts.h"
-#include "endpoint/account/identity.h"
+#include "endpoint/io/file_storage.h"
 #include "endpoint/resolve.h"
 
 #include <string.h>
@@ -32,7 +32,7 @@ static void add_contacts(struct netcheck_relays *relays, const struct relaycall_
 {
 	char error[CONTACTS_ERROR_SIZE];
 	struct contacts contacts;
-	if (contacts_load_beside(&contacts, options->identity, error) != 0)
+	if (contacts_load(&contacts, &relaycall_files(options)->storage, error) != 0)
 		return;
 	for (size_t i = 0; i < contacts.count; i++)
 		for (size_t j = 0; j < contacts.entries[i].contact.relay_count; j++) {
@@ -62,7 +62,7 @@ static int add_named(struct netcheck_relays *relays, const char *word)
 
 int netcheck_relays_find(struct netcheck_relays *relays, const struct relaycall_options *options)
 {
-	char path[PATH_MAX], error[CONTACTS_ERROR_SIZE] = "it names none";
+	char error[CONTACTS_ERROR_SIZE] = "it names none";
 	const char *word = options->operand[0];
 	struct identity identity;
 	bool made;
@@ -71,10 +71,10 @@ int netcheck_relays_find(struct netcheck_relays *relays, const struct relaycall_
 	int code = word == NULL ? RELAYCALL_OK : add_named(relays, word);
 	if (code != RELAYCALL_OK)
 		return code;
-	if (identity_find_path(path, options->identity, error) != 0 || access(path, F_OK) != 0)
+	if (access(relaycall_files(options)->identity, F_OK) != 0)
 		return word != NULL ? RELAYCALL_OK
 				    : relaycall_wrong_usage("netcheck wants a RELAY", NULL);
-	if (identity_load(&identity, options->identity, &made, error) != 0)
+	if (identity_load(&identity, &relaycall_files(options)->storage, &made, error) != 0)
 		return relaycall_fail(RELAYCALL_FAILED, "%s", error);
 	for (size_t i = 0; i < identity.relay_count; i++)
 		add(relays, RELAYMAP_OWN, &identity.relays[i], error);
@@ -82,7 +82,8 @@ int netcheck_relays_find(struct netcheck_relays *relays, const struct relaycall_
 	if (word == NULL && relays->count > 0)
 		relays->asked = relays->count;
 	add_contacts(relays, options);
-	return relays->count > 0 ? RELAYCALL_OK
-				 : relaycall_fail(RELAYCALL_UNREACHABLE,
-					   "no relay of %s can be found: %s", path, error);
+	return relays->count > 0
+		       ? RELAYCALL_OK
+		       : relaycall_fail(RELAYCALL_UNREACHABLE, "no relay of %s can be found: %s",
+				 relaycall_files(options)->identity, error);
 }

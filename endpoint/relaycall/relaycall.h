@@ -105,3 +105,6 @@ bool relaycall_read_number(const char *text, uint64_t least, uint64_t most, uint
 
 // "relaycall: ..." and a newline to stderr; returns code.
 int relaycall_fail(int code, const char *format, ...) __attribute__((format(printf, 2, 3)));
+
+// Returns the storage of the identity that the options name.
+const struct file_storage *relaycall_files(const struct relaycall_options *options);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The trust check, with contacts and marks as they come from the disk.
 #include "endpoint/account/trust.h"
+#include "endpoint/io/file_storage.h"
 #include "lib/file/file.h"
 
 #include <setjmp.h>
@@ -12,6 +13,7 @@
 #include <string.h>
 #include <unistd.h>
 
+static struct file_storage files;
 static char folder[64], path[96], marks_path[112], error[CONTACTS_ERROR_SIZE];
 static char named[CONTACTS_NAME_MAX + 1]; // by the last check
 static struct endpoint_contact alice, stranger;
@@ -32,11 +34,13 @@ static int set_up(void **state)
 	(void)state;
 	snprintf(folder, sizeof(folder), "/tmp/test_trust_XXXXXX");
 	assert_non_null(mkdtemp(folder));
+	snprintf(path, sizeof(path), "%s/identity", folder);
+	file_storage_init(&files, path);
 	snprintf(path, sizeof(path), "%s/contacts", folder);
 	snprintf(marks_path, sizeof(marks_path), "%s.marks", path);
 	alice = person(1);
 	stranger = person(2);
-	return contacts_add(path, "alice", &alice, error);
+	return contacts_add(&files.storage, "alice", &alice, error);
 }
 
 static int tear_down(void **state)
@@ -54,7 +58,7 @@ static enum trust check(const struct endpoint_contact *identity,
 	const struct contacts_entry *entry;
 	struct contacts book;
 
-	assert_int_equal(contacts_load(&book, path, error), 0);
+	assert_int_equal(contacts_load(&book, &files.storage, error), 0);
 	const enum trust trust =
 		trust_check(&book, identity != NULL ? identity->identity_key : NULL,
 			delivery != NULL ? &delivery->peer : NULL, flags, &entry);
@@ -98,20 +102,20 @@ static void no_downgrade_until_the_user_accepts(void **state)
 	assert_int_equal(check(NULL, &alice, 0), TRUST_CONTACT);
 	assert_int_equal(check(NULL, &alice, TRUST_HYBRID_ONLY | TRUST_DATAGRAM), TRUST_DOWNGRADED);
 	assert_int_equal(check(NULL, &stranger, TRUST_HYBRID_ONLY), TRUST_DOWNGRADED);
-	assert_int_equal(contacts_note_hybrid(path, stranger.identity_key, error), 0);
+	assert_int_equal(contacts_note_hybrid(&files.storage, stranger.identity_key, error), 0);
 	assert_int_equal(access(marks_path, F_OK), -1);
 
 	text_of(path, before);
-	assert_int_equal(contacts_note_hybrid(path, alice.identity_key, error), 0);
+	assert_int_equal(contacts_note_hybrid(&files.storage, alice.identity_key, error), 0);
 	assert_string_equal(text_of(path, after), before);
-	assert_int_equal(contacts_add(path, "alice", &alice, error), 0);
+	assert_int_equal(contacts_add(&files.storage, "alice", &alice, error), 0);
 	alice.peer = person(3).peer;
-	assert_int_equal(contacts_update(path, &alice, error), 0);
+	assert_int_equal(contacts_update(&files.storage, &alice, error), 0);
 	assert_int_equal(check(NULL, &alice, 0), TRUST_DOWNGRADED);
 	assert_int_equal(check(NULL, &alice, TRUST_DATAGRAM), TRUST_CONTACT);
 	assert_int_equal(check(&alice, &alice, 0), TRUST_CONTACT);
 
-	assert_int_equal(contacts_accept(path, "alice", &alice, error), 0);
+	assert_int_equal(contacts_accept(&files.storage, "alice", &alice, error), 0);
 	assert_int_equal(check(NULL, &alice, 0), TRUST_CONTACT);
 }
 
@@ -125,12 +129,12 @@ static void an_edited_marks_file(void **state)
 		marks_key(alice.identity_key, key));
 	assert_int_equal(file_replace(marks_path, text, strlen(text), 0600), 0);
 	assert_int_equal(check(NULL, &alice, 0), TRUST_DOWNGRADED);
-	assert_int_equal(contacts_remove(path, "alice", error), 0);
+	assert_int_equal(contacts_remove(&files.storage, "alice", error), 0);
 	assert_non_null(strstr(text_of(marks_path, text), "later = kept\n"));
 	assert_null(strstr(text, key));
 
 	assert_int_equal(file_replace(marks_path, "\nblocked\n", 9, 0600), 0);
-	assert_int_equal(contacts_load(&book, path, error), -EINVAL);
+	assert_int_equal(contacts_load(&book, &files.storage, error), -EINVAL);
 	assert_non_null(strstr(error, "contacts.marks, line 2"));
 }
 
@@ -140,17 +144,17 @@ static void a_block_follows_the_contact(void **state)
 	const struct endpoint_contact renewed = person(3);
 	char card[ENDPOINT_CONTACT_TEXT_SIZE];
 
-	assert_int_equal(contacts_block(path, "ALICE", true, error), 0);
+	assert_int_equal(contacts_block(&files.storage, "ALICE", true, error), 0);
 	assert_int_equal(check(&alice, &stranger, 0), TRUST_BLOCKED);
 	assert_int_equal(check(NULL, &alice, TRUST_DATAGRAM), TRUST_BLOCKED);
 	assert_int_equal(check(&stranger, &stranger, 0), TRUST_STRANGER);
-	assert_int_equal(contacts_accept(path, "alice", &renewed, error), 0);
+	assert_int_equal(contacts_accept(&files.storage, "alice", &renewed, error), 0);
 	assert_int_equal(check(&renewed, &renewed, 0), TRUST_BLOCKED);
-	assert_int_equal(contacts_remove(path, "alice", error), 0);
+	assert_int_equal(contacts_remove(&files.storage, "alice", error), 0);
 	assert_int_equal(check(&renewed, NULL, 0), TRUST_BLOCKED);
 	assert_int_equal(check(NULL, &renewed, 0), TRUST_BLOCKED);
 	endpoint_contact_format(&renewed, card);
-	assert_int_equal(contacts_block(path, card, false, error), 0);
+	assert_int_equal(contacts_block(&files.storage, card, false, error), 0);
 	assert_int_equal(check(&renewed, &renewed, 0), TRUST_STRANGER);
 }
 
@@ -162,13 +166,13 @@ static void a_stranger_is_blocked_as_shown(void **state)
 	marks_key_forms(stranger.identity_key, forms);
 	for (unsigned i = 0; i < MARK_FORMS; i++) {
 		sprintf(word, " Unknown  %s\r\n", forms[i]);
-		assert_int_equal(contacts_block(path, word, true, error), 0);
+		assert_int_equal(contacts_block(&files.storage, word, true, error), 0);
 		assert_int_equal(check(&stranger, &stranger, 0), TRUST_BLOCKED);
-		assert_int_equal(contacts_block(path, word, false, error), 0);
+		assert_int_equal(contacts_block(&files.storage, word, false, error), 0);
 		assert_int_equal(check(&stranger, &stranger, 0), TRUST_STRANGER);
-		assert_int_equal(contacts_block(path, word, false, error), -ENOENT);
+		assert_int_equal(contacts_block(&files.storage, word, false, error), -ENOENT);
 	}
-	assert_int_equal(contacts_block(path, "alexandria", true, error), -ENOENT);
+	assert_int_equal(contacts_block(&files.storage, "alexandria", true, error), -ENOENT);
 	assert_true(marks_form_parse("unknown 1A2B3C4D", word));
 	assert_string_equal(word, "1a2b 3c4d");
 }
@@ -181,11 +185,12 @@ static void a_stranger_cannot_get_a_contact_blocked(void **state)
 	marks_key_forms(alice.identity_key, forms);
 	for (unsigned i = 0; i < MARK_FORMS; i++) {
 		sprintf(word, "unknown %s", forms[i]);
-		assert_int_equal(contacts_block(path, word, true, error), i % 2 == 0 ? -EEXIST : 0);
+		assert_int_equal(contacts_block(&files.storage, word, true, error),
+			i % 2 == 0 ? -EEXIST : 0);
 	}
 	memcpy(stranger.identity_key, alice.identity_key, ENDPOINT_KEY_SIZE);
 	endpoint_contact_format(&stranger, word);
-	assert_int_equal(contacts_block(path, word, true, error), -EKEYREJECTED);
+	assert_int_equal(contacts_block(&files.storage, word, true, error), -EKEYREJECTED);
 	assert_int_equal(check(&alice, &alice, 0), TRUST_CONTACT);
 }
 

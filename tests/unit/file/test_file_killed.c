@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Writers that are killed or that race leave a whole file and no copy, also where a file without a
 // name cannot be linked. wrap: fsync wrap: rename wrap: linkat
-#include "endpoint/account/identity.h"
+#include "endpoint/io/file_storage.h"
 #include "lib/file/file.h"
 
 #include <setjmp.h>
@@ -143,17 +143,27 @@ static void writers_without_a_lock_all_succeed(void **state)
 	assert_int_equal(count_files(false), 1);
 }
 
+static void load(struct identity *identity, const char *path)
+{
+	static struct file_storage files;
+	char error[IDENTITY_ERROR_SIZE];
+	bool made;
+
+	assert_null(file_storage_init(&files, path));
+	assert_int_equal(identity_load(identity, &files.storage, &made, error), 0);
+	file_storage_remove_leftovers(&files, identity);
+}
+
 static void leftovers_of_releases_go_and_backups_stay(void **state)
 {
 	(void)state;
 	static const char *const kept[] = {"letters", "letters.backup", "letters.BACKUP",
 		"letters.MyCopy", "letters.261228", "letters.x7QbK2a"};
-	char error[IDENTITY_ERROR_SIZE], text[IDENTITY_TEXT_SIZE];
+	char text[IDENTITY_TEXT_SIZE];
 	struct identity identity;
-	bool made;
 
-	assert_int_equal(identity_load(&identity, "identity.a1Bc2D", &made, error), 0);
-	assert_int_equal(identity_load(&identity, "identity", &made, error), 0);
+	load(&identity, "identity.a1Bc2D");
+	load(&identity, "identity");
 	for (size_t i = 0; i < sizeof(kept) / sizeof(kept[0]); i++)
 		put(kept[i], "blindrelay-mail\nkeys");
 	put("letters.a1Bc2D", "a file with other contents");
@@ -163,11 +173,11 @@ static void leftovers_of_releases_go_and_backups_stay(void **state)
 	put("letters.x7QbK2", "blindrelay-mail\nold keys");
 
 	const int lock = file_lock("letters", false);
-	assert_int_equal(identity_load(&identity, "identity", &made, error), 0);
+	load(&identity, "identity");
 	assert_int_equal(access("identity.x7QbK2", F_OK), -1);
 	assert_int_equal(access("letters.x7QbK2", F_OK), 0);
 	file_unlock(lock);
-	assert_int_equal(identity_load(&identity, "identity", &made, error), 0);
+	load(&identity, "identity");
 	assert_int_equal(access("letters.x7QbK2", F_OK), -1);
 	assert_int_equal(count_files(false), before);
 }

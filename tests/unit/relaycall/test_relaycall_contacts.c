@@ -2,6 +2,7 @@
 // The contacts book: names bound to identities, what contradicts them refused in words that help,
 // and files that are none. wrap: write
 #include "endpoint/account/contacts.h"
+#include "endpoint/io/file_storage.h"
 
 #include <sodium.h>
 
@@ -17,6 +18,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+static struct file_storage files;
 static char folder[64], path[96], error[CONTACTS_ERROR_SIZE];
 static struct contacts book;
 static bool disk_full;
@@ -35,7 +37,9 @@ static int set_up(void **state)
 {
 	(void)state;
 	snprintf(folder, sizeof(folder), "/tmp/test_contacts_XXXXXX");
-	snprintf(path, sizeof(path), "%s/contacts", mkdtemp(folder) != NULL ? folder : "");
+	snprintf(path, sizeof(path), "%s/identity", mkdtemp(folder) != NULL ? folder : "");
+	file_storage_init(&files, path);
+	snprintf(path, sizeof(path), "%s/contacts", folder);
 	return 0;
 }
 
@@ -63,7 +67,7 @@ static struct endpoint_contact person(uint8_t identity, uint8_t delivery)
 static void load(size_t count)
 {
 	contacts_free(&book);
-	if (contacts_load(&book, path, error) != 0)
+	if (contacts_load(&book, &files.storage, error) != 0)
 		fail_msg("%s", error);
 	assert_int_equal(book.count, count);
 }
@@ -76,7 +80,7 @@ static void says(const char *words)
 
 static void add(const char *name, const struct endpoint_contact *contact)
 {
-	if (contacts_add(path, name, contact, error) != 0)
+	if (contacts_add(&files.storage, name, contact, error) != 0)
 		fail_msg("%s", error);
 }
 
@@ -99,48 +103,48 @@ static void pinned(void **state)
 	assert_int_equal(strlen(known), ENDPOINT_CONTACT_FINGERPRINT_SIZE - 1);
 
 	// Another identity under the name.
-	assert_int_equal(contacts_add(path, "alice", &other, error), -EEXIST);
+	assert_int_equal(contacts_add(&files.storage, "alice", &other, error), -EEXIST);
 	says("alice is somebody else now");
 	says(known);
 	says(endpoint_contact_fingerprint(other.identity_key, shown));
 	says("relaycall contacts accept alice CARD");
 	assert_string_not_equal(known, shown);
 	// Another identity where alice is reached.
-	assert_int_equal(contacts_add(path, "eve", &there, error), -EEXIST);
+	assert_int_equal(contacts_add(&files.storage, "eve", &there, error), -EEXIST);
 	says("alice is somebody else now");
 	// Alice under another name, and elsewhere.
-	assert_int_equal(contacts_add(path, "bob", &alice, error), -EEXIST);
+	assert_int_equal(contacts_add(&files.storage, "bob", &alice, error), -EEXIST);
 	says("this is alice");
-	assert_int_equal(contacts_add(path, "alice", &moved, error), -EEXIST);
+	assert_int_equal(contacts_add(&files.storage, "alice", &moved, error), -EEXIST);
 	says("another place");
 	load(1);
 	assert_memory_equal(&book.entries[0].contact, &alice, sizeof(alice));
 
 	// On purpose.
 	add("bob", &other);
-	assert_int_equal(contacts_accept(path, "carol", &alice, error), -ENOENT);
+	assert_int_equal(contacts_accept(&files.storage, "carol", &alice, error), -ENOENT);
 	says("no contact \"carol\"");
-	assert_int_equal(contacts_accept(path, "bob", &alice, error), -EEXIST);
+	assert_int_equal(contacts_accept(&files.storage, "bob", &alice, error), -EEXIST);
 	says("relaycall contacts remove alice");
-	assert_int_equal(contacts_accept(path, "bob", &there, error), -EEXIST);
-	assert_int_equal(contacts_accept(path, "alice", &there, error), 0);
+	assert_int_equal(contacts_accept(&files.storage, "bob", &there, error), -EEXIST);
+	assert_int_equal(contacts_accept(&files.storage, "alice", &there, error), 0);
 	load(2);
 	assert_memory_equal(&contacts_find_name(&book, "ALICE")->contact, &there, sizeof(there));
-	assert_int_equal(contacts_accept(path, "alice", &alice, error), 0);
+	assert_int_equal(contacts_accept(&files.storage, "alice", &alice, error), 0);
 
 	// What alice itself has said.
-	assert_int_equal(contacts_update(path, &moved, error), 0);
+	assert_int_equal(contacts_update(&files.storage, &moved, error), 0);
 	load(2);
 	assert_memory_equal(&contacts_find_name(&book, "alice")->contact, &moved, sizeof(moved));
 	const struct endpoint_contact thief = person(1, 2), stranger = person(9, 9);
-	assert_int_equal(contacts_update(path, &thief, error), -EEXIST);
-	assert_int_equal(contacts_update(path, &stranger, error), -ENOENT);
+	assert_int_equal(contacts_update(&files.storage, &thief, error), -EEXIST);
+	assert_int_equal(contacts_update(&files.storage, &stranger, error), -ENOENT);
 
-	assert_int_equal(contacts_remove(path, "carol", error), -ENOENT);
-	assert_int_equal(contacts_remove(path, "alice", error), 0);
+	assert_int_equal(contacts_remove(&files.storage, "carol", error), -ENOENT);
+	assert_int_equal(contacts_remove(&files.storage, "alice", error), 0);
 	load(1);
 	assert_string_equal(book.entries[0].name, "bob");
-	assert_int_equal(contacts_remove(path, "bob", error), 0);
+	assert_int_equal(contacts_remove(&files.storage, "bob", error), 0);
 	load(0);
 }
 
@@ -239,10 +243,10 @@ static void names(void **state)
 		add(good[i], &alice);
 		load(1);
 		assert_string_equal(book.entries[0].name, good[i]);
-		assert_int_equal(contacts_remove(path, good[i], error), 0);
+		assert_int_equal(contacts_remove(&files.storage, good[i], error), 0);
 	}
 	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
-		if (contacts_add(path, bad[i], &alice, error) != -EINVAL)
+		if (contacts_add(&files.storage, bad[i], &alice, error) != -EINVAL)
 			fail_msg("row %zu is taken", i);
 		says("cannot be a name");
 	}
@@ -257,12 +261,14 @@ static void names(void **state)
 	};
 	char out[PATH_MAX], longest[PATH_MAX];
 	for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++) {
-		assert_int_equal(contacts_path(paths[i].identity, out), 0);
+		assert_null(file_storage_init(&files, paths[i].identity));
+		assert_int_equal(file_storage_path(&files, "contacts", out), 0);
 		assert_string_equal(out, paths[i].contacts);
 	}
 	memset(longest, 'a', sizeof(longest));
 	longest[PATH_MAX - 1] = 0;
-	assert_int_equal(contacts_path(longest, out), -ENAMETOOLONG);
+	assert_null(file_storage_init(&files, longest));
+	assert_int_equal(file_storage_path(&files, "contacts", out), -ENAMETOOLONG);
 }
 
 // ---- files ----
@@ -299,31 +305,31 @@ static void wrong_files(void **state)
 		snprintf(text, sizeof(text), "%s = %s\n%s = %s\n", rows[i].first, card,
 			rows[i].name, rows[i].card);
 		put_file(text, 0600);
-		assert_int_equal(contacts_load(&book, path, error), -EINVAL);
+		assert_int_equal(contacts_load(&book, &files.storage, error), -EINVAL);
 		says(rows[i].words);
-		assert_int_equal(contacts_add(path, "x", &bob, error), -EINVAL);
+		assert_int_equal(contacts_add(&files.storage, "x", &bob, error), -EINVAL);
 		says(rows[i].words);
-		assert_int_equal(contacts_remove(path, "a", error), -EINVAL);
+		assert_int_equal(contacts_remove(&files.storage, "a", error), -EINVAL);
 	}
 	put_file("# nobody\n\n", 0600);
 	load(0);
 	put_file("", 0644);
-	assert_int_equal(contacts_load(&book, path, error), -EPERM);
+	assert_int_equal(contacts_load(&book, &files.storage, error), -EPERM);
 	says("chmod 600");
-	assert_int_equal(contacts_add(path, "x", &bob, error), -EPERM);
+	assert_int_equal(contacts_add(&files.storage, "x", &bob, error), -EPERM);
 	unlink(path);
 	mkfifo(path, 0600);
-	assert_int_equal(contacts_load(&book, path, error), -EISDIR);
-	assert_int_equal(contacts_add(path, "x", &bob, error), -EISDIR);
+	assert_int_equal(contacts_load(&book, &files.storage, error), -EISDIR);
+	assert_int_equal(contacts_add(&files.storage, "x", &bob, error), -EISDIR);
 	unlink(path);
-	assert_int_equal(contacts_remove(path, "x", error), -ENOENT);
+	assert_int_equal(contacts_remove(&files.storage, "x", error), -ENOENT);
 	says("no contacts yet");
 
 	add("alice", &alice);
 	disk_full = true;
-	assert_int_equal(contacts_add(path, "bob", &bob, error), -ENOSPC);
+	assert_int_equal(contacts_add(&files.storage, "bob", &bob, error), -ENOSPC);
 	says("cannot write");
-	assert_int_equal(contacts_remove(path, "alice", error), -ENOSPC);
+	assert_int_equal(contacts_remove(&files.storage, "alice", error), -ENOSPC);
 	disk_full = false;
 	load(1);
 }
@@ -381,7 +387,7 @@ static void full(void **state)
 		snprintf(name, sizeof(name), "n%u", i);
 		if (i == CONTACTS_MAX) {
 			put_file(text, 0600);
-			assert_int_equal(contacts_add(path, name, &c, error), -ENOSPC);
+			assert_int_equal(contacts_add(&files.storage, name, &c, error), -ENOSPC);
 			says("is full");
 		}
 		size += (size_t)snprintf(text + size, room - size, "%s = %s\n", name, card);

@@ -2,6 +2,7 @@
 // Processes that change one contacts book at once, and one that is killed at random instants:
 // nothing that was done is lost, and whoever reads finds a whole book at any time.
 #include "endpoint/account/contacts.h"
+#include "endpoint/io/file_storage.h"
 
 #include <sodium.h>
 
@@ -22,13 +23,16 @@
 
 enum { WRITERS = 6, ADDS = 12, KILLS = 25, KILL_ADDS = 200, LIFE_US = 6000 };
 
+static struct file_storage files;
 static char folder[64], path[96], error[CONTACTS_ERROR_SIZE];
 
 static int set_up(void **state)
 {
 	(void)state;
 	snprintf(folder, sizeof(folder), "/tmp/test_contacts_XXXXXX");
-	snprintf(path, sizeof(path), "%s/contacts", mkdtemp(folder) != NULL ? folder : "");
+	snprintf(path, sizeof(path), "%s/identity", mkdtemp(folder) != NULL ? folder : "");
+	file_storage_init(&files, path);
+	snprintf(path, sizeof(path), "%s/contacts", folder);
 	return 0;
 }
 
@@ -59,12 +63,12 @@ static int add(unsigned writer, unsigned number)
 	crypto_sign_seed_keypair(c.peer.delivery_key, secret, seed);
 	endpoint_contact_address_parse("192.0.2.1", &c.relays[0].addresses[0]);
 	name_of(name, writer, number);
-	return contacts_add(path, name, &c, error);
+	return contacts_add(&files.storage, name, &c, error);
 }
 
 static void load(struct contacts *book)
 {
-	if (contacts_load(book, path, error) != 0)
+	if (contacts_load(book, &files.storage, error) != 0)
 		fail_msg("%s", error);
 }
 
@@ -80,7 +84,7 @@ static void writers(void **state)
 		for (unsigned i = 0; i < ADDS; i++) {
 			name_of(name, w, i - 1);
 			if (add(w, i) != 0 ||
-				(i % 2 == 1 && contacts_remove(path, name, error) != 0))
+				(i % 2 == 1 && contacts_remove(&files.storage, name, error) != 0))
 				_exit(1);
 		}
 		_exit(0);

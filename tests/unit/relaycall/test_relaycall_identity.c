@@ -2,6 +2,7 @@
 // The identity file: made once, upgraded from version 1 without losing anything, changed whole or
 // not at all, by many processes at once; and everything that is none. wrap: write wrap: rename
 #include "endpoint/account/identity.h"
+#include "endpoint/io/file_storage.h"
 
 #include <sodium.h>
 
@@ -18,6 +19,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+static struct file_storage disk;
 static char folder[64], path[96];
 static bool disk_full, no_rename;
 
@@ -50,6 +52,7 @@ static int set_up(void **state)
 	(void)state;
 	snprintf(folder, sizeof(folder), "/tmp/test_identity_XXXXXX");
 	snprintf(path, sizeof(path), "%s/identity", mkdtemp(folder) != NULL ? folder : "");
+	file_storage_init(&disk, path);
 	return 0;
 }
 
@@ -100,7 +103,7 @@ static struct identity load(bool is_made)
 	char error[IDENTITY_ERROR_SIZE] = "";
 	struct identity identity;
 	bool made;
-	if (identity_load(&identity, path, &made, error) != 0)
+	if (identity_load(&identity, &disk.storage, &made, error) != 0)
 		fail_msg("%s", error);
 	assert_int_equal(made, is_made);
 	return identity;
@@ -112,7 +115,7 @@ static void refuse(int result, const char *words)
 	struct identity identity;
 	const struct identity nothing = {.upgraded = false};
 	bool made;
-	assert_int_equal(identity_load(&identity, path, &made, error), result);
+	assert_int_equal(identity_load(&identity, &disk.storage, &made, error), result);
 	if (strstr(error, words) == NULL)
 		fail_msg("not \"%s\": %s", words, error);
 	assert_false(made);
@@ -247,7 +250,7 @@ static void at_once(const char *text, void (*check)(const struct endpoint_contac
 		bool made;
 		close(start[1]);
 		(void)!read(start[0], &byte, 1);
-		if (identity_load(&identity, path, &made, error) != 0)
+		if (identity_load(&identity, &disk.storage, &made, error) != 0)
 			_exit(1);
 		identity_contact(&identity, &contact);
 		_exit(__real_write(results[1], contact.identity_key, 32) != 32);
