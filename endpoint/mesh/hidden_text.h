@@ -18,7 +18,7 @@ enum {
 	HIDDEN_TEXT_MAX = BOX_PAYLOAD_MAX - SEALED_MESSAGE_OVERHEAD - HIDDEN_TEXT_HEADER,
 	HIDDEN_RECEIPT_SIZE = 2 + HIDDEN_TEXT_ID,
 };
-static_assert(HIDDEN_TEXT_MAX == 550, "docs/onion.md");
+static_assert(HIDDEN_TEXT_MAX == 550, "as released");
 
 struct hidden_text {
 	uint8_t id[HIDDEN_TEXT_ID]; // random, the same each time that it is sent
