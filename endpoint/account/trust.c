@@ -41,7 +41,8 @@ enum trust trust_check(const struct contacts *contacts, const uint8_t *identity_
 		return TRUST_CHANGED;
 	if (found == NULL && (flags & TRUST_KNOWN_ONLY) != 0)
 		return TRUST_UNKNOWN_REFUSED;
-	const bool expects_hybrid = found != NULL && found->hybrid && (flags & TRUST_DATAGRAM) == 0;
+	const bool expects_hybrid =
+		found != NULL && found->hybrid && (flags & TRUST_INVITATION) == 0;
 	if (identity_key == NULL && (expects_hybrid || (flags & TRUST_HYBRID_ONLY) != 0))
 		return TRUST_DOWNGRADED;
 	return found != NULL ? TRUST_CONTACT : TRUST_STRANGER;

@@ -17,7 +17,7 @@ enum trust {
 enum {
 	TRUST_KNOWN_ONLY = 1,  // refuses strangers
 	TRUST_HYBRID_ONLY = 2, // refuses the X25519 handshake from all peers
-	TRUST_DATAGRAM = 4,    // the transport has no hybrid form, so X25519 is no downgrade
+	TRUST_INVITATION = 4,  // the handshake is still to come, so X25519 is no downgrade
 };
 
 // Judges a peer by the keys that it has proven. identity_key is NULL after the X25519 handshake,

@@ -4,7 +4,10 @@
 
 #include "endpoint/account/trust.h"
 
+#include <sodium.h>
+
 #include <stdio.h>
+#include <string.h>
 
 static void report_changed(struct operation *op, const char *what,
 	const struct contacts_entry *entry, const uint8_t *identity_key)
@@ -75,18 +78,13 @@ static unsigned demanded(const struct operation *op)
 
 bool admission_of_invitation(struct operation *op, const struct endpoint_peer *from)
 {
-	return admits(op, NULL, from, TRUST_DATAGRAM);
+	return admits(op, NULL, from, TRUST_INVITATION);
 }
 
 bool admission_of_message(
 	struct operation *op, const uint8_t *identity_key, const struct endpoint_peer *from)
 {
 	return admits(op, identity_key, from, demanded(op));
-}
-
-bool admission_of_datagram(struct operation *op, const struct endpoint_peer *from)
-{
-	return admits(op, NULL, from, TRUST_DATAGRAM | demanded(op));
 }
 
 int admission_of_receiver(struct operation *op, const struct endpoint_contact *to, bool *hybrid)
@@ -110,4 +108,31 @@ void admission_note_hybrid(struct operation *op, const uint8_t *identity_key)
 		return;
 	note_hybrid(op, &contacts, identity_key);
 	contacts_free(&contacts);
+}
+
+bool admission_keep_thread(struct operation *op, enum threads_kind kind, const struct live *live,
+	const struct endpoint_peer *peer)
+{
+	const struct live_status status = live_status(live);
+	struct threads_entry entry = {.kind = (uint8_t)kind};
+	char error[RECORD_ERROR_SIZE];
+	struct contacts contacts;
+
+	if (status.identity_key == NULL || operation_contacts(op, &contacts) != BR_OK)
+		return false;
+	memcpy(entry.own_identity, op->self.identity_key, ENDPOINT_KEY_SIZE);
+	memcpy(entry.identity_key, status.identity_key, ENDPOINT_KEY_SIZE);
+	memcpy(entry.delivery_key, peer->delivery_key, ENDPOINT_KEY_SIZE);
+	if (kind != THREADS_OUTGOING || status.thread_kept)
+		live_thread_key(live, entry.key);
+	const int result =
+		threads_add(op->storage, &contacts, &entry, endpoint_driver_now().wall_s, error);
+	sodium_memzero(&entry, sizeof(entry));
+	contacts_free(&contacts);
+	// Another failure only costs the next short text a session. Here an outdated key may stay.
+	if (result != 0 &&
+		(op->settings.verbose ||
+			(kind == THREADS_OUTGOING && !record_is_missing(op->storage, "threads"))))
+		operation_warn(op, "%s", error);
+	return result == 0;
 }

@@ -5,6 +5,7 @@
 #pragma once
 
 #include "endpoint/client/operation.h"
+#include "endpoint/messages/live.h"
 
 #define ADMISSION_DOWNGRADE_ADVICE                                                                 \
 	"if the contact confirms using an older program, run relaycall contacts accept NAME CARD"
@@ -14,13 +15,16 @@ enum phone_trust admission_of_caller(struct operation *op, const struct contacts
 	const uint8_t *identity_key, const struct endpoint_peer *from);
 // Judges a sender by its delivery key, before the user is asked.
 bool admission_of_invitation(struct operation *op, const struct endpoint_peer *from);
-// Judges a sender after its handshake, and notes a hybrid one. identity_key: NULL if not proven.
+// Judges a sender after its handshake or by its thread, and notes a hybrid one. identity_key: NULL
+// if not proven.
 bool admission_of_message(
 	struct operation *op, const uint8_t *identity_key, const struct endpoint_peer *from);
-// Judges the sender of a text message by address or in a box.
-bool admission_of_datagram(struct operation *op, const struct endpoint_peer *from);
 
 // Finds out whether a receiver has shown the hybrid handshake before. Returns a result.
 int admission_of_receiver(struct operation *op, const struct endpoint_contact *to, bool *hybrid);
 // Notes that the owner of this key has shown the hybrid handshake, if it is a contact.
 void admission_note_hybrid(struct operation *op, const uint8_t *identity_key);
+// Stores the thread of a session that has proven the peer's identity. An outgoing one gets its key
+// only if the receiver has confirmed it. Returns false if it is not stored.
+bool admission_keep_thread(struct operation *op, enum threads_kind kind, const struct live *live,
+	const struct endpoint_peer *peer);

@@ -2,6 +2,7 @@
 // See arrival.h.
 #include "endpoint/client/arrival.h"
 
+#include "endpoint/client/private.h"
 #include "endpoint/transfer.h"
 
 #include <jansson.h>
@@ -66,9 +67,32 @@ static json_t *event_json(struct operation *op, const char *event, const struct 
 	json_object_set_new(object, "post_quantum", json_boolean(from->identity_key != NULL));
 	json_object_set_new(
 		object, "sender", json_string(known ? name : arrival_name(op, from, name)));
+	if (from->id != NULL && from->identity_key != NULL)
+		json_object_set_new(object, "id", event_hex(from->id, MESSAGE_ID_SIZE));
 	if (from->written != 0)
 		json_object_set_new(object, "written", json_integer(from->written));
 	return object;
+}
+
+static const uint8_t *proven_key(const struct arrival_from *from)
+{
+	return from->identity_key != NULL ? from->identity_key : from->delivery_key;
+}
+
+bool arrival_is_repeat(struct operation *op, const struct arrival_from *from)
+{
+	return from->id != NULL && seen_has(&op->br->seen, op->storage, proven_key(from), from->id);
+}
+
+// Emits a message, and notes its id if it is taken. A file is always taken.
+static bool emit(struct operation *op, const struct arrival_from *from, struct br_event event)
+{
+	const bool of_contact = json_object_get(event.fields, "name") != NULL;
+	const bool taken = operation_emit(op, event) || event.type == BR_FILE;
+
+	if (taken && from->id != NULL && !from->letter)
+		seen_add(&op->br->seen, op->storage, proven_key(from), from->id, of_contact);
+	return taken;
 }
 
 bool arrival_text(struct operation *op, const struct arrival_from *from, char *text, size_t size)
@@ -78,8 +102,7 @@ bool arrival_text(struct operation *op, const struct arrival_from *from, char *t
 	text[size] = 0;
 	json_object_set_new(fields, "bytes", json_integer((json_int_t)size));
 	return fields != NULL &&
-	       operation_emit(
-		       op, (struct br_event){.type = BR_TEXT, .fields = fields, .text = text});
+	       emit(op, from, (struct br_event){.type = BR_TEXT, .fields = fields, .text = text});
 }
 
 void arrival_file(struct operation *op, const struct arrival_from *from, const char *path,
@@ -90,7 +113,7 @@ void arrival_file(struct operation *op, const struct arrival_from *from, const c
 	json_object_set_new(fields, "path", json_string_nocheck(path));
 	json_object_set_new(fields, "bytes", json_integer((json_int_t)size));
 	json_object_set_new(fields, "blake3", event_hex(hash, ENDPOINT_TRANSFER_HASH_SIZE));
-	operation_emit(op, (struct br_event){.type = BR_FILE, .fields = fields});
+	emit(op, from, (struct br_event){.type = BR_FILE, .fields = fields});
 }
 
 br_id arrival_offer(

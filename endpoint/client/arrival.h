@@ -10,7 +10,9 @@
 struct arrival_from {
 	const uint8_t *delivery_key; // proven if there is no identity key, or if `live`
 	const uint8_t *identity_key; // NULL: not proven, and the message is not post-quantum
+	const uint8_t *id;           // of the message; NULL: it has none
 	bool live;
+	bool letter;      // no other transport follows it, so its id is not noted
 	uint32_t written; // of a letter: when, s since 1970; 0: now
 };
 
@@ -19,6 +21,8 @@ struct arrival_from {
 enum { ARRIVAL_NAME_SIZE = CONTACTS_NAME_MAX + 1 };
 const char *arrival_name(
 	struct operation *op, const struct arrival_from *from, char text[ARRIVAL_NAME_SIZE]);
+// Returns true if this message was emitted before. The caller confirms it, and drops it.
+bool arrival_is_repeat(struct operation *op, const struct arrival_from *from);
 // Emits a text of `size` bytes, with space for one more. Returns false if it was not taken.
 bool arrival_text(struct operation *op, const struct arrival_from *from, char *text, size_t size);
 // Emits a file that lies in its folder now.

@@ -40,14 +40,17 @@ static size_t write_text(void *context, uint8_t *address, uint8_t *payload)
 {
 	struct boxing *s = context;
 	uint8_t message[HIDDEN_TEXT_HEADER + HIDDEN_TEXT_MAX];
+	struct threaded plain;
 	const struct endpoint_time now = endpoint_driver_now();
 
 	s->text.wants_receipt =
 		hidden_boxes_own(box_way_boxes(s->way), now.monotonic_ms, &s->text.relay);
-	const size_t size = hidden_text_build(message, &s->text);
+	memcpy(plain.id, s->sending->id, sizeof(plain.id));
+	plain.size = hidden_text_build(plain.content, &s->text);
+	const size_t size = threaded_seal(s->sending->thread_key, &plain, message);
 	const int result = endpoint_seal_message(
 		s->session.relays[0].core, &s->contact->peer, message, size, now, address, payload);
-	sodium_memzero(message, sizeof(message));
+	sodium_memzero(&plain, sizeof(plain));
 	return result == 0 ? size + SEALED_MESSAGE_OVERHEAD : 0;
 }
 
@@ -82,13 +85,21 @@ static void on_box(void *context, enum hidden_boxes_event event)
 
 // ---- the receipt ----
 
+static bool is_receipt(const struct boxing *s, const struct endpoint_event *event)
+{
+	struct threaded plain;
+
+	return threaded_open(s->sending->thread_key, event->data, event->size, &plain) &&
+	       hidden_receipt_is(plain.content, plain.size, s->text.id);
+}
+
 static void confirmed(struct boxing *s)
 {
 	const double seconds = (double)(endpoint_driver_now().monotonic_ms - s->begun_ms) / 1000;
 
 	hidden_boxes_received(box_way_boxes(s->way));
 	json_t *fields = json_pack("{s:s,s:f,s:b,s:O,s:b}", "result", "sent", "seconds", seconds,
-		"confirmed", true, "relays", s->relays, "post_quantum", false);
+		"confirmed", true, "relays", s->relays, "post_quantum", true);
 	session_finish(&s->session, sending_succeed(s->sending, BR_DELIVERED, fields));
 }
 
@@ -110,21 +121,12 @@ static void on_event(struct session_relay *relay, const struct endpoint_event *e
 			session_finish(session, ROUTE_UNUSABLE);
 		break;
 	case ENDPOINT_MESSAGE:
-		if (event->message.sealed &&
-			memcmp(event->message.from, &s->contact->peer, sizeof(s->contact->peer)) ==
-				0 &&
-			hidden_receipt_is(event->data, event->size, s->text.id))
+		if (is_receipt(s, event))
 			confirmed(s);
 		break;
 	default:
 		break;
 	}
-}
-
-static void give_up(struct boxing *s, int code, const char *result, const char *text)
-{
-	s->sending->may_have_arrived = s->left;
-	session_finish(&s->session, sending_fail(s->sending, code, result, text));
 }
 
 static void wake(struct boxing *s, uint64_t now_ms)
@@ -162,11 +164,8 @@ static void on_due(struct session *session)
 		if (s->left)
 			turn(s);
 		wake(s, now_ms);
-	} else if (s->left) {
-		give_up(s, BR_PEER, "no answer",
-			"no receipt has come in the time given: the contact may be away");
 	} else {
-		session_finish(session, ROUTE_UNUSABLE);
+		session_finish(session, s->left ? ROUTE_SILENT : ROUTE_UNUSABLE);
 	}
 }
 
@@ -174,9 +173,11 @@ static void on_interrupted(struct session *session)
 {
 	struct boxing *s = session->context;
 
-	give_up(s, BR_STOPPED, "interrupted",
-		s->left ? "interrupted; the text has left, and no receipt has come"
-			: "interrupted; nothing has left");
+	s->sending->may_have_arrived = s->left;
+	session_finish(
+		session, sending_fail(s->sending, BR_STOPPED, "interrupted",
+				 s->left ? "interrupted; the text has left, and no receipt has come"
+					 : "interrupted; nothing has left"));
 }
 
 static void on_ended(struct session *session)
@@ -224,7 +225,7 @@ static void begin_stage(struct operation *op)
 	if (!session_begin(&s->session, op, sending->route.own, 1))
 		return;
 	s->begun_ms = endpoint_driver_now().monotonic_ms;
-	s->end_ms = s->begun_ms + timeout_s * UINT64_C(1000);
+	s->end_ms = s->begun_ms + timeout_s * UINT64_C(1000) / 2; // a session gets the other half
 	wake(s, s->begun_ms);
 	if (open_way(s) == 0)
 		endpoint_register(s->session.relays[0].core, endpoint_driver_now());

@@ -6,6 +6,7 @@
 #include "endpoint/client/admission.h"
 #include "endpoint/messages/route.h"
 #include "endpoint/client/arrival.h"
+#include "endpoint/phone/burst.h"
 #include "endpoint/transfer.h"
 #include "lib/crypto/blake3.h"
 
@@ -181,7 +182,15 @@ static void data(
 static void whole(
 	struct direct_inbox *inbox, struct direct_file *file, const struct phone_event *event)
 {
-	const struct arrival_from from = from_of(file);
+	const uint8_t *id = phone_stream_message_id(phone_of(inbox), file->stream);
+	struct arrival_from from = from_of(file);
+	from.id = id != NULL && !sodium_is_zero(id, MESSAGE_ID_SIZE) ? id : NULL;
+	if (arrival_is_repeat(inbox->op, &from)) {
+		file->file.stays = false;
+		close_file(inbox, file, true);
+		phone_stream_keep(phone_of(inbox), file->stream, true, phone_driver_now());
+		return;
+	}
 	int result = inbox_keep(&file->file);
 	if (result == 0)
 		arrival_file(inbox->op, &from, file->file.path, file->thing.size, event->data);

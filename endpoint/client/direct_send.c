@@ -137,6 +137,9 @@ static void offer(struct direct *s)
 	if (s->offered || phone_stream_offer(s->calling.phone, s->call, &s->thing, &s->stream,
 				  phone_driver_now()) != 0)
 		return; // the way is not open yet; PHONE_STREAM_ROOM tells
+	uint8_t *id = phone_stream_message_id(s->calling.phone, s->stream);
+	if (id != NULL)
+		memcpy(id, s->sending->id, MESSAGE_ID_SIZE);
 	s->offered = true;
 }
 

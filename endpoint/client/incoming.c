@@ -20,6 +20,7 @@ static struct arrival_from from_of(const struct incoming *in)
 {
 	return (struct arrival_from){.delivery_key = in->from.delivery_key,
 		.identity_key = live_status(in->live).identity_key,
+		.id = live_status(in->live).id,
 		.live = true};
 }
 
@@ -66,6 +67,9 @@ static bool keep(void *context)
 	struct incoming *in = context;
 	const struct arrival_from from = from_of(in);
 
+	in->repeat = arrival_is_repeat(in->relay->session->op, &from);
+	if (in->repeat)
+		return true;
 	if (in->text != NULL)
 		return arrival_text(in->relay->session->op, &from, in->text, in->text_size);
 	int result = inbox_keep(&in->file);
@@ -126,6 +130,9 @@ static void take(struct incoming *in)
 		state = in->text != NULL ? state : ENDPOINT_TRANSFER_UNKEPT;
 	}
 	in->taken = state == ENDPOINT_TRANSFER_RUNNING;
+	if (admission_keep_thread(
+		    in->relay->session->op, THREADS_FROM_STRANGER, in->live, &in->from))
+		live_confirm_thread(in->live);
 	live_take(in->live, state);
 }
 

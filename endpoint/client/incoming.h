@@ -24,6 +24,7 @@ struct incoming {
 	bool accepted;
 	bool taken; // and not refused
 	bool told;
+	bool repeat; // of a message that was shown
 };
 
 // Handles an ENDPOINT_INVITE of a text message or file. Asks the user, and accepts or declines.

@@ -4,7 +4,7 @@
 #include "endpoint/client/direct_inbox.h"
 #include "endpoint/client/incoming.h"
 #include "endpoint/client/mail_watch.h"
-#include "endpoint/client/receipts.h"
+#include "endpoint/client/short_text.h"
 #include "endpoint/client/arrival.h"
 #include "endpoint/client/registration.h"
 
@@ -148,7 +148,7 @@ static void received(
 
 	if (in == NULL)
 		return;
-	if (incoming_receive(in, event->data, event->size))
+	if (incoming_receive(in, event->data, event->size) && !in->repeat)
 		came(l, incoming_is_kept(in));
 	tick_all(l);
 }
@@ -160,7 +160,7 @@ static void ended(
 
 	if (in == NULL)
 		return;
-	const bool told = in->told;
+	const bool told = in->told && !in->repeat;
 	incoming_end(in);
 	if (told && l->op.settings.once)
 		session_finish(&l->session, l->code);
@@ -169,31 +169,20 @@ static void ended(
 static void message(
 	struct listening *l, struct session_relay *relay, const struct endpoint_event *event)
 {
-	char text[ENDPOINT_TEXT_MAX + 1];
-	struct hidden_text hidden = {0};
+	const enum short_text result = short_text_receive(&l->receipts, relay, event);
 
-	// What is not proven to come from somebody is not shown.
-	if (!event->message.sealed)
-		return;
-	const bool by_box = hidden_text_parse(event->data, event->size, &hidden);
-	const int length =
-		by_box ? (int)hidden.size : endpoint_read_text(event->data, event->size, text);
-	if (length < 0 || !admission_of_datagram(&l->op, event->message.from))
-		return;
-	if (by_box && receipts_seen(&l->receipts, &hidden)) {
-		receipts_confirm(&l->receipts, relay, event->message.from, &hidden);
-		return;
-	}
-	if (by_box)
-		memcpy(text, hidden.text, hidden.size);
-	const struct arrival_from from = {.delivery_key = event->message.from->delivery_key};
-	const bool shown = arrival_text(&l->op, &from, text, (size_t)length);
-	if (by_box && shown) {
-		receipts_confirm(&l->receipts, relay, event->message.from, &hidden);
+	if (result == SHORT_TEXT_CONFIRMING)
 		came(l, true);
-	} else {
-		came_unconfirmed(l, shown);
-	}
+	else if (result != SHORT_TEXT_DROPPED)
+		came_unconfirmed(l, result == SHORT_TEXT_TAKEN);
+}
+
+static void expire_threads(const struct listening *l)
+{
+	struct threads threads;
+
+	threads_load(&threads, l->op.storage, endpoint_driver_now().wall_s);
+	threads_free(&threads);
 }
 
 // ---- hooks ----
@@ -210,6 +199,7 @@ static void on_event(struct session_relay *relay, const struct endpoint_event *e
 		l->seen_as[relay - l->session.relays][0] = 0;
 		break;
 	case ENDPOINT_REGISTERED:
+		expire_threads(l);
 		registration_report(&l->op, relay->text, endpoint_driver_way(relay->driver), event,
 			l->seen_as[relay - l->session.relays]);
 		break;

@@ -20,6 +20,7 @@ static struct arrival_from from_of(const struct mail_person *person, uint32_t wr
 {
 	return (struct arrival_from){.delivery_key = person->delivery,
 		.identity_key = person->identity,
+		.letter = true,
 		.written = written};
 }
 
@@ -94,10 +95,12 @@ static bool show_text(void *context, const struct mail_person *person, const uin
 	size_t size, uint32_t written, const uint8_t id[static MAIL_ID_SIZE])
 {
 	struct mail_inbox *inbox = context;
-	const struct arrival_from from = from_of(person, written);
+	struct arrival_from from = from_of(person, written);
 	char copy[SERVICES_LETTER_MAX + 1];
 
-	(void)id;
+	from.id = id;
+	if (arrival_is_repeat(inbox->op, &from))
+		return true;
 	memcpy(copy, text, size);
 	inbox->shown++;
 	const bool shown = arrival_text(inbox->op, &from, copy, size);
@@ -227,11 +230,14 @@ static bool read_file(void *context, uint64_t offset, uint8_t *out, size_t size)
 static bool keep_file(void *context, const struct mail_incoming *file, bool damaged)
 {
 	struct mail_inbox *inbox = context;
-	const struct arrival_from from = from_of(&file->from, 0);
+	struct arrival_from from = from_of(&file->from, 0);
 	char name[ENDPOINT_OFFER_NAME_MAX + 1], who[ARRIVAL_NAME_SIZE];
 	int result = 0;
 
-	if (damaged) {
+	from.id = file->id;
+	if (!damaged && arrival_is_repeat(inbox->op, &from)) {
+		inbox->file.stays = false;
+	} else if (damaged) {
 		safe_name(file, name);
 		operation_warn(inbox->op,
 			"the file \"%s\" of %s is not what was to be sent: it changed meanwhile; "

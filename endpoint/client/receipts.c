@@ -11,15 +11,15 @@ enum {
 
 static void send_one(struct receipts *receipts, const struct receipt *receipt)
 {
-	uint8_t address[ENDPOINT_ADDRESS_SIZE], message[HIDDEN_RECEIPT_SIZE];
-	uint8_t sealed[HIDDEN_RECEIPT_SIZE + SEALED_MESSAGE_OVERHEAD];
+	uint8_t address[ENDPOINT_ADDRESS_SIZE];
+	uint8_t sealed[sizeof(receipt->message) + SEALED_MESSAGE_OVERHEAD];
 	const struct endpoint_time now = endpoint_driver_now();
 
-	hidden_receipt_build(message, receipt->id);
-	if (endpoint_seal_message(receipts->own->core, &receipt->to, message, sizeof(message), now,
-		    address, sealed) == 0)
+	if (endpoint_seal_message(receipts->own->core, &receipt->to, receipt->message,
+		    receipt->size, now, address, sealed) == 0)
 		(void)hidden_boxes_send(box_way_boxes(receipts->way), &receipt->relay, address,
-			sealed, sizeof(sealed), now.monotonic_ms); // or the sender tries again
+			sealed, receipt->size + SEALED_MESSAGE_OVERHEAD,
+			now.monotonic_ms); // or the sender tries again
 }
 
 // Until relays are known, receipts wait.
@@ -61,30 +61,13 @@ static bool open_way(struct receipts *receipts, struct session_relay *relay)
 	       box_way_open(&receipts->way, relay->session->op->loop, &boxes, &calls) == 0;
 }
 
-bool receipts_seen(const struct receipts *receipts, const struct hidden_text *text)
-{
-	for (unsigned i = 0; i < receipts->seen_count && i < RECEIPTS_SEEN; i++)
-		if (memcmp(receipts->seen[i], text->id, HIDDEN_TEXT_ID) == 0)
-			return true;
-	return false;
-}
-
 void receipts_confirm(struct receipts *receipts, struct session_relay *relay,
-	const struct endpoint_peer *from, const struct hidden_text *text)
+	const struct receipt *receipt, bool repeat)
 {
-	const bool new = !receipts_seen(receipts, text);
-
-	if (new)
-		memcpy(receipts->seen[receipts->seen_count++ % RECEIPTS_SEEN], text->id,
-			HIDDEN_TEXT_ID);
-	if (text->wants_receipt && receipts->owed_count < RECEIPTS_OWED &&
-		open_way(receipts, relay)) {
-		struct receipt *receipt = &receipts->owed[receipts->owed_count++];
-		receipt->to = *from;
-		receipt->relay = text->relay;
-		memcpy(receipt->id, text->id, sizeof(receipt->id));
+	if (receipts->owed_count < RECEIPTS_OWED && open_way(receipts, relay)) {
+		receipts->owed[receipts->owed_count++] = *receipt;
 		// A text that comes again has got no receipt: our relay may have other keys now.
-		hidden_boxes_renew(box_way_boxes(receipts->way), new ? FRESH_MS : 0,
+		hidden_boxes_renew(box_way_boxes(receipts->way), repeat ? 0 : FRESH_MS,
 			endpoint_driver_now().monotonic_ms);
 		box_way_wake(receipts->way);
 		send_all(receipts);

@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // br_send_text and br_send_file: run the transports that messages/route.h chooses.
+#include "endpoint/client/admission.h"
 #include "endpoint/client/sending.h"
-#include "endpoint/mesh/hidden_text.h"
 
 #include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
 
 enum {
-	CELL_TEXT_MAX = 860, // by address: fits into a cell over four relays, sealed
 	EXCLUSIVE = BR_NOW | BR_LATER | BR_BY_ADDRESS,
 };
 
@@ -56,6 +55,25 @@ static void run_route(struct operation *op)
 		operation_lookup(op, relays_of(&s->route), false, transport->begin);
 }
 
+static int find_thread(struct sending *s)
+{
+	struct operation *op = &s->op;
+	struct threads threads;
+	bool marked, met;
+
+	if (admission_of_receiver(op, &op->contact, &marked) != BR_OK)
+		return BR_ERROR;
+	threads_load(&threads, op->storage, endpoint_driver_now().wall_s);
+	const uint8_t *key =
+		threads_sending_key(&threads, op->self.identity_key, &op->contact, &met);
+	s->message.has_thread = key != NULL;
+	s->message.hybrid_only = marked || met || op->settings.post_quantum;
+	if (key != NULL)
+		memcpy(s->thread_key, key, sizeof(s->thread_key));
+	threads_free(&threads);
+	return BR_OK;
+}
+
 static void start(struct operation *op)
 {
 	struct sending *s = (struct sending *)op;
@@ -64,9 +82,12 @@ static void start(struct operation *op)
 		.to = &op->contact,
 		.flags = op->flags,
 		.size = s->offer.size,
-		.fits_box = s->text != NULL && s->offer.size <= HIDDEN_TEXT_MAX &&
-			    !op->settings.post_quantum,
+		.is_text = s->text != NULL,
 		.has_timeout = op->settings.timeout_s > 0};
+	if (find_thread(s) != BR_OK) {
+		operation_resume(op, BR_ERROR);
+		return;
+	}
 	s->route = route_first(&s->message);
 	run_route(op);
 }
@@ -76,6 +97,9 @@ static int give_up(struct sending *s, int code)
 {
 	if (s->op.stopped)
 		return sending_fail(s, BR_STOPPED, "interrupted", "interrupted");
+	if (s->route.boxed)
+		return sending_fail(s, BR_PEER, "no answer",
+			"no receipt has come in the time given: the contact may be away");
 	switch (code) {
 	case ROUTE_ABSENT:
 		return sending_fail(s, BR_PEER, "absent",
@@ -104,7 +128,7 @@ static void resume(struct operation *op)
 	if (code < 0 && !s->reported && !op->stopped) {
 		s->route = route_next(&s->message, s->route, code);
 		code = s->route.failure;
-		if (s->route.pair != pair)
+		if (s->route.pair != pair && s->route.transport != ROUTE_NONE)
 			operation_warn(op, "trying other relays");
 		if (s->route.transport != ROUTE_NONE) {
 			run_route(op);
@@ -120,6 +144,7 @@ static void destroy(struct operation *op)
 
 	if (s->text != NULL)
 		sodium_memzero(s->text, s->offer.size);
+	sodium_memzero(s->thread_key, sizeof(s->thread_key));
 	free(s->text);
 	sent_file_close(&s->file);
 }
@@ -134,9 +159,6 @@ static int check_flags(struct operation *op, unsigned flags)
 		wrong = "only one of --now, --later and --by-address makes sense";
 	else if ((flags & BR_BY_ADDRESS) != 0 && op->lane != ENDPOINT_OFFER_TEXT)
 		wrong = "only a text message goes by address: leave out --by-address";
-	else if ((flags & BR_BY_ADDRESS) != 0 && op->settings.post_quantum)
-		wrong = "a datagram is too small for ML-KEM: leave out --by-address or "
-			"--post-quantum";
 	else if ((flags & BR_LATER) != 0 && (flags & BR_HIDDEN) != 0)
 		wrong = "letters do not go by circuits: leave out --hidden or --later";
 	return wrong == NULL ? BR_OK : operation_fail(op, BR_INVALID, "%s", wrong);
@@ -154,10 +176,10 @@ static int copy_text(struct sending *s, const char *text)
 	if (by_address && s->offer.size > ENDPOINT_TEXT_MAX)
 		return operation_fail(op, BR_INVALID, "more than %u bytes do not go by address",
 			ENDPOINT_TEXT_MAX);
-	if (by_address && (op->flags & BR_HIDDEN) != 0 && s->offer.size > CELL_TEXT_MAX)
+	if (by_address && (op->flags & BR_HIDDEN) != 0 && s->offer.size > ROUTE_CELL_TEXT_MAX)
 		return operation_fail(op, BR_INVALID,
 			"by address and hidden, a text has up to %d bytes: leave --by-address out",
-			CELL_TEXT_MAX);
+			ROUTE_CELL_TEXT_MAX);
 	s->text = strdup(text);
 	return s->text != NULL ? BR_OK : operation_fail(op, BR_ERROR, OPERATION_NO_MEMORY);
 }

@@ -11,6 +11,7 @@
 #include "endpoint/messages/live.h"
 
 #include <jansson.h>
+#include <sodium.h>
 
 #include <stdio.h>
 #include <string.h>
@@ -31,6 +32,7 @@ struct attempt {
 	bool passes;       // ours has said so
 	bool hidden;
 	bool shown_hybrid; // by the contact, now or before
+	bool thread_noted;
 	uint64_t call;
 	uint64_t opened_ms;  // when the transfer began; 0: not yet
 	uint64_t look_ms;    // when to look again whether the user talks
@@ -41,7 +43,7 @@ struct attempt {
 
 static bool by_address(const struct attempt *s)
 {
-	return (s->session.op->flags & BR_BY_ADDRESS) != 0;
+	return s->sending->route.datagram;
 }
 
 static bool has_other(const struct attempt *s)
@@ -100,6 +102,26 @@ static bool somebody_talks(struct attempt *s, uint64_t now)
 	return presence_seen(s->session.op->settings.identity, PRESENCE_TALKS);
 }
 
+// Adds the fields of a box or datagram, because the session may stand in for one.
+static void add_short_text_fields(const struct attempt *s, json_t *fields)
+{
+	if (s->hidden || (s->session.op->flags & BR_BY_ADDRESS) != 0)
+		json_object_set_new(fields, "confirmed", json_true());
+	if (s->hidden) {
+		json_t *path = hiding_json(endpoint_driver_hidden(s->session.relays[0].driver));
+		json_object_set(fields, "relays", json_object_get(path, "relays"));
+		json_decref(path);
+	}
+}
+
+static void note_thread(struct attempt *s)
+{
+	if (s->live != NULL && !s->thread_noted)
+		(void)admission_keep_thread(
+			s->session.op, THREADS_OUTGOING, s->live, &s->session.op->contact.peer);
+	s->thread_noted = true;
+}
+
 static void follow_transfer(struct attempt *s, uint64_t now, uint64_t at)
 {
 	const struct endpoint_transfer_status status = transfer_of(s);
@@ -115,6 +137,7 @@ static void follow_transfer(struct attempt *s, uint64_t now, uint64_t at)
 			event_hex(status.hash, sizeof(status.hash)), "repeated",
 			(json_int_t)status.repeated, "post_quantum",
 			live_status(s->live).identity_key != NULL);
+		add_short_text_fields(s, fields);
 		session_finish(&s->session, sending_succeed(s->sending, BR_DELIVERED, fields));
 	} else if (!runs) {
 		session_finish(&s->session, sending_fail_transfer(s->sending, status.state));
@@ -149,6 +172,8 @@ static void look_after(struct attempt *s)
 		s->shown_hybrid = true;
 		admission_note_hybrid(s->session.op, status.identity_key);
 	}
+	if (status.thread_kept)
+		note_thread(s);
 	// Without the file's name, the contact accepts the call before it decides.
 	s->sending->accepted =
 		s->sending->accepted || !status.name_withheld || status.state == LIVE_TRANSFER;
@@ -248,6 +273,7 @@ static int open_call(struct attempt *s)
 		.narrow = s->hidden};
 
 	endpoint_self(s->session.relays[0].core, &config.sender);
+	memcpy(config.id, s->sending->id, sizeof(config.id));
 	memcpy(config.receiver_identity, s->session.op->contact.identity_key, ENDPOINT_KEY_SIZE);
 	live_free(s->live);
 	const int result = live_invite(&s->live, &config, &s->sending->offer, offer);
@@ -264,23 +290,39 @@ static int open_call(struct attempt *s)
 
 // ---- a text message by address ----
 
+static int send_datagram(const struct attempt *s)
+{
+	const struct sending *sending = s->sending;
+	const struct endpoint_peer *to = &sending->op.contact.peer;
+	const struct endpoint_time now = endpoint_driver_now();
+	struct endpoint *core = s->session.relays[0].core;
+	uint8_t sealed[ENDPOINT_MESSAGE_MAX];
+	struct threaded plain;
+
+	if (!sending->message.has_thread)
+		return s->at != NULL ? endpoint_send_text_at(core, to, s->at, sending->text, now)
+				     : endpoint_send_text(core, to, sending->text, now);
+	const size_t header = endpoint_offer_build(plain.content, &sending->offer);
+	memcpy(plain.id, sending->id, sizeof(plain.id));
+	memcpy(plain.content + header, sending->text, sending->offer.size);
+	plain.size = header + sending->offer.size;
+	const size_t size = threaded_seal(sending->thread_key, &plain, sealed);
+	sodium_memzero(&plain, sizeof(plain));
+	return s->at != NULL ? endpoint_send_to_peer_at(core, to, s->at, sealed, size, now)
+			     : endpoint_send_to_peer(core, to, sealed, size, now);
+}
+
 static void send_message(struct attempt *s)
 {
-	const char *text = s->sending->text;
-	int result =
-		s->at != NULL
-			? endpoint_send_text_at(s->session.relays[0].core,
-				  &s->session.op->contact.peer, s->at, text, endpoint_driver_now())
-			: endpoint_send_text(s->session.relays[0].core,
-				  &s->session.op->contact.peer, text, endpoint_driver_now());
+	const int result = send_datagram(s);
 
 	if (result != 0) {
 		session_finish(&s->session, operation_fail(s->session.op, BR_ERROR,
 						    "cannot send: %s", strerror(-result)));
 		return;
 	}
-	json_t *fields = json_pack(
-		"{s:s,s:b,s:b}", "result", "sent", "confirmed", false, "post_quantum", false);
+	json_t *fields = json_pack("{s:s,s:b,s:b}", "result", "sent", "confirmed", false,
+		"post_quantum", s->sending->message.has_thread);
 	session_finish(&s->session, sending_succeed(s->sending, BR_SENT, fields));
 }
 
@@ -293,7 +335,7 @@ static void send_call(struct attempt *s)
 
 	if (timeout == 0)
 		timeout = s->sending->route.may_store ? ANSWER_S : TIMEOUT_S;
-	s->give_up_ms = now + timeout * UINT64_C(1000);
+	s->give_up_ms = now + timeout * UINT64_C(1000) / (s->sending->route.boxed ? 2 : 1);
 	session_wake(&s->session, has_other(s) && now + CONNECT_MS < s->give_up_ms
 					  ? now + CONNECT_MS
 					  : s->give_up_ms);
@@ -406,8 +448,9 @@ static void on_interrupted(struct session *session)
 
 static void on_ended(struct session *session)
 {
-	const struct attempt *s = session->context;
+	struct attempt *s = session->context;
 
+	note_thread(s); // an unconfirmed thread ends the one before
 	live_free(s->live);
 }
 

@@ -6,16 +6,16 @@
 #include "endpoint/client/operation.h"
 #include "endpoint/client/sent_file.h"
 #include "endpoint/messages/route.h"
+#include "endpoint/messages/threaded.h"
 
 #define SENDING_NOT_CONTACT                                                                        \
 	"another identity than the contact's has answered, and got no content: ask the contact "   \
 	"for a new card, and compare the safety numbers"
 
-enum { SENDING_ID_SIZE = 16 };
-
 struct sending {
 	struct operation op;
-	uint8_t id[SENDING_ID_SIZE];
+	uint8_t id[MESSAGE_ID_SIZE];
+	uint8_t thread_key[THREADS_KEY_SIZE]; // if message.has_thread
 	struct endpoint_offer offer;
 	char *text; // or
 	struct sent_file file;

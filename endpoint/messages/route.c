@@ -3,6 +3,8 @@
 #include "endpoint/messages/route.h"
 
 #include "endpoint/client.h"
+#include "endpoint/mesh/hidden_text.h"
+#include "endpoint/messages/threaded.h"
 #include "endpoint/transfer.h"
 
 #include <string.h>
@@ -28,6 +30,23 @@ static bool same_relay(
 	return a->has_key && b->has_key && memcmp(a->key, b->key, sizeof(a->key)) == 0;
 }
 
+static bool fits(const struct route_message *m, uint64_t most)
+{
+	return m->is_text && m->size + (m->has_thread ? THREADED_OVERHEAD : 0) <= most;
+}
+
+// A datagram without a thread has X25519 alone.
+static bool goes_as_datagram(const struct route_message *m)
+{
+	const bool hidden = (m->flags & BR_HIDDEN) != 0;
+
+	// A short hidden text is always confirmed, by a box or a session.
+	if ((m->flags & BR_BY_ADDRESS) == 0 || (hidden && m->size <= HIDDEN_TEXT_MAX))
+		return false;
+	return (m->has_thread || !m->hybrid_only) &&
+	       fits(m, hidden ? ROUTE_CELL_TEXT_MAX : ENDPOINT_TEXT_MAX);
+}
+
 static struct route with(struct route route, enum route_transport transport)
 {
 	route.transport = transport;
@@ -39,7 +58,7 @@ static struct route with(struct route route, enum route_transport transport)
 static struct route by_relay(const struct route_message *m, struct route route, unsigned its)
 {
 	bool passes = m->from->relay_count > 0 && m->to->relays[its].has_key &&
-		      !((m->flags & BR_BY_ADDRESS) != 0 && m->size > ENDPOINT_TEXT_FAR_MAX);
+		      (!route.datagram || fits(m, ENDPOINT_TEXT_FAR_MAX));
 
 	for (size_t i = 0; i < m->from->relay_count; i++)
 		passes = passes && !same_relay(&m->from->relays[i], &m->to->relays[its]);
@@ -76,17 +95,22 @@ static struct route by_pair(const struct route_message *m, struct route route)
 			order[count++] = i;
 	if (count > 1)
 		order[count++] = order[0];
+	while (route.pair < count && (route.absent & 1u << its[order[route.pair]]) != 0)
+		route.pair++;
 	if (route.pair >= count)
 		return with(route, ROUTE_NONE);
 	route.own = own[order[route.pair]];
 	route.its = its[order[route.pair]];
 	route.has_other = ++route.pair < count;
-	return with(route, m->fits_box ? ROUTE_BOX : ROUTE_CIRCUIT);
+	return with(route, m->has_thread && !route.boxed && fits(m, HIDDEN_TEXT_MAX)
+				   ? ROUTE_BOX
+				   : ROUTE_CIRCUIT);
 }
 
 struct route route_first(const struct route_message *message)
 {
 	const struct route route = {.failure = ROUTE_UNREACHABLE,
+		.datagram = goes_as_datagram(message),
 		.may_store = (message->flags & (BR_NOW | BR_BY_ADDRESS | BR_HIDDEN)) == 0};
 
 	if ((message->flags & BR_HIDDEN) != 0)
@@ -109,12 +133,15 @@ struct route route_next(
 	case ROUTE_RELAY:
 		return after_relay(message, route, failure);
 	case ROUTE_BOX:
+		// The contact may have lost the thread's key, so a session follows.
+		route.boxed = failure == ROUTE_SILENT;
 		return with(route, ROUTE_CIRCUIT);
 	case ROUTE_CIRCUIT:
-		if (failure != ROUTE_ABSENT)
-			return by_pair(message, route);
-		route.failure = failure;
-		break;
+		if (failure == ROUTE_ABSENT) {
+			route.failure = failure;
+			route.absent |= 1u << route.its;
+		}
+		return by_pair(message, route);
 	case ROUTE_LETTER:
 		// The relay keeps no letters, so a silent contact gets the full time to answer.
 		if (route.failure == ROUTE_SILENT)

@@ -7,6 +7,7 @@
 
 enum {
 	ROUTE_DIRECT_LEAST = 1 << 20, // bytes; the relay is ready sooner for smaller files
+	ROUTE_CELL_TEXT_MAX = 860,    // by address: fits into a cell over four relays, sealed
 	ROUTE_NO_RELAY = ENDPOINT_CONTACT_RELAYS_MAX,
 };
 
@@ -32,7 +33,9 @@ struct route_message {
 	const struct endpoint_contact *from, *to;
 	unsigned flags; // of client.h
 	uint64_t size;
-	bool fits_box;
+	bool is_text;
+	bool has_thread;  // to the contact
+	bool hybrid_only; // the contact has used the hybrid handshake, or the user demands it
 	bool has_timeout; // of the user, which is spent at one relay only
 };
 
@@ -40,8 +43,11 @@ struct route {
 	enum route_transport transport;
 	unsigned own; // our relay; with ROUTE_RELAY it passes the message on, or is ROUTE_NO_RELAY
 	unsigned its; // the contact's relay
-	bool has_other;             // another relay is still to be tried, or has answered
-	bool may_store;             // a letter follows if the contact is away
+	bool has_other;  // another relay is still to be tried, or has answered
+	bool may_store;  // a letter follows if the contact is away
+	bool datagram;   // ROUTE_RELAY and ROUTE_CIRCUIT send one, and open no session
+	bool boxed;      // a box has left, and no receipt has come
+	unsigned absent; // the set of the contact's relays where circuits have not found it
 	enum route_failure failure; // the most telling one so far
 	unsigned pair;              // how many pairs of relays were tried for a hidden message
 };

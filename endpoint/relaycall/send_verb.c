@@ -44,8 +44,7 @@ static void print_sent(const struct br_event *event)
 
 	json_decref(fields);
 	if (hash == NULL)
-		advice = br_event_type(event) == BR_SENT ? "for both, leave out --by-address"
-							 : "for both, add --post-quantum";
+		advice = "for both, leave out --by-address";
 	if (br_event_number(event, "post_quantum") == 0)
 		relaycall_fail(0,
 			"this message is not post-quantum, and no identity was checked: %s",

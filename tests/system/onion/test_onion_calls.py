@@ -107,18 +107,25 @@ def _():
     expect("exit of answer", answering.wait(10), 0)
 
 
-def send_line(text):
+def send_line(text, *options):
     """`relaycall send`, once the contact has shown the text."""
     listening = calls.Run("b", "listen", "--once")
     listening.event("registered")
-    sent = calls.Run("a", "send", "--hidden", calls.CARDS["b"], "--text", text)
+    sent = calls.Run("a", "send", "--hidden", calls.CARDS["b"], "--text", text, *options)
     expect(f"exit of send: {sent.errors()}", sent.wait(60), 0)
     expect("exit of listen", listening.wait(20), 0)
-    expect("the text", [event["text"] for event in listening.events if "text" in event], [text])
+    expect("the text", [(event["text"], event["id"], event["post_quantum"]) for event in listening.events if "text" in event],
+           [(text, sent.events[0]["id"], True)])
     return sent
 
 
-@lab.check("a hidden line goes by a box over all four relays, and its receipt comes by another one")
+@lab.check("the first hidden line goes by a circuit")
+def _():
+    said = send_line("first").events[0]
+    expect("what relaycall says", (said["result"], said["confirmed"], len(set(said["relays"]))), ("sent", True, 3))
+
+
+@lab.check("the next one goes by a box over all four relays, and its receipt comes by another one")
 def _():
     said = send_line("hello").events[0]
     expect("what relaycall says", (said["result"], said["confirmed"], len(set(said["relays"]))), ("sent", True, 4))
@@ -128,6 +135,12 @@ def _():
     expect("which relays delivered one", [relay["delivered"] > 0 for relay in boxes], [True, False, True, False])
 
 
+@lab.check("if the contact has lost the thread's key, a line arrives by a circuit")
+def _():
+    os.unlink(calls.path("b.id.threads"))
+    expect("relays", len(send_line("lost key", "--timeout", 8).events[0]["relays"]), 3)
+
+
 @lab.check("the contact's relay is restarted again and again, which changes its keys for boxes, and a line is confirmed")
 def _():
     listening = calls.Run("b", "listen")
@@ -135,6 +148,7 @@ def _():
     for text in "before", "after":
         sent = calls.Run("a", "send", "--hidden", calls.CARDS["b"], "--text", text)
         expect(f"exit of send: {sent.errors()}", sent.wait(60), 0)
+        expect("relays of a box", len(sent.events[0]["relays"]), 4)
         for _ in range(4 if text == "before" else 0):
             RELAYS[2].stop_controlplane()
             RELAYS[2].start_controlplane()
@@ -152,12 +166,14 @@ def _():
     expect("id", calls.Run("two", "id", "--relay", HOMES["b"][0], "--relay-key", KEYS[2], "--no-second-relay").wait(10), 0)
     listening = calls.Run("two", "listen")
     listening.event("registered")
-    sent = calls.Run("a", "send", both.events[0]["contact"], "--hidden", "--text", "by the second", "--timeout", 90)
-    expect(f"exit of send: {sent.errors()}", sent.wait(120), 0)
-    expect("the last relay", sent.events[0]["relays"][-1], "relay-3")
+    for text in "by a circuit", "by a box":
+        sent = calls.Run("a", "send", both.events[0]["contact"], "--hidden", "--text", text, "--timeout", 90)
+        expect(f"exit of send: {sent.errors()}", sent.wait(120), 0)
+        expect("the last relay", sent.events[0]["relays"][-1], "relay-3")
+        expect("a session", "blake3" in sent.events[0], text == "by a circuit")
     listening.interrupt()
     expect("exit of listen", listening.wait(10), 0)
-    expect("the texts", [event["text"] for event in listening.events if "text" in event], ["by the second"])
+    expect("the texts", [event["text"] for event in listening.events if "text" in event], ["by a circuit", "by a box"])
 
 
 @lab.check("a longer line and a file arrive by circuits")

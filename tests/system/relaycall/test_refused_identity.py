@@ -73,8 +73,8 @@ def _():
 
 @check("--known, a block and --post-quantum hold for sessions and for datagrams")
 def _():
-    def send(text, code):
-        expect("hybrid", run("alice", "send", calls.CARDS["bob"], "--by-address", "--text", "datagram")["post_quantum"], False)
+    def send(text, code, hybrid=False):
+        expect("hybrid", run("alice", "send", calls.CARDS["bob"], "--by-address", "--text", "datagram")["post_quantum"], hybrid)
         run("alice", "send", calls.CARDS["bob"], "--now", "--text", text, code=code)
 
     listening, _ = listen("bob", "--known")
@@ -82,12 +82,13 @@ def _():
     run("bob", "contacts", "add", "alice", calls.CARDS["alice"])
     send("contact", 0)
     run("bob", "contacts", "block", "alice")
-    send("blocked", 4)
+    send("blocked", 4, hybrid=True)
     expect("texts", [(came["text"], came["post_quantum"]) for came in stop(listening)], [("datagram", False), ("contact", True)])
     run("bob", "contacts", "unblock", "alice")
     listening, _ = listen("bob", "--post-quantum")
-    send("hybrid", 0)
-    expect("texts", [came["text"] for came in stop(listening)], ["hybrid"])
+    run("carol", "send", calls.CARDS["bob"], "--by-address", "--text", "X25519")
+    send("hybrid", 0, hybrid=True)
+    expect("texts", [came["text"] for came in stop(listening)], ["datagram", "hybrid"])
 
 
 @check("send says that a text may have arrived if its result is lost")

@@ -100,7 +100,8 @@ static void no_downgrade_until_the_user_accepts(void **state)
 	char before[1024], after[1024];
 
 	assert_int_equal(check(NULL, &alice, 0), TRUST_CONTACT);
-	assert_int_equal(check(NULL, &alice, TRUST_HYBRID_ONLY | TRUST_DATAGRAM), TRUST_DOWNGRADED);
+	assert_int_equal(
+		check(NULL, &alice, TRUST_HYBRID_ONLY | TRUST_INVITATION), TRUST_DOWNGRADED);
 	assert_int_equal(check(NULL, &stranger, TRUST_HYBRID_ONLY), TRUST_DOWNGRADED);
 	assert_int_equal(contacts_note_hybrid(&files.storage, stranger.identity_key, error), 0);
 	assert_int_equal(access(marks_path, F_OK), -1);
@@ -112,7 +113,7 @@ static void no_downgrade_until_the_user_accepts(void **state)
 	alice.peer = person(3).peer;
 	assert_int_equal(contacts_update(&files.storage, &alice, error), 0);
 	assert_int_equal(check(NULL, &alice, 0), TRUST_DOWNGRADED);
-	assert_int_equal(check(NULL, &alice, TRUST_DATAGRAM), TRUST_CONTACT);
+	assert_int_equal(check(NULL, &alice, TRUST_INVITATION), TRUST_CONTACT);
 	assert_int_equal(check(&alice, &alice, 0), TRUST_CONTACT);
 
 	assert_int_equal(contacts_accept(&files.storage, "alice", &alice, error), 0);
@@ -146,7 +147,7 @@ static void a_block_follows_the_contact(void **state)
 
 	assert_int_equal(contacts_block(&files.storage, "ALICE", true, error), 0);
 	assert_int_equal(check(&alice, &stranger, 0), TRUST_BLOCKED);
-	assert_int_equal(check(NULL, &alice, TRUST_DATAGRAM), TRUST_BLOCKED);
+	assert_int_equal(check(NULL, &alice, TRUST_INVITATION), TRUST_BLOCKED);
 	assert_int_equal(check(&stranger, &stranger, 0), TRUST_STRANGER);
 	assert_int_equal(contacts_accept(&files.storage, "alice", &renewed, error), 0);
 	assert_int_equal(check(&renewed, &renewed, 0), TRUST_BLOCKED);
