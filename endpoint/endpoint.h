@@ -150,7 +150,8 @@ enum endpoint_event_type {
 	// The answer to endpoint_ask_reach: reaches.
 	ENDPOINT_REACHES,
 	// The relay keeps a letter for us: mail. Anybody who knows the address can cause it, so it
-	// is a hint, and no reason to fetch letters more than once at a time.
+	// is a hint, and no reason to fetch letters more than once at a time. It also
+	// comes after a move or the relay's restart, when the relay's own hint may have been lost.
 	ENDPOINT_MAIL,
 	// What the relay has counted of a call: measured. Answers endpoint_measure.
 	ENDPOINT_MEASURED,

@@ -137,9 +137,11 @@ void core_lease_want(struct endpoint *e, struct lease *lease)
 
 void core_leases_want(struct endpoint *e)
 {
-	for (unsigned i = 0; i < CORE_LEASES_MAX; i++)
+	for (unsigned i = 0; i < CORE_LEASES_MAX; i++) {
+		e->leases[i].had_gap |= e->leases[i].held;
 		if (e->leases[i].state == LEASE_HELD)
 			core_lease_want(e, &e->leases[i]);
+	}
 }
 
 // The relay does not know its cookies any more: it was started anew, and its time with it.

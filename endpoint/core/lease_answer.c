@@ -31,6 +31,7 @@ bool core_lease_challenge(struct endpoint *e, const struct native_challenge *m)
 	if (lease == NULL)
 		return false;
 	core_request_clear(&lease->request);
+	lease->had_gap |= lease->held;
 	e->path.admission = m->admission;
 	e->path.difficulty = m->difficulty;
 	core_leases_forget_cookies(e);
@@ -103,6 +104,12 @@ bool core_lease_registered(struct endpoint *e, const struct native_registered *m
 					      .renewed = renewed,
 				      },
 		      });
+	// The relay announces a letter only at its arrival.
+	if (lease->had_gap && lease->state == LEASE_HELD) {
+		lease->had_gap = false;
+		core_event(e, &(struct endpoint_event){
+				      .type = ENDPOINT_MAIL, .mail = {.address = lease->address}});
+	}
 	return true;
 }
 

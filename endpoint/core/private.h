@@ -118,7 +118,8 @@ enum lease_state {
 struct lease {
 	enum lease_state state;
 	uint32_t epoch;
-	bool held; // the relay has it, as far as we know
+	bool had_gap; // the relay may not have reached us since it last granted the lease
+	bool held;    // the relay has it, as far as we know
 	bool has_token, has_cookie;
 	uint8_t device[NATIVE_DEVICE_SIZE], address[NATIVE_ADDRESS_SIZE], key[NATIVE_KEY_SIZE];
 	struct blinding_secret secret;

@@ -6,6 +6,7 @@
 import os
 import pathlib
 import re
+import signal
 import subprocess
 import sys
 
@@ -14,7 +15,7 @@ import calls
 import lab
 from lab import check, expect
 
-lab.enter(front_lines="enabled = yes", services_lines="enabled = yes")
+lab.enter(registration_lines="keepalive = 2", front_lines="enabled = yes", services_lines="enabled = yes")
 calls.begin()
 DIR = pathlib.Path(lab.LAB_DIR)
 HEADER = re.search(r"enum br_event_type \{(.*?)\};", (lab.ROOT / "endpoint/client.h").read_text(), re.S)[1]
@@ -98,6 +99,20 @@ def _():
     expect("ends", sorted(event["of"] for event in alice.all("DONE")), list(range(1, 8)))
     expect("the offer", bob.got("OFFER_GONE")[0]["of"], offer)
     bob.quit()
+
+
+@check("a listener fetches the letter that came before it had noticed the relay's restart")
+def _():
+    expect("send", calls.Run("alice", "send", "bob", "--later", "--text", "before").wait(60), 0)
+    alice, bob = Application("alice", "listen"), Application("bob", "listen")
+    alice.got("RECEIPT")  # Bob has finished his first fetch
+    bob.got("REGISTERED")
+    bob.process.send_signal(signal.SIGSTOP)
+    lab.shell("for name in services front controlplane dataplane; do lab_stop $name TERM; done; lab_relay_start")
+    alice.say("text bob after")
+    alice.got("STORED")
+    bob.process.send_signal(signal.SIGCONT)
+    expect("texts", [event["text"] for event in bob.got("TEXT", 2)], ["before", "after"])
 
 
 lab.run_checks()
