@@ -27,11 +27,11 @@ typedef uint64_t br_id; // of an operation, an offer or a call; never 0
 // The result of functions that return int, and of operations. br_error has the reason.
 enum br_result {
 	BR_OK,
-	BR_ERROR,       // a fault on this machine, or a damaged transfer
+	BR_ERROR,       // either end cannot read or write
 	BR_INVALID,     // a wrong argument or setting
 	BR_UNREACHABLE, // the relay does not answer, or refuses
 	BR_PEER,        // the contact is absent, declines, or has another identity
-	BR_STOPPED,     // by br_end or br_close
+	BR_STOPPED,     // by br_end or br_close, before its work was done
 	BR_RUNNING,     // br_wait's time is over, and the operation goes on
 };
 

@@ -88,6 +88,8 @@ bool arrival_is_repeat(struct operation *op, const struct arrival_from *from)
 static bool emit(struct operation *op, const struct arrival_from *from, struct br_event event)
 {
 	const bool of_contact = json_object_get(event.fields, "name") != NULL;
+
+	event.id = from->offer;
 	const bool taken = operation_emit(op, event) || event.type == BR_FILE;
 
 	if (taken && from->id != NULL && !from->letter)

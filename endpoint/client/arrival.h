@@ -11,6 +11,7 @@ struct arrival_from {
 	const uint8_t *delivery_key; // proven if there is no identity key, or if `live`
 	const uint8_t *identity_key; // NULL: not proven, and the message is not post-quantum
 	const uint8_t *id;           // of the message; NULL: it has none
+	br_id offer;                 // that the user has accepted; 0: none
 	bool live;
 	bool letter;      // no other transport follows it, so its id is not noted
 	uint32_t written; // of a letter: when, s since 1970; 0: now

@@ -52,7 +52,8 @@ static void close_file(struct direct_inbox *inbox, struct direct_file *file, boo
 	char name[ARRIVAL_NAME_SIZE];
 	if (file->open && !told)
 		operation_warn(inbox->op,
-			"%s has broken off after %llu of %llu bytes; they stay for the next time",
+			"the transfer from %s has broken off after %llu of %llu bytes; they stay "
+			"for the next time",
 			name_of(inbox, file, name), (unsigned long long)file->size,
 			(unsigned long long)file->thing.size);
 	if (file->open)

@@ -11,11 +11,13 @@
 
 bool operation_emit(struct operation *op, struct br_event event)
 {
-	const struct br *br = op->br;
+	struct br *br = op->br;
 
 	if (event.id == 0)
 		event.id = op->id;
+	br->depth++;
 	const bool taken = br->event != NULL && br->event(br->context, &event);
+	br->depth--;
 	json_decref(event.fields);
 	return taken;
 }
@@ -29,11 +31,23 @@ int operation_fail(struct operation *op, int code, const char *format, ...)
 	vsnprintf(text, sizeof(text), format, list);
 	va_end(list);
 	endpoint_printable(text, true);
-	operation_emit(op, (struct br_event){.type = BR_NOTICE, .description = text});
+	// A callback may answer a notice with a function that fails again.
+	if (!op->br->in_notice) {
+		op->br->in_notice = true;
+		operation_emit(op, (struct br_event){.type = BR_NOTICE, .description = text});
+		op->br->in_notice = false;
+	}
 	snprintf(op->notice, sizeof(op->notice), "%s", text);
 	if (op->id == 0)
 		snprintf(op->br->error, sizeof(op->br->error), "%s", text);
 	return code;
+}
+
+bool client_lacks(struct br *br, bool is_null, const char *what)
+{
+	if (is_null)
+		operation_warn(&br->base, "%s is NULL: pass one", what);
+	return is_null;
 }
 
 json_t *event_key(const uint8_t key[ENDPOINT_KEY_SIZE])

@@ -21,6 +21,7 @@ static struct arrival_from from_of(const struct incoming *in)
 	return (struct arrival_from){.delivery_key = in->from.delivery_key,
 		.identity_key = live_status(in->live).identity_key,
 		.id = live_status(in->live).id,
+		.offer = in->id,
 		.live = true};
 }
 
@@ -140,7 +141,15 @@ void incoming_answer(struct incoming *in, bool yes)
 {
 	struct endpoint *core = in->relay->core;
 
-	in->asking = 0;
+	if (in->id != 0 && !in->asking) {
+		if (!yes && !in->told) {
+			in->told = true;
+			in->stall_at = 0;
+			(void)incoming_tick(in);
+		}
+		return;
+	}
+	in->asking = false;
 	in->stall_at = endpoint_driver_now().monotonic_ms + STALL_MS;
 	if (in->accepted && yes) {
 		take(in);
@@ -167,7 +176,8 @@ static void ask(struct incoming *in)
 		incoming_answer(in, true);
 		return;
 	}
-	in->asking = arrival_offer(op, &from, in->offer);
+	in->asking = true;
+	in->id = arrival_offer(op, &from, in->offer);
 }
 
 static void offered(void *context)
@@ -263,9 +273,10 @@ void incoming_end(struct incoming *in)
 		return;
 	if (in->asking && !in->relay->session->ending)
 		operation_emit(in->relay->session->op,
-			(struct br_event){.type = BR_OFFER_GONE, .id = in->asking});
+			(struct br_event){.type = BR_OFFER_GONE, .id = in->id});
 	if (in->taken && !in->told)
-		operation_warn(in->relay->session->op, "%s has broken off after %llu of %llu bytes",
+		operation_warn(in->relay->session->op,
+			"the transfer from %s has broken off after %llu of %llu bytes",
 			name_of(in, name), (unsigned long long)in->arrived,
 			(unsigned long long)in->offer->size);
 	inbox_close(&in->file);

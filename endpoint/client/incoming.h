@@ -20,7 +20,8 @@ struct incoming {
 	size_t text_size;
 	uint64_t arrived;  // bytes
 	uint64_t stall_at; // monotonic ms: the call ends then, unless more bytes arrive
-	br_id asking;      // the offer that waits for the user; 0: none
+	br_id id;          // of its BR_OFFER; 0: there was none
+	bool asking;
 	bool accepted;
 	bool taken; // and not refused
 	bool told;
@@ -30,7 +31,7 @@ struct incoming {
 // Handles an ENDPOINT_INVITE of a text message or file. Asks the user, and accepts or declines.
 void incoming_begin(struct incoming *in, const struct handshake_identity *self,
 	const struct endpoint_event *invite);
-// Goes on with the user's answer.
+// Goes on with the user's answer. A no after a yes ends the transfer.
 void incoming_answer(struct incoming *in, bool yes);
 // True when it is over, one way or the other, and was told. The call is to stay a while, for a
 // repetition of the last frame.

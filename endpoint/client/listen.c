@@ -109,7 +109,7 @@ static void on_answer(struct operation *op, br_id id, bool yes)
 	struct listening *l = (struct listening *)op;
 
 	for (unsigned i = 0; i < INCOMING_MAX && !l->session.ending; i++) {
-		if (l->incoming[i].asking != id)
+		if (l->incoming[i].id != id)
 			continue;
 		incoming_answer(&l->incoming[i], yes);
 		session_wake(&l->session, 0);

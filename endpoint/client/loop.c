@@ -6,6 +6,7 @@
 #include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 static int create(struct br **out, br_event_fn *event, void *context)
 {
@@ -31,12 +32,25 @@ static int create(struct br **out, br_event_fn *event, void *context)
 	return BR_OK;
 }
 
+// Returns a path that still leads to the file after chdir, if there is such a path.
+static const char *anchor(const char *path, char out[static PATH_MAX])
+{
+	char folder[PATH_MAX];
+
+	if (path == NULL || path[0] == '/' || path[0] == 0 ||
+		getcwd(folder, sizeof(folder)) == NULL || access(folder, X_OK) != 0)
+		return path;
+	return snprintf(out, PATH_MAX, "%s/%s", folder, path) < PATH_MAX ? out : path;
+}
+
 int br_open(struct br **out, const char *identity, br_event_fn *event, void *context)
 {
 	if (create(out, event, context) != BR_OK)
 		return BR_ERROR;
 	struct br *br = *out;
-	(void)file_storage_init(&br->files, identity); // the first read reports a problem
+	char path[PATH_MAX];
+	// The first read reports a problem.
+	(void)file_storage_init(&br->files, anchor(identity, path));
 	br->storage = br->files.storage;
 	br->base.settings.identity = br->files.identity;
 	return BR_OK;
@@ -60,14 +74,14 @@ int br_open_storage(
 
 static void turn(struct br *br, uv_run_mode mode)
 {
-	br->turning = true;
+	br->depth++;
 	uv_run(&br->loop, mode);
-	br->turning = false;
+	br->depth--;
 }
 
 void br_close(struct br *br)
 {
-	if (br == NULL)
+	if (br == NULL || br->depth > 0)
 		return;
 	br->closing = true;
 	while (!STAILQ_EMPTY(&br->answers))
@@ -128,7 +142,7 @@ static void on_deadline(uv_timer_t *timer)
 
 int br_wait(struct br *br, br_id id, int timeout_ms)
 {
-	if (br->turning) {
+	if (br->depth > 0) {
 		snprintf(br->error, sizeof(br->error),
 			"a callback cannot call br_wait: use the event BR_DONE");
 		return BR_INVALID;
@@ -152,7 +166,7 @@ int br_fd(const struct br *br)
 
 int br_process(struct br *br)
 {
-	if (!br->turning)
+	if (br->depth == 0)
 		turn(br, UV_RUN_NOWAIT);
 	uv_update_time(&br->loop);
 	return uv_backend_timeout(&br->loop);

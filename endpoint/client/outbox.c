@@ -69,6 +69,8 @@ json_t *outbox_fields(struct operation *op, const struct mail_sent *sent)
 
 int br_outbox(struct br *br, br_event_fn *each, void *context)
 {
+	if (client_lacks(br, each == NULL, "the callback"))
+		return BR_INVALID;
 	struct operation *op = &br->base;
 	struct mail_file file = {.op = op};
 	bool more = true;

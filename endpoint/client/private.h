@@ -36,14 +36,15 @@ struct br {
 	int presence;              // of br_open_storage; else -1
 	char presence_path[PRESENCE_PATH_SIZE];
 	struct operation base; // never runs; has the settings, and reports for other functions
-	TAILQ_HEAD(, operation) operations;
-	STAILQ_HEAD(, client_answer) answers;
+	TAILQ_HEAD(operation_list, operation) operations;
+	STAILQ_HEAD(answer_list, client_answer) answers;
 	unsigned operation_count;
 	br_id last_id;
 	struct client_result results[CLIENT_OPERATIONS_MAX]; // a ring
 	uint64_t result_count;
-	void *strings; // a tree of tsearch
-	bool turning, closing;
+	void *strings;  // a tree of tsearch
+	unsigned depth; // of turns of the loop and callbacks that are running
+	bool in_notice, closing;
 	char error[OPERATION_TEXT_SIZE], card[ENDPOINT_CONTACT_TEXT_SIZE];
 };
 
@@ -51,3 +52,6 @@ struct br {
 const char *client_keep_string(struct br *br, const char *text);
 // Asks an operation to end.
 void client_stop(struct operation *op);
+
+// Returns true, after a notice, if an argument is NULL.
+bool client_lacks(struct br *br, bool is_null, const char *what);

@@ -199,7 +199,9 @@ static int submit(struct br *br, const char *to, enum endpoint_offer_kind what, 
 	s->file.fd = s->file.writes = -1;
 	s->op.lane = (char)what;
 	randombytes_buf(s->id, sizeof(s->id));
-	int code = check_flags(&s->op, flags);
+	int code = content != NULL ? check_flags(&s->op, flags)
+				   : operation_fail(&s->op, BR_INVALID,
+					     "the text or the path is NULL: pass one");
 	if (code == BR_OK)
 		code = operation_find_contact(&s->op, to, flags);
 	if (code == BR_OK)

@@ -86,6 +86,25 @@ def _():
     alice.quit()
 
 
+@check("an accepted offer can be cancelled, and else its message has its id")
+def _():
+    bob = Application("bob", "set ask yes", f"set dir {DIR}/in", "listen")
+    bob.got("REGISTERED")
+    alice = Application("alice", "set timeout 600", f"file bob {DIR}/inbox.c", f"file bob {DIR}/tell.c")
+    offer = bob.got("OFFER")[0]["of"]
+    alice.process.send_signal(signal.SIGSTOP)
+    bob.say(f"accept {offer}\nend {offer}\nsync")
+    bob.got("DONE")
+    alice.process.send_signal(signal.SIGCONT)
+    offer = bob.got("OFFER", 2)[1]["of"]
+    bob.say(f"accept {offer}")
+    alice.got("DELIVERED")
+    expect("files", [(event["of"], event["path"]) for event in bob.got("FILE")], [(offer, f"{DIR}/in/tell.c")])
+    expect("failures", len(alice.all("FAILED")), 1)
+    alice.quit()
+    bob.quit()
+
+
 @check("closing ends each operation, gives each message one outcome, and leaks nothing")
 def _():
     bob = Application("bob", "set ask yes", "listen", "calls")

@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 static char folder[] = "/tmp/test_client.XXXXXX";
 static struct br *br;
@@ -20,6 +21,10 @@ static unsigned failures, ends;
 static bool on_event(void *context, const struct br_event *event)
 {
 	(void)context;
+	if (br_event_type(event) == BR_NOTICE) {
+		assert_int_equal(br_set(br, "fails", "again"), BR_INVALID);
+		br_close(br); // is ignored
+	}
 	failures += br_event_type(event) == BR_FAILED;
 	if (br_event_type(event) == BR_DONE) {
 		ends++;
@@ -30,11 +35,10 @@ static bool on_event(void *context, const struct br_event *event)
 
 static int begin(void **state)
 {
-	char path[sizeof(folder) + 16];
-
 	(void)state;
-	snprintf(path, sizeof(path), "%s/identity", mkdtemp(folder));
-	return br_open(&br, path, on_event, NULL);
+	// The relative path has to outlast the second chdir: no file can be made there.
+	return mkdtemp(folder) == NULL || chdir(folder) != 0 ||
+	       br_open(&br, "identity", on_event, NULL) != BR_OK || chdir("/proc") != 0;
 }
 
 static int remove_one(const char *path, const struct stat *status, int kind, struct FTW *walk)
@@ -59,6 +63,11 @@ static void refused(int result, const char *words)
 static void a_wrong_setting_is_named_and_changes_nothing(void **state)
 {
 	(void)state;
+	refused(br_set(br, NULL, "red"), "NULL");
+	refused(br_send_text(br, "me", NULL, 0, NULL), "NULL");
+	refused(br_contact_add(br, NULL, "card"), "NULL");
+	refused(br_contacts(br, NULL, NULL), "NULL");
+	refused(br_outbox(br, NULL, NULL), "NULL");
 	refused(br_set(br, "colour", "red"), "no setting");
 	refused(br_set(br, "timeout", "0"), "from 1 to 86400");
 	refused(br_set(br, "limit", "-1"), "give a number");
