@@ -91,6 +91,15 @@ static void show_expired(void *context, const struct mail_sent *sent)
 	report_receipt(context, sent);
 }
 
+static void show_forgotten(void *context)
+{
+	const struct mail_inbox *inbox = context;
+
+	operation_warn(inbox->op,
+		"older messages are missing from the outbox, and may not have arrived: "
+		"restore the files sent-N beside the identity, or ask your contacts");
+}
+
 static bool show_text(void *context, const struct mail_person *person, const uint8_t *text,
 	size_t size, uint32_t written, const uint8_t id[static MAIL_ID_SIZE])
 {
@@ -285,6 +294,7 @@ struct mail_calls mail_inbox_calls(struct mail_inbox *inbox)
 		.asked = show_asked,
 		.received = report_receipt,
 		.expired = show_expired,
+		.forgotten = show_forgotten,
 		.text = show_text,
 		.unreadable = show_unreadable,
 		.elsewhere = show_elsewhere,

@@ -73,16 +73,16 @@ int br_outbox(struct br *br, br_event_fn *each, void *context)
 		return BR_INVALID;
 	struct operation *op = &br->base;
 	struct mail_file file = {.op = op};
+	struct mail_walk walk = {0};
 	bool more = true;
 
 	if (mail_file_read(&file) != 0)
 		return BR_ERROR;
-	for (uint32_t i = 0; more && i < file.state.sent_count; i++) {
-		const struct br_event item = {
-			.type = BR_ITEM, .fields = outbox_fields(op, &file.state.sents[i])};
+	for (const struct mail_sent *sent;
+		more && (sent = mail_walk_next(&file.state, &walk)) != NULL;) {
+		const struct br_event item = {.type = BR_ITEM, .fields = outbox_fields(op, sent)};
 		more = each(context, &item);
 		json_decref(item.fields);
 	}
-	mail_state_free(&file.state);
-	return BR_OK;
+	return mail_file_close(&file) == 0 ? BR_OK : BR_ERROR;
 }

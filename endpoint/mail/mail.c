@@ -297,6 +297,7 @@ void mail_post_text(struct mail *m, const char *text)
 	m->kind = 't';
 	m->text = text;
 	m->size = strlen(text);
+	m->page = MAIL_NO_PAGE;
 	m->posted = 0;
 	mail_random(m, m->id, sizeof(m->id));
 }
@@ -307,6 +308,7 @@ void mail_post_file(struct mail *m, const char *name, uint64_t size,
 	m->kind = 'f';
 	snprintf(m->name, sizeof(m->name), "%s", name);
 	m->size = size;
+	m->page = MAIL_NO_PAGE;
 	memcpy(m->file, identity, MAIL_KEY_SIZE);
 	m->posted = 0;
 	mail_random(m, m->id, sizeof(m->id));
@@ -327,6 +329,7 @@ struct mail *mail_create(const struct mail_owner *owner, const struct mail_calls
 	if (m == NULL)
 		return NULL;
 	m->calls = *calls;
+	m->page = MAIL_NO_PAGE;
 	m->part = malloc(MAIL_HASHED);
 	m->body = malloc(MAIL_BODY_MAX);
 	if (m->part == NULL || m->body == NULL) {

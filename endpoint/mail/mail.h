@@ -7,16 +7,16 @@
 //     mail_answer  its answer; then mail_next again, until MAIL_DONE or MAIL_FAILED
 //
 // At our own relay, prekeys are left there, then letters come, then files. At a contact's, a file
-// goes first, then letters, receipts, and messages that are sent again. What comes next is decided
-// from the state alone, so a visit that broke off goes on where it was, also in another process.
+// goes first, then queued texts, letters, receipts, and messages that are sent again. What comes
+// next is decided from the state alone, so a visit that broke off goes on where it was, also in
+// another process.
 //
-// Both functions change the state (mail_state.h). Their caller holds its lock, has read it since it
-// took the lock, and writes it, if it has changed, before it lets go. One thread; times are seconds
-// since 1970.
+// Both functions change the state, so each call stands between mail_store_open and
+// mail_store_close. One thread; times are seconds since 1970.
 #pragma once
 
 #include "endpoint/contact.h"
-#include "endpoint/mail/mail_state.h"
+#include "endpoint/mail/mail_store.h"
 
 struct mail;
 
@@ -81,6 +81,8 @@ struct mail_calls {
 	void (*received)(void *context, const struct mail_sent *sent);
 	// Reports a message whose time has ended without a receipt.
 	void (*expired)(void *context, const struct mail_sent *sent);
+	// Reports that pages of sent messages are missing, as after an incomplete backup.
+	void (*forgotten)(void *context);
 	// Reports a contact's letter that cannot be opened. The contact is asked to send it again.
 	void (*asked)(void *context, const struct mail_person *from);
 	// Letters that nobody can read any more.
@@ -149,6 +151,15 @@ uint32_t mail_posted(const struct mail *mail);
 // Bytes of the file that is on its way, in either direction.
 uint64_t mail_progress(const struct mail *mail);
 
-// Returns true if this person's relay is to be visited: for a letter without an answer, a receipt,
-// or a message that may have to be sent again.
-bool mail_waits(const struct mail_state *state, const struct mail_person *to, uint32_t now);
+// Puts a text into the outbox, unless a message with this id is on its way. The next visit of the
+// person's relay sends it. Returns 0 and the time of its expiry, -EMSGSIZE or -ENOMEM.
+int mail_queue(struct mail_state *state, const struct mail_person *to,
+	const uint8_t id[static MAIL_ID_SIZE], const char *text, uint32_t now, uint32_t *until);
+// Returns true if a text for this person is queued.
+bool mail_has_queued(struct mail_state *state, const struct mail_person *to);
+// Reports and wipes the expired messages, as a visit does. Call it if no relay has answered.
+void mail_expire(struct mail *mail, struct mail_state *state, uint32_t now);
+
+// Returns true if this person's relay is to be visited: for a queued text, a letter without an
+// answer, a receipt, or a message that may have to be sent again.
+bool mail_waits(struct mail_state *state, const struct mail_person *to, uint32_t now);

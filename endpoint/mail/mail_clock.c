@@ -58,8 +58,43 @@ static void correct_times(struct mail_state *state, uint32_t now)
 		limit(state, &state->readers[i].begun, now);
 	for (uint32_t i = 0; i < state->outgoing_count; i++)
 		limit(state, &state->outgoings[i].time, now);
-	for (uint32_t i = 0; i < state->sent_count; i++)
-		state->sents[i].expiry -= limit(state, &state->sents[i].time, now);
+}
+
+static void age_messages(const struct mail *m, struct mail_state *state, struct mail_state *part)
+{
+	for (uint32_t i = 0; i < part->sent_count; i++) {
+		struct mail_sent *sent = &part->sents[i];
+		if (m->aged) // without a relay's clock, ours may be the one that is behind
+			sent->expiry -= limit(state, &sent->time, mail_clock_later(m));
+		if (sent->state == MAIL_QUEUED && sent->time < CLOCK_IS_SET &&
+			m->now >= CLOCK_IS_SET) {
+			sent->expiry += m->now - sent->time;
+			sent->time = m->now;
+			state->changed = true;
+		}
+	}
+	mail_outbox_expire(m, state, part);
+}
+
+static void age_page(void *context, struct mail_state *state, struct mail_state *page)
+{
+	age_messages(context, state, page);
+	mail_state_expire(page, mail_clock_earlier(context));
+}
+
+// Ages the pages at the first visit and at the first pull of each day, and other messages always.
+static void age_outbox(struct mail *m, struct mail_state *state)
+{
+	const bool is_due = state->swept / MAIL_DAY != m->own_now / MAIL_DAY ||
+			    (m->pulled && !state->swept_after_pull);
+
+	if (is_due && state->store != NULL && state->pages > 0) {
+		state->swept = m->own_now;
+		state->swept_after_pull = m->pulled;
+		if (mail_store_sweep(state, age_page, m) > 0 && m->calls.forgotten != NULL)
+			m->calls.forgotten(m->calls.context);
+	}
+	age_messages(m, state, state);
 }
 
 void mail_age(struct mail *m, struct mail_state *state)
@@ -67,6 +102,12 @@ void mail_age(struct mail *m, struct mail_state *state)
 	m->aged = true;
 	correct_times(state, mail_clock_later(m));
 	mail_state_expire_keys(state, m->now);
-	mail_outbox_expire(m, state);
+	age_outbox(m, state);
 	mail_state_expire(state, mail_clock_earlier(m));
+}
+
+void mail_expire(struct mail *m, struct mail_state *state, uint32_t now)
+{
+	mail_clock_set(m, now);
+	age_outbox(m, state);
 }

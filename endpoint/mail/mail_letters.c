@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Leaves letters at a contact's relay: first those that got no answer, then what is posted, then
-// receipts and requests, then messages that are sent again. A letter is sealed once and noted, so a
-// repetition has the same bytes, and the relay stores it once.
+// Leaves letters at a contact's relay: first those that got no answer, then queued texts, what is
+// posted, receipts and requests, and messages that are sent again. A letter is sealed once and
+// noted, so a repetition has the same bytes, and the relay stores it once.
 //
 // Each letter takes prekeys of the contact and begins a new thread. A stored chain key would seal
 // two letters after the disk was rolled back, and a program cannot notice a rollback.
@@ -14,7 +14,8 @@
 // What the next letter holds.
 struct content {
 	struct letter_content letter;
-	struct mail_sent *again; // the message that is sent again, or NULL
+	struct mail_sent *sent; // the message that is queued or sent again, or NULL
+	struct mail_walk walk;  // that has found it
 	uint8_t data[MAIL_TEXT_MAX];
 };
 
@@ -64,6 +65,22 @@ static size_t write_owed(
 	return size;
 }
 
+// Takes the content from the outbox. Returns false if there is no message, or if another program
+// has just sealed it.
+static bool choose_copy(const struct mail_state *state, struct content *out)
+{
+	const struct mail_sent *sent = out->sent;
+
+	if (sent == NULL || mail_find_outgoing(state, sent->letter) < state->outgoing_count)
+		return false;
+	out->letter = (struct letter_content){.kind = sent->kind,
+		.time = sent->time,
+		.data = sent->copy,
+		.size = sent->copy_size,
+		.id = sent->id};
+	return true;
+}
+
 // Chooses what the next letter holds. Returns false if there is nothing to send.
 static bool choose(const struct mail *m, struct mail_state *state, struct content *out)
 {
@@ -72,7 +89,9 @@ static bool choose(const struct mail *m, struct mail_state *state, struct conten
 
 	*letter = (struct letter_content){
 		.kind = m->kind, .time = m->now, .data = out->data, .id = m->id};
-	out->again = NULL;
+	out->sent = mail_cursors_seek(state, &m->person, MAIL_SEARCH_QUEUED, m->now, &out->walk);
+	if (out->sent != NULL)
+		return choose_copy(state, out);
 	if (m->kind == 't') {
 		letter->data = (const uint8_t *)m->text;
 		letter->size = m->size;
@@ -89,14 +108,8 @@ static bool choose(const struct mail *m, struct mail_state *state, struct conten
 		if (letter->size > 0)
 			return true;
 	}
-	const struct mail_sent *sent = out->again = mail_outbox_due(m, state);
-	if (sent != NULL)
-		*letter = (struct letter_content){.kind = sent->kind,
-			.time = sent->time,
-			.data = sent->copy,
-			.size = sent->copy_size,
-			.id = sent->id};
-	return sent != NULL;
+	out->sent = mail_outbox_due(m, state, &out->walk);
+	return choose_copy(state, out);
 }
 
 // ---- sealing ----
@@ -130,7 +143,7 @@ static bool note(struct mail *m, struct mail_state *state, const struct content 
 	const struct letter_ids *ids, struct mail_outgoing *letter)
 {
 	const struct mail_upload *upload = m->kind == 'f' ? find_upload(m, state) : NULL;
-	struct mail_sent *sent = content->again;
+	struct mail_sent *sent = content->sent;
 	uint8_t hash[BLAKE3_HASH_LENGTH];
 
 	blake3_hash(letter->bytes, services_letter_size[letter->size], hash);
@@ -138,20 +151,25 @@ static bool note(struct mail *m, struct mail_state *state, const struct content 
 	letter->time = m->now;
 	memcpy(letter->relay_key, m->relay_key, MAIL_KEY_SIZE);
 	memcpy(letter->id, hash, MAIL_ID_SIZE);
+	letter->prekey = ids->format == LETTER_FORMAT_2 ? ids->prekey : 0;
 	if (sent == NULL && !mail_is_posting(m)) {
+		letter->page = MAIL_NO_PAGE;
 		forget_owed(m, state, &content->letter);
 		return true;
 	}
-	if (sent != NULL)
+	if (sent == NULL) {
+		sent = mail_outbox_add(m, state, &content->letter);
+		if (sent == NULL)
+			return false;
+		if (upload != NULL)
+			mail_remove_upload(state, (uint32_t)(upload - state->uploads));
+		m->kind = 0;
+	} else if (sent->state == MAIL_STORED) {
 		m->resends_left--;
-	else
-		sent = mail_outbox_add(m, state, &content->letter, ids->format == LETTER_FORMAT_2);
-	if (sent == NULL)
-		return false;
-	mail_outbox_sealed(m, sent, hash, ids->prekey);
-	if (upload != NULL)
-		mail_remove_upload(state, (uint32_t)(upload - state->uploads));
-	m->kind = 0;
+	}
+	letter->page = content->sent != NULL ? content->walk.page : m->page;
+	memcpy(sent->letter, hash, MAIL_ID_SIZE);
+	memcpy(sent->relay_key, m->relay_key, MAIL_KEY_SIZE);
 	return true;
 }
 
@@ -280,25 +298,22 @@ static void take_keys(struct mail *m, struct mail_state *state, const uint8_t *b
 
 // ---- letters on their way ----
 
-static bool names_file(const struct mail_state *state, const struct mail_outgoing *letter)
-{
-	for (uint32_t i = 0; i < state->sent_count; i++)
-		if (memcmp(state->sents[i].letter, letter->id, MAIL_ID_SIZE) == 0)
-			return state->sents[i].kind == 'f';
-	return false;
-}
-
 // Also one that was sealed for another relay, which may be gone: the contact opens it all the same,
 // and passes over a second copy. But a file is looked for where its letter is.
 static bool is_for(
-	const struct mail *m, const struct mail_state *state, const struct mail_outgoing *letter)
+	const struct mail *m, struct mail_state *state, const struct mail_outgoing *letter)
 {
-	return mail_same_person(&letter->to, &m->person) &&
-	       (memcmp(letter->relay_key, m->relay_key, MAIL_KEY_SIZE) == 0 ||
-		       !names_file(state, letter));
+	if (!mail_same_person(&letter->to, &m->person))
+		return false;
+	const struct mail_sent *sent = mail_outbox_of(state, letter);
+	if (sent == NULL)
+		return true;
+	// A page can be newer than the table of letters.
+	return sent->state != MAIL_REFUSED &&
+	       (sent->kind != 'f' || memcmp(letter->relay_key, m->relay_key, MAIL_KEY_SIZE) == 0);
 }
 
-static uint32_t find_outgoing(const struct mail *m, const struct mail_state *state)
+static uint32_t find_outgoing(const struct mail *m, struct mail_state *state)
 {
 	uint32_t i = 0;
 
@@ -351,7 +366,7 @@ static void put_answer(struct mail *m, struct mail_state *state, const uint8_t *
 		letters_refused(m, state, 200);
 		mail_fail(m, MAIL_QUEUE_FULL);
 	} else if (at < state->outgoing_count) { // else another program of ours has left it, too
-		mail_outbox_stored(m, state, m->leaving);
+		mail_outbox_stored(m, state, &state->outgoings[at]);
 		mail_remove_outgoing(state, at);
 	}
 }
@@ -360,12 +375,12 @@ static void put_answer(struct mail *m, struct mail_state *state, const uint8_t *
 // has posted before is sealed again only after a refusal or its expiry.
 static void look_up_posted(struct mail *m, struct mail_state *state)
 {
-	const struct mail_sent *sent = mail_outbox_find(m, state, m->id);
+	const struct mail_sent *sent = mail_outbox_posted(m, state);
 
 	if (sent == NULL || sent->state == MAIL_REFUSED || sent->state == MAIL_EXPIRED)
 		return;
 	m->kind = 0;
-	if (sent->state != MAIL_UNSURE)
+	if (sent->state == MAIL_STORED || sent->state == MAIL_RECEIVED)
 		m->posted = sent->expiry;
 }
 
@@ -393,7 +408,7 @@ static void letters_answer(struct mail *m, struct mail_state *state, unsigned st
 		take_keys(m, state, body, size);
 	else if (status == 200)
 		put_answer(m, state, body, size);
-	else if (status == 404 && m->taking && m->kind == 0)
+	else if (status == 404 && m->taking && m->kind == 0 && !mail_has_queued(state, &m->person))
 		mail_outbox_postpone(m, state);
 	else
 		mail_fail(m, status == 404 && m->taking ? MAIL_NO_KEYS : MAIL_UNKNOWN);

@@ -157,7 +157,9 @@ static bool open_first(struct mail *m, struct mail_state *state, const uint8_t *
 	if (taken) {
 		if (ids.format == LETTER_FORMAT_1)
 			keep_reader(m, state, &reader);
-		mail_remember_letter(m, state, id);
+		// A replayed receipt changes nothing, and its MAC shows that no message is lost.
+		if (ids.format == LETTER_FORMAT_1 || content.kind != 'r')
+			mail_remember_letter(m, state, id);
 		if (ids.item != 0)
 			forget_one_time(state, ids.item);
 	}

@@ -8,19 +8,14 @@
 
 #include <sodium.h>
 
+#include <errno.h>
 #include <string.h>
 
 enum {
 	COPY_LIFE = 30 * MAIL_DAY,
-	COPIES_MAX = 16 << 20, // bytes; the state is written whole
-	LETTERS_MAX = 16,      // of one message
+	LETTERS_MAX = 16, // of one message
 	NO_KEYS_PAUSE = 3600,
 };
-
-static bool is_open(const struct mail_sent *sent)
-{
-	return sent->state == MAIL_UNSURE || sent->state == MAIL_STORED;
-}
 
 static uint32_t expiry(const struct mail *m)
 {
@@ -61,94 +56,93 @@ static void settle(struct mail_state *state, struct mail_sent *sent, enum mail_s
 
 // ---- the posted message ----
 
-struct mail_sent *mail_outbox_find(
-	const struct mail *m, struct mail_state *state, const uint8_t *id)
+static struct mail_sent *find(
+	struct mail_state *state, uint32_t page, const struct mail_person *to, const uint8_t *id)
 {
-	for (uint32_t i = state->sent_count; i-- > 0;)
-		if (memcmp(state->sents[i].id, id, MAIL_ID_SIZE) == 0 &&
-			mail_same_person(&state->sents[i].to, &m->person))
-			return &state->sents[i];
+	struct mail_walk walk = {.page = page};
+
+	for (struct mail_sent *sent; (sent = mail_walk_next(state, &walk)) != NULL;)
+		if (memcmp(sent->id, id, MAIL_ID_SIZE) == 0 && mail_same_person(&sent->to, to))
+			return sent;
 	return NULL;
 }
 
-// Removes the oldest settled message from a full table, or else gives up the oldest one.
-static void make_room(const struct mail *m, struct mail_state *state)
+struct mail_sent *mail_outbox_posted(struct mail *m, struct mail_state *state)
 {
-	uint32_t at = 0;
-
-	while (at < state->sent_count && is_open(&state->sents[at]))
-		at++;
-	if (at == state->sent_count) {
-		at = 0;
-		if (m->calls.expired != NULL)
-			m->calls.expired(m->calls.context, &state->sents[at]);
-	}
-	mail_sent_wipe_copy(&state->sents[at]);
-	mail_remove_sent(state, at);
+	// Other programs may move the record into a page while this one waits for the relay.
+	if (m->page > state->pages)
+		m->page = state->pages;
+	return find(state, m->page, &m->person, m->id);
 }
 
-static bool copy_fits(const struct mail_state *state, size_t size)
+struct mail_sent *mail_outbox_of(struct mail_state *state, const struct mail_outgoing *letter)
 {
-	for (uint32_t i = 0; i < state->sent_count; i++)
-		size += state->sents[i].copy_size;
-	return size <= COPIES_MAX;
+	struct mail_walk walk = {.page = letter->page};
+
+	for (struct mail_sent *sent; (sent = mail_walk_next(state, &walk)) != NULL;)
+		if (memcmp(sent->letter, letter->id, MAIL_ID_SIZE) == 0)
+			return sent;
+	return NULL;
 }
 
-struct mail_sent *mail_outbox_add(const struct mail *m, struct mail_state *state,
-	const struct letter_content *content, bool keeps_copy)
+// Fills a record, or a new one if `sent` is NULL, as a refused message. Returns NULL without
+// memory.
+static struct mail_sent *record(struct mail_state *state, struct mail_sent *sent,
+	const struct mail_person *to, const struct letter_content *content, const char *title)
 {
-	struct mail_sent *sent = mail_outbox_find(m, state, m->id);
-	const char *title = m->kind == 'f' ? m->name : m->text;
-
-	if (sent == NULL && state->sent_count == MAIL_TABLE_MAX)
-		make_room(m, state);
 	if (sent == NULL)
 		sent = mail_add_sent(state);
 	if (sent == NULL)
 		return NULL;
 	mail_sent_wipe_copy(sent);
-	*sent = (struct mail_sent){.to = m->person,
-		.kind = m->kind,
+	*sent = (struct mail_sent){.to = *to,
+		.kind = content->kind,
 		.state = MAIL_REFUSED,
-		.time = m->now,
-		.expiry = expiry(m),
-		.size = m->size};
-	memcpy(sent->id, m->id, MAIL_ID_SIZE);
+		.time = content->time,
+		.expiry = content->time + COPY_LIFE,
+		.size = content->size};
+	memcpy(sent->id, content->id, MAIL_ID_SIZE);
+	memcpy(sent->letter, content->id, MAIL_ID_SIZE); // until it has one
 	memcpy(sent->title, title, strnlen(title, MAIL_TITLE_SIZE - 1));
-	if (keeps_copy && copy_fits(state, content->size) &&
-		!mail_sent_keep_copy(sent, content->data, (uint16_t)content->size))
+	state->changed = true;
+	return mail_sent_keep_copy(sent, content->data, (uint16_t)content->size) ? sent : NULL;
+}
+
+struct mail_sent *mail_outbox_add(
+	struct mail *m, struct mail_state *state, const struct letter_content *content)
+{
+	struct mail_sent *sent = record(state, mail_outbox_posted(m, state), &m->person, content,
+		m->kind == 'f' ? m->name : m->text);
+
+	if (sent == NULL)
 		return NULL;
 	sent->state = MAIL_UNSURE;
+	sent->expiry = expiry(m);
+	sent->size = m->size;
 	return sent;
 }
 
-void mail_outbox_sealed(
-	const struct mail *m, struct mail_sent *sent, const uint8_t *letter_id, uint32_t prekey)
+// A message stays queued or due until here, because a crash may lose its sealed letter.
+void mail_outbox_stored(
+	const struct mail *m, struct mail_state *state, const struct mail_outgoing *letter)
 {
-	memcpy(sent->letter, letter_id, MAIL_ID_SIZE);
-	memcpy(sent->relay_key, m->relay_key, MAIL_KEY_SIZE);
-	sent->prekey = prekey;
-	sent->next = next_check(m, sent);
-	if (++sent->letters >= LETTERS_MAX)
-		mail_sent_wipe_copy(sent);
-}
+	struct mail_sent *sent = mail_outbox_of(state, letter);
 
-void mail_outbox_stored(const struct mail *m, struct mail_state *state, const uint8_t *letter_id)
-{
-	for (uint32_t i = 0; i < state->sent_count; i++) {
-		struct mail_sent *sent = &state->sents[i];
-		if (sent->state != MAIL_UNSURE ||
-			memcmp(sent->letter, letter_id, MAIL_ID_SIZE) != 0)
-			continue;
-		sent->state = MAIL_STORED;
+	if (sent == NULL || !mail_sent_is_open(sent))
+		return;
+	if (sent->state != MAIL_STORED)
 		sent->expiry = expiry(m);
-		state->changed = true;
-	}
+	sent->state = MAIL_STORED;
+	sent->prekey = letter->prekey;
+	sent->next = next_check(m, sent);
+	if (++sent->letters >= LETTERS_MAX || letter->prekey == 0)
+		mail_sent_wipe_copy(sent);
+	state->changed = true;
 }
 
 enum mail_sent_state mail_post_end(struct mail *m, struct mail_state *state)
 {
-	struct mail_sent *sent = mail_outbox_find(m, state, m->id);
+	struct mail_sent *sent = mail_outbox_posted(m, state);
 
 	m->kind = 0;
 	if (sent == NULL || sent->state == MAIL_REFUSED)
@@ -158,72 +152,128 @@ enum mail_sent_state mail_post_end(struct mail *m, struct mail_state *state)
 		return MAIL_STORED;
 	}
 	const uint32_t at = mail_find_outgoing(state, sent->letter);
-	if (at == state->outgoing_count || state->outgoings[at].unanswered > 0)
+	if (sent->state == MAIL_QUEUED || at == state->outgoing_count ||
+		state->outgoings[at].unanswered > 0)
 		return MAIL_UNSURE;
 	settle(state, sent, MAIL_REFUSED);
 	return MAIL_REFUSED;
 }
 
-// ---- sending again ----
+// ---- queued texts ----
 
-static bool can_resend(const struct mail_sent *sent, const struct mail_person *to)
+int mail_queue(struct mail_state *state, const struct mail_person *to,
+	const uint8_t id[static MAIL_ID_SIZE], const char *text, uint32_t now, uint32_t *until)
 {
-	return sent->copy != NULL && sent->state == MAIL_STORED && mail_same_person(&sent->to, to);
+	const struct letter_content content = {.kind = 't',
+		.time = now,
+		.data = (const uint8_t *)text,
+		.size = strlen(text),
+		.id = id};
+	struct mail_sent *sent = find(state, MAIL_NO_PAGE, to, id);
+
+	if (content.size > MAIL_TEXT_MAX)
+		return -EMSGSIZE;
+	if (sent == NULL || sent->state == MAIL_REFUSED || sent->state == MAIL_EXPIRED) {
+		sent = record(state, sent, to, &content, text);
+		if (sent == NULL)
+			return -ENOMEM;
+		sent->state = MAIL_QUEUED;
+	}
+	*until = sent->expiry;
+	return 0;
 }
+
+bool mail_has_queued(struct mail_state *state, const struct mail_person *to)
+{
+	struct mail_walk walk;
+
+	return mail_cursors_seek(state, to, MAIL_SEARCH_QUEUED, 0, &walk) != NULL;
+}
+
+// ---- sending again ----
 
 // Keeps a file's letter at the relay that has its chunks.
 static bool can_resend_here(const struct mail *m, const struct mail_sent *sent)
 {
-	return can_resend(sent, &m->person) &&
+	return sent->copy != NULL && sent->state == MAIL_STORED &&
+	       mail_same_person(&sent->to, &m->person) &&
 	       (sent->kind != 'f' || memcmp(sent->relay_key, m->relay_key, MAIL_KEY_SIZE) == 0);
 }
 
-struct mail_sent *mail_outbox_due(const struct mail *m, struct mail_state *state)
+// Returns `sent` or the next message of the walk that is due at the visited relay, or NULL.
+static struct mail_sent *skip_to_due(const struct mail *m, struct mail_state *state,
+	struct mail_walk *walk, struct mail_sent *sent)
 {
-	for (uint32_t i = 0; m->resends_left > 0 && i < state->sent_count; i++)
-		if (can_resend_here(m, &state->sents[i]) &&
-			mail_is_due(state->sents[i].next, m->now))
-			return &state->sents[i];
-	return NULL;
+	while (sent != NULL && !(can_resend_here(m, sent) && mail_is_due(sent->next, m->now)))
+		sent = mail_walk_next(state, walk);
+	return sent;
+}
+
+struct mail_sent *mail_outbox_due(
+	const struct mail *m, struct mail_state *state, struct mail_walk *walk)
+{
+	if (m->resends_left == 0)
+		return NULL;
+	return skip_to_due(m, state, walk,
+		mail_cursors_seek(state, &m->person, MAIL_SEARCH_DUE, m->now, walk));
+}
+
+static bool may_be_lost(const struct mail_sent *sent, const struct bundle *bundle)
+{
+	// A contact that has gone back to format 1 would show a second letter, too.
+	return (bundle->flags & BUNDLE_READS_FORMAT_2) != 0 && sent->prekey != bundle->prekey_id;
 }
 
 void mail_outbox_review(const struct mail *m, struct mail_state *state, const struct bundle *bundle)
 {
-	// A contact that has gone back to format 1 would show a second letter, too.
-	const bool drops_repeats = (bundle->flags & BUNDLE_READS_FORMAT_2) != 0;
+	struct mail_walk walk;
 
 	for (uint32_t i = 0; i < state->sent_count; i++) {
 		struct mail_sent *sent = &state->sents[i];
 		if (!can_resend_here(m, sent))
 			continue;
-		sent->next = drops_repeats && sent->prekey != bundle->prekey_id
-				     ? 0
-				     : next_check(m, sent);
+		sent->next = may_be_lost(sent, bundle) ? 0 : next_check(m, sent);
+		state->changed = true;
+	}
+	// Pages are read only up to the next message that is sent again.
+	for (struct mail_sent *sent = mail_outbox_due(m, state, &walk);
+		sent != NULL && !may_be_lost(sent, bundle);
+		sent = skip_to_due(m, state, &walk, mail_walk_next(state, &walk))) {
+		sent->next = next_check(m, sent);
 		state->changed = true;
 	}
 }
 
 void mail_outbox_postpone(const struct mail *m, struct mail_state *state)
 {
+	struct mail_walk walk;
+
+	state->changed = true;
 	for (uint32_t i = 0; i < state->owed_count; i++)
 		if (mail_same_person(&state->oweds[i].to, &m->person))
 			state->oweds[i].next = m->now + NO_KEYS_PAUSE;
-	for (uint32_t i = 0; i < state->sent_count; i++)
-		if (can_resend_here(m, &state->sents[i]))
-			state->sents[i].next = m->now + NO_KEYS_PAUSE;
-	state->changed = true;
+	for (struct mail_sent *sent = mail_outbox_due(m, state, &walk); sent != NULL;
+		sent = mail_walk_next(state, &walk))
+		if (can_resend_here(m, sent))
+			sent->next = m->now + NO_KEYS_PAUSE;
 }
 
 void mail_outbox_store_lost(const struct mail *m, struct mail_state *state)
 {
-	for (uint32_t i = 0; i < state->sent_count; i++)
-		if (memcmp(state->sents[i].relay_key, m->relay_key, MAIL_KEY_SIZE) == 0)
-			state->sents[i].next = 0;
+	struct mail_walk walk = {0};
+
 	state->changed = true;
+	for (struct mail_sent *sent; (sent = mail_walk_next(state, &walk)) != NULL;)
+		if (sent->copy != NULL && memcmp(sent->relay_key, m->relay_key, MAIL_KEY_SIZE) == 0)
+			sent->next = 0;
+	for (uint32_t i = 0; i < state->cursor_count; i++)
+		state->cursors[i].page[MAIL_SEARCH_DUE] = state->cursors[i].first;
 }
 
-bool mail_waits(const struct mail_state *state, const struct mail_person *to, uint32_t now)
+bool mail_waits(struct mail_state *state, const struct mail_person *to, uint32_t now)
 {
+	struct mail_walk walk;
+
 	for (uint32_t i = 0; i < state->outgoing_count; i++)
 		if (mail_same_person(&state->outgoings[i].to, to))
 			return true;
@@ -231,31 +281,51 @@ bool mail_waits(const struct mail_state *state, const struct mail_person *to, ui
 		if (mail_same_person(&state->oweds[i].to, to) &&
 			mail_is_due(state->oweds[i].next, now))
 			return true;
-	for (uint32_t i = 0; i < state->sent_count; i++)
-		if (can_resend(&state->sents[i], to) && mail_is_due(state->sents[i].next, now))
-			return true;
-	return false;
+	return mail_has_queued(state, to) ||
+	       mail_cursors_seek(state, to, MAIL_SEARCH_DUE, now, &walk) != NULL;
 }
 
 // ---- receipts, requests and expiry ----
 
+// The ids of a receipt or a request, while their messages are looked for.
+struct named {
+	const struct mail_person *from;
+	const struct letter_content *content;
+	size_t missing;
+	bool found[SERVICES_LETTER_MAX / MAIL_ID_SIZE];
+};
+
 // Looks for both ids, because a receipt for a letter of format 1 names the letter.
-static bool names(const struct letter_content *content, const struct mail_sent *sent)
+static bool names(struct named *named, const struct mail_sent *sent)
 {
-	for (size_t at = 0; at + MAIL_ID_SIZE <= content->size; at += MAIL_ID_SIZE)
-		if (memcmp(content->data + at, sent->id, MAIL_ID_SIZE) == 0 ||
-			memcmp(content->data + at, sent->letter, MAIL_ID_SIZE) == 0)
-			return true;
-	return false;
+	bool is_named = false;
+
+	for (size_t i = 0; i < named->content->size / MAIL_ID_SIZE; i++) {
+		const uint8_t *id = named->content->data + i * MAIL_ID_SIZE;
+		if (memcmp(id, sent->id, MAIL_ID_SIZE) != 0 &&
+			memcmp(id, sent->letter, MAIL_ID_SIZE) != 0)
+			continue;
+		// A later record with the same id may follow a refused one.
+		if (!named->found[i] && sent->state != MAIL_REFUSED) {
+			named->found[i] = true;
+			named->missing--;
+		}
+		is_named = true;
+	}
+	return is_named;
 }
 
-void mail_outbox_hear(const struct mail *m, struct mail_state *state,
-	const struct mail_person *from, const struct letter_content *content)
+// Acts on the named messages of the state or of a page. Returns true if it has any.
+static bool hear_part(const struct mail *m, struct mail_state *state, struct mail_state *part,
+	struct named *named)
 {
-	for (uint32_t i = 0; i < state->sent_count; i++) {
-		struct mail_sent *sent = &state->sents[i];
-		if (sent->state == MAIL_RECEIVED || !mail_same_person(&sent->to, from) ||
-			!names(content, sent))
+	const struct letter_content *content = named->content;
+	const size_t missing = named->missing;
+
+	for (uint32_t i = 0; i < part->sent_count; i++) {
+		struct mail_sent *sent = &part->sents[i];
+		if (!mail_same_person(&sent->to, named->from) || !names(named, sent) ||
+			sent->state == MAIL_RECEIVED)
 			continue;
 		state->changed = true;
 		if (content->kind == 'a') {
@@ -269,20 +339,52 @@ void mail_outbox_hear(const struct mail *m, struct mail_state *state,
 		if (m->calls.received != NULL)
 			m->calls.received(m->calls.context, sent);
 	}
+	return named->missing < missing;
 }
 
-void mail_outbox_expire(const struct mail *m, struct mail_state *state)
+static void hear_page(const struct mail *m, struct mail_state *state, struct mail_cursor *cursor,
+	uint32_t number, struct named *named)
 {
-	// Without a pull, the receipt may still wait at our relay.
-	const uint64_t grace = m->pulled ? 0 : COPY_LIFE;
+	if (named->missing == 0 || number < cursor->first || number > cursor->last ||
+		!hear_part(m, state, mail_store_page(state, number), named))
+		return;
+	cursor->page[MAIL_SEARCH_OPEN] = number;
+	if (named->content->kind == 'a' && number < cursor->page[MAIL_SEARCH_DUE])
+		cursor->page[MAIL_SEARCH_DUE] = number;
+	state->changed = true;
+}
 
-	for (uint32_t i = 0; i < state->sent_count; i++) {
-		struct mail_sent *sent = &state->sents[i];
+void mail_outbox_hear(const struct mail *m, struct mail_state *state,
+	const struct mail_person *from, const struct letter_content *content)
+{
+	struct named named = {
+		.from = from, .content = content, .missing = content->size / MAIL_ID_SIZE};
+	struct mail_cursor *cursor = mail_cursors_find(state, from);
+
+	(void)hear_part(m, state, state, &named);
+	if (cursor == NULL)
+		return;
+	// Receipts come in the order of sending, so the search spreads from the last one's page.
+	const uint32_t open = cursor->page[MAIL_SEARCH_OPEN];
+	const uint32_t start = open != MAIL_NO_PAGE ? open : cursor->last;
+	for (uint32_t step = 0; named.missing > 0 && step <= cursor->last - cursor->first; step++) {
+		hear_page(m, state, cursor, start + step, &named);
+		if (step > 0 && step <= start)
+			hear_page(m, state, cursor, start - step, &named);
+	}
+}
+
+void mail_outbox_expire(const struct mail *m, struct mail_state *state, struct mail_state *part)
+{
+	for (uint32_t i = 0; i < part->sent_count; i++) {
+		struct mail_sent *sent = &part->sents[i];
+		// Without a pull, the receipt may still wait at our relay.
+		const uint64_t grace = m->pulled || sent->state == MAIL_QUEUED ? 0 : COPY_LIFE;
 		if (sent->copy != NULL && m->now > (uint64_t)sent->time + COPY_LIFE) {
 			mail_sent_wipe_copy(sent);
 			state->changed = true;
 		}
-		if (!is_open(sent) || m->now <= sent->expiry + grace)
+		if (!mail_sent_is_open(sent) || m->now <= sent->expiry + grace)
 			continue;
 		settle(state, sent, MAIL_EXPIRED);
 		if (m->calls.expired != NULL)

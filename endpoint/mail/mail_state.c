@@ -76,6 +76,26 @@ void mail_sent_wipe_copy(struct mail_sent *sent)
 	sent->copy_size = 0;
 }
 
+void mail_remove_sents(struct mail_state *state, uint32_t at, uint32_t count)
+{
+	struct mail_sent *all = state->sents;
+
+	if (count == 0)
+		return;
+	for (uint32_t i = 0; i < count; i++)
+		mail_sent_wipe_copy(&all[at + i]);
+	state->sent_count -= count;
+	memmove(all + at, all + at + count, (state->sent_count - at) * sizeof(*all));
+	sodium_memzero(all + state->sent_count, count * sizeof(*all));
+	state->changed = true;
+}
+
+bool mail_sent_is_open(const struct mail_sent *sent)
+{
+	return sent->state == MAIL_UNSURE || sent->state == MAIL_STORED ||
+	       sent->state == MAIL_QUEUED;
+}
+
 bool mail_sent_keep_copy(struct mail_sent *sent, const uint8_t *data, uint16_t size)
 {
 	mail_sent_wipe_copy(sent);
@@ -224,6 +244,15 @@ static void seen_fields(struct native_fields *f, struct mail_seen *s)
 	field_u64(f, &s->number);
 }
 
+static void cursor_fields(struct native_fields *f, struct mail_cursor *c)
+{
+	person_fields(f, &c->to);
+	field_u32(f, &c->first);
+	field_u32(f, &c->last);
+	for (unsigned i = 0; i < MAIL_SEARCHES; i++)
+		field_u32(f, &c->page[i]);
+}
+
 // ---- fields that version 2 has added ----
 
 static void resend_fields(struct native_fields *f, struct mail_sent *s)
@@ -241,7 +270,7 @@ static void resend_fields(struct native_fields *f, struct mail_sent *s)
 	if (!has_copy)
 		return;
 	field_u16(f, &size);
-	fields_require(f, size <= SERVICES_LETTER_MAX - LETTER_FORMAT_2_OVERHEAD);
+	fields_require(f, size <= SERVICES_LETTER_MAX - LETTER_FIRST_OVERHEAD);
 	if (copy != NULL) { // only while writing
 		field_bytes(f, &copy, size);
 		return;
@@ -291,18 +320,43 @@ static void migrate_version_1(struct mail_state *state)
 MAIL_TABLES(X)
 #undef X
 
+static void version_3_fields(struct native_fields *f, struct mail_state *state)
+{
+	for (uint32_t i = 0; i < state->outgoing_count; i++) {
+		field_u32(f, &state->outgoings[i].page);
+		field_u32(f, &state->outgoings[i].prekey);
+	}
+	cursor_table(f, state);
+	field_u32(f, &state->pages);
+	field_u32(f, &state->swept);
+	field_bool(f, &state->swept_after_pull);
+}
+
+static void migrate_version_2(struct mail_state *state)
+{
+	for (uint32_t i = 0; i < state->outgoing_count; i++)
+		for (uint32_t k = 0; k < state->sent_count; k++)
+			if (memcmp(state->sents[k].letter, state->outgoings[i].id, MAIL_ID_SIZE) ==
+				0)
+				state->outgoings[i].prekey = state->sents[k].prekey;
+}
+
 static void all_tables(struct native_fields *f, struct mail_state *state)
 {
 	uint32_t version = MAIL_STATE_VERSION;
 
 	field_u32(f, &version);
 #define X(name, plural) name##_table(f, state);
-	MAIL_TABLES(X)
+	MAIL_VERSION_1_TABLES(X)
 #undef X
 	if (version >= 2)
 		version_2_fields(f, state);
 	else
 		migrate_version_1(state);
+	if (version >= 3)
+		version_3_fields(f, state);
+	else
+		migrate_version_2(state);
 }
 
 // Hashes the state, and wipes the copies of its secrets that BLAKE3 leaves on the stack.
@@ -342,7 +396,7 @@ int mail_state_read(struct mail_state *state, const uint8_t *data, size_t size)
 int mail_state_write(const struct mail_state *state, uint8_t **out, size_t *size)
 {
 	struct mail_state copy = *state; // the tables stay where they are
-	size_t room = MAGIC_SIZE + 4 + BLAKE3_HASH_LENGTH;
+	size_t room = MAGIC_SIZE + sizeof(*state) + BLAKE3_HASH_LENGTH;
 
 #define X(name, plural) room += 4 + state->name##_count * sizeof(state->plural[0]);
 	MAIL_TABLES(X)
@@ -406,6 +460,6 @@ void mail_state_expire(struct mail_state *state, uint32_t now)
 	// Release 0.2 notes such a receipt for each contact when a letter cannot be opened.
 	EXPIRE(owed, oweds, memcmp(item->id, item->to.identity, MAIL_ID_SIZE) == 0)
 	EXPIRE(sent, sents,
-		item->copy == NULL && item->state > MAIL_STORED && now > item->expiry &&
+		item->copy == NULL && !mail_sent_is_open(item) && now > item->expiry &&
 			now - item->expiry > SENT_DAYS * DAY)
 }

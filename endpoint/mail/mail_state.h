@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// All that a user's programs have to remember of letters, in one file: secrets of prekeys, threads,
+// All that a user's programs have to remember of letters: secrets of prekeys, threads,
 // what was sent, what is owed and what has not come whole. docs/compatibility.md lists its format.
 //
 //     "blindrelay-mail\n", version 4, then each table: how many items 4, the items; BLAKE3 32
 //
-// A program locks the file, reads it, changes this struct, writes it back and unlocks, for each
-// step that it takes. So several programs can work at once, and a crash loses no more than a step.
+// A program locks, loads, changes and saves this struct for each step (mail_store.h). So several
+// programs can work at once, and a crash loses no more than a step.
 //
 // Plain functions of one thread; numbers are in host order here. The struct holds secrets:
 // mail_state_free wipes them.
@@ -18,9 +18,11 @@ enum {
 	MAIL_KEY_SIZE = 32,
 	MAIL_ID_SIZE = 16, // of a message: random; of a letter: the first bytes of its BLAKE3
 	MAIL_TITLE_SIZE = 96,
-	MAIL_STATE_VERSION = 2,
+	MAIL_STATE_VERSION = 3,
 	MAIL_TABLE_MAX = 65536, // items
 };
+
+#define MAIL_NO_PAGE UINT32_MAX
 
 struct mail_person {
 	uint8_t identity[MAIL_KEY_SIZE], delivery[MAIL_KEY_SIZE]; // Ed25519
@@ -78,9 +80,18 @@ struct mail_outgoing {
 	uint8_t bytes[SERVICES_LETTER_MAX];
 	uint32_t time;       // of sealing; 0: unknown
 	uint32_t unanswered; // requests with it that a relay may have carried out
+	uint32_t page;       // its message is in no earlier page; MAIL_NO_PAGE: it holds no message
+	uint32_t prekey;     // that it is sealed for; 0: it has format 1
 };
 
-enum mail_sent_state { MAIL_UNSURE, MAIL_STORED, MAIL_RECEIVED, MAIL_REFUSED, MAIL_EXPIRED };
+enum mail_sent_state {
+	MAIL_UNSURE,
+	MAIL_STORED,
+	MAIL_RECEIVED,
+	MAIL_REFUSED,
+	MAIL_EXPIRED,
+	MAIL_QUEUED,
+};
 
 // A message that was sent. Its receipt wipes the copy, and the title of a text.
 struct mail_sent {
@@ -138,8 +149,18 @@ struct mail_seen {
 	uint64_t number; // or, with epoch 0, the epoch of the last complete pull
 };
 
+enum mail_search { MAIL_SEARCH_QUEUED, MAIL_SEARCH_DUE, MAIL_SEARCH_OPEN, MAIL_SEARCHES };
+
+// The pages that hold messages for one person.
+struct mail_cursor {
+	struct mail_person to;
+	uint32_t first, last;
+	uint32_t page[MAIL_SEARCHES]; // where each search starts, or MAIL_NO_PAGE
+};
+
 // name, plural: of the members; the order is that of the file.
-#define MAIL_TABLES(X)                                                                             \
+#define MAIL_TABLES(X) MAIL_VERSION_1_TABLES(X) X(cursor, cursors)
+#define MAIL_VERSION_1_TABLES(X)                                                                   \
 	X(secret, secrets)                                                                         \
 	X(pile, piles)                                                                             \
 	X(writer, writers)                                                                         \
@@ -158,7 +179,13 @@ struct mail_state {
 	uint32_t name##_count;
 	MAIL_TABLES(X)
 #undef X
-	bool changed; // set by all who change it
+	uint32_t pages; // that were ever written; `sents` has only the messages after them
+	uint32_t swept; // when the pages were last aged, by our clock
+	bool swept_after_pull;
+
+	// ---- not stored ----
+	struct mail_store *store; // NULL: there are no pages
+	bool changed;             // set by all who change it
 };
 
 // mail_add_NAME appends an item of zeros, which is valid until the next change of its table; NULL:
@@ -169,6 +196,10 @@ struct mail_state {
 MAIL_TABLES(X)
 #undef X
 
+// Removes `count` messages from `at` on, and wipes them and their copies.
+void mail_remove_sents(struct mail_state *state, uint32_t at, uint32_t count);
+// Returns true if the message has no outcome yet.
+bool mail_sent_is_open(const struct mail_sent *sent);
 // Replaces the copy of a message, which the state owns. Returns false without memory.
 bool mail_sent_keep_copy(struct mail_sent *sent, const uint8_t *data, uint16_t size);
 // Wipes and frees the copy. Call it before mail_remove_sent.

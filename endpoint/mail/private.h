@@ -61,6 +61,7 @@ struct mail {
 	uint64_t size;
 	uint8_t file[MAIL_KEY_SIZE]; // as struct mail_upload has it
 	uint8_t id[MAIL_ID_SIZE];    // of the message
+	uint32_t page;               // its record is in no earlier page
 	uint32_t posted;
 	bool taking;                   // the last request was for the contact's keys
 	uint32_t used_item;            // the last one-time item that a letter was sealed with
@@ -161,21 +162,32 @@ bool mail_was_read(const struct mail_state *state, const uint8_t *id);
 void mail_remember_letter(const struct mail *m, struct mail_state *state, const uint8_t *id);
 bool mail_is_contact(const struct mail *m, const struct mail_person *person);
 
-// ---- mail_outbox.c ----
+// ---- mail_cursors.c ----
 
-// Returns the record of a message for the visited contact, or NULL.
-struct mail_sent *mail_outbox_find(
-	const struct mail *m, struct mail_state *state, const uint8_t *id);
+// Returns NULL if no page has a message for this person.
+struct mail_cursor *mail_cursors_find(struct mail_state *state, const struct mail_person *to);
+// Notes the messages of a page that follows all noted ones. Returns false without memory.
+bool mail_cursors_add_page(
+	struct mail_state *state, const struct mail_state *page, uint32_t number);
+// Returns the person's oldest message that the search is for, or NULL. `walk` goes on behind it.
+struct mail_sent *mail_cursors_seek(struct mail_state *state, const struct mail_person *to,
+	enum mail_search search, uint32_t now, struct mail_walk *walk);
+
+// ---- mail_outbox.c: a returned message is valid until the next search ----
+
+// Returns the record of the posted message, or NULL. Of earlier posts it finds only the newest.
+struct mail_sent *mail_outbox_posted(struct mail *m, struct mail_state *state);
+// Returns the message whose newest letter this is, or NULL.
+struct mail_sent *mail_outbox_of(struct mail_state *state, const struct mail_outgoing *letter);
 // Records the posted message. Returns NULL without memory.
-struct mail_sent *mail_outbox_add(const struct mail *m, struct mail_state *state,
-	const struct letter_content *content, bool keeps_copy);
-// Records the newest letter of a message.
-void mail_outbox_sealed(
-	const struct mail *m, struct mail_sent *sent, const uint8_t *letter_id, uint32_t prekey);
+struct mail_sent *mail_outbox_add(
+	struct mail *m, struct mail_state *state, const struct letter_content *content);
 // Records that the relay has stored a letter.
-void mail_outbox_stored(const struct mail *m, struct mail_state *state, const uint8_t *letter_id);
+void mail_outbox_stored(
+	const struct mail *m, struct mail_state *state, const struct mail_outgoing *letter);
 // Returns a message for which the visited contact's prekeys are needed now, or NULL.
-struct mail_sent *mail_outbox_due(const struct mail *m, struct mail_state *state);
+struct mail_sent *mail_outbox_due(
+	const struct mail *m, struct mail_state *state, struct mail_walk *walk);
 // Decides from the contact's bundle which messages are sent again, and postpones the others.
 void mail_outbox_review(
 	const struct mail *m, struct mail_state *state, const struct bundle *bundle);
@@ -186,6 +198,7 @@ void mail_outbox_store_lost(const struct mail *m, struct mail_state *state);
 // Acts on receipts, or on requests to send again.
 void mail_outbox_hear(const struct mail *m, struct mail_state *state,
 	const struct mail_person *from, const struct letter_content *content);
-void mail_outbox_expire(const struct mail *m, struct mail_state *state);
+// Expires the messages of `part`, which is the state or one of its pages.
+void mail_outbox_expire(const struct mail *m, struct mail_state *state, struct mail_state *part);
 // Returns the place of a sealed letter, or outgoing_count.
 uint32_t mail_find_outgoing(const struct mail_state *state, const uint8_t *letter_id);

@@ -246,6 +246,10 @@ build/perf/box: build/controlplane.a
 build/perf/cell_load: perf_archives = build/endpoint.a
 build/perf/cell_load: build/endpoint.a
 
+build/perf/outbox: build/obj/perf/outbox.o build/endpoint.a build/lib.a
+	@mkdir -p $(@D)
+	$(call show,LD)$(CC) $(LDFLAGS) -o $@ $^ $(LIB_LIBS) -lgnutls -lcmocka
+
 build/perf/letters: build/obj/perf/letters.o build/services.a build/lib.a
 	@mkdir -p $(@D)
 	$(call show,LD)$(CC) $(LDFLAGS) -o $@ $^ $(SERVICES_LIBS)

@@ -121,7 +121,7 @@ void ledger_check_end(void)
 		if (m->forged)
 			continue;
 		outcomes[m->outcome]++;
-		if (m->outcome != STORED && m->outcome != UNSURE)
+		if (m->outcome == CRASHED || m->outcome == REFUSED)
 			continue;
 		arrived += m->arrivals > 0;
 		repeated += m->arrivals > 1;
@@ -129,9 +129,11 @@ void ledger_check_end(void)
 		forgotten += m->arrivals == 0 && !m->told;
 	}
 	require(arrived > 0, "delivery: no message has arrived");
-	printf("seed %" PRIu64 ": %u stored, %u unsure, %u refused; %u arrived (%u again after "
+	printf("seed %" PRIu64
+	       ": %u stored, %u unsure, %u queued, %u refused; %u arrived (%u again after "
 	       "lost state), %u told as expired, %u lost with the sender's state; "
 	       "%u faults, %u crashes, %u requests\n",
-		sim.seed, outcomes[STORED], outcomes[UNSURE], outcomes[REFUSED], arrived, repeated,
-		told, forgotten, sim.faults, sim.crashes, sim.requests_to_resend);
+		sim.seed, outcomes[STORED], outcomes[UNSURE], outcomes[QUEUED], outcomes[REFUSED],
+		arrived, repeated, told, forgotten, sim.faults, sim.crashes,
+		sim.requests_to_resend);
 }

@@ -13,11 +13,13 @@ enum { STEPS_MAX = 2000 };
 static struct program {
 	struct person *person;
 	struct mail *mail;
+	struct br_storage storage;
+	struct mail_store store;
 	struct mail_state state;
 	uint8_t holds[MESSAGES_MAX];
 	unsigned writes_left;
 	enum { DISK_FILLS, CRASH_BEFORE_WRITE, CRASH_AFTER_WRITE } fault; // when no write is left
-	bool unsaved, stopped, is_attacker;
+	bool stopped, is_attacker;
 	char body[BODY_MAX]; // that is sent, or the file that comes
 } run;
 
@@ -103,48 +105,64 @@ static bool on_keep(void *context, const struct mail_incoming *file, bool damage
 
 void disk_copy(struct disk *to, const struct disk *from)
 {
-	free(to->bytes);
-	*to = *from;
-	to->bytes = malloc(from->size + 1);
-	if (from->size > 0)
-		memcpy(to->bytes, from->bytes, from->size);
+	memory_copy_all(&to->memory, &from->memory);
+	memcpy(to->holds, from->holds, sizeof(to->holds));
 }
 
-static void load(void)
+void person_restore_part(struct person *p)
 {
-	const struct disk *disk = &run.person->disk;
+	const struct br_storage storage = MEMORY_STORAGE(&p->disk.memory);
+	struct mail_store store = {.storage = &storage};
+	struct mail_state state;
+	struct mail_walk walk = {0};
+	bool found[MESSAGES_MAX] = {false};
 
+	for (unsigned i = 0; i < MEMORY_RECORDS; i++) {
+		const struct memory_record now = p->disk.memory.records[i];
+		if (now.data == NULL || one_in(2))
+			continue;
+		const struct memory_record *then = memory_find(&p->backup.memory, now.name);
+		memory_write(&p->disk.memory, now.name, then->data, then->size);
+		if (strcmp(now.name, "letters") == 0)
+			memcpy(p->disk.holds, p->backup.holds, MESSAGES_MAX);
+	}
+	require(mail_store_read(&store, &state) == 0, "%s", store.message);
+	for (const struct mail_sent *sent; (sent = mail_walk_next(&state, &walk)) != NULL;)
+		found[ledger_number(sent->id)] = true;
+	require(mail_store_close(&state) == 0, "%s", store.message);
+	for (unsigned i = 0; i < sim.message_count; i++)
+		if (p->disk.holds[i] == HOLDS_SENT && !found[i])
+			p->disk.holds[i] = HOLDS_NOTHING;
+}
+
+static int write_record(void *context, const char *name, const void *data, size_t size)
+{
+	run.stopped = run.writes_left == 0;
+	if (run.stopped)
+		return -ENOSPC;
+	run.stopped = --run.writes_left == 0 && run.fault == CRASH_AFTER_WRITE;
+	if (strcmp(name, "letters") == 0)
+		memcpy(run.person->disk.holds, run.holds, sizeof(run.holds));
+	return memory_write(context, name, data, size);
+}
+
+// Loads the state once for a program, because no other one runs. Returns false on a write fault.
+static bool load(void)
+{
 	mail_state_free(&run.state);
-	require(mail_state_read(&run.state, disk->bytes, disk->size) == 0, "a state does not open");
-	memcpy(run.holds, disk->holds, sizeof(run.holds));
+	memcpy(run.holds, run.person->disk.holds, sizeof(run.holds));
+	const int result = mail_store_open(&run.store, &run.state);
+	require(result == 0 || result == -ENOSPC, "%s", run.store.message);
+	return result == 0;
 }
 
-static void flush(void)
-{
-	struct disk *disk = &run.person->disk;
-
-	if (!run.unsaved)
-		return;
-	free(disk->bytes);
-	require(mail_state_write(&run.state, &disk->bytes, &disk->size) == 0, "there is no memory");
-	memcpy(disk->holds, run.holds, sizeof(run.holds));
-	run.unsaved = false;
-}
-
-// Writes the state if it has changed. Only a program's last write is encoded, because no other is
-// ever read. Returns false if the program cannot go on.
+// Returns false if the program cannot go on.
 static bool save(void)
 {
-	if (!run.state.changed)
-		return true;
-	run.state.changed = false;
-	run.stopped = run.writes_left == 0;
-	run.unsaved = !run.stopped;
-	if (!run.stopped && --run.writes_left == 0) {
-		flush();
-		run.stopped = run.fault == CRASH_AFTER_WRITE;
-	}
-	return !run.stopped;
+	const int result = mail_store_save(&run.state);
+
+	require(result == 0 || result == -ENOSPC, "%s", run.store.message);
+	return result == 0 && (!run.stopped || run.fault == DISK_FILLS);
 }
 
 // ---- programs ----
@@ -163,6 +181,9 @@ static void begin(struct person *p)
 		.read_sent = on_read};
 
 	run = (struct program){.person = p, .writes_left = UINT_MAX};
+	run.storage = (struct br_storage){
+		.context = &p->disk.memory, .read = memory_read, .write = write_record};
+	run.store = (struct mail_store){.storage = &run.storage, .page_size = 2U << p->number % 4};
 	run.mail = mail_create(
 		&(struct mail_owner){sim_namespace, p->identity_seed, p->delivery_seed}, &calls);
 	if (sim.day < p->full_until) {
@@ -177,9 +198,9 @@ static void begin(struct person *p)
 
 static void end(void)
 {
-	flush();
+	if (run.state.store != NULL)
+		(void)mail_store_close(&run.state);
 	sim.crashes += run.stopped && run.fault != DISK_FILLS;
-	mail_state_free(&run.state);
 	mail_free(run.mail);
 }
 
@@ -228,12 +249,23 @@ static enum outcome end_post(void)
 {
 	if (run.stopped && run.fault != DISK_FILLS)
 		return CRASHED;
-	if (run.stopped)
-		load();
+	if (run.stopped && !load())
+		return CRASHED;
 	const enum mail_sent_state state = mail_post_end(run.mail, &run.state);
 	if (!save())
 		return run.fault == DISK_FILLS ? UNSURE : CRASHED;
 	return state == MAIL_STORED ? STORED : state == MAIL_UNSURE ? UNSURE : REFUSED;
+}
+
+static enum outcome queue(const struct message *m, const uint8_t *id)
+{
+	uint32_t until;
+
+	require(mail_queue(&run.state, &m->to->keys, id, run.body, own_clock(), &until) == 0,
+		"a text is not queued");
+	if (save())
+		return QUEUED;
+	return run.fault == DISK_FILLS ? REFUSED : CRASHED;
 }
 
 enum outcome person_send(struct person *p, unsigned number)
@@ -250,10 +282,13 @@ enum outcome person_send(struct person *p, unsigned number)
 	else
 		mail_post_text(run.mail, run.body);
 	mail_post_id(run.mail, id);
-	visit(MAIL_CONTACT, m->to);
+	if (sim.day >= p->away_until && !(m->may_queue && one_in(2))) // a relay answers
+		visit(MAIL_CONTACT, m->to);
 	m->outcome = end_post();
-	const bool accepted = m->outcome == STORED || m->outcome == UNSURE;
-	if (accepted && p == m->from)
+	if (m->outcome == REFUSED && m->may_queue)
+		m->outcome = queue(m, id);
+	const bool accepted = m->outcome != CRASHED && m->outcome != REFUSED;
+	if (accepted && m->outcome != QUEUED && p == m->from)
 		visit(MAIL_OWN_KEYS, p);
 	end();
 	if (accepted)
@@ -290,6 +325,7 @@ void person_break_x25519(struct person *p)
 		return;
 	begin(p);
 	run.is_attacker = true;
+	run.store.writable = false;
 	run.mail->epoch_seconds = EPOCH_SECONDS;
 	for (uint32_t i = 0; i < run.state.secret_count; i++)
 		run.state.secrets[i].kem_seed[0] ^= 1;

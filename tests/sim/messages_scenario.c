@@ -43,6 +43,8 @@ static void disturb_person(struct person *p)
 		disk_copy(&p->backup, &p->disk);
 	if (strikes(p, 150, "restores a backup"))
 		disk_copy(&p->disk, &p->backup);
+	if (strikes(p, 150, "restores a part of a backup"))
+		person_restore_part(p);
 	if (strikes(p, 300, "reinstalls"))
 		disk_copy(&p->disk, &empty);
 	if (strikes(p, 200, "goes away"))
@@ -109,26 +111,28 @@ static struct person *other(const struct person *p, unsigned most_steps)
 }
 
 // Writes only to neighbours, so that each person has contacts whom no packet may reach.
-static enum outcome write_message(struct person *p)
+static enum outcome write_message(struct person *p, bool may_queue)
 {
 	struct person *to = other(p, NEIGHBOURS);
 
 	while (p->blocks[to->number])
 		to = other(p, NEIGHBOURS);
 	p->in_touch[to->number] = to->in_touch[p->number] = true;
-	return person_send(p, ledger_add(p, to));
+	const unsigned number = ledger_add(p, to);
+	sim.messages[number].may_queue = may_queue && !sim.messages[number].is_file;
+	return person_send(p, number);
 }
 
 static void write_messages(struct person *p)
 {
 	if (strikes(p, 150, "goes back to a snapshot between two messages")) {
 		disk_copy(&p->backup, &p->disk);
-		write_message(p);
+		write_message(p, one_in(4));
 		disk_copy(&p->disk, &p->backup);
-		write_message(p);
+		write_message(p, one_in(4));
 	}
 	while (one_in(4))
-		write_message(p);
+		write_message(p, one_in(4));
 }
 
 static void attack(struct person *p)
@@ -141,7 +145,7 @@ static void attack(struct person *p)
 	}
 	if (one_in(80)) {
 		mailbox_forge_bundles(&forger);
-		const enum outcome outcome = write_message(p);
+		const enum outcome outcome = write_message(p, false);
 		require(outcome == REFUSED || outcome == CRASHED,
 			"identity: a message is sealed for the forger's keys");
 		mailbox_forge_bundles(NULL);
@@ -163,8 +167,11 @@ static void play_day(void)
 	}
 	for (unsigned i = 0; i < sim.people_count; i++) {
 		struct person *p = &sim.people[i];
-		if (sim.day < p->away_until)
+		if (sim.day < p->away_until) {
+			if (one_in(4)) // without a network
+				write_message(p, true);
 			continue;
+		}
 		if (eventful) {
 			write_messages(p);
 			attack(p);

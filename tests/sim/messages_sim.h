@@ -4,6 +4,7 @@
 
 #include "endpoint/mail/private.h"
 #include "tests/sim/dice.h"
+#include "tests/unit/fixtures/memory_storage.h"
 
 enum { DAY = MAIL_DAY, PEOPLE_MAX = 64, RELAYS = 3, MESSAGES_MAX = 8192, BODY_MAX = 6000 };
 
@@ -11,8 +12,7 @@ enum { DAY = MAIL_DAY, PEOPLE_MAX = 64, RELAYS = 3, MESSAGES_MAX = 8192, BODY_MA
 enum holds { HOLDS_NOTHING, HOLDS_SENT, HOLDS_TAKEN };
 
 struct disk {
-	uint8_t *bytes;
-	size_t size;
+	struct memory_storage memory;
 	uint8_t holds[MESSAGES_MAX];
 };
 
@@ -33,13 +33,14 @@ struct relay {
 	unsigned skewed_until, full_until;
 };
 
-enum outcome { CRASHED, STORED, UNSURE, REFUSED, OUTCOMES };
+enum outcome { CRASHED, STORED, UNSURE, REFUSED, QUEUED, OUTCOMES };
 
 struct message {
 	struct person *from, *to;
 	unsigned day, arrivals;
 	enum outcome outcome;
 	bool is_file, forged, told;
+	bool may_queue;
 	bool mistimed; // the sender's clock was wrong during its life
 };
 
@@ -104,6 +105,8 @@ void mailbox_free_all(void);
 
 void person_make(struct person *p, unsigned number);
 void disk_copy(struct disk *to, const struct disk *from);
+// Restores a random part of the backup's records.
+void person_restore_part(struct person *p);
 // Runs `send` for a message. If `p` is not its sender, `p` claims the sender's keys.
 enum outcome person_send(struct person *p, unsigned number);
 // Runs `mail`. Returns false if the program has crashed or could not write.

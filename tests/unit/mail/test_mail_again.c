@@ -93,23 +93,22 @@ static void test_replay_with_altered_mac_causes_no_receipt(void **state)
 	assert_false(exchange(&w.bob));
 }
 
-static void test_copies_are_bounded(void **state)
+static void test_sender_is_told_of_lost_chunks(void **state)
 {
-	static const uint8_t copy[8192];
+	static uint8_t photo[1000];
 
 	(void)state;
-	fetch(&w.bob);
-	struct mail_state alices = {0};
-	for (unsigned i = 0; i < 2048; i++) {
-		struct mail_sent *sent = mail_add_sent(&alices);
-		sent->time = sent->expiry = w.relay->now;
-		assert_true(mail_sent_keep_copy(sent, copy, sizeof(copy)));
-	}
-	save(&w.alice, &alices);
-	assert_int_equal(say(&w.alice, &w.bob, text), MAIL_NO_TROUBLE);
-	alices = load(&w.alice);
-	assert_null(alices.sents[2048].copy);
-	mail_state_free(&alices);
+	meet();
+	w.alice.sent = photo;
+	mail_post_file(w.alice.mail, "photo.jpg", sizeof(photo), namespace_id);
+	assert_int_equal(visit(&w.alice, MAIL_CONTACT, &w.bob, 0), MAIL_NO_TROUBLE);
+	free(w.relay->chunks[--w.relay->chunk_count].bytes);
+	w.bob.has_folder = true;
+	for (unsigned day = 0; day <= 32; day += 16, w.relay->now += 16 * DAY)
+		exchange_twice();
+	assert_int_equal(w.bob.lost, 1);
+	assert_int_equal(w.alice.receipts, 0);
+	assert_int_equal(w.alice.expired, 1);
 }
 
 static void test_relay_loses_its_store(void **state)
@@ -250,7 +249,7 @@ int main(void)
 			test_unreadable_receipt_causes_no_request, begin, end),
 		cmocka_unit_test_setup_teardown(
 			test_replay_with_altered_mac_causes_no_receipt, begin, end),
-		cmocka_unit_test_setup_teardown(test_copies_are_bounded, begin, end),
+		cmocka_unit_test_setup_teardown(test_sender_is_told_of_lost_chunks, begin, end),
 		cmocka_unit_test_setup_teardown(test_relay_loses_its_store, begin, end),
 		cmocka_unit_test_setup_teardown(test_receipt_is_lost, begin, end),
 		cmocka_unit_test_setup_teardown(

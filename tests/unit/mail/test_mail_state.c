@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The file in which a user's programs remember letters: what was written is read, also what the
-// first release wrote (tests/compat/mail-1); what is damaged or newer is refused.
+// The file in which a user's programs remember letters: what was written is read, also earlier
+// versions (tests/compat/mail-N); what is damaged or newer is refused.
 //
 //     build/tests/test_mail_state write FILE      writes such a file, for a new version
 #include "endpoint/mail/mail_state.h"
@@ -145,19 +145,25 @@ static void test_all_tables(void **unused)
 	free(bytes);
 }
 
-static void test_first_release(void **unused)
+static void assert_opens(const char *path)
 {
 	static uint8_t bytes[65536];
 	struct mail_state state;
 
-	(void)unused;
-	FILE *file = fopen("tests/compat/mail-1", "rb");
+	FILE *file = fopen(path, "rb");
 	assert_non_null(file);
 	const size_t size = fread(bytes, 1, sizeof(bytes), file);
 	fclose(file);
 	assert_int_equal(mail_state_read(&state, bytes, size), 0);
 	assert_made(&state);
 	mail_state_free(&state);
+}
+
+static void test_earlier_versions(void **unused)
+{
+	(void)unused;
+	assert_opens("tests/compat/mail-1");
+	assert_opens("tests/compat/mail-2");
 }
 
 static void test_fields_of_version_2(void **unused)
@@ -239,7 +245,7 @@ int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_all_tables),
-		cmocka_unit_test(test_first_release),
+		cmocka_unit_test(test_earlier_versions),
 		cmocka_unit_test(test_fields_of_version_2),
 		cmocka_unit_test(test_empty),
 		cmocka_unit_test(test_damaged),

@@ -1,0 +1,280 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// See mail_store.h.
+#include "endpoint/mail/mail_store.h"
+
+#include "endpoint/mail/private.h"
+
+#include <sodium.h>
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+enum { NAME_SIZE = 16, RECORD_MAX = 256 << 20 };
+
+static const char state_name[] = "letters", first_name[] = "sent-first";
+
+// ---- records ----
+
+// Notes a failure of mail_state_read, or a lack of memory.
+static void fail(struct mail_store *store, int error, const char *name)
+{
+	const char *what = "does not fit into memory";
+	char location[PATH_MAX];
+
+	if (store->error != 0)
+		return;
+	if (error == -EPROTONOSUPPORT)
+		what = "was written by a later release of relaycall: use that one";
+	else if (error == -EBADMSG && name == state_name)
+		what = "is damaged: take it from a backup, or remove it; letters that are on their "
+		       "way to you cannot be opened then";
+	else if (error == -EBADMSG)
+		what = "is damaged: take it from a backup, or remove it; the outbox loses its "
+		       "messages then";
+	store->error = error;
+	snprintf(store->message, sizeof(store->message), "%.380s %s",
+		record_location(store->storage, name, location), what);
+}
+
+// Reads a record, and its checksum unless that is NULL. A missing record is an empty state.
+static void read_record(
+	struct mail_store *store, const char *name, struct mail_state *out, uint8_t *checksum)
+{
+	char *data = NULL;
+	size_t size = 0;
+
+	*out = (struct mail_state){0};
+	if (store->error != 0)
+		return;
+	int result = record_read(store->storage, name, RECORD_MAX, &data, &size, store->message);
+	if (result != 0) {
+		store->error = result != -ENOENT ? result : 0;
+		return;
+	}
+	result = mail_state_read(out, (const uint8_t *)data, size);
+	if (result != 0)
+		fail(store, result, name);
+	else if (size > 0 && checksum != NULL)
+		memcpy(checksum, data + size - MAIL_KEY_SIZE, MAIL_KEY_SIZE);
+	record_free(data, size);
+}
+
+// Writes a record unless it still has that checksum, which may be NULL.
+static void write_record(struct mail_store *store, const char *name, const struct mail_state *state,
+	const uint8_t *checksum)
+{
+	uint8_t *data = NULL;
+	size_t size = 0;
+
+	if (store->error != 0 || !store->writable)
+		return;
+	if (mail_state_write(state, &data, &size) != 0)
+		fail(store, -ENOMEM, name);
+	else if (checksum == NULL ||
+		 memcmp(checksum, data + size - MAIL_KEY_SIZE, MAIL_KEY_SIZE) != 0)
+		store->error = record_write(store->storage, name, data, size, store->message);
+	record_free(data, size);
+}
+
+// ---- pages ----
+
+static const char *page_name(uint32_t number, char name[static NAME_SIZE])
+{
+	snprintf(name, NAME_SIZE, "sent-%u", number);
+	return name;
+}
+
+static bool page_exists(const struct mail_store *store)
+{
+	return !sodium_is_zero(store->checksum, sizeof(store->checksum));
+}
+
+static void unload_page(const struct mail_state *state)
+{
+	struct mail_store *store = state->store;
+	char name[NAME_SIZE];
+
+	if (store->page.changed || (state->changed && page_exists(store)))
+		write_record(store, page_name(store->loaded, name), &store->page, store->checksum);
+	mail_state_free(&store->page);
+	memset(store->checksum, 0, sizeof(store->checksum));
+	store->loaded = MAIL_NO_PAGE;
+}
+
+struct mail_state *mail_store_page(struct mail_state *state, uint32_t number)
+{
+	struct mail_store *store = state->store;
+	char name[NAME_SIZE];
+
+	if (store->loaded != number) {
+		unload_page(state);
+		read_record(store, page_name(number, name), &store->page, store->checksum);
+		store->loaded = number;
+	}
+	return &store->page;
+}
+
+struct mail_sent *mail_walk_next(struct mail_state *state, struct mail_walk *walk)
+{
+	if (state->store != NULL && walk->page < state->store->first)
+		walk->page = state->store->first;
+	for (; state->store != NULL && walk->page < state->pages &&
+		(walk->end == 0 || walk->page < walk->end);
+		walk->page++) {
+		struct mail_state *page = mail_store_page(state, walk->page);
+		if (walk->at < page->sent_count)
+			return &page->sents[walk->at++];
+		walk->at = 0;
+	}
+	walk->page = state->pages;
+	return walk->at < state->sent_count ? &state->sents[walk->at++] : NULL;
+}
+
+static void index_page(struct mail_state *state, const struct mail_state *page, uint32_t number)
+{
+	if (!mail_cursors_add_page(state, page, number))
+		fail(state->store, -ENOMEM, state_name);
+}
+
+// Moves the oldest messages of the state into new pages. At least a page's worth stays.
+static void add_pages(struct mail_state *state)
+{
+	struct mail_store *store = state->store;
+	const uint32_t size = store->page_size != 0 ? store->page_size : MAIL_PAGE_SIZE;
+	char name[NAME_SIZE];
+	uint32_t moved = 0;
+
+	for (; state->sent_count - moved >= 2 * size; moved += size) {
+		const struct mail_state page = {.sents = state->sents + moved, .sent_count = size};
+		write_record(store, page_name(state->pages, name), &page, NULL);
+		index_page(state, &page, state->pages++);
+	}
+	mail_remove_sents(state, 0, moved);
+}
+
+static bool holds(const struct mail_state *page, const struct mail_sent *sent)
+{
+	for (uint32_t i = 0; i < page->sent_count; i++)
+		if (memcmp(page->sents[i].id, sent->id, MAIL_ID_SIZE) == 0 &&
+			mail_same_person(&page->sents[i].to, &sent->to))
+			return true;
+	return false;
+}
+
+// Takes over the pages that are newer than the state, after a crash or from a backup.
+static void adopt_pages(struct mail_state *state)
+{
+	for (;; state->pages++) {
+		const struct mail_state *page = mail_store_page(state, state->pages);
+		if (!page_exists(state->store))
+			return;
+		for (uint32_t at = 0; at < state->sent_count; at++) {
+			uint32_t end = at;
+			while (end < state->sent_count && holds(page, &state->sents[end]))
+				end++;
+			mail_remove_sents(state, at, end - at);
+		}
+		index_page(state, page, state->pages);
+		state->changed = true;
+	}
+}
+
+static void remove_pages_before(struct mail_store *store, uint32_t first)
+{
+	char name[NAME_SIZE];
+
+	write_record(store, first_name, &(struct mail_state){.pages = first}, NULL);
+	for (; store->writable && store->error == 0 && store->first < first; store->first++)
+		store->error = record_write(
+			store->storage, page_name(store->first, name), NULL, 0, store->message);
+}
+
+uint32_t mail_store_sweep(struct mail_state *state,
+	void (*age)(void *context, struct mail_state *state, struct mail_state *page),
+	void *context)
+{
+	struct mail_store *store = state->store;
+	uint32_t first = store->first, missing = 0;
+
+	state->changed = true;
+	while (state->cursor_count > 0)
+		mail_remove_cursor(state, state->cursor_count - 1);
+	for (uint32_t number = first; number < state->pages; number++) {
+		struct mail_state *page = mail_store_page(state, number);
+		if (!page_exists(store) && store->error == 0) {
+			page->changed = true; // an empty record closes the gap for adopt_pages
+			missing++;
+		}
+		age(context, state, page);
+		index_page(state, page, number);
+		if (number == first && page->sent_count == 0)
+			first++;
+	}
+	unload_page(state);
+	if (first > store->first)
+		remove_pages_before(store, first);
+	return missing;
+}
+
+// ---- the state ----
+
+static int load(struct mail_store *store, struct mail_state *state, bool writable)
+{
+	const struct br_storage *storage = store->storage;
+	struct mail_state removed;
+
+	*store = (struct mail_store){.storage = storage,
+		.page_size = store->page_size,
+		.writable = writable,
+		.lock = -1,
+		.loaded = MAIL_NO_PAGE};
+	if (writable) {
+		store->lock = record_lock(storage, state_name, store->message);
+		store->error = store->lock < 0 ? store->lock : 0;
+	}
+	read_record(store, state_name, state, NULL);
+	state->store = store;
+	read_record(store, first_name, &removed, NULL);
+	store->first = removed.pages;
+	mail_state_free(&removed);
+	if (state->pages < store->first)
+		state->pages = store->first;
+	adopt_pages(state);
+	unload_page(state);
+	// Pages are added here, so the next step repeats an interrupted write and leaves no part of
+	// it.
+	if (writable)
+		add_pages(state);
+	return store->error != 0 ? mail_store_close(state) : 0;
+}
+
+int mail_store_open(struct mail_store *store, struct mail_state *state)
+{
+	return load(store, state, true);
+}
+
+int mail_store_read(struct mail_store *store, struct mail_state *state)
+{
+	return load(store, state, false);
+}
+
+int mail_store_save(struct mail_state *state)
+{
+	unload_page(state);
+	if (state->changed)
+		write_record(state->store, state_name, state, NULL);
+	state->changed = false;
+	return state->store->error;
+}
+
+int mail_store_close(struct mail_state *state)
+{
+	const struct mail_store *store = state->store;
+	const int result = mail_store_save(state);
+
+	mail_state_free(state);
+	if (store->lock >= 0)
+		record_unlock(store->storage, store->lock);
+	return result;
+}

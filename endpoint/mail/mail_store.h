@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Keeps the state of letters in the records of a storage, so that a step costs the same with any
+// number of sent messages. All records have the format of mail_state.h.
+//
+//     letters      the state, with the newest sent messages
+//     sent-N       page N: older sent messages, in the order of sending
+//     sent-first   the number of pages that have expired and were removed
+//
+// A step writes pages first and `letters` last. So each change of a sent message has to be safe
+// without the rest of its step. README.md has the reasons. One thread.
+#pragma once
+
+#include "endpoint/account/record.h"
+#include "endpoint/mail/mail_state.h"
+
+enum { MAIL_PAGE_SIZE = 32 };
+
+// The caller zeroes it and sets `storage`.
+struct mail_store {
+	const struct br_storage *storage;
+	uint32_t page_size; // messages; 0: MAIL_PAGE_SIZE
+
+	// The first failure since the state was loaded. No record is written after it.
+	int error;
+	char message[RECORD_ERROR_SIZE];
+
+	// ---- private ----
+	bool writable;
+	int lock;
+	uint32_t first, loaded; // page numbers
+	struct mail_state page;
+	uint8_t checksum[MAIL_KEY_SIZE]; // of the loaded page; zeros if its record is missing
+};
+
+// Takes the lock and loads the state, which is empty if there is no record. Returns 0, or an error
+// of the storage or of mail_state_read. There is nothing to close after an error.
+int mail_store_open(struct mail_store *store, struct mail_state *state);
+// Does the same without the lock. No record will be written.
+int mail_store_read(struct mail_store *store, struct mail_state *state);
+// Writes what has changed. Returns 0 or the first failure. A storage may lose its lock here, so a
+// caller that shares it uses only mail_store_close.
+int mail_store_save(struct mail_state *state);
+// Saves, wipes the state and unlocks. Returns as mail_store_save.
+int mail_store_close(struct mail_state *state);
+
+// Returns the sent messages of a page as a state, which is empty after a failure. Only one page is
+// in memory, so this call ends the life of all pointers into another page.
+struct mail_state *mail_store_page(struct mail_state *state, uint32_t number);
+// Calls `age` for each page, rebuilds the cursors and removes empty pages. Returns the number of
+// pages that were missing.
+uint32_t mail_store_sweep(struct mail_state *state,
+	void (*age)(void *context, struct mail_state *state, struct mail_state *page),
+	void *context);
+
+// An iterator over the sent messages of the pages from `page` on, and then those of the state. All
+// zeros start at the oldest message.
+struct mail_walk {
+	uint32_t page; // state->pages once the pages are done
+	uint32_t end;  // pages from this one on are skipped; 0: none are
+	uint32_t at;
+};
+// Returns the next message, or NULL. It may call mail_store_page.
+struct mail_sent *mail_walk_next(struct mail_state *state, struct mail_walk *walk);
