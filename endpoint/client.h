@@ -59,6 +59,7 @@ enum br_event_type {
 	BR_STORED,    // the contact's relay keeps it
 	BR_SENT,      // by address, without a confirmation
 	BR_FAILED,
+	BR_QUEUED, // the outbox keeps it until a relay answers
 };
 
 // Takes an event, which is valid until the callback returns. Returns true, unless it cannot take a
@@ -114,6 +115,7 @@ enum {
 	BR_BY_ADDRESS = 4, // as one datagram
 	BR_HIDDEN = 8,     // through several relays; also for br_call
 	BR_COVER = 16,     // br_call: hidden, with cover traffic between calls
+	BR_QUEUE = 32,     // br_send_text: into the outbox if no relay takes it now
 };
 
 // Begins to send. to: a contact's name, or a card. text: up to 65,536 bytes.

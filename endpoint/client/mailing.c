@@ -4,6 +4,7 @@
 
 #include "endpoint/mail/https.h"
 #include "endpoint/account/contacts.h"
+#include "endpoint/client/arrival.h"
 #include "endpoint/client/mail_file.h"
 #include "endpoint/client/mail_inbox.h"
 #include "endpoint/client/mail_patience.h"
@@ -38,6 +39,7 @@ struct mailing {
 	struct mail *mail; // has secrets, so only while a relay answers
 	struct mail_file file;
 	struct mail_inbox inbox;
+	struct id_set stalled; // contacts whose queued texts were reported
 	uv_timer_t timer;
 
 	// ---- of the round ----
@@ -62,6 +64,7 @@ struct mailing {
 static void go_on(struct mailing *g);
 static void begin_visit(struct mailing *g);
 static void add_owed(struct mailing *g);
+static bool has_other(const struct mailing *g);
 
 // ---- the core ----
 
@@ -123,7 +126,7 @@ static void end_post(struct mailing *g)
 	}
 	g->sealed = outcome != MAIL_REFUSED;
 	g->result.kept_until = mail_posted(g->mail);
-	g->result.queued = outcome == MAIL_UNSURE;
+	g->result.unsure = outcome == MAIL_UNSURE;
 }
 
 // ---- rounds ----
@@ -150,9 +153,20 @@ static void leave_relay(struct mailing *g)
 	g->https = NULL;
 }
 
+static void expire_offline(struct mailing *g)
+{
+	if (begin_core(g) && mail_file_open(&g->file) == 0) {
+		mail_expire(g->mail, &g->file.state, (uint32_t)time(NULL));
+		(void)mail_file_close(&g->file);
+	}
+	end_core(g);
+}
+
 static void finish(struct mailing *g)
 {
 	leave_relay(g);
+	if (!g->leaving && !g->result.reached)
+		expire_offline(g);
 	uv_timer_start(&g->timer, on_finished, 0, 0);
 }
 
@@ -170,6 +184,23 @@ static void next_visit(struct mailing *g)
 	begin_visit(g);
 }
 
+// Reports once why the queued texts for the visited contact have not left.
+static void report_stalled(struct mailing *g, const char *text)
+{
+	const struct mail_person to = mail_person_of(&g->visits[g->visit].to);
+	const struct arrival_from from = {.delivery_key = to.delivery, .identity_key = to.identity};
+	char name[ARRIVAL_NAME_SIZE];
+
+	if (id_set_has(&g->stalled, to.identity) || mail_file_read(&g->file) != 0)
+		return;
+	const bool has_queued = mail_has_queued(&g->file.state, &to);
+	if (mail_file_close(&g->file) != 0 || !has_queued)
+		return;
+	id_set_add(&g->stalled, to.identity);
+	operation_warn(
+		g->op, "the texts for %s stay queued: %s", arrival_name(g->op, &from, name), text);
+}
+
 // What went wrong counts, but not with keys that are left on the way, or with receipts.
 static void give_up_visit(struct mailing *g, int code, enum mail_trouble trouble, const char *text)
 {
@@ -177,6 +208,8 @@ static void give_up_visit(struct mailing *g, int code, enum mail_trouble trouble
 		g->result.code = code;
 		g->result.trouble = trouble;
 		snprintf(g->result.text, sizeof(g->result.text), "%s", text);
+	} else if (!g->leaving && !has_other(g)) {
+		report_stalled(g, text);
 	}
 	next_visit(g);
 }
@@ -315,12 +348,6 @@ static void on_trouble(void *context, enum https_trouble trouble, const char *te
 			BR_UNREACHABLE, MAIL_NO_TROUBLE, text);
 }
 
-static void person_of(const struct endpoint_contact *contact, struct mail_person *out)
-{
-	memcpy(out->identity, contact->identity_key, MAIL_KEY_SIZE);
-	memcpy(out->delivery, contact->peer.delivery_key, MAIL_KEY_SIZE);
-}
-
 // Whether the next visit is at another relay of ours, or of the same contact.
 static bool has_other(const struct mailing *g)
 {
@@ -336,11 +363,10 @@ static bool has_other(const struct mailing *g)
 static bool is_done(struct mailing *g)
 {
 	const struct visit *visit = &g->visits[g->visit];
-	struct mail_person person;
+	const struct mail_person person = mail_person_of(&visit->to);
 
 	if (g->leaving || visit->place != MAIL_CONTACT || mail_file_open(&g->file) != 0)
 		return false;
-	person_of(&visit->to, &person);
 	const bool waits = mail_waits(&g->file.state, &person, (uint32_t)time(NULL));
 	(void)mail_file_close(&g->file);
 	return !waits;
@@ -392,8 +418,7 @@ static void add_owed(struct mailing *g)
 		while (g->visit_count == 0 && g->next_contact < book.count) {
 			const size_t i = g->next_contact++;
 			const struct endpoint_contact *to = &book.entries[i].contact;
-			struct mail_person person;
-			person_of(to, &person);
+			const struct mail_person person = mail_person_of(to);
 			if (to->relay_count == 0 || book.entries[i].hidden ||
 				book.entries[i].blocked)
 				continue;
@@ -554,6 +579,7 @@ void mailing_close(struct mailing *g)
 		return;
 	leave_relay(g);
 	end_core(g);
+	id_set_clear(&g->stalled);
 	id_set_clear(&g->inbox.told);
 	uv_timer_stop(&g->timer);
 	g->yield.timer.data = g;

@@ -20,7 +20,7 @@ struct mailing_result {
 	unsigned shown;      // texts and files that have come
 	bool failed;         // something has come that could not be kept or shown
 	bool reached;        // a relay that keeps letters has answered
-	bool queued;         // the relay may have the letter, and the next round leaves it again
+	bool unsure;         // the relay may have the letter, and the next round leaves it again
 	uint8_t id[MAIL_ID_SIZE]; // of the message that was left
 	char text[512];
 };

@@ -22,6 +22,8 @@ static const char *state_word(const struct mail_sent *sent)
 		return "refused";
 	if (sent->state == MAIL_EXPIRED || sent->expiry < time(NULL))
 		return "expired";
+	if (sent->state == MAIL_QUEUED)
+		return "queued";
 	return sent->state == MAIL_STORED ? "stored" : "unsure";
 }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // br_send_text and br_send_file: run the transports that messages/route.h chooses.
 #include "endpoint/client/admission.h"
+#include "endpoint/client/send_queue.h"
 #include "endpoint/client/sending.h"
 
 #include <sodium.h>
@@ -78,6 +79,8 @@ static void start(struct operation *op)
 {
 	struct sending *s = (struct sending *)op;
 
+	if ((op->flags & BR_QUEUE) != 0 && send_queue_has_earlier(s))
+		op->flags |= BR_LATER; // a live session would overtake them
 	s->message = (struct route_message){.from = &op->self,
 		.to = &op->contact,
 		.flags = op->flags,
@@ -153,7 +156,7 @@ static int check_flags(struct operation *op, unsigned flags)
 {
 	const char *wrong = NULL;
 
-	if ((flags & ~(unsigned)(EXCLUSIVE | BR_HIDDEN)) != 0)
+	if ((flags & ~(unsigned)(EXCLUSIVE | BR_HIDDEN | BR_QUEUE)) != 0)
 		wrong = "a flag is not one of a message: leave it out";
 	else if (__builtin_popcount(flags & EXCLUSIVE) > 1)
 		wrong = "only one of --now, --later and --by-address makes sense";
@@ -204,6 +207,8 @@ static int submit(struct br *br, const char *to, enum endpoint_offer_kind what, 
 					     "the text or the path is NULL: pass one");
 	if (code == BR_OK)
 		code = operation_find_contact(&s->op, to, flags);
+	if (code == BR_OK && (flags & BR_QUEUE) != 0)
+		code = send_queue_check(&s->op, what == ENDPOINT_OFFER_TEXT ? content : NULL);
 	if (code == BR_OK)
 		code = what == ENDPOINT_OFFER_TEXT
 			       ? copy_text(s, content)

@@ -2,7 +2,7 @@
 // Sends a message as a letter, which the contact's relay keeps. See sending.h.
 #include "endpoint/client/arrival.h"
 #include "endpoint/client/mail_round.h"
-#include "endpoint/client/sending.h"
+#include "endpoint/client/send_queue.h"
 
 enum { TIMEOUT_S = 60 };
 
@@ -27,9 +27,11 @@ static int on_done(struct operation *op, const struct mailing_result *result)
 		return report_stored(s, result->kept_until);
 	if (result->code == BR_OK) // a notice has the reason
 		return BR_ERROR;
+	s->may_have_arrived |= result->unsure;
+	if (send_queue_takes(s, result))
+		return send_queue_add(s, result->text);
 	if ((op->flags & BR_LATER) == 0 && !result->reached)
 		return ROUTE_UNUSABLE;
-	s->may_have_arrived = result->queued;
 	return sending_fail(s, result->code,
 		result->code == BR_STOPPED ? "interrupted" : "not kept", result->text);
 }
@@ -45,7 +47,10 @@ static void begin(struct operation *op)
 	struct mail_round *round = s->stage;
 	const unsigned timeout_s = op->settings.timeout_s > 0 ? op->settings.timeout_s : TIMEOUT_S;
 	// After a call, the relay has just answered or is silent, so one try is enough.
-	const unsigned patience_ms = (op->flags & BR_LATER) != 0 ? timeout_s * 1000 : 1;
+	// The same holds if the outbox can wait in our place.
+	const bool waits = (op->flags & BR_LATER) != 0 &&
+			   ((op->flags & BR_QUEUE) == 0 || op->settings.timeout_s > 0);
+	const unsigned patience_ms = waits ? timeout_s * 1000 : 1;
 
 	*round = (struct mail_round){.op = op, .done = on_done, .progress = on_progress};
 	if (!mail_round_begin(round))

@@ -57,6 +57,15 @@ uint32_t mail_epoch(const struct mail *m)
 	return epoch_at(m->relay_now, m->epoch_seconds);
 }
 
+struct mail_person mail_person_of(const struct endpoint_contact *contact)
+{
+	struct mail_person person;
+
+	memcpy(person.identity, contact->identity_key, MAIL_KEY_SIZE);
+	memcpy(person.delivery, contact->peer.delivery_key, MAIL_KEY_SIZE);
+	return person;
+}
+
 bool mail_same_person(const struct mail_person *a, const struct mail_person *b)
 {
 	return memcmp(a, b, sizeof(*a)) == 0;
@@ -267,8 +276,7 @@ void mail_visit(struct mail *m, const uint8_t node[static SERVICES_NODE_SIZE],
 
 	if (place == MAIL_CONTACT) {
 		m->to = *to;
-		memcpy(person.identity, to->identity_key, MAIL_KEY_SIZE);
-		memcpy(person.delivery, to->peer.delivery_key, MAIL_KEY_SIZE);
+		person = mail_person_of(to);
 	}
 	if (!is_same_visit(m, relay_key, works[place], &person)) {
 		m->open = false;

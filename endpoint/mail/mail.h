@@ -108,6 +108,8 @@ struct mail_owner {
 	const uint8_t *namespace_id, *identity_seed, *delivery_seed; // 32 each
 };
 
+struct mail_person mail_person_of(const struct endpoint_contact *contact);
+
 // owner is copied, and wiped by mail_free. NULL: no memory.
 struct mail *mail_create(const struct mail_owner *owner, const struct mail_calls *calls);
 void mail_free(struct mail *mail);

@@ -51,6 +51,7 @@ enum {
 	OPTION_BY_ADDRESS,
 	OPTION_NOW,
 	OPTION_LATER,
+	OPTION_QUEUE,
 	OPTION_POST_QUANTUM,
 	OPTION_TIMEOUT,
 	OPTION_EPOCH,
@@ -78,6 +79,7 @@ static const struct option long_options[] = {
 	{"by-address", no_argument, NULL, OPTION_BY_ADDRESS},
 	{"now", no_argument, NULL, OPTION_NOW},
 	{"later", no_argument, NULL, OPTION_LATER},
+	{"queue", no_argument, NULL, OPTION_QUEUE},
 	{"post-quantum", no_argument, NULL, OPTION_POST_QUANTUM},
 	{"timeout", required_argument, NULL, OPTION_TIMEOUT},
 	{"epoch", required_argument, NULL, OPTION_EPOCH},
@@ -187,6 +189,10 @@ static int read_verb_option(int c, struct relaycall_options *o, unsigned *given)
 		return -1;
 	case OPTION_LATER:
 		o->flags |= BR_LATER;
+		*given |= TAKES_SEND;
+		return -1;
+	case OPTION_QUEUE:
+		o->flags |= BR_QUEUE;
 		*given |= TAKES_SEND;
 		return -1;
 	case OPTION_POST_QUANTUM:

@@ -73,6 +73,15 @@ static void print_stored(const struct br_event *event)
 		shown_day(event, "until", day));
 }
 
+static void print_queued(const struct br_event *event)
+{
+	char day[SHOWN_TIME_SIZE];
+
+	output_line("queued until %s, because no relay takes it now; relaycall mail, listen or "
+		    "answer sends it",
+		shown_day(event, "until", day));
+}
+
 static void on_event(struct run *run, const struct br_event *event)
 {
 	const enum br_event_type type = br_event_type(event);
@@ -86,6 +95,8 @@ static void on_event(struct run *run, const struct br_event *event)
 		print_sent(event);
 	} else if (type == BR_STORED) {
 		print_stored(event);
+	} else if (type == BR_QUEUED) {
+		print_queued(event);
 	}
 }
 

@@ -31,6 +31,8 @@ static bool print_line(void *context, const struct br_event *item)
 			br_event_number(item, "shortened") != 0 ? "..." : "");
 	if (strcmp(state, "stored") == 0)
 		printf("stored until %s\n", shown_day(item, "until", day));
+	else if (strcmp(state, "queued") == 0)
+		printf("queued until %s\n", shown_day(item, "until", day));
 	else if (strcmp(state, "received") == 0)
 		printf("received %s\n", shown_day(item, "received", day));
 	else if (strcmp(state, "unsure") == 0)

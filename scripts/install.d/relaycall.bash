@@ -78,7 +78,7 @@ _relaycall() {
 	answer) options+=" $talking --relay --relay-key --auto --ask --known --once --silent" ;;
 	listen) options+=' --relay --relay-key --dir --limit --ask --known --post-quantum --once --silent --tokens --epoch' ;;
 	send)
-		options+=' --text --now --later --by-address --post-quantum --hidden --timeout --tokens --epoch'
+		options+=' --text --now --later --queue --by-address --post-quantum --hidden --timeout --tokens --epoch'
 		if [[ $word != -* && $operands -ge 1 ]]; then
 			_relaycall_files -f
 			return

@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// See send_queue.h.
+#include "endpoint/client/send_queue.h"
+
+#include "endpoint/client/mail_file.h"
+
+#include <string.h>
+#include <time.h>
+
+// Names what would keep a later round of letters from sending the message, or returns NULL.
+static const char *obstacle(
+	const struct operation *op, const char *text, const struct contacts *book)
+{
+	const struct contacts_entry *entry = contacts_find_identity(book, op->contact.identity_key);
+
+	if (text == NULL)
+		return "only a text message can be queued: leave out --queue";
+	if (strlen(text) > MAIL_TEXT_MAX)
+		return "the text is too long for a letter: shorten it, or leave out --queue";
+	if ((op->flags & (BR_NOW | BR_BY_ADDRESS)) != 0)
+		return "a queued text goes as a letter: leave out --now and --by-address, or "
+		       "--queue";
+	if (entry == NULL || entry != contacts_find_delivery(book, op->contact.peer.delivery_key))
+		return "a text is queued only for a noted card: run relaycall contacts add NAME "
+		       "CARD";
+	if (entry->blocked)
+		return "no text is queued for a blocked contact: run relaycall contacts unblock "
+		       "NAME";
+	if (entry->contact.relay_count == 0)
+		return "the contact's card names no relay: ask the contact for a new card";
+	if (op->self.relay_count == 0)
+		return "sending a queued text needs your own relay: run relaycall id --relay "
+		       "ADDRESS";
+	if ((op->flags & BR_HIDDEN) != 0)
+		return "a queued text goes as a letter, which is not hidden: leave out --queue";
+	return NULL;
+}
+
+int send_queue_check(struct operation *op, const char *text)
+{
+	struct contacts book;
+	const int code = operation_contacts(op, &book);
+
+	if (code != BR_OK)
+		return code;
+	const char *wrong = obstacle(op, text, &book);
+	contacts_free(&book);
+	return wrong == NULL ? BR_OK : operation_fail(op, BR_INVALID, "%s", wrong);
+}
+
+bool send_queue_has_earlier(struct sending *s)
+{
+	const struct mail_person to = mail_person_of(&s->op.contact);
+	struct mail_file file = {.op = &s->op};
+
+	if (mail_file_read(&file) != 0)
+		return false;
+	const bool has_earlier = mail_has_queued(&file.state, &to);
+	return mail_file_close(&file) == 0 && has_earlier;
+}
+
+bool send_queue_takes(const struct sending *s, const struct mailing_result *result)
+{
+	if ((s->op.flags & BR_QUEUE) == 0 || result->code == BR_STOPPED)
+		return false;
+	// A relay that answers calls and no request for letters may never take the text.
+	if (!result->reached && s->route.failure != ROUTE_UNREACHABLE)
+		return false;
+	switch (result->trouble) {
+	case MAIL_NO_TROUBLE:
+		return result->code == BR_UNREACHABLE;
+	case MAIL_BUSY:
+	case MAIL_QUEUE_FULL:
+	case MAIL_DISK_FULL:
+		return true;
+	default:
+		return false;
+	}
+}
+
+int send_queue_add(struct sending *s, const char *reason)
+{
+	const struct mail_person to = mail_person_of(&s->op.contact);
+	struct mail_file file = {.op = &s->op};
+	uint32_t until = 0;
+
+	if (mail_file_open(&file) != 0)
+		return BR_ERROR;
+	const int result =
+		mail_queue(&file.state, &to, s->id, s->text, (uint32_t)time(NULL), &until);
+	if (mail_file_close(&file) != 0)
+		return BR_ERROR;
+	if (result != 0)
+		return operation_fail(&s->op, BR_ERROR, OPERATION_NO_MEMORY);
+	return sending_succeed(s, BR_QUEUED,
+		json_pack("{s:s,s:I,s:s}", "result", "queued", "until", (json_int_t)until,
+			"message", reason));
+}
