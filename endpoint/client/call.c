@@ -332,7 +332,7 @@ static void ask(struct outgoing *o)
 {
 	char text[CALLING_NAME_SIZE + 64];
 
-	snprintf(text, sizeof(text), "The way to %s is covered.", o->name);
+	snprintf(text, sizeof(text), "Cover traffic to %s runs.", o->name);
 	o->offer = operation_new_id(&o->op);
 	operation_emit(&o->op, (struct br_event){.type = BR_OFFER,
 				       .id = o->offer,

@@ -74,7 +74,7 @@ static size_t write_names(struct operation *op, char names[][64], unsigned count
 		size += (size_t)snprintf(text + size, HIDING_TEXT_SIZE - size, "%s%.48s",
 			i > 0 ? ", " : "", names[i]);
 	if (near)
-		operation_warn(op, "two relays of the hidden way are in one network or have one "
+		operation_warn(op, "two relays of the circuit are in one network or have one "
 				   "operator, who may see both ends: no others are known");
 	return size;
 }
@@ -134,6 +134,6 @@ struct json_t *hiding_json(const struct hidden *hidden)
 
 int hiding_failed(struct operation *op, const struct hidden *hidden)
 {
-	return operation_fail(op, ROUTE_UNUSABLE,
-		"there is no hidden way to the contact's relay: %s", hidden_why(hidden));
+	return operation_fail(op, ROUTE_UNUSABLE, "there is no circuit to the contact's relay: %s",
+		hidden_why(hidden));
 }

@@ -198,7 +198,7 @@ static int64_t open_file(void *context, const struct mail_incoming *file)
 		return -1;
 	if (result == -ENOSPC) {
 		inbox->failed = true;
-		return leave_there(inbox, file, "--dir has no room for it; free some");
+		return leave_there(inbox, file, "--dir has no space for it; free some");
 	}
 	if (result != 0) {
 		inbox->failed = true;

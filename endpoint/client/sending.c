@@ -70,7 +70,7 @@ int sending_fail_transfer(struct sending *s, enum endpoint_transfer_state state)
 			"--limit)");
 	case ENDPOINT_TRANSFER_NO_ROOM:
 		return sending_fail(s, BR_PEER, "declined",
-			"the contact has declined: it has no room for a file of this size");
+			"the contact has declined: it has no free space for a file of this size");
 	default:
 		return sending_fail(s, BR_PEER, "silent", "the contact has stopped answering");
 	}

@@ -253,7 +253,7 @@ const char *relay_stream_words(
 {
 	static const char *const words[CONNECTION_ENDS] = {
 		[CONNECTION_SILENT] = "TLS brings no answer either",
-		[CONNECTION_NO_WAY] = "there is no way to it from here",
+		[CONNECTION_NO_WAY] = "there is no route to it from here",
 		[CONNECTION_REFUSED] = "its host refuses TLS",
 		[CONNECTION_CLOSED] = "the connection by TLS has ended",
 		[CONNECTION_NO_TLS] = "port 443 is open, but does not speak TLS",

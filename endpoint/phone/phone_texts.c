@@ -12,7 +12,8 @@ const char *phone_end_text(enum phone_end why)
 		[PHONE_END_NO_ANSWER] = "the contact does not answer",
 		[PHONE_END_UNREACHABLE] =
 			"the contact is not registered at its relay now: does it answer calls?",
-		[PHONE_END_NOT_PEER] = "whoever has answered is not the contact: nothing was said",
+		[PHONE_END_NOT_PEER] =
+			"another identity than the contact's has answered, and heard nothing",
 		[PHONE_END_LOST] = "the contact is out of reach on all paths",
 		[PHONE_END_CANCELLED] = "the caller has given up",
 		[PHONE_END_TAKEN] = "answered at another device",
@@ -46,7 +47,7 @@ const char *phone_step_why_text(enum phone_step_why why)
 	static const char *const texts[] = {
 		[PHONE_WHY_NO_ADDRESS] = "there is none at one end",
 		[PHONE_WHY_NO_ANSWER] = "no answer",
-		[PHONE_WHY_OTHER_WAY] = "another way was found",
+		[PHONE_WHY_OTHER_WAY] = "another path was found",
 		[PHONE_WHY_IN_TIME] = "it carries the call",
 		[PHONE_WHY_NO_MEETING] = "no probe got through",
 		[PHONE_WHY_NO_PROOF] = "the other end has not proven its address",

@@ -40,7 +40,7 @@ static const struct verb verbs[] = {
 	{"send",
 		TAKES_SEND | TAKES_POST_QUANTUM | TAKES_VERBOSE | TAKES_HIDDEN | TAKES_PATIENCE |
 			TAKES_NETWORK,
-		1, 2, " CONTACT and --text LINE or FILE", relaycall_send},
+		1, 2, " CONTACT and --text TEXT or FILE", relaycall_send},
 	{"mail",
 		TAKES_RELAY | TAKES_KEY | TAKES_FILES | TAKES_KNOWN | TAKES_PATIENCE |
 			TAKES_NETWORK,
@@ -69,7 +69,7 @@ static const struct verb *find_verb(const char *name)
 static int check_send(const struct relaycall_options *o, int operands)
 {
 	if ((o->text != NULL) == (operands == 2))
-		return relaycall_wrong_usage("send wants either --text LINE or a FILE", NULL);
+		return relaycall_wrong_usage("send wants either --text TEXT or a FILE", NULL);
 	return -1;
 }
 

@@ -159,7 +159,8 @@ const char *endpoint_transfer_text(enum endpoint_transfer_state state)
 			"the file could not be read to its end here: did it become shorter?",
 		[ENDPOINT_TRANSFER_NO_FILES] = "the contact takes no files",
 		[ENDPOINT_TRANSFER_TOO_LARGE] = "the file is larger than the contact takes",
-		[ENDPOINT_TRANSFER_NO_ROOM] = "the contact has no room for a file of this size",
+		[ENDPOINT_TRANSFER_NO_ROOM] =
+			"the contact has no free space for a file of this size",
 	};
 
 	return (unsigned)state < sizeof(texts) / sizeof(texts[0]) ? texts[state] : "unknown state";

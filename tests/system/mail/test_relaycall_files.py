@@ -129,7 +129,7 @@ def declined():
     bob = listen("--dir", FOLDER / "tmpfs")
     code, run = send(large)
     lab.expect("no room", code, 4)
-    assert "no room" in run.errors() and "No space left" in bob.errors(), run.errors() + bob.errors()
+    assert "no free space" in run.errors() and "No space left" in bob.errors(), run.errors() + bob.errors()
     bob.interrupt()
 
 

@@ -21,8 +21,8 @@ expect 2 "--relay is an option that this verb does not take: send" send X --rela
 expect 2 "--verbose is an option that this verb does not take: mail" mail --timeout 5 -v
 expect 2 "does not take: listen" listen --text x
 expect 2 "send wants CONTACT" send
-expect 2 "either --text LINE or a FILE" send X
-expect 2 "either --text LINE or a FILE" send X file --text line
+expect 2 "either --text TEXT or a FILE" send X
+expect 2 "either --text TEXT or a FILE" send X file --text line
 expect 2 "only a text message goes by address" send X file --by-address
 expect 2 "--timeout wants" send X file --timeout 0
 expect 2 "--limit wants" listen --limit 1M
@@ -120,7 +120,7 @@ if [ "$(id -u)" = 0 ] && unshare -n true 2>/dev/null; then
 	[ $? = 3 ] && [[ $output == *"cannot be found: no-such-host.invalid"* ]] || wrong "an unknown name: $output"
 	[[ $output == *"this card is your own"* ]] || wrong "send to the own card: $output"
 	output=$(unshare -n timeout 20 "$program" --identity "$dir/other" send "$contact" --text x 2>&1)
-	[ $? = 3 ] && [[ $output == *"there is no way to it from here"* ]] || wrong "send without a network: $output"
+	[ $? = 3 ] && [[ $output == *"there is no route to it from here"* ]] || wrong "send without a network: $output"
 	[[ $output != *"your own"* ]] || wrong "send to another card: $output"
 	output=$(unshare -n timeout 20 "$program" --identity "$dir/other" call "$nowhere" --in tone --out none 2>&1)
 	[[ $output == *"this card is your own"* ]] || wrong "call to the own card: $output"

@@ -144,7 +144,7 @@ def _():
     with open(file("huge", 0), "wb") as huge:
         huge.truncate(5 * 10**12)  # a hole, larger than the disk
     third = pairs.host("a").run(*relaycall("a", "send", CARDS["b"], huge.name))
-    assert third.returncode == 4 and "no room" in third.stderr, third.stderr
+    assert third.returncode == 4 and "no free space" in third.stderr, third.stderr
     lab.expect("left in the folder", list(FOLDER.iterdir()), [])
 
 
