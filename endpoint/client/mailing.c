@@ -119,6 +119,11 @@ static void end_post(struct mailing *g)
 
 	if (!g->leaving || g->sealed || g->mail == NULL || mail_is_posting(g->mail))
 		return;
+	if (mail_file_read(&g->file) == 0) {
+		const bool recorded = mail_post_is_recorded(g->mail, &g->file.state);
+		if (mail_file_close(&g->file) == 0 && !recorded)
+			return;
+	}
 	if (mail_file_open(&g->file) == 0) {
 		outcome = mail_post_end(g->mail, &g->file.state);
 		if (mail_file_close(&g->file) != 0)

@@ -131,6 +131,9 @@ void mail_post_file(struct mail *mail, const char *name, uint64_t size,
 // Replaces the random id of the message that was just posted. A recipient takes one id of one
 // sender once.
 void mail_post_id(struct mail *mail, const uint8_t id[static MAIL_ID_SIZE]);
+// Returns true if the stored state has the posted message. If not, no request has carried it: it is
+// refused, also if the state cannot be written.
+bool mail_post_is_recorded(struct mail *mail, struct mail_state *state);
 // Ends the attempt to leave the posted message, and changes the state as mail_next does. Returns
 //     MAIL_STORED   a relay has it; see mail_posted
 //     MAIL_UNSURE   a relay may have it; later visits go on with it

@@ -140,6 +140,13 @@ void mail_outbox_stored(
 	state->changed = true;
 }
 
+bool mail_post_is_recorded(struct mail *m, struct mail_state *state)
+{
+	const struct mail_sent *sent = mail_outbox_posted(m, state);
+
+	return sent != NULL && sent->state != MAIL_REFUSED;
+}
+
 enum mail_sent_state mail_post_end(struct mail *m, struct mail_state *state)
 {
 	struct mail_sent *sent = mail_outbox_posted(m, state);

@@ -251,6 +251,8 @@ static enum outcome end_post(void)
 		return CRASHED;
 	if (run.stopped && !load())
 		return CRASHED;
+	if (!mail_post_is_recorded(run.mail, &run.state))
+		return REFUSED;
 	const enum mail_sent_state state = mail_post_end(run.mail, &run.state);
 	if (!save())
 		return run.fault == DISK_FILLS ? UNSURE : CRASHED;
