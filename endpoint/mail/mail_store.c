@@ -180,6 +180,24 @@ static void adopt_pages(struct mail_state *state)
 	}
 }
 
+// Takes back removed pages that the user has restored. The next sweep indexes or removes them.
+static void adopt_restored(struct mail_state *state)
+{
+	struct mail_store *store = state->store;
+	const uint32_t first = store->first;
+
+	for (; store->first > 0; store->first--) {
+		(void)mail_store_page(state, store->first - 1);
+		if (!page_exists(store))
+			break;
+	}
+	if (store->first == first)
+		return;
+	write_record(store, first_name, &(struct mail_state){.pages = store->first}, NULL);
+	state->swept = 0;
+	state->changed = true;
+}
+
 static void remove_pages_before(struct mail_store *store, uint32_t first)
 {
 	char name[NAME_SIZE];
@@ -240,6 +258,7 @@ static int load(struct mail_store *store, struct mail_state *state, bool writabl
 	mail_state_free(&removed);
 	if (state->pages < store->first)
 		state->pages = store->first;
+	adopt_restored(state);
 	adopt_pages(state);
 	unload_page(state);
 	// Pages are added here, so the next step repeats an interrupted write and leaves no part of

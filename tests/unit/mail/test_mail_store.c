@@ -260,6 +260,21 @@ static void test_missing_pages_are_told_once(void **state)
 	}
 }
 
+static void test_missing_pages_can_be_restored_later(void **state)
+{
+	(void)state;
+	fetch(&w.alice);
+	memory_copy_all(&backup, &memory);
+	memory_write(&memory, "sent-0", NULL, 0);
+	memory_write(&memory, "sent-1", NULL, 0);
+	w.bob.wants_numbers = false;
+	w.relay->now += DAY;
+	assert_delivered(TEXTS - 4);
+	restore("sent-0");
+	restore("sent-1");
+	assert_delivered(TEXTS);
+}
+
 static void test_damaged_page_is_named_and_kept(void **state)
 {
 	(void)state;
@@ -318,6 +333,8 @@ int main(void)
 		cmocka_unit_test_setup_teardown(test_page_is_older_than_state, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(
 			test_missing_pages_are_told_once, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(
+			test_missing_pages_can_be_restored_later, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(
 			test_damaged_page_is_named_and_kept, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_expiry_without_a_relay, set_up, tear_down),
