@@ -30,7 +30,7 @@ static double now_ms(void)
 int main(int argc, char **argv)
 {
 	double costs[LOAD_OPERATIONS] = {0};
-	struct file_storage files;
+	struct file_storage files = {0};
 
 	if (argc != 3 || sodium_init() < 0 || file_storage_init(&files, argv[1]) != NULL) {
 		fputs("usage: outbox IDENTITY MESSAGES\n", stderr);
