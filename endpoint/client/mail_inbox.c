@@ -135,7 +135,7 @@ static void show_elsewhere(void *context)
 
 	if (!inbox->warned)
 		operation_warn(inbox->op,
-			"another device has a copy of this identity, and each letter reaches only "
+			"another device has a copy of this identity, and a letter reaches at most "
 			"one of them: give that one an identity of its own");
 	inbox->warned = true;
 }
