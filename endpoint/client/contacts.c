@@ -83,8 +83,8 @@ int br_contact_change(struct br *br, const char *name, const char *action, const
 	struct endpoint_contact contact;
 	struct contacts contacts;
 
-	if (client_lacks(br, name == NULL || action == NULL, "the name or the action"))
-		return BR_INVALID;
+	if (name == NULL || action == NULL)
+		return client_refuse_null(br, "the name or the action");
 	if (card != NULL && contacts_card(card, &contact, error) != 0)
 		return operation_fail(op, BR_INVALID, "%s", error);
 	const int code = operation_contacts(op, &contacts);
@@ -106,15 +106,15 @@ int br_contact_change(struct br *br, const char *name, const char *action, const
 
 int br_contact_add(struct br *br, const char *name, const char *card)
 {
-	if (client_lacks(br, card == NULL, "the card"))
-		return BR_INVALID;
+	if (card == NULL)
+		return client_refuse_null(br, "the card");
 	return br_contact_change(br, name, "add", card);
 }
 
 int br_contacts(struct br *br, br_event_fn *each, void *context)
 {
-	if (client_lacks(br, each == NULL, "the callback"))
-		return BR_INVALID;
+	if (each == NULL)
+		return client_refuse_null(br, "the callback");
 	struct contacts contacts;
 	const int code = operation_contacts(&br->base, &contacts);
 	bool more = true;

@@ -43,11 +43,9 @@ int operation_fail(struct operation *op, int code, const char *format, ...)
 	return code;
 }
 
-bool client_lacks(struct br *br, bool is_null, const char *what)
+int client_refuse_null(struct br *br, const char *what)
 {
-	if (is_null)
-		operation_warn(&br->base, "%s is NULL: pass one", what);
-	return is_null;
+	return operation_fail(&br->base, BR_INVALID, "%s is NULL: pass one", what);
 }
 
 json_t *event_key(const uint8_t key[ENDPOINT_KEY_SIZE])

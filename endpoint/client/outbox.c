@@ -71,8 +71,8 @@ json_t *outbox_fields(struct operation *op, const struct mail_sent *sent)
 
 int br_outbox(struct br *br, br_event_fn *each, void *context)
 {
-	if (client_lacks(br, each == NULL, "the callback"))
-		return BR_INVALID;
+	if (each == NULL)
+		return client_refuse_null(br, "the callback");
 	struct operation *op = &br->base;
 	struct mail_file file = {.op = op};
 	struct mail_walk walk = {0};

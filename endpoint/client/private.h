@@ -53,5 +53,5 @@ const char *client_keep_string(struct br *br, const char *text);
 // Asks an operation to end.
 void client_stop(struct operation *op);
 
-// Returns true, after a notice, if an argument is NULL.
-bool client_lacks(struct br *br, bool is_null, const char *what);
+// Reports that an argument is NULL, and returns BR_INVALID.
+int client_refuse_null(struct br *br, const char *what);

@@ -3,6 +3,7 @@
 #include "endpoint/client/admission.h"
 #include "endpoint/client/send_queue.h"
 #include "endpoint/client/sending.h"
+#include "endpoint/client/private.h"
 
 #include <sodium.h>
 #include <stdlib.h>
@@ -202,9 +203,9 @@ static int submit(struct br *br, const char *to, enum endpoint_offer_kind what, 
 	s->file.fd = s->file.writes = -1;
 	s->op.lane = (char)what;
 	randombytes_buf(s->id, sizeof(s->id));
-	int code = content != NULL ? check_flags(&s->op, flags)
-				   : operation_fail(&s->op, BR_INVALID,
-					     "the text or the path is NULL: pass one");
+	if (content == NULL)
+		return operation_submit(&s->op, client_refuse_null(br, "the text or the path"), id);
+	int code = check_flags(&s->op, flags);
 	if (code == BR_OK)
 		code = operation_find_contact(&s->op, to, flags);
 	if (code == BR_OK && (flags & BR_QUEUE) != 0)

@@ -141,8 +141,8 @@ int br_set(struct br *br, const char *key, const char *value)
 		[KEY] = "32 bytes in base64"};
 	struct settings changed = br->base.settings;
 
-	if (client_lacks(br, key == NULL, "the key"))
-		return BR_INVALID;
+	if (key == NULL)
+		return client_refuse_null(br, "the key");
 	for (size_t i = 0; i < sizeof(table) / sizeof(table[0]); i++) {
 		const struct setting *row = &table[i];
 		if (strcasecmp(row->key, key) != 0)
