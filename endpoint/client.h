@@ -102,7 +102,8 @@ const char *br_card(struct br *br);
 // Stores a contact. The same name and card again are no failure.
 int br_contact_add(struct br *br, const char *name, const char *card);
 // Changes a contact. action: "accept" with a new card; else card is NULL, and action is "remove",
-// "block", "unblock", "hide", "unhide", "cover" or "uncover".
+// "block", "unblock", "hide", "unhide", "cover", "uncover", or a privacy setting: "direct", "relay"
+// or "hidden".
 int br_contact_change(struct br *br, const char *name, const char *action, const char *card);
 // Calls `each` with a BR_ITEM for each contact, until it returns false.
 int br_contacts(struct br *br, br_event_fn *each, void *context);

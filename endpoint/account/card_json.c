@@ -48,5 +48,7 @@ struct json_t *card_json_entry(const struct contacts_entry *entry)
 	json_object_set_new(object, "name", json_string(entry->name));
 	json_object_set_new(object, "blocked", json_boolean(entry->blocked));
 	json_object_set_new(object, "hybrid", json_boolean(entry->hybrid));
+	json_object_set_new(object, "privacy", json_string(privacy_name(privacy_of(entry))));
+	json_object_set_new(object, "covered", json_boolean(entry->covered));
 	return object;
 }

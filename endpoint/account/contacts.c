@@ -191,6 +191,7 @@ static int parse_marks(
 		marks_key(entry->contact.identity_key, key);
 		entry->blocked = marks_has(&contacts->marks, MARK_BLOCKED, key);
 		entry->hybrid = marks_has(&contacts->marks, MARK_HYBRID, key);
+		entry->relayed = marks_has(&contacts->marks, MARK_RELAY, key);
 	}
 	return 0;
 }

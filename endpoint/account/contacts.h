@@ -12,6 +12,7 @@
 // has said so, and proven its identity).
 #pragma once
 
+#include "endpoint/account/exposure.h"
 #include "endpoint/account/marks.h"
 #include "endpoint/contact.h"
 #include "endpoint/storage.h"
@@ -28,7 +29,7 @@ struct contacts_entry {
 	char name[CONTACTS_NAME_MAX + 1];
 	struct endpoint_contact contact;
 	bool hidden, covered;
-	bool blocked, hybrid; // the marks on its identity key
+	bool blocked, hybrid, relayed; // the marks on its identity key
 };
 
 struct contacts {
@@ -92,7 +93,10 @@ int contacts_update(const struct br_storage *storage, const struct endpoint_cont
 	char error[CONTACTS_ERROR_SIZE]);
 int contacts_remove(
 	const struct br_storage *storage, const char *name, char error[CONTACTS_ERROR_SIZE]);
-// Whether calls to NAME are hidden from now on, and covered.
+// Stores the privacy setting of NAME. It outlasts contacts_accept.
+int contacts_set_privacy(const struct br_storage *storage, const char *name, enum privacy privacy,
+	char error[CONTACTS_ERROR_SIZE]);
+// Whether calls to NAME are hidden from now on, and covered. Unhiding restores the earlier setting.
 int contacts_hide(const struct br_storage *storage, const char *name, bool hidden, bool covered,
 	char error[CONTACTS_ERROR_SIZE]);
 // Blocks or unblocks a contact by name, or a stranger by card or by a form of marks_form_parse. A

@@ -13,6 +13,7 @@ struct change {
 	const struct endpoint_contact *contact;
 	const uint8_t *identity_key;
 	bool hidden, covered, blocked;
+	enum privacy privacy;
 	// Returns 1 if it has changed an entry, else 0 or a negative errno.
 	int (*make)(struct contacts *book, const struct change *change, char *error);
 };
@@ -80,6 +81,13 @@ static int mark_hybrid(
 {
 	char key[MARK_VALUE_SIZE];
 	return mark(book, MARK_HYBRID, marks_key(entry->contact.identity_key, key), set, error);
+}
+
+static int mark_relay(
+	struct contacts *book, const struct endpoint_contact *card, bool set, char *error)
+{
+	char key[MARK_VALUE_SIZE];
+	return mark(book, MARK_RELAY, marks_key(card->identity_key, key), set, error);
 }
 
 static int forget_hybrid(struct contacts *book, const struct contacts_entry *entry, char *error)
@@ -251,6 +259,8 @@ static int make_accept(struct contacts *book, const struct change *change, char 
 	int result = forget_hybrid(book, entry, error);
 	if (result == 0 && entry->blocked)
 		result = block_key(book, change->contact->identity_key, true, error);
+	if (result == 0)
+		result = mark_relay(book, change->contact, entry->relayed, error);
 	return result != 0 ? result : put_card(book, entry, change->contact, error);
 }
 
@@ -291,6 +301,7 @@ static int make_remove(struct contacts *book, const struct change *change, char 
 		result = block_key(book, entry->contact.peer.delivery_key, true, error);
 	if (result != 0)
 		return result;
+	(void)mark_relay(book, &entry->contact, false, error);
 	size_t at = (size_t)(entry - book->entries);
 	memmove(&book->entries[at], &book->entries[at + 1],
 		(book->count - at - 1) * sizeof(*book->entries));
@@ -323,5 +334,28 @@ int contacts_hide(const struct br_storage *storage, const char *name, bool hidde
 {
 	const struct change change = {
 		.name = name, .hidden = hidden, .covered = covered, .make = make_hide};
+	return change_book(storage, &change, false, error);
+}
+
+static int make_privacy(struct contacts *book, const struct change *change, char *error)
+{
+	const struct contacts_entry *entry = contacts_find_name(book, change->name);
+	const bool hidden = change->privacy == PRIVACY_HIDDEN;
+
+	if (entry == NULL)
+		return unknown_name(change->name, error);
+	const struct change hide = {
+		.name = change->name, .hidden = hidden, .covered = hidden && entry->covered};
+	// Hiding keeps the mark, so a crash between the two records never widens the setting.
+	const int result =
+		hidden ? 0
+		       : mark_relay(book, &entry->contact, change->privacy == PRIVACY_RELAY, error);
+	return result != 0 ? result : make_hide(book, &hide, error);
+}
+
+int contacts_set_privacy(const struct br_storage *storage, const char *name, enum privacy privacy,
+	char error[CONTACTS_ERROR_SIZE])
+{
+	const struct change change = {.name = name, .privacy = privacy, .make = make_privacy};
 	return change_book(storage, &change, false, error);
 }

@@ -70,6 +70,11 @@ int operation_find_self(struct operation *op)
 	return BR_OK;
 }
 
+enum privacy operation_privacy(const struct operation *op, const struct contacts_entry *entry)
+{
+	return privacy_in_force(entry, (op->flags & BR_HIDDEN) != 0, op->settings.relay_only);
+}
+
 int operation_find_contact(struct operation *op, const char *word, unsigned flags)
 {
 	char error[CONTACTS_ERROR_SIZE];
@@ -87,6 +92,7 @@ int operation_find_contact(struct operation *op, const char *word, unsigned flag
 	const bool known = entry != NULL;
 	op->flags = flags | (known && entry->hidden ? BR_HIDDEN : 0) |
 		    (known && entry->covered ? BR_COVER : 0);
+	op->privacy = operation_privacy(op, entry);
 	contacts_free(&contacts);
 	if (result != 0)
 		return operation_fail(

@@ -61,12 +61,15 @@ static int apply(const struct br_storage *storage, const char *name, const char 
 {
 	const bool on = strncmp(action, "un", 2) != 0;
 	const char *stem = on ? action : action + 2;
+	enum privacy privacy;
 
 	if (card != NULL && strcmp(action, "add") == 0)
 		return contacts_add(storage, name, card, error);
 	if (card != NULL)
 		return strcmp(action, "accept") == 0 ? contacts_accept(storage, name, card, error)
 						     : 1;
+	if (privacy_parse(action, &privacy))
+		return contacts_set_privacy(storage, name, privacy, error);
 	if (strcmp(action, "remove") == 0)
 		return contacts_remove(storage, name, error);
 	if (strcmp(stem, "block") == 0)

@@ -63,7 +63,8 @@ struct operation {
 	br_id id;
 	const struct operation_kind *kind;
 	struct settings settings;
-	unsigned flags; // of client.h, with those that the contact demands
+	unsigned flags;       // of client.h, with those that the contact demands
+	enum privacy privacy; // in force for `contact`
 	struct br_sound sound;
 	struct endpoint_contact self, contact;
 	struct operation_relay relays[OPERATION_RELAYS]; // ours, then the contact's
@@ -121,9 +122,11 @@ int operation_identity(struct operation *op, struct identity *out);
 int operation_contacts(struct operation *op, struct contacts *out);
 // Sets op->self and our relays.
 int operation_find_self(struct operation *op);
-// Sets op->contact and its relays from a name or a card, op->flags, and then what
+// Sets op->contact and its relays from a name or a card, op->flags, op->privacy, and then what
 // operation_find_self sets.
 int operation_find_contact(struct operation *op, const char *word, unsigned flags);
+// Returns the setting in force for this operation and a contact. entry NULL: a stranger.
+enum privacy operation_privacy(const struct operation *op, const struct contacts_entry *entry);
 // Checks the folder and the contacts, calls operation_find_self, and demands a relay.
 int operation_prepare_receiving(struct operation *op);
 

@@ -54,10 +54,12 @@ static int list(const struct contacts *book, bool json)
 		if (json)
 			output_json(card_json_entry(entry));
 		else
-			printf("%s%*s  %s  %s%s\n", entry->name, widest - columns(entry->name), "",
+			printf("%s%*s  %s  %s  %s%s%s\n", entry->name,
+				widest - columns(entry->name), "",
 				endpoint_contact_fingerprint(
 					entry->contact.identity_key, fingerprint),
 				safety_number(&entry->contact, number),
+				privacy_name(privacy_of(entry)), entry->covered ? ", covered" : "",
 				entry->blocked ? "  blocked" : "");
 	}
 	if (book->count == 0 && !json)
@@ -121,6 +123,8 @@ static int show(const struct contacts *book, const char *name, bool json)
 	printf("fingerprint  %s\n",
 		endpoint_contact_fingerprint(entry->contact.identity_key, text));
 	printf("safety no.   %s\n", safety_number(&entry->contact, text));
+	printf("privacy      %s%s\n", privacy_name(privacy_of(entry)),
+		entry->covered ? ", covered" : "");
 	if (entry->blocked)
 		puts("blocked      yes");
 	card_print_relays(&entry->contact, "relay        ", stdout);
@@ -201,6 +205,27 @@ static int hide(const struct contacts *book, const struct relaycall_options *opt
 	return RELAYCALL_OK;
 }
 
+static int set_privacy(const struct contacts *book, const struct relaycall_options *options)
+{
+	char error[CONTACTS_ERROR_SIZE];
+	const char *name = options->operand[1];
+	enum privacy privacy;
+
+	if (!privacy_parse(options->operand[2], &privacy))
+		return relaycall_fail(RELAYCALL_USAGE,
+			"there is no privacy setting \"%s\": give direct, relay or hidden",
+			options->operand[2]);
+	if (contacts_set_privacy(book->storage, name, privacy, error) != 0)
+		return relaycall_fail(RELAYCALL_FAILED, "%s", error);
+	if (options->json)
+		output_json(json_pack("{s:s,s:s,s:s}", "result", "set", "name", name, "privacy",
+			privacy_name(privacy)));
+	else
+		printf("the privacy setting of %s is %s from now on\n", name,
+			privacy_name(privacy));
+	return RELAYCALL_OK;
+}
+
 static int block(const struct contacts *book, const struct relaycall_options *options, bool blocked)
 {
 	char error[CONTACTS_ERROR_SIZE];
@@ -223,6 +248,7 @@ enum action {
 	ADD,
 	ACCEPT,
 	REMOVE,
+	PRIVACY,
 	HIDE,
 	UNHIDE,
 	COVER,
@@ -241,6 +267,7 @@ static const struct {
 	[ADD] = {"add", 2},
 	[ACCEPT] = {"accept", 2},
 	[REMOVE] = {"remove", 1},
+	[PRIVACY] = {"privacy", 2},
 	[HIDE] = {"hide", 1},
 	[UNHIDE] = {"unhide", 1},
 	[COVER] = {"cover", 1},
@@ -273,6 +300,7 @@ int relaycall_contacts(const struct relaycall_options *options)
 		return relaycall_fail(RELAYCALL_USAGE,
 			"contacts [list], contacts show NAME, contacts add NAME CARD,\n"
 			"           contacts accept NAME CARD, contacts remove NAME,\n"
+			"           contacts privacy NAME direct|relay|hidden,\n"
 			"           contacts hide NAME, contacts unhide NAME,\n"
 			"           contacts block|unblock NAME|CARD|\"unknown ...\", contacts "
 			"blocked,\n"
@@ -293,6 +321,9 @@ int relaycall_contacts(const struct relaycall_options *options)
 		break;
 	case ACCEPT:
 		code = change(&book, options, contacts_accept, "accepted");
+		break;
+	case PRIVACY:
+		code = set_privacy(&book, options);
 		break;
 	case HIDE:
 		code = hide(&book, options, true, false, "hidden");

@@ -12,6 +12,8 @@ const char relaycall_usage[] =
 	"  contacts                     names, fingerprints and safety numbers\n"
 	"  contacts add NAME CARD       store a card: NAME is a CONTACT from now on\n"
 	"  contacts show NAME | remove NAME\n"
+	"  contacts privacy NAME direct|relay|hidden\n"
+	"                               who may see your address when you talk to NAME\n"
 	"  contacts hide NAME | unhide NAME\n"
 	"                               whether calls to NAME are hidden without --hidden\n"
 	"  contacts cover NAME | uncover NAME\n"

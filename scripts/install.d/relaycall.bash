@@ -62,7 +62,7 @@ _relaycall() {
 	'') options+=" $verbs" ;;
 	id) options+=' --relay --relay-key --second-relay --second-relay-key --no-second-relay --qr --qr-file --fingerprint' ;;
 	contacts)
-		[[ $operands -gt 0 || $word == -* ]] || options='list add accept show remove hide unhide block unblock blocked'
+		[[ $operands -gt 0 || $word == -* ]] || options='list add accept show remove privacy hide unhide block unblock blocked'
 		if [[ $operands -eq 1 && $word != -* ]]; then
 			_relaycall_names
 			return

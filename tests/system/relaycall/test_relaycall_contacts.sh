@@ -138,6 +138,21 @@ grep -q "^bob = blindrelay:.* hidden covered$" "$contacts" || wrong "the book do
 expect 0 "hidden and not covered" contacts uncover bob
 expect 0 '"result":"not hidden"' -j contacts unhide bob
 ! grep -q hidden "$contacts" || wrong "bob is still hidden"
+expect 0 '"privacy":"direct"' -j contacts
+expect 2 "give direct, relay or hidden" contacts privacy bob secret
+expect 1 'there is no contact "bib"' contacts privacy bib relay
+before=$(cat "$contacts")
+expect 0 "of bob is relay" contacts privacy bob Relay
+[ "$(cat "$contacts")" = "$before" ] || wrong "released programs refuse new words in the book"
+expect 0 "accepted bob" contacts accept bob "$bob"
+expect 0 "privacy      relay" contacts show bob
+expect 0 "of bob is hidden" contacts privacy bob hidden
+expect 0 "  hidden" contacts
+expect 0 "not hidden" contacts unhide bob
+expect 0 '"privacy":"relay"' -j contacts show bob
+expect 0 "of bob is direct" contacts privacy bob direct
+expect 0 "accepted bob" contacts accept bob "$eve"
+expect 0 "  direct" contacts
 expect 0 "blocked bob" contacts block bob
 expect 0 "  blocked" contacts
 expect 0 '"blocked":true' -j contacts show bob

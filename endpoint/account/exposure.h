@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The one gate for a client's packets: which destinations a privacy setting allows. It covers the
+// lookup of a destination's name, too. Pure functions of any thread.
+#pragma once
+
+#include <stdbool.h>
+
+struct contacts_entry;
+
+// Each setting allows no more than the one before it.
+enum privacy {
+	PRIVACY_DIRECT,
+	PRIVACY_RELAY_ONLY, // direct, in an operation with "relay-only"; never stored
+	PRIVACY_RELAY,
+	PRIVACY_HIDDEN,
+};
+
+enum exposure {
+	EXPOSURE_FIRST_HOP, // an own relay, which is not told the contact's relay
+	EXPOSURE_OWN_RELAY, // an own relay, which is asked to reach the contact's relay
+	EXPOSURE_ITS_RELAY, // the contact's relay: only if no own relay serves, and with a notice
+	EXPOSURE_CONTACT,   // the contact's host; also candidates and port mappings for it
+};
+
+bool exposure_allows(enum privacy privacy, enum exposure destination);
+
+// Returns the stored setting. entry NULL: a stranger, who is direct.
+enum privacy privacy_of(const struct contacts_entry *entry);
+// Returns the stored setting, narrowed by an operation's BR_HIDDEN and "relay-only".
+enum privacy privacy_in_force(const struct contacts_entry *entry, bool hidden, bool relay_only);
+
+// Returns "direct", "relay" or "hidden".
+const char *privacy_name(enum privacy privacy);
+// Parses one of these words in any case. Returns false for another word.
+bool privacy_parse(const char *word, enum privacy *out);
