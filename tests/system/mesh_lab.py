@@ -45,6 +45,23 @@ def move_behind(relay, router):
     ip(router, "link", "set", link, "up")
 
 
+def listen_at(relay, address):
+    """Restarts a relay on a machine that has only this address."""
+    more = [name for name in ("front", "services") if (relay.directory / f"{name}.pid").exists()]
+    relay.shell("".join(f"lab_stop {name}; " for name in (*more, "controlplane", "dataplane")) + "rm -f $LAB_DIR/run/*.sock")
+    if address not in relay.addresses:
+        lab.run_in(relay.space, "sysctl", "-qw", "net.ipv4.conf.r0.promote_secondaries=1")
+        ip(relay.space, "address", "add", f"{address}/{64 if ':' in address else 24}", "dev", "r0")
+        relay.configure("[address]\n", f"[address]\nlisten = {address}\n")
+    for old in set(relay.addresses) - {address}:
+        ip(relay.space, "address", "del", f"{old}/{64 if ':' in old else 24}", "dev", "r0")
+        relay.configure(f"listen = {old}\n", "")
+    relay.shell("lab_dataplane_start")
+    relay.start_controlplane()
+    for name in more:
+        relay.shell(f"lab_{name}_start")
+
+
 def join(relay, *lines):
     """An open mesh."""
     path = relay.directory / "blindrelay.conf"

@@ -235,6 +235,11 @@ class Relay:
         return subprocess.run([os.environ["LAB_BIN"] + "/relayctl", "-s", str(self.directory / "run/control.sock"), *arguments],
                               text=True, capture_output=True, check=False, timeout=20)
 
+    def configure(self, old, new):
+        """Replaces text in its configuration file."""
+        path = self.directory / "blindrelay.conf"
+        path.write_text(path.read_text().replace(old, new))
+
     def stop_controlplane(self, how="KILL"):
         self.shell(f"lab_controlplane_stop {how}")
 
@@ -275,22 +280,26 @@ class Capture:
     def __init__(self, where, expression=""):
         self.ethernet = re.fullmatch("relay[1-9]", where) is not None
         interface = relay(int(where[-1])).interface if self.ethernet else host(where).wire
-        self.path = pathlib.Path(os.environ["LAB_DIR"], f"capture-{where}-{time.monotonic_ns()}.pcap")
-        with lab.namespace("core"):
-            self.process = subprocess.Popen(["tcpdump", "--immediate-mode", "-U", "-n", "-s", "0", "-Z", "root", "-i", interface,
-                                             "-w", str(self.path), *expression.split()], stderr=subprocess.PIPE)
+        self.start("core", interface, "-s", "0", *expression.split())
+
+    def start(self, space, interface, *arguments):
+        self.path = pathlib.Path(os.environ["LAB_DIR"], f"capture-{space}-{interface}-{time.monotonic_ns()}.pcap")
+        self.summary = ""
+        with lab.namespace(space):
+            self.process = subprocess.Popen(["tcpdump", "--immediate-mode", "-U", "-n", "-Z", "root", "-i", interface,
+                                             "-w", str(self.path), *arguments], stderr=subprocess.PIPE)
         # It says that it listens when it does.
         line = self.process.stderr.readline()
         while line and b"listening on" not in line:
             line = self.process.stderr.readline()
         if not line:
-            raise AssertionError(f"tcpdump in the core on {interface} ended at once")
+            raise AssertionError(f"tcpdump in {space} on {interface} ended at once")
 
     def stop(self):
         """The path of the pcap file."""
         if self.process.poll() is None:
             self.process.send_signal(signal.SIGINT)
-            self.process.wait(10)
+            self.summary = self.process.communicate(timeout=10)[1].decode()
             self.process.stderr.close()
         return self.path
 
@@ -302,6 +311,20 @@ class Capture:
             out.append((seconds + fraction / 1e6, data[at + 16 + (14 if self.ethernet else 0):at + 16 + size]))
             at += 16 + size
         return out
+
+
+class Destinations(Capture):
+    """Captures the headers of the UDP and TCP packets that a host sends, before its router can drop them."""
+
+    def __init__(self, sender):
+        self.ethernet = bool(sender.routers)
+        self.start(sender.name, sender.interface, "-s", "64", "outbound and (udp or tcp)")
+
+    def addresses(self):
+        """Stops the capture, and returns the set of destination addresses."""
+        found = {packet[16:20] if packet[0] >> 4 == 4 else packet[24:40] for _, packet in self.packets()}
+        assert "\n0 packets dropped by kernel" in self.summary, f"the capture is incomplete: {self.summary}"
+        return {str(ipaddress.ip_address(one)) for one in found}
 
 
 def echo(number=1, port=0, family=4):

@@ -9,14 +9,12 @@ The first to join is behind a NAT and has IPv4 only. The last has IPv6 only, so 
 """
 # light
 import pathlib
-import re
 import sys
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 import pairs
-from lab import expect
-from mesh_lab import join, key, move_behind, talk, told, wall
+from mesh_lab import join, key, listen_at, move_behind, talk, told, wall
 
 pairs.enter("a=cone b=cone c=none/v6", relays=6)
 if lab.coturn():
@@ -26,22 +24,11 @@ KEYS = {number: key(relay) for number, relay in RELAYS.items()}
 SEED4, SEED6 = (f"seed = {KEYS[1]} {address}" for address in (RELAYS[1].address4, RELAYS[1].address6))
 
 
-def only_ipv6(relay):
-    """The machine has no IPv4 any more."""
-    relay.shell("lab_stop controlplane TERM; lab_stop dataplane TERM; rm -f $LAB_DIR/run/*.sock")
-    done = lab.run_in(relay.space, "ip", "-4", "address", "flush", "dev", "r0")
-    expect(f"ip: {done.stderr}", done.returncode, 0)
-    path = relay.directory / "blindrelay.conf"
-    path.write_text(re.sub(rf"listen = {re.escape(relay.address4)}\n", "", path.read_text()))
-    relay.shell("lab_dataplane_start && lab_controlplane_start")
-    lab.wait_for(lambda: relay.ctl("status").returncode == 0, 20, "the relay with IPv6 only")
-
-
 @lab.check("each knows all others, by one seed")
 def _():
     move_behind(RELAYS[2], "a-r0")
     move_behind(RELAYS[3], "b-r0")
-    only_ipv6(RELAYS[6])
+    listen_at(RELAYS[6], RELAYS[6].address6)
     join(RELAYS[1])
     for number in 2, 3, 4, 5:
         join(RELAYS[number], SEED4)
