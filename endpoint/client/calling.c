@@ -6,6 +6,7 @@
 #include "endpoint/phone/phone_contact.h"
 #include "endpoint/phone/phone_streams.h"
 #include "endpoint/phone/phone_quality.h"
+#include "endpoint/phone/token_limit.h"
 #include "endpoint/client/purse.h"
 #include "endpoint/client/way_words.h"
 
@@ -173,6 +174,7 @@ static int begin(struct calling *c, struct phone_config *config)
 		return operation_fail(
 			c->op, BR_ERROR, "cannot open a socket: %s", strerror(-result));
 	c->phone = phone_driver_phone(c->driver);
+	phone_limit_tokens(c->phone, purse_take_at);
 	if (c->sends_files)
 		phone_take(c->phone, 0, config->identity_seed);
 	else if ((c->op->flags & BR_HIDDEN) == 0)

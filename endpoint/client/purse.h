@@ -3,7 +3,9 @@
 // the token is used, so that none is shown twice whatever happens.
 #pragma once
 
-#include "endpoint/endpoint.h"
+#include "endpoint/phone/phone.h"
 
 // For endpoint_config.token; context: the operation. Reports what is wrong.
 bool purse_take(void *context, struct endpoint_token *out);
+// Does the same for `relay`. If the user has noted own relays, it refuses any other relay.
+bool purse_take_at(void *context, const struct phone_relay *relay, struct endpoint_token *out);

@@ -188,6 +188,13 @@ static void set_up_relay(struct session *session, const struct operation_relay *
 		.context = relay};
 }
 
+static bool take_token(void *context, struct endpoint_token *out)
+{
+	const struct session_relay *relay = context;
+	const struct phone_relay at = {.addresses = {relay->config.relays[0]}, .address_count = 1};
+	return purse_take_at(relay->session->op, &at, out);
+}
+
 // Returns 0 or a negative errno.
 static int open_relay(struct session_relay *relay, const struct identity *identity)
 {
@@ -200,8 +207,8 @@ static int open_relay(struct session_relay *relay, const struct identity *identi
 	config->epoch_seconds = op->settings.epoch_seconds;
 	config->open_timeout_ms = session->open_timeout_ms;
 	if (op->settings.tokens != NULL) {
-		config->token = purse_take;
-		config->token_context = op;
+		config->token = take_token;
+		config->token_context = relay;
 	}
 	const int result =
 		endpoint_driver_create(&relay->driver, session->op->loop, config, on_event, relay);

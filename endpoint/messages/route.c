@@ -20,7 +20,7 @@ static bool same_address(
 		       0;
 }
 
-static bool same_relay(
+bool route_same_relay(
 	const struct endpoint_contact_relay *a, const struct endpoint_contact_relay *b)
 {
 	for (size_t i = 0; i < a->address_count; i++)
@@ -61,7 +61,7 @@ static struct route by_relay(const struct route_message *m, struct route route, 
 		      (!route.datagram || fits(m, ENDPOINT_TEXT_FAR_MAX));
 
 	for (size_t i = 0; i < m->from->relay_count; i++)
-		passes = passes && !same_relay(&m->from->relays[i], &m->to->relays[its]);
+		passes = passes && !route_same_relay(&m->from->relays[i], &m->to->relays[its]);
 	route.own = passes ? 0 : ROUTE_NO_RELAY;
 	route.its = its;
 	route.has_other = its + 1 < m->to->relay_count || route.failure != ROUTE_UNREACHABLE;

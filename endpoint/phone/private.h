@@ -39,6 +39,7 @@
 #include "endpoint/paths/paths.h"
 #include "endpoint/session/handshake_fragment.h"
 #include "endpoint/phone/phone_quality.h"
+#include "endpoint/phone/token_limit.h"
 #include "endpoint/punch/punch.h"
 #include "endpoint/quality/agree.h"
 #include "endpoint/quality/judge.h"
@@ -331,6 +332,7 @@ struct talk {
 
 struct phone {
 	struct phone_config config; // without the identity's seed
+	phone_token_at *token_at;   // NULL: each relay gets tokens
 	bool has_streams;
 	struct blinding_secret signing;     // for these alone
 	bool takes_no_voice, takes_streams; // of others

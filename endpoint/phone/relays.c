@@ -147,6 +147,20 @@ bool relays_same(const struct phone_relay *a, const struct phone_relay *b)
 	return false;
 }
 
+void phone_limit_tokens(struct phone *phone, phone_token_at *take)
+{
+	phone->token_at = take;
+}
+
+static bool take_token(void *context, struct endpoint_token *out)
+{
+	const struct known_relay *relay = context;
+	const struct phone *phone = relay->phone;
+	if (phone->token_at != NULL && !relay->home)
+		return phone->token_at(phone->config.token_context, &relay->is, out);
+	return phone->config.token(phone->config.token_context, out);
+}
+
 static int relay_make(struct phone *phone, struct known_relay *relay, const struct phone_relay *is)
 {
 	struct endpoint_config config = {
@@ -155,8 +169,8 @@ static int relay_make(struct phone *phone, struct known_relay *relay, const stru
 		.epoch_seconds = phone->config.epoch_seconds,
 		.lease_seconds = phone->config.lease_seconds,
 		.open_timeout_ms = phone->config.ring_timeout_ms,
-		.token = phone->config.token,
-		.token_context = phone->config.token_context,
+		.token = phone->config.token != NULL ? take_token : NULL,
+		.token_context = relay,
 		.random = phone->config.random,
 		.random_context = phone->config.random_context,
 	};
