@@ -73,6 +73,15 @@ struct service_circuits {
 	bool (*box_keys)(void *onion, uint16_t *day, uint8_t keys[64]);
 };
 
+// Token admission for circuits: `onion` fills this in, and `registration` calls it. onion/onion.h
+// describes the functions.
+struct service_guests {
+	void *onion; // NULL: the service is not open
+	void (*admit)(void *onion, const struct net_endpoint *place);
+	bool (*is_guest)(void *onion, const struct net_endpoint *place);
+	bool (*charge)(void *onion, const struct net_endpoint *place);
+};
+
 // A certificate that clients by TLS are shown.
 struct service_certificate {
 	char name[64];      // that it is for, as the operator's authority wrote it
@@ -93,6 +102,7 @@ struct service_context {
 	const char *key_trouble;
 	struct service_calls calls;
 	struct service_circuits circuits;
+	struct service_guests guests;
 	// Of front: those in use.
 	struct service_certificate certificates[CONFIG_CERTIFICATES_MAX];
 	unsigned certificate_count;

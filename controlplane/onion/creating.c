@@ -129,6 +129,9 @@ static bool finish(struct onion_core *core, struct onion_creation *creation,
 	if (!circuit)
 		return false;
 	circuit->hops = creation->hops;
+	circuit->from_peer = party->peer;
+	circuit->admitted = client ? core->config->registration.admission != CONFIG_ADMISSION_TOKEN
+				   : party->admitted;
 	memcpy(circuit->before, party->relay, sizeof(circuit->before));
 	creation->handle = onion_handle_at(made->handle);
 	const struct onion_grant grant = {.has_handle = client,

@@ -59,7 +59,7 @@ void onion_core_ended(struct onion_core *core, const struct api_circuit_name *en
 }
 
 // A place's port is its circuit's position and 1 (dataplane/table/circuits.h).
-static struct onion_circuit *circuit_at(
+struct onion_circuit *onion_circuit_at(
 	const struct onion_core *core, const struct net_endpoint *place)
 {
 	if (place->port == 0 || place->port > core->circuit_room)
@@ -96,16 +96,17 @@ static bool asks(struct onion_circuit *circuit, const struct onion_party *party,
 	memcpy(circuit->asked, party->transaction, sizeof(circuit->asked));
 	memcpy(circuit->after, create->relay, sizeof(circuit->after));
 	// The other relay repeats it, so it leads back to this circuit.
-	const uint32_t position = party->client.port;
+	const uint16_t position = party->client.port;
 	memcpy(circuit->asks, &position, sizeof(position));
 	randombytes_buf(circuit->asks + sizeof(position), sizeof(circuit->asks) - sizeof(position));
+	circuit->asks[ONION_EXTEND_FLAGS] = circuit->admitted ? ONION_EXTEND_ADMITTED : 0;
 	return true;
 }
 
 void onion_extending(
 	struct onion_core *core, const struct onion_party *party, const struct onion_create *create)
 {
-	struct onion_circuit *circuit = circuit_at(core, &party->client);
+	struct onion_circuit *circuit = onion_circuit_at(core, &party->client);
 	struct api_trunk_name trunk;
 	uint8_t message[NATIVE_MESSAGE_MAX];
 	if (!circuit) {
@@ -153,7 +154,7 @@ void onion_extending(
 static struct onion_circuit *asked_by(
 	const struct onion_core *core, const uint8_t *relay, const uint8_t *transaction)
 {
-	uint32_t position;
+	uint16_t position;
 	memcpy(&position, transaction, sizeof(position));
 	if (position == 0 || position > core->circuit_room)
 		return NULL;

@@ -260,6 +260,7 @@ static void take_extend(struct onion_core *core, const uint8_t *relay, bool peer
 	struct api_trunk_place place = {.slot = trunk->slot, .generation = trunk->generation};
 	struct onion_party party = {
 		.client.address.family = NET_TRUNK, .peer = peer, .again = extend->part.number > 0};
+	party.admitted = extend->transaction[ONION_EXTEND_FLAGS] & ONION_EXTEND_ADMITTED;
 	native_handle_write(place.far_handle, &extend->asker);
 	memcpy(party.client.address.bytes, &place, sizeof(place));
 	memcpy(party.relay, relay, sizeof(party.relay));

@@ -77,6 +77,13 @@ uint64_t onion_core_tick(struct onion_core *core, uint64_t now_ms);
 // ms until the next box leaves; UINT64_MAX: none waits.
 uint64_t onion_core_wait(const struct onion_core *core, uint64_t now_ms);
 
+// Notes that the client at `place` has a lease. A circuit that begins here is then admitted.
+void onion_core_admit(struct onion_core *core, const struct net_endpoint *place);
+// Returns true if `place` is the end of an admitted circuit that comes from another relay.
+bool onion_core_is_guest(const struct onion_core *core, const struct net_endpoint *place);
+// Charges a guest's call to the neighbouring relay. Returns false if its budget is used up.
+bool onion_core_charge(struct onion_core *core, const struct net_endpoint *place, uint64_t now_ms);
+
 // Whether clients and relays are served.
 bool onion_core_serves(const struct onion_core *core);
 

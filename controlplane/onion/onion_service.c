@@ -105,6 +105,26 @@ static bool box_keys(void *context, uint16_t *day, uint8_t *keys)
 	return onion_core_box_keys(onion->core, now(onion), day, keys);
 }
 
+// ---- registration -> core ----
+
+static void admit(void *context, const struct net_endpoint *place)
+{
+	const struct onion *onion = context;
+	onion_core_admit(onion->core, place);
+}
+
+static bool is_guest(void *context, const struct net_endpoint *place)
+{
+	const struct onion *onion = context;
+	return onion_core_is_guest(onion->core, place);
+}
+
+static bool charge(void *context, const struct net_endpoint *place)
+{
+	const struct onion *onion = context;
+	return onion_core_charge(onion->core, place, now(onion));
+}
+
 // ---- life ----
 
 // What is wrong with the key or the CPU, registration and mesh tell.
@@ -139,6 +159,8 @@ static int open_onion(struct service_context *context, void **self, char error[S
 	context->circuits.onion = onion;
 	context->circuits.take = take;
 	context->circuits.box_keys = box_keys;
+	context->guests = (struct service_guests){
+		.onion = onion, .admit = admit, .is_guest = is_guest, .charge = charge};
 	uv_timer_init(context->loop, &onion->boxes);
 	onion->boxes.data = onion;
 	*self = onion;
@@ -156,6 +178,7 @@ static void free_onion(void *self)
 	struct onion *onion = self;
 	onion->context->circuits.take = NULL;
 	onion->context->circuits.box_keys = NULL;
+	onion->context->guests = (struct service_guests){0};
 	onion_core_free(onion->core);
 	sodium_memzero(onion, sizeof(*onion));
 	free(onion);

@@ -26,7 +26,8 @@ struct onion_party {
 	uint16_t worker;
 	uint8_t relay[NATIVE_RELAY_ID_SIZE]; // zeros: a client
 	bool peer;
-	bool again; // not the question's first piece, for which alone a refusal goes out
+	bool admitted; // another relay says that the first relay has admitted the client
+	bool again;    // not the question's first piece, for which alone a refusal goes out
 };
 
 enum onion_phase {
@@ -58,6 +59,8 @@ struct onion_circuit {
 	uint8_t hops; // that may follow
 	uint8_t tries;
 	bool extended;
+	bool admitted;                        // the first relay has admitted the client
+	bool from_peer;                       // the configuration names `before`
 	uint8_t before[NATIVE_RELAY_ID_SIZE]; // who asked for it; zeros: a client
 	uint8_t after[NATIVE_RELAY_ID_SIZE];  // who was asked last
 	uint8_t asked[NATIVE_TRANSACTION_SIZE], asks[NATIVE_TRANSACTION_SIZE]; // by CREATE, EXTEND
@@ -93,6 +96,7 @@ struct onion_core {
 	uint8_t hash_key[16];
 	struct onion_rates rates;
 
+	struct onion_rates guest_calls;
 	uint64_t names[ONION_CREATIONS_MAX]; // keyed hashes of who asks for what; 0: free
 	struct onion_creation *creations; // NULL: trunks were never wanted, or there is no memory
 	unsigned creation_count;          // places below this one may be in use
@@ -147,6 +151,9 @@ void onion_creating_forget(struct onion_core *core, bool all);
 struct onion_circuit *onion_circuit_add(
 	struct onion_core *core, const struct api_circuit_made *made);
 void onion_circuits_forget(struct onion_core *core);
+// Returns the circuit whose client has this place, or NULL.
+struct onion_circuit *onion_circuit_at(
+	const struct onion_core *core, const struct net_endpoint *place);
 // A piece of a client's question to another relay, by a circuit that ends here.
 void onion_extending(struct onion_core *core, const struct onion_party *party,
 	const struct onion_create *create);

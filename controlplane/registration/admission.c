@@ -49,6 +49,34 @@ void registration_settings(struct registration_core *core)
 		core->told = settings;
 }
 
+// ---- circuits ----
+
+bool registration_is_guest(
+	const struct registration_core *core, const struct registration_party *from)
+{
+	const struct service_guests *guests = core->output.guests;
+	return core->config->registration.admission == CONFIG_ADMISSION_TOKEN && guests != NULL &&
+	       guests->onion != NULL && guests->is_guest(guests->onion, &from->client);
+}
+
+bool registration_charge_guest(
+	struct registration_core *core, const struct registration_party *from)
+{
+	const struct service_guests *guests = core->output.guests;
+	if (guests->charge(guests->onion, &from->client))
+		return true;
+	registration_refuse(core, from, NATIVE_REFUSED_BUSY, REGISTRATION_BUSY_MS);
+	return false;
+}
+
+void registration_admit_circuit(
+	const struct registration_core *core, const struct registration_party *from)
+{
+	const struct service_guests *guests = core->output.guests;
+	if (guests != NULL && guests->onion != NULL)
+		guests->admit(guests->onion, &from->client);
+}
+
 // ---- puzzles and tokens ----
 
 static bool puzzle_solved(struct registration_core *core, const struct registration_call *call,

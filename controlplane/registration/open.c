@@ -30,7 +30,12 @@ static bool is_here(struct registration_core *core, const struct registration_ca
 	const uint8_t *address, const uint8_t *key)
 {
 	const struct registration_party *from = &call->request.from;
-	if ((call->punt->flags & API_NATIVE_PUNT_HERE) == 0) {
+	const bool has_lease = (call->punt->flags & API_NATIVE_PUNT_HERE) != 0;
+	// A guest may only call clients of this relay, so one end of each pair has paid here.
+	if (!has_lease && call->request.type == NATIVE_OPEN && registration_is_guest(core, from)) {
+		if (!registration_charge_guest(core, from))
+			return false;
+	} else if (!has_lease) {
 		registration_refuse(core, from, NATIVE_REFUSED_NOT_REGISTERED, 0);
 		return false;
 	}

@@ -130,6 +130,16 @@ bool registration_start(struct registration_core *core, const struct registratio
 // may go on; otherwise it has been refused.
 bool registration_admit(struct registration_core *core, const struct registration_call *call,
 	const struct native_register *message);
+// Returns true if the client needs no token here, because its circuit's first relay has admitted
+// it.
+bool registration_is_guest(
+	const struct registration_core *core, const struct registration_party *from);
+// Charges a guest's call to its neighbouring relay. Returns false if it has refused the call.
+bool registration_charge_guest(
+	struct registration_core *core, const struct registration_party *from);
+// Admits the circuit through which a client has got or moved a lease, if there is one.
+void registration_admit_circuit(
+	const struct registration_core *core, const struct registration_party *from);
 // Whether a token has to be spent for it.
 bool registration_wants_token(const struct registration_core *core,
 	const struct registration_call *call, const struct native_register *message);

@@ -90,13 +90,19 @@ void registration_register(struct registration_core *core, struct registration_c
 		registration_refuse(core, from, NATIVE_REFUSED_KEY, 0);
 		return;
 	}
+	fill(call, &message);
+	if (!request->known && message.admission != NATIVE_ADMISSION_TOKEN &&
+		registration_is_guest(core, from)) {
+		// A guest gets no lease. With one it could receive for free, or move it elsewhere.
+		registration_reply_registered(core, request);
+		return;
+	}
 	if (!registration_admit(core, call, &message) || !registration_room(core, from))
 		return;
 	if (!registration_signed(call->message, call->punt->length, message.key)) {
 		registration_refuse(core, from, NATIVE_REFUSED_SIGNATURE, 0);
 		return;
 	}
-	fill(call, &message);
 	if (registration_wants_token(core, call, &message))
 		registration_redeem(core, call, &message);
 	else if (withdraws_nothing(core, request))
@@ -112,6 +118,8 @@ void registration_register_done(
 {
 	if (result == 0) {
 		core->strayed = 0;
+		if (request->lifetime_s > 0)
+			registration_admit_circuit(core, &request->from);
 		registration_count(core, request->lifetime_s == 0 ? REGISTRATION_COUNTER_withdrawn
 					 : request->known         ? REGISTRATION_COUNTER_renewed
 							  : REGISTRATION_COUNTER_registered);

@@ -7,6 +7,7 @@
 #pragma once
 
 #include "controlplane/identity/node_key.h"
+#include "controlplane/service.h"
 #include "dataplane/api/messages.h"
 #include "lib/config/config.h"
 #include "lib/wire/native.h"
@@ -38,6 +39,7 @@ struct registration_output {
 	// why not, NATIVE_REFUSED_RELAY_*. NULL: there are no other relays.
 	unsigned (*reach)(void *context, const uint8_t relay[static NATIVE_RELAY_ID_SIZE],
 		struct api_trunk_name *trunk);
+	const struct service_guests *guests; // borrowed; NULL: there are no circuits
 };
 
 struct registration_core;

@@ -101,7 +101,8 @@ static int open_core(struct service_context *context, void **self, char error[SE
 		.send = send_packet,
 		.redeem = redeem,
 		.give_back = give_back,
-		.reach = reach};
+		.reach = reach,
+		.guests = &context->guests};
 	registration->core = registration_core_create(context->config, context->key, &output);
 	if (!registration->core) {
 		free(registration);

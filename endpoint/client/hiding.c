@@ -3,6 +3,7 @@
 #include "endpoint/client/hiding.h"
 
 #include "endpoint/account/identity.h"
+#include "endpoint/client/purse.h"
 
 #include <jansson.h>
 
@@ -51,7 +52,9 @@ bool hiding_config(struct operation *op, const struct route *route, struct hidde
 	*out = (struct hidden_config){.own_count = own->address_count,
 		.own_pinned = own->has_key,
 		.relay_count = its->address_count,
-		.hasty = route->has_other};
+		.hasty = route->has_other,
+		.token = op->settings.tokens != NULL ? purse_take : NULL,
+		.token_context = op};
 	memcpy(out->own_key, own->key, sizeof(out->own_key));
 	memcpy(out->own, own->addresses, sizeof(own->addresses));
 	memcpy(out->relay_key, its->key, sizeof(out->relay_key));

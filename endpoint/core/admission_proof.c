@@ -4,13 +4,6 @@
 // one cookie and address.
 #include "endpoint/core/private.h"
 
-#include "lib/wire/token.h"
-
-#include <sodium.h>
-
-#include <assert.h>
-#include <string.h>
-
 static uint8_t difficulty_of(const struct endpoint *e, const struct lease *lease)
 {
 	uint8_t told = e->path.admission == NATIVE_ADMISSION_PUZZLE ? e->path.difficulty : 0;
@@ -72,18 +65,4 @@ void core_admission_tick(struct endpoint *e, struct lease *lease)
 		}
 		count_up(lease->solution);
 	}
-}
-
-void core_admission_token_mac(const struct lease *lease, uint8_t mac[static NATIVE_TOKEN_MAC_SIZE],
-	const uint8_t *message, size_t covered)
-{
-	struct voprf_output output;
-	uint8_t key[TOKEN_KEY_SIZE];
-	static_assert(sizeof(output.bytes) == sizeof(lease->token.output), "VOPRF output");
-
-	memcpy(output.bytes, lease->token.output, sizeof(output.bytes));
-	token_key(key, &output);
-	token_mac(mac, key, message, covered);
-	sodium_memzero(&output, sizeof(output));
-	sodium_memzero(key, sizeof(key));
 }

@@ -9,11 +9,11 @@
 // it was, byte by byte, and anything new shows a newer cookie.
 #include "endpoint/core/private.h"
 
+#include "endpoint/core/register_message.h"
 #include "lib/crypto/epoch.h"
 
 #include <sodium.h>
 
-#include <assert.h>
 #include <string.h>
 
 enum {
@@ -193,7 +193,6 @@ static void send_register(struct endpoint *e, struct lease *lease)
 
 void core_lease_ask(struct endpoint *e, struct lease *lease, const uint8_t *solution)
 {
-	uint8_t input[sizeof(NATIVE_SIGNATURE_CONTEXT) + NATIVE_MESSAGE_MAX];
 	struct native_register m = {
 		.cookie = lease->cookie,
 		.lifetime = lease->state == LEASE_LEAVING ? 0 : e->config.lease_seconds,
@@ -209,21 +208,9 @@ void core_lease_ask(struct endpoint *e, struct lease *lease, const uint8_t *solu
 	if (solution != NULL) {
 		m.admission = NATIVE_ADMISSION_PUZZLE;
 		m.solution = solution;
-	} else if (lease->has_token) {
-		m.admission = NATIVE_ADMISSION_TOKEN;
-		m.token.key_id = lease->token.key_id;
-		m.token.nonce = lease->token.nonce;
 	}
-	size_t size = native_register_build(lease->message, sizeof(lease->message), &m);
-	assert(size != 0);
-	lease->message_size = size;
-	if (m.admission == NATIVE_ADMISSION_TOKEN) {
-		size_t covered = native_token_covered(size);
-		core_admission_token_mac(lease, lease->message + covered, lease->message, covered);
-	}
-	size_t input_size = native_signature_input(input, lease->message, size);
-	blinding_sign(lease->message + native_signed(size), input, input_size, &lease->secret,
-		lease->key);
+	lease->message_size = register_message_build(lease->message, sizeof(lease->message), m,
+		solution == NULL && lease->has_token ? &lease->token : NULL, &lease->secret);
 	if (lease->state != LEASE_LEAVING)
 		lease->state = LEASE_ASKING;
 	send_register(e, lease);

@@ -8,6 +8,7 @@
 //     lease.c            one address: REGISTER, renewal, withdrawal
 //     lease_answer.c     what the relay answers to that
 //     admission_proof.c  puzzles and tokens
+//     register_message.c  writes and signs REGISTER
 //     core_request.c     when a request is repeated
 //     message.c          data by address
 //     reach.c            whether our relay passes things on to another one
@@ -164,9 +165,6 @@ struct lease *core_lease_current(struct endpoint *e);
 // Finds what the relay wants to see and sends REGISTER, now or after a while.
 void core_admission_begin(struct endpoint *e, struct lease *lease);
 void core_admission_tick(struct endpoint *e, struct lease *lease); // a slice of the puzzle
-// Over the first bytes of a REGISTER with lease->token.
-void core_admission_token_mac(const struct lease *lease, uint8_t mac[static NATIVE_TOKEN_MAC_SIZE],
-	const uint8_t *message, size_t covered);
 
 uint32_t core_epoch(const struct endpoint *e);
 void core_epochs_begin(struct endpoint *e);

@@ -104,6 +104,18 @@ static void send_piece(struct hidden_circuit *c, unsigned number, uint64_t now_m
 		(void)seal(c, message, size, now_ms);
 }
 
+static bool is_paying(const struct hidden_circuit *c)
+{
+	return c->must_pay && c->built == 1;
+}
+
+static void send_payment(struct hidden_circuit *c, uint64_t now_ms)
+{
+	uint8_t message[NATIVE_MESSAGE_MAX];
+	(void)seal(c, message,
+		entry_lease_request(c->output->lease, c->transaction, c->cookie, message), now_ms);
+}
+
 // Pieces whose answer is there need not go again. Without a cookie one is enough to get it.
 static void send_question(struct hidden_circuit *c, uint64_t now_ms)
 {
@@ -113,6 +125,10 @@ static void send_question(struct hidden_circuit *c, uint64_t now_ms)
 	}
 	c->due = now_ms + ((uint64_t)FIRST_MS << (c->tries < DOUBLED_MAX ? c->tries : DOUBLED_MAX));
 	c->tries++;
+	if (is_paying(c)) {
+		send_payment(c, now_ms);
+		return;
+	}
 	for (unsigned i = 0; i < c->pieces; i++) {
 		if (!(c->answer.have & 1u << i))
 			send_piece(c, i, now_ms);
@@ -128,6 +144,10 @@ static void challenged(
 		return;
 	memcpy(c->cookie, challenge->cookie, sizeof(c->cookie));
 	c->has_cookie = true;
+	if (c->built == 0 && c->output->lease && challenge->admission == NATIVE_ADMISSION_TOKEN) {
+		c->must_pay = true;
+		c->output->lease->epoch = challenge->epoch;
+	}
 	send_question(c, now_ms);
 }
 
@@ -167,6 +187,24 @@ static void answered(struct hidden_circuit *c, uint64_t now_ms)
 	probe(c, now_ms); // which measures the way
 }
 
+// Handles the answer to our REGISTER. reason: 0 if the relay has granted the lease. An unpaid
+// circuit goes on, because its last relay may want no token.
+static void payment_answered(struct hidden_circuit *c, unsigned reason, uint64_t now_ms)
+{
+	if (reason == NATIVE_REFUSED_OLD || reason == NATIVE_REFUSED_BUSY) {
+		memset(c->cookie, 0, sizeof(c->cookie)); // the next try fetches a newer one
+		return;
+	}
+	if (reason == 0)
+		entry_lease_granted(c->output->lease);
+	if (reason == 0 || !entry_lease_refused(c->output->lease, reason)) {
+		c->must_pay = c->has_cookie = false;
+		c->tries = 0;
+	}
+	c->output->random(c->output->context, c->transaction, sizeof(c->transaction));
+	send_question(c, now_ms);
+}
+
 // What concerns the handshake. False: it does not.
 static bool take(struct hidden_circuit *c, const uint8_t *data, size_t size, uint64_t now_ms)
 {
@@ -184,7 +222,12 @@ static bool take(struct hidden_circuit *c, const uint8_t *data, size_t size, uin
 	} else if (native_challenge_parse(data, size, &challenge) == 0) {
 		challenged(c, &challenge, now_ms);
 	} else if (native_refused_parse(data, size, &refused) == 0) {
-		fail(c, refused.reason);
+		if (is_paying(c))
+			payment_answered(c, refused.reason, now_ms);
+		else
+			fail(c, refused.reason);
+	} else if (is_paying(c) && header.type == NATIVE_REGISTERED) {
+		payment_answered(c, 0, now_ms);
 	}
 	return true;
 }

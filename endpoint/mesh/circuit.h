@@ -13,7 +13,7 @@
 // Secrets lie in the struct, and hidden_circuit_end wipes them. One thread.
 #pragma once
 
-#include "endpoint/endpoint.h"
+#include "endpoint/mesh/entry_lease.h"
 
 #include "lib/wire/cell.h"
 #include "lib/wire/onion_handshake.h"
@@ -28,6 +28,7 @@ struct hidden_output {
 	void (*send)(void *context, const struct endpoint_transport *destination, const void *data,
 		size_t size);
 	void (*random)(void *context, void *out, size_t size);
+	struct entry_lease *lease; // pays at the first relay; NULL: there are no tokens
 };
 
 struct hidden_circuit {
@@ -47,6 +48,7 @@ struct hidden_circuit {
 	uint8_t message[ONION_ASKED_SIZE];
 	uint8_t pieces, hops;
 	bool has_cookie;
+	bool must_pay; // the first relay admits by token, and has not answered our REGISTER yet
 	struct onion_assembly answer;
 	unsigned tries;
 	uint64_t due; // ENDPOINT_NEVER: nothing

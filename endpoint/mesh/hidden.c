@@ -44,6 +44,8 @@ struct hidden {
 	struct hidden_config config;
 	struct hidden_calls calls;
 	struct hidden_output output; // of circuits
+	struct entry_lease lease;
+	bool end_wants_token; // the last relay has not accepted the circuit's admission
 	struct hidden_records records;
 	struct hidden_teller own, end; // our own relay, and the one to reach
 	size_t own_at;                 // of config.own: the one that is asked
@@ -102,6 +104,12 @@ struct hidden *hidden_create(
 	hidden->calls = *calls;
 	hidden->output =
 		(struct hidden_output){.context = hidden, .send = send_out, .random = draw};
+	if (config->token) {
+		hidden->lease = (struct entry_lease){
+			.take_token = config->token, .token_context = config->token_context};
+		draw(hidden, hidden->lease.seed, sizeof(hidden->lease.seed));
+		hidden->output.lease = &hidden->lease;
+	}
 	hidden->active = -1;
 	hidden->why = "our own relay does not answer";
 	memcpy(hidden->target.key, config->relay_key, sizeof(hidden->target.key));
@@ -258,6 +266,7 @@ static void use(struct hidden *hidden, unsigned number, uint64_t now_ms)
 	hidden->active = (int)number;
 	hidden->failed = hidden->read = hidden->drawn_for = 0;
 	hidden->told_ready = true;
+	hidden->end_wants_token = false;
 	flush(hidden, now_ms);
 	if (!hidden->config.cover || hidden->told_covered)
 		tell(hidden, first ? HIDDEN_EVENT_READY : HIDDEN_EVENT_MOVED);
@@ -519,6 +528,22 @@ static bool about_move(struct hidden *hidden, const struct hidden_circuit *circu
 	return false;
 }
 
+// Removes the demand for a token from a CHALLENGE of the last relay, until that relay insists. Its
+// workers write CHALLENGE, and do not know that our own relay has admitted the circuit.
+static void waive_token(struct hidden *hidden, uint8_t *data, size_t size)
+{
+	uint8_t copy[CELL_LARGE_TEXT];
+	struct native_challenge challenge;
+	struct native_refused refused;
+	if (native_refused_parse(data, size, &refused) == 0)
+		hidden->end_wants_token |= refused.reason == NATIVE_REFUSED_TOKEN_WANTED;
+	if (hidden->end_wants_token || native_challenge_parse(data, size, &challenge) != 0 ||
+		challenge.admission != NATIVE_ADMISSION_TOKEN)
+		return;
+	challenge.admission = NATIVE_ADMISSION_OPEN;
+	memcpy(data, copy, native_challenge_build(copy, size, &challenge));
+}
+
 bool hidden_send(struct hidden *hidden, const struct endpoint_transport *destination,
 	const uint8_t *data, size_t size, uint64_t now_ms)
 {
@@ -560,6 +585,7 @@ bool hidden_receive(struct hidden *hidden, const struct endpoint_transport *sour
 		if (length > 0 && !hidden_teller_take(&hidden->end, &hidden->records, inside,
 					  (size_t)length, now_ms)) {
 			hidden->answers = circuit;
+			waive_token(hidden, inside, (size_t)length);
 			if (!about_move(hidden, circuit, inside, (size_t)length))
 				hidden->calls.deliver(hidden->calls.context,
 					&hidden->config.relay[0], inside, (size_t)length);

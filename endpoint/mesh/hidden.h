@@ -47,6 +47,9 @@ struct hidden_config {
 	// something to send or not. Wants voice.
 	bool cover;
 	bool hasty; // the owner has another way to try, so HIDDEN_EVENT_FAILED comes sooner
+	// Supplies tokens for our own relay, as in endpoint_config. NULL: there are none.
+	bool (*token)(void *context, struct endpoint_token *out);
+	void *token_context;
 };
 
 struct hidden_calls {

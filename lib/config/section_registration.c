@@ -42,7 +42,8 @@ static const struct config_key keys[] = {
 			"- `pow`: a solved puzzle, while there are more than `puzzle-above` "
 			"registrations a second. The more there are, the harder it is.\n"
 			"- `token`: a [token](#tokens) from `relayctl token`, which the "
-			"registration spends.",
+			"registration spends. A hidden caller [pays at its own "
+			"relay](onion.md#tokens).",
 	},
 	{
 		.name = "lease",

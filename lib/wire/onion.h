@@ -79,6 +79,13 @@ struct onion_created {
 int onion_created_parse(const uint8_t *data, size_t size, struct onion_created *out);
 size_t onion_created_build(uint8_t *out, size_t room, const struct onion_created *in);
 
+// EXTEND has its flags in a byte of its transaction, because older relays refuse any other change.
+// They send zero there.
+enum {
+	ONION_EXTEND_FLAGS = 3,    // offset in the transaction
+	ONION_EXTEND_ADMITTED = 1, // the first relay has admitted the client
+};
+
 struct onion_extend {
 	const uint8_t *transaction;
 	struct native_handle asker; // the sender's, of the end that is to lie in the trunk

@@ -38,6 +38,8 @@ static struct {
 		uint8_t data[NATIVE_MESSAGE_MAX];
 	} held[PACKETS];
 	unsigned held_count;
+	unsigned tokens; // that the client has
+	bool has_lease;  // at its own relay
 } net;
 
 static struct endpoint_transport transport_at(unsigned relay)
@@ -128,11 +130,30 @@ static void to_client(
 	}
 }
 
+// Plays the registration of the client's own relay.
+static void take_register(const struct net_endpoint *source, const struct native_register *in)
+{
+	uint8_t out[NATIVE_MESSAGE_MAX];
+	const struct native_refused refused = {
+		.transaction = in->transaction, .reason = NATIVE_REFUSED_TOKEN_WANTED};
+	const struct native_registered registered = {.transaction = in->transaction,
+		.cookie = in->cookie,
+		.observed = *source,
+		.relay_key = in->key};
+	net.has_lease |= in->admission == NATIVE_ADMISSION_TOKEN;
+	if (net.has_lease)
+		onion_core_admit(world.relays[OWN].core, source);
+	to_client(OWN, source, out,
+		net.has_lease ? native_registered_build(out, sizeof(out), &registered)
+			      : native_refused_build(out, sizeof(out), &refused));
+}
+
 static void hand_in(
 	unsigned relay, const struct net_endpoint *source, const uint8_t *message, size_t size)
 {
 	const struct api_native_punt punt = {.source = *source, .length = (uint16_t)size};
 	struct native_header header = {0};
+	struct native_register registration;
 	if (message[0] == NATIVE_FIRST_CONTROL)
 		assert_int_equal(native_header_parse(message, size, &header), 0);
 	const bool asks_cookie = header.type == NATIVE_RECORDS || header.type == NATIVE_CREATE;
@@ -140,12 +161,17 @@ static void hand_in(
 		!(header.type == NATIVE_CREATE && api_circuit_place(&source->address))) {
 		static const uint8_t cookie[NATIVE_COOKIE_SIZE] = {1};
 		uint8_t out[64];
-		const struct native_challenge challenge = {
-			.transaction = header.transaction, .cookie = cookie, .epoch_seconds = 3600};
+		const struct native_challenge challenge = {.transaction = header.transaction,
+			.cookie = cookie,
+			.admission = (uint8_t)world.relays[relay].config->registration.admission,
+			.epoch_seconds = 3600};
 		to_client(relay, source, out, native_challenge_build(out, sizeof(out), &challenge));
 	} else if (asks_cookie) {
 		onion_core_punt(world.relays[relay].core, &punt, message, world.now_ms, 0);
 		run();
+	} else if (native_register_parse(message, size, &registration) == 0) {
+		assert_int_equal(relay, OWN);
+		take_register(source, &registration);
 	} else {
 		net.heard++; // of the relay's other services: it says it back
 		if (api_circuit_place(&source->address))
@@ -235,6 +261,15 @@ static void client_hears(void *context, enum hidden_event event)
 	net.events[event]++;
 }
 
+static bool client_pays(void *context, struct endpoint_token *out)
+{
+	(void)context;
+	if (net.tokens == 0)
+		return false;
+	*out = (struct endpoint_token){.key_id = net.tokens--};
+	return true;
+}
+
 static void pass(unsigned ms)
 {
 	for (const uint64_t end = world.now_ms + ms; world.now_ms < end; world.now_ms++) {
@@ -275,6 +310,7 @@ static void start_call(unsigned home, bool voice)
 		.relay = {transport_at(HOME)},
 		.relay_count = 1};
 	config.voice = voice;
+	config.token = client_pays;
 	config.cover = covered;
 	config.own_pinned = true;
 	memcpy(config.own_key, own_key ? own_key : world.relays[OWN].key.public_key,
@@ -668,6 +704,52 @@ static void relays_with_forged_records_are_not_used(void **state)
 	assert_int_equal(net.events[HIDDEN_EVENT_READY], 1);
 }
 
+static unsigned guests_at(unsigned number)
+{
+	const struct relay *relay = &world.relays[number];
+	unsigned count = 0;
+	for (unsigned i = 0; i < relay->circuit_count; i++)
+		count += onion_core_is_guest(relay->core, &relay->circuits[i].made.place);
+	return count;
+}
+
+static void one_token_admits_all_circuits_of_a_call(void **state)
+{
+	(void)state;
+	world.relays[OWN].config->registration.admission = CONFIG_ADMISSION_TOKEN;
+	net.tokens = 5;
+	start_call(HOME, true);
+	pass(3000);
+	assert_int_equal(net.tokens, 4);
+	assert_int_equal(guests_at(HOME), 3);
+	assert_int_equal(guests_at(OWN), 0);
+}
+
+static void an_unpaid_circuit_makes_no_guest(void **state)
+{
+	(void)state;
+	world.relays[OWN].config->registration.admission = CONFIG_ADMISSION_TOKEN;
+	start(HOME);
+	pass(3000);
+	says_something("to a relay that wants no token");
+	assert_int_equal(guests_at(HOME), 0);
+}
+
+static void each_neighbour_has_a_budget_for_guests(void **state)
+{
+	(void)state;
+	const struct relay *home = &world.relays[HOME];
+	const struct net_endpoint *place = &home->circuits[0].made.place;
+	unsigned calls = 0;
+	start(HOME);
+	pass(3000);
+	assert_int_equal(guests_at(HOME), 2);
+	for (unsigned i = 0; i < 100; i++)
+		calls += onion_core_charge(home->core, place, world.now_ms);
+	assert_int_equal(calls, ONION_RELAY_SECOND);
+	assert_true(onion_core_charge(home->core, place, world.now_ms + 1000));
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, make_net, end_net)
@@ -676,6 +758,9 @@ int main(void)
 		TEST(a_relay_is_reached_by_circuit),
 		TEST(what_is_said_before_is_kept),
 		TEST(voice_has_small_cells),
+		TEST(one_token_admits_all_circuits_of_a_call),
+		TEST(an_unpaid_circuit_makes_no_guest),
+		TEST(each_neighbour_has_a_budget_for_guests),
 		TEST(cover_is_always_the_same),
 		TEST(the_own_relay_at_both_ends),
 		TEST(another_circuit_takes_over),

@@ -269,6 +269,70 @@ static void forger_spends_nobodys_token(void **state)
 	assert_int_equal(desk->redeemed, 0);
 }
 
+static struct {
+	bool is_guest;
+	unsigned admitted, budget;
+} circuit;
+
+static void admit(void *context, const struct net_endpoint *place)
+{
+	(void)context, (void)place;
+	circuit.admitted++;
+}
+
+static bool is_guest(void *context, const struct net_endpoint *place)
+{
+	(void)context, (void)place;
+	return circuit.is_guest;
+}
+
+static bool charge(void *context, const struct net_endpoint *place)
+{
+	(void)context, (void)place;
+	return circuit.budget-- > 0;
+}
+
+static void only_a_paid_lease_admits_a_circuit(void **state)
+{
+	(void)state;
+	struct desk_client client = desk_client(1);
+	desk->guests = (struct service_guests){&circuit, admit, is_guest, charge};
+	circuit.is_guest = false;
+	desk_register(desk, &client, 300);
+	desk_register(desk, &client, 0);
+	register_with_token(&client);
+	spent(0);
+	assert_int_equal(circuit.admitted, 0);
+	desk_answer(desk, 0);
+	assert_int_equal(circuit.admitted, 1);
+}
+
+static void a_guest_only_calls_within_the_budget(void **state)
+{
+	(void)state;
+	static const uint8_t anything[NATIVE_TICKET_SIZE] = {1};
+	struct desk_client guest = desk_client(1), callee = desk_client(2);
+	desk->guests = (struct service_guests){&circuit, admit, is_guest, charge};
+	circuit.is_guest = true;
+	circuit.budget = 1;
+	assert_int_equal(desk_register(desk, &guest, 300), 1);
+	assert_int_equal(desk_count(desk, REGISTRATION_COUNTER_refused_token_wanted), 0);
+	desk_build_accept(desk, &guest, anything, true, "");
+	desk_punt(desk, &guest);
+	assert_int_equal(desk_refusal(desk, &guest, NULL), NATIVE_REFUSED_NOT_REGISTERED);
+	desk_build_open_at(desk, &guest, &callee, anything, "");
+	desk_punt(desk, &guest);
+	assert_int_equal(desk_refusal(desk, &guest, NULL), NATIVE_REFUSED_NOT_REGISTERED);
+	assert_int_equal(desk->installed, 0);
+
+	desk_build_open(desk, &guest, &callee, "");
+	desk_punt(desk, &guest);
+	assert_int_equal(desk_last(desk)->type, API_NATIVE_DELIVER);
+	desk_answer(desk, 0);
+	desk_punt(desk, &guest);
+	assert_int_equal(desk_refusal(desk, &guest, NULL), NATIVE_REFUSED_BUSY);
+}
+
 static void bad_tokens_are_refused(void **state)
 {
 	(void)state;
@@ -397,6 +461,8 @@ int main(void)
 		PUZZLE(difficulty_ends_at_24_bits),
 		PUZZLE(withdrawing_without_a_lease_costs_as_much),
 		TOKEN(token_buys_a_lease),
+		TOKEN(only_a_paid_lease_admits_a_circuit),
+		TOKEN(a_guest_only_calls_within_the_budget),
 		TOKEN(forger_spends_nobodys_token),
 		TOKEN(bad_tokens_are_refused),
 		TOKEN(token_comes_back_without_a_lease),
