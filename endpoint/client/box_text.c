@@ -3,13 +3,12 @@
 // registered at its own relay while it waits, because the receipt comes there by another box.
 
 #include "endpoint/io/box_way.h"
-#include "endpoint/mesh/hidden_text.h"
+#include "endpoint/messages/boxed.h"
 #include "endpoint/client/sending.h"
 #include "endpoint/client/hiding.h"
 #include "endpoint/client/session.h"
 
 #include <jansson.h>
-#include <sodium.h>
 
 #include <stdio.h>
 #include <string.h>
@@ -23,7 +22,7 @@ struct boxing {
 	struct session session;
 	struct sending *sending;
 	const struct endpoint_contact *contact;
-	struct hidden_text text;
+	struct boxed_text text;
 	struct box_way *way;
 	size_t number;  // of the contact's relay that the way leads to
 	json_t *relays; // of the last box
@@ -39,19 +38,15 @@ static int open_way(struct boxing *s);
 static size_t write_text(void *context, uint8_t *address, uint8_t *payload)
 {
 	struct boxing *s = context;
-	uint8_t message[HIDDEN_TEXT_HEADER + HIDDEN_TEXT_MAX];
-	struct threaded plain;
+	uint8_t message[THREADED_BOX_SIZE];
+	struct box_relay own;
 	const struct endpoint_time now = endpoint_driver_now();
+	const bool has_own = hidden_boxes_own(box_way_boxes(s->way), now.monotonic_ms, &own);
 
-	s->text.wants_receipt =
-		hidden_boxes_own(box_way_boxes(s->way), now.monotonic_ms, &s->text.relay);
-	memcpy(plain.id, s->sending->id, sizeof(plain.id));
-	plain.size = hidden_text_build(plain.content, &s->text);
-	const size_t size = threaded_seal(s->sending->thread_key, &plain, message);
-	const int result = endpoint_seal_message(
-		s->session.relays[0].core, &s->contact->peer, message, size, now, address, payload);
-	sodium_memzero(&plain, sizeof(plain));
-	return result == 0 ? size + SEALED_MESSAGE_OVERHEAD : 0;
+	boxed_text_seal(&s->text, has_own ? &own : NULL, message);
+	const int result = endpoint_seal_message(s->session.relays[0].core, &s->contact->peer,
+		message, sizeof(message), now, address, payload);
+	return result == 0 ? BOX_PAYLOAD_MAX : 0;
 }
 
 static void begin(struct boxing *s)
@@ -85,14 +80,6 @@ static void on_box(void *context, enum hidden_boxes_event event)
 
 // ---- the receipt ----
 
-static bool is_receipt(const struct boxing *s, const struct endpoint_event *event)
-{
-	struct threaded plain;
-
-	return threaded_open(s->sending->thread_key, event->data, event->size, &plain) &&
-	       hidden_receipt_is(plain.content, plain.size, s->text.id);
-}
-
 static void confirmed(struct boxing *s)
 {
 	const double seconds = (double)(endpoint_driver_now().monotonic_ms - s->begun_ms) / 1000;
@@ -121,7 +108,7 @@ static void on_event(struct session_relay *relay, const struct endpoint_event *e
 			session_finish(session, ROUTE_UNUSABLE);
 		break;
 	case ENDPOINT_MESSAGE:
-		if (is_receipt(s, event))
+		if (boxed_text_is_confirmed(&s->text, event->data, event->size))
 			confirmed(s);
 		break;
 	default:
@@ -219,8 +206,9 @@ static void begin_stage(struct operation *op)
 				     .ended = on_ended},
 		.sending = sending,
 		.contact = &op->contact,
-		.number = sending->route.its,
-		.text = {.text = sending->text, .size = sending->offer.size}};
+		.number = sending->route.its};
+	memcpy(s->text.text, sending->text, sending->offer.size);
+	memcpy(s->text.key, sending->thread_key, sizeof(s->text.key));
 	memcpy(s->text.id, sending->id, sizeof(s->text.id));
 	if (!session_begin(&s->session, op, sending->route.own, 1))
 		return;

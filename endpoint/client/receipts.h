@@ -14,7 +14,7 @@ enum { RECEIPTS_OWED = 8 };
 struct receipt {
 	struct endpoint_peer to;
 	struct box_relay relay;
-	uint8_t message[THREADED_OVERHEAD + HIDDEN_RECEIPT_SIZE];
+	uint8_t message[THREADED_BOX_SIZE];
 	size_t size;
 };
 

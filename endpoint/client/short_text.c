@@ -33,9 +33,9 @@ static bool open_threaded(struct operation *op, const struct threads *threads, s
 			return true;
 		}
 	}
-	// A receipt is for a sender with our identity, which has the same address.
-	if (m->size != THREADED_OVERHEAD + HIDDEN_RECEIPT_SIZE &&
-		admission_of_invitation(op, m->from))
+	// A box may be a receipt for a sender with our identity. If it is a text, its sender
+	// notices.
+	if (!threaded_is_box(m->content, m->size) && admission_of_invitation(op, m->from))
 		operation_warn(op,
 			"the key for a short text of %s is missing: if the text does not follow, "
 			"ask for it again without --by-address",
@@ -49,8 +49,10 @@ static struct receipt make_receipt(struct opened *m, const struct hidden_text *b
 
 	hidden_receipt_build(m->thread != NULL ? m->plain.content : receipt.message, box->id);
 	m->plain.size = HIDDEN_RECEIPT_SIZE;
-	if (m->thread != NULL)
-		receipt.size = threaded_seal(m->thread->key, &m->plain, receipt.message);
+	if (m->thread != NULL) { // a sender without threads accepts no padding
+		threaded_seal_box(m->thread->key, &m->plain, receipt.message);
+		receipt.size = THREADED_BOX_SIZE;
+	}
 	return receipt;
 }
 

@@ -29,6 +29,8 @@ bool hidden_text_parse(const uint8_t *data, size_t size, struct hidden_text *out
 	if (size < HIDDEN_TEXT_HEADER || size > HIDDEN_TEXT_HEADER + HIDDEN_TEXT_MAX ||
 		data[0] != VERSION_1 || data[1] != TEXT)
 		return false;
+	while (size > HIDDEN_TEXT_HEADER && data[size - 1] == 0)
+		size--;
 	*out = (struct hidden_text){.wants_receipt = !sodium_is_zero(data + RELAY, DAY - RELAY),
 		.relay.day = data[DAY],
 		.text = (const char *)data + HIDDEN_TEXT_HEADER,
@@ -49,6 +51,6 @@ void hidden_receipt_build(
 
 bool hidden_receipt_is(const uint8_t *data, size_t size, const uint8_t id[static HIDDEN_TEXT_ID])
 {
-	return size == HIDDEN_RECEIPT_SIZE && data[0] == VERSION_1 && data[1] == RECEIPT &&
+	return size >= HIDDEN_RECEIPT_SIZE && data[0] == VERSION_1 && data[1] == RECEIPT &&
 	       memcmp(data + ID, id, HIDDEN_TEXT_ID) == 0;
 }

@@ -5,7 +5,7 @@
 //     receipt   version 1, kind 'r' 1, id 8
 //
 // The receipt goes by a box, too: to the sender's address at the relay that the text names. Zeros:
-// none is wanted. Pure functions, any thread.
+// none is wanted. Zeros behind a text or a receipt are padding. Pure functions, any thread.
 #pragma once
 
 #include "endpoint/core/sealed_message.h"

@@ -3,6 +3,7 @@
 //
 //     1, 'k', nonce 24, XChaCha20-Poly1305 of: message id 16, content; tag 16
 //
+// In a box the kind is 'b', and zeros pad the content to one size.
 // The nonce is random, so a restored snapshot repeats none. No I/O; any thread.
 #pragma once
 
@@ -12,6 +13,7 @@
 enum {
 	THREADED_OVERHEAD = 2 + 24 + MESSAGE_ID_SIZE + 16,
 	THREADED_CONTENT_MAX = ENDPOINT_MESSAGE_MAX - THREADED_OVERHEAD,
+	THREADED_BOX_SIZE = 609, // fills a box when it is sealed for the delivery key
 };
 
 struct threaded {
@@ -23,6 +25,11 @@ struct threaded {
 // Writes THREADED_OVERHEAD + message->size bytes, and returns that number.
 size_t threaded_seal(
 	const uint8_t key[static THREADS_KEY_SIZE], const struct threaded *message, uint8_t *out);
+// Pads a content that fits into a box, and seals it.
+void threaded_seal_box(const uint8_t key[static THREADS_KEY_SIZE], struct threaded *message,
+	uint8_t out[static THREADED_BOX_SIZE]);
+// Returns true if the bytes have the format of threaded_seal_box, under any key.
+bool threaded_is_box(const uint8_t *data, size_t size);
 // Returns true if the bytes have this format, under any key.
 bool threaded_is(const uint8_t *data, size_t size);
 // Returns false if the bytes are no message under this key.

@@ -59,11 +59,12 @@ static void hand_in(const uint8_t *data, size_t size, bool sealed)
 
 static void read_text(const uint8_t *data, size_t size)
 {
-	uint8_t again[HIDDEN_TEXT_HEADER + HIDDEN_TEXT_MAX];
+	uint8_t again[HIDDEN_TEXT_HEADER + HIDDEN_TEXT_MAX] = {0};
 	struct hidden_text text;
 	if (!hidden_text_parse(data, size, &text))
 		return;
-	DEMAND(hidden_text_build(again, &text) == size);
+	const size_t unpadded = hidden_text_build(again, &text);
+	DEMAND(unpadded <= size && sodium_is_zero(data + unpadded, size - unpadded));
 	DEMAND(!text.wants_receipt || memcmp(again, data, size) == 0);
 	DEMAND(!hidden_receipt_is(data, size, text.id));
 }

@@ -31,6 +31,7 @@ KEYS = [key(relay) for relay in RELAYS]
 HOMES = {"a": (RELAYS[0].address6, KEYS[0]), "b": (RELAYS[2].address6, KEYS[2])}
 CELL = 316        # of voice, on the access wire
 FRAME = CELL + 32  # the same between relays
+DELIVERED = 36 + 738  # a box on its last hop
 CALLER, CALLEE = pairs.host("a").address6, pairs.host("b").address6
 
 
@@ -133,6 +134,14 @@ def _():
     boxes = [told(relay, "circuits")["boxes"] for relay in RELAYS]
     expect("which relays passed boxes on", [relay["passed_on"] > 0 for relay in boxes], [True] * 4)
     expect("which relays delivered one", [relay["delivered"] > 0 for relay in boxes], [True, False, True, False])
+
+
+@lab.check("on the last hop, the shortest text, the longest one and their receipts have one size")
+def _():
+    captures = [pairs.Capture(where, "udp") for where in "ab"]
+    for text in "x", "y" * 492:
+        expect("relays of a box", len(send_line(text).events[0]["relays"]), 4)
+    expect("sizes of data by address", [set(sizes(capture, 5)) for capture in captures], [{DELIVERED}] * 2)
 
 
 @lab.check("if the contact has lost the thread's key, a line arrives by a circuit")
