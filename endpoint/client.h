@@ -115,8 +115,8 @@ enum {
 	BR_LATER = 2,      // only as a letter
 	BR_BY_ADDRESS = 4, // as one datagram
 	BR_HIDDEN = 8,     // through several relays; also for br_call
-	BR_COVER = 16,     // br_call: hidden, with cover traffic between calls
-	BR_QUEUE = 32,     // br_send_text: into the outbox if no relay takes it now
+	BR_COVER = 16, // hidden; a call with cover traffic between calls, a text only under cover
+	BR_QUEUE = 32, // br_send_text: into the outbox if no relay takes it now
 };
 
 // Begins to send. to: a contact's name, or a card. text: up to 65,536 bytes.

@@ -221,7 +221,9 @@ static bool open_box(struct onion_core *core, struct onion_waiting_box *waiting,
 	if (!is_new(core, &box, &opened, minute)) {
 		// counted
 	} else if (opened.here) {
-		deliver(core, &opened);
+		const uint64_t hash = onion_hash(core, box_address(&opened), NATIVE_ADDRESS_SIZE);
+		if (!onion_holding_take(&core->boxes.holding, hash, &opened, core->now_ms))
+			deliver(core, &opened);
 	} else if (box.hops == 0 ||
 		   memcmp(box_next(&opened), core->key.public_key, NATIVE_RELAY_ID_SIZE) == 0 ||
 		   memcmp(box_next(&opened), waiting->before, NATIVE_RELAY_ID_SIZE) == 0) {
@@ -236,6 +238,15 @@ static bool open_box(struct onion_core *core, struct onion_waiting_box *waiting,
 	return done;
 }
 
+static void deliver_expired(struct onion_core *core)
+{
+	struct box_opened box;
+	while (onion_holding_expire(&core->boxes.holding, core->now_ms, &box)) {
+		deliver(core, &box);
+		sodium_memzero(&box, sizeof(box));
+	}
+}
+
 uint64_t onion_boxes_tick(struct onion_core *core)
 {
 	struct onion_boxes *boxes = &core->boxes;
@@ -245,6 +256,7 @@ uint64_t onion_boxes_tick(struct onion_core *core)
 		onion_boxes_forget(core);
 		return next;
 	}
+	deliver_expired(core);
 	const uint32_t minute = turn(core);
 	for (unsigned i = 0; i < boxes->count;) {
 		struct onion_waiting_box *waiting = &boxes->waiting[i];
@@ -268,6 +280,7 @@ void onion_boxes_forget(struct onion_core *core)
 	struct onion_boxes *boxes = &core->boxes;
 	while (boxes->count > 0)
 		leave(boxes, boxes->count - 1);
+	onion_holding_forget(&boxes->holding);
 }
 
 void onion_boxes_free(struct onion_core *core)

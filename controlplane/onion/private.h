@@ -2,6 +2,7 @@
 // What the files of the onion core share. Private to controlplane/onion and its tests.
 #pragma once
 
+#include "controlplane/onion/holding.h"
 #include "controlplane/onion/onion.h"
 #include "controlplane/onion/rates.h"
 #include "controlplane/onion/seen.h"
@@ -78,6 +79,7 @@ struct onion_boxes {
 	struct onion_box_keys keys;
 	int64_t offset_ms; // the largest of wall clock less ours, since there are keys
 	struct onion_seen seen;
+	struct onion_holding holding;
 	struct onion_rates rates;
 	uint64_t *due; // when each leaves: apart, since it is looked through
 	struct onion_waiting_box *waiting;

@@ -66,8 +66,7 @@ bool hiding_config(struct operation *op, const struct route *route, struct hidde
 	return own->address_count > 0;
 }
 
-// Returns the length. Warns of relays that are too close to each other.
-static size_t write_names(struct operation *op, char names[][64], unsigned count, bool near,
+size_t hiding_write_names(struct operation *op, char names[][64], unsigned count, bool near,
 	char text[static HIDING_TEXT_SIZE])
 {
 	size_t size = 0;
@@ -90,7 +89,7 @@ const char *hiding_path(
 	bool near;
 
 	const unsigned count = hidden_path(hidden, names, &round_trip, &near);
-	const size_t size = write_names(op, names, count, near, text);
+	const size_t size = hiding_write_names(op, names, count, near, text);
 	snprintf(text + size, HIDING_TEXT_SIZE - size, " (%u ms)", round_trip);
 	return text;
 }
@@ -102,11 +101,11 @@ const char *hiding_boxes_path(
 	bool near;
 
 	const unsigned count = hidden_boxes_path(boxes, names, &near);
-	write_names(op, names, count, near, text);
+	hiding_write_names(op, names, count, near, text);
 	return text;
 }
 
-static json_t *json_names(char names[][64], unsigned count)
+json_t *hiding_json_names(char names[][64], unsigned count)
 {
 	json_t *relays = json_array();
 
@@ -121,7 +120,7 @@ struct json_t *hiding_boxes_json(const struct hidden_boxes *boxes)
 	bool near;
 
 	const unsigned count = hidden_boxes_path(boxes, names, &near);
-	return json_names(names, count);
+	return hiding_json_names(names, count);
 }
 
 struct json_t *hiding_json(const struct hidden *hidden)
@@ -131,8 +130,8 @@ struct json_t *hiding_json(const struct hidden *hidden)
 	bool near;
 
 	const unsigned count = hidden_path(hidden, names, &round_trip, &near);
-	return json_pack(
-		"{s:o,s:i}", "relays", json_names(names, count), "round_trip_ms", (int)round_trip);
+	return json_pack("{s:o,s:i}", "relays", hiding_json_names(names, count), "round_trip_ms",
+		(int)round_trip);
 }
 
 int hiding_failed(struct operation *op, const struct hidden *hidden)

@@ -31,3 +31,8 @@ int hiding_failed(struct operation *op, const struct hidden *hidden);
 const char *hiding_boxes_path(
 	struct operation *op, const struct hidden_boxes *boxes, char text[static HIDING_TEXT_SIZE]);
 struct json_t *hiding_boxes_json(const struct hidden_boxes *boxes); // names
+// Writes "RELAY, RELAY", and returns its length. near: warns that relays are too close to each
+// other.
+size_t hiding_write_names(struct operation *op, char names[][64], unsigned count, bool near,
+	char text[static HIDING_TEXT_SIZE]);
+struct json_t *hiding_json_names(char names[][64], unsigned count);

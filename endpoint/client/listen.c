@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // br_listen: stays reachable, and takes the text messages, files and letters that others send.
 #include "endpoint/client/admission.h"
+#include "endpoint/client/cover.h"
 #include "endpoint/client/direct_inbox.h"
 #include "endpoint/client/incoming.h"
 #include "endpoint/client/mail_watch.h"
@@ -22,6 +23,7 @@ struct listening {
 	struct session session;
 	struct incoming incoming[INCOMING_MAX];
 	struct receipts receipts;
+	struct cover *cover; // NULL: none
 	struct mail_watch letters;
 	struct direct_inbox direct;
 	struct handshake_identity self;
@@ -48,7 +50,7 @@ static uint64_t stop_time(const struct listening *l)
 	if (l->stop_at == ENDPOINT_NEVER)
 		return ENDPOINT_NEVER;
 	if (l->receipts.owed_count > 0)
-		return l->stop_at + RECEIPT_MS;
+		return l->stop_at + RECEIPT_MS + l->receipts.cover_wait_ms;
 	return answered > l->stop_at ? answered : l->stop_at;
 }
 
@@ -191,7 +193,7 @@ static void on_event(struct session_relay *relay, const struct endpoint_event *e
 {
 	struct listening *l = relay->session->context;
 
-	if (session_trouble(relay, event, true))
+	if (cover_event(l->cover, relay, event) || session_trouble(relay, event, true))
 		return;
 	switch (event->type) {
 	case ENDPOINT_UNREACHABLE:
@@ -242,6 +244,8 @@ static void on_interrupted(struct session *session)
 static bool on_leave(struct session *session)
 {
 	struct listening *l = session->context;
+	cover_end(l->cover);
+	l->cover = NULL;
 	return direct_inbox_leave(&l->direct);
 }
 
@@ -269,7 +273,10 @@ static void on_found(struct operation *op)
 		.ended = on_ended};
 	if (!session_begin(&l->session, op, 0, op->self.relay_count))
 		return;
-	if (operation_identity(op, &identity) == BR_OK &&
+	if (op->settings.cover_always)
+		l->cover = cover_begin(&l->session, &l->receipts);
+	if ((l->cover != NULL || !op->settings.cover_always) &&
+		operation_identity(op, &identity) == BR_OK &&
 		mail_watch_begin(&l->letters, op->loop, op, &identity, true, came_unconfirmed, l)) {
 		handshake_identity_make(&l->self, identity.identity_seed);
 		if (op->settings.directory != NULL && !op->settings.ask)

@@ -22,21 +22,29 @@ static void send_one(struct receipts *receipts, const struct receipt *receipt)
 			now.monotonic_ms); // or the sender tries again
 }
 
+bool receipts_take(struct receipts *receipts, struct receipt *out)
+{
+	if (receipts->owed_count == 0)
+		return false;
+	*out = receipts->owed[0];
+	memmove(receipts->owed, receipts->owed + 1, --receipts->owed_count * sizeof(*out));
+	receipts->left_ms = endpoint_driver_now().monotonic_ms;
+	session_wake(receipts->own->session, receipts->left_ms); // it may wait for that to end
+	return true;
+}
+
 // Until relays are known, receipts wait.
 static void send_all(struct receipts *receipts)
 {
 	struct box_relay own;
+	struct receipt receipt;
 
 	if (receipts->owed_count == 0 || !hidden_boxes_own(box_way_boxes(receipts->way),
 						 endpoint_driver_now().monotonic_ms, &own))
 		return;
-	while (receipts->owed_count > 0) {
-		receipts->owed_count--;
+	while (receipts_take(receipts, &receipt))
 		for (unsigned i = 0; i < WAYS; i++)
-			send_one(receipts, &receipts->owed[receipts->owed_count]);
-	}
-	receipts->left_ms = endpoint_driver_now().monotonic_ms;
-	session_wake(receipts->own->session, receipts->left_ms); // it may wait for that to end
+			send_one(receipts, &receipt);
 }
 
 static void on_box(void *context, enum hidden_boxes_event event)
@@ -45,26 +53,37 @@ static void on_box(void *context, enum hidden_boxes_event event)
 		send_all(context);
 }
 
-static bool open_way(struct receipts *receipts, struct session_relay *relay)
+int receipts_open_way(struct box_way **out, const struct session_relay *relay,
+	const struct hidden_boxes_calls *calls)
 {
 	const struct endpoint_config *config = &relay->config;
-	const struct hidden_boxes_calls calls = {.context = receipts, .event = on_box};
 	struct hidden_boxes_config boxes = {
 		.own_count = config->relay_count, .own_pinned = config->relay_key_pinned};
+
+	memcpy(boxes.own, config->relays, sizeof(boxes.own));
+	memcpy(boxes.own_key, config->relay_key, sizeof(boxes.own_key));
+	return box_way_open(out, relay->session->op->loop, &boxes, calls);
+}
+
+static bool open_way(struct receipts *receipts, struct session_relay *relay)
+{
+	const struct hidden_boxes_calls calls = {.context = receipts, .event = on_box};
 
 	if (receipts->own != relay)
 		receipts_end(receipts);
 	receipts->own = relay;
-	memcpy(boxes.own, config->relays, sizeof(boxes.own));
-	memcpy(boxes.own_key, config->relay_key, sizeof(boxes.own_key));
-	return receipts->way != NULL ||
-	       box_way_open(&receipts->way, relay->session->op->loop, &boxes, &calls) == 0;
+	return receipts->way != NULL || receipts_open_way(&receipts->way, relay, &calls) == 0;
 }
 
 void receipts_confirm(struct receipts *receipts, struct session_relay *relay,
 	const struct receipt *receipt, bool repeat)
 {
-	if (receipts->owed_count < RECEIPTS_OWED && open_way(receipts, relay)) {
+	if (receipts->owed_count == RECEIPTS_OWED)
+		return;
+	if (receipts->cover_wait_ms != 0) {
+		receipts->own = relay;
+		receipts->owed[receipts->owed_count++] = *receipt;
+	} else if (open_way(receipts, relay)) {
 		receipts->owed[receipts->owed_count++] = *receipt;
 		// A text that comes again has got no receipt: our relay may have other keys now.
 		hidden_boxes_renew(box_way_boxes(receipts->way), repeat ? 0 : FRESH_MS,

@@ -9,7 +9,7 @@
 #include "endpoint/messages/threaded.h"
 #include "endpoint/client/session.h"
 
-enum { RECEIPTS_OWED = 8 };
+enum { RECEIPTS_OWED = 32 };
 
 struct receipt {
 	struct endpoint_peer to;
@@ -24,10 +24,16 @@ struct receipts {
 	struct box_way *way;
 	struct receipt owed[RECEIPTS_OWED];
 	unsigned owed_count;
-	uint64_t left_ms; // when one left last
+	uint64_t left_ms;       // when one left last
+	uint64_t cover_wait_ms; // not 0: receipts wait about so long at most for receipts_take
 };
 
 // Sends a receipt as soon as it can. repeat: its text has come before.
 void receipts_confirm(struct receipts *receipts, struct session_relay *relay,
 	const struct receipt *receipt, bool repeat);
+// Takes out the oldest receipt, for cover traffic. Returns false if none waits.
+bool receipts_take(struct receipts *receipts, struct receipt *out);
 void receipts_end(struct receipts *receipts);
+// Opens boxes that begin at a relay of the listener. Returns 0 or a negative errno.
+int receipts_open_way(struct box_way **out, const struct session_relay *relay,
+	const struct hidden_boxes_calls *calls);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // br_send_text and br_send_file: run the transports that messages/route.h chooses.
 #include "endpoint/client/admission.h"
+#include "endpoint/client/send_covered.h"
 #include "endpoint/client/send_queue.h"
 #include "endpoint/client/sending.h"
 #include "endpoint/client/private.h"
@@ -93,7 +94,8 @@ static void start(struct operation *op)
 		return;
 	}
 	s->route = route_first(&s->message);
-	run_route(op);
+	if (!send_covered(s))
+		run_route(op);
 }
 
 // Reports a failure that no transport has reported.
@@ -205,6 +207,9 @@ static int submit(struct br *br, const char *to, enum endpoint_offer_kind what, 
 	randombytes_buf(s->id, sizeof(s->id));
 	if (content == NULL)
 		return operation_submit(&s->op, client_refuse_null(br, "the text or the path"), id);
+	s->covered_only = (flags & BR_COVER) != 0;
+	if (s->covered_only)
+		flags = (flags & ~(unsigned)BR_COVER) | BR_HIDDEN;
 	int code = check_flags(&s->op, flags);
 	if (code == BR_OK)
 		code = operation_find_contact(&s->op, to, flags);

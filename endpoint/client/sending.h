@@ -24,6 +24,7 @@ struct sending {
 	void *stage; // the transport's state, which begins as zeros
 	size_t stage_size;
 	uint64_t progress_ms;  // of the next BR_PROGRESS
+	bool covered_only;     // the application has given BR_COVER
 	bool accepted;         // by the contact, in this stage
 	bool may_have_arrived; // only the confirmation is missing
 	bool reported;         // the outcome

@@ -14,7 +14,8 @@
 #define SPACE        " \t\r\n"
 #define MEMBER(name) offsetof(struct settings, name), sizeof(settings_default.name)
 
-const struct settings settings_default = {.limit = UINT64_MAX, .relay_after_ms = UINT32_MAX};
+const struct settings settings_default = {
+	.limit = UINT64_MAX, .relay_after_ms = UINT32_MAX, .cover_interval_ms = 1000};
 
 enum kind { SWITCH, NUMBER, PATH, ADDRESSES, KEY };
 
@@ -25,6 +26,8 @@ static const struct setting {
 	uint64_t least, most;
 } table[] = {
 	{"ask", SWITCH, MEMBER(ask), 0, 0},
+	{"cover-always", SWITCH, MEMBER(cover_always), 0, 0},
+	{"cover-interval", NUMBER, MEMBER(cover_interval_ms), 10, 10000},
 	{"dir", PATH, MEMBER(directory), 0, 0},
 	{"duration", NUMBER, MEMBER(duration_s), 1, 604800},
 	{"epoch", NUMBER, MEMBER(epoch_seconds), 2, UINT32_MAX},

@@ -13,6 +13,8 @@ struct settings {
 	uint64_t limit;                      // bytes of an incoming file; default UINT64_MAX
 	unsigned relay_after_ms;             // default UINT32_MAX
 	unsigned epoch_seconds, timeout_s, duration_s, probe_rate;
+	unsigned cover_interval_ms; // default 1000
+	bool cover_always;
 	bool ask, once, known_only, post_quantum, verbose;
 	bool relay_only, no_port_mapping, no_search, quic;
 };

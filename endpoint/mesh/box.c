@@ -25,7 +25,7 @@ struct hidden_boxes {
 	struct hidden_directory directory;
 	size_t own_at; // of config.own: the one that is asked
 	uint8_t relay_key[ENDPOINT_KEY_SIZE];
-	bool has_relay, told_ready, posting;
+	bool has_relay, any_end, told_ready, posting;
 	bool left;    // the message has, once at least
 	bool renewed; // what is known of relays, for the next try
 	unsigned tries;
@@ -51,6 +51,7 @@ static void read_records(struct hidden_boxes *boxes, uint64_t now_ms)
 	boxes->read_ms = now_ms;
 	hidden_directory_begin(
 		&boxes->directory, boxes->has_relay ? boxes->relay_key : NULL, draw, boxes, now_ms);
+	boxes->directory.any_end = boxes->any_end;
 }
 
 struct hidden_boxes *hidden_boxes_create(const struct hidden_boxes_config *config,
@@ -165,14 +166,9 @@ static void transmit(struct hidden_boxes *boxes)
 		sizeof(boxes->last));
 }
 
-int hidden_boxes_send(struct hidden_boxes *boxes, const struct box_relay *to,
-	const uint8_t address[static NATIVE_ADDRESS_SIZE], const void *payload, size_t size,
-	uint64_t now_ms)
+static int send_letter(struct hidden_boxes *boxes, const struct box_relay *to,
+	struct box_letter letter, uint64_t now_ms)
 {
-	const struct box_letter letter = {.address = address,
-		.payload = payload,
-		.size = size,
-		.made = (uint32_t)(wall_ms(boxes, now_ms) / MINUTE_MS)};
 	struct box_relay relays[BOX_HOPS_MAX];
 	struct box_random random;
 	uint8_t chance;
@@ -185,6 +181,7 @@ int hidden_boxes_send(struct hidden_boxes *boxes, const struct box_relay *to,
 		if (!box_relay_of(boxes, &boxes->path[i], now_ms, &relays[i]))
 			return -ENOENT;
 	relays[count - 1] = *to;
+	letter.made = (uint32_t)(wall_ms(boxes, now_ms) / MINUTE_MS);
 	draw(boxes, &random, sizeof(random));
 	draw(boxes, &chance, sizeof(chance));
 	// How many relays may follow tells each of them no more than a bound for its place.
@@ -196,12 +193,72 @@ int hidden_boxes_send(struct hidden_boxes *boxes, const struct box_relay *to,
 	return result;
 }
 
+int hidden_boxes_send(struct hidden_boxes *boxes, const struct box_relay *to,
+	const uint8_t address[static NATIVE_ADDRESS_SIZE], const void *payload, size_t size,
+	uint64_t now_ms)
+{
+	const struct box_letter letter = {.address = address, .payload = payload, .size = size};
+	return send_letter(boxes, to, letter, now_ms);
+}
+
 void hidden_boxes_renew(struct hidden_boxes *boxes, uint64_t older_ms, uint64_t now_ms)
 {
 	if (!boxes->told_ready || now_ms - boxes->read_ms < older_ms)
 		return;
 	boxes->told_ready = false;
 	read_records(boxes, now_ms);
+}
+
+// ---- cover traffic ----
+
+int hidden_boxes_loop(struct hidden_boxes *boxes, const uint8_t address[static NATIVE_ADDRESS_SIZE],
+	const uint8_t payload[static BOX_PAYLOAD_MAX], uint8_t hold_s, uint64_t now_ms)
+{
+	const struct box_letter letter = {.address = address,
+		.payload = payload,
+		.size = BOX_PAYLOAD_MAX,
+		.loop = true,
+		.hold_s = hold_s};
+	struct box_relay own;
+	static_assert(EXTRA + 2 < BOX_HOPS_MAX, "no relay appends to the mark of a loop");
+	return hidden_boxes_own(boxes, now_ms, &own) ? send_letter(boxes, &own, letter, now_ms)
+						     : -EAGAIN;
+}
+
+int hidden_boxes_drop(
+	struct hidden_boxes *boxes, const uint8_t payload[static BOX_PAYLOAD_MAX], uint64_t now_ms)
+{
+	const struct hidden_records *records = &boxes->directory.records;
+	uint8_t address[NATIVE_ADDRESS_SIZE];
+	struct box_relay to;
+	uint32_t chance;
+
+	draw(boxes, address, sizeof(address));
+	draw(boxes, &chance, sizeof(chance));
+	if (records->count > 0 &&
+		box_relay_of(boxes, &records->known[chance % records->count], now_ms, &to) &&
+		hidden_boxes_send(boxes, &to, address, payload, BOX_PAYLOAD_MAX, now_ms) == 0)
+		return 0;
+	// A box that ends at our own relay needs one relay less.
+	if (!hidden_boxes_own(boxes, now_ms, &to))
+		return -EAGAIN;
+	return hidden_boxes_send(boxes, &to, address, payload, BOX_PAYLOAD_MAX, now_ms);
+}
+
+void hidden_boxes_look_for(
+	struct hidden_boxes *boxes, const uint8_t key[static ENDPOINT_KEY_SIZE], uint64_t now_ms)
+{
+	memcpy(boxes->relay_key, key, sizeof(boxes->relay_key));
+	boxes->has_relay = boxes->any_end = true;
+	boxes->told_ready = false;
+	read_records(boxes, now_ms);
+}
+
+bool hidden_boxes_find(const struct hidden_boxes *boxes,
+	const uint8_t key[static ENDPOINT_KEY_SIZE], uint64_t now_ms, struct box_relay *out)
+{
+	const struct hidden_relay *relay = find(boxes, key);
+	return relay && box_relay_of(boxes, relay, now_ms, out);
 }
 
 // ---- a message and its tries ----

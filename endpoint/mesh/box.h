@@ -68,6 +68,20 @@ int hidden_boxes_send(struct hidden_boxes *boxes, const struct box_relay *to,
 	const uint8_t address[static NATIVE_ADDRESS_SIZE], const void *payload, size_t size,
 	uint64_t now_ms);
 
+// For cover traffic. Sends a loop (lib/wire/box.h) to an address at our own relay. Returns as
+// hidden_boxes_send.
+int hidden_boxes_loop(struct hidden_boxes *boxes, const uint8_t address[static NATIVE_ADDRESS_SIZE],
+	const uint8_t payload[static BOX_PAYLOAD_MAX], uint8_t hold_s, uint64_t now_ms);
+// Sends a box to a random address at a random relay, which drops it. Returns as hidden_boxes_send.
+int hidden_boxes_drop(
+	struct hidden_boxes *boxes, const uint8_t payload[static BOX_PAYLOAD_MAX], uint64_t now_ms);
+// Reads the records anew, with those around this relay.
+void hidden_boxes_look_for(
+	struct hidden_boxes *boxes, const uint8_t key[static ENDPOINT_KEY_SIZE], uint64_t now_ms);
+// Finds today's key of a relay in the records that were read last. Returns false if there is none.
+bool hidden_boxes_find(const struct hidden_boxes *boxes,
+	const uint8_t key[static ENDPOINT_KEY_SIZE], uint64_t now_ms, struct box_relay *out);
+
 // A datagram from the network. False: it is for somebody else.
 bool hidden_boxes_receive(struct hidden_boxes *boxes, const struct endpoint_transport *source,
 	const uint8_t *data, size_t size, uint64_t now_ms);

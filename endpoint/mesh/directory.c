@@ -101,7 +101,7 @@ static unsigned count_drawn(const struct hidden_directory *directory)
 		const struct hidden_relay *relay = &directory->records.known[i];
 		count += (relay->told & HIDDEN_DRAWN) != 0 &&
 			 memcmp(relay->key, directory->teller.itself.key, NATIVE_KEY_SIZE) != 0 &&
-			 (!directory->wants ||
+			 (!directory->wants || directory->any_end ||
 				 memcmp(relay->key, directory->wanted, NATIVE_RELAY_ID_SIZE) != 0);
 	}
 	return count;
@@ -111,7 +111,7 @@ static void draw_networks(struct hidden_directory *directory)
 {
 	const unsigned before = directory->drawn;
 	// Two between; and if no relay is wanted, the far end may be among those that were drawn.
-	const unsigned least = directory->wants ? 2 : 3;
+	const unsigned least = directory->wants && !directory->any_end ? 2 : 3;
 	directory->drawn = count_drawn(directory);
 	if (directory->drawn >= DRAWN_LEAST || directory->draws == DRAWS_MAX ||
 		(directory->draws > 1 && directory->drawn >= least && directory->drawn == before))

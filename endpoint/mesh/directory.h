@@ -16,6 +16,7 @@ struct hidden_directory {
 	struct hidden_records records;
 	struct hidden_teller teller; // .itself: our own relay
 	bool wants, has_region;
+	bool any_end; // set after the start: boxes go to other relays than the wanted one, too
 	uint8_t wanted[NATIVE_RELAY_ID_SIZE];
 	uint64_t last;  // the first 8 bytes of the last id that is read
 	uint64_t span;  // what was looked at by chance, and

@@ -32,11 +32,12 @@ int call_option_read(
 	struct relaycall_options *o = options;
 	uint64_t number;
 
-	*given |= c == CALL_OPTION_HIDDEN  ? TAKES_HIDDEN
-		  : c == CALL_OPTION_COVER ? TAKES_COVER
-		  : c == CALL_OPTION_KNOWN ? TAKES_KNOWN
-		  : c == CALL_OPTION_AUTO  ? TAKES_ANSWER
-					   : TAKES_CALL;
+	*given |= c == CALL_OPTION_HIDDEN           ? TAKES_HIDDEN
+		  : c == CALL_OPTION_COVER          ? TAKES_COVER
+		  : c == CALL_OPTION_COVER_INTERVAL ? TAKES_COVER
+		  : c == CALL_OPTION_KNOWN          ? TAKES_KNOWN
+		  : c == CALL_OPTION_AUTO           ? TAKES_ANSWER
+						    : TAKES_CALL;
 	switch (c) {
 	case CALL_OPTION_IN:
 	case CALL_OPTION_OUT:
@@ -53,6 +54,12 @@ int call_option_read(
 		if (strcmp(argument, "always") != 0)
 			return relaycall_wrong_usage("--cover wants the word always", argument);
 		o->hidden = o->cover = true;
+		return -1;
+	case CALL_OPTION_COVER_INTERVAL:
+		if (!relaycall_read_number(argument, 10, 10000, &number))
+			return relaycall_wrong_usage(
+				"--cover-interval wants milliseconds from 10 to 10000", argument);
+		o->cover_interval_ms = (unsigned)number;
 		return -1;
 	case CALL_OPTION_NO_PORT_MAPPING:
 		o->no_port_mapping = true;

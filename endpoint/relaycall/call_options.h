@@ -12,6 +12,7 @@ enum {
 	CALL_OPTION_RELAY_ONLY,
 	CALL_OPTION_HIDDEN,
 	CALL_OPTION_COVER,
+	CALL_OPTION_COVER_INTERVAL,
 	CALL_OPTION_NO_PORT_MAPPING,
 	CALL_OPTION_RELAY_AFTER,
 	CALL_OPTION_NO_SEARCH,
@@ -33,6 +34,7 @@ enum {
 		{"relay-only", no_argument, NULL, CALL_OPTION_RELAY_ONLY},                         \
 		{"hidden", no_argument, NULL, CALL_OPTION_HIDDEN},                                 \
 		{"cover", required_argument, NULL, CALL_OPTION_COVER},                             \
+		{"cover-interval", required_argument, NULL, CALL_OPTION_COVER_INTERVAL},           \
 		{"no-port-mapping", no_argument, NULL, CALL_OPTION_NO_PORT_MAPPING},               \
 		{"relay-after", required_argument, NULL, CALL_OPTION_RELAY_AFTER},                 \
 		{"no-search", no_argument, NULL, CALL_OPTION_NO_SEARCH},                           \

@@ -35,11 +35,11 @@ static const struct verb verbs[] = {
 		0, 0, "", relaycall_answer},
 	{"listen",
 		TAKES_RELAY | TAKES_KEY | TAKES_FILES | TAKES_KNOWN | TAKES_POST_QUANTUM |
-			TAKES_ASKING | TAKES_NETWORK,
+			TAKES_COVER | TAKES_ASKING | TAKES_NETWORK,
 		0, 0, "", relaycall_listen},
 	{"send",
-		TAKES_SEND | TAKES_POST_QUANTUM | TAKES_VERBOSE | TAKES_HIDDEN | TAKES_PATIENCE |
-			TAKES_NETWORK,
+		TAKES_SEND | TAKES_COVER | TAKES_POST_QUANTUM | TAKES_VERBOSE | TAKES_HIDDEN |
+			TAKES_PATIENCE | TAKES_NETWORK,
 		1, 2, " CONTACT and --text TEXT or FILE", relaycall_send},
 	{"mail",
 		TAKES_RELAY | TAKES_KEY | TAKES_FILES | TAKES_KNOWN | TAKES_PATIENCE |
@@ -85,6 +85,13 @@ static int check_id(const struct relaycall_options *o)
 	return -1;
 }
 
+static int check_cover(const struct relaycall_options *o, const struct verb *verb)
+{
+	if (o->cover_interval_ms != 0 && !(o->cover && verb->run == relaycall_listen))
+		return relaycall_wrong_usage("--cover-interval is for listen --cover always", NULL);
+	return -1;
+}
+
 int main(int argc, char **argv)
 {
 	static struct relaycall_options options;
@@ -122,5 +129,7 @@ int main(int argc, char **argv)
 	code = verb->run == relaycall_send ? check_send(&options, operands)
 	       : verb->run == relaycall_id ? check_id(&options)
 					   : call_options_check(&options);
+	if (code < 0)
+		code = check_cover(&options, verb);
 	return code >= 0 ? code : finish(verb->run(&options));
 }

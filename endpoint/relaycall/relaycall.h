@@ -44,8 +44,9 @@ struct relaycall_options {
 	bool relay_only;        // --relay-only
 	bool hidden;            // --hidden
 	bool cover;             // --cover always
-	bool no_port_mapping;   // --no-port-mapping
-	bool has_relay_after;   // --relay-after
+	unsigned cover_interval_ms;
+	bool no_port_mapping; // --no-port-mapping
+	bool has_relay_after; // --relay-after
 	unsigned relay_after_ms;
 	bool no_search;         // --no-search
 	bool quic;              // --quic

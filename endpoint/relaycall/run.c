@@ -69,6 +69,8 @@ int run_open(struct run *run)
 		bool also_zero;
 	} numbers[] = {
 		{"ask", o->ask, false},
+		{"cover-always", o->cover, false},
+		{"cover-interval", o->cover_interval_ms, false},
 		{"duration", o->duration_s, false},
 		{"epoch", o->epoch_seconds, false},
 		{"known", o->known_only, false},

@@ -103,7 +103,8 @@ static void on_event(struct run *run, const struct br_event *event)
 int relaycall_send(const struct relaycall_options *options)
 {
 	struct send_run s = {.run = {.options = options, .event = on_event}};
-	const unsigned flags = options->flags | (options->hidden ? BR_HIDDEN : 0);
+	const unsigned flags = options->flags | (options->hidden ? BR_HIDDEN : 0) |
+			       (options->cover ? BR_COVER : 0);
 	const char *to = options->operand[0];
 	int code = run_open(&s.run);
 

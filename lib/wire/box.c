@@ -20,6 +20,10 @@ enum { NEXT_MADE = 16, NEXT_DAY = 20, ASSOCIATED = 2 };
 
 static const struct hpke_text info = {"Blindrelay box 1", 16};
 
+// A loop has this at the start of its filling, which older relays do not read.
+enum { LOOP_MARK = BOX_TEXT_SIZE - BOX_FILLING, LOOP_HOLD = LOOP_MARK + 16 };
+static const char loop_mark[LOOP_HOLD - LOOP_MARK] = "Blindrelay loop";
+
 int box_parse(const uint8_t *data, size_t size, struct box *out)
 {
 	if (size != BOX_SIZE || data[0] != CELL_FIRST || data[1] != BOX_CLASS ||
@@ -47,6 +51,8 @@ static bool read_header(struct box_opened *out)
 	if (!out->here)
 		return true;
 	out->size = (uint16_t)(t[BOX_PAYLOAD - 2] << 8 | t[BOX_PAYLOAD - 1]);
+	out->loop = memcmp(t + LOOP_MARK, loop_mark, sizeof(loop_mark)) == 0;
+	out->hold_s = t[LOOP_HOLD];
 	return out->day == 0 && out->size <= BOX_PAYLOAD_MAX;
 }
 
@@ -144,6 +150,10 @@ static void write_letter(uint8_t text[static BOX_TEXT_SIZE], const struct box_le
 		memcpy(text + BOX_PAYLOAD, letter->payload, letter->size);
 	// So that the last relay does not see where the tail begins, which would tell its place.
 	memcpy(text + BOX_TEXT_SIZE - BOX_FILLING, random->filling, BOX_FILLING);
+	if (letter->loop) {
+		memcpy(text + LOOP_MARK, loop_mark, sizeof(loop_mark));
+		text[LOOP_HOLD] = letter->hold_s;
+	}
 }
 
 int box_seal(const struct box_relay *relays, unsigned count, unsigned hops,

@@ -36,6 +36,7 @@ enum {
 	BOX_LAYER = BOX_HEADER + BOX_TEXT - BOX_KEY, // by which a box is longer than the next one
 	BOX_PAYLOAD = BOX_HEADER + NATIVE_ADDRESS_SIZE + 2,
 	BOX_PAYLOAD_MAX = 738,
+
 	BOX_FILLING = BOX_TEXT_SIZE - BOX_PAYLOAD - BOX_PAYLOAD_MAX,
 };
 static_assert(BOX_FILLING == BOX_LAYER * (BOX_HOPS_MAX - 1), "room for what relays append");
@@ -51,10 +52,12 @@ struct box {
 int box_parse(const uint8_t *data, size_t size, struct box *out);
 
 struct box_opened {
-	uint32_t made; // minutes since 1970
-	bool here;     // for an address at this relay
-	uint8_t day;   // of the next relay's key
-	uint16_t size; // of the payload
+	uint32_t made;  // minutes since 1970
+	bool here;      // for an address at this relay
+	uint8_t day;    // of the next relay's key
+	uint16_t size;  // of the payload
+	bool loop;      // its sender is at that address, and has cover traffic
+	uint8_t hold_s; // of a loop
 	uint8_t text[BOX_TEXT_SIZE];
 };
 // Opens what box_parse has taken. secret, public_key: the relay's of that day. -EBADMSG: it is not
@@ -89,7 +92,9 @@ struct box_letter {
 	const uint8_t *address; // at the last relay
 	const uint8_t *payload; // may be NULL if size is 0
 	size_t size;
-	uint32_t made; // minutes since 1970, by the relays' clocks
+	uint32_t made;  // minutes since 1970, by the relays' clocks
+	bool loop;      // needs fewer than BOX_HOPS_MAX relays
+	uint8_t hold_s; // of a loop: how long other boxes wait for the next one
 };
 
 // All random; used once.

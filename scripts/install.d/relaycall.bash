@@ -44,7 +44,7 @@ _relaycall() {
 	for ((i = 1; i < COMP_CWORD; i++)); do
 		case ${COMP_WORDS[i]} in
 		--identity | --tokens | --dir | --relay | --relay-key | --second-relay | --second-relay-key | --qr-file | --limit | --text | --timeout | --epoch | \
-			--in | --out | --stats | --cover | --device | --relay-after | --probe-rate | --duration) ((i++)) ;;
+			--in | --out | --stats | --cover | --cover-interval | --device | --relay-after | --probe-rate | --duration) ((i++)) ;;
 		-*) ;;
 		*)
 			if [[ -z $verb ]]; then
@@ -76,9 +76,9 @@ _relaycall() {
 		fi
 		;;
 	answer) options+=" $talking --relay --relay-key --auto --ask --known --once --silent" ;;
-	listen) options+=' --relay --relay-key --dir --limit --ask --known --post-quantum --once --silent --tokens --epoch' ;;
+	listen) options+=' --relay --relay-key --dir --limit --ask --known --post-quantum --cover --cover-interval --once --silent --tokens --epoch' ;;
 	send)
-		options+=' --text --now --later --queue --by-address --post-quantum --hidden --timeout --tokens --epoch'
+		options+=' --text --now --later --queue --by-address --post-quantum --hidden --cover --timeout --tokens --epoch'
 		if [[ $word != -* && $operands -ge 1 ]]; then
 			_relaycall_files -f
 			return

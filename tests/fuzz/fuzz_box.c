@@ -24,6 +24,11 @@ static void seal(const uint8_t *data, size_t size, uint8_t out[static BOX_SIZE])
 	memcpy(text, data, size < sizeof(text) ? size : sizeof(text));
 	if (size > 0 && data[size - 1] & 1)
 		memcpy(text + 16, &made, sizeof(made));
+	if (size > 0 && data[size - 1] & 2) {
+		memcpy(text + BOX_TEXT_SIZE - BOX_FILLING, "Blindrelay loop", 16);
+		text[BOX_PAYLOAD - 2] = BOX_PAYLOAD_MAX >> 8;
+		text[BOX_PAYLOAD - 1] = BOX_PAYLOAD_MAX & 255;
+	}
 	const uint8_t header[BOX_KEY] = {CELL_FIRST, BOX_CLASS, 4, relay.day};
 	memcpy(out, header, sizeof(header));
 	DEMAND(hpke_seal(relay.key, info, (struct hpke_text){out + 2, 2},

@@ -34,7 +34,7 @@ static int setup(void **state)
 static int seal(unsigned count, unsigned hops, size_t size, uint8_t out[static BOX_SIZE])
 {
 	struct box_random random;
-	const struct box_letter letter = {w.address, w.payload, size, MADE};
+	const struct box_letter letter = {w.address, w.payload, size, MADE, false, 0};
 	randombytes_buf(&random, sizeof(random));
 	return box_seal(w.relays, count, hops, &letter, &random, out);
 }

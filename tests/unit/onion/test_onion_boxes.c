@@ -169,6 +169,57 @@ static void a_relay_without_boxes(void **state)
 	assert_int_equal(box_count(0, ONION_COUNTER_boxes_not_served), 1);
 }
 
+// Sends a box over all relays whose payload is this byte throughout. Returns the last relay.
+static struct relay *send_full(uint8_t byte, bool loop)
+{
+	uint8_t payload[BOX_PAYLOAD_MAX], box[BOX_SIZE];
+	struct box_relay relays[RELAYS];
+	struct box_random random;
+	const struct box_letter letter = {.address = box_letter_address,
+		.payload = payload,
+		.size = sizeof(payload),
+		.made = (uint32_t)(world_wall_ms(NULL) / 60000),
+		.loop = loop,
+		.hold_s = 60};
+
+	memset(payload, byte, sizeof(payload));
+	randombytes_buf(&random, sizeof(random));
+	for (unsigned i = 0; i < RELAYS; i++)
+		box_relay_of(i, 0, &relays[i]);
+	assert_int_equal(box_seal(relays, RELAYS, RELAYS, &letter, &random, box), 0);
+	box_send(0, box);
+	box_settle();
+	return &world.relays[RELAYS - 1];
+}
+
+static void a_box_takes_the_place_of_a_loop(void **state)
+{
+	static const uint8_t expected[] = {'a', 'b', 'L' ^ 1};
+	(void)state;
+	assert_int_equal(send_full('L', true)->delivered, 1);
+	assert_int_equal(send_full('a', false)->delivered, 1);
+	assert_int_equal(send_full('b', false)->delivered, 1);
+	for (unsigned i = 0; i < sizeof(expected); i++) {
+		const struct relay *last = send_full('L', true);
+		assert_int_equal(last->delivered, 2 + i);
+		assert_int_equal(last->letter[last->letter_size - 1], expected[i]);
+	}
+}
+
+static void held_boxes_are_limited_and_never_lost(void **state)
+{
+	(void)state;
+	const struct relay *last = send_full('L', true);
+	for (unsigned i = 0; i < ONION_HELD_EACH; i++)
+		assert_int_equal(send_full('a', false)->delivered, 1);
+	assert_int_equal(send_full('a', false)->delivered, 2);
+	world.now_ms += 60000;
+	box_settle();
+	assert_int_equal(last->delivered, 2 + ONION_HELD_EACH);
+	assert_null(last->core->boxes.holding.covered);
+	assert_int_equal(send_full('a', false)->delivered, 3 + ONION_HELD_EACH);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, make_world, end_world)
@@ -181,6 +232,8 @@ int main(void)
 		TEST(a_network_gets_a_share),
 		TEST(a_full_filter_drops),
 		TEST(a_relay_without_boxes),
+		TEST(a_box_takes_the_place_of_a_loop),
+		TEST(held_boxes_are_limited_and_never_lost),
 	};
 	return sodium_init() < 0 ? 1 : cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -143,7 +143,8 @@ static void boxes(void **state)
 	}
 	for (unsigned i = 0; i < sizeof(random.filling); i++)
 		random.filling[i] = (uint8_t)i;
-	const struct box_letter letter = {address, (const uint8_t *)datagram, DATAGRAM, 29800000};
+	const struct box_letter letter = {
+		address, (const uint8_t *)datagram, DATAGRAM, 29800000, false, 0};
 	assert_int_equal(box_seal(relays, HOPS, HOPS - 1, &letter, &random, data), 0);
 	from_hex(box_first, kept, sizeof(kept));
 	assert_memory_equal(data, kept, sizeof(kept));

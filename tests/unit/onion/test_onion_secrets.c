@@ -120,7 +120,7 @@ static void a_box_leaves_no_secret(void **state)
 	static struct box_random random;
 	static uint8_t payload[32], box[BOX_SIZE];
 	const struct box_letter letter = {box_letter_address, payload, sizeof(payload),
-		(uint32_t)(world_wall_ms(NULL) / 60000)};
+		(uint32_t)(world_wall_ms(NULL) / 60000), false, 0};
 	struct box_relay relay;
 	box_relay_of(0, 0, &relay);
 	randombytes_buf(&random, sizeof(random));

@@ -1,0 +1,313 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// See cover.h.
+#include "endpoint/client/cover.h"
+
+#include "endpoint/client/cover_relays.h"
+#include "endpoint/client/cover_texts.h"
+
+#include <sodium.h>
+
+#include <errno.h>
+#include <math.h>
+#include <stdlib.h>
+#include <string.h>
+
+// A wait is LEAST_MS and a number of mean intervals.
+enum {
+	LEAST_MS = 4000,
+	AGAIN = 10,    // until a text is sent again
+	HOLD = 24,     // at the relay, for the next loop; the chance of a longer gap is below e^-12
+	READ = 120,    // until the records are read anew
+	READ_SOON = 4, // the same while relays are missing
+};
+
+// The traffic at one own relay.
+struct flow {
+	struct cover *cover;
+	struct session_relay *relay;
+	struct box_way *way;
+	uint64_t read_ms; // of the next reading
+	bool registered;
+	bool runs, failed, not_held; // as last reported
+};
+
+struct cover {
+	struct session *session;
+	struct receipts *receipts;
+	struct cover_texts texts;
+	struct cover_relays relays;
+	struct flow flows[ENDPOINT_CONTACT_RELAYS_MAX];
+	uv_timer_t timer;
+	double due_ms;
+};
+
+struct sealed {
+	uint8_t address[ENDPOINT_ADDRESS_SIZE], payload[BOX_PAYLOAD_MAX];
+};
+
+static const uint8_t chaff[THREADED_BOX_SIZE];
+
+static uint64_t now_ms(void)
+{
+	return endpoint_driver_now().monotonic_ms;
+}
+
+static uint64_t wait_ms(const struct cover *c, uint64_t intervals)
+{
+	return LEAST_MS + intervals * c->session->op->settings.cover_interval_ms;
+}
+
+// ---- reports ----
+
+static void report_running(struct flow *f)
+{
+	char text[OPERATION_TEXT_SIZE];
+
+	f->runs = true;
+	f->failed = false;
+	snprintf(text, sizeof(text),
+		"cover traffic runs at relay %s; it hides short hidden texts, but no letters, "
+		"files or calls",
+		f->relay->text);
+	operation_emit(f->cover->session->op, (struct br_event){.type = BR_NOTICE,
+						      .fields = json_pack("{s:b}", "covered", true),
+						      .description = text});
+}
+
+static void report_failure(struct flow *f, const char *why)
+{
+	if (!f->failed)
+		operation_warn(f->cover->session->op, "not covered at relay %s: %s; trying on",
+			f->relay->text, why);
+	f->runs = false;
+	f->failed = true;
+}
+
+// ---- records ----
+
+static void read_records(struct flow *f)
+{
+	char error[CONTACTS_ERROR_SIZE];
+	struct contacts contacts;
+	const bool loaded = contacts_load(&contacts, f->cover->session->op->storage, error) == 0;
+
+	f->read_ms = ENDPOINT_NEVER;
+	cover_relays_read(&f->cover->relays, loaded ? &contacts : &(struct contacts){0},
+		box_way_boxes(f->way), now_ms());
+	if (loaded)
+		contacts_free(&contacts);
+	box_way_wake(f->way);
+}
+
+static void on_box(void *context, enum hidden_boxes_event event)
+{
+	struct flow *f = context;
+	const struct hidden_boxes *boxes = box_way_boxes(f->way);
+	const bool complete = event == HIDDEN_BOXES_READY &&
+			      cover_relays_store(&f->cover->relays, boxes, now_ms());
+
+	if (event == HIDDEN_BOXES_FAILED)
+		report_failure(f, hidden_boxes_why(boxes));
+	f->read_ms = now_ms() + wait_ms(f->cover, complete && !f->failed ? READ : READ_SOON);
+}
+
+// ---- one box ----
+
+static bool seal(const struct flow *f, const struct endpoint_peer *to, const uint8_t *message,
+	size_t size, struct sealed *out)
+{
+	return endpoint_seal_message(f->relay->core, to, message, size, endpoint_driver_now(),
+		       out->address, out->payload) == 0;
+}
+
+static bool send_to(const struct flow *f, const struct endpoint_peer *to,
+	const struct box_relay *relay, const uint8_t *message, size_t size)
+{
+	struct sealed sealed;
+
+	return seal(f, to, message, size, &sealed) &&
+	       hidden_boxes_send(box_way_boxes(f->way), relay, sealed.address, sealed.payload,
+		       size + SEALED_MESSAGE_OVERHEAD, now_ms()) == 0;
+}
+
+static bool send_chaff(const struct flow *f, bool loop, uint8_t hold_s)
+{
+	struct hidden_boxes *boxes = box_way_boxes(f->way);
+	struct sealed sealed;
+
+	if (!seal(f, &f->cover->session->op->self.peer, chaff, sizeof(chaff), &sealed))
+		return false;
+	return (loop ? hidden_boxes_loop(boxes, sealed.address, sealed.payload, hold_s, now_ms())
+		     : hidden_boxes_drop(boxes, sealed.payload, now_ms())) == 0;
+}
+
+static bool send_receipt(const struct flow *f)
+{
+	struct receipt receipt;
+
+	return receipts_take(f->cover->receipts, &receipt) &&
+	       send_to(f, &receipt.to, &receipt.relay, receipt.message, receipt.size);
+}
+
+// Sends the text to the contact's relays in turn.
+static bool send_text(const struct flow *f, struct cover_text *text, const struct box_relay *own)
+{
+	const struct hidden_boxes *boxes = box_way_boxes(f->way);
+	const struct cover_request *request = &text->request;
+	struct cover_reply reply = {.news = COVER_LEFT};
+	uint8_t message[THREADED_BOX_SIZE];
+	struct box_relay relay;
+	bool near;
+
+	boxed_text_seal(&request->text, own, message);
+	text->due_ms = now_ms() + wait_ms(f->cover, AGAIN);
+	for (unsigned i = 0; i < ENDPOINT_CONTACT_RELAYS_MAX; i++) {
+		const uint8_t *key =
+			request->relays[(text->tries + i) % ENDPOINT_CONTACT_RELAYS_MAX];
+		if (!cover_relays_find(&f->cover->relays, boxes, key, now_ms(), &relay) ||
+			!send_to(f, &request->to, &relay, message, sizeof(message)))
+			continue;
+		text->tries++;
+		reply.count = (uint8_t)hidden_boxes_path(boxes, reply.names, &near);
+		reply.near = near;
+		cover_text_reply(text, &reply);
+		return true;
+	}
+	if (text->tries == 0)
+		cover_text_reply(text, &(struct cover_reply){.news = COVER_NO_PATH});
+	return false;
+}
+
+static void send_box(struct flow *f, struct cover_text *text)
+{
+	const bool loop = !f->runs || randombytes_uniform(2) == 0;
+	struct box_relay own;
+
+	if (!f->registered || !hidden_boxes_own(box_way_boxes(f->way), now_ms(), &own))
+		return;
+	if (!loop && (send_receipt(f) || (text != NULL && send_text(f, text, &own))))
+		return;
+	if (!send_chaff(f, loop, (uint8_t)(wait_ms(f->cover, HOLD) / 1000))) {
+		if (!f->failed)
+			f->read_ms = now_ms() + wait_ms(f->cover, READ_SOON);
+		report_failure(f, "it knows too few other relays that serve boxes");
+	} else if (!f->runs) {
+		report_running(f);
+	}
+}
+
+// ---- the times ----
+
+static bool all_failed(const struct cover *c)
+{
+	for (size_t i = 0; i < c->session->relay_count; i++)
+		if (!c->flows[i].failed)
+			return false;
+	return true;
+}
+
+// Sends one box. The times are a Poisson process that counts from the last due time, so the work
+// for a text moves no later box.
+static void on_due(uv_timer_t *timer)
+{
+	struct cover *c = timer->data;
+	const uint32_t count = (uint32_t)c->session->relay_count;
+	const double chance = (randombytes_random() + 1.0) / 4294967296.0;
+	struct flow *f = &c->flows[randombytes_uniform(count)];
+	struct cover_text *text = cover_texts_next(&c->texts, now_ms());
+
+	send_box(f, text);
+	if (text != NULL && text->tries == 0 && all_failed(c))
+		cover_text_reply(text, &(struct cover_reply){.news = COVER_NO_PATH});
+	if (now_ms() >= f->read_ms)
+		read_records(f);
+	const double now = (double)now_ms();
+	if (c->due_ms + LEAST_MS < now) // the process was suspended
+		c->due_ms = now;
+	c->due_ms -= log(chance) * c->session->op->settings.cover_interval_ms / count;
+	uv_update_time(timer->loop);
+	uv_timer_start(timer, on_due, c->due_ms > now + 1 ? (uint64_t)(c->due_ms - now) : 1, 0);
+}
+
+// ---- the listener's hooks ----
+
+bool cover_event(
+	struct cover *cover, const struct session_relay *relay, const struct endpoint_event *event)
+{
+	if (cover == NULL)
+		return false;
+	struct operation *op = cover->session->op;
+	struct flow *f = &cover->flows[relay - cover->session->relays];
+
+	if (event->type == ENDPOINT_REGISTERED)
+		f->registered = true;
+	// The relay may have been restarted, which changes its box keys.
+	if (f->runs && (event->type == ENDPOINT_REGISTERED || event->type == ENDPOINT_UNREACHABLE))
+		f->read_ms = 0;
+	if (event->type != ENDPOINT_MESSAGE || !event->message.sealed)
+		return false;
+	if (event->size != sizeof(chaff) || !sodium_is_zero(event->data, event->size) ||
+		memcmp(event->message.from, &op->self.peer, sizeof(op->self.peer)) != 0)
+		return cover_texts_confirm(&cover->texts, event->data, event->size);
+	if (!f->not_held)
+		operation_warn(op,
+			"incoming texts and receipts are not covered: relay %s is too old or too "
+			"busy to hold them back; tell its operator",
+			relay->text);
+	f->not_held = true;
+	return true;
+}
+
+struct cover *cover_begin(struct session *session, struct receipts *receipts)
+{
+	struct operation *op = session->op;
+	struct cover *c = calloc(1, sizeof(*c));
+	int result = c != NULL ? cover_socket_listen(op) : -ENOMEM;
+
+	if (result < 0) {
+		operation_warn(op, "cannot start cover traffic: %s",
+			result == -EADDRINUSE
+				? "another listener of this identity has it; end that one first"
+				: strerror(-result));
+		free(c);
+		return NULL;
+	}
+	c->session = session;
+	c->receipts = receipts;
+	c->texts.listening = result;
+	uv_timer_init(op->loop, &c->timer);
+	c->timer.data = c;
+	for (size_t i = 0; i < session->relay_count; i++) {
+		struct flow *f = &c->flows[i];
+		*f = (struct flow){.cover = c, .relay = &session->relays[i]};
+		result = receipts_open_way(&f->way, f->relay,
+			&(struct hidden_boxes_calls){.context = f, .event = on_box});
+		if (result != 0) {
+			operation_warn(op, "cannot open a socket: %s", strerror(-result));
+			cover_end(c);
+			return NULL;
+		}
+		read_records(f);
+	}
+	receipts->cover_wait_ms = wait_ms(c, HOLD);
+	uv_timer_start(&c->timer, on_due, 0, 0);
+	return c;
+}
+
+static void on_closed(uv_handle_t *timer)
+{
+	free(timer->data);
+}
+
+void cover_end(struct cover *cover)
+{
+	if (cover == NULL)
+		return;
+	for (size_t i = 0; i < cover->session->relay_count; i++) {
+		if (cover->flows[i].runs)
+			(void)send_chaff(&cover->flows[i], true, 0); // ends the holding
+		box_way_close(cover->flows[i].way);
+	}
+	cover_texts_end(&cover->texts);
+	uv_close((uv_handle_t *)&cover->timer, on_closed);
+}
