@@ -111,6 +111,21 @@ static inline __attribute__((always_inline)) void send_frame(
 		send_unusual(pass, at, line, offset, length);
 }
 
+// Moves a frame back in its buffer if the outer frame's headers do not fit before it. That happens
+// to a cell that begins at this relay. Returns false if the buffer is too short.
+static bool make_carrier_room(struct rte_mbuf *mbuf, unsigned offset, unsigned length)
+{
+	const unsigned start = RTE_MAX((unsigned)mbuf->data_off, (unsigned)RTE_PKTMBUF_HEADROOM);
+	if (start + offset + length + TRUNK_TAG_SIZE > mbuf->buf_len)
+		return false;
+	if (start != mbuf->data_off) {
+		memmove((uint8_t *)mbuf->buf_addr + start, rte_pktmbuf_mtod(mbuf, void *),
+			offset + length);
+		mbuf->data_off = (uint16_t)start;
+	}
+	return rte_pktmbuf_prepend(mbuf, CARRIED_BEFORE) != NULL;
+}
+
 static void send_carried(struct pass *pass, unsigned at, const struct trunk_line *line,
 	unsigned offset, unsigned length)
 {
@@ -121,8 +136,7 @@ static void send_carried(struct pass *pass, unsigned at, const struct trunk_line
 		pass_drop(pass, at, DROP_trunk_down);
 		return;
 	}
-	if (mbuf->data_off + offset + length + TRUNK_TAG_SIZE > mbuf->buf_len ||
-		rte_pktmbuf_prepend(mbuf, CARRIED_BEFORE) == NULL) {
+	if (!make_carrier_room(mbuf, offset, length)) {
 		pass_drop(pass, at, DROP_trunk_room);
 		return;
 	}

@@ -127,6 +127,28 @@ static void a_letter_crosses_a_third_relay(void **state)
 	relays_close();
 }
 
+// The stage that seals a datagram into a cell leaves little headroom.
+static void a_packet_with_little_headroom_crosses(void **state)
+{
+	(void)state;
+	enum { HEADROOM = 22, SIZE = 300 };
+	three_open();
+	const struct net_endpoint from = party(CALLER, 0), to = party(CALLEE, 0);
+	lease_at_b(1, 0, &to);
+	struct rte_mbuf *mbuf =
+		frame_to_relay(A, &from, message, far_data(message, &from, 1, B, letter, SIZE));
+	memmove((uint8_t *)mbuf->buf_addr + HEADROOM, rte_pktmbuf_mtod(mbuf, void *),
+		mbuf->data_len);
+	mbuf->data_off = HEADROOM;
+	run_on(A, mbuf);
+	const struct carried first = carry();
+	send_to_relay(C, &first.from, first.payload, first.size);
+	const struct carried second = carry();
+	send_to_relay(B, &second.from, second.payload, second.size);
+	check_letter(&to, SIZE);
+	relays_close();
+}
+
 // Of C's workers only number 0 has a lane in the trunk to B. Another one opens the frame.
 static void a_worker_without_a_lane_hands_it_over(void **state)
 {
@@ -390,6 +412,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_letter_crosses_a_third_relay),
+		cmocka_unit_test(a_packet_with_little_headroom_crosses),
 		cmocka_unit_test(a_worker_without_a_lane_hands_it_over),
 		cmocka_unit_test(the_third_relay_reads_and_changes_nothing),
 		cmocka_unit_test(hops_and_budgets_bound_it),
