@@ -388,7 +388,7 @@ int endpoint_send(struct endpoint *endpoint, uint64_t call, const void *data, si
 // us: what got lost between us and the relay, and not behind it. ENDPOINT_MEASURED follows, unless
 // question or answer get lost. At most five answers come in a second. 0; -ENOENT: no such call;
 // -ENOTCONN: not open; -EOPNOTSUPP: the relay has left three questions unanswered, and is not asked
-// for a minute, or for a moment if it has answered before.
+// for a minute. If it has answered before, the pause lasts a moment, or until data comes from it.
 int endpoint_measure(struct endpoint *endpoint, uint64_t call, struct endpoint_time now);
 // From now on endpoint_send and ENDPOINT_DATA of this call carry bytes as they are, at most
 // ENDPOINT_BARE_MAX of them: sealing them is the caller's task (endpoint/session). Both ends say

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What the relay counts of an open call (MEASURE in docs/protocol.md). Nothing is repeated here:
 // the application asks again. An older relay does not answer, and is left alone for a minute. One
-// that has answered before is out of reach, and is left alone for a moment.
+// that has answered before is left alone for a moment, and only if it is silent altogether.
 #include "endpoint/core/private.h"
 
 #include <sodium.h>
@@ -24,8 +24,12 @@ static int ask(struct endpoint *e, struct call *call)
 	struct measure *measure = &call->measures[call->next_measure];
 	uint8_t message[NATIVE_MESSAGE_MAX];
 
+	// A lossy uplink loses questions too, just when their answers are needed.
+	if (e->measures && call->got != call->got_when_asked)
+		e->unmeasured = 0;
 	if (rests(e))
 		return -EOPNOTSUPP;
+	call->got_when_asked = call->got;
 	if (e->unmeasured++ == 0)
 		e->unmeasured_at = e->now.monotonic_ms;
 	call->next_measure = (call->next_measure + 1) % CORE_MEASURES;

@@ -265,6 +265,7 @@ struct call {
 	uint32_t sent, got; // datagrams
 	struct measure measures[CORE_MEASURES];
 	unsigned next_measure;
+	uint32_t got_when_asked;
 	struct seal_session session;
 };
 

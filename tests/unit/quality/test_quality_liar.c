@@ -26,6 +26,8 @@ struct part {
 	uint64_t last;   // the last one came then, so that jitter changes no order
 	uint64_t busy;   // until then, in us
 	uint64_t random; // of its own, so that runs can be compared
+
+	unsigned requests, lost_requests; // to the relay; if set, exactly so many are lost
 };
 
 static struct town t;
@@ -46,6 +48,8 @@ static bool look(struct town *town, struct town_packet *p)
 {
 	struct part *part = part_of(p);
 
+	if (part->lost_requests > 0 && p->data[0] == NATIVE_FIRST_CONTROL)
+		return ++part->requests > part->lost_requests;
 	if (town_random(&part->random) % 100 < part->loss)
 		return false;
 	p->at += part->late + (part->jitter > 0 ? town_random(&part->random) % part->jitter : 0);
@@ -136,6 +140,21 @@ static void test_names_where_frames_get_lost(void **state)
 			town_end(&t);
 		}
 	begin(9, false);
+}
+
+// A lossy uplink also loses the questions to the relay, and may lose several in a row.
+static void test_lost_questions(void **state)
+{
+	(void)state;
+	for (unsigned i = 0; i < 10; i++) {
+		if (i > 0)
+			town_end(&t);
+		begin(70 + i, false);
+		town_run(&t, 100 * i);
+		parts[A_UP].loss = 20;
+		parts[A_UP].lost_requests = 5;
+		assert_int_equal(changed(alice, PHONE_QUALITY_LOSS).where, PHONE_QUALITY_UPLINK);
+	}
 }
 
 static void test_names_where_frames_wait(void **state)
@@ -349,6 +368,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_teardown(test_names_where_frames_get_lost, end),
+		cmocka_unit_test_teardown(test_lost_questions, end),
 		cmocka_unit_test_teardown(test_names_where_frames_wait, end),
 		cmocka_unit_test_teardown(test_old_relay, end),
 		cmocka_unit_test_teardown(test_interruption, end),
