@@ -198,7 +198,7 @@ class Attempt:
         self.send(["first", "second"])  # the first one starts a thread, so a hidden second one takes a box
 
     def file(self):
-        self.send([FILES[LARGE]])
+        self.send([FILES[SMALL], FILES[LARGE]])
 
     def letter(self):
         self.send(["letter", FILES[SMALL]], "--later")
