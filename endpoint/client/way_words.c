@@ -9,11 +9,16 @@
 
 void way_words_tell(struct operation *op, const struct relay_way_news *news)
 {
+	char way[WAY_WORDS_SIZE];
+
 	if (news->way == RELAY_WAY_TLS)
 		operation_warn(op, "UDP to the relay is blocked; it is reached by TLS on port %u%s",
 			news->port, news->by_proxy ? ", through the proxy" : "");
 	else if (news->way == RELAY_WAY_UDP)
 		operation_warn(op, "UDP to the relay works again");
+	else if (news->in_call)
+		operation_warn(op, "your voice does not reach the relay%s; trying on",
+			way_words_trouble(news, way));
 }
 
 const char *way_words_trouble(const struct relay_way_news *news, char text[static WAY_WORDS_SIZE])

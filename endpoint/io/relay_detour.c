@@ -24,6 +24,9 @@ enum {
 struct reached {
 	struct relay_detour *detour;
 	bool used;
+	bool heard;     // ever, by UDP or TLS
+	bool suspected; // by a call, and not yet cleared or reported
+	bool lost;      // that was reported
 	struct endpoint_transport relay;
 	unsigned socket; // of the core, that it sends there from
 	struct fallback fallback;
@@ -75,8 +78,11 @@ static void tell(struct reached *r, enum relay_way way, const struct relay_strea
 		.relay = r->relay,
 		.port = way == RELAY_WAY_TLS ? relay_stream_port(r->stream) : 0,
 		.by_proxy = way == RELAY_WAY_TLS && relay_stream_by_proxy(r->stream),
+		.in_call = way == RELAY_WAY_NONE && r->suspected && !r->lost,
 		.failure = failure != NULL ? *failure : (struct relay_stream_failure){0},
 	};
+	r->lost = way == RELAY_WAY_NONE && (r->lost || r->suspected);
+	r->suspected = false;
 	r->detour->told(r->detour->context, &news);
 }
 
@@ -161,6 +167,7 @@ static void settle(struct relay_detour *detour)
 static void on_opened(void *context)
 {
 	struct reached *r = context;
+	r->heard = true;
 	fallback_opened(&r->fallback, now_ms());
 	act(r);
 }
@@ -235,12 +242,16 @@ static bool on_come(
 
 	if (r == NULL)
 		return false;
+	r->heard = true;
 	fallback_heard(&r->fallback);
 	if (r->drawn_at == 0 || native_challenge_parse(data, size, &challenge) != 0 ||
 		memcmp(challenge.transaction, r->transaction, sizeof(r->transaction)) != 0)
 		return false;
+	r->suspected = false;
 	fallback_answered(&r->fallback, now_ms());
 	act(r);
+	if (r->lost)
+		tell(r, RELAY_WAY_UDP, NULL);
 	return true;
 }
 
@@ -257,6 +268,18 @@ static void on_network(void *context)
 			r->stream != NULL && !relay_stream_stands(r->stream), now_ms());
 		act(r);
 	}
+}
+
+void relay_detour_suspect(struct relay_detour *detour)
+{
+	if (detour == NULL)
+		return;
+	for (unsigned i = 0; i < RELAYS_MAX; i++) {
+		struct reached *r = &detour->reached[i];
+		if (r->heard && fallback_suspect(&r->fallback, now_ms()))
+			r->suspected = true;
+	}
+	settle(detour);
 }
 
 static const struct core_io_detour beneath = {

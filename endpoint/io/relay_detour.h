@@ -19,6 +19,7 @@ struct relay_way_news {
 	struct endpoint_transport relay;
 	uint16_t port; // of TLS
 	bool by_proxy;
+	bool in_call; // RELAY_WAY_NONE: a running call has lost this relay; set once
 	struct relay_stream_failure failure;
 };
 
@@ -30,5 +31,8 @@ void relay_way_keep(struct relay_way_news *last, const struct relay_way_news *ne
 // no memory.
 struct relay_detour *relay_detour_begin(struct core_io *io,
 	void (*told)(void *context, const struct relay_way_news *news), void *context);
+// Checks both directions of UDP to the relays in use, because a call loses its frames. NULL is
+// fine.
+void relay_detour_suspect(struct relay_detour *detour);
 // Before core_io_close. Nothing is told any more. NULL is fine.
 void relay_detour_end(struct relay_detour *detour);

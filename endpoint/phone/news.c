@@ -100,6 +100,8 @@ static void ask_relays(struct talk *talk)
 	for (unsigned i = 0; i < PHONE_LEGS; i++)
 		if ((doubted & PATHS_MASK(i)) != 0 && talk->legs[i].state == LEG_OPEN)
 			endpoint_network_changed(talk->legs[i].relay->core, talk->phone->now);
+	if (talk->phone->suspect != NULL)
+		talk->phone->suspect(talk->phone->output.context);
 }
 
 void news_tell(struct talk *talk)

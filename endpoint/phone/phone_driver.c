@@ -75,6 +75,11 @@ static void send_whole(void *context, bool whole)
 	core_io_whole(((struct phone_driver *)context)->io, whole);
 }
 
+static void suspect_relays(void *context)
+{
+	relay_detour_suspect(((struct phone_driver *)context)->detour);
+}
+
 static void note_observed(void *context, const struct endpoint_transport *observed)
 {
 	port_mapping_observed(&((struct phone_driver *)context)->mapping, observed);
@@ -301,6 +306,7 @@ int phone_driver_create(struct phone_driver **out, struct uv_loop_s *loop,
 		return -ENOMEM;
 	}
 	phone_set_clock(driver->phone, uv_hrtime);
+	phone_set_suspect(driver->phone, suspect_relays);
 	phone_set_whole(driver->phone, send_whole);
 	driver->detour = relay_detour_begin(driver->io, on_way, driver);
 	note_relays(driver, config);
@@ -328,6 +334,10 @@ int phone_driver_hide(struct phone_driver *driver, const struct hidden_config *c
 	driver->hidden.deliver = take;
 	driver->hidden.context = driver;
 	phone_hide(driver->phone);
+	// The peer must not be able to cause a probe among cover traffic. There each incoming cell
+	// answers one of ours, so a block of either direction shows as silence.
+	if (config->cover)
+		phone_set_suspect(driver->phone, NULL);
 	return hidden_way_begin(&driver->hidden, config, event, context);
 }
 

@@ -343,6 +343,7 @@ struct phone {
 	uint64_t now_ns;                          // the same, more exactly if there is a clock
 	uint64_t (*clock)(void);                  // burst.h; NULL: none
 	void (*whole)(void *context, bool whole); // burst.h; NULL: packets stay short
+	void (*suspect)(void *context);           // relay_moved.h; NULL: none
 	unsigned depth;
 	bool withdrawing;   // nothing new is begun
 	bool hidden;        // all goes by circuits

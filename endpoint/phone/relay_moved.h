@@ -9,6 +9,9 @@
 void phone_relay_moved(struct phone *phone, const struct endpoint_transport *address, bool by_tls,
 	struct endpoint_time now);
 
+// Sets the function that the phone calls when frames through a relay do not arrive. NULL: none.
+void phone_set_suspect(struct phone *phone, void (*suspect)(void *context));
+
 // The last thing that the driver has found out; family 0 of its relay: UDP has always been enough.
 const struct relay_way_news *phone_driver_way(const struct phone_driver *driver);
 // told: comes with each change, before the phone is told.

@@ -313,6 +313,11 @@ static bool is_at(const struct known_relay *relay, const struct endpoint_transpo
 	return false;
 }
 
+void phone_set_suspect(struct phone *phone, void (*suspect)(void *context))
+{
+	phone->suspect = suspect;
+}
+
 void phone_relay_moved(struct phone *phone, const struct endpoint_transport *address, bool by_tls,
 	struct endpoint_time now)
 {

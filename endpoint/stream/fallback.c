@@ -85,6 +85,15 @@ void fallback_heard(struct fallback *f)
 		f->asked_at = NEVER;
 }
 
+bool fallback_suspect(struct fallback *f, uint64_t now)
+{
+	if (now >= f->sent_at + DOUBT_MS)
+		return false;
+	if (f->state == FALLBACK_UDP)
+		doubt(f, now, earlier(f->asked_at, now) + SILENT_MS);
+	return true;
+}
+
 void fallback_answered(struct fallback *f, uint64_t now)
 {
 	f->waiting = false;

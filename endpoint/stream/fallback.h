@@ -51,6 +51,10 @@ void fallback_begin(struct fallback *fallback, uint64_t now);
 void fallback_sent(struct fallback *fallback, uint64_t now);
 // Something came from it by UDP.
 void fallback_heard(struct fallback *fallback);
+// The peer of a call misses our datagrams. Probes UDP although datagrams may still come in, because
+// a firewall can block one direction. Returns false, and does nothing, if this address is not in
+// use.
+bool fallback_suspect(struct fallback *fallback, uint64_t now);
 // A probe was answered by UDP.
 void fallback_answered(struct fallback *fallback, uint64_t now);
 // The stream is up; it has ended, or could not be opened.

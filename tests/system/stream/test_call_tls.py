@@ -142,11 +142,11 @@ def _():
 
 
 @contextlib.contextmanager
-def blocked(host):
-    """Its router lets no UDP through meanwhile."""
+def blocked(host, packets="meta l4proto udp"):
+    """Its router drops these packets meanwhile."""
     router = pairs.host(host).routers[0]
     rules = ("add table ip gate; add chain ip gate every { type filter hook forward priority -10; };"
-             "add rule ip gate every meta l4proto udp drop")
+             f"add rule ip gate every {packets} drop")
     expect("nft", lab.run_in(router, "nft", rules).stderr, "")
     try:
         yield
@@ -178,6 +178,26 @@ def _():
     record = calling.record()
     expect("end", (record["ended"], record["relay_by"]), ("by_self", "udp"))
     lab.timed("move-gap-tls", record["voice"]["longest_gap_ms"], 4000)
+
+
+@check("UDP is blocked in one direction in the middle of a call: it goes on by TLS, or the user is told that TLS is closed")
+def _():
+    answering = calls.answer("alice", *SOUND)
+    for direction in "oifname", "iifname":
+        calling = calls.call("bob", "alice", *SOUND)
+        calling.event("status")
+        with blocked("bob", f"{direction} wan meta l4proto udp"):
+            if direction == "oifname":
+                closed = "add table ip tls; add chain ip tls out { type filter hook output priority 0; };" \
+                         "add rule ip tls out tcp flags syn reject with tcp reset"
+                expect("nft", lab.run_in("bob", "nft", closed).stderr, "")
+                lab.wait_for(lambda: "your voice does not reach the relay by UDP, and" in calling.errors(), 10, calling.errors)
+                expect("nft", lab.run_in("bob", "nft", "delete table ip tls").stderr, "")
+            lab.wait_for(lambda: "by TLS on port" in calling.errors(), 10, calling.errors)
+            (answering if direction == "oifname" else calling).hears(25)
+            calling.interrupt()
+            expect("end", (calling.wait(10), calling.record()["relay_by"]), (0, "tls"))
+        expect("warnings", calling.errors().count("your voice"), int(direction == "oifname"))
 
 
 @check("a proxy that refuses, one that wants a password, none where it should be, a dead front: the message says so")

@@ -112,6 +112,29 @@ static void test_blocked_and_allowed_again(void **state)
 	assert_int_equal(w.moves, 2);
 }
 
+static void test_blocked_outwards(void **state)
+{
+	(void)state;
+	struct world w = begin(true, true);
+
+	assert_true(fallback_suspect(&w.fallback, w.now)); // the loss is behind the relay
+	pass(&w, 5000);
+	assert_int_equal(w.probes, 1);
+	assert_int_equal(w.opened, 0);
+	w.udp = false;
+	assert_true(fallback_suspect(&w.fallback, w.now));
+	for (unsigned i = 0; i < 2002 + OPENS_MS; i++) {
+		fallback_heard(&w.fallback);
+		pass(&w, 1);
+	}
+	assert_true(fallback_by_stream(&w.fallback));
+
+	w = begin(false, true);
+	w.talks = false;
+	pass(&w, 1000);
+	assert_false(fallback_suspect(&w.fallback, w.now));
+}
+
 // One of three probes is lost: it stays where it is.
 static void test_udp_that_hardly_works(void **state)
 {
@@ -209,6 +232,7 @@ int main(void)
 		cmocka_unit_test(test_udp_that_works_is_left_alone),
 		cmocka_unit_test(test_silence_alone_opens_nothing),
 		cmocka_unit_test(test_blocked_and_allowed_again),
+		cmocka_unit_test(test_blocked_outwards),
 		cmocka_unit_test(test_udp_that_hardly_works),
 		cmocka_unit_test(test_udp_that_comes_and_goes_is_trusted_less),
 		cmocka_unit_test(test_neither_works),
