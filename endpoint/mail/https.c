@@ -6,7 +6,7 @@
 // With another backend we ask again on a new connection, for which libcurl pins the signed key.
 #include "endpoint/mail/https.h"
 
-#include "endpoint/mail/curl_loop.h"
+#include "lib/host/curl_loop.h"
 #include "endpoint/mail/tcp_pace.h"
 #include "endpoint/mail/tls_key.h"
 #include "endpoint/stream/proxy.h"
@@ -181,16 +181,9 @@ static bool uses_gnutls(CURL *curl)
 	       session != NULL && session->backend == CURLSSLBACKEND_GNUTLS;
 }
 
-// Makes libcurl refuse each other TLS key, and sets t->pinned if the backend can do that. libcurl
-// reuses a connection only for the same pin.
 static void pin(struct transfer *t, const uint8_t key[TLS_KEY_SIZE])
 {
-	char text[64] = "sha256//";
-	const size_t at = strlen(text);
-
-	sodium_bin2base64(
-		text + at, sizeof(text) - at, key, TLS_KEY_SIZE, sodium_base64_VARIANT_ORIGINAL);
-	t->pinned = curl_easy_setopt(t->curl, CURLOPT_PINNEDPUBLICKEY, text) == CURLE_OK;
+	t->pinned = curl_loop_pin(t->curl, key);
 	curl_easy_setopt(t->curl, CURLOPT_FORBID_REUSE, 0L);
 }
 
@@ -212,15 +205,7 @@ static bool make_transfer(struct transfer *t, struct https *https,
 	if (t->place != place)
 		snprintf(t->place, sizeof(t->place), "%s", place);
 	snprintf(url, sizeof(url), "https://%s%s", place, path);
-	curl_easy_setopt(t->curl, CURLOPT_URL, url);
-	curl_easy_setopt(t->curl, CURLOPT_PRIVATE, t);
-	curl_easy_setopt(t->curl, CURLOPT_PROTOCOLS_STR, "https");
-	curl_easy_setopt(t->curl, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
-	curl_easy_setopt(t->curl, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_3);
-	curl_easy_setopt(t->curl, CURLOPT_SSL_VERIFYPEER, 0L);
-	curl_easy_setopt(t->curl, CURLOPT_SSL_VERIFYHOST, 0L);
-	curl_easy_setopt(t->curl, CURLOPT_CAINFO, NULL); // reading them takes 100 ms
-	curl_easy_setopt(t->curl, CURLOPT_CAPATH, NULL);
+	curl_loop_prepare(t->curl, url, t);
 	curl_easy_setopt(t->curl, CURLOPT_PREREQFUNCTION, on_connected);
 	curl_easy_setopt(t->curl, CURLOPT_PREREQDATA, t);
 	curl_easy_setopt(t->curl, CURLOPT_SOCKOPTFUNCTION, on_socket);
@@ -230,7 +215,6 @@ static bool make_transfer(struct transfer *t, struct https *https,
 	curl_easy_setopt(t->curl, CURLOPT_WRITEFUNCTION, on_bytes);
 	curl_easy_setopt(t->curl, CURLOPT_WRITEDATA, t);
 	curl_easy_setopt(t->curl, CURLOPT_ERRORBUFFER, t->error);
-	curl_easy_setopt(t->curl, CURLOPT_NOSIGNAL, 1L);
 	curl_easy_setopt(t->curl, CURLOPT_QUICK_EXIT, 1L); // waits for no look-up of a name
 	curl_easy_setopt(t->curl, CURLOPT_CONNECTTIMEOUT, (long)CONNECT_S);
 	curl_easy_setopt(t->curl, CURLOPT_LOW_SPEED_LIMIT, 1L);

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // See curl_loop.h. libcurl says which sockets it waits for and for how long (socket_action of its
 // multi interface). Transfers that are over are told from a timer, never from inside of libcurl.
-#include "endpoint/mail/curl_loop.h"
+#include "lib/host/curl_loop.h"
 
 #include <stdbool.h>
 #include <stdlib.h>
+#include <sodium.h>
+#include <string.h>
 
 struct curl_loop {
 	struct curl_loop_calls calls;
@@ -208,4 +210,26 @@ void curl_loop_end(struct curl_loop *l)
 	uv_close((uv_handle_t *)&l->timeout, on_closed);
 	uv_close((uv_handle_t *)&l->due, on_closed);
 	uv_close((uv_handle_t *)&l->done, on_closed);
+}
+
+void curl_loop_prepare(CURL *curl, const char *url, void *owner)
+{
+	curl_easy_setopt(curl, CURLOPT_URL, url);
+	curl_easy_setopt(curl, CURLOPT_PRIVATE, owner);
+	curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "https");
+	curl_easy_setopt(curl, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
+	curl_easy_setopt(curl, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_3);
+	curl_easy_setopt(curl, CURLOPT_SSL_VERIFYPEER, 0L);
+	curl_easy_setopt(curl, CURLOPT_SSL_VERIFYHOST, 0L);
+	curl_easy_setopt(curl, CURLOPT_CAINFO, NULL); // reading them takes 100 ms
+	curl_easy_setopt(curl, CURLOPT_CAPATH, NULL);
+	curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
+}
+
+bool curl_loop_pin(CURL *curl, const uint8_t key[static 32])
+{
+	char text[64] = "sha256//";
+	const size_t at = strlen(text);
+	sodium_bin2base64(text + at, sizeof(text) - at, key, 32, sodium_base64_VARIANT_ORIGINAL);
+	return curl_easy_setopt(curl, CURLOPT_PINNEDPUBLICKEY, text) == CURLE_OK;
 }

@@ -4,6 +4,7 @@
 
 #include <curl/curl.h>
 #include <uv.h>
+#include <stdbool.h>
 
 struct curl_loop;
 
@@ -26,3 +27,10 @@ void curl_loop_remove(struct curl_loop *loop, CURL *curl);
 curl_socket_t curl_loop_socket(const struct curl_loop *loop);
 // `due` is called once after this time; 0: not.
 void curl_loop_wake(struct curl_loop *loop, unsigned after_ms);
+
+// Sets a transfer up for relay-services: TLS 1.3, HTTP/1.1, no check of the certificate. owner
+// becomes its CURLINFO_PRIVATE.
+void curl_loop_prepare(CURL *curl, const char *url, void *owner);
+// Makes libcurl refuse each TLS key with another SHA-256. It reuses a connection only for the same
+// pin. Returns false if the backend cannot pin.
+bool curl_loop_pin(CURL *curl, const uint8_t key[static 32]);
