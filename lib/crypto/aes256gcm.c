@@ -22,6 +22,12 @@ int aes256gcm_begin(struct aes256gcm *cipher, const uint8_t key[static AES256GCM
 			(crypto_aead_aes256gcm_state *)(void *)cipher->schedule, key);
 		return 0;
 	}
+	return aes256gcm_begin_bulk(cipher, key);
+}
+
+int aes256gcm_begin_bulk(struct aes256gcm *cipher, const uint8_t key[static AES256GCM_KEY_SIZE])
+{
+	memset(cipher, 0, sizeof(*cipher));
 	gnutls_aead_cipher_hd_t handle;
 	const gnutls_datum_t datum = {(uint8_t *)(uintptr_t)key, AES256GCM_KEY_SIZE};
 	if (gnutls_aead_cipher_init(&handle, GNUTLS_CIPHER_AES_256_GCM, &datum) != 0)

@@ -22,6 +22,8 @@ struct aes256gcm {
 
 // key is not kept. -ENOMEM: of GnuTLS; the struct then needs no end.
 int aes256gcm_begin(struct aes256gcm *cipher, const uint8_t key[static AES256GCM_KEY_SIZE]);
+// Does the same with GnuTLS, which is faster than libsodium 1.0.18 for long messages.
+int aes256gcm_begin_bulk(struct aes256gcm *cipher, const uint8_t key[static AES256GCM_KEY_SIZE]);
 // Writes size + AES256GCM_TAG_SIZE bytes. A nonce is used once with a key: who calls sees to it.
 // No part of out overlaps in. in and aad may be NULL when their size is 0.
 void aes256gcm_seal(const struct aes256gcm *cipher,

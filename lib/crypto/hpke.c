@@ -56,6 +56,7 @@ static void labelled_expand(struct hpke_text id, const uint8_t key[static HASH],
 
 struct keys {
 	uint8_t key[AES256GCM_KEY_SIZE], nonce[AES256GCM_NONCE_SIZE];
+	uint8_t *exported; // set by the caller; NULL: not wanted
 };
 
 // ExtractAndExpand, then KeySchedule in base mode.
@@ -79,6 +80,10 @@ static int schedule(struct keys *keys, const uint8_t secret[static HPKE_KEY_SIZE
 	const struct hpke_text all = {context, sizeof(context)};
 	labelled_expand(suite, prk, "key", all, keys->key, sizeof(keys->key));
 	labelled_expand(suite, prk, "base_nonce", all, keys->nonce, sizeof(keys->nonce));
+	if (keys->exported) {
+		labelled_expand(suite, prk, "exp", all, shared, HASH);
+		labelled_expand(suite, shared, "sec", none, keys->exported, HPKE_KEY_SIZE);
+	}
 	sodium_memzero(dh, sizeof(dh));
 	sodium_memzero(prk, sizeof(prk));
 	sodium_memzero(shared, sizeof(shared));
@@ -89,7 +94,7 @@ int hpke_sender_begin(struct hpke_sender *sender, const uint8_t ephemeral[static
 	const uint8_t public_key[static HPKE_KEY_SIZE], struct hpke_text info,
 	uint8_t encapsulated[static HPKE_KEY_SIZE])
 {
-	struct keys keys;
+	struct keys keys = {.exported = NULL};
 	crypto_scalarmult_base(encapsulated, ephemeral);
 	int result = schedule(&keys, ephemeral, public_key, encapsulated, public_key, info);
 	if (result == 0)
@@ -119,7 +124,7 @@ int hpke_open(const uint8_t secret_key[static HPKE_KEY_SIZE],
 	struct hpke_text aad, struct hpke_text sealed, uint8_t *out)
 {
 	struct aes256gcm cipher;
-	struct keys keys;
+	struct keys keys = {.exported = NULL};
 	int result = schedule(&keys, secret_key, encapsulated, encapsulated, public_key, info);
 	if (result == 0)
 		result = aes256gcm_begin(&cipher, keys.key);
@@ -128,6 +133,20 @@ int hpke_open(const uint8_t secret_key[static HPKE_KEY_SIZE],
 			&cipher, keys.nonce, aad.bytes, aad.size, sealed.bytes, sealed.size, out);
 		aes256gcm_end(&cipher);
 	}
+	sodium_memzero(&keys, sizeof(keys));
+	return result;
+}
+
+int hpke_context_make(struct hpke_context *out, const uint8_t secret[static HPKE_KEY_SIZE],
+	const uint8_t theirs[static HPKE_KEY_SIZE], bool sends, struct hpke_text info)
+{
+	struct keys keys = {.exported = out->exported};
+	uint8_t own[HPKE_KEY_SIZE];
+	crypto_scalarmult_base(own, secret);
+	const int result =
+		schedule(&keys, secret, theirs, sends ? own : theirs, sends ? theirs : own, info);
+	memcpy(out->key, keys.key, sizeof(out->key));
+	memcpy(out->nonce, keys.nonce, sizeof(out->nonce));
 	sodium_memzero(&keys, sizeof(keys));
 	return result;
 }

@@ -9,6 +9,7 @@
 
 #include <stddef.h>
 #include <stdint.h>
+#include <stdbool.h>
 
 enum {
 	HPKE_KEY_SIZE = 32, // of X25519, public and secret
@@ -44,3 +45,14 @@ int hpke_sender_begin(struct hpke_sender *sender, const uint8_t ephemeral[static
 void hpke_sender_seal(const struct hpke_sender *sender, struct hpke_text aad,
 	struct hpke_text plain, uint8_t *out);
 void hpke_sender_end(struct hpke_sender *sender);
+
+// The keys of one message and of its answer. The owner wipes them.
+struct hpke_context {
+	uint8_t key[AES256GCM_KEY_SIZE], nonce[AES256GCM_NONCE_SIZE];
+	uint8_t exported[HPKE_KEY_SIZE]; // Export("", 32) of section 5.3
+};
+
+// Derives the keys. The sender gives its ephemeral secret and the receiver's public key. The
+// receiver gives its secret and the encapsulated key. Returns 0 or -EINVAL as above.
+int hpke_context_make(struct hpke_context *out, const uint8_t secret[static HPKE_KEY_SIZE],
+	const uint8_t theirs[static HPKE_KEY_SIZE], bool sends, struct hpke_text info);

@@ -36,6 +36,7 @@ enum record_flags {
 	RECORD_BOXES = 8,
 	RECORD_REGISTERS = 16, // strangers, too
 	RECORD_CLOSED = 32,    // admits configured relays only, and is told to these only
+	RECORD_PARCELS = 64,   // understands PARCEL
 };
 
 struct record {

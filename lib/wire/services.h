@@ -48,6 +48,7 @@ enum services_offer {
 	SERVICES_BLOBS = 4,
 	SERVICES_PREKEYS = 8,
 	SERVICES_NAMES = 16,
+	SERVICES_DRAINS = 128, // no service: senders should prefer the recipient's other relay
 };
 
 struct services_node {
@@ -86,6 +87,8 @@ enum services_reason {               // those below 32 are enum native_reason
 	SERVICES_CONFLICT, // detail: the current version
 	SERVICES_WRONG_SIZE,
 	SERVICES_CANNOT_WRITE,
+	SERVICES_NOT_SERVED,  // the target of a forwarded request runs no relay-services
+	SERVICES_OLD_RELEASE, // the target's release takes no forwarded requests
 };
 
 struct services_error {

@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The encryption between a client and a relay that it reaches through other relays
+// (docs/forwarding.md). Each request is one HPKE message. Its answer is sealed under the exported
+// secret with a random nonce, because a forwarding relay can repeat a request.
+//
+// A greeting is an encapsulated key alone. Its answer brings the certificate of the relay's sealing
+// key. Input and output never overlap. No state, any thread; sodium_init comes first.
+#pragma once
+
+#include "lib/crypto/hpke.h"
+
+struct record_signer;
+
+enum {
+	SEALED_GREETING_SIZE = HPKE_KEY_SIZE,
+	SEALED_REQUEST_OVERHEAD = HPKE_KEY_SIZE + HPKE_OVERHEAD,
+	SEALED_ANSWER_OVERHEAD = AES256GCM_NONCE_SIZE + 2 + AES256GCM_TAG_SIZE,
+	SEALED_BODY_MAX = 4096, // of an answer
+};
+
+// These are its bytes on the wire.
+struct sealed_certificate {
+	uint8_t signer[32]; // the relay's key, of Ed25519
+	uint8_t key[HPKE_KEY_SIZE];
+	uint8_t valid_until[4]; // s since 1970
+	uint8_t signature[64];
+};
+
+// A relay's sealing key. The owner wipes it.
+struct sealed_key {
+	uint8_t secret[HPKE_KEY_SIZE];
+	struct sealed_certificate certificate;
+};
+
+struct sealed_answer {
+	unsigned status;
+	size_t size;
+	uint8_t body[SEALED_BODY_MAX + 2];
+};
+
+// Draws a key and certifies it.
+void sealed_key_make(
+	struct sealed_key *out, const struct record_signer *signer, uint32_t valid_until);
+// Returns 0 if the relay with this X25519 key has signed the certificate, -ETIME if it has expired,
+// else -EBADMSG.
+int sealed_certificate_check(const struct sealed_certificate *certificate,
+	const uint8_t relay_key[static 32], uint32_t now);
+
+// Derives the client's keys from its ephemeral secret and the sealing key. Returns 0 or -EINVAL.
+int sealed_context_make(struct hpke_context *out, const uint8_t ephemeral[static HPKE_KEY_SIZE],
+	const uint8_t key[static HPKE_KEY_SIZE]);
+// Writes size + SEALED_REQUEST_OVERHEAD bytes, and sets the context. Returns 0 or a negative errno.
+int sealed_request_seal(struct hpke_context *context, const uint8_t key[static HPKE_KEY_SIZE],
+	const uint8_t *plain, size_t size, uint8_t *out);
+// Writes size - SEALED_REQUEST_OVERHEAD bytes, or none for a greeting, and sets the context.
+// Returns 0 or a negative errno.
+int sealed_request_open(struct hpke_context *context, const struct sealed_key *key,
+	const uint8_t *sealed, size_t size, uint8_t *out);
+
+// Writes size + SEALED_ANSWER_OVERHEAD bytes. Returns 0 or a negative errno.
+int sealed_answer_seal(const struct hpke_context *context, unsigned status, const uint8_t *body,
+	size_t size, uint8_t *out);
+// Returns 0 or a negative errno.
+int sealed_answer_open(const struct hpke_context *context, const uint8_t *sealed, size_t size,
+	struct sealed_answer *out);
