@@ -19,6 +19,7 @@ struct dataplane_event;
 struct dataplane_layout;
 struct dataplane_link;
 struct node_key;
+struct parcel_sender;
 struct tokens;
 struct uv_loop_s;
 struct warnings;
@@ -82,6 +83,19 @@ struct service_guests {
 	bool (*charge)(void *onion, const struct net_endpoint *place);
 };
 
+// Forwarded requests: `services` passes them between relay-services and the trunks of `mesh`. Each
+// fills in its half as above.
+struct service_parcels {
+	// Of mesh: mesh_core_reach_parcels and mesh_core_middles.
+	void *mesh;
+	unsigned (*reach)(void *mesh, const uint8_t relay[16], struct api_trunk_name *trunk);
+	unsigned (*middles)(void *mesh, uint8_t (*keys)[32], unsigned room);
+	// Of services: mesh_output.parcel.
+	void *services;
+	void (*take)(void *services, const struct parcel_sender *from, const uint8_t *message,
+		size_t size);
+};
+
 // A certificate that clients by TLS are shown.
 struct service_certificate {
 	char name[64];      // that it is for, as the operator's authority wrote it
@@ -102,6 +116,7 @@ struct service_context {
 	const char *key_trouble;
 	struct service_calls calls;
 	struct service_circuits circuits;
+	struct service_parcels parcels;
 	struct service_guests guests;
 	// Of front: those in use.
 	struct service_certificate certificates[CONFIG_CERTIFICATES_MAX];

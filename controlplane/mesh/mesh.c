@@ -240,6 +240,7 @@ void mesh_core_punt(struct mesh_core *core, const struct api_trunk_punt *punt,
 	else if (punt->kind == API_TRUNK_CONTROL &&
 		 !mesh_calls_take(core, relay, payload, punt->length) &&
 		 !mesh_circuits_take(core, relay, payload, punt->length) &&
+		 !mesh_parcels_take(core, relay, payload, punt->length) &&
 		 !mesh_reach_take(core, relay, punt, payload))
 		mesh_control(core, relay, payload, punt->length);
 	else if (punt->kind == API_TRUNK_UP && relay->began)

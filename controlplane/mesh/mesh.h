@@ -12,6 +12,7 @@
 #include "lib/crypto/noise.h"
 #include "lib/wire/record.h"
 #include "lib/wire/trunk.h"
+#include "lib/wire/trunk_parcel.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -31,6 +32,9 @@ struct mesh_output {
 	// configuration names it.
 	void (*circuit)(void *context, const uint8_t relay[static TRUNK_ID_SIZE], bool peer,
 		const struct api_trunk_name *trunk, const uint8_t *message, size_t size);
+	// Takes a PARCEL. NULL: they are dropped.
+	void (*parcel)(void *context, const struct parcel_sender *from, const uint8_t *message,
+		size_t size);
 	// The keys for boxes that our record tells: of *day and the day after it, or if they are
 	// not known, of today and tomorrow, and *day becomes today. False, or NULL: there are none.
 	bool (*box_keys)(void *context, uint16_t *day, uint8_t keys[static RECORD_BOXES_SIZE]);
@@ -73,6 +77,13 @@ uint64_t mesh_core_tick(struct mesh_core *core, uint64_t now_ms, uint64_t wall_m
 // any; none is made or named.
 unsigned mesh_core_reach(struct mesh_core *core, const uint8_t relay[static TRUNK_ID_SIZE],
 	struct api_trunk_name *trunk);
+
+// Does the same for parcels. Returns SERVICES_OLD_RELEASE if the relay's record lacks their flag.
+unsigned mesh_core_reach_parcels(struct mesh_core *core, const uint8_t relay[static TRUNK_ID_SIZE],
+	struct api_trunk_name *trunk);
+// Draws keys of relays that can be the middle relay of a hidden letter. Returns how many.
+unsigned mesh_core_middles(
+	const struct mesh_core *core, uint8_t (*keys)[RECORD_KEY_SIZE], unsigned room);
 
 // What to add to this relay's clock, in ms, to get the time that most relays have which it has
 // dialled. 0 if there are fewer than two.

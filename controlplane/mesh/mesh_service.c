@@ -85,6 +85,29 @@ static unsigned reach(void *context, const uint8_t *relay, struct api_trunk_name
 	return mesh_core_reach(mesh->core, relay, trunk);
 }
 
+// ---- parcels, with services ----
+
+static void take_parcel(
+	void *context, const struct parcel_sender *from, const uint8_t *message, size_t size)
+{
+	const struct mesh *mesh = context;
+	const struct service_parcels *parcels = &mesh->context->parcels;
+	if (parcels->take)
+		parcels->take(parcels->services, from, message, size);
+}
+
+static unsigned reach_parcels(void *context, const uint8_t *relay, struct api_trunk_name *trunk)
+{
+	const struct mesh *mesh = context;
+	return mesh_core_reach_parcels(mesh->core, relay, trunk);
+}
+
+static unsigned middles(void *context, uint8_t (*keys)[RECORD_KEY_SIZE], unsigned room)
+{
+	const struct mesh *mesh = context;
+	return mesh_core_middles(mesh->core, keys, room);
+}
+
 // ---- life ----
 
 static void reconfigure(struct mesh *mesh)
@@ -108,6 +131,7 @@ static int open_mesh(struct service_context *context, void **self, char error[SE
 		.send = send_packet,
 		.call = take_call,
 		.circuit = take_circuit,
+		.parcel = take_parcel,
 		.box_keys = box_keys};
 	mesh->context = context;
 	mesh->core = mesh_core_create(&output);
@@ -117,6 +141,9 @@ static int open_mesh(struct service_context *context, void **self, char error[SE
 	}
 	reconfigure(mesh);
 	mesh_file_open(mesh);
+	context->parcels.mesh = mesh;
+	context->parcels.reach = reach_parcels;
+	context->parcels.middles = middles;
 	context->calls.mesh = mesh;
 	context->calls.reach = reach;
 	context->circuits.mesh = mesh;
@@ -129,6 +156,7 @@ static int open_mesh(struct service_context *context, void **self, char error[SE
 static void free_mesh(void *self)
 {
 	struct mesh *mesh = self;
+	mesh->context->parcels.mesh = NULL;
 	mesh->context->calls.reach = NULL;
 	mesh->context->circuits.records = NULL;
 	mesh->context->circuits.clock = NULL;

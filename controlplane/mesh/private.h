@@ -243,6 +243,12 @@ static inline int64_t mesh_clock_ahead(const struct mesh_core *core, const struc
 bool mesh_circuits_take(
 	struct mesh_core *core, struct mesh_relay *relay, const uint8_t *message, size_t size);
 
+// ---- parcels.c ----
+
+// Hands the message to output.parcel. Returns false if it is no PARCEL.
+bool mesh_parcels_take(struct mesh_core *core, const struct mesh_relay *relay,
+	const uint8_t *message, size_t size);
+
 // ---- held.c ----
 
 // Whether a trunk may come about while a client waits.

@@ -97,7 +97,7 @@ static uint8_t flags_of(const struct mesh_core *core)
 {
 	const struct config *config = core->config;
 	const uint8_t is_public = RECORD_PUBLIC | (config->federation.anchor ? RECORD_ANCHOR : 0);
-	return (uint8_t)((mesh_self_is_public(core) ? is_public : 0) |
+	return (uint8_t)((mesh_self_is_public(core) ? is_public : 0) | RECORD_PARCELS |
 			 (config->registration.enabled ? RECORD_REGISTERS : 0) |
 			 (config->onion.circuits > 0 ? RECORD_CIRCUITS : 0) |
 			 (sodium_is_zero(core->self.boxes, RECORD_BOXES_SIZE) ? 0 : RECORD_BOXES) |

@@ -48,7 +48,7 @@ void blobs_check_announce(const struct server *server, struct exchange *exchange
 	struct services_chunk chunk;
 	if (services_chunk_parse(exchange->body, exchange->size, &chunk) != 0)
 		server_refuse(server, exchange, 400, NATIVE_REFUSED_MALFORMED, 0);
-	else if (!credit_good(server, chunk.credit))
+	else if (!credit_good(server, exchange, chunk.credit))
 		server_refuse(server, exchange, 401, SERVICES_CREDIT_WANTED, 0);
 	else if (chunk.epoch > now || chunk.epoch + SERVICES_CHUNK_EPOCHS <= now)
 		server_refuse(server, exchange, 404, SERVICES_NOT_FOUND, 0);

@@ -19,7 +19,8 @@ enum {
 	// A network's leaky bucket counts parts of its daily share, however large that is.
 	LEVEL_HOUR = 1 << 25,
 	LEVEL_DAY = 24 * LEVEL_HOUR,
-	LEVEL_LETTERS = LEVEL_DAY / 8 * 9, // the letter that names a file follows it
+	LEVEL_LETTERS = LEVEL_DAY / 8 * 9,     // the letter that names a file follows it
+	LEVEL_FORWARDED = LEVEL_DAY / 16 * 17, // leaves a part of that to our other clients
 	DAILY_LEAST_KIB = 64,
 	AHEAD_S = 60, // clocks of relays with one key
 	COOKIE_FIELDS = 4,
@@ -82,12 +83,50 @@ static void make_credit(const struct server *server, const uint8_t id[static ID_
 	keyed_hash(server, 'c', out, CREDIT_FIELDS, out + CREDIT_FIELDS);
 }
 
-bool credit_good(const struct server *server, const uint8_t credit[static SERVICES_CREDIT_SIZE])
+static bool is_issued(const struct server *server, uint8_t kind,
+	const uint8_t credit[static SERVICES_CREDIT_SIZE])
 {
 	uint8_t hash[16];
-	keyed_hash(server, 'c', credit, CREDIT_FIELDS, hash);
+	keyed_hash(server, kind, credit, CREDIT_FIELDS, hash);
 	return get_u32(credit + 8) > server_time() &&
 	       sodium_memcmp(hash, credit + CREDIT_FIELDS, sizeof(hash)) == 0;
+}
+
+bool credit_good(const struct server *server, const struct exchange *exchange,
+	const uint8_t credit[static SERVICES_CREDIT_SIZE])
+{
+	return exchange->hops > 0 || is_issued(server, 'c', credit);
+}
+
+void credit_make_pass(
+	const struct server *server, uint64_t source, uint8_t out[static SERVICES_CREDIT_SIZE])
+{
+	memcpy(out, &source, ID_SIZE);
+	put_u32(out + 8, server_time() + CREDIT_LIFE_S);
+	put_u32(out + 12, 0);
+	keyed_hash(server, 'p', out, CREDIT_FIELDS, out + CREDIT_FIELDS);
+}
+
+bool credit_read_pass(const struct server *server, const uint8_t pass[static SERVICES_CREDIT_SIZE],
+	uint64_t *source)
+{
+	memcpy(source, pass, ID_SIZE);
+	return is_issued(server, 'p', pass);
+}
+
+bool credit_charge_target(struct server *server, uint64_t source,
+	const uint8_t relay[static SERVICES_RELAY_ID_SIZE], uint32_t cost)
+{
+	const uint32_t now = server_time();
+	uint8_t pair[sizeof(source) + SERVICES_RELAY_ID_SIZE];
+	memcpy(pair, &source, sizeof(source));
+	memcpy(pair + sizeof(source), relay, SERVICES_RELAY_ID_SIZE);
+	if (budget_level(&server->targets, pair, sizeof(pair), now, LEVEL_HOUR) > LEVEL_FORWARDED)
+		return false;
+	if (cost > 0)
+		budget_pour(&server->targets, pair, sizeof(pair), now, LEVEL_HOUR,
+			cost < LEVEL_DAY ? (int32_t)cost : LEVEL_DAY);
+	return true;
 }
 
 void credit_set_room(struct server *server, enum room room, uint64_t left_kib, uint64_t held_kib)
@@ -113,12 +152,14 @@ static uint64_t daily_of(const struct server *server, enum room room)
 		       : server->rooms[room].daily_kib;
 }
 
-bool credit_take(struct server *server, struct exchange *exchange,
-	const uint8_t credit[static SERVICES_CREDIT_SIZE], uint32_t kib, enum room room)
+bool credit_take(struct server *server, struct exchange *exchange, const uint8_t *credit,
+	uint32_t kib, enum room room)
 {
 	const uint32_t now = server_time();
 	const uint64_t source = exchange->source, daily = daily_of(server, room);
-	if (budget_used(&server->credits, credit, ID_SIZE, now) + kib > get_u32(credit + 12)) {
+	const bool pays = credit && exchange->hops == 0;
+	if (pays &&
+		budget_used(&server->credits, credit, ID_SIZE, now) + kib > get_u32(credit + 12)) {
 		server_refuse(server, exchange, 401, SERVICES_CREDIT_WANTED, 0);
 		return false;
 	}
@@ -134,21 +175,24 @@ bool credit_take(struct server *server, struct exchange *exchange,
 		server_refuse(server, exchange, 429, NATIVE_REFUSED_BUSY, 60000);
 		return false;
 	}
-	budget_use(&server->credits, credit, ID_SIZE, now, get_u32(credit + 8), (int32_t)kib);
+	if (pays)
+		budget_use(
+			&server->credits, credit, ID_SIZE, now, get_u32(credit + 8), (int32_t)kib);
 	budget_pour(&server->sources, &source, sizeof(source), now, LEVEL_HOUR, (int32_t)cost);
 	exchange->cost = cost;
 	return true;
 }
 
-void credit_return(struct server *server, const struct exchange *exchange,
+void credit_return(struct server *server, struct exchange *exchange,
 	const uint8_t credit[static SERVICES_CREDIT_SIZE], uint32_t kib)
 {
 	const uint32_t now = server_time();
 	const uint64_t source = exchange->source;
-	if (budget_used(&server->credits, credit, ID_SIZE, now) >= kib)
+	if (exchange->hops == 0 && budget_used(&server->credits, credit, ID_SIZE, now) >= kib)
 		budget_use(&server->credits, credit, ID_SIZE, now, now, -(int32_t)kib);
 	budget_pour(&server->sources, &source, sizeof(source), now, LEVEL_HOUR,
 		-(int32_t)exchange->cost);
+	exchange->cost = 0;
 }
 
 void credit_tick(struct server *server)
@@ -157,23 +201,28 @@ void credit_tick(struct server *server)
 	budget_sweep(&server->credits, now, 0);
 	budget_sweep(&server->shares, now, 0);
 	budget_sweep(&server->items, now, 0);
+	budget_sweep(&server->targets, now, LEVEL_HOUR);
 	budget_sweep(&server->sources, now, LEVEL_HOUR);
 }
 
 // ---- GET /v1/node ----
 
-size_t credit_node(const struct server *server, uint8_t out[static SERVICES_NODE_SIZE])
+size_t credit_node(const struct server *server, const struct exchange *exchange,
+	uint8_t out[static SERVICES_NODE_SIZE])
 {
 	const struct desk_settings *settings = &server->settings;
 	uint8_t cookie[SERVICES_COOKIE_SIZE], credit[SERVICES_CREDIT_SIZE], id[ID_SIZE];
-	const bool is_open = settings->admission == NATIVE_ADMISSION_OPEN;
+	const bool is_open = settings->admission == NATIVE_ADMISSION_OPEN || exchange->hops > 0;
 	make_cookie(server, cookie);
 	randombytes_buf(id, sizeof(id));
 	make_credit(server, id, server_time() + CREDIT_LIFE_S, credit);
+	if (exchange->hops > 0) // the client has paid at its own relay, and needs only an id here
+		memset(credit + CREDIT_FIELDS, 0, sizeof(credit) - CREDIT_FIELDS);
 	const struct services_node node = {
 		.admission = (uint8_t)settings->admission,
 		.difficulty = (uint8_t)settings->difficulty,
 		.offers = SERVICES_LETTERS | SERVICES_PREKEYS |
+			  (desk_drains(server->desk) ? SERVICES_DRAINS : 0) |
 			  (settings->blobs > 0 ? SERVICES_BLOBS : 0),
 		.time = server_time(),
 		.epoch_seconds = settings->epoch_seconds,
@@ -192,7 +241,7 @@ void credit_check_node(const struct server *server, struct exchange *exchange)
 {
 	uint8_t *body = malloc(SERVICES_NODE_SIZE);
 	if (body)
-		exchange_answer(exchange, 200, body, credit_node(server, body));
+		exchange_answer(exchange, 200, body, credit_node(server, exchange, body));
 	else
 		exchange_answer(exchange, 503, NULL, 0);
 }

@@ -15,8 +15,9 @@
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
+#include <stdatomic.h>
 
-enum { AGAIN_MS = 200, SPENDS_MAX = 1024 };
+enum { AGAIN_MS = 200, SPENDS_MAX = 1024, BATCH = 64 };
 
 struct spend {
 	struct spend *next;
@@ -42,6 +43,10 @@ struct desk {
 	unsigned handles;      // that are not closed
 	struct desk_mail mail; // of this turn of the loop
 	uv_prepare_t prepare;
+	uv_poll_t *mesh; // of mesh_fd; NULL: there is no socket for parcels
+	int mesh_fd;
+	struct sealed_key key;
+	atomic_bool drains;
 };
 
 // ---- tokens ----
@@ -112,6 +117,98 @@ static void on_prepare(uv_prepare_t *prepare)
 		send_mail(desk);
 }
 
+// ---- parcels ----
+
+static void disconnect(struct desk *desk);
+
+const struct sealed_key *desk_sealing_key(const struct desk *desk)
+{
+	return desk->mesh ? &desk->key : NULL;
+}
+
+void desk_send_parcel(
+	const struct desk *desk, const uint8_t *relay, const struct trunk_parcel *parcel)
+{
+	struct desk_parcel out = {.type = DESK_PARCEL};
+	const size_t size = trunk_parcel_build(out.message, sizeof(out.message), parcel);
+	memcpy(out.other.relay, relay, sizeof(out.other.relay));
+	if (desk->mesh)
+		send(desk->mesh_fd, &out, DESK_PARCEL_HEAD + size, MSG_DONTWAIT | MSG_NOSIGNAL);
+}
+
+bool desk_drains(const struct desk *desk)
+{
+	return desk->drains;
+}
+
+void desk_ask_middles(const struct desk *desk)
+{
+	const uint32_t type = DESK_MIDDLES;
+	if (desk->mesh)
+		send(desk->mesh_fd, &type, sizeof(type), MSG_DONTWAIT | MSG_NOSIGNAL);
+}
+
+static void on_mesh(uv_poll_t *poll, int status, int events)
+{
+	struct desk *desk = poll->data;
+	union {
+		struct desk_parcel parcel;
+		struct desk_middles middles;
+	} in;
+	(void)events;
+	for (unsigned i = 0; i < BATCH && desk->mesh; i++) {
+		const ssize_t size =
+			status < 0 ? 0 : recv(desk->mesh_fd, &in, sizeof(in), MSG_DONTWAIT);
+		if (size < 0 && errno == EAGAIN)
+			return;
+		if (size > DESK_PARCEL_HEAD && in.parcel.type == DESK_PARCEL)
+			desk->output.parcel(desk->output.context, &in.parcel.other,
+				in.parcel.message, (size_t)size - DESK_PARCEL_HEAD);
+		else if (size == sizeof(in.middles) && in.middles.type == DESK_MIDDLES &&
+			 in.middles.count <= SERVICES_MIDDLES_MAX)
+			desk->output.middles(desk->output.context, &in.middles);
+		else
+			disconnect(desk);
+	}
+}
+
+static void mesh_closed(uv_handle_t *handle)
+{
+	((struct desk *)handle->data)->handles--;
+	free(handle);
+}
+
+static void close_mesh(struct desk *desk)
+{
+	if (!desk->mesh)
+		return;
+	uv_close((uv_handle_t *)desk->mesh, mesh_closed);
+	close(desk->mesh_fd);
+	desk->mesh = NULL;
+}
+
+// Takes the descriptor. -1: the socket stays.
+static void take_mesh(struct desk *desk, const struct desk_mesh *mesh, int fd)
+{
+	desk->key = mesh->key;
+	desk->drains = mesh->drains != 0;
+	if (fd < 0)
+		return;
+	close_mesh(desk);
+	uv_poll_t *poll = malloc(sizeof(*poll));
+	if (!poll || uv_poll_init(desk->loop, poll, fd) != 0) {
+		free(poll);
+		close(fd);
+		disconnect(desk);
+		return;
+	}
+	desk->mesh = poll;
+	desk->mesh_fd = fd;
+	desk->handles++;
+	poll->data = desk;
+	uv_poll_start(poll, UV_READABLE, on_mesh);
+}
+
 // ---- the connection ----
 
 static void disconnected(uv_handle_t *handle)
@@ -127,6 +224,8 @@ static void disconnect(struct desk *desk)
 	if (!desk_is_up(desk))
 		return;
 	desk_cancel(desk);
+	close_mesh(desk);
+	sodium_memzero(&desk->key, sizeof(desk->key));
 	uv_close((uv_handle_t *)&desk->poll, disconnected);
 }
 
@@ -150,6 +249,7 @@ union desk_message {
 	uint32_t type;
 	struct desk_settings settings;
 	struct desk_spent_message spent;
+	struct desk_mesh mesh;
 };
 
 static void on_message(uv_poll_t *poll, int status, int events)
@@ -164,6 +264,8 @@ static void on_message(uv_poll_t *poll, int status, int events)
 		return;
 	if (size == sizeof(message.settings) && message.type == DESK_SETTINGS) {
 		take_settings(desk, &message.settings, passed);
+	} else if (size == sizeof(message.mesh) && message.type == DESK_MESH) {
+		take_mesh(desk, &message.mesh, passed);
 	} else if (size == sizeof(message.spent) && message.type == DESK_SPENT) {
 		take_spent(desk, &message.spent);
 	} else if (size == sizeof(message.type) && message.type == DESK_OFF) {
@@ -181,8 +283,10 @@ static void on_message(uv_poll_t *poll, int status, int events)
 static void connect_again(uv_timer_t *timer)
 {
 	struct desk *desk = timer->data;
-	struct desk_hello hello = {
-		.type = DESK_HELLO, .version = DESK_VERSION, .valid_until = desk->tls->valid_until};
+	struct desk_hello hello = {.type = DESK_HELLO,
+		.version = DESK_VERSION,
+		.valid_until = desk->tls->valid_until,
+		.forwards = 1};
 	if (desk->fd >= 0)
 		return;
 	int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);

@@ -20,6 +20,11 @@ struct desk_output {
 	void (*settings)(void *context, const struct desk_settings *settings);
 	// relay-front has handed over a connection; takes the descriptor.
 	void (*connection)(void *context, int fd);
+	// Takes a PARCEL of another relay.
+	void (*parcel)(void *context, const struct parcel_sender *from, const uint8_t *message,
+		size_t size);
+	// Takes the answer to desk_ask_middles.
+	void (*middles)(void *context, const struct desk_middles *middles);
 };
 
 // run: the folder of the sockets. Connects again and again by itself. 0 or -ENOMEM.
@@ -42,3 +47,13 @@ void desk_cancel(struct desk *desk);
 // Has the devices that hold an address told of a letter, if the control plane is there.
 void desk_mail(struct desk *desk, const uint8_t address[static 32]);
 void desk_tell(struct desk *desk, const struct desk_report *report);
+
+// Returns the sealing key, or NULL while no control plane passes parcels.
+const struct sealed_key *desk_sealing_key(const struct desk *desk);
+// Sends a PARCEL to another relay. Both this and the question below can be lost.
+void desk_send_parcel(
+	const struct desk *desk, const uint8_t *relay, const struct trunk_parcel *parcel);
+void desk_ask_middles(const struct desk *desk);
+
+// Tells whether the relay drains. Any thread may call it.
+bool desk_drains(const struct desk *desk);

@@ -99,12 +99,16 @@ void exchange_answer(struct exchange *exchange, unsigned status, uint8_t *bytes,
 	exchange->answer = bytes;
 	exchange->answer_size = size;
 	exchange->status = status;
-	if (exchange->on_loop)
+	if (exchange->answered)
+		exchange->answered(exchange);
+	else if (exchange->on_loop)
 		MHD_resume_connection(exchange->connection); // and may be gone at once
 }
 
 const char *exchange_header(const struct exchange *exchange, const char *name)
 {
+	if (!exchange->connection)
+		return strcmp(name, MHD_HTTP_HEADER_CONTENT_RANGE) == 0 ? exchange->range : NULL;
 	return MHD_lookup_connection_value(exchange->connection, MHD_HEADER_KIND, name);
 }
 
@@ -173,7 +177,7 @@ static void ended(void *context, struct MHD_Connection *connection, void **own,
 	(void)connection, (void)code;
 	if (!exchange)
 		return;
-	if (exchange->transfer)
+	if (exchange->transfer || exchange->forward)
 		exchange->route->stream->end(exchange);
 	release_room(http, exchange, exchange->room);
 	free(exchange->body);
@@ -216,9 +220,9 @@ static bool is_for(const struct route *route, const char *method, const char *pa
 					     : strcmp(route->path, path)) == 0;
 }
 
-static const struct route *find_route(const struct http *http, const char *method, const char *path)
+const struct route *route_find(const struct route *routes, const char *method, const char *path)
 {
-	const struct route *route = http->config.routes;
+	const struct route *route = routes;
 	while (route->method && !is_for(route, method, path))
 		route++;
 	return route;
@@ -240,7 +244,7 @@ static bool begin_stream(struct http *http, struct exchange *exchange)
 static enum MHD_Result begin(struct http *http, struct MHD_Connection *connection, const char *path,
 	const char *method, void **own)
 {
-	const struct route *route = find_route(http, method, path);
+	const struct route *route = route_find(http->config.routes, method, path);
 	const char *length = MHD_lookup_connection_value(
 		connection, MHD_HEADER_KIND, MHD_HTTP_HEADER_CONTENT_LENGTH);
 	struct exchange *exchange = calloc(1, sizeof(*exchange));
@@ -251,6 +255,7 @@ static enum MHD_Result begin(struct http *http, struct MHD_Connection *connectio
 	exchange->route = route;
 	exchange->source = source_of(address_of(connection));
 	exchange->path = path;
+	exchange->length = length ? strtoull(length, NULL, 10) : 0;
 	exchange->block_time = time(NULL);
 	exchange->body = malloc(1); // of an empty body
 	*own = exchange;
@@ -258,7 +263,7 @@ static enum MHD_Result begin(struct http *http, struct MHD_Connection *connectio
 		return MHD_NO;
 	if (!route->method)
 		exchange->status = MHD_HTTP_NOT_FOUND;
-	else if (length && strtoull(length, NULL, 10) > route->most)
+	else if (exchange->length > route->most)
 		exchange->status = MHD_HTTP_CONTENT_TOO_LARGE;
 	else if (route->stream)
 		return begin_stream(http, exchange) ? respond(exchange) : MHD_YES;
@@ -294,6 +299,8 @@ static void take(struct http *http, struct exchange *exchange, const char *data,
 		exchange->status = MHD_HTTP_CONTENT_TOO_LARGE;
 	} else if (!stream) {
 		collect(http, exchange, data, size);
+	} else if (stream->keeps_body && !reserve_room(http, exchange, size)) {
+		exchange->status = MHD_HTTP_SERVICE_UNAVAILABLE;
 	} else {
 		exchange->size += size;
 		stream->take(http->config.server, exchange, (const uint8_t *)data, size);
@@ -461,6 +468,13 @@ static socklen_t socket_address(const struct net_endpoint *place, struct sockadd
 	six->sin6_port = htons(place->port);
 	memcpy(&six->sin6_addr, place->address.bytes, 16);
 	return sizeof(*six);
+}
+
+uint64_t http_source(const struct net_address *address)
+{
+	struct sockaddr_storage storage;
+	socket_address(&(struct net_endpoint){.address = *address}, &storage);
+	return source_of((const struct sockaddr *)&storage);
 }
 
 int http_open(const struct http_config *config, struct http **out)

@@ -5,6 +5,7 @@
 
 #include "lib/net/address.h"
 #include "lib/wire/services_blobs.h"
+#include "lib/wire/services_forward.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -27,6 +28,7 @@ struct exchange {
 	uint32_t cost;   // that credit_take has charged to the network
 	uint8_t *body;
 	size_t size, room;
+	size_t length;     // that the request announces for its body; 0: none
 	size_t block_size; // bytes of the body that have come since its last whole block
 	time_t block_time; // when that block had come, or the headers
 	unsigned status;   // of the answer; 0: there is none yet
@@ -38,6 +40,11 @@ struct exchange {
 	struct wait *wait; // waiting.c
 	const char *path;
 	struct transfer *transfer; // blobs.c
+	struct forward *forward;   // forward.c
+	// Of a request that other relays have forwarded. It has no connection.
+	uint8_t hops;      // how many relays; 0: it has come from its client
+	const char *range; // its Content-Range; NULL: none
+	void (*answered)(struct exchange *exchange); // called with an answer that comes on the loop
 	// If it is set, it gives the answer's bytes instead of `answer`, on a thread of the HTTP
 	// server: how many, or -1 to end the connection.
 	ssize_t (*read)(struct exchange *exchange, size_t at, uint8_t *out, size_t room);
@@ -46,7 +53,8 @@ struct exchange {
 
 // For bodies that are not held in memory. On a thread of the HTTP server.
 struct route_stream {
-	size_t room; // bytes that a request takes meanwhile
+	size_t room;     // bytes that a request takes meanwhile
+	bool keeps_body; // the body counts against the limits, too
 	// The headers have come. If it answers, the body is read and forgotten.
 	void (*begin)(const struct server *server, struct exchange *exchange);
 	// Takes the next bytes.
@@ -64,6 +72,7 @@ struct route {
 	// On the event loop's thread: leads to exactly one answer. NULL: check always answers.
 	void (*run)(struct server *server, struct exchange *exchange);
 	const struct route_stream *stream; // NULL: the body is collected
+	bool is_forwarded;                 // it is also served to clients of other relays
 };
 
 struct http_config {
@@ -83,6 +92,11 @@ unsigned http_connections(const struct http *http);
 void http_drain(struct http *http);
 // After that, and once everything was answered.
 void http_close(struct http *http);
+
+// Returns the source network of an address, as exchange.source has it.
+uint64_t http_source(const struct net_address *address);
+// Returns the route of a request, or the table's end.
+const struct route *route_find(const struct route *routes, const char *method, const char *path);
 
 // NULL: the request has no such header.
 const char *exchange_header(const struct exchange *exchange, const char *name);

@@ -17,7 +17,7 @@ void letters_check_put(const struct server *server, struct exchange *exchange)
 	struct services_put put;
 	if (services_put_parse(exchange->body, exchange->size, &put) != 0)
 		server_refuse(server, exchange, 400, NATIVE_REFUSED_MALFORMED, 0);
-	else if (!credit_good(server, put.credit))
+	else if (!credit_good(server, exchange, put.credit))
 		server_refuse(server, exchange, 401, SERVICES_CREDIT_WANTED, 0);
 }
 

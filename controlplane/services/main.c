@@ -125,6 +125,26 @@ static void on_connection(void *context, int fd)
 		close(fd);
 }
 
+static void on_parcel(
+	void *context, const struct parcel_sender *from, const uint8_t *message, size_t size)
+{
+	struct trunk_parcel parcel;
+	(void)context;
+	if (!program.serves || trunk_parcel_parse(message, size, &parcel) != 0)
+		return;
+	if (parcel.kind == PARCEL_REQUEST || parcel.kind == PARCEL_END)
+		target_take_parcel(&program.server, from, &parcel);
+	else
+		forward_take_parcel(&program.server, from, &parcel);
+}
+
+static void on_middles(void *context, const struct desk_middles *middles)
+{
+	(void)context;
+	if (program.serves)
+		middles_answer(&program.server, middles);
+}
+
 static void on_signal(uv_signal_t *handle, int number)
 {
 	(void)handle, (void)number;
@@ -207,7 +227,10 @@ static void run(void)
 static int begin(const char *path)
 {
 	static const int numbers[] = {SIGTERM, SIGINT};
-	const struct desk_output output = {.settings = on_settings, .connection = on_connection};
+	const struct desk_output output = {.settings = on_settings,
+		.connection = on_connection,
+		.parcel = on_parcel,
+		.middles = on_middles};
 	library_handshake = (int (*)(gnutls_session_t))dlsym(RTLD_NEXT, "gnutls_handshake");
 	int result = library_handshake ? uv_loop_init(&program.loop) : -ELIBACC;
 	if (result == 0)

@@ -8,6 +8,9 @@
 #pragma once
 
 #include "lib/net/address.h"
+#include "lib/wire/sealed.h"
+#include "lib/wire/services_forward.h"
+#include "lib/wire/trunk_parcel.h"
 
 #include <assert.h>
 #include <stdint.h>
@@ -26,14 +29,17 @@ enum desk_type {
 	DESK_SPENT,
 	DESK_REPORT,
 	DESK_MAIL,
-	DESK_OFF, // only the type: stop serving, and hang up
+	DESK_OFF,  // only the type: stop serving, and hang up
+	DESK_MESH, // the rest is for forwarded requests
+	DESK_PARCEL,
+	DESK_MIDDLES,
 };
 
 struct desk_hello {
 	uint32_t type, version;
 	uint32_t valid_until; // of the signature; seconds since 1970
-	uint32_t reserved;
-	uint8_t tls_key[32]; // SHA-256 of its SubjectPublicKeyInfo
+	uint32_t forwards;    // 1: it understands DESK_MESH
+	uint8_t tls_key[32];  // SHA-256 of its SubjectPublicKeyInfo
 };
 static_assert(sizeof(struct desk_hello) == 48, "crosses a process boundary");
 
@@ -85,7 +91,8 @@ static_assert(sizeof(struct desk_mail) == 1928, "crosses a process boundary");
 	X(refused_malformed) X(refused_proof) X(refused_credit) X(refused_source) X(refused_disk) \
 	X(waiting) X(prekeys_put) X(prekeys_taken) X(prekeys_missed) \
 	X(clock_jumped) X(chunks) X(chunk_bytes) X(disk_free) X(disk_bytes) \
-	X(pulls_found) X(pulls_empty) X(sync_us) X(longest_sync_us) X(mended) X(failed) X(connections)
+	X(pulls_found) X(pulls_empty) X(sync_us) X(longest_sync_us) X(mended) X(failed) X(connections) \
+	X(forwarded) X(forwarded_by_tcp) X(forwards_failed) X(sealed_requests)
 // clang-format on
 #define DESK_ENUM_COUNTER(name) DESK_COUNT_##name,
 enum desk_counter { DESK_COUNTERS(DESK_ENUM_COUNTER) DESK_COUNTER_COUNT };
@@ -103,3 +110,30 @@ struct desk_report {
 					 // are
 };
 static_assert(sizeof(struct desk_report) == 1032, "crosses a process boundary");
+
+// Precedes the settings, and brings a socket for parcels (SCM_RIGHTS). They have their own, so that
+// a file cannot crowd out the answer about a token. It comes again each day with a new key, and
+// without a socket.
+struct desk_mesh {
+	uint32_t type;
+	uint32_t drains; // 0 or 1; a change brings this message, too
+	struct sealed_key key;
+};
+static_assert(sizeof(struct desk_mesh) == 172, "crosses a process boundary");
+
+// On that socket, in both directions. It ends with the message's last byte. relay-services sets
+// only other.relay.
+struct desk_parcel {
+	uint32_t type;
+	struct parcel_sender other;
+	uint8_t message[PARCEL_MAX];
+};
+enum { DESK_PARCEL_HEAD = offsetof(struct desk_parcel, message) };
+static_assert(DESK_PARCEL_HEAD == 48, "crosses a process boundary");
+
+// On that socket: the answer to a message of the type alone.
+struct desk_middles {
+	uint32_t type, count;
+	uint8_t keys[SERVICES_MIDDLES_MAX][32];
+};
+static_assert(sizeof(struct desk_middles) == 520, "crosses a process boundary");

@@ -64,7 +64,7 @@ void prekeys_check_put(const struct server *server, struct exchange *exchange)
 	else if (!is_proven(server, exchange, "PUT /v1/prekeys", put.cookie, put.address, put.key,
 			 put.proof))
 		return;
-	else if (!credit_good(server, put.credit))
+	else if (!credit_good(server, exchange, put.credit))
 		server_refuse(server, exchange, 401, SERVICES_CREDIT_WANTED, 0);
 	else if (put.month != now && put.month != now + 1)
 		server_refuse(server, exchange, 403, NATIVE_REFUSED_EPOCH, server_epoch(server));
@@ -136,7 +136,7 @@ void prekeys_check_take(const struct server *server, struct exchange *exchange)
 	struct services_take take;
 	if (services_take_parse(exchange->body, exchange->size, &take) != 0)
 		server_refuse(server, exchange, 400, NATIVE_REFUSED_MALFORMED, 0);
-	else if (!credit_good(server, take.credit))
+	else if (!credit_good(server, exchange, take.credit))
 		server_refuse(server, exchange, 401, SERVICES_CREDIT_WANTED, 0);
 }
 

@@ -23,20 +23,26 @@ enum {
 	ITEM_PLACES = 1 << 18
 };
 
-static const struct route routes[] = {
-	{"GET", "/v1/node", 0, credit_check_node, NULL, NULL},
-	{"POST", "/v1/credit", 128, credit_check_purchase, credit_run_purchase, NULL},
-	{"POST", "/v1/letters", SERVICES_PUT_MAX, letters_check_put, letters_run_put, NULL},
-	{"POST", "/v1/letters/pull", SERVICES_PULL_MAX, letters_check_pull, letters_run_pull, NULL},
+const struct route server_routes[] = {
+	{"GET", "/v1/node", 0, credit_check_node, NULL, NULL, true},
+	{"POST", "/v1/credit", 128, credit_check_purchase, credit_run_purchase, NULL, false},
+	{"POST", "/v1/letters", SERVICES_PUT_MAX, letters_check_put, letters_run_put, NULL, true},
+	{"POST", "/v1/letters/pull", SERVICES_PULL_MAX, letters_check_pull, letters_run_pull, NULL,
+		false},
 	{"POST", "/v1/blobs", SERVICES_CHUNK_BODY_MAX, blobs_check_announce, blobs_run_announce,
-		NULL},
-	{"PUT", "/v1/blobs/", SERVICES_CHUNK_MAX, blobs_check_put, blobs_run_put,
-		&blobs_put_stream},
-	{"GET", "/v1/blobs/", 0, blobs_check_get, NULL, &blobs_get_stream},
-	{"DELETE", "/v1/blobs/", 0, blobs_check_delete, blobs_run_delete, NULL},
-	{"PUT", "/v1/prekeys", SERVICES_PREKEYS_MAX, prekeys_check_put, prekeys_run_put, NULL},
-	{"POST", "/v1/prekeys/take", 128, prekeys_check_take, prekeys_run_take, NULL},
-	{"POST", "/v1/prekeys/left", 256, prekeys_check_left, prekeys_run_left, NULL},
+		NULL, true},
+	{"PUT", "/v1/blobs/", SERVICES_CHUNK_MAX, blobs_check_put, blobs_run_put, &blobs_put_stream,
+		true},
+	{"GET", "/v1/blobs/", 0, blobs_check_get, NULL, &blobs_get_stream, false},
+	{"DELETE", "/v1/blobs/", 0, blobs_check_delete, blobs_run_delete, NULL, false},
+	{"PUT", "/v1/prekeys", SERVICES_PREKEYS_MAX, prekeys_check_put, prekeys_run_put, NULL,
+		false},
+	{"POST", "/v1/prekeys/take", 128, prekeys_check_take, prekeys_run_take, NULL, true},
+	{"POST", "/v1/prekeys/left", 256, prekeys_check_left, prekeys_run_left, NULL, false},
+	{"POST", "/v1/forward", SERVICES_FORWARD_MAX, forward_check, forward_run, &forward_stream,
+		true},
+	{"GET", "/v1/relays", 0, middles_check, middles_run, NULL, false},
+	{"POST", "/v1/sealed", SERVICES_FORWARD_MAX, target_check, target_run, NULL, false},
 	{0},
 };
 
@@ -63,7 +69,7 @@ void server_refuse(const struct server *server, struct exchange *exchange, unsig
 	else if (status == 403)
 		server_count(server, DESK_COUNT_refused_proof);
 	if (reason == SERVICES_CREDIT_WANTED)
-		credit_node(server, node);
+		credit_node(server, exchange, node);
 	exchange->retry_ms = status == 429 ? detail : 0;
 	exchange_answer(
 		exchange, status, body, body ? services_error_build(body, ROOM, &error) : 0);
@@ -108,7 +114,7 @@ static int open_store(struct server *server, char error[static STORE_ERROR_SIZE]
 static int open_http(struct server *server, char error[static STORE_ERROR_SIZE])
 {
 	const struct http_config config = {
-		.routes = routes,
+		.routes = server_routes,
 		.server = server,
 		.loop = server->loop,
 		.certificate = server->tls->certificate,
@@ -149,8 +155,9 @@ int server_open(struct server *server, char error[static STORE_ERROR_SIZE])
 	int result = budget_open(&server->credits, CREDIT_PLACES) |
 		     budget_open(&server->sources, SOURCE_PLACES) |
 		     budget_open(&server->shares, SHARE_PLACES) |
-		     budget_open(&server->items, ITEM_PLACES) | waiting_open(server) |
-		     notices_open(server);
+		     budget_open(&server->items, ITEM_PLACES) |
+		     budget_open(&server->targets, SOURCE_PLACES) | forward_open(server) |
+		     target_open(server) | waiting_open(server) | notices_open(server);
 	if (result == 0)
 		result = open_store(server, error);
 	if (result == 0) {
@@ -169,10 +176,14 @@ void server_close(struct server *server)
 	if (server->http && server->waiting)
 		waiting_close(server);
 	desk_cancel(server->desk);
+	middles_answer(server, NULL);
+	forward_drain(server);
+	target_close(server);
 	if (server->store)
 		store_settle(server->store);
 	if (server->http)
 		http_close(server->http); // whose threads read and write files
+	forward_close(server);
 	store_close(server->store);
 	free(server->waiting);
 	notices_close(server);
@@ -180,6 +191,7 @@ void server_close(struct server *server)
 	budget_close(&server->sources);
 	budget_close(&server->shares);
 	budget_close(&server->items);
+	budget_close(&server->targets);
 	uv_run(server->loop, UV_RUN_NOWAIT); // closes handles
 	server->http = NULL;
 }
@@ -191,6 +203,9 @@ void server_tick(struct server *server)
 	credit_tick(server);
 	waiting_tick(server);
 	notices_tick(server);
+	forward_tick(server);
+	middles_tick(server);
+	target_tick(server);
 }
 
 void server_report(const struct server *server, struct desk_report *report)

@@ -37,13 +37,19 @@ struct server {
 	struct store *store;
 	struct waiting *waiting;
 	struct notices *notices;
-	struct budget credits;          // KiB
-	struct budget sources;          // parts of a daily share
-	struct budget shares;           // letters of one source for one address
+	struct forwards *forwards;
+	struct target *target;
+	struct exchange *middles; // requests that wait for middle relays
+	struct budget targets;    // parts of our daily share at another relay, for each source
+	struct budget credits;    // KiB
+	struct budget sources;    // parts of a daily share
+	struct budget shares;     // letters of one source for one address
 	struct room_share rooms[ROOMS]; // a second old at most
 	struct budget items;            // one-time items of an address
 	atomic_uint_least64_t counters[DESK_COUNTER_COUNT];
 };
+
+extern const struct route server_routes[];
 
 static inline void server_count(const struct server *server, enum desk_counter counter)
 {
@@ -70,18 +76,31 @@ void server_refuse(const struct server *server, struct exchange *exchange, unsig
 void server_refuse_store(const struct server *server, struct exchange *exchange, int result);
 
 // ---- credit.c ----
-size_t credit_node(const struct server *server, uint8_t out[static SERVICES_NODE_SIZE]);
+size_t credit_node(const struct server *server, const struct exchange *exchange,
+	uint8_t out[static SERVICES_NODE_SIZE]);
 bool credit_cookie_good(
 	const struct server *server, const uint8_t cookie[static SERVICES_COOKIE_SIZE]);
-bool credit_good(const struct server *server, const uint8_t credit[static SERVICES_CREDIT_SIZE]);
+// Accepts any credit of a forwarded request.
+bool credit_good(const struct server *server, const struct exchange *exchange,
+	const uint8_t credit[static SERVICES_CREDIT_SIZE]);
 // Sets the daily share of a network from the free space, and from what the store holds.
 void credit_set_room(struct server *server, enum room room, uint64_t left_kib, uint64_t held_kib);
-// Takes so many KiB from the credit and from what the source may leave. False: it was refused.
-bool credit_take(struct server *server, struct exchange *exchange,
-	const uint8_t credit[static SERVICES_CREDIT_SIZE], uint32_t kib, enum room room);
+// Takes so many KiB from the credit, unless it is NULL, and from what the source may leave. False:
+// it was refused.
+bool credit_take(struct server *server, struct exchange *exchange, const uint8_t *credit,
+	uint32_t kib, enum room room);
 // Gives it back: nothing new was stored.
-void credit_return(struct server *server, const struct exchange *exchange,
+void credit_return(struct server *server, struct exchange *exchange,
 	const uint8_t credit[static SERVICES_CREDIT_SIZE], uint32_t kib);
+// Makes a pass, by which a relay shows over TCP which source its trunk has proven.
+void credit_make_pass(
+	const struct server *server, uint64_t source, uint8_t out[static SERVICES_CREDIT_SIZE]);
+bool credit_read_pass(const struct server *server, const uint8_t pass[static SERVICES_CREDIT_SIZE],
+	uint64_t *source);
+// Charges a source with what it has taken of our share at another relay. Returns false if the rest
+// of that share is for other sources.
+bool credit_charge_target(struct server *server, uint64_t source,
+	const uint8_t relay[static SERVICES_RELAY_ID_SIZE], uint32_t cost);
 // Forgets what does not count any more.
 void credit_tick(struct server *server);
 void credit_check_node(const struct server *server, struct exchange *exchange);
@@ -134,3 +153,36 @@ bool waiting_goes_on(struct exchange *exchange);
 void waiting_remove(struct exchange *exchange);
 // A letter has come.
 void waiting_wake(struct server *server, const uint8_t address[static EPOCH_ADDRESS_SIZE]);
+
+// ---- forward.c: requests for other relays ----
+
+extern const struct route_stream forward_stream;
+int forward_open(struct server *server);
+// Answers all requests, and takes no more.
+void forward_drain(struct server *server);
+// Frees the rest, after all requests have ended.
+void forward_close(struct server *server);
+void forward_tick(struct server *server);
+void forward_check(const struct server *server, struct exchange *exchange);
+void forward_run(struct server *server, struct exchange *exchange);
+void forward_take_parcel(
+	struct server *server, const struct parcel_sender *from, const struct trunk_parcel *parcel);
+
+// ---- middles.c: GET /v1/relays ----
+
+void middles_check(const struct server *server, struct exchange *exchange);
+void middles_run(struct server *server, struct exchange *exchange);
+// Answers all requests that wait. NULL: there is no list.
+void middles_answer(struct server *server, const struct desk_middles *middles);
+void middles_tick(struct server *server);
+
+// ---- target.c: requests that other relays have forwarded ----
+
+int target_open(struct server *server);
+// Runs the loop until all requests are answered.
+void target_close(struct server *server);
+void target_tick(struct server *server);
+void target_check(const struct server *server, struct exchange *exchange);
+void target_run(struct server *server, struct exchange *exchange);
+void target_take_parcel(
+	struct server *server, const struct parcel_sender *from, const struct trunk_parcel *parcel);

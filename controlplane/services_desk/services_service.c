@@ -17,6 +17,8 @@
 #include "lib/wire/record.h"
 #include "lib/wire/services.h"
 #include "lib/host/listener.h"
+#include "controlplane/services_desk/parcel_bridge.h"
+#include "controlplane/front/descriptors.h"
 
 #include <sodium.h>
 #include <sys/socket.h>
@@ -34,6 +36,7 @@ enum {
 	PATIENCE_MS = 5000, // for relay-services to connect, and then to say hello
 	MODE = 0666,        // any user may connect, and is then asked who it is
 	NOBODY = 65534,
+	SEALING_KEY_MS = 86400000,
 	DIFFICULTY = 18, // of puzzles: some 100 ms of a processor
 };
 
@@ -49,7 +52,7 @@ struct services_desk {
 	int listen, fd, handover; // -1: none
 	bool polls;               // `client` is in use, or being closed
 	int listen_error;         // errno of the last attempt to listen
-	bool greeted;
+	bool greeted, drains;
 	unsigned connection; // how many there have been
 	bool stopped;        // the program ends
 	uid_t uid, front_uid;
@@ -57,6 +60,8 @@ struct services_desk {
 	// of the relay's key
 	uint8_t relay_key[32], secret[32];
 	struct record_signer signer;
+	struct parcel_bridge bridge;
+	uint64_t keyed_ms; // when the sealing key was made
 	struct desk_hello hello;
 	struct desk_report report; // zeros: none has come
 	uint64_t told, busy;       // devices that learned of a letter; notices that were dropped
@@ -86,6 +91,7 @@ static void client_closed(uv_handle_t *handle)
 
 static void drop_client(struct services_desk *desk)
 {
+	parcel_bridge_close(&desk->bridge);
 	if (!desk->polls || uv_is_closing((uv_handle_t *)&desk->client))
 		return;
 	desk->report = (struct desk_report){0};
@@ -124,23 +130,24 @@ static void fill_settings(const struct services_desk *desk, struct desk_settings
 static void send_settings(struct services_desk *desk)
 {
 	struct desk_settings settings;
-	union {
-		struct cmsghdr header;
-		uint8_t bytes[CMSG_SPACE(sizeof(int))];
-	} control = {0};
-	struct iovec part = {.iov_base = &settings, .iov_len = sizeof(settings)};
-	struct msghdr message = {.msg_iov = &part,
-		.msg_iovlen = 1,
-		.msg_control = &control,
-		.msg_controllen = sizeof(control)};
-	control.header = (struct cmsghdr){.cmsg_len = CMSG_LEN(sizeof(int)),
-		.cmsg_level = SOL_SOCKET,
-		.cmsg_type = SCM_RIGHTS};
-	memcpy(CMSG_DATA(&control.header), &desk->handover, sizeof(int));
 	fill_settings(desk, &settings);
-	if (sendmsg(desk->fd, &message, MSG_DONTWAIT | MSG_NOSIGNAL) != sizeof(settings))
+	if (descriptors_send(desk->fd, &settings, sizeof(settings), &desk->handover, 1) != 0)
 		drop_client(desk);
 	sodium_memzero(&settings, sizeof(settings));
+}
+
+// Sends a new sealing key, and the socket for parcels if there is none.
+static void send_mesh(struct services_desk *desk)
+{
+	struct desk_mesh mesh = {.type = DESK_MESH, .drains = desk->drains};
+	int fd = desk->bridge.socket ? -1 : parcel_bridge_open(&desk->bridge);
+	sealed_key_make(&mesh.key, &desk->signer, desk->hello.valid_until);
+	desk->keyed_ms = now_ms(desk);
+	if (!desk->bridge.socket ||
+		descriptors_send(desk->fd, &mesh, sizeof(mesh), &fd, fd >= 0) != 0)
+		drop_client(desk);
+	descriptors_close(&fd, 1);
+	sodium_memzero(&mesh, sizeof(mesh));
 }
 
 // Sends the settings, or DESK_OFF. relay-services hangs up after that one. If this side did, a
@@ -149,7 +156,10 @@ static void instruct(struct services_desk *desk)
 {
 	const uint32_t off = DESK_OFF;
 	// Without the key, cookies and credit would have no secret.
-	if (desk->handover >= 0 && desk->context->key)
+	const bool serves = desk->handover >= 0 && desk->context->key;
+	if (serves && desk->hello.forwards && !desk->bridge.socket)
+		send_mesh(desk);
+	if (serves)
 		send_settings(desk);
 	else if (send(desk->fd, &off, sizeof(off), MSG_DONTWAIT | MSG_NOSIGNAL) < 0)
 		drop_client(desk);
@@ -398,6 +408,7 @@ static int open_desk(struct service_context *context, void **self, char error[SE
 	desk->context = context;
 	desk->listen = desk->fd = desk->handover = -1;
 	take_key(desk);
+	parcel_bridge_begin(&desk->bridge, context);
 	*self = desk;
 	(void)error; // status tells of a socket that is missing
 	resume_listening(desk);
@@ -413,6 +424,7 @@ static void stop_desk(void *self)
 
 static void free_desk(void *self)
 {
+	((struct services_desk *)self)->context->parcels.take = NULL;
 	sodium_memzero(self, sizeof(struct services_desk));
 	free(self);
 }
@@ -426,6 +438,21 @@ static void commit(void *self)
 	resume_listening(desk);
 	if (desk->greeted)
 		instruct(desk);
+}
+
+static void drain(void *self, bool on)
+{
+	struct services_desk *desk = self;
+	const bool has_changed = desk->drains != on;
+	desk->drains = on;
+	if (has_changed && desk->bridge.socket)
+		send_mesh(desk);
+}
+
+static void connected(void *self, const struct api_hello_answer *hello, bool restarted)
+{
+	(void)restarted;
+	drain(self, hello->draining);
 }
 
 // ---- telling ----
@@ -524,6 +551,8 @@ static uint64_t tick(void *self)
 		uv_poll_start(&desk->listener, UV_READABLE, on_connection);
 	if (desk->handover >= 0 && listener_renew(desk->handover, MODE) > 0)
 		drop_client(desk);
+	if (desk->bridge.socket && now_ms(desk) >= desk->keyed_ms + SEALING_KEY_MS)
+		send_mesh(desk);
 	return LISTENER_LOOK_MS;
 }
 
@@ -534,6 +563,8 @@ const struct service services_service = {
 	.stop = stop_desk,
 	.free = free_desk,
 	.tick = tick,
+	.connected = connected,
+	.drain = drain,
 	.commit = commit,
 	.verbs = verbs,
 	.counters = counters,

@@ -6,6 +6,7 @@
 #include "dataplane/stage/native_answer.h"
 #include "dataplane/stage/trunk.h"
 #include "dataplane/table/guard_budgets.h"
+#include "lib/wire/trunk_parcel.h"
 
 static void hello(struct pass *pass, unsigned at, const uint8_t *message, size_t size)
 {
@@ -38,8 +39,13 @@ void trunk_punt(struct pass *pass, unsigned at, struct api_trunk_punt *punt)
 	struct worker *worker = pass->burst.worker;
 	const struct headers *h = &pass->burst.headers[at];
 	worker->stats.stage[STAGE_guard].packets++;
+	// Parcels have another token bucket, so that a file cannot crowd out calls and handshakes.
+	const bool is_parcel = punt->kind == API_TRUNK_CONTROL &&
+			       trunk_is_parcel(pass_frame(pass, at) + h->payload_offset);
 	enum guard_verdict verdict =
-		guard_punt_signed(worker->guard, h->source, h->family, false, pass->tick);
+		is_parcel
+			? guard_punt(worker->guard, h->source, h->family, true, pass->tick)
+			: guard_punt_signed(worker->guard, h->source, h->family, false, pass->tick);
 	if (verdict != GUARD_ADMITS) {
 		pass_drop(pass, at,
 			verdict == GUARD_PREFIX_SPENT ? DROP_punt_budget : DROP_punt_total);

@@ -8,6 +8,7 @@
 #include "dataplane/table/guard_budgets.h"
 #include "lib/wire/cell.h"
 #include "lib/wire/far_data.h"
+#include "lib/wire/trunk_parcel.h"
 
 #include <rte_prefetch.h>
 
@@ -102,7 +103,11 @@ static inline __attribute__((always_inline)) void inside(
 		else
 			pass_drop(pass, o->at, DROP_trunk_budget);
 	} else if (h->payload_length >= NATIVE_HEADER_SIZE && data[0] == NATIVE_FIRST_CONTROL) {
-		trunk_control(pass, o->at, o->receive->slot, line->generation, carried);
+		if (!trunk_is_parcel(data) ||
+			affords(pass->burst.worker, line, h->payload_length, pass->tick))
+			trunk_control(pass, o->at, o->receive->slot, line->generation, carried);
+		else
+			pass_drop(pass, o->at, DROP_trunk_budget);
 	} else if (h->payload_length >= CELL_SMALL_SIZE && data[0] == CELL_FIRST &&
 		   pass->burst.worker->native->circuits != NULL) {
 		pass_add_cell(pass, o->at, o->receive->slot);
