@@ -9,7 +9,8 @@
 
 const char *mail_words_trouble(enum mail_trouble trouble, bool contact, char text[MAIL_WORDS_SIZE])
 {
-	const char *what = "the relay refuses; ask its operator";
+	const char *what = contact ? "the contact's relay refuses; ask its operator"
+				   : "the relay refuses; ask its operator";
 
 	switch (trouble) {
 	case MAIL_NOT_OFFERED:
@@ -92,4 +93,41 @@ const char *mail_words_day(uint32_t time, char text[MAIL_WORDS_DAY_SIZE])
 		strftime(text, MAIL_WORDS_DAY_SIZE, "%e %B", &local) == 0)
 		snprintf(text, MAIL_WORDS_DAY_SIZE, "later");
 	return text[0] == ' ' ? text + 1 : text;
+}
+
+const char *mail_words_forward(enum forward_result failure)
+{
+	switch (failure) {
+	case FORWARD_OWN_OLD:
+		return "your relay's release forwards no letters: ask its operator to update it";
+	case FORWARD_OWN_BUSY:
+		return "your relay forwards no letters for now: try again later";
+	case FORWARD_OWN_TOKEN:
+		return "your relay wants a token: get some with relaycall token, and add --tokens "
+		       "FILE";
+	case FORWARD_NO_MIDDLE:
+		return "your relay knows no middle relay with [services], which a hidden letter "
+		       "needs: ask its operator to join a larger mesh";
+	case FORWARD_MIDDLE_FAILS:
+		return "no middle relay answers: try again later";
+	case FORWARD_UNKNOWN:
+		return "the contact's relay is not in the mesh of your relay: ask the operators to "
+		       "join the two";
+	case FORWARD_SILENT:
+		return "the contact's relay does not answer: try again later, or ask its operator";
+	case FORWARD_BUSY:
+		return "the contact's relay is busy: try again later";
+	case FORWARD_NOT_SERVED:
+		return "the contact's relay keeps nothing for people who are away";
+	case FORWARD_OLD:
+		return "the contact's relay has a release that takes no forwarded letters: ask its "
+		       "operator to update it";
+	case FORWARD_FORGED:
+		return "a relay has altered the answer of the contact's relay: tell the operator "
+		       "of your relay";
+	case FORWARD_CLOCK:
+		return "the clock of this machine differs by days from the relay's: set it";
+	default:
+		return "your relay refuses to forward letters: ask its operator";
+	}
 }

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "endpoint/mail/mail.h"
+#include "endpoint/mail/mail_forward.h"
 
 enum { MAIL_WORDS_SIZE = 256, MAIL_WORDS_DAY_SIZE = 32 };
 
@@ -11,3 +12,6 @@ const char *mail_words_trouble(enum mail_trouble trouble, bool contact, char tex
 int mail_words_code(enum mail_trouble trouble);
 // "12 January", by the local clock.
 const char *mail_words_day(uint32_t time, char text[MAIL_WORDS_DAY_SIZE]);
+
+// Returns which party has failed to forward, a colon, and what to do.
+const char *mail_words_forward(enum forward_result failure);

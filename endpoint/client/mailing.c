@@ -2,16 +2,11 @@
 // See mailing.h.
 #include "endpoint/client/mailing.h"
 
-#include "endpoint/mail/https.h"
 #include "endpoint/account/contacts.h"
 #include "endpoint/client/arrival.h"
-#include "endpoint/client/mail_file.h"
-#include "endpoint/client/mail_inbox.h"
-#include "endpoint/client/mail_patience.h"
-#include "endpoint/client/mail_words.h"
-#include "endpoint/client/mail_yield.h"
 #include "endpoint/client/purse.h"
 #include "lib/crypto/blake3.h"
+#include "endpoint/client/mailing_visit.h"
 
 #include <sodium.h>
 
@@ -21,50 +16,8 @@
 #include <sys/stat.h>
 #include <time.h>
 
-enum { VISITS_MAX = 2 * ENDPOINT_CONTACT_RELAYS_MAX }; // one contact's relays, and our own
-
-struct visit {
-	enum mail_place place;
-	struct endpoint_contact_relay relay;
-	struct endpoint_contact to;
-};
-
-struct mailing {
-	uv_loop_t *loop;
-	struct operation *op;
-	void (*done)(void *context, const struct mailing_result *result);
-	void *context;
-	struct endpoint_contact_relay own[ENDPOINT_CONTACT_RELAYS_MAX];
-	size_t own_count;
-	struct mail *mail; // has secrets, so only while a relay answers
-	struct mail_file file;
-	struct mail_inbox inbox;
-	struct id_set stalled; // contacts whose queued texts were reported
-	uv_timer_t timer;
-
-	// ---- of the round ----
-	bool busy;
-	bool leaving;        // something for a contact; else our own letters
-	size_t next_contact; // in the book: those before it have had their receipts
-	struct visit visits[VISITS_MAX];
-	unsigned visit, visit_count;
-	struct https *https; // of the visit
-	struct mail_yield yield;
-	struct mail_patience patience;
-	struct mailing_result result;
-
-	// ---- what is left for a contact ----
-	const char *text; // or
-	const char *name;
-	uint64_t size;
-	uint8_t identity[MAIL_KEY_SIZE]; // of the file
-	bool sealed;                     // at the relay, or on its way there
-};
-
-static void go_on(struct mailing *g);
 static void begin_visit(struct mailing *g);
 static void add_owed(struct mailing *g);
-static bool has_other(const struct mailing *g);
 
 // ---- the core ----
 
@@ -81,7 +34,7 @@ static bool read_sent(void *context, uint64_t offset, uint8_t *out, size_t size)
 	return sent_file_read(inbox->sent, offset, out, size);
 }
 
-static bool begin_core(struct mailing *g)
+bool mailing_begin_core(struct mailing *g)
 {
 	struct mail_calls calls = mail_inbox_calls(&g->inbox);
 	struct identity identity;
@@ -91,7 +44,7 @@ static bool begin_core(struct mailing *g)
 	if (operation_identity(g->op, &identity) != BR_OK)
 		return false;
 	calls.read_sent = read_sent;
-	if (g->op->settings.tokens != NULL) {
+	if (g->op->settings.tokens != NULL && g->at_own) {
 		calls.token = purse_take;
 		calls.token_context = g->op;
 	}
@@ -151,16 +104,9 @@ static void on_finished(uv_timer_t *timer)
 	g->done(g->context, &result);
 }
 
-static void leave_relay(struct mailing *g)
-{
-	mail_yield_visit(&g->yield, NULL);
-	https_close(g->https);
-	g->https = NULL;
-}
-
 static void expire_offline(struct mailing *g)
 {
-	if (begin_core(g) && mail_file_open(&g->file) == 0) {
+	if (mailing_begin_core(g) && mail_file_open(&g->file) == 0) {
 		mail_expire(g->mail, &g->file.state, (uint32_t)time(NULL));
 		(void)mail_file_close(&g->file);
 	}
@@ -169,7 +115,7 @@ static void expire_offline(struct mailing *g)
 
 static void finish(struct mailing *g)
 {
-	leave_relay(g);
+	visit_close(g);
 	if (!g->leaving && !g->result.reached)
 		expire_offline(g);
 	uv_timer_start(&g->timer, on_finished, 0, 0);
@@ -177,22 +123,22 @@ static void finish(struct mailing *g)
 
 // A contact's other relay is for when the first has failed, and our own keys for when something was
 // left. Receipts for what has come follow in the same round.
-static void next_visit(struct mailing *g)
+void mailing_next(struct mailing *g)
 {
-	leave_relay(g);
+	visit_close(g);
 	end_post(g);
 	end_core(g);
-	g->visit++;
-	while (g->visit < g->visit_count && g->leaving &&
-		g->sealed == (g->visits[g->visit].place == MAIL_CONTACT))
-		g->visit++;
+	do
+		g->plan.at = mail_plan_next(&g->plan);
+	while (g->plan.at < g->plan.count && g->leaving &&
+		g->sealed == (mailing_visit(g)->place == MAIL_CONTACT));
 	begin_visit(g);
 }
 
 // Reports once why the queued texts for the visited contact have not left.
 static void report_stalled(struct mailing *g, const char *text)
 {
-	const struct mail_person to = mail_person_of(&g->visits[g->visit].to);
+	const struct mail_person to = mail_person_of(&g->plan.to);
 	const struct arrival_from from = {.delivery_key = to.delivery, .identity_key = to.identity};
 	char name[ARRIVAL_NAME_SIZE];
 
@@ -207,170 +153,24 @@ static void report_stalled(struct mailing *g, const char *text)
 }
 
 // What went wrong counts, but not with keys that are left on the way, or with receipts.
-static void give_up_visit(struct mailing *g, int code, enum mail_trouble trouble, const char *text)
+void mailing_give_up(struct mailing *g, int code, enum mail_trouble trouble, const char *text)
 {
-	if (g->leaving == (g->visits[g->visit].place == MAIL_CONTACT)) {
+	if (g->leaving == (mailing_visit(g)->place == MAIL_CONTACT)) {
 		g->result.code = code;
 		g->result.trouble = trouble;
 		snprintf(g->result.text, sizeof(g->result.text), "%s", text);
-	} else if (!g->leaving && !has_other(g)) {
+	} else if (!g->leaving && !mail_plan_has_other(&g->plan)) {
 		report_stalled(g, text);
 	}
-	next_visit(g);
-}
-
-// ---- steps ----
-
-static void on_again(uv_timer_t *timer)
-{
-	go_on(timer->data);
-}
-
-static void on_retry(uv_timer_t *timer)
-{
-	const struct mailing *g = timer->data;
-	https_again(g->https);
-}
-
-static void retry(
-	struct mailing *g, int64_t after_ms, int code, enum mail_trouble trouble, const char *text)
-{
-	if (after_ms == MAIL_PATIENCE_OVER)
-		give_up_visit(g, code, trouble, text);
-	else
-		uv_timer_start(&g->timer, on_retry, (uint64_t)after_ms, 0);
-}
-
-static void end_visit(struct mailing *g)
-{
-	const enum mail_trouble trouble = mail_trouble(g->mail);
-	char text[MAIL_WORDS_SIZE];
-
-	if (trouble == MAIL_NO_TROUBLE) {
-		if (g->leaving && mail_posted(g->mail) != 0)
-			g->result.code = BR_OK;
-		next_visit(g);
-		return;
-	}
-	mail_words_trouble(trouble, g->visits[g->visit].place == MAIL_CONTACT, text);
-	if (trouble == MAIL_UNREAD && g->inbox.sent != NULL) {
-		snprintf(text, sizeof(text), "%s", sent_file_trouble(g->inbox.sent));
-		g->visit_count = g->visit + 1; // another relay would not mend it
-	}
-	const int code = mail_words_code(trouble);
-	int64_t after_ms = MAIL_PATIENCE_OVER;
-	if (trouble == MAIL_BUSY)
-		after_ms = mail_patience_busy(&g->patience, endpoint_driver_now().monotonic_ms,
-			mail_progress(g->mail), mail_busy(g->mail), g->leaving && g->text == NULL);
-	retry(g, after_ms, code, trouble, text);
-}
-
-// mail_file.c has said what is wrong with the file.
-static void give_up_unwritten(struct mailing *g)
-{
-	give_up_visit(g, BR_ERROR, MAIL_NO_TROUBLE,
-		"letters need this file: put that right, then run the same command again");
-}
-
-static void go_on(struct mailing *g)
-{
-	struct mail_request request;
-	enum mail_step step = MAIL_FAILED;
-
-	if (mail_file_open(&g->file) == 0) {
-		step = mail_next(g->mail, &g->file.state, (uint32_t)time(NULL), &request);
-		if (mail_file_close(&g->file) != 0)
-			step = MAIL_NOTHING;
-	} else {
-		step = MAIL_NOTHING;
-	}
-	if (step == MAIL_ASK)
-		mail_yield_send(&g->yield, &request);
-	else if (step == MAIL_AGAIN)
-		uv_timer_start(&g->timer, on_again, 0, 0);
-	else if (step == MAIL_NOTHING)
-		give_up_unwritten(g);
-	else
-		end_visit(g);
-}
-
-// False: the answer was not kept, so the same request would follow again, and for ever.
-static bool hear(struct mailing *g, const struct https_answer *answer)
-{
-	if (mail_file_open(&g->file) != 0)
-		return false;
-	mail_answer(g->mail, &g->file.state, (uint32_t)time(NULL), answer->status, answer->body,
-		answer->size, !answer->broken);
-	return mail_file_close(&g->file) == 0;
-}
-
-// ---- the relay ----
-
-static void on_ready(void *context, const uint8_t *node, const uint8_t *relay_key)
-{
-	struct mailing *g = context;
-	const struct visit *visit = &g->visits[g->visit];
-
-	if (!begin_core(g)) {
-		give_up_visit(g, BR_ERROR, MAIL_NO_MEMORY, "there is no memory");
-		return;
-	}
-	mail_visit(g->mail, node, relay_key, visit->place, &visit->to, (uint32_t)time(NULL));
-	g->patience.reached = true;
-	if (mail_trouble(g->mail) == MAIL_NO_TROUBLE)
-		g->result.reached = true;
-	go_on(g);
-}
-
-static void on_answer(void *context, const struct https_answer *answer)
-{
-	struct mailing *g = context;
-	struct https_answer whole = *answer;
-
-	mail_patience_heard(&g->patience, endpoint_driver_now().monotonic_ms);
-	if (!mail_yield_answer(&g->yield, &whole))
-		return;
-	if (hear(g, &whole))
-		go_on(g);
-	else
-		give_up_unwritten(g);
-}
-
-static void on_trouble(void *context, enum https_trouble trouble, const char *text)
-{
-	struct mailing *g = context;
-	const bool hopeless = trouble != HTTPS_SILENT && trouble != HTTPS_BROKEN;
-
-	if (trouble == HTTPS_BROKEN && !hear(g, &(struct https_answer){.broken = true}))
-		give_up_unwritten(g);
-	else if (hopeless)
-		give_up_visit(g, BR_UNREACHABLE,
-			trouble == HTTPS_NO_SERVICES ? MAIL_NOT_OFFERED : MAIL_NO_TROUBLE, text);
-	else
-		retry(g,
-			mail_patience_silent(&g->patience, endpoint_driver_now().monotonic_ms,
-				mailing_progress(g)),
-			BR_UNREACHABLE, MAIL_NO_TROUBLE, text);
-}
-
-// Whether the next visit is at another relay of ours, or of the same contact.
-static bool has_other(const struct mailing *g)
-{
-	const struct visit *visit = &g->visits[g->visit];
-
-	return g->visit + 1 < g->visit_count && visit[1].place == visit->place &&
-	       (visit->place != MAIL_CONTACT ||
-		       memcmp(visit->to.identity_key, visit[1].to.identity_key, MAIL_KEY_SIZE) ==
-			       0);
+	mailing_next(g);
 }
 
 // An earlier relay of the contact has taken all receipts.
 static bool is_done(struct mailing *g)
 {
-	const struct visit *visit = &g->visits[g->visit];
-	const struct mail_person person = mail_person_of(&visit->to);
+	const struct mail_person person = mail_person_of(&g->plan.to);
 
-	if (g->leaving || visit->place != MAIL_CONTACT || mail_file_open(&g->file) != 0)
+	if (g->leaving || mailing_visit(g)->place != MAIL_CONTACT || mail_file_open(&g->file) != 0)
 		return false;
 	const bool waits = mail_waits(&g->file.state, &person, (uint32_t)time(NULL));
 	(void)mail_file_close(&g->file);
@@ -379,58 +179,38 @@ static bool is_done(struct mailing *g)
 
 static void begin_visit(struct mailing *g)
 {
-	static const struct https_calls calls = {
-		.ready = on_ready, .answer = on_answer, .trouble = on_trouble};
-
-	while (g->visit < g->visit_count && is_done(g))
-		g->visit++;
-	if (g->visit == g->visit_count && g->visit > 0 && !g->leaving)
+	struct mail_plan *plan = &g->plan;
+	if (plan->at < plan->count && is_done(g))
+		plan->at = plan->count;
+	if (plan->at == plan->count && plan->at > 0 && !g->leaving)
 		add_owed(g);
-	if (g->visit == g->visit_count) {
+	if (plan->at == plan->count)
 		finish(g);
-		return;
-	}
-	// The letter is there, so our own keys, which only go along, are not worth a long wait.
-	const bool is_hasty = has_other(g) || g->visits[g->visit].place == MAIL_OWN_KEYS;
-	mail_patience_begin(&g->patience, endpoint_driver_now().monotonic_ms, is_hasty);
-	g->https = https_open(g->loop, &g->visits[g->visit].relay, &calls, g);
-	mail_yield_visit(&g->yield, g->https);
-	if (g->https == NULL)
-		give_up_visit(g, BR_ERROR, MAIL_NO_MEMORY, "there is no memory");
+	else
+		visit_begin(g);
 }
 
 // ---- which relays ----
-
-static void add_visit(struct mailing *g, enum mail_place place,
-	const struct endpoint_contact_relay *relay, const struct endpoint_contact *to)
-{
-	struct visit *visit = &g->visits[g->visit_count++];
-	visit->place = place;
-	visit->relay = *relay;
-	if (to != NULL)
-		visit->to = *to;
-}
 
 // Replaces the finished visits by those of the next contact for whom something waits.
 static void add_owed(struct mailing *g)
 {
 	struct contacts book;
 
-	g->visit = g->visit_count = 0;
+	mail_plan_clear(&g->plan);
+	g->unpassed[0] = 0;
 	if (operation_contacts(g->op, &book) != BR_OK)
 		return;
 	if (mail_file_open(&g->file) == 0) {
-		while (g->visit_count == 0 && g->next_contact < book.count) {
+		while (g->plan.count == 0 && g->next_contact < book.count) {
 			const size_t i = g->next_contact++;
 			const struct endpoint_contact *to = &book.entries[i].contact;
 			const struct mail_person person = mail_person_of(to);
-			if (to->relay_count == 0 || book.entries[i].hidden ||
-				book.entries[i].blocked)
+			if (to->relay_count == 0 || book.entries[i].blocked)
 				continue;
-			const bool waits =
-				mail_waits(&g->file.state, &person, (uint32_t)time(NULL));
-			for (size_t k = 0; waits && k < to->relay_count; k++)
-				add_visit(g, MAIL_CONTACT, &to->relays[k], to);
+			if (mail_waits(&g->file.state, &person, (uint32_t)time(NULL)))
+				(void)mail_plan_add_contact(
+					&g->plan, to, operation_privacy(g->op, &book.entries[i]));
 		}
 		(void)mail_file_close(&g->file);
 	}
@@ -444,15 +224,15 @@ static void begin_round(struct mailing *g, bool leaving, unsigned patience_ms)
 	g->sealed = false;
 	g->next_contact = 0;
 	g->patience.usual_ms = patience_ms;
-	g->visit = g->visit_count = 0;
+	mail_plan_clear(&g->plan);
+	g->unpassed[0] = 0;
 	g->result = (struct mailing_result){0};
 }
 
 void mailing_fetch(struct mailing *g, unsigned patience_ms)
 {
 	begin_round(g, false, patience_ms);
-	for (size_t i = 0; i < g->own_count; i++)
-		add_visit(g, MAIL_OWN, &g->own[i], NULL);
+	mail_plan_add_own(&g->plan, MAIL_OWN);
 	begin_visit(g);
 }
 
@@ -462,10 +242,16 @@ static void leave(struct mailing *g, const uint8_t *id, const struct endpoint_co
 {
 	begin_round(g, true, patience_ms);
 	memcpy(g->result.id, id, sizeof(g->result.id));
-	for (size_t i = 0; i < contact->relay_count; i++)
-		add_visit(g, MAIL_CONTACT, &contact->relays[i], contact);
-	for (size_t i = 0; i < g->own_count; i++)
-		add_visit(g, MAIL_OWN_KEYS, &g->own[i], NULL);
+	if (g->op->settings.timeout_s > 0)
+		g->until_ms = uv_now(g->loop) + g->op->settings.timeout_s * UINT64_C(1000);
+	if (mail_plan_add_contact(&g->plan, contact, g->op->privacy)) {
+		mail_plan_add_own(&g->plan, MAIL_OWN_KEYS);
+	} else {
+		g->result.code = BR_UNREACHABLE;
+		snprintf(g->result.text, sizeof(g->result.text),
+			"this privacy setting needs a relay of your own, and a card with the key "
+			"of the contact's relay: see relaycall id --relay and --relay-key");
+	}
 	begin_visit(g);
 }
 
@@ -533,15 +319,15 @@ uint64_t mailing_progress(const struct mailing *g)
 // The setting "relay" stands for the first noted one.
 static void choose_relays(struct mailing *g, const struct identity *identity)
 {
-	memcpy(g->own, identity->relays, sizeof(g->own));
-	g->own_count = identity->relay_count;
+	memcpy(g->plan.own, identity->relays, sizeof(g->plan.own));
+	g->plan.own_count = identity->relay_count;
 	if (g->op->settings.relay.address_count > 0) {
-		g->own[0] = g->op->settings.relay;
-		g->own_count = g->own_count > 0 ? g->own_count : 1;
+		g->plan.own[0] = g->op->settings.relay;
+		g->plan.own_count = g->plan.own_count > 0 ? g->plan.own_count : 1;
 	}
 	if (g->op->settings.relay.has_key) {
-		g->own[0].has_key = true;
-		memcpy(g->own[0].key, g->op->settings.relay.key, ENDPOINT_KEY_SIZE);
+		g->plan.own[0].has_key = true;
+		memcpy(g->plan.own[0].key, g->op->settings.relay.key, ENDPOINT_KEY_SIZE);
 	}
 }
 
@@ -561,7 +347,8 @@ struct mailing *mailing_open(uv_loop_t *loop, struct operation *op, const struct
 	g->inbox.op = g->file.op = op;
 	choose_relays(g, identity);
 	uv_timer_init(loop, &g->timer);
-	g->timer.data = g;
+	uv_timer_init(loop, &g->deadline);
+	g->timer.data = g->deadline.data = g;
 	mail_yield_begin(&g->yield, loop, op->settings.identity);
 	return g;
 }
@@ -582,11 +369,13 @@ void mailing_close(struct mailing *g)
 {
 	if (g == NULL)
 		return;
-	leave_relay(g);
+	visit_close(g);
 	end_core(g);
 	id_set_clear(&g->stalled);
+	id_set_clear(&g->exposed);
 	id_set_clear(&g->inbox.told);
 	uv_timer_stop(&g->timer);
+	uv_close((uv_handle_t *)&g->deadline, NULL);
 	g->yield.timer.data = g;
 	uv_close((uv_handle_t *)&g->yield.timer, on_yield_closed);
 }

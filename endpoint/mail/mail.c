@@ -3,7 +3,6 @@
 #include "endpoint/mail/private.h"
 
 #include "lib/wire/native.h"
-#include "lib/wire/token.h"
 
 #include <sodium.h>
 
@@ -12,8 +11,6 @@
 #include <string.h>
 
 enum {
-	PUZZLE_SLICE = 4096,
-	PUZZLE_BITS_MAX = 24,
 	UNANSWERED_MAX = 3,
 	BUSY_S = 60,      // if the relay does not say how long
 	RESENDS_MAX = 32, // in one visit, so that they do not fill the contact's queue
@@ -100,79 +97,26 @@ static void take_node(struct mail *m, const uint8_t *body, uint32_t now)
 
 	if (services_node_parse(body, SERVICES_NODE_SIZE, &node) != 0)
 		return;
-	m->admission = node.admission;
-	m->difficulty = node.difficulty;
 	m->offers = node.offers;
 	m->epoch_seconds = node.epoch_seconds;
 	m->epochs = node.epochs;
 	m->ahead = (int64_t)node.time - now;
 	mail_clock_set(m, now);
-	memcpy(m->cookie, node.cookie, sizeof(m->cookie));
-	m->has_credit = node.credit != NULL;
-	if (m->has_credit)
-		memcpy(m->credit, node.credit, sizeof(m->credit));
-	m->solving = false;
-}
-
-static bool solve(struct mail *m)
-{
-	if (!m->solving)
-		mail_random(m, m->solution, sizeof(m->solution));
-	m->solving = true;
-	for (unsigned i = 0; i < PUZZLE_SLICE; i++) {
-		if (services_puzzle_bits(m->cookie, m->solution) >= m->difficulty)
-			return true;
-		sodium_increment(m->solution, sizeof(m->solution));
-	}
-	return false;
-}
-
-static int buy_by_token(struct mail *m, struct mail_request *request)
-{
-	struct services_purchase purchase = {.cookie = m->cookie, .kind = NATIVE_ADMISSION_TOKEN};
-	struct endpoint_token token;
-	struct voprf_output output;
-	uint8_t key[TOKEN_KEY_SIZE];
-
-	if (m->calls.token == NULL || !m->calls.token(m->calls.token_context, &token))
-		return mail_fail(m, MAIL_TOKEN_WANTED);
-	purchase.key_id = token.key_id;
-	purchase.nonce = token.nonce;
-	const size_t size = services_purchase_build(m->body, MAIL_BODY_MAX, &purchase);
-	memcpy(output.bytes, token.output, sizeof(output.bytes));
-	token_key(key, &output);
-	token_mac(m->body + SERVICES_TOKEN_COVERED, key, m->body, SERVICES_TOKEN_COVERED);
-	sodium_memzero(&token, sizeof(token));
-	sodium_memzero(&output, sizeof(output));
-	sodium_memzero(key, sizeof(key));
-	return mail_ask(request, "POST", "/v1/credit", m, size);
+	m->credit.is_held = false;
+	mail_credit_take_node(&m->credit, &node);
 }
 
 static int buy_next(struct mail *m, struct mail_state *state, struct mail_request *request)
 {
-	struct services_purchase purchase = {
-		.cookie = m->cookie, .kind = NATIVE_ADMISSION_PUZZLE, .solution = m->solution};
-
 	(void)state;
-	if (m->admission == NATIVE_ADMISSION_TOKEN)
-		return buy_by_token(m, request);
-	if (m->difficulty > PUZZLE_BITS_MAX)
-		return mail_fail(m, MAIL_PUZZLE);
-	if (!solve(m))
-		return MAIL_AGAIN;
-	return mail_ask(request, "POST", "/v1/credit", m,
-		services_purchase_build(m->body, MAIL_BODY_MAX, &purchase));
+	return (int)mail_credit_buy(&m->credit, &m->calls, request, &m->trouble);
 }
 
 static void buy_answer(struct mail *m, struct mail_state *state, unsigned status,
 	const uint8_t *body, size_t size, bool whole)
 {
 	(void)state, (void)whole;
-	m->solving = false;
-	if (status != 200 || size != SERVICES_CREDIT_SIZE)
-		return;
-	m->has_credit = true;
-	memcpy(m->credit, body, SERVICES_CREDIT_SIZE);
+	mail_credit_bought(&m->credit, status, body, size);
 }
 
 static const struct mail_work buying = {.next = buy_next, .answer = buy_answer};
@@ -337,6 +281,7 @@ struct mail *mail_create(const struct mail_owner *owner, const struct mail_calls
 	if (m == NULL)
 		return NULL;
 	m->calls = *calls;
+	m->piece = SERVICES_CHUNK_MAX;
 	m->page = MAIL_NO_PAGE;
 	m->part = malloc(MAIL_HASHED);
 	m->body = malloc(MAIL_BODY_MAX);
@@ -388,4 +333,9 @@ uint32_t mail_posted(const struct mail *m)
 uint64_t mail_progress(const struct mail *m)
 {
 	return m->progress;
+}
+
+void mail_limit_piece(struct mail *m, uint32_t bytes)
+{
+	m->piece = bytes;
 }

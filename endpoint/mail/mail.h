@@ -146,6 +146,9 @@ enum mail_step mail_next(
 void mail_answer(struct mail *mail, struct mail_state *state, uint32_t now, unsigned status,
 	const uint8_t *body, size_t size, bool whole);
 
+// Limits the bytes of a file in one request, to a multiple of SERVICES_BLOCK_SIZE.
+void mail_limit_piece(struct mail *mail, uint32_t bytes);
+
 enum mail_trouble mail_trouble(const struct mail *mail);
 // After MAIL_BUSY: seconds.
 uint32_t mail_busy(const struct mail *mail);

@@ -252,12 +252,12 @@ static int ask_keys(struct mail *m, struct mail_request *request)
 {
 	struct bundle_month month;
 
-	if (!m->has_credit)
+	if (!m->credit.is_held)
 		return MAIL_ASK_FOR_CREDIT;
 	if (bundle_month_make(&month, m->to.peer.namespace_id, m->person.delivery,
 		    services_month(mail_epoch(m))) != 0)
 		return mail_fail(m, MAIL_BAD_KEYS);
-	const struct services_take take = {.credit = m->credit, .address = month.address};
+	const struct services_take take = {.credit = m->credit.bytes, .address = month.address};
 	m->taking = true;
 	return mail_ask(request, "POST", "/v1/prekeys/take", m,
 		services_take_build(m->body, MAIL_BODY_MAX, &take));
@@ -328,12 +328,12 @@ static int put_letter(struct mail *m, struct mail_state *state, struct mail_outg
 	const uint32_t epoch = mail_epoch(m);
 	uint8_t blinded[BLINDING_KEY_SIZE], address[EPOCH_ADDRESS_SIZE];
 
-	if (!m->has_credit)
+	if (!m->credit.is_held)
 		return MAIL_ASK_FOR_CREDIT;
 	if (epoch_public_key(blinded, m->to.peer.namespace_id, m->person.delivery, epoch) != 0)
 		return mail_fail(m, MAIL_BAD_KEYS);
 	epoch_address(address, m->to.peer.namespace_id, blinded, epoch);
-	struct services_put put = {.credit = m->credit,
+	struct services_put put = {.credit = m->credit.bytes,
 		.count = 1,
 		.letters = {{.address = address, .size = letter->size, .bytes = letter->bytes}}};
 	m->taking = false;

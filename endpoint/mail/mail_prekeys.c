@@ -167,7 +167,7 @@ static int upload(
 	uint8_t blinded[BLINDING_KEY_SIZE];
 	static_assert(ITEMS * SERVICES_ITEM_SIZE + SERVICES_BUNDLE_SIZE <= MAIL_HASHED, "room");
 
-	if (!m->has_credit)
+	if (!m->credit.is_held)
 		return MAIL_ASK_FOR_CREDIT;
 	if (pile == NULL)
 		pile = mail_add_pile(state);
@@ -184,8 +184,8 @@ static int upload(
 	if (!made)
 		return mail_fail(m, MAIL_NO_MEMORY);
 	month_key(m, number, &secret, blinded);
-	const struct services_prekeys body = {.cookie = m->cookie,
-		.credit = m->credit,
+	const struct services_prekeys body = {.cookie = m->credit.cookie,
+		.credit = m->credit.bytes,
 		.month = number,
 		.address = month.address,
 		.key = blinded,
@@ -213,8 +213,10 @@ static int ask_left(struct mail *m, uint32_t number, struct mail_request *reques
 	if (bundle_month_make(&month, m->namespace_id, m->self.delivery, number) != 0)
 		return mail_fail(m, MAIL_UNKNOWN);
 	month_key(m, number, &secret, blinded);
-	const struct services_ask_left body = {
-		.cookie = m->cookie, .month = number, .address = month.address, .key = blinded};
+	const struct services_ask_left body = {.cookie = m->credit.cookie,
+		.month = number,
+		.address = month.address,
+		.key = blinded};
 	m->month = number;
 	m->asks_left = true;
 	m->checks_prekeys = false;

@@ -118,7 +118,7 @@ static int pull_next(struct mail *m, struct mail_state *state, struct mail_reque
 		return MAIL_NOTHING;
 	if (m->last == 0)
 		begin(m, state);
-	pull = (struct services_pull){.cookie = m->cookie, .most = MOST};
+	pull = (struct services_pull){.cookie = m->credit.cookie, .most = MOST};
 	for (uint32_t epoch = m->from; epoch <= m->last && pull.count < SERVICES_PULL_COUNT;
 		epoch++) {
 		const uint16_t i = pull.count++;

@@ -57,11 +57,11 @@ static int announce(struct mail *m, const struct mail_upload *upload, struct mai
 	const struct chunk chunk = chunk_at(m->size, upload->chunks);
 	struct services_chunk_path writer, reader;
 
-	if (!m->has_credit)
+	if (!m->credit.is_held)
 		return MAIL_ASK_FOR_CREDIT;
 	chunk_path(&writer, upload->epoch, upload->key, upload->writer_seed, upload->chunks);
 	chunk_path(&reader, upload->epoch, upload->key, upload->reader_seed, upload->chunks);
-	const struct services_chunk announced = {.credit = m->credit,
+	const struct services_chunk announced = {.credit = m->credit.bytes,
 		.epoch = upload->epoch,
 		.id = writer.id,
 		.writer = writer.secret,
@@ -72,9 +72,10 @@ static int announce(struct mail *m, const struct mail_upload *upload, struct mai
 		services_chunk_build(m->body, MAIL_BODY_MAX, &announced));
 }
 
-static bool seal_rest(struct mail *m, const struct mail_upload *upload, const struct chunk *chunk)
+static bool seal_rest(
+	struct mail *m, const struct mail_upload *upload, const struct chunk *chunk, uint32_t end)
 {
-	const uint32_t blocks = services_chunk_size(chunk->size) / SERVICES_BLOCK_SIZE;
+	const uint32_t blocks = end / SERVICES_BLOCK_SIZE;
 	struct chunk_cipher cipher;
 	uint8_t *to = m->body;
 	bool good = true;
@@ -98,15 +99,17 @@ static int put_rest(struct mail *m, const struct mail_upload *upload, struct mai
 {
 	const struct chunk chunk = chunk_at(m->size, upload->chunks);
 	const uint32_t whole = services_chunk_size(chunk.size);
-	const struct services_range range = {m->chunk_stored, whole};
+	const uint32_t size =
+		whole - m->chunk_stored < m->piece ? whole - m->chunk_stored : m->piece;
+	const struct services_range range = {m->chunk_stored, m->chunk_stored + size};
 	struct services_chunk_path writer;
 	char path[SERVICES_CHUNK_PATH_SIZE], text[SERVICES_RANGE_SIZE];
 
-	if (!seal_rest(m, upload, &chunk))
+	if (!seal_rest(m, upload, &chunk, range.end))
 		return mail_fail(m, MAIL_UNREAD);
 	chunk_path(&writer, upload->epoch, upload->key, upload->writer_seed, upload->chunks);
 	services_chunk_path_build(path, &writer);
-	mail_ask(request, "PUT", path, m, whole - m->chunk_stored);
+	mail_ask(request, "PUT", path, m, size);
 	services_content_range_build(text, &range, whole);
 	strcpy(request->header, "Content-Range: ");
 	strcat(request->header, text);
@@ -160,7 +163,8 @@ static void upload_answer(struct mail *m, struct mail_state *state, unsigned sta
 		m->chunk_announced = false;
 		if (status == 404)
 			mail_fail(m, MAIL_NOT_OFFERED);
-	} else if (services_stored_parse(body, size, &stored) != 0) {
+	} else if (services_stored_parse(body, size, &stored) != 0 ||
+		   stored.bytes > services_chunk_size(chunk_at(m->size, upload->chunks).size)) {
 		mail_fail(m, MAIL_UNKNOWN);
 	} else if (stored.bytes == services_chunk_size(chunk_at(m->size, upload->chunks).size)) {
 		chunk_done(m, state);

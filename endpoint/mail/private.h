@@ -8,6 +8,7 @@
 #include "endpoint/mail/bundle.h"
 #include "endpoint/mail/chunks.h"
 #include "lib/crypto/blake3.h"
+#include "endpoint/mail/mail_credit.h"
 
 enum {
 	MAIL_ASK_FOR_CREDIT = 100, // a work's answer to mail.c: nothing can be done without
@@ -39,9 +40,8 @@ struct mail {
 	uint8_t relay_key[MAIL_KEY_SIZE];
 	struct endpoint_contact to;
 	struct mail_person person; // the same one
-	bool has_credit;
-	uint8_t cookie[SERVICES_COOKIE_SIZE], credit[SERVICES_CREDIT_SIZE];
-	uint8_t admission, difficulty, offers;
+	struct mail_credit credit;
+	uint8_t offers;
 	uint32_t epoch_seconds, epochs;
 	int64_t ahead;       // the relay's clock before ours
 	uint32_t own_now;    // by our clock
@@ -50,9 +50,6 @@ struct mail {
 	unsigned unanswered; // 401 in a row
 	enum mail_trouble trouble;
 	uint32_t busy;
-
-	uint8_t solution[SERVICES_SOLUTION_SIZE];
-	bool solving;
 
 	// ---- what is posted ----
 	uint8_t kind; // 0: nothing, or it is sealed
@@ -84,7 +81,7 @@ struct mail {
 	uint64_t progress;
 	bool upload_begun; // by this struct, not by an earlier run
 	bool chunk_announced;
-	uint32_t chunk_stored;
+	uint32_t chunk_stored, piece;
 	bool open; // a file comes
 	uint8_t open_id[MAIL_ID_SIZE];
 	uint64_t have;

@@ -1,0 +1,364 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// One visit of a relay: connects, sends the core's requests, forwarded or not, and retries.
+#include "endpoint/client/mailing_visit.h"
+
+#include "endpoint/client/arrival.h"
+#include "endpoint/client/purse.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+enum { LEAST_MS = 1000 }; // for a visit, after earlier ones have used up the time-out
+
+static void go_on(struct mailing *g);
+
+static bool is_forwarded(const struct mailing *g)
+{
+	return mailing_visit(g)->way == PLAN_FORWARDED || mailing_visit(g)->way == PLAN_RETRIED;
+}
+
+static const struct endpoint_contact_relay *its_relay(const struct mailing *g)
+{
+	return &g->plan.to.relays[mailing_visit(g)->its];
+}
+
+// Notes that another way to the same relay would change nothing.
+static void settle(struct mailing *g)
+{
+	g->plan.is_settled[mailing_visit(g)->its] = true;
+}
+
+// ---- failures ----
+
+static void on_retry(uv_timer_t *timer)
+{
+	const struct mailing *g = timer->data;
+	https_again(g->https);
+}
+
+static void retry(
+	struct mailing *g, int64_t after_ms, int code, enum mail_trouble trouble, const char *text)
+{
+	if (after_ms == MAIL_PATIENCE_OVER)
+		mailing_give_up(g, code, trouble, text);
+	else
+		uv_timer_start(&g->timer, on_retry, (uint64_t)after_ms, 0);
+}
+
+static void end_visit(struct mailing *g)
+{
+	const enum mail_trouble trouble = mail_trouble(g->mail);
+	char text[MAIL_WORDS_SIZE];
+
+	if (trouble == MAIL_NO_TROUBLE) {
+		if (g->leaving && mail_posted(g->mail) != 0)
+			g->result.code = BR_OK;
+		settle(g);
+		mailing_next(g);
+		return;
+	}
+	mail_words_trouble(trouble, mailing_visit(g)->place == MAIL_CONTACT, text);
+	if (trouble == MAIL_TOKEN_WANTED && !g->at_own)
+		snprintf(text, sizeof(text),
+			"the contact's relay wants a token, but tokens are spent only at your own "
+			"relay: if they are for that relay, name it with --relay");
+	if (trouble == MAIL_UNREAD && g->inbox.sent != NULL) {
+		snprintf(text, sizeof(text), "%s", sent_file_trouble(g->inbox.sent));
+		g->plan.count = g->plan.at + 1; // another relay would not mend it
+	}
+	const int code = mail_words_code(trouble);
+	int64_t after_ms = MAIL_PATIENCE_OVER;
+	if (trouble == MAIL_BUSY)
+		after_ms = mail_patience_busy(&g->patience, endpoint_driver_now().monotonic_ms,
+			mail_progress(g->mail), mail_busy(g->mail), g->leaving && g->text == NULL);
+	if (after_ms == MAIL_PATIENCE_OVER)
+		settle(g);
+	retry(g, after_ms, code, trouble, text);
+}
+
+// mail_file.c has said what is wrong with the file.
+static void give_up_unwritten(struct mailing *g)
+{
+	settle(g);
+	mailing_give_up(g, BR_ERROR, MAIL_NO_TROUBLE,
+		"letters need this file: put that right, then run the same command again");
+}
+
+// False: the answer was not kept, so the same request would follow again, and for ever.
+static bool hear(struct mailing *g, const struct https_answer *answer)
+{
+	if (mail_file_open(&g->file) != 0)
+		return false;
+	mail_answer(g->mail, &g->file.state, (uint32_t)time(NULL), answer->status, answer->body,
+		answer->size, !answer->broken);
+	return mail_file_close(&g->file) == 0;
+}
+
+// Handles a relay that is not reached. If a relay cannot forward, the next way follows at once.
+static void miss(struct mailing *g, bool may_recover, enum mail_trouble trouble, const char *text)
+{
+	if (is_forwarded(g)) {
+		snprintf(g->unpassed, sizeof(g->unpassed), "%.*s", (int)sizeof(g->unpassed) - 1,
+			text);
+		may_recover &= g->patience.reached || !mail_plan_has_other(&g->plan);
+	}
+	retry(g,
+		may_recover ? mail_patience_silent(&g->patience, endpoint_driver_now().monotonic_ms,
+				      mailing_progress(g))
+			    : MAIL_PATIENCE_OVER,
+		BR_UNREACHABLE, trouble, text);
+}
+
+// Tells the core that its request has no answer, if it has made one. Returns false if the visit has
+// ended.
+static bool hear_nothing(struct mailing *g)
+{
+	if ((g->forward != NULL && !mail_forward_is_posted(g->forward)) ||
+		hear(g, &(struct https_answer){.broken = true}))
+		return true;
+	give_up_unwritten(g);
+	return false;
+}
+
+static void fail_forward(struct mailing *g, enum forward_result failure)
+{
+	const struct plan_visit *visit = mailing_visit(g);
+	const bool may_recover =
+		failure == FORWARD_SILENT || failure == FORWARD_BUSY ||
+		failure == FORWARD_OWN_BUSY || failure == FORWARD_MIDDLE_FAILS ||
+		(failure == FORWARD_UNKNOWN && g->patience.reached); // its control plane restarts
+	g->plan.was_silent[visit->own][visit->its] = may_recover && g->patience.usual_ms > 1;
+	if (failure == FORWARD_NOT_SERVED)
+		settle(g);
+	if (hear_nothing(g))
+		miss(g, may_recover,
+			failure == FORWARD_NOT_SERVED ? MAIL_NOT_OFFERED : MAIL_NO_TROUBLE,
+			mail_words_forward(failure));
+}
+
+static void on_trouble(void *context, enum https_trouble trouble, const char *text)
+{
+	static const char subject[] = "the relay";
+	struct mailing *g = context;
+	const struct plan_visit *visit = mailing_visit(g);
+	char named[sizeof(g->result.text)];
+	if (visit->way != PLAN_OWN) {
+		const bool has_subject = strncmp(text, subject, sizeof(subject) - 1) == 0;
+		snprintf(named, sizeof(named), "%s%s%s",
+			is_forwarded(g) ? "your relay" : "the contact's relay",
+			has_subject ? "" : " is not reached: ",
+			has_subject ? text + sizeof(subject) - 1 : text);
+		text = named;
+	}
+	if (trouble != HTTPS_BROKEN || hear_nothing(g))
+		miss(g, trouble == HTTPS_SILENT || trouble == HTTPS_BROKEN,
+			trouble == HTTPS_NO_SERVICES ? MAIL_NOT_OFFERED : MAIL_NO_TROUBLE, text);
+}
+
+static void on_deadline(uv_timer_t *timer)
+{
+	struct mailing *g = timer->data;
+	const bool is_own = g->forward == NULL && mailing_visit(g)->way != PLAN_DIRECT;
+	miss(g, false, MAIL_NO_TROUBLE,
+		is_own ? "your relay does not answer: check the network, or ask its operator"
+		       : mail_words_forward(g->forward != NULL ? mail_forward_silence(g->forward)
+							       : FORWARD_SILENT));
+}
+
+// ---- steps ----
+
+static void on_again(uv_timer_t *timer)
+{
+	go_on(timer->data);
+}
+
+// Returns the core's next step, or MAIL_NOTHING if the state cannot be written.
+static enum mail_step ask_core(struct mailing *g, struct mail_request *request)
+{
+	if (mail_file_open(&g->file) != 0)
+		return MAIL_NOTHING;
+	if (g->forward != NULL)
+		mail_limit_piece(g->mail, mail_forward_piece(g->forward));
+	const enum mail_step step =
+		mail_next(g->mail, &g->file.state, (uint32_t)time(NULL), request);
+	return mail_file_close(&g->file) == 0 ? step : MAIL_NOTHING;
+}
+
+// Takes the next step of forwarding. Returns false if it is the core's turn.
+static bool go_on_forwarding(struct mailing *g)
+{
+	struct mail_request request;
+	enum forward_result failure = FORWARD_OWN_REFUSES;
+	const enum mail_step step = mail_forward_next(g->forward, &request, &failure);
+	if (step == MAIL_ASK)
+		mail_yield_send(&g->yield, &request);
+	else if (step == MAIL_AGAIN)
+		uv_timer_start(&g->timer, on_again, 0, 0);
+	else if (step == MAIL_FAILED)
+		fail_forward(g, failure);
+	return step != MAIL_NOTHING;
+}
+
+static void go_on(struct mailing *g)
+{
+	struct mail_request request;
+	if (g->forward != NULL && go_on_forwarding(g))
+		return;
+	const enum mail_step step = ask_core(g, &request);
+	if (step == MAIL_ASK && g->forward != NULL) {
+		mail_forward_post(g->forward, &request, uv_now(g->loop));
+		(void)go_on_forwarding(g);
+	} else if (step == MAIL_ASK) {
+		mail_yield_send(&g->yield, &request);
+	} else if (step == MAIL_AGAIN) {
+		uv_timer_start(&g->timer, on_again, 0, 0);
+	} else if (step == MAIL_NOTHING) {
+		give_up_unwritten(g);
+	} else {
+		end_visit(g);
+	}
+}
+
+// Begins the work at the relay that keeps the letters.
+static void arrive(struct mailing *g, const uint8_t *node, const uint8_t *relay_key)
+{
+	struct services_node parsed;
+	// The contact cannot register at a relay that drains, and would learn of the letter late.
+	if (!g->patience.reached && services_node_parse(node, SERVICES_NODE_SIZE, &parsed) == 0 &&
+		(parsed.offers & SERVICES_DRAINS) != 0 && mail_plan_postpone(&g->plan)) {
+		visit_close(g);
+		visit_begin(g);
+		return;
+	}
+	uv_timer_stop(&g->deadline);
+	g->at_own = g->plan.own_count == 0 ||
+		    (g->forward == NULL && mailing_visit(g)->way != PLAN_DIRECT);
+	for (size_t i = 0; i < g->plan.own_count; i++) // a card can give our relay another name
+		g->at_own |= g->plan.own[i].has_key &&
+			     memcmp(g->plan.own[i].key, relay_key, MAIL_KEY_SIZE) == 0;
+	if (!mailing_begin_core(g)) {
+		settle(g);
+		mailing_give_up(g, BR_ERROR, MAIL_NO_MEMORY, OPERATION_NO_MEMORY);
+		return;
+	}
+	mail_visit(g->mail, node, relay_key, mailing_visit(g)->place, &g->plan.to,
+		(uint32_t)time(NULL));
+	g->patience.reached = true;
+	if (mail_trouble(g->mail) == MAIL_NO_TROUBLE)
+		g->result.reached = true;
+	go_on(g);
+}
+
+static void on_ready(void *context, const uint8_t *node, const uint8_t *relay_key)
+{
+	struct mailing *g = context;
+	const struct mail_calls calls = {
+		.token = g->op->settings.tokens != NULL ? purse_take : NULL,
+		.token_context = g->op};
+	if (!is_forwarded(g) || (!g->plan.is_hidden && g->forward == NULL &&
+					memcmp(relay_key, its_relay(g)->key, MAIL_KEY_SIZE) == 0)) {
+		arrive(g, node, relay_key);
+		return;
+	}
+	if (g->forward == NULL)
+		g->forward = mail_forward_create(its_relay(g)->key, g->plan.is_hidden,
+			&g->credits[mailing_visit(g)->own], &calls);
+	if (g->forward == NULL) {
+		settle(g);
+		mailing_give_up(g, BR_ERROR, MAIL_NO_MEMORY, OPERATION_NO_MEMORY);
+		return;
+	}
+	mail_forward_begin(g->forward, node, relay_key);
+	go_on(g);
+}
+
+// Opens a forwarded answer. Returns true if it is for the core.
+static bool unseal(struct mailing *g, struct https_answer *answer)
+{
+	const enum forward_result result =
+		answer->broken
+			? FORWARD_OWN_BUSY
+			: mail_forward_answer(g->forward, (uint32_t)time(NULL), uv_now(g->loop),
+				  &answer->status, &answer->body, &answer->size);
+	if (result == FORWARD_GOES_ON)
+		go_on(g);
+	else if (result == FORWARD_READY)
+		arrive(g, answer->body, its_relay(g)->key);
+	else if (result != FORWARD_ANSWERED)
+		fail_forward(g, result);
+	return result == FORWARD_ANSWERED;
+}
+
+static void on_answer(void *context, const struct https_answer *answer)
+{
+	struct mailing *g = context;
+	struct https_answer whole = *answer;
+	if (g->forward != NULL && !unseal(g, &whole))
+		return;
+	mail_patience_heard(&g->patience, endpoint_driver_now().monotonic_ms);
+	if (!mail_yield_answer(&g->yield, &whole))
+		return;
+	if (hear(g, &whole))
+		go_on(g);
+	else
+		give_up_unwritten(g);
+}
+
+// ---- beginning and end ----
+
+// Reports once for each contact that its relay learns our IP address.
+static void report_exposure(struct mailing *g)
+{
+	const struct arrival_from from = {.identity_key = g->plan.to.identity_key};
+	char name[ARRIVAL_NAME_SIZE];
+	if (g->plan.own_count == 0 || id_set_has(&g->exposed, from.identity_key))
+		return;
+	id_set_add(&g->exposed, from.identity_key);
+	operation_warn(g->op,
+		"letters for %s go straight to the contact's relay, which sees your IP address, "
+		"because %s",
+		arrival_name(g->op, &from, name),
+		its_relay(g)->has_key ? g->unpassed
+				      : "the card lacks that relay's key: ask for a card made with "
+					"relaycall id --relay-key");
+}
+
+void visit_begin(struct mailing *g)
+{
+	static const struct https_calls calls = {
+		.ready = on_ready, .answer = on_answer, .trouble = on_trouble};
+	const struct plan_visit *visit = mailing_visit(g);
+	const bool has_other = mail_plan_has_other(&g->plan);
+	const uint64_t now_ms = uv_now(g->loop);
+	struct endpoint_contact_relay relay = *mail_plan_relay(&g->plan);
+	if (visit->way == PLAN_OWN && visit->place == MAIL_CONTACT && its_relay(g)->has_key) {
+		relay.has_key = true;
+		memcpy(relay.key, its_relay(g)->key, sizeof(relay.key));
+	}
+	// The letter is there, so our own keys, which only go along, are not worth a long wait.
+	mail_patience_begin(&g->patience, endpoint_driver_now().monotonic_ms,
+		has_other || visit->place == MAIL_OWN_KEYS);
+	if (g->until_ms != 0 && visit->place == MAIL_CONTACT) {
+		const uint64_t left_ms =
+			g->until_ms > now_ms + LEAST_MS ? g->until_ms - now_ms : LEAST_MS;
+		uv_timer_start(&g->deadline, on_deadline, has_other ? left_ms / 2 : left_ms, 0);
+	}
+	if (visit->way == PLAN_DIRECT)
+		report_exposure(g);
+	g->https = https_open(g->loop, &relay, &calls, g);
+	mail_yield_visit(&g->yield, g->https);
+	if (g->https == NULL)
+		mailing_give_up(g, BR_ERROR, MAIL_NO_MEMORY, OPERATION_NO_MEMORY);
+}
+
+void visit_close(struct mailing *g)
+{
+	uv_timer_stop(&g->timer);
+	uv_timer_stop(&g->deadline);
+	mail_yield_visit(&g->yield, NULL);
+	https_close(g->https);
+	mail_forward_free(g->forward);
+	g->https = NULL;
+	g->forward = NULL;
+}

@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// What mailing.c, which runs a round, shares with mailing_visit.c, which runs one visit of a relay.
+#pragma once
+
+#include "endpoint/client/mail_file.h"
+#include "endpoint/client/mail_inbox.h"
+#include "endpoint/client/mail_patience.h"
+#include "endpoint/client/mail_plan.h"
+#include "endpoint/client/mail_words.h"
+#include "endpoint/client/mail_yield.h"
+#include "endpoint/client/mailing.h"
+#include "endpoint/mail/https.h"
+
+struct mailing {
+	uv_loop_t *loop;
+	struct operation *op;
+	void (*done)(void *context, const struct mailing_result *result);
+	void *context;
+	struct mail_credit credits[PLAN_RELAYS]; // for forwarding; kept, because each costs a token
+	struct mail *mail;                       // has secrets, so only while a relay answers
+	struct mail_file file;
+	struct mail_inbox inbox;
+	struct id_set stalled; // contacts whose queued texts were reported
+	struct id_set exposed; // contacts whose relays were reported to see us
+	uv_timer_t timer, deadline;
+
+	// ---- of the round ----
+	bool busy;
+	bool leaving;        // something for a contact; else our own letters
+	size_t next_contact; // in the book: those before it have had their receipts
+	struct mail_plan plan;
+	uint64_t until_ms;              // for reaching a relay of the contact; 0: no limit
+	char unpassed[MAIL_WORDS_SIZE]; // why our relays have not forwarded; "": none was asked
+	bool at_own;                    // the visit talks to a relay of ours
+	struct mail_forward *forward;   // of the visit; NULL: it is not forwarded
+	struct https *https;            // of the visit
+	struct mail_yield yield;
+	struct mail_patience patience;
+	struct mailing_result result;
+
+	// ---- what is left for a contact ----
+	const char *text; // or
+	const char *name;
+	uint64_t size;
+	uint8_t identity[MAIL_KEY_SIZE]; // of the file
+	bool sealed;                     // at the relay, or on its way there
+};
+
+static inline const struct plan_visit *mailing_visit(const struct mailing *g)
+{
+	return &g->plan.visits[g->plan.at];
+}
+
+// ---- mailing.c ----
+
+// Makes g->mail, unless it exists.
+bool mailing_begin_core(struct mailing *g);
+// Ends the visit, and begins the next one.
+void mailing_next(struct mailing *g);
+// Does the same after a failure.
+void mailing_give_up(struct mailing *g, int code, enum mail_trouble trouble, const char *text);
+
+// ---- mailing_visit.c ----
+
+void visit_begin(struct mailing *g);
+// Closes the connection, if there is one.
+void visit_close(struct mailing *g);

@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Reaches a contact's relay through our own one (docs/forwarding.md). No I/O: the caller sends each
+// request to our own relay.
+//
+//   mail_forward_begin                      our own relay has shown its node body
+//   mail_forward_next, mail_forward_answer  until FORWARD_READY brings the target's node body
+//   mail_forward_post                       a request of mail_next; the same until FORWARD_ANSWERED
+#pragma once
+
+#include "endpoint/mail/mail_credit.h"
+
+struct mail_forward;
+
+enum forward_result {
+	FORWARD_GOES_ON, // call mail_forward_next
+	FORWARD_READY,
+	FORWARD_ANSWERED,
+	// Failures. A posted request may have been done.
+	FORWARD_OWN_OLD, // our relay forwards nothing
+	FORWARD_OWN_BUSY,
+	FORWARD_OWN_TOKEN, // it wants a token, and we have no good one
+	FORWARD_OWN_REFUSES,
+	FORWARD_NO_MIDDLE, // it names no third relay that has services
+	FORWARD_MIDDLE_FAILS,
+	FORWARD_UNKNOWN, // the target is not in the mesh
+	FORWARD_SILENT,
+	FORWARD_BUSY,
+	FORWARD_NOT_SERVED,
+	FORWARD_OLD,
+	FORWARD_FORGED, // an answer is not the target's
+	FORWARD_CLOCK,  // its certificate has expired by our clock
+};
+
+// credit: that of our own relay; it stays where it is, and can serve later visits. Of calls, only
+// `token` and `random` are used. hidden: a middle relay is between. Returns NULL without memory.
+struct mail_forward *mail_forward_create(const uint8_t target[static MAIL_KEY_SIZE], bool hidden,
+	struct mail_credit *credit, const struct mail_calls *calls);
+void mail_forward_free(struct mail_forward *forward);
+
+// Begins, also after a failure. Forgets the posted request.
+void mail_forward_begin(struct mail_forward *forward, const uint8_t node[static SERVICES_NODE_SIZE],
+	const uint8_t own_key[static MAIL_KEY_SIZE]);
+// Takes a request for the target. Its body stays until the answer.
+void mail_forward_post(
+	struct mail_forward *forward, const struct mail_request *request, uint64_t now_ms);
+// Returns MAIL_ASK, MAIL_AGAIN, MAIL_NOTHING if nothing is posted, or MAIL_FAILED and the failure.
+enum mail_step mail_forward_next(
+	struct mail_forward *forward, struct mail_request *request, enum forward_result *failure);
+// Takes our relay's answer, and replaces it by the target's, which stays until the next call.
+enum forward_result mail_forward_answer(struct mail_forward *forward, uint32_t now, uint64_t now_ms,
+	unsigned *status, const uint8_t **body, size_t *size);
+
+// Returns true if a request is posted.
+bool mail_forward_is_posted(const struct mail_forward *forward);
+// Returns how many bytes of a file a request should have. A sealed request is lost as a whole, so
+// they shrink on a slow path and after a failure.
+uint32_t mail_forward_piece(const struct mail_forward *forward);
+
+// Returns the failure that names the party for which the request waits.
+enum forward_result mail_forward_silence(const struct mail_forward *forward);
