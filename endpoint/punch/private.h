@@ -133,6 +133,7 @@ struct punch {
 	uint8_t claim[PUNCH_SECRET_SIZE];     // the peer's proof, while there is no key yet
 	uint8_t challenge[PUNCH_SECRET_SIZE]; // the peer's, for us
 	struct endpoint_transport witness;    // the peer's relay; family 0: none
+	bool proof_owed;                      // the witness is still to be asked
 	unsigned witnesses;
 	uint64_t questions_at; // until when the questions that it may have us ask are used up
 
@@ -195,6 +196,8 @@ void punch_proof_wanted(struct punch *punch, const uint8_t challenge[static PUNC
 	const struct endpoint_transport *witness);
 void punch_proof_claimed(struct punch *punch, const uint8_t proof[static PUNCH_SECRET_SIZE]);
 void punch_proof_check(struct punch *punch);
+// Asks the witness for the proof that is owed, as soon as that is allowed.
+void punch_proof_give(struct punch *punch);
 
 // ---- round.c ----
 

@@ -48,6 +48,30 @@ void punch_proof_wanted(struct punch *punch, const uint8_t challenge[static PUNC
 	memmove(punch->challenge, challenge, sizeof(punch->challenge));
 	punch->witness = *witness;
 	punch_ask_forget(punch, QUESTION_PROOF);
+	punch->proof_owed = true;
+	punch_proof_give(punch);
+}
+
+static bool is_needed(const struct punch *punch)
+{
+	if (punch->found || !punch->own.known)
+		return false;
+	const enum punch_method method =
+		punch_plan_method(&punch->own.behaviour, &punch->peer.behaviour, punch->tries);
+	return method != PUNCH_NOTHING && method != PUNCH_FRESH_PORT;
+}
+
+void punch_proof_give(struct punch *punch)
+{
+	const struct punch_output *output = &punch->output;
+
+	// Before punch_begin the peer may not know our address, and it can name itself as the
+	// witness.
+	if (!punch->proof_owed || !punch->begun ||
+		(output->may_prove != NULL &&
+			!output->may_prove(output->context, &punch->witness, is_needed(punch))))
+		return;
+	punch->proof_owed = false;
 	punch_ask(punch, QUESTION_PROOF, punch->config.base, &punch->witness);
 }
 

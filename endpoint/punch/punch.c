@@ -97,6 +97,7 @@ static void enter(struct punch *punch, uint64_t now)
 uint64_t punch_tick(struct punch *punch, uint64_t now)
 {
 	enter(punch, now);
+	punch_proof_give(punch);
 	punch_ask_tick(punch);
 	punch_round_tick(punch);
 	return punch_deadline(punch);
@@ -142,6 +143,7 @@ void punch_begin(struct punch *punch, uint64_t now)
 		return;
 	punch->begun = true;
 	punch_proof_begin(punch);
+	punch_proof_give(punch);
 	if (punch->own.known)
 		punch_say_profile(punch);
 }

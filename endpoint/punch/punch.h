@@ -98,6 +98,9 @@ struct punch_output {
 	void (*proven)(void *context, const struct endpoint_transport *address);
 	void (*say)(void *context, enum punch_word word, const uint8_t *data, size_t size);
 	void (*event)(void *context, const struct punch_event *event);
+	// Returns true if the relay that the peer names may be asked for a proof of our address
+	// now. needed: the search depends on that proof. NULL: always.
+	bool (*may_prove)(void *context, const struct endpoint_transport *witness, bool needed);
 };
 
 struct punch;

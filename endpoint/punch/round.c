@@ -21,7 +21,7 @@ static enum punch_why obstacle(const struct punch *punch, enum punch_method meth
 		return PUNCH_FOUND;
 	if (punch->spent)
 		return PUNCH_SPENT;
-	if (!punch->own.known || !punch->peer.known)
+	if (!punch->begun || !punch->own.known || !punch->peer.known)
 		return PUNCH_STOPPED;
 	if (many_probes(method) && (punch->own.unwanted || punch->peer.unwanted))
 		return PUNCH_UNWANTED;
