@@ -186,7 +186,7 @@ int direct_begin(struct talk *talk)
 {
 	uint8_t secret[32];
 
-	if (talk->phone->config.relay_only || talk->agent != NULL)
+	if (talk->relay_only || talk->agent != NULL)
 		return 0;
 	inside_random(talk->phone, secret, sizeof(secret));
 	agent_credentials_make(&talk->credentials, secret);

@@ -140,11 +140,12 @@ static void ended(struct talk *talk, unsigned number, const struct endpoint_even
 	if (why == ENDPOINT_END_REFUSED &&
 		(event->ended.reason == ENDPOINT_RELAY_UNKNOWN ||
 			event->ended.reason == ENDPOINT_RELAY_SILENT) &&
-		ways_refused(talk, number))
+		ways_refused(talk, number, event))
 		return;
 	const bool lost = was_lost(talk, leg, why);
 	leg->state = LEG_NONE;
 	leg->why = why;
+	talk->phone->callee_absent |= why == ENDPOINT_END_NO_ADDRESS;
 	// The peer leaves a leg only when it hangs up. Where a direct path lives its own word is
 	// waited for: the relay's is not enough. A leg that has brought nothing may have led to
 	// another device.
@@ -155,6 +156,9 @@ static void ended(struct talk *talk, unsigned number, const struct endpoint_even
 	media_usable(talk, number, false, 0);
 	if (talk->state == TALK_ENDING || talk->state == TALK_OVER)
 		return;
+	if (why == ENDPOINT_END_NO_ADDRESS || why == ENDPOINT_END_REFUSED ||
+		why == ENDPOINT_END_DRAINING)
+		ways_go_on(talk);
 	if (talk->state == TALK_TALKING || lost) {
 		if (talk->caller)
 			rest(talk, leg);
@@ -171,6 +175,7 @@ static void opened(struct talk *talk, unsigned number)
 
 	leg->state = LEG_OPEN;
 	leg->failures = 0;
+	leg->refused = false;
 	if (talk->has_session)
 		media_usable(talk, number, true, 0);
 	setup_leg_opened(talk);

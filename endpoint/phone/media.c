@@ -275,7 +275,7 @@ void media_session(struct talk *talk)
 	const struct paths_config config = {
 		.relay_after_ms = phone->config.relay_after_ms,
 		// A caller tells where it is with its offer, or never: then nothing is waited for.
-		.relay_at_once = phone->config.relay_after_ms == 0 || phone->config.relay_only ||
+		.relay_at_once = phone->config.relay_after_ms == 0 || talk->relay_only ||
 				 (!talk->caller && talk->setup != NULL &&
 					 talk->setup->remote.candidate_count == 0),
 	};

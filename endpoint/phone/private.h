@@ -38,6 +38,7 @@
 #include "endpoint/paths/path_frame.h"
 #include "endpoint/paths/paths.h"
 #include "endpoint/session/handshake_fragment.h"
+#include "endpoint/phone/phone_gate.h"
 #include "endpoint/phone/phone_quality.h"
 #include "endpoint/phone/token_limit.h"
 #include "endpoint/punch/punch.h"
@@ -179,6 +180,9 @@ struct leg {
 	struct phone_relay at;      // the callee's
 	bool passed_on;             // `relay` is our own, which passes the call on to `at`
 	struct known_relay *itself; // `at`, which is asked as well; NULL: not yet
+	struct known_relay *spare;  // our other relay, which is asked while `relay` is silent
+	bool refused;               // by our other relay
+	bool deferred; // no own relay leads to `at`; it is asked when no own relay serves the call
 };
 
 // What a handshake carries besides keys: who we are to the relay, how to check paths with us, and
@@ -270,9 +274,11 @@ struct talk {
 	uint64_t id;
 	enum talk_state state;
 	bool caller;
-	bool refused; // callee: declined; what comes late is declined, too
-	bool rang;    // callee: the user was told
-	bool quiet;   // for streams alone
+	bool refused;       // callee: declined; what comes late is declined, too
+	bool rang;          // callee: the user was told
+	bool quiet;         // for streams alone
+	bool relay_only;    // the peer never learns our address
+	bool came_by_trunk; // callee: the offer was passed on
 	bool has_offer_id;
 	uint8_t offer_id[RECENT_ID_SIZE]; // callee: how the offer begins, which is never the same
 	uint8_t call_id[PHONE_CALL_ID_SIZE];
@@ -286,6 +292,7 @@ struct talk {
 	uint64_t give_up_at;   // this state lasts no longer
 	uint64_t waiting_at;   // caller: when the callee is told that we still wait
 	uint8_t farewell;      // enum farewell, for the word HANGUP
+	uint64_t spare_at;     // caller: when our other relay is asked as well
 	uint64_t itself_at;    // caller: when the callee's relays are asked as well
 	struct phone_call_info info;
 
@@ -333,6 +340,8 @@ struct talk {
 struct phone {
 	struct phone_config config; // without the identity's seed
 	phone_token_at *token_at;   // NULL: each relay gets tokens
+	struct phone_gate gate;
+	bool gated, callee_absent;
 	bool has_streams;
 	struct blinding_secret signing;     // for these alone
 	bool takes_no_voice, takes_streams; // of others
@@ -473,8 +482,12 @@ void setup_leg_opened(struct talk *talk);
 
 // Caller: which relay the leg goes by. 0 or -errno.
 int ways_choose(struct talk *talk, unsigned number, const struct phone_relay *at);
-// Our relay does not pass the leg on. True: we go to the callee's relay ourselves.
-bool ways_refused(struct talk *talk, unsigned number);
+// Takes the event by which our relay does not pass the leg on. Returns true if another relay
+// follows.
+bool ways_refused(struct talk *talk, unsigned number, const struct endpoint_event *why);
+// Opens the deferred legs if no own relay serves the call.
+void ways_go_on(struct talk *talk);
+bool ways_is_own(const struct phone *phone, const struct phone_relay *at);
 void ways_tick(struct talk *talk);
 // Relays that were asked as well, and have registered us, are used if there is no session yet.
 void ways_settle(struct talk *talk);

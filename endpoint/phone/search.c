@@ -61,6 +61,23 @@ static void ask(void *context, unsigned base, const struct endpoint_transport *d
 	phone->output.send(phone->output.context, base, destination, data, size);
 }
 
+static bool may_prove(void *context, const struct endpoint_transport *witness, bool needed)
+{
+	const struct talk *talk = context;
+	const struct phone *phone = talk->phone;
+	const struct phone_relay relay = {.addresses = {*witness}, .address_count = 1};
+	bool passed_on = talk->came_by_trunk;
+
+	if (!phone->gated || relays_are_at(phone, witness) || ways_is_own(phone, &relay))
+		return true;
+	for (unsigned i = 0; i < talk->leg_count; i++)
+		passed_on = passed_on || talk->legs[i].passed_on;
+	if (!needed || (passed_on && !phone->gate.proves_address))
+		return false;
+	phone->gate.exposes(phone->gate.context, witness, true);
+	return true;
+}
+
 static void proven(void *context, const struct endpoint_transport *address)
 {
 	agent_proven(((struct talk *)context)->agent, address);
@@ -119,6 +136,7 @@ void search_make(struct talk *talk)
 		.proven = proven,
 		.say = say,
 		.event = on_event,
+		.may_prove = may_prove,
 	};
 
 	if (phone->config.search == PHONE_SEARCH_OFF || base < 0 || talk->punch != NULL ||

@@ -61,6 +61,8 @@ static void both(struct talk *talk)
 		refuse(talk);
 		return;
 	}
+	if (phone->gated && !phone->gate.allows_direct(phone->gate.context, talk->identity_key))
+		talk->relay_only = true;
 	if (direct_begin(talk) != 0 || !make_answer(talk)) {
 		refuse(talk);
 		return;
@@ -268,6 +270,7 @@ static void take_offer(struct known_relay *relay, const struct fragment_slot *wh
 	setup->cut = setup->tiny ? FRAGMENT_SMALL : (enum fragment_cut)whole->cut;
 	setup->due = ENDPOINT_NEVER;
 	setup->has_offer = true;
+	talk->came_by_trunk = setup->cut == FRAGMENT_SMALL;
 	talk->peer = payload->peer;
 	memcpy(talk->identity_key, identity_key, sizeof(talk->identity_key));
 	memcpy(talk->offer_id, whole->bytes, sizeof(talk->offer_id));

@@ -82,12 +82,15 @@ void setup_trouble(struct known_relay *relay, const struct endpoint_event *event
 			struct leg *leg = &talk->legs[j];
 			if (leg->itself == relay)
 				leg->itself = NULL; // ours may still pass the call on
-			if (leg->relay != relay || leg->state != LEG_NONE || ways_refused(talk, j))
+			if (leg->relay != relay || leg->state != LEG_NONE ||
+				ways_refused(talk, j, event))
 				continue;
 			leg->why = event->type == ENDPOINT_REFUSED ? ENDPOINT_END_REFUSED
 								   : ENDPOINT_END_SELF_SILENT;
 			concerned = true;
 		}
+		if (concerned)
+			ways_go_on(talk);
 		if (concerned && !setup_waits(talk) && !legs_any(talk, LEG_OPENING) &&
 			!legs_any(talk, LEG_OPEN))
 			talk_end(talk, event->type == ENDPOINT_REFUSED ? PHONE_END_RELAY

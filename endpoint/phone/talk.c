@@ -38,7 +38,8 @@ struct talk *talk_make(struct phone *phone, bool caller, int *error)
 	talk->state = caller ? TALK_CALLING : TALK_HALF;
 	talk->setup->due = ENDPOINT_NEVER;
 	talk->rekey_at = talk->second_base_at = talk->search_at = ENDPOINT_NEVER;
-	talk->itself_at = ENDPOINT_NEVER;
+	talk->spare_at = talk->itself_at = ENDPOINT_NEVER;
+	talk->relay_only = phone->config.relay_only;
 	talk->waiting_at = caller ? phone->now.monotonic_ms + PHONE_WAITING_MS : ENDPOINT_NEVER;
 	talk->second_base = -1;
 	talk->info.called_ms = phone->now.monotonic_ms;
@@ -98,7 +99,8 @@ bool talks_use(const struct phone *phone, const struct known_relay *relay)
 	for (unsigned i = 0; i < PHONE_CALLS_MAX; i++) {
 		const struct talk *talk = phone->talks[i];
 		for (unsigned j = 0; talk != NULL && j < PHONE_LEGS; j++)
-			if (talk->legs[j].relay == relay || talk->legs[j].itself == relay)
+			if (talk->legs[j].relay == relay || talk->legs[j].itself == relay ||
+				talk->legs[j].spare == relay)
 				return true;
 	}
 	return false;
@@ -296,6 +298,7 @@ uint64_t talks_deadline(const struct phone *phone)
 		at = inside_earlier(at, bulk_deadline(talk));
 		at = inside_earlier(at, talk->second_base_at);
 		at = inside_earlier(at, talk->search_at);
+		at = inside_earlier(at, talk->spare_at);
 		at = inside_earlier(at, talk->itself_at);
 		at = inside_earlier(at, talk->waiting_at);
 		at = inside_earlier(at, rivals_deadline(talk));
@@ -334,6 +337,7 @@ static int call_contact(struct phone *phone, const struct phone_contact *contact
 	memcpy(talk->identity_key, contact->identity_key, sizeof(talk->identity_key));
 	talk->peer = contact->peer;
 	talk->quiet = quiet;
+	phone->callee_absent = false;
 	talk->trust = PHONE_KNOWN;
 	inside_random(phone, talk->call_id, sizeof(talk->call_id));
 	for (size_t i = 0; i < contact->relay_count; i++) {
@@ -353,6 +357,7 @@ static int call_contact(struct phone *phone, const struct phone_contact *contact
 	for (unsigned i = 0; i < talk->leg_count; i++)
 		if (talk->legs[i].relay != NULL)
 			relays_register(talk->legs[i].relay);
+	ways_go_on(talk);
 	setup_begin(talk);
 out:
 	inside_leave(phone);

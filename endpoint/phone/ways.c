@@ -1,60 +1,96 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// By which relay a leg of ours goes. If the callee is registered at another relay than we are, our
-// own one is asked to pass the call on: the callee's learns nothing of us, and need not be
-// reachable from here. We go to the callee's relay ourselves if ours does not pass calls on to it,
-// does not answer, or nothing has come of it after a while. An older callee cannot be called by way
-// of another relay, for instance.
+// Chooses the relay of each leg that we open. If the callee is registered at another relay, our own
+// relays are asked in turn to pass the call on. The callee's relay then learns nothing of us, and
+// need not be reachable from here. It is the last resort: if our relays refuse or are silent, or
+// if the callee is too old for calls that are passed on. phone_gate.h narrows that.
 #include "endpoint/phone/private.h"
 
 #include <string.h>
 
 enum { PATIENCE_MS = 1500 };
 
-// One relay, perhaps by addresses that have nothing in common.
+void phone_set_gate(struct phone *phone, const struct phone_gate *gate)
+{
+	phone->gate = *gate;
+	phone->gated = true;
+}
+
+bool phone_callee_was_absent(const struct phone *phone)
+{
+	return phone->callee_absent;
+}
+
+// ---- our own relays ----
+
+// Returns true for one relay, perhaps with addresses that have nothing in common.
 static bool is_callees(const struct phone_relay *own, const struct phone_relay *at)
 {
 	return relays_same(own, at) ||
-	       (own->has_key && memcmp(own->key, at->key, sizeof(at->key)) == 0);
+	       (own->has_key && at->has_key && memcmp(own->key, at->key, sizeof(at->key)) == 0);
 }
 
-// A relay of ours that might pass a call on: the first one that answers. NULL: there is none, or
-// the callee's is one of ours.
-static struct known_relay *own_relay(struct phone *phone, const struct phone_relay *at)
+bool ways_is_own(const struct phone *phone, const struct phone_relay *at)
+{
+	for (unsigned i = 0; i < PHONE_CORES_MAX; i++)
+		if (phone->relays[i].home && is_callees(&phone->relays[i].is, at))
+			return true;
+	return is_callees(&phone->config.witness, at) ||
+	       is_callees(&phone->gate.second_witness, at);
+}
+
+// Returns an own relay other than `but`, if possible one that answers. NULL: there is none.
+static struct known_relay *own_relay(struct phone *phone, const struct known_relay *but)
 {
 	const struct phone_relay *witness = &phone->config.witness;
 	struct known_relay *found = NULL;
 	int error;
 
-	if (!at->has_key)
-		return NULL;
 	for (unsigned i = 0; i < PHONE_CORES_MAX; i++) {
 		struct known_relay *relay = &phone->relays[i];
-		if (relay->core == NULL || !relay->home)
-			continue;
-		if (is_callees(&relay->is, at))
-			return NULL;
-		if (found == NULL || (relay->answers && !found->answers))
+		if (relay->home && relay != but &&
+			(found == NULL || (relay->answers && !found->answers)))
 			found = relay;
 	}
-	if (found != NULL || witness->address_count == 0 || is_callees(witness, at))
+	if (phone->config.relay_count > 0)
 		return found;
+	if (but != NULL && relays_same(&but->is, witness))
+		witness = &phone->gate.second_witness;
 	return relays_want(phone, witness, &error);
+}
+
+static bool own_relay_serves(const struct talk *talk)
+{
+	for (unsigned i = 0; i < talk->leg_count; i++) {
+		const struct leg *leg = &talk->legs[i];
+		if (leg->relay != NULL && ways_is_own(talk->phone, &leg->relay->is) &&
+			(leg->state != LEG_NONE || leg->why == 0))
+			return true;
+	}
+	return false;
 }
 
 int ways_choose(struct talk *talk, unsigned number, const struct phone_relay *at)
 {
+	struct phone *phone = talk->phone;
 	struct leg *leg = &talk->legs[number];
+	const bool foreign = !ways_is_own(phone, at);
 	int error = 0;
 
 	leg->at = *at;
-	leg->relay = own_relay(talk->phone, at);
+	leg->relay = foreign && at->has_key ? own_relay(phone, NULL) : NULL;
 	leg->passed_on = leg->relay != NULL;
-	if (leg->relay == NULL)
-		leg->relay = relays_want(talk->phone, at, &error);
-	else
-		talk->itself_at = talk->phone->now.monotonic_ms + PATIENCE_MS;
+	leg->deferred = phone->gated && foreign && !leg->passed_on && at->address_count > 0;
+	if (leg->passed_on || leg->deferred) {
+		talk->spare_at = phone->now.monotonic_ms + PATIENCE_MS;
+		talk->itself_at = phone->now.monotonic_ms +
+				  (phone->gated ? phone->gate.patience_ms : PATIENCE_MS);
+		return 0;
+	}
+	leg->relay = relays_want(phone, at, &error);
 	return leg->relay == NULL ? error : 0;
 }
+
+// ---- another relay ----
 
 static bool used_already(const struct talk *talk, const struct known_relay *relay)
 {
@@ -64,8 +100,7 @@ static bool used_already(const struct talk *talk, const struct known_relay *rela
 	return false;
 }
 
-// The offer went where nothing came of it: it goes to the new relay as soon as that has registered
-// us. The first leg had its turn.
+// Sends the offer to the new relay as soon as that has registered us. The first leg had its turn.
 static void offer_anew(struct talk *talk)
 {
 	if (talk->setup == NULL || !talk->setup->has_offer)
@@ -74,59 +109,139 @@ static void offer_anew(struct talk *talk)
 	talk->setup->due = ENDPOINT_NEVER;
 }
 
-// The leg goes by that relay from now on; NULL: it is not needed.
-static void take(struct talk *talk, struct leg *leg, struct known_relay *relay)
+// Moves the leg to that relay. NULL: the leg is not needed.
+static void take(struct talk *talk, struct leg *leg, struct known_relay *relay, bool passed_on)
 {
 	if (leg->state == LEG_OPENING || leg->state == LEG_OPEN)
 		endpoint_close(leg->relay->core, leg->call, talk->phone->now);
 	leg->relay = relay;
-	leg->itself = NULL;
-	leg->passed_on = false;
+	leg->itself = leg->spare = NULL;
+	leg->passed_on = passed_on;
 	leg->state = LEG_NONE;
 	leg->why = 0;
 	leg->retry_at = ENDPOINT_NEVER;
 	offer_anew(talk);
 }
 
-bool ways_refused(struct talk *talk, unsigned number)
+// Registers at the callee's relay. Returns NULL if that has no address.
+static struct known_relay *go_there(struct phone *phone, const struct leg *leg)
+{
+	int error;
+	struct known_relay *relay = relays_want(phone, &leg->at, &error);
+
+	if (relay == NULL)
+		return NULL;
+	if (phone->gated && !relay->registering)
+		phone->gate.exposes(phone->gate.context, &leg->at.addresses[0], false);
+	relays_register(relay);
+	return relay;
+}
+
+static void take_deferred(struct talk *talk)
+{
+	for (unsigned i = 0; i < talk->leg_count; i++) {
+		struct leg *leg = &talk->legs[i];
+		if (!leg->deferred)
+			continue;
+		leg->deferred = false;
+		struct known_relay *relay = go_there(talk->phone, leg);
+		take(talk, leg, used_already(talk, relay) ? NULL : relay, false);
+		setup_begin(talk);
+	}
+}
+
+void ways_go_on(struct talk *talk)
+{
+	if (!talk->phone->gated || !own_relay_serves(talk))
+		take_deferred(talk);
+}
+
+static void report(
+	const struct phone *phone, const struct leg *leg, const struct endpoint_event *why)
+{
+	if (phone->gated)
+		phone->gate.not_passed(phone->gate.context, &leg->relay->is, why);
+}
+
+bool ways_refused(struct talk *talk, unsigned number, const struct endpoint_event *why)
 {
 	struct leg *leg = &talk->legs[number];
-	int error;
 
 	if (!leg->passed_on)
 		return false;
+	report(talk->phone, leg, why);
 	leg->state = LEG_NONE; // it has ended already
-	struct known_relay *relay = relays_want(talk->phone, &leg->at, &error);
-	if (relay == NULL)
+	struct known_relay *other = leg->refused ? NULL : own_relay(talk->phone, leg->relay);
+	leg->refused = other != NULL;
+	if (other == NULL && leg->at.address_count == 0)
 		return false;
-	take(talk, leg, used_already(talk, relay) ? NULL : relay);
-	relays_register(relay);
+	take(talk, leg, other, other != NULL);
+	leg->deferred = other == NULL;
+	if (other != NULL)
+		relays_register(other);
+	// The other relay may be silent.
+	if (other != NULL && talk->itself_at == ENDPOINT_NEVER)
+		talk->itself_at = talk->phone->now.monotonic_ms + PATIENCE_MS;
+	ways_go_on(talk);
 	setup_begin(talk);
 	return true;
 }
 
-void ways_tick(struct talk *talk)
-{
-	int error;
+// ---- silence ----
 
-	if (!inside_due(talk->phone, talk->itself_at))
+static void ask_spare(struct talk *talk, struct leg *leg)
+{
+	if (!leg->passed_on || leg->refused || leg->relay->registered)
 		return;
-	talk->itself_at = ENDPOINT_NEVER;
-	for (unsigned i = 0; i < talk->leg_count && talk->state == TALK_CALLING; i++) {
-		struct leg *leg = &talk->legs[i];
-		if (!leg->passed_on)
-			continue;
-		leg->itself = relays_want(talk->phone, &leg->at, &error);
-		if (leg->itself != NULL)
-			relays_register(leg->itself);
-	}
+	leg->spare = own_relay(talk->phone, leg->relay);
+	if (leg->spare != NULL)
+		relays_register(leg->spare);
 }
 
-// Beside the leg that our relay passes on, which may only be slow; in its place if both are taken.
+static void ask_itself(struct talk *talk, struct leg *leg)
+{
+	static const struct endpoint_event silent = {.type = ENDPOINT_UNREACHABLE};
+
+	if (!leg->passed_on || leg->why != 0)
+		return;
+	const bool works = leg->relay->registered;
+	if (works && talk->state != TALK_CALLING)
+		return;
+	report(talk->phone, leg, works ? NULL : &silent);
+	if (!works || !talk->phone->gate.callee_is_recent)
+		leg->itself = go_there(talk->phone, leg);
+}
+
+void ways_tick(struct talk *talk)
+{
+	const struct phone *phone = talk->phone;
+	const bool spare = inside_due(phone, talk->spare_at),
+		   itself = inside_due(phone, talk->itself_at);
+
+	talk->spare_at = spare ? ENDPOINT_NEVER : talk->spare_at;
+	talk->itself_at = itself ? ENDPOINT_NEVER : talk->itself_at;
+	if (talk->state == TALK_ENDING)
+		return;
+	for (unsigned i = 0; i < talk->leg_count; i++) {
+		if (spare)
+			ask_spare(talk, &talk->legs[i]);
+		if (itself && (talk->state == TALK_CALLING || !legs_any(talk, LEG_OPEN)))
+			ask_itself(talk, &talk->legs[i]);
+	}
+	if ((itself && talk->state == TALK_CALLING) ||
+		(talk->state == TALK_TALKING &&
+			inside_due(phone, talk->heard_at + phone->gate.patience_ms)))
+		take_deferred(talk);
+	if (spare || itself)
+		setup_begin(talk); // the new relay may have registered us before
+}
+
+// Adds a leg beside the one that our relay passes on, which may only be slow. Replaces that one if
+// both legs are taken.
 static void go_as_well(struct talk *talk, struct leg *leg)
 {
 	if (talk->leg_count == PHONE_LEGS) {
-		take(talk, leg, leg->itself);
+		take(talk, leg, leg->itself, false);
 		return;
 	}
 	talk->legs[talk->leg_count++] =
@@ -139,7 +254,11 @@ void ways_settle(struct talk *talk)
 {
 	for (unsigned i = 0; i < talk->leg_count; i++) {
 		struct leg *leg = &talk->legs[i];
-		if (talk->has_session)
+		if (leg->spare != NULL && leg->relay->registered)
+			leg->spare = NULL;
+		else if (leg->spare != NULL && leg->spare->registered)
+			take(talk, leg, leg->spare, true);
+		if (talk->has_session && leg->state != LEG_NONE)
 			leg->itself = NULL;
 		else if (leg->itself != NULL && leg->itself->registered)
 			go_as_well(talk, leg);
