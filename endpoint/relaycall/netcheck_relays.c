@@ -27,16 +27,15 @@ static bool add(struct netcheck_relays *relays, enum relaymap_source source,
 	return true;
 }
 
-// Looking up the names of everybody's relays might take long: only addresses.
-static void add_contacts(struct netcheck_relays *relays, const struct relaycall_options *options)
+// Adds the addresses of all contacts' relays. Looking up their names might take long.
+static void add_cards(struct netcheck_relays *relays, const struct contacts *contacts)
 {
-	char error[CONTACTS_ERROR_SIZE];
-	struct contacts contacts;
-	if (contacts_load(&contacts, &relaycall_files(options)->storage, error) != 0)
-		return;
-	for (size_t i = 0; i < contacts.count; i++)
-		for (size_t j = 0; j < contacts.entries[i].contact.relay_count; j++) {
-			struct endpoint_contact_relay relay = contacts.entries[i].contact.relays[j];
+	char error[ENDPOINT_RESOLVE_WHY_SIZE];
+
+	for (size_t i = 0; i < contacts->count; i++)
+		for (size_t j = 0; j < contacts->entries[i].contact.relay_count; j++) {
+			struct endpoint_contact_relay relay =
+				contacts->entries[i].contact.relays[j];
 			size_t kept = 0;
 			for (size_t k = 0; k < relay.address_count; k++)
 				if (relay.addresses[k].name[0] == 0)
@@ -44,6 +43,23 @@ static void add_contacts(struct netcheck_relays *relays, const struct relaycall_
 			relay.address_count = kept;
 			add(relays, RELAYMAP_CARD, &relay, error);
 		}
+	if (relays->count > 0)
+		relaycall_fail(0, "your contacts' relays see your address, because no relay of "
+				  "your own is noted or found");
+}
+
+// Applies the strictest setting, because any relay may be that contact's under another address.
+static void apply_gate(struct netcheck_relays *relays, const struct relaycall_options *options)
+{
+	char error[CONTACTS_ERROR_SIZE];
+	struct contacts contacts;
+
+	relays->own_only = true;
+	if (contacts_load(&contacts, &relaycall_files(options)->storage, error) != 0)
+		return;
+	relays->own_only = !exposure_allows(privacy_strictest(&contacts), EXPOSURE_ITS_RELAY);
+	if (!relays->own_only && relays->count == 0)
+		add_cards(relays, &contacts);
 	contacts_free(&contacts);
 }
 
@@ -71,9 +87,12 @@ int netcheck_relays_find(struct netcheck_relays *relays, const struct relaycall_
 	int code = word == NULL ? RELAYCALL_OK : add_named(relays, word);
 	if (code != RELAYCALL_OK)
 		return code;
-	if (access(relaycall_files(options)->identity, F_OK) != 0)
-		return word != NULL ? RELAYCALL_OK
-				    : relaycall_wrong_usage("netcheck wants a RELAY", NULL);
+	if (access(relaycall_files(options)->identity, F_OK) != 0) {
+		if (word == NULL)
+			return relaycall_wrong_usage("netcheck wants a RELAY", NULL);
+		apply_gate(relays, options);
+		return RELAYCALL_OK;
+	}
 	if (identity_load(&identity, &relaycall_files(options)->storage, &made, error) != 0)
 		return relaycall_fail(RELAYCALL_FAILED, "%s", error);
 	for (size_t i = 0; i < identity.relay_count; i++)
@@ -81,7 +100,7 @@ int netcheck_relays_find(struct netcheck_relays *relays, const struct relaycall_
 	identity_wipe(&identity);
 	if (word == NULL && relays->count > 0)
 		relays->asked = relays->count;
-	add_contacts(relays, options);
+	apply_gate(relays, options);
 	return relays->count > 0
 		       ? RELAYCALL_OK
 		       : relaycall_fail(RELAYCALL_UNREACHABLE, "no relay of %s can be found: %s",

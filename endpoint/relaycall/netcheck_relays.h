@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The relays that netcheck looks at: the one of the command line or the noted ones, which are asked
-// about the network, and all others that are known, by identity and contacts.
+// about the network, and the contacts' relays if there is no other one.
 #pragma once
 
 #include "endpoint/relaycall/relaycall.h"
@@ -9,8 +9,9 @@
 enum { NETCHECK_RELAYS_MAX = 32 };
 
 struct netcheck_relays {
-	size_t asked; // the first so many are asked about the network, until one answers
-	size_t count; // at least 1
+	bool own_only; // the relays that these name are not measured
+	size_t asked;  // the first so many are asked about the network, until one answers
+	size_t count;  // at least 1
 	struct {
 		enum relaymap_source source;
 		struct relaymap_relay relay;

@@ -134,7 +134,7 @@ static void ask_router(struct check *check)
 
 static void ask_relays(struct check *check)
 {
-	const struct relaymap_config config = {0};
+	const struct relaymap_config config = {.no_lists = check->relays.own_only};
 	if (relaymap_driver_create(&check->map, &check->loop, &config, on_map, check) != 0)
 		return;
 	check->waiting++;
