@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Reads the identity and the contacts for an operation. See operation.h.
+#include "endpoint/client/gate.h"
 #include "endpoint/client/hiding.h"
 #include "endpoint/client/private.h"
 
@@ -104,7 +105,7 @@ int operation_find_contact(struct operation *op, const char *word, unsigned flag
 	if (!known &&
 		memcmp(op->self.identity_key, op->contact.identity_key, ENDPOINT_KEY_SIZE) == 0)
 		operation_warn(op, "this card is your own; ask your contact for its card");
-	return (op->flags & BR_HIDDEN) != 0 ? hiding_prepare(op) : BR_OK;
+	return (op->flags & BR_HIDDEN) != 0 ? hiding_prepare(op) : gate_prepare(op);
 }
 
 static int check_folder(struct operation *op, const char *folder)

@@ -2,11 +2,13 @@
 // br_call: calls a contact, until one of both hangs up. With cover traffic it stays, and offers the
 // user one call after the other.
 #include "endpoint/phone/hiding.h"
+#include "endpoint/phone/phone_gate.h"
 #include "endpoint/phone/ringing.h"
 #include "endpoint/client/call_words.h"
 #include "endpoint/client/calling.h"
 #include "endpoint/client/conversation.h"
 #include "endpoint/client/crossing.h"
+#include "endpoint/client/gate_words.h"
 #include "endpoint/client/hiding.h"
 #include "endpoint/client/presence.h"
 #include "endpoint/client/registration.h"
@@ -28,8 +30,9 @@ struct outgoing {
 	struct phone_contact contact;
 	char name[CALLING_NAME_SIZE];
 	uint64_t call;
-	unsigned silent; // a bit for each relay of the contact that does not answer us
-	br_id offer;     // to call, with cover traffic; 0: none
+	unsigned silent;    // a bit for each relay of the contact that does not answer us
+	unsigned connected; // and for each that has answered
+	br_id offer;        // to call, with cover traffic; 0: none
 
 	// While nobody has answered (crossing.h).
 	uv_timer_t look;
@@ -152,36 +155,16 @@ static void incoming(struct outgoing *o, const struct phone_event *event)
 
 // ---- hooks ----
 
-// Which of the contact's relays that is; -1: it is our own, which passes calls on.
-static int relay_of_contact(const struct outgoing *o, const struct phone_relay *relay)
-{
-	const struct endpoint_transport *at = &relay->addresses[0];
-
-	for (size_t i = 0; i < o->contact.relay_count; i++) {
-		const struct endpoint_transport *its = &o->contact.relays[i].addresses[0];
-		if (its->family == at->family && its->port == at->port &&
-			memcmp(its->address, at->address, sizeof(at->address)) == 0)
-			return (int)i;
-	}
-	return -1;
-}
-
-static const char *relay_text(const struct outgoing *o, int number, char *text, size_t size)
-{
-	size_t known = (size_t)number < o->op.contact.relay_count ? (size_t)number : 0;
-	return endpoint_contact_address_format(
-		&o->op.contact.relays[known].addresses[0], text, size);
-}
-
-// If it is our own relay that does not register us, or not answer, the phone goes to the contact's.
+// Reports trouble with a relay of the contact. The gate reports a relay that only passes calls on.
 static void trouble(struct outgoing *o, const struct phone_event *event)
 {
-	char text[ENDPOINT_CONTACT_NAME_MAX + 8], way[WAY_WORDS_SIZE];
-	int number = relay_of_contact(o, event->relay.is);
+	char way[WAY_WORDS_SIZE];
+	const int number =
+		operation_relay_at(&o->op, OPERATION_ITS, &event->relay.is->addresses[0]);
 
 	if (number < 0)
 		return;
-	relay_text(o, number, text, sizeof(text));
+	const char *text = o->op.relays[OPERATION_ITS + number].text;
 	const struct endpoint_event *inner = event->relay.inner;
 	if (inner->type == ENDPOINT_REFUSED) {
 		bool lasts = refusal_tell(&o->op, text, inner) &&
@@ -200,33 +183,62 @@ static void trouble(struct outgoing *o, const struct phone_event *event)
 		way_words_trouble(phone_driver_way(o->calling.driver), way));
 }
 
+// Returns true if one of the contact's relays has answered this phone.
 static bool relay_answers(const struct outgoing *o)
 {
-	struct endpoint_usage usage = {0};
+	return (o->connected & ~o->silent) != 0;
+}
 
-	for (size_t i = 0; i < PHONE_CORES_MAX && !usage.connected; i++)
-		if (phone_core(o->calling.phone, i) != NULL)
-			endpoint_usage(phone_core(o->calling.phone, i), &usage);
-	return usage.connected && o->silent != (1u << o->contact.relay_count) - 1;
+static void note_connected(struct outgoing *o, const struct phone_relay *relay)
+{
+	const int number = operation_relay_at(&o->op, OPERATION_ITS, &relay->addresses[0]);
+
+	if (number >= 0)
+		o->connected |= 1u << number;
+}
+
+// Names the party that has kept a call from ringing.
+static struct call_end blame(
+	const struct outgoing *o, enum phone_end why, char text[static OPERATION_TEXT_SIZE])
+{
+	const struct operation *op = &o->op;
+	const struct operation_relay *its = &op->relays[OPERATION_ITS];
+	const bool went_there = !its[0].foreign || its[0].exposed || its[1].exposed;
+	struct call_end end = call_words_end(why);
+	char way[WAY_WORDS_SIZE];
+
+	if (relay_answers(o) || phone_callee_was_absent(o->calling.phone))
+		return end;
+	if (went_there && why == PHONE_END_UNREACHABLE) {
+		way_words_trouble(phone_driver_way(o->calling.driver), way);
+		snprintf(text, OPERATION_TEXT_SIZE, "no relay of the contact answers%s%s",
+			way[0] != 0 ? way : ": does UDP get there and back?",
+			gate_words_network(op));
+	} else if (op->not_passed[0] != 0 && !op->unanswered) {
+		gate_words_refusal(op, text);
+	} else {
+		end.text = why == PHONE_END_RELAY
+				   ? "the contact's relay refuses the call: try again later"
+				   : "nothing has answered: the contact's relay is down, or no "
+				     "program of the contact takes calls";
+		return end;
+	}
+	return (struct call_end){
+		why == PHONE_END_RELAY ? end.word : "relay_silent", text, BR_UNREACHABLE};
 }
 
 static void ended(struct outgoing *o, enum phone_end why)
 {
-	struct call_end end = call_words_end(why);
-	char way[WAY_WORDS_SIZE], text[WAY_WORDS_SIZE + 40];
+	char text[OPERATION_TEXT_SIZE];
 
-	if (why == PHONE_END_BUSY && talks_elsewhere(o)) {
-		end = crossed;
-	} else if (why == PHONE_END_UNREACHABLE && o->theirs != 0) {
+	if (why == PHONE_END_BUSY && talks_elsewhere(o))
+		finish(o, crossed);
+	else if (why == PHONE_END_UNREACHABLE && o->theirs != 0)
 		take_theirs(o);
-		return;
-	} else if (why == PHONE_END_UNREACHABLE && !relay_answers(o)) {
-		way_words_trouble(phone_driver_way(o->calling.driver), way);
-		snprintf(text, sizeof(text), "no relay of the contact answers%s",
-			way[0] != 0 ? way : ": does UDP get there and back?");
-		end = (struct call_end){"relay_silent", text, BR_UNREACHABLE};
-	}
-	finish(o, end);
+	else if (why == PHONE_END_UNREACHABLE || why == PHONE_END_RELAY)
+		finish(o, blame(o, why, text));
+	else
+		finish(o, call_words_end(why));
 }
 
 static void on_event(struct calling *calling, const struct phone_event *event)
@@ -236,6 +248,8 @@ static void on_event(struct calling *calling, const struct phone_event *event)
 
 	if (event->type == PHONE_TROUBLE)
 		trouble(o, event);
+	else if (event->type == PHONE_OTHER && event->relay.inner->type == ENDPOINT_CONNECTED)
+		note_connected(o, event->relay.is);
 	else if (event->type == PHONE_INCOMING)
 		incoming(o, event);
 	else if (event->type == PHONE_ENDED && event->call == o->theirs)
@@ -291,7 +305,7 @@ static void on_ended(struct calling *calling)
 	presence_hide(&o->shown);
 	if (o->offer != 0 && !o->op.stopped)
 		operation_emit(&o->op, (struct br_event){.type = BR_OFFER_GONE, .id = o->offer});
-	o->offer = o->silent = 0;
+	o->offer = o->silent = o->connected = 0;
 	conversation_close(&o->conversation);
 	uv_close((uv_handle_t *)&o->look, NULL);
 }
@@ -394,10 +408,12 @@ static void on_found(struct operation *op)
 	o->calling = (struct calling){
 		.context = o, .event = on_event, .interrupted = on_interrupted, .ended = on_ended};
 	if (!calling_contact(op, &o->contact)) {
-		operation_resume(
-			op, operation_fail(op, BR_UNREACHABLE,
-				    "the address of the contact's relay cannot be found: %s",
-				    op->relays[OPERATION_ITS].why));
+		operation_resume(op,
+			op->privacy == PRIVACY_RELAY
+				? gate_words_refuse(op, BR_UNREACHABLE)
+				: operation_fail(op, BR_UNREACHABLE,
+					  "the address of the contact's relay cannot be found: %s",
+					  op->relays[OPERATION_ITS].why));
 		return;
 	}
 	if ((hidden && !hiding_config(op, &o->route, &config)) ||

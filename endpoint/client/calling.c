@@ -3,6 +3,7 @@
 #include "endpoint/client/calling.h"
 
 #include "endpoint/client/admission.h"
+#include "endpoint/client/gate.h"
 #include "endpoint/phone/phone_contact.h"
 #include "endpoint/phone/phone_streams.h"
 #include "endpoint/phone/phone_quality.h"
@@ -104,11 +105,21 @@ static void on_event(void *context, const struct phone_event *event)
 
 bool calling_contact(const struct operation *op, struct phone_contact *out)
 {
+	const bool has_own =
+		op->relays[0].found.address_count + op->relays[1].found.address_count > 0;
+
 	*out = (struct phone_contact){.peer = op->contact.peer};
 	memcpy(out->identity_key, op->contact.identity_key, ENDPOINT_KEY_SIZE);
-	for (size_t i = OPERATION_ITS; i < OPERATION_RELAYS; i++)
-		if (op->relays[i].found.address_count > 0)
-			out->relays[out->relay_count++] = op->relays[i].found;
+	for (size_t i = OPERATION_ITS; i < OPERATION_RELAYS; i++) {
+		const struct operation_relay *its = &op->relays[i];
+		if (its->found.address_count == 0 &&
+			!(has_own && its->foreign && its->card.has_key))
+			continue;
+		struct phone_relay *relay = &out->relays[out->relay_count++];
+		*relay = its->found;
+		relay->has_key = its->card.has_key;
+		memcpy(relay->key, its->card.key, sizeof(relay->key));
+	}
 	return out->relay_count > 0;
 }
 
@@ -175,6 +186,8 @@ static int begin(struct calling *c, struct phone_config *config)
 			c->op, BR_ERROR, "cannot open a socket: %s", strerror(-result));
 	c->phone = phone_driver_phone(c->driver);
 	phone_limit_tokens(c->phone, purse_take_at);
+	gate_attach(
+		c->op, c->phone, contacts_find_identity(&c->contacts, c->op->contact.identity_key));
 	if (c->sends_files)
 		phone_take(c->phone, 0, config->identity_seed);
 	else if ((c->op->flags & BR_HIDDEN) == 0)
@@ -197,8 +210,6 @@ bool calling_begin(struct calling *calling, struct operation *op, bool listening
 		.epoch_seconds = o->epoch_seconds,
 		.relay_after_ms = o->relay_after_ms,
 		.ring_timeout_ms = o->timeout_s * 1000,
-		.relay_only = o->relay_only || hidden,
-		.no_port_mapping = o->no_port_mapping,
 		.search = o->no_search || hidden ? PHONE_SEARCH_OFF : PHONE_SEARCH_ALL,
 		.probe_rate = (uint16_t)o->probe_rate,
 		.trust = trust,
@@ -217,12 +228,9 @@ bool calling_begin(struct calling *calling, struct operation *op, bool listening
 		config.token = purse_take;
 		config.token_context = op;
 	}
-	// A phone that only calls asks our relay what the network does, unless circuits begin
-	// there.
+	gate_configure(op, listening, &config);
 	if (listening)
 		own_relays(calling, &config);
-	else if (!hidden)
-		config.witness = op->relays[op->relays[0].found.address_count > 0 ? 0 : 1].found;
 	if (code == BR_OK)
 		code = begin(calling, &config);
 	sodium_memzero(config.identity_seed, sizeof(config.identity_seed));

@@ -37,7 +37,8 @@ bool calling_begin(struct calling *calling, struct operation *op, bool listening
 // Hangs up, gives leases back, and ends the stage. Again is harmless; the first code counts.
 void calling_finish(struct calling *calling, int code);
 
-// Fills in op->contact with its relays that were looked up. Returns false if none was found.
+// Fills in op->contact with its relays that were found, or that an own relay may reach by their
+// keys. Returns false if there is none.
 bool calling_contact(const struct operation *op, struct phone_contact *out);
 
 // Notes that the owner of this identity, who has proven it, is reached there: if it is a contact

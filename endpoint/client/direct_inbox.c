@@ -4,6 +4,7 @@
 #include "endpoint/client/direct_inbox.h"
 
 #include "endpoint/client/admission.h"
+#include "endpoint/client/gate.h"
 #include "endpoint/messages/route.h"
 #include "endpoint/client/arrival.h"
 #include "endpoint/phone/burst.h"
@@ -292,8 +293,6 @@ void direct_inbox_begin(struct direct_inbox *inbox, struct session *session,
 		.relay_count = session->relay_count,
 		.epoch_seconds = its->epoch_seconds,
 		.relay_after_ms = UINT32_MAX,
-		.relay_only = session->op->settings.relay_only,
-		.no_port_mapping = session->op->settings.no_port_mapping,
 		.trust = trust,
 		.trust_context = inbox,
 		.token = its->token,
@@ -303,6 +302,7 @@ void direct_inbox_begin(struct direct_inbox *inbox, struct session *session,
 	inbox->session = session;
 	inbox->came = came;
 	inbox->context = context;
+	gate_configure(inbox->op, true, &config);
 	for (size_t i = 0; i < session->relay_count; i++) {
 		its = &session->relays[i].config;
 		config.relays[i].has_key = its->relay_key_pinned;
@@ -322,6 +322,7 @@ void direct_inbox_begin(struct direct_inbox *inbox, struct session *session,
 		operation_warn(inbox->op, "large files come by the relay: %s", strerror(-result));
 		return;
 	}
+	gate_attach(inbox->op, phone_of(inbox), NULL);
 	phone_listen(phone_of(inbox), phone_driver_now());
 }
 

@@ -6,6 +6,7 @@
 #include "endpoint/phone/phone_contact.h"
 #include "endpoint/phone/phone_streams.h"
 #include "endpoint/client/calling.h"
+#include "endpoint/client/gate.h"
 #include "endpoint/client/presence.h"
 #include "endpoint/client/sending.h"
 #include "lib/crypto/blake3.h"
@@ -36,6 +37,7 @@ struct direct {
 	struct phone_thing thing;
 	uint64_t call, stream; // 0: none
 	bool offered, began;   // began: the contact has taken the file
+	bool connected;        // a relay has answered
 	bool retracted;        // the contact is being told to discard the file
 	bool told;             // that it is silent
 	uint64_t begun_ms, moved_ms;
@@ -196,6 +198,16 @@ static void tell_silence(struct direct *s)
 		s->calling.op, "the contact has stopped answering; waiting for it for ten minutes");
 }
 
+// Returns true while the phone may still turn from a silent own relay to another relay.
+static bool waits_for_relay(const struct direct *s)
+{
+	const struct operation *op = s->calling.op;
+
+	return !s->connected && s->call != 0 && op->self.relay_count > 0 &&
+	       op->relays[OPERATION_ITS].foreign &&
+	       now_ms() <= s->moved_ms + gate_patience_ms(op) + ANSWER_MS / 2;
+}
+
 static void on_timer(uv_timer_t *timer)
 {
 	struct direct *s = timer->data;
@@ -205,6 +217,8 @@ static void on_timer(uv_timer_t *timer)
 		finish_failed(s, ENDPOINT_TRANSFER_UNREAD);
 	} else if (s->offered) {
 		write_on(s);
+	} else if (!s->began && waits_for_relay(s)) {
+		wake(s, ANSWER_MS / 2);
 	} else if (!s->began) {
 		calling_finish(&s->calling, ROUTE_UNUSABLE);
 	} else if (now_ms() - s->moved_ms > GIVE_UP_MS) {
@@ -236,6 +250,11 @@ static void wake(struct direct *s, uint64_t ms)
 static void on_event(struct calling *calling, const struct phone_event *event)
 {
 	struct direct *s = calling->context;
+	if (!s->connected && event->type == PHONE_OTHER &&
+		event->relay.inner->type == ENDPOINT_CONNECTED) {
+		s->connected = true;
+		wake(s, ANSWER_MS);
+	}
 	if (event->call == 0 || event->call != s->call)
 		return;
 	if (s->retracted) {

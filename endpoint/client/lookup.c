@@ -21,7 +21,7 @@ static void on_found(
 	relay->found.has_key = relay->card.has_key;
 	memcpy(relay->found.key, relay->card.key, ENDPOINT_KEY_SIZE);
 	memcpy(relay->found.addresses, addresses, count * sizeof(*addresses));
-	snprintf(relay->why, sizeof(relay->why), "%s", why);
+	snprintf(relay->why, sizeof(relay->why), "%s", count == 0 ? why : "");
 	look_up_next(op);
 }
 
@@ -73,4 +73,16 @@ void operation_lookup(
 	op->stop = stop;
 	op->stage = op;
 	look_up_next(op);
+}
+
+int operation_relay_at(
+	const struct operation *op, unsigned first, const struct endpoint_transport *at)
+{
+	for (unsigned i = 0; i < ENDPOINT_CONTACT_RELAYS_MAX; i++) {
+		const struct endpoint_transport *its = &op->relays[first + i].found.addresses[0];
+		if (its->family == at->family && its->port == at->port &&
+			memcmp(its->address, at->address, sizeof(at->address)) == 0)
+			return (int)i;
+	}
+	return -1;
 }

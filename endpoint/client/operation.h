@@ -39,10 +39,13 @@ struct br_event {
 };
 
 struct operation_relay {
-	struct endpoint_contact_relay card; // no address: there is no such relay
+	struct endpoint_contact_relay card; // no address: there is none, or the gate forbids it
 	char text[ENDPOINT_CONTACT_NAME_MAX + 8];
 	struct phone_relay found; // by the last lookup; no address: `why` has the reason
 	char why[ENDPOINT_RESOLVE_WHY_SIZE];
+	bool silent; // ours: it has not answered in time
+	bool foreign,
+		exposed; // the contact's: it is none of ours; the user was told that it sees us
 };
 
 struct operation;
@@ -74,7 +77,9 @@ struct operation {
 	uv_timer_t timer;          // for the stage
 	void (*stop)(void *stage); // ends it; the second time without waiting for relays
 	void *stage;
-	char notice[OPERATION_TEXT_SIZE]; // the last one
+	char notice[OPERATION_TEXT_SIZE];         // the last one
+	char not_passed[OPERATION_TEXT_SIZE / 4]; // why no own relay passes on; see gate_words.h
+	bool unanswered; // that reason is only the silence behind an own relay
 	struct {
 		char relay[ENDPOINT_CONTACT_NAME_MAX + 8];
 		enum endpoint_refusal reason;
@@ -132,6 +137,9 @@ int operation_prepare_receiving(struct operation *op);
 
 // ---- lookup.c ----
 
+// Returns which of the two relays from op->relays[first] on was found at this first address, or -1.
+int operation_relay_at(
+	const struct operation *op, unsigned first, const struct endpoint_transport *at);
 // Runs a stage that looks up a set of op->relays, and then calls done. Forgets the addresses of the
 // other relays. patient: repeats until one relay is found.
 void operation_lookup(

@@ -2,6 +2,7 @@
 // br_send_text and br_send_file: run the transports that messages/route.h chooses.
 #include "endpoint/client/admission.h"
 #include "endpoint/client/send_covered.h"
+#include "endpoint/client/gate_words.h"
 #include "endpoint/client/send_queue.h"
 #include "endpoint/client/sending.h"
 #include "endpoint/client/private.h"
@@ -86,6 +87,7 @@ static void start(struct operation *op)
 	s->message = (struct route_message){.from = &op->self,
 		.to = &op->contact,
 		.flags = op->flags,
+		.privacy = op->privacy,
 		.size = s->offer.size,
 		.is_text = s->text != NULL,
 		.has_timeout = op->settings.timeout_s > 0};
@@ -118,6 +120,8 @@ static int give_up(struct sending *s, int code)
 				  "goes on where it was");
 	case ROUTE_UNREACHABLE:
 	case BR_UNREACHABLE:
+		if (s->route.unpassed != 0)
+			(void)gate_words_refuse(&s->op, BR_UNREACHABLE);
 		return sending_fail(s, BR_UNREACHABLE, "unreachable", NULL);
 	default:
 		return sending_fail(s, code == BR_INVALID ? code : BR_ERROR, "failed", NULL);

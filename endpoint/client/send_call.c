@@ -3,6 +3,8 @@
 // See sending.h.
 
 #include "endpoint/client/admission.h"
+#include "endpoint/client/gate.h"
+#include "endpoint/client/gate_words.h"
 #include "endpoint/client/presence.h"
 #include "endpoint/client/hiding.h"
 #include "endpoint/client/sending.h"
@@ -79,6 +81,15 @@ static void send_frame(void *context, const uint8_t *data, size_t size)
 	endpoint_send(s->session.relays[0].core, s->call, data, size, endpoint_driver_now());
 }
 
+static const struct endpoint_event silence = {.type = ENDPOINT_UNREACHABLE};
+
+// Ends the stage, because our relay does not pass the message on. why: as for gate_words_note.
+static void leave_own_relay(struct attempt *s, const struct endpoint_event *why)
+{
+	gate_words_note(s->session.op, s->sending->route.own, why);
+	session_finish(&s->session, ROUTE_UNUSABLE);
+}
+
 // ---- the transfer ----
 
 // A trunk over a narrow path carries no whole packets of a file, though all else.
@@ -142,7 +153,7 @@ static void follow_transfer(struct attempt *s, uint64_t now, uint64_t at)
 	} else if (!runs) {
 		session_finish(&s->session, sending_fail_transfer(s->sending, status.state));
 	} else if (is_too_narrow(s, now)) {
-		session_finish(&s->session, ROUTE_UNUSABLE);
+		leave_own_relay(s, NULL);
 	} else if (is_too_old(s, now)) {
 		fail(s, BR_PEER, "silent",
 			"nothing arrives: a relaycall as old as the contact's takes only short "
@@ -224,10 +235,16 @@ static void ended(struct attempt *s, const struct endpoint_event *event)
 	char text[128];
 	const char *result = "failed", *why = text;
 
-	if (!s->sending->accepted && has_other(s) &&
-		(event->ended.why == ENDPOINT_END_DRAINING ||
-			event->ended.why == ENDPOINT_END_REFUSED)) {
-		session_finish(&s->session, BR_UNREACHABLE);
+	if (!s->sending->accepted && (event->ended.why == ENDPOINT_END_DRAINING ||
+					     event->ended.why == ENDPOINT_END_REFUSED)) {
+		session_finish(&s->session,
+			operation_fail(s->session.op, BR_UNREACHABLE,
+				"the contact's relay %s refuses: %s",
+				s->session.op->relays[OPERATION_ITS + s->sending->route.its].text,
+				endpoint_refusal_text(
+					event->ended.why == ENDPOINT_END_DRAINING
+						? ENDPOINT_REFUSED_DRAINING
+						: (enum endpoint_refusal)event->ended.reason)));
 		return;
 	}
 	switch (event->ended.why) {
@@ -361,7 +378,7 @@ static bool is_not_passed_on(struct attempt *s, const struct endpoint_event *eve
 
 	if (s->at == NULL || s->sending->accepted || !useless)
 		return false;
-	session_finish(&s->session, ROUTE_UNUSABLE);
+	leave_own_relay(s, event);
 	return true;
 }
 
@@ -372,6 +389,8 @@ static void on_event(struct session_relay *relay, const struct endpoint_event *e
 
 	if (is_not_passed_on(s, event) || session_trouble(relay, event, s->sending->accepted))
 		return;
+	if (event->type == ENDPOINT_CONNECTED && s->at != NULL && !s->passes)
+		session_wake(session, endpoint_driver_now().monotonic_ms + REACH_MS);
 	if (event->type == ENDPOINT_REACHES) {
 		s->passes = true;
 		send_call(s);
@@ -419,13 +438,12 @@ static void on_due(struct session *session)
 		return;
 	}
 	if (s->at != NULL && !s->passes) {
-		session_finish(session, ROUTE_UNUSABLE);
+		leave_own_relay(s, &silence);
 		return;
 	}
 	endpoint_usage(session->relays[0].core, &usage);
 	if (!usage.connected) {
-		session_trouble(&session->relays[0],
-			&(struct endpoint_event){.type = ENDPOINT_UNREACHABLE}, false);
+		session_trouble(&session->relays[0], &silence, false);
 		return;
 	}
 	if (endpoint_driver_now().monotonic_ms < s->give_up_ms) {
@@ -487,16 +505,20 @@ static void begin(struct operation *op)
 	const struct route *route = &sending->route;
 	const bool passed_on = route->own != ROUTE_NO_RELAY;
 
-	if (passed_on && op->relays[route->own].found.address_count == 0) {
+	if (passed_on && (op->relays[route->own].found.address_count == 0 ||
+				 op->relays[route->own].silent)) {
 		operation_resume(op, ROUTE_UNUSABLE);
 		return;
 	}
+	if (!passed_on)
+		gate_words_expose(op, route->its);
 	struct attempt *s = begin_at(sending, passed_on ? route->own : OPERATION_ITS + route->its);
 	if (s != NULL && passed_on) {
 		s->at = op->contact.relays[route->its].key;
 		endpoint_connect(s->session.relays[0].core, endpoint_driver_now());
 		endpoint_ask_reach(s->session.relays[0].core, s->at, endpoint_driver_now());
-		session_wake(&s->session, endpoint_driver_now().monotonic_ms + REACH_MS);
+		session_wake(
+			&s->session, endpoint_driver_now().monotonic_ms + gate_patience_ms(op));
 	} else if (s != NULL) {
 		send_call(s);
 	}

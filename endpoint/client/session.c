@@ -2,6 +2,7 @@
 // See session.h.
 #include "endpoint/client/session.h"
 
+#include "endpoint/client/gate_words.h"
 #include "endpoint/client/purse.h"
 #include "endpoint/client/registration.h"
 #include "endpoint/client/way_words.h"
@@ -127,11 +128,10 @@ bool session_trouble(struct session_relay *relay, const struct endpoint_event *e
 					"no answer from relay %s%s; trying on", relay->text, way);
 			return false;
 		}
-		operation_warn(relay->session->op,
-			way[0] != 0 ? "no answer from relay %s%s"
-				    : "no answer from relay %s%s: does it run, and does UDP get "
-				      "there and back?",
-			relay->text, way);
+		operation_warn(relay->session->op, "no answer from relay %s%s%s%s", relay->text,
+			relay->foreign ? " (the contact's relay)" : "",
+			way[0] != 0 ? way : ": does it run, and does UDP get there and back?",
+			gate_words_network(relay->session->op));
 		return give_up(relay);
 	}
 	if (event->type != ENDPOINT_REFUSED)
@@ -182,6 +182,7 @@ static void set_up_relay(struct session *session, const struct operation_relay *
 	memcpy(config->relay_key, from->found.key, ENDPOINT_KEY_SIZE);
 	memcpy(relay->text, from->text, sizeof(relay->text));
 	relay->session = session;
+	relay->foreign = from->foreign;
 	relay->again = (struct resolve_again){.loop = session->op->loop,
 		.relay = from->card,
 		.found = on_resolved,

@@ -19,6 +19,7 @@ struct session_relay {
 	struct resolve_again again;               // while the relay is silent
 	struct way_words_silence silence;         // that was told
 	char text[ENDPOINT_CONTACT_NAME_MAX + 8]; // for messages
+	bool foreign;                             // it is the contact's, and none of ours
 	bool hopeless;                            // it refuses for good
 };
 

@@ -38,6 +38,7 @@ static const struct setting {
 	{"once", SWITCH, MEMBER(once), 0, 0},
 	{"post-quantum", SWITCH, MEMBER(post_quantum), 0, 0},
 	{"probe-rate", NUMBER, MEMBER(probe_rate), 1, 1000},
+	{"prove-address", SWITCH, MEMBER(prove_address), 0, 0},
 	{"quic", SWITCH, MEMBER(quic), 0, 0},
 	{"relay", ADDRESSES, MEMBER(relay.address_count), 0, 0},
 	{"relay-after", NUMBER, MEMBER(relay_after_ms), 0, 60000},

@@ -16,7 +16,7 @@ struct settings {
 	unsigned cover_interval_ms; // default 1000
 	bool cover_always;
 	bool ask, once, known_only, post_quantum, verbose;
-	bool relay_only, no_port_mapping, no_search, quic;
+	bool relay_only, no_port_mapping, no_search, prove_address, quic;
 };
 
 extern const struct settings settings_default;

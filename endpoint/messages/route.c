@@ -20,14 +20,37 @@ static bool same_address(
 		       0;
 }
 
+bool route_has_address(
+	const struct endpoint_contact_relay *relay, const struct endpoint_contact_address *address)
+{
+	for (size_t i = 0; i < relay->address_count; i++)
+		if (same_address(&relay->addresses[i], address))
+			return true;
+	return false;
+}
+
 bool route_same_relay(
 	const struct endpoint_contact_relay *a, const struct endpoint_contact_relay *b)
 {
-	for (size_t i = 0; i < a->address_count; i++)
-		for (size_t j = 0; j < b->address_count; j++)
-			if (same_address(&a->addresses[i], &b->addresses[j]))
-				return true;
+	for (size_t i = 0; i < b->address_count; i++)
+		if (route_has_address(a, &b->addresses[i]))
+			return true;
 	return a->has_key && b->has_key && memcmp(a->key, b->key, sizeof(a->key)) == 0;
+}
+
+unsigned route_own_relay(
+	const struct endpoint_contact *self, const struct endpoint_contact_relay *its)
+{
+	for (unsigned i = 0; i < self->relay_count; i++)
+		if (route_same_relay(&self->relays[i], its))
+			return i;
+	return ROUTE_NO_RELAY;
+}
+
+static bool allows(const struct route_message *m, enum exposure destination)
+{
+	return exposure_allows(
+		(m->flags & BR_HIDDEN) != 0 ? PRIVACY_HIDDEN : m->privacy, destination);
 }
 
 static bool fits(const struct route_message *m, uint64_t most)
@@ -38,7 +61,7 @@ static bool fits(const struct route_message *m, uint64_t most)
 // A datagram without a thread has X25519 alone.
 static bool goes_as_datagram(const struct route_message *m)
 {
-	const bool hidden = (m->flags & BR_HIDDEN) != 0;
+	const bool hidden = !allows(m, EXPOSURE_OWN_RELAY);
 
 	// A short hidden text is always confirmed, by a box or a session.
 	if ((m->flags & BR_BY_ADDRESS) == 0 || (hidden && m->size <= HIDDEN_TEXT_MAX))
@@ -53,33 +76,57 @@ static struct route with(struct route route, enum route_transport transport)
 	return route;
 }
 
-// Chooses one of the contact's relays. Our own relays pass the message on, unless it is one of
-// them.
-static struct route by_relay(const struct route_message *m, struct route route, unsigned its)
+static struct route by_letter(struct route route)
 {
-	bool passes = m->from->relay_count > 0 && m->to->relays[its].has_key &&
-		      (!route.datagram || fits(m, ENDPOINT_TEXT_FAR_MAX));
+	return with(route, route.may_store ? ROUTE_LETTER : ROUTE_NONE);
+}
 
-	for (size_t i = 0; i < m->from->relay_count; i++)
-		passes = passes && !route_same_relay(&m->from->relays[i], &m->to->relays[its]);
-	route.own = passes ? 0 : ROUTE_NO_RELAY;
+static struct route at_relay(
+	const struct route_message *m, struct route route, unsigned own, unsigned its)
+{
+	route.own = own;
 	route.its = its;
-	route.has_other = its + 1 < m->to->relay_count || route.failure != ROUTE_UNREACHABLE;
+	// A session carries a text that is too long for a datagram through a trunk.
+	route.datagram =
+		goes_as_datagram(m) && (own == ROUTE_NO_RELAY || fits(m, ENDPOINT_TEXT_FAR_MAX));
+	route.has_other = route.asked + 1 < 1u << m->to->relay_count ||
+			  route.failure != ROUTE_UNREACHABLE ||
+			  (route.unpassed != 0 && allows(m, EXPOSURE_ITS_RELAY));
 	return with(route, ROUTE_RELAY);
+}
+
+// Chooses the next relay of the contact: first those that are ours or that ours may reach, then
+// the others if the gate allows them.
+static struct route by_relay(const struct route_message *m, struct route route)
+{
+	for (unsigned its = 0; its < m->to->relay_count; its++) {
+		if ((route.asked & 1u << its) != 0)
+			continue;
+		route.asked |= 1u << its;
+		if (route_own_relay(m->from, &m->to->relays[its]) != ROUTE_NO_RELAY)
+			return at_relay(m, route, ROUTE_NO_RELAY, its);
+		if (m->from->relay_count > 0 && m->to->relays[its].has_key)
+			return at_relay(m, route, 0, its);
+		route.unpassed |= 1u << its;
+	}
+	if (route.unpassed == 0 || !allows(m, EXPOSURE_ITS_RELAY))
+		return by_letter(route);
+	const unsigned its = (unsigned)__builtin_ctz(route.unpassed);
+	route.unpassed &= ~(1u << its);
+	return at_relay(m, route, ROUTE_NO_RELAY, its);
 }
 
 static struct route after_relay(
 	const struct route_message *m, struct route route, enum route_failure failure)
 {
 	if (failure == ROUTE_UNUSABLE && route.own != ROUTE_NO_RELAY) {
-		route.own = route.own + 1 < m->from->relay_count ? route.own + 1 : ROUTE_NO_RELAY;
-		return route;
+		if (++route.own < m->from->relay_count)
+			return route;
+		route.unpassed |= 1u << route.its;
 	}
 	if ((failure == ROUTE_ABSENT || failure == ROUTE_SILENT) && route.failure != ROUTE_SILENT)
 		route.failure = failure;
-	if (route.its + 1 < m->to->relay_count && !(failure == ROUTE_SILENT && m->has_timeout))
-		return by_relay(m, route, route.its + 1);
-	return with(route, route.may_store ? ROUTE_LETTER : ROUTE_NONE);
+	return failure == ROUTE_SILENT && m->has_timeout ? by_letter(route) : by_relay(m, route);
 }
 
 // Chooses the next pair of relays: each one briefly, then the first one with the full time.
@@ -113,12 +160,12 @@ struct route route_first(const struct route_message *message)
 		.datagram = goes_as_datagram(message),
 		.may_store = (message->flags & (BR_NOW | BR_BY_ADDRESS | BR_HIDDEN)) == 0};
 
-	if ((message->flags & BR_HIDDEN) != 0)
+	if (!allows(message, EXPOSURE_OWN_RELAY))
 		return by_pair(message, route);
 	if ((message->flags & BR_LATER) != 0)
 		return with(route, ROUTE_LETTER);
 	return message->size >= ROUTE_DIRECT_LEAST ? with(route, ROUTE_DIRECT)
-						   : by_relay(message, route, 0);
+						   : by_relay(message, route);
 }
 
 struct route route_next(
@@ -127,9 +174,9 @@ struct route route_next(
 	switch (route.transport) {
 	case ROUTE_DIRECT:
 		if (failure != ROUTE_GONE)
-			return by_relay(message, route, 0);
+			return by_relay(message, route);
 		route.failure = failure;
-		return with(route, route.may_store ? ROUTE_LETTER : ROUTE_NONE);
+		return by_letter(route);
 	case ROUTE_RELAY:
 		return after_relay(message, route, failure);
 	case ROUTE_BOX:
@@ -145,7 +192,7 @@ struct route route_next(
 	case ROUTE_LETTER:
 		// The relay keeps no letters, so a silent contact gets the full time to answer.
 		if (route.failure == ROUTE_SILENT)
-			return by_relay(message, (struct route){.failure = ROUTE_UNREACHABLE}, 0);
+			return by_relay(message, (struct route){.failure = ROUTE_UNREACHABLE});
 		break;
 	default:
 		break;

@@ -3,6 +3,7 @@
 // Only the failures below lead to another transport, so a refused identity ends the attempt.
 #pragma once
 
+#include "endpoint/account/exposure.h"
 #include "endpoint/contact.h"
 
 enum {
@@ -31,7 +32,8 @@ enum route_failure {
 
 struct route_message {
 	const struct endpoint_contact *from, *to;
-	unsigned flags; // of client.h
+	unsigned flags;       // of client.h
+	enum privacy privacy; // BR_HIDDEN in flags narrows it
 	uint64_t size;
 	bool is_text;
 	bool has_thread;  // to the contact
@@ -48,9 +50,17 @@ struct route {
 	bool datagram;   // ROUTE_RELAY and ROUTE_CIRCUIT send one, and open no session
 	bool boxed;      // a box has left, and no receipt has come
 	unsigned absent; // the set of the contact's relays where circuits have not found it
+	unsigned asked, unpassed;   // sets of the contact's relays: tried; no own relay leads there
 	enum route_failure failure; // the most telling one so far
 	unsigned pair;              // how many pairs of relays were tried for a hidden message
 };
+
+bool route_has_address(
+	const struct endpoint_contact_relay *relay, const struct endpoint_contact_address *address);
+// Returns the number of the own relay that shares the key or an address with `its`, or
+// ROUTE_NO_RELAY.
+unsigned route_own_relay(
+	const struct endpoint_contact *self, const struct endpoint_contact_relay *its);
 
 struct route route_first(const struct route_message *message);
 struct route route_next(

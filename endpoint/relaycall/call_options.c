@@ -71,6 +71,9 @@ int call_option_read(
 		o->has_relay_after = true;
 		o->relay_after_ms = (unsigned)number;
 		return -1;
+	case CALL_OPTION_PROVE_ADDRESS:
+		o->prove_address = true;
+		return -1;
 	case CALL_OPTION_NO_SEARCH:
 		o->no_search = true;
 		return -1;

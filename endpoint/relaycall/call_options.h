@@ -16,6 +16,7 @@ enum {
 	CALL_OPTION_NO_PORT_MAPPING,
 	CALL_OPTION_RELAY_AFTER,
 	CALL_OPTION_NO_SEARCH,
+	CALL_OPTION_PROVE_ADDRESS,
 	CALL_OPTION_QUIC,
 	CALL_OPTION_PROBE_RATE,
 	CALL_OPTION_DURATION,
@@ -37,6 +38,7 @@ enum {
 		{"cover-interval", required_argument, NULL, CALL_OPTION_COVER_INTERVAL},           \
 		{"no-port-mapping", no_argument, NULL, CALL_OPTION_NO_PORT_MAPPING},               \
 		{"relay-after", required_argument, NULL, CALL_OPTION_RELAY_AFTER},                 \
+		{"prove-address", no_argument, NULL, CALL_OPTION_PROVE_ADDRESS},                   \
 		{"no-search", no_argument, NULL, CALL_OPTION_NO_SEARCH},                           \
 		{"quic", no_argument, NULL, CALL_OPTION_QUIC},                                     \
 		{"probe-rate", required_argument, NULL, CALL_OPTION_PROBE_RATE},                   \

@@ -49,6 +49,7 @@ struct relaycall_options {
 	bool has_relay_after; // --relay-after
 	unsigned relay_after_ms;
 	bool no_search;         // --no-search
+	bool prove_address;     // --prove-address
 	bool quic;              // --quic
 	unsigned probe_rate;    // --probe-rate; 0: as usual
 	unsigned duration_s;    // --duration; 0: until somebody hangs up

@@ -77,6 +77,7 @@ int run_open(struct run *run)
 		{"limit", o->limit, o->has_limit},
 		{"no-port-mapping", o->no_port_mapping, false},
 		{"no-search", o->no_search, false},
+		{"prove-address", o->prove_address, false},
 		{"once", o->once, false},
 		{"post-quantum", o->post_quantum, false},
 		{"probe-rate", o->probe_rate, false},

@@ -76,6 +76,7 @@ const char relaycall_usage[] =
 	"      --no-search              the usual checks for a direct path, and no more where "
 	"NATs\n"
 	"                               are hard\n"
+	"      --prove-address          that search may show you to the contact's relay\n"
 	"      --quic                   call: voice travels as datagrams of QUIC\n"
 	"      --probe-rate N           of that search, a second, 1 to 1000; default 500\n"
 	"  -v, --verbose                show how a path is searched, and the direct one's "

@@ -56,13 +56,14 @@ _relaycall() {
 		esac
 	done
 
-	local talking='--in --out --device --relay-only --no-port-mapping --relay-after --no-search --quic --probe-rate --duration --hangup-at-end --stats -v --verbose --tokens --epoch'
+	local talking='--in --out --device --relay-only --no-port-mapping --relay-after --no-search --prove-address --quic --probe-rate --duration --hangup-at-end --stats -v --verbose --tokens --epoch'
 	local options='--identity -j --json -h --help --version'
 	case $verb in
 	'') options+=" $verbs" ;;
 	id) options+=' --relay --relay-key --second-relay --second-relay-key --no-second-relay --qr --qr-file --fingerprint' ;;
 	contacts)
 		[[ $operands -gt 0 || $word == -* ]] || options='list add accept show remove privacy hide unhide block unblock blocked'
+		[[ $operands -ne 2 || ${COMP_WORDS[COMP_CWORD - 2]} != privacy ]] || options='direct relay hidden'
 		if [[ $operands -eq 1 && $word != -* ]]; then
 			_relaycall_names
 			return

@@ -34,7 +34,8 @@ def begin():
     key = lab.status()["registration"]["relay_key"]
     for who in PLACES:
         relay = [lab.RELAY4 + ":3999"] if who == "nowhere" else [lab.RELAY4, "--relay", lab.RELAY6]
-        made = Run(who, "id", "--relay", *relay, "--relay-key", key)
+        # With the key of our own relay, a card leads there whatever its address is.
+        made = Run(who, "id", "--relay", *relay, "--relay-key", "B" * 42 + "A" if who == "nowhere" else key)
         lab.expect("exit of id", made.wait(10), 0)
         CARDS[who] = made.events[0]["contact"]
     lab.AFTER_CHECK.append(end)

@@ -2,6 +2,8 @@
 // The transport of a text that is hidden or sent by address.
 #include "endpoint/client.h"
 #include "endpoint/messages/route.h"
+#include "endpoint/messages/threaded.h"
+#include "endpoint/transfer.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -24,6 +26,7 @@ static void a_thread_and_the_size_decide(void **state)
 		{BR_HIDDEN, 1, false, false, ROUTE_CIRCUIT, false},
 		{BR_HIDDEN, 492, true, true, ROUTE_BOX, false},
 		{BR_HIDDEN, 493, true, true, ROUTE_CIRCUIT, false},
+		{BR_BY_ADDRESS, ENDPOINT_TEXT_FAR_MAX, false, false, ROUTE_RELAY, true},
 		{BR_BY_ADDRESS, 1045, false, false, ROUTE_RELAY, true},
 		{BR_BY_ADDRESS, 1, false, true, ROUTE_RELAY, false},
 		{BR_BY_ADDRESS, 987, true, true, ROUTE_RELAY, true},
@@ -43,7 +46,14 @@ static void a_thread_and_the_size_decide(void **state)
 			.is_text = true,
 			.has_thread = rows[i].has_thread,
 			.hybrid_only = rows[i].hybrid_only};
-		const struct route route = route_first(&message);
+		struct route route = route_first(&message);
+		// A session carries these through a trunk. The row holds at the contact's relay.
+		if (route.transport == ROUTE_RELAY &&
+			message.size + (message.has_thread ? THREADED_OVERHEAD : 0) >
+				ENDPOINT_TEXT_FAR_MAX)
+			for (; route.own != ROUTE_NO_RELAY;
+				route = route_next(&message, route, ROUTE_UNUSABLE))
+				assert_false(route.datagram);
 		if (route.transport != rows[i].transport || route.datagram != rows[i].datagram)
 			fail_msg("row %zu", i);
 	}

@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Tells the user why no own relay passes a call or a message on, and what follows from that.
+#pragma once
+
+#include "endpoint/client/operation.h"
+
+// Notes in op->not_passed what this event of op->relays[own] means. why NULL: the relay works, and
+// nothing comes back through it.
+void gate_words_note(struct operation *op, unsigned own, const struct endpoint_event *why);
+// Emits a notice, once, that the client sends to the contact's relay of this number.
+void gate_words_expose(struct operation *op, unsigned its);
+// Emits a notice that the client proves its address at the contact's relay.
+void gate_words_proof(struct operation *op, const char *relay);
+// Writes why the contact's relay is out of reach under op->privacy, and returns text.
+const char *gate_words_refusal(const struct operation *op, char text[static OPERATION_TEXT_SIZE]);
+// Emits that as a notice, and returns code.
+int gate_words_refuse(struct operation *op, int code);
+// Returns the advice to check the network if all own relays are silent, too. Else returns "".
+const char *gate_words_network(const struct operation *op);

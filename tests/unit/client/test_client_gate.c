@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The addresses that an operation keeps of a contact's card, and the setting for a caller.
+#include "endpoint/client/gate.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <cmocka.h>
+
+// Returns the contact's relay as the gate leaves it. Our own relay is own.example with key 1.
+static const struct endpoint_contact_relay *narrowed(
+	enum privacy privacy, const char *addresses, uint8_t key)
+{
+	static struct operation op;
+
+	op = (struct operation){.privacy = privacy,
+		.self = {.relay_count = 1, .relays = {{.has_key = true, .key = {1}}}},
+		.contact = {.relay_count = 1, .relays = {{.has_key = true, .key = {key}}}}};
+	assert_true(settings_parse_addresses("own.example", &op.self.relays[0]));
+	assert_true(settings_parse_addresses(addresses, &op.contact.relays[0]));
+	op.relays[OPERATION_ITS].card = op.contact.relays[0];
+	assert_int_equal(gate_prepare(&op), BR_OK);
+	return &op.relays[OPERATION_ITS].card;
+}
+
+static void a_forbidden_relay_has_no_name_to_look_up(void **state)
+{
+	(void)state;
+	assert_int_equal(narrowed(PRIVACY_RELAY, "its.example 192.0.2.7", 2)->address_count, 0);
+	assert_int_equal(
+		narrowed(PRIVACY_RELAY_ONLY, "its.example 192.0.2.7", 2)->address_count, 2);
+}
+
+static void a_card_cannot_pose_as_our_relay(void **state)
+{
+	static const char *const cards[] = {[1] = "its.example", [2] = "its.example own.example"};
+
+	(void)state;
+	for (uint8_t key = 1; key <= 2; key++) {
+		const struct endpoint_contact_relay *left =
+			narrowed(PRIVACY_RELAY, cards[key], key);
+		assert_int_equal(left->address_count, 1);
+		assert_string_equal(left->addresses[0].name, "own.example");
+	}
+}
+
+static void a_stranger_gets_the_strictest_setting(void **state)
+{
+	static struct contacts_entry entries[] = {
+		{.contact.identity_key = {1}}, {.contact.identity_key = {2}, .relayed = true}};
+	struct contacts book = {.entries = entries, .count = 1};
+	const uint8_t stranger[ENDPOINT_KEY_SIZE] = {3};
+
+	(void)state;
+	assert_int_equal(privacy_of_caller(&book, stranger), PRIVACY_DIRECT);
+	book.count = 2;
+	assert_int_equal(privacy_of_caller(&book, stranger), PRIVACY_RELAY);
+	assert_int_equal(privacy_of_caller(&book, entries[0].contact.identity_key), PRIVACY_DIRECT);
+	assert_int_equal(privacy_widest(&book), PRIVACY_DIRECT);
+	entries[0].hidden = true;
+	assert_int_equal(privacy_widest(&book), PRIVACY_RELAY);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_forbidden_relay_has_no_name_to_look_up),
+		cmocka_unit_test(a_card_cannot_pose_as_our_relay),
+		cmocka_unit_test(a_stranger_gets_the_strictest_setting),
+	};
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
