@@ -379,7 +379,7 @@ static void on_found(struct operation *op)
 		.context = a, .event = on_event, .interrupted = on_interrupted, .ended = on_ended};
 	if (!calling_begin(&a->calling, op, true))
 		return;
-	conversation_begin(&a->conversation, op, a->calling.phone, over, a);
+	conversation_begin(&a->conversation, &a->calling, over, a);
 	a->shown = presence_show(op->settings.identity, PRESENCE_ANSWERS);
 	uv_timer_init(op->loop, &a->look);
 	a->look.data = a;

@@ -423,7 +423,7 @@ static void on_found(struct operation *op)
 	o->look.data = o;
 	o->shown = -1;
 	calling_name(&o->calling, op->contact.identity_key, o->name);
-	conversation_begin(&o->conversation, op, o->calling.phone, over, o);
+	conversation_begin(&o->conversation, &o->calling, over, o);
 	record(o, op->id);
 	config.voice = true;
 	config.cover = is_covered(o);

@@ -36,6 +36,8 @@ static void on_closing(uv_timer_t *timer)
 	for (size_t i = 0; i < c->relay_count; i++)
 		resolve_again_end(&c->again[i]);
 	phone_driver_close(c->driver, NULL, NULL);
+	slot_clock_close(c->slots);
+	c->slots = NULL;
 	c->driver = NULL;
 	c->phone = NULL;
 	uv_close((uv_handle_t *)&c->closing, on_closed);
@@ -55,7 +57,9 @@ void calling_finish(struct calling *calling, int code)
 		return;
 	calling->ending = true;
 	calling->code = code;
-	close_within(calling, phone_withdraw(calling->phone, phone_driver_now()) ? 0 : WITHDRAW_MS);
+	const uint64_t tail_ms = slot_clock_runs(calling->slots) ? PHONE_SLOTS_TAIL_MS : 0;
+	close_within(calling,
+		phone_withdraw(calling->phone, phone_driver_now()) ? 0 : WITHDRAW_MS + tail_ms);
 }
 
 static void stop(void *stage)
@@ -185,6 +189,11 @@ static int begin(struct calling *c, struct phone_config *config)
 		return operation_fail(
 			c->op, BR_ERROR, "cannot open a socket: %s", strerror(-result));
 	c->phone = phone_driver_phone(c->driver);
+	if (!c->sends_files && (c->slots = slot_clock_open(c->op, c->phone)) == NULL) {
+		phone_driver_close(c->driver, NULL, NULL);
+		return operation_fail(
+			c->op, BR_ERROR, "cannot make a timer: free some memory or descriptors");
+	}
 	phone_limit_tokens(c->phone, purse_take_at);
 	gate_attach(
 		c->op, c->phone, contacts_find_identity(&c->contacts, c->op->contact.identity_key));
@@ -229,6 +238,8 @@ bool calling_begin(struct calling *calling, struct operation *op, bool listening
 		config.token_context = op;
 	}
 	gate_configure(op, listening, &config);
+	if (o->cover_call && !calling->sends_files)
+		config.relay_only = true;
 	if (listening)
 		own_relays(calling, &config);
 	if (code == BR_OK)

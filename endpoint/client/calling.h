@@ -9,6 +9,7 @@
 #include "endpoint/account/identity.h"
 #include "endpoint/client/operation.h"
 #include "endpoint/client/resolve_again.h"
+#include "endpoint/client/slot_clock.h"
 
 #include <uv.h>
 
@@ -17,6 +18,7 @@ struct calling {
 	uv_timer_t closing; // the end, outside of all callbacks
 	struct phone_driver *driver;
 	struct phone *phone;
+	struct slot_clock *slots; // NULL: the phone sends files
 	struct contacts contacts;
 	bool sends_files;                                                 // phone_streams.h
 	size_t relay_count;                                               // our own

@@ -27,16 +27,17 @@ static uint64_t now_ms(void)
 	return phone_driver_now().monotonic_ms;
 }
 
-void conversation_begin(struct conversation *conversation, struct operation *op,
-	struct phone *phone, void (*over)(void *context), void *context)
+void conversation_begin(struct conversation *conversation, const struct calling *calling,
+	void (*over)(void *context), void *context)
 {
 	memset(conversation, 0, sizeof(*conversation));
 	conversation->shown = conversation->shown_hears = -1;
-	conversation->op = op;
-	conversation->phone = phone;
+	conversation->op = calling->op;
+	conversation->phone = calling->phone;
+	conversation->slots = calling->slots;
 	conversation->over = over;
 	conversation->context = context;
-	uv_timer_init(op->loop, &conversation->timer);
+	uv_timer_init(calling->op->loop, &conversation->timer);
 	conversation->timer.data = conversation;
 }
 
@@ -200,6 +201,8 @@ static void on_timer(uv_timer_t *timer)
 
 static void set_timer(struct conversation *c)
 {
+	c->sending.next_ms = slot_clock_between(c->slots, c->sending.next_ms);
+	c->playing.next_ms = slot_clock_between(c->slots, c->playing.next_ms);
 	uint64_t at =
 		c->sending.next_ms < c->playing.next_ms ? c->sending.next_ms : c->playing.next_ms;
 

@@ -9,6 +9,7 @@
 #include "endpoint/voice/beat.h"
 #include "endpoint/client/call_record.h"
 #include "endpoint/client/call_events.h"
+#include "endpoint/client/calling.h"
 
 #include <uv.h>
 
@@ -24,6 +25,7 @@ struct held_packet {
 struct conversation {
 	struct operation *op;
 	struct phone *phone;
+	const struct slot_clock *slots;
 	struct voice_sender *sender;
 	struct voice_receiver *receiver;
 	uv_timer_t timer;
@@ -44,8 +46,8 @@ struct conversation {
 	void *context;
 };
 
-void conversation_begin(struct conversation *conversation, struct operation *op,
-	struct phone *phone, void (*over)(void *context), void *context);
+void conversation_begin(struct conversation *conversation, const struct calling *calling,
+	void (*over)(void *context), void *context);
 // Prepares the codec and the application's sound. Returns false if the call cannot begin.
 bool conversation_open(struct conversation *conversation);
 // Whether a call runs whose other side was heard within PRESENCE_HEARD_MS.

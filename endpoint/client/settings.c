@@ -27,6 +27,7 @@ static const struct setting {
 } table[] = {
 	{"ask", SWITCH, MEMBER(ask), 0, 0},
 	{"cover-always", SWITCH, MEMBER(cover_always), 0, 0},
+	{"cover-call", SWITCH, MEMBER(cover_call), 0, 0},
 	{"cover-interval", NUMBER, MEMBER(cover_interval_ms), 10, 10000},
 	{"dir", PATH, MEMBER(directory), 0, 0},
 	{"duration", NUMBER, MEMBER(duration_s), 1, 604800},

@@ -14,7 +14,7 @@ struct settings {
 	unsigned relay_after_ms;             // default UINT32_MAX
 	unsigned epoch_seconds, timeout_s, duration_s, probe_rate;
 	unsigned cover_interval_ms; // default 1000
-	bool cover_always;
+	bool cover_always, cover_call;
 	bool ask, once, known_only, post_quantum, verbose;
 	bool relay_only, no_port_mapping, no_search, prove_address, quic;
 };

@@ -36,6 +36,7 @@ enum frame_kind {
 	FRAME_PROBE_ANSWER = 4,
 	// Voice between phones that know levels. What is behind the number is not looked at here.
 	FRAME_VOICE_REPORT = 5,
+	// 6 is a slot (slot.h).
 };
 
 enum {

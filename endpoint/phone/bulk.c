@@ -264,7 +264,7 @@ void phone_yield(struct phone *phone, bool yields)
 static void begin_for_voice(struct talk *talk)
 {
 	if (!talk->phone->voice_by_quic || talk->voice_by_quic || !talk->caller || talk->quiet ||
-		!talk->phone->has_streams || talk->state != TALK_TALKING ||
+		talk->covered || !talk->phone->has_streams || talk->state != TALK_TALKING ||
 		way(talk) == PHONE_PATHS)
 		return;
 	talk->voice_by_quic = true;

@@ -31,13 +31,19 @@ static unsigned wanted(const struct phone *phone)
 	return phone->level_max;
 }
 
+// Cells of a circuit and slots have one size, whatever is in them.
+static bool has_one_size(const struct talk *talk)
+{
+	return talk->phone->hidden || talk->phone->slots.asks || talk->covered;
+}
+
 static void run(struct talk *talk)
 {
 	struct levels *levels = &talk->levels;
 	const uint64_t now = talk->phone->now.monotonic_ms;
 
 	if (levels->running || talk->state != TALK_TALKING || (levels->able & ABLE_LEVELS) == 0 ||
-		talk->phone->hidden)
+		has_one_size(talk))
 		return;
 	levels->running = true;
 	levels->step_at = now;
@@ -68,8 +74,7 @@ void levels_begin(struct talk *talk)
 		[4] = ABLE_LEVELS | (phone->levels ? ABLE_LONG : 0), [5] = LEVELS - 1};
 
 	talk->levels.follows = phone->levels;
-	// Cells of a circuit have one size, whatever is in them.
-	if (!phone->hidden)
+	if (!has_one_size(talk))
 		words_say(talk, WORD_ABLE, body, sizeof(body));
 	run(talk);
 }

@@ -19,7 +19,7 @@ enum {
 // ---- out ----
 
 // size: of a whole frame. Sealed and sent on one path.
-static void send_frame(
+static void seal_and_send(
 	struct talk *talk, unsigned path, enum frame_kind kind, const uint8_t *plain, size_t size)
 {
 	struct phone *phone = talk->phone;
@@ -34,7 +34,18 @@ static void send_frame(
 	else if (!gone && talk->legs[path].state == LEG_OPEN)
 		(void)endpoint_send(talk->legs[path].relay->core, talk->legs[path].call, sealed,
 			size, phone->now);
-	paths_sent(&talk->paths, path, kind, phone->now.monotonic_ms);
+}
+
+static void send_frame(
+	struct talk *talk, unsigned path, enum frame_kind kind, const uint8_t *plain, size_t size)
+{
+	// Only words about direct paths are too long for a slot, and a covered call has no such
+	// paths.
+	if (talk->covered && path < PHONE_LEGS)
+		(void)slot_add(&talk->slots[path], plain, size);
+	else
+		seal_and_send(talk, path, kind, plain, size);
+	paths_sent(&talk->paths, path, kind, talk->phone->now.monotonic_ms);
 	talk->info.path[path].sent++;
 }
 
@@ -126,7 +137,7 @@ int phone_voice(
 
 // ---- in ----
 
-static void opened(struct talk *talk, int path, const uint8_t *plain, size_t size)
+static void take_frame(struct talk *talk, int path, const uint8_t *plain, size_t size)
 {
 	struct phone *phone = talk->phone;
 	uint64_t now = phone->now.monotonic_ms;
@@ -154,6 +165,8 @@ static void opened(struct talk *talk, int path, const uint8_t *plain, size_t siz
 		}
 		break;
 	case FRAME_CONTROL:
+		if (frame.control.type == WORD_COVER) // before its acknowledgement
+			slots_begin(talk);
 		control_received(&talk->control, &frame);
 		break;
 	case FRAME_VOICE:
@@ -176,6 +189,21 @@ static void opened(struct talk *talk, int path, const uint8_t *plain, size_t siz
 		break;
 	}
 	news_tell(talk);
+}
+
+static void opened(struct talk *talk, int path, const uint8_t *plain, size_t size)
+{
+	uint8_t frame[SLOT_SIZE];
+	size_t offset = 0;
+
+	if (size != SLOT_SIZE || plain[0] != SLOT_KIND) {
+		take_frame(talk, path, plain, size);
+		return;
+	}
+	slots_begin(talk);
+	while (talk->has_session && (size = slot_next(plain, &offset, frame)) > 0)
+		take_frame(talk, path, frame, size);
+	sodium_memzero(frame, sizeof(frame));
 }
 
 static bool refused(struct talk *talk, int result)
@@ -265,7 +293,9 @@ static void on_done(void *context, uint16_t id, uint8_t type, bool arrived)
 	struct talk *talk = context;
 	(void)id;
 	(void)arrived;
-	if (type == WORD_HANGUP && talk->state == TALK_ENDING)
+	if (type == WORD_COVER)
+		slots_asked(talk);
+	if (type == WORD_HANGUP && talk->state == TALK_ENDING && !talk->covered)
 		talk->give_up_at = talk->phone->now.monotonic_ms;
 }
 
@@ -294,6 +324,7 @@ void media_session(struct talk *talk)
 	for (unsigned i = 0; i < PHONE_LEGS; i++)
 		if (talk->legs[i].state == LEG_OPEN)
 			paths_relay_usable(&talk->paths, i, 0, phone->now.monotonic_ms);
+	slots_session(talk);
 	search_begin(talk);
 }
 

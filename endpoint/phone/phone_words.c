@@ -6,6 +6,7 @@
 //     HANGUP      nothing     it is over; before the answer: declined, or given up
 //                 why, 1      the same for a reason: 1 busy, 2 nobody has answered
 //     WAITING     nothing     the caller still waits, so it rings on for a minute
+//     COVER       nothing         all further frames go in slots (slots.h); media.c reads it
 //     CANDIDATES  a list      all candidates of a newer generation (endpoint/agent)
 //     LOSS        percent, 1  how much of the other's voice is missing
 //     PUNCH...    as endpoint/punch says: four types

@@ -37,6 +37,8 @@
 #include "endpoint/paths/path_control.h"
 #include "endpoint/paths/path_frame.h"
 #include "endpoint/paths/paths.h"
+#include "endpoint/paths/slot.h"
+#include "endpoint/phone/slots.h"
 #include "endpoint/session/handshake_fragment.h"
 #include "endpoint/phone/phone_gate.h"
 #include "endpoint/phone/phone_quality.h"
@@ -301,6 +303,8 @@ struct talk {
 	struct paths paths;
 	struct control control;
 	struct levels levels;
+	bool covered; // frames on legs wait for slots
+	struct slot_queue slots[PHONE_LEGS];
 	uint64_t rekey_at;
 	uint8_t loss_told; // percent, to the peer
 	struct path_news news[PHONE_NEWS_MAX];
@@ -348,6 +352,7 @@ struct phone {
 	bool takes_crossing;                // ringing.h
 	bool rings_for_caller;              // the user has set no ring_timeout_ms
 	struct phone_output output;
+	struct phone_slots_config slots; // zeros: slots are not enabled
 	struct endpoint_time now;
 	uint64_t now_ns;                          // the same, more exactly if there is a clock
 	uint64_t (*clock)(void);                  // burst.h; NULL: none
@@ -588,6 +593,17 @@ void media_tick(struct talk *talk);
 uint64_t media_deadline(const struct talk *talk);
 void media_usable(struct talk *talk, unsigned path, bool usable, unsigned rtt_ms);
 
+// ---- slots.c ----
+
+// Asks the peer of a new session for slots, if the program wants them.
+void slots_session(struct talk *talk);
+// Starts slots, because the peer has asked for them or has sent one.
+void slots_begin(struct talk *talk);
+// Handles the end of our word COVER. A peer that knows it has acknowledged it in a slot.
+void slots_asked(const struct talk *talk);
+// Draws how much longer than others a call that is over keeps its legs.
+uint64_t slots_tail_ms(struct talk *talk);
+
 // ---- bulk.c ----
 
 void bulk_receive(struct talk *talk, int path, const uint8_t *data, size_t size);
@@ -654,6 +670,7 @@ enum word {
 	WORD_PROPOSE,
 	WORD_CONSENT,
 	WORD_WAITING,
+	WORD_COVER,
 };
 
 // Why a call that rings is not answered.

@@ -155,7 +155,7 @@ void talk_finish(struct talk *talk, bool tell_peer)
 	bool knows_us = talk->has_session;
 	talk->state = TALK_ENDING;
 	rivals_end(talk);
-	talk->give_up_at = talk->phone->now.monotonic_ms + PHONE_LINGER_MS;
+	talk->give_up_at = talk->phone->now.monotonic_ms + PHONE_LINGER_MS + slots_tail_ms(talk);
 	if (!knows_us) {
 		over(talk);
 		return;
@@ -172,7 +172,8 @@ void talks_finish(struct phone *phone)
 			continue;
 		talk_finish(talk, true);
 		// A side with nothing to tell lingers for others only, who need it less than we do.
-		if (talk->state == TALK_ENDING && control_pending(&talk->control) == 0)
+		if (talk->state == TALK_ENDING && control_pending(&talk->control) == 0 &&
+			!talk->covered)
 			talk->give_up_at = phone->now.monotonic_ms;
 	}
 }
@@ -385,7 +386,8 @@ void talk_answered(struct talk *talk)
 	talk->heard_at = phone->now.monotonic_ms;
 	talk->info.answered_ms = phone->now.monotonic_ms;
 	talk->second_base_at = phone->now.monotonic_ms + phone->config.second_mapping_ms;
-	direct_disclose(talk);
+	if (!talk->covered) // its STUN request would show the answer
+		direct_disclose(talk);
 	media_answered(talk);
 	levels_begin(talk);
 	inside_tell(phone, &(struct phone_event){.type = PHONE_ANSWERED, .call = talk->id});

@@ -51,9 +51,13 @@ int call_option_read(
 		o->hidden = true;
 		return -1;
 	case CALL_OPTION_COVER:
-		if (strcmp(argument, "always") != 0)
-			return relaycall_wrong_usage("--cover wants the word always", argument);
-		o->hidden = o->cover = true;
+		if (strcasecmp(argument, "call") == 0)
+			o->cover_call = true;
+		else if (strcasecmp(argument, "always") == 0)
+			o->hidden = o->cover = true;
+		else
+			return relaycall_wrong_usage(
+				"--cover wants the word always or call", argument);
 		return -1;
 	case CALL_OPTION_COVER_INTERVAL:
 		if (!relaycall_read_number(argument, 10, 10000, &number))
@@ -123,6 +127,10 @@ int call_options_check(const struct relaycall_options *options)
 	if (o->hidden && o->quic)
 		return relaycall_wrong_usage(
 			"--hidden sends voice in cells of one size: leave --quic out", NULL);
+	if (o->cover_call && (o->quic || o->has_relay_after))
+		return relaycall_wrong_usage(
+			"--cover call sends slots by the relay: leave --quic and --relay-after out",
+			NULL);
 	if (o->relay_only && o->has_relay_after)
 		return relaycall_wrong_usage(
 			"--relay-only waits for no direct path: leave --relay-after out", NULL);

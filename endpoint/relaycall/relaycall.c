@@ -30,8 +30,8 @@ static const struct verb verbs[] = {
 			TAKES_NETWORK,
 		1, 1, " a CONTACT", relaycall_call},
 	{"answer",
-		TAKES_RELAY | TAKES_KEY | TAKES_CALL | TAKES_VERBOSE | TAKES_ANSWER | TAKES_KNOWN |
-			TAKES_ASKING | TAKES_NETWORK,
+		TAKES_RELAY | TAKES_KEY | TAKES_CALL | TAKES_VERBOSE | TAKES_ANSWER | TAKES_COVER |
+			TAKES_KNOWN | TAKES_ASKING | TAKES_NETWORK,
 		0, 0, "", relaycall_answer},
 	{"listen",
 		TAKES_RELAY | TAKES_KEY | TAKES_FILES | TAKES_KNOWN | TAKES_POST_QUANTUM |
@@ -87,6 +87,10 @@ static int check_id(const struct relaycall_options *o)
 
 static int check_cover(const struct relaycall_options *o, const struct verb *verb)
 {
+	if (o->cover_call && (verb->takes & TAKES_CALL) == 0)
+		return relaycall_wrong_usage("--cover call is for call and answer", NULL);
+	if (o->cover && verb->run == relaycall_answer)
+		return relaycall_wrong_usage("--cover always is for call, listen and send", NULL);
 	if (o->cover_interval_ms != 0 && !(o->cover && verb->run == relaycall_listen))
 		return relaycall_wrong_usage("--cover-interval is for listen --cover always", NULL);
 	return -1;

@@ -44,6 +44,7 @@ struct relaycall_options {
 	bool relay_only;        // --relay-only
 	bool hidden;            // --hidden
 	bool cover;             // --cover always
+	bool cover_call;        // --cover call
 	unsigned cover_interval_ms;
 	bool no_port_mapping; // --no-port-mapping
 	bool has_relay_after; // --relay-after

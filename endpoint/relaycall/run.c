@@ -70,6 +70,7 @@ int run_open(struct run *run)
 	} numbers[] = {
 		{"ask", o->ask, false},
 		{"cover-always", o->cover, false},
+		{"cover-call", o->cover_call, false},
 		{"cover-interval", o->cover_interval_ms, false},
 		{"duration", o->duration_s, false},
 		{"epoch", o->epoch_seconds, false},

@@ -67,6 +67,8 @@ const char relaycall_usage[] =
 	"                               or not: 2 GB a day each way; asks when to call\n"
 	"                               listen: boxes at random times hide short hidden texts\n"
 	"                               send: only in the place of such a box\n"
+	"      --cover call             call, answer: by the relay, with constant traffic from\n"
+	"                               the first ring until after the end\n"
 	"      --cover-interval MS      listen: mean time between two boxes; default 1000\n"
 	"      --no-port-mapping        do not ask the router to let the other side in\n"
 	"      --relay-after MS         a direct path is waited for so long; default 800\n"

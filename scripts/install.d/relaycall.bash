@@ -27,7 +27,7 @@ _relaycall() {
 		return
 		;;
 	--cover)
-		mapfile -t COMPREPLY < <(compgen -W always -- "$word")
+		mapfile -t COMPREPLY < <(compgen -W 'always call' -- "$word")
 		return
 		;;
 	--identity | --tokens | --qr-file | --out | --stats)
@@ -76,7 +76,7 @@ _relaycall() {
 			return
 		fi
 		;;
-	answer) options+=" $talking --relay --relay-key --auto --ask --known --once --silent" ;;
+	answer) options+=" $talking --relay --relay-key --cover --auto --ask --known --once --silent" ;;
 	listen) options+=' --relay --relay-key --dir --limit --ask --known --post-quantum --cover --cover-interval --once --silent --tokens --epoch' ;;
 	send)
 		options+=' --text --now --later --queue --by-address --post-quantum --hidden --cover --timeout --tokens --epoch'

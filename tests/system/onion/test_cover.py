@@ -19,6 +19,7 @@ RELAYS = cover_lab.begin(delay_ms=5)
 INTERVAL_MS, READING_S = 25, 4 + 120 * 0.025
 STRICT = "--cover", "always"
 BOX, DELIVERED, RECORDS = 7, 5, bytes([4, 1, 19])
+BY_HANDLE, ENVELOPE = 6, bytes([9])
 LISTENERS = {"b": listen("b")}
 
 
@@ -83,6 +84,26 @@ def _():
     expect("sockets", len({packet.port for packet in cover_lab.packets(capture)}), 2)
     for run in LISTENERS.values():
         stop(run)
+
+
+@lab.check("a covered call has one size while it rings, in the talk and at the end, by a leg and by a circuit")
+def _():
+    for options in [], ["--hidden"]:
+        callee = calls.answer("b", "--in", "tone", "--out", "none", ask=True)
+        caller = calls.call("a", "b", "--cover", "call", "--in", "tone", "--out", "none", *options)
+        callee.event("incoming", 1, 60)
+        says(caller, "the call is covered")
+        capture = pairs.Capture("b", "udp")
+        callee.say("y")
+        for run in caller, callee:
+            lab.wait_for(lambda r=run: r.last("status").get("received", 0) > 10, 30, "voice")
+        caller.interrupt()
+        expect("the end", callee.event("ended")["why"], "by_peer")
+        sizes = {len(packet) for _, packet in capture.packets() if packet[28] == BY_HANDLE and packet[36:37] == ENVELOPE}
+        expect("sizes of frames", sorted(sizes), [200])
+        stop(caller)
+        callee.interrupt()
+        callee.close()
 
 
 @lab.check("if the own relay serves no boxes, listen and send say so")
