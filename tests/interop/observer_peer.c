@@ -5,6 +5,8 @@
 //
 // The observer knows no format. It sees each byte, and how much each 16-bit word has grown since
 // the packet before, which shows counters.
+//
+// With the argument "numbers", each line has a kind and then its features as decimal numbers.
 #include "tests/unit/fixtures/observer.h"
 
 #include <sodium.h>
@@ -12,7 +14,7 @@
 
 enum { BYTES = 80, FEATURES = BYTES + BYTES / 2, PACKETS_MAX = 20000 };
 
-int main(void)
+static int judge_headers(void)
 {
 	static float values[PACKETS_MAX * FEATURES];
 	struct observer observer = {0};
@@ -44,4 +46,31 @@ int main(void)
 	}
 	printf("%.3f\n", observer_judge_by(&observer, values, FEATURES));
 	return 0;
+}
+
+static int judge_numbers(void)
+{
+	enum { NUMBERS = 40, SAMPLES_MAX = 200000 };
+	static float values[SAMPLES_MAX * NUMBERS];
+	struct observer observer = {0};
+	char line[32 * NUMBERS];
+
+	for (float *value = values; fgets(line, sizeof(line), stdin);) {
+		char *rest = line + 1;
+		for (unsigned i = 0; i < NUMBERS && observer.count < SAMPLES_MAX; i++)
+			*value++ = strtof(rest, &rest);
+		if (*rest != '\n') {
+			fprintf(stderr, "give at most %d lines of %d numbers\n", SAMPLES_MAX,
+				NUMBERS);
+			exit(2);
+		}
+		observer_see(&observer, 0, true, 0, line[0] == '1');
+	}
+	printf("%.3f\n", observer_judge_by(&observer, values, NUMBERS));
+	return 0;
+}
+
+int main(int argc, char **argv)
+{
+	return argc == 2 && strcmp(argv[1], "numbers") == 0 ? judge_numbers() : judge_headers();
 }
