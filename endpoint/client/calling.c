@@ -66,6 +66,8 @@ static void stop(void *stage)
 {
 	struct calling *c = stage;
 
+	if (c->ending && c->phone != NULL && phone_slots_cut(c->phone, phone_driver_now()))
+		return;
 	if (c->ending) // asked twice: at once
 		close_within(c, 0);
 	else if (c->interrupted != NULL)

@@ -89,3 +89,22 @@ bool phone_slots_send(struct phone *phone, struct endpoint_time now)
 	inside_leave(phone);
 	return any;
 }
+
+bool phone_slots_cut(struct phone *phone, struct endpoint_time now)
+{
+	const uint64_t at =
+		now.monotonic_ms + 2 * PHONE_SLOT_MS; // HANGUP may still wait for a slot
+	bool cut = false;
+
+	inside_enter(phone, now);
+	for (unsigned i = 0; i < PHONE_CALLS_MAX; i++) {
+		struct talk *talk = phone->talks[i];
+		if (talk != NULL && talk->covered && talk->state == TALK_ENDING &&
+			talk->give_up_at > at) {
+			talk->give_up_at = at;
+			cut = true;
+		}
+	}
+	inside_leave(phone);
+	return cut;
+}

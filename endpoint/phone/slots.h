@@ -20,3 +20,5 @@ struct phone_slots_config {
 void phone_slots_enable(struct phone *phone, const struct phone_slots_config *config);
 // Sends a slot on each leg of each covered call. Returns false if there is no such call.
 bool phone_slots_send(struct phone *phone, struct endpoint_time now);
+// Ends the slots of calls that are over, in a moment. Returns false if that changes nothing.
+bool phone_slots_cut(struct phone *phone, struct endpoint_time now);

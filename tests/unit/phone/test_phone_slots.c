@@ -114,6 +114,9 @@ static void words_survive_loss(void **state)
 	ring(1, ASKS, FOLLOWS, 1);
 	t.loss = 10;
 	assert_in_range(talk_and_hang_up(), 560, 799);
+	assert_true(phone_slots_cut(alice->phone, town_time(&t)));
+	pass(100);
+	assert_false(phone_slots_send(alice->phone, town_time(&t)));
 }
 
 static void a_peer_without_slots_is_reported_and_heard(void **state)
