@@ -408,10 +408,11 @@ static void letters_answer(struct mail *m, struct mail_state *state, unsigned st
 		take_keys(m, state, body, size);
 	else if (status == 200)
 		put_answer(m, state, body, size);
-	else if (status == 404 && m->taking && m->kind == 0 && !mail_has_queued(state, &m->person))
-		mail_outbox_postpone(m, state);
-	else
-		mail_fail(m, status == 404 && m->taking ? MAIL_NO_KEYS : MAIL_UNKNOWN);
+	else if (status != 404 || !m->taking)
+		mail_fail(m, MAIL_UNKNOWN);
+	else if (m->kind != 0 || mail_has_queued(state, &m->person) ||
+		 !mail_outbox_postpone(m, state))
+		mail_fail(m, MAIL_NO_KEYS);
 }
 
 const struct mail_work mail_work_letters = {

@@ -15,6 +15,7 @@ enum {
 	COPY_LIFE = 30 * MAIL_DAY,
 	LETTERS_MAX = 16, // of one message
 	NO_KEYS_PAUSE = 3600,
+	NEW_RECEIPT = 60, // s
 };
 
 static uint32_t expiry(const struct mail *m)
@@ -251,18 +252,26 @@ void mail_outbox_review(const struct mail *m, struct mail_state *state, const st
 	}
 }
 
-void mail_outbox_postpone(const struct mail *m, struct mail_state *state)
+bool mail_outbox_postpone(const struct mail *m, struct mail_state *state)
 {
+	bool all = true;
 	struct mail_walk walk;
 
 	state->changed = true;
-	for (uint32_t i = 0; i < state->owed_count; i++)
-		if (mail_same_person(&state->oweds[i].to, &m->person))
-			state->oweds[i].next = m->now + NO_KEYS_PAUSE;
+	for (uint32_t i = 0; i < state->owed_count; i++) {
+		struct mail_owed *owed = &state->oweds[i];
+		if (!mail_same_person(&owed->to, &m->person))
+			continue;
+		if (m->now < owed->time + NEW_RECEIPT && owed->time < m->now + NEW_RECEIPT)
+			all = false;
+		else
+			owed->next = m->now + NO_KEYS_PAUSE;
+	}
 	for (struct mail_sent *sent = mail_outbox_due(m, state, &walk); sent != NULL;
 		sent = mail_walk_next(state, &walk))
 		if (can_resend_here(m, sent))
 			sent->next = m->now + NO_KEYS_PAUSE;
+	return all;
 }
 
 void mail_outbox_store_lost(const struct mail *m, struct mail_state *state)

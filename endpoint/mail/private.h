@@ -188,8 +188,9 @@ struct mail_sent *mail_outbox_due(
 // Decides from the contact's bundle which messages are sent again, and postpones the others.
 void mail_outbox_review(
 	const struct mail *m, struct mail_state *state, const struct bundle *bundle);
-// Postpones all that is due for the visited contact, who has no prekeys here.
-void mail_outbox_postpone(const struct mail *m, struct mail_state *state);
+// Postpones all that is due for the visited contact, who has no prekeys here. Returns false if a
+// new receipt stays due for the next round: a new sender leaves its prekeys after its first letter.
+bool mail_outbox_postpone(const struct mail *m, struct mail_state *state);
 // Makes the messages due that lie at the visited relay, which has lost its store.
 void mail_outbox_store_lost(const struct mail *m, struct mail_state *state);
 // Acts on receipts, or on requests to send again.

@@ -66,6 +66,21 @@ static void test_no_keys(void **state)
 	assert_true(mail_is_posting(w.alice.mail));
 }
 
+// A listener can answer a first letter before its sender has left prekeys.
+static void test_receipt_before_keys(void **state)
+{
+	(void)state;
+	fetch(&w.bob);
+	say(&w.alice, &w.bob, "hello");
+	fetch(&w.bob);
+	visit(&w.bob, MAIL_CONTACT, &w.alice, 0);
+	fetch(&w.alice);
+	assert_int_equal(w.alice.receipts, 0);
+	assert_int_equal(visit(&w.bob, MAIL_CONTACT, &w.alice, 0), MAIL_NO_TROUBLE);
+	fetch(&w.alice);
+	assert_int_equal(w.alice.receipts, 1);
+}
+
 // After the last resort was used, too.
 static void test_without_items(void **state)
 {
@@ -346,6 +361,7 @@ int main(void)
 		cmocka_unit_test_setup_teardown(test_receipt, begin, end),
 		cmocka_unit_test_setup_teardown(test_answer_with_receipt, begin, end),
 		cmocka_unit_test_setup_teardown(test_no_keys, begin, end),
+		cmocka_unit_test_setup_teardown(test_receipt_before_keys, begin, end),
 		cmocka_unit_test_setup_teardown(test_without_items, begin, end),
 		cmocka_unit_test_setup_teardown(test_old_keys_served_again, begin, end),
 		cmocka_unit_test_setup_teardown(test_repeated, begin, end),

@@ -82,6 +82,7 @@ static void test_unreadable_receipt_causes_no_request(void **state)
 static void test_replay_with_altered_mac_causes_no_receipt(void **state)
 {
 	(void)state;
+	fetch(&w.alice);
 	fetch(&w.bob);
 	w.relay->bundles[0].items = 0;
 	say(&w.alice, &w.bob, text);
