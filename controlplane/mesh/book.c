@@ -176,6 +176,7 @@ static void put(struct mesh_book *book, unsigned at, struct mesh_entry *entry)
 		.network = entry->network,
 		.wide = entry->wide,
 		.circuits = entry->flags & RECORD_CIRCUITS && mesh_book_tells(entry),
+		.closed_circuits = entry->flags & RECORD_CIRCUITS && entry->flags & RECORD_CLOSED,
 		.proven = entry->proven_ms != 0};
 	book->changed[entry->id[0]] = true;
 	if (entry->over_ms < book->over_ms)
@@ -352,6 +353,7 @@ static struct mesh_entry *make_entry(struct mesh_book *book, const struct record
 	entry->made_ms = record->made_ms;
 	entry->over_ms = over_of(record);
 	entry->flags = record->flags;
+	entry->operator_id = record->operator_id;
 	entry->families = 0;
 	for (unsigned i = 0; i < record->address_count; i++)
 		entry->families |= record->addresses[i].address.family == NET_IPV4 ? 1 : 2;
@@ -472,8 +474,16 @@ void mesh_book_proved(struct mesh_book *book, struct mesh_entry *entry)
 	entry->failures = 0;
 }
 
+void mesh_book_set_silent(struct mesh_book *book, const uint8_t *id, bool silent)
+{
+	if (mesh_book_find(book, id, RECORD_ID_SIZE))
+		book->marks[mesh_book_position(book, id, RECORD_ID_SIZE)].silent_s =
+			silent ? (uint32_t)(book->now_ms / 1000) + MESH_BOOK_SILENT_S : 0;
+}
+
 void mesh_book_failed(struct mesh_book *book, struct mesh_entry *entry)
 {
+	mesh_book_set_silent(book, entry->id, true);
 	entry->tried_ms = book->now_ms;
 	if (entry->failures < UINT8_MAX)
 		entry->failures++;

@@ -35,6 +35,7 @@ enum {
 	MESH_BOOK_SPARE_MS = 5000,
 	MESH_BOOK_EARLY_MS = 300000, // a record may be made so far ahead of our clock
 	MESH_BOOK_PROVEN_MS = 86400000,
+	MESH_BOOK_SILENT_S = 600,
 	MESH_BOOK_KEPT = 64,      // records in the file
 	MESH_BOOK_RECENT = 4096,  // records remembered for up to a minute
 	MESH_BOOK_REFUSED = 1024, // refusals remembered for up to ten minutes
@@ -54,6 +55,7 @@ struct mesh_entry {
 	struct mesh_allowance changes;
 	uint32_t network; // of its first address, as record_network has it
 	uint16_t wide;    // place of its first address in that table
+	uint32_t operator_id;
 	uint8_t failures;
 	bool own;
 	bool reachable; // the record has an address or an anchor
@@ -80,12 +82,14 @@ enum mesh_verdict {
 // What is looked at when all entries are. These lie side by side, so that it does not cost a cache
 // miss for each.
 struct mesh_mark {
-	uint64_t first;   // bytes of the id
-	uint32_t made_s;  // since 1970
-	uint32_t network; // as in the entry
-	uint16_t wide;    // the same
-	bool circuits;    // clients are told of it
-	bool proven;      // has ever been
+	uint64_t first;       // bytes of the id
+	uint32_t made_s;      // since 1970
+	uint32_t network;     // as in the entry
+	uint32_t silent_s;    // now: until then clients do not draw it
+	uint16_t wide;        // the same
+	bool circuits;        // clients are told of it
+	bool closed_circuits; // it serves circuits in a closed mesh
+	bool proven;          // has ever been
 };
 
 enum { MESH_BOOK_DIGEST = 16 };
@@ -151,6 +155,8 @@ unsigned mesh_book_position(const struct mesh_book *book, const uint8_t *id, siz
 // A handshake with it has ended well, at an address of its record; or has failed.
 void mesh_book_proved(struct mesh_book *book, struct mesh_entry *entry);
 void mesh_book_failed(struct mesh_book *book, struct mesh_entry *entry);
+// Notes that a relay has fallen silent, or answers again. A new record ends the silence, too.
+void mesh_book_set_silent(struct mesh_book *book, const uint8_t *id, bool silent);
 bool mesh_book_is_proven(const struct mesh_book *book, const struct mesh_entry *entry);
 
 // One of those that fit, by chance: each /16 or /32 is as likely as another, and in it each relay.

@@ -12,6 +12,7 @@
 enum {
 	LOOKED_AT_MAX = 1024, // records for one answer
 	DRAWN_MAX = 16,
+	CIRCUIT_RELAYS = 3,
 };
 
 bool mesh_circuits_take(
@@ -30,6 +31,33 @@ bool mesh_circuits_take(
 	return true;
 }
 
+// Returns true if clients may learn of the book's entry `at`. A closed relay is named only by
+// closed peers of the same operator.
+static bool is_offered(const struct mesh_core *core, unsigned at)
+{
+	const struct mesh_mark *mark = &core->book->marks[at];
+	return mark->circuits ||
+	       (mark->closed_circuits && core->config &&
+		       core->config->federation.mode == CONFIG_FEDERATION_CLOSED &&
+		       core->book->list[at]->operator_id ==
+			       record_operator(core->config->federation.operator_word));
+}
+
+static bool is_silent(const struct mesh_book *book, unsigned at)
+{
+	return book->marks[at].silent_s > book->now_ms / 1000;
+}
+
+// Returns true if a circuit is possible without silent relays. Otherwise our own network may have
+// been down, and clients should try them.
+static bool enough_answer(const struct mesh_core *core)
+{
+	unsigned count = 0;
+	for (unsigned i = 0; i < core->book->count && count < CIRCUIT_RELAYS; i++)
+		count += is_offered(core, i) && !is_silent(core->book, i);
+	return count == CIRCUIT_RELAYS;
+}
+
 struct drawn {
 	uint64_t network, own;
 	unsigned at;
@@ -38,8 +66,10 @@ struct drawn {
 // The lowest numbers win: those of networks, and in each that of one relay. Two relays with the
 // same book draw the same for one point.
 static unsigned draw(
-	const struct mesh_book *book, const uint8_t *point, struct drawn best[static DRAWN_MAX])
+	const struct mesh_core *core, const uint8_t *point, struct drawn best[static DRAWN_MAX])
 {
+	const struct mesh_book *book = core->book;
+	const bool skips_silent = enough_answer(core);
 	unsigned count = 0;
 	uint64_t salt;
 	memcpy(&salt, point + (TRUNK_ID_SIZE - sizeof(salt)), sizeof(salt));
@@ -51,7 +81,8 @@ static unsigned draw(
 		while (at > 0 && best[at - 1].network >= one.network)
 			at--;
 		const bool other = at < count && best[at].network == one.network;
-		if (!mark->circuits || at == DRAWN_MAX || (other && best[at].own <= one.own))
+		if (!is_offered(core, i) || (skips_silent && is_silent(book, i)) ||
+			at == DRAWN_MAX || (other && best[at].own <= one.own))
 			continue;
 		if (!other) {
 			count += count < DRAWN_MAX;
@@ -89,17 +120,17 @@ size_t mesh_core_records(const struct mesh_core *core, const uint8_t point[stati
 	}
 	if (onion_point_draws(point)) {
 		struct drawn best[DRAWN_MAX];
-		const unsigned drawn = draw(book, point, best);
+		const unsigned drawn = draw(core, point, best);
 		for (unsigned i = 0; i < drawn; i++)
 			size += put_record(book->list[best[i].at], out, size, room, count);
 		return size;
 	}
 	unsigned first = mesh_book_position(book, point, RECORD_ID_SIZE);
 	for (unsigned i = 0; i < book->count && i < LOOKED_AT_MAX; i++) {
-		const struct mesh_entry *entry = book->list[(first + i) % book->count];
-		if (!(entry->flags & RECORD_CIRCUITS) || !mesh_book_tells(entry))
+		const unsigned at = (first + i) % book->count;
+		if (!is_offered(core, at))
 			continue;
-		const size_t its = put_record(entry, out, size, room, count);
+		const size_t its = put_record(book->list[at], out, size, room, count);
 		if (its == 0)
 			break;
 		size += its;

@@ -232,7 +232,15 @@ static void look_at_boxes(struct mesh_core *core)
 		return;
 	self->box_day = day;
 	memcpy(self->boxes, keys, sizeof(keys));
-	self->stale = true;
+	self->stale = self->has_new_boxes = true;
+}
+
+// Starts a handshake with each peer, because only handshakes carry the record of a closed relay.
+// A relay with one peer passes no boxes on, and needs none.
+static void renew_trunks(struct mesh_core *core)
+{
+	for (unsigned i = 0; i < core->relay_count; i++)
+		core->relays[i]->renew_ms = core->now_ms;
 }
 
 void mesh_self_tick(struct mesh_core *core)
@@ -254,9 +262,11 @@ void mesh_self_tick(struct mesh_core *core)
 			    MESH_BOOK_OF_KEY))
 			return;
 		publish(core);
+		if (self->has_new_boxes && flags & RECORD_CLOSED && core->relay_count > 1)
+			renew_trunks(core);
 	}
 	self->flags = flags;
-	self->stale = false;
+	self->stale = self->has_new_boxes = false;
 }
 
 // ---- others ----

@@ -25,4 +25,5 @@ struct mesh_self {
 	uint16_t box_day;                 // of its first key for boxes
 	uint8_t boxes[RECORD_BOXES_SIZE]; // these keys; zeros: it tells none
 	bool stale;
+	bool has_new_boxes; // the record lacks them
 };

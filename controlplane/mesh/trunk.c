@@ -155,6 +155,7 @@ static void went_down(struct mesh_core *core, struct mesh_relay *relay)
 void mesh_ended(struct mesh_core *core, struct mesh_relay *relay)
 {
 	mesh_count(core, MESH_COUNTER_trunks_ended);
+	mesh_book_set_silent(core->book, relay->id, true);
 	relay->trouble = MESH_NO_ANSWER;
 	relay->rest_ms = core->now_ms; // dialled at once
 	went_down(core, relay);
@@ -177,6 +178,7 @@ void mesh_heard(struct mesh_core *core, struct mesh_relay *relay)
 	relay->failures = 0;
 	relay->trouble = MESH_FINE;
 	relay->bye = 0;
+	mesh_book_set_silent(core->book, relay->id, false);
 	if (relay->dial && relay->dial->installed)
 		mesh_dial_end(core, relay);
 	mesh_neighbours_link(core, relay);

@@ -208,6 +208,50 @@ static void clients_draw_networks(void **state)
 	assert_in_range(first, 20, 85); // a tenth
 }
 
+// Returns true if clients of relay `at` can draw relay `other`.
+static bool offers(unsigned at, unsigned other)
+{
+	uint8_t out[16 * RECORD_MAX], own, point[TRUNK_ID_SIZE] = {[8] = 0x80};
+	const struct mesh_entry *entry = entry_of(at, other);
+	unsigned count;
+	assert_non_null(entry);
+	for (point[9] = 0; point[9] < 100; point[9]++) {
+		const size_t size = mesh_core_records(
+			world.relays[at].core, point, out, sizeof(out), &count, &own);
+		if (memmem(out, size, entry->record, entry->size))
+			return true;
+	}
+	return false;
+}
+
+static void a_dead_relay_is_not_offered(void **state)
+{
+	(void)state;
+	join_all();
+	world.relays[2].plugged = false;
+	run(30000, NULL);
+	assert_true(offers(0, 2)); // no circuit is possible without it
+	learn(world.relays[0].core, 0x0B000001);
+	assert_false(offers(0, 2));
+	assert_true(offers(0, 1));
+	world.relays[2].plugged = true;
+	run(90000, NULL);
+	assert_true(offers(0, 2));
+}
+
+static void closed_relays_offer_their_operators_peers(void **state)
+{
+	(void)state;
+	start(0, "mode = closed\nprivate = yes\noperator = us\npeer = %b\npeer = %c\n");
+	start(1, "mode = closed\nprivate = yes\noperator = us\npeer = %a 192.0.0.1\n");
+	start(2, "mode = closed\nprivate = yes\noperator = them\npeer = %a 192.0.0.1\n");
+	run(10000, NULL);
+	assert_true(offers(0, 1));
+	assert_false(offers(0, 2));
+	reconfigure(0, OPEN "operator = us\npeer = %b\n");
+	assert_false(offers(0, 1));
+}
+
 static bool seed_is_up(void)
 {
 	return status_of(1, 0).up;
@@ -404,6 +448,8 @@ int main(void)
 		TEST(one_seed_is_enough),
 		TEST(clients_get_records_from_a_point_on),
 		TEST(clients_draw_networks),
+		TEST(a_dead_relay_is_not_offered),
+		TEST(closed_relays_offer_their_operators_peers),
 		TEST(a_wrong_clock_is_outvoted),
 		TEST(a_clock_that_was_ahead_is_set_right),
 		TEST(a_moved_relay_is_found_by_its_key),
