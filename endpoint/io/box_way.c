@@ -3,6 +3,7 @@
 #include "endpoint/io/box_way.h"
 
 #include "endpoint/io/family_sockets.h"
+#include "endpoint/io/relay_detour.h"
 
 #include <sodium.h>
 
@@ -13,6 +14,7 @@ struct box_way {
 	struct hidden_boxes *boxes;
 	struct core_io *io;
 	struct family_sockets sockets;
+	struct relay_detour *detour;
 	struct hidden_boxes_calls calls; // the owner's
 };
 
@@ -48,7 +50,20 @@ static uint64_t tick(void *context)
 	return hidden_boxes_tick(((struct box_way *)context)->boxes, now());
 }
 
-static const struct core_io_calls io_calls = {.receive = receive, .tick = tick};
+// Boxes keep no state at the relay, so the next one just takes the new transport.
+static void on_way(void *context, const struct relay_way_news *news)
+{
+	(void)news;
+	box_way_wake(context);
+}
+
+static void network_changed(void *context)
+{
+	box_way_wake(context);
+}
+
+static const struct core_io_calls io_calls = {
+	.receive = receive, .tick = tick, .network_changed = network_changed};
 
 static void tell(void *context, enum hidden_boxes_event event)
 {
@@ -89,6 +104,7 @@ int box_way_open(struct box_way **out, struct uv_loop_s *loop,
 		free(way);
 		return -ENOMEM;
 	}
+	way->detour = relay_detour_begin(way->io, on_way, way);
 	way->boxes = hidden_boxes_create(config, &own, now());
 	int result = way->boxes ? family_sockets_open(&way->sockets, way->io, wanted[0], wanted[1])
 				: -ENOMEM;
@@ -118,5 +134,6 @@ void box_way_close(struct box_way *way)
 		return;
 	hidden_boxes_free(way->boxes);
 	way->boxes = NULL;
+	relay_detour_end(way->detour);
 	core_io_close(way->io, on_closed);
 }

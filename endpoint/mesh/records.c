@@ -4,7 +4,8 @@
 
 #include <string.h>
 
-enum { TRIES_MAX = 4, FIRST_MS = 400 };
+// 6 s in all. The pause stops growing, because TLS takes over after 2 s if UDP is blocked.
+enum { TRIES_MAX = 8, FIRST_MS = 400, LATER_MS = 800 };
 
 void hidden_records_begin(struct hidden_records *records,
 	void (*random)(void *context, void *out, size_t size), void *context)
@@ -45,7 +46,7 @@ size_t hidden_teller_ask(struct hidden_teller *teller, const struct hidden_recor
 	}
 	if (teller->tries == 0)
 		random(context, teller->transaction, sizeof(teller->transaction));
-	teller->due = now_ms + ((uint64_t)FIRST_MS << teller->tries++);
+	teller->due = now_ms + (teller->tries++ == 0 ? FIRST_MS : LATER_MS);
 	const struct onion_records question = {.transaction = teller->transaction,
 		.cookie = teller->cookie,
 		.point = records->points[teller->next],
