@@ -14,6 +14,11 @@
 	"--hidden begins at our own relay, and none is noted or found: relaycall id --relay "      \
 	"ADDRESS[:PORT], once"
 
+enum {
+	TIMEOUT_S = 60,
+	LEAST_MS = 5000, // enough to fall back to TLS
+};
+
 static void remove_names(struct endpoint_contact_relay *relay)
 {
 	for (size_t i = 0; i < relay->address_count; i++) {
@@ -44,6 +49,19 @@ int hiding_prepare(struct operation *op)
 	return BR_OK;
 }
 
+// Returns the time that a route gets for its first circuit. All routes share the time-out.
+static uint64_t limit_ms(struct operation *op, const struct route *route)
+{
+	const uint64_t now = uv_now(op->loop);
+	const uint64_t timeout_s = op->settings.timeout_s > 0 ? op->settings.timeout_s : TIMEOUT_S;
+
+	if (op->circuits_until == 0) // a box has had half of it
+		op->circuits_until = now + timeout_s * (route->boxed ? 500 : 1000);
+	const uint64_t left = op->circuits_until > now ? op->circuits_until - now : 0;
+	const uint64_t share = route->has_other ? left / 3 : left;
+	return share > LEAST_MS ? share : LEAST_MS;
+}
+
 bool hiding_config(struct operation *op, const struct route *route, struct hidden_config *out)
 {
 	const struct phone_relay *own = &op->relays[route->own].found;
@@ -53,6 +71,7 @@ bool hiding_config(struct operation *op, const struct route *route, struct hidde
 		.own_pinned = own->has_key,
 		.relay_count = its->address_count,
 		.hasty = route->has_other,
+		.limit_ms = limit_ms(op, route),
 		.token = op->settings.tokens != NULL ? purse_take : NULL,
 		.token_context = op};
 	memcpy(out->own_key, own->key, sizeof(out->own_key));
@@ -136,6 +155,5 @@ struct json_t *hiding_json(const struct hidden *hidden)
 
 int hiding_failed(struct operation *op, const struct hidden *hidden)
 {
-	return operation_fail(op, ROUTE_UNUSABLE, "there is no circuit to the contact's relay: %s",
-		hidden_why(hidden));
+	return operation_fail(op, ROUTE_UNUSABLE, "there is no circuit: %s", hidden_why(hidden));
 }

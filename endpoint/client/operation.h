@@ -70,6 +70,7 @@ struct operation {
 	enum privacy privacy; // in force for `contact`
 	struct br_sound sound;
 	struct endpoint_contact self, contact;
+	uint64_t circuits_until; // when the search for a first circuit ends; 0: it has not begun
 	struct operation_relay relays[OPERATION_RELAYS]; // ours, then the contact's
 	char lane; // operations with the same lane and contact run in order; 0: none
 	int code;

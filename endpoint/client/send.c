@@ -105,7 +105,7 @@ static int give_up(struct sending *s, int code)
 {
 	if (s->op.stopped)
 		return sending_fail(s, BR_STOPPED, "interrupted", "interrupted");
-	if (s->route.boxed)
+	if (s->route.boxed && code != ROUTE_UNREACHABLE && code != BR_UNREACHABLE)
 		return sending_fail(s, BR_PEER, "no answer",
 			"no receipt has come in the time given: the contact may be away");
 	switch (code) {

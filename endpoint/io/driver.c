@@ -116,8 +116,10 @@ static void on_way(void *context, const struct relay_way_news *news)
 	relay_way_keep(&driver->way, news);
 	if (driver->way_told != NULL)
 		driver->way_told(driver->way_context, news);
-	if (news->way != RELAY_WAY_NONE)
-		endpoint_network_changed(driver->core, endpoint_driver_now());
+	if (news->way == RELAY_WAY_NONE)
+		return;
+	hidden_way_moved(&driver->hidden, &news->relay);
+	endpoint_network_changed(driver->core, endpoint_driver_now());
 }
 
 const struct relay_way_news *endpoint_driver_way(const struct endpoint_driver *driver)

@@ -89,6 +89,15 @@ void hidden_way_receive(struct hidden_way *way, const struct endpoint_transport 
 	core_io_deadline(way->io, next(way));
 }
 
+void hidden_way_moved(struct hidden_way *way, const struct endpoint_transport *relay)
+{
+	if (way->hidden == NULL)
+		return;
+	hidden_moved(way->hidden, relay, now());
+	way->due = 0;
+	core_io_deadline(way->io, 0);
+}
+
 void hidden_way_deadline(struct hidden_way *way, uint64_t at)
 {
 	way->core_due = at;

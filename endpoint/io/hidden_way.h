@@ -29,6 +29,8 @@ void hidden_way_send(struct hidden_way *way, const struct endpoint_transport *de
 	const uint8_t *data, size_t size);
 void hidden_way_receive(struct hidden_way *way, const struct endpoint_transport *source,
 	const uint8_t *data, size_t size);
+// Calls hidden_moved, if the driver uses circuits.
+void hidden_way_moved(struct hidden_way *way, const struct endpoint_transport *relay);
 // The core's next deadline is this one. The way's own is looked after, too.
 void hidden_way_deadline(struct hidden_way *way, uint64_t at);
 // Before the core's own tick.

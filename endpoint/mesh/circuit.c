@@ -17,6 +17,7 @@ enum {
 	DOUBLED_MAX = 2,
 	PROBE_MS = 500, // for the answer to an empty cell, and two round trips
 	PROBES_MAX = 3,
+	STALLED_MS = 1200,
 	SILENT_MS = 1000,       // sent something, and heard nothing: an empty cell is due
 	PACED_SILENT_MS = 3000, // the same of a paced circuit: it has failed
 	VOICE_WAITING = 4,      // frames for the next slots; older ones come too late to be heard
@@ -82,7 +83,7 @@ static void ask(struct hidden_circuit *c, uint64_t now_ms)
 	c->answer = (struct onion_assembly){0};
 	c->tries = 0;
 	c->has_cookie = false;
-	c->due = now_ms;
+	c->due = c->hop_ms = now_ms;
 }
 
 static void send_piece(struct hidden_circuit *c, unsigned number, uint64_t now_ms)
@@ -372,6 +373,11 @@ static uint64_t probe_at(const struct hidden_circuit *c)
 	if (c->asked_ms != 0)
 		return c->asked_ms + PROBE_MS + 2 * (uint64_t)c->round_trip_ms;
 	return c->sent_ms > c->heard_ms && silent < idle ? silent : idle;
+}
+
+bool hidden_circuit_stalls(const struct hidden_circuit *c, uint64_t now_ms)
+{
+	return c->state == HIDDEN_BUILDING && now_ms - c->hop_ms >= STALLED_MS;
 }
 
 void hidden_circuit_doubt(struct hidden_circuit *c, uint64_t now_ms)

@@ -51,7 +51,8 @@ struct hidden_circuit {
 	bool must_pay; // the first relay admits by token, and has not answered our REGISTER yet
 	struct onion_assembly answer;
 	unsigned tries;
-	uint64_t due; // ENDPOINT_NEVER: nothing
+	uint64_t hop_ms; // when it began
+	uint64_t due;    // ENDPOINT_NEVER: nothing
 
 	uint64_t sent_ms, heard_ms;
 	uint64_t first_ms; // of what was sent since something was heard
@@ -86,6 +87,9 @@ int hidden_circuit_receive(struct hidden_circuit *circuit, const uint8_t *data, 
 	uint64_t now_ms, uint8_t *out);
 // Does what is due. When it wants to be called again.
 uint64_t hidden_circuit_tick(struct hidden_circuit *circuit, uint64_t now_ms);
+
+// Returns true if a relay has left a handshake unanswered for more than a second.
+bool hidden_circuit_stalls(const struct hidden_circuit *circuit, uint64_t now_ms);
 
 // Asks at once whether the way still leads there.
 void hidden_circuit_doubt(struct hidden_circuit *circuit, uint64_t now_ms);

@@ -3,6 +3,7 @@
 #include "endpoint/mesh/hidden.h"
 
 #include "endpoint/core/transport.h"
+#include "endpoint/mesh/trouble.h"
 
 #include <sodium.h>
 
@@ -15,6 +16,7 @@ enum {
 	FAILURES_HASTY = 3,   // the same with config.hasty
 	CONFIRM_MS = 2000,    // for the relay at the end to tell which relays it knows
 	AGAIN_FIRST_MS = 500, // after a failure
+	DOUBLED_MAX = 6,
 	VOICE_AGAIN_MS = 3000,
 	DRAWS_MAX = 5,
 	MOVING_MS = 1000,      // at most
@@ -62,10 +64,12 @@ struct hidden {
 	unsigned drawn_for; // `failed`, then
 	uint64_t confirm_until;
 	uint64_t again_ms;
-	unsigned failed; // in a row
-	unsigned read;   // of these, when relays' records were read anew
+	uint64_t limit_at; // for the first circuit; ENDPOINT_NEVER: none, or it has passed
+	unsigned failed;   // in a row
+	unsigned read;     // of these, when relays' records were read anew
 	uint32_t failures[HIDDEN_FAILURES][CELL_HOPS_MAX];
 	unsigned failure_count;
+	uint32_t suspects[CELL_HOPS_MAX]; // of the last failure
 	const char *why;
 	struct {
 		uint16_t size;
@@ -111,7 +115,8 @@ struct hidden *hidden_create(
 		hidden->output.lease = &hidden->lease;
 	}
 	hidden->active = -1;
-	hidden->why = "our own relay does not answer";
+	hidden->why = TROUBLE_OWN_SILENT;
+	hidden->limit_at = config->limit_ms ? now_ms + config->limit_ms : ENDPOINT_NEVER;
 	memcpy(hidden->target.key, config->relay_key, sizeof(hidden->target.key));
 	memcpy(hidden->target.name, "the contact's relay", sizeof("the contact's relay"));
 	read_records(hidden, now_ms);
@@ -131,31 +136,38 @@ void hidden_free(struct hidden *hidden)
 
 // ---- circuits ----
 
-static void note_failure(struct hidden *hidden, const struct line *line)
+// Writes the marks of the middle relays that another circuit should avoid. If this one is stuck at
+// one of them, that is the only one: a small mesh needs the others.
+static void mark_middle(const struct line *line, bool stuck, uint32_t marks[static CELL_HOPS_MAX])
 {
-	uint32_t *marks = hidden->failures[hidden->failure_count % HIDDEN_FAILURES];
-	memset(marks, 0, sizeof(hidden->failures[0]));
-	// Only those between: the others are in every circuit.
+	const unsigned at = line->circuit.built;
+	memset(marks, 0, CELL_HOPS_MAX * sizeof(*marks));
 	for (unsigned i = 1; i + 1 < line->count; i++)
-		marks[i] = hidden_relay_mark(line->path[i].key);
-	hidden->failure_count++;
+		if (!stuck || i == at || at + 1 >= line->count)
+			marks[i] = hidden_relay_mark(line->path[i].key);
 }
 
-static const char *reason_text(const struct hidden_circuit *circuit)
+static void note_failure(struct hidden *hidden, const struct line *line)
 {
-	switch (circuit->reason) {
-	case 0:
-		return circuit->built == 0 ? "our own relay does not answer"
-					   : "a relay on the way does not answer";
-	case NATIVE_REFUSED_NOT_SERVED:
-		return circuit->built == 0 ? "our own relay serves no circuits"
-					   : "a relay on the way serves no circuits";
-	case NATIVE_REFUSED_RELAY_UNKNOWN:
-	case NATIVE_REFUSED_RELAY_SILENT:
-		return "the relays on the way do not reach each other";
-	default:
-		return "a relay on the way has no room for circuits now";
-	}
+	// All middle relays count, because one may drop what it should pass to the next.
+	mark_middle(line, false, hidden->failures[hidden->failure_count++ % HIDDEN_FAILURES]);
+	mark_middle(line, true, hidden->suspects);
+}
+
+// Counts a failure, and delays the next try. The first one is repeated at once, by other relays.
+static void back_off(struct hidden *hidden, const char *why, uint64_t now_ms)
+{
+	const unsigned doubled = ++hidden->failed < DOUBLED_MAX ? hidden->failed : DOUBLED_MAX;
+	hidden->why = why;
+	hidden->again_ms = now_ms + (doubled > 1 ? (uint64_t)AGAIN_FIRST_MS << doubled : 0);
+}
+
+// Does the same for an unusable answer of our own relay. Pauses are short until the user knows.
+static void ask_later(struct hidden *hidden, const char *why, uint64_t now_ms)
+{
+	back_off(hidden, why, now_ms);
+	if (hidden->failed < FAILURES_MAX)
+		hidden->again_ms = now_ms + AGAIN_FIRST_MS;
 }
 
 // What records tell of the relay to reach.
@@ -213,12 +225,10 @@ static void build(struct hidden *hidden, struct line *line, uint64_t now_ms)
 		.context = hidden,
 		.random = draw};
 	const struct line *other = &hidden->lines[line == hidden->lines];
-	for (unsigned i = 1; i + 1 < other->count; i++)
-		wish.avoided[i] = hidden_relay_mark(other->path[i].key);
+	if (other->circuit.state != HIDDEN_IDLE)
+		mark_middle(other, hidden_circuit_stalls(&other->circuit, now_ms), wish.avoided);
 	if (hidden->failure_count > 0)
-		memcpy(wish.avoided + CELL_HOPS_MAX,
-			hidden->failures[(hidden->failure_count - 1) % HIDDEN_FAILURES],
-			sizeof(hidden->failures[0]));
+		memcpy(wish.avoided + CELL_HOPS_MAX, hidden->suspects, sizeof(hidden->suspects));
 	know_target(hidden);
 	draw_path(wish, line);
 	// All of them rest, perhaps only because our own relay was away for a while.
@@ -227,8 +237,7 @@ static void build(struct hidden *hidden, struct line *line, uint64_t now_ms)
 		draw_path(wish, line);
 	}
 	if (line->count == 0) {
-		hidden->why = "our own relay knows too few other relays that serve circuits";
-		hidden->failed++;
+		ask_later(hidden, TROUBLE_TOO_FEW, now_ms);
 		return;
 	}
 	begin(hidden, line, CELL_LARGE, now_ms);
@@ -266,6 +275,7 @@ static void use(struct hidden *hidden, unsigned number, uint64_t now_ms)
 	hidden->active = (int)number;
 	hidden->failed = hidden->read = hidden->drawn_for = 0;
 	hidden->told_ready = true;
+	hidden->limit_at = ENDPOINT_NEVER;
 	hidden->end_wants_token = false;
 	flush(hidden, now_ms);
 	if (!hidden->config.cover || hidden->told_covered)
@@ -305,7 +315,8 @@ static void choose(struct hidden *hidden, uint64_t now_ms)
 	const struct line *line = &hidden->lines[best];
 	const bool good = hidden->end.done && confirmed(hidden, line) &&
 			  line->circuit.round_trip_ms <= SLOW_MS;
-	if (good || (hidden->told_ready && hidden->end.done) || now_ms >= hidden->confirm_until)
+	if (good || (hidden->told_ready && hidden->end.done) || now_ms >= hidden->confirm_until ||
+		now_ms >= hidden->limit_at)
 		use(hidden, (unsigned)best, now_ms);
 }
 
@@ -313,17 +324,15 @@ static void look_after(struct hidden *hidden, unsigned number, uint64_t now_ms)
 {
 	struct line *line = &hidden->lines[number];
 	if (line->circuit.state == HIDDEN_FAILED) {
-		hidden->why = reason_text(&line->circuit);
 		note_failure(hidden, line);
-		hidden->failed++;
-		hidden->again_ms = now_ms + ((uint64_t)AGAIN_FIRST_MS
-						    << (hidden->failed < 6 ? hidden->failed : 6));
+		back_off(hidden, trouble_of_circuit(&line->circuit), now_ms);
 		hidden_circuit_end(&line->circuit);
 		if (hidden->active == (int)number)
 			hidden->active = -1;
 	}
-	// The second one waits for what the relay at the end tells of other relays.
-	const bool wanted = number == 0 || hidden->end.done || hidden->told_ready;
+	// The second circuit waits for the last relay's records, unless the first one stalls.
+	const bool wanted = number == 0 || hidden->end.done || hidden->told_ready ||
+			    hidden_circuit_stalls(&hidden->lines[0].circuit, now_ms);
 	if (line->circuit.state == HIDDEN_IDLE && wanted && now_ms >= hidden->again_ms)
 		build(hidden, line, now_ms);
 }
@@ -366,8 +375,8 @@ static void look_after_cover(struct hidden *hidden, uint64_t now_ms)
 
 // ---- records ----
 
-// A relay between for each of both circuits. In a small mesh a draw may bring only those at the
-// ends.
+// Returns true if a circuit can do without any one of the middle relays. In a small mesh a draw
+// may bring only the first and the last relay.
 static bool knows_enough(const struct hidden *hidden)
 {
 	unsigned between = 0;
@@ -376,7 +385,7 @@ static bool knows_enough(const struct hidden *hidden)
 		between += memcmp(key, hidden->own.itself.key, NATIVE_KEY_SIZE) != 0 &&
 			   memcmp(key, hidden->target.key, NATIVE_KEY_SIZE) != 0;
 	}
-	return between >= HIDDEN_CIRCUITS;
+	return between > (hidden_returns(hidden) ? 2 : 1);
 }
 
 // Nearly all that were drawn may be hostile or gone. So others are drawn after each failure.
@@ -422,13 +431,20 @@ static void ask_own(struct hidden *hidden, uint64_t now_ms)
 			   memcmp(hidden->own.itself.key, hidden->config.own_key,
 				   sizeof(hidden->config.own_key)) != 0;
 	if ((hidden->own.done && hidden->own.next == 0) || other) {
-		hidden->why = other ? "our own relay shows another key than the one that is noted"
-			      : hidden->own.serves_none ? "our own relay serves no circuits"
-							: "our own relay does not answer";
-		hidden->failed += hidden->config.hasty && !hidden->told_ready ? FAILURES_HASTY : 1;
-		hidden_teller_begin(&hidden->own, 0, now_ms + AGAIN_FIRST_MS);
-	} else if (hidden->own.done && (draws_were_bad(hidden) || (hidden->draws < DRAWS_MAX &&
-									  !knows_enough(hidden)))) {
+		const bool silent = !other && !hidden->own.serves_none;
+		if (hidden->config.hasty && !hidden->told_ready)
+			hidden->failed += FAILURES_HASTY - 1;
+		ask_later(hidden,
+			silent  ? TROUBLE_OWN_SILENT
+			: other ? TROUBLE_OWN_KEY
+				: TROUBLE_OWN_UNSERVED,
+			now_ms);
+		if (silent) // the question's own tries were the pause
+			hidden->again_ms = now_ms + AGAIN_FIRST_MS;
+		hidden_teller_begin(&hidden->own, 0, hidden->again_ms);
+	} else if (hidden->own.done && now_ms >= hidden->again_ms &&
+		   (draws_were_bad(hidden) ||
+			   (hidden->draws < DRAWS_MAX && !knows_enough(hidden)))) {
 		draw_again(hidden, now_ms);
 	}
 }
@@ -445,6 +461,41 @@ static void ask_end(struct hidden *hidden, uint64_t now_ms)
 }
 
 // ---- in and out ----
+
+// Returns true once, when the time for the first circuit is over. The stalled circuit that has come
+// furthest then gives the reason.
+static bool passes_limit(struct hidden *hidden, uint64_t now_ms)
+{
+	unsigned furthest = 0;
+	if (now_ms < hidden->limit_at)
+		return false;
+	for (unsigned i = 0; i < HIDDEN_CIRCUITS; i++) {
+		const struct hidden_circuit *circuit = &hidden->lines[i].circuit;
+		if (circuit->built >= furthest &&
+			(hidden_circuit_stalls(circuit, now_ms) ||
+				(hidden->failed == 0 && circuit->built > 0))) {
+			furthest = circuit->built;
+			hidden->why = trouble_of_circuit(circuit);
+		}
+	}
+	hidden->limit_at = ENDPOINT_NEVER;
+	return true;
+}
+
+void hidden_moved(struct hidden *hidden, const struct endpoint_transport *relay, uint64_t now_ms)
+{
+	if (!transport_same(relay, &hidden->config.own[hidden->own_at]))
+		return;
+	hidden->active = -1;
+	hidden->again_ms = hidden->voice_ms = now_ms;
+	hidden_circuit_end(&hidden->voice.circuit);
+	// The paths stay, so an attacker who blocks UDP forces no new draw.
+	for (unsigned i = 0; i < HIDDEN_CIRCUITS; i++)
+		if (hidden->lines[i].circuit.state != HIDDEN_IDLE) {
+			hidden_circuit_end(&hidden->lines[i].circuit);
+			begin(hidden, &hidden->lines[i], CELL_LARGE, now_ms);
+		}
+}
 
 uint64_t hidden_tick(struct hidden *hidden, uint64_t now_ms)
 {
@@ -471,9 +522,13 @@ uint64_t hidden_tick(struct hidden *hidden, uint64_t now_ms)
 		next = hidden->own.due;
 	if (hidden->end.bit != 0 && !hidden->end.done && hidden->end.due < next)
 		next = hidden->end.due;
+	if (hidden->again_ms > now_ms && hidden->again_ms < next)
+		next = hidden->again_ms;
+	if (hidden->limit_at < next)
+		next = hidden->limit_at;
 	const unsigned most =
 		hidden->config.hasty && !hidden->told_ready ? FAILURES_HASTY : FAILURES_MAX;
-	if (failed < most && hidden->failed >= most)
+	if (passes_limit(hidden, now_ms) || (failed < most && hidden->failed >= most))
 		tell(hidden, HIDDEN_EVENT_FAILED);
 	return next > now_ms ? next : now_ms + 10;
 }
@@ -611,6 +666,11 @@ unsigned hidden_path(const struct hidden *hidden, char names[static CELL_HOPS_MA
 	*round_trip_ms = line->circuit.round_trip_ms;
 	*near = line->near;
 	return line->count;
+}
+
+bool hidden_returns(const struct hidden *hidden)
+{
+	return memcmp(hidden->own.itself.key, hidden->target.key, NATIVE_KEY_SIZE) == 0;
 }
 
 const char *hidden_why(const struct hidden *hidden)

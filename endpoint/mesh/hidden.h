@@ -46,7 +46,8 @@ struct hidden_config {
 	// Cells leave in slots of one length from the beginning to the end, whether there is
 	// something to send or not. Wants voice.
 	bool cover;
-	bool hasty; // the owner has another way to try, so HIDDEN_EVENT_FAILED comes sooner
+	bool hasty;        // the owner has another way to try, so HIDDEN_EVENT_FAILED comes sooner
+	uint64_t limit_ms; // without a first circuit after this long, it comes anyway; 0: no limit
 	// Supplies tokens for our own relay, as in endpoint_config. NULL: there are none.
 	bool (*token)(void *context, struct endpoint_token *out);
 	void *token_context;
@@ -78,9 +79,14 @@ bool hidden_send(struct hidden *hidden, const struct endpoint_transport *destina
 bool hidden_receive(struct hidden *hidden, const struct endpoint_transport *source,
 	const uint8_t *data, size_t size, uint64_t now_ms);
 uint64_t hidden_tick(struct hidden *hidden, uint64_t now_ms);
+// Rebuilds the circuits after the transport to `relay` has changed between UDP and TLS. A circuit
+// is bound to the address at which its first relay sees the client. Call hidden_tick next.
+void hidden_moved(struct hidden *hidden, const struct endpoint_transport *relay, uint64_t now_ms);
 
 // The path in use, for its owner's eyes: names of its relays, in order. Returns how many; 0: none.
 unsigned hidden_path(const struct hidden *hidden, char names[static CELL_HOPS_MAX][64],
 	unsigned *round_trip_ms, bool *near);
-// Why there is no way, as half a sentence.
+// Returns true if our own relay is also the last one.
+bool hidden_returns(const struct hidden *hidden);
+// Returns which relay has failed and what the user can do, as the end of a sentence.
 const char *hidden_why(const struct hidden *hidden);

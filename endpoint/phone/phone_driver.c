@@ -211,9 +211,11 @@ static void on_way(void *context, const struct relay_way_news *news)
 	relay_way_keep(&driver->way, news);
 	if (driver->way_told != NULL)
 		driver->way_told(driver->way_context, news);
-	if (news->way != RELAY_WAY_NONE)
-		phone_relay_moved(driver->phone, &news->relay, news->way == RELAY_WAY_TLS,
-			phone_driver_now());
+	if (news->way == RELAY_WAY_NONE)
+		return;
+	hidden_way_moved(&driver->hidden, &news->relay);
+	phone_relay_moved(
+		driver->phone, &news->relay, news->way == RELAY_WAY_TLS, phone_driver_now());
 }
 
 const struct relay_way_news *phone_driver_way(const struct phone_driver *driver)

@@ -4,6 +4,7 @@
 // the end that says everything back. Each datagram takes 10 ms.
 #include "endpoint/core/transport.h"
 #include "endpoint/mesh/hidden.h"
+#include "endpoint/mesh/trouble.h"
 #include "tests/unit/fixtures/cell_relay.h"
 #include "tests/unit/fixtures/onion_world.h"
 #include "tests/unit/fixtures/record_make.h"
@@ -38,6 +39,8 @@ static struct {
 		uint8_t data[NATIVE_MESSAGE_MAX];
 	} held[PACKETS];
 	unsigned held_count;
+	unsigned questions; // for records
+	unsigned limit_ms;
 	unsigned tokens; // that the client has
 	bool has_lease;  // at its own relay
 } net;
@@ -213,6 +216,7 @@ static size_t told_records(void *context, const uint8_t *point, uint8_t *out, si
 	const bool itself = sodium_is_zero(point, NATIVE_RELAY_ID_SIZE);
 	size_t size = 0;
 	*own = RECORD_CIRCUITS;
+	net.questions++;
 	for (unsigned i = 0; i < RELAYS; i++) {
 		if ((itself && i != self) || (!itself && net.hides[self] && i == 1) ||
 			size + net.record_sizes[i] > room)
@@ -310,6 +314,7 @@ static void start_call(unsigned home, bool voice)
 		.relay = {transport_at(HOME)},
 		.relay_count = 1};
 	config.voice = voice;
+	config.limit_ms = net.limit_ms;
 	config.token = client_pays;
 	config.cover = covered;
 	config.own_pinned = true;
@@ -658,7 +663,7 @@ static void an_own_relay_without_circuits(void **state)
 	start(HOME);
 	pass(10000);
 	assert_int_equal(net.events[HIDDEN_EVENT_FAILED], 1);
-	assert_string_equal(hidden_why(net.hidden), "our own relay serves no circuits");
+	assert_string_equal(hidden_why(net.hidden), TROUBLE_OWN_UNSERVED);
 }
 
 // Another relay in the own relay's place gets no cell.
@@ -670,8 +675,7 @@ static void the_own_relay_has_to_show_its_key(void **state)
 	own_key = NULL;
 	pass(10000);
 	assert_int_equal(net.events[HIDDEN_EVENT_FAILED], 1);
-	assert_string_equal(hidden_why(net.hidden),
-		"our own relay shows another key than the one that is noted");
+	assert_string_equal(hidden_why(net.hidden), TROUBLE_OWN_KEY);
 	assert_int_equal(net.sizes[0] + net.sizes[1], 0);
 	assert_int_equal(world.relays[OWN].circuit_count, 0);
 }
@@ -683,7 +687,7 @@ static void it_tells_why_there_is_no_way(void **state)
 	start(HOME);
 	pass(60000);
 	assert_int_equal(net.events[HIDDEN_EVENT_FAILED], 1);
-	assert_string_equal(hidden_why(net.hidden), "our own relay does not answer");
+	assert_string_equal(hidden_why(net.hidden), TROUBLE_OWN_SILENT);
 	net.dead[OWN] = false;
 	pass(70000);
 	assert_int_equal(net.events[HIDDEN_EVENT_READY], 1);
@@ -750,6 +754,66 @@ static void each_neighbour_has_a_budget_for_guests(void **state)
 	assert_true(onion_core_charge(home->core, place, world.now_ms + 1000));
 }
 
+// Its neighbours have not noticed yet, so their handshakes get no answer.
+static void switch_off(unsigned relay)
+{
+	net.dead[relay] = true;
+	onion_core_disconnected(world.relays[relay].core);
+}
+
+static void one_relay_of_four_is_out(void **state)
+{
+	for (unsigned round = 0; round < 24; round++) {
+		end_net(state);
+		make_net(state);
+		if (round & 1)
+			switch_off(1);
+		else
+			onion_core_drain(world.relays[1].core, true);
+		start(round & 2 ? OWN : HOME);
+		pass(3000);
+		assert_int_equal(net.events[HIDDEN_EVENT_READY], 1);
+	}
+}
+
+static void a_dead_last_relay_is_named_in_time(void **state)
+{
+	(void)state;
+	net.limit_ms = 5000;
+	switch_off(HOME);
+	start(HOME);
+	pass(5100);
+	assert_int_equal(net.events[HIDDEN_EVENT_FAILED], 1);
+	assert_non_null(strstr(hidden_why(net.hidden), "the contact's relay does not answer"));
+}
+
+static void too_few_relays_cause_no_flood(void **state)
+{
+	(void)state;
+	for (unsigned i = OWN + 1; i < HOME; i++)
+		net.records[i][net.record_sizes[i] - 40] ^= 1;
+	start(HOME);
+	pass(8000);
+	assert_int_equal(net.events[HIDDEN_EVENT_FAILED], 1);
+	assert_string_equal(hidden_why(net.hidden), TROUBLE_TOO_FEW);
+	net.questions = 0;
+	pass(60000);
+	assert_in_range(net.questions, 1, 50);
+}
+
+static void circuits_follow_the_transport(void **state)
+{
+	(void)state;
+	const struct endpoint_transport own = transport_at(OWN);
+	start_call(HOME, true);
+	pass(3000);
+	hidden_moved(net.hidden, &own, world.now_ms);
+	pass(500);
+	assert_int_equal(net.events[HIDDEN_EVENT_MOVED], 1);
+	assert_int_equal(world.relays[HOME].circuit_count, 2 * 3);
+	says_something("again");
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, make_net, end_net)
@@ -758,6 +822,10 @@ int main(void)
 		TEST(a_relay_is_reached_by_circuit),
 		TEST(what_is_said_before_is_kept),
 		TEST(voice_has_small_cells),
+		TEST(one_relay_of_four_is_out),
+		TEST(a_dead_last_relay_is_named_in_time),
+		TEST(too_few_relays_cause_no_flood),
+		TEST(circuits_follow_the_transport),
 		TEST(one_token_admits_all_circuits_of_a_call),
 		TEST(an_unpaid_circuit_makes_no_guest),
 		TEST(each_neighbour_has_a_budget_for_guests),
