@@ -11,7 +11,7 @@
 #include <string.h>
 
 #define NO_OWN_RELAY                                                                               \
-	"--hidden begins at our own relay, and none is noted or found: relaycall id --relay "      \
+	"--hidden begins at your own relay, and none is noted or found: relaycall id --relay "     \
 	"ADDRESS[:PORT], once"
 
 enum {
@@ -85,6 +85,15 @@ bool hiding_config(struct operation *op, const struct route *route, struct hidde
 	return own->address_count > 0;
 }
 
+static bool shares_a_relay(const struct operation *op)
+{
+	for (size_t own = 0; own < op->self.relay_count; own++)
+		for (size_t its = 0; its < op->contact.relay_count; its++)
+			if (route_same_relay(&op->self.relays[own], &op->contact.relays[its]))
+				return true;
+	return false;
+}
+
 size_t hiding_write_names(struct operation *op, char names[][64], unsigned count, bool near,
 	char text[static HIDING_TEXT_SIZE])
 {
@@ -94,7 +103,11 @@ size_t hiding_write_names(struct operation *op, char names[][64], unsigned count
 	for (unsigned i = 0; i < count; i++)
 		size += (size_t)snprintf(text + size, HIDING_TEXT_SIZE - size, "%s%.48s",
 			i > 0 ? ", " : "", names[i]);
-	if (near)
+	if (near && count > 0 && strcmp(names[0], names[count - 1]) == 0 && shares_a_relay(op))
+		operation_warn(
+			op, "your own relay is also the contact's, so it sees both ends and can "
+			    "link them by their timing: use another relay to hide from it");
+	else if (near)
 		operation_warn(op, "two relays of the circuit are in one network or have one "
 				   "operator, who may see both ends: no others are known");
 	return size;

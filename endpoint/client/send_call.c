@@ -442,7 +442,8 @@ static void on_due(struct session *session)
 		return;
 	}
 	endpoint_usage(session->relays[0].core, &usage);
-	if (!usage.connected) {
+	// Without a lease no invitation has left, so the contact is not to blame.
+	if (!usage.connected || (s->hidden && usage.leases == 0)) {
 		session_trouble(&session->relays[0], &silence, false);
 		return;
 	}

@@ -26,6 +26,8 @@ enum {
 	SLOW_MS = 200,         // no voice over circuits that are slower, if another one is faster
 };
 
+enum { BY_OWN = 1, BY_BOTH = 3 }; // hidden_relay.told
+
 struct line {
 	struct hidden_circuit circuit;
 	struct hidden_relay path[CELL_HOPS_MAX];
@@ -170,9 +172,16 @@ static void ask_later(struct hidden *hidden, const char *why, uint64_t now_ms)
 		hidden->again_ms = now_ms + AGAIN_FIRST_MS;
 }
 
-// What records tell of the relay to reach.
+static bool ends_at_own(const struct hidden *hidden)
+{
+	return memcmp(hidden->own.itself.key, hidden->target.key, NATIVE_KEY_SIZE) == 0;
+}
+
+// Completes the last relay's description from its record, if that is known.
 static void know_target(struct hidden *hidden)
 {
+	if (ends_at_own(hidden))
+		hidden->target = hidden->own.itself;
 	for (unsigned i = 0; i < hidden->records.count; i++)
 		if (memcmp(hidden->records.known[i].key, hidden->target.key,
 			    sizeof(hidden->target.key)) == 0)
@@ -201,12 +210,12 @@ static void begin(struct hidden *hidden, struct line *line, enum cell_class clas
 		now_ms);
 }
 
-// Draws relays that both ends have told of. Takes others if there are none, or if all of them rest.
+// Draws relays that both ends have named. Falls back to those of our own relay, then to any.
 static void draw_path(struct hidden_wish wish, struct line *line)
 {
 	line->count = hidden_path_draw(&wish, line->path, &line->near);
-	if (line->count == 0 && wish.told != 0) {
-		wish.told = 0;
+	while (line->count == 0 && wish.told != 0) {
+		wish.told = wish.told == BY_BOTH ? BY_OWN : 0;
 		line->count = hidden_path_draw(&wish, line->path, &line->near);
 	}
 }
@@ -219,7 +228,7 @@ static void build(struct hidden *hidden, struct line *line, uint64_t now_ms)
 		.count = hidden->records.count,
 		.first = &hidden->own.itself,
 		.last = &hidden->target,
-		.told = hidden->end.bit != 0 && hidden->end.done ? 3 : 0,
+		.told = hidden->end.bit != 0 && hidden->end.done ? BY_BOTH : 0,
 		.failures = (const uint32_t(*)[CELL_HOPS_MAX])hidden->failures,
 		.failure_count = failures,
 		.context = hidden,
@@ -248,14 +257,14 @@ static void tell(struct hidden *hidden, enum hidden_event event)
 	hidden->calls.event(hidden->calls.context, event);
 }
 
-// True of a relay that both have told of, and if the one at the end tells of none.
+// Returns true if both ends have named all middle relays of a circuit.
 static bool confirmed(const struct hidden *hidden, const struct line *line)
 {
 	for (unsigned i = 1; i + 1 < line->count; i++)
 		for (unsigned k = 0; k < hidden->records.count; k++)
 			if (memcmp(hidden->records.known[k].key, line->path[i].key,
 				    sizeof(line->path[i].key)) == 0 &&
-				hidden->records.known[k].told != 3)
+				hidden->records.known[k].told != BY_BOTH)
 				return false;
 	return true;
 }
@@ -302,6 +311,18 @@ static int best_line(const struct hidden *hidden)
 	return best;
 }
 
+// Returns true if a confirmed circuit is being built. In a large mesh the two draws rarely overlap.
+static bool awaits_confirmed(const struct hidden *hidden)
+{
+	for (unsigned i = 0; i < HIDDEN_CIRCUITS; i++) {
+		const struct line *line = &hidden->lines[i];
+		if (line->circuit.state != HIDDEN_IDLE && line->circuit.round_trip_ms == 0 &&
+			confirmed(hidden, line))
+			return true;
+	}
+	return false;
+}
+
 // Before anything has been said, circuits are compared. After that only a failure moves the client.
 static void choose(struct hidden *hidden, uint64_t now_ms)
 {
@@ -310,10 +331,12 @@ static void choose(struct hidden *hidden, uint64_t now_ms)
 		return;
 	if (hidden->end.bit == 0) {
 		hidden_teller_begin(&hidden->end, 1, now_ms);
+		hidden->end.draws_apart = true;
 		hidden->confirm_until = now_ms + CONFIRM_MS;
 	}
 	const struct line *line = &hidden->lines[best];
-	const bool good = hidden->end.done && confirmed(hidden, line) &&
+	const bool good = hidden->end.done &&
+			  (confirmed(hidden, line) || !awaits_confirmed(hidden)) &&
 			  line->circuit.round_trip_ms <= SLOW_MS;
 	if (good || (hidden->told_ready && hidden->end.done) || now_ms >= hidden->confirm_until ||
 		now_ms >= hidden->limit_at)
@@ -385,7 +408,7 @@ static bool knows_enough(const struct hidden *hidden)
 		between += memcmp(key, hidden->own.itself.key, NATIVE_KEY_SIZE) != 0 &&
 			   memcmp(key, hidden->target.key, NATIVE_KEY_SIZE) != 0;
 	}
-	return between > (hidden_returns(hidden) ? 2 : 1);
+	return between > (ends_at_own(hidden) ? 2 : 1);
 }
 
 // Nearly all that were drawn may be hostile or gone. So others are drawn after each failure.
@@ -666,11 +689,6 @@ unsigned hidden_path(const struct hidden *hidden, char names[static CELL_HOPS_MA
 	*round_trip_ms = line->circuit.round_trip_ms;
 	*near = line->near;
 	return line->count;
-}
-
-bool hidden_returns(const struct hidden *hidden)
-{
-	return memcmp(hidden->own.itself.key, hidden->target.key, NATIVE_KEY_SIZE) == 0;
 }
 
 const char *hidden_why(const struct hidden *hidden)

@@ -4,7 +4,7 @@
 // and what comes out looks as if the relay had sent it. Nothing of that ever leaves straight.
 //
 //     hidden_create -> asks our own relay which relays there are -> builds a circuit -> asks the
-//     relay at its end for the same -> HIDDEN_EVENT_READY -> hidden_send
+//     relay at its end for others -> HIDDEN_EVENT_READY -> hidden_send
 //
 // One more circuit is kept ready. It takes over when the first one fails, and another one is built.
 // A call gets a circuit of small cells for its voice; the relay notices by a path check that the
@@ -86,7 +86,5 @@ void hidden_moved(struct hidden *hidden, const struct endpoint_transport *relay,
 // The path in use, for its owner's eyes: names of its relays, in order. Returns how many; 0: none.
 unsigned hidden_path(const struct hidden *hidden, char names[static CELL_HOPS_MAX][64],
 	unsigned *round_trip_ms, bool *near);
-// Returns true if our own relay is also the last one.
-bool hidden_returns(const struct hidden *hidden);
 // Returns which relay has failed and what the user can do, as the end of a sentence.
 const char *hidden_why(const struct hidden *hidden);

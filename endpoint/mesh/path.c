@@ -101,7 +101,7 @@ unsigned hidden_path_draw(
 	const unsigned extra = wish->extra ? wish->extra : few;
 	unsigned count = 1;
 	out[0] = *wish->first;
-	*near = few == 1 && related(wish->first, wish->last);
+	*near = few == 2 || related(wish->first, wish->last);
 	for (unsigned i = 0; i < extra; i++) {
 		const struct hidden_relay *relay = NULL;
 		for (enum care care = CARE_ALL; !relay && care < CARES; care++) {

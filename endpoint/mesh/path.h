@@ -49,6 +49,6 @@ uint32_t hidden_relay_mark(const uint8_t key[static RECORD_KEY_SIZE]);
 
 // As few relays as hide both ends are one between first and last, or two if these are one. Returns
 // how many relays the path has, 0: there are not enough. near: two of them are in one network or of
-// one operator.
+// one operator, or the first is also the last.
 unsigned hidden_path_draw(
 	const struct hidden_wish *wish, struct hidden_relay out[static CELL_HOPS_MAX], bool *near);

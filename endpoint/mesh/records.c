@@ -14,12 +14,16 @@ void hidden_records_begin(struct hidden_records *records,
 	random(context, records->points[1], sizeof(records->points) - sizeof(records->points[0]));
 }
 
+static void make_draw(uint8_t point[static NATIVE_RELAY_ID_SIZE])
+{
+	memset(point, 0, 8);
+	point[8] |= 0x80;
+}
+
 void hidden_records_spread(struct hidden_records *records)
 {
-	for (unsigned i = 1; i < HIDDEN_POINTS; i++) {
-		memset(records->points[i], 0, 8);
-		records->points[i][8] |= 0x80;
-	}
+	for (unsigned i = 1; i < HIDDEN_POINTS; i++)
+		make_draw(records->points[i]);
 }
 
 void hidden_records_draw_again(struct hidden_records *records,
@@ -46,10 +50,16 @@ size_t hidden_teller_ask(struct hidden_teller *teller, const struct hidden_recor
 	}
 	if (teller->tries == 0)
 		random(context, teller->transaction, sizeof(teller->transaction));
+	if (!teller->draws_apart || teller->next == 0) {
+		memcpy(teller->point, records->points[teller->next], sizeof(teller->point));
+	} else if (teller->tries == 0) {
+		random(context, teller->point, sizeof(teller->point));
+		make_draw(teller->point);
+	}
 	teller->due = now_ms + (teller->tries++ == 0 ? FIRST_MS : LATER_MS);
 	const struct onion_records question = {.transaction = teller->transaction,
 		.cookie = teller->cookie,
-		.point = records->points[teller->next],
+		.point = teller->point,
 		// A stranger's answer is short.
 		.padding = (uint16_t)(teller->has_cookie ? room - ONION_RECORDS_HEADER : 0)};
 	return onion_records_build(out, room, &question);

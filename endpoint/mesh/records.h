@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // How a client gets to know relays: it draws points by chance and asks for the records of relays
-// whose ids follow them. Two relays are asked for the same points. So neither can choose the relays
-// of the client's circuits: what only one of them tells is left out. No I/O.
+// whose ids follow them. The first and the last relay of a circuit get different points, because a
+// common one would link the two ends. No I/O.
 #pragma once
 
 #include "endpoint/mesh/path.h"
@@ -24,7 +24,9 @@ struct hidden_teller {
 	uint8_t bit;  // 0: none is asked
 	uint8_t next; // point
 	bool done, has_cookie;
-	bool serves_none; // it has no record that says that it serves circuits
+	bool draws_apart;                    // it draws networks by points that no other relay gets
+	uint8_t point[NATIVE_RELAY_ID_SIZE]; // of the question under way
+	bool serves_none;                    // it has no record that says that it serves circuits
 	uint8_t cookie[NATIVE_COOKIE_SIZE], transaction[NATIVE_TRANSACTION_SIZE];
 	unsigned tries;
 	uint64_t due;

@@ -9,7 +9,7 @@
 #include "tests/unit/fixtures/onion_world.h"
 #include "tests/unit/fixtures/record_make.h"
 
-enum { PACKETS = 256, DELAY_MS = 10, OWN = 0, HOME = 3 };
+enum { PACKETS = 256, POINTS = 16, DELAY_MS = 10, OWN = 0, HOME = 3 };
 
 // One that is on its way between two hosts; relay -1: the client.
 struct packet {
@@ -41,6 +41,8 @@ static struct {
 	unsigned held_count;
 	unsigned questions; // for records
 	unsigned limit_ms;
+	uint8_t points[POINTS][NATIVE_RELAY_ID_SIZE]; // that any relay was asked for
+	unsigned point_count;
 	unsigned tokens; // that the client has
 	bool has_lease;  // at its own relay
 } net;
@@ -217,6 +219,8 @@ static size_t told_records(void *context, const uint8_t *point, uint8_t *out, si
 	size_t size = 0;
 	*own = RECORD_CIRCUITS;
 	net.questions++;
+	if (!itself && net.point_count < POINTS)
+		memcpy(net.points[net.point_count++], point, NATIVE_RELAY_ID_SIZE);
 	for (unsigned i = 0; i < RELAYS; i++) {
 		if ((itself && i != self) || (!itself && net.hides[self] && i == 1) ||
 			size + net.record_sizes[i] > room)
@@ -541,6 +545,7 @@ static void the_own_relay_at_both_ends(void **state)
 	pass(3000);
 	assert_int_equal(net.events[HIDDEN_EVENT_READY], 1);
 	assert_int_equal(hidden_path(net.hidden, names, &round_trip, &near), 4);
+	assert_true(near);
 	says_something("hello");
 }
 
@@ -814,6 +819,17 @@ static void circuits_follow_the_transport(void **state)
 	says_something("again");
 }
 
+static void no_two_relays_get_the_same_point(void **state)
+{
+	(void)state;
+	start(HOME);
+	pass(3000);
+	assert_int_equal(net.point_count, 2 * (HIDDEN_POINTS - 1));
+	for (unsigned i = 0; i < net.point_count; i++)
+		for (unsigned k = 0; k < i; k++)
+			assert_memory_not_equal(net.points[i], net.points[k], NATIVE_RELAY_ID_SIZE);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, make_net, end_net)
@@ -822,6 +838,7 @@ int main(void)
 		TEST(a_relay_is_reached_by_circuit),
 		TEST(what_is_said_before_is_kept),
 		TEST(voice_has_small_cells),
+		TEST(no_two_relays_get_the_same_point),
 		TEST(one_relay_of_four_is_out),
 		TEST(a_dead_last_relay_is_named_in_time),
 		TEST(too_few_relays_cause_no_flood),
