@@ -686,6 +686,9 @@ unsigned hidden_path(const struct hidden *hidden, char names[static CELL_HOPS_MA
 	const struct line *line = &hidden->lines[hidden->active];
 	for (unsigned i = 0; i < line->count; i++)
 		memcpy(names[i], line->path[i].name, sizeof(names[i]));
+	// No sample may have had the last relay, but it sends its own record.
+	if (memcmp(hidden->end.itself.key, hidden->target.key, NATIVE_KEY_SIZE) == 0)
+		memcpy(names[line->count - 1], hidden->end.itself.name, sizeof(names[0]));
 	*round_trip_ms = line->circuit.round_trip_ms;
 	*near = line->near;
 	return line->count;
