@@ -8,6 +8,7 @@
 #include "endpoint/client/calling.h"
 #include "endpoint/client/conversation.h"
 #include "endpoint/client/crossing.h"
+#include "endpoint/client/far_probe.h"
 #include "endpoint/client/gate_words.h"
 #include "endpoint/client/hiding.h"
 #include "endpoint/client/presence.h"
@@ -32,7 +33,9 @@ struct outgoing {
 	uint64_t call;
 	unsigned silent;    // a bit for each relay of the contact that does not answer us
 	unsigned connected; // and for each that has answered
-	br_id offer;        // to call, with cover traffic; 0: none
+	size_t own_core;    // of our relay that has answered last
+	struct far_probe probes[PHONE_RELAYS_MAX]; // of the contact's relays, through that one
+	br_id offer;                               // to call, with cover traffic; 0: none
 
 	// While nobody has answered (crossing.h).
 	uv_timer_t look;
@@ -110,6 +113,14 @@ static void take_theirs(struct outgoing *o)
 		finish(o, call_words_end(PHONE_END_CANCELLED));
 }
 
+static void probe_relays(struct outgoing *o)
+{
+	struct endpoint *core = phone_core(o->calling.phone, o->own_core);
+
+	for (size_t i = 0; o->op.unanswered && core != NULL && i < o->contact.relay_count; i++)
+		far_probe_ask(&o->probes[i], core, o->contact.relays[i].key, phone_driver_now());
+}
+
 static void on_look(uv_timer_t *timer)
 {
 	struct outgoing *o = timer->data;
@@ -119,6 +130,7 @@ static void on_look(uv_timer_t *timer)
 
 	if (o->calling.ending)
 		return;
+	probe_relays(o);
 	if (verdict == CROSSING_ANSWER) {
 		take_theirs(o);
 	} else if (verdict == CROSSING_BUSY) {
@@ -189,12 +201,19 @@ static bool relay_answers(const struct outgoing *o)
 	return (o->connected & ~o->silent) != 0;
 }
 
-static void note_connected(struct outgoing *o, const struct phone_relay *relay)
+static void note_answers(struct outgoing *o, const struct phone_event *event)
 {
-	const int number = operation_relay_at(&o->op, OPERATION_ITS, &relay->addresses[0]);
+	const int number =
+		operation_relay_at(&o->op, OPERATION_ITS, &event->relay.is->addresses[0]);
 
+	for (size_t i = 0; event->relay.number == o->own_core && i < PHONE_RELAYS_MAX; i++)
+		far_probe_event(&o->probes[i], event->relay.inner);
+	if (event->relay.inner->type != ENDPOINT_CONNECTED)
+		return;
 	if (number >= 0)
 		o->connected |= 1u << number;
+	else if (o->probes[0].call == 0)
+		o->own_core = event->relay.number;
 }
 
 // Names the party that has kept a call from ringing.
@@ -204,10 +223,11 @@ static struct call_end blame(
 	const struct operation *op = &o->op;
 	const struct operation_relay *its = &op->relays[OPERATION_ITS];
 	const bool went_there = !its[0].foreign || its[0].exposed || its[1].exposed;
-	struct call_end end = call_words_end(why);
+	const struct call_end end = call_words_end(why);
 	char way[WAY_WORDS_SIZE];
 
-	if (relay_answers(o) || phone_callee_was_absent(o->calling.phone))
+	if (relay_answers(o) || o->probes[0].answered || o->probes[1].answered ||
+		phone_callee_was_absent(o->calling.phone))
 		return end;
 	if (went_there && why == PHONE_END_UNREACHABLE) {
 		way_words_trouble(phone_driver_way(o->calling.driver), way);
@@ -216,11 +236,12 @@ static struct call_end blame(
 			gate_words_network(op));
 	} else if (op->not_passed[0] != 0 && !op->unanswered) {
 		gate_words_refusal(op, text);
+	} else if (why == PHONE_END_RELAY) {
+		snprintf(text, OPERATION_TEXT_SIZE,
+			"the contact's relay refuses the call: try again later");
+	} else if (far_probe_is_silent(&o->probes[0])) {
+		snprintf(text, OPERATION_TEXT_SIZE, FAR_PROBE_SILENT);
 	} else {
-		end.text = why == PHONE_END_RELAY
-				   ? "the contact's relay refuses the call: try again later"
-				   : "nothing has answered: the contact's relay is down, or no "
-				     "program of the contact takes calls";
 		return end;
 	}
 	return (struct call_end){
@@ -248,8 +269,8 @@ static void on_event(struct calling *calling, const struct phone_event *event)
 
 	if (event->type == PHONE_TROUBLE)
 		trouble(o, event);
-	else if (event->type == PHONE_OTHER && event->relay.inner->type == ENDPOINT_CONNECTED)
-		note_connected(o, event->relay.is);
+	else if (event->type == PHONE_OTHER)
+		note_answers(o, event);
 	else if (event->type == PHONE_INCOMING)
 		incoming(o, event);
 	else if (event->type == PHONE_ENDED && event->call == o->theirs)

@@ -95,6 +95,9 @@ static void start(struct operation *op)
 		operation_resume(op, BR_ERROR);
 		return;
 	}
+	if (op->settings.timeout_s > 0)
+		s->deadline_ms = endpoint_driver_now().monotonic_ms +
+				 op->settings.timeout_s * UINT64_C(1000);
 	s->route = route_first(&s->message);
 	if (!send_covered(s))
 		run_route(op);
@@ -136,6 +139,8 @@ static void resume(struct operation *op)
 
 	free_stage(s);
 	if (code < 0 && !s->reported && !op->stopped) {
+		s->message.is_late =
+			s->deadline_ms != 0 && endpoint_driver_now().monotonic_ms >= s->deadline_ms;
 		s->route = route_next(&s->message, s->route, code);
 		code = s->route.failure;
 		if (s->route.pair != pair && s->route.transport != ROUTE_NONE)

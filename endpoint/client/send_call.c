@@ -3,6 +3,7 @@
 // See sending.h.
 
 #include "endpoint/client/admission.h"
+#include "endpoint/client/far_probe.h"
 #include "endpoint/client/gate.h"
 #include "endpoint/client/gate_words.h"
 #include "endpoint/client/presence.h"
@@ -20,9 +21,10 @@
 
 enum {
 	TIMEOUT_S = 60,
-	ANSWER_S = 5,      // then the relay keeps it for the contact
-	CONNECT_MS = 5000, // for a relay, if the contact has another one
-	REACH_MS = 2000,   // for our relay's word that it passes on
+	ANSWER_S = 5,    // then the relay keeps it for the contact
+	LAST_MS = 10000, // for our last relay, if the gate allows no other
+	PROBE_MS = 1000, // of silence, until the relay behind the trunk is probed
+	REACH_MS = 2000, // for our relay's word that it passes on
 	NARROW_MS = 5000,
 	TOO_OLD_MS = 10000, // a contact that takes nothing through circuits
 };
@@ -39,6 +41,7 @@ struct attempt {
 	uint64_t opened_ms;  // when the transfer began; 0: not yet
 	uint64_t look_ms;    // when to look again whether the user talks
 	uint64_t give_up_ms; // if the contact has not answered by then
+	struct far_probe probe;
 	struct handshake_identity self;
 	struct live *live; // NULL: not called yet
 };
@@ -348,14 +351,14 @@ static void send_message(struct attempt *s)
 static void send_call(struct attempt *s)
 {
 	const uint64_t now = endpoint_driver_now().monotonic_ms;
-	unsigned timeout = s->session.op->settings.timeout_s;
+	const unsigned usual_s = s->sending->route.may_store ? ANSWER_S : TIMEOUT_S;
+	const uint64_t wait_ms = sending_wait_ms(s->sending, usual_s * UINT64_C(1000));
+	uint64_t look_ms = has_other(s) ? gate_patience_ms(s->session.op) : wait_ms;
 
-	if (timeout == 0)
-		timeout = s->sending->route.may_store ? ANSWER_S : TIMEOUT_S;
-	s->give_up_ms = now + timeout * UINT64_C(1000) / (s->sending->route.boxed ? 2 : 1);
-	session_wake(&s->session, has_other(s) && now + CONNECT_MS < s->give_up_ms
-					  ? now + CONNECT_MS
-					  : s->give_up_ms);
+	if (s->at != NULL)
+		look_ms = wait_ms / 2 < PROBE_MS ? wait_ms / 2 : PROBE_MS;
+	s->give_up_ms = now + wait_ms;
+	session_wake(&s->session, now + (look_ms < wait_ms ? look_ms : wait_ms));
 	if (by_address(s)) {
 		endpoint_connect(s->session.relays[0].core, endpoint_driver_now());
 		return;
@@ -387,6 +390,7 @@ static void on_event(struct session_relay *relay, const struct endpoint_event *e
 	struct session *session = relay->session;
 	struct attempt *s = session->context;
 
+	far_probe_event(&s->probe, event);
 	if (is_not_passed_on(s, event) || session_trouble(relay, event, s->sending->accepted))
 		return;
 	if (event->type == ENDPOINT_CONNECTED && s->at != NULL && !s->passes)
@@ -448,10 +452,16 @@ static void on_due(struct session *session)
 		return;
 	}
 	if (endpoint_driver_now().monotonic_ms < s->give_up_ms) {
+		if (s->at != NULL)
+			far_probe_ask(
+				&s->probe, session->relays[0].core, s->at, endpoint_driver_now());
 		session_wake(session, s->give_up_ms);
-		return;
+	} else if (far_probe_is_silent(&s->probe)) {
+		session_finish(
+			session, operation_fail(session->op, BR_UNREACHABLE, FAR_PROBE_SILENT));
+	} else {
+		give_up(s);
 	}
-	give_up(s);
 }
 
 static void on_interrupted(struct session *session)
@@ -505,9 +515,11 @@ static void begin(struct operation *op)
 	struct sending *sending = (struct sending *)op;
 	const struct route *route = &sending->route;
 	const bool passed_on = route->own != ROUTE_NO_RELAY;
+	const bool is_last = route->own + 1 == op->self.relay_count &&
+			     !exposure_allows(op->privacy, EXPOSURE_ITS_RELAY);
 
 	if (passed_on && (op->relays[route->own].found.address_count == 0 ||
-				 op->relays[route->own].silent)) {
+				 (op->relays[route->own].silent && !is_last))) {
 		operation_resume(op, ROUTE_UNUSABLE);
 		return;
 	}
@@ -518,8 +530,9 @@ static void begin(struct operation *op)
 		s->at = op->contact.relays[route->its].key;
 		endpoint_connect(s->session.relays[0].core, endpoint_driver_now());
 		endpoint_ask_reach(s->session.relays[0].core, s->at, endpoint_driver_now());
-		session_wake(
-			&s->session, endpoint_driver_now().monotonic_ms + gate_patience_ms(op));
+		session_wake(&s->session, endpoint_driver_now().monotonic_ms +
+						  (is_last ? sending_wait_ms(sending, LAST_MS)
+							   : gate_patience_ms(op)));
 	} else if (s != NULL) {
 		send_call(s);
 	}

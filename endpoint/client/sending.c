@@ -4,7 +4,16 @@
 
 #include <string.h>
 
-enum { PROGRESS_MS = 250 };
+enum { PROGRESS_MS = 250, LEAST_MS = 1000 };
+
+uint64_t sending_wait_ms(const struct sending *s, uint64_t usual_ms)
+{
+	const uint64_t now_ms = endpoint_driver_now().monotonic_ms;
+
+	if (s->deadline_ms == 0)
+		return usual_ms;
+	return s->deadline_ms > now_ms + LEAST_MS ? s->deadline_ms - now_ms : LEAST_MS;
+}
 
 static void report(struct sending *s, struct br_event event)
 {

@@ -23,9 +23,10 @@ struct sending {
 	struct route route;
 	void *stage; // the transport's state, which begins as zeros
 	size_t stage_size;
-	uint64_t progress_ms;  // of the next BR_PROGRESS
-	bool covered_only;     // the application has given BR_COVER
-	bool accepted;         // by the contact, in this stage
+	uint64_t deadline_ms; // the end of the user's time-out, which all transports share; 0: none
+	uint64_t progress_ms; // of the next BR_PROGRESS
+	bool covered_only;    // the application has given BR_COVER
+	bool accepted;        // by the contact, in this stage
 	bool may_have_arrived; // only the confirmation is missing
 	bool reported;         // the outcome
 };
@@ -38,6 +39,9 @@ struct sending_transport {
 extern const struct sending_transport send_direct, send_by_relay, send_by_box, send_by_circuit,
 	send_letter;
 
+// Returns how long a stage may wait: usual_ms, or what is left of the user's time-out. A late stage
+// still gets a moment.
+uint64_t sending_wait_ms(const struct sending *s, uint64_t usual_ms);
 // Emits the outcome, with the fields of `more`, which it releases. Returns BR_OK.
 int sending_succeed(struct sending *s, enum br_event_type type, json_t *more);
 // Emits a notice and BR_FAILED, and returns code. result: the word for programs. text NULL: the

@@ -76,9 +76,13 @@ static struct route with(struct route route, enum route_transport transport)
 	return route;
 }
 
-static struct route by_letter(struct route route)
+static struct route by_letter(const struct route_message *m, struct route route)
 {
-	return with(route, route.may_store ? ROUTE_LETTER : ROUTE_NONE);
+	// If no relay has answered within the time-out, a letter would only wait again.
+	const bool hopeless =
+		m->is_late && route.failure == ROUTE_UNREACHABLE && (m->flags & BR_QUEUE) == 0;
+
+	return with(route, route.may_store && !hopeless ? ROUTE_LETTER : ROUTE_NONE);
 }
 
 static struct route at_relay(
@@ -110,7 +114,7 @@ static struct route by_relay(const struct route_message *m, struct route route)
 		route.unpassed |= 1u << its;
 	}
 	if (route.unpassed == 0 || !allows(m, EXPOSURE_ITS_RELAY))
-		return by_letter(route);
+		return by_letter(m, route);
 	const unsigned its = (unsigned)__builtin_ctz(route.unpassed);
 	route.unpassed &= ~(1u << its);
 	return at_relay(m, route, ROUTE_NO_RELAY, its);
@@ -126,7 +130,7 @@ static struct route after_relay(
 	}
 	if ((failure == ROUTE_ABSENT || failure == ROUTE_SILENT) && route.failure != ROUTE_SILENT)
 		route.failure = failure;
-	return failure == ROUTE_SILENT && m->has_timeout ? by_letter(route) : by_relay(m, route);
+	return failure == ROUTE_SILENT && m->has_timeout ? by_letter(m, route) : by_relay(m, route);
 }
 
 // Chooses the next pair of relays: each one briefly, then the first one with the full time.
@@ -176,7 +180,7 @@ struct route route_next(
 		if (failure != ROUTE_GONE)
 			return by_relay(message, route);
 		route.failure = failure;
-		return by_letter(route);
+		return by_letter(message, route);
 	case ROUTE_RELAY:
 		return after_relay(message, route, failure);
 	case ROUTE_BOX:

@@ -39,6 +39,7 @@ struct route_message {
 	bool has_thread;  // to the contact
 	bool hybrid_only; // the contact has used the hybrid handshake, or the user demands it
 	bool has_timeout; // of the user, which is spent at one relay only
+	bool is_late;     // that time-out has passed
 };
 
 struct route {
