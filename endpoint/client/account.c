@@ -94,6 +94,7 @@ int operation_find_contact(struct operation *op, const char *word, unsigned flag
 	op->flags = flags | (known && entry->hidden ? BR_HIDDEN : 0) |
 		    (known && entry->covered ? BR_COVER : 0);
 	op->privacy = operation_privacy(op, entry);
+	op->hidden_once = op->privacy == PRIVACY_HIDDEN && privacy_of(entry) != PRIVACY_HIDDEN;
 	contacts_free(&contacts);
 	if (result != 0)
 		return operation_fail(

@@ -14,7 +14,7 @@
 #include <string.h>
 
 enum {
-	TIMEOUT_S = 60,
+	TIMEOUT_S = 30,
 	TURN_MS = 12000, // two tries, before the contact's other relay has its turn
 };
 

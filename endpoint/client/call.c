@@ -496,8 +496,8 @@ int br_call(struct br *br, const char *to, const struct br_sound *sound, unsigne
 			: operation_find_contact(op, to, flags != 0 ? flags | BR_HIDDEN : 0);
 	if (sound != NULL)
 		op->sound = *sound;
-	o->message =
-		(struct route_message){.from = &op->self, .to = &op->contact, .flags = BR_HIDDEN};
+	o->message = (struct route_message){
+		.from = &op->self, .to = &op->contact, .flags = BR_HIDDEN | BR_NOW};
 	o->route = route_first(&o->message);
 	return operation_submit(op, code, id);
 }

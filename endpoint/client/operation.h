@@ -68,6 +68,7 @@ struct operation {
 	struct settings settings;
 	unsigned flags;       // of client.h, with those that the contact demands
 	enum privacy privacy; // in force for `contact`
+	bool hidden_once;     // by BR_HIDDEN alone: a later round of letters would not hide
 	struct br_sound sound;
 	struct endpoint_contact self, contact;
 	uint64_t circuits_until; // when the search for a first circuit ends; 0: it has not begun

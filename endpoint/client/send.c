@@ -86,7 +86,7 @@ static void start(struct operation *op)
 		op->flags |= BR_LATER; // a live session would overtake them
 	s->message = (struct route_message){.from = &op->self,
 		.to = &op->contact,
-		.flags = op->flags,
+		.flags = op->flags | (op->hidden_once ? BR_NOW : 0),
 		.privacy = op->privacy,
 		.size = s->offer.size,
 		.is_text = s->text != NULL,
@@ -143,7 +143,8 @@ static void resume(struct operation *op)
 			s->deadline_ms != 0 && endpoint_driver_now().monotonic_ms >= s->deadline_ms;
 		s->route = route_next(&s->message, s->route, code);
 		code = s->route.failure;
-		if (s->route.pair != pair && s->route.transport != ROUTE_NONE)
+		if (s->route.pair > pair && s->route.transport != ROUTE_NONE &&
+			s->route.transport != ROUTE_LETTER)
 			operation_warn(op, "trying other relays");
 		if (s->route.transport != ROUTE_NONE) {
 			run_route(op);
@@ -174,8 +175,6 @@ static int check_flags(struct operation *op, unsigned flags)
 		wrong = "only one of --now, --later and --by-address makes sense";
 	else if ((flags & BR_BY_ADDRESS) != 0 && op->lane != ENDPOINT_OFFER_TEXT)
 		wrong = "only a text message goes by address: leave out --by-address";
-	else if ((flags & BR_LATER) != 0 && (flags & BR_HIDDEN) != 0)
-		wrong = "letters do not go by circuits: leave out --hidden or --later";
 	return wrong == NULL ? BR_OK : operation_fail(op, BR_INVALID, "%s", wrong);
 }
 
@@ -222,6 +221,10 @@ static int submit(struct br *br, const char *to, enum endpoint_offer_kind what, 
 	int code = check_flags(&s->op, flags);
 	if (code == BR_OK)
 		code = operation_find_contact(&s->op, to, flags);
+	if (code == BR_OK && s->op.hidden_once && (flags & (BR_LATER | BR_QUEUE)) != 0)
+		code = operation_fail(&s->op, BR_INVALID,
+			"a letter may be sent again later, so it is not hidden by --hidden alone: "
+			"run relaycall contacts privacy NAME hidden");
 	if (code == BR_OK && (flags & BR_QUEUE) != 0)
 		code = send_queue_check(&s->op, what == ENDPOINT_OFFER_TEXT ? content : NULL);
 	if (code == BR_OK)

@@ -351,7 +351,8 @@ static void send_message(struct attempt *s)
 static void send_call(struct attempt *s)
 {
 	const uint64_t now = endpoint_driver_now().monotonic_ms;
-	const unsigned usual_s = s->sending->route.may_store ? ANSWER_S : TIMEOUT_S;
+	const unsigned answer_s = s->hidden ? 2 * ANSWER_S : ANSWER_S;
+	const unsigned usual_s = s->sending->route.may_store ? answer_s : TIMEOUT_S;
 	const uint64_t wait_ms = sending_wait_ms(s->sending, usual_s * UINT64_C(1000));
 	uint64_t look_ms = has_other(s) ? gate_patience_ms(s->session.op) : wait_ms;
 

@@ -31,8 +31,6 @@ static const char *obstacle(
 	if (op->self.relay_count == 0)
 		return "sending a queued text needs your own relay: run relaycall id --relay "
 		       "ADDRESS";
-	if ((op->flags & BR_HIDDEN) != 0)
-		return "a queued text goes as a letter, which is not hidden: leave out --queue";
 	return NULL;
 }
 

@@ -41,7 +41,7 @@ int sending_succeed(struct sending *s, enum br_event_type type, json_t *more)
 int sending_fail(struct sending *s, int code, const char *result, const char *text)
 {
 	const char *advice =
-		s->route.transport == ROUTE_LETTER
+		s->route.transport == ROUTE_LETTER && s->may_have_arrived
 			? "; the letter may have reached the relay and waits here, too, so retry "
 			  "with relaycall mail, not with send"
 			: "; it may have arrived, so ask the contact before you send it again";

@@ -149,7 +149,7 @@ static struct route by_pair(const struct route_message *m, struct route route)
 	while (route.pair < count && (route.absent & 1u << its[order[route.pair]]) != 0)
 		route.pair++;
 	if (route.pair >= count)
-		return with(route, ROUTE_NONE);
+		return count > 0 ? by_letter(m, route) : with(route, ROUTE_NONE);
 	route.own = own[order[route.pair]];
 	route.its = its[order[route.pair]];
 	route.has_other = ++route.pair < count;
@@ -162,12 +162,12 @@ struct route route_first(const struct route_message *message)
 {
 	const struct route route = {.failure = ROUTE_UNREACHABLE,
 		.datagram = goes_as_datagram(message),
-		.may_store = (message->flags & (BR_NOW | BR_BY_ADDRESS | BR_HIDDEN)) == 0};
+		.may_store = (message->flags & (BR_NOW | BR_BY_ADDRESS)) == 0};
 
-	if (!allows(message, EXPOSURE_OWN_RELAY))
-		return by_pair(message, route);
 	if ((message->flags & BR_LATER) != 0)
 		return with(route, ROUTE_LETTER);
+	if (!allows(message, EXPOSURE_OWN_RELAY))
+		return by_pair(message, route);
 	return message->size >= ROUTE_DIRECT_LEAST ? with(route, ROUTE_DIRECT)
 						   : by_relay(message, route);
 }
@@ -188,16 +188,18 @@ struct route route_next(
 		route.boxed = failure == ROUTE_SILENT;
 		return with(route, ROUTE_CIRCUIT);
 	case ROUTE_CIRCUIT:
-		if (failure == ROUTE_ABSENT) {
-			route.failure = failure;
+		if (failure == ROUTE_ABSENT || failure == ROUTE_SILENT) {
+			route.failure = route.failure == ROUTE_SILENT ? ROUTE_SILENT : failure;
 			route.absent |= 1u << route.its;
 		}
 		return by_pair(message, route);
 	case ROUTE_LETTER:
 		// The relay keeps no letters, so a silent contact gets the full time to answer.
-		if (route.failure == ROUTE_SILENT)
-			return by_relay(message, (struct route){.failure = ROUTE_UNREACHABLE});
-		break;
+		if (route.failure != ROUTE_SILENT)
+			break;
+		route = (struct route){.failure = ROUTE_UNREACHABLE, .boxed = route.boxed};
+		return allows(message, EXPOSURE_OWN_RELAY) ? by_relay(message, route)
+							   : by_pair(message, route);
 	default:
 		break;
 	}

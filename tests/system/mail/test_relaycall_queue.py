@@ -54,10 +54,10 @@ def _() -> None:
     run("alice", "send", "bob", "--queue", __file__, code=2, said="only a text")
     finish(queue("x" * 14581), 2, "too long")
     finish(queue("no", "--now"), 2, "leave out --now")
-    for verb, said in ("block", "blocked contact"), ("hide", "not hidden"):
-        run("alice", "contacts", verb, "bob")
-        finish(queue("no"), 2, said)
-        run("alice", "contacts", "un" + verb, "bob")
+    finish(queue("no", "--hidden"), 2, "not hidden")
+    run("alice", "contacts", "block", "bob")
+    finish(queue("no"), 2, "blocked contact")
+    run("alice", "contacts", "unblock", "bob")
     with blocked("tcp"):  # as at a relay that keeps no letters
         finish(queue("no"), 4, "not registered")
     expect("sent", run("alice", "sent"), [])

@@ -71,6 +71,8 @@ static void a_session_at_each_relay_follows_an_unconfirmed_box(void **state)
 		assert_int_equal(route.its, its);
 		route = route_next(&message, route, ROUTE_ABSENT);
 	}
+	assert_int_equal(route.transport, ROUTE_LETTER);
+	route = route_next(&message, route, ROUTE_UNUSABLE);
 	assert_int_equal(route.transport, ROUTE_NONE);
 	assert_true(route.boxed);
 }
