@@ -258,29 +258,36 @@ bool cover_event(
 	return true;
 }
 
-struct cover *cover_begin(struct session *session, struct receipts *receipts)
+int cover_reserve(struct operation *op, int *socket)
+{
+	*socket = cover_socket_listen(op);
+	if (*socket >= 0)
+		return BR_OK;
+	return operation_fail(op, BR_ERROR, "cannot start cover traffic: %s",
+		*socket == -EADDRINUSE
+			? "another listener of this identity has it; end that one first"
+			: strerror(-*socket));
+}
+
+struct cover *cover_begin(struct session *session, struct receipts *receipts, int *socket)
 {
 	struct operation *op = session->op;
 	struct cover *c = calloc(1, sizeof(*c));
-	int result = c != NULL ? cover_socket_listen(op) : -ENOMEM;
 
-	if (result < 0) {
-		operation_warn(op, "cannot start cover traffic: %s",
-			result == -EADDRINUSE
-				? "another listener of this identity has it; end that one first"
-				: strerror(-result));
-		free(c);
+	if (c == NULL) {
+		operation_warn(op, OPERATION_NO_MEMORY);
 		return NULL;
 	}
 	c->session = session;
 	c->receipts = receipts;
-	c->texts.listening = result;
+	c->texts.listening = *socket;
+	*socket = -1;
 	uv_timer_init(op->loop, &c->timer);
 	c->timer.data = c;
 	for (size_t i = 0; i < session->relay_count; i++) {
 		struct flow *f = &c->flows[i];
 		*f = (struct flow){.cover = c, .relay = &session->relays[i]};
-		result = receipts_open_way(&f->way, f->relay,
+		const int result = receipts_open_way(&f->way, f->relay,
 			&(struct hidden_boxes_calls){.context = f, .event = on_box});
 		if (result != 0) {
 			operation_warn(op, "cannot open a socket: %s", strerror(-result));

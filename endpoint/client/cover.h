@@ -10,8 +10,11 @@
 
 struct cover;
 
-// Starts the traffic, which takes over the sending of receipts. NULL: the reason is reported.
-struct cover *cover_begin(struct session *session, struct receipts *receipts);
+// Opens the socket for senders, whose texts then wait for cover_begin. Returns an enum br_result.
+int cover_reserve(struct operation *op, int *socket);
+// Starts the traffic, which takes over that socket and the sending of receipts. NULL: the reason is
+// reported.
+struct cover *cover_begin(struct session *session, struct receipts *receipts, int *socket);
 // Looks at each event of the session. Returns true if the event needs no further handling.
 // NULL is fine here and below.
 bool cover_event(

@@ -15,6 +15,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 enum { INCOMING_MAX = 16, LINGER_MS = 2000, RECEIPT_MS = 6000 };
 
@@ -24,6 +25,7 @@ struct listening {
 	struct incoming incoming[INCOMING_MAX];
 	struct receipts receipts;
 	struct cover *cover; // NULL: none
+	int cover_socket;    // until the cover traffic begins; negative: none
 	struct mail_watch letters;
 	struct direct_inbox direct;
 	struct handshake_identity self;
@@ -274,7 +276,7 @@ static void on_found(struct operation *op)
 	if (!session_begin(&l->session, op, 0, op->self.relay_count))
 		return;
 	if (op->settings.cover_always)
-		l->cover = cover_begin(&l->session, &l->receipts);
+		l->cover = cover_begin(&l->session, &l->receipts, &l->cover_socket);
 	if ((l->cover != NULL || !op->settings.cover_always) &&
 		operation_identity(op, &identity) == BR_OK &&
 		mail_watch_begin(&l->letters, op->loop, op, &identity, true, came_unconfirmed, l)) {
@@ -294,11 +296,27 @@ static void start(struct operation *op)
 	operation_lookup(op, OPERATION_OWN_SET, true, on_found);
 }
 
+static void destroy(struct operation *op)
+{
+	const struct listening *l = (struct listening *)op;
+
+	if (l->cover_socket >= 0)
+		close(l->cover_socket);
+}
+
 int br_listen(struct br *br, br_id *id)
 {
-	static const struct operation_kind kind = {
-		.size = sizeof(struct listening), .start = start, .answer = on_answer};
-	struct operation *op = operation_create(br, &kind, id);
+	static const struct operation_kind kind = {.size = sizeof(struct listening),
+		.start = start,
+		.answer = on_answer,
+		.destroy = destroy};
+	struct listening *l = operation_create(br, &kind, id);
 
-	return op != NULL ? operation_submit(op, operation_prepare_receiving(op), id) : BR_ERROR;
+	if (l == NULL)
+		return BR_ERROR;
+	l->cover_socket = -1;
+	int code = operation_prepare_receiving(&l->op);
+	if (code == BR_OK && l->op.settings.cover_always)
+		code = cover_reserve(&l->op, &l->cover_socket);
+	return operation_submit(&l->op, code, id);
 }
