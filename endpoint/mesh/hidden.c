@@ -619,7 +619,8 @@ static void waive_token(struct hidden *hidden, uint8_t *data, size_t size)
 		challenge.admission != NATIVE_ADMISSION_TOKEN)
 		return;
 	challenge.admission = NATIVE_ADMISSION_OPEN;
-	memcpy(data, copy, native_challenge_build(copy, size, &challenge));
+	const size_t written = native_challenge_build(copy, size, &challenge);
+	memcpy(data, copy, written);
 }
 
 bool hidden_send(struct hidden *hidden, const struct endpoint_transport *destination,
