@@ -59,6 +59,8 @@ unsigned mail_plan_next(const struct mail_plan *plan)
 {
 	for (unsigned at = plan->at + 1; at < plan->count; at++) {
 		const struct plan_visit *visit = &plan->visits[at];
+		if (visit->way != PLAN_DIRECT && plan->is_down[visit->own])
+			continue;
 		if (visit->place != MAIL_CONTACT ||
 			(!plan->is_settled[visit->its] &&
 				(visit->way != PLAN_RETRIED ||

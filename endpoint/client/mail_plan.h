@@ -29,7 +29,8 @@ struct mail_plan {
 	struct plan_visit visits[2 * PLAN_RELAYS * (PLAN_RELAYS + 1)];
 	unsigned at, count;
 	// The caller notes what became of visits.
-	bool is_settled[PLAN_RELAYS];              // the contact's relay has answered for good
+	bool is_down[PLAN_RELAYS];    // our relay was not reached; mail_plan_clear keeps it
+	bool is_settled[PLAN_RELAYS]; // the contact's relay has answered for good
 	bool was_silent[PLAN_RELAYS][PLAN_RELAYS]; // by our relay and the contact's
 };
 

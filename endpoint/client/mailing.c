@@ -223,6 +223,7 @@ static void begin_round(struct mailing *g, bool leaving, unsigned patience_ms)
 	g->leaving = leaving;
 	g->sealed = false;
 	g->next_contact = 0;
+	memset(g->plan.is_down, 0, sizeof(g->plan.is_down));
 	g->patience.usual_ms = patience_ms;
 	mail_plan_clear(&g->plan);
 	g->unpassed[0] = 0;

@@ -9,7 +9,10 @@
 #include <string.h>
 #include <time.h>
 
-enum { LEAST_MS = 1000 }; // for a visit, after earlier ones have used up the time-out
+enum {
+	LEAST_MS = 1000,   // for a visit, after earlier ones have used up the time-out
+	DOUBTED_MS = 4000, // for a relay that the mesh has found silent
+};
 
 static void go_on(struct mailing *g);
 
@@ -99,6 +102,7 @@ static bool hear(struct mailing *g, const struct https_answer *answer)
 static void miss(struct mailing *g, bool may_recover, enum mail_trouble trouble, const char *text)
 {
 	if (is_forwarded(g)) {
+		g->plan.is_down[mailing_visit(g)->own] = g->forward == NULL;
 		snprintf(g->unpassed, sizeof(g->unpassed), "%.*s", (int)sizeof(g->unpassed) - 1,
 			text);
 		may_recover &= g->patience.reached || !mail_plan_has_other(&g->plan);
@@ -256,6 +260,8 @@ static void on_ready(void *context, const uint8_t *node, const uint8_t *relay_ke
 	const struct mail_calls calls = {
 		.token = g->op->settings.tokens != NULL ? purse_take : NULL,
 		.token_context = g->op};
+	if (is_forwarded(g))
+		g->plan.is_down[mailing_visit(g)->own] = false;
 	if (!is_forwarded(g) || (!g->plan.is_hidden && g->forward == NULL &&
 					memcmp(relay_key, its_relay(g)->key, MAIL_KEY_SIZE) == 0)) {
 		arrive(g, node, relay_key);
@@ -336,14 +342,19 @@ void visit_begin(struct mailing *g)
 		relay.has_key = true;
 		memcpy(relay.key, its_relay(g)->key, sizeof(relay.key));
 	}
-	// The letter is there, so our own keys, which only go along, are not worth a long wait.
-	mail_patience_begin(&g->patience, endpoint_driver_now().monotonic_ms,
-		has_other || visit->place == MAIL_OWN_KEYS);
-	if (g->until_ms != 0 && visit->place == MAIL_CONTACT) {
-		const uint64_t left_ms =
-			g->until_ms > now_ms + LEAST_MS ? g->until_ms - now_ms : LEAST_MS;
-		uv_timer_start(&g->deadline, on_deadline, has_other ? left_ms / 2 : left_ms, 0);
-	}
+	// Keys and receipts only go along, and the next round tries again. So they get no long
+	// wait.
+	const bool goes_along = g->leaving != (visit->place == MAIL_CONTACT);
+	mail_patience_begin(
+		&g->patience, endpoint_driver_now().monotonic_ms, has_other || goes_along);
+	uint64_t limit_ms = UINT64_MAX;
+	if (g->until_ms != 0 && visit->place == MAIL_CONTACT)
+		limit_ms = (g->until_ms > now_ms + LEAST_MS ? g->until_ms - now_ms : LEAST_MS) /
+			   (has_other ? 2 : 1);
+	if (visit->way == PLAN_DIRECT && g->plan.was_silent[0][visit->its] && limit_ms > DOUBTED_MS)
+		limit_ms = DOUBTED_MS;
+	if (limit_ms != UINT64_MAX)
+		uv_timer_start(&g->deadline, on_deadline, limit_ms, 0);
 	if (visit->way == PLAN_DIRECT)
 		report_exposure(g);
 	g->https = https_open(g->loop, &relay, &calls, g);
