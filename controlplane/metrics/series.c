@@ -282,6 +282,10 @@ static void write_letters(const struct series_totals *t, FILE *out)
 		"Keys for first letters that were taken, with a one-time item or without.");
 	sample(out, "takes_total", "item=\"yes\"", value(t, "services_prekeys_taken"));
 	sample(out, "takes_total", "item=\"no\"", value(t, "services_prekeys_missed"));
+	family(out, "forwards_total", "counter",
+		"Requests that were forwarded to other relays, by result.");
+	sample(out, "forwards_total", "result=\"answered\"", value(t, "services_forwarded"));
+	sample(out, "forwards_total", "result=\"failed\"", value(t, "services_forwards_failed"));
 }
 
 static void write_certificates(
