@@ -5,6 +5,7 @@
 // topic: services
 #include "lib/wire/services.h"
 #include "tests/fuzz/demand.h"
+#include "lib/wire/services_forward.h"
 
 #include <errno.h>
 #include <sodium.h>
@@ -29,6 +30,9 @@ CHECK(purchase)
 CHECK(put)
 CHECK(pull)
 CHECK(pulled)
+CHECK(forward)
+CHECK(forwarded)
+CHECK(head)
 
 int LLVMFuzzerInitialize(int *argc, char ***argv)
 {
@@ -45,5 +49,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	check_put(data, size);
 	check_pull(data, size);
 	check_pulled(data, size);
+	check_forward(data, size);
+	check_forwarded(data, size);
+	check_head(data, size);
 	return 0;
 }

@@ -105,12 +105,17 @@ def public(secret):
     return X25519PrivateKey.from_private_bytes(secret).public_key().public_bytes(Encoding.Raw, PublicFormat.Raw)
 
 
-def schedule(secret, their_public, encapsulated, receiver, info):
-    """AEAD and nonce."""
+def key_schedule(secret, their_public, encapsulated, receiver, info):
+    """Returns the secret and the context of section 5.1."""
     shared = X25519PrivateKey.from_private_bytes(secret).exchange(X25519PublicKey.from_public_bytes(their_public))
     shared = expand(KEM, extract(KEM, b"", b"eae_prk", shared), b"shared_secret", encapsulated + receiver, 32)
     context = b"\0" + extract(SUITE, b"", b"psk_id_hash", b"") + extract(SUITE, b"", b"info_hash", info)
-    key = extract(SUITE, shared, b"secret", b"")
+    return extract(SUITE, shared, b"secret", b""), context
+
+
+def schedule(*arguments):
+    """AEAD and nonce."""
+    key, context = key_schedule(*arguments)
     return AESGCM(expand(SUITE, key, b"key", context, 32)), expand(SUITE, key, b"base_nonce", context, 12)
 
 

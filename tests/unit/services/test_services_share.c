@@ -95,9 +95,33 @@ static void test_files(void **state)
 	flood(ROOM_FILES, 100 << 20, 4096);
 }
 
+static void one_network_leaves_letters_to_its_relays_other_clients(void **state)
+{
+	enum { FORWARDER = 3 };
+	static const uint8_t target[SERVICES_RELAY_ID_SIZE];
+	struct exchange exchange = {.source = FORWARDER, .hops = 1};
+	(void)state;
+	server = (struct server){.settings.source_mib = 4096}; // plays both relays
+	assert_int_equal(
+		budget_open(&server.sources, 1) | budget_open(&server.targets, 1 << 16), 0);
+	memset(server.targets.key, 0, sizeof(server.targets.key));
+	credit_set_room(&server, ROOM_LETTERS, 1 << 20, 0);
+	for (unsigned hour = 0; hour < 48; hour++, now += 3600) {
+		while (credit_charge_target(&server, FLOODER, target, 0)) {
+			assert_true(credit_take(&server, &exchange, NULL, 1024, ROOM_LETTERS));
+			credit_charge_target(&server, FLOODER, target, exchange.cost);
+		}
+		assert_true(credit_charge_target(&server, OTHER, target, 0));
+		assert_true(credit_take(&server, &exchange, NULL, 16, ROOM_LETTERS));
+	}
+	budget_close(&server.sources);
+	budget_close(&server.targets);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(one_network_leaves_letters_to_its_relays_other_clients),
 		cmocka_unit_test(test_letters), cmocka_unit_test(test_files)};
 	return sodium_init() < 0 ? 1 : cmocka_run_group_tests(tests, NULL, NULL);
 }

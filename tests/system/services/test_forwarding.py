@@ -1,0 +1,175 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: BSD-3-Clause
+# light
+# sanitizers
+"""Relays forward sealed requests as docs/forwarding.md says, and each one sees one end.
+
+  a -- own relay == mesh, with a middle relay == far relay -- b
+"""
+import base64
+import os
+import pathlib
+import sys
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+import forwarding
+import lab
+import letter_files
+import letters
+import mesh_lab
+import pairs
+import people
+from lab import check, expect
+from people import Run
+
+pairs.enter("a=none b=none", relays=3, front_lines="enabled = yes", services_lines="enabled = yes", quiet=1)
+if lab.coturn():
+    lab.skip("relay-services is not coturn's")
+OWN, FAR, MIDDLE = RELAYS = [pairs.relay(number) for number in (1, 2, 3)]
+KEYS = {relay: base64.b64decode(mesh_lab.key(relay)) for relay in RELAYS}
+UNKNOWN, CONFLICT, NOT_SERVED = 20, 34, 37
+for one in RELAYS:
+    mesh_lab.join(one, *[f"seed = {mesh_lab.key(OWN)} {OWN.address4}"] * (one is not OWN))
+lab.wait_for(lambda: all(mesh_lab.told(one, "mesh")["records"] == 2 for one in RELAYS), 30, "the mesh")
+
+
+def eventually(act):
+    """Repeats `act` while a daemon starts."""
+    errors = []
+
+    def attempt():
+        try:
+            return act()
+        except (OSError, letters.Refused) as error:
+            errors.append(error)
+            return None
+    return lab.wait_for(attempt, 30, lambda: f"an answer after {errors[-1:]}")
+
+
+def at(relay, host="a"):
+    client = letter_files.Client(KEYS[relay], (relay.address4, 443))
+    with lab.namespace(host):
+        eventually(lambda: client.connect() or True)
+    return client
+
+
+def through(*relays):
+    def greet():
+        client = at(OWN)
+        for relay in relays:
+            client = forwarding.Client(client, KEYS[relay])
+        return client
+    return eventually(greet)
+
+
+def refusal(act, *arguments):
+    try:
+        act(*arguments)
+    except letters.Refused as refused:
+        return refused.status, refused.reason
+    return None
+
+
+def reload(relay, old, new):
+    relay.configure(old, new)
+    expect("exit of reload", relay.ctl("reload").returncode, 0)
+
+
+def leave_chunk(client, size):
+    """Returns the bytes that the own relay has sent to the far one by TCP."""
+    chunk = letter_files.Chunk(client.epoch(), size)
+    capture = pairs.Capture("relay2", f"tcp and src {OWN.address4}")
+    expect("announced", client.announce(chunk), 0)
+    expect("left", client.leave(chunk)[0], 204)
+    assert at(FAR, "b").fetch(chunk) == (200, chunk.data), "the chunk has changed"
+    return sum(len(packet) for _, packet in capture.packets())
+
+
+@check("letters of each size arrive through one relay and through two")
+def _():
+    for sender in through(FAR), through(MIDDLE, FAR):
+        queue, sent = letters.owner().at(sender.epoch()), [os.urandom(size) for size in letters.SIZES]
+        expect("results", sender.put(*((queue.address, letter) for letter in sent)), [letters.STORED] * 3)
+        assert [letter for *_, letter in at(FAR, "b").pull((queue, 0))[1]] == sent
+    listed = at(OWN).exchange("GET", "/v1/relays")
+    expect("middle relays", sorted([listed[:32], listed[32:]]), sorted([KEYS[FAR], KEYS[MIDDLE]]))
+
+
+@check("a relay is no open proxy, and forwarding gives no credit at the target")
+def _():
+    sender, secret = through(FAR), os.urandom(32)
+    sealed = sender.seal(secret, "GET", "/v1/node")
+    expect("a third hop", refusal(forwarding.Client, through(MIDDLE, FAR), KEYS[OWN]), (400, letters.MALFORMED))
+    for target in os.urandom(32), bytes(32), KEYS[OWN]:
+        expect("no relay of the mesh", refusal(forwarding.Client, at(OWN), target), (502, UNKNOWN))
+    expect("without credit", refusal(sender.forward, sealed, bytes(32)), (401, letters.CREDIT_WANTED))
+    expect("altered", refusal(sender.forward, sealed[:-1] + bytes([sealed[-1] ^ 1])), (502, CONFLICT))
+    assert sender.forward(sealed)[:12] != sender.forward(sealed)[:12], "a repeated request repeats the answer's nonce"
+    for request in ("POST", "/v1/letters/pull"), ("PUT", "/v1/prekeys"), ("POST", "/v1/credit"), ("POST", "/v1/sealed"):
+        expect(request[1], sender.ask(*request)[0], 404)
+    direct = at(FAR, "b")
+    expect("the target's credit", direct.ask("POST", "/v1/prekeys/take", sender.credit + bytes(32))[0], 401)
+    expect("a credit as a pass", direct.ask("POST", "/v1/sealed", direct.credit + bytes(16) + b"\1\0\0\0" + sealed)[0], 403)
+
+
+@check("a chunk takes TCP, also after a client has given up in the middle of one")
+def _():
+    leaving = through(FAR).through
+    head = b"POST /v1/forward HTTP/1.1\r\nHost: relay\r\nContent-Length: 1000000\r\n\r\n"
+    leaving.connection.sock.sendall(head + leaving.credit + KEYS[FAR][:16] + bytes(400_000))
+    leaving.close()
+    assert leave_chunk(through(FAR), 1) > letter_files.BLOCK
+    leave_chunk(through(MIDDLE, FAR), 3)
+
+
+@check("without TCP a chunk takes the trunk, which loses each 20th frame")
+def _():
+    ends = f"{{ {OWN.address4}, {FAR.address4} }}"
+    mesh_lab.nft(f"""table ip wall {{ chain f {{ type filter hook forward priority filter;
+        ip saddr {ends} ip daddr {ends} meta l4proto tcp reject with tcp reset
+        ip saddr {ends} ip daddr {ends} numgen inc mod 20 0 drop
+    }}
+    }}""")
+    expect("bytes by TCP", leave_chunk(through(FAR), 2), 0)
+    mesh_lab.nft("delete table ip wall")
+
+
+@check("a restart of the target's control plane wipes the sealing key")
+def _():
+    sender = through(FAR)
+    FAR.stop_controlplane("TERM")
+    FAR.start_controlplane()
+    assert through(FAR).sealing_key != sender.sealing_key
+    expect("the old key", refusal(sender.ask, "GET", "/v1/node"), (502, CONFLICT))
+
+
+@check("relaycall sends a hidden file without a request from the own relay to the far one")
+def _():
+    people.HOSTS.update(alice="a", bob="b")
+    lab.AFTER_CHECK.append(people.close_all)
+    for who, other, home in ("alice", "bob", OWN), ("bob", "alice", FAR):
+        said = Run(who, "id", "--relay", home.address4, "--relay-key", mesh_lab.key(home)).ends(0)
+        Run(other, "contacts", "add", who, said[said.index("blindrelay:"):].split()[0]).ends(0)
+    Run("bob", "mail").ends(0)
+    Run("alice", "contacts", "hide", "bob").ends(0)
+    seen = pairs.Capture("relay2", f"src {OWN.address4} or src {pairs.host('a').address4}")
+    Run("alice", "send", "bob", "--later", people.file("plan", 900_000)).ends(0)
+    assert sum(len(packet) for _, packet in seen.packets()) < letter_files.BLOCK, "more than chaff and gossip"
+    Run("bob", "mail", "--dir", people.folder("kept")).ends(0)
+    assert people.place("kept/plan").read_bytes() == people.place("plan").read_bytes()
+
+
+@check("without services at a relay, the error names that relay")
+def _():
+    reload(MIDDLE, "[services]\nenabled = yes", "[services]\nenabled = no")
+    lab.wait_for(lambda: refusal(forwarding.Client, at(OWN), KEYS[MIDDLE]) == (502, NOT_SERVED), 20, "the refusal")
+    Run("alice", "send", "bob", "--later", "--text", "refused").ends(3, "no middle relay")
+    reload(OWN, "[services]\nenabled = yes", "[services]\nenabled = no")
+    Run("alice", "contacts", "privacy", "bob", "relay").ends(0)
+    Run("alice", "send", "bob", "--later", "--text", "refused", "--timeout", 5).ends(3, "your relay")
+    Run("alice", "contacts", "privacy", "bob", "direct").ends(0)
+    Run("alice", "send", "bob", "--later", "--text", "straight").ends(0, "sees your IP address")
+    assert "refused" not in Run("bob", "mail").ends(0, "straight")
+
+
+lab.run_checks()
