@@ -63,7 +63,7 @@ size_t slot_next(
 {
 	const size_t at = FRAME_HEADER_SIZE + *offset;
 
-	if (at >= SLOT_SIZE || slot[at] == 0 || at + 1 + slot[at] > SLOT_SIZE)
+	if (at + 1 >= SLOT_SIZE || slot[at] == 0 || at + 1 + slot[at] > SLOT_SIZE)
 		return 0;
 	const size_t rest = (size_t)slot[at] - 1;
 	memcpy(frame, slot, FRAME_HEADER_SIZE);

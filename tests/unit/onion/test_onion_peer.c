@@ -129,7 +129,7 @@ static void boxes(void **state)
 	uint8_t data[BOX_SIZE], kept[BOX_SIZE], address[NATIVE_ADDRESS_SIZE];
 	uint8_t secrets[HOPS][HPKE_KEY_SIZE];
 	struct box_relay relays[HOPS];
-	struct box_random random;
+	struct box_random random = {0};
 	struct box_opened opened;
 	struct box box;
 	(void)state;
