@@ -47,7 +47,7 @@ static struct known_relay *own_relay(struct phone *phone, const struct known_rel
 
 	for (unsigned i = 0; i < PHONE_CORES_MAX; i++) {
 		struct known_relay *relay = &phone->relays[i];
-		if (relay->home && relay != but &&
+		if (relay != but && relay->home &&
 			(found == NULL || (relay->answers && !found->answers)))
 			found = relay;
 	}
