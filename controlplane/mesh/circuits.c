@@ -103,6 +103,12 @@ static size_t put_record(
 	return entry->size;
 }
 
+bool mesh_circuits_offers(const struct mesh_core *core, const struct mesh_entry *entry)
+{
+	const unsigned at = mesh_book_position(core->book, entry->id, RECORD_ID_SIZE);
+	return is_offered(core, at) && !(is_silent(core->book, at) && enough_answer(core));
+}
+
 size_t mesh_core_records(const struct mesh_core *core, const uint8_t point[static RECORD_ID_SIZE],
 	uint8_t *out, size_t room, unsigned *count, uint8_t *own)
 {

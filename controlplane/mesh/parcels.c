@@ -62,25 +62,22 @@ struct drawing {
 	const struct mesh_core *core;
 	uint8_t (*keys)[RECORD_KEY_SIZE];
 	unsigned count;
-	bool is_choosy; // only relays that have answered, of other networks and operators
+	bool is_choosy;                // only relays of other networks and operators
 	uint32_t network, operator_id; // ours
 };
 
 static bool is_middle(const void *context, const struct mesh_entry *entry)
 {
 	const struct drawing *d = context;
-	const unsigned flags = RECORD_PARCELS | RECORD_CIRCUITS;
-	const bool is_closed = d->core->config->federation.mode == CONFIG_FEDERATION_CLOSED;
-	struct record record;
-	if (entry->own || (entry->flags & flags) != flags || !(is_closed || mesh_book_tells(entry)))
+	if (entry->own || !(entry->flags & RECORD_PARCELS) || !mesh_circuits_offers(d->core, entry))
 		return false;
 	for (unsigned i = 0; i < d->count; i++)
 		if (memcmp(d->keys[i], entry->key, RECORD_KEY_SIZE) == 0)
 			return false;
 	return !d->is_choosy ||
-	       (entry->failures == 0 && entry->network != d->network &&
-		       record_parse(entry->record, entry->size, &record) == 0 &&
-		       (d->operator_id == 0 || record.operator_id != d->operator_id));
+	       (entry->network != d->network &&
+
+		       (d->operator_id == 0 || entry->operator_id != d->operator_id));
 }
 
 static void draw(struct drawing *d, unsigned room)

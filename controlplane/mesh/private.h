@@ -243,6 +243,9 @@ static inline int64_t mesh_clock_ahead(const struct mesh_core *core, const struc
 bool mesh_circuits_take(
 	struct mesh_core *core, struct mesh_relay *relay, const uint8_t *message, size_t size);
 
+// Returns true if clients may draw this relay as a middle relay.
+bool mesh_circuits_offers(const struct mesh_core *core, const struct mesh_entry *entry);
+
 // ---- parcels.c ----
 
 // Hands the message to output.parcel. Returns false if it is no PARCEL.
