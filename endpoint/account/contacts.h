@@ -108,6 +108,10 @@ int contacts_block(const struct br_storage *storage, const char *word, bool bloc
 int contacts_note_hybrid(const struct br_storage *storage,
 	const uint8_t identity_key[ENDPOINT_KEY_SIZE], char error[CONTACTS_ERROR_SIZE]);
 
+// Notes that tokens with this key id, in decimal, belong to an own relay.
+int contacts_note_token(
+	const struct br_storage *storage, const char *key_id, char error[CONTACTS_ERROR_SIZE]);
+
 // The book's text there and back. The parser adds to *contacts; it takes anything of `size` bytes
 // with a 0 behind them and writes to it. -EINVAL, -ENOSPC, -ENOMEM and error; whatever comes, the
 // book is to be freed. The format is malloc'ed, NULL without memory.

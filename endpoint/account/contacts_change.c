@@ -111,6 +111,18 @@ int contacts_note_hybrid(const struct br_storage *storage,
 	return result == -ENOENT ? 0 : result;
 }
 
+static int make_token(struct contacts *book, const struct change *change, char *error)
+{
+	return mark(book, MARK_TOKEN, change->name, true, error);
+}
+
+int contacts_note_token(
+	const struct br_storage *storage, const char *key_id, char error[CONTACTS_ERROR_SIZE])
+{
+	return change_book(
+		storage, &(struct change){.name = key_id, .make = make_token}, true, error);
+}
+
 // Blocks the whole key, or unblocks each form of it.
 static int block_key(struct contacts *book, const uint8_t *key, bool blocked, char *error)
 {

@@ -5,6 +5,7 @@
 //     blocked = FORM     the user has blocked the key with this form (marks_key_forms)
 //     hybrid = KEY       this identity has used the hybrid handshake for messages
 //     relay = KEY        this identity has the privacy setting "relay", unless it is hidden
+//     token = NUMBER     an own relay has been shown a token with this key id
 //
 // Other kinds are kept, so that a later release can add some. No I/O; any thread.
 #pragma once
@@ -13,6 +14,7 @@
 
 #define MARK_BLOCKED "blocked"
 #define MARK_HYBRID  "hybrid"
+#define MARK_TOKEN   "token"
 #define MARK_RELAY   "relay"
 
 enum {

@@ -104,9 +104,7 @@ size_t hiding_write_names(struct operation *op, char names[][64], unsigned count
 		size += (size_t)snprintf(text + size, HIDING_TEXT_SIZE - size, "%s%.48s",
 			i > 0 ? ", " : "", names[i]);
 	if (near && count > 0 && strcmp(names[0], names[count - 1]) == 0 && shares_a_relay(op))
-		operation_warn(
-			op, "your own relay is also the contact's, so it sees both ends and can "
-			    "link them by their timing: use another relay to hide from it");
+		operation_warn(op, HIDING_SAME_RELAY);
 	else if (near)
 		operation_warn(op, "two relays of the circuit are in one network or have one "
 				   "operator, who may see both ends: no others are known");

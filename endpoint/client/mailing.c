@@ -7,6 +7,7 @@
 #include "endpoint/client/purse.h"
 #include "lib/crypto/blake3.h"
 #include "endpoint/client/mailing_visit.h"
+#include "lib/wire/native.h"
 
 #include <sodium.h>
 
@@ -34,6 +35,15 @@ static bool read_sent(void *context, uint64_t offset, uint8_t *out, size_t size)
 	return sent_file_read(inbox->sent, offset, out, size);
 }
 
+// Returns true if a relay of ours has said that it admits by token. It may not have got one yet.
+static bool own_wants_tokens(const struct mailing *g)
+{
+	for (size_t i = 0; i < g->plan.own_count; i++)
+		if (g->credits[i].admission == NATIVE_ADMISSION_TOKEN)
+			return true;
+	return false;
+}
+
 bool mailing_begin_core(struct mailing *g)
 {
 	struct mail_calls calls = mail_inbox_calls(&g->inbox);
@@ -44,8 +54,8 @@ bool mailing_begin_core(struct mailing *g)
 	if (operation_identity(g->op, &identity) != BR_OK)
 		return false;
 	calls.read_sent = read_sent;
-	if (g->op->settings.tokens != NULL && g->at_own) {
-		calls.token = purse_take;
+	if (g->op->settings.tokens != NULL && (g->at_own || !own_wants_tokens(g))) {
+		calls.token = g->at_own ? purse_take : purse_take_foreign;
 		calls.token_context = g->op;
 	}
 	g->mail = mail_create(&(struct mail_owner){.namespace_id = identity.namespace_id,

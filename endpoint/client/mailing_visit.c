@@ -4,6 +4,7 @@
 
 #include "endpoint/client/arrival.h"
 #include "endpoint/client/purse.h"
+#include "endpoint/client/hiding.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -64,8 +65,8 @@ static void end_visit(struct mailing *g)
 	mail_words_trouble(trouble, mailing_visit(g)->place == MAIL_CONTACT, text);
 	if (trouble == MAIL_TOKEN_WANTED && !g->at_own)
 		snprintf(text, sizeof(text),
-			"the contact's relay wants a token, but tokens are spent only at your own "
-			"relay: if they are for that relay, name it with --relay");
+			"the contact's relay wants a token of its own: ask its operator for some, "
+			"and add --tokens FILE");
 	if (trouble == MAIL_UNREAD && g->inbox.sent != NULL) {
 		snprintf(text, sizeof(text), "%s", sent_file_trouble(g->inbox.sent));
 		g->plan.count = g->plan.at + 1; // another relay would not mend it
@@ -267,6 +268,9 @@ static void on_ready(void *context, const uint8_t *node, const uint8_t *relay_ke
 		arrive(g, node, relay_key);
 		return;
 	}
+	if (g->forward == NULL && g->leaving &&
+		memcmp(relay_key, its_relay(g)->key, MAIL_KEY_SIZE) == 0)
+		operation_warn(g->op, HIDING_SAME_RELAY);
 	if (g->forward == NULL)
 		g->forward = mail_forward_create(its_relay(g)->key, g->plan.is_hidden,
 			&g->credits[mailing_visit(g)->own], &calls);

@@ -6,16 +6,39 @@
 #include "endpoint/client/operation.h"
 #include "endpoint/messages/route.h"
 #include "endpoint/tokens.h"
+#include "endpoint/account/contacts.h"
 
 #include <sodium.h>
 
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <stdio.h>
 
 enum { PURSE_MAX = 1024 * 1024 };
 
-static int take(struct operation *op, char *text, struct endpoint_token *out)
+// Returns true if the token may go to this kind of relay. A token does not name its relay, so we
+// note the keys of those that our own relays were shown.
+static bool may_show(struct operation *op, const struct endpoint_token *token, bool is_foreign)
+{
+	char key_id[MARK_VALUE_SIZE], error[CONTACTS_ERROR_SIZE];
+	struct contacts book;
+
+	if (op->self.relay_count == 0)
+		return true;
+	if (operation_contacts(op, &book) != BR_OK)
+		return !is_foreign;
+	snprintf(key_id, sizeof(key_id), "%u", token->key_id);
+	const bool is_ours = marks_has(&book.marks, MARK_TOKEN, key_id);
+	contacts_free(&book);
+	if (is_foreign) // a silent relay could not ask for one
+		return !is_ours && !op->relays[0].silent && !op->relays[1].silent;
+	if (!is_ours && contacts_note_token(op->storage, key_id, error) != 0)
+		operation_warn(op, "%s", error);
+	return true;
+}
+
+static int take(struct operation *op, bool is_foreign, char *text, struct endpoint_token *out)
 {
 	const char *path = op->settings.tokens;
 	size_t size;
@@ -28,6 +51,12 @@ static int take(struct operation *op, char *text, struct endpoint_token *out)
 		return operation_fail(op, result, "%s is empty: all tokens are spent", path);
 	if (result != 0)
 		return operation_fail(op, result, "%s is no file of tokens", path);
+	if (!may_show(op, out, is_foreign)) {
+		sodium_memzero(out, sizeof(*out));
+		return operation_fail(op, -EPERM,
+			"the tokens of your own relay are spent only there, not at the contact's "
+			"relay: ask the operators to join both relays");
+	}
 	result = file_replace(path, text, size, 0600);
 	if (result != 0) {
 		sodium_memzero(out, sizeof(*out));
@@ -37,15 +66,25 @@ static int take(struct operation *op, char *text, struct endpoint_token *out)
 	return 0;
 }
 
-bool purse_take(void *context, struct endpoint_token *out)
+static bool take_for(void *context, bool is_foreign, struct endpoint_token *out)
 {
 	char *text = malloc(PURSE_MAX);
 	if (text == NULL)
 		return false;
-	int result = take(context, text, out);
+	int result = take(context, is_foreign, text, out);
 	sodium_memzero(text, PURSE_MAX);
 	free(text);
 	return result == 0;
+}
+
+bool purse_take(void *context, struct endpoint_token *out)
+{
+	return take_for(context, false, out);
+}
+
+bool purse_take_foreign(void *context, struct endpoint_token *out)
+{
+	return take_for(context, true, out);
 }
 
 // Returns true if `relay` is the result of looking up `known`.
@@ -77,11 +116,5 @@ static bool is_own(const struct operation *op, const struct phone_relay *relay)
 
 bool purse_take_at(void *context, const struct phone_relay *relay, struct endpoint_token *out)
 {
-	struct operation *op = context;
-	if (op->self.relay_count == 0 || is_own(op, relay))
-		return purse_take(op, out);
-	operation_warn(op,
-		"the contact's relay wants a token, but tokens are spent only at your own relay: "
-		"if they are for the contact's relay, note it with relaycall id --second-relay");
-	return false;
+	return take_for(context, !is_own(context, relay), out);
 }
