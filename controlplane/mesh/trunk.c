@@ -286,6 +286,9 @@ static struct mesh_slot *begin_slot(struct mesh_core *core, const struct api_tru
 	}
 	const struct trunk_terms terms = mesh_terms(core);
 	mesh_handshake_await(&slot->handshake, &core->key, part->session, &terms);
+	if (core->self.record.size ==
+		0) // no tick has made it yet, and a closed relay has no gossip
+		mesh_self_tick(core);
 	slot->handshake.own_record = &core->self.record;
 	slot->handshake.carried = sender != NULL;
 	if (sender)
