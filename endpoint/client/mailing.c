@@ -145,7 +145,8 @@ void mailing_next(struct mailing *g)
 	begin_visit(g);
 }
 
-// Reports once why the queued texts for the visited contact have not left.
+// Reports once why the queued texts for the visited contact have not left. Reports the same for
+// other letters if the client may not go to that relay itself.
 static void report_stalled(struct mailing *g, const char *text)
 {
 	const struct mail_person to = mail_person_of(&g->plan.to);
@@ -155,11 +156,14 @@ static void report_stalled(struct mailing *g, const char *text)
 	if (id_set_has(&g->stalled, to.identity) || mail_file_read(&g->file) != 0)
 		return;
 	const bool has_queued = mail_has_queued(&g->file.state, &to);
-	if (mail_file_close(&g->file) != 0 || !has_queued)
+	if (mail_file_close(&g->file) != 0 ||
+		(!has_queued && mailing_visit(g)->way != PLAN_FORWARDED))
 		return;
 	id_set_add(&g->stalled, to.identity);
-	operation_warn(
-		g->op, "the texts for %s stay queued: %s", arrival_name(g->op, &from, name), text);
+	operation_warn(g->op,
+		has_queued ? "the texts for %s stay queued: %s"
+			   : "receipts or letters for %s cannot leave: %s",
+		arrival_name(g->op, &from, name), text);
 }
 
 // What went wrong counts, but not with keys that are left on the way, or with receipts.

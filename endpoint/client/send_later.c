@@ -30,8 +30,12 @@ static int on_done(struct operation *op, const struct mailing_result *result)
 	s->may_have_arrived |= result->unsure;
 	if (send_queue_takes(s, result))
 		return send_queue_add(s, result->text);
-	if ((op->flags & BR_LATER) == 0 && !result->reached)
+	if ((op->flags & BR_LATER) == 0 && !result->reached) {
+		if (s->route.failure != ROUTE_UNREACHABLE &&
+			!exposure_allows(op->privacy, EXPOSURE_ITS_RELAY))
+			operation_warn(op, "no letter was left, because %s", result->text);
 		return ROUTE_UNUSABLE;
+	}
 	return sending_fail(s, result->code,
 		result->code == BR_STOPPED ? "interrupted" : "not kept", result->text);
 }
