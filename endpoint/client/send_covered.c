@@ -13,7 +13,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-enum { TIMEOUT_S = 120 };
+enum { TIMEOUT_S = 180 }; // outlasts the listener's next reading of the relays' keys
 
 struct handover {
 	struct sending *sending;
@@ -72,9 +72,10 @@ static void note_path(struct handover *h, struct cover_reply *reply)
 
 	for (unsigned i = 0; i < count; i++)
 		reply->names[i][sizeof(reply->names[i]) - 1] = 0;
+	const bool warns = reply->near && h->relays == NULL;
 	json_decref(h->relays);
 	h->relays = hiding_json_names(reply->names, count);
-	hiding_write_names(op, reply->names, count, reply->near, text);
+	hiding_write_names(op, reply->names, count, warns, text);
 	if (op->settings.verbose)
 		operation_warn(op, "sent under cover by way of %s", text);
 }
@@ -115,7 +116,8 @@ static void on_timeout(uv_timer_t *timer)
 	const struct operation *op = timer->data;
 	struct handover *h = op->stage;
 
-	give_up(h, h->relays != NULL ? "no receipt has come, so the contact may be away"
+	give_up(h, h->relays != NULL ? "no receipt has come: a relay may have restarted, or the "
+				       "contact may be away"
 				     : "the listener has had no free box in the time given");
 }
 
