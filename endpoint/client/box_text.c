@@ -14,7 +14,7 @@
 #include <string.h>
 
 enum {
-	TIMEOUT_S = 30,
+	TIMEOUT_S = 40,  // half of it covers the third try, which a restarted relay needs
 	TURN_MS = 12000, // two tries, before the contact's other relay has its turn
 };
 
