@@ -218,8 +218,8 @@ void forward_take_parcel(
 	struct server *server, const struct parcel_sender *from, const struct trunk_parcel *parcel)
 {
 	struct forward *forward;
-	LIST_FOREACH(forward, &server->forwards->active, entry)
-	{
+	for (forward = LIST_FIRST(&server->forwards->active); forward;
+		forward = LIST_NEXT(forward, entry)) {
 		struct parcel_flow *flow = &forward->flow;
 		if (!forward->by_trunk ||
 			memcmp(flow->transaction, parcel->transaction, sizeof(flow->transaction)) !=

@@ -15,14 +15,14 @@ void middles_check(const struct server *server, struct exchange *exchange)
 
 void middles_answer(struct server *server, const struct desk_middles *middles)
 {
+	const size_t size = middles ? middles->count * sizeof(middles->keys[0]) : 0;
 	while (server->middles) {
 		struct exchange *exchange = server->middles;
 		uint8_t *body = middles ? malloc(sizeof(middles->keys)) : NULL;
 		server->middles = exchange->next;
 		if (body)
 			memcpy(body, middles->keys, sizeof(middles->keys));
-		exchange_answer(exchange, body ? 200 : 503, body,
-			body ? middles->count * sizeof(middles->keys[0]) : 0);
+		exchange_answer(exchange, body ? 200 : 503, body, body ? size : 0);
 	}
 }
 

@@ -67,8 +67,8 @@ static struct arrival *admit(
 	const uint64_t source = source_of(from);
 	size_t counts[2] = {0}, bytes[2] = {0, piece->total}; // of other sources, and of this one
 	struct arrival *arrival;
-	LIST_FOREACH(arrival, &server->target->arrivals, entry)
-	{
+	for (arrival = LIST_FIRST(&server->target->arrivals); arrival;
+		arrival = LIST_NEXT(arrival, entry)) {
 		counts[arrival->source == source]++;
 		bytes[arrival->source == source] += arrival->request.total;
 	}
@@ -130,8 +130,8 @@ void target_take_parcel(
 {
 	struct trunk_parcel reply = {.transaction = parcel->transaction, .kind = PARCEL_REFUSAL};
 	struct arrival *arrival;
-	LIST_FOREACH(arrival, &server->target->arrivals, entry)
-	{
+	for (arrival = LIST_FIRST(&server->target->arrivals); arrival;
+		arrival = LIST_NEXT(arrival, entry)) {
 		if (memcmp(arrival->transaction, parcel->transaction,
 			    sizeof(arrival->transaction)) == 0 &&
 			memcmp(arrival->relay, from->relay, sizeof(arrival->relay)) == 0)
