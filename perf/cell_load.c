@@ -92,7 +92,7 @@ static void begin(struct bench *b, unsigned i, const uint8_t key[][NATIVE_KEY_SI
 	const uint8_t address[4] = {11, (uint8_t)(64 + (i >> 8)), (uint8_t)i, 2};
 	client->bench = b;
 	client->again_ms = now_ms(b) + AGAIN_MS;
-	client->output = (struct hidden_output){client, put, chance};
+	client->output = (struct hidden_output){client, put, chance, NULL};
 	client->at = (struct net_endpoint){.address = net_address_v4(address), .port = 40000};
 	hidden_circuit_begin(
 		&client->circuit, &client->output, CELL_SMALL, &entry, key, 1, 0, now_ms(b));
