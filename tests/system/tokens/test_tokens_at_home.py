@@ -5,8 +5,10 @@
 
   alice, dave -- relay 1 == closed mesh of three, by token == relay 2 -- bob        erin -- relay 4, open and alone
 """
+import os
 import pathlib
 import sys
+import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
@@ -22,6 +24,7 @@ if lab.coturn():
     lab.skip("turnserver knows nothing of the native protocol")
 *MESH, ALONE = RELAYS = [pairs.relay(number) for number in (1, 2, 3, 4)]
 KEYS, CARDS = {relay: mesh_lab.key(relay) for relay in RELAYS}, {}
+FAKETIME = "/usr/lib/x86_64-linux-gnu/faketime/libfaketime.so.1"
 CALL = *people.QUIET, "--duration", 1
 PEERS = "".join(f"peer = {KEYS[relay]} {relay.address4}\n" for relay in MESH)
 ALONE.configure("admission = token", "admission = open")
@@ -42,10 +45,17 @@ def tokens(who):
     return "--tokens", people.place(f"{who}.tokens")
 
 
-def spent(who, *arguments, code=0, says=""):
+def clock_at(minute):
+    """Returns an environment whose clock shows that minute of the relays' current epoch."""
+    lab.wait_for(lambda: time.time() % 3600 < 3585, 30, "the next epoch")
+    return dict(os.environ, LD_PRELOAD=FAKETIME, FAKETIME=f"{minute * 60 - int(time.time()) % 3600:+}",
+                FAKETIME_DONT_FAKE_MONOTONIC="1")
+
+
+def spent(who, *arguments, code=0, says="", **how):
     """Runs relaycall, and returns how many tokens it has taken."""
     before = tokens(who)[1].read_text().count("\n")
-    Run(who, *arguments, *tokens(who)).ends(code, says)
+    Run(who, *arguments, *tokens(who), **how).ends(code, says)
     return before - tokens(who)[1].read_text().count("\n")
 
 
@@ -68,7 +78,8 @@ def _():
 @check("tokens of the contact's relay work there, as in release 0.2")
 def _():
     people.waits("bob", "answer", "--auto", *people.QUIET, *tokens("bob"))
-    expect("tokens for a call", spent("erin", "call", CARDS["bob"], *CALL), 1)
+    for minute, leases in (5, 2), (30, 1), (58, 2):  # near its edges, a client also registers for the adjacent epoch
+        expect(f"tokens for a call in minute {minute}", spent("erin", "call", CARDS["bob"], *CALL, env=clock_at(minute)), leases)
     expect("tokens for a letter", spent("erin", "send", CARDS["bob"], "--later", "--text", "x"), 1)
 
 
