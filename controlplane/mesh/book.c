@@ -53,17 +53,19 @@ static uint64_t refusal_hash(const struct mesh_book *book, const uint8_t *part, 
 
 // Takes one of a relay's changes of its record, or a spare one.
 static bool may_change(
-	const struct mesh_book *book, struct mesh_allowance *changes, struct mesh_allowance *spare)
+	const struct mesh_book *book, struct token_bucket *changes, struct token_bucket *spare)
 {
-	return mesh_allow(changes, book->now_ms, MESH_BOOK_OF_KEY_MS * 1000ull, MESH_BOOK_OF_KEY) ||
-	       mesh_allow(spare, book->now_ms, MESH_BOOK_SPARE_MS * 1000ull, MESH_BOOK_SPARE);
+	return token_bucket_take_one(
+		       changes, book->now_ms, MESH_BOOK_OF_KEY_MS * 1000ull, MESH_BOOK_OF_KEY) ||
+	       token_bucket_take_one(
+		       spare, book->now_ms, MESH_BOOK_SPARE_MS * 1000ull, MESH_BOOK_SPARE);
 }
 
 bool mesh_book_refuses(const struct mesh_book *book, const uint8_t *part, uint32_t made_s)
 {
 	const struct mesh_entry *entry = mesh_book_find(book, part, GOSSIP_PART_SIZE);
-	struct mesh_allowance changes = entry ? entry->changes : (struct mesh_allowance){0};
-	struct mesh_allowance spare = book->spare;
+	struct token_bucket changes = entry ? entry->changes : (struct token_bucket){0};
+	struct token_bucket spare = book->spare;
 	if (made_s * 1000ull > book->wall_ms + MESH_BOOK_EARLY_MS ||
 		!may_change(book, &changes, &spare))
 		return true;
@@ -333,9 +335,9 @@ static bool may_sign(struct mesh_book *book, const struct mesh_judge *judge)
 	const unsigned all = MESH_BOOK_SIGNATURES, each = all * 4 / 5;
 	if (judge->own)
 		return true;
-	if ((judge->signatures &&
-		    !mesh_allow(judge->signatures, book->now_ms, SECOND_US / each, each)) ||
-		!mesh_allow(&book->signatures, book->now_ms, SECOND_US / all, all))
+	if ((judge->signatures && !token_bucket_take_one(judge->signatures, book->now_ms,
+					  SECOND_US / each, each)) ||
+		!token_bucket_take_one(&book->signatures, book->now_ms, SECOND_US / all, all))
 		return false;
 	book->signed_now++;
 	return true;
@@ -432,7 +434,7 @@ static enum mesh_verdict take(struct mesh_book *book, const uint8_t *data, size_
 	// What is refused from here on is not asked for again, so a forgery may not get there.
 	if (!record_signed(data, size))
 		return MESH_FORGED;
-	struct mesh_allowance changes = before ? before->changes : (struct mesh_allowance){0};
+	struct token_bucket changes = before ? before->changes : (struct token_bucket){0};
 	if (!judge->own && !may_change(book, &changes, &book->spare))
 		return MESH_HASTY;
 	if (!before && !judge->own && !make_room(book, &record, judge->stays))

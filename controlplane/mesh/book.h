@@ -18,7 +18,7 @@
 // No I/O. Times are milliseconds: now_ms of the monotonic clock, wall_ms since 1970. One thread.
 #pragma once
 
-#include "controlplane/mesh/allowance.h"
+#include "lib/rate/token_bucket.h"
 #include "lib/wire/record.h"
 
 enum {
@@ -52,7 +52,7 @@ struct mesh_entry {
 	uint64_t tried_ms;            // now: when a handshake was last tried
 	uint64_t full_ms;             // now: until then it is not drawn as a neighbour
 	uint64_t taken;               // grows with each record that is new here
-	struct mesh_allowance changes;
+	struct token_bucket changes;
 	uint32_t network; // of its first address, as record_network has it
 	uint16_t wide;    // place of its first address in that table
 	uint32_t operator_id;
@@ -101,7 +101,7 @@ struct mesh_book {
 	uint64_t now_ms, wall_ms, swept_ms, pardoned_ms, taken;
 	uint64_t over_ms; // wall: no record's life is over before
 	uint64_t twin_ms; // wall: when a relay elsewhere signed its record with our key; 0: never
-	struct mesh_allowance signatures, spare;
+	struct token_bucket signatures, spare;
 	uint64_t signed_second, signed_now, signed_last; // signatures in this second, and the last
 	uint64_t verdicts[MESH_VERDICT_COUNT];
 	uint8_t hash_key[16];
@@ -121,7 +121,7 @@ struct mesh_judge {
 	bool (*admits)(void *context, const uint8_t *id);
 	bool private_addresses; // are allowed
 	// Of the relay that has sent it; NULL: no limit but the book's.
-	struct mesh_allowance *signatures;
+	struct token_bucket *signatures;
 	// It came in a handshake with the relay of this id, which it has to be about. NULL: by
 	// others.
 	const uint8_t *proven;

@@ -385,8 +385,8 @@ static void take_want(
 		const struct mesh_entry *entry = mesh_book_find(
 			gossip->book, want->ids + (size_t)i * GOSSIP_PART_SIZE, GOSSIP_PART_SIZE);
 		if (entry && mesh_book_tells(entry) &&
-			mesh_allow(&link->answers, gossip->book->now_ms, SECOND_US / MESH_ANSWERS,
-				MESH_ANSWERS))
+			token_bucket_take_one(&link->answers, gossip->book->now_ms,
+				SECOND_US / MESH_ANSWERS, MESH_ANSWERS))
 			send_record(gossip, link, entry);
 	}
 }

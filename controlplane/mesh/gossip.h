@@ -36,7 +36,7 @@ struct mesh_link {
 	bool lies;   // has sent a forged record
 	bool tells;  // has told of news
 	unsigned wishes;
-	struct mesh_allowance signatures, answers, sums;
+	struct token_bucket signatures, answers, sums;
 };
 
 struct mesh_gossip_output {

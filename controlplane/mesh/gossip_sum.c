@@ -76,7 +76,7 @@ void mesh_gossip_answer_sum(
 {
 	uint8_t own[GOSSIP_SUM_BYTES];
 	struct list list = {.gossip = gossip, .link = link};
-	if (!mesh_allow(&link->sums, gossip->book->now_ms, 1000000, SUMS_AT_ONCE))
+	if (!token_bucket_take_one(&link->sums, gossip->book->now_ms, 1000000, SUMS_AT_ONCE))
 		return;
 	add_up(gossip->book, sum->transaction, own);
 	unsigned begin = randombytes_uniform(FIRST_BYTES);

@@ -177,9 +177,9 @@ void mesh_meeting_take(
 		return;
 	}
 	if (meeting->phase >= MESH_MEETING_PINGS ||
-		!mesh_allow(
+		!token_bucket_take_one(
 			&meeting->taken, core->now_ms, MESH_MEET_AGAIN_MS * 1000ull, MESH_MEETS) ||
-		!mesh_allow(&core->meetings, core->now_ms, SECOND_US / MESH_MEETS_SECOND,
+		!token_bucket_take_one(&core->meetings, core->now_ms, SECOND_US / MESH_MEETS_SECOND,
 			MESH_MEETS_SECOND))
 		return;
 	memcpy(meeting->transaction, meet->transaction, NATIVE_TRANSACTION_SIZE);

@@ -125,8 +125,8 @@ struct mesh_core {
 	struct mesh_self self;
 	struct mesh_anchors anchors;
 	struct mesh_transit transit;
-	struct mesh_allowance meetings; // that others have asked for
-	uint32_t look_id;               // API_TRUNKS under way for one; 0: none
+	struct token_bucket meetings; // that others have asked for
+	uint32_t look_id;             // API_TRUNKS under way for one; 0: none
 
 	struct mesh_relay **relays;
 	unsigned relay_count, relay_room;

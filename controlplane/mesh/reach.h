@@ -9,7 +9,7 @@
 // relay and which one that is, meeting.c the way past it. No I/O, one thread.
 #pragma once
 
-#include "controlplane/mesh/allowance.h"
+#include "lib/rate/token_bucket.h"
 #include "dataplane/api/messages.h"
 #include "lib/wire/reach.h"
 #include "lib/wire/record.h"
@@ -103,7 +103,7 @@ unsigned mesh_reservations(const struct mesh_core *core);
 
 // By whom others are reached that we could not find by ourselves.
 struct mesh_transit {
-	struct mesh_allowance hellos, handshakes, sought, dials;
+	struct token_bucket hellos, handshakes, sought, dials;
 	uint8_t ways[MESH_WAYS_MAX][TRUNK_ID_SIZE]; // that the dataplane was told
 	unsigned way_count, way_next;
 };
@@ -153,7 +153,7 @@ struct mesh_meeting {
 	uint8_t transaction[NATIVE_TRANSACTION_SIZE];
 	uint64_t due_ms, since_ms; // 0: nothing is due
 	struct net_endpoint places[REACH_PLACES_MAX];
-	struct mesh_allowance taken;
+	struct token_bucket taken;
 };
 
 // The trunk to that relay has new keys.

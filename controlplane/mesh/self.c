@@ -258,8 +258,8 @@ void mesh_self_tick(struct mesh_core *core)
 		return;
 	// Others take no more than that from one key.
 	if (old || has_changed(core)) {
-		if (!mesh_allow(&self->changes, core->now_ms, MESH_SELF_CHANGE_MS * 1000ull,
-			    MESH_BOOK_OF_KEY))
+		if (!token_bucket_take_one(&self->changes, core->now_ms,
+			    MESH_SELF_CHANGE_MS * 1000ull, MESH_BOOK_OF_KEY))
 			return;
 		publish(core);
 		if (self->has_new_boxes && flags & RECORD_CLOSED && core->relay_count > 1)

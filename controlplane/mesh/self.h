@@ -2,7 +2,7 @@
 // What this relay tells all others of itself: its record, and when that is made anew.
 #pragma once
 
-#include "controlplane/mesh/allowance.h"
+#include "lib/rate/token_bucket.h"
 #include "controlplane/mesh/handshake.h"
 
 enum {
@@ -15,7 +15,7 @@ enum {
 struct mesh_self {
 	struct record_signer signer;
 	struct mesh_told record;
-	struct mesh_allowance changes;
+	struct token_bucket changes;
 	uint64_t made_ms;    // wall; 0: there is none yet
 	uint64_t reached_ms; // when this relay was last found to be public; 0: never
 	uint64_t counted_ms; // when the book was last searched for a missing relay

@@ -49,8 +49,8 @@ static void answer_hello(
 	const struct trunk_cookie cookie = {
 		{TRUNK_VERSION_LOWEST, TRUNK_VERSION_HIGHEST}, hello->cookie, hello->session, none};
 	if (memcmp(hello->relay, core->key.public_key, TRUNK_ID_SIZE) == 0 &&
-		mesh_allow(&core->transit.hellos, core->now_ms, SECOND_US / MESH_HELLOS_SECOND,
-			MESH_HELLOS_SECOND))
+		token_bucket_take_one(&core->transit.hellos, core->now_ms,
+			SECOND_US / MESH_HELLOS_SECOND, MESH_HELLOS_SECOND))
 		mesh_transit_send(core, place, datagram,
 			trunk_cookie_build(datagram, sizeof(datagram), &cookie));
 }
@@ -149,7 +149,7 @@ static const struct mesh_entry *find_joining(
 // Others shall not fill our trunks with relays of their choice.
 static bool dial_for_others(struct mesh_core *core, const uint8_t *id)
 {
-	return (mesh_find(core, id) || mesh_allow(&core->transit.dials, core->now_ms,
+	return (mesh_find(core, id) || token_bucket_take_one(&core->transit.dials, core->now_ms,
 					       MESH_SOUGHT_DIAL_MS * 1000ull, MESH_SOUGHT_DIALS)) &&
 	       mesh_reach(core, id, core->now_ms + MESH_WAY_MS);
 }
@@ -160,8 +160,8 @@ static void seek(struct mesh_core *core, const uint8_t *id)
 	const struct mesh_entry *entry = mesh_book_find(core->book, id, TRUNK_ID_SIZE);
 	struct record record;
 	if (!core->config->federation.anchor || !entry ||
-		!mesh_allow(&core->transit.sought, core->now_ms, SECOND_US / MESH_SOUGHT_SECOND,
-			MESH_SOUGHT_SECOND) ||
+		!token_bucket_take_one(&core->transit.sought, core->now_ms,
+			SECOND_US / MESH_SOUGHT_SECOND, MESH_SOUGHT_SECOND) ||
 		record_parse(entry->record, entry->size, &record) != 0)
 		return;
 	if (is_public(core, entry)) {

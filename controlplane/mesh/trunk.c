@@ -276,7 +276,7 @@ static struct mesh_slot *begin_slot(struct mesh_core *core, const struct api_tru
 	const struct trunk_part *part, const uint8_t *sender)
 {
 	struct mesh_slot *slot = NULL;
-	if (!sender || mesh_allow(&core->transit.handshakes, core->now_ms,
+	if (!sender || token_bucket_take_one(&core->transit.handshakes, core->now_ms,
 			       1000000 / MESH_CARRIED_SECOND, MESH_CARRIED_SECOND))
 		slot = mesh_answering_take(&core->answering, &punt->remote, &punt->server,
 			mesh_is_peer_address(core, &punt->remote.address), core->now_ms);

@@ -5,6 +5,7 @@
 
 #include "controlplane/link/dataplane_session.h"
 #include "controlplane/routing/routes_probe.h"
+#include "lib/rate/token_bucket.h"
 
 #include <errno.h>
 #include <libmnl/libmnl.h>
@@ -39,12 +40,6 @@ struct wanted_slot {
 	uint64_t at_ms;
 };
 
-// Refilled by time.
-struct budget {
-	uint32_t tokens;
-	uint64_t at_ms;
-};
-
 // A message to the dataplane that is not answered yet.
 struct flight {
 	uint32_t id; // 0: free
@@ -71,7 +66,7 @@ struct routes {
 	unsigned open_handles;
 	bool closing;
 	unsigned rounds;
-	struct budget asked_before, not_asked_before;
+	struct token_bucket asked_before, not_asked_before;
 	struct wanted_slot slots[WANTED_SETS][WANTED_SLOTS];
 	size_t deleted; // routes that the dataplane dropped since refused ones were offered
 	struct flight flights[FLIGHTS];
@@ -390,21 +385,6 @@ static void on_round(uv_timer_t *timer)
 	routes_continue(routes);
 }
 
-static bool budget_take(struct budget *budget, uint64_t now)
-{
-	uint64_t refill = (now - budget->at_ms) * ROUTES_RESOLVE_RATE / 1000;
-	if (refill) {
-		budget->at_ms = now;
-		budget->tokens = refill + budget->tokens > ROUTES_RESOLVE_RATE
-					 ? ROUTES_RESOLVE_RATE
-					 : (uint32_t)(budget->tokens + refill);
-	}
-	if (!budget->tokens)
-		return false;
-	budget->tokens--;
-	return true;
-}
-
 // The address's own slot, else the one that was used least lately.
 static struct wanted_slot *wanted_slot_find(struct routes *routes, uint64_t hash)
 {
@@ -434,7 +414,8 @@ static bool wanted_within_rate(
 	if (now < slot->at_ms + ROUTES_RESOLVE_PAUSE_MS && (before || !gateway))
 		return false;
 	if (!gateway &&
-		!budget_take(before ? &routes->asked_before : &routes->not_asked_before, now))
+		!token_bucket_take_one(before ? &routes->asked_before : &routes->not_asked_before,
+			now, 1000000 / ROUTES_RESOLVE_RATE, ROUTES_RESOLVE_RATE))
 		return false;
 	*slot = (struct wanted_slot){hash, now};
 	return true;
@@ -522,8 +503,6 @@ int routes_open(uv_loop_t *loop, const struct routes_owner *owner, struct routes
 	routes->owner = *owner;
 	routes->dumping = -1;
 	routes->dumps_missing = ALL_DUMPS;
-	routes->asked_before = routes->not_asked_before =
-		(struct budget){ROUTES_RESOLVE_RATE, now_ms()};
 	randombytes_buf(routes->seed, sizeof(routes->seed));
 	uv_timer_init(loop, &routes->settle);
 	uv_timer_init(loop, &routes->round);

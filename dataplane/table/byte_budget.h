@@ -4,14 +4,14 @@
 // as with the guard's prefixes (guard_budgets.h). No address is kept, nothing grows. A full slot is
 // one second's worth. Owner worker.
 //
-// A slot is a token bucket in one word, as in the generic cell rate algorithm (ITU-T I.371). It
-// holds the time at which it is full again. Time counts in bytes, so a packet needs no
-// multiplication.
+// A slot is the word of a token bucket (lib/rate/token_bucket.h). Its time counts in bytes, so a
+// packet needs no multiplication.
 #pragma once
 
 #include "dataplane/table/keyed_hash.h"
 #include "dataplane/table/ticks.h"
 #include "lib/net/address.h"
+#include "lib/rate/token_bucket.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -86,7 +86,7 @@ static inline struct byte_clock byte_budget_clock(
 // Returns what a slot becomes if it is charged. It affords that up to clock.limit.
 static inline uint64_t byte_slot_charged(uint64_t slot, struct byte_clock clock, unsigned bytes)
 {
-	return (slot > clock.now ? slot : clock.now) + bytes;
+	return token_bucket_after(slot, clock.now, bytes);
 }
 
 // Charges a slot, if it affords that.

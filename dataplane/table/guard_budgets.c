@@ -52,7 +52,7 @@ struct guard {
 	_Atomic uint64_t limits[PURSE_COUNT_ALL];
 	_Atomic uint32_t new_allocations; // main: rw, worker: ro
 	uint64_t hz;
-	uint64_t flood_paid_until; // TSC up to which new allocations have used up the flood rule
+	struct token_bucket flood; // of new allocations, by the TSC
 	uint32_t total_tick;       // of the last look at total_spent
 	uint32_t total_spent[PURSE_COUNT_ALL - PURSE_ANYBODY];
 	struct guard_slot *slots;
@@ -286,12 +286,7 @@ bool guard_allocation(struct guard *guard, uint64_t now)
 {
 	uint64_t hz = guard->hz;
 	uint64_t cost = hz / atomic_load_explicit(&guard->new_allocations, memory_order_relaxed);
-	uint64_t earliest = now > hz ? now - hz : 0;
-	uint64_t at = guard->flood_paid_until > earliest ? guard->flood_paid_until : earliest;
-	if (at + cost > now)
-		return false;
-	guard->flood_paid_until = at + cost;
-	return true;
+	return token_bucket_take(&guard->flood, now, cost, hz);
 }
 
 void guard_known(struct guard *guard, const uint8_t *client, unsigned family, int change)

@@ -12,12 +12,7 @@
 
 static bool rate_allows(struct leases_main *m, uint64_t now)
 {
-	if ((int64_t)(m->paid_until - now) < 0)
-		m->paid_until = now;
-	if (m->paid_until + m->interval - now > m->hz)
-		return false;
-	m->paid_until += m->interval;
-	return true;
+	return token_bucket_take(&m->new_leases, now, m->interval, m->hz);
 }
 
 static void count(_Atomic uint64_t *counter, int64_t change)

@@ -5,6 +5,7 @@
 
 #include "dataplane/table/leases.h"
 #include "dataplane/table/prefix_shares.h"
+#include "lib/rate/token_bucket.h"
 
 struct leases_main {
 	struct flow_table by_device; // mark -> entry, of leases and tombstones
@@ -17,7 +18,8 @@ struct leases_main {
 	uint64_t hz;
 	// New leases: when the next would be due if they came evenly; a second's worth may come at
 	// once.
-	uint64_t interval, paid_until; // TSC
+	uint64_t interval; // TSC
+	struct token_bucket new_leases;
 };
 
 // Where an address is in the index.

@@ -17,26 +17,34 @@ enum {
 	GRANTS_PER_HOST = 2,
 };
 
-static void refill(struct ice_bucket *bucket, uint64_t now, uint32_t capacity, uint32_t interval_ms)
+bool ice_bucket_take(
+	struct token_bucket *bucket, uint64_t now, uint32_t capacity, uint32_t interval_ms)
 {
-	uint64_t more = (now - bucket->at) / interval_ms;
-	if (bucket->left + more >= capacity) {
-		bucket->left = capacity;
-		bucket->at = now;
-	} else {
-		bucket->left += (uint32_t)more;
-		bucket->at += more * interval_ms;
-	}
+	return token_bucket_take(bucket, now, interval_ms, (uint64_t)capacity * interval_ms);
 }
 
-bool ice_bucket_take(
-	struct ice_bucket *bucket, uint64_t now, uint32_t capacity, uint32_t interval_ms)
+// Returns the time from which a bucket holds `count` tokens.
+static uint64_t holds_at(
+	const struct token_bucket *bucket, uint32_t count, uint32_t capacity, uint32_t interval_ms)
 {
-	refill(bucket, now, capacity, interval_ms);
-	if (bucket->left == 0)
-		return false;
-	bucket->left--;
-	return true;
+	const uint64_t spare = (uint64_t)(capacity - count) * interval_ms;
+	return bucket->full_at > spare ? bucket->full_at - spare : 0;
+}
+
+static uint64_t host_holds_at(const struct ice_host *host, uint32_t count)
+{
+	return holds_at(&host->checks, count, AGENT_CHECKS_PER_HOST, AGENT_CHECKS_HOST_REFILL_MS);
+}
+
+static uint64_t total_holds_at(const struct agent *agent, uint32_t count)
+{
+	return holds_at(&agent->total, count, AGENT_CHECKS_BURST, AGENT_CHECKS_REFILL_MS);
+}
+
+static void charge_check(struct agent *agent, struct ice_host *host)
+{
+	token_bucket_charge(&host->checks, agent->now, AGENT_CHECKS_HOST_REFILL_MS);
+	token_bucket_charge(&agent->total, agent->now, AGENT_CHECKS_REFILL_MS);
 }
 
 static struct ice_host *host_of(struct agent *agent, const struct endpoint_transport *destination)
@@ -58,7 +66,6 @@ static struct ice_host *host_of(struct agent *agent, const struct endpoint_trans
 		.used = true,
 		.family = destination->family,
 		.used_at = agent->now,
-		.checks = {.left = AGENT_CHECKS_PER_HOST, .at = agent->now},
 	};
 	memcpy(oldest->address, destination->address, sizeof(oldest->address));
 	return oldest;
@@ -71,51 +78,44 @@ static uint32_t pace_capacity(const struct agent *agent)
 
 void ice_budget_begin(struct agent *agent)
 {
-	agent->pace.left = pace_capacity(agent);
-	agent->total.left = AGENT_CHECKS_BURST;
-	agent->grants.left = GRANTS;
-	agent->answers.left = agent->guess_checks.left = ICE_ANSWERS;
-	agent->probes.left = ICE_PROBES_BURST;
 	agent->probes_left = agent->config.probe_budget;
 }
 
-bool ice_budget_pace(struct agent *agent)
+bool ice_budget_pace(const struct agent *agent)
 {
-	refill(&agent->pace, agent->now, pace_capacity(agent), agent->pace_ms);
-	return agent->pace.left > 0;
+	return ice_budget_pace_at(agent) == agent->now;
 }
 
 uint64_t ice_budget_pace_at(const struct agent *agent)
 {
-	return agent->pace.left > 0 ? agent->now : agent->pace.at + agent->pace_ms;
+	const uint64_t at = holds_at(&agent->pace, 1, pace_capacity(agent), agent->pace_ms);
+	return at > agent->now ? at : agent->now;
 }
 
 bool ice_budget_take(
 	struct agent *agent, const struct endpoint_transport *destination, uint64_t *again)
 {
 	struct ice_host *host = host_of(agent, destination);
-	refill(&host->checks, agent->now, AGENT_CHECKS_PER_HOST, AGENT_CHECKS_HOST_REFILL_MS);
-	refill(&agent->total, agent->now, AGENT_CHECKS_BURST, AGENT_CHECKS_REFILL_MS);
+	const uint64_t host_at = host_holds_at(host, 1), total_at = total_holds_at(agent, 1);
 	// Where a search leads to many places at once, what probes may have is for checks, too.
-	if ((host->checks.left == 0 || agent->total.left == 0) && agent->probes_left > 0 &&
+	if ((host_at > agent->now || total_at > agent->now) && agent->probes_left > 0 &&
 		ice_searched(agent, destination)) {
 		agent->probes_left--;
-		agent->pace.left--;
+		token_bucket_charge(&agent->pace, agent->now, agent->pace_ms);
 		return true;
 	}
-	if (host->checks.left == 0) {
+	if (host_at > agent->now) {
 		ice_count(agent, AGENT_COUNTER_held_host);
-		*again = host->checks.at + AGENT_CHECKS_HOST_REFILL_MS;
+		*again = host_at;
 		return false;
 	}
-	if (agent->total.left == 0) {
+	if (total_at > agent->now) {
 		ice_count(agent, AGENT_COUNTER_held_budget);
-		*again = agent->total.at + AGENT_CHECKS_REFILL_MS;
+		*again = total_at;
 		return false;
 	}
-	host->checks.left--;
-	agent->total.left--;
-	agent->pace.left--;
+	charge_check(agent, host);
+	token_bucket_charge(&agent->pace, agent->now, agent->pace_ms);
 	return true;
 }
 
@@ -123,13 +123,10 @@ bool ice_budget_take(
 bool ice_budget_probe(struct agent *agent, const struct endpoint_transport *destination)
 {
 	struct ice_host *host = host_of(agent, destination);
-	refill(&host->checks, agent->now, AGENT_CHECKS_PER_HOST, AGENT_CHECKS_HOST_REFILL_MS);
-	refill(&agent->total, agent->now, AGENT_CHECKS_BURST, AGENT_CHECKS_REFILL_MS);
-	if (host->checks.left <= AGENT_CHECKS_PER_PAIR ||
-		agent->total.left <= AGENT_CHECKS_PER_PAIR)
+	if (host_holds_at(host, AGENT_CHECKS_PER_PAIR + 1) > agent->now ||
+		total_holds_at(agent, AGENT_CHECKS_PER_PAIR + 1) > agent->now)
 		return false;
-	host->checks.left--;
-	agent->total.left--;
+	charge_check(agent, host);
 	return true;
 }
 
@@ -148,7 +145,7 @@ void ice_budget_answered(
 {
 	struct ice_host *host = host_of(agent, destination);
 	host->grants = 0;
-	host->checks = (struct ice_bucket){.left = AGENT_CHECKS_PER_HOST, .at = agent->now};
-	if (granted && agent->grants.left < GRANTS)
-		agent->grants.left++;
+	host->checks = (struct token_bucket){0};
+	if (granted && agent->grants.full_at >= GRANT_REFILL_MS)
+		agent->grants.full_at -= GRANT_REFILL_MS;
 }

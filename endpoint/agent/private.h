@@ -36,6 +36,7 @@
 
 #include "lib/net/address.h"
 #include "lib/wire/stun_integrity.h"
+#include "lib/rate/token_bucket.h"
 
 #include <string.h>
 
@@ -68,12 +69,6 @@ enum {
 // In checks of AGENT_NATIVE: eight bytes, big endian, greater with each check an agent sends.
 // Comprehension-optional, so standard agents ignore it; none is assigned there.
 #define ICE_ATTRIBUTE_SEQUENCE 0xC2AD
-
-// A token bucket: `left` at the time `at`, one more each interval.
-struct ice_bucket {
-	uint32_t left;
-	uint64_t at;
-};
 
 struct ice_base {
 	bool used;
@@ -174,7 +169,7 @@ struct ice_host {
 	uint8_t family;
 	uint8_t address[16];
 	uint64_t used_at;
-	struct ice_bucket checks;
+	struct token_bucket checks;
 };
 
 struct ice_seen {
@@ -212,7 +207,7 @@ struct agent {
 	bool exhausted, tell_exhausted;
 	uint32_t nominated;     // pair id
 	uint64_t first_live_at; // for nomination; ENDPOINT_NEVER: none is
-	struct ice_bucket pace, total, grants, answers, probes, guess_checks;
+	struct token_bucket pace, total, grants, answers, probes, guess_checks;
 	uint32_t probes_left;
 	struct endpoint_transport proven[ICE_PROVEN]; // port 0
 	unsigned proven_next;
@@ -340,14 +335,14 @@ bool ice_budget_take(
 // The same for a probe, which has a pace of its own.
 bool ice_budget_probe(struct agent *agent, const struct endpoint_transport *destination);
 // Whether there is room in the pace; without it nothing is due before ice_budget_pace_at.
-bool ice_budget_pace(struct agent *agent);
+bool ice_budget_pace(const struct agent *agent);
 uint64_t ice_budget_pace_at(const struct agent *agent);
 // Whether a pair may be used on the peer's word alone; and that the word was good.
 bool ice_budget_grant(struct agent *agent, const struct endpoint_transport *destination);
 void ice_budget_answered(
 	struct agent *agent, const struct endpoint_transport *destination, bool granted);
 bool ice_bucket_take(
-	struct ice_bucket *bucket, uint64_t now, uint32_t capacity, uint32_t interval_ms);
+	struct token_bucket *bucket, uint64_t now, uint32_t capacity, uint32_t interval_ms);
 
 // ---- agent_receive.c, peer_check.c, replay.c, check_message.c ----
 

@@ -88,15 +88,17 @@ static struct node *any(void)
 static bool may_change(const struct node *node)
 {
 	const uint64_t now_ms = clock_monotonic_ms();
-	struct mesh_allowance changes = node->core->self.changes;
-	bool may = mesh_allow(&changes, now_ms, MESH_SELF_CHANGE_MS * 1000ull, MESH_BOOK_OF_KEY);
+	struct token_bucket changes = node->core->self.changes;
+	bool may = token_bucket_take_one(
+		&changes, now_ms, MESH_SELF_CHANGE_MS * 1000ull, MESH_BOOK_OF_KEY);
 	for (unsigned i = 0; may && i < mesh_options.relays; i++) {
 		const struct mesh_entry *entry =
 			nodes[i].core ? mesh_book_find(nodes[i].core->book, node->key.public_key,
 						TRUNK_ID_SIZE)
 				      : NULL;
-		changes = entry ? entry->changes : (struct mesh_allowance){0};
-		may = mesh_allow(&changes, now_ms, MESH_BOOK_OF_KEY_MS * 1000ull, MESH_BOOK_OF_KEY);
+		changes = entry ? entry->changes : (struct token_bucket){0};
+		may = token_bucket_take_one(
+			&changes, now_ms, MESH_BOOK_OF_KEY_MS * 1000ull, MESH_BOOK_OF_KEY);
 	}
 	return may;
 }

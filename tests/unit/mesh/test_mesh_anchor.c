@@ -288,7 +288,7 @@ static void another_way_is_found_when_an_anchor_goes_by_another_one(void **state
 	run(2000, NULL);
 	lost = anchor_in_use();
 	struct mesh_relay *c = mesh_find(world.relays[lost].core, world.relays[C].key.public_key);
-	mesh_find(world.relays[C].core, world.relays[lost].key.public_key)->meeting.taken.free_us =
+	mesh_find(world.relays[C].core, world.relays[lost].key.public_key)->meeting.taken.full_at =
 		UINT64_MAX / 2;
 	c->place.remote = (struct net_endpoint){0};
 	c->renew_ms = 0;

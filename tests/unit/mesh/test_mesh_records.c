@@ -461,7 +461,7 @@ static void a_forgery_keeps_no_record_out(void **state)
 static void signatures_are_bounded(void **state)
 {
 	(void)state;
-	struct mesh_allowance one = {0}, another = {0};
+	struct token_bucket one = {0}, another = {0};
 	unsigned count[MESH_VERDICT_COUNT] = {0};
 	judge.signatures = &one;
 	for (unsigned i = 0; i < 600; i++)
