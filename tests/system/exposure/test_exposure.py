@@ -1,6 +1,5 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
-# light
 # limit: 600
 """Each kind of message, under each privacy setting, in each situation of exposure_table.py.
 
