@@ -29,6 +29,7 @@
 #include "dataplane/table/trunk_window.h"
 #include "lib/wire/cell.h"
 #include "lib/wire/headers.h"
+#include "lib/rate/token_bucket.h"
 
 #include <rte_prefetch.h>
 
@@ -188,12 +189,11 @@ static inline bool circuit_affords(
 	const struct circuits *c, struct circuit *circuit, enum circuit_way way, uint64_t now)
 {
 	const uint64_t each = c->each[circuit->class];
-	uint64_t paid = atomic_load_explicit(&circuit->paid[way], memory_order_relaxed);
-	if (paid < now)
-		paid = now;
-	if (paid + each > now + c->hz)
+	struct token_bucket bucket = {
+		atomic_load_explicit(&circuit->paid[way], memory_order_relaxed)};
+	if (!token_bucket_take(&bucket, now, each, c->hz))
 		return false;
-	atomic_store_explicit(&circuit->paid[way], paid + each, memory_order_relaxed);
+	atomic_store_explicit(&circuit->paid[way], bucket.full_at, memory_order_relaxed);
 	return true;
 }
 
