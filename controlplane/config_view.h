@@ -8,7 +8,8 @@
 
 struct config_view {
 	struct config config;
-	struct config_user users[CONFIG_USERS_MAX]; // config.turn.users points here
+	struct config_user users[CONFIG_USERS_MAX];       // config.turn.users points here
+	struct config_tenant tenants[CONFIG_TENANTS_MAX]; // and config.turn.tenants here
 };
 
 // Copies a configuration into the view, and wipes the earlier one. The view is zeroed before its

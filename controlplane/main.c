@@ -356,6 +356,8 @@ int main(int argc, char **argv)
 		say(LOG_ERR, "%s", error);
 		return EXIT_FAILURE;
 	}
+	// One tenant's missing file must not stop the others. It becomes a warning.
+	(void)config_read_secrets(program.node.config);
 	log_limit((int)program.node.config->node.log);
 	program.node.reload.file = file;
 	int result = run();

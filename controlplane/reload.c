@@ -34,6 +34,10 @@ static int read_file(const char *file, struct config **out, struct reload_report
 		return -EINVAL;
 	}
 	int result = config_load(file, out, report->error);
+	if (result == 0 && !config_read_secrets(*out)) {
+		fail(report, "%s", (*out)->notes.unread_secret);
+		return -EINVAL;
+	}
 	size_t length = strlen(report->error);
 	// At start root may read everything; what has given up its capabilities may not.
 	if (result == -EACCES && access(file, R_OK) != 0)

@@ -20,6 +20,7 @@ struct dataplane_layout;
 struct dataplane_link;
 struct node_key;
 struct parcel_sender;
+struct tenants;
 struct tokens;
 struct uv_loop_s;
 struct warnings;
@@ -118,6 +119,7 @@ struct service_context {
 	struct service_circuits circuits;
 	struct service_parcels parcels;
 	struct service_guests guests;
+	const struct tenants *tenants; // of turn
 	// Of front: those in use.
 	struct service_certificate certificates[CONFIG_CERTIFICATES_MAX];
 	unsigned certificate_count;

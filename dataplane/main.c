@@ -96,6 +96,9 @@ static const char *parse_arguments(int argc, char **argv, int *code)
 static void forget_secrets(struct config *config)
 {
 	explicit_bzero(config->turn.secrets, sizeof(config->turn.secrets));
+	if (config->turn.tenants)
+		explicit_bzero(config->turn.tenants,
+			config->turn.tenant_count * sizeof(*config->turn.tenants));
 	if (config->turn.users)
 		explicit_bzero(
 			config->turn.users, config->turn.user_count * sizeof(*config->turn.users));

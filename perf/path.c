@@ -15,6 +15,7 @@
 #include "perf/world/doors.h"
 #include "perf/world/look_ups.h"
 #include "perf/world/native_world.h"
+#include "dataplane/table/meters.h"
 
 #include <rte_cycles.h>
 #include <rte_eal.h>
@@ -55,6 +56,7 @@ struct subject {
 	enum look_up look_up;
 	unsigned way; // an enum world_way, unless mixed
 	bool mixed;
+	struct meter_limits *limits; // NULL: none
 	unsigned bursts;
 	double *cycles, *stage[STATS_STAGE_COUNT];
 };
@@ -105,6 +107,7 @@ static void time_slice(struct run *run, struct subject *subject)
 {
 	const unsigned counted = subject->bursts;
 	look_up = subject->look_up;
+	run->world->workers[0]->limits = subject->limits;
 	for (unsigned r = 0; r < SLICE_WARM_ROUNDS; r++) {
 		time_round(run, subject);
 		subject->bursts = counted;
@@ -204,6 +207,25 @@ static void run_bare(struct run *run)
 	measure(run, subjects, RTE_DIM(subjects));
 }
 
+// Compares all three bandwidth limits and 1,000 tenants with none. No limit is reached.
+static void run_metered(struct run *run)
+{
+	enum { TENANTS = 1000 };
+	static struct meter_limits limits = {.on = true};
+	const struct mappings *m = run->world->workers[0]->mappings;
+	struct subject subjects[] = {
+		{.name = "metered", .mixed = true, .limits = &limits},
+		{.name = "mixed", .mixed = true},
+	};
+	meter_limit_set(&limits.allocation, 1000000000, m->hz);
+	meter_limit_set(&limits.relay, 100000000000, m->hz);
+	for (unsigned i = 0; i < TENANTS; i++)
+		meter_limit_set(&limits.tenants[API_TENANT_FIRST + i], 1000000000, m->hz);
+	for (unsigned i = 0; i < m->allocation_pool.size; i++)
+		m->meters->allocations[i].tenant = API_TENANT_FIRST + i % TENANTS;
+	measure(run, subjects, RTE_DIM(subjects));
+}
+
 // 0: the ways of TURN. -1: not known.
 static int native_of(const char *word)
 {
@@ -211,8 +233,10 @@ static int native_of(const char *word)
 		return 0;
 	return strcmp(word, "handle") == 0                                         ? WORLD_HANDLE
 	       : strcmp(word, "address") == 0 || strcmp(word, "address-bare") == 0 ? WORLD_ADDRESS
-	       : strcmp(word, "mixed") == 0 || strcmp(word, "bare") == 0           ? 0
-										   : -1;
+	       : strcmp(word, "mixed") == 0 || strcmp(word, "bare") == 0 ||
+			       strcmp(word, "metered") == 0
+		       ? 0
+		       : -1;
 }
 
 int main(int argc, char **argv)
@@ -227,7 +251,7 @@ int main(int argc, char **argv)
 	int native = argc == 4 || argc == 5 ? native_of(argv[4]) : -1;
 	if (native < 0) {
 		fprintf(stderr, "usage: path [EAL OPTIONS] -- MAPPINGS REPEATS ROUNDS "
-				"[mixed|handle|address|bare|address-bare]\n");
+				"[mixed|metered|handle|address|bare|address-bare]\n");
 		return 2;
 	}
 	uint32_t mappings = (uint32_t)strtoul(argv[1], NULL, 10);
@@ -255,6 +279,8 @@ int main(int argc, char **argv)
 	for (unsigned repeat = 0; repeat < repeats; repeat++)
 		if (native)
 			run_native(&run, (unsigned)native, bare ? LOOK_UP_BARE : LOOK_UP_OURS);
+		else if (argc == 5 && strcmp(argv[4], "metered") == 0)
+			run_metered(&run);
 		else if (bare)
 			run_bare(&run);
 		else

@@ -6,6 +6,7 @@
 #include "controlplane/front/probes.h"
 #include "lib/log/log.h"
 #include "lib/net/address_text.h"
+#include "controlplane/front/descriptors.h"
 
 #include <microhttpd.h>
 #include <sodium.h>
@@ -238,15 +239,20 @@ static bool sensible(const struct metrics_message *message, size_t length)
 	       message->relay_count <= METRICS_RELAYS_MAX;
 }
 
-static void adopt(struct metrics *metrics, const struct metrics_message *message)
+// Takes a message over. more: the memfd that came with it, or -1.
+static void adopt(struct metrics *metrics, const struct metrics_message *message, int more)
 {
-	char *series = malloc(message->length + 1);
+	const off_t end = more < 0 ? 0 : lseek(more, 0, SEEK_END);
+	const size_t size = end > 0 ? (size_t)end : 0;
+	char *series = malloc(message->length + size + 1);
 	if (!series)
 		return;
 	memcpy(series, message->text, message->length);
 	free(metrics->series);
 	metrics->series = series;
 	metrics->series_length = message->length;
+	if (size > 0 && pread(more, series + message->length, size, 0) == end)
+		metrics->series_length += size;
 	memcpy(metrics->trouble, message->trouble, sizeof(metrics->trouble));
 	metrics->trouble[sizeof(metrics->trouble) - 1] = 0;
 	metrics->heard_ms = now_ms();
@@ -268,13 +274,16 @@ static void receive_desk(struct metrics *metrics)
 	} in;
 	if (metrics->desk < 0)
 		return;
-	ssize_t length = recv(metrics->desk, &in, sizeof(in), MSG_DONTWAIT);
-	if (length < 0 && errno == EAGAIN)
+	int fds[DESCRIPTORS_MAX];
+	unsigned count;
+	const ssize_t length = descriptors_receive(metrics->desk, &in, sizeof(in), fds, &count);
+	if (length == -EAGAIN)
 		return;
 	if (length > 0 && sensible(&in.message, (size_t)length))
-		adopt(metrics, &in.message);
+		adopt(metrics, &in.message, count > 0 ? fds[0] : -1);
 	else
 		lose_desk(metrics);
+	descriptors_close(fds, count);
 	sodium_memzero(&in, sizeof(in.message));
 }
 

@@ -2,6 +2,7 @@
 // Messages on <run>/metrics.sock (SOCK_SEQPACKET), from relay-controlplane to relay-front; nothing
 // goes back. Only relay-front's user may connect. Each message replaces the one before: one comes
 // at once, one every ten seconds, and one when something changes that cannot wait. Little endian.
+// A message may bring a memfd with further series (SCM_RIGHTS).
 #pragma once
 
 #include "lib/net/address.h"

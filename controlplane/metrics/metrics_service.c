@@ -9,6 +9,8 @@
 #include "controlplane/metrics/series.h"
 #include "lib/log/log.h"
 #include "lib/host/listener.h"
+#include "controlplane/metrics/tenant_series.h"
+#include "controlplane/front/descriptors.h"
 
 #include <sodium.h>
 #include <sys/socket.h>
@@ -134,14 +136,16 @@ static void fill(const struct metrics *metrics, struct metrics_message *out, siz
 static void send_to_fronts(struct metrics *metrics, const struct metrics_message *message)
 {
 	const size_t length = sizeof(*message) + message->length;
+	int tenants = tenant_series_open(metrics->context->tenants);
 	for (unsigned i = 0; i < FRONTS; i++) {
 		int *fd = &metrics->fronts[i];
-		if (*fd < 0 || send(*fd, message, length, MSG_DONTWAIT | MSG_NOSIGNAL) >= 0 ||
-			errno == EAGAIN)
-			continue;
-		close(*fd);
-		*fd = -1;
+		const int result =
+			*fd < 0 ? 0
+				: descriptors_send(*fd, message, length, &tenants, tenants >= 0);
+		if (result != 0 && result != -EAGAIN)
+			descriptors_close(fd, 1);
 	}
+	descriptors_close(&tenants, 1);
 }
 
 static void tell_fronts(struct metrics *metrics)

@@ -22,6 +22,7 @@ static const char usage_text[] =
 	"  top [-d SECONDS] [-n COUNT]  rates, again and again\n"
 	"  ports                        network ports\n"
 	"  workers                      worker threads\n"
+	"  tenants                      allocations and traffic of each tenant\n"
 	"  peers                        other relays, and the trunks to them\n"
 	"  mesh                         what this relay knows of all others\n"
 	"  circuits                     circuits that lead through this relay\n"
@@ -56,7 +57,7 @@ static const char usage_text[] =
 	"                               propose a configuration for this machine; --write: save "
 	"it;\n"
 	"                               --cards: give whole NICs to the relay\n"
-	"  credential NAME [--lifetime SECONDS] [--file FILE]\n"
+	"  credential NAME [--tenant TENANT] [--lifetime SECONDS] [--file FILE]\n"
 	"                               make a time-limited credential for a test\n"
 	"  report [OUT] [--file FILE]   write a text file for somebody who helps: checks, "
 	"counters,\n"
@@ -92,7 +93,7 @@ enum {
 	TAKES_TOKEN = 16,
 	TAKES_FILE = 32,
 	TAKES_SETUP = 64,
-	TAKES_LIFETIME = 128,
+	TAKES_CREDENTIAL = 128,
 	TAKES_REPLACE = 256,
 	TAKES_IMAGE = 512,
 };
@@ -252,6 +253,7 @@ static const struct verb verbs[] = {
 	{"top", TAKES_RATES, false, read_no_words, .run = relayctl_top},
 	{"ports", 0, false, read_no_words, .run = relayctl_ports},
 	{"workers", 0, false, read_no_words, .run = relayctl_workers},
+	{"tenants", .read_words = read_no_words, .service = "turn", .table = "tenants"},
 	{"peers", .read_words = read_no_words, .service = "mesh", .table = "peers"},
 	{"mesh", .read_words = read_no_words, .service = "mesh", .table = "figures"},
 	{"circuits", .read_words = read_no_words, .service = "onion", .table = "circuits"},
@@ -265,7 +267,7 @@ static const struct verb verbs[] = {
 	{"service", 0, false, read_all_words, .run = relayctl_service},
 	{"setup", TAKES_SETUP | TAKES_REPLACE | TAKES_FILE, true, read_all_words,
 		.run = relayctl_setup},
-	{"credential", TAKES_LIFETIME | TAKES_FILE, true, read_credential_words,
+	{"credential", TAKES_CREDENTIAL | TAKES_FILE, true, read_credential_words,
 		.run = relayctl_credential},
 	{"report", TAKES_FILE, true, read_report_words, .run = relayctl_report},
 	{"image", TAKES_IMAGE, false, read_image_words, .run = relayctl_image},
@@ -336,6 +338,7 @@ enum {
 	OPTION_CARDS,
 	OPTION_EXTERNAL,
 	OPTION_LIFETIME,
+	OPTION_TENANT,
 	OPTION_NO_RESTART,
 };
 
@@ -360,6 +363,7 @@ static int read_options(int argc, char **argv, struct relayctl_options *options,
 		{"cards", no_argument, NULL, OPTION_CARDS},
 		{"external", required_argument, NULL, OPTION_EXTERNAL},
 		{"lifetime", required_argument, NULL, OPTION_LIFETIME},
+		{"tenant", required_argument, NULL, OPTION_TENANT},
 		{"no-restart", no_argument, NULL, OPTION_NO_RESTART},
 		{0},
 	};
@@ -450,7 +454,11 @@ static int read_options(int argc, char **argv, struct relayctl_options *options,
 				return wrong_usage(
 					"--lifetime wants seconds from 1 to 31536000", optarg);
 			options->has_lifetime = true;
-			*given |= TAKES_LIFETIME;
+			*given |= TAKES_CREDENTIAL;
+			break;
+		case OPTION_TENANT:
+			options->tenant = optarg;
+			*given |= TAKES_CREDENTIAL;
 			break;
 		case OPTION_NO_RESTART:
 			options->no_restart = true;

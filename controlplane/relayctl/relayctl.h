@@ -40,7 +40,8 @@ struct relayctl_options {
 	const char *const *words; // interfaces; the words behind "service"
 	unsigned word_count;
 	// credential
-	bool has_lifetime; // --lifetime
+	const char *tenant; // --tenant; NULL: none
+	bool has_lifetime;  // --lifetime
 	unsigned lifetime_s;
 	bool no_restart; // --no-restart
 };

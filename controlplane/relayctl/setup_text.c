@@ -128,7 +128,7 @@ static void make_secret(struct setup *setup)
 
 static void complete_auth(struct setup *setup, const struct config *kept)
 {
-	const bool users = kept->turn.user_count > 0, secrets = kept->turn.secret_count > 0;
+	const bool users = kept->turn.user_count > 0, secrets = config_names_secret(kept);
 	const unsigned others = kept->turn.auth & ~(unsigned)CONFIG_AUTH_STATIC;
 
 	if (kept->turn.auth & CONFIG_AUTH_STATIC && !users && others != 0) {

@@ -194,6 +194,12 @@ static void remove_all(const struct backup *backup)
 		rmdir(backup->path);
 }
 
+static void remind_of_secret(const char *file)
+{
+	if (file[0] != 0)
+		printf("Keep this secret-file yourself: %s\n", file);
+}
+
 static int tell_backup(const struct backup *backup, bool json)
 {
 	if (json)
@@ -207,6 +213,9 @@ static int tell_backup(const struct backup *backup, bool json)
 	     "It has no letters, files and prekeys of people who are away, because a copy of their "
 	     "keys\n"
 	     "would also open what has expired. Use RAID if they must survive a dead disk.");
+	remind_of_secret(backup->config->turn.secret_file);
+	for (unsigned i = 0; i < backup->config->turn.tenant_count; i++)
+		remind_of_secret(backup->config->turn.tenants[i].secret_file);
 	for (unsigned i = 0; i < backup->config->front.certificate_count; i++)
 		printf("Keep this certificate yourself: %s, %s\n",
 			backup->config->front.certificates[i].chain,

@@ -133,6 +133,8 @@ int relayctl_config_check(const struct relayctl_options *options)
 	struct findings findings = {0};
 	int rc = config_load(options->operand, &config, error);
 
+	if (rc == 0)
+		(void)config_read_secrets(config); // a failure is among the warnings
 	if (rc == 0 && !gather(config, &findings)) {
 		rc = -ENOMEM;
 		snprintf(error, sizeof(error), "%s: out of memory while checking it",

@@ -124,6 +124,36 @@ static int print_json(const struct config *config, const struct credential *cred
 		       : RELAYCTL_OK;
 }
 
+// Returns the first secret of the tenant, or without a name the relay's. Complains if there is
+// none.
+static const char *choose_secret(struct config *config, const char *name, const char *file)
+{
+	const bool is_whole = config_read_secrets(config);
+	const struct config_tenant *tenant =
+		name != NULL ? config_tenant_find(config, name, strlen(name)) : NULL;
+
+	if (name == NULL && config->turn.secret_count > 0)
+		return config->turn.secrets[0];
+	if (tenant != NULL && tenant->secret_count > 0)
+		return tenant->secrets[0];
+	if (name != NULL && tenant == NULL) {
+		relayctl_complain(
+			"credential: %s has no tenant %s; \"relayctl tenants\" lists them", file,
+			name);
+	} else if (!is_whole) {
+		relayctl_complain("credential: %s", config->notes.unread_secret);
+	} else if (config->turn.tenant_count > 0) {
+		relayctl_complain(
+			"credential: only tenants have secrets in %s; add --tenant NAME", file);
+	} else {
+		relayctl_complain("credential: there is no secret in %s", file);
+		fputs("Time-limited credentials need [turn] auth = rest and secret = ...; "
+		      "the users of auth = static have their passwords.\n",
+			stderr);
+	}
+	return NULL;
+}
+
 int relayctl_credential(const struct relayctl_options *options)
 {
 	const char *file = options->file != NULL ? options->file : RELAYCTL_CONFIG_FILE;
@@ -141,13 +171,9 @@ int relayctl_credential(const struct relayctl_options *options)
 			file);
 		goto free_config;
 	}
-	if (config->turn.secret_count == 0) {
-		relayctl_complain("credential: there is no secret in %s", file);
-		fputs("Time-limited credentials need [turn] auth = rest and secret = ...; "
-		      "the users of auth = static have their passwords.\n",
-			stderr);
+	const char *secret = choose_secret(config, options->tenant, file);
+	if (secret == NULL)
 		goto free_config;
-	}
 	int length = snprintf(credential.name, sizeof(credential.name), "%" PRIu64 ":%s",
 		credential.expiry_s, options->operand);
 	if (length >= (int)sizeof(credential.name)) {
@@ -155,8 +181,7 @@ int relayctl_credential(const struct relayctl_options *options)
 			options->operand);
 		goto free_config;
 	}
-	stun_rest_password(
-		config->turn.secrets[0], credential.name, (size_t)length, credential.password);
+	stun_rest_password(secret, credential.name, (size_t)length, credential.password);
 	code = options->json ? print_json(config, &credential)
 			     : print_for_people(config, &credential);
 free_config:

@@ -70,6 +70,21 @@ static void know(struct anonymiser *anonymiser, const char *text, const char *la
 	anonymiser_know(anonymiser, text, strlen(text), label);
 }
 
+// Takes a tenant's name, secrets and file. Its limits are of use in a report.
+static void know_tenant(struct anonymiser *anonymiser, char *value)
+{
+	static const char ends[] = " \t\"'\r\n";
+	char *rest = NULL;
+	for (char *word = strtok_r(value, ends, &rest); word; word = strtok_r(NULL, ends, &rest)) {
+		const char *sign = strchr(word, '=');
+		if (!sign)
+			know(anonymiser, word, "name");
+		else if (sign[1] && strncasecmp(word, "quota=", 6) != 0 &&
+			 strncasecmp(word, "bandwidth=", 10) != 0)
+			know(anonymiser, sign + 1, "secret");
+	}
+}
+
 // A line of the file as it stands there, also one that is commented out or wrong.
 static void know_line(struct anonymiser *anonymiser, char *line)
 {
@@ -77,7 +92,7 @@ static void know_line(struct anonymiser *anonymiser, char *line)
 		const char *key, *label;
 	} keys[] = {{"secret", "secret"}, {"user", "secret"}, {"realm", "realm"}, {"name", "name"},
 		{"region", "name"}, {"operator", "name"}, {"relay", "name"}, {"peer", "name"},
-		{"seed", "name"}, {"certificate", "file"}};
+		{"seed", "name"}, {"certificate", "file"}, {"secret-file", "file"}};
 	static const char blank[] = " \t\"'\r\n";
 	char *value = strchr(line, '='), *rest = NULL;
 	if (!value)
@@ -85,6 +100,8 @@ static void know_line(struct anonymiser *anonymiser, char *line)
 	*value++ = 0;
 	line += strspn(line, " \t#;");
 	line[strcspn(line, " \t")] = 0;
+	if (strcasecmp(line, "tenant") == 0)
+		know_tenant(anonymiser, value);
 	for (size_t i = 0; i < sizeof(keys) / sizeof(*keys); i++) {
 		if (strcasecmp(line, keys[i].key) != 0)
 			continue;

@@ -184,6 +184,13 @@ static bool within_quota(struct turn_core *core, const struct turn_request *requ
 		turn_count(core, TURN_COUNTER_over_prefix_quota);
 		return false;
 	}
+	struct tenant *tenant = &core->tenants.list[request->tenant];
+	if (request->tenant_lacks_number ||
+		(tenant->quota != 0 && tenant->allocations >= tenant->quota)) {
+		tenant->refused++;
+		turn_count(core, TURN_COUNTER_over_tenant_quota);
+		return false;
+	}
 	const unsigned total = core->config->turn.total_quota;
 	if (total != 0 && core->allocations.count >= total) {
 		turn_count(core, TURN_COUNTER_over_total_quota);
@@ -214,7 +221,7 @@ static bool install(struct turn_core *core, struct turn_request *request,
 		.server = request->server,
 		.lifetime_ms = request->lifetime_s * 1000,
 		.worker = request->worker,
-		.flags = request->flags};
+		.flags = (uint16_t)(request->flags | request->tenant << API_TENANT_SHIFT)};
 	relayed_endpoints(core, allocation, payload.relayed);
 	memcpy(payload.transaction, request->transaction, STUN_TRANSACTION_LENGTH);
 	request->attempts++;
@@ -265,7 +272,9 @@ static struct turn_allocation *new_allocation(struct turn_core *core, struct tur
 	*allocation = (struct turn_allocation){.credential_tag = request->credential_tag,
 		.prefix_tag = request->prefix_tag,
 		.pool = {TURN_NO_POOL, TURN_NO_POOL},
+		.tenant = request->tenant,
 		.flags = (uint8_t)request->flags};
+	core->tenants.list[allocation->tenant].allocations++;
 	return allocation;
 }
 

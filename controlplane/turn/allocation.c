@@ -58,6 +58,7 @@ void turn_allocation_release(struct turn_core *core, uint64_t id)
 	turn_allocation_release_ports(core, allocation);
 	quota_give(&core->credential_quota, allocation->credential_tag);
 	quota_give(&core->prefix_quota, allocation->prefix_tag);
+	core->tenants.list[allocation->tenant].allocations--;
 	id_table_remove(&core->allocations, id);
 }
 

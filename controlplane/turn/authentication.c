@@ -198,18 +198,75 @@ static bool try_password(const struct attempt *attempt, const char *password, st
 	return false;
 }
 
-static bool try_rest(
-	const struct config *config, const struct attempt *attempt, struct stun_key *key)
+static bool try_secrets(const char (*secrets)[CONFIG_SECRET_SIZE], unsigned count,
+	const struct attempt *attempt, struct stun_key *key)
 {
 	bool found = false;
-	for (unsigned i = 0; i < config->turn.secret_count && !found; i++) {
+	for (unsigned i = 0; i < count && !found; i++) {
 		char password[29];
-		stun_rest_password(
-			config->turn.secrets[i], attempt->name, attempt->name_length, password);
+		stun_rest_password(secrets[i], attempt->name, attempt->name_length, password);
 		found = try_password(attempt, password, key);
 		sodium_memzero(password, sizeof(password));
 	}
 	return found;
+}
+
+struct tenant_attempt {
+	const struct config *config;
+	const struct attempt *attempt;
+	struct authentication_result *result;
+};
+
+static bool try_tenant(const struct tenant_attempt *of, const struct config_tenant *tenant)
+{
+	if (tenant == NULL ||
+		!try_secrets(tenant->secrets, tenant->secret_count, of->attempt, &of->result->key))
+		return false;
+	of->result->tenant = tenant;
+	return true;
+}
+
+static bool try_tenant_at(void *context, unsigned place)
+{
+	const struct tenant_attempt *of = context;
+	return try_tenant(of, &of->config->turn.tenants[place]);
+}
+
+// Returns the tenant of a user "NAME@TENANT", or NULL.
+static const struct config_tenant *named_tenant(
+	const struct config *config, const struct rest_name *rest)
+{
+	const char *at = memrchr(rest->user, '@', rest->user_length);
+	return at ? config_tenant_find(
+			    config, at + 1, (size_t)(rest->user + rest->user_length - at - 1))
+		  : NULL;
+}
+
+// Tries the likely secrets, then searches all tenants. Only a client that receives at its source
+// may cause a search, so that needs a fresh nonce.
+static bool try_rest(struct tenant_attempt *of, const struct authentication_input *input,
+	const struct rest_name *rest, bool fresh)
+{
+	const struct config *config = of->config;
+
+	if (try_tenant(of, input->allocation_tenant) ||
+		try_secrets(config->turn.secrets, config->turn.secret_count, of->attempt,
+			&of->result->key))
+		return true;
+	if (config->turn.tenant_count == 0)
+		return false;
+	if (!fresh) {
+		of->result->error = 438;
+		return false;
+	}
+	if (try_tenant(of, named_tenant(config, rest)))
+		return true;
+	const int place = tenant_search_run(input->tenant_search, config->turn.tenant_count,
+		input->prefix_tag, input->now_ms, try_tenant_at, of);
+	of->result->search_rationed = place == -EAGAIN;
+	if (of->result->search_rationed)
+		of->result->error = AUTHENTICATION_LATER;
+	return place >= 0;
 }
 
 // The key of a token's user; false with result->error told otherwise.
@@ -287,6 +344,7 @@ static bool identify(const struct authentication *authentication,
 		compare_names(attempt->name, attempt->name_length, output->own_user,
 			strlen(output->own_user)) == 0) {
 		result->failure = AUTHENTICATION_WRONG_PASSWORD;
+		result->is_probe = true;
 		return try_password(attempt, output->own_password, &result->key);
 	}
 	if ((config->turn.auth & CONFIG_AUTH_TOKEN) != 0 && input->tokens->output->tokens.key &&
@@ -302,7 +360,7 @@ static bool identify(const struct authentication *authentication,
 		!rest_name_parse(attempt->name, attempt->name_length, &rest))
 		return false;
 	result->failure = AUTHENTICATION_WRONG_PASSWORD;
-	if (!try_rest(config, attempt, &result->key))
+	if (!try_rest(&(struct tenant_attempt){config, attempt, result}, input, &rest, fresh))
 		return false;
 	result->rest_user = rest.user;
 	result->rest_user_length = rest.user_length;

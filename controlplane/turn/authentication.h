@@ -15,6 +15,7 @@
 #include "lib/config/config.h"
 #include "lib/wire/stun.h"
 #include "lib/wire/stun_integrity.h"
+#include "controlplane/turn/tenant_search.h"
 
 struct authentication_user; // a static user and their USERHASH
 
@@ -45,6 +46,8 @@ struct authentication_input {
 	// and the tag of the client's prefix.
 	bool own_allocation;
 	uint64_t prefix_tag;
+	struct tenant_search *tenant_search;
+	const struct config_tenant *allocation_tenant; // of the 5-tuple's allocation; NULL: none
 };
 
 enum { AUTHENTICATION_LATER = 1 };
@@ -79,6 +82,9 @@ struct authentication_result {
 	// Of a REST credential also the user it was made for, whatever its expiry; else NULL.
 	const char *rest_user;
 	size_t rest_user_length;
+	const struct config_tenant *tenant; // whose secret made it; NULL: none
+	bool is_probe;                      // the relay's own client
+	bool search_rationed;               // the cause of AUTHENTICATION_LATER
 };
 
 // 0 or -ENOMEM. config outlives it.

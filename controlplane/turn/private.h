@@ -26,6 +26,7 @@ enum {
 struct turn_allocation {
 	uint64_t credential_tag, prefix_tag;
 	uint16_t port[2]; // [0] IPv4, [1] IPv6; meaningless without a pool
+	uint16_t tenant;  // its number
 	uint8_t pool[2];  // index into pools, or TURN_NO_POOL
 	uint8_t flags;    // API_ALLOCATION_*
 	uint8_t round;    // the last snapshot that knew it; 0: the dataplane has not answered yet
@@ -83,6 +84,8 @@ struct turn_core {
 	uint64_t counters[TURN_COUNTER_COUNT];
 	uint64_t refusals[TURN_REFUSALS]; // turn_core_refusals
 	struct turn_history history;
+	struct tenants tenants;
+	struct tenant_search tenant_search;
 };
 
 // A punted request being looked at, with what it was parsed into.

@@ -48,7 +48,9 @@ void turn_core_snapshot_item(struct turn_core *core, const struct api_snapshot_i
 		.prefix_tag = item->prefix_tag,
 		.pool = {TURN_NO_POOL, TURN_NO_POOL},
 		.flags = (uint8_t)item->flags,
+		.tenant = item->flags >> API_TENANT_SHIFT,
 		.round = core->round};
+	core->tenants.list[allocation->tenant].allocations++;
 	// Without memory to count it, it is nobody's, so that nothing is given back for it later.
 	if (!quota_take_both(&core->credential_quota, item->credential_tag, &core->prefix_quota,
 		    item->prefix_tag))
@@ -122,5 +124,7 @@ void turn_core_snapshot_end(struct turn_core *core, uint64_t now_ms)
 	}
 	id_table_free(&core->ended);
 	core->counting = false;
+	if (!core->ready)
+		tenants_assign(&core->tenants, core->config);
 	core->ready = true;
 }

@@ -88,6 +88,7 @@ static void forget_allocations(struct turn_core *core)
 	quota_clear(&core->credential_quota);
 	quota_clear(&core->prefix_quota);
 	turn_in_flight_clear(&core->in_flight);
+	memset(&core->tenants, 0, sizeof(core->tenants));
 }
 
 void turn_core_connected(struct turn_core *core, const struct api_hello_answer *hello)
@@ -116,6 +117,16 @@ void turn_core_local_addresses(
 const struct peer_lists *turn_core_peer_lists(const struct turn_core *core)
 {
 	return &core->peers.lists;
+}
+
+const struct tenants *turn_core_tenants(const struct turn_core *core)
+{
+	return &core->tenants;
+}
+
+void turn_core_tenant_item(struct turn_core *core, const struct api_tenant *item)
+{
+	tenants_learn(&core->tenants, item, !core->ready);
 }
 
 void turn_core_drain(struct turn_core *core, bool on)
@@ -166,7 +177,8 @@ static bool names_owner(const struct turn_core *core, const struct turn_call *ca
 // A user gets new REST credentials as often as they like: all of them count as one. An allocation
 // may also be tagged with the whole name alone, and stays its credential's.
 static uint64_t credential_tag(const struct turn_core *core,
-	const struct api_allocation_context *context, const struct authentication_result *result)
+	const struct api_allocation_context *context, const struct authentication_result *result,
+	uint16_t tenant)
 {
 	uint64_t whole = turn_tag(core, TURN_TAG_CREDENTIAL, result->name, result->name_length);
 	if (result->rest_user == NULL ||
@@ -174,8 +186,37 @@ static uint64_t credential_tag(const struct turn_core *core,
 		return whole;
 	uint64_t user =
 		turn_tag(core, TURN_TAG_REST_USER, result->rest_user, result->rest_user_length);
+	user ^= tenant; // two tenants may have users of one name
 	uint64_t tag = (user & TURN_TAG_USER_BITS) | (whole & ~TURN_TAG_USER_BITS);
 	return tag == 0 ? 1 : tag;
+}
+
+// Returns the configured tenant of the allocation that a request came over, or NULL.
+static const struct config_tenant *allocation_tenant(
+	const struct turn_core *core, const struct api_allocation_context *context)
+{
+	const unsigned number = context->flags >> API_TENANT_SHIFT;
+	return core->tenants.list[number].is_configured
+		       ? &core->config->turn.tenants[core->tenants.places[number]]
+		       : NULL;
+}
+
+// Sets the request's tenant. An allocation keeps its own, so that a call goes on when its secret
+// moves to another tenant.
+static void choose_tenant(const struct turn_core *core, struct turn_call *call,
+	const struct authentication_result *result)
+{
+	struct turn_request *request = &call->request;
+
+	if (call->context->allocation_id != 0) {
+		request->tenant = call->context->flags >> API_TENANT_SHIFT;
+	} else if (result->tenant != NULL) {
+		request->tenant =
+			core->tenants.numbers[result->tenant - core->config->turn.tenants];
+		request->tenant_lacks_number = request->tenant == API_TENANT_NONE;
+	} else if (result->is_probe) {
+		request->tenant = API_TENANT_PROBE;
+	}
 }
 
 static void count_refused(struct turn_core *core, enum authentication_failure failure)
@@ -209,8 +250,11 @@ static bool authenticate(struct turn_core *core, struct turn_call *call, uint64_
 		.server = &request->server,
 		.now_ms = call->now_ms,
 		.wall_s = wall_s,
-		.tokens = &core->tokens};
-	if ((core->config->turn.auth & CONFIG_AUTH_TOKEN) != 0) {
+		.tokens = &core->tokens,
+		.tenant_search = &core->tenant_search,
+		.allocation_tenant = allocation_tenant(core, call->context)};
+	if ((core->config->turn.auth & CONFIG_AUTH_TOKEN) != 0 ||
+		core->config->turn.tenant_count > 0) {
 		input.own_allocation = names_owner(core, call);
 		input.prefix_tag = turn_prefix_tag(core, &request->client.address);
 	}
@@ -227,7 +271,9 @@ static bool authenticate(struct turn_core *core, struct turn_call *call, uint64_
 		request->by_token = result.by_token;
 		request->key_id = result.key_id;
 		memcpy(request->nonce, result.nonce, sizeof(request->nonce));
-		request->credential_tag = credential_tag(core, call->context, &result);
+		choose_tenant(core, call, &result);
+		request->credential_tag =
+			credential_tag(core, call->context, &result, request->tenant);
 		if (result.endless && request->method == STUN_ALLOCATE)
 			turn_count(core, TURN_COUNTER_endless_credentials);
 		// A credential that was good when the allocation was made goes on serving it, and
@@ -244,7 +290,8 @@ static bool authenticate(struct turn_core *core, struct turn_call *call, uint64_
 	}
 	stun_key_wipe(&result.key);
 	if (result.error == AUTHENTICATION_LATER)
-		turn_count(core, TURN_COUNTER_token_rationed);
+		turn_count(core, result.search_rationed ? TURN_COUNTER_tenant_search_rationed
+							: TURN_COUNTER_token_rationed);
 	else if (result.error == 400)
 		turn_reply_error(core, request, 400);
 	else if (result.error != 0)

@@ -10,6 +10,7 @@
 #include "lib/config/config.h"
 #include "lib/net/peer_lists.h"
 #include "lib/net/port_set.h"
+#include "controlplane/turn/tenants.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -71,6 +72,11 @@ void turn_change_free(struct turn_change *change);
 
 // Returns the rules about peers that are in force.
 const struct peer_lists *turn_core_peer_lists(const struct turn_core *core);
+
+// Returns the tenants. They have their numbers from the end of the first snapshot on.
+const struct tenants *turn_core_tenants(const struct turn_core *core);
+// Takes an item of API_TENANTS. The first list has to come before the end of the first snapshot.
+void turn_core_tenant_item(struct turn_core *core, const struct api_tenant *item);
 
 // A (new) dataplane connection: the key for quota tags, number of workers. Another dataplane than
 // before has other allocations: what is known is dropped. A snapshot follows.
@@ -143,6 +149,8 @@ uint64_t turn_core_tick(struct turn_core *core, uint64_t now_ms);
 	X(over_quota)                                                                              \
 	X(over_prefix_quota)                                                                       \
 	X(over_total_quota)                                                                        \
+	X(over_tenant_quota)                                                                       \
+	X(tenant_search_rationed)                                                                  \
 	X(no_port_ipv4)                                                                            \
 	X(no_port_ipv6)                                                                            \
 	X(over_new_allocations)                                                                    \

@@ -28,6 +28,8 @@ struct turn_request {
 	struct stun_key key;
 	uint64_t credential_tag; // 0: open
 	uint64_t prefix_tag;
+	uint16_t tenant; // its number
+	bool tenant_lacks_number;
 	// A user by token: what an Allocate costs, and whether it was paid.
 	bool by_token, paid;
 	uint32_t key_id;

@@ -79,8 +79,10 @@ static void snapshot_answered(void *context, const struct dataplane_answer *answ
 	bool first = !turn->counted;
 	turn->counted = true;
 	turn_core_snapshot_end(turn->core, now_ms());
-	if (first)
+	if (first) {
+		turn_bandwidth_send(turn);
 		turn->context->is_ready(turn->context->node);
+	}
 	if (turn->snapshot_again)
 		snapshot_take(turn);
 }
@@ -163,6 +165,8 @@ static void connected(void *self, const struct api_hello_answer *hello, bool res
 	turn_core_connected(turn->core, hello);
 	// First: its answer makes room for what the snapshot tells.
 	ask(turn, API_GAUGES, gauges_answered);
+	if (!turn_bandwidth_read(turn))
+		dataplane_link_restart(turn->context->link);
 	if (dataplane_link_up(turn->context->link))
 		snapshot_take(turn);
 	turn_core_steering_begin(turn->core);
@@ -220,6 +224,7 @@ static const struct dataplane_event events[] = {
 
 static const struct dataplane_layout answers[] = {
 	DATAPLANE_LIST(API_SNAPSHOT, struct api_snapshot_item),
+	DATAPLANE_LIST(API_TENANTS, struct api_tenant),
 	DATAPLANE_LIST(API_STEERING, struct api_steering),
 	{0},
 };
@@ -257,6 +262,7 @@ static int open_core(struct service_context *context, void **self, char error[SE
 		free(turn);
 		return -ENOMEM;
 	}
+	context->tenants = turn_core_tenants(turn->core);
 	*self = turn;
 	return 0;
 }
@@ -272,7 +278,9 @@ static void free_core(void *self)
 static uint64_t tick(void *self)
 {
 	struct turn_service *turn = self;
-	return turn_core_tick(turn->core, now_ms());
+	const uint64_t core_ms = turn_core_tick(turn->core, now_ms());
+	const uint64_t sums_ms = turn_bandwidth_tick(turn, now_ms());
+	return core_ms < sums_ms ? core_ms : sums_ms;
 }
 
 static int prepare(void *self, char error[SERVICE_ERROR_SIZE])
@@ -291,6 +299,9 @@ static void commit(void *self)
 	turn_core_reconfigure(turn->core, turn->change);
 	turn->change = NULL;
 	review_peers(turn);
+	if (turn->metered) // the last tenant may have gone
+		(void)turn_bandwidth_read(turn);
+	turn_bandwidth_send(turn);
 }
 
 static void abandon(void *self)
@@ -341,8 +352,14 @@ static void warn(const void *self, struct warnings *warnings)
 	if (dataplane_link_up(turn->context->link) && !turn->counted)
 		status_tell(warnings, LOG_INFO,
 			"the dataplane's live allocations are still being counted");
+	turn_bandwidth_warn(turn, warnings);
 	turn_warnings_gather(turn->core, turn->context->config, warnings);
 }
+
+static const struct service_verb verbs[] = {
+	{.name = "tenants", .is_table = true, .run = turn_bandwidth_table},
+	{0},
+};
 
 const struct service turn_service = {
 	.name = "turn",
@@ -361,6 +378,7 @@ const struct service turn_service = {
 	.prepare = prepare,
 	.commit = commit,
 	.abandon = abandon,
+	.verbs = verbs,
 	.counters = counters,
 	.status = status,
 	.warn = warn,

@@ -11,11 +11,27 @@ struct turn_service {
 	struct turn_core *core;
 	struct turn_change *change; // prepared; NULL: none
 	bool snapshot_running, snapshot_again;
-	bool counted;    // the first snapshot of this connection is complete
-	bool review_due; // the link was too busy for the rules about peers
+	bool counted;         // the first snapshot of this connection is complete
+	bool review_due;      // the link was too busy for the rules about peers
+	bool limits_due;      // the dataplane lacks the present limits
+	bool metered;         // it was told that there are tenants
+	bool reading_tenants; // API_TENANTS is in flight
+	uint64_t tenants_due_ms;
 	uint64_t resyncs;
 };
 
 // Users by token, for struct turn_output, whose context is a struct turn_service; empty without a
 // store.
 struct turn_tokens turn_service_tokens(const struct turn_service *turn);
+
+// Asks the dataplane for the names and sums of its tenants. Returns false if the link is too busy.
+bool turn_bandwidth_read(struct turn_service *turn);
+// Sends the limits and tenants. If that is not possible yet, it sets limits_due.
+void turn_bandwidth_send(struct turn_service *turn);
+// Keeps the sums fresh. Returns ms until it wants to be called again.
+uint64_t turn_bandwidth_tick(struct turn_service *turn, uint64_t now_ms);
+// Warns if the limits are not in force.
+void turn_bandwidth_warn(const struct turn_service *turn, struct warnings *warnings);
+// Answers `relayctl tenants`.
+void turn_bandwidth_table(
+	void *self, const struct admin_request *request, struct admin_reply *reply);

@@ -20,6 +20,7 @@
 // the control plane installs; none can be asked for.
 #pragma once
 
+#include "dataplane/api/bandwidth_messages.h"
 #include "dataplane/api/circuit_messages.h"
 #include "dataplane/api/trunk_messages.h"
 #include "lib/net/address.h"
@@ -28,7 +29,7 @@
 #include <stdint.h>
 
 enum {
-	API_VERSION = 8,
+	API_VERSION = 9,
 	API_VERSION_OLDEST = 2,
 	API_DATAGRAM_MAX = 65536,
 	API_PAYLOAD_MAX = 16384,
@@ -70,13 +71,16 @@ enum api_type {
 	API_NEIGHBOUR_WANTED,
 	API_RESYNC, // events were lost: take a snapshot
 	// configuration; control role only
-	API_SETTINGS = 96, // answered once all workers go by it
-	API_CONFIG_KEYS,   // stream of api_config_key
-	API_EXTERNAL_SET,  // struct api_external[API_EXTERNAL_MAX]: replaces all; answered as
-			   // SETTINGS
-	API_PEER_LIST,     // struct api_peer_list
-	API_PEER_REVIEW,   // struct api_peer_review
-	// reading; any role
+	API_SETTINGS = 96,  // answered once all workers go by it
+	API_CONFIG_KEYS,    // stream of api_config_key
+	API_EXTERNAL_SET,   // struct api_external[API_EXTERNAL_MAX]: replaces all; answered as
+			    // SETTINGS
+	API_PEER_LIST,      // struct api_peer_list
+	API_PEER_REVIEW,    // struct api_peer_review
+	API_BANDWIDTH_SET,  // struct api_bandwidth
+	API_TENANT_SET,     // struct api_tenant
+	API_TENANTS,        // stream of api_tenant
+			    // reading; any role
 	API_STEERING = 104, // stream of api_steering
 	// the guard
 	API_GUARD_SET = 80,   // struct api_guard_rule; control role only
@@ -141,6 +145,10 @@ static inline uint32_t api_type_since(uint32_t type)
 	case API_PEER_LIST:
 	case API_PEER_REVIEW:
 		return 8;
+	case API_BANDWIDTH_SET:
+	case API_TENANT_SET:
+	case API_TENANTS:
+		return 9;
 	default:
 		return API_VERSION_OLDEST;
 	}
@@ -188,7 +196,7 @@ struct api_hello_answer {
 static_assert(sizeof(struct api_hello_answer) == 104, "wire");
 
 // Flags of an allocation, chosen by the control plane, given back in every punt's context; the
-// dataplane does not interpret them.
+// dataplane reads only the tenant, from API_TENANT_SHIFT on.
 enum {
 	API_ALLOCATION_HAS_RESERVATION = 1, // EVEN-PORT with R was granted
 	API_ALLOCATION_OPEN = 2,            // made without authentication

@@ -85,6 +85,7 @@ static int make_worker(struct dataplane *dataplane, const struct eal *eal, uint1
 	worker->relay_ports = dataplane->relay_ports;
 	worker->next_hops = dataplane->next_hops;
 	worker->client_index = dataplane->client_index;
+	worker->limits = &dataplane->bandwidth.limits;
 	worker->mappings = mappings_create(dataplane->config->dataplane.allocations,
 		dataplane->config->dataplane.mappings, socket);
 	worker->guard = guard_create(dataplane->config->dataplane.workers, socket);

@@ -19,6 +19,7 @@
 #include "dataplane/table/own_addresses.h"
 #include "dataplane/worker/worker_machine.h"
 #include "lib/config/config.h"
+#include "dataplane/server/bandwidth.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -80,6 +81,7 @@ struct dataplane {
 	bool hugepages;
 	struct drain drain; // main: rw
 	struct peer_review peer_review;
+	struct bandwidth bandwidth; // main: rw; its limits: workers, too
 
 	struct doorbell doorbell; // workers ring it, main waits on it
 	_Atomic bool stop;        // main: rw, workers: ro

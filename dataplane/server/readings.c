@@ -264,6 +264,7 @@ void reading_continue(struct connection *connection)
 		struct api_config_key key;
 		struct api_guard_rule rule;
 		struct api_trunk trunk;
+		struct api_tenant tenant;
 	} item;
 	while (connection_room(connection) >= CONNECTION_ANSWER_RESERVE) {
 		bool more;
@@ -288,6 +289,10 @@ void reading_continue(struct connection *connection)
 		case API_GUARD_RULES:
 			more = guard_rule_at(dataplane, stream->position, &item.rule);
 			size = sizeof(item.rule);
+			break;
+		case API_TENANTS:
+			more = bandwidth_tenant_item(dataplane, &stream->position, &item.tenant);
+			size = sizeof(item.tenant);
 			break;
 		case API_TRUNKS:
 			more = trunk_item(dataplane, &stream->position, &item.trunk);

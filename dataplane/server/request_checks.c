@@ -43,6 +43,10 @@ bool request_size_is_right(const struct api_frame *frame)
 		return frame->size == sizeof(struct api_peer_list);
 	case API_PEER_REVIEW:
 		return frame->size == sizeof(struct api_peer_review);
+	case API_BANDWIDTH_SET:
+		return frame->size == sizeof(struct api_bandwidth);
+	case API_TENANT_SET:
+		return frame->size == sizeof(struct api_tenant);
 	case API_LINK_SET:
 		return frame->size == sizeof(struct api_link_set);
 	case API_LINK_DELETE:
@@ -103,6 +107,7 @@ bool request_size_is_right(const struct api_frame *frame)
 	case API_FRONT_SERVE:
 		return frame->size == sizeof(struct api_front_serve);
 	case API_TRUNKS:
+	case API_TENANTS:
 	case API_GUARD_RULES:
 	case API_GUARD_LIMITS:
 	case API_SNAPSHOT:

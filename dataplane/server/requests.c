@@ -356,6 +356,7 @@ int request_execute(struct connection *connection, const struct api_frame *frame
 	case API_CONFIG_KEYS:
 	case API_GUARD_RULES:
 	case API_TRUNKS:
+	case API_TENANTS:
 		connection->stream =
 			(struct connection_stream){.id = frame->header.id, .type = type};
 		if (type == API_SNAPSHOT)
@@ -378,6 +379,11 @@ int request_execute(struct connection *connection, const struct api_frame *frame
 		return settings(connection, frame);
 	case API_GUARD_LIMITS_SET:
 		return answer(connection, frame, limits(dataplane, frame));
+	case API_BANDWIDTH_SET:
+		bandwidth_set(dataplane, frame->payload);
+		return answer(connection, frame, 0);
+	case API_TENANT_SET:
+		return answer(connection, frame, bandwidth_set_tenant(dataplane, frame->payload));
 	case API_PEER_LIST:
 		return answer(connection, frame, peer_review_stage(dataplane, frame->payload));
 	case API_PEER_REVIEW: {

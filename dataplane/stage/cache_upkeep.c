@@ -5,6 +5,7 @@
 
 #include "dataplane/stage/relay.h"
 #include "dataplane/table/cached_channels.h"
+#include "dataplane/table/meters.h"
 
 enum {
 	STEP_LEAST = 64, // entries of a hurried step
@@ -128,7 +129,8 @@ static void review(struct worker *worker, uint32_t session, enum cache_direction
 	const uint32_t lease = lease_of(m, session, direction, now->tsc);
 	const struct sides sides = sides_of(worker->addresses, s);
 	struct cache_rewrite rewrite;
-	if (lease == 0 || !is_plain(worker, s) ||
+	// The XDP program does not meter, so metered packets have to reach a worker.
+	if (lease == 0 || meter_limits_on(worker->limits) || !is_plain(worker, s) ||
 		!find_rewrite(worker, s, &sides, direction, &rewrite)) {
 		if (channel != NULL)
 			cached_channels_remove(m->cached, channel);

@@ -6,6 +6,7 @@
 #include "dataplane/stage/transmit.h"
 #include "lib/wire/channel_data.h"
 #include "lib/wire/headers_plain.h"
+#include "dataplane/stage/meter.h"
 
 // What goes and what comes under the checksum: the channel's constant part, its length, the padding
 // that does not travel on, and by how much the datagram gets shorter, which is there twice.
@@ -110,6 +111,7 @@ static __attribute__((noinline)) void forward_unusual(
 	uint32_t checksum = outgoing_checksum(s, pass_frame(pass, at), h, data, worker);
 	worker->stats.event[EVENT_relayed_to_peer_packets]++;
 	worker->stats.event[EVENT_relayed_to_peer_bytes] += data->length;
+	meter_charge_one(pass, mappings_slot(s->handle), API_TO_PEER, data->length);
 	relay_send(pass, pass->burst.mbufs[at], &path, checksum);
 }
 
@@ -130,6 +132,7 @@ static __attribute__((noinline)) void forward(
 	bool usual = s->relay & SESSION_PEER_IPV6 ? forward_usual(pass, at, s, &data, NET_IPV6)
 						  : forward_usual(pass, at, s, &data, NET_IPV4);
 	if (__builtin_expect(usual, 1)) {
+		meter_charge_one(pass, mappings_slot(s->handle), API_TO_PEER, data.length);
 		tally->packets++;
 		tally->bytes += data.length;
 	} else {
@@ -137,7 +140,8 @@ static __attribute__((noinline)) void forward(
 	}
 }
 
-void stage_client_to_peer(struct pass *pass)
+// metered: a constant, so that the loop without limits has no trace of them.
+static inline __attribute__((always_inline)) void forward_all(struct pass *pass, bool metered)
 {
 	struct worker *worker = pass->burst.worker;
 	struct session *sessions = worker->mappings->sessions;
@@ -145,15 +149,26 @@ void stage_client_to_peer(struct pass *pass)
 	const unsigned count = flow->count, plain = pass->plain[PASS_CHANNEL_DATA];
 	struct relay_tally tally = {.packets = plain};
 	mappings_compare(worker->mappings, flow, MAPPINGS_CHANNELS);
+	struct meter_accounts accounts[BURST_MAX];
+	if (metered)
+		meter_find_all(pass, sessions, flow, API_TO_PEER, accounts);
 	for (unsigned i = 0; i < count; i++) {
 		const uint32_t index = flow->session[i];
 		const unsigned at = flow->at[i];
+		if (metered && index != MAPPINGS_NONE &&
+			!meter_admit(pass, at, accounts[i], API_TO_PEER)) {
+			tally.packets -= i < plain;
+			continue;
+		}
 		if (__builtin_expect(i < plain, 1)) {
 			int length = index == MAPPINGS_NONE
 					     ? -1
 					     : forward_plain(pass, at, &sessions[index]);
 			if (__builtin_expect(length >= 0, 1)) {
 				tally.bytes += (unsigned)length;
+				if (metered)
+					meter_charge(
+						pass, accounts[i], API_TO_PEER, (unsigned)length);
 				continue;
 			}
 			tally.packets--;
@@ -165,4 +180,17 @@ void stage_client_to_peer(struct pass *pass)
 			relay_no_channel(pass, at);
 	}
 	relay_count(worker, &tally, EVENT_relayed_to_peer_packets, EVENT_relayed_to_peer_bytes);
+}
+
+static __attribute__((noinline)) void forward_metered(struct pass *pass)
+{
+	forward_all(pass, true);
+}
+
+void stage_client_to_peer(struct pass *pass)
+{
+	if (pass->meter.meters)
+		forward_metered(pass);
+	else
+		forward_all(pass, false);
 }

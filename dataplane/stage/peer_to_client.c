@@ -10,6 +10,7 @@
 #include "dataplane/table/own_addresses.h"
 #include "lib/wire/channel_data.h"
 #include "lib/wire/headers_plain.h"
+#include "dataplane/stage/meter.h"
 
 // From the received checksum to the outgoing one. goes, comes: sums of what differs.
 static uint32_t outgoing_checksum(struct worker *worker, const uint8_t *frame,
@@ -22,8 +23,10 @@ static uint32_t outgoing_checksum(struct worker *worker, const uint8_t *frame,
 	return relay_checksum_update(received, goes, comes);
 }
 
-static void count_relayed(struct worker *worker, unsigned bytes)
+static void count_relayed(const struct pass *pass, uint32_t slot, unsigned bytes)
 {
+	struct worker *worker = pass->burst.worker;
+	meter_charge_one(pass, slot, API_TO_CLIENT, bytes);
 	worker->stats.event[EVENT_relayed_to_client_packets]++;
 	worker->stats.event[EVENT_relayed_to_client_bytes] += bytes;
 }
@@ -120,7 +123,7 @@ static __attribute__((noinline)) void by_channel_unusual(
 	uint8_t *frame = pass_frame(pass, at);
 	channel_checksum_parts(s, length, &goes, &comes);
 	uint32_t checksum = outgoing_checksum(worker, frame, h, path.packet.family, goes, comes);
-	count_relayed(worker, length);
+	count_relayed(pass, mappings_slot(s->handle), length);
 	channel_data_write_header(frame + path.payload_offset, s->channel, (uint16_t)length);
 	relay_send(pass, pass->burst.mbufs[at], &path, checksum);
 }
@@ -154,7 +157,7 @@ static bool enclose(struct rte_mbuf *mbuf, struct relay_path *path, const uint8_
 	return true;
 }
 
-static void by_indication(struct pass *pass, unsigned at, struct allocation *a)
+static void by_indication(struct pass *pass, unsigned at, struct allocation *a, uint32_t slot)
 {
 	struct worker *worker = pass->burst.worker;
 	struct mappings *m = worker->mappings;
@@ -184,7 +187,7 @@ static void by_indication(struct pass *pass, unsigned at, struct allocation *a)
 			 checksum_sum(prefix, prefix_length);
 	uint32_t checksum =
 		outgoing_checksum(worker, pass_frame(pass, at), h, d->family, goes, comes);
-	count_relayed(worker, length);
+	count_relayed(pass, slot, length);
 	struct rte_mbuf *mbuf = pass->burst.mbufs[at];
 	if (enclose(mbuf, &path, prefix, prefix_length, length, padding))
 		relay_send(pass, mbuf, &path, checksum);
@@ -210,8 +213,8 @@ static void without_channel(struct pass *pass, unsigned at, bool hand_off)
 	if (p == NULL || (p->peer_ours == PEER_OURS && !relay_ports_contains(worker->relay_ports,
 							       pass->own[at], h->source_port)))
 		pass_drop(pass, at, DROP_no_permission);
-	else
-		by_indication(pass, at, a);
+	else if (meter_admit_one(pass, at, slot, API_TO_CLIENT))
+		by_indication(pass, at, a, slot);
 }
 
 static __attribute__((noinline)) void forward(
@@ -237,6 +240,7 @@ static __attribute__((noinline)) void forward(
 	bool usual = s->relay & SESSION_CLIENT_IPV6 ? forward_usual(pass, at, s, NET_IPV6)
 						    : forward_usual(pass, at, s, NET_IPV4);
 	if (__builtin_expect(usual, 1)) {
+		meter_charge_one(pass, mappings_slot(s->handle), API_TO_CLIENT, length);
 		tally->packets++;
 		tally->bytes += length;
 	} else {
@@ -244,7 +248,9 @@ static __attribute__((noinline)) void forward(
 	}
 }
 
-void stage_peer_to_client(struct pass *pass, bool hand_off)
+// metered: a constant, so that the loop without limits has no trace of them.
+static inline __attribute__((always_inline)) void forward_all(
+	struct pass *pass, bool hand_off, bool metered)
 {
 	struct worker *worker = pass->burst.worker;
 	const struct session *sessions = worker->mappings->sessions;
@@ -252,15 +258,26 @@ void stage_peer_to_client(struct pass *pass, bool hand_off)
 	const unsigned count = flow->count, plain = pass->plain[PASS_PEER];
 	struct relay_tally tally = {.packets = plain};
 	mappings_compare(worker->mappings, flow, MAPPINGS_PEERS);
+	struct meter_accounts accounts[BURST_MAX];
+	if (metered)
+		meter_find_all(pass, sessions, flow, API_TO_CLIENT, accounts);
 	for (unsigned i = 0; i < count; i++) {
 		const uint32_t index = flow->session[i];
 		const unsigned at = flow->at[i];
+		if (metered && index != MAPPINGS_NONE &&
+			!meter_admit(pass, at, accounts[i], API_TO_CLIENT)) {
+			tally.packets -= i < plain;
+			continue;
+		}
 		if (__builtin_expect(i < plain, 1)) {
 			int length = index == MAPPINGS_NONE
 					     ? -1
 					     : forward_plain(pass, at, &sessions[index]);
 			if (__builtin_expect(length >= 0, 1)) {
 				tally.bytes += (unsigned)length;
+				if (metered)
+					meter_charge(
+						pass, accounts[i], API_TO_CLIENT, (unsigned)length);
 				continue;
 			}
 			tally.packets--;
@@ -269,4 +286,17 @@ void stage_peer_to_client(struct pass *pass, bool hand_off)
 		forward(pass, at, index, hand_off, &tally);
 	}
 	relay_count(worker, &tally, EVENT_relayed_to_client_packets, EVENT_relayed_to_client_bytes);
+}
+
+static __attribute__((noinline)) void forward_metered(struct pass *pass, bool hand_off)
+{
+	forward_all(pass, hand_off, true);
+}
+
+void stage_peer_to_client(struct pass *pass, bool hand_off)
+{
+	if (pass->meter.meters)
+		forward_metered(pass, hand_off);
+	else
+		forward_all(pass, hand_off, false);
 }

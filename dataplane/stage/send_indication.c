@@ -7,6 +7,7 @@
 #include "dataplane/stage/relay.h"
 #include "dataplane/table/own_addresses.h"
 #include "lib/wire/stun.h"
+#include "dataplane/stage/meter.h"
 
 struct send_parts {
 	struct net_endpoint peer;
@@ -93,6 +94,8 @@ static void forward(struct pass *pass, unsigned at, struct allocation *a, uint32
 			pass_drop(pass, at, DROP_no_permission);
 		return;
 	}
+	if (!meter_admit_one(pass, at, slot, API_TO_PEER))
+		return;
 	struct permission *permission = &m->permissions[index];
 	struct relay_path path = {
 		.packet =
@@ -117,6 +120,7 @@ static void forward(struct pass *pass, unsigned at, struct allocation *a, uint32
 	uint32_t checksum = outgoing_checksum(worker, frame, h, &parts, &path.packet);
 	worker->stats.event[EVENT_relayed_to_peer_packets]++;
 	worker->stats.event[EVENT_relayed_to_peer_bytes] += parts.length;
+	meter_charge_one(pass, slot, API_TO_PEER, parts.length);
 	relay_send(pass, pass->burst.mbufs[at], &path, checksum);
 }
 

@@ -26,7 +26,8 @@
 	X(trunk_malformed) X(trunk_not_for_us) X(trunk_cookie) X(trunk_unknown) X(trunk_forged) X(trunk_replay) \
 	X(trunk_inside) X(trunk_budget) X(trunk_down) X(trunk_room) X(transit_off) X(transit_budget) \
 	X(cell_malformed) X(cell_unknown) X(cell_source) X(cell_replay) X(cell_forged) X(cell_budget) X(cell_not_joined) X(cell_inside) X(cell_room) X(cell_held) \
-	X(front_gone) X(front_malformed) X(front_ring_full)
+	X(front_gone) X(front_malformed) X(front_ring_full) \
+	X(allocation_bandwidth) X(tenant_bandwidth) X(relay_bandwidth)
 
 #define STATS_EVENTS(X) \
 	X(allocations_installed) X(allocations_expired) X(allocations_removed) X(permissions_installed) X(channels_bound) \

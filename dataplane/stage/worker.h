@@ -21,6 +21,7 @@ struct guard;        // table/guard_budgets.h: this worker's budgets
 struct guard_table;  // table/guard_rules.h
 struct leases;       // table/leases.h: shared, main writes
 struct handles;      // table/handles.h: shared
+struct meter_limits; // table/meters.h
 struct native_settings;
 struct node_addresses; // table/own_addresses.h
 struct worker_machine; // worker/worker_machine.h: queues, rings, buffers
@@ -38,6 +39,7 @@ struct worker {
 	struct leases *leases;             // shared
 	struct handles *handles;           // shared
 	const struct native_settings *native; // worker: rw, main: rw before it runs
+	struct meter_limits *limits;          // shared; NULL: none
 	struct rte_mempool *pool;
 	struct stats stats;                   // worker: rw, main: ro
 	bool port_checksums_whole[PORTS_MAX]; // nobody behind it leaves UDP checksums to

@@ -7,6 +7,7 @@
 #include "dataplane/table/memory.h"
 #include "dataplane/table/next_hops.h"
 #include "lib/wire/checksum.h"
+#include "dataplane/table/meters.h"
 
 #include <errno.h>
 
@@ -54,6 +55,7 @@ int allocation_add(struct mappings *m, const struct allocation *from, uint32_t *
 	a->to_client = NEXT_HOP_NONE;
 	a->permissions = a->channels = 0;
 	a->first_permission = a->first_session = MAPPINGS_NONE;
+	m->meters->allocations[index].tenant = a->api_flags >> API_TENANT_SHIFT;
 	count(&m->used_allocations, 1);
 	*slot = index;
 	return 0;
@@ -88,6 +90,7 @@ void allocation_remove(struct mappings *m, uint32_t slot)
 	flow_table_remove(&m->by_id, id_hash(m, a->id), slot);
 	uint32_t generation = a->generation;
 	table_memory_wipe(a, sizeof(*a));
+	table_memory_wipe(&m->meters->allocations[slot], sizeof(struct allocation_meter));
 	table_memory_wipe(&key, sizeof(key));
 	a->generation = generation;
 	pool_give(&m->allocation_pool, slot);

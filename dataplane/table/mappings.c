@@ -5,6 +5,7 @@
 #include "dataplane/table/held.h"
 #include "dataplane/table/memory.h"
 #include "dataplane/table/own_addresses.h"
+#include "dataplane/table/meters.h"
 
 #include <rte_cycles.h>
 
@@ -29,6 +30,11 @@ static void pool_close(struct mappings_pool *pool)
 {
 	table_memory_give(pool->free_indices, pool->size, sizeof(*pool->free_indices));
 	table_memory_give(pool->due, pool->size, sizeof(*pool->due));
+}
+
+static size_t meters_size(unsigned allocations)
+{
+	return sizeof(struct meters) + allocations * sizeof(struct allocation_meter);
 }
 
 struct mappings *mappings_create(unsigned allocations, unsigned entries, int socket)
@@ -61,7 +67,11 @@ struct mappings *mappings_create(unsigned allocations, unsigned entries, int soc
 		mappings_free(m);
 		return NULL;
 	}
-	return m;
+	m->meters = table_pages_take(1, meters_size(allocations));
+	if (m->meters != NULL)
+		return m;
+	mappings_free(m);
+	return NULL;
 }
 
 void mappings_free(struct mappings *m)
@@ -81,6 +91,7 @@ void mappings_free(struct mappings *m)
 	pool_close(&m->session_pool);
 	pool_close(&m->permission_pool);
 	held_free(m->held);
+	table_pages_give(m->meters, 1, meters_size(m->allocation_pool.size));
 	table_memory_give(m, 1, sizeof(*m));
 }
 
@@ -93,6 +104,14 @@ void mappings_usage(const struct mappings *m, struct mappings_usage *out)
 		.allocations_max = m->allocation_pool.size,
 		.neighbours_waited_for = m->held->used,
 	};
+}
+
+void mappings_add_tenant_sums(
+	const struct mappings *m, uint32_t tenant, struct api_tenant_sums *sums)
+{
+	for (unsigned d = 0; d < API_DIRECTIONS; d++)
+		sums->bytes[d] += m->meters->tenants[tenant][d].bytes;
+	sums->dropped += m->meters->dropped[tenant];
 }
 
 uint32_t mappings_find_id(const struct mappings *m, uint64_t id)

@@ -135,6 +135,7 @@ struct mappings_pool {
 
 struct held_packets;
 struct cached_channels;
+struct meters;
 
 struct mappings {
 	struct allocation *allocations;
@@ -149,8 +150,9 @@ struct mappings {
 	struct siphash_key transaction_key; // of Data indications' transaction ids
 	struct keyed_hash_key label_key;    // of IPv6 flow labels; guards nothing else
 	uint64_t transactions;
-	struct held_packets *held;              // packets that wait for a neighbour
-	struct cached_channels *cached;         // NULL: no port has the channel cache
+	struct held_packets *held;      // packets that wait for a neighbour
+	struct cached_channels *cached; // NULL: no port has the channel cache
+	struct meters *meters;
 	const struct node_addresses *addresses; // set with the first install, for snapshots
 	uint16_t worker;
 	// worker: rw, any: ro
@@ -343,6 +345,9 @@ struct mappings_usage {
 };
 // Any thread; a reading may be a burst old.
 void mappings_usage(const struct mappings *mappings, struct mappings_usage *out);
+// Adds what this worker has counted for a tenant. Any thread.
+void mappings_add_tenant_sums(
+	const struct mappings *mappings, uint32_t tenant, struct api_tenant_sums *sums);
 // Walks live allocations for API_SNAPSHOT: writes up to max items from *position on, returns how
 // many; the end is 0 and *position as it was. Bounded work. Owner worker only.
 unsigned mappings_snapshot(const struct mappings *mappings, uint32_t *position,

@@ -105,14 +105,17 @@ static void check_turn(struct config_parser *parser)
 	if (auth == 0 && config->turn.enabled)
 		config_fail_key(parser, CONFIG_KEY(turn.auth),
 			"not given; expected open, or static, rest, token or several");
-	if ((auth & CONFIG_AUTH_REST) && config->turn.secret_count == 0)
+	if ((auth & CONFIG_AUTH_REST) && !config_names_secret(config))
 		config_fail_key(parser, CONFIG_KEY(turn.auth),
 			"rest without a secret; expected at least one secret = line");
 	if ((auth & CONFIG_AUTH_STATIC) && config->turn.user_count == 0)
 		config_fail_key(parser, CONFIG_KEY(turn.auth),
 			"static without a user; expected at least one user = name:password line");
-	if (!(auth & CONFIG_AUTH_REST) && config->turn.secret_count > 0)
-		config_fail_key(parser, CONFIG_KEY(turn.secrets),
+	if (!(auth & CONFIG_AUTH_REST) && config_names_secret(config))
+		config_fail_key(parser,
+			config->turn.secret_count > 0   ? CONFIG_KEY(turn.secrets)
+			: config->turn.tenant_count > 0 ? CONFIG_KEY(turn.tenants)
+							: CONFIG_KEY(turn.secret_file),
 			"given, but auth does not name rest; expected auth = rest, or no secret");
 	if (!(auth & CONFIG_AUTH_STATIC) && config->turn.user_count > 0)
 		config_fail_key(parser, CONFIG_KEY(turn.users),

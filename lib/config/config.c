@@ -123,6 +123,8 @@ static int check_mode(const struct stat *st, const struct config *config, const 
 {
 	bool secret = config->turn.secret_count > 0 || config->turn.user_count > 0;
 
+	for (unsigned i = 0; i < config->turn.tenant_count; i++)
+		secret |= config->turn.tenants[i].secret_count > 0;
 	if (!S_ISREG(st->st_mode))
 		return 0;
 	if (st->st_mode & S_IWOTH) {
@@ -234,6 +236,10 @@ void config_free(struct config *config)
 		sodium_memzero(config->turn.users, CONFIG_USERS_MAX * sizeof(*config->turn.users));
 		free(config->turn.users);
 	}
+	if (config->turn.tenants != NULL)
+		sodium_memzero(config->turn.tenants,
+			config->turn.tenant_count * sizeof(*config->turn.tenants));
+	free(config->turn.tenants);
 	sodium_memzero(config, sizeof(*config));
 	free(config);
 }

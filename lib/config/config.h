@@ -13,6 +13,8 @@ enum {
 	CONFIG_LISTEN_MAX = 16,
 	CONFIG_USERS_MAX = 1024,
 	CONFIG_SECRETS_MAX = 8,
+	CONFIG_TENANTS_MAX = 1024,
+	CONFIG_TENANT_SECRETS_MAX = 2,
 	CONFIG_RULES_MAX = 1024,
 	CONFIG_CORES_MAX = 128,
 	CONFIG_PREFIXES_MAX = 1024,
@@ -94,6 +96,16 @@ struct config_user {
 	char password[CONFIG_SECRET_SIZE]; // empty when hashed
 	bool hashed;                       // given as MD5(name:realm:password), 0x and 32 digits
 	uint8_t key[16];                   // that hash
+};
+
+// A customer with REST secrets of its own. Unused bytes are zero.
+struct config_tenant {
+	char name[CONFIG_NAME_SIZE];
+	char secrets[CONFIG_TENANT_SECRETS_MAX][CONFIG_SECRET_SIZE];
+	char secret_file[CONFIG_PATH_SIZE]; // empty: none
+	unsigned secret_count;
+	unsigned quota;     // allocations; 0: no limit
+	uint64_t bandwidth; // bit/s; 0: no limit
 };
 
 // "NAME REGION KEY ADDRESS...", region - for none.
@@ -181,6 +193,10 @@ struct config {
 		unsigned auth; // set of enum config_auth; not empty if enabled
 		char secrets[CONFIG_SECRETS_MAX][CONFIG_SECRET_SIZE];
 		unsigned secret_count;
+		char secret_file[CONFIG_PATH_SIZE]; // empty: none; see config_read_secrets
+		struct config_tenant *tenants;
+		unsigned tenant_count;
+		uint64_t allocation_bandwidth, bandwidth; // bit/s; 0: no limit
 		struct config_user *users;
 		unsigned user_count;
 		uint16_t channel_last;          // the highest channel number that clients may bind
@@ -288,6 +304,7 @@ struct config {
 	} letters;
 	// Of the file, not of a key.
 	struct {
+		char unread_secret[400]; // the first failure of config_read_secrets; empty: none
 		struct config_note list[CONFIG_NOTES_MAX];
 		unsigned count;
 	} notes;
@@ -314,6 +331,15 @@ int config_parse_incomplete(const char *text, struct config **out, unsigned *lin
 // Reads a file as config_load does, and gives its text in UTF-8 without looking at it. A zero byte
 // becomes another control character. 0 and *out, to be wiped and freed, or as config_load.
 int config_read_file(const char *file, char **out, char error[static CONFIG_ERROR_SIZE]);
+// Adds the secrets of all files that a configuration names. Only programs that check or make
+// credentials call it, once. Returns false if a file is unusable: notes.unread_secret then has the
+// reason, and the other files count.
+bool config_read_secrets(struct config *config);
+// Tells if [turn] has a secret, a file of secrets or a tenant.
+bool config_names_secret(const struct config *config);
+// Returns the tenant of that name, in any letter case, or NULL.
+const struct config_tenant *config_tenant_find(
+	const struct config *config, const char *name, size_t length);
 // Makes a configuration of defaults alone, without ports and addresses. NULL: out of memory.
 struct config *config_usual(void);
 // Wipes secrets, then frees. NULL is fine.

@@ -98,7 +98,7 @@ void config_key_copy(unsigned key, struct config *to, const struct config *from)
 {
 	const struct config_key *row = config_key_row(key);
 
-	assert(key != CONFIG_KEY(turn.users));
+	assert(key != CONFIG_KEY(turn.users) && key != CONFIG_KEY(turn.tenants));
 	if (key == CONFIG_KEY(address.listen))
 		move_external(to, from);
 	copy_part(to, from, &row->value);

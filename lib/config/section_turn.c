@@ -5,6 +5,7 @@
 #include "lib/config/parser.h"
 #include "lib/config/printer.h"
 #include "lib/config/typed.h"
+#include "lib/config/turn_values.h"
 
 #include <sodium.h>
 
@@ -97,22 +98,15 @@ static bool is_sample_secret(struct config_parser *parser, const char *value)
 
 static void add_secret(struct config_parser *parser, const char *secret)
 {
-	struct config *config = parser->config;
+	char copy[CONFIG_SECRET_SIZE];
 
-	if (is_sample_secret(parser, secret))
+	if (is_sample_secret(parser, secret) ||
+		!config_copy(parser, secret, copy, sizeof(copy), "secret"))
 		return;
-	for (unsigned i = 0; i < config->turn.secret_count; i++)
-		if (strcmp(config->turn.secrets[i], secret) == 0) {
-			config_fail(parser, "the same secret twice; expected each once");
-			return;
-		}
-	if (config->turn.secret_count == CONFIG_SECRETS_MAX) {
-		config_fail(parser, "too many; expected at most %d secrets", CONFIG_SECRETS_MAX);
-		return;
-	}
-	if (config_copy(parser, secret, config->turn.secrets[config->turn.secret_count],
-		    CONFIG_SECRET_SIZE, "secret"))
-		config->turn.secret_count++;
+	const char *wrong = config_secret_add(parser->config, NULL, copy);
+	if (wrong != NULL)
+		config_fail(parser, "%s", wrong);
+	sodium_memzero(copy, sizeof(copy));
 }
 
 static void parse_secret(struct config_parser *parser, const char *value)
@@ -189,6 +183,48 @@ static void parse_user(struct config_parser *parser, const char *value)
 	}
 	sodium_memzero(&name, sizeof(name)); // held both when quotes stood around both
 	sodium_memzero(&password, sizeof(password));
+}
+
+static void parse_secret_file(struct config_parser *parser, const char *value)
+{
+	config_secret_file_parse(parser, value, parser->config->turn.secret_file);
+}
+
+static void parse_allocation_bandwidth(struct config_parser *parser, const char *value)
+{
+	config_rate_parse(parser, value, &parser->config->turn.allocation_bandwidth);
+}
+
+static void parse_bandwidth(struct config_parser *parser, const char *value)
+{
+	config_rate_parse(parser, value, &parser->config->turn.bandwidth);
+}
+
+static void print_secret_file(
+	const struct config *config, unsigned item, struct config_printer *out)
+{
+	(void)item;
+	out->text(out, config->turn.secret_file);
+}
+
+static void print_rate(uint64_t rate, struct config_printer *out)
+{
+	char text[CONFIG_PRINTED_SIZE] = "";
+	config_rate_append(text, rate);
+	out->text(out, text);
+}
+
+static void print_allocation_bandwidth(
+	const struct config *config, unsigned item, struct config_printer *out)
+{
+	(void)item;
+	print_rate(config->turn.allocation_bandwidth, out);
+}
+
+static void print_bandwidth(const struct config *config, unsigned item, struct config_printer *out)
+{
+	(void)item;
+	print_rate(config->turn.bandwidth, out);
 }
 
 static void print_realm(const struct config *config, unsigned item, struct config_printer *out)
@@ -334,6 +370,34 @@ static const struct config_key keys[] = {
 			"the sample file, because everybody knows it.",
 	},
 	{
+		.name = "secret-file",
+		CONFIG_OWN(turn.secret_file),
+		.parse = parse_secret_file,
+		.print = print_secret_file,
+		.values = "an absolute path, or the name of a systemd credential",
+		.example = "/etc/blindrelay/secret",
+		.help = "A file with secrets for `auth = rest`, one a line.",
+		.details = "See [secrets in files](tenants.md#keep-secrets-in-files).",
+	},
+	{
+		.name = "tenant",
+		.type = CONFIG_TYPE_OWN,
+		.value = {offsetof(struct config, turn.tenants), sizeof(void *)},
+		.count = CONFIG_PART(turn.tenant_count),
+		.most = CONFIG_TENANTS_MAX,
+		.repeatable = true,
+		.free_text = true,
+		.parse = config_tenant_parse,
+		.print = config_tenant_print,
+		.walk = config_tenant_walk,
+		.values = "`NAME OPTION...`",
+		.example = "acme secret-file=/etc/blindrelay/acme quota=500 bandwidth=200Mbit",
+		.help = "A customer with its own secret for `auth = rest`, its own limits, and its "
+			"own sums of traffic.",
+		.details = "The options are `secret=TEXT`, `secret-file=FILE`, `quota=NUMBER` and "
+			   "`bandwidth=RATE`. See [tenants](tenants.md#add-a-tenant).",
+	},
+	{
 		.name = "user",
 		.type = CONFIG_TYPE_OWN,
 		.value = {offsetof(struct config, turn.users), sizeof(void *)},
@@ -396,6 +460,25 @@ static const struct config_key keys[] = {
 		.help = "Most allocations of all clients together. 0: no limit.",
 		.details = "The relay's own probe takes two of them while `relay-front` serves "
 			   "metrics.",
+	},
+	{
+		.name = "allocation-bandwidth",
+		CONFIG_OWN(turn.allocation_bandwidth),
+		.parse = parse_allocation_bandwidth,
+		.print = print_allocation_bandwidth,
+		.usual = "0",
+		.values = "a rate, like `800kbit` or `2.5Mbit`",
+		.help = "Highest rate of one allocation, in each direction. 0: no limit.",
+		.details = "See [bandwidth limits](tenants.md#limit-bandwidth).",
+	},
+	{
+		.name = "bandwidth",
+		CONFIG_OWN(turn.bandwidth),
+		.parse = parse_bandwidth,
+		.print = print_bandwidth,
+		.usual = "0",
+		.values = "a rate, like `400Mbit` or `10Gbit`",
+		.help = "Highest rate of all allocations together, in each direction. 0: no limit.",
 	},
 	{
 		.name = "default-family",

@@ -74,6 +74,26 @@ static void judge_turn(const struct config *config, struct search *search)
 				label_of_user(search, config, i, label), PASSWORD_ENOUGH);
 }
 
+static void judge_tenants(const struct config *config, struct search *search)
+{
+	const char *first = NULL;
+	unsigned weak = 0;
+
+	if (config->notes.unread_secret[0] != 0)
+		warn(search, "%s", config->notes.unread_secret);
+	for (unsigned t = 0; t < config->turn.tenant_count; t++) {
+		const struct config_tenant *tenant = &config->turn.tenants[t];
+		for (unsigned i = 0; i < tenant->secret_count; i++)
+			if (strlen(tenant->secrets[i]) < SECRET_ENOUGH && weak++ == 0)
+				first = tenant->name;
+	}
+	if (first != NULL)
+		warn(search,
+			"[turn] tenant %s has a secret of fewer than %d bytes (%u such in all), "
+			"which a user can guess: openssl rand -hex 32 makes a good one",
+			first, SECRET_ENOUGH, weak);
+}
+
 static void judge_address(const struct config *config, struct search *search)
 {
 	bool ipv4 = false;
@@ -183,6 +203,7 @@ static void judge_notes(const struct config *config, struct search *search)
 static bool find(const struct config *config, struct search *search)
 {
 	judge_turn(config, search);
+	judge_tenants(config, search);
 	judge_address(config, search);
 	judge_peers(config, search);
 	judge_federation(config, search);

@@ -63,10 +63,16 @@ static void check_turn(const struct config *c)
 {
 	unsigned auth = c->turn.auth;
 
-	require(auth == CONFIG_AUTH_OPEN ||
+	require(auth == CONFIG_AUTH_OPEN || (auth == 0 && !c->turn.enabled) ||
 		(auth != 0 && (auth & ~(unsigned)(CONFIG_AUTH_STATIC | CONFIG_AUTH_REST |
 						  CONFIG_AUTH_TOKEN)) == 0));
-	require((auth & CONFIG_AUTH_REST) ? c->turn.secret_count > 0 : c->turn.secret_count == 0);
+	require(((auth & CONFIG_AUTH_REST) != 0) == config_names_secret(c));
+	for (unsigned i = 0; i < c->turn.tenant_count; i++) {
+		const struct config_tenant *tenant = &c->turn.tenants[i];
+		require(config_tenant_find(c, tenant->name, strlen(tenant->name)) == tenant);
+		require(tenant->secrets[0][0] != 0 || tenant->secret_file[0] != 0);
+		require(tenant->bandwidth == 0 || tenant->bandwidth >= 1000);
+	}
 	require((auth & CONFIG_AUTH_STATIC) ? c->turn.user_count > 0 : c->turn.user_count == 0);
 	for (unsigned i = 0; i < c->turn.user_count; i++)
 		require(c->turn.users[i].name[0] != 0 &&

@@ -5,6 +5,7 @@
 //
 // topic: server
 // wrap: install_execute
+// wrap: mappings_add_tenant_sums
 // wrap: install_addresses
 // wrap: install_end_some
 // wrap: revoke_some
@@ -164,6 +165,16 @@ unsigned __wrap_mappings_snapshot(const struct mappings *mappings, uint32_t *pos
 	for (; count < max && *position < LIVE; count++, (*position)++)
 		memset(&items[count], 1, sizeof(*items));
 	return count;
+}
+
+void __wrap_mappings_add_tenant_sums(
+	const struct mappings *mappings, uint32_t tenant, struct api_tenant_sums *sums);
+void __wrap_mappings_add_tenant_sums(
+	const struct mappings *mappings, uint32_t tenant, struct api_tenant_sums *sums)
+{
+	(void)mappings, (void)sums;
+	if (tenant >= API_TENANTS_MAX)
+		abort();
 }
 
 void __wrap_mappings_usage(const struct mappings *mappings, struct mappings_usage *out);

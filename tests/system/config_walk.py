@@ -6,6 +6,7 @@ out. "@" stands for the lab's folder. Numbers, choices, words and paths get thei
 of its own needs a row in VALUES, and the walk fails without one."""
 import base64
 import json
+import pathlib
 import subprocess
 
 import lab
@@ -15,6 +16,7 @@ SCHEMA = {f"{section} {row['name']}": row
           for section, rows in json.loads(subprocess.check_output([lab.ROOT / "build/config-schema"])).items() for row in rows}
 USERS = "alice:wonderland", "bob:the-builder"
 SECRETS = "queen-of-hearts-and-of-spades", "king-of-clubs-and-of-diamonds"
+REST_KEYS = "turn secret", "turn secret-file", "turn tenant"
 RELAY_SECRETS = bytes([1] * 32), bytes([2] * 32), bytes([3] * 32)  # of other relays
 FIRST, SECOND, THIRD = (base64.b64encode(KeyPair(secret).public).decode() for secret in RELAY_SECRETS)
 FRONT_PORTS, METRICS_PORTS, LETTER_PORTS = (443, 3478, 5349, 8444), (9478, 9479), (8443, 8445)
@@ -29,6 +31,10 @@ VALUES = {
     "turn realm": [None, "one.example", "two.example"],
     "turn auth": ["open", "static", "rest", "token", "static rest", "static rest token"],
     "turn secret": [*SECRETS, "\n".join(SECRETS)],
+    "turn secret-file": [None, "@/walk.secret"],
+    "turn tenant": [None, "one secret=of-the-first-tenant", "two secret=of-the-second-tenant quota=9 bandwidth=1Gbit"],
+    "turn allocation-bandwidth": ["0", "100Mbit"],
+    "turn bandwidth": ["0", "10Gbit"],
     "turn user": [f"{users}\ncaller:on-the-line" for users in (*USERS, "\n".join(USERS))],
     "peers allow": [None, "10.1.0.0/16", "10.1.0.0/16\n10.2.0.1"],
     "peers deny": [None, "11.0.3.0/24", "10.1.0.1\n11.0.3.1-11.0.3.9"],
@@ -91,7 +97,7 @@ def switch(config, keys, random):
     changes = {key: random.choice([value for value in values_of(key, random)
                                    if value_in({key: value}, key) != value_in(config, key)]) for key in keys}
     auth = changes.get("turn auth", config["turn auth"])
-    if "turn user" in keys and "static" not in auth or "turn secret" in keys and "rest" not in auth:
+    if "turn user" in keys and "static" not in auth or set(keys) & set(REST_KEYS) and "rest" not in auth:
         changes["turn auth"] = "static rest" if config["turn auth"] != "static rest" else "static rest token"
     return changes
 
@@ -116,9 +122,12 @@ def read(text, folder):
 def text_of(config, folder):
     """Returns the file. Keys that depend on others are made to agree with them."""
     config = dict(config)
-    for method, key in ("static", "turn user"), ("rest", "turn secret"):
+    for method, key in ("static", "turn user"), *(("rest", key) for key in REST_KEYS):
         if method not in config["turn auth"]:
             config[key] = None
+    if config.get("turn secret-file"):
+        (file := pathlib.Path(folder, "walk.secret")).touch(0o600)
+        file.write_text("a-secret-from-a-file\n")
     if config.get("dataplane cores"):
         config["dataplane cores"] = f"0-{config['dataplane workers']}"
     sections = {}

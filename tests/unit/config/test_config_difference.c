@@ -60,6 +60,11 @@ static const struct change {
 	{"turn", "user", "alice:one", "alice:two", 0},
 	{"turn", "user", "alice:one", "alic:eone", 0},
 	{"turn", "user", NULL, "alice:one", 0},
+	{"turn", "secret-file", "/a", "b", 0},
+	{"turn", "tenant", "a secret=one", "a secret=two", 0},
+	{"turn", "tenant", "a secret=one", "a secret=one quota=1", 0},
+	{"turn", "allocation-bandwidth", "1Mbit", "2Mbit", 0},
+	{"turn", "bandwidth", "5Gbit", "6Gbit", 0},
 	{"turn", "channels", "rfc8656", "rfc5766", 0},
 	{"turn", "max-lifetime", "700", "701", 0},
 	{"turn", "quota", "7", "8", 0},
@@ -329,7 +334,7 @@ static void test_copy(void **state)
 		struct config *before = parse_with(&changes[i], changes[i].before);
 		struct config *after = parse_with(&changes[i], changes[i].after);
 		unsigned key = (unsigned)config_key_find(changes[i].section, changes[i].key);
-		if (strcmp(changes[i].key, "user") != 0) {
+		if (strcmp(changes[i].key, "user") != 0 && strcmp(changes[i].key, "tenant") != 0) {
 			config_key_copy(key, after, before);
 			assert_false(config_key_differs(key, before, after));
 		}

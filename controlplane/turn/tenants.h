@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The tenants of the TURN core, by the numbers that the dataplane knows them by
+// (dataplane/api/bandwidth_messages.h). A removed tenant keeps its number and its sums until
+// another tenant needs the number. No I/O; the event loop's thread.
+#pragma once
+
+#include "dataplane/api/bandwidth_messages.h"
+#include "lib/config/config.h"
+
+struct tenant {
+	char name[API_TENANT_NAME_SIZE]; // empty: the number was never used
+	bool is_configured;
+	uint32_t quota; // 0: no limit
+	uint32_t allocations;
+	uint64_t refused;            // allocations, by the quota
+	struct api_tenant_sums sums; // as the dataplane last told them
+};
+
+// Zeros: there are none.
+struct tenants {
+	struct tenant list[API_TENANTS_MAX];  // by number
+	uint16_t numbers[CONFIG_TENANTS_MAX]; // by place in the configuration; 0: none was free
+	uint16_t places[API_TENANTS_MAX];     // the reverse, where is_configured
+};
+
+// Takes the sums of a tenant. is_first: takes its name, too, because no number was given out yet.
+void tenants_learn(struct tenants *tenants, const struct api_tenant *item, bool is_first);
+// Gives each tenant of the configuration a number. All live allocations must be counted.
+void tenants_assign(struct tenants *tenants, const struct config *config);
+// Tells if a number is worth showing: its tenant is configured, or has left something to bill.
+bool tenant_is_shown(const struct tenant *tenant);

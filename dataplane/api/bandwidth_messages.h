@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Messages about bandwidth limits and tenants; messages.h has the framing and the types.
+//
+// The control plane gives each tenant a number, and puts it into the flags of its allocations. The
+// dataplane keeps the names, so a restarted control plane finds the same numbers. Rates are bit/s
+// in each direction, and 0 is no limit.
+#pragma once
+
+#include <assert.h>
+#include <stdint.h>
+
+enum {
+	API_TENANT_NONE = 0,
+	API_TENANT_PROBE = 1, // the relay's own client, which no limit stops
+	API_TENANT_FIRST = 2,
+	API_TENANTS_MAX = 2048, // numbers; removed tenants keep theirs while they have allocations
+	API_TENANT_SHIFT = 5,   // in an allocation's flags
+	API_TENANT_NAME_SIZE = 64,
+};
+static_assert(API_TENANTS_MAX << API_TENANT_SHIFT == 1 << 16, "all flags name a valid number");
+
+enum api_direction { API_TO_CLIENT, API_TO_PEER, API_DIRECTIONS };
+
+struct api_bandwidth {
+	uint64_t allocation, relay;
+	uint32_t has_tenants; // not 0: count traffic, also without a limit
+	uint32_t reserved;
+};
+static_assert(sizeof(struct api_bandwidth) == 24, "wire");
+
+struct api_tenant_sums {
+	uint64_t bytes[API_DIRECTIONS]; // of relayed payload
+	uint64_t dropped;               // packets, by any of the three limits
+};
+
+// API_TENANT_SET ignores the sums. They begin at 0 when a number gets another name. -EINVAL: the
+// number is out of range, or the name is empty or not terminated.
+struct api_tenant {
+	char name[API_TENANT_NAME_SIZE];
+	uint64_t bandwidth;
+	struct api_tenant_sums sums;
+	uint32_t number;
+	uint32_t reserved;
+};
+static_assert(sizeof(struct api_tenant) == 104, "wire");

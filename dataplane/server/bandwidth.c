@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// See bandwidth.h.
+#include "dataplane/server/bandwidth.h"
+
+#include "dataplane/server/dataplane.h"
+
+#include <errno.h>
+#include <rte_cycles.h>
+#include <string.h>
+
+void bandwidth_set(struct dataplane *dataplane, const void *payload)
+{
+	struct meter_limits *limits = &dataplane->bandwidth.limits;
+	struct api_bandwidth in;
+
+	memcpy(&in, payload, sizeof(in));
+	meter_limit_set(&limits->allocation, in.allocation, rte_get_tsc_hz());
+	meter_limit_set(&limits->relay, in.relay, rte_get_tsc_hz());
+	limits->on = in.allocation || in.relay || in.has_tenants;
+}
+
+static struct api_tenant_sums sums_of(const struct dataplane *dataplane, uint32_t number)
+{
+	struct api_tenant_sums sums = {0};
+
+	for (unsigned w = 0; w < dataplane->worker_count; w++)
+		mappings_add_tenant_sums(dataplane->workers[w]->mappings, number, &sums);
+	return sums;
+}
+
+int bandwidth_set_tenant(struct dataplane *dataplane, const void *payload)
+{
+	struct api_tenant in;
+
+	memcpy(&in, payload, sizeof(in));
+	if (in.number < API_TENANT_FIRST || in.number >= API_TENANTS_MAX || in.name[0] == 0 ||
+		in.name[sizeof(in.name) - 1] != 0)
+		return -EINVAL;
+	struct api_tenant *tenant = &dataplane->bandwidth.tenants[in.number];
+	in.sums = tenant->name[0] == 0 || strcmp(tenant->name, in.name) == 0
+			  ? tenant->sums
+			  : sums_of(dataplane, in.number);
+	*tenant = in;
+	meter_limit_set(
+		&dataplane->bandwidth.limits.tenants[in.number], in.bandwidth, rte_get_tsc_hz());
+	return 0;
+}
+
+bool bandwidth_tenant_item(
+	const struct dataplane *dataplane, uint32_t *number, struct api_tenant *out)
+{
+	while (*number < API_TENANTS_MAX && dataplane->bandwidth.tenants[*number].name[0] == 0)
+		++*number;
+	if (*number >= API_TENANTS_MAX)
+		return false;
+	const struct api_tenant_sums now = sums_of(dataplane, *number);
+	*out = dataplane->bandwidth.tenants[*number];
+	for (unsigned d = 0; d < API_DIRECTIONS; d++)
+		out->sums.bytes[d] = now.bytes[d] - out->sums.bytes[d];
+	out->sums.dropped = now.dropped - out->sums.dropped;
+	return true;
+}

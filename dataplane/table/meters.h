@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The state of bandwidth limits, and the sums of tenants. stage/meter.h works on it.
+//
+// An allocation belongs to one worker, and so do its token buckets. The buckets of a tenant and of
+// the relay are shared. A worker takes about a millisecond's worth from them at once and keeps it
+// as credit, so most packets touch no shared cache line. All buckets run on the TSC and hold a
+// second.
+#pragma once
+
+#include "dataplane/api/bandwidth_messages.h"
+#include "lib/rate/token_bucket.h"
+
+#include <stdatomic.h>
+
+enum {
+	METER_HEADERS =
+		28, // a packet costs these bytes of IPv4 and UDP, too, so empty ones are not free
+	METER_PACE_SHIFT = 20,
+	METER_GRANT_MAX = 1 << 16, // bytes
+};
+
+struct meter_limit {
+	// main: rw, workers: ro
+	_Atomic uint64_t pace;  // cycles a byte << METER_PACE_SHIFT; 0: no limit
+	_Atomic uint32_t grant; // bytes of credit that a worker takes at once
+	// workers: rw
+	_Atomic uint64_t full_at[API_DIRECTIONS]; // as in struct token_bucket
+};
+
+// One for all workers. Zeros: off.
+struct meter_limits {
+	_Atomic bool on;               // main: rw, workers: ro
+	struct meter_limit allocation; // only its pace is used
+	struct meter_limit tenants[API_TENANTS_MAX];
+	struct meter_limit relay;
+};
+
+// It is wiped with its allocation.
+struct allocation_meter {
+	struct token_bucket bucket[API_DIRECTIONS];
+	uint32_t tenant;
+};
+
+struct tenant_meter {
+	int64_t credit; // bytes
+	uint64_t bytes; // worker: rw, main: ro
+};
+
+// One for each worker. Pages that no packet has used take no memory.
+struct meters {
+	struct tenant_meter tenants[API_TENANTS_MAX][API_DIRECTIONS];
+	uint64_t dropped[API_TENANTS_MAX]; // worker: rw, main: ro
+	int64_t relay_credit[API_DIRECTIONS];
+	struct allocation_meter allocations[]; // by slot
+};
+
+// Tells if packets have to be metered. limits may be NULL. Any thread.
+static inline bool meter_limits_on(const struct meter_limits *limits)
+{
+	return limits && atomic_load_explicit(&limits->on, memory_order_relaxed);
+}
+
+// Sets a rate in bit/s; 0: no limit. hz: of the TSC. Main lcore.
+static inline void meter_limit_set(struct meter_limit *limit, uint64_t rate, uint64_t hz)
+{
+	const uint64_t grant = rate / 8000;
+	limit->grant = grant < METER_GRANT_MAX ? (uint32_t)grant + 1 : METER_GRANT_MAX;
+	limit->pace = rate ? (8 * hz << METER_PACE_SHIFT) / rate : 0;
+}

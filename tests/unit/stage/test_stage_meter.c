@@ -1,0 +1,181 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Bandwidth limits and the sums of tenants on a virtual clock, for each kind of TURN data.
+#include "dataplane/table/meters.h"
+#include "tests/unit/fixtures/relay_world.h"
+
+enum {
+	RATE = 1000000,
+	SIZE = 972,
+	EACH_SECOND = RATE / 8 / (SIZE + METER_HEADERS),
+	ACME = 7,
+	OTHER = 8
+};
+
+static struct meter_limits limits;
+
+// An allocation with a channel to the peer's port 5000, and none to 5001. Its id chooses the
+// worker.
+struct call {
+	unsigned id, tenant, family;
+	bool by_indication;
+	enum api_direction direction;
+	unsigned every_ms, size;
+	unsigned relayed; // packets
+};
+
+static void open_calls(const struct call *calls, unsigned count)
+{
+	world_open();
+	memset(&limits, 0, sizeof(limits));
+	limits.on = true;
+	world.workers[0].limits = world.workers[1].limits = &limits;
+	for (const struct call *call = calls; call < calls + count; call++) {
+		struct api_allocation_install a = allocation_for(call->family, call->id);
+		a.worker = call->id % 2;
+		a.client.port = (uint16_t)(40000 + call->id);
+		a.flags = (uint16_t)(call->tenant << API_TENANT_SHIFT);
+		assert_int_equal(install(a.worker, API_ALLOCATION_INSTALL, &a, sizeof(a)), 0);
+		assert_int_equal(
+			install_channel(a.worker, call->id, 0x4001, world_peer[call->family], 5000),
+			0);
+	}
+}
+
+static void send_one(struct call *call)
+{
+	static const uint8_t data[SIZE];
+	uint8_t message[SIZE + 100] = {0};
+	struct frame f = {
+		.source = endpoint(world_peer[call->family], call->by_indication ? 5001 : 5000),
+		.destination = relayed_of_id(call->family, call->id),
+		.payload = message,
+		.length = (uint16_t)call->size};
+
+	if (call->direction == API_TO_PEER) {
+		if (call->by_indication) {
+			struct stun_builder b = stun_begin(
+				message, sizeof(message), STUN_SEND, STUN_INDICATION, data);
+			stun_add_xor_address(&b, STUN_XOR_PEER_ADDRESS, &f.source);
+			stun_add(&b, STUN_DATA_ATTRIBUTE, data, f.length);
+			f.length = (uint16_t)stun_finish(&b);
+		} else {
+			channel_data_write_header(message, 0x4001, f.length);
+			f.length += CHANNEL_DATA_HEADER_LENGTH;
+		}
+		f.source = endpoint(world_client[call->family], (uint16_t)(40000 + call->id));
+		f.destination = endpoint(world_server[call->family], 3478);
+	}
+	world.frame_count = 0;
+	run_on(call->id % 2, frame_make(&f));
+	call->relayed += world.frame_count;
+}
+
+// Sends for three seconds. A full bucket makes that four seconds' worth.
+static void offer(struct call *calls, unsigned count)
+{
+	for (unsigned ms = 0; ms < 3000; ms++, world.now += seconds(1) / 1000)
+		for (unsigned i = 0; i < count; i++)
+			if (ms % calls[i].every_ms == 0)
+				send_one(&calls[i]);
+}
+
+static void assert_limited(unsigned packets)
+{
+	assert_in_range(packets, 4 * EACH_SECOND - 2, 4 * EACH_SECOND + 4);
+}
+
+static struct api_tenant_sums sums_of(unsigned tenant)
+{
+	struct api_tenant_sums sums = {0};
+	for (unsigned w = 0; w < WORLD_WORKERS; w++)
+		mappings_add_tenant_sums(world.workers[w].mappings, tenant, &sums);
+	return sums;
+}
+
+static void an_allocation_gets_its_rate_and_its_neighbour_all(void **state)
+{
+	(void)state;
+	for (unsigned kind = 0; kind < 8; kind++) {
+		const enum api_direction direction = kind >> 2;
+		struct call calls[] = {{2, ACME, kind & 1, kind & 2, direction, 1, SIZE, 0},
+			{4, OTHER, 0, false, direction, 10, SIZE, 0},
+			{2, ACME, kind & 1, false, !direction, 10, SIZE, 0}};
+		open_calls(calls, 2);
+		meter_limit_set(&limits.allocation, RATE, seconds(1));
+		offer(calls, 3);
+		assert_limited(calls[0].relayed);
+		assert_int_equal(calls[1].relayed, 300);
+		assert_int_equal(calls[2].relayed, 300);
+		assert_int_equal(sums_of(ACME).bytes[direction], calls[0].relayed * SIZE);
+		assert_int_equal(sums_of(ACME).dropped, 3000 - calls[0].relayed);
+		const struct stats *stats = &world.workers[0].stats;
+		assert_int_equal(stats->drop[DROP_allocation_bandwidth], 3000 - calls[0].relayed);
+		assert_int_equal(stats->event[EVENT_relayed_to_peer_packets] +
+					 stats->event[EVENT_relayed_to_client_packets],
+			calls[0].relayed + 600);
+		world_close();
+	}
+}
+
+static void workers_share_the_rate_of_a_tenant(void **state)
+{
+	(void)state;
+	struct call calls[] = {{.id = 1, .tenant = ACME, .every_ms = 1, .size = SIZE},
+		{.id = 2, .tenant = ACME, .every_ms = 3, .size = SIZE},
+		{.id = 3, .tenant = OTHER, .every_ms = 1, .size = SIZE}};
+	open_calls(calls, 3);
+	meter_limit_set(&limits.tenants[ACME], RATE, seconds(1));
+	offer(calls, 3);
+	assert_limited(calls[0].relayed + calls[1].relayed);
+	assert_int_equal(calls[2].relayed, 3000);
+	assert_int_equal(
+		world.workers[1].stats.drop[DROP_tenant_bandwidth], 3000 - calls[0].relayed);
+	world_close();
+}
+
+static void the_relay_limits_all_but_its_probe(void **state)
+{
+	(void)state;
+	struct call calls[] = {{.id = 1, .tenant = ACME, .every_ms = 1, .size = SIZE},
+		{.id = 2, .every_ms = 1, .size = SIZE},
+		{.id = 3, .tenant = API_TENANT_PROBE, .every_ms = 100}};
+	open_calls(calls, 3);
+	meter_limit_set(&limits.relay, RATE, seconds(1));
+	offer(calls, 3);
+	assert_limited(calls[0].relayed + calls[1].relayed);
+	assert_int_equal(calls[2].relayed, 30);
+	world_close();
+}
+
+static void empty_packets_cost_their_headers(void **state)
+{
+	(void)state;
+	struct call call = {.id = 1, .every_ms = 1};
+	open_calls(&call, 1);
+	meter_limit_set(&limits.allocation, (uint64_t)EACH_SECOND * METER_HEADERS * 8, seconds(1));
+	offer(&call, 1);
+	assert_limited(call.relayed);
+
+	// A pause fills the bucket, and no more.
+	world.now += seconds(60);
+	call.relayed = 0;
+	offer(&call, 1);
+	assert_limited(call.relayed);
+
+	const struct api_allocation_change end = {.allocation_id = 1, .worker = 1};
+	static const struct allocation_meter wiped;
+	assert_int_equal(install(1, API_ALLOCATION_REMOVE, &end, sizeof(end)), 0);
+	assert_memory_equal(world.workers[1].mappings->meters->allocations, &wiped, sizeof(wiped));
+	world_close();
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(an_allocation_gets_its_rate_and_its_neighbour_all),
+		cmocka_unit_test(workers_share_the_rate_of_a_tenant),
+		cmocka_unit_test(the_relay_limits_all_but_its_probe),
+		cmocka_unit_test(empty_packets_cost_their_headers),
+	};
+	return cmocka_run_group_tests(tests, world_setup, NULL);
+}
