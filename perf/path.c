@@ -223,6 +223,8 @@ static void run_metered(struct run *run)
 		meter_limit_set(&limits.tenants[API_TENANT_FIRST + i], 1000000000, m->hz);
 	for (unsigned i = 0; i < m->allocation_pool.size; i++)
 		m->meters->allocations[i].tenant = API_TENANT_FIRST + i % TENANTS;
+	run->world->workers[0]->limits = &limits;
+	warm_up(run->world, run->mbufs[0][0]->pool, WORLD_CLIENT_TO_PEER, WORLD_PEER_TO_CLIENT);
 	measure(run, subjects, RTE_DIM(subjects));
 }
 

@@ -129,6 +129,8 @@ static __attribute__((noinline)) void forward(
 		pass_drop(pass, at, DROP_allocation_expired);
 		return;
 	}
+	if (!meter_admit_one(pass, at, mappings_slot(s->handle), API_TO_PEER))
+		return;
 	bool usual = s->relay & SESSION_PEER_IPV6 ? forward_usual(pass, at, s, &data, NET_IPV6)
 						  : forward_usual(pass, at, s, &data, NET_IPV4);
 	if (__builtin_expect(usual, 1)) {
@@ -149,26 +151,21 @@ static inline __attribute__((always_inline)) void forward_all(struct pass *pass,
 	const unsigned count = flow->count, plain = pass->plain[PASS_CHANNEL_DATA];
 	struct relay_tally tally = {.packets = plain};
 	mappings_compare(worker->mappings, flow, MAPPINGS_CHANNELS);
-	struct meter_accounts accounts[BURST_MAX];
-	if (metered)
-		meter_find_all(pass, sessions, flow, API_TO_PEER, accounts);
+	const struct meters *meters = pass->meters;
+	struct meter_charge charges[BURST_MAX], *charge = charges;
 	for (unsigned i = 0; i < count; i++) {
 		const uint32_t index = flow->session[i];
 		const unsigned at = flow->at[i];
-		if (metered && index != MAPPINGS_NONE &&
-			!meter_admit(pass, at, accounts[i], API_TO_PEER)) {
-			tally.packets -= i < plain;
-			continue;
-		}
 		if (__builtin_expect(i < plain, 1)) {
-			int length = index == MAPPINGS_NONE
+			int length = index == MAPPINGS_NONE ||
+						     (metered && !meter_prepare(meters,
+									 &sessions[index], charge))
 					     ? -1
 					     : forward_plain(pass, at, &sessions[index]);
 			if (__builtin_expect(length >= 0, 1)) {
 				tally.bytes += (unsigned)length;
 				if (metered)
-					meter_charge(
-						pass, accounts[i], API_TO_PEER, (unsigned)length);
+					(charge++)->bytes = (unsigned)length;
 				continue;
 			}
 			tally.packets--;
@@ -179,6 +176,8 @@ static inline __attribute__((always_inline)) void forward_all(struct pass *pass,
 		else
 			relay_no_channel(pass, at);
 	}
+	if (metered)
+		meter_charge_all(pass, charges, (size_t)(charge - charges), API_TO_PEER);
 	relay_count(worker, &tally, EVENT_relayed_to_peer_packets, EVENT_relayed_to_peer_bytes);
 }
 
@@ -189,7 +188,7 @@ static __attribute__((noinline)) void forward_metered(struct pass *pass)
 
 void stage_client_to_peer(struct pass *pass)
 {
-	if (pass->meter.meters)
+	if (pass->meters)
 		forward_metered(pass);
 	else
 		forward_all(pass, false);

@@ -57,11 +57,7 @@ struct pass {
 	struct pass_list cell, datagram;
 	bool checksums_whole;  // of the port
 	uint32_t routes_epoch; // next_hops.routes_epoch, read once per burst
-	struct {
-		struct meters *meters; // NULL: there is no bandwidth limit and no tenant
-		uint64_t pace;         // of an allocation
-		uint64_t empty_at;     // a bucket that is full again later than this is in debt
-	} meter;
+	struct meters *meters; // NULL: there is no bandwidth limit and no tenant
 	// Finished frames, in the order in which they go out, each with its port.
 	unsigned out_count;
 	uint16_t out_port[BURST_MAX];

@@ -237,6 +237,8 @@ static __attribute__((noinline)) void forward(
 		return;
 	}
 	const unsigned length = h->payload_length;
+	if (!meter_admit_one(pass, at, mappings_slot(s->handle), API_TO_CLIENT))
+		return;
 	bool usual = s->relay & SESSION_CLIENT_IPV6 ? forward_usual(pass, at, s, NET_IPV6)
 						    : forward_usual(pass, at, s, NET_IPV4);
 	if (__builtin_expect(usual, 1)) {
@@ -258,26 +260,21 @@ static inline __attribute__((always_inline)) void forward_all(
 	const unsigned count = flow->count, plain = pass->plain[PASS_PEER];
 	struct relay_tally tally = {.packets = plain};
 	mappings_compare(worker->mappings, flow, MAPPINGS_PEERS);
-	struct meter_accounts accounts[BURST_MAX];
-	if (metered)
-		meter_find_all(pass, sessions, flow, API_TO_CLIENT, accounts);
+	const struct meters *meters = pass->meters;
+	struct meter_charge charges[BURST_MAX], *charge = charges;
 	for (unsigned i = 0; i < count; i++) {
 		const uint32_t index = flow->session[i];
 		const unsigned at = flow->at[i];
-		if (metered && index != MAPPINGS_NONE &&
-			!meter_admit(pass, at, accounts[i], API_TO_CLIENT)) {
-			tally.packets -= i < plain;
-			continue;
-		}
 		if (__builtin_expect(i < plain, 1)) {
-			int length = index == MAPPINGS_NONE
+			int length = index == MAPPINGS_NONE ||
+						     (metered && !meter_prepare(meters,
+									 &sessions[index], charge))
 					     ? -1
 					     : forward_plain(pass, at, &sessions[index]);
 			if (__builtin_expect(length >= 0, 1)) {
 				tally.bytes += (unsigned)length;
 				if (metered)
-					meter_charge(
-						pass, accounts[i], API_TO_CLIENT, (unsigned)length);
+					(charge++)->bytes = (unsigned)length;
 				continue;
 			}
 			tally.packets--;
@@ -285,6 +282,8 @@ static inline __attribute__((always_inline)) void forward_all(
 		}
 		forward(pass, at, index, hand_off, &tally);
 	}
+	if (metered)
+		meter_charge_all(pass, charges, (size_t)(charge - charges), API_TO_CLIENT);
 	relay_count(worker, &tally, EVENT_relayed_to_client_packets, EVENT_relayed_to_client_bytes);
 }
 
@@ -295,7 +294,7 @@ static __attribute__((noinline)) void forward_metered(struct pass *pass, bool ha
 
 void stage_peer_to_client(struct pass *pass, bool hand_off)
 {
-	if (pass->meter.meters)
+	if (pass->meters)
 		forward_metered(pass, hand_off);
 	else
 		forward_all(pass, hand_off, false);

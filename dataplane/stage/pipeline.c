@@ -20,7 +20,7 @@
 #include "dataplane/table/own_addresses.h"
 #include "dataplane/table/relay_ports.h"
 #include "lib/wire/headers_plain.h"
-#include "dataplane/stage/meter.h"
+#include "dataplane/table/meters.h"
 
 #include <errno.h>
 
@@ -50,9 +50,7 @@ void pass_begin(struct pass *pass, struct worker *worker, uint16_t port, uint64_
 	pass->out_count = pass->hairpin_count = 0;
 	pass->handed = pass->from_host = false;
 	pass->way = 0;
-	pass->meter.meters = NULL;
-	if (meter_limits_on(worker->limits))
-		meter_begin(pass);
+	pass->meters = meter_limits_on(worker->limits) ? worker->mappings->meters : NULL;
 }
 
 static void pass_take(struct pass *pass, struct rte_mbuf **mbufs, unsigned count)
@@ -96,7 +94,7 @@ static uint64_t look_up(struct pass *pass, uint64_t start)
 static void offer(const struct pass *pass, enum pass_flow flow, enum cache_direction direction)
 {
 	struct cached_channels *cached = pass->burst.worker->mappings->cached;
-	if (cached != NULL && pass->meter.meters == NULL)
+	if (cached != NULL && pass->meters == NULL)
 		cached_channels_offer(
 			cached, direction, pass->flow[flow].session, pass->flow[flow].count);
 }

@@ -90,6 +90,7 @@ void allocation_remove(struct mappings *m, uint32_t slot)
 	flow_table_remove(&m->by_id, id_hash(m, a->id), slot);
 	uint32_t generation = a->generation;
 	table_memory_wipe(a, sizeof(*a));
+	meters_note_room(m->meters, slot, false);
 	table_memory_wipe(&m->meters->allocations[slot], sizeof(struct allocation_meter));
 	table_memory_wipe(&key, sizeof(key));
 	a->generation = generation;

@@ -32,6 +32,8 @@ static void pool_close(struct mappings_pool *pool)
 	table_memory_give(pool->due, pool->size, sizeof(*pool->due));
 }
 
+static_assert(METER_SLOTS == 1 << MAPPINGS_HANDLE_SLOT_BITS, "a bit for each slot");
+
 static size_t meters_size(unsigned allocations)
 {
 	return sizeof(struct meters) + allocations * sizeof(struct allocation_meter);
@@ -91,7 +93,8 @@ void mappings_free(struct mappings *m)
 	pool_close(&m->session_pool);
 	pool_close(&m->permission_pool);
 	held_free(m->held);
-	table_pages_give(m->meters, 1, meters_size(m->allocation_pool.size));
+	// Meters name no client, and wiping would touch all their pages.
+	table_pages_drop(m->meters, 1, meters_size(m->allocation_pool.size));
 	table_memory_give(m, 1, sizeof(*m));
 }
 

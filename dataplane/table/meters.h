@@ -16,6 +16,7 @@ enum {
 	METER_HEADERS =
 		28, // a packet costs these bytes of IPv4 and UDP, too, so empty ones are not free
 	METER_PACE_SHIFT = 20,
+	METER_SLOTS = 1 << 24,     // the most allocations of a worker
 	METER_GRANT_MAX = 1 << 16, // bytes
 };
 
@@ -39,7 +40,7 @@ struct meter_limits {
 struct allocation_meter {
 	struct token_bucket bucket[API_DIRECTIONS];
 	uint32_t tenant;
-};
+} __attribute__((aligned(32)));
 
 struct tenant_meter {
 	int64_t credit; // bytes
@@ -51,8 +52,20 @@ struct meters {
 	struct tenant_meter tenants[API_TENANTS_MAX][API_DIRECTIONS];
 	uint64_t dropped[API_TENANTS_MAX]; // worker: rw, main: ro
 	int64_t relay_credit[API_DIRECTIONS];
+	uint64_t has_room[METER_SLOTS / 64];   // a bit for each slot: it is far from all limits
 	struct allocation_meter allocations[]; // by slot
 };
+
+static inline bool meters_have_room(const struct meters *meters, uint32_t slot)
+{
+	return meters->has_room[slot / 64] >> slot % 64 & 1;
+}
+
+static inline void meters_note_room(struct meters *meters, uint32_t slot, bool has_room)
+{
+	if (meters_have_room(meters, slot) != has_room)
+		meters->has_room[slot / 64] ^= UINT64_C(1) << slot % 64;
+}
 
 // Tells if packets have to be metered. limits may be NULL. Any thread.
 static inline bool meter_limits_on(const struct meter_limits *limits)
