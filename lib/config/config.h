@@ -33,6 +33,8 @@ enum {
 	CONFIG_SECRET_SIZE = 256,
 	CONFIG_NOTES_MAX = 32, // further ones are not told
 	CONFIG_FRONT_PORTS_MAX = 3,
+	CONFIG_FRONT_LISTEN_MAX = 4,
+	CONFIG_FRONT_PROXIES_MAX = 32,
 	CONFIG_FRONT_THREADS_MAX = 16,
 	CONFIG_CERTIFICATES_MAX = 16,
 	CONFIG_ALTERNATE_PORT = 3479, // is served for RFC 5780 only; any other one always
@@ -286,6 +288,11 @@ struct config {
 		unsigned prefix_connections;
 		unsigned linger; // seconds
 		unsigned threads;
+		struct net_endpoint listen[CONFIG_FRONT_LISTEN_MAX]; // beside those of `ports`
+		unsigned listen_count;
+		struct net_prefix proxies[CONFIG_FRONT_PROXIES_MAX]; // these send a PROXY header
+		unsigned proxy_count;
+		unsigned tls13_only; // 0 or 1
 	} front;
 	// relay-services.
 	struct {

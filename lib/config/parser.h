@@ -95,6 +95,9 @@ bool config_word(
 // An address, also in brackets: "2001:db8::1", "[2001:db8::1]". False: it is none.
 bool config_address_parse(const char *text, struct net_address *out);
 
+// Parses an address or a prefix. Returns false with the error noted.
+bool config_prefix(struct config_parser *parser, const char *text, struct net_prefix *out);
+
 // Whether a relay can send from there and be reached there: one host's address, without a zone.
 bool config_address_is_host(const struct net_address *address);
 

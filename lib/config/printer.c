@@ -80,3 +80,10 @@ void config_print_key(
 	for (unsigned i = 0; i < items; i++)
 		row->print(config, i, out);
 }
+
+void config_print_prefix(const struct net_prefix *prefix, struct config_printer *out)
+{
+	char address[NET_ADDRESS_TEXT_SIZE];
+
+	config_print(out, "%s/%u", out->address(&prefix->address, address), prefix->length);
+}

@@ -31,6 +31,9 @@ void config_print_key(
 void config_print(struct config_printer *out, const char *format, ...)
 	__attribute__((format(printf, 2, 3)));
 
+// Prints a prefix with its length. For the print functions of rows.
+void config_print_prefix(const struct net_prefix *prefix, struct config_printer *out);
+
 // Appends to a text, as far as there is room. For the print functions of rows.
 void config_append(char text[static CONFIG_PRINTED_SIZE], const char *format, ...)
 	__attribute__((format(printf, 2, 3)));

@@ -39,6 +39,49 @@ static void parse_port(struct config_parser *parser, const char *value)
 	memcpy(parser->config->front.ports, ports, sizeof(ports));
 }
 
+static void parse_listen(struct config_parser *parser, const char *value)
+{
+	struct config *config = parser->config;
+	struct net_endpoint at;
+	if (net_endpoint_parse(value, &at) < 0) {
+		config_fail(parser,
+			"\"%.64s\" is no address with a port; expected one like 127.0.0.1:5349 or "
+			"[::1]:5349 on each line",
+			value);
+		return;
+	}
+	config_unmap(&at.address);
+	for (unsigned i = 0; i < config->front.listen_count; i++)
+		if (net_endpoint_equal(&config->front.listen[i], &at))
+			config_fail(parser, "\"%.64s\" is there twice; expected it once", value);
+	if (config->front.listen_count == CONFIG_FRONT_LISTEN_MAX)
+		config_fail(parser, "too many; expected at most %d", CONFIG_FRONT_LISTEN_MAX);
+	else
+		config->front.listen[config->front.listen_count++] = at;
+}
+
+static void add_proxy(struct config_parser *parser, const char *value)
+{
+	struct config *config = parser->config;
+	struct net_prefix prefix;
+	if (!config_prefix(parser, value, &prefix))
+		return;
+	if (prefix.length == 0)
+		config_fail(parser,
+			"\"%.64s\" lets every client forge its address; expected the addresses of "
+			"your proxies",
+			value);
+	else if (config->front.proxy_count == CONFIG_FRONT_PROXIES_MAX)
+		config_fail(parser, "too many; expected at most %d", CONFIG_FRONT_PROXIES_MAX);
+	else
+		config->front.proxies[config->front.proxy_count++] = prefix;
+}
+
+static void parse_proxy(struct config_parser *parser, const char *value)
+{
+	config_each_range(parser, value, add_proxy);
+}
+
 static void parse_certificate(struct config_parser *parser, const char *value)
 {
 	struct config *config = parser->config;
@@ -89,6 +132,18 @@ static void print_port(const struct config *config, unsigned item, struct config
 	out->text(out, text);
 }
 
+static void print_listen(const struct config *config, unsigned item, struct config_printer *out)
+{
+	char text[NET_ENDPOINT_TEXT_SIZE];
+
+	out->text(out, out->endpoint(&config->front.listen[item], text));
+}
+
+static void print_proxy(const struct config *config, unsigned item, struct config_printer *out)
+{
+	config_print_prefix(&config->front.proxies[item], out);
+}
+
 static void print_certificate(
 	const struct config *config, unsigned item, struct config_printer *out)
 {
@@ -118,6 +173,14 @@ static void walk_certificates(const struct config *config, struct config_feed *f
 	}
 }
 
+static const struct config_choice tls_versions[] = {
+	{"1.2", 0, NULL},
+	{"1.3", 1, NULL},
+	{"tlsv1.2", 0, NULL},
+	{"tlsv1.3", 1, NULL},
+	{0},
+};
+
 static const struct config_key keys[] = {
 	{
 		.name = "enabled",
@@ -133,6 +196,35 @@ static const struct config_key keys[] = {
 		.print = print_port,
 		.values = "one to three TCP ports",
 		.help = "The ports on each address of `[address] listen`. Each takes TCP and TLS.",
+	},
+	{
+		.name = "listen",
+		CONFIG_LIST(front.listen, front.listen_count),
+		.repeatable = true,
+		.parse = parse_listen,
+		.print = print_listen,
+		.values = "address with a port",
+		.example = "127.0.0.1:5349",
+		.help = "A further TCP listener, such as one on loopback for a proxy. It takes TCP "
+			"and TLS.",
+	},
+	{
+		.name = "proxy",
+		CONFIG_LIST(front.proxies, front.proxy_count),
+		.repeatable = true,
+		.parse = parse_proxy,
+		.print = print_proxy,
+		.values = "address or prefix",
+		.example = "127.0.0.1",
+		.help = "Proxies that name the client by the PROXY protocol, version 1 or 2.\n\n"
+			"Each connection from these addresses has to begin with a PROXY header, on "
+			"every port. The relay accepts a header from no other address.",
+	},
+	{
+		.name = "min-tls-version",
+		CONFIG_CHOICE(front.tls13_only, tls_versions),
+		.usual = "1.2",
+		.help = "The oldest TLS version that a client may use.",
 	},
 	{
 		.name = "certificate",

@@ -4,8 +4,6 @@
 #include "lib/config/parser.h"
 #include "lib/config/printer.h"
 
-#include "lib/net/address_text.h"
-
 enum {
 	RATE_MAX = 1000000000, // a second's worth fits the dataplane's 31-bit purses
 	REPLY_BYTES_MIN = 1024,
@@ -26,15 +24,8 @@ static void add_prefix(struct config_parser *parser, const char *value, struct n
 {
 	struct net_prefix prefix;
 
-	if (net_prefix_parse(value, &prefix) < 0) {
-		config_fail(parser,
-			"\"%.100s\" is no prefix; expected an address, or a prefix without bits "
-			"behind its length (198.51.100.0/24)",
-			value);
+	if (!config_prefix(parser, value, &prefix))
 		return;
-	}
-	if (prefix.length == 128 && config_unmap(&prefix.address))
-		prefix.length = 32;
 	if (holds_prefix(prefixes, *count, &prefix)) {
 		config_fail(parser, "\"%.100s\" is there twice; expected each prefix once", value);
 		return;
@@ -77,21 +68,14 @@ static void parse_allow(struct config_parser *parser, const char *value)
 	config_each_range(parser, value, add_allow);
 }
 
-static void print_prefix(const struct net_prefix *prefix, struct config_printer *out)
-{
-	char address[NET_ADDRESS_TEXT_SIZE];
-
-	config_print(out, "%s/%u", out->address(&prefix->address, address), prefix->length);
-}
-
 static void print_block(const struct config *config, unsigned item, struct config_printer *out)
 {
-	print_prefix(&config->guard.block[item], out);
+	config_print_prefix(&config->guard.block[item], out);
 }
 
 static void print_allow(const struct config *config, unsigned item, struct config_printer *out)
 {
-	print_prefix(&config->guard.allow[item], out);
+	config_print_prefix(&config->guard.allow[item], out);
 }
 
 static const struct config_choice receivers[] = {

@@ -140,6 +140,20 @@ bool config_unmap(struct net_address *address)
 	return true;
 }
 
+bool config_prefix(struct config_parser *parser, const char *text, struct net_prefix *out)
+{
+	if (net_prefix_parse(text, out) < 0) {
+		config_fail(parser,
+			"\"%.100s\" is no prefix; expected an address, or a prefix without bits "
+			"behind its length (198.51.100.0/24)",
+			text);
+		return false;
+	}
+	if (out->length == 128 && config_unmap(&out->address))
+		out->length = 32;
+	return true;
+}
+
 bool config_address_is_host(const struct net_address *a)
 {
 	static const uint8_t zero[16];

@@ -19,7 +19,7 @@ SECRETS = "queen-of-hearts-and-of-spades", "king-of-clubs-and-of-diamonds"
 REST_KEYS = "turn secret", "turn secret-file", "turn tenant"
 RELAY_SECRETS = bytes([1] * 32), bytes([2] * 32), bytes([3] * 32)  # of other relays
 FIRST, SECOND, THIRD = (base64.b64encode(KeyPair(secret).public).decode() for secret in RELAY_SECRETS)
-FRONT_PORTS, METRICS_PORTS, LETTER_PORTS = (443, 3478, 5349, 8444), (9478, 9479), (8443, 8445)
+FRONT_PORTS, METRICS_PORTS, LETTER_PORTS = (443, 3478, 5349, 8444, 8446), (9478, 9479), (8443, 8445)
 
 # relay_probes.py tries each address, port and credential of these. None of them denies the walk's calls.
 VALUES = {
@@ -45,6 +45,8 @@ VALUES = {
     "federation seed": [None, f"{SECOND} 11.0.3.22"],
     "federation refuse": [None, THIRD],
     "front port": [None, "443", "8444 3478"],
+    "front listen": [None, "11.0.0.1:8446", "127.0.0.1:8446\n[::1]:8446"],
+    "front proxy": [None, "127.0.0.1", "::1\n10.3.0.0/16"],
     "front certificate": [None, "@/one.pem @/one.key", "@/two.pem @/two.key\n@/one.pem @/one.key"],
     "front metrics": ["no", *(f"127.0.0.1:{port}" for port in METRICS_PORTS)],
     "services listen": [None, *(f"11.0.0.1:{port}" for port in LETTER_PORTS)],
