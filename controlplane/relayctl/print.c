@@ -96,8 +96,16 @@ static void add_relay_ports(struct relayctl_table *table, const struct admin_sta
 		relayctl_table_cell(table, "%u-%u", s->relay_first, s->relay_last);
 }
 
-void relayctl_print_status(
-	const struct admin_status *s, const struct admin_warning *warnings, size_t count, FILE *out)
+static void add_lines(struct relayctl_table *table, const struct admin_line *lines, size_t count)
+{
+	for (size_t i = 0; i < count; i++) {
+		relayctl_table_cell(table, "%s %s", lines[i].service, lines[i].name);
+		relayctl_table_cell(table, "%s", lines[i].text);
+	}
+}
+
+void relayctl_print_status(const struct admin_status *s, const struct admin_line *lines,
+	size_t line_count, const struct admin_warning *warnings, size_t count, FILE *out)
 {
 	struct relayctl_table *table = relayctl_table_create("ll", NULL);
 	bool reachable = s->state != ADMIN_STATE_UNREACHABLE;
@@ -148,6 +156,7 @@ void relayctl_print_status(
 		relayctl_table_cell(table, "dropped");
 		relayctl_table_cell(table, "%s packets", COUNT(s->drops));
 	}
+	add_lines(table, lines, line_count);
 	for (size_t i = 0; i < count; i++) {
 		relayctl_table_cell(
 			table, "%s", warnings[i].priority <= LOG_ERR ? "error" : "warning");
@@ -294,10 +303,7 @@ void relayctl_print_lines(const struct admin_line *lines, size_t count, FILE *ou
 {
 	struct relayctl_table *table = relayctl_table_create("ll", NULL);
 
-	for (size_t i = 0; i < count; i++) {
-		relayctl_table_cell(table, "%s %s", lines[i].service, lines[i].name);
-		relayctl_table_cell(table, "%s", lines[i].text);
-	}
+	add_lines(table, lines, count);
 	relayctl_table_print(table, count > 0 ? out : NULL);
 }
 

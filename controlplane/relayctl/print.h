@@ -31,8 +31,8 @@ const char *relayctl_text_outcome(uint32_t outcome);
 const char *relayctl_text_worker(uint16_t worker, char text[static RELAYCTL_TEXT_SIZE]);
 
 // warnings: instead of those in status, which has room for a few only.
-void relayctl_print_status(const struct admin_status *status, const struct admin_warning *warnings,
-	size_t count, FILE *out);
+void relayctl_print_status(const struct admin_status *status, const struct admin_line *lines,
+	size_t line_count, const struct admin_warning *warnings, size_t count, FILE *out);
 void relayctl_print_ports(const struct api_port *ports, size_t count, FILE *out);
 // The workers, and how each port's packets get to them.
 void relayctl_print_workers(const struct api_worker *workers, size_t count,

@@ -107,8 +107,8 @@ int relayctl_status(const struct relayctl_options *options)
 			json_object_set_new(object, "mesh", mesh);
 		rc = relayctl_json_answer(object);
 	} else {
-		relayctl_print_status(&status, warnings.items, warnings.count, stdout);
-		relayctl_print_lines(lines.items, lines.count, stdout);
+		relayctl_print_status(
+			&status, lines.items, lines.count, warnings.items, warnings.count, stdout);
 	}
 	free(warnings.items);
 	free(lines.items);

@@ -188,13 +188,27 @@ static const struct admin_warning some_warnings[] = {
 	{.priority = 4, .text = "2001:db8::1 is on no interface"},
 };
 
+static void test_service_lines_share_the_columns_of_the_status(void **state)
+{
+	const struct admin_status status = some_status();
+	const struct admin_line line = {.service = "front", .name = "connections", .text = "7"};
+	FILE *out = begin();
+
+	(void)state;
+	relayctl_print_status(&status, &line, 1, some_warnings, 1, out);
+	fclose(out);
+	assert_shows("dropped            3 packets\n"
+		     "front connections  7\n"
+		     "error              no dataplane");
+}
+
 static void test_status_for_people(void **state)
 {
 	struct admin_status status = some_status();
 	FILE *out = begin();
 
 	(void)state;
-	relayctl_print_status(&status, some_warnings, 2, out);
+	relayctl_print_status(&status, NULL, 0, some_warnings, 2, out);
 	assert_shown(out,
 		"relay           edge-1 in eu-west, version 0.1.0\n"
 		"state           serving, but not all clients: see the errors below\n"
@@ -221,18 +235,18 @@ static void test_status_for_people(void **state)
 
 	status.state = ADMIN_STATE_DRAINING;
 	out = begin();
-	relayctl_print_status(&status, some_warnings, 2, out);
+	relayctl_print_status(&status, NULL, 0, some_warnings, 2, out);
 	fclose(out);
 	assert_shows("state           draining, but not all clients: see the errors below\n");
 	status.drain_left_ms = 25000;
 	out = begin();
-	relayctl_print_status(&status, some_warnings, 2, out);
+	relayctl_print_status(&status, NULL, 0, some_warnings, 2, out);
 	fclose(out);
 	assert_shows("draining, 25 s left\n");
 
 	status.state = ADMIN_STATE_UNREACHABLE;
 	out = begin();
-	relayctl_print_status(&status, some_warnings, 2, out);
+	relayctl_print_status(&status, NULL, 0, some_warnings, 2, out);
 	fclose(out);
 	assert_shows(
 		"dataplane unreachable: if relay-dataplane has ended, \"systemctl start "
@@ -243,13 +257,13 @@ static void test_status_for_people(void **state)
 	status = some_status();
 	status.registration.served = 0;
 	out = begin();
-	relayctl_print_status(&status, some_warnings, 2, out);
+	relayctl_print_status(&status, NULL, 0, some_warnings, 2, out);
 	fclose(out);
 	assert_shows("registration    not served\n");
 	assert_hides("relay key");
 	status.registration.enabled = 0;
 	out = begin();
-	relayctl_print_status(&status, some_warnings, 2, out);
+	relayctl_print_status(&status, NULL, 0, some_warnings, 2, out);
 	fclose(out);
 	assert_shows("registration    off\n");
 }
@@ -506,7 +520,7 @@ static void test_cleaning(void **state)
 	assert_int_equal(strlen(status.name), sizeof(status.name) - 1);
 	assert_int_equal(status.name[0], '?');
 	FILE *out = begin();
-	relayctl_print_status(&status, &warning, 1, out);
+	relayctl_print_status(&status, NULL, 0, &warning, 1, out);
 	fclose(out);
 	assert_hides("\x1b");
 	memset(&status, 0xff, sizeof(status));
@@ -532,6 +546,7 @@ int main(void)
 		cmocka_unit_test(test_sets_and_states),
 		cmocka_unit_test(test_columns_line_up),
 		cmocka_unit_test(test_status_for_people),
+		cmocka_unit_test(test_service_lines_share_the_columns_of_the_status),
 		cmocka_unit_test(test_status_for_scripts),
 		cmocka_unit_test(test_stats_for_people),
 		cmocka_unit_test(test_stats_for_scripts),
