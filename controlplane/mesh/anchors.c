@@ -287,9 +287,13 @@ void mesh_reserve(struct mesh_core *core, struct mesh_relay *relay,
 {
 	uint8_t message[REACH_MESSAGE_MAX];
 	struct reach_reserved reserved = {reserve->transaction, reserve->lifetime, *from};
-	if (!core->config->federation.anchor || !has_room(core, relay, &from->address) ||
+	if (!core->config->federation.anchor ||
 		(core->draining && relay->reservation.until_ms == 0))
 		reserved.lifetime = 0;
+	if (reserved.lifetime != 0 && !has_room(core, relay, &from->address)) {
+		mesh_count(core, MESH_COUNTER_reservations_full);
+		reserved.lifetime = 0;
+	}
 	if (reserved.lifetime == 0) {
 		mesh_unreserve(core, relay);
 	} else {

@@ -170,6 +170,8 @@ const char *mesh_core_verdict(const struct mesh_core *core, unsigned index, uint
 	X(proven)                                                                                  \
 	X(renewed)                                                                                 \
 	X(not_admitted)                                                                            \
+	X(trunks_full)                                                                             \
+	X(reservations_full)                                                                       \
 	X(slots_full)                                                                              \
 	X(not_opened)                                                                              \
 	X(malformed)                                                                               \

@@ -221,6 +221,8 @@ static void say_farewell(struct mesh_core *core, struct mesh_slot *slot, unsigne
 	const struct mesh_place place = place_of(slot);
 	unsigned i = 0;
 	mesh_count(core, MESH_COUNTER_not_admitted);
+	if (reason == TRUNK_BYE_FULL)
+		mesh_count(core, MESH_COUNTER_trunks_full);
 	slot->settled = true;
 	while (i < MESH_FAREWELLS_MAX && core->farewells[i].id != 0)
 		i++;

@@ -262,6 +262,12 @@ static void on_timer(uv_timer_t *timer)
 		uv_timer_stop(timer);
 }
 
+static void refuse_busy(const struct server *server, struct exchange *exchange)
+{
+	server_count(server, DESK_COUNT_forwards_busy);
+	server_refuse(server, exchange, 429, NATIVE_REFUSED_BUSY, BUSY_MS);
+}
+
 // Charges the request, or sets its outcome. A greeting needs no credit, so that a client spends no
 // token on a relay that cannot be reached.
 static void charge(struct server *server, struct forward *forward)
@@ -277,7 +283,7 @@ static void charge(struct server *server, struct forward *forward)
 	else if (server->forwards->drains || !desk_sealing_key(server->desk))
 		server_refuse(server, outcome, 503, NATIVE_REFUSED_DRAINING, 0);
 	else if (!credit_charge_target(server, outcome->source, head.relay, 0))
-		server_refuse(server, outcome, 429, NATIVE_REFUSED_BUSY, BUSY_MS);
+		refuse_busy(server, outcome);
 	else if (credit_take(server, outcome, is_free ? NULL : head.credit,
 			 (uint32_t)(forward->size + 1023) / 1024, ROOM_NONE))
 		memcpy(forward->relay, head.relay, sizeof(forward->relay));

@@ -43,6 +43,7 @@ struct http {
 	struct exchange *first, **last;
 	bool draining;
 	atomic_size_t bodies;
+	_Atomic uint64_t refusals;
 	struct greetings *greetings;
 	uint8_t key[crypto_shorthash_KEYBYTES];
 	struct source {
@@ -76,6 +77,7 @@ static bool reserve_room(struct http *http, struct exchange *exchange, size_t by
 	if (all + bytes <= BODIES_MAX && own + bytes <= SOURCE_BODIES)
 		return true;
 	release_room(http, exchange, bytes);
+	http->refusals++;
 	return false;
 }
 
@@ -355,9 +357,12 @@ static enum MHD_Result handle(void *context, struct MHD_Connection *connection, 
 // One network cannot keep out the others.
 static enum MHD_Result admits(void *context, const struct sockaddr *address, socklen_t size)
 {
+	struct http *http = context;
 	(void)size;
-	return place_of(context, source_of(address))->connections < SOURCE_CONNECTIONS ? MHD_YES
-										       : MHD_NO;
+	if (place_of(http, source_of(address))->connections < SOURCE_CONNECTIONS)
+		return MHD_YES;
+	http->refusals++;
+	return MHD_NO;
 }
 
 struct visitor {
@@ -417,6 +422,11 @@ unsigned http_connections(const struct http *http)
 	const union MHD_DaemonInfo *info =
 		MHD_get_daemon_info(http->daemon, MHD_DAEMON_INFO_CURRENT_CONNECTIONS);
 	return info ? info->num_connections : 0;
+}
+
+uint64_t http_refusals(const struct http *http)
+{
+	return http->refusals;
 }
 
 void http_drain(struct http *http)
@@ -512,8 +522,10 @@ void http_add(struct http *http, int fd)
 	setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
 	if (getpeername(fd, (struct sockaddr *)&address, &size) != 0)
 		close(fd);
-	else // closes it if it fails
-		MHD_add_connection(http->daemon, fd, (struct sockaddr *)&address, size);
+	else if (MHD_add_connection(http->daemon, fd, (struct sockaddr *)&address, size) !=
+			 MHD_YES &&
+		 errno == ENFILE)
+		http->refusals++; // the library closes the socket after any failure
 	sodium_memzero(&address, sizeof(address));
 	sodium_stackzero(16 * 1024); // libmicrohttpd 1.0 leaves a copy of the address there
 }

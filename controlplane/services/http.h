@@ -88,6 +88,8 @@ int http_open(const struct http_config *config, struct http **out);
 // A connection that was accepted elsewhere; takes the descriptor.
 void http_add(struct http *http, int fd);
 unsigned http_connections(const struct http *http);
+// Returns how often the limits on connections and on memory have refused a client.
+uint64_t http_refusals(const struct http *http);
 // Refuses all requests from now on, also those that have not been run.
 void http_drain(struct http *http);
 // After that, and once everything was answered.

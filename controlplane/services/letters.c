@@ -192,6 +192,7 @@ void letters_run_pull(struct server *server, struct exchange *exchange)
 	struct services_pull pull;
 	services_pull_parse(exchange->body, exchange->size, &pull);
 	if (pull.wait && !waiting_add(server, exchange, &pull)) {
+		server_count(server, DESK_COUNT_waiting_full);
 		server_refuse(server, exchange, 429, NATIVE_REFUSED_BUSY, 10000);
 		return;
 	}

@@ -92,7 +92,8 @@ static_assert(sizeof(struct desk_mail) == 1928, "crosses a process boundary");
 	X(waiting) X(prekeys_put) X(prekeys_taken) X(prekeys_missed) \
 	X(clock_jumped) X(chunks) X(chunk_bytes) X(disk_free) X(disk_bytes) \
 	X(pulls_found) X(pulls_empty) X(sync_us) X(longest_sync_us) X(mended) X(failed) X(connections) \
-	X(forwarded) X(forwarded_by_tcp) X(forwards_failed) X(sealed_requests)
+	X(forwarded) X(forwarded_by_tcp) X(forwards_failed) X(sealed_requests) \
+	X(waiting_full) X(forwards_busy) X(http_full)
 // clang-format on
 #define DESK_ENUM_COUNTER(name) DESK_COUNT_##name,
 enum desk_counter { DESK_COUNTERS(DESK_ENUM_COUNTER) DESK_COUNTER_COUNT };

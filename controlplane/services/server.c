@@ -232,6 +232,7 @@ void server_report(const struct server *server, struct desk_report *report)
 	report->counters[DESK_COUNT_mended] = counts.mended;
 	report->counters[DESK_COUNT_failed] = counts.failed != 0;
 	report->counters[DESK_COUNT_connections] = http_connections(server->http);
+	report->counters[DESK_COUNT_http_full] = http_refusals(server->http);
 	struct store_day days[STORE_DAYS];
 	static_assert((int)STORE_DAYS == (int)DESK_DAYS, "one for each");
 	store_count_days(server->store, server->settings.epoch_seconds, days);

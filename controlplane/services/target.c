@@ -149,6 +149,8 @@ void target_take_parcel(
 	}
 	if (!arrival)
 		arrival = admit(server, from, parcel);
+	if (!arrival)
+		server_count(server, DESK_COUNT_forwards_busy);
 	reply.number = (uint16_t)(arrival ? add(server, arrival, parcel) : NATIVE_REFUSED_BUSY);
 	if (arrival && reply.number == 0) {
 		reply.kind = PARCEL_ACK;

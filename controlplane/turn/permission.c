@@ -68,6 +68,8 @@ void turn_create_permission(struct turn_core *core, struct turn_call *call)
 		.lifetime_ms = TURN_PERMISSION_LIFETIME_MS,
 		.worker = call->context->worker};
 	unsigned code = read_peers(core, call, peers, &head.count);
+	if (code == 508)
+		turn_count(core, TURN_COUNTER_too_many_peers);
 	if (code != 0) {
 		turn_reply_error(core, &call->request, code);
 	} else {
