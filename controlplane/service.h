@@ -217,6 +217,8 @@ struct service {
 	// Facts for warn are wanted that are not older than age_ms. What has to be asked for first
 	// is there for the next warn.
 	void (*look)(void *self, uint64_t age_ms);
+	// Precedes each status. The dataplane answers requests made here before warn is called.
+	void (*before_status)(void *self);
 	// status_warn (admin/warnings.h) for each.
 	void (*warn)(const void *self, struct warnings *warnings);
 };

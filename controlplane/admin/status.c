@@ -229,9 +229,13 @@ static void gauges_answered(void *context, const struct dataplane_answer *answer
 
 static void status(void *self, const struct admin_request *request, struct admin_reply *reply)
 {
+	const struct status_desk *desk = self;
 	(void)request;
 	// What the dataplane is asked for here is answered before the gauges.
-	look(self, FACTS_MS);
+	look(desk, FACTS_MS);
+	for (size_t i = 0; i < desk->count; i++)
+		if (desk->places[i].service->before_status)
+			desk->places[i].service->before_status(desk->places[i].self);
 	if (ask(self, reply, API_GAUGES, gauges_answered))
 		tell_status(self, NULL, reply);
 }

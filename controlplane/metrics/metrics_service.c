@@ -6,6 +6,7 @@
 #include "controlplane/admin/warnings.h"
 #include "controlplane/front/metrics_messages.h"
 #include "controlplane/link/dataplane_link.h"
+#include "controlplane/metrics/limits.h"
 #include "controlplane/metrics/series.h"
 #include "lib/log/log.h"
 #include "lib/host/listener.h"
@@ -33,7 +34,8 @@ enum {
 	ROOM = 1 << 20,
 	NOBODY = 65534,
 	AGAIN_MS = 1000,
-	SOON_MS = 100, // until what has changed is told
+	REPORTS_MS = 3000, // until relay-front and relay-services have reported their counters
+	SOON_MS = 100,     // until what has changed is told
 };
 
 // In this order, as the status says whether there is a dataplane.
@@ -55,6 +57,11 @@ struct metrics {
 	bool closed; // the kernel's door of the dataplane: a probe could not pass
 	struct series_facts facts;
 	struct series_totals before; // of the last look
+	struct limits limits;
+	struct series_totals reading; // for the limits
+	bool is_reading;
+	uint64_t read_due_ms;
+	uint64_t skip_until_ms; // the counters hold refusals from before our start; 0: they do not
 };
 
 static uint64_t now_ms(void)
@@ -157,6 +164,7 @@ static void tell_fronts(struct metrics *metrics)
 	if (!out)
 		return;
 	series_write(&metrics->facts, context->certificates, context->certificate_count, out);
+	limits_write(&metrics->limits, out);
 	if (fclose(out) == 0 && length <= METRICS_TEXT_MAX) {
 		struct metrics_message *message = malloc(sizeof(*message) + length);
 		if (message) {
@@ -168,6 +176,38 @@ static void tell_fronts(struct metrics *metrics)
 		}
 	}
 	free(text);
+}
+
+// ---- limits ----
+
+static void take_counter(void *self, const void *item, uint32_t size, int result)
+{
+	struct metrics *metrics = self;
+	(void)size;
+	if (item) {
+		series_add(&metrics->reading, item);
+		return;
+	}
+	metrics->is_reading = false;
+	if (result == 0 && metrics->skip_until_ms) {
+		limits_skip(&metrics->limits, &metrics->reading);
+		if (now_ms() >= metrics->skip_until_ms)
+			metrics->skip_until_ms = 0;
+	}
+	limits_count(&metrics->limits, result == 0 ? &metrics->reading : NULL, now_ms());
+}
+
+static void read_limits(void *self)
+{
+	struct metrics *metrics = self;
+	const struct service_context *context = metrics->context;
+	if (metrics->is_reading || metrics->stopped)
+		return;
+	metrics->read_due_ms = now_ms() + (metrics->skip_until_ms ? AGAIN_MS : METRICS_EVERY_MS);
+	metrics->reading.count = metrics->reading.next = 0;
+	metrics->is_reading = true;
+	if (context->ask(context->node, ADMIN_STATS, take_counter, metrics) != 0)
+		metrics->is_reading = false;
 }
 
 // ---- looking ----
@@ -273,6 +313,8 @@ static uint64_t tick(void *self)
 		wanted |= metrics->fronts[i] >= 0;
 	if (wanted && !metrics->asking && now >= metrics->due_ms)
 		look(metrics);
+	if (now >= metrics->read_due_ms)
+		read_limits(metrics);
 	return SOON_MS;
 }
 
@@ -378,6 +420,9 @@ static void connected(void *self, const struct api_hello_answer *hello, bool res
 {
 	struct metrics *metrics = self;
 	(void)restarted;
+	const bool is_first = metrics->facts.dataplane_start_s == 0;
+	if (is_first && hello->uptime_ms / LIMITS_MINUTE_MS >= LIMITS_MINUTES)
+		metrics->read_due_ms = metrics->skip_until_ms = now_ms() + REPORTS_MS;
 	metrics->facts.dataplane_start_s = (uint64_t)time(NULL) - hello->uptime_ms / 1000;
 	metrics->closed = false;
 	dataplane_link_request(
@@ -404,6 +449,7 @@ static void commit(void *self)
 static void warn(const void *self, struct warnings *warnings)
 {
 	const struct metrics *metrics = self;
+	limits_warn(&metrics->limits, warnings);
 	if (metrics->error)
 		status_warn(warnings,
 			"there are no metrics, because %s/metrics.sock cannot be made: %s",
@@ -421,5 +467,6 @@ const struct service metrics_service = {
 	.disconnected = disconnected,
 	.drain = drain,
 	.commit = commit,
+	.before_status = read_limits,
 	.warn = warn,
 };

@@ -353,7 +353,7 @@ static void warn(const void *self, struct warnings *warnings)
 		status_tell(warnings, LOG_INFO,
 			"the dataplane's live allocations are still being counted");
 	turn_bandwidth_warn(turn, warnings);
-	turn_warnings_gather(turn->core, turn->context->config, warnings);
+	turn_warnings_gather(turn->core, warnings);
 }
 
 static const struct service_verb verbs[] = {

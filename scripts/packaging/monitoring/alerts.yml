@@ -37,6 +37,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: {{ $value | humanizePercentage }} of the allocations are in use"
           description: "Raise [dataplane] allocations and mappings, or add a relay."
+      - alert: BlindrelayLimitReached
+        expr: increase(blindrelay_limit_refusals_total[5m]) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: the limit {{ $labels.limit }} refuses clients"
+          description: "relayctl status names the remedy."
       - alert: BlindrelayWorkerBusy
         expr: rate(blindrelay_worker_seconds_total{state="busy"}[5m]) > 0.8
         for: 10m

@@ -27,7 +27,7 @@ FAMILIES = """allocations allocations_max relayed_ports_free relayed_packets_tot
 requests_total credentials_refused_total worker_seconds_total leases handles draining healthy start_time_seconds build_info
 connections slow_reader_drops_total handshakes_total certificate_expiry_timestamp_seconds probe_seconds probe_lost_total
 letters letters_bytes blobs_bytes store_free_bytes store_failed puts_total pulls_total takes_total services_refused_total
-forwards_total
+forwards_total limit_refusals_total
 commit_seconds group_letters"""
 
 
@@ -114,7 +114,7 @@ def _():
     text = ask("/metrics")[1]
     wanted = set(re.findall(r"blindrelay_[a-z_]+", "".join(file.read_text() for file in monitoring.glob("*.*[ln]"))))
     expect("series that do not exist", [name for name in sorted(wanted) if not re.search(rf"^{name}[ {{]", text, re.M)], [])
-    expect("alerts", (monitoring / "alerts.yml").read_text().count("- alert: "), 8)
+    expect("alerts", (monitoring / "alerts.yml").read_text().count("- alert: "), 9)
     folder = pathlib.Path(lab.LAB_DIR, "prometheus")
     folder.mkdir()
     (folder / "prometheus.yml").write_text(json.dumps({
@@ -137,7 +137,7 @@ def _():
         --web.listen-address=127.0.0.1:9090 --log.level=warn""")
     wait_for(lambda: value('up{job="blindrelay"}') == "1", 20, "Prometheus to read the relay")
     expect("healthy", value("blindrelay_healthy"), "1")
-    expect("rules", len(query("rules")["groups"][0]["rules"]), 8)
+    expect("rules", len(query("rules")["groups"][0]["rules"]), 9)
     lab.shell("lab_stop prometheus")
 
 
@@ -149,6 +149,7 @@ MINUTES = {
     'blindrelay_probe_seconds_count{target="self",%s}': ("0+570x40", "0+600x40"),
     'blindrelay_probe_lost_total{target="other",%s}': ("0+6x40", "0x40"),
     'blindrelay_allocations{transport="udp",%s}': ("90x40", "9x40"),
+    'blindrelay_limit_refusals_total{limit="turn_quota",%s}': ("0+1x40", "5x40"),
     "blindrelay_allocations_max{%s}": ("100x40", "100x40"),
     'blindrelay_worker_seconds_total{worker="0",state="busy",%s}': ("0+55x40", "0+10x40"),
     'blindrelay_certificate_expiry_timestamp_seconds{name="x",%s}': ("86400x40", "1000000000x40"),

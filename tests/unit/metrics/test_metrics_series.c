@@ -2,6 +2,7 @@
 // Series for Prometheus: what each counter becomes, that there are few enough of them on the
 // largest relay, and what is told at debug.
 #include "controlplane/front/probes.h"
+#include "controlplane/metrics/limits.h"
 #include "controlplane/metrics/series.h"
 #include "dataplane/stage/stats.h"
 
@@ -171,6 +172,7 @@ static void test_there_are_few(void **state)
 	FILE *out = open_memstream(&text, &length);
 	series_write(&facts, certificates, CONFIG_CERTIFICATES_MAX, out);
 	probes_write(&probes, out);
+	limits_write(&(struct limits){0}, out);
 	fclose(out);
 	for (char *line = strtok(text, "\n"); line; line = strtok(NULL, "\n"))
 		series += line[0] != '#';

@@ -1,14 +1,32 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What `relayctl status` tells while TURN clients are refused: one warning for each setting in the
 // way, none where a client has only mistyped, and none when it is over.
+#include "controlplane/metrics/limits.h"
 #include "controlplane/turn/turn_warnings.h"
 #include "tests/unit/fixtures/turn_desk.h"
+
+static struct limits limits;
+
+static void read_limits(const struct desk *desk)
+{
+	static struct series_totals totals;
+	totals.count = 0;
+	for (enum turn_counter i = 0; i < TURN_COUNTER_COUNT; i++) {
+		struct api_counter counter = {
+			.kind = ADMIN_COUNTER_TURN, .value = turn_core_counter(desk->core, i)};
+		snprintf(counter.name, sizeof(counter.name), "%s", turn_counter_names[i]);
+		series_add(&totals, &counter);
+	}
+	limits_count(&limits, &totals, desk->now_ms);
+}
 
 // How many warnings there are; text, if not NULL: in the last of them.
 static unsigned told(const struct desk *desk, const char *text)
 {
 	struct warnings warnings = {0};
-	turn_warnings_gather(desk->core, desk->config, &warnings);
+	read_limits(desk);
+	limits_warn(&limits, &warnings);
+	turn_warnings_gather(desk->core, &warnings);
 	unsigned count = warnings.count;
 	if (text != NULL && (count == 0 || !strstr(warnings.list[count - 1].text, text)))
 		fail_msg("%s is not in: %s", text, count ? warnings.list[count - 1].text : "");

@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// See limits.h.
+#include "controlplane/metrics/limits.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+// Updates the reading, and returns its growth. A service that is switched off has no counters.
+static uint64_t take_reading(
+	const struct limit *limit, const struct series_totals *totals, uint64_t *reading)
+{
+	for (size_t i = 0; i < totals->count; i++) {
+		const struct api_counter *counter = &totals->list[i];
+		if (counter->kind != limit->kind || strcmp(counter->name, limit->counter) != 0)
+			continue;
+		// A counter falls only if its program has restarted.
+		const uint64_t before = counter->value < *reading ? 0 : *reading;
+		*reading = counter->value;
+		return counter->value - before;
+	}
+	return 0;
+}
+
+void limits_skip(struct limits *limits, const struct series_totals *totals)
+{
+	for (size_t i = 0; i < limits_table_size; i++)
+		take_reading(&limits_table[i], totals, &limits->counts[i].reading);
+}
+
+void limits_count(struct limits *limits, const struct series_totals *totals, uint64_t now_ms)
+{
+	const uint64_t minute = now_ms / LIMITS_MINUTE_MS;
+	for (size_t i = 0; i < limits_table_size; i++) {
+		struct limit_count *count = &limits->counts[i];
+		const uint64_t more =
+			totals ? take_reading(&limits_table[i], totals, &count->reading) : 0;
+		for (unsigned age = 0; age < LIMITS_MINUTES && minute - age > limits->minute; age++)
+			count->recent[(minute - age) % LIMITS_MINUTES] = 0;
+		count->recent[minute % LIMITS_MINUTES] += more;
+		count->total += more;
+	}
+	limits->minute = minute;
+}
+
+void limits_warn(const struct limits *limits, struct warnings *warnings)
+{
+	for (size_t i = 0; i < limits_table_size; i++) {
+		const struct limit *limit = &limits_table[i];
+		uint64_t sum = 0;
+		for (unsigned minute = 0; minute < LIMITS_MINUTES; minute++)
+			sum += limits->counts[i].recent[minute];
+		if (sum)
+			status_warn(warnings,
+				"%" PRIu64 " %s in the last %d minutes, because %s: %s", sum,
+				limit->effect, LIMITS_MINUTES, limit->cause, limit->remedy);
+	}
+}
+
+void limits_write(const struct limits *limits, FILE *out)
+{
+	fputs("# HELP blindrelay_limit_refusals_total Times that a limit has refused a client.\n"
+	      "# TYPE blindrelay_limit_refusals_total counter\n",
+		out);
+	for (size_t i = 0; i < limits_table_size; i++)
+		fprintf(out, "blindrelay_limit_refusals_total{limit=\"%s\"} %" PRIu64 "\n",
+			limits_table[i].label, limits->counts[i].total);
+}

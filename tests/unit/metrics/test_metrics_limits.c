@@ -1,0 +1,114 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The table of limits against the counters of all programs, and its warnings over time.
+#include "controlplane/front/messages.h"
+#include "controlplane/mesh/mesh.h"
+#include "controlplane/metrics/limits.h"
+#include "controlplane/onion/onion.h"
+#include "controlplane/registration/registration.h"
+#include "controlplane/services/messages.h"
+#include "controlplane/tokens/tokens.h"
+#include "controlplane/turn/turn.h"
+#include "dataplane/server/host.h"
+#include "dataplane/stage/stats.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+
+#include <fnmatch.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define NAME(name)  #name,
+#define NAMES(list) ((const char *const[]){list(NAME) NULL})
+
+static const char sounds_like_limit[] =
+	"*@(budget|full|busy|quota|over_|_rate|_share|too_many|bandwidth)*";
+// Packet queues, races for a seqlock, and a repeated measurement. The registration core also counts
+// its in_flight_full as refused_busy.
+static const char is_no_limit[] = "@(*ring_full|transmit_full|handoff_share|handle_busy|address_"
+				  "busy|measure_budget|in_flight_full)";
+
+static struct series_totals totals;
+
+static void add(uint16_t kind, const char *prefix, const char *const *names)
+{
+	for (; *names; names++) {
+		struct api_counter counter = {.kind = kind};
+		snprintf(counter.name, sizeof(counter.name), "%s%s", prefix, *names);
+		series_add(&totals, &counter);
+	}
+}
+
+// Returns the count in the only warning, or 0 if there is no warning.
+static uint64_t warned(const struct limits *limits)
+{
+	struct warnings warnings = {0};
+	limits_warn(limits, &warnings);
+	assert_in_range(warnings.count, 0, 1);
+	const uint64_t count = warnings.count ? strtoull(warnings.list[0].text, NULL, 10) : 0;
+	warnings_clear(&warnings);
+	return count;
+}
+
+static void test_each_limit_has_a_row_and_each_row_a_counter(void **state)
+{
+	size_t rows = 0;
+	(void)state;
+	add(API_COUNTER_DROP, "", NAMES(STATS_DROPS));
+	add(API_COUNTER_EVENT, "host_", NAMES(HOST_COUNTERS));
+	add(ADMIN_COUNTER_TURN, "", NAMES(TURN_COUNTERS));
+	add(ADMIN_COUNTER_REGISTRATION, "", NAMES(REGISTRATION_COUNTERS));
+	add(ADMIN_COUNTER_TOKENS, "", NAMES(TOKENS_COUNTERS));
+	add(ADMIN_COUNTER_SERVICE, "front_", NAMES(FRONT_COUNTERS));
+	add(ADMIN_COUNTER_SERVICE, "mesh_", NAMES(MESH_COUNTERS));
+	add(ADMIN_COUNTER_SERVICE, "onion_", NAMES(ONION_COUNTERS));
+	add(ADMIN_COUNTER_SERVICE, "services_", NAMES(DESK_COUNTERS));
+	for (size_t i = 0; i < totals.count; i++) {
+		struct api_counter *counter = &totals.list[i];
+		struct limits limits = {0};
+		counter->value = 7;
+		limits_count(&limits, &totals, 0);
+		counter->value = 0;
+		if (warned(&limits) == 7)
+			rows++;
+		else if (fnmatch(sounds_like_limit, counter->name, FNM_EXTMATCH) == 0 &&
+			 fnmatch(is_no_limit, counter->name, FNM_EXTMATCH) != 0)
+			fail_msg("%s has no row in limits_table.c", counter->name);
+	}
+	assert_int_equal(rows, limits_table_size);
+}
+
+static void test_a_warning_counts_five_minutes(void **state)
+{
+	// The counter's program restarts before minute 13.
+	static const struct {
+		uint64_t minute, reading, warned;
+	} steps[] = {{10, 100, 0}, {10, 103, 3}, {12, 104, 4}, {13, 2, 6}, {14, 2, 6}, {15, 2, 3},
+		{17, 2, 2}, {999, 3, 1}};
+	struct limits limits = {0};
+	(void)state;
+	totals.count = 1;
+	totals.list[0] = (struct api_counter){
+		.kind = ADMIN_COUNTER_TURN, .name = "over_quota", .value = 100};
+	limits_skip(&limits, &totals);
+	for (size_t i = 0; i < sizeof(steps) / sizeof(*steps); i++) {
+		totals.list[0].value = steps[i].reading;
+		limits_count(&limits, &totals, steps[i].minute * LIMITS_MINUTE_MS);
+		assert_int_equal(warned(&limits), steps[i].warned);
+	}
+	limits_count(&limits, NULL, 1004ull * LIMITS_MINUTE_MS);
+	assert_int_equal(warned(&limits), 0);
+	assert_int_equal(limits.counts[0].total, 7);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_each_limit_has_a_row_and_each_row_a_counter),
+		cmocka_unit_test(test_a_warning_counts_five_minutes),
+	};
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
