@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Listening sockets: one for each listen address and port, as long as there are settings and a
-// dataplane. Without one of them, clients are refused at once and can try another relay.
+// Listening sockets: one for each listen address and port, and those of [front] listen. They are
+// open as long as there are settings and a dataplane. Otherwise clients are refused at once and can
+// try another relay.
 #include "controlplane/front/private.h"
 
 #include <netinet/in.h>
@@ -60,31 +61,68 @@ static int open_one(const struct net_address *address, uint16_t port)
 	return result;
 }
 
-static unsigned place_of(unsigned listen, unsigned port)
+// Returns where the listener at this place listens. Port 0: the place is not in use.
+static struct net_endpoint endpoint_at(const struct front_settings *settings, unsigned place)
 {
-	return listen * FRONT_PORTS_MAX + port;
+	const unsigned listen = place / FRONT_PORTS_MAX, port = place % FRONT_PORTS_MAX;
+	if (place >= LISTENERS_OF_PORTS && place - LISTENERS_OF_PORTS < settings->extra_count)
+		return settings->extra[place - LISTENERS_OF_PORTS];
+	if (listen >= settings->listen_count || port >= settings->port_count)
+		return (struct net_endpoint){0};
+	return (struct net_endpoint){
+		.address = settings->listen[listen], .port = settings->ports[port]};
 }
 
-static void use(struct front *front, unsigned listen, unsigned port, int fd)
+// Returns the first place for an endpoint, or LISTENERS_MAX. [front] listen may repeat an endpoint
+// of [front] port.
+static unsigned place_of(const struct front_settings *settings, const struct net_endpoint *at)
 {
-	const unsigned place = place_of(listen, port);
+	for (unsigned place = 0; at->port != 0 && place < LISTENERS_MAX; place++) {
+		const struct net_endpoint other = endpoint_at(settings, place);
+		if (net_endpoint_equal(at, &other))
+			return place;
+	}
+	return LISTENERS_MAX;
+}
+
+static void use(struct front *front, unsigned place, int fd)
+{
 	front->listeners[place] = (struct listener){
 		.fd = fd,
-		.listen = (uint8_t)listen,
-		.way = (uint8_t)(front->links.ways + port + 1),
+		.listen = (uint8_t)(place < LISTENERS_OF_PORTS ? place / FRONT_PORTS_MAX : 0),
+		.way = (uint8_t)(front->links.ways + place % FRONT_PORTS_MAX + 1),
 	};
 	front_watch(front, fd, TAG_LISTENERS + place, EPOLLIN, true);
 }
 
-// relayctl status names them for the front that serves. Another one that was started beside it has
-// its log only.
-static void note_errors(struct front *front, const int errors[static FRONT_PORTS_MAX])
+// Logs a new error, because relayctl status shows only those of the front that serves.
+static void note_error(int *noted, int error, unsigned port)
 {
-	for (unsigned port = 0; port < FRONT_PORTS_MAX; port++)
-		if (errors[port] && errors[port] != front->port_errors[port])
-			front_say(LOG_WARNING, "cannot listen on TCP port %u: %s",
-				front->desk.settings.ports[port], strerror(errors[port]));
-	memcpy(front->port_errors, errors, sizeof(front->port_errors));
+	if (error && error != *noted)
+		front_say(LOG_WARNING, "cannot listen on TCP port %u: %s", port, strerror(error));
+	*noted = error;
+}
+
+static void open_missing(struct front *front)
+{
+	const struct front_settings *settings = &front->desk.settings;
+	int port_errors[FRONT_PORTS_MAX] = {0}, extra_errors[FRONT_EXTRA_MAX] = {0};
+	for (unsigned place = 0; place < LISTENERS_MAX; place++) {
+		const struct net_endpoint at = endpoint_at(settings, place);
+		if (front->listeners[place].fd >= 0 || place_of(settings, &at) != place)
+			continue;
+		const int fd = open_one(&at.address, at.port);
+		if (fd >= 0)
+			use(front, place, fd);
+		else if (place < LISTENERS_OF_PORTS)
+			port_errors[place % FRONT_PORTS_MAX] = -fd;
+		else
+			extra_errors[place - LISTENERS_OF_PORTS] = -fd;
+	}
+	for (unsigned i = 0; i < FRONT_PORTS_MAX; i++)
+		note_error(&front->port_errors[i], port_errors[i], settings->ports[i]);
+	for (unsigned i = 0; i < FRONT_EXTRA_MAX; i++)
+		note_error(&front->extra_errors[i], extra_errors[i], settings->extra[i].port);
 }
 
 // Stops watching a listener whose client cannot be accepted, because epoll would report it again at
@@ -113,8 +151,6 @@ static void resume_listeners(struct front *front)
 
 void accept_tick(struct front *front)
 {
-	int errors[FRONT_PORTS_MAX] = {0};
-	const struct front_settings *settings = &front->desk.settings;
 	if (!front->desk.whole || !links_complete(front)) {
 		accept_close(front);
 		return;
@@ -125,17 +161,7 @@ void accept_tick(struct front *front)
 		(front->handover.state != HANDOVER_NONE && front->handover.state != HANDOVER_GIVES))
 		return;
 	front->listen_again_ms = front->now_ms + AGAIN_MS;
-	for (unsigned port = 0; port < settings->port_count; port++)
-		for (unsigned i = 0; i < settings->listen_count; i++) {
-			if (front->listeners[place_of(i, port)].fd >= 0)
-				continue;
-			int fd = open_one(&settings->listen[i], settings->ports[port]);
-			if (fd < 0)
-				errors[port] = -fd;
-			else
-				use(front, i, port, fd);
-		}
-	note_errors(front, errors);
+	open_missing(front);
 }
 
 void accept_close(struct front *front)
@@ -152,7 +178,7 @@ void accept_close(struct front *front)
 	front->listen_again_ms = 0;
 }
 
-unsigned accept_list(const struct front *front, int out[static FRONT_LISTEN_MAX * FRONT_PORTS_MAX])
+unsigned accept_list(const struct front *front, int out[static LISTENERS_MAX])
 {
 	unsigned count = 0;
 	for (unsigned i = 0; i < sizeof(front->listeners) / sizeof(*front->listeners); i++)
@@ -175,23 +201,20 @@ void accept_adopt(struct front *front, int fd)
 	const struct front_settings *settings = &front->desk.settings;
 	struct sockaddr_in6 at = {0};
 	socklen_t size = sizeof(at);
-	uint16_t number = 0;
+	struct net_endpoint bound = {0};
 	getsockname(fd, (struct sockaddr *)&at, &size);
-	const struct net_address address = read_address(&at, &number);
-	for (unsigned port = 0; port < settings->port_count; port++)
-		for (unsigned i = 0; i < settings->listen_count; i++)
-			if (settings->ports[port] == number &&
-				net_address_equal(&settings->listen[i], &address) &&
-				front->listeners[place_of(i, port)].fd < 0) {
-				use(front, i, port, fd);
-				return;
-			}
-	close(fd);
+	bound.address = read_address(&at, &bound.port);
+	const unsigned place = place_of(settings, &bound);
+	if (place < LISTENERS_MAX && front->listeners[place].fd < 0)
+		use(front, place, fd);
+	else
+		close(fd);
 }
 
 void accept_ready(struct front *front, unsigned number)
 {
 	const struct listener *listener = &front->listeners[number];
+	const struct net_endpoint at = endpoint_at(&front->desk.settings, number);
 	for (unsigned i = 0; i < BATCH && listener->fd >= 0 && links_complete(front); i++) {
 		struct sockaddr_in6 from = {0};
 		socklen_t size = sizeof(from);
@@ -203,6 +226,6 @@ void accept_ready(struct front *front, unsigned number)
 			return;
 		struct client client = {.fd = fd, .listen = listener->listen, .way = listener->way};
 		client.address = read_address(&from, &client.port);
-		threads_give(front, &client);
+		origin_find(front, &client, &at.address);
 	}
 }

@@ -4,6 +4,7 @@
 
 #include "controlplane/front/hello.h"
 #include "controlplane/front/page.h"
+#include "controlplane/front/proxy_header.h"
 #include "controlplane/front/tls.h"
 #include "lib/wire/stun.h"
 
@@ -161,7 +162,7 @@ static bool choose(struct client *client, uint8_t first)
 	client->kind = first == STREAM_FIRST_NATIVE ? STREAM_NATIVE : STREAM_TURN;
 	if (first <= STREAM_FIRST_TURN_LAST || first == STREAM_FIRST_NATIVE)
 		client->state = CLIENT_OPEN;
-	else if (client->tls && page_begins(first))
+	else if ((client->tls || client->proxied) && page_begins(first))
 		client->state = CLIENT_PAGE;
 	else
 		return false;
@@ -189,12 +190,21 @@ static void answer_page(
 	clients_list(front, client);
 }
 
+// Returns the counter for a connection that speaks no known protocol.
+static enum front_counter reason_to_close(const uint8_t *bytes, size_t length)
+{
+	struct proxy_header header;
+	const bool is_header = proxy_header_parse(bytes, length, &header) > 0;
+	sodium_memzero(&header, sizeof(header));
+	return is_header ? FRONT_COUNT_proxy_unnamed : FRONT_COUNT_closed_unknown;
+}
+
 // bytes: what was kept, and what has come.
 static void take(struct front *front, struct client *client, const uint8_t *bytes, size_t length)
 {
 	if (client->state != CLIENT_OPEN && client->state != CLIENT_PAGE &&
 		!choose(client, bytes[0])) {
-		clients_end(front, client, FRONT_COUNT_closed_unknown);
+		clients_end(front, client, reason_to_close(bytes, length));
 		return;
 	}
 	if (client->state == CLIENT_PAGE) {
@@ -323,7 +333,7 @@ static void begin_tls(struct front *front, struct client *client, const struct h
 {
 	want(client, 1);
 	watch_hello(front, client, false);
-	int given = hello_is_for_services(hello) ? services_give(front, client->fd) : -ENOTCONN;
+	int given = hello_is_for_services(hello) ? services_give(front, client) : -ENOTCONN;
 	if (given != -ENOTCONN) {
 		if (given != 0)
 			tls_refuse(client->fd, TLS_INTERNAL_ERROR);
@@ -355,6 +365,7 @@ static void look(struct front *front, struct client *client, bool ended)
 		return;
 	}
 	if (bytes[0] != HELLO_FIRST) {
+		sodium_memzero(bytes, (size_t)length);
 		receive(front, client);
 		return;
 	}
@@ -375,6 +386,9 @@ void client_ready(struct front *front, struct client *client, uint32_t events)
 	switch (client->state) {
 	case CLIENT_NEW:
 		look(front, client, events & EPOLLRDHUP);
+		return;
+	case CLIENT_PROXY:
+		origin_ready(front, client, events & EPOLLRDHUP);
 		return;
 	case CLIENT_WAITS:
 		// Only that it has gone.

@@ -104,12 +104,14 @@ static struct client *choose_victim(struct front *front)
 	return victim;
 }
 
-// Counts the client, or tells why there is no room for it.
-static enum front_counter take_place(struct front *front, uint16_t prefix)
+// Counts the client, or tells why there is no room for it. The limit of a prefix does not hold for
+// a proxy, but later for its client.
+static enum front_counter take_place(struct front *front, uint16_t prefix, bool is_proxy)
 {
 	struct front_limits *limits = front->limits;
 	const struct front_settings *settings = &front->desk.settings;
-	if (atomic_fetch_add(&limits->prefixes[prefix], 1) >= settings->prefix_connections) {
+	if (atomic_fetch_add(&limits->prefixes[prefix], 1) >= settings->prefix_connections &&
+		!is_proxy) {
 		atomic_fetch_sub(&limits->prefixes[prefix], 1);
 		return FRONT_COUNT_refused_prefix;
 	}
@@ -124,10 +126,30 @@ static enum front_counter take_place(struct front *front, uint16_t prefix)
 	return FRONT_COUNT_none;
 }
 
+// Finds a way on which the client's address and port are free. Through a proxy or a further
+// listener, two connections can have the same. They would otherwise share one allocation.
+static bool choose_way(const struct front *front, const struct client *client, uint8_t *way)
+{
+	struct front_message key = {.client = client->address,
+		.client_port = client->port,
+		.listen = client->listen,
+		.way = client->way};
+	unsigned tried = 0;
+	while (clients_find(front, &key) && ++tried <= FRONT_WAYS)
+		key.way = (uint8_t)(front->links.ways + tried);
+	*way = key.way;
+	sodium_memzero(&key, sizeof(key));
+	return tried <= FRONT_WAYS;
+}
+
 struct client *clients_add(struct front *front, const struct client *from)
 {
 	const uint16_t prefix = prefix_of(front, &from->address);
-	const enum front_counter reason = take_place(front, prefix);
+	const bool is_proxy = from->state == CLIENT_PROXY;
+	uint8_t way;
+	const enum front_counter reason = choose_way(front, from, &way)
+						  ? take_place(front, prefix, is_proxy)
+						  : FRONT_COUNT_refused_duplicate;
 	if (reason != FRONT_COUNT_none) {
 		count(front, reason);
 		close(from->fd);
@@ -142,6 +164,7 @@ struct client *clients_add(struct front *front, const struct client *from)
 		return NULL;
 	}
 	*client = *from;
+	client->way = way;
 	client->prefix = prefix;
 	client->wanted = 1;
 	client->connected_ms = front->now_ms;
@@ -152,9 +175,11 @@ struct client *clients_add(struct front *front, const struct client *from)
 	struct client **link = bucket(front, &client->address, client->port, client->way);
 	client->next = *link;
 	*link = client;
-	count(front, FRONT_COUNT_accepted);
-	if (front_watch(
-		    front, client->fd, (uint64_t)(uintptr_t)client, EPOLLIN | EPOLLRDHUP, true) < 0)
+	if (!is_proxy)
+		count(front, FRONT_COUNT_accepted);
+	// A partial header stays in the socket, so epoll must report it only once.
+	const uint32_t events = EPOLLIN | EPOLLRDHUP | (is_proxy ? EPOLLET : 0u);
+	if (front_watch(front, client->fd, (uint64_t)(uintptr_t)client, events, true) < 0)
 		clients_end(front, client, FRONT_COUNT_none);
 	return client;
 }
@@ -192,7 +217,8 @@ void clients_end(struct front *front, struct client *client, enum front_counter 
 	if (client->tls)
 		count(front, FRONT_COUNT_tls_ended);
 	tls_end(client->tls);
-	close(client->fd);
+	if (client->fd >= 0)
+		close(client->fd);
 	client->ready = front->dead;
 	front->dead = client;
 }

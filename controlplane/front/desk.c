@@ -51,9 +51,10 @@ static void report(struct front *front)
 		out.port_errors[i] = front->port_errors[i];
 	for (unsigned i = 0; i < FRONT_COUNTER_COUNT; i++)
 		out.counters[i] = threads_count(front, i);
+	memcpy(out.extra_errors, front->extra_errors, sizeof(out.extra_errors));
+	const size_t length = front_message_length(&out, FRONT_REPORT_FIRST, sizeof(out));
 	front->desk.told_ms = front->now_ms;
-	if (send(front->desk.fd, &out, sizeof(out), MSG_DONTWAIT | MSG_NOSIGNAL) < 0 &&
-		errno != EAGAIN)
+	if (send(front->desk.fd, &out, length, MSG_DONTWAIT | MSG_NOSIGNAL) < 0 && errno != EAGAIN)
 		lose(front);
 }
 
@@ -76,6 +77,8 @@ static bool sensible(const struct front_settings *settings)
 	       settings->certificates <= FRONT_CERTIFICATES_MAX &&
 	       settings->listen_count <= FRONT_LISTEN_MAX &&
 	       settings->port_count <= FRONT_PORTS_MAX &&
+	       settings->extra_count <= FRONT_EXTRA_MAX &&
+	       settings->proxy_count <= FRONT_PROXIES_MAX &&
 	       settings->more_threads < FRONT_THREADS_MAX &&
 	       settings->connections <= FRONT_CONNECTIONS_MAX;
 }
@@ -86,6 +89,7 @@ static void adopt(struct front *front)
 	const struct front_settings *now = &front->desk.settings, *next = &front->desk.coming;
 	if (now->listen_count != next->listen_count || now->port_count != next->port_count ||
 		memcmp(now->ports, next->ports, sizeof(now->ports)) != 0 ||
+		memcmp(now->extra, next->extra, sizeof(now->extra)) != 0 ||
 		memcmp(now->listen, next->listen, sizeof(now->listen)) != 0)
 		accept_close(front);
 	front->desk.settings = front->desk.coming;
@@ -102,8 +106,9 @@ static void adopt(struct front *front)
 
 static bool begin(struct front *front, const uint8_t *bytes, size_t length)
 {
-	if (length != sizeof(front->desk.coming))
+	if (length != sizeof(front->desk.coming) && length != FRONT_SETTINGS_FIRST)
 		return false;
+	front->desk.coming = (struct front_settings){0};
 	memcpy(&front->desk.coming, bytes, length);
 	if (!sensible(&front->desk.coming))
 		return false;

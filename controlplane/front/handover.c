@@ -151,7 +151,7 @@ void handover_asked(struct front *front, int fd)
 		serve(front);
 		return;
 	}
-	static_assert((int)DESCRIPTORS_MAX >= FRONT_LISTEN_MAX * FRONT_PORTS_MAX, "room for all");
+	static_assert((int)DESCRIPTORS_MAX >= (int)LISTENERS_MAX, "room for all");
 	front->handover.fd = fd;
 	if (front_watch(front, fd, TAG_HANDOVER, EPOLLIN, true) == 0 &&
 		descriptors_send(fd, "", 1, fds, accept_list(front, fds)) == 0)

@@ -4,17 +4,26 @@
 // connects and after each change, and behind it as many certificates as it says. The front sends a
 // struct front_report every second. struct front_replace goes both ways. Everything is little
 // endian.
+//
+// During an upgrade, one side may be of release 0.2, which knows only the first part of settings
+// and of reports. So a sender leaves the second part out if it is all zeros, and a receiver takes
+// both lengths.
 #pragma once
 
 #include "lib/net/address.h"
 
+#include <sodium.h>
+
 #include <assert.h>
+#include <stddef.h>
 #include <stdint.h>
 
 enum {
 	FRONT_SETTINGS_VERSION = 1,
 	FRONT_LISTEN_MAX = 16,
 	FRONT_PORTS_MAX = 3,
+	FRONT_EXTRA_MAX = 4,
+	FRONT_PROXIES_MAX = 32,
 	FRONT_CONNECTIONS_MAX = 1000000,
 	FRONT_CERTIFICATES_MAX = 16,
 	FRONT_PEM_MAX = 48 * 1024, // chain and key of one certificate
@@ -30,8 +39,15 @@ struct front_settings {
 	uint16_t ports[FRONT_PORTS_MAX];
 	uint16_t linger; // seconds that a front goes on which was replaced
 	struct net_address listen[FRONT_LISTEN_MAX];
+	// The second part.
+	uint32_t tls13_only;
+	uint16_t extra_count, proxy_count;
+	struct net_endpoint extra[FRONT_EXTRA_MAX]; // [front] listen
+	struct net_prefix proxies[FRONT_PROXIES_MAX];
 };
-static_assert(sizeof(struct front_settings) == 352, "crosses a process boundary");
+enum { FRONT_SETTINGS_FIRST = offsetof(struct front_settings, tls13_only) };
+static_assert(FRONT_SETTINGS_FIRST == 352 && sizeof(struct front_settings) == 1224,
+	"crosses a process boundary");
 
 // PEM: the chain, then the key.
 struct front_certificate {
@@ -55,7 +71,8 @@ static_assert(sizeof(struct front_replace) == 8, "crosses a process boundary");
 	X(closed_silent) X(closed_slow) X(closed_unknown) X(closed_malformed) X(closed_too_big) \
 	X(slow_reader_drops) X(ring_full) X(client_unknown) X(received) X(sent) X(pages) \
 	X(to_services) X(services_busy) \
-	X(tls_begun) X(tls_ended) X(tcp_allocations) X(tcp_allocations_ended) X(tls_allocations) X(tls_allocations_ended)
+	X(tls_begun) X(tls_ended) X(tcp_allocations) X(tcp_allocations_ended) X(tls_allocations) X(tls_allocations_ended) \
+	X(proxied) X(proxy_malformed) X(proxy_unnamed) X(refused_family) X(refused_duplicate)
 // clang-format on
 #define FRONT_ENUM_COUNTER(name) FRONT_COUNT_##name,
 enum front_counter { FRONT_COUNTERS(FRONT_ENUM_COUNTER) FRONT_COUNTER_COUNT };
@@ -71,5 +88,15 @@ struct front_report {
 	int32_t rings_error;                  // the same of the dataplane's rings
 	int32_t certificate_error;            // errno: the certificates cannot be used
 	uint64_t counters[FRONT_COUNTERS_ROOM];
+	// The second part.
+	int32_t extra_errors[FRONT_EXTRA_MAX]; // as port_errors, of [front] listen
 };
-static_assert(sizeof(struct front_report) == 288, "crosses a process boundary");
+enum { FRONT_REPORT_FIRST = offsetof(struct front_report, extra_errors) };
+static_assert(FRONT_REPORT_FIRST == 288 && sizeof(struct front_report) == 304,
+	"crosses a process boundary");
+
+// Returns how many bytes of a message to send, given the size of its first part.
+static inline size_t front_message_length(const void *message, size_t first, size_t whole)
+{
+	return sodium_is_zero((const uint8_t *)message + first, whole - first) ? first : whole;
+}

@@ -23,10 +23,14 @@ enum {
 	SILENT_MS = 60000,  // without an allocation
 	STUCK_MS = 30000,   // nothing could be sent
 	PREFIXES = 1 << 16, // places of counters; two prefixes may share one
+	// Listeners: one for each listen address and port, then those of [front] listen.
+	LISTENERS_OF_PORTS = FRONT_LISTEN_MAX * FRONT_PORTS_MAX,
+	LISTENERS_MAX = LISTENERS_OF_PORTS + FRONT_EXTRA_MAX,
 };
 
 enum client_state {
 	CLIENT_NEW,       // its first bytes are looked at, and stay in the socket
+	CLIENT_PROXY,     // a proxy has not yet sent its whole header
 	CLIENT_WAITS,     // for its turn to shake hands
 	CLIENT_HANDSHAKE, // of TLS
 	CLIENT_SECRET,    // by TLS, before its first message
@@ -54,6 +58,7 @@ struct client {
 	bool listed;   // in `ready` of the flush list
 	bool blocked;  // epoll tells when it can be written
 	bool once;     // epoll tells of each segment once (EPOLLET)
+	bool proxied;  // the address is from a PROXY header
 	struct queue queue;
 	uint64_t deadline_ms;  // of silence
 	uint64_t until_ms;     // of its allocation; 0: it has none
@@ -145,8 +150,8 @@ struct front {
 	bool done, failed; // it is time to stop
 
 	// accept.c (*)
-	struct listener listeners[FRONT_LISTEN_MAX * FRONT_PORTS_MAX];
-	int port_errors[FRONT_PORTS_MAX];
+	struct listener listeners[LISTENERS_MAX];
+	int port_errors[FRONT_PORTS_MAX], extra_errors[FRONT_EXTRA_MAX];
 	uint64_t listen_again_ms, warn_again_ms;
 
 	// clients.c
@@ -247,16 +252,22 @@ void links_awake(struct front *front, bool rung);
 // ---- services.c ----
 // Gives the socket to relay-services, too. 0; -ENOTCONN: relay-services does not run; others: it
 // takes none now.
-int services_give(struct front *front, int fd);
+int services_give(struct front *front, const struct client *client);
 
 // ---- accept.c ----
 void accept_tick(struct front *front);
 void accept_ready(struct front *front, unsigned listener);
 void accept_close(struct front *front);
 // The listening sockets, which stay ours. Returns how many.
-unsigned accept_list(const struct front *front, int out[static FRONT_LISTEN_MAX * FRONT_PORTS_MAX]);
+unsigned accept_list(const struct front *front, int out[static LISTENERS_MAX]);
 // Takes a listening socket over, if it is for one of our addresses and ports.
 void accept_adopt(struct front *front, int fd);
+
+// ---- origin.c ----
+// Takes the descriptor of an accepted connection. dialled: the listener's address.
+void origin_find(struct front *front, struct client *client, const struct net_address *dialled);
+// Reads the header of a connection in CLIENT_PROXY. ended: no more bytes will come.
+void origin_ready(struct front *front, struct client *proxy, bool ended);
 
 // ---- handover.c ----
 // Returns only in the new front: 0 or -errno.

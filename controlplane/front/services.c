@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // relay-services answers HTTP. It gets such connections over <run>/services.sock, before anything
-// of them was read: one message for each, which is the byte 0 with the socket (SCM_RIGHTS).
+// of them was read: one message for each, which is the byte 0 with the socket (SCM_RIGHTS). If
+// a proxy has named the client, its struct net_address follows the byte.
 #include "controlplane/front/private.h"
 
 #include "controlplane/front/descriptors.h"
@@ -31,22 +32,27 @@ static int connect_to(struct front *front)
 	return -ENOTCONN;
 }
 
-static int give(int to, int fd)
+static int give(int to, const struct client *client)
 {
-	return descriptors_send(to, "", 1, &fd, 1);
+	uint8_t message[1 + sizeof(client->address)] = {0};
+	memcpy(message + 1, &client->address, sizeof(client->address));
+	const int result = descriptors_send(
+		to, message, client->proxied ? sizeof(message) : 1, &client->fd, 1);
+	explicit_bzero(message, sizeof(message));
+	return result;
 }
 
-int services_give(struct front *front, int fd)
+int services_give(struct front *front, const struct client *client)
 {
-	int result = front->services >= 0 ? give(front->services, fd) : -EPIPE;
+	int result = front->services >= 0 ? give(front->services, client) : -EPIPE;
 	if (result == -EPIPE || result == -ECONNRESET) {
 		lose(front);
 		result = connect_to(front);
 		if (result == 0)
-			result = give(front->services, fd);
+			result = give(front->services, client);
 	}
 	// It stays open there, so epoll would go on to tell of it.
 	if (result == 0)
-		epoll_ctl(front->epoll, EPOLL_CTL_DEL, fd, NULL);
+		epoll_ctl(front->epoll, EPOLL_CTL_DEL, client->fd, NULL);
 	return result;
 }

@@ -294,16 +294,14 @@ static void lines(const void *self, struct admin_reply *reply)
 			visitors_connections(&desk->visitors));
 }
 
-static void warn_port(
-	const struct front_desk *desk, unsigned port, int error, struct warnings *warnings)
+static void warn_port(const char *key, unsigned number, int error, struct warnings *warnings)
 {
-	const unsigned number = desk->context->config->front.ports[port];
 	if (error == EADDRINUSE)
 		status_tell(warnings, LOG_ERR,
 			"relay-front cannot listen on TCP port %u, because another program does: "
 			"\"ss -Hltnp sport = :%u\" names it; stop it, or take the port out of "
-			"[front] port",
-			number, number);
+			"[front] %s",
+			number, number, key);
 	else if (error)
 		status_tell(warnings, LOG_ERR, "relay-front cannot listen on TCP port %u: %s%s",
 			number, strerror(error),
@@ -356,7 +354,11 @@ static void warn(const void *self, struct warnings *warnings)
 			"\"systemctl reload relay-front\" corrects that, and ends no connection",
 			report->threads, threads);
 	for (unsigned i = 0; i < FRONT_PORTS_MAX; i++)
-		warn_port(desk, i, report->port_errors[i], warnings);
+		warn_port("port", desk->context->config->front.ports[i], report->port_errors[i],
+			warnings);
+	for (unsigned i = 0; i < FRONT_EXTRA_MAX; i++)
+		warn_port("listen", desk->context->config->front.listen[i].port,
+			report->extra_errors[i], warnings);
 }
 
 static uint64_t tick(void *self)

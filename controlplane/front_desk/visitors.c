@@ -108,18 +108,27 @@ static void tell(struct visitor *visitor)
 		.listen_count = config->address.listen_count,
 		.linger = (uint16_t)config->front.linger,
 		.more_threads = (uint16_t)(config->front.threads - 1),
+		.tls13_only = config->front.tls13_only,
+		.extra_count = (uint16_t)config->front.listen_count,
+		.proxy_count = (uint16_t)config->front.proxy_count,
 	};
 	static_assert((int)CONFIG_LISTEN_MAX == (int)FRONT_LISTEN_MAX &&
 			      (int)CONFIG_FRONT_PORTS_MAX == (int)FRONT_PORTS_MAX &&
+			      (int)CONFIG_FRONT_LISTEN_MAX == (int)FRONT_EXTRA_MAX &&
+			      (int)CONFIG_FRONT_PROXIES_MAX == (int)FRONT_PROXIES_MAX &&
 			      (int)CONFIG_CERTIFICATES_MAX == (int)FRONT_CERTIFICATES_MAX,
 		"each has room");
 	memcpy(settings.listen, config->address.listen, sizeof(settings.listen));
+	memcpy(settings.extra, config->front.listen, sizeof(settings.extra));
+	memcpy(settings.proxies, config->front.proxies, sizeof(settings.proxies));
 	while (settings.port_count < FRONT_PORTS_MAX && config->front.ports[settings.port_count]) {
 		settings.ports[settings.port_count] =
 			(uint16_t)config->front.ports[settings.port_count];
 		settings.port_count++;
 	}
-	bool sent = descriptors_send(visitor->fd, &settings, sizeof(settings), NULL, 0) == 0;
+	const size_t length =
+		front_message_length(&settings, FRONT_SETTINGS_FIRST, sizeof(settings));
+	bool sent = descriptors_send(visitor->fd, &settings, length, NULL, 0) == 0;
 	for (unsigned i = 0; i < certificates->count && sent; i++)
 		sent = send_certificate(visitor->fd, &certificates->list[i]);
 	if (!sent)
@@ -160,7 +169,8 @@ static void on_message(uv_poll_t *poll, int status, int events)
 					      visitor->fd, &message, sizeof(message), fds, &count);
 	if (length == -EAGAIN)
 		return;
-	if (length == sizeof(message.report) && message.report.version == FRONT_SETTINGS_VERSION)
+	if ((length == sizeof(message.report) || length == FRONT_REPORT_FIRST) &&
+		message.report.version == FRONT_SETTINGS_VERSION)
 		visitor->report = message.report;
 	else if (length == sizeof(message.replace) && count == 1)
 		replace(visitor, &message.replace, fds[0]);

@@ -3,6 +3,7 @@
 // socket on which relay-front hands over connections. All on the event loop's thread.
 #pragma once
 
+#include "controlplane/services/handover.h"
 #include "controlplane/services/messages.h"
 
 #include <stdbool.h>
@@ -19,7 +20,7 @@ struct desk_output {
 	// Others than before have come. NULL: stop serving until there are others.
 	void (*settings)(void *context, const struct desk_settings *settings);
 	// relay-front has handed over a connection; takes the descriptor.
-	void (*connection)(void *context, int fd);
+	handover_take *connection;
 	// Takes a PARCEL of another relay.
 	void (*parcel)(void *context, const struct parcel_sender *from, const uint8_t *message,
 		size_t size);

@@ -68,16 +68,21 @@ static void begin(
 static void on_connection(uv_poll_t *poll, int status, int events)
 {
 	struct handover_socket *socket = poll->data;
-	uint8_t zero;
+	struct net_address client;
+	uint8_t message[1 + sizeof(client)] = {0};
 	int passed;
 	(void)events;
-	ssize_t size = status < 0 ? 0 : handover_receive(socket->fd, &zero, 1, &passed);
+	ssize_t size =
+		status < 0 ? 0 : handover_receive(socket->fd, message, sizeof(message), &passed);
 	if (size == -EAGAIN)
 		return;
-	if (size == 1 && passed >= 0)
-		socket->owner->take(socket->owner->context, passed);
+	memcpy(&client, message + 1, sizeof(client));
+	if (size > 0 && passed >= 0)
+		socket->owner->take(socket->owner->context, passed, &client);
 	else
 		end(socket);
+	explicit_bzero(message, sizeof(message));
+	explicit_bzero(&client, sizeof(client));
 }
 
 static void on_front(uv_poll_t *poll, int status, int events)
@@ -101,8 +106,7 @@ static void on_front(uv_poll_t *poll, int status, int events)
 		close(fd);
 }
 
-void handover_open(struct handover *handover, uv_loop_t *loop, void (*take)(void *context, int fd),
-	void *context)
+void handover_open(struct handover *handover, uv_loop_t *loop, handover_take *take, void *context)
 {
 	*handover = (struct handover){.loop = loop, .take = take, .context = context, .next = -1};
 }

@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Connections that relay-front has accepted and hands over unread: it connects to
-// <run>/services.sock, and sends for each a message with one byte 0 and the descriptor.
+// <run>/services.sock, and sends for each a message with one byte 0 and the descriptor. If a proxy
+// has named the client, its struct net_address follows the byte.
 #pragma once
+
+#include "lib/net/address.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -10,9 +13,12 @@
 
 enum { HANDOVER_FRONTS = 4 }; // connections of relay-front; one is usual
 
+// Takes a connection. client: NET_UNSPECIFIED if the client is the socket's peer.
+typedef void handover_take(void *context, int fd, const struct net_address *client);
+
 struct handover {
 	uv_loop_t *loop;
-	void (*take)(void *context, int fd);
+	handover_take *take;
 	void *context;
 	uint32_t uid; // who may connect, beside root and ourselves
 	unsigned handles;
@@ -25,8 +31,7 @@ struct handover {
 	int next; // listener that replaces one that is being closed; -1: none
 };
 
-void handover_open(struct handover *handover, uv_loop_t *loop, void (*take)(void *context, int fd),
-	void *context);
+void handover_open(struct handover *handover, uv_loop_t *loop, handover_take *take, void *context);
 // A listening socket; takes it, and closes the one before it.
 void handover_listen(struct handover *handover, int listener, uint32_t uid);
 // The loop runs until `handles` is 0.

@@ -514,19 +514,21 @@ int http_open(const struct http_config *config, struct http **out)
 	return 0;
 }
 
-void http_add(struct http *http, int fd)
+void http_add(struct http *http, int fd, const struct net_address *client)
 {
+	struct net_endpoint named = {.address = *client};
 	struct sockaddr_storage address;
-	socklen_t size = sizeof(address);
+	socklen_t size = client->family ? socket_address(&named, &address) : sizeof(address);
 	const int on = 1;
 	setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
-	if (getpeername(fd, (struct sockaddr *)&address, &size) != 0)
+	if (!client->family && getpeername(fd, (struct sockaddr *)&address, &size) != 0)
 		close(fd);
 	else if (MHD_add_connection(http->daemon, fd, (struct sockaddr *)&address, size) !=
 			 MHD_YES &&
 		 errno == ENFILE)
 		http->refusals++; // the library closes the socket after any failure
 	sodium_memzero(&address, sizeof(address));
+	sodium_memzero(&named, sizeof(named));
 	sodium_stackzero(16 * 1024); // libmicrohttpd 1.0 leaves a copy of the address there
 }
 

@@ -116,11 +116,11 @@ static void on_settings(void *context, const struct desk_settings *settings)
 	uv_stop(&program.loop);
 }
 
-static void on_connection(void *context, int fd)
+static void on_connection(void *context, int fd, const struct net_address *client)
 {
 	(void)context;
 	if (program.serves)
-		http_add(program.server.http, fd);
+		http_add(program.server.http, fd, client);
 	else
 		close(fd);
 }

@@ -19,7 +19,7 @@ import lab  # noqa: E402
 from lab import expect  # noqa: E402
 from search import Search, until  # noqa: E402
 
-lab.enter(front_lines="enabled = yes")
+lab.enter(front_lines="enabled = yes\nproxy = 11.0.0.4")
 if lab.coturn():
     lab.skip("relay-front is not coturn's")
 CLIENT4, CLIENT6 = "185.233.147.211", "2a0d:9e3b:71c5:d2f7:8a91:6cb3:e54d:97f1"
@@ -37,8 +37,10 @@ search = Search([CLIENT4, CLIENT6, PEER4], {name: data[:24] for name, data in DA
 expect("found before any traffic", search.in_memory(FRONT)[0], [])
 
 peer = lab.udp("peer", PEER4)
-for how in ({}, {"tls": True}, {"server": lab.RELAY6, "tls": True, "port": 443}):
-    client = front_lab.turn(address=CLIENT6 if "server" in how else CLIENT4, **how)
+PROXIED = [{"address": lab.CLIENT4B, "header": front_lab.proxy_header(version, (address, 4000))}
+           for version, address in ((2, CLIENT6), (1, CLIENT4))]
+for how in ({}, {"tls": True}, {"server": lab.RELAY6, "address": CLIENT6, "tls": True, "port": 443}, *PROXIED):
+    client = front_lab.turn(**{"address": CLIENT4, **how})
     expect("Allocate", client.allocate().code, 0)
     expect("ChannelBind", client.bind(0x4000, lab.endpoint(peer)).code, 0)
     for number in range(100):

@@ -2,6 +2,8 @@
 """Clients by TCP and TLS: a connection that looks like a socket for datagrams, so that the clients of turn_client.py and
 native.py speak over it unchanged."""
 import os
+import pathlib
+import re
 import select
 import socket
 import ssl
@@ -33,18 +35,31 @@ def cut(stream, is_native):
     return (stream[header:header + whole], size) if len(stream) >= size else None
 
 
+def proxy_header(version, source, destination=None, extensions=b""):
+    """Returns the header of the PROXY protocol for a client at the endpoint `source`."""
+    six = ":" in source[0]
+    destination = destination or os.environ["RELAY6" if six else "RELAY4"]
+    if version == 1:
+        return f"PROXY TCP{6 if six else 4} {source[0]} {destination} {source[1]} 443\r\n".encode()
+    body = b"".join(socket.inet_pton(socket.AF_INET6 if six else socket.AF_INET, one) for one in (source[0], destination))
+    body += struct.pack("!HH", source[1], 443) + extensions
+    return b"\r\n\r\n\0\r\nQUIT\n" + struct.pack("!BBH", 0x21, 0x21 if six else 0x11, len(body)) + body
+
+
 class Stream:
     """A thread moves what comes to a pair of datagram sockets, because a client waits with select."""
 
-    def __init__(self, server, port=3478, tls=None, is_native=False, where="client", address=None):
+    def __init__(self, server, port=3478, tls=None, is_native=False, where="client", address=None, header=b"",
+                 name="relay.lab"):
         self.server, self.is_native = (server, 3478), is_native
         address = address or os.environ[where.upper() + ("6" if ":" in server else "4")]
         with lab.namespace(where):
             self.tcp = socket.create_connection((server, port), 5, source_address=(address, 0))
         self.tcp.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.name = self.tcp.getsockname()[:2]
+        self.tcp.sendall(header)
         if tls is not None:
-            self.tcp = (unchecked() if tls is True else tls).wrap_socket(self.tcp, server_hostname="relay.lab")
+            self.tcp = (unchecked() if tls is True else tls).wrap_socket(self.tcp, server_hostname=name)
         self.inner, self.outer = socket.socketpair(socket.AF_UNIX, socket.SOCK_DGRAM)
         self.lock = threading.Lock()
         self.ended = threading.Event()  # by the relay
@@ -136,6 +151,15 @@ def device(server=None, **how):
     made = native.Client(stream, stream.server)
     MADE.append(made)
     return made
+
+
+def configure(lines):
+    """Replaces the section [front], reloads, and returns the completed relayctl."""
+    path = pathlib.Path(lab.LAB_CONFIG)
+    path.write_text(re.sub(r"(?m)^\[front\]\n([^[].*\n)*", f"[front]\n{lines}\n", path.read_text()))
+    done = lab.relayctl("reload")
+    assert done.returncode == 0, done
+    return done
 
 
 def release():
