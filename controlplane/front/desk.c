@@ -113,7 +113,7 @@ static bool begin(struct front *front, const uint8_t *bytes, size_t length)
 	if (!sensible(&front->desk.coming))
 		return false;
 	tls_store_release(front->desk.store);
-	front->desk.store = tls_store_new();
+	front->desk.store = tls_store_new(front->desk.coming.tls13_only);
 	front->desk.missing = front->desk.coming.certificates;
 	front->desk.certificate_error = 0;
 	return front->desk.store != NULL;

@@ -8,24 +8,10 @@
 #include <sys/socket.h>
 
 #include <errno.h>
-#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 
-// Every key exchange is ephemeral, so a stolen key opens no recorded connection. RFC 8489 6.2.3
-// demands DHE-RSA beside ECDHE-RSA. X25519 comes first because it takes the library the least time.
-#define PRIORITIES                                                                                 \
-	"PERFORMANCE:%SERVER_PRECEDENCE:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2:"                      \
-	"-KX-ALL:+ECDHE-ECDSA:+ECDHE-RSA:+DHE-RSA:-GROUP-ALL:+GROUP-X25519:"                       \
-	"+GROUP-SECP256R1:+GROUP-SECP384R1:+GROUP-SECP521R1:+GROUP-FFDHE2048"
-
 enum { INPUT_SIZE = 32 * 1024, RECORD_ALERT = 21 };
-
-struct tls_store {
-	gnutls_certificate_credentials_t credentials;
-	gnutls_priority_t priorities;
-	_Atomic unsigned users; // sessions of any thread
-};
 
 struct tls_session {
 	gnutls_session_t gnutls;
@@ -97,49 +83,24 @@ static ssize_t push(gnutls_transport_ptr_t pointer, const giovec_t *parts, int c
 		MSG_DONTWAIT | MSG_NOSIGNAL | (session->shaking ? MSG_MORE : 0));
 }
 
-struct tls_store *tls_store_new(void)
+// Runs when GnuTLS has read the server name, and before it chooses a cipher suite.
+static int choose_certificates(gnutls_session_t gnutls)
 {
-	struct tls_store *store = calloc(1, sizeof(*store));
-	if (!store)
-		return NULL;
-	store->users = 1;
-	if (gnutls_certificate_allocate_credentials(&store->credentials) == 0 &&
-		// For DHE with a client that names no group of RFC 7919.
-		gnutls_certificate_set_known_dh_params(
-			store->credentials, GNUTLS_SEC_PARAM_MEDIUM) == 0 &&
-		gnutls_priority_init(&store->priorities, PRIORITIES, NULL) == 0)
-		return store;
-	tls_store_release(store);
-	return NULL;
-}
-
-int tls_store_add(struct tls_store *store, const char *chain, size_t chain_length, const char *key,
-	size_t key_length)
-{
-	// It reads and changes nothing behind these pointers.
-	const gnutls_datum_t certificates = {(void *)(uintptr_t)chain, (unsigned)chain_length};
-	const gnutls_datum_t secret = {(void *)(uintptr_t)key, (unsigned)key_length};
-	int result = gnutls_certificate_set_x509_key_mem2(
-		store->credentials, &certificates, &secret, GNUTLS_X509_FMT_PEM, NULL, 0);
-	return result < 0 ? -EKEYREJECTED : 0;
-}
-
-struct tls_store *tls_store_hold(struct tls_store *store)
-{
-	if (store)
-		atomic_fetch_add(&store->users, 1);
-	return store;
-}
-
-void tls_store_release(struct tls_store *store)
-{
-	if (!store || atomic_fetch_sub(&store->users, 1) > 1)
-		return;
-	if (store->credentials)
-		gnutls_certificate_free_credentials(store->credentials);
-	if (store->priorities)
-		gnutls_priority_deinit(store->priorities);
-	free(store);
+	const struct tls_session *session = gnutls_transport_get_ptr(gnutls);
+	char name[TLS_NAME_SIZE];
+	size_t length = sizeof(name);
+	unsigned type;
+	// GnuTLS would refuse it later, with an alert that does not name the version.
+	if (!tls_store_allows(session->store, gnutls_protocol_get_version(gnutls)))
+		return GNUTLS_E_UNSUPPORTED_VERSION_PACKET;
+	if (gnutls_server_name_get(gnutls, name, &length, &type, 0) != 0)
+		length = 0;
+	if (length > 0 && name[length - 1] == '.')
+		length--;
+	name[length] = '\0';
+	gnutls_certificate_credentials_t chosen = tls_store_choose(session->store, name);
+	return chosen ? gnutls_credentials_set(gnutls, GNUTLS_CRD_CERTIFICATE, chosen)
+		      : GNUTLS_E_MEMORY_ERROR;
 }
 
 // Answers ALPN with the names of RFC 7443 first. The answer binds nothing: the first byte inside
@@ -164,14 +125,13 @@ struct tls_session *tls_begin(struct tls_store *store, int fd)
 	tls_store_hold(store);
 	if (gnutls_init(&session->gnutls, GNUTLS_SERVER | GNUTLS_NONBLOCK | GNUTLS_NO_SIGNAL) !=
 			0 ||
-		gnutls_priority_set(session->gnutls, store->priorities) != 0 ||
-		gnutls_credentials_set(
-			session->gnutls, GNUTLS_CRD_CERTIFICATE, store->credentials) != 0 ||
+		gnutls_priority_set(session->gnutls, tls_store_priorities(store)) != 0 ||
 		offer_protocols(session->gnutls) != 0) {
 		tls_end(session);
 		return NULL;
 	}
 	gnutls_certificate_server_set_request(session->gnutls, GNUTLS_CERT_IGNORE);
+	gnutls_handshake_set_post_client_hello_function(session->gnutls, choose_certificates);
 	// The front's own deadline is shorter than that of the library.
 	gnutls_handshake_set_timeout(session->gnutls, GNUTLS_INDEFINITE_TIMEOUT);
 	gnutls_transport_set_ptr(session->gnutls, session);

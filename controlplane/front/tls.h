@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// TLS 1.2 and 1.3 by GnuTLS, without waiting. A store holds the certificates that were in force
-// when it was made. Sessions keep it alive, so others may come while they last.
+// Sessions of TLS 1.2 and 1.3 by GnuTLS, without waiting.
 #pragma once
+
+#include "controlplane/front/tls_store.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -9,20 +10,9 @@
 #include <sys/types.h>
 
 struct tls_session;
-struct tls_store;
 
 enum { TLS_READ_MIN = 48 * 1024 };
 enum tls_alert { TLS_DECODE_ERROR = 50, TLS_INTERNAL_ERROR = 80 }; // RFC 8446 6
-
-// NULL: no memory.
-struct tls_store *tls_store_new(void);
-// A chain and its key, in PEM. SNI chooses among several. 0; -EKEYREJECTED: they do not belong
-// together, or are none.
-int tls_store_add(struct tls_store *store, const char *chain, size_t chain_length, const char *key,
-	size_t key_length);
-// For another thread, which releases it as well. Returns it; NULL stays NULL.
-struct tls_store *tls_store_hold(struct tls_store *store);
-void tls_store_release(struct tls_store *store);
 
 // Begins a session on a connection whose first bytes are still in the socket. NULL: no memory.
 struct tls_session *tls_begin(struct tls_store *store, int fd);

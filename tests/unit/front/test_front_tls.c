@@ -17,7 +17,7 @@ static int with_certificate(void **state)
 	struct certificate own = {0};
 	front_set_up(state);
 	struct front *front = *state;
-	front->tls = tls_store_new();
+	front->tls = tls_store_new(false);
 	front->handshakes_left = 1;
 	assert_int_equal(certificate_own(&config, &made, &own), 0);
 	assert_int_equal(
