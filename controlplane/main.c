@@ -240,8 +240,12 @@ static void watch_signals(void)
 
 static int confine(void)
 {
-	static const struct sandbox sandbox = {
-		.capabilities = SANDBOX_BIT(CAP_NET_ADMIN),
+	// Renewed certificates may belong to any user. Container engines grant only the wider
+	// capability by default. The filter still forbids opening a file for writing.
+	const unsigned read_all = sandbox_has_capability(CAP_DAC_READ_SEARCH) ? CAP_DAC_READ_SEARCH
+									      : CAP_DAC_OVERRIDE;
+	const struct sandbox sandbox = {
+		.capabilities = SANDBOX_BIT(CAP_NET_ADMIN) | SANDBOX_BIT(read_all),
 		.files = SANDBOX_FILES_READ,
 	};
 	char error[SANDBOX_ERROR_SIZE];

@@ -39,7 +39,6 @@ static int read_file(const char *file, struct config **out, struct reload_report
 		return -EINVAL;
 	}
 	size_t length = strlen(report->error);
-	// At start root may read everything; what has given up its capabilities may not.
 	if (result == -EACCES && access(file, R_OK) != 0)
 		snprintf(report->error + length, sizeof(report->error) - length,
 			" (relay-controlplane runs without the privilege to read what its user may "

@@ -5,6 +5,7 @@
 #include "controlplane/admin/warnings.h"
 #include "controlplane/front/messages.h"
 #include "controlplane/front_desk/own_certificate.h"
+#include "controlplane/front_desk/renewal.h"
 #include "controlplane/front_desk/visitors.h"
 #include "controlplane/link/dataplane_link.h"
 #include "controlplane/service.h"
@@ -49,7 +50,7 @@ struct front_desk {
 	struct visitors visitors;
 	struct own_certificate own;
 	struct certificates certificates, next; // next: between prepare and commit
-	char trouble[CERTIFICATES_TEXT_SIZE];   // with the certificates; empty: none
+	struct renewal renewal;
 };
 
 // ---- certificates ----
@@ -60,8 +61,11 @@ static int read_certificates(
 	const struct config *config = desk->context->config;
 	trouble[0] = '\0';
 	int result = certificates_read(config, out, trouble);
-	if (out->count == 0 && certificate_own(config, &desk->own, &out->list[0]) == 0)
+	if (out->count == 0 && certificate_own(config, &desk->own, &out->list[0]) == 0) {
 		out->count = 1;
+		out->list[0].line = CERTIFICATE_OWN;
+		certificates_review(out->list, 1);
+	}
 	return result;
 }
 
@@ -69,12 +73,10 @@ static int read_certificates(
 static void publish_certificates(const struct front_desk *desk)
 {
 	struct service_context *context = desk->context;
-	struct service_certificate next;
 	context->certificate_count = 0;
 	for (unsigned i = 0; i < desk->certificates.count; i++) {
 		unsigned k = 0;
-		if (!certificate_describe(&desk->certificates.list[i], &next))
-			continue;
+		const struct service_certificate next = desk->certificates.list[i].facts;
 		while (k < context->certificate_count &&
 			strcmp(context->certificates[k].name, next.name) != 0)
 			k++;
@@ -210,7 +212,8 @@ static int open_desk(struct service_context *context, void **self, char error[SE
 	if (!desk->enabled)
 		return 0;
 	// What is wrong with a certificate keeps no client by UDP from being served.
-	read_certificates(desk, &desk->certificates, desk->trouble);
+	char trouble[CERTIFICATES_TEXT_SIZE];
+	read_certificates(desk, &desk->certificates, trouble);
 	publish_certificates(desk);
 	int result = start_listening(desk);
 	if (result < 0) {
@@ -238,9 +241,7 @@ static int prepare(void *self, char error[SERVICE_ERROR_SIZE])
 		// Switched off, the front had none.
 		if (desk->enabled && !certificates_equal(&desk->next, &desk->certificates))
 			desk->context->renewed_key = config_key_find("front", "certificate");
-		if (next->front.certificate_count > 0)
-			certificates_warn(
-				&desk->next, (uint64_t)time(NULL), desk->context->remarks);
+		certificates_warn(&desk->next, (uint64_t)time(NULL), desk->context->remarks);
 		return 0;
 	}
 	certificates_clear(&desk->next);
@@ -256,7 +257,7 @@ static void commit(void *self)
 	desk->certificates = desk->next;
 	desk->next = (struct certificates){0};
 	publish_certificates(desk);
-	desk->trouble[0] = '\0';
+	desk->renewal = (struct renewal){0};
 	if (!on)
 		stop_listening(desk);
 	resume_listening(desk);
@@ -292,6 +293,10 @@ static void lines(const void *self, struct admin_reply *reply)
 	if (desk->visitors.serving)
 		admin_reply_line(reply, "connections", "%u by TCP and TLS",
 			visitors_connections(&desk->visitors));
+	// No warning, because a relay for native clients needs no other certificate.
+	if (desk->certificates.count > 0 && desk->certificates.list[0].line == CERTIFICATE_OWN)
+		admin_reply_line(
+			reply, "certificate", "self-signed; browsers need [front] certificate");
 }
 
 static void warn_port(const char *key, unsigned number, int error, struct warnings *warnings)
@@ -309,25 +314,12 @@ static void warn_port(const char *key, unsigned number, int error, struct warnin
 					: "");
 }
 
-// The relay's own certificate has no end, and browsers refuse it at any time.
-static void warn_certificates(const struct front_desk *desk, struct warnings *warnings)
-{
-	const struct service_context *context = desk->context;
-	if (desk->trouble[0])
-		status_tell(warnings, LOG_ERR,
-			"[front] certificate: %s; correct it, then \"relayctl reload\"",
-			desk->trouble);
-	else if (context->config->front.certificate_count > 0)
-		for (unsigned i = 0; i < context->certificate_count; i++)
-			certificate_warn(&context->certificates[i], (uint64_t)time(NULL), warnings);
-}
-
 static void warn(const void *self, struct warnings *warnings)
 {
 	const struct front_desk *desk = self;
 	if (!desk->context->config->front.enabled)
 		return;
-	warn_certificates(desk, warnings);
+	certificates_warn(&desk->certificates, (uint64_t)time(NULL), warnings);
 	if (!desk->visitors.serving) {
 		if (desk->listen_error)
 			status_tell(warnings, LOG_ERR,
@@ -367,6 +359,11 @@ static uint64_t tick(void *self)
 	resume_listening(desk);
 	if (desk->listen >= 0 && listener_renew(desk->listen, MODE) > 0)
 		uv_poll_start(&desk->listener, UV_READABLE, on_connection);
+	if (desk->enabled && renewal_look(&desk->renewal, desk->context->config,
+				     uv_now(desk->context->loop), &desk->certificates)) {
+		publish_certificates(desk);
+		visitors_tell(&desk->visitors);
+	}
 	return LISTENER_LOOK_MS;
 }
 

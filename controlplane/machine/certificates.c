@@ -2,28 +2,21 @@
 // See certificates.h.
 #include "controlplane/machine/certificates.h"
 
-#include "controlplane/admin/warnings.h"
-
 #include <gnutls/gnutls.h>
 #include <gnutls/x509.h>
 #include <sodium.h>
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <time.h>
 #include <unistd.h>
 
-enum {
-	DAY_S = 86400,
-	NOTICE_S = 14 * DAY_S, // as in alerts.yml
-	TIME_SIZE = 32,
-	KEY_ID_SIZE = 32, // SHA-256
-};
+enum { KEY_ID_SIZE = 32 }; // SHA-256
 
 __attribute__((format(printf, 3, 4))) static int fail(
 	char *trouble, int result, const char *format, ...)
@@ -43,7 +36,7 @@ __attribute__((format(printf, 3, 4))) static int fail(
 static int read_file(const char *path, char **out, size_t *length)
 {
 	struct stat st;
-	int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+	int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
 	if (fd < 0)
 		return -errno;
 	int result = fstat(fd, &st) ? -errno : !S_ISREG(st.st_mode) ? -EINVAL : 0;
@@ -84,15 +77,17 @@ static bool texts_equal(const char *a, size_t a_length, const char *b, size_t b_
 	return a_length == b_length && sodium_memcmp(a, b, a_length) == 0;
 }
 
+bool certificate_equal(const struct certificate *a, const struct certificate *b)
+{
+	return texts_equal(a->chain, a->chain_length, b->chain, b->chain_length) &&
+	       texts_equal(a->key, a->key_length, b->key, b->key_length);
+}
+
 bool certificates_equal(const struct certificates *a, const struct certificates *b)
 {
-	for (unsigned i = 0; i < a->count && a->count == b->count; i++) {
-		const struct certificate *one = &a->list[i], *other = &b->list[i];
-		if (!texts_equal(
-			    one->chain, one->chain_length, other->chain, other->chain_length) ||
-			!texts_equal(one->key, one->key_length, other->key, other->key_length))
+	for (unsigned i = 0; i < a->count && a->count == b->count; i++)
+		if (!certificate_equal(&a->list[i], &b->list[i]))
 			return false;
-	}
 	return a->count == b->count;
 }
 
@@ -153,8 +148,13 @@ static int place_of_key(const struct certificate *c)
 // Why the two cannot serve, and what to do.
 static int refuse(const char *chain, const char *key, const struct certificate *c, char *trouble)
 {
+	static const char begin[] = "BEGIN CERTIFICATE-";
 	const int place = place_of_key(c);
 
+	if (place == -1 && c->chain && memmem(c->chain, c->chain_length, begin, strlen(begin)))
+		return fail(trouble, -EKEYREJECTED,
+			"%s has a certificate that is incomplete or damaged; write the file again",
+			chain);
 	if (place == -1)
 		return fail(trouble, -EKEYREJECTED,
 			"%s has no certificate in PEM; \"openssl x509 -inform der\" turns DER into "
@@ -178,7 +178,14 @@ static int refuse(const char *chain, const char *key, const struct certificate *
 		key, chain);
 }
 
-int certificate_read(const char *chain, const char *key, struct certificate *out, char *trouble)
+bool certificate_file_is_hidden(const char *file)
+{
+	char resolved[PATH_MAX];
+	const char *path = realpath(file, resolved) ? resolved : file;
+	return strncmp(path, "/home/", 6) == 0 || strncmp(path, "/root/", 6) == 0;
+}
+
+int certificate_load(const char *chain, const char *key, struct certificate *out, char *trouble)
 {
 	const char *file = chain;
 	*out = (struct certificate){0};
@@ -190,105 +197,56 @@ int certificate_read(const char *chain, const char *key, struct certificate *out
 	if (result == -EFBIG)
 		fail(trouble, result, "%s is empty or larger than %d bytes", file,
 			CERTIFICATE_FILE_MAX);
+	else if ((result == -EACCES || result == -ENOENT) && certificate_file_is_hidden(file))
+		fail(trouble, result,
+			"cannot read %s: %s; the unit of relay-controlplane hides /home and /root: "
+			"keep the file in another folder",
+			file, strerror(-result));
 	else if (result == -EACCES)
 		fail(trouble, result,
-			"cannot read %s: %s; relay-controlplane reads what root owns, and nothing "
-			"below /home and /root: copy the file to /etc/blindrelay, as root",
+			"cannot read %s: %s; give relay-controlplane CAP_DAC_READ_SEARCH, as its "
+			"unit "
+			"does, or let its user read the file",
 			file, strerror(-result));
 	else if (result < 0)
-		fail(trouble, result,
-			"cannot read %s: %s; expected a file in PEM that root may read", file,
+		fail(trouble, result, "cannot read %s: %s; expected a file in PEM", file,
 			strerror(-result));
-	else if (!belong_together(out))
-		result = refuse(chain, key, out, trouble);
 	if (result < 0)
 		certificate_clear(out);
 	return result;
+}
+
+int certificate_check(const char *chain, const char *key, struct certificate *loaded, char *trouble)
+{
+	if (belong_together(loaded))
+		return 0;
+	const int result = refuse(chain, key, loaded, trouble);
+	certificate_clear(loaded);
+	return result;
+}
+
+int certificate_read(const char *chain, const char *key, struct certificate *out, char *trouble)
+{
+	const int result = certificate_load(chain, key, out, trouble);
+	return result < 0 ? result : certificate_check(chain, key, out, trouble);
 }
 
 int certificates_read(const struct config *config, struct certificates *out,
 	char trouble[static CERTIFICATES_TEXT_SIZE])
 {
 	int result = 0;
-	char text[CERTIFICATES_TEXT_SIZE];
 	*out = (struct certificates){0};
 	for (unsigned i = 0; i < config->front.certificate_count; i++) {
 		const struct config_certificate *from = &config->front.certificates[i];
-		int its = certificate_read(from->chain, from->key, &out->list[out->count], text);
+		const int its = certificate_read(
+			from->chain, from->key, &out->list[out->count], out->troubles[i]);
 		if (its == 0) {
-			out->count++;
-			continue;
+			out->list[out->count++].line = i;
+		} else if (result == 0) {
+			memcpy(trouble, out->troubles[i], CERTIFICATES_TEXT_SIZE);
+			result = its;
 		}
-		if (result == 0)
-			memcpy(trouble, text, sizeof(text));
-		result = result ? result : its;
 	}
+	certificates_review(out->list, out->count);
 	return result;
-}
-
-bool certificate_describe(const struct certificate *certificate, struct service_certificate *out)
-{
-	const gnutls_datum_t chain = {
-		(void *)certificate->chain, (unsigned)certificate->chain_length};
-	gnutls_x509_crt_t first;
-	size_t size = sizeof(out->name) - 1;
-	*out = (struct service_certificate){0};
-	if (gnutls_x509_crt_init(&first) != 0)
-		return false;
-	const bool good = gnutls_x509_crt_import(first, &chain, GNUTLS_X509_FMT_PEM) == 0;
-	if (good) {
-		out->begins_s = (uint64_t)gnutls_x509_crt_get_activation_time(first);
-		out->expires_s = (uint64_t)gnutls_x509_crt_get_expiration_time(first);
-		if (gnutls_x509_crt_get_subject_alt_name(first, 0, out->name, &size, NULL) !=
-			GNUTLS_SAN_DNSNAME) {
-			size = sizeof(out->name);
-			memset(out->name, 0, sizeof(out->name));
-			gnutls_x509_crt_get_dn_by_oid(
-				first, GNUTLS_OID_X520_COMMON_NAME, 0, 0, out->name, &size);
-		}
-	}
-	gnutls_x509_crt_deinit(first);
-	return good;
-}
-
-static void write_time(uint64_t time_s, char out[static TIME_SIZE])
-{
-	const time_t time = (time_t)time_s;
-	struct tm utc;
-	strftime(out, TIME_SIZE, "%Y-%m-%d %H:%M UTC", gmtime_r(&time, &utc));
-}
-
-void certificate_warn(
-	const struct service_certificate *certificate, uint64_t now_s, struct warnings *warnings)
-{
-	const uint64_t begins_s = certificate->begins_s, expires_s = certificate->expires_s;
-	// Some live for a few days only, and are renewed in the last third.
-	const uint64_t notice_s = (expires_s - begins_s) / 6;
-	char when[TIME_SIZE];
-
-	write_time(now_s < begins_s ? begins_s : expires_s, when);
-	if (now_s >= expires_s)
-		status_tell(warnings, LOG_ERR,
-			"the certificate for %s has expired (%s), so browsers refuse the relay by "
-			"TLS: renew it, then \"relayctl reload\"",
-			certificate->name, when);
-	else if (now_s < begins_s)
-		status_tell(warnings, LOG_ERR,
-			"the certificate for %s is not valid before %s, so browsers refuse the "
-			"relay by TLS: see whether this machine's clock is right (\"date\")",
-			certificate->name, when);
-	else if (expires_s - now_s < (notice_s < NOTICE_S ? notice_s : NOTICE_S))
-		status_warn(warnings,
-			"the certificate for %s expires soon (%s): renew it, then \"relayctl "
-			"reload\"",
-			certificate->name, when);
-}
-
-void certificates_warn(
-	const struct certificates *certificates, uint64_t now_s, struct warnings *warnings)
-{
-	struct service_certificate one;
-	for (unsigned i = 0; i < certificates->count; i++)
-		if (certificate_describe(&certificates->list[i], &one))
-			certificate_warn(&one, now_s, warnings);
 }

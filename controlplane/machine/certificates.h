@@ -9,38 +9,59 @@
 
 #include <stddef.h>
 
-enum { CERTIFICATES_TEXT_SIZE = 384, CERTIFICATE_FILE_MAX = 24 * 1024 };
+enum {
+	CERTIFICATES_TEXT_SIZE = 384,
+	CERTIFICATE_FILE_MAX = 24 * 1024,
+	CERTIFICATE_OWN = CONFIG_CERTIFICATES_MAX,
+};
 
 // PEM, in memory of its own.
 struct certificate {
 	char *chain, *key;
 	size_t chain_length, key_length;
+	unsigned line; // index in [front] certificate; CERTIFICATE_OWN: the relay made it
+	// certificates_review fills in the rest. The times hold for the chain as a whole.
+	struct service_certificate facts;
+	bool issuer_ends_first; // an intermediate expires before the server's certificate
+	unsigned faults;        // bits; 0: clients accept it while it is valid
 };
 
 struct certificates {
 	struct certificate list[CONFIG_CERTIFICATES_MAX];
 	unsigned count;
+	// For each line: why its files are not in the list. Empty: they are.
+	char troubles[CONFIG_CERTIFICATES_MAX][CERTIFICATES_TEXT_SIZE];
 };
 
+// Returns true if the unit of relay-controlplane hides the file (ProtectHome).
+bool certificate_file_is_hidden(const char *file);
 // Reads one pair of files. 0, or a negative errno and why, and what to do. trouble: room for
 // CERTIFICATES_TEXT_SIZE, or NULL. *out is free to be used again after an error.
 int certificate_read(const char *chain, const char *key, struct certificate *out, char *trouble);
-// Reads what [front] names. Those that can be used are in *out in any case. 0, or the negative
-// errno of the first that cannot, and what is wrong with it.
+// Do the two steps of certificate_read: read the bytes, and check that they are a whole pair.
+int certificate_load(const char *chain, const char *key, struct certificate *out, char *trouble);
+int certificate_check(
+	const char *chain, const char *key, struct certificate *loaded, char *trouble);
+// Reads and reviews what [front] names. Those that can be used are in *out in any case. 0, or the
+// negative errno of the first that cannot, and what is wrong with it.
 int certificates_read(const struct config *config, struct certificates *out,
 	char trouble[static CERTIFICATES_TEXT_SIZE]);
-// Whether both have the same chains and keys in the same order.
+// Return true if both have the same chains and keys in the same order.
+bool certificate_equal(const struct certificate *a, const struct certificate *b);
 bool certificates_equal(const struct certificates *a, const struct certificates *b);
 // Both wipe and free.
 void certificate_clear(struct certificate *certificate);
 void certificates_clear(struct certificates *certificates);
 
-// The name that it is for, and when it is valid. False: it is no certificate.
-bool certificate_describe(const struct certificate *certificate, struct service_certificate *out);
+// ---- certificate_review.c ----
 
-// Warns if clients refuse it because of its time, or soon will. now_s: UNIX time.
+// Finds the name, times and faults of each. Reads the machine's trusted authorities, or those of
+// the file $SSL_CERT_FILE.
+void certificates_review(struct certificate *list, unsigned count);
+// Warns of each reason for which clients refuse a configured certificate, or soon will. now_s: UNIX
+// time.
 void certificate_warn(
-	const struct service_certificate *certificate, uint64_t now_s, struct warnings *warnings);
-// The same for each of them.
+	const struct certificate *certificate, uint64_t now_s, struct warnings *warnings);
+// Does the same for all, and warns of each line whose files cannot be used.
 void certificates_warn(
 	const struct certificates *certificates, uint64_t now_s, struct warnings *warnings);

@@ -288,6 +288,14 @@ static void write_letters(const struct series_totals *t, FILE *out)
 	sample(out, "forwards_total", "result=\"failed\"", value(t, "services_forwards_failed"));
 }
 
+static void write_certificate_time(FILE *out, const char *which, const char *name, uint64_t time_s)
+{
+	fprintf(out, "blindrelay_certificate_%s_timestamp_seconds{name=\"", which);
+	for (const char *c = name; *c; c++)
+		fputc(*c == '"' || *c == '\\' || (unsigned char)*c < ' ' ? '?' : *c, out);
+	fprintf(out, "\"} %" PRIu64 "\n", time_s);
+}
+
 static void write_certificates(
 	const struct service_certificate *certificates, unsigned count, FILE *out)
 {
@@ -295,12 +303,14 @@ static void write_certificates(
 		return;
 	family(out, "certificate_expiry_timestamp_seconds", "gauge",
 		"When the certificate for clients by TLS ends.");
-	for (unsigned i = 0; i < count; i++) {
-		fputs("blindrelay_certificate_expiry_timestamp_seconds{name=\"", out);
-		for (const char *c = certificates[i].name; *c; c++)
-			fputc(*c == '"' || *c == '\\' || (unsigned char)*c < ' ' ? '?' : *c, out);
-		fprintf(out, "\"} %" PRIu64 "\n", certificates[i].expires_s);
-	}
+	for (unsigned i = 0; i < count; i++)
+		write_certificate_time(
+			out, "expiry", certificates[i].name, certificates[i].expires_s);
+	family(out, "certificate_start_timestamp_seconds", "gauge",
+		"When that certificate became valid.");
+	for (unsigned i = 0; i < count; i++)
+		write_certificate_time(
+			out, "start", certificates[i].name, certificates[i].begins_s);
 }
 
 void series_write(const struct series_facts *facts, const struct service_certificate *certificates,

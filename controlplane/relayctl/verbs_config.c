@@ -12,63 +12,48 @@
 #include "lib/log/log.h"
 
 #include <errno.h>
-#include <linux/capability.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
 
-// What is told of a configuration that the daemons take.
-struct findings {
-	struct warnings warnings;
-	char certificate[CERTIFICATES_TEXT_SIZE + 32]; // a warning may be too short; empty: none
-};
-
-// relay-controlplane is root without the privilege to read what others own, so this process goes
-// without it, too.
-static int read_as_relay(const struct config *config, struct certificates *out,
-	char trouble[static CERTIFICATES_TEXT_SIZE])
+// Warns of a file that this process can read, but the control plane's unit cannot.
+static void check_visible(const char *file, struct warnings *warnings)
 {
-	struct __user_cap_header_struct header = {.version = _LINUX_CAPABILITY_VERSION_3};
-	struct __user_cap_data_struct before[_LINUX_CAPABILITY_U32S_3], less[2];
-	const bool known = syscall(SYS_capget, &header, before) == 0;
-
-	if (known) {
-		memcpy(less, before, sizeof(less));
-		less[0].effective = less[1].effective = 0;
-		syscall(SYS_capset, &header, less);
-	}
-	int result = certificates_read(config, out, trouble);
-	if (known)
-		syscall(SYS_capset, &header, before);
-	return result;
+	if (certificate_file_is_hidden(file))
+		status_warn(warnings,
+			"%s is below /home or /root, which the unit of relay-controlplane hides: "
+			"keep the file in another folder",
+			file);
 }
 
 // What `relayctl reload` would say of them. These are no mistakes, because the relay starts
 // without.
-static void check_certificates(const struct config *config, struct findings *findings)
+static void check_certificates(const struct config *config, struct warnings *warnings)
 {
 	struct certificates certificates;
 	char trouble[CERTIFICATES_TEXT_SIZE];
 
 	if (!config->front.enabled)
 		return;
-	int result = read_as_relay(config, &certificates, trouble);
-	if (result == -EACCES && geteuid() != 0)
-		snprintf(trouble, sizeof(trouble),
-			"this user may not read all files; check them as root, as the relay does");
-	if (result < 0)
-		snprintf(findings->certificate, sizeof(findings->certificate),
-			"[front] certificate: %s", trouble);
-	certificates_warn(&certificates, (uint64_t)time(NULL), &findings->warnings);
+	if (certificates_read(config, &certificates, trouble) == -EACCES && geteuid() != 0) {
+		memset(certificates.troubles, 0, sizeof(certificates.troubles));
+		status_warn(warnings, "[front] certificate: this user may not read all files; "
+				      "check them as root, as the relay does");
+	}
+	certificates_warn(&certificates, (uint64_t)time(NULL), warnings);
+	for (unsigned i = 0; i < certificates.count; i++) {
+		const struct config_certificate *files =
+			&config->front.certificates[certificates.list[i].line];
+		check_visible(files->chain, warnings);
+		check_visible(files->key, warnings);
+	}
 	certificates_clear(&certificates);
 }
 
 // What may not be meant, and what does not fit the machine that this runs on. False without memory.
-static bool gather(const struct config *config, struct findings *findings)
+static bool gather(const struct config *config, struct warnings *warnings)
 {
-	struct warnings *warnings = &findings->warnings;
 	struct machine machine;
 	char text[CONFIG_WARNING_SIZE], socket[CONFIG_PATH_SIZE + sizeof("/dataplane.sock")];
 
@@ -84,15 +69,13 @@ static bool gather(const struct config *config, struct findings *findings)
 		machine_check_start(&machine, config, warnings);
 	}
 	machine_forget(&machine);
-	check_certificates(config, findings);
+	check_certificates(config, warnings);
 	relayctl_clean_warnings(warnings->list, warnings->count);
-	relayctl_clean_text(findings->certificate, sizeof(findings->certificate));
 	return rc != -ENOMEM && !warnings->cut;
 }
 
-static int report_json(const char *file, const struct findings *findings, const char *error)
+static int report_json(const char *file, const struct warnings *warnings, const char *error)
 {
-	const struct warnings *warnings = &findings->warnings;
 	json_t *object = json_object();
 	json_t *texts = json_array();
 
@@ -102,16 +85,13 @@ static int report_json(const char *file, const struct findings *findings, const 
 		json_object_set_new(object, "error", json_string(error));
 	for (unsigned i = 0; i < warnings->count; i++)
 		json_array_append_new(texts, json_string(warnings->list[i].text));
-	if (findings->certificate[0] != 0)
-		json_array_append_new(texts, json_string(findings->certificate));
 	json_object_set_new(object, "warnings", texts);
 	return relayctl_json_print(object, 1, stdout) < 0 || error != NULL ? RELAYCTL_FAILED
 									   : RELAYCTL_OK;
 }
 
-static void report(const char *file, const struct config *config, const struct findings *findings)
+static void report(const char *file, const struct config *config, const struct warnings *warnings)
 {
-	const struct warnings *warnings = &findings->warnings;
 	char auth[RELAYCTL_TEXT_SIZE];
 
 	printf("%s: ok: %s, %u port%s, %u worker%s, %u address%s, %s %s\n", file, config->node.name,
@@ -122,34 +102,32 @@ static void report(const char *file, const struct config *config, const struct f
 		config->turn.enabled ? relayctl_text_auth(config->turn.auth, auth) : "off");
 	for (unsigned i = 0; i < warnings->count; i++)
 		printf("warning: %s\n", warnings->list[i].text);
-	if (findings->certificate[0] != 0)
-		printf("warning: %s\n", findings->certificate);
 }
 
 int relayctl_config_check(const struct relayctl_options *options)
 {
 	char error[CONFIG_ERROR_SIZE];
 	struct config *config = NULL;
-	struct findings findings = {0};
+	struct warnings warnings = {0};
 	int rc = config_load(options->operand, &config, error);
 
 	if (rc == 0)
 		(void)config_read_secrets(config); // a failure is among the warnings
-	if (rc == 0 && !gather(config, &findings)) {
+	if (rc == 0 && !gather(config, &warnings)) {
 		rc = -ENOMEM;
 		snprintf(error, sizeof(error), "%s: out of memory while checking it",
 			options->operand);
 	}
 	int code = rc < 0 ? RELAYCTL_FAILED : RELAYCTL_OK;
 	if (options->json) {
-		code = report_json(options->operand, &findings, rc < 0 ? error : NULL);
+		code = report_json(options->operand, &warnings, rc < 0 ? error : NULL);
 	} else if (rc < 0) {
 		relayctl_clean_text(error, sizeof(error));
 		fprintf(stderr, "%s%s\n", log_prefix(LOG_ERR), error);
 	} else {
-		report(options->operand, config, &findings);
+		report(options->operand, config, &warnings);
 	}
-	warnings_clear(&findings.warnings);
+	warnings_clear(&warnings);
 	config_free(config);
 	return code;
 }

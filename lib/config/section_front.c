@@ -239,15 +239,13 @@ static const struct config_key keys[] = {
 		.help = "A chain of certificates and its key. The server name that a client asks "
 			"for chooses among several.\n\n"
 			"Browsers refuse the certificate that the relay makes and signs itself. "
-			"The control plane reads the files at its start and at each `relayctl "
-			"reload`.",
-		.details = "It reads them as root without further privileges: root has to own "
-			   "them, or their mode has to let root read them. Its unit sees nothing "
-			   "below `/home` and `/root`. `relayctl config check` and `relayctl "
-			   "reload --check` tell if a file cannot be read, if a certificate has "
-			   "expired, or if its key is another one's. The server name that a client "
-			   "asks for may hold letters, digits, `-` and `.` alone. With other "
-			   "characters the TLS handshake fails.",
+			"The relay notices [renewed files](tls.md#renewal) by itself.",
+		.details =
+			"The files may belong to any user. The control plane's unit sees nothing "
+			"below `/home`, `/root` and `/tmp`. `relayctl config check` and `relayctl "
+			"reload --check` tell if a file cannot be used, or if clients would refuse "
+			"a certificate. The server name that a client asks for may hold letters, "
+			"digits, `-` and `.` alone. With other characters the TLS handshake fails.",
 	},
 	{
 		.name = "metrics",

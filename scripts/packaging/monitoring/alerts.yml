@@ -52,11 +52,12 @@ groups:
           summary: "{{ $labels.instance }}: worker {{ $labels.worker }} is busy {{ $value | humanizePercentage }} of the time"
           description: "Add [dataplane] workers, or a relay."
       - alert: BlindrelayCertificateEnds
-        expr: blindrelay_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        # In the last sixth of the lifetime, and 14 days ahead at most.
+        expr: blindrelay_certificate_expiry_timestamp_seconds - time() < 14 * 86400 unless blindrelay_certificate_expiry_timestamp_seconds - time() > (blindrelay_certificate_expiry_timestamp_seconds - blindrelay_certificate_start_timestamp_seconds) / 6
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: the certificate for {{ $labels.name }} ends in {{ $value | humanizeDuration }}"
-          description: "Renew it, then relayctl reload."
+          description: "Renew it. If the files are new already, relayctl status says why they are not in use."
       - alert: BlindrelayNobodyGetsIn
         expr: sum by (instance) (increase(blindrelay_credentials_refused_total[15m])) > 20 and on (instance) increase(blindrelay_requests_total{method="allocate",code="ok"}[15m]) == 0
         labels: {severity: critical}

@@ -112,8 +112,6 @@ replace(good)
 CONFIG.chmod(0o644)
 expect("open to everybody", "everybody may read it" in reload(code=1), True)
 CONFIG.chmod(0o600)
-os.chown(CONFIG, 65534, 65534)
-expect("somebody else's file", "must be readable by that user" in reload(code=1), True)
 CONFIG.unlink()
 expect("no file", "cannot open: No such file" in reload(code=1), True)
 os.mkfifo(CONFIG, 0o600)
@@ -249,7 +247,7 @@ expect("the oldest ones", quiet[2].refresh(700).code, 0)
 talks(3, quiet[2])
 print("both agree after a restart of the control plane")
 
-# ---- as the service unit confines it: two capabilities, and a file system that it cannot write ----
+# ---- as the service unit confines it: at least two capabilities, and a file system that it cannot write ----
 
 lab.shell("lab_controlplane_stop TERM")
 lab.shell("""lab_spawn controlplane relay unshare -m bash -c '
@@ -264,6 +262,9 @@ expect("confined, by SIGHUP", hup(), "relay-controlplane: configuration reloaded
 with open(f"/proc/{lab.pid('controlplane')}/status", encoding="ascii") as file:
     state = dict(line.split(":", 1) for line in file.read().splitlines())
 expect("its capabilities", (int(state["CapEff"], 16), int(state["CapBnd"], 16), state["Seccomp"].strip()), (0x1000, 0, "2"))
+os.chown(CONFIG, 65534, 65534)
+expect("another user's file, without CAP_DAC_READ_SEARCH", "must be readable by that user" in reload(code=1), True)
+os.chown(CONFIG, 0, 0)
 print("confined as by its unit it reloads as well")
 
 # ---- reload without a dataplane, which then starts ----

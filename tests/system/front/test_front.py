@@ -7,20 +7,15 @@
 """
 # light
 # sanitizers
-import datetime
 import json
 import os
 import pathlib
-import re
 import signal
 import socket
 import ssl
 import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
-
-from cryptography import x509
-from cryptography.hazmat.primitives import hashes, serialization
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import front_lab
@@ -219,76 +214,6 @@ def make_certificate(name):
                     "2", "-subj", f"/CN={name}", "-addext", f"subjectAltName=DNS:{name}", "-keyout", key, "-out", chain],
                    check=True, capture_output=True)
     return chain, key
-
-
-def make_expired(name):
-    """The same, with a certificate whose time is over."""
-    chain, key = make_certificate(name)
-    signer = serialization.load_pem_private_key(key.read_bytes(), None)
-    subject = x509.Name([x509.NameAttribute(x509.NameOID.COMMON_NAME, name)])
-    builder = x509.CertificateBuilder(subject, subject, signer.public_key(), 1, datetime.datetime(2020, 1, 1),
-                                      datetime.datetime(2020, 2, 1))
-    chain.write_bytes(builder.sign(signer, hashes.SHA256()).public_bytes(serialization.Encoding.PEM))
-    return chain, key
-
-
-def served_name(asked):
-    """The name in the certificate for a client that asks for a name."""
-    context = front_lab.unchecked()
-    with lab.namespace("client"):
-        plain = socket.create_connection((lab.RELAY4, 5349), 5)
-    with context.wrap_socket(plain, server_hostname=asked) as secure:
-        text = subprocess.run(["openssl", "x509", "-inform", "der", "-noout", "-subject"], capture_output=True, check=True,
-                              input=secure.getpeercert(True)).stdout.decode()
-    return text.rsplit("=", 1)[-1].strip()
-
-
-def configure(*lines, options=()):
-    """Replaces the certificates of the configuration, and reloads."""
-    path = pathlib.Path(lab.LAB_CONFIG)
-    kept = [line for line in path.read_text().splitlines() if not line.startswith("certificate = ")]
-    at = kept.index("[front]") + 1
-    path.write_text("\n".join(kept[:at] + [f"certificate = {line}" for line in lines] + kept[at:]) + "\n")
-    return lab.relayctl("reload", *options)
-
-
-@check("relayctl reload brings certificates; the name that a client asks for chooses; a pair that does not fit is refused")
-def _():
-    client = allocated(front_lab.turn(tls=True))
-    expect("the relay's own", served_name("one.lab"), "lab")
-    one, two = make_certificate("one.lab"), make_certificate("two.lab")
-    result = configure(f"{one[0]} {one[1]}", f"{two[0]} {two[1]}")
-    expect("reload", result.returncode, 0)
-    wait_for(lambda: served_name("one.lab") == "one.lab", 5, "the first certificate")
-    expect("the other name", served_name("two.lab"), "two.lab")
-    result = configure(f"{one[0]} {two[1]}")
-    assert result.returncode and "does not belong to" in result.stderr, result
-    expect("afterwards", served_name("two.lab"), "two.lab")
-    # The same file with another certificate.
-    three = make_certificate("three.lab")
-    os.replace(three[0], one[0])
-    os.replace(three[1], one[1])
-    result = configure(f"{one[0]} {one[1]}", f"{two[0]} {two[1]}")
-    assert re.fullmatch(r"\[front\] certificate +applied\n", result.stdout), result
-    expect("a reload without a change", configure(f"{one[0]} {one[1]}", f"{two[0]} {two[1]}").stdout, "nothing changed\n")
-    wait_for(lambda: served_name("three.lab") == "three.lab", 5, "the renewed certificate")
-    echo(client)
-
-
-@check("relayctl config check says of a certificate what relayctl reload --check says")
-def _():
-    one, two, locked = make_certificate("one.lab"), make_certificate("two.lab"), make_certificate("locked.lab")
-    os.chown(locked[1], 65534, 65534)  # root reads it by privilege only, which the control plane has not
-    for files, code, words in (((one[0], two[1]), 1, "does not belong to the certificate"),
-                               ((one[0].with_suffix(".none"), one[1]), 1, "No such file"),
-                               (locked, 1, "Permission denied"),
-                               (make_expired("old.lab"), 0, "the certificate for old.lab has expired (2020-02-01")):
-        reload = configure(f"{files[0]} {files[1]}", options=["--check"])
-        checked = lab.relayctl("config", "check", lab.LAB_CONFIG)
-        told = [line.removeprefix("warning: ") for line in checked.stdout.splitlines() if words in line]
-        expect(words, (reload.returncode, checked.returncode, len(told)), (code, 0, 1))
-        assert told[0] in reload.stdout + reload.stderr, (told, reload)
-    expect("reload", configure(f"{one[0]} {one[1]}").returncode, 0)
 
 
 @check("the control plane is killed: a client by TCP, which asks only once, is answered when it is back")

@@ -26,6 +26,7 @@ lab.enter(front_lines="enabled = yes\nmetrics = 127.0.0.1:9478", services_lines=
 FAMILIES = """allocations allocations_max relayed_ports_free relayed_packets_total relayed_bytes_total dropped_packets_total
 requests_total credentials_refused_total worker_seconds_total leases handles draining healthy start_time_seconds build_info
 connections slow_reader_drops_total handshakes_total certificate_expiry_timestamp_seconds probe_seconds probe_lost_total
+certificate_start_timestamp_seconds
 letters letters_bytes blobs_bytes store_free_bytes store_failed puts_total pulls_total takes_total services_refused_total
 forwards_total limit_refusals_total
 commit_seconds group_letters"""
@@ -152,7 +153,8 @@ MINUTES = {
     'blindrelay_limit_refusals_total{limit="turn_quota",%s}': ("0+1x40", "5x40"),
     "blindrelay_allocations_max{%s}": ("100x40", "100x40"),
     'blindrelay_worker_seconds_total{worker="0",state="busy",%s}': ("0+55x40", "0+10x40"),
-    'blindrelay_certificate_expiry_timestamp_seconds{name="x",%s}': ("86400x40", "1000000000x40"),
+    'blindrelay_certificate_expiry_timestamp_seconds{name="x",%s}': ("86400x40", "172800x40"),  # of six days
+    'blindrelay_certificate_start_timestamp_seconds{name="x",%s}': ("-432000x40", "-345600x40"),
     'blindrelay_credentials_refused_total{reason="password",%s}': ("0+5x40", "0+5x40"),
     'blindrelay_requests_total{method="allocate",code="ok",%s}': ("7x40", "0+50x40"),
 }

@@ -23,8 +23,8 @@ lab.enter(listen="v4", workers=2, port="af_packet", hugepages="no")
 if lab.coturn():
     lab.skip("the sandbox is not coturn's")
 lab.shell("lab_stop controlplane; lab_stop dataplane")
-NUMBERS = {"net_bind_service": 10, "net_admin": 12, "net_raw": 13, "ipc_lock": 14, "bpf": 39}
-KEPT = {"dataplane": {"net_admin", "net_raw", "bpf", "ipc_lock"}, "controlplane": {"net_admin"},
+NUMBERS = {"dac_read_search": 2, "net_bind_service": 10, "net_admin": 12, "net_raw": 13, "ipc_lock": 14, "bpf": 39}
+KEPT = {"dataplane": {"net_admin", "net_raw", "bpf", "ipc_lock"}, "controlplane": {"net_admin", "dac_read_search"},
         "front": {"net_bind_service"}, "services": set()}
 USER = 65534
 

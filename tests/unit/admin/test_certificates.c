@@ -154,16 +154,16 @@ static void test_a_pair_that_cannot_serve_is_explained(void **state)
 // The warning at a time, in days.
 static void assert_warns(uint64_t day, int priority, const char *words)
 {
-	struct service_certificate told;
 	struct certificate one = {0};
 	struct warnings warnings = {0};
 	gnutls_datum_t data;
 	assert_int_equal(gnutls_x509_crt_export2(list[0], GNUTLS_X509_FMT_PEM, &data), 0);
 	one.chain = (char *)data.data;
 	one.chain_length = data.size;
-	assert_true(certificate_describe(&one, &told));
+	certificates_review(&one, 1);
+	one.faults = 0; // system/test_front_certificates has those
 	gnutls_free(data.data);
-	certificate_warn(&told, day * DAY_S, &warnings);
+	certificate_warn(&one, day * DAY_S, &warnings);
 	assert_int_equal(warnings.count, words ? 1 : 0);
 	if (words) {
 		assert_int_equal(warnings.list[0].priority, priority);

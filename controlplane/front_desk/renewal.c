@@ -1,0 +1,114 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// See renewal.h.
+#include "controlplane/front_desk/renewal.h"
+
+#include <sodium.h>
+
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+enum { LOOK_MS = 1000 };
+
+// Returns true if the files, or the reason why they cannot be read, are those of the last look.
+static bool has_settled(
+	struct renewal_files *files, const struct certificate *loaded, const char *trouble)
+{
+	uint8_t digest[sizeof(files->digest)];
+	crypto_generichash_state state;
+	crypto_generichash_init(&state, NULL, 0, sizeof(digest));
+	crypto_generichash_update(&state, (const uint8_t *)trouble, strlen(trouble));
+	crypto_generichash_update(&state, (const uint8_t *)loaded->chain, loaded->chain_length);
+	crypto_generichash_update(&state, (const uint8_t *)loaded->key, loaded->key_length);
+	crypto_generichash_final(&state, digest, sizeof(digest));
+	if (memcmp(digest, files->digest, sizeof(digest)) == 0)
+		return true;
+	memcpy(files->digest, digest, sizeof(digest));
+	files->judge_s = 0;
+	return false;
+}
+
+// Returns 2 if all clients accept it now, 1 if some may, and 0 if none does.
+static unsigned grade(const struct certificate *certificate, uint64_t now_s)
+{
+	if (now_s < certificate->facts.begins_s || now_s >= certificate->facts.expires_s)
+		return 0;
+	return certificate->faults ? 1 : 2;
+}
+
+// Returns the index in the list where a line's certificate is, or belongs.
+static unsigned place_of(const struct certificates *served, unsigned line)
+{
+	unsigned at = 0;
+	while (at < served->count && served->list[at].line < line)
+		at++;
+	return at;
+}
+
+// Moves `next` into the list. It replaces the certificate of its line, or the relay's own.
+static void install(struct certificates *served, struct certificate *next)
+{
+	const unsigned at = place_of(served, next->line);
+	struct certificate *place = &served->list[at];
+	if (at < served->count && (place->line == next->line || place->line == CERTIFICATE_OWN))
+		certificate_clear(place);
+	else
+		memmove(place + 1, place, (served->count++ - at) * sizeof(*place));
+	*place = *next;
+	*next = (struct certificate){0};
+}
+
+// Returns true if `next` is a new pair, and no worse than the one in use.
+static bool judge(struct renewal_files *files, const struct config_certificate *paths,
+	struct certificates *served, struct certificate *next, uint64_t now_s)
+{
+	const unsigned at = place_of(served, next->line);
+	const struct certificate *old = at < served->count && served->list[at].line == next->line
+						? &served->list[at]
+						: NULL;
+	char *trouble = served->troubles[next->line];
+	if ((old && certificate_equal(old, next)) ||
+		certificate_check(paths->chain, paths->key, next, trouble) < 0)
+		return false;
+	certificates_review(next, 1);
+	if (!old || grade(next, now_s) >= grade(old, now_s))
+		return true;
+	files->judge_s = next->facts.begins_s > now_s ? next->facts.begins_s : old->facts.expires_s;
+	snprintf(trouble, CERTIFICATES_TEXT_SIZE,
+		"clients would refuse the new %.250s: \"relayctl reload --check\" says why",
+		paths->chain);
+	return false;
+}
+
+static bool look_at(struct renewal_files *files, const struct config_certificate *paths,
+	unsigned line, struct certificates *served)
+{
+	const uint64_t now_s = (uint64_t)time(NULL);
+	char trouble[CERTIFICATES_TEXT_SIZE] = "";
+	struct certificate next;
+	bool renewed = false;
+	const int result = certificate_load(paths->chain, paths->key, &next, trouble);
+	next.line = line;
+	if (has_settled(files, &next, trouble) && now_s >= files->judge_s) {
+		files->judge_s = UINT64_MAX;
+		memcpy(served->troubles[line], trouble, sizeof(trouble));
+		renewed = result == 0 && judge(files, paths, served, &next, now_s);
+	}
+	if (renewed)
+		install(served, &next);
+	certificate_clear(&next);
+	return renewed;
+}
+
+bool renewal_look(struct renewal *renewal, const struct config *config, uint64_t now_ms,
+	struct certificates *served)
+{
+	bool changed = false;
+	if (now_ms < renewal->next_ms)
+		return false;
+	renewal->next_ms = now_ms + LOOK_MS;
+	for (unsigned line = 0; line < config->front.certificate_count; line++)
+		changed |= look_at(
+			&renewal->files[line], &config->front.certificates[line], line, served);
+	return changed;
+}
