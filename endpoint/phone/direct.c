@@ -213,6 +213,8 @@ void direct_remote(struct talk *talk, const struct payload *payload)
 {
 	uint64_t now = talk->phone->now.monotonic_ms;
 
+	if (payload->credentials.fragment[0] == 0)
+		talk->paths.config.relay_after_ms = 0; // no direct path is worth waiting for
 	if (talk->agent == NULL || payload->credentials.fragment[0] == 0)
 		return; // one of us wants the relay only
 	if (!talk->disclosed) {

@@ -65,6 +65,21 @@ static void relay_only_tells_nothing(void **state)
 	assert_int_equal(town_lost(alice, bob, 0) > 3, 0);
 }
 
+static void no_wait_for_a_callee_without_direct_paths(void **state)
+{
+	(void)state;
+	town_begin(&t, 3);
+	t.users[1].config.relay_only = true;
+	alice = town_user_make(&t, 0, &cone, 1);
+	bob = town_user_make(&t, 1, &cone, 1);
+	phone_listen(bob->phone, town_time(&t));
+	phone_listen(alice->phone, town_time(&t));
+	town_run(&t, 2000);
+	talk();
+	town_run(&t, 3000);
+	assert_in_range(info(alice).relay_ms, info(bob).relay_ms, info(bob).relay_ms + 200);
+}
+
 static void hangs_up(void **state)
 {
 	(void)state;
@@ -362,6 +377,7 @@ int main(void)
 		TEST(goes_direct),
 		TEST(goes_by_the_relay),
 		TEST(relay_only_tells_nothing),
+		TEST(no_wait_for_a_callee_without_direct_paths),
 		TEST(hangs_up),
 		TEST(hangs_up_at_once),
 		TEST(calls_again_at_once),
