@@ -45,13 +45,13 @@ static const struct node_addresses ours = {
 static struct doorbell bell;
 static const _Atomic bool stop;
 
-MAKER(mappings, mappings_create(64, 256, 0), struct mappings, mappings_free)
-MAKER(clients, client_index_create(2, 64, 0), struct client_index, client_index_free)
-MAKER(leases, leases_create(64, 0), struct leases, leases_free)
-MAKER(handles, handles_create(64, 0), struct handles, handles_free)
+MAKER(mappings, mappings_create(64, 256, SOCKET_ID_ANY), struct mappings, mappings_free)
+MAKER(clients, client_index_create(2, 64, SOCKET_ID_ANY), struct client_index, client_index_free)
+MAKER(leases, leases_create(64, SOCKET_ID_ANY), struct leases, leases_free)
+MAKER(handles, handles_create(64, SOCKET_ID_ANY), struct handles, handles_free)
 MAKER(next_hops, next_hops_create_for(FIB_ROUTES), struct next_hops, next_hops_free)
 MAKER(relay_ports, relay_ports_create(&ours), struct relay_ports, relay_ports_free)
-MAKER(guard, guard_create(2, 0), struct guard, guard_free)
+MAKER(guard, guard_create(2, SOCKET_ID_ANY), struct guard, guard_free)
 MAKER(rules, guard_rules_create(), struct guard_rules, guard_rules_free)
 MAKER(handoff, handoff_create(), struct handoff, handoff_free)
 MAKER(machine, machine_create(&bell, &stop), struct worker_machine, machine_free)
