@@ -207,7 +207,7 @@ int config_read_file(const char *file, char **out, char error[static CONFIG_ERRO
 	struct stat st;
 	char *bytes;
 	const ssize_t read = read_bytes(file, &bytes, &st, error);
-	char *text = read < 0 ? NULL : calloc((size_t)read / 2 * 3 + 4, 1);
+	char *text = read < 0 || bytes == NULL ? NULL : calloc((size_t)read / 2 * 3 + 4, 1);
 	size_t length = (size_t)read;
 
 	if (text != NULL && config_is_utf16(bytes, length))

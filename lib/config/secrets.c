@@ -13,6 +13,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include <ctype.h>
 
 // relayctl runs outside of the unit, and finds its credentials here.
 #define UNIT_CREDENTIALS "/run/credentials/relay-controlplane.service"
@@ -92,7 +93,7 @@ static const char *add_lines(
 	const char *wrong = "is empty; expected one secret a line", *line;
 
 	for (size_t length; config_lines_next(&lines, &line, &length);) {
-		while (length > 0 && memchr(" \t\r", line[length - 1], 3) != NULL)
+		while (length > 0 && isspace((unsigned char)line[length - 1]))
 			length--;
 		if (length == 0)
 			continue;
