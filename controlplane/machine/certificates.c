@@ -148,13 +148,8 @@ static int place_of_key(const struct certificate *c)
 // Why the two cannot serve, and what to do.
 static int refuse(const char *chain, const char *key, const struct certificate *c, char *trouble)
 {
-	static const char begin[] = "BEGIN CERTIFICATE-";
 	const int place = place_of_key(c);
 
-	if (place == -1 && c->chain && memmem(c->chain, c->chain_length, begin, strlen(begin)))
-		return fail(trouble, -EKEYREJECTED,
-			"%s has a certificate that is incomplete or damaged; write the file again",
-			chain);
 	if (place == -1)
 		return fail(trouble, -EKEYREJECTED,
 			"%s has no certificate in PEM; \"openssl x509 -inform der\" turns DER into "
@@ -216,12 +211,28 @@ int certificate_load(const char *chain, const char *key, struct certificate *out
 	return result;
 }
 
+static unsigned count_in_chain(const struct certificate *c, const char *word)
+{
+	unsigned count = 0;
+	for (const char *at = c->chain;
+		at &&
+		(at = memmem(at, c->chain_length - (size_t)(at - c->chain), word, strlen(word)));
+		at++)
+		count++;
+	return count;
+}
+
 int certificate_check(const char *chain, const char *key, struct certificate *loaded, char *trouble)
 {
-	if (belong_together(loaded))
-		return 0;
-	const int result = refuse(chain, key, loaded, trouble);
-	certificate_clear(loaded);
+	int result = 0;
+	// This comes first, because GnuTLS 3.7 leaks memory when it reads such a chain.
+	if (count_in_chain(loaded, "-----BEGIN") > count_in_chain(loaded, "-----END"))
+		result = fail(trouble, -EKEYREJECTED,
+			"%s is incomplete; write the whole file again", chain);
+	else if (!belong_together(loaded))
+		result = refuse(chain, key, loaded, trouble);
+	if (result < 0)
+		certificate_clear(loaded);
 	return result;
 }
 
