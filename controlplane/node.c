@@ -106,6 +106,14 @@ static int ask(void *context, uint32_t type, admin_take take, void *taker)
 	return node->admin ? admin_server_ask(node->admin, type, take, taker) : -ENOTCONN;
 }
 
+static void ask_health(const void *context, struct service_health *health)
+{
+	const struct node *node = context;
+	for (size_t i = 0; i < node->place_count; i++)
+		if (node->places[i].service->health)
+			node->places[i].service->health(node->places[i].self, health);
+}
+
 static bool started_alike(const void *node, const char *section)
 {
 	return reload_started_alike(node, section);
@@ -249,6 +257,7 @@ int node_start(struct node *node, uv_loop_t *loop, const char **what)
 		.is_ready = service_is_ready,
 		.has_addresses = host_has_addresses,
 		.ask = ask,
+		.ask_health = ask_health,
 		.started_alike = started_alike,
 	};
 	uv_timer_init(loop, &node->tick);

@@ -104,6 +104,14 @@ struct service_certificate {
 	uint64_t begins_s;  // the same
 };
 
+// Why a new client would not be served. The reasons are static texts for /ready; NULL: none.
+struct service_health {
+	const char *calls;                // TURN is broken
+	const char *full;                 // TURN works, but has no room
+	const char *others;               // another configured service serves no client
+	bool unprobed[CONFIG_LISTEN_MAX]; // this machine cannot reach that listen address
+};
+
 // What a service gets. It is the same one from open to free, and its members change meanwhile.
 struct service_context {
 	struct uv_loop_s *loop;        // uv_now(loop) is the clock
@@ -144,6 +152,8 @@ struct service_context {
 	int (*ask)(void *node, uint32_t type,
 		void (*take)(void *context, const void *item, uint32_t size, int result),
 		void *context);
+	// Calls health of each service.
+	void (*ask_health)(const void *node, struct service_health *health);
 	// Whether the dataplane was started with our values of a section of the configuration.
 	bool (*started_alike)(const void *node, const char *section);
 };
@@ -221,6 +231,8 @@ struct service {
 	void (*before_status)(void *self);
 	// status_warn (admin/warnings.h) for each.
 	void (*warn)(const void *self, struct warnings *warnings);
+	// Sets a reason if the service is configured and serves no new client. Must be cheap.
+	void (*health)(const void *self, struct service_health *health);
 };
 
 #define SERVICE_DECLARE(name) extern const struct service name##_service;

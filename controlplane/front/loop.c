@@ -49,6 +49,12 @@ static void dispatch(struct front *front, const struct epoll_event *event)
 		front->done = true;
 }
 
+static void tick_metrics(struct front *front)
+{
+	int listeners[LISTENERS_MAX];
+	metrics_tick(front->metrics, accept_list(front, listeners) > 0);
+}
+
 static void tick(struct front *front)
 {
 	clients_tick(front);
@@ -58,7 +64,7 @@ static void tick(struct front *front)
 	links_tick(front);
 	accept_tick(front);
 	if (front->metrics)
-		metrics_tick(front->metrics);
+		tick_metrics(front);
 	handover_tick(front);
 }
 

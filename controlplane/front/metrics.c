@@ -23,6 +23,7 @@
 enum {
 	AGAIN_MS = 1000,
 	GONE_MS = 3 * METRICS_EVERY_MS, // without a message
+	RESTART_MS = 3000, // without a connection; clients repeat their requests for longer
 	CONNECTIONS = 16,
 	CONNECTIONS_MOST = 2 * CONNECTIONS, // with those that are being ended
 	CONNECTION_S = 10,
@@ -36,7 +37,7 @@ struct metrics {
 	const char *run;
 	int epoll;
 	int desk; // -1: none
-	uint64_t desk_again_ms, heard_ms, page_ms, http_again_ms;
+	uint64_t desk_again_ms, informed_until_ms, page_ms, http_again_ms;
 	struct net_endpoint serve;     // as the control plane says
 	struct MHD_Daemon *http;       // NULL: it does not listen
 	unsigned failures;             // to listen there
@@ -45,6 +46,9 @@ struct metrics {
 	struct probes probes;
 	char trouble[METRICS_TROUBLE_SIZE]; // of the control plane's last message
 	char *series;                       // the same; NULL: none
+	struct metrics_offer offer;         // the same
+	bool listens;                       // for clients by TCP
+	bool page_is_healthy;
 	char *page;
 	size_t series_length, page_length;
 };
@@ -56,12 +60,21 @@ static uint64_t now_ms(void)
 	return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
 }
 
-// NULL: the relay serves its clients.
+static bool is_informed(const struct metrics *metrics)
+{
+	return now_ms() < metrics->informed_until_ms;
+}
+
+// Returns why the relay is not ready, or NULL.
 static const char *trouble(const struct metrics *metrics)
 {
-	if (!metrics->heard_ms || now_ms() - metrics->heard_ms >= GONE_MS)
+	if (!is_informed(metrics))
 		return "relay-controlplane does not answer";
-	return metrics->trouble[0] ? metrics->trouble : probes_trouble(&metrics->probes);
+	if (metrics->trouble[0])
+		return metrics->trouble;
+	if (metrics->offer.front && !metrics->listens)
+		return "relay-front listens on no TCP port";
+	return probes_trouble(&metrics->probes);
 }
 
 static void make_page(struct metrics *metrics)
@@ -70,16 +83,17 @@ static void make_page(struct metrics *metrics)
 	size_t length = 0;
 	FILE *out = open_memstream(&page, &length);
 	metrics->page_ms = now_ms();
+	metrics->page_is_healthy = trouble(metrics) == NULL;
 	if (!out)
 		return;
-	if (metrics->series && now_ms() - metrics->heard_ms < GONE_MS)
+	if (metrics->series && is_informed(metrics))
 		fwrite(metrics->series, 1, metrics->series_length, out);
 	fprintf(out,
 		"# HELP blindrelay_healthy Whether the relay serves its clients; /ready has the "
 		"reason if not.\n"
 		"# TYPE blindrelay_healthy gauge\n"
 		"blindrelay_healthy %d\n",
-		trouble(metrics) == NULL);
+		metrics->page_is_healthy);
 	probes_write(&metrics->probes, out);
 	if (fclose(out) != 0) {
 		free(page);
@@ -218,6 +232,8 @@ static void lose_desk(struct metrics *metrics)
 		close(metrics->desk);
 	metrics->desk = -1;
 	metrics->desk_again_ms = now_ms() + AGAIN_MS;
+	if (metrics->informed_until_ms > now_ms() + RESTART_MS)
+		metrics->informed_until_ms = now_ms() + RESTART_MS;
 }
 
 static void connect_desk(struct metrics *metrics)
@@ -255,7 +271,8 @@ static void adopt(struct metrics *metrics, const struct metrics_message *message
 		metrics->series_length += size;
 	memcpy(metrics->trouble, message->trouble, sizeof(metrics->trouble));
 	metrics->trouble[sizeof(metrics->trouble) - 1] = 0;
-	metrics->heard_ms = now_ms();
+	metrics->offer = message->offer;
+	metrics->informed_until_ms = now_ms() + GONE_MS;
 	log_limit((int)message->log);
 	probes_set(&metrics->probes, message);
 	if (!net_endpoint_equal(&metrics->serve, &message->serve)) {
@@ -331,16 +348,18 @@ void metrics_ready(struct metrics *metrics)
 		MHD_run(metrics->http);
 }
 
-void metrics_tick(struct metrics *metrics)
+void metrics_tick(struct metrics *metrics, bool listens)
 {
 	const uint64_t now = now_ms();
+	metrics->listens = listens;
 	if (metrics->desk < 0 && now >= metrics->desk_again_ms)
 		connect_desk(metrics);
 	if (!metrics->http && metrics->serve.port && now >= metrics->http_again_ms)
 		start_http(metrics);
 	probes_tick(&metrics->probes);
 	// The control plane's messages come as often.
-	if (now - metrics->page_ms >= METRICS_EVERY_MS + AGAIN_MS)
+	if (now - metrics->page_ms >= METRICS_EVERY_MS + AGAIN_MS ||
+		metrics->page_is_healthy != (trouble(metrics) == NULL))
 		make_page(metrics);
 	metrics_ready(metrics); // connections that have been silent for too long end
 }

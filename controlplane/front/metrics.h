@@ -5,6 +5,8 @@
 // thread; nothing here waits.
 #pragma once
 
+#include <stdbool.h>
+
 struct metrics;
 
 // run: folder of the sockets, borrowed. NULL without memory or descriptors.
@@ -15,5 +17,5 @@ void metrics_close(struct metrics *metrics);
 // To be watched for reading; then metrics_ready.
 int metrics_descriptor(const struct metrics *metrics);
 void metrics_ready(struct metrics *metrics);
-// Every 100 ms.
-void metrics_tick(struct metrics *metrics);
+// Runs every 100 ms. listens: the front has a listening socket for clients.
+void metrics_tick(struct metrics *metrics, bool listens);

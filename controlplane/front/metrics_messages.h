@@ -15,7 +15,26 @@ enum {
 	METRICS_EVERY_MS = 10000,
 	METRICS_RELAYS_MAX = 12, // that are probed: each costs eleven series
 	METRICS_TEXT_MAX = 128 * 1024,
-	METRICS_TROUBLE_SIZE = 128,
+	METRICS_TROUBLE_SIZE = 120,
+};
+
+// Whether a browser can call through the relay.
+enum metrics_calls {
+	METRICS_UNKNOWN,
+	METRICS_SERVING,
+	METRICS_DRAINING,
+	METRICS_FULL,
+	METRICS_OFF,
+	METRICS_FAILING
+};
+
+// What the relay offers. A control plane of release 0.2 sends zeros.
+struct metrics_offer {
+	uint16_t udp_port;
+	uint8_t calls;   // enum metrics_calls
+	uint8_t hairpin; // 1: [peers] lets two clients of this relay reach each other
+	uint8_t front;   // [front] enabled
+	uint8_t reserved[3];
 };
 
 struct metrics_relay {
@@ -34,6 +53,7 @@ struct metrics_message {
 	uint32_t relay_count;
 	uint32_t length;                    // bytes of text
 	char trouble[METRICS_TROUBLE_SIZE]; // why the relay is not ready; empty: it is
-	char text[];                        // series for Prometheus
+	struct metrics_offer offer;
+	char text[]; // series for Prometheus
 };
 static_assert(sizeof(struct metrics_message) == 1328, "crosses a process boundary");

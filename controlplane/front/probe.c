@@ -9,11 +9,12 @@
 #include <string.h>
 
 enum {
-	AGAIN_US = 500000,    // until a request is repeated
-	REFUSED_US = 1000000, // after a refusal
-	RENEW_US = 240000000, // permissions last 300 s, allocations at least 600
-	BEGIN_US = 3000000,   // until an allocation that is missing counts as loss
-	MISSING = 10,         // in a row, before allocations are looked after
+	AGAIN_US = 500000,     // until a request is repeated
+	REFUSED_US = 1000000,  // after a refusal
+	LIMITED_US = 10000000, // after a refusal by a limit
+	RENEW_US = 240000000,  // permissions last 300 s, allocations at least 600
+	BEGIN_US = 3000000,    // until an allocation that is missing counts as loss
+	MISSING = 10,          // in a row, before allocations are looked after
 	NUMBER_SIZE = 4,
 	PAYLOAD = NUMBER_SIZE + sizeof(((struct probe *)0)->mark),
 	PROTOCOL_UDP = 17,
@@ -37,6 +38,7 @@ void probe_begin(struct probe *probe, enum net_family family, const char *user,
 {
 	sodium_memzero(probe->clients, sizeof(probe->clients));
 	memset(probe->sent_us, 0, sizeof(probe->sent_us));
+	memset(probe->recent, 0, sizeof(probe->recent));
 	probe->family = family;
 	if (user != probe->user) {
 		snprintf(probe->user, sizeof(probe->user), "%s", user);
@@ -145,7 +147,8 @@ static void refused(struct probe *probe, struct probe_client *client, const stru
 		client->challenged = true;
 		return;
 	}
-	client->wait_us = now_us + REFUSED_US;
+	client->limited = asked == STUN_ALLOCATE && (code == 486 || code == 508);
+	client->wait_us = now_us + (client->limited ? LIMITED_US : REFUSED_US);
 	if (asked == STUN_ALLOCATE && code == 437)
 		probe->stuck = true;
 	// The allocation has gone with the dataplane, or is not ours any more.
@@ -163,10 +166,12 @@ static void granted(struct probe *probe, unsigned i, const struct stun_message *
 	struct stun_attribute a;
 	const uint16_t asked = client->asked;
 	client->asked = 0;
-	if (asked == STUN_CREATE_PERMISSION)
+	if (asked == STUN_CREATE_PERMISSION) {
 		client->permitted_us = now_us;
-	else
+		client->limited = false;
+	} else {
 		client->refreshed_us = now_us;
+	}
 	if (asked == STUN_ALLOCATE && stun_find(m, STUN_XOR_RELAYED_ADDRESS, &a)) {
 		stun_read_xor_address(m, &a, &client->relayed);
 		probe->clients[!i].permitted_us = 0; // that was for another address
@@ -184,6 +189,11 @@ static void count(struct probe *probe, bool lost)
 	probe->histogram.lost += lost;
 }
 
+static bool sends_bindings(const struct probe *probe)
+{
+	return !probe->user[0] || probe->clients[0].limited || probe->clients[1].limited;
+}
+
 static void send_datagram(struct probe *probe, uint64_t now_us)
 {
 	uint8_t bytes[128], payload[PAYLOAD], transaction[STUN_TRANSACTION_LENGTH];
@@ -197,7 +207,7 @@ static void send_datagram(struct probe *probe, uint64_t now_us)
 	memcpy(payload, &probe->number, NUMBER_SIZE);
 	memcpy(payload + NUMBER_SIZE, probe->mark, sizeof(probe->mark));
 	struct stun_builder b;
-	if (probe->user[0]) {
+	if (!sends_bindings(probe)) {
 		randombytes_buf(transaction, sizeof(transaction));
 		b = stun_begin(bytes, sizeof(bytes), STUN_SEND, STUN_INDICATION, transaction);
 		stun_add_xor_address(&b, STUN_XOR_PEER_ADDRESS, &probe->clients[1].relayed);
@@ -265,8 +275,8 @@ void probe_tick(struct probe *probe, uint64_t now_us)
 		probe->slot = (probe->slot + 1) % PROBE_SLOTS;
 		memset(&probe->recent[probe->slot], 0, sizeof(probe->recent[0]));
 	}
-	if (!probe->user[0] || (one->relayed.port && other->relayed.port && one->permitted_us &&
-				       other->permitted_us))
+	if (sends_bindings(probe) || (one->relayed.port && other->relayed.port &&
+					     one->permitted_us && other->permitted_us))
 		send_datagram(probe, now_us);
 	else if (now_us - probe->begun_us >= BEGIN_US)
 		count(probe, true);

@@ -3,7 +3,8 @@
 // to the relayed address of the second. So it passes the relay twice, as a call between two clients
 // does. No I/O: datagrams and the time go in, datagrams come out. One thread.
 //
-// Without a user name they have no allocations, and the datagram is a Binding request.
+// Without a user name they have no allocations, and the datagram is a Binding request. It is one,
+// too, while a limit refuses them an allocation.
 #pragma once
 
 #include "lib/net/address.h"
@@ -39,6 +40,7 @@ struct probe_client {
 	uint8_t transaction[STUN_TRANSACTION_LENGTH];
 	uint64_t asked_us, wait_us;          // wait: nothing is asked before
 	uint64_t refreshed_us, permitted_us; // permitted: 0: not yet
+	bool limited;                        // a limit has refused it, and it has no permission yet
 	bool challenged;                     // realm, nonce and key are known
 	char realm[129], nonce[129];
 	struct stun_key key;

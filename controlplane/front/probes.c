@@ -91,7 +91,7 @@ static void set_own(struct probes *probes, const struct metrics_message *message
 	}
 	if (probe_idle(self) || !net_endpoint_equal(&message->self, &probes->at) ||
 		strcmp(self->user, message->user) != 0) {
-		if (!message->user[0])
+		if (!message->user[0] || !net_endpoint_equal(&message->self, &probes->at))
 			end_own(probes);
 		probes->at = message->self;
 		begin_own(probes, message->user, message->password);

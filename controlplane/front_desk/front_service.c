@@ -314,6 +314,38 @@ static void warn_port(const char *key, unsigned number, int error, struct warnin
 					: "");
 }
 
+// Counts the connections that have an allocation. The others give way to a new client.
+static uint64_t allocations(const struct visitors *visitors)
+{
+	if (!visitors->serving)
+		return 0;
+	const uint64_t *counted = visitors->serving->report.counters;
+	const uint64_t begun =
+		counted[FRONT_COUNT_tcp_allocations] + counted[FRONT_COUNT_tls_allocations];
+	const uint64_t ended = counted[FRONT_COUNT_tcp_allocations_ended] +
+			       counted[FRONT_COUNT_tls_allocations_ended];
+	return begun > ended ? begun - ended : 0;
+}
+
+static void health(const void *self, struct service_health *out)
+{
+	const struct front_desk *desk = self;
+	const struct service_context *context = desk->context;
+	const uint64_t now = (uint64_t)time(NULL);
+	bool any_valid = false;
+	if (!context->config->front.enabled)
+		return;
+	for (unsigned i = 0; i < desk->certificates.count; i++) {
+		const struct certificate *one = &desk->certificates.list[i];
+		any_valid |= one->line != CERTIFICATE_OWN && one->facts.begins_s <= now &&
+			     now < one->facts.expires_s;
+	}
+	if (context->config->front.certificate_count > 0 && !any_valid)
+		out->others = "no certificate of [front] is valid";
+	else if (allocations(&desk->visitors) >= context->config->front.connections)
+		out->others = "the relay is full: [front] connections";
+}
+
 static void warn(const void *self, struct warnings *warnings)
 {
 	const struct front_desk *desk = self;
@@ -381,4 +413,5 @@ const struct service front_service = {
 	.counters = counters,
 	.lines = lines,
 	.warn = warn,
+	.health = health,
 };

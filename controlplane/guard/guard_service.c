@@ -396,24 +396,37 @@ static const struct service_verb verbs[] = {
 };
 
 // The probe of relay-front comes from the first listen address.
+static bool blocks(const struct guard *guard, const struct net_address *address)
+{
+	const struct api_guard_rule *longest = NULL;
+	for (unsigned i = 0; i < guard->copy.own_count; i++) {
+		const struct api_guard_rule *rule = &guard->copy.own[i];
+		if (net_prefix_contains(&rule->prefix, address) &&
+			(!longest || rule->prefix.length > longest->prefix.length))
+			longest = rule;
+	}
+	return longest && longest->action == API_GUARD_BLOCK;
+}
+
+static void health(const void *self, struct service_health *out)
+{
+	const struct guard *guard = self;
+	const struct config *config = guard->context->config;
+	for (unsigned i = 0; i < config->address.listen_count; i++)
+		out->unprobed[i] |= blocks(guard, &config->address.listen[i]);
+}
+
 static void warn(const void *self, struct warnings *warnings)
 {
 	const struct guard *guard = self;
 	const struct config *config = guard->context->config;
-	const struct api_guard_rule *longest = NULL;
 	char own[NET_ADDRESS_TEXT_SIZE];
-	for (unsigned i = 0; i < guard->copy.own_count; i++) {
-		const struct api_guard_rule *rule = &guard->copy.own[i];
-		if (net_prefix_contains(&rule->prefix, &config->address.listen[0]) &&
-			(!longest || rule->prefix.length > longest->prefix.length))
-			longest = rule;
-	}
-	if (!config->front.metrics.port || !longest || longest->action != API_GUARD_BLOCK)
+	if (!config->front.metrics.port || !blocks(guard, &config->address.listen[0]))
 		return;
 	net_address_format(&config->address.listen[0], own);
 	status_warn(warnings,
-		"a rule of the guard blocks %s, this relay itself: its own probe fails, and /ready "
-		"says that it does not serve; add allow = %s to [guard], then \"relayctl reload\"",
+		"a rule of the guard blocks %s, this relay itself, so its health probe cannot test "
+		"that address: add allow = %s to [guard], then \"relayctl reload\"",
 		own, own);
 }
 
@@ -433,4 +446,5 @@ const struct service guard_service = {
 	.commit = commit,
 	.verbs = verbs,
 	.warn = warn,
+	.health = health,
 };

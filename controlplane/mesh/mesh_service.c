@@ -283,6 +283,14 @@ static void lines(const void *self, struct admin_reply *reply)
 		up[1], peers, up[0]);
 }
 
+static void health(const void *self, struct service_health *out)
+{
+	const struct mesh *mesh = self;
+	if (mesh->context->config->federation.mode != CONFIG_FEDERATION_OFF &&
+		(!mesh->has_key || !mesh_core_ready(mesh->core)))
+		out->others = "the relay cannot make trunks to other relays";
+}
+
 static void warn(const void *self, struct warnings *warnings)
 {
 	const struct mesh *mesh = self;
@@ -328,4 +336,5 @@ const struct service mesh_service = {
 	.counters = counters,
 	.lines = lines,
 	.warn = warn,
+	.health = health,
 };

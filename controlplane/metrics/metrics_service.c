@@ -6,6 +6,7 @@
 #include "controlplane/admin/warnings.h"
 #include "controlplane/front/metrics_messages.h"
 #include "controlplane/link/dataplane_link.h"
+#include "controlplane/metrics/health.h"
 #include "controlplane/metrics/limits.h"
 #include "controlplane/metrics/series.h"
 #include "lib/log/log.h"
@@ -54,7 +55,7 @@ struct metrics {
 	unsigned asked; // which question is being answered
 	uint64_t due_ms, looked_ms;
 	double elapsed_s;
-	bool closed; // the kernel's door of the dataplane: a probe could not pass
+	uint8_t told[sizeof(struct metrics_message)]; // the last message, with length 0
 	struct series_facts facts;
 	struct series_totals before; // of the last look
 	struct limits limits;
@@ -70,75 +71,6 @@ static uint64_t now_ms(void)
 }
 
 // ---- to relay-front ----
-
-static bool listens_to(const struct config *config, uint8_t family)
-{
-	for (unsigned i = 0; i < config->address.listen_count; i++)
-		if (config->address.listen[i].family == family)
-			return true;
-	return false;
-}
-
-// The first of each name, at an address that this relay may reach. All relays may have the same
-// list, so it leaves itself out.
-static void add_relays(
-	const struct config *config, const uint8_t *own_key, struct metrics_message *out)
-{
-	for (unsigned i = 0; i < config->relays.count && out->relay_count < METRICS_RELAYS_MAX;
-		i++) {
-		const struct config_relay *relay = &config->relays.list[i];
-		bool taken = strcmp(relay->name, "self") == 0 ||
-			     memcmp(relay->key, own_key, sizeof(relay->key)) == 0;
-		for (unsigned k = 0; k < out->relay_count; k++)
-			taken |= strcmp(out->relays[k].name, relay->name) == 0;
-		for (unsigned a = 0; a < relay->address_count && !taken; a++) {
-			if (!listens_to(config, relay->addresses[a].address.family))
-				continue;
-			struct metrics_relay *to = &out->relays[out->relay_count++];
-			memcpy(to->name, relay->name, sizeof(to->name));
-			to->at = relay->addresses[a];
-			taken = true;
-		}
-	}
-}
-
-// Tells if two TURN clients of this relay may reach each other, as those of the probe have to.
-static bool relays_to_itself(const struct config *config)
-{
-	for (unsigned i = 0; i < config->peers.deny_count; i++)
-		for (unsigned a = 0; a < config->address.listen_count; a++)
-			if (config->address.listen[a].family == config->address.listen[0].family &&
-				(net_range_contains(
-					 &config->peers.deny[i], &config->address.listen[a]) ||
-					net_range_contains(&config->peers.deny[i],
-						&config->address.external[a])))
-				return false;
-	return config->turn.enabled;
-}
-
-static void fill(const struct metrics *metrics, struct metrics_message *out, size_t length)
-{
-	const struct service_context *context = metrics->context;
-	const struct config *config = context->config;
-	const char *trouble = series_trouble(&metrics->facts);
-	*out = (struct metrics_message){.version = METRICS_VERSION,
-		.log = config->node.log,
-		.serve = config->front.metrics,
-		.length = (uint32_t)length};
-	if (trouble)
-		snprintf(out->trouble, sizeof(out->trouble), "%s", trouble);
-	add_relays(config, metrics->facts.status.registration.relay_key, out);
-	if (!config->front.metrics.port || metrics->closed ||
-		metrics->facts.status.state != ADMIN_STATE_SERVING)
-		return;
-	out->self = (struct net_endpoint){
-		.address = config->address.listen[0], .port = config->address.port};
-	if (!relays_to_itself(config))
-		return;
-	static_assert(sizeof(out->user) >= sizeof(context->probe_user), "it has room");
-	memcpy(out->user, context->probe_user, sizeof(context->probe_user));
-	memcpy(out->password, context->probe_password, sizeof(context->probe_password));
-}
 
 static void send_to_fronts(struct metrics *metrics, const struct metrics_message *message)
 {
@@ -168,7 +100,9 @@ static void tell_fronts(struct metrics *metrics)
 	if (fclose(out) == 0 && length <= METRICS_TEXT_MAX) {
 		struct metrics_message *message = malloc(sizeof(*message) + length);
 		if (message) {
-			fill(metrics, message, length);
+			health_describe(context, &metrics->facts, message);
+			memcpy(metrics->told, message, sizeof(metrics->told));
+			message->length = (uint32_t)length;
 			memcpy(message->text, text, length);
 			send_to_fronts(metrics, message);
 			sodium_memzero(message, sizeof(*message));
@@ -176,6 +110,16 @@ static void tell_fronts(struct metrics *metrics)
 		}
 	}
 	free(text);
+}
+
+// Tells a change of health at once. The series stay those of the last look.
+static void follow_health(struct metrics *metrics)
+{
+	struct metrics_message now;
+	health_describe(metrics->context, &metrics->facts, &now);
+	if (memcmp(&now, metrics->told, sizeof(metrics->told)) != 0)
+		tell_fronts(metrics);
+	sodium_memzero(&now, sizeof(now));
 }
 
 // ---- limits ----
@@ -270,6 +214,13 @@ static void ask_next(struct metrics *metrics)
 	finish(metrics);
 }
 
+static void gauges_answered(void *context, const struct dataplane_answer *answer)
+{
+	struct metrics *metrics = context;
+	if (answer->result == 0 && answer->size == sizeof(metrics->facts.gauges))
+		memcpy(&metrics->facts.gauges, answer->payload, answer->size);
+}
+
 static void look(struct metrics *metrics)
 {
 	const uint64_t now = now_ms();
@@ -280,6 +231,8 @@ static void look(struct metrics *metrics)
 	metrics->asked = 0;
 	metrics->facts.totals.count = metrics->facts.totals.next = 0;
 	metrics->facts.port_up = false;
+	dataplane_link_request(
+		metrics->context->link, API_GAUGES, NULL, 0, gauges_answered, metrics);
 	ask_next(metrics);
 }
 
@@ -313,6 +266,8 @@ static uint64_t tick(void *self)
 		wanted |= metrics->fronts[i] >= 0;
 	if (wanted && !metrics->asking && now >= metrics->due_ms)
 		look(metrics);
+	else if (wanted && !metrics->asking)
+		follow_health(metrics);
 	if (now >= metrics->read_due_ms)
 		read_limits(metrics);
 	return SOON_MS;
@@ -395,6 +350,7 @@ static void stop_metrics(void *self)
 	struct metrics *metrics = self;
 	struct sockaddr_un address;
 	metrics->stopped = true;
+	sodium_memzero(metrics->told, sizeof(metrics->told));
 	if (metrics->listen >= 0) {
 		if (path_of(metrics, &address) == 0)
 			unlink(address.sun_path);
@@ -406,16 +362,6 @@ static void stop_metrics(void *self)
 			close(metrics->fronts[i]);
 }
 
-static void gauges_answered(void *context, const struct dataplane_answer *answer)
-{
-	struct metrics *metrics = context;
-	struct api_gauges gauges;
-	if (answer->result != 0 || answer->size != sizeof(gauges))
-		return;
-	memcpy(&gauges, answer->payload, sizeof(gauges));
-	metrics->closed = gauges.host_error != 0;
-}
-
 static void connected(void *self, const struct api_hello_answer *hello, bool restarted)
 {
 	struct metrics *metrics = self;
@@ -424,9 +370,6 @@ static void connected(void *self, const struct api_hello_answer *hello, bool res
 	if (is_first && hello->uptime_ms / LIMITS_MINUTE_MS >= LIMITS_MINUTES)
 		metrics->read_due_ms = metrics->skip_until_ms = now_ms() + REPORTS_MS;
 	metrics->facts.dataplane_start_s = (uint64_t)time(NULL) - hello->uptime_ms / 1000;
-	metrics->closed = false;
-	dataplane_link_request(
-		metrics->context->link, API_GAUGES, NULL, 0, gauges_answered, metrics);
 	hurry(metrics);
 }
 

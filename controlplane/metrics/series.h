@@ -25,6 +25,7 @@ struct series_worker {
 
 struct series_facts {
 	struct admin_status status;
+	struct api_gauges gauges;
 	struct series_totals totals;
 	struct series_worker workers[SERIES_WORKERS_MAX];
 	unsigned worker_count;

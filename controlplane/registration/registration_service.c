@@ -213,6 +213,13 @@ static void status(const void *self, const struct api_gauges *gauges, struct adm
 	}
 }
 
+static void health(const void *self, struct service_health *out)
+{
+	const struct registration *registration = self;
+	if (registration->context->config->registration.enabled && !registration->context->key)
+		out->others = "registrations are not served: the relay's key cannot be used";
+}
+
 static void warn(const void *self, struct warnings *warnings)
 {
 	const struct registration *registration = self;
@@ -241,4 +248,5 @@ const struct service registration_service = {
 	.counters = counters,
 	.status = status,
 	.warn = warn,
+	.health = health,
 };

@@ -225,6 +225,18 @@ static void warn_of_dataplane(const struct routing *routing, struct warnings *wa
 			routing->context->config->dataplane.routes);
 }
 
+static void health(const void *self, struct service_health *out)
+{
+	const struct routing *routing = self;
+	bool any_there = false;
+	for (unsigned i = 0; i < routing->context->config->address.listen_count; i++) {
+		any_there |= !routing->listen_missing[i];
+		out->unprobed[i] |= routing->listen_missing[i];
+	}
+	if (!any_there)
+		out->calls = "no listen address is on this machine";
+}
+
 static void warn(const void *self, struct warnings *warnings)
 {
 	const struct routing *routing = self;
@@ -261,4 +273,5 @@ const struct service routing_service = {
 	.room = room,
 	.counters = counters,
 	.warn = warn,
+	.health = health,
 };

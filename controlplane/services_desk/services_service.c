@@ -508,6 +508,20 @@ static void lines(const void *self, struct admin_reply *reply)
 			(unsigned long long)counted[DESK_COUNT_waiting]);
 }
 
+static void health(const void *self, struct service_health *out)
+{
+	const struct services_desk *desk = self;
+	const struct config *config = desk->context->config;
+	if (!config->services.enabled)
+		return;
+	if (!config->front.enabled && config->services.listen.port == 0)
+		out->others = "relay-services has no TCP port";
+	else if (!desk->report.version)
+		out->others = "relay-services does not answer";
+	else if (desk->report.trouble[0] || desk->listen_error || !desk->context->key)
+		out->others = "relay-services takes no letters";
+}
+
 static void warn(const void *self, struct warnings *warnings)
 {
 	const struct services_desk *desk = self;
@@ -570,4 +584,5 @@ const struct service services_service = {
 	.counters = counters,
 	.lines = lines,
 	.warn = warn,
+	.health = health,
 };

@@ -188,6 +188,20 @@ static void counters(const void *self, struct admin_reply *reply)
 			tokens_counter_names[i]);
 }
 
+static void health(const void *self, struct service_health *out)
+{
+	static const char reason[] = "no token can be spent";
+	const struct service_context *context = self;
+	const struct config *config = context->config;
+	if (!context->tokens || !tokens_trouble(context->tokens))
+		return;
+	if (config->turn.enabled && config->turn.auth == CONFIG_AUTH_TOKEN)
+		out->calls = reason;
+	if (config->registration.admission == CONFIG_ADMISSION_TOKEN &&
+		(config->registration.enabled || config->services.enabled))
+		out->others = reason;
+}
+
 static void warn(const void *self, struct warnings *warnings)
 {
 	const struct service_context *context = self;
@@ -214,4 +228,5 @@ const struct service tokens_service = {
 	.verbs = verbs,
 	.counters = counters,
 	.warn = warn,
+	.health = health,
 };

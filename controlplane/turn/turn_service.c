@@ -346,6 +346,25 @@ static void status(const void *self, const struct api_gauges *gauges, struct adm
 	out->relay_ports_ipv4 = 1 + (uint32_t)usage.family_free[0];
 }
 
+static void health(const void *self, struct service_health *out)
+{
+	const struct turn_service *turn = self;
+	const struct config *config = turn->context->config;
+	const struct api_hello_answer *hello = &turn->context->hello;
+	struct turn_usage usage;
+	if (!config->turn.enabled)
+		return;
+	turn_core_usage(turn->core, &usage);
+	if (!turn->counted)
+		out->calls = "the live allocations are still being counted";
+	else if (config->turn.total_quota && usage.allocations >= config->turn.total_quota)
+		out->full = "the relay is full: [turn] total-quota";
+	else if (usage.family_free[config_default_family(config) == NET_IPV6] == 0)
+		out->full = "the relay is full: [address] relay-ports";
+	else if (usage.allocations >= (uint64_t)hello->workers * hello->allocations_max)
+		out->full = "the relay is full: [dataplane] allocations";
+}
+
 static void warn(const void *self, struct warnings *warnings)
 {
 	const struct turn_service *turn = self;
@@ -382,4 +401,5 @@ const struct service turn_service = {
 	.counters = counters,
 	.status = status,
 	.warn = warn,
+	.health = health,
 };

@@ -21,6 +21,7 @@ static struct {
 	bool has[PROBE_CLIENTS]; // an allocation
 	bool deaf, loses;        // answers nothing; loses data only
 	bool taken;              // Allocate finds something at its place
+	bool full;               // a quota refuses the second client
 	unsigned requests, challenges;
 } world;
 
@@ -76,6 +77,10 @@ static void to_relay(void *context, unsigned client, const uint8_t *datagram, si
 		relay_data(&m);
 		return;
 	}
+	if (m.method == STUN_BINDING) {
+		answer(client, &m, 0);
+		return;
+	}
 	world.requests++;
 	if (!m.integrity_offset) {
 		world.challenges++;
@@ -89,6 +94,8 @@ static void to_relay(void *context, unsigned client, const uint8_t *datagram, si
 		assert_int_equal(stun_read_u32(&a, &lifetime), 0);
 	if (m.method == STUN_ALLOCATE && world.taken)
 		answer(client, &m, 437);
+	else if (m.method == STUN_ALLOCATE && world.full && client == 1)
+		answer(client, &m, 486);
 	else if (m.method != STUN_ALLOCATE && !world.has[client])
 		answer(client, &m, 437);
 	else {
@@ -177,6 +184,20 @@ static void test_a_restarted_dataplane(void **state)
 	assert_in_range(came() - before, 40, 90);
 }
 
+static void test_a_quota_is_no_loss(void **state)
+{
+	(void)state;
+	world.full = true;
+	run(15);
+	assert_int_equal(probe_loss(&world.probe), 0);
+	world.full = false;
+	run(15);
+	assert_int_equal(world.probe.histogram.lost, 0);
+	world.loses = true; // relayed data only, so the probe has to use its allocations again
+	run(5);
+	assert_true(probe_loss(&world.probe) > 0);
+}
+
 static void test_gives_back(void **state)
 {
 	(void)state;
@@ -249,6 +270,7 @@ int main(void)
 		cmocka_unit_test_setup(test_counts_what_is_lost, set_up),
 		cmocka_unit_test_setup(test_a_relay_that_says_nothing, set_up),
 		cmocka_unit_test_setup(test_a_restarted_dataplane, set_up),
+		cmocka_unit_test_setup(test_a_quota_is_no_loss, set_up),
 		cmocka_unit_test_setup(test_gives_back, set_up),
 		cmocka_unit_test_setup(test_goes_on, set_up),
 		cmocka_unit_test_setup(test_keeps_its_sockets, set_up),
