@@ -3,6 +3,7 @@
 #include "controlplane/front/private.h"
 
 #include "controlplane/front/metrics.h"
+#include "controlplane/front/page.h"
 
 #include <sys/epoll.h>
 
@@ -49,10 +50,23 @@ static void dispatch(struct front *front, const struct epoll_event *event)
 		front->done = true;
 }
 
+// Returns the preferred port if it is open, else the first open one, or 0.
+static uint16_t open_port(const struct front *front, uint16_t preferred)
+{
+	const struct front_settings *settings = &front->desk.settings;
+	uint16_t port = 0;
+	for (unsigned i = 0; i < settings->port_count; i++)
+		if (!front->port_errors[i] && (!port || settings->ports[i] == preferred))
+			port = settings->ports[i];
+	return port;
+}
+
 static void tick_metrics(struct front *front)
 {
 	int listeners[LISTENERS_MAX];
 	metrics_tick(front->metrics, accept_list(front, listeners) > 0);
+	const struct metrics_offer offer = metrics_current_offer(front->metrics);
+	page_publish(&offer, open_port(front, offer.udp_port));
 }
 
 static void tick(struct front *front)

@@ -77,6 +77,15 @@ static const char *trouble(const struct metrics *metrics)
 	return probes_trouble(&metrics->probes);
 }
 
+struct metrics_offer metrics_current_offer(const struct metrics *metrics)
+{
+	struct metrics_offer offer = metrics->offer;
+	if (!is_informed(metrics) ||
+		(offer.calls == METRICS_SERVING && probes_trouble(&metrics->probes)))
+		offer.calls = METRICS_FAILING;
+	return offer;
+}
+
 static void make_page(struct metrics *metrics)
 {
 	char *page = NULL;

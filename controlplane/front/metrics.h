@@ -5,6 +5,8 @@
 // thread; nothing here waits.
 #pragma once
 
+#include "controlplane/front/metrics_messages.h"
+
 #include <stdbool.h>
 
 struct metrics;
@@ -17,5 +19,7 @@ void metrics_close(struct metrics *metrics);
 // To be watched for reading; then metrics_ready.
 int metrics_descriptor(const struct metrics *metrics);
 void metrics_ready(struct metrics *metrics);
+// Returns what the control plane has told, corrected by what the front has seen itself.
+struct metrics_offer metrics_current_offer(const struct metrics *metrics);
 // Runs every 100 ms. listens: the front has a listening socket for clients.
 void metrics_tick(struct metrics *metrics, bool listens);

@@ -4,6 +4,7 @@
 
 #include "lib/host/embed.h"
 
+#include <stdio.h>
 #include <string.h>
 
 EMBED("front_page", "build/obj/controlplane/front/page.http");
@@ -17,6 +18,42 @@ static const char misdirected[] =
 	"Connection: close\r\nCache-Control: no-store\r\n\r\n"
 	"This connection does not reach relay-services. If the relay keeps letters, "
 	"offer TLS 1.3, and only http/1.1 by ALPN.\n";
+
+struct health {
+	uint16_t udp_port, tcp_port, calls, hairpin;
+};
+
+static _Atomic struct health published; // main thread: writes; all threads: read
+
+void page_publish(const struct metrics_offer *offer, uint16_t tcp_port)
+{
+	published = (struct health){offer->udp_port, tcp_port, offer->calls, offer->hairpin};
+}
+
+// Writes only what a client could find out by trying, because the answer is public.
+static const char *answer_health(size_t *size)
+{
+	static const char *const states[] = {
+		[METRICS_UNKNOWN] = "unknown",
+		[METRICS_SERVING] = "serving",
+		[METRICS_DRAINING] = "draining",
+		[METRICS_FULL] = "full",
+		[METRICS_OFF] = "off",
+		[METRICS_FAILING] = "failing",
+	};
+	static _Thread_local char answer[256];
+	const struct health now = published;
+	char body[96];
+	const int length = snprintf(body, sizeof(body),
+		"{\"calls\":\"%s\",\"udp\":%u,\"tcp\":%u,\"hairpin\":%s}\n",
+		states[now.calls <= METRICS_FAILING ? now.calls : METRICS_UNKNOWN], now.udp_port,
+		now.tcp_port, now.hairpin ? "true" : "false");
+	*size = (size_t)snprintf(answer, sizeof(answer),
+		"HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nContent-Length: %d\r\n"
+		"Connection: close\r\nCache-Control: no-store\r\n\r\n%s",
+		length, body);
+	return answer;
+}
 
 size_t page_head_size(void)
 {
@@ -48,6 +85,8 @@ const char *page_answer(const uint8_t *request, size_t length, size_t *size)
 		*size = page_head_size();
 		return front_page;
 	}
+	if (asks(request, length, "GET /health"))
+		return answer_health(size);
 	if (asks(request, length, "GET /v1/node")) {
 		*size = sizeof(misdirected) - 1;
 		return misdirected;

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The page that a browser sees at https://RELAY/. No I/O, no state.
+// The page that a browser sees at https://RELAY/. No I/O. Any thread may call these functions.
 #pragma once
+
+#include "controlplane/front/metrics_messages.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -16,5 +18,8 @@ extern const size_t front_page_length;
 size_t page_head_size(void);
 // Whether a request may begin so: GET or HEAD.
 bool page_begins(uint8_t first);
-// The whole answer to a whole request, which is static; NULL: the request is not whole yet.
+// Sets what /health tells the page. tcp_port 0: none is open.
+void page_publish(const struct metrics_offer *offer, uint16_t tcp_port);
+// Returns the whole answer, which is valid until this thread's next call. Returns NULL if the
+// request is not whole yet.
 const char *page_answer(const uint8_t *request, size_t length, size_t *size);
