@@ -22,6 +22,11 @@ OPTIONS = ("--headless=new --no-sandbox --disable-gpu --disable-dev-shm-usage --
            "--disable-renderer-backgrounding --disable-backgrounding-occluded-windows --renderer-process-limit=1 "
            "--remote-debugging-pipe").split()
 CALL = pathlib.Path(lab.ROOT, "tests/system/browser_call.js").read_text(encoding="utf-8")
+ANSWER = """new Promise(resolve => {
+    const look = () => document.querySelector("#answer.wait") ? setTimeout(look, 50)
+        : resolve(document.querySelector("main").innerText);
+    look();
+})"""
 
 
 def trust(folder, authority):
@@ -32,14 +37,15 @@ def trust(folder, authority):
         subprocess.run(["certutil", "-d", f"sql:{store}", *command], check=True, capture_output=True)
 
 
-def certify(folder):
+def certify(folder, name=None):
     """Gives the relay a certificate from an authority that a browser in this folder trusts."""
     def run(*command):
         subprocess.run(command, check=True, capture_output=True, cwd=folder)
+    more = f",DNS:{name}" if name else ""
     curve = ("-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-days", "2")
     run("openssl", "req", "-x509", *curve, "-subj", "/CN=Lab authority", "-keyout", "ca.key", "-out", "ca.pem")
     run("openssl", "req", "-x509", *curve, "-subj", "/CN=relay.lab", "-addext",
-        f"subjectAltName=IP:{lab.RELAY4},IP:{lab.RELAY4B}", "-addext", "basicConstraints=critical,CA:FALSE",
+        f"subjectAltName=IP:{lab.RELAY4},IP:{lab.RELAY4B}{more}", "-addext", "basicConstraints=critical,CA:FALSE",
         "-CA", "ca.pem", "-CAkey", "ca.key", "-keyout", "relay.key", "-out", "relay.pem")
     trust(folder, folder / "ca.pem")
     config = pathlib.Path(lab.LAB_CONFIG)
@@ -47,13 +53,28 @@ def certify(folder):
     lab.expect("reload", lab.relayctl("reload").returncode, 0)
 
 
-def call_by_each_transport(page):
+def call_by_each_transport(page, tls_host=None):
     """Has the page call itself through the relay by UDP, TCP and TLS."""
     urls = {f"turn:{lab.RELAY4}:3478": "udp", f"turn:{lab.RELAY4}:3478?transport=tcp": "tcp",
-            f"turns:{lab.RELAY4}:443?transport=tcp": "tls"}
+            f"turns:{tls_host or lab.RELAY4}:443?transport=tcp": "tls"}
     for url, way in urls.items():
         server = {"urls": url, "username": lab.LAB_USER, "credential": lab.LAB_PASSWORD}
         lab.expect(url, page.evaluate(f"({CALL})({json.dumps(server)}, 50)"), {"received": 50, "ways": [way]})
+
+
+def sign_in(page, user, password):
+    """Types a name and a password into the test page."""
+    page.evaluate(f"""(() => {{
+        const form = document.querySelector("form");
+        form.user.value = {json.dumps(user)};
+        form.password.value = {json.dumps(password)};
+        form.requestSubmit();
+    }})()""")
+
+
+def ways(page):
+    """What the page tells of UDP, TCP and TLS."""
+    return page.evaluate('[...document.querySelectorAll("li .result")].map(one => one.textContent)')
 
 
 class Browser:

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""Chromium calls itself through the relay, and the relay's test page tells whether that works. Chromium checks the relay's
-certificate, as it does for everybody.
+"""Chromium and Firefox call themselves through the relay, and the relay's test page tells whether that works. Both check the
+relay's certificate. front/page_verdicts.py has the page's other verdicts.
 
     Chromium == turn:, turns:, https: ==> relay ==+
        ^                                          |
@@ -20,18 +20,15 @@ import urllib.parse
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import browser
+import firefox
 import lab
+from browser import ANSWER, ways
 from lab import check, expect
 
 lab.enter(auth="static rest", second=1, front_lines="enabled = yes")
 if lab.coturn():
     lab.skip("this is about relay-front")
 DIR = pathlib.Path(lab.LAB_DIR)
-ANSWER = """new Promise(resolve => {
-    const look = () => document.querySelector("#answer.wait") ? setTimeout(look, 50)
-        : resolve(document.querySelector("main").innerText);
-    look();
-})"""
 
 
 def link_until(expiry):
@@ -41,9 +38,9 @@ def link_until(expiry):
     return f"https://{lab.RELAY4}/#" + urllib.parse.urlencode({"user": name, "password": password})
 
 
-browser.certify(DIR)
+browser.certify(DIR, firefox.HOST)
 made = lab.relayctl("-j", "credential", "test", "--file", lab.LAB_CONFIG)
-LINK = json.loads(made.stdout)["test_page"]
+LINK = json.loads(made.stdout)["test_page"].replace(firefox.HOST, lab.RELAY4)
 CHROMIUM = browser.Browser(DIR)
 # UDP is blocked for the second address only.
 BLOCKED = lab.run_in("client", "nft", "add table inet page; add chain inet page input { type filter hook input priority 0; };"
@@ -52,11 +49,6 @@ expect("nft", BLOCKED.returncode, 0)
 # Both test a call for seconds, so they begin now.
 GOOD, NO_UDP = (CHROMIUM.open(link, locale="de") for link in (LINK, LINK.replace(lab.RELAY4, lab.RELAY4B)))
 PAGE = CHROMIUM.open(f"https://{lab.RELAY4}/")
-
-
-def ways(page):
-    """What the page tells of UDP, TCP and TLS."""
-    return page.evaluate('[...document.querySelectorAll("li .result")].map(one => one.textContent)')
 
 
 @check("calls by UDP, by TCP, and by TLS with a certificate that the browser trusts")
@@ -68,12 +60,7 @@ def _():
 def _():
     text = PAGE.evaluate(ANSWER)
     assert "You need a test link" in text and "relayctl credential NAME" in text, text
-    PAGE.evaluate(f"""(() => {{
-        const form = document.querySelector("form");
-        form.user.value = {json.dumps(lab.LAB_USER)};
-        form.password.value = {json.dumps(lab.LAB_PASSWORD)};
-        form.requestSubmit();
-    }})()""")
+    browser.sign_in(PAGE, lab.LAB_USER, lab.LAB_PASSWORD)
     lab.wait_for(lambda: ways(PAGE) == ["works"] * 3, 10, "the relay to let the name in")
 
 
@@ -95,6 +82,12 @@ def _():
         assert verdict in text, text
         expect("ways", ways(page), its_ways)
         assert re.search(r"\d ms\n", text) and re.search(r"\d\s%\n", text), text
+
+
+@check("Firefox calls by UDP, by TCP and by TLS")
+def _():
+    with firefox.Firefox(DIR) as other:
+        browser.call_by_each_transport(other.open(f"https://{lab.RELAY4}/"), firefox.HOST)
 
 
 with CHROMIUM:

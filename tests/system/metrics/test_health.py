@@ -1,0 +1,207 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: BSD-3-Clause
+"""/ready agrees with what a client finds, and a limit that refuses a client shows in a warning and a series.
+`make test-long T=health` sets LONG=1, which adds the checks that restart programs or wait for timers.
+
+    client == UDP, TCP, TLS ==> relay <== /ready, /metrics, relayctl status == operator
+"""
+# light
+import contextlib
+import os
+import pathlib
+import re
+import socket
+import sys
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+import authority
+import front_lab
+import lab
+import native_lab
+from health_lab import configured, enter, get, wait_for_calls, wait_for_ready
+from lab import check, expect, wait_for
+
+enter("port = 443 3478\nthreads = 2", second=1)
+DIR = pathlib.Path(lab.LAB_DIR)
+
+
+def long_check(title):
+    return check(title) if os.environ.get("LONG") else lambda _: None
+
+
+def served_by_tcp(**how):
+    try:
+        return front_lab.turn(**how).allocate().code == 0
+    except OSError:
+        return False
+
+
+def wait_for_allocations(count):
+    wait_for(lambda: lab.status()["allocations"] == count, 15, f"{count} allocations")
+
+
+def refusals():
+    found = re.findall(r'limit_refusals_total{limit="(\w+)"} (\d+)', get("/metrics")[1])
+    return {limit: int(count) for limit, count in found}
+
+
+def expect_shown(limit, key, count=None):
+    def warned():
+        counts = [int(text.split()[0]) for text in lab.status()["warnings"] if key in text]
+        return counts if count is None or counts == [count] else None
+    told, = wait_for(warned, 10, lambda: f"{key} in {lab.status()['warnings']}")
+    lab.relayctl("reload")  # renews the series at once
+    wait_for(lambda: refusals()[limit] >= told, 15, refusals)
+    assert count in (None, refusals()[limit]), refusals()
+
+
+def stays_ready():
+    wait_for_ready()
+    lab.stays(lambda: get("/ready")[0] == 200, 5, "ready for longer than the probe waits")
+
+
+@contextlib.contextmanager
+def stopped(program):
+    lab.shell(f"lab_stop {program}")
+    try:
+        yield
+    finally:
+        lab.shell(f"lab_{program}_start")
+
+
+@check("a fresh relay is ready, and has a series at 0 for each limit in the manual")
+def _():
+    wait_for_ready()
+    wait_for_calls("serving", udp=3478, tcp=3478, hairpin=True)
+    section = (lab.ROOT / "docs/monitoring.md").read_text().split("## Limits")[1].split("\n## ")[0]
+    expect("limits", refusals(), dict.fromkeys(re.findall(r"(?m)^\| `(\w+)`", section), 0))
+
+
+@check("a user or a network at its limit is shown, and leaves the relay ready")
+def _():
+    with configured("[front]", "quota = 1\n[front]\nprefix-connections = 1"):
+        wait_for_allocations(0)
+        expect("by TCP", [served_by_tcp() for _ in range(3)], [True, False, False])
+        expect("by UDP", lab.client().allocate().code, 486)
+        expect_shown("front_prefix_connections", "[front] prefix-connections", 2)
+        expect_shown("turn_quota", "[turn] quota", 1)
+        wait_for_ready()
+
+
+@check("a full relay is not ready until a client leaves")
+def _():
+    with configured("[turn]", "[turn]\ntotal-quota = 1"):
+        wait_for_allocations(0)
+        expect("Allocate", [lab.client().allocate().code for _ in range(2)], [0, 486])
+        wait_for_ready("total-quota")
+        wait_for_calls("full")
+        lab.release()
+        wait_for_ready()
+        expect("Allocate", lab.client().allocate().code, 0)
+
+
+@check("one open TCP port is enough, and none is not")
+def _():
+    with lab.namespace("relay"):
+        other = socket.create_server(("", 4443))
+    with other, configured("443 3478", "4443"):
+        wait_for_ready("no TCP port")
+        assert "\nblindrelay_healthy 0\n" in get("/metrics")[1]
+        with configured("4443", "4443 443"):
+            wait_for_ready()
+            wait_for_calls("serving", tcp=443)
+            assert served_by_tcp(port=443)
+
+
+@check("letters need relay-services, and calls do not")
+def _():
+    with configured("[front]", "[services]\nenabled = yes\n[front]"):
+        wait_for_ready("relay-services does not answer")
+        wait_for_calls("serving")
+    wait_for_ready()
+
+
+@long_check("relay-services starts, and then cannot open its store")
+def _():
+    with configured("[front]", "[services]\nenabled = yes\n[front]"):
+        wait_for_ready("relay-services does not answer")
+        lab.shell("lab_services_start")
+        wait_for_ready()
+        with configured("[front]", "[store]\nfolder = /dev/null/store\n[front]"):
+            wait_for_ready("takes no letters")
+    lab.shell("lab_stop services")
+
+
+@long_check("all connections, or all relayed ports, are in use")
+def _():
+    with configured("[front]", "[front]\nconnections = 1"):
+        wait_for_ready()
+        expect("by TCP", [served_by_tcp() for _ in range(2)], [True, False])
+        wait_for_ready("[front] connections")
+        expect_shown("front_connections", "[front] connections", 1)
+    with configured(lab.LAB_RELAY_PORTS, "20000-20001"):
+        wait_for_ready()
+        expect("two ports on two addresses", [lab.client().allocate().code for _ in range(5)], [0, 0, 0, 0, 508])
+        wait_for_ready("relay-ports")
+        expect_shown("relay_ports_ipv4", "[address] relay-ports", 1)
+
+
+@long_check("limits of the dataplane and of registrations are shown")
+def _():
+    with configured("[registration]", "[registration]\nnew-leases = 1"):
+        wait_for(lambda: native_lab.kind_of(native_lab.device().register()) != "REGISTERED", 10, "a refusal")
+        expect_shown("registration_rate", "[registration] new-leases")
+    with configured("[front]", "[guard]\nreply-bytes = 1024\n[front]"):
+        sock = lab.udp("client", "11.0.2.99")
+        for _ in range(500):
+            sock.sendto(bytes.fromhex("000100002112a442") + os.urandom(12), (lab.RELAY4, 3478))
+        expect_shown("guard_reply_bytes", "[guard] reply-bytes")
+
+
+@long_check("the only certificate has expired, or is missing at the start")
+def _():
+    for days, reason in ((-9, -1), "no certificate"), ((-1, 89), None):
+        line = authority.Certificate(authority.ISSUER, "relay.lab", days=days).write(DIR / "chain.pem", DIR / "key.pem")
+        with configured("[front]", f"[front]\n{line}"):
+            wait_for_ready(reason)
+            wait_for(lambda: served_by_tcp(tls=authority.trusting()) == (reason is None), 10, "a client to agree")
+    with configured("[front]", f"[front]\n{line}"):
+        with stopped("controlplane"):
+            (DIR / "chain.pem").unlink()
+        wait_for_ready("no certificate")
+
+
+@long_check("rules that stop only the probe leave the relay ready")
+def _():
+    for rules in (f"[peers]\ndeny = {lab.RELAY4}", "prefix-quota = 1", f"[guard]\nblock = 0.0.0.0/0\nallow = {lab.CLIENT4}"):
+        with configured("[front]", f"{rules}\n[front]"):
+            stays_ready()
+            expect(rules, lab.client().allocate().code, 0)
+            lab.release()
+
+
+@long_check("the control plane or the dataplane ends, and comes back")
+def _():
+    for program in "controlplane", "dataplane":
+        with stopped(program):
+            wait_for_ready(f"relay-{program} does not answer")
+        wait_for_ready()
+        assert served_by_tcp()
+
+
+@long_check("the first listen address floats to another machine, and then the last one")
+def _():
+    def remove(address):
+        _, interface, _, prefix = lab.run_in("relay", "ip", "-o", "address", "show", "to", address).stdout.split()[:4]
+        expect("ip", lab.run_in("relay", "ip", "address", "del", prefix, "dev", interface).returncode, 0)
+    lab.run_in("relay", "sysctl", "net.ipv4.conf.all.promote_secondaries=1")
+    remove(lab.RELAY4)
+    wait_for_allocations(4)  # the probe cannot give back those at the first address
+    stays_ready()
+    expect("Allocate", lab.client(server=lab.RELAY4B).allocate().code, 0)
+    lab.release()
+    remove(lab.RELAY4B)
+    wait_for_ready("no listen address")
+
+
+lab.run_checks()
