@@ -280,6 +280,9 @@ static void adopt(struct metrics *metrics, const struct metrics_message *message
 		metrics->series_length += size;
 	memcpy(metrics->trouble, message->trouble, sizeof(metrics->trouble));
 	metrics->trouble[sizeof(metrics->trouble) - 1] = 0;
+	// The probe may have failed for lack of the control plane, and that cause is gone.
+	if (!is_informed(metrics))
+		probes_restart(&metrics->probes);
 	metrics->offer = message->offer;
 	metrics->informed_until_ms = now_ms() + GONE_MS;
 	log_limit((int)message->log);

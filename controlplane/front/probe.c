@@ -59,6 +59,7 @@ void probe_end(struct probe *probe)
 
 void probe_resume(struct probe *probe, uint64_t now_us)
 {
+	memset(probe->recent, 0, sizeof(probe->recent));
 	memset(probe->sent_us, 0, sizeof(probe->sent_us));
 	probe->wanted = true;
 	probe->begun_us = now_us;

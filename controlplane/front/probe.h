@@ -71,7 +71,7 @@ void probe_begin(struct probe *probe, enum net_family family, const char *user,
 	const char *password, uint64_t now_us);
 // Gives the allocations back; ticks go on until probe_idle.
 void probe_end(struct probe *probe);
-// Goes on with the allocations that probe_end has not given back yet.
+// Goes on with the allocations that probe_end has not given back yet. Forgets recent loss.
 void probe_resume(struct probe *probe, uint64_t now_us);
 bool probe_idle(const struct probe *probe);
 void probe_tick(struct probe *probe, uint64_t now_us);

@@ -196,6 +196,12 @@ void probes_set(struct probes *probes, const struct metrics_message *message)
 	set_relays(probes, message);
 }
 
+void probes_restart(struct probes *probes)
+{
+	if (probes->self.wanted)
+		probe_resume(&probes->self, now_us());
+}
+
 void probes_tick(struct probes *probes)
 {
 	const uint64_t now = now_us();

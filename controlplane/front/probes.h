@@ -37,3 +37,5 @@ void probes_ready(struct probes *probes);
 void probes_write(const struct probes *probes, FILE *out);
 // Why the relay is not ready. NULL: it is, or it is not probed.
 const char *probes_trouble(const struct probes *probes);
+// Forgets the recent loss of the relay's own probe, and checks its allocations.
+void probes_restart(struct probes *probes);

@@ -10,6 +10,7 @@ import contextlib
 import os
 import pathlib
 import re
+import signal
 import socket
 import sys
 
@@ -187,6 +188,24 @@ def _():
             wait_for_ready(f"relay-{program} does not answer")
         wait_for_ready()
         assert served_by_tcp()
+
+
+@long_check("the probe's loss while the control plane was away is forgotten when it is back")
+def _():
+    def lost():
+        return int(re.search(r'probe_lost_total{target="self"} (\d+)', get("/metrics")[1])[1])
+    wait_for_ready()
+    before = lost()
+    with stopped("controlplane"):
+        os.kill(lab.pid("dataplane"), signal.SIGSTOP)
+        wait_for(lambda: lost() > before + 3, 20, "loss")
+        os.kill(lab.pid("dataplane"), signal.SIGCONT)
+
+    def is_ready():
+        status, text = get("/ready")
+        assert "loses" not in text, text
+        return status == 200
+    wait_for(is_ready, 15, "ready")
 
 
 @long_check("the first listen address floats to another machine, and then the last one")
