@@ -357,7 +357,7 @@ static void test_services_are_shown_without_being_known(void **state)
 	(void)state;
 	start(PLAY_SERVING);
 	assert_int_equal(RUN(relayctl_status), RELAYCTL_OK);
-	assert_says(output, "\nhello mood  merry?\n");
+	assert_says(output, "\nhello mood      merry?\n");
 	assert_int_equal(RUN(relayctl_status, .json = true), RELAYCTL_OK);
 	json_error_t error;
 	json_t *object = json_load_file(output_path, 0, &error);
