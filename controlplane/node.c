@@ -100,6 +100,11 @@ static void host_has_addresses(void *context, const struct net_address *addresse
 	EACH(context, addresses, addresses, count);
 }
 
+static bool set_external(void *node, unsigned index, const struct net_address *address)
+{
+	return reload_set_external(node, index, address);
+}
+
 static int ask(void *context, uint32_t type, admin_take take, void *taker)
 {
 	const struct node *node = context;
@@ -256,6 +261,7 @@ int node_start(struct node *node, uv_loop_t *loop, const char **what)
 		.node = node,
 		.is_ready = service_is_ready,
 		.has_addresses = host_has_addresses,
+		.set_external = set_external,
 		.ask = ask,
 		.ask_health = ask_health,
 		.started_alike = started_alike,

@@ -91,6 +91,10 @@ static void compare(const struct node *node, struct config *next, struct reload_
 		if (differs)
 			report->changes[report->count++] = (struct reload_change){key, needed};
 	}
+	// A name keeps the address in use until its next look-up.
+	for (unsigned i = 0; i < next->address.listen_count; i++)
+		if (next->address.external_name[i][0] != 0)
+			next->address.external[i] = node->config->address.external[i];
 	// A range that is right beside a new port may hold the old one, which stays for now.
 	if (!holds(next, next->address.port) && !holds(next, next->address.alternate_port) &&
 		!stun_ports_meet(next->address.port, next->address.stun_ports,
@@ -153,6 +157,22 @@ static bool external_send(struct node *node, const struct config *config)
 				config->address.listen[i], config->address.external[i]};
 	return dataplane_link_request(node->context.link, API_EXTERNAL_SET, external,
 		       sizeof(external), NULL, NULL) != 0;
+}
+
+bool reload_set_external(struct node *node, unsigned index, const struct net_address *address)
+{
+	struct net_address *external = &node->config->address.external[index];
+	const struct net_address before = *external;
+	if (node->reload.next)
+		return false;
+	*external = *address;
+	if (node->context.link && dataplane_link_up(node->context.link) &&
+		!external_send(node, node->config)) {
+		*external = before;
+		return false;
+	}
+	node->view.config.address.external[index] = *address;
+	return true;
 }
 
 static void end(struct node *node)

@@ -58,6 +58,9 @@ struct reload {
 // Reads the file and takes it over (check: only tells what would change). done is called once,
 // perhaps before this returns.
 void reload_start(struct node *node, bool check, reload_done done, void *context);
+// Changes one external address here and in the dataplane, without reading the file. Returns false
+// and changes nothing while a reload is under way or the link is full.
+bool reload_set_external(struct node *node, unsigned index, const struct net_address *address);
 // Drops what is under way, and tells those that wait for it.
 void reload_stop(struct node *node);
 

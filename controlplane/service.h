@@ -29,6 +29,7 @@ struct warnings;
 #define SERVICES(X)                                                                                \
 	X(dataplane)                                                                               \
 	X(tokens)                                                                                  \
+	X(external)                                                                                \
 	X(turn)                                                                                    \
 	X(routing)                                                                                 \
 	X(guard)                                                                                   \
@@ -148,6 +149,9 @@ struct service_context {
 	void (*is_ready)(void *node);
 	// The host's addresses have changed.
 	void (*has_addresses)(void *node, const struct net_address *addresses, size_t count);
+	// Changes config->address.external[index]. Returns false if the caller has to try again
+	// later.
+	bool (*set_external)(void *node, unsigned index, const struct net_address *address);
 	// Asks what relayctl may ask (admin_server_ask).
 	int (*ask)(void *node, uint32_t type,
 		void (*take)(void *context, const void *item, uint32_t size, int result),

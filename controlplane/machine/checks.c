@@ -146,6 +146,7 @@ static void check_external(const struct config *config, struct warnings *warning
 		char text[NET_ADDRESS_TEXT_SIZE];
 		const char *name = NULL;
 		if (config->address.external[i].family != NET_UNSPECIFIED ||
+			config->address.external_name[i][0] != 0 ||
 			!special_range_denied(&config->address.listen[i], &name))
 			continue;
 		net_address_format(&config->address.listen[i], text);

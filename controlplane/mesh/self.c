@@ -254,6 +254,10 @@ void mesh_self_tick(struct mesh_core *core)
 	bool old = self->made_ms + RENEWED_MS <= core->book->wall_ms || is_of_future(core) ||
 		   (core->book->twin_ms > self->made_ms &&
 			   core->book->twin_ms + TWIN_RENEWED_MS <= core->book->wall_ms);
+	// The address of a host name changes without a reload.
+	self->stale |=
+		memcmp(self->external, core->config->address.external, sizeof(self->external)) != 0;
+	memcpy(self->external, core->config->address.external, sizeof(self->external));
 	if (!old && !self->stale && self->flags == flags)
 		return;
 	// Others take no more than that from one key.

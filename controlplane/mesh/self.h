@@ -4,6 +4,7 @@
 
 #include "lib/rate/token_bucket.h"
 #include "controlplane/mesh/handshake.h"
+#include "lib/config/config.h"
 
 enum {
 	// After three changes of the record. Others take one in MESH_BOOK_OF_KEY_MS, and may have
@@ -25,5 +26,6 @@ struct mesh_self {
 	uint16_t box_day;                 // of its first key for boxes
 	uint8_t boxes[RECORD_BOXES_SIZE]; // these keys; zeros: it tells none
 	bool stale;
-	bool has_new_boxes; // the record lacks them
+	bool has_new_boxes;                             // the record lacks them
+	struct net_address external[CONFIG_LISTEN_MAX]; // at the last tick
 };

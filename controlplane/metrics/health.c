@@ -45,8 +45,9 @@ static bool relays_to_itself(const struct config *config, unsigned family)
 			if (config->address.listen[a].family == family &&
 				(net_range_contains(
 					 &config->peers.deny[i], &config->address.listen[a]) ||
-					net_range_contains(&config->peers.deny[i],
-						&config->address.external[a])))
+					(config->address.external_name[a][0] == 0 &&
+						net_range_contains(&config->peers.deny[i],
+							&config->address.external[a]))))
 				return false;
 	return config->turn.enabled;
 }

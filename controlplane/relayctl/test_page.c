@@ -53,8 +53,11 @@ static void write_host(const struct config *config, char host[static TEST_PAGE_H
 	if (config->front.certificate_count > 0 &&
 		read_name(config->front.certificates[0].chain, host))
 		return;
-	snprintf(host, TEST_PAGE_HOST_SIZE, address->family == NET_IPV6 ? "[%s]" : "%s",
-		net_address_format(address, text));
+	if (config->address.external_name[0][0] != 0)
+		snprintf(host, TEST_PAGE_HOST_SIZE, "%s", config->address.external_name[0]);
+	else
+		snprintf(host, TEST_PAGE_HOST_SIZE, address->family == NET_IPV6 ? "[%s]" : "%s",
+			net_address_format(address, text));
 }
 
 static unsigned tls_port(const struct config *config)

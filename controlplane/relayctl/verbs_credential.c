@@ -19,7 +19,7 @@ enum {
 	LIFETIME_S = 3600,
 	NAME_SIZE = CONFIG_NAME_SIZE + 24, // an expiry and a colon in front
 	PASSWORD_SIZE = 29,                // stun_rest_password
-	URL_SIZE = NET_ENDPOINT_TEXT_SIZE + 32,
+	URL_SIZE = CONFIG_HOST_SIZE + 32,
 	WORD_SIZE = 4 * NAME_SIZE + 2, // each quote takes four characters
 };
 
@@ -42,7 +42,12 @@ static const char *write_url(const struct config *config, unsigned i, char url[s
 		.address = *public_address(config, i), .port = config->address.port};
 	char text[NET_ENDPOINT_TEXT_SIZE];
 
-	snprintf(url, URL_SIZE, "turn:%s?transport=udp", net_endpoint_format(&endpoint, text));
+	if (config->address.external_name[i][0] != 0)
+		snprintf(url, URL_SIZE, "turn:%s:%u?transport=udp",
+			config->address.external_name[i], endpoint.port);
+	else
+		snprintf(url, URL_SIZE, "turn:%s?transport=udp",
+			net_endpoint_format(&endpoint, text));
 	return url;
 }
 
@@ -104,7 +109,9 @@ static int print_for_people(const struct config *config, const struct credential
 	printf("\nFrom another machine (Debian package coturn):\n"
 	       "  turnutils_uclient -y -s -p %u -u %s -w %s %s\n",
 		config->address.port, shell_word(credential->name, word), credential->password,
-		net_address_format(public_address(config, 0), address));
+		config->address.external_name[0][0] != 0
+			? config->address.external_name[0]
+			: net_address_format(public_address(config, 0), address));
 	return RELAYCTL_OK;
 }
 

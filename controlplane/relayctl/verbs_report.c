@@ -85,6 +85,13 @@ static void know_tenant(struct anonymiser *anonymiser, char *value)
 	}
 }
 
+static void know_host_names(struct anonymiser *anonymiser, char *value)
+{
+	for (const char *word; (word = strsep(&value, " \t\r\"',=/#;"));)
+		if (config_is_host_name(word))
+			know(anonymiser, word, "host");
+}
+
 // A line of the file as it stands there, also one that is commented out or wrong.
 static void know_line(struct anonymiser *anonymiser, char *line)
 {
@@ -102,6 +109,8 @@ static void know_line(struct anonymiser *anonymiser, char *line)
 	line[strcspn(line, " \t")] = 0;
 	if (strcasecmp(line, "tenant") == 0)
 		know_tenant(anonymiser, value);
+	if (strcasecmp(line, "listen") == 0 || strcasecmp(line, "external") == 0)
+		know_host_names(anonymiser, value);
 	for (size_t i = 0; i < sizeof(keys) / sizeof(*keys); i++) {
 		if (strcasecmp(line, keys[i].key) != 0)
 			continue;

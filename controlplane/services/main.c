@@ -3,6 +3,7 @@
 // its settings from relay-controlplane. With other settings than before it closes everything and
 // begins anew. README.md draws the way of a letter.
 #include "controlplane/services/desk.h"
+#include "controlplane/services/resolver.h"
 #include "controlplane/services/server.h"
 #include "lib/log/log.h"
 #include "lib/sandbox/sandbox.h"
@@ -32,6 +33,7 @@ enum {
 static const struct sandbox sandbox = {.files = SANDBOX_FILES_CREATE, .network = true};
 
 static struct program {
+	const char *run;
 	uv_loop_t loop;
 	uv_timer_t tick;
 	uv_signal_t signals[2];
@@ -167,6 +169,7 @@ static void on_tick(uv_timer_t *timer)
 {
 	struct desk_report report = {.type = DESK_REPORT, .version = DESK_VERSION};
 	(void)timer;
+	resolver_connect(program.run);
 	if (program.serves) {
 		server_tick(&program.server);
 		server_report(&program.server, &report);
@@ -237,6 +240,7 @@ static int begin(const char *path)
 		result = tls_key_make(&program.tls, server_time());
 	if (result != 0)
 		return result;
+	program.run = path;
 	program.server.loop = &program.loop;
 	program.server.tls = &program.tls;
 	for (unsigned i = 0; i < 2; i++) {

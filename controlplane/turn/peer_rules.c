@@ -34,9 +34,11 @@ static void make_lists(struct peer_lists *lists, const struct config *config)
 	for (enum peer_list list = 0; list < PEER_LISTS; list++) {
 		merge(lists, list);
 		// Behind 1:1 NAT an address of ours has two names, and a rule may use either.
+		// An address from DNS does not count, so that a forged answer opens nothing.
 		for (unsigned i = 0; i < config->address.listen_count; i++) {
 			const struct net_address *own = &config->address.listen[i];
-			if (!peer_lists_hold(lists, list, &config->address.external[i]))
+			if (config->address.external_name[i][0] != 0 ||
+				!peer_lists_hold(lists, list, &config->address.external[i]))
 				continue;
 			add(lists, list, (struct net_range){*own, *own});
 			merge(lists, list);

@@ -20,6 +20,7 @@ enum {
 	CONFIG_PREFIXES_MAX = 1024,
 	CONFIG_PATH_SIZE = 108, // fits sun_path
 	CONFIG_NAME_SIZE = 64,
+	CONFIG_HOST_SIZE = 256,
 	CONFIG_REGION_SIZE = 32,
 	CONFIG_OPERATOR_SIZE = 63, // with the member before it no padding
 	CONFIG_KEY_SIZE = 32,
@@ -184,6 +185,8 @@ struct config {
 		// What the world sees instead of listen[i], behind 1:1 NAT; the same family, or
 		// NET_UNSPECIFIED: none.
 		struct net_address external[CONFIG_LISTEN_MAX];
+		// A host name, or empty. With a name, only the control plane knows external[i].
+		char external_name[CONFIG_LISTEN_MAX][CONFIG_HOST_SIZE];
 		uint16_t port;
 		uint16_t alternate_port;
 		unsigned stun_ports;              // how many; which they are: lib/wire/stun_ports.h
@@ -362,6 +365,12 @@ enum net_family config_default_family(const struct config *config);
 // ::ffff:198.51.100.7 becomes 198.51.100.7: programs with IPv6 sockets write clients' addresses so,
 // and operators copy them from logs. Whether it was such an address.
 bool config_unmap(struct net_address *address);
+
+// Whether a relay can send from there and be reached there: one host's address, without a zone.
+bool config_address_is_host(const struct net_address *address);
+
+// Tells if a text is a host name with a domain. A mistyped address is none.
+bool config_is_host_name(const char *text);
 
 enum { CONFIG_STORE_FOLDER_SIZE = CONFIG_PATH_SIZE + 8 };
 // Where relay-services keeps letters. By default it lies beside the control plane's folder, which

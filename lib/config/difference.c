@@ -85,12 +85,17 @@ static void copy_part(struct config *to, const struct config *from, const struct
 static void move_external(struct config *to, const struct config *from)
 {
 	struct net_address moved[CONFIG_LISTEN_MAX];
+	char names[CONFIG_LISTEN_MAX][CONFIG_HOST_SIZE];
 
+	memcpy(names, from->address.external_name, sizeof(names));
 	memcpy(moved, from->address.external, sizeof(moved));
 	for (unsigned i = 0; i < from->address.listen_count; i++)
 		for (unsigned k = 0; k < to->address.listen_count; k++)
-			if (net_address_equal(&from->address.listen[i], &to->address.listen[k]))
+			if (net_address_equal(&from->address.listen[i], &to->address.listen[k])) {
 				moved[i] = to->address.external[k];
+				memcpy(names[i], to->address.external_name[k], sizeof(names[i]));
+			}
+	memcpy(to->address.external_name, names, sizeof(names));
 	memcpy(to->address.external, moved, sizeof(moved));
 }
 

@@ -17,6 +17,7 @@ enum {
 // An "external =" line: the listen address that it belongs to may stand below it.
 struct config_external {
 	struct net_address external, listen; // listen: NET_UNSPECIFIED when it is not named
+	char name[CONFIG_HOST_SIZE];         // in place of `external`; or empty
 	unsigned line;
 };
 
@@ -97,9 +98,6 @@ bool config_address_parse(const char *text, struct net_address *out);
 
 // Parses an address or a prefix. Returns false with the error noted.
 bool config_prefix(struct config_parser *parser, const char *text, struct net_prefix *out);
-
-// Whether a relay can send from there and be reached there: one host's address, without a zone.
-bool config_address_is_host(const struct net_address *address);
 
 // An absolute path without trailing slash, shorter than `most` bytes.
 bool config_path(struct config_parser *parser, const char *value, char out[static CONFIG_PATH_SIZE],

@@ -2,12 +2,15 @@
 // [address]: where clients reach the relay, what the world sees instead, and the ports it relays
 // from.
 
+#include "lib/config/feed.h"
 #include "lib/config/parser.h"
 #include "lib/config/printer.h"
 
 #include "lib/wire/stun_ports.h"
 
-enum { WORD_SIZE = 128 };
+#include <ctype.h>
+
+enum { WORD_SIZE = CONFIG_HOST_SIZE, HOST_MAX = 253, LABEL_MAX = 63 };
 
 // The next word of *text, which moves behind it. Blanks, commas and = stand between words. A word
 // that is too long is cut: it is no address then. False: there is no more.
@@ -60,28 +63,43 @@ static bool add_listen(struct config_parser *parser, const char *word)
 	return true;
 }
 
-static bool parse_external_address(
-	struct config_parser *parser, const char *word, struct net_address *out)
+bool config_is_host_name(const char *text)
 {
-	if (config_address_parse(word, out) && config_address_is_host(out))
-		return true;
-	config_fail(parser,
-		"\"%.64s\" is no external address; expected the public one, such as 203.0.113.9",
-		word);
-	return false;
+	const char *label = text, *c = text;
+
+	for (; *c != 0; c++) {
+		if (*c != '.' &&
+			((!isalnum((unsigned char)*c) && *c != '-') || c - label >= LABEL_MAX))
+			return false;
+		if (*c == '.' && c == label)
+			return false;
+		if (*c == '.' && c[1] != 0)
+			label = c + 1;
+	}
+	return c - text <= HOST_MAX && label != text && isalpha((unsigned char)*label);
 }
 
-// Notes an external address; config_check_external puts it into its place. listen: NULL when it is
-// not named.
-static bool add_external(struct config_parser *parser, const struct net_address *external,
-	const struct net_address *listen)
+// Notes an external address or name; config_check_external puts it into its place. listen: NULL
+// when it is not named.
+static bool add_external(
+	struct config_parser *parser, const char *word, const struct net_address *listen)
 {
 	if (parser->external_count == CONFIG_LISTEN_MAX) {
 		config_fail(parser, "too many; expected one external address for each in listen");
 		return false;
 	}
 	struct config_external *entry = &parser->externals[parser->external_count++];
-	entry->external = *external;
+	if (config_is_host_name(word)) {
+		for (size_t i = 0; word[i] != 0; i++)
+			entry->name[i] = (char)tolower((unsigned char)word[i]);
+	} else if (!config_address_parse(word, &entry->external) ||
+		   !config_address_is_host(&entry->external)) {
+		config_fail(parser,
+			"\"%.64s\" is no external address; expected the public one, such as "
+			"203.0.113.9, or a host name, such as relay.example.org",
+			word);
+		return false;
+	}
 	if (listen != NULL)
 		entry->listen = *listen;
 	entry->line = parser->line;
@@ -101,7 +119,6 @@ static void parse_listen(struct config_parser *parser, const char *value)
 				return;
 			continue;
 		}
-		struct net_address external;
 		if (config->address.listen_count == before) {
 			config_fail(parser, "external= without an address before it; expected "
 					    "something like 10.0.0.5 external=203.0.113.9");
@@ -109,9 +126,8 @@ static void parse_listen(struct config_parser *parser, const char *value)
 		}
 		if (!next_word(&value, word))
 			word[0] = 0;
-		if (!parse_external_address(parser, word, &external) ||
-			!add_external(parser, &external,
-				&config->address.listen[config->address.listen_count - 1]))
+		if (!add_external(parser, word,
+			    &config->address.listen[config->address.listen_count - 1]))
 			return;
 	}
 	if (config->address.listen_count == before)
@@ -121,7 +137,7 @@ static void parse_listen(struct config_parser *parser, const char *value)
 // "PUBLIC", or "PUBLIC/LISTEN" as coturn's external-ip has it.
 static void parse_external(struct config_parser *parser, const char *value)
 {
-	struct net_address external, listen;
+	struct net_address listen;
 	char word[WORD_SIZE];
 	const char *slash = strchr(value, '/');
 	size_t length = slash != NULL ? (size_t)(slash - value) : strlen(value);
@@ -130,14 +146,34 @@ static void parse_external(struct config_parser *parser, const char *value)
 		length = sizeof(word) - 1;
 	memcpy(word, value, length);
 	word[length] = 0;
-	if (!parse_external_address(parser, word, &external))
-		return;
 	if (slash != NULL && !config_address_parse(slash + 1, &listen)) {
 		config_fail(parser, "\"%.64s\" is no address; expected PUBLIC/LISTEN-ADDRESS",
 			slash + 1);
 		return;
 	}
-	add_external(parser, &external, slash != NULL ? &listen : NULL);
+	add_external(parser, word, slash != NULL ? &listen : NULL);
+}
+
+// Returns the family of an entry. A name stands for IPv4, if the relay listens on that.
+static enum net_family family_of(const struct config *config, const struct config_external *entry)
+{
+	if (entry->name[0] == 0)
+		return entry->external.family;
+	for (unsigned i = 0; i < config->address.listen_count; i++)
+		if (config->address.listen[i].family == NET_IPV4)
+			return NET_IPV4;
+	return NET_IPV6;
+}
+
+// Tells if an entry for listen address i would stand for listen address k, too.
+static bool collides(
+	const struct config *config, const struct config_external *entry, unsigned i, unsigned k)
+{
+	if (entry->name[0] != 0)
+		return config->address.listen[k].family == config->address.listen[i].family &&
+		       strcmp(config->address.external_name[k], entry->name) == 0;
+	return net_address_equal(&config->address.external[k], &entry->external) ||
+	       (k != i && net_address_equal(&config->address.listen[k], &entry->external));
 }
 
 // Index of the listen address that the entry belongs to, or -1 with the error noted.
@@ -150,7 +186,7 @@ static int listen_of(struct config_parser *parser, const struct config_external 
 		const struct net_address *listen = &config->address.listen[i];
 		if (entry->listen.family != NET_UNSPECIFIED
 				? !net_address_equal(listen, &entry->listen)
-				: listen->family != entry->external.family)
+				: listen->family != family_of(config, entry))
 			continue;
 		if (found >= 0) {
 			config_fail_line(parser, entry->line, CONFIG_KEY(address.external),
@@ -175,21 +211,22 @@ void config_check_external(struct config_parser *parser)
 		int i = listen_of(parser, entry);
 		if (i < 0)
 			return;
-		if (config->address.listen[i].family != entry->external.family)
+		if (entry->name[0] == 0 &&
+			config->address.listen[i].family != entry->external.family)
 			config_fail_line(parser, entry->line, CONFIG_KEY(address.external),
 				"of another family than its address in listen; expected both IPv4 "
 				"or both IPv6");
-		if (config->address.external[i].family != NET_UNSPECIFIED)
+		if (config->address.external[i].family != NET_UNSPECIFIED ||
+			config->address.external_name[i][0] != 0)
 			config_fail_line(parser, entry->line, CONFIG_KEY(address.external),
 				"a second one for the same address in listen; expected one");
 		for (unsigned k = 0; k < config->address.listen_count; k++)
-			if (net_address_equal(&config->address.external[k], &entry->external) ||
-				(k != (unsigned)i && net_address_equal(&config->address.listen[k],
-							     &entry->external)))
+			if (collides(config, entry, (unsigned)i, k))
 				config_fail_line(parser, entry->line, CONFIG_KEY(address.external),
 					"belongs to another address in listen, too; expected a "
 					"public address for each");
 		config->address.external[i] = entry->external;
+		memcpy(config->address.external_name[i], entry->name, sizeof(entry->name));
 	}
 	// An address that is public itself needs none.
 	for (unsigned i = 0; i < config->address.listen_count; i++)
@@ -244,10 +281,24 @@ static void print_listen(const struct config *config, unsigned item, struct conf
 static void print_external(const struct config *config, unsigned item, struct config_printer *out)
 {
 	char external[NET_ADDRESS_TEXT_SIZE], listen[NET_ADDRESS_TEXT_SIZE];
+	const char *name = config->address.external_name[item];
 
-	if (config->address.external[item].family != NET_UNSPECIFIED)
-		config_print(out, "%s/%s", out->address(&config->address.external[item], external),
+	if (name[0] != 0 || config->address.external[item].family != NET_UNSPECIFIED)
+		config_print(out, "%s/%s",
+			name[0] != 0 ? name
+				     : out->address(&config->address.external[item], external),
 			out->address(&config->address.listen[item], listen));
+}
+
+// Leaves out the address of a name, because the file does not say it.
+static void walk_external(const struct config *config, struct config_feed *feed)
+{
+	for (unsigned i = 0; i < CONFIG_LISTEN_MAX; i++)
+		if (config->address.external_name[i][0] != 0)
+			config_feed_text(feed, config->address.external_name[i], CONFIG_HOST_SIZE);
+		else
+			config_feed_bytes(
+				feed, &config->address.external[i], sizeof(struct net_address));
 }
 
 static void print_relay_ports(
@@ -280,7 +331,10 @@ static const struct config_key keys[] = {
 	},
 	{
 		.name = "external",
-		CONFIG_OWN(address.external),
+		.type = CONFIG_TYPE_OWN,
+		.value = {offsetof(struct config, address.external),
+			CONFIG_SIZE_OF(address.external) + CONFIG_SIZE_OF(address.external_name)},
+		.walk = walk_external,
 		.most = CONFIG_LISTEN_MAX,
 		.repeatable = true,
 		.parse = parse_external,
@@ -290,7 +344,15 @@ static const struct config_key keys[] = {
 		.help = "The public address behind 1:1 NAT, on a line of its own.\n\n"
 			"Clients and peers are told it instead of the `listen` address of the same "
 			"family. If there are several of that family, the one that it belongs to "
-			"follows behind a slash.",
+			"follows behind a slash. `PUBLIC` may be a host name, such as one of "
+			"dynamic DNS.",
+		.details =
+			"`relay-services` looks a name up every 10 seconds and at each reload, "
+			"also while `[services]` is off. It is in the package blindrelay-services. "
+			"A name without `LISTEN` stands for IPv4, if the relay listens on that. "
+			"While a look-up fails, the relay keeps the last address and warns. If the "
+			"name has several addresses, the relay keeps the one in use. With a name, "
+			"`[peers]` knows the relay by its `listen` address alone.",
 	},
 	{
 		.name = "port",

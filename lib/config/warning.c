@@ -129,7 +129,8 @@ static void judge_peers(const struct config *config, struct search *search)
 	const unsigned count = net_ranges_merge(denied, config->peers.deny_count);
 	for (unsigned i = 0; i < config->address.listen_count; i++) {
 		judge_own(&config->address.listen[i], denied, count, search);
-		judge_own(&config->address.external[i], denied, count, search);
+		if (config->address.external_name[i][0] == 0)
+			judge_own(&config->address.external[i], denied, count, search);
 	}
 	for (unsigned i = 0; i < config->peers.allow_count && !search->found; i++) {
 		const struct net_range *range = &config->peers.allow[i];

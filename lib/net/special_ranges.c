@@ -113,6 +113,13 @@ static unsigned translation_offset(const uint8_t *p)
 	return 0;
 }
 
+bool special_range_loopback(const struct net_address *address)
+{
+	static const struct net_address v6 = {.family = NET_IPV6, .bytes[15] = 1};
+	return address->family == NET_IPV4 ? address->bytes[0] == 127
+					   : net_address_equal(address, &v6);
+}
+
 bool special_range_tunnel(const struct net_address *address)
 {
 	const uint8_t *p = address->bytes;

@@ -25,3 +25,6 @@ bool special_range_denied(const struct net_address *address, const char **name);
 // True of 6to4 (2002::/16) and Teredo (2001::/32): neither clients nor peers may be there, since a
 // packet can loop between a relay and the tunnel's end (RFC 8656 21.4).
 bool special_range_tunnel(const struct net_address *address);
+
+// Tells if an address is in 127.0.0.0/8, or is ::1.
+bool special_range_loopback(const struct net_address *address);

@@ -46,6 +46,7 @@ static const struct change {
 	{"address", "listen", NULL, "192.0.2.3",
 		CONFIG_RESTART_DATAPLANE | CONFIG_RESTART_CONTROLPLANE},
 	{"address", "external", "203.0.113.8", "203.0.113.9", 0},
+	{"address", "external", "a.example.org", "b.example.org", 0},
 	{"address", "external", NULL, "203.0.113.9", 0},
 	{"address", "port", "3000", "3001", CONFIG_RESTART_DATAPLANE | CONFIG_RESTART_CONTROLPLANE},
 	{"address", "stun-ports", "3", "4", CONFIG_RESTART_DATAPLANE | CONFIG_RESTART_CONTROLPLANE},
