@@ -144,6 +144,8 @@ static unsigned read_wishes(struct turn_core *core, struct turn_call *call)
 		return 400;
 	// Check 7. Browsers name no family: where the relay has no IPv4 address they get IPv6.
 	request->families = config_default_family(core->config) == NET_IPV6 ? 2 : 1;
+	if (core->config->turn.default_family == CONFIG_FAMILY_OF_CLIENT)
+		request->families = request->server.address.family == NET_IPV6 ? 2 : 1;
 	if (has_family && family != STUN_FAMILY_IPV4 && family != STUN_FAMILY_IPV6)
 		return 440;
 	if (has_family)

@@ -121,6 +121,7 @@ static void check_turn(struct config_parser *parser)
 		config_fail_key(parser, CONFIG_KEY(turn.users),
 			"given, but auth does not name static; expected auth = static, or no user");
 	if (config->turn.default_family != NET_UNSPECIFIED &&
+		config->turn.default_family != CONFIG_FAMILY_OF_CLIENT &&
 		config_default_family(config) != config->turn.default_family)
 		config_fail_key(parser, CONFIG_KEY(turn.default_family),
 			"ipv%d, but no listen address is of that family; expected auto, or a "

@@ -246,9 +246,8 @@ void config_free(struct config *config)
 
 enum net_family config_default_family(const struct config *config)
 {
-	enum net_family wanted = config->turn.default_family != NET_UNSPECIFIED
-					 ? config->turn.default_family
-					 : NET_IPV4;
+	const enum net_family wanted =
+		config->turn.default_family == NET_IPV6 ? NET_IPV6 : NET_IPV4;
 
 	for (unsigned i = 0; i < config->address.listen_count; i++)
 		if (config->address.listen[i].family == wanted)

@@ -38,6 +38,7 @@ enum {
 	CONFIG_FRONT_PROXIES_MAX = 32,
 	CONFIG_FRONT_THREADS_MAX = 16,
 	CONFIG_CERTIFICATES_MAX = 16,
+	CONFIG_FAMILY_OF_CLIENT = 1,  // for turn.default_family
 	CONFIG_ALTERNATE_PORT = 3479, // is served for RFC 5780 only; any other one always
 };
 
@@ -204,12 +205,12 @@ struct config {
 		uint64_t allocation_bandwidth, bandwidth; // bit/s; 0: no limit
 		struct config_user *users;
 		unsigned user_count;
-		uint16_t channel_last;          // the highest channel number that clients may bind
-		unsigned max_lifetime;          // seconds
-		unsigned quota;                 // 0: no limit
-		unsigned prefix_quota;          // 0: no limit
-		unsigned total_quota;           // 0: no limit
-		enum net_family default_family; // NET_UNSPECIFIED: auto; see config_default_family
+		uint16_t channel_last;   // the highest channel number that clients may bind
+		unsigned max_lifetime;   // seconds
+		unsigned quota;          // 0: no limit
+		unsigned prefix_quota;   // 0: no limit
+		unsigned total_quota;    // 0: no limit
+		unsigned default_family; // NET_UNSPECIFIED: auto; see config_default_family
 	} turn;
 	struct {
 		struct net_range allow[CONFIG_RULES_MAX];
@@ -359,7 +360,8 @@ void config_free(struct config *config);
 bool config_uses_tokens(const struct config *config);
 
 // The family of a relayed address for clients that name none: the configured one, by default IPv4;
-// the other one while the relay listens on no address of it.
+// the other one while the relay listens on no address of it. CONFIG_FAMILY_OF_CLIENT counts as the
+// default here.
 enum net_family config_default_family(const struct config *config);
 
 // ::ffff:198.51.100.7 becomes 198.51.100.7: programs with IPv6 sockets write clients' addresses so,

@@ -295,6 +295,7 @@ static const struct config_choice families[] = {
 	{.name = "auto", .value = NET_UNSPECIFIED},
 	{.name = "ipv4", .value = NET_IPV4},
 	{.name = "ipv6", .value = NET_IPV6},
+	{.name = "client", .value = CONFIG_FAMILY_OF_CLIENT},
 	{0},
 };
 
@@ -487,7 +488,8 @@ static const struct config_key keys[] = {
 		.help = "Family of the relayed address for clients that name none, as all browsers "
 			"do.\n\n"
 			"With `auto`, clients get IPv4 if the relay listens on an IPv4 address, "
-			"else IPv6.",
+			"else IPv6. With `client`, each gets the family by which it reaches the "
+			"relay.",
 	},
 };
 

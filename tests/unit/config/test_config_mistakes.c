@@ -227,7 +227,7 @@ static const struct mistake mistakes[] = {
 	{"[turn]\nmax-lifetime = 599\n", "2: [turn] max-lifetime: ", "from 600 to 86400"},
 	{"[turn]\nmax-lifetime = 86401\n", "2: [turn] max-lifetime: ", "from 600 to 86400"},
 	{"[turn]\ndefault-family = v6\n",
-		"2: [turn] default-family: ", "expected auto, ipv4 or ipv6"},
+		"2: [turn] default-family: ", "expected auto, ipv4, ipv6 or client"},
 	{MINIMAL "default-family = ipv6\n", "8: [turn] default-family: ", "no listen address"},
 	{"[turn]\nsecret = change-me\n", "2: [turn] secret: ", "from the sample"},
 	{"[turn]\nuser = alice:a-long-password\n", "2: [turn] user: ", "from the sample"},
