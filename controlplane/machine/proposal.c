@@ -21,6 +21,8 @@ enum {
 	WORKERS_MAX = 16,
 	IXGBE_INTERRUPTS = 15, // with more queues, DPDK's driver has none
 	LISTEN_MAX = 2,        // of a family: two switch NAT behaviour discovery on
+	// Each family may also have one private address behind 1:1 NAT.
+	CHOSEN_MAX = 2 * (LISTEN_MAX + 1),
 	RELAY_FIRST = 49152,
 	RELAY_LAST = 65535,
 	CONTAINERS_END = 61000,
@@ -39,7 +41,7 @@ struct chosen_port {
 struct choice {
 	struct chosen_port ports[CONFIG_PORTS_MAX];
 	unsigned port_count;
-	const struct machine_address *listen[2 * LISTEN_MAX];
+	const struct machine_address *listen[CHOSEN_MAX];
 	unsigned listen_count;
 	char refusal[PROPOSAL_ERROR_SIZE]; // of the last interface that cannot be served on
 };
@@ -124,11 +126,10 @@ static bool is_private(const struct net_address *address)
 	return special_range_denied(address, NULL);
 }
 
-static const struct net_address *external_for(
-	const struct proposal_wish *wish, const struct net_address *address)
+static const char *external_for(const struct proposal_wish *wish, const struct net_address *address)
 {
-	const struct net_address *external = &wish->external[address->family == NET_IPV6];
-	return external->family && is_private(address) ? external : NULL;
+	const char *external = wish->external[address->family == NET_IPV6];
+	return external[0] && is_private(address) ? external : NULL;
 }
 
 // Whether clients that come by a port can use the address, and replies leave by one.
@@ -190,7 +191,7 @@ static void choose_listen(
 		found += choose_listen_of(machine, wish, choice, families[f], PLACE_OTHER);
 	// Private ones serve behind 1:1 NAT, or where nothing else is there.
 	for (int f = 0; f < 2; f++)
-		if (wish->external[f].family || !found)
+		if (wish->external[f][0] || !found)
 			choose_listen_of(machine, wish, choice, families[f], PLACE_PRIVATE);
 }
 
@@ -442,15 +443,14 @@ static void write_listen(const struct machine *machine, const struct proposal_wi
 {
 	for (unsigned i = 0; i < choice->listen_count; i++) {
 		const struct machine_address *address = choice->listen[i];
-		const struct net_address *external = external_for(wish, &address->address);
-		char text[NET_ADDRESS_TEXT_SIZE], outside[NET_ADDRESS_TEXT_SIZE];
+		const char *external = external_for(wish, &address->address);
+		char text[NET_ADDRESS_TEXT_SIZE];
 		const char *name = machine_find_index(machine, address->interface)->facts.name;
 		net_address_format(&address->address, text);
 		if (external) {
 			because(out, "The address of %s, and the one that the Internet sees.",
 				name);
-			fprintf(out, "listen = %s external=%s\n", text,
-				net_address_format(external, outside));
+			fprintf(out, "listen = %s external=%s\n", text, external);
 			continue;
 		}
 		if (is_private(&address->address))
@@ -502,7 +502,7 @@ static void write_unallocated(const struct machine *machine, const struct propos
 	const struct choice *choice, FILE *out)
 {
 	const struct config *kept = wish->kept;
-	struct net_address listen[2 * LISTEN_MAX];
+	struct net_address listen[CHOSEN_MAX];
 	if (!kept || !wish->keeps_ports)
 		return;
 	for (unsigned i = 0; i < choice->listen_count; i++)

@@ -17,9 +17,9 @@ struct proposal_wish {
 		*interfaces; // to serve on; those that lead to the Internet if there are none
 	size_t interface_count;
 	bool cards; // those that DPDK can drive become the relay's whole
-	// What the Internet sees in place of the private addresses, of each family; unspecified:
-	// there is none.
-	struct net_address external[2];
+	// What the Internet sees in place of the private addresses, of each family: an address, a
+	// host name, or empty.
+	char external[2][CONFIG_HOST_SIZE];
 };
 
 enum proposal_lack {

@@ -81,6 +81,28 @@ int coturn_file_read(char *text, struct coturn_file *out)
 	return known ? 0 : -EINVAL;
 }
 
+void coturn_file_free(struct coturn_file *file)
+{
+	for (size_t i = 0; i < file->count; i++)
+		if (file->lines[i].copy != NULL) {
+			explicit_bzero(file->lines[i].copy, strlen(file->lines[i].copy));
+			free(file->lines[i].copy);
+		}
+	free(file->lines);
+}
+
+struct coturn_line *coturn_file_add(struct coturn_file *file, const char *name, const char *value)
+{
+	char *copy = file->count < COTURN_LINES_MAX ? strdup(value) : NULL;
+
+	if (copy == NULL)
+		return NULL;
+	struct coturn_line *line = &file->lines[file->count++];
+	coturn_key_find(name, strlen(name), &line->key);
+	line->value = line->copy = copy;
+	return line;
+}
+
 struct coturn_line *coturn_file_next(
 	const struct coturn_file *file, const char *name, const struct coturn_line *after)
 {
@@ -112,4 +134,10 @@ void coturn_line_refuse(struct coturn_line *line, const char *reason)
 		return;
 	line->left_out = reason;
 	line->restricts = true;
+}
+
+void coturn_line_lose(struct coturn_line *line, const char *reason)
+{
+	line->left_out = reason;
+	line->loses = true;
 }

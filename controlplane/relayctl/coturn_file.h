@@ -12,20 +12,26 @@ enum { COTURN_LINES_MAX = 8192 }; // with keys
 struct coturn_line {
 	struct coturn_key key; // its name is empty if coturn has no such key
 	const char *value;     // within the text; may be empty
-	unsigned number;
-	const char *left_out; // the reason, once the import has found one
-	bool restricts;       // without this line the relay would admit more, so the import fails
-	bool misspelt;        // coturn ignores the line
+	char *copy;            // holds the value of an added line
+	unsigned number;       // 0: it comes from the database, or is a default
+	const char *left_out;  // the reason, once the import has found one
+	bool restricts;        // without this line the relay would admit more, so the import fails
+	bool loses;            // without this line the relay serves fewer clients
+	bool misspelt;         // coturn ignores the line
 };
 
 struct coturn_file {
 	struct coturn_line *lines;
 	size_t count;
+	bool incomplete; // coturn has a database that was not read
 };
 
 // Reads a text, which is changed and has to outlive *out. 0; -EINVAL: it has sections, or no key of
-// coturn; -E2BIG; -ENOMEM. The caller frees out->lines in each case.
+// coturn; -E2BIG; -ENOMEM. The caller calls coturn_file_free in each case.
 int coturn_file_read(char *text, struct coturn_file *out);
+void coturn_file_free(struct coturn_file *file);
+// Appends a line with a copy of the value. Returns NULL if there is no room.
+struct coturn_line *coturn_file_add(struct coturn_file *file, const char *name, const char *value);
 
 // Returns the next line of a key behind `after` (NULL: from the start), or NULL.
 struct coturn_line *coturn_file_next(
@@ -36,3 +42,5 @@ struct coturn_line *coturn_file_last(const struct coturn_file *file, const char 
 bool coturn_file_is_on(const struct coturn_file *file, const char *name);
 // Notes that the relay cannot keep a line's restriction. line may be NULL.
 void coturn_line_refuse(struct coturn_line *line, const char *reason);
+// Notes that the relay cannot serve the clients of a line.
+void coturn_line_lose(struct coturn_line *line, const char *reason);

@@ -8,13 +8,14 @@
 
 #include <stdlib.h>
 
-enum { CLOSED_MAX = 9, RANGES_MAX = (CLOSED_MAX + 1) * COTURN_LINES_MAX + 2 * CONFIG_LISTEN_MAX };
+enum { CLOSED_MAX = 9, RANGES_MAX = (CLOSED_MAX + 1) * COTURN_LINES_MAX + 2 * COTURN_OWN_MAX };
 
 #define NO_RANGE "it is no address, and no FIRST-LAST of one family"
 
 struct lists {
 	struct net_range denied[RANGES_MAX], allowed[RANGES_MAX], left[2 * RANGES_MAX];
-	unsigned denied_count, allowed_count;
+	struct net_range merged[RANGES_MAX]; // of allowed
+	unsigned merged_count, denied_count, allowed_count;
 };
 
 static struct net_range range_of(const char *text)
@@ -95,6 +96,8 @@ static void read_allowed(const struct coturn_file *file, struct lists *lists)
 		(line = coturn_file_next(file, "allowed-peer-ip", line));) {
 		if (strchr(line->value, '/') != NULL || !read_range(line->value, &range)) {
 			line->left_out = NO_RANGE;
+			line->loses =
+				strpbrk(line->value, "# ") == NULL; // newer releases may read it
 			continue;
 		}
 		const unsigned count = net_ranges_cut(&range, 1, closed,
@@ -129,38 +132,90 @@ static void add_allowed(const struct lists *lists, struct draft *out)
 	}
 }
 
-// Spares the server's own address behind 1:1 NAT. coturn judges it by its private name alone, and
-// allows that if external-ip names it.
-static void spare_own(struct lists *lists, const struct coturn_addresses *addresses)
+static void allow(struct lists *lists, const struct net_address *address)
 {
-	for (unsigned i = 0; i < addresses->count; i++) {
-		const struct net_address *inside = &addresses->listen[i];
-		const struct net_address *outside = &addresses->external[i];
-		if (outside->family == NET_UNSPECIFIED)
-			continue;
-		if (addresses->paired[i])
-			lists->allowed[lists->allowed_count++] =
-				(struct net_range){*inside, *inside};
-		lists->allowed[lists->allowed_count++] = (struct net_range){*outside, *outside};
-	}
+	lists->allowed[lists->allowed_count++] = (struct net_range){*address, *address};
 }
 
-static void warn_of_private(const struct lists *lists, struct warnings *warnings)
+// Spares an external address, because coturn judges it by the private one alone.
+static void spare_external(struct lists *lists, const char *external)
 {
-	static const char *const networks[] = {"10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16"};
-	struct net_range range;
+	struct net_address address;
 
-	for (unsigned i = 0; i < sizeof(networks) / sizeof(*networks); i++)
-		if (net_range_parse(networks[i], &range) == 0 &&
-			!net_ranges_cover(lists->denied, lists->denied_count, &range)) {
-			status_warn(warnings,
-				"coturn relays to private addresses such as %s and to this "
-				"machine, "
-				"and the relay does not: if a media server is there, name its "
-				"address in [peers] allow",
-				networks[i]);
-			return;
-		}
+	if (net_address_parse(external, &address) == 0)
+		allow(lists, &address);
+}
+
+// Opens the programs at an address of this machine, if coturn relays to them.
+static void allow_own(
+	const struct coturn_file *file, struct lists *lists, const struct net_address *address)
+{
+	const struct net_range own = {*address, *address}, everything = range_of("::/0");
+	struct net_range closed[CLOSED_MAX];
+
+	if (net_ranges_cover(lists->merged, lists->merged_count, &own) ||
+		(!file->incomplete && !net_ranges_cover(lists->denied, lists->denied_count, &own) &&
+			!net_ranges_cover(closed, find_closed(file, &everything, closed), &own)))
+		allow(lists, address);
+}
+
+// Allows the private networks and this machine, which coturn reaches unless they are denied. A
+// database that was not read may deny them.
+static void allow_defaults(const struct coturn_file *file, const struct coturn_addresses *addresses,
+	struct lists *lists, struct warnings *warnings)
+{
+	const struct net_range networks[] = {range_of("10.0.0.0/8"), range_of("100.64.0.0/10"),
+		range_of("172.16.0.0/12"), range_of("192.168.0.0/16")};
+	const unsigned before = lists->allowed_count;
+
+	memcpy(lists->merged, lists->allowed, before * sizeof(*lists->merged));
+	lists->merged_count = net_ranges_merge(lists->merged, before);
+	for (unsigned i = 0; i < addresses->own_count; i++)
+		allow_own(file, lists, &addresses->own[i]);
+	for (unsigned i = 0; i < addresses->count; i++)
+		if (addresses->paired[i]) // coturn allows it against any denied-peer-ip
+			allow(lists, &addresses->listen[i]);
+		else
+			allow_own(file, lists, &addresses->listen[i]);
+	if (file->incomplete)
+		status_warn(warnings, COTURN_UNSERVED
+			"peers in private networks and on this machine, which coturn's database "
+			"may deny: name your media server in [peers] allow");
+	else
+		lists->allowed_count += net_ranges_cut(networks,
+			sizeof(networks) / sizeof(*networks), lists->denied, lists->denied_count,
+			&lists->allowed[lists->allowed_count]);
+	if (lists->allowed_count > before)
+		status_warn(warnings,
+			"[peers] allow opens this machine or private networks to clients, as "
+			"coturn did, and this machine's firewall does not see all relayed packets: "
+			"delete each allow line that no media server needs");
+}
+
+// Names the special ranges that coturn may reach, and that stay closed.
+static void tell_closed(
+	const struct coturn_file *file, const struct lists *lists, struct warnings *warnings)
+{
+	static const char *const special[] = {"169.254.0.0/16", "192.0.0.0/24", "192.0.2.0/24",
+		"198.18.0.0/15", "198.51.100.0/24", "203.0.113.0/24", "2001:db8::/32", "fc00::/7"};
+	char list[256] = "";
+	size_t length = 0;
+
+	for (size_t i = 0; i < sizeof(special) / sizeof(*special); i++) {
+		const struct net_range range = range_of(special[i]);
+		if (!net_ranges_cover(lists->denied, lists->denied_count, &range) &&
+			!net_ranges_cover(lists->merged, lists->merged_count, &range))
+			length += (size_t)snprintf(
+				list + length, sizeof(list) - length, " %s", special[i]);
+	}
+	if (length > 0)
+		status_warn(warnings,
+			COTURN_UNSERVED "peers in special-purpose ranges such as%s: if a media "
+					"server is there, name it in [peers] allow",
+			list);
+	if (coturn_file_is_on(file, "allow-loopback-peers"))
+		status_warn(warnings, COTURN_UNSERVED "peers on loopback: let the media server use "
+						      "an address of [address] listen");
 }
 
 void coturn_import_peers(const struct coturn_file *file, const struct coturn_addresses *addresses,
@@ -174,10 +229,15 @@ void coturn_import_peers(const struct coturn_file *file, const struct coturn_add
 	}
 	read_denied(file, lists, warnings);
 	read_allowed(file, lists);
+	if (coturn_import_relays(file)) {
+		allow_defaults(file, addresses, lists, warnings);
+		tell_closed(file, lists, warnings);
+	}
 	add_allowed(lists, out);
-	if (coturn_import_relays(file))
-		warn_of_private(lists, warnings);
-	spare_own(lists, addresses);
+	for (unsigned i = 0; i < addresses->count; i++)
+		spare_external(lists, addresses->external[i]);
+	for (unsigned f = 0; f < 2; f++)
+		spare_external(lists, addresses->outside[f]);
 	const unsigned count = net_ranges_cut(lists->denied, lists->denied_count, lists->allowed,
 		net_ranges_merge(lists->allowed, lists->allowed_count), lists->left);
 	for (unsigned i = 0; i < count; i++)

@@ -2,29 +2,32 @@
 // The options by which coturn refuses something that the relay would serve. See coturn_import.h.
 #include "controlplane/relayctl/coturn_import.h"
 
-#include <stdlib.h>
-
 bool coturn_import_relays(const struct coturn_file *file)
 {
 	return !coturn_file_is_on(file, "stun-only") && !coturn_file_is_on(file, "no-udp-relay");
 }
 
+static bool has_certificate(const struct coturn_file *file)
+{
+	return coturn_file_last(file, "cert") != NULL && coturn_file_last(file, "pkey") != NULL;
+}
+
 bool coturn_import_has_tls(const struct coturn_file *file)
 {
-	return coturn_file_last(file, "cert") != NULL && coturn_file_last(file, "pkey") != NULL &&
-	       !coturn_file_is_on(file, "no-tls") &&
+	return has_certificate(file) && !coturn_file_is_on(file, "no-tls") &&
 	       coturn_file_last(file, "tcp-proxy-port") == NULL;
+}
+
+// Newer releases also need the key dtls.
+bool coturn_import_has_dtls(const struct coturn_file *file)
+{
+	return has_certificate(file) && !coturn_file_is_on(file, "no-dtls");
 }
 
 static bool has_value(const struct coturn_file *file, const char *name)
 {
 	const struct coturn_line *line = coturn_file_last(file, name);
 	return line != NULL && line->value[0] != 0;
-}
-
-static bool is_not_zero(const struct coturn_file *file, const char *name)
-{
-	return has_value(file, name) && strtoul(coturn_file_last(file, name)->value, NULL, 10) != 0;
 }
 
 static bool is_no_colon(const struct coturn_file *file, const char *name)
@@ -45,8 +48,6 @@ void coturn_import_restrictions(const struct coturn_file *file)
 		{"secure-stun", coturn_file_is_on, true},
 		{"listening-device", has_value, true},
 		{"relay-device", has_value, relays},
-		{"max-bps", is_not_zero, relays},
-		{"bps-capacity", is_not_zero, relays},
 		{"check-origin-consistency", coturn_file_is_on, relays},
 		// The relay would take a part of the user's name for the expiry.
 		{"rest-api-separator", is_no_colon, relays},
@@ -56,7 +57,6 @@ void coturn_import_restrictions(const struct coturn_file *file)
 		{"tcp-alternate-server", has_value, relays},
 		{"tls-alternate-server", has_value, relays && tls},
 		{"CA-file", has_value, tls},
-		{"no-tlsv1_2", coturn_file_is_on, tls},
 	};
 
 	for (size_t i = 0; i < sizeof(rows) / sizeof(*rows); i++) {

@@ -68,38 +68,56 @@ static bool take_user(const struct coturn_file *file, struct coturn_line *line, 
 	return is_hashed(password);
 }
 
+enum coturn_auth coturn_import_auth(const struct coturn_file *file)
+{
+	// coturn does not look at the value of use-auth-secret.
+	if (coturn_file_last(file, "static-auth-secret") != NULL ||
+		coturn_file_last(file, "use-auth-secret") != NULL)
+		return COTURN_AUTH_SECRET;
+	if (coturn_file_is_on(file, "lt-cred-mech"))
+		return COTURN_AUTH_USERS;
+	if (coturn_file_is_on(file, "no-auth") && !coturn_file_last(file, "no-auth")->misspelt)
+		return COTURN_AUTH_NONE;
+	return coturn_file_last(file, "user") != NULL ? COTURN_AUTH_USERS : COTURN_AUTH_UNSET;
+}
+
 // Writes no auth line but for open: it follows from the secrets and users that the parser takes.
 // Returns whether the realm is a part of some password.
 static bool take_credentials(
 	const struct coturn_file *file, struct draft *out, struct warnings *warnings)
 {
-	const struct coturn_line *secret = coturn_file_last(file, "static-auth-secret");
+	const enum coturn_auth auth = coturn_import_auth(file);
 	bool hashed = false;
 
-	// coturn does not look at the value of use-auth-secret.
-	if (secret != NULL || coturn_file_last(file, "use-auth-secret") != NULL) {
+	if (auth == COTURN_AUTH_NONE) {
+		leave_out(file, "user", "coturn asks for no password with no-auth");
+		draft_add(out, 0, "turn", "auth", NULL, "open");
+		return false;
+	}
+	if (auth == COTURN_AUTH_UNSET)
+		status_warn(warnings, COTURN_UNSERVED
+			"clients without credentials: coturn lets everybody in with this file; if "
+			"that is meant, set [turn] auth = open and delete the secret");
+	else if (coturn_file_last(
+			 file, auth == COTURN_AUTH_USERS ? "user" : "static-auth-secret") == NULL)
+		status_warn(warnings,
+			COTURN_UNSERVED
+			"all clients with credentials: no %s was found in the file or in coturn's "
+			"database; if turnserver has a database or credentials on its command "
+			"line, add userdb=FILE or these to the file, and import again",
+			auth == COTURN_AUTH_USERS ? "user" : "secret");
+	if (auth == COTURN_AUTH_SECRET) {
 		leave_out(file, "user", "coturn lets no users in beside a secret");
 		leave_out(file, "no-auth", "a secret is set, too");
 		take_secrets(file, out);
 		return false;
 	}
-	if (coturn_file_is_on(file, "lt-cred-mech")) {
+	if (coturn_file_is_on(file, "lt-cred-mech"))
 		leave_out(file, "no-auth", "lt-cred-mech is set, too");
-	} else if (coturn_file_is_on(file, "no-auth") &&
-		   coturn_file_last(file, "no-auth")->misspelt) {
+	else if (coturn_file_is_on(file, "no-auth"))
 		leave_out(file, "no-auth", "coturn ignores it in this spelling");
-	} else if (coturn_file_is_on(file, "no-auth")) {
-		leave_out(file, "user", "coturn asks for no password with no-auth");
-		draft_add(out, 0, "turn", "auth", NULL, "open");
-		return false;
-	}
 	for (struct coturn_line *line = NULL; (line = coturn_file_next(file, "user", line));)
 		hashed |= take_user(file, line, out);
-	if (coturn_file_last(file, "user") == NULL && !coturn_file_is_on(file, "lt-cred-mech"))
-		status_warn(warnings,
-			"coturn lets everybody in with this file, and the relay does "
-			"not: if that is meant, set [turn] auth = open and delete the "
-			"secret");
 	return hashed;
 }
 
@@ -129,6 +147,17 @@ static bool take_limit(
 	return line != NULL;
 }
 
+// Takes a rate, which coturn counts in bytes a second.
+static void take_rate(
+	const struct coturn_file *file, const char *name, const char *key, struct draft *out)
+{
+	const struct coturn_line *line = coturn_file_last(file, name);
+	const unsigned long bytes = line != NULL ? strtoul(line->value, NULL, 10) : 0;
+
+	if (bytes != 0)
+		draft_add(out, line->number, "turn", key, NULL, "%.0fbit", 8 * (double)bytes);
+}
+
 static void take_lifetime(const struct coturn_file *file, struct draft *out)
 {
 	struct coturn_line *line = coturn_file_last(file, "max-allocate-lifetime");
@@ -153,11 +182,14 @@ static void take_limits(const struct coturn_file *file, struct draft *out)
 		draft_add(out, 0, "turn", "quota", "coturn had no limit for a user.", "0");
 	draft_add(out, 0, "turn", "prefix-quota", "coturn had no limit for a network.", "0");
 	take_limit(file, "total-quota", "total-quota", out);
+	take_rate(file, "max-bps", "allocation-bandwidth", out);
+	take_rate(file, "bps-capacity", "bandwidth", out);
 	take_lifetime(file, out);
 	if (family != NULL && strcmp(family->value, "ipv6") == 0)
 		draft_add(out, family->number, "turn", "default-family", NULL, "ipv6");
-	else if (family != NULL && strcmp(family->value, "ipv4") != 0)
-		family->left_out = "[turn] default-family holds for all clients";
+	else if (coturn_file_is_on(file, "keep-address-family") ||
+		 (family != NULL && strcmp(family->value, "keep") == 0))
+		draft_add(out, 0, "turn", "default-family", NULL, "client");
 }
 
 void coturn_import_turn(
@@ -165,7 +197,8 @@ void coturn_import_turn(
 {
 	static const char *const unused[] = {"no-auth", "lt-cred-mech", "use-auth-secret",
 		"static-auth-secret", "user", "realm", "user-quota", "total-quota",
-		"max-allocate-lifetime", "allocation-default-address-family", "relay-ip"};
+		"max-allocate-lifetime", "allocation-default-address-family", "relay-ip", "max-bps",
+		"bps-capacity", "keep-address-family", "userdb", "db"};
 
 	if (!coturn_import_relays(file)) {
 		draft_add(out, 0, "turn", "enabled", "coturn relayed no UDP.", "no");

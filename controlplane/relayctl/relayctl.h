@@ -82,3 +82,9 @@ int relayctl_config_release(const struct relayctl_options *options);
 // Prints the table that a service has under `verb`. Messages call it `name`. Returns the exit code.
 int relayctl_service_table(const struct relayctl_options *options, const char *name,
 	const char *service, const char *verb);
+
+struct config;
+struct warnings;
+
+// Warns of the certificates as `config check` does. Returns false if the relay cannot use one.
+bool relayctl_check_certificates(const struct config *config, struct warnings *warnings);

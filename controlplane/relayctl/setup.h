@@ -16,6 +16,7 @@ struct setup {
 	struct proposal_wish wish;
 	bool declined[2]; // of each family: there are no clients on the Internet
 	struct coturn_addresses named;
+	bool by_users; // coturn has no secret, so there is no application server
 	bool replaces; // a file is there
 	bool served;   // it was complete: it has an address
 	struct draft kept;
@@ -35,6 +36,8 @@ int relayctl_setup_import(struct setup *setup, const char *file);
 // Makes setup->text.
 int relayctl_setup_compose(struct setup *setup);
 
+// Names the clients of coturn that the finished configuration does not serve.
+void relayctl_setup_compare(struct setup *setup, const struct config *config);
 // Tells of `config import` if this machine has a file of coturn that lets somebody in.
 void relayctl_setup_offer_import(struct setup *setup);
 

@@ -2,10 +2,14 @@
 // coturn's file as a source of `setup`; see setup.h.
 #include "controlplane/relayctl/setup.h"
 
+#include "controlplane/relayctl/coturn_database.h"
 #include "controlplane/relayctl/print.h"
+#include "lib/net/address_text.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 struct import {
 	struct setup *setup;
@@ -33,18 +37,32 @@ static void tell_lost(struct import *import, unsigned number, const char *key, c
 	relayctl_clean_text(reason, sizeof(reason));
 	if (number != 0)
 		relayctl_complain("config import: line %u: %s: %s", number, key, reason);
+	else if (key[0] != 0)
+		relayctl_complain("config import: coturn's database: %s: %s", key, reason);
 	else if (!import->admits_more)
 		relayctl_complain("config import: %s", reason);
 	import->admits_more = true;
+}
+
+static void tell_unserved(struct setup *setup, unsigned number, const char *key, const char *why)
+{
+	if (number != 0)
+		status_warn(&setup->warnings, COTURN_UNSERVED "clients that need line %u, %s: %s",
+			number, key, why);
+	else
+		status_warn(&setup->warnings, COTURN_UNSERVED "clients that need a value of %s: %s",
+			key, why);
 }
 
 static void tell_lines(struct import *import)
 {
 	for (size_t i = 0; i < import->file.count; i++) {
 		const struct coturn_line *line = &import->file.lines[i];
+		if (line->loses)
+			tell_unserved(import->setup, line->number, line->key.name, line->left_out);
 		if (line->restricts)
 			tell_lost(import, line->number, line->key.name, line->left_out);
-		else if (line->left_out != NULL)
+		else if (line->left_out != NULL && line->number != 0)
 			tell_left_out(import->setup, line->number, line->key.name, line->left_out);
 		else if (line->misspelt)
 			status_warn(&import->setup->warnings,
@@ -60,13 +78,14 @@ static void tell_refused(void *context, const struct draft_line *line, const cha
 	const char *key = "";
 
 	for (size_t i = 0; i < import->file.count; i++)
-		if (import->file.lines[i].number == line->source)
+		if (line->source != 0 && import->file.lines[i].number == line->source)
 			key = import->file.lines[i].key.name;
-	if (strcmp(line->key, "deny") == 0 || strstr(line->key, "quota") != NULL)
+	if (strcmp(line->key, "realm") != 0 && strcmp(line->key, "max-lifetime") != 0)
+		tell_unserved(import->setup, line->source, key[0] != 0 ? key : line->key, why);
+	if (strcmp(line->key, "deny") == 0 || strstr(line->key, "quota") != NULL ||
+		strstr(line->key, "bandwidth") != NULL)
 		tell_lost(import, line->source, key, why);
-	else if (line->source == 0)
-		status_warn(&import->setup->warnings, "a line is left out: %s", why);
-	else
+	else if (line->source != 0)
 		tell_left_out(import->setup, line->source, key, why);
 }
 
@@ -75,21 +94,23 @@ static void follow_addresses(struct setup *setup)
 {
 	struct coturn_addresses *named = &setup->named;
 	struct machine *machine = &setup->machine;
+	struct net_address outside;
 	bool here = false;
 
 	for (unsigned i = 0; i < named->count; i++) {
-		struct net_address *wished =
-			&setup->wish.external[named->listen[i].family == NET_IPV6];
+		char *wished = setup->wish.external[named->listen[i].family == NET_IPV6];
 		here |= machine_find_address(machine, &named->listen[i]) != NULL;
-		if (wished->family != NET_UNSPECIFIED) // by --external
-			named->external[i] = *wished;
-		*wished = (struct net_address){0};
+		if (wished[0] != 0) // by --external
+			memcpy(named->external[i], wished, CONFIG_HOST_SIZE);
+		wished[0] = 0;
 	}
 	for (unsigned f = 0; f < 2; f++) {
 		setup->declined[f] |= !named->any[f];
-		if (setup->wish.external[f].family == NET_UNSPECIFIED &&
-			machine_find_address(machine, &named->outside[f]) == NULL)
-			setup->wish.external[f] = named->outside[f];
+		if (net_address_parse(named->outside[f], &outside) == 0 &&
+			machine_find_address(machine, &outside) != NULL)
+			named->outside[f][0] = 0;
+		if (setup->wish.external[f][0] == 0)
+			memcpy(setup->wish.external[f], named->outside[f], CONFIG_HOST_SIZE);
 	}
 	for (size_t a = 0; here && a < machine->address_count; a++) {
 		struct machine_address *address = &machine->addresses[a];
@@ -121,7 +142,29 @@ static void close_other_services(struct setup *setup, bool relays, struct draft 
 			       : "[registration], [federation] and [services] are");
 }
 
-static int translate(struct import *import)
+// Adds the whole path of a certificate or key, which coturn searches in several folders. The
+// folder of its own file stands in for its working directory.
+static void find_pem(
+	struct coturn_file *file, const char *beside, const char *key, const char *usual)
+{
+	static const char *const folders[] = {"", "/etc/", "/etc/turnserver/", "/etc/coturn/",
+		"/usr/local/etc/", "/usr/local/etc/turnserver/", "/usr/local/etc/coturn/"};
+	const struct coturn_line *line = coturn_file_last(file, key);
+	const char *name = line != NULL ? line->value : usual;
+	char path[2 * PATH_MAX], own[PATH_MAX] = "/";
+
+	if (name[0] == '/' || name[0] == 0)
+		return;
+	if (realpath(beside, path) != NULL)
+		snprintf(own, sizeof(own), "%.*s/", (int)(strrchr(path, '/') - path), path);
+	for (size_t i = 0; i < sizeof(folders) / sizeof(*folders); i++) {
+		snprintf(path, sizeof(path), "%s%s", i == 0 ? own : folders[i], name);
+		if (access(path, F_OK) == 0 && coturn_file_add(file, key, path) != NULL)
+			return;
+	}
+}
+
+static int translate(struct import *import, const char *path)
 {
 	static const char *const replaced[] = {"address", "turn", "peers", "front"};
 	struct setup *setup = import->setup;
@@ -130,9 +173,13 @@ static int translate(struct import *import)
 	struct config *config = NULL;
 	char error[CONFIG_ERROR_SIZE];
 
-	coturn_import_addresses(file, &setup->named);
+	find_pem(&import->file, path, "cert", "turn_server_cert.pem");
+	find_pem(&import->file, path, "pkey", "turn_server_pkey.pem");
+	coturn_database_read(&import->file, &setup->warnings);
+	setup->by_users = coturn_import_auth(file) == COTURN_AUTH_USERS;
+	coturn_import_addresses(file, &setup->machine, &setup->named);
 	follow_addresses(setup);
-	coturn_import_ports(file, &lines, &setup->warnings);
+	coturn_import_ports(file, &setup->named, &lines, &setup->warnings);
 	coturn_import_turn(file, &lines, &setup->warnings);
 	coturn_import_peers(file, &setup->named, &lines, &setup->warnings);
 	coturn_import_restrictions(file);
@@ -140,6 +187,7 @@ static int translate(struct import *import)
 	tell_lines(import);
 	const int rc = draft_sift(&lines, tell_refused, import, &config, error);
 	config_free(config);
+	coturn_unserved_features(file, &setup->warnings);
 	for (size_t i = 0; i < sizeof(replaced) / sizeof(*replaced); i++)
 		draft_remove(&setup->kept, replaced[i], NULL);
 	draft_take(&setup->kept, &lines);
@@ -175,11 +223,20 @@ int relayctl_setup_import(struct setup *setup, const char *file)
 	else if (rc < 0 || setup->left_out == NULL)
 		relayctl_complain("config import: out of memory");
 	else
-		code = translate(&import);
+		code = translate(&import, file);
 	explicit_bzero(text, length);
 	free(text);
-	free(import.file.lines);
+	coturn_file_free(&import.file);
 	return code;
+}
+
+void relayctl_setup_compare(struct setup *setup, const struct config *config)
+{
+	coturn_unserved_places(&setup->named, config, &setup->warnings);
+	if (!relayctl_check_certificates(config, &setup->warnings))
+		status_warn(&setup->warnings,
+			COTURN_UNSERVED "clients by TLS: the relay cannot use the certificate or "
+					"its key; a warning says why");
 }
 
 // The file that a package installs lets everybody in, and nobody wants that one.
@@ -199,7 +256,7 @@ static bool has_credentials(const char *path)
 		found |= coturn_file_last(&file, keys[i]) != NULL;
 	explicit_bzero(text, length);
 	free(text);
-	free(file.lines);
+	coturn_file_free(&file);
 	return found;
 }
 

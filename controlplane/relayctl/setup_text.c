@@ -119,7 +119,7 @@ static void make_secret(struct setup *setup)
 		sodium_bin2hex(secret, sizeof(secret), bytes, sizeof(bytes)));
 	sodium_memzero(bytes, sizeof(bytes));
 	sodium_memzero(secret, sizeof(secret));
-	if (setup->replaces || setup->left_out != NULL)
+	if ((setup->replaces || setup->left_out != NULL) && !setup->by_users)
 		status_warn(&setup->warnings,
 			"the secret is new, because the old file has none that can be used: give "
 			"it "
@@ -177,7 +177,7 @@ static int propose(struct setup *setup, const struct config *kept, struct draft 
 // Puts the addresses that coturn's file names in the place of the proposed ones.
 static void name_addresses(const struct coturn_addresses *named, struct draft *proposal)
 {
-	char inside[NET_ADDRESS_TEXT_SIZE], outside[NET_ADDRESS_TEXT_SIZE];
+	char inside[NET_ADDRESS_TEXT_SIZE];
 
 	for (size_t i = proposal->count; i-- > 0;) {
 		const struct draft_line *line = &proposal->lines[i];
@@ -186,10 +186,10 @@ static void name_addresses(const struct coturn_addresses *named, struct draft *p
 			draft_remove_at(proposal, i);
 	}
 	for (unsigned i = 0; i < named->count; i++) {
-		const bool has = named->external[i].family != NET_UNSPECIFIED;
+		const bool has = named->external[i][0] != 0;
 		draft_add(proposal, 0, "address", "listen", NULL, "%s%s%s",
 			net_address_format(&named->listen[i], inside), has ? " external=" : "",
-			has ? net_address_format(&named->external[i], outside) : "");
+			named->external[i]);
 	}
 }
 

@@ -18,37 +18,42 @@
 #include <unistd.h>
 
 // Warns of a file that this process can read, but the control plane's unit cannot.
-static void check_visible(const char *file, struct warnings *warnings)
+static bool check_visible(const char *file, struct warnings *warnings)
 {
-	if (certificate_file_is_hidden(file))
+	const bool hidden = certificate_file_is_hidden(file);
+
+	if (hidden)
 		status_warn(warnings,
 			"%s is below /home or /root, which the unit of relay-controlplane hides: "
 			"keep the file in another folder",
 			file);
+	return !hidden;
 }
 
 // What `relayctl reload` would say of them. These are no mistakes, because the relay starts
 // without.
-static void check_certificates(const struct config *config, struct warnings *warnings)
+bool relayctl_check_certificates(const struct config *config, struct warnings *warnings)
 {
 	struct certificates certificates;
 	char trouble[CERTIFICATES_TEXT_SIZE];
 
 	if (!config->front.enabled)
-		return;
+		return true;
 	if (certificates_read(config, &certificates, trouble) == -EACCES && geteuid() != 0) {
 		memset(certificates.troubles, 0, sizeof(certificates.troubles));
 		status_warn(warnings, "[front] certificate: this user may not read all files; "
 				      "check them as root, as the relay does");
 	}
 	certificates_warn(&certificates, (uint64_t)time(NULL), warnings);
+	bool usable = certificates.count == config->front.certificate_count;
 	for (unsigned i = 0; i < certificates.count; i++) {
 		const struct config_certificate *files =
 			&config->front.certificates[certificates.list[i].line];
-		check_visible(files->chain, warnings);
-		check_visible(files->key, warnings);
+		usable &= check_visible(files->chain, warnings);
+		usable &= check_visible(files->key, warnings);
 	}
 	certificates_clear(&certificates);
+	return usable;
 }
 
 // What may not be meant, and what does not fit the machine that this runs on. False without memory.
@@ -69,7 +74,7 @@ static bool gather(const struct config *config, struct warnings *warnings)
 		machine_check_start(&machine, config, warnings);
 	}
 	machine_forget(&machine);
-	check_certificates(config, warnings);
+	relayctl_check_certificates(config, warnings);
 	relayctl_clean_warnings(warnings->list, warnings->count);
 	return rc != -ENOMEM && !warnings->cut;
 }

@@ -27,13 +27,16 @@ enum {
 
 // ---- what the proposal needs beside the machine ----
 
-static bool take_external(struct setup *setup, const char *text)
+// Takes an address or a host name. Without a family, a name stands for IPv4.
+static bool take_external(struct setup *setup, const char *text, enum net_family family)
 {
-	struct net_address address;
+	struct net_address address = {.family = family};
 
-	if (net_address_parse(text, &address) < 0)
+	if (!config_is_host_name(text) && net_address_parse(text, &address) < 0)
 		return false;
-	setup->wish.external[address.family == NET_IPV6] = address;
+	if (family != NET_UNSPECIFIED && address.family != family)
+		return false;
+	snprintf(setup->wish.external[address.family == NET_IPV6], CONFIG_HOST_SIZE, "%s", text);
 	return true;
 }
 
@@ -47,7 +50,6 @@ static const char *name_of(enum net_family family)
 static int ask_external(struct setup *setup, enum net_family family)
 {
 	char line[LINE_SIZE];
-	struct net_address address;
 
 	fprintf(stderr,
 		"All %s addresses of this machine are private. Which address do clients on the "
@@ -60,10 +62,8 @@ static int ask_external(struct setup *setup, enum net_family family)
 			setup->declined[family == NET_IPV6] = true;
 			return RELAYCTL_OK;
 		}
-		if (net_address_parse(word, &address) == 0 && address.family == family) {
-			setup->wish.external[family == NET_IPV6] = address;
+		if (take_external(setup, word, family))
 			return RELAYCTL_OK;
-		}
 		fprintf(stderr, "That is no address of %s; expected one like %s: ", name_of(family),
 			family == NET_IPV4 ? "203.0.113.9" : "2001:db8::9");
 	}
@@ -125,6 +125,44 @@ static int save(const struct setup *setup)
 	return rc;
 }
 
+static bool is_unserved(const struct admin_warning *warning)
+{
+	return strncmp(warning->text, COTURN_UNSERVED, strlen(COTURN_UNSERVED)) == 0;
+}
+
+// Returns how many lines it has printed.
+static unsigned print_unserved(const struct warnings *warnings, FILE *out)
+{
+	unsigned count = 0;
+
+	for (unsigned i = 0; i < warnings->count; i++)
+		if (is_unserved(&warnings->list[i])) {
+			fprintf(out, "%s\n", warnings->list[i].text);
+			count++;
+		}
+	return count;
+}
+
+static void print_next_steps(const struct setup *setup, const struct config *config)
+{
+	const unsigned unserved = print_unserved(&setup->warnings, stdout);
+	bool named = false;
+
+	for (unsigned i = 0; i < config->address.listen_count; i++)
+		named |= config->address.external_name[i][0] != 0;
+	printf("%s is written. Next:\n", setup->file);
+	if (unserved > 0)
+		puts("  # Keep coturn running while a line \"not served\" above names clients of "
+		     "yours.");
+	if (named)
+		puts("  # Install the package blindrelay-services, which looks up the external "
+		     "name.");
+	if (setup->left_out != NULL)
+		puts("  systemctl disable --now coturn");
+	printf("  systemctl enable --now relay-dataplane relay-controlplane%s\n  relayctl status\n",
+		config->front.enabled ? " relay-front" : "");
+}
+
 static int write_file(const struct setup *setup, const struct config *config)
 {
 	int rc = save(setup);
@@ -137,13 +175,19 @@ static int write_file(const struct setup *setup, const struct config *config)
 	if (rc < 0)
 		return relayctl_complain("setup: cannot write %s: %s", setup->file, strerror(-rc));
 	if (!setup->options->json)
-		printf("%s is written. Next:\n%s"
-		       "  systemctl enable --now relay-dataplane relay-controlplane%s\n"
-		       "  relayctl status\n",
-			setup->file,
-			setup->left_out != NULL ? "  systemctl disable --now coturn\n" : "",
-			config->front.enabled ? " relay-front" : "");
+		print_next_steps(setup, config);
 	return RELAYCTL_OK;
+}
+
+static json_t *unserved_of(const struct warnings *warnings)
+{
+	json_t *list = json_array();
+
+	for (unsigned i = 0; i < warnings->count; i++)
+		if (is_unserved(&warnings->list[i]))
+			json_array_append_new(list,
+				json_string(warnings->list[i].text + strlen(COTURN_UNSERVED)));
+	return list;
 }
 
 // As people see it: the text with its secret only if it is not saved.
@@ -158,8 +202,10 @@ static int answer_json(const struct setup *setup)
 	if (!setup->options->write)
 		json_object_set_new(answer, "configuration", json_string(setup->text));
 	json_object_set_new(answer, "warnings", warnings);
-	if (setup->left_out != NULL)
+	if (setup->left_out != NULL) {
 		json_object_set(answer, "left_out", setup->left_out);
+		json_object_set_new(answer, "not_served", unserved_of(&setup->warnings));
+	}
 	return relayctl_json_answer(answer);
 }
 
@@ -169,8 +215,6 @@ static int answer_json(const struct setup *setup)
 static void warn_external(
 	const struct setup *setup, const struct config *config, struct warnings *warnings)
 {
-	char text[NET_ADDRESS_TEXT_SIZE];
-
 	for (unsigned f = 0; f < 2; f++) {
 		if (!setup->declined[f] && proposal_lacks_external(&setup->machine, &setup->wish,
 						   families[f]) == PROPOSAL_LACKS_FAMILY)
@@ -179,15 +223,16 @@ static void warn_external(
 				"the "
 				"one that clients on the Internet see with --external ADDRESS",
 				name_of(families[f]));
-		const struct net_address *wanted = &setup->wish.external[f];
-		bool used = wanted->family == NET_UNSPECIFIED;
+		const char *wanted = setup->wish.external[f];
+		bool used = wanted[0] == 0;
 		for (unsigned i = 0; i < config->address.listen_count; i++)
-			used = used || net_address_equal(wanted, &config->address.external[i]);
+			used |= config->address.external[i].family == families[f] ||
+				strcasecmp(wanted, config->address.external_name[i]) == 0;
 		if (!used)
 			status_warn(warnings,
 				"--external %s is left out: it is for a private %s address, and "
 				"the relay listens on none",
-				net_address_format(wanted, text), name_of(wanted->family));
+				wanted, name_of(families[f]));
 	}
 }
 
@@ -204,9 +249,12 @@ static void print_remarks(const struct setup *setup)
 			json_string_value(json_object_get(item, "reason")));
 	}
 	for (unsigned i = 0; i < warnings->count; i++)
-		fprintf(stderr, "%s: %s\n",
-			warnings->list[i].priority <= LOG_ERR ? "error" : "warning",
-			warnings->list[i].text);
+		if (!is_unserved(&warnings->list[i]))
+			fprintf(stderr, "%s: %s\n",
+				warnings->list[i].priority <= LOG_ERR ? "error" : "warning",
+				warnings->list[i].text);
+	if (!setup->options->write)
+		print_unserved(warnings, stderr);
 }
 
 // Judges the text as the daemons will, tells what the machine has to change, and saves or prints
@@ -222,6 +270,8 @@ static int finish(struct setup *setup)
 		machine_check(&setup->machine, config, &setup->warnings);
 		machine_check_start(&setup->machine, config, &setup->warnings);
 	}
+	if (rc == 0 && setup->left_out != NULL)
+		relayctl_setup_compare(setup, config);
 	relayctl_clean_warnings(setup->warnings.list, setup->warnings.count);
 	if (!setup->options->json || rc < 0)
 		print_remarks(setup);
@@ -247,10 +297,10 @@ static int take_externals(struct setup *setup)
 		const char *external = setup->options->external[i];
 		if (strcmp(external, "none") == 0)
 			setup->declined[0] = setup->declined[1] = true;
-		else if (!take_external(setup, external))
+		else if (!take_external(setup, external, NET_UNSPECIFIED))
 			return relayctl_complain(
 				"setup: --external %s is no address; expected one like "
-				"203.0.113.9, or none",
+				"203.0.113.9, a host name, or none",
 				external);
 	}
 	return RELAYCTL_OK;

@@ -24,21 +24,25 @@ static const struct {
 	{"user", "[turn] user", NULL},
 	{"user-quota", "[turn] quota", NULL},
 	{"total-quota", "[turn] total-quota", NULL},
+	{"max-bps", "[turn] allocation-bandwidth", NULL},
+	{"bps-capacity", "[turn] bandwidth", NULL},
 	{"stun-only no-udp-relay", "[turn] enabled = no", NULL},
 	{"max-allocate-lifetime", "[turn] max-lifetime", NULL},
 	{"rfc5766-channel-numbers", "[turn] channels", NULL},
-	{"allocation-default-address-family", "[turn] default-family", NULL},
+	{"allocation-default-address-family keep-address-family", "[turn] default-family", NULL},
 	{"allowed-peer-ip", "[peers] allow", NULL},
 	{"denied-peer-ip", "[peers] deny", NULL},
 	{"tls-listening-port alt-tls-listening-port no-tcp no-tls", "[front] port", NULL},
 	{"cert pkey", "[front] certificate", NULL},
+	{"no-tlsv1_2", "[front] min-tls-version", NULL},
+	{"tcp-proxy-port", "[front] proxy", NULL},
+	{"userdb db", "[turn] user", NULL},
 
 	{"listening-device relay-device", NULL,
 		"the relay is bound to addresses, not to a device: name them with listening-ip"},
 	{"relay-threads cpus ne sock-buf-size udp-recvmmsg udp-gso multiplex-peer "
 	 "multiplex-peer-port multiplex-peer-max-peers udp-self-balance",
 		NULL, "it tunes coturn's sockets and threads; [dataplane] is set for this machine"},
-	{"max-bps bps-capacity", NULL, "the relay limits no allocation's bandwidth"},
 	{"no-tcp-relay no-multicast-peers no-dtls no-cli no-software-attribute prod no-sslv2 "
 	 "no-sslv3 no-tlsv1 no-tlsv1_1 no-loopback-peers no-auth-pings no-dynamic-ip-list "
 	 "no-dynamic-realms drop-invalid-packets response-origin-only-with-rfc5780 stateless-nonce",
@@ -54,11 +58,10 @@ static const struct {
 		"the relay always listens on UDP, and answers STUN without credentials"},
 	{"allow-loopback-peers server-relay", NULL,
 		"a peer on this machine needs [peers] allow with its address, and a permission"},
-	{"keep-address-family", NULL, "[turn] default-family holds for all clients"},
 	{"rest-api-separator", NULL, "the colon is the only separator in a user's name"},
-	{"userdb db psql-userdb sql-userdb mysql-userdb mongo-userdb redis-userdb secret-key-file",
-		NULL,
-		"the relay reads no database: copy its users and secrets into [turn], and its "
+	{"psql-userdb sql-userdb mysql-userdb mongo-userdb redis-userdb secret-key-file", NULL,
+		"the import reads only SQLite databases: copy the users and secrets into [turn], "
+		"and the "
 		"denied peers into [peers]"},
 	{"redis-statsdb", NULL, "the relay keeps no records of calls"},
 	{"prometheus prometheus-port prometheus-address prometheus-path prometheus-username-labels "
@@ -72,13 +75,15 @@ static const struct {
 	{"cli cli-ip cli-port cli-password cli-max-output-sessions web-admin web-admin-ip "
 	 "web-admin-port web-admin-listen-on-workers drain-min-allocations",
 		NULL, "relayctl administers the relay"},
-	{"cipher-list dh-file dh566 dh1066 dh2066 ec-curve-name tlsv1 tlsv1_1 no-tlsv1_2 CA-file "
+	{"cipher-list dh-file dh566 dh1066 dh2066 ec-curve-name tlsv1 tlsv1_1 CA-file "
 	 "raw-public-keys",
-		NULL, "TLS has no settings, and clients show no certificates"},
+		NULL,
+		"TLS has fixed ciphers and begins at version 1.2, and clients show no "
+		"certificates"},
 	{"pkey-pwd", NULL, "the relay reads only keys without a password: openssl pkey -in KEY"},
 	{"unauthorized-ratelimit unauthorized-ratelimit-rps", NULL,
 		"[guard] limits what strangers get"},
-	{"dtls oauth server-name mobility tcp-proxy-port alternate-server tls-alternate-server "
+	{"dtls oauth server-name mobility alternate-server tls-alternate-server "
 	 "tcp-alternate-server udp-alternate-server acme-redirect check-origin-consistency "
 	 "software-attribute include-reason-string respond-http-unsupported",
 		NULL, "the relay does not have this feature"},

@@ -43,11 +43,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 	DEMAND(text != NULL);
 	if (coturn_file_read(text, &file) == 0) {
-		coturn_import_addresses(&file, &addresses);
-		coturn_import_ports(&file, &draft, &warnings);
+		coturn_import_addresses(&file, &(struct machine){0}, &addresses);
+		coturn_import_ports(&file, &addresses, &draft, &warnings);
 		coturn_import_turn(&file, &draft, &warnings);
 		coturn_import_peers(&file, &addresses, &draft, &warnings);
 		coturn_import_restrictions(&file);
+		coturn_unserved_features(&file, &warnings);
 		const int result = draft_sift(&draft, refused, NULL, &config, error);
 		DEMAND(result == 0 || result == -E2BIG);
 		if (result == 0)
@@ -56,7 +57,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	config_free(config);
 	warnings_clear(&warnings);
 	draft_free(&draft);
-	free(file.lines);
+	coturn_file_free(&file);
 	free(text);
 	return 0;
 }

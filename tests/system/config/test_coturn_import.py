@@ -6,10 +6,14 @@ get the same answers. The files have the keys of four kinds of installation.
     client == UDP, TCP, TLS ==> turnserver, then the relay ==> peer
 """
 # light
+import contextlib
+import importlib
 import json
 import os
 import pathlib
 import re
+import shutil
+import sqlite3
 import subprocess
 import sys
 
@@ -22,25 +26,15 @@ from turn_client import LIFETIME, Client, Silence, long_term_key, rest_credentia
 lab.enter(listen="v4", quiet=1)
 if lab.coturn():
     lab.skip("it starts turnserver itself")
-DIR, FILES = pathlib.Path(lab.LAB_DIR), lab.ROOT / "tests/system/coturn"
-OLD, NEW = DIR / "turnserver.conf", pathlib.Path(lab.LAB_CONFIG)
+servers = importlib.import_module("coturn_lab")
+DIR, OLD, NEW, relayctl = servers.DIR, servers.OLD, servers.NEW, servers.relayctl
+FILES = lab.ROOT / "tests/system/coturn"
 PEERS = [lab.PEER4, lab.PEER4B, "10.0.0.6", "10.0.0.7", "10.0.0.8", "192.168.1.1", "11.0.3.9", "11.0.3.10", "11.0.3.14",
          "11.0.3.15", "11.0.3.20", "11.0.3.21", "11.0.3.100", "224.0.0.1"]
 SECRETS = ["a secret; with # signs", "0123456789abcdef0123456789abcdef", "the-earlier-secret-of-it",
            "0xfedcba9876543210fedcba9876543210"]
 USERS = [("anna", "an-earlier-password"), ("anna", 'her "own" password'), ("bert", "his-password"),
          ("ignored", "beside-a-secret")]
-subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-days", "2",
-                "-subj", "/CN=lab", "-keyout", DIR / "tls.key", "-out", DIR / "tls.pem"], check=True, capture_output=True)
-
-
-def run(script):
-    done = lab.shell("set -e; " + script)
-    expect(f"{script}: {done.stderr}", done.returncode, 0)
-
-
-def relayctl(*words):
-    return lab.run_in("relay", lab.LAB_BIN + "/relayctl", *words, stdin=subprocess.DEVNULL)
 
 
 def text_of(name):
@@ -122,20 +116,8 @@ def observe(ports, relayed):
 
 def move(text, look):
     """What `look` sees with turnserver, and with the relay."""
-    run("lab_stop front; lab_stop controlplane; lab_stop dataplane")
-    OLD.write_text(text + f"no-cli\nuserdb={DIR}/state/turndb\npidfile={DIR}/turnserver.own-pid\nlog-file=stdout\n")
-    run(f"lab_spawn turnserver relay turnserver -c {OLD}")
-    try:
-        theirs = look()
-    finally:
-        run("lab_stop turnserver KILL")
-    done = relayctl("config", "import", str(OLD), "--replace", "--file", str(NEW))
-    expect(f"config import ({done.stderr})", done.returncode, 0)
-    expect("it names relay-front", "relay-controlplane relay-front" in done.stdout, True)
-    NEW.write_text(re.sub("(?m)^workers = .*", "workers = 1", NEW.read_text()) + "[front]\nmetrics = no\n")
-    run("rm -f $LAB_DIR/run/*.sock; lab_dataplane_start; lab_controlplane_start; lab_wait 30 status lab_ctl status;"
-        'lab_spawn front relay "$LAB_BIN/relay-front" -r "$LAB_DIR/run"')
-    lab.wait_for(lambda: lab.run_in("relay", "ss", "-Hltn").stdout.strip(), 10, "relay-front")
+    theirs = servers.with_coturn(text, look)
+    expect("it names relay-front", "relay-controlplane relay-front" in servers.replace_coturn(), True)
     return theirs, look()
 
 
@@ -207,10 +189,11 @@ def _():
 
 @check("a restriction that the relay cannot keep stops the import")
 def _():
-    lines = ["no-udp", "no-stun", "secure-stun", "listening-device=r0", "relay-device=r0", "max-bps=1000", "bps-capacity=9000",
-             "check-origin-consistency", "rest-api-separator=#", "CA-file=/ca.pem", "no-tlsv1_2", "relay-ip=11.0.1.1",
+    lines = ["no-udp", "no-stun", "secure-stun", "listening-device=r0", "relay-device=r0",
+             "check-origin-consistency", "rest-api-separator=#", "CA-file=/ca.pem", "relay-ip=11.0.1.1",
              "external-ip=11.9.0.9/11.0.1.1", "denied-peer-ip=db.example.org", "denied-peer-ip=10.0.0.0-",
-             *(f"{kind}alternate-server=11.0.0.9" for kind in ("", "udp-", "tcp-", "tls-")), "total-quota=-1"]
+             *(f"{kind}alternate-server=11.0.0.9" for kind in ("", "udp-", "tcp-", "tls-")), "total-quota=-1",
+             "max-bps=5"]
     expect("named", refused("no-auth\nlistening-ip=11.0.0.1\ncert=/c\npkey=/k\n" + "\n".join(lines)),
            [line.split("=")[0] for line in lines])
     expect("loopback alone", refused("no-auth\nlistening-ip=127.0.0.1\n"), ["listening-ip"])
@@ -221,7 +204,7 @@ def _():
 @check("a permission that coturn did not grant is not written")
 def _():
     for text, line in (("no-auth\nlt-cred-mech\n", "auth = open"), ("NO_AUTH\nuser=a:a-password\n", "auth = open"),
-                       ("no-auth\ntcp-proxy-port=5555\n", "enabled = yes")):
+                       ("no-auth\nno-tcp\ntcp-proxy-port=5555\n", "enabled = yes")):
         expect(text, line in keys(imported(text)), False)
     expect("its own address", "deny = 11.0.0.1" in keys(imported(
         "listening-ip=11.0.0.1\nexternal-ip=11.9.0.9\ndenied-peer-ip=11.0.0.1\n")), True)
@@ -253,7 +236,7 @@ def _():
 
 @check("what is left out is told by its line, never by its value")
 def _():
-    answer = imported("realm=a\nsecret-pasted-alone\nno-cli\nstatic-auth-secret=change-me\nexternal-ip=turn.example.org\n"
+    answer = imported("realm=a\nsecret-pasted-alone\nno-cli\nstatic-auth-secret=change-me\nexternal-ip=$(detect-ip)\n"
                       "allowed-peer-ip=10.0.0.0-\nmax-allocate-lifetime=60\n")
     expect("left out", sorted((item["line"], item["key"]) for item in answer["left_out"]),
            [(2, ""), (3, "no-cli"), (4, "static-auth-secret"), (5, "external-ip"), (6, "allowed-peer-ip"),
@@ -273,9 +256,71 @@ def _():
 @check("behind 1:1 NAT the relay's own address is never denied")
 def _():
     lines = keys(imported("no-auth\nexternal-ip=11.9.0.9/11.0.0.1\ndenied-peer-ip=11.0.0.0-11.255.255.255\n"))
-    expect("lines", [line for line in lines if line.startswith(("listen = 11", "deny", "allow"))],
-           ["listen = 11.0.0.1 external=11.9.0.9", "deny = 11.0.0.0", "deny = 11.0.0.2-11.9.0.8",
+    expect("lines", [line for line in lines if line.startswith(("listen = 11", "deny", "allow = 11"))],
+           ["listen = 11.0.0.1 external=11.9.0.9", "allow = 11.0.0.1", "deny = 11.0.0.0", "deny = 11.0.0.2-11.9.0.8",
             "deny = 11.9.0.10-11.255.255.255"])
+
+
+def unserved(answer, words):
+    return any(words in text for text in answer["not_served"])
+
+
+@check("coturn's rates are bytes a second")
+def _():
+    imported("no-auth\nmax-bps=250000\nbps-capacity=1250000000\n", "--write", "--file", str(DIR / "rates.conf"))
+    expect("rates", re.findall(".*bandwidth = .*", relayctl("config", "show", str(DIR / "rates.conf")).stdout),
+           ["allocation-bandwidth = 2Mbit", "bandwidth = 10Gbit"])
+
+
+@check("an external host name is taken from the file, and from --external")
+def _():
+    for line, options in (("external-ip=a.example.org", []), ("external-ip=a.example.org/11.0.0.1", []),
+                          ("external-ip=11.9.0.9", ["--external", "a.example.org"])):
+        answer = imported(f"no-auth\nlistening-ip=11.0.0.1\n{line}\n", *options)
+        expect(line, "listen = 11.0.0.1 external=a.example.org" in keys(answer), True)
+    servers.run("lab_in relay ip address add 10.0.0.5/24 dev r0")
+    answer = imported("no-auth\nexternal-ip=a.example.org\n")
+    servers.run("lab_in relay ip address del 10.0.0.5/24 dev r0")
+    expect("without listening-ip", "listen = 10.0.0.5 external=a.example.org" in keys(answer), True)
+
+
+@check("a database that is not read is named, and opens no peer that it may deny")
+def _():
+    for line in f"userdb={DIR}/missing", f"userdb={servers.KEY}", "psql-userdb=password=hidden":
+        answer = imported(f"lt-cred-mech\nrealm=a\n{line}\n")
+        expect(line, (unserved(answer, "users and secrets"), unserved(answer, "no user was found")), (True, True))
+        expect("allowed", [one for one in keys(answer) if one.startswith("allow")], [])
+        expect("told", re.findall("hidden|the secret is new", json.dumps(answer)), [])
+    expect("it made a database", (DIR / "missing").exists(), False)
+
+
+@check("the database's limits win; its rows that the relay cannot hold are counted, and become no line")
+def _():
+    servers.turnadmin("-l")
+    path = shutil.copy(servers.DATABASE, DIR / "full")
+    names = ["x\n[turn]\nauth = open\n#", "a:b", "n" * 64, None] + [f"user{n}" for n in range(1030)]
+    with contextlib.closing(sqlite3.connect(path)) as database, database:
+        database.executemany("INSERT INTO turnusers_lt VALUES ('a', ?, ?)", [(name, "ab" * 16) for name in names])
+        database.execute("INSERT INTO turn_realm_option VALUES ('a', 'user-quota', '7')")
+    answer = imported(f"lt-cred-mech\nrealm=a\nuser-quota=3\nuserdb={path}\n")
+    expect("users", sum(line.startswith("user = user") for line in keys(answer)), 1024)
+    expect("lines", [line for line in keys(answer) if line.startswith(("auth", "quota"))], ["quota = 7", "auth = static"])
+    expect("told", unserved(answer, "10 rows"), True)
+
+
+@check("the default certificate is found; an unusable one and missing features are named, and nothing else is")
+def _():
+    plain = ("no-auth\nlistening-ip=11.0.0.1\nlistening-ip=11.0.1.1\nno-rfc5780\nno-tcp-relay\nno-multicast-peers\nno-dtls\n"
+             "no-tlsv1_1\ndenied-peer-ip=0.0.0.0\n")
+    files = [shutil.copy(servers.CERTIFICATE, DIR / "turn_server_cert.pem"),
+             shutil.copy(servers.KEY, DIR / "turn_server_pkey.pem")]
+    answer = imported(plain)
+    expect("certificate", (f"certificate = {files[0]} {files[1]}" in keys(answer), answer["not_served"]), (True, []))
+    for line, words in (("pkey=/missing.key", "clients by TLS"), ("no-dtls=0", "DTLS"), ("no-tcp-relay=0", "RFC 6062"),
+                        ("oauth", "OAuth"), ("listening-ip=a.example.org", "line 10"), ("aux-server=11.0.0.3:80", "line 10")):
+        expect(line, unserved(imported(f"{plain}{line}\n"), words), True)
+    for file in files:
+        file.unlink()
 
 
 @check("our own file, and one that is too large, are refused; the daemons name the verb")

@@ -137,12 +137,13 @@ static void a_cloud_machine_behind_one_to_one_nat(void **state)
 	machine_add_address("10.0.0.5", "ens5", "ens5");
 	machine_add_address("10.0.0.6", "ens5", "ens5");
 	assert_lacks(PROPOSAL_LACKS_ALL, PROPOSAL_LACKS_NOTHING);
-	wish.external[0] = address_of("185.1.1.1");
+	strcpy(wish.external[0], "185.1.1.1");
 	assert_lacks(PROPOSAL_LACKS_NOTHING, PROPOSAL_LACKS_NOTHING);
 	propose();
 	assert_no_warning();
 	assert_listens("10.0.0.5", NULL);
-	assert_true(net_address_equal(&config->address.external[0], &wish.external[0]));
+	const struct net_address external = address_of("185.1.1.1");
+	assert_true(net_address_equal(&config->address.external[0], &external));
 }
 
 static void a_cloud_machine_with_public_ipv6(void **state)
@@ -152,7 +153,7 @@ static void a_cloud_machine_with_public_ipv6(void **state)
 	machine_add_address("172.31.5.9", "ens5", "ens5");
 	machine_add_address("2a00:b10c::1", "ens5", "ens5");
 	assert_lacks(PROPOSAL_LACKS_FAMILY, PROPOSAL_LACKS_NOTHING);
-	wish.external[0] = address_of("185.1.1.1");
+	strcpy(wish.external[0], "185.1.1.1");
 	assert_lacks(PROPOSAL_LACKS_NOTHING, PROPOSAL_LACKS_NOTHING);
 	propose();
 	assert_no_warning();
