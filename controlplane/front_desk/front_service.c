@@ -340,7 +340,9 @@ static void health(const void *self, struct service_health *out)
 		any_valid |= one->line != CERTIFICATE_OWN && one->facts.begins_s <= now &&
 			     now < one->facts.expires_s;
 	}
-	if (context->config->front.certificate_count > 0 && !any_valid)
+	if (visitors_are_refused(&desk->visitors))
+		out->others = "relay-front refuses its settings";
+	else if (context->config->front.certificate_count > 0 && !any_valid)
 		out->others = "no certificate of [front] is valid";
 	else if (allocations(&desk->visitors) >= context->config->front.connections)
 		out->others = "the relay is full: [front] connections";
@@ -352,6 +354,10 @@ static void warn(const void *self, struct warnings *warnings)
 	if (!desk->context->config->front.enabled)
 		return;
 	certificates_warn(&desk->certificates, (uint64_t)time(NULL), warnings);
+	if (visitors_are_refused(&desk->visitors))
+		status_tell(warnings, LOG_ERR,
+			"relay-front takes no settings and no certificates, as a release does that "
+			"is too old for them: systemctl restart relay-front");
 	if (!desk->visitors.serving) {
 		if (desk->listen_error)
 			status_tell(warnings, LOG_ERR,

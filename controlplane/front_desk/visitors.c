@@ -54,11 +54,30 @@ static void keep_counters(struct visitors *all, const struct front_report *repor
 		all->past[pairs[i][1]] = all->past[pairs[i][0]];
 }
 
+enum { BRIEF_MS = 2000, BRIEF_VISITS = 4 };
+
+static void note_brief_visit(const struct visitor *visitor)
+{
+	struct visitors *all = visitor->all;
+	const uint64_t now = now_ms(all);
+	const bool goes_on = now - visitor->came_ms < BRIEF_MS && now - all->brief_ms < BRIEF_MS;
+
+	all->brief_visits = goes_on ? all->brief_visits + 1 : 0;
+	all->brief_ms = now;
+}
+
+bool visitors_are_refused(const struct visitors *visitors)
+{
+	return visitors->brief_visits >= BRIEF_VISITS &&
+	       now_ms(visitors) - visitors->brief_ms < BRIEF_MS;
+}
+
 static void end(struct visitor *visitor)
 {
 	struct visitors *all = visitor->all;
 	if (!is_here(visitor))
 		return;
+	note_brief_visit(visitor);
 	keep_counters(all, &visitor->report);
 	visitor->report = (struct front_report){0};
 	uv_close((uv_handle_t *)&visitor->poll, closed);
@@ -194,6 +213,7 @@ void visitors_add(struct visitors *visitors, int fd)
 	setsockopt(fd, SOL_SOCKET, SO_SNDBUF, &room, sizeof(room));
 	visitor->fd = fd;
 	visitor->polls = true;
+	visitor->came_ms = now_ms(visitors);
 	visitor->poll.data = visitor;
 	if (!visitors->serving)
 		visitors->serving = visitor;

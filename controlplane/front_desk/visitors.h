@@ -19,6 +19,7 @@ struct visitor {
 	struct visitors *all;
 	uv_poll_t poll;
 	int fd;
+	uint64_t came_ms;
 	bool polls;                 // `poll` is in use, or being closed
 	struct front_report report; // zeros: none has come
 };
@@ -29,6 +30,8 @@ struct visitors {
 	struct visitor list[VISITORS_MAX];
 	struct visitor *serving;            // takes new connections; NULL: none does
 	uint64_t missed_ms;                 // since when
+	unsigned brief_visits;              // connections in a row that ended at once
+	uint64_t brief_ms;                  // the end of the last one
 	uint64_t past[FRONT_COUNTER_COUNT]; // of those that have gone
 };
 
@@ -39,6 +42,9 @@ void visitors_add(struct visitors *visitors, int fd);
 // Sends each what is in force.
 void visitors_tell(struct visitors *visitors);
 void visitors_end(struct visitors *visitors);
+
+// Tells if a front keeps hanging up, as an older one does on settings that it does not know.
+bool visitors_are_refused(const struct visitors *visitors);
 
 // Of all since the start.
 uint64_t visitors_count(const struct visitors *visitors, enum front_counter counter);
