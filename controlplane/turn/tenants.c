@@ -48,6 +48,7 @@ static void link_number(
 	tenants->numbers[place] = (uint16_t)number;
 	tenants->places[number] = (uint16_t)place;
 	tenants->list[number].is_configured = true;
+	tenants->list[number].secrets = config->turn.tenants[place].secret_count;
 	tenants->list[number].quota = config->turn.tenants[place].quota;
 }
 
@@ -61,6 +62,7 @@ void tenants_assign(struct tenants *tenants, const struct config *config)
 		const struct config_tenant *found =
 			config_tenant_find(config, tenant->name, strlen(tenant->name));
 		tenant->is_configured = false;
+		tenant->secrets = 0;
 		if (found != NULL)
 			link_number(
 				tenants, number, config, (size_t)(found - config->turn.tenants));

@@ -10,7 +10,8 @@
 struct tenant {
 	char name[API_TENANT_NAME_SIZE]; // empty: the number was never used
 	bool is_configured;
-	uint32_t quota; // 0: no limit
+	uint32_t quota;   // 0: no limit
+	uint32_t secrets; // that are in force
 	uint32_t allocations;
 	uint64_t refused;            // allocations, by the quota
 	struct api_tenant_sums sums; // as the dataplane last told them

@@ -118,6 +118,7 @@ void turn_bandwidth_table(
 			table, "to_client_bytes", "TO CLIENTS", tenant->sums.bytes[API_TO_CLIENT]);
 		admin_table_count(table, "refused_allocations", "REFUSED", tenant->refused);
 		admin_table_count(table, "dropped_packets", "DROPPED", tenant->sums.dropped);
+		admin_table_count(table, "secrets", "SECRETS", tenant->secrets);
 		admin_table_flag(table, "removed", "REMOVED", !tenant->is_configured);
 	}
 	admin_reply_end(reply, 0);

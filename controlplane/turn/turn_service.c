@@ -346,6 +346,14 @@ static void status(const void *self, const struct api_gauges *gauges, struct adm
 	out->relay_ports_ipv4 = 1 + (uint32_t)usage.family_free[0];
 }
 
+static bool has_secret(const struct config *config)
+{
+	for (unsigned i = 0; i < config->turn.tenant_count; i++)
+		if (config->turn.tenants[i].secret_count > 0)
+			return true;
+	return config->turn.secret_count > 0;
+}
+
 static void health(const void *self, struct service_health *out)
 {
 	const struct turn_service *turn = self;
@@ -357,6 +365,8 @@ static void health(const void *self, struct service_health *out)
 	turn_core_usage(turn->core, &usage);
 	if (!turn->counted)
 		out->calls = "the live allocations are still being counted";
+	else if (config->turn.auth & CONFIG_AUTH_REST && !has_secret(config))
+		out->calls = "no secret-file of [turn] is usable";
 	else if (config->turn.total_quota && usage.allocations >= config->turn.total_quota)
 		out->full = "the relay is full: [turn] total-quota";
 	else if (usage.family_free[config_default_family(config) == NET_IPV6] == 0)

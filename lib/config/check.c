@@ -107,7 +107,8 @@ static void check_turn(struct config_parser *parser)
 			"not given; expected open, or static, rest, token or several");
 	if ((auth & CONFIG_AUTH_REST) && !config_names_secret(config))
 		config_fail_key(parser, CONFIG_KEY(turn.auth),
-			"rest without a secret; expected at least one secret = line");
+			"rest without a secret; expected at least one secret = line, secret-file "
+			"or tenant");
 	if ((auth & CONFIG_AUTH_STATIC) && config->turn.user_count == 0)
 		config_fail_key(parser, CONFIG_KEY(turn.auth),
 			"static without a user; expected at least one user = name:password line");

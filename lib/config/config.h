@@ -316,6 +316,7 @@ struct config {
 	// Of the file, not of a key.
 	struct {
 		char unread_secret[400]; // the first failure of config_read_secrets; empty: none
+		unsigned unread_count;   // files that have failed
 		struct config_note list[CONFIG_NOTES_MAX];
 		unsigned count;
 	} notes;

@@ -109,20 +109,6 @@ static void fail_line(struct config_parser *parser, const char *format, ...)
 	va_end(arguments);
 }
 
-// Without the blanks at the end, also those that nobody sees.
-static size_t visible_length(const char *line, size_t length)
-{
-	size_t visible = 0;
-
-	for (size_t at = 0; at < length;) {
-		size_t blanks = typed_blanks(line + at, length - at);
-		at += blanks;
-		if (at < length)
-			visible = ++at;
-	}
-	return visible;
-}
-
 static void enter_section(struct source *source, const char *name, size_t length)
 {
 	struct config_parser *parser = source->parser;
@@ -168,7 +154,7 @@ static bool inspect_line(struct source *source, const char *line, size_t length)
 			fail_line(parser, "control character in byte %zu; expected text", i + 1);
 			return false;
 		}
-	length = visible_length(line, length);
+	length = typed_visible_length(line, length);
 	if (length == 0 || *line == '#' || *line == ';')
 		return false;
 	if (*line == '[') {

@@ -3,6 +3,7 @@
 // names; see turn_values.h and config_read_secrets.
 #include "lib/config/lines.h"
 #include "lib/config/turn_values.h"
+#include "lib/config/typed.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -13,7 +14,6 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
-#include <ctype.h>
 
 // relayctl runs outside of the unit, and finds its credentials here.
 #define UNIT_CREDENTIALS "/run/credentials/relay-controlplane.service"
@@ -72,6 +72,13 @@ void config_secret_file_parse(
 		config_copy(parser, value, out, CONFIG_PATH_SIZE, "name");
 }
 
+// Tells if a line is only a secret. As a secret, a comment would be easy to guess.
+static bool is_bare(const char *line)
+{
+	return strchr("#\"'", *line) == NULL && !strstr(line, " #") &&
+	       !strcasestr(line, "secret=") && !strcasestr(line, "secret =");
+}
+
 static const char *add_line(
 	struct config *config, struct config_tenant *tenant, const char *line, size_t length)
 {
@@ -81,7 +88,10 @@ static const char *add_line(
 		if ((unsigned char)line[i] < ' ')
 			return "holds a control character; expected text, one secret a line";
 	snprintf(secret, sizeof(secret), "%.*s", (int)length, line);
-	const char *wrong = config_secret_add(config, tenant, secret);
+	const char *wrong =
+		is_bare(secret)
+			? config_secret_add(config, tenant, secret)
+			: "a line has a comment, quotes or \"secret =\"; expected the secret alone";
 	sodium_memzero(secret, sizeof(secret));
 	return wrong;
 }
@@ -93,13 +103,10 @@ static const char *add_lines(
 	const char *wrong = "is empty; expected one secret a line", *line;
 
 	for (size_t length; config_lines_next(&lines, &line, &length);) {
-		while (length > 0 && isspace((unsigned char)line[length - 1]))
-			length--;
+		length = typed_visible_length(line, length);
 		if (length == 0)
 			continue;
-		// As a secret, a comment would be easy to guess.
-		wrong = *line == '#' ? "a line begins with #; expected secrets and no comments"
-				     : add_line(config, tenant, line, length);
+		wrong = add_line(config, tenant, line, length);
 		if (wrong != NULL)
 			break;
 	}
@@ -131,7 +138,7 @@ static const char *add_file(struct config *config, struct config_tenant *tenant,
 static const char *explain_open(int error, bool is_credential)
 {
 	if (error == EACCES)
-		return "may not be read; expected a file and folders that belong to root";
+		return "may not be read; expected a file that this user can read";
 	if (error != ENOENT)
 		return strerror(error);
 	return is_credential ? "is missing; expected an absolute path, or LoadCredential= in "
@@ -156,7 +163,7 @@ static void read_one(struct config *config, struct config_tenant *tenant, const 
 		fd < 0 ? explain_open(errno, file[0] != '/') : add_file(config, tenant, fd);
 	if (fd >= 0)
 		close(fd);
-	if (wrong != NULL && config->notes.unread_secret[0] == 0)
+	if (wrong != NULL && config->notes.unread_count++ == 0)
 		snprintf(config->notes.unread_secret, sizeof(config->notes.unread_secret),
 			"[turn] %s%s: %.160s: %s", tenant != NULL ? "tenant " : "secret-file",
 			tenant != NULL ? tenant->name : "", path, wrong);

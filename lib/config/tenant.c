@@ -78,11 +78,23 @@ static struct config_tenant *add_tenant(struct config_parser *parser, char *name
 static void take_secret(
 	struct config_parser *parser, struct config_tenant *tenant, const char *value)
 {
+	const unsigned notes = parser->config->notes.count;
 	struct typed_text secret;
-	const char *wrong = typed_text(parser, value, strlen(value), &secret)
-				    ? config_secret_add(parser->config, tenant, secret.text)
-				    : NULL;
+	const char *wrong = NULL;
 
+	if (typed_text(parser, value, strlen(value), &secret)) {
+		if (secret.quoted && parser->config->notes.count == notes + 1 &&
+			parser->config->notes.list[notes].kind == CONFIG_NOTE_QUOTES)
+			parser->config->notes.count = notes; // here quotes are in order
+		if (value[0] == '/')
+			wrong = "the secret looks like a path; expected secret-file=, or the "
+				"secret in quotes";
+		else if (!secret.quoted && strpbrk(value, ",;") != NULL)
+			wrong = "the secret holds a comma or semicolon; expected blanks between "
+				"options, or the secret in quotes";
+		else
+			wrong = config_secret_add(parser->config, tenant, secret.text);
+	}
 	if (wrong != NULL)
 		config_fail(parser, "%s", wrong);
 	sodium_memzero(&secret, sizeof(secret));

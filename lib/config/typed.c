@@ -364,3 +364,16 @@ const char *typed_unseen_name(uint32_t character)
 			return unseen[i].name;
 	return "invisible character";
 }
+
+size_t typed_visible_length(const char *line, size_t length)
+{
+	size_t visible = 0;
+
+	for (size_t at = 0; at < length;) {
+		size_t blanks = typed_blanks(line + at, length - at);
+		at += blanks;
+		if (at < length)
+			visible = ++at;
+	}
+	return visible;
+}

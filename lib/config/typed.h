@@ -15,6 +15,8 @@ bool typed_same_name(const char *name, const char *typed, size_t length);
 
 // How many bytes of characters that look like a blank, or like nothing, stand first.
 size_t typed_blanks(const char *text, size_t length);
+// Returns the length without such characters at the end.
+size_t typed_visible_length(const char *line, size_t length);
 
 // A value that is no free text, in place: blanks that nobody sees become blanks or vanish,
 // typographic dashes become -, then blanks and a semicolon at the ends go, then quotes around it.

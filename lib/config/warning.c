@@ -80,7 +80,9 @@ static void judge_tenants(const struct config *config, struct search *search)
 	unsigned weak = 0;
 
 	if (config->notes.unread_secret[0] != 0)
-		warn(search, "%s", config->notes.unread_secret);
+		warn(search,
+			"%s; unusable secret files: %u; correct them, then \"relayctl reload\"",
+			config->notes.unread_secret, config->notes.unread_count);
 	for (unsigned t = 0; t < config->turn.tenant_count; t++) {
 		const struct config_tenant *tenant = &config->turn.tenants[t];
 		for (unsigned i = 0; i < tenant->secret_count; i++)

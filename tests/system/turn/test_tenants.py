@@ -7,13 +7,13 @@
 # light
 # sanitizers
 import contextlib
+import http.client
 import json
 import os
 import pathlib
 import re
 import sys
 import time
-import urllib.request
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import front_lab
@@ -58,9 +58,11 @@ def wait_for_row(name, **wanted):
     wait_for(lambda: wanted.items() <= row().items(), 10, lambda: f"{wanted}, not {row()}")
 
 
-def metrics():
+def metrics(path="metrics"):
     with lab.namespace("relay"), contextlib.suppress(OSError):
-        return urllib.request.build_opener(urllib.request.ProxyHandler({})).open("http://127.0.0.1:9478/metrics").read().decode()
+        connection = http.client.HTTPConnection("127.0.0.1", 9478, timeout=10)
+        connection.request("GET", f"/{path}")
+        return connection.getresponse().read().decode()
     return ""
 
 
@@ -159,7 +161,7 @@ def _():
 def _():
     for name, encoding in ("own", "utf-8-sig"), ("filed", "utf-16"):
         (FOLDER / name).touch(0o600)
-        (FOLDER / name).write_text(f"{secret(name)} \r\n\r\n{secret(name + '2')}", encoding)
+        (FOLDER / name).write_text(f"{secret(name)} \xa0\r\n\r\n{secret(name + '2')}", encoding)
     lines = f"secret-file = {FOLDER}/own", "tenant = filed secret-file=filed"
     assert "LoadCredential" in reload(*lines, code=1)
     restart()
@@ -170,8 +172,14 @@ def _():
     (FOLDER / "filed").write_text(secret("next"))
     reload(*lines)
     expect("codes", [client_of(name).allocate().code for name in ("filed", "next")], [401, 0])
+    for text in '"quoted"', "one # new", "secret=one", "# comment\none":
+        (FOLDER / "filed").write_text(text)
+        assert "the secret alone" in reload(*lines, code=1)
     (FOLDER / "own").chmod(0o644)
     assert "everybody may read" in reload(*lines, code=1)
+    CONFIG.write_text(re.sub(r"(?m)^secret = .*", "", CONFIG.read_text()))
+    restart()
+    wait_for(lambda: "no secret-file" in metrics("ready"), 20, lambda: metrics("ready"))
 
 
 @check("relayctl makes a tenant's credential, and shows its secret nowhere")

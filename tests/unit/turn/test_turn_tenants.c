@@ -32,6 +32,7 @@ static void a_tenant_as_people_write_it(void **state)
 		"acme.org", {"two words", "YQ=="}, "/a b", 2, 3, 400000000000};
 	const struct config_tenant *tenant = config_tenant_find(config, "Acme.ORG", 8);
 	assert_non_null(tenant);
+	assert_int_equal(config->notes.count, 0);
 	assert_memory_equal(tenant, &wanted, offsetof(struct config_tenant, quota));
 	assert_int_equal(tenant->quota, wanted.quota);
 	assert_int_equal(tenant->bandwidth, wanted.bandwidth);
@@ -52,6 +53,8 @@ static void mistakes_name_their_cause_and_no_secret(void **state)
 		{"tenant = a secret= quota=1", "option 1"},
 		{"tenant = a secret=hush hush", "option 2"},
 		{"tenant = a secret=\"\"", "empty"},
+		{"tenant = a secret=/etc/hush", "like a path"},
+		{"tenant = a secret=hush,quota=1", "comma"},
 		{"tenant = a quota=1", "no secret"},
 		{"tenant = a secret=hush quota=1 quota=2", "twice"},
 		{"tenant = a secret=hush secret=b secret=c", "at most 2"},
