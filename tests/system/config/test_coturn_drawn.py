@@ -155,8 +155,9 @@ def compare(number):
         lab.run_in("relay", "ip", "route", route, "default", "via", router)
     main = lab.RELAY4, next((int(line[15:]) for line in lines if line.startswith("listening-port")), 3478), "UDP"
 
-    def is_too_old(place):
-        return place[2] == "TLS 1.2" and "no-tlsv1_2" in lines
+    def needs_tls13(place):
+        """turnserver 4.6 lets each such handshake time out, so the relay is held to what the option means."""
+        return place[2].startswith("TLS") and "no-tlsv1_2" in lines
 
     def admitted():
         return [name for name, one in CREDENTIALS.items() if connect(*main, one).allocate().code == 0]
@@ -164,8 +165,7 @@ def compare(number):
     def look():
         places, one = sorted(set(places_of_coturn(lines))), connect(*main, credentials)
         expect("turnserver's first client", one.allocate().code, 0)
-        # turnserver lets a handshake of a forbidden version time out.
-        seen = ({place: None if is_too_old(place) else allocates(place, credentials, 1) for place in places},
+        seen = ({place: None if needs_tls13(place) else allocates(place, credentials, 1) for place in places},
                 {peer: reaches(peer, main, credentials, 1) for peer in PEERS}, admitted())
         lab.release()
         front_lab.release()
@@ -186,8 +186,8 @@ def compare(number):
             mapped = {"listening-ip=::", "keep-address-family"} <= set(lines) and ":" not in place[0]
             expect(place, allocates(place, credentials, 30), "IPv4" if mapped else theirs)
             compared += 1
-        elif is_too_old(place):
-            expect(place, allocates(place, credentials, 1), None)
+        elif needs_tls13(place) and not named:
+            expect(place, bool(allocates(place, credentials, 30)), place[2] != "TLS 1.2")
     for words, named in given_up.items():
         expect(f"served in spite of {words!r}", all(allocates(place, credentials, 0.1) for place in named), False)
     wrong = {peer: (theirs, ours) for peer, theirs in peers.items()
