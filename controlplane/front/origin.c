@@ -7,8 +7,8 @@
 #include "controlplane/front/private.h"
 
 #include "controlplane/front/proxy_header.h"
+#include "lib/net/special_ranges.h"
 
-#include <netinet/in.h>
 #include <sodium.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
@@ -21,12 +21,6 @@ static bool is_proxy(const struct front_settings *settings, const struct net_add
 		if (net_prefix_contains(&settings->proxies[i], address))
 			return true;
 	return false;
-}
-
-static bool is_loopback(const struct net_address *address)
-{
-	return address->family == NET_IPV4 ? address->bytes[0] == IN_LOOPBACKNET
-					   : memcmp(address->bytes, &in6addr_loopback, 16) == 0;
 }
 
 // Returns the address for a client on loopback, because the dataplane drops loopback sources:
@@ -54,8 +48,11 @@ static bool choose_listen(const struct front_settings *settings, struct client *
 static void admit(struct front *front, struct client *client, const struct net_address *dialled)
 {
 	const struct front_settings *settings = &front->desk.settings;
-	if (is_loopback(&client->address))
+	if (special_range_loopback(&client->address)) {
+		// The client keeps its family if the relay listens on that.
+		choose_listen(settings, client, dialled);
 		client->address = placeholder(settings->listen[client->listen].family);
+	}
 	if (choose_listen(settings, client, dialled)) {
 		threads_give(front, client);
 	} else {
