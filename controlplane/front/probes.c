@@ -111,6 +111,8 @@ static void receive_own(struct probes *probes, unsigned client)
 		(length = recv(probes->own[client], bytes, sizeof(bytes), MSG_DONTWAIT)) > 0;
 		i++)
 		probe_take(&probes->self, client, bytes, (size_t)length, now_us());
+	// The relay tells its external address, which may change while the allocation lives.
+	probes->self.clients[client].relayed.address = probes->at.address;
 }
 
 // ---- others ----

@@ -96,6 +96,8 @@ def _():
 
 @check("a change is followed by itself, while the file has a mistake and a call goes on")
 def _():
+    run("lab_stop front; lab_front_start")  # its probe now learns the first address
+    wait_for_ready("code 200")
     one, peer, text = client(), lab.udp("peer", lab.PEER4), CONFIG.read_text()
     expect("ChannelBind", one.bind(0x4000, lab.endpoint(peer)).code, 0)
     CONFIG.write_text(text + "half a line")
@@ -107,6 +109,8 @@ def _():
     expect_call("11.9.0.10")
     one.send_channel(0x4000, b"still here")
     expect("at the peer", lab.receive(peer, 10)[0], b"still here")
+    sent = lab.status()["to_clients"]["packets"]
+    lab.wait_for(lambda: lab.status()["to_clients"]["packets"] >= sent + 5, 5, "the relay's probe to go on")
 
 
 @check("the address stays through a failed look-up, a restart, a loopback answer and a second record")
