@@ -203,8 +203,9 @@ static void take_proxy(const struct coturn_file *file, const struct net_address 
 		return;
 	take_tcp(&ports, loopback, out, warnings);
 	draft_add(out, 0, "front", "proxy", NULL, "127.0.0.0/8 ::1");
-	status_warn(warnings, COTURN_UNSERVED "clients of a proxy that does not connect over "
-					      "loopback: add its address to [front] proxy");
+	status_warn(warnings, COTURN_UNSERVED "clients of a proxy that does not connect to "
+					      "[front] listen by loopback: change that line, or "
+					      "add its address to [front] proxy");
 }
 
 void coturn_import_ports(const struct coturn_file *file, struct coturn_addresses *addresses,

@@ -188,6 +188,11 @@ static int translate(struct import *import, const char *path)
 	const int rc = draft_sift(&lines, tell_refused, import, &config, error);
 	config_free(config);
 	coturn_unserved_features(file, &setup->warnings);
+	if (draft_has(&setup->kept, "turn", "tenant") ||
+		draft_has(&setup->kept, "turn", "secret-file"))
+		status_warn(&setup->warnings, COTURN_UNSERVED
+			"clients of [turn] tenant and secret-file in the replaced file: copy those "
+			"lines from its .old copy, which the next import overwrites");
 	for (size_t i = 0; i < sizeof(replaced) / sizeof(*replaced); i++)
 		draft_remove(&setup->kept, replaced[i], NULL);
 	draft_take(&setup->kept, &lines);

@@ -30,7 +30,7 @@ enum {
 // Takes an address or a host name. Without a family, a name stands for IPv4.
 static bool take_external(struct setup *setup, const char *text, enum net_family family)
 {
-	struct net_address address = {.family = family};
+	struct net_address address = {.family = (uint8_t)family};
 
 	if (!config_is_host_name(text) && net_address_parse(text, &address) < 0)
 		return false;

@@ -352,7 +352,8 @@ static const struct config_key keys[] = {
 			"A name without `LISTEN` stands for IPv4, if the relay listens on that. "
 			"While a look-up fails, the relay keeps the last address and warns. If the "
 			"name has several addresses, the relay keeps the one in use. With a name, "
-			"`[peers]` knows the relay by its `listen` address alone.",
+			"`[peers]` knows the relay by its `listen` address alone. Calls through "
+			"the earlier address need an ICE restart after a change.",
 	},
 	{
 		.name = "port",
