@@ -116,10 +116,11 @@ grep -q '^VmLck:.*[1-9]' "/proc/$CONTROL/status" || grep -q __asan_init "$BIN/re
 for descriptor in "/proc/$CONTROL/fd"/*; do
 	case $(readlink "$descriptor") in
 	/*/control.log | socket:* | pipe:* | anon_inode:* | /dev/*) ;;
+	*/run/external) [ -z "$(tr -d "\\0" <"$descriptor")" ] || fail "external holds something without a host name" ;;
 	*) fail "open: $(readlink "$descriptor")" ;;
 	esac
 done
-echo "ok: one capability, no dumps, no swap, no files"
+echo "ok: two capabilities, no dumps, no swap, no file with contents"
 
 kill -HUP "$CONTROL"
 until_true "SIGHUP takes the configuration over" grep -q "configuration reloaded; nothing changed" "$DIR/control.log"
