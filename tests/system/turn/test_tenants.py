@@ -86,7 +86,7 @@ class Call:
 
     def is_cached(self):
         before = told("stats")["system"]["events"].get("steer_cached", 0)
-        self.exchange()
+        self.exchange(100, 100)  # the cache leaves very short frames to the worker
         return told("stats")["system"]["events"].get("steer_cached", 0) > before
 
     def check_limit(self, least=4):
