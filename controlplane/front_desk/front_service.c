@@ -238,6 +238,11 @@ static int prepare(void *self, char error[SERVICE_ERROR_SIZE])
 	if (!next->front.enabled)
 		return 0;
 	if (read_certificates(desk, &desk->next, trouble) == 0) {
+		if (renewal_reload(&desk->certificates, &desk->next, desk->context->remarks) < 0) {
+			certificates_clear(&desk->next);
+			snprintf(error, SERVICE_ERROR_SIZE, "[front] certificate: out of memory");
+			return -ENOMEM;
+		}
 		// Switched off, the front had none.
 		if (desk->enabled && !certificates_equal(&desk->next, &desk->certificates))
 			desk->context->renewed_key = config_key_find("front", "certificate");

@@ -4,6 +4,7 @@
 
 #include <sodium.h>
 
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
@@ -34,6 +35,21 @@ static unsigned grade(const struct certificate *certificate, uint64_t now_s)
 	if (now_s < certificate->facts.begins_s || now_s >= certificate->facts.expires_s)
 		return 0;
 	return certificate->faults ? 1 : 2;
+}
+
+// Returns true if `next` is no worse than `old`, and notes a name that it has lost.
+static bool may_replace(const struct certificate *old, struct certificate *next, uint64_t now_s,
+	char trouble[static CERTIFICATES_TEXT_SIZE])
+{
+	if (grade(next, now_s) >= grade(old, now_s)) {
+		certificate_compare_names(old, next);
+		return true;
+	}
+	const struct config_certificate paths = next->paths; // a copy, for -Wrestrict
+	snprintf(trouble, CERTIFICATES_TEXT_SIZE,
+		"clients would refuse the new %s: \"relayctl reload --check\" says why",
+		paths.chain);
+	return false;
 }
 
 // Returns the index in the list where a line's certificate is, or belongs.
@@ -71,12 +87,9 @@ static bool judge(struct renewal_files *files, const struct config_certificate *
 		certificate_check(paths->chain, paths->key, next, trouble) < 0)
 		return false;
 	certificates_review(next, 1);
-	if (!old || grade(next, now_s) >= grade(old, now_s))
+	if (!old || may_replace(old, next, now_s, trouble))
 		return true;
 	files->judge_s = next->facts.begins_s > now_s ? next->facts.begins_s : old->facts.expires_s;
-	snprintf(trouble, CERTIFICATES_TEXT_SIZE,
-		"clients would refuse the new %.250s: \"relayctl reload --check\" says why",
-		paths->chain);
 	return false;
 }
 
@@ -111,4 +124,38 @@ bool renewal_look(struct renewal *renewal, const struct config *config, uint64_t
 		changed |= look_at(
 			&renewal->files[line], &config->front.certificates[line], line, served);
 	return changed;
+}
+
+// Returns the certificate that came from these files, or NULL. A reload may have moved its line.
+static const struct certificate *find_by_paths(
+	const struct certificates *served, const struct config_certificate *paths)
+{
+	for (unsigned i = 0; i < served->count; i++)
+		if (served->list[i].line != CERTIFICATE_OWN &&
+			strcmp(served->list[i].paths.chain, paths->chain) == 0 &&
+			strcmp(served->list[i].paths.key, paths->key) == 0)
+			return &served->list[i];
+	return NULL;
+}
+
+int renewal_reload(
+	const struct certificates *served, struct certificates *next, struct warnings *remarks)
+{
+	const uint64_t now_s = (uint64_t)time(NULL);
+	for (unsigned i = 0; i < next->count; i++) {
+		struct certificate *read = &next->list[i], kept;
+		const struct certificate *old = find_by_paths(served, &read->paths);
+		if (!old || certificate_equal(old, read))
+			continue;
+		if (certificate_copy(old, &kept) < 0)
+			return -ENOMEM;
+		kept.line = read->line;
+		certificates_review(&kept, 1); // the trust store may have changed
+		if (!may_replace(&kept, read, now_s, next->troubles[read->line])) {
+			certificate_warn(read, now_s, remarks);
+			install(next, &kept);
+		}
+		certificate_clear(&kept);
+	}
+	return 0;
 }

@@ -18,3 +18,8 @@ struct renewal {
 // `served`, or notes there why not. Returns true if a certificate has changed. now_ms: monotonic.
 bool renewal_look(struct renewal *renewal, const struct config *config, uint64_t now_ms,
 	struct certificates *served);
+
+// Applies the same rule to the certificates that a reload has read. If unchanged paths hold a worse
+// one, puts a copy of the served one into `next`, and the reasons into `remarks`. 0 or -ENOMEM.
+int renewal_reload(
+	const struct certificates *served, struct certificates *next, struct warnings *remarks);

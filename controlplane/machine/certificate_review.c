@@ -23,7 +23,7 @@ enum {
 	LIFETIME_MAX_S = 825 * DAY_S,
 	RSA_BITS_MIN = 2048,
 	TIME_SIZE = 32,
-	NAME_SIZE = 256,
+	NAME_SIZE = CERTIFICATE_NAME_SIZE,
 };
 
 enum fault {
@@ -87,6 +87,14 @@ static size_t find_name(gnutls_x509_crt_t leaf, int wanted, char name[static NAM
 	return 0;
 }
 
+// Cleans a name for the log and the metrics, because the file's owner may be another user.
+static void make_printable(char *name)
+{
+	for (char *c = name; *c; c++)
+		if (*c < ' ' || *c > '~')
+			*c = '?';
+}
+
 // Names the certificate by its DNS name, else by its common name, else by its address.
 static void review_names(struct certificate *certificate, gnutls_x509_crt_t leaf)
 {
@@ -102,10 +110,7 @@ static void review_names(struct certificate *certificate, gnutls_x509_crt_t leaf
 				sizeof(name));
 	}
 	snprintf(certificate->facts.name, sizeof(certificate->facts.name), "%.63s", name);
-	// The file's owner may be another user, and the name goes to the log and the metrics.
-	for (char *c = certificate->facts.name; *c; c++)
-		if (*c < ' ' || *c > '~')
-			*c = '?';
+	make_printable(certificate->facts.name);
 	note(certificate, FAULT_NO_NAME, !has_dns_name && address_size == 0);
 }
 
@@ -236,6 +241,50 @@ void certificates_review(struct certificate *list, unsigned count)
 		gnutls_x509_trust_list_deinit(trust, 1);
 }
 
+// ---- names after a renewal ----
+
+// Returns the first certificate of the chain, or NULL.
+static gnutls_x509_crt_t import_leaf(const struct certificate *certificate)
+{
+	const gnutls_datum_t pem = {
+		(void *)certificate->chain, (unsigned)certificate->chain_length};
+	gnutls_x509_crt_t leaf;
+	if (gnutls_x509_crt_init(&leaf) != 0)
+		return NULL;
+	if (gnutls_x509_crt_import(leaf, &pem, GNUTLS_X509_FMT_PEM) == 0)
+		return leaf;
+	gnutls_x509_crt_deinit(leaf);
+	return NULL;
+}
+
+static void check_name(struct certificate *next, gnutls_x509_crt_t leaf, const char *name)
+{
+	if (name[0] && !next->lost_name[0] && !gnutls_x509_crt_check_hostname(leaf, name))
+		snprintf(next->lost_name, sizeof(next->lost_name), "%s", name);
+}
+
+void certificate_compare_names(const struct certificate *old, struct certificate *next)
+{
+	gnutls_x509_crt_t before = import_leaf(old), leaf = import_leaf(next);
+	int type = before && leaf ? 0 : -1;
+	if (leaf)
+		check_name(next, leaf, old->lost_name);
+	for (unsigned i = 0; type >= 0 || type == GNUTLS_E_SHORT_MEMORY_BUFFER; i++) {
+		char name[NAME_SIZE], text[INET6_ADDRSTRLEN];
+		size_t size = sizeof(name);
+		type = gnutls_x509_crt_get_subject_alt_name(before, i, name, &size, NULL);
+		if (type == GNUTLS_SAN_DNSNAME && gnutls_x509_crt_check_hostname(before, name))
+			check_name(next, leaf, name);
+		else if (type == GNUTLS_SAN_IPADDRESS && (size == 4 || size == 16))
+			check_name(next, leaf,
+				inet_ntop(
+					size == 4 ? AF_INET : AF_INET6, name, text, sizeof(text)));
+	}
+	make_printable(next->lost_name);
+	gnutls_x509_crt_deinit(before);
+	gnutls_x509_crt_deinit(leaf);
+}
+
 // ---- warnings ----
 
 static void warn_of_time(
@@ -272,6 +321,12 @@ void certificate_warn(
 	if (certificate->line == CERTIFICATE_OWN)
 		return;
 	warn_of_time(certificate, now_s, warnings);
+	if (certificate->lost_name[0])
+		status_warn(warnings,
+			"the renewed certificate for %s is not valid for %.100s, as the earlier "
+			"one was: get one with that name, or run \"relayctl reload\" if no client "
+			"needs it there",
+			certificate->facts.name, certificate->lost_name);
 	for (unsigned fault = 0; fault < FAULT_COUNT; fault++)
 		if (certificate->faults & 1u << fault)
 			status_warn(warnings, "the certificate for %s %s", certificate->facts.name,

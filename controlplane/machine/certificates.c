@@ -72,6 +72,22 @@ void certificates_clear(struct certificates *certificates)
 		certificate_clear(&certificates->list[--certificates->count]);
 }
 
+int certificate_copy(const struct certificate *from, struct certificate *out)
+{
+	*out = (struct certificate){.chain = malloc(from->chain_length),
+		.key = malloc(from->key_length),
+		.chain_length = from->chain_length,
+		.key_length = from->key_length,
+		.paths = from->paths};
+	if (!out->chain || !out->key) {
+		certificate_clear(out);
+		return -ENOMEM;
+	}
+	memcpy(out->chain, from->chain, from->chain_length);
+	memcpy(out->key, from->key, from->key_length);
+	return 0;
+}
+
 static bool texts_equal(const char *a, size_t a_length, const char *b, size_t b_length)
 {
 	return a_length == b_length && sodium_memcmp(a, b, a_length) == 0;
@@ -105,10 +121,9 @@ static bool belong_together(const struct certificate *c)
 	return result >= 0;
 }
 
-static bool has_password(const struct certificate *c)
+static bool has_word(const char *text, size_t length, const char *word)
 {
-	static const char word[] = "ENCRYPTED";
-	return c->key && memmem(c->key, c->key_length, word, strlen(word)) != NULL;
+	return text && memmem(text, length, word, strlen(word)) != NULL;
 }
 
 // The place in the chain, from 1, of the certificate that the key belongs to. 0: none; -1: the
@@ -150,12 +165,22 @@ static int refuse(const char *chain, const char *key, const struct certificate *
 {
 	const int place = place_of_key(c);
 
+	if (place == -1 && has_word(c->chain, c->chain_length, "PRIVATE KEY-----") &&
+		!has_word(c->chain, c->chain_length, "CERTIFICATE-----"))
+		return fail(trouble, -EKEYREJECTED,
+			"%s holds a key and no certificate; name the chain first, then the key",
+			chain);
+	if (place == -2 && has_word(c->key, c->key_length, "CERTIFICATE-----") &&
+		!has_word(c->key, c->key_length, "PRIVATE KEY-----"))
+		return fail(trouble, -EKEYREJECTED,
+			"%s holds a certificate and no key; name the chain first, then the key",
+			key);
 	if (place == -1)
 		return fail(trouble, -EKEYREJECTED,
 			"%s has no certificate in PEM; \"openssl x509 -inform der\" turns DER into "
 			"it",
 			chain);
-	if (place == -2 && has_password(c))
+	if (place == -2 && has_word(c->key, c->key_length, "ENCRYPTED"))
 		return fail(trouble, -EKEYREJECTED,
 			"the key %s has a password; \"openssl pkey\" takes it off", key);
 	if (place == -2)
@@ -184,6 +209,8 @@ int certificate_load(const char *chain, const char *key, struct certificate *out
 {
 	const char *file = chain;
 	*out = (struct certificate){0};
+	snprintf(out->paths.chain, sizeof(out->paths.chain), "%s", chain);
+	snprintf(out->paths.key, sizeof(out->paths.key), "%s", key);
 	int result = read_file(file, &out->chain, &out->chain_length);
 	if (result == 0) {
 		file = key;

@@ -11,6 +11,7 @@
 
 enum {
 	CERTIFICATES_TEXT_SIZE = 384,
+	CERTIFICATE_NAME_SIZE = 256,
 	CERTIFICATE_FILE_MAX = 24 * 1024,
 	CERTIFICATE_OWN = CONFIG_CERTIFICATES_MAX,
 };
@@ -20,6 +21,9 @@ struct certificate {
 	char *chain, *key;
 	size_t chain_length, key_length;
 	unsigned line; // index in [front] certificate; CERTIFICATE_OWN: the relay made it
+	struct config_certificate paths;
+	char lost_name[CERTIFICATE_NAME_SIZE]; // only an earlier one in these files had it; or
+					       // empty
 	// certificates_review fills in the rest. The times hold for the chain as a whole.
 	struct service_certificate facts;
 	bool issuer_ends_first; // an intermediate expires before the server's certificate
@@ -49,6 +53,8 @@ int certificates_read(const struct config *config, struct certificates *out,
 // Return true if both have the same chains and keys in the same order.
 bool certificate_equal(const struct certificate *a, const struct certificate *b);
 bool certificates_equal(const struct certificates *a, const struct certificates *b);
+// Copies the chain, the key and their paths, but not the review. Returns 0 or -ENOMEM.
+int certificate_copy(const struct certificate *from, struct certificate *out);
 // Both wipe and free.
 void certificate_clear(struct certificate *certificate);
 void certificates_clear(struct certificates *certificates);
@@ -58,6 +64,8 @@ void certificates_clear(struct certificates *certificates);
 // Finds the name, times and faults of each. Reads the machine's trusted authorities, or those of
 // the file $SSL_CERT_FILE.
 void certificates_review(struct certificate *list, unsigned count);
+// Sets next->lost_name if `next` is not valid for a name that `old` has, or has lost.
+void certificate_compare_names(const struct certificate *old, struct certificate *next);
 // Warns of each reason for which clients refuse a configured certificate, or soon will. now_s: UNIX
 // time.
 void certificate_warn(

@@ -69,6 +69,8 @@ def write(number, certificate):
 
 
 def use(*certificates):
+    """Configures them afresh, so they are no renewal of the last ones."""
+    front_lab.configure(FRONT)
     return front_lab.configure("\n".join([FRONT, *(write(*pair) for pair in enumerate(certificates))])).stdout
 
 
@@ -148,7 +150,33 @@ def _():
     expect("warnings", warnings(), [])
 
 
-@check("a reload takes a worse certificate, but no pair that does not match")
+@check("a reload keeps the earlier certificate, too, until the worse one has other paths")
+def _():
+    use(good := Certificate(ISSUER, "relay.lab"))
+    line = write(0, expired := Certificate(ISSUER, "relay.lab", days=(-9, -1)))
+    assert "has expired" in lab.relayctl("reload", "--check").stdout
+    said = front_lab.configure(f"{FRONT}\n{write(1, first := Certificate(ISSUER, 'first.lab'))}\n{line}").stdout
+    wait_until_shown(None, first)
+    expect(said, (shown("relay.lab") == good.der, "stays in use" in said, "stays in use" in warnings()[0]), (True,) * 3)
+    front_lab.configure(f"{FRONT}\n{write(2, expired)}")
+    wait_until_shown("relay.lab", expired)
+
+
+@check("a renewal that loses a name or an address draws a warning until the next reload")
+def _():
+    def lost():
+        return re.findall("is not valid for (.*?),", str(warnings()))
+    use(Certificate(ISSUER, "x.a.lab", "*.b.lab", "old.lab", lab.RELAY4))
+    write(0, fewer := Certificate(ISSUER, "*.a.lab", "*.b.lab", lab.RELAY4))
+    wait_until_shown(None, fewer)
+    expect("by itself", lost(), ["old.lab"])
+    write(0, Certificate(ISSUER, "*.a.lab", "*.b.lab", "old.lab"))
+    for wanted in [lab.RELAY4], []:
+        lab.relayctl("reload")
+        expect("by a reload", lost(), wanted)
+
+
+@check("a reload takes an expired certificate in a new line, but no pair that does not match")
 def _():
     use(Certificate(ISSUER, "relay.lab"))
     expect("a reload without a change", lab.relayctl("reload").stdout, "nothing changed\n")

@@ -143,7 +143,8 @@ static void test_a_pair_that_cannot_serve_is_explained(void **state)
 	assert_says(trouble("chain.pem", "locked.key"), "locked.key has a password");
 	assert_says(trouble("chain.pem", "key.der"), "key.der has no key in PEM");
 	assert_says(trouble("one.der", "relay.key"), "one.der has no certificate in PEM");
-	assert_says(trouble("relay.key", "chain.pem"), "relay.key has no certificate in PEM");
+	assert_says(trouble("relay.key", "chain.pem"), "name the chain first, then the key");
+	assert_says(trouble("chain.pem", "chain.pem"), "holds a certificate and no key");
 	write_certificate("alone.pem", 0, GNUTLS_X509_FMT_PEM);
 	assert_says(trouble("alone.pem", "other.key"), "other.key does not belong to");
 	assert_says(trouble("alone.pem", "other.key"), "name the key that");
