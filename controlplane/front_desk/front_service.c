@@ -304,9 +304,17 @@ static void lines(const void *self, struct admin_reply *reply)
 			reply, "certificate", "self-signed; browsers need [front] certificate");
 }
 
-static void warn_port(const char *key, unsigned number, int error, struct warnings *warnings)
+static void warn_port(const struct config *config, const char *key, unsigned number, int error,
+	struct warnings *warnings)
 {
-	if (error == EADDRINUSE)
+	const bool is_metrics = number == config->front.metrics.port;
+	const bool is_services = config->services.enabled && number == config->services.listen.port;
+	if (error == EADDRINUSE && (is_metrics || is_services))
+		status_tell(warnings, LOG_ERR,
+			"relay-front cannot listen on TCP port %u of [front] %s, which %s has, "
+			"too: change one of them",
+			number, key, is_metrics ? "[front] metrics" : "[services] listen");
+	else if (error == EADDRINUSE)
 		status_tell(warnings, LOG_ERR,
 			"relay-front cannot listen on TCP port %u, because another program does: "
 			"\"ss -Hltnp sport = :%u\" names it; stop it, or take the port out of "
@@ -389,11 +397,12 @@ static void warn(const void *self, struct warnings *warnings)
 			"\"systemctl reload relay-front\" corrects that, and ends no connection",
 			report->threads, threads);
 	for (unsigned i = 0; i < FRONT_PORTS_MAX; i++)
-		warn_port("port", desk->context->config->front.ports[i], report->port_errors[i],
-			warnings);
+		warn_port(desk->context->config, "port", desk->context->config->front.ports[i],
+			report->port_errors[i], warnings);
 	for (unsigned i = 0; i < FRONT_EXTRA_MAX; i++)
-		warn_port("listen", desk->context->config->front.listen[i].port,
-			report->extra_errors[i], warnings);
+		warn_port(desk->context->config, "listen",
+			desk->context->config->front.listen[i].port, report->extra_errors[i],
+			warnings);
 }
 
 static uint64_t tick(void *self)

@@ -140,9 +140,56 @@ static void check_turn(struct config_parser *parser)
 			realm, CONFIG_REALM_CHALLENGED_MAX);
 }
 
+// Tells if `a` is 0.0.0.0 or ::, and so takes the port of another listener `b`.
+static bool covers(const struct net_endpoint *a, const struct net_endpoint *b)
+{
+	const struct net_endpoint all = {.address.family = b->address.family, .port = b->port};
+
+	return net_endpoint_equal(a, &all) && !net_endpoint_equal(a, b);
+}
+
+static bool overlap(const struct net_endpoint *a, const struct net_endpoint *b)
+{
+	return net_endpoint_equal(a, b) || covers(a, b) || covers(b, a);
+}
+
+// Returns the key whose TCP listener cannot be open beside this one of [front] listen, or NULL.
+// relay-front opens a repeated endpoint of [front] port only once.
+static const char *find_clash(const struct config *config, const struct net_endpoint *at)
+{
+	for (unsigned a = 0; a < config->address.listen_count; a++)
+		for (unsigned p = 0; p < CONFIG_FRONT_PORTS_MAX; p++) {
+			const struct net_endpoint other = {.address = config->address.listen[a],
+				.port = (uint16_t)config->front.ports[p]};
+			if (covers(at, &other))
+				return "[front] port";
+		}
+	for (unsigned i = 0; i < config->front.listen_count; i++)
+		if (covers(at, &config->front.listen[i]))
+			return "another line of [front] listen";
+	if (config->services.enabled && overlap(at, &config->services.listen))
+		return "[services] listen";
+	return overlap(at, &config->front.metrics) ? "[front] metrics" : NULL;
+}
+
+static void check_front(struct config_parser *parser)
+{
+	const struct config *config = parser->config;
+
+	for (unsigned i = 0; i < config->front.listen_count; i++) {
+		const char *other = find_clash(config, &config->front.listen[i]);
+		if (other != NULL)
+			config_fail_key(parser, CONFIG_KEY(front.listen),
+				"%s has TCP port %u, too; expected another port, or addresses that "
+				"do not overlap",
+				other, config->front.listen[i].port);
+	}
+}
+
 void config_check(struct config_parser *parser)
 {
 	check_dataplane(parser);
 	check_address(parser);
 	check_turn(parser);
+	check_front(parser);
 }
