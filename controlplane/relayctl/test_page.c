@@ -62,7 +62,11 @@ static void write_host(const struct config *config, char host[static TEST_PAGE_H
 
 static unsigned tls_port(const struct config *config)
 {
-	return has_port(config, HTTPS_PORT) ? HTTPS_PORT : config->front.ports[0];
+	if (config->front.public_port != 0)
+		return config->front.public_port;
+	return config->front.proxy_count > 0 || has_port(config, HTTPS_PORT)
+		       ? HTTPS_PORT
+		       : config->front.ports[0];
 }
 
 void test_page_turns_url(const struct config *config, char url[static TEST_PAGE_URL_SIZE])

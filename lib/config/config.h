@@ -296,7 +296,8 @@ struct config {
 		unsigned listen_count;
 		struct net_prefix proxies[CONFIG_FRONT_PROXIES_MAX]; // these send a PROXY header
 		unsigned proxy_count;
-		unsigned tls13_only; // 0 or 1
+		unsigned tls13_only;  // 0 or 1
+		unsigned public_port; // 0: not given
 	} front;
 	// relay-services.
 	struct {

@@ -221,6 +221,15 @@ static const struct config_key keys[] = {
 			"every port. The relay accepts a header from no other address.",
 	},
 	{
+		.name = "public-port",
+		CONFIG_NUMBER(front.public_port, 1, 65535),
+		.without = "443 or the first port",
+		.example = "443",
+		.help = "The port that clients dial for TLS, at a proxy or a port forwarding. Only "
+			"`relayctl credential` uses it.\n\n"
+			"Without this key it prints 443 if `proxy` is set or `port` has 443.",
+	},
+	{
 		.name = "min-tls-version",
 		CONFIG_CHOICE(front.tls13_only, tls_versions),
 		.usual = "1.2",

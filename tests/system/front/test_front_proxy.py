@@ -22,7 +22,8 @@ from lab import check, expect, wait_for
 from turn_client import BINDING, build, parse
 
 FRONT = "enabled = yes\nthreads = 3\nprefix-connections = 5\nlisten = 127.0.0.1:5555\nproxy = 127.0.0.1, 11.0.0.4"
-lab.enter(listen="v4", second=1, front_lines=FRONT, turn_lines="prefix-quota = 2", guard_lines="block = 12.9.0.0/16")
+lab.enter(listen="v4", second=1, auth="static rest", front_lines=FRONT, turn_lines="prefix-quota = 2",
+          guard_lines="block = 12.9.0.0/16")
 if lab.coturn():
     lab.skip("relay-front is not coturn's")
 NETWORKS = ((f"12.0.{number}.1", 40000) for number in itertools.count())
@@ -103,6 +104,7 @@ def _():
     expect("the first", first.allocate().code, 0)
     expect("the next two", [proxied(header).refresh(0).code for _ in range(2)], [437, 437])
     expect("the fourth", mapped(header), None)
+    warned("same address and port")
     expect("the first, afterwards", first.refresh().code, 0)
 
 
@@ -124,6 +126,7 @@ def _():
     counted("refused_family", 1)
     warned("no valid PROXY header")
     warned("address family")
+    warned("an address that may not")
 
 
 @check("a reload changes proxies and listeners, names a busy port, and ends no connection")
@@ -136,6 +139,15 @@ def _():
     wait_for(lambda: mapped(V2, "127.0.0.2", ("127.0.0.1", 5556)), 10, "the new listener")
     expect("the former proxy", mapped(V2), None)
     expect("Refresh", client.refresh().code, 0)
+
+
+@check("relayctl credential prints the proxy's port")
+def _():
+    for lines, port in ("", 5349), ("proxy = 127.0.0.1", 443), ("proxy = 127.0.0.1\npublic-port = 8443", 8443):
+        front_lab.configure(f"enabled = yes\nport = 5349\n{lines}")
+        answer = json.loads(lab.relayctl("-j", "credential", "anna", "--file", lab.LAB_CONFIG).stdout)
+        expect(lines, (answer["urls"][-1], answer["test_page"].split("/")[2]),
+               (f"turns:{lab.RELAY4}:{port}?transport=tcp", f"{lab.RELAY4}:{port}".removesuffix(":443")))
 
 
 lab.run_checks()

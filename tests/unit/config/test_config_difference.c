@@ -106,6 +106,7 @@ static const struct change {
 	{"front", "prefix-connections", "7", "8", 0},
 	{"front", "listen", "127.0.0.1:1", "127.0.0.1:2", 0},
 	{"front", "proxy", "10.0.0.0/8", "10.0.0.0/9", 0},
+	{"front", "public-port", "443", "8443", 0},
 	{"front", "min-tls-version", "1.2", "TLSv1.3", 0},
 	{"front", "linger", "7", "8", 0},
 	{"front", "threads", "7", "8", CONFIG_RESTART_FRONT},

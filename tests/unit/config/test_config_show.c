@@ -41,6 +41,7 @@ static const char everything[] =
 	"[front]\nenabled = yes\nport = 8443 5349\ncertificate = /a.pem /a.key\n"
 	"metrics = [2001:db8::1]:76\nconnections = 74\nprefix-connections = 75\nlinger = 77\n"
 	"threads = 5\nlisten = [::1]:78\nproxy = ::1, 10.0.0.0/8\nmin-tls-version = 1.3\n"
+	"public-port = 79\n"
 	"[services]\nenabled = yes\nlisten = [::1]:76\nsource-mib = 77\n"
 	"[store]\nfolder = /srv/letters\nreserve = 78\nblobs = 81\n"
 	"[letters]\ndays = 9\ncount = 79\nkib = 80\n" SECRETS;
