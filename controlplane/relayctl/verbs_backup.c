@@ -194,10 +194,21 @@ static void remove_all(const struct backup *backup)
 		rmdir(backup->path);
 }
 
-static void remind_of_secret(const char *file)
+static void remind_of_secret(const char *verb, const char *file)
 {
 	if (file[0] != 0)
-		printf("Keep this secret-file yourself: %s\n", file);
+		printf("%s this secret-file yourself: %s\n", verb, file);
+}
+
+// Lists the secret files that the configuration names, which no backup holds.
+static void remind_of_files(const char *verb, const struct config *config)
+{
+	remind_of_secret(verb, config->turn.secret_file);
+	for (unsigned i = 0; i < config->turn.tenant_count; i++)
+		remind_of_secret(verb, config->turn.tenants[i].secret_file);
+	for (unsigned i = 0; i < config->front.certificate_count; i++)
+		printf("%s this certificate yourself: %s, %s\n", verb,
+			config->front.certificates[i].chain, config->front.certificates[i].key);
 }
 
 static int tell_backup(const struct backup *backup, bool json)
@@ -213,13 +224,7 @@ static int tell_backup(const struct backup *backup, bool json)
 	     "It has no letters, files and prekeys of people who are away, because a copy of their "
 	     "keys\n"
 	     "would also open what has expired. Use RAID if they must survive a dead disk.");
-	remind_of_secret(backup->config->turn.secret_file);
-	for (unsigned i = 0; i < backup->config->turn.tenant_count; i++)
-		remind_of_secret(backup->config->turn.tenants[i].secret_file);
-	for (unsigned i = 0; i < backup->config->front.certificate_count; i++)
-		printf("Keep this certificate yourself: %s, %s\n",
-			backup->config->front.certificates[i].chain,
-			backup->config->front.certificates[i].key);
+	remind_of_files("Keep", backup->config);
 	return RELAYCTL_OK;
 }
 
@@ -376,6 +381,7 @@ static int tell_restored(const struct backup *backup, bool json)
 {
 	if (json)
 		return list_files(backup);
+	remind_of_files("Supply", backup->config);
 	printf("\nNext:\n"
 	       "  relayctl config check %s    # whether it fits this machine\n"
 	       "  systemctl start relay-dataplane relay-controlplane\n",

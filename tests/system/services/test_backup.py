@@ -5,6 +5,7 @@
 import json
 import os
 import pathlib
+import re
 import shutil
 import signal
 import subprocess
@@ -58,6 +59,17 @@ def _():
     wait_for(lambda: RELAY.relayctl("token", "public").returncode == 0, 20, RELAY.logs)
     expect("what clients know", known(), before)
     RELAY.kill("controlplane", signal.SIGTERM)
+
+
+@check("backup and restore list the secret files that the backup lacks")
+def _():
+    before = CONFIG.read_text()
+    CONFIG.write_text(re.sub("(?m)^auth = .*", "auth = rest", before) + "[turn]\nsecret-file = /none/secret\n"
+                      "tenant = acme secret-file=/none/acme\n[front]\ncertificate = /none/chain /none/key\n")
+    results = [store(verb, RELAY.folder / "with-files", *more) for verb, *more in (["backup"], ["restore", "--replace"])]
+    CONFIG.write_text(before)
+    for result in results:
+        expect(result, re.findall(r"/none/(\w+)", result.stdout), ["secret", "acme", "chain", "key"])
 
 
 @check("another key is replaced only if the operator says so, and is kept")
