@@ -8,23 +8,29 @@
 #include <errno.h>
 #include <unistd.h>
 
-enum { BUSY_MS = 5000 };
+enum { BUSY_MS = 5000, NAMED_MAX = 100, NAME_SIZE = 176 };
 
-// Each query gives a key of coturn's file, its value, and whether the row holds for the realm ?1.
+// Each query gives a key of coturn's file, its value, the row's name for messages, and its realm.
+// ?1 is the file's realm.
+enum { COLUMN_KEY, COLUMN_VALUE, COLUMN_NAME, COLUMN_REALM };
 static const char users[] =
-	"SELECT 'user', name || ':0x' || substr(hmackey, 1, 32), realm = ?1 AND realm != '' AND "
-	"instr(name, ':') = 0 AND length(hmackey) >= 32 AND substr(hmackey, 1, 32) NOT GLOB "
-	"'*[^0-9a-fA-F]*' FROM turnusers_lt";
-static const char secrets[] = "SELECT 'static-auth-secret', value, realm = ?1 FROM turn_secret";
-static const char rules[] = "SELECT 'denied-peer-ip', ip_range, 1 FROM denied_peer_ip WHERE ?1 = "
-			    "'' OR ifnull(realm, '') IN ('', ?1) "
-			    "UNION ALL SELECT 'allowed-peer-ip', ip_range, 1 FROM allowed_peer_ip "
-			    "WHERE ifnull(realm, '') IN ('', ?1) "
-			    "UNION ALL SELECT opt, value, 1 FROM turn_realm_option WHERE realm = "
-			    "?1 AND opt IN ('max-bps', 'total-quota', 'user-quota')";
+	"SELECT 'user', name || ':0x' || substr(hmackey, 1, 32), "
+	"'user \"' || substr(ifnull(name, ''), 1, 80) || '\"', realm FROM turnusers_lt";
+static const char secrets[] =
+	"SELECT 'static-auth-secret', value, 'the secret with rowid ' || rowid, realm "
+	"FROM turn_secret ORDER BY rowid";
+static const char rules[] =
+	"SELECT 'denied-peer-ip', ip_range, 'a denied peer', ?1 FROM denied_peer_ip "
+	"WHERE ?1 = '' OR ifnull(realm, '') IN ('', ?1) UNION ALL "
+	"SELECT 'allowed-peer-ip', ip_range, 'an allowed peer', ?1 FROM allowed_peer_ip "
+	"WHERE ifnull(realm, '') IN ('', ?1) UNION ALL "
+	"SELECT opt, value, opt, ?1 FROM turn_realm_option WHERE realm = ?1 "
+	"AND opt COLLATE BINARY IN ('max-bps', 'total-quota', 'user-quota')";
 
 struct reader {
 	struct coturn_file *file;
+	struct warnings *warnings;
+	const char *realm;
 	sqlite3 *database;
 	unsigned taken, lost;
 };
@@ -36,38 +42,83 @@ static bool is_one_line(const char *text)
 	return *text == 0;
 }
 
-// Adds a row. Returns false if the relay cannot hold it. A user of the file wins, as in coturn.
-static bool take_row(struct reader *reader, const char *key, const char *value)
+static const char *text_of(sqlite3_stmt *row, int column)
 {
-	if (key == NULL || value == NULL || !is_one_line(value))
-		return false;
-	if (strcmp(key, "user") == 0) {
-		const size_t length = strcspn(value, ":");
-		unsigned count = 0;
-		for (const struct coturn_line *line = NULL;
-			(line = coturn_file_next(reader->file, key, line)); count++)
-			if (strncmp(line->value, value, length + 1) == 0)
-				return true;
-		if (count >= CONFIG_USERS_MAX || length >= CONFIG_NAME_SIZE)
-			return false;
-	}
+	const char *text = (const char *)sqlite3_column_text(row, column);
+
+	return text != NULL ? text : "";
+}
+
+static unsigned count_lines(
+	const struct coturn_file *file, const char *key, const char *start, size_t length)
+{
+	unsigned count = 0;
+
+	for (const struct coturn_line *line = NULL; (line = coturn_file_next(file, key, line));)
+		count += strncmp(line->value, start, length) == 0;
+	return count;
+}
+
+// Returns why the relay cannot hold a user, or NULL. value: NAME:0xKEY.
+static const char *check_user(const struct reader *reader, const char *value)
+{
+	const char *colon = strchr(value, ':');
+
+	if (reader->realm[0] == 0)
+		return "its key depends on a realm, and the file names none";
+	if (colon != strrchr(value, ':'))
+		return "its name has a colon; give it another name";
+	if (colon == NULL || !coturn_import_is_hashed(colon + 1))
+		return "its key is damaged; add it to [turn] user with its password";
+	if (colon - value >= CONFIG_NAME_SIZE)
+		return "its name is too long; give it a shorter one";
+	if (count_lines(reader->file, "user", "", 0) >= CONFIG_USERS_MAX)
+		return "[turn] user is full; use time-limited credentials";
+	return NULL;
+}
+
+// Adds a row. Returns why the relay cannot hold it, or NULL. A user of the file wins, as in coturn.
+static const char *take_row(struct reader *reader, sqlite3_stmt *row, const char *name)
+{
+	const char *key = text_of(row, COLUMN_KEY), *value = text_of(row, COLUMN_VALUE);
+	const bool is_user = strcmp(key, "user") == 0;
+
+	if (sqlite3_column_type(row, COLUMN_REALM) == SQLITE_NULL ||
+		strcmp(text_of(row, COLUMN_REALM), reader->realm) != 0)
+		return "the relay has only the file's realm";
+	if (value[0] == 0 || !is_one_line(value))
+		return "it is empty or has a control character";
+	const char *colon = strrchr(value, ':');
+	if (is_user && colon != NULL &&
+		count_lines(reader->file, key, value, (size_t)(colon - value) + 1) > 0)
+		return NULL;
+	const char *why = is_user ? check_user(reader, value) : NULL;
+	if (why != NULL)
+		return why;
+	struct coturn_line *line = coturn_file_add(reader->file, key, value);
+	if (line == NULL)
+		return "the database has too many rows";
+	line->row = strdup(name);
 	reader->taken++;
-	return coturn_file_add(reader->file, key, value) != NULL;
+	return NULL;
 }
 
 static bool read_rows(struct reader *reader, const char *query)
 {
-	const struct coturn_line *realm = coturn_file_last(reader->file, "realm");
+	char name[NAME_SIZE];
 	sqlite3_stmt *rows;
 
 	if (sqlite3_prepare_v2(reader->database, query, -1, &rows, NULL) != SQLITE_OK)
 		return false;
-	const bool bound = sqlite3_bind_text(rows, 1, realm != NULL ? realm->value : "", -1,
-				   NULL) == SQLITE_OK;
-	while (bound && sqlite3_step(rows) == SQLITE_ROW)
-		reader->lost += sqlite3_column_int(rows, 2) == 0 ||
-				!take_row(reader, (const char *)sqlite3_column_text(rows, 0),
-					(const char *)sqlite3_column_text(rows, 1));
+	const bool bound = sqlite3_bind_parameter_count(rows) == 0 ||
+			   sqlite3_bind_text(rows, 1, reader->realm, -1, NULL) == SQLITE_OK;
+	while (bound && sqlite3_step(rows) == SQLITE_ROW) {
+		snprintf(name, sizeof(name), "%.90s of realm \"%.44s\" in coturn's database",
+			text_of(rows, COLUMN_NAME), text_of(rows, COLUMN_REALM));
+		const char *why = take_row(reader, rows, name);
+		if (why != NULL && reader->lost++ < NAMED_MAX)
+			status_warn(reader->warnings, COTURN_UNSERVED "%s: %s", name, why);
+	}
 	return sqlite3_finalize(rows) == SQLITE_OK && bound;
 }
 
@@ -110,24 +161,47 @@ static const char *find_default(void)
 	return NULL;
 }
 
-void coturn_database_read(struct coturn_file *file, struct warnings *warnings)
+// Tells if a failed read stops the import. If the file is missing or no database, coturn has no
+// clients from it either.
+static bool must_stop(const struct reader *reader, const char *path)
 {
+	const int code = sqlite3_errcode(reader->database);
+	const enum coturn_auth auth = coturn_import_auth(reader->file);
+
+	if (code == SQLITE_NOTADB || (access(path, F_OK) != 0 && errno == ENOENT))
+		return false;
+	return code == SQLITE_BUSY ||
+	       (auth == COTURN_AUTH_USERS && !coturn_file_last(reader->file, "user")) ||
+	       (auth == COTURN_AUTH_SECRET &&
+		       !coturn_file_last(reader->file, "static-auth-secret"));
+}
+
+bool coturn_database_read(
+	struct coturn_file *file, struct warnings *warnings, char error[static CONFIG_ERROR_SIZE])
+{
+	const struct coturn_line *realm = coturn_file_last(file, "realm");
 	struct coturn_line *line = find_line(file);
 	const char *path = line != NULL ? line->value : find_default();
-	struct reader reader = {.file = file};
+	struct reader reader = {
+		.file = file, .warnings = warnings, .realm = realm != NULL ? realm->value : ""};
+	bool stops = false;
 
 	if (path == NULL || !coturn_import_relays(file))
-		return;
+		return true;
 	if (line != NULL && line->key.ours == NULL) {
 		line->loses = file->incomplete = true;
-		return;
+		return true;
 	}
 	if (!read_tables(&reader, path)) {
 		file->incomplete = true;
-		status_warn(warnings,
-			COTURN_UNSERVED "the users and secrets of coturn's database %.200s: %s; "
-					"import as root, or correct userdb in the file",
-			path, sqlite3_errmsg(reader.database));
+		stops = must_stop(&reader, path);
+		snprintf(error, CONFIG_ERROR_SIZE,
+			"the users and secrets of coturn's database %.200s cannot be read: %s; %s",
+			path, sqlite3_errmsg(reader.database),
+			sqlite3_errcode(reader.database) == SQLITE_BUSY
+				? "import again when the program that writes it has finished"
+				: "import as root, or correct userdb in the file");
+		status_warn(warnings, COTURN_UNSERVED "%s", error);
 	}
 	sqlite3_close(reader.database);
 	if (reader.taken > 0)
@@ -135,10 +209,10 @@ void coturn_database_read(struct coturn_file *file, struct warnings *warnings)
 			"%u rows of coturn's database %.200s are copied; turnadmin does not change "
 			"the relay, so edit [turn] and [peers] from now on",
 			reader.taken, path);
-	if (reader.lost > 0)
+	if (reader.lost > NAMED_MAX)
 		status_warn(warnings,
-			COTURN_UNSERVED "%u rows of coturn's database: the relay has one realm, "
-					"and at most %d users with names of %d bytes without a "
-					"colon; compare \"turnadmin -l\" with [turn]",
-			reader.lost, CONFIG_USERS_MAX, CONFIG_NAME_SIZE - 1);
+			COTURN_UNSERVED "%u further rows of coturn's database: compare \"turnadmin "
+					"-l\" and \"turnadmin -S\" with [turn]",
+			reader.lost - NAMED_MAX);
+	return !stops;
 }

@@ -6,4 +6,7 @@
 
 // Appends the users, secrets, peer rules and limits that coturn uses for the file's realm. It never
 // writes the database. If it cannot read all, it warns and sets file->incomplete.
-void coturn_database_read(struct coturn_file *file, struct warnings *warnings);
+// Returns false and the reason if the import has to stop: the database is locked, or it is
+// unreadable and the only source of credentials.
+bool coturn_database_read(
+	struct coturn_file *file, struct warnings *warnings, char error[static CONFIG_ERROR_SIZE]);

@@ -74,7 +74,7 @@ int coturn_file_read(char *text, struct coturn_file *out)
 		read->misspelt = strncmp(line, read->key.name, name) != 0;
 		read->value =
 			name == 0 ? "" : take_value(line + name, is_free_text(read->key.name));
-		read->number = lines.number;
+		read->source = read->number = lines.number;
 		read->left_out = read->key.reason;
 		known |= name != 0;
 	}
@@ -87,6 +87,7 @@ void coturn_file_free(struct coturn_file *file)
 		if (file->lines[i].copy != NULL) {
 			explicit_bzero(file->lines[i].copy, strlen(file->lines[i].copy));
 			free(file->lines[i].copy);
+			free(file->lines[i].row);
 		}
 	free(file->lines);
 }
@@ -99,6 +100,7 @@ struct coturn_line *coturn_file_add(struct coturn_file *file, const char *name, 
 		return NULL;
 	struct coturn_line *line = &file->lines[file->count++];
 	coturn_key_find(name, strlen(name), &line->key);
+	line->source = file->count > 1 ? line[-1].source + 1 : 1;
 	line->value = line->copy = copy;
 	return line;
 }

@@ -14,6 +14,8 @@ struct coturn_line {
 	const char *value;     // within the text; may be empty
 	char *copy;            // holds the value of an added line
 	unsigned number;       // 0: it comes from the database, or is a default
+	unsigned source;       // the number, which added lines continue
+	char *row;             // names a row of the database, without its secret; or is NULL
 	const char *left_out;  // the reason, once the import has found one
 	bool restricts;        // without this line the relay would admit more, so the import fails
 	bool loses;            // without this line the relay serves fewer clients

@@ -39,6 +39,8 @@ enum coturn_auth {
 
 // Returns what coturn asks its clients for.
 enum coturn_auth coturn_import_auth(const struct coturn_file *file);
+// Tells if a password is a key: 0x and 32 hexadecimal digits.
+bool coturn_import_is_hashed(const char *password);
 // Tells if clients reach coturn by DTLS.
 bool coturn_import_has_dtls(const struct coturn_file *file);
 // Tells if coturn relays UDP with this file.

@@ -33,11 +33,11 @@ static void take_secrets(const struct coturn_file *file, struct draft *out)
 	for (struct coturn_line *line = NULL;
 		(line = coturn_file_next(file, "static-auth-secret", line));)
 		if (!comes_again(file, line, strlen(line->value) + 1))
-			draft_add(out, line->number, "turn", "secret", NULL, "%s%s%s",
+			draft_add(out, line->source, "turn", "secret", NULL, "%s%s%s",
 				quote_for(line->value), line->value, quote_for(line->value));
 }
 
-static bool is_hashed(const char *password)
+bool coturn_import_is_hashed(const char *password)
 {
 	return strncmp(password, "0x", 2) == 0 && strlen(password + 2) == HASH_DIGITS &&
 	       strspn(password + 2, "0123456789abcdefABCDEF") == HASH_DIGITS;
@@ -59,13 +59,13 @@ static bool take_user(const struct coturn_file *file, struct coturn_line *line, 
 	char *name = strndup(line->value, length);
 	const char *password = line->value + length + 1;
 	password += strspn(password, " \t");
-	const char *quote = is_hashed(password) ? "" : quote_for(password);
+	const char *quote = coturn_import_is_hashed(password) ? "" : quote_for(password);
 	out->failed |= name == NULL;
 	if (name != NULL)
-		draft_add(out, line->number, "turn", "user", NULL, "%s%s%s:%s%s%s", quote_for(name),
+		draft_add(out, line->source, "turn", "user", NULL, "%s%s%s:%s%s%s", quote_for(name),
 			name, quote_for(name), quote, password, quote);
 	free(name);
-	return is_hashed(password);
+	return coturn_import_is_hashed(password);
 }
 
 enum coturn_auth coturn_import_auth(const struct coturn_file *file)

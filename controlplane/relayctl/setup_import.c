@@ -77,9 +77,17 @@ static void tell_refused(void *context, const struct draft_line *line, const cha
 	struct import *import = context;
 	const char *key = "";
 
-	for (size_t i = 0; i < import->file.count; i++)
-		if (line->source != 0 && import->file.lines[i].number == line->source)
-			key = import->file.lines[i].key.name;
+	for (size_t i = 0; i < import->file.count; i++) {
+		const struct coturn_line *from = &import->file.lines[i];
+		if (from->source != line->source)
+			continue;
+		if (from->row != NULL) {
+			status_warn(
+				&import->setup->warnings, COTURN_UNSERVED "%s: %s", from->row, why);
+			return;
+		}
+		key = from->key.name;
+	}
 	if (strcmp(line->key, "realm") != 0 && strcmp(line->key, "max-lifetime") != 0)
 		tell_unserved(import->setup, line->source, key[0] != 0 ? key : line->key, why);
 	if (strcmp(line->key, "deny") == 0 || strstr(line->key, "quota") != NULL ||
@@ -175,7 +183,10 @@ static int translate(struct import *import, const char *path)
 
 	find_pem(&import->file, path, "cert", "turn_server_cert.pem");
 	find_pem(&import->file, path, "pkey", "turn_server_pkey.pem");
-	coturn_database_read(&import->file, &setup->warnings);
+	if (!coturn_database_read(&import->file, &setup->warnings, error)) {
+		relayctl_clean_text(error, sizeof(error));
+		return relayctl_complain("config import: nothing was written, because %s", error);
+	}
 	setup->by_users = coturn_import_auth(file) == COTURN_AUTH_USERS;
 	coturn_import_addresses(file, &setup->machine, &setup->named);
 	follow_addresses(setup);

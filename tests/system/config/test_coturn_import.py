@@ -294,7 +294,7 @@ def _():
     expect("it made a database", (DIR / "missing").exists(), False)
 
 
-@check("the database's limits win; its rows that the relay cannot hold are counted, and become no line")
+@check("the database's limits win; its rows that the relay cannot hold are named, and become no line")
 def _():
     servers.turnadmin("-l")
     path = shutil.copy(servers.DATABASE, DIR / "full")
@@ -305,7 +305,37 @@ def _():
     answer = imported(f"lt-cred-mech\nrealm=a\nuser-quota=3\nuserdb={path}\n")
     expect("users", sum(line.startswith("user = user") for line in keys(answer)), 1024)
     expect("lines", [line for line in keys(answer) if line.startswith(("auth", "quota"))], ["quota = 7", "auth = static"])
-    expect("told", unserved(answer, "10 rows"), True)
+    named = dict(re.findall('user "(.*)" of realm "a" .*?: (.*)', "\n".join(answer["not_served"])))
+    expect("named", (len(named), "colon" in named["a:b"], "too long" in named["n" * 64]), (10, True, True))
+    expect("neither taken nor named",
+           [name for name in names[4:] if name not in named and f"= {name}:" not in answer["configuration"]], [])
+
+
+def database_with_secrets(path, rows):
+    servers.turnadmin("-l")
+    with contextlib.closing(sqlite3.connect(shutil.copy(servers.DATABASE, path))) as database, database:
+        database.executemany("INSERT INTO turn_secret VALUES (?, ?)", rows)
+    return f"use-auth-secret\nrealm=a\nuserdb={path}\n"
+
+
+@check("a skipped secret is named by its row, never by its value")
+def _():
+    rows = [("b" if n == 2 else "a", f"hidden-{n}-{SECRETS[1]}") for n in range(1, 11)]
+    told = "\n".join(imported(database_with_secrets(DIR / "secrets", rows))["warnings"])
+    expect(told, (re.findall(r'rowid (\d+) of realm "(.)"', told), "hidden" in told), ([("2", "b"), ("10", "a")], False))
+
+
+@check("a locked or damaged database stops the import, which then draws no new secret")
+def _():
+    def expect_stop(words):
+        done = relayctl("config", "import", str(DIR / "typed.conf"), "--write", "--file", str(DIR / "unread.conf"))
+        expect(done.stderr, (done.returncode, words in done.stderr, (DIR / "unread.conf").exists()), (1, True, False))
+    (DIR / "typed.conf").write_text(database_with_secrets(DIR / "locked", [("a", SECRETS[1])]))
+    with contextlib.closing(sqlite3.connect(DIR / "locked")) as database:
+        database.execute("BEGIN EXCLUSIVE")
+        expect_stop("is locked; import again")
+    os.truncate(DIR / "locked", 4096)
+    expect_stop("malformed")
 
 
 @check("the default certificate is found; an unusable one and missing features are named, and nothing else is")
