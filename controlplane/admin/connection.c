@@ -46,8 +46,7 @@ struct admin_client *admin_client_create(
 	client->server = server;
 	client->fd = fd;
 	client->session = *session;
-	client->active_at = client->tokens_at = uv_now(loop);
-	client->tokens = ADMIN_BURST;
+	client->active_at = uv_now(loop);
 	client->poll.data = client;
 	return client;
 }
@@ -136,16 +135,9 @@ void admin_client_resume(struct admin_client *client)
 static bool take_token(struct admin_client *client)
 {
 	uint64_t now = client_now(client);
-	uint64_t earned = (now - client->tokens_at) * ADMIN_RATE / 1000;
 
-	if (earned > 0) {
-		uint64_t tokens = client->tokens + earned;
-		client->tokens = tokens < ADMIN_BURST ? (uint32_t)tokens : ADMIN_BURST;
-		client->tokens_at = now;
-	}
-	if (client->tokens == 0)
+	if (!token_bucket_take_one(&client->requests, now, 1000000 / ADMIN_RATE, ADMIN_BURST))
 		return false;
-	client->tokens--;
 	client->active_at = now;
 	return true;
 }

@@ -5,6 +5,7 @@
 
 #include "controlplane/admin/admin.h"
 #include "controlplane/admin/verbs.h"
+#include "lib/rate/token_bucket.h"
 
 #include <stdbool.h>
 
@@ -28,8 +29,7 @@ struct admin_client {
 	unsigned queued;
 	uint64_t stalled_since; // uv_now when sending first failed; 0: not stalled
 	uint64_t active_at;     // uv_now of the last request
-	uint64_t tokens_at;
-	uint32_t tokens; // requests that may come now
+	struct token_bucket requests;
 };
 
 // Takes fd over, also on failure. NULL without memory or when the loop refuses it. Nothing is read

@@ -23,18 +23,15 @@ struct mesh_slot *mesh_answering_find(
 	return NULL;
 }
 
-// Counts what is begun in this second; false: it is full.
+// Takes a token for a handshake. Strangers get half of the rate. A refusal costs no token.
 static bool begin_one(struct mesh_answering *answering, bool known, uint64_t now_ms)
 {
-	if (answering->second != now_ms / 1000) {
-		answering->second = now_ms / 1000;
-		answering->begun = answering->begun_strangers = 0;
-	}
-	if (answering->begun >= MESH_BEGUN_SECOND ||
-		(!known && answering->begun_strangers >= MESH_BEGUN_SECOND / 2))
+	const unsigned all = MESH_BEGUN_SECOND, half = all / 2;
+	struct token_bucket strangers = answering->begun_strangers;
+	if ((!known && !token_bucket_take_one(&strangers, now_ms, 1000000 / half, half)) ||
+		!token_bucket_take_one(&answering->begun, now_ms, 1000000 / all, all))
 		return false;
-	answering->begun++;
-	answering->begun_strangers += !known;
+	answering->begun_strangers = strangers;
 	return true;
 }
 

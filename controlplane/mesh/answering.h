@@ -7,6 +7,7 @@
 
 #include "controlplane/mesh/handshake.h"
 #include "lib/net/address.h"
+#include "lib/rate/token_bucket.h"
 
 enum {
 	MESH_SLOTS_MAX = 256,
@@ -27,8 +28,7 @@ struct mesh_slot {
 struct mesh_answering {
 	struct mesh_slot *slots[MESH_SLOTS_MAX];
 	unsigned count, strangers;
-	uint64_t second; // of the clock, which both below are about
-	unsigned begun, begun_strangers;
+	struct token_bucket begun, begun_strangers;
 };
 
 // The slot of a session at a place, or NULL.

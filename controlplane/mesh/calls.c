@@ -12,14 +12,8 @@ static_assert(TRUNK_JOIN - TRUNK_CALL + 1 == MESH_CALL_TYPES, "one after the oth
 
 static bool affords(const struct mesh_core *core, struct mesh_relay *relay, unsigned type)
 {
-	if (relay->peer)
-		return true;
-	if (core->now_ms - relay->calls.since_ms >= 1000)
-		relay->calls = (struct mesh_calls){.since_ms = core->now_ms};
-	if (relay->calls.taken[type] == MESH_CALLS_SECOND)
-		return false;
-	relay->calls.taken[type]++;
-	return true;
+	return relay->peer || token_bucket_take_one(&relay->calls.of_type[type], core->now_ms,
+				      1000000 / MESH_CALLS_SECOND, MESH_CALLS_SECOND);
 }
 
 bool mesh_calls_take(

@@ -3,6 +3,8 @@
 // reach, and how many another one may send. What they mean is controlplane/registration's.
 #pragma once
 
+#include "lib/rate/token_bucket.h"
+
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -13,10 +15,9 @@ enum {
 	MESH_CALL_TYPES = 3,
 };
 
-// What a relay has sent within a second.
+// What a relay may still send.
 struct mesh_calls {
-	uint64_t since_ms;
-	uint8_t taken[MESH_CALL_TYPES];
+	struct token_bucket of_type[MESH_CALL_TYPES];
 };
 
 struct mesh_core;
