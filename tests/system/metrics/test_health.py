@@ -10,6 +10,7 @@ import contextlib
 import os
 import pathlib
 import re
+import resource
 import signal
 import socket
 import sys
@@ -114,6 +115,36 @@ def _():
             assert served_by_tcp(port=443)
 
 
+@check("a port that the metrics have is not blamed on another program")
+def _():
+    with configured("127.0.0.1:9478", "0.0.0.0:9479"):
+        wait_for(lambda: lab.run_in("relay", "ss", "-Hltn", "sport = :9479").stdout, 15, "the new port of the metrics")
+        with configured("443 3478", "443 9479"):
+            wait_for(lambda: "which [front] metrics has" in str(lab.status()["warnings"]), 10, lab.status)
+
+
+@check("a front that hangs up on longer settings, as release 0.2 does, draws an error and 503")
+def _():
+    def visit():
+        with socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) as sock:
+            sock.connect(str(DIR / "run/front.sock"))
+            sock.recv(65536)
+
+    def is_told():
+        return "relay-front takes no settings" in str(lab.status()["warnings"])
+
+    def is_refused():
+        visit()
+        status, text = get("/ready")
+        return status == 503 and "refuses its settings" in text and is_told()
+    wait_for_ready()
+    visit()
+    expect("after one visit", is_told(), False)
+    wait_for(is_refused, 20, lambda: get("/ready"))
+    wait_for_ready()
+    expect("afterwards", is_told(), False)
+
+
 @check("letters need relay-services, and calls do not")
 def _():
     with configured("[front]", "[services]\nenabled = yes\n[front]"):
@@ -131,6 +162,37 @@ def _():
         with configured("[front]", "[store]\nfolder = /dev/null/store\n[front]"):
             wait_for_ready("takes no letters")
     lab.shell("lab_stop services")
+
+
+@long_check("one network has too many connections to relay-services")
+def _():
+    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
+    with configured("[front]", "[services]\nenabled = yes\nlisten = 127.0.0.1:8443\n[front]"), contextlib.ExitStack() as stack:
+        lab.shell("lab_services_start")
+        stack.callback(lab.shell, "lab_stop services")
+        wait_for(lambda: lab.run_in("relay", "ss", "-Hltn", "sport = :8443").stdout, 15, "relay-services")
+        with lab.namespace("relay"):
+            for _ in range(2100):
+                stack.enter_context(socket.create_connection(("127.0.0.1", 8443), 30))
+        expect_shown("services_http", "relay-services or one network")
+
+
+@long_check("relay-services has no port, or the relay's key is damaged")
+def _():
+    with configured("[front]\nenabled = yes", "[services]\nenabled = yes\n[front]\nenabled = no"):
+        wait_for_ready("relay-services has no TCP port")
+    path = DIR / "state/node.key"
+    key = path.read_bytes()
+    try:
+        with stopped("controlplane"):
+            path.write_bytes(key[:5])
+        wait_for_ready("the relay's key cannot be used")
+        with configured("[front]", "[federation]\nmode = open\n[front]"):
+            wait_for_ready("cannot make trunks")
+    finally:
+        with stopped("controlplane"):
+            path.write_bytes(key)
+    wait_for_ready()
 
 
 @long_check("all connections, or all relayed ports, are in use")

@@ -306,6 +306,7 @@ static void an_anchor_has_limits(void **state)
 	struct mesh_core *core = world.relays[Y1].core;
 	assert_int_equal(mesh_reservations(core), 1);
 	assert_int_equal(anchors_of(Y1, B) + anchors_of(Y1, C), 1);
+	const uint64_t refused = mesh_core_counter(core, MESH_COUNTER_reservations_full);
 	// Nor does one address get them all, nor one network.
 	reconfigure(Y1, OPEN);
 	const struct mesh_relay *relay = mesh_find(core, world.relays[B].key.public_key);
@@ -320,6 +321,8 @@ static void an_anchor_has_limits(void **state)
 			assert_int_equal(mesh_reservations(core), 1 + MESH_RESERVED_ADDRESS);
 	}
 	assert_int_equal(mesh_reservations(core), 1 + MESH_RESERVED_PREFIX);
+	assert_int_equal(mesh_core_counter(core, MESH_COUNTER_reservations_full) - refused,
+		60 - MESH_RESERVED_PREFIX);
 	reconfigure(Y1, OPEN "anchor = no\n");
 	run(2 * 3600 * 1000, NULL);
 	assert_int_equal(mesh_reservations(core), 0);

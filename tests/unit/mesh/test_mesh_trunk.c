@@ -153,6 +153,7 @@ static void an_open_site_admits_others_and_refuses_some(void **state)
 	assert_false(status_of(1, 0).peer);
 	assert_true(status_of(0, 1).peer);
 	assert_int_equal(status_of(2, 1).bye, TRUNK_BYE_NOT_ADMITTED);
+	assert_int_equal(mesh_core_counter(world.relays[1].core, MESH_COUNTER_trunks_full), 0);
 	assert_int_equal(live_trunks(1), 1);
 }
 
@@ -165,6 +166,7 @@ static void an_open_site_has_room_for_some(void **state)
 	start(2, "mode = open\npeer = %b 192.0.1.1\n");
 	run(2000, NULL);
 	assert_int_equal(status_of(2, 1).bye, TRUNK_BYE_FULL);
+	assert_true(mesh_core_counter(world.relays[1].core, MESH_COUNTER_trunks_full) > 0);
 	assert_trunk(0, 1);
 }
 

@@ -53,6 +53,22 @@ static uint64_t warned(const struct limits *limits)
 	return count;
 }
 
+// Counts the series that have the value 7.
+static unsigned series_at_7(const struct limits *limits)
+{
+	char *text;
+	size_t size;
+	unsigned count = 0;
+	FILE *out = open_memstream(&text, &size);
+	assert_non_null(out);
+	limits_write(limits, out);
+	fclose(out);
+	for (const char *at = text; (at = strstr(at, "\"} 7\n")); at++)
+		count++;
+	free(text);
+	return count;
+}
+
 static void test_each_limit_has_a_row_and_each_row_a_counter(void **state)
 {
 	size_t rows = 0;
@@ -72,6 +88,7 @@ static void test_each_limit_has_a_row_and_each_row_a_counter(void **state)
 		counter->value = 7;
 		limits_count(&limits, &totals, 0);
 		counter->value = 0;
+		assert_int_equal(series_at_7(&limits), warned(&limits) == 7);
 		if (warned(&limits) == 7)
 			rows++;
 		else if (fnmatch(sounds_like_limit, counter->name, FNM_EXTMATCH) == 0 &&

@@ -1,14 +1,17 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// One network floods a store for as long as letters are kept, on a virtual clock.
-// wrap: server_time
-// wrap: server_refuse
-// wrap: server_refuse_store
+// One network floods a store for as long as letters are kept, on a virtual clock. Other floods are
+// counted. wrap: server_time wrap: server_refuse wrap: server_refuse_store wrap: desk_send_parcel
 #include "controlplane/services/server.h"
+
+#include "controlplane/services/desk.h"
+#include "controlplane/services/parcel.h"
 
 #include <setjmp.h>
 #include <sodium.h>
 #include <stdarg.h>
+#include <stdlib.h>
 #include <string.h>
+#include <uv.h>
 
 #include <cmocka.h>
 
@@ -118,9 +121,68 @@ static void one_network_leaves_letters_to_its_relays_other_clients(void **state)
 	budget_close(&server.targets);
 }
 
+static void a_pull_that_may_not_wait_is_counted(void **state)
+{
+	enum { MOST = 4096 };
+	static const uint8_t zeros[64];
+	static struct exchange waiters[MOST];
+	const struct services_pull pull = {.cookie = zeros,
+		.count = 1,
+		.wait = 1,
+		.most = 1,
+		.queues = {{.address = zeros, .key = zeros}}};
+	uint8_t body[512];
+	struct exchange last = {
+		.body = body, .size = services_pull_build(body, sizeof(body), &pull)};
+	uv_loop_t loop = {0};
+	(void)state;
+	server = (struct server){.loop = &loop};
+	assert_int_equal(waiting_open(&server), 0);
+	for (unsigned i = 0; i < MOST; i++) {
+		waiters[i].server = &server;
+		assert_true(waiting_add(&server, &waiters[i], &pull));
+	}
+	refusal = 0;
+	letters_run_pull(&server, &last);
+	assert_int_equal(refusal, 429);
+	assert_int_equal(server.counters[DESK_COUNT_waiting_full], 1);
+	for (unsigned i = 0; i < MOST; i++)
+		waiting_remove(&waiters[i]);
+	free(server.waiting);
+}
+
+__typeof__(desk_send_parcel) __wrap_desk_send_parcel;
+void __wrap_desk_send_parcel(
+	const struct desk *desk, const uint8_t *relay, const struct trunk_parcel *parcel)
+{
+	(void)desk, (void)relay;
+	refusal = parcel->kind == PARCEL_REFUSAL ? parcel->number : 0;
+}
+
+static void a_forwarded_request_beyond_the_share_is_counted(void **state)
+{
+	enum { MOST = 128 };
+	static const uint8_t bytes[PARCEL_PIECE];
+	uv_loop_t loop = {0};
+	(void)state;
+	server = (struct server){.loop = &loop};
+	assert_int_equal(target_open(&server), 0);
+	for (uint64_t i = 0; i <= MOST; i++) {
+		const struct trunk_parcel piece = {.transaction = (const uint8_t *)&i,
+			.kind = PARCEL_REQUEST,
+			.total = 2 * PARCEL_PIECE,
+			.bytes = bytes};
+		target_take_parcel(&server, &(struct parcel_sender){.is_peer = 1}, &piece);
+		assert_int_equal(refusal, i == MOST ? NATIVE_REFUSED_BUSY : 0);
+		assert_int_equal(server.counters[DESK_COUNT_forwards_busy], i == MOST);
+	}
+	target_close(&server);
+}
+
 int main(void)
 {
-	const struct CMUnitTest tests[] = {
+	const struct CMUnitTest tests[] = {cmocka_unit_test(a_pull_that_may_not_wait_is_counted),
+		cmocka_unit_test(a_forwarded_request_beyond_the_share_is_counted),
 		cmocka_unit_test(one_network_leaves_letters_to_its_relays_other_clients),
 		cmocka_unit_test(test_letters), cmocka_unit_test(test_files)};
 	return sodium_init() < 0 ? 1 : cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The reasons for 503, their order, and what the test page learns about calls with each.
+#include "controlplane/metrics/health.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+
+static struct config config = {.turn.enabled = 1};
+static struct series_facts facts;
+static struct service_health services;
+
+static void ask_health(const void *node, struct service_health *health)
+{
+	(void)node;
+	*health = services;
+}
+
+static void assert_health(const char *reason, unsigned calls)
+{
+	const struct service_context context = {.config = &config, .ask_health = ask_health};
+	struct metrics_message message;
+	health_describe(&context, &facts, &message);
+	assert_string_equal(message.trouble, reason);
+	assert_int_equal(message.offer.calls, calls);
+}
+
+static void test_each_graver_fault_replaces_the_reason(void **state)
+{
+	(void)state;
+	facts.status.state = ADMIN_STATE_SERVING;
+	facts.port_up = facts.workers[0].turns = facts.workers[1].turns = true;
+	facts.worker_count = 2;
+	assert_health("", METRICS_SERVING); // without registrations, their tables do not count
+	facts.status.registration.served = 1;
+	facts.gauges =
+		(struct api_gauges){.leases = 3, .leases_max = 4, .handles = 7, .handles_max = 8};
+	assert_health("", METRICS_SERVING);
+	facts.gauges.handles++;
+	assert_health("the relay is full: [registration] handles", METRICS_SERVING);
+	facts.gauges.leases++;
+	assert_health("the relay is full: [registration] leases", METRICS_SERVING);
+	services.others = "no letters";
+	assert_health("no letters", METRICS_SERVING);
+	services.full = "no ports";
+	assert_health("no ports", METRICS_FULL);
+	services.calls = "no secret";
+	assert_health("no secret", METRICS_FAILING);
+	facts.workers[1].turns = false;
+	assert_health("a worker of relay-dataplane hangs", METRICS_FAILING);
+	services = (struct service_health){0};
+	facts.port_up = false;
+	assert_health("no network port is up", METRICS_FAILING);
+	facts.status.state = ADMIN_STATE_DRAINING;
+	assert_health("the relay is draining", METRICS_DRAINING);
+	facts.status.state = ADMIN_STATE_UNREACHABLE;
+	assert_health("relay-dataplane does not answer", METRICS_FAILING);
+	config.turn.enabled = 0;
+	assert_health("relay-dataplane does not answer", METRICS_OFF);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_each_graver_fault_replaces_the_reason),
+	};
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
