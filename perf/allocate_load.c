@@ -32,7 +32,7 @@ struct load {
 	struct net_address peer;
 	char *user, *password;
 	bool paced;
-	struct turn_frame_login login;
+	struct turn_credentials login;
 	char realm[REALM_MAX];
 	struct turn_frame (*frames)[TURN_STEPS];
 	uint8_t (*nonces)[TURN_NONCE_MAX];

@@ -58,6 +58,32 @@ void flow_write_headers(uint8_t *frame, const struct flow_path *path,
 	memcpy(frame + UDP_OFFSET, words, sizeof(words));
 }
 
+uint16_t flow_write_datagram(uint8_t *frame, const struct flow_path *path,
+	const struct net_endpoint *source, const struct net_endpoint *destination,
+	const uint8_t *payload, size_t length)
+{
+	uint8_t *ip = frame + HEADERS_ETHERNET_LENGTH, *udp = frame + UDP_OFFSET;
+	flow_write_headers(frame, path, source, destination, length);
+	if (source->address.family == NET_IPV6) {
+		const uint8_t start[] = {
+			0x86, 0xDD, 0x60, 0, 0, 0, udp[4], udp[5], IPPROTO_UDP, 64};
+		udp = memcpy(ip + HEADERS_IPV6_LENGTH, udp, HEADERS_UDP_LENGTH);
+		memcpy(ip - 2, start, sizeof(start)); // from the EtherType on
+		memcpy(ip + 8, source->address.bytes, 16);
+		memcpy(ip + 24, destination->address.bytes, 16);
+	}
+	const uint64_t sum = checksum_sum16(source->address.bytes) +
+			     checksum_sum16(destination->address.bytes) + htons(IPPROTO_UDP) +
+			     checksum_sum(udp + 4, 2) + checksum_sum(udp, HEADERS_UDP_LENGTH) +
+			     checksum_sum(payload, length);
+	uint16_t checksum = (uint16_t)~checksum_fold(sum);
+	if (checksum == 0)
+		checksum = 0xFFFF;
+	memcpy(udp + 6, &checksum, 2);
+	memcpy(udp + HEADERS_UDP_LENGTH, payload, length);
+	return (uint16_t)(udp + HEADERS_UDP_LENGTH + length - frame);
+}
+
 // What the checksum covers, from the pseudo-header to the stamp's mark.
 static uint32_t sum_of(const uint8_t *frame, uint16_t length)
 {

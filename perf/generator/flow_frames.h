@@ -70,6 +70,11 @@ void flow_write_headers(uint8_t *frame, const struct flow_path *path,
 	const struct net_endpoint *source, const struct net_endpoint *destination,
 	size_t payload_length);
 
+// Writes a whole frame of either family, with its UDP checksum. Returns its length.
+uint16_t flow_write_datagram(uint8_t *frame, const struct flow_path *path,
+	const struct net_endpoint *source, const struct net_endpoint *destination,
+	const uint8_t *payload, size_t length);
+
 // Writes the next packet of flow `i` to `frame` and returns its length.
 static inline uint16_t flow_write(
 	const struct flow_set *set, unsigned i, uint8_t *frame, uint32_t sequence, uint64_t tsc)

@@ -138,10 +138,7 @@ static void refuse(struct setting_up *s, unsigned i, const char *why, unsigned c
 static void refused(struct setting_up *s, unsigned i, const struct stun_message *m, uint64_t now)
 {
 	struct turn_call *call = &s->calls->calls[i];
-	struct stun_attribute a;
-	unsigned code = 0;
-	if (stun_find(m, STUN_ERROR_CODE, &a))
-		stun_read_error(&a, &code);
+	const unsigned code = turn_request_error(m);
 	bool challenge = code == 438 || (code == 401 && call->step == TURN_STEP_CHALLENGE);
 	if (!challenge || call->challenges++ == CHALLENGES_MAX || !take_challenge(s->calls, i, m))
 		refuse(s, i, "refused", code);

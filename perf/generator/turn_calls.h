@@ -36,7 +36,7 @@ struct turn_calls {
 	unsigned count, channels;
 	struct turn_call *calls;
 	char realm[128];
-	struct turn_frame_login login;
+	struct turn_credentials login;
 	uint64_t requests, sent_again, stray;
 };
 
