@@ -44,19 +44,23 @@ server_prefer() {
 
 mac() { lab_in "$1" cat "/sys/class/net/$2/address"; }
 
+# server_route NEXT-HOP PREFIX: puts clients behind c0. Its AF_XDP socket takes ARP too, so the neighbour is permanent.
+server_route() {
+	ip -n "$NS_RELAY" neighbour replace "$1" lladdr "$(mac client c0)" dev r0 nud permanent
+	ip -n "$NS_RELAY" route add "$2" via "$1"
+}
+
 server_up() {
 	lab_up >&2
 	server_prefer
-	# The clients' prefixes are behind c0, whose AF_XDP socket takes ARP too.
-	ip -n "$NS_RELAY" neighbour replace "$CLIENT4" lladdr "$(mac client c0)" dev r0 nud permanent
-	ip -n "$NS_RELAY" route add 11.64.0.0/11 via "$CLIENT4"
+	server_route "$CLIENT4" 11.64.0.0/11
 }
 
 # Tells labs.py that the server is up.
 server_announce() { echo "{\"pids\":[$(server_pids | paste -sd,)]}"; }
 
 preferred() { # COMMAND...
-	setsid -w bash -c 'echo -20 >/proc/$$/autogroup || true; exec timeout -s KILL 300 nice -n -20 "$@"' - "$@"
+	setsid -w bash -c 'echo -20 >/proc/$$/autogroup || true; exec timeout -s KILL "${LIMIT_SECONDS:-300}" nice -n -20 "$@"' - "$@"
 }
 
 # clients_run GENERATOR ARGUMENTS...

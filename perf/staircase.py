@@ -6,11 +6,13 @@ seven of ten trials hold. Bisection never returns above a rate that has failed, 
 result. Here a pause costs one step for two trials.
 """
 import statistics
+from collections.abc import Callable
 
 import rig
 
 STEP = 1.04
 HELD_IN_ROW = 2
+TRIALS_MOST = 80  # of each system in a round
 
 
 def holds(trial: rig.Figure) -> bool:
@@ -44,3 +46,15 @@ class Staircase:
     def limits(self) -> list[str]:
         """Returns why counted trials failed: the "device" lost packets, or the "generator" was late without any loss."""
         return sorted({"device" if trial["lost"] else "generator" for trial in self.counted if not holds(trial)})
+
+
+def climb(trial: Callable[[str, float], rig.Figure], rates: dict[str, float], count: int) -> dict[str, Staircase]:
+    """Follows the loss-free rates of some systems in turns, from these rates on, until so many trials of each count."""
+    stairs = {system: Staircase(rate) for system, rate in rates.items()}
+    for _ in range(TRIALS_MOST):
+        for system, its in stairs.items():
+            its.add(trial(system, its.rate))
+        short = [system for system, its in stairs.items() if len(its.counted) < count]
+        if not short:
+            return stairs
+    rig.fail(f"the rate of {short[0]} has not settled in {TRIALS_MOST} trials; run this on a quiet machine")
