@@ -77,6 +77,7 @@ controlplane_c := $(filter-out controlplane/main.c controlplane/relayctl/% contr
 endpoint_c := $(wildcard $(patsubst %,endpoint/%/*.c,core io contact session behaviour agent punch paths portmap quality phone relaymap netcheck transfer mesh stream mail quic account messages client)) \
 	$(patsubst %,endpoint/voice/%.c,arrivals encode playout receiver timescale)
 relaycall_c := $(filter-out endpoint/relaycall/relaycall.c $(endpoint_c),$(wildcard endpoint/relaycall/*.c endpoint/voice/*.c))
+relayload_c := $(filter-out perf/load/main.c,$(wildcard perf/load/*.c)) $(patsubst %,perf/generator/%.c,socket_endpoint turn_request)
 bpf_c := $(wildcard ebpf/*.bpf.c)
 
 # Prints one short line in place of the command that follows. V=1 prints the command, and make -s prints neither.
@@ -86,7 +87,7 @@ show = $(if $(filter 1,$(V)),,$(if $(silent),,$(info $(1) $(or $(2),$@)))@)
 object = $(patsubst %.c,$(OUT)/obj/%.o,$(1))
 bpf_objects := $(patsubst %.bpf.c,build/obj/%.bpf.o,$(bpf_c))
 
-programs := $(patsubst %,$(OUT)/bin/%,relay-dataplane relay-controlplane relay-front relay-services relayctl relaycall) $(if $(SANITIZE),,$(OUT)/lib/$(libendpoint))
+programs := $(patsubst %,$(OUT)/bin/%,relay-dataplane relay-controlplane relay-front relay-services relayctl relaycall relayload) $(if $(SANITIZE),,$(OUT)/lib/$(libendpoint))
 .PHONY: programs client
 programs: $(programs)
 client: $(OUT)/bin/relaycall $(OUT)/lib/$(libendpoint)
@@ -116,7 +117,7 @@ endif
 $(OUT)/full-version: always
 	@mkdir -p $(@D)
 	@echo $(FULL_VERSION) | cmp -s - $@ || echo $(FULL_VERSION) >$@
-mains := $(call object,$(shell grep -rlw --include='*.c' FULL_VERSION controlplane dataplane endpoint))
+mains := $(call object,$(shell grep -rlw --include='*.c' FULL_VERSION controlplane dataplane endpoint perf/load))
 $(mains): $(OUT)/full-version
 $(mains): CFLAGS += -DFULL_VERSION='"$(FULL_VERSION)"'
 
@@ -153,6 +154,7 @@ $(OUT)/services.a: $(call object,$(services_c) controlplane/front/page.c)
 $(OUT)/relayctl.a: $(call object,$(relayctl_c))
 $(OUT)/endpoint.a: $(call object,$(endpoint_c))
 $(OUT)/relaycall.a: $(call object,$(relaycall_c))
+$(OUT)/relayload.a: $(call object,$(relayload_c))
 $(OUT)/%.a:
 	@mkdir -p $(@D)
 	@rm -f $@
@@ -186,6 +188,10 @@ $(OUT)/bin/relayctl: $(OUT)/obj/controlplane/relayctl/relayctl.o $(OUT)/relayctl
 $(OUT)/bin/relaycall: $(OUT)/obj/endpoint/relaycall/relaycall.o $(OUT)/relaycall.a $(OUT)/endpoint.a $(OUT)/client.a
 	@mkdir -p $(@D)
 	$(call show,LD)$(CC) $(LDFLAGS) -o $@ $^ $(RELAYCALL_LIBS)
+
+$(OUT)/bin/relayload: $(OUT)/obj/perf/load/main.o $(OUT)/relayload.a $(OUT)/client.a
+	@mkdir -p $(@D)
+	$(call show,LD)$(CC) $(LDFLAGS) -o $@ $^ -ljansson -lm $(CLIENT_LIBS)
 
 # The table of configuration keys as JSON, for scripts/config-pages. It is not installed.
 $(OUT)/config-schema: $(OUT)/obj/scripts/config-pages.d/schema.o $(OUT)/lib.a

@@ -142,7 +142,7 @@ ifdef CLIENT_ONLY
 archives := $(OUT)/fixtures.a $(OUT)/lab.a $(OUT)/relaycall.a $(OUT)/endpoint.a $(OUT)/client.a
 TEST_LIBS = $(RELAYCALL_LIBS)
 else
-archives := $(OUT)/fixtures.a $(OUT)/lab.a $(OUT)/dataplane.a $(OUT)/front.a $(OUT)/services.a $(OUT)/controlplane.a $(OUT)/relayctl.a $(OUT)/relaycall.a $(OUT)/endpoint.a $(OUT)/lib.a
+archives := $(OUT)/fixtures.a $(OUT)/lab.a $(OUT)/dataplane.a $(OUT)/front.a $(OUT)/services.a $(OUT)/controlplane.a $(OUT)/relayctl.a $(OUT)/relayload.a $(OUT)/relaycall.a $(OUT)/endpoint.a $(OUT)/lib.a
 TEST_LIBS = $(DPDK_LIBS) $(BPF_LIBS) $(CONTROLPLANE_LIBS) $(SERVICES_LIBS) $(RELAYCTL_LIBS) $(RELAYCALL_LIBS)
 $(OUT)/obj/tests/%.o: CFLAGS += $(DATAPLANE_CPU) $(DPDK_CFLAGS)
 endif
@@ -235,12 +235,15 @@ build/secrets/%: build/obj/tests/secrets/%.o build/endpoint.a build/lib.a
 	@mkdir -p $(@D)
 	$(call show,LD)$(CC) $(LDFLAGS) $(call wraps,tests/secrets/$*.c) -o $@ $^ $(LIB_LIBS)
 
-$(OUT)/obj/perf/%.o: CFLAGS += $(DATAPLANE_CPU) $(DPDK_CFLAGS)
+# relayload runs on any CPU, and without DPDK.
+$(call object,$(filter-out perf/load/% $(relayload_c),$(wildcard perf/*.c perf/*/*.c))): CFLAGS += $(DATAPLANE_CPU) $(DPDK_CFLAGS)
 generator_o := $(patsubst %.c,build/obj/%.o,$(filter-out %/look_ups.c,$(wildcard perf/generator/*.c perf/world/*.c)))
 build/perf/path: build/obj/perf/world/look_ups.o
 build/perf/%: build/obj/perf/%.o $(generator_o) build/dataplane.a build/lib.a
 	@mkdir -p $(@D)
 	$(call show,LD)$(CC) $(LDFLAGS) $(call wraps,perf/$*.c) -o $@ $(filter %.o,$^) -Wl,--start-group $(perf_archives) build/dataplane.a build/lib.a -Wl,--end-group -Wl,--as-needed $(DATAPLANE_LIBS) $(LIB_LIBS) -lm
+build/perf/browser_load: perf_archives = build/relayload.a
+build/perf/browser_load: build/relayload.a
 build/perf/box: perf_archives = build/controlplane.a
 build/perf/box: build/controlplane.a
 build/perf/cell_load: perf_archives = build/endpoint.a

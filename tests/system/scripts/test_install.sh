@@ -34,6 +34,8 @@ done <<-FILES
 	755 /usr/sbin/relay-services
 	755 /usr/bin/relayctl
 	755 /usr/bin/relaycall
+	755 /usr/bin/relayload
+	644 /usr/share/man/man1/relayload.1
 	644 /usr/lib/libendpoint.so
 	644 /usr/lib/pkgconfig/endpoint.pc
 	644 /usr/include/blindrelay/endpoint/endpoint.h
@@ -81,7 +83,7 @@ config=$dir/etc/blindrelay/blindrelay.conf
 grep -q "blindrelay.conf:[0-9]*: \[turn\] secret: still " "$dir/log" || wrong "the sample's secret: $(cat "$dir/log")"
 sed -i "s/^secret = .*/secret = $(openssl rand -hex 32)/" "$config"
 "$relayctl" config check "$config" >"$dir/log" || { wrong "the sample is refused:"; cat "$dir/log"; }
-for program in sbin/relay-dataplane sbin/relay-controlplane sbin/relay-front sbin/relay-services bin/relayctl bin/relaycall; do
+for program in sbin/relay-dataplane sbin/relay-controlplane sbin/relay-front sbin/relay-services bin/relayctl bin/relaycall bin/relayload; do
 	"$dir/usr/$program" --help >/dev/null || wrong "$program --help fails"
 done
 

@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// relayload finds the highest number of browser calls that a TURN server carries without loss.
+#include "perf/load/results.h"
+#include "perf/load/shards.h"
+
+#include <err.h>
+#include <signal.h>
+#include <sodium.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+static struct arguments arguments;
+static atomic_bool interrupted;
+
+static void stop(int number)
+{
+	if (number != SIGALRM)
+		interrupted = true;
+	arguments.plan.stop = true;
+}
+
+// Lets signals and the time limit end the search, so that the allocations are still deleted.
+static void catch_signals(void)
+{
+	static const int numbers[] = {SIGINT, SIGTERM, SIGPIPE, SIGALRM};
+	for (size_t i = 0; i < sizeof(numbers) / sizeof(*numbers); i++)
+		signal(numbers[i], stop);
+	if (signal(SIGHUP, stop) == SIG_IGN) // by nohup
+		signal(SIGHUP, SIG_IGN);
+	alarm(arguments.time_limit);
+}
+
+static void allow_many_sockets(void)
+{
+	struct rlimit limit;
+	if (getrlimit(RLIMIT_NOFILE, &limit) != 0)
+		return;
+	limit.rlim_cur = limit.rlim_max;
+	setrlimit(RLIMIT_NOFILE, &limit);
+}
+
+// Opens an output before the search, so that a wrong path costs no time. Returns NULL without a
+// path.
+static FILE *open_output(const char *path)
+{
+	if (path == NULL)
+		return NULL;
+	FILE *file = strcmp(path, "-") == 0 ? stdout : fopen(path, "we");
+	if (file == NULL)
+		err(1, "cannot write %s", path);
+	return file;
+}
+
+static void close_output(FILE *file, const char *path)
+{
+	if (file && (fflush(file) || ferror(file) || (file != stdout && fclose(file))))
+		err(1, "cannot write %s", path);
+}
+
+static void search(struct results *results)
+{
+	struct shard *shards = shards_open(&arguments);
+	struct engine_trial trial;
+	results_print_head(stderr, &arguments);
+	while (results->search.next) {
+		shards_trial(shards, results->search.next, &trial);
+		if (arguments.plan.stop)
+			break;
+		results_print_step(stderr, capacity_add(&results->search, &trial));
+	}
+	results->interrupted = interrupted;
+	results->left = shards_close(shards);
+}
+
+int main(int argc, char **argv)
+{
+	arguments_parse(argc, argv, &arguments);
+	if (arguments.version)
+		return puts("relayload " FULL_VERSION) < 0;
+	if (sodium_init() < 0)
+		errx(1, "libsodium does not start");
+	FILE *json = open_output(arguments.json), *plot = open_output(arguments.plot);
+	struct results results = {.arguments = &arguments,
+		.version = FULL_VERSION,
+		.search = {.next = arguments.start,
+			.most = arguments.calls,
+			.seconds = arguments.seconds,
+			.tolerated = arguments.loss}};
+	allow_many_sockets();
+	catch_signals();
+	search(&results);
+	sodium_memzero(arguments.credential, sizeof(arguments.credential));
+
+	results_print_summary(json == stdout || plot == stdout ? stderr : stdout, &results);
+	if (json)
+		results_write_json(json, &results);
+	if (plot)
+		results_write_plot(plot, &results);
+	close_output(json, arguments.json);
+	close_output(plot, arguments.plot);
+	close_output(stdout, "the result");
+	if (results.interrupted)
+		return 130;
+	return results.search.best ? 0 : 1;
+}

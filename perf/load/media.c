@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Sends the packets of calls as browsers frame them, and counts those that arrive.
+#include "lib/wire/channel_data.h"
+#include "perf/load/private.h"
+
+// The first bytes of a payload. The rest is zero.
+struct stamp {
+	uint8_t rtp[4]; // looks like RTP, and not like STUN
+	uint32_t tag;
+	uint16_t trial, length;
+	uint32_t probe;
+	uint64_t time;
+};
+
+// Returns the next number of xorshift64*.
+static uint64_t draw(struct engine *engine)
+{
+	engine->random ^= engine->random >> 12;
+	engine->random ^= engine->random << 25;
+	engine->random ^= engine->random >> 27;
+	return engine->random * 0x2545F4914F6CDD1D;
+}
+
+static void send_indication(struct engine *engine, unsigned end, const struct net_endpoint *peer,
+	const uint8_t *payload, size_t length)
+{
+	const uint64_t transaction[2] = {draw(engine), draw(engine)};
+	uint8_t datagram[DATAGRAM_MAX];
+	struct stun_builder b = stun_begin(datagram, sizeof(datagram), STUN_SEND, STUN_INDICATION,
+		(const uint8_t *)transaction);
+	stun_add_xor_address(&b, STUN_XOR_PEER_ADDRESS, peer);
+	stun_add(&b, STUN_DATA_ATTRIBUTE, payload, length);
+	stun_add_fingerprint(&b);
+	engine->transport.send(
+		engine->transport.context, end, end_server(engine, end), datagram, stun_finish(&b));
+}
+
+static void send_stamped(struct engine *engine, unsigned end, struct stamp stamp)
+{
+	static _Thread_local uint8_t datagram[CHANNEL_DATA_HEADER_LENGTH + MIX_PAYLOAD_MAX];
+	uint8_t *payload = datagram + CHANNEL_DATA_HEADER_LENGTH;
+	const struct engine_transport *transport = &engine->transport;
+	const struct call *call = &engine->calls[end / 2];
+	const unsigned other = 1 - end % 2;
+	stamp.rtp[0] = 0x80;
+	stamp.tag = call->tag[other];
+	memcpy(payload, &stamp, sizeof(stamp));
+	if (!end_is_client(engine, end)) {
+		transport->send(
+			transport->context, end, &call->address[other], payload, stamp.length);
+	} else if (call->kind.firefox[end % 2]) {
+		send_indication(engine, end, &call->address[other], payload, stamp.length);
+	} else {
+		channel_data_write_header(datagram, CALL_CHANNEL, stamp.length);
+		transport->send(transport->context, end, end_server(engine, end), datagram,
+			CHANNEL_DATA_HEADER_LENGTH + (size_t)stamp.length);
+	}
+}
+
+void media_send_probe(struct engine *engine, unsigned end)
+{
+	send_stamped(engine, end, (struct stamp){.probe = true, .length = sizeof(struct stamp)});
+}
+
+// A fixed order would let the server's caches predict the next call. Rejection sampling gives each
+// end its share of the packets.
+void media_send(struct engine *engine, uint64_t now)
+{
+	unsigned end, packet;
+	do {
+		const uint64_t random = draw(engine);
+		end = (unsigned)((random >> 32) * 2 * engine->wanted >> 32);
+		packet = (unsigned)(random >> 16 & 0xFFFF) % MIX_RATE_MAX;
+	} while (packet >= engine->rates[end]);
+	struct call *call = &engine->calls[end / 2];
+	const uint16_t length = mix_size(call->kind.firefox[end % 2], packet);
+	call->in_flight++;
+	engine->trial.sent++;
+	engine->trial.bytes += length;
+	send_stamped(engine, end,
+		(struct stamp){.trial = engine->trial_number, .length = length, .time = now});
+}
+
+bool media_take(
+	struct engine *engine, unsigned end, const uint8_t *payload, size_t length, uint64_t now)
+{
+	struct call *call = &engine->calls[end / 2];
+	struct stamp stamp;
+	if (length < sizeof(stamp))
+		return false;
+	memcpy(&stamp, payload, sizeof(stamp));
+	if (stamp.tag != call->tag[end % 2] || stamp.length != length)
+		return false;
+	if (!stamp.probe && stamp.trial == engine->trial_number && call->in_flight) {
+		call->in_flight--;
+		engine->trial.received++;
+		histogram_add(&engine->trial.latency, now - stamp.time);
+	}
+	return stamp.probe;
+}

@@ -1,0 +1,119 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: BSD-3-Clause
+"""relayload against the relay and against coturn. The loads are tiny, and no check needs a trial to be on time.
+
+    relayload [c0] ====== [r0] relay, and coturn on another port
+"""
+# light
+import json
+import pathlib
+import signal
+import subprocess
+import sys
+import xml.etree.ElementTree
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+import lab
+from lab import check, expect
+
+lab.enter(auth="static rest", turn_lines="quota = 4")
+if lab.coturn():
+    lab.skip("this test starts its own coturn")
+DIR = pathlib.Path(lab.LAB_DIR)
+(DIR / "secret").write_text(f"\ufeff{lab.LAB_SECRET} \r\n", encoding="utf-8")
+(DIR / "password").write_text(lab.LAB_PASSWORD)
+REST = f"--secret-file {DIR}/secret"
+USER = f"--user {lab.LAB_USER} --password-file {DIR}/password"
+MIX = "--calls 10 --seconds 0.6 --call-seconds 2 --threads 2"
+
+
+def start(arguments, *wrapper):
+    unprivileged = "ip", "netns", "exec", lab.NS_CLIENT, "setpriv", "--bounding-set=-all", *wrapper
+    return subprocess.Popen([*unprivileged, f"{lab.LAB_BIN}/relayload", "--json", "-", "--seconds", "0.2", *arguments.split()],
+                            stdout=subprocess.PIPE, text=True)
+
+
+def allocations():
+    return lab.status()["allocations"]
+
+
+def finish(process):
+    """Returns the result, and checks that no allocation is left."""
+    result = json.loads(process.communicate(timeout=90)[0])
+    expect("exit status", process.returncode, 130 if result["limit"] == "interrupted" else int(result["calls"] == 0))
+    expect("unconfirmed deletions", result["allocations_left"], 0)
+    lab.wait_for(lambda: allocations() == 0, 3, "the relay to be empty")
+    return result
+
+
+def expect_carried(result):
+    first = result["trials"][0]
+    expect("calls, allocations, lost", (first["calls"], first["allocations"], first["lost"]), (10, 15, 0))
+    expect("verdict", first["verdict"], "held" if first["sent"] >= 0.98 * first["due"] else "generator")
+    assert first["sent"] > 0 and first["replaced_calls"] > 0, first
+
+
+def with_drops(hook):
+    """Runs one call while the client's firewall drops the first three video packets of every thousand."""
+    rules = (f"add table ip t; add chain ip t c {{ type filter hook {hook} priority 0; }};"
+             "add rule ip t c udp length > 500 numgen inc mod 1000 < 3 drop")
+    expect("nft", lab.run_in("client", "nft", rules).returncode, 0)
+    try:
+        return finish(start(f"{REST} --calls 1 --video 100 {lab.RELAY4}"))["trials"][0]
+    finally:
+        lab.run_in("client", "nft", "delete table ip t")
+
+
+@check("the relay carries every kind of packet, and the plot has each trial")
+def _():
+    frames, kinds = lab.Frames("client", "c0"), set()
+    result = finish(start(f"{REST} {MIX} --plot {DIR}/plot.svg turn:{lab.RELAY4}?transport=udp {lab.RELAY6}"))
+    expect_carried(result)
+    while packet := frames.next(seconds=0):
+        kinds |= {packet["version"], packet["data"][:2].hex()}
+    expect("missing of IPv4, IPv6, ChannelData, Send, Data, RTP", {4, 6, "4000", "0016", "0017", "8000"} - kinds, {frozenset()})
+    expect("points", len(xml.etree.ElementTree.parse(DIR / "plot.svg").findall("{*}circle")), 2 * len(result["trials"]))
+
+
+@check("coturn carries them")
+def _():
+    lab.shell('lab_spawn turnserver relay turnserver -c "$LAB_DIR/turnserver.conf" '
+              '-m 1 -p 5000 --min-port 20000 --max-port 21000')
+    lab.wait_for(lambda: f"[{lab.RELAY6}]:5000" in lab.run_in("relay", "ss", "-lun").stdout, 10, "coturn to listen")
+    expect_carried(finish(start(f"{REST} {MIX} {lab.RELAY4}:5000 [{lab.RELAY6}]:5000")))
+    lab.shell("lab_stop turnserver KILL")
+
+
+@check("lost packets are counted exactly, and apart from those that could not be sent")
+def _():
+    for hook, wanted in ("input", (3, 0, "loss")), ("output", (0, 3, "generator")):
+        trial = with_drops(hook)
+        expect(hook, (trial["lost"], trial["dropped_here"], trial["verdict"]), wanted)
+
+
+@check("a user's quota is told apart from a lack of sockets")
+def _():
+    result = finish(start(f"{USER} --paired 100 --calls 3 {lab.RELAY4}"))
+    expect("refused", {trial["calls"] for trial in result["trials"] if trial["verdict"] == "refused"}, {frozenset({3})})
+    assert result["trials"][-1]["sent"] > 0, result
+    result = finish(start(f"{REST} --calls 1 {lab.RELAY4}", "prlimit", "--nofile=5"))
+    assert result["limit"] == "generator" and "ulimit -n" in result["message"], result
+
+
+@check("a wrong secret ends the search at once; there is no default server")
+def _():
+    result = finish(start(f"--secret-file {DIR}/password --calls 4 {lab.RELAY4}"))
+    assert result["limit"] == "failed" and "401" in result["message"] and len(result["trials"]) == 1, result
+    expect("exit status", start(REST).wait(), 2)
+
+
+@check("Ctrl-C in a trial and the time limit in a set-up both delete the allocations")
+def _():
+    process = start(f"{REST} --calls 10 --seconds 500 {lab.RELAY4}")
+    lab.wait_for(lambda: allocations() == 15, 10, "the calls")
+    process.send_signal(signal.SIGINT)
+    expect("limit", finish(process)["limit"], "interrupted")
+    expect("limit", finish(start(f"{REST} --start 1000 --setup-rate 20 --time-limit 1 {lab.RELAY4}"))["limit"], "time")
+
+
+lab.run_checks()
