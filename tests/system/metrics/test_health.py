@@ -94,7 +94,9 @@ def _():
 def _():
     with configured("[turn]", "[turn]\ntotal-quota = 1"):
         wait_for_allocations(0)
-        expect("Allocate", [lab.client().allocate().code for _ in range(2)], [0, 486])
+        # A request that the probe sent before the reload may hold the only place for a moment.
+        wait_for(lambda: lab.client().allocate().code == 0, 5, "the only allocation")
+        expect("the second Allocate", lab.client().allocate().code, 486)
         wait_for_ready("total-quota")
         wait_for_calls("full")
         lab.release()
