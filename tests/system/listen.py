@@ -178,7 +178,11 @@ def closer(sent, heard, rate):
 
 def score(sent, heard, rate):
     """The mean opinion score of two recordings, as numbers between -1 and 1."""
-    heard = shifted(heard, lag(sent, heard))
+    return score_aligned(sent, shifted(heard, lag(sent, heard)), rate)
+
+
+def score_aligned(sent, heard, rate):
+    """Returns the score of two recordings that begin at the same word."""
     if not heard.any():
         return 1.0
     heard = heard * numpy.sqrt((sent ** 2).mean() / (heard ** 2).mean())
@@ -203,22 +207,37 @@ def resampled(sound, rate, to):
     return numpy.fft.irfft(numpy.fft.rfft(sound), size) * size / len(sound)
 
 
-def loudness(sound, step):
-    """Of each so many samples, around its mean, in the frequency domain."""
-    loud = numpy.sqrt((sound[:len(sound) // step * step].reshape(-1, step) ** 2).mean(axis=1))
-    return numpy.fft.rfft(loud - loud.mean())
+def spectra(sound, step):
+    """Returns the spectrum up to 4 kHz of each step of 10 ms, without its mean and with a norm of 1."""
+    frames = sound[:len(sound) // step * step].reshape(-1, step) * numpy.hanning(step)
+    bins = numpy.sqrt(abs(numpy.fft.rfft(frames)[:, :40]))
+    bins -= bins.mean(axis=0)
+    return bins / (numpy.linalg.norm(bins, axis=1, keepdims=True) + numpy.finfo(float).eps)
+
+
+def place_in_loop(said, heard, rate):
+    """Returns the sample of the repeated speech at which heard begins.
+
+    Each second is looked for alone, and the median counts. If the delay changes within a recording, the whole of it may
+    fit better to other words of the same rhythm."""
+    step = rate // 100
+    loop, recording = spectra(said, step), spectra(heard, step)
+    size, places = len(loop), []
+    for at in range(0, len(recording), 100):
+        match = numpy.fft.rfft(loop, axis=0) * numpy.fft.rfft(recording[at:at + 100], size, axis=0).conj()
+        places.append((int(numpy.fft.irfft(match.sum(axis=1), size).argmax()) - at) % size)
+    return step * min(places, key=lambda one: sum(min((one - other) % size, (other - one) % size) for other in places))
 
 
 def loops(said, heard, rate, most=10**9):
     """The scores of a speaker who says the same again and again: one for each time, or for `most` of them, evenly spread. The
     ear above has no use for more than 16,000 samples a second."""
-    size, step, more = len(said), rate // 100, rate // 5
+    size, more = len(said), rate // 5
     starts, scores = range(0, len(heard) - size - more + 1, size), []
     for start in starts[::max(-(-len(starts) // most), 1)]:
-        match = loudness(said, step) * loudness(heard[start:start + size], step).conj()
-        begins = -int(numpy.fft.irfft(match, size // step).argmax()) * step
-        scores.append(score(resampled(numpy.roll(said, begins), rate, 16000),
-                            resampled(heard[start:start + size + more], rate, 16000), 16000))
+        sent = numpy.roll(said, -place_in_loop(said, heard[start:start + size], rate))
+        scores.append(score_aligned(resampled(sent, rate, 16000),
+                                    resampled(heard[start:start + size + more], rate, 16000), 16000))
     return scores
 
 

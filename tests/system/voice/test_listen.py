@@ -48,5 +48,13 @@ expect("one frame in 20 is missing", few, 2, 4.97)
 expect("one in four", many, 1, few - 0.2)
 expect("nothing above 2 kHz", listen.score(said, dull(said, rate, 2000), rate), 1, 4)
 expect("nothing", listen.score(said, numpy.zeros(len(said)), rate), 1, 1)
-print(f"{6 - len(FAILED)} passed, {len(FAILED)} failed")
+
+# The speech of the benchmark has eight phrases of one rhythm. Pauses must not make one pass for another.
+loop = numpy.concatenate([listen.read(str(path))[0] for path in sorted(pathlib.Path("/usr/share/sounds/alsa").glob("*_*.wav"))])
+errors = []
+for second in range(1, 11):
+    paused = numpy.insert(numpy.roll(loop, -second * 48000), numpy.repeat([len(loop) // 3, 2 * len(loop) // 3], 7200), 0)
+    errors.append(abs(listen.place_in_loop(loop, paused[:len(loop)], 48000) / 48000 - second))
+expect("seconds by which a recording with two pauses of 0.15 s is misplaced", max(errors), 0, 0.3)
+print(f"{7 - len(FAILED)} passed, {len(FAILED)} failed")
 sys.exit(bool(FAILED))
