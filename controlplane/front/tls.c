@@ -202,11 +202,13 @@ ssize_t tls_read(struct tls_session *session, uint8_t *bytes, size_t room)
 	session->gone = result == 0;
 	if (result <= 0)
 		return result < 0 ? -errno : 0;
-	do { // it also tells of records without data
+	// GnuTLS returns EAGAIN also after a record without data. A call without input would
+	// allocate and free 16 KiB for nothing.
+	do {
 		result = gnutls_record_recv(session->gnutls, bytes + taken, room - taken);
 		if (result > 0)
 			taken += (size_t)result;
-	} while (result > 0 || (code(result) == -EAGAIN && input.at < input.length));
+	} while ((result > 0 || code(result) == -EAGAIN) && input.at < input.length);
 	input.at = input.length = 0;
 	session->ended = result == 0;
 	if (result < 0 && gnutls_error_is_fatal((int)result))

@@ -96,9 +96,29 @@ static void test_goodbye_with_the_last_message(void **state)
 	hang_up(&caller);
 }
 
+// Epoll reports several records once, and a key update among them has no data.
+static void test_records_of_one_read(void **state)
+{
+	static const uint8_t request[20] = {0, 1, 0, 0, 0x21, 0x12, 0xA4, 0x42};
+	struct front *front = *state;
+	struct caller caller;
+	shake_hands(front, &caller);
+	for (unsigned i = 0; i < 3; i++) {
+		assert_int_equal(gnutls_record_send(caller.session, request, sizeof(request)),
+			sizeof(request));
+		if (i == 1)
+			assert_int_equal(gnutls_session_key_update(caller.session, 0), 0);
+	}
+	run(front);
+	assert_int_equal(front->counters[FRONT_COUNT_received], 3);
+	hang_up(&caller);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test_setup_teardown(
+			test_records_of_one_read, with_certificate, without),
 		cmocka_unit_test_setup_teardown(
 			test_goodbye_with_the_last_message, with_certificate, without),
 	};
