@@ -4,21 +4,48 @@
 // mallopt(M_PERTURB) is not enough: it skips the blocks that go to glibc's per-thread cache.
 #include "lib/sandbox/sandbox.h"
 
+#include "lib/crypto/cpu.h"
+
 #include <dlfcn.h>
 #include <malloc.h>
 #include <stdlib.h>
 #include <string.h>
 
-enum { PIECE = 4096 };
+enum { PIECE = 512, LINE = 64 };
+
+typedef uint64_t words __attribute__((vector_size(32), may_alias));
 
 // Skips pieces that are zero, because writing would fault in the unused pages of a large table.
+// GnuTLS frees two blocks of 16 KiB for each record, of which it has used little.
+CPU_BODY void wipe_pieces(uint8_t *block, size_t size)
+{
+	const size_t head = -(uintptr_t)block % LINE;
+	explicit_bzero(block, head);
+	for (block += head, size -= head; size > PIECE; block += PIECE, size -= PIECE) {
+		const words *piece = (const void *)block;
+		words any = {0};
+#pragma GCC unroll 16
+		for (size_t i = 0; i < PIECE / sizeof(words); i++)
+			any |= piece[i];
+		if (any[0] | any[1] | any[2] | any[3])
+			explicit_bzero(block, PIECE);
+	}
+	explicit_bzero(block, size);
+}
+
+CPU_AVX2 static void wipe_pieces_avx2(uint8_t *block, size_t size)
+{
+	wipe_pieces(block, size);
+}
+
 static void wipe(uint8_t *block, size_t size)
 {
-	static const uint8_t zeros[PIECE];
-	for (; size > PIECE; block += PIECE, size -= PIECE)
-		if (memcmp(block, zeros, PIECE) != 0)
-			explicit_bzero(block, PIECE);
-	explicit_bzero(block, size);
+	if (size <= 4 * PIECE)
+		explicit_bzero(block, size);
+	else if (cpu_has_avx2())
+		wipe_pieces_avx2(block, size);
+	else
+		wipe_pieces(block, size);
 }
 
 #if SANDBOX_SANITIZED

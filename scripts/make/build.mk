@@ -167,19 +167,19 @@ $(patsubst %,$(OUT)/bin/relay-%,dataplane controlplane front services): $(OUT)/o
 
 $(OUT)/bin/relay-dataplane: $(OUT)/obj/dataplane/main.o $(OUT)/dataplane.a $(OUT)/lib.a
 	@mkdir -p $(@D)
-	$(call show,LD)$(CC) $(LDFLAGS) -o $@ $^ $(DATAPLANE_LIBS)
+	$(call show,LD)$(CC) $(LDFLAGS) -o $@ $(filter %.o,$^) $(filter %.a,$^) $(DATAPLANE_LIBS)
 
 $(OUT)/bin/relay-controlplane: $(OUT)/obj/controlplane/main.o $(OUT)/controlplane.a $(OUT)/lib.a
 	@mkdir -p $(@D)
-	$(call show,LD)$(CC) $(LDFLAGS) -o $@ $^ $(CONTROLPLANE_LIBS)
+	$(call show,LD)$(CC) $(LDFLAGS) -o $@ $(filter %.o,$^) $(filter %.a,$^) $(CONTROLPLANE_LIBS)
 
 $(OUT)/bin/relay-front: $(OUT)/obj/controlplane/front/main.o $(OUT)/front.a $(OUT)/lib.a
 	@mkdir -p $(@D)
-	$(call show,LD)$(CC) $(LDFLAGS) -o $@ $^ $(FRONT_LIBS)
+	$(call show,LD)$(CC) $(LDFLAGS) -o $@ $(filter %.o,$^) $(filter %.a,$^) $(FRONT_LIBS)
 
 $(OUT)/bin/relay-services: $(OUT)/obj/controlplane/services/main.o $(OUT)/services.a $(OUT)/lib.a
 	@mkdir -p $(@D)
-	$(call show,LD)$(CC) $(LDFLAGS) -o $@ $^ $(SERVICES_LIBS)
+	$(call show,LD)$(CC) $(LDFLAGS) -o $@ $(filter %.o,$^) $(filter %.a,$^) $(SERVICES_LIBS)
 
 $(OUT)/bin/relayctl: $(OUT)/obj/controlplane/relayctl/relayctl.o $(OUT)/relayctl.a $(OUT)/services.a $(OUT)/lib.a
 	@mkdir -p $(@D)

@@ -36,6 +36,28 @@ static void test_all_sizes(void **state)
 	}
 }
 
+static void wipe_plainly(uint8_t *block, size_t size)
+{
+	wipe_pieces(block, size);
+}
+
+// The wipe skips what is zero, and must not overlook a byte at any place or alignment.
+static void test_single_bytes(void **state)
+{
+	enum { SIZE = 5 * PIECE + 8 };
+	static _Alignas(LINE) uint8_t bytes[LINE + SIZE];
+	void (*const builds[])(uint8_t *, size_t) = {wipe, wipe_plainly};
+	(void)state;
+	for (size_t begin = 0; begin < LINE; begin += 8)
+		for (size_t at = begin; at < begin + SIZE; at++)
+			for (unsigned i = 0; i < 2; i++) {
+				bytes[at] = bytes[begin + SIZE] = MARK;
+				builds[i](bytes + begin, SIZE);
+				assert_int_equal(bytes[at], 0);
+				assert_int_equal(bytes[begin + SIZE], MARK);
+			}
+}
+
 // glibc's reallocarray stands for a library that calls realloc.
 static void test_growing_and_shrinking(void **state)
 {
@@ -57,6 +79,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_all_sizes),
+		cmocka_unit_test(test_single_bytes),
 		cmocka_unit_test(test_growing_and_shrinking),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
