@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Wiping the rings of an AF_PACKET socket; see packet_ring.h.
+// See packet_ring.h.
 
 #include "dataplane/port/packet_ring.h"
 
@@ -9,14 +9,51 @@
 
 #include <errno.h>
 #include <string.h>
+#include <sys/mman.h>
+#include <sys/resource.h>
+#include <sys/socket.h>
 
-int packet_ring_find(struct packet_ring *ring, int socket, uint32_t frame_size, uint32_t frames)
+enum {
+	FRAMES_LEAST = 1024,
+	RING_BYTES = 8 << 20,
+	VISITS = 4 *
+		 PACKET_RING_BATCH, // in one call, so that a walk over clean rings takes 32 calls
+	HEADERS_AHEAD = 4,
+	LINE = 64,
+};
+
+// Tells if the process may lock any amount of memory. It tries that, because CAP_IPC_LOCK does not
+// count in a user namespace.
+static bool locks_without_limit(void)
+{
+	struct rlimit limit = {0};
+	getrlimit(RLIMIT_MEMLOCK, &limit);
+	if (limit.rlim_cur == RLIM_INFINITY)
+		return true;
+	const size_t size = limit.rlim_cur + RING_BYTES;
+	void *probe = mmap(NULL, size, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_LOCKED, -1, 0);
+	return probe != MAP_FAILED && munmap(probe, size) == 0;
+}
+
+uint32_t packet_ring_frames(uint32_t frame_size)
+{
+	uint32_t frames = FRAMES_LEAST;
+	// The driver locks its rings, and a container may lock only 8 MiB by default.
+	if (!locks_without_limit())
+		return frames;
+	while (2 * frames * frame_size <= RING_BYTES)
+		frames *= 2;
+	return frames;
+}
+
+int packet_ring_find(struct packet_ring *ring, int socket, uint32_t frame_size)
 {
 	size_t length;
 	memset(ring, 0, sizeof(*ring));
 	uint8_t *mapping = descriptors_mapping(socket, 0, &length);
-	if (!mapping || frame_size == 0 || length < 2 * (size_t)frames * frame_size)
+	if (!mapping || length < 2 * (size_t)FRAMES_LEAST * frame_size)
 		return -ENOENT;
+	const uint32_t frames = (uint32_t)(length / 2 / frame_size);
 	ring->receive = mapping;
 	ring->transmit = mapping + (size_t)frames * frame_size;
 	ring->frame_size = frame_size;
@@ -27,27 +64,48 @@ int packet_ring_find(struct packet_ring *ring, int socket, uint32_t frame_size, 
 
 static struct tpacket2_hdr *frame(const struct packet_ring *ring, uint8_t *base, uint32_t index)
 {
-	return (struct tpacket2_hdr *)(void *)(base +
-					       (size_t)(index % ring->frames) * ring->frame_size);
+	return (struct tpacket2_hdr *)(void *)(base + (size_t)(index & (ring->frames - 1)) *
+							      ring->frame_size);
+}
+
+static bool holds_packet(const struct tpacket2_hdr *header)
+{
+	return __atomic_load_n(&header->tp_status, __ATOMIC_ACQUIRE) & TP_STATUS_USER;
+}
+
+void packet_ring_prefetch(const struct packet_ring *ring, unsigned most)
+{
+	for (uint32_t i = ring->taken; i != ring->taken + most; i++) {
+		const struct tpacket2_hdr *header = frame(ring, ring->receive, i);
+		if (!holds_packet(header))
+			return;
+		__builtin_prefetch(frame(ring, ring->receive, i + HEADERS_AHEAD));
+		for (unsigned at = LINE; at < header->tp_mac + header->tp_snaplen; at += LINE)
+			__builtin_prefetch((const uint8_t *)header + at, 0, 2);
+	}
+}
+
+unsigned packet_ring_count_drops(int socket)
+{
+	struct tpacket_stats stats;
+	socklen_t size = sizeof(stats);
+	return getsockopt(socket, SOL_PACKET, PACKET_STATISTICS, &stats, &size) ? 0
+										: stats.tp_drops;
 }
 
 void packet_ring_begin(struct packet_ring *ring)
 {
-	uint64_t newest_time = 0;
+	uint32_t waiting = 0;
 	if (!ring->receive)
 		return;
-	for (uint32_t i = 0; i < ring->frames; i++) {
-		const struct tpacket2_hdr *header = frame(ring, ring->receive, i);
-		uint64_t time = (uint64_t)header->tp_sec << 32 | header->tp_nsec;
-		if (time >= newest_time) {
-			newest_time = time;
-			ring->newest = i;
-		}
-	}
+	while (waiting < ring->frames &&
+		holds_packet(frame(ring, ring->receive, ring->taken + waiting)))
+		waiting++;
+	ring->newest = ring->taken + waiting - 1;
 	ring->visited = 0;
 }
 
-// A length of 0 marks a wiped frame; times stay, to tell the newest.
+// A length of 0 marks a wiped frame.
 static unsigned wipe(const struct packet_ring *ring, struct tpacket2_hdr *header)
 {
 	if (header->tp_status != TP_STATUS_KERNEL || header->tp_len == 0)
@@ -62,7 +120,8 @@ unsigned packet_ring_launder(struct packet_ring *ring, bool silent)
 	unsigned wiped = 0;
 	if (!ring->receive)
 		return 0;
-	for (unsigned i = 0; i < PACKET_RING_BATCH && ring->visited < 2 * ring->frames; i++) {
+	for (unsigned i = 0;
+		i < VISITS && wiped < PACKET_RING_BATCH && ring->visited < 2 * ring->frames; i++) {
 		uint32_t step = ring->visited++;
 		if (step >= ring->frames)
 			wiped += wipe(ring, frame(ring, ring->transmit, step));

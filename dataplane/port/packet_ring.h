@@ -6,12 +6,13 @@
 //
 // Transmit frames that are available are the driver's, so this worker's, and can be wiped at any
 // time. A receive frame whose status says kernel may be written by it at any moment, but the kernel
-// takes frames in ring order, and timestamps tell which came last: the next one is the one behind
-// it. PACKET_RING_DISTANCE frames from there on are left alone until a second of silence has
-// passed; then a packet that arrives in the very frame being zeroed would be damaged, a window of
-// some 100 ns after that second.
+// takes frames in ring order, so the next one is behind the last that holds a packet.
+// PACKET_RING_DISTANCE frames from there on are left alone until a second of silence has passed;
+// then a packet that arrives in the very frame being zeroed would be damaged, a window of some 100
+// ns after that second.
 //
-// Set-up: main lcore. The rest: the worker that owns the queue, right after it found no packet.
+// Set-up and packet_ring_count_drops: main lcore. The rest: the worker that owns the queue. It
+// wipes right after it found no packet.
 #pragma once
 
 #include <stdbool.h>
@@ -26,15 +27,28 @@ enum {
 struct packet_ring {
 	uint8_t *receive, *transmit; // NULL: not there
 	uint32_t frame_size;
-	uint32_t frames;  // of each
+	uint32_t frames;  // of each; a power of two
+	uint32_t taken;   // frames that the driver has received; the worker adds them
 	uint32_t newest;  // received last when the walk began
 	uint32_t visited; // frames of this walk, both rings; 2 * frames: round
 };
 
+// Returns the frames of each ring: 4,096, and down to 1,024 for jumbo frames or under
+// RLIMIT_MEMLOCK. The receive ring has to hold the packets that come while another thread has the
+// worker's core.
+uint32_t packet_ring_frames(uint32_t frame_size);
+
 // Finds the rings of an AF_PACKET socket by its mapping. -ENOENT, and *ring absent, when it cannot.
-int packet_ring_find(struct packet_ring *ring, int socket, uint32_t frame_size, uint32_t frames);
+int packet_ring_find(struct packet_ring *ring, int socket, uint32_t frame_size);
+
+// Prefetches up to `most` packets that wait. The driver copies them one by one, and would wait for
+// each: another core has written them.
+void packet_ring_prefetch(const struct packet_ring *ring, unsigned most);
+
+// Returns the packets that found the receive ring full since the last call.
+unsigned packet_ring_count_drops(int socket);
 // Begins a walk.
 void packet_ring_begin(struct packet_ring *ring);
-// Visits up to PACKET_RING_BATCH frames of the walk and wipes those that hold something; returns
-// how many it wiped. silent: no packet came for a second.
+// Goes on with the walk, and wipes up to PACKET_RING_BATCH frames that hold something. Returns how
+// many it wiped. silent: no packet came for a second.
 unsigned packet_ring_launder(struct packet_ring *ring, bool silent);

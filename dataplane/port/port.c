@@ -110,8 +110,7 @@ static int make_device(struct port *port, unsigned index, char error[static PORT
 	for (uint16_t q = 0; q < port->queues; q++) {
 		fd = descriptors_new(&before, DESCRIPTOR_PACKET, fd + 1);
 		wake_by(&port->wake[q], fd);
-		if (packet_ring_find(
-			    &port->packet_ring[q], fd, port->frame_size, PORT_PACKET_FRAMES))
+		if (packet_ring_find(&port->packet_ring[q], fd, port->frame_size))
 			return port_fail(error, port, -ENOENT,
 				"the rings of the AF_PACKET socket were not found, so its frames "
 				"could not be wiped; is /proc mounted?");
@@ -294,6 +293,14 @@ int port_start(struct port *port, struct rte_mempool *pool, const struct steer_c
 				"setting the MAC of its kernel side: %s", strerror(-result));
 	}
 	return port_sits_on_interface(port->config) ? port_kernel_steer(port, config, error) : 0;
+}
+
+uint64_t port_ring_drops(struct port *port)
+{
+	for (uint16_t q = 0; port->started && q < port->queues; q++)
+		if (port->packet_ring[q].receive)
+			port->ring_drops += packet_ring_count_drops(port->wake[q].fd);
+	return port->ring_drops;
 }
 
 // The AF_XDP driver of DPDK 22.11 closes the first queue's socket at most, and never unmaps the

@@ -24,7 +24,6 @@ enum {
 	PORT_NAME_SIZE = 64,
 	PORT_QUEUES_MAX = INTERFACE_XDP_QUEUES_MAX,
 	PORT_DESCRIPTORS = 1024,
-	PORT_PACKET_FRAMES = 1024, // of an AF_PACKET queue, each way
 };
 
 struct rte_mempool;
@@ -41,6 +40,7 @@ struct port {
 	struct stall stall[PORT_QUEUES_MAX];
 	uint16_t stalls; // how often it was opened again because of them
 	struct packet_ring packet_ring[PORT_QUEUES_MAX];
+	uint64_t ring_drops;       // of all AF_PACKET queues, as far as the kernel was asked
 	char kernel_interface[16]; // whose addresses and routes are this port's
 	int interface_index;       // of it, when the port was made; 0: not on an interface
 	bool sleeps;               // its workers may, so interrupts are of use
@@ -77,6 +77,9 @@ int port_make(struct port *port, const struct config_port *config, unsigned inde
 // Sets queues up, starts it, steers the relay's packets to it.
 int port_start(struct port *port, struct rte_mempool *pool, const struct steer_config *steer,
 	char error[static PORT_ERROR_SIZE]);
+// Counts the packets that found a ring of an af_packet port full. DPDK's driver leaves them out.
+uint64_t port_ring_drops(struct port *port);
+
 // Takes it down; safe on a port that was never made or is down.
 void port_close(struct port *port);
 // Gives the steering program of a port that is going to be closed to the one that comes in its

@@ -115,9 +115,9 @@ static void af_packet_arguments(struct port *port, char arguments[static PORT_AR
 	port->frame_size = footprint_packet_frame(port->mtu);
 	port->vlan_reported = true;
 	snprintf(arguments, PORT_ARGUMENTS_SIZE,
-		"iface=%s,qpairs=%u,framesz=%u,blocksz=%u,framecnt=%d", port->config->target,
+		"iface=%s,qpairs=%u,framesz=%u,blocksz=%u,framecnt=%u", port->config->target,
 		port->queues, port->frame_size, port->frame_size * PACKET_FRAMES_PER_BLOCK,
-		PORT_PACKET_FRAMES);
+		packet_ring_frames(port->frame_size));
 }
 
 int port_kernel_arguments(struct port *port, char arguments[static PORT_ARGUMENTS_SIZE],

@@ -135,12 +135,12 @@ static bool counter_item(
 
 // ---- ports ----
 
-static bool port_item(const struct dataplane *dataplane, uint32_t position, struct api_port *out)
+static bool port_item(struct dataplane *dataplane, uint32_t position, struct api_port *out)
 {
 	memset(out, 0, sizeof(*out));
 	if (position >= dataplane->port_count)
 		return false;
-	const struct port *port = &dataplane->ports[position];
+	struct port *port = &dataplane->ports[position];
 	struct rte_eth_link link = {0};
 	struct rte_eth_stats stats = {0};
 	out->port = port->id;
@@ -171,7 +171,7 @@ static bool port_item(const struct dataplane *dataplane, uint32_t position, stru
 	if (rte_eth_stats_get(port->id, &stats) == 0) {
 		out->rx_packets = stats.ipackets;
 		out->rx_bytes = stats.ibytes;
-		out->rx_missed = stats.imissed + stats.rx_nombuf;
+		out->rx_missed = stats.imissed + stats.rx_nombuf + port_ring_drops(port);
 		out->rx_errors = stats.ierrors;
 		out->tx_packets = stats.opackets;
 		out->tx_bytes = stats.obytes;
@@ -254,7 +254,7 @@ static bool config_key_item(
 
 void reading_continue(struct connection *connection)
 {
-	const struct dataplane *dataplane = connection->server->dataplane;
+	struct dataplane *dataplane = connection->server->dataplane;
 	struct connection_stream *stream = &connection->stream;
 	union {
 		struct api_counter counter;

@@ -61,10 +61,13 @@ static void fetch_ahead(
 static unsigned receive(struct worker *worker, struct machine_queue *queue, uint64_t *now)
 {
 	struct rte_mbuf *mbufs[BURST_MAX];
+	if (queue->packet_ring.receive)
+		packet_ring_prefetch(&queue->packet_ring, BURST_MAX);
 	uint16_t count = rte_eth_rx_burst(queue->port, queue->queue, mbufs, BURST_MAX);
 	if (count == 0)
 		return 0;
 	unsigned received = count;
+	queue->packet_ring.taken += count;
 	worker->machine->received += count;
 	if (worker->machine->scrubs)
 		scrub_note(mbufs, count);
