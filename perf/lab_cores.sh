@@ -10,7 +10,7 @@
 
 server_pids() {
 	local name
-	for name in turnserver dataplane controlplane front; do
+	for name in turnserver nginx dataplane controlplane front services; do
 		[ ! -e "$LAB_DIR/$name.pid" ] || cat "$LAB_DIR/$name.pid"
 	done
 }

@@ -11,11 +11,11 @@
 #include "perf/generator/fail.h"
 #include "perf/generator/histogram.h"
 #include "perf/generator/thread_times.h"
+#include "perf/generator/tls_connection.h"
 #include "perf/generator/turn_session.h"
 
 #include <arpa/inet.h>
 #include <fcntl.h>
-#include <netinet/tcp.h>
 #include <sched.h>
 #include <sodium.h>
 #include <stdbool.h>
@@ -29,7 +29,6 @@ enum {
 	CHANNEL = 0x4000,
 	VOICE = 172, // 20 ms of G.711 with its RTP header
 	PEER_PORT = 5000,
-	PREFIXES = 8192,
 	UNDER_WAY = 512,
 	AT_ONCE = 32,
 	HOLDERS = 128, // processes with silent clients
@@ -52,7 +51,6 @@ struct load {
 	struct net_endpoint peer, server;
 	pid_t processes[THREAD_TIMES_PROCESSES];
 	unsigned process_count;
-	gnutls_certificate_credentials_t credentials;
 	int echo; // the peer's socket
 	struct call *calls;
 	unsigned count;
@@ -89,29 +87,9 @@ static struct sockaddr_in at(const struct net_endpoint *endpoint)
 static void open_one(struct load *load, struct turn_session *session, unsigned number)
 {
 	const struct turn_login login = {load->user, load->password};
-	const uint32_t host = 0x0B400001 + (number % PREFIXES) * 256; // 11.64.0.1 and so on
-	struct sockaddr_in from = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(host)};
-	const struct sockaddr_in to = at(&load->server);
-	const int yes = 1;
 	unsigned code = 0;
-	*session = (struct turn_session){.socket = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)};
-	setsockopt(session->socket, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof(yes));
-	if (session->socket < 0 ||
-		bind(session->socket, (struct sockaddr *)&from, sizeof(from)) != 0 ||
-		connect(session->socket, (const struct sockaddr *)&to, sizeof(to)) != 0)
-		fail("cannot connect", strerror(errno));
-	if (gnutls_init(&session->tls, GNUTLS_CLIENT) != 0 ||
-		gnutls_set_default_priority(session->tls) != 0 ||
-		gnutls_credentials_set(session->tls, GNUTLS_CRD_CERTIFICATE, load->credentials) !=
-			0)
-		fail("no memory", NULL);
-	gnutls_transport_set_int(session->tls, session->socket);
-	int result;
-	do {
-		result = gnutls_handshake(session->tls);
-	} while (result < 0 && !gnutls_error_is_fatal(result));
-	if (result < 0)
-		fail("the handshake failed", gnutls_strerror(result));
+	*session = (struct turn_session){.tls = tls_connection_open(&load->server, number, NULL)};
+	session->socket = gnutls_transport_get_int(session->tls);
 	if (turn_session_begin(session, &login, &load->peer, CHANNEL, &code) != 0) {
 		char text[16];
 		snprintf(text, sizeof(text), "%u", code);
@@ -365,7 +343,6 @@ int main(int argc, char **argv)
 	load.count = (unsigned)atoi(argv[9]);
 	if (load.count == 0)
 		fail("no number of clients", argv[9]);
-	gnutls_certificate_allocate_credentials(&load.credentials);
 	enter(argv[2]);
 	const struct sockaddr_in peer = at(&load.peer);
 	const int room = 8 << 20;
