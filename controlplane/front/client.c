@@ -19,6 +19,7 @@ enum {
 	READ_SIZE = 64 * 1024,
 	WRITE_SIZE = 64 * 1024,
 	TLS_WRITE_SIZE = 16 * 1024, // one record
+	LARGE_READ = 16 * 1024,     // after it, the socket may hold more
 	FIRST_STUN_RESPONSE = 1,
 	FIRST_CHANNEL = 0x40,
 	DATA_INDICATION = 0x17,
@@ -248,6 +249,7 @@ static void receive_some(struct front *front, struct client *client)
 		client->partial = NULL;
 		client->partial_length = 0;
 	}
+	front->nap.backlog |= length >= LARGE_READ;
 	take(front, client, bytes, kept + (size_t)length);
 	sodium_memzero(bytes, kept + (size_t)length);
 	if (client->state != CLIENT_CLOSED && client->tls && tls_holds(client->tls))

@@ -15,7 +15,7 @@
 #include <stdlib.h>
 #include <syslog.h>
 
-enum { AGAIN_MS = 200, BATCH = 256, FIRST_STUN_RESPONSE = 1 };
+enum { AGAIN_MS = 200, FIRST_STUN_RESPONSE = 1 };
 
 bool links_open(const struct front *front)
 {
@@ -278,9 +278,11 @@ unsigned links_receive(struct front *front)
 		struct front_message message;
 		const uint8_t *bytes;
 		int found = 0;
-		for (unsigned i = 0; i < BATCH && (found = front_peek(ring, &message, &bytes)) > 0;
+		for (unsigned i = 0;
+			i < LOOP_BATCH && (found = front_peek(ring, &message, &bytes)) > 0;
 			i++, all++) {
 			struct client *client = clients_find(front, &message);
+			front->links.latency_us = message.latency_us;
 			if (client)
 				client_take(front, client, bytes, message.length);
 			else

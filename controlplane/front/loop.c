@@ -6,20 +6,21 @@
 #include "controlplane/front/page.h"
 
 #include <sys/epoll.h>
+#include <sys/prctl.h>
 
 #include <errno.h>
 #include <time.h>
 
-enum {
-	EVENTS = 256,
-	FULL_NS = 100000, // for a worker to catch up
-};
-
-uint64_t front_clock(void)
+static uint64_t clock_ns(void)
 {
 	struct timespec now;
 	clock_gettime(CLOCK_MONOTONIC, &now);
-	return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+	return (uint64_t)now.tv_sec * 1000000000 + (uint64_t)now.tv_nsec;
+}
+
+uint64_t front_clock(void)
+{
+	return clock_ns() / 1000000;
 }
 
 int front_watch(const struct front *front, int fd, uint64_t tag, uint32_t events, bool anew)
@@ -84,13 +85,14 @@ static void tick(struct front *front)
 
 void front_serve(struct front *front)
 {
-	struct epoll_event events[EVENTS];
+	struct epoll_event events[LOOP_BATCH];
 	uint64_t next_tick = 0;
+	prctl(PR_SET_TIMERSLACK, 1000ul); // the default adds 50 us to each nap
 	for (unsigned work = 1; !front->done;) {
 		int wait = 0;
 		if (!work && links_announce(front))
 			wait = (int)(next_tick > front->now_ms ? next_tick - front->now_ms : 0);
-		int count = epoll_wait(front->epoll, events, EVENTS, wait);
+		int count = epoll_wait(front->epoll, events, LOOP_BATCH, wait);
 		bool rung = false;
 		for (int i = 0; i < count; i++)
 			rung |= events[i].data.u64 == TAG_WAKE;
@@ -108,8 +110,9 @@ void front_serve(struct front *front)
 		links_flush(front);
 		threads_flush(front);
 		clients_bury(front);
-		if (front->links.full)
-			nanosleep(&(struct timespec){.tv_nsec = FULL_NS}, NULL);
-		front->links.full = false;
+		front->nap.backlog |= count == LOOP_BATCH;
+		const struct timespec nap = {.tv_nsec = (long)nap_length(front, clock_ns())};
+		if (nap.tv_nsec > 0)
+			nanosleep(&nap, NULL);
 	}
 }

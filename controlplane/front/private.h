@@ -6,6 +6,7 @@
 #include "controlplane/front/messages.h"
 #include "controlplane/front/queue.h"
 #include "dataplane/api/front.h"
+#include "lib/rate/gather.h"
 #include "lib/wire/stream.h"
 
 #include <stdbool.h>
@@ -19,6 +20,7 @@ struct thread; // threads.c
 
 enum {
 	TICK_MS = 100,
+	LOOP_BATCH = 256,   // most events, and messages of a ring, in one turn
 	FIRST_MS = 10000,   // until the first message
 	SILENT_MS = 60000,  // without an allocation
 	STUCK_MS = 30000,   // nothing could be sent
@@ -85,8 +87,9 @@ struct front_limits {
 struct links {
 	int wake; // pipe: readable when a worker has rung; -1: none
 	uint32_t workers, next;
-	uint8_t ways; // before the first of ours (struct front_welcome)
-	bool full;    // a client had to wait in this turn, since its worker is behind
+	uint32_t latency_us; // of the last message of a worker
+	uint8_t ways;        // before the first of ours (struct front_welcome)
+	bool full;           // a client had to wait in this turn, since its worker is behind
 	struct front_link {
 		struct front_rings rings;
 		int wake;
@@ -130,6 +133,13 @@ struct front {
 		bool asked;       // for those of the next one
 		uint64_t key;     // of front_thread
 	} dataplane;
+
+	// nap.c
+	struct {
+		struct gather gather; // in nanoseconds
+		uint64_t datagrams;   // until the end of the last turn
+		bool backlog;         // this turn may have left work behind
+	} nap;
 
 	int services; // services.c: the connection to relay-services; -1: none
 
@@ -196,6 +206,10 @@ uint64_t front_clock(void);
 void front_serve(struct front *front);
 int front_watch(const struct front *front, int fd, uint64_t tag, uint32_t events, bool anew);
 void front_say(int priority, const char *format, ...) __attribute__((format(printf, 2, 3)));
+
+// ---- nap.c ----
+// Returns the nanoseconds to nap, or 0. The loop calls it once, at the end of each turn.
+uint64_t nap_length(struct front *front, uint64_t now_ns);
 
 // ---- threads.c ----
 // Starts the further threads, or as many of them as there can be.

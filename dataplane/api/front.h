@@ -79,7 +79,8 @@ struct front_message {
 	uint8_t way;
 	uint16_t length;
 	uint16_t kind; // enum front_kind
-	uint32_t reserved;
+	// To the front: how long it may let datagrams gather. Release 0.2 sends 0, and ignores it.
+	uint32_t latency_us;
 };
 static_assert(sizeof(struct front_message) == 32, "crosses a process boundary");
 

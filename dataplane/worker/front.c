@@ -10,6 +10,7 @@
 #include "dataplane/stage/worker.h"
 #include "dataplane/table/next_hops.h"
 #include "dataplane/table/own_addresses.h"
+#include "dataplane/worker/worker_machine.h"
 
 #include <rte_mbuf.h>
 
@@ -198,6 +199,7 @@ static bool describe(const struct worker *worker, const struct rte_mbuf *mbuf, u
 		.listen = (uint8_t)own,
 		.way = port_way(port),
 		.length = (uint16_t)(mbuf->data_len - headers),
+		.latency_us = worker->machine->rest.latency_us,
 	};
 	*payload = udp + HEADERS_UDP_LENGTH;
 	return own != OWN_ADDRESS_NONE;

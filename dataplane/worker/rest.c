@@ -54,6 +54,7 @@ void rest_queues(struct worker_machine *machine, const struct worker_settings *s
 void rest_allow(struct rest *rest, const struct worker_settings *settings)
 {
 	rest->may_rest = settings->may_rest;
+	rest->latency_us = settings->may_rest ? settings->latency_us : 0;
 	uint64_t ticks_per_us = rte_get_tsc_hz() / 1000000;
 	gather_allow(&rest->gather, ticks_per_us, settings->latency_us);
 	rest->real_time.window = ticks_per_us * REAL_TIME_WINDOW_US;

@@ -21,7 +21,7 @@
 #pragma once
 
 #include "dataplane/worker/doorbell.h"
-#include "dataplane/worker/gather.h"
+#include "lib/rate/gather.h"
 #include "dataplane/worker/real_time.h"
 
 #include <poll.h>
@@ -46,7 +46,8 @@ struct rest {
 	struct doorbell bell; // main and other workers ring it
 	int timer;
 	bool may_rest, may_sleep;
-	bool timer_set; // and has not gone off
+	unsigned latency_us; // that packets may gather; 0 with idle = poll
+	bool timer_set;      // and has not gone off
 	bool announced;
 	unsigned empty_turns;
 	struct gather gather;

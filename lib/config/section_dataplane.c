@@ -223,7 +223,8 @@ static const struct config_key keys[] = {
 		.details = "If several packets are to be expected within that time, the worker "
 			   "lets them gather and relays them together. That costs much less CPU "
 			   "than being woken for each. Relaying them takes its time on top. A lone "
-			   "packet leaves at once.",
+			   "packet leaves at once. `relay-front` does the same, so a packet to a "
+			   "client by TCP or TLS can wait twice.",
 	},
 	{
 		.name = "real-time",

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // How long packets gather, on a made-up clock of 1,000 ticks a microsecond.
-#include "dataplane/worker/gather.h"
+#include "lib/rate/gather.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // See gather.h.
 
-#include "dataplane/worker/gather.h"
+#include "lib/rate/gather.h"
 
 void gather_allow(struct gather *gather, uint64_t ticks_per_us, uint64_t budget_us)
 {

@@ -5,14 +5,15 @@
 //
 // The policy goes by the packets of the last GATHER_WINDOW_US or more. If GATHER_LEAST of them are
 // to be expected within the latency budget, the worker naps for the budget, less what naps last
-// longer than asked (late). If fewer are, it is woken by the next one (rest.h), so that a lone
+// longer than asked (late). If fewer are, it is woken by the next one, so that a lone
 // packet leaves at once. A nap is so short that GATHER_MOST packets come at the present rate: more
 // would save little of the core, and wait longer while the others are relayed.
 //
 // In a virtual machine, a nap takes 15 us of the core and lasts 22 us longer than asked. Being
 // woken takes 20 us. So from two packets on, naps are cheaper.
 //
-// Time is in ticks of the TSC. No function here looks at a clock. Worker's lcore.
+// The threads of relay-front use the same policy. Time is in ticks of the caller's clock. One
+// thread.
 #pragma once
 
 #include <stdint.h>
