@@ -42,6 +42,7 @@ bool ciphers_open(unsigned workers)
 			writes && w > 0 ? library_copy((const void *)library->gcm256_enc) : 0;
 		ciphers[w].encrypt = moved(library->gcm256_enc, distance);
 		ciphers[w].decrypt = moved(library->gcm256_dec, distance);
+		ciphers[w].crc = (crc32_fn_t)((uintptr_t)library->crc32_ethernet_fcs + distance);
 	}
 	return true;
 }

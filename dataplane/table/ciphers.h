@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // AES-256-GCM for workers, by IPsec-MB: nonces of 12 bytes, tags of 16, always in place.
+// The same library has a CRC-32 by carry-less multiplication.
 //
 // Up to version 1.3 of the library, each call clears its variable imb_errno. Workers that seal and
 // open at the same time would wait for that variable's cache line at each packet. So each worker
@@ -13,9 +14,11 @@
 
 #include <stdbool.h>
 #include <string.h>
+#include <zlib.h>
 
 struct cipher {
 	aes_gcm_enc_dec_t encrypt, decrypt;
+	crc32_fn_t crc; // NULL: not opened
 };
 
 // Main: w before a worker needs it; workers: ro.
@@ -48,6 +51,12 @@ static inline bool cipher_open(const struct cipher *cipher, const struct gcm_key
 		sizeof(right));
 	memcpy(given, tag, sizeof(given));
 	return ((right[0] ^ given[0]) | (right[1] ^ given[1])) == 0;
+}
+
+// Returns the CRC-32 of STUN's FINGERPRINT. Works without ciphers_open, too, but more slowly.
+static inline uint32_t cipher_crc(const struct cipher *cipher, const uint8_t *data, unsigned size)
+{
+	return cipher->crc ? cipher->crc(data, size) : (uint32_t)crc32(0, data, size);
 }
 
 // ---- for main ----
