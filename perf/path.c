@@ -12,10 +12,13 @@
 // wrap: leases_burst_find
 // wrap: leases_burst_read
 #include "dataplane/stage/pipeline.h"
+#include "dataplane/table/ciphers.h"
+#include "dataplane/table/meters.h"
+#include "lib/wire/headers_plain.h"
+#include "lib/wire/stun.h"
 #include "perf/world/doors.h"
 #include "perf/world/look_ups.h"
 #include "perf/world/native_world.h"
-#include "dataplane/table/meters.h"
 
 #include <rte_cycles.h>
 #include <rte_eal.h>
@@ -56,6 +59,8 @@ struct subject {
 	enum look_up look_up;
 	unsigned way; // an enum world_way, unless mixed
 	bool mixed;
+	bool crc_alone;              // only the CRC of each FINGERPRINT is timed
+	struct mapping_world *world; // NULL: that of the run
 	struct meter_limits *limits; // NULL: none
 	unsigned bursts;
 	double *cycles, *stage[STATS_STAGE_COUNT];
@@ -65,8 +70,17 @@ struct run {
 	struct mapping_world *world;
 	struct rte_mbuf *mbufs[BURSTS][BURST_MAX];
 	unsigned rounds; // that count, of each subject
+	unsigned size;   // application bytes of a packet
 	uint64_t random;
 };
+
+static void crc_all(struct rte_mbuf **mbufs)
+{
+	for (; finished < BURST_MAX; finished++)
+		cipher_crc(cipher_of(0),
+			rte_pktmbuf_mtod_offset(mbufs[finished], uint8_t *, HEADERS_PLAIN_IPV4),
+			mbufs[finished]->pkt_len - HEADERS_PLAIN_IPV4 - STUN_FINGERPRINT_LENGTH);
+}
 
 static void time_burst(struct run *run, struct subject *subject, struct rte_mbuf **mbufs)
 {
@@ -74,7 +88,10 @@ static void time_burst(struct run *run, struct subject *subject, struct rte_mbuf
 	finished = 0;
 	memset(worker->stats.stage, 0, sizeof(worker->stats.stage));
 	const uint64_t start = rte_rdtsc_precise();
-	pipeline_run(worker, 0, mbufs, BURST_MAX, run->world->now);
+	if (subject->crc_alone)
+		crc_all(mbufs);
+	else
+		pipeline_run(worker, 0, mbufs, BURST_MAX, run->world->now);
 	const uint64_t end = rte_rdtsc_precise();
 	if (finished != BURST_MAX)
 		lost("lost");
@@ -94,7 +111,8 @@ static void time_round(struct run *run, struct subject *subject)
 			which[b][i] = (uint32_t)(random_next(&run->random) % run->world->mappings);
 			ways[b][i] =
 				subject->mixed ? random_next(&run->random) >> 40 & 1 : subject->way;
-			world_frame(run->world, 0, which[b][i], ways[b][i], SIZE, run->mbufs[b][i]);
+			world_frame(run->world, 0, which[b][i], ways[b][i], run->size,
+				run->mbufs[b][i]);
 		}
 	for (unsigned b = 0; b < BURSTS; b++) {
 		look_ups_know(run->world, which[b], ways[b]);
@@ -107,6 +125,8 @@ static void time_slice(struct run *run, struct subject *subject)
 {
 	const unsigned counted = subject->bursts;
 	look_up = subject->look_up;
+	if (subject->world != NULL)
+		run->world = subject->world;
 	run->world->workers[0]->limits = subject->limits;
 	for (unsigned r = 0; r < SLICE_WARM_ROUNDS; r++) {
 		time_round(run, subject);
@@ -117,10 +137,10 @@ static void time_slice(struct run *run, struct subject *subject)
 }
 
 // Prints medians over bursts, which a burst that was interrupted does not move.
-static void print_figures(struct subject *subject, uint32_t mappings)
+static void print_figures(struct subject *subject, const struct run *run)
 {
-	printf("{\"way\":\"%s\",\"table\":\"%s\",\"mappings\":%u,\"cycles\":%.1f", subject->name,
-		look_up_names[subject->look_up], mappings,
+	printf("{\"way\":\"%s\",\"table\":\"%s\",\"mappings\":%u,\"size\":%u,\"cycles\":%.1f",
+		subject->name, look_up_names[subject->look_up], run->world->mappings, run->size,
 		median_of(subject->cycles, subject->bursts));
 	for (unsigned s = 0; s < STATS_STAGE_COUNT; s++) {
 		const double cycles = median_of(subject->stage[s], subject->bursts);
@@ -146,7 +166,7 @@ static void measure(struct run *run, struct subject *subjects, unsigned count)
 		for (unsigned i = 0; i < count; i++)
 			time_slice(run, &subjects[i]);
 	for (unsigned i = 0; i < count; i++) {
-		print_figures(&subjects[i], run->world->mappings);
+		print_figures(&subjects[i], run);
 		free(subjects[i].cycles);
 	}
 }
@@ -228,6 +248,38 @@ static void run_metered(struct run *run)
 	measure(run, subjects, RTE_DIM(subjects));
 }
 
+// Compares indications and packets between two clients with ChannelData. Each kind of mapping has
+// tables of its own.
+static void run_indications(struct run *run, unsigned repeats)
+{
+	static const unsigned sizes[] = {172, 1200};
+	struct rte_mempool *pool = run->mbufs[0][0]->pool;
+	struct mapping_world *channels = run->world, permissions, hairpins;
+	ciphers_open(1);
+	world_open_kind(&permissions, WORLD_PERMISSIONS, 1, channels->mappings, pool);
+	world_open_kind(&hairpins, WORLD_HAIRPINS, 1, channels->mappings, pool);
+	warm_up(&permissions, pool, WORLD_PEER_TO_CLIENT, WORLD_SEND);
+	warm_up(&hairpins, pool, WORLD_CLIENT_TO_PEER, WORLD_CLIENT_TO_PEER);
+	for (unsigned i = 0; i < repeats * RTE_DIM(sizes); i++) {
+		struct subject subjects[] = {
+			{.name = "client_to_peer", .world = channels, .way = WORLD_CLIENT_TO_PEER},
+			{.name = "peer_to_client", .world = channels, .way = WORLD_PEER_TO_CLIENT},
+			{.name = "send", .world = &permissions, .way = WORLD_SEND},
+			{.name = "fingerprint",
+				.world = &permissions,
+				.way = WORLD_SEND_FINGERPRINT},
+			{.name = "crc", .way = WORLD_SEND_FINGERPRINT, .crc_alone = true},
+			{.name = "data", .world = &permissions, .way = WORLD_PEER_TO_CLIENT},
+			{.name = "hairpin", .world = &hairpins, .way = WORLD_CLIENT_TO_PEER},
+		};
+		run->size = sizes[i % RTE_DIM(sizes)];
+		measure(run, subjects, RTE_DIM(subjects));
+	}
+	run->world = channels;
+	world_close(&permissions);
+	world_close(&hairpins);
+}
+
 // 0: the ways of TURN. -1: not known.
 static int native_of(const char *word)
 {
@@ -236,7 +288,7 @@ static int native_of(const char *word)
 	return strcmp(word, "handle") == 0                                         ? WORLD_HANDLE
 	       : strcmp(word, "address") == 0 || strcmp(word, "address-bare") == 0 ? WORLD_ADDRESS
 	       : strcmp(word, "mixed") == 0 || strcmp(word, "bare") == 0 ||
-			       strcmp(word, "metered") == 0
+			       strcmp(word, "metered") == 0 || strcmp(word, "indications") == 0
 		       ? 0
 		       : -1;
 }
@@ -253,7 +305,7 @@ int main(int argc, char **argv)
 	int native = argc == 4 || argc == 5 ? native_of(argv[4]) : -1;
 	if (native < 0) {
 		fprintf(stderr, "usage: path [EAL OPTIONS] -- MAPPINGS REPEATS ROUNDS "
-				"[mixed|metered|handle|address|bare|address-bare]\n");
+				"[mixed|metered|indications|handle|address|bare|address-bare]\n");
 		return 2;
 	}
 	uint32_t mappings = (uint32_t)strtoul(argv[1], NULL, 10);
@@ -274,11 +326,15 @@ int main(int argc, char **argv)
 	} else {
 		look_ups_open(&world);
 	}
-	struct run run = {.world = &world, .rounds = rounds, .random = 88172645463325252u};
+	struct run run = {
+		.world = &world, .rounds = rounds, .size = SIZE, .random = 88172645463325252u};
 	for (unsigned b = 0; b < BURSTS; b++)
 		if (rte_pktmbuf_alloc_bulk(pool, run.mbufs[b], BURST_MAX))
 			lost("without a buffer");
-	for (unsigned repeat = 0; repeat < repeats; repeat++)
+	const bool indications = argc == 5 && strcmp(argv[4], "indications") == 0;
+	if (indications)
+		run_indications(&run, repeats);
+	for (unsigned repeat = 0; repeat < repeats && !indications; repeat++)
 		if (native)
 			run_native(&run, (unsigned)native, bare ? LOOK_UP_BARE : LOOK_UP_OURS);
 		else if (argc == 5 && strcmp(argv[4], "metered") == 0)

@@ -392,7 +392,7 @@ def path(mappings: int, memory: int, rounds: int, *way: str) -> list[Figure]:
 
 
 def path_stages(figures: list[Figure]) -> dict[str, float]:
-    names = [n for n in figures[0] if n not in ("way", "table", "mappings", "cycles")]
+    names = [n for n in figures[0] if n not in ("way", "table", "mappings", "size", "cycles")]
     return {n: median([f[n] for f in figures if n in f]) for n in names}
 
 

@@ -10,6 +10,7 @@
 #include "lib/wire/checksum.h"
 #include "lib/wire/headers.h"
 #include "perf/world/native_world.h"
+#include "lib/wire/stun.h"
 
 #include <rte_cycles.h>
 #include <rte_mbuf.h>
@@ -20,6 +21,7 @@
 #include <string.h>
 
 enum { IFINDEX = 5, CHANNELS_USUAL = 4, LIFETIME_MS = 3600 * 1000, INSTALLS_PER_SECOND = 10000 };
+enum { PAYLOAD_MAX = 1472 };
 
 static const uint8_t own_mac[6] = {2, 0, 0, 0, 0, 1}, gateway_mac[6] = {2, 0, 0, 0, 0, 0xFE};
 
@@ -59,6 +61,11 @@ static struct parts parts_of(const struct mapping_world *world, unsigned worker,
 		.channel = (uint16_t)(CHANNEL_NUMBER_FIRST + i % world->channels),
 	};
 	p.relay = 0xC0000201u + p.listen;
+	if (world->kind == WORLD_HAIRPINS) {
+		const uint32_t other = allocation ^ (1 + i % world->channels);
+		p.peer = 0xC0000201u + other / WORLD_RELAY_COUNT;
+		p.peer_port = (uint16_t)(WORLD_RELAY_FIRST + other % WORLD_RELAY_COUNT);
+	}
 	return p;
 }
 
@@ -108,6 +115,19 @@ static void install_mapping(struct mapping_world *world, struct worker *worker, 
 		world->now += rte_get_tsc_hz() / INSTALLS_PER_SECOND;
 		install(world, worker, API_ALLOCATION_INSTALL, &allocation, sizeof(allocation));
 	}
+	if (world->kind == WORLD_PERMISSIONS) {
+		struct {
+			struct api_permissions_install head;
+			struct net_address peer;
+		} permit = {.head = {.allocation_id = id,
+				    .lifetime_ms = LIFETIME_MS,
+				    .worker = worker->id,
+				    .count = 1},
+			.peer = ipv4(p.peer)};
+		install(world, worker, API_PERMISSIONS_INSTALL, &permit,
+			sizeof(permit.head) + sizeof(permit.peer));
+		return;
+	}
 	struct api_channel_bind bind = {
 		.allocation_id = id,
 		.lifetime_ms = LIFETIME_MS,
@@ -145,8 +165,15 @@ static struct worker *open_worker(
 void world_open(
 	struct mapping_world *world, unsigned workers, uint32_t mappings, struct rte_mempool *pool)
 {
+	world_open_kind(world, WORLD_CHANNELS, workers, mappings, pool);
+}
+
+void world_open_kind(struct mapping_world *world, enum world_kind kind, unsigned workers,
+	uint32_t mappings, struct rte_mempool *pool)
+{
 	struct node_addresses *a = &world->addresses;
-	*world = (struct mapping_world){.worker_count = workers, .mappings = mappings};
+	*world =
+		(struct mapping_world){.kind = kind, .worker_count = workers, .mappings = mappings};
 	// As few addresses and as few channels an allocation as it takes.
 	world->channels = CHANNELS_USUAL;
 	while (world->channels < MAPPINGS_CHANNELS_MAX &&
@@ -197,6 +224,20 @@ void world_ends(const struct mapping_world *world, unsigned worker, uint32_t i,
 	*peer = (struct net_endpoint){.address = ipv4(parts.peer), .port = parts.peer_port};
 }
 
+// Writes a whole Send indication, with its attributes in the order of browsers.
+static unsigned send_make(
+	const struct parts *parts, enum world_way way, unsigned size, uint8_t *out)
+{
+	static const uint8_t zeros[PAYLOAD_MAX];
+	const struct net_endpoint peer = {.address = ipv4(parts->peer), .port = parts->peer_port};
+	struct stun_builder b = stun_begin(out, PAYLOAD_MAX, STUN_SEND, STUN_INDICATION, zeros);
+	stun_add_xor_address(&b, STUN_XOR_PEER_ADDRESS, &peer);
+	stun_add(&b, STUN_DATA_ATTRIBUTE, zeros, size);
+	if (way == WORLD_SEND_FINGERPRINT)
+		stun_add_fingerprint(&b);
+	return (unsigned)stun_finish(&b);
+}
+
 // What stands before the application's bytes. source: of the frame, in network order.
 static unsigned header_make(const struct mapping_world *world, const struct parts *parts,
 	uint32_t i, enum world_way way, unsigned size, uint32_t source, uint8_t *out)
@@ -219,8 +260,12 @@ void world_frame(const struct mapping_world *world, unsigned worker, uint32_t i,
 	struct parts parts = parts_of(world, worker, i);
 	bool client = way != WORLD_PEER_TO_CLIENT;
 	uint32_t source = htonl(client ? parts.client : parts.peer);
-	uint8_t header_bytes[NATIVE_BY_ADDRESS_HEADER];
-	unsigned header = header_make(world, &parts, i, way, size, source, header_bytes);
+	uint8_t header_bytes[PAYLOAD_MAX];
+	const bool send = way == WORLD_SEND || way == WORLD_SEND_FINGERPRINT;
+	unsigned header = send ? send_make(&parts, way, size, header_bytes)
+			       : header_make(world, &parts, i, way, size, source, header_bytes);
+	if (send)
+		size = 0;
 	unsigned udp_length = HEADERS_UDP_LENGTH + header + size,
 		 length = HEADERS_ETHERNET_LENGTH + HEADERS_IPV4_LENGTH + udp_length;
 	rte_pktmbuf_reset(mbuf);
@@ -250,7 +295,7 @@ void world_frame(const struct mapping_world *world, unsigned worker, uint32_t i,
 	uint64_t all = pseudo + checksum_sum(udp, HEADERS_UDP_LENGTH + header);
 	sum = (uint16_t)~checksum_fold(all);
 	// Once in 65536 it would look like a partial one, which takes another way.
-	if (sum == checksum_fold(pseudo)) {
+	if (sum == checksum_fold(pseudo) && !send) {
 		uint16_t one = 1;
 		memcpy(udp + HEADERS_UDP_LENGTH + header, &one, 2);
 		sum = (uint16_t)~checksum_fold(all + one);

@@ -27,7 +27,21 @@ enum {
 };
 
 // The last two are client to peer with another header, native_world.h; world.native must be set.
-enum world_way { WORLD_CLIENT_TO_PEER, WORLD_PEER_TO_CLIENT, WORLD_HANDLE, WORLD_ADDRESS };
+enum world_way {
+	WORLD_CLIENT_TO_PEER,
+	WORLD_PEER_TO_CLIENT,
+	WORLD_SEND,
+	WORLD_SEND_FINGERPRINT,
+	WORLD_HANDLE,
+	WORLD_ADDRESS,
+};
+// What a mapping is.
+enum world_kind {
+	WORLD_CHANNELS,
+	WORLD_PERMISSIONS, // without a channel
+	WORLD_HAIRPINS, // a channel to another allocation; needs one worker and a power of two from
+			// 1,024
+};
 
 struct native_world;
 
@@ -37,6 +51,7 @@ struct mapping_world {
 	struct relay_ports *relay_ports;
 	struct worker *workers[WORLD_WORKERS_MAX];
 	unsigned worker_count;
+	enum world_kind kind;
 	uint32_t mappings; // per worker
 	unsigned channels; // per allocation
 	uint64_t now;      // TSC of the last install
@@ -47,6 +62,8 @@ struct mapping_world {
 // Memory of EAL's heap. Ends the program with a message when something does not fit.
 void world_open(
 	struct mapping_world *world, unsigned workers, uint32_t mappings, struct rte_mempool *pool);
+void world_open_kind(struct mapping_world *world, enum world_kind kind, unsigned workers,
+	uint32_t mappings, struct rte_mempool *pool);
 void world_close(struct mapping_world *world);
 
 // Where client and peer of mapping i are.
