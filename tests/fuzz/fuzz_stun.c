@@ -5,6 +5,7 @@
 //
 // topic: wire
 #include "lib/wire/stun_integrity.h"
+#include "lib/wire/send_indication.h"
 
 #include <zlib.h>
 
@@ -105,10 +106,29 @@ static void check_same(const struct stun_message *m, const struct stun_message *
 	require(!m->integrity_sha256_offset == !again->integrity_sha256_offset);
 }
 
+// Compares the parser of the usual Send indications with the general one.
+static void check_send(const uint8_t *data, unsigned size)
+{
+	struct send_indication usual, any;
+	const bool valid = send_indication_parse(data, size, &any);
+	if (size > UINT16_MAX || !send_indication_parse_usual(data, size, &usual))
+		return;
+	require(valid ==
+		(!usual.unchecked || send_indication_crc(data, size) ==
+					     crc32(0, data, size - STUN_FINGERPRINT_LENGTH)));
+	if (!valid)
+		return;
+	require(usual.peer_family == any.peer_family && usual.peer_port == any.peer_port &&
+		memcmp(usual.peer, any.peer, sizeof(any.peer)) == 0);
+	require(usual.offset == any.offset && usual.length == any.length && !any.dont_fragment);
+	require(checksum_fold(usual.wrapping) == checksum_fold(any.wrapping));
+}
+
 static int check_message(const uint8_t *data, size_t size)
 {
 	static uint8_t first[65536], second[65536];
 	struct stun_message m, again;
+	check_send(data, (unsigned)size);
 	int result = stun_parse(data, size, &m);
 	if (result < 0)
 		return result;

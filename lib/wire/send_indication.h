@@ -1,0 +1,119 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Reads Send indications (RFC 8656 11.2). Clients send XOR-PEER-ADDRESS and DATA in either order,
+// and perhaps FINGERPRINT. That form is read in line, and stun_parse reads every other. Any thread.
+#pragma once
+
+#include "lib/wire/checksum.h"
+#include "lib/wire/stun.h"
+
+#include <arpa/inet.h>
+
+enum { SEND_INDICATION_PEER_IPV4 = 12 }; // size of the attribute
+
+struct send_indication {
+	uint64_t peer[2];  // its address in network order; zeros follow IPv4
+	uint64_t wrapping; // checksum_sum of the message without the application's bytes
+	unsigned peer_port;
+	unsigned offset, length; // of the application's bytes
+	uint8_t peer_family;
+	bool dont_fragment;
+	bool unchecked; // the message ends in a FINGERPRINT that the caller has to verify
+};
+
+// Reads a message of any form. Returns false if it is to be dropped.
+bool send_indication_parse(const uint8_t *message, unsigned size, struct send_indication *out);
+
+static inline uint32_t send_indication_word(const uint8_t *p)
+{
+	return (uint32_t)checksum_sum4(p);
+}
+
+// Reads XOR-PEER-ADDRESS, of which 12 bytes are there. Returns its size, or 0.
+static inline __attribute__((always_inline)) unsigned send_indication_peer(
+	const uint8_t *message, const uint8_t *p, unsigned left, struct send_indication *out)
+{
+	const uint32_t head = send_indication_word(p), port = send_indication_word(p + 4);
+	out->peer_port = (ntohl(port) ^ STUN_MAGIC_COOKIE >> 16) & 0xFFFF;
+	if (head == htonl(STUN_XOR_PEER_ADDRESS << 16 | 8) && p[5] == STUN_FAMILY_IPV4) {
+		// One store, because the caller loads all 16 bytes at once.
+		const uint32_t __attribute__((vector_size(16)))
+		address = {send_indication_word(p + 8) ^ htonl(STUN_MAGIC_COOKIE)};
+		memcpy(out->peer, &address, 16);
+		out->peer_family = NET_IPV4;
+		out->wrapping = checksum_sum4(p + 8) + head + port;
+		return SEND_INDICATION_PEER_IPV4;
+	}
+	if (head != htonl(STUN_XOR_PEER_ADDRESS << 16 | 20) || p[5] != STUN_FAMILY_IPV6 ||
+		left < 24)
+		return 0;
+	uint64_t mask[2], masked[2];
+	memcpy(mask, message + 4, 16);
+	memcpy(masked, p + 8, 16);
+	out->peer[0] = masked[0] ^ mask[0];
+	out->peer[1] = masked[1] ^ mask[1];
+	out->peer_family = NET_IPV6;
+	out->wrapping = checksum_sum16(p + 8) + head + port;
+	return 24;
+}
+
+// Reads DATA and what follows it. peer: size of the XOR-PEER-ADDRESS before it, or 0.
+static inline __attribute__((always_inline)) bool send_indication_data(
+	const uint8_t *restrict message, unsigned size, unsigned peer,
+	struct send_indication *restrict out)
+{
+	static const uint32_t paddings[4] = {0, 0xFFFFFF00, 0xFFFF0000, 0xFF000000};
+	const uint32_t data = send_indication_word(message + STUN_HEADER_LENGTH + peer);
+	const unsigned length = ntohl(data) ^ STUN_DATA_ATTRIBUTE << 16;
+	const unsigned offset = STUN_HEADER_LENGTH + peer + 4;
+	unsigned end = (offset + length + 3) & ~3u;
+	if (length > UINT16_MAX || end > size)
+		return false;
+	uint64_t sum = checksum_sum4(message) + htonl(STUN_MAGIC_COOKIE) +
+		       checksum_sum4(message + 8) + checksum_sum4(message + 12) +
+		       checksum_sum4(message + 16) + data +
+		       (checksum_sum4(message + end - 4) & paddings[length % 4]);
+	if (__builtin_expect(peer == 0, 0)) {
+		if (size - end < SEND_INDICATION_PEER_IPV4)
+			return false;
+		peer = send_indication_peer(message, message + end, size - end, out);
+		if (peer == 0)
+			return false;
+		end += peer;
+	}
+	out->unchecked = end != size;
+	if (end != size) {
+		if (size - end != STUN_FINGERPRINT_LENGTH ||
+			send_indication_word(message + end) !=
+				htonl((uint32_t)STUN_FINGERPRINT << 16 | 4))
+			return false;
+		sum += checksum_sum4(message + end) + checksum_sum4(message + end + 4);
+	}
+	out->wrapping += sum;
+	out->offset = offset;
+	out->length = length;
+	out->dont_fragment = false;
+	return out->peer_port != 0;
+}
+
+// Reads the usual form. Returns false for any other, which may still be valid.
+static inline __attribute__((always_inline)) bool send_indication_parse_usual(
+	const uint8_t *restrict message, unsigned size, struct send_indication *restrict out)
+{
+	enum { TYPE = STUN_SEND | 0x0010 };
+	const uint32_t first = htonl(TYPE << 16 | (size - STUN_HEADER_LENGTH));
+	if (size < STUN_HEADER_LENGTH + SEND_INDICATION_PEER_IPV4 + 4 ||
+		send_indication_word(message) != first ||
+		send_indication_word(message + 4) != htonl(STUN_MAGIC_COOKIE))
+		return false;
+	unsigned peer = send_indication_peer(
+		message, message + STUN_HEADER_LENGTH, size - STUN_HEADER_LENGTH - 4, out);
+	if (__builtin_expect(peer == SEND_INDICATION_PEER_IPV4, 1))
+		return send_indication_data(message, size, SEND_INDICATION_PEER_IPV4, out);
+	return send_indication_data(message, size, peer, out);
+}
+
+// Returns the CRC-32 that an unchecked message claims for its bytes before FINGERPRINT.
+static inline uint32_t send_indication_crc(const uint8_t *message, unsigned size)
+{
+	return ntohl(send_indication_word(message + size - 4)) ^ STUN_FINGERPRINT_XOR;
+}
