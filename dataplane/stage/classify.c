@@ -9,6 +9,7 @@
 #include "dataplane/table/native_settings.h"
 #include "dataplane/table/own_addresses.h"
 #include "dataplane/table/relay_ports.h"
+#include "lib/wire/headers_plain.h"
 #include "lib/wire/native.h"
 #include "lib/wire/stun.h"
 #include "lib/wire/stun_ports.h"
@@ -29,7 +30,7 @@ static void classify_stun(struct pass *pass, unsigned at, const uint8_t *payload
 		return;
 	case 0x0010:
 		if (type == (STUN_SEND | 0x0010)) {
-			pass_list_add(&pass->send, at);
+			pass_add_send(pass, at, &pass->burst.headers[at], pass->server[at]);
 			return;
 		}
 		if (type == (STUN_BINDING | 0x0010))
@@ -143,6 +144,9 @@ void stage_classify(struct pass *pass)
 		} else if (relay_ports_contains(worker->relay_ports, own, port)) {
 			if (bad_source(pass, h))
 				pass_drop(pass, i, DROP_bad_relayed_source);
+			else if (h->family == NET_IPV6 &&
+				 datagram_udp_checksum(pass_frame(pass, i), h) == 0)
+				pass_drop(pass, i, DROP_bad_checksum); // RFC 8200 8.1
 			else
 				pass_add_peer(pass, i, h, own);
 		} else if (own_has_alternate(addresses) && port == addresses->alternate_port) {
@@ -180,5 +184,45 @@ void stage_classify_handed(struct pass *pass)
 			// The ranges changed on the way.
 			pass_drop(pass, i, DROP_not_ours);
 		}
+	}
+}
+
+// Adds a hairpinned frame as a peer's. A client must not reach the relay's other ports this way.
+static inline __attribute__((always_inline)) void classify_hairpin(
+	struct pass *pass, unsigned at, const struct headers *h)
+{
+	const struct worker *worker = pass->burst.worker;
+	const unsigned own = own_address_find(worker->addresses, h->family, h->destination);
+	if (relay_ports_contains(worker->relay_ports, own, h->destination_port))
+		pass_add_peer(pass, at, h, own);
+	else
+		pass_drop(pass, at, DROP_not_ours);
+}
+
+// The worker has written these frames itself, so they are plain, and their checksums are complete.
+void stage_classify_hairpins(struct pass *pass, struct rte_mbuf *const *mbufs, unsigned count)
+{
+	pass->burst.count = (uint16_t)count;
+	pass->checksums_whole = true;
+	for (unsigned at = 0; at < count; at++) {
+		pass->burst.mbufs[at] = mbufs[at];
+		const uint8_t *frame = pass_frame(pass, at);
+		struct headers h;
+		headers_plain_fields(frame, &h);
+		if (frame[HEADERS_ETHERNET_LENGTH - 1] == (HEADERS_ETHERTYPE_IPV4 & 0xFF))
+			classify_hairpin(pass, at, &h);
+		else
+			pass_list_add(&pass->later, at);
+	}
+	pass->plain_unbound = pass->unbound.count;
+	pass->plain[PASS_PEER] = pass->flow[PASS_PEER].count;
+	for (unsigned n = 0; n < pass->later.count; n++) {
+		const unsigned at = pass->later.at[n];
+		pass->burst.verdict[at] = HEADERS_UDP;
+		if (headers_parse_plain(
+			    pass_frame(pass, at), mbufs[at]->data_len, &pass->burst.headers[at]))
+			classify_hairpin(pass, at, &pass->burst.headers[at]);
+		else
+			pass_drop(pass, at, DROP_bad_length);
 	}
 }

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // ChannelData from a client to its peer (RFC 8656 12.6): the fast path. Sessions are
 // stage_look_up's. Owner worker.
+#include "dataplane/stage/meter.h"
 #include "dataplane/stage/relay.h"
 #include "dataplane/stage/relay_usual.h"
 #include "dataplane/stage/transmit.h"
 #include "lib/wire/channel_data.h"
 #include "lib/wire/headers_plain.h"
-#include "dataplane/stage/meter.h"
 
 // What goes and what comes under the checksum: the channel's constant part, its length, the padding
 // that does not travel on, and by how much the datagram gets shorter, which is there twice.
@@ -42,7 +42,7 @@ static inline __attribute__((always_inline)) void usual_parts(const struct pass 
 // is the session's, so only the length in its header is left to ask. Returns the application's
 // bytes, or -1: not usual.
 static inline __attribute__((always_inline)) int forward_plain(
-	struct pass *pass, unsigned at, const struct session *s)
+	struct pass *pass, unsigned at, const struct session *s, bool hairpin)
 {
 	const uint8_t *frame = pass_frame(pass, at), *payload = frame + HEADERS_PLAIN_IPV4;
 	const unsigned received = (unsigned)(payload[-4] << 8 | payload[-3]) - HEADERS_UDP_LENGTH;
@@ -51,12 +51,31 @@ static inline __attribute__((always_inline)) int forward_plain(
 	struct relay_received as;
 	if (received - (unsigned)CHANNEL_DATA_HEADER_LENGTH - length > 3 ||
 		ticks_passed(s->deadline, pass->tick) ||
-		s->relay & (SESSION_PEER_IPV6 | SESSION_PEER_OURS | SESSION_PEER_HOST) ||
+		(hairpin && s->relay & SESSION_PEER_IPV6) ||
 		!relay_received_plain(pass, frame, &as))
 		return -1;
 	usual_parts(pass, at, s, HEADERS_PLAIN_IPV4 + CHANNEL_DATA_HEADER_LENGTH, length,
 		received - length, &u);
-	return relay_usual_write(pass, at, NET_IPV4, &u, &as) ? (int)length : -1;
+	const bool written = hairpin ? relay_usual_hairpin(pass, at, NET_IPV4, &u, &as,
+					       s->relay / SESSION_PEER_OURS)
+				     : relay_usual_write(pass, at, NET_IPV4, &u, &as);
+	return written ? (int)length : -1;
+}
+
+// Does the same for a peer that is another client of this relay.
+static __attribute__((noinline)) int hairpin_plain(
+	struct pass *pass, unsigned at, const struct session *s)
+{
+	return forward_plain(pass, at, s, true);
+}
+
+static inline __attribute__((always_inline)) int forward_fast(
+	struct pass *pass, unsigned at, const struct session *s)
+{
+	if (__builtin_expect(
+		    s->relay & (SESSION_PEER_IPV6 | SESSION_PEER_OURS | SESSION_PEER_HOST), 0))
+		return hairpin_plain(pass, at, s);
+	return forward_plain(pass, at, s, false);
 }
 
 // family: the peer's, a constant.
@@ -67,22 +86,11 @@ static inline __attribute__((always_inline)) bool forward_usual(struct pass *pas
 	struct relay_usual u;
 	usual_parts(pass, at, s, h->payload_offset + (unsigned)CHANNEL_DATA_HEADER_LENGTH,
 		data->length, (unsigned)h->payload_length - data->length, &u);
-	return !(s->relay & (SESSION_PEER_OURS | SESSION_PEER_HOST)) &&
-	       !header_fields_cut(family, h, u.length) && relay_usual(pass, at, family, &u);
-}
-
-static uint32_t outgoing_checksum(const struct session *s, const uint8_t *frame,
-	const struct headers *h, const struct channel_data *data, struct worker *worker)
-{
-	uint64_t goes, comes;
-	uint16_t received;
-	uint32_t instead;
-	if (!relay_checksum_whole(worker, frame, h,
-		    s->relay & SESSION_PEER_IPV6 ? NET_IPV6 : NET_IPV4, &received, &instead))
-		return instead;
-	checksum_parts(s, data->payload, data->length, (unsigned)h->payload_length - data->length,
-		&goes, &comes);
-	return relay_checksum_update(received, goes, comes);
+	const unsigned ours = s->relay / SESSION_PEER_OURS;
+	struct relay_received as;
+	return relay_received_turn(pass, at, false, family, u.length, &as) &&
+	       (ours ? relay_usual_hairpin(pass, at, family, &u, &as, ours)
+		     : relay_usual_write(pass, at, family, &u, &as));
 }
 
 static __attribute__((noinline)) void forward_unusual(
@@ -108,7 +116,10 @@ static __attribute__((noinline)) void forward_unusual(
 	header_fields_translate(&path.packet, h, data->length);
 	if (!relay_admit(pass, at, &path))
 		return;
-	uint32_t checksum = outgoing_checksum(s, pass_frame(pass, at), h, data, worker);
+	uint64_t goes, comes;
+	checksum_parts(s, data->payload, data->length, (unsigned)h->payload_length - data->length,
+		&goes, &comes);
+	uint32_t checksum = relay_checksum(pass, at, path.packet.family, goes, comes);
 	worker->stats.event[EVENT_relayed_to_peer_packets]++;
 	worker->stats.event[EVENT_relayed_to_peer_bytes] += data->length;
 	meter_charge_one(pass, mappings_slot(s->handle), API_TO_PEER, data->length);
@@ -161,7 +172,7 @@ static inline __attribute__((always_inline)) void forward_all(struct pass *pass,
 						     (metered && !meter_prepare(meters,
 									 &sessions[index], charge))
 					     ? -1
-					     : forward_plain(pass, at, &sessions[index]);
+					     : forward_fast(pass, at, &sessions[index]);
 			if (__builtin_expect(length >= 0, 1)) {
 				tally.bytes += (unsigned)length;
 				if (metered)
@@ -169,7 +180,7 @@ static inline __attribute__((always_inline)) void forward_all(struct pass *pass,
 				continue;
 			}
 			tally.packets--;
-			pass_describe(pass, PASS_CHANNEL_DATA, i);
+			pass_describe(pass, flow, i);
 		}
 		if (index != MAPPINGS_NONE)
 			forward(pass, at, &sessions[index], &tally);

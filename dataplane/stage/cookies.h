@@ -14,7 +14,7 @@
 // so that no cookie becomes good again when they come round after 50 days or more. Any worker.
 #pragma once
 
-#include "dataplane/stage/cookie_mac.h"
+#include "dataplane/table/cookie_mac.h"
 #include "dataplane/table/native_settings.h"
 #include "dataplane/table/ticks.h"
 #include "lib/wire/native.h"

@@ -10,20 +10,6 @@ static void write_u16(uint8_t *p, unsigned value)
 	p[1] = (uint8_t)value;
 }
 
-unsigned data_indication_prefix(uint8_t out[static DATA_INDICATION_PREFIX_MAX],
-	const uint8_t transaction[static 12], const struct net_endpoint *peer, unsigned length)
-{
-	struct stun_builder b = stun_begin(
-		out, DATA_INDICATION_PREFIX_MAX, STUN_DATA, STUN_INDICATION, transaction);
-	stun_add_xor_address(&b, STUN_XOR_PEER_ADDRESS, peer);
-	stun_add(&b, STUN_DATA_ATTRIBUTE, NULL, 0);
-	unsigned prefix = (unsigned)stun_finish(&b);
-	// The builder knows nothing of bytes that follow: both lengths grow by them.
-	write_u16(out + prefix - 2, length);
-	write_u16(out + 2, prefix - STUN_HEADER_LENGTH + ((length + 3) & ~3u));
-	return prefix;
-}
-
 unsigned data_indication_icmp(uint8_t out[static DATA_INDICATION_ICMP_MAX],
 	const uint8_t transaction[static 12], const struct net_endpoint *peer, uint8_t type,
 	uint8_t code, uint32_t error_data)

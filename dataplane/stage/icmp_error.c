@@ -16,10 +16,11 @@ static void indicate(struct pass *pass, unsigned at, struct allocation *a, const
 	struct net_endpoint peer = {.port = q->destination_port};
 	peer.address = h->family == NET_IPV4 ? net_address_v4(q->destination)
 					     : net_address_v6(q->destination);
-	uint8_t transaction[12], message[DATA_INDICATION_ICMP_MAX];
-	relay_transaction(worker->mappings, transaction);
-	unsigned length =
-		data_indication_icmp(message, transaction, &peer, q->type, q->code, q->error_data);
+	uint64_t transaction[2];
+	uint8_t message[DATA_INDICATION_ICMP_MAX];
+	relay_unguessable(worker->mappings, transaction);
+	unsigned length = data_indication_icmp(
+		message, (const uint8_t *)transaction, &peer, q->type, q->code, q->error_data);
 	struct relay_path path = {
 		.packet = {.ttl = DATAGRAM_TTL},
 		.cache = {&a->to_client, NULL, &a->hop_epoch},

@@ -36,12 +36,17 @@ static inline bool meter_prepare(
 	return meters_have_room(meters, slot);
 }
 
+// Tells if a packet of the allocation needs no meter_judge.
+static inline bool meter_is_roomy(const struct pass *pass, uint32_t slot)
+{
+	return !pass->meters || meters_have_room(pass->meters, slot);
+}
+
 // Does what meter_judge does, if anything is metered.
 static inline bool meter_admit_one(
 	struct pass *pass, unsigned at, uint32_t slot, enum api_direction direction)
 {
-	return !pass->meters || meters_have_room(pass->meters, slot) ||
-	       meter_judge(pass, at, slot, direction);
+	return meter_is_roomy(pass, slot) || meter_judge(pass, at, slot, direction);
 }
 
 // Charges one packet, if anything is metered.

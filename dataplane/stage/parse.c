@@ -9,6 +9,7 @@
 #include "lib/wire/channel_data.h"
 #include "lib/wire/headers_plain.h"
 #include "lib/wire/native.h"
+#include "lib/wire/stun.h"
 #include "lib/wire/trunk.h"
 
 enum { PREFETCH_AHEAD = 4 };
@@ -42,6 +43,7 @@ static void not_forwarded(struct pass *pass, unsigned at, enum headers_verdict v
 // channel.
 struct known {
 	const struct node_addresses *addresses;
+	const uint16_t *port_channels;
 	unsigned port;
 	unsigned first[PASS_FLOWS], span[PASS_FLOWS];
 	bool native; // is served
@@ -51,6 +53,7 @@ static void know(struct known *known, const struct worker *worker)
 {
 	struct relay_range now, earlier;
 	known->addresses = worker->addresses;
+	known->port_channels = worker->mappings->port_channels;
 	known->port = worker->addresses->port;
 	known->native = worker->native != NULL && worker->native->served;
 	relay_ports_ranges(worker->relay_ports, &now, &earlier);
@@ -80,6 +83,31 @@ static __attribute__((noinline)) bool tell_control(
 	return true;
 }
 
+// Sorts a Send indication, and fetches its attributes.
+static __attribute__((noinline)) bool tell_send(
+	struct pass *pass, unsigned at, const uint8_t *frame, unsigned own)
+{
+	struct headers h;
+	headers_plain_fields(frame, &h);
+	__builtin_prefetch(frame + RTE_CACHE_LINE_SIZE);
+	__builtin_prefetch(frame + h.payload_offset + h.payload_length - 1);
+	pass_add_send(pass, at, &h, own);
+	return true;
+}
+
+// Sorts a datagram to a relayed port that has no channel. Fetches the lines for its longer headers
+// and its padding.
+static __attribute__((noinline)) bool tell_unbound(
+	struct pass *pass, unsigned at, const uint8_t *frame, unsigned own)
+{
+	struct headers h;
+	headers_plain_fields(frame, &h);
+	__builtin_prefetch(frame - 1);
+	__builtin_prefetch(frame + h.payload_offset + h.payload_length);
+	pass_key_peer(&pass->unbound, at, &h, own);
+	return true;
+}
+
 // Sorts what has come to the listen port and is no ChannelData. Native data stays on the fast path,
 // so its headers are not written down. False: left to classify.
 static inline __attribute__((always_inline)) bool tell_native(struct pass *pass,
@@ -90,6 +118,8 @@ static inline __attribute__((always_inline)) bool tell_native(struct pass *pass,
 		pass_add_native(pass, at, PASS_BY_HANDLE, payload);
 	else if (known->native && payload[0] == NATIVE_FIRST_ADDRESS)
 		pass_add_native(pass, at, PASS_BY_ADDRESS, payload);
+	else if (payload[0] == 0 && payload[1] == (STUN_SEND | 0x10))
+		return tell_send(pass, at, frame, own);
 	else
 		return tell_control(pass, at, frame, own);
 	pass->own[at] = pass->server[at] = (uint8_t)own;
@@ -121,6 +151,8 @@ static inline __attribute__((always_inline)) bool tell_apart(struct pass *pass,
 	const unsigned middle = h.destination_port ^ ((h.destination_port ^ channel) & -flow);
 	if (__builtin_expect(middle - known->first[flow] > known->span[flow], 0))
 		return flow == PASS_CHANNEL_DATA && tell_native(pass, known, at, frame, own);
+	if (__builtin_expect((flow | known->port_channels[h.destination_port]) == 0, 0))
+		return tell_unbound(pass, at, frame, own);
 	struct mappings_wanted *wanted = &pass->flow[flow];
 	struct client_key *key = &wanted->key[wanted->count];
 	uint32_t source;
@@ -132,11 +164,11 @@ static inline __attribute__((always_inline)) bool tell_apart(struct pass *pass,
 	return true;
 }
 
-void pass_describe(struct pass *pass, enum pass_flow flow, unsigned n)
+void pass_describe(struct pass *pass, const struct mappings_wanted *flow, unsigned n)
 {
-	unsigned at = pass->flow[flow].at[n];
+	unsigned at = flow->at[n];
 	headers_plain_fields(pass_frame(pass, at), &pass->burst.headers[at]);
-	pass->own[at] = pass->server[at] = (uint8_t)(pass->flow[flow].key[n].words[2] >> 32);
+	pass->own[at] = pass->server[at] = (uint8_t)(flow->key[n].words[2] >> 32);
 }
 
 // Whatever else there is. False: it goes no further.
@@ -184,6 +216,8 @@ void stage_parse(struct pass *pass, bool early)
 	burst->count = (uint16_t)kept;
 	pass->plain[PASS_PEER] = pass->flow[PASS_PEER].count;
 	pass->plain[PASS_CHANNEL_DATA] = pass->flow[PASS_CHANNEL_DATA].count;
+	pass->plain_unbound = pass->unbound.count;
+	pass->plain_sends = pass->send.count;
 	pass->plain_handles = pass->native[PASS_BY_HANDLE].count;
 	pass->plain_addresses = pass->native[PASS_BY_ADDRESS].count;
 }

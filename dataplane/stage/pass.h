@@ -43,11 +43,12 @@ struct pass {
 	unsigned plain[PASS_FLOWS];
 	unsigned plain_handles;   // the same of native[PASS_BY_HANDLE], but for own and server
 	unsigned plain_addresses; // and of native[PASS_BY_ADDRESS]
-	bool handed;              // by another worker: what is not ours now is nobody's
+	unsigned plain_sends, plain_unbound; // and of send and unbound
+	bool handed;                         // by another worker: what is not ours now is nobody's
 	bool from_host; // by the kernel's door or a front: programs on this machine are among the
 			// senders
 	uint8_t way;    // of a front, as in `server`; 0: none
-	struct pass_list binding, send, punt, icmp;
+	struct pass_list binding, punt, icmp;
 	struct pass_list native[PASS_NATIVES]; // by first byte
 	// Of trunks (stage/trunk.h): what came in them, and what goes into one.
 	struct pass_list trunk, transit, from_relay, from_far, to_relay, seal;
@@ -65,6 +66,8 @@ struct pass {
 	// Rewritten as if the peer had sent them; peer_to_client takes them in a second pass.
 	unsigned hairpin_count;
 	struct rte_mbuf *hairpin[BURST_MAX];
+	struct mappings_wanted send;    // Send indications, with the keys of their clients
+	struct mappings_wanted unbound; // peers' datagrams without a live channel, with their keys
 };
 
 // An empty one. port: that the burst came from.
@@ -91,15 +94,34 @@ static inline void pass_add_channel_data(
 	flow->at[flow->count++] = (uint8_t)at;
 }
 
-// A datagram to a relayed port of the listen address `own`.
+// Adds a Send indication.
+static inline void pass_add_send(
+	struct pass *pass, unsigned at, const struct headers *h, unsigned server)
+{
+	struct mappings_wanted *send = &pass->send;
+	client_key_set(&send->key[send->count], h->source, h->family, h->source_port, 0, server);
+	send->at[send->count++] = (uint8_t)at;
+}
+
+// Adds a datagram to a relayed port of the listen address `own` to flow[PASS_PEER] or unbound.
+static inline void pass_key_peer(
+	struct mappings_wanted *flow, unsigned at, const struct headers *h, unsigned own)
+{
+	const unsigned n = flow->count++;
+	peer_key_set((struct peer_key *)&flow->key[n], h->source, h->family, h->source_port,
+		h->destination_port, own);
+	flow->at[n] = (uint8_t)at;
+}
+
+// Adds such a datagram, and spares it the search for a channel if its port has none.
 static inline void pass_add_peer(
 	struct pass *pass, unsigned at, const struct headers *h, unsigned own)
 {
-	struct mappings_wanted *flow = &pass->flow[PASS_PEER];
-	peer_key_set((struct peer_key *)&flow->key[flow->count], h->source, h->family,
-		h->source_port, h->destination_port, own);
+	if (__builtin_expect(pass->burst.worker->mappings->port_channels[h->destination_port], 1))
+		pass_key_peer(&pass->flow[PASS_PEER], at, h, own);
+	else
+		pass_key_peer(&pass->unbound, at, h, own);
 	pass->own[at] = (uint8_t)own;
-	flow->at[flow->count++] = (uint8_t)at;
 }
 
 // A native datagram to the primary port, of 4 bytes or more. The end of an address is not in the
@@ -144,7 +166,7 @@ static inline uint64_t pass_count(
 // ---- the stages, in their order ----
 
 // Fills in headers, own and server of the n-th packet of a flow, which is a plain one.
-void pass_describe(struct pass *pass, enum pass_flow flow, unsigned n);
+void pass_describe(struct pass *pass, const struct mappings_wanted *flow, unsigned n);
 // early: what is plainly a channel's or a peer's is put into its list at once; the rest, or without
 // it everything, is left to classify.
 void stage_parse(struct pass *pass, bool early);
@@ -153,13 +175,16 @@ void stage_blocked(struct pass *pass, const struct guard_table *table);
 void stage_classify(struct pass *pass);
 // Of packets that another worker handed over: a peer's, or a client's whose allocation is here.
 void stage_classify_handed(struct pass *pass);
+// Parses and classifies the hairpinned frames of an earlier pass.
+void stage_classify_hairpins(struct pass *pass, struct rte_mbuf *const *mbufs, unsigned count);
 void stage_binding_reply(struct pass *pass);
 void stage_punt(struct pass *pass);
 // Sends for the sessions of both flows; before the two stages that use them.
 void stage_look_up(struct pass *pass);
 void stage_client_to_peer(struct pass *pass);
 void stage_send_indication(struct pass *pass);
-void stage_peer_to_client(struct pass *pass, bool hand_off);
+void stage_peer_to_client(struct pass *pass);
+void stage_data_indication(struct pass *pass, bool hand_off);
 void stage_icmp_error(struct pass *pass, bool hand_off);
 void stage_by_handle(struct pass *pass);
 void stage_by_address(struct pass *pass);

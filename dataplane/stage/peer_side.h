@@ -3,13 +3,39 @@
 // the way to its client.
 #pragma once
 
+#include "dataplane/stage/kernel.h"
+#include "dataplane/stage/meter.h"
 #include "dataplane/stage/relay.h"
 #include "dataplane/table/relay_ports.h"
 
 // Finds who owns the port. True: this worker; *slot and *handle are set. False: handed to the owner
 // (only when hand_off), or dropped.
-bool peer_side_owner(struct pass *pass, unsigned at, unsigned address, uint16_t port, bool hand_off,
-	uint32_t *slot, uint32_t *handle);
+static inline bool peer_side_owner(struct pass *pass, unsigned at, unsigned address, uint16_t port,
+	bool hand_off, uint32_t *slot, uint32_t *handle)
+{
+	struct worker *worker = pass->burst.worker;
+	struct relay_port_owner owner;
+	if (!relay_ports_find(worker->relay_ports, address, port, &owner)) {
+		if (atomic_load_explicit(&worker->relay_ports->shared, memory_order_relaxed))
+			kernel_or_drop(pass, at, DROP_no_allocation);
+		else
+			pass_drop(pass, at, DROP_no_allocation);
+		return false;
+	}
+	if (owner.worker != worker->id) {
+		if (!hand_off) {
+			pass_drop(pass, at, DROP_not_owner);
+			return false;
+		}
+		struct rte_mbuf *mbuf = pass->burst.mbufs[at];
+		((struct packet_private *)rte_mbuf_to_priv(mbuf))->flow = owner.slot;
+		worker_hand_off(worker, owner.worker, mbuf, pass->burst.port);
+		return false;
+	}
+	*slot = owner.slot;
+	*handle = mappings_handle(owner.slot, owner.generation);
+	return true;
+}
 
 // The allocation of a slot if it lives: same generation, not expired; else NULL and the packet is
 // dropped.
@@ -23,4 +49,12 @@ const struct permission *peer_side_permission(const struct mappings *m, uint32_t
 // Addresses and ports of what goes to the client; header fields are the caller's.
 void peer_side_to_client(
 	const struct worker *worker, const struct allocation *a, struct datagram *out);
-uint16_t peer_side_server_port(const struct node_addresses *addresses, unsigned server);
+
+// Counts and charges a packet that the slow path has relayed to a client.
+static inline void peer_side_count(const struct pass *pass, uint32_t slot, unsigned bytes)
+{
+	struct worker *worker = pass->burst.worker;
+	meter_charge_one(pass, slot, API_TO_CLIENT, bytes);
+	worker->stats.event[EVENT_relayed_to_client_packets]++;
+	worker->stats.event[EVENT_relayed_to_client_bytes] += bytes;
+}

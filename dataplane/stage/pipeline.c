@@ -16,11 +16,11 @@
 #include "dataplane/table/guard_budgets.h"
 #include "dataplane/table/held.h"
 #include "dataplane/table/leases.h"
+#include "dataplane/table/meters.h"
 #include "dataplane/table/native_settings.h"
 #include "dataplane/table/own_addresses.h"
 #include "dataplane/table/relay_ports.h"
 #include "lib/wire/headers_plain.h"
-#include "dataplane/table/meters.h"
 
 #include <errno.h>
 
@@ -38,11 +38,12 @@ void pass_begin(struct pass *pass, struct worker *worker, uint16_t port, uint64_
 		pass->flow[i].count = 0;
 		pass->plain[i] = 0;
 	}
+	pass->plain_sends = pass->plain_unbound = 0;
 	pass->plain_handles = pass->plain_addresses = 0;
 	pass->binding.count = pass->send.count = pass->punt.count = pass->icmp.count = 0;
 	for (unsigned i = 0; i < PASS_NATIVES; i++)
 		pass->native[i].count = 0;
-	pass->later.count = 0;
+	pass->later.count = pass->unbound.count = 0;
 	pass->trunk.count = pass->transit.count = 0;
 	pass->from_relay.count = pass->from_far.count = 0;
 	pass->to_relay.count = pass->seal.count = 0;
@@ -58,27 +59,6 @@ static void pass_take(struct pass *pass, struct rte_mbuf **mbufs, unsigned count
 	for (unsigned i = 0; i < count; i++)
 		pass->burst.mbufs[i] = mbufs[i];
 	pass->burst.count = (uint16_t)count;
-}
-
-// Hairpinned frames: peers' whatever they look like.
-static void classify_peers(struct pass *pass)
-{
-	struct worker *worker = pass->burst.worker;
-	for (unsigned i = 0; i < pass->burst.count; i++) {
-		const struct headers *h = &pass->burst.headers[i];
-		unsigned own = own_address_find(worker->addresses, h->family, h->destination);
-		pass->own[i] = (uint8_t)own;
-		if (own == OWN_ADDRESS_NONE)
-			pass_drop(pass, i, DROP_not_ours);
-		else if (pass->burst.verdict[i] == HEADERS_ICMP_ERROR)
-			pass_list_add(&pass->icmp, i);
-		// Own address, but neither a client's nor a peer's way in: our listen port, or the
-		// host's own services, which a relay must not reach for its clients.
-		else if (!relay_ports_contains(worker->relay_ports, own, h->destination_port))
-			pass_drop(pass, i, DROP_not_ours);
-		else
-			pass_add_peer(pass, i, h, own);
-	}
 }
 
 static uint64_t look_up(struct pass *pass, uint64_t start)
@@ -102,11 +82,13 @@ static void offer(const struct pass *pass, enum pass_flow flow, enum cache_direc
 static uint64_t peers_and_transmit(struct pass *pass, bool hand_off, uint64_t start)
 {
 	struct worker *worker = pass->burst.worker;
-	if (pass->flow[PASS_PEER].count) {
-		stage_peer_to_client(pass, hand_off);
+	const unsigned peers = pass->flow[PASS_PEER].count + pass->unbound.count;
+	if (peers) {
+		stage_peer_to_client(pass);
+		if (pass->unbound.count)
+			stage_data_indication(pass, hand_off);
 		offer(pass, PASS_PEER, CACHE_TO_CLIENT);
-		start = pass_count(
-			worker, STAGE_peer_to_client, pass->flow[PASS_PEER].count, start);
+		start = pass_count(worker, STAGE_peer_to_client, peers, start);
 	}
 	if (pass->icmp.count) {
 		stage_icmp_error(pass, hand_off);
@@ -120,22 +102,16 @@ static uint64_t peers_and_transmit(struct pass *pass, bool hand_off, uint64_t st
 	return start;
 }
 
-static void peers_only(struct pass *pass)
-{
-	uint64_t start = rte_rdtsc();
-	stage_parse(pass, false);
-	classify_peers(pass);
-	start = pass_count(pass->burst.worker, STAGE_classify, pass->burst.count, start);
-	peers_and_transmit(pass, true, look_up(pass, start));
-}
-
 static __attribute__((noinline)) void hairpin_run(
 	struct worker *worker, struct rte_mbuf **mbufs, unsigned count, uint64_t now)
 {
 	struct pass pass;
 	pass_begin(&pass, worker, API_NO_PORT, now);
-	pass_take(&pass, mbufs, count);
-	peers_only(&pass);
+	uint64_t start = rte_rdtsc();
+	worker->stats.event[EVENT_hairpin] += count;
+	stage_classify_hairpins(&pass, mbufs, count);
+	start = pass_count(worker, STAGE_classify, count, start);
+	peers_and_transmit(&pass, true, look_up(&pass, start));
 }
 
 static uint64_t native_side(struct pass *pass, uint64_t start);

@@ -9,16 +9,6 @@
 #include "dataplane/table/own_addresses.h"
 #include "lib/wire/channel_data.h"
 
-void relay_transaction(struct mappings *m, uint8_t out[static 12])
-{
-	uint64_t words[2] = {++m->transactions, 0}, a, b;
-	a = siphash(&m->transaction_key, words, 2);
-	words[1] = 1;
-	b = siphash(&m->transaction_key, words, 2);
-	memcpy(out, &a, 8);
-	memcpy(out + 8, &b, 4);
-}
-
 // The sender must leave room for what its packet grows by on the way through us.
 static void refuse_too_big(
 	struct pass *pass, unsigned at, const struct relay_path *path, unsigned length)
@@ -81,7 +71,6 @@ static void hairpin(struct pass *pass, struct rte_mbuf *mbuf, unsigned family)
 	memset(p, 0, HEADERS_ETHERNET_LENGTH);
 	p[12] = family == NET_IPV4 ? 0x08 : 0x86;
 	p[13] = family == NET_IPV4 ? 0x00 : 0xDD;
-	pass->burst.worker->stats.event[EVENT_hairpin]++;
 	pass->hairpin[pass->hairpin_count++] = mbuf;
 }
 

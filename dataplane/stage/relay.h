@@ -63,11 +63,18 @@ static inline uint16_t relay_identification(struct mappings *m)
 	return (uint16_t)(++m->ipv4_identification * 0x9E37u);
 }
 
+// Draws 128 bits that cannot be guessed, as for a transaction id.
+static inline void relay_unguessable(struct mappings *m, uint64_t bits[static 2])
+{
+	cookie_mac_draw(&m->transaction_key, ++m->transactions, bits);
+}
+
 // For what must not be guessed and need not be unique.
 static inline uint32_t relay_random(struct mappings *m)
 {
-	uint64_t words[2] = {++m->transactions, 2};
-	return (uint32_t)siphash(&m->transaction_key, words, 2);
+	uint64_t bits[2];
+	relay_unguessable(m, bits);
+	return (uint32_t)bits[0];
 }
 
 // Fills identification, flow, flow label and next hop. False: the packet is gone, dropped and
@@ -116,5 +123,34 @@ static inline uint64_t relay_tail_sum(const uint8_t *tail, unsigned length, unsi
 	return offset & 1 ? __builtin_bswap16(sum) : sum;
 }
 
-// Turns 128 bits out of the worker's keyed counter into an unpredictable transaction id.
-void relay_transaction(struct mappings *m, uint8_t out[static 12]);
+// Returns the checksum for relay_send. goes, comes: sums of what differs from the received
+// datagram.
+static inline uint32_t relay_checksum(
+	const struct pass *pass, unsigned at, unsigned family, uint64_t goes, uint64_t comes)
+{
+	uint16_t received;
+	uint32_t instead;
+	if (!relay_checksum_whole(pass->burst.worker, pass_frame(pass, at),
+		    &pass->burst.headers[at], family, &received, &instead))
+		return instead;
+	return relay_checksum_update(received, goes, comes);
+}
+
+// Sums what a rewrite changes in pseudo-header and UDP header. ports: their sum. length: of the
+// payload.
+static inline __attribute__((always_inline)) uint64_t relay_side_sum(const uint8_t *source,
+	const uint8_t *destination, unsigned family, unsigned ports, unsigned length)
+{
+	// Modulo 65535, a shift by 8 bits swaps the bytes.
+	const uint64_t numbers = (ports + 2 * length) << 8;
+	return numbers + (family == NET_IPV4
+					 ? checksum_sum4(source) + checksum_sum4(destination)
+					 : checksum_sum16(source) + checksum_sum16(destination));
+}
+
+// Does the same for a received datagram.
+static inline __attribute__((always_inline)) uint64_t relay_received_sum(const struct headers *h)
+{
+	return relay_side_sum(h->source, h->destination, h->family,
+		(unsigned)h->source_port + h->destination_port, h->payload_length);
+}

@@ -5,6 +5,7 @@
 // everything. The caller names the outgoing family as a constant. Owner worker.
 #pragma once
 
+#include "dataplane/stage/fragment.h"
 #include "dataplane/stage/header_fields.h"
 #include "dataplane/stage/relay.h"
 #include "lib/wire/headers_plain.h"
@@ -115,6 +116,27 @@ static inline __attribute__((always_inline)) void relay_usual_ipv6(uint8_t *p,
 	memcpy(p + 24, u->destination, 16);
 }
 
+// Cuts the mbuf to the outgoing frame, and writes its UDP header. ethernet, ip: sizes of these
+// headers. Returns the place of the IP header.
+static inline __attribute__((always_inline)) uint8_t *relay_usual_udp(struct rte_mbuf *mbuf,
+	unsigned ethernet, unsigned ip, const struct relay_usual *u, const struct relay_received *r)
+{
+	const unsigned headers = ip + HEADERS_UDP_LENGTH;
+	const uint32_t checksum =
+		r->checksum ? relay_checksum_update(r->checksum, u->goes, u->comes) : 0;
+	uint8_t *p = rte_pktmbuf_mtod_offset(mbuf, uint8_t *, u->offset) - headers;
+	mbuf->data_off = (uint16_t)(mbuf->data_off + u->offset - headers - ethernet);
+	mbuf->data_len = (uint16_t)(ethernet + headers + u->length);
+	mbuf->pkt_len = ethernet + headers + u->length;
+	mbuf->ol_flags = 0;
+	mbuf->packet_type = 0;
+	relay_store64(
+		p + ip, __builtin_bswap32(u->source_port << 16 | u->destination_port) |
+				(uint64_t)datagram_be16(HEADERS_UDP_LENGTH + u->length) << 32 |
+				(uint64_t)checksum << 48);
+	return p;
+}
+
 // True: written and on its way. False: nothing has changed. identification: of IPv4, in host order;
 // NULL: the worker's next one.
 static inline __attribute__((always_inline)) bool relay_usual_identified(struct pass *pass,
@@ -142,18 +164,7 @@ static inline __attribute__((always_inline)) bool relay_usual_identified(struct 
 	if (atomic_load_explicit(&hop->sequence, memory_order_relaxed) != sequence || r->ttl <= 1 ||
 		mbuf->data_off + u->offset < NEXT_HOP_HEADER_MAX + 2 + headers)
 		return false;
-	const uint32_t checksum =
-		r->checksum ? relay_checksum_update(r->checksum, u->goes, u->comes) : 0;
-	uint8_t *p = rte_pktmbuf_mtod_offset(mbuf, uint8_t *, u->offset) - headers;
-	mbuf->data_off = (uint16_t)(mbuf->data_off + u->offset - headers - ethernet);
-	mbuf->data_len = (uint16_t)(ethernet + headers + u->length);
-	mbuf->pkt_len = ethernet + headers + u->length;
-	mbuf->ol_flags = 0;
-	mbuf->packet_type = 0;
-	relay_store64(
-		p + ip, __builtin_bswap32(u->source_port << 16 | u->destination_port) |
-				(uint64_t)datagram_be16(HEADERS_UDP_LENGTH + u->length) << 32 |
-				(uint64_t)checksum << 48);
+	uint8_t *p = relay_usual_udp(mbuf, ethernet, ip, u, r);
 	// Both words of the Ethernet header, of which only a tagged one needs all. What is too much
 	// lies where the type and the IP header come to lie.
 	relay_store64(p - ethernet, header[0]);
@@ -193,4 +204,43 @@ static inline __attribute__((always_inline)) bool relay_usual(
 	struct relay_received received;
 	return relay_received_other(pass, at, family, u->length, &received) &&
 	       relay_usual_write(pass, at, family, u, &received);
+}
+
+// Does what relay_usual_write does, for a peer at a relayed port of this relay. The frame goes
+// through the peer's side next. ours: PEER_*.
+static inline __attribute__((always_inline)) bool relay_usual_hairpin(struct pass *pass,
+	unsigned at, unsigned family, const struct relay_usual *u, const struct relay_received *r,
+	unsigned ours)
+{
+	const struct worker *worker = pass->burst.worker;
+	struct rte_mbuf *mbuf = pass->burst.mbufs[at];
+	const unsigned ip = family == NET_IPV4 ? HEADERS_IPV4_LENGTH : HEADERS_IPV6_LENGTH;
+	const unsigned headers = ip + HEADERS_UDP_LENGTH;
+	if (ours != PEER_OURS && (ours == PEER_HOST || !relay_ports_contains(worker->relay_ports, 0,
+							       (uint16_t)u->destination_port)))
+		return false;
+	if (r->ttl <= 1 || (family == NET_IPV6 && r->checksum == 0) ||
+		fragment_came_cut(worker, mbuf) ||
+		mbuf->data_off + u->offset < HEADERS_ETHERNET_LENGTH + headers)
+		return false;
+	uint8_t *p = relay_usual_udp(mbuf, HEADERS_ETHERNET_LENGTH, ip, u, r);
+	relay_store64(p - HEADERS_ETHERNET_LENGTH, 0);
+	relay_store64(p - 8, (uint64_t)(family == NET_IPV4 ? 0x0008 : 0xDD86) << 48);
+	if (family == NET_IPV4)
+		relay_usual_ipv4(p, 0, u, r, headers + u->length);
+	else
+		relay_usual_ipv6(p, worker->mappings, u, r, headers + u->length);
+	pass->hairpin[pass->hairpin_count++] = mbuf;
+	return true;
+}
+
+// Tells what a packet of TURN brings along. False: not usual. plain: a constant, true for a plain
+// frame that leaves as IPv4.
+static inline __attribute__((always_inline)) bool relay_received_turn(const struct pass *pass,
+	unsigned at, bool plain, unsigned family, unsigned length, struct relay_received *r)
+{
+	if (plain)
+		return relay_received_plain(pass, pass_frame(pass, at), r);
+	return !header_fields_cut(family, &pass->burst.headers[at], length) &&
+	       relay_received_other(pass, at, family, length, r);
 }

@@ -1,149 +1,199 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Send indications (RFC 8656 11.2): DATA to XOR-PEER-ADDRESS, under a permission. An indication is
-// never answered; whatever is wrong with it, it is dropped. Owner worker.
+// never answered; whatever is wrong with it, it is dropped. The allocations of a burst are looked
+// up together, and then its permissions. Only a client's messages are parsed. Owner worker.
 #include "dataplane/stage/elsewhere.h"
-#include "dataplane/stage/header_fields.h"
 #include "dataplane/stage/hold.h"
-#include "dataplane/stage/relay.h"
-#include "dataplane/table/own_addresses.h"
-#include "lib/wire/stun.h"
 #include "dataplane/stage/meter.h"
+#include "dataplane/stage/relay_usual.h"
+#include "dataplane/table/ciphers.h"
+#include "lib/wire/send_indication.h"
 
-struct send_parts {
-	struct net_endpoint peer;
-	const uint8_t *data;
-	uint16_t length;
-	bool dont_fragment;
-};
-
-static bool parse(const uint8_t *payload, size_t length, struct send_parts *out)
+// Replaces an external address of the relay by its listen address.
+static __attribute__((noinline)) void translate(
+	const struct node_addresses *addresses, struct send_indication *send)
 {
-	struct stun_message message;
-	struct stun_attribute attribute;
-	uint16_t unknown;
-	if (stun_parse(payload, length, &message) < 0)
-		return false;
-	// RFC 8489 6.3.2: an indication with what we must but do not understand is dropped; what we
-	// know and do not expect here is ignored (14).
-	if (stun_unknown_attributes(
-		    &message, stun_turn_attributes, stun_turn_attribute_count, &unknown, 1) > 0)
-		return false;
-	if (!stun_find(&message, STUN_XOR_PEER_ADDRESS, &attribute) ||
-		stun_read_xor_address(&message, &attribute, &out->peer) < 0 || out->peer.port == 0)
-		return false;
-	out->dont_fragment = stun_find(&message, STUN_DONT_FRAGMENT, &attribute);
-	if (!stun_find(&message, STUN_DATA_ATTRIBUTE, &attribute))
-		return false;
-	out->data = attribute.value;
-	out->length = attribute.length;
-	return true;
+	struct net_address peer = {.family = send->peer_family};
+	memcpy(peer.bytes, send->peer, sizeof(send->peer));
+	own_address_take(addresses, &peer);
+	memcpy(send->peer, peer.bytes, sizeof(send->peer));
 }
 
-// Everything but the application's bytes goes: headers, attributes before and after, padding.
-static uint32_t outgoing_checksum(struct worker *worker, const uint8_t *frame,
-	const struct headers *h, const struct send_parts *parts, const struct datagram *d)
+static inline __attribute__((always_inline)) bool parse(
+	const struct pass *pass, unsigned n, struct send_indication *send)
 {
-	uint16_t received;
-	uint32_t instead;
-	if (!relay_checksum_whole(worker, frame, h, d->family, &received, &instead))
-		return instead;
-	const uint8_t *payload = frame + h->payload_offset;
-	unsigned before = (unsigned)(parts->data - payload);
-	unsigned end = before + parts->length;
-	// An odd end swaps the bytes of what follows (RFC 1071 2(B)).
-	uint16_t after = checksum_fold(checksum_sum(payload + end, h->payload_length - end));
-	if (end & 1)
-		after = __builtin_bswap16(after);
-	unsigned udp_length = parts->length + HEADERS_UDP_LENGTH;
-	uint64_t goes = datagram_pseudo_sum(h->source, h->destination, h->family, h->l4_length) +
-			datagram_be16(h->source_port) + datagram_be16(h->destination_port) +
-			datagram_be16(h->l4_length) + checksum_sum(payload, before) + after;
-	uint64_t comes = datagram_pseudo_sum(d->source, d->destination, d->family, udp_length) +
-			 datagram_be16(d->source_port) + datagram_be16(d->destination_port) +
-			 datagram_be16(udp_length);
-	return relay_checksum_update(received, goes, comes);
+	const unsigned at = pass->send.at[n];
+	const uint8_t *message = pass_frame(pass, at) +
+				 (n < pass->plain_sends ? HEADERS_PLAIN_IPV4
+							: pass->burst.headers[at].payload_offset);
+	const unsigned size = (unsigned)(message[-4] << 8 | message[-3]) - HEADERS_UDP_LENGTH;
+	if (__builtin_expect(!send_indication_parse_usual(message, size, send), 0))
+		return send_indication_parse(message, size, send);
+	return !send->unchecked || send_indication_crc(message, size) ==
+					   cipher_crc(cipher_of(pass->burst.worker->id), message,
+						   size - STUN_FINGERPRINT_LENGTH);
 }
 
-static void forward(struct pass *pass, unsigned at, struct allocation *a, uint32_t slot)
+// Parses the messages of live allocations, and makes the keys of their permissions. `at` gets
+// positions in pass->send.
+static __attribute__((noinline)) void want_permissions(struct pass *pass,
+	struct send_indication *restrict sends, struct mappings_wanted *restrict wanted)
+{
+	const struct node_addresses *addresses = pass->burst.worker->addresses;
+	const struct allocation *allocations = pass->burst.worker->mappings->allocations;
+	unsigned count = 0;
+	for (unsigned n = 0; n < pass->send.count; n++) {
+		const uint32_t slot = pass->send.session[n];
+		struct send_indication *send = &sends[count];
+		if (__builtin_expect(slot == MAPPINGS_NONE, 0)) {
+			if (!elsewhere_hand_off_to(pass, pass->send.at[n], &pass->send.key[n]))
+				pass_drop(pass, pass->send.at[n], DROP_no_allocation);
+		} else if (ticks_passed(allocations[slot].deadline, pass->tick)) {
+			pass_drop(pass, pass->send.at[n], DROP_allocation_expired);
+		} else if (!parse(pass, n, send)) {
+			pass_drop(pass, pass->send.at[n], DROP_send_malformed);
+		} else {
+			if (__builtin_expect(addresses->translated, 0))
+				translate(addresses, send);
+			permission_key_of_words(&wanted->permission[count], send->peer,
+				send->peer_family,
+				mappings_handle(slot, allocations[slot].generation));
+			wanted->at[count++] = (uint8_t)n;
+		}
+	}
+	wanted->count = count;
+}
+
+// Describes the outgoing datagram. family: the peer's.
+static inline __attribute__((always_inline)) struct relay_usual outgoing(const struct pass *pass,
+	const struct headers *h, const struct send_indication *send, const struct allocation *a,
+	const struct permission *permission, unsigned family)
+{
+	const unsigned side = family == NET_IPV6;
+	const uint8_t *source = pass->burst.worker->addresses->listen[a->relayed_index[side]].bytes;
+	return (struct relay_usual){
+		.source = source,
+		.destination = permission->peer,
+		.source_port = a->relayed_port[side],
+		.destination_port = send->peer_port,
+		.hop = permission->to_peer,
+		.epoch = permission->hop_epoch,
+		.offset = h->payload_offset + send->offset,
+		.length = send->length,
+		.goes = relay_received_sum(h) + send->wrapping,
+		.comes = relay_side_sum(source, permission->peer, family,
+			a->relayed_port[side] + send->peer_port, send->length),
+	};
+}
+
+// Relays a packet by the fast path. False: it is unchanged. plain and the peer's family are
+// constants.
+static inline __attribute__((always_inline)) bool forward_usual(struct pass *pass, unsigned at,
+	const struct relay_usual *u, unsigned ours, bool plain, unsigned family)
+{
+	struct relay_received as;
+	return relay_received_turn(pass, at, plain, family, u->length, &as) &&
+	       (ours ? relay_usual_hairpin(pass, at, family, u, &as, ours)
+		     : relay_usual_write(pass, at, family, u, &as));
+}
+
+static void forward_unusual(struct pass *pass, unsigned at, const struct relay_usual *u,
+	struct permission *permission, bool dont_fragment)
 {
 	struct worker *worker = pass->burst.worker;
-	struct mappings *m = worker->mappings;
 	const struct headers *h = &pass->burst.headers[at];
-	const uint8_t *frame = pass_frame(pass, at);
-	struct send_parts parts;
-	if (ticks_passed(a->deadline, pass->tick)) {
-		pass_drop(pass, at, DROP_allocation_expired);
-		return;
-	}
-	if (!parse(frame + h->payload_offset, h->payload_length, &parts)) {
-		pass_drop(pass, at, DROP_send_malformed);
-		return;
-	}
-	own_address_take(worker->addresses, &parts.peer.address);
-	unsigned side = parts.peer.address.family == NET_IPV6;
-	if (a->relayed_port[side] == 0) {
-		pass_drop(pass, at, DROP_send_peer_family);
-		return;
-	}
-	struct permission_key key;
-	permission_key_set(&key, parts.peer.address.bytes, parts.peer.address.family,
-		mappings_handle(slot, a->generation));
-	uint32_t index = mappings_find_permission(m, permission_key_hash(m, &key), &key);
-	if (index == MAPPINGS_NONE || !permission_lives(m, index, pass->tick)) {
-		if (!held_send(pass, at, slot))
-			pass_drop(pass, at, DROP_no_permission);
-		return;
-	}
-	if (!meter_admit_one(pass, at, slot, API_TO_PEER))
-		return;
-	struct permission *permission = &m->permissions[index];
 	struct relay_path path = {
 		.packet =
 			{
-				.source = worker->addresses->listen[a->relayed_index[side]].bytes,
-				.destination = permission->peer,
-				.source_port = a->relayed_port[side],
-				.destination_port = parts.peer.port,
-				.family = parts.peer.address.family,
+				.source = u->source,
+				.destination = u->destination,
+				.source_port = (uint16_t)u->source_port,
+				.destination_port = (uint16_t)u->destination_port,
+				.family = permission->peer_family,
 			},
 		.cache = {&permission->to_peer, NULL, &permission->hop_epoch},
 		.ours = permission->peer_ours,
-		.payload_offset = (uint16_t)(parts.data - frame),
-		.payload_length = parts.length,
+		.payload_offset = (uint16_t)u->offset,
+		.payload_length = (uint16_t)u->length,
 	};
-	header_fields_translate(&path.packet, h, parts.length);
+	header_fields_translate(&path.packet, h, u->length);
 	// RFC 8656 section 14; where a translation takes place the attribute is ignored (13).
-	if (parts.dont_fragment && h->family == NET_IPV4)
+	if (dont_fragment && h->family == NET_IPV4)
 		path.packet.dont_fragment = true;
 	if (!relay_admit(pass, at, &path))
 		return;
-	uint32_t checksum = outgoing_checksum(worker, frame, h, &parts, &path.packet);
+	const uint32_t checksum = relay_checksum(pass, at, path.packet.family, u->goes, u->comes);
 	worker->stats.event[EVENT_relayed_to_peer_packets]++;
-	worker->stats.event[EVENT_relayed_to_peer_bytes] += parts.length;
-	meter_charge_one(pass, slot, API_TO_PEER, parts.length);
+	worker->stats.event[EVENT_relayed_to_peer_bytes] += u->length;
+	meter_charge_one(pass, mappings_slot(permission->handle), API_TO_PEER, u->length);
 	relay_send(pass, pass->burst.mbufs[at], &path, checksum);
+}
+
+// Relays, holds or drops any packet. Returns true if it took the fast path.
+static __attribute__((noinline)) bool forward(
+	struct pass *pass, unsigned n, const struct send_indication *send, uint32_t index)
+{
+	struct mappings *m = pass->burst.worker->mappings;
+	const unsigned at = pass->send.at[n], family = send->peer_family;
+	const uint32_t slot = pass->send.session[n];
+	const struct allocation *a = &m->allocations[slot];
+	if (n < pass->plain_sends)
+		pass_describe(pass, &pass->send, n);
+	if (!permission_lives(m, a, index, pass->tick)) {
+		if (a->relayed_port[family == NET_IPV6] == 0)
+			pass_drop(pass, at, DROP_send_peer_family);
+		else if (!held_send(pass, at, slot))
+			pass_drop(pass, at, DROP_no_permission);
+		return false;
+	}
+	if (!meter_admit_one(pass, at, slot, API_TO_PEER))
+		return false;
+	struct permission *permission = &m->permissions[index];
+	const struct relay_usual u =
+		outgoing(pass, &pass->burst.headers[at], send, a, permission, family);
+	const unsigned ours = permission->peer_ours;
+	if (!send->dont_fragment &&
+		(family == NET_IPV4 ? forward_usual(pass, at, &u, ours, false, NET_IPV4)
+				    : forward_usual(pass, at, &u, ours, false, NET_IPV6)))
+		return true;
+	forward_unusual(pass, at, &u, permission, send->dont_fragment);
+	return false;
+}
+
+// Relays a plain frame to an IPv4 peer. False: not usual.
+static inline __attribute__((always_inline)) bool forward_plain(
+	struct pass *pass, unsigned n, const struct send_indication *send, uint32_t index)
+{
+	const struct mappings *m = pass->burst.worker->mappings;
+	const unsigned at = pass->send.at[n];
+	const uint32_t slot = pass->send.session[n];
+	const struct allocation *a = &m->allocations[slot];
+	if (n >= pass->plain_sends || send->peer_family != NET_IPV4 || send->dont_fragment ||
+		!permission_lives(m, a, index, pass->tick) || !meter_is_roomy(pass, slot))
+		return false;
+	struct headers h;
+	headers_plain_fields(pass_frame(pass, at), &h);
+	const struct relay_usual u = outgoing(pass, &h, send, a, &m->permissions[index], NET_IPV4);
+	return forward_usual(pass, at, &u, m->permissions[index].peer_ours, true, NET_IPV4);
 }
 
 void stage_send_indication(struct pass *pass)
 {
-	struct mappings *m = pass->burst.worker->mappings;
-	const struct pass_list *list = &pass->send;
-	const unsigned count = list->count;
-	struct client_key keys[BURST_MAX];
-	uint64_t hashes[BURST_MAX];
-	for (unsigned i = 0; i < count; i++) {
-		const struct headers *h = &pass->burst.headers[list->at[i]];
-		client_key_set(&keys[i], h->source, h->family, h->source_port, 0,
-			pass->server[list->at[i]]);
-		hashes[i] = client_key_hash(m, &keys[i]);
-		flow_table_prefetch(&m->by_client, hashes[i]);
+	struct worker *worker = pass->burst.worker;
+	struct send_indication sends[BURST_MAX];
+	struct mappings_wanted wanted;
+	struct relay_tally tally = {0};
+	mappings_find_clients(worker->mappings, &pass->send);
+	want_permissions(pass, sends, &wanted);
+	mappings_find_permissions(worker->mappings, &wanted);
+	for (unsigned i = 0; i < wanted.count; i++) {
+		const unsigned n = wanted.at[i];
+		if (__builtin_expect(forward_plain(pass, n, &sends[i], wanted.session[i]), 1) ||
+			forward(pass, n, &sends[i], wanted.session[i])) {
+			meter_charge_one(pass, pass->send.session[n], API_TO_PEER, sends[i].length);
+			tally.packets++;
+			tally.bytes += sends[i].length;
+		}
 	}
-	for (unsigned i = 0; i < count; i++) {
-		unsigned at = list->at[i];
-		uint32_t slot = mappings_find_client(m, hashes[i], &keys[i]);
-		if (slot != MAPPINGS_NONE)
-			forward(pass, at, &m->allocations[slot], slot);
-		else if (!elsewhere_hand_off(pass, at))
-			pass_drop(pass, at, DROP_no_allocation);
-	}
+	relay_count(worker, &tally, EVENT_relayed_to_peer_packets, EVENT_relayed_to_peer_bytes);
 }

@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Adding, refreshing and ending allocations, permissions and sessions, see mappings.h. Owner
 // worker.
-#include "dataplane/table/mappings.h"
-
 #include "dataplane/table/cached_channels.h"
+#include "dataplane/table/mappings.h"
 #include "dataplane/table/memory.h"
+#include "dataplane/table/meters.h"
 #include "dataplane/table/next_hops.h"
 #include "lib/wire/checksum.h"
-#include "dataplane/table/meters.h"
 
 #include <errno.h>
 
@@ -125,6 +124,15 @@ static uint64_t permission_hash(const struct mappings *m, const struct permissio
 	return hash;
 }
 
+// Sets all_permitted of an allocation that has a permission.
+static void note_earliest(const struct mappings *m, struct allocation *a)
+{
+	const uint32_t *due = m->permission_pool.due;
+	a->all_permitted = due[a->first_permission];
+	for (uint32_t i = a->first_permission; i != MAPPINGS_NONE; i = m->permissions[i].next)
+		a->all_permitted = ticks_earlier(a->all_permitted, due[i]);
+}
+
 int permission_add(struct mappings *m, uint32_t allocation, const struct net_address *peer,
 	uint8_t peer_ours, uint32_t deadline, uint32_t *index)
 {
@@ -150,6 +158,7 @@ int permission_add(struct mappings *m, uint32_t allocation, const struct net_add
 	}
 	a->first_permission = i;
 	a->permissions++;
+	note_earliest(m, a);
 	count(&m->used_permissions, 1);
 	*index = i;
 	return 0;
@@ -173,6 +182,7 @@ static void permission_tell_sessions(
 void permission_set_deadline(struct mappings *m, uint32_t index, uint32_t deadline)
 {
 	m->permission_pool.due[index] = deadline;
+	note_earliest(m, &m->allocations[mappings_slot(m->permissions[index].handle)]);
 	permission_tell_sessions(m, &m->permissions[index], deadline);
 }
 
@@ -259,6 +269,7 @@ int session_add(struct mappings *m, uint32_t allocation, const struct session_pa
 		m->session_chains[a->first_session].previous = i;
 	a->first_session = i;
 	a->channels++;
+	m->port_channels[s->relayed_port]++;
 	count(&m->used_channels, 1);
 	*index = i;
 	return 0;
@@ -296,6 +307,7 @@ void session_end(struct mappings *m, uint32_t index)
 	if (chain->next != MAPPINGS_NONE)
 		m->session_chains[chain->next].previous = chain->previous;
 	a->channels--;
+	m->port_channels[s->relayed_port]--;
 	table_memory_wipe(s, sizeof(*s));
 	table_memory_wipe(chain, sizeof(*chain));
 	table_memory_wipe(&channel, sizeof(channel));

@@ -18,11 +18,14 @@
 // key.
 struct mappings_wanted {
 	unsigned count;
-	uint8_t at[BURST_MAX];            // which packet of the burst
-	struct client_key key[BURST_MAX]; // or struct peer_key, of the same shape
+	uint8_t at[BURST_MAX]; // which packet of the burst
+	union {
+		struct client_key key[BURST_MAX]; // or struct peer_key, of the same shape
+		struct permission_key permission[BURST_MAX];
+	};
 	uint64_t hash[BURST_MAX];
-	const void *line[BURST_MAX]; // what each key waits for: a bucket, then a session
-	// The candidate; behind mappings_compare the index of the session, or MAPPINGS_NONE.
+	const void *line[BURST_MAX]; // what each key waits for: a bucket, then an entry
+	// The candidate; behind mappings_compare the index of the entry, or MAPPINGS_NONE.
 	// Deadlines are the caller's to check.
 	uint32_t session[BURST_MAX];
 };
@@ -32,3 +35,8 @@ enum mappings_side { MAPPINGS_PEERS, MAPPINGS_CHANNELS, MAPPINGS_SIDES };
 void mappings_fetch(const struct mappings *m, struct mappings_wanted wanted[MAPPINGS_SIDES]);
 void mappings_compare(
 	const struct mappings *m, struct mappings_wanted *wanted, enum mappings_side side);
+
+// Takes all four steps for allocations, by the keys of their clients.
+void mappings_find_clients(const struct mappings *m, struct mappings_wanted *wanted);
+// Takes all four steps for permissions.
+void mappings_find_permissions(const struct mappings *m, struct mappings_wanted *wanted);

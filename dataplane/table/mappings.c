@@ -4,8 +4,8 @@
 
 #include "dataplane/table/held.h"
 #include "dataplane/table/memory.h"
-#include "dataplane/table/own_addresses.h"
 #include "dataplane/table/meters.h"
+#include "dataplane/table/own_addresses.h"
 
 #include <rte_cycles.h>
 
@@ -48,7 +48,10 @@ struct mappings *mappings_create(unsigned allocations, unsigned entries, int soc
 		return NULL;
 	m->hz = rte_get_tsc_hz() ? rte_get_tsc_hz() : 1000000000;
 	randombytes_buf(&m->key, sizeof(m->key));
-	randombytes_buf(&m->transaction_key, sizeof(m->transaction_key));
+	uint8_t key[16];
+	randombytes_buf(key, sizeof(key));
+	cookie_mac_open(&m->transaction_key, key);
+	table_memory_wipe(key, sizeof(key));
 	randombytes_buf(&m->label_key, sizeof(m->label_key));
 	m->ipv4_identification = randombytes_random();
 	m->allocations = table_memory_take(allocations, sizeof(*m->allocations), socket);
@@ -70,7 +73,8 @@ struct mappings *mappings_create(unsigned allocations, unsigned entries, int soc
 		return NULL;
 	}
 	m->meters = table_pages_take(1, meters_size(allocations));
-	if (m->meters != NULL)
+	m->port_channels = table_pages_take(RELAY_PORTS_EACH, sizeof(*m->port_channels));
+	if (m->meters != NULL && m->port_channels != NULL)
 		return m;
 	mappings_free(m);
 	return NULL;
@@ -93,6 +97,7 @@ void mappings_free(struct mappings *m)
 	pool_close(&m->session_pool);
 	pool_close(&m->permission_pool);
 	held_free(m->held);
+	table_pages_drop(m->port_channels, RELAY_PORTS_EACH, sizeof(*m->port_channels));
 	// Meters name no client, and wiping would touch all their pages.
 	table_pages_drop(m->meters, 1, meters_size(m->allocation_pool.size));
 	table_memory_give(m, 1, sizeof(*m));

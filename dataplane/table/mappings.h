@@ -29,6 +29,7 @@
 #include "dataplane/table/keyed_hash.h"
 #include "dataplane/table/limits.h"
 #include "dataplane/table/ticks.h"
+#include "dataplane/table/cookie_mac.h"
 
 #include <stdatomic.h>
 #include <string.h>
@@ -75,10 +76,12 @@ struct allocation {
 	uint16_t to_client; // next hop
 	uint16_t permissions, channels;
 	uint16_t asked; // requests for permissions and channels without answer (stage/hold.c)
-	uint32_t first_permission, first_session; // chains
-	uint64_t id;                              // 0: free
+	uint32_t first_permission; // chain
+	uint32_t all_permitted;    // no permission ends before this deadline
+	uint64_t id;               // 0: free
 	uint64_t credential_tag, prefix_tag;
 	uint8_t transaction[12];
+	uint32_t first_session; // chain
 } __attribute__((aligned(64)));
 static_assert(sizeof(struct allocation) == 128, "two cache lines, the first for packets");
 
@@ -147,12 +150,13 @@ struct mappings {
 	struct keyed_hash_key key;
 	uint64_t hz;
 	uint32_t ipv4_identification;
-	struct siphash_key transaction_key; // of Data indications' transaction ids
-	struct keyed_hash_key label_key;    // of IPv6 flow labels; guards nothing else
+	struct cookie_mac transaction_key; // of relay_unguessable
+	struct keyed_hash_key label_key;   // of IPv6 flow labels; guards nothing else
 	uint64_t transactions;
 	struct held_packets *held;      // packets that wait for a neighbour
 	struct cached_channels *cached; // NULL: no port has the channel cache
 	struct meters *meters;
+	uint16_t *port_channels; // how many channels each relayed port has, over all addresses
 	const struct node_addresses *addresses; // set with the first install, for snapshots
 	uint16_t worker;
 	// worker: rw, any: ro
@@ -234,6 +238,13 @@ static inline void permission_key_set(
 	key->words[2] = handle | (uint64_t)family << 48;
 }
 
+// Does the same with an address as mappings_copy_address leaves it.
+static inline void permission_key_of_words(struct permission_key *key,
+	const uint64_t address[static 2], unsigned family, uint32_t handle)
+{
+	*key = (struct permission_key){{address[0], address[1], handle | (uint64_t)family << 48}};
+}
+
 static inline uint64_t client_key_hash(const struct mappings *m, const struct client_key *key)
 {
 	return keyed_hash(&m->key, key->words, 3);
@@ -293,9 +304,14 @@ static inline bool session_matches_peer(const void *pool, uint32_t index, const 
 	       (ports | (uint64_t)(s->relay & SESSION_RELAY_MASK) << 32) == k->words[2];
 }
 
-static inline bool permission_lives(const struct mappings *m, uint32_t index, uint32_t tick)
+// Tells if a permission of the allocation lives. index may be MAPPINGS_NONE. The permission's own
+// deadline lies in another cache line, which is seldom read.
+static inline bool permission_lives(
+	const struct mappings *m, const struct allocation *a, uint32_t index, uint32_t tick)
 {
-	return !ticks_passed(m->permission_pool.due[index], tick);
+	return index != MAPPINGS_NONE &&
+	       (!ticks_passed(a->all_permitted, tick) ||
+		       !ticks_passed(m->permission_pool.due[index], tick));
 }
 
 static inline bool permission_matches(const void *pool, uint32_t index, const void *key)

@@ -20,7 +20,7 @@ struct native_settings {
 	uint32_t sender_bytes;  // per second and worker, of data by address from one source
 	uint32_t address_bytes; // per second and worker, of data for one address
 	// Random per start.
-	uint8_t cookie_key[16]; // of cookies (stage/cookie_mac.h)
+	uint8_t cookie_key[16]; // of cookies (table/cookie_mac.h)
 	uint8_t path_key[16];   // of tokens of path checks (stage/cookies.h)
 	// Added to ticks (table/ticks.h) where a time leaves the process, so that it does not tell
 	// how long the machine has been running.

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The hash in a cookie (cookies.h): 64 bits of who holds it and when it was issued, under a key of
-// 128 bits. On AES instructions it is the CBC-MAC with AES-128: one block for IPv4, two for IPv6.
-// That is a pseudorandom function of inputs of which none begins another one (Bellare, Kilian and
-// Rogaway, 2000), and the family in the first block sees to that. So an attacker who has seen any
-// cookies guesses another one with a chance of 2^-64 a try, as with SipHash-2-4, which machines
+// The hash in a cookie (stage/cookies.h): 64 bits of who holds it and when it was issued, under a
+// key of 128 bits. On AES instructions it is the CBC-MAC with AES-128: one block for IPv4, two for
+// IPv6. That is a pseudorandom function of inputs of which none begins another one (Bellare, Kilian
+// and Rogaway, 2000), and the family in the first block sees to that. So an attacker who has seen
+// any cookies guesses another one with a chance of 2^-64 a try, as with SipHash-2-4, which machines
 // without these instructions have. Only the relay that made a cookie checks it.
 //
 // The round keys are made once for a burst. Any worker.
@@ -79,6 +79,15 @@ static inline __attribute__((always_inline)) uint64_t cookie_mac_of(
 	return (uint64_t)_mm_cvtsi128_si64(state);
 }
 
+// Returns 128 pseudorandom bits of a number. A key serves either this or cookies.
+static inline __attribute__((always_inline)) void cookie_mac_draw(
+	const struct cookie_mac *mac, uint64_t number, uint64_t bits[static 2])
+{
+	const __m128i block = cookie_mac_block(mac, _mm_cvtsi64_si128((int64_t)number));
+	bits[0] = (uint64_t)block[0];
+	bits[1] = (uint64_t)block[1];
+}
+
 #else
 
 struct cookie_mac {
@@ -96,6 +105,13 @@ static inline uint64_t cookie_mac_of(
 	uint64_t words[4] = {holder->port | (uint64_t)holder->family << 16, tick};
 	memcpy(words + 2, holder->address, holder->family == NET_IPV4 ? 4 : 16);
 	return siphash_rounds(&mac->key, words, 4, 2, 4);
+}
+
+static inline void cookie_mac_draw(
+	const struct cookie_mac *mac, uint64_t number, uint64_t bits[static 2])
+{
+	for (unsigned i = 0; i < 2; i++)
+		bits[i] = siphash(&mac->key, (uint64_t[]){number, i}, 2);
 }
 
 #endif
