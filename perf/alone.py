@@ -7,9 +7,8 @@ import os
 import rig
 
 REPEATS = 20
-# MiB of each table with a million entries: buckets, then what they lead to. A handle leads to its line without a bucket. Of
-# a lease, which has two lines, an IPv4 device needs one.
-TABLES = {"path": (32, 64), "channel": (16, 64), "handle": (128,), "address": (16, 128)}
+# MiB of each table with a million entries. A handle leads to its line without a bucket.
+TABLES = {"handle": (128,)}
 
 
 def run(*tables: int) -> dict[str, float]:
