@@ -48,6 +48,8 @@ def choose(rate: Callable[[], float], one_peer: bool = False) -> str:
     modes = [mode for mode in known_modes() if not (one_peer and "multiplex-peer" in mode)]
     rates: dict[tuple[str, ...], list[float]] = {mode: [] for mode in modes}
     for mode in modes * TRIES:
+        if 0 in rates[mode]:  # it does not serve this traffic
+            continue
         use(mode)
         rates[mode].append(rate())
         rig.say(f"coturn {version}, {', '.join(mode)}: {rates[mode][-1]:.0f}/s")
