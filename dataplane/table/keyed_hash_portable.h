@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // SipHash (Aumasson, Bernstein, 2012) over whole 64-bit words, with one and three rounds as in
 // Rust's and Linux's tables: the keyed hash of machines without AES instructions, and wherever an
-// output leaves the box (transaction ids, flow labels). Seven rounds for three words cost 25-30
+// output leaves the box. Seven rounds for three words cost 25-30
 // cycles when the hashes of a burst overlap.
 #pragma once
 
