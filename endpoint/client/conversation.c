@@ -5,6 +5,7 @@
 #include "endpoint/phone/phone_driver.h"
 #include "endpoint/phone/phone_quality.h"
 #include "endpoint/client/presence.h"
+#include "endpoint/io/core_io.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -210,9 +211,7 @@ static void set_timer(struct conversation *c)
 		return;
 	if (c->held_count > 0 && c->held[0].at_ms < at)
 		at = c->held[0].at_ms;
-	uv_update_time(c->op->loop);
-	uint64_t now = uv_now(c->op->loop);
-	uv_timer_start(&c->timer, on_timer, at > now ? at - now : 1, 0);
+	uv_timer_start(&c->timer, on_timer, core_io_timeout(c->op->loop, at, 1), 0);
 }
 
 // ---- what happens ----

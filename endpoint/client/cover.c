@@ -4,6 +4,7 @@
 
 #include "endpoint/client/cover_relays.h"
 #include "endpoint/client/cover_texts.h"
+#include "endpoint/io/core_io.h"
 
 #include <sodium.h>
 
@@ -225,8 +226,7 @@ static void on_due(uv_timer_t *timer)
 	if (c->due_ms + LEAST_MS < now) // the process was suspended
 		c->due_ms = now;
 	c->due_ms -= log(chance) * c->session->op->settings.cover_interval_ms / count;
-	uv_update_time(timer->loop);
-	uv_timer_start(timer, on_due, c->due_ms > now + 1 ? (uint64_t)(c->due_ms - now) : 1, 0);
+	uv_timer_start(timer, on_due, core_io_timeout(timer->loop, (uint64_t)c->due_ms, 1), 0);
 }
 
 // ---- the listener's hooks ----

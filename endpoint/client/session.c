@@ -6,6 +6,7 @@
 #include "endpoint/client/purse.h"
 #include "endpoint/client/registration.h"
 #include "endpoint/client/way_words.h"
+#include "endpoint/io/core_io.h"
 
 #include <jansson.h>
 #include <sodium.h>
@@ -159,14 +160,12 @@ static void on_due(uv_timer_t *timer)
 
 void session_wake(struct session *session, uint64_t at_ms)
 {
-	uint64_t now = endpoint_driver_now().monotonic_ms;
-
 	if (at_ms == ENDPOINT_NEVER || session->ending) {
 		uv_timer_stop(&session->op->timer);
 		return;
 	}
-	uv_update_time(session->op->loop);
-	uv_timer_start(&session->op->timer, on_due, at_ms > now ? at_ms - now : 0, 0);
+	uv_timer_start(
+		&session->op->timer, on_due, core_io_timeout(session->op->loop, at_ms, 0), 0);
 }
 
 // ---- the beginning ----

@@ -84,14 +84,13 @@ void core_io_deadline(struct core_io *io, uint64_t at)
 		uv_timer_stop(&io->timer);
 		return;
 	}
-	// The loop counts from when it last looked at the clock, which may be late, but never
-	// early.
-	uv_update_time(io->loop);
-	uint64_t now = uv_now(io->loop), wait = at > now ? at - now : 0;
-	// libuv 1.44 calls a timer again that was set to now from inside, and looks at no socket.
-	if (wait == 0 && io->ticking)
-		wait = 1;
-	uv_timer_start(&io->timer, on_timer, wait, 0);
+	uv_timer_start(&io->timer, on_timer, core_io_timeout(io->loop, at, io->ticking ? 1 : 0), 0);
+}
+
+uint64_t core_io_timeout(const struct uv_loop_s *loop, uint64_t at, uint64_t least)
+{
+	const uint64_t now = uv_now(loop);
+	return at > now + least ? at - now : least;
 }
 
 // ---- sockets ----
@@ -300,7 +299,8 @@ static void before_waiting(uv_prepare_t *prepare)
 	struct core_io *io = prepare->data;
 
 	datagram_train_go(&io->train);
-	uv_prepare_stop(prepare);
+	// The time that this turn's timers took must not add to the wait.
+	uv_update_time(io->loop);
 }
 
 void core_io_send_bulk(struct core_io *io, unsigned number,
@@ -313,8 +313,6 @@ void core_io_send_bulk(struct core_io *io, unsigned number,
 		return;
 	io->bulk = true;
 	datagram_train_add(&io->train, socket->fd, destination, data, size);
-	if (!io->closing)
-		uv_prepare_start(&io->before_waiting, before_waiting);
 }
 
 void core_io_whole(struct core_io *io, bool whole)
@@ -422,6 +420,8 @@ struct core_io *core_io_create(
 	uv_timer_init(loop, &io->rest);
 	uv_prepare_init(loop, &io->before_waiting);
 	io->timer.data = io->settle.data = io->rest.data = io->before_waiting.data = io;
+	uv_prepare_start(&io->before_waiting, before_waiting);
+	uv_unref((uv_handle_t *)&io->before_waiting);
 	io->handles = 4;
 	if (calls->network_changed != NULL)
 		network_watch_start(&io->watch, loop, on_network, io);

@@ -70,6 +70,11 @@ void core_io_whole(struct core_io *io, bool whole);
 // the place of the deadline before.
 void core_io_deadline(struct core_io *io, uint64_t at);
 
+// Returns uv_timer_start's timeout for the moment `at` of the same clock. A timer that starts
+// itself again needs a `least` of 1. Its callback must not call uv_update_time: libuv 1.44 reads no
+// socket while any timer is due, and two slow timers would keep each other due.
+uint64_t core_io_timeout(const struct uv_loop_s *loop, uint64_t at, uint64_t least);
+
 // Stands between the sockets and the core (endpoint/stream). send: of what the core sends; true: it
 // has gone another way. receive: of what has come; true: it is not for the core.
 struct core_io_detour {

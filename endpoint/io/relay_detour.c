@@ -156,10 +156,8 @@ static void settle(struct relay_detour *detour)
 			due = fallback_deadline(&detour->reached[i].fallback);
 	if (detour->ended || due >= detour->due)
 		return;
-	const uint64_t now = now_ms();
 	detour->due = due;
-	uv_update_time(core_io_loop(detour->io));
-	uv_timer_start(&detour->timer, on_timer, due > now ? due - now : 1, 0);
+	uv_timer_start(&detour->timer, on_timer, core_io_timeout(detour->timer.loop, due, 1), 0);
 }
 
 // ---- the stream ----

@@ -175,8 +175,7 @@ static void look(struct relay_stream *stream)
 	for (unsigned i = 0; i < stream->begun; i++)
 		if (stream->attempts[i].connection != NULL && stream->attempts[i].until < next)
 			next = stream->attempts[i].until;
-	uv_update_time(core_io_loop(stream->io));
-	uv_timer_start(&stream->timer, on_timer, next > now ? next - now : 1, 0);
+	uv_timer_start(&stream->timer, on_timer, core_io_timeout(stream->timer.loop, next, 1), 0);
 }
 
 // ---- making and closing ----

@@ -286,6 +286,43 @@ static void a_relay_is_reached_by_a_family_that_is_named_later(void **state)
 	closed = 0;
 }
 
+// ---- deadlines ----
+
+enum { SLOW_TICKS = 50, SLOW_MS = 3 };
+
+static unsigned ticks, ticks_unread;
+
+// Works for longer than the other core has to wait.
+static uint64_t tick_slowly(void *context)
+{
+	(void)context;
+	usleep(SLOW_MS * 1000);
+	ticks_unread += received == 0;
+	return ++ticks < SLOW_TICKS ? core_io_now().monotonic_ms + 1 : ENDPOINT_NEVER;
+}
+
+static void sockets_are_read_while_two_cores_are_always_due(void **state)
+{
+	(void)state;
+	static const struct core_io_calls slow = {.tick = tick_slowly};
+	struct core_io *cores[2];
+
+	say(&(struct endpoint_transport){4, {127, 0, 0, 1}, core_io_port(io, 0)});
+	for (unsigned i = 0; i < 2; i++) {
+		cores[i] = core_io_create(&loop, &slow, NULL);
+		core_io_deadline(cores[i], 0);
+	}
+	uv_run(&loop, UV_RUN_NOWAIT);
+	const unsigned ticks_of_one_turn = ticks;
+	run_until(&ticks, SLOW_TICKS);
+	for (unsigned i = 0; i < 2; i++)
+		core_io_close(cores[i], on_closed);
+	run_until(&closed, 2);
+	closed = 0;
+	assert_int_equal(ticks_of_one_turn, 2);
+	assert_true(ticks_unread < SLOW_TICKS);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -302,6 +339,8 @@ int main(void)
 		cmocka_unit_test_setup_teardown(many_at_once_arrive_one_by_one, make, unmake),
 		cmocka_unit_test_setup_teardown(
 			a_relay_is_reached_by_a_family_that_is_named_later, make, unmake),
+		cmocka_unit_test_setup_teardown(
+			sockets_are_read_while_two_cores_are_always_due, make, unmake),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
