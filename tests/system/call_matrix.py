@@ -19,6 +19,7 @@ import pairs
 RELAY_AFTER = 800
 SLACK = 40  # ms: for two processes, a wire program and a relay to be scheduled
 SEARCH_S = 30  # a search may fail once or twice by chance
+SETTLE_S = 8
 AT_ONCE = 14
 TRIES = 4
 
@@ -246,6 +247,12 @@ class Call:
 
 # ---- one cell ----
 
+def has_settled(events):
+    """Tells if the path has not changed for a second. An earlier hang-up can overtake the last frames on the old path."""
+    names = [event["event"] for event in events if event.get("event") in ("path", "status")]
+    return names.count("path") == 1 or names[-2:] == ["status", "status"]
+
+
 @dataclasses.dataclass
 class Cell:
     caller: Kind
@@ -321,6 +328,7 @@ class Cell:
                               deadline - time.monotonic())
                 said = len(calling.events)
                 calling.until(lambda events: any(e.get("event") == "status" for e in events[said:]), 2)
+                calling.until(has_settled, SETTLE_S)
                 calling.interrupt()
             lab.expect("exit of call", calling.wait(20), 0)
             lab.expect("exit of answer", answering.wait(10), 0)

@@ -20,11 +20,12 @@ import lab
 from call_matrix import Cell
 
 call_matrix.enter()
+AT_ONCE = 9  # More calls overload two slow cores, and then paths never settle.
 REPETITIONS = []
 
 
 def hold(cells):
-    REPETITIONS.append(call_matrix.run(cells, missed=lambda call: call.unlucky and call.failure, tries=7))
+    REPETITIONS.append(call_matrix.run(cells, AT_ONCE, missed=lambda call: call.unlucky and call.failure, tries=7))
     print("\n".join(call_matrix_table.table(cells) + call_matrix_table.summary(cells)), flush=True)
     wrong = [f"{cell.name}: {what}" for cell in cells for what in cell.failures]
     if wrong:
