@@ -188,7 +188,7 @@ void stage_classify_handed(struct pass *pass)
 }
 
 // Adds a hairpinned frame as a peer's. A client must not reach the relay's other ports this way.
-static inline __attribute__((always_inline)) void classify_hairpin(
+static void classify_hairpin(
 	struct pass *pass, unsigned at, const struct headers *h)
 {
 	const struct worker *worker = pass->burst.worker;
@@ -204,15 +204,25 @@ void stage_classify_hairpins(struct pass *pass, struct rte_mbuf *const *mbufs, u
 {
 	pass->burst.count = (uint16_t)count;
 	pass->checksums_whole = true;
+	memcpy(pass->burst.mbufs, mbufs, count * sizeof(void *));
+	const struct worker *worker = pass->burst.worker;
+	const struct node_addresses *addresses = worker->addresses;
+	const uint16_t *port_channels = worker->mappings->port_channels;
+	struct relay_range now, earlier;
+	relay_ports_ranges(worker->relay_ports, &now, &earlier);
+	const unsigned first = now.first, span = now.last - first;
 	for (unsigned at = 0; at < count; at++) {
-		pass->burst.mbufs[at] = mbufs[at];
-		const uint8_t *frame = pass_frame(pass, at);
+		const uint8_t *frame = rte_pktmbuf_mtod(mbufs[at], const uint8_t *);
 		struct headers h;
 		headers_plain_fields(frame, &h);
-		if (frame[HEADERS_ETHERNET_LENGTH - 1] == (HEADERS_ETHERTYPE_IPV4 & 0xFF))
-			classify_hairpin(pass, at, &h);
-		else
+		const unsigned own = own_address_find(addresses, NET_IPV4, h.destination);
+		if (frame[HEADERS_ETHERNET_LENGTH - 1] != (HEADERS_ETHERTYPE_IPV4 & 0xFF) ||
+			own == OWN_ADDRESS_NONE || h.destination_port - first > span)
 			pass_list_add(&pass->later, at);
+		else if (port_channels[h.destination_port])
+			pass_key_peer(&pass->flow[PASS_PEER], at, &h, own);
+		else
+			pass_key_peer(&pass->unbound, at, &h, own);
 	}
 	pass->plain_unbound = pass->unbound.count;
 	pass->plain[PASS_PEER] = pass->flow[PASS_PEER].count;
