@@ -94,7 +94,7 @@ static const char *read_credential(struct arguments *a, const char *name)
 	fclose(file);
 	if (strlen(text) == sizeof(a->credential) - 1)
 		errx(1, "--%s: the first line is too long; put only the credential there", name);
-	if ((uint8_t)text[0] >= 0xFE)
+	if ((uint8_t)text[0] >= 0xFE || text[strlen(text) + 1])
 		errx(1, "--%s: the file is UTF-16; save it as UTF-8", name);
 	if (strncmp(text, "\xEF\xBB\xBF", 3) == 0)
 		text += 3;
@@ -226,6 +226,8 @@ void arguments_parse(int argc, char **argv, struct arguments *a)
 		errx(USAGE, "a credential is incomplete; give both --user and --password-file");
 	if (plan->user && strlen(plan->user) > ENGINE_USER_MAX)
 		errx(USAGE, "--user: expected at most %d bytes", ENGINE_USER_MAX);
+	if (a->json && a->plot && strcmp(a->json, a->plot) == 0)
+		errx(USAGE, "--json and --plot name the same file; give each its own");
 	if (a->start > a->calls)
 		errx(USAGE, "--start is above %u calls; raise --calls", a->calls);
 	if (a->seconds >= a->time_limit)

@@ -35,12 +35,13 @@ const struct capacity_step *capacity_add(struct capacity *search, const struct e
 {
 	struct capacity_step *step = &search->steps[search->count++];
 	*step = summarise(search, trial);
-	// Fewer calls do not help against a wrong address or password.
+	const bool again = search->count > 1 && step[-1].calls == step->calls;
+	// Fewer calls do not help against a wrong password, or a server that has ended.
 	const bool hopeless =
-		step->verdict == VERDICT_FAILED && search->count == 1 && step->sent == 0;
+		step->verdict == VERDICT_FAILED && (search->count == 1 || again) && step->sent == 0;
 	if (step->verdict == VERDICT_HELD)
 		search->best = step;
-	else if (hopeless || (search->count > 1 && step[-1].calls == step->calls))
+	else if (hopeless || again)
 		search->limit = step;
 	else
 		return step;

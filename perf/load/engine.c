@@ -86,9 +86,18 @@ static bool is_settled(const struct engine *engine)
 	if (engine->active != engine->wanted)
 		return false;
 	for (unsigned i = 0; i < engine->wanted; i++)
-		if (engine->calls[i].phase != PHASE_LIVE)
+		if (engine->calls[i].phase != PHASE_LIVE || engine->calls[i].due == 0)
 			return false;
 	return true;
+}
+
+void engine_check_losses(struct engine *engine)
+{
+	if (engine->trial.received * 10 >= engine->trial.sent * 9)
+		return;
+	for (unsigned i = 0; i < engine->wanted; i++)
+		if (engine->calls[i].phase == PHASE_LIVE && engine->calls[i].in_flight)
+			engine->calls[i].due = 0;
 }
 
 const struct engine_trial *engine_settle(struct engine *engine, unsigned calls)

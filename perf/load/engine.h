@@ -75,6 +75,10 @@ struct engine *engine_open(struct engine_plan *plan, unsigned index, unsigned ro
 // Returns the number of allocations whose deletion the server has not confirmed.
 unsigned engine_close(struct engine *engine);
 
+// Makes the next engine_settle() refresh the calls that lost packets, if the last trial lost over a
+// tenth. The answers tell an overloaded server from one that has ended or refuses these calls.
+void engine_check_losses(struct engine *engine);
+
 // Begins or ends calls until `calls` are up, or one fails. Starts a new result, and returns it.
 const struct engine_trial *engine_settle(struct engine *engine, unsigned calls);
 

@@ -4,6 +4,7 @@
 #include "perf/load/shards.h"
 
 #include <err.h>
+#include <errno.h>
 #include <signal.h>
 #include <sodium.h>
 #include <sys/resource.h>
@@ -39,14 +40,22 @@ static void allow_many_sockets(void)
 	setrlimit(RLIMIT_NOFILE, &limit);
 }
 
-// Opens an output before the search, so that a wrong path costs no time. Returns NULL without a
-// path.
+// Opens an output before the search, so that a wrong path costs no time. An earlier result stays
+// until empty_output. Returns NULL without a path.
 static FILE *open_output(const char *path)
 {
 	if (path == NULL)
 		return NULL;
-	FILE *file = strcmp(path, "-") == 0 ? stdout : fopen(path, "we");
+	FILE *file = strcmp(path, "-") == 0 ? stdout : fopen(path, "ae");
 	if (file == NULL)
+		err(1, "cannot write %s", path);
+	return file;
+}
+
+static FILE *empty_output(FILE *file, const char *path)
+{
+	// A pipe or a device gives EINVAL.
+	if (file != stdout && ftruncate(fileno(file), 0) != 0 && errno != EINVAL)
 		err(1, "cannot write %s", path);
 	return file;
 }
@@ -93,9 +102,9 @@ int main(int argc, char **argv)
 
 	results_print_summary(json == stdout || plot == stdout ? stderr : stdout, &results);
 	if (json)
-		results_write_json(json, &results);
+		results_write_json(empty_output(json, arguments.json), &results);
 	if (plot)
-		results_write_plot(plot, &results);
+		results_write_plot(empty_output(plot, arguments.plot), &results);
 	close_output(json, arguments.json);
 	close_output(plot, arguments.plot);
 	close_output(stdout, "the result");

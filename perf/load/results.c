@@ -41,12 +41,12 @@ static struct limit limit_of(const struct results *results, char text[static VER
 		verdict_explain(&step->failure, text);
 	else if (step->verdict == VERDICT_LOSS)
 		snprintf(text, VERDICT_TEXT_SIZE,
-			"The server or the network lost %.2g %% of the packets in the trial of %u.",
+			"The server or the network lost %.3g %% of the packets in the trial of %u.",
 			step->loss, step->calls);
 	else
 		snprintf(text, VERDICT_TEXT_SIZE,
 			"relayload itself was the limit: this machine %s. The server may carry "
-			"more. Use a faster machine, or several at once.",
+			"more. Use a faster machine or link, or several machines at once.",
 			step->dropped_here ? "dropped packets" : "could not send in time");
 	return (struct limit){verdicts[step->verdict].name, text};
 }

@@ -34,6 +34,7 @@ struct shard *shards_open(struct arguments *arguments)
 static void *settle(void *argument)
 {
 	struct shard *shard = argument;
+	engine_check_losses(shard->engine);
 	shard->trial = engine_settle(shard->engine, shard->calls);
 	return NULL;
 }

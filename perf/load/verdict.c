@@ -33,10 +33,17 @@ static const char *advise(unsigned code)
 	case 403:
 		return "Allow this machine and the server's own relayed addresses as peers. Or "
 		       "leave one kind of call out, with --paired 100 or --paired 0.";
+	case 437:
+		return "It no longer has the allocation. Check whether it has restarted.";
+	case 440:
+		return "It relays no addresses of this family. If it has only IPv6, name only its "
+		       "IPv6 address.";
 	case 486:
-		return "Raise its quotas for one user and for one source network during the test.";
+		return "Raise its quotas for a user, a tenant and a source network during the "
+		       "test.";
 	case 508:
-		return "It is out of ports or capacity. Give it more relayed ports, or raise its "
+		return "It is draining, or out of ports or capacity. Give it more relayed ports, "
+		       "or raise its "
 		       "limits.";
 	default:
 		return "Look for the cause in the server's log.";
@@ -63,7 +70,8 @@ const char *verdict_explain(
 	else if (failure->kind == ENGINE_NO_PATH)
 		snprintf(text, VERDICT_TEXT_SIZE,
 			"The server accepted a call, but its packets did not arrive. Open its "
-			"relayed ports in the firewall. Behind a NAT, try --paired 100.");
+			"relayed ports in the firewall. A server behind a NAT must know its "
+			"external address. If this machine is behind one, try --paired 100.");
 	else if (failure->kind == ENGINE_NO_PORT)
 		snprintf(text, VERDICT_TEXT_SIZE,
 			"This machine could not open an %s socket: %s. %s", family,

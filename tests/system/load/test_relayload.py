@@ -116,4 +116,30 @@ def _():
     expect("limit", finish(start(f"{REST} --start 1000 --setup-rate 20 --time-limit 1 {lab.RELAY4}"))["limit"], "time")
 
 
+@check("a wrong path keeps an earlier result, and a search replaces it")
+def _():
+    earlier = DIR / "earlier.json"
+    earlier.write_text("x" * 9999)
+    arguments = f"{REST} --calls 1 --json {earlier} {lab.RELAY4}"
+    expect("exit status", start(f"{arguments} --plot {DIR}/absent/plot").wait(), 1)
+    expect("size", earlier.stat().st_size, 9999)
+    start(arguments).communicate(timeout=90)
+    expect("calls", json.loads(earlier.read_text())["settings"]["calls"], 1)
+
+
+@check("a server that falls silent is not taken for an overloaded one")
+def _():
+    # The first video packet closes the client's firewall.
+    rules = ("add table ip t; add set ip t s { type ipv4_addr; flags dynamic; };"
+             "add chain ip t c { type filter hook input priority 0; };"
+             "add rule ip t c udp length > 500 add @s { ip saddr }; add rule ip t c ip saddr @s drop")
+    expect("nft", lab.run_in("client", "nft", rules).returncode, 0)
+    try:
+        result = json.loads(start(f"{REST} --calls 8 --video 100 {lab.RELAY4}").communicate(timeout=90)[0])
+    finally:
+        lab.run_in("client", "nft", "delete table ip t")
+    expect("verdicts", [trial["verdict"] for trial in result["trials"]], ["loss", "failed"])
+    assert "did not answer Refresh" in result["message"], result
+
+
 lab.run_checks()
