@@ -14,7 +14,8 @@
 #include <sys/socket.h>
 
 enum {
-	FRAMES_LEAST = 1024,
+	FRAMES_LEAST = 128,
+	FRAMES_USUAL = 1024,
 	RING_BYTES = 8 << 20,
 	VISITS = 4 *
 		 PACKET_RING_BATCH, // in one call, so that a walk over clean rings takes 32 calls
@@ -22,28 +23,29 @@ enum {
 	LINE = 64,
 };
 
-// Tells if the process may lock any amount of memory. It tries that, because CAP_IPC_LOCK does not
+// Tells if the process may lock so many further bytes. It tries that, because CAP_IPC_LOCK does not
 // count in a user namespace.
-static bool locks_without_limit(void)
+static bool may_lock(size_t size)
 {
-	struct rlimit limit = {0};
-	getrlimit(RLIMIT_MEMLOCK, &limit);
-	if (limit.rlim_cur == RLIM_INFINITY)
-		return true;
-	const size_t size = limit.rlim_cur + RING_BYTES;
 	void *probe = mmap(NULL, size, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_LOCKED, -1, 0);
 	return probe != MAP_FAILED && munmap(probe, size) == 0;
 }
 
-uint32_t packet_ring_frames(uint32_t frame_size)
+uint32_t packet_ring_frames(uint32_t frame_size, unsigned queues)
 {
-	uint32_t frames = FRAMES_LEAST;
-	// The driver locks its rings, and a container may lock only 8 MiB by default.
-	if (!locks_without_limit())
+	uint32_t frames = FRAMES_USUAL;
+	struct rlimit limit = {0};
+	getrlimit(RLIMIT_MEMLOCK, &limit);
+	if (limit.rlim_cur == RLIM_INFINITY || may_lock(limit.rlim_cur + RING_BYTES)) {
+		while (2 * frames * frame_size <= RING_BYTES)
+			frames *= 2;
 		return frames;
-	while (2 * frames * frame_size <= RING_BYTES)
-		frames *= 2;
-	return frames;
+	}
+	// The driver locks its rings, and a container may lock only 8 MiB by default.
+	for (; frames >= FRAMES_LEAST; frames /= 2)
+		if (may_lock((size_t)2 * queues * frames * frame_size))
+			return frames;
+	return 0;
 }
 
 int packet_ring_find(struct packet_ring *ring, int socket, uint32_t frame_size)

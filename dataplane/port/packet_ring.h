@@ -33,10 +33,10 @@ struct packet_ring {
 	uint32_t visited; // frames of this walk, both rings; 2 * frames: round
 };
 
-// Returns the frames of each ring: 4,096, and down to 1,024 for jumbo frames or under
-// RLIMIT_MEMLOCK. The receive ring has to hold the packets that come while another thread has the
-// worker's core.
-uint32_t packet_ring_frames(uint32_t frame_size);
+// Returns the frames of each ring: 4,096, and down to 1,024 for jumbo frames. The receive ring has
+// to hold the packets that come while another thread has the worker's core. Under RLIMIT_MEMLOCK it
+// returns 128 to 1,024, or 0 if those do not fit.
+uint32_t packet_ring_frames(uint32_t frame_size, unsigned queues);
 
 // Finds the rings of an AF_PACKET socket by its mapping. -ENOENT, and *ring absent, when it cannot.
 int packet_ring_find(struct packet_ring *ring, int socket, uint32_t frame_size);

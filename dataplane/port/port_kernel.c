@@ -110,14 +110,21 @@ static int af_xdp_arguments(struct port *port, const struct interface_facts *fac
 	return 0;
 }
 
-static void af_packet_arguments(struct port *port, char arguments[static PORT_ARGUMENTS_SIZE])
+static int af_packet_arguments(struct port *port, char arguments[static PORT_ARGUMENTS_SIZE],
+	char error[static PORT_ERROR_SIZE])
 {
 	port->frame_size = footprint_packet_frame(port->mtu);
 	port->vlan_reported = true;
+	const uint32_t frames = packet_ring_frames(port->frame_size, port->queues);
+	if (frames == 0)
+		return port_fail(error, port, -ENOMEM,
+			"CAP_IPC_LOCK is missing, and the rings exceed RLIMIT_MEMLOCK; add the "
+			"capability (docker run --cap-add IPC_LOCK) or raise the limit (--ulimit "
+			"memlock=-1)");
 	snprintf(arguments, PORT_ARGUMENTS_SIZE,
 		"iface=%s,qpairs=%u,framesz=%u,blocksz=%u,framecnt=%u", port->config->target,
-		port->queues, port->frame_size, port->frame_size * PACKET_FRAMES_PER_BLOCK,
-		packet_ring_frames(port->frame_size));
+		port->queues, port->frame_size, port->frame_size * PACKET_FRAMES_PER_BLOCK, frames);
+	return 0;
 }
 
 int port_kernel_arguments(struct port *port, char arguments[static PORT_ARGUMENTS_SIZE],
@@ -129,8 +136,7 @@ int port_kernel_arguments(struct port *port, char arguments[static PORT_ARGUMENT
 		return result;
 	if (port->config->type == CONFIG_PORT_AF_XDP)
 		return af_xdp_arguments(port, &facts, arguments, error);
-	af_packet_arguments(port, arguments);
-	return 0;
+	return af_packet_arguments(port, arguments, error);
 }
 
 static int steer_again(const struct port *port)

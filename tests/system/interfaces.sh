@@ -79,8 +79,8 @@ stop() {
 	rm -f "$LAB_DIR/dataplane.pid"
 }
 
-serves() { # PORT
-	start "$1"
+serves() { # PORT [PREFIX...]
+	start "$@"
 	! lab_gone "$LAB_PID" || fail "$1 is refused: $(cat "$LAB_DIR/dataplane.log")"
 	answers_all "$1"
 	stop

@@ -71,9 +71,13 @@ datagrams_merged_by_the_kernel() {
 }
 
 container_without_ipc_lock() {
+	local type without=(setpriv --bounding-set=-ipc_lock --inh-caps=-ipc_lock)
 	wire
-	refuses 'CAP_IPC_LOCK is missing.*--cap-add IPC_LOCK' af_xdp:r0 \
-		prlimit --memlock=65536:65536 setpriv --bounding-set=-ipc_lock --inh-caps=-ipc_lock
+	for type in af_xdp af_packet; do
+		refuses 'CAP_IPC_LOCK is missing.*--cap-add IPC_LOCK' $type:r0 prlimit --memlock=65536 "${without[@]}"
+	done
+	lab_in relay ip link set r0 mtu 9000
+	serves af_packet:r0 prlimit --memlock=$((8 << 20)) "${without[@]}"
 }
 
 try "${CHECKS:-queues_that_are_not_combined large_mtu_on_af_packet no_ethernet_frames card_below_a_bridge
