@@ -40,13 +40,36 @@ static void context_fill(
 	memcpy(context->transaction, a->transaction, sizeof(context->transaction));
 }
 
+// Drops strangers' requests unread. A full token bucket admits a second's requests at once, and at
+// the start of a flood their cost would overflow the receive queue.
+static void shed(struct pass *pass)
+{
+	unsigned kept = 0;
+	for (unsigned i = 0; i < pass->punt.count; i++) {
+		const unsigned at = pass->punt.at[i];
+		const struct headers *h = &pass->burst.headers[at];
+		if (guard_knows(pass->burst.worker->guard, h->source, h->family))
+			pass->punt.at[kept++] = (uint8_t)at;
+		else if (!elsewhere_hand_off(pass, at))
+			pass_drop(pass, at, DROP_punt_total);
+	}
+	pass->punt.count = kept;
+}
+
 void stage_punt(struct pass *pass)
 {
 	struct worker *worker = pass->burst.worker;
+	// A burst of requests alone delays no call.
+	if (worker->backlog && pass->punt.count < pass->burst.count &&
+		guard_total_exceeded(worker->guard, pass->tick))
+		shed(pass);
 	// The stages before have looked at the first line only.
-	for (unsigned i = 0; i < pass->punt.count; i++)
+	for (unsigned i = 0; i < pass->punt.count; i++) {
+		const struct headers *h = &pass->burst.headers[pass->punt.at[i]];
+		guard_prefetch(worker->guard, h->source, h->family);
 		for (unsigned line = 1; line <= LINES_AHEAD; line++)
 			rte_prefetch0(pass_frame(pass, pass->punt.at[i]) + line * 64);
+	}
 	for (unsigned i = 0; i < pass->punt.count; i++) {
 		unsigned at = pass->punt.at[i];
 		const struct headers *h = &pass->burst.headers[at];

@@ -225,16 +225,34 @@ bool guard_excess(
 	return spend(guard, source, family, PURSE_EXCESS, bytes, tick);
 }
 
-static bool total_spend(
-	struct guard *guard, bool known, bool is_signed, unsigned tokens, uint32_t tick)
+static void total_regain(struct guard *guard, uint32_t tick)
 {
-	uint32_t elapsed = tick - guard->total_tick, cost, share = 0;
-	uint32_t *of_signed = &guard->total_spent[PURSE_SIGNED - PURSE_ANYBODY];
+	const uint32_t elapsed = tick - guard->total_tick;
 	if (elapsed != 0) {
 		guard->total_tick = tick;
 		for (unsigned i = PURSE_ANYBODY; i < PURSE_COUNT_ALL; i++)
 			regain(guard, &guard->total_spent[i - PURSE_ANYBODY], i, elapsed);
 	}
+}
+
+bool guard_total_exceeded(struct guard *guard, uint32_t tick)
+{
+	const struct guard_rate rate = rate_of(guard, PURSE_ANYBODY);
+	total_regain(guard, tick);
+	return guard->total_spent[0] > rate.per_tick + ((uint32_t)GUARD_SHORT_BURST << rate.shift);
+}
+
+bool guard_knows(const struct guard *guard, const uint8_t *source, unsigned family)
+{
+	return *known_of(guard, prefix_hash(guard, source, family)) != 0;
+}
+
+static bool total_spend(
+	struct guard *guard, bool known, bool is_signed, unsigned tokens, uint32_t tick)
+{
+	uint32_t cost, share = 0;
+	uint32_t *of_signed = &guard->total_spent[PURSE_SIGNED - PURSE_ANYBODY];
+	total_regain(guard, tick);
 	// What is kept goes first: when that is spent, the known are as others.
 	for (unsigned i = known ? PURSE_KNOWN : PURSE_ANYBODY; i >= PURSE_ANYBODY; i--) {
 		uint32_t *spent = &guard->total_spent[i - PURSE_ANYBODY];

@@ -37,6 +37,7 @@ enum {
 	GUARD_KNOWN = 1 << 18,
 	// Of GUARD_KEPT_OF parts of the total, one is kept for known prefixes.
 	GUARD_KEPT_OF = 4,
+	GUARD_SHORT_BURST = 256, // requests, see guard_total_exceeded
 	// Defaults of struct api_guard_limits.
 	GUARD_REPLY_BYTES = 256 * 1024,
 	GUARD_PUNTS = 2000,
@@ -85,8 +86,13 @@ enum guard_verdict {
 enum guard_verdict guard_punt(struct guard *guard, const uint8_t *source, unsigned family,
 	bool has_allocation, uint32_t tick);
 
-// The same for requests of the native protocol. has_lease: from where somebody has a lease; part of
-// the total all the same, but as a known prefix.
+// Tells if strangers have sent more than a short burst beyond their share of the total rate.
+bool guard_total_exceeded(struct guard *guard, uint32_t tick);
+// Tells if the source's prefix has a live allocation on this worker.
+bool guard_knows(const struct guard *guard, const uint8_t *source, unsigned family);
+
+// Does what guard_punt does, for requests of the native protocol. has_lease: from where somebody
+// has a lease; part of the total all the same, but as a known prefix.
 enum guard_verdict guard_punt_signed(
 	struct guard *guard, const uint8_t *source, unsigned family, bool has_lease, uint32_t tick);
 

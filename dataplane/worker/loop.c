@@ -24,6 +24,7 @@
 #include <sys/prctl.h>
 
 enum {
+	BACKLOG_BURSTS = 2, // full ones in a row
 	COMMAND_BUDGET = 32,
 	EXPIRY_BUDGET = 64,
 	EXPIRY_INTERVAL_US = 100,
@@ -64,6 +65,10 @@ static unsigned receive(struct worker *worker, struct machine_queue *queue, uint
 	if (queue->packet_ring.receive)
 		packet_ring_prefetch(&queue->packet_ring, BURST_MAX);
 	uint16_t count = rte_eth_rx_burst(queue->port, queue->queue, mbufs, BURST_MAX);
+	if (count < BURST_MAX)
+		queue->full_bursts = 0;
+	else if (queue->full_bursts < BACKLOG_BURSTS)
+		queue->full_bursts++;
 	if (count == 0)
 		return 0;
 	unsigned received = count;
@@ -79,7 +84,9 @@ static unsigned receive(struct worker *worker, struct machine_queue *queue, uint
 	*now = after;
 	if (count) {
 		fetch_ahead(worker->machine, queue, count);
+		worker->backlog = queue->full_bursts == BACKLOG_BURSTS;
 		pipeline_run(worker, queue->port, mbufs, count, after);
+		worker->backlog = false;
 		queue->sends_to = worker->machine->sent_to;
 	}
 	return received;

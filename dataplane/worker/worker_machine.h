@@ -40,9 +40,10 @@ enum {
 struct machine_queue {
 	uint16_t port;
 	uint16_t queue;
-	bool vlan_reported; // the driver strips VLAN tags: put them back into the frame
-	bool memif;         // fetched ahead, see port/memif_ring.h
-	uint16_t sends_to;  // the port that its last packets left by
+	bool vlan_reported;  // the driver strips VLAN tags: put them back into the frame
+	bool memif;          // fetched ahead, see port/memif_ring.h
+	uint8_t full_bursts; // in a row, up to a backlog
+	uint16_t sends_to;   // the port that its last packets left by
 	struct wake wake;
 	struct packet_ring packet_ring; // of an AF_PACKET socket; absent for other drivers
 };

@@ -142,7 +142,9 @@ static const struct config_key keys[] = {
 			"A quarter is kept for networks that have an allocation and for registered "
 			"clients.",
 		.details = "A signed request of the native protocol counts as three, with a lease "
-			   "or without.",
+			   "or without. A worker admits a second's requests at once, but only "
+			   "about 300 TURN requests while "
+			   "packets pile up in its receive queue.",
 	},
 	{
 		.name = "new-allocations",

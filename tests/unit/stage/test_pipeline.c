@@ -446,6 +446,44 @@ static void punts_have_budgets(void **state)
 	world_close();
 }
 
+// Returns how many Allocates of 1,000 prefixes are passed on, each in a burst with another packet.
+static unsigned punted_of_a_flood(void)
+{
+	uint8_t buffer[128];
+	struct frame f = request(buffer, STUN_ALLOCATE), other = f;
+	other.destination = relayed_of_id(0, 1);
+	f.source = endpoint("13.0.0.1", 40000);
+	world_clear();
+	for (unsigned i = 0; i < 1000; i++) {
+		f.source.address.bytes[1] = (uint8_t)(i >> 8);
+		f.source.address.bytes[2] = (uint8_t)i;
+		struct rte_mbuf *mbufs[] = {frame_make(&f), frame_make(&other)};
+		pipeline_run(&world.workers[0], 0, mbufs, 2, world.now);
+	}
+	return world.punt_count;
+}
+
+static void a_backlog_shortens_the_burst_of_strangers(void **state)
+{
+	(void)state;
+	world_open();
+	assert_int_equal(punted_of_a_flood(), 1000);
+	world.workers[0].backlog = true;
+	assert_int_equal(punted_of_a_flood(), 0);
+	assert_int_equal(world.workers[0].stats.drop[DROP_punt_total], 1000);
+	world.now += seconds(1);
+	assert_in_range(punted_of_a_flood(), GUARD_SHORT_BURST, 2 * GUARD_SHORT_BURST);
+	uint8_t buffer[128];
+	struct frame f = request(buffer, STUN_REFRESH), other = f;
+	other.destination = relayed_of_id(0, 1);
+	assert_int_equal(install_allocation_for(0, 0, 1), 0);
+	world_clear();
+	struct rte_mbuf *mbufs[] = {frame_make(&f), frame_make(&other)};
+	pipeline_run(&world.workers[0], 0, mbufs, 2, world.now);
+	assert_int_equal(world.punt_count, 1);
+	world_close();
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -463,6 +501,7 @@ int main(void)
 		cmocka_unit_test(clients_that_come_to_another_worker),
 		cmocka_unit_test(punts_carry_what_we_know),
 		cmocka_unit_test(punts_have_budgets),
+		cmocka_unit_test(a_backlog_shortens_the_burst_of_strangers),
 	};
 	return cmocka_run_group_tests(tests, world_setup, NULL);
 }
