@@ -140,14 +140,17 @@ static inline __attribute__((always_inline)) bool tell_apart(struct pass *pass,
 	struct headers h;
 	headers_plain_fields(frame, &h);
 	const uint8_t *payload = frame + HEADERS_PLAIN_IPV4;
-	const unsigned own = own_address_find(known->addresses, NET_IPV4, h.destination);
-	if (own == OWN_ADDRESS_NONE || (frame[0] & 1) || h.source_port == 0 ||
-		h.payload_length < CHANNEL_DATA_HEADER_LENGTH ||
+	if (h.payload_length < CHANNEL_DATA_HEADER_LENGTH || h.source_port == 0 || (frame[0] & 1) ||
 		source_bad_ipv4(known->addresses, h.source))
+		return false;
+	const unsigned own = own_address_find(known->addresses, NET_IPV4, h.destination);
+	if (own == OWN_ADDRESS_NONE)
 		return false;
 	static_assert(PASS_CHANNEL_DATA == 1 && PASS_PEER == 0, "an index");
 	const unsigned flow = h.destination_port == known->port;
-	const unsigned channel = (unsigned)payload[0] << 8 | payload[1];
+	uint16_t number; // one load, or gcc keeps both bytes on the stack for tell_native
+	memcpy(&number, payload, sizeof(number));
+	const unsigned channel = __builtin_bswap16(number);
 	const unsigned middle = h.destination_port ^ ((h.destination_port ^ channel) & -flow);
 	if (__builtin_expect(middle - known->first[flow] > known->span[flow], 0))
 		return flow == PASS_CHANNEL_DATA && tell_native(pass, known, at, frame, own);
