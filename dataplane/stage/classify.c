@@ -188,8 +188,7 @@ void stage_classify_handed(struct pass *pass)
 }
 
 // Adds a hairpinned frame as a peer's. A client must not reach the relay's other ports this way.
-static void classify_hairpin(
-	struct pass *pass, unsigned at, const struct headers *h)
+static void classify_hairpin(struct pass *pass, unsigned at, const struct headers *h)
 {
 	const struct worker *worker = pass->burst.worker;
 	const unsigned own = own_address_find(worker->addresses, h->family, h->destination);
