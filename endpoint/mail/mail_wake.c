@@ -95,6 +95,17 @@ static uint32_t least(uint32_t a, uint32_t b)
 	return a < b ? a : b;
 }
 
+static bool address_at(uint8_t out[static EPOCH_ADDRESS_SIZE], const uint8_t *namespace_id,
+	const uint8_t *delivery, uint32_t epoch)
+{
+	uint8_t key[BLINDING_KEY_SIZE];
+
+	if (epoch_public_key(key, namespace_id, delivery, epoch) != 0)
+		return false;
+	epoch_address(out, namespace_id, key, epoch);
+	return true;
+}
+
 // Asks whether the relay still has the token, and then files the epochs that it lacks.
 static int ask_put(struct mail *m, const struct wake_state *state, const struct wake_relay *relay,
 	struct mail_request *request)
@@ -105,6 +116,7 @@ static int ask_put(struct mail *m, const struct wake_state *state, const struct 
 	uint32_t first = filed > now && filed <= end + 1 ? filed : now;
 	struct services_wake_put put = {
 		.cookie = m->credit.cookie, .code = relay->code, .month = services_month(first)};
+	uint8_t last[EPOCH_ADDRESS_SIZE];
 
 	w->filed = 0;
 	if (now == 0 || now > INT32_MAX) // the relay names the epoch, and the sums must not wrap
@@ -120,6 +132,10 @@ static int ask_put(struct mail *m, const struct wake_state *state, const struct 
 		w->filed = least(least(end, first + SERVICES_WAKE_COUNT),
 			(put.month + 1) * SERVICES_MONTH_EPOCHS);
 		put.count = (uint16_t)(w->filed - first);
+	} else if (first > now && address_at(last, m->namespace_id, m->self.delivery, first - 1)) {
+		// A store that was rolled back has the token, and lacks the newest addresses.
+		put.last = last;
+		put.month = services_month(first - 1);
 	}
 	if (services_token_parse(state->token, wake_number(state->token_size), &put.token) != 0)
 		return settle(m, WAKING_GONE);
@@ -271,14 +287,10 @@ const struct mail_work mail_work_wake = {
 
 static int ring_next(struct mail *m, struct mail_state *letters, struct mail_request *request)
 {
-	const uint32_t epoch = mail_epoch(m);
-	uint8_t key[BLINDING_KEY_SIZE];
-
 	(void)letters;
 	if (m->waking->outcome != WAKING_UNSETTLED || (m->offers & SERVICES_WAKING) == 0 ||
-		epoch_public_key(key, m->to.peer.namespace_id, m->person.delivery, epoch) != 0)
+		!address_at(m->body, m->to.peer.namespace_id, m->person.delivery, mail_epoch(m)))
 		return MAIL_NOTHING;
-	epoch_address(m->body, m->to.peer.namespace_id, key, epoch);
 	return mail_ask(request, "POST", "/v1/wake", m, EPOCH_ADDRESS_SIZE);
 }
 

@@ -97,6 +97,8 @@ void wake_state_subscribe(struct wake_state *state, const struct services_token 
 
 void wake_state_hear(struct wake_state *state, const uint8_t payload[static SERVICES_CODE_SIZE])
 {
+	if (state->removes) // a relay has the token again, as after a rollback
+		wake_state_subscribe(state, NULL);
 	for (unsigned i = 0; i < WAKE_RELAYS; i++)
 		if (state->relays[i].phase == WAKE_TESTED) {
 			memmove(state->payloads + 1, state->payloads,

@@ -52,7 +52,7 @@ int wake_state_close(
 
 // Sets the token, or turns waking off if it is NULL. The same token again stays confirmed.
 void wake_state_subscribe(struct wake_state *state, const struct services_token *token);
-// Keeps the payload of a push, if a relay waits for its code.
+// Keeps the payload of a push, if a relay waits for its code. If waking is off, repeats that.
 void wake_state_hear(struct wake_state *state, const uint8_t payload[static SERVICES_CODE_SIZE]);
 // Returns a relay's entry, confirmed if its code has come. A new entry replaces the oldest.
 struct wake_relay *wake_state_relay(struct wake_state *state, const uint8_t *relay_key);

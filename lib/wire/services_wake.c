@@ -77,6 +77,8 @@ static void wake_put_fields(struct native_fields *f, struct services_wake_put *m
 	field_zero(f, 2);
 	fields_require(f, m->count <= SERVICES_WAKE_COUNT);
 	token_fields(f, &m->token);
+	if (m->count == 0)
+		field_or_none(f, &m->last, EPOCH_ADDRESS_SIZE);
 	field_bytes(f, &m->owned, (size_t)m->count * SERVICES_OWNED_SIZE);
 	field_computed(f, &m->proofs, (size_t)m->count * BLINDING_SIGNATURE_SIZE);
 }

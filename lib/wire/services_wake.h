@@ -64,6 +64,7 @@ struct services_wake_put {
 	uint32_t month;
 	uint16_t count; // up to SERVICES_WAKE_COUNT; 0: only asks for the state
 	struct services_token token;
+	const uint8_t *last;   // with count 0: an address that `month` must hold, or NULL
 	const uint8_t *owned;  // for each: an address and its key
 	const uint8_t *proofs; // BLINDING_SIGNATURE_SIZE for each; NULL when building: zeros
 };

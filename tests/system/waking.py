@@ -62,14 +62,14 @@ class Sleeper:
     def test(self):
         return self.ask("POST", "/v1/wake/test", lambda client: client.credit + self.secret + self.token)
 
-    def body(self, client, keys, months_ahead=0):
+    def body(self, client, keys, months_ahead=0, last=bytes(32)):
         month = client.time // client.epoch_seconds // 720 + months_ahead
         body = client.cookie + self.secret + self.code + struct.pack("!IH2x", month, len(keys)) + self.token
-        body += b"".join(key.address + key.public for key in keys)
+        body += b"".join(key.address + key.public for key in keys) or last
         return body + b"".join(key.sign(letters.proof_of("PUT /v1/wake", client.relay_key, body), b"") for key in keys)
 
-    def put(self, *keys, months_ahead=0):
-        return self.ask("PUT", "/v1/wake", lambda client: self.body(client, keys, months_ahead))[0]
+    def put(self, *keys, **more):
+        return self.ask("PUT", "/v1/wake", lambda client: self.body(client, keys, **more))[0]
 
     def register(self):
         answer = self.test()

@@ -98,8 +98,12 @@ static void got_address(void *context, int result, const struct store_record *re
 
 void directory_find_address(struct wake_search *search, const uint8_t *address)
 {
-	search->key =
-		(struct store_key){.kind = STORE_WAKE_ADDRESS, .month = month_now(search->server)};
+	directory_find_in_month(search, address, month_now(search->server));
+}
+
+void directory_find_in_month(struct wake_search *search, const uint8_t *address, uint32_t month)
+{
+	search->key = (struct store_key){.kind = STORE_WAKE_ADDRESS, .month = month};
 	memcpy(search->key.id, address, EPOCH_ADDRESS_SIZE);
 	get(search, got_address);
 }

@@ -130,7 +130,7 @@ void wake_check_put(const struct server *server, struct exchange *exchange)
 		server_refuse(server, exchange, 400, NATIVE_REFUSED_MALFORMED, 0);
 	else if (!credit_cookie_good(server, put.cookie))
 		server_refuse(server, exchange, 401, SERVICES_CREDIT_WANTED, 0);
-	else if (put.count > 0 && put.month - services_month(epoch) > 1)
+	else if ((put.count > 0 || put.last) && put.month - services_month(epoch) > 1)
 		server_refuse(server, exchange, 400, NATIVE_REFUSED_EPOCH, epoch);
 	else if (!has_code(server, &put, &put.token))
 		wake_answer_result(exchange, SERVICES_WAKE_WRONG_CODE);
@@ -152,17 +152,28 @@ static void on_written(void *context, int result)
 struct inquiry {
 	struct wake_search search;
 	struct exchange *exchange;
+	bool is_at_last; // the token is there, and the search is for put.last
 };
 
 static void on_found(void *context, int result, const struct services_token *token)
 {
-	struct exchange *exchange = ((struct inquiry *)context)->exchange;
+	struct inquiry *inquiry = context;
+	struct exchange *exchange = inquiry->exchange;
+	const bool is_at_last = inquiry->is_at_last;
 	struct services_wake_put put;
-	free(context);
 	services_wake_put_parse(exchange->body, exchange->size, &put);
+	// The address may be another user's, so the answer tells nothing about its token.
+	if (token ? !has_code(exchange->server, &put, token) : is_at_last && result == -EKEYREVOKED)
+		result = -ENOENT;
+	if (result == 0 && put.last && !is_at_last) {
+		inquiry->is_at_last = true;
+		directory_find_in_month(&inquiry->search, put.last, put.month);
+		return;
+	}
+	free(inquiry);
 	if (result == -EKEYREVOKED)
 		wake_answer_result(exchange, SERVICES_WAKE_GONE);
-	else if (result == -ENOENT || (token && !has_code(exchange->server, &put, token)))
+	else if (result == -ENOENT)
 		wake_answer_result(exchange, SERVICES_WAKE_UNKNOWN);
 	else
 		on_written(exchange, result);
@@ -174,7 +185,8 @@ static int inquire(struct exchange *exchange, const uint8_t *secret)
 	if (!inquiry)
 		return -EAGAIN;
 	*inquiry = (struct inquiry){
-		{.server = exchange->server, .found = on_found, .context = inquiry}, exchange};
+		{.server = exchange->server, .found = on_found, .context = inquiry}, exchange,
+		false};
 	directory_find_secret(&inquiry->search, secret);
 	return 0;
 }

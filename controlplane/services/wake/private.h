@@ -49,6 +49,7 @@ struct wake_search {
 	uint32_t version;
 };
 void directory_find_address(struct wake_search *search, const uint8_t *address);
+void directory_find_in_month(struct wake_search *search, const uint8_t *address, uint32_t month);
 void directory_find_secret(struct wake_search *search, const uint8_t *secret);
 // Replaces the token that was found by a note that it is gone, unless it has changed since.
 void directory_revoke(const struct wake_search *search);

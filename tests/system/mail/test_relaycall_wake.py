@@ -19,6 +19,7 @@ FIRST, SECOND = letters.Relay(), letters.Relay()
 PROVIDER = Provider(FIRST.folder, waking.PUBLIC)
 LINES = PROVIDER.lines + PROVIDER.key_lines + "delay = 0"
 CLOCK = {}
+RECORDS = FIRST.folder / "state-store/records"
 PHONE, BROWSER = Device(PROVIDER, "apns"), Device(PROVIDER, "web")
 
 
@@ -37,11 +38,14 @@ def subscribe(who, subscription, **how):
     return states(who("wake", "on", "-", text="\ufeff" + json.dumps(subscription, indent=1).replace("\n", "\r\n"), **how))
 
 
-def restart(days=None, wipe=False):
+def restart(days=None, wipe=False, records=None):
     """Also resets the limits of tokens."""
     FIRST.kill()
     if wipe:
         shutil.rmtree(FIRST.folder / "state-store")
+    if records:
+        shutil.rmtree(RECORDS)
+        records.rename(RECORDS)
     if days:
         CLOCK.update(LD_PRELOAD=waking.FAKETIME, FAKETIME=f"+{days}d", FAKETIME_DONT_FAKE_MONOTONIC="1")
         PROVIDER.ahead = days * 86400
@@ -129,6 +133,17 @@ def _():
     for days in 29, 58:
         restart(days)
         wakes(f"day {days}")
+
+
+@check("a fetch fills the gap at a relay whose store was rolled back")
+def _():
+    saved = shutil.copytree(RECORDS, FIRST.folder / "saved")
+    restart(59)
+    expect("a renewal", states(bob("mail")), {})
+    restart(records=saved)
+    expect("after the rollback", states(bob("mail")), {0: "active"})
+    restart(88.5)
+    wakes("in the gap")
 
 
 @check("a damaged record stops no letter, and waking can be turned off without it")
