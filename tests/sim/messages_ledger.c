@@ -132,8 +132,8 @@ void ledger_check_end(void)
 	printf("seed %" PRIu64
 	       ": %u stored, %u unsure, %u queued, %u refused; %u arrived (%u again after "
 	       "lost state), %u told as expired, %u lost with the sender's state; "
-	       "%u faults, %u crashes, %u requests\n",
+	       "%u faults, %u crashes, %u requests, %u changes of names, %u pushes\n",
 		sim.seed, outcomes[STORED], outcomes[UNSURE], outcomes[QUEUED], outcomes[REFUSED],
-		arrived, repeated, told, forgotten, sim.faults, sim.crashes,
-		sim.requests_to_resend);
+		arrived, repeated, told, forgotten, sim.faults, sim.crashes, sim.requests_to_resend,
+		sim.name_changes, sim.pushes);
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// sim-messages [--seed N] [--people N] [--days N] [--real-crypto] [--follow]
+// sim-messages [--seed N] [--people N] [--days N] [--real-crypto] [--letters-only] [--follow]
 #include "tests/sim/messages_sim.h"
 
 #include "tests/sim/number.h"
@@ -15,7 +15,8 @@ int main(int argc, char **argv)
 {
 	static const struct option options[] = {{"seed", required_argument, NULL, 's'},
 		{"people", required_argument, NULL, 'p'}, {"days", required_argument, NULL, 'd'},
-		{"real-crypto", no_argument, NULL, 'r'}, {"follow", no_argument, NULL, 'f'}, {0}};
+		{"real-crypto", no_argument, NULL, 'r'}, {"follow", no_argument, NULL, 'f'},
+		{"letters-only", no_argument, NULL, 'l'}, {0}};
 
 	for (int option; (option = getopt_long(argc, argv, "", options, NULL)) != -1;) {
 		if (option == 's')
@@ -28,6 +29,8 @@ int main(int argc, char **argv)
 			sim.real_crypto = true;
 		else if (option == 'f')
 			sim.follows = true;
+		else if (option == 'l')
+			sim.letters_only = true;
 		else
 			return 2;
 	}

@@ -16,6 +16,7 @@ static struct program {
 	struct br_storage storage;
 	struct mail_store store;
 	struct mail_state state;
+	struct mail_waking waking;
 	uint8_t holds[MESSAGES_MAX];
 	unsigned writes_left;
 	enum { DISK_FILLS, CRASH_BEFORE_WRITE, CRASH_AFTER_WRITE } fault; // when no write is left
@@ -209,6 +210,14 @@ static uint32_t own_clock(void)
 	return sim.now + (uint32_t)run.person->skew;
 }
 
+static void connect_to(const uint8_t *node, const uint8_t *key, enum mail_place place,
+	const struct endpoint_contact *contact)
+{
+	mail_visit(run.mail, node, key, place, contact, own_clock());
+	run.waking.storage = &run.storage;
+	mail_add_waking(run.mail, &run.waking);
+}
+
 static void visit(enum mail_place place, struct person *owner)
 {
 	struct endpoint_contact contact = {0};
@@ -219,7 +228,7 @@ static void visit(enum mail_place place, struct person *owner)
 	memcpy(contact.peer.delivery_key, owner->keys.delivery, MAIL_KEY_SIZE);
 	memcpy(contact.peer.namespace_id, sim_namespace, MAIL_KEY_SIZE);
 	mailbox_connect(owner, node, key);
-	mail_visit(run.mail, node, key, place, &contact, own_clock());
+	connect_to(node, key, place, &contact);
 	const bool impatient = mail_is_posting(run.mail) && one_in(2);
 	for (unsigned steps = 0; !run.stopped; steps++) {
 		require(steps < STEPS_MAX, "bounds: a visit does not end");
@@ -239,8 +248,10 @@ static void visit(enum mail_place place, struct person *owner)
 		if (!save() || (lost && impatient))
 			break;
 		if (lost)
-			mail_visit(run.mail, node, key, place, &contact, own_clock());
+			connect_to(node, key, place, &contact);
 	}
+	if (place == MAIL_OWN)
+		waking_note_visit(owner, &run.waking);
 	follow("person %u has visited the mailbox of person %u: trouble %d%s", run.person->number,
 		owner->number, mail_trouble(run.mail), run.stopped ? ", stopped" : "");
 }
@@ -284,9 +295,12 @@ enum outcome person_send(struct person *p, unsigned number)
 	else
 		mail_post_text(run.mail, run.body);
 	mail_post_id(run.mail, id);
+	const struct wake_watch watch = waking_watch(m->to);
 	if (sim.day >= p->away_until && !(m->may_queue && one_in(2))) // a relay answers
 		visit(MAIL_CONTACT, m->to);
 	m->outcome = end_post();
+	if (m->outcome == STORED)
+		waking_expect_push(watch);
 	if (m->outcome == REFUSED && m->may_queue)
 		m->outcome = queue(m, id);
 	const bool accepted = m->outcome != CRASHED && m->outcome != REFUSED;
@@ -309,12 +323,23 @@ bool person_fetch(struct person *p)
 			continue;
 		require(p->in_touch[i] && !p->blocks[i],
 			"exposure: person %u connects to the relay of person %u", p->number, i);
+		const struct wake_watch watch = waking_watch(&sim.people[i]);
 		visit(MAIL_CONTACT, &sim.people[i]);
+		waking_expect_silence(watch, p);
 	}
 	if (!run.stopped && p->skew == 0 && sim.relays[p->number % RELAYS].skew <= 0)
 		for (uint32_t i = 0; i < run.state.secret_count; i++)
 			require(run.state.secrets[i].until - sim.now <= 92 * DAY,
 				"secrecy: a key of person %u outlives its time", p->number);
+	end();
+	return !run.stopped;
+}
+
+bool person_visit_for_waking(struct person *p, struct person *owner, enum mail_waking_goal goal)
+{
+	begin(p);
+	run.waking.goal = goal;
+	visit(goal == WAKING_RING ? MAIL_CONTACT : MAIL_OWN, owner);
 	end();
 	return !run.stopped;
 }

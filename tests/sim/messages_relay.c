@@ -43,8 +43,8 @@ void mailbox_connect(const struct person *owner, uint8_t *node, uint8_t *key)
 	struct mail_relay *r = made(&mailboxes[owner->number]);
 
 	r->key[0] = (uint8_t)(1 + owner->number % RELAYS);
-	r->offers = SERVICES_LETTERS | SERVICES_PREKEYS | SERVICES_BLOBS;
-	r->now = relay->stands_at != 0 ? relay->stands_at : sim.now + (uint32_t)relay->skew;
+	r->offers = SERVICES_LETTERS | SERVICES_PREKEYS | SERVICES_BLOBS | SERVICES_WAKING;
+	r->now = relay_clock(relay);
 	r->disk_full = sim.day < relay->full_until;
 	// The real store's numbers follow its clock, too.
 	if (r->last_number < (uint64_t)r->now << 16)
@@ -81,8 +81,11 @@ struct mailbox_answer mailbox_ask(struct person *owner, const struct mail_reques
 {
 	struct mail_relay *r = mailboxes[owner->number];
 	struct mailbox_answer answer = {.status = 200, .body = r->answer};
+	const unsigned letters = r->letter_count;
 	bool broken;
 
+	if (strncmp(request->path, "/v1/wake", strlen("/v1/wake")) == 0)
+		return waking_ask(owner, request);
 	r->queue_full = r->letter_count == RELAY_LETTERS;
 	if (r->queue_full)
 		owner->disturbed = sim.day;
@@ -90,6 +93,8 @@ struct mailbox_answer mailbox_ask(struct person *owner, const struct mail_reques
 		answer.size = forge_bundle(r, owner);
 	else
 		answer.status = relay_answer(r, request, &answer.size, &broken);
+	if (r->letter_count > letters)
+		waking_note_letter(owner, request);
 	return answer;
 }
 

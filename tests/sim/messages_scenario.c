@@ -74,7 +74,9 @@ static void disturb_relay(unsigned number)
 			mailbox_lose(p);
 		if (restores && strikes(p, 1, "has a relay that is rolled back"))
 			mailbox_restore(p);
+		waking_disturb(p, backs_up, loses, restores);
 	}
+	names_disturb(number, backs_up, loses, restores);
 	if (one_in(150))
 		relay->full_until = days_on(3);
 	if (one_in(100)) {
@@ -176,6 +178,7 @@ static void play_day(void)
 			write_messages(p);
 			attack(p);
 		}
+		waking_play(p);
 		while (!person_fetch(p) && sim.day >= p->full_until)
 			follow("person %u starts the program again", i);
 	}
@@ -192,6 +195,7 @@ void scenario_play(void)
 	for (; sim.day <= sim.days + AFTERMATH_DAYS; sim.day += sim.day < sim.days ? 1 : 14) {
 		sim.now = begin + sim.day * DAY;
 		play_day();
+		names_play_day();
 		if (sim.day <= sim.days)
 			ledger_check_day();
 	}

@@ -2,6 +2,7 @@
 // The simulation of messages: people with the real core of endpoint/mail, and modelled relays.
 #pragma once
 
+#include "endpoint/mail/mail_wake.h"
 #include "endpoint/mail/private.h"
 #include "tests/sim/dice.h"
 #include "tests/unit/fixtures/memory_storage.h"
@@ -46,14 +47,14 @@ struct message {
 
 extern struct simulation {
 	uint64_t seed;
-	bool real_crypto, follows;
+	bool real_crypto, follows, letters_only;
 	unsigned people_count, days, day, message_count;
 	uint32_t now; // the true time
 	struct dice dice;
 	struct person people[PEOPLE_MAX];
 	struct relay relays[RELAYS];
 	struct message messages[MESSAGES_MAX];
-	unsigned crashes, faults, requests_to_resend;
+	unsigned crashes, faults, requests_to_resend, name_changes, pushes;
 } sim;
 
 static const uint8_t sim_namespace[MAIL_KEY_SIZE] = {7};
@@ -62,6 +63,11 @@ static const uint8_t sim_namespace[MAIL_KEY_SIZE] = {7};
 static inline bool one_in(unsigned times)
 {
 	return dice_below(&sim.dice, times) == 0;
+}
+
+static inline uint32_t relay_clock(const struct relay *relay)
+{
+	return relay->stands_at != 0 ? relay->stands_at : sim.now + (uint32_t)relay->skew;
 }
 
 // ---- messages_ledger.c ----
@@ -111,8 +117,36 @@ void person_restore_part(struct person *p);
 enum outcome person_send(struct person *p, unsigned number);
 // Runs `mail`. Returns false if the program has crashed or could not write.
 bool person_fetch(struct person *p);
+// Runs br_wake, or asks for a push before a call. Returns as person_fetch does.
+bool person_visit_for_waking(struct person *p, struct person *owner, enum mail_waking_goal goal);
 // Attacks a waiting letter with all secrets of its recipient but those of ML-KEM.
 void person_break_x25519(struct person *p);
+
+// ---- messages_names.c ----
+
+void names_disturb(unsigned relay, bool backs_up, bool loses, bool restores);
+void names_play_day(void);
+
+// ---- messages_waking.c ----
+
+// A person's pushes before a visit at its mailbox.
+struct wake_watch {
+	const struct person *owner;
+	unsigned wakes;
+	bool is_promised;
+};
+
+struct mailbox_answer waking_ask(const struct person *owner, const struct mail_request *request);
+void waking_note_letter(const struct person *owner, const struct mail_request *request);
+void waking_disturb(const struct person *owner, bool backs_up, bool loses, bool restores);
+// Checks what a visit at the own relay reports.
+void waking_note_visit(struct person *p, const struct mail_waking *waking);
+struct wake_watch waking_watch(const struct person *owner);
+void waking_expect_push(struct wake_watch watch);
+// Fails if a visitor has caused a push, and has never written a message to that person.
+void waking_expect_silence(struct wake_watch watch, const struct person *visitor);
+// Plays an app before its daily fetch: it subscribes, stops, takes a push, and calls.
+void waking_play(struct person *p);
 
 // ---- messages_scenario.c ----
 

@@ -14,5 +14,5 @@ for seed in 1 2 3; do
 done
 [ "$($sim --seed 3 --people 8)" = "$said" ] || { echo "seed 3 did not repeat itself" && exit 1; }
 # A full disk keeps a message out of the outbox.
-$sim --seed 269 --people 20 || exit 1
+$sim --seed 269 --people 20 --letters-only || exit 1
 $sim --seed 4 --people 3 --days 10 --real-crypto
