@@ -65,6 +65,7 @@ enum br_event_type {
 	BR_CARD,   // of a sender who is no contact
 	BR_NAME,   // a name was found, claimed, offered, released or lost
 	BR_WAKING, // the state of waking at one relay, or the key of br_wake_key
+	BR_DEVICE, // of br_devices
 };
 
 // Takes an event, which is valid until the callback returns. Returns true, unless it cannot take a
@@ -123,6 +124,15 @@ int br_contacts(struct br *br, br_event_fn *each, void *context);
 int br_name(struct br *br, const char *action, const char *name, const char *to, br_id *id);
 // Calls `each` with a BR_ITEM for each of the user's names, until it returns false.
 int br_names(struct br *br, br_event_fn *each, void *context);
+
+// ---- devices ----
+
+// Begins an action on the devices of the user's identity, which emits BR_DEVICE:
+//     "list"    argument NULL
+//     "join"    the user's card, on a device without an identity; emits a code, and waits for "add"
+//     "add"     that code, on the first device; sends the identity and the contacts
+//     "remove"  a device's id, on the first device; or "first", whose place this device then takes
+int br_devices(struct br *br, const char *action, const char *argument, br_id *id);
 
 // ---- messages ----
 

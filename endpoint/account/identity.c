@@ -2,6 +2,7 @@
 // Loads, makes, upgrades and changes the identity's record; see identity.h.
 #include "endpoint/account/identity.h"
 
+#include "endpoint/account/private.h"
 #include "endpoint/contact/app.h"
 
 #include <sodium.h>
@@ -110,11 +111,82 @@ int identity_load_app(struct identity *identity, const struct br_storage *storag
 			identity->path);
 		result = -EINVAL;
 	}
+	if (result == 0 && identity->is_joining) {
+		snprintf(error, IDENTITY_ERROR_SIZE,
+			"this device has not finished joining: run relaycall devices join again, "
+			"or remove %.400s",
+			identity->path);
+		result = -EINPROGRESS;
+	}
 	if (result == 0 && version == 1)
 		result = identity_change(identity, NULL, NULL, error);
 	if (result != 0)
 		identity_wipe(identity);
 	return result;
+}
+
+int identity_read(struct identity *identity, const struct br_storage *storage,
+	char error[IDENTITY_ERROR_SIZE])
+{
+	unsigned version;
+
+	*identity = (struct identity){.storage = storage};
+	return read_record(identity, &version, error);
+}
+
+// Does the work of identity_begin_joining under the lock.
+static int begin_joining(
+	struct identity *own, const struct endpoint_contact *card, char error[IDENTITY_ERROR_SIZE])
+{
+	const int result = identity_read(own, own->storage, error);
+	uint8_t key[ENDPOINT_KEY_SIZE];
+
+	if (result != 0 && result != -ENOENT)
+		return result;
+	device_key(own->identity_seed, key);
+	if (result == 0 && memcmp(key, card->identity_key, sizeof(key)) == 0)
+		return 0;
+	if (result == 0 ? !own->is_joining : !record_is_missing(own->storage, CONTACTS_RECORD)) {
+		snprintf(error, IDENTITY_ERROR_SIZE,
+			"this device has another identity or contacts, which joining would "
+			"replace: choose a new file with --identity");
+		return -EEXIST;
+	}
+	if (result != 0 || memcmp(own->joins, card->identity_key, sizeof(key)) != 0) {
+		randombytes_buf(own->identity_seed, sizeof(own->identity_seed));
+		randombytes_buf(own->delivery_seed, sizeof(own->delivery_seed));
+	}
+	own->is_joining = true;
+	memcpy(own->joins, card->identity_key, sizeof(own->joins));
+	memcpy(own->namespace_id, card->peer.namespace_id, sizeof(own->namespace_id));
+	memcpy(own->relays, card->relays, sizeof(own->relays));
+	own->relay_count = card->relay_count;
+	return write_record(own, error);
+}
+
+int identity_begin_joining(const struct br_storage *storage, const struct endpoint_contact *card,
+	char error[IDENTITY_ERROR_SIZE])
+{
+	struct identity own = {.storage = storage};
+	const int lock = record_lock(storage, NAME, error);
+
+	if (lock < 0)
+		return lock;
+	const int result = begin_joining(&own, card, error);
+	identity_wipe(&own);
+	record_unlock(storage, lock);
+	return result;
+}
+
+bool identity_has_devices(const struct br_storage *storage)
+{
+	char error[IDENTITY_ERROR_SIZE];
+	struct identity own;
+	const bool has =
+		identity_read(&own, storage, error) == 0 && devices_are_several(&own.devices);
+
+	identity_wipe(&own);
+	return has;
 }
 
 bool identity_has_other_app(const struct br_storage *storage, const struct endpoint_contact *card)

@@ -11,11 +11,17 @@
 //     relay-key = ...
 //     second-relay = HOST:PORT   the same of the second
 //     second-relay-key = ...
+//     device = ...               on the first device: the key of a further one; up to seven
+//     device-seed = ...          on a further device: its own private key
+//     device-term = N            how often another device has become the first
+//     joins = ...                the identity key that this device waits for; its seeds are
+//     temporary
 //
 // Version 1 had no version line and one seed, now the delivery seed: such a file is written anew
 // with an identity seed when it is first read.
 #pragma once
 
+#include "endpoint/account/devices.h"
 #include "endpoint/account/record.h"
 #include "endpoint/contact.h"
 
@@ -36,6 +42,9 @@ struct identity {
 	uint8_t delivery_seed[ENDPOINT_KEY_SIZE];
 	struct endpoint_contact_relay relays[ENDPOINT_CONTACT_RELAYS_MAX];
 	size_t relay_count;
+	struct devices devices;
+	bool is_joining;
+	uint8_t joins[ENDPOINT_KEY_SIZE];
 	bool upgraded; // from version 1 by this reading: the contact is another one now
 };
 
@@ -46,6 +55,15 @@ int identity_load(struct identity *identity, const struct br_storage *storage, b
 // Does the same for the application with this tag, and refuses another's identity. 0: any.
 int identity_load_app(struct identity *identity, const struct br_storage *storage, uint64_t app,
 	bool *made, char error[IDENTITY_ERROR_SIZE]);
+// Reads the record, also while the device joins. Makes none.
+int identity_read(struct identity *identity, const struct br_storage *storage,
+	char error[IDENTITY_ERROR_SIZE]);
+// Stores a temporary identity at the card's relays, unless the storage has the card's identity.
+// -EEXIST: it has another identity, or contacts.
+int identity_begin_joining(const struct br_storage *storage, const struct endpoint_contact *card,
+	char error[IDENTITY_ERROR_SIZE]);
+// Returns true if the storage has an identity with several devices.
+bool identity_has_devices(const struct br_storage *storage);
 // Reads the file of an identity that was loaded again, lets `change` change it, and writes it, all
 // under its lock. Negative errno, and error; the file is as it was then.
 int identity_change(struct identity *identity,

@@ -11,6 +11,7 @@
 #include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 enum { KEY_TEXT_SIZE = 44 };
@@ -21,7 +22,7 @@ static const char opening[] = "# An identity of relaycall(1). Keep it to yoursel
 
 // The longest: both relays with four names each.
 static_assert(
-	sizeof(opening) + 128 + 5 * (32 + KEY_TEXT_SIZE) +
+	sizeof(opening) + 128 + (7 + DEVICES_FURTHER_MAX) * (32 + KEY_TEXT_SIZE) +
 			2 * ENDPOINT_CONTACT_ADDRESSES_MAX * (32 + ENDPOINT_CONTACT_NAME_MAX) <
 		IDENTITY_TEXT_SIZE,
 	"fits");
@@ -49,6 +50,8 @@ enum {
 	HAS_DELIVERY = 8,
 	HAS_KEY = 16,
 	HAS_SECOND_KEY = 32,
+	HAS_DEVICE_SEED = 64,
+	HAS_JOINS = 128,
 };
 
 // A key that may stand there once.
@@ -73,6 +76,26 @@ static bool take_relay_key(
 	return relay->has_key = take_key(seen, bit, value, relay->key);
 }
 
+static bool take_device_line(
+	struct identity *id, unsigned *seen, const char *key, const char *value)
+{
+	struct devices *devices = &id->devices;
+	uint8_t device[ENDPOINT_KEY_SIZE];
+	char *end;
+
+	if (strcmp(key, "device") == 0)
+		return identity_key_parse(value, device) &&
+		       device_list_add(&devices->others, device);
+	if (strcmp(key, "device-seed") == 0)
+		return devices->is_further = take_key(seen, HAS_DEVICE_SEED, value, devices->seed);
+	if (strcmp(key, "joins") == 0)
+		return id->is_joining = take_key(seen, HAS_JOINS, value, id->joins);
+	const unsigned long term = strtoul(value, &end, 10);
+	devices->term = (uint32_t)term;
+	return strcmp(key, "device-term") == 0 && end != value && *end == 0 &&
+	       term <= DEVICES_TERM_MAX;
+}
+
 // A line of either version: true when it was understood.
 static bool take_line(struct identity *id, unsigned *seen, const char *key, const char *value)
 {
@@ -93,7 +116,7 @@ static bool take_line(struct identity *id, unsigned *seen, const char *key, cons
 		return take_address(&id->relays[1], value);
 	if (strcmp(key, "second-relay-key") == 0)
 		return take_relay_key(&id->relays[1], seen, HAS_SECOND_KEY, value);
-	return false;
+	return take_device_line(id, seen, key, value);
 }
 
 static __attribute__((format(printf, 3, 4))) int refuse(
@@ -207,5 +230,13 @@ size_t identity_format(const struct identity *identity, char text[IDENTITY_TEXT_
 		if (relay->has_key)
 			put_key(&pen, i == 0 ? "relay-key" : "second-relay-key", relay->key);
 	}
+	for (unsigned i = 0; i < identity->devices.others.count; i++)
+		put_key(&pen, "device", identity->devices.others.keys[i]);
+	if (identity->devices.is_further)
+		put_key(&pen, "device-seed", identity->devices.seed);
+	if (identity->devices.term > 0)
+		put(&pen, "device-term = %u\n", identity->devices.term);
+	if (identity->is_joining)
+		put_key(&pen, "joins", identity->joins);
 	return pen.size;
 }

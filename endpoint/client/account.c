@@ -14,9 +14,10 @@
 int operation_identity(struct operation *op, struct identity *out)
 {
 	char error[IDENTITY_ERROR_SIZE], text[PATH_MAX + 8];
-	bool made;
+	bool made = false;
 
-	if (identity_load_app(out, op->storage, op->settings.app, &made, error) != 0)
+	if ((op->joins ? identity_read(out, op->storage, error)
+		       : identity_load_app(out, op->storage, op->settings.app, &made, error)) != 0)
 		return operation_fail(op, BR_ERROR, "%s", error);
 	if (op->storage->context == &op->br->files)
 		file_storage_remove_leftovers(&op->br->files, out);
@@ -58,6 +59,7 @@ int operation_find_self(struct operation *op)
 	if (code != BR_OK)
 		return code;
 	identity_contact(&identity, &op->self);
+	op->is_further = identity.devices.is_further;
 	identity_wipe(&identity);
 	if (given->address_count > 0) {
 		op->self.relays[0] = *given;

@@ -118,6 +118,8 @@ bool admission_keep_thread(struct operation *op, enum threads_kind kind, const s
 	char error[RECORD_ERROR_SIZE];
 	struct contacts contacts;
 
+	if (kind != THREADS_OUTGOING && identity_has_devices(op->storage))
+		return false;
 	if (status.identity_key == NULL || operation_contacts(op, &contacts) != BR_OK)
 		return false;
 	memcpy(entry.own_identity, op->self.identity_key, ENDPOINT_KEY_SIZE);

@@ -382,6 +382,8 @@ static int dial(struct outgoing *o)
 	begin_waiting(o);
 	snprintf(text, sizeof(text), "calling %s", o->name);
 	call_event(&o->op, &c->record, BR_CALL, "calling", NULL, text);
+	if (!is_covered(o) && !o->op.settings.cover_call) // reading the state would delay a slot
+		call_wake_devices(&o->wake);
 	return BR_OK;
 }
 

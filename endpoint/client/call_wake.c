@@ -2,6 +2,8 @@
 // See call_wake.h.
 #include "endpoint/client/call_wake.h"
 
+#include "endpoint/client/mail_file.h"
+
 enum { ASK_MS = 3000, ASK_HIDDEN_MS = 8000, DIAL_MS = 1000, WAIT_S = 30 };
 
 void call_wake_begin(struct call_wake *wake, struct operation *op,
@@ -17,7 +19,8 @@ static void on_timer(uv_timer_t *timer)
 	struct call_wake *wake = timer->data;
 
 	call_wake_stop(wake);
-	wake->step(wake->op, wake->until_ms != 0 ? CALL_WAKE_DIAL : CALL_WAKE_GIVE_UP);
+	if (!wake->is_early)
+		wake->step(wake->op, wake->until_ms != 0 ? CALL_WAKE_DIAL : CALL_WAKE_GIVE_UP);
 }
 
 static void on_asked(void *context, const struct mailing_result *result)
@@ -47,7 +50,8 @@ static enum privacy request_privacy(const struct operation *op)
 	return op->privacy;
 }
 
-bool call_wake_absent(struct call_wake *wake)
+// Asks for the pushes. Returns true if the timer follows.
+static bool ask(struct call_wake *wake)
 {
 	struct operation *op = wake->op;
 	const unsigned ask_ms = (op->flags & BR_HIDDEN) != 0 ? ASK_HIDDEN_MS : ASK_MS;
@@ -56,9 +60,6 @@ bool call_wake_absent(struct call_wake *wake)
 	// A request beside cover traffic would show when the user calls.
 	if ((op->flags & BR_COVER) != 0 || op->settings.cover_call)
 		return false;
-	if (wake->until_ms != 0)
-		return uv_now(op->loop) < wake->until_ms &&
-		       uv_timer_start(&wake->timer, on_timer, DIAL_MS, 0) == 0;
 	if (operation_identity(op, &identity) == BR_OK)
 		wake->mailing = mailing_open(op->loop, op, &identity, on_asked, wake);
 	identity_wipe(&identity);
@@ -67,6 +68,20 @@ bool call_wake_absent(struct call_wake *wake)
 	uv_timer_start(&wake->timer, on_timer, 2 * (uint64_t)ask_ms, 0);
 	mailing_ring(wake->mailing, &op->contact, request_privacy(op), ask_ms);
 	return true;
+}
+
+void call_wake_devices(struct call_wake *wake)
+{
+	wake->is_early = mail_file_has_devices(wake->op) && ask(wake);
+}
+
+bool call_wake_absent(struct call_wake *wake)
+{
+	wake->is_early = false;
+	if (wake->until_ms != 0)
+		return uv_now(wake->op->loop) < wake->until_ms &&
+		       uv_timer_start(&wake->timer, on_timer, DIAL_MS, 0) == 0;
+	return wake->mailing != NULL || ask(wake);
 }
 
 void call_wake_stop(struct call_wake *wake)

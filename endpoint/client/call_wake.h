@@ -16,10 +16,13 @@ struct call_wake {
 	struct mailing *mailing; // while the relay is asked
 	uv_timer_t timer;
 	uint64_t until_ms; // 0: no push was sent
+	bool is_early;     // the relay is asked while the first attempt still runs
 };
 
 void call_wake_begin(struct call_wake *wake, struct operation *op,
 	void (*step)(struct operation *op, enum call_wake_step step));
+// Wakes the devices of a callee who is known to have several, because only some may be registered.
+void call_wake_devices(struct call_wake *wake);
 // Handles an attempt that has found the callee absent. Returns true if a step follows.
 bool call_wake_absent(struct call_wake *wake);
 // Cancels that step.

@@ -207,7 +207,8 @@ static void whole(
 static void connected(struct direct_inbox *inbox, const struct phone_event *event)
 {
 	struct direct_file *file = file_of_call(inbox, 0);
-	if (file == NULL || event->incoming.trust != PHONE_KNOWN) {
+	if (file == NULL || event->incoming.trust != PHONE_KNOWN ||
+		identity_has_devices(inbox->op->storage)) {
 		phone_hangup(phone_of(inbox), event->call, phone_driver_now());
 		return;
 	}

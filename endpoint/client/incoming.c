@@ -137,6 +137,15 @@ static void take(struct incoming *in)
 	live_take(in->live, state);
 }
 
+static int accept_call(const struct incoming *in)
+{
+	const bool has_devices = identity_has_devices(in->relay->session->op->storage);
+
+	return endpoint_accept(in->relay->core, in->call, LIVE_ANSWER_DEVICES,
+		has_devices ? sizeof(LIVE_ANSWER_DEVICES) : sizeof(LIVE_ANSWER),
+		endpoint_driver_now());
+}
+
 void incoming_answer(struct incoming *in, bool yes)
 {
 	struct endpoint *core = in->relay->core;
@@ -155,8 +164,7 @@ void incoming_answer(struct incoming *in, bool yes)
 		take(in);
 	} else if (in->accepted) {
 		live_decline(in->live);
-	} else if (yes && endpoint_accept(core, in->call, LIVE_ANSWER, sizeof(LIVE_ANSWER),
-				  endpoint_driver_now()) == 0) {
+	} else if (yes && accept_call(in) == 0) {
 		in->accepted = true;
 	} else {
 		endpoint_decline(core, in->call, endpoint_driver_now());

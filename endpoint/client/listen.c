@@ -268,6 +268,7 @@ static void on_found(struct operation *op)
 
 	l->stop_at = ENDPOINT_NEVER;
 	l->session = (struct session){.context = l,
+		.as_device = true,
 		.event = on_event,
 		.due = on_due,
 		.interrupted = on_interrupted,
@@ -281,7 +282,8 @@ static void on_found(struct operation *op)
 		operation_identity(op, &identity) == BR_OK &&
 		mail_watch_begin(&l->letters, op->loop, op, &identity, true, came_unconfirmed, l)) {
 		handshake_identity_make(&l->self, identity.identity_seed);
-		if (op->settings.directory != NULL && !op->settings.ask)
+		if (op->settings.directory != NULL && !op->settings.ask &&
+			!devices_are_several(&identity.devices))
 			direct_inbox_begin(&l->direct, &l->session, &identity, came, l);
 		for (size_t i = 0; i < l->session.relay_count; i++)
 			endpoint_register(l->session.relays[i].core, endpoint_driver_now());
@@ -316,6 +318,10 @@ int br_listen(struct br *br, br_id *id)
 		return BR_ERROR;
 	l->cover_socket = -1;
 	int code = operation_prepare_receiving(&l->op);
+	if (code == BR_OK && l->op.settings.cover_always && identity_has_devices(l->op.storage))
+		code = operation_fail(&l->op, BR_INVALID,
+			"an identity with several devices gets its texts as letters, which have no "
+			"cover: leave out --cover, or remove the other devices");
 	if (code == BR_OK && l->op.settings.cover_always)
 		code = cover_reserve(&l->op, &l->cover_socket);
 	return operation_submit(&l->op, code, id);

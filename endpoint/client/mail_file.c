@@ -3,6 +3,7 @@
 #include "endpoint/client/mail_file.h"
 
 #include "endpoint/client/operation.h"
+#include "endpoint/mail/mail.h"
 
 static int report(const struct mail_file *file, int result)
 {
@@ -24,4 +25,17 @@ int mail_file_read(struct mail_file *file)
 int mail_file_close(struct mail_file *file)
 {
 	return report(file, mail_store_close(&file->state));
+}
+
+bool mail_file_has_devices(const struct operation *op)
+{
+	const struct mail_person card = mail_person_of(&op->contact);
+	struct mail_store store = {.storage = op->storage};
+	struct mail_state state;
+
+	if (mail_store_read(&store, &state) != 0)
+		return false;
+	const bool has = mail_devices_of(&state, &card)->count > 0;
+	(void)mail_store_close(&state);
+	return has;
 }

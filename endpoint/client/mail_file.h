@@ -14,3 +14,5 @@ struct mail_file {
 int mail_file_open(struct mail_file *file);
 int mail_file_read(struct mail_file *file);
 int mail_file_close(struct mail_file *file);
+// Returns true if the contact's last bundle has listed further devices. Reports no failure.
+bool mail_file_has_devices(const struct operation *op);

@@ -3,6 +3,7 @@
 #include "endpoint/client/mail_inbox.h"
 
 #include "lib/file/file.h"
+#include "endpoint/account/grant.h"
 #include "endpoint/account/trust.h"
 #include "endpoint/client/mail_words.h"
 #include "endpoint/client/arrival.h"
@@ -11,6 +12,7 @@
 
 #include <sodium.h>
 
+#include <assert.h>
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -150,8 +152,42 @@ static void show_elsewhere(void *context)
 	if (!inbox->warned)
 		operation_warn(inbox->op,
 			"another device has a copy of this identity, and a letter reaches at most "
-			"one of them: give that one an identity of its own");
+			"one of them: remove the copy there, and use relaycall devices join");
 	inbox->warned = true;
+}
+
+static void show_standing(void *context, enum mail_standing standing)
+{
+	const struct mail_inbox *inbox = context;
+
+	static_assert(MAIL_FIRST_AWAY_DAYS == 28, "as the message says");
+	if (standing == MAIL_FIRST_AWAY)
+		operation_warn(inbox->op, "the first device's prekeys are missing or four weeks "
+					  "old, and contacts cannot write without them: let it "
+					  "fetch letters, or run relaycall devices remove first");
+	else if (!inbox->op->joins)
+		operation_warn(inbox->op,
+			"the first device does not list this one, so it gets no new "
+			"messages: run relaycall devices join with your card");
+}
+
+static bool take_grant(
+	void *context, const struct mail_person *from, const struct letter_content *content)
+{
+	struct mail_inbox *inbox = context;
+	char error[RECORD_ERROR_SIZE];
+	struct identity identity;
+	int result = identity_read(&identity, inbox->op->storage, error);
+
+	if (result == 0 && identity.is_joining &&
+		memcmp(from->identity, identity.joins, MAIL_KEY_SIZE) == 0)
+		result = grant_take(&identity, content->data, content->size, error);
+	identity_wipe(&identity);
+	if (result != 0) {
+		operation_warn(inbox->op, "%s", error);
+		inbox->failed = true;
+	}
+	return result == 0;
 }
 
 // ---- files ----
@@ -313,6 +349,8 @@ struct mail_calls mail_inbox_calls(struct mail_inbox *inbox)
 		.data = show_data,
 		.unreadable = show_unreadable,
 		.elsewhere = show_elsewhere,
+		.standing = show_standing,
+		.grant = take_grant,
 		.open = open_file,
 		.write = write_file,
 		.read = read_file,

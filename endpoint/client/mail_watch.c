@@ -6,7 +6,7 @@
 
 #include <unistd.h>
 
-enum { EVERY_MS = 15 * 60 * 1000, LOST_MS = 60000, PATIENCE_MS = 60000 };
+enum { EVERY_MS = 15 * 60 * 1000, LOST_MS = 60000, PATIENCE_MS = 60000, COPY_S = 10 };
 
 static void on_due(uv_timer_t *timer)
 {
@@ -22,6 +22,10 @@ static bool is_ours(const struct mail_watch *w)
 static void fetch(struct mail_watch *w)
 {
 	w->again = false;
+	// Without `listen`, a further device hears only of the first one's letter. Its own follows
+	// that.
+	if (w->op->is_further && w->lock < 0)
+		mailing_wait(w->mailing, COPY_S);
 	if (is_ours(w))
 		mailing_fetch(w->mailing, PATIENCE_MS);
 	else

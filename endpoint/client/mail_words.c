@@ -33,6 +33,9 @@ const char *mail_words_trouble(enum mail_trouble trouble, bool contact, char tex
 		what = "the contact's release reads only texts and files: send one of these, or "
 		       "ask the contact to update";
 		break;
+	case MAIL_DISPLACED:
+		what = MAIL_WORDS_DISPLACED;
+		break;
 	case MAIL_QUEUE_FULL:
 		what = "the contact's letter box is full: try again in an hour";
 		break;
@@ -87,6 +90,7 @@ int mail_words_code(enum mail_trouble trouble)
 	case MAIL_UNREAD:
 	case MAIL_NO_MEMORY:
 	case MAIL_TOO_SLOW:
+	case MAIL_DISPLACED:
 		return BR_ERROR;
 	default:
 		return BR_UNREACHABLE;

@@ -5,6 +5,10 @@
 #include "endpoint/mail/mail.h"
 #include "endpoint/mail/mail_forward.h"
 
+#define MAIL_WORDS_DISPLACED                                                                       \
+	"another device has become the first one, so this one gets no messages: run relaycall "    \
+	"devices join with your card"
+
 enum { MAIL_WORDS_SIZE = 256, MAIL_WORDS_DAY_SIZE = 32 };
 
 // What happened, then what to do. contact: at a contact's relay; else at our own.

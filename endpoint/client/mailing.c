@@ -62,6 +62,8 @@ bool mailing_begin_core(struct mailing *g)
 				      .identity_seed = identity.identity_seed,
 				      .delivery_seed = identity.delivery_seed},
 		&calls);
+	if (g->mail != NULL)
+		mail_set_devices(g->mail, &identity.devices);
 	identity_wipe(&identity);
 	if (g->mail == NULL)
 		return false;
@@ -335,6 +337,14 @@ void mailing_subscribe(struct mailing *g, enum mail_waking_goal goal, unsigned p
 	g->waking.goal = goal;
 	g->next_contact = SIZE_MAX;
 	mail_plan_add_own(&g->plan, MAIL_OWN_KEYS);
+	begin_visit(g);
+}
+
+void mailing_publish(struct mailing *g, unsigned patience_ms)
+{
+	begin_round(g, false, patience_ms);
+	g->next_contact = SIZE_MAX;
+	mail_plan_add_own(&g->plan, MAIL_OWN_CHECKED);
 	begin_visit(g);
 }
 

@@ -21,7 +21,7 @@ struct mailing_result {
 	uint32_t kept_until; // s since 1970; 0: nothing was left
 	unsigned shown;      // texts and files that have come
 	bool failed;         // something has come that could not be kept or shown
-	bool served;         // a fetch at one of our relays has succeeded
+	bool served;         // a fetch or mailing_publish at one of our relays has succeeded
 	bool reached;        // a relay that keeps letters has answered
 	bool unsure;         // the relay may have the letter, and the next round leaves it again
 	uint8_t id[MAIL_ID_SIZE]; // of the message that was left
@@ -55,6 +55,8 @@ void mailing_leave_file(struct mailing *mailing, const uint8_t id[static MAIL_ID
 void mailing_name(struct mailing *mailing, struct name_job *job, unsigned patience_ms);
 // Visits our own relays for waking alone. No other round may follow this one or the next.
 void mailing_subscribe(struct mailing *mailing, enum mail_waking_goal goal, unsigned patience_ms);
+// Visits our own relays for prekeys and the list of devices alone.
+void mailing_publish(struct mailing *mailing, unsigned patience_ms);
 // Asks a contact's relays to wake it for a call.
 void mailing_ring(struct mailing *mailing, const struct endpoint_contact *contact,
 	enum privacy privacy, unsigned limit_ms);

@@ -62,7 +62,8 @@ static void end_visit(struct mailing *g)
 	char text[MAIL_WORDS_SIZE];
 
 	if (trouble == MAIL_NO_TROUBLE) {
-		g->result.served |= mailing_visit(g)->place == MAIL_OWN;
+		g->result.served |= mailing_visit(g)->place == MAIL_OWN ||
+				    mailing_visit(g)->place == MAIL_OWN_CHECKED;
 		if (g->leaving && mail_posted(g->mail) != 0)
 			g->result.code = BR_OK;
 		settle(g);

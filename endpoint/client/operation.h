@@ -76,6 +76,8 @@ struct operation {
 	char lane; // operations with the same lane and contact run in order; 0: none
 	int code;
 	bool partial;              // one relay has failed, and the other has served the fetch
+	bool joins;                // it may use the temporary identity of a device that joins
+	bool is_further;           // this device is not the identity's first
 	bool stopped;              // by br_end
 	uv_timer_t timer;          // for the stage
 	void (*stop)(void *stage); // ends it; the second time without waiting for relays

@@ -15,9 +15,14 @@
 #include <string.h>
 #include <time.h>
 
+static bool is_received(const struct mail_sent *sent)
+{
+	return sent->state == MAIL_RECEIVED || sent->received != 0;
+}
+
 static const char *state_word(const struct mail_sent *sent)
 {
-	if (sent->state == MAIL_RECEIVED)
+	if (is_received(sent))
 		return "received";
 	if (sent->state == MAIL_REFUSED)
 		return "refused";
@@ -65,7 +70,7 @@ json_t *outbox_fields(struct operation *op, const struct mail_sent *sent)
 		string = json_string(title);
 	}
 	json_object_set_new(line, sent->kind == 'f' ? "name" : "text", string);
-	if (sent->state == MAIL_RECEIVED)
+	if (is_received(sent))
 		json_object_set_new(line, "received", json_integer(sent->received));
 	return line;
 }
@@ -83,6 +88,8 @@ int br_outbox(struct br *br, br_event_fn *each, void *context)
 		return BR_ERROR;
 	for (const struct mail_sent *sent;
 		more && (sent = mail_walk_next(&file.state, &walk)) != NULL;) {
+		if (sent->is_unlisted)
+			continue;
 		const struct br_event item = {.type = BR_ITEM, .fields = outbox_fields(op, sent)};
 		more = each(context, &item);
 		json_decref(item.fields);

@@ -3,6 +3,7 @@
 #include "endpoint/client/admission.h"
 #include "endpoint/client/send_covered.h"
 #include "endpoint/client/gate_words.h"
+#include "endpoint/client/mail_file.h"
 #include "endpoint/client/naming.h"
 #include "endpoint/client/send_queue.h"
 #include "endpoint/client/sending.h"
@@ -71,7 +72,8 @@ static int find_thread(struct sending *s)
 	threads_load(&threads, op->storage, endpoint_driver_now().wall_s);
 	const uint8_t *key =
 		threads_sending_key(&threads, op->self.identity_key, &op->contact, &met);
-	s->message.has_thread = key != NULL;
+	// Our devices would replace each other's thread at the contact.
+	s->message.has_thread = key != NULL && !identity_has_devices(op->storage);
 	s->message.hybrid_only = marked || met || op->settings.post_quantum;
 	if (key != NULL)
 		memcpy(s->thread_key, key, sizeof(s->thread_key));
@@ -98,6 +100,7 @@ static void start(struct operation *op)
 		.privacy = op->privacy,
 		.size = s->offer.size,
 		.is_text = s->text != NULL,
+		.has_devices = (op->flags & EXCLUSIVE) == 0 && mail_file_has_devices(op),
 		.has_timeout = op->settings.timeout_s > 0};
 	if (find_thread(s) != BR_OK) {
 		operation_resume(op, BR_ERROR);

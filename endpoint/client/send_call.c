@@ -408,6 +408,12 @@ static void on_event(struct session_relay *relay, const struct endpoint_event *e
 		return;
 	switch (event->type) {
 	case ENDPOINT_OPENED:
+		if (s->sending->route.may_store && event->size >= sizeof(LIVE_ANSWER_DEVICES) &&
+			memcmp(event->data, LIVE_ANSWER_DEVICES, sizeof(LIVE_ANSWER_DEVICES)) ==
+				0) {
+			session_finish(session, ROUTE_DEVICES);
+			break;
+		}
 		live_yield(s->live, somebody_talks(s, endpoint_driver_now().monotonic_ms),
 			endpoint_driver_now());
 		live_opened(s->live, event->data, event->size, endpoint_driver_now());

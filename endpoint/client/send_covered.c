@@ -173,6 +173,8 @@ static const char *obstacle(const struct sending *s, int fd)
 	static_assert(BOXED_TEXT_MAX == 492, "as the message says");
 	if (fd == -ECONNREFUSED)
 		return "no relaycall listen --cover always runs with this identity";
+	if (s->message.has_devices || identity_has_devices(s->op.storage))
+		return "an identity with several devices uses no boxes";
 	if (s->route.transport == ROUTE_LETTER)
 		return "a letter does not go by a box";
 	if (s->text == NULL)

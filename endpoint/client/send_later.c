@@ -9,9 +9,10 @@ enum { TIMEOUT_S = 60 };
 static int report_stored(struct sending *s, uint32_t until)
 {
 	const struct arrival_from to = {.identity_key = s->op.contact.identity_key};
-	const char *why = s->route.failure == ROUTE_UNREACHABLE ? NULL
-			  : s->route.failure == ROUTE_ABSENT    ? "absent"
-								: "silent";
+	const char *why = s->route.failure == ROUTE_UNREACHABLE || s->route.failure == ROUTE_DEVICES
+				  ? NULL
+			  : s->route.failure == ROUTE_ABSENT ? "absent"
+							     : "silent";
 	char name[ARRIVAL_NAME_SIZE];
 
 	return sending_succeed(s, BR_STORED,
@@ -30,6 +31,12 @@ static int on_done(struct operation *op, const struct mailing_result *result)
 	s->may_have_arrived |= result->unsure;
 	if (send_queue_takes(s, result))
 		return send_queue_add(s, result->text);
+	if (s->route.failure == ROUTE_DEVICES && !result->unsure && result->code != BR_STOPPED &&
+		result->trouble != MAIL_BAD_KEYS) {
+		operation_warn(
+			op, "trying the contact's first device alone, because %s", result->text);
+		return ROUTE_UNUSABLE;
+	}
 	if ((op->flags & BR_LATER) == 0 && !result->reached) {
 		if (s->route.failure != ROUTE_UNREACHABLE &&
 			!exposure_allows(op->privacy, EXPOSURE_ITS_RELAY))

@@ -203,7 +203,10 @@ static int open_relay(struct session_relay *relay, const struct identity *identi
 	struct endpoint_config *config = &relay->config;
 
 	memcpy(config->namespace_id, identity->namespace_id, ENDPOINT_KEY_SIZE);
-	memcpy(config->delivery_seed, identity->delivery_seed, ENDPOINT_KEY_SIZE);
+	memcpy(config->delivery_seed,
+		session->as_device && identity->devices.is_further ? identity->devices.seed
+								   : identity->delivery_seed,
+		ENDPOINT_KEY_SIZE);
 	config->epoch_seconds = op->settings.epoch_seconds;
 	config->open_timeout_ms = session->open_timeout_ms;
 	if (op->settings.tokens != NULL) {

@@ -29,6 +29,7 @@ struct session {
 	struct session_relay relays[ENDPOINT_CONTACT_RELAYS_MAX];
 	size_t relay_count;
 	uint32_t open_timeout_ms; // as in endpoint.h
+	bool as_device; // a further device registers its own key, and so learns of its letters
 	int code;
 	bool ending;
 	unsigned leaving; // withdrawals that no relay has confirmed yet

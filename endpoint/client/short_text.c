@@ -99,6 +99,10 @@ enum short_text short_text_receive(
 
 	if (!event->message.sealed)
 		return result;
+	// A box would reach this device alone. Its sender goes on with a session, and learns of the
+	// others.
+	if (threaded && threaded_is_box(m.content, m.size) && identity_has_devices(op->storage))
+		return result;
 	if (threaded)
 		threads_load(&threads, op->storage, endpoint_driver_now().wall_s);
 	if (!threaded || open_threaded(op, &threads, &m))

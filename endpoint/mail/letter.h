@@ -38,7 +38,7 @@ enum {
 };
 
 struct letter_content {
-	uint8_t kind;    // a message, 'r' receipt, 'a' request to send again, 'd' devices
+	uint8_t kind;    // a message, 'r' receipt, 'a' request to send again, 'd' grant
 	uint32_t time;   // s since 1970
 	uint32_t expiry; // the same; 0: none
 	const uint8_t *data;

@@ -16,11 +16,12 @@ enum {
 	RESENDS_MAX = 32, // in one visit, so that they do not fill the contact's queue
 };
 
-static const struct mail_work *const own_works[] = {
-	&mail_work_prekeys, &mail_work_pull, &mail_work_wake, &mail_work_fetch, NULL};
-static const struct mail_work *const own_keys_works[] = {&mail_work_prekeys, NULL};
+static const struct mail_work *const own_works[] = {&mail_work_prekeys, &mail_work_pull,
+	&mail_work_wake, &mail_work_fetch, &mail_work_roster, NULL};
+static const struct mail_work *const own_keys_works[] = {
+	&mail_work_prekeys, &mail_work_roster, NULL};
 static const struct mail_work *const contact_works[] = {
-	&mail_work_upload, &mail_work_letters, NULL};
+	&mail_work_readers, &mail_work_upload, &mail_work_letters, &mail_work_devices, NULL};
 
 // ---- small things for all works ----
 
@@ -221,7 +222,7 @@ static bool is_same_visit(const struct mail *m, const uint8_t relay_key[static M
 	const struct mail_work *const *works, const struct mail_person *to)
 {
 	return m->works == works && memcmp(m->relay_key, relay_key, MAIL_KEY_SIZE) == 0 &&
-	       mail_same_person(&m->person, to);
+	       mail_same_person(&m->card, to);
 }
 
 void mail_visit(struct mail *m, const uint8_t node[static SERVICES_NODE_SIZE],
@@ -230,20 +231,24 @@ void mail_visit(struct mail *m, const uint8_t node[static SERVICES_NODE_SIZE],
 {
 	static const struct mail_work *const *const works[] = {[MAIL_OWN] = own_works,
 		[MAIL_OWN_KEYS] = own_keys_works,
+		[MAIL_OWN_CHECKED] = own_keys_works,
 		[MAIL_CONTACT] = contact_works};
 
-	struct mail_person person = m->person;
+	struct mail_person person = m->card;
 
 	if (place == MAIL_CONTACT) {
 		m->to = *to;
 		person = mail_person_of(to);
 	}
 	if (!is_same_visit(m, relay_key, works[place], &person)) {
+		m->checks_devices = true;
 		m->open = false;
 		m->deleted = 0;
 		mail_hash_begin(&m->hash);
 	}
-	m->person = person;
+	m->person = m->card = person;
+	m->devices_visited = 0;
+	m->knows_devices = m->skips_device = false;
 	memcpy(m->relay_key, relay_key, MAIL_KEY_SIZE);
 	take_node(m, node, now);
 	m->works = works[place];
@@ -254,7 +259,7 @@ void mail_visit(struct mail *m, const uint8_t node[static SERVICES_NODE_SIZE],
 	m->aged = m->pulled = m->chunk_announced = false;
 	m->from = m->last = 0;
 	m->has_skipped = false;
-	m->checks_prekeys = place == MAIL_OWN;
+	m->checks_prekeys = place == MAIL_OWN || place == MAIL_OWN_CHECKED;
 	m->prekeys_trouble = MAIL_NO_TROUBLE;
 	// A program that only posts has not fetched its receipts.
 	m->resends_left = mail_is_posting(m) ? 0 : RESENDS_MAX;
@@ -316,6 +321,7 @@ struct mail *mail_create(const struct mail_owner *owner, const struct mail_calls
 	sodium_memzero(expanded, sizeof(expanded));
 	blinding_secret_expand(&m->delivery, owner->delivery_seed);
 	blinding_secret_public(m->self.delivery, &m->delivery);
+	m->own_card = m->self;
 	return m;
 }
 

@@ -51,7 +51,17 @@ enum mail_trouble {
 	MAIL_TOO_SLOW, // the file has not reached the relay within a day
 	MAIL_OLD_KEYS, // the contact's prekeys are outdated, or a clock is wrong
 	MAIL_TOKEN_REFUSED,
-	MAIL_OLD_PEER, // the contact reads neither bytes nor cards
+	MAIL_OLD_PEER,  // the contact reads neither bytes nor cards
+	MAIL_DISPLACED, // we were the identity's first device, and another one is now
+};
+
+enum { MAIL_FIRST_AWAY_DAYS = 28 };
+
+// Why a further device gets no letters, or soon will not.
+enum mail_standing {
+	MAIL_UNLISTED,
+	MAIL_FIRST_AWAY, // the first device's prekeys are missing, or older than
+			 // MAIL_FIRST_AWAY_DAYS
 };
 
 enum mail_trust {
@@ -94,6 +104,10 @@ struct mail_calls {
 	void (*unreadable)(void *context, unsigned count);
 	// Another program with our keys has left prekeys: each letter reaches one of the two.
 	void (*elsewhere)(void *context);
+	void (*standing)(void *context, enum mail_standing standing);
+	// Hands over a part of a grant, as `text` does. NULL: it is dropped.
+	bool (*grant)(void *context, const struct mail_person *from,
+		const struct letter_content *content);
 
 	// Where a file comes to: how many bytes of it there are from an earlier time; -1: nowhere.
 	int64_t (*open)(void *context, const struct mail_incoming *file);
@@ -118,11 +132,20 @@ struct mail_person mail_person_of(const struct endpoint_contact *contact);
 // owner is copied, and wiped by mail_free. NULL: no memory.
 struct mail *mail_create(const struct mail_owner *owner, const struct mail_calls *calls);
 void mail_free(struct mail *mail);
+// Tells which device of the owner this is. Call it before the first visit.
+void mail_set_devices(struct mail *mail, const struct devices *devices);
+// Returns NULL if no further device of this card was seen.
+struct mail_roster *mail_find_roster(
+	const struct mail_state *state, const struct mail_person *card);
+// Returns the same list, or an empty one.
+const struct device_list *mail_devices_of(
+	const struct mail_state *state, const struct mail_person *card);
 
 enum mail_place {
-	MAIL_OWN,      // our relay: prekeys, letters, files
-	MAIL_OWN_KEYS, // prekeys alone
-	MAIL_CONTACT,  // a relay of `to`
+	MAIL_OWN,         // our relay: prekeys, letters, files
+	MAIL_OWN_KEYS,    // prekeys alone
+	MAIL_CONTACT,     // a relay of `to`
+	MAIL_OWN_CHECKED, // as MAIL_OWN_KEYS, and asks whether the relay still holds them
 };
 // A relay has shown its node body. Again after a broken connection: the visit goes on.
 void mail_visit(struct mail *mail, const uint8_t node[static SERVICES_NODE_SIZE],
@@ -130,7 +153,7 @@ void mail_visit(struct mail *mail, const uint8_t node[static SERVICES_NODE_SIZE]
 	const struct endpoint_contact *to, uint32_t now);
 // What the contact gets in this visit. The text stays where it is.
 void mail_post_text(struct mail *mail, const char *text);
-// kind: 't', 'b' or 'c', as in letter.h.
+// kind: 't', 'b', 'c' or 'd', as in letter.h.
 void mail_post_data(struct mail *mail, uint8_t kind, const char *data, size_t size);
 // identity: 32 bytes that tell this file and its contents from all others.
 void mail_post_file(struct mail *mail, const char *name, uint64_t size,

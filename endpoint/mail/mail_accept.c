@@ -202,6 +202,8 @@ bool mail_accept(struct mail *m, struct mail_state *state, const struct mail_per
 	if (letter_is_message(content->kind))
 		return take_message(
 			m, state, from, content->id != NULL ? content->id : letter_id, content);
+	if (content->kind == 'd' && m->calls.grant != NULL)
+		return m->calls.grant(m->calls.context, from, content);
 	if (content->kind == 'r' || content->kind == 'a')
 		mail_outbox_hear(m, state, from, content);
 	return true; // other kinds are of later releases

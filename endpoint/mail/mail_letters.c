@@ -37,7 +37,8 @@ static size_t write_file(const struct mail *m, const struct mail_state *state, u
 	const struct mail_upload *upload = find_upload(m, state);
 	uint8_t hash[BLAKE3_HASH_LENGTH];
 
-	if (upload == NULL)
+	if (upload == NULL ||
+		upload->readers != device_list_digest(mail_devices_of(state, &m->card)))
 		return 0;
 	blake3_finish(&m->hash.state, hash, sizeof(hash));
 	const struct services_file file = {.size = m->size,
@@ -165,9 +166,10 @@ static bool note(struct mail *m, struct mail_state *state, const struct content 
 		if (upload != NULL)
 			mail_remove_upload(state, (uint32_t)(upload - state->uploads));
 		m->kind = 0;
-	} else if (sent->state == MAIL_STORED) {
+	} else if (sent->state == MAIL_STORED && m->resends_left > 0) {
 		m->resends_left--;
 	}
+	letter->fans_out = sent->state != MAIL_STORED;
 	letter->page = content->sent != NULL ? content->walk.page : m->page;
 	memcpy(sent->letter, hash, MAIL_ID_SIZE);
 	memcpy(sent->relay_key, m->relay_key, MAIL_KEY_SIZE);
@@ -190,7 +192,10 @@ static void seal(struct mail *m, struct mail_state *state, const struct content 
 	}
 	bundle_choose(bundle, item, &keys, &ids);
 	memcpy(sender.identity, m->self.identity, MAIL_KEY_SIZE);
-	memcpy(sender.delivery, m->self.delivery, MAIL_KEY_SIZE);
+	// The receipt goes to this key. Release 0.2 knows only the one in our card.
+	const bool knows_devices = (bundle->flags & BUNDLE_READS_FORMAT_2) != 0;
+	memcpy(sender.delivery, knows_devices ? m->self.delivery : m->own_card.delivery,
+		MAIL_KEY_SIZE);
 	mail_random(m, &fresh, sizeof(fresh));
 	size_t size = LETTER_FORMAT_2_OVERHEAD + content->letter.size;
 	if ((bundle->flags & BUNDLE_READS_FORMAT_2) != 0 && size <= SERVICES_LETTER_MAX)
@@ -210,95 +215,27 @@ static void seal(struct mail *m, struct mail_state *state, const struct content 
 
 // ---- the contact's keys ----
 
-static struct mail_writer *find_writer(const struct mail *m, struct mail_state *state)
-{
-	for (uint32_t i = 0; i < state->writer_count; i++)
-		if (mail_same_person(&state->writers[i].to, &m->person) &&
-			memcmp(state->writers[i].relay_key, m->relay_key, MAIL_KEY_SIZE) == 0)
-			return &state->writers[i];
-	return NULL;
-}
-
-// Returns true if the relay has served a newer bundle before. A new month's bundle was left in
-// advance, so it may be older than the last one of the month before.
-static bool is_stale(const struct mail *m, struct mail_state *state, const struct bundle *bundle)
-{
-	const struct mail_writer *writer = find_writer(m, state);
-
-	// A time in the future comes from a clock that was wrong, and is no lower bound.
-	if (writer == NULL || writer->keys > m->now + MAIL_DAY || writer->begun > m->now + MAIL_DAY)
-		return false;
-	return bundle->time < writer->keys &&
-	       services_month(mail_epoch(m)) <=
-		       services_month(epoch_at(writer->begun, m->epoch_seconds));
-}
-
-static void note_bundle(const struct mail *m, struct mail_state *state, const struct bundle *bundle)
-{
-	struct mail_writer *writer = find_writer(m, state);
-
-	if (m->relay_now > m->now) // an implausible clock must not erase what we have seen
-		return;
-	if (writer == NULL)
-		writer = mail_add_writer(state);
-	if (writer == NULL)
-		return;
-	*writer =
-		(struct mail_writer){.to = m->person, .begun = m->relay_now, .keys = bundle->time};
-	memcpy(writer->relay_key, m->relay_key, MAIL_KEY_SIZE);
-	state->changed = true;
-}
-
-static int ask_keys(struct mail *m, struct mail_request *request)
-{
-	struct bundle_month month;
-
-	if (!m->credit.is_held)
-		return MAIL_ASK_FOR_CREDIT;
-	if (bundle_month_make(&month, m->to.peer.namespace_id, m->person.delivery,
-		    services_month(mail_epoch(m))) != 0)
-		return mail_fail(m, MAIL_BAD_KEYS);
-	const struct services_take take = {.credit = m->credit.bytes, .address = month.address};
-	m->taking = true;
-	return mail_ask(request, "POST", "/v1/prekeys/take", m,
-		services_take_build(m->body, MAIL_BODY_MAX, &take));
-}
-
 static void take_keys(struct mail *m, struct mail_state *state, const uint8_t *body, size_t size)
 {
 	static struct content content;
-	struct bundle_month month;
-	struct services_taken taken;
-	struct bundle bundle;
-	struct bundle_item item;
+	struct mail_taken taken;
 
-	if (services_taken_parse(body, size, &taken) != 0 ||
-		bundle_month_make(&month, m->to.peer.namespace_id, m->person.delivery,
-			services_month(mail_epoch(m))) != 0 ||
-		bundle_open(&bundle, taken.bundle, &month, m->person.identity) != 0 ||
-		(taken.item != NULL &&
-			bundle_item_open(&item, taken.item, &month, m->person.identity) != 0) ||
-		is_stale(m, state, &bundle)) {
-		mail_fail(m, MAIL_BAD_KEYS);
+	m->trouble = mail_take_bundle(m, state, body, size, &taken);
+	if (m->trouble != MAIL_NO_TROUBLE)
 		return;
-	}
-	if (m->now > (uint64_t)bundle.time + MAIL_KEY_LIFE) {
-		mail_fail(m, MAIL_OLD_KEYS);
-		return;
-	}
-	if ((m->kind == 'b' || m->kind == 'c') && (bundle.flags & BUNDLE_READS_FORMAT_2) == 0) {
+	if ((m->kind == 'b' || m->kind == 'c') &&
+		(taken.bundle.flags & BUNDLE_READS_FORMAT_2) == 0) {
 		mail_fail(m, MAIL_OLD_PEER);
 		return;
 	}
-	note_bundle(m, state, &bundle);
-	mail_outbox_review(m, state, &bundle);
+	mail_outbox_review(m, state, &taken.bundle);
 	// The relay gives the same item again for a while, but it opens one letter only.
-	const bool has_item = taken.item != NULL && item.id != m->used_item &&
-			      (m->wallet == NULL || mail_wallet_use_item(m->wallet, item.id));
+	const bool has_item = taken.has_item && taken.item.id != m->used_item &&
+			      (m->wallet == NULL || mail_wallet_use_item(m->wallet, taken.item.id));
 	if (choose(m, state, &content))
-		seal(m, state, &content, &bundle, has_item ? &item : NULL);
+		seal(m, state, &content, &taken.bundle, has_item ? &taken.item : NULL);
 	if (has_item)
-		m->used_item = item.id;
+		m->used_item = taken.item.id;
 	sodium_memzero(&content, sizeof(content));
 }
 
@@ -403,11 +340,14 @@ static int letters_next(struct mail *m, struct mail_state *state, struct mail_re
 	if (m->kind != 0 && m->kind != 'f' && m->size > MAIL_TEXT_MAX)
 		return mail_fail(m, MAIL_TOO_LONG);
 	look_up_posted(m, state);
+	if (m->skips_device)
+		return MAIL_NOTHING;
 	if (at < state->outgoing_count)
 		return put_letter(m, state, &state->outgoings[at], request);
 	const bool has_content = choose(m, state, &content);
 	sodium_memzero(&content, sizeof(content));
-	return has_content ? ask_keys(m, request) : MAIL_NOTHING;
+	return has_content ? mail_ask_bundle(m, m->to.peer.namespace_id, &m->person, request)
+			   : MAIL_NOTHING;
 }
 
 static void letters_answer(struct mail *m, struct mail_state *state, unsigned status,
@@ -424,6 +364,10 @@ static void letters_answer(struct mail *m, struct mail_state *state, unsigned st
 	else if (m->kind != 0 || mail_has_queued(state, &m->person) ||
 		 !mail_outbox_postpone(m, state))
 		mail_fail(m, MAIL_NO_KEYS);
+	// One device must not hold up the others. The next visit tries it again.
+	m->skips_device = m->trouble != MAIL_NO_TROUBLE && mail_is_at_device(m);
+	if (m->skips_device)
+		m->trouble = MAIL_NO_TROUBLE;
 }
 
 const struct mail_work mail_work_letters = {

@@ -73,7 +73,7 @@ struct mail_sent *mail_outbox_posted(struct mail *m, struct mail_state *state)
 	// Other programs may move the record into a page while this one waits for the relay.
 	if (m->page > state->pages)
 		m->page = state->pages;
-	return find(state, m->page, &m->person, m->id);
+	return find(state, m->page, &m->card, m->id);
 }
 
 struct mail_sent *mail_outbox_of(struct mail_state *state, const struct mail_outgoing *letter)
@@ -122,6 +122,9 @@ struct mail_sent *mail_outbox_add(
 	sent->state = MAIL_UNSURE;
 	sent->expiry = expiry(m);
 	sent->size = m->size;
+	sent->is_unlisted = m->kind == 'd';
+	if (sent->is_unlisted) // a grant holds the identity, and is never sent again
+		mail_sent_wipe_copy(sent);
 	return sent;
 }
 
@@ -135,6 +138,8 @@ void mail_outbox_stored(
 		return;
 	if (sent->state != MAIL_STORED)
 		sent->expiry = expiry(m);
+	mail_fan_out(state, sent);
+	sent = mail_outbox_of(state, letter);
 	sent->state = MAIL_STORED;
 	sent->prekey = letter->prekey;
 	sent->next = next_check(m, sent);
@@ -210,11 +215,19 @@ static bool can_resend_here(const struct mail *m, const struct mail_sent *sent)
 	       (sent->kind != 'f' || memcmp(sent->relay_key, m->relay_key, MAIL_KEY_SIZE) == 0);
 }
 
+// Returns true if the message is due here. A device's first letter is no repetition, so it has no
+// limit.
+static bool is_due_here(const struct mail *m, const struct mail_sent *sent)
+{
+	return can_resend_here(m, sent) && mail_is_due(sent->next, m->now) &&
+	       (m->resends_left > 0 || sent->letters == 0);
+}
+
 // Returns `sent` or the next message of the walk that is due at the visited relay, or NULL.
 static struct mail_sent *skip_to_due(const struct mail *m, struct mail_state *state,
 	struct mail_walk *walk, struct mail_sent *sent)
 {
-	while (sent != NULL && !(can_resend_here(m, sent) && mail_is_due(sent->next, m->now)))
+	while (sent != NULL && !is_due_here(m, sent))
 		sent = mail_walk_next(state, walk);
 	return sent;
 }
@@ -222,7 +235,7 @@ static struct mail_sent *skip_to_due(const struct mail *m, struct mail_state *st
 struct mail_sent *mail_outbox_due(
 	const struct mail *m, struct mail_state *state, struct mail_walk *walk)
 {
-	if (m->resends_left == 0)
+	if (m->resends_left == 0 && !mail_is_at_device(m))
 		return NULL;
 	return skip_to_due(m, state, walk,
 		mail_cursors_seek(state, &m->person, MAIL_SEARCH_DUE, m->now, walk));
@@ -288,7 +301,7 @@ void mail_outbox_store_lost(const struct mail *m, struct mail_state *state)
 		state->cursors[i].page[MAIL_SEARCH_DUE] = state->cursors[i].first;
 }
 
-bool mail_waits(struct mail_state *state, const struct mail_person *to, uint32_t now)
+bool mail_outbox_waits(struct mail_state *state, const struct mail_person *to, uint32_t now)
 {
 	struct mail_walk walk;
 
@@ -305,10 +318,17 @@ bool mail_waits(struct mail_state *state, const struct mail_person *to, uint32_t
 
 // ---- receipts, requests and expiry ----
 
+// Returns true if the user needs no further word about the message.
+static bool is_told(const struct mail_sent *sent)
+{
+	return sent->is_unlisted || sent->received != 0;
+}
+
 // The ids of a receipt or a request, while their messages are looked for.
 struct named {
 	const struct mail_person *from;
 	const struct letter_content *content;
+	bool by_further; // a further device of `from` has written it
 	size_t missing;
 	bool found[SERVICES_LETTER_MAX / MAIL_ID_SIZE];
 };
@@ -350,8 +370,13 @@ static bool hear_part(const struct mail *m, struct mail_state *state, struct mai
 			sent->prekey = sent->next = 0;
 			continue;
 		}
-		settle(state, sent, MAIL_RECEIVED);
-		sent->received = content->time;
+		mail_fan_out(state, sent); // the relay's answer may have been lost
+		sent = &part->sents[i];
+		if (!named->by_further)
+			settle(state, sent, MAIL_RECEIVED);
+		if (is_told(sent))
+			continue;
+		sent->received = content->time != 0 ? content->time : m->now;
 		if (sent->kind == 't')
 			sodium_memzero(sent->title, sizeof(sent->title));
 		if (m->calls.received != NULL)
@@ -372,11 +397,13 @@ static void hear_page(const struct mail *m, struct mail_state *state, struct mai
 	state->changed = true;
 }
 
-void mail_outbox_hear(const struct mail *m, struct mail_state *state,
-	const struct mail_person *from, const struct letter_content *content)
+static void hear(const struct mail *m, struct mail_state *state, const struct mail_person *from,
+	const struct letter_content *content, bool by_further)
 {
-	struct named named = {
-		.from = from, .content = content, .missing = content->size / MAIL_ID_SIZE};
+	struct named named = {.from = from,
+		.content = content,
+		.by_further = by_further,
+		.missing = content->size / MAIL_ID_SIZE};
 	struct mail_cursor *cursor = mail_cursors_find(state, from);
 
 	(void)hear_part(m, state, state, &named);
@@ -392,6 +419,16 @@ void mail_outbox_hear(const struct mail *m, struct mail_state *state,
 	}
 }
 
+void mail_outbox_hear(const struct mail *m, struct mail_state *state,
+	const struct mail_person *from, const struct letter_content *content)
+{
+	const struct mail_person *card = mail_card_of(state, from);
+
+	hear(m, state, from, content, false);
+	if (card != NULL && content->kind == 'r')
+		hear(m, state, card, content, true);
+}
+
 void mail_outbox_expire(const struct mail *m, struct mail_state *state, struct mail_state *part)
 {
 	for (uint32_t i = 0; i < part->sent_count; i++) {
@@ -405,7 +442,7 @@ void mail_outbox_expire(const struct mail *m, struct mail_state *state, struct m
 		if (!mail_sent_is_open(sent) || m->now <= sent->expiry + grace)
 			continue;
 		settle(state, sent, MAIL_EXPIRED);
-		if (m->calls.expired != NULL)
+		if (m->calls.expired != NULL && !is_told(sent))
 			m->calls.expired(m->calls.context, sent);
 	}
 }

@@ -32,6 +32,12 @@ static uint32_t month_now(const struct mail *m)
 	return services_month(mail_epoch(m));
 }
 
+// Returns a number that changes with our list of devices, and with our place among them.
+static uint32_t devices_digest(const struct mail *m)
+{
+	return m->is_further ? UINT32_MAX : device_list_digest(&m->others) + m->term;
+}
+
 // ---- proofs ----
 
 // The key of the month's address; its owner wipes the secret.
@@ -135,6 +141,10 @@ static bool make_bundle(struct mail *m, struct mail_state *state, const struct b
 	uint8_t nonce[BUNDLE_NONCE_SIZE];
 
 	memcpy(bundle.identity, m->self.identity, MAIL_KEY_SIZE);
+	bundle.device_count = m->others.count;
+	static_assert(sizeof(bundle.devices) == sizeof(m->others.keys), "one limit");
+	memcpy(bundle.devices, m->others.keys, sizeof(bundle.devices));
+	pile->devices = devices_digest(m);
 	replace_secrets(m, state, pile->prekey);
 	bundle.prekey_id = make_secret(m, state, MAIL_PREKEY, number, 0, bundle.prekey, NULL);
 	pile->prekey = bundle.prekey_id;
@@ -175,6 +185,8 @@ static int upload(
 		return mail_fail(m, MAIL_NO_MEMORY);
 	memcpy(pile->relay_key, m->relay_key, MAIL_KEY_SIZE);
 	pile->month = number;
+	if (pile->version < m->term << MAIL_TERM_SHIFT)
+		pile->version = m->term << MAIL_TERM_SHIFT;
 	pile->version++;
 	pile->time = 0;
 	bool made = bundle_month_make(&month, m->namespace_id, m->self.delivery, number) == 0 &&
@@ -228,10 +240,47 @@ static int ask_left(struct mail *m, uint32_t number, struct mail_request *reques
 
 // ---- the work ----
 
+// Marks bundles with another list for a new upload. It runs only when a visit begins, because later
+// another program may have published a newer list than ours.
+static void check_devices(struct mail *m, struct mail_state *state)
+{
+	m->checks_devices = false;
+	for (uint32_t i = 0; i < 2; i++) {
+		struct mail_pile *pile = find_pile(m, state, month_now(m) + i);
+		if (pile == NULL || pile->devices == devices_digest(m))
+			continue;
+		pile->time = 0;
+		mail_pull_reset(m, state); // our queue may be another one
+	}
+}
+
+// Returns true if another device has become the first. We leave its prekeys and its queue alone.
+static bool is_displaced(const struct mail *m, const struct mail_state *state)
+{
+	const struct mail_roster *roster = mail_find_roster(state, &m->own_card);
+
+	return !m->is_further && roster != NULL && roster->term > m->term;
+}
+
+// Notes a later term in the version that the relay holds. Returns false if there is none.
+static bool note_term(struct mail *m, struct mail_state *state, uint32_t version)
+{
+	if (m->is_further || devices_digest(m) == 0 || version >> MAIL_TERM_SHIFT <= m->term)
+		return false;
+	struct mail_roster *roster = mail_note_roster(m, state, &m->own_card, NULL);
+	if (roster != NULL)
+		roster->term = version >> MAIL_TERM_SHIFT;
+	return true;
+}
+
 static int prekeys_next(struct mail *m, struct mail_state *state, struct mail_request *request)
 {
 	const bool checks = m->checks_prekeys && state->secret_count < MANY_SECRETS;
 
+	if (is_displaced(m, state))
+		return mail_fail(m, MAIL_DISPLACED);
+	if (m->checks_devices)
+		check_devices(m, state);
 	for (uint32_t i = 0; i < 2 && m->prekeys_trouble == MAIL_NO_TROUBLE; i++) {
 		const uint32_t month = month_now(m) + i;
 		const struct mail_pile *pile = find_pile(m, state, month);
@@ -275,6 +324,8 @@ static void prekeys_answer(struct mail *m, struct mail_state *state, unsigned st
 	if (status == 0 || !whole || pile == NULL)
 		return;
 	if (status == 409 && services_error_parse(body, size, &error) == 0) {
+		if (note_term(m, state, error.detail))
+			return;
 		// The first one of a month cannot collide with an earlier one of ours.
 		look_elsewhere(m, pile, error.detail + (pile->version == 1 ? 1 : 0));
 		pile->version = error.detail;
@@ -285,7 +336,7 @@ static void prekeys_answer(struct mail *m, struct mail_state *state, unsigned st
 		pile->time = pile->checked = m->now;
 	} else if (status != 200 || services_left_parse(body, size, &left) != 0) {
 		mail_fail(m, MAIL_UNKNOWN);
-	} else {
+	} else if (!note_term(m, state, left.version)) {
 		const bool daily = m->asks_left && mail_clock_beyond(m, pile->checked, MAIL_DAY);
 		if (daily || !m->asks_left)
 			pile->checked = m->now;

@@ -14,6 +14,7 @@ static const char magic[] = "blindrelay-mail\n";
 enum {
 	MAGIC_SIZE = sizeof(magic) - 1,
 	SENT_DAYS = 60, // that `relaycall sent` tells of a letter after it has expired
+	ROSTER_DAYS = 400,
 	DAY = 86400,
 };
 
@@ -253,6 +254,17 @@ static void cursor_fields(struct native_fields *f, struct mail_cursor *c)
 		field_u32(f, &c->page[i]);
 }
 
+static void roster_fields(struct native_fields *f, struct mail_roster *r)
+{
+	person_fields(f, &r->card);
+	field_u32(f, &r->checked);
+	field_u32(f, &r->term);
+	field_u8(f, &r->devices.count);
+	if (fields_require(
+		    f, r->devices.count <= DEVICES_FURTHER_MAX && r->term <= DEVICES_TERM_MAX))
+		field_array(f, r->devices.keys, r->devices.count * sizeof(r->devices.keys[0]));
+}
+
 // ---- fields that version 2 has added ----
 
 static void resend_fields(struct native_fields *f, struct mail_sent *s)
@@ -341,6 +353,19 @@ static void migrate_version_2(struct mail_state *state)
 				state->outgoings[i].prekey = state->sents[k].prekey;
 }
 
+static void version_4_fields(struct native_fields *f, struct mail_state *state)
+{
+	for (uint32_t i = 0; i < state->pile_count; i++)
+		field_u32(f, &state->piles[i].devices);
+	for (uint32_t i = 0; i < state->outgoing_count; i++)
+		field_bool(f, &state->outgoings[i].fans_out);
+	for (uint32_t i = 0; i < state->sent_count; i++)
+		field_bool(f, &state->sents[i].is_unlisted);
+	for (uint32_t i = 0; i < state->upload_count; i++)
+		field_u32(f, &state->uploads[i].readers);
+	roster_table(f, state);
+}
+
 static void all_tables(struct native_fields *f, struct mail_state *state)
 {
 	uint32_t version = MAIL_STATE_VERSION;
@@ -357,6 +382,8 @@ static void all_tables(struct native_fields *f, struct mail_state *state)
 		version_3_fields(f, state);
 	else
 		migrate_version_2(state);
+	if (version >= 4)
+		version_4_fields(f, state);
 }
 
 // Hashes the state, and wipes the copies of its secrets that BLAKE3 leaves on the stack.
@@ -454,6 +481,9 @@ void mail_state_expire(struct mail_state *state, uint32_t now)
 	EXPIRE(outgoing, outgoings,
 		item->time != 0 && now > item->time && now - item->time > SENT_DAYS / 2 * DAY)
 	EXPIRE(writer, writers, now > item->begun && now - item->begun > SENT_DAYS * DAY)
+	EXPIRE(roster, rosters,
+		item->checked != 0 && now > item->checked &&
+			now - item->checked > ROSTER_DAYS * DAY)
 	EXPIRE(upload, uploads, now > item->time && now - item->time > DAY)
 	EXPIRE(incoming, incomings, item->expiry < now)
 	EXPIRE(owed, oweds, now > item->time && now - item->time > SENT_DAYS / 2 * DAY)

@@ -11,6 +11,7 @@
 // mail_state_free wipes them.
 #pragma once
 
+#include "endpoint/account/devices.h"
 #include "endpoint/mail/letter.h"
 #include "lib/wire/services_blobs.h"
 
@@ -18,7 +19,7 @@ enum {
 	MAIL_KEY_SIZE = 32,
 	MAIL_ID_SIZE = 16, // of a message: random; of a letter: the first bytes of its BLAKE3
 	MAIL_TITLE_SIZE = 96,
-	MAIL_STATE_VERSION = 3,
+	MAIL_STATE_VERSION = 4,
 	MAIL_TABLE_MAX = 65536, // items
 };
 
@@ -48,6 +49,7 @@ struct mail_pile {
 	uint32_t time;    // of the upload; 0: it has not been answered
 	uint32_t checked; // the time of the last upload or daily check
 	uint32_t dated;   // the time that its bundle states
+	uint32_t devices; // tells the list in its bundle, and which device we were
 };
 
 // The newest bundle that one relay has served of one person. Only release 0.2 has used `letters`
@@ -82,6 +84,7 @@ struct mail_outgoing {
 	uint32_t unanswered; // requests with it that a relay may have carried out
 	uint32_t page;       // its message is in no earlier page; MAIL_NO_PAGE: it holds no message
 	uint32_t prekey;     // that it is sealed for; 0: it has format 1
+	bool fans_out;       // once it is stored, the further devices get its message
 };
 
 enum mail_sent_state {
@@ -93,7 +96,8 @@ enum mail_sent_state {
 	MAIL_QUEUED,
 };
 
-// A message that was sent. Its receipt wipes the copy, and the title of a text.
+// A message that was sent. Its receipt wipes the copy, and the title of a text. The receipt of a
+// further device only sets `received` and wipes the title, because the first one may still need it.
 struct mail_sent {
 	struct mail_person to;
 	uint8_t id[MAIL_ID_SIZE];
@@ -110,6 +114,7 @@ struct mail_sent {
 
 	uint8_t *copy; // the content's data, for sending again; NULL: none
 	uint16_t copy_size;
+	bool is_unlisted; // for a further or a joining device: the user is told nothing about it
 };
 
 // A file that is being uploaded. Which one it is, tell its place and its times.
@@ -119,7 +124,8 @@ struct mail_upload {
 	uint8_t file[MAIL_KEY_SIZE]; // BLAKE3 of all that identifies it
 	uint32_t epoch, time;
 	uint8_t key[MAIL_KEY_SIZE], writer_seed[MAIL_KEY_SIZE], reader_seed[MAIL_KEY_SIZE];
-	uint32_t chunks; // that are complete
+	uint32_t chunks;  // that are complete
+	uint32_t readers; // device_list_digest of the further devices that its chunks name
 };
 
 // A file that somebody has sent, until it is whole.
@@ -158,8 +164,17 @@ struct mail_cursor {
 	uint32_t page[MAIL_SEARCHES]; // where each search starts, or MAIL_NO_PAGE
 };
 
+// The further devices of a contact, or of our own identity, as the first device's bundle lists
+// them.
+struct mail_roster {
+	struct mail_person card;
+	uint32_t checked; // when the bundle was read; 0: it is to be read
+	uint32_t term;    // of our own first device
+	struct device_list devices;
+};
+
 // name, plural: of the members; the order is that of the file.
-#define MAIL_TABLES(X) MAIL_VERSION_1_TABLES(X) X(cursor, cursors)
+#define MAIL_TABLES(X) MAIL_VERSION_1_TABLES(X) X(cursor, cursors) X(roster, rosters)
 #define MAIL_VERSION_1_TABLES(X)                                                                   \
 	X(secret, secrets)                                                                         \
 	X(pile, piles)                                                                             \

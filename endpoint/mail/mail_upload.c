@@ -21,14 +21,17 @@ static struct mail_upload *find_upload(const struct mail *m, struct mail_state *
 }
 
 // Chunks belong to one of the last epochs. What an earlier run has begun too long ago begins anew.
+// So does an upload for other devices than the contact has now.
 static struct mail_upload *begin(struct mail *m, struct mail_state *state)
 {
 	struct mail_upload *upload = find_upload(m, state);
+	const uint32_t readers = device_list_digest(mail_devices_of(state, &m->card));
+	const bool fits = upload != NULL && upload->readers == readers;
 
-	if (upload != NULL && (upload->chunks == chunk_count(m->size) ||
-				      mail_epoch(m) - upload->epoch < SERVICES_CHUNK_EPOCHS - 1))
+	if (fits && (upload->chunks == chunk_count(m->size) ||
+			    mail_epoch(m) - upload->epoch < SERVICES_CHUNK_EPOCHS - 1))
 		return upload;
-	if (upload != NULL && m->upload_begun) {
+	if (fits && m->upload_begun) {
 		mail_remove_upload(state, (uint32_t)(upload - state->uploads));
 		mail_fail(m, MAIL_TOO_SLOW);
 		return NULL;
@@ -43,6 +46,8 @@ static struct mail_upload *begin(struct mail *m, struct mail_state *state)
 	upload->epoch = mail_epoch(m);
 	upload->time = m->now;
 	upload->chunks = 0;
+	upload->readers = readers;
+	m->chunk_announced = false;
 	mail_random(m, upload->key, MAIL_KEY_SIZE);
 	mail_random(m, upload->writer_seed, MAIL_KEY_SIZE);
 	mail_random(m, upload->reader_seed, MAIL_KEY_SIZE);
@@ -52,22 +57,31 @@ static struct mail_upload *begin(struct mail *m, struct mail_state *state)
 }
 
 // POST /v1/blobs tells how much of the chunk is there.
-static int announce(struct mail *m, const struct mail_upload *upload, struct mail_request *request)
+static int announce(struct mail *m, const struct mail_upload *upload,
+	const struct device_list *devices, struct mail_request *request)
 {
 	const struct chunk chunk = chunk_at(m->size, upload->chunks);
 	struct services_chunk_path writer, reader;
+	uint8_t seed[MAIL_KEY_SIZE], secrets[1 + DEVICES_FURTHER_MAX][sizeof(reader.secret)];
 
 	if (!m->credit.is_held)
 		return MAIL_ASK_FOR_CREDIT;
 	chunk_path(&writer, upload->epoch, upload->key, upload->writer_seed, upload->chunks);
-	chunk_path(&reader, upload->epoch, upload->key, upload->reader_seed, upload->chunks);
+	for (unsigned i = 0; i <= devices->count; i++) {
+		if (i > 0)
+			mail_reader_seed(upload->reader_seed, devices->keys[i - 1], seed);
+		chunk_path(&reader, upload->epoch, upload->key, i > 0 ? seed : upload->reader_seed,
+			upload->chunks);
+		memcpy(secrets[i], reader.secret, sizeof(reader.secret));
+	}
+	sodium_memzero(seed, sizeof(seed));
 	const struct services_chunk announced = {.credit = m->credit.bytes,
 		.epoch = upload->epoch,
 		.id = writer.id,
 		.writer = writer.secret,
 		.size = chunk.size,
-		.readers = 1,
-		.secrets = reader.secret};
+		.readers = (uint8_t)(1 + devices->count),
+		.secrets = (const uint8_t *)secrets};
 	return mail_ask(request, "POST", "/v1/blobs", m,
 		services_chunk_build(m->body, MAIL_BODY_MAX, &announced));
 }
@@ -135,7 +149,8 @@ static int upload_next(struct mail *m, struct mail_state *state, struct mail_req
 		return mail_fail(m, MAIL_UNREAD);
 	if (hashed != MAIL_NOTHING || upload->chunks == count)
 		return hashed;
-	return m->chunk_announced ? put_rest(m, upload, request) : announce(m, upload, request);
+	return m->chunk_announced ? put_rest(m, upload, request)
+				  : announce(m, upload, mail_devices_of(state, &m->card), request);
 }
 
 static void chunk_done(struct mail *m, struct mail_state *state)

@@ -285,20 +285,41 @@ const struct mail_work mail_work_wake = {
 
 // ---- calls ----
 
+// Wakes the first device, then reads its list, and wakes the further ones.
 static int ring_next(struct mail *m, struct mail_state *letters, struct mail_request *request)
 {
-	(void)letters;
-	if (m->waking->outcome != WAKING_UNSETTLED || (m->offers & SERVICES_WAKING) == 0 ||
-		!address_at(m->body, m->to.peer.namespace_id, m->person.delivery, mail_epoch(m)))
+	const struct device_list *devices = mail_devices_of(letters, &m->card);
+	const uint32_t epoch = mail_epoch(m);
+	const unsigned rung = m->waking->rung;
+
+	if ((m->offers & SERVICES_WAKING) == 0)
 		return MAIL_NOTHING;
+	// Without a credit, the list from the last letter has to do.
+	if (rung == 1 && !m->knows_devices && m->credit.is_held)
+		return mail_ask_bundle(m, m->to.peer.namespace_id, &m->card, request);
+	if (rung > devices->count ||
+		!address_at(m->body, m->to.peer.namespace_id,
+			rung > 0 ? devices->keys[rung - 1] : m->card.delivery, epoch))
+		return MAIL_NOTHING;
+	m->taking = false;
 	return mail_ask(request, "POST", "/v1/wake", m, EPOCH_ADDRESS_SIZE);
 }
 
 static void ring_answer(struct mail *m, struct mail_state *letters, unsigned status,
 	const uint8_t *body, size_t size, bool whole)
 {
-	(void)letters, (void)whole;
-	if (status != 0)
+	struct mail_taken taken;
+
+	(void)whole;
+	if (status == 0)
+		return;
+	if (m->taking) {
+		(void)mail_take_bundle(m, letters, body, size, &taken);
+		m->knows_devices = true;
+		return;
+	}
+	m->waking->rung++;
+	if (m->waking->outcome != WAKING_ACTIVE)
 		settle(m, status == 200 && size > 0 && body[0] == SERVICES_WAKE_OK ? WAKING_ACTIVE
 										   : WAKING_UNUSED);
 }

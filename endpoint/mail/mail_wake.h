@@ -37,6 +37,7 @@ struct mail_waking {
 	uint8_t token_hash[32]; // at the time of the request
 	uint32_t filed;         // if the request succeeds; 0: it only asks
 	bool is_checked, is_tested;
+	unsigned rung; // devices of the contact
 };
 
 // Adds waking to the visit that mail_visit has just begun. `waking` is borrowed.

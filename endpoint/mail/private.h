@@ -16,6 +16,10 @@ enum {
 	MAIL_HASHED = 1 << 20, // bytes of a file that are read and hashed at a time
 	MAIL_RECEIPTS = 128,   // in one letter of 4,032 bytes
 
+	// The versions of prekeys have the term on top, so a displaced first device cannot outbid
+	// them.
+	MAIL_TERM_SHIFT = 20,
+
 	MAIL_DAY = 86400,
 	MAIL_KEY_GRACE = 31 * MAIL_DAY, // a secret outlives its published key by so much
 	MAIL_KEY_LIFE = 60 * MAIL_DAY + MAIL_KEY_GRACE, // and is never older
@@ -31,15 +35,23 @@ struct mail_hash {
 struct mail {
 	struct mail_calls calls;
 	uint8_t namespace_id[MAIL_KEY_SIZE], identity_seed[MAIL_KEY_SIZE];
-	struct mail_person self;
+	struct mail_person self; // with the key of this device's queue
 	struct blinding_secret delivery;
+	struct mail_person own_card;
+	bool is_further;
+	uint32_t term;
+	struct device_list others; // that our bundle lists
 
 	// ---- of the visit ----
 	const struct mail_work *const *works, *current;
 	bool aged; // mail_age has run
 	uint8_t relay_key[MAIL_KEY_SIZE];
 	struct endpoint_contact to;
-	struct mail_person person; // the same one
+	struct mail_person card;   // the same one
+	struct mail_person person; // its device that is served now
+	unsigned devices_visited;
+	bool knows_devices; // the card's bundle was read
+	bool skips_device;  // `person` takes no letter now
 	struct mail_credit credit;
 	struct mail_wallet *wallet; // NULL: none
 	uint8_t offers;
@@ -70,6 +82,7 @@ struct mail {
 
 	// ---- prekeys ----
 	bool asks_left;
+	bool checks_devices; // this visit has yet to compare the published list with ours
 	enum mail_trouble prekeys_trouble; // reported when letters and files have come
 	bool checks_prekeys;               // this visit has yet to ask whether the relay holds them
 	uint32_t month;                    // that the last request was about
@@ -110,7 +123,8 @@ struct mail_work {
 };
 extern const struct mail_work mail_work_prekeys, mail_work_pull, mail_work_fetch, mail_work_upload,
 	mail_work_letters;
-extern const struct mail_work mail_work_wake;
+extern const struct mail_work mail_work_wake, mail_work_readers, mail_work_devices,
+	mail_work_roster;
 
 int mail_fail(struct mail *m, enum mail_trouble trouble);
 void mail_random(struct mail *m, void *out, size_t size);
@@ -137,6 +151,42 @@ bool mail_clock_beyond(const struct mail *m, uint32_t time, uint32_t seconds);
 bool mail_is_due(uint32_t time, uint32_t now);
 // Wipes keys, messages and records whose time is over.
 void mail_age(struct mail *m, struct mail_state *state);
+
+// ---- mail_take.c ----
+
+struct mail_taken {
+	uint32_t version;
+	struct bundle bundle;
+	bool has_item;
+	struct bundle_item item;
+};
+
+// Makes the request for a person's prekeys. Returns a work's step.
+int mail_ask_bundle(struct mail *m, const uint8_t *namespace_id, const struct mail_person *owner,
+	struct mail_request *request);
+// Opens the answer. Returns false if the prekeys are not the owner's.
+bool mail_open_bundle(const struct mail *m, const uint8_t *namespace_id,
+	const struct mail_person *owner, const uint8_t *body, size_t size, struct mail_taken *out);
+// Opens the answer for m->person, refuses an outdated bundle, and notes its time and its devices.
+enum mail_trouble mail_take_bundle(struct mail *m, struct mail_state *state, const uint8_t *body,
+	size_t size, struct mail_taken *out);
+
+// ---- mail_devices.c ----
+
+// Returns true while the visit serves a further device of the contact.
+bool mail_is_at_device(const struct mail *m);
+// Returns the card that lists this device, or NULL.
+const struct mail_person *mail_card_of(
+	const struct mail_state *state, const struct mail_person *device);
+// Notes the devices in a card's bundle. bundle NULL: the list stays. Fails the visit without
+// memory.
+struct mail_roster *mail_note_roster(struct mail *m, struct mail_state *state,
+	const struct mail_person *card, const struct bundle *bundle);
+// Adds a due copy of a message for each further device, once. It may move state->sents.
+void mail_fan_out(struct mail_state *state, const struct mail_sent *sent);
+// Derives a further device's reader seed from that of the first device.
+void mail_reader_seed(
+	const uint8_t *seed, const uint8_t *device, uint8_t out[static MAIL_KEY_SIZE]);
 
 // ---- mail_pull.c ----
 
@@ -205,5 +255,7 @@ void mail_outbox_hear(const struct mail *m, struct mail_state *state,
 	const struct mail_person *from, const struct letter_content *content);
 // Expires the messages of `part`, which is the state or one of its pages.
 void mail_outbox_expire(const struct mail *m, struct mail_state *state, struct mail_state *part);
+// Does what mail_waits does, for one device.
+bool mail_outbox_waits(struct mail_state *state, const struct mail_person *to, uint32_t now);
 // Returns the place of a sealed letter, or outgoing_count.
 uint32_t mail_find_outgoing(const struct mail_state *state, const uint8_t *letter_id);

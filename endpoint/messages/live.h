@@ -18,7 +18,8 @@
 #include "endpoint/session/handshake.h"
 #include "endpoint/transfer.h"
 
-#define LIVE_ANSWER "hybrid 1" // with its zero byte
+#define LIVE_ANSWER         "hybrid 1"        // with its zero byte
+#define LIVE_ANSWER_DEVICES LIVE_ANSWER "\0D" // of a receiver whose identity has several devices
 
 enum live_state {
 	LIVE_INVITED,

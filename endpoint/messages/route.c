@@ -166,6 +166,8 @@ struct route route_first(const struct route_message *message)
 
 	if ((message->flags & BR_LATER) != 0)
 		return with(route, ROUTE_LETTER);
+	if (message->has_devices && route.may_store)
+		return route_next(message, route, ROUTE_DEVICES);
 	if (!allows(message, EXPOSURE_OWN_RELAY))
 		return by_pair(message, route);
 	return message->size >= ROUTE_DIRECT_LEAST ? with(route, ROUTE_DIRECT)
@@ -175,6 +177,10 @@ struct route route_first(const struct route_message *message)
 struct route route_next(
 	const struct route_message *message, struct route route, enum route_failure failure)
 {
+	if (failure == ROUTE_DEVICES) {
+		route.failure = failure;
+		return with(route, ROUTE_LETTER);
+	}
 	switch (route.transport) {
 	case ROUTE_DIRECT:
 		if (failure != ROUTE_GONE)
@@ -195,7 +201,7 @@ struct route route_next(
 		return by_pair(message, route);
 	case ROUTE_LETTER:
 		// The relay keeps no letters, so a silent contact gets the full time to answer.
-		if (route.failure != ROUTE_SILENT)
+		if (route.failure != ROUTE_SILENT && route.failure != ROUTE_DEVICES)
 			break;
 		route = (struct route){.failure = ROUTE_UNREACHABLE, .boxed = route.boxed};
 		return allows(message, EXPOSURE_OWN_RELAY) ? by_relay(message, route)

@@ -28,6 +28,7 @@ enum route_failure {
 	ROUTE_ABSENT = -3,      // the contact has no lease there
 	ROUTE_SILENT = -4,      // the contact does not answer
 	ROUTE_GONE = -5,        // the contact has left in the middle of a file
+	ROUTE_DEVICES = -6,     // the contact has several devices, and only letters reach all
 };
 
 struct route_message {
@@ -39,6 +40,7 @@ struct route_message {
 	bool has_thread;  // to the contact
 	bool hybrid_only; // the contact has used the hybrid handshake, or the user demands it
 	bool has_timeout; // of the user, which is spent at one relay only
+	bool has_devices; // the contact is known to have several
 	bool is_late;     // that time-out has passed
 };
 

@@ -26,6 +26,7 @@ static const struct verb verbs[] = {
 	{"id", TAKES_RELAY | TAKES_KEY | TAKES_ID, 0, 0, "", relaycall_id},
 	{"contacts", 0, 0, 3, "", relaycall_contacts},
 	{"name", TAKES_PATIENCE | TAKES_NETWORK, 0, 3, "", relaycall_name},
+	{"devices", TAKES_PATIENCE | TAKES_NETWORK, 0, 2, "", relaycall_devices},
 	{"call",
 		TAKES_CALL | TAKES_VERBOSE | TAKES_HIDDEN | TAKES_COVER | TAKES_PATIENCE |
 			TAKES_NETWORK,

@@ -3,7 +3,7 @@
 
 _relaycall() {
 	local word=${COMP_WORDS[COMP_CWORD]} previous=${COMP_WORDS[COMP_CWORD - 1]} verb='' i operands=0
-	local verbs='id contacts name call answer listen send mail sent wake token netcheck'
+	local verbs='id contacts name devices call answer listen send mail sent wake token netcheck'
 	COMPREPLY=()
 
 	_relaycall_files() {
@@ -93,6 +93,10 @@ _relaycall() {
 		fi
 		;;
 	mail) options+=' --relay --relay-key --dir --limit --known --timeout --tokens --epoch' ;;
+	devices)
+		options+=' --timeout --tokens --epoch'
+		[[ $operands -gt 0 || $word == -* ]] || options='list join add remove'
+		;;
 	wake)
 		options+=' --dir --limit --known --timeout --tokens --epoch'
 		[[ $operands -gt 0 || $word == -* ]] || options='key on push off'

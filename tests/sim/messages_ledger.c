@@ -75,7 +75,7 @@ void ledger_arrived(const struct person *at, const struct mail_person *from, uns
 	char sent[BODY_MAX];
 
 	follow("person %u takes message %u", at->number, number);
-	require(!m->forged && at == m->to && mail_same_person(from, &m->from->keys),
+	require(!m->forged && at->number == m->to->number && mail_same_person(from, &m->from->keys),
 		"identity: message %u is shown under a wrong name", number);
 	require(!at->blocks[m->from->number], "identity: message %u of a blocked sender is shown",
 		number);
@@ -83,6 +83,7 @@ void ledger_arrived(const struct person *at, const struct mail_person *from, uns
 		"identity: message %u was altered", number);
 	require(m->outcome != REFUSED, "delivery: message %u arrives after its refusal", number);
 	m->arrivals++;
+	m->has_reached[at->devices.is_further] = true;
 }
 
 // Returns true if an accepted message is missing, and its sender's disk still knows it.
@@ -93,6 +94,18 @@ static bool is_owed(unsigned number)
 	return m->arrivals == 0 && !m->forged && m->from->disk.holds[number] == HOLDS_SENT;
 }
 
+// Returns true if a message that has arrived is missing at a device that has been free of faults.
+static bool lacks_device(unsigned number)
+{
+	const struct message *m = &sim.messages[number];
+	const struct person *further = m->to->further;
+
+	return further != NULL && m->arrivals > 0 && !m->may_lack_copies &&
+	       m->from->disk.holds[number] == HOLDS_SENT &&
+	       (!m->has_reached[0] ||
+		       (!m->has_reached[1] && sim.day - further->disturbed > REPAIR_DAYS));
+}
+
 void ledger_check_day(void)
 {
 	for (unsigned i = 0; i < sim.message_count; i++) {
@@ -100,8 +113,8 @@ void ledger_check_day(void)
 		const unsigned age = sim.day - m->day;
 		m->mistimed |= abs(m->from->skew) >= DAY;
 		// The sender keeps no copy of a file's chunks.
-		if (!is_owed(i) || m->is_file || m->mistimed || m->to->blocks[m->from->number] ||
-			age <= REPAIR_DAYS || age > RESEND_DAYS)
+		if (!(is_owed(i) || lacks_device(i)) || m->is_file || m->mistimed ||
+			m->to->blocks[m->from->number] || age <= REPAIR_DAYS || age > RESEND_DAYS)
 			continue;
 		require(sim.day - m->from->disturbed <= REPAIR_DAYS ||
 				sim.day - m->to->disturbed <= REPAIR_DAYS,
@@ -124,7 +137,7 @@ void ledger_check_end(void)
 		if (m->outcome == CRASHED || m->outcome == REFUSED)
 			continue;
 		arrived += m->arrivals > 0;
-		repeated += m->arrivals > 1;
+		repeated += m->arrivals > (unsigned)m->has_reached[0] + m->has_reached[1];
 		told += m->arrivals == 0 && m->told;
 		forgotten += m->arrivals == 0 && !m->told;
 	}

@@ -59,7 +59,9 @@ static void on_received(void *context, const struct mail_sent *sent)
 	(void)context;
 	require(sim.messages[number].arrivals > 0,
 		"delivery: message %u has a receipt, but has not arrived", number);
-	require(sent->copy == NULL && (sent->kind == 'f' || sent->title[0] == 0),
+	const bool first_waits =
+		sim.messages[number].to->further != NULL && mail_sent_is_open(sent);
+	require((sent->copy == NULL || first_waits) && (sent->kind == 'f' || sent->title[0] == 0),
 		"secrecy: message %u stays after its receipt", number);
 }
 
@@ -129,11 +131,14 @@ void person_restore_part(struct person *p)
 	}
 	require(mail_store_read(&store, &state) == 0, "%s", store.message);
 	for (const struct mail_sent *sent; (sent = mail_walk_next(&state, &walk)) != NULL;)
-		found[ledger_number(sent->id)] = true;
+		found[ledger_number(sent->id)] |= !sent->is_unlisted;
 	require(mail_store_close(&state) == 0, "%s", store.message);
-	for (unsigned i = 0; i < sim.message_count; i++)
+	for (unsigned i = 0; i < sim.message_count; i++) {
+		sim.messages[i].may_lack_copies |=
+			sim.messages[i].from == p && sim.messages[i].to->further != NULL;
 		if (p->disk.holds[i] == HOLDS_SENT && !found[i])
 			p->disk.holds[i] = HOLDS_NOTHING;
+	}
 }
 
 static int write_record(void *context, const char *name, const void *data, size_t size)
@@ -187,6 +192,7 @@ static void begin(struct person *p)
 	run.store = (struct mail_store){.storage = &run.storage, .page_size = 2U << p->number % 4};
 	run.mail = mail_create(
 		&(struct mail_owner){sim_namespace, p->identity_seed, p->delivery_seed}, &calls);
+	mail_set_devices(run.mail, &p->devices);
 	if (sim.day < p->full_until) {
 		run.writes_left = (unsigned)dice_below(&sim.dice, 4);
 	} else if (one_in(6)) {
@@ -250,7 +256,7 @@ static void visit(enum mail_place place, struct person *owner)
 		if (lost)
 			connect_to(node, key, place, &contact);
 	}
-	if (place == MAIL_OWN)
+	if (place == MAIL_OWN && !owner->devices.is_further)
 		waking_note_visit(owner, &run.waking);
 	follow("person %u has visited the mailbox of person %u: trouble %d%s", run.person->number,
 		owner->number, mail_trouble(run.mail), run.stopped ? ", stopped" : "");
@@ -321,7 +327,7 @@ bool person_fetch(struct person *p)
 	for (unsigned i = 0; i < sim.people_count && !run.stopped; i++) {
 		if (!mail_waits(&run.state, &sim.people[i].keys, own_clock()))
 			continue;
-		require(p->in_touch[i] && !p->blocks[i],
+		require(sim.people[p->number].in_touch[i] && !p->blocks[i],
 			"exposure: person %u connects to the relay of person %u", p->number, i);
 		const struct wake_watch watch = waking_watch(&sim.people[i]);
 		visit(MAIL_CONTACT, &sim.people[i]);
@@ -368,4 +374,16 @@ void person_make(struct person *p, unsigned number)
 	begin(p);
 	p->keys = run.mail->self;
 	end();
+}
+
+void person_add_device(struct person *p, struct person *further)
+{
+	*further = *p;
+	further->devices.is_further = true;
+	dice_fill(&sim.dice, further->devices.seed, MAIL_KEY_SIZE);
+	begin(further);
+	further->keys = run.mail->self;
+	end();
+	p->further = further;
+	device_list_add(&p->devices.others, further->keys.delivery);
 }

@@ -88,7 +88,7 @@ struct mailbox_answer mailbox_ask(struct person *owner, const struct mail_reques
 		return waking_ask(owner, request);
 	r->queue_full = r->letter_count == RELAY_LETTERS;
 	if (r->queue_full)
-		owner->disturbed = sim.day;
+		sim.people[owner->number].disturbed = sim.day;
 	if (bundle_forger != NULL && strcmp(request->path, "/v1/prekeys/take") == 0)
 		answer.size = forge_bundle(r, owner);
 	else

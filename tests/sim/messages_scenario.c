@@ -5,10 +5,10 @@
 
 #include <stdlib.h>
 
-enum { BEGIN = 1830000000, AFTERMATH_DAYS = 70, NEIGHBOURS = 2 };
+enum { BEGIN = 1830000000, AFTERMATH_DAYS = 70, NEIGHBOURS = 2, WITH_DEVICE = 5 };
 
 static const struct disk empty;
-static struct person forger;
+static struct person forger, further_devices[PEOPLE_MAX / WITH_DEVICE + 1];
 
 static unsigned days_on(unsigned most)
 {
@@ -37,7 +37,8 @@ static bool strikes(struct person *p, unsigned every_days, const char *what)
 	return true;
 }
 
-static void disturb_person(struct person *p)
+// Returns true if the mailbox was tampered with.
+static bool disturb_person(struct person *p)
 {
 	if (one_in(10))
 		disk_copy(&p->backup, &p->disk);
@@ -57,8 +58,10 @@ static void disturb_person(struct person *p)
 		follow("person %u is off by %d s until day %u", p->number, p->skew,
 			p->skewed_until);
 	}
-	if (strikes(p, 60, "has a letter tampered with"))
-		mailbox_tamper(p);
+	if (!strikes(p, 60, "has a letter tampered with"))
+		return false;
+	mailbox_tamper(p);
+	return true;
 }
 
 static void disturb_relay(unsigned number)
@@ -119,7 +122,7 @@ static enum outcome write_message(struct person *p, bool may_queue)
 
 	while (p->blocks[to->number])
 		to = other(p, NEIGHBOURS);
-	p->in_touch[to->number] = to->in_touch[p->number] = true;
+	sim.people[p->number].in_touch[to->number] = to->in_touch[p->number] = true;
 	const unsigned number = ledger_add(p, to);
 	sim.messages[number].may_queue = may_queue && !sim.messages[number].is_file;
 	return person_send(p, number);
@@ -156,6 +159,23 @@ static void attack(struct person *p)
 		person_break_x25519(p);
 }
 
+static void play_further(struct person *p, bool eventful)
+{
+	struct person *first = &sim.people[p->number];
+
+	if (eventful && disturb_person(p))
+		first->disturbed = sim.day;
+	end_faults(p);
+	if (first->disturbed > p->disturbed) // faults of the mailbox are noted there
+		p->disturbed = first->disturbed;
+	if (sim.day < p->away_until)
+		return;
+	if (eventful)
+		write_messages(p);
+	while (!person_fetch(p) && sim.day >= p->full_until)
+		follow("person %u starts the program again on the further device", p->number);
+}
+
 static void play_day(void)
 {
 	const bool eventful = sim.day > 0 && sim.day < sim.days;
@@ -169,6 +189,8 @@ static void play_day(void)
 	}
 	for (unsigned i = 0; i < sim.people_count; i++) {
 		struct person *p = &sim.people[i];
+		if (p->further != NULL)
+			play_further(p->further, eventful);
 		if (sim.day < p->away_until) {
 			if (one_in(4)) // without a network
 				write_message(p, true);
@@ -192,6 +214,8 @@ void scenario_play(void)
 	for (unsigned i = 0; i < sim.people_count; i++)
 		person_make(&sim.people[i], i);
 	sim.people[0].blocks[1] = true;
+	for (unsigned i = 0; i < sim.people_count && !sim.letters_only; i += WITH_DEVICE)
+		person_add_device(&sim.people[i], &further_devices[i / WITH_DEVICE]);
 	for (; sim.day <= sim.days + AFTERMATH_DAYS; sim.day += sim.day < sim.days ? 1 : 14) {
 		sim.now = begin + sim.day * DAY;
 		play_day();

@@ -21,6 +21,8 @@ struct person {
 	unsigned number;
 	uint8_t identity_seed[MAIL_KEY_SIZE], delivery_seed[MAIL_KEY_SIZE];
 	struct mail_person keys;
+	struct devices devices;
+	struct person *further; // a second device, with the same number; NULL: none
 	struct disk disk, backup;
 	int32_t skew;                                  // of the clock, s
 	unsigned skewed_until, away_until, full_until; // days
@@ -41,6 +43,8 @@ struct message {
 	unsigned day, arrivals;
 	enum outcome outcome;
 	bool is_file, forged, told;
+	bool has_reached[2];  // the first device, and the further one
+	bool may_lack_copies; // the sender has restored a part of its outbox
 	bool may_queue;
 	bool mistimed; // the sender's clock was wrong during its life
 };
@@ -110,6 +114,8 @@ void mailbox_free_all(void);
 // ---- messages_person.c ----
 
 void person_make(struct person *p, unsigned number);
+// Makes `further` a second device of `p`.
+void person_add_device(struct person *p, struct person *further);
 void disk_copy(struct disk *to, const struct disk *from);
 // Restores a random part of the backup's records.
 void person_restore_part(struct person *p);

@@ -5,7 +5,7 @@ import dataclasses
 import itertools
 import typing
 
-KINDS = "call", "text", "file", "letter", "name"
+KINDS = "call", "text", "file", "letter", "name", "device"
 SETTINGS = "direct", "relay", "hidden"
 ROLES = "sender", "receiver"  # the person who has the setting; the other one has the default
 

@@ -7,7 +7,7 @@ import type {Platform} from "./platform.js";
 import {Receiver} from "./receiver.js";
 import {Records} from "./records.js";
 import {BlindrelayError} from "./types.js";
-import type {Contact, Name, Options, ReceiveOptions, Received, SendOptions, Sent, Store} from "./types.js";
+import type {Contact, Device, Join, Name, Options, ReceiveOptions, Received, SendOptions, Sent, Store} from "./types.js";
 import {Queue} from "./waiting.js";
 
 const BR_LATER = 2;
@@ -67,9 +67,10 @@ export class Client {
     await client.#engine.start();
     try {
       await client.#engine.turn(() => client.#configure({...options, app}));
-      await client.#engine.turn(() => client.#setRelays(options));
       const hasTokens = await client.#engine.turn(() => client.#records.get("tokens"));
       if (options.tokens !== undefined && !hasTokens) await client.addTokens(options.tokens);
+      if (options.join) await client.#join(options.join);
+      await client.#engine.turn(() => client.#setRelays(options.join ? {} : options));
       await client.#publish();
     } catch (error) {
       await client.close();
@@ -171,6 +172,21 @@ export class Client {
     return this.#engine.turn(() => this.#engine.call("web_names").map(toName));
   }
 
+  devices(): Promise<Device[]> {
+    return this.#devices("list");
+  }
+
+  /** Gives the identity and the contacts to the device that shows this code. Take codes only from the user's own. */
+  async addDevice(code: string): Promise<Device> {
+    return (await this.#devices("add", word(code, "the code")))[0];
+  }
+
+  /** Ends new messages for a device, which keeps the identity. With "first", this device takes that place. */
+  async removeDevice(id: string): Promise<void> {
+    await this.#devices("remove", word(id, "the id"));
+    this.#receiver.hurry();
+  }
+
   /** Returns the `applicationServerKey` for a Web Push subscription. */
   async wakeKey(): Promise<string> {
     return (await this.#engine.run("br_wake_key", [])).key;
@@ -234,6 +250,21 @@ export class Client {
     if (await this.#engine.turn(() => this.#records.getJson("published", "")) === this.card) return;
     await this.#engine.run("br_sync", []);
     await this.#engine.turn(() => this.#records.setJson("published", this.card));
+  }
+
+  async #join({card, onCode, signal}: Join): Promise<void> {
+    demand(typeof onCode === "function", "join.onCode is missing: give a function that shows the code");
+    await this.#engine.run("br_devices", ["join", word(card, "join.card")], {
+      signal, onNotice: this.#onNotice, onDevice: one => one.device_code && onCode(one.device_code, one.device),
+    });
+  }
+
+  async #devices(action: string, argument?: string): Promise<Device[]> {
+    const devices: Device[] = [];
+    await this.#engine.run("br_devices", [action, argument], {
+      onNotice: this.#onNotice, onDevice: ({device, current}) => devices.push({id: device, current}),
+    });
+    return devices;
   }
 
   #name(action: string, name: string, to?: string) {

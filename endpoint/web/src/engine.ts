@@ -12,6 +12,7 @@ import {type Argument, Wasm} from "./wasm.js";
 
 export interface Begin extends SendOptions {
   /** Settings of br_set for this operation alone. */
+  onDevice?: (fields: Fields) => void;
   settings?: Record<string, string>;
   onNotice?: (text: string) => void;
 }
@@ -149,6 +150,7 @@ export class Engine {
     if (!operation) return;
     const warns = type === EventType.Waking && ["gone", "failed"].includes(String(fields.state));
     if (type === EventType.Progress) this.effects.push(() => operation.onProgress?.(fields.done, fields.bytes));
+    else if (type === EventType.Device) this.effects.push(() => operation.onDevice?.(fields));
     else if (type === EventType.Notice || warns) operation.notices.push(description);
     else if (type !== EventType.Done) operation.fields = fields;
     if (type !== EventType.Done) return;

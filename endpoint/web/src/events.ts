@@ -3,7 +3,7 @@
 import {BlindrelayError, type Contact, type Name, type Sent} from "./types.js";
 
 export enum EventType {
-  Notice = 1, Done = 3, Item, Text = 6, File, Receipt = 10, Progress = 15, Bytes = 21, Card, Waking = 24,
+  Notice = 1, Done = 3, Item, Text = 6, File, Receipt = 10, Progress = 15, Bytes = 21, Card, Waking = 24, Device,
 }
 
 /** The fields of all events. endpoint_client(3) tells which event has which. */
@@ -15,6 +15,9 @@ export interface Fields {
   card: string;
   code: number;
   contact: string;
+  current: boolean;
+  device: string;
+  device_code?: string;
   done: number;
   id: string;
   identity_key: string;
@@ -48,6 +51,10 @@ const ADVICE: [RegExp, string][] = [
   [/ without a card: endpoint_client.*/, ": use remove, block, unblock or a privacy setting"],
   [/the identity is noted under that name/, "$&; remove that contact first to rename it"],
   [/call br_relay first/, "give the options relay and key"],
+  [/run relaycall devices remove first/, 'call removeDevice("first")'],
+  [/(run|use) relaycall devices join( with your card| again, or remove identity)?/, "open with the option join"],
+  [/relaycall devices\b/, "devices()"],
+  [/a new file with --identity/, "another store"],
   [/run relaycall name claim/, "claim"],
 ];
 

@@ -20,6 +20,8 @@ export interface Options {
   secondRelay?: {relay: string; key: string};
   /** Allows other relays than the stored ones. Letters to the old card are then no longer fetched. */
   move?: boolean;
+  /** Makes this store a further device of the user's identity, whose relays it takes over. */
+  join?: Join;
   /** In a browser, the URL of blindrelay.wasm. Default: beside browser.js. */
   wasm?: string | URL;
   /** The application's id, such as "org.example.chat". */
@@ -36,6 +38,21 @@ export interface Options {
   timeout?: number;
   /** Takes English sentences that the user should read. */
   onNotice?: (text: string) => void;
+}
+
+export interface Join {
+  /** The user's own card, from the first device. */
+  card: string;
+  /** Takes the code for `addDevice` on the first device. `open` then waits for ten minutes at most. */
+  onCode: (code: string, id: string) => void;
+  signal?: AbortSignal;
+}
+
+export interface Device {
+  /** "first", or eight hex digits. */
+  id: string;
+  /** It is this device. */
+  current: boolean;
 }
 
 export interface SendOptions {

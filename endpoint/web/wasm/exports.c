@@ -10,7 +10,7 @@
 #include <string.h>
 
 _Static_assert(
-	BR_PROGRESS == 15 && BR_CARD == 22 && BR_WAKING == 24, "src/events.ts has these numbers");
+	BR_PROGRESS == 15 && BR_CARD == 22 && BR_DEVICE == 25, "src/events.ts has these numbers");
 
 static int read_record(void *context, const char *name, void **data, size_t *size)
 {

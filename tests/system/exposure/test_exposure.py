@@ -10,6 +10,7 @@ Arguments or CELLS choose cells: `all`, `text,hidden,sender,nat`, `letter,moved 
 """
 
 import contextlib
+import copy
 import json
 import os
 import pathlib
@@ -62,7 +63,7 @@ class Person:
             self.get_tokens()
 
     def start(self, verb, *arguments):
-        tokens = self.tokens if verb in ("call", "answer", "send", "listen", "mail", "name") else ()
+        tokens = self.tokens if verb in ("call", "answer", "send", "listen", "mail", "name", "devices") else ()
         self.runs.append(people.Run(self.who, "-j", verb, *arguments, *tokens))
         self.stack.callback(self.runs[-1].close)
         return self.runs[-1]
@@ -98,6 +99,16 @@ class Person:
         file.write_text(json.dumps(self.device.subscription))
         self.run("wake", "on", file)
         self.run("wake", "push", self.device.next().payload)
+
+    def add_device(self):
+        """Returns a further device on the same host, so that one capture sees both."""
+        further = copy.copy(self)
+        further.who, further.runs = self.who + "2", []
+        further.folder, people.HOSTS[further.who] = people.folder(further.who), self.host.name
+        joining = further.start("devices", "join", self.run("id")[0]["contact"]).says("device_code")
+        self.run("devices", "add", events(joining)[0]["device_code"])
+        joining.ends(0)
+        return further
 
     def shown(self, name):
         return [event for run in self.runs for event in events(run, name)]
@@ -183,9 +194,9 @@ class Attempt:
             answering.ends(0)
             self.check_hops(events(calling, "hidden"))
 
-    def send(self, messages, *options):
+    def send(self, messages, *options, stored=False):
         """Sends texts and files. Each arrives once, and a letter's receipt returns. After a refusal nothing arrives."""
-        stored, wanted = self.situation.away or "--later" in options, []
+        stored, wanted = stored or self.situation.away or "--later" in options, []
         listening = self.wait_as_receiver("listen", "--dir", self.receiver.folder)
         for message in messages:
             is_text = isinstance(message, str)
@@ -221,6 +232,13 @@ class Attempt:
         host = address(relay, on_card=True)
         self.to = f"@{name}@{f'[{host}]' if ':' in host else host}#{KEYS[relay]}"
         self.send(["named"], "--later")
+
+    def device(self):
+        further = self.receiver.add_device() if self.receiver.has_relay else None
+        self.send(["to both"], stored=True)
+        if further:
+            further.fetch()
+            expect("at the further device", further.received(), self.receiver.received())
 
     def letter(self):
         self.send(["letter", FILES[SMALL]], "--later")

@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The devices of an identity, and the code with which a new one asks to join. docs/devices.md has
+// the formats. Plain functions of any thread.
+#pragma once
+
+#include "endpoint/contact.h"
+
+enum {
+	DEVICES_FURTHER_MAX = 7,
+	DEVICES_TERM_MAX = 4095,
+	DEVICE_ID_SIZE = 9,
+	DEVICE_CODE_SIZE = 128,
+};
+
+// The public keys of the further devices, in the order in which they were added.
+struct device_list {
+	uint8_t count;
+	uint8_t keys[DEVICES_FURTHER_MAX][ENDPOINT_KEY_SIZE];
+};
+
+// What one device stores. Zeros: it is the only one.
+struct devices {
+	uint32_t term;             // how often another device has become the first
+	struct device_list others; // on the first device
+	bool is_further;
+	uint8_t seed[ENDPOINT_KEY_SIZE]; // of a further device's queue, prekeys and waking
+};
+
+static inline bool devices_are_several(const struct devices *devices)
+{
+	return devices->is_further || devices->others.count > 0;
+}
+
+// Returns the key's place, or list->count.
+unsigned device_list_find(const struct device_list *list, const uint8_t key[ENDPOINT_KEY_SIZE]);
+// Adds a key unless the list has it. Returns false if the list is full.
+bool device_list_add(struct device_list *list, const uint8_t key[ENDPOINT_KEY_SIZE]);
+void device_list_remove(struct device_list *list, const uint8_t key[ENDPOINT_KEY_SIZE]);
+// Returns a hash of the list, which is 0 only for an empty one.
+uint32_t device_list_digest(const struct device_list *list);
+
+void device_key(const uint8_t seed[ENDPOINT_KEY_SIZE], uint8_t out[ENDPOINT_KEY_SIZE]);
+// Writes the hex digits by which users name a further device, and returns them.
+const char *device_id(const uint8_t key[ENDPOINT_KEY_SIZE], char text[DEVICE_ID_SIZE]);
+
+struct device_code {
+	uint8_t identity[ENDPOINT_KEY_SIZE]; // signs the device's prekeys until it has joined
+	uint8_t key[ENDPOINT_KEY_SIZE];
+};
+
+// owner: the identity key that the device asks to join.
+void device_code_format(const struct device_code *code, const uint8_t owner[ENDPOINT_KEY_SIZE],
+	char text[DEVICE_CODE_SIZE]);
+// Returns NULL, or what is wrong with the text. Skips spaces, line breaks and a BOM.
+const char *device_code_parse(
+	const char *text, const uint8_t owner[ENDPOINT_KEY_SIZE], struct device_code *out);

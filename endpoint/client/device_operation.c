@@ -1,0 +1,491 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// br_devices. Each action is a chain of steps, with one round of letters between two steps.
+#include "endpoint/account/grant.h"
+#include "endpoint/client/mail_file.h"
+#include "endpoint/client/mail_round.h"
+#include "endpoint/client/mail_words.h"
+#include "endpoint/client/private.h"
+#include "endpoint/contact/app.h"
+
+#include <sodium.h>
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+
+#define FIRST "first"
+
+enum { TIMEOUT_S = 10, JOIN_S = 600, WAIT_S = 10, PAUSE_MS = 1000 };
+
+struct job;
+// Returns the operation's result, or BR_RUNNING if it has begun a stage.
+typedef int step_fn(struct job *j);
+
+struct job {
+	struct operation op;
+	struct mail_round round;
+	struct mailing_result result; // of the last round
+	step_fn *next;
+
+	// ---- this device, read before each step ----
+	struct device_code self;
+	struct device_list list; // as the first device has published it
+	uint32_t term;           // the highest known one
+	bool is_joining, is_further;
+	bool is_displaced; // it was the first device, and another one is now
+
+	struct device_code code; // of the device that is added or removed
+	bool was_listed;
+	struct grant grant;
+	unsigned parts_sent;
+	uint8_t part[GRANT_PART_MAX];
+	uint64_t until_ms; // for joining
+};
+
+// ---- state ----
+
+// Reads this device's state. asks_again: the next round reads the first device's list anew.
+static int look(struct job *j, bool asks_again)
+{
+	struct mail_file file = {.op = &j->op};
+	struct identity identity;
+
+	if (operation_identity(&j->op, &identity) != BR_OK)
+		return BR_ERROR;
+	identity_contact(&identity, &j->op.self);
+	j->is_joining = identity.is_joining;
+	j->is_further = identity.devices.is_further;
+	j->term = identity.devices.term;
+	j->list = identity.devices.others;
+	memcpy(j->self.identity, j->op.self.identity_key, ENDPOINT_KEY_SIZE);
+	device_key(j->is_further ? identity.devices.seed : identity.delivery_seed, j->self.key);
+	identity_wipe(&identity);
+	if (mail_file_open(&file) != 0)
+		return BR_ERROR;
+	const struct mail_person card = mail_person_of(&j->op.self);
+	struct mail_roster *roster = mail_find_roster(&file.state, &card);
+	j->is_displaced = !j->is_further && roster != NULL && roster->term > j->term;
+	if (roster != NULL && roster->term > j->term)
+		j->term = roster->term;
+	if (roster != NULL && j->is_further) {
+		j->list = roster->devices;
+		roster->checked = asks_again ? 0 : roster->checked;
+		file.state.changed |= asks_again;
+	}
+	return mail_file_close(&file) == 0 ? BR_OK : BR_ERROR;
+}
+
+static int change(struct job *j, void (*how)(struct identity *identity, const void *job))
+{
+	struct identity identity = {.storage = j->op.storage};
+	char error[IDENTITY_ERROR_SIZE];
+	const int result = identity_change(&identity, how, j, error);
+
+	identity_wipe(&identity);
+	return result == 0 ? BR_OK : operation_fail(&j->op, BR_ERROR, "%s", error);
+}
+
+static bool is_listed(const struct job *j, const uint8_t *key)
+{
+	return device_list_find(&j->list, key) < j->list.count;
+}
+
+// key NULL: the first device. Returns BR_OK.
+static int report(struct job *j, const char *result, const uint8_t *key, const char *code)
+{
+	const bool is_this =
+		key != NULL ? memcmp(key, j->self.key, ENDPOINT_KEY_SIZE) == 0 : !j->is_further;
+	char id[DEVICE_ID_SIZE];
+
+	operation_emit(&j->op,
+		(struct br_event){.type = BR_DEVICE,
+			.fields = json_pack("{s:s,s:s,s:s,s:b,s:s*}", "event", "device", "result",
+				result, "device", key != NULL ? device_id(key, id) : FIRST,
+				"current", is_this, "device_code", code)});
+	return BR_OK;
+}
+
+// ---- rounds ----
+
+static int on_round(struct operation *op, const struct mailing_result *result)
+{
+	((struct job *)op)->result = *result;
+	return BR_OK;
+}
+
+static unsigned patience_ms(const struct job *j)
+{
+	const unsigned timeout_s = j->op.settings.timeout_s;
+
+	return 1000 * (timeout_s > 0 ? timeout_s : TIMEOUT_S);
+}
+
+static bool begin_round(struct job *j, step_fn *next)
+{
+	j->next = next;
+	j->round = (struct mail_round){.op = &j->op, .done = on_round};
+	return mail_round_begin(&j->round);
+}
+
+// Leaves prekeys, and with them the list, at our relays.
+static int publish(struct job *j, step_fn *next)
+{
+	if (begin_round(j, next))
+		mailing_publish(j->round.mailing, patience_ms(j));
+	return BR_RUNNING;
+}
+
+static int fetch(struct job *j, uint8_t wait_s, step_fn *next)
+{
+	if (begin_round(j, next)) {
+		mailing_wait(j->round.mailing, wait_s);
+		mailing_fetch(j->round.mailing, patience_ms(j));
+	}
+	return BR_RUNNING;
+}
+
+static int fail_round(struct job *j, const char *what)
+{
+	return operation_fail(&j->op, j->result.code != BR_OK ? j->result.code : BR_ERROR, "%s: %s",
+		what, j->result.text);
+}
+
+static int end_publishing(struct job *j)
+{
+	return j->result.code == BR_OK ? BR_OK
+				       : fail_round(j, "the change is stored, but a relay learns "
+						       "it only with the next fetch");
+}
+
+// ---- list ----
+
+static int list_end(struct job *j)
+{
+	if (j->is_displaced)
+		return operation_fail(&j->op, BR_ERROR, MAIL_WORDS_DISPLACED);
+	if (!j->result.served)
+		(void)fail_round(j, "the list may be outdated");
+	report(j, "listed", NULL, NULL);
+	for (unsigned i = 0; i < j->list.count; i++)
+		report(j, "listed", j->list.keys[i], NULL);
+	return BR_OK;
+}
+
+static int list_begin(struct job *j)
+{
+	return publish(j, list_end);
+}
+
+// ---- join ----
+
+static step_fn join_wait;
+
+static int join_end(struct job *j)
+{
+	report(j, "joined", j->self.key, NULL);
+	return j->result.served ? BR_OK : end_publishing(j);
+}
+
+static int join_poll(struct job *j)
+{
+	if (uv_now(j->op.loop) >= j->until_ms)
+		return operation_fail(&j->op, BR_PEER,
+			"the first device has not added this one in time: join again, the code "
+			"stays the same");
+	return fetch(j, WAIT_S, join_wait);
+}
+
+static void on_paused(uv_timer_t *timer)
+{
+	operation_resume(timer->data, BR_OK);
+}
+
+static int join_wait(struct job *j)
+{
+	if (!j->is_joining)
+		return publish(j, join_end);
+	if (j->result.code == BR_ERROR) // a notice has the reason
+		return BR_ERROR;
+	j->next = join_poll;
+	uv_timer_start(&j->op.timer, on_paused, PAUSE_MS, 0); // a busy relay does not wait
+	return BR_RUNNING;
+}
+
+static int join_show_code(struct job *j)
+{
+	char code[DEVICE_CODE_SIZE];
+
+	if (!j->result.served)
+		return fail_round(j, "this device cannot join");
+	if (is_listed(j, j->self.key))
+		return join_end(j);
+	device_code_format(&j->self, j->op.contact.identity_key, code);
+	report(j, "code", j->self.key, code);
+	j->until_ms = uv_now(j->op.loop) + JOIN_S * UINT64_C(1000);
+	return j->is_joining ? join_poll(j) : BR_OK; // a removed device has the identity already
+}
+
+static void become_further(struct identity *identity, const void *job)
+{
+	identity->devices =
+		(struct devices){.term = ((const struct job *)job)->term, .is_further = true};
+	randombytes_buf(identity->devices.seed, sizeof(identity->devices.seed));
+}
+
+static int join_as_first(struct job *j)
+{
+	if (!j->is_displaced)
+		return operation_fail(&j->op, BR_INVALID,
+			"this is the identity's first device: join on the new one");
+	return change(j, become_further) == BR_OK ? publish(j, join_show_code) : BR_ERROR;
+}
+
+static int join_begin(struct job *j)
+{
+	return publish(j, j->is_joining || j->is_further ? join_show_code : join_as_first);
+}
+
+static int join_prepare(struct job *j, const char *card)
+{
+	struct operation *op = &j->op;
+	char error[CONTACTS_ERROR_SIZE];
+
+	if (contacts_card(card, &op->contact, error) != 0)
+		return operation_fail(op, BR_INVALID, "%s", error);
+	if (op->settings.app != 0 && op->settings.app != app_tag(op->contact.peer.namespace_id))
+		return operation_fail(op, BR_INVALID, APP_OTHER);
+	const int result = identity_begin_joining(op->storage, &op->contact, error);
+	if (result != 0)
+		return operation_fail(op, result == -EEXIST ? BR_INVALID : BR_ERROR, "%s", error);
+	op->joins = true;
+	j->next = join_begin;
+	return BR_OK;
+}
+
+// ---- add ----
+
+static void list_device(struct identity *identity, const void *job)
+{
+	(void)device_list_add(&identity->devices.others, ((const struct job *)job)->code.key);
+}
+
+static void unlist_device(struct identity *identity, const void *job)
+{
+	device_list_remove(&identity->devices.others, ((const struct job *)job)->code.key);
+}
+
+static int add_fail(struct job *j)
+{
+	if (!j->was_listed && !j->result.unsure && change(j, unlist_device) != BR_OK)
+		return BR_ERROR;
+	if (j->result.trouble == MAIL_NO_KEYS || j->result.trouble == MAIL_BAD_KEYS)
+		return operation_fail(&j->op, BR_PEER,
+			"no device waits with this code: join again on the new device, and use the "
+			"code "
+			"that it shows");
+	return fail_round(j, "the device was not added");
+}
+
+// Sends the next part of the grant.
+static int add_send(struct job *j)
+{
+	struct operation *op = &j->op;
+	uint8_t id[MAIL_ID_SIZE];
+	// A device that has joined signs its prekeys with our identity key.
+	const bool has_joined = j->was_listed && j->result.trouble == MAIL_BAD_KEYS;
+
+	if (!has_joined && (j->parts_sent == 0 ? !j->result.served : j->result.kept_until == 0))
+		return add_fail(j);
+	const size_t size = grant_part(&j->grant, j->parts_sent++, j->part);
+	if (size == 0 || has_joined)
+		return report(j, "added", j->code.key, NULL);
+	struct endpoint_contact to = op->self;
+	memcpy(to.identity_key, j->code.identity, ENDPOINT_KEY_SIZE);
+	memcpy(to.peer.delivery_key, j->code.key, ENDPOINT_KEY_SIZE);
+	randombytes_buf(id, sizeof(id));
+	if (begin_round(j, add_send))
+		mailing_leave_text(j->round.mailing, id, &to, 'd', (const char *)j->part, size,
+			patience_ms(j));
+	return BR_RUNNING;
+}
+
+static int demand_first(struct job *j)
+{
+	if (j->is_displaced)
+		return operation_fail(&j->op, BR_ERROR, MAIL_WORDS_DISPLACED);
+	return !j->is_further
+		       ? BR_OK
+		       : operation_fail(&j->op, BR_INVALID,
+				 "only the first device adds and removes others: do it there. If "
+				 "that one is lost, run relaycall devices remove first");
+}
+
+static int make_grant(struct job *j)
+{
+	char error[RECORD_ERROR_SIZE];
+	struct identity identity;
+
+	if (operation_identity(&j->op, &identity) != BR_OK)
+		return BR_ERROR;
+	const int result = grant_make(&j->grant, &identity, error);
+	identity_wipe(&identity);
+	return result == 0 ? BR_OK : operation_fail(&j->op, BR_ERROR, "%s", error);
+}
+
+// Lists the device before it gets the identity, so that a repeated command finishes the work.
+static int add_begin(struct job *j)
+{
+	int code = demand_first(j);
+
+	j->was_listed = is_listed(j, j->code.key);
+	if (code == BR_OK && !device_list_add(&j->list, j->code.key))
+		code = operation_fail(&j->op, BR_INVALID,
+			"the identity has 8 devices, which is the limit: remove one first");
+	if (code == BR_OK && memcmp(j->code.identity, j->self.identity, ENDPOINT_KEY_SIZE) != 0)
+		code = make_grant(j);
+	if (code == BR_OK)
+		code = change(j, list_device);
+	return code == BR_OK ? publish(j, add_send) : code;
+}
+
+static int add_prepare(struct job *j, const char *code)
+{
+	const char *wrong = device_code_parse(code, j->self.identity, &j->code);
+
+	j->next = add_begin;
+	return wrong == NULL ? BR_OK : operation_fail(&j->op, BR_INVALID, "%s", wrong);
+}
+
+// ---- remove ----
+
+static int remove_end(struct job *j)
+{
+	const int code = demand_first(j);
+
+	if (code != BR_OK)
+		return code;
+	if (j->was_listed)
+		report(j, "removed", j->code.key, NULL);
+	else
+		report(j, "promoted", NULL, NULL);
+	return end_publishing(j);
+}
+
+static int remove_begin(struct job *j)
+{
+	return change(j, unlist_device) == BR_OK ? publish(j, remove_end) : BR_ERROR;
+}
+
+static void become_first(struct identity *identity, const void *job)
+{
+	const struct job *j = job;
+
+	identity->devices = (struct devices){
+		.term = j->term < DEVICES_TERM_MAX ? j->term + 1 : j->term, .others = j->list};
+	device_list_remove(&identity->devices.others, j->self.key);
+}
+
+static int promote(struct job *j)
+{
+	if (!j->is_displaced && (!j->result.served || j->result.failed))
+		return fail_round(j, "the first device was not removed");
+	return change(j, become_first) == BR_OK ? publish(j, remove_end) : BR_ERROR;
+}
+
+// Empties this device's own queue, which it will not read again.
+static int promote_begin(struct job *j)
+{
+	if (!j->is_further && !j->is_displaced)
+		return operation_fail(&j->op, BR_INVALID,
+			"this is the first device: remove it on the device that is to take its "
+			"place");
+	return fetch(j, 0, promote);
+}
+
+static int remove_prepare(struct job *j, const char *text)
+{
+	char word[DEVICE_ID_SIZE + 1] = "", id[DEVICE_ID_SIZE];
+	static const char spaces[] = " \t\r\n";
+
+	text += strspn(text, spaces);
+	snprintf(word, sizeof(word), "%.*s", (int)strcspn(text, spaces), text);
+	if (strcasecmp(word, FIRST) == 0) {
+		j->next = promote_begin;
+		return BR_OK;
+	}
+	const int code = demand_first(j);
+	if (code != BR_OK)
+		return code;
+	for (unsigned i = 0; i < j->list.count; i++) {
+		if (strcasecmp(word, device_id(j->list.keys[i], id)) != 0)
+			continue;
+		memcpy(j->code.key, j->list.keys[i], ENDPOINT_KEY_SIZE);
+		j->was_listed = true;
+		j->next = remove_begin;
+		return BR_OK;
+	}
+	return operation_fail(
+		&j->op, BR_INVALID, "no device has this id: relaycall devices lists them");
+}
+
+// ---- the operation ----
+
+static void start(struct operation *op)
+{
+	operation_resume(op, look((struct job *)op, true));
+}
+
+static void resume(struct operation *op)
+{
+	struct job *j = (struct job *)op;
+	int code = op->stopped ? BR_STOPPED : op->code;
+
+	if (code == BR_OK)
+		code = look(j, false);
+	if (code == BR_OK)
+		code = j->next(j);
+	if (code != BR_RUNNING)
+		operation_finish(op, code);
+}
+
+static void destroy(struct operation *op)
+{
+	grant_free(&((struct job *)op)->grant);
+}
+
+static int prepare(struct job *j, const char *action, const char *argument)
+{
+	const bool joins = strcmp(action, "join") == 0, adds = strcmp(action, "add") == 0;
+
+	if (argument == NULL ? strcmp(action, "list") != 0
+			     : !joins && !adds && strcmp(action, "remove") != 0)
+		return operation_fail(&j->op, BR_INVALID,
+			"the action is not valid: use list, join CARD, add CODE or remove ID");
+	if (!joins && record_is_missing(j->op.storage, "identity"))
+		return operation_fail(&j->op, BR_INVALID,
+			"this device has no identity yet: run relaycall devices join with your "
+			"card");
+	j->op.lane = 'd';
+	j->next = list_begin;
+	int code = joins ? join_prepare(j, argument) : look(j, false);
+	if (code == BR_OK)
+		code = operation_prepare_receiving(&j->op);
+	if (code != BR_OK || joins || argument == NULL)
+		return code;
+	return adds ? add_prepare(j, argument) : remove_prepare(j, argument);
+}
+
+int br_devices(struct br *br, const char *action, const char *argument, br_id *id)
+{
+	static const struct operation_kind kind = {
+		.size = sizeof(struct job), .start = start, .resume = resume, .destroy = destroy};
+	struct job *j = operation_create(br, &kind, id);
+
+	if (j == NULL)
+		return BR_ERROR;
+	return operation_submit(&j->op,
+		action != NULL ? prepare(j, action, argument)
+			       : client_refuse_null(br, "the action"),
+		id);
+}

@@ -1,0 +1,236 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Gives each device of a contact its own letter, and keeps the lists of devices.
+//
+// The outbox treats a further device as a person with the contact's identity key and the device's
+// key. So receipts, requests and sending again work for each device as they do for the first.
+#include "endpoint/mail/private.h"
+
+#include <sodium.h>
+
+#include <string.h>
+
+// A contact chooses the keys in its letters, and each one costs us a request.
+enum { VISITED_MAX = 2 * DEVICES_FURTHER_MAX };
+
+// ---- lists ----
+
+struct mail_roster *mail_find_roster(const struct mail_state *state, const struct mail_person *card)
+{
+	for (uint32_t i = 0; i < state->roster_count; i++)
+		if (mail_same_person(&state->rosters[i].card, card))
+			return &state->rosters[i];
+	return NULL;
+}
+
+const struct device_list *mail_devices_of(
+	const struct mail_state *state, const struct mail_person *card)
+{
+	static const struct device_list none;
+	const struct mail_roster *roster = mail_find_roster(state, card);
+
+	return roster != NULL ? &roster->devices : &none;
+}
+
+const struct mail_person *mail_card_of(
+	const struct mail_state *state, const struct mail_person *device)
+{
+	for (uint32_t i = 0; i < state->roster_count; i++) {
+		const struct mail_roster *roster = &state->rosters[i];
+		if (memcmp(roster->card.identity, device->identity, MAIL_KEY_SIZE) == 0 &&
+			device_list_find(&roster->devices, device->delivery) <
+				roster->devices.count)
+			return &roster->card;
+	}
+	return NULL;
+}
+
+struct mail_roster *mail_note_roster(struct mail *m, struct mail_state *state,
+	const struct mail_person *card, const struct bundle *bundle)
+{
+	struct mail_roster *roster = mail_find_roster(state, card);
+
+	if (roster == NULL)
+		roster = mail_add_roster(state);
+	if (roster == NULL) {
+		mail_fail(m, MAIL_NO_MEMORY);
+		return NULL;
+	}
+	roster->card = *card;
+	roster->checked = m->now;
+	state->changed = true;
+	if (bundle == NULL)
+		return roster;
+	roster->devices.count = 0;
+	for (unsigned i = 0; i < bundle->device_count; i++)
+		(void)device_list_add(&roster->devices, bundle->devices[i]);
+	device_list_remove(&roster->devices, card->delivery);
+	return roster;
+}
+
+// ---- copies ----
+
+void mail_reader_seed(const uint8_t *seed, const uint8_t *device, uint8_t out[static MAIL_KEY_SIZE])
+{
+	struct blake3 hash;
+
+	blake3_begin_keyed(&hash, seed);
+	blake3_add(&hash, device, MAIL_KEY_SIZE);
+	blake3_finish(&hash, out, MAIL_KEY_SIZE);
+	blake3_wipe(&hash);
+}
+
+static void add_copy(struct mail_state *state, const struct mail_sent *sent, const uint8_t *device)
+{
+	struct mail_sent *copy = mail_add_sent(state);
+	struct services_file file;
+
+	if (copy == NULL)
+		return;
+	*copy = (struct mail_sent){.to = sent->to,
+		.kind = sent->kind,
+		.state = MAIL_STORED,
+		.time = sent->time,
+		.expiry = sent->expiry,
+		.is_unlisted = true};
+	memcpy(copy->to.delivery, device, MAIL_KEY_SIZE);
+	memcpy(copy->id, sent->id, MAIL_ID_SIZE);
+	memcpy(copy->letter, sent->id, MAIL_ID_SIZE);
+	memcpy(copy->relay_key, sent->relay_key, MAIL_KEY_SIZE);
+	// The relay keeps a chunk until each of its readers is done.
+	if (mail_sent_keep_copy(copy, sent->copy, sent->copy_size) && sent->kind == 'f' &&
+		services_file_parse(sent->copy, sent->copy_size, &file) == 0)
+		mail_reader_seed(
+			file.reader_seed, device, copy->copy + (file.reader_seed - sent->copy));
+}
+
+void mail_fan_out(struct mail_state *state, const struct mail_sent *sent)
+{
+	const uint32_t at = mail_find_outgoing(state, sent->letter);
+	const struct device_list *devices = mail_devices_of(state, &sent->to);
+
+	if (at == state->outgoing_count || !state->outgoings[at].fans_out || sent->copy == NULL)
+		return;
+	struct mail_sent original = *sent; // its table may move
+	state->outgoings[at].fans_out = false;
+	for (unsigned i = 0; i < devices->count; i++)
+		add_copy(state, &original, devices->keys[i]);
+	sodium_memzero(&original, sizeof(original));
+}
+
+// ---- the devices of a visit, in the order of their keys ----
+
+struct search {
+	const struct mail_person *card, *after;
+	struct mail_person best;
+	bool found;
+};
+
+static void consider(struct search *s, const struct mail_person *device)
+{
+	if (memcmp(device->identity, s->card->identity, MAIL_KEY_SIZE) != 0 ||
+		mail_same_person(device, s->card) ||
+		(s->after != NULL && memcmp(device, s->after, sizeof(*device)) <= 0) ||
+		(s->found && memcmp(device, &s->best, sizeof(*device)) >= 0))
+		return;
+	s->best = *device;
+	s->found = true;
+}
+
+// Finds the next further device for which something waits. A device that has written to us gets its
+// receipt before we know the list.
+static bool search(struct mail_state *state, struct search *s, uint32_t now)
+{
+	const struct device_list *devices = mail_devices_of(state, s->card);
+	struct mail_person device = *s->card;
+
+	for (unsigned i = 0; i < devices->count; i++) {
+		memcpy(device.delivery, devices->keys[i], MAIL_KEY_SIZE);
+		if (mail_outbox_waits(state, &device, now))
+			consider(s, &device);
+	}
+	for (uint32_t i = 0; i < state->owed_count; i++)
+		if (mail_is_due(state->oweds[i].next, now))
+			consider(s, &state->oweds[i].to);
+	for (uint32_t i = 0; i < state->outgoing_count; i++)
+		if (state->outgoings[i].page == MAIL_NO_PAGE)
+			consider(s, &state->outgoings[i].to);
+	return s->found;
+}
+
+bool mail_waits(struct mail_state *state, const struct mail_person *to, uint32_t now)
+{
+	return mail_outbox_waits(state, to, now) ||
+	       search(state, &(struct search){.card = to}, now);
+}
+
+bool mail_is_at_device(const struct mail *m)
+{
+	return !mail_same_person(&m->person, &m->card);
+}
+
+static int devices_next(struct mail *m, struct mail_state *state, struct mail_request *request)
+{
+	struct search s = {.card = &m->card, .after = mail_is_at_device(m) ? &m->person : NULL};
+
+	(void)request;
+	if (mail_is_posting(m) || m->devices_visited == VISITED_MAX || !search(state, &s, m->now))
+		return MAIL_NOTHING;
+	m->person = s.best;
+	m->devices_visited++;
+	m->skips_device = false;
+	return MAIL_AGAIN;
+}
+
+const struct mail_work mail_work_devices = {.next = devices_next};
+
+// ---- our own devices ----
+
+void mail_set_devices(struct mail *m, const struct devices *devices)
+{
+	m->term = devices->is_further ? 0 : devices->term;
+	m->others = devices->others;
+	if (!devices->is_further)
+		return;
+	blinding_secret_expand(&m->delivery, devices->seed);
+	blinding_secret_public(m->self.delivery, &m->delivery);
+	m->is_further = true;
+}
+
+// Reads the first device's bundle on a further device. The daily look buys no credit.
+static int roster_next(struct mail *m, struct mail_state *state, struct mail_request *request)
+{
+	const struct mail_roster *roster = mail_find_roster(state, &m->own_card);
+
+	if (!m->is_further ||
+		(roster != NULL && roster->checked != 0 &&
+			!(m->credit.is_held && mail_clock_beyond(m, roster->checked, MAIL_DAY))))
+		return MAIL_NOTHING;
+	return mail_ask_bundle(m, m->namespace_id, &m->own_card, request);
+}
+
+static void roster_answer(struct mail *m, struct mail_state *state, unsigned status,
+	const uint8_t *body, size_t size, bool whole)
+{
+	struct mail_taken taken;
+
+	if (status == 0 || !whole)
+		return;
+	const bool opens = status == 200 &&
+			   mail_open_bundle(m, m->namespace_id, &m->own_card, body, size, &taken);
+	struct mail_roster *roster =
+		mail_note_roster(m, state, &m->own_card, opens ? &taken.bundle : NULL);
+	if (roster == NULL)
+		return;
+	enum mail_standing standing = MAIL_FIRST_AWAY;
+	if (opens) {
+		roster->term = taken.version >> MAIL_TERM_SHIFT;
+		if (device_list_find(&roster->devices, m->self.delivery) == roster->devices.count)
+			standing = MAIL_UNLISTED;
+		else if (!mail_clock_beyond(m, taken.bundle.time, MAIL_FIRST_AWAY_DAYS * MAIL_DAY))
+			return;
+	}
+	if (m->calls.standing != NULL)
+		m->calls.standing(m->calls.context, standing);
+}
+
+const struct mail_work mail_work_roster = {.next = roster_next, .answer = roster_answer};

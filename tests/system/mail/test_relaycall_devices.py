@@ -1,0 +1,225 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: BSD-3-Clause
+# light
+# limit: 300
+"""Several devices of one identity keep the promises of docs/devices.md.
+
+  a: alice -- own relay == mesh == far relay -- b: Bob's desk, phone and tablet, and the push provider
+"""
+import json
+import os
+import pathlib
+import re
+import sys
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+import lab
+import mesh_lab
+import pairs
+import people
+from lab import check, expect
+from people import QUIET, Run, waits
+from push_provider import Device, Provider
+
+pairs.enter("a=none b=none", relays=3, front_lines="enabled = yes", services_lines="enabled = yes", quiet=1)
+if lab.coturn():
+    lab.skip("relay-services is not coturn's")
+OWN, FAR, _ = RELAYS = [pairs.relay(number) for number in (1, 2, 3)]
+with lab.namespace("b"):
+    PROVIDER = Provider(people.folder("push"), pairs.host("b").address4)
+FAR.configure("[services]", PROVIDER.lines + "[services]")
+for one in RELAYS:
+    mesh_lab.join(one, *[f"seed = {mesh_lab.key(OWN)} {OWN.address4}"] * (one is not OWN))
+lab.wait_for(lambda: all(mesh_lab.told(one, "mesh")["records"] == 2 for one in RELAYS), 30, "the mesh")
+lab.wait_for(lambda: "accepted" in FAR.ctl("push").stdout, 10, "relay-services")
+lab.AFTER_CHECK.append(people.close_all)
+ALL, IDS = ("desk", "phone", "tablet"), {}
+
+
+def rows(who, *arguments):
+    """Returns the JSON lines of a run. A notice fails the test."""
+    said = Run(who, "--json", *arguments).ends(0)
+    assert "relaycall:" not in said, said
+    return [json.loads(line) for line in said.splitlines()]
+
+
+def person(who, host, relay):
+    people.HOSTS[who] = host
+    card = rows(who, "id", "--relay", relay.address4, "--relay-key", mesh_lab.key(relay))[0]["contact"]
+    rows(who, "mail")
+    return card
+
+
+def texts(who):
+    return [row["text"] for row in rows(who, "mail") if "text" in row]
+
+
+def ask_to_join(who):
+    people.HOSTS[who] = "b"
+    run = Run(who, "devices", "join", BOB).says("blindrelay-device:")
+    IDS[who], code = re.search(r"device (\w{8});.*(blindrelay-device:\S+)", run.said(), re.S).groups()
+    return run, code
+
+
+def join(who, first="desk"):
+    run, code = ask_to_join(who)
+    Run(first, "devices", "add", code).ends(0, IDS[who])
+    run.ends(0)
+
+
+def tell(text, *reached):
+    rows("alice", "send", "bob", "--text", text)
+    for who in reached:
+        expect(who, texts(who), [text])
+
+
+BOB = person("desk", "b", FAR)
+CARDS = {who: person(who, "a", OWN) for who in ("alice", "hider", "filer", "pest")}
+for name, its_card in CARDS.items():
+    rows(name, "contacts", "add", "bob", BOB)
+    rows("desk", "contacts", "add", name, its_card)
+rows("desk", "contacts", "block", "pest")
+rows("hider", "contacts", "privacy", "bob", "hidden")
+
+
+@check("a device joins beside a running listener, and each transport then gives way to letters")
+def _():
+    desk = waits("desk", "listen", "--dir", people.folder("desk"))
+    Run("hider", "--json", "send", "bob", "--text", "a thread for boxes").ends(0, '"result":"sent"')
+    join("phone")
+    expect("card", rows("phone", "id")[0]["contact"], BOB)
+    expect("contacts", rows("phone", "contacts"), rows("desk", "contacts"))
+    phone = waits("phone", "listen", "--dir", people.folder("phone"))
+    large = people.file("large", 1_200_000)
+    sends = [Run("pest", "send", "bob", "--later", "--text", "blocked"), Run("alice", "send", "bob", "--text", "not live"),
+             Run("hider", "send", "bob", "--text", "not boxed"), Run("filer", "send", "bob", large)]
+    for send in sends:
+        send.ends(0, "left for bob", seconds=90)
+    rows("alice", "send", "bob", "--now", "--text", "first alone")
+    for who, run in ("desk", desk), ("phone", phone):
+        said = run.says("not live").says("not boxed").says("large").said()
+        expect(said, [said.count(text) for text in ("not live", "not boxed", "first alone", "blocked", "relaycall:")],
+               [1, 1, who == "desk", 0, 0])
+        run.close()
+        expect("left over", rows(who, "mail", "--dir", people.place(who)), [])
+        expect("files", os.listdir(people.place(who)), ["large"])
+        assert (people.place(who) / "large").read_bytes() == large.read_bytes()
+
+
+@check("joining goes on after an interruption, and no card or foreign code gets the identity")
+def _():
+    run, code = ask_to_join("tablet")
+    run.interrupt().ends(130)
+    Run("tablet", "id").ends(1, "has not finished joining")
+    Run("desk", "devices", "add", CARDS["alice"]).ends(2, "no device code")
+    Run("desk", "devices", "add", code[:-3]).ends(2, "incomplete")
+    Run("alice", "devices", "add", code).ends(2, "another card")
+    Run("phone", "devices", "add", code).ends(2, "only the first device")
+    Run("alice", "devices", "join", BOB).ends(2, "another identity")
+    Run("desk", "devices", "join", BOB).ends(2, "first device")
+    with open(people.place("desk.id.contacts"), "a") as book:
+        book.write("# a book of several letters\n" * 1500)
+    rows("desk", "devices", "add", f"\ufeff {code[:50]}\r\n{code[50:]} ")
+    tell("meanwhile", "desk", "phone")
+    Run("tablet", "devices", "join", BOB).ends(0, "has joined")
+    rows("desk", "devices", "add", code)
+    rows("alice", "mail")
+    expect("tablet", texts("tablet"), ["meanwhile"])
+    expect("book", people.place("tablet.id.contacts").read_text(), people.place("desk.id.contacts").read_text())
+    expect("list", [(row["device"], row["current"]) for row in rows("tablet", "devices")],
+           [("first", False), (IDS["phone"], False), (IDS["tablet"], True)])
+    expect("the grant is no message", rows("desk", "sent"), [])
+    assert b"identity-seed" not in people.place("desk.id.letters").read_bytes()
+
+
+@check("one receipt is enough, a device that has lost its keys gets the text again, and the last receipt wipes it")
+def _():
+    before = len(rows("alice", "sent"))
+    tell("a secret", "tablet")
+    rows("alice", "mail")
+    expect("outbox", [row["state"] for row in rows("alice", "sent")[before:]], ["received"])
+    for who in "desk", "phone":
+        people.place(f"{who}.id.letters").unlink()
+        Run(who, "mail").ends(0, "asked to send it again")
+    rows("alice", "mail")
+    expect("texts", [texts(who).count("a secret") for who in ALL], [1, 1, 0])
+    assert b"a secret" in people.place("alice.id.letters").read_bytes()
+    rows("alice", "mail")
+    assert b"a secret" not in people.place("alice.id.letters").read_bytes()
+
+
+@check("a further device writes as the identity and gets its receipt")
+def _():
+    rows("tablet", "send", "filer", "--text", "from the sofa")
+    expect("sender", [row["name"] for row in rows("filer", "mail")], ["bob"])
+    rows("tablet", "mail")
+    expect("outbox", [row["state"] for row in rows("tablet", "sent")], ["received"])
+
+
+@check("the relay keeps one copy of a file until the last device has it")
+def _():
+    def chunks():
+        return {path for path in pathlib.Path(lab.LAB_DIR).rglob("blobs/*/*") if path.is_file()}
+
+    file, before = people.file("small", 30000), chunks()
+    rows("alice", "send", "bob", file)
+    for who in ALL:
+        expect("chunks", len(chunks() - before), 1)
+        rows(who, "mail", "--dir", people.folder(who + "-files"))
+        assert (people.place(who + "-files") / "small").read_bytes() == file.read_bytes()
+    lab.wait_for(lambda: not chunks() - before, 10, "the chunk's end")
+
+
+@check("a call rings on all devices, also on one that it has to wake")
+def _():
+    def subscribe():
+        device = Device(PROVIDER, "web", calls=True)
+        people.place("subscription").write_text(json.dumps(device.subscription))
+        rows("tablet", "wake", "on", people.place("subscription"))
+        rows("tablet", "wake", "push", device.next().payload)
+        return device
+
+    for who, awake in ("alice", ("desk", "phone")), ("filer", ()):  # the second caller has not seen the tablet listed
+        device = subscribe()
+        others = [waits(one, "answer", "--silent", *QUIET, terminal=True) for one in awake]
+        caller = Run(who, "call", "bob", *QUIET, "--duration", "1")
+        for other in others:
+            other.says(who)
+        expect("urgency", device.next().headers["urgency"], "high")
+        Run("tablet", "answer", "--auto", "--once", *QUIET).ends(0, who)
+        caller.ends(0)
+        for other in others:
+            other.says("another device", seconds=30).close()
+
+
+@check("a removed device gets nothing and is told so, until it is added again")
+def _():
+    Run("desk", "devices", "remove", f" {IDS['tablet'].upper()}\r").ends(0, "keeps your identity")
+    tell("two", "desk", "phone")
+    expect("tablet", texts("tablet"), [])
+    Run("tablet", "devices").ends(0, "does not list this one")
+    join("tablet")
+    tell("three", *ALL)
+
+
+@check("another device takes the first place, and the earlier one does not take it back")
+def _():
+    tell("before", "desk", "tablet")
+    Run("phone", "devices", "remove", "first").ends(0, "before")
+    rows("alice", "send", "bob", "--text", "after")
+    Run("desk", "mail").ends(1, "another device has become the first")
+    expect("texts", [texts("phone"), texts("tablet")], [["after"]] * 2)
+    join("desk", first="phone")
+    tell("all again", *ALL)
+
+
+@check("with one device left, messages go live again")
+def _():
+    for who in "desk", "tablet":
+        rows("phone", "devices", "remove", IDS[who])
+    tell("the last letter", "phone")
+    waits("phone", "listen")
+    expect("result", rows("alice", "send", "bob", "--text", "live")[-1]["result"], "sent")
+
+
+lab.run_checks()
