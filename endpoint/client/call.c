@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // br_call: calls a contact, until one of both hangs up. With cover traffic it stays, and offers the
 // user one call after the other.
+#include "endpoint/phone/forking.h"
 #include "endpoint/phone/hiding.h"
 #include "endpoint/phone/phone_gate.h"
 #include "endpoint/phone/ringing.h"
@@ -11,6 +12,7 @@
 #include "endpoint/client/crossing.h"
 #include "endpoint/client/far_probe.h"
 #include "endpoint/client/gate_words.h"
+#include "endpoint/client/mail_file.h"
 #include "endpoint/client/hiding.h"
 #include "endpoint/client/presence.h"
 #include "endpoint/client/registration.h"
@@ -42,6 +44,7 @@ struct outgoing {
 	uv_timer_t look;
 	int shown;       // to `answer`, that we call; -1: not
 	uint64_t theirs; // the contact's call to us, which rings here; 0: none
+	bool took_theirs;
 	struct crossing crossing;
 	struct call_wake wake;
 };
@@ -112,6 +115,7 @@ static void take_theirs(struct outgoing *o)
 	call_wake_stop(&o->wake);
 	phone_hangup(o->calling.phone, o->call, phone_driver_now());
 	o->call = o->theirs;
+	o->took_theirs = true;
 	o->theirs = 0;
 	if (phone_answer(o->calling.phone, o->call, phone_driver_now()) != 0)
 		finish(o, call_words_end(PHONE_END_CANCELLED));
@@ -252,10 +256,27 @@ static struct call_end blame(
 		why == PHONE_END_RELAY ? end.word : "relay_silent", text, BR_UNREACHABLE};
 }
 
+static void report_ringing(struct outgoing *o)
+{
+	struct conversation *c = &o->conversation;
+
+	if (c->record.ringing_ms != 0) // since the call was forked
+		return;
+	c->record.ringing_ms = phone_driver_now().monotonic_ms;
+	call_event(&o->op, &c->record, BR_CALL, "ringing", NULL, "it rings");
+}
+
 static void ended(struct outgoing *o, enum phone_end why)
 {
 	char text[OPERATION_TEXT_SIZE];
 
+	if (why == PHONE_END_TAKEN && !o->took_theirs &&
+		phone_call_forked(o->calling.phone, &o->contact, &o->call, phone_driver_now()) ==
+			0) {
+		report_ringing(o);
+		call_wake_devices(&o->wake);
+		return;
+	}
 	if (why == PHONE_END_UNREACHABLE && o->theirs == 0 &&
 		phone_callee_was_absent(o->calling.phone) && call_wake_absent(&o->wake))
 		return;
@@ -303,8 +324,7 @@ static void on_event(struct calling *calling, const struct phone_event *event)
 		return;
 	switch (event->type) {
 	case PHONE_RINGING:
-		c->record.ringing_ms = phone_driver_now().monotonic_ms;
-		call_event(&o->op, &c->record, BR_CALL, "ringing", NULL, "it rings");
+		report_ringing(o);
 		break;
 	case PHONE_ANSWERED:
 		conversation_start(c, o->call);
@@ -382,7 +402,9 @@ static int dial(struct outgoing *o)
 	begin_waiting(o);
 	snprintf(text, sizeof(text), "calling %s", o->name);
 	call_event(&o->op, &c->record, BR_CALL, "calling", NULL, text);
-	if (!is_covered(o) && !o->op.settings.cover_call) // reading the state would delay a slot
+	// A `listen` of the first device keeps the contact registered, while all that can ring may
+	// sleep.
+	if (!is_covered(o) && !o->op.settings.cover_call && mail_file_has_devices(&o->op))
 		call_wake_devices(&o->wake);
 	return BR_OK;
 }

@@ -2,8 +2,6 @@
 // See call_wake.h.
 #include "endpoint/client/call_wake.h"
 
-#include "endpoint/client/mail_file.h"
-
 enum { ASK_MS = 3000, ASK_HIDDEN_MS = 8000, DIAL_MS = 1000, WAIT_S = 30 };
 
 void call_wake_begin(struct call_wake *wake, struct operation *op,
@@ -72,7 +70,8 @@ static bool ask(struct call_wake *wake)
 
 void call_wake_devices(struct call_wake *wake)
 {
-	wake->is_early = mail_file_has_devices(wake->op) && ask(wake);
+	if (wake->mailing == NULL && wake->until_ms == 0)
+		wake->is_early = ask(wake);
 }
 
 bool call_wake_absent(struct call_wake *wake)

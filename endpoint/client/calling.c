@@ -7,6 +7,7 @@
 #include "endpoint/phone/phone_contact.h"
 #include "endpoint/phone/phone_streams.h"
 #include "endpoint/phone/phone_quality.h"
+#include "endpoint/phone/forking.h"
 #include "endpoint/phone/token_limit.h"
 #include "endpoint/client/purse.h"
 #include "endpoint/client/way_words.h"
@@ -181,6 +182,13 @@ void calling_note_place(struct calling *calling, const uint8_t identity_key[ENDP
 		operation_warn(calling->op, "%s", error);
 }
 
+static bool has_devices(void *context)
+{
+	const struct calling *c = context;
+
+	return identity_has_devices(c->op->storage);
+}
+
 static int begin(struct calling *c, struct phone_config *config)
 {
 	const int result = phone_driver_create(&c->driver, c->op->loop, config, on_event, c);
@@ -193,6 +201,9 @@ static int begin(struct calling *c, struct phone_config *config)
 		return operation_fail(
 			c->op, BR_ERROR, "cannot make a timer: free some memory or descriptors");
 	}
+	// The packets of a forked call show when it is answered.
+	if (!c->sends_files && !c->op->settings.cover_call && (c->op->flags & BR_COVER) == 0)
+		phone_allow_forking(c->phone, has_devices);
 	phone_limit_tokens(c->phone, purse_take_at);
 	gate_attach(
 		c->op, c->phone, contacts_find_identity(&c->contacts, c->op->contact.identity_key));

@@ -16,8 +16,8 @@ void leg_open(struct talk *talk, unsigned number)
 {
 	struct phone *phone = talk->phone;
 	struct leg *leg = &talk->legs[number];
-	uint8_t offer[PHONE_OFFER_SIZE] = {
-		talk->quiet ? PHONE_OFFER_QUIET : PHONE_OFFER_KIND, PHONE_OFFER_VERSION};
+	uint8_t offer[PHONE_OFFER_SIZE] = {talk->quiet ? PHONE_OFFER_QUIET : PHONE_OFFER_KIND,
+		talk->forked ? PHONE_OFFER_FORKED : PHONE_OFFER_VERSION};
 
 	memcpy(offer + 2, talk->call_id, sizeof(talk->call_id));
 	offer[2 + PHONE_CALL_ID_SIZE] = (uint8_t)number;
@@ -38,9 +38,11 @@ void leg_open(struct talk *talk, unsigned number)
 void leg_accept(struct talk *talk, unsigned number)
 {
 	struct leg *leg = &talk->legs[number];
+	const uint8_t answer = PHONE_ACCEPT_DEVICES;
+	const size_t size = talk->fork_at != ENDPOINT_NEVER ? sizeof(answer) : 0;
 
 	endpoint_call_bare(leg->relay->core, leg->call);
-	if (endpoint_accept(leg->relay->core, leg->call, NULL, 0, talk->phone->now) == 0)
+	if (endpoint_accept(leg->relay->core, leg->call, &answer, size, talk->phone->now) == 0)
 		leg->state = LEG_OPENING;
 	else
 		leg->state = LEG_NONE;
@@ -98,7 +100,8 @@ static enum phone_end reason(const struct talk *talk)
 		case ENDPOINT_END_DECLINED:
 			if (!talk->caller)
 				return PHONE_END_CANCELLED;
-			return talk->state == TALK_RINGING ? PHONE_END_DECLINED : PHONE_END_REFUSED;
+			return talk->state == TALK_RINGING || talk->forked ? PHONE_END_DECLINED
+									   : PHONE_END_REFUSED;
 		case ENDPOINT_END_BY_PEER: // it had taken the call
 			if (!talk->caller)
 				return PHONE_END_CANCELLED;
@@ -112,6 +115,9 @@ static enum phone_end reason(const struct talk *talk)
 			return PHONE_END_NOT_PEER;
 		case ENDPOINT_END_TAKEN:
 			return PHONE_END_TAKEN;
+		case ENDPOINT_END_NO_ANSWER:
+			why = talk->forked ? PHONE_END_NO_ANSWER : why;
+			break;
 		case ENDPOINT_END_REFUSED:
 		case ENDPOINT_END_DRAINING:
 			why = PHONE_END_RELAY;
@@ -129,7 +135,8 @@ static bool was_lost(const struct talk *talk, const struct leg *leg, enum endpoi
 	if (why == ENDPOINT_END_BY_PEER || why == ENDPOINT_END_DECLINED ||
 		why == ENDPOINT_END_PEER_SILENT)
 		return false;
-	return talk->caller ? leg->state == LEG_OPEN || leg->failures > 0 : talk->rang;
+	return talk->caller ? leg->state == LEG_OPEN || leg->failures > 0
+			    : talk->rang && !talk->forked;
 }
 
 static void ended(struct talk *talk, unsigned number, const struct endpoint_event *event)
@@ -164,8 +171,9 @@ static void ended(struct talk *talk, unsigned number, const struct endpoint_even
 			rest(talk, leg);
 		return;
 	}
-	if (!legs_any(talk, LEG_OPENING) && !legs_any(talk, LEG_OPEN) &&
-		!legs_any(talk, LEG_INVITED) && !setup_waits(talk))
+	const bool declined = talk->forked && !talk->has_session && why == ENDPOINT_END_DECLINED;
+	if (declined || (!legs_any(talk, LEG_OPENING) && !legs_any(talk, LEG_OPEN) &&
+				!legs_any(talk, LEG_INVITED) && !setup_waits(talk)))
 		talk_end(talk, reason(talk));
 }
 
@@ -187,6 +195,7 @@ void leg_event(struct talk *talk, unsigned number, const struct endpoint_event *
 	switch (event->type) {
 	case ENDPOINT_OPENED:
 		opened(talk, number);
+		forking_accepted(talk, event);
 		break;
 	case ENDPOINT_DATA:
 		media_from_leg(talk, number, event->data, event->size);

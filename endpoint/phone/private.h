@@ -7,6 +7,7 @@
 //     talk.c         the table of calls, their states and end
 //     setup.c        until there is a session, with setup_caller.c and setup_callee.c
 //     rivals.c       two devices of the callee that take a call at once
+//     forking.c      a call that rings on all of them
 //     payload.c      what handshakes carry
 //     handshake_fragment.c  handshake messages in datagrams
 //     leg.c          the relays' legs of a call
@@ -60,7 +61,9 @@ enum {
 	PHONE_OFFER_KIND = 'V',
 	PHONE_OFFER_QUIET = 'D', // for streams alone
 	PHONE_OFFER_VERSION = 1,
-	PHONE_OFFER_SIZE = 19, // kind, version, call id, leg
+	PHONE_OFFER_FORKED = 2,     // in the place of the version
+	PHONE_ACCEPT_DEVICES = 'D', // the acceptance of a leg that asks the caller to fork
+	PHONE_OFFER_SIZE = 19,      // kind, version, call id, leg
 	PHONE_CALL_ID_SIZE = FRAGMENT_ID_SIZE,
 	PHONE_DIRECT = 2, // first number of a direct path
 	PHONE_RING_MS = 60 * 1000,
@@ -291,11 +294,15 @@ struct talk {
 	unsigned leg_count; // caller: relays of the contact
 	struct setup *setup;
 	struct rivals *rivals; // caller, for some seconds after the answer; else NULL
-	uint64_t give_up_at;   // this state lasts no longer
-	uint64_t waiting_at;   // caller: when the callee is told that we still wait
-	uint8_t farewell;      // enum farewell, for the word HANGUP
-	uint64_t spare_at;     // caller: when our other relay is asked as well
-	uint64_t itself_at;    // caller: when the callee's relays are asked as well
+	// ---- forking.h ----
+	bool forked;
+	uint64_t
+		fork_at; // callee: it rings no sooner; caller: it stops the other devices once more
+	uint64_t give_up_at; // this state lasts no longer
+	uint64_t waiting_at; // caller: when the callee is told that we still wait
+	uint8_t farewell;    // enum farewell, for the word HANGUP
+	uint64_t spare_at;   // caller: when our other relay is asked as well
+	uint64_t itself_at;  // caller: when the callee's relays are asked as well
 	struct phone_call_info info;
 
 	bool has_session;
@@ -350,6 +357,7 @@ struct phone {
 	struct blinding_secret signing;     // for these alone
 	bool takes_no_voice, takes_streams; // of others
 	bool takes_crossing;                // ringing.h
+	bool (*has_devices)(void *context); // forking.h; NULL: it is off
 	bool rings_for_caller;              // the user has set no ring_timeout_ms
 	struct phone_output output;
 	struct phone_slots_config slots; // zeros: slots are not enabled
@@ -460,6 +468,21 @@ void setup_wipe(struct talk *talk);
 bool setup_waits(const struct talk *talk);
 // Callee: a leg is open, so the user may be told.
 void setup_ring(struct talk *talk);
+// Makes the session of an incoming call, and accepts its legs. Returns false if it has declined
+// them.
+bool setup_accept(struct talk *talk);
+
+// ---- forking.c ----
+
+// Delays the ringing if our identity has several devices. Legs then ask the caller to fork.
+void forking_hold(struct talk *talk);
+// Takes the acceptance of a leg, and ends the call if it is to be forked.
+void forking_accepted(struct talk *talk, const struct endpoint_event *event);
+// Ends the ringing of a forked call at the devices that have not accepted it.
+void forking_stop_others(struct talk *talk);
+// Handles that message. Returns false for any other one.
+bool forking_hear_stop(struct phone *phone, const struct endpoint_event *event);
+void forking_tick(struct talk *talk);
 
 // ---- rivals.c ----
 

@@ -103,7 +103,7 @@ static void dispatch(struct known_relay *relay, const struct endpoint_event *eve
 		if (!event->message.sealed && event->size > 0 &&
 			event->data[0] == FRAGMENT_FIRST_BYTE)
 			setup_fragment(relay, NULL, 0, event->data, event->size);
-		else
+		else if (!forking_hear_stop(phone, event))
 			tell(relay, PHONE_OTHER, event);
 		return;
 	case ENDPOINT_INVITE:

@@ -63,11 +63,28 @@ static void both(struct talk *talk)
 	}
 	if (phone->gated && !phone->gate.allows_direct(phone->gate.context, talk->identity_key))
 		talk->relay_only = true;
-	if (direct_begin(talk) != 0 || !make_answer(talk)) {
-		refuse(talk);
+	(void)core_recent_seen(&phone->recent, talk->offer_id);
+	if (!talk->forked) {
+		forking_hold(talk);
+		(void)setup_accept(talk);
 		return;
 	}
-	(void)core_recent_seen(&phone->recent, talk->offer_id);
+	// The invitations end when the caller stops repeating them.
+	talk->give_up_at = phone->rings_for_caller
+				   ? ENDPOINT_NEVER
+				   : phone->now.monotonic_ms + phone->config.ring_timeout_ms;
+	talk->state = TALK_INCOMING;
+	setup_ring(talk);
+}
+
+bool setup_accept(struct talk *talk)
+{
+	struct phone *phone = talk->phone;
+
+	if (direct_begin(talk) != 0 || !make_answer(talk)) {
+		refuse(talk);
+		return false;
+	}
 	inside_count(phone, PHONE_COUNTER_handshakes);
 	talk->has_session = true;
 	talk->give_up_at = phone->now.monotonic_ms + phone->config.ring_timeout_ms;
@@ -82,11 +99,18 @@ static void both(struct talk *talk)
 	direct_remote(talk, &talk->setup->remote);
 	direct_tick(talk);
 	setup_send_answer(talk);
+	return true;
 }
 
 void setup_ring(struct talk *talk)
 {
-	if (talk->caller || talk->state != TALK_INCOMING || talk->rang)
+	if (talk->caller || talk->state != TALK_INCOMING || talk->fork_at != ENDPOINT_NEVER)
+		return;
+	if (talk->forked && talk->has_session) { // the user has answered, and we have got the leg
+		words_say(talk, WORD_ANSWER, NULL, 0);
+		talk_answered(talk);
+	}
+	if (talk->rang)
 		return;
 	talk->rang = true;
 	inside_tell(talk->phone, &(struct phone_event){
@@ -157,7 +181,8 @@ void setup_invite(struct known_relay *relay, const struct endpoint_event *event)
 	struct phone *phone = relay->phone;
 	const uint8_t *offer = event->data, *call_id = offer + 2;
 
-	if (event->size != PHONE_OFFER_SIZE || offer[1] != PHONE_OFFER_VERSION ||
+	if (event->size != PHONE_OFFER_SIZE ||
+		(offer[1] != PHONE_OFFER_VERSION && offer[1] != PHONE_OFFER_FORKED) ||
 		offer[2 + PHONE_CALL_ID_SIZE] >= PHONE_LEGS) {
 		inside_count(phone, PHONE_COUNTER_ignored_handshake);
 		endpoint_decline(relay->core, event->call, phone->now);
@@ -173,6 +198,8 @@ void setup_invite(struct known_relay *relay, const struct endpoint_event *event)
 	}
 	talk->peer = *event->invite.caller;
 	talk->quiet = offer[0] == PHONE_OFFER_QUIET;
+	if (talk->state == TALK_HALF)
+		talk->forked = offer[1] == PHONE_OFFER_FORKED && phone->has_devices != NULL;
 	struct leg *leg = &talk->legs[number];
 	if (leg->state == LEG_OPEN || leg->state == LEG_OPENING || leg->state == LEG_INVITED) {
 		// The caller has lost it: the relay was restarted, and we do not know yet.
@@ -188,7 +215,7 @@ void setup_invite(struct known_relay *relay, const struct endpoint_event *event)
 	};
 	if (talk->state == TALK_HALF)
 		both(talk);
-	else
+	else if (talk->has_session)
 		leg_accept(talk, number);
 }
 

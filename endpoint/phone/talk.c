@@ -2,6 +2,7 @@
 // The table of calls: making, answering, ending. What is over for the user stays for a moment,
 // until the peer has confirmed that it knows.
 #include "endpoint/phone/private.h"
+#include "endpoint/phone/forking.h"
 #include "endpoint/phone/phone_streams.h"
 #include "endpoint/phone/ringing.h"
 #include "endpoint/quic/streams.h"
@@ -38,7 +39,7 @@ struct talk *talk_make(struct phone *phone, bool caller, int *error)
 	talk->state = caller ? TALK_CALLING : TALK_HALF;
 	talk->setup->due = ENDPOINT_NEVER;
 	talk->rekey_at = talk->second_base_at = talk->search_at = ENDPOINT_NEVER;
-	talk->spare_at = talk->itself_at = ENDPOINT_NEVER;
+	talk->spare_at = talk->itself_at = talk->fork_at = ENDPOINT_NEVER;
 	talk->relay_only = phone->config.relay_only;
 	talk->waiting_at = caller ? phone->now.monotonic_ms + PHONE_WAITING_MS : ENDPOINT_NEVER;
 	talk->second_base = -1;
@@ -157,6 +158,7 @@ void talk_finish(struct talk *talk, bool tell_peer)
 	rivals_end(talk);
 	talk->give_up_at = talk->phone->now.monotonic_ms + PHONE_LINGER_MS + slots_tail_ms(talk);
 	if (!knows_us) {
+		forking_stop_others(talk);
 		over(talk);
 		return;
 	}
@@ -227,7 +229,7 @@ static void expired(struct talk *talk)
 	if (talk->state == TALK_INCOMING)
 		talk->farewell = FAREWELL_NO_ANSWER;
 	if (talk->state == TALK_CALLING)
-		talk_end(talk, PHONE_END_UNREACHABLE);
+		talk_end(talk, talk->forked ? PHONE_END_NO_ANSWER : PHONE_END_UNREACHABLE);
 	else if (talk->state == TALK_RINGING)
 		talk_end(talk, PHONE_END_NO_ANSWER);
 	else if (talk->state == TALK_INCOMING)
@@ -254,6 +256,7 @@ static void tick(struct talk *talk)
 	if (inside_due(phone, rivals_deadline(talk)))
 		rivals_end(talk);
 	ways_tick(talk);
+	forking_tick(talk);
 	if (inside_due(phone, talk->waiting_at))
 		tell_waiting(talk);
 	for (unsigned i = 0; i < PHONE_LEGS; i++)
@@ -302,6 +305,7 @@ uint64_t talks_deadline(const struct phone *phone)
 		at = inside_earlier(at, talk->spare_at);
 		at = inside_earlier(at, talk->itself_at);
 		at = inside_earlier(at, talk->waiting_at);
+		at = inside_earlier(at, talk->fork_at);
 		at = inside_earlier(at, rivals_deadline(talk));
 		if (talk->agent != NULL)
 			at = inside_earlier(at, agent_deadline(talk->agent));
@@ -323,8 +327,10 @@ void talks_hosts_changed(struct phone *phone)
 
 // ---- the user's wishes ----
 
-static int call_contact(struct phone *phone, const struct phone_contact *contact, bool quiet,
-	uint64_t *call, struct endpoint_time now)
+enum call_kind { CALL_VOICE, CALL_QUIET, CALL_FORKED };
+
+static int call_contact(struct phone *phone, const struct phone_contact *contact,
+	enum call_kind kind, uint64_t *call, struct endpoint_time now)
 {
 	int result;
 
@@ -337,7 +343,8 @@ static int call_contact(struct phone *phone, const struct phone_contact *contact
 		goto out;
 	memcpy(talk->identity_key, contact->identity_key, sizeof(talk->identity_key));
 	talk->peer = contact->peer;
-	talk->quiet = quiet;
+	talk->quiet = kind == CALL_QUIET;
+	talk->forked = kind == CALL_FORKED;
 	phone->callee_absent = false;
 	talk->trust = PHONE_KNOWN;
 	inside_random(phone, talk->call_id, sizeof(talk->call_id));
@@ -368,13 +375,19 @@ out:
 int phone_call(struct phone *phone, const struct phone_contact *contact, uint64_t *call,
 	struct endpoint_time now)
 {
-	return call_contact(phone, contact, false, call, now);
+	return call_contact(phone, contact, CALL_VOICE, call, now);
+}
+
+int phone_call_forked(struct phone *phone, const struct phone_contact *contact, uint64_t *call,
+	struct endpoint_time now)
+{
+	return call_contact(phone, contact, CALL_FORKED, call, now);
 }
 
 int phone_connect(struct phone *phone, const struct phone_contact *contact, uint64_t *call,
 	struct endpoint_time now)
 {
-	return call_contact(phone, contact, true, call, now);
+	return call_contact(phone, contact, CALL_QUIET, call, now);
 }
 
 void talk_answered(struct talk *talk)
@@ -402,6 +415,9 @@ int phone_answer(struct phone *phone, uint64_t call, struct endpoint_time now)
 	struct talk *talk = talk_find(phone, call);
 	if (talk == NULL || talk->state != TALK_INCOMING) {
 		result = -ENOENT;
+	} else if (talk->forked) { // setup_ring goes on when a leg is open
+		if (!talk->has_session && !setup_accept(talk))
+			talk_end(talk, PHONE_END_BROKEN);
 	} else {
 		words_say(talk, WORD_ANSWER, NULL, 0);
 		talk_answered(talk);
@@ -414,6 +430,8 @@ int phone_hangup(struct phone *phone, uint64_t call, struct endpoint_time now)
 {
 	inside_enter(phone, now);
 	struct talk *talk = talk_find(phone, call);
+	if (talk != NULL && talk->farewell == FAREWELL_BUSY && !talk->has_session)
+		(void)setup_accept(talk); // only a session carries the reason
 	if (talk != NULL)
 		talk_finish(talk, true);
 	inside_leave(phone);

@@ -205,7 +205,7 @@ static void ask_itself(struct talk *talk, struct leg *leg)
 	if (!leg->passed_on || leg->why != 0)
 		return;
 	const bool works = leg->relay->registered;
-	if (works && talk->state != TALK_CALLING)
+	if (works && (talk->state != TALK_CALLING || talk->forked))
 		return;
 	report(talk->phone, leg, works ? NULL : &silent);
 	if (!works || !talk->phone->gate.callee_is_recent)
@@ -228,7 +228,8 @@ void ways_tick(struct talk *talk)
 		if (itself && (talk->state == TALK_CALLING || !legs_any(talk, LEG_OPEN)))
 			ask_itself(talk, &talk->legs[i]);
 	}
-	if ((itself && talk->state == TALK_CALLING) ||
+	if ((itself && talk->state == TALK_CALLING &&
+		    !(talk->forked && legs_any(talk, LEG_OPENING))) ||
 		(talk->state == TALK_TALKING &&
 			inside_due(phone, talk->heard_at + phone->gate.patience_ms)))
 		take_deferred(talk);

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Two devices of one identity get a call at the same time, on a virtual clock: the caller ends up
 // talking with exactly one of them, whichever answer and whichever acceptance comes first.
+#include "endpoint/phone/forking.h"
+#include "endpoint/phone/ringing.h"
 #include "tests/unit/fixtures/phone_pair.h"
 
 enum { SEEDS = 48 };
@@ -25,7 +27,7 @@ static bool vary(struct town *town, struct town_packet *packet)
 	return true;
 }
 
-static void call_both(uint64_t seed, bool at_once)
+static void make_town(uint64_t seed, bool at_once)
 {
 	const unsigned relays = 1 + seed % 2;
 
@@ -43,6 +45,11 @@ static void call_both(uint64_t seed, bool at_once)
 	drops_first_answer = seed / 4 % 2;
 	t.look = vary;
 	bob->answers = twin->answers = at_once;
+}
+
+static void call_both(uint64_t seed, bool at_once)
+{
+	make_town(seed, at_once);
 	call(alice, bob);
 	town_run(&t, 5000);
 }
@@ -55,7 +62,7 @@ static bool has_call(const struct town_user *user)
 
 static struct town_user *the_only_one(void)
 {
-	assert_null(town_find(alice, 0, PHONE_ENDED));
+	assert_true(has_call(alice));
 	assert_int_equal(has_call(bob) + has_call(twin), 1);
 	return has_call(bob) ? bob : twin;
 }
@@ -94,11 +101,90 @@ static void one_of_two_that_answer_at_once_talks(void **state)
 	}
 }
 
+// ---- forking ----
+
+static bool has_devices(void *context)
+{
+	(void)context;
+	return true;
+}
+
+static void call_devices(uint64_t seed, bool at_once, bool forks)
+{
+	make_town(seed, at_once);
+	phone_allow_forking(bob->phone, has_devices);
+	phone_allow_forking(twin->phone, has_devices);
+	phone_allow_forking(alice->phone, forks ? has_devices : NULL);
+	call(alice, bob);
+	if (forks) {
+		struct phone_contact contact;
+		town_contact(bob, &contact);
+		assert_non_null(town_wait(&t, alice, 0, PHONE_ENDED, 300));
+		alice->event_count = 0;
+		assert_int_equal(
+			phone_call_forked(alice->phone, &contact, &alice->call, town_time(&t)), 0);
+	}
+	town_run(&t, 5000);
+}
+
+static void assert_ends(struct town_user *user, enum phone_end why, unsigned ms)
+{
+	assert_non_null(town_wait(&t, user, 0, PHONE_ENDED, ms));
+	assert_int_equal(town_find(user, 0, PHONE_ENDED)->event.ended.why, why);
+}
+
+static void both_ring_and_either_can_answer_late(void **state)
+{
+	for (uint64_t seed = 1; seed <= SEEDS / 2; seed++) {
+		call_devices(seed, false, true);
+		town_run(&t, seed % 3 * 25000);
+		assert_true(has_call(bob) && has_call(twin));
+		struct town_user *device = seed % 5 < 2 ? bob : twin;
+		assert_int_equal(phone_answer(device->phone, device->call, town_time(&t)), 0);
+		assert_ends(device == bob ? twin : bob, PHONE_END_TAKEN, 1000);
+		assert_talks(device);
+		end(state);
+	}
+}
+
+static void one_talks_if_both_answer_or_the_caller_cannot_fork(void **state)
+{
+	for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+		call_devices(seed, true, seed % 3 != 0);
+		assert_talks(the_only_one());
+		end(state);
+	}
+}
+
+static void each_end_of_a_forked_call_stops_both(void **state)
+{
+	static const enum phone_end ends[] = {
+		PHONE_END_DECLINED, PHONE_END_BUSY, PHONE_END_NO_ANSWER, PHONE_END_CANCELLED};
+
+	for (uint64_t seed = 0; seed < 8; seed++) {
+		const enum phone_end why = ends[seed / 2];
+		call_devices(seed + 1, false, true);
+		if (why == PHONE_END_DECLINED || why == PHONE_END_BUSY)
+			(why == PHONE_END_BUSY ? phone_busy : phone_hangup)(
+				bob->phone, bob->call, town_time(&t));
+		if (why == PHONE_END_CANCELLED)
+			phone_hangup(alice->phone, alice->call, town_time(&t));
+		else
+			assert_ends(alice, why, why == PHONE_END_NO_ANSWER ? 60000 : 1000);
+		town_run(&t, 500);
+		assert_false(has_call(bob) || has_call(twin));
+		end(state);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(one_rings_and_can_be_answered),
 		cmocka_unit_test(one_of_two_that_answer_at_once_talks),
+		cmocka_unit_test(both_ring_and_either_can_answer_late),
+		cmocka_unit_test(one_talks_if_both_answer_or_the_caller_cannot_fork),
+		cmocka_unit_test(each_end_of_a_forked_call_stops_both),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
