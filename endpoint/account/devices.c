@@ -60,6 +60,12 @@ uint32_t device_list_digest(const struct device_list *list)
 	       hash[3] | 1;
 }
 
+uint32_t devices_digest(const struct devices *devices)
+{
+	return devices->is_further ? UINT32_MAX
+				   : device_list_digest(&devices->others) + devices->term;
+}
+
 void device_key(const uint8_t seed[ENDPOINT_KEY_SIZE], uint8_t out[ENDPOINT_KEY_SIZE])
 {
 	uint8_t secret[crypto_sign_SECRETKEYBYTES];

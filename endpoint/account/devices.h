@@ -20,7 +20,7 @@ struct device_list {
 
 // What one device stores. Zeros: it is the only one.
 struct devices {
-	uint32_t term;             // how often another device has become the first
+	uint32_t term;             // rises when another device becomes the first
 	struct device_list others; // on the first device
 	bool is_further;
 	uint8_t seed[ENDPOINT_KEY_SIZE]; // of a further device's queue, prekeys and waking
@@ -38,6 +38,10 @@ bool device_list_add(struct device_list *list, const uint8_t key[ENDPOINT_KEY_SI
 void device_list_remove(struct device_list *list, const uint8_t key[ENDPOINT_KEY_SIZE]);
 // Returns a hash of the list, which is 0 only for an empty one.
 uint32_t device_list_digest(const struct device_list *list);
+
+// Returns a number that changes with the list, and with this device's place. 0: it was always
+// alone.
+uint32_t devices_digest(const struct devices *devices);
 
 void device_key(const uint8_t seed[ENDPOINT_KEY_SIZE], uint8_t out[ENDPOINT_KEY_SIZE]);
 // Writes the hex digits by which users name a further device, and returns them.

@@ -149,7 +149,8 @@ static int begin_joining(
 	if (result == 0 ? !own->is_joining : !record_is_missing(own->storage, CONTACTS_RECORD)) {
 		snprintf(error, IDENTITY_ERROR_SIZE,
 			"this device has another identity or contacts, which joining would "
-			"replace: choose a new file with --identity");
+			"replace: choose a new file with --identity, or remove them if they are "
+			"unused");
 		return -EEXIST;
 	}
 	if (result != 0 || memcmp(own->joins, card->identity_key, sizeof(key)) != 0) {

@@ -160,16 +160,21 @@ static int end_publishing(struct job *j)
 
 // ---- list ----
 
+static int report_list(struct job *j)
+{
+	report(j, "listed", NULL, NULL);
+	for (unsigned i = 0; i < j->list.count; i++)
+		report(j, "listed", j->list.keys[i], NULL);
+	return BR_OK;
+}
+
 static int list_end(struct job *j)
 {
 	if (j->is_displaced)
 		return operation_fail(&j->op, BR_ERROR, MAIL_WORDS_DISPLACED);
 	if (!j->result.served)
 		(void)fail_round(j, "the list may be outdated");
-	report(j, "listed", NULL, NULL);
-	for (unsigned i = 0; i < j->list.count; i++)
-		report(j, "listed", j->list.keys[i], NULL);
-	return BR_OK;
+	return report_list(j);
 }
 
 static int list_begin(struct job *j)
@@ -258,7 +263,7 @@ static int join_prepare(struct job *j, const char *card)
 	const int result = identity_begin_joining(op->storage, &op->contact, error);
 	if (result != 0)
 		return operation_fail(op, result == -EEXIST ? BR_INVALID : BR_ERROR, "%s", error);
-	op->joins = true;
+	op->joins = op->changes_place = true;
 	j->next = join_begin;
 	return BR_OK;
 }
@@ -297,6 +302,8 @@ static int add_send(struct job *j)
 
 	if (!has_joined && (j->parts_sent == 0 ? !j->result.served : j->result.kept_until == 0))
 		return add_fail(j);
+	if (j->parts_sent == 0)
+		(void)end_publishing(j);
 	const size_t size = grant_part(&j->grant, j->parts_sent++, j->part);
 	if (size == 0 || has_joined)
 		return report(j, "added", j->code.key, NULL);
@@ -365,10 +372,7 @@ static int remove_end(struct job *j)
 
 	if (code != BR_OK)
 		return code;
-	if (j->was_listed)
-		report(j, "removed", j->code.key, NULL);
-	else
-		report(j, "promoted", NULL, NULL);
+	report(j, "removed", j->code.key, NULL);
 	return end_publishing(j);
 }
 
@@ -380,17 +384,38 @@ static int remove_begin(struct job *j)
 static void become_first(struct identity *identity, const void *job)
 {
 	const struct job *j = job;
+	// Two devices that do this at once choose different terms, so one of them wins.
+	const uint32_t term = j->term + 1 + device_list_find(&j->list, j->self.key);
 
 	identity->devices = (struct devices){
-		.term = j->term < DEVICES_TERM_MAX ? j->term + 1 : j->term, .others = j->list};
+		.term = term < DEVICES_TERM_MAX ? term : DEVICES_TERM_MAX, .others = j->list};
 	device_list_remove(&identity->devices.others, j->self.key);
+}
+
+static int promote_end(struct job *j)
+{
+	report(j, "promoted", NULL, NULL);
+	report_list(j); // it may be an old one, if the relay has lost the bundle
+	return end_publishing(j);
+}
+
+// Moves this device's push subscription to the card's addresses.
+static int promote_subscribe(struct job *j)
+{
+	if (j->is_displaced)
+		return demand_first(j);
+	if (record_is_missing(j->op.storage, "waking"))
+		return promote_end(j);
+	if (begin_round(j, promote_end))
+		mailing_subscribe(j->round.mailing, WAKING_SUBSCRIBE, patience_ms(j));
+	return BR_RUNNING;
 }
 
 static int promote(struct job *j)
 {
 	if (!j->is_displaced && (!j->result.served || j->result.failed))
 		return fail_round(j, "the first device was not removed");
-	return change(j, become_first) == BR_OK ? publish(j, remove_end) : BR_ERROR;
+	return change(j, become_first) == BR_OK ? publish(j, promote_subscribe) : BR_ERROR;
 }
 
 // Empties this device's own queue, which it will not read again.
@@ -411,6 +436,7 @@ static int remove_prepare(struct job *j, const char *text)
 	text += strspn(text, spaces);
 	snprintf(word, sizeof(word), "%.*s", (int)strcspn(text, spaces), text);
 	if (strcasecmp(word, FIRST) == 0) {
+		j->op.changes_place = true;
 		j->next = promote_begin;
 		return BR_OK;
 	}

@@ -160,12 +160,14 @@ static void show_standing(void *context, enum mail_standing standing)
 {
 	const struct mail_inbox *inbox = context;
 
-	static_assert(MAIL_FIRST_AWAY_DAYS == 28, "as the message says");
+	static_assert(MAIL_FIRST_AWAY_DAYS == 21, "as the message says");
+	if (inbox->op->changes_place)
+		return;
 	if (standing == MAIL_FIRST_AWAY)
-		operation_warn(inbox->op, "the first device's prekeys are missing or four weeks "
+		operation_warn(inbox->op, "the first device's prekeys are missing or three weeks "
 					  "old, and contacts cannot write without them: let it "
 					  "fetch letters, or run relaycall devices remove first");
-	else if (!inbox->op->joins)
+	else
 		operation_warn(inbox->op,
 			"the first device does not list this one, so it gets no new "
 			"messages: run relaycall devices join with your card");

@@ -64,6 +64,7 @@ bool mailing_begin_core(struct mailing *g)
 		&calls);
 	if (g->mail != NULL)
 		mail_set_devices(g->mail, &identity.devices);
+	g->devices = devices_digest(&identity.devices);
 	identity_wipe(&identity);
 	if (g->mail == NULL)
 		return false;
@@ -77,6 +78,20 @@ bool mailing_begin_core(struct mailing *g)
 		mail_post_file(g->mail, g->name, g->size, g->identity);
 	mail_post_id(g->mail, g->result.id);
 	return true;
+}
+
+bool mailing_drop_outdated_core(struct mailing *g)
+{
+	char error[IDENTITY_ERROR_SIZE];
+	struct identity identity;
+	const bool is_outdated = mailing_visit(g)->place != MAIL_CONTACT &&
+				 identity_read(&identity, g->op->storage, error) == 0 &&
+				 devices_digest(&identity.devices) != g->devices;
+
+	identity_wipe(&identity);
+	if (is_outdated)
+		end_core(g);
+	return is_outdated;
 }
 
 // Settles what this relay has done with the message. A refused one may go to the next relay.

@@ -12,6 +12,7 @@
 #include <time.h>
 
 enum {
+	AGAIN_MS = 1,      // libuv repeats a timer of 0 ms without reading sockets or signals
 	LEAST_MS = 1000,   // for a visit, after earlier ones have used up the time-out
 	DOUBTED_MS = 4000, // for a relay that the mesh has found silent
 };
@@ -194,8 +195,11 @@ static enum mail_step ask_core(struct mailing *g, struct mail_request *request)
 		return MAIL_NOTHING;
 	if (g->forward != NULL)
 		mail_limit_piece(g->mail, mail_forward_piece(g->forward));
+	// This stands under the lock, so that no old list is published after a newer one.
 	const enum mail_step step =
-		mail_next(g->mail, &g->file.state, (uint32_t)time(NULL), request);
+		mailing_drop_outdated_core(g)
+			? MAIL_AGAIN
+			: mail_next(g->mail, &g->file.state, (uint32_t)time(NULL), request);
 	return mail_file_close(&g->file) == 0 ? step : MAIL_NOTHING;
 }
 
@@ -208,7 +212,7 @@ static bool go_on_forwarding(struct mailing *g)
 	if (step == MAIL_ASK)
 		mail_yield_send(&g->yield, &request);
 	else if (step == MAIL_AGAIN)
-		uv_timer_start(&g->timer, on_again, 0, 0);
+		uv_timer_start(&g->timer, on_again, AGAIN_MS, 0);
 	else if (step == MAIL_FAILED)
 		fail_forward(g, failure);
 	return step != MAIL_NOTHING;
@@ -220,13 +224,16 @@ static void go_on(struct mailing *g)
 	if (g->forward != NULL && go_on_forwarding(g))
 		return;
 	const enum mail_step step = ask_core(g, &request);
-	if (step == MAIL_ASK && g->forward != NULL) {
+	if (g->mail == NULL) {
+		visit_close(g);
+		visit_begin(g);
+	} else if (step == MAIL_ASK && g->forward != NULL) {
 		mail_forward_post(g->forward, &request, uv_now(g->loop));
 		(void)go_on_forwarding(g);
 	} else if (step == MAIL_ASK) {
 		mail_yield_send(&g->yield, &request);
 	} else if (step == MAIL_AGAIN) {
-		uv_timer_start(&g->timer, on_again, 0, 0);
+		uv_timer_start(&g->timer, on_again, AGAIN_MS, 0);
 	} else if (step == MAIL_NOTHING) {
 		give_up_unwritten(g);
 	} else {

@@ -77,6 +77,7 @@ struct operation {
 	int code;
 	bool partial;              // one relay has failed, and the other has served the fetch
 	bool joins;                // it may use the temporary identity of a device that joins
+	bool changes_place;        // among the devices, so it needs no advice to do that
 	bool is_further;           // this device is not the identity's first
 	bool stopped;              // by br_end
 	uv_timer_t timer;          // for the stage

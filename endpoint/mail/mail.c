@@ -241,7 +241,6 @@ void mail_visit(struct mail *m, const uint8_t node[static SERVICES_NODE_SIZE],
 		person = mail_person_of(to);
 	}
 	if (!is_same_visit(m, relay_key, works[place], &person)) {
-		m->checks_devices = true;
 		m->open = false;
 		m->deleted = 0;
 		mail_hash_begin(&m->hash);

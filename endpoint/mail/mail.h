@@ -55,7 +55,7 @@ enum mail_trouble {
 	MAIL_DISPLACED, // we were the identity's first device, and another one is now
 };
 
-enum { MAIL_FIRST_AWAY_DAYS = 28 };
+enum { MAIL_FIRST_AWAY_DAYS = 21 };
 
 // Why a further device gets no letters, or soon will not.
 enum mail_standing {

@@ -44,8 +44,16 @@ const struct mail_person *mail_card_of(
 	return NULL;
 }
 
+// Returns true for an older list than the noted one, as a relay serves that has missed a change.
+static bool is_outdated(
+	const struct mail *m, const struct mail_roster *roster, const struct mail_taken *taken)
+{
+	return taken->bundle.time < roster->dated && roster->dated <= m->now + MAIL_DAY &&
+	       taken->version >> MAIL_TERM_SHIFT <= roster->term;
+}
+
 struct mail_roster *mail_note_roster(struct mail *m, struct mail_state *state,
-	const struct mail_person *card, const struct bundle *bundle)
+	const struct mail_person *card, const struct mail_taken *taken)
 {
 	struct mail_roster *roster = mail_find_roster(state, card);
 
@@ -58,8 +66,11 @@ struct mail_roster *mail_note_roster(struct mail *m, struct mail_state *state,
 	roster->card = *card;
 	roster->checked = m->now;
 	state->changed = true;
-	if (bundle == NULL)
+	if (taken == NULL || is_outdated(m, roster, taken))
 		return roster;
+	const struct bundle *bundle = &taken->bundle;
+	roster->dated = bundle->time;
+	roster->term = taken->version >> MAIL_TERM_SHIFT;
 	roster->devices.count = 0;
 	for (unsigned i = 0; i < bundle->device_count; i++)
 		(void)device_list_add(&roster->devices, bundle->devices[i]);
@@ -188,6 +199,7 @@ const struct mail_work mail_work_devices = {.next = devices_next};
 void mail_set_devices(struct mail *m, const struct devices *devices)
 {
 	m->term = devices->is_further ? 0 : devices->term;
+	m->devices_digest = devices_digest(devices);
 	m->others = devices->others;
 	if (!devices->is_further)
 		return;
@@ -218,12 +230,11 @@ static void roster_answer(struct mail *m, struct mail_state *state, unsigned sta
 	const bool opens = status == 200 &&
 			   mail_open_bundle(m, m->namespace_id, &m->own_card, body, size, &taken);
 	struct mail_roster *roster =
-		mail_note_roster(m, state, &m->own_card, opens ? &taken.bundle : NULL);
+		mail_note_roster(m, state, &m->own_card, opens ? &taken : NULL);
 	if (roster == NULL)
 		return;
 	enum mail_standing standing = MAIL_FIRST_AWAY;
 	if (opens) {
-		roster->term = taken.version >> MAIL_TERM_SHIFT;
 		if (device_list_find(&roster->devices, m->self.delivery) == roster->devices.count)
 			standing = MAIL_UNLISTED;
 		else if (!mail_clock_beyond(m, taken.bundle.time, MAIL_FIRST_AWAY_DAYS * MAIL_DAY))

@@ -32,12 +32,6 @@ static uint32_t month_now(const struct mail *m)
 	return services_month(mail_epoch(m));
 }
 
-// Returns a number that changes with our list of devices, and with our place among them.
-static uint32_t devices_digest(const struct mail *m)
-{
-	return m->is_further ? UINT32_MAX : device_list_digest(&m->others) + m->term;
-}
-
 // ---- proofs ----
 
 // The key of the month's address; its owner wipes the secret.
@@ -144,7 +138,7 @@ static bool make_bundle(struct mail *m, struct mail_state *state, const struct b
 	bundle.device_count = m->others.count;
 	static_assert(sizeof(bundle.devices) == sizeof(m->others.keys), "one limit");
 	memcpy(bundle.devices, m->others.keys, sizeof(bundle.devices));
-	pile->devices = devices_digest(m);
+	pile->devices = m->devices_digest;
 	replace_secrets(m, state, pile->prekey);
 	bundle.prekey_id = make_secret(m, state, MAIL_PREKEY, number, 0, bundle.prekey, NULL);
 	pile->prekey = bundle.prekey_id;
@@ -179,6 +173,8 @@ static int upload(
 
 	if (!m->credit.is_held)
 		return MAIL_ASK_FOR_CREDIT;
+	if (pile == NULL ? m->devices_digest != 0 : pile->devices != m->devices_digest)
+		mail_pull_reset(m, state); // our queue may be another one
 	if (pile == NULL)
 		pile = mail_add_pile(state);
 	if (pile == NULL)
@@ -240,20 +236,6 @@ static int ask_left(struct mail *m, uint32_t number, struct mail_request *reques
 
 // ---- the work ----
 
-// Marks bundles with another list for a new upload. It runs only when a visit begins, because later
-// another program may have published a newer list than ours.
-static void check_devices(struct mail *m, struct mail_state *state)
-{
-	m->checks_devices = false;
-	for (uint32_t i = 0; i < 2; i++) {
-		struct mail_pile *pile = find_pile(m, state, month_now(m) + i);
-		if (pile == NULL || pile->devices == devices_digest(m))
-			continue;
-		pile->time = 0;
-		mail_pull_reset(m, state); // our queue may be another one
-	}
-}
-
 // Returns true if another device has become the first. We leave its prekeys and its queue alone.
 static bool is_displaced(const struct mail *m, const struct mail_state *state)
 {
@@ -265,7 +247,7 @@ static bool is_displaced(const struct mail *m, const struct mail_state *state)
 // Notes a later term in the version that the relay holds. Returns false if there is none.
 static bool note_term(struct mail *m, struct mail_state *state, uint32_t version)
 {
-	if (m->is_further || devices_digest(m) == 0 || version >> MAIL_TERM_SHIFT <= m->term)
+	if (m->is_further || m->devices_digest == 0 || version >> MAIL_TERM_SHIFT <= m->term)
 		return false;
 	struct mail_roster *roster = mail_note_roster(m, state, &m->own_card, NULL);
 	if (roster != NULL)
@@ -279,12 +261,11 @@ static int prekeys_next(struct mail *m, struct mail_state *state, struct mail_re
 
 	if (is_displaced(m, state))
 		return mail_fail(m, MAIL_DISPLACED);
-	if (m->checks_devices)
-		check_devices(m, state);
 	for (uint32_t i = 0; i < 2 && m->prekeys_trouble == MAIL_NO_TROUBLE; i++) {
 		const uint32_t month = month_now(m) + i;
 		const struct mail_pile *pile = find_pile(m, state, month);
-		if (pile == NULL || pile->time == 0 || mail_clock_beyond(m, pile->time, RENEWED) ||
+		if (pile == NULL || pile->time == 0 || pile->devices != m->devices_digest ||
+			mail_clock_beyond(m, pile->time, RENEWED) ||
 			mail_find_secret(state, MAIL_PREKEY, pile->prekey) == NULL)
 			return upload(m, state, month, request);
 		if (i == 0 && (checks || mail_clock_beyond(m, pile->checked, MAIL_DAY)))
@@ -303,6 +284,10 @@ static void look_elsewhere(const struct mail *m, const struct mail_pile *pile, u
 // Marks the keys of both months for a new upload, after the relay or we have lost data.
 static void renew_all(struct mail *m, struct mail_state *state)
 {
+	struct mail_roster *roster = mail_find_roster(state, &m->own_card);
+
+	if (roster != NULL) // the first device's prekeys may be gone, too
+		roster->checked = 0;
 	mail_pull_reset(m, state);
 	mail_outbox_store_lost(m, state);
 	for (uint32_t i = 0; i < 2; i++) {

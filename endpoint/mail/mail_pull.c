@@ -136,6 +136,7 @@ static int pull_next(struct mail *m, struct mail_state *state, struct mail_reque
 	if (pull.count <= SERVICES_WAIT_COUNT && m->to_epoch == mail_epoch(m))
 		pull.wait = left_s < m->wait_s ? (uint8_t)left_s : m->wait_s;
 	m->wait_s = 0;
+	m->has_waited = pull.wait > 0;
 	const size_t size = services_pull_build(m->body, MAIL_BODY_MAX, &pull);
 	sign(m, size, pull.count);
 	return mail_ask(request, "POST", path, m, size);
@@ -165,6 +166,11 @@ static void pull_answer(struct mail *m, struct mail_state *state, unsigned statu
 		if (m->unreadable > 0 && m->calls.unreadable != NULL)
 			m->calls.unreadable(m->calls.context, m->unreadable);
 		m->unreadable = 0;
+		return;
+	}
+	// Another device may have become the first meanwhile, and these letters would be its own.
+	if (m->has_waited && m->others.count > 0) {
+		m->checks_prekeys = true;
 		return;
 	}
 	qsort(pulled.letters, pulled.count, sizeof(pulled.letters[0]), compare);

@@ -258,6 +258,7 @@ static void roster_fields(struct native_fields *f, struct mail_roster *r)
 {
 	person_fields(f, &r->card);
 	field_u32(f, &r->checked);
+	field_u32(f, &r->dated);
 	field_u32(f, &r->term);
 	field_u8(f, &r->devices.count);
 	if (fields_require(

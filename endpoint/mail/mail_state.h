@@ -169,7 +169,8 @@ struct mail_cursor {
 struct mail_roster {
 	struct mail_person card;
 	uint32_t checked; // when the bundle was read; 0: it is to be read
-	uint32_t term;    // of our own first device
+	uint32_t dated;   // the time that it states
+	uint32_t term;    // of the first device
 	struct device_list devices;
 };
 

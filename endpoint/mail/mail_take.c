@@ -92,8 +92,7 @@ enum mail_trouble mail_take_bundle(struct mail *m, struct mail_state *state, con
 	m->knows_devices = true;
 	if (bundle->device_count == 0 && mail_find_roster(state, &m->card) == NULL)
 		return MAIL_NO_TROUBLE;
-	return mail_note_roster(m, state, &m->card, bundle) != NULL ? MAIL_NO_TROUBLE
-								    : MAIL_NO_MEMORY;
+	return mail_note_roster(m, state, &m->card, out) != NULL ? MAIL_NO_TROUBLE : MAIL_NO_MEMORY;
 }
 
 // ---- the list of devices before an upload, whose chunks name their readers ----

@@ -39,7 +39,7 @@ struct mail {
 	struct blinding_secret delivery;
 	struct mail_person own_card;
 	bool is_further;
-	uint32_t term;
+	uint32_t term, devices_digest;
 	struct device_list others; // that our bundle lists
 
 	// ---- of the visit ----
@@ -82,7 +82,6 @@ struct mail {
 
 	// ---- prekeys ----
 	bool asks_left;
-	bool checks_devices; // this visit has yet to compare the published list with ours
 	enum mail_trouble prekeys_trouble; // reported when letters and files have come
 	bool checks_prekeys;               // this visit has yet to ask whether the relay holds them
 	uint32_t month;                    // that the last request was about
@@ -90,7 +89,7 @@ struct mail {
 	struct mail_waking *waking; // NULL: the visit leaves waking alone
 
 	// ---- queues ----
-	bool pulled, looks_back;
+	bool pulled, looks_back, has_waited;
 	uint32_t from, to_epoch, last; // the range that is asked for, and the last epoch
 	unsigned unreadable;
 	uint8_t wait_s; // of mail_wait
@@ -178,10 +177,10 @@ bool mail_is_at_device(const struct mail *m);
 // Returns the card that lists this device, or NULL.
 const struct mail_person *mail_card_of(
 	const struct mail_state *state, const struct mail_person *device);
-// Notes the devices in a card's bundle. bundle NULL: the list stays. Fails the visit without
+// Notes the devices in a card's bundle. taken NULL: the list stays. Fails the visit without
 // memory.
 struct mail_roster *mail_note_roster(struct mail *m, struct mail_state *state,
-	const struct mail_person *card, const struct bundle *bundle);
+	const struct mail_person *card, const struct mail_taken *taken);
 // Adds a due copy of a message for each further device, once. It may move state->sents.
 void mail_fan_out(struct mail_state *state, const struct mail_sent *sent);
 // Derives a further device's reader seed from that of the first device.

@@ -66,7 +66,8 @@ void forking_accepted(struct talk *talk, const struct endpoint_event *event)
 static void send_stop(const struct talk *talk)
 {
 	const struct endpoint_time now = talk->phone->now;
-	uint8_t stop[STOP_SIZE] = {PHONE_OFFER_KIND, talk->has_session ? STOP_TAKEN : STOP_OVER};
+	uint8_t stop[STOP_SIZE] = {
+		PHONE_OFFER_KIND, talk->info.answered_ms != 0 ? STOP_TAKEN : STOP_OVER};
 
 	memcpy(stop + 2, talk->call_id, sizeof(talk->call_id));
 	for (unsigned i = 0; i < PHONE_LEGS; i++) {

@@ -125,7 +125,6 @@ void setup_answered(struct talk *talk, const uint8_t *message, size_t size, bool
 	talk->has_session = true;
 	setup_wipe(talk);
 	talk->state = TALK_RINGING;
-	forking_stop_others(talk);
 	media_session(talk); // also to tell the peer that its answer is none
 	int result = payload_read(bytes, size - HANDSHAKE_ANSWER_OVERHEAD, false, &payload);
 	sodium_memzero(bytes, sizeof(bytes));

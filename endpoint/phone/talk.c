@@ -157,8 +157,9 @@ void talk_finish(struct talk *talk, bool tell_peer)
 	talk->state = TALK_ENDING;
 	rivals_end(talk);
 	talk->give_up_at = talk->phone->now.monotonic_ms + PHONE_LINGER_MS + slots_tail_ms(talk);
-	if (!knows_us) {
+	if (talk->info.answered_ms == 0)
 		forking_stop_others(talk);
+	if (!knows_us) {
 		over(talk);
 		return;
 	}
@@ -401,6 +402,7 @@ void talk_answered(struct talk *talk)
 	talk->second_base_at = phone->now.monotonic_ms + phone->config.second_mapping_ms;
 	if (!talk->covered) // its STUN request would show the answer
 		direct_disclose(talk);
+	forking_stop_others(talk);
 	media_answered(talk);
 	levels_begin(talk);
 	inside_tell(phone, &(struct phone_event){.type = PHONE_ANSWERED, .call = talk->id});

@@ -56,8 +56,9 @@ int uv_timer_start(uv_timer_t *timer, uv_timer_cb run, uint64_t after_ms, uint64
 	timer->run = run;
 	timer->repeat_ms = repeat_ms;
 	timer->repeats = repeat_ms > 0;
+	// 1 ms only asks for the next turn, and a hidden tab would stretch it to a second.
 	if (run != NULL)
-		schedule(timer, after_ms);
+		schedule(timer, after_ms > 1 ? after_ms : 0);
 	return 0;
 }
 

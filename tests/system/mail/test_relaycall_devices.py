@@ -67,6 +67,14 @@ def join(who, first="desk"):
     run.ends(0)
 
 
+def subscribe(who):
+    device = Device(PROVIDER, "web", calls=True)
+    people.place("subscription").write_text(json.dumps(device.subscription))
+    rows(who, "wake", "on", people.place("subscription"))
+    rows(who, "wake", "push", device.next().payload)
+    return device
+
+
 def tell(text, *reached):
     rows("alice", "send", "bob", "--text", text)
     for who in reached:
@@ -172,15 +180,8 @@ def _():
 
 @check("a call rings on all devices, also on one that it has to wake")
 def _():
-    def subscribe():
-        device = Device(PROVIDER, "web", calls=True)
-        people.place("subscription").write_text(json.dumps(device.subscription))
-        rows("tablet", "wake", "on", people.place("subscription"))
-        rows("tablet", "wake", "push", device.next().payload)
-        return device
-
     for who, awake in ("alice", ("desk", "phone")), ("filer", ()):  # the second caller has not seen the tablet listed
-        device = subscribe()
+        device = subscribe("tablet")
         others = [waits(one, "answer", "--silent", *QUIET, terminal=True) for one in awake]
         caller = Run(who, "call", "bob", *QUIET, "--duration", "1")
         for other in others:
@@ -194,9 +195,14 @@ def _():
 
 @check("a removed device gets nothing and is told so, until it is added again")
 def _():
+    desk = waits("desk", "listen", "--dir", people.place("desk"))
+    rows("alice", "send", "bob", people.file("busy", 20_000_000))  # the listener's visit has begun with the old list
     Run("desk", "devices", "remove", f" {IDS['tablet'].upper()}\r").ends(0, "keeps your identity")
-    tell("two", "desk", "phone")
-    expect("tablet", texts("tablet"), [])
+    desk.says("busy", seconds=60)
+    rows("alice", "send", "bob", "--text", "two")
+    desk.says("two").close()
+    expect("texts", [[row["text"] for row in rows(who, "mail", "--dir", people.place(who + "-files")) if "text" in row]
+                     for who in ALL], [[], ["two"], []])
     Run("tablet", "devices").ends(0, "does not list this one")
     join("tablet")
     tell("three", *ALL)
@@ -213,10 +219,25 @@ def _():
     tell("all again", *ALL)
 
 
+@check("of two devices that take the first place at once, one stays, and gets its own pushes")
+def _():
+    runs = [Run(who, "devices", "remove", "first") for who in ("desk", "tablet")]
+    for run in runs:
+        run.process.wait(60)
+    expect("exits", sorted(Run(who, "devices").process.wait(60) for who in ALL), [0, 1, 1])
+    join("phone", first="desk" if Run("desk", "devices").process.wait(60) == 0 else "tablet")
+    device = subscribe("phone")
+    Run("phone", "devices", "remove", "first").ends(0, "test push")
+    rows("phone", "wake", "push", device.next().payload)
+    rows("alice", "send", "bob", "--text", "wake up")
+    device.next()
+    expect("texts", texts("phone"), ["wake up"])
+
+
 @check("with one device left, messages go live again")
 def _():
-    for who in "desk", "tablet":
-        rows("phone", "devices", "remove", IDS[who])
+    for row in rows("phone", "devices")[1:]:
+        rows("phone", "devices", "remove", row["device"])
     tell("the last letter", "phone")
     waits("phone", "listen")
     expect("result", rows("alice", "send", "bob", "--text", "live")[-1]["result"], "sent")

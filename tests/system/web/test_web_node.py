@@ -127,20 +127,24 @@ def _():
 @check("Node joins an identity of relaycall, takes the first place, and adds a device")
 def _():
     card = web_lab.person("erin", "--app", OPTIONS["app"])
-    joining = "new Promise(onCode => joined = open({...$[0], join: {card: $[1], onCode}}))"
+    joining = "new Promise(onCode => joined = open({...$, join: {card: $, onCode}}))"
     with Node() as node:
-        people.Run("erin", "devices", "add", node(joining, [{**OPTIONS, "store": "erin"}, card])).ends(0)
+        people.Run("erin", "devices", "add", node(joining, {**OPTIONS, "store": "erin"}, card)).ends(0)
         expect("card", node("(c = await joined).card"), card)
         bob("send", card, "--text", "to both")
         expect("texts", texts(node), ["to both"])
         people.Run("erin", "mail").ends(0, "to both")
         node("c.removeDevice('first')")
-        added = node("c.addDevice($)", node(joining, [{"store": "erin2"}, card]))
+        added = node("c.addDevice($)", node(joining, {"store": "erin2"}, card))
         expect("devices", node("(d = await joined).devices()"), [{"id": "first", "current": False}, {**added, "current": True}])
         node("(e = await open($), await e.send(c.card, Uint8Array.of(7)))", {**OPTIONS, "store": "fred"})
         for client in "cd":
             expect("bytes", node(f"(await fetched({client})).map(m => [m.bytes[0], m.from.card == e.card])"), [[7, True]])
         assert "no device code" in node("failure(c.addDevice($))", BOB)
+        node("void c.receive().next()")
+        lab.wait_for(lambda: re.search(r"services_waiting\s+[1-9]", pairs.relay(2).ctl("stats", "-a").stdout), 30, "a pull")
+        node("(await d.removeDevice('first'), await e.send(d.card, 'mine'), await new Promise(go => setTimeout(go, 1000)))")
+        expect("beside the former first device's waiting pull", node("(await fetched(d)).map(m => m.text)"), ["mine"])
 
 
 @check("names lead to Node and to relaycall, within their application")

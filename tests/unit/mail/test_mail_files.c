@@ -82,7 +82,7 @@ static void test_file_at_other_relay(void **state)
 	(void)state;
 	fetch(&w.bob);
 	mail_post_file(w.alice.mail, "photo.jpg", 0, which);
-	visit(&w.alice, MAIL_CONTACT, &w.bob, 2); // keys, letter
+	visit(&w.alice, MAIL_CONTACT, &w.bob, 3); // devices, keys, letter
 	w.relay->letter_count = 0;
 	memset(w.relay->key, 8, sizeof(w.relay->key));
 	assert_int_equal(visit(&w.alice, MAIL_CONTACT, &w.bob, 0), MAIL_NO_TROUBLE);

@@ -284,7 +284,7 @@ static void a_file_has_new_keys_and_is_checked(void **state)
 	assert_int_equal(w.relay->chunk_count, 2);
 	assert_memory_not_equal(chunks[0].bytes, chunks[1].bytes, 16);
 	assert_memory_not_equal(chunks[0].writer, chunks[1].writer, 16);
-	assert_memory_not_equal(chunks[0].reader, chunks[1].reader, 16);
+	assert_memory_not_equal(chunks[0].readers[0], chunks[1].readers[0], 16);
 
 	fetch(&w.bob);
 	struct mail_state bobs = load(&w.bob);

@@ -171,6 +171,7 @@ static void each_end_of_a_forked_call_stops_both(void **state)
 			phone_hangup(alice->phone, alice->call, town_time(&t));
 		else
 			assert_ends(alice, why, why == PHONE_END_NO_ANSWER ? 60000 : 1000);
+		assert_ends(twin, PHONE_END_CANCELLED, 500);
 		town_run(&t, 500);
 		assert_false(has_call(bob) || has_call(twin));
 		end(state);
