@@ -25,7 +25,7 @@ struct section {
 	const uint8_t *data;
 };
 
-static void section_fields(struct native_fields *f, struct section *section)
+static void write_section(struct native_fields *f, struct section *section)
 {
 	field_u32(f, &section->size);
 	if (section->size > 0)
@@ -61,10 +61,10 @@ int grant_make(struct grant *out, const struct identity *identity, char error[RE
 			record_read(identity->storage, records[i], INT32_MAX, &data, &size, error);
 		if (result != 0 && result != -ENOENT)
 			return result;
-		section_fields(&f, &(struct section){(uint32_t)size, (uint8_t *)data});
+		write_section(&f, &(struct section){(uint32_t)size, (uint8_t *)data});
 		record_free(data, size);
 	}
-	section_fields(
+	write_section(
 		&f, &(struct section){(uint32_t)identity_format(identity, text), (uint8_t *)text});
 	sodium_memzero(text, sizeof(text));
 	out->size = fields_write_end(&f);
@@ -115,7 +115,7 @@ static bool read_identity(
 	unsigned version;
 
 	*out = (struct identity){.storage = own->storage};
-	if (section->size == 0 || section->size >= sizeof(text))
+	if (section->data == NULL || section->size >= sizeof(text))
 		return false;
 	memcpy(text, section->data, section->size);
 	const int result = identity_parse(out, text, section->size, &version, error);
@@ -132,8 +132,10 @@ static int install(
 	struct identity granted;
 	int result = 0;
 
-	for (unsigned i = 0; i < SECTIONS; i++)
-		section_fields(&f, &sections[i]);
+	for (unsigned i = 0; i < SECTIONS; i++) {
+		field_u32(&f, &sections[i].size);
+		sections[i].data = fields_taken(&f, sections[i].size);
+	}
 	if (fields_read_end(&f) == 0 && read_identity(identity, &sections[IDENTITY], &granted)) {
 		for (unsigned i = 0; i < IDENTITY && result == 0; i++)
 			if (sections[i].size > 0)

@@ -6,12 +6,13 @@ import os
 import pathlib
 import shutil
 import signal
+import subprocess
 import sys
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import letters
 import names
-from lab import check, expect, run_checks, wait_for
+from lab import check, expect, patient, run_checks, wait_for
 from names import User
 
 LINES = "[store]\nreserve = 0\n[names]\npuzzle = 8\nlast-writer = Org.Example.Open\n"
@@ -60,6 +61,21 @@ def _():
     bob.run("send", alice.run("name")[0]["address"], "--later", __file__, says="your contact @alice", options=())
     alice.run("mail", "--dir", alice.folder)
     expect("file", (alice.folder / "test_names.py").read_bytes(), pathlib.Path(__file__).read_bytes())
+
+
+@check("a signal ends a claim in the middle of its puzzle")
+def _():
+    user = User(RELAY)
+    reload(LINES + "enabled = no\n", False)
+    reload(LINES.replace("puzzle = 8", "puzzle = 26"), True)
+    try:
+        for name in "slow", "slower":  # a puzzle may be solved by luck within the time
+            code = subprocess.run(["timeout", "--preserve-status", "-sINT", f"-k{patient(3)}", "2", RELAY.bin / "relaycall",
+                                   "--identity", user.folder / "identity", "name", "claim", name], check=False).returncode
+            expect("exit", code, {130, 0})
+    finally:
+        reload(LINES + "enabled = no\n", False)
+        reload(LINES, True)
 
 
 @check("mistakes get their reason")
