@@ -66,6 +66,7 @@ enum br_event_type {
 	BR_NAME,   // a name was found, claimed, offered, released or lost
 	BR_WAKING, // the state of waking at one relay, or the key of br_wake_key
 	BR_DEVICE, // of br_devices
+	BR_LAN,    // a listener has or lacks a local network, or br_lan has found a contact
 };
 
 // Takes an event, which is valid until the callback returns. Returns true, unless it cannot take a
@@ -169,6 +170,12 @@ int br_wake_key(struct br *br, br_id *id);
 int br_wake(struct br *br, const char *subscription, br_id *id);
 // Takes the payload of any push, and does what br_sync does. A test push confirms the subscription.
 int br_woken(struct br *br, const char *payload, br_id *id);
+
+// ---- the LAN ----
+
+// Turns the LAN "on" or "off" for this identity at once, or begins to "find" the contacts that
+// listen on it. While it is on, calls and messages between contacts on one network need no relay.
+int br_lan(struct br *br, const char *action, br_id *id);
 
 // ---- calls ----
 

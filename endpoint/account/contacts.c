@@ -5,6 +5,7 @@
 #include "endpoint/account/private.h"
 #include "endpoint/account/lines.h"
 #include "endpoint/transfer.h"
+#include "lib/crypto/blake3.h"
 
 #include <errno.h>
 #include <stdarg.h>
@@ -223,6 +224,27 @@ int contacts_load(struct contacts *contacts, const struct br_storage *storage,
 	if (result != 0)
 		contacts_free(contacts);
 	return result;
+}
+
+void contacts_version(const struct br_storage *storage, uint8_t out[CONTACTS_VERSION_SIZE])
+{
+	static const char *const names[] = {CONTACTS_RECORD, MARKS_RECORD};
+	char error[RECORD_ERROR_SIZE], *text;
+	struct blake3 hash;
+	size_t size;
+
+	blake3_begin(&hash);
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+		const int result = record_read(storage, names[i],
+			(size_t)CONTACTS_MAX * ENTRY_TEXT_MAX, &text, &size, error);
+		blake3_add(&hash, &result, sizeof(result));
+		if (result != 0)
+			continue;
+		blake3_add(&hash, text, size);
+		record_free(text, size);
+	}
+	blake3_finish(&hash, out, CONTACTS_VERSION_SIZE);
+	blake3_wipe(&hash);
 }
 
 void contacts_free(struct contacts *contacts)

@@ -45,6 +45,9 @@ struct contacts {
 int contacts_load(struct contacts *contacts, const struct br_storage *storage,
 	char error[CONTACTS_ERROR_SIZE]);
 void contacts_free(struct contacts *contacts);
+// Hashes the stored book with its marks, which is much cheaper than contacts_load.
+enum { CONTACTS_VERSION_SIZE = 32 };
+void contacts_version(const struct br_storage *storage, uint8_t out[CONTACTS_VERSION_SIZE]);
 
 // NULL: none. Valid until the book is freed. Names are compared without ASCII's case.
 const struct contacts_entry *contacts_find_name(const struct contacts *contacts, const char *name);
@@ -107,6 +110,9 @@ int contacts_block(const struct br_storage *storage, const char *word, bool bloc
 // and returns 0 then, too.
 int contacts_note_hybrid(const struct br_storage *storage,
 	const uint8_t identity_key[ENDPOINT_KEY_SIZE], char error[CONTACTS_ERROR_SIZE]);
+
+// Turns the LAN on or off.
+int contacts_set_lan(const struct br_storage *storage, bool on, char error[CONTACTS_ERROR_SIZE]);
 
 // Notes that tokens with this key id, in decimal, belong to an own relay.
 int contacts_note_token(

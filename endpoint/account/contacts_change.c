@@ -17,6 +17,7 @@ struct change {
 	const uint8_t *identity_key;
 	bool hidden, covered, blocked;
 	enum privacy privacy;
+	bool lan;
 	// Returns 1 if it has changed an entry, else 0 or a negative errno.
 	int (*make)(struct contacts *book, const struct change *change, char *error);
 };
@@ -124,6 +125,16 @@ int contacts_note_token(
 {
 	return change_book(
 		storage, &(struct change){.name = key_id, .make = make_token}, true, error);
+}
+
+static int make_lan(struct contacts *book, const struct change *change, char *error)
+{
+	return mark(book, MARK_LAN, "on", change->lan, error);
+}
+
+int contacts_set_lan(const struct br_storage *storage, bool on, char error[CONTACTS_ERROR_SIZE])
+{
+	return change_book(storage, &(struct change){.lan = on, .make = make_lan}, true, error);
 }
 
 // Blocks the whole key, or unblocks each form of it.

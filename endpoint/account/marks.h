@@ -4,6 +4,7 @@
 //
 //     blocked = FORM     the user has blocked the key with this form (marks_key_forms)
 //     hybrid = KEY       this identity has used the hybrid handshake for messages
+//     lan = on           the user has turned the LAN on
 //     relay = KEY        this identity has the privacy setting "relay", unless it is hidden
 //     token = NUMBER     an own relay has been shown a token with this key id
 //
@@ -14,6 +15,7 @@
 
 #define MARK_BLOCKED "blocked"
 #define MARK_HYBRID  "hybrid"
+#define MARK_LAN     "lan"
 #define MARK_TOKEN   "token"
 #define MARK_RELAY   "relay"
 

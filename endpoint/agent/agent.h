@@ -251,6 +251,9 @@ int agent_remote_set(struct agent *agent, uint32_t generation,
 // One more (trickled). Known ones are no failure. -ENOSPC: AGENT_REMOTE_MAX; -EINVAL: no address
 // for candidates.
 int agent_remote_add(struct agent *agent, const struct agent_candidate *candidate, uint64_t now);
+// Adds the address from which the peer has proven itself on the LAN. It may be link-local, and
+// outlasts the peer's lists.
+void agent_neighbour(struct agent *agent, const struct endpoint_transport *transport, uint64_t now);
 // Data that is authentic, the peer's, and no replay came to this base from there: where it has no
 // valid pair that is as good as a check from there (the peer's NAT has given it another address).
 // Returns the pair, valid or not yet; 0: none (no room, or relay_only).

@@ -77,7 +77,8 @@ size_t ice_message_probe(struct agent *agent, uint8_t out[ICE_MESSAGE_MAX])
 size_t ice_message_answer(struct agent *agent, const struct stun_message *request,
 	const struct endpoint_transport *source, uint8_t out[ICE_MESSAGE_MAX])
 {
-	struct net_endpoint seen = transport_net(source);
+	const struct endpoint_transport plain = transport_with_zone(source, 0);
+	struct net_endpoint seen = transport_net(&plain);
 	struct stun_builder b = stun_begin(
 		out, ICE_MESSAGE_MAX, STUN_BINDING, STUN_SUCCESS, stun_transaction(request));
 	stun_add_xor_address(&b, STUN_XOR_MAPPED_ADDRESS, &seen);

@@ -155,7 +155,8 @@ static bool authentic(struct agent *agent, unsigned base, const struct stun_mess
 
 static bool place_usable(struct agent *agent, const struct endpoint_transport *source)
 {
-	if (ice_address_usable(source, agent->config.allow_loopback))
+	if (ice_address_usable(source, agent->config.allow_loopback) ||
+		ice_is_neighbour(agent, source))
 		return true;
 	ice_count(agent, AGENT_COUNTER_skipped_address);
 	return false;
@@ -197,7 +198,8 @@ uint32_t agent_heard(
 	struct endpoint_transport clean = ice_transport_clean(source);
 	if (found == NULL || clean.family != found->family ||
 		(agent->config.relay_only && found->kind != AGENT_TURN) ||
-		!ice_address_usable(&clean, agent->config.allow_loopback))
+		!(ice_address_usable(&clean, agent->config.allow_loopback) ||
+			ice_is_neighbour(agent, &clean)))
 		return 0;
 	ice_enter(agent, now);
 	const struct check heard = {

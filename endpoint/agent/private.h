@@ -199,7 +199,8 @@ struct agent {
 	bool tell_gathered;
 
 	struct ice_remote remotes[ICE_REMOTES];
-	bool remote_listed; // a generation was set
+	bool remote_listed;               // a generation was set
+	struct agent_candidate neighbour; // of agent_neighbour; family 0: none
 	uint32_t remote_generation;
 
 	struct ice_pair pairs[AGENT_PAIRS_MAX];
@@ -256,6 +257,8 @@ struct endpoint_transport ice_transport_clean(const struct endpoint_transport *t
 // Whether a peer, or we, can be reached there by datagrams from elsewhere: a unicast address with
 // a port, of no scope smaller than a network and no form of another family.
 bool ice_address_usable(const struct endpoint_transport *transport, bool loopback);
+// Returns true for the host of agent_neighbour.
+bool ice_is_neighbour(const struct agent *agent, const struct endpoint_transport *transport);
 bool ice_address_link_local(const struct endpoint_transport *transport);
 
 // ---- base.c, local.c, gather.c ----

@@ -116,9 +116,17 @@ struct ice_remote *ice_remote_learn(
 	return remote;
 }
 
+bool ice_is_neighbour(const struct agent *agent, const struct endpoint_transport *transport)
+{
+	return agent->neighbour.transport.family != 0 && transport->port != 0 &&
+	       transport_same_host(&agent->neighbour.transport, transport);
+}
+
 static bool candidate_usable(const struct agent *agent, const struct agent_candidate *candidate)
 {
 	const struct endpoint_transport *transport = &candidate->transport;
+	if (ice_is_neighbour(agent, transport))
+		return true;
 	if (!ice_address_usable(transport, agent->config.allow_loopback))
 		return false;
 	if (!ice_address_link_local(transport))
@@ -226,6 +234,8 @@ int agent_remote_set(struct agent *agent, uint32_t generation,
 		if (old[i])
 			agent->remotes[i].signalled = false;
 	}
+	if (agent->neighbour.transport.family != 0)
+		remote_signal(agent, &agent->neighbour);
 	size_t taken = best_of(candidates, count, best);
 	agent->counters[AGENT_COUNTER_skipped_cap] += count - taken;
 	for (size_t i = 0; i < taken; i++)
@@ -245,4 +255,12 @@ int agent_remote_add(struct agent *agent, const struct agent_candidate *candidat
 	ice_pair_priorities(agent);
 	ice_leave(agent);
 	return result;
+}
+
+void agent_neighbour(struct agent *agent, const struct endpoint_transport *transport, uint64_t now)
+{
+	// RFC 8445 5.1.2.1: the highest priority of a host candidate.
+	agent->neighbour = (struct agent_candidate){
+		.type = AGENT_HOST, .transport = *transport, .priority = 0x7EFFFFFF};
+	(void)agent_remote_add(agent, &agent->neighbour, now);
 }

@@ -4,6 +4,7 @@
 #include "endpoint/client/hiding.h"
 #include "endpoint/client/private.h"
 
+#include "endpoint/account/lan_card.h"
 #include "endpoint/contact/app.h"
 #include "lib/file/inbox.h"
 
@@ -77,6 +78,31 @@ enum privacy operation_privacy(const struct operation *op, const struct contacts
 	return privacy_in_force(entry, (op->flags & BR_HIDDEN) != 0, op->settings.relay_only);
 }
 
+bool operation_may_use_lan(
+	const struct operation *op, const struct contacts *book, const struct contacts_entry *entry)
+{
+	const struct settings *s = &op->settings;
+
+	return lan_is_on(book) && !s->no_lan && !s->cover_call && !s->cover_always &&
+	       exposure_allows(operation_privacy(op, entry), EXPOSURE_CONTACT);
+}
+
+// Takes the placeholder out of a card without a relay, so that its name is never looked up.
+static int check_lan_only(struct operation *op)
+{
+	if (!lan_card_has_no_relay(&op->contact))
+		return BR_OK;
+	op->contact.relay_count = 0;
+	if ((op->flags & (BR_LATER | BR_QUEUE)) != 0)
+		return operation_fail(op, BR_INVALID,
+			"the contact has no relay that could keep a letter: send a text or a file "
+			"while it listens on this network");
+	return op->lan ? BR_OK
+		       : operation_fail(op, BR_INVALID,
+				 "the contact has no relay, so only the LAN reaches it: that needs "
+				 "relaycall lan on, and a direct connection");
+}
+
 int operation_find_contact(struct operation *op, const char *word, unsigned flags)
 {
 	char error[CONTACTS_ERROR_SIZE];
@@ -95,11 +121,14 @@ int operation_find_contact(struct operation *op, const char *word, unsigned flag
 	op->flags = flags | (known && entry->hidden ? BR_HIDDEN : 0) |
 		    (known && entry->covered ? BR_COVER : 0);
 	op->privacy = operation_privacy(op, entry);
+	op->lan = operation_may_use_lan(op, &contacts, entry);
 	op->hidden_once = op->privacy == PRIVACY_HIDDEN && privacy_of(entry) != PRIVACY_HIDDEN;
 	contacts_free(&contacts);
 	if (result != 0)
 		return operation_fail(
 			op, result == -EKEYREJECTED ? BR_ERROR : BR_INVALID, "%s", error);
+	if (check_lan_only(op) != BR_OK)
+		return BR_INVALID;
 	copy_relays(op->relays + OPERATION_ITS, &op->contact);
 	code = operation_find_self(op);
 	if (code == BR_OK &&
@@ -125,7 +154,7 @@ static int check_folder(struct operation *op, const char *folder)
 	return BR_OK;
 }
 
-int operation_prepare_receiving(struct operation *op)
+static int prepare_receiving(struct operation *op, bool listens)
 {
 	struct contacts contacts;
 	int code =
@@ -135,10 +164,21 @@ int operation_prepare_receiving(struct operation *op)
 		code = operation_contacts(op, &contacts);
 	if (code != BR_OK)
 		return code;
+	op->lan = listens && operation_may_use_lan(op, &contacts, NULL);
 	contacts_free(&contacts);
 	code = operation_find_self(op);
-	if (code == BR_OK && op->self.relay_count == 0)
+	if (code == BR_OK && op->self.relay_count == 0 && !op->lan)
 		return operation_fail(op, BR_INVALID,
 			"no relay is known: relaycall id --relay ADDRESS[:PORT], once");
 	return code;
+}
+
+int operation_prepare_receiving(struct operation *op)
+{
+	return prepare_receiving(op, false);
+}
+
+int operation_prepare_listening(struct operation *op)
+{
+	return prepare_receiving(op, true);
 }

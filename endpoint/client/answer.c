@@ -7,6 +7,7 @@
 #include "endpoint/client/conversation.h"
 #include "endpoint/client/crossing.h"
 #include "endpoint/client/mail_watch.h"
+#include "endpoint/client/nearby.h"
 #include "endpoint/client/presence.h"
 #include "endpoint/client/registration.h"
 #include "endpoint/client/way_words.h"
@@ -371,7 +372,21 @@ static void begin_letters(struct answering *a)
 	identity_wipe(&identity);
 }
 
-static void on_found(struct operation *op)
+static void use_relays(struct answering *a)
+{
+	begin_letters(a);
+	phone_listen(a->calling.phone, phone_driver_now());
+}
+
+static void on_found_later(struct operation *op)
+{
+	struct answering *a = (struct answering *)op;
+
+	calling_add_relays(&a->calling, true);
+	use_relays(a);
+}
+
+static void begin(struct operation *op)
 {
 	struct answering *a = (struct answering *)op;
 
@@ -383,13 +398,20 @@ static void on_found(struct operation *op)
 	a->shown = presence_show(op->settings.identity, PRESENCE_ANSWERS);
 	uv_timer_init(op->loop, &a->look);
 	a->look.data = a;
-	begin_letters(a);
-	phone_listen(a->calling.phone, phone_driver_now());
+	if (!op->lan)
+		use_relays(a);
+	else if (op->self.relay_count > 0)
+		operation_lookup_beside(op, OPERATION_OWN_SET, on_found_later);
 }
 
 static void start(struct operation *op)
 {
-	operation_lookup(op, OPERATION_OWN_SET, true, on_found);
+	if (!op->lan)
+		operation_lookup(op, OPERATION_OWN_SET, true, begin);
+	else if (nearby_listen(op, LAN_CALLS))
+		begin(op); // an island has no name server to wait for
+	else
+		operation_resume(op, BR_ERROR);
 }
 
 int br_listen_calls(struct br *br, const struct br_sound *sound, br_id *id)
@@ -402,5 +424,5 @@ int br_listen_calls(struct br *br, const struct br_sound *sound, br_id *id)
 		return BR_ERROR;
 	if (sound != NULL)
 		op->sound = *sound;
-	return operation_submit(op, operation_prepare_receiving(op), id);
+	return operation_submit(op, operation_prepare_listening(op), id);
 }

@@ -14,6 +14,7 @@
 #include "endpoint/client/gate_words.h"
 #include "endpoint/client/mail_file.h"
 #include "endpoint/client/hiding.h"
+#include "endpoint/client/nearby.h"
 #include "endpoint/client/presence.h"
 #include "endpoint/client/registration.h"
 #include "endpoint/client/way_words.h"
@@ -47,6 +48,7 @@ struct outgoing {
 	bool took_theirs;
 	struct crossing crossing;
 	struct call_wake wake;
+	bool sought_long; // on the LAN
 };
 
 static void ask(struct outgoing *o);
@@ -191,8 +193,8 @@ static void trouble(struct outgoing *o, const struct phone_event *event)
 			     (inner->refused.reason == ENDPOINT_REFUSED_EPOCH ||
 				     !refusal_may_pass(inner));
 		// `call` does not wait for a clock to be set. A second relay may take us.
-		if (lasts && o->call != 0 && o->contact.relay_count == 1 &&
-			o->conversation.record.answered_ms == 0) {
+		if (lasts && o->call != 0 && !nearby_is_found(&o->op) &&
+			o->contact.relay_count == 1 && o->conversation.record.answered_ms == 0) {
 			phone_hangup(o->calling.phone, o->call, phone_driver_now());
 			finish(o, call_words_end(PHONE_END_RELAY));
 		}
@@ -234,6 +236,8 @@ static struct call_end blame(
 	const struct call_end end = call_words_end(why);
 	char way[WAY_WORDS_SIZE];
 
+	if (o->contact.relay_count == 0)
+		return (struct call_end){end.word, NEARBY_BLOCKED, BR_PEER};
 	if (relay_answers(o) || o->probes[0].answered || o->probes[1].answered ||
 		phone_callee_was_absent(o->calling.phone))
 		return end;
@@ -469,6 +473,45 @@ static void on_hidden(void *context, enum hidden_event event)
 
 // ---- the operation ----
 
+static void on_sought(struct operation *op);
+
+static void seek_long(struct outgoing *o)
+{
+	const unsigned timeout_ms = o->op.settings.timeout_s * 1000;
+
+	o->sought_long = true;
+	nearby_find(&o->op, LAN_CALLS,
+		timeout_ms > 0 && timeout_ms < NEARBY_LONG_MS ? timeout_ms : NEARBY_LONG_MS,
+		on_sought);
+}
+
+// Goes on when neither the LAN nor a relay's address has been found.
+static void lack_way(struct outgoing *o)
+{
+	struct operation *op = &o->op;
+
+	if (op->lan && !o->sought_long)
+		seek_long(o);
+	else if (op->contact.relay_count == 0)
+		operation_resume(op, operation_fail(op, BR_PEER, NEARBY_ABSENT));
+	else if (op->privacy == PRIVACY_RELAY)
+		operation_resume(op, gate_words_refuse(op, BR_UNREACHABLE));
+	else
+		operation_resume(
+			op, operation_fail(op, BR_UNREACHABLE,
+				    "the address of the contact's relay cannot be found: %s",
+				    op->relays[OPERATION_ITS].why));
+}
+
+static void on_found_later(struct operation *op)
+{
+	struct outgoing *o = (struct outgoing *)op;
+
+	calling_add_relays(&o->calling, false);
+	if (calling_contact(op, &o->contact))
+		phone_add_legs(o->calling.phone, o->call, &o->contact, phone_driver_now());
+}
+
 static void on_found(struct operation *op)
 {
 	struct outgoing *o = (struct outgoing *)op;
@@ -477,13 +520,8 @@ static void on_found(struct operation *op)
 
 	o->calling = (struct calling){
 		.context = o, .event = on_event, .interrupted = on_interrupted, .ended = on_ended};
-	if (!calling_contact(op, &o->contact)) {
-		operation_resume(op,
-			op->privacy == PRIVACY_RELAY
-				? gate_words_refuse(op, BR_UNREACHABLE)
-				: operation_fail(op, BR_UNREACHABLE,
-					  "the address of the contact's relay cannot be found: %s",
-					  op->relays[OPERATION_ITS].why));
+	if (!calling_contact(op, &o->contact) && !nearby_is_found(op)) {
+		lack_way(o);
 		return;
 	}
 	if ((hidden && !hiding_config(op, &o->route, &config)) ||
@@ -502,6 +540,18 @@ static void on_found(struct operation *op)
 		calling_finish(&o->calling, operation_fail(op, BR_ERROR, OPERATION_NO_MEMORY));
 	else if (!hidden && dial(o) != BR_OK)
 		calling_finish(&o->calling, BR_ERROR);
+	else if (o->contact.relay_count == 0 && op->contact.relay_count > 0)
+		operation_lookup_beside(op, OPERATION_ALL_SET, on_found_later);
+}
+
+// A contact on the LAN is called at once, because an island has no name server to wait for.
+static void on_sought(struct operation *op)
+{
+	if (nearby_is_found(op) || ((const struct outgoing *)op)->sought_long ||
+		op->contact.relay_count == 0)
+		on_found(op);
+	else
+		operation_lookup(op, OPERATION_ALL_SET, false, on_found);
 }
 
 static void start(struct operation *op)
@@ -509,14 +559,18 @@ static void start(struct operation *op)
 	const struct route *route = &((struct outgoing *)op)->route;
 	const unsigned pair = 1u << route->own | 1u << (OPERATION_ITS + route->its);
 
-	operation_lookup(
-		op, (op->flags & BR_HIDDEN) != 0 ? pair : OPERATION_ALL_SET, false, on_found);
+	if (op->lan)
+		nearby_find(op, LAN_CALLS, NEARBY_BRIEF_MS, on_sought);
+	else
+		operation_lookup(op, (op->flags & BR_HIDDEN) != 0 ? pair : OPERATION_ALL_SET, false,
+			on_found);
 }
 
 static void resume(struct operation *op)
 {
 	struct outgoing *o = (struct outgoing *)op;
 
+	nearby_close(op);
 	if (op->code != ROUTE_UNUSABLE) {
 		operation_finish(op, op->code);
 	} else if (op->stopped || !o->route.has_other) {

@@ -4,6 +4,7 @@
 
 #include "endpoint/client/admission.h"
 #include "endpoint/client/gate.h"
+#include "endpoint/client/nearby.h"
 #include "endpoint/phone/phone_contact.h"
 #include "endpoint/phone/phone_streams.h"
 #include "endpoint/phone/phone_quality.h"
@@ -19,6 +20,7 @@
 #include <string.h>
 
 enum { WITHDRAW_MS = 3500 }; // longer than the phone takes to give up
+enum { LOOK_MS = 10 };
 
 // ---- the end ----
 
@@ -37,6 +39,7 @@ static void on_closing(uv_timer_t *timer)
 	for (size_t i = 0; i < c->relay_count; i++)
 		resolve_again_end(&c->again[i]);
 	phone_driver_close(c->driver, NULL, NULL);
+	nearby_close(c->op);
 	slot_clock_close(c->slots);
 	c->slots = NULL;
 	c->driver = NULL;
@@ -52,15 +55,30 @@ static void close_within(struct calling *c, uint64_t ms)
 		uv_timer_start(&c->closing, on_closing, ms, 0);
 }
 
+// Without a relay, no event tells that the phone has left.
+static void on_look(uv_timer_t *timer)
+{
+	struct calling *c = timer->data;
+
+	if (phone_withdraw(c->phone, phone_driver_now()) || uv_now(timer->loop) >= c->leave_ms)
+		close_within(c, 0);
+}
+
 void calling_finish(struct calling *calling, int code)
 {
 	if (calling->ending)
 		return;
 	calling->ending = true;
 	calling->code = code;
+	if (calling->op->lookup.beside)
+		operation_lookup_cancel(calling->op);
 	const uint64_t tail_ms = slot_clock_runs(calling->slots) ? PHONE_SLOTS_TAIL_MS : 0;
-	close_within(calling,
-		phone_withdraw(calling->phone, phone_driver_now()) ? 0 : WITHDRAW_MS + tail_ms);
+	const bool left = phone_withdraw(calling->phone, phone_driver_now());
+	calling->leave_ms = uv_now(calling->op->loop) + WITHDRAW_MS + tail_ms;
+	if (!left && calling->op->nearby != NULL)
+		uv_timer_start(&calling->closing, on_look, LOOK_MS, LOOK_MS);
+	else
+		close_within(calling, left ? 0 : WITHDRAW_MS + tail_ms);
 }
 
 static void stop(void *stage)
@@ -204,6 +222,7 @@ static int begin(struct calling *c, struct phone_config *config)
 	// The packets of a forked call show when it is answered.
 	if (!c->sends_files && !c->op->settings.cover_call && (c->op->flags & BR_COVER) == 0)
 		phone_allow_forking(c->phone, has_devices);
+	nearby_attach(c->op, c->phone);
 	phone_limit_tokens(c->phone, purse_take_at);
 	gate_attach(
 		c->op, c->phone, contacts_find_identity(&c->contacts, c->op->contact.identity_key));
@@ -250,6 +269,8 @@ bool calling_begin(struct calling *calling, struct operation *op, bool listening
 	gate_configure(op, listening, &config);
 	if (o->cover_call && !calling->sends_files)
 		config.relay_only = true;
+	if (calling->sends_files && op->nearby != NULL)
+		config.no_port_mapping = true;
 	if (listening)
 		own_relays(calling, &config);
 	if (code == BR_OK)
@@ -259,9 +280,23 @@ bool calling_begin(struct calling *calling, struct operation *op, bool listening
 	identity_wipe(&identity);
 	if (code != BR_OK) {
 		contacts_free(&calling->contacts);
+		nearby_close(op);
 		operation_resume(op, code);
 	}
 	return code == BR_OK;
+}
+
+void calling_add_relays(struct calling *calling, bool listening)
+{
+	struct operation *op = calling->op;
+	struct phone_config config = {0};
+
+	gate_configure(op, listening, &config);
+	if (listening)
+		own_relays(calling, &config);
+	phone_add_relays(calling->phone, &config);
+	gate_attach(op, calling->phone,
+		contacts_find_identity(&calling->contacts, op->contact.identity_key));
 }
 
 const char *calling_name(const struct calling *calling,

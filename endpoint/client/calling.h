@@ -26,6 +26,7 @@ struct calling {
 	struct resolve_again again[PHONE_RELAYS_MAX]; // while one of them is silent
 	int code;
 	bool ending;
+	uint64_t leave_ms; // when a phone on the LAN stops waiting for its peer and relays
 
 	void *context;
 	void (*event)(struct calling *calling, const struct phone_event *event);
@@ -36,6 +37,8 @@ struct calling {
 // Makes the phone, with the relays that were looked up. listening: to be registered at ours.
 // Returns false if the stage has failed; the operation then resumes.
 bool calling_begin(struct calling *calling, struct operation *op, bool listening);
+// Gives a phone that began on the LAN the relays that were looked up since.
+void calling_add_relays(struct calling *calling, bool listening);
 // Hangs up, gives leases back, and ends the stage. Again is harmless; the first code counts.
 void calling_finish(struct calling *calling, int code);
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The functions of client.h for the identity and the contacts.
 #include "endpoint/account/card_json.h"
+#include "endpoint/account/lan_card.h"
 #include "endpoint/client/private.h"
 
 #include <errno.h>
@@ -49,6 +50,7 @@ const char *br_card(struct br *br)
 {
 	if (operation_find_self(&br->base) != BR_OK)
 		return NULL;
+	lan_card_complete(&br->base.self, &br->storage);
 	if (endpoint_contact_format(&br->base.self, br->card) == 0)
 		return br->card;
 	operation_warn(&br->base, "the identity has no relay for its card: call br_relay first");

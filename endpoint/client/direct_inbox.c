@@ -5,6 +5,7 @@
 
 #include "endpoint/client/admission.h"
 #include "endpoint/client/gate.h"
+#include "endpoint/client/nearby.h"
 #include "endpoint/messages/route.h"
 #include "endpoint/client/arrival.h"
 #include "endpoint/phone/burst.h"
@@ -14,6 +15,7 @@
 #include <sodium.h>
 
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -38,7 +40,7 @@ static struct phone *phone_of(const struct direct_inbox *inbox)
 
 static struct arrival_from from_of(const struct direct_file *file)
 {
-	return (struct arrival_from){.identity_key = file->identity_key};
+	return (struct arrival_from){.identity_key = file->identity_key, .offer = file->offer};
 }
 
 static const char *name_of(const struct direct_inbox *inbox, const struct direct_file *file,
@@ -51,6 +53,15 @@ static const char *name_of(const struct direct_inbox *inbox, const struct direct
 static void close_file(struct direct_inbox *inbox, struct direct_file *file, bool told)
 {
 	char name[ARRIVAL_NAME_SIZE];
+	if (file->asking && !inbox->op->stopped)
+		operation_emit(
+			inbox->op, (struct br_event){.type = BR_OFFER_GONE, .id = file->offer});
+	file->asking = false;
+	if (file->text != NULL) {
+		record_free(file->text, file->thing.size);
+		file->text = NULL;
+		file->open = false;
+	}
 	if (file->open && !told)
 		operation_warn(inbox->op,
 			"the transfer from %s has broken off after %llu of %llu bytes; they stay "
@@ -109,55 +120,109 @@ static void release_gone(struct direct_inbox *inbox, const struct direct_file *f
 	}
 }
 
-static enum phone_stream_answer decide(struct direct_inbox *inbox, struct direct_file *file)
+// Checks what can be refused without asking the user, and fills in the offer.
+static enum phone_stream_answer check(
+	struct direct_inbox *inbox, struct direct_file *file, struct endpoint_offer *offer)
 {
 	struct operation *op = inbox->op;
-	struct endpoint_offer offer = {.kind = ENDPOINT_OFFER_FILE, .size = file->thing.size};
 	uint8_t bytes[ENDPOINT_OFFER_SIZE];
 	const struct arrival_from from = from_of(file);
-	char hex[33];
+	*offer = (struct endpoint_offer){.kind = ENDPOINT_OFFER_TEXT, .size = file->thing.size};
+	if (file->thing.kind == PHONE_LINE && inbox->session == NULL)
+		return offer->size <= ENDPOINT_OFFER_TEXT_MAX ? PHONE_STREAM_GO_ON
+							      : PHONE_STREAM_TOO_LARGE;
 	if (file->thing.kind != PHONE_FILE)
 		return PHONE_STREAM_DECLINED;
-	memcpy(offer.name, file->thing.name, sizeof(offer.name));
-	if (!endpoint_offer_parse(bytes, endpoint_offer_build(bytes, &offer), &offer))
+	offer->kind = ENDPOINT_OFFER_FILE;
+	memcpy(offer->name, file->thing.name, sizeof(offer->name));
+	if (!endpoint_offer_parse(bytes, endpoint_offer_build(bytes, offer), offer))
 		return PHONE_STREAM_DECLINED;
-	memcpy(file->thing.name, offer.name, sizeof(offer.name)); // the parser has made it safe
+	memcpy(file->thing.name, offer->name, sizeof(offer->name)); // the parser has made it safe
+	if (op->settings.directory == NULL) {
+		arrival_declined(op, &from, offer->name, offer->size,
+			"there is no folder for files (--dir FOLDER)");
+		return PHONE_STREAM_DECLINED;
+	}
 	if (file->thing.size > op->settings.limit) {
 		arrival_declined(
-			op, &from, offer.name, offer.size, "that is more than --limit allows");
+			op, &from, offer->name, offer->size, "that is more than --limit allows");
 		return PHONE_STREAM_TOO_LARGE;
+	}
+	return PHONE_STREAM_GO_ON;
+}
+
+// Prepares the memory of a text, or the part of a file.
+static enum phone_stream_answer take(struct direct_inbox *inbox, struct direct_file *file)
+{
+	struct operation *op = inbox->op;
+	const struct phone_thing *thing = &file->thing;
+	const struct arrival_from from = from_of(file);
+	char hex[33];
+	if (thing->kind == PHONE_LINE) {
+		file->text = calloc(1, thing->size + 1);
+		file->open = file->text != NULL;
+		return file->open ? PHONE_STREAM_GO_ON : PHONE_STREAM_DECLINED;
 	}
 	part_name(file, hex);
 	release_gone(inbox, file);
 	int result = inbox_resume(
-		&file->file, op->settings.directory, offer.name, offer.size, hex, &file->size);
+		&file->file, op->settings.directory, thing->name, thing->size, hex, &file->size);
 	file->open = result == 0;
 	file->came_ms = phone_driver_now().monotonic_ms;
 	if (result == 0 && show_have(inbox, file))
 		return PHONE_STREAM_GO_ON;
 	if (result == -EBUSY)
-		arrival_declined(op, &from, offer.name, offer.size, "it is on its way already");
+		arrival_declined(op, &from, thing->name, thing->size, "it is on its way already");
 	else
-		arrival_declined(op, &from, offer.name, offer.size, "it cannot be kept in %s: %s",
+		arrival_declined(op, &from, thing->name, thing->size, "it cannot be kept in %s: %s",
 			op->settings.directory, strerror(result != 0 ? -result : EIO));
 	return result == -ENOSPC || result == -EDQUOT || result == -EFBIG ? PHONE_STREAM_NO_ROOM
 									  : PHONE_STREAM_DECLINED;
 }
 
+static void answer(
+	struct direct_inbox *inbox, struct direct_file *file, enum phone_stream_answer verdict)
+{
+	file->asking = false;
+	if (verdict == PHONE_STREAM_GO_ON)
+		verdict = take(inbox, file);
+	if (verdict != PHONE_STREAM_GO_ON)
+		close_file(inbox, file, true);
+	phone_stream_answer(phone_of(inbox), file->stream, verdict, phone_driver_now());
+}
+
+void direct_inbox_answer(struct direct_inbox *inbox, br_id id, bool yes)
+{
+	for (unsigned i = 0; i < DIRECT_FILES; i++) {
+		struct direct_file *file = &inbox->files[i];
+		if (file->offer == id && file->asking) {
+			answer(inbox, file, yes ? PHONE_STREAM_GO_ON : PHONE_STREAM_DECLINED);
+		} else if (file->offer == id && file->open && !yes) {
+			file->file.stays = false;
+			close_file(inbox, file, true);
+			phone_stream_keep(phone_of(inbox), file->stream, false, phone_driver_now());
+		}
+	}
+}
+
 static void offered(
 	struct direct_inbox *inbox, struct direct_file *file, const struct phone_event *event)
 {
-	if (file->stream != 0 && file->open) { // one at a time in a call
+	if (file->stream != 0 && (file->open || file->asking)) { // one at a time in a call
 		phone_stream_answer(phone_of(inbox), event->stream.id, PHONE_STREAM_DECLINED,
 			phone_driver_now());
 		return;
 	}
 	file->stream = event->stream.id;
 	file->thing = *event->stream.thing;
-	enum phone_stream_answer answer = decide(inbox, file);
-	if (answer != PHONE_STREAM_GO_ON)
-		close_file(inbox, file, true);
-	phone_stream_answer(phone_of(inbox), file->stream, answer, phone_driver_now());
+	struct endpoint_offer offer;
+	const struct arrival_from from = from_of(file);
+	const enum phone_stream_answer verdict = check(inbox, file, &offer);
+	file->asking = verdict == PHONE_STREAM_GO_ON && inbox->op->settings.ask;
+	if (file->asking)
+		file->offer = arrival_offer(inbox->op, &from, &offer);
+	else
+		answer(inbox, file, verdict);
 }
 
 static void data(
@@ -165,6 +230,12 @@ static void data(
 {
 	int result = 0;
 	file->came_ms = phone_driver_now().monotonic_ms;
+	if (file->text != NULL) {
+		if (event->stream.offset <= file->thing.size &&
+			event->size <= file->thing.size - event->stream.offset)
+			memcpy(file->text + event->stream.offset, event->data, event->size);
+		return;
+	}
 	if (event->stream.offset == 0 && file->size > 0) { // of another file
 		result = ftruncate(file->file.fd, 0) == 0 && lseek(file->file.fd, 0, SEEK_SET) == 0
 				 ? 0
@@ -191,6 +262,11 @@ static void whole(
 		file->file.stays = false;
 		close_file(inbox, file, true);
 		phone_stream_keep(phone_of(inbox), file->stream, true, phone_driver_now());
+		return;
+	}
+	if (file->text != NULL) {
+		const bool taken = arrival_text(inbox->op, &from, file->text, file->thing.size);
+		phone_stream_keep(phone_of(inbox), file->stream, taken, phone_driver_now());
 		return;
 	}
 	int result = inbox_keep(&file->file);
@@ -238,6 +314,9 @@ static void on_event(void *context, const struct phone_event *event)
 		offered(inbox, file, event);
 	else if (event->type == PHONE_ENDED)
 		close_file(inbox, file, false), file->call = 0;
+	else if (event->type == PHONE_STREAM_ENDED && file->asking &&
+		 event->stream.id == file->stream)
+		close_file(inbox, file, true);
 	if (!file->open || event->stream.id != file->stream)
 		return;
 	if (event->type == PHONE_STREAM_DATA) {
@@ -286,6 +365,47 @@ static enum phone_trust trust(void *context, const uint8_t identity_key[ENDPOINT
 	return result == PHONE_KNOWN ? PHONE_KNOWN : PHONE_REFUSED;
 }
 
+// Completes the configuration, makes the phone, and wipes the former. Returns 0 or a negative
+// errno.
+static int open_phone(
+	struct direct_inbox *inbox, struct phone_config *config, const struct identity *identity)
+{
+	config->relay_after_ms = UINT32_MAX;
+	config->trust = trust;
+	config->trust_context = inbox;
+	memcpy(config->namespace_id, identity->namespace_id, ENDPOINT_KEY_SIZE);
+	memcpy(config->identity_seed, identity->identity_seed, ENDPOINT_KEY_SIZE);
+	memcpy(config->delivery_seed, identity->delivery_seed, ENDPOINT_KEY_SIZE);
+	const int result =
+		phone_driver_create(&inbox->driver, inbox->op->loop, config, on_event, inbox);
+	if (result == 0) {
+		phone_take(phone_of(inbox), PHONE_TAKE_STREAMS, config->identity_seed);
+		gate_attach(inbox->op, phone_of(inbox), NULL);
+	}
+	sodium_memzero(config, sizeof(*config));
+	return result;
+}
+
+bool direct_inbox_begin_lan(struct direct_inbox *inbox, struct operation *op,
+	void (*came)(void *context, bool kept), void *context)
+{
+	struct phone_config config = {.no_port_mapping = true};
+	struct identity identity;
+	inbox->op = op;
+	inbox->came = came;
+	inbox->context = context;
+	if (operation_identity(op, &identity) != BR_OK)
+		return false;
+	const int result = open_phone(inbox, &config, &identity);
+	identity_wipe(&identity);
+	if (result != 0)
+		operation_warn(op, "cannot open a socket: %s", strerror(-result));
+	if (result != 0 || !nearby_listen(op, LAN_MESSAGES))
+		return false;
+	nearby_attach(op, phone_of(inbox));
+	return true;
+}
+
 void direct_inbox_begin(struct direct_inbox *inbox, struct session *session,
 	const struct identity *identity, void (*came)(void *context, bool kept), void *context)
 {
@@ -293,9 +413,6 @@ void direct_inbox_begin(struct direct_inbox *inbox, struct session *session,
 	struct phone_config config = {
 		.relay_count = session->relay_count,
 		.epoch_seconds = its->epoch_seconds,
-		.relay_after_ms = UINT32_MAX,
-		.trust = trust,
-		.trust_context = inbox,
 		.token = its->token,
 		.token_context = its->token_context,
 	};
@@ -311,19 +428,11 @@ void direct_inbox_begin(struct direct_inbox *inbox, struct session *session,
 		memcpy(config.relays[i].key, its->relay_key, ENDPOINT_KEY_SIZE);
 		memcpy(config.relays[i].addresses, its->relays, sizeof(its->relays));
 	}
-	memcpy(config.namespace_id, identity->namespace_id, ENDPOINT_KEY_SIZE);
-	memcpy(config.identity_seed, identity->identity_seed, ENDPOINT_KEY_SIZE);
-	memcpy(config.delivery_seed, identity->delivery_seed, ENDPOINT_KEY_SIZE);
-	int result =
-		phone_driver_create(&inbox->driver, session->op->loop, &config, on_event, inbox);
-	if (result == 0)
-		phone_take(phone_of(inbox), PHONE_TAKE_STREAMS, config.identity_seed);
-	sodium_memzero(&config, sizeof(config));
+	const int result = open_phone(inbox, &config, identity);
 	if (result != 0) {
 		operation_warn(inbox->op, "large files come by the relay: %s", strerror(-result));
 		return;
 	}
-	gate_attach(inbox->op, phone_of(inbox), NULL);
 	phone_listen(phone_of(inbox), phone_driver_now());
 }
 
@@ -340,7 +449,11 @@ void direct_inbox_end(struct direct_inbox *inbox)
 		return;
 	for (unsigned i = 0; i < DIRECT_FILES; i++)
 		close_file(inbox, &inbox->files[i], false);
+	if (inbox->session == NULL) // tells the senders, without waiting for them
+		(void)phone_withdraw(phone_of(inbox), phone_driver_now());
 	phone_driver_close(inbox->driver, NULL, NULL);
+	if (inbox->session == NULL)
+		nearby_close(inbox->op);
 	inbox->driver = NULL;
 	id_set_clear(&inbox->refused);
 }

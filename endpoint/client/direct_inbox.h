@@ -2,6 +2,7 @@
 // Files that contacts send by the best path between the two, beside what `listen` takes by its
 // relay: a phone for quiet calls (phone_streams.h), which is another device of the same address.
 // Contacts alone are answered, because an answer tells where we are.
+// A second inbox without relays takes texts and files from the LAN.
 #pragma once
 
 #include "endpoint/phone/phone_driver.h"
@@ -15,7 +16,7 @@ enum { DIRECT_FILES = 8 };
 
 struct direct_inbox {
 	struct operation *op;
-	struct session *session;
+	struct session *session;     // NULL: on the LAN
 	struct phone_driver *driver; // NULL: not begun
 	struct direct_file {
 		uint64_t call, stream; // call: 0, free
@@ -23,6 +24,9 @@ struct direct_inbox {
 		struct phone_thing thing;
 		struct inbox file;
 		bool open;
+		char *text;  // in the place of `file`, from malloc
+		br_id offer; // that the user was asked about; 0: none
+		bool asking;
 		uint64_t size;    // of what is there
 		uint64_t came_ms; // when something last came of it
 	} files[DIRECT_FILES];
@@ -36,6 +40,11 @@ struct direct_inbox {
 // it, files come by the relay: a failure is said, and no more.
 void direct_inbox_begin(struct direct_inbox *inbox, struct session *session,
 	const struct identity *identity, void (*came)(void *context, bool kept), void *context);
+// Begins to listen on the LAN. Returns false after a reported failure.
+bool direct_inbox_begin_lan(struct direct_inbox *inbox, struct operation *op,
+	void (*came)(void *context, bool kept), void *context);
+// Takes br_accept or br_end, perhaps for another's offer.
+void direct_inbox_answer(struct direct_inbox *inbox, br_id id, bool yes);
 // Gives the phone's lease back. True: session_left follows.
 bool direct_inbox_leave(struct direct_inbox *inbox);
 void direct_inbox_end(struct direct_inbox *inbox);

@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Sends a file on the best path between two phones (phone_streams.h). See sending.h. It goes on if
 // the network changes or is away for some minutes. direct_inbox.c takes the call without ringing.
+// On the LAN, texts and small files go this way, too.
 
 #include "endpoint/phone/burst.h"
 #include "endpoint/phone/phone_contact.h"
 #include "endpoint/phone/phone_streams.h"
 #include "endpoint/client/calling.h"
 #include "endpoint/client/gate.h"
+#include "endpoint/client/nearby.h"
 #include "endpoint/client/presence.h"
 #include "endpoint/client/sending.h"
 #include "lib/crypto/blake3.h"
@@ -23,6 +25,7 @@ enum {
 	AGAIN_MS = 2000,             // between two calls
 	GIVE_UP_MS = 10 * 60 * 1000, // without any progress
 	RETRACT_MS = 10000,          // for the contact to confirm
+	ACCEPT_MS = 25000,           // for a person on the LAN; QUIC ends after 30 s of silence
 	PIECE = 64 * 1024,
 	TELL_MS = 10000,
 	AT_ONCE = 32 << 20, // bytes that are read before others have their turn
@@ -37,9 +40,10 @@ struct direct {
 	struct phone_thing thing;
 	uint64_t call, stream; // 0: none
 	bool offered, began;   // began: the contact has taken the file
-	bool connected;        // a relay has answered
-	bool retracted;        // the contact is being told to discard the file
-	bool told;             // that it is silent
+	bool lan;
+	bool connected; // a relay has answered
+	bool retracted; // the contact is being told to discard the file
+	bool told;      // that it is silent
 	uint64_t begun_ms, moved_ms;
 	uint64_t at, furthest;
 	uint64_t bytes_at, bytes_end; // the part of the file that `bytes` holds
@@ -52,6 +56,21 @@ static uint64_t now_ms(void)
 }
 
 static void wake(struct direct *s, uint64_t ms);
+
+// Returns true if relays are still to be tried after the LAN.
+static bool has_fallback(const struct direct *s)
+{
+	return s->lan && !s->sending->route.lan_is_last;
+}
+
+// Returns the code for a contact that has not taken the call.
+static int unusable(const struct direct *s)
+{
+	if (s->sending->op.contact.relay_count > 0)
+		return ROUTE_UNUSABLE;
+	return sending_fail(s->sending, BR_PEER, "absent",
+		nearby_is_found(&s->sending->op) ? NEARBY_BLOCKED : NEARBY_ABSENT);
+}
 
 // ---- what is shown ----
 
@@ -80,8 +99,8 @@ static void finish_failed(struct direct *s, enum endpoint_transfer_state state)
 
 static void finish_whole(struct direct *s, const uint8_t *hash)
 {
-	double seconds = (double)(now_ms() - s->begun_ms) / 1000;
-	const char *way = is_direct(s) ? "direct" : "relay";
+	double seconds = s->begun_ms != 0 ? (double)(now_ms() - s->begun_ms) / 1000 : 0;
+	const char *way = s->lan ? "lan" : is_direct(s) ? "direct" : "relay";
 	s->at = s->thing.size;
 	show_progress(s);
 	json_t *fields = json_pack("{s:s,s:f,s:o,s:i,s:s,s:b}", "result", "sent", "seconds",
@@ -99,7 +118,10 @@ static bool read_piece(struct direct *s, uint64_t at)
 		return true;
 	const uint64_t left = s->thing.size - at, whole = PIECE - at % PIECE;
 	const size_t size = (size_t)(left < whole ? left : whole);
-	const bool read = sent_file_read(s->file, at, s->bytes, size);
+	const char *text = s->sending->text;
+	if (text != NULL)
+		memcpy(s->bytes, text + at, size);
+	const bool read = text != NULL || sent_file_read(s->file, at, s->bytes, size);
 	s->bytes_at = at;
 	s->bytes_end = read ? at + size : at;
 	return read;
@@ -129,6 +151,8 @@ static void write_on(struct direct *s)
 		s->moved_ms = now_ms();
 	}
 	s->began = s->began || s->at > 0;
+	if (s->lan && s->at == s->thing.size)
+		s->sending->lan_unconfirmed = true;
 	show_progress(s);
 	if (taken > 0 && read >= AT_ONCE)
 		wake(s, 0);
@@ -143,6 +167,10 @@ static void offer(struct direct *s)
 	if (id != NULL)
 		memcpy(id, s->sending->id, MESSAGE_ID_SIZE);
 	s->offered = true;
+	if (s->lan && s->begun_ms == 0) {
+		const uint64_t wait_ms = sending_wait_ms(s->sending, ACCEPT_MS);
+		wake(s, wait_ms < ACCEPT_MS ? wait_ms : ACCEPT_MS);
+	}
 }
 
 static void stream_ended(struct direct *s, const struct phone_event *event)
@@ -152,6 +180,8 @@ static void stream_ended(struct direct *s, const struct phone_event *event)
 		[PHONE_STREAM_NO_ROOM] = ENDPOINT_TRANSFER_NO_ROOM,
 	};
 	unsigned answer = event->stream.answer;
+	if (s->lan && event->stream.result != PHONE_STREAM_BROKEN)
+		s->sending->lan_unconfirmed = false;
 	switch (event->stream.result) {
 	case PHONE_STREAM_KEPT:
 		finish_whole(s, event->data);
@@ -165,6 +195,12 @@ static void stream_ended(struct direct *s, const struct phone_event *event)
 	case PHONE_STREAM_REFUSED:
 		if (answer == PHONE_STREAM_TOO_LARGE || answer == PHONE_STREAM_NO_ROOM)
 			finish_failed(s, refused[answer]);
+		else if (s->lan)
+			finish(s, BR_PEER, "declined",
+				s->sending->text != NULL
+					? "the contact has declined"
+					: "the contact has declined, or cannot keep the file: its "
+					  "relaycall listen says why");
 		else
 			finish(s, BR_PEER, "declined",
 				"the contact cannot keep the file: its relaycall listen says why, "
@@ -184,6 +220,8 @@ static void stream_ended(struct direct *s, const struct phone_event *event)
 static void call(struct direct *s)
 {
 	s->offered = false;
+	if (s->began)
+		nearby_seek_again(s->calling.op);
 	if (phone_connect(s->calling.phone, &s->to, &s->call, phone_driver_now()) != 0)
 		s->call = 0;
 	wake(s, s->began ? AGAIN_MS + ANSWER_MS : ANSWER_MS);
@@ -203,7 +241,7 @@ static bool waits_for_relay(const struct direct *s)
 {
 	const struct operation *op = s->calling.op;
 
-	return !s->connected && s->call != 0 && op->self.relay_count > 0 &&
+	return !s->lan && !s->connected && s->call != 0 && op->self.relay_count > 0 &&
 	       op->relays[OPERATION_ITS].foreign &&
 	       now_ms() <= s->moved_ms + gate_patience_ms(op) + ANSWER_MS / 2;
 }
@@ -215,13 +253,18 @@ static void on_timer(uv_timer_t *timer)
 		return;
 	if (s->retracted) {
 		finish_failed(s, ENDPOINT_TRANSFER_UNREAD);
+	} else if (s->offered && s->lan && s->begun_ms == 0) {
+		finish(s, BR_PEER, "no answer",
+			"the contact has not accepted it in time: send it again");
 	} else if (s->offered) {
 		write_on(s);
 	} else if (!s->began && waits_for_relay(s)) {
 		wake(s, ANSWER_MS / 2);
 	} else if (!s->began) {
-		calling_finish(&s->calling, ROUTE_UNUSABLE);
-	} else if (now_ms() - s->moved_ms > GIVE_UP_MS) {
+		calling_finish(&s->calling, unusable(s));
+	} else if (s->sending->text != NULL && !has_fallback(s)) {
+		finish(s, BR_PEER, "silent", "the contact has stopped answering");
+	} else if (has_fallback(s) || now_ms() - s->moved_ms > GIVE_UP_MS) {
 		calling_finish(&s->calling, ROUTE_GONE);
 	} else {
 		tell_silence(s);
@@ -297,8 +340,9 @@ static void on_interrupted(struct calling *calling)
 {
 	struct direct *s = calling->context;
 	finish(s, BR_STOPPED, "interrupted",
-		s->began && !s->file->spooled ? "interrupted; the same command goes on where it was"
-					      : "interrupted");
+		s->began && s->sending->text == NULL && !s->file->spooled
+			? "interrupted; the same command goes on where it was"
+			: "interrupted");
 }
 
 static void on_ended(struct calling *calling)
@@ -326,7 +370,9 @@ static void begin(struct operation *op)
 
 	s->sending = sending;
 	s->file = &sending->file;
-	s->thing = (struct phone_thing){.kind = PHONE_FILE, .size = sending->offer.size};
+	s->lan = sending->route.transport == ROUTE_LAN;
+	s->thing = (struct phone_thing){.kind = sending->text != NULL ? PHONE_LINE : PHONE_FILE,
+		.size = sending->offer.size};
 	s->calling = (struct calling){.context = s,
 		.sends_files = true,
 		.event = on_event,
@@ -334,8 +380,9 @@ static void begin(struct operation *op)
 		.ended = on_ended};
 	memcpy(s->thing.name, sending->offer.name, sizeof(s->thing.name));
 	identify(s);
-	if (!calling_contact(op, &s->to)) {
-		operation_resume(op, ROUTE_UNUSABLE); // the next transport reports why
+	if (!calling_contact(op, &s->to) && !nearby_is_found(op)) {
+		nearby_close(op);
+		operation_resume(op, unusable(s)); // the next transport reports why
 		return;
 	}
 	if (!calling_begin(&s->calling, op, false))
@@ -349,4 +396,14 @@ static void begin(struct operation *op)
 	call(s);
 }
 
+static void seek(struct operation *op)
+{
+	const struct sending *sending = (struct sending *)op;
+	const uint64_t most_ms = sending->route.lan_is_last ? NEARBY_LONG_MS : NEARBY_BRIEF_MS;
+	const uint64_t left_ms = sending_wait_ms(sending, most_ms);
+
+	nearby_find(op, LAN_MESSAGES, left_ms < most_ms ? left_ms : most_ms, begin);
+}
+
+const struct sending_transport send_by_lan = {sizeof(struct direct), seek};
 const struct sending_transport send_direct = {sizeof(struct direct), begin};

@@ -76,8 +76,9 @@ void gate_configure(struct operation *op, bool listening, struct phone_config *c
 	const enum privacy privacy = listening ? operation_privacy(op, NULL) : op->privacy;
 
 	config->relay_only = !exposure_allows(privacy, EXPOSURE_CONTACT);
-	config->no_port_mapping =
-		op->settings.no_port_mapping || (listening && !allows_direct(op, NULL));
+	config->no_port_mapping = op->settings.no_port_mapping ||
+				  op->self.relay_count + op->contact.relay_count == 0 ||
+				  (listening && !allows_direct(op, NULL));
 	if (!listening && exposure_allows(privacy, EXPOSURE_OWN_RELAY))
 		config->witness = op->relays[op->relays[0].found.address_count > 0 ? 0 : 1].found;
 }

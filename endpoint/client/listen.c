@@ -27,7 +27,7 @@ struct listening {
 	struct cover *cover; // NULL: none
 	int cover_socket;    // until the cover traffic begins; negative: none
 	struct mail_watch letters;
-	struct direct_inbox direct;
+	struct direct_inbox direct, lan;
 	struct handshake_identity self;
 	char seen_as[ENDPOINT_CONTACT_RELAYS_MAX][REGISTRATION_SEEN_SIZE];
 	uint64_t stop_at; // "once": when the last repetitions have been answered
@@ -112,6 +112,7 @@ static void on_answer(struct operation *op, br_id id, bool yes)
 {
 	struct listening *l = (struct listening *)op;
 
+	direct_inbox_answer(&l->lan, id, yes);
 	for (unsigned i = 0; i < INCOMING_MAX && !l->session.ending; i++) {
 		if (l->incoming[i].id != id)
 			continue;
@@ -293,9 +294,55 @@ static void on_found(struct operation *op)
 	identity_wipe(&identity);
 }
 
+// ---- the LAN, which is served before any relay is found ----
+
+static void stop_without_relay(void *stage)
+{
+	struct listening *l = stage;
+
+	operation_lookup_cancel(&l->op);
+	operation_resume(&l->op, l->code);
+}
+
+static void on_lingered(uv_timer_t *timer)
+{
+	stop_without_relay(timer->data);
+}
+
+static void came_by_lan(void *context, bool kept)
+{
+	struct listening *l = context;
+
+	if (l->session.relay_count > 0) {
+		if (!l->session.ending)
+			came(l, kept);
+	} else if (l->op.settings.once) {
+		l->code = kept ? BR_OK : BR_ERROR;
+		operation_lookup_cancel(&l->op);
+		uv_timer_start(&l->op.timer, on_lingered, LINGER_MS, 0);
+	}
+}
+
 static void start(struct operation *op)
 {
-	operation_lookup(op, OPERATION_OWN_SET, true, on_found);
+	struct listening *l = (struct listening *)op;
+
+	if (!op->lan) {
+		operation_lookup(op, OPERATION_OWN_SET, true, on_found);
+		return;
+	}
+	op->stop = stop_without_relay;
+	op->stage = l;
+	if (!direct_inbox_begin_lan(&l->lan, op, came_by_lan, l))
+		operation_resume(op, BR_ERROR);
+	else if (op->self.relay_count > 0)
+		operation_lookup_beside(op, OPERATION_OWN_SET, on_found);
+}
+
+static void resume(struct operation *op)
+{
+	direct_inbox_end(&((struct listening *)op)->lan);
+	operation_finish(op, op->code);
 }
 
 static void destroy(struct operation *op)
@@ -310,6 +357,7 @@ int br_listen(struct br *br, br_id *id)
 {
 	static const struct operation_kind kind = {.size = sizeof(struct listening),
 		.start = start,
+		.resume = resume,
 		.answer = on_answer,
 		.destroy = destroy};
 	struct listening *l = operation_create(br, &kind, id);
@@ -317,7 +365,7 @@ int br_listen(struct br *br, br_id *id)
 	if (l == NULL)
 		return BR_ERROR;
 	l->cover_socket = -1;
-	int code = operation_prepare_receiving(&l->op);
+	int code = operation_prepare_listening(&l->op);
 	if (code == BR_OK && l->op.settings.cover_always && identity_has_devices(l->op.storage))
 		code = operation_fail(&l->op, BR_INVALID,
 			"an identity with several devices gets its texts as letters, which have no "

@@ -38,7 +38,11 @@ static void look_up_next(struct operation *op)
 		if ((op->lookup.set >> op->lookup.at & 1) == 0 || relay->card.address_count == 0)
 			continue;
 		if (endpoint_lookup_start(
-			    &op->lookup.running, op->loop, &relay->card, on_found, op) != 0)
+			    &op->lookup.running, op->loop, &relay->card, on_found, op) == 0)
+			return;
+		if (op->lookup.beside)
+			uv_timer_start(&op->timer, on_again, AGAIN_MS, 0);
+		else
 			operation_resume(op, operation_fail(op, BR_ERROR,
 						     "cannot look up a relay: free some memory, "
 						     "threads or descriptors"));
@@ -51,7 +55,7 @@ static void look_up_next(struct operation *op)
 	}
 	if (!op->lookup.reported)
 		operation_warn(op, "the relay's address cannot be found yet: %s; trying on",
-			op->relays[0].why);
+			op->relays[op->self.relay_count > 0 ? 0 : OPERATION_ITS].why);
 	op->lookup.reported = true;
 	uv_timer_start(&op->timer, on_again, AGAIN_MS, 0);
 }
@@ -60,7 +64,7 @@ static void stop(void *stage)
 {
 	struct operation *op = stage;
 
-	endpoint_lookup_cancel(op->lookup.running);
+	operation_lookup_cancel(op);
 	operation_resume(op, BR_STOPPED);
 }
 
@@ -73,6 +77,21 @@ void operation_lookup(
 	op->stop = stop;
 	op->stage = op;
 	look_up_next(op);
+}
+
+void operation_lookup_beside(struct operation *op, unsigned set, void (*done)(struct operation *op))
+{
+	op->lookup.set = set;
+	op->lookup.patient = op->lookup.beside = true;
+	op->lookup.done = done;
+	look_up_next(op);
+}
+
+void operation_lookup_cancel(struct operation *op)
+{
+	endpoint_lookup_cancel(op->lookup.running);
+	op->lookup.running = NULL;
+	uv_timer_stop(&op->timer);
 }
 
 int operation_relay_at(

@@ -2,6 +2,7 @@
 // See mailing.h.
 #include "endpoint/client/mailing.h"
 
+#include "endpoint/account/lan_card.h"
 #include "endpoint/account/contacts.h"
 #include "endpoint/client/arrival.h"
 #include "endpoint/client/purse.h"
@@ -244,7 +245,7 @@ static void add_owed(struct mailing *g)
 			const size_t i = g->next_contact++;
 			const struct endpoint_contact *to = &book.entries[i].contact;
 			const struct mail_person person = mail_person_of(to);
-			if (to->relay_count == 0 || book.entries[i].blocked)
+			if (lan_card_has_no_relay(to) || book.entries[i].blocked)
 				continue;
 			if (mail_waits(&g->file.state, &person, (uint32_t)time(NULL)))
 				(void)mail_plan_add_contact(

@@ -66,9 +66,11 @@ struct operation {
 	br_id id;
 	const struct operation_kind *kind;
 	struct settings settings;
-	unsigned flags;       // of client.h, with those that the contact demands
-	enum privacy privacy; // in force for `contact`
-	bool hidden_once;     // by BR_HIDDEN alone: a later round of letters would not hide
+	unsigned flags;        // of client.h, with those that the contact demands
+	enum privacy privacy;  // in force for `contact`
+	bool hidden_once;      // by BR_HIDDEN alone: a later round of letters would not hide
+	bool lan;              // the operation may use the LAN
+	struct nearby *nearby; // nearby.h; NULL: it does not now
 	struct br_sound sound;
 	struct endpoint_contact self, contact;
 	uint64_t circuits_until; // when the search for a first circuit ends; 0: it has not begun
@@ -93,7 +95,7 @@ struct operation {
 	struct {
 		struct endpoint_lookup *running;
 		unsigned set, at;
-		bool patient, reported;
+		bool patient, reported, beside;
 		void (*done)(struct operation *op);
 	} lookup;
 	enum { OPERATION_NEW, OPERATION_RUNS, OPERATION_RESUMES, OPERATION_OVER } state;
@@ -142,6 +144,11 @@ int operation_find_contact(struct operation *op, const char *word, unsigned flag
 enum privacy operation_privacy(const struct operation *op, const struct contacts_entry *entry);
 // Checks the folder and the contacts, calls operation_find_self, and demands a relay.
 int operation_prepare_receiving(struct operation *op);
+// Does the same for a listener, and sets op->lan. With the LAN, it needs no relay.
+int operation_prepare_listening(struct operation *op);
+// Returns true if the user's settings allow the LAN with this contact. entry NULL: with any.
+bool operation_may_use_lan(const struct operation *op, const struct contacts *book,
+	const struct contacts_entry *entry);
 
 // ---- lookup.c ----
 
@@ -152,3 +159,8 @@ int operation_relay_at(
 // other relays. patient: repeats until one relay is found.
 void operation_lookup(
 	struct operation *op, unsigned set, bool patient, void (*done)(struct operation *op));
+// Does the same patiently, beside a stage that does not use op->timer. That stage calls
+// operation_lookup_cancel before it ends.
+void operation_lookup_beside(
+	struct operation *op, unsigned set, void (*done)(struct operation *op));
+void operation_lookup_cancel(struct operation *op);

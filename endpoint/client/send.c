@@ -35,8 +35,9 @@ static unsigned relays_of(const struct route *route)
 		return OPERATION_ALL_SET;
 	case ROUTE_RELAY:
 		return route->own != ROUTE_NO_RELAY ? own : its;
-	case ROUTE_LETTER:
-		return 0; // libcurl looks them up
+	case ROUTE_LAN:
+	case ROUTE_LETTER: // libcurl looks them up
+		return 0;
 	default:
 		return own | its;
 	}
@@ -46,6 +47,7 @@ static void run_route(struct operation *op)
 {
 	static const struct sending_transport *const transports[] = {[ROUTE_DIRECT] = &send_direct,
 		[ROUTE_RELAY] = &send_by_relay,
+		[ROUTE_LAN] = &send_by_lan,
 		[ROUTE_BOX] = &send_by_box,
 		[ROUTE_CIRCUIT] = &send_by_circuit,
 		[ROUTE_LETTER] = &send_letter};
@@ -99,6 +101,7 @@ static void start(struct operation *op)
 		.flags = op->flags | (op->hidden_once ? BR_NOW : 0),
 		.privacy = op->privacy,
 		.size = s->offer.size,
+		.may_use_lan = op->lan,
 		.is_text = s->text != NULL,
 		.has_devices = (op->flags & EXCLUSIVE) == 0 && mail_file_has_devices(op),
 		.has_timeout = op->settings.timeout_s > 0};

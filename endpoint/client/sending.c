@@ -46,7 +46,7 @@ int sending_fail(struct sending *s, int code, const char *result, const char *te
 			  "with relaycall mail, not with send"
 			: "; it may have arrived, so ask the contact before you send it again";
 
-	s->may_have_arrived = s->may_have_arrived || s->route.boxed;
+	s->may_have_arrived = s->may_have_arrived || s->route.boxed || s->lan_unconfirmed;
 	if (text != NULL)
 		operation_warn(&s->op, "%s%s", text, s->may_have_arrived ? advice : "");
 	json_t *fields = json_pack("{s:s,s:s,s:o*}", "result", result, "message",

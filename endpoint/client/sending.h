@@ -30,6 +30,7 @@ struct sending {
 	bool covered_only;    // the application has given BR_COVER
 	bool accepted;        // by the contact, in this stage
 	bool may_have_arrived; // only the confirmation is missing
+	bool lan_unconfirmed;  // the same of an attempt on the LAN
 	bool reported;         // the outcome
 };
 
@@ -38,8 +39,8 @@ struct sending_transport {
 	void (*begin)(struct operation *op); // after the lookup of the route's relays
 };
 
-extern const struct sending_transport send_direct, send_by_relay, send_by_box, send_by_circuit,
-	send_letter;
+extern const struct sending_transport send_direct, send_by_lan, send_by_relay, send_by_box,
+	send_by_circuit, send_letter;
 
 // Returns how long a stage may wait: usual_ms, or what is left of the user's time-out. A late stage
 // still gets a moment.

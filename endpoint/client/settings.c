@@ -33,7 +33,7 @@ static const struct setting {
 	{"dir", PATH, MEMBER(directory), 0, 0}, {"duration", NUMBER, MEMBER(duration_s), 1, 604800},
 	{"epoch", NUMBER, MEMBER(epoch_seconds), 2, UINT32_MAX},
 	{"known", SWITCH, MEMBER(known_only), 0, 0},
-	{"limit", NUMBER, MEMBER(limit), 0, UINT64_MAX},
+	{"limit", NUMBER, MEMBER(limit), 0, UINT64_MAX}, {"no-lan", SWITCH, MEMBER(no_lan), 0, 0},
 	{"no-port-mapping", SWITCH, MEMBER(no_port_mapping), 0, 0},
 	{"no-search", SWITCH, MEMBER(no_search), 0, 0}, {"once", SWITCH, MEMBER(once), 0, 0},
 	{"post-quantum", SWITCH, MEMBER(post_quantum), 0, 0},

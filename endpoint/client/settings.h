@@ -16,6 +16,7 @@ struct settings {
 	unsigned epoch_seconds, timeout_s, duration_s, probe_rate, wait_s;
 	unsigned cover_interval_ms; // default 1000
 	bool cover_always, cover_call;
+	bool no_lan;
 	bool ask, once, known_only, post_quantum, verbose;
 	bool relay_only, no_port_mapping, no_search, prove_address, quic;
 };

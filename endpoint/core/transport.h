@@ -21,6 +21,24 @@ static inline bool transport_same(
 	return a->port == b->port && transport_same_host(a, b);
 }
 
+// Returns true for fe80::/32 and ff12::/32, which mean something else on each link. Such an address
+// holds its interface's index in bytes 4 to 7. They are zeros on the wire.
+static inline bool transport_has_zone(const struct endpoint_transport *t)
+{
+	return t->family == 6 && (memcmp(t->address, "\xfe\x80\0", 4) == 0 ||
+					 memcmp(t->address, "\xff\x12\0", 4) == 0);
+}
+
+// Returns the address with this interface index. Other addresses stay as they are.
+static inline struct endpoint_transport transport_with_zone(
+	const struct endpoint_transport *t, uint32_t zone)
+{
+	struct endpoint_transport result = *t;
+	if (transport_has_zone(t))
+		memcpy(result.address + 4, &zone, sizeof(zone));
+	return result;
+}
+
 static inline struct endpoint_transport transport_of(const struct net_endpoint *endpoint)
 {
 	struct endpoint_transport transport = {

@@ -116,7 +116,7 @@ const char *relay_names_find(
 
 const char *relay_names_format(const struct endpoint_transport *transport, char *text, size_t size)
 {
-	struct endpoint_contact_address address = {.transport = *transport};
+	struct endpoint_contact_address address = {.transport = transport_with_zone(transport, 0)};
 	(void)relay_names_behind(transport, &address);
 	return endpoint_contact_address_format(&address, text, size);
 }

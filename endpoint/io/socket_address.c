@@ -2,6 +2,8 @@
 // See socket_address.h.
 #include "endpoint/io/socket_address.h"
 
+#include "endpoint/core/transport.h"
+
 #include <linux/in6.h>
 #include <netinet/in.h>
 
@@ -22,7 +24,10 @@ socklen_t socket_address_make(
 	struct sockaddr_in6 *v6 = (struct sockaddr_in6 *)out;
 	v6->sin6_family = AF_INET6;
 	v6->sin6_port = htons(transport->port);
-	memcpy(&v6->sin6_addr, transport->address, 16);
+	const struct endpoint_transport plain = transport_with_zone(transport, 0);
+	memcpy(&v6->sin6_addr, plain.address, 16);
+	if (transport_has_zone(transport))
+		memcpy(&v6->sin6_scope_id, transport->address + 4, sizeof(v6->sin6_scope_id));
 	return sizeof(*v6);
 }
 
@@ -40,6 +45,7 @@ struct endpoint_transport socket_address_read(const struct sockaddr *address)
 		t.family = 6;
 		t.port = ntohs(v6->sin6_port);
 		memcpy(t.address, &v6->sin6_addr, 16);
+		t = transport_with_zone(&t, v6->sin6_scope_id);
 	}
 	return t;
 }

@@ -82,6 +82,11 @@ static struct route by_letter(const struct route_message *m, struct route route)
 	const bool hopeless =
 		m->is_late && route.failure == ROUTE_UNREACHABLE && (m->flags & BR_QUEUE) == 0;
 
+	if (m->may_use_lan && !m->is_late && !route.lan_is_last &&
+		route.failure == ROUTE_UNREACHABLE) {
+		route.lan_is_last = true;
+		return with(route, ROUTE_LAN);
+	}
 	return with(route, route.may_store && !hopeless ? ROUTE_LETTER : ROUTE_NONE);
 }
 
@@ -158,10 +163,16 @@ static struct route by_pair(const struct route_message *m, struct route route)
 				   : ROUTE_CIRCUIT);
 }
 
+static struct route by_size(const struct route_message *m, struct route route)
+{
+	return m->size >= ROUTE_DIRECT_LEAST ? with(route, ROUTE_DIRECT) : by_relay(m, route);
+}
+
 struct route route_first(const struct route_message *message)
 {
 	const struct route route = {.failure = ROUTE_UNREACHABLE,
 		.datagram = goes_as_datagram(message),
+		.lan_is_last = message->to->relay_count == 0,
 		.may_store = (message->flags & (BR_NOW | BR_BY_ADDRESS)) == 0};
 
 	if ((message->flags & BR_LATER) != 0)
@@ -170,8 +181,7 @@ struct route route_first(const struct route_message *message)
 		return route_next(message, route, ROUTE_DEVICES);
 	if (!allows(message, EXPOSURE_OWN_RELAY))
 		return by_pair(message, route);
-	return message->size >= ROUTE_DIRECT_LEAST ? with(route, ROUTE_DIRECT)
-						   : by_relay(message, route);
+	return message->may_use_lan ? with(route, ROUTE_LAN) : by_size(message, route);
 }
 
 struct route route_next(
@@ -187,6 +197,12 @@ struct route route_next(
 			return by_relay(message, route);
 		route.failure = failure;
 		return by_letter(message, route);
+	case ROUTE_LAN:
+		if (message->to->relay_count > 0)
+			return route.lan_is_last ? by_letter(message, route)
+						 : by_size(message, route);
+		route.failure = failure;
+		break;
 	case ROUTE_RELAY:
 		return after_relay(message, route, failure);
 	case ROUTE_BOX:

@@ -19,6 +19,7 @@ enum route_transport {
 	ROUTE_BOX,
 	ROUTE_CIRCUIT, // as ROUTE_RELAY, through circuits
 	ROUTE_LETTER,
+	ROUTE_LAN, // as ROUTE_DIRECT, without any relay
 };
 
 // Negative, so that one int holds either this or an enum br_result.
@@ -37,6 +38,7 @@ struct route_message {
 	enum privacy privacy; // BR_HIDDEN in flags narrows it
 	uint64_t size;
 	bool is_text;
+	bool may_use_lan;
 	bool has_thread;  // to the contact
 	bool hybrid_only; // the contact has used the hybrid handshake, or the user demands it
 	bool has_timeout; // of the user, which is spent at one relay only
@@ -48,11 +50,12 @@ struct route {
 	enum route_transport transport;
 	unsigned own; // our relay; with ROUTE_RELAY it passes the message on, or is ROUTE_NO_RELAY
 	unsigned its; // the contact's relay
-	bool has_other;  // another relay is still to be tried, or has answered
-	bool may_store;  // a letter follows if the contact is away
-	bool datagram;   // ROUTE_RELAY and ROUTE_CIRCUIT send one, and open no session
-	bool boxed;      // a box has left, and no receipt has come
-	unsigned absent; // the set of the contact's relays where circuits have not found it
+	bool has_other;   // another relay is still to be tried, or has answered
+	bool may_store;   // a letter follows if the contact is away
+	bool datagram;    // ROUTE_RELAY and ROUTE_CIRCUIT send one, and open no session
+	bool boxed;       // a box has left, and no receipt has come
+	bool lan_is_last; // no relay answers, so ROUTE_LAN gets its full time
+	unsigned absent;  // the set of the contact's relays where circuits have not found it
 	unsigned asked, unpassed;   // sets of the contact's relays: tried; no own relay leads there
 	enum route_failure failure; // the most telling one so far
 	unsigned pair;              // how many pairs of relays were tried for a hidden message

@@ -59,7 +59,9 @@ static unsigned way(const struct talk *talk)
 			least = status.rtt_ms;
 		}
 	}
-	for (unsigned path = 0; path < PHONE_DIRECT && best == PHONE_PATHS; path++)
+	// On the LAN no leg bridges the time until a direct path is confirmed.
+	const unsigned spare = talk->lan.phone.family != 0 ? PHONE_PATHS : PHONE_DIRECT;
+	for (unsigned path = 0; path < spare && best == PHONE_PATHS; path++)
 		if (paths_status(&talk->paths, path, now).usable)
 			best = path;
 	return best;

@@ -223,6 +223,8 @@ void direct_remote(struct talk *talk, const struct payload *payload)
 			talk->held = *payload;
 		return;
 	}
+	if (talk->lan.phone.family != 0)
+		agent_neighbour(talk->agent, &talk->lan.phone, now);
 	if (payload->has_candidates)
 		(void)agent_remote_set(talk->agent, payload->generation, payload->candidates,
 			payload->candidate_count, now);

@@ -199,3 +199,27 @@ size_t interfaces_hosts(const struct interfaces *interfaces,
 			}
 	return count;
 }
+
+size_t interfaces_lan(const struct interfaces *interfaces, struct phone_host out[PHONE_HOSTS_MAX])
+{
+	const unsigned widest = width(interfaces) > 0 ? 1 : 0;
+	size_t count = 0;
+
+	for (size_t i = 0; i < interfaces->address_count && count < PHONE_HOSTS_MAX; i++) {
+		const struct interface_address *a = &interfaces->addresses[i];
+		const struct interface_address any = {.link = a->link};
+		enum phone_host_class class;
+		bool wanted = (a->transport.family == 4 || transport_has_zone(&a->transport)) &&
+			      class_of(interfaces, &any, widest, &class) &&
+			      class == PHONE_HOST_NORMAL;
+		for (size_t k = 0; k < count; k++)
+			if (out[k].interface == a->link &&
+				out[k].transport.family == a->transport.family)
+				wanted = false;
+		if (wanted)
+			out[count++] = (struct phone_host){
+				.transport = transport_with_zone(&a->transport, a->link),
+				.interface = a->link};
+	}
+	return count;
+}

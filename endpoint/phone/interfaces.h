@@ -64,3 +64,6 @@ int interfaces_read(struct interfaces *interfaces);
 // from, two of them, IPv4 and IPv6, family 0: not known; first in their class.
 size_t interfaces_hosts(const struct interfaces *interfaces,
 	const struct endpoint_transport preferred[2], struct phone_host out[PHONE_HOSTS_MAX]);
+// Lists the first IPv4 address and the first link-local IPv6 address of each normal link, the
+// latter with its zone. Returns how many.
+size_t interfaces_lan(const struct interfaces *interfaces, struct phone_host out[PHONE_HOSTS_MAX]);

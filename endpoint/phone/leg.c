@@ -128,6 +128,13 @@ static enum phone_end reason(const struct talk *talk)
 	return why;
 }
 
+void legs_end_if_none(struct talk *talk)
+{
+	if (!legs_any(talk, LEG_OPENING) && !legs_any(talk, LEG_OPEN) &&
+		!legs_any(talk, LEG_INVITED) && !setup_waits(talk))
+		talk_end(talk, reason(talk));
+}
+
 // While it rings, a leg that was open, and that the peer has not left, was lost by its relay. The
 // caller opens it again, until the callee has registered there anew.
 static bool was_lost(const struct talk *talk, const struct leg *leg, enum endpoint_end why)
@@ -166,15 +173,15 @@ static void ended(struct talk *talk, unsigned number, const struct endpoint_even
 	if (why == ENDPOINT_END_NO_ADDRESS || why == ENDPOINT_END_REFUSED ||
 		why == ENDPOINT_END_DRAINING)
 		ways_go_on(talk);
-	if (talk->state == TALK_TALKING || lost) {
+	if (talk->state == TALK_TALKING || lost || (talk->has_session && by_lan_holds(talk))) {
 		if (talk->caller)
 			rest(talk, leg);
 		return;
 	}
-	const bool declined = talk->forked && !talk->has_session && why == ENDPOINT_END_DECLINED;
-	if (declined || (!legs_any(talk, LEG_OPENING) && !legs_any(talk, LEG_OPEN) &&
-				!legs_any(talk, LEG_INVITED) && !setup_waits(talk)))
+	if (talk->forked && !talk->has_session && why == ENDPOINT_END_DECLINED)
 		talk_end(talk, reason(talk));
+	else
+		legs_end_if_none(talk);
 }
 
 static void opened(struct talk *talk, unsigned number)

@@ -268,6 +268,7 @@ void media_from_base(struct phone *phone, unsigned base, const struct endpoint_t
 		if (result == 0) {
 			int path = pairs_path_of(talk, base, source);
 			opened(talk, path, plain, size - ENVELOPE_OVERHEAD);
+			by_lan_heard(talk);
 			sodium_memzero(plain, size);
 			return;
 		}

@@ -39,6 +39,7 @@
 #include "endpoint/paths/path_frame.h"
 #include "endpoint/paths/paths.h"
 #include "endpoint/paths/slot.h"
+#include "endpoint/phone/by_lan_private.h"
 #include "endpoint/phone/slots.h"
 #include "endpoint/session/handshake_fragment.h"
 #include "endpoint/phone/phone_gate.h"
@@ -292,6 +293,7 @@ struct talk {
 	enum phone_trust trust;
 	struct leg legs[PHONE_LEGS];
 	unsigned leg_count; // caller: relays of the contact
+	struct talk_lan lan;
 	struct setup *setup;
 	struct rivals *rivals; // caller, for some seconds after the answer; else NULL
 	// ---- forking.h ----
@@ -353,6 +355,8 @@ struct phone {
 	phone_token_at *token_at;   // NULL: each relay gets tokens
 	struct phone_gate gate;
 	bool gated, callee_absent;
+	const struct lan *lan; // by_lan.h; NULL: none
+	const struct phone_lan_callee *lan_callee;
 	bool has_streams;
 	struct blinding_secret signing;     // for these alone
 	bool takes_no_voice, takes_streams; // of others
@@ -431,6 +435,9 @@ void talks_settle(struct phone *phone);
 uint64_t talks_deadline(const struct phone *phone);
 void talks_reap(struct phone *phone, bool all);
 void talks_hosts_changed(struct phone *phone);
+// Caller: chooses the relay of each leg (0 or -errno), and begins to register there.
+int talk_choose_legs(struct talk *talk, const struct phone_contact *contact);
+void talk_open_legs(struct talk *talk);
 // Both sides are talking from now on.
 void talk_answered(struct talk *talk);
 // It is over for a reason that the user is told.
@@ -449,10 +456,15 @@ void setup_prologue(uint8_t out[static SETUP_PROLOGUE_SIZE], const uint8_t *call
 struct handshake_random setup_random(struct phone *phone);
 void setup_send_offer(struct talk *talk);
 void setup_send_answer(struct talk *talk);
-void setup_offered(struct known_relay *relay, const struct fragment_slot *whole);
+// Takes an offer. Either relay or lan is NULL.
+void setup_offered(struct phone *phone, struct known_relay *relay, const struct lan_origin *lan,
+	const struct fragment_slot *whole);
 // Callee: no offer could be opened in time.
 void setup_misfit(struct talk *talk);
-void setup_answered(struct talk *talk, const uint8_t *message, size_t size, bool by_leg);
+void setup_answered(struct talk *talk, const uint8_t *message, size_t size, bool by_leg,
+	const struct lan_origin *lan);
+// Makes the offer unless it is there. Returns false if that has ended the call.
+bool setup_make_offer(struct talk *talk);
 
 // The caller's side, as soon as its relay has registered us.
 void setup_begin(struct talk *talk);
@@ -462,6 +474,8 @@ void setup_invite(struct known_relay *relay, const struct endpoint_event *event)
 // Takes a part of a handshake. by: the call by whose leg `number` it has come; NULL: by address.
 void setup_fragment(struct known_relay *relay, struct talk *by, unsigned number,
 	const uint8_t *data, size_t size);
+void setup_fragment_by_lan(
+	struct phone *phone, const struct lan_origin *lan, const uint8_t *data, size_t size);
 void setup_tick(struct talk *talk);
 void setup_wipe(struct talk *talk);
 // Whether something may still come that brings the call about, though no leg is there.
@@ -528,6 +542,8 @@ void leg_event(struct talk *talk, unsigned number, const struct endpoint_event *
 void leg_tick(struct talk *talk, unsigned number);
 // Closes a leg that may lead to another device, and opens it again later.
 void leg_give_up(struct talk *talk, unsigned number);
+// Ends a call that has no leg and awaits none.
+void legs_end_if_none(struct talk *talk);
 void legs_close(struct talk *talk);
 bool legs_any(const struct talk *talk, enum leg_state state);
 

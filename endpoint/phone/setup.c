@@ -66,7 +66,7 @@ bool setup_waits(const struct talk *talk)
 		if (talk->legs[i].relay != NULL && talk->legs[i].state == LEG_NONE &&
 			talk->legs[i].why == 0 && talk->caller)
 			return true; // its relay has not registered us yet
-	return false;
+	return by_lan_holds(talk);
 }
 
 // ---- by address ----
@@ -194,11 +194,12 @@ void setup_send_answer(struct talk *talk)
 	uint64_t now = talk->phone->now.monotonic_ms, wait = pause_ms(setup);
 
 	setup->answered_at = now;
+	by_lan_send_answer(talk);
 	if (setup->tries >= ANSWERS_MAX)
 		setup->due = ENDPOINT_NEVER; // the next copy of the offer
 	else if (send_by_leg(talk))
 		setup->due = now + wait;
-	else if (setup->cut == FRAGMENT_SMALL)
+	else if (setup->cut == FRAGMENT_SMALL || setup->via == NULL)
 		setup->due = ENDPOINT_NEVER; // setup_leg_opened
 	else if (send_message(talk, setup->via, NULL, FRAGMENT_ANSWER))
 		setup->due = now + wait;
@@ -209,8 +210,8 @@ void setup_send_answer(struct talk *talk)
 void setup_leg_opened(struct talk *talk)
 {
 	const struct setup *setup = talk->setup;
-	if (!talk->caller && setup != NULL && setup->has_answer && setup->cut == FRAGMENT_SMALL &&
-		setup->tries == 0)
+	if (!talk->caller && setup != NULL && setup->has_answer &&
+		(setup->cut == FRAGMENT_SMALL || setup->via == NULL) && setup->tries == 0)
 		setup_send_answer(talk);
 }
 
@@ -244,10 +245,10 @@ static struct talk *calling(struct phone *phone, const uint8_t *call_id)
 	return NULL;
 }
 
-void setup_fragment(struct known_relay *relay, struct talk *by, unsigned number,
-	const uint8_t *data, size_t size)
+static void take_fragment(struct phone *phone, struct known_relay *relay,
+	const struct lan_origin *lan, struct talk *by, unsigned number, const uint8_t *data,
+	size_t size)
 {
-	struct phone *phone = relay->phone;
 	struct talk *talk = NULL;
 	bool bad = size < FRAGMENT_HEADER;
 
@@ -268,11 +269,23 @@ void setup_fragment(struct known_relay *relay, struct talk *by, unsigned number,
 	if (whole == NULL)
 		return;
 	if (whole->which == FRAGMENT_OFFER)
-		setup_offered(relay, whole);
+		setup_offered(phone, relay, lan, whole);
 	else if (rival)
 		rivals_answered(by, number, whole->bytes, whole->size);
 	else
-		setup_answered(talk, whole->bytes, whole->size, by == talk);
+		setup_answered(talk, whole->bytes, whole->size, by == talk, lan);
+}
+
+void setup_fragment(struct known_relay *relay, struct talk *by, unsigned number,
+	const uint8_t *data, size_t size)
+{
+	take_fragment(relay->phone, relay, NULL, by, number, data, size);
+}
+
+void setup_fragment_by_lan(
+	struct phone *phone, const struct lan_origin *lan, const uint8_t *data, size_t size)
+{
+	take_fragment(phone, NULL, lan, NULL, 0, data, size);
 }
 
 void setup_tick(struct talk *talk)

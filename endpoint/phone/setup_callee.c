@@ -48,7 +48,7 @@ static void both(struct talk *talk)
 	struct phone *phone = talk->phone;
 
 	if (talk->state != TALK_HALF || talk->refused || !talk->setup->has_offer ||
-		!legs_any(talk, LEG_INVITED))
+		!(legs_any(talk, LEG_INVITED) || by_lan_holds(talk)))
 		return;
 	// Only now, that the delivery key is proven as well: nobody is warned of, and nothing
 	// leaves here for, what somebody only says.
@@ -279,14 +279,23 @@ void setup_misfit(struct talk *talk)
 	refuse(talk);
 }
 
-static void take_offer(struct known_relay *relay, const struct fragment_slot *whole,
-	struct handshake *handshake, const uint8_t *identity_key, const struct payload *payload)
+// Returns true if the offer has the keys of the contact whose tag it came with. No relay proves the
+// delivery key here, so it has to be the stored one.
+static bool is_of_contact(const struct lan_contact *contact, const uint8_t *identity_key,
+	const struct endpoint_peer *peer)
 {
-	struct phone *phone = relay->phone;
+	return memcmp(contact->identity_key, identity_key, ENDPOINT_KEY_SIZE) == 0 &&
+	       memcmp(&contact->peer, peer, sizeof(*peer)) == 0;
+}
+
+static void take_offer(struct phone *phone, struct known_relay *relay, const struct lan_origin *lan,
+	const struct fragment_slot *whole, struct handshake *handshake, const uint8_t *identity_key,
+	const struct payload *payload)
+{
 	struct talk *talk = talk_from(phone, whole->id, &payload->peer);
 
 	if (talk == NULL)
-		talk = half(phone, whole->id, false);
+		talk = half(phone, whole->id, lan != NULL);
 	if (talk == NULL || talk->state != TALK_HALF || talk->setup->has_offer)
 		return;
 	struct setup *setup = talk->setup;
@@ -302,12 +311,18 @@ static void take_offer(struct known_relay *relay, const struct fragment_slot *wh
 	memcpy(talk->identity_key, identity_key, sizeof(talk->identity_key));
 	memcpy(talk->offer_id, whole->bytes, sizeof(talk->offer_id));
 	talk->has_offer_id = true;
+	if (lan != NULL) {
+		by_lan_note(talk, lan);
+		talk->quiet = phone->lan->role == LAN_MESSAGES;
+	}
 	both(talk);
 }
 
-void setup_offered(struct known_relay *relay, const struct fragment_slot *whole)
+void setup_offered(struct phone *phone, struct known_relay *relay, const struct lan_origin *lan,
+	const struct fragment_slot *whole)
 {
-	struct phone *phone = relay->phone;
+	const bool wanted =
+		lan != NULL ? phone->lan->listens : relay->home || phone->takes_crossing;
 	uint8_t prologue[SETUP_PROLOGUE_SIZE], bytes[HANDSHAKE_PAYLOAD_MAX];
 	uint8_t identity_key[ENDPOINT_KEY_SIZE];
 	struct handshake handshake;
@@ -315,8 +330,7 @@ void setup_offered(struct known_relay *relay, const struct fragment_slot *whole)
 
 	if (known_offer(phone, whole))
 		return;
-	if ((!relay->home && !phone->takes_crossing) || whole->size > HANDSHAKE_OFFER_MAX ||
-		!affordable(phone, whole->id)) {
+	if (!wanted || whole->size > HANDSHAKE_OFFER_MAX || !affordable(phone, whole->id)) {
 		inside_count(phone, PHONE_COUNTER_ignored_handshake);
 		return;
 	}
@@ -328,8 +342,9 @@ void setup_offered(struct known_relay *relay, const struct fragment_slot *whole)
 	}
 	int result = payload_read(bytes, whole->size - HANDSHAKE_OFFER_OVERHEAD, true, &payload);
 	sodium_memzero(bytes, sizeof(bytes));
-	if (result == 0)
-		take_offer(relay, whole, &handshake, identity_key, &payload);
+	if (result == 0 &&
+		(lan == NULL || is_of_contact(lan->contact, identity_key, &payload.peer)))
+		take_offer(phone, relay, lan, whole, &handshake, identity_key, &payload);
 	else
 		misfit(phone, whole->id);
 	sodium_memzero(&payload, sizeof(payload));

@@ -25,6 +25,16 @@ static bool make_offer(struct talk *talk)
 	return result == 0;
 }
 
+bool setup_make_offer(struct talk *talk)
+{
+	if (!talk->setup->has_offer && !make_offer(talk)) {
+		talk_end(talk, PHONE_END_NOT_PEER);
+		return false;
+	}
+	talk->setup->has_offer = true;
+	return true;
+}
+
 // Relays that have registered us by now are used; the first of them makes the offer.
 void setup_begin(struct talk *talk)
 {
@@ -44,13 +54,8 @@ void setup_begin(struct talk *talk)
 		if (leg->relay == NULL || !leg->relay->registered || leg->state != LEG_NONE ||
 			leg->why != 0)
 			continue;
-		if (setup != NULL && !setup->has_offer) {
-			if (!make_offer(talk)) {
-				talk_end(talk, PHONE_END_NOT_PEER);
-				return;
-			}
-			setup->has_offer = true;
-		}
+		if (setup != NULL && !setup_make_offer(talk))
+			return;
 		leg_open(talk, i);
 	}
 	if (setup != NULL && setup->has_offer && !talk->has_session && setup->due == ENDPOINT_NEVER)
@@ -110,14 +115,16 @@ static bool open_answer(
 	return good;
 }
 
-void setup_answered(struct talk *talk, const uint8_t *message, size_t size, bool by_leg)
+void setup_answered(struct talk *talk, const uint8_t *message, size_t size, bool by_leg,
+	const struct lan_origin *lan)
 {
 	struct phone *phone = talk->phone;
 	uint8_t bytes[HANDSHAKE_PAYLOAD_MAX];
 	struct payload payload;
 
 	if (!talk->caller || talk->state != TALK_CALLING || talk->setup == NULL ||
-		!talk->setup->has_offer || !open_answer(talk, message, size, by_leg, bytes)) {
+		!talk->setup->has_offer ||
+		!open_answer(talk, message, size, by_leg || lan != NULL, bytes)) {
 		inside_count(phone, PHONE_COUNTER_ignored_handshake);
 		return;
 	}
@@ -131,6 +138,10 @@ void setup_answered(struct talk *talk, const uint8_t *message, size_t size, bool
 	if (result != 0) {
 		talk_end(talk, PHONE_END_BROKEN);
 		return;
+	}
+	if (lan != NULL) {
+		by_lan_note(talk, lan);
+		by_lan_answered(talk);
 	}
 	direct_remote(talk, &payload);
 	sodium_memzero(&payload, sizeof(payload));

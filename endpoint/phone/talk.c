@@ -40,6 +40,7 @@ struct talk *talk_make(struct phone *phone, bool caller, int *error)
 	talk->setup->due = ENDPOINT_NEVER;
 	talk->rekey_at = talk->second_base_at = talk->search_at = ENDPOINT_NEVER;
 	talk->spare_at = talk->itself_at = talk->fork_at = ENDPOINT_NEVER;
+	talk->lan.due = ENDPOINT_NEVER;
 	talk->relay_only = phone->config.relay_only;
 	talk->waiting_at = caller ? phone->now.monotonic_ms + PHONE_WAITING_MS : ENDPOINT_NEVER;
 	talk->second_base = -1;
@@ -253,6 +254,7 @@ static void tick(struct talk *talk)
 {
 	struct phone *phone = talk->phone;
 
+	by_lan_tick(talk);
 	setup_tick(talk);
 	if (inside_due(phone, rivals_deadline(talk)))
 		rivals_end(talk);
@@ -307,6 +309,7 @@ uint64_t talks_deadline(const struct phone *phone)
 		at = inside_earlier(at, talk->itself_at);
 		at = inside_earlier(at, talk->waiting_at);
 		at = inside_earlier(at, talk->fork_at);
+		at = inside_earlier(at, talk->lan.due);
 		at = inside_earlier(at, rivals_deadline(talk));
 		if (talk->agent != NULL)
 			at = inside_earlier(at, agent_deadline(talk->agent));
@@ -328,6 +331,27 @@ void talks_hosts_changed(struct phone *phone)
 
 // ---- the user's wishes ----
 
+int talk_choose_legs(struct talk *talk, const struct phone_contact *contact)
+{
+	int result = 0;
+
+	for (size_t i = 0; i < contact->relay_count; i++) {
+		result = ways_choose(talk, (unsigned)i, &contact->relays[i]);
+		if (result == 0)
+			talk->leg_count = (unsigned)i + 1;
+	}
+	return talk->leg_count > 0 ? 0 : result;
+}
+
+void talk_open_legs(struct talk *talk)
+{
+	for (unsigned i = 0; i < talk->leg_count; i++)
+		if (talk->legs[i].relay != NULL)
+			relays_register(talk->legs[i].relay);
+	ways_go_on(talk);
+	setup_begin(talk);
+}
+
 enum call_kind { CALL_VOICE, CALL_QUIET, CALL_FORKED };
 
 static int call_contact(struct phone *phone, const struct phone_contact *contact,
@@ -336,7 +360,8 @@ static int call_contact(struct phone *phone, const struct phone_contact *contact
 	int result;
 
 	*call = 0;
-	if (contact->relay_count == 0 || contact->relay_count > PHONE_RELAYS_MAX)
+	if ((contact->relay_count == 0 && phone->lan == NULL) ||
+		contact->relay_count > PHONE_RELAYS_MAX)
 		return -EINVAL;
 	inside_enter(phone, now);
 	struct talk *talk = talk_make(phone, true, &result);
@@ -349,13 +374,9 @@ static int call_contact(struct phone *phone, const struct phone_contact *contact
 	phone->callee_absent = false;
 	talk->trust = PHONE_KNOWN;
 	inside_random(phone, talk->call_id, sizeof(talk->call_id));
-	for (size_t i = 0; i < contact->relay_count; i++) {
-		result = ways_choose(talk, (unsigned)i, &contact->relays[i]);
-		if (result == 0)
-			talk->leg_count = (unsigned)i + 1;
-	}
+	result = talk_choose_legs(talk, contact);
 	uint8_t address[ENDPOINT_ADDRESS_SIZE];
-	if (talk->leg_count > 0)
+	if (result == 0)
 		result = endpoint_peer_address(&contact->peer, 0, address);
 	if (result != 0) {
 		over(talk);
@@ -363,11 +384,8 @@ static int call_contact(struct phone *phone, const struct phone_contact *contact
 	}
 	*call = talk->id;
 	inside_count(phone, PHONE_COUNTER_calls);
-	for (unsigned i = 0; i < talk->leg_count; i++)
-		if (talk->legs[i].relay != NULL)
-			relays_register(talk->legs[i].relay);
-	ways_go_on(talk);
-	setup_begin(talk);
+	by_lan_begin(talk);
+	talk_open_legs(talk);
 out:
 	inside_leave(phone);
 	return result;

@@ -3,6 +3,7 @@
 // use and notes the relays that it is given.
 #include "endpoint/account/card_json.h"
 #include "endpoint/account/contacts.h"
+#include "endpoint/account/lan_card.h"
 #include "endpoint/io/file_storage.h"
 #include "endpoint/account/safety_number.h"
 #include "endpoint/relaycall/qr.h"
@@ -100,6 +101,7 @@ static int show(const struct identity *identity, const struct relaycall_options 
 	char text[ENDPOINT_CONTACT_TEXT_SIZE], fingerprint[ENDPOINT_CONTACT_FINGERPRINT_SIZE];
 
 	identity_contact(identity, &contact);
+	lan_card_complete(&contact, identity->storage);
 	if (options->fingerprint && !options->json) { // no relay is needed for it
 		puts(endpoint_contact_fingerprint(contact.identity_key, fingerprint));
 		// Scripts read the fingerprint from stdout, so it stays alone there.
@@ -111,7 +113,7 @@ static int show(const struct identity *identity, const struct relaycall_options 
 			safety_number(&contact, text));
 		return RELAYCALL_OK;
 	}
-	if (identity->relay_count == 0)
+	if (contact.relay_count == 0)
 		return relaycall_fail(RELAYCALL_FAILED,
 			"%s names no relay yet: relaycall id --relay ADDRESS[:PORT]",
 			identity->path);

@@ -57,6 +57,7 @@ enum {
 	OPTION_POST_QUANTUM,
 	OPTION_TIMEOUT,
 	OPTION_EPOCH,
+	OPTION_NO_LAN,
 	OPTION_LONG,
 	OPTION_VERSION,
 };
@@ -86,6 +87,7 @@ static const struct option long_options[] = {
 	{"post-quantum", no_argument, NULL, OPTION_POST_QUANTUM},
 	{"timeout", required_argument, NULL, OPTION_TIMEOUT},
 	{"epoch", required_argument, NULL, OPTION_EPOCH},
+	{"no-lan", no_argument, NULL, OPTION_NO_LAN},
 	{"long", no_argument, NULL, OPTION_LONG},
 	CALL_OPTIONS,
 	{"json", no_argument, NULL, 'j'},
@@ -266,6 +268,10 @@ static int read_option(int c, struct relaycall_options *o, unsigned *given)
 	case OPTION_TOKENS:
 		*given |= TAKES_NETWORK;
 		o->tokens = optarg;
+		return -1;
+	case OPTION_NO_LAN:
+		*given |= TAKES_NETWORK;
+		o->no_lan = true;
 		return -1;
 	case OPTION_EPOCH:
 		*given |= TAKES_NETWORK;

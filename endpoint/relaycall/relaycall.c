@@ -50,6 +50,7 @@ static const struct verb verbs[] = {
 	{"sent", 0, 0, 0, "", relaycall_sent},
 	{"wake", TAKES_FILES | TAKES_KNOWN | TAKES_PATIENCE | TAKES_NETWORK, 1, 2,
 		" key, on FILE, push PAYLOAD or off", relaycall_wake},
+	{"lan", TAKES_PATIENCE, 0, 1, "", relaycall_lan},
 	{"token", TAKES_KEY, 0, 4, "", relaycall_token},
 	{"netcheck", TAKES_NETCHECK, 0, 1, "", relaycall_netcheck},
 };

@@ -47,6 +47,7 @@ struct relaycall_options {
 	bool cover;             // --cover always
 	bool cover_call;        // --cover call
 	unsigned cover_interval_ms;
+	bool no_lan;          // --no-lan
 	bool no_port_mapping; // --no-port-mapping
 	bool has_relay_after; // --relay-after
 	unsigned relay_after_ms;
@@ -70,6 +71,7 @@ int relaycall_id(const struct relaycall_options *options);
 int relaycall_contacts(const struct relaycall_options *options);
 int relaycall_devices(const struct relaycall_options *options);
 int relaycall_name(const struct relaycall_options *options);
+int relaycall_lan(const struct relaycall_options *options);
 int relaycall_listen(const struct relaycall_options *options);
 int relaycall_send(const struct relaycall_options *options);
 int relaycall_mail(const struct relaycall_options *options);
@@ -88,7 +90,7 @@ enum {
 	TAKES_KEY = 2,
 	TAKES_KNOWN = 4,
 	TAKES_SEND = 8,
-	TAKES_NETWORK = 16,   // --tokens, --epoch
+	TAKES_NETWORK = 16,   // --tokens, --epoch, --no-lan
 	TAKES_ID = 32,        // what only id takes
 	TAKES_ASKING = 64,    // --ask, --once, --silent
 	TAKES_PATIENCE = 128, // --timeout

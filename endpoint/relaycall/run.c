@@ -21,6 +21,7 @@ static bool on_event(void *context, const struct br_event *event)
 			relaycall_fail(0, "%s", description);
 		break;
 	case BR_REGISTERED:
+	case BR_LAN:
 		if (run->options->json)
 			output_json(output_fields(event));
 		else if (description[0] != 0)
@@ -81,6 +82,7 @@ int run_open(struct run *run)
 		{"epoch", o->epoch_seconds, false},
 		{"known", o->known_only, false},
 		{"limit", o->limit, o->has_limit},
+		{"no-lan", o->no_lan, false},
 		{"no-port-mapping", o->no_port_mapping, false},
 		{"no-search", o->no_search, false},
 		{"prove-address", o->prove_address, false},

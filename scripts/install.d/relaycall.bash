@@ -3,7 +3,7 @@
 
 _relaycall() {
 	local word=${COMP_WORDS[COMP_CWORD]} previous=${COMP_WORDS[COMP_CWORD - 1]} verb='' i operands=0
-	local verbs='id contacts name devices call answer listen send mail sent wake token netcheck'
+	local verbs='id contacts name devices call answer listen send mail sent wake lan token netcheck'
 	COMPREPLY=()
 
 	_relaycall_files() {
@@ -56,7 +56,7 @@ _relaycall() {
 		esac
 	done
 
-	local talking='--in --out --device --relay-only --no-port-mapping --relay-after --no-search --prove-address --quic --probe-rate --duration --hangup-at-end --stats -v --verbose --tokens --epoch'
+	local talking='--in --out --device --relay-only --no-lan --no-port-mapping --relay-after --no-search --prove-address --quic --probe-rate --duration --hangup-at-end --stats -v --verbose --tokens --epoch'
 	local options='--identity -j --json -h --help --version'
 	case $verb in
 	'') options+=" $verbs" ;;
@@ -81,9 +81,9 @@ _relaycall() {
 		fi
 		;;
 	answer) options+=" $talking --relay --relay-key --cover --auto --ask --known --once --silent" ;;
-	listen) options+=' --relay --relay-key --dir --limit --ask --known --post-quantum --cover --cover-interval --once --silent --tokens --epoch' ;;
+	listen) options+=' --relay --relay-key --dir --limit --ask --known --post-quantum --cover --cover-interval --no-lan --once --silent --tokens --epoch' ;;
 	send)
-		options+=' --text --now --later --queue --by-address --post-quantum --hidden --cover --timeout --tokens --epoch'
+		options+=' --text --now --later --queue --by-address --post-quantum --no-lan --hidden --cover --timeout --tokens --epoch'
 		if [[ $word != -* && $operands -ge 1 ]]; then
 			_relaycall_files -f
 			return
@@ -104,6 +104,10 @@ _relaycall() {
 			_relaycall_files -f
 			return
 		fi
+		;;
+	lan)
+		options+=' --timeout'
+		[[ $operands -gt 0 || $word == -* ]] || options='on off'
 		;;
 	netcheck) options+=' --long' ;;
 	token)

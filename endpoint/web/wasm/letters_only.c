@@ -5,7 +5,8 @@
 #include "endpoint/client/presence.h"
 #include "endpoint/client/send_covered.h"
 
-const struct sending_transport send_direct, send_by_relay, send_by_box, send_by_circuit;
+const struct sending_transport send_direct, send_by_lan, send_by_relay, send_by_box,
+	send_by_circuit;
 
 bool send_covered(struct sending *s)
 {

@@ -1,0 +1,117 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// br_lan: turns the LAN on or off, or lists the contacts that listen on it.
+#include "endpoint/account/lan_card.h"
+#include "endpoint/client/id_set.h"
+#include "endpoint/client/nearby.h"
+#include "endpoint/client/private.h"
+
+#include <stdio.h>
+#include <strings.h>
+
+enum { SURVEY_MS = 1500 };
+
+struct survey {
+	struct operation op;
+	struct contacts book;
+	struct id_set shown[LAN_ROLES];
+	bool seeks;
+	bool heard, found; // any device; a contact
+};
+
+static void on_found(struct operation *op, const struct lan_contact *contact, enum lan_role role,
+	const struct lan_path *path)
+{
+	struct survey *s = (struct survey *)op;
+	const char *takes = role == LAN_CALLS ? "calls" : "messages";
+	const struct contacts_entry *entry =
+		contact != NULL ? contacts_find_identity(&s->book, contact->identity_key) : NULL;
+	char text[CONTACTS_NAME_MAX + 32];
+
+	s->heard = s->heard || !lan_path_is_loop(path);
+	if (entry == NULL || id_set_has(&s->shown[role], contact->identity_key))
+		return;
+	id_set_add(&s->shown[role], contact->identity_key);
+	s->found = true;
+	snprintf(text, sizeof(text), "%s takes %s", entry->name, takes);
+	json_t *fields = json_pack("{s:s,s:s,s:o,s:s}", "event", "nearby", "name", entry->name,
+		"identity_key", event_key(contact->identity_key), "takes", takes);
+	operation_emit(
+		op, (struct br_event){.type = BR_LAN, .fields = fields, .description = text});
+}
+
+static int verdict(struct survey *s)
+{
+	if (s->found)
+		return BR_OK;
+	if (nearby_link_count(&s->op) == 0)
+		return operation_fail(&s->op, BR_UNREACHABLE,
+			"no local network is connected: join one by cable or Wi-Fi");
+	if (s->book.count == 0 || !exposure_allows(privacy_widest(&s->book), EXPOSURE_CONTACT))
+		return operation_fail(&s->op, BR_PEER,
+			"no contact has the privacy setting direct: see relaycall contacts");
+	return operation_fail(&s->op, BR_PEER, "%s",
+		s->heard ? "devices answer, but none as your contact: each of you has to store the "
+			   "other's card"
+			 : "no other device answers: if a contact listens here, this network or a "
+			   "firewall keeps clients apart, and you need a relay");
+}
+
+static void on_done(struct operation *op)
+{
+	operation_resume(op, verdict((struct survey *)op));
+	nearby_close(op);
+}
+
+static void start(struct operation *op)
+{
+	const unsigned timeout_ms = op->settings.timeout_s * 1000;
+
+	if (((const struct survey *)op)->seeks)
+		nearby_survey(op, timeout_ms > 0 ? timeout_ms : SURVEY_MS, on_found, on_done);
+	else
+		operation_resume(op, BR_OK);
+}
+
+static void destroy(struct operation *op)
+{
+	struct survey *s = (struct survey *)op;
+
+	contacts_free(&s->book);
+	for (size_t i = 0; i < LAN_ROLES; i++)
+		id_set_clear(&s->shown[i]);
+}
+
+static int prepare(struct survey *s, const char *action)
+{
+	struct operation *op = &s->op;
+	char error[CONTACTS_ERROR_SIZE];
+	const bool on = strcasecmp(action, "on") == 0;
+
+	if (on || strcasecmp(action, "off") == 0)
+		return contacts_set_lan(op->storage, on, error) == 0
+			       ? BR_OK
+			       : operation_fail(op, BR_ERROR, "%s", error);
+	if (strcasecmp(action, "find") != 0)
+		return operation_fail(
+			op, BR_INVALID, "there is no action \"%s\": give on, off or find", action);
+	s->seeks = true;
+	const int code = operation_contacts(op, &s->book);
+	if (code != BR_OK || operation_may_use_lan(op, &s->book, NULL))
+		return code;
+	return operation_fail(op, BR_INVALID, "%s",
+		lan_is_on(&s->book)
+			? "a setting forbids the LAN: unset no-lan, relay-only and cover"
+			: "the LAN is off: run relaycall lan on");
+}
+
+int br_lan(struct br *br, const char *action, br_id *id)
+{
+	static const struct operation_kind kind = {
+		.size = sizeof(struct survey), .start = start, .destroy = destroy};
+	struct survey *s = operation_create(br, &kind, id);
+
+	if (s == NULL)
+		return BR_ERROR;
+	return operation_submit(&s->op,
+		action != NULL ? prepare(s, action) : client_refuse_null(br, "the action"), id);
+}

@@ -1,0 +1,311 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// See nearby.h.
+#include "endpoint/client/nearby.h"
+
+#include "endpoint/account/lan_card.h"
+#include "endpoint/lan/lan_sockets.h"
+#include "endpoint/phone/interfaces.h"
+
+#include <sodium.h>
+
+#include <stdlib.h>
+#include <string.h>
+
+// The pauses between the SEEKs of one search. Wi-Fi does not repeat a lost multicast frame.
+static const uint16_t pauses_ms[] = {120, 380, 500, 1000, 2000, 4000};
+
+struct nearby {
+	struct operation *op;
+	struct lan lan;
+	struct lan_sockets sockets;
+	struct handshake_identity self;
+	uint8_t book_version[CONTACTS_VERSION_SIZE]; // that lan.contacts were made of
+	int socket_error;                            // that was reported
+	struct phone *phone;                         // NULL: none yet
+	struct phone_lan_callee callee;
+	unsigned seeks;
+	uint64_t seek_ms;
+	nearby_found_fn *each;              // of a survey
+	void (*done)(struct operation *op); // while a stage runs
+};
+
+// ---- contacts ----
+
+static bool make_room(struct nearby *n, size_t count)
+{
+	record_free(n->lan.contacts, n->lan.contact_count * sizeof(*n->lan.contacts));
+	n->lan.contact_count = 0;
+	n->lan.contacts = calloc(count + 1, sizeof(*n->lan.contacts));
+	return n->lan.contacts != NULL;
+}
+
+static void add_contact(struct nearby *n, const struct endpoint_contact *card)
+{
+	struct lan_contact *contact = &n->lan.contacts[n->lan.contact_count];
+
+	contact->peer = card->peer;
+	memcpy(contact->identity_key, card->identity_key, ENDPOINT_KEY_SIZE);
+	if (lan_pair_key(&n->self, card->identity_key, contact->pair_key))
+		n->lan.contact_count++;
+}
+
+// Reads the contacts if they have changed. Returns false if none may find us, or the LAN is off.
+static bool refresh(void *context)
+{
+	struct nearby *n = context;
+	uint8_t version[CONTACTS_VERSION_SIZE];
+	struct contacts book;
+
+	contacts_version(n->op->storage, version);
+	if (memcmp(version, n->book_version, sizeof(version)) == 0)
+		return n->lan.contact_count > 0;
+	memcpy(n->book_version, version, sizeof(version));
+	if (!make_room(n, 0) || operation_contacts(n->op, &book) != BR_OK)
+		return false;
+	const bool on = make_room(n, book.count) && lan_is_on(&book);
+	for (size_t i = 0; on && i < book.count; i++)
+		if (!book.entries[i].blocked &&
+			exposure_allows(
+				operation_privacy(n->op, &book.entries[i]), EXPOSURE_CONTACT))
+			add_contact(n, &book.entries[i].contact);
+	contacts_free(&book);
+	return n->lan.contact_count > 0;
+}
+
+// ---- the core's output ----
+
+static void send_datagram(
+	void *context, const struct lan_path *path, const uint8_t *data, size_t size)
+{
+	lan_sockets_send(&((const struct nearby *)context)->sockets, path, data, size);
+}
+
+static void on_waited(uv_timer_t *timer)
+{
+	struct operation *op = timer->data;
+	void (*done)(struct operation * op) = op->nearby->done;
+
+	op->nearby->done = NULL;
+	done(op);
+}
+
+static void on_found(void *context, const struct lan_contact *contact, enum lan_role role,
+	const struct lan_path *path)
+{
+	struct nearby *n = context;
+
+	if (n->each != NULL) {
+		n->each(n->op, contact, role, path);
+		return;
+	}
+	if (contact == NULL || role != n->lan.role)
+		return;
+	phone_lan_callee_add(&n->callee, path);
+	n->seek_ms = ENDPOINT_NEVER;
+	if (n->done != NULL)
+		uv_timer_start(&n->op->timer, on_waited, 0, 0);
+}
+
+static void on_setup(void *context, const struct lan_contact *contact, const struct lan_path *path,
+	const struct lan_message *message)
+{
+	const struct nearby *n = context;
+
+	if (n->phone != NULL)
+		phone_lan_receive(n->phone, contact, path, message, core_io_now());
+}
+
+// ---- the loop ----
+
+static uint64_t tick(void *context)
+{
+	struct nearby *n = context;
+	const uint64_t now_ms = core_io_now().monotonic_ms;
+
+	if (n->lan.listens)
+		return lan_tick(&n->lan, now_ms);
+	if (now_ms < n->seek_ms)
+		return n->seek_ms;
+	for (size_t i = 0; i < LAN_LINKS_MAX; i++)
+		if (n->sockets.links[i].address.family != 0)
+			lan_seek(&n->lan, &n->sockets.links[i].address);
+	n->seek_ms = n->seeks < sizeof(pauses_ms) / sizeof(pauses_ms[0])
+			     ? now_ms + pauses_ms[n->seeks++]
+			     : ENDPOINT_NEVER;
+	return n->seek_ms;
+}
+
+static void receive(void *context, unsigned socket, const struct endpoint_transport *source,
+	const uint8_t *data, size_t size)
+{
+	struct nearby *n = context;
+
+	lan_sockets_deliver(&n->sockets, &n->lan, socket, source, data, size);
+	core_io_deadline(n->sockets.io, tick(n));
+}
+
+static void report_links(const struct nearby *n)
+{
+	operation_emit(n->op,
+		(struct br_event){.type = BR_LAN,
+			.fields = json_pack(
+				"{s:s,s:b}", "event", "lan", "reachable", n->sockets.count > 0),
+			.description = n->sockets.count > 0
+					       ? "reachable for contacts on this network"
+					       : "no local network is connected; waiting for one"});
+}
+
+static void open_links(struct nearby *n)
+{
+	struct phone_host hosts[PHONE_HOSTS_MAX];
+	struct lan_link links[PHONE_HOSTS_MAX] = {0};
+	struct interfaces interfaces;
+	int result = interfaces_read(&interfaces);
+	const size_t count = interfaces_lan(&interfaces, hosts);
+
+	for (size_t i = 0; i < count; i++)
+		links[i] = (struct lan_link){hosts[i].transport, hosts[i].interface};
+	if (result == 0)
+		result = lan_sockets_set(&n->sockets, links, count, n->lan.listens);
+	if (result != 0 && result != n->socket_error)
+		operation_warn(
+			n->op, "cannot use the LAN on each interface: %s", strerror(-result));
+	n->socket_error = result;
+}
+
+static void network_changed(void *context)
+{
+	struct nearby *n = context;
+	const bool had_links = n->sockets.count > 0;
+
+	open_links(n);
+	if (n->lan.listens && had_links != (n->sockets.count > 0))
+		report_links(n);
+}
+
+// ---- the beginning and the end ----
+
+static void destroy(void *context)
+{
+	struct nearby *n = context;
+
+	record_free(n->lan.contacts, n->lan.contact_count * sizeof(*n->lan.contacts));
+	record_free(n, sizeof(*n));
+}
+
+void nearby_close(struct operation *op)
+{
+	if (op->nearby != NULL)
+		core_io_close(op->nearby->sockets.io, destroy);
+	op->nearby = NULL;
+}
+
+static struct nearby *create(struct operation *op, enum lan_role role, bool listens)
+{
+	static const struct core_io_calls calls = {
+		.receive = receive, .tick = tick, .network_changed = network_changed};
+	struct identity identity;
+
+	nearby_close(op);
+	if (operation_identity(op, &identity) != BR_OK)
+		return NULL;
+	struct nearby *n = calloc(1, sizeof(*n));
+	if (n != NULL)
+		handshake_identity_make(&n->self, identity.identity_seed);
+	identity_wipe(&identity);
+	if (n == NULL || (n->sockets.io = core_io_create(op->loop, &calls, n)) == NULL) {
+		record_free(n, sizeof(*n));
+		operation_warn(op, OPERATION_NO_MEMORY);
+		return NULL;
+	}
+	n->op = op;
+	n->lan.output = (struct lan_output){n, send_datagram, refresh, on_found, on_setup};
+	n->lan.role = role;
+	n->lan.listens = listens;
+	memcpy(n->lan.identity_key, n->self.public_key, ENDPOINT_KEY_SIZE);
+	lan_begin(&n->lan);
+	open_links(n);
+	op->nearby = n;
+	return n;
+}
+
+bool nearby_listen(struct operation *op, enum lan_role role)
+{
+	struct nearby *n = create(op, role, true);
+
+	if (n == NULL)
+		return false;
+	(void)refresh(n);
+	report_links(n);
+	return true;
+}
+
+static void stop(void *stage)
+{
+	nearby_close(stage);
+	operation_resume(stage, BR_STOPPED);
+}
+
+static void run_stage(struct operation *op, uint64_t wait_ms, void (*done)(struct operation *op))
+{
+	if (op->nearby == NULL) {
+		operation_resume(op, BR_ERROR);
+		return;
+	}
+	handshake_identity_wipe(&op->nearby->self);
+	op->nearby->done = done;
+	op->stop = stop;
+	op->stage = op;
+	nearby_seek_again(op);
+	const uint64_t end_ms =
+		core_io_now().monotonic_ms + (nearby_link_count(op) > 0 ? wait_ms : 0);
+	uv_timer_start(&op->timer, on_waited, core_io_timeout(op->loop, end_ms, 0), 0);
+}
+
+void nearby_find(struct operation *op, enum lan_role role, uint64_t wait_ms,
+	void (*done)(struct operation *op))
+{
+	struct nearby *n = create(op, role, false);
+
+	if (n != NULL && make_room(n, 1))
+		add_contact(n, &op->contact);
+	run_stage(op, wait_ms, done);
+}
+
+void nearby_survey(struct operation *op, uint64_t wait_ms, nearby_found_fn *each,
+	void (*done)(struct operation *op))
+{
+	struct nearby *n = create(op, LAN_CALLS, false);
+
+	if (n != NULL && refresh(n))
+		n->each = each;
+	run_stage(op, wait_ms, done);
+}
+
+bool nearby_is_found(const struct operation *op)
+{
+	return op->nearby != NULL && op->nearby->callee.count > 0;
+}
+
+size_t nearby_link_count(const struct operation *op)
+{
+	return op->nearby != NULL ? op->nearby->sockets.count : 0;
+}
+
+void nearby_seek_again(struct operation *op)
+{
+	struct nearby *n = op->nearby;
+
+	if (n == NULL)
+		return;
+	n->callee.count = n->seek_ms = n->seeks = 0;
+	core_io_deadline(n->sockets.io, tick(n));
+}
+
+void nearby_attach(struct operation *op, struct phone *phone)
+{
+	if (op->nearby == NULL)
+		return;
+	op->nearby->phone = phone;
+	phone_use_lan(phone, &op->nearby->lan, &op->nearby->callee);
+}

@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The sockets of the LAN on a core_io. A link is one address of one interface. It has a socket for
+// all that it sends, and a listener has a second one in the multicast group. No datagram passes a
+// router. The loop's thread.
+#pragma once
+
+#include "endpoint/io/core_io.h"
+#include "endpoint/lan/lan.h"
+
+enum { LAN_LINKS_MAX = 16 };
+
+struct lan_link {
+	struct endpoint_transport address; // family 0: free
+	uint32_t interface;
+};
+
+struct lan_sockets {
+	struct core_io *io;
+	struct lan_link links[LAN_LINKS_MAX]; // link n has the sockets 2n and 2n + 1
+	size_t count;                         // of those in use
+};
+
+// Opens new links and closes those that are gone. Returns 0, or the last negative errno.
+int lan_sockets_set(
+	struct lan_sockets *sockets, const struct lan_link *wanted, size_t count, bool listens);
+// Serves lan_output.send.
+void lan_sockets_send(const struct lan_sockets *sockets, const struct lan_path *path,
+	const uint8_t *data, size_t size);
+// Hands a datagram of core_io to the core.
+void lan_sockets_deliver(const struct lan_sockets *sockets, struct lan *lan, unsigned socket,
+	const struct endpoint_transport *source, const uint8_t *data, size_t size);

@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The datagrams of the LAN and their tags. docs/lan.md has the bytes. Pure functions.
+#pragma once
+
+#include "endpoint/endpoint.h"
+#include "endpoint/session/handshake.h"
+
+enum {
+	LAN_FIRST_BYTE = 10,
+	LAN_PORT = 17477,
+	LAN_NONCE_SIZE = 12,
+	LAN_HEADER = 4 + LAN_NONCE_SIZE,
+	LAN_TAG_SIZE = 8,
+	LAN_SEEK_TAGS = 64,
+	LAN_DIGEST_SIZE = 32,
+	LAN_DATAGRAM_MAX = LAN_HEADER + LAN_TAG_SIZE + ENDPOINT_RAW_MAX,
+};
+
+enum lan_type { LAN_SEEK = 1, LAN_HERE, LAN_SETUP };
+
+// What a listener takes. A datagram shows it only by the choice of its tag.
+enum lan_role { LAN_CALLS, LAN_MESSAGES, LAN_ROLES };
+
+// Points into a datagram.
+struct lan_message {
+	enum lan_type type;
+	uint16_t port; // SETUP: of the sender's phone; else 0
+	const uint8_t *nonce, *tags, *body;
+	size_t tag_count, body_size;
+};
+
+// Returns false if the bytes are no message.
+bool lan_parse(const uint8_t *data, size_t size, struct lan_message *out);
+// Returns the size.
+size_t lan_build(const struct lan_message *message, uint8_t out[static LAN_DATAGRAM_MAX]);
+
+// Derives the key that two identities share. Returns false if `other` is no key.
+bool lan_pair_key(const struct handshake_identity *self,
+	const uint8_t other[static ENDPOINT_KEY_SIZE], uint8_t out[static ENDPOINT_KEY_SIZE]);
+// Hashes all fields except the tags, and both addresses. A SEEK leaves `to` out.
+void lan_digest(const struct lan_message *message, const struct endpoint_transport *from,
+	const struct endpoint_transport *to, uint8_t out[static LAN_DIGEST_SIZE]);
+// Computes the tag of each role. sender: its identity key.
+void lan_tags(const uint8_t pair_key[static ENDPOINT_KEY_SIZE],
+	const uint8_t sender[static ENDPOINT_KEY_SIZE],
+	const uint8_t digest[static LAN_DIGEST_SIZE], uint8_t out[static LAN_ROLES][LAN_TAG_SIZE]);

@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// relaycall lan: on, off, or the contacts on this network.
+#include "endpoint/relaycall/run.h"
+
+#include <strings.h>
+
+int relaycall_lan(const struct relaycall_options *options)
+{
+	const char *action = options->operand[0] != NULL ? options->operand[0] : "find";
+	struct run run = {.options = options};
+	int code = run_open(&run);
+
+	if (code == BR_OK)
+		code = br_lan(run.br, action, &run.id);
+	code = run_wait(&run, code);
+	if (code == BR_OK && !options->json && strcasecmp(action, "on") == 0)
+		output_line("the LAN is on: restart relaycall listen and answer if they run");
+	br_close(run.br);
+	return code;
+}
