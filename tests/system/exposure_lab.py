@@ -27,6 +27,11 @@ def host_name(situation, role):
     return f"{role[0]}{list(SITUATIONS).index(situation)}x"
 
 
+def networks_of(situation):
+    first, second = SITUATIONS[situation].networks
+    return first, "@" + host_name(situation, "sender") if SITUATIONS[situation].lan else second
+
+
 def address(name, on_card=False):
     """Returns the address at which a relay's clients reach it, or the one that their contacts know."""
     relay = RELAYS[name]
@@ -73,7 +78,7 @@ def enter(situations):
     """Returns inside a lab that has the relays and hosts of these situations. All relays work."""
     names = list(dict.fromkeys(["first", *(name for one in situations for name in SITUATIONS[one].relays())]))
     names += [f"spare{number}" for number in range(LEAST_RELAYS - len(names))]
-    hosts = [f"{host_name(one, role)}={network}" for one in situations for role, network in zip(ROLES, SITUATIONS[one].networks)]
+    hosts = [f"{host_name(one, role)}={network}" for one in situations for role, network in zip(ROLES, networks_of(one))]
     hosts += ["push=none"] * ("asleep" in situations)
     pairs.enter(" ".join(hosts), relays=len(names), front_lines="enabled = yes", services_lines="enabled = yes", quiet=1)
     if lab.coturn():

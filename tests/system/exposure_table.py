@@ -23,6 +23,7 @@ class Situation:
     others: tuple = ()  # further relays of the mesh
     away: bool = False  # the receiver runs no program until the sender has ended
     asleep: bool = False  # the receiver is away until a push comes
+    lan: bool = False  # both are on the sender's network, and have turned the LAN on
     fails: typing.Callable = lambda cell: None  # returns the party that the sender has to name
 
     def relays(self):
@@ -45,6 +46,7 @@ SITUATIONS = {
     "draining-own": Situation(sender=("draining", "first")),
     "draining-far": Situation(receiver=("draining", "second")),
     "asleep": Situation(away=True, asleep=True),
+    "lan": Situation(lan=True),
 }
 FACTORS = KINDS, SETTINGS, ROLES, tuple(SITUATIONS)
 

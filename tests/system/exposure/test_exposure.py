@@ -21,6 +21,7 @@ import time
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import exposure_lab
 import lab
+import lan_lab
 import pairs
 import people
 from exposure_lab import KEYS, RELAYS, address, addresses
@@ -57,6 +58,9 @@ class Person:
         self.capture = pairs.Destinations(self.host)
         stack.callback(self.capture.stop)
         self.card = self.choose_relays(on_card=True)
+        self.lan = SITUATIONS[cell.situation].lan
+        if self.lan:
+            self.run("lan", "on")
         if "moved" in self.relays:
             self.choose_relays(on_card=False)
         if self.relays[0].startswith("tokens"):
@@ -122,8 +126,10 @@ class Person:
         seen, allowed = self.capture.addresses(), addresses(self.relays)
         if self.setting == "direct":
             allowed |= {self.host.uplink["gateway4"], self.host.uplink["gateway6"], SSDP}  # port mapping
+            allowed |= set(lan_lab.GROUPS if self.lan else ())
             if other.setting == "direct":  # otherwise this person must not know the address
                 allowed |= {other.host.outside4, other.host.address4, other.host.address6}
+                allowed |= lan_lab.link_local(other.host.name) if self.lan else set()
             if not (self.has_relay and other.has_relay) and any(re.search(SAYS_DETOUR, run.said()) for run in self.runs):
                 allowed |= addresses(other.relays)
         names = {one: f"relay {name}" for name in RELAYS for one in addresses([name])} | {other.host.outside4: "the contact"}
@@ -208,6 +214,8 @@ class Attempt:
             wanted.append(message if is_text else message.read_bytes())
             if not stored:
                 self.check_hops(events(run)[-1:])
+                expect("use of the LAN", events(run)[-1].get("way") == "lan",
+                       self.situation.lan and self.sender.setting == self.receiver.setting == "direct")
         if self.situation.asleep:
             expect("urgency of the push", self.receiver.device.next().headers["urgency"], "normal")
         if listening:

@@ -5,6 +5,7 @@
 
     a: turnutils_uclient, Chromium, alice --+-- relay 1 ==+== relay 2
     b: turnutils_peer, bob, carol ----------+-- relay 3 ==+              carol is at relay 3, the others at relay 1
+    c, d: two contacts on one LAN ----------+
 """
 import concurrent.futures
 import http.client
@@ -17,12 +18,13 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import browser
 import calls
 import lab
+import lan_lab
 import mesh_lab
 import pairs
 import people
 from lab import check, expect
 
-pairs.enter("a=none/v6 b=none/v6", relays=3, profile="everything")
+pairs.enter("a=none/v6 b=none/v6 c=cone d=@c", relays=3, profile="everything")
 if lab.coturn():
     lab.skip("turnserver has only TURN")
 DIR, CONFIG = pathlib.Path(lab.LAB_DIR), pathlib.Path(lab.LAB_CONFIG)
@@ -117,6 +119,18 @@ def _():
 def _():
     call("carol", "--relay-only")
     call("carol", "--hidden")
+
+
+@check("contacts on one LAN call each other and send a text there, while their relay keeps a letter")
+def _():
+    one, other = lan_lab.contacts("c", "d", "--relay", RELAY.address4, "--relay-key", mesh_lab.key(RELAY))
+    other.run("mail")
+    one.send(other, "--later", "--text", "stored")
+    listening = other.waits("listen", until="text")
+    expect("way", one.send(other, "--text", "live")["way"], "lan")
+    expect("texts", [listening.event("text", number)["text"] for number in (1, 2)], ["stored", "live"])
+    expect("lost frames", mesh_lab.hang_up(*lan_lab.talk(one, other, until="registered")), [0, 0])
+    listening.close()
 
 
 @check("a reload demands tokens, and all four daemons restart: waiting letters arrive, and all clients are served")
