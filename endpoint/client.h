@@ -106,6 +106,9 @@ const char *br_error(const struct br *br);
 // Stores the user's first (0) or second (1) relay. addresses: up to four HOST[:PORT] with spaces
 // between; NULL removes the second relay. key: base64, or NULL if it is not known.
 int br_relay(struct br *br, unsigned number, const char *addresses, const char *key);
+// Begins to measure the user's relays, or the only one and those that it lists. Stores the nearest
+// as the first, and the former first as the second.
+int br_relay_nearest(struct br *br, br_id *id);
 // Returns the user's card, valid until the next br_card. NULL: see br_error.
 const char *br_card(struct br *br);
 // Stores a contact. The same name and card again are no failure.

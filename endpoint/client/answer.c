@@ -6,6 +6,7 @@
 #include "endpoint/client/calling.h"
 #include "endpoint/client/conversation.h"
 #include "endpoint/client/crossing.h"
+#include "endpoint/client/gate.h"
 #include "endpoint/client/mail_watch.h"
 #include "endpoint/client/nearby.h"
 #include "endpoint/client/presence.h"
@@ -424,5 +425,6 @@ int br_listen_calls(struct br *br, const struct br_sound *sound, br_id *id)
 		return BR_ERROR;
 	if (sound != NULL)
 		op->sound = *sound;
+	gate_admit_stun(op, true);
 	return operation_submit(op, operation_prepare_listening(op), id);
 }

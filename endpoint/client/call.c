@@ -11,6 +11,7 @@
 #include "endpoint/client/conversation.h"
 #include "endpoint/client/crossing.h"
 #include "endpoint/client/far_probe.h"
+#include "endpoint/client/gate.h"
 #include "endpoint/client/gate_words.h"
 #include "endpoint/client/mail_file.h"
 #include "endpoint/client/hiding.h"
@@ -603,5 +604,6 @@ int br_call(struct br *br, const char *to, const struct br_sound *sound, unsigne
 	o->message = (struct route_message){
 		.from = &op->self, .to = &op->contact, .flags = BR_HIDDEN | BR_NOW};
 	o->route = route_first(&o->message);
+	gate_admit_stun(op, false);
 	return operation_submit(op, code, id);
 }

@@ -83,6 +83,16 @@ void gate_configure(struct operation *op, bool listening, struct phone_config *c
 		config->witness = op->relays[op->relays[0].found.address_count > 0 ? 0 : 1].found;
 }
 
+void gate_admit_stun(struct operation *op, bool listening)
+{
+	const enum privacy privacy = listening ? operation_privacy(op, NULL) : op->privacy;
+
+	if (op->settings.stun.address_count > 0 && !op->settings.cover_call &&
+		exposure_allows(privacy, EXPOSURE_CONTACT) &&
+		(!listening || allows_direct(op, NULL)))
+		op->stun.card = op->settings.stun;
+}
+
 static void not_passed(
 	void *context, const struct phone_relay *own, const struct endpoint_event *why)
 {
@@ -108,6 +118,7 @@ void gate_attach(struct operation *op, struct phone *phone, const struct contact
 		.allows_direct = allows_direct,
 		.not_passed = not_passed,
 		.exposes = exposes,
+		.stun = op->stun.found,
 		.patience_ms = gate_patience_ms(op),
 		.callee_is_recent = callee != NULL && callee->hybrid,
 		.proves_address = op->settings.prove_address};

@@ -14,3 +14,5 @@ void gate_configure(struct operation *op, bool listening, struct phone_config *c
 void gate_attach(struct operation *op, struct phone *phone, const struct contacts_entry *callee);
 // Returns how long an own relay may be silent before the next relay is tried.
 unsigned gate_patience_ms(const struct operation *op);
+// Lets the operation look up and use the named STUN servers, if its calls may go directly.
+void gate_admit_stun(struct operation *op, bool listening);

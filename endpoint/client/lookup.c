@@ -9,14 +9,23 @@ enum { AGAIN_MS = 2000 };
 
 static void look_up_next(struct operation *op);
 
+static struct operation_relay *current(struct operation *op)
+{
+	return op->lookup.at < OPERATION_RELAYS ? &op->relays[op->lookup.at] : &op->stun;
+}
+
 static void on_found(
 	void *context, const struct endpoint_transport *addresses, size_t count, const char *why)
 {
 	struct operation *op = context;
-	struct operation_relay *relay = &op->relays[op->lookup.at++];
+	struct operation_relay *relay = current(op);
 
+	op->lookup.at++;
 	op->lookup.running = NULL;
 	op->lookup.patient = op->lookup.patient && count == 0;
+	if (relay == &op->stun && count == 0)
+		operation_warn(
+			op, "going on without a STUN server, because none is found: %s", why);
 	relay->found.address_count = count;
 	relay->found.has_key = relay->card.has_key;
 	memcpy(relay->found.key, relay->card.key, ENDPOINT_KEY_SIZE);
@@ -32,10 +41,12 @@ static void on_again(uv_timer_t *timer)
 
 static void look_up_next(struct operation *op)
 {
-	for (; op->lookup.at < OPERATION_RELAYS; op->lookup.at++) {
-		struct operation_relay *relay = &op->relays[op->lookup.at];
+	for (; op->lookup.at <= OPERATION_RELAYS; op->lookup.at++) {
+		struct operation_relay *relay = current(op);
+		const bool wanted = relay == &op->stun ? !op->lookup.patient
+						       : (op->lookup.set >> op->lookup.at & 1) != 0;
 		relay->found = (struct phone_relay){0};
-		if ((op->lookup.set >> op->lookup.at & 1) == 0 || relay->card.address_count == 0)
+		if (!wanted || relay->card.address_count == 0)
 			continue;
 		if (endpoint_lookup_start(
 			    &op->lookup.running, op->loop, &relay->card, on_found, op) == 0)

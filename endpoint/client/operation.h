@@ -75,6 +75,7 @@ struct operation {
 	struct endpoint_contact self, contact;
 	uint64_t circuits_until; // when the search for a first circuit ends; 0: it has not begun
 	struct operation_relay relays[OPERATION_RELAYS]; // ours, then the contact's
+	struct operation_relay stun; // of a call that may go directly; each lookup includes it
 	char lane; // operations with the same lane and contact run in order; 0: none
 	int code;
 	bool partial;              // one relay has failed, and the other has served the fetch

@@ -18,7 +18,7 @@
 const struct settings settings_default = {
 	.limit = UINT64_MAX, .relay_after_ms = UINT32_MAX, .cover_interval_ms = 1000};
 
-enum kind { SWITCH, NUMBER, PATH, ADDRESSES, KEY, APP };
+enum kind { SWITCH, NUMBER, PATH, ADDRESSES, SERVERS, KEY, APP };
 
 static const struct setting {
 	const char *key;
@@ -43,7 +43,7 @@ static const struct setting {
 	{"relay", ADDRESSES, MEMBER(relay.address_count), 0, 0},
 	{"relay-after", NUMBER, MEMBER(relay_after_ms), 0, 60000},
 	{"relay-key", KEY, MEMBER(relay.has_key), 0, 0},
-	{"relay-only", SWITCH, MEMBER(relay_only), 0, 0},
+	{"relay-only", SWITCH, MEMBER(relay_only), 0, 0}, {"stun", SERVERS, MEMBER(stun), 0, 0},
 	{"timeout", NUMBER, MEMBER(timeout_s), 1, 86400}, {"tokens", PATH, MEMBER(tokens), 0, 0},
 	{"verbose", SWITCH, MEMBER(verbose), 0, 0},
 	{"wait", NUMBER, MEMBER(wait_s), 0, 25}, // HTTPS gives up after 30 s of silence
@@ -128,6 +128,8 @@ static bool parse(struct br *br, const struct setting *row, const char *value, s
 		return parse_number(row, value, member);
 	case ADDRESSES:
 		return settings_parse_addresses(value, &out->relay);
+	case SERVERS:
+		return settings_parse_addresses(value, member);
 	case APP:
 		return app_tag_parse(value, member);
 	case KEY:
@@ -144,6 +146,7 @@ int br_set(struct br *br, const char *key, const char *value)
 	static const char *const wanted[] = {[SWITCH] = "yes or no",
 		[PATH] = "a shorter path",
 		[ADDRESSES] = "up to four HOST[:PORT]",
+		[SERVERS] = "up to four HOST[:PORT]",
 		[APP] = APP_ID_RULE,
 		[KEY] = "32 bytes in base64"};
 	struct settings changed = br->base.settings;

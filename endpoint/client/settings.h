@@ -10,6 +10,7 @@ struct settings {
 	const char *identity; // the path for presence.h
 	const char *tokens, *directory;
 	struct endpoint_contact_relay relay; // in the place of the stored ones
+	struct endpoint_contact_relay stun;  // servers that calls ask, too
 	uint64_t app;                        // its tag
 	uint64_t limit;                      // bytes of an incoming file; default UINT64_MAX
 	unsigned relay_after_ms;             // default UINT32_MAX

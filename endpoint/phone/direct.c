@@ -141,6 +141,11 @@ void direct_add_observed(struct talk *talk)
 
 static void choose_servers(const struct talk *talk, struct agent_config *config)
 {
+	const struct phone_relay *named = &talk->phone->gate.stun;
+
+	// They come first, because a lease shows how its relay sees us anyway.
+	for (size_t i = 0; i < named->address_count && i < AGENT_SERVERS_MAX; i++)
+		config->servers[config->server_count++] = named->addresses[i];
 	for (unsigned i = 0; i < PHONE_LEGS; i++) {
 		const struct known_relay *relay = talk->legs[i].relay;
 		for (size_t j = 0; relay != NULL && j < relay->is.address_count; j++)
@@ -310,6 +315,8 @@ bool direct_receive(struct phone *phone, unsigned base, const struct endpoint_tr
 {
 	bool from_relay = relays_are_at(phone, source);
 
+	for (size_t i = 0; i < phone->gate.stun.address_count; i++)
+		from_relay = from_relay || transport_same(&phone->gate.stun.addresses[i], source);
 	for (unsigned i = 0; i < PHONE_CALLS_MAX; i++) {
 		struct talk *talk = phone->talks[i];
 		if (talk == NULL || talk->agent == NULL)

@@ -20,6 +20,7 @@ struct phone_gate {
 	// address.
 	void (*exposes)(void *context, const struct endpoint_transport *relay, bool for_proof);
 	struct phone_relay second_witness; // as phone_config.witness
+	struct phone_relay stun;           // servers that the agent asks besides the relays
 	unsigned patience_ms;              // with own relays
 	bool callee_is_recent; // it takes calls that are passed on, so its silence changes nothing
 	bool proves_address;   // at the peer's relay, also in a call that is passed on

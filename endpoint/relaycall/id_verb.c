@@ -7,7 +7,7 @@
 #include "endpoint/io/file_storage.h"
 #include "endpoint/account/safety_number.h"
 #include "endpoint/relaycall/qr.h"
-#include "endpoint/relaycall/output.h"
+#include "endpoint/relaycall/run.h"
 
 #include <jansson.h>
 
@@ -161,6 +161,20 @@ static int load(const struct relaycall_options *options, struct identity *identi
 	return RELAYCALL_OK;
 }
 
+// Stores the nearest relay, and reads the identity again.
+static int choose_nearest(const struct relaycall_options *options, struct identity *identity)
+{
+	struct run run = {.options = options};
+	int code = run_open(&run);
+	bool made;
+
+	if (code == BR_OK)
+		code = br_relay_nearest(run.br, &run.id);
+	code = run_wait(&run, code);
+	br_close(run.br);
+	return code == BR_OK ? load(options, identity, &made) : code;
+}
+
 int relaycall_id(const struct relaycall_options *options)
 {
 	char error[IDENTITY_ERROR_SIZE];
@@ -176,6 +190,8 @@ int relaycall_id(const struct relaycall_options *options)
 			identity_change(&identity, note_relays, options, error) != 0)
 			code = relaycall_fail(RELAYCALL_FAILED, "%s", error);
 	}
+	if (code == RELAYCALL_OK && options->nearest)
+		code = choose_nearest(options, &identity);
 	if (code == RELAYCALL_OK)
 		code = show(&identity, options, made);
 	identity_wipe(&identity);

@@ -39,6 +39,8 @@ enum {
 	OPTION_SECOND_RELAY,
 	OPTION_SECOND_RELAY_KEY,
 	OPTION_NO_SECOND_RELAY,
+	OPTION_NEAREST,
+	OPTION_STUN,
 	OPTION_APP,
 	OPTION_QR,
 	OPTION_QR_FILE,
@@ -69,6 +71,8 @@ static const struct option long_options[] = {
 	{"second-relay", required_argument, NULL, OPTION_SECOND_RELAY},
 	{"second-relay-key", required_argument, NULL, OPTION_SECOND_RELAY_KEY},
 	{"no-second-relay", no_argument, NULL, OPTION_NO_SECOND_RELAY},
+	{"nearest", no_argument, NULL, OPTION_NEAREST},
+	{"stun", required_argument, NULL, OPTION_STUN},
 	{"app", required_argument, NULL, OPTION_APP},
 	{"qr", no_argument, NULL, OPTION_QR},
 	{"qr-file", required_argument, NULL, OPTION_QR_FILE},
@@ -114,6 +118,18 @@ static int read_relay(struct endpoint_contact_relay *relay)
 	return -1;
 }
 
+static int read_stun(struct endpoint_contact_relay *servers)
+{
+	// Lists of servers have the URIs of RFC 7064.
+	const bool is_uri = strncasecmp(optarg, "stun:", 5) == 0 && strpbrk(optarg, ".[") != NULL;
+
+	if (servers->address_count == ENDPOINT_CONTACT_ADDRESSES_MAX ||
+		endpoint_contact_address_parse(optarg + (is_uri ? 5 : 0),
+			&servers->addresses[servers->address_count++]) != 0)
+		return relaycall_wrong_usage("--stun wants HOST[:PORT], up to four times", optarg);
+	return -1;
+}
+
 static int read_relay_key(struct endpoint_contact_relay *relay)
 {
 	relay->has_key = identity_key_parse(optarg, relay->key);
@@ -133,6 +149,9 @@ static int read_id_option(int c, struct relaycall_options *o, unsigned *given)
 		return read_relay_key(&o->relays[1]);
 	case OPTION_NO_SECOND_RELAY:
 		o->no_second_relay = true;
+		return -1;
+	case OPTION_NEAREST:
+		o->nearest = true;
 		return -1;
 	case OPTION_APP:
 		return app_tag_parse(optarg, &o->app)
@@ -273,6 +292,9 @@ static int read_option(int c, struct relaycall_options *o, unsigned *given)
 		*given |= TAKES_NETWORK;
 		o->no_lan = true;
 		return -1;
+	case OPTION_STUN:
+		*given |= TAKES_CALL;
+		return read_stun(&o->stun);
 	case OPTION_EPOCH:
 		*given |= TAKES_NETWORK;
 		if (!relaycall_read_number(optarg, 2, UINT32_MAX, &number))

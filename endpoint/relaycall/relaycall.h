@@ -23,6 +23,7 @@ struct relaycall_options {
 	// --relay, --relay-key; --second-relay, --second-relay-key. No address: not given
 	struct endpoint_contact_relay relays[ENDPOINT_CONTACT_RELAYS_MAX];
 	bool no_second_relay;   // --no-second-relay
+	bool nearest;           // --nearest
 	bool qr;                // --qr
 	const char *qr_file;    // --qr-file
 	uint64_t app;           // the tag of --app; 0: not given
@@ -51,19 +52,20 @@ struct relaycall_options {
 	bool no_port_mapping; // --no-port-mapping
 	bool has_relay_after; // --relay-after
 	unsigned relay_after_ms;
-	bool no_search;         // --no-search
-	bool prove_address;     // --prove-address
-	bool quic;              // --quic
-	unsigned probe_rate;    // --probe-rate; 0: as usual
-	unsigned duration_s;    // --duration; 0: until somebody hangs up
-	bool hangup_at_end;     // --hangup-at-end
-	bool automatic;         // --auto
-	bool known_only;        // --known
-	bool post_quantum;      // --post-quantum
-	bool verbose;           // -v
-	bool patient;           // --long
-	const char *operand[4]; // words behind the verb
-	const char *first[16];  // the first option of each kind (TAKES_, by its bit); NULL: none
+	struct endpoint_contact_relay stun; // --stun
+	bool no_search;                     // --no-search
+	bool prove_address;                 // --prove-address
+	bool quic;                          // --quic
+	unsigned probe_rate;                // --probe-rate; 0: as usual
+	unsigned duration_s;                // --duration; 0: until somebody hangs up
+	bool hangup_at_end;                 // --hangup-at-end
+	bool automatic;                     // --auto
+	bool known_only;                    // --known
+	bool post_quantum;                  // --post-quantum
+	bool verbose;                       // -v
+	bool patient;                       // --long
+	const char *operand[4];             // words behind the verb
+	const char *first[16]; // the first option of each kind (TAKES_, by its bit); NULL: none
 };
 
 // Each runs one verb, prints to stdout (errors and progress to stderr) and returns the exit code.

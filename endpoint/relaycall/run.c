@@ -49,7 +49,7 @@ static bool on_event(void *context, const struct br_event *event)
 	return true;
 }
 
-static int set_relay(struct br *br, const struct endpoint_contact_relay *relay)
+static int set_relay(struct br *br, const char *key, const struct endpoint_contact_relay *relay)
 {
 	enum { ADDRESS_SIZE = ENDPOINT_CONTACT_NAME_MAX + 8 };
 	char text[ENDPOINT_CONTACT_ADDRESSES_MAX * ADDRESS_SIZE + 1] = "";
@@ -60,7 +60,7 @@ static int set_relay(struct br *br, const struct endpoint_contact_relay *relay)
 		at += strlen(endpoint_contact_address_format(
 			&relay->addresses[i], text + at, ADDRESS_SIZE));
 	}
-	const int code = br_set(br, "relay", at > 0 ? text : NULL);
+	const int code = br_set(br, key, at > 0 ? text : NULL);
 	sodium_bin2base64(
 		text, sizeof(text), relay->key, sizeof(relay->key), sodium_base64_VARIANT_ORIGINAL);
 	return code == BR_OK && relay->has_key ? br_set(br, "relay-key", text) : code;
@@ -99,7 +99,9 @@ int run_open(struct run *run)
 
 	if (br_open(&run->br, o->identity, on_event, run) != BR_OK)
 		return relaycall_fail(RELAYCALL_FAILED, "%s", br_error(NULL));
-	int code = set_relay(run->br, &o->relays[0]);
+	int code = set_relay(run->br, "relay", &o->relays[0]);
+	if (code == BR_OK)
+		code = set_relay(run->br, "stun", &o->stun);
 	for (size_t i = 0; code == BR_OK && i < sizeof(numbers) / sizeof(numbers[0]); i++) {
 		snprintf(text, sizeof(text), "%llu", numbers[i].value);
 		if (numbers[i].value != 0 || numbers[i].also_zero)

@@ -38,13 +38,13 @@ _relaycall() {
 		_relaycall_files -d
 		return
 		;;
-	--app | --relay | --relay-key | --second-relay | --second-relay-key | --limit | --text | --timeout | --epoch | --device | --relay-after | --probe-rate | --duration) return ;;
+	--app | --stun | --relay | --relay-key | --second-relay | --second-relay-key | --limit | --text | --timeout | --epoch | --device | --relay-after | --probe-rate | --duration) return ;;
 	esac
 
 	for ((i = 1; i < COMP_CWORD; i++)); do
 		case ${COMP_WORDS[i]} in
 		--app | --identity | --tokens | --dir | --relay | --relay-key | --second-relay | --second-relay-key | --qr-file | --limit | --text | --timeout | --epoch | \
-			--in | --out | --stats | --cover | --cover-interval | --device | --relay-after | --probe-rate | --duration) ((i++)) ;;
+			--in | --out | --stun | --stats | --cover | --cover-interval | --device | --relay-after | --probe-rate | --duration) ((i++)) ;;
 		-*) ;;
 		*)
 			if [[ -z $verb ]]; then
@@ -56,11 +56,11 @@ _relaycall() {
 		esac
 	done
 
-	local talking='--in --out --device --relay-only --no-lan --no-port-mapping --relay-after --no-search --prove-address --quic --probe-rate --duration --hangup-at-end --stats -v --verbose --tokens --epoch'
+	local talking='--in --out --device --relay-only --no-lan --no-port-mapping --relay-after --no-search --stun --prove-address --quic --probe-rate --duration --hangup-at-end --stats -v --verbose --tokens --epoch'
 	local options='--identity -j --json -h --help --version'
 	case $verb in
 	'') options+=" $verbs" ;;
-	id) options+=' --app --relay --relay-key --second-relay --second-relay-key --no-second-relay --qr --qr-file --fingerprint' ;;
+	id) options+=' --app --relay --relay-key --second-relay --second-relay-key --no-second-relay --nearest --qr --qr-file --fingerprint' ;;
 	contacts)
 		[[ $operands -gt 0 || $word == -* ]] || options='list add accept show remove privacy hide unhide block unblock blocked'
 		[[ $operands -ne 2 || ${COMP_WORDS[COMP_CWORD - 2]} != privacy ]] || options='direct relay hidden'
