@@ -178,6 +178,8 @@ int br_woken(struct br *br, const char *payload, br_id *id);
 
 // Turns the LAN "on" or "off" for this identity at once, or begins to "find" the contacts that
 // listen on it. While it is on, calls and messages between contacts on one network need no relay.
+// "lend" lets such contacts reach the user's relays through this device, until br_end. "borrow"
+// makes later operations go that way, until br_end.
 int br_lan(struct br *br, const char *action, br_id *id);
 
 // ---- calls ----

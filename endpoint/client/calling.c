@@ -158,6 +158,7 @@ static void own_relays(struct calling *c, struct phone_config *config)
 		memcpy(c->relay_text[c->relay_count], relay->text, sizeof(relay->text));
 		c->again[c->relay_count++] = (struct resolve_again){.loop = c->op->loop,
 			.relay = relay->card,
+			.op = c->op,
 			.found = on_resolved,
 			.context = c};
 	}

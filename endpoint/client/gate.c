@@ -119,6 +119,7 @@ void gate_attach(struct operation *op, struct phone *phone, const struct contact
 		.not_passed = not_passed,
 		.exposes = exposes,
 		.stun = op->stun.found,
+		.borrows = op->borrows,
 		.patience_ms = gate_patience_ms(op),
 		.callee_is_recent = callee != NULL && callee->hybrid,
 		.proves_address = op->settings.prove_address};

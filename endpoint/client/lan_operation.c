@@ -2,6 +2,7 @@
 // br_lan: turns the LAN on or off, or lists the contacts that listen on it.
 #include "endpoint/account/lan_card.h"
 #include "endpoint/client/id_set.h"
+#include "endpoint/client/lending.h"
 #include "endpoint/client/nearby.h"
 #include "endpoint/client/private.h"
 
@@ -22,7 +23,9 @@ static void on_found(struct operation *op, const struct lan_contact *contact, en
 	const struct lan_path *path)
 {
 	struct survey *s = (struct survey *)op;
-	const char *takes = role == LAN_CALLS ? "calls" : "messages";
+	const char *takes = role == LAN_CALLS      ? "calls"
+			    : role == LAN_MESSAGES ? "messages"
+						   : "borrowers";
 	const struct contacts_entry *entry =
 		contact != NULL ? contacts_find_identity(&s->book, contact->identity_key) : NULL;
 	char text[CONTACTS_NAME_MAX + 32];
@@ -92,8 +95,8 @@ static int prepare(struct survey *s, const char *action)
 			       ? BR_OK
 			       : operation_fail(op, BR_ERROR, "%s", error);
 	if (strcasecmp(action, "find") != 0)
-		return operation_fail(
-			op, BR_INVALID, "there is no action \"%s\": give on, off or find", action);
+		return operation_fail(op, BR_INVALID,
+			"there is no action \"%s\": give on, off, find, lend or borrow", action);
 	s->seeks = true;
 	const int code = operation_contacts(op, &s->book);
 	if (code != BR_OK || operation_may_use_lan(op, &s->book, NULL))
@@ -108,8 +111,11 @@ int br_lan(struct br *br, const char *action, br_id *id)
 {
 	static const struct operation_kind kind = {
 		.size = sizeof(struct survey), .start = start, .destroy = destroy};
-	struct survey *s = operation_create(br, &kind, id);
+	const bool lends = action != NULL && strcasecmp(action, "lend") == 0;
 
+	if (lends || (action != NULL && strcasecmp(action, "borrow") == 0))
+		return lending_begin(br, lends, id);
+	struct survey *s = operation_create(br, &kind, id);
 	if (s == NULL)
 		return BR_ERROR;
 	return operation_submit(&s->op,

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Looks up the relays of an operation without blocking the loop. See operation.h.
-#include "endpoint/client/operation.h"
+#include "endpoint/client/lending.h"
 
 #include <stdio.h>
 #include <string.h>
 
-enum { AGAIN_MS = 2000 };
+enum { AGAIN_MS = 2000, LOAN_MS = 20 };
 
 static void look_up_next(struct operation *op);
 
@@ -39,6 +39,20 @@ static void on_again(uv_timer_t *timer)
 	look_up_next(timer->data);
 }
 
+static void on_loan(uv_timer_t *timer)
+{
+	struct operation *op = timer->data;
+	const struct endpoint_transport none = {0},
+					*address = lending_address(op, &current(op)->card);
+
+	op->borrows = true;
+	if (lending_serves(op) && lending_is_pending(op))
+		uv_timer_start(timer, on_loan, LOAN_MS, 0);
+	else
+		on_found(op, address != NULL ? address : &none, address != NULL,
+			"no contact on this network lends a way to it");
+}
+
 static void look_up_next(struct operation *op)
 {
 	for (; op->lookup.at <= OPERATION_RELAYS; op->lookup.at++) {
@@ -48,6 +62,10 @@ static void look_up_next(struct operation *op)
 		relay->found = (struct phone_relay){0};
 		if (!wanted || relay->card.address_count == 0)
 			continue;
+		if (lending_serves(op)) {
+			uv_timer_start(&op->timer, on_loan, 0, 0);
+			return;
+		}
 		if (endpoint_lookup_start(
 			    &op->lookup.running, op->loop, &relay->card, on_found, op) == 0)
 			return;

@@ -25,6 +25,7 @@ struct nearby {
 	struct phone_lan_callee callee;
 	unsigned seeks;
 	uint64_t seek_ms;
+	nearby_loan_fn *loan;
 	nearby_found_fn *each;              // of a survey
 	void (*done)(struct operation *op); // while a stage runs
 };
@@ -111,7 +112,9 @@ static void on_setup(void *context, const struct lan_contact *contact, const str
 {
 	const struct nearby *n = context;
 
-	if (n->phone != NULL)
+	if (n->loan != NULL)
+		n->loan(n->op, contact, path, message);
+	else if (n->phone != NULL)
 		phone_lan_receive(n->phone, contact, path, message, core_io_now());
 }
 
@@ -146,12 +149,16 @@ static void receive(void *context, unsigned socket, const struct endpoint_transp
 
 static void report_links(const struct nearby *n)
 {
+	const bool lends = n->lan.role == LAN_LOANS;
+	const char *ready = lends ? "lending the uplink to contacts on this network"
+				  : "reachable for contacts on this network";
+
 	operation_emit(n->op,
 		(struct br_event){.type = BR_LAN,
-			.fields = json_pack(
-				"{s:s,s:b}", "event", "lan", "reachable", n->sockets.count > 0),
+			.fields = json_pack("{s:s,s:b}", "event", lends ? "lending" : "lan",
+				"reachable", n->sockets.count > 0),
 			.description = n->sockets.count > 0
-					       ? "reachable for contacts on this network"
+					       ? ready
 					       : "no local network is connected; waiting for one"});
 }
 
@@ -252,7 +259,8 @@ static void run_stage(struct operation *op, uint64_t wait_ms, void (*done)(struc
 		operation_resume(op, BR_ERROR);
 		return;
 	}
-	handshake_identity_wipe(&op->nearby->self);
+	if (op->nearby->each == NULL)
+		handshake_identity_wipe(&op->nearby->self);
 	op->nearby->done = done;
 	op->stop = stop;
 	op->stage = op;
@@ -275,11 +283,26 @@ void nearby_find(struct operation *op, enum lan_role role, uint64_t wait_ms,
 void nearby_survey(struct operation *op, uint64_t wait_ms, nearby_found_fn *each,
 	void (*done)(struct operation *op))
 {
-	struct nearby *n = create(op, LAN_CALLS, false);
+	struct nearby *n = create(op, LAN_LOANS, false);
 
-	if (n != NULL && refresh(n))
+	if (n != NULL)
 		n->each = each;
 	run_stage(op, wait_ms, done);
+}
+
+void nearby_take_loans(struct operation *op, nearby_loan_fn *take)
+{
+	op->nearby->loan = take;
+}
+
+void nearby_stop_seeking(struct operation *op)
+{
+	op->nearby->seek_ms = ENDPOINT_NEVER;
+}
+
+const struct lan *nearby_lan(const struct operation *op)
+{
+	return &op->nearby->lan;
 }
 
 bool nearby_is_found(const struct operation *op)
@@ -298,6 +321,8 @@ void nearby_seek_again(struct operation *op)
 
 	if (n == NULL)
 		return;
+	if (n->each != NULL)
+		(void)refresh(n);
 	n->callee.count = n->seek_ms = n->seeks = 0;
 	core_io_deadline(n->sockets.io, tick(n));
 }

@@ -20,6 +20,8 @@ enum {
 
 typedef void nearby_found_fn(struct operation *op, const struct lan_contact *contact,
 	enum lan_role role, const struct lan_path *path);
+typedef void nearby_loan_fn(struct operation *op, const struct lan_contact *contact,
+	const struct lan_path *path, const struct lan_message *message);
 
 // Begins to answer the searches of contacts.
 bool nearby_listen(struct operation *op, enum lan_role role);
@@ -30,6 +32,10 @@ void nearby_find(struct operation *op, enum lan_role role, uint64_t wait_ms,
 // Runs such a stage for all contacts and the whole time. `each` is as lan_output.found.
 void nearby_survey(struct operation *op, uint64_t wait_ms, nearby_found_fn *each,
 	void (*done)(struct operation *op));
+// Passes the SETUPs of a survey or of a lender to this function.
+void nearby_take_loans(struct operation *op, nearby_loan_fn *take);
+void nearby_stop_seeking(struct operation *op);
+const struct lan *nearby_lan(const struct operation *op);
 
 // The rest also take an operation that is not on the LAN.
 bool nearby_is_found(const struct operation *op);

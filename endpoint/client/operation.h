@@ -70,6 +70,7 @@ struct operation {
 	enum privacy privacy;  // in force for `contact`
 	bool hidden_once;      // by BR_HIDDEN alone: a later round of letters would not hide
 	bool lan;              // the operation may use the LAN
+	bool borrows;          // its relays were found at a neighbour
 	struct nearby *nearby; // nearby.h; NULL: it does not now
 	struct br_sound sound;
 	struct endpoint_contact self, contact;

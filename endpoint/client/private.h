@@ -33,6 +33,7 @@ struct br {
 	void *context;
 	struct seen seen;
 	struct mail_wallet wallets[ENDPOINT_CONTACT_RELAYS_MAX];
+	struct lending *borrower; // lending.h; NULL: none
 	struct br_storage storage;
 	struct file_storage files; // of br_open
 	int presence;              // of br_open_storage; else -1

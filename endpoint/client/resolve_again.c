@@ -2,6 +2,8 @@
 // See resolve_again.h.
 #include "endpoint/client/resolve_again.h"
 
+#include "endpoint/client/lending.h"
+
 static void found(
 	void *context, const struct endpoint_transport *addresses, size_t count, const char *why)
 {
@@ -13,10 +15,26 @@ static void found(
 		again->found(again, addresses, count);
 }
 
+// The lender may be another one now. The lookup reports its address outside of the core's event.
+static void look_up_loan(struct resolve_again *again)
+{
+	const struct endpoint_transport *address = lending_address(again->op, &again->relay);
+	struct endpoint_contact_relay lender = {.address_count = 1};
+
+	if (address == NULL || again->lookup != NULL)
+		return;
+	lender.addresses[0].transport = *address;
+	(void)endpoint_lookup_start(&again->lookup, again->loop, &lender, found, again);
+}
+
 void resolve_again(struct resolve_again *again)
 {
 	bool named = false;
 
+	if (again->op != NULL && lending_serves(again->op)) {
+		look_up_loan(again);
+		return;
+	}
 	for (size_t i = 0; i < again->relay.address_count; i++)
 		named = named || again->relay.addresses[i].name[0] != 0;
 	if (named && again->lookup == NULL)

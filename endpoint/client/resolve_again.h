@@ -13,6 +13,7 @@ struct resolve_again {
 	struct endpoint_lookup *lookup; // NULL: none
 	void (*found)(struct resolve_again *again, const struct endpoint_transport *addresses,
 		size_t count);
+	const struct operation *op; // for a loan; NULL: none
 	void *context;
 };
 

@@ -184,6 +184,7 @@ static void set_up_relay(struct session *session, const struct operation_relay *
 	relay->foreign = from->foreign;
 	relay->again = (struct resolve_again){.loop = session->op->loop,
 		.relay = from->card,
+		.op = session->op,
 		.found = on_resolved,
 		.context = relay};
 }

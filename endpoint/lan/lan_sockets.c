@@ -23,6 +23,11 @@ static int set(int fd, int level, int name, const void *value, socklen_t size)
 	return setsockopt(fd, level, name, value, size) == 0 ? 0 : -errno;
 }
 
+int lan_sockets_stay_on_link(int fd)
+{
+	return set(fd, SOL_SOCKET, SO_DONTROUTE, &(int){1}, sizeof(int));
+}
+
 // Returns the descriptor or a negative errno.
 static int open_at(struct core_io *io, unsigned number, struct endpoint_transport at)
 {
@@ -42,8 +47,7 @@ static int open_own(struct core_io *io, unsigned number, const struct lan_link *
 		return fd;
 	if (link->address.family == 6)
 		return 0; // the zone has bound it to the interface
-	// A routing rule for this source address may lead even a neighbour's datagrams to a router.
-	const int result = set(fd, SOL_SOCKET, SO_DONTROUTE, &(int){1}, sizeof(int));
+	const int result = lan_sockets_stay_on_link(fd);
 	return result != 0 ? result : set(fd, IPPROTO_IP, IP_MULTICAST_IF, &way, sizeof(way));
 }
 

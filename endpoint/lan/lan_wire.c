@@ -115,3 +115,34 @@ void lan_tags(const uint8_t pair_key[static ENDPOINT_KEY_SIZE],
 	blake3_finish(&hash, (uint8_t *)out, (size_t)LAN_ROLES * LAN_TAG_SIZE);
 	blake3_wipe(&hash);
 }
+
+// Completes an id that begins with its nonce.
+static void finish_id(const uint8_t *pair_key, const uint8_t *relay_key, uint8_t *id)
+{
+	struct blake3 hash;
+
+	blake3_begin_keyed(&hash, pair_key);
+	blake3_add(&hash, id, LAN_NONCE_SIZE);
+	blake3_add(&hash, relay_key, ENDPOINT_KEY_SIZE);
+	blake3_finish(&hash, id + LAN_NONCE_SIZE, LAN_TAG_SIZE);
+	blake3_wipe(&hash);
+}
+
+void lan_relay_id(
+	const uint8_t *pair_key, const uint8_t *relay_key, uint8_t out[static LAN_RELAY_ID_SIZE])
+{
+	randombytes_buf(out, LAN_NONCE_SIZE);
+	finish_id(pair_key, relay_key, out);
+}
+
+bool lan_names_relay(
+	const struct lan_message *message, const uint8_t *pair_key, const uint8_t *relay_key)
+{
+	uint8_t id[LAN_RELAY_ID_SIZE];
+
+	if (message->body_size != sizeof(id))
+		return false;
+	memcpy(id, message->body, LAN_NONCE_SIZE);
+	finish_id(pair_key, relay_key, id);
+	return sodium_memcmp(id, message->body, sizeof(id)) == 0;
+}

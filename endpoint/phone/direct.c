@@ -146,7 +146,7 @@ static void choose_servers(const struct talk *talk, struct agent_config *config)
 	// They come first, because a lease shows how its relay sees us anyway.
 	for (size_t i = 0; i < named->address_count && i < AGENT_SERVERS_MAX; i++)
 		config->servers[config->server_count++] = named->addresses[i];
-	for (unsigned i = 0; i < PHONE_LEGS; i++) {
+	for (unsigned i = 0; i < PHONE_LEGS && !talk->phone->gate.borrows; i++) {
 		const struct known_relay *relay = talk->legs[i].relay;
 		for (size_t j = 0; relay != NULL && j < relay->is.address_count; j++)
 			if (config->server_count < AGENT_SERVERS_MAX)

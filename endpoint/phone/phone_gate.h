@@ -23,6 +23,7 @@ struct phone_gate {
 	struct phone_relay stun;           // servers that the agent asks besides the relays
 	unsigned patience_ms;              // with own relays
 	bool callee_is_recent; // it takes calls that are passed on, so its silence changes nothing
+	bool borrows;          // relays see a neighbour's address, which is no candidate of ours
 	bool proves_address;   // at the peer's relay, also in a call that is passed on
 };
 

@@ -51,7 +51,7 @@ static void registered(struct known_relay *relay, const struct endpoint_event *e
 
 	relay->registered = true;
 	// What it sees by TLS is no place for a peer's datagrams.
-	if (!relay->by_tls)
+	if (!relay->by_tls && !relay->phone->gate.borrows)
 		relay->observed = event->registered.observed;
 	const bool moved = !transport_same(&before, &relay->observed);
 	if (relay->home)
@@ -60,7 +60,7 @@ static void registered(struct known_relay *relay, const struct endpoint_event *e
 		direct_observed(relay->phone, &before);
 	if (moved && before.family == 4)
 		uplink_changed(relay->phone);
-	if (relay->phone->output.observed != NULL && !relay->by_tls)
+	if (relay->phone->output.observed != NULL && !relay->by_tls && !relay->phone->gate.borrows)
 		relay->phone->output.observed(relay->phone->output.context, &relay->observed);
 	setup_go_on(relay->phone);
 }

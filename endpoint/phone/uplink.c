@@ -37,6 +37,8 @@ bool uplink_relay(const struct phone *phone, struct endpoint_transport *out)
 {
 	const struct endpoint_transport *found = NULL;
 
+	if (phone->gate.borrows)
+		return false;
 	for (size_t i = 0; i < phone->config.relay_count && found == NULL; i++)
 		found = first_ipv4(&phone->config.relays[i]);
 	if (found == NULL)

@@ -8,8 +8,10 @@ int relaycall_lan(const struct relaycall_options *options)
 {
 	const char *action = options->operand[0] != NULL ? options->operand[0] : "find";
 	struct run run = {.options = options};
-	int code = run_open(&run);
 
+	if (strcasecmp(action, "borrow") == 0)
+		return relaycall_wrong_usage("give --borrow to call, answer, listen or send", NULL);
+	int code = run_open(&run);
 	if (code == BR_OK)
 		code = br_lan(run.br, action, &run.id);
 	code = run_wait(&run, code);

@@ -60,6 +60,8 @@ enum {
 	OPTION_TIMEOUT,
 	OPTION_EPOCH,
 	OPTION_NO_LAN,
+	OPTION_LEND,
+	OPTION_BORROW,
 	OPTION_LONG,
 	OPTION_VERSION,
 };
@@ -92,6 +94,8 @@ static const struct option long_options[] = {
 	{"timeout", required_argument, NULL, OPTION_TIMEOUT},
 	{"epoch", required_argument, NULL, OPTION_EPOCH},
 	{"no-lan", no_argument, NULL, OPTION_NO_LAN},
+	{"lend", no_argument, NULL, OPTION_LEND},
+	{"borrow", no_argument, NULL, OPTION_BORROW},
 	{"long", no_argument, NULL, OPTION_LONG},
 	CALL_OPTIONS,
 	{"json", no_argument, NULL, 'j'},
@@ -198,6 +202,14 @@ static int read_verb_option(int c, struct relaycall_options *o, unsigned *given)
 	case OPTION_ONCE:
 		o->once = true;
 		*given |= TAKES_ASKING;
+		return -1;
+	case OPTION_LEND:
+		o->lend = true;
+		*given |= TAKES_ASKING;
+		return -1;
+	case OPTION_BORROW:
+		o->borrow = true;
+		*given |= TAKES_COVER; // as call, answer, listen and send do
 		return -1;
 	case OPTION_SILENT:
 		o->silent = true;

@@ -48,6 +48,7 @@ struct relaycall_options {
 	bool cover;             // --cover always
 	bool cover_call;        // --cover call
 	unsigned cover_interval_ms;
+	bool lend, borrow;    // --lend, --borrow
 	bool no_lan;          // --no-lan
 	bool no_port_mapping; // --no-port-mapping
 	bool has_relay_after; // --relay-after

@@ -109,6 +109,10 @@ int run_open(struct run *run)
 	}
 	if (code == BR_OK)
 		code = br_set(run->br, "dir", o->directory);
+	if (code == BR_OK && o->lend)
+		code = br_lan(run->br, "lend", NULL);
+	if (code == BR_OK && o->borrow)
+		code = br_lan(run->br, "borrow", NULL);
 	return code == BR_OK ? br_set(run->br, "tokens", o->tokens) : code;
 }
 

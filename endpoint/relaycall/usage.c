@@ -82,6 +82,8 @@ const char relaycall_usage[] =
 	"                               the first ring until after the end\n"
 	"      --cover-interval MS      listen: mean time between two boxes; default 1000\n"
 	"      --no-lan                 do not use the LAN this time\n"
+	"      --lend                   answer, listen: contacts on the LAN may use your uplink\n"
+	"      --borrow                 reach your relay through such a contact\n"
 	"      --no-port-mapping        do not ask the router to let the other side in\n"
 	"      --relay-after MS         a direct path is waited for so long; default 800\n"
 	"      --duration SECONDS       hang up so long after the answer\n"

@@ -56,7 +56,7 @@ _relaycall() {
 		esac
 	done
 
-	local talking='--in --out --device --relay-only --no-lan --no-port-mapping --relay-after --no-search --stun --prove-address --quic --probe-rate --duration --hangup-at-end --stats -v --verbose --tokens --epoch'
+	local talking='--in --out --device --relay-only --no-lan --borrow --no-port-mapping --relay-after --no-search --stun --prove-address --quic --probe-rate --duration --hangup-at-end --stats -v --verbose --tokens --epoch'
 	local options='--identity -j --json -h --help --version'
 	case $verb in
 	'') options+=" $verbs" ;;
@@ -80,10 +80,10 @@ _relaycall() {
 			return
 		fi
 		;;
-	answer) options+=" $talking --relay --relay-key --cover --auto --ask --known --once --silent" ;;
-	listen) options+=' --relay --relay-key --dir --limit --ask --known --post-quantum --cover --cover-interval --no-lan --once --silent --tokens --epoch' ;;
+	answer) options+=" $talking --relay --relay-key --cover --lend --auto --ask --known --once --silent" ;;
+	listen) options+=' --relay --relay-key --dir --limit --ask --known --post-quantum --cover --cover-interval --no-lan --lend --borrow --once --silent --tokens --epoch' ;;
 	send)
-		options+=' --text --now --later --queue --by-address --post-quantum --no-lan --hidden --cover --timeout --tokens --epoch'
+		options+=' --text --now --later --queue --by-address --post-quantum --no-lan --borrow --hidden --cover --timeout --tokens --epoch'
 		if [[ $word != -* && $operands -ge 1 ]]; then
 			_relaycall_files -f
 			return
@@ -107,7 +107,7 @@ _relaycall() {
 		;;
 	lan)
 		options+=' --timeout'
-		[[ $operands -gt 0 || $word == -* ]] || options='on off'
+		[[ $operands -gt 0 || $word == -* ]] || options='on off lend'
 		;;
 	netcheck) options+=' --long' ;;
 	token)

@@ -19,6 +19,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	randombytes_set_implementation(&reproducible);
 	lan_end_begin(&seeker, false);
 	lan_end_begin(&listener, true);
+	DEMAND(!parsed ||
+		!lan_names_relay(&message, seeker.contact.pair_key, seeker.lan.identity_key));
 	for (unsigned multicast = 0; multicast < 2; multicast++) {
 		lan_receive(&listener.lan, &listener.path, multicast, data, size, 0);
 		lan_receive(&seeker.lan, &seeker.path, multicast, data, size, 0);

@@ -12,7 +12,7 @@ import pairs
 import people
 
 SEEK, HERE, SETUP = 1, 2, 3
-ROLES = "calls", "messages"
+ROLES = "calls", "messages", "loans"
 
 
 def identity_key(person):
@@ -30,8 +30,8 @@ def pair_key(person, other):
 def tags(sender, receiver, header, places, body=b""):
     """Returns the tag of each role. places: the source, and except for a SEEK the destination."""
     where = b"".join(b"\4" + port.to_bytes(2, "big") + socket.inet_aton(host) + bytes(12) for host, port in places)
-    both = keys.blake3_keyed(pair_key(sender, receiver), identity_key(sender) + keys.blake3(header + where + body))
-    return both[:8], both[8:16]
+    output = keys.blake3_keyed(pair_key(sender, receiver), identity_key(sender) + keys.blake3(header + where + body))
+    return output[:8], output[8:16], output[16:24]
 
 
 class Peer:
@@ -54,9 +54,19 @@ class Peer:
             return None
         self.listener = source
         lab.expect("form of HERE", (here[:4], here[24:]), (bytes([10, HERE, 0, 0]), seek[4:16]))
-        return dict(zip(tags(self.other, self.person, here[:16], [source, self.place], here[24:]), ROLES)).get(here[16:24], "noise")
+        known = tags(self.other, self.person, here[:16], [source, self.place], here[24:])
+        return dict(zip(known, ROLES)).get(here[16:24], "noise")
 
-    def send_setup(self, part):
+    def send_setup(self, part, role="calls"):
         header = bytes([10, SETUP]) + self.place[1].to_bytes(2, "big") + os.urandom(12)
-        tag = tags(self.person, self.other, header, [self.place, self.listener], part)[0]
+        tag = tags(self.person, self.other, header, [self.place, self.listener], part)[ROLES.index(role)]
         self.socket.sendto(header + tag + part, self.listener)
+
+    def borrow(self, relay_key, seconds=10):
+        """Returns the address of a loan, or None."""
+        self.ask()
+        nonce = os.urandom(12)
+        proof = keys.blake3_keyed(pair_key(self.person, self.other), nonce + base64.b64decode(relay_key))
+        self.send_setup(nonce + proof[:8], "loans")
+        grant, source = lab.receive(self.socket, seconds)
+        return grant and (source[0], int.from_bytes(grant[2:4], "big"))

@@ -80,4 +80,35 @@ def _():
     assert (bob.folder / file.name).read_bytes() == file.read_bytes(), "the file has changed"
 
 
+@check("without an uplink, a call and a text find a contact whose first answers are lost")
+def _():
+    UPLINK.cut()
+    lan_lab.keep_apart("a", True)
+    with lan_lab.own_names("a"):
+        alice, bob = lan_lab.contacts("a", "b", "--relay", "relay.test")
+        bob.waits("listen")
+        bob.waits("answer", "--auto", *people.QUIET)
+        frames = lab.Frames("a", "lo")
+        sending, calling = alice.start("send", bob.name, "--text", "x"), alice.start("call", bob.name, *people.QUIET)
+        assert frames.next(lambda one: one["destination_port"] == 53, 30), "the brief search has not ended"
+        lan_lab.keep_apart("a", False)
+        calling.event("answered")
+        expect("send", (sending.wait(30), sending.events[0].get("way")), (0, "lan"))
+
+
+@check("the relay completes a file whose LAN has failed")
+def _():
+    alice, bob = lan_lab.contacts("a", "b", "--relay", RELAY.address4)
+    listening = bob.waits("listen", "--dir", bob.folder, until="registered")
+    file, frames = people.file("broken", 2_000_000), lab.Frames("b", "u0")
+    expect("tc", lab.run_in("a", *"tc qdisc add dev u0 root tbf rate 1mbit burst 70k latency 50ms".split()).returncode, 0)
+    sending = alice.start("send", bob.name, file)
+    for _ in range(20):
+        assert frames.next(lambda one: len(one["data"]) > 1000, 30), "the file does not come"
+    lan_lab.keep_apart("a", True)
+    lab.run_in("a", *"tc qdisc del dev u0 root".split())
+    expect("send", (sending.wait(90), sending.events[0].get("way"), sending.errors()), (0, "relay", ""))
+    assert pathlib.Path(listening.event("file")["path"]).read_bytes() == file.read_bytes(), "the file has changed"
+
+
 lab.run_checks()

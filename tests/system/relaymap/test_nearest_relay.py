@@ -76,7 +76,7 @@ def _():
 
 @check("where UDP does not reach the relay, a named STUN server gives a direct path; by default none is asked")
 def _():
-    rule = f"table ip wall {{ chain c {{ type filter hook forward priority 0; ip daddr {NEAR.address4} ip protocol udp drop; }}; }}"
+    rule = f"table wall {{ chain c {{ type filter hook forward priority 0; ip daddr {NEAR.address4} ip protocol udp drop; }}; }}"
     expect("nft", lab.run_in(pairs.host("c").routers[0], "nft", rule).returncode, 0)
     caller, callee = (Person(host, "--relay", NEAR.address4, lan=None) for host in "cb")
     named = "--stun", "stun:" + FAR.address4

@@ -34,6 +34,7 @@ static void assert_allowed(
 {
 	const struct endpoint_contact_relay *its = &m->to->relays[route->its];
 
+	assert_true(route->transport != ROUTE_LAN || m->may_use_lan);
 	if (route->transport == ROUTE_LETTER) {
 		assert_int_equal(m->flags & (BR_NOW | BR_BY_ADDRESS), 0);
 		return;
@@ -65,6 +66,7 @@ static void no_failure_widens_the_setting(void **state)
 		m.is_text = m.size < ROUTE_DIRECT_LEAST;
 		m.has_thread = draw(2);
 		m.has_timeout = draw(2);
+		m.may_use_lan = m.privacy == PRIVACY_DIRECT && draw(2);
 		draw_relays(&from, draw(3));
 		draw_relays(&to, 1 + draw(2));
 		for (struct route route = route_first(&m); route.transport != ROUTE_NONE;) {

@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Passes the datagrams of neighbours to a relay and back, as a NAT does. A loan is a port on the
+// LAN that leads one host to one relay. Each source port of that host is a flow with its own
+// socket. No datagram names a destination. The loop's thread.
+#pragma once
+
+#include "endpoint/lan/lan.h"
+
+enum {
+	LOAN_NEIGHBOURS = 4,
+	LOAN_BYTES_A_SECOND = 32000, // for each neighbour and direction, with headers
+	LOAN_LIFETIME_MS = 30000,
+	LOAN_NO_PORT = 1, // a borrower has no earlier port
+};
+
+struct uv_loop_s;
+struct loans;
+
+// NULL: no memory.
+struct loans *loans_open(struct uv_loop_s *loop);
+// Makes or renews a loan to this contact at path->remote. Returns its port, if possible the wanted
+// one, or 0 if there is none.
+uint16_t loans_grant(struct loans *loans, const uint8_t *identity_key, const struct lan_path *path,
+	const struct endpoint_transport *relay, uint16_t wanted_port);
+void loans_close(struct loans *loans);
