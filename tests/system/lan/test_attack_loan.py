@@ -73,10 +73,11 @@ def _():
     loans = [peer.borrow(KEY) for peer in peers[:4]]
     assert all(is_answered(peer.socket, loan) for peer, loan in zip(peers, loans))
     expect("a fifth loan", peers[4].borrow(KEY, SILENCE_S), None)
-    capture = pairs.Destinations(pairs.host("a"))
+    frames = lab.Frames("a", "u0")
     peers[0].socket.sendto(bytes.fromhex("000300002112a442") + os.urandom(12), loans[0])  # Allocate
     is_answered(pairs.host("f").udp(), loans[0], SILENCE_S)
-    assert pairs.relay().address4 not in capture.addresses(), "another host's datagram or TURN has passed"
+    peers[0].socket.sendto(b"\6last", loans[0])
+    expect("the first to pass", frames.next(lambda one: one["destination"] == pairs.relay().address4, 30)["data"], b"\6last")
 
 
 @check("a loan carries 32 kB/s at most")
