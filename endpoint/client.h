@@ -197,7 +197,7 @@ struct br_sound {
 	void (*play)(void *context, br_id call, const int16_t *frame);
 };
 
-// Calls a contact. sound NULL: silence.
+// Calls a contact, a card or an @name. sound NULL: silence.
 int br_call(struct br *br, const char *to, const struct br_sound *sound, unsigned flags, br_id *id);
 // Receives calls, one at a time, until br_end. Fetches letters, too, if no br_listen runs.
 int br_listen_calls(struct br *br, const struct br_sound *sound, br_id *id);

@@ -16,6 +16,7 @@
 #include "endpoint/client/mail_file.h"
 #include "endpoint/client/hiding.h"
 #include "endpoint/client/nearby.h"
+#include "endpoint/client/naming.h"
 #include "endpoint/client/presence.h"
 #include "endpoint/client/registration.h"
 #include "endpoint/client/way_words.h"
@@ -50,6 +51,9 @@ struct outgoing {
 	struct crossing crossing;
 	struct call_wake wake;
 	bool sought_long; // on the LAN
+
+	bool seeks_name; // the contact is not known yet
+	struct naming naming;
 };
 
 static void ask(struct outgoing *o);
@@ -555,12 +559,51 @@ static void on_sought(struct operation *op)
 		operation_lookup(op, OPERATION_ALL_SET, false, on_found);
 }
 
+static int find_contact(struct outgoing *o, const char *to)
+{
+	struct operation *op = &o->op;
+	const int code = operation_find_contact(op, to, op->flags);
+
+	o->message = (struct route_message){
+		.from = &op->self, .to = &op->contact, .flags = BR_HIDDEN | BR_NOW};
+	o->route = route_first(&o->message);
+	gate_admit_stun(op, false);
+	return code;
+}
+
+// Calls find_contact, unless `to` is a name that has to be looked up first.
+static int find_callee(struct outgoing *o, const char *to, unsigned flags)
+{
+	o->op.flags = flags;
+	if (!names_is_meant(&o->op, to))
+		return find_contact(o, to);
+	const int code = naming_prepare(&o->op, &o->naming, to);
+	o->seeks_name = o->naming.contact[0] == 0;
+	return code != BR_OK || o->seeks_name ? code : find_contact(o, o->naming.contact);
+}
+
+static void end_naming(struct outgoing *o)
+{
+	int code = o->op.stopped ? BR_STOPPED : o->op.code;
+
+	o->seeks_name = false;
+	if (code == BR_OK)
+		code = find_contact(o, o->naming.contact);
+	if (code == BR_OK)
+		operation_restart(&o->op);
+	else
+		operation_finish(&o->op, code);
+}
+
 static void start(struct operation *op)
 {
-	const struct route *route = &((struct outgoing *)op)->route;
+	struct outgoing *o = (struct outgoing *)op;
+	const struct route *route = &o->route;
 	const unsigned pair = 1u << route->own | 1u << (OPERATION_ITS + route->its);
 
-	if (op->lan)
+	if (o->seeks_name)
+		naming_begin(op, &o->naming);
+	else if (op->lan)
 		nearby_find(op, LAN_CALLS, NEARBY_BRIEF_MS, on_sought);
 	else
 		operation_lookup(op, (op->flags & BR_HIDDEN) != 0 ? pair : OPERATION_ALL_SET, false,
@@ -572,7 +615,9 @@ static void resume(struct operation *op)
 	struct outgoing *o = (struct outgoing *)op;
 
 	nearby_close(op);
-	if (op->code != ROUTE_UNUSABLE) {
+	if (o->seeks_name) {
+		end_naming(o);
+	} else if (op->code != ROUTE_UNUSABLE) {
 		operation_finish(op, op->code);
 	} else if (op->stopped || !o->route.has_other) {
 		operation_finish(op, BR_UNREACHABLE);
@@ -594,16 +639,11 @@ int br_call(struct br *br, const char *to, const struct br_sound *sound, unsigne
 	if (o == NULL)
 		return BR_ERROR;
 	struct operation *op = &o->op;
-	const int code =
-		(flags & ~(unsigned)(BR_HIDDEN | BR_COVER)) != 0
-			? operation_fail(
-				  op, BR_INVALID, "a flag is not one of a call: leave it out")
-			: operation_find_contact(op, to, flags != 0 ? flags | BR_HIDDEN : 0);
+	const int code = (flags & ~(unsigned)(BR_HIDDEN | BR_COVER)) != 0
+				 ? operation_fail(op, BR_INVALID,
+					   "a flag is not one of a call: leave it out")
+				 : find_callee(o, to, flags != 0 ? flags | BR_HIDDEN : 0);
 	if (sound != NULL)
 		op->sound = *sound;
-	o->message = (struct route_message){
-		.from = &op->self, .to = &op->contact, .flags = BR_HIDDEN | BR_NOW};
-	o->route = route_first(&o->message);
-	gate_admit_stun(op, false);
 	return operation_submit(op, code, id);
 }

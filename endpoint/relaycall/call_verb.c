@@ -85,6 +85,9 @@ static void print_news(const struct call_run *c, const struct br_event *event)
 			"talking with %s; Ctrl-C hangs up and ends", br_event_text(event, "name"));
 	else if (br_event_type(event) == BR_ANSWERED)
 		output_line("answered; Ctrl-C hangs up");
+	else if (br_event_type(event) == BR_NAME && !c->answers)
+		output_line("found %s; it is your contact %s", br_event_text(event, "name"),
+			br_event_text(event, "contact"));
 	else if (br_event_type(event) != BR_CALL || what == NULL || text[0] == 0)
 		return;
 	else if (strcmp(what, "status") == 0)

@@ -24,7 +24,7 @@ const char relaycall_usage[] =
 	"  name                         your names\n"
 	"  name claim NAME              let others reach you as @NAME\n"
 	"  name give NAME CONTACT | release NAME\n"
-	"  name find @NAME[@HOST]       store its owner as a contact; send does that itself\n"
+	"  name find @NAME[@HOST]       store its owner as a contact, as send and call do\n"
 	"  devices                      the devices of your identity\n"
 	"  devices join CARD            on a new device, with your own card: prints a code\n"
 	"  devices add CODE | remove ID on the first device\n"

@@ -27,12 +27,12 @@ if lab.coturn():
 OWN, FAR, _ = RELAYS = [pairs.relay(number) for number in (1, 2, 3)]
 with lab.namespace("b"):
     PROVIDER = Provider(people.folder("push"), pairs.host("b").address4)
-FAR.configure("[services]", PROVIDER.lines + "[services]")
+FAR.configure("[services]", PROVIDER.lines + "[names]\npuzzle = 8\n[services]")
 for one in RELAYS:
     mesh_lab.join(one, *[f"seed = {mesh_lab.key(OWN)} {OWN.address4}"] * (one is not OWN))
 lab.wait_for(lambda: all(mesh_lab.told(one, "mesh")["records"] == 2 for one in RELAYS), 30, "the mesh")
 lab.wait_for(lambda: "accepted" in FAR.ctl("push").stdout, 10, "relay-services")
-people.HOSTS.update(alice="a", bob="b")
+people.HOSTS.update(alice="a", carol="a", bob="b")
 lab.AFTER_CHECK.append(people.close_all)
 for who, other, relay in ("alice", "bob", OWN), ("bob", "alice", FAR):
     said = Run(who, "id", "--relay", relay.address4, "--relay-key", mesh_lab.key(relay)).ends(0)
@@ -61,6 +61,24 @@ def _():
         callee = Run("bob", "answer", "--auto", "--once", *QUIET)
         caller.ends(0, "waking the contact's device")
         callee.ends(0)
+    assert "packets 0 " in lab.run_in("a", "nft", "list table inet seen").stdout
+
+
+@check("a stranger calls a name at the far relay, which does not see the lookup either")
+def _():
+    at = f"@{FAR.address4}#{mesh_lab.key(FAR)}"
+    Run("bob", "name", "claim", "bob").ends(0)
+    Run("carol", "id", "--relay", OWN.address4, "--relay-key", mesh_lab.key(OWN)).ends(0)
+    Run("carol", "call", "@nobody" + at, *QUIET).ends(4, "no such name")
+    Run("carol", "call", "@b", *QUIET).ends(2, "3 to 30")
+    Run("carol", "call", f"@bob@{FAR.address4}", "--hidden", *QUIET).ends(3, "#KEY")
+    for options, is_first in (["--hidden", "-v"], True), ([], False):
+        device = subscribe(calls=True)
+        caller = Run("carol", "call", "@Bob" + at, *QUIET, "--duration", "1", *options)
+        device.next()
+        Run("bob", "answer", "--auto", "--once", *QUIET).ends(0)
+        said = caller.ends(0, "answered")
+        expect(said, ("found @bob" in said, "hidden by way of" in said), (is_first, is_first))
     assert "packets 0 " in lab.run_in("a", "nft", "list table inet seen").stdout
 
 
