@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Wakes many devices through the real store, limits and push thread, and prints the pushes for each
-// second of CPU. `bare` posts a fixed body by libcurl alone. perf/scenarios/push runs it.
+// second of CPU. `bare` posts a fixed body by libcurl alone, and `floor` adds a key agreement.
+// `web-again` measures the second push to each device. perf/scenarios/push runs it.
 //
-//     push web|apns|bare URL CA-FILE APNS-KEY STORE
+//     push web|web-again|apns|bare|floor URL CA-FILE APNS-KEY STORE
 // wrap: desk_push_settings
 #include "controlplane/services/desk.h"
 #include "controlplane/services/push/p256.h"
@@ -48,6 +49,7 @@ static void enrol(struct server *server, uint8_t platform)
 	const bool is_web = platform == SERVICES_WEB_PUSH;
 	(void)p256_multiply(put.token.p256dh, put.token.vapid, NULL);
 	for (; id[0] < DEVICES; id[0]++, running++) {
+		memcpy(put.token.vapid + 1, id, sizeof(id[0])); // each device has its own
 		snprintf(put.token.device, sizeof(put.token.device), "%s%s%064x",
 			is_web ? settings.config.apns_url : "", is_web ? "/" : "", id[0]);
 		if (directory_put(server, &put, on_stored, NULL) != 0)
@@ -57,30 +59,42 @@ static void enrol(struct server *server, uint8_t platform)
 		uv_run(server->loop, UV_RUN_ONCE);
 }
 
-static clock_t wake_all(const char *folder, uint8_t platform)
+static clock_t write_to_all(struct server *server)
+{
+	const clock_t begun = clock();
+	uint32_t address[EPOCH_ADDRESS_SIZE / 4] = {0};
+	while (address[0] < DEVICES) {
+		for (unsigned i = 0; i < AT_ONCE; i++, address[0]++)
+			wake_letter(
+				server, &(struct services_letter){.address = (uint8_t *)address});
+		while (server->wake->counters[WAKE_waiting] > 0)
+			uv_run(server->loop, UV_RUN_ONCE);
+	}
+	return clock() - begun;
+}
+
+// Returns the time of the last round.
+static clock_t wake_all(const char *folder, uint8_t platform, uint64_t rounds)
 {
 	static struct server server = {.settings.epoch_seconds = 86400};
 	const struct store_config config = {.folder = folder, .epochs = 1, .count = 1, .kib = 16};
 	char error[STORE_ERROR_SIZE] = "no memory";
-	uint32_t address[EPOCH_ADDRESS_SIZE / 4] = {0};
+	clock_t used = 0;
 	struct desk_push_report report;
 	server.loop = uv_default_loop();
 	if (store_open(&config, server.loop, server_epoch(&server), &server.store, error) != 0 ||
 		wake_open(&server) != 0)
 		errx(1, "%s", error);
 	enrol(&server, platform);
-	const clock_t begun = clock();
-	while (address[0] < DEVICES) {
-		for (unsigned i = 0; i < AT_ONCE; i++, address[0]++)
-			wake_letter(
-				&server, &(struct services_letter){.address = (uint8_t *)address});
-		while (server.wake->counters[WAKE_waiting] > 0)
-			uv_run(server.loop, UV_RUN_ONCE);
+	for (unsigned i = 0; i < rounds; i++) {
+		used = write_to_all(&server);
+		rations_close(&server.wake->rations); // or the next round would wait for 30 s
+		rations_open(&server.wake->rations);
 	}
 	push_report(server.wake->push, &report);
-	if (report.results[platform - 1][PUSH_accepted] != DEVICES)
+	if (report.results[platform - 1][PUSH_accepted] != rounds * DEVICES)
 		errx(1, "not all pushes were accepted");
-	return clock() - begun;
+	return used;
 }
 
 static void on_posted(void *context, CURL *curl, CURLcode result)
@@ -99,12 +113,23 @@ static size_t discard(char *data, size_t one, size_t size, void *context)
 	return size;
 }
 
-static clock_t post_all(void)
+// Computes what RFC 8291 demands for each push: a new key pair, and ECDH.
+static void agree(void)
+{
+	uint8_t secret[P256_SECRET_SIZE], point[P256_POINT_SIZE], shared[P256_POINT_SIZE];
+	randombytes_buf(secret, sizeof(secret));
+	if (!p256_multiply(point, secret, NULL) || !p256_multiply(shared, secret, point))
+		errx(1, "P-256 fails");
+}
+
+static clock_t post_all(bool agrees)
 {
 	const clock_t begun = clock();
 	transfers = curl_loop_begin(
 		uv_default_loop(), &(struct curl_loop_calls){.done = on_posted}, NULL);
 	for (unsigned i = 1; i <= DEVICES; i++) {
+		if (agrees)
+			agree();
 		CURL *curl = curl_easy_init();
 		curl_easy_setopt(curl, CURLOPT_URL, settings.config.apns_url);
 		curl_easy_setopt(curl, CURLOPT_CAINFO, settings.config.ca);
@@ -131,14 +156,15 @@ int main(int argc, char **argv)
 	if (argc != 6 || sodium_init() < 0 ||
 		file_read(argv[4], settings.keys[0].text, sizeof(settings.keys[0].text) - 1,
 			&size) != 0)
-		errx(2, "usage: push web|apns|bare URL CA-FILE APNS-KEY STORE");
+		errx(2, "usage: push web|web-again|apns|bare|floor URL CA-FILE APNS-KEY STORE");
 	snprintf(settings.config.apns_url, sizeof(settings.config.apns_url), "%s", argv[2]);
 	snprintf(settings.config.ca, sizeof(settings.config.ca), "%s", argv[3]);
+	const bool is_floor = strcmp(argv[1], "floor") == 0;
+	const uint8_t platform = strcmp(argv[1], "apns") == 0 ? SERVICES_APNS : SERVICES_WEB_PUSH;
 	const clock_t used =
-		strcmp(argv[1], "bare") == 0
-			? post_all()
-			: wake_all(argv[5],
-				  strcmp(argv[1], "web") == 0 ? SERVICES_WEB_PUSH : SERVICES_APNS);
+		is_floor || strcmp(argv[1], "bare") == 0
+			? post_all(is_floor)
+			: wake_all(argv[5], platform, strcmp(argv[1], "web-again") == 0 ? 2 : 1);
 	printf("%.0f\n", (double)DEVICES * CLOCKS_PER_SEC / (double)used);
 	return 0;
 }

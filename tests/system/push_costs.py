@@ -24,10 +24,10 @@ def rates(folder):
         "location / { mirror /answer; empty_gif; error_page 405 = /answer; } location /answer { return 200 '{}'; } } }")
     with waking.running("nginx", "-e", "stderr", "-c", folder / "nginx.conf"):
         lab.wait_for((folder / "nginx.pid").exists, 10, "nginx")
-        for name in "bare", "apns", "web":
+        for name in "bare", "apns", "floor", "web", "web-again":
             rate = subprocess.check_output(["taskset", "-c", str(max(os.sched_getaffinity(0))), lab.ROOT / "build/perf/push",
                                             name, f"https://{NGINX}", folder / "ca.pem", folder / "apns.p8", folder / name],
-                                           timeout=30)
+                                           timeout=90)
             lab.timed(name, int(rate), None, "pushes/s")
 
 

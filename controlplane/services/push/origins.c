@@ -233,6 +233,7 @@ static void on_tick(uv_timer_t *timer)
 			uv_now(&push->loop) > origin->used_ms + IDLE_MS)
 			forget(origin);
 	}
+	push_request_free_spares(push);
 }
 
 void push_origins_begin(struct push *push)
@@ -261,6 +262,7 @@ void push_origins_end(struct push *push)
 		else if (origin->app->curl)
 			curl_loop_end(origin->app->curl);
 	}
+	push_request_free_spares(push);
 	if (push->curl)
 		curl_loop_end(push->curl);
 	uv_close((uv_handle_t *)&push->tick, NULL);

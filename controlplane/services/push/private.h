@@ -4,6 +4,7 @@
 
 #include "controlplane/services/push/jwt.h"
 #include "controlplane/services/push/push.h"
+#include "controlplane/services/push/vapid.h"
 #include "lib/host/curl_loop.h"
 
 #include <sys/queue.h>
@@ -12,6 +13,7 @@ enum {
 	PUSH_TIMEOUT_MS = 10000, // in a queue, and again for the request
 	PUSH_ORIGIN_SIZE = 280,
 	PUSH_ANSWER_SIZE = 4096,
+	PUSH_SPARES = 256,
 	PUSH_TEXT_LENGTH = 2 * SERVICES_CODE_SIZE,
 };
 
@@ -109,6 +111,9 @@ struct push {
 	LIST_HEAD(push_origins, push_origin) origins;
 	struct push_jobs running;
 	unsigned running_count;
+	CURL *spares[PUSH_SPARES]; // handles for the next requests
+	unsigned spare_count;
+	struct vapid_cache vapid;
 };
 
 // Returns the seconds for which a provider keeps a push.
@@ -150,7 +155,9 @@ bool push_request_header(struct push_job *job, const char *format, ...)
 	__attribute__((format(printf, 2, 3)));
 // Completes the request after its headers. Copies both arguments.
 bool push_request_post(struct push_job *job, const char *url, const void *body, size_t size);
-void push_request_end(struct push_job *job);
+void push_request_end(struct push *push, struct push_job *job);
+// Frees the spare handles, whose buffers still hold their last requests.
+void push_request_free_spares(struct push *push);
 
 // ---- web_push.c, fcm.c ----
 

@@ -14,7 +14,7 @@ enum { JOBS_MAX = 32768 }; // of 2 KiB
 
 void push_finish(struct push *push, struct push_job *job, struct push_outcome outcome)
 {
-	push_request_end(job);
+	push_request_end(push, job);
 	if (!job->done) {
 		job->origin->app->logs_in = false;
 		free(job);
@@ -126,6 +126,7 @@ static void on_closed(uv_handle_t *handle)
 		jwt_key_free(&push->apps[i].key);
 		json_decref(push->apps[i].account);
 	}
+	vapid_cache_free(&push->vapid);
 	uv_loop_close(&push->loop);
 	sodium_memzero(push, sizeof(*push));
 	free(push);

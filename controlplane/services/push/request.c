@@ -73,12 +73,14 @@ static size_t on_write(char *data, size_t one, size_t size, void *context)
 
 bool push_request_begin(struct push_job *job)
 {
-	const char *ca = job->origin->push->config.ca;
+	struct push *push = job->origin->push;
+	const char *ca = push->config.ca;
 	// Debian's libcurl would read the folder of this file, which has each certificate three
 	// times.
 	if (!ca[0] && access(SYSTEM_CA, R_OK) == 0)
 		ca = SYSTEM_CA;
-	CURL *curl = job->curl = curl_easy_init();
+	CURL *curl = job->curl =
+		push->spare_count > 0 ? push->spares[--push->spare_count] : curl_easy_init();
 	if (!curl)
 		return false;
 	curl_easy_setopt(curl, CURLOPT_PRIVATE, job);
@@ -122,9 +124,20 @@ bool push_request_post(struct push_job *job, const char *url, const void *body, 
 	       curl_easy_setopt(job->curl, CURLOPT_COPYPOSTFIELDS, body) == CURLE_OK;
 }
 
-void push_request_end(struct push_job *job)
+void push_request_end(struct push *push, struct push_job *job)
 {
-	curl_easy_cleanup(job->curl);
+	if (job->curl && push->spare_count < PUSH_SPARES) {
+		curl_easy_reset(job->curl);
+		push->spares[push->spare_count++] = job->curl;
+	} else {
+		curl_easy_cleanup(job->curl);
+	}
 	curl_slist_free_all(job->headers);
 	free(job->answer);
+}
+
+void push_request_free_spares(struct push *push)
+{
+	while (push->spare_count > 0)
+		curl_easy_cleanup(push->spares[--push->spare_count]);
 }

@@ -10,8 +10,6 @@
 #include <ctype.h>
 #include <time.h>
 
-enum { VAPID_LIFE_S = 12 * 3600 };
-
 bool push_web_origin(const char *url, char out[static PUSH_ORIGIN_SIZE])
 {
 	CURLU *parsed = curl_url();
@@ -35,19 +33,10 @@ bool push_web_origin(const char *url, char out[static PUSH_ORIGIN_SIZE])
 
 static bool authorize(struct push_job *job, const char *contact)
 {
-	struct jwt_key key = {0};
-	uint8_t point[P256_POINT_SIZE];
-	char jwt[JWT_SIZE], text[88];
-	memcpy(key.secret, job->token.vapid, sizeof(key.secret));
-	const bool ok = p256_multiply(point, key.secret, NULL) &&
-			jwt_sign(jwt, &key, NULL,
-				json_pack("{s:s,s:I,s:s*}", "aud", job->origin->name, "exp",
-					(json_int_t)time(NULL) + VAPID_LIFE_S, "sub",
-					contact[0] ? contact : NULL));
-	jwt_key_free(&key);
-	return ok && push_request_header(job, "Authorization: vapid t=%s, k=%s", jwt,
-			     sodium_bin2base64(text, sizeof(text), point, sizeof(point),
-				     sodium_base64_VARIANT_URLSAFE_NO_PADDING));
+	char value[VAPID_SIZE];
+	return vapid_authorize(&job->origin->push->vapid, value, job->token.vapid,
+		       job->origin->name, contact, time(NULL)) &&
+	       push_request_header(job, "Authorization: %s", value);
 }
 
 static bool prepare(struct push_job *job, const struct config_push *config)

@@ -61,6 +61,24 @@ static void test_origins(void **state)
 	assert_false(push_web_origin("https://a:b@example.org/", origin));
 }
 
+static void test_vapid_cache(void **state)
+{
+	static struct vapid_cache cache;
+	static const uint8_t secret[32] = {1}, other[32] = {2};
+	char first[VAPID_SIZE], next[VAPID_SIZE];
+	(void)state;
+	assert_true(vapid_authorize(&cache, first, secret, "https://a", "", 0));
+	assert_true(vapid_authorize(&cache, next, secret, "https://a", "", 6 * 3600 - 1));
+	assert_string_equal(first, next);
+	assert_true(vapid_authorize(&cache, next, secret, "https://a", "", 6 * 3600));
+	assert_string_not_equal(first, next);
+	assert_true(vapid_authorize(&cache, next, secret, "https://b", "", 0));
+	assert_string_not_equal(first, next);
+	assert_true(vapid_authorize(&cache, next, other, "https://a", "", 0));
+	assert_string_not_equal(first, next);
+	vapid_cache_free(&cache);
+}
+
 // Asks each second for three periods. Returns the pushes of the last one.
 static unsigned flood(enum push_kind kind, uint64_t period, uint64_t gap)
 {
@@ -97,6 +115,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_rfc_8291),
 		cmocka_unit_test(test_origins),
+		cmocka_unit_test(test_vapid_cache),
 		cmocka_unit_test(test_limits),
 	};
 	return sodium_init() < 0 || cmocka_run_group_tests(tests, NULL, NULL);
