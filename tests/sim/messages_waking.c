@@ -67,16 +67,19 @@ static bool is_filed(const struct month *month, const uint8_t *address)
 static uint8_t push(const struct person *owner, int token, bool is_test)
 {
 	struct sleeper *s = &sleepers[owner->number];
+	uint8_t payload[SERVICES_CODE_SIZE];
 
 	if (is_withdrawn[token])
 		return SERVICES_WAKE_GONE;
 	sim.pushes++;
 	if (one_in(10)) // the provider loses it
 		return SERVICES_WAKE_OK;
-	s->has_push = true;
-	dice_fill(&sim.dice, s->payload, sizeof(s->payload));
+	dice_fill(&sim.dice, payload, sizeof(payload));
 	if (is_test)
-		ledger_id((unsigned)token, s->payload);
+		ledger_id((unsigned)token, payload);
+	if (is_test || !s->has_push) // a letter's push replaces no test push
+		memcpy(s->payload, payload, sizeof(payload));
+	s->has_push = true;
 	return SERVICES_WAKE_OK;
 }
 
