@@ -3,6 +3,8 @@
 // each accepted push, and closes when a request gets no answer. So a server that hangs holds few.
 #include "controlplane/services/push/private.h"
 
+#include <sodium.h>
+
 #include <search.h>
 #include <stdlib.h>
 
@@ -12,7 +14,8 @@ enum {
 	RUNNING_MAX = 2048,    // of all servers
 	QUEUE_MAX = 8192,      // of one
 	CONNECTIONS_KEPT = 64, // each holds its own copy of the trusted certificates
-	IDLE_MS = 60000,
+	IDLE_MS = 120000,      // libcurl reuses no connection that was idle for longer
+	STACK_USED = 64 * 1024,
 	TICK_MS = 1000,
 	RETRY_AFTER_MAX_S = 86400,
 };
@@ -222,6 +225,14 @@ void push_origins_add(struct push *push, struct push_job *job)
 	serve(origin);
 }
 
+// Closes connections, whose buffers still hold the last tokens.
+static void disconnect(struct curl_loop **transfers)
+{
+	if (*transfers)
+		curl_loop_end(*transfers);
+	*transfers = NULL;
+}
+
 static void on_tick(uv_timer_t *timer)
 {
 	struct push *push = timer->data;
@@ -229,11 +240,18 @@ static void on_tick(uv_timer_t *timer)
 		origin = next) {
 		next = LIST_NEXT(origin, link);
 		serve(origin);
-		if (!origin->app && origin->queued + origin->running == 0 &&
-			uv_now(&push->loop) > origin->used_ms + IDLE_MS)
+		if (origin->queued + origin->running > 0 ||
+			uv_now(&push->loop) <= origin->used_ms + IDLE_MS)
+			continue;
+		if (origin->app)
+			disconnect(&origin->app->curl);
+		else
 			forget(origin);
 	}
 	push_request_free_spares(push);
+	if (!push->tree)
+		disconnect(&push->curl);
+	sodium_stackzero(STACK_USED);
 }
 
 void push_origins_begin(struct push *push)
@@ -259,11 +277,10 @@ void push_origins_end(struct push *push)
 			push_finish(push, dequeue(TAILQ_FIRST(&origin->queue)), paused);
 		if (!origin->app)
 			forget(origin);
-		else if (origin->app->curl)
-			curl_loop_end(origin->app->curl);
+		else
+			disconnect(&origin->app->curl);
 	}
 	push_request_free_spares(push);
-	if (push->curl)
-		curl_loop_end(push->curl);
+	disconnect(&push->curl);
 	uv_close((uv_handle_t *)&push->tick, NULL);
 }

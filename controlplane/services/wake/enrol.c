@@ -51,6 +51,7 @@ void wake_check_test(const struct server *server, struct exchange *exchange)
 		server_refuse(server, exchange, 401, SERVICES_CREDIT_WANTED, 0);
 	else if (!push_serves(server->wake->push, &test.token))
 		wake_answer_result(exchange, SERVICES_WAKE_NO_KEY);
+	sodium_memzero(&test, sizeof(test));
 }
 
 // A blocked host gets the answer of a missing one, so the result names no internal host.
@@ -138,6 +139,7 @@ void wake_check_put(const struct server *server, struct exchange *exchange)
 		wake_answer_result(exchange, SERVICES_WAKE_NO_KEY);
 	else
 		check_proofs(server, exchange, &put);
+	sodium_memzero(&put, sizeof(put));
 }
 
 static void on_written(void *context, int result)

@@ -103,6 +103,7 @@ void gateway_check_endpoint(const struct server *server, struct exchange *exchan
 			"the gateway has no key for this app: add it to [push] apns or fcm");
 	else
 		subscribe(server, exchange, &token);
+	sodium_memzero(&token, sizeof(token));
 }
 
 // ---- POST /v1/push/PATH ----
@@ -142,6 +143,7 @@ void gateway_check_push(const struct server *server, struct exchange *exchange)
 		exchange_answer(exchange, 400, NULL, 0);
 	else
 		exchange->body[SERVICES_CODE_SIZE] = (uint8_t)kind_of(exchange, &token);
+	sodium_memzero(&token, sizeof(token));
 }
 
 static void on_pushed(void *context, struct push_outcome outcome)

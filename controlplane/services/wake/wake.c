@@ -4,7 +4,7 @@
 
 #include "controlplane/services/desk.h"
 
-enum { SOURCE_PLACES = 1 << 16 };
+enum { SOURCE_PLACES = 1 << 16, STACK_USED = 128 * 1024 };
 
 bool wake_is_served(const struct server *server, struct exchange *exchange)
 {
@@ -85,4 +85,5 @@ void wake_tick(struct server *server)
 	memcpy(report.wakes, wake->counters, sizeof(report.wakes));
 	report.wakes[WAKE_full] += wake->rations.refusals;
 	desk_tell_pushes(server->desk, &report);
+	sodium_stackzero(STACK_USED); // parsed tokens are copies
 }
