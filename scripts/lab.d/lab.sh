@@ -18,7 +18,7 @@
 # Knobs, all environment variables read by lab_up:
 #   RELAY=blindrelay|coturn   what is started in the relay namespace (coturn: a reference to test tests)
 #   LAB_BIN=build/bin         whose daemons; build/asan/bin for the sanitizer builds
-#   LAB_PROFILE=everything    TLS, letters, metrics, an open mesh, circuits, tokens, the channel cache and two
+#   LAB_PROFILE=everything    TLS, letters, push, metrics, an open mesh, circuits, tokens, the channel cache and two
 #                             workers; further relays join the first. Other knobs overrule it
 #   LAB_PORT=af_xdp|af_packet|tap|memif
 #   LAB_WORKERS=1   LAB_IDLE=sleep|poll   LAB_HUGEPAGES=auto|yes|no
@@ -36,6 +36,7 @@
 #   LAB_REGISTRATION_LINES    further lines of the configuration's sections
 #   LAB_FRONT_LINES="enabled = yes"  the same of [front]; relay-front runs, too
 #   LAB_SERVICES_LINES="enabled = yes"  the same of [services]; relay-services runs, too
+#   LAB_PUSH_LINES="enabled = yes"      the same of [push]
 #   LAB_COTURN_LINES          further lines of turnserver's configuration
 #   LAB_COTURN_TLS=yes        turnserver takes TLS on port 5349
 #   TURNSERVER=turnserver     coturn's program
@@ -57,6 +58,7 @@ everything)
 	: "${LAB_WORKERS:=2}" "${LAB_CACHE=1}" "${LAB_AUTH:=static rest token}" "${LAB_SECRET:=queen-of-hearts-and-her-tarts}"
 	: "${LAB_FRONT_LINES=$(printf '%s\n' 'enabled = yes' 'metrics = 127.0.0.1:9478')}" "${LAB_SERVICES_LINES=enabled = yes}"
 	: "${LAB_FEDERATION_LINES=$(printf '%s\n' 'mode = open' 'trunks = 16')}" "${LAB_ONION_LINES=circuits = 256}"
+	: "${LAB_PUSH_LINES=enabled = yes}"
 	# turnutils_uclient binds channel numbers of RFC 5766.
 	: "${LAB_TURN_LINES=channels = rfc5766}"
 	;;
@@ -321,6 +323,7 @@ lab_configure() {
 			# Their probe has two allocations, which tests would count.
 			[ -z "${LAB_FRONT_LINES:-}" ] || [[ $LAB_FRONT_LINES == *metrics* ]] || echo "metrics = no"
 			[ -z "${LAB_SERVICES_LINES:-}" ] || printf '[services]\n%s\n' "$LAB_SERVICES_LINES"
+			[ -z "${LAB_PUSH_LINES:-}" ] || printf '[push]\n%s\n' "$LAB_PUSH_LINES"
 			[ -z "${LAB_FEDERATION_LINES:-}" ] || printf '[federation]\n%s\n' "$LAB_FEDERATION_LINES"
 			[ -z "${LAB_ONION_LINES:-}" ] || printf '[onion]\n%s\n' "$LAB_ONION_LINES"
 			[ -z "${LAB_GUARD_LINES:-}" ] || printf '[guard]\n%s\n' "$LAB_GUARD_LINES"

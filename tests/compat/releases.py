@@ -10,6 +10,7 @@ With RELEASE=debian13, the other programs are those of today as Debian 13 builds
 """
 import base64
 import itertools
+import json
 import os
 import pathlib
 import subprocess
@@ -25,6 +26,7 @@ import native  # noqa: E402
 import native_lab  # noqa: E402
 import pairs  # noqa: E402
 from lab import expect  # noqa: E402
+from push_provider import Device, Provider  # noqa: E402
 
 WITHOUT_TRUNKS = "7c0f666"
 RELEASES = WITHOUT_TRUNKS, "83f1c05", "24132ca"
@@ -60,10 +62,7 @@ def start_released_relay():
 
 def meet(relay, caller, callee):
     """Has two people with new identities talk by the relay and directly, and send a line."""
-    calls.BUILDS.update(a=BUILDS[caller], b=BUILDS[callee])
-    for old in pathlib.Path(lab.LAB_DIR).glob("[ab].id*"):
-        old.unlink()
-    mesh_lab.people({who: (relay.address4, mesh_lab.key(relay)) for who in "ab"})
+    new_people(relay, a=caller, b=callee)
     for path, options in ("relay", ["--relay-only"]), ("direct", []):
         answering = calls.answer("b", "--once", "--in", "tone", "--out", "none")
         calling = calls.call("a", "b", "--in", "tone", "--out", "none", *options)
@@ -159,6 +158,40 @@ def send_by_trunk():
         assert came, f"nothing came from relay {here.number}"
 
 
+def new_people(relay, **builds):
+    calls.BUILDS.update({who: BUILDS[build] for who, build in builds.items()})
+    for old in pathlib.Path(lab.LAB_DIR).glob("[ab].id*"):
+        old.unlink()
+    mesh_lab.people({who: (relay.address4, mesh_lab.key(relay)) for who in "ab"})
+
+
+def wake_for_released_sender():
+    relay, file = RELAYS["today"], pathlib.Path(calls.path("subscription"))
+    with lab.namespace(RELAYS[RELEASE].space):
+        provider = Provider(pathlib.Path(tempfile.mkdtemp(dir=lab.LAB_DIR)), RELAYS[RELEASE].address4, port=8443)
+    relay.configure("[services]", f"{provider.lines}allow = {RELAYS[RELEASE].address4}\ndelay = 0\n[services]")
+    expect("reload", relay.ctl("reload").returncode, 0)
+    lab.wait_for(lambda: "accepted" in relay.ctl("push").stdout, 10, "relay-services")
+    new_people(relay, a=RELEASE, b="today")
+    device = Device(provider, "web")
+    file.write_text(json.dumps(device.subscription))
+    finish(calls.Run("b", "name", "claim", "bob"))
+    finish(calls.Run("b", "wake", "on", file))
+    finish(calls.Run("b", "wake", "push", device.next().payload))
+    finish(calls.Run("a", "send", calls.CARDS["b"], "--later", "--text", "wake up"))
+    assert "wake up" in str(finish(calls.Run("b", "wake", "push", device.next().payload)))
+
+
+def ask_released_relay():
+    new_people(RELAYS[RELEASE], a="today", b="today")
+    for words, reason in (("name", "claim", "bob"), "keeps no names"), (("wake", "key"), "wakes no devices"), \
+            (("call", "@bob", "--in", "tone", "--out", "none"), "keeps no names"):
+        run = calls.Run("b", *words)
+        assert run.wait(60) == 3 and reason in run.errors(), run.errors()
+    expect("a call to an absent user", calls.call("a", "b", "--in", "tone", "--out", "none").wait(60), 4)
+    send_letter()
+
+
 def reload_with_released_dataplane():
     relay = RELAYS[RELEASE]
     relay.shell("lab_stop controlplane TERM; lab_controlplane_start; lab_wait 30 status lab_ctl status")
@@ -174,6 +207,10 @@ for home, one, another in itertools.product(BUILDS, repeat=3):
     if RELEASE in (home, one, another):
         lab.check(f"at a relay of {home}, relaycall of {one} reaches that of {another}")(
             lambda home=home, one=one, another=another: meet(RELAYS[home], one, another))
+if WITH_LETTERS:
+    lab.check(f"a letter from relaycall of {RELEASE} wakes a device")(wake_for_released_sender)
+if WITH_LETTERS and not SAME_SOURCE:
+    lab.check(f"relaycall says that a relay of {RELEASE} has no names and wakes no device")(ask_released_relay)
 if RELEASE != WITHOUT_TRUNKS:
     lab.check(f"a trunk joins a relay of today and one of {RELEASE}, both ways")(send_by_trunk)
 if not SAME_SOURCE:

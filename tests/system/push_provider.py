@@ -103,7 +103,7 @@ class Device:
 
 def tls_context(folder, *names):
     files = folder / "provider.pem", folder / "provider.key"
-    authority.Certificate(authority.ISSUER, *names).write(*files)
+    authority.Certificate(authority.ISSUER, *names, days=(-1, 365)).write(*files)
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(*files)
     return context
@@ -120,8 +120,9 @@ def listen(address, port, serve):
 
 
 class Provider:
-    def __init__(self, folder, address):
+    def __init__(self, folder, address, port=443):
         self.url, self.devices, self.faults, self.bearers, self.ahead = f"https://{address}", {}, [], {}, 0
+        self.url += f":{port}" * (port != 443)
         self.login_answers = []
         self.apple, self.google = ec.generate_private_key(ec.SECP256R1()), rsa.generate_private_key(65537, 2048)
         self.context = tls_context(folder, address)
@@ -134,7 +135,7 @@ class Provider:
         self.lines = (f"[push]\nenabled = yes\ncontact = {CONTACT}\nca = {folder}/ca.pem\n"
                       f"apns-url = {self.url}\nfcm-url = {self.url}\n")
         self.key_lines = f"apns = {TEAM} {KEY_ID} {folder}/apns.p8 org.example.other {TOPIC}\nfcm = {folder}/fcm.json\n"
-        listen(address, 443, self.serve)
+        listen(address, port, self.serve)
 
     def now(self):
         return time.time() + self.ahead

@@ -10,8 +10,10 @@
 import concurrent.futures
 import http.client
 import itertools
+import json
 import pathlib
 import re
+import ssl
 import sys
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
@@ -23,6 +25,7 @@ import mesh_lab
 import pairs
 import people
 from lab import check, expect
+from push_provider import Device, Provider
 
 pairs.enter("a=none/v6 b=none/v6 c=cone d=@c", relays=3, profile="everything")
 if lab.coturn():
@@ -88,6 +91,32 @@ def fetch_letters(file):
     assert (INBOX / file.name).read_bytes() == file.read_bytes(), "the file has changed"
 
 
+def subscribe(who):
+    """Subscribes a new app by the gateway, which is relay 1 on the port of its front."""
+    device, trust = Device(PROVIDER, "fcm", calls=True), ssl.create_default_context(cafile=DIR / "ca.pem")
+    if who == "carol":  # bob sends no ALPN
+        trust.set_alpn_protocols(["h2", "http/1.1"])
+    with lab.namespace("b"):
+        connection = http.client.HTTPSConnection(RELAY.address4, context=trust, timeout=20)
+        connection.request("POST", "/v1/wake/endpoint", json.dumps(device.subscription))
+    (DIR / "subscription").write_bytes(connection.getresponse().read())
+    run(who, "wake", "on", DIR / "subscription")
+    run(who, "wake", "push", device.next().payload)
+    return device
+
+
+def wake_by_name(who, device, name):
+    """Has alice call a new name of a sleeping person, and write to it."""
+    address = run(who, "name", "claim", name)[0]["address"]
+    calling = start("alice", "call", address, *people.QUIET, "--relay-only")
+    device.next()
+    answering = start(who, "answer", "--auto", "--once", *people.QUIET)
+    answering.hears(10)
+    mesh_lab.hang_up(calling, answering)
+    run("alice", "send", address, "--later", "--text", name)
+    assert name in [event.get("text") for event in run(who, "wake", "push", device.next().payload)]
+
+
 def chromium_calls():
     page = CHROMIUM.open(f"https://{RELAY.address4}/")
     assert page.evaluate('document.querySelector("#answer") !== null'), "the browser did not get the test page"
@@ -133,6 +162,11 @@ def _():
     listening.close()
 
 
+@check("a call and a letter to a name wake an app, by a relay that demands puzzles and by the gateway")
+def _():
+    wake_by_name("carol", subscribe("carol"), "carol")
+
+
 @check("a reload demands tokens, and all four daemons restart: waiting letters arrive, and all clients are served")
 def _():
     waiting = leave_letters()
@@ -151,7 +185,23 @@ def _():
     call("carol", "--relay-only")
 
 
+@check("names and waking work with tokens, at the own relay and at another")
+def _():
+    for who in "bob", "carol":
+        wake_by_name(who, subscribe(who), who + "-again")
+
+
 browser.certify(DIR)
+PUSH = people.folder("push")
+with lab.namespace("b"):
+    PROVIDER = Provider(PUSH, PEER.address4)
+with open(PUSH / "ca.pem", "ab") as authorities:
+    authorities.write((DIR / "ca.pem").read_bytes())
+for one, lines in ((RELAY, f"{PROVIDER.key_lines}gateway = https://{RELAY.address4}"),
+                   (RELAYS[2], "[registration]\nadmission = pow")):
+    one.configure("[push]\nenabled = yes", f"{PROVIDER.lines}delay = 0\n{lines}\n[names]\npuzzle = 8")
+    expect("reload", one.ctl("reload").returncode, 0)
+wait_until_ready()
 INBOX = people.folder("inbox")
 RELAY.shell(f"lab_spawn echo b turnutils_peer -L {PEER.address4} -L {PEER.address6}")
 for name, host, home in ("alice", "a", RELAY), ("bob", "b", RELAY), ("carol", "b", RELAYS[2]):

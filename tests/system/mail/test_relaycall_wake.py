@@ -107,6 +107,21 @@ def _():
     wakes("two")
 
 
+@check("a backup holds no token, and after a restore a fetch brings it back without a test push")
+def _():
+    def store(verb):
+        done = FIRST.relayctl("store", verb, FIRST.folder / "backup", "--file", FIRST.folder / "blindrelay.conf")
+        expect(done.stderr, done.returncode, 0)
+    store("backup")
+    for name, folder in ("services", "state-store"), ("controlplane", "state"):
+        FIRST.kill(name)
+        shutil.rmtree(FIRST.folder / folder)
+    store("restore")
+    FIRST.start().client().close()
+    expect("states and pushes", (states(bob("mail")), BROWSER.pushes), ({0: "active"}, []))
+    wakes("restored")
+
+
 @check("a fetch repeats a test push that was lost an hour ago")
 def _():
     lost = Device(PROVIDER, "fcm")
@@ -144,6 +159,13 @@ def _():
     expect("after the rollback", states(bob("mail")), {0: "active"})
     restart(88.5)
     wakes("in the gap")
+
+
+@check("a fetch restores a token that has expired")
+def _():
+    restart(150)
+    expect("states", states(bob("mail")), {0: "active"})
+    wakes("two months later")
 
 
 @check("a damaged record stops no letter, and waking can be turned off without it")

@@ -71,6 +71,7 @@ def _():
     forged.public = owner.key.public
     expect("with the owner's", refusal(contact.put, forged), (403, letters.SIGNATURE))
     expect("far ahead", refusal(contact.put, contact.key, months_ahead=3), (400, 2))
+    expect("last addresses", [contact.put(last=one.key.address) for one in (contact, owner)], [OK, UNKNOWN])
     contact.ask("POST", "/v1/wake/remove", lambda _: owner.key.address)
     owner.letter().next()
 
