@@ -83,7 +83,7 @@ static clock_t wake_all(const char *folder, uint8_t platform, uint64_t rounds)
 	struct desk_push_report report;
 	server.loop = uv_default_loop();
 	if (store_open(&config, server.loop, server_epoch(&server), &server.store, error) != 0 ||
-		wake_open(&server) != 0)
+		wake_open(&server) != 0 || !server.wake)
 		errx(1, "%s", error);
 	enrol(&server, platform);
 	for (unsigned i = 0; i < rounds; i++) {
