@@ -318,7 +318,8 @@ class Destinations(Capture):
 
     def __init__(self, sender):
         self.ethernet = bool(sender.routers)
-        self.start(sender.name, sender.interface, "-s", "64", "outbound and (udp or tcp)")
+        # libpcap filters the first packets itself, and drops them if the expression says "outbound".
+        self.start(sender.name, sender.interface, "-s", "64", "-Q", "out", "udp or tcp")
 
     def addresses(self):
         """Stops the capture, and returns the set of destination addresses."""
