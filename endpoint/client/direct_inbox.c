@@ -284,7 +284,7 @@ static void connected(struct direct_inbox *inbox, const struct phone_event *even
 {
 	struct direct_file *file = file_of_call(inbox, 0);
 	if (file == NULL || event->incoming.trust != PHONE_KNOWN ||
-		identity_has_devices(inbox->op->storage)) {
+		(inbox->session != NULL && identity_has_devices(inbox->op->storage))) {
 		phone_hangup(phone_of(inbox), event->call, phone_driver_now());
 		return;
 	}

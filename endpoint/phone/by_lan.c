@@ -51,7 +51,7 @@ bool by_lan_holds(const struct talk *talk)
 
 void by_lan_begin(struct talk *talk)
 {
-	if (talk->phone->lan != NULL && !talk->relay_only)
+	if (talk->phone->lan != NULL && !talk->relay_only && !talk->forked)
 		talk->lan.due = talk->phone->now.monotonic_ms;
 }
 

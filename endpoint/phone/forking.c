@@ -19,13 +19,19 @@ void phone_allow_forking(struct phone *phone, bool (*has_devices)(void *context)
 	phone->has_devices = has_devices;
 }
 
+// Returns true for a call that needs no relay, and so cannot count on one to fork.
+static bool is_by_lan(const struct talk *talk)
+{
+	return talk->lan.phone.family != 0;
+}
+
 // ---- the callee ----
 
 void forking_hold(struct talk *talk)
 {
 	const struct phone *phone = talk->phone;
 
-	if (talk->quiet || phone->has_devices == NULL ||
+	if (talk->quiet || is_by_lan(talk) || phone->has_devices == NULL ||
 		!phone->has_devices(phone->config.trust_context))
 		return;
 	talk->fork_at = phone->now.monotonic_ms + HOLD_MS;
@@ -55,7 +61,7 @@ bool forking_hear_stop(struct phone *phone, const struct endpoint_event *event)
 
 void forking_accepted(struct talk *talk, const struct endpoint_event *event)
 {
-	if (event->size == 0 || event->data[0] != PHONE_ACCEPT_DEVICES ||
+	if (event->size == 0 || event->data[0] != PHONE_ACCEPT_DEVICES || is_by_lan(talk) ||
 		(talk->state != TALK_CALLING && talk->state != TALK_RINGING) || talk->forked ||
 		talk->phone->has_devices == NULL)
 		return;

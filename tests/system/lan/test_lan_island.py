@@ -72,6 +72,17 @@ def _():
     expect("devices that rang", sum(bool(one.last("incoming")) for one in devices), 1)
 
 
+@check("an identity with several devices takes a call and a text without any relay")
+def _():
+    alice, bob = lan_lab.contacts("a", "b")
+    with open(calls.path(bob.name + ".id"), "a") as identity:
+        identity.write(f"device = {'A' * 43}\n")
+    listening = bob.waits("listen")
+    mesh_lab.hang_up(*lan_lab.talk(alice, bob))
+    alice.send(bob, "--text", "here")
+    expect("text", listening.event("text")["text"], "here")
+
+
 @check("each failure names its cause")
 def _():
     alice, bob = lan_lab.contacts("a", "b")
