@@ -15,8 +15,8 @@ enum {
 };
 
 #define FIRST_REFUSAL REGISTRATION_COUNTER_refused_malformed
-static_assert(REGISTRATION_COUNTER_refused_relay_silent - FIRST_REFUSAL ==
-		      NATIVE_REFUSED_RELAY_SILENT - NATIVE_REFUSED_MALFORMED,
+static_assert(REGISTRATION_COUNTER_refused_no_rooms - FIRST_REFUSAL ==
+		      NATIVE_REFUSED_NO_ROOMS - NATIVE_REFUSED_MALFORMED,
 	"a counter for each reason");
 
 static void transmit(struct registration_core *core, const struct registration_party *to,
@@ -57,6 +57,8 @@ unsigned registration_reason_of(int result, uint32_t *detail)
 		{-ESHUTDOWN, NATIVE_REFUSED_DRAINING, 0},
 		{-EEXIST, NATIVE_REFUSED_TAKEN, 0},
 		{-ENOENT, NATIVE_REFUSED_NO_ADDRESS, 0},
+		{-EUSERS, NATIVE_REFUSED_ROOM_FULL, 0},
+		{-EDQUOT, NATIVE_REFUSED_NO_ROOMS, 0},
 	};
 	for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
 		if (kinds[i].error == result) {

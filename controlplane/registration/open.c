@@ -11,10 +11,9 @@
 #include <stddef.h>
 #include <string.h>
 
-// The path key of one side. False: its ephemeral key is a point of small order, which would make
-// the key anybody's.
-static bool path_key(const struct registration_core *core, uint8_t key[static NATIVE_PATH_KEY_SIZE],
-	const uint8_t *ephemeral, const uint8_t *open_id, bool callee)
+bool registration_path_key(const struct registration_core *core,
+	uint8_t key[static NATIVE_PATH_KEY_SIZE], const uint8_t *ephemeral, const uint8_t *open_id,
+	bool callee)
 {
 	uint8_t shared[crypto_scalarmult_BYTES];
 	if (crypto_scalarmult(shared, core->key.secret, ephemeral) != 0)
@@ -84,7 +83,7 @@ static bool caller_is_proven(struct registration_core *core, const struct regist
 		registration_refuse(core, from, NATIVE_REFUSED_SIGNATURE, 0);
 		return false;
 	}
-	if (!path_key(core, key, message->ephemeral, message->open_id, false)) {
+	if (!registration_path_key(core, key, message->ephemeral, message->open_id, false)) {
 		registration_refuse(core, from, NATIVE_REFUSED_MALFORMED, 0);
 		return false;
 	}
@@ -240,7 +239,8 @@ void registration_accept(struct registration_core *core, struct registration_cal
 		decline(core, request);
 		goto out;
 	}
-	if (!path_key(core, request->path_key[1], message.ephemeral, message.open_id, true)) {
+	if (!registration_path_key(
+		    core, request->path_key[1], message.ephemeral, message.open_id, true)) {
 		registration_refuse(core, from, NATIVE_REFUSED_MALFORMED, 0);
 		goto out;
 	}

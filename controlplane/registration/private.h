@@ -73,6 +73,14 @@ bool registration_accept_done(struct registration_core *core, struct registratio
 	int result, const struct api_handles_installed *installed);
 
 void registration_list(struct registration_core *core, struct registration_call *call);
+void registration_enter(struct registration_core *core, struct registration_call *call);
+void registration_enter_done(struct registration_core *core,
+	const struct registration_request *request, int result, const void *payload, uint32_t size);
+
+// Derives the path key of one side. False: its ephemeral key is a point of small order.
+bool registration_path_key(const struct registration_core *core,
+	uint8_t key[static NATIVE_PATH_KEY_SIZE], const uint8_t *ephemeral, const uint8_t *open_id,
+	bool callee);
 
 // What an invitation is made of, whoever asked for it.
 struct registration_invitation {

@@ -138,6 +138,9 @@ static void dispatch(struct registration_core *core, struct registration_call *c
 	case NATIVE_OPEN_AT:
 		registration_open_at(core, call);
 		break;
+	case NATIVE_ENTER:
+		registration_enter(core, call);
+		break;
 	case NATIVE_LIST:
 		registration_list(core, call);
 		break;
@@ -153,7 +156,8 @@ static void dispatch(struct registration_core *core, struct registration_call *c
 static bool is_for_us(uint8_t type)
 {
 	return type == NATIVE_REGISTER || type == NATIVE_OPEN || type == NATIVE_OPEN_AT ||
-	       type == NATIVE_ACCEPT || type == NATIVE_LIST || type == NATIVE_REACH;
+	       type == NATIVE_ACCEPT || type == NATIVE_LIST || type == NATIVE_REACH ||
+	       type == NATIVE_ENTER;
 }
 
 // The client repeats what is being done. If the caller's relay has not heard that there is a pair,
@@ -244,6 +248,9 @@ static bool dispatch_answer(struct registration_core *core, struct registration_
 	case NATIVE_OPEN:
 	case NATIVE_OPEN_AT:
 		registration_open_done(core, held, result);
+		return false;
+	case NATIVE_ENTER:
+		registration_enter_done(core, held, result, payload, size);
 		return false;
 	case TRUNK_CALL:
 		registration_far_call_done(core, held, result);

@@ -104,7 +104,9 @@ uint64_t registration_core_tick(struct registration_core *core, uint64_t now_ms,
 	X(refused_ticket)                                                                          \
 	X(refused_not_served)                                                                      \
 	X(refused_relay_unknown)                                                                   \
-	X(refused_relay_silent)
+	X(refused_relay_silent)                                                                    \
+	X(refused_room_full)                                                                       \
+	X(refused_no_rooms)
 #define REGISTRATION_COUNTERS(X)                                                                   \
 	X(registered)                                                                              \
 	X(renewed)                                                                                 \
@@ -125,6 +127,7 @@ uint64_t registration_core_tick(struct registration_core *core, uint64_t now_ms,
 	X(settings_failed)                                                                         \
 	X(tokens_redeemed)                                                                         \
 	X(tokens_given_back)                                                                       \
+	X(entered)                                                                                 \
 	REGISTRATION_REFUSALS(X)
 #define REGISTRATION_ENUM_COUNTER(name) REGISTRATION_COUNTER_##name,
 enum registration_counter {

@@ -151,6 +151,7 @@ static const struct dataplane_event events[] = {
 
 static const struct dataplane_layout answers[] = {
 	DATAPLANE_ANSWER(API_HANDLES_INSTALL, struct api_handles_installed),
+	DATAPLANE_ANSWER(API_ROOM_ENTER, struct api_room_entered),
 	{0},
 };
 

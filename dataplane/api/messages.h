@@ -29,7 +29,7 @@
 #include <stdint.h>
 
 enum {
-	API_VERSION = 9,
+	API_VERSION = 10,
 	API_VERSION_OLDEST = 2,
 	API_DATAGRAM_MAX = 65536,
 	API_PAYLOAD_MAX = 16384,
@@ -94,6 +94,7 @@ enum api_type {
 	API_HANDLES_INSTALL,   // struct api_handles_install; answer: struct api_handles_installed
 	API_NATIVE_DELIVER,    // struct api_native_deliver; answer: struct api_native_delivered
 	API_NATIVE_SETTINGS,   // struct api_native_settings
+	API_ROOM_ENTER,        // struct api_room_enter; answer: struct api_room_entered
 	API_NATIVE_PUNT = 128, // event
 	// trunks, links to other relays; control role only
 	API_MESH_SETTINGS = 144, // struct api_mesh_settings
@@ -149,6 +150,8 @@ static inline uint32_t api_type_since(uint32_t type)
 	case API_TENANT_SET:
 	case API_TENANTS:
 		return 9;
+	case API_ROOM_ENTER:
+		return 10;
 	default:
 		return API_VERSION_OLDEST;
 	}
@@ -572,6 +575,26 @@ struct api_handles_installed {
 	uint32_t again; // 1: they were there
 };
 static_assert(sizeof(struct api_handles_installed) == 16, "wire");
+
+// Seats a member in the room that has one of the keys, or in a new one. The same open id and path
+// key get the same seat. -EUSERS: the room is full; -EDQUOT: no room may begin; others as for
+// struct api_handles_install.
+struct api_room_enter {
+	uint8_t open_id[16];
+	uint8_t key[2][32];
+	struct api_handle_end member;
+	uint32_t lifetime_ms;
+	uint32_t rooms_max;
+};
+static_assert(sizeof(struct api_room_enter) == 152, "wire");
+
+struct api_room_entered {
+	uint32_t index;
+	uint16_t generation;
+	uint8_t seat;
+	uint8_t again; // 1: the member had it already
+};
+static_assert(sizeof(struct api_room_entered) == 8, "wire");
 
 // A datagram of ours to all devices of an address. payload follows. Answer: to how many; -ENOENT
 // none; -EAGAIN it would be more than address_bytes of struct api_native_settings allows.

@@ -10,6 +10,7 @@
 #include "dataplane/table/handles.h"
 #include "dataplane/table/leases.h"
 #include "dataplane/table/own_addresses.h"
+#include "dataplane/table/rooms.h"
 #include "dataplane/table/trunks.h"
 #include "dataplane/worker/command.h"
 #include "lib/wire/native.h"
@@ -103,7 +104,7 @@ static void tell(
 	for (unsigned side = 0; side < 2; side++)
 		if (ended->end[side].family == NET_TRUNK)
 			tell_far(dataplane, ended, side);
-		else
+		else if (ended->end[side].family != NET_UNSPECIFIED)
 			tell_client(dataplane, worker, ended, side);
 }
 
@@ -160,6 +161,7 @@ static unsigned expire(struct dataplane *dataplane)
 		native->owed_pairs = 0;
 	if (leases_empty(dataplane->leases))
 		native->owed_leases = 0;
+	native->counters[NATIVE_rooms_ended] += rooms_sweep(dataplane->handles, now);
 	return expire_handles(dataplane, now) + expire_leases(dataplane, now);
 }
 

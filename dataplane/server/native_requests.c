@@ -8,6 +8,7 @@
 #include "dataplane/table/handles.h"
 #include "dataplane/table/leases.h"
 #include "dataplane/table/prefix_shares.h"
+#include "dataplane/table/rooms.h"
 #include "dataplane/table/trunks.h"
 #include "lib/wire/native.h"
 
@@ -133,6 +134,20 @@ int native_install(struct dataplane *dataplane, const struct api_handles_install
 	if (result == 0)
 		result = handles_install(dataplane->handles, &publish_current(dataplane)->addresses,
 			install, dataplane->drain.on, dataplane_now_tsc(), out);
+	count(dataplane, result < 0   ? NATIVE_handles_refused
+			 : out->again ? NATIVE_handles_repeated
+				      : NATIVE_handles_installed);
+	return result;
+}
+
+int native_enter(struct dataplane *dataplane, const struct api_room_enter *enter,
+	struct api_room_entered *out)
+{
+	const uint32_t before = rooms_used(dataplane->handles);
+	const int result = rooms_enter(dataplane->handles, &publish_current(dataplane)->addresses,
+		enter, dataplane->drain.on, dataplane_now_tsc(), out);
+	if (rooms_used(dataplane->handles) > before)
+		count(dataplane, NATIVE_rooms_begun);
 	count(dataplane, result < 0   ? NATIVE_handles_refused
 			 : out->again ? NATIVE_handles_repeated
 				      : NATIVE_handles_installed);

@@ -324,11 +324,11 @@ static void add_traffic(
 	out->relayed_to_client_packets +=
 		worker_event(dataplane, worker, EVENT_relayed_to_client_packets) +
 		event[EVENT_by_handle_packets] + event[EVENT_by_address_packets] +
-		event[EVENT_from_relay_packets];
+		event[EVENT_from_relay_packets] + event[EVENT_room_copies];
 	out->relayed_to_client_bytes +=
 		worker_event(dataplane, worker, EVENT_relayed_to_client_bytes) +
 		event[EVENT_by_handle_bytes] + event[EVENT_by_address_bytes] +
-		event[EVENT_from_relay_bytes];
+		event[EVENT_from_relay_bytes] + event[EVENT_room_bytes];
 }
 
 void reading_gauges(struct connection *connection, uint32_t id)

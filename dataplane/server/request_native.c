@@ -24,10 +24,28 @@ static void install(struct connection *connection, const struct api_frame *frame
 	explicit_bzero(&in, sizeof(in));
 }
 
+static void enter(struct connection *connection, const struct api_frame *frame)
+{
+	struct api_room_enter in;
+	struct api_room_entered out;
+	memcpy(&in, frame->payload, sizeof(in));
+	int result = native_enter(connection->server->dataplane, &in, &out);
+	if (result == 0)
+		connection_append(connection, frame->header.id, frame->header.type, &out,
+			sizeof(out), NULL, 0);
+	else
+		connection_append_result(connection, frame->header.id, frame->header.type, result);
+	explicit_bzero(&in, sizeof(in));
+}
+
 int request_native(struct connection *connection, const struct api_frame *frame)
 {
 	if (frame->header.type == API_HANDLES_INSTALL) {
 		install(connection, frame);
+		return 0;
+	}
+	if (frame->header.type == API_ROOM_ENTER) {
+		enter(connection, frame);
 		return 0;
 	}
 	struct api_lease in;

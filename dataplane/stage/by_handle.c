@@ -8,6 +8,7 @@
 #include "dataplane/stage/handle_line.h"
 #include "dataplane/stage/native_answer.h"
 #include "dataplane/stage/relay_usual.h"
+#include "dataplane/stage/room_copy.h"
 #include "dataplane/table/fetch.h"
 #include "dataplane/table/handles.h"
 #include "dataplane/table/own_addresses.h"
@@ -114,6 +115,8 @@ static __attribute__((noinline)) void forward_patient(struct pass *pass, unsigne
 		pass->burst.worker->handles, handle, &source, pass->tick, &line, &sequence);
 	if (verdict == HANDLE_HERE && line.flags & HANDLE_PEER_FAR)
 		far_send(pass, at, handle.index, &line);
+	else if (verdict == HANDLE_HERE && line.flags & HANDLE_ROOM)
+		pass_add_room(pass, at, &line);
 	else if (verdict == HANDLE_HERE)
 		forward_unusual(pass, at, handle.index, sequence, &line);
 	else
@@ -229,7 +232,7 @@ static __attribute__((noinline)) void forward(struct pass *pass, unsigned at, ui
 {
 	const struct headers *h = &pass->burst.headers[at];
 	const uint8_t flags = flags_of(pass, word);
-	if (flags & HANDLE_PEER_FAR) {
+	if (flags & (HANDLE_PEER_FAR | HANDLE_ROOM)) {
 		forward_patient(pass, at, word);
 		return;
 	}
@@ -284,7 +287,7 @@ void stage_by_handle(struct pass *pass)
 	const unsigned count = list->count, plain = pass->plain_handles;
 	struct relay_tally tally = {.packets = plain};
 	struct counted counted;
-	counted.count = 0;
+	counted.count = pass->room.count = 0;
 	const void *lines[BURST_MAX];
 	lines_fetch(pass, list, lines);
 	for (unsigned i = 0; i < count; i++) {
@@ -309,4 +312,6 @@ void stage_by_handle(struct pass *pass)
 	if (counted.count > 0)
 		count_now(worker->handles, &counted);
 	relay_count(worker, &tally, EVENT_by_handle_packets, EVENT_by_handle_bytes);
+	if (pass->room.count > 0)
+		stage_room_copy(pass);
 }

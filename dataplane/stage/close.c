@@ -40,6 +40,8 @@ void control_tell_closed(
 	struct worker *worker, const struct handles_ended *ended, unsigned side, uint64_t now)
 {
 	static const uint8_t nothing[NATIVE_TRANSACTION_SIZE];
+	if (ended->end[side].family == NET_UNSPECIFIED)
+		return;
 	if (ended->end[side].family == NET_TRUNK) {
 		struct api_trunk_place place;
 		uint8_t inside[FAR_MESSAGE_MAX];

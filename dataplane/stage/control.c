@@ -11,6 +11,7 @@
 #include "dataplane/stage/native_punt.h"
 #include "dataplane/table/leases.h"
 #include "lib/wire/onion.h"
+#include "lib/wire/room.h"
 
 #include <errno.h>
 
@@ -63,6 +64,7 @@ static bool subject_of(
 		struct native_list list;
 		struct native_reach reach;
 		struct onion_records records;
+		struct room_enter enter;
 	} m;
 	switch (type) {
 	case NATIVE_REGISTER:
@@ -79,6 +81,11 @@ static bool subject_of(
 		if (native_open_at_parse(message, size, &m.open_at) < 0)
 			return false;
 		*out = (struct subject){m.open_at.open.caller, NULL};
+		return true;
+	case NATIVE_ENTER:
+		if (room_enter_parse(message, size, &m.enter) < 0)
+			return false;
+		*out = (struct subject){m.enter.address, NULL};
 		return true;
 	case NATIVE_LIST:
 		*out = (struct subject){NULL, NULL};
@@ -203,6 +210,7 @@ static void control(struct pass *pass, unsigned at)
 	case NATIVE_LIST:
 	case NATIVE_REACH:
 	case NATIVE_RECORDS:
+	case NATIVE_ENTER:
 		request(pass, at, &header, message, size);
 		return;
 	case NATIVE_CREATE:

@@ -5,6 +5,7 @@
 #include "dataplane/stage/control.h"
 #include "dataplane/stage/far.h"
 #include "dataplane/stage/transmit.h"
+#include "dataplane/table/rooms.h"
 #include "dataplane/table/tallies.h"
 
 // The far relay has a deadline for our client, too.
@@ -75,23 +76,30 @@ void control_keepalive(struct pass *pass, unsigned at, const uint8_t *message, s
 		native_answer_alive(pass, at, m.transaction, left);
 }
 
-static void answer_measured(struct pass *pass, unsigned at, const uint8_t *transaction,
-	const struct tally_reading *reading)
+static void answer_measured(struct pass *pass, unsigned at, const struct room_measure *asked,
+	const struct handle_fields *line, const struct tally_reading *reading)
 {
 	uint8_t message[NATIVE_ANSWER_MAX];
-	const struct native_measured answer = {transaction, reading->ms, reading->in, reading->out};
-	const size_t size = native_measured_build(message, sizeof(message), &answer);
+	struct room_measured answer = {
+		asked->transaction, reading->ms, reading->in, reading->out, 0, 0};
+	if (line->flags & HANDLE_ROOM) {
+		rooms_measure(pass->burst.worker->handles, line, asked, pass->burst.now, &answer);
+	} else if (asked->want != 0 || asked->layer != 0) {
+		pass_drop(pass, at, DROP_native_malformed);
+		return;
+	}
+	const size_t size = room_measured_build(message, sizeof(message), &answer);
 	if (native_answer(pass, at, message, size, NATIVE_PROVEN))
 		pass->burst.worker->stats.event[EVENT_measured]++;
 }
 
 void control_measure(struct pass *pass, unsigned at, const uint8_t *message, size_t size)
 {
-	struct native_measure m;
+	struct room_measure m;
 	struct handle_fields line;
 	struct tally_reading reading;
 	uint32_t left;
-	if (native_measure_parse(message, size, &m) < 0) {
+	if (room_measure_parse(message, size, &m) < 0) {
 		pass_drop(pass, at, DROP_native_malformed);
 		return;
 	}
@@ -104,7 +112,7 @@ void control_measure(struct pass *pass, unsigned at, const uint8_t *message, siz
 				    pass->burst.now, &reading);
 	switch (verdict) {
 	case HANDLE_HERE:
-		answer_measured(pass, at, m.transaction, &reading);
+		answer_measured(pass, at, &m, &line, &reading);
 		return;
 	case HANDLE_ELSEWHERE:
 		pass_drop(pass, at, DROP_measure_budget);

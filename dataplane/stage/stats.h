@@ -27,7 +27,8 @@
 	X(trunk_inside) X(trunk_budget) X(trunk_down) X(trunk_room) X(transit_off) X(transit_budget) \
 	X(cell_malformed) X(cell_unknown) X(cell_source) X(cell_replay) X(cell_forged) X(cell_budget) X(cell_not_joined) X(cell_inside) X(cell_room) X(cell_held) \
 	X(front_gone) X(front_malformed) X(front_ring_full) \
-	X(allocation_bandwidth) X(tenant_bandwidth) X(relay_bandwidth)
+	X(allocation_bandwidth) X(tenant_bandwidth) X(relay_bandwidth) \
+	X(room_malformed) X(room_budget)
 
 #define STATS_EVENTS(X) \
 	X(allocations_installed) X(allocations_expired) X(allocations_removed) X(permissions_installed) X(channels_bound) \
@@ -39,7 +40,7 @@
 	X(path_challenges) X(paths_moved) X(handles_closed) X(closed_again) X(measured) \
 	X(trunk_cookies) X(trunk_chaff) X(trunk_punts) X(from_relay_packets) X(from_relay_bytes) \
 	X(transit_packets) X(transit_bytes) X(cells_away) X(cells_back) X(cells_opened) X(cells_sealed) X(cells_empty) \
-	X(front_received) X(front_sent)
+	X(front_received) X(front_sent) X(room_frames) X(room_copies) X(room_bytes)
 // clang-format on
 
 #define STATS_ENUM_STAGE(name) STAGE_##name,

@@ -8,6 +8,7 @@
 #include "dataplane/table/next_hops.h"
 #include "dataplane/table/own_addresses.h"
 #include "dataplane/table/prefix_shares.h"
+#include "dataplane/table/rooms.h"
 #include "dataplane/table/tallies.h"
 
 #include <rte_cycles.h>
@@ -80,6 +81,7 @@ void handles_free(struct handles *handles)
 	if (handles == NULL)
 		return;
 	tallies_free(handles);
+	rooms_free(handles);
 	table_memory_give(handles->lines, handles->count, sizeof(*handles->lines));
 	table_memory_give(handles->pairs, handles->count / 2, sizeof(*handles->pairs));
 	main_free(handles->main, handles->count / 2);
@@ -90,6 +92,11 @@ void handles_free(struct handles *handles)
 void handles_share_set(struct handles *handles, uint32_t most)
 {
 	handles->main->shares.most = most;
+}
+
+uint16_t handles_network_of(const struct handles *handles, const struct net_address *client)
+{
+	return prefix_shares_place(&handles->main->shares, client);
 }
 
 // ---- making ----

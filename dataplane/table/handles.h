@@ -55,6 +55,7 @@ enum {
 	HANDLE_PEER_FAR = 4,   // the peer is at another relay: `peer` is a struct api_trunk_place
 	HANDLE_CLIENT_FAR = 8, // the same of the client
 	HANDLE_COUNTED = 16,   // both lines: the pair has a tally (tallies.h)
+	HANDLE_ROOM = 32,      // both lines: the pair is a member of a room (rooms.h)
 
 	HANDLE_SERVER_FAR = 0xFF, // in place of `server`: no packet comes to that
 };
@@ -88,6 +89,7 @@ static_assert(sizeof(struct handle) == 64, "one cache line");
 struct handle_pair; // handles.c's own
 struct tally;       // tallies.h's own
 struct handles_far; // handles_far.c's own
+struct rooms;       // rooms.h's own
 
 struct handles {
 	// since start; main: ro, workers: ro
@@ -100,6 +102,7 @@ struct handles {
 	struct handles_main *main; // handles.c's own; main: rw
 	struct handles_far *far;   // main: rw; NULL: there are no trunks
 	_Atomic uint64_t used;     // live pairs; main and workers: rw, seldom
+	struct rooms *rooms;       // main: w before the first HANDLE_ROOM; workers: ro
 };
 
 static inline void handles_prefetch(const struct handles *handles, uint32_t index)
@@ -188,9 +191,9 @@ struct handles_ended {
 	struct {
 		uint8_t client[16]; // NET_TRUNK: struct api_trunk_place
 		uint16_t client_port;
-		uint8_t server, family;
-		uint8_t reason; // enum native_close_reason
-		bool silent;    // its deadline had passed
+		uint8_t server, family; // NET_UNSPECIFIED: a room, which is not told
+		uint8_t reason;         // enum native_close_reason
+		bool silent;            // its deadline had passed
 		uint8_t key[NATIVE_PATH_KEY_SIZE];
 	} end[2];                    // of index and index + 1
 	struct native_handle handle; // of end[0]
@@ -208,6 +211,8 @@ struct handles *handles_create(uint32_t count, int socket);
 void handles_free(struct handles *handles); // wipes
 // Single handles that are made for one source network; at first all there are.
 void handles_share_set(struct handles *handles, uint32_t most);
+// Returns the place of a client's network in those shares.
+uint16_t handles_network_of(const struct handles *handles, const struct net_address *client);
 // API_HANDLES_INSTALL: 0 and *out, or -errno as struct api_handles_install says. now: TSC.
 int handles_install(struct handles *handles, const struct node_addresses *addresses,
 	const struct api_handles_install *install, bool draining, uint64_t now,

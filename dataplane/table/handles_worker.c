@@ -6,6 +6,7 @@
 #include "dataplane/table/memory.h"
 #include "dataplane/table/next_hops.h"
 #include "dataplane/table/own_addresses.h"
+#include "dataplane/table/rooms.h"
 #include "dataplane/table/tallies.h"
 #include "lib/wire/checksum.h"
 
@@ -88,6 +89,9 @@ void handle_end(struct handles *handles, uint32_t index, enum handle_cause cause
 	out->handle = (struct native_handle){pair->generation, even};
 	const uint8_t counted = handles->lines[even].fields.flags & HANDLE_COUNTED;
 	tallies_wipe(handles, even);
+	const bool in_room = handles->lines[even].fields.flags & HANDLE_ROOM;
+	if (in_room)
+		rooms_leave(handles, &handles->lines[even].fields);
 	for (unsigned side = 0; side < 2; side++) {
 		struct handle_fields *f = &handles->lines[even + side].fields;
 		memcpy(out->end[side].client, f->client, 16);
@@ -106,6 +110,8 @@ void handle_end(struct handles *handles, uint32_t index, enum handle_cause cause
 		else
 			key_to_proof(pair, even, side);
 	}
+	if (in_room)
+		out->end[1].family = NET_UNSPECIFIED;
 	handles->lines[even].fields.flags = counted; // until the pair is free (tallies.h)
 	memset(pair->moved, 0, sizeof(pair->moved));
 	memset(pair->has_moved, 0, sizeof(pair->has_moved));

@@ -249,6 +249,7 @@ struct config {
 		unsigned address_bytes;
 		unsigned new_leases;
 		unsigned puzzle_above;
+		unsigned rooms;
 	} registration;
 	// The store of tokens in <state>/tokens; see config_uses_tokens.
 	struct {

@@ -2,6 +2,7 @@
 // [registration]: who may register addresses with the native protocol, for how long, and how many.
 
 #include "lib/config/parser.h"
+#include "lib/wire/room.h"
 
 enum {
 	RATE_MAX = 1000000000, // a second's worth fits the dataplane's 31-bit purses
@@ -122,6 +123,15 @@ static const struct config_key keys[] = {
 		CONFIG_NUMBER(registration.puzzle_above, 1, RATE_MAX),
 		.usual = "5000",
 		.help = "Registrations a second above which `admission = pow` asks for a puzzle.",
+	},
+	{
+		.name = "rooms",
+		CONFIG_NUMBER(registration.rooms, 0, ROOMS_MAX),
+		.usual = "4096",
+		.help = "Rooms for group calls at one time. Each member takes two `handles`. 0 "
+			"lets no room begin.\n\n"
+			"One source network begins at most a quarter of them, or 256 if that is "
+			"more.",
 	},
 };
 

@@ -95,7 +95,8 @@ enum native_type {
 	NATIVE_MEASURE,
 	NATIVE_MEASURED,
 	NATIVE_MAIL = 29, // 28 is not in use
-	NATIVE_TYPE_LAST = NATIVE_MAIL,
+	NATIVE_ENTER,     // lib/wire/room.h
+	NATIVE_TYPE_LAST = NATIVE_ENTER,
 };
 
 enum native_reason {
@@ -120,6 +121,8 @@ enum native_reason {
 	NATIVE_REFUSED_NOT_SERVED,
 	NATIVE_REFUSED_RELAY_UNKNOWN, // data for another relay: there is no trunk to it
 	NATIVE_REFUSED_RELAY_SILENT,  // it is known, and not reached now
+	NATIVE_REFUSED_ROOM_FULL,
+	NATIVE_REFUSED_NO_ROOMS,
 };
 
 enum native_close_reason {

@@ -33,7 +33,7 @@ static const char *const type_names[NATIVE_TYPE_LAST + 1] = {"?", "SOLICIT", "CH
 	"PATH_RESPONSE", "OPEN", "INVITE", "ACCEPT", "OPENED", "CLOSE", "CLOSED", "UNSUPPORTED",
 	"LIST", "LISTED", [NATIVE_OPEN_AT] = "OPEN_AT", [NATIVE_REACH] = "REACH",
 	[NATIVE_REACHED] = "REACHED", [NATIVE_MEASURE] = "MEASURE", [NATIVE_MEASURED] = "MEASURED",
-	[NATIVE_MAIL] = "MAIL"};
+	[NATIVE_MAIL] = "MAIL", [NATIVE_ENTER] = "ENTER"};
 
 static void print(const struct entry *e)
 {

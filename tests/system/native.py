@@ -18,13 +18,13 @@ VERSION = 1
 NO_COOKIE, NO_HANDLE = bytes(12), bytes(8)
 (SOLICIT, CHALLENGE, REGISTER, REGISTERED, REFUSED, KEEPALIVE, ALIVE, PATH_CHALLENGE, PATH_RESPONSE, OPEN, INVITE, ACCEPT,
  OPENED, CLOSE, CLOSED, UNSUPPORTED, LIST, LISTED) = range(1, 19)
-OPEN_AT, MEASURE, MEASURED, MAIL = 21, 26, 27, 29
+OPEN_AT, MEASURE, MEASURED, MAIL, ENTER = 21, 26, 27, 29, 30
 (MALFORMED, EPOCH, NOT_THE_KEY, SIGNATURE, OLDER, DEVICES, PUZZLE, TOKEN_WANTED, TOKEN_BAD, TOKEN_SPENT, FULL, BUSY, DRAINING,
  NOT_REGISTERED, NO_ADDRESS, DECLINED, TAKEN, TICKET, NOT_SERVED) = range(1, 20)
 BY_PEER, BY_YOU, PEER_SILENT, CLOSED_DRAINING, YOU_SILENT = range(1, 6)
 NAMES = {number: name for name, number in list(globals().items()) if name in (
     "SOLICIT CHALLENGE REGISTER REGISTERED REFUSED KEEPALIVE ALIVE PATH_CHALLENGE PATH_RESPONSE OPEN INVITE ACCEPT OPENED "
-    "CLOSE CLOSED UNSUPPORTED LIST LISTED OPEN_AT MEASURE MEASURED MAIL").split()}
+    "CLOSE CLOSED UNSUPPORTED LIST LISTED OPEN_AT MEASURE MEASURED MAIL ENTER").split()}
 
 # name:size, the page's tables. Size: bytes, or B, H, I for numbers; "n": as many as field n says; "*": what is left.
 LAYOUT = {
@@ -47,9 +47,10 @@ LAYOUT = {
     LIST: "cookie:12 first:B zero:1 n:H padding:n",
     LISTED: "first:B total:B n:H relays:n",
     OPEN_AT: "cookie:12 open_id:16 caller:32 callee:32 key:32 ephemeral:32 relay:16 n:H zero:2 sealed:n zero:4 signature:64",
-    MEASURE: "cookie:12 handle:8 zero:16",
-    MEASURED: "time:I received:I sent:I zero:16",
+    MEASURE: "cookie:12 handle:8 want:I layer:B zero:11",
+    MEASURED: "time:I received:I sent:I present:I layers:B zero:11",
     MAIL: "address:32",
+    ENTER: "cookie:12 open_id:16 address:32 ephemeral:32 keys:64 signatures:128",
 }
 SIZES = {SOLICIT: {40}, CHALLENGE: {36}, REGISTER: {172, 180, 240}, REGISTERED: {88}, REFUSED: {20}, KEEPALIVE: {48}, ALIVE: {48},
          PATH_CHALLENGE: {32}, PATH_RESPONSE: {48}, CLOSE: {40}, CLOSED: {40}, UNSUPPORTED: {16},

@@ -96,6 +96,7 @@ static const struct change {
 	{"registration", "address-bytes", "3000", "3001", 0},
 	{"registration", "new-leases", "7", "8", 0},
 	{"registration", "puzzle-above", "7", "8", 0},
+	{"registration", "rooms", "7", "8", 0},
 	{"front", "enabled", "no", "yes", 0},
 	{"front", "port", "443", "443 3478", 0},
 	{"front", "certificate", "/a /b", "/a /c", 0},

@@ -3,6 +3,7 @@
 // control plane and with which context, what is dropped, and that nobody who has proven nothing is
 // ever sent more than he sent.
 #include "lib/wire/onion.h"
+#include "lib/wire/room.h"
 #include "tests/unit/fixtures/native_world.h"
 #include "tests/unit/fixtures/cookie_newer.h"
 
@@ -74,6 +75,10 @@ static size_t message_of(enum native_type type, const uint8_t *cookie, uint8_t o
 	case NATIVE_REACH:
 		return native_reach_build(
 			out, 2048, &(struct native_reach){transaction, cookie, filler});
+	case NATIVE_ENTER:
+		return room_enter_build(out, 2048,
+			&(struct room_enter){transaction, cookie, filler, filler, filler,
+				{filler, filler}, {filler, filler}});
 	case NATIVE_RECORDS:
 		return onion_records_build(
 			out, 2048, &(struct onion_records){transaction, cookie, filler, 100});

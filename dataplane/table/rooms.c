@@ -1,0 +1,231 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// See rooms.h. Main finds a room by a scan, which costs less than the signatures of one ENTER.
+#include "dataplane/table/rooms.h"
+
+#include "dataplane/table/handles_pair.h"
+#include "dataplane/table/memory.h"
+#include "dataplane/table/prefix_shares.h"
+
+#include <errno.h>
+
+// ---- any worker ----
+
+// Writes only a change, so that the line stays in the other workers' caches.
+static void set_bit(_Atomic uint32_t *set, unsigned seat, bool on)
+{
+	if ((*set >> seat & 1) == on)
+		return;
+	if (on)
+		*set |= 1u << seat;
+	else
+		*set &= ~(1u << seat);
+}
+
+// layer: ROOM_LAYERS for none.
+static void subscribe(struct room *room, unsigned seat, uint32_t want, unsigned layer)
+{
+	for (unsigned i = 0; i < ROOM_MEMBERS; i++)
+		set_bit(&room->listeners[i], seat, want >> i & 1);
+	for (unsigned i = 0; i < ROOM_LAYERS; i++)
+		set_bit(&room->takers[i], seat, i == layer);
+}
+
+void rooms_measure(struct handles *handles, const struct handle_fields *line,
+	const struct room_measure *asked, uint64_t now, struct room_measured *out)
+{
+	const struct room_place place = room_place_of(line);
+	struct room *room = &handles->rooms->all[place.room];
+	const uint64_t since = room->since;
+	subscribe(room, place.seat, asked->want, asked->layer);
+	out->time = now > since ? (uint32_t)((now - since) / (handles->hz / 1000)) : 0;
+	out->present = room->present;
+	out->in = room->rows[place.seat].came;
+	out->out = out->layers = 0;
+	for (unsigned i = 0; i < ROOM_MEMBERS; i++)
+		out->out += room->rows[i].copies[place.seat];
+	for (unsigned i = 0; i < ROOM_LAYERS; i++)
+		if (room->takers[i] & out->present & ~(1u << place.seat))
+			out->layers |= (uint8_t)(1u << i);
+}
+
+void rooms_leave(struct handles *handles, const struct handle_fields *line)
+{
+	const struct room_place place = room_place_of(line);
+	set_bit(&handles->rooms->all[place.room].present, place.seat, false);
+}
+
+// ---- names ----
+
+static uint64_t name_of(const struct handles *handles, const uint8_t key[static NATIVE_KEY_SIZE])
+{
+	uint64_t words[NATIVE_KEY_SIZE / 8];
+	memcpy(words, key, sizeof(words));
+	const uint64_t name = keyed_hash(&handles->key, words, NATIVE_KEY_SIZE / 8) | 1;
+	table_memory_wipe(words, sizeof(words));
+	return name;
+}
+
+// Returns the room with this name, or -ENOENT.
+static int find(const struct rooms *rooms, uint64_t name)
+{
+	for (uint32_t i = 0; i < rooms->touched; i++)
+		for (unsigned n = 0; n < ROOM_NAMES; n++)
+			if (rooms->entries[i].names[n] == name)
+				return (int)i;
+	return -ENOENT;
+}
+
+static void add_name(struct rooms *rooms, unsigned room, uint64_t name)
+{
+	uint64_t *names = rooms->entries[room].names;
+	if (find(rooms, name) >= 0)
+		return;
+	memmove(names + 1, names, (ROOM_NAMES - 1) * sizeof(*names));
+	names[0] = name;
+}
+
+// ---- entering ----
+
+// Returns an unused room, or -EDQUOT.
+static int find_unused(const struct rooms *rooms, uint32_t most, uint16_t network)
+{
+	uint32_t unused = rooms->touched, of_network = 0;
+	for (uint32_t i = rooms->touched; i-- > 0;)
+		if (rooms->entries[i].names[0] == 0)
+			unused = i;
+		else
+			of_network += rooms->entries[i].network == network;
+	if (rooms->used >= most || unused == ROOMS_MAX || of_network >= prefix_shares_of(most))
+		return -EDQUOT;
+	return (int)unused;
+}
+
+// Returns the room for a new member, or why there is none.
+static int choose(const struct rooms *rooms, const uint64_t names[static ROOM_KEYS], uint32_t most,
+	uint16_t network)
+{
+	for (unsigned i = 0; i < ROOM_KEYS; i++) {
+		const int found = find(rooms, names[i]);
+		if (found >= 0)
+			return rooms->all[found].present == UINT32_MAX ? -EUSERS : found;
+	}
+	return find_unused(rooms, most, network);
+}
+
+static void begin(struct rooms *rooms, unsigned room, uint16_t network, uint64_t now)
+{
+	rooms->entries[room].network = network;
+	rooms->all[room].since = now;
+	rooms->used++;
+	if (room == rooms->touched)
+		rooms->touched++;
+}
+
+// Turns a new pair into a member. Seats go round, so that a freed one stays empty for long.
+static void seat(struct handles *handles, uint32_t index, unsigned number)
+{
+	struct handle_fields *even = &handles->lines[index].fields;
+	struct handle_fields *odd = &handles->lines[index + 1].fields;
+	struct room_entry *entry = &handles->rooms->entries[number];
+	struct room *room = &handles->rooms->all[number];
+	struct room_place place = {.room = (uint16_t)number};
+	uint64_t handle;
+	do
+		place.seat = entry->next_seat++ % ROOM_MEMBERS;
+	while (room->present >> place.seat & 1);
+	memset(even->peer, 0, sizeof(even->peer));
+	memcpy(even->peer, &place, sizeof(place));
+	even->peer_port = odd->client_port = odd->generation = 0;
+	memset(odd->client, 0, sizeof(odd->client));
+	even->flags |= HANDLE_ROOM | HANDLE_COUNTED;
+	odd->flags |= HANDLE_ROOM | HANDLE_COUNTED;
+	native_handle_write((uint8_t *)&handle, &(struct native_handle){even->generation, index});
+	room->handle[place.seat] = handle;
+	room->rows[place.seat].came = 0;
+	room->rows[place.seat].full_at[0] = room->rows[place.seat].full_at[1] = 0;
+	subscribe(room, place.seat, 0, ROOM_LAYERS);
+	set_bit(&room->present, place.seat, true);
+}
+
+static int make_pair(struct handles *handles, const struct node_addresses *addresses,
+	const struct api_room_enter *in, bool only_again, uint64_t now,
+	struct api_handles_installed *out)
+{
+	struct api_handles_install install = {
+		.end = {in->member, in->member}, .lifetime_ms = in->lifetime_ms};
+	memcpy(install.open_id, in->open_id, sizeof(install.open_id));
+	const int result = handles_install(handles, addresses, &install, only_again, now, out);
+	table_memory_wipe(&install, sizeof(install));
+	return result;
+}
+
+int rooms_enter(struct handles *handles, const struct node_addresses *addresses,
+	const struct api_room_enter *in, bool draining, uint64_t now, struct api_room_entered *out)
+{
+	struct api_handles_installed made;
+	if (in->member.client.address.family == NET_TRUNK)
+		return -EINVAL;
+	if (handles->rooms == NULL)
+		handles->rooms = table_pages_take(1, sizeof(*handles->rooms));
+	struct rooms *rooms = handles->rooms;
+	if (rooms == NULL)
+		return -ENOSPC;
+	const uint64_t names[] = {name_of(handles, in->key[0]), name_of(handles, in->key[1])};
+	const uint16_t network = handles_network_of(handles, &in->member.client.address);
+	const int room = draining ? -ESHUTDOWN : choose(rooms, names, in->rooms_max, network);
+	const int result = make_pair(handles, addresses, in, room < 0, now, &made);
+	if (result != 0)
+		return result == -ESHUTDOWN ? room : result;
+
+	const uint32_t index = made.index[0];
+	const struct handle_fields *line = &handles->lines[index].fields;
+	handle_pair_take(handles, index / 2);
+	// The client knows the path key, so it may have closed the pair already.
+	if (room >= 0 && !made.again && line->generation != 0) {
+		if (rooms->entries[room].names[0] == 0)
+			begin(rooms, (unsigned)room, network, now);
+		seat(handles, index, (unsigned)room);
+	}
+	const bool seated = line->flags & HANDLE_ROOM;
+	const struct room_place place = room_place_of(line);
+	handle_pair_give(handles, index / 2);
+	if (!seated)
+		return -EEXIST;
+	for (unsigned i = 0; i < ROOM_KEYS; i++)
+		add_name(rooms, place.room, names[i]);
+	*out = (struct api_room_entered){
+		index, made.generation[0], (uint8_t)place.seat, (uint8_t)made.again};
+	return 0;
+}
+
+// ---- ending ----
+
+static void wipe(struct rooms *rooms, uint32_t room)
+{
+	table_memory_wipe(&rooms->entries[room], sizeof(rooms->entries[room]));
+	table_memory_wipe(&rooms->all[room], sizeof(rooms->all[room]));
+}
+
+unsigned rooms_sweep(struct handles *handles, uint64_t now)
+{
+	struct rooms *rooms = handles->rooms;
+	unsigned ended = 0;
+	if (rooms_used(handles) == 0 || now - rooms->swept < handles->hz / 2)
+		return 0;
+	rooms->swept = now;
+	for (uint32_t i = 0; i < rooms->touched; i++) {
+		if (rooms->entries[i].names[0] != 0 && rooms->all[i].present == 0) {
+			wipe(rooms, i);
+			ended++;
+		}
+	}
+	rooms->used -= ended;
+	return ended;
+}
+
+void rooms_free(struct handles *handles)
+{
+	for (uint32_t i = 0; handles->rooms != NULL && i < handles->rooms->touched; i++)
+		wipe(handles->rooms, i);
+	table_pages_drop(handles->rooms, 1, sizeof(*handles->rooms));
+}

@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Rooms: up to 32 members, whose frames the workers copy to each other.
+//
+// A member is a pair of handles, so it moves, expires and is wiped as a call is. The even line is
+// bound to the client, and has a struct room_place as `peer`. The odd line has generation 0, so no
+// packet can name it. Its `peer` and next hop lead to the client, which is all that a copy needs.
+//
+// A room holds no address and no key. Its names are keyed hashes. Main wipes it within a second
+// after its last member. The table is mapped at the first entry, and takes memory as it is used.
+//
+// A frame writes only its sender's row, so workers share no written line and take no lock. Rows
+// are as exact as tallies (tallies.h).
+#pragma once
+
+#include "dataplane/table/handles.h"
+#include "lib/wire/room.h"
+
+enum { ROOM_NAMES = 4 }; // members' clocks may be an epoch apart
+
+struct room_place {
+	uint16_t room, seat;
+};
+
+// The sender's worker: rw; others: ro.
+struct room_row {
+	_Atomic uint64_t full_at[2];           // token buckets: for all, and for one member
+	_Atomic uint32_t came;                 // from the sender
+	_Atomic uint32_t copies[ROOM_MEMBERS]; // to each seat; goes on when a seat changes hands
+} __attribute__((aligned(64)));
+
+// Sets have a bit for each seat.
+struct room {
+	_Atomic uint32_t present;                 // main sets a bit; the end of the pair clears it
+	_Atomic uint32_t takers[ROOM_LAYERS];     // each member's worker writes its bit
+	_Atomic uint32_t listeners[ROOM_MEMBERS]; // of each sender; the same
+	_Atomic uint64_t since;                   // TSC; main: w before present
+	_Alignas(
+		64) _Atomic uint64_t handle[ROOM_MEMBERS]; // as on the wire; main: w before present
+	struct room_row rows[ROOM_MEMBERS];
+};
+
+// main: rw
+struct room_entry {
+	uint64_t names[ROOM_NAMES]; // the newest first; 0: none
+	uint16_t network;           // the first member's place in the shares of handles
+	uint8_t next_seat;
+};
+
+struct rooms {
+	uint32_t used, touched; // main: rw; rooms from `touched` on were never used
+	uint64_t swept;         // main: rw; TSC
+	struct room_entry entries[ROOMS_MAX];
+	struct room all[ROOMS_MAX];
+};
+
+// ---- any worker. line: a member's even one ----
+
+static inline struct room_place room_place_of(const struct handle_fields *line)
+{
+	struct room_place place;
+	memcpy(&place, line->peer, sizeof(place));
+	return place;
+}
+
+// Stores what the member asks for, and sets the numbers of the answer.
+void rooms_measure(struct handles *handles, const struct handle_fields *line,
+	const struct room_measure *asked, uint64_t now, struct room_measured *out);
+// Frees the seat. Both lines are taken.
+void rooms_leave(struct handles *handles, const struct handle_fields *line);
+
+// ---- main ----
+
+// Executes API_ROOM_ENTER.
+int rooms_enter(struct handles *handles, const struct node_addresses *addresses,
+	const struct api_room_enter *in, bool draining, uint64_t now, struct api_room_entered *out);
+// Wipes the empty rooms, at most twice a second. Returns their number.
+unsigned rooms_sweep(struct handles *handles, uint64_t now);
+void rooms_free(struct handles *handles);
+
+static inline uint32_t rooms_used(const struct handles *handles)
+{
+	return handles->rooms != NULL ? handles->rooms->used : 0;
+}

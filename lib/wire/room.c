@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// See room.h.
+#include "lib/wire/room.h"
+
+#include "lib/wire/native_fields.h"
+
+static void enter_fields(struct native_fields *f, struct room_enter *m)
+{
+	field_bytes(f, &m->cookie, NATIVE_COOKIE_SIZE);
+	field_bytes(f, &m->open_id, NATIVE_OPEN_ID_SIZE);
+	field_bytes(f, &m->address, NATIVE_ADDRESS_SIZE);
+	field_bytes(f, &m->ephemeral, NATIVE_KEY_SIZE);
+	for (unsigned i = 0; i < ROOM_KEYS; i++)
+		field_bytes(f, &m->key[i], NATIVE_KEY_SIZE);
+	for (unsigned i = 0; i < ROOM_KEYS; i++)
+		field_signature(f, &m->signature[i]);
+}
+FIELDS_MESSAGE(room, enter, NATIVE_ENTER)
+
+static void measure_fields(struct native_fields *f, struct room_measure *m)
+{
+	field_bytes(f, &m->cookie, NATIVE_COOKIE_SIZE);
+	field_handle(f, &m->handle);
+	field_u32(f, &m->want);
+	field_u8(f, &m->layer);
+	fields_require(f, m->layer < ROOM_LAYERS);
+	field_zero(f, 11);
+}
+FIELDS_MESSAGE(room, measure, NATIVE_MEASURE)
+
+static void measured_fields(struct native_fields *f, struct room_measured *m)
+{
+	field_u32(f, &m->time);
+	field_u32(f, &m->in);
+	field_u32(f, &m->out);
+	field_u32(f, &m->present);
+	field_u8(f, &m->layers);
+	fields_require(f, m->layers <= ROOM_ALL_LAYERS);
+	field_zero(f, 11);
+}
+FIELDS_MESSAGE(room, measured, NATIVE_MEASURED)

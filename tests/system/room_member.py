@@ -1,0 +1,43 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""A member of a room as the relay sees it, written from docs/protocol.md."""
+import os
+
+import native
+from native_keys import Ephemeral
+
+ROOM_FULL, NO_ROOMS, ALL = 22, 23, 0xFFFFFFFF
+
+
+class Member:
+    def __init__(self, client, room, epoch=7, forged=None):
+        """room: a native_keys.Owner. forged: which signature is the client's own."""
+        self.client, self.room, self.open_id, self.forged = client, room, os.urandom(16), forged
+        client.ephemerals[self.open_id] = Ephemeral()
+        self.enter(epoch)
+
+    def message(self, number, epoch):
+        client, keys = self.client, [self.room.at(epoch), self.room.at(epoch + 1)]
+        raw = native.build(native.ENTER, number, cookie=client.cookie, open_id=self.open_id, address=client.address,
+                           ephemeral=client.ephemerals[self.open_id].public, keys=keys[0].public + keys[1].public)[:-128]
+        for which, key in enumerate(keys):
+            raw += (client.key if which == self.forged else key).sign(raw)
+        return raw
+
+    def enter(self, epoch):
+        answer = self.client.exchange(lambda number: self.message(number, epoch))
+        self.refusal = answer.get("reason")
+        if answer.kind == native.OPENED:
+            self.handle, self.seat = self.client.opened(answer, self.open_id, False), answer.sealed[0]
+
+    def measure(self, want=ALL, layer=0):
+        return self.client.exchange(lambda number: native.build(native.MEASURE, number, cookie=self.client.cookie,
+                                                                handle=self.handle.raw, want=want, layer=layer))
+
+    def send(self, body, layers=7, to=None, claimed=0):
+        """Returns the payload that the receivers are to get."""
+        layers, seat = (0, to.seat + 1) if to else (layers, 0)
+        self.client.send(self.handle, bytes([11, layers, claimed, seat]) + body)
+        return bytes([11, layers, self.seat, seat]) + body
+
+    def leave(self):
+        self.client.exchange(self.handle.close)
