@@ -128,7 +128,9 @@ static void tick_open(struct endpoint *e, struct call *call)
 		core_call_wipe_setup(call);
 		core_request_clear(&call->request);
 	}
-	if (core_due(e, call->request.due))
+	if (core_due(e, call->request.due) && call->in_room)
+		core_room_send(e, call);
+	else if (core_due(e, call->request.due))
 		core_invite_repeat(e, call);
 }
 

@@ -63,6 +63,10 @@ static void send_open(struct endpoint *e, struct call *call)
 			core_open_start(e, call);
 		return;
 	}
+	if (call->in_room) {
+		core_room_send(e, call);
+		return;
+	}
 	const struct native_open opening = {
 		.transaction = call->request.transaction,
 		.cookie = core_path_show(e),
@@ -114,7 +118,7 @@ void core_open_give_up(struct endpoint *e, struct call *call)
 	struct call_setup *s = call->setup;
 	const struct lease *lease = core_lease_of_address(e, s->address);
 
-	if (call->state == CALL_OPENING && lease != NULL && lease->held) {
+	if (call->state == CALL_OPENING && !call->in_room && lease != NULL && lease->held) {
 		core_call_binding(binding, call->open_id, s->peer_address);
 		core_random(e, ephemeral, sizeof(ephemeral));
 		if (seal_offer(NULL, &e->identity, &call->peer, binding, sizeof(binding), ephemeral,
@@ -240,7 +244,7 @@ void core_open_refused(struct endpoint *e, struct call *call, const struct nativ
 		core_call_die(call);
 		return;
 	}
-	if (m->reason == NATIVE_REFUSED_NO_ADDRESS) {
+	if (m->reason == NATIVE_REFUSED_NO_ADDRESS && !call->in_room) {
 		aim_elsewhere(e, call);
 		return;
 	}
@@ -279,6 +283,10 @@ void core_open_opened(struct endpoint *e, struct call *call, const struct native
 	if (call->state == CALL_CANCELLED) {
 		core_live_begin(e, call, m);
 		core_live_close(e, call);
+		return;
+	}
+	if (call->in_room) {
+		core_room_opened(e, call, m);
 		return;
 	}
 	int result = seal_answer_open(&call->setup->handshake, &e->identity, m->sealed,

@@ -35,8 +35,9 @@ static int ask(struct endpoint *e, struct call *call)
 	call->next_measure = (call->next_measure + 1) % CORE_MEASURES;
 	*measure = (struct measure){.at = e->now.monotonic_ms, .sent = call->sent};
 	core_random(e, measure->transaction, sizeof(measure->transaction));
-	size_t size = native_measure_build(message, sizeof(message),
-		&(struct native_measure){measure->transaction, core_path_show(e), call->handle});
+	size_t size = room_measure_build(message, sizeof(message),
+		&(struct room_measure){measure->transaction, core_path_show(e), call->handle,
+			call->room.want, call->room.layer});
 	core_send(e, message, size);
 	return 0;
 }
@@ -66,7 +67,7 @@ bool core_measure_take(struct call *call, const uint8_t transaction[static 8], s
 	return false;
 }
 
-bool core_measure_measured(struct endpoint *e, const struct native_measured *m)
+bool core_measure_measured(struct endpoint *e, const struct room_measured *m)
 {
 	for (unsigned i = 0; i < ENDPOINT_CALLS_MAX; i++) {
 		struct call *call = e->calls[i];
@@ -76,6 +77,7 @@ bool core_measure_measured(struct endpoint *e, const struct native_measured *m)
 			continue;
 		e->unmeasured = 0;
 		e->measures = true;
+		call->room.news = (struct room_seat_news){m->present, m->layers};
 		core_live_kept(e, call);
 		core_event(e, &(struct endpoint_event){
 				      .type = ENDPOINT_MEASURED,

@@ -30,10 +30,12 @@
 #include "endpoint/endpoint.h"
 #include "endpoint/core/recent.h"
 #include "endpoint/core/core_request.h"
+#include "endpoint/core/room_seat.h"
 #include "endpoint/core/seal.h"
 
 #include "lib/crypto/blinding.h"
 #include "lib/wire/native.h"
+#include "lib/wire/room.h"
 
 enum {
 	CORE_LEASES_MAX = 4,
@@ -267,6 +269,16 @@ struct call {
 	unsigned next_measure;
 	uint32_t got_when_asked;
 	struct seal_session session;
+
+	bool in_room;
+	struct {
+		struct blinding_secret secret;
+		uint8_t ephemeral[NATIVE_KEY_SIZE];
+		uint32_t epoch; // of ENTER's first key
+		uint32_t want;
+		uint8_t layer;
+		struct room_seat_news news;
+	} room;
 };
 
 struct call *core_call_make(struct endpoint *e, int *error);
@@ -322,9 +334,12 @@ void core_live_path_challenge(struct endpoint *e, const struct native_path_chall
 void core_live_closed(struct endpoint *e, const struct native_closed *m);
 // The relay has put the deadline of the handle off.
 void core_live_kept(struct endpoint *e, struct call *call);
+// room_seat.c
+void core_room_send(struct endpoint *e, struct call *call);
+void core_room_opened(struct endpoint *e, struct call *call, const struct native_opened *m);
 // measure.c
 bool core_measure_challenge(struct endpoint *e, const struct native_challenge *m);
-bool core_measure_measured(struct endpoint *e, const struct native_measured *m);
+bool core_measure_measured(struct endpoint *e, const struct room_measured *m);
 // Whether that transaction was one of the call's questions, which is over now: *out.
 bool core_measure_take(struct call *call, const uint8_t transaction[static 8], struct measure *out);
 

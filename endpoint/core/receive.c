@@ -50,7 +50,7 @@ static void receive_answer(struct endpoint *e, uint8_t type, const uint8_t *data
 		struct native_opened opened;
 		struct native_unsupported unsupported;
 		struct native_reached reached;
-		struct native_measured measured;
+		struct room_measured measured;
 	} m;
 
 	switch (type) {
@@ -84,7 +84,7 @@ static void receive_answer(struct endpoint *e, uint8_t type, const uint8_t *data
 			answered(e, core_reach_reached(e, &m.reached));
 		break;
 	case NATIVE_MEASURED:
-		if (parsed(e, native_measured_parse(data, size, &m.measured)))
+		if (parsed(e, room_measured_parse(data, size, &m.measured)))
 			answered(e, core_measure_measured(e, &m.measured));
 		break;
 	default:

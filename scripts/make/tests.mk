@@ -14,7 +14,8 @@ punch_world_c := $(wildcard tests/sim/punch_world*.c)
 punch_c := $(filter-out $(punch_world_c),$(wildcard tests/sim/punch_*.c))
 mesh_sim_c := $(wildcard tests/sim/mesh_*.c)
 messages_sim_c := $(wildcard tests/sim/messages_*.c)
-sim_c := $(filter-out $(messages_sim_c) $(mesh_sim_c) $(calls_c) $(punch_c) $(punch_world_c) tests/sim/reach.c,$(wildcard tests/sim/*.c))
+rooms_sim_c := $(wildcard tests/sim/rooms_*.c)
+sim_c := $(filter-out $(rooms_sim_c) $(messages_sim_c) $(mesh_sim_c) $(calls_c) $(punch_c) $(punch_world_c) tests/sim/reach.c,$(wildcard tests/sim/*.c))
 mesh_sim_c += $(patsubst %,tests/sim/%.c,clock dice map number) tests/lab/nat.c tests/lab/sessions.c
 # What the first two simulations have: the clock, chance, and the relay.
 calls_c += $(patsubst %,tests/sim/%.c,account clock control dice frame map number relay relay_memory relay_turn trace)
@@ -52,7 +53,7 @@ ifdef SANITIZE
 test_programs := $(filter-out $(counted:%=$(OUT)/tests/%),$(unit_programs)) $(OUT)/tests/controlplane-without-clmul $(OUT)/tests/application
 fuzz_programs := $(patsubst tests/fuzz/%.c,build/fuzz/%,$(fuzz_c))
 else
-test_programs := $(addprefix $(OUT)/tests/,$(shipped) $(counted) sim sim-calls sim-punch sim-mesh sim-messages wire sound-device scarce-memory.so) $(peers) $(secrets_programs) $(OUT)/config-schema $(npm_tarball)
+test_programs := $(addprefix $(OUT)/tests/,$(shipped) $(counted) sim sim-calls sim-punch sim-mesh sim-messages sim-rooms wire sound-device scarce-memory.so) $(peers) $(secrets_programs) $(OUT)/config-schema $(npm_tarball)
 endif
 
 # What `make test` builds: NEEDS has files and patterns. The runner also takes what `make unit` has left, so that is kept up to date.
@@ -102,6 +103,11 @@ sim-mesh: test-dependencies ## simulate relays that form a mesh from a seed: SEE
 sim-messages: test-dependencies ## simulate letters under faults from a seed: SEED=n, PEOPLE=n, DAYS=n, REAL=1, FOLLOW=1
 	@$(MAKE) --no-print-directory $(OUT)/tests/sim-messages
 	@$(OUT)/tests/sim-messages --seed '$(or $(SEED),1)' --people '$(or $(PEOPLE),20)' --days '$(or $(DAYS),120)' $(if $(REAL),--real-crypto) $(if $(FOLLOW),--follow)
+
+.PHONY: sim-rooms
+sim-rooms: test-dependencies ## simulate the members of a room from a seed: SEED=n, MEMBERS=n
+	@$(MAKE) --no-print-directory $(OUT)/tests/sim-rooms
+	@$(OUT)/tests/sim-rooms --seed '$(or $(SEED),1)' $(if $(MEMBERS),--members '$(MEMBERS)')
 
 .PHONY: soak
 soak: build test-dependencies ## mixed traffic while everything around the relay fails, from a seed: T=10 minutes, SEED=n
@@ -191,6 +197,10 @@ $(OUT)/tests/sim-punch: $(call object,$(punch_c) tests/sim/number.c) $(OUT)/lab.
 $(OUT)/tests/sim-mesh: $(call object,$(mesh_sim_c)) $(OUT)/fixtures.a $(OUT)/endpoint.a $(OUT)/controlplane.a $(OUT)/lib.a
 	@mkdir -p $(@D)
 	$(call show,LD)$(CC) $(LDFLAGS) $(call wraps,$(mesh_sim_c)) -o $@ $^ $(LIB_LIBS) -lm
+
+$(OUT)/tests/sim-rooms: $(call object,$(rooms_sim_c) tests/sim/number.c) $(OUT)/lab.a $(OUT)/endpoint.a $(OUT)/lib.a
+	@mkdir -p $(@D)
+	$(call show,LD)$(CC) $(LDFLAGS) -o $@ $^ $(LIB_LIBS) -lm
 
 messages_sim_parts := $(call object,$(messages_sim_c) $(patsubst %,tests/sim/%.c,dice map number)) $(OUT)/endpoint.a $(OUT)/lib.a
 $(OUT)/tests/sim-messages: $(messages_sim_parts)

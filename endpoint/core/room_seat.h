@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// A seat in a room (docs/protocol.md, "Rooms"). It is a bare call of endpoint.h: data, events and
+// the end are the same. ENDPOINT_OPENED has the seat's number as its one byte. The rules of
+// endpoint.h apply.
+#pragma once
+
+#include "endpoint/endpoint.h"
+
+// What the last ENDPOINT_MEASURED has brought besides (lib/wire/room.h).
+struct room_seat_news {
+	uint32_t present;
+	uint8_t layers;
+};
+
+// Asks for a seat, as endpoint_open asks for a call. seed: of the room's delivery key.
+int room_seat_enter(struct endpoint *endpoint, const uint8_t seed[static ENDPOINT_KEY_SIZE],
+	uint64_t *call, struct endpoint_time now);
+// Does what endpoint_measure does, and chooses senders and a layer. It also keeps the room findable
+// in the next epoch.
+void room_seat_measure(struct endpoint *endpoint, uint64_t call, uint32_t want, unsigned layer,
+	struct endpoint_time now);
+struct room_seat_news room_seat_news(struct endpoint *endpoint, uint64_t call);

@@ -1,0 +1,154 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// What the files of endpoint/group share.
+#pragma once
+
+#include "endpoint/group/layers.h"
+#include "endpoint/group/sender_keys.h"
+#include "endpoint/session/handshake.h"
+#include "endpoint/session/handshake_fragment.h"
+
+#include <sodium.h>
+#include <string.h>
+
+enum { GROUP_NONCE_SIZE = 16, GROUP_VERDICTS = 1024 };
+
+enum member_state {
+	MEMBER_UNKNOWN,
+	MEMBER_NAMED,   // by a fresh HELLO; the identity is only a claim
+	MEMBER_SHAKING, // our offer or answer is made
+	MEMBER_PROVEN,
+};
+
+// Another member.
+struct member {
+	unsigned seat;
+	enum member_state state;
+	uint64_t seen_at, proven_at;
+	uint8_t identity[GROUP_KEY_SIZE];
+	struct envelope_session session;
+
+	struct {
+		uint8_t ours[GROUP_NONCE_SIZE], theirs[GROUP_NONCE_SIZE];
+		uint64_t hello_at, part_at;
+		struct handshake handshake;
+		struct fragments fragments;
+		uint8_t id[FRAGMENT_ID_SIZE], message[HANDSHAKE_OFFER_OVERHEAD];
+		unsigned parts_sent, parts_left;
+		bool offer_arrived;
+	} greeting;
+
+	// admit.c
+	enum group_standing trust, standing, our_standing;
+	bool asked, audible;
+
+	// key_exchange.c
+	uint32_t version, acknowledged, their_version;
+	uint32_t verdicts_told, verdicts_heard;
+	bool briefed; // it has no more verdicts for us
+	unsigned tries;
+	uint64_t state_at;
+	struct sender_keys keys;
+
+	// speakers.c
+	uint64_t heard_at, chosen_at, differs_since;
+	uint8_t loudness;
+	bool narrow, differs;
+};
+
+// A ring; the newest verdict on an identity counts.
+struct verdicts {
+	uint32_t count;
+	uint8_t all[GROUP_VERDICTS][GROUP_VERDICT_SIZE];
+};
+
+struct group {
+	struct group_output output;
+	struct handshake_identity self;
+	uint8_t owner[GROUP_KEY_SIZE], hello_key[GROUP_KEY_SIZE];
+	bool seated;
+	bool briefed; // the owner's verdicts have come, or none will
+	unsigned seat;
+	uint64_t now, seated_at, admitted_at, part_at;
+	struct member *members[ROOM_MEMBERS];
+	struct verdicts own, owners;
+	uint32_t roster;
+
+	struct sender_key key, next_key;
+	uint64_t switch_at; // to next_key, if that is valid
+	uint32_t number;    // of the next frame
+
+	struct layers layers;
+	uint64_t asked_at, answer_of; // the last MEASURE; the last one that was answered
+	uint32_t want;
+	unsigned layer;          // as asked
+	unsigned taken, sending; // sets of layers
+
+	unsigned loudness;
+	uint64_t quiet_at, frame_at, hint_at;
+	uint8_t hint[GROUP_SPEAKERS]; // the loudest, as a member that takes all has told
+};
+
+// Returns the member in the lowest seat from `seat` on, or NULL.
+static inline struct member *group_from(const struct group *g, unsigned seat)
+{
+	while (seat < ROOM_MEMBERS && g->members[seat] == NULL)
+		seat++;
+	return seat < ROOM_MEMBERS ? g->members[seat] : NULL;
+}
+
+static inline struct member *group_next(const struct group *g, const struct member *m)
+{
+	return group_from(g, m->seat + 1);
+}
+
+static inline bool group_is_owner(const struct group *g, const uint8_t *identity)
+{
+	return memcmp(g->owner, identity, GROUP_KEY_SIZE) == 0;
+}
+
+// ---- group.c ----
+
+void group_derive(
+	const char *context, const void *in, size_t size, uint8_t out[static GROUP_KEY_SIZE]);
+void group_send_to(struct group *g, const struct member *m, const uint8_t *body, size_t size);
+void group_emit(struct group *g, const struct member *m, enum group_event event);
+// Treats a member as gone, and its seat as newly taken.
+void group_reset(struct group *g, struct member *m);
+unsigned group_others(const struct group *g);
+
+// ---- greeting.c ----
+
+void greeting_hello(struct group *g, struct member *m, const uint8_t *body, size_t size);
+void greeting_part(struct group *g, struct member *m, const uint8_t *body, size_t size);
+// Opens an envelope. The first one proves the member that has offered.
+bool greeting_open(
+	struct group *g, struct member *m, const uint8_t *body, size_t size, uint8_t *plain);
+void greeting_tick(struct group *g, struct member *m);
+
+// ---- admit.c ----
+
+void admit_proven(struct group *g, struct member *m);
+void admit_note(struct verdicts *verdicts, const uint8_t *identity, bool in);
+// Applies contacts and verdicts to all members.
+void admit_review(struct group *g);
+void admit_tick(struct group *g);
+
+// ---- key_exchange.c ----
+
+// Sends the member a new STATE.
+void key_exchange_tell(struct member *m);
+// Changes our key before a member gets it, so that earlier frames stay closed.
+void key_exchange_step(struct group *g);
+// Begins the change to a random key.
+void key_exchange_renew(struct group *g);
+void key_exchange_word(struct group *g, struct member *m, const struct group_word *word);
+void key_exchange_tick(struct group *g);
+
+// ---- speakers.c ----
+
+void speakers_frame(struct group *g, struct member *m, const struct group_frame *frame);
+// Returns the set of layers to encode.
+unsigned speakers_tick(struct group *g, unsigned loudness);
+// Returns the set of members to take.
+uint32_t speakers_choose(const struct group *g);
+bool speakers_speaks(const struct group *g, const struct member *m);

@@ -1,0 +1,239 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// sim-rooms [--seed N] [--members N]: the life of one room, with a check after each phase.
+#include "tests/sim/number.h"
+#include "tests/sim/rooms_world.h"
+
+#include <getopt.h>
+#include <inttypes.h>
+#include <stdio.h>
+
+enum { LOUD = 70, TURN_MS = 3000 };
+
+static struct person *const people = world.people;
+static unsigned members;
+
+static struct person *any_guest(void)
+{
+	return &people[dice_between(&world.dice, 1, members - 1)];
+}
+
+static bool is_in(const struct person *p)
+{
+	return p->seated && p->deaf_from == 0;
+}
+
+static bool agree(void)
+{
+	uint32_t in = 0;
+
+	for (const struct person *p = people; p < people + PEOPLE; p++)
+		in |= (uint32_t)is_in(p) << p->seat;
+	for (const struct person *p = people; p < people + PEOPLE; p++)
+		if (is_in(p) && ((group_status(p->group).audible | 1u << p->seat) != in ||
+					p->group->roster != people[OWNER].group->roster))
+			return false;
+	return true;
+}
+
+// Returns the ms until all have each other's keys.
+static unsigned settle(unsigned most_ms, const char *promise)
+{
+	unsigned ms = 0;
+
+	do {
+		world_require(ms < most_ms, promise);
+		world_run(100);
+		ms += 100;
+	} while (!agree());
+	return ms;
+}
+
+static void forget_heard(void)
+{
+	for (struct person *p = people; p < people + PEOPLE; p++)
+		memset(p->heard_ms, 0, sizeof(p->heard_ms));
+}
+
+// Lets one speak. All must hear it whole, but a narrow receiver may miss the beginning.
+static void take_turn(struct person *speaker, const struct person *narrow)
+{
+	world_run(1000);
+	forget_heard();
+	speaker->loudness = LOUD;
+	world_run(TURN_MS);
+	speaker->loudness = 0;
+	for (const struct person *p = people; p < people + PEOPLE; p++) {
+		const unsigned least =
+			p == narrow || speaker == narrow ? TURN_MS / 3 : TURN_MS - 300;
+		if (is_in(p) && p != speaker)
+			world_require(p->heard_ms[speaker - people] >= least, "all hear a speaker");
+	}
+}
+
+static unsigned gather(void)
+{
+	for (unsigned i = 0; i < members; i++) {
+		world_join(&people[i]);
+		world_run((unsigned)dice_below(&world.dice, 400));
+	}
+	const unsigned ms = settle(5000, "rosters agree after 5 s of calm");
+	for (unsigned i = 0; i < members; i++)
+		world_check_past(&people[i]);
+	take_turn(any_guest(), NULL);
+	world_run(13000);
+	for (unsigned i = 0; i < members; i++)
+		world_require(group_status(people[i].group).layer == 2 &&
+				      people[i].events[GROUP_DIFFERS] == 0,
+			"calm links rise, and nobody is warned");
+	return ms;
+}
+
+static void all_speak(void)
+{
+	unsigned heard = 0;
+
+	for (unsigned i = 1; i < members; i++)
+		people[i].loudness = LOUD + i % 20;
+	world_run(1000);
+	forget_heard();
+	world_run(1000);
+	for (unsigned i = 1; i < members; i++) {
+		heard += people[OWNER].heard_ms[i] > 0;
+		people[i].loudness = 0;
+	}
+	world_require(heard == (members <= GROUP_SMALL ? members - 1 : GROUP_SPEAKERS),
+		"the four loudest of a large room send");
+}
+
+static void leave(struct person *p)
+{
+	world_leave(p);
+	p->deaf_from = world.now + 1000;
+	world_run(2000);
+}
+
+static unsigned narrow_link(void)
+{
+	struct person *weak = any_guest();
+
+	leave(weak);
+	weak->up.quality.rate_kbit = weak->down.quality.rate_kbit = 28;
+	world_join(weak);
+	const unsigned ms = settle(20000 + 6000 * members, "a member on 28 kbit/s gets in");
+	world_check_past(weak);
+	take_turn(weak, weak);
+	for (unsigned turn = 0; turn < 3; turn++)
+		take_turn(any_guest(), weak);
+	take_turn(&people[OWNER], weak);
+	for (const struct person *p = people + 1; p < people + members; p++)
+		world_require(p == weak || p->heard_layer[OWNER] == 2,
+			"a weak link lowers no other layer");
+	weak->up.quality.rate_kbit = weak->down.quality.rate_kbit = 0;
+	leave(weak);
+	world_join(weak);
+	settle(5000, "a member comes back");
+	return ms;
+}
+
+static void stranger_and_removal(void)
+{
+	struct person *away = any_guest(), *stranger = &people[members], *owner = &people[OWNER];
+
+	leave(away);
+	stranger->stranger = true;
+	world_join(stranger);
+	stranger->deaf_from = 1;
+	world_run(5000);
+	world_require(owner->events[GROUP_ASKS] == 1, "the owner is asked");
+	stranger->deaf_from = 0;
+	const unsigned warned = owner->events[GROUP_DIFFERS];
+	group_decide(people[away == &people[1] ? 2 : 1].group, stranger->identity, true, world.now);
+	world_run(6000);
+	world_require(owner->events[GROUP_DIFFERS] > warned, "a further listener is reported");
+	group_decide(owner->group, stranger->identity, true, world.now);
+	settle(5000, "all admit whom the owner admits");
+
+	stranger->stranger = false;
+	group_decide(owner->group, stranger->identity, false, world.now);
+	stranger->deaf_from = world.now + 1000;
+	take_turn(owner, NULL);
+	world_require(stranger->events[GROUP_REFUSES_US] > 0, "a removed member is told");
+	if (members == ROOM_MEMBERS)
+		world_leave(stranger);
+	world_join(away);
+	settle(5000, "a newcomer learns of the removal");
+	take_turn(away, NULL);
+	if (stranger->seated)
+		world_leave(stranger);
+}
+
+static void set_faults(uint32_t chance)
+{
+	for (struct person *p = people; p < people + PEOPLE; p++) {
+		p->up.quality.loss = p->up.quality.duplicate = p->up.quality.reorder = chance;
+		p->up.quality.reorder_us = 100000;
+		p->down.quality = p->up.quality;
+	}
+	world.lies = chance != 0;
+}
+
+static void turmoil(void)
+{
+	set_faults((uint32_t)dice_between(&world.dice, 10000, 100000));
+	for (unsigned i = 0; i < 8; i++) {
+		struct person *p = any_guest();
+		world_leave(p);
+		world_run((unsigned)dice_below(&world.dice, 700));
+		world_join(p);
+		world_run((unsigned)dice_below(&world.dice, 2000));
+	}
+	set_faults(0);
+	world_run(5000);
+	settle(60000, "the room recovers from loss and a lying relay");
+}
+
+int main(int argc, char **argv)
+{
+	static const struct option options[] = {{"seed", required_argument, NULL, 's'},
+		{"members", required_argument, NULL, 'm'}, {0}};
+
+	world.seed = 1;
+	for (int option; (option = getopt_long(argc, argv, "", options, NULL)) != -1;) {
+		if (option == 's')
+			world.seed = option_number("seed", optarg, 0, UINT64_MAX);
+		else if (option == 'm')
+			members = (unsigned)option_number("members", optarg, 3, ROOM_MEMBERS);
+		else
+			return 2;
+	}
+	dice_seed(&world.dice, world.seed, 0);
+	dice_replace_libsodium(world.seed);
+	if (sodium_init() < 0)
+		return 1;
+	if (members == 0)
+		members = world.seed % 10 == 0 ? ROOM_MEMBERS
+					       : (unsigned)dice_between(&world.dice, 3, 12);
+	world.now = 100000;
+	for (unsigned i = 0; i < PEOPLE; i++) {
+		struct person *p = &people[i];
+		uint8_t secret[crypto_sign_SECRETKEYBYTES];
+		dice_fill(&world.dice, p->seed, sizeof(p->seed));
+		crypto_sign_seed_keypair(p->identity, secret, p->seed);
+		wire_open(&p->up, world.seed, 100 + i);
+		wire_open(&p->down, world.seed, 200 + i);
+		p->up.quality = p->down.quality = (struct wire_quality){
+			.delay_us = (uint32_t)dice_between(&world.dice, 2000, 60000),
+			.jitter_us = 10000};
+	}
+	const unsigned gathered = gather();
+	all_speak();
+	const unsigned narrow = narrow_link();
+	stranger_and_removal();
+	turmoil();
+	printf("seed %" PRIu64
+	       ": %u members; the last joined in %u ms, one on 28 kbit/s in %u ms; %" PRIu64
+	       " frames heard, %" PRIu64 " stayed closed\n",
+		world.seed, members, gathered, narrow, world.frames, world.tried);
+	world_close();
+	return 0;
+}
