@@ -42,7 +42,7 @@ enum br_event_type {
 	BR_NOTICE = 1,       // the user should read its description
 	BR_IDENTITY_CHANGED, // a message or call was refused, because the contact has another key
 	BR_DONE,             // the last event of an operation
-	BR_ITEM,             // of br_contacts, br_names and br_outbox
+	BR_ITEM,             // of br_contacts, br_names, br_outbox and br_rooms
 	BR_REGISTERED,       // the client is reachable at a relay
 	BR_TEXT,
 	BR_FILE,  // lies whole in the folder
@@ -67,6 +67,8 @@ enum br_event_type {
 	BR_WAKING, // the state of waking at one relay, or the key of br_wake_key
 	BR_DEVICE, // of br_devices
 	BR_LAN,    // a listener has or lacks a local network, or br_lan has found a contact
+	BR_ROOM,   // we have a seat in a room, or have lost it; also the status
+	BR_MEMBER, // news of another member; br_accept lets it in, and br_end removes it
 };
 
 // Takes an event, which is valid until the callback returns. Returns true, unless it cannot take a
@@ -206,6 +208,18 @@ int br_listen_calls(struct br *br, const struct br_sound *sound, br_id *id);
 int br_accept(struct br *br, br_id id);
 // Declines an offer, hangs up a call, or ends an operation, in the same way.
 int br_end(struct br *br, br_id id);
+
+// ---- rooms ----
+
+// Changes the stored rooms. action: "add" with a room's card; else card is NULL, and action is
+// "new" or "remove". A new card replaces a room of the same name and owner.
+int br_room_change(struct br *br, const char *name, const char *action, const char *card);
+// Calls `each` with a BR_ITEM for each stored room, until it returns false.
+int br_rooms(struct br *br, br_event_fn *each, void *context);
+// Talks in a room until br_end. room: a name or a card. flags: BR_HIDDEN or 0. BR_DONE ends the use
+// of the sound.
+int br_room_join(
+	struct br *br, const char *room, const struct br_sound *sound, unsigned flags, br_id *id);
 
 // ---- the loop ----
 

@@ -208,6 +208,8 @@ static int open_relay(struct session_relay *relay, const struct identity *identi
 		session->as_device && identity->devices.is_further ? identity->devices.seed
 								   : identity->delivery_seed,
 		ENDPOINT_KEY_SIZE);
+	if (session->anonymous)
+		randombytes_buf(config->delivery_seed, ENDPOINT_KEY_SIZE);
 	config->epoch_seconds = op->settings.epoch_seconds;
 	config->open_timeout_ms = session->open_timeout_ms;
 	if (op->settings.tokens != NULL) {

@@ -97,6 +97,8 @@ static void on_readable(uv_poll_t *handle, int status, int events)
 		end_of_input(q);
 		return;
 	}
+	if (q->count == 0 && q->typed != NULL)
+		q->typed(q->context, bytes, (size_t)got);
 	if (q->count == 0)
 		return;
 	if (q->first == 0)

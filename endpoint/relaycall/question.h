@@ -27,6 +27,8 @@ struct questions {
 	char first;          // of the line that is being typed; 0: none yet
 	uint64_t noticed_at; // monotonic ms: answers count from then on
 	void (*answered)(void *context, uint64_t call, bool yes);
+	// Takes what is typed while no question is open. May be NULL.
+	void (*typed)(void *context, const char *bytes, size_t size);
 	void *context;
 };
 

@@ -84,6 +84,8 @@ int relaycall_wake(const struct relaycall_options *options);
 void relaycall_show_waking(const struct br_event *event, bool json);
 int relaycall_call(const struct relaycall_options *options);
 int relaycall_answer(const struct relaycall_options *options);
+int relaycall_room(const struct relaycall_options *options);
+int relaycall_room_join(const struct relaycall_options *options, const char *room);
 int relaycall_token(const struct relaycall_options *options);
 int relaycall_netcheck(const struct relaycall_options *options);
 

@@ -3,7 +3,7 @@
 
 _relaycall() {
 	local word=${COMP_WORDS[COMP_CWORD]} previous=${COMP_WORDS[COMP_CWORD - 1]} verb='' i operands=0
-	local verbs='id contacts name devices call answer listen send mail sent wake lan token netcheck'
+	local verbs='id contacts name devices call answer room listen send mail sent wake lan token netcheck'
 	COMPREPLY=()
 
 	_relaycall_files() {
@@ -81,6 +81,10 @@ _relaycall() {
 		fi
 		;;
 	answer) options+=" $talking --relay --relay-key --cover --lend --auto --ask --known --once --silent" ;;
+	room)
+		options+=' --in --out --device --duration --hangup-at-end --auto --known --hidden --timeout --tokens --epoch'
+		[[ $operands -gt 0 || $word == -* ]] || options='new show invite add remove join'
+		;;
 	listen) options+=' --relay --relay-key --dir --limit --ask --known --post-quantum --cover --cover-interval --no-lan --lend --borrow --once --silent --tokens --epoch' ;;
 	send)
 		options+=' --text --now --later --queue --by-address --post-quantum --no-lan --borrow --hidden --cover --timeout --tokens --epoch'

@@ -173,7 +173,7 @@ done
 [ "$(complete_words config "")" = "check show import reserve release " ] || wrong "completion of config: $(complete_words config "")"
 [ "$(complete_words config check "$dir/etc/bli")" = "$dir/etc/blindrelay " ] || wrong "completion of config check"
 
-[ "$(complete_of relaycall "")" = "id contacts name devices call answer listen send mail sent wake lan token netcheck " ] || wrong "completion of relaycall: $(complete_of relaycall "")"
+[ "$(complete_of relaycall "")" = "id contacts name devices call answer room listen send mail sent wake lan token netcheck " ] || wrong "completion of relaycall: $(complete_of relaycall "")"
 [[ $(complete_of relaycall -j listen --) == *--dir*--ask* ]] || wrong "completion of relaycall listen --"
 [[ $(complete_of relaycall contacts "") == "list add accept show remove privacy hide unhide block unblock blocked " ]] || wrong "completion of relaycall contacts: $(complete_of relaycall contacts "")"
 [ "$(complete_of relaycall send CONTACT "$dir/etc/bli")" = "$dir/etc/blindrelay " ] || wrong "completion of relaycall send"

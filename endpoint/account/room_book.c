@@ -1,0 +1,182 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// See room_book.h.
+#include "endpoint/account/room_book.h"
+
+#include "endpoint/account/lines.h"
+#include "endpoint/account/private.h"
+#include "endpoint/account/record.h"
+
+#include <sodium.h>
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define RECORD  "rooms"
+#define NO_ROOM "there is no room \"%.64s\": relaycall room lists them"
+
+enum { RECORD_MAX = 1 << 18 };
+
+// ---- cards ----
+
+void room_card_make(struct endpoint_contact *out, const struct endpoint_contact *owner)
+{
+	uint8_t seed[ENDPOINT_KEY_SIZE];
+
+	randombytes_buf(seed, sizeof(seed));
+	endpoint_contact_make(out, seed, seed, seed);
+	sodium_memzero(seed, sizeof(seed));
+	memcpy(out->identity_key, owner->identity_key, ENDPOINT_KEY_SIZE);
+	out->relays[0] = owner->relays[0];
+	out->relay_count = 1;
+}
+
+bool room_card_parse(const char *text, struct endpoint_contact *out)
+{
+	const char *scheme = strcasestr(text, ROOM_CARD_SCHEME);
+	const uint8_t *seed = out->peer.namespace_id;
+	struct endpoint_contact derived;
+	char card[ROOM_CARD_SIZE];
+
+	if (scheme == NULL)
+		return false;
+	snprintf(card, sizeof(card), ENDPOINT_CONTACT_SCHEME "%s",
+		scheme + strlen(ROOM_CARD_SCHEME));
+	card[strcspn(card, "\"'>")] = 0;
+	const int result = endpoint_contact_parse(card, out);
+	sodium_memzero(card, sizeof(card));
+	if (result != 0 || out->relay_count != 1)
+		return false;
+	endpoint_contact_make(&derived, seed, seed, seed);
+	sodium_memzero(derived.peer.namespace_id, ENDPOINT_KEY_SIZE);
+	return memcmp(derived.peer.delivery_key, out->peer.delivery_key, ENDPOINT_KEY_SIZE) == 0;
+}
+
+bool room_card_format(const struct endpoint_contact *room, char text[ROOM_CARD_SIZE])
+{
+	enum { LONGER = sizeof(ROOM_CARD_SCHEME) - sizeof(ENDPOINT_CONTACT_SCHEME) };
+
+	if (endpoint_contact_format(room, text + LONGER) != 0)
+		return false;
+	memcpy(text, ROOM_CARD_SCHEME, sizeof(ROOM_CARD_SCHEME) - 1);
+	return true;
+}
+
+// ---- the record ----
+
+int room_book_each(const struct br_storage *storage,
+	bool (*each)(void *context, const char *name, const struct endpoint_contact *room),
+	void *context, char error[CONTACTS_ERROR_SIZE])
+{
+	char *text, *name, *card, path[PATH_MAX];
+	struct endpoint_contact room;
+	size_t size;
+
+	int result = record_read(storage, RECORD, RECORD_MAX, &text, &size, error);
+	if (result != 0)
+		return result == -ENOENT ? 0 : result;
+	struct lines lines = lines_make(text, size);
+	while ((result = lines_next(&lines, &name, &card)) > 0) {
+		if (!contacts_name_valid(name) || !room_card_parse(card, &room))
+			result = -EINVAL;
+		if (result < 0 || !each(context, name, &room))
+			break;
+	}
+	sodium_memzero(&room, sizeof(room));
+	record_free(text, size);
+	if (result >= 0)
+		return 0;
+	return contacts_fail(error, -EBADMSG,
+		"line %u of %s is not NAME = CARD in UTF-8: correct or remove it", lines.number,
+		record_location(storage, RECORD, path));
+}
+
+struct search {
+	const char *name;
+	struct endpoint_contact *found; // without relays until it is found
+	char *others;                   // gets the other lines; may be NULL
+	size_t size;                    // of those; RECORD_MAX or more: they do not fit
+};
+
+static void append(struct search *s, const char *name, const struct endpoint_contact *room)
+{
+	char card[ROOM_CARD_SIZE];
+
+	if (s->size < RECORD_MAX && room_card_format(room, card))
+		s->size += (size_t)snprintf(
+			s->others + s->size, RECORD_MAX - s->size, "%s = %s\n", name, card);
+	sodium_memzero(card, sizeof(card));
+}
+
+static bool look_at(void *context, const char *name, const struct endpoint_contact *room)
+{
+	struct search *s = context;
+
+	if (strcasecmp(name, s->name) == 0)
+		*s->found = *room;
+	else if (s->others != NULL)
+		append(s, name, room);
+	return true;
+}
+
+int room_book_find(const struct br_storage *storage, const char *word, struct endpoint_contact *out,
+	char error[CONTACTS_ERROR_SIZE])
+{
+	if (room_card_parse(word, out))
+		return 0;
+	if (strcasestr(word, ROOM_CARD_SCHEME) != NULL)
+		return contacts_fail(
+			error, -ENOENT, "the room's card is damaged or cut off: copy it again");
+	if (strcasestr(word, ENDPOINT_CONTACT_SCHEME) != NULL)
+		return contacts_fail(error, -ENOENT,
+			"this is a person's card: give one that begins with " ROOM_CARD_SCHEME);
+	out->relay_count = 0;
+	const int result = room_book_each(
+		storage, look_at, &(struct search){.name = word, .found = out}, error);
+	return result != 0 || out->relay_count > 0 ? result
+						   : contacts_fail(error, -ENOENT, NO_ROOM, word);
+}
+
+static int rewrite(const struct br_storage *storage, struct search *s,
+	const struct endpoint_contact *room, char error[CONTACTS_ERROR_SIZE])
+{
+	const int result = room_book_each(storage, look_at, s, error);
+	const bool exists = s->found->relay_count > 0;
+
+	if (result != 0)
+		return result;
+	if (room == NULL && !exists)
+		return contacts_fail(error, -ENOENT, NO_ROOM, s->name);
+	if (room != NULL && exists &&
+		memcmp(room->identity_key, s->found->identity_key, ENDPOINT_KEY_SIZE) != 0)
+		return contacts_fail(error, -EEXIST,
+			"%s is a room of another owner: choose another name, or remove that room",
+			s->name);
+	if (room != NULL)
+		append(s, s->name, room);
+	if (s->size >= RECORD_MAX)
+		return contacts_fail(error, -ENOSPC, "there are too many rooms: remove one");
+	return record_write(storage, RECORD, s->others, s->size, error);
+}
+
+int room_book_set(const struct br_storage *storage, const char *name,
+	const struct endpoint_contact *room, char error[CONTACTS_ERROR_SIZE])
+{
+	struct endpoint_contact found = {0};
+
+	if (!contacts_name_valid(name) || strchr(name, ':') != NULL)
+		return contacts_fail(error, -EINVAL,
+			"this is no name for a room: give one word of up to 64 bytes, without = "
+			"and :");
+	const int lock = record_lock(storage, RECORD, error);
+	if (lock < 0)
+		return lock;
+	struct search s = {.name = name, .found = &found, .others = malloc(RECORD_MAX)};
+	const int result = s.others != NULL ? rewrite(storage, &s, room, error)
+					    : contacts_fail(error, -ENOMEM, "there is no memory");
+	record_unlock(storage, lock);
+	record_free(s.others, RECORD_MAX);
+	sodium_memzero(&found, sizeof(found));
+	return result;
+}

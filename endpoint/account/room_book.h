@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Room cards, and the record "rooms" with lines of NAME = CARD.
+//
+// A room card is a contact card under another scheme. Its identity key is the owner's. Its
+// namespace id is the room's secret seed, and its delivery key is that seed's public key.
+#pragma once
+
+#include "endpoint/account/contacts.h"
+
+#define ROOM_CARD_SCHEME "blindrelay-room:"
+
+enum { ROOM_CARD_SIZE = ENDPOINT_CONTACT_TEXT_SIZE + 8 };
+
+// Makes a new room at the owner's first relay.
+void room_card_make(struct endpoint_contact *out, const struct endpoint_contact *owner);
+// Parses a card, and skips any text before it.
+bool room_card_parse(const char *text, struct endpoint_contact *out);
+bool room_card_format(const struct endpoint_contact *room, char text[ROOM_CARD_SIZE]);
+
+// These return 0, or a negative errno and a message in error.
+
+// Calls `each` for each room, until it returns false.
+int room_book_each(const struct br_storage *storage,
+	bool (*each)(void *context, const char *name, const struct endpoint_contact *room),
+	void *context, char error[CONTACTS_ERROR_SIZE]);
+// Finds a room by its name, or parses a card. -ENOENT: it is neither.
+int room_book_find(const struct br_storage *storage, const char *word, struct endpoint_contact *out,
+	char error[CONTACTS_ERROR_SIZE]);
+// Stores a room, or removes the name if room is NULL. -EEXIST: the name has a room of another
+// owner.
+int room_book_set(const struct br_storage *storage, const char *name,
+	const struct endpoint_contact *room, char error[CONTACTS_ERROR_SIZE]);

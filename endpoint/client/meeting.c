@@ -1,0 +1,412 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// br_room_join: keeps a seat at the room's relay, and moves a frame each way every 20 ms.
+#include "endpoint/client/meeting.h"
+
+#include "endpoint/account/room_book.h"
+#include "endpoint/client/gate.h"
+#include "endpoint/client/hiding.h"
+#include "endpoint/client/presence.h"
+#include "endpoint/core/room_seat.h"
+#include "endpoint/io/hidden_way.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+enum {
+	TIMEOUT_S = 20,
+	AGAIN_MS = 1000,
+	STATUS_MS = 1000,
+	TAIL_MS = 500,       // for the last words to arrive
+	FRAMES_AT_ONCE = 25, // after a late timer
+};
+
+static struct endpoint *core_of(const struct meeting *m)
+{
+	return m->session.relays[0].core;
+}
+
+static uint64_t now_ms(void)
+{
+	return endpoint_driver_now().monotonic_ms;
+}
+
+static void fail(struct meeting *m, int code, const char *text)
+{
+	session_finish(&m->session, operation_fail(&m->op, code, "%s", text));
+}
+
+// ---- from the group ----
+
+static void on_send(void *context, const uint8_t *data, size_t size)
+{
+	const struct meeting *m = context;
+	(void)endpoint_send(core_of(m), m->call, data, size, endpoint_driver_now());
+}
+
+static void on_measure(void *context, uint32_t want, unsigned layer)
+{
+	const struct meeting *m = context;
+	room_seat_measure(core_of(m), m->call, want, layer, endpoint_driver_now());
+}
+
+static void on_voice(void *context, unsigned seat, const uint8_t *payload, size_t size)
+{
+	mixer_receive(&((struct meeting *)context)->mixer, seat, payload, size, now_ms());
+}
+
+// ---- the clock ----
+
+static void enter(struct meeting *m)
+{
+	m->enter_at = ENDPOINT_NEVER;
+	endpoint_register(core_of(m), endpoint_driver_now());
+	if (room_seat_enter(core_of(m), m->op.contact.peer.namespace_id, &m->call,
+		    endpoint_driver_now()) != 0)
+		fail(m, BR_ERROR, OPERATION_NO_MEMORY);
+}
+
+static void move_frame(struct meeting *m, uint64_t now)
+{
+	int16_t said[BR_FRAME_SAMPLES] = {0}, heard[BR_FRAME_SAMPLES];
+	const struct br_sound *sound = &m->op.sound;
+	const bool sent = group_status(m->group).audible != 0;
+
+	mixer_play(&m->mixer, heard, now);
+	if (sound->play != NULL)
+		sound->play(sound->context, m->op.id, heard);
+	if (sound->capture != NULL && !sound->capture(sound->context, m->op.id, said, sent) &&
+		m->leave_at > now + TAIL_MS)
+		m->leave_at = now + TAIL_MS;
+	if (!sent)
+		memset(said, 0, sizeof(said));
+	mixer_send(&m->mixer, m->group, said, now);
+}
+
+static void on_due(struct session *session)
+{
+	struct meeting *m = session->context;
+	const uint64_t now = now_ms();
+
+	for (unsigned due = beat_due(&m->beat, now, FRAMES_AT_ONCE); due > 0; due--)
+		move_frame(m, now);
+	if (now >= m->status_at) {
+		m->status_at = now + STATUS_MS;
+		meeting_tell_status(m);
+	}
+	if (m->removed)
+		fail(m, BR_PEER, "the owner does not let you into the room, or has removed you");
+	else if (now >= m->leave_at)
+		session_finish(session, BR_OK);
+	else if (now >= m->enter_at)
+		enter(m);
+	session_wake(session, m->beat.next_ms);
+}
+
+// ---- from the relay ----
+
+static void seated(struct meeting *m, unsigned seat)
+{
+	const uint64_t now = now_ms();
+
+	group_seat(m->group, seat, m->op.privacy == PRIVACY_HIDDEN, now);
+	m->status_at = now + STATUS_MS;
+	if (!m->was_seated) {
+		m->was_seated = true;
+		m->shown = presence_show(m->op.settings.identity, PRESENCE_TALKS);
+		m->beat = (struct beat){now, VOICE_FRAME_MS};
+		if (m->op.settings.duration_s > 0)
+			m->leave_at = now + 1000ull * m->op.settings.duration_s;
+		session_wake(&m->session, now);
+	}
+	meeting_tell(m, "entered", "you are in the room");
+}
+
+static const char *why_no_seat(const struct meeting *m, const struct endpoint_event *event)
+{
+	struct endpoint_usage usage;
+
+	endpoint_usage(core_of(m), &usage);
+	if (event->ended.why == ENDPOINT_END_NO_ANSWER)
+		return usage.leases > 0 ? "it may be too old for rooms; ask its operator"
+					: "it does not answer; check the network";
+	if (event->ended.why != ENDPOINT_END_REFUSED)
+		return endpoint_end_text(event->ended.why);
+	if (event->ended.reason == NATIVE_REFUSED_ROOM_FULL)
+		return "the room has 32 members; wait until one has left";
+	if (event->ended.reason == NATIVE_REFUSED_NO_ROOMS)
+		return "it lets you begin no room now; wait for another member, or ask its "
+		       "operator";
+	return endpoint_refusal_text((enum endpoint_refusal)event->ended.reason);
+}
+
+static void unseated(struct meeting *m, const struct endpoint_event *event)
+{
+	if (!m->was_seated) {
+		m->refused = event->ended.why != ENDPOINT_END_NO_ANSWER;
+		session_finish(&m->session,
+			operation_fail(&m->op, BR_UNREACHABLE, "relay %s gives no seat: %s",
+				m->session.relays[0].text, why_no_seat(m, event)));
+		return;
+	}
+	if (m->status_at != ENDPOINT_NEVER)
+		meeting_tell(m, "interrupted", "the seat at the relay is lost; entering again");
+	group_unseat(m->group);
+	m->call = 0;
+	m->status_at = ENDPOINT_NEVER;
+	m->enter_at = now_ms() + AGAIN_MS;
+}
+
+static void measured(struct meeting *m, const struct endpoint_event *event)
+{
+	const struct room_seat_news news = room_seat_news(core_of(m), m->call);
+	const struct judge_reading reading = {
+		.asked_ms = event->measured.asked_ms,
+		.answered_ms = now_ms(),
+		.relay_ms = event->measured.relay_ms,
+		.sent = event->measured.sent,
+		.received = event->measured.received,
+		.passed = event->measured.passed,
+		.got = event->measured.got,
+	};
+
+	group_measured(m->group, &reading, news.present, news.layers);
+}
+
+static void on_event(struct session_relay *relay, const struct endpoint_event *event)
+{
+	struct meeting *m = relay->session->context;
+
+	if (session_trouble(relay, event, m->was_seated) || event->call != m->call)
+		return;
+	switch (event->type) {
+	case ENDPOINT_OPENED:
+		seated(m, event->data[0]);
+		break;
+	case ENDPOINT_DATA:
+		group_receive(m->group, event->data, event->size, now_ms());
+		break;
+	case ENDPOINT_MEASURED:
+		measured(m, event);
+		break;
+	case ENDPOINT_PATH_CHANGED:
+		group_path_changed(m->group);
+		break;
+	case ENDPOINT_ENDED:
+		unseated(m, event);
+		break;
+	default:
+		break;
+	}
+}
+
+static void on_hidden(void *context, enum hidden_event event)
+{
+	struct meeting *m = context;
+	char text[HIDING_TEXT_SIZE];
+
+	if (m->session.ending || m->was_seated)
+		return;
+	const struct hidden *hidden = endpoint_driver_hidden(m->session.relays[0].driver);
+	if (event == HIDDEN_EVENT_READY && m->call == 0) {
+		(void)hiding_path(&m->op, hidden, text);
+		enter(m);
+	} else if (event == HIDDEN_EVENT_FAILED) {
+		(void)hiding_failed(&m->op, hidden);
+		session_finish(&m->session, BR_UNREACHABLE);
+	}
+}
+
+// Leaving is the usual end, and no failure.
+static void on_interrupted(struct session *session)
+{
+	if (((const struct meeting *)session->context)->was_seated)
+		session_finish(session, BR_OK);
+}
+
+// ---- the operation ----
+
+static void tell_exposure(struct operation *op)
+{
+	const char *relay = op->relays[OPERATION_ITS].text;
+	char text[OPERATION_TEXT_SIZE];
+
+	snprintf(text, sizeof(text), "the room's relay %s sees your address; --hidden avoids that",
+		relay);
+	operation_emit(op, (struct br_event){.type = BR_NOTICE,
+				   .description = text,
+				   .fields = json_pack("{s:s}", "exposed_to", relay)});
+}
+
+// Returns true if circuits are left to try for another's relay.
+static bool may_hide(const struct meeting *m)
+{
+	const struct operation *op = &m->op;
+
+	return op->privacy != PRIVACY_HIDDEN && op->relays[OPERATION_ITS].foreign &&
+	       op->contact.relays[0].has_key && op->self.relay_count > 0;
+}
+
+static void looked_up(struct operation *op)
+{
+	struct meeting *m = (struct meeting *)op;
+	const bool hides = op->privacy == PRIVACY_HIDDEN;
+	const unsigned timeout_s = op->settings.timeout_s > 0 ? op->settings.timeout_s : TIMEOUT_S;
+	const struct route route = {
+		.own = m->first_hop, .has_other = m->first_hop + 1 < op->self.relay_count};
+	struct hidden_config config;
+
+	m->session = (struct session){.context = m,
+		.anonymous = true,
+		.event = on_event,
+		.due = on_due,
+		.interrupted = on_interrupted,
+		.open_timeout_ms = timeout_s * (may_hide(m) ? 400 : 1000)};
+	if ((hides && !hiding_config(op, &route, &config)) ||
+		!session_begin(&m->session, op, OPERATION_ITS, 1))
+		return;
+	if (!hides && op->relays[OPERATION_ITS].foreign)
+		tell_exposure(op);
+	if (!hides)
+		enter(m);
+	else if (endpoint_driver_hide(m->session.relays[0].driver, &config, on_hidden, m) != 0)
+		fail(m, BR_ERROR, OPERATION_NO_MEMORY);
+}
+
+static void look_up(struct operation *op)
+{
+	const unsigned own = op->privacy == PRIVACY_HIDDEN ? OPERATION_OWN_SET : 0;
+	operation_lookup(op, 1u << OPERATION_ITS | own, false, looked_up);
+}
+
+static void start(struct operation *op)
+{
+	if (op->sound.open != NULL && !op->sound.open(op->sound.context, op->id))
+		operation_resume(op, operation_fail(op, BR_ERROR, "the sound cannot be opened"));
+	else
+		look_up(op);
+}
+
+// Circuits also reach a relay behind a NAT, in the other address family, or with tokens of its own.
+static void resume(struct operation *op)
+{
+	struct meeting *m = (struct meeting *)op;
+	const int code = op->code == ROUTE_UNUSABLE ? BR_UNREACHABLE : op->code;
+	const bool again = code == BR_UNREACHABLE && !op->stopped && !m->was_seated && !m->refused;
+
+	m->call = 0;
+	if (again && may_hide(m) && hiding_prepare(op) == BR_OK) {
+		op->privacy = PRIVACY_HIDDEN;
+		operation_warn(op, "trying circuits from your own relay");
+		look_up(op);
+	} else if (again && op->privacy == PRIVACY_HIDDEN &&
+		   ++m->first_hop < op->self.relay_count) {
+		look_up(op);
+	} else {
+		operation_finish(op, code);
+	}
+}
+
+static void answer(struct operation *op, br_id id, bool yes)
+{
+	struct meeting *m = (struct meeting *)op;
+
+	for (unsigned seat = 0; seat < ROOM_MEMBERS; seat++) {
+		const uint8_t *identity = m->members[seat].identity;
+		if (m->members[seat].id != id)
+			continue;
+		if (!yes && memcmp(identity, op->self.identity_key, GROUP_KEY_SIZE) == 0)
+			operation_warn(
+				op, "this member has your own identity: leave on that device");
+		else
+			group_decide(m->group, identity, yes, now_ms());
+	}
+}
+
+static void destroy(struct operation *op)
+{
+	struct meeting *m = (struct meeting *)op;
+
+	presence_hide(&m->shown);
+	group_free(m->group);
+	mixer_end(&m->mixer);
+}
+
+// Applies the owner's privacy setting to the room's relay. An unknown owner gets the strictest one,
+// because each contact can make a room under a new identity.
+static int apply_gate(struct operation *op)
+{
+	struct operation_relay *relay = &op->relays[OPERATION_ITS];
+	struct contacts contacts;
+
+	relay->card = op->contact.relays[0];
+	endpoint_contact_address_format(
+		&relay->card.addresses[0], relay->text, sizeof(relay->text));
+	if (operation_contacts(op, &contacts) != BR_OK)
+		return BR_ERROR;
+	op->privacy = privacy_of_caller(&contacts, op->contact.identity_key);
+	contacts_free(&contacts);
+	const bool at_home = route_own_relay(&op->self, &relay->card) != ROUTE_NO_RELAY;
+	if (at_home && memcmp(op->contact.identity_key, op->self.identity_key, GROUP_KEY_SIZE) == 0)
+		op->privacy = PRIVACY_RELAY;
+	const bool allowed = at_home || exposure_allows(op->privacy, EXPOSURE_ITS_RELAY);
+	if ((op->flags & BR_HIDDEN) || (!allowed && relay->card.has_key))
+		op->privacy = PRIVACY_HIDDEN;
+	if (op->privacy == PRIVACY_HIDDEN)
+		return hiding_prepare(op);
+	if (!allowed)
+		return operation_fail(op, BR_INVALID,
+			"the privacy setting \"relay\" needs circuits to this room, and its card "
+			"lacks the relay's key: ask for a new card");
+	return gate_prepare(op);
+}
+
+static int prepare(struct meeting *m, const char *room)
+{
+	struct operation *op = &m->op;
+	char error[CONTACTS_ERROR_SIZE];
+	struct identity identity;
+
+	if (room == NULL)
+		return operation_fail(op, BR_INVALID, "the room is NULL: give a name or a card");
+	if ((op->flags & ~(unsigned)BR_HIDDEN) != 0 || op->settings.cover_call)
+		return operation_fail(op, BR_INVALID,
+			"rooms have no cover traffic: unset cover-call, and give no flag but "
+			"BR_HIDDEN");
+	const int result = room_book_find(op->storage, room, &op->contact, error);
+	if (result != 0)
+		return operation_fail(op, result == -ENOENT ? BR_INVALID : BR_ERROR, "%s", error);
+	int code = operation_find_self(op);
+	if (code == BR_OK)
+		code = apply_gate(op);
+	if (code == BR_OK)
+		code = operation_identity(op, &identity);
+	if (code != BR_OK)
+		return code;
+	m->group = group_create(&(struct group_config){identity.identity_seed,
+					op->contact.peer.namespace_id, op->contact.identity_key},
+		&(struct group_output){
+			m, on_send, on_measure, meeting_trust, meeting_member_event, on_voice});
+	identity_wipe(&identity);
+	return m->group != NULL ? BR_OK : operation_fail(op, BR_ERROR, OPERATION_NO_MEMORY);
+}
+
+int br_room_join(
+	struct br *br, const char *room, const struct br_sound *sound, unsigned flags, br_id *id)
+{
+	static const struct operation_kind kind = {.size = sizeof(struct meeting),
+		.start = start,
+		.resume = resume,
+		.answer = answer,
+		.destroy = destroy};
+	struct meeting *m = operation_create(br, &kind, id);
+
+	if (m == NULL)
+		return BR_ERROR;
+	m->shown = -1;
+	m->leave_at = ENDPOINT_NEVER;
+	m->op.flags = flags;
+	if (sound != NULL)
+		m->op.sound = *sound;
+	return operation_submit(&m->op, prepare(m, room), id);
+}

@@ -1,0 +1,127 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Names the members of a room by the contacts, and emits its events. See meeting.h.
+#include "endpoint/account/trust.h"
+#include "endpoint/client/meeting.h"
+
+#include <stdio.h>
+#include <string.h>
+
+static bool same(const uint8_t *identity, const struct endpoint_contact *card)
+{
+	return memcmp(identity, card->identity_key, GROUP_KEY_SIZE) == 0;
+}
+
+enum group_standing meeting_trust(void *context, const uint8_t *identity)
+{
+	struct operation *op = context;
+	struct contacts contacts;
+
+	if (same(identity, &op->self))
+		return GROUP_IN;
+	if (operation_contacts(op, &contacts) != BR_OK)
+		return GROUP_OUT;
+	const enum trust trust = trust_check(
+		&contacts, identity, NULL, op->settings.known_only ? TRUST_KNOWN_ONLY : 0, NULL);
+	contacts_free(&contacts);
+	return trust == TRUST_CONTACT ? GROUP_IN
+	       : trust_admits(trust)  ? GROUP_UNDECIDED
+				      : GROUP_OUT;
+}
+
+static void name(struct operation *op, struct meeting_member *member, const uint8_t *identity)
+{
+	char fingerprint[ENDPOINT_CONTACT_FINGERPRINT_SIZE];
+	struct contacts contacts;
+
+	*member = (struct meeting_member){.id = operation_new_id(op)};
+	memcpy(member->identity, identity, GROUP_KEY_SIZE);
+	if (same(identity, &op->self)) {
+		member->known = true;
+		snprintf(member->name, sizeof(member->name), "your other device");
+		return;
+	}
+	snprintf(member->name, sizeof(member->name), "unknown %s",
+		endpoint_contact_fingerprint(identity, fingerprint));
+	if (operation_contacts(op, &contacts) != BR_OK)
+		return;
+	const struct contacts_entry *entry = contacts_find_identity(&contacts, identity);
+	member->known = entry != NULL;
+	if (member->known)
+		memcpy(member->name, entry->name, sizeof(member->name));
+	contacts_free(&contacts);
+}
+
+void meeting_member_event(
+	void *context, enum group_event event, unsigned seat, const uint8_t *identity)
+{
+	static const struct {
+		const char *event, *text;
+	} words[] = {
+		[GROUP_ASKS] = {"asks", "is no contact, and wants in."},
+		[GROUP_ADMITTED] = {"admitted", "can hear you"},
+		[GROUP_REFUSED] = {"removed", "is out, and cannot hear you"},
+		[GROUP_AUDIBLE] = {"joined", "is here"},
+		[GROUP_LEFT] = {"left", "has left"},
+		[GROUP_REFUSES_US] = {"refuses", "does not let you listen"},
+		[GROUP_DIFFERS] = {"differs", "has other listeners than you: somebody is still "
+					      "joining, or is let in by only one of you"},
+	};
+	struct meeting *m = context;
+	struct meeting_member *member = &m->members[seat];
+	const bool owner = same(identity, &m->op.contact);
+	char text[OPERATION_TEXT_SIZE];
+
+	if (member->id == 0)
+		name(&m->op, member, identity);
+	snprintf(text, sizeof(text), "%s %s", member->name, words[event].text);
+	operation_emit(&m->op,
+		(struct br_event){.type = BR_MEMBER,
+			.id = member->id,
+			.description = text,
+			.fields = json_pack("{s:s,s:I,s:i,s:s,s:o,s:b,s:b}", "event",
+				words[event].event, "room", (json_int_t)m->op.id, "seat", (int)seat,
+				"name", member->name, "identity_key", event_key(identity), "known",
+				member->known, "owner", owner)});
+	m->removed = m->removed || (owner && event == GROUP_REFUSES_US);
+	if (event == GROUP_LEFT) {
+		member->id = 0;
+		mixer_forget(&m->mixer, seat);
+	}
+}
+
+void meeting_tell(struct meeting *m, const char *event, const char *description)
+{
+	operation_emit(&m->op, (struct br_event){.type = BR_ROOM,
+				       .description = description,
+				       .fields = json_pack("{s:s}", "event", event)});
+}
+
+void meeting_tell_status(struct meeting *m)
+{
+	const struct group_status status = group_status(m->group);
+	const int waiting = __builtin_popcount(status.present & ~status.audible);
+	const char *speaker = "nobody";
+	char text[OPERATION_TEXT_SIZE];
+	json_t *members = json_array();
+
+	for (unsigned seat = 0; seat < ROOM_MEMBERS; seat++) {
+		if (!(status.audible >> seat & 1))
+			continue;
+		const struct mixer_counts counts = mixer_counts(&m->mixer, seat);
+		const bool speaks = status.speaking >> seat & 1;
+		speaker = speaks ? m->members[seat].name : speaker;
+		json_array_append_new(members,
+			json_pack("{s:i,s:s,s:b,s:i,s:I,s:I}", "seat", (int)seat, "name",
+				m->members[seat].name, "speaks", speaks, "layer",
+				(int)m->mixer.inputs[seat].layer, "received",
+				(json_int_t)counts.received, "lost", (json_int_t)counts.lost));
+	}
+	snprintf(text, sizeof(text), "%d with you, %d waiting   layer %u   %s speaks",
+		__builtin_popcount(status.audible), waiting, status.layer, speaker);
+	operation_emit(&m->op,
+		(struct br_event){.type = BR_ROOM,
+			.description = text,
+			.fields = json_pack("{s:s,s:i,s:i,s:i,s:o}", "event", "status", "layer",
+				(int)status.layer, "sent_layer", (int)status.sent_layer, "waiting",
+				waiting, "members", members)});
+}

@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// relaycall room: lists, makes, stores and passes on rooms.
+#include "endpoint/relaycall/run.h"
+
+#include <stdio.h>
+#include <string.h>
+
+struct room_list {
+	struct run run;
+	const char *name; // NULL: all
+	bool invites, found;
+	char invitation[ENDPOINT_CONTACT_TEXT_SIZE + 64];
+};
+
+static bool take_item(void *context, const struct br_event *item)
+{
+	const char *name = br_event_text(item, "name"), *card = br_event_text(item, "card");
+	struct room_list *l = context;
+
+	if (l->name != NULL && strcasecmp(l->name, name) != 0)
+		return true;
+	l->found = true;
+	if (l->invites)
+		snprintf(l->invitation, sizeof(l->invitation), "relaycall room join %s", card);
+	else if (l->run.options->json)
+		output_json(output_fields(item));
+	else if (l->name != NULL)
+		output_line("%s", card);
+	else
+		output_line("%s  at %s", name, br_event_text(item, "relay"));
+	return true;
+}
+
+static int list(struct room_list *l)
+{
+	const int code = br_rooms(l->run.br, take_item, l);
+
+	if (code != BR_OK || l->found)
+		return code;
+	if (l->name != NULL)
+		return relaycall_fail(RELAYCALL_USAGE,
+			"there is no room \"%s\": relaycall room lists them", l->name);
+	if (!l->run.options->json)
+		output_line("you have no room; relaycall room new NAME makes one");
+	return BR_OK;
+}
+
+static bool is(const char *const *words, const char *action, unsigned operands)
+{
+	return words[0] != NULL && strcasecmp(words[0], action) == 0 && words[operands] != NULL &&
+	       words[operands + 1] == NULL;
+}
+
+int relaycall_room(const struct relaycall_options *options)
+{
+	const char *const *words = options->operand;
+	struct room_list l = {
+		.run.options = options, .name = words[1], .invites = is(words, "invite", 2)};
+	const bool changes = is(words, "new", 1) || is(words, "add", 2) || is(words, "remove", 1);
+	const bool lists =
+		words[0] == NULL || l.invites || is(words, "new", 1) || is(words, "show", 1);
+
+	if (is(words, "join", 1))
+		return relaycall_room_join(options, words[1]);
+	if (!changes && !lists)
+		return relaycall_wrong_usage("room wants new NAME, show NAME, invite NAME CONTACT, "
+					     "add NAME CARD, remove NAME or join ROOM",
+			NULL);
+	int code = run_open(&l.run);
+	if (code == BR_OK && changes)
+		code = br_room_change(l.run.br, words[1], words[0], words[2]);
+	if (code == BR_OK && lists)
+		code = list(&l);
+	br_close(l.run.br);
+	if (code != BR_OK || !l.invites)
+		return code;
+	struct relaycall_options sending = *options;
+	sending.operand[0] = words[2];
+	sending.operand[1] = sending.operand[2] = NULL;
+	sending.text = l.invitation;
+	return relaycall_send(&sending);
+}
