@@ -80,6 +80,8 @@ static void move_frame(struct meeting *m, uint64_t now)
 		m->leave_at = now + TAIL_MS;
 	if (!sent)
 		memset(said, 0, sizeof(said));
+	if (m->echo != NULL)
+		echo_cancel(m->echo, said, heard);
 	mixer_send(&m->mixer, m->group, said, now);
 }
 
@@ -330,6 +332,7 @@ static void destroy(struct operation *op)
 	presence_hide(&m->shown);
 	group_free(m->group);
 	mixer_end(&m->mixer);
+	echo_free(m->echo);
 }
 
 // Applies the owner's privacy setting to the room's relay. An unknown owner gets the strictest one,
@@ -376,6 +379,9 @@ static int prepare(struct meeting *m, const char *room)
 	const int result = room_book_find(op->storage, room, &op->contact, error);
 	if (result != 0)
 		return operation_fail(op, result == -ENOENT ? BR_INVALID : BR_ERROR, "%s", error);
+	m->echo = op->settings.cancel_echo ? echo_create() : NULL;
+	if (op->settings.cancel_echo && m->echo == NULL)
+		return operation_fail(op, BR_ERROR, OPERATION_NO_MEMORY);
 	int code = operation_find_self(op);
 	if (code == BR_OK)
 		code = apply_gate(op);

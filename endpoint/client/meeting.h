@@ -3,6 +3,7 @@
 #pragma once
 
 #include "endpoint/client/session.h"
+#include "endpoint/group/echo.h"
 #include "endpoint/group/mixer.h"
 #include "endpoint/voice/beat.h"
 
@@ -18,6 +19,7 @@ struct meeting {
 	struct session session;
 	struct group *group;
 	struct mixer mixer;
+	struct echo *echo; // NULL: not cancelled
 	struct beat beat;
 	struct meeting_member members[ROOM_MEMBERS];
 	uint64_t call;                          // the seat at the relay; 0: none is asked for

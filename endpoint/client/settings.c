@@ -27,6 +27,7 @@ static const struct setting {
 	uint64_t least, most;
 } table[] = {
 	{"app", APP, MEMBER(app), 0, 0}, {"ask", SWITCH, MEMBER(ask), 0, 0},
+	{"cancel-echo", SWITCH, MEMBER(cancel_echo), 0, 0},
 	{"cover-always", SWITCH, MEMBER(cover_always), 0, 0},
 	{"cover-call", SWITCH, MEMBER(cover_call), 0, 0},
 	{"cover-interval", NUMBER, MEMBER(cover_interval_ms), 10, 10000},

@@ -46,7 +46,7 @@ SERVICES_LIBS = -lmicrohttpd -lcurl -lcrypto -ljansson -luv -llmdb -lsystemd -ls
 RELAYCTL_LIBS = -lmnl -ljansson -llmdb -lsqlite3 $(LIB_LIBS)
 PORTMAP_LIBS = -lnatpmp -lminiupnpc
 QUIC_LIBS = -lngtcp2_crypto_gnutls -lngtcp2
-RELAYCALL_LIBS = $(PORTMAP_LIBS) $(QUIC_LIBS) -luv -lcurl -ljansson -lopus -lqrencode -lasound -lm $(CLIENT_LIBS)
+RELAYCALL_LIBS = $(PORTMAP_LIBS) $(QUIC_LIBS) -luv -lcurl -ljansson -lopus -lspeexdsp -lqrencode -lasound -lm $(CLIENT_LIBS)
 
 # A packaged libblake3 rather than our own, where there is one (lib/crypto/blake3.h).
 blake3 := $(shell pkg-config --exists libblake3 2>/dev/null && echo packaged || echo own)
@@ -204,4 +204,4 @@ $(OUT)/obj/lib/%.o $(OUT)/obj/endpoint/%.o: CFLAGS += -fPIC -fno-semantic-interp
 $(OUT)/lib/$(libendpoint): $(call object,$(endpoint_c)) $(OUT)/client.a endpoint/libendpoint.map
 	@mkdir -p $(@D)
 	$(call show,LD)$(CC) -shared $(filter -fuse-ld=%,$(LDFLAGS)) $(MODE_FLAGS) -Wl,-z,relro,-z,now,--no-undefined,--no-undefined-version,-Bsymbolic-functions,-soname,$(basename $(basename $(libendpoint))) \
-		-Wl,--version-script=endpoint/libendpoint.map -o $@ $(filter %.o %.a,$^) $(PORTMAP_LIBS) $(QUIC_LIBS) -luv -lcurl -ljansson -lopus -lm $(CLIENT_LIBS)
+		-Wl,--version-script=endpoint/libendpoint.map -o $@ $(filter %.o %.a,$^) $(PORTMAP_LIBS) $(QUIC_LIBS) -luv -lcurl -ljansson -lopus -lspeexdsp -lm $(CLIENT_LIBS)
