@@ -5,7 +5,7 @@ import dataclasses
 import itertools
 import typing
 
-KINDS = "call", "text", "file", "letter", "name", "device"
+KINDS = "call", "text", "file", "letter", "name", "device", "room"
 SETTINGS = "direct", "relay", "hidden"
 ROLES = "sender", "receiver"  # the person who has the setting; the other one has the default
 
@@ -44,7 +44,7 @@ SITUATIONS = {
     "dead-far": Situation(receiver=("dead",), fails=lambda cell: FAR_RELAY),
     "dead-other": Situation(others=("dead",)),
     "draining-own": Situation(sender=("draining", "first")),
-    "draining-far": Situation(receiver=("draining", "second")),
+    "draining-far": Situation(receiver=("draining", "second"), fails=lambda cell: FAR_RELAY if cell.kind == "room" else None),
     "asleep": Situation(away=True, asleep=True),
     "lan": Situation(lan=True),
 }

@@ -67,7 +67,7 @@ class Person:
             self.get_tokens()
 
     def start(self, verb, *arguments):
-        tokens = self.tokens if verb in ("call", "answer", "send", "listen", "mail", "name", "devices") else ()
+        tokens = self.tokens if verb in ("call", "answer", "send", "listen", "mail", "name", "devices", "room") else ()
         self.runs.append(people.Run(self.who, "-j", verb, *arguments, *tokens))
         self.stack.callback(self.runs[-1].close)
         return self.runs[-1]
@@ -132,6 +132,8 @@ class Person:
                 allowed |= lan_lab.link_local(other.host.name) if self.lan else set()
             if not (self.has_relay and other.has_relay) and any(re.search(SAYS_DETOUR, run.said()) for run in self.runs):
                 allowed |= addresses(other.relays)
+            if any("the room's relay" in line and "sees your address" in line for run in self.runs for line in errors(run)):
+                allowed |= addresses(other.relays[:1])
         names = {one: f"relay {name}" for name in RELAYS for one in addresses([name])} | {other.host.outside4: "the contact"}
         assert seen <= allowed, f"the {self.role} ({self.setting}) sent to {sorted(names.get(a, a) for a in seen - allowed)}"
         if self.has_relay or self.role == "sender":
@@ -247,6 +249,19 @@ class Attempt:
         if further:
             further.fetch()
             expect("at the further device", further.received(), self.receiver.received())
+
+    def room(self):
+        def all_hear():
+            return all(any(alone or any(member["received"] >= 10 for member in status["members"])
+                           for status in events(run, "status")) for run in runs)
+
+        card, alone = self.receiver.run("room", "new", "work")[0]["card"], self.failure or self.situation.away
+        runs = [] if alone else [self.receiver.start("room", "join", card, *people.QUIET).says('"entered"')]
+        self.to = "join"
+        runs.append(self.start("room", card, *people.QUIET))
+        self.wait(runs[-1], all_hear)
+        self.check_end(runs[-1].interrupt())
+        assert self.failure or all_hear(), f"the room has ended without voice: {errors(runs[-1])}"
 
     def letter(self):
         self.send(["letter", FILES[SMALL]], "--later")

@@ -24,6 +24,7 @@ import lan_lab
 import mesh_lab
 import pairs
 import people
+import room_lab
 from lab import check, expect
 from push_provider import Device, Provider
 
@@ -77,6 +78,16 @@ def call(callee, *options):
         side.hears(25)
         assert side.is_on("relay"), side.last("path")
     expect("lost frames", mesh_lab.hang_up(calling, answering), [0, 0])
+
+
+def meet(*options):
+    card = run("alice", "room", "new", "work")[0]["card"]
+    members = []
+    for who, more in ("alice", ()), ("carol", options):
+        members.append(room_lab.join(who, card, "--auto", *more, *TOKENS.get(who, ())))
+    room_lab.together(members)
+    room_lab.hear(members, 25)
+    room_lab.leave(*members)
 
 
 def leave_letters():
@@ -181,6 +192,7 @@ def _():
         TOKENS[who] = "--tokens", tokens
     RELAY.shell("for name in services front controlplane dataplane; do lab_stop $name; done; lab_relay_start")
     fetch_letters(waiting)
+    meet("--hidden")
     serves_all_clients()
     call("carol", "--relay-only")
 
