@@ -30,7 +30,7 @@ struct session {
 	size_t relay_count;
 	uint32_t open_timeout_ms; // as in endpoint.h
 	bool as_device; // a further device registers its own key, and so learns of its letters
-	bool anonymous;           // registers a random address in the place of the user's
+	bool anonymous; // registers a random address in the place of the user's
 	int code;
 	bool ending;
 	unsigned leaving; // withdrawals that no relay has confirmed yet
