@@ -397,13 +397,14 @@ static void others_types_are_dropped(void **state)
 	desk_register(desk, &client, 300);
 	for (unsigned type = 0; type < 256; type++) {
 		if (type == NATIVE_REGISTER || type == NATIVE_OPEN || type == NATIVE_OPEN_AT ||
-			type == NATIVE_ACCEPT || type == NATIVE_LIST || type == NATIVE_REACH)
+			type == NATIVE_ACCEPT || type == NATIVE_LIST || type == NATIVE_REACH ||
+			type == NATIVE_ENTER)
 			continue;
 		desk->message[2] = (uint8_t)type;
 		assert_int_equal(desk_punt(desk, &client), 0);
 	}
 	// CREATE and RECORDS are the circuits' and not counted as unexpected.
-	assert_int_equal(desk_count(desk, REGISTRATION_COUNTER_unexpected_type), 248);
+	assert_int_equal(desk_count(desk, REGISTRATION_COUNTER_unexpected_type), 247);
 	assert_int_equal(desk->installed, 1);
 }
 
