@@ -7,7 +7,9 @@ import type {Platform} from "./platform.js";
 import {Receiver} from "./receiver.js";
 import {Records} from "./records.js";
 import {BlindrelayError} from "./types.js";
-import type {Contact, Device, Join, Name, Options, ReceiveOptions, Received, SendOptions, Sent, Store} from "./types.js";
+import type {
+  Contact, Device, Join, Name, Options, ReceiveOptions, Received, SendOptions, Sent, Store,
+} from "./types.js";
 import {Queue} from "./waiting.js";
 
 const BR_LATER = 2;
