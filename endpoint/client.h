@@ -211,8 +211,10 @@ int br_end(struct br *br, br_id id);
 
 // ---- rooms ----
 
-// Changes the stored rooms. action: "add" with a room's card; else card is NULL, and action is
-// "new" or "remove". A new card replaces a room of the same name and owner.
+// Begins to make a room at the nearer of the user's relays. It replaces an own room of that name.
+int br_room_new(struct br *br, const char *name, br_id *id);
+// Changes the stored rooms. action: "add" with a room's card, or "remove" with NULL. A new card
+// replaces a room of the same name and owner.
 int br_room_change(struct br *br, const char *name, const char *action, const char *card);
 // Calls `each` with a BR_ITEM for each stored room, until it returns false.
 int br_rooms(struct br *br, br_event_fn *each, void *context);

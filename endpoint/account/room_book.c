@@ -20,15 +20,16 @@ enum { RECORD_MAX = 1 << 18 };
 
 // ---- cards ----
 
-void room_card_make(struct endpoint_contact *out, const struct endpoint_contact *owner)
+void room_card_make(struct endpoint_contact *out, const uint8_t owner[static ENDPOINT_KEY_SIZE],
+	const struct endpoint_contact_relay *relay)
 {
 	uint8_t seed[ENDPOINT_KEY_SIZE];
 
 	randombytes_buf(seed, sizeof(seed));
 	endpoint_contact_make(out, seed, seed, seed);
 	sodium_memzero(seed, sizeof(seed));
-	memcpy(out->identity_key, owner->identity_key, ENDPOINT_KEY_SIZE);
-	out->relays[0] = owner->relays[0];
+	memcpy(out->identity_key, owner, ENDPOINT_KEY_SIZE);
+	out->relays[0] = *relay;
 	out->relay_count = 1;
 }
 
@@ -160,15 +161,21 @@ static int rewrite(const struct br_storage *storage, struct search *s,
 	return record_write(storage, RECORD, s->others, s->size, error);
 }
 
+int room_book_check_name(const char *name, char error[CONTACTS_ERROR_SIZE])
+{
+	if (contacts_name_valid(name) && strchr(name, ':') == NULL)
+		return 0;
+	return contacts_fail(error, -EINVAL,
+		"this is no name for a room: give one word of up to 64 bytes, without = and :");
+}
+
 int room_book_set(const struct br_storage *storage, const char *name,
 	const struct endpoint_contact *room, char error[CONTACTS_ERROR_SIZE])
 {
 	struct endpoint_contact found = {0};
 
-	if (!contacts_name_valid(name) || strchr(name, ':') != NULL)
-		return contacts_fail(error, -EINVAL,
-			"this is no name for a room: give one word of up to 64 bytes, without = "
-			"and :");
+	if (room_book_check_name(name, error) != 0)
+		return -EINVAL;
 	const int lock = record_lock(storage, RECORD, error);
 	if (lock < 0)
 		return lock;

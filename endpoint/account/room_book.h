@@ -11,8 +11,9 @@
 
 enum { ROOM_CARD_SIZE = ENDPOINT_CONTACT_TEXT_SIZE + 8 };
 
-// Makes a new room at the owner's first relay.
-void room_card_make(struct endpoint_contact *out, const struct endpoint_contact *owner);
+// Makes a new room. owner: an identity key.
+void room_card_make(struct endpoint_contact *out, const uint8_t owner[static ENDPOINT_KEY_SIZE],
+	const struct endpoint_contact_relay *relay);
 // Parses a card, and skips any text before it.
 bool room_card_parse(const char *text, struct endpoint_contact *out);
 bool room_card_format(const struct endpoint_contact *room, char text[ROOM_CARD_SIZE]);
@@ -26,6 +27,8 @@ int room_book_each(const struct br_storage *storage,
 // Finds a room by its name, or parses a card. -ENOENT: it is neither.
 int room_book_find(const struct br_storage *storage, const char *word, struct endpoint_contact *out,
 	char error[CONTACTS_ERROR_SIZE]);
+// Checks that a word can name a room.
+int room_book_check_name(const char *name, char error[CONTACTS_ERROR_SIZE]);
 // Stores a room, or removes the name if room is NULL. -EEXIST: the name has a room of another
 // owner.
 int room_book_set(const struct br_storage *storage, const char *name,

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// br_room_change and br_rooms: the stored rooms.
+// br_room_new, br_room_change and br_rooms: the stored rooms.
 #include "endpoint/account/room_book.h"
+#include "endpoint/client/nearest.h"
 #include "endpoint/client/private.h"
 
 #include <sodium.h>
@@ -8,17 +9,84 @@
 #include <errno.h>
 #include <string.h>
 
-static int make(struct operation *op, struct endpoint_contact *room)
-{
-	const int code = operation_find_self(op);
+struct new_room {
+	struct nearest nearest;
+	char name[CONTACTS_NAME_MAX + 1];
+};
 
+// Turns a result of room_book.h into one of client.h.
+static int report(struct operation *op, int result, const char *error)
+{
+	const bool invalid = result == -ENOENT || result == -EINVAL || result == -EEXIST;
+
+	return result == 0 ? BR_OK
+			   : operation_fail(op, invalid ? BR_INVALID : BR_ERROR, "%s", error);
+}
+
+static int make(struct new_room *r, const struct endpoint_contact_relay *relay)
+{
+	struct operation *op = &r->nearest.op;
+	char error[CONTACTS_ERROR_SIZE];
+	struct endpoint_contact room;
+
+	room_card_make(&room, op->self.identity_key, relay);
+	const int result = room_book_set(op->storage, r->name, &room, error);
+	sodium_memzero(&room, sizeof(room));
+	return report(op, result, error);
+}
+
+static int make_at_nearest(struct nearest *nearest, const struct nearest_relay *relay)
+{
+	struct operation *op = &nearest->op;
+	const struct endpoint_contact_relay *chosen = &op->self.relays[0];
+
+	if (relay == NULL) {
+		operation_warn(op, "no relay answers by UDP, so the room is at your first one, %s",
+			op->relays[0].text);
+	} else if (chosen->has_key && !relay->card.has_key) {
+		operation_warn(op, "the room is at your first relay, because hidden members need "
+				   "the key of the nearer one: give it to relaycall id");
+	} else {
+		nearest_tell(op, relay, false);
+		chosen = &relay->card;
+	}
+	return make((struct new_room *)nearest, chosen);
+}
+
+static void start(struct operation *op)
+{
+	if (op->self.relay_count > 1)
+		nearest_start(op);
+	else
+		operation_resume(op, make((struct new_room *)op, &op->self.relays[0]));
+}
+
+static int prepare(struct new_room *r, const char *name)
+{
+	struct operation *op = &r->nearest.op;
+	char error[CONTACTS_ERROR_SIZE];
+
+	if (name == NULL)
+		return client_refuse_null(op->br, "the name");
+	int code = report(op, room_book_check_name(name, error), error);
+	if (code == BR_OK)
+		code = operation_find_self(op);
 	if (code != BR_OK)
 		return code;
 	if (op->self.relay_count == 0)
 		return operation_fail(op, BR_INVALID,
 			"a room needs a relay: relaycall id --relay ADDRESS[:PORT], once");
-	room_card_make(room, &op->self);
+	memcpy(r->name, name, strlen(name) + 1);
+	r->nearest.take = make_at_nearest;
 	return BR_OK;
+}
+
+int br_room_new(struct br *br, const char *name, br_id *id)
+{
+	static const struct operation_kind kind = {.size = sizeof(struct new_room), .start = start};
+	struct new_room *r = operation_create(br, &kind, id);
+
+	return r != NULL ? operation_submit(&r->nearest.op, prepare(r, name), id) : BR_ERROR;
 }
 
 int br_room_change(struct br *br, const char *name, const char *action, const char *card)
@@ -28,21 +96,15 @@ int br_room_change(struct br *br, const char *name, const char *action, const ch
 
 	if (name == NULL || action == NULL)
 		return client_refuse_null(br, name == NULL ? "the name" : "the action");
-	const bool adds = strcasecmp(action, "add") == 0, makes = strcasecmp(action, "new") == 0;
-	if (adds != (card != NULL) || !(adds || makes || strcasecmp(action, "remove") == 0))
+	const bool adds = strcasecmp(action, "add") == 0;
+	if (adds != (card != NULL) || !(adds || strcasecmp(action, "remove") == 0))
 		return operation_fail(&br->base, BR_INVALID,
-			"this is no change of a room: give new NAME, add NAME CARD or remove NAME");
-	const int code = makes ? make(&br->base, &room) : BR_OK;
-	if (code != BR_OK)
-		return code;
+			"this is no change of a room: give add NAME CARD or remove NAME");
 	int result = adds ? room_book_find(&br->storage, card, &room, error) : 0;
 	if (result == 0)
-		result = room_book_set(&br->storage, name, adds || makes ? &room : NULL, error);
+		result = room_book_set(&br->storage, name, adds ? &room : NULL, error);
 	sodium_memzero(&room, sizeof(room));
-	if (result == 0)
-		return BR_OK;
-	const bool invalid = result == -ENOENT || result == -EINVAL || result == -EEXIST;
-	return operation_fail(&br->base, invalid ? BR_INVALID : BR_ERROR, "%s", error);
+	return report(&br->base, result, error);
 }
 
 struct listing {

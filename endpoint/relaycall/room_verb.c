@@ -56,9 +56,9 @@ int relaycall_room(const struct relaycall_options *options)
 	const char *const *words = options->operand;
 	struct room_list l = {
 		.run.options = options, .name = words[1], .invites = is(words, "invite", 2)};
-	const bool changes = is(words, "new", 1) || is(words, "add", 2) || is(words, "remove", 1);
-	const bool lists =
-		words[0] == NULL || l.invites || is(words, "new", 1) || is(words, "show", 1);
+	const bool makes = is(words, "new", 1);
+	const bool changes = is(words, "add", 2) || is(words, "remove", 1);
+	const bool lists = words[0] == NULL || l.invites || makes || is(words, "show", 1);
 
 	if (is(words, "join", 1))
 		return relaycall_room_join(options, words[1]);
@@ -67,6 +67,8 @@ int relaycall_room(const struct relaycall_options *options)
 					     "add NAME CARD, remove NAME or join ROOM",
 			NULL);
 	int code = run_open(&l.run);
+	if (code == BR_OK && makes)
+		code = run_wait(&l.run, br_room_new(l.run.br, words[1], &l.run.id));
 	if (code == BR_OK && changes)
 		code = br_room_change(l.run.br, words[1], words[0], words[2]);
 	if (code == BR_OK && lists)

@@ -2,12 +2,13 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 # limit: 240
-"""An identity and a call take the nearest relay, and a call uses a STUN server only if the user names it.
+"""An identity, a room and a call take the nearest relay, and a call uses a STUN server only if the user names it.
 
     a, b (cone) == core == relay 2
                      +---- 150 ms towards it ---- relay 1, which lists relay 2
 """
 import pathlib
+import subprocess
 import sys
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
@@ -63,6 +64,20 @@ def _():
     expect("relays", relays_of(person, "--nearest"), [FAR.address4])
     expect("destinations", sorted(capture.addresses()), [FAR.address4])
     other.run("id", "--relay", NEAR.address4 + ":3999", "--nearest", code=3, says="no relay answers")
+
+
+@check("a new room takes the nearer relay, unless hidden members could not reach it there")
+def _():
+    def room_of(*options):
+        person = Person("a", *options, lan=None)
+        return person, next(one for one in person.run("room", "new", "work").events if "card" in one)["relay"]
+
+    owner, relay = room_of(*BOTH)
+    expect("the room's relay", relay, NEAR.address4 + ":3478")
+    owner.start("room", "join", "work", *people.QUIET, stdin=subprocess.PIPE).event("entered")
+    expect("without its key", room_of(*BOTH, "--relay-key", mesh_lab.key(FAR))[1], FAR.address4 + ":3478")
+    expect("if none answers", room_of("--relay", FAR.address4 + ":3999", "--second-relay", NEAR.address4 + ":3999")[1],
+           FAR.address4 + ":3999")
 
 
 @check("a call takes the leg of the nearer relay, although that is the second on the card")
