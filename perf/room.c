@@ -44,7 +44,7 @@ static void fill_rooms(struct native_world *rooms, struct mapping_world *world, 
 		if (i % ROOMS_MAX == 0)
 			shuffle(order);
 		struct api_room_enter in = {.lifetime_ms = 3600000,
-			.rooms_max = UINT32_MAX,
+			.rooms_max = UINT16_MAX,
 			.member.server = {.address = world->addresses.listen[0],
 				.port = world->addresses.port}};
 		const uint32_t room = order[i % ROOMS_MAX];

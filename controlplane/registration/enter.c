@@ -22,7 +22,8 @@ static void install(struct registration_core *core, struct registration_request 
 		.member = {.client = request->from.client, .server = request->from.server},
 		.lifetime_ms = registration_handle_s(core) * 1000,
 		// A guest begins no room, so the first member has paid here.
-		.rooms_max = has_lease ? core->config->registration.rooms : 0,
+		.rooms_max = has_lease ? (uint16_t)core->config->registration.rooms : 0,
+		.again = message->again,
 	};
 	memcpy(request->open_id, message->open_id, NATIVE_OPEN_ID_SIZE);
 	memcpy(enter.open_id, message->open_id, NATIVE_OPEN_ID_SIZE);

@@ -584,7 +584,8 @@ struct api_room_enter {
 	uint8_t key[2][32];
 	struct api_handle_end member;
 	uint32_t lifetime_ms;
-	uint32_t rooms_max;
+	uint16_t rooms_max;
+	uint16_t again; // 1: -ESTALE unless the open id has a seat
 };
 static_assert(sizeof(struct api_room_enter) == 152, "wire");
 

@@ -5,6 +5,7 @@
 
 #include "dataplane/server/command_all.h"
 #include "dataplane/server/dataplane.h"
+#include "dataplane/table/circuits.h"
 #include "dataplane/table/handles.h"
 #include "dataplane/table/leases.h"
 #include "dataplane/table/prefix_shares.h"
@@ -140,12 +141,26 @@ int native_install(struct dataplane *dataplane, const struct api_handles_install
 	return result;
 }
 
+// A paced circuit answers each cell with one, so it cannot carry the copies of several members.
+static bool is_paced(const struct dataplane *dataplane, const struct net_endpoint *client)
+{
+	const struct circuits *circuits = dataplane->circuit.table;
+	const struct net_address *address = &client->address;
+	if (circuits == NULL || !circuit_place(address->family, address->bytes))
+		return false;
+	const struct circuit *circuit =
+		circuits_at(circuits, address->family, address->bytes, client->port);
+	return circuit != NULL && circuit->paced;
+}
+
 int native_enter(struct dataplane *dataplane, const struct api_room_enter *enter,
 	struct api_room_entered *out)
 {
 	const uint32_t before = rooms_used(dataplane->handles);
-	const int result = rooms_enter(dataplane->handles, &publish_current(dataplane)->addresses,
-		enter, dataplane->drain.on, dataplane_now_tsc(), out);
+	int result = -EINVAL;
+	if (!is_paced(dataplane, &enter->member.client))
+		result = rooms_enter(dataplane->handles, &publish_current(dataplane)->addresses,
+			enter, dataplane->drain.on, dataplane_now_tsc(), out);
 	if (rooms_used(dataplane->handles) > before)
 		count(dataplane, NATIVE_rooms_begun);
 	count(dataplane, result < 0   ? NATIVE_handles_refused

@@ -172,7 +172,9 @@ int rooms_enter(struct handles *handles, const struct node_addresses *addresses,
 		return -ENOSPC;
 	const uint64_t names[] = {name_of(handles, in->key[0]), name_of(handles, in->key[1])};
 	const uint16_t network = handles_network_of(handles, &in->member.client.address);
-	const int room = draining ? -ESHUTDOWN : choose(rooms, names, in->rooms_max, network);
+	const int room = in->again  ? -ESTALE
+			 : draining ? -ESHUTDOWN
+				    : choose(rooms, names, in->rooms_max, network);
 	const int result = make_pair(handles, addresses, in, room < 0, now, &made);
 	if (result != 0)
 		return result == -ESHUTDOWN ? room : result;

@@ -41,6 +41,7 @@ void core_room_send(struct endpoint *e, struct call *call)
 			.address = lease->address,
 			.ephemeral = call->room.ephemeral,
 			.key = {keys[0], keys[1]},
+			.again = call->state == CALL_OPEN,
 		});
 	for (unsigned i = 0; i < ROOM_KEYS; i++) {
 		const size_t end = room_signature_end(size, i);

@@ -12,6 +12,9 @@ static void enter_fields(struct native_fields *f, struct room_enter *m)
 	field_bytes(f, &m->ephemeral, NATIVE_KEY_SIZE);
 	for (unsigned i = 0; i < ROOM_KEYS; i++)
 		field_bytes(f, &m->key[i], NATIVE_KEY_SIZE);
+	field_u8(f, &m->again);
+	fields_require(f, m->again <= 1);
+	field_zero(f, 3);
 	for (unsigned i = 0; i < ROOM_KEYS; i++)
 		field_signature(f, &m->signature[i]);
 }

@@ -36,6 +36,7 @@ struct room_enter {
 	const uint8_t *address; // the member's own, leased at this relay
 	const uint8_t *ephemeral;
 	const uint8_t *key[ROOM_KEYS];
+	uint8_t again;                       // 1: only for the seat that the open id has
 	const uint8_t *signature[ROOM_KEYS]; // each covers all bytes before it
 };
 int room_enter_parse(const uint8_t *data, size_t size, struct room_enter *out);

@@ -2,8 +2,10 @@
 """A member of a room as the relay sees it, written from docs/protocol.md."""
 import os
 
+import lab
 import native
-from native_keys import Ephemeral
+from native_keys import Ephemeral, Owner
+from native_lab import registered, settle, take
 
 ROOM_FULL, NO_ROOMS, ALL = 22, 23, 0xFFFFFFFF
 
@@ -15,16 +17,16 @@ class Member:
         client.ephemerals[self.open_id] = Ephemeral()
         self.enter(epoch)
 
-    def message(self, number, epoch):
+    def message(self, number, epoch, again):
         client, keys = self.client, [self.room.at(epoch), self.room.at(epoch + 1)]
-        raw = native.build(native.ENTER, number, cookie=client.cookie, open_id=self.open_id, address=client.address,
+        raw = native.build(native.ENTER, number, cookie=client.cookie, open_id=self.open_id, address=client.address, again=again,
                            ephemeral=client.ephemerals[self.open_id].public, keys=keys[0].public + keys[1].public)[:-128]
         for which, key in enumerate(keys):
             raw += (client.key if which == self.forged else key).sign(raw)
         return raw
 
-    def enter(self, epoch):
-        answer = self.client.exchange(lambda number: self.message(number, epoch))
+    def enter(self, epoch, again=0):
+        answer = self.client.exchange(lambda number: self.message(number, epoch, again))
         self.refusal = answer.get("reason")
         if answer.kind == native.OPENED:
             self.handle, self.seat = self.client.opened(answer, self.open_id, False), answer.sealed[0]
@@ -41,3 +43,19 @@ class Member:
 
     def leave(self):
         self.client.exchange(self.handle.close)
+
+
+def three():
+    room = Owner()
+    members = [Member(client, room) for client in (registered(), registered("peer"), registered("peer", lab.PEER6))]
+    for layer, member in enumerate(members):
+        member.measure(layer=layer)
+    return members
+
+
+def copies(sender, members, size=99, **how):
+    payload = sender.send(os.urandom(size), **how)
+    settle(sender.client, *(member.client for member in members))
+    for member in members:
+        assert all(m.handle == member.handle.raw for m in member.client.inbox if m.get("payload") == payload)
+    return [take(member.client, payload) for member in members]

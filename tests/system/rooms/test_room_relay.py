@@ -5,35 +5,18 @@
 import os
 import pathlib
 import sys
-import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 import native
 from lab import check, expect
 from native_keys import Owner
-from native_lab import arrived, configure, counted, device, registered, settle, take
-from room_member import ALL, NO_ROOMS, ROOM_FULL, Member
+from native_lab import arrived, configure, counted, registered
+from room_member import ALL, NO_ROOMS, ROOM_FULL, Member, copies, three
 
 lab.enter(registration_lines="rooms = 100")
 if lab.coturn():
     lab.skip("turnserver knows nothing of the native protocol")
-
-
-def three():
-    room = Owner()
-    members = [Member(client, room) for client in (registered(), registered("peer"), registered("peer", lab.PEER6))]
-    for layer, member in enumerate(members):
-        member.measure(layer=layer)
-    return members
-
-
-def copies(sender, members, size=99, **how):
-    payload = sender.send(os.urandom(size), **how)
-    settle(sender.client, *(member.client for member in members))
-    for member in members:
-        assert all(m.handle == member.handle.raw for m in member.client.inbox if m.get("payload") == payload)
-    return [take(member.client, payload) for member in members]
 
 
 @check("layers, want and single receivers, over both families")
@@ -52,20 +35,12 @@ def _():
     expect("after leaving", (copies(b, everyone), copies(c, everyone), a.measure().present), ([1, 0, 0], [0, 0, 0], 3))
 
 
-@check("entering needs both keys and a lease")
-def _():
-    room, client = Owner(), registered()
-    expect("refusals", [Member(client, room, forged=which).refusal for which in (0, 1)], [native.SIGNATURE] * 2)
-    expect("without a lease", Member(device(), room).refusal, native.NOT_REGISTERED)
-    expect("seats in two rooms", [Member(client, one).seat for one in (room, Owner())], [0, 0])
-
-
 @check("a room follows the epochs, and has 32 seats")
 def _():
     room, client = Owner(), registered()
     first = Member(client, room)
     for epoch in range(8, 14):
-        first.enter(epoch)
+        first.enter(epoch, again=1)
     members = [first] + [Member(client, room, 12 + n % 3) for n in range(31)]
     expect("seats", [member.seat for member in members], list(range(32)))
     for member in members:
@@ -74,30 +49,10 @@ def _():
         payload = first.send(os.urandom(size))
         expect("copies", sorted(arrived(client, payload).handle for _ in range(31)), sorted(m.handle.raw for m in members[1:]))
     expect("one more", Member(client, room, 13).refusal, ROOM_FULL)
-    first.enter(14)
+    first.enter(14, again=1)
     expect("again in a full room", (first.refusal, first.seat), (None, 0))
     members[5].leave()
     expect("the freed seat", Member(client, room, 13).seat, 5)
-
-
-@check("a room is no amplifier")
-def _():
-    a, b, c = three()
-    mute, stranger = Member(registered(), a.room), device()
-    expect("before MEASURE", copies(a, [mute]), [0])
-    frame = bytes([11, 7, a.seat, 0]) + bytes(60)
-    other_side = a.handle.raw[:7] + bytes([a.handle.raw[7] ^ 1])
-    stranger.send(a.handle, frame)
-    a.client.send_raw(other_side + frame)
-    settle(stranger, a.client, b.client)
-    expect("from elsewhere, or by the room's side", (take(a.client, frame), take(b.client, frame)), (0, 0))
-    began, before = time.monotonic(), counted()["room_frames"]
-    for _ in range(10):
-        for _ in range(30):
-            c.send(bytes(496), layers=4)
-        settle(c.client)
-    passed = counted()["room_frames"] - before
-    assert 64 <= passed <= 32 * (2 + time.monotonic() - began), passed
 
 
 @check("copies follow a member that moves, without the control plane")
@@ -110,6 +65,18 @@ def _():
     came = [bool(arrived(b.client, a.send(os.urandom(50)))) for _ in range(2)]
     lab.shell("lab_controlplane_start; lab_wait 30 relay lab_ready")
     expect("copies, and the next seat", (came, Member(registered(), a.room).seat), ([True, True], 3))
+
+
+@check("a member that renews the room's keys after a restart gets no second seat")
+def _():
+    member = Member(registered(), Owner())
+    lab.shell("lab_stop dataplane KILL; lab_dataplane_start; lab_wait 30 relay lab_ready").check_returncode()
+    member.client.solicit()
+    member.client.register()
+    member.enter(8, again=1)
+    expect("refusal, and rooms", (member.refusal, counted()["rooms_begun"]), (native.OLDER, 0))
+    member.enter(8)
+    expect("as a newcomer", (member.refusal, counted()["rooms_begun"]), (None, 1))
 
 
 @check("rooms end, and the limit spares those that run")

@@ -76,6 +76,7 @@ def _():
     lab.shell("lab_stop dataplane KILL; lab_dataplane_start").check_returncode()
     for run in alice, bob:
         run.event("joined", 2, 60)
+    expect("seats since the restart", counted()["handles_installed"], 2)
     leave(alice, bob)
     expect("alice's recording", heard(alice), [])
     calls.same_sound(said, bob.recording)

@@ -10,6 +10,7 @@
 #include "tests/unit/fixtures/dpdk_env.h"
 #include "tests/unit/fixtures/socket_bench.h"
 
+#include "dataplane/table/circuits.h"
 #include "dataplane/table/own_addresses.h"
 #include "lib/wire/native.h"
 
@@ -541,6 +542,29 @@ static void used_messages_are_wiped(void **state)
 	assert_false(lanes_hold(told[0].closed.proof, 8));
 }
 
+static void a_paced_circuit_gets_no_seat(void **state)
+{
+	(void)state;
+	struct connection *control = bench_connection(API_ROLE_CONTROL);
+	struct circuits *circuits = circuits_create(2, 1, rte_get_tsc_hz());
+	bench->dataplane.circuit.table = circuits;
+	for (uint8_t paced = 0; paced < 2; paced++) {
+		const struct api_circuit_set set = {.client = client_of(2 * paced),
+			.class = CELL_SMALL,
+			.paced = paced,
+			.key_away = {paced},
+			.lifetime_ms = 1000};
+		struct api_circuit_made made;
+		assert_int_equal(circuits_set(circuits, &set, 0, NET_IPV4, rte_rdtsc(), &made), 0);
+		const struct api_room_enter enter = {.open_id = {paced},
+			.member = {.client = made.place, .server = server_of(0)},
+			.lifetime_ms = 1000,
+			.rooms_max = 1};
+		assert_int_equal(request(control, API_ROOM_ENTER, &enter, sizeof(enter)),
+			paced ? -EINVAL : (int)sizeof(struct api_room_entered));
+	}
+}
+
 static int set_up(void **state)
 {
 	(void)state;
@@ -561,6 +585,7 @@ int main(void)
 		cmocka_unit_test_setup_teardown(silent_pairs_end_and_are_told, up, down),
 		cmocka_unit_test_setup_teardown(a_drain_refuses_and_then_ends_all, up, down),
 		cmocka_unit_test_setup_teardown(ends_wait_for_room, up, down),
+		cmocka_unit_test_setup_teardown(a_paced_circuit_gets_no_seat, up, down),
 		cmocka_unit_test_setup_teardown(used_messages_are_wiped, up, down),
 	};
 	return cmocka_run_group_tests(tests, set_up, NULL);
