@@ -3,7 +3,7 @@
 #include "dataplane/stage/room_copy.h"
 
 #include "dataplane/stage/deliver.h"
-#include "dataplane/stage/handle_line.h"
+#include "dataplane/stage/relay_usual.h"
 #include "dataplane/table/fetch.h"
 #include "dataplane/table/rooms.h"
 #include "dataplane/table/tallies.h"
@@ -14,7 +14,7 @@ enum {
 	BYTES_TO_ONE = 64000, // a second, for all receivers together
 	BYTES_LEAST = 160,    // that a datagram counts as
 	DEPTH_S = 2,
-	AHEAD = 16, // copies by which the prefetch of lines leads
+	AHEAD = 2, // frames by which the prefetch of exits leads
 };
 static_assert((int)ROOM_MEMBERS <= (int)BURST_MAX, "the copies fit into a pass");
 
@@ -54,36 +54,44 @@ static inline uint32_t odd_index(uint64_t handle)
 	return (uint32_t)__builtin_bswap64(handle) | 1;
 }
 
-// Returns true if that line leads to a member of this family, which is a constant.
-static inline __attribute__((always_inline)) bool read_line(
-	const struct handle *lines, uint64_t handle, unsigned family, struct handle_line *line)
+// Where a copy goes.
+struct receiver {
+	uint64_t handle;
+	uint32_t address, route, epoch; // as in struct room_exit
+	uint16_t port;
+};
+
+// Reads an exit. One that is being written has no route.
+static inline struct receiver receiver_of(const struct room_exit *exit)
 {
-	static const uint8_t no_client[4];
-	handle_line_read(&lines[odd_index(handle)], no_client, NET_IPV4, family, line);
-	return line->different == 0 &&
-	       (line->flags & (HANDLE_ROOM | HANDLE_PEER_IPV6)) ==
-		       (HANDLE_ROOM | (family == NET_IPV6 ? HANDLE_PEER_IPV6 : 0u));
+	const uint32_t before = atomic_load_explicit(&exit->sequence, memory_order_acquire);
+	struct receiver to = {exit->handle, exit->address, exit->route, exit->epoch, exit->port};
+	atomic_thread_fence(memory_order_acquire);
+	if (((before ^ atomic_load_explicit(&exit->sequence, memory_order_relaxed)) |
+		    (before & 1)) != 0)
+		to.route = ROOM_NO_ROUTE;
+	return to;
 }
 
-// Sends a copy whose next hop is cached. False: nothing has changed.
+// Sends a copy whose next hop is cached. family: a constant. False: nothing has changed.
 static inline __attribute__((always_inline)) bool send_cached(struct pass *copies, unsigned at,
-	const struct original *original, const struct handle_line *line, uint64_t handle,
+	const struct original *original, const struct receiver *to, const void *address,
 	unsigned family)
 {
 	const struct worker *worker = copies->burst.worker;
-	const unsigned server = (unsigned)(line->names >> 56);
+	const unsigned server = (uint8_t)(to->route >> 16);
 	struct relay_usual u = {
 		.source = deliver_source(worker, server),
-		.destination = (const uint8_t *)line->peer,
+		.destination = address,
 		.source_port = own_server_port(worker->addresses, server),
-		.destination_port = (uint16_t)(line->ports >> 16),
-		.hop = (uint16_t)(line->way >> 32),
-		.epoch = (uint32_t)line->way,
+		.destination_port = to->port,
+		.hop = (uint16_t)to->route,
+		.epoch = to->epoch,
 		.length = original->length,
 	};
 	u.comes = datagram_pseudo_sum(u.source, u.destination, family, 0) +
-		  __builtin_bswap32(u.source_port << 16 | u.destination_port) + (handle >> 32) +
-		  (uint32_t)handle;
+		  __builtin_bswap32(u.source_port << 16 | u.destination_port) + (to->handle >> 32) +
+		  (uint32_t)to->handle;
 	const struct relay_received begins = {
 		.first = RELAY_IPV4_FIRST, .ttl = DATAGRAM_TTL + 1, .checksum = original->checksum};
 	return relay_usual_write(copies, at, family, &u, &begins);
@@ -97,10 +105,6 @@ static __attribute__((noinline)) void send_other(
 	struct handle_fields line;
 	uint32_t sequence;
 	unsigned tries = 0;
-	struct handle_line ipv6;
-	if (read_line(handles->lines, handle, NET_IPV6, &ipv6) &&
-		send_cached(copies, at, original, &ipv6, handle, NET_IPV6))
-		return;
 	while (!handle_read(&handles->lines[odd_index(handle)], &line, &sequence)) {
 		if (++tries == HANDLES_TRIES) {
 			pass_drop(copies, at, DROP_handle_busy);
@@ -112,6 +116,13 @@ static __attribute__((noinline)) void send_other(
 		pass_drop(copies, at, DROP_handle_unknown);
 		return;
 	}
+	const struct receiver ipv6 = {.handle = handle,
+		.route = room_route(line.to_peer, line.peer_server),
+		.epoch = line.hop_epoch,
+		.port = line.peer_port};
+	if (line.flags & HANDLE_PEER_IPV6 &&
+		send_cached(copies, at, original, &ipv6, line.peer, NET_IPV6))
+		return;
 	struct deliver_to to = {
 		.client = line.peer,
 		.port = line.peer_port,
@@ -136,12 +147,14 @@ static struct original original_of(const uint8_t *payload, unsigned size)
 
 // ---- clones ----
 
+enum { NO_MODEL = 1 }; // equals no route
+
 // A finished copy to an IPv4 client. A copy by the same next hop and own address differs from it
 // only in destination, handle and checksums.
 struct model {
-	const uint8_t *frame; // NULL: there is none
-	unsigned length, ip;  // of the frame; offset of its IP header
-	uint32_t route, epoch;
+	const uint8_t *frame;
+	unsigned length, ip;   // of the frame; offset of its IP header
+	uint32_t route, epoch; // NO_MODEL: there is none
 	uint16_t port;
 	uint64_t ip_sum, udp_sum; // of all that does not differ
 };
@@ -149,20 +162,15 @@ struct model {
 // Offsets from the IP header.
 enum { AT_IP_CHECKSUM = 10, AT_DESTINATION = 16, AT_PORT = 22, AT_CHECKSUM = 26, AT_HANDLE = 28 };
 
-static inline uint32_t route_of(const struct handle_line *line)
-{
-	return (uint16_t)(line->way >> 32) | (uint32_t)(line->names >> 56) << 16;
-}
-
 static inline void store16(uint8_t *p, uint16_t value)
 {
 	memcpy(p, &value, sizeof(value));
 }
 
-static inline uint64_t destination_sum(const struct handle_line *line, uint64_t handle)
+static inline uint64_t destination_sum(const struct receiver *to)
 {
-	return line->peer[0] + datagram_be16((uint16_t)(line->ports >> 16)) + (handle >> 32) +
-	       (uint32_t)handle;
+	return (uint64_t)to->address + datagram_be16(to->port) + (to->handle >> 32) +
+	       (uint32_t)to->handle;
 }
 
 // Returns the sum behind a stored checksum, less a part of it (RFC 1624).
@@ -174,8 +182,8 @@ static inline uint64_t sum_without(const uint8_t *checksum, uint64_t part)
 }
 
 // Describes the copy that was finished last.
-static inline struct model model_of(const struct pass *copies, const struct original *original,
-	const struct handle_line *line, uint64_t handle)
+static inline struct model model_of(
+	const struct pass *copies, const struct original *original, const struct receiver *to)
 {
 	const struct rte_mbuf *mbuf = copies->out[copies->out_count - 1];
 	const uint8_t *frame = rte_pktmbuf_mtod(mbuf, const uint8_t *);
@@ -184,77 +192,92 @@ static inline struct model model_of(const struct pass *copies, const struct orig
 		.frame = frame,
 		.length = mbuf->data_len,
 		.ip = ip,
-		.route = route_of(line),
-		.epoch = (uint32_t)line->way,
+		.route = to->route,
+		.epoch = to->epoch,
 		.port = copies->out_port[copies->out_count - 1],
-		.ip_sum = sum_without(frame + ip + AT_IP_CHECKSUM, line->peer[0]),
-		.udp_sum = sum_without(frame + ip + AT_CHECKSUM, destination_sum(line, handle)),
+		.ip_sum = sum_without(frame + ip + AT_IP_CHECKSUM, to->address),
+		.udp_sum = sum_without(frame + ip + AT_CHECKSUM, destination_sum(to)),
 	};
 }
 
-static inline void send_clone(struct pass *copies, struct rte_mbuf *mbuf, const struct model *model,
-	const struct handle_line *line, uint64_t handle)
+// Copies at least 32 bytes. With a call of memcpy, a clone costs a seventh more.
+static inline void copy_frame(uint8_t *to, const uint8_t *from, unsigned length)
 {
-	const uint16_t checksum =
-		(uint16_t)~checksum_fold(model->udp_sum + destination_sum(line, handle));
+	enum { STEP = 32 };
+	for (unsigned at = 0; at + STEP < length; at += STEP)
+		memcpy(to + at, from + at, STEP);
+	memcpy(to + length - STEP, from + length - STEP, STEP);
+}
+
+static inline void send_clone(struct pass *copies, struct rte_mbuf *mbuf, const struct model *model,
+	const struct receiver *to)
+{
+	const uint16_t checksum = (uint16_t)~checksum_fold(model->udp_sum + destination_sum(to));
 	uint8_t *p = rte_pktmbuf_mtod(mbuf, uint8_t *), *ip = p + model->ip;
 	mbuf->pkt_len = mbuf->data_len = (uint16_t)model->length;
-	memcpy(p, model->frame, model->length);
-	store16(ip + AT_IP_CHECKSUM, (uint16_t)~checksum_fold(model->ip_sum + line->peer[0]));
-	relay_store32(ip + AT_DESTINATION, (uint32_t)line->peer[0]);
-	store16(ip + AT_PORT, datagram_be16((uint16_t)(line->ports >> 16)));
+	copy_frame(p, model->frame, model->length);
+	store16(ip + AT_IP_CHECKSUM, (uint16_t)~checksum_fold(model->ip_sum + to->address));
+	relay_store32(ip + AT_DESTINATION, to->address);
+	store16(ip + AT_PORT, datagram_be16(to->port));
 	store16(ip + AT_CHECKSUM, checksum != 0 ? checksum : 0xFFFF);
-	relay_store64(ip + AT_HANDLE, handle);
+	relay_store64(ip + AT_HANDLE, to->handle);
 	pass_send(copies, mbuf, model->port);
 }
 
 // ---- the stage ----
 
-// A frame that has receivers.
-struct frame {
-	const uint8_t *payload;
-	unsigned size, count;
-};
+// Loads the lines of the receivers whose exits have no route, so that these cache misses overlap.
+static __attribute__((noinline)) void fetch_lines(
+	const struct handles *handles, const struct room *room, uint32_t receivers)
+{
+	const void *lines[ROOM_MEMBERS];
+	unsigned count = 0;
+	for (; receivers != 0; receivers &= receivers - 1) {
+		const struct receiver to = receiver_of(&room->exits[__builtin_ctz(receivers)]);
+		if (to.route == ROOM_NO_ROUTE)
+			lines[count++] = &handles->lines[odd_index(to.handle)];
+	}
+	fetch_wait(lines, count);
+}
 
-// handles: of the receivers, and AHEAD more.
-static void fan_out(struct pass *copies, const struct frame *frame, const uint64_t *handles)
+static void fan_out(struct pass *copies, const struct room *room, uint32_t receivers,
+	const uint8_t *payload, unsigned size)
 {
 	struct worker *worker = copies->burst.worker;
-	const struct handle *lines = worker->handles->lines;
-	const unsigned count = frame->count;
-	const struct original original = original_of(frame->payload, frame->size);
-	struct model model = {0};
+	const unsigned count = (unsigned)__builtin_popcount(receivers);
+	const struct original original = original_of(payload, size);
+	struct model model = {.route = NO_MODEL};
+	bool fetched = false;
 	if (rte_pktmbuf_alloc_bulk(worker->pool, copies->burst.mbufs, count) != 0) {
 		worker->stats.drop[DROP_no_mbuf] += count;
 		return;
 	}
-	for (unsigned i = 0; i < count; i++) {
-		const uint64_t handle = handles[i];
-		struct handle_line line;
-		__builtin_prefetch(&lines[odd_index(handles[i + AHEAD])]);
-		const bool ipv4 = read_line(lines, handle, NET_IPV4, &line);
+	for (unsigned i = 0; i < count; i++, receivers &= receivers - 1) {
+		const struct receiver to = receiver_of(&room->exits[__builtin_ctz(receivers)]);
 		// A next hop that is as young as the model's is valid, too.
-		if (__builtin_expect(ipv4 && model.frame != NULL &&
-					     route_of(&line) == model.route &&
-					     (int32_t)((uint32_t)line.way - model.epoch) >= 0,
-			    1)) {
-			send_clone(copies, copies->burst.mbufs[i], &model, &line, handle);
+		if (__builtin_expect(
+			    to.route == model.route && (int32_t)(to.epoch - model.epoch) >= 0, 1)) {
+			send_clone(copies, copies->burst.mbufs[i], &model, &to);
 			continue;
 		}
-		relay_store64(pass_frame(copies, i), handle);
-		memcpy(pass_frame(copies, i) + NATIVE_BY_HANDLE_HEADER, frame->payload,
-			frame->size);
-		if (ipv4 && send_cached(copies, i, &original, &line, handle, NET_IPV4)) {
-			model = model_of(copies, &original, &line, handle);
+		const uint32_t address = to.address;
+		relay_store64(pass_frame(copies, i), to.handle);
+		memcpy(pass_frame(copies, i) + NATIVE_BY_HANDLE_HEADER, payload, size);
+		if (to.route != ROOM_NO_ROUTE &&
+			send_cached(copies, i, &original, &to, &address, NET_IPV4)) {
+			model = model_of(copies, &original, &to);
 		} else {
-			model.frame = NULL; // it may leave now
-			send_other(copies, i, &original, handle);
+			model.route = NO_MODEL; // it may leave now
+			if (!fetched)
+				fetch_lines(worker->handles, room, receivers);
+			fetched = true;
+			send_other(copies, i, &original, to.handle);
 		}
 	}
 	stage_transmit(copies);
 	copies->out_count = 0;
 	worker->stats.event[EVENT_room_copies] += count;
-	worker->stats.event[EVENT_room_bytes] += (uint64_t)count * frame->size;
+	worker->stats.event[EVENT_room_bytes] += (uint64_t)count * size;
 }
 
 static struct room *room_of(const struct pass *pass, unsigned at, unsigned *seat)
@@ -265,55 +288,48 @@ static struct room *room_of(const struct pass *pass, unsigned at, unsigned *seat
 	return &pass->burst.worker->handles->rooms->all[place.room];
 }
 
-// Checks and counts a packet, and writes the handles of its receivers.
-static struct frame address(struct pass *pass, unsigned at, uint64_t *handles)
+// Checks, counts and copies a packet.
+static void copy(struct pass *pass, unsigned at, struct pass *copies)
 {
 	const struct headers *h = &pass->burst.headers[at];
 	struct stats *stats = &pass->burst.worker->stats;
 	uint8_t *payload = pass_frame(pass, at) + h->payload_offset + NATIVE_BY_HANDLE_HEADER;
-	struct frame frame = {payload, h->payload_length - (unsigned)NATIVE_BY_HANDLE_HEADER, 0};
+	const unsigned size = h->payload_length - (unsigned)NATIVE_BY_HANDLE_HEADER;
 	unsigned sender;
 	struct room *room = room_of(pass, at, &sender);
 	struct room_row *row = &room->rows[sender];
 	tally_add(&row->came);
-	if (!room_payload_valid(payload, frame.size)) {
+	if (!room_payload_valid(payload, size)) {
 		stats->drop[DROP_room_malformed]++;
-		return frame;
+		return;
 	}
-	if (!affords(pass, row, payload[ROOM_AT_TO] != 0, frame.size)) {
+	if (!affords(pass, row, payload[ROOM_AT_TO] != 0, size)) {
 		stats->drop[DROP_room_budget]++;
-		return frame;
+		return;
 	}
 	stats->event[EVENT_room_frames]++;
 	payload[ROOM_AT_FROM] = (uint8_t)sender;
-	for (uint32_t rest = receivers_of(room, sender, payload); rest != 0; rest &= rest - 1) {
-		const unsigned seat = (unsigned)__builtin_ctz(rest);
-		handles[frame.count++] =
-			atomic_load_explicit(&room->handle[seat], memory_order_relaxed);
-		tally_add(&row->copies[seat]);
-	}
-	return frame;
+	const uint32_t receivers = receivers_of(room, sender, payload);
+	for (uint32_t rest = receivers; rest != 0; rest &= rest - 1)
+		tally_add(&row->copies[__builtin_ctz(rest)]);
+	if (receivers != 0)
+		fan_out(copies, room, receivers, payload, size);
 }
 
-// Lets the cache misses of all rooms overlap. The second loop fetches what only high seats need.
-static void fetch_rooms(const struct pass *pass)
+// Prefetches the exits and counts of the seats that are taken, eight at a time.
+static inline __attribute__((always_inline)) void fetch_room(const struct pass *pass, unsigned at)
 {
 	unsigned seat;
-	for (unsigned i = 0; i < pass->room.count; i++) {
-		const struct room *room = room_of(pass, pass->room.at[i], &seat);
-		fetch_start(room);
-		fetch_start(room->handle);
-		fetch_start(&room->rows[seat]);
-	}
-	for (unsigned i = 0; i < pass->room.count; i++) {
-		const struct room *room = room_of(pass, pass->room.at[i], &seat);
-		const uint32_t present = room->present;
-		for (unsigned first = 8; first < ROOM_MEMBERS && present >> first != 0;
-			first += 8) {
-			fetch_start(&room->listeners[seat]);
-			fetch_start(&room->handle[first]);
-			fetch_start(&room->rows[seat].copies[first + 7]);
-		}
+	const struct room *room = room_of(pass, at, &seat);
+	const uint32_t present = room->present;
+	__builtin_prefetch(&room->listeners[seat]);
+	__builtin_prefetch(&room->rows[seat]);
+	for (unsigned first = 0; first < ROOM_MEMBERS; first += 8) {
+		if ((uint8_t)(present >> first) == 0)
+			continue;
+		__builtin_prefetch(&room->rows[seat].copies[first + 7]);
+		for (unsigned i = 0; i < 8; i += 2)
+			__builtin_prefetch(&room->exits[first + i]);
 	}
 }
 
@@ -321,23 +337,21 @@ void stage_room_copy(struct pass *pass)
 {
 	const struct pass_list *list = &pass->room;
 	const unsigned count = list->count;
-	uint64_t handles[BURST_MAX * (ROOM_MEMBERS - 1) + AHEAD], *next = handles;
 	struct rte_mbuf *mbufs[BURST_MAX];
-	struct frame frames[BURST_MAX];
 	struct pass copies;
-	fetch_rooms(pass);
+	unsigned seat;
 	for (unsigned i = 0; i < count; i++) {
 		mbufs[i] = pass->burst.mbufs[list->at[i]];
-		frames[i] = address(pass, list->at[i], next);
-		next += frames[i].count;
+		const struct room *room = room_of(pass, list->at[i], &seat);
+		fetch_start(room);
+		fetch_start(&room->rows[seat]);
 	}
-	memset(next, 0, AHEAD * sizeof(*next));
 	pass_begin(&copies, pass->burst.worker, API_NO_PORT, pass->burst.now);
-	next = handles;
-	for (unsigned i = 0; i < count; i++) {
-		if (frames[i].count > 0)
-			fan_out(&copies, &frames[i], next);
-		next += frames[i].count;
+	for (unsigned i = 0; i < count + AHEAD; i++) {
+		if (i < count)
+			fetch_room(pass, list->at[i]);
+		if (i >= AHEAD)
+			copy(pass, list->at[i - AHEAD], &copies);
 	}
 	rte_pktmbuf_free_bulk(mbufs, count);
 }

@@ -232,6 +232,8 @@ enum handle_verdict handles_move(struct handles *handles, const struct node_addr
 			pair->moved[side] - issued > handle_token_ticks(handles))) {
 		handle_bind(handles, addresses, handle.index, (const uint8_t *)source->words,
 			(uint16_t)source->words[2], (unsigned)(source->words[2] >> 32));
+		if (own->flags & HANDLE_ROOM)
+			rooms_exit_update(handles, handle.index);
 		pair->moved[side] = issued;
 		pair->has_moved[side] = 1;
 		pair->due = tick + handle_token_ticks(handles);
@@ -253,6 +255,8 @@ void handles_hop_set(
 		return;
 	line->fields.to_peer = hop;
 	line->fields.hop_epoch = epoch;
+	if (line->fields.flags & HANDLE_ROOM)
+		rooms_exit_update(handles, index);
 	sequence_give(&line->sequence);
 }
 

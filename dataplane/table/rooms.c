@@ -4,6 +4,7 @@
 
 #include "dataplane/table/handles_pair.h"
 #include "dataplane/table/memory.h"
+#include "dataplane/table/next_hops.h"
 #include "dataplane/table/prefix_shares.h"
 
 #include <errno.h>
@@ -48,10 +49,35 @@ void rooms_measure(struct handles *handles, const struct handle_fields *line,
 			out->layers |= (uint8_t)(1u << i);
 }
 
+// Writes an exit. line NULL: wipes its address. The taken line excludes other writers.
+static void exit_write(struct room_exit *exit, uint64_t handle, const struct handle_fields *line)
+{
+	(void)sequence_take_at(&exit->sequence, exit->sequence);
+	exit->handle = handle;
+	exit->address = exit->epoch = exit->port = 0;
+	exit->route = ROOM_NO_ROUTE;
+	if (line != NULL && !(line->flags & HANDLE_PEER_IPV6) && line->to_peer != NEXT_HOP_NONE) {
+		memcpy(&exit->address, line->peer, sizeof(exit->address));
+		exit->route = room_route(line->to_peer, line->peer_server);
+		exit->epoch = line->hop_epoch;
+		exit->port = line->peer_port;
+	}
+	sequence_give(&exit->sequence);
+}
+
+void rooms_exit_update(struct handles *handles, uint32_t index)
+{
+	const struct room_place place = room_place_of(&handles->lines[index & ~1u].fields);
+	struct room_exit *exit = &handles->rooms->all[place.room].exits[place.seat];
+	exit_write(exit, exit->handle, &handles->lines[index | 1].fields);
+}
+
 void rooms_leave(struct handles *handles, const struct handle_fields *line)
 {
 	const struct room_place place = room_place_of(line);
-	set_bit(&handles->rooms->all[place.room].present, place.seat, false);
+	struct room *room = &handles->rooms->all[place.room];
+	exit_write(&room->exits[place.seat], room->exits[place.seat].handle, NULL);
+	set_bit(&room->present, place.seat, false);
 }
 
 // ---- names ----
@@ -140,7 +166,7 @@ static void seat(struct handles *handles, uint32_t index, unsigned number)
 	even->flags |= HANDLE_ROOM | HANDLE_COUNTED;
 	odd->flags |= HANDLE_ROOM | HANDLE_COUNTED;
 	native_handle_write((uint8_t *)&handle, &(struct native_handle){even->generation, index});
-	room->handle[place.seat] = handle;
+	exit_write(&room->exits[place.seat], handle, NULL);
 	room->rows[place.seat].came = 0;
 	room->rows[place.seat].full_at[0] = room->rows[place.seat].full_at[1] = 0;
 	subscribe(room, place.seat, 0, ROOM_LAYERS);

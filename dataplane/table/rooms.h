@@ -5,8 +5,9 @@
 // bound to the client, and has a struct room_place as `peer`. The odd line has generation 0, so no
 // packet can name it. Its `peer` and next hop lead to the client, which is all that a copy needs.
 //
-// A room holds no address and no key. Its names are keyed hashes. Main wipes it within a second
-// after its last member. The table is mapped at the first entry, and takes memory as it is used.
+// A room holds no key, and an address only while its member is there. Its names are keyed hashes.
+// Main wipes it within a second after its last member. The table is mapped at the first entry, and
+// takes memory as it is used.
 //
 // A frame writes only its sender's row, so workers share no written line and take no lock. Rows
 // are as exact as tallies (tallies.h).
@@ -28,14 +29,31 @@ struct room_row {
 	_Atomic uint32_t copies[ROOM_MEMBERS]; // to each seat; goes on when a seat changes hands
 } __attribute__((aligned(64)));
 
+// What a copy to an IPv4 member needs of its odd line. The exits of a room lie together, so a frame
+// costs no cache miss and no page walk for each receiver. Written while that line is taken.
+struct room_exit {
+	_Atomic uint32_t sequence; // a seqlock
+	uint32_t address;          // network order
+	uint64_t handle;           // as on the wire; stays when the member has left
+	uint32_t route;            // room_route, or ROOM_NO_ROUTE: the line has to be read
+	uint32_t epoch;            // of the next hop
+	uint16_t port;
+} __attribute__((aligned(32)));
+
+enum { ROOM_NO_ROUTE = 0 };
+
+static inline uint32_t room_route(uint16_t hop, uint8_t server)
+{
+	return 1u << 24 | (uint32_t)server << 16 | hop;
+}
+
 // Sets have a bit for each seat.
 struct room {
 	_Atomic uint32_t present;                 // main sets a bit; the end of the pair clears it
 	_Atomic uint32_t takers[ROOM_LAYERS];     // each member's worker writes its bit
 	_Atomic uint32_t listeners[ROOM_MEMBERS]; // of each sender; the same
 	_Atomic uint64_t since;                   // TSC; main: w before present
-	_Alignas(
-		64) _Atomic uint64_t handle[ROOM_MEMBERS]; // as on the wire; main: w before present
+	_Alignas(64) struct room_exit exits[ROOM_MEMBERS];
 	struct room_row rows[ROOM_MEMBERS];
 };
 
@@ -65,6 +83,8 @@ static inline struct room_place room_place_of(const struct handle_fields *line)
 // Stores what the member asks for, and sets the numbers of the answer.
 void rooms_measure(struct handles *handles, const struct handle_fields *line,
 	const struct room_measure *asked, uint64_t now, struct room_measured *out);
+// Copies a member's odd line into its exit. index: of either line. The odd one is taken.
+void rooms_exit_update(struct handles *handles, uint32_t index);
 // Frees the seat. Both lines are taken.
 void rooms_leave(struct handles *handles, const struct handle_fields *line);
 

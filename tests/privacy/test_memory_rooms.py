@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 # topic: rooms
-"""After a room has ended, no daemon holds a member's address, a key or a frame."""
+"""No daemon holds the address of a member that has left, nor a key or a frame of a room that has ended."""
 import os
 import pathlib
 import sys
@@ -32,11 +32,17 @@ search = Search(ADDRESSES, {"frame": frame, "first key": room.at(7).public, "sec
                             **{f"path key {member.seat}": member.handle.key for member in members}})
 
 
-def hits():
-    return [hit for name in ("dataplane", "controlplane") for hit in search.in_memory(lab.pid(name))[0]]
+def hits(sought=search):
+    return [hit for name in ("dataplane", "controlplane") for hit in sought.in_memory(lab.pid(name))[0]]
 
 
 assert "path key 1" in str(hits()), "the search does not find what is there"
+first = Search(list(ADDRESSES)[:1], {})
+assert hits(first)
+members[0].leave()
+members[0].client.withdraw()
+until(lambda: members[1].measure() and not hits(first), 60)
+expect("what is left of a member while its room goes on", (hits(first), members[1].measure().present), ([], 2))
 native_lab.release()
 until(lambda: not hits(), 60)
 expect("what is left", hits(), [])

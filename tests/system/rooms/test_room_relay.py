@@ -58,6 +58,7 @@ def _():
 @check("copies follow a member that moves, without the control plane")
 def _():
     a, b, _ = three()
+    expect("copies that cache the next hop", [copies(a, [b]) for _ in range(3)], [[1]] * 3)
     lab.shell("lab_controlplane_stop KILL")
     b.client.close()
     b.client.sock = lab.udp("peer", lab.PEER4)
