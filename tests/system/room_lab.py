@@ -1,11 +1,13 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """People in a room. Each hums a pitch of its own, so that a recording tells who is in it."""
 import subprocess
+import time
 import wave
 
 import calls
 import lab
 import numpy
+from peer_program import Program
 
 RATE, PIECE = 48000, 4800
 PITCHES = {}
@@ -64,6 +66,24 @@ def take_turns(runs):
         lab.wait_for(lambda: all(map(speaking, listeners)), 20, "the speaker")
         begun = [sum(speaking(run)) for run in listeners]
         lab.wait_for(lambda: all(sum(speaking(run)) >= at + 75 for run, at in zip(listeners, begun)), 20, "its frames")
+
+
+def remove_eavesdropper(runs, card, where, relay):
+    """Lets the owner, runs[0], admit and remove room_peer. Returns how many ms later it has opened its last frame."""
+    def all_seats(field, least):
+        seats = spy.ask("count", "counts")["seats"]
+        return seats if len(seats) == len(runs) and all(seat[field] >= least for seat in seats) else None
+
+    spy, owner = Program("room_peer", where), runs[0]
+    spy.wish("join", card=card, relay=[relay, 3478])
+    name = owner.event("asks")["name"]
+    owner.say("y")
+    lab.wait_for(lambda: all_seats("opened", 10), 60, "frames that it opens")
+    removed_at = time.monotonic()
+    owner.say(f"remove {name}")
+    seats = lab.wait_for(lambda: all_seats("closed", 25), 20, lambda: f"closed frames: {spy.ask('count', 'counts')}")
+    spy.close()
+    return round(max(seat["opened_ms"] for seat in seats) - 1000 * removed_at)
 
 
 def leave(*runs):

@@ -11,7 +11,7 @@ import lab  # noqa: E402
 import mesh_lab  # noqa: E402
 import pairs  # noqa: E402
 from lab import expect  # noqa: E402
-from room_lab import done, heard, join, leave, members, together  # noqa: E402
+from room_lab import done, heard, join, leave, members, remove_eavesdropper, together  # noqa: E402
 
 pairs.enter("a=cone b=symmetric c=full-cone d=double-nat e=symmetric-block f=tcp-only g=address-restricted h=eim", delay=10,
             relays=4, front_lines="enabled = yes")
@@ -63,6 +63,9 @@ runs["a"].say("remove c")
 expect("exit of the removed member", runs["c"].wait(10), 4)
 rest = [run for who, run in runs.items() if who != "c"]
 together(rest)
+late = remove_eavesdropper(rest, card, "c", home.address4)
+print(f"a removed member that stays opens its last frame {late} ms after the removal")
+assert late < 1000
 leave(*rest)
 for who, run in runs.items():
     expect(f"the recording of {who}", heard(run, 1), list(ALL.replace(who, "")))
