@@ -95,12 +95,24 @@ static int check_lan_only(struct operation *op)
 	op->contact.relay_count = 0;
 	if ((op->flags & (BR_LATER | BR_QUEUE)) != 0)
 		return operation_fail(op, BR_INVALID,
-			"the contact has no relay that could keep a letter: send a text or a file "
-			"while it listens on this network");
+			"the contact has no relay that could keep a letter: leave out --later and "
+			"--queue, and send while it listens on this network");
 	return op->lan ? BR_OK
 		       : operation_fail(op, BR_INVALID,
-				 "the contact has no relay, so only the LAN reaches it: that needs "
-				 "relaycall lan on, and a direct connection");
+				 "the contact's card names no relay, so only the LAN reaches it: "
+				 "run "
+				 "relaycall lan on and keep its privacy setting direct, or ask for "
+				 "a "
+				 "card with a relay");
+}
+
+void operation_check_loan(struct operation *op)
+{
+	if (op->br->borrower != NULL && !op->lan)
+		operation_warn(op, "this needs your own uplink, because a loan serves only the "
+				   "privacy setting direct");
+	else if (op->br->borrower != NULL && (op->flags & BR_LATER) != 0)
+		operation_warn(op, "this needs your own uplink, because a loan carries no letters");
 }
 
 int operation_find_contact(struct operation *op, const char *word, unsigned flags)
@@ -129,6 +141,7 @@ int operation_find_contact(struct operation *op, const char *word, unsigned flag
 			op, result == -EKEYREJECTED ? BR_ERROR : BR_INVALID, "%s", error);
 	if (check_lan_only(op) != BR_OK)
 		return BR_INVALID;
+	operation_check_loan(op);
 	copy_relays(op->relays + OPERATION_ITS, &op->contact);
 	code = operation_find_self(op);
 	if (code == BR_OK &&

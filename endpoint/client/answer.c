@@ -249,7 +249,7 @@ static void silent(struct answering *a, size_t number)
 {
 	char way[WAY_WORDS_SIZE];
 
-	way_words_trouble(phone_driver_way(a->calling.driver), way);
+	way_words_trouble(&a->op, phone_driver_way(a->calling.driver), way);
 	if (number >= PHONE_CORES_MAX || !way_words_is_news(&a->silence[number], way))
 		return;
 	a->seen_as[number][0] = 0; // so that people are told when the relay is back

@@ -207,7 +207,7 @@ static void trouble(struct outgoing *o, const struct phone_event *event)
 	}
 	o->silent |= 1u << number;
 	operation_warn(&o->op, "no answer from relay %s%s; trying on", text,
-		way_words_trouble(phone_driver_way(o->calling.driver), way));
+		way_words_trouble(&o->op, phone_driver_way(o->calling.driver), way));
 }
 
 // Returns true if one of the contact's relays has answered this phone.
@@ -247,7 +247,7 @@ static struct call_end blame(
 		phone_callee_was_absent(o->calling.phone))
 		return end;
 	if (went_there && why == PHONE_END_UNREACHABLE) {
-		way_words_trouble(phone_driver_way(o->calling.driver), way);
+		way_words_trouble(&o->op, phone_driver_way(o->calling.driver), way);
 		snprintf(text, OPERATION_TEXT_SIZE, "no relay of the contact answers%s%s",
 			way[0] != 0 ? way : ": does UDP get there and back?",
 			gate_words_network(op));
@@ -498,7 +498,7 @@ static void lack_way(struct outgoing *o)
 	if (op->lan && !o->sought_long)
 		seek_long(o);
 	else if (op->contact.relay_count == 0)
-		operation_resume(op, operation_fail(op, BR_PEER, NEARBY_ABSENT));
+		operation_resume(op, operation_fail(op, BR_PEER, "%s", nearby_failure(op)));
 	else if (op->privacy == PRIVACY_RELAY)
 		operation_resume(op, gate_words_refuse(op, BR_UNREACHABLE));
 	else

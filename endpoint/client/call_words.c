@@ -66,12 +66,12 @@ const char *call_words_change(uint8_t before, uint8_t now, enum phone_path_why w
 		snprintf(text, CALL_WORDS_LINE_SIZE, "path: from %s to %s, a better one", old, new);
 		break;
 	case PHONE_PATH_SILENT:
-		snprintf(text, CALL_WORDS_LINE_SIZE, "path: from %s to %s, the other fell silent",
-			old, new);
+		snprintf(text, CALL_WORDS_LINE_SIZE,
+			"path: from %s to %s, because the former path was silent", old, new);
 		break;
 	case PHONE_PATH_BOTH:
 		snprintf(text, CALL_WORDS_LINE_SIZE,
-			"path: %s at once, until it is known what lives", new);
+			"path: %s at once, until one of them proves to work", new);
 		break;
 	case PHONE_PATH_GONE:
 		snprintf(text, CALL_WORDS_LINE_SIZE, "path: nothing comes through; searching");

@@ -68,8 +68,7 @@ static int unusable(const struct direct *s)
 {
 	if (s->sending->op.contact.relay_count > 0)
 		return ROUTE_UNUSABLE;
-	return sending_fail(s->sending, BR_PEER, "absent",
-		nearby_is_found(&s->sending->op) ? NEARBY_BLOCKED : NEARBY_ABSENT);
+	return sending_fail(s->sending, BR_PEER, "absent", nearby_failure(&s->sending->op));
 }
 
 // ---- what is shown ----
@@ -381,8 +380,8 @@ static void begin(struct operation *op)
 	memcpy(s->thing.name, sending->offer.name, sizeof(s->thing.name));
 	identify(s);
 	if (!calling_contact(op, &s->to) && !nearby_is_found(op)) {
-		nearby_close(op);
 		operation_resume(op, unusable(s)); // the next transport reports why
+		nearby_close(op);
 		return;
 	}
 	if (!calling_begin(&s->calling, op, false))

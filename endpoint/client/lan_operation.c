@@ -47,9 +47,11 @@ static int verdict(struct survey *s)
 	if (s->found)
 		return BR_OK;
 	if (nearby_link_count(&s->op) == 0)
-		return operation_fail(&s->op, BR_UNREACHABLE,
-			"no local network is connected: join one by cable or Wi-Fi");
-	if (s->book.count == 0 || !exposure_allows(privacy_widest(&s->book), EXPOSURE_CONTACT))
+		return operation_fail(&s->op, BR_UNREACHABLE, NEARBY_NO_NETWORK);
+	if (s->book.count == 0)
+		return operation_fail(
+			&s->op, BR_PEER, "you have no contact: see relaycall contacts add");
+	if (!exposure_allows(privacy_widest(&s->book), EXPOSURE_CONTACT))
 		return operation_fail(&s->op, BR_PEER,
 			"no contact has the privacy setting direct: see relaycall contacts");
 	return operation_fail(&s->op, BR_PEER, "%s",

@@ -42,6 +42,19 @@ static void send_loan(struct operation *op, const struct lan_contact *contact,
 	lan_setup(nearby_lan(op), contact->identity_key, path, port, id, sizeof(id));
 }
 
+// Emits a notice that begins with the contact's name.
+static void tell(struct operation *op, const struct lan_contact *contact, const char *what)
+{
+	struct contacts book;
+
+	if (operation_contacts(op, &book) != BR_OK)
+		return;
+	const struct contacts_entry *entry = contacts_find_identity(&book, contact->identity_key);
+	if (entry != NULL)
+		operation_warn(op, "%s %s", entry->name, what);
+	contacts_free(&book);
+}
+
 // ---- the lender ----
 
 static void on_request(struct operation *op, const struct lan_contact *contact,
@@ -58,6 +71,8 @@ static void on_request(struct operation *op, const struct lan_contact *contact,
 			contact->identity_key, path, relay, message->port);
 		if (port != 0)
 			send_loan(op, contact, path, (size_t)number, port);
+		if (port != 0 && port != message->port)
+			tell(op, contact, "borrows your uplink");
 		return;
 	}
 }
@@ -113,6 +128,8 @@ static void on_grant(struct operation *op, const struct lan_contact *contact,
 
 	if (loan == NULL || !may_come_from(loan, path))
 		return;
+	if (!is_current(loan))
+		tell(op, contact, "lends you its uplink, and sees when and how much you send");
 	*loan = (struct borrowed){
 		path->remote, endpoint_driver_now().monotonic_ms + LOAN_LIFETIME_MS};
 	loan->address.port = message->port;
@@ -142,6 +159,13 @@ bool lending_is_pending(const struct operation *op)
 
 	return l->relays[0].until_ms + l->relays[1].until_ms == 0 &&
 	       endpoint_driver_now().monotonic_ms < l->begun_ms + NEARBY_LONG_MS;
+}
+
+bool lending_has_loan(const struct operation *op)
+{
+	const struct lending *l = op->br->borrower;
+
+	return lending_serves(op) && (is_current(&l->relays[0]) || is_current(&l->relays[1]));
 }
 
 const struct endpoint_transport *lending_address(

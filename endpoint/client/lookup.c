@@ -45,12 +45,29 @@ static void on_loan(uv_timer_t *timer)
 	const struct endpoint_transport none = {0},
 					*address = lending_address(op, &current(op)->card);
 
-	op->borrows = true;
-	if (lending_serves(op) && lending_is_pending(op))
+	if (lending_serves(op) && lending_is_pending(op)) {
 		uv_timer_start(timer, on_loan, LOAN_MS, 0);
-	else
+	} else if (lending_has_loan(op)) {
 		on_found(op, address != NULL ? address : &none, address != NULL,
 			"no contact on this network lends a way to it");
+	} else {
+		look_up_next(op);
+	}
+}
+
+// Returns true if a neighbour may give the address. Tells once that none does.
+static bool awaits_loan(struct operation *op)
+{
+	if (!lending_serves(op))
+		return false;
+	op->borrows = true;
+	if (lending_is_pending(op) || lending_has_loan(op))
+		return true;
+	if (!op->lookup.lacks_loan)
+		operation_warn(op, "no contact on this network lends its uplink, so your own is "
+				   "tried: a lender needs your relay, and serves four contacts");
+	op->lookup.lacks_loan = true;
+	return false;
 }
 
 static void look_up_next(struct operation *op)
@@ -62,7 +79,7 @@ static void look_up_next(struct operation *op)
 		relay->found = (struct phone_relay){0};
 		if (!wanted || relay->card.address_count == 0)
 			continue;
-		if (lending_serves(op)) {
+		if (awaits_loan(op)) {
 			uv_timer_start(&op->timer, on_loan, 0, 0);
 			return;
 		}

@@ -348,8 +348,13 @@ static int apply_gate(struct operation *op)
 	if (operation_contacts(op, &contacts) != BR_OK)
 		return BR_ERROR;
 	op->privacy = privacy_of_caller(&contacts, op->contact.identity_key);
-	contacts_free(&contacts);
 	const bool at_home = route_own_relay(&op->self, &relay->card) != ROUTE_NO_RELAY;
+	// A loan leads only to an own relay.
+	op->lan = at_home && op->privacy == PRIVACY_DIRECT &&
+		  operation_may_use_lan(op, &contacts, NULL);
+	contacts_free(&contacts);
+	if (at_home)
+		operation_check_loan(op);
 	if (at_home && memcmp(op->contact.identity_key, op->self.identity_key, GROUP_KEY_SIZE) == 0)
 		op->privacy = PRIVACY_RELAY;
 	const bool allowed = at_home || exposure_allows(op->privacy, EXPOSURE_ITS_RELAY);

@@ -315,6 +315,16 @@ size_t nearby_link_count(const struct operation *op)
 	return op->nearby != NULL ? op->nearby->sockets.count : 0;
 }
 
+const char *nearby_failure(const struct operation *op)
+{
+	if (nearby_is_found(op))
+		return NEARBY_BLOCKED;
+	if (op->nearby != NULL && nearby_link_count(op) == 0)
+		return NEARBY_NO_NETWORK;
+	return "the contact is not found on this network, and has no relay: it has to store your "
+	       "card, run relaycall lan on, and listen or answer";
+}
+
 void nearby_seek_again(struct operation *op)
 {
 	struct nearby *n = op->nearby;

@@ -11,9 +11,7 @@ enum {
 	NEARBY_LONG_MS = 3000, // if nothing does
 };
 
-#define NEARBY_ABSENT                                                                              \
-	"the contact is not found on this network, and has no relay: it has to store your card, "  \
-	"run relaycall lan on, and listen or answer"
+#define NEARBY_NO_NETWORK "no local network is connected: join one by cable or Wi-Fi"
 #define NEARBY_BLOCKED                                                                             \
 	"the contact is on this network, but takes no connection: check both firewalls, and that " \
 	"it has your current card"
@@ -40,6 +38,8 @@ const struct lan *nearby_lan(const struct operation *op);
 // The rest also take an operation that is not on the LAN.
 bool nearby_is_found(const struct operation *op);
 size_t nearby_link_count(const struct operation *op);
+// Returns why a contact without a relay has not taken the call.
+const char *nearby_failure(const struct operation *op);
 // Seeks anew, because the contact may have another socket now.
 void nearby_seek_again(struct operation *op);
 // Lets the phone's handshakes pass the LAN. Close the phone first.

@@ -70,7 +70,7 @@ struct operation {
 	enum privacy privacy;  // in force for `contact`
 	bool hidden_once;      // by BR_HIDDEN alone: a later round of letters would not hide
 	bool lan;              // the operation may use the LAN
-	bool borrows;          // its relays were found at a neighbour
+	bool borrows;          // it may reach its relays through a neighbour
 	struct nearby *nearby; // nearby.h; NULL: it does not now
 	struct br_sound sound;
 	struct endpoint_contact self, contact;
@@ -97,7 +97,7 @@ struct operation {
 	struct {
 		struct endpoint_lookup *running;
 		unsigned set, at;
-		bool patient, reported, beside;
+		bool patient, reported, beside, lacks_loan;
 		void (*done)(struct operation *op);
 	} lookup;
 	enum { OPERATION_NEW, OPERATION_RUNS, OPERATION_RESUMES, OPERATION_OVER } state;
@@ -142,6 +142,8 @@ int operation_find_self(struct operation *op);
 // Sets op->contact and its relays from a name or a card, op->flags, op->privacy, and then what
 // operation_find_self sets.
 int operation_find_contact(struct operation *op, const char *word, unsigned flags);
+// Warns if the client borrows an uplink that this operation cannot use. op->lan is set.
+void operation_check_loan(struct operation *op);
 // Returns the setting in force for this operation and a contact. entry NULL: a stranger.
 enum privacy operation_privacy(const struct operation *op, const struct contacts_entry *entry);
 // Checks the folder and the contacts, calls operation_find_self, and demands a relay.

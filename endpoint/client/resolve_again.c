@@ -29,15 +29,16 @@ static void look_up_loan(struct resolve_again *again)
 
 void resolve_again(struct resolve_again *again)
 {
-	bool named = false;
+	// After a loan has ended, the relay's own addresses take its place.
+	bool changes = again->op != NULL && again->op->borrows;
 
-	if (again->op != NULL && lending_serves(again->op)) {
+	if (again->op != NULL && lending_has_loan(again->op)) {
 		look_up_loan(again);
 		return;
 	}
 	for (size_t i = 0; i < again->relay.address_count; i++)
-		named = named || again->relay.addresses[i].name[0] != 0;
-	if (named && again->lookup == NULL)
+		changes = changes || again->relay.addresses[i].name[0] != 0;
+	if (changes && again->lookup == NULL)
 		(void)endpoint_lookup_start(
 			&again->lookup, again->loop, &again->relay, found, again);
 }

@@ -17,7 +17,7 @@ struct resolve_again {
 	void *context;
 };
 
-// Nothing happens for a relay without a name, or while it is being looked up.
+// Does nothing for a relay without a name or a loan, or while it is being looked up.
 void resolve_again(struct resolve_again *again);
 // `found` is not called any more.
 void resolve_again_end(struct resolve_again *again);

@@ -67,7 +67,8 @@ int sending_fail_transfer(struct sending *s, enum endpoint_transfer_state state)
 		return sending_fail(s, BR_ERROR, "unread", sent_file_trouble(&s->file));
 	case ENDPOINT_TRANSFER_UNKEPT:
 		return sending_fail(s, BR_ERROR, "unkept",
-			s->text == NULL ? "the contact received the file and could not write it"
+			s->text == NULL ? "the file has reached the contact, which could not write "
+					  "it: its disk may be full"
 					: "the contact received the text and could not show it");
 	case ENDPOINT_TRANSFER_NO_FILES:
 		return sending_fail(s, BR_PEER, "declined",

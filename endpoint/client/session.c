@@ -122,7 +122,7 @@ bool session_trouble(struct session_relay *relay, const struct endpoint_event *e
 {
 	if (event->type == ENDPOINT_UNREACHABLE) {
 		char way[WAY_WORDS_SIZE];
-		way_words_trouble(endpoint_driver_way(relay->driver), way);
+		way_words_trouble(relay->session->op, endpoint_driver_way(relay->driver), way);
 		if (patient) {
 			if (way_words_is_news(&relay->silence, way))
 				operation_warn(relay->session->op,

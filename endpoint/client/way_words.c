@@ -18,15 +18,18 @@ void way_words_tell(struct operation *op, const struct relay_way_news *news)
 		operation_warn(op, "UDP to the relay works again");
 	else if (news->in_call)
 		operation_warn(op, "your voice does not reach the relay%s; trying on",
-			way_words_trouble(news, way));
+			way_words_trouble(op, news, way));
 }
 
-const char *way_words_trouble(const struct relay_way_news *news, char text[static WAY_WORDS_SIZE])
+const char *way_words_trouble(const struct operation *op, const struct relay_way_news *news,
+	char text[static WAY_WORDS_SIZE])
 {
 	char why[RELAY_STREAM_WORDS_SIZE];
 
 	text[0] = 0;
-	if (news->relay.family != 0 && news->way == RELAY_WAY_NONE)
+	if (op->borrows)
+		snprintf(text, WAY_WORDS_SIZE, ": check that a contact lends, and has an uplink");
+	else if (news->relay.family != 0 && news->way == RELAY_WAY_NONE)
 		snprintf(text, WAY_WORDS_SIZE, " by UDP, and %s",
 			relay_stream_words(&news->failure, why));
 	return text;

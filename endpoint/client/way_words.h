@@ -10,7 +10,8 @@ enum { WAY_WORDS_SIZE = RELAY_STREAM_WORDS_SIZE + 32 };
 // Reports that UDP is blocked and TLS is not, or that UDP works again.
 void way_words_tell(struct operation *op, const struct relay_way_news *news);
 // Behind "no answer from relay X": " by UDP, and its host refuses TLS"; "" if that is not known.
-const char *way_words_trouble(const struct relay_way_news *news, char text[static WAY_WORDS_SIZE]);
+const char *way_words_trouble(const struct operation *op, const struct relay_way_news *news,
+	char text[static WAY_WORDS_SIZE]);
 // A relay can be silent for hours, and is asked twice a minute. Returns whether `trouble` was not
 // told yet since it has answered.
 struct way_words_silence {

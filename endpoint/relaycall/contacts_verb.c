@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // relaycall contacts: who is in the book, and changes of it.
+#include "endpoint/account/lan_card.h"
 #include "endpoint/account/card_json.h"
 #include "endpoint/account/contacts.h"
 #include "endpoint/io/file_storage.h"
@@ -96,6 +97,10 @@ static void card_print_relays(const struct endpoint_contact *contact, const char
 {
 	char text[ENDPOINT_CONTACT_NAME_MAX + 8];
 
+	if (lan_card_has_no_relay(contact)) {
+		fprintf(out, "%snone; only the LAN reaches this contact\n", indent);
+		return;
+	}
 	for (size_t i = 0; i < contact->relay_count; i++) {
 		const struct endpoint_contact_relay *relay = &contact->relays[i];
 		fputs(indent, out);

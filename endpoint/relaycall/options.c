@@ -209,7 +209,7 @@ static int read_verb_option(int c, struct relaycall_options *o, unsigned *given)
 		return -1;
 	case OPTION_BORROW:
 		o->borrow = true;
-		*given |= TAKES_COVER; // as call, answer, listen and send do
+		*given |= TAKES_BORROW;
 		return -1;
 	case OPTION_SILENT:
 		o->silent = true;

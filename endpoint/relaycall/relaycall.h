@@ -66,7 +66,7 @@ struct relaycall_options {
 	bool verbose;                       // -v
 	bool patient;                       // --long
 	const char *operand[4];             // words behind the verb
-	const char *first[16]; // the first option of each kind (TAKES_, by its bit); NULL: none
+	const char *first[17]; // the first option of each kind (TAKES_, by its bit); NULL: none
 };
 
 // Each runs one verb, prints to stdout (errors and progress to stderr) and returns the exit code.
@@ -107,6 +107,7 @@ enum {
 	TAKES_COVER = 8192,    // --cover
 	TAKES_FILES = 16384,   // --dir, --limit
 	TAKES_POST_QUANTUM = 32768,
+	TAKES_BORROW = 65536,
 };
 
 // Reads the options of the command line and sets TAKES_ bits of *given; optind is the first word

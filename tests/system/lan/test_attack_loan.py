@@ -21,6 +21,7 @@ import mesh_lab
 import native
 import pairs
 import people
+import room_lab
 from lab import check, expect
 from lan_peer import Peer
 
@@ -55,10 +56,29 @@ def _():
     calling = bob.start("call", carol.card, "--borrow", *people.QUIET)
     calling.hears(25)
     assert pairs.host("a").outside4 not in capture.addresses(), "the far contact has learnt the lender's address"
+    assert f"{bob.name} borrows" in lending.errors() and f"{lender.name} lends" in calling.errors()
     lending.close()
     lender.waits("lan", "lend", until="lending")
     calling.hears(100)
     mesh_lab.hang_up(calling, answering)
+    card = carol.run("room", "new", "work").events[0]["card"]
+    meeting = [room_lab.join(carol.name, card, "--auto"), room_lab.join(bob.name, card, "--borrow")]
+    room_lab.together(meeting)
+    room_lab.hear(meeting, 25)
+    room_lab.leave(*meeting)
+
+
+@check("a listener goes on by its own uplink when its lender has left")
+def _():
+    (lender, bob), carol = lan_lab.contacts("a", "e", *RELAY), lan_lab.Person("c", *RELAY, lan=None)
+    lending = lender.waits("lan", "lend", until="lending")
+    listening = bob.waits("listen", "--borrow", until="registered")
+    assert f"{lender.name} lends" in listening.errors(), listening.errors()
+    lending.close()
+    listening.event("registered", 2, 120)
+    assert "check that a contact lends" in listening.errors(), listening.errors()
+    carol.run("send", bob.card, "--now", "--text", "there")
+    expect("text", listening.event("text")["text"], "there")
 
 
 @check("only four contacts get a loan, only for the lender's relay, and only their host can use it")

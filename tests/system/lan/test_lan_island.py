@@ -101,6 +101,8 @@ def _():
     lan_lab.ip("b", "address", "flush", "dev", "u0")
     listening = bob.waits("listen")
     bob.run("lan", code=3, says="no local network")
+    bob.run("send", alice.name, "--text", "x", code=4, says="no local network")
+    bob.run("call", alice.name, *people.QUIET, code=4, says="no local network")
     lan_lab.make_island(4, "b", "a")
     expect("reachable", [listening.event("lan", number)["reachable"] for number in (1, 2)], [False, True])
     alice.send(bob, "--text", "there")
