@@ -4,6 +4,7 @@
 #include "lib/wire/room.h"
 
 #include <sodium.h>
+#include <errno.h>
 #include <string.h>
 
 static bool is_signed(const struct registration_call *call, const struct room_enter *message)
@@ -43,11 +44,13 @@ void registration_enter(struct registration_core *core, struct registration_call
 		registration_refuse(core, from, NATIVE_REFUSED_MALFORMED, 0);
 		return;
 	}
-	if (!has_lease && !registration_is_guest(core, from)) {
+	// A member keeps its room findable also when it gets no new lease, as during a drain.
+	call->request.guest = !has_lease && !message.again;
+	if (call->request.guest && !registration_is_guest(core, from)) {
 		registration_refuse(core, from, NATIVE_REFUSED_NOT_REGISTERED, 0);
 		return;
 	}
-	if ((!has_lease && !registration_charge_guest(core, from)) ||
+	if ((call->request.guest && !registration_charge_guest(core, from)) ||
 		!registration_room(core, from))
 		return;
 	if (!is_signed(call, &message))
@@ -63,6 +66,10 @@ void registration_enter_done(struct registration_core *core,
 	const struct registration_request *request, int result, const void *payload, uint32_t size)
 {
 	struct api_room_entered entered;
+	if (result == -EDQUOT && request->guest) {
+		registration_refuse(core, &request->from, NATIVE_REFUSED_TOKEN_WANTED, 0);
+		return;
+	}
 	if (result != 0 || size != sizeof(entered)) {
 		registration_refuse_errno(core, &request->from, result);
 		return;

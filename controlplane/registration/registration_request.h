@@ -51,6 +51,8 @@ struct registration_request {
 	uint16_t sealed_size;
 	uint8_t sealed[NATIVE_SEALED_MAX];
 
+	bool guest; // ENTER: it has come by a circuit, without a lease
+
 	// The same, CALL too, if one of both is at another relay.
 	uint8_t reference[TRUNK_REFERENCE_SIZE];
 	struct native_handle far; // ANSWER: what that relay calls its end in the trunk

@@ -20,13 +20,15 @@ static uint32_t first_epoch(const struct endpoint *e)
 
 void core_room_send(struct endpoint *e, struct call *call)
 {
+	static const uint8_t no_address[NATIVE_ADDRESS_SIZE];
 	uint8_t message[NATIVE_MESSAGE_MAX], keys[ROOM_KEYS][NATIVE_KEY_SIZE],
 		input[sizeof(NATIVE_SIGNATURE_CONTEXT) + NATIVE_MESSAGE_MAX];
 	struct blinding_secret secrets[ROOM_KEYS];
 	const struct lease *lease = core_lease_current(e);
+	const bool again = call->state == CALL_OPEN;
 
 	core_request_sent(e, &call->request, LONGEST_MS);
-	if (lease == NULL)
+	if (lease == NULL && !again)
 		return;
 	if (call->setup != NULL)
 		memcpy(call->room.ephemeral, call->setup->ephemeral, NATIVE_KEY_SIZE);
@@ -38,10 +40,10 @@ void core_room_send(struct endpoint *e, struct call *call)
 			.transaction = call->request.transaction,
 			.cookie = core_path_show(e),
 			.open_id = call->open_id,
-			.address = lease->address,
+			.address = again ? no_address : lease->address,
 			.ephemeral = call->room.ephemeral,
 			.key = {keys[0], keys[1]},
-			.again = call->state == CALL_OPEN,
+			.again = again,
 		});
 	for (unsigned i = 0; i < ROOM_KEYS; i++) {
 		const size_t end = room_signature_end(size, i);
