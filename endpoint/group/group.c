@@ -175,7 +175,7 @@ void group_receive(struct group *g, const uint8_t *data, size_t size, uint64_t n
 	const size_t body_size = size - ROOM_HEADER;
 	const unsigned seat = data[ROOM_AT_FROM];
 	g->now = now;
-	layers_received(&g->layers, size);
+	layers_received(&g->layers, size, now);
 	struct member *m = body[0] == GROUP_HELLO ? occupy(g, seat) : g->members[seat];
 	if (m == NULL)
 		return;

@@ -9,6 +9,7 @@ enum {
 	QUEUE_MS = 150,
 	PAUSE_MS = 100,
 	LATE_MS = 1000,
+	CUT_MS = 1000, // without any datagram
 	REST_MS = 2000,
 	RISE_MS = 10000,
 	WAIT_FIRST_MS = 5000,
@@ -42,6 +43,7 @@ void layers_begin(struct layers *layers, bool hidden, uint64_t now)
 
 	*layers = (struct layers){
 		.ran_at = now,
+		.arrived_at = now,
 		.up = {.step = FIRST_UP, .top = FIRST_UP + above},
 		.down = {.step = FIRST_DOWN, .top = FIRST_DOWN + above},
 	};
@@ -49,8 +51,24 @@ void layers_begin(struct layers *layers, bool hidden, uint64_t now)
 	layers->up.wait_ms = layers->down.wait_ms = WAIT_FIRST_MS;
 }
 
-void layers_received(struct layers *layers, size_t size)
+// Tells a cut from congestion. A congested link goes on delivering, and a lower layer cures no cut.
+static bool is_cut(const struct layers *layers, uint64_t now)
 {
+	return now >= layers->arrived_at + CUT_MS;
+}
+
+static void note_arrival(struct layers *layers, uint64_t now)
+{
+	if (is_cut(layers, now)) {
+		layers->was_cut = true;
+		layers->unanswered = 0;
+	}
+	layers->arrived_at = now;
+}
+
+void layers_received(struct layers *layers, size_t size, uint64_t now)
+{
+	note_arrival(layers, now);
 	layers->bytes += AROUND + size;
 }
 
@@ -79,7 +97,7 @@ static void fall(struct layers_link *link, unsigned step, uint64_t now)
 
 void layers_asked(struct layers *layers, uint64_t now)
 {
-	if (++layers->unanswered <= UNANSWERED_MAX)
+	if (++layers->unanswered <= UNANSWERED_MAX || is_cut(layers, now))
 		return;
 	fall(&layers->up, 0, now);
 	fall(&layers->down, 0, now);
@@ -130,7 +148,9 @@ void layers_measured(struct layers *layers, const struct judge_reading *reading,
 	layers_running(layers, now);
 	if (now < layers->late_until)
 		layers->judge.down.queue_ms = 0;
-	const bool follows = layers->judge.count > 1;
+	note_arrival(layers, now);
+	const bool follows = layers->judge.count > 1 && !layers->was_cut;
+	layers->was_cut = false;
 	if (is_congested(up, &layers->judge.up, reading->sent, reading->received,
 		    follows && now >= up->rest_until))
 		fall(up, up->step > 0 ? up->step - 1 : 0, now);

@@ -19,15 +19,18 @@ struct layers {
 	struct layers_link down; // its step is a layer and a number of senders
 	unsigned unanswered;
 	uint64_t ran_at, late_until; // see layers_running
+	uint64_t arrived_at;         // the last datagram
+	bool was_cut;                // since the last reading
 	uint64_t bytes;              // received since the last reading
 };
 
 void layers_begin(struct layers *layers, bool hidden, uint64_t now);
-void layers_received(struct layers *layers, size_t size);
+void layers_received(struct layers *layers, size_t size, uint64_t now);
 // Notes that our process runs. After a pause, datagrams wait in our socket, and no link is to
 // blame.
 void layers_running(struct layers *layers, uint64_t now);
-// Notes a MEASURE. If several stay unanswered, both links fall to their lowest step.
+// Notes a MEASURE. If several stay unanswered while frames arrive, both links fall to their lowest
+// step.
 void layers_asked(struct layers *layers, uint64_t now);
 // Takes a reading. others: the number of other members.
 void layers_measured(struct layers *layers, const struct judge_reading *reading, unsigned others);

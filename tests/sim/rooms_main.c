@@ -7,7 +7,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-enum { LOUD = 70, TURN_MS = 3000 };
+enum { LOUD = 70, TURN_MS = 3000, ALWAYS = 1000000 };
 
 static struct person *const people = world.people;
 static unsigned members;
@@ -103,6 +103,19 @@ static void all_speak(void)
 	}
 	world_require(heard == (members <= GROUP_SMALL ? members - 1 : GROUP_SPEAKERS),
 		"the four loudest of a large room send");
+}
+
+static void cut_link(void)
+{
+	struct person *p = any_guest();
+
+	p->up.quality.loss = p->down.quality.loss = ALWAYS;
+	world_run((unsigned)dice_between(&world.dice, 1200, 12000));
+	p->up.quality.loss = p->down.quality.loss = 0;
+	world_run(2000);
+	const struct group_status status = group_status(p->group);
+	world_require(status.layer == 2 && status.sent_layer == 2 && status.want == status.audible,
+		"a cut lowers no layer");
 }
 
 static void leave(struct person *p)
@@ -227,6 +240,7 @@ int main(int argc, char **argv)
 	}
 	const unsigned gathered = gather();
 	all_speak();
+	cut_link();
 	const unsigned narrow = narrow_link();
 	stranger_and_removal();
 	turmoil();
