@@ -166,7 +166,8 @@ int room_book_check_name(const char *name, char error[CONTACTS_ERROR_SIZE])
 	if (contacts_name_valid(name) && strchr(name, ':') == NULL)
 		return 0;
 	return contacts_fail(error, -EINVAL,
-		"this is no name for a room: give one word of up to 64 bytes, without = and :");
+		"this is no name for a room: give one word of up to 64 bytes, without = and :, "
+		"that begins with a letter or a digit");
 }
 
 int room_book_set(const struct br_storage *storage, const char *name,

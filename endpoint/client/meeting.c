@@ -17,6 +17,7 @@ enum {
 	TIMEOUT_S = 20,
 	AGAIN_MS = 1000,
 	STATUS_MS = 1000,
+	SILENT_MS = 4000,
 	TAIL_MS = 500,       // for the last words to arrive
 	FRAMES_AT_ONCE = 25, // after a late timer
 };
@@ -85,6 +86,18 @@ static void move_frame(struct meeting *m, uint64_t now)
 	mixer_send(&m->mixer, m->group, said, now);
 }
 
+// Applies a block, or a new contact, to the members who are present.
+static void follow_contacts(struct meeting *m, uint64_t now)
+{
+	uint8_t version[CONTACTS_VERSION_SIZE];
+
+	contacts_version(m->op.storage, version);
+	if (memcmp(version, m->contacts_version, sizeof(version)) == 0)
+		return;
+	memcpy(m->contacts_version, version, sizeof(version));
+	group_trust_changed(m->group, now);
+}
+
 static void on_due(struct session *session)
 {
 	struct meeting *m = session->context;
@@ -94,7 +107,13 @@ static void on_due(struct session *session)
 		move_frame(m, now);
 	if (now >= m->status_at) {
 		m->status_at = now + STATUS_MS;
+		follow_contacts(m, now);
 		meeting_tell_status(m);
+		if (m->answered_at != ENDPOINT_NEVER && now >= m->answered_at + SILENT_MS) {
+			m->answered_at = ENDPOINT_NEVER;
+			operation_warn(&m->op, "the relay does not answer, so the others may not "
+					       "hear you; trying on");
+		}
 	}
 	if (m->removed)
 		fail(m, BR_PEER, "the owner does not let you into the room, or has removed you");
@@ -113,6 +132,7 @@ static void seated(struct meeting *m, unsigned seat)
 
 	group_seat(m->group, seat, m->op.privacy == PRIVACY_HIDDEN, now);
 	m->status_at = now + STATUS_MS;
+	m->answered_at = now;
 	if (!m->was_seated) {
 		m->was_seated = true;
 		m->shown = presence_show(m->op.settings.identity, PRESENCE_TALKS);
@@ -136,6 +156,8 @@ static const char *why_no_seat(const struct meeting *m, const struct endpoint_ev
 		return endpoint_end_text(event->ended.why);
 	if (event->ended.reason == NATIVE_REFUSED_ROOM_FULL)
 		return "the room has 32 members; wait until one has left";
+	if (event->ended.reason == NATIVE_REFUSED_TOKEN_WANTED)
+		return "the first member needs one of its tokens; wait for another member";
 	if (event->ended.reason == NATIVE_REFUSED_NO_ROOMS)
 		return "it lets you begin no room now; wait for another member, or ask its "
 		       "operator";
@@ -172,6 +194,9 @@ static void measured(struct meeting *m, const struct endpoint_event *event)
 		.got = event->measured.got,
 	};
 
+	if (m->answered_at == ENDPOINT_NEVER)
+		operation_warn(&m->op, "the relay answers again");
+	m->answered_at = reading.answered_ms;
 	group_measured(m->group, &reading, news.present, news.layers);
 }
 

@@ -51,6 +51,16 @@ static void name(struct operation *op, struct meeting_member *member, const uint
 	contacts_free(&contacts);
 }
 
+static bool has_other_seat(const struct meeting *m, unsigned seat)
+{
+	for (unsigned other = 0; other < ROOM_MEMBERS; other++)
+		if (other != seat && m->members[other].id != 0 &&
+			memcmp(m->members[other].identity, m->members[seat].identity,
+				GROUP_KEY_SIZE) == 0)
+			return true;
+	return false;
+}
+
 void meeting_member_event(
 	void *context, enum group_event event, unsigned seat, const uint8_t *identity)
 {
@@ -58,13 +68,14 @@ void meeting_member_event(
 		const char *event, *text;
 	} words[] = {
 		[GROUP_ASKS] = {"asks", "is no contact, and wants in."},
-		[GROUP_ADMITTED] = {"admitted", "can hear you"},
+		[GROUP_ADMITTED] = {"admitted", "is let in"},
 		[GROUP_REFUSED] = {"removed", "is out, and cannot hear you"},
 		[GROUP_AUDIBLE] = {"joined", "is here"},
 		[GROUP_LEFT] = {"left", "has left"},
 		[GROUP_REFUSES_US] = {"refuses", "does not let you listen"},
-		[GROUP_DIFFERS] = {"differs", "has other listeners than you: somebody is still "
-					      "joining, or is let in by only one of you"},
+		[GROUP_DIFFERS] = {"differs",
+			"has other listeners than you: a member is joining, has lost its "
+			"connection, or is let in by only one of you"},
 	};
 	struct meeting *m = context;
 	struct meeting_member *member = &m->members[seat];
@@ -73,7 +84,11 @@ void meeting_member_event(
 
 	if (member->id == 0)
 		name(&m->op, member, identity);
-	snprintf(text, sizeof(text), "%s %s", member->name, words[event].text);
+	snprintf(text, sizeof(text), "%s%s %s", member->name,
+		owner && !member->known ? " (the owner)" : "",
+		event == GROUP_LEFT && has_other_seat(m, seat)
+			? "has closed one connection, and is still here"
+			: words[event].text);
 	operation_emit(&m->op,
 		(struct br_event){.type = BR_MEMBER,
 			.id = member->id,

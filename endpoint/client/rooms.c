@@ -29,9 +29,13 @@ static int make(struct new_room *r, const struct endpoint_contact_relay *relay)
 	char error[CONTACTS_ERROR_SIZE];
 	struct endpoint_contact room;
 
+	const bool replaces = room_book_find(op->storage, r->name, &room, error) == 0;
 	room_card_make(&room, op->self.identity_key, relay);
 	const int result = room_book_set(op->storage, r->name, &room, error);
 	sodium_memzero(&room, sizeof(room));
+	if (result == 0 && replaces)
+		operation_warn(op, "this replaces your earlier room %s: invite its members again",
+			r->name);
 	return report(op, result, error);
 }
 
@@ -100,6 +104,10 @@ int br_room_change(struct br *br, const char *name, const char *action, const ch
 	if (adds != (card != NULL) || !(adds || strcasecmp(action, "remove") == 0))
 		return operation_fail(&br->base, BR_INVALID,
 			"this is no change of a room: give add NAME CARD or remove NAME");
+	if (adds && strchr(card, ':') == NULL)
+		return operation_fail(&br->base, BR_INVALID,
+			"this is no room's card: give the name first, and then a card that begins "
+			"with " ROOM_CARD_SCHEME);
 	int result = adds ? room_book_find(&br->storage, card, &room, error) : 0;
 	if (result == 0)
 		result = room_book_set(&br->storage, name, adds ? &room : NULL, error);

@@ -98,16 +98,33 @@ void group_decide(struct group *g, const uint8_t *identity, bool in, uint64_t no
 	admit_review(g);
 }
 
-void admit_proven(struct group *g, struct member *m)
+static void apply_trust(struct group *g, struct member *m, enum group_standing trust)
 {
-	m->state = MEMBER_PROVEN;
-	m->proven_at = g->now;
-	m->trust = g->output.trust(g->output.context, m->identity);
-	key_exchange_tell(m);
+	m->trust = trust;
 	if (group_is_owner(g, g->self.public_key) && standing_of(g, m) == GROUP_IN)
 		group_decide(g, m->identity, true, g->now);
 	else
 		admit_review(g);
+}
+
+void admit_proven(struct group *g, struct member *m)
+{
+	m->state = MEMBER_PROVEN;
+	m->proven_at = g->now;
+	key_exchange_tell(m);
+	apply_trust(g, m, g->output.trust(g->output.context, m->identity));
+}
+
+void group_trust_changed(struct group *g, uint64_t now)
+{
+	g->now = now;
+	for (struct member *m = group_from(g, 0); m != NULL; m = group_next(g, m)) {
+		if (m->state != MEMBER_PROVEN)
+			continue;
+		const enum group_standing trust = g->output.trust(g->output.context, m->identity);
+		if (trust != m->trust)
+			apply_trust(g, m, trust);
+	}
 }
 
 static bool awaits_owner(const struct group *g)

@@ -77,4 +77,6 @@ void group_voice(struct group *group, unsigned layer, const uint8_t *payload, si
 
 // Admits an identity, or removes it for good. The other members follow if we own the room.
 void group_decide(struct group *group, const uint8_t *identity, bool in, uint64_t now);
+// Asks group_output.trust about each member again.
+void group_trust_changed(struct group *group, uint64_t now);
 struct group_status group_status(const struct group *group);

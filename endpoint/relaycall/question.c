@@ -2,6 +2,7 @@
 // See question.h.
 #include "endpoint/relaycall/question.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <poll.h>
 #include <stdio.h>
@@ -19,7 +20,36 @@ static uint64_t now_ms(void)
 	return uv_hrtime() / 1000000;
 }
 
-// Discards all that was typed so far, also the line that the terminal still holds.
+static bool is_answer(const char *line)
+{
+	return strcasecmp(line, "y") == 0 || strcasecmp(line, "yes") == 0 ||
+	       strcasecmp(line, "n") == 0 || strcasecmp(line, "no") == 0;
+}
+
+// Passes on the commands among whole lines. Returns the first letter of the first answer, or 0.
+static char take_commands(struct questions *q, const char *bytes, size_t size)
+{
+	char first = 0;
+
+	for (size_t i = 0; i < size; i++) {
+		if (q->typed < sizeof(q->line) - 1)
+			q->line[q->typed++] = bytes[i];
+		if (bytes[i] != '\n')
+			continue;
+		while (q->typed > 0 && isspace((unsigned char)q->line[q->typed - 1]))
+			q->typed--;
+		q->line[q->typed] = 0;
+		q->typed = 0;
+		const char *line = q->line + strspn(q->line, " \t");
+		if (q->count == 0 || !is_answer(line))
+			q->command(q->context, line);
+		else if (first == 0)
+			first = line[0];
+	}
+	return first;
+}
+
+// Discards the answers that were typed so far, also the line that the terminal still holds.
 static void discard_input(struct questions *q)
 {
 	char bytes[4096];
@@ -33,9 +63,19 @@ static void discard_input(struct questions *q)
 		return;
 	}
 	(void)ioctl(STDIN_FILENO, FIONREAD, &left);
-	for (ssize_t got = 1; left > 0 && got > 0; left -= (int)got)
+	for (ssize_t got = 1; left > 0 && got > 0; left -= (int)got) {
 		got = read(STDIN_FILENO, bytes,
 			left < (int)sizeof(bytes) ? (size_t)left : sizeof(bytes));
+		if (got > 0 && q->command != NULL)
+			(void)take_commands(q, bytes, (size_t)got);
+	}
+}
+
+static void prompt(const struct questions *q)
+{
+	fprintf(stderr, "%s %s [y/%c] ", q->queue[0].text, q->asks ? q->asks : "Accept?",
+		q->command != NULL ? 'n' : 'N');
+	fflush(stderr);
 }
 
 static void show_first(struct questions *q)
@@ -43,8 +83,7 @@ static void show_first(struct questions *q)
 	if (q->count == 0)
 		return;
 	discard_input(q);
-	fprintf(stderr, "%s %s [y/N] ", q->queue[0].text, q->asks ? q->asks : "Accept?");
-	fflush(stderr);
+	prompt(q);
 }
 
 static void remove_at(struct questions *q, unsigned i)
@@ -97,15 +136,17 @@ static void on_readable(uv_poll_t *handle, int status, int events)
 		end_of_input(q);
 		return;
 	}
-	if (q->count == 0 && q->typed != NULL)
-		q->typed(q->context, bytes, (size_t)got);
-	if (q->count == 0)
-		return;
-	if (q->first == 0)
+	if (q->command != NULL)
+		q->first = take_commands(q, bytes, (size_t)got);
+	else if (q->count > 0 && q->first == 0)
 		q->first = bytes[0];
+	if (q->count == 0 || memchr(bytes, '\n', (size_t)got) == NULL)
+		return;
 	// Further lines were written before the next question was shown.
-	if (memchr(bytes, '\n', (size_t)got) != NULL)
+	if (q->command == NULL || q->first != 0)
 		end_of_line(q);
+	else
+		prompt(q);
 }
 
 void questions_begin(struct questions *questions, uv_loop_t *loop,

@@ -11,7 +11,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-enum { QUESTIONS_MAX = 16, QUESTION_SIZE = 512 };
+enum { QUESTIONS_MAX = 16, QUESTION_SIZE = 512, QUESTION_LINE_SIZE = 130 };
 
 struct questions {
 	uv_poll_t poll;
@@ -27,8 +27,11 @@ struct questions {
 	char first;          // of the line that is being typed; 0: none yet
 	uint64_t noticed_at; // monotonic ms: answers count from then on
 	void (*answered)(void *context, uint64_t call, bool yes);
-	// Takes what is typed while no question is open. May be NULL.
-	void (*typed)(void *context, const char *bytes, size_t size);
+	// Takes each line that answers no question, trimmed. If it is set, only y, yes, n and no
+	// are answers. May be NULL.
+	void (*command)(void *context, const char *line);
+	char line[QUESTION_LINE_SIZE]; // that is being typed, if there are commands
+	size_t typed;
 	void *context;
 };
 

@@ -3,12 +3,11 @@
 #include "endpoint/relaycall/run.h"
 #include "endpoint/relaycall/sound.h"
 
-#include <ctype.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
-#define COMMANDS "type mute, unmute, remove NAME or leave, then Enter"
+#define COMMANDS "type mute, unmute, list, remove NAME or leave, then Enter"
 
 enum { SEATS = 32, NAME_SIZE = 65 };
 
@@ -18,9 +17,8 @@ struct room_run {
 	struct {
 		br_id id; // 0: none
 		char name[NAME_SIZE];
+		bool audible;
 	} members[SEATS];
-	char line[2 * NAME_SIZE];
-	size_t typed;
 	bool muted, entered;
 };
 
@@ -66,35 +64,38 @@ static void remove_member(struct room_run *r, const char *name)
 		(void)br_end(r->run.br, r->members[found].id);
 }
 
-static void obey(struct room_run *r, const char *line)
+static void list_members(const struct room_run *r)
 {
+	bool alone = true;
+
+	for (int seat = 0; seat < SEATS; seat++) {
+		if (r->members[seat].id == 0)
+			continue;
+		alone = false;
+		relaycall_fail(0, "%s %s", r->members[seat].name,
+			r->members[seat].audible ? "is here"
+						 : "is here, and you do not hear each other");
+	}
+	if (alone)
+		relaycall_fail(0, "you are alone");
+}
+
+static void obey(void *context, const char *line)
+{
+	struct room_run *r = context;
+
 	if (strcasecmp(line, "mute") == 0 || strcasecmp(line, "unmute") == 0) {
 		r->muted = strcasecmp(line, "mute") == 0;
 		relaycall_fail(0, "the microphone is %s", r->muted ? "off" : "on");
 	} else if (strncasecmp(line, "remove ", strlen("remove ")) == 0) {
 		line += strlen("remove");
 		remove_member(r, line + strspn(line, " "));
+	} else if (strcasecmp(line, "list") == 0) {
+		list_members(r);
 	} else if (strcasecmp(line, "leave") == 0) {
 		(void)br_end(r->run.br, r->run.id);
 	} else if (line[0] != 0) {
 		relaycall_fail(0, "this is no command: " COMMANDS);
-	}
-}
-
-static void on_typed(void *context, const char *bytes, size_t size)
-{
-	struct room_run *r = context;
-
-	for (size_t i = 0; i < size; i++) {
-		if (r->typed < sizeof(r->line) - 1)
-			r->line[r->typed++] = bytes[i];
-		if (bytes[i] != '\n')
-			continue;
-		while (r->typed > 0 && isspace((unsigned char)r->line[r->typed - 1]))
-			r->typed--;
-		r->line[r->typed] = 0;
-		r->typed = 0;
-		obey(r, r->line + strspn(r->line, " \t"));
 	}
 }
 
@@ -106,6 +107,8 @@ static bool note_member(struct room_run *r, const struct br_event *event, const 
 	const size_t seat = (size_t)br_event_number(event, "seat");
 	const br_id id = br_event_id(event);
 
+	if (strcmp(what, "differs") != 0)
+		r->members[seat].audible = strcmp(what, "joined") == 0;
 	r->members[seat].id = strcmp(what, "left") == 0 ? 0 : id;
 	snprintf(r->members[seat].name, sizeof(r->members[seat].name), "%s",
 		br_event_text(event, "name"));
@@ -161,7 +164,7 @@ int relaycall_room_join(const struct relaycall_options *options, const char *roo
 		code = sound_open(&r.sound) ? BR_OK : RELAYCALL_FAILED;
 	}
 	if (code == BR_OK) {
-		r.run.questions.typed = on_typed;
+		r.run.questions.command = obey;
 		run_read_answers(&r.run);
 		code = run_wait(&r.run, code);
 		sound_close(&r.sound);

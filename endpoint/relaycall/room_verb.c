@@ -58,13 +58,15 @@ int relaycall_room(const struct relaycall_options *options)
 		.run.options = options, .name = words[1], .invites = is(words, "invite", 2)};
 	const bool makes = is(words, "new", 1);
 	const bool changes = is(words, "add", 2) || is(words, "remove", 1);
-	const bool lists = words[0] == NULL || l.invites || makes || is(words, "show", 1);
+	const bool lists = words[0] == NULL || is(words, "list", 0) || l.invites || makes ||
+			   is(words, "show", 1);
 
 	if (is(words, "join", 1))
 		return relaycall_room_join(options, words[1]);
 	if (!changes && !lists)
-		return relaycall_wrong_usage("room wants new NAME, show NAME, invite NAME CONTACT, "
-					     "add NAME CARD, remove NAME or join ROOM",
+		return relaycall_wrong_usage(
+			"room wants list, new NAME, show NAME, invite NAME CONTACT, "
+			"add NAME CARD, remove NAME or join ROOM",
 			NULL);
 	int code = run_open(&l.run);
 	if (code == BR_OK && makes)

@@ -83,7 +83,7 @@ _relaycall() {
 	answer) options+=" $talking --relay --relay-key --cover --lend --auto --ask --known --once --silent" ;;
 	room)
 		options+=' --in --out --device --duration --hangup-at-end --auto --known --hidden --borrow --timeout --tokens --epoch'
-		[[ $operands -gt 0 || $word == -* ]] || options='new show invite add remove join'
+		[[ $operands -gt 0 || $word == -* ]] || options='list new show invite add remove join'
 		;;
 	listen) options+=' --relay --relay-key --dir --limit --ask --known --post-quantum --cover --cover-interval --no-lan --lend --borrow --once --silent --tokens --epoch' ;;
 	send)

@@ -33,9 +33,10 @@ def _():
     done("alice", "room", "invite", "WORK", "bob", *EPOCH)
     expect("exit of listen", listener.wait(15), 0)
     done("bob", "room", "add", "team", "\ufeff " + next(e["text"] for e in listener.events if "text" in e) + "\r\n")
-    expect("bob's card", done("bob", "room").events[0]["card"], CARD)
+    expect("bob's card", done("bob", "room", "list").events[0]["card"], CARD)
     refused("bob", ["new", "team"], "another owner")
     refused("bob", ["add", "x", CARD[:-3]], "cut off")
+    refused("bob", ["add", CARD, "x"], "give the name first")
     refused("bob", ["join", calls.CARDS["alice"]], "a person's card")
     first, second = (done("bob", "room", "new", "own").events[0]["card"] for _ in range(2))
     assert first != second == done("bob", "room", "show", "own").events[0]["card"]
@@ -43,16 +44,21 @@ def _():
     refused("bob", ["join", "own"], "there is no room")
 
 
-@check("a stranger joins epochs later by the owner's word, all hear each other, and the owner removes one")
+@check("a stranger joins after a drain of some epochs by the owner's word, all hear each other, and the owner removes one")
 def _():
     alice, bob = join("alice", "work", *EPOCH), join("bob", "team", *EPOCH)
     epoch = lab.status()["registration"]["epoch"]
-    lab.wait_for(lambda: lab.status()["registration"]["epoch"] >= epoch + 3, 20, "three epochs")
+    lab.relayctl("drain").check_returncode()
+    lab.wait_for(lambda: lab.status()["registration"]["epoch"] >= epoch + 5, 30, "five epochs")
+    lab.relayctl("undrain").check_returncode()
     carol = join("carol", CARD, *EPOCH)
     stranger = alice.event("asks")["name"]
     carol.event("status")
     expect("whom carol hears before", members(carol), {})
-    alice.say("y")
+    alice.say("mute\n\nlist")  # no answers
+    lab.wait_for(lambda: "microphone is off" in alice.errors() and "do not hear each other" in alice.errors(), what=alice.errors)
+    alice.say("y\nunmute")
+    lab.wait_for(lambda: "microphone is on" in alice.errors(), what=alice.errors)
     together([alice, bob, carol])
     take_turns([alice, bob, carol])
     alice.say(f" Remove {stranger[:12]}\r")
@@ -62,6 +68,18 @@ def _():
     expect("carol's second try", (again.wait(15), heard(again)), (4, []))
     leave(alice, bob)
     expect("recordings", [heard(run) for run in (alice, bob, carol)], [["bob", "carol"], ["alice", "carol"], ["alice", "bob"]])
+
+
+@check("a block acts on a member who is present")
+def _():
+    alice, bob = join("alice", "work", *EPOCH), join("bob", "team", *EPOCH)
+    together([alice, bob])
+    done("bob", "contacts", "block", "alice")
+    expect("who refuses alice", alice.event("refuses")["name"], "bob")
+    lab.wait_for(lambda: not members(alice) and not members(bob), what="two members who do not hear each other")
+    done("bob", "contacts", "unblock", "alice")
+    together([alice, bob])
+    leave(alice, bob)
 
 
 @check("speech arrives, mute holds, and the room comes back after the relay's restart")
