@@ -106,7 +106,7 @@ const char *br_error(const struct br *br);
 // ---- identity and contacts ----
 
 // Stores the user's first (0) or second (1) relay. addresses: up to four HOST[:PORT] with spaces
-// between; NULL removes the second relay. key: base64, or NULL if it is not known.
+// between; NULL removes the second relay. key: base64; NULL keeps the key of the same relay.
 int br_relay(struct br *br, unsigned number, const char *addresses, const char *key);
 // Begins to measure the user's relays, or the only one and those that it lists. Stores the nearest
 // as the first, and the former first as the second.

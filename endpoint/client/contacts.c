@@ -3,6 +3,7 @@
 #include "endpoint/account/card_json.h"
 #include "endpoint/account/lan_card.h"
 #include "endpoint/client/private.h"
+#include "endpoint/messages/route.h"
 
 #include <errno.h>
 #include <string.h>
@@ -15,8 +16,15 @@ struct relay_change {
 static void change_relay(struct identity *identity, const void *context)
 {
 	const struct relay_change *change = context;
+	struct endpoint_contact_relay *stored = &identity->relays[change->number];
+	const struct endpoint_contact_relay before = *stored;
 
-	identity->relays[change->number] = change->relay;
+	*stored = change->relay;
+	if (!stored->has_key && stored->address_count > 0 && before.has_key &&
+		route_has_address(&before, &stored->addresses[0])) {
+		stored->has_key = true;
+		memcpy(stored->key, before.key, sizeof(stored->key));
+	}
 	identity->relay_count = identity->relays[1].address_count > 0 ? 2 : 1;
 }
 

@@ -94,7 +94,14 @@ static void contacts_are_stored(void **state)
 	(void)state;
 	assert_null(br_card(br));
 	refused(br_relay(br, 1, "127.0.0.1:9", NULL), "no first relay");
+	assert_int_equal(
+		br_relay(br, 0, "127.0.0.1:8", "BBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBA="),
+		BR_OK);
+	const size_t with_key = strlen(br_card(br));
+	assert_int_equal(br_relay(br, 0, "127.0.0.1:8", NULL), BR_OK);
+	assert_int_equal(strlen(br_card(br)), with_key);
 	assert_int_equal(br_relay(br, 0, " 127.0.0.1:9\r\n", NULL), BR_OK);
+	assert_true(strlen(br_card(br)) < with_key);
 	assert_int_equal(br_contact_add(br, "me", br_card(br)), BR_OK);
 	refused(br_contact_change(br, "me", "unremove", NULL), "no action");
 	for (int i = 0; i < 2; i++) {
