@@ -31,8 +31,9 @@ static bool is_there(const struct desk_report *report, struct admin_reply *reply
 		admin_reply_line(reply, "relay-services",
 			"is switched off: set [services] enabled = yes, then run relayctl reload");
 	else if (!report->version)
-		admin_reply_line(
-			reply, "relay-services", "does not run: relayctl status tells what to do");
+		admin_reply_line(reply, "relay-services",
+			"does not run, or is starting: in five seconds, relayctl status tells what "
+			"to do");
 	return report && report->version != 0;
 }
 

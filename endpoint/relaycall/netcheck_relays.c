@@ -78,7 +78,7 @@ static int add_named(struct netcheck_relays *relays, const char *word)
 
 int netcheck_relays_find(struct netcheck_relays *relays, const struct relaycall_options *options)
 {
-	char error[CONTACTS_ERROR_SIZE] = "it names none";
+	char error[CONTACTS_ERROR_SIZE] = "it names none, so give netcheck a RELAY";
 	const char *word = options->operand[0];
 	struct identity identity;
 	bool made;

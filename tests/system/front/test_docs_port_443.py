@@ -108,5 +108,9 @@ for title in (f"{proxy} {how}" for proxy in ("nginx", "HAProxy") for how in ("te
             if passes:
                 call(lab.RELAY4, None)
                 store_letters()
+            if title == "nginx passes TLS through":
+                known = {"USER": lab.LAB_USER, "PASSWORD": lab.LAB_PASSWORD, RELAY: lab.RELAY4}
+                done = lab.run_in("client", *(known.get(word, word) for word in BLOCKS["Test from a client"].split()), timeout=90)
+                assert done.returncode == 0 and re.search(r"tot_recv_msgs=[1-9]", done.stdout), done
 
 lab.run_checks()
