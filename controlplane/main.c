@@ -276,7 +276,8 @@ static int start(void)
 	else if (rc)
 		say(LOG_ERR, "cannot open %s ([node] run = %s): %s%s", what, config->node.run,
 			strerror(-rc),
-			rc == -ENOMEM ? "" : "; run must be a folder where this user may write");
+			rc == -ENOMEM ? ""
+				      : "; [node] run must be a folder where this user may write");
 	return rc;
 }
 

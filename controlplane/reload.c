@@ -41,8 +41,8 @@ static int read_file(const char *file, struct config **out, struct reload_report
 	size_t length = strlen(report->error);
 	if (result == -EACCES && access(file, R_OK) != 0)
 		snprintf(report->error + length, sizeof(report->error) - length,
-			" (relay-controlplane runs without the privilege to read what its user may "
-			"not: the file and its folder must be readable by that user)");
+			" (relay-controlplane has only the file permissions of its user: the file "
+			"and its folder must be readable by that user)");
 	return result;
 }
 
@@ -217,19 +217,18 @@ static void settings_answered(void *context, const struct dataplane_answer *answ
 		return;
 	case EADDRINUSE:
 		fail(&reload->report,
-			"[address] relay-ports: allocations live on two earlier ranges, and what "
-			"holds both holds a port that clients use; try again when those have "
-			"ended");
+			"[address] relay-ports: allocations still use two earlier ranges, and a "
+			"range that covers both would include a listening port; try again when "
+			"those allocations have ended");
 		break;
 	case ERANGE:
 		fail(&reload->report, "[address] relay-ports: relay-dataplane lacks the "
-				      "capabilities to take further "
-				      "ports while it runs: restart the relay");
+				      "capabilities to add ports while it runs: restart the relay");
 		break;
 	case EINVAL:
 		fail(&reload->report,
-			"[address] relay-ports: relay-dataplane listens on a port inside; it was "
-			"started with another [address]: restart it");
+			"[address] relay-ports: relay-dataplane listens on a port inside this "
+			"range, because it was started with another [address] section: restart it");
 		break;
 	default:
 		fail(&reload->report, "relay-dataplane refused the new settings: %s",
@@ -259,7 +258,7 @@ static void ask_dataplane(struct node *node)
 			settings_answered, node))
 		return;
 	external_send(node, node->config);
-	fail(&reload->report, "relay-dataplane has too much to do; try again");
+	fail(&reload->report, "relay-dataplane is too busy; try again");
 	give_up(node);
 }
 
@@ -389,8 +388,8 @@ void reload_warn(const struct node *node, struct warnings *warnings)
 			config_key_section((unsigned)key), config_key_name((unsigned)key));
 	if (node->reload.settings_refused)
 		status_warn(warnings,
-			"relay-dataplane refuses relay-ports %u-%u: it listens on a port inside, "
-			"or serves allocations on two earlier ranges",
+			"relay-dataplane refuses relay-ports %u-%u: it listens on a port inside "
+			"this range, or still serves allocations on two earlier ranges",
 			node->config->address.relay_first, node->config->address.relay_last);
 }
 

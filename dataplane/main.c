@@ -136,8 +136,8 @@ static void warn(const struct program *program)
 {
 	if (program->eal.shared_cores && program->config->dataplane.idle == CONFIG_IDLE_POLL)
 		dataplane_say(LOG_WARNING,
-			"there are fewer CPUs than the %u workers and the main thread need, and "
-			"workers that poll share them; add cores, or set [dataplane] idle = sleep",
+			"there are too few CPUs for the %u workers and the main thread, so polling "
+			"workers share CPUs; add cores, or set [dataplane] idle = sleep",
 			program->config->dataplane.workers);
 	int result = privileges_lock_memory();
 	if (result)
@@ -259,7 +259,7 @@ static int start(struct program *program)
 		return result;
 	if (serve_interrupted(&program->serve))
 		return INTERRUPTED;
-	progress_step("opening the kernel's door");
+	progress_step("opening the slow path through the kernel");
 	if (serve_host(&program->serve, program->error)) {
 		dataplane_say(LOG_WARNING, "%s", program->error);
 		program->error[0] = '\0';

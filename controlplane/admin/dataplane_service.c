@@ -34,9 +34,9 @@ const char *dataplane_service_trouble(const struct dataplane_link *link)
 		return "starting";
 	switch (dataplane_link_trouble(link)) {
 	case DATAPLANE_LINK_FINE:
-		return "its allocations and the kernel's routes are being exchanged";
+		return "exchanging allocations and the kernel's routes with relay-dataplane";
 	case DATAPLANE_LINK_NO_SOCKET:
-		return "relay-dataplane is not running, or still starts: \"systemctl start "
+		return "relay-dataplane is not running, or is still starting: \"systemctl start "
 		       "relay-dataplane\" starts it, \"journalctl -u relay-dataplane\" tells why "
 		       "it ended";
 	case DATAPLANE_LINK_FORBIDDEN:
@@ -47,8 +47,8 @@ const char *dataplane_service_trouble(const struct dataplane_link *link)
 		return "relay-dataplane is of another version: install both from one package and "
 		       "restart";
 	case DATAPLANE_LINK_BAD_MESSAGE:
-		return "relay-dataplane sent something that cannot be understood: install both "
-		       "programs from one package and restart";
+		return "relay-dataplane sent an invalid message: install both programs from one "
+		       "package and restart";
 	case DATAPLANE_LINK_SILENT:
 		return "relay-dataplane does not answer";
 	case DATAPLANE_LINK_CLOSED:
@@ -143,13 +143,12 @@ static void warn(const void *self, struct warnings *warnings)
 	if (dataplane->context->hello.version < API_VERSION)
 		status_warn(warnings,
 			"relay-dataplane is older than relay-controlplane and lacks some of its "
-			"functions: relayctl drain, then restart relay-dataplane");
+			"functions: run relayctl drain, then restart relay-dataplane");
 	if (dataplane->host_error)
 		status_warn(warnings,
-			"datagrams in fragments and programs on this machine are not served, "
-			"because the kernel refused what relay-dataplane needs for them (%s): see "
-			"its log; it takes Linux 5.9 or later, CAP_NET_ADMIN, CAP_BPF and "
-			"CAP_SYS_ADMIN",
+			"fragmented datagrams and local programs are not served, because the "
+			"kernel refused what relay-dataplane needs for them (%s): see its log; it "
+			"needs Linux 5.9 or later, CAP_NET_ADMIN, CAP_BPF and CAP_SYS_ADMIN",
 			strerror(dataplane->host_error));
 	if (dataplane->fallback.name[0])
 		// told: the name of a driver
@@ -160,8 +159,8 @@ static void warn(const void *self, struct warnings *warnings)
 			dataplane->fallback.kernel_interface);
 	if (dataplane->stalled.stalls)
 		status_warn(warnings,
-			"port %s stopped sending and was opened again, %u times since "
-			"relay-dataplane started: see the kernel's log, or set port = af_packet",
+			"port %s stopped sending and was reopened %u times since relay-dataplane "
+			"started: see the kernel's log, or set port = af_packet",
 			dataplane->stalled.name, dataplane->stalled.stalls);
 }
 

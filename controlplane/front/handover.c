@@ -71,7 +71,7 @@ static void end_talk(struct front *front)
 
 static void fail(struct front *front, const char *reason)
 {
-	front_say(LOG_ERR, "the front that serves was not replaced: %s", reason);
+	front_say(LOG_ERR, "the running relay-front was not replaced: %s", reason);
 	front->done = front->failed = true;
 }
 
@@ -81,7 +81,8 @@ static void serve(struct front *front)
 	turn_to(front, HANDOVER_NONE, 0);
 	accept_tick(front);
 	sd_notifyf(0, "READY=1\nMAINPID=%d", (int)getpid());
-	front_say(LOG_INFO, "new connections come here; earlier ones stay until they end");
+	front_say(LOG_INFO, "this process now accepts new connections; any earlier connections "
+			    "stay with their process until they end");
 	if (write(front->handover.caller, "", 1) < 0) {
 		// The caller did not wait.
 	}
@@ -133,8 +134,8 @@ static void wait_for_all(struct front *front)
 	if (front->desk.whole && links_complete(front))
 		ask(front);
 	else if (refused && front->now_ms + PATIENCE_MS >= front->handover.until_ms + REFUSED_MS)
-		fail(front, "one before it still has connections; try again when they have ended, "
-			    "or \"systemctl restart relay-front\" ends all of them");
+		fail(front, "its predecessor still has connections; try again when they have "
+			    "ended, or end them all with \"systemctl restart relay-front\"");
 	else if (front->now_ms >= front->handover.until_ms)
 		fail(front, front->desk.whole ? "the dataplane does not answer"
 					      : "relay-controlplane does not answer");
@@ -171,7 +172,9 @@ static void leave(struct front *front)
 		metrics_close(front->metrics);
 		front->metrics = NULL;
 		turn_to(front, HANDOVER_LEAVES, front->desk.settings.linger * 1000ull);
-		front_say(LOG_INFO, "another front takes new connections; %u stay here",
+		front_say(LOG_INFO,
+			"another relay-front now accepts new connections; %u connections stay with "
+			"this process",
 			front->limits->live);
 	} else {
 		turn_to(front, HANDOVER_NONE, 0);

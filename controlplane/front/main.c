@@ -49,12 +49,10 @@ void front_say(int priority, const char *format, ...)
 
 static void usage(FILE *out)
 {
-	fputs("usage: relay-front [-r FOLDER] [--replace]\n"
-	      "  -r, --run FOLDER   [node] run of the configuration; default /run/blindrelay\n"
-	      "  -R, --replace      take over from the front that runs, which keeps its "
-	      "connections\n"
-	      "  -h, --help         this text\n"
-	      "  -V, --version      print the version\n",
+	fputs("usage: relay-front [-r FOLDER] [--replace]\n  -r, --run FOLDER   [node] run of the "
+	      "configuration; default /run/blindrelay\n  -R, --replace      take over from the "
+	      "running relay-front, which keeps its connections\n  -h, --help         this text\n  "
+	      "-V, --version      print the version\n",
 		out);
 }
 
@@ -138,8 +136,8 @@ static void look_for_control_plane(const char *run)
 	snprintf(path, sizeof(path), "%s/control.sock", run);
 	if (access(path, F_OK) != 0)
 		front_say(LOG_WARNING,
-			"waiting for relay-controlplane: %s: %s; start it, and see that --run is "
-			"the folder of [node] run",
+			"waiting for relay-controlplane: %s: %s; start it, and check that --run "
+			"names the same folder as [node] run",
 			path, strerror(errno));
 }
 

@@ -159,7 +159,8 @@ static enum MHD_Result answer(void *context, struct MHD_Connection *connection, 
 			reason ? reason : "ready");
 	}
 	if (strcmp(url, "/metrics") != 0)
-		return say(connection, MHD_HTTP_NOT_FOUND, "there are /metrics, /live and /ready");
+		return say(connection, MHD_HTTP_NOT_FOUND,
+			"the available paths are /metrics, /live and /ready");
 	if (!metrics->page)
 		make_page(metrics);
 	if (!metrics->page)

@@ -173,8 +173,8 @@ void threads_start(struct front *front, unsigned count)
 	if (!front->others)
 		front->threads = 1;
 	if (result < 0)
-		front_say(LOG_ERR, "connections have %u threads instead of %u: %s", front->threads,
-			count, strerror(-result));
+		front_say(LOG_ERR, "only %u threads serve connections instead of %u: %s",
+			front->threads, count, strerror(-result));
 }
 
 void threads_tell(struct front *front)

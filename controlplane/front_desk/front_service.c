@@ -311,8 +311,8 @@ static void warn_port(const struct config *config, const char *key, unsigned num
 	const bool is_services = config->services.enabled && number == config->services.listen.port;
 	if (error == EADDRINUSE && (is_metrics || is_services))
 		status_tell(warnings, LOG_ERR,
-			"relay-front cannot listen on TCP port %u of [front] %s, which %s has, "
-			"too: change one of them",
+			"relay-front cannot listen on TCP port %u of [front] %s, because %s also "
+			"uses it: change one of the two ports",
 			number, key, is_metrics ? "[front] metrics" : "[services] listen");
 	else if (error == EADDRINUSE)
 		status_tell(warnings, LOG_ERR,
@@ -323,8 +323,9 @@ static void warn_port(const struct config *config, const char *key, unsigned num
 	else if (error)
 		status_tell(warnings, LOG_ERR, "relay-front cannot listen on TCP port %u: %s%s",
 			number, strerror(error),
-			error == EACCES ? "; start it by its unit, which gives it the privilege"
-					: "");
+			error == EACCES
+				? "; start it with its systemd unit, which grants the privilege"
+				: "");
 }
 
 // Counts the connections that have an allocation. The others give way to a new client.
@@ -369,8 +370,8 @@ static void warn(const void *self, struct warnings *warnings)
 	certificates_warn(&desk->certificates, (uint64_t)time(NULL), warnings);
 	if (visitors_are_refused(&desk->visitors))
 		status_tell(warnings, LOG_ERR,
-			"relay-front takes no settings and no certificates, as a release does that "
-			"is too old for them: systemctl restart relay-front");
+			"relay-front takes no settings and no certificates, which happens if its "
+			"release is too old: run systemctl restart relay-front");
 	if (!desk->visitors.serving) {
 		if (desk->listen_error)
 			status_tell(warnings, LOG_ERR,
@@ -380,21 +381,20 @@ static void warn(const void *self, struct warnings *warnings)
 		else if (uv_now(desk->context->loop) - desk->visitors.missed_ms >= PATIENCE_MS)
 			status_tell(warnings, LOG_ERR,
 				"clients by TCP and TLS are not served, because relay-front does "
-				"not run: systemctl start relay-front");
+				"not run: run systemctl start relay-front");
 		return;
 	}
 	const struct front_report *report = &desk->visitors.serving->report;
 	if (report->rings_error && dataplane_link_up(desk->context->link))
 		status_tell(warnings, LOG_ERR,
-			"clients by TCP and TLS are not served, because relay-front does not reach "
-			"the dataplane (%s): restart relay-front; if it runs as another user than "
-			"%s, correct that",
+			"clients by TCP and TLS are not served, because relay-front cannot reach "
+			"the dataplane (%s): restart relay-front; it must run as the user %s",
 			strerror(report->rings_error), FRONT_USER);
 	const unsigned threads = desk->context->config->front.threads;
 	if (report->threads && report->threads != threads)
 		status_warn(warnings,
-			"relay-front has another number of threads (%u) than [front] threads (%u): "
-			"\"systemctl reload relay-front\" corrects that, and ends no connection",
+			"the number of threads in relay-front (%u) differs from [front] threads "
+			"(%u): run \"systemctl reload relay-front\", which ends no connection",
 			report->threads, threads);
 	for (unsigned i = 0; i < FRONT_PORTS_MAX; i++)
 		warn_port(desk->context->config, "port", desk->context->config->front.ports[i],

@@ -39,14 +39,14 @@ static int open_folder(const char *state, char *trouble)
 		return folder;
 	if (errno == ENOENT && mkdir(state, 0700) != 0 && errno != EEXIST)
 		return fail(trouble, -errno,
-			"cannot make %s ([node] state): %s; make it, writable for this user, or "
-			"set [node] state to a folder that is",
+			"cannot make %s ([node] state): %s; create it with write access for this "
+			"user, or set [node] state to a writable folder",
 			state, strerror(errno));
 	folder = open(state, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (folder < 0)
 		return fail(trouble, -errno,
 			"cannot open %s ([node] state): %s; it has to be a folder of this user's, "
-			"or set [node] state to one that is",
+			"or set [node] state to such a folder",
 			state, strerror(errno));
 	return folder;
 }
@@ -83,8 +83,9 @@ static int make_key(int folder, const char *state, char *trouble)
 			"cannot make %s/" FILE_NAME ": %s; %s, or set [node] state to another "
 			"folder, then restart relay-controlplane",
 			state, strerror(-result),
-			result == -ENOSPC || result == -EDQUOT ? "free space there"
-							       : "let this user write there");
+			result == -ENOSPC || result == -EDQUOT
+				? "free space there"
+				: "give this user write access there");
 	return 0;
 }
 
@@ -92,9 +93,10 @@ static int check_key(const struct stat *st, const char *state, char *trouble)
 {
 	if (!S_ISREG(st->st_mode) || st->st_size != 32)
 		return fail(trouble, -EINVAL,
-			"%s/" FILE_NAME " is not the relay's key: expected a file of 32 bytes; put "
-			"it back from a copy, or remove it, and the next start makes another "
-			"(clients that know the old one have to be told)",
+			"%s/" FILE_NAME
+			" is not the relay's key: expected a file of 32 bytes; restore it from a "
+			"backup, or remove it to get a new key at the next start (clients that "
+			"know the old one then need the new key)",
 			state);
 	if (st->st_uid != geteuid())
 		return fail(trouble, -EPERM,
@@ -116,10 +118,9 @@ static int read_key(int folder, const char *state, struct node_key *key, char *t
 	if (fd < 0)
 		return fail(trouble, -errno, "cannot open %s/" FILE_NAME ": %s", state,
 			strerror(errno));
-	int result = fstat(fd, &st) != 0
-			     ? fail(trouble, -errno, "cannot look at %s/" FILE_NAME ": %s", state,
-				       strerror(errno))
-			     : check_key(&st, state, trouble);
+	int result = fstat(fd, &st) != 0 ? fail(trouble, -errno, "cannot stat %s/" FILE_NAME ": %s",
+						   state, strerror(errno))
+					 : check_key(&st, state, trouble);
 	if (result == 0 && read(fd, key->secret, sizeof(key->secret)) != sizeof(key->secret))
 		result = fail(trouble, -EIO, "cannot read %s/" FILE_NAME, state);
 	close(fd);

@@ -35,9 +35,9 @@ static void read_file(struct mesh *mesh, const char *path)
 		return;
 	snprintf(mesh->file.trouble, sizeof(mesh->file.trouble),
 		result == -EPROTONOSUPPORT
-			? "%s is of a later version, and is left as it is; remove it if you stay "
-			  "with this one"
-			: "%s is no address book of this relay, and is left as it is; remove it",
+			? "%s was written by a later version and is left unchanged; remove it if "
+			  "you stay with this version"
+			: "%s is no address book of this relay and is left unchanged; remove it",
 		path);
 	mesh_file_close(mesh);
 }
@@ -58,8 +58,8 @@ void mesh_file_open(struct mesh *mesh)
 		return;
 	}
 	snprintf(mesh->file.trouble, sizeof(mesh->file.trouble),
-		"cannot open %s: %s; let this user write there", path,
-		mesh->file.fd >= 0 ? "it is no file" : strerror(errno));
+		"cannot open %s: %s; give this user write access there", path,
+		mesh->file.fd >= 0 ? "it is not a regular file" : strerror(errno));
 	mesh_file_close(mesh);
 }
 

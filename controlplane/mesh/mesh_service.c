@@ -256,7 +256,7 @@ static void tell_mode(const struct mesh *mesh, struct admin_reply *reply)
 	if (figures.is_public)
 		snprintf(way, sizeof(way), "public");
 	else if (figures.anchors > 0)
-		snprintf(way, sizeof(way), "reached by way of %u other%s", figures.anchors,
+		snprintf(way, sizeof(way), "reached through %u other relay%s", figures.anchors,
 			figures.anchors == 1 ? "" : "s");
 	admin_reply_line(
 		reply, "mode", "open: %s, knows %u relays (relayctl mesh)", way, figures.records);
@@ -303,12 +303,12 @@ static void warn(const void *self, struct warnings *warnings)
 			mesh->context->key ? CPU_LACKS_CLMUL : mesh->context->key_trouble);
 	else if (link && dataplane_link_up(link) && !mesh_core_ready(mesh->core))
 		status_warn(warnings,
-			"no trunks to other relays: relay-dataplane has none; install "
-			"the version of relay-controlplane, and restart it");
+			"no trunks to other relays: relay-dataplane does not support trunks; "
+			"install the same version as relay-controlplane, and restart it");
 	else
 		mesh_warn_peers(mesh, warnings);
 	if (mesh->file.trouble[0])
-		status_warn(warnings, "other relays are not remembered over a restart: %s",
+		status_warn(warnings, "other relays are not remembered across a restart: %s",
 			mesh->file.trouble);
 }
 

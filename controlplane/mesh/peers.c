@@ -163,24 +163,23 @@ static const char *trouble_text(const struct mesh_relay_status *relay)
 {
 	switch (relay->trouble) {
 	case MESH_NO_ADDRESS:
-		return "it has not dialled, and its peer = line has no address";
+		return "this peer has not connected, and its \"peer\" entry has no address";
 	case MESH_OTHER_FAMILY:
-		return "this relay listens on no address of the family that its peer = line has";
+		return "this relay has no listen address of the IP version that the \"peer\" entry "
+		       "uses";
 	case MESH_OTHER_VERSION:
-		return "it speaks other versions of the protocol: update the older relay";
+		return "the two relays have no protocol version in common: update the older relay";
 	case MESH_NOT_PROVEN:
-		return "a relay answers there, but does not prove to have this key: compare it "
-		       "with "
-		       "relayctl status there";
+		return "a relay answers at that address, but does not prove that it has the "
+		       "configured key: compare the key with \"relayctl status\" on that relay";
 	case MESH_SENT_BYE:
 		return relay->bye == TRUNK_BYE_NOT_ADMITTED
-			       ? "it does not admit this relay: put a peer = line with this "
-				 "relay's "
-				 "key there"
-			       : "it takes no more relays at the moment";
+			       ? "it does not admit this relay: add a \"peer\" entry with this "
+				 "relay's key to its configuration"
+			       : "it accepts no more relays at the moment";
 	default:
-		return "it does not answer: look whether it runs with [federation], and whether "
-		       "its address and its key are right";
+		return "it does not answer: check that it has [federation] enabled, and that its "
+		       "address and its key are right";
 	}
 }
 
@@ -191,8 +190,8 @@ static void warn_clock(const struct mesh *mesh, struct warnings *warnings)
 	mesh_core_figures(mesh->core, &figures);
 	if (figures.compared >= CLOCKS_ENOUGH && figures.differing * 2 > figures.compared)
 		status_warn(warnings,
-			"this machine's clock differs from those of %u of %u relays by more than a "
-			"minute: set it (timedatectl)",
+			"this machine's clock differs from the clocks of %u of %u relays by more "
+			"than a minute: set it (timedatectl)",
 			figures.differing, figures.compared);
 }
 
@@ -202,10 +201,10 @@ static void warn_twin(const struct mesh *mesh, struct warnings *warnings)
 	struct mesh_figures figures;
 	mesh_core_figures(mesh->core, &figures);
 	if (figures.has_twin)
-		status_warn(warnings,
-			"another relay has this relay's key, so that neither keeps its trunks: if "
-			"[node] state there is a copy, delete node.key in it, restart its "
-			"relay-controlplane, and put its new key into peer = and seed = lines");
+		status_warn(warnings, "another relay has this relay's key, so both keep losing "
+				      "their trunks: if its [node] state folder is a copy, delete "
+				      "node.key there, restart its relay-controlplane, and put its "
+				      "new key into the \"peer\" and \"seed\" entries");
 }
 
 // A relay that names others, or waits for them, and has none. Peers have warnings of their own.
@@ -217,17 +216,18 @@ static void warn_alone(const struct mesh *mesh, struct warnings *warnings)
 	if (config->federation.peer_count > 0 || figures.alone_ms < PATIENCE_MS)
 		return;
 	if (config->federation.mode == CONFIG_FEDERATION_CLOSED)
-		status_warn(warnings,
-			"no trunks to other relays: [federation] mode is closed, and names none; "
-			"add a peer = line for each, then relayctl reload");
+		status_warn(warnings, "no trunks to other relays: [federation] mode is closed, and "
+				      "no peer is configured; add a \"peer\" entry for each relay, "
+				      "then run relayctl reload");
 	else if (config->federation.seed_count > 0 || figures.records > 0)
 		status_warn(warnings,
-			"no trunks to other relays: none answers; look whether UDP to and from "
-			"them gets through, and whether a seed = line is still right");
+			"no trunks to other relays: none answers; check that UDP gets through in "
+			"both directions, and that a \"seed\" entry is still correct");
 	else
 		status_tell(warnings, LOG_INFO,
-			"this relay is in no mesh yet: add a seed = line for a relay of it to "
-			"[federation], or one for this relay there, then relayctl reload");
+			"this relay is in no mesh yet: add a member of the mesh as \"seed\" in "
+			"[federation], or add this relay as \"seed\" on a member, then run "
+			"relayctl reload");
 }
 
 void mesh_warn_peers(const struct mesh *mesh, struct warnings *warnings)

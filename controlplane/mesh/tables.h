@@ -100,11 +100,11 @@ static inline void mesh_table_lines(
 	if (mesh->is_public)
 		admin_table_text(table, NULL, "public", "yes");
 	else if (mesh->anchors > 0)
-		admin_table_text(table, NULL, "public", "no, reached by way of %u other%s",
+		admin_table_text(table, NULL, "public", "no, reached through %u other relay%s",
 			mesh->anchors, mesh->anchors == 1 ? "" : "s");
 	else
-		admin_table_text(
-			table, NULL, "public", "no relay has reached this one by itself yet");
+		admin_table_text(table, NULL, "public",
+			"no other relay has reached this relay directly yet");
 	admin_table_text(table, NULL, "trunks", "to %u relays", mesh->trunks);
 	admin_table_text(
 		table, NULL, "reservations", "for %u relays behind NATs", mesh->reservations);

@@ -137,18 +137,20 @@ static void write_clients(const struct series_facts *facts, FILE *out)
 	const uint64_t secret = live(t, "front_tls_begun", "front_tls_ended");
 	const uint64_t ipv4 = status->relay_ports_ipv4 ? status->relay_ports_ipv4 - 1 : 0;
 	family(out, "allocations", "gauge",
-		"Live allocations by the transport of their clients; two are the relay's own.");
+		"Live allocations by the transport of their clients; two allocations are the "
+		"relay's own.");
 	sample(out, "allocations", "transport=\"udp\"", less(status->allocations, tcp + tls));
 	sample(out, "allocations", "transport=\"tcp\"", tcp);
 	sample(out, "allocations", "transport=\"tls\"", tls);
 	gauge(out, "allocations_max", "Allocations that the relay can hold.",
 		status->allocations_max);
-	family(out, "relayed_ports_free", "gauge", "Relayed ports that no allocation has.");
+	family(out, "relayed_ports_free", "gauge", "Relayed ports that no allocation uses.");
 	sample(out, "relayed_ports_free", "family=\"ipv4\"", ipv4);
 	sample(out, "relayed_ports_free", "family=\"ipv6\"", less(status->relay_ports_free, ipv4));
 	gauge(out, "leases", "Devices that are registered for addresses.",
 		status->registration.leases);
-	gauge(out, "handles", "Ends of calls by handle.", status->registration.handles);
+	gauge(out, "handles", "Call ends that have a handle at this relay.",
+		status->registration.handles);
 	family(out, "connections", "gauge", "Connections to relay-front and relay-services.");
 	sample(out, "connections", "protocol=\"tcp\"", less(value(t, "front_connections"), secret));
 	sample(out, "connections", "protocol=\"tls\"", secret);
@@ -227,7 +229,7 @@ static void write_workers(const struct series_facts *facts, FILE *out)
 
 static void write_versions(const struct series_facts *facts, FILE *out)
 {
-	family(out, "build_info", "gauge", "The versions that run.");
+	family(out, "build_info", "gauge", "Versions of the running programs.");
 	fprintf(out, "blindrelay_build_info{program=\"relay-controlplane\",version=\"%s\"} 1\n",
 		facts->status.controlplane_version);
 	if (facts->status.dataplane_version[0])
@@ -251,7 +253,7 @@ static void write_refusals(const struct series_totals *t, FILE *out)
 
 static void write_names(const struct series_totals *t, FILE *out)
 {
-	gauge(out, "names", "Names in the store, also those kept for their last owner.",
+	gauge(out, "names", "Names in the store, including names reserved for their last owner.",
 		value(t, "services_names"));
 	family(out, "name_changes_total", "counter", "Records of names that were stored, by kind.");
 	sample(out, "name_changes_total", "kind=\"claimed\"", value(t, "services_names_claimed"));
@@ -288,11 +290,11 @@ static void write_letters(const struct series_totals *t, FILE *out)
 		return;
 	gauge(out, "letters", "Letters that wait for their owners.", value(t, "services_letters"));
 	gauge(out, "letters_bytes", "Their size.", value(t, "services_letter_bytes"));
-	gauge(out, "blobs_bytes", "Size of files for people who are away.",
+	gauge(out, "blobs_bytes", "Size of the files stored for offline users.",
 		value(t, "services_chunk_bytes"));
-	gauge(out, "store_free_bytes", "What is free of the disk with letters and files.",
+	gauge(out, "store_free_bytes", "Free space on the disk that stores letters and files.",
 		value(t, "services_disk_free"));
-	family(out, "puts_total", "counter", "Letters that came, by result.");
+	family(out, "puts_total", "counter", "Letters received, by result.");
 	sample(out, "puts_total", "result=\"stored\"", value(t, "services_stored"));
 	sample(out, "puts_total", "result=\"repeated\"", value(t, "services_repeated"));
 	sample(out, "puts_total", "result=\"queue_full\"", value(t, "services_queue_full"));
@@ -303,17 +305,19 @@ static void write_letters(const struct series_totals *t, FILE *out)
 	write_pushes(t, out);
 	const uint64_t groups = value(t, "services_groups");
 	family(out, "commit_seconds", "summary",
-		"How long letters were written and synced that came together.");
+		"Time spent writing and syncing each group of letters.");
 	fprintf(out, "blindrelay_commit_seconds_sum %.6f\n",
 		(double)value(t, "services_sync_us") / 1000000);
 	fprintf(out, "blindrelay_commit_seconds_count %" PRIu64 "\n", groups);
-	family(out, "group_letters", "summary", "How many letters that were.");
+	family(out, "group_letters", "summary",
+		"Number of letters in each group that was written and synced together.");
 	fprintf(out, "blindrelay_group_letters_sum %" PRIu64 "\n", value(t, "services_stored"));
 	fprintf(out, "blindrelay_group_letters_count %" PRIu64 "\n", groups);
-	gauge(out, "store_failed", "Whether the disk with letters fails, so that none is taken.",
+	gauge(out, "store_failed",
+		"Whether the disk that stores letters has failed, so that no letter is accepted.",
 		value(t, "services_failed"));
 	family(out, "takes_total", "counter",
-		"Keys for first letters that were taken, with a one-time item or without.");
+		"Prekeys that were fetched, with or without a one-time item.");
 	sample(out, "takes_total", "item=\"yes\"", value(t, "services_prekeys_taken"));
 	sample(out, "takes_total", "item=\"no\"", value(t, "services_prekeys_missed"));
 	write_names(t, out);
@@ -337,12 +341,12 @@ static void write_certificates(
 	if (count == 0)
 		return;
 	family(out, "certificate_expiry_timestamp_seconds", "gauge",
-		"When the certificate for clients by TLS ends.");
+		"When the certificate for clients by TLS expires.");
 	for (unsigned i = 0; i < count; i++)
 		write_certificate_time(
 			out, "expiry", certificates[i].name, certificates[i].expires_s);
 	family(out, "certificate_start_timestamp_seconds", "gauge",
-		"When that certificate became valid.");
+		"When the certificate for clients by TLS became valid.");
 	for (unsigned i = 0; i < count; i++)
 		write_certificate_time(
 			out, "start", certificates[i].name, certificates[i].begins_s);

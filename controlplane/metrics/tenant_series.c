@@ -15,7 +15,8 @@ static const struct {
 	{"relayed_bytes_total", ",direction=\"to_peer\"", "counter", "Payload of each tenant."},
 	{"relayed_bytes_total", ",direction=\"to_client\"", NULL, NULL},
 	{"allocations", "", "gauge", "Live allocations of each tenant."},
-	{"refused_allocations_total", "", "counter", "Allocations above a tenant's quota."},
+	{"refused_allocations_total", "", "counter",
+		"Allocations refused because of a tenant's quota."},
 	{"dropped_packets_total", "", "counter", "A tenant's packets above a bandwidth limit."},
 };
 enum { ROWS = sizeof(rows) / sizeof(*rows) };

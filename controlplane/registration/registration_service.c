@@ -232,7 +232,7 @@ static void warn(const void *self, struct warnings *warnings)
 	if (usage.strayed >= STRAYED_ENOUGH)
 		status_warn(warnings,
 			"the last registrations were refused, because the clients' clocks and this "
-			"machine's differ; see whether this one is right (\"timedatectl\")");
+			"machine's differ; check this machine's clock (\"timedatectl\")");
 }
 
 const struct service registration_service = {

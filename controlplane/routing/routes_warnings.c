@@ -22,8 +22,9 @@ void routes_warn(struct routes_mirror *mirror, const struct net_address *listen,
 		if (routes_mirror_in_vrf(mirror, &listen[i]))
 			status_warn(warnings,
 				"[address] listen %s is on an interface of a VRF, whose routes the "
-				"relay does not follow: take it out (ip link set INTERFACE "
-				"nomaster), or run the relay in a network namespace of its own",
+				"relay does not follow: remove the interface from the VRF (ip link "
+				"set INTERFACE nomaster), or run the relay in a network namespace "
+				"of its own",
 				text);
 	}
 }

@@ -183,8 +183,8 @@ static void on_tick(uv_timer_t *timer)
 		desk_tell(program.server.desk, &report);
 	else if (desk_is_refused(program.server.desk) && ++program.refusals == PATIENCE_TICKS)
 		say(LOG_WARNING,
-			"relay-controlplane turns this process away: another relay-services runs, "
-			"or this one has another user than relay-services; trying again");
+			"relay-controlplane refuses this process: another relay-services runs, or "
+			"this process does not run as the user relay-services; trying again");
 }
 
 // ---- serving ----
@@ -271,8 +271,8 @@ static void look_for_control_plane(const char *run)
 	snprintf(path, sizeof(path), "%s/control.sock", run);
 	if (access(path, F_OK) != 0)
 		say(LOG_WARNING,
-			"waiting for relay-controlplane: %s: %s; start it, and see that --run is "
-			"the folder of [node] run",
+			"waiting for relay-controlplane: %s: %s; start it, and check that --run "
+			"names the same folder as [node] run",
 			path, strerror(errno));
 }
 

@@ -140,8 +140,8 @@ static int open_http(struct server *server, char error[static STORE_ERROR_SIZE])
 	int result = http_open(&config, &server->http);
 	if (result != 0)
 		snprintf(error, STORE_ERROR_SIZE,
-			"cannot serve HTTPS: %s; if [services] listen is set, that address has to "
-			"be this machine's, and the port free",
+			"cannot serve HTTPS: %s; if [services] listen is set, its address must "
+			"belong to this machine and its port must be free",
 			strerror(-result));
 	return result;
 }
@@ -266,12 +266,12 @@ void server_report(const struct server *server, struct desk_report *report)
 	}
 	if (counts.failed)
 		snprintf(report->trouble, sizeof(report->trouble),
-			"the disk of [store] folder fails (%s), so no letters are taken: repair "
-			"it, "
-			"then restart relay-services",
+			"the disk of [store] folder fails (%s), so no letters are accepted: repair "
+			"the disk, then restart relay-services",
 			strerror(counts.failed));
 	else if (counts.full)
 		snprintf(report->trouble, sizeof(report->trouble),
-			"the disk of [store] folder has less free than [store] reserve wants: make "
-			"space there, lower reserve, or give the store a larger disk");
+			"the disk of [store] folder has less free space than [store] reserve "
+			"requires: free some space, lower the reserve, or give the store a larger "
+			"disk");
 }

@@ -32,8 +32,8 @@ static bool is_there(const struct desk_report *report, struct admin_reply *reply
 			"is switched off: set [services] enabled = yes, then run relayctl reload");
 	else if (!report->version)
 		admin_reply_line(reply, "relay-services",
-			"does not run, or is starting: in five seconds, relayctl status tells what "
-			"to do");
+			"is not running, or is still starting: run relayctl status in five seconds "
+			"to see what to do");
 	return report && report->version != 0;
 }
 
@@ -63,7 +63,7 @@ void services_tell_queue(const struct desk_report *report, struct admin_reply *r
 	char room[SERVICES_ROOM_SIZE];
 	admin_reply_line(reply, "waiting", "%" PRIu64 " letters, %s", COUNTED(letters),
 		services_room_text(COUNTED(letter_bytes), room));
-	admin_reply_line(reply, "stored", "%" PRIu64 ", and %" PRIu64 " that were there already",
+	admin_reply_line(reply, "stored", "%" PRIu64 ", and %" PRIu64 " duplicates",
 		COUNTED(stored), COUNTED(repeated));
 	admin_reply_line(reply, "fetched", "%" PRIu64 " letters were deleted by their owners",
 		COUNTED(deleted));
@@ -93,7 +93,8 @@ void services_tell_names(
 		" released",
 		COUNTED(names_claimed), COUNTED(names_renewed), COUNTED(names_transferred),
 		COUNTED(names_released));
-	admin_reply_line(reply, "lookups", "%" PRIu64 " answered, %" PRIu64 " over [names] asks",
+	admin_reply_line(reply, "lookups",
+		"%" PRIu64 " answered, %" PRIu64 " over the limit [names] asks",
 		COUNTED(names_asked), COUNTED(names_limited));
 	admin_reply_line(reply, "policy", "signed transfer%s",
 		config->names.last_writer_count ? ", except for the app ids of [names] last-writer"

@@ -533,7 +533,9 @@ static void store(void *self, const struct admin_request *request, struct admin_
 }
 
 static const struct service_verb verbs[] = {
-	{.name = "queue", .help = "letters that wait, came, went and were refused", .run = queue},
+	{.name = "queue",
+		.help = "letters that are waiting, stored, fetched and refused",
+		.run = queue},
 	{.name = "names", .help = "how many names there are, and their changes", .run = tell_names},
 	{.name = "push", .help = "pushes that wake devices, by provider and result", .run = push},
 	{.name = "store", .help = "the disk space of letters and files", .run = store},
@@ -547,7 +549,7 @@ static void lines(const void *self, struct admin_reply *reply)
 	char room[SERVICES_ROOM_SIZE];
 	if (desk->report.version)
 		admin_reply_line(reply, "letters",
-			"%llu wait for their owners, %s; owners that wait for one: %llu",
+			"%llu wait for their owners, %s; owners that wait for a letter: %llu",
 			(unsigned long long)counted[DESK_COUNT_letters],
 			services_room_text(counted[DESK_COUNT_letter_bytes], room),
 			(unsigned long long)counted[DESK_COUNT_waiting]);
@@ -576,30 +578,32 @@ static void warn(const void *self, struct warnings *warnings)
 		return;
 	if (!config->front.enabled && config->services.listen.port == 0)
 		status_tell(warnings, LOG_ERR,
-			"clients cannot leave or fetch letters, because they come by way of "
+			"clients cannot send or fetch letters, because clients connect through "
 			"relay-front: set [front] enabled = yes, then run relayctl reload");
 	if (!desk->context->key)
-		status_tell(
-			warnings, LOG_ERR, "letters are not taken: %s", desk->context->key_trouble);
+		status_tell(warnings, LOG_ERR, "letters are not accepted: %s",
+			desk->context->key_trouble);
 	else if (desk->listen_error)
 		status_tell(warnings, LOG_ERR,
-			"letters are not taken, because desk.sock or services.sock cannot be made "
-			"in %s: %s; check that folder",
+			"letters are not accepted, because desk.sock or services.sock cannot be "
+			"made in %s: %s; check that folder",
 			config->node.run, strerror(desk->listen_error));
 	else if (desk->report.trouble[0])
-		status_tell(warnings, LOG_ERR, "letters are not taken: %s", desk->report.trouble);
+		status_tell(
+			warnings, LOG_ERR, "letters are not accepted: %s", desk->report.trouble);
 	else if (!desk->report.version && now_ms(desk) - desk->missed_ms >= PATIENCE_MS)
 		status_tell(warnings, LOG_ERR,
-			"letters are not taken, because relay-services does not run: systemctl "
-			"start relay-services (package blindrelay-services)");
+			"letters are not accepted, because relay-services does not run: run "
+			"systemctl start relay-services (package blindrelay-services)");
 	if (desk->report.counters[DESK_COUNT_mended])
 		status_tell(warnings, LOG_WARNING,
-			"files of [store] folder were damaged, and were made anew from what is "
-			"whole: look at the disk (smartctl -a), then run relayctl store check");
+			"files in [store] folder were damaged and have been rebuilt from the "
+			"intact data: check the disk (smartctl -a), then run relayctl store check");
 	if (desk->report.counters[DESK_COUNT_clock_jumped])
 		status_tell(warnings, LOG_WARNING,
-			"the clock is more than a day from where relay-services saw it last: if it "
-			"is wrong, set it right within ten minutes, because letters expire by it");
+			"the clock is more than a day from the time that relay-services last saw: "
+			"if the clock is wrong, correct it within ten minutes, because it decides "
+			"when letters expire");
 }
 
 // relay-services has a copy of services.sock, and gets the new one when it connects again.

@@ -140,7 +140,7 @@ int token_store_open(const char *state, uint64_t spent_max, struct token_store *
 		}
 		if (rc == -ENOSPC)
 			snprintf(error, TOKEN_STORE_ERROR_SIZE,
-				"%s: no disk space for the token store: free some", folder);
+				"%s: no disk space for the token store: free some space", folder);
 		else if (rc < 0)
 			snprintf(error, TOKEN_STORE_ERROR_SIZE,
 				"%s: the store of tokens cannot be opened: %s", folder,

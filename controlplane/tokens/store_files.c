@@ -33,8 +33,8 @@ static int judge(const struct stat *st, const char *path, mode_t mode,
 			(unsigned)st->st_uid, (unsigned)geteuid());
 	if ((st->st_mode & 077) != 0)
 		return fail(error, -EACCES,
-			"%s: others than its owner may use it (mode %04o), and it holds keys: "
-			"chmod %04o; if somebody may have read it, relayctl token rotate",
+			"%s: other users can access it (mode %04o), and it holds keys: chmod %04o; "
+			"if somebody may have read it, run relayctl token rotate",
 			path, (unsigned)st->st_mode & 07777, (unsigned)mode);
 	return 0;
 }
@@ -62,8 +62,8 @@ static int reserve_lock_file(
 	if (file >= 0)
 		close(file);
 	if (rc == ENOSPC || rc == EDQUOT)
-		return fail(
-			error, -ENOSPC, "%s: no disk space for the token store: free some", path);
+		return fail(error, -ENOSPC,
+			"%s: no disk space for the token store: free some space", path);
 	return rc == 0 ? 0 : fail(error, -rc, "%s/lock.mdb: %s", path, strerror(rc));
 }
 
@@ -105,7 +105,7 @@ int token_store_folder(const char *state, char out[static TOKEN_STORE_PATH_SIZE]
 	char error[static TOKEN_STORE_ERROR_SIZE])
 {
 	if (snprintf(out, TOKEN_STORE_PATH_SIZE, "%s/tokens", state) >= TOKEN_STORE_PATH_SIZE)
-		return fail(error, -ENAMETOOLONG, "%s: too long ([node] state)", state);
+		return fail(error, -ENAMETOOLONG, "%s: the path is too long ([node] state)", state);
 	int rc = make(state, error);
 	if (rc == 0)
 		rc = make(out, error);

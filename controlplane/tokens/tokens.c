@@ -88,7 +88,8 @@ int tokens_open(struct uv_loop_s *loop, const char *state, uint64_t spent_max, s
 			rc = make_first_key(tokens);
 		if (rc == -ENOSPC)
 			snprintf(error, TOKENS_ERROR_SIZE,
-				"%s/tokens: no disk space for the token store: free some", state);
+				"%s/tokens: no disk space for the token store: free some space",
+				state);
 		else if (rc != 0)
 			snprintf(error, TOKENS_ERROR_SIZE,
 				"%s/tokens: keys cannot be read or made: %s", state,
@@ -357,13 +358,13 @@ uint64_t tokens_counter(const struct tokens *tokens, enum tokens_counter counter
 const char *tokens_trouble(const struct tokens *tokens)
 {
 	if (tokens->failed != 0)
-		return "the store of tokens cannot be written, and none is spent: look after the "
+		return "the token store cannot be written, so no token can be spent: check the "
 		       "disk under [node] state, then restart relay-controlplane";
 	if (tokens->disk_full)
 		return "the disk under [node] state is full, and no token can be spent: free some "
 		       "space";
 	if (tokens->spent >= tokens->spent_max)
-		return "the store of spent tokens is full: relayctl token rotate, then --retire "
-		       "the old key, or raise [tokens] spent";
+		return "the store of spent tokens is full: run relayctl token rotate, then "
+		       "--retire the old key, or raise [tokens] spent";
 	return NULL;
 }

@@ -50,8 +50,8 @@ static int prepare(void *self, char error[SERVICE_ERROR_SIZE])
 	if (context->tokens || !config_uses_tokens(next))
 		return 0;
 	snprintf(error, SERVICE_ERROR_SIZE,
-		"%s: token needs the store of tokens, which relay-controlplane opens when it "
-		"starts: restart it",
+		"%s: the value \"token\" needs the token store, which relay-controlplane opens "
+		"only at startup: restart it",
 		next->turn.auth & CONFIG_AUTH_TOKEN ? "[turn] auth" : "[registration] admission");
 	return -EINVAL;
 }

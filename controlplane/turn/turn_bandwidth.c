@@ -104,7 +104,7 @@ void turn_bandwidth_table(
 
 	(void)request;
 	admin_table_list(table, NULL, NULL,
-		turn->counted ? "no tenants; [turn] tenant adds one"
+		turn->counted ? "no tenants; add one with [turn] tenant"
 			      : "relay-dataplane does not answer; see \"relayctl status\"");
 	for (const struct tenant *tenant = list; tenant < list + API_TENANTS_MAX; tenant++) {
 		if (!tenant_is_shown(tenant))

@@ -26,14 +26,14 @@ void turn_warnings_gather(const struct turn_core *core, struct warnings *warning
 		return;
 	if (wrong >= FAILURES_ENOUGH)
 		status_warn(warnings,
-			"no client got in during the last %d minutes, and %llu requests had a "
-			"wrong password or an unknown name: compare [turn] auth, secret and user "
+			"no client was admitted during the last %d minutes, and %llu requests had "
+			"a wrong password or an unknown name: compare [turn] auth, secret and user "
 			"with what the application gives out",
 			TURN_RECENT_MINUTES, (unsigned long long)wrong);
 	if (expired >= FAILURES_ENOUGH)
 		status_warn(warnings,
-			"no client got in during the last %d minutes, and %llu credentials had "
-			"expired: compare this machine's clock with the application server's "
+			"no client was admitted during the last %d minutes, and %llu credentials "
+			"had expired: compare this machine's clock with the application server's "
 			"(\"timedatectl\")",
 			TURN_RECENT_MINUTES, (unsigned long long)expired);
 }

@@ -218,8 +218,7 @@ int eal_start(const struct config *config, struct eal *eal, char error[static EA
 		eal_last_words(why, sizeof(why));
 		snprintf(error, EAL_ERROR_SIZE,
 			"DPDK did not start with %u MiB of %s: %s; lower [dataplane] memory, or "
-			"free "
-			"memory. DPDK's last words: %s",
+			"free memory. DPDK's last messages: %s",
 			config->dataplane.memory, eal->hugepages ? "hugepages" : "ordinary memory",
 			rte_strerror(rte_errno), why);
 		return rte_errno > 0 ? -rte_errno : -EIO;

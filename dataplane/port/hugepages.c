@@ -97,10 +97,10 @@ int hugepages_choose(
 		eal->node = home;
 	if (lacking >= 0)
 		snprintf(eal->warning, sizeof(eal->warning),
-			"NUMA node %d has only %ld MiB of free hugepages, so the relay takes %s; "
+			"NUMA node %d has only %ld MiB of free hugepages, so the relay uses %s; "
 			"reserve more with \"echo %ld >" NODE PAGES "/nr_hugepages\"",
 			lacking, free_mib(lacking),
-			eal->hugepages ? "those of other nodes" : "ordinary memory", pages,
+			eal->hugepages ? "hugepages of other nodes" : "ordinary memory", pages,
 			lacking);
 	return 0;
 }

@@ -86,7 +86,7 @@ static int make_device(struct port *port, unsigned index, char error[static PORT
 	case CONFIG_PORT_RING:
 		if (port->queues > PORT_RINGS_QUEUES_MAX)
 			return port_fail(error, port, -EINVAL,
-				"queues=%u, but rings have %d at most", port->queues,
+				"queues=%u, but a ring port has at most %d queues", port->queues,
 				PORT_RINGS_QUEUES_MAX);
 		result = port_rings_make(port->device, index, port->queues);
 		return result ? port_fail_device(error, port, result, "making rings") : 0;
@@ -173,7 +173,7 @@ int port_make(struct port *port, const struct config_port *config, unsigned inde
 	if (result == 0)
 		result = rte_eth_macaddr_get(port->id, &mac);
 	if (result)
-		return port_fail_device(error, port, result, "asking the device");
+		return port_fail_device(error, port, result, "querying the device");
 	if (rte_is_zero_ether_addr(&mac)) // rings
 		rte_eth_random_addr(mac.addr_bytes);
 	memcpy(port->mac, mac.addr_bytes, sizeof(port->mac));

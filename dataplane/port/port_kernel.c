@@ -39,8 +39,8 @@ static int sit_on(
 		return port_fail(error, port, result,
 			"no such interface; \"ip link\" lists those of this network namespace");
 	if (result)
-		return port_fail(
-			error, port, result, "asking the kernel about it: %s", strerror(-result));
+		return port_fail(error, port, result, "querying the kernel about the interface: %s",
+			strerror(-result));
 	struct interface_verdict verdict = interface_verdict(
 		facts, xdp ? INTERFACE_AF_XDP : INTERFACE_AF_PACKET, port->config->queues);
 	if (verdict.judgement == INTERFACE_DOWN)

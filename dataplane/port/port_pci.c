@@ -104,7 +104,7 @@ static int configure(
 	eal_forget_words();
 	int result = rte_eth_dev_info_get(port->id, &info);
 	if (result)
-		return port_fail_device(error, port, result, "asking the device");
+		return port_fail_device(error, port, result, "querying the device");
 	port->queues = settings->queues;
 	port->ways.planned = settings->planned;
 	// virtio without RSS refuses that mode. Its host spreads the packets.
@@ -170,7 +170,8 @@ static void warn(struct port *port, const char *refusal)
 	if (reason || naps)
 		snprintf(port->warning, sizeof(port->warning),
 			"the NIC runs with queues=%u%s%s%.240s", port->queues,
-			naps ? " and lacks an interrupt for each, so idle workers poll with pauses"
+			naps ? " and lacks an interrupt for each queue, so idle workers poll with "
+			       "pauses"
 			     : "",
 			reason ? ". It refused better settings" : "", reason ? reason : "");
 }

@@ -108,9 +108,9 @@ static void refuse_real_time(const struct dataplane *dataplane)
 static void tell_no_room(const struct dataplane *dataplane, char error[static DATAPLANE_ERROR_SIZE])
 {
 	snprintf(error, DATAPLANE_ERROR_SIZE,
-		"the tables for %u mappings and %u allocations on each of %u workers, %u "
-		"leases and %u handles do not fit; "
-		"raise [dataplane] memory (%u MiB now) to %u, or lower one of them",
+		"the tables for %u mappings and %u allocations on each of %u workers, %u leases "
+		"and %u handles do not fit in memory; raise [dataplane] memory (%u MiB now) to %u, "
+		"or lower one of these numbers",
 		dataplane->config->dataplane.mappings, dataplane->config->dataplane.allocations,
 		dataplane->config->dataplane.workers, dataplane->config->registration.leases,
 		dataplane->config->registration.handles, dataplane->config->dataplane.memory,

@@ -99,8 +99,9 @@ static void warn_of_copies(struct dataplane *dataplane, unsigned ample_mib)
 	for (unsigned p = 0; p < dataplane->port_count; p++)
 		if (dataplane->ports[p].card)
 			snprintf(dataplane->ports[p].warning, sizeof(dataplane->ports[p].warning),
-				"the driver has to copy each packet, because memory has no page "
-				"for each buffer; set [dataplane] memory = %u or more",
+				"the driver has to copy each packet, because there is too little "
+				"memory for one page per buffer; set [dataplane] memory = %u or "
+				"more",
 				ample_mib);
 }
 

@@ -83,7 +83,7 @@ int serve_exceptions(struct serve *serve, char error[static SOCKET_ERROR_SIZE])
 		if (result < 0) {
 			snprintf(error, SOCKET_ERROR_SIZE,
 				"port %s: making its kernel interface %s: %s; choose another name "
-				"with kernel=NAME, and see that /dev/net/tun is there",
+				"with kernel=NAME, and check that /dev/net/tun exists",
 				port->name, port->kernel_interface, strerror(-result));
 			return result;
 		}
@@ -100,8 +100,7 @@ int serve_host(struct serve *serve, char error[static SOCKET_ERROR_SIZE])
 	dataplane->host = host_open(&steer, cause);
 	if (!dataplane->host) {
 		snprintf(error, SOCKET_ERROR_SIZE,
-			"datagrams in fragments and programs on this machine are not served: %s",
-			cause);
+			"fragmented datagrams and local programs are not served: %s", cause);
 		return -ENOTSUP;
 	}
 	for (unsigned w = 0; w < dataplane->worker_count; w++)
@@ -147,9 +146,8 @@ bool serve_interrupted(struct serve *serve)
 	bool stop = false;
 	while (read(serve->signals, &info, sizeof(info)) == sizeof(info)) {
 		if (info.ssi_signo == SIGHUP)
-			dataplane_say(LOG_NOTICE,
-				"SIGHUP is ignored: relay-controlplane tells what may "
-				"change while we run (relayctl reload)");
+			dataplane_say(LOG_NOTICE, "SIGHUP is ignored: run \"relayctl reload\" to "
+						  "apply the settings that can change at run time");
 		else
 			stop = true;
 	}

@@ -41,7 +41,7 @@ int socket_claim(
 	const char *run = config->node.run;
 	if (mkdir(run, 0755) != 0 && errno != EEXIST)
 		return fail(error, run, -errno,
-			"making the directory of [node] run (its parent must exist)");
+			"cannot create the [node] run folder (its parent must exist)");
 	api->run = open(run, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (api->run < 0)
 		return fail(
@@ -52,8 +52,8 @@ int socket_claim(
 		return fail(error, api->path, -ENAMETOOLONG, "[node] run");
 	if (flock(api->run, LOCK_EX | LOCK_NB) != 0) {
 		snprintf(error, SOCKET_ERROR_SIZE,
-			"%s: another relay-dataplane runs there; stop it, or give this one another "
-			"[node] run",
+			"%s: another relay-dataplane runs there; stop it, or set [node] run to "
+			"another folder",
 			run);
 		return -EADDRINUSE;
 	}
@@ -84,8 +84,8 @@ int socket_listen(struct api_socket *api, char error[static SOCKET_ERROR_SIZE])
 	memcpy(address.sun_path, api->path, strlen(api->path));
 	if (somebody_answers(&address)) {
 		snprintf(error, SOCKET_ERROR_SIZE,
-			"%s: another program listens there; stop it, or give this one another "
-			"[node] run",
+			"%s: another program listens there; stop it, or set [node] run to another "
+			"folder",
 			api->path);
 		return -EADDRINUSE;
 	}
@@ -132,7 +132,7 @@ bool socket_keep(struct api_socket *api, const struct config *config)
 	if (result == 0) {
 		result = listener_renew(api->listen, MODE);
 		if (result > 0) {
-			dataplane_say(LOG_NOTICE, "%s was deleted, and is made again", api->path);
+			dataplane_say(LOG_NOTICE, "%s was deleted; creating it again", api->path);
 			result = watch_listener(api, api->listen);
 		}
 		if (result < 0)

@@ -99,8 +99,8 @@ static bool watch_interfaces(struct watch *watch, struct dataplane *dataplane)
 	}
 	if (!watch->told)
 		dataplane_say(LOG_WARNING, "port %s: its interface was deleted; %s", port->name,
-			may_reopen ? "waiting until it is made again"
-				   : "restart relay-dataplane once it is made again");
+			may_reopen ? "waiting until the interface exists again"
+				   : "restart relay-dataplane when the interface exists again");
 	watch->told = true;
 	if (!may_reopen || !all_can_open(dataplane))
 		return true;

@@ -70,8 +70,8 @@ static int arrange_port(
 		result = steer_cache_switch(program, wanted);
 	if (!wanted && !port->inherits && dataplane->config->dataplane.channel_cache == CONFIG_YES)
 		dataplane_say(LOG_NOTICE,
-			"port %s: it has no channel cache, which is for af_xdp ports whose driver "
-			"has XDP and copies",
+			"port %s: the channel cache is not used: it needs an af_xdp port whose "
+			"driver supports XDP and copies packets",
 			port->name);
 	if (result || !wanted || !program->loaded)
 		return result;

@@ -89,8 +89,8 @@ static unsigned react(struct push_app *app, struct push_verdict verdict, long st
 			app->failures < 7 ? (unsigned)DOWN_LEAST_S << app->failures : DOWN_MAX_S;
 		if (++app->failures >= DOWN_WARNING || verdict.outcome.result == PUSH_blocked)
 			snprintf(app->trouble, sizeof(app->trouble),
-				"the provider of %s fails or is not reached: check DNS, the "
-				"firewall, and [push] allow, deny and ca",
+				"the provider for the key %s fails or is not reached: check DNS, "
+				"the firewall, and [push] allow, deny and ca",
 				app->file);
 		return pause_s;
 	}

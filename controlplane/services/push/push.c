@@ -115,8 +115,8 @@ void push_report(struct push *push, struct desk_push_report *report)
 	uv_mutex_unlock(&push->lock);
 	if (push->config.ca[0] && access(push->config.ca, R_OK) != 0)
 		snprintf(report->troubles[SERVICES_WEB_PUSH - 1], PUSH_TROUBLE_SIZE,
-			"[push] ca %s: %s: let the user relay-services read it", push->config.ca,
-			strerror(errno));
+			"[push] ca %s: %s: make it readable for the user relay-services",
+			push->config.ca, strerror(errno));
 }
 
 static void on_closed(uv_handle_t *handle)

@@ -84,14 +84,15 @@ static void subscribe(
 		token->takes_calls ? "true" : "false");
 	sodium_memzero(&keys, sizeof(keys));
 	explain(exchange, ok ? 200 : 503,
-		ok ? answer : "the gateway has no memory: try again later");
+		ok ? answer : "the gateway is out of memory: try again later");
 }
 
 void gateway_check_endpoint(const struct server *server, struct exchange *exchange)
 {
 	struct services_token token;
 	if (!is_gateway(server)) {
-		explain(exchange, 404, "this relay is no gateway: set [push] enabled and gateway");
+		explain(exchange, 404,
+			"this relay is not a push gateway: set [push] enabled and gateway");
 		return;
 	}
 	const char *fault =

@@ -177,13 +177,13 @@ static int check_part(struct checking *checking, int letters, uint32_t epoch, ui
 	if (found.lost_letters > 0)
 		tell(checking,
 			"%s/letters/%u.%u/index is damaged, so owners do not find all of their "
-			"letters: stop relay-services, delete that file, and start it again; it is "
-			"made anew from the letters",
+			"letters: stop relay-services, delete that file, and start relay-services "
+			"again, which rebuilds the index from the letters",
 			checking->path, epoch, number);
 	if (found.damaged_letters > 0)
 		tell(checking,
 			"%s/letters/%u.%u/letters: %llu letters are damaged and cannot be read any "
-			"more: look at the disk (smartctl -a), and replace it if it fails",
+			"more: check the disk (smartctl -a), and replace it if it fails",
 			checking->path, epoch, number, (unsigned long long)found.damaged_letters);
 	return result == -ENOENT ? 0 : result;
 }
@@ -253,7 +253,7 @@ static int check_chunks(struct checking *checking, int blobs, uint32_t epoch)
 	if (damaged > 0)
 		tell(checking,
 			"%s/blobs/%u: %u chunks of files are damaged, and their readers cannot "
-			"fetch them: look at the disk (smartctl -a); senders have to send these "
+			"fetch them: check the disk (smartctl -a); senders have to send these "
 			"files again",
 			checking->path, epoch, damaged);
 	return result;
@@ -280,8 +280,8 @@ static int check_month(struct checking *checking, int piles, uint32_t month, uin
 	sodium_memzero(&keys, sizeof(keys));
 	if (checking->total->damaged_prekeys > before)
 		tell(checking,
-			"%s/piles/%u: %llu keys for first letters are damaged: look at the disk "
-			"(smartctl -a), then restart relay-services; owners leave new keys",
+			"%s/piles/%u: %llu prekeys are damaged: check the disk (smartctl -a), then "
+			"restart relay-services; their owners will upload new prekeys",
 			checking->path, month,
 			(unsigned long long)(checking->total->damaged_prekeys - before));
 	return result;
@@ -302,8 +302,8 @@ static int check_shelf(struct checking *checking, int shelves, uint32_t month, u
 		return result;
 	checking->has_damaged_records = true;
 	tell(checking,
-		"%s/records/%s is damaged: look at the disk (smartctl -a), then restart "
-		"relay-services, which keeps the whole records",
+		"%s/records/%s is damaged: check the disk (smartctl -a), then restart "
+		"relay-services, which keeps the intact records",
 		checking->path, name);
 	return 0;
 }
@@ -341,9 +341,9 @@ static int check_format(const struct checking *checking, char error[static STORE
 	if (size > 0 && strcmp(line, STORE_FORMAT) == 0)
 		return 0;
 	snprintf(error, STORE_ERROR_SIZE,
-		size < 0 ? "%s is no store: it has no file `format`"
-			 : "%s has another format than this release reads: check it with the "
-			   "release that wrote it",
+		size < 0 ? "%s is not a store: it has no file `format`"
+			 : "%s is in another format, which this release cannot read: check it with "
+			   "the release that wrote it",
 		checking->path);
 	return size < 0 ? -ENOENT : -EPROTONOSUPPORT;
 }

@@ -128,8 +128,8 @@ static int open_folder(struct store *store, const char *path, char *error)
 {
 	if (mkdir(path, 0700) != 0 && errno != EEXIST)
 		return fail(error, -errno,
-			"cannot make %s ([store] folder): %s; make it, writable for the user "
-			"relay-services",
+			"cannot make %s ([store] folder): %s; create it with write access for the "
+			"user relay-services",
 			path, strerror(errno));
 	store->folder = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	store->format = store->folder < 0 ? -1
@@ -137,12 +137,12 @@ static int open_folder(struct store *store, const char *path, char *error)
 						    O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 	if (store->format < 0)
 		return fail(error, -errno,
-			"cannot open %s ([store] folder): %s; let the user relay-services write "
-			"there",
+			"cannot open %s ([store] folder): %s; give the user relay-services write "
+			"access",
 			path, strerror(errno));
 	if (flock(store->format, LOCK_EX | LOCK_NB) != 0)
 		return fail(error, -EBUSY,
-			"%s is in use by another relay-services; stop that one, or set [store] "
+			"%s is in use by another relay-services; stop that process, or set [store] "
 			"folder to another folder",
 			path);
 	return 0;
@@ -161,8 +161,8 @@ static int check_format(struct store *store, const char *path, bool *is_new, cha
 			  sodium_is_zero((const uint8_t *)line, (size_t)size));
 	if (!*is_new)
 		return fail(error, -EPROTONOSUPPORT,
-			"%s has another format than this release reads (%.40s); start the release "
-			"that wrote it, or set [store] folder to another folder",
+			"%s is in another format, which this release cannot read (%.40s); start "
+			"the release that wrote it, or set [store] folder to another folder",
 			path, size > 0 ? line : strerror(errno));
 	return 0;
 }
@@ -224,8 +224,8 @@ static int load_parts(struct store *store, const char *path, char *error)
 		result = load_part(store, epoch, number);
 		if (result != 0)
 			fail(error, result,
-				"cannot read %s/letters/%s: %s; if the disk is sound, move that "
-				"folder away, and its letters are lost",
+				"cannot read %s/letters/%s: %s; if the disk is healthy, move that "
+				"folder away (its letters will be lost)",
 				path, item->d_name, strerror(-result));
 	}
 	closedir(folder);
@@ -238,7 +238,7 @@ static int open_letters(struct store *store, const char *path, bool is_new, char
 	int result = chain_open(&store->chain, store->folder, store->now, is_new);
 	if (result != 0)
 		return fail(error, result,
-			"cannot read %s/chain: %s; without it letters cannot be read: put it back, "
+			"cannot read %s/chain: %s; without it letters cannot be read: restore it, "
 			"or set [store] folder to another folder",
 			path, strerror(-result));
 	if (mkdirat(store->folder, "letters", 0700) != 0 && errno != EEXIST)
