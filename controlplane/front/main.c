@@ -49,10 +49,12 @@ void front_say(int priority, const char *format, ...)
 
 static void usage(FILE *out)
 {
-	fputs("usage: relay-front [-r FOLDER] [--replace]\n  -r, --run FOLDER   [node] run of the "
-	      "configuration; default /run/blindrelay\n  -R, --replace      take over from the "
-	      "running relay-front, which keeps its connections\n  -h, --help         this text\n  "
-	      "-V, --version      print the version\n",
+	fputs("usage: relay-front [-r FOLDER] [--replace]\n"
+	      "  -r, --run FOLDER   [node] run of the configuration; default /run/blindrelay\n"
+	      "  -R, --replace      take over from the running relay-front, which keeps its "
+	      "connections\n"
+	      "  -h, --help         this text\n"
+	      "  -V, --version      print the version\n",
 		out);
 }
 

@@ -257,14 +257,14 @@ static void write_histogram(const char *target, const struct probe_histogram *hi
 
 void probes_write(const struct probes *probes, FILE *out)
 {
-	fputs("# HELP blindrelay_probe_seconds Delay of the relay's own probe datagrams.\n# TYPE "
-	      "blindrelay_probe_seconds histogram\n",
+	fputs("# HELP blindrelay_probe_seconds Delay of the relay's own probe datagrams.\n"
+	      "# TYPE blindrelay_probe_seconds histogram\n",
 		out);
 	write_histogram("self", &probes->self.histogram, out);
 	for (unsigned i = 0; i < probes->relay_count; i++)
 		write_histogram(probes->relays[i].relay.name, &probes->relays[i].histogram, out);
-	fputs("# HELP blindrelay_probe_lost_total The relay's own probe datagrams that were "
-	      "lost.\n# TYPE blindrelay_probe_lost_total counter\n",
+	fputs("# HELP blindrelay_probe_lost_total The relay's own probe datagrams that were lost.\n"
+	      "# TYPE blindrelay_probe_lost_total counter\n",
 		out);
 	fprintf(out, "blindrelay_probe_lost_total{target=\"self\"} %" PRIu64 "\n",
 		probes->self.histogram.lost);
