@@ -96,23 +96,22 @@ static int check_lan_only(struct operation *op)
 	if ((op->flags & (BR_LATER | BR_QUEUE)) != 0)
 		return operation_fail(op, BR_INVALID,
 			"the contact has no relay that could keep a letter: leave out --later and "
-			"--queue, and send while it listens on this network");
+			"--queue, and send while the contact listens on this network");
 	return op->lan ? BR_OK
 		       : operation_fail(op, BR_INVALID,
-				 "the contact's card names no relay, so only the LAN reaches it: "
-				 "run "
-				 "relaycall lan on and keep its privacy setting direct, or ask for "
-				 "a "
-				 "card with a relay");
+				 "the contact's card names no relay, so the contact is reachable "
+				 "only on the LAN: run relaycall lan on and keep the contact's "
+				 "privacy setting \"direct\", or ask for a card with a relay");
 }
 
 void operation_check_loan(struct operation *op)
 {
 	if (op->br->borrower != NULL && !op->lan)
-		operation_warn(op, "this needs your own uplink, because a loan serves only the "
-				   "privacy setting direct");
+		operation_warn(op, "this operation needs your own uplink, because a borrowed "
+				   "uplink works only with the privacy setting \"direct\"");
 	else if (op->br->borrower != NULL && (op->flags & BR_LATER) != 0)
-		operation_warn(op, "this needs your own uplink, because a loan carries no letters");
+		operation_warn(op, "this operation needs your own uplink, because a borrowed "
+				   "uplink carries no letters (offline messages)");
 }
 
 int operation_find_contact(struct operation *op, const char *word, unsigned flags)
@@ -151,7 +150,7 @@ int operation_find_contact(struct operation *op, const char *word, unsigned flag
 		return code;
 	if (!known &&
 		memcmp(op->self.identity_key, op->contact.identity_key, ENDPOINT_KEY_SIZE) == 0)
-		operation_warn(op, "this card is your own; ask your contact for its card");
+		operation_warn(op, "this card is your own; ask your contact for their card");
 	return (op->flags & BR_HIDDEN) != 0 ? hiding_prepare(op) : gate_prepare(op);
 }
 
@@ -160,7 +159,7 @@ static int check_folder(struct operation *op, const char *folder)
 	const int result = inbox_prepare(folder);
 
 	if (result == -ENOTDIR)
-		return operation_fail(op, BR_ERROR, "%s is no folder", folder);
+		return operation_fail(op, BR_ERROR, "%s is not a folder", folder);
 	if (result != 0)
 		return operation_fail(
 			op, BR_ERROR, "cannot write into %s: %s", folder, strerror(-result));
@@ -182,7 +181,8 @@ static int prepare_receiving(struct operation *op, bool listens)
 	code = operation_find_self(op);
 	if (code == BR_OK && op->self.relay_count == 0 && !op->lan)
 		return operation_fail(op, BR_INVALID,
-			"no relay is known: relaycall id --relay ADDRESS[:PORT], once");
+			"no relay is known: set your relay once with relaycall id --relay "
+			"ADDRESS[:PORT]");
 	return code;
 }
 

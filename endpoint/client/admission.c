@@ -60,7 +60,7 @@ static bool admits(struct operation *op, const uint8_t *identity_key,
 	if (trust == TRUST_CHANGED) {
 		report_changed(op, "message", entry, identity_key);
 	} else if (trust == TRUST_DOWNGRADED) {
-		operation_warn(op, "refused a message of %s, because it is not post-quantum: %s",
+		operation_warn(op, "refused a message from %s, because it is not post-quantum: %s",
 			entry != NULL ? entry->name : "a stranger",
 			op->settings.post_quantum ? "ask the sender to use send --post-quantum"
 						  : ADMISSION_DOWNGRADE_ADVICE);

@@ -114,8 +114,8 @@ static void turn_away(struct answering *a, uint64_t call, const struct caller *c
 	calling_name(&a->calling, caller->identity_key, name);
 	phone_busy(a->calling.phone, call, phone_driver_now());
 	char text[OPERATION_TEXT_SIZE];
-	snprintf(
-		text, sizeof(text), "%s has called meanwhile and was told that you are busy", name);
+	snprintf(text, sizeof(text), "%s called in the meantime and was told that you are busy",
+		name);
 	operation_emit(
 		&a->op, (struct br_event){.type = BR_CALL,
 				.fields = json_pack("{s:s,s:s}", "event", "busy", "name", name),
@@ -138,9 +138,10 @@ static void ring(struct answering *a, bool wanted)
 		&a->conversation, operation_new_id(&a->op), true, key, name, a->caller.known);
 	a->conversation.record.ringing_ms = a->conversation.record.start_ms;
 	if (a->caller.known)
-		snprintf(text, sizeof(text), "%s calls.", name);
+		snprintf(text, sizeof(text), "%s is calling.", name);
 	else
-		snprintf(text, sizeof(text), "Somebody calls who is none of your contacts (%s).",
+		snprintf(text, sizeof(text),
+			"Somebody who is not in your contacts is calling (%s).",
 			endpoint_contact_fingerprint(key, print));
 	call_event(&a->op, &a->conversation.record, BR_INCOMING, "incoming",
 		json_pack("{s:b,s:b}", "known", a->caller.known, "accepted", wanted), text);
@@ -182,7 +183,8 @@ static void decide_held(struct answering *a)
 	}
 	if (current != 0) {
 		phone_hangup(a->calling.phone, current, phone_driver_now());
-		close_call(a, (struct call_end){"replaced", "the contact calls anew", BR_PEER});
+		close_call(
+			a, (struct call_end){"replaced", "the contact is calling again", BR_PEER});
 	}
 	ring(a, verdict == CROSSING_ANSWER);
 }
@@ -253,7 +255,8 @@ static void silent(struct answering *a, size_t number)
 	if (number >= PHONE_CORES_MAX || !way_words_is_news(&a->silence[number], way))
 		return;
 	a->seen_as[number][0] = 0; // so that people are told when the relay is back
-	operation_warn(&a->op, "no answer from relay %s%s; trying on", relay_text(a, number), way);
+	operation_warn(
+		&a->op, "no answer from relay %s%s; still trying", relay_text(a, number), way);
 }
 
 static void trouble(struct answering *a, const struct phone_event *event)

@@ -160,7 +160,7 @@ br_id arrival_offer(
 
 	arrival_name(op, from, name);
 	if (is_file)
-		snprintf(text, sizeof(text), "%s has a file \"%s\" of %llu bytes.", name,
+		snprintf(text, sizeof(text), "%s has a file \"%s\" of %llu bytes for you.", name,
 			offer->name, size);
 	else
 		snprintf(text, sizeof(text), "%s has a text of %llu bytes.", name, size);
@@ -183,6 +183,6 @@ void arrival_declined(struct operation *op, const struct arrival_from *from, con
 	va_start(list, format);
 	vsnprintf(why, sizeof(why), format, list);
 	va_end(list);
-	operation_warn(op, "declined a file of %s, \"%s\" of %llu bytes: %s",
+	operation_warn(op, "declined a file from %s, \"%s\" (%llu bytes): %s",
 		arrival_name(op, from, who), name, (unsigned long long)size, why);
 }

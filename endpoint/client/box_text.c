@@ -73,7 +73,10 @@ static void on_box(void *context, enum hidden_boxes_event event)
 			operation_warn(s->session.op, "sent by way of %s", path);
 	} else if (!s->left) {
 		if (s->session.op->settings.verbose)
-			operation_warn(s->session.op, "not by a box: %s", hidden_boxes_why(boxes));
+			operation_warn(s->session.op,
+				"the text cannot be sent by a box (a single message over several "
+				"relays): %s",
+				hidden_boxes_why(boxes));
 		session_finish(&s->session, ROUTE_UNUSABLE);
 	}
 }
@@ -161,10 +164,10 @@ static void on_interrupted(struct session *session)
 	struct boxing *s = session->context;
 
 	s->sending->may_have_arrived = s->left;
-	session_finish(
-		session, sending_fail(s->sending, BR_STOPPED, "interrupted",
-				 s->left ? "interrupted; the text has left, and no receipt has come"
-					 : "interrupted; nothing has left"));
+	session_finish(session,
+		sending_fail(s->sending, BR_STOPPED, "interrupted",
+			s->left ? "interrupted; the text was sent, but no receipt has arrived"
+				: "interrupted; nothing was sent"));
 }
 
 static void on_ended(struct session *session)

@@ -108,7 +108,7 @@ static void over(void *context)
 // ---- the contact calls us, too ----
 
 static const struct call_end crossed = {
-	"crossed", "you talk with the contact already, in your other relaycall", BR_OK};
+	"crossed", "you are already talking to the contact in another relaycall process", BR_OK};
 
 static bool talks_elsewhere(const struct outgoing *o)
 {
@@ -206,7 +206,7 @@ static void trouble(struct outgoing *o, const struct phone_event *event)
 		return;
 	}
 	o->silent |= 1u << number;
-	operation_warn(&o->op, "no answer from relay %s%s; trying on", text,
+	operation_warn(&o->op, "no answer from relay %s%s; still trying", text,
 		way_words_trouble(&o->op, phone_driver_way(o->calling.driver), way));
 }
 
@@ -249,7 +249,7 @@ static struct call_end blame(
 	if (went_there && why == PHONE_END_UNREACHABLE) {
 		way_words_trouble(&o->op, phone_driver_way(o->calling.driver), way);
 		snprintf(text, OPERATION_TEXT_SIZE, "no relay of the contact answers%s%s",
-			way[0] != 0 ? way : ": does UDP get there and back?",
+			way[0] != 0 ? way : ": check that UDP gets there and back",
 			gate_words_network(op));
 	} else if (op->not_passed[0] != 0 && !op->unanswered) {
 		gate_words_refusal(op, text);
@@ -425,7 +425,7 @@ static void ask(struct outgoing *o)
 {
 	char text[CALLING_NAME_SIZE + 64];
 
-	snprintf(text, sizeof(text), "Cover traffic to %s runs.", o->name);
+	snprintf(text, sizeof(text), "Cover traffic to %s is running.", o->name);
 	o->offer = operation_new_id(&o->op);
 	operation_emit(&o->op, (struct br_event){.type = BR_OFFER,
 				       .id = o->offer,
@@ -641,7 +641,7 @@ int br_call(struct br *br, const char *to, const struct br_sound *sound, unsigne
 	struct operation *op = &o->op;
 	const int code = (flags & ~(unsigned)(BR_HIDDEN | BR_COVER)) != 0
 				 ? operation_fail(op, BR_INVALID,
-					   "a flag is not one of a call: leave it out")
+					   "a flag is not valid for a call: leave it out")
 				 : find_callee(o, to, flags != 0 ? flags | BR_HIDDEN : 0);
 	if (sound != NULL)
 		op->sound = *sound;

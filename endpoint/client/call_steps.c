@@ -22,7 +22,7 @@ static const char *const steps[PHONE_STEPS] = {
 static const struct {
 	const char *word, *text;
 } states[] = {
-	[PHONE_STEP_AHEAD] = {"ahead", "not begun"},
+	[PHONE_STEP_AHEAD] = {"ahead", "not started"},
 	[PHONE_STEP_TRYING] = {"trying", "trying"},
 	[PHONE_STEP_WON] = {"won", "found"},
 	[PHONE_STEP_FAILED] = {"failed", "ended"},

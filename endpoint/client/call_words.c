@@ -59,22 +59,26 @@ const char *call_words_change(uint8_t before, uint8_t now, enum phone_path_why w
 		break;
 	case PHONE_PATH_ENGAGED:
 		snprintf(text, CALL_WORDS_LINE_SIZE,
-			"path: %s, as no direct one was found within %llu ms; still searching", new,
-			ms);
+			"path: %s, because no direct path was found within %llu ms; still "
+			"searching",
+			new, ms);
 		break;
 	case PHONE_PATH_BETTER:
-		snprintf(text, CALL_WORDS_LINE_SIZE, "path: from %s to %s, a better one", old, new);
+		snprintf(text, CALL_WORDS_LINE_SIZE, "path: changed from %s to %s, which is better",
+			old, new);
 		break;
 	case PHONE_PATH_SILENT:
 		snprintf(text, CALL_WORDS_LINE_SIZE,
-			"path: from %s to %s, because the former path was silent", old, new);
+			"path: changed from %s to %s, because the former path was silent", old,
+			new);
 		break;
 	case PHONE_PATH_BOTH:
 		snprintf(text, CALL_WORDS_LINE_SIZE,
-			"path: %s at once, until one of them proves to work", new);
+			"path: %s in parallel, until one of them proves to work", new);
 		break;
 	case PHONE_PATH_GONE:
-		snprintf(text, CALL_WORDS_LINE_SIZE, "path: nothing comes through; searching");
+		snprintf(text, CALL_WORDS_LINE_SIZE,
+			"path: no packets get through; searching for a path");
 		break;
 	case PHONE_PATH_BACK:
 		snprintf(text, CALL_WORDS_LINE_SIZE, "path: %s again", new);

@@ -196,7 +196,8 @@ void calling_note_place(struct calling *calling, const uint8_t identity_key[ENDP
 	struct endpoint_contact contact = entry->contact;
 	contact.peer = *peer;
 	if (contacts_update(calling->contacts.storage, &contact, error) == 0)
-		operation_warn(calling->op, "%s has another delivery key now: noted", entry->name);
+		operation_warn(calling->op,
+			"%s has a new delivery key: the stored card was updated", entry->name);
 	else
 		operation_warn(calling->op, "%s", error);
 }
@@ -217,8 +218,8 @@ static int begin(struct calling *c, struct phone_config *config)
 	c->phone = phone_driver_phone(c->driver);
 	if (!c->sends_files && (c->slots = slot_clock_open(c->op, c->phone)) == NULL) {
 		phone_driver_close(c->driver, NULL, NULL);
-		return operation_fail(
-			c->op, BR_ERROR, "cannot make a timer: free some memory or descriptors");
+		return operation_fail(c->op, BR_ERROR,
+			"cannot create a timer: free some memory or file descriptors");
 	}
 	// The packets of a forked call show when it is answered.
 	if (!c->sends_files && !c->op->settings.cover_call && (c->op->flags & BR_COVER) == 0)

@@ -38,7 +38,8 @@ int br_relay(struct br *br, unsigned number, const char *addresses, const char *
 	if (number > 1 || (addresses == NULL ? number == 0
 					     : !settings_parse_addresses(addresses, &change.relay)))
 		return operation_fail(op, BR_INVALID,
-			"the relay is not valid: give number 0 or 1, and up to four HOST[:PORT]");
+			"the relay is not valid: give relay number 0 or 1, and up to four "
+			"addresses as HOST[:PORT]");
 	if (change.relay.has_key && !identity_key_parse(key, change.relay.key))
 		return operation_fail(
 			op, BR_INVALID, "the relay's key is not valid: give 32 bytes in base64");
@@ -47,7 +48,7 @@ int br_relay(struct br *br, unsigned number, const char *addresses, const char *
 		return code;
 	if (number > identity.relay_count)
 		code = operation_fail(
-			op, BR_INVALID, "there is no first relay yet: store that one first");
+			op, BR_INVALID, "there is no first relay yet: set relay 0 before relay 1");
 	else if (identity_change(&identity, change_relay, &change, error) != 0)
 		code = operation_fail(op, BR_ERROR, "%s", error);
 	identity_wipe(&identity);
@@ -108,7 +109,7 @@ int br_contact_change(struct br *br, const char *name, const char *action, const
 	contacts_free(&contacts);
 	if (result > 0)
 		return operation_fail(op, BR_INVALID,
-			"there is no action \"%s\" %s a card: endpoint_client(3) lists them",
+			"there is no action \"%s\" %s a card: endpoint_client(3) lists the actions",
 			action, card != NULL ? "with" : "without");
 	if (result == 0)
 		return BR_OK;

@@ -69,7 +69,7 @@ bool conversation_open(struct conversation *conversation)
 		return true;
 	else
 		snprintf(c->op->notice, sizeof(c->op->notice),
-			"the call's sound could not be opened");
+			"the audio for the call could not be opened");
 	close_sound(c);
 	return false;
 }

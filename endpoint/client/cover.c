@@ -67,8 +67,8 @@ static void report_running(struct flow *f)
 	f->runs = true;
 	f->failed = false;
 	snprintf(text, sizeof(text),
-		"cover traffic runs at relay %s; it hides short hidden texts, but no letters, "
-		"files or calls",
+		"cover traffic runs at relay %s; it covers short texts that are sent hidden, but "
+		"no letters, files or calls",
 		f->relay->text);
 	operation_emit(f->cover->session->op, (struct br_event){.type = BR_NOTICE,
 						      .fields = json_pack("{s:b}", "covered", true),
@@ -78,7 +78,7 @@ static void report_running(struct flow *f)
 static void report_failure(struct flow *f, const char *why)
 {
 	if (!f->failed)
-		operation_warn(f->cover->session->op, "not covered at relay %s: %s; trying on",
+		operation_warn(f->cover->session->op, "not covered at relay %s: %s; still trying",
 			f->relay->text, why);
 	f->runs = false;
 	f->failed = true;
@@ -191,7 +191,8 @@ static void send_box(struct flow *f, struct cover_text *text)
 	if (!send_chaff(f, loop, (uint8_t)(wait_ms(f->cover, HOLD) / 1000))) {
 		if (!f->failed)
 			f->read_ms = now_ms() + wait_ms(f->cover, READ_SOON);
-		report_failure(f, "it knows too few other relays that serve boxes");
+		report_failure(f, "that relay knows too few other relays that forward boxes (cover "
+				  "traffic messages)");
 	} else if (!f->runs) {
 		report_running(f);
 	}
@@ -252,7 +253,7 @@ bool cover_event(
 	if (!f->not_held)
 		operation_warn(op,
 			"incoming texts and receipts are not covered: relay %s is too old or too "
-			"busy to hold them back; tell its operator",
+			"busy to delay them; tell its operator",
 			relay->text);
 	f->not_held = true;
 	return true;
@@ -264,9 +265,9 @@ int cover_reserve(struct operation *op, int *socket)
 	if (*socket >= 0)
 		return BR_OK;
 	return operation_fail(op, BR_ERROR, "cannot start cover traffic: %s",
-		*socket == -EADDRINUSE
-			? "another listener of this identity has it; end that one first"
-			: strerror(-*socket));
+		*socket == -EADDRINUSE ? "another listener of this identity already runs cover "
+					 "traffic; stop that listener first"
+				       : strerror(-*socket));
 }
 
 struct cover *cover_begin(struct session *session, struct receipts *receipts, int *socket)

@@ -153,9 +153,10 @@ static int fail_round(struct job *j, const char *what)
 
 static int end_publishing(struct job *j)
 {
-	return j->result.code == BR_OK ? BR_OK
-				       : fail_round(j, "the change is stored, but a relay learns "
-						       "it only with the next fetch");
+	return j->result.code == BR_OK
+		       ? BR_OK
+		       : fail_round(j, "the change is stored, but a relay will not learn of it "
+				       "until this device next fetches letters");
 }
 
 // ---- list ----
@@ -196,8 +197,8 @@ static int join_poll(struct job *j)
 {
 	if (uv_now(j->op.loop) >= j->until_ms)
 		return operation_fail(&j->op, BR_PEER,
-			"the first device has not added this one in time: join again, the code "
-			"stays the same");
+			"the first device did not add this device in time: run relaycall devices "
+			"join again; the code stays the same");
 	return fetch(j, WAIT_S, join_wait);
 }
 
@@ -242,7 +243,8 @@ static int join_as_first(struct job *j)
 {
 	if (!j->is_displaced)
 		return operation_fail(&j->op, BR_INVALID,
-			"this is the identity's first device: join on the new one");
+			"this is the identity's first device: run relaycall devices join on the "
+			"new device");
 	return change(j, become_further) == BR_OK ? publish(j, join_show_code) : BR_ERROR;
 }
 
@@ -286,9 +288,8 @@ static int add_fail(struct job *j)
 		return BR_ERROR;
 	if (j->result.trouble == MAIL_NO_KEYS || j->result.trouble == MAIL_BAD_KEYS)
 		return operation_fail(&j->op, BR_PEER,
-			"no device waits with this code: join again on the new device, and use the "
-			"code "
-			"that it shows");
+			"no device is waiting with this code: run relaycall devices join again on "
+			"the new device, and use the code that it shows");
 	return fail_round(j, "the device was not added");
 }
 
@@ -321,11 +322,11 @@ static int demand_first(struct job *j)
 {
 	if (j->is_displaced)
 		return operation_fail(&j->op, BR_ERROR, MAIL_WORDS_DISPLACED);
-	return !j->is_further
-		       ? BR_OK
-		       : operation_fail(&j->op, BR_INVALID,
-				 "only the first device adds and removes others: do it there. If "
-				 "that one is lost, run relaycall devices remove first");
+	return !j->is_further ? BR_OK
+			      : operation_fail(&j->op, BR_INVALID,
+					"only the first device can add and remove devices: use "
+					"that device. If the first device is lost, run relaycall "
+					"devices remove first");
 }
 
 static int make_grant(struct job *j)
@@ -348,7 +349,8 @@ static int add_begin(struct job *j)
 	j->was_listed = is_listed(j, j->code.key);
 	if (code == BR_OK && !device_list_add(&j->list, j->code.key))
 		code = operation_fail(&j->op, BR_INVALID,
-			"the identity has 8 devices, which is the limit: remove one first");
+			"the identity has 8 devices, which is the limit: remove a device before "
+			"you add another");
 	if (code == BR_OK && memcmp(j->code.identity, j->self.identity, ENDPOINT_KEY_SIZE) != 0)
 		code = make_grant(j);
 	if (code == BR_OK)
@@ -423,8 +425,8 @@ static int promote_begin(struct job *j)
 {
 	if (!j->is_further && !j->is_displaced)
 		return operation_fail(&j->op, BR_INVALID,
-			"this is the first device: remove it on the device that is to take its "
-			"place");
+			"this is the first device: start its removal on the device that will "
+			"replace it");
 	return fetch(j, 0, promote);
 }
 
@@ -452,7 +454,7 @@ static int remove_prepare(struct job *j, const char *text)
 		return BR_OK;
 	}
 	return operation_fail(
-		&j->op, BR_INVALID, "no device has this id: relaycall devices lists them");
+		&j->op, BR_INVALID, "no device has this id: relaycall devices lists the ids");
 }
 
 // ---- the operation ----

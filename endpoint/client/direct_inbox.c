@@ -64,8 +64,8 @@ static void close_file(struct direct_inbox *inbox, struct direct_file *file, boo
 	}
 	if (file->open && !told)
 		operation_warn(inbox->op,
-			"the transfer from %s has broken off after %llu of %llu bytes; they stay "
-			"for the next time",
+			"the transfer from %s has broken off after %llu of %llu bytes; these bytes "
+			"are kept so that it can resume",
 			name_of(inbox, file, name), (unsigned long long)file->size,
 			(unsigned long long)file->thing.size);
 	if (file->open)
@@ -140,12 +140,12 @@ static enum phone_stream_answer check(
 	memcpy(file->thing.name, offer->name, sizeof(offer->name)); // the parser has made it safe
 	if (op->settings.directory == NULL) {
 		arrival_declined(op, &from, offer->name, offer->size,
-			"there is no folder for files (--dir FOLDER)");
+			"no folder is set for received files (--dir FOLDER)");
 		return PHONE_STREAM_DECLINED;
 	}
 	if (file->thing.size > op->settings.limit) {
-		arrival_declined(
-			op, &from, offer->name, offer->size, "that is more than --limit allows");
+		arrival_declined(op, &from, offer->name, offer->size,
+			"its size is more than --limit allows");
 		return PHONE_STREAM_TOO_LARGE;
 	}
 	return PHONE_STREAM_GO_ON;
@@ -172,10 +172,12 @@ static enum phone_stream_answer take(struct direct_inbox *inbox, struct direct_f
 	if (result == 0 && show_have(inbox, file))
 		return PHONE_STREAM_GO_ON;
 	if (result == -EBUSY)
-		arrival_declined(op, &from, thing->name, thing->size, "it is on its way already");
+		arrival_declined(op, &from, thing->name, thing->size,
+			"the same file is already being received");
 	else
-		arrival_declined(op, &from, thing->name, thing->size, "it cannot be kept in %s: %s",
-			op->settings.directory, strerror(result != 0 ? -result : EIO));
+		arrival_declined(op, &from, thing->name, thing->size,
+			"it cannot be saved in %s: %s", op->settings.directory,
+			strerror(result != 0 ? -result : EIO));
 	return result == -ENOSPC || result == -EDQUOT || result == -EFBIG ? PHONE_STREAM_NO_ROOM
 									  : PHONE_STREAM_DECLINED;
 }
@@ -327,8 +329,8 @@ static void on_event(void *context, const struct phone_event *event)
 		bool kept = event->stream.result == PHONE_STREAM_KEPT;
 		if (event->stream.result == PHONE_STREAM_DAMAGED) {
 			operation_warn(inbox->op,
-				"what arrived of \"%s\" is not what was to be sent, and is "
-				"removed: ask for it again",
+				"the received file \"%s\" differs from the original and was "
+				"removed: ask the sender to send it again",
 				file->thing.name);
 			file->file.stays = false;
 		}
@@ -430,7 +432,10 @@ void direct_inbox_begin(struct direct_inbox *inbox, struct session *session,
 	}
 	const int result = open_phone(inbox, &config, identity);
 	if (result != 0) {
-		operation_warn(inbox->op, "large files come by the relay: %s", strerror(-result));
+		operation_warn(inbox->op,
+			"large files will arrive through the relay, because direct transfers "
+			"cannot be set up: %s",
+			strerror(-result));
 		return;
 	}
 	phone_listen(phone_of(inbox), phone_driver_now());

@@ -198,12 +198,12 @@ static void stream_ended(struct direct *s, const struct phone_event *event)
 			finish(s, BR_PEER, "declined",
 				s->sending->text != NULL
 					? "the contact has declined"
-					: "the contact has declined, or cannot keep the file: its "
-					  "relaycall listen says why");
+					: "the contact has declined, or cannot save the file: the "
+					  "contact's relaycall listen shows the reason");
 		else
 			finish(s, BR_PEER, "declined",
-				"the contact cannot keep the file: its relaycall listen says why, "
-				"or the same file is on its way already");
+				"the contact cannot save the file: either the contact's relaycall "
+				"listen shows the reason, or the same file is on its way already");
 		break;
 	default: // the way was lost; another call goes on
 		s->offered = false;
@@ -232,7 +232,7 @@ static void tell_silence(struct direct *s)
 		return;
 	s->told = true;
 	operation_warn(
-		s->calling.op, "the contact has stopped answering; waiting for it for ten minutes");
+		s->calling.op, "the contact has stopped answering; waiting up to ten minutes");
 }
 
 // Returns true while the phone may still turn from a silent own relay to another relay.
@@ -254,7 +254,7 @@ static void on_timer(uv_timer_t *timer)
 		finish_failed(s, ENDPOINT_TRANSFER_UNREAD);
 	} else if (s->offered && s->lan && s->begun_ms == 0) {
 		finish(s, BR_PEER, "no answer",
-			"the contact has not accepted it in time: send it again");
+			"the contact did not accept the transfer in time: send it again");
 	} else if (s->offered) {
 		write_on(s);
 	} else if (!s->began && waits_for_relay(s)) {
@@ -340,7 +340,7 @@ static void on_interrupted(struct calling *calling)
 	struct direct *s = calling->context;
 	finish(s, BR_STOPPED, "interrupted",
 		s->began && s->sending->text == NULL && !s->file->spooled
-			? "interrupted; the same command goes on where it was"
+			? "interrupted; run the same command again to resume"
 			: "interrupted");
 }
 

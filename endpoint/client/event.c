@@ -45,7 +45,7 @@ int operation_fail(struct operation *op, int code, const char *format, ...)
 
 int client_refuse_null(struct br *br, const char *what)
 {
-	return operation_fail(&br->base, BR_INVALID, "%s is NULL: pass one", what);
+	return operation_fail(&br->base, BR_INVALID, "%s is NULL: pass a valid pointer", what);
 }
 
 json_t *event_key(const uint8_t key[ENDPOINT_KEY_SIZE])

@@ -22,7 +22,8 @@ void gate_words_note(struct operation *op, unsigned own, const struct endpoint_e
 			endpoint_refusal_text(why->refused.reason));
 	else if ((why->type == ENDPOINT_REACHES ? why->reaches.reason : why->ended.reason) ==
 		 ENDPOINT_RELAY_SILENT)
-		snprintf(text, size, "the contact's relay does not answer relay %s", relay->text);
+		snprintf(text, size, "the contact's relay does not answer your own relay %s",
+			relay->text);
 	else
 		snprintf(text, size, "your own relay %s has no trunk to the contact's relay",
 			relay->text);
@@ -33,10 +34,10 @@ static const char *cause(const struct operation *op)
 	if (op->not_passed[0] != 0)
 		return op->not_passed;
 	if (op->self.relay_count == 0)
-		return "you have noted no relay of your own (relaycall id --relay ADDRESS)";
+		return "you have configured no relay of your own (relaycall id --relay ADDRESS)";
 	if (op->relays[0].why[0] != 0 && op->relays[0].found.address_count == 0)
 		return "the address of your own relay cannot be found";
-	return "the contact's card does not tell its relay's key (ask for a new card)";
+	return "the contact's card does not contain the relay's key (ask for a new card)";
 }
 
 static void emit(struct operation *op, const char *relay, const char *because)
@@ -62,7 +63,8 @@ void gate_words_expose(struct operation *op, unsigned its)
 
 void gate_words_proof(struct operation *op, const char *relay)
 {
-	emit(op, relay, "a direct path through these NATs needs a proof of that address");
+	emit(op, relay,
+		"a direct path through these NATs requires proof that the address is yours");
 }
 
 const char *gate_words_refusal(const struct operation *op, char text[static OPERATION_TEXT_SIZE])
@@ -84,6 +86,6 @@ int gate_words_refuse(struct operation *op, int code)
 const char *gate_words_network(const struct operation *op)
 {
 	return op->relays[0].silent && (op->self.relay_count == 1 || op->relays[1].silent)
-		       ? "; your own relay is silent, too, so check the network"
+		       ? "; your own relay does not answer either, so check the network"
 		       : "";
 }

@@ -11,8 +11,8 @@
 #include <string.h>
 
 #define NO_OWN_RELAY                                                                               \
-	"--hidden begins at your own relay, and none is noted or found: relaycall id --relay "     \
-	"ADDRESS[:PORT], once"
+	"--hidden needs your own relay, but no relay is configured or its address cannot be "      \
+	"found: set it once with relaycall id --relay ADDRESS[:PORT]"
 
 enum {
 	TIMEOUT_S = 60,
@@ -44,8 +44,8 @@ int hiding_prepare(struct operation *op)
 		return operation_fail(op, BR_INVALID, NO_OWN_RELAY);
 	if (route_first(&message).transport == ROUTE_NONE)
 		return operation_fail(op, BR_INVALID,
-			"--hidden: the contact's card does not tell its relay's key; ask for a new "
-			"card");
+			"--hidden: the contact's card does not contain the relay's key; ask for a "
+			"new card");
 	return BR_OK;
 }
 
@@ -106,8 +106,8 @@ size_t hiding_write_names(struct operation *op, char names[][64], unsigned count
 	if (near && count > 0 && strcmp(names[0], names[count - 1]) == 0 && shares_a_relay(op))
 		operation_warn(op, HIDING_SAME_RELAY);
 	else if (near)
-		operation_warn(op, "two relays of the circuit are in one network or have one "
-				   "operator, who may see both ends: no others are known");
+		operation_warn(op, "two relays of the circuit share a network or an operator, who "
+				   "may see both ends: no other relays are known");
 	return size;
 }
 

@@ -38,5 +38,5 @@ size_t hiding_write_names(struct operation *op, char names[][64], unsigned count
 struct json_t *hiding_json_names(char names[][64], unsigned count);
 
 #define HIDING_SAME_RELAY                                                                          \
-	"your own relay is also the contact's, so it sees both ends and can "                      \
-	"link them by their timing: use another relay to hide from it"
+	"your own relay is also the contact's relay, so it sees both ends and can link them by "   \
+	"their timing: use another relay to prevent this"

@@ -12,7 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define NO_MEMORY "declined what a contact sends: not enough memory"
+#define NO_MEMORY "declined a text or file from a contact: not enough memory"
 
 enum { STALL_MS = 90 * 1000 }; // a sender gives up after a minute
 
@@ -99,20 +99,20 @@ static enum endpoint_transfer_state begin_file(struct incoming *in)
 
 	if (op->settings.directory == NULL) {
 		arrival_declined(op, &from, in->offer->name, in->offer->size,
-			"there is no folder for files (--dir FOLDER)");
+			"no folder is set for received files (--dir FOLDER)");
 		return ENDPOINT_TRANSFER_NO_FILES;
 	}
 	if (too_large(op, in->offer)) {
 		arrival_declined(op, &from, in->offer->name, in->offer->size,
-			"that is more than --limit allows");
+			"its size is more than --limit allows");
 		return ENDPOINT_TRANSFER_TOO_LARGE;
 	}
 	int result =
 		inbox_open(&in->file, op->settings.directory, in->offer->name, in->offer->size);
 	if (result == 0)
 		return ENDPOINT_TRANSFER_RUNNING;
-	arrival_declined(op, &from, in->offer->name, in->offer->size, "it cannot be kept in %s: %s",
-		op->settings.directory, strerror(-result));
+	arrival_declined(op, &from, in->offer->name, in->offer->size,
+		"it cannot be saved in %s: %s", op->settings.directory, strerror(-result));
 	return result == -ENOSPC || result == -EDQUOT || result == -EFBIG
 		       ? ENDPOINT_TRANSFER_NO_ROOM
 		       : ENDPOINT_TRANSFER_UNKEPT;
@@ -241,7 +241,7 @@ bool incoming_receive(struct incoming *in, const uint8_t *data, size_t size)
 		return false;
 	if (status.state == ENDPOINT_TRANSFER_DAMAGED && !in->told)
 		operation_warn(in->relay->session->op,
-			"what arrived of \"%s\" is not what was sent", in->offer->name);
+			"the received file \"%s\" is not what was sent", in->offer->name);
 	in->told = true; // or said where it failed
 	return true;
 }
@@ -263,7 +263,8 @@ uint64_t incoming_tick(struct incoming *in)
 		return at < in->stall_at ? at : in->stall_at;
 	} else if (in->taken && !in->told) {
 		operation_warn(in->relay->session->op,
-			"%s has sent nothing for %d s, after %llu of %llu bytes: ask for it again",
+			"%s has sent nothing for %d s, after %llu of %llu bytes: ask the sender to "
+			"send it again",
 			name_of(in, name), STALL_MS / 1000, (unsigned long long)in->arrived,
 			(unsigned long long)in->offer->size);
 	}

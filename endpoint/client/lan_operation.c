@@ -49,16 +49,16 @@ static int verdict(struct survey *s)
 	if (nearby_link_count(&s->op) == 0)
 		return operation_fail(&s->op, BR_UNREACHABLE, NEARBY_NO_NETWORK);
 	if (s->book.count == 0)
-		return operation_fail(
-			&s->op, BR_PEER, "you have no contact: see relaycall contacts add");
+		return operation_fail(&s->op, BR_PEER,
+			"you have no contact: add a contact with relaycall contacts add");
 	if (!exposure_allows(privacy_widest(&s->book), EXPOSURE_CONTACT))
 		return operation_fail(&s->op, BR_PEER,
-			"no contact has the privacy setting direct: see relaycall contacts");
+			"no contact has the privacy setting \"direct\": see relaycall contacts");
 	return operation_fail(&s->op, BR_PEER, "%s",
-		s->heard ? "devices answer, but none as your contact: each of you has to store the "
-			   "other's card"
-			 : "no other device answers: if a contact listens here, this network or a "
-			   "firewall keeps clients apart, and you need a relay");
+		s->heard ? "other devices answer, but none of them is recognised as a contact: you "
+			   "and your contact must each store the other's card"
+			 : "no other device answers: if a contact is listening here, this network "
+			   "or a firewall isolates clients from each other, and you need a relay");
 }
 
 static void on_done(struct operation *op)

@@ -212,14 +212,15 @@ int lending_begin(struct br *br, bool lends, br_id *id)
 	int code = operation_prepare_listening(op);
 	if (code == BR_OK && !op->lan)
 		code = operation_fail(op, BR_INVALID,
-			"a loan needs the LAN: run relaycall lan on, and leave out --no-lan, "
-			"--relay-only and --cover");
+			"lending or borrowing an uplink needs the LAN: run relaycall lan on, and "
+			"leave out --no-lan, --relay-only and --cover");
 	else if (code == BR_OK && !op->self.relays[0].has_key && !op->self.relays[1].has_key)
 		code = operation_fail(op, BR_INVALID,
-			"a loan needs the key of your relay: relaycall id --relay HOST --relay-key "
-			"KEY");
+			"lending or borrowing an uplink needs the key of your relay: run relaycall "
+			"id --relay HOST --relay-key KEY");
 	else if (code == BR_OK && !lends && br->borrower != NULL)
-		code = operation_fail(op, BR_INVALID, "the client borrows already: end that first");
+		code = operation_fail(op, BR_INVALID,
+			"the client is already borrowing an uplink: end that operation first");
 	op->lan = false; // a lender passes on no loan of its own
 	l->begun_ms = endpoint_driver_now().monotonic_ms;
 	if (code == BR_OK && !lends)

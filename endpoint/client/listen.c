@@ -103,8 +103,8 @@ static void tell_full(struct listening *l, const struct endpoint_peer *from)
 	char name[ARRIVAL_NAME_SIZE];
 
 	operation_warn(&l->op,
-		"declined a text or file of %s, because %d transfers are running or waiting for an "
-		"answer: ask for it again later",
+		"declined a text or file from %s, because %d transfers are running or waiting for "
+		"an answer: ask the sender to send it again later",
 		arrival_name(&l->op, &shown, name), INCOMING_MAX);
 }
 
@@ -368,8 +368,9 @@ int br_listen(struct br *br, br_id *id)
 	int code = operation_prepare_listening(&l->op);
 	if (code == BR_OK && l->op.settings.cover_always && identity_has_devices(l->op.storage))
 		code = operation_fail(&l->op, BR_INVALID,
-			"an identity with several devices gets its texts as letters, which have no "
-			"cover: leave out --cover, or remove the other devices");
+			"an identity with several devices receives its texts as letters (offline "
+			"messages), which cover traffic does not hide: leave out --cover, or "
+			"remove the other devices");
 	if (code == BR_OK && l->op.settings.cover_always)
 		code = cover_reserve(&l->op, &l->cover_socket);
 	return operation_submit(&l->op, code, id);

@@ -24,8 +24,9 @@ static void on_found(
 	op->lookup.running = NULL;
 	op->lookup.patient = op->lookup.patient && count == 0;
 	if (relay == &op->stun && count == 0)
-		operation_warn(
-			op, "going on without a STUN server, because none is found: %s", why);
+		operation_warn(op,
+			"continuing without a STUN server, because its address cannot be found: %s",
+			why);
 	relay->found.address_count = count;
 	relay->found.has_key = relay->card.has_key;
 	memcpy(relay->found.key, relay->card.key, ENDPOINT_KEY_SIZE);
@@ -49,7 +50,7 @@ static void on_loan(uv_timer_t *timer)
 		uv_timer_start(timer, on_loan, LOAN_MS, 0);
 	} else if (lending_has_loan(op)) {
 		on_found(op, address != NULL ? address : &none, address != NULL,
-			"no contact on this network lends a way to it");
+			"no contact on this network lends an uplink to this relay");
 	} else {
 		look_up_next(op);
 	}
@@ -64,8 +65,9 @@ static bool awaits_loan(struct operation *op)
 	if (lending_is_pending(op) || lending_has_loan(op))
 		return true;
 	if (!op->lookup.lacks_loan)
-		operation_warn(op, "no contact on this network lends its uplink, so your own is "
-				   "tried: a lender needs your relay, and serves four contacts");
+		operation_warn(op, "no contact on this network lends an uplink, so your own uplink "
+				   "is tried: a lender must use the same relay as you, and serves "
+				   "at most four contacts");
 	op->lookup.lacks_loan = true;
 	return false;
 }
@@ -91,7 +93,7 @@ static void look_up_next(struct operation *op)
 		else
 			operation_resume(op, operation_fail(op, BR_ERROR,
 						     "cannot look up a relay: free some memory, "
-						     "threads or descriptors"));
+						     "threads or file descriptors"));
 		return;
 	}
 	op->lookup.at = 0;
@@ -100,7 +102,7 @@ static void look_up_next(struct operation *op)
 		return;
 	}
 	if (!op->lookup.reported)
-		operation_warn(op, "the relay's address cannot be found yet: %s; trying on",
+		operation_warn(op, "the relay's address cannot be found yet: %s; still trying",
 			op->relays[op->self.relay_count > 0 ? 0 : OPERATION_ITS].why);
 	op->lookup.reported = true;
 	uv_timer_start(&op->timer, on_again, AGAIN_MS, 0);

@@ -107,8 +107,8 @@ void br_close(struct br *br)
 const char *br_error(const struct br *br)
 {
 	return br != NULL ? br->error
-			  : "cannot open a client: memory or descriptors are short, or its storage "
-			    "lacks a callback";
+			  : "cannot open a client: there is not enough memory, no file descriptor "
+			    "is free, or the storage lacks a callback";
 }
 
 static bool runs(const struct br *br, br_id id)
@@ -131,7 +131,8 @@ static int result_of(struct br *br, br_id id)
 		return result->code;
 	}
 	return operation_fail(&br->base, BR_INVALID,
-		"br_wait got an id of none of the last 1,024 operations: use the event BR_DONE");
+		"the id given to br_wait is not among the last 1,024 operations: use the event "
+		"BR_DONE");
 }
 
 // Keeps this turn of the loop from waiting.
@@ -155,7 +156,8 @@ int br_wait(struct br *br, br_id id, int timeout_ms)
 	uv_timer_stop(&br->deadline);
 	if (!runs(br, id))
 		return id == 0 ? BR_OK : result_of(br, id);
-	snprintf(br->error, sizeof(br->error), "the operation still runs: wait again, or end it");
+	snprintf(br->error, sizeof(br->error),
+		"the operation is still running: wait again, or end it");
 	return BR_RUNNING;
 }
 

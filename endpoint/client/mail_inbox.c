@@ -55,7 +55,7 @@ static void show_refused(void *context, const struct mail_person *person)
 
 	if (check_trust(inbox, person) == TRUST_UNKNOWN_REFUSED)
 		operation_warn(inbox->op,
-			"dropped a letter of %s: --known admits only noted contacts",
+			"dropped a letter from %s: --known accepts only stored contacts",
 			arrival_name(inbox->op, &from, who));
 }
 
@@ -66,7 +66,7 @@ static void show_asked(void *context, const struct mail_person *person)
 	char who[ARRIVAL_NAME_SIZE];
 
 	operation_warn(inbox->op,
-		"the key for a letter of %s is lost; that contact's program is asked to send it "
+		"the key for a letter from %s is lost; that contact's program is asked to send it "
 		"again",
 		arrival_name(inbox->op, &from, who));
 }
@@ -86,8 +86,8 @@ static void show_expired(void *context, const struct mail_sent *sent)
 	char who[ARRIVAL_NAME_SIZE], day[MAIL_WORDS_DAY_SIZE];
 
 	operation_warn(inbox->op,
-		"the %s of %s for %s has expired without a receipt, and may not have arrived; see "
-		"relaycall sent",
+		"the %s sent on %s to %s has expired without a receipt, and may not have arrived; "
+		"see relaycall sent",
 		mail_words_kind(sent->kind), mail_words_day(sent->time, day),
 		arrival_name(inbox->op, &to, who));
 	report_receipt(context, sent);
@@ -97,9 +97,9 @@ static void show_forgotten(void *context)
 {
 	const struct mail_inbox *inbox = context;
 
-	operation_warn(inbox->op,
-		"older messages are missing from the outbox, and may not have arrived: "
-		"restore the files sent-N beside the identity, or ask your contacts");
+	operation_warn(inbox->op, "older messages are missing from the outbox, and may not have "
+				  "arrived: restore the files sent-N in the identity's folder, or "
+				  "ask your contacts whether the messages arrived");
 }
 
 static bool show_text(void *context, const struct mail_person *person, const uint8_t *text,
@@ -140,8 +140,8 @@ static void show_unreadable(void *context, unsigned count)
 
 	operation_warn(inbox->op,
 		"%u letters could not be opened: they are junk, or their keys are lost or on "
-		"another "
-		"device; if you miss one, ask your contacts to send again (relaycall send --later)",
+		"another device; if you are missing a message, ask your contacts to send again "
+		"(relaycall send --later)",
 		count);
 }
 
@@ -150,9 +150,9 @@ static void show_elsewhere(void *context)
 	struct mail_inbox *inbox = context;
 
 	if (!inbox->warned)
-		operation_warn(inbox->op,
-			"another device has a copy of this identity, and a letter reaches at most "
-			"one of them: remove the copy there, and use relaycall devices join");
+		operation_warn(inbox->op, "another device has a copy of this identity, and a "
+					  "letter reaches at most one of the two devices: remove "
+					  "the copy there, and use relaycall devices join");
 	inbox->warned = true;
 }
 
@@ -164,13 +164,14 @@ static void show_standing(void *context, enum mail_standing standing)
 	if (inbox->op->changes_place)
 		return;
 	if (standing == MAIL_FIRST_AWAY)
-		operation_warn(inbox->op, "the first device's prekeys are missing or three weeks "
-					  "old, and contacts cannot write without them: let it "
-					  "fetch letters, or run relaycall devices remove first");
+		operation_warn(
+			inbox->op, "the first device's prekeys are missing or three weeks old, and "
+				   "contacts cannot write to you without them: fetch letters on "
+				   "that device, or run relaycall devices remove first");
 	else
-		operation_warn(inbox->op,
-			"the first device does not list this one, so it gets no new "
-			"messages: run relaycall devices join with your card");
+		operation_warn(
+			inbox->op, "the first device does not list this device, so no new messages "
+				   "arrive here: run relaycall devices join with your card");
 }
 
 static bool take_grant(
@@ -236,7 +237,7 @@ static int64_t open_file(void *context, const struct mail_incoming *file)
 	if (trust == MAIL_TRUST_REFUSED || trust == MAIL_TRUST_UNDECIDED)
 		return -1;
 	if (op->settings.directory == NULL || op->settings.ask)
-		return leave_there(inbox, file, "relaycall mail --dir FOLDER fetches it");
+		return leave_there(inbox, file, "fetch it with relaycall mail --dir FOLDER");
 	if (file->size > op->settings.limit)
 		return leave_there(inbox, file, "it is larger than --limit allows");
 	if (inbox->open)
@@ -250,7 +251,8 @@ static int64_t open_file(void *context, const struct mail_incoming *file)
 		return -1;
 	if (result == -ENOSPC) {
 		inbox->failed = true;
-		return leave_there(inbox, file, "--dir has no space for it; free some");
+		return leave_there(
+			inbox, file, "the --dir folder has too little free space; free some space");
 	}
 	if (result != 0) {
 		inbox->failed = true;
@@ -301,8 +303,8 @@ static bool keep_file(void *context, const struct mail_incoming *file, bool dama
 	} else if (damaged) {
 		safe_name(file, name);
 		operation_warn(inbox->op,
-			"the file \"%s\" of %s is not what was to be sent: it changed meanwhile; "
-			"ask for it again",
+			"the file \"%s\" from %s differs from the original, because it changed "
+			"while it was sent; ask the sender to send it again",
 			name, arrival_name(inbox->op, &from, who));
 		inbox->file.stays = false;
 	} else {
@@ -329,8 +331,9 @@ static void lose_file(void *context, const struct mail_incoming *file)
 	char name[ENDPOINT_OFFER_NAME_MAX + 1], who[ARRIVAL_NAME_SIZE];
 
 	safe_name(file, name);
-	operation_warn(inbox->op, "the relay has lost the file \"%s\" of %s: ask for it again",
-		name, arrival_name(inbox->op, &from, who));
+	operation_warn(inbox->op,
+		"the relay has lost the file \"%s\" from %s: ask the sender to send it again", name,
+		arrival_name(inbox->op, &from, who));
 	inbox->file.stays = false;
 	inbox_close(&inbox->file);
 	inbox->open = false;

@@ -28,13 +28,12 @@ static void on_look(uv_timer_t *timer)
 
 	if (!round->put_off && mailing_is_put_off(round->mailing)) {
 		round->put_off = true;
-		operation_warn(op, "the relay takes no more for now; it is asked again, and the "
-				   "rest follows then");
+		operation_warn(op, "the relay accepts no more data for now; it will be asked "
+				   "again, and the transfer will then continue");
 	}
 	if (!round->silent && mailing_is_silent(round->mailing)) {
 		round->silent = true;
-		operation_warn(
-			op, "the relay has stopped answering; waiting for it for ten minutes");
+		operation_warn(op, "the relay has stopped answering; waiting up to ten minutes");
 	}
 	if (round->progress != NULL && done > 0) // else nothing is known of an earlier try yet
 		round->progress(op, done);

@@ -9,35 +9,35 @@
 
 const char *mail_words_trouble(enum mail_trouble trouble, bool contact, char text[MAIL_WORDS_SIZE])
 {
-	const char *what = contact ? "the contact's relay refuses; ask its operator"
-				   : "the relay refuses; ask its operator";
+	const char *what = contact ? "the contact's relay refuses the request; ask its operator"
+				   : "the relay refuses the request; ask its operator";
 
 	switch (trouble) {
 	case MAIL_NOT_OFFERED:
-		what = contact ? "the contact's relay keeps nothing for people who are away"
-			       : "the relay keeps nothing for people who are away";
+		what = contact ? "the contact's relay does not store offline messages (letters)"
+			       : "the relay does not store offline messages (letters)";
 		break;
 	case MAIL_NO_KEYS:
-		what = "the contact has left no keys for letters: it has to run relaycall "
-		       "listen, answer or mail once";
+		what = "the contact has published no keys for offline messages (letters): the "
+		       "contact has to run relaycall listen, answer or mail once";
 		break;
 	case MAIL_BAD_KEYS:
-		what = "the keys at the relay are not the contact's: compare the fingerprint with "
-		       "it, and ask for a new card";
+		what = "the keys at the relay are not the contact's: compare fingerprints with the "
+		       "contact, and ask for a new card";
 		break;
 	case MAIL_OLD_KEYS:
-		what = "the contact's keys for letters look over three months old: check the date "
-		       "here, at the contact and at its relay";
+		what = "the contact's keys for letters appear to be over three months old: check "
+		       "the date on this machine, the contact's machine and the contact's relay";
 		break;
 	case MAIL_OLD_PEER:
-		what = "the contact's release reads only texts and files: send one of these, or "
-		       "ask the contact to update";
+		what = "the contact's program version reads only texts and files: send a text or a "
+		       "file, or ask the contact to update";
 		break;
 	case MAIL_DISPLACED:
 		what = MAIL_WORDS_DISPLACED;
 		break;
 	case MAIL_QUEUE_FULL:
-		what = "the contact's letter box is full: try again in an hour";
+		what = "the contact's mailbox at the relay is full: try again in an hour";
 		break;
 	case MAIL_DISK_FULL:
 		what = "the relay's disk is full: try again later, or tell its operator";
@@ -46,27 +46,28 @@ const char *mail_words_trouble(enum mail_trouble trouble, bool contact, char tex
 		what = "the relay is busy: try again later";
 		break;
 	case MAIL_TOKEN_WANTED:
-		what = "the relay wants a token: relaycall token, and --tokens FILE";
+		what = "the relay wants a token: get some with relaycall token, and add --tokens "
+		       "FILE";
 		break;
 	case MAIL_TOKEN_REFUSED:
-		what = "the relay refuses a token, which is spent or not its own: try again with "
-		       "the next one, or get new ones";
+		what = "the relay refuses a token that is already spent or is from another relay: "
+		       "try again with the next token, or get new tokens";
 		break;
 	case MAIL_PUZZLE:
-		what = "the relay wants a puzzle solved that is too hard: try again later";
+		what = "the relay's proof-of-work puzzle is too hard: try again later";
 		break;
 	case MAIL_TOO_LONG:
 		what = "the text is too long for a letter: send it as a file";
 		break;
 	case MAIL_UNREAD:
-		what = "the file could not be read to its end: did it become shorter?";
+		what = "the file could not be read to its end: check whether it was truncated";
 		break;
 	case MAIL_TOO_SLOW:
 		what = "the file has not reached the relay within a day, which is the limit: send "
 		       "it in smaller parts";
 		break;
 	case MAIL_NO_MEMORY:
-		what = "there is no memory";
+		what = "there is not enough memory";
 		break;
 	default:
 		break;
@@ -117,9 +118,9 @@ const char *mail_words_forward(enum forward_result failure)
 {
 	switch (failure) {
 	case FORWARD_OWN_OLD:
-		return "your relay's release forwards no letters: ask its operator to update it";
+		return "your relay's version cannot forward letters: ask its operator to update it";
 	case FORWARD_OWN_BUSY:
-		return "your relay forwards no letters for now: try again later";
+		return "your relay cannot forward letters at the moment: try again later";
 	case FORWARD_OWN_TOKEN:
 		return "your relay wants a token: get some with relaycall token, and add --tokens "
 		       "FILE";
@@ -130,21 +131,22 @@ const char *mail_words_forward(enum forward_result failure)
 		return "no middle relay answers: try again later";
 	case FORWARD_UNKNOWN:
 		return "the contact's relay is not in the mesh of your relay: ask the operators to "
-		       "join the two";
+		       "connect the two relays";
 	case FORWARD_SILENT:
 		return "the contact's relay does not answer: try again later, or ask its operator";
 	case FORWARD_BUSY:
 		return "the contact's relay is busy: try again later";
 	case FORWARD_NOT_SERVED:
-		return "the contact's relay keeps nothing for people who are away";
+		return "the contact's relay does not store offline messages (letters)";
 	case FORWARD_OLD:
-		return "the contact's relay has a release that takes no forwarded letters: ask its "
-		       "operator to update it";
+		return "the contact's relay runs a version that does not accept forwarded letters: "
+		       "ask its operator to update it";
 	case FORWARD_FORGED:
 		return "a relay has altered the answer of the contact's relay: tell the operator "
 		       "of your relay";
 	case FORWARD_CLOCK:
-		return "the clock of this machine differs by days from the relay's: set it";
+		return "the clock of this machine differs by days from the relay's clock: correct "
+		       "this machine's clock";
 	default:
 		return "your relay refuses to forward letters: ask its operator";
 	}

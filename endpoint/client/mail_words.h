@@ -6,8 +6,8 @@
 #include "endpoint/mail/mail_forward.h"
 
 #define MAIL_WORDS_DISPLACED                                                                       \
-	"another device has become the first one, so this one gets no messages: run relaycall "    \
-	"devices join with your card"
+	"another device has become the first device, so this device receives no messages: run "    \
+	"relaycall devices join with your card"
 
 enum { MAIL_WORDS_SIZE = 256, MAIL_WORDS_DAY_SIZE = 32 };
 

@@ -185,7 +185,7 @@ static void report_stalled(struct mailing *g, const char *text)
 	id_set_add(&g->stalled, to.identity);
 	operation_warn(g->op,
 		has_queued ? "the texts for %s stay queued: %s"
-			   : "receipts or letters for %s cannot leave: %s",
+			   : "receipts or letters for %s cannot be sent: %s",
 		arrival_name(g->op, &from, name), text);
 }
 
@@ -341,8 +341,8 @@ void mailing_name(struct mailing *g, struct name_job *job, unsigned patience_ms)
 	if (!naming_plan(g)) {
 		g->result.code = BR_UNREACHABLE;
 		snprintf(g->result.text, sizeof(g->result.text),
-			"your privacy settings need a relay of your own, and the key of the name's "
-			"relay: write @NAME@HOST#KEY");
+			"your privacy settings need a relay of your own, and the key of the relay "
+			"that holds the name: write the name as @NAME@HOST#KEY");
 	}
 	begin_visit(g);
 }
@@ -380,7 +380,7 @@ struct mailing_result mailing_interrupt(struct mailing *g)
 	end_post(g);
 	g->result.code = BR_STOPPED;
 	snprintf(g->result.text, sizeof(g->result.text), "interrupted%s",
-		g->sealed ? "" : "; the same command goes on where it was");
+		g->sealed ? "" : "; run the same command again to resume");
 	return g->result;
 }
 

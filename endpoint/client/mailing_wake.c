@@ -9,11 +9,12 @@ static const struct meaning {
 	int code;
 	const char *text;
 } meanings[] = {
-	[WAKING_PENDING] = {"pending", BR_OK, "the relay waits for the payload of its test push"},
+	[WAKING_PENDING] = {"pending", BR_OK,
+		"the relay is waiting for this device to return the payload of the test push"},
 	[WAKING_ACTIVE] = {"active", BR_OK, "the relay wakes this device"},
 	[WAKING_OFF] = {"off", BR_OK, "the relay does not wake this device any more"},
 	[WAKING_GONE] = {"gone", BR_INVALID,
-		"the push provider has ended the subscription: get a new one"},
+		"the push provider has ended the subscription: get a new subscription"},
 	[WAKING_NOT_OFFERED] = {"failed", BR_UNREACHABLE,
 		"the relay wakes no devices: ask its operator to set [push] enabled"},
 	[WAKING_NO_KEY] = {"failed", BR_UNREACHABLE,
@@ -23,9 +24,9 @@ static const struct meaning {
 		"this client's VAPID key"},
 	[WAKING_UNREACHED] = {"failed", BR_UNREACHABLE,
 		"the push server is busy, or the relay cannot reach it: try again later. A private "
-		"address or another port than 443 needs [push] allow at the relay"},
+		"address or a port other than 443 must be listed in the relay's [push] allow"},
 	[WAKING_REFUSED] = {"failed", BR_UNREACHABLE,
-		"the relay does not take the subscription now: try again later"},
+		"the relay does not accept the subscription now: try again later"},
 	[WAKING_UNREAD] = {"failed", BR_ERROR, NULL},
 };
 

@@ -111,8 +111,8 @@ static void on_due(struct session *session)
 		meeting_tell_status(m);
 		if (m->answered_at != ENDPOINT_NEVER && now >= m->answered_at + SILENT_MS) {
 			m->answered_at = ENDPOINT_NEVER;
-			operation_warn(&m->op, "the relay does not answer, so the others may not "
-					       "hear you; trying on");
+			operation_warn(&m->op, "the relay does not answer, so the other members "
+					       "may not hear you; still trying");
 		}
 	}
 	if (m->removed)
@@ -150,17 +150,18 @@ static const char *why_no_seat(const struct meeting *m, const struct endpoint_ev
 
 	endpoint_usage(core_of(m), &usage);
 	if (event->ended.why == ENDPOINT_END_NO_ANSWER)
-		return usage.leases > 0 ? "it may be too old for rooms; ask its operator"
-					: "it does not answer; check the network";
+		return usage.leases > 0 ? "the relay may be too old for rooms; ask its operator"
+					: "the relay does not answer; check the network";
 	if (event->ended.why != ENDPOINT_END_REFUSED)
 		return endpoint_end_text(event->ended.why);
 	if (event->ended.reason == NATIVE_REFUSED_ROOM_FULL)
-		return "the room has 32 members; wait until one has left";
+		return "the room is full (32 members); wait until a member leaves";
 	if (event->ended.reason == NATIVE_REFUSED_TOKEN_WANTED)
-		return "the first member needs one of its tokens; wait for another member";
+		return "the first member to enter needs a token for this relay; wait until another "
+		       "member has entered";
 	if (event->ended.reason == NATIVE_REFUSED_NO_ROOMS)
-		return "it lets you begin no room now; wait for another member, or ask its "
-		       "operator";
+		return "the relay does not let you start a room now; wait until another member has "
+		       "entered, or ask its operator";
 	return endpoint_refusal_text((enum endpoint_refusal)event->ended.reason);
 }
 
@@ -168,13 +169,15 @@ static void unseated(struct meeting *m, const struct endpoint_event *event)
 {
 	if (!m->was_seated) {
 		m->refused = event->ended.why != ENDPOINT_END_NO_ANSWER;
-		session_finish(&m->session,
-			operation_fail(&m->op, BR_UNREACHABLE, "relay %s gives no seat: %s",
-				m->session.relays[0].text, why_no_seat(m, event)));
+		session_finish(
+			&m->session, operation_fail(&m->op, BR_UNREACHABLE,
+					     "relay %s does not let you into the room: %s",
+					     m->session.relays[0].text, why_no_seat(m, event)));
 		return;
 	}
 	if (m->status_at != ENDPOINT_NEVER)
-		meeting_tell(m, "interrupted", "the seat at the relay is lost; entering again");
+		meeting_tell(m, "interrupted",
+			"your seat in the room was lost at the relay; entering again");
 	group_unseat(m->group);
 	m->call = 0;
 	m->status_at = ENDPOINT_NEVER;
@@ -309,7 +312,7 @@ static void look_up(struct operation *op)
 static void start(struct operation *op)
 {
 	if (op->sound.open != NULL && !op->sound.open(op->sound.context, op->id))
-		operation_resume(op, operation_fail(op, BR_ERROR, "the sound cannot be opened"));
+		operation_resume(op, operation_fail(op, BR_ERROR, "the audio cannot be opened"));
 	else
 		look_up(op);
 }
@@ -324,7 +327,7 @@ static void resume(struct operation *op)
 	m->call = 0;
 	if (again && may_hide(m) && hiding_prepare(op) == BR_OK) {
 		op->privacy = PRIVACY_HIDDEN;
-		operation_warn(op, "trying circuits from your own relay");
+		operation_warn(op, "trying to reach the room through circuits from your own relay");
 		look_up(op);
 	} else if (again && op->privacy == PRIVACY_HIDDEN &&
 		   ++m->first_hop < op->self.relay_count) {
@@ -343,8 +346,8 @@ static void answer(struct operation *op, br_id id, bool yes)
 		if (m->members[seat].id != id)
 			continue;
 		if (!yes && memcmp(identity, op->self.identity_key, GROUP_KEY_SIZE) == 0)
-			operation_warn(
-				op, "this member has your own identity: leave on that device");
+			operation_warn(op, "this member is another device with your identity: "
+					   "leave the room on that device");
 		else
 			group_decide(m->group, identity, yes, now_ms());
 	}
@@ -389,8 +392,8 @@ static int apply_gate(struct operation *op)
 		return hiding_prepare(op);
 	if (!allowed)
 		return operation_fail(op, BR_INVALID,
-			"the privacy setting \"relay\" needs circuits to this room, and its card "
-			"lacks the relay's key: ask for a new card");
+			"the privacy setting \"relay\" needs circuits to this room, but the room's "
+			"card lacks the relay's key: ask for a new card");
 	return gate_prepare(op);
 }
 

@@ -67,15 +67,15 @@ void meeting_member_event(
 	static const struct {
 		const char *event, *text;
 	} words[] = {
-		[GROUP_ASKS] = {"asks", "is no contact, and wants in."},
-		[GROUP_ADMITTED] = {"admitted", "is let in"},
-		[GROUP_REFUSED] = {"removed", "is out, and cannot hear you"},
+		[GROUP_ASKS] = {"asks", "is not a contact, and asks to join."},
+		[GROUP_ADMITTED] = {"admitted", "is admitted"},
+		[GROUP_REFUSED] = {"removed", "is excluded from the room, and cannot hear you"},
 		[GROUP_AUDIBLE] = {"joined", "is here"},
 		[GROUP_LEFT] = {"left", "has left"},
 		[GROUP_REFUSES_US] = {"refuses", "does not let you listen"},
 		[GROUP_DIFFERS] = {"differs",
-			"has other listeners than you: a member is joining, has lost its "
-			"connection, or is let in by only one of you"},
+			"does not have the same listeners as you: a member is joining, has lost "
+			"its connection, or is admitted by only one of you"},
 	};
 	struct meeting *m = context;
 	struct meeting_member *member = &m->members[seat];

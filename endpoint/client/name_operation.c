@@ -32,7 +32,8 @@ static int find_heir(struct operation *op, struct name_job *job, const char *to)
 		return operation_fail(op, BR_INVALID, "%s", error);
 	if (app_tag(heir.peer.namespace_id) != app_tag(op->self.peer.namespace_id))
 		return operation_fail(op, BR_INVALID,
-			"the card is of another application: give the name to a user of this one");
+			"the card belongs to another application: give the name to a user of this "
+			"application");
 	memcpy(job->heir, heir.identity_key, sizeof(job->heir));
 	return BR_OK;
 }

@@ -143,7 +143,7 @@ static void end_renewal(struct mailing *g)
 		naming_emit(g->op, job, "lost", "");
 	} else if (job->outcome != NAME_DONE && g->renewal_until < time(NULL) + WARN_S) {
 		operation_warn(g->op,
-			"a name that ends on %s was not renewed: run relaycall name claim %s",
+			"your name expires on %s and was not renewed: run relaycall name claim %s",
 			mail_words_day(g->renewal_until, day), address);
 	}
 }
@@ -169,13 +169,13 @@ void names_renew_next(struct mailing *g)
 		mail_plan_clear(&g->plan);
 		if (names_number(g->renewal.own.size) == 0)
 			operation_warn(g->op,
-				"@%s keeps your old card, because the new one is too long: give "
-				"relaycall id fewer or shorter relay addresses",
+				"@%s still points to your old card, because the new card is too "
+				"long: set fewer or shorter relay addresses with relaycall id",
 				g->renewal.address.name);
 		else if (naming_plan(g))
 			return;
 		end_renewal(g);
 	}
 	if (result < 0)
-		operation_warn(g->op, "names are not renewed: %s", book.error);
+		operation_warn(g->op, "your names cannot be renewed: %s", book.error);
 }

@@ -25,16 +25,16 @@ int naming_prepare(struct operation *op, struct naming *naming, const char *name
 		return code;
 	if (op->self.relay_count == 0 && (relay->address_count == 0 || job->action != NAME_FIND))
 		return operation_fail(op, BR_INVALID,
-			"no relay is known: relaycall id --relay ADDRESS[:PORT], once");
+			"no relay is known: set your relay once with relaycall id --relay "
+			"ADDRESS[:PORT]");
 	const unsigned own = relay->address_count == 0 ? 0 : route_own_relay(&op->self, relay);
 	if (own != ROUTE_NO_RELAY && !relay->has_key)
 		*relay = op->self.relays[own];
 	if ((job->action == NAME_CLAIM || job->action == NAME_GIVE) &&
 		!names_own_card(op, &job->own))
 		return operation_fail(op, BR_INVALID,
-			"your card is longer than the %d bytes that a name holds: give relaycall "
-			"id "
-			"fewer or shorter relay addresses",
+			"your card is longer than the %d bytes that can be stored under a name: "
+			"set fewer or shorter relay addresses with relaycall id",
 			NAMES_CARD_MAX);
 	return BR_OK;
 }
@@ -69,9 +69,9 @@ void naming_report_exposure(struct mailing *g)
 			address->name,
 			address->relay.has_key
 				? g->unpassed
-				: "the address lacks the relay's key; no key proves the answer "
-				  "either, so "
-				  "ask for the address with #KEY, or compare safety numbers");
+				: "the name's address lacks the relay's key. Without that key the "
+				  "answer cannot be verified either: ask for the address with "
+				  "#KEY, or compare safety numbers");
 }
 
 void naming_emit(
@@ -104,11 +104,12 @@ static int explain(
 			"the relay has no such name: check its spelling and its relay"},
 		[NAME_TAKEN] = {BR_PEER,
 			"the name belongs to another identity: choose another name"},
-		[NAME_HELD] = {BR_PEER, "the name is kept for its last owner: try again in 7 days"},
+		[NAME_HELD] = {BR_PEER,
+			"the name is reserved for its last owner: try again in 7 days"},
 		[NAME_BAD_CARD] = {BR_PEER,
 			"the name holds no card of its owner: ask the contact for a card"},
-		[NAME_OTHER_APP] = {BR_PEER, "the name leads to a user of another application: ask "
-					     "the contact for a card of this one"},
+		[NAME_OTHER_APP] = {BR_PEER, "the name belongs to a user of another application: "
+					     "ask the contact for a card for this application"},
 		[NAME_NOT_OFFERED] = {BR_UNREACHABLE,
 			"the relay keeps no names: use a card, or ask its operator"},
 		[NAME_BUSY] = {BR_UNREACHABLE,

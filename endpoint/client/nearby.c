@@ -175,8 +175,8 @@ static void open_links(struct nearby *n)
 	if (result == 0)
 		result = lan_sockets_set(&n->sockets, links, count, n->lan.listens);
 	if (result != 0 && result != n->socket_error)
-		operation_warn(
-			n->op, "cannot use the LAN on each interface: %s", strerror(-result));
+		operation_warn(n->op, "cannot use the LAN on some or all interfaces: %s",
+			strerror(-result));
 	n->socket_error = result;
 }
 
@@ -321,8 +321,8 @@ const char *nearby_failure(const struct operation *op)
 		return NEARBY_BLOCKED;
 	if (op->nearby != NULL && nearby_link_count(op) == 0)
 		return NEARBY_NO_NETWORK;
-	return "the contact is not found on this network, and has no relay: it has to store your "
-	       "card, run relaycall lan on, and listen or answer";
+	return "the contact is not found on this network, and has no relay: the contact must store "
+	       "your card, run relaycall lan on, and then run relaycall listen or answer";
 }
 
 void nearby_seek_again(struct operation *op)

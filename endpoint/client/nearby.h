@@ -13,8 +13,8 @@ enum {
 
 #define NEARBY_NO_NETWORK "no local network is connected: join one by cable or Wi-Fi"
 #define NEARBY_BLOCKED                                                                             \
-	"the contact is on this network, but takes no connection: check both firewalls, and that " \
-	"it has your current card"
+	"the contact is on this network, but accepts no connection: check both firewalls, and "    \
+	"check that the contact has your current card"
 
 typedef void nearby_found_fn(struct operation *op, const struct lan_contact *contact,
 	enum lan_role role, const struct lan_path *path);

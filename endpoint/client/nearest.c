@@ -128,7 +128,7 @@ static int take_as_first(struct nearest *n, const struct nearest_relay *relay)
 {
 	if (relay == NULL)
 		return operation_fail(&n->op, BR_UNREACHABLE,
-			"no relay answers by UDP, so %s stays the first one: see relaycall "
+			"no relay answers by UDP, so %s remains your first relay: run relaycall "
 			"netcheck",
 			n->op.relays[0].text);
 	if (!relay->is_first && store(&n->op, &relay->card) != BR_OK)

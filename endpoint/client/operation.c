@@ -153,7 +153,7 @@ void *operation_create(struct br *br, const struct operation_kind *kind, br_id *
 		*id = 0;
 	if (op == NULL) {
 		operation_fail(&br->base, BR_ERROR, "%s",
-			br->closing ? "the client is closing: begin nothing more"
+			br->closing ? "the client is closing: no new operation can start"
 			: full      ? "1,024 operations are unfinished: wait until one has ended"
 				    : OPERATION_NO_MEMORY);
 		return NULL;

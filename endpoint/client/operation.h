@@ -20,7 +20,7 @@
 #include <sys/queue.h>
 #include <uv.h>
 
-#define OPERATION_NO_MEMORY "there is no memory"
+#define OPERATION_NO_MEMORY "there is not enough memory"
 
 enum {
 	OPERATION_TEXT_SIZE = 2048,

@@ -50,17 +50,17 @@ static int take(struct operation *op, bool is_foreign, char *text, struct endpoi
 	if (result == -ENOENT)
 		return operation_fail(op, result, "%s is empty: all tokens are spent", path);
 	if (result != 0)
-		return operation_fail(op, result, "%s is no file of tokens", path);
+		return operation_fail(op, result, "%s is not a token file", path);
 	if (!may_show(op, out, is_foreign)) {
 		sodium_memzero(out, sizeof(*out));
 		return operation_fail(op, -EPERM,
-			"the tokens of your own relay are spent only there, not at the contact's "
-			"relay: ask the operators to join both relays");
+			"tokens from your own relay are spent only at that relay, not at the "
+			"contact's relay: ask the operators to connect the two relays");
 	}
 	result = file_replace(path, text, size, 0600);
 	if (result != 0) {
 		sodium_memzero(out, sizeof(*out));
-		return operation_fail(op, result, "cannot write %s: %s; no token is taken", path,
+		return operation_fail(op, result, "cannot write %s: %s; no token was spent", path,
 			strerror(-result));
 	}
 	return 0;

@@ -39,26 +39,30 @@ static void reason(const struct phone_quality *quality, char *text, size_t size)
 	switch (quality->why) {
 	case PHONE_QUALITY_NARROW:
 		if (quality->queue_ms > 0)
-			snprintf(text, size, "%s is too slow for more, your frames waited %u ms",
+			snprintf(text, size,
+				"%s is too slow for a higher bit rate; your frames were queued for "
+				"%u ms",
 				link ? link : "the network", quality->queue_ms);
 		else
-			snprintf(text, size, "%s drops what is more", link ? link : "the network");
+			snprintf(text, size, "%s drops frames at a higher bit rate",
+				link ? link : "the network");
 		break;
 	case PHONE_QUALITY_LOSS:
 		if (link != NULL && quality->where_percent > 0)
-			snprintf(text, size, "%s loses %u %%", link, quality->where_percent);
+			snprintf(text, size, "%s loses %u %% of the frames", link,
+				quality->where_percent);
 		else
 			snprintf(
-				text, size, "%u %% of your frames get lost", quality->loss_percent);
+				text, size, "%u %% of your frames are lost", quality->loss_percent);
 		break;
 	case PHONE_QUALITY_NO_LOSS:
-		snprintf(text, size, "no frames get lost any more");
+		snprintf(text, size, "frames are no longer being lost");
 		break;
 	case PHONE_QUALITY_WIDE:
-		snprintf(text, size, "the network carries more");
+		snprintf(text, size, "the network has more bandwidth now");
 		break;
 	default:
-		snprintf(text, size, "as one side wants it");
+		snprintf(text, size, "chosen by a setting or a metered network on one side");
 		break;
 	}
 }

@@ -40,15 +40,16 @@ bool refusal_tell(struct operation *op, const char *relay, const struct endpoint
 	char hint[64] = "";
 
 	if (reason == ENDPOINT_REFUSED_DEVICES)
-		snprintf(hint, sizeof(hint), "; waiting for a place");
+		snprintf(hint, sizeof(hint), "; waiting for a free slot");
 	else if (reason == ENDPOINT_REFUSED_TOKEN_WANTED)
-		snprintf(hint, sizeof(hint), ": relaycall token, and --tokens FILE");
+		snprintf(hint, sizeof(hint),
+			": get some with relaycall token, and add --tokens FILE");
 	else if (reason == ENDPOINT_REFUSED_EPOCH_SECONDS)
-		snprintf(hint, sizeof(hint), ": --epoch %u", event->refused.detail);
+		snprintf(hint, sizeof(hint), ": use --epoch %u", event->refused.detail);
 	else if (strcmp(endpoint_refusal_text(reason), endpoint_refusal_text(0)) == 0)
 		snprintf(hint, sizeof(hint), " (%u)", (unsigned)reason);
 	if (!told_before(op, relay, event))
-		operation_warn(op, "relay %s does not register us: %s%s", relay,
+		operation_warn(op, "relay %s does not register this client: %s%s", relay,
 			endpoint_refusal_text(reason), hint);
 	return reason != ENDPOINT_REFUSED_DEVICES && reason != ENDPOINT_REFUSED_FULL &&
 	       reason != ENDPOINT_REFUSED_BUSY;

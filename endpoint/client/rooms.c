@@ -45,11 +45,13 @@ static int make_at_nearest(struct nearest *nearest, const struct nearest_relay *
 	const struct endpoint_contact_relay *chosen = &op->self.relays[0];
 
 	if (relay == NULL) {
-		operation_warn(op, "no relay answers by UDP, so the room is at your first one, %s",
+		operation_warn(op,
+			"no relay answers by UDP, so the room is created at your first relay, %s",
 			op->relays[0].text);
 	} else if (chosen->has_key && !relay->card.has_key) {
-		operation_warn(op, "the room is at your first relay, because hidden members need "
-				   "the key of the nearer one: give it to relaycall id");
+		operation_warn(op, "the room is created at your first relay, because hidden "
+				   "members need the relay's key, and the key of the nearer relay "
+				   "is unknown: set it with relaycall id --relay-key");
 	} else {
 		nearest_tell(op, relay, false);
 		chosen = &relay->card;
@@ -79,7 +81,8 @@ static int prepare(struct new_room *r, const char *name)
 		return code;
 	if (op->self.relay_count == 0)
 		return operation_fail(op, BR_INVALID,
-			"a room needs a relay: relaycall id --relay ADDRESS[:PORT], once");
+			"a room needs a relay: set your relay once with relaycall id --relay "
+			"ADDRESS[:PORT]");
 	memcpy(r->name, name, strlen(name) + 1);
 	r->nearest.take = make_at_nearest;
 	return BR_OK;
@@ -103,10 +106,10 @@ int br_room_change(struct br *br, const char *name, const char *action, const ch
 	const bool adds = strcasecmp(action, "add") == 0;
 	if (adds != (card != NULL) || !(adds || strcasecmp(action, "remove") == 0))
 		return operation_fail(&br->base, BR_INVALID,
-			"this is no change of a room: give add NAME CARD or remove NAME");
+			"the action is not valid for a room: use add NAME CARD or remove NAME");
 	if (adds && strchr(card, ':') == NULL)
 		return operation_fail(&br->base, BR_INVALID,
-			"this is no room's card: give the name first, and then a card that begins "
+			"this is not a room card: give the name first, and then a card that begins "
 			"with " ROOM_CARD_SCHEME);
 	int result = adds ? room_book_find(&br->storage, card, &room, error) : 0;
 	if (result == 0)

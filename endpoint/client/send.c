@@ -121,17 +121,18 @@ static int give_up(struct sending *s, int code)
 		return sending_fail(s, BR_STOPPED, "interrupted", "interrupted");
 	if (s->route.boxed && code != ROUTE_UNREACHABLE && code != BR_UNREACHABLE)
 		return sending_fail(s, BR_PEER, "no answer",
-			"no receipt has come in the time given: the contact may be away");
+			"no receipt arrived before the timeout: the contact may be offline");
 	switch (code) {
 	case ROUTE_ABSENT:
 		return sending_fail(s, BR_PEER, "absent",
-			"the contact is not registered at its relay now: does it listen?");
+			"the contact is not registered at its relay now: check that the contact "
+			"runs relaycall listen");
 	case ROUTE_GONE:
 		return sending_fail(s, BR_PEER, "broken off",
-			s->file.spooled
-				? "the contact has not answered for ten minutes; send it again"
-				: "the contact has not answered for ten minutes; the same command "
-				  "goes on where it was");
+			s->file.spooled ? "the contact has not answered for ten minutes; send the "
+					  "file again"
+					: "the contact has not answered for ten minutes; run the "
+					  "same command again to resume");
 	case ROUTE_UNREACHABLE:
 	case BR_UNREACHABLE:
 		if (s->route.unpassed != 0)
@@ -156,7 +157,8 @@ static int find_contact(struct operation *op, const char *to, unsigned flags, co
 	if (text != NULL && (flags & BR_BY_ADDRESS) != 0 && (op->flags & BR_HIDDEN) != 0 &&
 		strlen(text) > ROUTE_CELL_TEXT_MAX)
 		return operation_fail(op, BR_INVALID,
-			"by address and hidden, a text has up to %d bytes: leave --by-address out",
+			"a hidden text that is sent by address is limited to %d bytes: leave out "
+			"--by-address",
 			ROUTE_CELL_TEXT_MAX);
 	return (flags & BR_QUEUE) != 0 ? send_queue_check(op, text) : BR_OK;
 }
@@ -244,11 +246,11 @@ static int check_flags(struct operation *op, unsigned flags)
 	const char *wrong = NULL;
 
 	if ((flags & ~(unsigned)(EXCLUSIVE | BR_HIDDEN | BR_QUEUE)) != 0)
-		wrong = "a flag is not one of a message: leave it out";
+		wrong = "a flag is not valid for a message: leave it out";
 	else if (__builtin_popcount(flags & EXCLUSIVE) > 1)
-		wrong = "only one of --now, --later and --by-address makes sense";
+		wrong = "give only one of --now, --later and --by-address";
 	else if ((flags & BR_BY_ADDRESS) != 0 && op->lane != ENDPOINT_OFFER_TEXT)
-		wrong = "only a text message goes by address: leave out --by-address";
+		wrong = "only a text message can be sent by address: leave out --by-address";
 	return wrong == NULL ? BR_OK : operation_fail(op, BR_INVALID, "%s", wrong);
 }
 
@@ -259,10 +261,12 @@ static int copy_text(struct sending *s, const char *text, size_t size)
 
 	s->offer = (struct endpoint_offer){.kind = ENDPOINT_OFFER_TEXT, .size = size};
 	if (s->offer.size > ENDPOINT_OFFER_TEXT_MAX)
-		return operation_fail(op, BR_INVALID, "a text of more than %u bytes is a file",
+		return operation_fail(op, BR_INVALID,
+			"a text of more than %u bytes must be sent as a file",
 			ENDPOINT_OFFER_TEXT_MAX);
 	if (by_address && s->offer.size > ENDPOINT_TEXT_MAX)
-		return operation_fail(op, BR_INVALID, "more than %u bytes do not go by address",
+		return operation_fail(op, BR_INVALID,
+			"a text of more than %u bytes cannot be sent with --by-address",
 			ENDPOINT_TEXT_MAX);
 	s->text = calloc(1, size + 1);
 	if (s->text != NULL)

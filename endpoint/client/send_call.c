@@ -159,8 +159,8 @@ static void follow_transfer(struct attempt *s, uint64_t now, uint64_t at)
 		leave_own_relay(s, NULL);
 	} else if (is_too_old(s, now)) {
 		fail(s, BR_PEER, "silent",
-			"nothing arrives: a relaycall as old as the contact's takes only short "
-			"texts through circuits; ask for a newer one there");
+			"no data arrives: the contact's relaycall is too old to receive more than "
+			"short texts through circuits; ask the contact to upgrade");
 	} else {
 		session_wake(&s->session, at);
 	}
@@ -171,7 +171,7 @@ static void give_up(struct attempt *s)
 	if (s->sending->route.may_store)
 		session_finish(&s->session, ROUTE_SILENT);
 	else
-		fail(s, BR_PEER, "no answer", "the contact does not answer in the time given");
+		fail(s, BR_PEER, "no answer", "the contact does not answer before the timeout");
 }
 
 static void look_after(struct attempt *s)
@@ -207,16 +207,17 @@ static void look_after(struct attempt *s)
 			s->session.op->settings.post_quantum
 				? "the contact's program has no post-quantum handshake, and got no "
 				  "content: ask the contact to upgrade, or use --later"
-				: "a program without the contact's usual post-quantum handshake "
-				  "has answered, and got no content: " ADMISSION_DOWNGRADE_ADVICE);
+				: "the program that answered lacks the post-quantum handshake that "
+				  "the contact normally uses, and got no "
+				  "content: " ADMISSION_DOWNGRADE_ADVICE);
 		break;
 	case LIVE_SILENT:
 		fail(s, BR_PEER, "silent", "the contact has stopped answering");
 		break;
 	case LIVE_FAILED:
 		fail(s, BR_ERROR, "failed",
-			"memory is short, or the file is too large for the relay: free some, or "
-			"split it");
+			"there is not enough memory, or the file is too large for the relay: free "
+			"some memory, or split the file");
 		break;
 	default:
 		if (!s->sending->accepted && now >= s->give_up_ms)
@@ -264,10 +265,10 @@ static void ended(struct attempt *s, const struct endpoint_event *event)
 		break;
 	case ENDPOINT_END_NOT_SEALED:
 		result = "forged";
-		why = "somebody else than the contact has answered";
+		why = "somebody other than the contact has answered";
 		break;
 	case ENDPOINT_END_DRAINING:
-		why = "the relay is being emptied";
+		why = "the call has ended because the relay is draining";
 		break;
 	case ENDPOINT_END_REFUSED:
 		snprintf(text, sizeof(text), "the relay refuses the call (reason %u)",

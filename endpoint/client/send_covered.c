@@ -30,13 +30,15 @@ static int uncovered(struct sending *s, int failure, const char *why)
 
 	if (!s->covered_only)
 		return operation_fail(&s->op, failure,
-			"not covered: %s; an observer can see that you send (send --cover always "
-			"forbids that)",
+			"not covered: %s; an observer can see that you are sending (send --cover "
+			"always refuses to send without cover)",
 			why);
 	if (failure == ROUTE_SILENT)
 		return sending_fail(s, BR_PEER, "no answer", why);
 	snprintf(text, sizeof(text),
-		"not covered, so not sent: %s; --hidden in the place of --cover sends it", why);
+		"not covered, so not sent: %s; to send without cover traffic, use --hidden instead "
+		"of --cover",
+		why);
 	return sending_fail(s, BR_ERROR, "not covered", text);
 }
 
@@ -100,15 +102,16 @@ static void on_reply(uv_poll_t *poll, int status, int events)
 	if (status == 0 && size < 0 && errno == EAGAIN)
 		return;
 	if (size != sizeof(reply))
-		give_up(h, "the listener has ended before a receipt came");
+		give_up(h, "your relaycall listen has ended before a receipt arrived");
 	else if (reply.news == COVER_LEFT)
 		note_path(h, &reply);
 	else if (reply.news == COVER_CONFIRMED)
 		confirmed(h);
 	else
-		finish(h, uncovered(h->sending, ROUTE_UNUSABLE,
-				  "the listener knows too few relays that serve boxes, or not the "
-				  "contact's"));
+		finish(h,
+			uncovered(h->sending, ROUTE_UNUSABLE,
+				"your relaycall listen knows too few relays that forward boxes "
+				"(cover traffic messages), or does not know the contact's relay"));
 }
 
 static void on_timeout(uv_timer_t *timer)
@@ -116,9 +119,10 @@ static void on_timeout(uv_timer_t *timer)
 	const struct operation *op = timer->data;
 	struct handover *h = op->stage;
 
-	give_up(h, h->relays != NULL ? "no receipt has come: a relay may have restarted, or the "
-				       "contact may be away"
-				     : "the listener has had no free box in the time given");
+	give_up(h, h->relays != NULL ? "no receipt has arrived: a relay may have restarted, or the "
+				       "contact may be offline"
+				     : "your relaycall listen had no free box (cover traffic "
+				       "message) for the text before the timeout");
 }
 
 static void stop(void *stage)
@@ -172,20 +176,20 @@ static const char *obstacle(const struct sending *s, int fd)
 {
 	static_assert(BOXED_TEXT_MAX == 492, "as the message says");
 	if (fd == -ECONNREFUSED)
-		return "no relaycall listen --cover always runs with this identity";
+		return "no relaycall listen with --cover always is running for this identity";
 	if (s->message.has_devices || identity_has_devices(s->op.storage))
-		return "an identity with several devices uses no boxes";
+		return "an identity with several devices cannot use boxes (cover traffic messages)";
 	if (s->route.transport == ROUTE_LETTER)
-		return "a letter does not go by a box";
+		return "a letter cannot be carried by a box (cover traffic message)";
 	if (s->text == NULL)
-		return "a file does not go by a box";
+		return "a file cannot be carried by a box (cover traffic message)";
 	if ((s->op.flags & BR_HIDDEN) == 0)
-		return "only a hidden text goes by a box";
+		return "only a hidden text can be carried by a box (cover traffic message)";
 	if (s->offer.size > BOXED_TEXT_MAX)
-		return "a box holds a text of up to 492 bytes";
+		return "a box (cover traffic message) holds at most 492 bytes of text";
 	if (!s->message.has_thread)
 		return "the first text to a contact in 7 days needs a handshake";
-	return "the listener cannot be reached";
+	return "your relaycall listen cannot be reached";
 }
 
 bool send_covered(struct sending *s)

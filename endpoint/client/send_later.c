@@ -34,13 +34,14 @@ static int on_done(struct operation *op, const struct mailing_result *result)
 	if (s->route.failure == ROUTE_DEVICES && !result->unsure && result->code != BR_STOPPED &&
 		result->trouble != MAIL_BAD_KEYS) {
 		operation_warn(
-			op, "trying the contact's first device alone, because %s", result->text);
+			op, "trying only the contact's first device, because %s", result->text);
 		return ROUTE_UNUSABLE;
 	}
 	if ((op->flags & BR_LATER) == 0 && !result->reached) {
 		if (s->route.failure != ROUTE_UNREACHABLE &&
 			!exposure_allows(op->privacy, EXPOSURE_ITS_RELAY))
-			operation_warn(op, "no letter was left, because %s", result->text);
+			operation_warn(op, "no offline message (letter) was stored, because %s",
+				result->text);
 		return ROUTE_UNUSABLE;
 	}
 	return sending_fail(s, result->code,

@@ -18,11 +18,11 @@ static const char *obstacle(
 	if (strlen(text) > MAIL_TEXT_MAX)
 		return "the text is too long for a letter: shorten it, or leave out --queue";
 	if ((op->flags & (BR_NOW | BR_BY_ADDRESS)) != 0)
-		return "a queued text goes as a letter: leave out --now and --by-address, or "
-		       "--queue";
+		return "a queued text is sent as a letter: leave out --now and --by-address, or "
+		       "leave out --queue";
 	if (entry == NULL || entry != contacts_find_delivery(book, op->contact.peer.delivery_key))
-		return "a text is queued only for a noted card: run relaycall contacts add NAME "
-		       "CARD";
+		return "a text can be queued only for a stored contact: run relaycall contacts add "
+		       "NAME CARD";
 	if (entry->blocked)
 		return "no text is queued for a blocked contact: run relaycall contacts unblock "
 		       "NAME";

@@ -40,11 +40,11 @@ int sending_succeed(struct sending *s, enum br_event_type type, json_t *more)
 
 int sending_fail(struct sending *s, int code, const char *result, const char *text)
 {
-	const char *advice =
-		s->route.transport == ROUTE_LETTER && s->may_have_arrived
-			? "; the letter may have reached the relay and waits here, too, so retry "
-			  "with relaycall mail, not with send"
-			: "; it may have arrived, so ask the contact before you send it again";
+	const char *advice = s->route.transport == ROUTE_LETTER && s->may_have_arrived
+				     ? "; the letter may have reached the relay and is also still "
+				       "in your outbox, so retry with relaycall mail, not with send"
+				     : "; the message may have arrived, so ask the contact before "
+				       "you send it again";
 
 	s->may_have_arrived = s->may_have_arrived || s->route.boxed || s->lan_unconfirmed;
 	if (text != NULL)
@@ -62,7 +62,8 @@ int sending_fail_transfer(struct sending *s, enum endpoint_transfer_state state)
 	switch (state) {
 	case ENDPOINT_TRANSFER_DAMAGED:
 		return sending_fail(s, BR_ERROR, "damaged",
-			"what arrived is not what was sent: did the file change meanwhile?");
+			"what arrived is not what was sent: check whether the file changed during "
+			"the transfer");
 	case ENDPOINT_TRANSFER_UNREAD:
 		return sending_fail(s, BR_ERROR, "unread", sent_file_trouble(&s->file));
 	case ENDPOINT_TRANSFER_UNKEPT:
@@ -72,12 +73,12 @@ int sending_fail_transfer(struct sending *s, enum endpoint_transfer_state state)
 					: "the contact received the text and could not show it");
 	case ENDPOINT_TRANSFER_NO_FILES:
 		return sending_fail(s, BR_PEER, "declined",
-			"the contact has declined: it takes no files (its relaycall listen has no "
-			"--dir)");
+			"the contact has declined: it accepts no files (its relaycall listen has "
+			"no --dir)");
 	case ENDPOINT_TRANSFER_TOO_LARGE:
 		return sending_fail(s, BR_PEER, "declined",
-			"the contact has declined: the file is larger than it takes (its "
-			"--limit)");
+			"the contact has declined: the file is larger than the contact's --limit "
+			"allows");
 	case ENDPOINT_TRANSFER_NO_ROOM:
 		return sending_fail(s, BR_PEER, "declined",
 			"the contact has declined: it has no free space for a file of this size");

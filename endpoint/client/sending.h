@@ -9,7 +9,7 @@
 #include "endpoint/messages/threaded.h"
 
 #define SENDING_NOT_CONTACT                                                                        \
-	"another identity than the contact's has answered, and got no content: ask the contact "   \
+	"another identity answered instead of the contact, and got no content: ask the contact "   \
 	"for a new card, and compare the safety numbers"
 
 struct sending {

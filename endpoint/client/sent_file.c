@@ -98,7 +98,7 @@ static int pack(struct operation *op, struct sent_file *file, const char *path,
 	size_t length = strnlen(name, ENDPOINT_OFFER_NAME_MAX - strlen(".tar"));
 	if (length == 0)
 		return operation_fail(
-			op, BR_ERROR, "%s is the root folder: name one within it", path);
+			op, BR_ERROR, "%s is the root folder: give a folder inside it", path);
 	while (length > 1 && (name[length] & 0xc0) == 0x80) // cuts between characters of UTF-8
 		length--;
 	memcpy(mempcpy(offer->name, name, length), ".tar", sizeof(".tar"));

@@ -126,12 +126,15 @@ bool session_trouble(struct session_relay *relay, const struct endpoint_event *e
 		if (patient) {
 			if (way_words_is_news(&relay->silence, way))
 				operation_warn(relay->session->op,
-					"no answer from relay %s%s; trying on", relay->text, way);
+					"no answer from relay %s%s; still trying", relay->text,
+					way);
 			return false;
 		}
 		operation_warn(relay->session->op, "no answer from relay %s%s%s%s", relay->text,
 			relay->foreign ? " (the contact's relay)" : "",
-			way[0] != 0 ? way : ": does it run, and does UDP get there and back?",
+			way[0] != 0 ? way
+				    : ": check that the relay is running, and that UDP gets there "
+				      "and back",
 			gate_words_network(relay->session->op));
 		return give_up(relay);
 	}

@@ -170,5 +170,5 @@ int br_set(struct br *br, const char *key, const char *value)
 			value, wanted[row->kind]);
 	}
 	return operation_fail(&br->base, BR_INVALID,
-		"there is no setting \"%s\": endpoint_client(3) lists them", key);
+		"there is no setting \"%s\": endpoint_client(3) lists the settings", key);
 }

@@ -37,8 +37,8 @@ static bool open_threaded(struct operation *op, const struct threads *threads, s
 	// notices.
 	if (!threaded_is_box(m->content, m->size) && admission_of_invitation(op, m->from))
 		operation_warn(op,
-			"the key for a short text of %s is missing: if the text does not follow, "
-			"ask for it again without --by-address",
+			"the key for a short text from %s is missing: if the text does not arrive, "
+			"ask the sender to send it again without --by-address",
 			arrival_name(op, &from, name));
 	return false;
 }

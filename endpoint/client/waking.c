@@ -150,6 +150,7 @@ int br_woken(struct br *br, const char *payload, br_id *id)
 			 size == sizeof(w->payload);
 	return submit(w,
 		w->has_payload ? NULL
-			       : "the payload is not one of a relay's push: give its 32 hex digits",
+			       : "this is not the payload of a push from a relay: give the "
+				 "payload's 32 hex digits",
 		id);
 }

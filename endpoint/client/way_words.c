@@ -12,12 +12,13 @@ void way_words_tell(struct operation *op, const struct relay_way_news *news)
 	char way[WAY_WORDS_SIZE];
 
 	if (news->way == RELAY_WAY_TLS)
-		operation_warn(op, "UDP to the relay is blocked; it is reached by TLS on port %u%s",
+		operation_warn(op,
+			"UDP to the relay is blocked; the relay is reached by TLS on port %u%s",
 			news->port, news->by_proxy ? ", through the proxy" : "");
 	else if (news->way == RELAY_WAY_UDP)
 		operation_warn(op, "UDP to the relay works again");
 	else if (news->in_call)
-		operation_warn(op, "your voice does not reach the relay%s; trying on",
+		operation_warn(op, "your voice does not reach the relay%s; still trying",
 			way_words_trouble(op, news, way));
 }
 
@@ -28,7 +29,8 @@ const char *way_words_trouble(const struct operation *op, const struct relay_way
 
 	text[0] = 0;
 	if (op->borrows)
-		snprintf(text, WAY_WORDS_SIZE, ": check that a contact lends, and has an uplink");
+		snprintf(text, WAY_WORDS_SIZE,
+			": check that a contact lends you an uplink, and that this uplink works");
 	else if (news->relay.family != 0 && news->way == RELAY_WAY_NONE)
 		snprintf(text, WAY_WORDS_SIZE, " by UDP, and %s",
 			relay_stream_words(&news->failure, why));
