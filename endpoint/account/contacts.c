@@ -104,7 +104,7 @@ int contacts_append(struct contacts *contacts, const char *name,
 	size_t count = contacts->count;
 
 	if (count == CONTACTS_MAX)
-		return contacts_fail(error, -ENOSPC, "%s is full: there are %d contacts in it",
+		return contacts_fail(error, -ENOSPC, "%s is full: it already holds %d contacts",
 			contacts->path, CONTACTS_MAX);
 	if ((count & (count - 1)) == 0) { // 0, 1, 2, 4, 8: the room is used up
 		size_t room = count == 0 ? 1 : 2 * count;
@@ -148,7 +148,8 @@ int contacts_parse(
 				     : -EINVAL;
 		if (result == -EPROTONOSUPPORT)
 			return contacts_fail(error, -EINVAL,
-				"%s, line %u: a card of another version than this relaycall knows",
+				"%s, line %u: the card has another version, which this relaycall "
+				"cannot read",
 				contacts->path, lines.number);
 		if (result != 0)
 			break;
@@ -156,8 +157,8 @@ int contacts_parse(
 			contacts_find_identity(contacts, contact.identity_key) != NULL ||
 			contacts_find_delivery(contacts, contact.peer.delivery_key) != NULL)
 			return contacts_fail(error, -EINVAL,
-				"%s, line %u: the name or a key of the card is in a line above, "
-				"too",
+				"%s, line %u: an earlier line has the same name, or a card with "
+				"the same key",
 				contacts->path, lines.number);
 		result = contacts_append(contacts, name, &contact, error);
 		if (result != 0)
@@ -167,11 +168,11 @@ int contacts_parse(
 	}
 	if (more == -EILSEQ)
 		return contacts_fail(
-			error, -EINVAL, "%s is no plain text: save it as UTF-8", contacts->path);
-	return more == 0
-		       ? 0
-		       : contacts_fail(error, -EINVAL, "%s, line %u: not understood (NAME = CARD)",
-				 contacts->path, lines.number);
+			error, -EINVAL, "%s is not plain text: save it as UTF-8", contacts->path);
+	return more == 0 ? 0
+			 : contacts_fail(error, -EINVAL,
+				   "%s, line %u: not understood (NAME = CARD is expected)",
+				   contacts->path, lines.number);
 }
 
 static int parse_marks(
@@ -184,9 +185,9 @@ static int parse_marks(
 	if (result != 0)
 		return contacts_fail(error, result, "%s, line %u: %s",
 			record_location(contacts->storage, MARKS_RECORD, location), line,
-			result == -EILSEQ   ? "no plain text: save the file as UTF-8"
-			: result == -EINVAL ? "not understood (KIND = KEY)"
-					    : "too many marks: remove some lines");
+			result == -EILSEQ   ? "not plain text: save the file as UTF-8"
+			: result == -EINVAL ? "not understood (KIND = KEY is expected)"
+					    : "the file has too many entries: remove some lines");
 	for (size_t i = 0; i < contacts->count; i++) {
 		struct contacts_entry *entry = &contacts->entries[i];
 		marks_key(entry->contact.identity_key, key);

@@ -63,8 +63,8 @@ static int change_book(const struct br_storage *storage, const struct change *ch
 
 static int unknown_name(const char *name, char error[CONTACTS_ERROR_SIZE])
 {
-	return contacts_fail(
-		error, -ENOENT, "there is no contact \"%s\": relaycall contacts lists them", name);
+	return contacts_fail(error, -ENOENT,
+		"there is no contact \"%s\": list your contacts with relaycall contacts", name);
 }
 
 // ---- marks ----
@@ -161,7 +161,8 @@ static int block_form(struct contacts *book, const char *form, bool blocked, cha
 			strcmp(form, marks_key(card->peer.delivery_key, text)) == 0 ||
 			strcmp(form, endpoint_contact_fingerprint(card->identity_key, text)) == 0)
 			return contacts_fail(error, -EEXIST,
-				"this is %s: block a contact by its name", book->entries[i].name);
+				"this is your contact %s: block a contact by its name",
+				book->entries[i].name);
 	}
 	return mark(book, MARK_BLOCKED, form, blocked, error);
 }
@@ -178,7 +179,7 @@ static int make_block(struct contacts *book, const struct change *change, char *
 	if (result == -ENOENT)
 		return contacts_fail(error, result,
 			"there is no contact \"%s\": for a stranger, give the card, the "
-			"fingerprint, or \"unknown ...\" as it was shown",
+			"fingerprint, or the text \"unknown ...\" that relaycall showed",
 			change->name);
 	if (result == 0)
 		result = block_key(book, card.identity_key, change->blocked, error);
@@ -223,7 +224,8 @@ static int make_add(struct contacts *book, const struct change *change, char *er
 	}
 	if (entry != NULL)
 		return contacts_fail(error, -EEXIST,
-			"this is %s: the identity is noted under that name", entry->name);
+			"this is %s: the card's identity is already stored under that name",
+			entry->name);
 	int result = contacts_append(book, change->name, contact, error);
 	return result == 0 ? 1 : result;
 }
@@ -238,8 +240,8 @@ static int check_new(const struct br_storage *storage, const char *name,
 		return contacts_fail(error, -EINVAL, APP_OTHER);
 	if (!contacts_name_valid(name))
 		return contacts_fail(error, -EINVAL,
-			"\"%s\" cannot be a name: up to %d bytes without spaces and \"=\", not "
-			"beginning with \"-\", \"#\", \".\" or \"%s\"",
+			"\"%s\" cannot be a name: use up to %d bytes without spaces or \"=\", and "
+			"do not begin with \"-\", \"#\", \".\" or \"%s\"",
 			name, CONTACTS_NAME_MAX, ENDPOINT_CONTACT_SCHEME);
 	if (endpoint_contact_format(contact, text) != 0)
 		return contacts_fail(error, -EINVAL, "the card cannot be written");
@@ -269,8 +271,8 @@ static int put_card(struct contacts *book, const struct contacts_entry *entry,
 	for (unsigned i = 0; i < 2; i++)
 		if (found[i] != NULL && found[i] != entry)
 			return contacts_fail(error, -EEXIST,
-				"this is %s: the card has the same %s; if %s is %s, first: "
-				"relaycall contacts remove %s",
+				"this is %s: that contact's card has the same %s; if %s and %s are "
+				"one person, first run: relaycall contacts remove %s",
 				found[i]->name, i == 0 ? "identity" : "delivery key",
 				found[i]->name, entry->name, found[i]->name);
 	if (same_card(&entry->contact, contact))

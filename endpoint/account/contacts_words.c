@@ -14,14 +14,13 @@ void contacts_explain(const struct contacts_entry *entry,
 	const char *name = entry->name;
 
 	contacts_fail(error, 0,
-		"%s is somebody else now: the identity is not the one that was noted.\n"
+		"%s is somebody else now: the identity differs from the one in your contacts.\n"
 		"  noted  %s\n"
 		"  shown  %s\n"
-		"Either %s has a new identity, or somebody wants to be taken for %s. Ask %s in "
-		"another "
-		"way\n"
-		"what `relaycall id --fingerprint` says there. If it is what is shown, and only "
-		"then:\n"
+		"Either %s has a new identity, or somebody is impersonating %s. Ask %s over "
+		"another channel\n"
+		"for the output of `relaycall id --fingerprint`. Only if it matches the line "
+		"\"shown\", run:\n"
 		"  relaycall contacts accept %s CARD",
 		name, endpoint_contact_fingerprint(entry->contact.identity_key, known),
 		endpoint_contact_fingerprint(identity_key, shown), name, name, name, name);
@@ -30,9 +29,9 @@ void contacts_explain(const struct contacts_entry *entry,
 int contacts_moved(const struct contacts_entry *entry, char error[CONTACTS_ERROR_SIZE])
 {
 	return contacts_fail(error, -EEXIST,
-		"%s is noted, with the same identity and another place to be reached at. A card "
-		"proves "
-		"nothing:\nif %s has given you this one, relaycall contacts accept %s CARD",
+		"%s is already a contact: this card has the same identity, but names another place "
+		"to reach it. A card alone proves nothing:\n"
+		"only if %s gave you this card, run relaycall contacts accept %s CARD",
 		entry->name, entry->name, entry->name);
 }
 
@@ -49,13 +48,13 @@ int contacts_meant(const struct contacts *contacts, const char *word, struct end
 	int result = contacts_card(word, out, error);
 	if (result != 0 && word[0] == '@')
 		return contacts_fail(error, -ENOENT,
-			"there is no contact \"%s\": relaycall name find tells the contact for a "
-			"name",
+			"there is no contact \"%s\": look up the name's owner with relaycall name "
+			"find",
 			word);
 	if (result != 0 && strcasestr(word, ENDPOINT_CONTACT_SCHEME) == NULL)
 		return contacts_fail(error, -ENOENT,
-			"there is no contact \"%s\": relaycall contacts lists them; a card "
-			"begins with %s",
+			"there is no contact \"%s\": list your contacts with relaycall contacts, "
+			"or give a card, which begins with %s",
 			word, ENDPOINT_CONTACT_SCHEME);
 	if (result != 0)
 		return result;
@@ -79,10 +78,11 @@ int contacts_card(const char *word, struct endpoint_contact *out, char error[CON
 {
 	int result = endpoint_contact_parse(word, out);
 	if (result == -EPROTONOSUPPORT)
-		return contacts_fail(
-			error, result, "the card is of another version than this relaycall knows");
+		return contacts_fail(error, result,
+			"the card is of another version, which this relaycall cannot read");
 	if (result != 0)
 		return contacts_fail(error, -EINVAL,
-			"this is no contact card, or not a whole one; `relaycall id` prints one");
+			"this is not a contact card, or the card is incomplete; `relaycall id` "
+			"prints one");
 	return 0;
 }

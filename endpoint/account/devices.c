@@ -113,7 +113,7 @@ const char *device_code_parse(
 		if ((unsigned char)*text > ' ' && (unsigned char)*text < 0x7f)
 			clean[length++] = *text;
 	if (strncasecmp(clean, SCHEME, SCHEME_SIZE) != 0)
-		return "this is no device code: copy the text that begins with " SCHEME
+		return "this is not a device code: copy the text that begins with " SCHEME
 		       " from your new device";
 	if (!base64_decode(clean + SCHEME_SIZE, length - SCHEME_SIZE, VARIANT, bytes, sizeof(bytes),
 		    &size) ||

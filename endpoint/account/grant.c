@@ -68,12 +68,11 @@ int grant_make(struct grant *out, const struct identity *identity, char error[RE
 		&f, &(struct section){(uint32_t)identity_format(identity, text), (uint8_t *)text});
 	sodium_memzero(text, sizeof(text));
 	out->size = fields_write_end(&f);
-	return out->size > 0
-		       ? 0
-		       : refuse(-E2BIG,
-				 "the contacts take more than 840 KiB, which is the limit for "
-				 "a new device: remove some",
-				 error);
+	return out->size > 0 ? 0
+			     : refuse(-E2BIG,
+				       "your contacts exceed 840 KiB, the most that can be copied "
+				       "to a new device: remove some contacts",
+				       error);
 }
 
 size_t grant_part(const struct grant *grant, unsigned number, uint8_t out[static GRANT_PART_MAX])

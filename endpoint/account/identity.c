@@ -106,8 +106,8 @@ int identity_load_app(struct identity *identity, const struct br_storage *storag
 	}
 	if (result == 0 && app != 0 && app_tag(identity->namespace_id) != app) {
 		snprintf(error, IDENTITY_ERROR_SIZE,
-			"%.400s belongs to another application: give each app id an identity of "
-			"its own",
+			"%.400s belongs to another application: use a separate identity for each "
+			"app id",
 			identity->path);
 		result = -EINVAL;
 	}
@@ -148,7 +148,7 @@ static int begin_joining(
 		return 0;
 	if (result == 0 ? !own->is_joining : !record_is_missing(own->storage, CONTACTS_RECORD)) {
 		snprintf(error, IDENTITY_ERROR_SIZE,
-			"this device has another identity or contacts, which joining would "
+			"this device already has another identity or contacts, which joining would "
 			"replace: choose a new file with --identity, or remove them if they are "
 			"unused");
 		return -EEXIST;

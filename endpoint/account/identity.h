@@ -31,8 +31,8 @@ enum { IDENTITY_ERROR_SIZE = RECORD_ERROR_SIZE, IDENTITY_TEXT_SIZE = 4096 };
 
 // Tells the user of `upgraded`. Takes the path.
 #define IDENTITY_UPGRADED                                                                          \
-	"%s has an identity key of its own now: replace your old card at your contacts by the "    \
-	"one that relaycall id prints"
+	"%s has an identity key of its own now, so your card has changed: give your contacts the " \
+	"new card that relaycall id prints"
 
 struct identity {
 	const struct br_storage *storage;

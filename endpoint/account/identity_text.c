@@ -155,7 +155,7 @@ int identity_parse(struct identity *identity, char *text, size_t size, unsigned 
 		if (seen == 0 && strcmp(key, "version") == 0) {
 			if (strcmp(value, "2") != 0)
 				return refuse(error, identity,
-					" is of another version than this relaycall knows");
+					" is of another version, which this relaycall cannot read");
 			seen |= HAS_VERSION;
 			continue;
 		}
@@ -163,12 +163,11 @@ int identity_parse(struct identity *identity, char *text, size_t size, unsigned 
 			break;
 	}
 	if (more == -EILSEQ)
-		return refuse(error, identity, " is no plain text: save it as UTF-8");
+		return refuse(error, identity, " is not plain text: save it as UTF-8");
 	if (more != 0)
 		return refuse(error, identity,
-			", line %u: not understood (namespace, identity-seed, delivery-seed, "
-			"relay, "
-			"relay-key, second-relay, second-relay-key = ...)",
+			", line %u: not understood (expected: namespace, identity-seed, "
+			"delivery-seed, relay, relay-key, second-relay or second-relay-key = ...)",
 			lines.number);
 	const char *missing = missing_of(seen);
 	if (missing != NULL)

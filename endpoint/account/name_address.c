@@ -44,7 +44,7 @@ static const char *parse_relay(char *text, struct endpoint_contact_relay *out)
 	if (endpoint_contact_address_parse(text, &out->addresses[0]) != 0)
 		return "the name's relay is not valid: write @NAME@HOST or @NAME@HOST:PORT";
 	if (key != NULL && !identity_key_parse(key, out->key))
-		return "the relay's key behind # is not whole: copy the address again";
+		return "the relay's key after # is incomplete: copy the address again";
 	return NULL;
 }
 

@@ -32,7 +32,8 @@ static int parse(struct name_book *book, const char *text, size_t size)
 		json_is_object(book->own) && json_is_object(book->found))
 		return 0;
 	snprintf(book->error, sizeof(book->error),
-		"%.300s is damaged, or of a later release: remove it, and claim your names again",
+		"%.300s is damaged, or was written by a later release: remove it, and claim your "
+		"names again",
 		record_location(book->storage, RECORD, location));
 	return -EINVAL;
 }

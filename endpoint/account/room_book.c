@@ -14,7 +14,7 @@
 #include <string.h>
 
 #define RECORD  "rooms"
-#define NO_ROOM "there is no room \"%.64s\": relaycall room lists them"
+#define NO_ROOM "there is no room \"%.64s\": list your rooms with relaycall room"
 
 enum { RECORD_MAX = 1 << 18 };
 
@@ -131,7 +131,8 @@ int room_book_find(const struct br_storage *storage, const char *word, struct en
 			error, -ENOENT, "the room's card is damaged or cut off: copy it again");
 	if (strcasestr(word, ENDPOINT_CONTACT_SCHEME) != NULL)
 		return contacts_fail(error, -ENOENT,
-			"this is a person's card: give one that begins with " ROOM_CARD_SCHEME);
+			"this is a person's card: give a room's card, which begins "
+			"with " ROOM_CARD_SCHEME);
 	out->relay_count = 0;
 	const int result = room_book_each(
 		storage, look_at, &(struct search){.name = word, .found = out}, error);
@@ -166,8 +167,8 @@ int room_book_check_name(const char *name, char error[CONTACTS_ERROR_SIZE])
 	if (contacts_name_valid(name) && strchr(name, ':') == NULL)
 		return 0;
 	return contacts_fail(error, -EINVAL,
-		"this is no name for a room: give one word of up to 64 bytes, without = and :, "
-		"that begins with a letter or a digit");
+		"the room name is not valid: use one word of up to 64 bytes that begins with a "
+		"letter or a digit and has no = or :");
 }
 
 int room_book_set(const struct br_storage *storage, const char *name,

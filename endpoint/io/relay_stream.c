@@ -251,26 +251,29 @@ const char *relay_stream_words(
 	const struct relay_stream_failure *failure, char text[static RELAY_STREAM_WORDS_SIZE])
 {
 	static const char *const words[CONNECTION_ENDS] = {
-		[CONNECTION_SILENT] = "TLS brings no answer either",
+		[CONNECTION_SILENT] = "there is no answer by TLS either",
 		[CONNECTION_NO_WAY] = "there is no route to it from here",
 		[CONNECTION_REFUSED] = "its host refuses TLS",
-		[CONNECTION_CLOSED] = "the connection by TLS has ended",
+		[CONNECTION_CLOSED] = "the TLS connection has ended",
 		[CONNECTION_NO_TLS] = "port 443 is open, but does not speak TLS",
-		[CONNECTION_NO_RELAY] = "something else than a relay answers by TLS",
-		[CONNECTION_PROXY_SILENT] = "the proxy of https_proxy does not answer",
-		[CONNECTION_PROXY_ABSENT] = "the proxy of https_proxy cannot be reached",
-		[CONNECTION_PROXY_UNKNOWN] = "the proxy's name in https_proxy cannot be found",
-		[CONNECTION_PROXY_STRANGE] = "the proxy of https_proxy does not speak HTTP",
-		[CONNECTION_PROXY_CREDENTIALS] = "the proxy of https_proxy wants USER:PASSWORD@",
-		[CONNECTION_PROXY_UNKNOWN_USER] = "the proxy refuses the user of https_proxy",
-		[CONNECTION_PROXY_KIND] = "https_proxy names another kind of proxy than http://",
-		[CONNECTION_PROXY_INVALID] = "https_proxy is not http://HOST:PORT",
+		[CONNECTION_NO_RELAY] = "the server that answers by TLS is not a relay",
+		[CONNECTION_PROXY_SILENT] = "the proxy set in https_proxy does not answer",
+		[CONNECTION_PROXY_ABSENT] = "the proxy set in https_proxy cannot be reached",
+		[CONNECTION_PROXY_UNKNOWN] = "the host name in https_proxy cannot be found",
+		[CONNECTION_PROXY_STRANGE] = "the proxy set in https_proxy does not speak HTTP",
+		[CONNECTION_PROXY_CREDENTIALS] =
+			"the proxy requires a login: add USER:PASSWORD@ to https_proxy",
+		[CONNECTION_PROXY_UNKNOWN_USER] =
+			"the proxy refuses the user name or password in https_proxy",
+		[CONNECTION_PROXY_KIND] =
+			"https_proxy names an unsupported kind of proxy: only http:// works",
+		[CONNECTION_PROXY_INVALID] = "https_proxy does not have the form http://HOST:PORT",
 	};
 
 	if (failure->why == CONNECTION_PROXY_REFUSED)
 		snprintf(text, RELAY_STREAM_WORDS_SIZE,
-			"the proxy refuses connections to the relay (%u): ask who runs it to "
-			"allow port 443 there",
+			"the proxy refuses connections to the relay (%u): ask the proxy's operator "
+			"to allow port 443 of the relay",
 			failure->status);
 	else
 		snprintf(text, RELAY_STREAM_WORDS_SIZE, "%s", words[failure->why]);

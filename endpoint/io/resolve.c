@@ -79,7 +79,7 @@ static size_t resolve(const struct endpoint_contact_relay *relay,
 {
 	size_t found = 0;
 
-	snprintf(why, ENDPOINT_RESOLVE_WHY_SIZE, "there is none");
+	snprintf(why, ENDPOINT_RESOLVE_WHY_SIZE, "it has no address");
 	for (size_t i = 0; i < relay->address_count && found < ENDPOINT_RELAYS_MAX; i++) {
 		const struct endpoint_contact_address *address = &relay->addresses[i];
 		if (address->name[0] == 0) {

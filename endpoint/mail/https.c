@@ -256,7 +256,7 @@ static void try_next(struct https *https)
 		return;
 	endpoint_contact_address_format(&to, place, sizeof(place));
 	if (!make_transfer(t, https, &to, place, "/v1/node")) {
-		note(https, HTTPS_PROXY, "https_proxy names no proxy that can be used");
+		note(https, HTTPS_PROXY, "https_proxy does not name a usable proxy");
 		end_transfer(t);
 		return;
 	}
@@ -307,8 +307,8 @@ static void note_silence(struct https *https, const struct transfer *t, CURLcode
 	snprintf(text, sizeof(text),
 		t->by_proxy ? "the relay is not reached at %s through the proxy (%s): check "
 			      "https_proxy, or ask the proxy's operator"
-			    : "the relay neither takes nor gives letters and files at %s (%s): try "
-			      "again later, or ask its operator",
+			    : "the relay's service for letters and files is unavailable at %s "
+			      "(%s): try again later, or ask its operator",
 		t->place, why);
 	note(https, HTTPS_SILENT, text);
 }

@@ -25,13 +25,13 @@ static void fail(struct mail_store *store, int error, const char *name)
 	if (store->error != 0)
 		return;
 	if (error == -EPROTONOSUPPORT)
-		what = "was written by a later release of relaycall: use that one";
+		what = "was written by a later release of relaycall: use that release";
 	else if (error == -EBADMSG && name == state_name)
-		what = "is damaged: take it from a backup, or remove it; letters that are on their "
-		       "way to you cannot be opened then";
+		what = "is damaged: restore it from a backup, or remove it; if you remove it, "
+		       "letters now on their way to you cannot be opened";
 	else if (error == -EBADMSG)
-		what = "is damaged: take it from a backup, or remove it; the outbox loses its "
-		       "messages then";
+		what = "is damaged: restore it from a backup, or remove it; if you remove it, the "
+		       "messages in the outbox are lost";
 	store->error = error;
 	snprintf(store->message, sizeof(store->message), "%.380s %s",
 		record_location(store->storage, name, location), what);

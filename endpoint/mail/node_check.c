@@ -22,8 +22,8 @@ bool node_check(struct node_check *out, const struct endpoint_contact_relay *rel
 	struct services_node node;
 
 	if (services_node_parse(body, size, &node) != 0)
-		return fail(
-			out, HTTPS_NO_SERVICES, "the relay keeps nothing for people who are away");
+		return fail(out, HTTPS_NO_SERVICES,
+			"the relay does not store messages for offline users");
 	memcpy(out->tls_key, tls_key != NULL ? tls_key : node.tls_key, sizeof(out->tls_key));
 	if (relay->has_key)
 		memcpy(out->relay_key, relay->key, ENDPOINT_KEY_SIZE);
@@ -33,6 +33,7 @@ bool node_check(struct node_check *out, const struct endpoint_contact_relay *rel
 		return true;
 	if (services_node_genuine(&node, out->relay_key, out->tls_key, node.time))
 		return fail(out, HTTPS_CLOCK,
-			"the clock of this machine differs by days from the relay's: set it");
+			"the clock of this machine differs by days from the relay's: correct the "
+			"clock");
 	return fail(out, HTTPS_STRANGER, NODE_CHECK_OTHER_KEY);
 }

@@ -5,7 +5,7 @@
 #include "endpoint/mail/https.h"
 
 #define NODE_CHECK_OTHER_KEY                                                                       \
-	"something else than the relay answers at its address, with another key"
+	"the server at the relay's address is not the relay: it answers with another key"
 
 struct node_check {
 	uint8_t relay_key[ENDPOINT_KEY_SIZE]; // the card's, else the one that the relay has shown

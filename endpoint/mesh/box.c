@@ -316,7 +316,7 @@ static void try(struct hidden_boxes *boxes, uint64_t now_ms)
 	if (!last || !box_relay_of(boxes, last, now_ms, &to)) {
 		fail(boxes,
 			last ? "the contact's relay serves no boxes"
-			     : "our own relay does not know the contact's",
+			     : "our own relay does not know the contact's relay",
 			now_ms);
 		return;
 	}
@@ -363,7 +363,7 @@ static void look(struct hidden_boxes *boxes, uint64_t now_ms)
 							   : "our own relay does not answer";
 	else if (boxes->config.own_pinned &&
 		 memcmp(own->key, boxes->config.own_key, sizeof(own->key)) != 0)
-		boxes->why = "our own relay shows another key than the one that is noted";
+		boxes->why = "our own relay presents a key that differs from the stored key";
 	else if (!box_relay_of(boxes, own, now_ms, &ignored))
 		boxes->why = "our own relay serves no boxes";
 	else {

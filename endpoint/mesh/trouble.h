@@ -7,7 +7,7 @@
 #define TROUBLE_OWN_SILENT   "your own relay does not answer; check it with relaycall netcheck"
 #define TROUBLE_OWN_UNSERVED "your own relay serves no circuits; ask its operator to join a mesh"
 #define TROUBLE_OWN_KEY                                                                            \
-	"your own relay shows another key than the noted one; ask its operator for its key"
+	"your own relay's key differs from the stored key; ask its operator for the current key"
 #define TROUBLE_TOO_FEW                                                                            \
 	"your own relay knows too few other relays that serve circuits; ask its operator"
 

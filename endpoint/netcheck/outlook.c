@@ -62,18 +62,18 @@ const char *netcheck_calls_name(enum netcheck_calls calls)
 const char *netcheck_sentence(const struct netcheck_outlook *outlook)
 {
 	static const char *const sentences[NETCHECK_CALLS_KINDS][2] = {
-		[NETCHECK_CALLS_UNKNOWN] = {"Nothing can be said of calls from here: the relay "
-					    "does not answer."},
+		[NETCHECK_CALLS_UNKNOWN] =
+			{"Calls from here cannot be assessed: the relay does not answer."},
 		[NETCHECK_CALLS_NONE] = {"No calls are possible from here: this network lets no "
 					 "UDP out, and the relay does not answer by TLS. If there "
 					 "is a proxy, name it in https_proxy."},
 		[NETCHECK_CALLS_RELAYED] = {"Calls from here go only by the relay: this network "
-					    "lets UDP out to nobody else.",
+					    "lets UDP out to the relay and to nobody else.",
 			"Calls from here go directly to everybody who has IPv6, and by the relay "
 			"to the others."},
 		[NETCHECK_CALLS_PERHAPS] =
-			{"Calls from here go by the relay, and perhaps directly: "
-			 "it cannot tell what this network does to them.",
+			{"Calls from here go by the relay, and perhaps directly: netcheck cannot "
+			 "tell how this network treats direct traffic.",
 				"Calls from here go directly to everybody who has IPv6, and by the "
 				"relay or "
 				"perhaps directly to the others."},
@@ -81,10 +81,10 @@ const char *netcheck_sentence(const struct netcheck_outlook *outlook)
 					 "simpler than this one, and by the relay to the others.",
 			"Calls from here go directly to everybody who has IPv6 or a simpler "
 			"network than this one, and by the relay to the others."},
-		[NETCHECK_CALLS_MOST] = {"Calls from here find a direct way to most people "
-					 "within seconds, and go by the relay until then.",
+		[NETCHECK_CALLS_MOST] = {"Calls from here find a direct path to most people within "
+					 "seconds, and go by the relay until then.",
 			"Calls from here go directly to everybody who has IPv6, and find a direct "
-			"way to most others within seconds."},
+			"path to most others within seconds."},
 		[NETCHECK_CALLS_DIRECT] = {"Calls from here go directly to almost everybody.",
 			"Calls from here go directly to almost everybody."},
 	};

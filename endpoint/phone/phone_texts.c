@@ -10,15 +10,15 @@ const char *phone_end_text(enum phone_end why)
 		[PHONE_END_DECLINED] = "the contact has declined",
 		[PHONE_END_REFUSED] = "the contact does not take calls from this identity",
 		[PHONE_END_NO_ANSWER] = "the contact does not answer",
-		[PHONE_END_UNREACHABLE] =
-			"the contact is not registered at its relay now: does it answer calls?",
+		[PHONE_END_UNREACHABLE] = "the contact is not registered at its relay now: it may "
+					  "not be running relaycall answer",
 		[PHONE_END_NOT_PEER] =
-			"another identity than the contact's has answered, and heard nothing",
-		[PHONE_END_LOST] = "the contact is out of reach on all paths",
+			"an identity other than the contact's has answered; it heard no audio",
+		[PHONE_END_LOST] = "the contact is unreachable on all paths",
 		[PHONE_END_CANCELLED] = "the caller has given up",
-		[PHONE_END_TAKEN] = "answered at another device",
-		[PHONE_END_RELAY] = "the relay does not take us",
-		[PHONE_END_BROKEN] = "the other side breaks the protocol",
+		[PHONE_END_TAKEN] = "the call was answered on another device",
+		[PHONE_END_RELAY] = "the relay does not accept this client",
+		[PHONE_END_BROKEN] = "the other side violates the protocol",
 		[PHONE_END_BUSY] = "the contact is busy with another call",
 	};
 
@@ -45,15 +45,16 @@ const char *phone_step_text(enum phone_step step)
 const char *phone_step_why_text(enum phone_step_why why)
 {
 	static const char *const texts[] = {
-		[PHONE_WHY_NO_ADDRESS] = "there is none at one end",
+		[PHONE_WHY_NO_ADDRESS] = "one end has no such address",
 		[PHONE_WHY_NO_ANSWER] = "no answer",
 		[PHONE_WHY_OTHER_WAY] = "another path was found",
 		[PHONE_WHY_IN_TIME] = "it carries the call",
 		[PHONE_WHY_NO_MEETING] = "no probe got through",
 		[PHONE_WHY_NO_PROOF] = "the other end has not proven its address",
-		[PHONE_WHY_UNWANTED] = "switched off, or a metered network, at one end",
-		[PHONE_WHY_HOPELESS] = "both NATs use any port; it would take too many probes",
-		[PHONE_WHY_SPENT] = "the probes of this call are spent",
+		[PHONE_WHY_UNWANTED] = "one end has switched this off or is on a metered network",
+		[PHONE_WHY_HOPELESS] =
+			"both NATs choose random ports; a search would take too many probes",
+		[PHONE_WHY_SPENT] = "this call has used up its probe budget",
 		[PHONE_WHY_STOPPED] = "the network has changed, or one end gave up",
 	};
 

@@ -14,18 +14,18 @@ const char *pcp_result_text(unsigned result)
 {
 	static const char *const texts[] = {
 		[PCP_SUCCESS] = "granted",
-		[PCP_UNSUPP_VERSION] = "another version is spoken there",
+		[PCP_UNSUPP_VERSION] = "the router uses another protocol version",
 		[PCP_NOT_AUTHORIZED] = "not authorized",
 		[PCP_MALFORMED_REQUEST] = "the request was not understood",
-		[PCP_UNSUPP_OPCODE] = "no mappings there",
+		[PCP_UNSUPP_OPCODE] = "the router offers no port mapping",
 		[PCP_UNSUPP_OPTION] = "an option is not supported",
 		[PCP_MALFORMED_OPTION] = "an option was not understood",
-		[PCP_NETWORK_FAILURE] = "the router has no network",
-		[PCP_NO_RESOURCES] = "no room for another mapping",
-		[PCP_UNSUPP_PROTOCOL] = "no mappings for UDP",
-		[PCP_USER_EX_QUOTA] = "too many mappings of this host",
-		[PCP_CANNOT_PROVIDE_EXTERNAL] = "no outside port to be had",
-		[PCP_ADDRESS_MISMATCH] = "there is another NAT before the router",
+		[PCP_NETWORK_FAILURE] = "the router has no network connection",
+		[PCP_NO_RESOURCES] = "the router has no resources for another mapping",
+		[PCP_UNSUPP_PROTOCOL] = "the router does not map UDP ports",
+		[PCP_USER_EX_QUOTA] = "this host has too many mappings",
+		[PCP_CANNOT_PROVIDE_EXTERNAL] = "no outside port is available",
+		[PCP_ADDRESS_MISMATCH] = "there is another NAT between this host and the router",
 		[PCP_EXCESSIVE_REMOTE_PEERS] = "too many peers in a filter",
 	};
 	return result < sizeof(texts) / sizeof(texts[0]) ? texts[result] : "refused";

@@ -47,7 +47,7 @@ static int ask_address(struct upnp_task *task)
 	if (error != 0)
 		return failed(task, error, strupnperror(error));
 	if (inet_pton(AF_INET, text, &address) != 1 || address.s_addr == 0)
-		return failed(task, NO_GATEWAY, "the router has no network");
+		return failed(task, NO_GATEWAY, "the router has no network connection");
 	task->external.family = 4;
 	memcpy(task->external.address, &address, 4);
 	return 0;
@@ -57,7 +57,7 @@ static int ask_address(struct upnp_task *task)
 static int try_connection(struct upnp_task *task, const struct UPNPUrls *urls, const char *service)
 {
 	if (!keep(task->control, urls->controlURL) || !keep(task->service, service))
-		return failed(task, NO_GATEWAY, "the gateway does not answer as one");
+		return failed(task, NO_GATEWAY, "the device does not answer like a UPnP gateway");
 	return ask_address(task);
 }
 
@@ -72,7 +72,7 @@ static int describe(struct upnp_task *task)
 	if (task->control[0] != 0)
 		return task->wish == UPNP_MAP ? ask_address(task) : 0;
 	if (UPNP_GetIGDFromUrl(task->description, &urls, &data, own, sizeof(own)) != 1)
-		return failed(task, NO_GATEWAY, "the gateway does not answer as one");
+		return failed(task, NO_GATEWAY, "the device does not answer like a UPnP gateway");
 	int error = try_connection(task, &urls, data.first.servicetype);
 	FreeUPNPUrls(&urls);
 	if (error != 0 && data.second.servicetype[0] != 0) {

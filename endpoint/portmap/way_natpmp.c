@@ -14,13 +14,13 @@ static const char *error_text(int error)
 	case NATPMP_ERR_NOTAUTHORIZED:
 		return "not authorized";
 	case NATPMP_ERR_NETWORKFAILURE:
-		return "the router has no network";
+		return "the router has no network connection";
 	case NATPMP_ERR_OUTOFRESOURCES:
-		return "no room for another mapping";
+		return "the router has no resources for another mapping";
 	case NATPMP_ERR_UNSUPPORTEDOPCODE:
-		return "no mappings there";
+		return "the router offers no port mapping";
 	case NATPMP_ERR_UNSUPPORTEDVERSION:
-		return "another version is spoken there";
+		return "the router uses another protocol version";
 	default:
 		return "no answer";
 	}

@@ -57,7 +57,7 @@ int call_option_read(
 			o->hidden = o->cover = true;
 		else
 			return relaycall_wrong_usage(
-				"--cover wants the word always or call", argument);
+				"--cover must be followed by always or call", argument);
 		return -1;
 	case CALL_OPTION_COVER_INTERVAL:
 		if (!relaycall_read_number(argument, 10, 10000, &number))
@@ -113,30 +113,33 @@ int call_options_check(const struct relaycall_options *options)
 	const struct relaycall_options *o = options;
 
 	if (o->automatic && o->ask)
-		return relaycall_wrong_usage("either --auto or --ask", NULL);
+		return relaycall_wrong_usage("give either --auto or --ask, not both", NULL);
 	if (o->device != NULL && o->in != NULL && o->out != NULL)
 		return relaycall_wrong_usage(
-			"--device is for what --in and --out do not name: give one of them less",
+			"--device is for the microphone and loudspeakers, but --in and --out "
+			"replace both: omit one of these options",
 			NULL);
 	if (o->hangup_at_end && o->in == NULL)
 		return relaycall_wrong_usage(
-			"--hangup-at-end: a microphone has no end: --in FILE", NULL);
+			"--hangup-at-end needs --in FILE, because a microphone has no end", NULL);
 	if (o->hidden && o->has_relay_after)
 		return relaycall_wrong_usage(
-			"--hidden waits for no direct path: leave --relay-after out", NULL);
+			"--hidden never uses a direct path: leave --relay-after out", NULL);
 	if (o->hidden && o->quic)
-		return relaycall_wrong_usage(
-			"--hidden sends voice in cells of one size: leave --quic out", NULL);
+		return relaycall_wrong_usage("--hidden sends voice in fixed-size cells and cannot "
+					     "use QUIC: leave --quic out",
+			NULL);
 	if (o->cover_call && (o->quic || o->has_relay_after))
-		return relaycall_wrong_usage(
-			"--cover call sends slots by the relay: leave --quic and --relay-after out",
+		return relaycall_wrong_usage("--cover call sends fixed-size frames, and only by "
+					     "the relay: leave --quic and --relay-after out",
 			NULL);
 	if (o->relay_only && o->has_relay_after)
 		return relaycall_wrong_usage(
-			"--relay-only waits for no direct path: leave --relay-after out", NULL);
+			"--relay-only never uses a direct path: leave --relay-after out", NULL);
 	if (o->probe_rate != 0 && (o->relay_only || o->no_search))
 		return relaycall_wrong_usage(
-			"--probe-rate is of a search: leave --no-search and --relay-only out",
+			"--probe-rate applies to the search for a direct path: do not combine it "
+			"with --no-search or --relay-only",
 			NULL);
 	return -1;
 }

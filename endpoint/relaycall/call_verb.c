@@ -82,7 +82,7 @@ static void print_news(const struct call_run *c, const struct br_event *event)
 
 	if (br_event_type(event) == BR_ANSWERED && c->answers)
 		output_line(
-			"talking with %s; Ctrl-C hangs up and ends", br_event_text(event, "name"));
+			"talking with %s; Ctrl-C hangs up and exits", br_event_text(event, "name"));
 	else if (br_event_type(event) == BR_ANSWERED)
 		output_line("answered; Ctrl-C hangs up");
 	else if (br_event_type(event) == BR_NAME && !c->answers)
@@ -140,9 +140,9 @@ static void ask_to_call(struct call_run *c, const struct br_event *event)
 	if (!questions_ask(
 		    &c->run.questions, br_event_id(event), br_event_text(event, "description"))) {
 		if (!c->asked)
-			c->code = relaycall_fail(RELAYCALL_USAGE,
-				"--cover always waits for your word to call, and "
-				"there is no terminal to ask on");
+			c->code = relaycall_fail(
+				RELAYCALL_USAGE, "--cover always asks you when to start the call, "
+						 "but there is no terminal to ask on");
 		(void)br_end(c->run.br, c->run.id);
 	}
 	c->asked = true;
@@ -221,8 +221,8 @@ int relaycall_call(const struct relaycall_options *options)
 int relaycall_answer(const struct relaycall_options *options)
 {
 	if (!options->automatic && !options->ask && !isatty(STDIN_FILENO))
-		return relaycall_fail(RELAYCALL_USAGE,
-			"there is no terminal to ask at: --auto answers every "
-			"call, --ask reads y or n from the input");
+		return relaycall_fail(
+			RELAYCALL_USAGE, "there is no terminal to ask at: use --auto to answer "
+					 "every call, or --ask to read y or n from standard input");
 	return talk(options, true);
 }

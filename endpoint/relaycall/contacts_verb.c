@@ -64,7 +64,8 @@ static int list(const struct contacts *book, bool json)
 				entry->blocked ? "  blocked" : "");
 	}
 	if (book->count == 0 && !json)
-		fputs("relaycall: no contacts yet: relaycall contacts add NAME CARD\n", stderr);
+		fputs("relaycall: no contacts yet: add one with relaycall contacts add NAME CARD\n",
+			stderr);
 	return RELAYCALL_OK;
 }
 
@@ -98,7 +99,7 @@ static void card_print_relays(const struct endpoint_contact *contact, const char
 	char text[ENDPOINT_CONTACT_NAME_MAX + 8];
 
 	if (lan_card_has_no_relay(contact)) {
-		fprintf(out, "%snone; only the LAN reaches this contact\n", indent);
+		fprintf(out, "%snone; this contact is reachable only on the LAN\n", indent);
 		return;
 	}
 	for (size_t i = 0; i < contact->relay_count; i++) {
@@ -119,7 +120,8 @@ static int show(const struct contacts *book, const char *name, bool json)
 
 	if (entry == NULL)
 		return relaycall_fail(RELAYCALL_FAILED,
-			"there is no contact \"%s\": relaycall contacts lists them", name);
+			"there is no contact \"%s\": list your contacts with relaycall contacts",
+			name);
 	if (json) {
 		output_json(card_json_entry(entry));
 		return RELAYCALL_OK;
@@ -161,22 +163,24 @@ static int change(const struct contacts *book, const struct relaycall_options *o
 			error);
 	if (is_own(options, &contact))
 		relaycall_fail(0,
-			"this card is your own; for the one of %s: relaycall contacts accept %s "
-			"CARD",
+			"this card is your own; to replace it with the card of %s, run: relaycall "
+			"contacts accept %s CARD",
 			name, name);
 	const struct contacts_entry *before = contacts_find_name(book, name);
 	if ((before != NULL && before->blocked) ||
 		marks_has(&book->marks, MARK_BLOCKED, marks_key(contact.identity_key, key)))
-		relaycall_fail(
-			0, "%s is blocked; to end that: relaycall contacts unblock %s", name, name);
+		relaycall_fail(0, "%s is blocked; to unblock, run: relaycall contacts unblock %s",
+			name, name);
 	endpoint_contact_fingerprint(contact.identity_key, fingerprint);
 	safety_number(&contact, number);
 	if (options->json)
 		output_json(json_pack("{s:s,s:s,s:s,s:s}", "result", result, "name", name,
 			"fingerprint", fingerprint, "safety_number", number));
 	else
-		printf("%s %s, fingerprint %s\nsafety number %s\n"
-		       "Compare it with the one that `relaycall id --fingerprint` shows to %s.\n",
+		printf("%s %s, fingerprint %s\n"
+		       "safety number %s\n"
+		       "Compare it with the safety number that %s sees with `relaycall id "
+		       "--fingerprint`.\n",
 			result, name, fingerprint, number, name);
 	return RELAYCALL_OK;
 }

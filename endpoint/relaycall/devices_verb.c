@@ -21,7 +21,7 @@ static void on_event(struct run *run, const struct br_event *event)
 		output_line("%s%s", id,
 			br_event_number(event, "current") != 0 ? "  (this device)" : "");
 	} else if (strcmp(result, "code") == 0) {
-		output_line("this is device %s; run on your first device:", id);
+		output_line("this is device %s; run this command on your first device:", id);
 		output_line("relaycall devices add %s", br_event_text(event, "device_code"));
 	} else if (strcmp(result, "joined") == 0) {
 		output_line("device %s has joined, and has your identity and contacts", id);

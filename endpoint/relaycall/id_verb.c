@@ -58,12 +58,12 @@ static int check_relays(const struct identity *identity, const struct relaycall_
 			   options->relays[i].address_count > 0;
 		if (options->relays[i].has_key && !there[i])
 			return relaycall_fail(RELAYCALL_USAGE,
-				"%s-key is the key of a relay that is not known yet: %s, too",
+				"%s-key needs a relay, but that relay is not set yet: also give %s",
 				option[i], option[i]);
 	}
 	if (there[1] && !there[0])
-		return relaycall_fail(RELAYCALL_USAGE,
-			"there is no first relay yet: --relay before --second-relay");
+		return relaycall_fail(RELAYCALL_USAGE, "there is no first relay yet: set it with "
+						       "--relay before you use --second-relay");
 	return RELAYCALL_OK;
 }
 
@@ -72,8 +72,8 @@ static int check_relays(const struct identity *identity, const struct relaycall_
 static int fail_code(int result, const char *what)
 {
 	if (result == -EFBIG)
-		return relaycall_fail(RELAYCALL_FAILED,
-			"the card is longer than a QR code may be: fewer or shorter relay names");
+		return relaycall_fail(RELAYCALL_FAILED, "the card is longer than a QR code may be: "
+							"use fewer or shorter relay names");
 	return relaycall_fail(RELAYCALL_FAILED, "cannot write %s: %s", what, strerror(-result));
 }
 
@@ -85,12 +85,11 @@ static int show_code(const char *text)
 	bool terminal = ioctl(STDOUT_FILENO, TIOCGWINSZ, &window) == 0;
 	int result = qr_print(text, stdout, terminal, &columns);
 	if (result != 0)
-		return fail_code(result, "the code");
+		return fail_code(result, "the QR code");
 	if (terminal && window.ws_col > 0 && window.ws_col < columns)
 		relaycall_fail(0,
-			"the code is %u columns wide and the terminal %u: make it wider, or write "
-			"a "
-			"picture with --qr-file FILE.svg",
+			"the QR code is %u columns wide, but the terminal has only %u: widen the "
+			"terminal, or write a picture with --qr-file FILE.svg",
 			columns, window.ws_col);
 	return RELAYCALL_OK;
 }
@@ -109,7 +108,8 @@ static int show(const struct identity *identity, const struct relaycall_options 
 		fprintf(stderr,
 			"safety number %s\n"
 			"Compare the safety number: it covers every key of your card.\n"
-			"If your contact's relaycall shows none, compare the fingerprint above.\n",
+			"If your contact's relaycall shows no safety number, compare the "
+			"fingerprint above.\n",
 			safety_number(&contact, text));
 		return RELAYCALL_OK;
 	}

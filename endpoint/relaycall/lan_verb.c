@@ -11,15 +11,16 @@ int relaycall_lan(const struct relaycall_options *options)
 
 	if (strcasecmp(action, "borrow") == 0)
 		return relaycall_wrong_usage(
-			"give --borrow to call, answer, room, listen or send", NULL);
+			"--borrow works only with call, answer, room, listen or send", NULL);
 	int code = run_open(&run);
 	if (code == BR_OK)
 		code = br_lan(run.br, action, &run.id);
 	code = run_wait(&run, code);
 	if (code == BR_OK && !options->json && strcasecmp(action, "on") == 0)
-		output_line("the LAN is on: restart relaycall listen and answer if they run");
+		output_line("LAN use is on: restart relaycall listen and relaycall answer if they "
+			    "are running");
 	if (code == BR_OK && !options->json && strcasecmp(action, "off") == 0)
-		output_line("the LAN is off");
+		output_line("LAN use is off");
 	br_close(run.br);
 	return code;
 }

@@ -30,7 +30,7 @@ static void print_claimed(const struct br_event *event)
 
 	output_line("%s is yours until %s; relaycall listen, answer and mail renew it",
 		br_event_text(event, "name"), shown_day(event, "until", day));
-	output_line("users of other relays write %s", br_event_text(event, "address"));
+	output_line("users of other relays reach you as %s", br_event_text(event, "address"));
 	if (strcmp(br_event_text(event, "policy"), "last-writer") == 0)
 		output_line("at this relay, the next user who claims the name takes it from you");
 }
@@ -70,7 +70,7 @@ int relaycall_name(const struct relaycall_options *options)
 	} else if (code == BR_OK) {
 		code = br_names(n.run.br, print_item, &n);
 		if (code == BR_OK && !n.any && !options->json)
-			output_line("you have no name; relaycall name claim NAME takes one");
+			output_line("you have no name; claim one with relaycall name claim NAME");
 	}
 	br_close(n.run.br);
 	return code;

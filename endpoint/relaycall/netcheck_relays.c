@@ -44,8 +44,8 @@ static void add_cards(struct netcheck_relays *relays, const struct contacts *con
 			add(relays, RELAYMAP_CARD, &relay, error);
 		}
 	if (relays->count > 0)
-		relaycall_fail(0, "your contacts' relays see your address, because no relay of "
-				  "your own is noted or found");
+		relaycall_fail(0, "netcheck uses your contacts' relays, which see your IP address, "
+				  "because your own relay is not set or cannot be found");
 }
 
 // Applies the strictest setting, because any relay may be that contact's under another address.
@@ -69,7 +69,8 @@ static int add_named(struct netcheck_relays *relays, const char *word)
 	struct endpoint_contact_relay named = {.address_count = 1};
 	if (endpoint_contact_address_parse(word, &named.addresses[0]) != 0)
 		return relaycall_wrong_usage(
-			"netcheck wants a relay's address or name, and perhaps a port", word);
+			"netcheck wants a relay's address or host name, with an optional port",
+			word);
 	if (!add(relays, RELAYMAP_OWN, &named, error))
 		return relaycall_fail(
 			RELAYCALL_UNREACHABLE, "relay %s cannot be found: %s", word, error);
@@ -78,7 +79,7 @@ static int add_named(struct netcheck_relays *relays, const char *word)
 
 int netcheck_relays_find(struct netcheck_relays *relays, const struct relaycall_options *options)
 {
-	char error[CONTACTS_ERROR_SIZE] = "it names none, so give netcheck a RELAY";
+	char error[CONTACTS_ERROR_SIZE] = "the identity names none; run relaycall netcheck RELAY";
 	const char *word = options->operand[0];
 	struct identity identity;
 	bool made;

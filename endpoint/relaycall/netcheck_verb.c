@@ -189,7 +189,7 @@ int relaycall_netcheck(const struct relaycall_options *options)
 	code = run(&check, 0);
 	for (size_t i = 1; i < check.relays.asked && code == RELAYCALL_UNREACHABLE; i++) {
 		relaycall_fail(
-			0, "no answer from relay %s; asking the other one", check.report.relay);
+			0, "no answer from relay %s; trying the other relay", check.report.relay);
 		code = run(&check, i);
 	}
 	if (code == RELAYCALL_FAILED)

@@ -30,31 +30,34 @@ static void print_ports(const struct behaviour *b)
 	const char *first =
 		b->allocation == BEHAVIOUR_PRESERVING ? "the local port first, then " : "";
 	if (b->step != 0)
-		row("  new ports", "%sin sequence, each %+d from the last one (%u)", first, b->step,
-			b->mapped.port);
+		row("  new ports", "%sin sequence, each %+d from the previous port (last seen: %u)",
+			first, b->step, b->mapped.port);
 	else if (b->high != 0)
-		row("  new ports", "%sany of about %u to %u", first, b->low, b->high);
+		row("  new ports", "%sany port from about %u to %u", first, b->low, b->high);
 	else
 		row("  new ports", "%s",
-			b->allocation == BEHAVIOUR_PRESERVING ? "the local port, where it is free"
-							      : "without a pattern");
+			b->allocation == BEHAVIOUR_PRESERVING
+				? "the same as the local port, if that is free"
+				: "without a pattern");
 }
 
 static void print_nat(const struct netcheck_family *family)
 {
 	static const char *const mapping[] = {
 		[BEHAVIOUR_UNKNOWN] = "not known",
-		[BEHAVIOUR_ENDPOINT_INDEPENDENT] = "one outside port towards everybody",
-		[BEHAVIOUR_ADDRESS_DEPENDENT] = "another outside port towards each address",
+		[BEHAVIOUR_ENDPOINT_INDEPENDENT] = "the same outside port for all destinations",
+		[BEHAVIOUR_ADDRESS_DEPENDENT] =
+			"a different outside port for each destination address",
 		[BEHAVIOUR_ADDRESS_AND_PORT_DEPENDENT] =
-			"another outside port towards each address and port",
+			"a different outside port for each destination address and port",
 	};
 	static const char *const filtering[] = {
 		[BEHAVIOUR_UNKNOWN] = "not known",
 		[BEHAVIOUR_ENDPOINT_INDEPENDENT] = "lets everybody in",
-		[BEHAVIOUR_ADDRESS_DEPENDENT] = "lets in whom we have sent to, from any port",
+		[BEHAVIOUR_ADDRESS_DEPENDENT] =
+			"lets in only addresses that this host has sent to, from any port",
 		[BEHAVIOUR_ADDRESS_AND_PORT_DEPENDENT] =
-			"lets in whom we have sent to, from that port",
+			"lets in only the addresses and ports that this host has sent to",
 	};
 	const struct behaviour *b = &family->behaviour;
 	if (family->nat == NETCHECK_YES) {
@@ -65,11 +68,11 @@ static void print_nat(const struct netcheck_family *family)
 	if (family->hairpin != NETCHECK_UNKNOWN)
 		row("  hairpin", "%s", family->hairpin == NETCHECK_YES ? "yes" : "no");
 	if (family->mtu > 0)
-		row("  MTU", "%u bytes get to the relay%s", family->mtu,
+		row("  MTU", "packets of %u bytes reach the relay%s", family->mtu,
 			family->mtu < WHOLE_MTU ? "; calls and files are cut into smaller pieces"
 						: "");
 	else if (family->too_narrow)
-		row("  MTU", "less than 576 bytes get to the relay");
+		row("  MTU", "packets of 576 bytes do not reach the relay");
 }
 
 static void print_family(const struct netcheck_family *family, const char *name)
@@ -79,7 +82,7 @@ static void print_family(const struct netcheck_family *family, const char *name)
 		[NETCHECK_UNSEEN] = "no answer",
 		[NETCHECK_DROPPED] = "UDP does not get through",
 		[NETCHECK_REFUSED] = "UDP is refused",
-		[NETCHECK_ABSENT] = "UDP gets there, but no relay is",
+		[NETCHECK_ABSENT] = "UDP reaches the host, but no relay runs there",
 	};
 	if (family->own.family == 0) {
 		row(name, "none");
@@ -88,7 +91,8 @@ static void print_family(const struct netcheck_family *family, const char *name)
 	relay_names_format(&family->own, own, sizeof(own));
 	if (family->relay != NETCHECK_OPEN) {
 		row(name, "%s, %s", own,
-			family->asked ? ways[family->relay] : "not asked: the relay has none");
+			family->asked ? ways[family->relay]
+				      : "not tested: the relay has no address of this family");
 		return;
 	}
 	relay_names_format(&family->behaviour.mapped, mapped, sizeof(mapped));
@@ -132,14 +136,15 @@ static void print_relays(const struct netcheck_report *report)
 	if (report->result.other_relays != NETCHECK_UNKNOWN)
 		row("  other relays", "%s",
 			report->result.other_relays == NETCHECK_YES
-				? "it passes calls on to them"
-				: "it reaches none; calls to people there go to their relays");
+				? "this relay forwards calls to other relays"
+				: "this relay reaches no other relay; calls to their users go "
+				  "straight to those relays");
 	for (size_t i = 0; i < report->relay_count && report->relay_count > 1; i++) {
 		const struct relaymap_entry *entry = &report->relays[i];
 		relay_text(entry, text, sizeof(text));
 		if (entry->answers)
 			row("", "%s, %u ms%s", text, entry->rtt_ms,
-				entry->chosen ? ": the one to choose" : "");
+				entry->chosen ? ": the best choice" : "");
 		else
 			row("", "%s, no answer", text);
 	}
@@ -168,12 +173,13 @@ static void print_router(const struct portmap_status *router)
 static void print_lifetime(const struct lifetime_result *lifetime)
 {
 	if (!lifetime->known)
-		row("silence", "not known: the relay cannot find out how long a mapping lives");
+		row("silence",
+			"not known: the relay cannot measure how long an idle NAT mapping lasts");
 	else if (lifetime->less_than_s > 0)
-		row("silence", "of %u s leaves a mapping alive, of %u s ends it",
+		row("silence", "a NAT mapping survives %u s without traffic, but not %u s",
 			lifetime->at_least_s, lifetime->less_than_s);
 	else
-		row("silence", "of %u s leaves a mapping alive", lifetime->at_least_s);
+		row("silence", "a NAT mapping survives %u s without traffic", lifetime->at_least_s);
 }
 
 enum netcheck_answer netcheck_double_nat(const struct netcheck_report *report)
@@ -211,9 +217,10 @@ void netcheck_print(const struct netcheck_report *report)
 	print_relays(report);
 	print_family(&result->families[0], "IPv4");
 	if (netcheck_double_nat(report) == NETCHECK_YES)
-		row("  double NAT", "yes, another one is behind the router");
+		row("  double NAT",
+			"yes, there is a second NAT between the router and the Internet");
 	if (result->elsewhere == NETCHECK_DROPPED || result->elsewhere == NETCHECK_REFUSED)
-		row("  others", "UDP to others than the relay %s",
+		row("  others", "UDP to hosts other than the relay %s",
 			result->elsewhere == NETCHECK_REFUSED ? "is refused" : "does not get out");
 	print_family(&result->families[1], "IPv6");
 	if (result->nat64_length > 0)

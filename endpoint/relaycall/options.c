@@ -109,11 +109,11 @@ static const struct option long_options[] = {
 static int read_relay(struct endpoint_contact_relay *relay)
 {
 	if (relay->address_count == ENDPOINT_CONTACT_ADDRESSES_MAX)
-		return relaycall_wrong_usage("more addresses of a relay than four", optarg);
+		return relaycall_wrong_usage("a relay can have at most four addresses", optarg);
 	struct endpoint_contact_address *address = &relay->addresses[relay->address_count++];
 	if (endpoint_contact_address_parse(optarg, address) != 0)
 		return relaycall_wrong_usage(
-			"--relay wants an address or a name, and perhaps a port", optarg);
+			"--relay wants an address or a host name, with an optional port", optarg);
 	// As it stands in the configuration of a relay that listens on all its addresses.
 	if (address->name[0] == 0 &&
 		sodium_is_zero(address->transport.address, sizeof(address->transport.address)))
@@ -130,7 +130,8 @@ static int read_stun(struct endpoint_contact_relay *servers)
 	if (servers->address_count == ENDPOINT_CONTACT_ADDRESSES_MAX ||
 		endpoint_contact_address_parse(optarg + (is_uri ? 5 : 0),
 			&servers->addresses[servers->address_count++]) != 0)
-		return relaycall_wrong_usage("--stun wants HOST[:PORT], up to four times", optarg);
+		return relaycall_wrong_usage(
+			"--stun wants HOST[:PORT], and may be given up to four times", optarg);
 	return -1;
 }
 
@@ -259,7 +260,7 @@ static int read_verb_option(int c, struct relaycall_options *o, unsigned *given)
 static int refuse_option(int c, const char *word)
 {
 	if (c == ':')
-		return relaycall_wrong_usage("a value is missing behind this option", word);
+		return relaycall_wrong_usage("the value of this option is missing", word);
 	if (optopt == 0 || strncmp(word, "--", 2) == 0)
 		return relaycall_wrong_usage("option not understood", word);
 	return relaycall_fail(RELAYCALL_USAGE,

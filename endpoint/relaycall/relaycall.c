@@ -85,23 +85,28 @@ static int check_send(const struct relaycall_options *o, int operands)
 static int check_id(const struct relaycall_options *o)
 {
 	if (o->no_second_relay && (o->relays[1].address_count > 0 || o->relays[1].has_key))
-		return relaycall_wrong_usage("a second relay and --no-second-relay", NULL);
+		return relaycall_wrong_usage("--no-second-relay cannot be combined with "
+					     "--second-relay or --second-relay-key",
+			NULL);
 	if (o->qr && o->json)
 		return relaycall_wrong_usage(
-			"--qr is for people, --json for programs: --qr-file FILE.svg", NULL);
+			"--qr cannot be combined with --json: use --qr-file FILE.svg", NULL);
 	if (o->fingerprint && (o->qr || o->qr_file != NULL))
-		return relaycall_wrong_usage("either --fingerprint or a QR code", NULL);
+		return relaycall_wrong_usage(
+			"ask for either --fingerprint or a QR code, not both", NULL);
 	return -1;
 }
 
 static int check_cover(const struct relaycall_options *o, const struct verb *verb)
 {
 	if (o->cover_call && (verb->takes & TAKES_CALL) == 0)
-		return relaycall_wrong_usage("--cover call is for call and answer", NULL);
+		return relaycall_wrong_usage("--cover call works only with call and answer", NULL);
 	if (o->cover && verb->run == relaycall_answer)
-		return relaycall_wrong_usage("--cover always is for call, listen and send", NULL);
+		return relaycall_wrong_usage(
+			"--cover always works only with call, listen and send", NULL);
 	if (o->cover_interval_ms != 0 && !(o->cover && verb->run == relaycall_listen))
-		return relaycall_wrong_usage("--cover-interval is for listen --cover always", NULL);
+		return relaycall_wrong_usage(
+			"--cover-interval works only with listen --cover always", NULL);
 	return -1;
 }
 
@@ -113,7 +118,8 @@ int main(int argc, char **argv)
 	descriptors_adopt();
 	core_dump_forbid();
 	if (sodium_init() < 0)
-		return relaycall_fail(RELAYCALL_FAILED, "the system has no randomness");
+		return relaycall_fail(
+			RELAYCALL_FAILED, "the system's random number generator is not available");
 	int code = relaycall_read_options(argc, argv, &options, &given);
 	if (options.version)
 		puts("relaycall " FULL_VERSION);

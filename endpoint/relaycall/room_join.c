@@ -53,13 +53,14 @@ static void remove_member(struct room_run *r, const char *name)
 			(its[length] != 0 && its[length] != ' '))
 			continue;
 		if (found >= 0 && strcmp(its, r->members[found].name) != 0) {
-			relaycall_fail(0, "several names begin with \"%s\": type more of it", name);
+			relaycall_fail(
+				0, "several names begin with \"%s\": type more of the name", name);
 			return;
 		}
 		found = seat;
 	}
 	if (found < 0)
-		relaycall_fail(0, "\"%s\" is not here: type the name as it was shown", name);
+		relaycall_fail(0, "\"%s\" is not in the room: type the name as it was shown", name);
 	else
 		(void)br_end(r->run.br, r->members[found].id);
 }
@@ -74,7 +75,7 @@ static void list_members(const struct room_run *r)
 		alone = false;
 		relaycall_fail(0, "%s %s", r->members[seat].name,
 			r->members[seat].audible ? "is here"
-						 : "is here, and you do not hear each other");
+						 : "is here, but you do not hear each other");
 	}
 	if (alone)
 		relaycall_fail(0, "you are alone");
@@ -95,7 +96,7 @@ static void obey(void *context, const char *line)
 	} else if (strcasecmp(line, "leave") == 0) {
 		(void)br_end(r->run.br, r->run.id);
 	} else if (line[0] != 0) {
-		relaycall_fail(0, "this is no command: " COMMANDS);
+		relaycall_fail(0, "unknown command: " COMMANDS);
 	}
 }
 
@@ -151,7 +152,8 @@ int relaycall_room_join(const struct relaycall_options *options, const char *roo
 	const struct br_sound sound = {.context = &r, .capture = on_capture, .play = on_play};
 
 	if (options->stats != NULL || options->quic)
-		return relaycall_wrong_usage("--stats and --quic are for call and answer", NULL);
+		return relaycall_wrong_usage(
+			"--stats and --quic work only with call and answer", NULL);
 	int code = run_open(&r.run);
 	if (code == BR_OK && options->in == NULL && options->out == NULL)
 		code = br_set(r.run.br, "cancel-echo", "yes");

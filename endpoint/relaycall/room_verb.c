@@ -39,9 +39,9 @@ static int list(struct room_list *l)
 		return code;
 	if (l->name != NULL)
 		return relaycall_fail(RELAYCALL_USAGE,
-			"there is no room \"%s\": relaycall room lists them", l->name);
+			"there is no room \"%s\": list your rooms with relaycall room", l->name);
 	if (!l->run.options->json)
-		output_line("you have no room; relaycall room new NAME makes one");
+		output_line("you have no room; create one with relaycall room new NAME");
 	return BR_OK;
 }
 

@@ -44,14 +44,14 @@ static void print_sent(const struct br_event *event)
 
 	json_decref(fields);
 	if (hash == NULL)
-		advice = "for both, leave out --by-address";
+		advice = "to get both protections, leave out --by-address";
 	if (br_event_number(event, "post_quantum") == 0)
 		relaycall_fail(0,
 			"this message is not post-quantum, and no identity was checked: %s",
 			advice);
 	if (br_event_type(event) == BR_SENT)
-		output_line(
-			"sent a text, %lld bytes; nobody confirms what is sent by address", size);
+		output_line("sent a text, %lld bytes; nobody confirms delivery with --by-address",
+			size);
 	else if (hash == NULL)
 		output_line("sent a text, %lld bytes in %.1f s; the contact has it", size, seconds);
 	else
@@ -77,8 +77,8 @@ static void print_queued(const struct br_event *event)
 {
 	char day[SHOWN_TIME_SIZE];
 
-	output_line("queued until %s, because no relay takes it now; relaycall mail, listen or "
-		    "answer sends it",
+	output_line("queued until %s, because no relay accepts the message now; relaycall mail, "
+		    "listen or answer will send it",
 		shown_day(event, "until", day));
 }
 

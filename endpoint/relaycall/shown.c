@@ -36,8 +36,8 @@ static void print_rows(const struct br_event *event)
 
 	if (br_event_number(event, "post_quantum") == 0)
 		relaycall_fail(0,
-			"this message of %s is not post-quantum, and proves no identity: listen "
-			"--post-quantum refuses such messages",
+			"this message from %s is not post-quantum, and does not prove its sender's "
+			"identity: listen --post-quantum refuses such messages",
 			sender);
 	if (at != 0 && localtime_r(&at, &local) != NULL)
 		(void)strftime(written, sizeof(written), " (%a %e %b %H:%M)", &local);
@@ -75,7 +75,7 @@ bool shown_message(const struct br_event *event, bool json)
 		print_rows(event);
 	if (fflush(stdout) == 0 && !ferror(stdout))
 		return true;
-	relaycall_fail(0, "cannot print what came: %s", strerror(errno));
+	relaycall_fail(0, "cannot print the received message: %s", strerror(errno));
 	clearerr(stdout); // a full disk may have free space again
 	return false;
 }

@@ -69,7 +69,8 @@ static void tell_device(const char *which, int trouble, int *told)
 	*told = trouble;
 	if (trouble != 0)
 		relaycall_fail(0,
-			"the %s is gone (%s); the call goes on, and uses it again when it is back",
+			"the %s is unavailable (%s); the call goes on, and uses the device again "
+			"when it is back",
 			which, strerror(-trouble));
 	else
 		relaycall_fail(0, "the %s is back", which);

@@ -70,8 +70,8 @@ int stats_file_begin(const char *path)
 
 	if (result == -EEXIST)
 		return relaycall_fail(RELAYCALL_FAILED,
-			"%s holds something other than call statistics, so it stays as it is: "
-			"name another file, or remove this one",
+			"%s holds something other than call statistics, so it is not overwritten: "
+			"name another file, or remove this file",
 			path);
 	if (result != 0)
 		return relaycall_fail(

@@ -55,9 +55,8 @@ static int request(const char *number, const char *path)
 	int result = pending_path(pending_file, path);
 	if (result == 0 && access(pending_file, F_OK) == 0)
 		return relaycall_fail(RELAYCALL_FAILED,
-			"%s belongs to a request that was not answered yet; take its answer first, "
-			"or "
-			"remove it",
+			"%s belongs to an earlier request that was not answered yet; finish that "
+			"request with relaycall token take, or remove the file",
 			pending_file);
 	if (result == 0)
 		result = endpoint_tokens_request((unsigned)count, out, pending);
@@ -108,7 +107,7 @@ static int take(const struct relaycall_options *options, struct files *f)
 			"%s was not made with the operator's key: do not use it", answer_path);
 	if (result != 0)
 		return relaycall_fail(
-			RELAYCALL_FAILED, "%s is no answer to this request", answer_path);
+			RELAYCALL_FAILED, "%s is not the answer to this request", answer_path);
 	result = file_replace(tokens_path, f->tokens, size, 0600);
 	if (result != 0)
 		return cannot("write", tokens_path, result);
@@ -126,7 +125,7 @@ static int count_tokens(const struct relaycall_options *options, struct files *f
 		return cannot("read", path, result);
 	int count = endpoint_tokens_count(f->tokens, size);
 	if (count < 0)
-		return relaycall_fail(RELAYCALL_FAILED, "%s is no file of tokens", path);
+		return relaycall_fail(RELAYCALL_FAILED, "%s is not a token file", path);
 	return tell_count(options, (unsigned)count, path);
 }
 

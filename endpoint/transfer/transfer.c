@@ -153,12 +153,12 @@ const char *endpoint_transfer_text(enum endpoint_transfer_state state)
 		[ENDPOINT_TRANSFER_DONE] = "it has arrived whole",
 		[ENDPOINT_TRANSFER_DAMAGED] =
 			"what arrived is not what was sent: did the file change meanwhile?",
-		[ENDPOINT_TRANSFER_UNKEPT] = "the contact received it and could not keep it",
+		[ENDPOINT_TRANSFER_UNKEPT] = "the contact received the data but could not store it",
 		[ENDPOINT_TRANSFER_SILENT] = "the contact has stopped answering",
 		[ENDPOINT_TRANSFER_UNREAD] =
-			"the file could not be read to its end here: did it become shorter?",
-		[ENDPOINT_TRANSFER_NO_FILES] = "the contact takes no files",
-		[ENDPOINT_TRANSFER_TOO_LARGE] = "the file is larger than the contact takes",
+			"the file could not be read to its end: did it shrink during the transfer?",
+		[ENDPOINT_TRANSFER_NO_FILES] = "the contact does not accept files",
+		[ENDPOINT_TRANSFER_TOO_LARGE] = "the file exceeds the contact's size limit",
 		[ENDPOINT_TRANSFER_NO_ROOM] =
 			"the contact has no free space for a file of this size",
 	};

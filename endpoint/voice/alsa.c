@@ -177,8 +177,8 @@ int alsa_device_open(struct alsa_device *device, struct uv_loop_s *loop, const c
 	int code = open_stream(device, &doing);
 	if (code < 0)
 		snprintf(error, AUDIO_ERROR_SIZE,
-			"cannot %s the sound device \"%.60s\" for %s: %s (%s -L lists the devices; "
-			"a call needs none with %s FILE)",
+			"cannot %s the sound device \"%.60s\" for %s: %s (list the devices with %s "
+			"-L, or use %s FILE instead)",
 			doing, device->name, records ? "recording" : "playing", snd_strerror(code),
 			records ? "arecord" : "aplay", records ? "--in" : "--out");
 	return code;

@@ -95,7 +95,8 @@ int audio_source_open_signal(
 	struct signal_source *signal = calloc(1, sizeof(*signal));
 
 	if (signal == NULL) {
-		snprintf(error, AUDIO_ERROR_SIZE, "cannot make a signal: not enough memory");
+		snprintf(error, AUDIO_ERROR_SIZE,
+			"cannot generate the test sound: not enough memory");
 		return -ENOMEM;
 	}
 	signal->source.read = read_signal;

@@ -83,13 +83,13 @@ static int parse_format(
 	out->kind = (enum wav_kind)format;
 	out->size = bits / 8;
 	if (out->channels < 1 || out->channels > WAV_CHANNELS_MAX) {
-		snprintf(error, WAV_ERROR_SIZE, "it has %u channels; what can be read is 1 to %d",
+		snprintf(error, WAV_ERROR_SIZE, "it has %u channels; only 1 to %d are supported",
 			out->channels, WAV_CHANNELS_MAX);
 		return -EINVAL;
 	}
 	if (out->rate < RATE_MIN || out->rate > RATE_MAX) {
 		snprintf(error, WAV_ERROR_SIZE,
-			"it has %u samples a second; what can be read is %d to %d", out->rate,
+			"it has %u samples a second; only %d to %d are supported", out->rate,
 			RATE_MIN, RATE_MAX);
 		return -EINVAL;
 	}
@@ -150,7 +150,7 @@ int wav_format_parse(
 			large = get(data + at + 8, 4) | (uint64_t)get(data + at + 12, 4) << 32;
 		at = padded(data, size, at + length, length);
 	}
-	snprintf(error, WAV_ERROR_SIZE, "it has no samples, or too much else before them");
+	snprintf(error, WAV_ERROR_SIZE, "it has no samples, or too much other data before them");
 	return -EAGAIN;
 }
 
