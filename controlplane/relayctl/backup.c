@@ -17,10 +17,11 @@ enum { BLOCK = 1 << 16, HASH_SIZE = 64 };
 static const char head[] = "# blindrelay backup 1\n";
 
 const struct backup_kind backup_kinds[BACKUP_FILES] = {
-	[BACKUP_KEY] = {"node.key", "the relay's key, by which clients and other relays know it"},
-	[BACKUP_CERTIFICATE] = {"front.pem", "the certificate that the relay has made itself"},
-	[BACKUP_MESH] = {"mesh.book", "other relays that it knows"},
-	[BACKUP_TOKENS] = {"tokens.mdb", "the keys of tokens, and which tokens were spent"},
+	[BACKUP_KEY] = {"node.key",
+		"the key that identifies the relay to clients and other relays"},
+	[BACKUP_CERTIFICATE] = {"front.pem", "the certificate that the relay generated for itself"},
+	[BACKUP_MESH] = {"mesh.book", "the list of other relays that this relay knows"},
+	[BACKUP_TOKENS] = {"tokens.mdb", "the token keys, and the list of spent tokens"},
 	[BACKUP_NAMES] = {"names.mdb", "the names of users, encrypted"},
 	[BACKUP_CONFIG] = {"blindrelay.conf", "the configuration with its secrets"},
 };

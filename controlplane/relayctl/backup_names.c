@@ -22,8 +22,8 @@ int backup_names_save(int from, const char *folder, const char *name)
 		return -ENAMETOOLONG;
 	const int result = piles_copy_records(from, path, &damaged);
 	if (damaged)
-		fputs("relayctl: the file of names is damaged, so the backup lacks some: keep the "
-		      "earlier backup, and look at the disk (smartctl -a)\n",
+		fputs("relayctl: the file of user names is damaged, so this backup lacks some "
+		      "names: keep the earlier backup, and check the disk (smartctl -a)\n",
 			stderr);
 	return result;
 }

@@ -192,36 +192,40 @@ static int explain_connection(const char *path, int error)
 	case ENOTDIR:
 		fprintf(stderr,
 			"relayctl: no socket at %s: is relay-controlplane running (systemctl "
-			"status "
-			"relay-controlplane)? With another [node] run, name the socket with -s\n",
+			"status relay-controlplane)? If [node] run is set to another folder, give "
+			"the socket's path with -s\n",
 			path);
 		break;
 	case ECONNREFUSED:
 		fprintf(stderr,
-			"relayctl: nobody listens at %s: relay-controlplane has ended; start it "
-			"(systemctl start relay-controlplane) and see its log for why\n",
+			"relayctl: nobody listens at %s: relay-controlplane has stopped; start it "
+			"(systemctl start relay-controlplane) and check its log for the reason\n",
 			path);
 		break;
 	case EACCES:
 	case EPERM:
 		fprintf(stderr,
-			"relayctl: no permission for %s: run as root or in the socket's group\n",
+			"relayctl: no permission for %s: run relayctl as root or as a member of "
+			"the socket's group\n",
 			path);
 		break;
 	case EPROTONOSUPPORT:
 		fprintf(stderr,
-			"relayctl: the control plane at %s speaks another version: restart it "
-			"after an "
-			"upgrade (systemctl restart relay-controlplane)\n",
+			"relayctl: the control plane at %s uses a different protocol version than "
+			"relayctl: restart the control plane after an upgrade (systemctl restart "
+			"relay-controlplane)\n",
 			path);
 		break;
 	case ENAMETOOLONG:
-		fprintf(stderr, "relayctl: %s is too long for a socket: name another with -s\n",
+		fprintf(stderr,
+			"relayctl: %s is too long for a socket path: give a shorter path with -s\n",
 			path);
 		break;
 	case EPROTO:
 	case EPROTOTYPE:
-		fprintf(stderr, "relayctl: what listens at %s is not relay-controlplane: see -s\n",
+		fprintf(stderr,
+			"relayctl: the program that listens at %s is not relay-controlplane: give "
+			"the correct socket with -s\n",
 			path);
 		break;
 	default:
@@ -249,13 +253,14 @@ int relayctl_client_explain(const char *path, const char *verb, int error)
 		return RELAYCTL_UNREACHABLE;
 	case ENOTCONN:
 		fprintf(stderr,
-			"relayctl: %s: the control plane has no dataplane to "
-			"ask: " RELAYCTL_START_DATAPLANE "\n",
+			"relayctl: %s: the control plane is not connected to the "
+			"dataplane: " RELAYCTL_START_DATAPLANE "\n",
 			verb);
 		break;
 	case EPERM:
 		fprintf(stderr,
-			"relayctl: %s: only root or the control plane's own user may: try sudo\n",
+			"relayctl: %s: only root or the control plane's own user may run this "
+			"command: try sudo\n",
 			verb);
 		break;
 	case ETIMEDOUT:

@@ -5,7 +5,7 @@
 #include "lib/net/address_text.h"
 #include "lib/net/special_ranges.h"
 
-#define NO_ADDRESS "it is no IP address: put the address into [address] listen"
+#define NO_ADDRESS "the value is not an IP address: add the IP address to [address] listen"
 
 static bool is_any(const struct net_address *address)
 {
@@ -47,8 +47,8 @@ static void take_listening(const struct coturn_file *file, struct coturn_address
 		return;
 	out->any[0] = out->any[1] = true;
 	coturn_line_refuse(coturn_file_last(file, "listening-ip"),
-		"the relay listens on no name and no loopback address, and would take all "
-		"addresses instead");
+		"the relay cannot listen on a host name or a loopback address, and would listen on "
+		"all addresses instead");
 }
 
 // Adds an address that coturn relays from. The relay listens on each of those, too.
@@ -57,8 +57,8 @@ static int add_relaying(
 {
 	if (place_of(out, at) >= 0 || out->any[at->family == NET_IPV6])
 		return add(out, line, at);
-	coturn_line_refuse(line,
-		"the relay would serve clients at this address too, and no listening-ip names it");
+	coturn_line_refuse(line, "the relay would serve clients at this address too, but no "
+				 "listening-ip line lists the address");
 	return -1;
 }
 
@@ -71,7 +71,8 @@ static void take_relaying(const struct coturn_file *file, struct coturn_addresse
 		else if (special_range_loopback(&address))
 			coturn_line_refuse(line, "the relay cannot relay from a loopback address");
 		else if (is_any(&address))
-			line->left_out = "the relay relays from the addresses that it listens on";
+			line->left_out =
+				"the relay always uses its listen addresses as relayed addresses";
 		else
 			add_relaying(out, line, &address);
 }
@@ -91,7 +92,8 @@ static void take_external(struct coturn_line *line, struct coturn_addresses *out
 	if ((!named && net_address_parse(text, &outside) < 0) ||
 		(paired && (net_address_parse(line->value + length + 1, &inside) < 0 ||
 				   (!named && inside.family != outside.family)))) {
-		coturn_line_lose(line, "it is no address or host name: give one with --external");
+		coturn_line_lose(line, "the value is not an address or a host name: give the "
+				       "public address with --external");
 		return;
 	}
 	out->alternate_ports &= paired;
@@ -106,7 +108,8 @@ static void take_external(struct coturn_line *line, struct coturn_addresses *out
 	if (taken[0] == 0)
 		memcpy(taken, text, sizeof(text));
 	else
-		line->left_out = "an earlier external-ip is for the same address";
+		line->left_out =
+			"an earlier external-ip line already applies to the same local address";
 	if (paired)
 		out->paired[place] = true;
 }

@@ -65,15 +65,17 @@ static const char *check_user(const struct reader *reader, const char *value)
 	const char *colon = strchr(value, ':');
 
 	if (reader->realm[0] == 0)
-		return "its key depends on a realm, and the file names none";
+		return "the user's key depends on a realm, but coturn's configuration file sets no "
+		       "realm";
 	if (colon != strrchr(value, ':'))
-		return "its name has a colon; give it another name";
+		return "the user name contains a colon; rename the user";
 	if (colon == NULL || !coturn_import_is_hashed(colon + 1))
-		return "its key is damaged; add it to [turn] user with its password";
+		return "the user's key is damaged; add the name and password to [turn] user";
 	if (colon - value >= CONFIG_NAME_SIZE)
-		return "its name is too long; give it a shorter one";
+		return "the user name is too long; choose a shorter name";
 	if (count_lines(reader->file, "user", "", 0) >= CONFIG_USERS_MAX)
-		return "[turn] user is full; use time-limited credentials";
+		return "[turn] user already has the maximum number of entries; use time-limited "
+		       "credentials";
 	return NULL;
 }
 
@@ -85,9 +87,9 @@ static const char *take_row(struct reader *reader, sqlite3_stmt *row, const char
 
 	if (sqlite3_column_type(row, COLUMN_REALM) == SQLITE_NULL ||
 		strcmp(text_of(row, COLUMN_REALM), reader->realm) != 0)
-		return "the relay has only the file's realm";
+		return "the relay serves only the realm that coturn's configuration file sets";
 	if (value[0] == 0 || !is_one_line(value))
-		return "it is empty or has a control character";
+		return "the value is empty or contains a control character";
 	const char *colon = strrchr(value, ':');
 	if (is_user && colon != NULL &&
 		count_lines(reader->file, key, value, (size_t)(colon - value) + 1) > 0)
@@ -199,20 +201,22 @@ bool coturn_database_read(
 			"the users and secrets of coturn's database %.200s cannot be read: %s; %s",
 			path, sqlite3_errmsg(reader.database),
 			sqlite3_errcode(reader.database) == SQLITE_BUSY
-				? "import again when the program that writes it has finished"
-				: "import as root, or correct userdb in the file");
+				? "import again when the program that is writing to the database "
+				  "has finished"
+				: "run the import as root, or correct userdb in coturn's "
+				  "configuration file");
 		status_warn(warnings, COTURN_UNSERVED "%s", error);
 	}
 	sqlite3_close(reader.database);
 	if (reader.taken > 0)
 		status_warn(warnings,
-			"%u rows of coturn's database %.200s are copied; turnadmin does not change "
-			"the relay, so edit [turn] and [peers] from now on",
+			"%u rows of coturn's database %.200s were imported; later changes with "
+			"turnadmin do not affect the relay, so edit [turn] and [peers] from now on",
 			reader.taken, path);
 	if (reader.lost > NAMED_MAX)
 		status_warn(warnings,
-			COTURN_UNSERVED "%u further rows of coturn's database: compare \"turnadmin "
-					"-l\" and \"turnadmin -S\" with [turn]",
+			COTURN_UNSERVED "%u further rows of coturn's database: compare the output "
+					"of \"turnadmin -l\" and \"turnadmin -S\" with [turn]",
 			reader.lost - NAMED_MAX);
 	return !stops;
 }

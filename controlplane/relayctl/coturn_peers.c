@@ -10,7 +10,7 @@
 
 enum { CLOSED_MAX = 9, RANGES_MAX = (CLOSED_MAX + 1) * COTURN_LINES_MAX + 2 * COTURN_OWN_MAX };
 
-#define NO_RANGE "it is no address, and no FIRST-LAST of one family"
+#define NO_RANGE "the value is neither an address nor a range FIRST-LAST within one address family"
 
 struct lists {
 	struct net_range denied[RANGES_MAX], allowed[RANGES_MAX], left[2 * RANGES_MAX];
@@ -58,8 +58,9 @@ static void read_denied(
 			continue;
 		lists->denied[lists->denied_count++] = ipv4;
 		status_warn(warnings,
-			"line %u denies all %speers in coturn, which takes an address of zeros for "
-			"an open end: change [peers] deny if that is not meant",
+			"line %u denies all %speers in coturn, because coturn treats an all-zero "
+			"address as an open end of the range: change [peers] deny if you did not "
+			"intend this",
 			line->number, all ? "" : "IPv4 ");
 	}
 	lists->denied_count = net_ranges_merge(lists->denied, lists->denied_count);
@@ -103,7 +104,8 @@ static void read_allowed(const struct coturn_file *file, struct lists *lists)
 		const unsigned count = net_ranges_cut(&range, 1, closed,
 			find_closed(file, &range, closed), &lists->allowed[lists->allowed_count]);
 		if (count == 0)
-			line->left_out = "it opens no loopback, multicast or reserved address";
+			line->left_out = "the range contains only loopback, multicast or reserved "
+					 "addresses, which stay blocked";
 		lists->allowed_count += count;
 	}
 }
@@ -178,17 +180,18 @@ static void allow_defaults(const struct coturn_file *file, const struct coturn_a
 		else
 			allow_own(file, lists, &addresses->listen[i]);
 	if (file->incomplete)
-		status_warn(warnings, COTURN_UNSERVED
-			"peers in private networks and on this machine, which coturn's database "
-			"may deny: name your media server in [peers] allow");
+		status_warn(warnings,
+			COTURN_UNSERVED "peers in private networks and on this machine, because "
+					"coturn's database was not fully imported and may deny "
+					"them: add your media server to [peers] allow");
 	else
 		lists->allowed_count += net_ranges_cut(networks,
 			sizeof(networks) / sizeof(*networks), lists->denied, lists->denied_count,
 			&lists->allowed[lists->allowed_count]);
 	if (lists->allowed_count > before)
 		status_warn(warnings,
-			"[peers] allow opens this machine or private networks to clients, as "
-			"coturn did, and this machine's firewall does not see all relayed packets: "
+			"[peers] allow lets clients reach this machine or private networks, as "
+			"coturn did. Some relayed packets bypass this machine's firewall, so "
 			"delete each allow line that no media server needs");
 }
 
@@ -211,11 +214,12 @@ static void tell_closed(
 	if (length > 0)
 		status_warn(warnings,
 			COTURN_UNSERVED "peers in special-purpose ranges such as%s: if a media "
-					"server is there, name it in [peers] allow",
+					"server is in such a range, add it to [peers] allow",
 			list);
 	if (coturn_file_is_on(file, "allow-loopback-peers"))
-		status_warn(warnings, COTURN_UNSERVED "peers on loopback: let the media server use "
-						      "an address of [address] listen");
+		status_warn(
+			warnings, COTURN_UNSERVED "peers on loopback: configure the media server "
+						  "to use an address from [address] listen");
 }
 
 void coturn_import_peers(const struct coturn_file *file, const struct coturn_addresses *addresses,

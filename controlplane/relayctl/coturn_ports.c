@@ -23,7 +23,7 @@ static unsigned port_of(const struct coturn_file *file, const char *name, unsign
 		return usual;
 	const unsigned long port = strtoul(line->value, &end, 10);
 	if (end == line->value || *end != 0 || port > UINT16_MAX)
-		line->left_out = "it is no port number";
+		line->left_out = "the value is not a port number";
 	return line->left_out != NULL || port == 0 ? usual : (unsigned)port;
 }
 
@@ -43,15 +43,15 @@ static void add_auxiliary(const struct coturn_file *file, const struct coturn_ad
 	for (struct coturn_line *line = NULL;
 		(line = coturn_file_next(file, "aux-server", line));) {
 		if (net_endpoint_parse(line->value, &at) < 0) {
-			coturn_line_lose(line, "it is no ADDRESS:PORT");
+			coturn_line_lose(line, "the value does not have the form ADDRESS:PORT");
 			continue;
 		}
 		bool listens = addresses->all[at.address.family == NET_IPV6];
 		for (unsigned i = 0; i < addresses->count; i++)
 			listens |= net_address_equal(&addresses->listen[i], &at.address);
 		if (!listens)
-			coturn_line_lose(line,
-				"no listening-ip names its address: add that to [address] listen");
+			coturn_line_lose(line, "no listening-ip line lists this address: add the "
+					       "address to [address] listen");
 		add_port(ports, true, at.port);
 	}
 }
@@ -102,8 +102,9 @@ static unsigned take_udp(
 			second = ports->list[i];
 		else
 			status_warn(warnings,
-				COTURN_UNSERVED "clients by UDP on port %u: the relay has two such "
-						"ports, [address] port and alternate-port",
+				COTURN_UNSERVED
+				"clients by UDP on port %u: the relay has only two UDP ports for "
+				"TURN, [address] port and alternate-port",
 				ports->list[i]);
 	if (second != 0)
 		return second;
@@ -130,8 +131,8 @@ static void take_range(const struct coturn_file *file, unsigned port, unsigned s
 
 	if (first > last) {
 		status_warn(warnings,
-			"min-port and max-port leave no port above %u, so [address] "
-			"relay-ports has its default",
+			"min-port and max-port leave no port above %u, so [address] relay-ports "
+			"keeps its default value",
 			RELAY_LEAST - 1);
 		return;
 	}
@@ -139,8 +140,8 @@ static void take_range(const struct coturn_file *file, unsigned port, unsigned s
 	keep_off(second, &first, &last);
 	if (first != least || last != most)
 		status_warn(warnings,
-			"[address] relay-ports is %u-%u, not %u-%u: it begins at %u or above, and "
-			"holds no port that the relay listens on",
+			"[address] relay-ports is %u-%u, not %u-%u: the range must begin at %u or "
+			"above, and must not contain a port that the relay listens on",
 			first, last, least, most, RELAY_LEAST);
 	draft_add(out, 0, "address", "relay-ports", NULL, "%u-%u", first, last);
 }
@@ -160,8 +161,8 @@ static void take_tls(const struct coturn_file *file, struct draft *out)
 	for (unsigned i = 0; i < sizeof(of_tls) / sizeof(*of_tls); i++)
 		for (struct coturn_line *line = NULL;
 			(line = coturn_file_next(file, of_tls[i], line));)
-			line->left_out = "coturn serves no TLS with no-tls or tcp-proxy-port, or "
-					 "without cert and pkey";
+			line->left_out = "coturn does not serve TLS if no-tls or tcp-proxy-port is "
+					 "set, or if cert or pkey is missing";
 }
 
 static void take_tcp(const struct ports *ports, const struct net_address *loopback,
@@ -172,21 +173,25 @@ static void take_tcp(const struct ports *ports, const struct net_address *loopba
 
 	if (ports->count == 0)
 		return;
-	draft_add(out, 0, "front", "enabled", "relay-front serves clients by TCP and TLS.", "yes");
+	draft_add(
+		out, 0, "front", "enabled", "relay-front serves clients over TCP and TLS.", "yes");
 	for (unsigned i = 0; i < ports->count; i++) {
 		const struct net_endpoint local = {
 			.address = *loopback, .port = (uint16_t)ports->list[i]};
 		if (i >= CONFIG_FRONT_PORTS_MAX) {
 			status_warn(warnings,
-				COTURN_UNSERVED "clients by TCP or TLS on port %u: [front] port is "
-						"full; add ADDRESS:%u to [front] listen",
+				COTURN_UNSERVED
+				"clients by TCP or TLS on port %u: [front] port already has the "
+				"maximum number of ports; add ADDRESS:%u to [front] listen",
 				local.port, local.port);
 			continue;
 		}
 		length += (size_t)snprintf(list + length, sizeof(list) - length, " %u", local.port);
 		if (loopback->family != NET_UNSPECIFIED)
 			draft_add(out, 0, "front", "listen",
-				i == 0 ? "A proxy on this machine could reach coturn here." : NULL,
+				i == 0 ? "A proxy on this machine could reach coturn at this "
+					 "address."
+				       : NULL,
 				"%s", net_endpoint_format(&local, text));
 	}
 	draft_add(out, 0, "front", "port", NULL, "%s", list + 1);
@@ -203,9 +208,9 @@ static void take_proxy(const struct coturn_file *file, const struct net_address 
 		return;
 	take_tcp(&ports, loopback, out, warnings);
 	draft_add(out, 0, "front", "proxy", NULL, "127.0.0.0/8 ::1");
-	status_warn(warnings, COTURN_UNSERVED "clients of a proxy that does not connect to "
-					      "[front] listen by loopback: change that line, or "
-					      "add its address to [front] proxy");
+	status_warn(warnings, COTURN_UNSERVED
+		"clients of a proxy that does not connect to [front] listen over loopback: change "
+		"[front] listen, or add the proxy's address to [front] proxy");
 }
 
 void coturn_import_ports(const struct coturn_file *file, struct coturn_addresses *addresses,
@@ -218,7 +223,8 @@ void coturn_import_ports(const struct coturn_file *file, struct coturn_addresses
 	draft_add(out, 0, "address", "port", NULL, "%u", udp.list[0]);
 	if (second != CONFIG_ALTERNATE_PORT)
 		draft_add(out, 0, "address", "alternate-port", NULL, "%u", second);
-	draft_add(out, 0, "address", "stun-ports", "coturn took no further ports for STUN.", "0");
+	draft_add(
+		out, 0, "address", "stun-ports", "coturn used no additional ports for STUN.", "0");
 	take_range(file, udp.list[0], second, out, warnings);
 	if (coturn_file_last(file, "tcp-proxy-port") != NULL)
 		take_proxy(file, &addresses->loopback, out, warnings);
@@ -226,6 +232,6 @@ void coturn_import_ports(const struct coturn_file *file, struct coturn_addresses
 		take_tcp(&tcp, &addresses->loopback, out, warnings);
 	take_tls(file, out);
 	if (coturn_file_is_on(file, "no-tcp") && coturn_import_has_tls(file))
-		status_warn(warnings, "no-tcp: the TLS port also takes plain TCP, with the same "
-				      "credentials as UDP");
+		status_warn(warnings, "no-tcp: the relay's TLS port also accepts plain TCP, with "
+				      "the same credentials as UDP");
 }

@@ -49,11 +49,11 @@ static bool take_user(const struct coturn_file *file, struct coturn_line *line, 
 	const size_t length = strcspn(line->value, ":");
 
 	if (line->value[length] == 0) {
-		line->left_out = "it is no NAME:PASSWORD";
+		line->left_out = "the value does not have the form NAME:PASSWORD";
 		return false;
 	}
 	if (comes_again(file, line, length + 1)) {
-		line->left_out = "a later line has the same name";
+		line->left_out = "a later line has the same user name";
 		return false;
 	}
 	char *name = strndup(line->value, length);
@@ -90,32 +90,32 @@ static bool take_credentials(
 	bool hashed = false;
 
 	if (auth == COTURN_AUTH_NONE) {
-		leave_out(file, "user", "coturn asks for no password with no-auth");
+		leave_out(file, "user", "no-auth is set, so coturn does not ask for a password");
 		draft_add(out, 0, "turn", "auth", NULL, "open");
 		return false;
 	}
 	if (auth == COTURN_AUTH_UNSET)
 		status_warn(warnings, COTURN_UNSERVED
-			"clients without credentials: coturn lets everybody in with this file; if "
-			"that is meant, set [turn] auth = open and delete the secret");
+			"clients without credentials: coturn lets everybody in with this file; to "
+			"allow that here too, set \"auth = open\" in [turn] and delete the secret");
 	else if (coturn_file_last(
 			 file, auth == COTURN_AUTH_USERS ? "user" : "static-auth-secret") == NULL)
 		status_warn(warnings,
 			COTURN_UNSERVED
 			"all clients with credentials: no %s was found in the file or in coturn's "
-			"database; if turnserver has a database or credentials on its command "
-			"line, add userdb=FILE or these to the file, and import again",
+			"database; if turnserver's command line names a database or credentials, "
+			"add userdb=FILE or the credentials to the file, and import again",
 			auth == COTURN_AUTH_USERS ? "user" : "secret");
 	if (auth == COTURN_AUTH_SECRET) {
-		leave_out(file, "user", "coturn lets no users in beside a secret");
-		leave_out(file, "no-auth", "a secret is set, too");
+		leave_out(file, "user", "coturn ignores static users when a shared secret is set");
+		leave_out(file, "no-auth", "a shared secret is also set and takes precedence");
 		take_secrets(file, out);
 		return false;
 	}
 	if (coturn_file_is_on(file, "lt-cred-mech"))
-		leave_out(file, "no-auth", "lt-cred-mech is set, too");
+		leave_out(file, "no-auth", "lt-cred-mech is also set and takes precedence");
 	else if (coturn_file_is_on(file, "no-auth"))
-		leave_out(file, "no-auth", "coturn ignores it in this spelling");
+		leave_out(file, "no-auth", "coturn ignores the key when it is spelled this way");
 	for (struct coturn_line *line = NULL; (line = coturn_file_next(file, "user", line));)
 		hashed |= take_user(file, line, out);
 	return hashed;
@@ -128,8 +128,8 @@ static void take_realm(const struct coturn_file *file, bool needed, struct draft
 	if (line == NULL)
 		return;
 	if (strlen(line->value) > CONFIG_REALM_CHALLENGED_MAX && !needed)
-		line->left_out =
-			"a realm has 44 bytes at most; clients take any that they are told";
+		line->left_out = "a realm may have at most 44 bytes; clients accept any realm that "
+				 "the relay announces";
 	else
 		draft_add(out, line->number, "turn", "realm", NULL, "%s%s%s",
 			quote_for(line->value), line->value, quote_for(line->value));
@@ -166,7 +166,8 @@ static void take_lifetime(const struct coturn_file *file, struct draft *out)
 		return;
 	long seconds = strtol(line->value, NULL, 10);
 	if (seconds < LIFETIME_LEAST) {
-		line->left_out = "[turn] max-lifetime has its lowest value, 600 seconds";
+		line->left_out = "the value is too low, so [turn] max-lifetime is set to its "
+				 "minimum, 600 seconds";
 		seconds = LIFETIME_LEAST;
 	}
 	draft_add(out, line->number, "turn", "max-lifetime", NULL, "%ld", seconds);
@@ -179,8 +180,9 @@ static void take_limits(const struct coturn_file *file, struct draft *out)
 	draft_add(out, 0, "turn", "channels", "Clients of coturn may bind channels up to 0x7FFF.",
 		"rfc5766");
 	if (!take_limit(file, "user-quota", "quota", out))
-		draft_add(out, 0, "turn", "quota", "coturn had no limit for a user.", "0");
-	draft_add(out, 0, "turn", "prefix-quota", "coturn had no limit for a network.", "0");
+		draft_add(out, 0, "turn", "quota", "coturn had no allocation limit per user.", "0");
+	draft_add(out, 0, "turn", "prefix-quota",
+		"coturn had no allocation limit per client network.", "0");
 	take_limit(file, "total-quota", "total-quota", out);
 	take_rate(file, "max-bps", "allocation-bandwidth", out);
 	take_rate(file, "bps-capacity", "bandwidth", out);
@@ -201,7 +203,7 @@ void coturn_import_turn(
 		"bps-capacity", "keep-address-family", "userdb", "db"};
 
 	if (!coturn_import_relays(file)) {
-		draft_add(out, 0, "turn", "enabled", "coturn relayed no UDP.", "no");
+		draft_add(out, 0, "turn", "enabled", "coturn did not relay UDP.", "no");
 		for (size_t i = 0; i < sizeof(unused) / sizeof(*unused); i++)
 			leave_out(file, unused[i], "the relay serves STUN only");
 		return;

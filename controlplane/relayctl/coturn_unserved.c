@@ -12,16 +12,18 @@ void coturn_unserved_features(const struct coturn_file *file, struct warnings *w
 		bool used;
 		const char *who;
 	} rows[] = {
-		{coturn_import_has_dtls(file), "clients by DTLS; browsers do not use it for TURN"},
+		{coturn_import_has_dtls(file),
+			"clients by DTLS; browsers do not use DTLS for TURN"},
 		{coturn_import_has_tls(file) && !coturn_file_is_on(file, "no-tlsv1_1") &&
 				!coturn_file_is_on(file, "no-tlsv1_2"),
 			"clients with TLS 1.0 or 1.1"},
 		{!coturn_file_is_on(file, "stun-only") && !coturn_file_is_on(file, "no-tcp-relay"),
-			"clients that relay to TCP peers (RFC 6062); browsers do not"},
+			"clients that relay to TCP peers (RFC 6062); browsers do not use this "
+			"feature"},
 		{relays && !coturn_file_is_on(file, "no-multicast-peers"), "multicast peers"},
 		{relays && coturn_file_is_on(file, "oauth"),
-			"clients with OAuth tokens (RFC 7635): give them credentials of [turn] "
-			"secret"},
+			"clients with OAuth tokens (RFC 7635): give them credentials derived from "
+			"[turn] secret"},
 		{relays && coturn_file_is_on(file, "mobility"),
 			"clients that move an allocation (RFC 8016): they have to allocate again"},
 		{relays && coturn_file_is_on(file, "server-relay"),
@@ -80,17 +82,18 @@ void coturn_unserved_places(const struct coturn_addresses *addresses, const stru
 	if (opens_listen_address(config))
 		// told: the configured range
 		status_warn(warnings,
-			COTURN_UNSERVED "a media server on this machine with ports in %u-%u: move "
-					"[address] relay-ports away from its ports",
+			COTURN_UNSERVED
+			"a media server on this machine with ports in %u-%u: change [address] "
+			"relay-ports so that it excludes the media server's ports",
 			config->address.relay_first, config->address.relay_last);
 	if (addresses->loopback.family != NET_UNSPECIFIED)
 		status_warn(warnings,
-			COTURN_UNSERVED "clients on loopback, except by TCP at [front] listen: let "
-					"them use an address of [address] listen");
+			COTURN_UNSERVED "clients on loopback, except over TCP at [front] listen: "
+					"configure them to use an address from [address] listen");
 	if (addresses->has_default_alternate && !serves_default_alternate(config))
 		status_warn(warnings,
-			COTURN_UNSERVED
-			"clients by UDP on port %u: the relay opens it only as [address] "
-			"alternate-port, with two listen addresses of a family",
+			COTURN_UNSERVED "clients by UDP on port %u: the relay opens this port only "
+					"if it is [address] alternate-port and there are two "
+					"listen addresses of the same family",
 			CONFIG_ALTERNATE_PORT);
 }

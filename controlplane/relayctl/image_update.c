@@ -143,18 +143,20 @@ static int begin_change(
 	change->running = image_entries_find(&change->entries, place->running);
 	if (change->running == NULL)
 		return REFUSE(error, -ENOENT,
-			"the partition esp lacks the kernel file of the running version, so a new "
-			"one could not be left again; write the image onto the disk anew");
+			"the EFI partition (esp) lacks the kernel file of the running version, so "
+			"an update could not be rolled back; write the image to the disk again");
 	if (change->running->tries != IMAGE_KEPT)
 		return REFUSE(error, -EBUSY,
-			"%s is on trial since this start; try again when relayctl image says that "
-			"it stays",
+			"version %s is still on trial after this boot; try again when \"relayctl "
+			"image\" no longer shows \"on trial\"",
 			change->running->version);
 	change->lock = open(place->state, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (change->lock < 0)
 		return REFUSE(error, -errno, "cannot open %s: %s", place->state, strerror(errno));
 	if (flock(change->lock, LOCK_EX | LOCK_NB) < 0)
-		return REFUSE(error, -EBUSY, "another relayctl image is at work; wait for it");
+		return REFUSE(error, -EBUSY,
+			"another \"relayctl image\" command is running; wait until it has "
+			"finished");
 	return 0;
 }
 
@@ -172,10 +174,10 @@ static int check_version(
 	image_oldest(change->place, oldest);
 	if (strverscmp(version, oldest) < 0)
 		return REFUSE(error, -EPERM,
-			"%s is no longer allowed on this machine; take %s or a later version",
+			"%s is no longer allowed on this machine; install %s or a later version",
 			version, oldest);
 	if (strcmp(version, change->running->version) == 0)
-		return REFUSE(error, -EALREADY, "%s runs already", version);
+		return REFUSE(error, -EALREADY, "version %s is already running", version);
 	return 0;
 }
 
@@ -189,22 +191,21 @@ static int check_update(const struct change *change, int fd, const char *path,
 
 	if (place->key_count == 0)
 		return REFUSE(error, -ENOKEY,
-			"this image was made without a key and takes no updates; write one that "
-			"was "
-			"made with `make image KEY=...` onto the disk");
+			"this image was built without a signing key and accepts no updates; build "
+			"an image with `make image KEY=...` and write it to the disk");
 	const ssize_t n = pread(fd, head, sizeof(head), 0);
 	if (n < 0 || fstat(fd, &facts) < 0)
 		return REFUSE(error, -errno, "cannot read %s: %s", path, strerror(errno));
 	int rc = image_file_parse(head, (size_t)n, place->keys, place->key_count, file);
 	if (rc == -ENOMSG)
 		return REFUSE(error, rc,
-			"%s is no update of the appliance; `make image KEY=...` writes one, "
-			"VERSION.update",
+			"%s is not an appliance update; `make image KEY=...` creates the update "
+			"file VERSION.update",
 			path);
 	if (rc == -EPROTONOSUPPORT)
 		return REFUSE(error, rc,
-			"%s has a later format than %s can read; install a version between them "
-			"first",
+			"%s has a newer format than version %s can read; install an intermediate "
+			"version first",
 			path, change->running->version);
 	if (rc == -EKEYREJECTED)
 		return REFUSE(error, rc,
@@ -212,9 +213,9 @@ static int check_update(const struct change *change, int fd, const char *path,
 			"was written",
 			path);
 	if (rc == -EXDEV)
-		return REFUSE(error, rc, "%s is for another kind of machine", path);
+		return REFUSE(error, rc, "%s is for a different CPU architecture", path);
 	if (rc < 0)
-		return REFUSE(error, rc, "%s is signed but damaged; make it anew", path);
+		return REFUSE(error, rc, "%s is signed but damaged; build the update again", path);
 	rc = check_version(change, file->version, error);
 	if (rc < 0)
 		return rc;
@@ -272,7 +273,7 @@ static int write_update(const struct change *change, int from, const struct imag
 	const char *what = "remove the other version";
 	int rc = remove_others(change, folder);
 	if (rc == 0) {
-		what = "write the root";
+		what = "write the root partition";
 		rc = write_root(place, from, &file->root);
 	}
 	if (rc == 0) {
@@ -284,9 +285,12 @@ static int write_update(const struct change *change, int from, const struct imag
 			place->folder, unfinished, change->running->number + 1, IMAGE_TRIES);
 	close(folder);
 	if (rc < 0)
-		return REFUSE(error, rc, "cannot %s: %s; %s runs on, and starts again", what,
-			rc == -EBADMSG ? "the disk returned other bytes than were written"
-				       : strerror(-rc),
+		return REFUSE(error, rc,
+			"cannot %s: %s; version %s keeps running and is also used at the next boot",
+			what,
+			rc == -EBADMSG
+				? "the data read back from the disk differs from the data written"
+				: strerror(-rc),
 			change->running->version);
 	return 0;
 }

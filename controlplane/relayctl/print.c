@@ -27,7 +27,8 @@ static void add_state(struct relayctl_table *table, const struct admin_status *s
 		relayctl_table_cell(table, "%s: " RELAYCTL_START_DATAPLANE, state);
 	else
 		relayctl_table_cell(table, "%s%s", state,
-			has_errors ? ", but not all clients: see the errors below" : "");
+			has_errors ? ", but some clients are not served: see the errors below"
+				   : "");
 }
 
 static void add_listen(struct relayctl_table *table, const struct admin_status *s)
@@ -65,7 +66,7 @@ static void add_registration(struct relayctl_table *table, const struct admin_re
 	relayctl_table_cell(table, "%s", relayctl_text_key(r->relay_key, key));
 	if (r->relays) {
 		relayctl_table_cell(table, "other relays");
-		relayctl_table_cell(table, "%u, told to clients who ask", r->relays);
+		relayctl_table_cell(table, "%u, announced to clients on request", r->relays);
 	}
 }
 
@@ -331,7 +332,9 @@ void relayctl_print_changes(const struct admin_change *changes, size_t count, in
 		fputs(check ? "nothing to change\n" : "nothing changed\n", out);
 	relayctl_table_print(table, keys > 0 ? out : NULL);
 	if (later)
-		fputs("relay-dataplane is not there: it is told when it connects\n", out);
+		fputs("relay-dataplane is not connected: it receives the changes when it "
+		      "connects\n",
+			out);
 	for (size_t i = 0; i < count; i++)
 		if (changes[i].outcome == ADMIN_REMARK)
 			fprintf(out, "warning: %s\n", changes[i].text);

@@ -19,40 +19,44 @@ static const char usage_text[] =
 	"  status                       state, addresses, allocations, traffic, warnings\n"
 	"  stats [-a]                   counters per worker, stage and drop reason (-a: also "
 	"zeros)\n"
-	"  top [-d SECONDS] [-n COUNT]  rates, again and again\n"
+	"  top [-d SECONDS] [-n COUNT]  current rates, refreshed continuously\n"
 	"  ports                        network ports\n"
 	"  workers                      worker threads\n"
 	"  tenants                      allocations and traffic of each tenant\n"
 	"  peers                        other relays, and the trunks to them\n"
-	"  mesh                         what this relay knows of all others\n"
-	"  circuits                     circuits that lead through this relay\n"
-	"  names                        how many names there are, their changes and lookups\n"
-	"  queue                        letters that wait for their owners, came and went\n"
-	"  push                         pushes that wake devices, by provider and result\n"
-	"  store                        the disk space of letters and files\n"
-	"  store check [--file FILE]    read all of them, and tell what is damaged and what to do\n"
+	"  mesh                         what this relay knows about the other relays of the mesh\n"
+	"  circuits                     circuits (multi-relay paths) that pass through this relay\n"
+	"  names                        number of user names, name changes and lookups\n"
+	"  queue                        offline messages (letters): waiting, received and removed\n"
+	"  push                         push notifications to devices, by provider and result\n"
+	"  store                        disk space used by letters and files\n"
+	"  store check [--file FILE]    check stored letters and files; report damage and what to "
+	"do\n"
 	"  store backup FOLDER [--file FILE]\n"
 	"                               save configuration, keys and tokens of this relay, but no "
 	"letters\n"
 	"  store restore FOLDER [--replace] [--file FILE]\n"
-	"                               put them back, here or on another machine\n"
+	"                               restore a backup, on this or another machine\n"
 	"  drain [--deadline SECONDS] [--wait]\n"
-	"                               refuse new allocations; end live ones at the deadline\n"
+	"                               refuse new allocations; end existing ones at the deadline\n"
 	"  undrain                      accept new allocations again\n"
-	"  reload [--check]             take over a changed configuration file, and say what needs "
-	"a\n"
-	"                               restart; --check: only say\n"
-	"  guard                        what was dropped and why, limits and rules in force\n"
+	"  reload [--check]             apply the changed configuration file, and list the "
+	"changes\n"
+	"                               that need a restart; --check: list them, but apply "
+	"nothing\n"
+	"  guard                        dropped packets by reason, and the active limits and "
+	"rules\n"
 	"  guard block|allow|remove PREFIX\n"
-	"                               change the rule of a prefix of sources, until restart\n"
-	"  token keys                   keys of tokens, how many were issued and spent\n"
-	"  token public                 id and public key that issue now, for clients to pin\n"
-	"  token issue [FILE]           answer a request for tokens (standard input)\n"
-	"  token rotate                 a new key issues, the old one accepts until the next "
-	"time\n"
+	"                               change the rule for a source prefix, until the next "
+	"restart\n"
+	"  token keys                   token keys, with the number of tokens issued and spent\n"
+	"  token public                 id and public key of the issuing key, for clients to pin\n"
+	"  token issue [FILE]           answer a token request from FILE or standard input\n"
+	"  token rotate                 issue tokens with a new key; tokens of the previous key\n"
+	"                               stay valid until the next rotation\n"
 	"  token rotate --retire KEY    take a key out of use at once\n"
 	"  service [NAME VERB [WORD...]]\n"
-	"                               verbs that a service of the relay has beside these; run "
+	"                               list the additional verbs of the relay's services, or run "
 	"one\n"
 	"  setup [INTERFACE...] [--cards] [--external ADDRESS]... [--write [--replace]] [--file "
 	"FILE]\n"
@@ -61,21 +65,22 @@ static const char usage_text[] =
 	"                               --cards: give whole NICs to the relay\n"
 	"  credential NAME [--tenant TENANT] [--lifetime SECONDS] [--file FILE]\n"
 	"                               make a time-limited credential for a test\n"
-	"  report [OUT] [--file FILE]   write a text file for somebody who helps: checks, "
-	"counters,\n"
-	"                               journal; without secrets, names and addresses\n"
+	"  report [OUT] [--file FILE]   write a support report with checks, counters and the "
+	"journal;\n"
+	"                               secrets, names and addresses are replaced\n"
 	"  image                        versions of the appliance on this disk\n"
 	"  image install FILE [--no-restart]\n"
 	"                               update the appliance, and restart into the new version\n"
 	"  image previous [--no-restart]\n"
 	"                               restart into the other version\n"
 	"  config check FILE            check a configuration; needs no running relay\n"
-	"  config show [FILE]           print what was understood, without secrets\n"
+	"  config show [FILE]           print the parsed configuration, without secrets\n"
 	"  config import COTURN-FILE [--cards] [--external ADDRESS]... [--write [--replace]] "
 	"[--file FILE]\n"
-	"                               as setup, and serve clients as this turnserver.conf does\n"
+	"                               like setup, but with the settings of coturn's "
+	"turnserver.conf\n"
 	"  config reserve [FILE]        keep the host's own connections off the relayed ports\n"
-	"  config release [FILE]        take that back\n"
+	"  config release [FILE]        undo config reserve\n"
 	"  version                      versions of relayctl and of the running daemons\n"
 	"\n"
 	"  -s, --socket SOCKET          admin socket; default: control.sock in the folder that\n"
@@ -142,7 +147,7 @@ static int read_token_words(unsigned count, char **words, struct relayctl_option
 		return wrong_usage(
 			"expected: relayctl token keys, public, rotate, or issue [FILE]", NULL);
 	if (options->retire != NULL && strcmp(*action, "rotate") != 0)
-		return wrong_usage("--retire belongs to relayctl token rotate", NULL);
+		return wrong_usage("--retire is valid only with relayctl token rotate", NULL);
 	options->action = words[0];
 	options->operand = count == 2 ? words[1] : NULL;
 	return RELAYCTL_OK;
@@ -163,7 +168,7 @@ static int read_config_words(unsigned count, char **words, struct relayctl_optio
 			NULL);
 	if (!imports && (options->write || options->cards || options->external_count > 0 ||
 				options->file != NULL))
-		return wrong_usage("an option that this verb does not take", "config");
+		return wrong_usage("one of the options is not valid for this verb", "config");
 	options->action = words[0];
 	options->operand = count == 2 ? words[1] : RELAYCTL_CONFIG_FILE;
 	return RELAYCTL_OK;
@@ -180,7 +185,7 @@ static int read_store_words(unsigned count, char **words, struct relayctl_option
 				   "store restore FOLDER",
 			NULL);
 	if (options->replace && !restores)
-		return wrong_usage("--replace belongs to relayctl store restore", NULL);
+		return wrong_usage("--replace is valid only with relayctl store restore", NULL);
 	options->action = count > 0 ? words[0] : NULL;
 	options->operand = count == 2 ? words[1] : NULL;
 	return RELAYCTL_OK;
@@ -221,7 +226,8 @@ static int read_image_words(unsigned count, char **words, struct relayctl_option
 			"expected: relayctl image, image install FILE or image previous", NULL);
 	if (options->no_restart && !changes)
 		return wrong_usage(
-			"--no-restart belongs to relayctl image install and previous", NULL);
+			"--no-restart is valid only with relayctl image install or image previous",
+			NULL);
 	options->action = count > 0 ? words[0] : NULL;
 	options->operand = installs ? words[1] : NULL;
 	return RELAYCTL_OK;
@@ -393,8 +399,7 @@ static int read_options(int argc, char **argv, struct relayctl_options *options,
 		case 'n':
 			if (!read_number(optarg, 1000000000, &options->count))
 				return wrong_usage(
-					"-n wants a whole number of rounds (0: without end)",
-					optarg);
+					"-n wants a whole number of rounds (0: unlimited)", optarg);
 			options->has_count = true;
 			*given |= TAKES_RATES;
 			break;
@@ -422,8 +427,8 @@ static int read_options(int argc, char **argv, struct relayctl_options *options,
 			break;
 		case OPTION_RETIRE:
 			if (strlen(optarg) != 8 || optarg[strspn(optarg, "0123456789abcdef")] != 0)
-				return wrong_usage("--retire wants a key: 8 digits, as relayctl "
-						   "token keys shows them",
+				return wrong_usage("--retire wants a key id of 8 hex digits, as "
+						   "shown by \"relayctl token keys\"",
 					optarg);
 			options->retire = optarg;
 			*given |= TAKES_TOKEN;
@@ -446,8 +451,8 @@ static int read_options(int argc, char **argv, struct relayctl_options *options,
 			break;
 		case OPTION_EXTERNAL:
 			if (options->external_count == 2)
-				return wrong_usage("--external can be given twice: for IPv4 and "
-						   "for IPv6",
+				return wrong_usage("--external can be given twice at most, once "
+						   "for IPv4 and once for IPv6",
 					optarg);
 			options->external[options->external_count++] = optarg;
 			*given |= TAKES_SETUP;
@@ -479,7 +484,7 @@ static int finish(int code)
 {
 	if (fflush(stdout) == 0 && !ferror(stdout))
 		return code;
-	fprintf(stderr, "relayctl: cannot write the answer: %s\n", strerror(errno));
+	fprintf(stderr, "relayctl: cannot write the output: %s\n", strerror(errno));
 	return RELAYCTL_FAILED;
 }
 
@@ -501,7 +506,7 @@ int main(int argc, char **argv)
 	if (verb == NULL)
 		return wrong_usage("unknown verb", argv[optind]);
 	if (given & ~verb->takes)
-		return wrong_usage("an option that this verb does not take", verb->name);
+		return wrong_usage("one of the options is not valid for this verb", verb->name);
 	code = verb->read_words(operands, words, &options);
 	if (code != RELAYCTL_OK)
 		return code;

@@ -124,11 +124,10 @@ static int tell_reserved(
 		json_object_set_new(answer, "local_ports_from", json_integer(lowered_to));
 	if (options->json)
 		return relayctl_json_answer(answer);
-	printf("reserved against the host's own connections: %s\n", ours);
+	printf("the host's own connections no longer use these reserved ports: %s\n", ours);
 	if (lowered_to != 0)
-		printf("too few ports were left for them: net.ipv4.ip_local_port_range begins at "
-		       "%u "
-		       "now\n",
+		printf("too few ports were left for the host's own connections, so "
+		       "net.ipv4.ip_local_port_range now begins at %u\n",
 			lowered_to);
 	return RELAYCTL_OK;
 }
@@ -147,10 +146,8 @@ static int reserve(const struct relayctl_options *options, const char *ours, con
 	if (rc == 0 && after.first == 0) {
 		fprintf(stderr,
 			"%srelayctl: ports %s are not reserved, because that would leave this "
-			"machine "
-			"too few for its own connections: narrow [address] relay-ports, or set "
-			"[guard] "
-			"unallocated = kernel\n",
+			"machine too few ports for its own connections: narrow [address] "
+			"relay-ports, or set \"unallocated = kernel\" in [guard]\n",
 			log_prefix(LOG_ERR), ours);
 		return RELAYCTL_FAILED;
 	}
@@ -158,8 +155,9 @@ static int reserve(const struct relayctl_options *options, const char *ours, con
 		rc = local_write(&now, &after);
 	if (rc < 0) {
 		fprintf(stderr,
-			"%srelayctl: cannot reserve ports %s against the host's own connections: "
-			"%s; where it may be set: sysctl -w net.ipv4.ip_local_reserved_ports=%s\n",
+			"%srelayctl: cannot reserve ports %s, so the host's own connections may "
+			"use them: %s; run this command where you have permission: sysctl -w "
+			"net.ipv4.ip_local_reserved_ports=%s\n",
 			log_prefix(LOG_ERR), ours, strerror(-rc), ours);
 		return RELAYCTL_FAILED;
 	}
@@ -216,6 +214,7 @@ int relayctl_config_release(const struct relayctl_options *options)
 	unlink(note);
 	if (options->json)
 		return relayctl_json_answer(json_pack("{s:b}", "released", noted));
-	puts(noted ? "the host's own connections have their ports back" : "no ports were reserved");
+	puts(noted ? "the host's own connections can use the reserved ports again"
+		   : "no ports were reserved");
 	return RELAYCTL_OK;
 }

@@ -66,8 +66,8 @@ static void tell_lines(struct import *import)
 			tell_left_out(import->setup, line->number, line->key.name, line->left_out);
 		else if (line->misspelt)
 			status_warn(&import->setup->warnings,
-				"line %u is taken as %s, but coturn ignores it in this spelling: "
-				"delete it if it is not meant",
+				"line %u is imported as %s, although coturn ignores the key in "
+				"this spelling: delete the line if you do not want this setting",
 				line->number, line->key.name);
 	}
 }
@@ -141,11 +141,11 @@ static void close_other_services(struct setup *setup, bool relays, struct draft 
 	if (draft_has(&setup->kept, "registration", "enabled"))
 		return;
 	draft_add(lines, 0, "registration", "enabled",
-		"With yes, everybody may call with relaycall, without credentials.", "no");
+		"If set to yes, anybody can make calls with relaycall, without credentials.", "no");
 	if (setup->served)
 		status_warn(&setup->warnings,
-			"%s off, because coturn had no such service: change that in the new file "
-			"if relaycall is to work here",
+			"%s off, because coturn had no such service: change this in the new file "
+			"if you want to use relaycall with this relay",
 			relays ? "[registration] is"
 			       : "[registration], [federation] and [services] are");
 }
@@ -208,14 +208,15 @@ static int translate(struct import *import, const char *path)
 		draft_remove(&setup->kept, replaced[i], NULL);
 	draft_take(&setup->kept, &lines);
 	if (import->admits_more)
-		return relayctl_complain("config import: nothing was written, because the relay "
-					 "would admit more than coturn did: change these lines in "
-					 "a copy of the file, or delete them there to accept that");
+		return relayctl_complain(
+			"config import: nothing was written, because the relay would admit more "
+			"traffic than coturn did: in a copy of coturn's file, change the lines "
+			"listed above, or delete them to accept the difference");
 	if (rc != -E2BIG)
 		return rc < 0 ? relayctl_complain("config import: %s", strerror(-rc)) : RELAYCTL_OK;
 	relayctl_clean_text(error, sizeof(error));
-	return relayctl_complain(
-		"config import: more than %d lines cannot be taken: %s", DRAFT_MISTAKES_MAX, error);
+	return relayctl_complain("config import: more than %d lines cannot be imported: %s",
+		DRAFT_MISTAKES_MAX, error);
 }
 
 int relayctl_setup_import(struct setup *setup, const char *file)
@@ -230,8 +231,8 @@ int relayctl_setup_import(struct setup *setup, const char *file)
 	int code = RELAYCTL_FAILED;
 	setup->left_out = json_array();
 	if (rc == -EINVAL)
-		relayctl_complain("config import: %s has sections, or no key of coturn; expected a "
-				  "turnserver.conf",
+		relayctl_complain("config import: %s contains [section] headers or has no coturn "
+				  "keys; expected a turnserver.conf",
 			file);
 	else if (rc == -E2BIG)
 		relayctl_complain("config import: %s is too large; expected at most %d keys", file,
@@ -252,7 +253,7 @@ void relayctl_setup_compare(struct setup *setup, const struct config *config)
 	if (!relayctl_check_certificates(config, &setup->warnings))
 		status_warn(&setup->warnings,
 			COTURN_UNSERVED "clients by TLS: the relay cannot use the certificate or "
-					"its key; a warning says why");
+					"its key; see the separate warning for the reason");
 }
 
 // The file that a package installs lets everybody in, and nobody wants that one.
@@ -284,8 +285,8 @@ void relayctl_setup_offer_import(struct setup *setup)
 	for (size_t i = 0; !setup->served && i < sizeof(places) / sizeof(*places); i++)
 		if (has_credentials(places[i])) {
 			status_warn(&setup->warnings,
-				"coturn is configured here: to serve its clients with their "
-				"credentials, run \"relayctl config import %s --replace\"",
+				"coturn is configured on this machine: to serve its clients with "
+				"their credentials, run \"relayctl config import %s --replace\"",
 				places[i]);
 			return;
 		}

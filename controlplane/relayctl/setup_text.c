@@ -72,7 +72,7 @@ int relayctl_setup_keep(struct setup *setup)
 	config_free(config);
 	if (rc == -E2BIG)
 		return relayctl_complain("setup: %s has more than %d mistakes and was left alone: "
-					 "move it away to begin anew",
+					 "move the file away to start with a new configuration",
 			setup->file, DRAFT_MISTAKES_MAX);
 	return rc < 0 ? relayctl_complain("setup: %s", strerror(-rc)) : RELAYCTL_OK;
 }
@@ -120,10 +120,10 @@ static void make_secret(struct setup *setup)
 	sodium_memzero(bytes, sizeof(bytes));
 	sodium_memzero(secret, sizeof(secret));
 	if ((setup->replaces || setup->left_out != NULL) && !setup->by_users)
-		status_warn(&setup->warnings,
-			"the secret is new, because the old file has none that can be used: give "
-			"it "
-			"to the application server, or put that one's into [turn] secret");
+		status_warn(
+			&setup->warnings, "the secret is new, because the old file has no usable "
+					  "secret: give the new secret to your application server, "
+					  "or put that server's secret into [turn] secret");
 }
 
 static void complete_auth(struct setup *setup, const struct config *kept)
@@ -144,9 +144,8 @@ static void complete_auth(struct setup *setup, const struct config *kept)
 			&setup->kept, 0, "turn", "auth", NULL, secrets ? "rest static" : "static");
 	} else if (kept->turn.auth == 0) {
 		draft_add(&setup->kept, 0, "turn", "auth",
-			"Time-limited credentials, which the application server makes of the "
-			"secret. "
-			"For a test: relayctl credential NAME.",
+			"Time-limited credentials, which your application server derives from the "
+			"secret. For a test: relayctl credential NAME.",
 			"rest");
 	}
 	if (!secrets && (kept->turn.auth == 0 ? !users : kept->turn.auth & CONFIG_AUTH_REST))

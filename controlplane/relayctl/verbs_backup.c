@@ -96,14 +96,13 @@ static int open_new_folder(struct backup *backup)
 	backup->made = mkdir(backup->path, 0700) == 0;
 	if (!backup->made && errno != EEXIST)
 		return relayctl_complain(
-			"cannot make %s: %s%s", backup->path, strerror(errno), hint());
+			"cannot create %s: %s%s", backup->path, strerror(errno), hint());
 	backup->folder = open(backup->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (backup->folder < 0)
 		return relayctl_complain("cannot open %s: %s", backup->path, strerror(errno));
 	if (!is_empty(backup->folder))
-		return relayctl_complain(
-			"%s is not empty: name another folder, which is made if it is "
-			"missing",
+		return relayctl_complain("%s is not empty: choose an empty folder, or a new "
+					 "folder, which relayctl then creates",
 			backup->path);
 	return RELAYCTL_OK;
 }
@@ -155,15 +154,16 @@ static int save_file(struct backup *backup, enum backup_file file, const char *p
 static int explain_save(const struct backup *backup, const char *path, int result)
 {
 	if (result == -EINTR)
-		return relayctl_complain("stopped: nothing is left in %s", backup->path);
-	if (result == -ENOSPC || result == -EDQUOT)
 		return relayctl_complain(
-			"the disk of %s is full, so nothing is left there: name a folder "
-			"on another disk",
+			"the backup was interrupted, and its files were removed from %s",
+			backup->path);
+	if (result == -ENOSPC || result == -EDQUOT)
+		return relayctl_complain("the disk of %s is full, so the incomplete backup was "
+					 "removed: choose a folder on another disk",
 			backup->path);
 	if (result == -EPERM)
 		return relayctl_complain(
-			"others can read what is written to %s, and these are secrets: "
+			"other users could read the files in %s, and a backup contains secrets: "
 			"mount its file system with umask=077, or name another folder",
 			backup->path);
 	return relayctl_complain("cannot copy %s to %s: %s", path, backup->path, strerror(-result));
@@ -178,9 +178,8 @@ static int save_all(struct backup *backup)
 		backup_path(i, backup->config, backup->config_file, path);
 		result = save_file(backup, i, path);
 		if (result == -ENOENT && i == BACKUP_KEY)
-			return relayctl_complain(
-				"%s is missing: the relay makes its key when it starts for "
-				"the first time, and there is nothing to keep before",
+			return relayctl_complain("%s is missing: the relay creates its key at its "
+						 "first start, so there is nothing to back up yet",
 				path);
 		if (result != 0 && result != -ENOENT)
 			return explain_save(backup, path, result);
@@ -200,7 +199,8 @@ static void remove_all(const struct backup *backup)
 static void remind_of_secret(const char *verb, const char *file)
 {
 	if (file[0] != 0)
-		printf("%s this secret-file yourself: %s\n", verb, file);
+		printf("%s this secret-file yourself, because the backup does not contain it: %s\n",
+			verb, file);
 }
 
 // Lists the secret files that the configuration names, which no backup holds.
@@ -210,23 +210,26 @@ static void remind_of_files(const char *verb, const struct config *config)
 	for (unsigned i = 0; i < config->turn.tenant_count; i++)
 		remind_of_secret(verb, config->turn.tenants[i].secret_file);
 	for (unsigned i = 0; i < config->front.certificate_count; i++)
-		printf("%s this certificate yourself: %s, %s\n", verb,
-			config->front.certificates[i].chain, config->front.certificates[i].key);
+		printf("%s this certificate yourself, because the backup does not contain it: %s, "
+		       "%s\n",
+			verb, config->front.certificates[i].chain,
+			config->front.certificates[i].key);
 }
 
 static int tell_backup(const struct backup *backup, bool json)
 {
 	if (json)
 		return list_files(backup);
-	printf("%s has now\n", backup->path);
+	printf("%s now contains:\n", backup->path);
 	for (unsigned i = 0; i < BACKUP_FILES; i++)
 		if (backup->sums[i][0])
 			printf("  %-16s %s\n", backup_kinds[i].name, backup_kinds[i].what);
-	puts("These are secrets: who has them can pass for this relay.\n"
+	puts("These files are secret: anybody who has them can impersonate this relay.\n"
 	     "\n"
-	     "It has no letters, files and prekeys of people who are away, because a copy of their "
-	     "keys\n"
-	     "would also open what has expired. Use RAID if they must survive a dead disk.");
+	     "The backup contains no letters (offline messages), files or prekeys of offline "
+	     "users,\n"
+	     "because a copy of the storage keys would also decrypt expired data.\n"
+	     "Use RAID if this data must survive a disk failure.");
 	remind_of_files("Keep", backup->config);
 	return RELAYCTL_OK;
 }
@@ -263,14 +266,14 @@ static int check_backup(struct backup *backup)
 	int result = backup_read_list(backup->folder, backup->sums);
 
 	if (result == -ENOENT)
-		return relayctl_complain("%s is no whole backup: the file " BACKUP_LIST
-					 ", which is written last, is missing; take another backup",
+		return relayctl_complain(
+			"%s is not a complete backup: the file " BACKUP_LIST
+			", which is written last, is missing; restore from another backup",
 			backup->path);
 	if (result != 0)
-		return relayctl_complain(
-			"%s/" BACKUP_LIST
-			" is damaged, or was written by a later release: take another "
-			"backup, or update blindrelay",
+		return relayctl_complain("%s/" BACKUP_LIST
+					 " is damaged, or was written by a later release: restore "
+					 "from another backup, or update blindrelay",
 			backup->path);
 	for (unsigned i = 0; i < BACKUP_FILES; i++) {
 		if (!backup->sums[i][0])
@@ -281,7 +284,8 @@ static int check_backup(struct backup *backup)
 		if (fd >= 0)
 			close(fd);
 		if (result != 0 || strcmp(sum, backup->sums[i]) != 0)
-			return relayctl_complain("%s/%s is not what was saved: take another backup",
+			return relayctl_complain(
+				"%s/%s is not what was saved: restore from another backup",
 				backup->path, backup_kinds[i].name);
 	}
 	snprintf(path, sizeof(path), "%s/%s", backup->path, backup_kinds[BACKUP_CONFIG].name);
@@ -299,8 +303,8 @@ static int check_stopped(const struct backup *backup)
 	else if (!backup->sums[BACKUP_NAMES][0] || !backup_names_in_use(backup->config))
 		return RELAYCTL_OK;
 	return relayctl_complain(
-		"the relay runs, and would go on with its old keys: systemctl stop "
-		"relay-controlplane relay-front relay-services");
+		"the relay is running and would keep using its old keys; stop it first: systemctl "
+		"stop relay-controlplane relay-front relay-services");
 }
 
 // Whether the machine has the same file already.
@@ -325,12 +329,13 @@ static int check_places(const struct backup *backup, bool replace)
 		backup_path(i, backup->config, backup->config_file, path);
 		if (!replace && backup->sums[i][0] && access(path, F_OK) == 0 &&
 			!is_there(backup, i, path))
-			code = relayctl_complain("%s is there already, and differs", path);
+			code = relayctl_complain(
+				"%s already exists and differs from the backup", path);
 	}
 	return code == RELAYCTL_OK
 		       ? code
-		       : relayctl_complain("nothing was changed: --replace puts the saved files "
-					   "in their place, and keeps these as FILE.old");
+		       : relayctl_complain("nothing was changed: add --replace to restore the "
+					   "saved files and keep each existing file as FILE.old");
 }
 
 static int put_file(
@@ -382,8 +387,8 @@ static int put_all(const struct backup *backup, bool replace, bool json)
 						     : put_file(backup, i, path, replace);
 		if (result != 0)
 			return relayctl_complain(
-				"cannot write %s: %s; the relay is half restored: fix "
-				"that, then repeat this command",
+				"cannot write %s: %s; the relay is only partly restored: fix this "
+				"error, then repeat this command",
 				path, strerror(-result));
 		if (!json)
 			printf("%s: %s\n", path, backup_kinds[i].what);
@@ -396,14 +401,15 @@ static int tell_restored(const struct backup *backup, bool json)
 	if (json)
 		return list_files(backup);
 	remind_of_files("Supply", backup->config);
-	printf("\nNext:\n"
-	       "  relayctl config check %s    # whether it fits this machine\n"
+	printf("\n"
+	       "Next:\n"
+	       "  relayctl config check %s    # checks that the configuration fits this machine\n"
 	       "  systemctl start relay-dataplane relay-controlplane\n",
 		backup->config_file);
 	if (backup->sums[BACKUP_TOKENS][0])
-		puts("Tokens that were spent since the backup can be spent again. To end that, "
+		puts("Tokens that were spent since the backup can be spent again. To prevent this, "
 		     "run\n"
-		     "relayctl token rotate twice, and give out new ones.");
+		     "\"relayctl token rotate\" twice, and issue new tokens.");
 	return RELAYCTL_OK;
 }
 
@@ -415,7 +421,8 @@ int relayctl_store_restore(const struct relayctl_options *options)
 		.path = options->operand, .config_file = relayctl_place_of(file, place)};
 
 	if (backup.config_file == NULL)
-		return relayctl_complain("%s is no regular file: name another with --file", file);
+		return relayctl_complain(
+			"%s is not a regular file: name another file with --file", file);
 	catch_signals();
 	backup.folder = open(backup.path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (backup.folder < 0)

@@ -24,8 +24,8 @@ static bool check_visible(const char *file, struct warnings *warnings)
 
 	if (hidden)
 		status_warn(warnings,
-			"%s is below /home or /root, which the unit of relay-controlplane hides: "
-			"keep the file in another folder",
+			"%s is below /home or /root, which systemd hides from relay-controlplane: "
+			"move the file to another folder",
 			file);
 	return !hidden;
 }
@@ -41,8 +41,8 @@ bool relayctl_check_certificates(const struct config *config, struct warnings *w
 		return true;
 	if (certificates_read(config, &certificates, trouble) == -EACCES && geteuid() != 0) {
 		memset(certificates.troubles, 0, sizeof(certificates.troubles));
-		status_warn(warnings, "[front] certificate: this user may not read all files; "
-				      "check them as root, as the relay does");
+		status_warn(warnings, "[front] certificate: the current user cannot read all "
+				      "certificate and key files; run this check as root");
 	}
 	certificates_warn(&certificates, (uint64_t)time(NULL), warnings);
 	bool usable = certificates.count == config->front.certificate_count;

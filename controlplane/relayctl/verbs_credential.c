@@ -99,13 +99,18 @@ static int print_for_people(const struct config *config, const struct credential
 		credential->password, expiry);
 	if (config->front.enabled) {
 		test_page_link(config, credential->name, credential->password, link);
-		printf("To see whether calls work from somewhere, open this link there:\n  %s\n\n",
+		printf("To test whether calls work from a network, open this link in that "
+		       "network:\n"
+		       "  %s\n"
+		       "\n",
 			link);
 		sodium_memzero(link, sizeof(link));
 	}
-	fputs("In a browser, one of iceServers:\n  ", stdout);
+	fputs("For a browser, add this entry to iceServers:\n"
+	      "  ",
+		stdout);
 	if (relayctl_json_print(ice_server(config, credential), 0, stdout) < 0)
-		return relayctl_complain("credential: cannot print");
+		return relayctl_complain("credential: cannot write the output");
 	printf("\nFrom another machine (Debian package coturn):\n"
 	       "  turnutils_uclient -y -s -p %u -u %s -w %s %s\n",
 		config->address.port, shell_word(credential->name, word), credential->password,
@@ -127,7 +132,7 @@ static int print_json(const struct config *config, const struct credential *cred
 		sodium_memzero(link, sizeof(link));
 	}
 	return relayctl_json_print(object, 1, stdout) < 0
-		       ? relayctl_complain("credential: cannot print")
+		       ? relayctl_complain("credential: cannot write the output")
 		       : RELAYCTL_OK;
 }
 
@@ -145,8 +150,8 @@ static const char *choose_secret(struct config *config, const char *name, const 
 		return tenant->secrets[0];
 	if (name != NULL && tenant == NULL) {
 		relayctl_complain(
-			"credential: %s has no tenant %s; \"relayctl tenants\" lists them", file,
-			name);
+			"credential: %s has no tenant %s; \"relayctl tenants\" lists the tenants",
+			file, name);
 	} else if (!is_whole) {
 		relayctl_complain("credential: %s", config->notes.unread_secret);
 	} else if (config->turn.tenant_count > 0) {
@@ -154,8 +159,8 @@ static const char *choose_secret(struct config *config, const char *name, const 
 			"credential: only tenants have secrets in %s; add --tenant NAME", file);
 	} else {
 		relayctl_complain("credential: there is no secret in %s", file);
-		fputs("Time-limited credentials need [turn] auth = rest and secret = ...; "
-		      "the users of auth = static have their passwords.\n",
+		fputs("Time-limited credentials need \"auth = rest\" and a \"secret\" entry in "
+		      "[turn]. With \"auth = static\", users log in with their own passwords.\n",
 			stderr);
 	}
 	return NULL;
@@ -173,8 +178,8 @@ int relayctl_credential(const struct relayctl_options *options)
 		return relayctl_complain("credential: %s", error);
 	int code = RELAYCTL_FAILED;
 	if (!config->turn.enabled) {
-		relayctl_complain("credential: TURN is off in %s, and STUN needs no credential; "
-				  "set [turn] enabled = yes to relay",
+		relayctl_complain("credential: TURN is off in %s, and STUN needs no credential; to "
+				  "enable TURN, set \"enabled = yes\" in [turn]",
 			file);
 		goto free_config;
 	}

@@ -70,8 +70,8 @@ static int wait_drained(const struct relayctl_options *options)
 		lost_ms = 0;
 		if (status.state != ADMIN_STATE_DRAINING) {
 			fprintf(stderr,
-				"relayctl: drain: somebody ended the draining: %" PRIu64
-				" allocations are live\n",
+				"relayctl: drain: somebody ended the draining before it was "
+				"complete: %" PRIu64 " allocations are live\n",
 				status.allocations);
 			return RELAYCTL_FAILED;
 		}
@@ -113,12 +113,12 @@ int relayctl_drain(const struct relayctl_options *options)
 		return rc;
 	if (!options->json) {
 		if (options->has_deadline)
-			printf("draining: new allocations are refused, live ones end within %u s\n",
+			printf("draining: new allocations are refused, existing allocations end "
+			       "within %u s\n",
 				options->deadline_s);
 		else
-			puts("draining: new allocations are refused, live ones are served until "
-			     "they "
-			     "end");
+			puts("draining: new allocations are refused, existing allocations are "
+			     "served until they end");
 	}
 	if (options->wait)
 		rc = wait_drained(options);

@@ -18,10 +18,11 @@ static int explain_change(const struct relayctl_options *options, const char *te
 	switch (error) {
 	case -ENOENT:
 		return relayctl_complain(
-			"guard remove: there is no rule for %s: relayctl guard shows them", text);
+			"guard remove: there is no rule for %s: \"relayctl guard\" lists the rules",
+			text);
 	case -ENOSPC:
-		return relayctl_complain(
-			"guard: there are %d rules already: remove some, or join prefixes",
+		return relayctl_complain("guard: the limit of %d rules is reached: remove some "
+					 "rules, or merge prefixes",
 			API_GUARD_RULES_MAX);
 	default:
 		return relayctl_client_explain(options->socket, "guard", error);
@@ -60,9 +61,10 @@ static int change(const struct relayctl_options *options, const struct net_prefi
 	if (remove)
 		printf("%s has no rule any more\n", text);
 	else
-		printf("%s %s; live calls end by their own timers only\n", text,
+		printf("%s %s; existing calls end only when their own timers expire\n", text,
 			rule.action == API_GUARD_BLOCK ? "is blocked" : "is allowed");
-	puts("This is not stored: what is to last belongs into [guard] of the configuration.");
+	puts("This change is not saved. To make it permanent, edit [guard] in the configuration "
+	     "file.");
 	return RELAYCTL_OK;
 }
 
@@ -74,8 +76,8 @@ int relayctl_guard(const struct relayctl_options *options)
 		return relayctl_service_table(options, "guard", "guard", "show");
 	if (net_prefix_parse(options->operand, &prefix) < 0) {
 		fprintf(stderr,
-			"relayctl: guard %s: \"%.100s\" is no prefix; expected an address, or a "
-			"prefix without bits behind its length (198.51.100.0/24)\n",
+			"relayctl: guard %s: \"%.100s\" is not a prefix; expected an address, or a "
+			"prefix whose host bits are zero (198.51.100.0/24)\n",
 			options->action, options->operand);
 		return RELAYCTL_USAGE;
 	}

@@ -118,20 +118,19 @@ static int keep(const struct relayctl_options *options, const struct image_place
 		rc = image_judge(place, stays);
 	if (rc == -ENOENT)
 		return relayctl_complain(
-			"image: the relay does not serve, and there is no other version to return "
-			"to; relayctl status tells what is wrong");
+			"image: the relay is not serving clients correctly, and there is no other "
+			"version to roll back to; \"relayctl status\" shows what is wrong");
 	if (rc < 0)
 		return relayctl_complain("image: %s", strerror(-rc));
 	if (stays && options->json)
 		return relayctl_json_answer(json_pack("{s:b}", "stays", true));
 	if (stays) {
 		if (trial)
-			puts("this version stays");
+			puts("this version has passed its trial and stays in use");
 		return RELAYCTL_OK;
 	}
-	relayctl_complain(
-		"image: the relay does not serve as it did before the update; the previous version "
-		"returns");
+	relayctl_complain("image: the relay does not serve clients as well as before the update; "
+			  "rolling back to the previous version");
 	return restart();
 }
 
@@ -142,12 +141,12 @@ int relayctl_image(const struct relayctl_options *options)
 	int rc = image_place_find(&place);
 
 	if (rc == -ENOTTY)
-		return relayctl_complain(
-			"image: this machine does not run from the appliance's disk image; apt "
-			"upgrade updates its packages");
+		return relayctl_complain("image: this machine does not run from the appliance's "
+					 "disk image; update its packages with \"apt upgrade\"");
 	if (rc < 0) {
-		snprintf(error, sizeof(error), "cannot reach the partition esp: %s%s",
-			strerror(-rc), rc == -EPERM || rc == -EACCES ? "; only root may" : "");
+		snprintf(error, sizeof(error), "cannot access the EFI partition (esp): %s%s",
+			strerror(-rc),
+			rc == -EPERM || rc == -EACCES ? "; run this command as root" : "");
 		return relayctl_complain("image: %s", error);
 	}
 	if (options->action == NULL)
@@ -163,7 +162,8 @@ int relayctl_image(const struct relayctl_options *options)
 	if (options->json)
 		relayctl_json_answer(json_pack("{s:s}", "starts_next", version));
 	else
-		printf("%s starts next; if it does not serve, this version returns by itself\n",
+		printf("version %s starts next; if it fails to serve clients, the machine rolls "
+		       "back to the current version automatically\n",
 			version);
 	return options->no_restart ? RELAYCTL_OK : restart();
 }

@@ -235,7 +235,7 @@ static FILE *open_report(const char *path)
 {
 	int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 	if (fd < 0) {
-		relayctl_complain("report: cannot make %s: %s%s", path, strerror(errno),
+		relayctl_complain("report: cannot create %s: %s%s", path, strerror(errno),
 			errno == EEXIST ? "; name another file" : "");
 		return NULL;
 	}
@@ -271,6 +271,6 @@ int relayctl_report(const struct relayctl_options *options)
 		return relayctl_complain("report: cannot write %s: %s", path, strerror(errno));
 	if (options->json)
 		return relayctl_json_answer(json_pack("{s:s}", "file", path));
-	printf("%s is written. Look through it before you send it.\n", path);
+	printf("%s is written. Review it before you send it.\n", path);
 	return RELAYCTL_OK;
 }

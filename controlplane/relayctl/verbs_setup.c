@@ -53,7 +53,8 @@ static int ask_external(struct setup *setup, enum net_family family)
 
 	fprintf(stderr,
 		"All %s addresses of this machine are private. Which address do clients on the "
-		"Internet see?\nAddress (Enter: there are no such clients): ",
+		"Internet see?\n"
+		"Address (or just Enter if there are no such clients): ",
 		name_of(family));
 	while (fgets(line, sizeof(line), stdin) != NULL) {
 		char *word = line + strspn(line, " \t");
@@ -64,10 +65,11 @@ static int ask_external(struct setup *setup, enum net_family family)
 		}
 		if (take_external(setup, word, family))
 			return RELAYCTL_OK;
-		fprintf(stderr, "That is no address of %s; expected one like %s: ", name_of(family),
+		fprintf(stderr,
+			"That is not an %s address; enter an address like %s: ", name_of(family),
 			family == NET_IPV4 ? "203.0.113.9" : "2001:db8::9");
 	}
-	return relayctl_complain("setup: no answer; nothing was done");
+	return relayctl_complain("setup: no answer was entered; nothing was changed");
 }
 
 // Asks at a terminal for each family that has only private addresses. Without a terminal, nothing
@@ -86,9 +88,9 @@ static int ask_externals(struct setup *setup)
 			code = ask_external(setup, families[f]);
 		else if (lack == PROPOSAL_LACKS_ALL && setup->options->write)
 			code = relayctl_complain(
-				"setup: all addresses of this machine are private: give the one "
-				"that clients on the Internet see, --external ADDRESS, or "
-				"--external none if there are no such clients");
+				"setup: all addresses of this machine are private: give the "
+				"address that clients on the Internet see with --external ADDRESS, "
+				"or use --external none if there are no such clients");
 	}
 	return code;
 }
@@ -152,11 +154,11 @@ static void print_next_steps(const struct setup *setup, const struct config *con
 		named |= config->address.external_name[i][0] != 0;
 	printf("%s is written. Next:\n", setup->file);
 	if (unserved > 0)
-		puts("  # Keep coturn running while a line \"not served\" above names clients of "
-		     "yours.");
+		puts("  # Keep coturn running if you have clients that a \"not served\" line above "
+		     "describes.");
 	if (named)
-		puts("  # Install the package blindrelay-services, which looks up the external "
-		     "name.");
+		puts("  # Install the package blindrelay-services, which resolves the external "
+		     "host name.");
 	if (setup->left_out != NULL)
 		puts("  systemctl disable --now coturn");
 	printf("  systemctl enable --now relay-dataplane relay-controlplane%s\n  relayctl status\n",
@@ -169,8 +171,8 @@ static int write_file(const struct setup *setup, const struct config *config)
 
 	if (rc == -EEXIST)
 		return relayctl_complain(
-			"setup: %s is there already and was left alone: --replace puts this one "
-			"in its place and keeps the old one as %s.old",
+			"setup: %s already exists and was left alone: add --replace to write the "
+			"new configuration and keep the old file as %s.old",
 			setup->file, setup->file);
 	if (rc < 0)
 		return relayctl_complain("setup: cannot write %s: %s", setup->file, strerror(-rc));
@@ -219,9 +221,9 @@ static void warn_external(
 		if (!setup->declined[f] && proposal_lacks_external(&setup->machine, &setup->wish,
 						   families[f]) == PROPOSAL_LACKS_FAMILY)
 			status_warn(warnings,
-				"%s is not served, because its addresses here are private: give "
-				"the "
-				"one that clients on the Internet see with --external ADDRESS",
+				"%s is not served, because this machine has only private addresses "
+				"of that family: give the address that clients on the Internet see "
+				"with --external ADDRESS",
 				name_of(families[f]));
 		const char *wanted = setup->wish.external[f];
 		bool used = wanted[0] == 0;
@@ -230,8 +232,8 @@ static void warn_external(
 				strcasecmp(wanted, config->address.external_name[i]) == 0;
 		if (!used)
 			status_warn(warnings,
-				"--external %s is left out: it is for a private %s address, and "
-				"the relay listens on none",
+				"--external %s is left out: the option applies to a private %s "
+				"address, and the relay listens on no such address",
 				wanted, name_of(families[f]));
 	}
 }
@@ -278,8 +280,8 @@ static int finish(struct setup *setup)
 	if (rc < 0) {
 		relayctl_clean_text(error, sizeof(error));
 		return relayctl_complain(
-			"setup: nothing was written, because the old file's lines do "
-			"not fit: %s; change that line there",
+			"setup: nothing was written, because a line of the old file conflicts with "
+			"the new configuration: %s; change that line in the old file",
 			strchr(error, ' ') + 1);
 	}
 	int code = setup->options->write ? write_file(setup, config) : RELAYCTL_OK;
@@ -299,8 +301,8 @@ static int take_externals(struct setup *setup)
 			setup->declined[0] = setup->declined[1] = true;
 		else if (!take_external(setup, external, NET_UNSPECIFIED))
 			return relayctl_complain(
-				"setup: --external %s is no address; expected one like "
-				"203.0.113.9, a host name, or none",
+				"setup: --external %s is not an address; expected an address like "
+				"203.0.113.9, a host name, or \"none\"",
 				external);
 	}
 	return RELAYCTL_OK;
@@ -338,7 +340,7 @@ static int run(const struct relayctl_options *options, const char *coturn)
 	};
 	if (setup.file == NULL)
 		return relayctl_complain(
-			"setup: %s is no regular file: name another with --file", file);
+			"setup: %s is not a regular file: name another file with --file", file);
 	int rc = machine_read_whole(&setup.machine);
 	int code = rc < 0 ? relayctl_complain("setup: cannot read this machine's interfaces: %s",
 				    strerror(-rc))

@@ -59,13 +59,13 @@ static void print(const char *folder, const struct store_checked *checked)
 	char bytes[RELAYCTL_TEXT_SIZE];
 
 	printf("%s: %s read\n", folder, relayctl_text_bytes(checked->bytes, bytes));
-	printf("  letters    %" PRIu64 " whole, %" PRIu64 " damaged, %" PRIu64
-	       " that owners do not find\n",
+	printf("  letters    %" PRIu64 " intact, %" PRIu64 " damaged, %" PRIu64
+	       " that their recipients cannot retrieve\n",
 		checked->letters - checked->lost_letters, checked->damaged_letters,
 		checked->lost_letters);
-	printf("  files      %" PRIu64 " chunks whole, %" PRIu64 " damaged\n", checked->chunks,
+	printf("  files      %" PRIu64 " chunks intact, %" PRIu64 " damaged\n", checked->chunks,
 		checked->damaged_chunks);
-	printf("  prekeys    %" PRIu64 " bundles and %" PRIu64 " items whole, %" PRIu64
+	printf("  prekeys    %" PRIu64 " bundles and %" PRIu64 " items intact, %" PRIu64
 	       " damaged\n",
 		checked->bundles, checked->items, checked->damaged_prekeys);
 }

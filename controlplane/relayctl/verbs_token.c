@@ -60,31 +60,31 @@ static int explain(const struct relayctl_options *options, int error)
 {
 	switch (error) {
 	case -EOPNOTSUPP:
-		fputs("relayctl: token: the relay uses none: set [registration] admission = token, "
-		      "[turn] auth = token or [tokens] issue = yes, and restart "
+		fputs("relayctl: token: the relay does not use tokens: set [registration] "
+		      "admission = token, [turn] auth = token or [tokens] issue = yes, and restart "
 		      "relay-controlplane\n",
 			stderr);
 		break;
 	case -EBUSY:
-		fputs("relayctl: token: another change or too many requests are under way: try "
-		      "again\n",
+		fputs("relayctl: token: another key change is in progress, or too many requests "
+		      "are waiting: try again\n",
 			stderr);
 		break;
 	case -ENOENT:
 		fprintf(stderr,
-			"relayctl: token rotate: there is no key %s: relayctl token keys shows "
-			"them\n",
+			"relayctl: token rotate: there is no key %s: \"relayctl token keys\" lists "
+			"the keys\n",
 			options->retire);
 		break;
 	case -EINVAL:
 		fprintf(stderr,
-			"relayctl: token rotate: key %s is the issuing one, or retired already; "
-			"relayctl token rotate makes a new one first\n",
+			"relayctl: token rotate: key %s is the current issuing key, or is already "
+			"retired; to retire the issuing key, first run \"relayctl token rotate\"\n",
 			options->retire);
 		break;
 	case -EBADMSG:
-		fputs("relayctl: token issue: a line of the request is no blinded token: it was "
-		      "damaged, or made by something else\n",
+		fputs("relayctl: token issue: a line of the request is not a blinded token: the "
+		      "request is damaged, or was made by another program\n",
 			stderr);
 		break;
 	case -ENOSPC:
@@ -92,7 +92,8 @@ static int explain(const struct relayctl_options *options, int error)
 			stderr);
 		break;
 	case -EIO:
-		fputs("relayctl: token: the store cannot be written: relayctl status tells more\n",
+		fputs("relayctl: token: cannot write to the token database: \"relayctl status\" "
+		      "shows details\n",
 			stderr);
 		break;
 	default:
@@ -185,8 +186,7 @@ static int retire(const struct relayctl_options *options, struct relayctl_client
 		return explain(options, rc);
 	if (options->json)
 		return relayctl_json_answer(json_pack("{s:s}", "retired", options->retire));
-	printf("key %s is retired: its tokens that were not spent buy nothing any more\n",
-		options->retire);
+	printf("key %s is retired: its unspent tokens are no longer accepted\n", options->retire);
 	return RELAYCTL_OK;
 }
 
@@ -201,8 +201,8 @@ static int rotate(const struct relayctl_options *options, struct relayctl_client
 		return explain(options, rc);
 	if (options->json)
 		return relayctl_json_answer(json_of_key(&key));
-	printf("key %08" PRIx32 " issues from now on; the one before it accepts until the next "
-	       "rotation\n",
+	printf("key %08" PRIx32 " issues tokens from now on; tokens of the previous key stay valid "
+				"until the next rotation\n",
 		key.id);
 	return RELAYCTL_OK;
 }
@@ -225,7 +225,8 @@ static ssize_t read_request(const char *file, char text[static TOKEN_TEXT_MAX + 
 		fprintf(stderr, "relayctl: token issue: %s cannot be read: %s\n", name,
 			strerror(errno));
 	else if (size > TOKEN_TEXT_MAX)
-		fprintf(stderr, "relayctl: token issue: %s is larger than any request\n", name);
+		fprintf(stderr, "relayctl: token issue: %s is too large to be a token request\n",
+			name);
 	if (file != NULL)
 		fclose(in);
 	return failed || size > TOKEN_TEXT_MAX ? -1 : (ssize_t)size;
@@ -245,9 +246,9 @@ static bool parse(const char *file, struct admin_token_request *out)
 		fprintf(stderr, "relayctl: token issue: %s, line %u: %s\n",
 			file != NULL ? file : "standard input", line,
 			rc == -EPROTONOSUPPORT
-				? "a request of another version; expected version 1"
-				: "no token request; expected \"blindrelay-token-request 1\" and "
-				  "1 to 64 lines of base64");
+				? "the request has an unsupported version; expected version 1"
+				: "this is not a token request; expected "
+				  "\"blindrelay-token-request 1\" and 1 to 64 lines of base64");
 		return false;
 	}
 	*out = (struct admin_token_request){.count = request.count};
