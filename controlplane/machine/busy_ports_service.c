@@ -154,7 +154,7 @@ static uint64_t tick(void *self)
 
 const struct service busy_ports_service = {
 	.name = "busy",
-	.what = "the list of the kernel's ports",
+	.what = "the list of UDP ports that the kernel uses",
 	.open = open_busy,
 	.stop = stop,
 	.free = free,

@@ -41,26 +41,26 @@ enum fault {
 };
 
 static const char *const fault_texts[FAULT_COUNT] = {
-	[FAULT_SELF_SIGNED] =
-		"is self-signed, so browsers refuse it: get one from a certificate authority",
-	[FAULT_ALONE] =
-		"comes without its issuer's certificate, so clients may refuse it: name the full "
-		"chain (fullchain.pem), or add your own authority to this machine's trust store",
+	[FAULT_SELF_SIGNED] = "is self-signed, so browsers refuse it: get a certificate from a "
+			      "certificate authority",
+	[FAULT_ALONE] = "comes without its issuer's certificate, so clients may refuse it: "
+			"configure the full chain (fullchain.pem), or add your own authority to "
+			"this machine's trust store",
 	[FAULT_UNTRUSTED] = "has no valid chain to an authority that this machine trusts, so "
 			    "clients may refuse it: check the chain, or add your own authority to "
 			    "this machine's trust store",
-	[FAULT_NO_NAME] = "has no valid name in subjectAltName, so browsers refuse it: get one "
-			  "with the relay's name there",
+	[FAULT_NO_NAME] = "has no valid name in subjectAltName, so browsers refuse it: get a "
+			  "certificate that lists the relay's name in that field",
 	[FAULT_KEY] =
 		"has a key that clients refuse: use P-256, P-384, or RSA with at least 2048 bits",
 	[FAULT_HASH] = "has a signature with SHA-1 or MD5 in its chain, so clients refuse it: get "
-		       "a new one",
-	[FAULT_PURPOSE] = "is not for TLS servers, so clients refuse it: get one that allows "
-			  "serverAuth and digitalSignature",
-	[FAULT_AUTHORITY] = "is that of an authority (CA:TRUE), so Firefox refuses it: get a "
-			    "server certificate",
-	[FAULT_STAPLE] = "demands OCSP stapling, which the relay does not do, so Firefox refuses "
-			 "it: get one without must-staple",
+		       "a new certificate",
+	[FAULT_PURPOSE] = "is not for TLS servers, so clients refuse it: get a certificate that "
+			  "allows serverAuth and digitalSignature",
+	[FAULT_AUTHORITY] =
+		"is a CA certificate (CA:TRUE), so Firefox refuses it: get a server certificate",
+	[FAULT_STAPLE] = "requires OCSP stapling, which the relay does not support, so Firefox "
+			 "refuses the certificate: get one without must-staple",
 	[FAULT_LIFETIME] = "is valid for more than 825 days, so Apple's devices refuse it: get one "
 			   "with a shorter lifetime",
 };
@@ -302,13 +302,13 @@ static void warn_of_time(
 	strftime(when, sizeof(when), "%Y-%m-%d %H:%M UTC", gmtime_r(&time, &utc));
 	if (now_s >= expires_s)
 		status_tell(warnings, LOG_ERR,
-			"%s certificate for %s has expired (%s), so browsers refuse the relay by "
-			"TLS: renew it",
+			"%s certificate for %s has expired (%s), so browsers refuse TLS to the "
+			"relay: renew the certificate",
 			which, name, when);
 	else if (now_s < begins_s)
 		status_tell(warnings, LOG_ERR,
-			"the certificate for %s is not valid before %s, so browsers refuse the "
-			"relay by TLS: see whether this machine's clock is right (\"date\")",
+			"the certificate for %s is not valid before %s, so browsers refuse TLS to "
+			"the relay: check this machine's clock (\"date\")",
 			name, when);
 	else if (expires_s - now_s < (notice_s < NOTICE_MAX_S ? notice_s : NOTICE_MAX_S))
 		status_warn(warnings, "%s certificate for %s expires soon (%s): renew it", which,
@@ -323,9 +323,9 @@ void certificate_warn(
 	warn_of_time(certificate, now_s, warnings);
 	if (certificate->lost_name[0])
 		status_warn(warnings,
-			"the renewed certificate for %s is not valid for %.100s, as the earlier "
-			"one was: get one with that name, or run \"relayctl reload\" if no client "
-			"needs it there",
+			"the renewed certificate for %s is not valid for %.100s, although the "
+			"previous certificate was: get a certificate with that name, or run "
+			"\"relayctl reload\" if no client needs the name",
 			certificate->facts.name, certificate->lost_name);
 	for (unsigned fault = 0; fault < FAULT_COUNT; fault++)
 		if (certificate->faults & 1u << fault)

@@ -177,20 +177,22 @@ static int refuse(const char *chain, const char *key, const struct certificate *
 			key);
 	if (place == -1)
 		return fail(trouble, -EKEYREJECTED,
-			"%s has no certificate in PEM; \"openssl x509 -inform der\" turns DER into "
-			"it",
+			"%s has no certificate in PEM format; \"openssl x509 -inform der\" "
+			"converts DER to PEM",
 			chain);
 	if (place == -2 && has_word(c->key, c->key_length, "ENCRYPTED"))
 		return fail(trouble, -EKEYREJECTED,
-			"the key %s has a password; \"openssl pkey\" takes it off", key);
+			"the key %s has a password; remove the password with \"openssl pkey\"",
+			key);
 	if (place == -2)
 		return fail(trouble, -EKEYREJECTED,
-			"%s has no key in PEM; \"openssl pkey -inform der\" turns DER into it",
+			"%s has no key in PEM format; \"openssl pkey -inform der\" converts DER to "
+			"PEM",
 			key);
 	if (place > 1)
 		return fail(trouble, -EKEYREJECTED,
-			"the key %s belongs to certificate %d in %s; put that one first, and "
-			"behind it those that vouch for it",
+			"the key %s belongs to certificate %d in %s; put that certificate first, "
+			"followed by its issuers",
 			key, place, chain);
 	return fail(trouble, -EKEYREJECTED,
 		"the key %s does not belong to the certificate %s; name the key that the "
@@ -221,17 +223,16 @@ int certificate_load(const char *chain, const char *key, struct certificate *out
 			CERTIFICATE_FILE_MAX);
 	else if ((result == -EACCES || result == -ENOENT) && certificate_file_is_hidden(file))
 		fail(trouble, result,
-			"cannot read %s: %s; the unit of relay-controlplane hides /home and /root: "
-			"keep the file in another folder",
+			"cannot read %s: %s; systemd hides /home and /root from "
+			"relay-controlplane: move the file to another folder",
 			file, strerror(-result));
 	else if (result == -EACCES)
 		fail(trouble, result,
 			"cannot read %s: %s; give relay-controlplane CAP_DAC_READ_SEARCH, as its "
-			"unit "
-			"does, or let its user read the file",
+			"systemd unit does, or let its user read the file",
 			file, strerror(-result));
 	else if (result < 0)
-		fail(trouble, result, "cannot read %s: %s; expected a file in PEM", file,
+		fail(trouble, result, "cannot read %s: %s; expected a PEM file", file,
 			strerror(-result));
 	if (result < 0)
 		certificate_clear(out);

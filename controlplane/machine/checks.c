@@ -123,10 +123,9 @@ static void check_ways(const struct machine *machine, const struct config *confi
 		if (!has_port_as_member(machine, config, out))
 			// told: a listen address
 			status_warn(warnings,
-				"replies from %s to the Internet leave by %s, which is no port of "
-				"the relay, so they take the kernel's slow path: add port = "
-				"af_xdp:%s, or change "
-				"the route (ip route, ip rule)",
+				"replies from %s to the Internet leave by %s, which is not a "
+				"dataplane port, so they take the kernel's slow path: add \"port = "
+				"af_xdp:%s\", or change the route (ip route, ip rule)",
 				text, out->facts.name, out->facts.name);
 		return;
 	}
@@ -134,8 +133,8 @@ static void check_ways(const struct machine *machine, const struct config *confi
 	if (in && in->facts.hardware == ARPHRD_ETHER && strcmp(in->facts.kind, "dummy") != 0 &&
 		!is_port(machine, config, in) && !has_port_as_member(machine, config, in))
 		status_warn(warnings,
-			"[address] listen %s is on %s, which is no port of the relay: add port = "
-			"af_xdp:%s, or listen on an address of a port",
+			"[address] listen %s is on %s, which is not a dataplane port: add \"port = "
+			"af_xdp:%s\", or listen on an address of a dataplane port",
 			text, in->facts.name, in->facts.name);
 }
 
@@ -164,8 +163,8 @@ static void check_present(
 		char text[NET_ADDRESS_TEXT_SIZE];
 		if (!machine_find_address(machine, &config->address.listen[i]))
 			status_tell(warnings, LOG_ERR,
-				"[address] listen %s is on no interface of this host: add it (ip "
-				"address add) or correct the configuration",
+				"[address] listen %s is on no interface of this host: add the "
+				"address (ip address add) or correct the configuration",
 				net_address_format(&config->address.listen[i], text));
 	}
 }
@@ -205,9 +204,10 @@ static void check_sockets(
 	if (relayed && config->guard.unallocated != CONFIG_UNALLOCATED_KERNEL)
 		// told: ports of this machine's own programs
 		status_warn(warnings,
-			"%u sockets of other programs are on relayed ports and get no packets from "
-			"the network, the first on port %u: see \"ss -lunp sport = :%u\", and move "
-			"it or [address] relay-ports, or set [guard] unallocated = kernel",
+			"%u sockets of other programs use relayed ports and get no packets from "
+			"the network (lowest port: %u): find the program with \"ss -lunp sport = "
+			":%u\", then change its port or [address] relay-ports, or set [guard] "
+			"unallocated = kernel",
 			relayed_count, relayed, relayed);
 }
 
@@ -228,9 +228,9 @@ static void check_local_ports(
 	const struct machine *machine, const struct config *config, struct warnings *warnings)
 {
 	if (machine->masquerades && config->guard.unallocated == CONFIG_UNALLOCATED_DROP)
-		status_warn(warnings, "containers behind this machine's NAT do not get answers "
-				      "that come to relayed "
-				      "ports: remove [guard] unallocated = drop");
+		status_warn(warnings,
+			"containers behind this machine's NAT do not receive replies that arrive "
+			"on relayed ports: remove \"unallocated = drop\" from [guard]");
 	if (config->guard.unallocated != CONFIG_UNALLOCATED_KERNEL)
 		check_local_range(machine, "relayed", config->address.relay_first,
 			config->address.relay_last, warnings);
@@ -261,13 +261,13 @@ static void check_footprint(
 	const unsigned memory = config->dataplane.memory;
 	if (memory < need.least_mib)
 		status_tell(warnings, LOG_ERR,
-			"memory = %u, but packet buffers and tables need %u MiB: set [dataplane] "
-			"memory = %u",
+			"the configured memory is %u MiB, but packet buffers and tables need %u "
+			"MiB: set [dataplane] memory = %u",
 			memory, need.least_mib, need.ample_mib);
 	else if (memory < need.ample_mib && need.cards)
 		status_warn(warnings,
-			"memory = %u has no page for each packet buffer, so drivers have to copy "
-			"each packet: set [dataplane] memory = %u",
+			"%u MiB of memory is too little to give each packet buffer its own page, "
+			"so drivers have to copy each packet: set [dataplane] memory = %u",
 			memory, need.ample_mib);
 }
 
@@ -279,13 +279,14 @@ static void check_memory(
 		return;
 	if (config->dataplane.hugepages == CONFIG_YES && machine->hugepages * HUGEPAGE_MIB < memory)
 		status_tell(warnings, LOG_ERR,
-			"hugepages = yes, but %u MiB of them are free and memory = %u: reserve "
-			"them with \"sysctl vm.nr_hugepages=%u\", or set hugepages = auto",
+			"[dataplane] requires hugepages, but only %u MiB of them are free and %u "
+			"MiB are needed: reserve more with \"sysctl vm.nr_hugepages=%u\", or set "
+			"hugepages = auto",
 			machine->hugepages * HUGEPAGE_MIB, memory, memory / HUGEPAGE_MIB);
 	else if (machine->hugepages * HUGEPAGE_MIB < memory && machine->memory_mib < memory)
 		status_tell(warnings, LOG_ERR,
-			"memory = %u, but %llu MiB are free on this machine: lower [dataplane] "
-			"memory",
+			"the configured memory is %u MiB, but only %llu MiB are free on this "
+			"machine: lower [dataplane] memory",
 			memory, (unsigned long long)machine->memory_mib);
 }
 
@@ -295,8 +296,8 @@ static void check_cpus(
 	if (config->dataplane.idle == CONFIG_IDLE_POLL && machine->cpus &&
 		machine->cpus < config->dataplane.workers + 1)
 		status_warn(warnings,
-			"%u CPUs are too few for %u workers that never sleep and the main thread: "
-			"lower [dataplane] workers, or set idle = sleep",
+			"%u CPUs are too few for %u workers that poll continuously, plus the main "
+			"thread: lower [dataplane] workers, or set idle = sleep",
 			machine->cpus, config->dataplane.workers);
 	if (machine->lacks_clmul && config->federation.mode != CONFIG_FEDERATION_OFF)
 		status_warn(warnings, "no trunks to other relays: %s", CPU_LACKS_CLMUL);
@@ -306,10 +307,9 @@ static void check_firewall(
 	const struct machine *machine, const struct config *config, struct warnings *warnings)
 {
 	if (machine->filtered && !config->guard.block_count)
-		status_warn(warnings,
-			"this machine's firewall does not see the relay's packets, which are taken "
-			"before it: what it blocks reaches the relay; block sources with [guard] "
-			"block, or \"relayctl guard block\"");
+		status_warn(warnings, "this machine's firewall does not see the relay's packets, "
+				      "so sources that the firewall blocks still reach the relay: "
+				      "block them with [guard] block or \"relayctl guard block\"");
 }
 
 void machine_check(

@@ -115,17 +115,17 @@ static const char *why_not_whole(const struct machine_interface *interface)
 	char path[96], features[80];
 	snprintf(path, sizeof(path), "/sys/bus/pci/devices/%s/iommu_group", interface->bus);
 	if (!interface->bus[0] || access(path, F_OK))
-		return "no IOMMU serves it; switch on VT-d or AMD-Vi in the firmware";
+		return "no IOMMU covers the NIC; switch on VT-d or AMD-Vi in the firmware";
 	if (shares_group(interface->bus))
 		return "another device is in its IOMMU group";
 	snprintf(path, sizeof(path), "/sys/class/net/%s/device/features", interface->facts.name);
 	read_text(path, features, sizeof(features));
 	if (features[0] && (strlen(features) <= IOMMU_FEATURE || features[IOMMU_FEATURE] != '1'))
-		return "it bypasses the IOMMU; set iommu_platform=on in the hypervisor";
+		return "the NIC bypasses the IOMMU; set iommu_platform=on in the hypervisor";
 	for (size_t i = 0; i < sizeof(drivers) / sizeof(*drivers); i++)
 		if (strcmp(interface->facts.driver, drivers[i]) == 0)
 			return NULL;
-	return "setup does not choose DPDK for its driver";
+	return "setup does not choose DPDK for NICs with this driver";
 }
 
 static void read_driver(struct machine_interface *interface)

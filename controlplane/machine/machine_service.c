@@ -52,8 +52,8 @@ static void warn_of_file(const struct config *config, struct warnings *warnings)
 	for (; i < OF_CONFIG_MAX && config_warning_for_log(config, i, text); i++)
 		status_warn(warnings, "%s", text);
 	if (i == OF_CONFIG_MAX && config_warning_for_log(config, i, text))
-		status_warn(warnings, "the configuration has more of this kind: \"relayctl config "
-				      "check FILE\" tells all");
+		status_warn(warnings, "the configuration causes more warnings: \"relayctl config "
+				      "check FILE\" lists all of them");
 }
 
 static void warn(const void *self, struct warnings *warnings)

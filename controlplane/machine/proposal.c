@@ -82,8 +82,8 @@ static void choose_port(
 	}
 	if (cards && strcmp(interface->facts.kind, "tun") == 0) {
 		snprintf(choice->refusal, sizeof(choice->refusal),
-			"%s stands for a NIC that a running relay has: stop it first "
-			"(systemctl stop relay-dataplane)",
+			"%s is the TAP interface of a NIC that a running relay controls: stop the "
+			"relay first (systemctl stop relay-dataplane)",
 			interface->facts.name);
 		return;
 	}
@@ -245,18 +245,18 @@ static void write_ports(const struct choice *choice, bool cards, FILE *out)
 		const struct interface_facts *facts = &choice->ports[i].interface->facts;
 		static const char *const ways[] = {
 			[MACHINE_XDP_UNKNOWN] = "",
-			[MACHINE_XDP_GENERIC] = ", XDP by the kernel",
-			[MACHINE_XDP_DRIVER] = ", XDP by the driver",
-			[MACHINE_XDP_ZERO_COPY] = ", XDP by the driver without copies",
+			[MACHINE_XDP_GENERIC] = ", generic XDP",
+			[MACHINE_XDP_DRIVER] = ", native XDP",
+			[MACHINE_XDP_ZERO_COPY] = ", native XDP with zero copy",
 		};
 		const char *driver = facts->driver;
 		bool xdp = choice->ports[i].use == INTERFACE_AF_XDP;
 		struct interface_verdict verdict = verdict_on(facts, INTERFACE_AF_XDP);
 		if (choice->ports[i].whole) {
 			because(out,
-				"%s (%s) leads to the clients. The relay drives the whole NIC. "
-				"The "
-				"kernel gets its own packets by a TAP of the same name.",
+				"%s (%s) leads to the clients. The relay drives the whole NIC. The "
+				"kernel receives its own packets through a TAP interface of the "
+				"same name.",
 				facts->name, driver);
 			fprintf(out, "port = pci:%s,kernel=%s\n", choice->ports[i].interface->bus,
 				facts->name);
@@ -264,12 +264,13 @@ static void write_ports(const struct choice *choice, bool cards, FILE *out)
 		}
 		const char *why = choice->ports[i].interface->not_whole;
 		if (cards && why)
-			because(out, "The relay does not take %s whole: %s.", facts->name, why);
+			because(out, "The relay does not take over the whole NIC %s: %s.",
+				facts->name, why);
 		if (xdp)
 			because(out,
-				"%s (%s%s) leads to the clients. The interface stays the kernel's; "
-				"only the relay's UDP is taken out of it.",
-				facts->name, driver[0] ? driver : "no driver's name",
+				"%s (%s%s) leads to the clients. The kernel keeps the interface; "
+				"only the relay's UDP packets bypass the kernel.",
+				facts->name, driver[0] ? driver : "unknown driver",
 				ways[choice->ports[i].interface->xdp]);
 		else
 			because(out, "%s leads to the clients. AF_XDP would be faster, but: %s.",
@@ -291,8 +292,8 @@ static void write_free_cards(const struct machine *machine, const struct choice 
 		if (used || card->not_whole)
 			continue;
 		because(out,
-			"%s has no address: nothing would miss it if the relay had the whole NIC, "
-			"which is faster.",
+			"%s has no address, so the relay could take over the whole NIC, which is "
+			"faster.",
 			card->facts.name);
 		because(out,
 			"Bind it to vfio-pci first%s (dpdk-devbind.py -b vfio-pci %s), and see "
@@ -348,8 +349,10 @@ static int write_workers(const struct machine *machine, const struct choice *cho
 	unsigned workers = count_workers(machine, choice);
 	int node = 0;
 	char cores[(WORKERS_MAX + 1) * sizeof("1023,")];
-	because(out, "%u CPU%s, and as many workers as the ports have queues for.", machine->cpus,
-		machine->cpus == 1 ? "" : "s");
+	because(out,
+		"This machine has %u CPU%s. The number of workers is also limited by the ports' "
+		"queues.",
+		machine->cpus, machine->cpus == 1 ? "" : "s");
 	fprintf(out, "workers = %u\n", workers);
 	for (unsigned i = 0; i < choice->port_count; i++) {
 		const struct machine_interface *card = choice->ports[i].interface;
@@ -357,15 +360,15 @@ static int write_workers(const struct machine *machine, const struct choice *cho
 			!take_cpus(card->cpus, workers + 1, cores, sizeof(cores)))
 			continue;
 		because(out,
-			"CPUs of NUMA node %d, where %s is: the main thread's, then one for "
-			"each worker.",
+			"CPUs of NUMA node %d, to which %s is attached: one for the main thread, "
+			"then one for each worker.",
 			card->numa_node, card->facts.name);
 		fprintf(out, "cores = %s\n", cores);
 		node = card->numa_node;
 		break;
 	}
 	if (machine->lacks_clmul)
-		because(out, "The relay cannot join others: %s.", CPU_LACKS_CLMUL);
+		because(out, "The relay cannot connect to other relays: %s.", CPU_LACKS_CLMUL);
 	return node;
 }
 
@@ -423,16 +426,15 @@ static int write_memory(const struct machine *machine, const struct proposal_wis
 	fprintf(out, "memory = %u\n", mib);
 	if (machine->numa)
 		because(out,
-			"Memory comes from hugepages, which is faster, if %u are free on NUMA node "
-			"%d. \"echo %u "
+			"The relay uses hugepages, which are faster, if %u pages are free on NUMA "
+			"node %d. \"echo %u "
 			">/sys/devices/system/node/node%d/hugepages/hugepages-2048kB/"
-			"nr_hugepages\" makes them.",
+			"nr_hugepages\" reserves them.",
 			pages, node, pages, node);
 	else
 		because(out,
-			"Memory comes from hugepages, which is faster, if %u are free at the "
-			"start. "
-			"There are %u; \"sysctl vm.nr_hugepages=%u\" makes them.",
+			"The relay uses hugepages, which are faster, if %u pages are free when it "
+			"starts. %u are free now; \"sysctl vm.nr_hugepages=%u\" reserves enough.",
 			pages, machine->hugepages, pages);
 	fputs("hugepages = auto\n", out);
 	return 0;
@@ -448,7 +450,9 @@ static void write_listen(const struct machine *machine, const struct proposal_wi
 		const char *name = machine_find_index(machine, address->interface)->facts.name;
 		net_address_format(&address->address, text);
 		if (external) {
-			because(out, "The address of %s, and the one that the Internet sees.",
+			because(out,
+				"The address of %s, and the public address that clients on the "
+				"Internet see.",
 				name);
 			fprintf(out, "listen = %s external=%s\n", text, external);
 			continue;
@@ -456,7 +460,7 @@ static void write_listen(const struct machine *machine, const struct proposal_wi
 		if (is_private(&address->address))
 			because(out,
 				"The address of %s is private: only clients of this network reach "
-				"it. For others add external=PUBLIC-ADDRESS.",
+				"it. For other clients, add external=PUBLIC-ADDRESS.",
 				name);
 		else
 			because(out, "A public address of %s.", name);
@@ -487,12 +491,11 @@ static void write_relay_ports(const struct machine *machine, FILE *out)
 		first = port + 1;
 	}
 	if (machine->masquerades)
-		because(out,
-			"Containers behind this machine's NAT use the ports below. A wider range "
-			"holds more calls, but answers to a container are lost if a call has its "
-			"port.");
+		because(out, "Containers behind this machine's NAT use the ports below this range. "
+			     "A wider range allows more calls, but replies to a container are lost "
+			     "if a call uses the same port.");
 	if (taken)
-		because(out, "Another program of this machine has UDP port %u.", taken);
+		because(out, "Another program on this machine uses UDP port %u.", taken);
 	if (taken || machine->masquerades)
 		fprintf(out, "relay-ports = %u-%u\n", best_first, best_first + best_count - 1);
 }
@@ -512,7 +515,9 @@ static void write_unallocated(const struct machine *machine, const struct propos
 		if (port < kept->address.relay_first || port > kept->address.relay_last ||
 			!sockets_meet(&machine->sockets[i], listen, choice->listen_count))
 			continue;
-		because(out, "Another program of this machine has UDP port %u, a relayed one.",
+		because(out,
+			"Another program on this machine uses UDP port %u, which is in the range "
+			"of relayed ports.",
 			port);
 		fputs("unallocated = kernel\n", out);
 		return;
@@ -541,7 +546,7 @@ int proposal_write(const struct machine *machine, const struct proposal_wish *wi
 					      "\"ip address\" and \"ip route\"");
 		return -ENODEV;
 	}
-	fputs("# Proposed by \"relayctl setup\" for this machine. Every key: man 5 "
+	fputs("# Proposed by \"relayctl setup\" for this machine. For all keys, see man 5 "
 	      "blindrelay.conf.\n",
 		out);
 	fputs("\n[dataplane]\n", out);
@@ -552,18 +557,18 @@ int proposal_write(const struct machine *machine, const struct proposal_wish *wi
 		snprintf(error, PROPOSAL_ERROR_SIZE, "out of memory");
 		return -ENOMEM;
 	}
-	because(out, "A worker without packets sleeps. With idle = poll it answers some "
-		     "microseconds sooner, and takes a whole CPU for that.");
+	because(out, "An idle worker sleeps. With \"idle = poll\" it responds a few microseconds "
+		     "sooner, but uses a whole CPU.");
 	fputs("idle = sleep\n", out);
 	fputs("\n[address]\n", out);
 	write_listen(machine, wish, &choice, out);
 	write_relay_ports(machine, out);
 	fputs("\n[guard]\n", out);
 	write_unallocated(machine, wish, &choice, out);
+	because(out, "The relay receives its packets before the machine's firewall sees them: "
+		     "nftables, ufw and fail2ban do not block them.");
 	because(out,
-		"The relay takes its packets before the machine's firewall sees them: nftables, "
-		"ufw and fail2ban do not block them.");
-	because(out, "Sources to block stand here, or are set with \"relayctl guard block\".");
+		"List the sources to block here, or block them with \"relayctl guard block\".");
 	fputs("#block = 198.51.100.0/24\n", out);
 	return 0;
 }
