@@ -17,8 +17,8 @@ static void check_dataplane(struct config_parser *parser)
 	if (config->dataplane.core_count != 0 &&
 		config->dataplane.core_count != config->dataplane.workers + 1)
 		config_fail_key(parser, CONFIG_KEY(dataplane.cores),
-			"%u cores do not fit workers = %u; expected %u: one for the main thread, "
-			"then one per worker",
+			"%u cores do not fit workers = %u; expected %u cores: one for the main "
+			"thread, then one per worker",
 			config->dataplane.core_count, config->dataplane.workers,
 			config->dataplane.workers + 1);
 }
@@ -33,11 +33,11 @@ static void check_outside_relay_ports(
 		return;
 	if (parser->key_line[key] != 0)
 		config_fail_key(parser, key,
-			"%u lies inside relay-ports %u-%u; expected a port outside", port,
-			config->address.relay_first, config->address.relay_last);
+			"%u lies inside relay-ports %u-%u; expected a port outside that range",
+			port, config->address.relay_first, config->address.relay_last);
 	else
 		config_fail_key(parser, CONFIG_KEY(address.relay_first),
-			"%u-%u holds %s (%u); expected a range without it",
+			"%u-%u holds %s (%u); expected a range without that port",
 			config->address.relay_first, config->address.relay_last, name, port);
 }
 
@@ -53,21 +53,21 @@ static void check_stun_ports(struct config_parser *parser)
 	if (count > 0 && last > UINT16_MAX)
 		config_fail_key(parser,
 			given ? CONFIG_KEY(address.stun_ports) : CONFIG_KEY(address.port),
-			"%u stun-ports from port %u on would end at %u; expected fewer (0: none), "
-			"or a lower port",
+			"%u stun-ports from port %u on would end at %u; expected fewer stun-ports "
+			"(0: none), or a lower \"port\"",
 			count, port, last);
 	else if (stun_ports_contain(port, count, alternate))
 		config_fail_key(parser,
 			given ? CONFIG_KEY(address.stun_ports) : CONFIG_KEY(address.alternate_port),
 			"alternate-port %u is one of the %u stun-ports, %u-%u; expected another "
-			"one, or fewer of them (0: none)",
+			"port, or fewer stun-ports (0: none)",
 			alternate, count, first, last);
 	else if (stun_ports_meet(
 			 port, count, config->address.relay_first, config->address.relay_last))
 		config_fail_key(parser,
 			given ? CONFIG_KEY(address.stun_ports) : CONFIG_KEY(address.relay_first),
-			"relay-ports %u-%u and the %u stun-ports, %u-%u, overlap; expected a range "
-			"without them, or fewer of them (0: none)",
+			"relay-ports %u-%u and the %u stun-ports, %u-%u, overlap; expected another "
+			"range, or fewer stun-ports (0: none)",
 			config->address.relay_first, config->address.relay_last, count, first,
 			last);
 }
@@ -84,7 +84,7 @@ static void check_address(struct config_parser *parser)
 			parser->key_line[CONFIG_KEY(address.alternate_port)] != 0
 				? CONFIG_KEY(address.alternate_port)
 				: CONFIG_KEY(address.port),
-			"port and alternate-port are both %u; expected two different ones",
+			"port and alternate-port are both %u; expected two different ports",
 			config->address.port);
 	check_outside_relay_ports(parser, CONFIG_KEY(address.port), "port", config->address.port);
 	check_outside_relay_ports(parser, CONFIG_KEY(address.alternate_port), "alternate-port",
@@ -104,14 +104,15 @@ static void check_turn(struct config_parser *parser)
 	// No default: who may use the relay is the operator's decision.
 	if (auth == 0 && config->turn.enabled)
 		config_fail_key(parser, CONFIG_KEY(turn.auth),
-			"not given; expected open, or static, rest, token or several");
+			"not given; expected open, or one or more of static, rest and token");
 	if ((auth & CONFIG_AUTH_REST) && !config_names_secret(config))
 		config_fail_key(parser, CONFIG_KEY(turn.auth),
-			"rest without a secret; expected at least one secret = line, secret-file "
-			"or tenant");
+			"rest without a secret; expected at least one \"secret\", \"secret-file\" "
+			"or \"tenant\" entry");
 	if ((auth & CONFIG_AUTH_STATIC) && config->turn.user_count == 0)
 		config_fail_key(parser, CONFIG_KEY(turn.auth),
-			"static without a user; expected at least one user = name:password line");
+			"static without a user; expected at least one line \"user = "
+			"name:password\"");
 	if (!(auth & CONFIG_AUTH_REST) && config_names_secret(config))
 		config_fail_key(parser,
 			config->turn.secret_count > 0   ? CONFIG_KEY(turn.secrets)
@@ -126,7 +127,7 @@ static void check_turn(struct config_parser *parser)
 		config_default_family(config) != config->turn.default_family)
 		config_fail_key(parser, CONFIG_KEY(turn.default_family),
 			"ipv%d, but no listen address is of that family; expected auto, or a "
-			"listen address of it",
+			"listen address of that family",
 			config->turn.default_family);
 	if (config->turn.realm[0] == 0)
 		memcpy(config->turn.realm, config->node.name, sizeof(config->node.name));

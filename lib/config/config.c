@@ -129,7 +129,8 @@ static int check_mode(const struct stat *st, const struct config *config, const 
 		return 0;
 	if (st->st_mode & S_IWOTH) {
 		snprintf(error, CONFIG_ERROR_SIZE,
-			"%s: everybody may write it; expected mode 0640 or stricter: chmod o= %s",
+			"%s: everybody may write this file; expected mode 0640 or stricter: chmod "
+			"o= %s",
 			file, file);
 		return -EACCES;
 	}

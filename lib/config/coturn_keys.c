@@ -39,21 +39,22 @@ static const struct {
 	{"userdb db", "[turn] user", NULL},
 
 	{"listening-device relay-device", NULL,
-		"the relay is bound to addresses, not to a device: name them with listening-ip"},
+		"the relay is bound to addresses, not to a device: name the addresses with "
+		"listening-ip"},
 	{"relay-threads cpus ne sock-buf-size udp-recvmmsg udp-gso multiplex-peer "
 	 "multiplex-peer-port multiplex-peer-max-peers udp-self-balance",
 		NULL, "it tunes coturn's sockets and threads; [dataplane] is set for this machine"},
 	{"no-tcp-relay no-multicast-peers no-dtls no-cli no-software-attribute prod no-sslv2 "
 	 "no-sslv3 no-tlsv1 no-tlsv1_1 no-loopback-peers no-auth-pings no-dynamic-ip-list "
 	 "no-dynamic-realms drop-invalid-packets response-origin-only-with-rfc5780 stateless-nonce",
-		NULL, "the relay does so in any case"},
+		NULL, "the relay always behaves this way"},
 	{"fingerprint", NULL, "an answer has a fingerprint if its request has one"},
 	{"stale-nonce stateless-nonce-secret channel-lifetime permission-lifetime "
 	 "max-allocate-timeout",
 		NULL, "nonces, channels and permissions have fixed lifetimes"},
 	{"rfc5780 no-rfc5780", NULL, "two listen addresses of one family switch RFC 5780 on"},
 	{"stun-backward-compatibility no-stun-backward-compatibility rfc3489-compatibility", NULL,
-		"clients of RFC 3489 are answered in their own form, and others are not"},
+		"only clients of RFC 3489 get answers in the format of RFC 3489"},
 	{"no-udp no-stun secure-stun", NULL,
 		"the relay always listens on UDP, and answers STUN without credentials"},
 	{"allow-loopback-peers server-relay", NULL,
@@ -66,7 +67,7 @@ static const struct {
 	{"redis-statsdb", NULL, "the relay keeps no records of calls"},
 	{"prometheus prometheus-port prometheus-address prometheus-path prometheus-username-labels "
 	 "prometheus-tls prometheus-cert prometheus-key",
-		NULL, "relay-front serves metrics with other names, at [front] metrics"},
+		NULL, "relay-front serves metrics at [front] metrics, under different names"},
 	{"verbose log-file no-stdout-log syslog syslog-facility simple-log log-min-level "
 	 "new-log-timestamp new-log-timestamp-format log-binding drop-invalid-packets-log "
 	 "udp-recvmmsg-log udp-sendmmsg-log",
@@ -78,11 +79,11 @@ static const struct {
 	{"cipher-list dh-file dh566 dh1066 dh2066 ec-curve-name tlsv1 tlsv1_1 CA-file "
 	 "raw-public-keys",
 		NULL,
-		"TLS has fixed ciphers and begins at version 1.2, and clients show no "
+		"TLS has fixed ciphers and begins at version 1.2, and clients present no "
 		"certificates"},
 	{"pkey-pwd", NULL, "the relay reads only keys without a password: openssl pkey -in KEY"},
 	{"unauthorized-ratelimit unauthorized-ratelimit-rps", NULL,
-		"[guard] limits what strangers get"},
+		"[guard] limits the replies to unauthenticated senders"},
 	{"dtls oauth server-name mobility alternate-server tls-alternate-server "
 	 "tcp-alternate-server udp-alternate-server acme-redirect check-origin-consistency "
 	 "software-attribute include-reason-string respond-http-unsupported",

@@ -62,8 +62,8 @@ static bool parse_target(struct config_parser *parser, struct config_port *port,
 	case CONFIG_PORT_TAP:
 		if (!is_interface_name(target)) {
 			config_fail(parser,
-				"\"%.40s\" is no interface name; expected %s:NAME of at most %d "
-				"characters",
+				"\"%.40s\" is not a valid interface name; expected %s:NAME of at "
+				"most %d characters",
 				target, type_names[port->type], INTERFACE_MAX);
 			return false;
 		}
@@ -74,8 +74,8 @@ static bool parse_target(struct config_parser *parser, struct config_port *port,
 		if (target[strspn(target, "abcdefghijklmnopqrstuvwxyz0123456789_-")] != 0 ||
 			strlen(target) > INTERFACE_MAX) {
 			config_fail(parser,
-				"\"%.40s\" is no ring name; expected ring, or ring:NAME of at most "
-				"%d characters a-z, 0-9, _ and -",
+				"\"%.40s\" is not a valid ring name; expected ring, or ring:NAME "
+				"of at most %d characters a-z, 0-9, _ and -",
 				target, INTERFACE_MAX);
 			return false;
 		}
@@ -84,7 +84,8 @@ static bool parse_target(struct config_parser *parser, struct config_port *port,
 	case CONFIG_PORT_PCI:
 		if (!parse_pci(target, port->target)) {
 			config_fail(parser,
-				"\"%.40s\" is no PCI address; expected one like pci:0000:01:00.0",
+				"\"%.40s\" is not a PCI address; expected one like "
+				"pci:0000:01:00.0",
 				target);
 			return false;
 		}
@@ -98,15 +99,16 @@ static bool set_kernel_name(
 {
 	if (port->type == CONFIG_PORT_AF_XDP || port->type == CONFIG_PORT_AF_PACKET) {
 		config_fail(parser,
-			"kernel= with %s; expected it only on tap, memif, ring and pci: this port "
-			"has a kernel interface of its own",
+			"kernel= is not allowed with %s, which has a kernel interface of its own; "
+			"expected it only on tap, memif, ring and pci",
 			type_names[port->type]);
 		return false;
 	}
 	if (!is_interface_name(value)) {
 		config_fail(parser,
-			"kernel=%.40s is no interface name; expected at most %d characters", value,
-			INTERFACE_MAX);
+			"kernel=%.40s is not a valid interface name; expected at most %d "
+			"characters",
+			value, INTERFACE_MAX);
 		return false;
 	}
 	return config_copy(parser, value, port->kernel, sizeof(port->kernel), "kernel=");
@@ -132,8 +134,8 @@ static bool parse_option(
 	int which = config_choice(option, names);
 	if (which < 0 || value == NULL || *value == 0) {
 		config_fail(parser,
-			"\"%.40s\" is no port option; expected queues=, id=, role= or kernel= with "
-			"a value",
+			"\"%.40s\" is not a port option; expected queues=, id=, role= or kernel= "
+			"with a value",
 			option);
 		return false;
 	}
@@ -143,7 +145,7 @@ static bool parse_option(
 	}
 	*seen |= 1u << which;
 	if ((which == OPTION_ID || which == OPTION_ROLE) && port->type != CONFIG_PORT_MEMIF) {
-		config_fail(parser, "%s= with %s; expected it only on memif", option,
+		config_fail(parser, "%s= is not allowed with %s; expected it only on memif", option,
 			type_names[port->type]);
 		return false;
 	}
@@ -217,7 +219,8 @@ static void add_port(struct config_parser *parser, const struct config_port *por
 	for (unsigned i = 0; i < config->dataplane.port_count; i++)
 		if (clashes(&config->dataplane.ports[i], port)) {
 			config_fail(parser,
-				"uses what the port on line %u uses; expected each once",
+				"uses the same interface or target as the port on line %u; "
+				"expected each only once",
 				parser->port_line[i]);
 			return;
 		}
@@ -245,8 +248,8 @@ static char *parse_port(struct config_parser *parser, char *text)
 	int type = config_choice(text, type_names);
 	if (type < 0 || (target == NULL && type != CONFIG_PORT_RING)) {
 		config_fail(parser,
-			"\"%.40s\" is no port; expected af_xdp:IF, af_packet:IF, tap:NAME, "
-			"memif:PATH, ring or pci:ADDRESS",
+			"\"%.40s\" is not a valid port; expected af_xdp:IF, af_packet:IF, "
+			"tap:NAME, memif:PATH, ring or pci:ADDRESS",
 			text);
 		return NULL;
 	}

@@ -45,8 +45,8 @@ bool config_rate_parse(struct config_parser *parser, const char *text, uint64_t 
 		return true;
 	}
 	config_fail(parser,
-		"\"%.40s\" is no rate; expected 1kbit to 10000Gbit with its unit, like 2.5Mbit, or "
-		"0 for no limit",
+		"\"%.40s\" is not a valid rate; expected 1kbit to 10000Gbit with its unit, like "
+		"2.5Mbit, or 0 for no limit",
 		text);
 	return false;
 }

@@ -139,7 +139,8 @@ static void name_coturn(struct config_parser *parser, const char *line, size_t l
 	if (coturn_key_find(line, length, &key) == 0)
 		return;
 	snprintf(parser->error + used, CONFIG_ERROR_SIZE - used,
-		". coturn's %s %s%s; \"relayctl config import FILE\" converts a file of coturn",
+		". coturn's %s %s%s; \"relayctl config import FILE\" converts a coturn "
+		"configuration",
 		key.name, key.ours != NULL ? "is here " : "has no key here",
 		key.ours != NULL ? key.ours : "");
 }
@@ -160,10 +161,11 @@ static bool inspect_line(struct source *source, const char *line, size_t length)
 	if (*line == '[') {
 		const char *end = memchr(line, ']', length);
 		if (end == NULL)
-			fail_line(parser, "section without its end; expected [name]");
+			fail_line(parser,
+				"section name without its closing bracket; expected [name]");
 		else if (end != line + length - 1)
 			fail_line(parser,
-				"text behind the section name; expected [name] alone on its line");
+				"text after the section name; expected [name] alone on its line");
 		else
 			enter_section(source, line + 1, length - 2);
 		return true;
@@ -253,7 +255,7 @@ static void take_value(struct config_parser *parser, unsigned key, const char *v
 		config_fail(parser, "given twice, first on line %u; expected once",
 			parser->key_line[key]);
 	else if (*value == 0)
-		config_fail(parser, "empty; expected a value, or no such line");
+		config_fail(parser, "empty; expected a value: add one, or remove the line");
 	else if (!config_text_is_utf8(value))
 		config_fail(parser, "not well-formed UTF-8; expected text in UTF-8");
 	if (parser->failure != 0)

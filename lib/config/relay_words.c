@@ -33,7 +33,8 @@ bool config_relay_key(
 		size == CONFIG_KEY_SIZE)
 		return true;
 	config_fail(parser,
-		"\"%.64s\" is no relay's key; expected what \"relayctl status\" prints there",
+		"\"%.64s\" is not a relay's key; expected the key that \"relayctl status\" prints "
+		"on that relay",
 		word);
 	return false;
 }
@@ -57,7 +58,7 @@ unsigned config_relay_addresses(struct config_parser *parser, const char *text,
 		struct net_endpoint place = {0};
 		if (!parse_place(word, &place)) {
 			config_fail(parser,
-				"\"%.64s\" is no relay's address; expected one like 192.0.2.1, "
+				"\"%.64s\" is not a relay's address; expected one like 192.0.2.1, "
 				"2001:db8::1 or [2001:db8::1]:3478",
 				word);
 			return count;

@@ -50,10 +50,10 @@ const char *config_secret_add(
 	if (length == 0 || length >= CONFIG_SECRET_SIZE)
 		return "a secret is empty or too long; expected 1 to 255 bytes";
 	if (strcmp(secret, "change-me") == 0)
-		return "still the secret of the sample; expected one of your own: openssl rand "
-		       "-hex 32";
+		return "this is still the secret of the sample file; expected one of your own: "
+		       "openssl rand -hex 32";
 	if (is_taken(config, secret))
-		return "the same secret twice; expected each once";
+		return "the same secret twice; expected each secret only once";
 	if (tenant != NULL && *count == CONFIG_TENANT_SECRETS_MAX)
 		return "too many; expected at most 2 secrets for a tenant";
 	if (*count == CONFIG_SECRETS_MAX)
@@ -86,7 +86,7 @@ static const char *add_line(
 
 	for (size_t i = 0; i < length; i++)
 		if ((unsigned char)line[i] < ' ')
-			return "holds a control character; expected text, one secret a line";
+			return "holds a control character; expected text, one secret per line";
 	snprintf(secret, sizeof(secret), "%.*s", (int)length, line);
 	const char *wrong =
 		is_bare(secret)
@@ -100,7 +100,7 @@ static const char *add_lines(
 	struct config *config, struct config_tenant *tenant, const char *text, size_t size)
 {
 	struct config_lines lines = config_lines_begin(text, size);
-	const char *wrong = "is empty; expected one secret a line", *line;
+	const char *wrong = "is empty; expected one secret per line", *line;
 
 	for (size_t length; config_lines_next(&lines, &line, &length);) {
 		length = typed_visible_length(line, length);

@@ -34,16 +34,15 @@ static bool add_listen(struct config_parser *parser, const char *word)
 
 	if (!config_address_parse(word, &address)) {
 		config_fail(parser,
-			"\"%.64s\" is no address; expected one like 192.0.2.1 or 2001:db8::1 "
-			"(the port has a key of its own)",
+			"\"%.64s\" is not an IP address; expected one like 192.0.2.1 or "
+			"2001:db8::1 (set the port with the key \"port\")",
 			word);
 		return false;
 	}
 	if (!config_address_is_host(&address)) {
 		config_fail(parser,
-			"\"%.64s\" cannot be served on; expected a unicast address of this "
-			"machine, "
-			"not any, multicast or link-local",
+			"\"%.64s\" cannot be a listen address; expected a unicast address of this "
+			"machine, not a wildcard, multicast or link-local address",
 			word);
 		return false;
 	}
@@ -85,7 +84,8 @@ static bool add_external(
 	struct config_parser *parser, const char *word, const struct net_address *listen)
 {
 	if (parser->external_count == CONFIG_LISTEN_MAX) {
-		config_fail(parser, "too many; expected one external address for each in listen");
+		config_fail(parser,
+			"too many; expected at most one external address per listen address");
 		return false;
 	}
 	struct config_external *entry = &parser->externals[parser->external_count++];
@@ -95,8 +95,8 @@ static bool add_external(
 	} else if (!config_address_parse(word, &entry->external) ||
 		   !config_address_is_host(&entry->external)) {
 		config_fail(parser,
-			"\"%.64s\" is no external address; expected the public one, such as "
-			"203.0.113.9, or a host name, such as relay.example.org",
+			"\"%.64s\" is not a valid external address; expected the public address, "
+			"such as 203.0.113.9, or a host name, such as relay.example.org",
 			word);
 		return false;
 	}
@@ -147,7 +147,8 @@ static void parse_external(struct config_parser *parser, const char *value)
 	memcpy(word, value, length);
 	word[length] = 0;
 	if (slash != NULL && !config_address_parse(slash + 1, &listen)) {
-		config_fail(parser, "\"%.64s\" is no address; expected PUBLIC/LISTEN-ADDRESS",
+		config_fail(parser,
+			"\"%.64s\" is not an IP address; expected PUBLIC/LISTEN-ADDRESS",
 			slash + 1);
 		return;
 	}
@@ -190,15 +191,16 @@ static int listen_of(struct config_parser *parser, const struct config_external 
 			continue;
 		if (found >= 0) {
 			config_fail_line(parser, entry->line, CONFIG_KEY(address.external),
-				"several addresses in listen could be meant; expected listen = "
-				"ADDRESS external=PUBLIC for each that has one");
+				"several addresses in listen could be meant; expected \"listen = "
+				"ADDRESS external=PUBLIC\" for each address behind NAT");
 			return -1;
 		}
 		found = (int)i;
 	}
 	if (found < 0)
 		config_fail_line(parser, entry->line, CONFIG_KEY(address.external),
-			"belongs to no address in listen; expected one of the same family there");
+			"belongs to no address in listen; expected a matching listen address of "
+			"the same family");
 	return found;
 }
 
@@ -214,17 +216,18 @@ void config_check_external(struct config_parser *parser)
 		if (entry->name[0] == 0 &&
 			config->address.listen[i].family != entry->external.family)
 			config_fail_line(parser, entry->line, CONFIG_KEY(address.external),
-				"of another family than its address in listen; expected both IPv4 "
-				"or both IPv6");
+				"its address family differs from that of its listen address; "
+				"expected both IPv4 or both IPv6");
 		if (config->address.external[i].family != NET_UNSPECIFIED ||
 			config->address.external_name[i][0] != 0)
 			config_fail_line(parser, entry->line, CONFIG_KEY(address.external),
-				"a second one for the same address in listen; expected one");
+				"a second external address for the same listen address; expected "
+				"only one");
 		for (unsigned k = 0; k < config->address.listen_count; k++)
 			if (collides(config, entry, (unsigned)i, k))
 				config_fail_line(parser, entry->line, CONFIG_KEY(address.external),
 					"belongs to another address in listen, too; expected a "
-					"public address for each");
+					"separate public address for each listen address");
 		config->address.external[i] = entry->external;
 		memcpy(config->address.external_name[i], entry->name, sizeof(entry->name));
 	}
@@ -261,9 +264,8 @@ static void parse_relay_ports(struct config_parser *parser, const char *value)
 	// Below 1024 lie the ports other services of the machine answer on.
 	if (!ok || first < 1024 || last > UINT16_MAX || first > last) {
 		config_fail(parser,
-			"\"%.40s\" is no port range; expected FIRST-LAST within 1024-65535, such "
-			"as "
-			"49152-65535",
+			"\"%.40s\" is not a valid port range; expected FIRST-LAST within "
+			"1024-65535, such as 49152-65535",
 			value);
 		return;
 	}
@@ -342,18 +344,18 @@ static const struct config_key keys[] = {
 		.values = "`PUBLIC` or `PUBLIC/LISTEN`",
 		.example = "203.0.113.9",
 		.help = "The public address behind 1:1 NAT, on a line of its own.\n\n"
-			"Clients and peers are told it instead of the `listen` address of the same "
-			"family. If there are several of that family, the one that it belongs to "
-			"follows behind a slash. `PUBLIC` may be a host name, such as one of "
-			"dynamic DNS.",
-		.details =
-			"`relay-services` looks a name up every 10 seconds and at each reload, "
-			"also while `[services]` is off. It is in the package blindrelay-services. "
-			"A name without `LISTEN` stands for IPv4, if the relay listens on that. "
-			"While a look-up fails, the relay keeps the last address and warns. If the "
-			"name has several addresses, the relay keeps the one in use. With a name, "
-			"`[peers]` knows the relay by its `listen` address alone. Calls through "
-			"the earlier address need an ICE restart after a change.",
+			"The relay announces this address to clients and peers instead of the "
+			"`listen` address of the same family. If that family has several `listen` "
+			"addresses, add a slash and the matching `listen` address. `PUBLIC` may be "
+			"a host name, such as a dynamic DNS name.",
+		.details = "`relay-services` resolves the name every 10 seconds and at each "
+			   "reload, even while `[services]` is off. That daemon is in the package "
+			   "blindrelay-services. A name without `LISTEN` stands for IPv4, if the "
+			   "relay listens on IPv4. While a look-up fails, the relay keeps the last "
+			   "address and warns. If the name has several addresses, the relay keeps "
+			   "the one in use. With a name, the rules of `[peers]` recognise the "
+			   "relay only by its `listen` address. When the address changes, calls "
+			   "through the old address need an ICE restart.",
 	},
 	{
 		.name = "port",
@@ -368,20 +370,20 @@ static const struct config_key keys[] = {
 		.usual = "3479",
 		.restart = CONFIG_RESTART_BOTH,
 		.help = "Second UDP port of STUN and TURN.\n\n"
-			"It is served if RFC 5780 is on, or if it is not the default. So "
-			"`alternate-port = 443` offers TURN there, too.",
+			"The relay serves this port if RFC 5780 is on, or if the value is not the "
+			"default. So `alternate-port = 443` offers TURN there, too.",
 	},
 	{
 		.name = "stun-ports",
 		CONFIG_NUMBER(address.stun_ports, 0, STUN_PORTS_MAX),
 		.usual = "16",
 		.restart = CONFIG_RESTART_BOTH,
-		.help = "How many ports from `port` + 2 on answer STUN Binding requests and "
-			"nothing else. 0: none.\n\n"
-			"With the defaults these are 3480-3495. Clients ask several at once to "
-			"learn what their NAT does.",
-		.details = "A program of this machine that serves UDP on such a port of a `listen` "
-			   "address is no longer reached.",
+		.help = "Number of extra ports, starting at `port` + 2, that answer only STUN "
+			"Binding requests. 0: none.\n\n"
+			"With the defaults these are 3480-3495. Clients query several of these "
+			"ports at once to learn how their NAT behaves.",
+		.details = "Another program on this machine no longer receives UDP on these ports "
+			   "of a `listen` address.",
 	},
 	{
 		.name = "relay-ports",
@@ -391,7 +393,8 @@ static const struct config_key keys[] = {
 		.parse = parse_relay_ports,
 		.print = print_relay_ports,
 		.values = "`FIRST-LAST` within 1024 to 65535",
-		.help = "Ports of relayed addresses. No other port of this section may lie inside.",
+		.help = "Ports of relayed addresses. The range must not include any other port of "
+			"this section.",
 	},
 };
 

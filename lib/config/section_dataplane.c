@@ -67,7 +67,7 @@ static void parse_cores(struct config_parser *parser, const char *value)
 			break;
 	}
 	config_fail(parser,
-		"\"%.64s\" is no list of cores; expected something like 0,2-5 (0 to %d)", value,
+		"\"%.64s\" is not a list of cores; expected something like 0,2-5 (0 to %d)", value,
 		CORE_MAX);
 }
 
@@ -112,20 +112,20 @@ static const struct config_key keys[] = {
 		.example = "af_xdp:eth0",
 		.help = "A network port of the relay.\n\n"
 			"The value begins with a type and its target:\n\n"
-			"- `af_xdp:INTERFACE`: an AF_XDP socket. The interface stays the kernel's, "
-			"and the relay takes only its own UDP.\n"
+			"- `af_xdp:INTERFACE`: an AF_XDP socket. The kernel keeps the interface, "
+			"and the relay takes only its own UDP traffic.\n"
 			"- `af_packet:INTERFACE`: the same through a packet socket. It is slower, "
-			"for interfaces without AF_XDP.\n"
-			"- `pci:ADDRESS`: a NIC bound to vfio-pci, such as `pci:0000:01:00.0`. "
-			"The kernel keeps its traffic through a TAP. If the kernel still drives "
-			"the NIC, the port falls back to `af_xdp`.\n"
+			"and is meant for interfaces without AF_XDP.\n"
+			"- `pci:ADDRESS`: a NIC bound to vfio-pci, such as `pci:0000:01:00.0`. The "
+			"kernel gets its own traffic through a TAP. If the kernel still drives the "
+			"NIC, the port falls back to `af_xdp`.\n"
 			"- `tap:NAME`: a TAP interface that the relay makes.\n"
 			"- `memif:PATH`: shared memory with another DPDK program.\n"
 			"- `ring` or `ring:NAME`: a ring inside the process, for tests.\n\n"
-			"Options follow behind commas, as in "
+			"Options follow, separated by commas, as in "
 			"`memif:/run/other.sock,id=1,role=server,queues=2`:\n\n"
-			"- `queues=`: 1 to 64 queues. The default is one for each worker, or what "
-			"the port has.\n"
+			"- `queues=`: 1 to 64 queues. The default is one for each worker, or the "
+			"number that the port has.\n"
 			"- `kernel=`: name of the TAP by which the kernel gets its own packets, "
 			"for `pci`, `tap`, `memif` and `ring`. The default is `relayN`.\n"
 			"- `id=`: number of a `memif` connection. The default is 0.\n"
@@ -141,13 +141,14 @@ static const struct config_key keys[] = {
 	{
 		.name = "cores",
 		CONFIG_LIST(dataplane.cores, dataplane.core_count),
-		.without = "the first that the process may use",
+		.without = "the first CPUs that the process may use",
 		.restart = CONFIG_RESTART_DATAPLANE,
 		.parse = parse_cores,
 		.print = print_cores,
 		.values = "list such as `0,2-5`",
 		.example = "0,1",
-		.help = "CPUs: the main thread's first, then exactly one for each worker.",
+		.help = "The CPUs to use: first one for the main thread, then exactly one for each "
+			"worker.",
 	},
 	{
 		.name = "hugepages",
@@ -155,9 +156,9 @@ static const struct config_key keys[] = {
 		.usual = "auto",
 		.restart = CONFIG_RESTART_DATAPLANE,
 		.help = "Whether 2 MiB hugepages are used.\n\n"
-			"With `auto` the relay uses them if enough are free (sysctl "
-			"`vm.nr_hugepages`). They belong on the NUMA node of the main thread. With "
-			"`yes` it demands them.",
+			"With `auto` the relay uses hugepages if enough are free (sysctl "
+			"`vm.nr_hugepages`). Reserve them on the NUMA node of the main thread. "
+			"With `yes` the relay requires them.",
 	},
 	{
 		.name = "memory",
@@ -165,8 +166,8 @@ static const struct config_key keys[] = {
 		.unit = &config_mebibytes,
 		.usual = "512",
 		.restart = CONFIG_RESTART_DATAPLANE,
-		.help = "Memory for packets and tables. `relayctl config check` says if they need "
-			"more.",
+		.help = "Memory for packets and tables. `relayctl config check` reports if it is "
+			"too small.",
 	},
 	{
 		.name = "routes",
@@ -186,8 +187,8 @@ static const struct config_key keys[] = {
 		CONFIG_NUMBER(dataplane.mappings, 16, 16 * 1024 * 1024),
 		.usual = "65536",
 		.restart = CONFIG_RESTART_DATAPLANE,
-		.help = "Channels, and as many permissions, of one worker. Each takes about 150 "
-			"bytes of `memory`.",
+		.help = "How many channels each worker can hold, and as many permissions. Each "
+			"takes about 150 bytes of `memory`.",
 	},
 	{
 		.name = "allocations",
@@ -195,21 +196,21 @@ static const struct config_key keys[] = {
 		.without = "a quarter of `mappings`",
 		.restart = CONFIG_RESTART_DATAPLANE,
 		.example = "16384",
-		.help = "TURN allocations of one worker, about 170 bytes each.",
+		.help = "How many TURN allocations each worker can hold, at about 170 bytes each.",
 	},
 	{
 		.name = "idle",
 		CONFIG_CHOICE(dataplane.idle, idle_modes),
 		.usual = "poll",
 		.help = "What a worker without packets does.\n\n"
-			"With `poll` a worker looks for packets without a pause. It uses its whole "
+			"With `poll` a worker polls for packets continuously. It uses its whole "
 			"CPU, and latency is lowest. With `sleep` it sleeps until a packet comes, "
 			"which suits machines with other work.",
 		.details = "A worker goes to sleep after some microseconds without a packet. With "
 			   "ring ports, and with PCI devices without an interrupt for each queue, "
-			   "it makes pauses of up to 40 us instead. After a reload to `sleep`, a "
-			   "`pci` or `memif` port that was started with `poll` makes such pauses "
-			   "until the next start.",
+			   "it pauses for up to 40 us at a time instead. After a reload to "
+			   "`sleep`, a `pci` or `memif` port that was started with `poll` pauses "
+			   "in this way until the next start.",
 	},
 	{
 		.name = "latency",
@@ -217,14 +218,15 @@ static const struct config_key keys[] = {
 		.unit = &config_microseconds,
 		.usual = "200",
 		.restart = CONFIG_RESTART_DATAPLANE,
-		.help = "With `idle = sleep`: how long packets may gather under load.\n\n"
+		.help = "With `idle = sleep`: how long packets may wait under load, to be relayed "
+			"in a batch.\n\n"
 			"A longer time saves CPU. With 0, packets never wait, and each wakes the "
 			"worker.",
-		.details = "If several packets are to be expected within that time, the worker "
-			   "lets them gather and relays them together. That costs much less CPU "
-			   "than being woken for each. Relaying them takes its time on top. A lone "
-			   "packet leaves at once. `relay-front` does the same, so a packet to a "
-			   "client by TCP or TLS can wait twice.",
+		.details = "If the worker expects several packets within that time, it waits and "
+			   "relays them in one batch. That costs much less CPU than being woken "
+			   "for each. The time to relay the batch adds to the delay. A lone packet "
+			   "leaves at once. `relay-front` does the same, so a packet to a client "
+			   "by TCP or TLS can wait twice.",
 	},
 	{
 		.name = "real-time",
@@ -233,10 +235,10 @@ static const struct config_key keys[] = {
 		.restart = CONFIG_RESTART_DATAPLANE,
 		.help = "With `idle = sleep`: whether a worker that wakes gets its CPU at once.\n\n"
 			"Set `yes` only where nothing else needs the workers' CPUs.",
-		.details = "Without it, a worker may get its CPU up to 4 ms later. With it, a "
-			   "worker has the lowest real-time priority while it rests for at least a "
-			   "quarter of the time. Busy programs that share the CPU, such as other "
-			   "relays, may then get little more than that quarter.",
+		.details = "With `no`, a worker may get its CPU up to 4 ms later. With `yes`, a "
+			   "worker has the lowest real-time priority as long as it sleeps for at "
+			   "least a quarter of the time. Busy programs that share the CPU, such as "
+			   "other relays, may then get little more than that quarter.",
 	},
 	{
 		.name = "channel-cache",
@@ -246,8 +248,8 @@ static const struct config_key keys[] = {
 		.help = "Whether the XDP program of an `af_xdp` port [relays channels "
 			"itself](interfaces.md#the-channel-cache), if the driver has XDP and "
 			"copies packets.\n\n"
-			"With `auto` it does on NICs, for packets that leave by the same NIC. "
-			"With `yes` it also does on virtual interfaces, and between ports.",
+			"With `auto` the cache works on NICs, for packets that leave by the same "
+			"NIC. With `yes` it also works on virtual interfaces, and between ports.",
 		.details = "Set `yes` only if each of these interfaces can send the frames of an "
 			   "XDP program. If one cannot, its calls go silent.",
 	},

@@ -44,8 +44,9 @@ static void parse_relay(struct config_parser *parser, const char *value, const c
 	if (is_among(list, *count, relay.key))
 		config_fail(parser, "%.44s is given twice; expected each relay once", key);
 	else if (is_refused(parser->config, relay.key))
-		config_fail(
-			parser, "%.44s is refused, too; expected either %s or refuse", key, what);
+		config_fail(parser,
+			"%.44s is also listed under \"refuse\"; expected either %s or refuse", key,
+			what);
 	else if (*count == most)
 		config_fail(parser, "too many; expected at most %u relays", most);
 	else
@@ -69,7 +70,8 @@ static void parse_seed(struct config_parser *parser, const char *value)
 		CONFIG_FEDERATION_SEEDS_MAX);
 	if (config->federation.seed_count > before &&
 		config->federation.seeds[before].address_count == 0)
-		config_fail(parser, "%.44s has no address; expected one behind the key", value);
+		config_fail(
+			parser, "%.44s has no address; expected an address after the key", value);
 }
 
 static void parse_refuse(struct config_parser *parser, const char *value)
@@ -83,7 +85,8 @@ static void parse_refuse(struct config_parser *parser, const char *value)
 	if (!config_relay_key(parser, word, key))
 		return;
 	if (config_relay_word(&text, word))
-		config_fail(parser, "\"%.64s\" behind the key; expected a relay's key alone", word);
+		config_fail(
+			parser, "\"%.64s\" follows the key; expected a relay's key alone", word);
 	else if (is_among(config->federation.peers, config->federation.peer_count, key))
 		config_fail(parser, "%.44s is a peer, too; expected either peer or refuse", value);
 	else if (is_among(config->federation.seeds, config->federation.seed_count, key))
@@ -160,9 +163,9 @@ static const struct config_key keys[] = {
 		CONFIG_CHOICE(federation.mode, modes),
 		.usual = "off",
 		.help = "Which relays get a trunk.\n\n"
-			"With `off` there are no trunks. With `closed` the relays of `peer` lines "
-			"get one, and they have to admit this relay, too. With `open` any other "
-			"relay that dials gets one as well.",
+			"With `off` there are no trunks. With `closed` each relay that is listed "
+			"as `peer` gets a trunk, if it also admits this relay. With `open` any "
+			"other relay that connects gets a trunk as well.",
 	},
 	{
 		.name = "peer",
@@ -174,10 +177,10 @@ static const struct config_key keys[] = {
 		.values = "`KEY ADDRESS...`",
 		.example =
 			"W8F+RIOgn+/Jf+Ork2JmlbZoGTZMOyWEg+P6PfTxdHE= 192.0.2.7 [2001:db8::7]:3478",
-		.help = "A relay to have a trunk to.\n\n"
+		.help = "A relay to which this relay keeps a trunk.\n\n"
 			"`KEY` is what `relayctl status` prints on that relay. Up to four "
 			"addresses follow, written as in `[relays]`. A peer without an address has "
-			"to dial this relay.",
+			"to connect to this relay.",
 	},
 	{
 		.name = "seed",
@@ -190,7 +193,7 @@ static const struct config_key keys[] = {
 		.example = "W8F+RIOgn+/Jf+Ork2JmlbZoGTZMOyWEg+P6PfTxdHE= 192.0.2.7",
 		.help = "With `mode = open`: a relay by which this one joins a mesh.\n\n"
 			"A seed is written like a `peer`, but needs an address. One seed is "
-			"enough, because the other relays become known from it.",
+			"enough, because this relay learns of the other relays from it.",
 	},
 	{
 		.name = "refuse",
@@ -206,24 +209,26 @@ static const struct config_key keys[] = {
 		.name = "trunks",
 		CONFIG_NUMBER(federation.trunks, 1, TRUNKS_MAX),
 		.usual = "1024",
-		.help = "Trunks at one time to relays that are no peers.",
-		.details = "The dataplane allocates their table when `mode` is first switched on. "
-			   "After that, a larger number needs a restart of `relay-dataplane`.",
+		.help = "Maximum number of trunks to relays that are not listed as `peer`.",
+		.details =
+			"The dataplane allocates the table of trunks when `mode` is first switched "
+			"on. After that, a larger number needs a restart of `relay-dataplane`.",
 	},
 	{
 		.name = "trunk-bytes",
 		CONFIG_NUMBER(federation.trunk_bytes, BYTES_MIN, BYTES_MAX),
 		.unit = &config_bytes,
 		.usual = "12500000",
-		.help = "Bytes of data a second that each relay that is no peer may bring.",
+		.help = "Bytes of data per second accepted from each relay that is not listed as "
+			"`peer`.",
 	},
 	{
 		.name = "private",
 		CONFIG_CHOICE(federation.private_addresses, config_yes_no),
 		.usual = "no",
 		.shown_behind = "transit-bytes",
-		.help = "Whether relays at private addresses are taken, and this one tells its "
-			"own, for a mesh inside one network.",
+		.help = "Whether this relay accepts relays at private addresses and announces its "
+			"own private addresses, for a mesh inside one network.",
 	},
 	{
 		.name = "operator",
@@ -239,22 +244,22 @@ static const struct config_key keys[] = {
 		.name = "anchor",
 		CONFIG_CHOICE(federation.anchor, config_yes_no),
 		.usual = "yes",
-		.help = "Whether this relay, if it is public, passes on what others send to relays "
-			"behind NATs.",
+		.help = "Whether this relay, if it is public, forwards traffic from other relays "
+			"to relays behind NATs.",
 	},
 	{
 		.name = "reservations",
 		CONFIG_NUMBER(federation.reservations, 0, RESERVATIONS_MAX),
 		.usual = "128",
-		.help = "Relays behind NATs that others reach by way of this one at one time.",
+		.help = "Maximum number of relays behind NATs that can be reached through this "
+			"relay.",
 	},
 	{
 		.name = "transit-bytes",
 		CONFIG_NUMBER(federation.transit_bytes, BYTES_MIN, BYTES_MAX),
 		.unit = &config_bytes,
 		.usual = "1000000",
-		.help = "Bytes a second that each relay behind a NAT may get by way of this one, "
-			"for each worker.",
+		.help = "Bytes per second that each worker forwards to one relay behind a NAT.",
 	},
 };
 

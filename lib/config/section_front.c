@@ -19,8 +19,8 @@ static void parse_port(struct config_parser *parser, const char *value)
 	while (*(value += strspn(value, " \t,")) != 0) {
 		size_t length = strcspn(value, " \t,");
 		if (length >= sizeof(word) || count == CONFIG_FRONT_PORTS_MAX) {
-			config_fail(parser, "\"%.64s\"; expected up to %d TCP ports", value,
-				CONFIG_FRONT_PORTS_MAX);
+			config_fail(parser, "\"%.64s\" is not usable; expected up to %d TCP ports",
+				value, CONFIG_FRONT_PORTS_MAX);
 			return;
 		}
 		memcpy(word, value, length);
@@ -29,8 +29,8 @@ static void parse_port(struct config_parser *parser, const char *value)
 			return;
 		for (unsigned i = 0; i < count; i++)
 			if (ports[i] == ports[count]) {
-				config_fail(parser,
-					"%u stands there twice; expected each port once", ports[i]);
+				config_fail(parser, "%u is listed twice; expected each port once",
+					ports[i]);
 				return;
 			}
 		count++;
@@ -45,8 +45,8 @@ static void parse_listen(struct config_parser *parser, const char *value)
 	struct net_endpoint at;
 	if (net_endpoint_parse(value, &at) < 0) {
 		config_fail(parser,
-			"\"%.64s\" is no address with a port; expected one like 127.0.0.1:5349 or "
-			"[::1]:5349 on each line",
+			"\"%.64s\" is not an address with a port; expected one like 127.0.0.1:5349 "
+			"or [::1]:5349 on each line",
 			value);
 		return;
 	}
@@ -96,9 +96,8 @@ static void parse_certificate(struct config_parser *parser, const char *value)
 	}
 	if (*key == 0 || length >= sizeof(chain) || strpbrk(key, " \t")) {
 		config_fail(parser,
-			"\"%.64s\" names no two files; expected the chain of certificates, then "
-			"its "
-			"key, such as /etc/ssl/relay.pem /etc/ssl/relay.key",
+			"\"%.64s\" does not name two files; expected the chain of certificates, "
+			"then its key, such as /etc/ssl/relay.pem /etc/ssl/relay.key",
 			value);
 		return;
 	}
@@ -117,8 +116,8 @@ static void parse_metrics(struct config_parser *parser, const char *value)
 		parser->config->front.metrics = at;
 	else
 		config_fail(parser,
-			"\"%.64s\" is no address with a port; expected one like 127.0.0.1:9478, or "
-			"no",
+			"\"%.64s\" is not an address with a port; expected one like "
+			"127.0.0.1:9478, or no",
 			value);
 }
 
@@ -195,7 +194,8 @@ static const struct config_key keys[] = {
 		.parse = parse_port,
 		.print = print_port,
 		.values = "one to three TCP ports",
-		.help = "The ports on each address of `[address] listen`. Each takes TCP and TLS.",
+		.help = "The ports on each address of `[address] listen`. Each accepts TCP and "
+			"TLS.",
 	},
 	{
 		.name = "listen",
@@ -205,8 +205,8 @@ static const struct config_key keys[] = {
 		.print = print_listen,
 		.values = "address with a port",
 		.example = "127.0.0.1:5349",
-		.help = "A further TCP listener, such as one on loopback for a proxy. It takes TCP "
-			"and TLS.",
+		.help = "A further TCP listener, such as one on loopback for a proxy. It accepts "
+			"TCP and TLS.",
 	},
 	{
 		.name = "proxy",
@@ -225,9 +225,10 @@ static const struct config_key keys[] = {
 		CONFIG_NUMBER(front.public_port, 1, 65535),
 		.without = "443 or the first port",
 		.example = "443",
-		.help = "The port that clients dial for TLS, at a proxy or a port forwarding. Only "
-			"`relayctl credential` uses it.\n\n"
-			"Without this key it prints 443 if `proxy` is set or `port` has 443.",
+		.help = "The TLS port that clients connect to at a proxy or a port forwarding. "
+			"Only `relayctl credential` uses it.\n\n"
+			"Without this key, `relayctl credential` prints 443 if `proxy` is set or "
+			"`port` includes 443.",
 	},
 	{
 		.name = "min-tls-version",
@@ -245,16 +246,16 @@ static const struct config_key keys[] = {
 		.walk = walk_certificates,
 		.values = "`CHAIN KEY`, two PEM files",
 		.example = "/etc/ssl/relay.pem /etc/ssl/relay.key",
-		.help = "A chain of certificates and its key. The server name that a client asks "
-			"for chooses among several.\n\n"
+		.help = "A chain of certificates and its key. With several entries, the server "
+			"name that the client requests selects one.\n\n"
 			"Browsers refuse the certificate that the relay makes and signs itself. "
 			"The relay notices [renewed files](tls.md#renewal) by itself.",
-		.details =
-			"The files may belong to any user. The control plane's unit sees nothing "
-			"below `/home`, `/root` and `/tmp`. `relayctl config check` and `relayctl "
-			"reload --check` tell if a file cannot be used, or if clients would refuse "
-			"a certificate. The server name that a client asks for may hold letters, "
-			"digits, `-` and `.` alone. With other characters the TLS handshake fails.",
+		.details = "The files may belong to any user. The control plane's unit sees "
+			   "nothing below `/home`, `/root` and `/tmp`. `relayctl config check` and "
+			   "`relayctl reload --check` report if a file cannot be used, or if "
+			   "clients would refuse a certificate. The server name that a client asks "
+			   "for may contain only letters, digits, `-` and `.` characters. With "
+			   "other characters the TLS handshake fails.",
 	},
 	{
 		.name = "metrics",
@@ -264,20 +265,21 @@ static const struct config_key keys[] = {
 		.print = print_metrics,
 		.values = "address with a port, or `no` for nowhere",
 		.help = "Where `relay-front` serves [metrics](monitoring.md#metrics) for "
-			"Prometheus and health, also with `enabled = no`.\n\n"
+			"Prometheus and health checks, even with `enabled = no`.\n\n"
 			"There is no password, so keep the address within your own network.",
 	},
 	{
 		.name = "connections",
 		CONFIG_NUMBER(front.connections, 1, CONNECTIONS_MAX),
 		.usual = "100000",
-		.help = "Connections at one time.",
+		.help = "Maximum number of connections.",
 	},
 	{
 		.name = "prefix-connections",
 		CONFIG_NUMBER(front.prefix_connections, 1, CONNECTIONS_MAX),
 		.usual = "4096",
-		.help = "Connections of one source network (/24, or /56 for IPv6) at one time.",
+		.help = "Maximum number of connections from one source network (/24, or /56 for "
+			"IPv6).",
 	},
 	{
 		.name = "linger",
@@ -292,8 +294,8 @@ static const struct config_key keys[] = {
 		CONFIG_NUMBER(front.threads, 1, CONFIG_FRONT_THREADS_MAX),
 		.usual = "1",
 		.restart = CONFIG_RESTART_FRONT,
-		.help = "Threads of `relay-front` that share the connections. A change counts "
-			"after `systemctl reload relay-front`.",
+		.help = "Threads of `relay-front` that share the connections. A change takes "
+			"effect after `systemctl reload relay-front`.",
 	},
 };
 

@@ -94,9 +94,9 @@ static const struct config_key keys[] = {
 		.print = print_block,
 		.values = "address or prefix",
 		.example = "198.51.100.0/24",
-		.help = "Sources whose packets to the relay are dropped unseen.",
-		.details = "The machine's own services still get their packets, and no allocation "
-			   "ends by such a rule.",
+		.help = "Sources whose packets to the relay are dropped without processing.",
+		.details = "The machine's own services still get their packets, and such a rule "
+			   "ends no allocation.",
 	},
 	{
 		.name = "allow",
@@ -106,62 +106,65 @@ static const struct config_key keys[] = {
 		.print = print_allow,
 		.values = "address or prefix",
 		.example = "198.51.100.7",
-		.help = "Exceptions from `block`. The longest prefix that holds a source decides.",
-		.details = "The same prefix may not be in both.",
+		.help = "Exceptions from `block`. The longest prefix that matches the source "
+			"decides.",
+		.details = "The same prefix must not be in both `block` and `allow`.",
 	},
 	{
 		.name = "reply-bytes",
 		CONFIG_NUMBER(guard.reply_bytes, REPLY_BYTES_MIN, RATE_MAX),
 		.unit = &config_bytes,
 		.usual = "262144",
-		.help = "Bytes a second of unauthenticated replies to one source network.",
-		.details = "A burst is one second's worth.",
+		.help = "Bytes per second of unauthenticated replies to one source network.",
+		.details = "A burst may use the budget of one second.",
 	},
 	{
 		.name = "punts",
 		CONFIG_NUMBER(guard.punts, 1, RATE_MAX),
 		.usual = "2000",
-		.help = "Requests a second that one source network may send to the control plane "
+		.help = "Requests per second that one source network may send to the control plane "
 			"from addresses without an allocation.",
 	},
 	{
 		.name = "punts-with-allocation",
 		CONFIG_NUMBER(guard.punts_with_allocation, 1, RATE_MAX),
 		.usual = "20000",
-		.help = "Requests a second that one source network may send from addresses with an "
-			"allocation.",
-		.details = "Registered clients get an eighth of it, because their requests are "
-			   "signed, and a signature is costly to check.",
+		.help = "Requests per second that one source network may send from addresses with "
+			"an allocation.",
+		.details = "Registered clients get an eighth of this rate, because their requests "
+			   "are signed, and a signature is costly to check.",
 	},
 	{
 		.name = "punts-total",
 		CONFIG_NUMBER(guard.punts_total, 1, RATE_MAX),
 		.usual = "50000",
-		.help = "Requests a second from addresses without an allocation, of all networks "
-			"together.\n\n"
-			"A quarter is kept for networks that have an allocation and for registered "
-			"clients.",
-		.details = "A signed request of the native protocol counts as three, with a lease "
-			   "or without. A worker admits a second's requests at once, but only "
-			   "about 300 TURN requests while "
-			   "packets pile up in its receive queue.",
+		.help = "Requests per second from addresses without an allocation, summed over all "
+			"networks.\n\n"
+			"A quarter of this rate is reserved for networks that have an allocation "
+			"and for registered clients.",
+		.details = "A signed request of the native protocol counts as three requests, "
+			   "whether or not its sender has a lease. A worker admits the budget of "
+			   "one second in one burst. While packets pile up in its receive queue, "
+			   "it admits only about 300 TURN requests in a burst.",
 	},
 	{
 		.name = "new-allocations",
 		CONFIG_NUMBER(guard.new_allocations, 1, RATE_MAX),
 		.usual = "20000",
-		.help = "New allocations a second of each worker. Existing ones are not touched.",
+		.help = "New allocations per second for each worker. Existing allocations are not "
+			"affected.",
 	},
 	{
 		.name = "unallocated",
 		CONFIG_CHOICE(guard.unallocated, receivers),
 		.usual = "auto",
 		.restart = CONFIG_RESTART_DATAPLANE,
-		.help = "[What gets datagrams](interfaces.md#containers-and-other-programs) "
-			"to a relayed port that no allocation has.\n\n"
-			"With `auto` the kernel's NAT gets them while this machine forwards "
-			"packets, as it does for containers. With `kernel` its NAT and the sockets "
-			"of other programs always get them. With `drop` nothing does.",
+		.help = "[Where datagrams go](interfaces.md#containers-and-other-programs) if no "
+			"allocation uses their relayed port.\n\n"
+			"With `auto` the kernel's NAT gets these datagrams while this machine "
+			"forwards packets, as it does for containers. With `kernel` the kernel's "
+			"NAT and the sockets of other programs always get them. With `drop` they "
+			"are dropped.",
 	},
 };
 

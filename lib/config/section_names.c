@@ -13,7 +13,8 @@ static void add_app(struct config_parser *parser, const char *value)
 	uint64_t tag;
 	if (!app_tag_parse(value, &tag))
 		config_fail(parser,
-			"\"%.64s\" is no app id; expected one like org.example.chat, or default",
+			"\"%.64s\" is not a valid app id; expected one like org.example.chat, or "
+			"default",
 			value);
 	else if (config->names.last_writer_count == CONFIG_NAMES_APPS_MAX)
 		config_fail(parser, "too many; expected at most %d", CONFIG_NAMES_APPS_MAX);
@@ -51,8 +52,8 @@ static const struct config_key keys[] = {
 		.name = "puzzle",
 		CONFIG_NUMBER(names.puzzle, 0, NAMES_PUZZLE_MAX),
 		.usual = "20",
-		.help = "The bits of the puzzle that a new name costs. Each bit doubles the "
-			"client's work.",
+		.help = "Difficulty, in bits, of the puzzle that a client solves to claim a new "
+			"name. Each bit doubles the client's work.",
 	},
 	{
 		.name = "last-writer",

@@ -18,20 +18,21 @@ static const struct config_key keys[] = {
 		.name = "name",
 		CONFIG_WORD(node.name),
 		.usual = "relay",
-		.help = "Name of this relay in the answers of `relayctl`, and for clients who ask.",
+		.help = "Name of this relay, shown by `relayctl` and sent to clients on request.",
 	},
 	{
 		.name = "region",
 		CONFIG_WORD(node.region),
 		.example = "eu-west",
-		.help = "Where the relay is, in your own words. Clients who ask are told it.",
+		.help = "Where the relay is, in your own words. Clients get it on request.",
 	},
 	{
 		.name = "state",
 		CONFIG_PATH(node.state, 0),
 		.usual = "/var/lib/blindrelay",
 		.restart = CONFIG_RESTART_CONTROLPLANE,
-		.help = "Folder of the relay's key, the store of tokens and other files that last.",
+		.help = "Folder of the relay's key, the store of tokens and other persistent "
+			"files.",
 	},
 	{
 		.name = "run",
@@ -45,9 +46,9 @@ static const struct config_key keys[] = {
 		CONFIG_CHOICE(node.log, levels),
 		.usual = "notice",
 		.help = "What is written to the log. Each level includes those before it.\n\n"
-			"The level `debug` tells every ten seconds what was decided and why. No "
-			"line names a client. The dataplane uses a new level from its next "
-			"start.",
+			"At the level `debug`, the relay logs its decisions and their reasons "
+			"every ten seconds. No line names a client. Restart the dataplane to "
+			"change its log level.",
 	},
 };
 

@@ -15,22 +15,23 @@ static const struct config_key keys[] = {
 		.name = "circuits",
 		CONFIG_NUMBER(onion.circuits, 0, CIRCUITS_MAX),
 		.usual = "16384",
-		.help = "[Circuits](onion.md) that lead through this relay at one time. 0: none.",
-		.details = "The dataplane allocates their table when they are first served. After "
-			   "that, a larger number needs a restart of `relay-dataplane`.",
+		.help = "Maximum number of [circuits](onion.md) through this relay. 0: none.",
+		.details = "The dataplane allocates the table of circuits when it first serves "
+			   "circuits. After that, a larger number needs a restart of "
+			   "`relay-dataplane`.",
 	},
 	{
 		.name = "creations",
 		CONFIG_NUMBER(onion.creations, 1, CREATIONS_MAX),
 		.usual = "200",
-		.help = "Handshakes for circuits that this relay does a second.",
+		.help = "Circuit handshakes per second that this relay performs.",
 	},
 	{
 		.name = "boxes",
 		CONFIG_NUMBER(onion.boxes, 0, BOXES_MAX),
 		.usual = "500",
-		.help = "[Boxes](onion.md#boxes), single hidden messages, that this relay opens "
-			"and passes on a second. 0: none.",
+		.help = "[Boxes](onion.md#boxes) (single hidden messages) per second that this "
+			"relay opens and forwards. 0: none.",
 		.details = "There are no boxes without circuits.",
 	},
 	{
@@ -38,9 +39,9 @@ static const struct config_key keys[] = {
 		CONFIG_NUMBER(onion.delay, 0, DELAY_MAX),
 		.unit = &config_milliseconds,
 		.usual = "100",
-		.help = "How long a box waits on average before it goes on.\n\n"
-			"The time is drawn for each box, so that the order in which boxes leave "
-			"tells nothing.",
+		.help = "How long a box waits on average before the relay forwards it.\n\n"
+			"The delay is random for each box, so that the order in which boxes leave "
+			"reveals nothing.",
 	},
 };
 

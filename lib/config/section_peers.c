@@ -27,9 +27,8 @@ static void add_range(struct config_parser *parser, const char *value, struct ne
 
 	if (net_range_parse(value, &range) < 0) {
 		config_fail(parser,
-			"\"%.100s\" is no range; expected an address, a prefix without bits behind "
-			"its "
-			"length (10.0.0.0/8), or FIRST-LAST of one family",
+			"\"%.100s\" is not a valid range; expected an address, a prefix with no "
+			"host bits set (10.0.0.0/8), or FIRST-LAST of one family",
 			value);
 		return;
 	}
@@ -110,11 +109,11 @@ static const struct config_key keys[] = {
 		.print = print_allow,
 		.values = "address, prefix or `FIRST-LAST`",
 		.example = "10.20.0.0/16",
-		.help = "Addresses that are relayed to although they are special-purpose.",
-		.details = "If a line names one address of this machine alone, clients also reach "
-			   "the programs on this machine at that address, such as a media server. "
-			   "That holds for all ports but the relay's own. A network that holds the "
-			   "address does not open them.",
+		.help = "Special-purpose addresses that the relay may send to.",
+		.details = "If a line names a single address of this machine, clients can also "
+			   "reach the programs on this machine at that address, such as a media "
+			   "server. This applies to all ports except the relay's own. Allowing a "
+			   "whole network that contains the address does not open these ports.",
 	},
 	{
 		.name = "deny",
@@ -124,7 +123,7 @@ static const struct config_key keys[] = {
 		.print = print_deny,
 		.values = "address, prefix or `FIRST-LAST`",
 		.example = "198.51.100.0/24",
-		.help = "Addresses that are never relayed to. The relay looks at these first.",
+		.help = "Addresses that the relay never sends to. It checks these before `allow`.",
 	},
 };
 

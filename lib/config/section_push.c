@@ -43,7 +43,7 @@ static void parse_url(struct config_parser *parser, const char *value, char *out
 {
 	if (!copy_url(value, "https://", out))
 		config_fail(parser,
-			"\"%.64s\" is no URL of up to 107 characters; expected one like "
+			"\"%.64s\" is not a URL of up to 107 characters; expected one like "
 			"https://push.example.org",
 			value);
 }
@@ -69,7 +69,7 @@ static void parse_contact(struct config_parser *parser, const char *value)
 
 	if (!copy_url(value, "mailto:", out) && !copy_url(value, "https://", out))
 		config_fail(parser,
-			"\"%.64s\" is no URL of up to 107 characters; expected one like "
+			"\"%.64s\" is not a URL of up to 107 characters; expected one like "
 			"mailto:admin@example.org or https://example.org",
 			value);
 }
@@ -241,7 +241,7 @@ static const struct config_key keys[] = {
 		CONFIG_PATH(push.ca, 0),
 		.example = "/etc/ssl/push-ca.pem",
 		.without = "the system's",
-		.help = "The authorities that certify push servers. The user `relay-services` "
+		.help = "The CA certificates for verifying push servers. The user `relay-services` "
 			"reads this file.",
 	},
 	{

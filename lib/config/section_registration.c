@@ -14,7 +14,7 @@ static void parse_handles(struct config_parser *parser, const char *value)
 {
 	config_parse_plain(parser, value);
 	if (parser->config->registration.handles % 2 != 0)
-		config_fail(parser, "%u is odd; expected an even number: a call has two",
+		config_fail(parser, "%u is odd; expected an even number: a call has two handles",
 			parser->config->registration.handles);
 }
 
@@ -41,7 +41,7 @@ static const struct config_key keys[] = {
 			"There are three kinds:\n\n"
 			"- `open`: no proof.\n"
 			"- `pow`: a solved puzzle, while there are more than `puzzle-above` "
-			"registrations a second. The more there are, the harder it is.\n"
+			"registrations per second. The puzzle gets harder as the rate rises.\n"
 			"- `token`: a [token](#tokens) from `relayctl token`, which the "
 			"registration spends. A hidden caller [pays at its own "
 			"relay](onion.md#tokens).",
@@ -58,9 +58,9 @@ static const struct config_key keys[] = {
 		CONFIG_NUMBER(registration.keepalive, 1, 600),
 		.unit = &config_seconds,
 		.usual = "20",
-		.help = "How often clients are told to show that they are still there.\n\n"
-			"A call ends when one side has been silent for three times that, and not "
-			"before 30 seconds.",
+		.help = "The interval at which the relay asks clients to send keepalives.\n\n"
+			"A call ends when one side has been silent for three intervals, and for at "
+			"least 30 seconds.",
 	},
 	{
 		.name = "epoch",
@@ -68,21 +68,21 @@ static const struct config_key keys[] = {
 		.unit = &config_seconds,
 		.usual = "3600",
 		.restart = CONFIG_RESTART_CONTROLPLANE,
-		.help = "How long an address lasts. All relays and clients that are to meet need "
-			"the same.",
+		.help = "How long an address lasts. Relays and clients need the same value to "
+			"reach each other.",
 	},
 	{
 		.name = "leases",
 		CONFIG_NUMBER(registration.leases, 1, TABLE_MAX),
 		.usual = "65536",
 		.restart = CONFIG_RESTART_DATAPLANE,
-		.help = "Registered clients at one time. Their leases lie in "
-			"`[dataplane] memory`. The page about performance has their "
-			"size.\n\n"
-			"One source network (/24, or /56 for IPv6) gets at most a quarter of them, "
-			"or 256 if that is more.",
+		.help = "Maximum number of registered clients. Their leases use `[dataplane] "
+			"memory`. The page about performance gives their size.\n\n"
+			"One source network (/24, or /56 for IPv6) gets at most a quarter of this "
+			"number, or 256 if that is more.",
 		.details = "A client has two leases, and three in the last quarter of an epoch. If "
-			   "the memory does not hold three for each, the limit is lower.",
+			   "the memory does not hold three leases for each client, the limit is "
+			   "lower.",
 	},
 	{
 		.name = "handles",
@@ -91,47 +91,48 @@ static const struct config_key keys[] = {
 		.restart = CONFIG_RESTART_DATAPLANE,
 		.parse = parse_handles,
 		.values = "even",
-		.help = "Ends of calls at one time, two for a call. They lie in "
-			"`[dataplane] memory`, too.\n\n"
-			"One source network gets the same share of them as of `leases`.",
+		.help = "Maximum number of handles; a call has one for each of its two ends. They "
+			"also use `[dataplane] memory`.\n\n"
+			"One source network gets the same share of the handles as of `leases`.",
 		.details = "A handle takes 64 bytes more if its client "
-			   "[measures](protocol.md#measure) the way to the relay.",
+			   "[measures](protocol.md#measure) the path to the relay.",
 	},
 	{
 		.name = "sender-bytes",
 		CONFIG_NUMBER(registration.sender_bytes, BYTES_MIN, RATE_MAX),
 		.unit = &config_bytes,
 		.usual = "1048576",
-		.help = "Bytes a second of data by address that each worker takes from one sender.",
+		.help = "Bytes per second that each worker accepts from one sender, for data that "
+			"is sent to registered addresses.",
 	},
 	{
 		.name = "address-bytes",
 		CONFIG_NUMBER(registration.address_bytes, BYTES_MIN, RATE_MAX),
 		.unit = &config_bytes,
 		.usual = "4194304",
-		.help = "Bytes a second of data by address, and of invitations to calls, that each "
-			"worker takes for one address.",
+		.help = "Bytes per second of data and call invitations that each worker accepts "
+			"for one registered address.",
 	},
 	{
 		.name = "new-leases",
 		CONFIG_NUMBER(registration.new_leases, 1, RATE_MAX),
 		.usual = "20000",
-		.help = "New leases a second. Existing ones are renewed regardless of it.",
+		.help = "New leases per second. Renewals of existing leases are not limited by it.",
 	},
 	{
 		.name = "puzzle-above",
 		CONFIG_NUMBER(registration.puzzle_above, 1, RATE_MAX),
 		.usual = "5000",
-		.help = "Registrations a second above which `admission = pow` asks for a puzzle.",
+		.help = "Registrations per second above which `admission = pow` asks for a puzzle.",
 	},
 	{
 		.name = "rooms",
 		CONFIG_NUMBER(registration.rooms, 0, ROOMS_MAX),
 		.usual = "4096",
-		.help = "Rooms for group calls at one time. Each member takes two `handles`. 0 "
-			"lets no room begin.\n\n"
-			"One source network begins at most a quarter of them, or 256 if that is "
-			"more.",
+		.help = "Maximum number of rooms for group calls. Each member takes two `handles`. "
+			"With 0, no new room can be opened.\n\n"
+			"One source network may open at most a quarter of these rooms, or 256 if "
+			"that is more.",
 	},
 };
 

@@ -16,7 +16,9 @@ static void parse_relay(struct config_parser *parser, const char *value)
 
 	if (!config_relay_word(&text, name) || !config_relay_word(&text, region) ||
 		!config_relay_word(&text, key)) {
-		config_fail(parser, "\"%.100s\" is no relay; expected NAME REGION KEY ADDRESS...",
+		config_fail(parser,
+			"\"%.100s\" is not a valid relay entry; expected NAME REGION KEY "
+			"ADDRESS...",
 			value);
 		return;
 	}
@@ -77,11 +79,11 @@ static const struct config_key keys[] = {
 		.values = "`NAME REGION KEY ADDRESS...`",
 		.example = "ams-1 eu-west W8F+RIOgn+/Jf+Ork2JmlbZoGTZMOyWEg+P6PfTxdHE= 192.0.2.7 "
 			   "[2001:db8::7]:3478",
-		.help = "Another relay that clients are told of.\n\n"
+		.help = "Another relay that this relay announces to clients.\n\n"
 			"`NAME` and `REGION` are what that relay has in `[node]`, with `-` for no "
 			"region. `KEY` is what `relayctl status` prints there. One to four "
-			"addresses follow, with a port if it is not 3478. An IPv6 address with a "
-			"port stands in brackets.",
+			"addresses follow, with a port if it is not 3478. Put an IPv6 address in "
+			"brackets if it has a port.",
 		.details = "    relay = ams-1 eu-west W8F+RIOgn+/Jf+Ork2JmlbZoGTZMOyWEg+P6PfTxdHE= "
 			   "192.0.2.7 [2001:db8::7]:443",
 	},

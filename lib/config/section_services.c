@@ -14,8 +14,8 @@ static void parse_listen(struct config_parser *parser, const char *value)
 		parser->config->services.listen = place;
 	else
 		config_fail(parser,
-			"\"%.64s\" is no address with a port; expected one like 127.0.0.1:8443 or "
-			"[::1]:8443",
+			"\"%.64s\" is not an address with a port; expected one like 127.0.0.1:8443 "
+			"or [::1]:8443",
 			value);
 }
 
@@ -42,22 +42,24 @@ static const struct config_key keys[] = {
 		.print = print_listen,
 		.values = "`ADDRESS:PORT`",
 		.example = "127.0.0.1:8443",
-		.help = "A port of its own, beside the connections that `relay-front` hands over.",
+		.help = "A separate listener of `relay-services`, in addition to the connections "
+			"that `relay-front` hands over.",
 	},
 	{
 		.name = "source-mib",
 		CONFIG_NUMBER(services.source_mib, 1, SOURCE_MIB_MAX),
 		.unit = &config_mebibytes,
 		.usual = "4096",
-		.help = "Letters and files that one source network (/24, or /56 for IPv6) may "
-			"leave in an hour.\n\n"
-			"What a network does not use adds up for a day.",
-		.details = "So a person's file of 5 GB goes at once. A day's share is a quarter of "
-			   "the free space at most, and a smaller part as the store fills. For "
-			   "files, that is the space which `[store] blobs` gives them. With the "
-			   "defaults, an empty disk of 50 GB takes such a file at once. On a "
-			   "smaller disk the end of the file has to wait. One network that floods "
-			   "an empty store for 30 days leaves about a tenth of it to others.",
+		.help = "Volume of letters and files that one source network (/24, or /56 for "
+			"IPv6) may upload in an hour.\n\n"
+			"A network's unused allowance accumulates for up to a day.",
+		.details =
+			"So a user can upload a file of 5 GB without waiting. A day's allowance is "
+			"at most a quarter of the free space, and a smaller part as the store "
+			"fills. For files, only the space that `[store] blobs` gives them counts. "
+			"With the defaults, an empty disk of 50 GB accepts such a file at once. On "
+			"a smaller disk the end of the file has to wait. One network that floods "
+			"an empty store for 30 days leaves about a tenth of the space to others.",
 	},
 };
 

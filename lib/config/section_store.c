@@ -18,10 +18,11 @@ static const struct config_key keys[] = {
 	{
 		.name = "folder",
 		CONFIG_PATH(store.folder, 0),
-		.without = "that of `[node] state` with `-store` behind it",
+		.without = "the path of `[node] state` with `-store` appended",
 		.print = print_folder,
 		.example = "/var/lib/blindrelay-store",
-		.help = "Where letters and files lie, encrypted. Another folder begins empty.",
+		.help = "Where letters and files are stored, encrypted. After a change of folder, "
+			"the store starts empty.",
 		.details =
 			"The unit of `relay-services` can write to the default folder only. For "
 			"another one, add `ReadWritePaths=` with `systemctl edit relay-services`. "
@@ -33,15 +34,15 @@ static const struct config_key keys[] = {
 		.unit = &config_percent,
 		.usual = "5",
 		.help = "The share of the disk that stays free. Below that, no new letters are "
-			"taken.",
+			"accepted.",
 	},
 	{
 		.name = "blobs",
 		CONFIG_NUMBER(store.blobs, 0, BLOBS_MAX),
 		.unit = &config_percent,
 		.usual = "50",
-		.help = "The share of the disk that files for people who are away may take. With "
-			"0, no new files are taken.",
+		.help = "The share of the disk that files for offline users may fill. With 0, no "
+			"new files are accepted.",
 	},
 };
 

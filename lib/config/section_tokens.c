@@ -19,12 +19,12 @@ static const struct config_key keys[] = {
 		CONFIG_NUMBER(tokens.spent, 1, SPENT_MAX),
 		.usual = "4194304",
 		.restart = CONFIG_RESTART_CONTROLPLANE,
-		.help = "Spent tokens that are remembered, over all keys. Each takes at most 128 "
-			"bytes of disk.\n\n"
+		.help = "How many spent tokens the relay remembers, for all keys together. Each "
+			"takes at most 128 bytes of disk.\n\n"
 			"When the store is full, no token is accepted until a key is retired with "
 			"`relayctl token rotate`.",
-		.details = "A token takes about 64 bytes as a rule. The store may take 192 MiB on "
-			   "top.",
+		.details =
+			"A token usually takes about 64 bytes. The store may take another 192 MiB.",
 	},
 };
 

@@ -18,7 +18,7 @@ static bool take_text(
 	bool taken = typed_text(parser, value, length, out);
 
 	if (taken && out->text[0] == 0) {
-		config_fail(parser, "empty; expected a value, or no such line");
+		config_fail(parser, "empty; expected a value: add one, or remove the line");
 		taken = false;
 	}
 	if (!taken)
@@ -61,8 +61,8 @@ static void parse_auth(struct config_parser *parser, const char *value)
 		const struct config_choice *method = config_choice_find(methods, word);
 		if (method == NULL) {
 			config_fail(parser,
-				"\"%.*s\" is not known; expected open, or static, rest, token or "
-				"several",
+				"\"%.*s\" is not known; expected open, or one or more of static, "
+				"rest and token",
 				(int)(length < 40 ? length : 40), c);
 			return;
 		}
@@ -74,11 +74,13 @@ static void parse_auth(struct config_parser *parser, const char *value)
 		c += length;
 	}
 	if (set == 0) {
-		config_fail(parser, "empty; expected open, or static, rest, token or several");
+		config_fail(
+			parser, "empty; expected open, or one or more of static, rest and token");
 		return;
 	}
 	if ((set & CONFIG_AUTH_OPEN) && set != CONFIG_AUTH_OPEN) {
-		config_fail(parser, "open with others; expected open alone: it lets everybody in");
+		config_fail(parser, "open is combined with other methods; expected open alone, "
+				    "because it lets everybody in");
 		return;
 	}
 	parser->config->turn.auth = set;
@@ -307,7 +309,7 @@ static const struct config_key keys[] = {
 		.help = "Whether TURN is served. With `no` the relay is a STUN server, and needs "
 			"no `auth`.",
 		.details =
-			"With `no`, each TURN request draws error 403. The native protocol relays "
+			"With `no`, each TURN request gets error 403. The native protocol relays "
 			"too, so `[registration] enabled` then defaults to `no`. `[federation]` "
 			"and `[services]` have switches of their own, which are off by default.",
 	},
@@ -321,9 +323,10 @@ static const struct config_key keys[] = {
 		.walk = walk_realm,
 		.values = "at most 44 bytes, or 127 with `auth = open`",
 		.example = "example.org",
-		.help = "The realm that clients are told.",
-		.details = "It may hold no quote or backslash. A challenge with a longer realm "
-			   "would exceed what may be sent to a client that has proven nothing yet.",
+		.help = "The realm that the relay sends to clients.",
+		.details = "The realm must not contain a quote or a backslash. Its length is "
+			   "limited because a longer challenge would exceed the size that the "
+			   "relay may send to an unauthenticated client.",
 	},
 	{
 		.name = "auth",
@@ -337,22 +340,22 @@ static const struct config_key keys[] = {
 		.help = "The proof that a client needs to allocate.\n\n"
 			"Several methods may be listed, as in `static rest`:\n\n"
 			"- `static`: the name and password of a `user` line.\n"
-			"- `rest`: time-limited credentials that your application server makes of "
-			"a `secret`.\n"
+			"- `rest`: time-limited credentials that your application server derives "
+			"from a `secret`.\n"
 			"- `token`: a [token](#tokens) that this relay has issued (`relayctl "
-			"token`). Each buys one allocation.\n"
+			"token`). Each token pays for one allocation.\n"
 			"- `open`: no proof. Everybody may relay, which is for closed networks and "
 			"tests only.",
 		.details = "With `rest`, the user name is `EXPIRY:NAME`, `NAME:EXPIRY` or "
 			   "`EXPIRY`, in seconds of UNIX time. The password is the base64 text of "
 			   "HMAC-SHA1 over the user name, keyed with a `secret`. If a name can "
 			   "consist of ten digits, put the expiry first, because ten digits in the "
-			   "first place are read as the expiry. An expiry in milliseconds lies "
-			   "thousands of years ahead. The relay serves such credentials, and "
-			   "`relayctl status` warns of them.\n\n"
+			   "first place are read as the expiry. An expiry that is given in "
+			   "milliseconds is read as a date thousands of years ahead. The relay "
+			   "serves such credentials, and `relayctl status` warns of them.\n\n"
 			   "With `token`, the user name is `t.` and the base64url text of key id "
 			   "and nonce. The password is the base64url text of the token's key. A "
-			   "second Allocate with the same token draws error 486.",
+			   "second Allocate with the same token gets error 486.",
 	},
 	{
 		.name = "secret",
@@ -365,7 +368,7 @@ static const struct config_key keys[] = {
 		.values = "text of up to 255 bytes",
 		.example = "change-me",
 		.sample_sets = true,
-		.help = "A secret for `auth = rest`. `openssl rand -hex 32` makes one.\n\n"
+		.help = "A secret for `auth = rest`. Generate one with `openssl rand -hex 32`.\n\n"
 			"While you change the secret, list the new and the old one: the relay "
 			"accepts credentials of each. The relay does not start with the secret of "
 			"the sample file, because everybody knows it.",
@@ -377,7 +380,7 @@ static const struct config_key keys[] = {
 		.print = print_secret_file,
 		.values = "an absolute path, or the name of a systemd credential",
 		.example = "/etc/blindrelay/secret",
-		.help = "A file with secrets for `auth = rest`, one a line.",
+		.help = "A file with secrets for `auth = rest`, one per line.",
 		.details = "See [secrets in files](tenants.md#keep-secrets-in-files).",
 	},
 	{
@@ -394,7 +397,7 @@ static const struct config_key keys[] = {
 		.values = "`NAME OPTION...`",
 		.example = "acme secret-file=/etc/blindrelay/acme quota=500 bandwidth=200Mbit",
 		.help = "A customer with its own secret for `auth = rest`, its own limits, and its "
-			"own sums of traffic.",
+			"own traffic totals.",
 		.details = "The options are `secret=TEXT`, `secret-file=FILE`, `quota=NUMBER` and "
 			   "`bandwidth=RATE`. See [tenants](tenants.md#add-a-tenant).",
 	},
@@ -411,13 +414,13 @@ static const struct config_key keys[] = {
 		.walk = walk_users,
 		.values = "`NAME:PASSWORD`",
 		.example = "alice:a-long-password",
-		.help = "A user for `auth = static`, one a line.",
+		.help = "A user for `auth = static`, one per line.",
 		.details = "The relay does not start with the password of the sample file, because "
 			   "everybody knows it. A password may be given as coturn stores it: `0x` "
 			   "and the 32 hexadecimal digits of MD5 over `name:realm:password`. That "
-			   "hash holds for one realm only. No SHA-256 key can be made of it, so "
-			   "all clients use MD5 keys while there is such a user. Put a password "
-			   "that looks like a hash in quotes.",
+			   "hash is valid for one realm only. No SHA-256 key can be derived from "
+			   "it, so all clients use MD5 keys while such a user is configured. Put a "
+			   "password that looks like a hash in quotes.",
 	},
 	{
 		.name = "channels",
@@ -438,29 +441,29 @@ static const struct config_key keys[] = {
 		.name = "quota",
 		CONFIG_NUMBER(turn.quota, 0, 1000000),
 		.usual = "64",
-		.help = "Most allocations of one user. 0: no limit.",
-		.details = "All `rest` credentials of one name are one user. Without a name, each "
-			   "credential is a user of its own.",
+		.help = "Maximum number of allocations of one user. 0: no limit.",
+		.details = "All `rest` credentials with the same name count as one user. Each "
+			   "credential without a name counts as a separate user.",
 	},
 	{
 		.name = "prefix-quota",
 		CONFIG_NUMBER(turn.prefix_quota, 0, 1000000),
 		.usual = "2048",
-		.help = "Most allocations of one source network (/24, or /56 for IPv6). 0: no "
-			"limit.\n\n"
+		.help = "Maximum number of allocations of one source network (/24, or /56 for "
+			"IPv6). 0: no limit.\n\n"
 			"A call of 12 people without a media server takes 264 allocations, often "
 			"all from one office's address.",
-		.details = "Each browser makes one for every other participant and each of its "
-			   "network interfaces. The default is an eighth of the default "
+		.details = "On each of its network interfaces, a browser makes one allocation for "
+			   "every other participant. The default is an eighth of the default "
 			   "`relay-ports`.",
 	},
 	{
 		.name = "total-quota",
 		CONFIG_NUMBER(turn.total_quota, 0, 100000000),
 		.usual = "0",
-		.help = "Most allocations of all clients together. 0: no limit.",
-		.details = "The relay's own probe takes two of them while `relay-front` serves "
-			   "metrics.",
+		.help = "Maximum number of allocations of all clients together. 0: no limit.",
+		.details = "The relay's own probe uses two of these allocations while "
+			   "`relay-front` serves metrics.",
 	},
 	{
 		.name = "allocation-bandwidth",
@@ -485,11 +488,11 @@ static const struct config_key keys[] = {
 		.name = "default-family",
 		CONFIG_CHOICE(turn.default_family, families),
 		.usual = "auto",
-		.help = "Family of the relayed address for clients that name none, as all browsers "
-			"do.\n\n"
+		.help = "Family of the relayed address for clients that request no family, as all "
+			"browsers do.\n\n"
 			"With `auto`, clients get IPv4 if the relay listens on an IPv4 address, "
-			"else IPv6. With `client`, each gets the family by which it reaches the "
-			"relay.",
+			"else IPv6. With `client`, each client gets the family by which it reaches "
+			"the relay.",
 	},
 };
 

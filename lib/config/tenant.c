@@ -62,7 +62,8 @@ static struct config_tenant *add_tenant(struct config_parser *parser, char *name
 	if (length == 0 || length >= CONFIG_NAME_SIZE ||
 		strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789-_.") != length)
 		config_fail(parser,
-			"the first word is no name; expected 1 to %d of a-z, 0-9, dot, - and _",
+			"the first word is not a valid name; expected 1 to %d characters of a-z, "
+			"0-9, dot, - and _",
 			CONFIG_NAME_SIZE - 1);
 	else if (config_tenant_find(config, name, length) != NULL)
 		config_fail(parser, "\"%s\" is there twice; expected each name once", name);

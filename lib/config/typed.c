@@ -213,8 +213,8 @@ bool typed_plain(struct config_parser *parser, char *value)
 			value[length++] = *plain;
 	}
 	if (holds_comment(value, length)) {
-		config_fail(parser,
-			"comment behind the value; expected comments on lines of their own");
+		config_fail(
+			parser, "comment after the value; expected comments on lines of their own");
 		return false;
 	}
 	const char *text = value;
@@ -227,7 +227,7 @@ bool typed_plain(struct config_parser *parser, char *value)
 	memmove(value, text, length);
 	value[length] = 0;
 	if (length == 0)
-		config_fail(parser, "empty; expected a value, or no such line");
+		config_fail(parser, "empty; expected a value: add one, or remove the line");
 	return length > 0;
 }
 
@@ -294,8 +294,8 @@ static bool judge_unseen(struct config_parser *parser, const char *text, size_t 
 		bool at_end = at == 0 || typed_blanks(text + at, length - at) == length - at;
 		if (at_end && !quoted) {
 			config_fail(parser,
-				"%s with a %s (U+%04X), which nobody sees; expected the value "
-				"typed anew, or in quotes if that belongs to it",
+				"%s with a %s (U+%04X), which is invisible; expected the value "
+				"retyped, or in quotes if the character is part of it",
 				at == 0 ? "begins" : "ends", found->name, character);
 			return false;
 		}
@@ -312,8 +312,8 @@ bool typed_text(
 
 	out->quoted = take_outer_quotes(&text, &length);
 	if (!out->quoted && holds_comment(text, length)) {
-		config_fail(parser, "comment behind the value; expected comments on lines of their "
-				    "own, or quotes around the value if this belongs to it");
+		config_fail(parser, "comment after the value; expected comments on lines of their "
+				    "own, or quotes around the value if the text is part of it");
 		return false;
 	}
 	if (!judge_unseen(parser, text, length, out->quoted))

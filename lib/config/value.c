@@ -109,7 +109,9 @@ bool config_word(
 {
 	if (value[strspn(value, "abcdefghijklmnopqrstuvwxyz0123456789-")] != 0) {
 		config_fail(parser,
-			"\"%.64s\" holds other characters; expected a-z, 0-9 and - only", value);
+			"\"%.64s\" holds characters that are not allowed; expected a-z, 0-9 and - "
+			"only",
+			value);
 		return false;
 	}
 	return config_copy(parser, value, out, size, what);
@@ -144,8 +146,8 @@ bool config_prefix(struct config_parser *parser, const char *text, struct net_pr
 {
 	if (net_prefix_parse(text, out) < 0) {
 		config_fail(parser,
-			"\"%.100s\" is no prefix; expected an address, or a prefix without bits "
-			"behind its length (198.51.100.0/24)",
+			"\"%.100s\" is not a valid prefix; expected an address, or a prefix with "
+			"no host bits set (198.51.100.0/24)",
 			text);
 		return false;
 	}

@@ -64,8 +64,8 @@ static void judge_turn(const struct config *config, struct search *search)
 		if (strlen(config->turn.secrets[i]) < SECRET_ENOUGH)
 			warn(search,
 				"[turn] secret number %u has fewer than %d bytes: a user who holds "
-				"one "
-				"credential can guess it; openssl rand -hex 32 makes a good one",
+				"one credential can guess it; generate a strong secret with "
+				"openssl rand -hex 32",
 				i + 1, SECRET_ENOUGH);
 	for (unsigned i = 0; i < config->turn.user_count; i++)
 		if (!config->turn.users[i].hashed &&
@@ -81,7 +81,7 @@ static void judge_tenants(const struct config *config, struct search *search)
 
 	if (config->notes.unread_secret[0] != 0)
 		warn(search,
-			"%s; unusable secret files: %u; correct them, then \"relayctl reload\"",
+			"%s; unusable secret files: %u; correct them, then run \"relayctl reload\"",
 			config->notes.unread_secret, config->notes.unread_count);
 	for (unsigned t = 0; t < config->turn.tenant_count; t++) {
 		const struct config_tenant *tenant = &config->turn.tenants[t];
@@ -92,7 +92,8 @@ static void judge_tenants(const struct config *config, struct search *search)
 	if (first != NULL)
 		warn(search,
 			"[turn] tenant %s has a secret of fewer than %d bytes (%u such in all), "
-			"which a user can guess: openssl rand -hex 32 makes a good one",
+			"which a user can guess: generate a strong secret with openssl rand -hex "
+			"32",
 			first, SECRET_ENOUGH, weak);
 }
 
@@ -104,7 +105,7 @@ static void judge_address(const struct config *config, struct search *search)
 		ipv4 = ipv4 || config->address.listen[i].family == NET_IPV4;
 	if (config->turn.enabled && config_default_family(config) == NET_IPV6)
 		warn(search, "browsers get IPv6 relayed addresses and cannot reach IPv4 peers: %s",
-			ipv4 ? "remove [turn] default-family if that is not meant"
+			ipv4 ? "remove [turn] default-family if that is not intended"
 			     : "if this machine has an IPv4 address, add it to [address] listen");
 }
 
@@ -117,9 +118,8 @@ static void judge_own(const struct net_address *own, const struct net_range *den
 	if (net_ranges_cover(denied, count, &(struct net_range){*own, *own}))
 		warn(search,
 			"[peers] deny holds %s, this relay's own address, so two of its clients "
-			"cannot reach each other: end the range before it, and begin another "
-			"behind "
-			"it",
+			"cannot reach each other: split the denied range so that it leaves out "
+			"this address",
 			net_address_format(own, text));
 }
 
@@ -140,8 +140,8 @@ static void judge_peers(const struct config *config, struct search *search)
 		const char *name = NULL;
 		if (net_ranges_cover(denied, count, range))
 			warn(search,
-				"[peers] allow %s-%s does nothing, because deny holds it and wins: "
-				"end the denied range before it, and begin another behind it",
+				"[peers] allow %s-%s does nothing, because deny holds it and takes "
+				"precedence: split the denied range around it",
 				net_address_format(&range->first, first),
 				net_address_format(&range->last, last));
 		else if (special_range_denied(&range->first, &name) ||
@@ -158,9 +158,8 @@ static void judge_peers(const struct config *config, struct search *search)
 static void judge_federation(const struct config *config, struct search *search)
 {
 	if (config->federation.peer_count > 0 && config->federation.mode == CONFIG_FEDERATION_OFF)
-		warn(search,
-			"[federation] peer does nothing with mode = off: set mode = closed for "
-			"trunks to these relays alone");
+		warn(search, "[federation] peer does nothing with mode = off: set mode = closed to "
+			     "allow trunks to these relays only");
 	if (config->federation.seed_count > 0 && config->federation.mode != CONFIG_FEDERATION_OPEN)
 		warn(search,
 			"[federation] seed does nothing with mode = %s: only an open relay "
@@ -179,24 +178,24 @@ static void judge_notes(const struct config *config, struct search *search)
 			config_key_section(note->key), config_key_name(note->key));
 		switch (note->kind) {
 		case CONFIG_NOTE_QUOTES:
-			warn(search, "%s: the quotes around the value are no part of it", place);
+			warn(search, "%s: the quotes around the value are not part of it", place);
 			break;
 		case CONFIG_NOTE_QUOTE:
 			warn(search,
-				"%s: the quote at one end is part of the value; delete it if that "
-				"is not meant",
+				"%s: the quote at one end is part of the value; delete the quote "
+				"if that is not intended",
 				place);
 			break;
 		case CONFIG_NOTE_SEMICOLON:
 			warn(search,
 				"%s: the %c at the end is part of the value; delete it, or put the "
-				"value in quotes if that is meant",
+				"value in quotes to keep it",
 				place, (char)note->character);
 			break;
 		case CONFIG_NOTE_UNSEEN:
 			warn(search,
-				"%s: holds a %s (U+%04X), which nobody sees; type the value anew "
-				"if that is not meant",
+				"%s: holds a %s (U+%04X), which is invisible; retype the value if "
+				"that is not intended",
 				place, typed_unseen_name(note->character), note->character);
 			break;
 		}

@@ -76,8 +76,8 @@ void file_private_explain(const char *path, int result, char *error, size_t size
 
 	if (length > 0) {
 		snprintf(error, size,
-			"%s is a link to %.*s, which is not there: mount its folder, or remove the "
-			"link",
+			"%s is a link to %.*s, which is not there: mount the target's folder, or "
+			"remove the link",
 			path, (int)length, target);
 		return;
 	}
@@ -89,7 +89,7 @@ void file_private_explain(const char *path, int result, char *error, size_t size
 		snprintf(error, size, "%s can be read by others: chmod 600 it", path);
 		break;
 	case -EFBIG:
-		snprintf(error, size, "%s is too large to be what it should be", path);
+		snprintf(error, size, "%s is too large for a file of its kind", path);
 		break;
 	default:
 		snprintf(error, size, "cannot read %s: %s", path, strerror(-result));

@@ -56,14 +56,12 @@ static void judge_frames(const struct interface_facts *facts, struct interface_v
 {
 	if (facts->hardware == ARPHRD_LOOPBACK)
 		judge(verdict, INTERFACE_REFUSED,
-			"the loopback interface is no way to a network; name the Ethernet "
-			"interface "
-			"that clients come by");
+			"the loopback interface leads to no network; name the Ethernet interface "
+			"on which clients reach the relay");
 	else if (facts->hardware != ARPHRD_ETHER)
 		judge(verdict, INTERFACE_REFUSED,
 			"it has no Ethernet frames (tun, WireGuard, PPP and IP tunnels have none), "
-			"so "
-			"neither af_xdp nor af_packet can serve on it; name an Ethernet interface");
+			"so neither af_xdp nor af_packet can use it; name an Ethernet interface");
 }
 
 // An XDP program on a bond runs on its members, and an AF_XDP socket takes packets of its own
@@ -175,17 +173,16 @@ static void judge_queues(
 			facts->tx_queues ? facts->tx_queues : 1);
 	if (verdict->command[0])
 		judge(verdict, INTERFACE_REFUSED,
-			"%u of its receive queues have no transmit queue, and clients there would "
-			"get "
-			"no answer; run \"%s\", or set port = af_packet:%s",
+			"%u of its receive queues have no transmit queue, and clients on those "
+			"queues would get no answer; run \"%s\", or set port = af_packet:%s",
 			facts->combined_queues ? facts->rx_queues
 					       : facts->rx_queues - facts->tx_queues,
 			verdict->command, facts->name);
 	if (wanted > 0 && wanted < there) {
 		command_queues(facts, wanted, verdict);
 		judge(verdict, INTERFACE_REFUSED,
-			"queues=%u, but the interface spreads packets over %u; set them alike with "
-			"\"%s\"",
+			"queues=%u, but the interface spreads packets over %u queues; make the "
+			"numbers equal with \"%s\"",
 			wanted, there, verdict->command);
 	}
 }
@@ -196,9 +193,8 @@ static void judge_merging(const struct interface_facts *facts, struct interface_
 		return;
 	command(verdict, "ethtool -K %s rx-udp-gro-forwarding off rx-gro-list off", facts->name);
 	judge(verdict, INTERFACE_WARNING,
-		"the kernel merges datagrams that come close together (%s is on), and each then "
-		"takes "
-		"a slower way into the relay; run \"%s\"",
+		"the kernel merges datagrams that arrive close together (%s is on), and merged "
+		"datagrams take a slower path into the relay; run \"%s\"",
 		facts->rx_gro_list ? "rx-gro-list" : "rx-udp-gro-forwarding", verdict->command);
 }
 
@@ -283,9 +279,8 @@ struct interface_verdict interface_xdp_doubt(const struct interface_facts *facts
 		if (facts->rx_lro)
 			refuse_xdp(facts, "with LRO", &verdict);
 		judge(&verdict, INTERFACE_WARNING,
-			"with accelerated networking, hv_netvsc gets packets by a virtual "
-			"function, "
-			"and af_xdp gets none of those; set port = af_packet:%s",
+			"with accelerated networking, hv_netvsc receives packets through a virtual "
+			"function, and af_xdp gets none of them; set port = af_packet:%s",
 			facts->name);
 	} else if (facts->fixed_offloads) {
 		refuse_xdp(facts, "because the host's offloads cannot be switched off", &verdict);

@@ -93,8 +93,8 @@ const char *subscription_parse(const char *text, size_t size, struct services_to
 
 	*out = (struct services_token){0};
 	const char *fault = json_is_object(object) ? read_object(object, out)
-						   : "the subscription is no JSON object in UTF-8: "
-						     "give it as JSON.stringify writes it";
+						   : "the subscription is not a JSON object in "
+						     "UTF-8: give it as JSON.stringify writes it";
 	json_decref(object);
 	return fault;
 }
