@@ -388,7 +388,7 @@ static void warn(const void *self, struct warnings *warnings)
 	if (report->rings_error && dataplane_link_up(desk->context->link))
 		status_tell(warnings, LOG_ERR,
 			"clients by TCP and TLS are not served, because relay-front cannot reach "
-			"the dataplane (%s): restart relay-front; it must run as the user %s",
+			"the dataplane (%s): restart relay-front; it must run as %s",
 			strerror(report->rings_error), FRONT_USER);
 	const unsigned threads = desk->context->config->front.threads;
 	if (report->threads && report->threads != threads)

@@ -217,9 +217,9 @@ static void tell_closed(
 					"server is in such a range, add it to [peers] allow",
 			list);
 	if (coturn_file_is_on(file, "allow-loopback-peers"))
-		status_warn(
-			warnings, COTURN_UNSERVED "peers on loopback: configure the media server "
-						  "to use an address from [address] listen");
+		status_warn(warnings,
+			COTURN_UNSERVED "peers on loopback: configure the media server "
+					"to use an address from [address] listen");
 }
 
 void coturn_import_peers(const struct coturn_file *file, const struct coturn_addresses *addresses,

@@ -120,10 +120,10 @@ static void make_secret(struct setup *setup)
 	sodium_memzero(bytes, sizeof(bytes));
 	sodium_memzero(secret, sizeof(secret));
 	if ((setup->replaces || setup->left_out != NULL) && !setup->by_users)
-		status_warn(
-			&setup->warnings, "the secret is new, because the old file has no usable "
-					  "secret: give the new secret to your application server, "
-					  "or put that server's secret into [turn] secret");
+		status_warn(&setup->warnings,
+			"the secret is new, because the old file has no usable "
+			"secret: give the new secret to your application server, "
+			"or put that server's secret into [turn] secret");
 }
 
 static void complete_auth(struct setup *setup, const struct config *kept)

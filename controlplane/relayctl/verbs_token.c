@@ -202,7 +202,7 @@ static int rotate(const struct relayctl_options *options, struct relayctl_client
 	if (options->json)
 		return relayctl_json_answer(json_of_key(&key));
 	printf("key %08" PRIx32 " issues tokens from now on; tokens of the previous key stay valid "
-				"until the next rotation\n",
+	       "until the next rotation\n",
 		key.id);
 	return RELAYCTL_OK;
 }

@@ -164,14 +164,14 @@ static void show_standing(void *context, enum mail_standing standing)
 	if (inbox->op->changes_place)
 		return;
 	if (standing == MAIL_FIRST_AWAY)
-		operation_warn(
-			inbox->op, "the first device's prekeys are missing or three weeks old, and "
-				   "contacts cannot write to you without them: fetch letters on "
-				   "that device, or run relaycall devices remove first");
+		operation_warn(inbox->op,
+			"the first device's prekeys are missing or three weeks old, and "
+			"contacts cannot write to you without them: fetch letters on "
+			"that device, or run relaycall devices remove first");
 	else
-		operation_warn(
-			inbox->op, "the first device does not list this device, so no new messages "
-				   "arrive here: run relaycall devices join with your card");
+		operation_warn(inbox->op,
+			"the first device does not list this device, so no new messages "
+			"arrive here: run relaycall devices join with your card");
 }
 
 static bool take_grant(

@@ -83,7 +83,7 @@ ADDRESS = re.findall(r"0000:\w\w:\w\w\.\d", os.path.realpath("/sys/class/net/eth
 def _():
     lab.wait_for(lambda: "state UP" in shell("ip link show eth0"), 60, "the link")
     text = lab.relayctl("setup", "--cards").stdout
-    says(text, "\nport = pci:" if "pci" in WORDS else "does not take eth0 whole.*\n.*\nport = af_xdp:eth0")
+    says(text, "\nport = pci:" if "pci" in WORDS else "does not take over the whole NIC eth0.*\n.*\nport = af_xdp:eth0")
     text = text.replace("port = af_xdp:eth0", f"port = pci:{ADDRESS},kernel=eth0")
     if "small-pages" in WORDS:
         text = text.replace("hugepages = auto", "hugepages = no")

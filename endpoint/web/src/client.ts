@@ -211,7 +211,7 @@ export class Client {
     return this.#engine.turn(() => {
       const lines = (all: string) => all.split("\n").map(line => line.trim()).filter(line => line);
       const added = lines(word(text, "the text")), kept = lines(new TextDecoder().decode(this.#records.get("tokens")));
-      demand(added[0] === TOKENS_HEAD, "this is no file of tokens: get one with relaycall token take");
+      demand(added[0] === TOKENS_HEAD, "this is not a token file: get one with relaycall token take");
       this.#records.set("tokens", new TextEncoder().encode([...new Set([...added, ...kept]), ""].join("\n")));
     });
   }

@@ -37,7 +37,7 @@ export interface Fields {
 
 const ADVICE: [RegExp, string][] = [
   [/run relaycall listen, answer or mail/, "go online"],
-  [/; the same command goes on where it was/, ""],
+  [/; run the same command again to resume/, ""],
   [/(get some with )?relaycall token, and (add )?--tokens FILE|add --tokens FILE/, "add some"],
   [/relaycall contacts accept \S+ CARD/, "replaceContact()"],
   [/relaycall contacts remove \S+/, "changeContact()"],
@@ -49,7 +49,7 @@ const ADVICE: [RegExp, string][] = [
   [/--(limit|known)/, "the option $1"],
   [/number 0 or 1, and up to four /, ""],
   [/ without a card: endpoint_client.*/, ": use remove, block, unblock or a privacy setting"],
-  [/the identity is noted under that name/, "$&; remove that contact first to rename it"],
+  [/identity is already stored under that name/, "$&; remove that contact first to rename it"],
   [/call br_relay first/, "give the options relay and key"],
   [/run relaycall devices remove first/, 'call removeDevice("first")'],
   [/(run|use) relaycall devices join( with your card| again, or remove identity)?/, "open with the option join"],

@@ -165,7 +165,7 @@ def _():
     for prefix in ("192.0.2.1/24", "192.0.2.0/33", "example.org", "2001:db8::1/32"):
         code, text = guard("block", prefix)
         expect(f"exit code of {prefix}", code, 2)
-        assert f'"{prefix}" is no prefix; expected' in text, text
+        assert f'"{prefix}" is not a prefix; expected' in text, text
     code, text = guard("remove", "192.0.2.0/24")
     expect("exit code", code, 1)
     assert "there is no rule for 192.0.2.0/24" in text, text

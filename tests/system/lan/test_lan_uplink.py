@@ -70,7 +70,7 @@ def _():
     alice, bob = lan_lab.contacts("a", "b", "--relay", RELAY.address4)
     listening = bob.waits("listen", "--dir", bob.folder, until="registered")
     call = lan_lab.talk(alice, bob, until="registered")
-    alice.run("lan", code=4, says="keeps clients apart")
+    alice.run("lan", code=4, says="isolates clients from each other")
     assert call[0].is_on("relay"), call[0].last("path")
     expect("lost frames", mesh_lab.hang_up(*call), [0, 0])
     file = people.file("file", 1_100_000)

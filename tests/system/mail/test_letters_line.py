@@ -100,7 +100,7 @@ def _():
     part, = inbox.iterdir()
     with open(part, "r+b") as opened:
         opened.write(bytes(100))
-    Run("bob", "mail", "--dir", inbox).ends(1, "is not what was to be sent")
+    Run("bob", "mail", "--dir", inbox).ends(1, "differs from the original")
     lab.expect("what is kept", list(inbox.iterdir()), [])
 
 

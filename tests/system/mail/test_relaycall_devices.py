@@ -119,7 +119,7 @@ def _():
     run, code = ask_to_join("tablet")
     run.interrupt().ends(130)
     Run("tablet", "id").ends(1, "has not finished joining")
-    Run("desk", "devices", "add", CARDS["alice"]).ends(2, "no device code")
+    Run("desk", "devices", "add", CARDS["alice"]).ends(2, "not a device code")
     Run("desk", "devices", "add", code[:-3]).ends(2, "incomplete")
     Run("alice", "devices", "add", code).ends(2, "another card")
     Run("phone", "devices", "add", code).ends(2, "only the first device")
@@ -203,7 +203,7 @@ def _():
     desk.says("two").close()
     expect("texts", [[row["text"] for row in rows(who, "mail", "--dir", people.place(who + "-files")) if "text" in row]
                      for who in ALL], [[], ["two"], []])
-    Run("tablet", "devices").ends(0, "does not list this one")
+    Run("tablet", "devices").ends(0, "does not list this device")
     join("tablet")
     tell("three", *ALL)
 

@@ -171,7 +171,7 @@ def unprinted():
     code, run = send("--text", "important")
     lab.expect("exit of send", code, 1)
     assert "could not show it" in run.errors(), run.errors()
-    assert "cannot print what came" in said(), said()
+    assert "cannot print the received message" in said(), said()
     process.terminate()
     process.wait(10)
 

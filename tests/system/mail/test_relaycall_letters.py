@@ -173,7 +173,7 @@ def _():
 
 @check("the contact's first relay is gone: the second one keeps the line, and its receipt")
 def _():
-    key, gone = lab.status()["registration"]["relay_key"], "neither takes nor gives letters"
+    key, gone = lab.status()["registration"]["relay_key"], "service for letters and files is unavailable"
     contact = card("--relay", lab.CLIENT4, "--relay-key", OTHER_KEY, "--second-relay", lab.RELAY4, "--second-relay-key", key)
     run("nowhere", "mail", "--timeout", 1, code=3, said=gone)
     expect("result", run("alice", "send", contact, "--later", "--text", "second")[0]["result"], "kept")
@@ -190,7 +190,7 @@ def _():
 @check("something with another key answers at the relay's address, and gets nothing")
 def _():
     contact, before = card("--relay", lab.RELAY4, "--relay-key", OTHER_KEY, "--no-second-relay"), sent("alice")
-    run("alice", "send", contact, "--later", "--text", "secret", code=3, said="something else than the relay answers")
+    run("alice", "send", contact, "--later", "--text", "secret", code=3, said="is not the relay: it answers with another key")
     expect("sent", sent("alice"), before)
 
 

@@ -71,7 +71,7 @@ def _() -> None:
         for first in range(1, len(texts), 22):
             for started in [queue(text) for text in texts[first:first + 22]]:
                 expect("result", finish(started)[0]["result"], "queued")
-    run("alice", "mail", said="texts for bob stay queued: the contact has left no keys")
+    run("alice", "mail", said="texts for bob stay queued: the contact has published no keys")
     queued = [line["text"] for line in run("alice", "sent") if line["state"] == "queued"]
     expect("queued", sorted(queued), sorted(texts))
     run("bob", "mail")

@@ -68,7 +68,7 @@ def _():
     alice("wake", "key", code=3, said="[push] enabled")
     assert "switched off" in FIRST.relayctl("push").stdout
     waking.reload(FIRST, LINES)
-    for wrong, code, said in (("", 2, "no JSON object"), ({}, 2, "names no device"), ({"apns": "xy"}, 2, "in hex"),
+    for wrong, code, said in (("", 2, "not a JSON object"), ({}, 2, "names no device"), ({"apns": "xy"}, 2, "in hex"),
                               (BROWSER.subscription | {"keys": {}}, 2, "p256dh"),
                               (PHONE.subscription | {"topic": "other"}, 3, "gateway"),
                               (Device(PROVIDER, "web", vapid="another").subscription, 2, "VAPID key")):

@@ -204,7 +204,7 @@ def _():
 def _():
     expect("lifetime", LONG.result()["binding_lifetime"], {"at_least_s": 4, "less_than_s": 7})
     text = relaycall("symmetric-sequential", "netcheck")
-    for words in "in sequence, each +1", "another outside port towards each address and port", "find a direct way to most people":
+    for words in "in sequence, each +1", "a different outside port for each destination address and port", "find a direct path to most people":
         assert words in text, text
 
 

@@ -129,7 +129,7 @@ def moved():
     bob.event("ended")
     bob.interrupt()
     lab.expect("bob's exit", bob.wait(10), 0)
-    assert "alice has another delivery key now: noted" in bob.errors(), bob.errors()
+    assert "alice has a new delivery key: the stored card was updated" in bob.errors(), bob.errors()
     assert calls.CARDS["alice"] in contacts("bob", "list"), contacts("bob", "list")
     beside = sorted(name for name in os.listdir(lab.LAB_DIR) if name.startswith("bob.id"))
     lab.expect("files beside bob's identity", beside, ["bob.id", "bob.id.contacts"])

@@ -97,7 +97,7 @@ def _():
     (HOME / "bob.id.threads").unlink()
     (HOME / "bob.id.threads").mkdir()
     expect("transport", by_address("alice", "lost"), "thread")
-    refuses(listening, "short text of alice is missing")
+    refuses(listening, "short text from alice is missing")
     run("alice", "send", "bob", "--now", "--text", "second")
     expect("transport", by_address("alice", "third"), "session")
     expect("texts", [came["text"] for came in stop(listening)], ["first", "second", "third"])

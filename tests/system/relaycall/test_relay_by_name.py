@@ -41,7 +41,7 @@ def waits():
     lab.expect("exit of id", made.wait(10), 0)
     calls.CARDS["bob"] = made.events[0]["contact"]
     bob = run("bob", "listen")
-    lab.wait_for(lambda: "trying on" in bob.errors(), 10, "a word about the name")
+    lab.wait_for(lambda: "still trying" in bob.errors(), 10, "a word about the name")
     name(ONE.address4)
     bob.event("registered", seconds=20)
     bob.interrupt()

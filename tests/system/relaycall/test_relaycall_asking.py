@@ -93,7 +93,7 @@ def _():
     first = Run("alice", "call", "bob", *QUIET).says("path:")
     first.process.kill()
     Run("alice", "call", "bob", *QUIET, "--duration", 1).ends(0, "answered")
-    answer.ends(0, "the contact calls anew")
+    answer.ends(0, "the contact is calling again")
 
 
 def talks(runs):

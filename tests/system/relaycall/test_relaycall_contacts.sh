@@ -19,7 +19,7 @@ cd "$dir" || exit 1
 
 expect 2 "ends with .svg or .pbm" id --qr-file code.png
 expect 2 "ends with .svg or .pbm" id --qr-file .svg
-expect 2 "--qr is for people" -j id --qr
+expect 2 "--qr cannot be combined with --json" -j id --qr
 expect 2 "either --fingerprint or a QR code" id --qr --fingerprint
 key=$(head -c 32 /dev/urandom | base64)
 # Nothing on stderr of the reader's that matters: it looks for a desktop.
@@ -60,7 +60,7 @@ picture_of file <shown.text >shown.pbm || wrong "colours in a file"
 on_terminal() { script -qec "stty cols $1 rows 50; '$program' --identity '$dir/alice' id --qr" /dev/null </dev/null; }
 on_terminal 80 | picture_of terminal >shown.pbm || wrong "no colours on a terminal"
 [ "$(decode shown.pbm)" = "$both" ] || wrong "--qr on a terminal: read $(decode shown.pbm)"
-grep -q "the terminal 40: make it wider" <(on_terminal 40) || wrong "nothing is said about a narrow terminal"
+grep -q "the terminal has only 40: widen the terminal" <(on_terminal 40) || wrong "nothing is said about a narrow terminal"
 # The longest names that there may be.
 long=$(printf 'a%.0s' {1..63}).$(printf 'a%.0s' {1..63}).$(printf 'a%.0s' {1..63}).$(printf 'a%.0s' {1..60})
 # shellcheck disable=SC2046
@@ -79,7 +79,7 @@ for words in "now" "add" "add bob" "show" "remove" "remove a b" "list bob" "acce
 done
 expect 2 "unexpected word" contacts add bob "$bob" now
 expect 2 "does not take: contacts" contacts --relay 192.0.2.1
-expect 2 "this is no contact card" contacts add bob "${bob%?}"
+expect 2 "this is not a contact card" contacts add bob "${bob%?}"
 expect 2 "cannot be a name" contacts add "b o b" "$bob"
 expect 2 "cannot be a name" contacts add "$bob" "$bob"
 expect 2 "the name comes first, then the card" contacts add "$bob" bob
@@ -202,7 +202,7 @@ expect 1 "can be read by others: chmod 600" contacts
 expect 1 "can be read by others: chmod 600" contacts add bob "$bob"
 chmod 600 "$contacts"
 iconv -t UTF-16 "$contacts" >utf16 && mv "$contacts" utf8 && (umask 077 && cat utf16 >"$contacts")
-expect 1 "is no plain text: save it as UTF-8" contacts
+expect 1 "is not plain text: save it as UTF-8" contacts
 mv utf8 "$contacts"
 echo "nonsense" >>"$contacts"
 expect 1 "line 2: not understood" contacts

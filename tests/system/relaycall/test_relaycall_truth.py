@@ -130,13 +130,13 @@ def _():
 def _():
     Run("alice", "send", "bob", "--later", "--text", "hello").ends(0)
     with open("/dev/full", "wb") as full:
-        Run("bob", "mail", stdout=full).ends(1, "cannot print what came")
+        Run("bob", "mail", stdout=full).ends(1, "cannot print the received message")
     Run("bob", "mail").ends(0)
     listen = Run("bob", "listen", "--once", stdout=subprocess.PIPE)
     assert b"registered" in listen.process.stdout.readline()
     listen.process.stdout.close()
     Run("alice", "send", "bob", "--by-address", "--text", "hello").ends(0)
-    listen.ends(1, "cannot print what came")
+    listen.ends(1, "cannot print the received message")
 
 
 @lab.check("a terminal keeps its flags, and shows all of a long text from Windows with its marks of direction")

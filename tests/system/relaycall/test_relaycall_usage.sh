@@ -13,7 +13,7 @@ expect 2 "unknown verb: cal" cal
 expect 2 "option not understood: --colour" --colour id
 expect 2 "option not understood: --json=1" id --json=1
 expect 2 "If it is the name of a file, put ./ before it" send X -photo.jpg
-expect 2 "a value is missing behind this option: --text" send X --text
+expect 2 "the value of this option is missing: --text" send X --text
 expect 2 "unexpected word: now" id now
 expect 2 "unexpected word: now" listen now
 expect 2 "--dir is an option that this verb does not take: id" id --dir /tmp
@@ -23,7 +23,7 @@ expect 2 "does not take: listen" listen --text x
 expect 2 "send wants CONTACT" send
 expect 2 "either --text TEXT or a FILE" send X
 expect 2 "either --text TEXT or a FILE" send X file --text line
-expect 2 "only a text message goes by address" send X file --by-address
+expect 2 "only a text message can be sent by address" send X file --by-address
 expect 2 "--timeout wants" send X file --timeout 0
 expect 2 "--limit wants" listen --limit 1M
 expect 2 "--epoch wants" listen --epoch 1
@@ -55,10 +55,10 @@ done
 expect 2 "--relay wants an address" id --relay -x
 expect 2 "at which others reach the relay: 0.0.0.0" id --relay 0.0.0.0
 expect 2 "at which others reach the relay: [::]:3478" id --relay "[::]:3478"
-expect 2 "more addresses of a relay than four" id --relay a --relay b --relay c --relay d --relay e
+expect 2 "a relay can have at most four addresses" id --relay a --relay b --relay c --relay d --relay e
 expect 2 "--relay-key wants 32 bytes" id --relay-key AAAA
 for contact in blindrelay: blindrelay:AQ "blindrelay:AgAAAAAA"; do
-	expect 2 "this is no contact card" send "$contact" --text hello
+	expect 2 "this is not a contact card" send "$contact" --text hello
 done
 expect 2 'there is no contact "X"' send X --text hello
 expect 2 'there is no contact "https://example.org"' send https://example.org --text hello
@@ -93,7 +93,7 @@ for line in "identity-seed = AAAA" "colour = red" "relay = 1.2.3.4.5" "[section]
 	expect 1 "not understood" --identity "$dir/damaged" id
 done
 iconv -t UTF-16 "$identity" >"$dir/damaged"
-expect 1 "is no plain text: save it as UTF-8" --identity "$dir/damaged" id
+expect 1 "is not plain text: save it as UTF-8" --identity "$dir/damaged" id
 grep -v delivery-seed "$identity" >"$dir/damaged"
 expect 1 "lacks its delivery-seed" --identity "$dir/damaged" id
 expect 1 "cannot read" --identity "$dir/damaged/below" id
@@ -102,17 +102,17 @@ expect 1 "is not a file" --identity "$dir" id
 
 # One wrong character, anywhere.
 wrong_contact=${contact:0:40}$([ "${contact:40:1}" = A ] && echo B || echo A)${contact:41}
-expect 2 "this is no contact card, or not a whole one" send "$wrong_contact" --text hello
-expect 2 "this is no contact card, or not a whole one" send "${contact%?}" --text hello
+expect 2 "this is not a contact card, or the card is incomplete" send "$wrong_contact" --text hello
+expect 2 "this is not a contact card, or the card is incomplete" send "${contact%?}" --text hello
 
 # ---- files ----
 
 expect 1 "cannot read $dir/nothing" send "$contact" "$dir/nothing"
 expect 1 "is not a file" send "$contact" /dev/null
 expect 1 "is the root folder" send "$contact" /
-expect 1 "is no folder" listen --dir "$dir/nothing"
-expect 1 "is no folder" listen --dir "$identity"
-expect 2 "do not go by address" send "$contact" --by-address --text "$(head -c 2000 /dev/zero | tr '\0' x)"
+expect 1 "is not a folder" listen --dir "$dir/nothing"
+expect 1 "is not a folder" listen --dir "$identity"
+expect 2 "cannot be sent with --by-address" send "$contact" --by-address --text "$(head -c 2000 /dev/zero | tr '\0' x)"
 # Names are looked up where there is no network.
 if [ "$(id -u)" = 0 ] && unshare -n true 2>/dev/null; then
 	nowhere=$("$program" --identity "$dir/other" id --relay no-such-host.invalid)
@@ -163,10 +163,10 @@ expect 0 "relayctl token issue" token request 3 "$dir/request"
 expect 1 "was not answered yet" token request 3 "$dir/request"
 expect 1 "cannot read" token take "$dir/request" "$dir/answer" "$dir/tokens"
 echo nonsense >"$dir/answer"
-expect 1 "is no answer to this request" token take "$dir/request" "$dir/answer" "$dir/tokens"
+expect 1 "is not the answer to this request" token take "$dir/request" "$dir/answer" "$dir/tokens"
 [ -e "$dir/request.pending" ] || wrong "a wrong answer has taken the request away"
 expect 1 "cannot read" token count "$dir/tokens"
-expect 1 "is no file of tokens" token count "$dir/answer"
+expect 1 "is not a token file" token count "$dir/answer"
 
 # ---- output that cannot be written ----
 

@@ -88,8 +88,8 @@ def relay_away():
     for relay in lab.RELAY4, lab.RELAY6:
         lab.run_in("peer", "ip", "route", "add", "blackhole", relay)
     try:
-        lab.wait_for(lambda: min(count("trying on")) > 0, 40, "a word about the relay")
-        lab.stays(lambda: count("trying on") == [1, 1], 6, "one line about the relay")
+        lab.wait_for(lambda: min(count("still trying")) > 0, 40, "a word about the relay")
+        lab.stays(lambda: count("still trying") == [1, 1], 6, "one line about the relay")
     finally:
         for relay in lab.RELAY4, lab.RELAY6:
             lab.run_in("peer", "ip", "route", "del", "blackhole", relay)

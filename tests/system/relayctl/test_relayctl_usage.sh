@@ -15,9 +15,9 @@ expect 2 "unknown verb: stat" stat
 expect 2 "option not understood" --colour status
 expect 2 "option not understood" status -s
 expect 2 "unexpected word: now" status now
-expect 2 "does not take: status" status --wait
-expect 2 "does not take: drain" drain -n 3
-expect 2 "does not take: drain" drain --check
+expect 2 "not valid for this verb: status" status --wait
+expect 2 "not valid for this verb: drain" drain -n 3
+expect 2 "not valid for this verb: drain" drain --check
 expect 2 "unexpected word: now" reload now
 expect 2 "--deadline wants seconds" drain --deadline soon
 expect 2 "--deadline wants seconds" drain --deadline -1
@@ -29,18 +29,18 @@ expect 2 "guard block|allow|remove PREFIX" guard block
 expect 2 "guard block|allow|remove PREFIX" guard 192.0.2.0/24
 expect 2 "guard block|allow|remove PREFIX" guard forbid 192.0.2.0/24
 expect 2 "guard block|allow|remove PREFIX" guard block 192.0.2.1 192.0.2.2
-expect 2 "does not take: guard" guard --wait
+expect 2 "not valid for this verb: guard" guard --wait
 for prefix in 192.0.2.1/24 192.0.2.0/33 192.0.2 2001:db8::1/64 example.org 192.0.2.0-192.0.2.9 ""; do
-	expect 2 "\"$prefix\" is no prefix; expected" -s "$dir/control.sock" guard block "$prefix"
+	expect 2 "\"$prefix\" is not a prefix; expected" -s "$dir/control.sock" guard block "$prefix"
 done
 expect 2 "store backup FOLDER" store backup
 expect 2 "store backup FOLDER" store check now
 mkfifo "$dir/pipe"
 for verb in "setup --replace --external none" "store restore $dir --replace"; do
-	expect 1 "$dir/pipe is no regular file: name another with --file" $verb --file "$dir/pipe"
+	expect 1 "$dir/pipe is not a regular file: name another file with --file" $verb --file "$dir/pipe"
 	[ -p "$dir/pipe" ] || wrong "relayctl $verb has replaced a pipe"
 done
-expect 2 "--replace belongs to relayctl store restore" store backup "$dir/x" --replace
+expect 2 "--replace is valid only with relayctl store restore" store backup "$dir/x" --replace
 expect 1 "cannot open $dir/x" store restore "$dir/x"
 expect 2 "expected: relayctl credential NAME" credential
 expect 2 "expected: relayctl credential NAME" credential alice bob
@@ -49,12 +49,12 @@ expect 2 "expected: relayctl report" report one two
 expect 1 "File exists; name another file" report "$dir"
 expect 2 "expected: relayctl image, image install FILE" image install
 expect 2 "expected: relayctl image, image install FILE" image update FILE
-expect 2 "--no-restart belongs to" image --no-restart
+expect 2 "--no-restart is valid only with" image --no-restart
 expect 1 "does not run from the appliance's disk image" image install /dev/null
-expect 2 "does not take: setup" setup --lifetime 60
-expect 2 "does not take: status" status --file "$dir/x"
+expect 2 "not valid for this verb: setup" setup --lifetime 60
+expect 2 "not valid for this verb: status" status --file "$dir/x"
 expect 2 "--external can be given twice" setup --external 1 --external 2 --external 3
-expect 1 "--external 1.2.3 is no address" setup --external 1.2.3
+expect 1 "--external 1.2.3 is not an address" setup --external 1.2.3
 expect 1 "there is no interface nowhere0" setup nowhere0 --external none
 expect 2 "config check FILE" config
 expect 2 "config check FILE" config check
@@ -79,7 +79,7 @@ expect 0 '"ok": true' -j config check "$good"
 { cat "$good"; printf '%s\n' '[front]' 'enabled = yes' "certificate = $dir/none.pem $dir/none.key"; } >"$dir/front.conf"
 expect 0 "warning: [front] certificate: cannot read $dir/none.pem: No such file" config check "$dir/front.conf"
 expect 0 "\"[front] certificate: cannot read $dir/none.pem" -j config check "$dir/front.conf"
-expect 1 "auth = static have their passwords" credential alice --file "$good"
+expect 1 "users log in with their own passwords" credential alice --file "$good"
 sed 's/^auth = .*/auth = rest/; s/^user = .*/secret = 0123456789abcdef/' "$good" >"$dir/rest.conf"
 expect 0 ":alice -w " credential alice --file "$dir/rest.conf"
 expect 0 ":Anna O'\\''Hara' -w " credential "Anna O'Hara" --file "$dir/rest.conf"
@@ -90,9 +90,9 @@ expect 1 "$dir/unknown.conf:3: [dataplane] colour: unknown key; expected port, w
 	config check "$dir/unknown.conf"
 expect 1 '"ok": false' -j config check "$dir/unknown.conf"
 sed 's/192.0.2.1/192.0.2.256/' "$good" >"$dir/address.conf"
-expect 1 "$dir/address.conf:4: [address] listen: \"192.0.2.256\" is no address" config check "$dir/address.conf"
+expect 1 "$dir/address.conf:4: [address] listen: \"192.0.2.256\" is not an IP address" config check "$dir/address.conf"
 printf '%s\n' '[peers]' 'allow = 10.0.0.0/33' >>"$good"
-expect 1 "$good:9: [peers] allow: \"10.0.0.0/33\" is no range" config check "$good"
+expect 1 "$good:9: [peers] allow: \"10.0.0.0/33\" is not a valid range" config check "$good"
 sed -i 's/33/8/' "$good"
 expect 0 "warning: [peers] allow opens 10.0.0.0-10.255.255.255" config check "$good"
 chmod 644 "$good"

@@ -105,7 +105,7 @@ def _():
     sound = "--in", "silence", "--out", "none", *EPOCH
     lab.wait_for(lambda: counted()["rooms_begun"] == counted()["rooms_ended"], what="the end of the room")
     configure(rooms=0)
-    refused("alice", ["join", "work", *sound], "begin no room", 3)
+    refused("alice", ["join", "work", *sound], "does not let you start a room", 3)
 
 
 lab.run_checks()

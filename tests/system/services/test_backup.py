@@ -99,7 +99,7 @@ def _():
             process.send_signal(number)
         expect(f"signal {number}", half.exists(), left)
     result = store("restore", half)
-    expect("restore", (result.returncode, "is no whole backup" in result.stderr), (1, True))
+    expect("restore", (result.returncode, "is not a complete backup" in result.stderr), (1, True))
     (STATE / "mesh.book").unlink()
     key = SAVED / "node.key"
     first, *rest = key.read_bytes()

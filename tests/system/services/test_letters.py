@@ -255,7 +255,7 @@ def _():
     shutil.rmtree(RELAY.folder / "state-store/letters")
     for again in "at first", "afterwards":
         expect(again, refused(client.put, letter), (503, 36))
-    wait_for(lambda: "letters are not taken: the disk" in RELAY.relayctl("status").stdout, 20, "status to tell")
+    wait_for(lambda: "letters are not accepted: the disk" in RELAY.relayctl("status").stdout, 20, "status to tell")
     client.close()
     RELAY.kill()
     RELAY.start("services")

@@ -111,7 +111,8 @@ def _():
             KEPT.append((key, sent))
         at += 1
     expect("how it ended", [sender.end for sender in senders], [FULL] * 2)
-    wait_for(lambda: "has less free than [store] reserve wants" in RELAY.relayctl("status").stdout, 20, "a word in status")
+    wait_for(lambda: "has less free space than [store] reserve requires" in RELAY.relayctl("status").stdout, 20,
+             "a word in status")
     print(f"        {at * 4} letters of 16 KiB, {shutil.disk_usage(DISK).free >> 20} MiB free")
     assert at > 50, "it was full too early"
     reader.close()

@@ -187,7 +187,7 @@ def _():
         expect(word, word in told, True)
     expect("digits of an id", chunk.id.hex()[:8] in told, False)
     result = RELAY.relayctl("store", "check", "--file", str(RELAY.folder / "blindrelay.conf"))
-    expect("store check", (result.returncode, result.stderr, " chunks whole, 0 damaged" in result.stdout), (0, "", True))
+    expect("store check", (result.returncode, result.stderr, " chunks intact, 0 damaged" in result.stdout), (0, "", True))
     client.ask("DELETE", chunk.path(chunk.writer))
     client.close()
 

@@ -210,11 +210,11 @@ def _():
         made = [call("by UDP, and the proxy refuses connections to the relay (403)")]
         proxies.enter_context(proxy(2, user="somebody:else"))
         os.environ["https_proxy"] = "11.0.8.2:443"
-        made.append(call("by UDP, and the proxy of https_proxy wants USER:PASSWORD@"))
+        made.append(call("by UDP, and the proxy requires a login: add USER:PASSWORD@"))
         os.environ["https_proxy"] = "http://somebody:wrong@11.0.8.2:443"
-        made.append(call("by UDP, and the proxy refuses the user of https_proxy"))
+        made.append(call("by UDP, and the proxy refuses the user name or password"))
         os.environ["https_proxy"] = "HTTP://11.0.8.3:443/"
-        made.append(call("by UDP, and the proxy of https_proxy cannot be reached"))
+        made.append(call("by UDP, and the proxy set in https_proxy cannot be reached"))
         os.environ["no_proxy"] = "localhost, 11.0.0.0/24"
         made.append(call("by UDP, and its host refuses TLS"))
         del os.environ["no_proxy"]

@@ -108,10 +108,10 @@ start
 [ "$(relayctl -j token keys)" = "$after" ] || fail "the keys after a restart"
 stop
 chmod 644 "$dir/state/tokens/data.mdb"
-refused "$dir/state/tokens/data.mdb: others than its owner may use it (mode 0644), and it holds keys: chmod 0600"
+refused "$dir/state/tokens/data.mdb: other users can access it (mode 0644), and it holds keys: chmod 0600"
 chmod 600 "$dir/state/tokens/data.mdb"
 chmod 755 "$dir/state/tokens"
-refused "$dir/state/tokens: others than its owner may use it (mode 0755)"
+refused "$dir/state/tokens: other users can access it (mode 0755)"
 chmod 700 "$dir/state/tokens"
 chown 1234 "$dir/state/tokens/data.mdb"
 refused "belongs to user 1234"

@@ -140,7 +140,7 @@ def _():
         node("(e = await open($), await e.send(c.card, Uint8Array.of(7)))", {**OPTIONS, "store": "fred"})
         for client in "cd":
             expect("bytes", node(f"(await fetched({client})).map(m => [m.bytes[0], m.from.card == e.card])"), [[7, True]])
-        assert "no device code" in node("failure(c.addDevice($))", BOB)
+        assert "not a device code" in node("failure(c.addDevice($))", BOB)
         node("void c.receive().next()")
         lab.wait_for(lambda: re.search(r"services_waiting\s+[1-9]", pairs.relay(2).ctl("stats", "-a").stdout), 30, "a pull")
         node("(await d.removeDevice('first'), await e.send(d.card, 'mine'), await new Promise(go => setTimeout(go, 1000)))")

@@ -155,7 +155,7 @@ static void test_secrets_as_they_are_typed(void **state)
 	} rows[] = {
 		{KEY, KEY, NULL},
 		{"\"" KEY "\"", KEY,
-			"line 6: [turn] secret: the quotes around the value are no part"},
+			"line 6: [turn] secret: the quotes around the value are not part"},
 		{"'" KEY "'", KEY, "the quotes around the value"},
 		{"\"" KEY "\";", KEY, "the quotes around the value"},
 		{"\u201c" KEY "\u201d", KEY, "the quotes around the value"},
@@ -164,7 +164,7 @@ static void test_secrets_as_they_are_typed(void **state)
 		{"\"" KEY, "\"" KEY, "the quote at one end is part of the value"},
 		{"\"'" KEY "'\"", "'" KEY "'", NULL},
 		{"\"a #1 secret; with blanks \"", "a #1 secret; with blanks ", NULL},
-		{KEY NBSP KEY, KEY NBSP KEY, "holds a no-break space (U+00A0), which nobody sees"},
+		{KEY NBSP KEY, KEY NBSP KEY, "holds a no-break space (U+00A0), which is invisible"},
 		{"\"" KEY ZWSP "\"", KEY ZWSP, "holds a zero-width space (U+200B)"},
 		// As it always was.
 		{"first=one;#and \"two\" more", "first=one;#and \"two\" more", NULL},
@@ -248,7 +248,7 @@ static void test_what_nobody_can_have_meant_is_refused_by_name(void **state)
 		{"secret = " KEY ZWSP, "secret: ends with a zero-width space (U+200B)"},
 		{"secret = " KEY " " NBSP " ", "secret: ends with a no-break space"},
 		{"secret = \"\"", "secret: empty"},
-		{"secret = a #b", "or quotes around the value if this belongs to it"},
+		{"secret = a #b", "or quotes around the value if the text is part of it"},
 		{"user = bob:" NBSP KEY, "user: begins with a no-break space (U+00A0)"},
 		{"user = bob:\"\"", "user: name or password is missing"},
 		{"user = \"bob\"", "user: name or password is missing"},

@@ -223,10 +223,10 @@ static void meant(void **state)
 	}
 	quoted[strlen(quoted) - 2] ^= 1;
 	assert_int_equal(contacts_meant(&book, quoted, &out, &name, error), -EINVAL);
-	says("no contact card");
+	says("not a contact card");
 	card[strlen(card) - 1] ^= 1;
 	assert_int_equal(contacts_meant(&book, card, &out, &name, error), -EINVAL);
-	says("no contact card");
+	says("not a contact card");
 }
 
 static void names(void **state)

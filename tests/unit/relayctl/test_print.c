@@ -211,7 +211,7 @@ static void test_status_for_people(void **state)
 	relayctl_print_status(&status, NULL, 0, some_warnings, 2, out);
 	assert_shown(out,
 		"relay           edge-1 in eu-west, version 0.1.0\n"
-		"state           serving, but not all clients: see the errors below\n"
+		"state           serving, but some clients are not served: see the errors below\n"
 		"up              dataplane 1 d 2 h, control plane 1 min 1 s\n"
 		"listen          192.0.2.1:3478\n"
 		"                [2001:db8::1]:3478\n"
@@ -220,7 +220,7 @@ static void test_status_for_people(void **state)
 		"registration    admission pow, epoch 500000 of 1 h\n"
 		"puzzle          13 bits at 12,000 registrations a second\n"
 		"relay key       YSBrZXkgb2YgdGhpcnR5LXR3byBieXRlczogYWxhcy4=\n"
-		"other relays    2, told to clients who ask\n"
+		"other relays    2, announced to clients on request\n"
 		"relay ports     49152-65535, 16,372 of 16,384 free (IPv4 5, IPv6 16,367)\n"
 		"allocations     12 of 16,384\n"
 		"leases          1,234 of at most 65,536 clients\n"
@@ -237,7 +237,8 @@ static void test_status_for_people(void **state)
 	out = begin();
 	relayctl_print_status(&status, NULL, 0, some_warnings, 2, out);
 	fclose(out);
-	assert_shows("state           draining, but not all clients: see the errors below\n");
+	assert_shows("state           draining, but some clients are not served: see the errors "
+		     "below\n");
 	status.drain_left_ms = 25000;
 	out = begin();
 	relayctl_print_status(&status, NULL, 0, some_warnings, 2, out);

@@ -465,7 +465,7 @@ static void test_reload(void **state)
 		"[turn] user          applied\n"
 		"[dataplane] workers  needs restart of relay-dataplane\n"
 		"[address] listen     needs restart of relay-dataplane and relay-controlplane\n"
-		"relay-dataplane is not there: it is told when it connects\n"
+		"relay-dataplane is not connected: it receives the changes when it connects\n"
 		"warning: the certificate for a.lab has expired\n");
 	assert_int_equal(RUN(relayctl_reload, .check = true), RELAYCTL_OK);
 	assert_says(output, "[turn] user          would be applied\n");

@@ -44,11 +44,11 @@ static void mistakes_name_their_cause_and_no_secret(void **state)
 	(void)state;
 	static const char *const rows[][2] = {
 		{"bandwidth = 64000", "with its unit"},
-		{"bandwidth = 2MBps", "no rate"},
-		{"bandwidth = 2,5Mbit", "no rate"},
-		{"bandwidth = 999bit", "no rate"},
-		{"bandwidth = 99999999999999999999999Gbit", "no rate"},
-		{"tenant = secret=hush", "no name"},
+		{"bandwidth = 2MBps", "not a valid rate"},
+		{"bandwidth = 2,5Mbit", "not a valid rate"},
+		{"bandwidth = 999bit", "not a valid rate"},
+		{"bandwidth = 99999999999999999999999Gbit", "not a valid rate"},
+		{"tenant = secret=hush", "not a valid name"},
 		{"tenant = a hush", "option 1"},
 		{"tenant = a secret= quota=1", "option 1"},
 		{"tenant = a secret=hush hush", "option 2"},

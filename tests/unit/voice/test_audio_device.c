@@ -219,10 +219,10 @@ static void no_such_device(void **state)
 	assert_int_equal(audio_source_open_device(&source, &loop, "nowhere", error), -ENOENT);
 	assert_string_equal(error,
 		"cannot open the sound device \"nowhere\" for recording: No such file or directory "
-		"(arecord -L lists the devices; a call needs none with --in FILE)");
+		"(list the devices with arecord -L, or use --in FILE instead)");
 	assert_int_equal(audio_sink_open_device(&sink, &loop, "hw:31,0", error), -ENOENT);
 	assert_non_null(strstr(error, "\"hw:31,0\" for playing: No such file or directory"));
-	assert_non_null(strstr(error, "aplay -L lists the devices; a call needs none with --out"));
+	assert_non_null(strstr(error, "list the devices with aplay -L, or use --out"));
 }
 
 static void null_device(void **state)

@@ -321,7 +321,7 @@ static void refusals(void **state)
 	// More than is looked at before the samples.
 	header(48000, 1, 16, 0);
 	memcpy(file + 36, "LIST\0\0\0\5", 8);
-	refused("too much else before them", 200000);
+	refused("too much other data before them", 200000);
 
 	assert_int_equal(wav_reader_open(&reader, "/nonexistent/a.wav", error), -ENOENT);
 	assert_string_equal(error, "/nonexistent/a.wav: No such file or directory");
