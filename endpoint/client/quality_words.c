@@ -40,8 +40,8 @@ static void reason(const struct phone_quality *quality, char *text, size_t size)
 	case PHONE_QUALITY_NARROW:
 		if (quality->queue_ms > 0)
 			snprintf(text, size,
-				"%s is too slow for a higher bit rate; your frames were queued for "
-				"%u ms",
+				"%s is too slow for a higher bit rate; frames were queued for %u "
+				"ms",
 				link ? link : "the network", quality->queue_ms);
 		else
 			snprintf(text, size, "%s drops frames at a higher bit rate",

@@ -207,9 +207,9 @@ static void look_after(struct attempt *s)
 			s->session.op->settings.post_quantum
 				? "the contact's program has no post-quantum handshake, and got no "
 				  "content: ask the contact to upgrade, or use --later"
-				: "the program that answered lacks the post-quantum handshake that "
-				  "the contact normally uses, and got no "
-				  "content: " ADMISSION_DOWNGRADE_ADVICE);
+				: "the receiver got no content, because it lacks the post-quantum "
+				  "handshake that this contact has used "
+				  "before: " ADMISSION_DOWNGRADE_ADVICE);
 		break;
 	case LIVE_SILENT:
 		fail(s, BR_PEER, "silent", "the contact has stopped answering");
