@@ -43,7 +43,8 @@ static const struct config_key keys[] = {
 			"- `pow`: a solved puzzle, while there are more than `puzzle-above` "
 			"registrations per second. The puzzle gets harder as the rate rises.\n"
 			"- `token`: a [token](#tokens) from `relayctl token`, which the "
-			"registration spends. A hidden caller [pays at its own "
+			"registration spends. A caller that hides behind a circuit [spends a token "
+			"only at its own "
 			"relay](onion.md#tokens).",
 	},
 	{
