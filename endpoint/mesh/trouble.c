@@ -20,8 +20,8 @@ static const char *const unknown[POSITIONS] = {
 	"the contact's relay is not in your relay's mesh; check that the card is up to date",
 };
 static const char *const draining[POSITIONS] = {
-	"your own relay is draining; try again later, or add a second relay with relaycall id "
-	"--second-relay",
+	("your own relay is draining; try again later, or add a second relay with relaycall id "
+	 "--second-relay"),
 	"a middle relay is draining; try again later",
 	"the contact's relay is draining; try again later",
 };

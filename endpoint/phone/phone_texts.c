@@ -10,8 +10,8 @@ const char *phone_end_text(enum phone_end why)
 		[PHONE_END_DECLINED] = "the contact has declined",
 		[PHONE_END_REFUSED] = "the contact does not take calls from this identity",
 		[PHONE_END_NO_ANSWER] = "the contact does not answer",
-		[PHONE_END_UNREACHABLE] = "the contact is not registered at its relay now: it may "
-					  "not be running relaycall answer",
+		[PHONE_END_UNREACHABLE] = ("the contact is not registered at its relay now: it may "
+					   "not be running relaycall answer"),
 		[PHONE_END_NOT_PEER] =
 			"an identity other than the contact's has answered; it heard no audio",
 		[PHONE_END_LOST] = "the contact is unreachable on all paths",
