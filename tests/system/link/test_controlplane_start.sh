@@ -53,7 +53,7 @@ printf '[node]\nrun = %s/run\nstate = %s/node\n[dataplane]\nport = af_xdp:r0\n[a
 { cat "$DIR/relay.conf"; echo "colour = blue"; } >"$DIR/wrong.conf"
 expect_exit 1 "wrong.conf:10:.*colour" -c "$DIR/wrong.conf"
 sed "s,^run = .*,run = $DIR/wrong.conf," "$DIR/relay.conf" >"$DIR/run.conf"
-expect_exit 1 "cannot open control.sock .*: Not a directory; run must be a folder" -c "$DIR/run.conf"
+expect_exit 1 "cannot open control.sock .*: Not a directory; .node. run must be a folder" -c "$DIR/run.conf"
 
 # Something that listens for what a service manager is told.
 cat >"$DIR/notify.py" <<'EOF'

@@ -122,7 +122,7 @@ def _():
     with configured("127.0.0.1:9478", "0.0.0.0:9479"):
         wait_for(lambda: lab.run_in("relay", "ss", "-Hltn", "sport = :9479").stdout, 15, "the new port of the metrics")
         with configured("443 3478", "443 9479"):
-            wait_for(lambda: "which [front] metrics has" in str(lab.status()["warnings"]), 10, lab.status)
+            wait_for(lambda: "because [front] metrics also uses it" in str(lab.status()["warnings"]), 10, lab.status)
 
 
 @check("a front that hangs up on longer settings, as release 0.2 does, draws an error and 503")

@@ -12,7 +12,7 @@ if [ "$RELAY" != coturn ]; then
 	[ "$(grep -Ec '^TURN by (UDP: +sent 1000, back 1000|TLS: +sent 40, back 40),' <<<"$shown")" = 2 ] || fail "traffic by UDP and by TLS is not shown"
 	grep -Eq '^letter: +was delivered' <<<"$shown" || fail "no letter was delivered"
 	[ "$(grep -c 'as it should be' <<<"$shown")" = 2 ] || fail "two calls, one direct and one by the relay, are not shown"
-	grep -q 'path: from relay to direct' <<<"$shown" || fail "no switch from the relay to a direct path is shown"
+	grep -q 'path: changed from relay to direct' <<<"$shown" || fail "no switch from the relay to a direct path is shown"
 fi
 
 echo "Ctrl-C in the middle"

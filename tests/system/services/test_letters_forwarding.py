@@ -166,7 +166,7 @@ def _():
     Run("alice", "send", "bob", "--later", "--text", "refused").ends(3, "no middle relay")
     Run("alice", "send", "bob", "--text", "refused").ends(4, "no middle relay")
     Run("bob", "send", "alice", "--later", "--text", "answer").ends(0)
-    Run("alice", "mail").ends(0, "receipts or letters for bob cannot leave")
+    Run("alice", "mail").ends(0, "receipts or letters for bob cannot be sent")
     reload(OWN, "[services]\nenabled = yes", "[services]\nenabled = no")
     Run("alice", "contacts", "privacy", "bob", "relay").ends(0)
     Run("alice", "send", "bob", "--later", "--text", "refused", "--timeout", 5).ends(3, "your relay")

@@ -168,7 +168,7 @@ def _():
     with opened("alice") as node:
         for call, cause in {"c.send('nobody', 'x')": "no contact", "c.send(7, 'x')": "recipient", "c.send(c.card, 7)": "type",
                             "c.send(c.card, 'ü'.repeat(7291))": "14,580", "c.send(c.card, 'a\\0b')": "NUL",
-                            "c.addContact('x', c.card.slice(0, -3))": "whole", "open({})": "store",
+                            "c.addContact('x', c.card.slice(0, -3))": "incomplete", "open({})": "store",
                             f"open({{store: 'alice', relay: '127.0.0.1', key: '{OPTIONS['key']}'}})": "option move"}.items():
             said = node(f"failure({call})")
             assert said.startswith("invalid") and cause in said and "relaycall" not in said, said

@@ -219,7 +219,7 @@ static void memory_that_does_not_hold_the_buffers(void **state)
 	struct interface_facts *facts = &machine_add("eth0", "")->facts;
 	machine_add_address("185.1.1.1", "eth0", "eth0");
 	facts->combined_queues = 32;
-	expect(say("port = af_xdp:eth0\n", "listen = 185.1.1.1\n"), '3', "memory = 512, but",
+	expect(say("port = af_xdp:eth0\n", "listen = 185.1.1.1\n"), '3', "memory is 512 MiB, but",
 		"set [dataplane] memory = ");
 	expect(say("port = af_xdp:eth0\nmemory = 704\n", "listen = 185.1.1.1\n"), '4',
 		"drivers have to copy", "set [dataplane] memory = ");

@@ -294,9 +294,9 @@ static void wrong_files(void **state)
 	const struct {
 		const char *first, *name, *card, *words;
 	} rows[] = {
-		{"a", "b", card, "line 2: the name or a key"},
-		{"a", "A", second, "line 2: the name or a key"},
-		{"a", "b", other, "line 2: the name or a key"},
+		{"a", "b", card, "line 2: an earlier line has"},
+		{"a", "A", second, "line 2: an earlier line has"},
+		{"a", "b", other, "line 2: an earlier line has"},
 		{"a", "b", "blindrelay:", "line 2: not understood"},
 		{"a", "-b", second, "line 2: not understood"},
 		{"a b", "c", second, "line 1: not understood"},
