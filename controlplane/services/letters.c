@@ -22,29 +22,6 @@ void letters_check_put(const struct server *server, struct exchange *exchange)
 		server_refuse(server, exchange, 401, SERVICES_CREDIT_WANTED, 0);
 }
 
-// The answer has been prepared: a byte for each letter.
-static void put_done(void *context, int result)
-{
-	struct exchange *exchange = context;
-	struct server *server = exchange->server;
-	struct services_put put;
-	if (result != 0) {
-		free(exchange->answer);
-		exchange->answer = NULL;
-		// The store's folder may be gone. To the sender, that is a disk that fails.
-		server_refuse_store(server, exchange, result == -ENOENT ? -EIO : result);
-		return;
-	}
-	services_put_parse(exchange->body, exchange->size, &put);
-	for (unsigned i = 0; i < put.count; i++)
-		if (exchange->answer[i] == SERVICES_STORED) {
-			waiting_wake(server, put.letters[i].address);
-			notices_add(server, put.letters[i].address);
-			wake_letter(server, &put.letters[i]);
-		}
-	exchange_answer(exchange, 200, exchange->answer, put.count);
-}
-
 // A source may fill half of a queue, so that it cannot keep out what others send. False: it has.
 static bool take_share(struct server *server, const struct exchange *exchange,
 	const struct services_letter *letter, int32_t amount)
@@ -69,38 +46,68 @@ static bool take_share(struct server *server, const struct exchange *exchange,
 	return true;
 }
 
+// A request while the store has its letters.
+struct putting {
+	struct exchange *exchange;
+	uint32_t kib;
+	struct store_letter letters[];
+};
+
+static void put_done(void *context, int result)
+{
+	struct putting *putting = context;
+	struct exchange *exchange = putting->exchange;
+	struct server *server = exchange->server;
+	struct services_put put;
+	services_put_parse(exchange->body, exchange->size, &put);
+	uint8_t *answer = result == 0 ? malloc(put.count) : NULL;
+	for (unsigned i = 0; i < put.count; i++) {
+		const struct store_letter *letter = &putting->letters[i];
+		if (result == 0 && letter->result == 0) {
+			waiting_wake(server, letter->address);
+			notices_add(server, letter->address);
+			wake_letter(server, &put.letters[i]);
+		} else if (!letter->unwanted) {
+			take_share(server, exchange, &put.letters[i], -1);
+		}
+		if (answer)
+			answer[i] = letter->result == 0         ? SERVICES_STORED
+				    : letter->result == -EEXIST ? SERVICES_ALREADY_THERE
+								: SERVICES_QUEUE_FULL;
+	}
+	if (result != 0) {
+		credit_return(server, exchange, put.credit, putting->kib);
+		// The store's folder may be gone. To the sender, that is a disk that fails.
+		server_refuse_store(server, exchange, result == -ENOENT ? -EIO : result);
+	} else {
+		exchange_answer(exchange, answer ? 200 : 503, answer, answer ? put.count : 0);
+	}
+	free(putting);
+}
+
 void letters_run_put(struct server *server, struct exchange *exchange)
 {
 	struct services_put put;
-	struct store_letter letters[SERVICES_PUT_COUNT];
 	uint32_t kib = 0;
 	services_put_parse(exchange->body, exchange->size, &put);
 	for (unsigned i = 0; i < put.count; i++)
 		kib += 1u << 2 * put.letters[i].size;
 	if (!credit_take(server, exchange, put.credit, kib, ROOM_LETTERS))
 		return;
-	exchange->answer = malloc(SERVICES_PUT_COUNT);
-	if (!exchange->answer) {
+	struct putting *putting = malloc(sizeof(*putting) + put.count * sizeof(*putting->letters));
+	if (!putting) {
 		server_refuse_store(server, exchange, -EAGAIN);
 		return;
 	}
+	*putting = (struct putting){.exchange = exchange, .kib = kib};
 	for (unsigned i = 0; i < put.count; i++)
-		letters[i] = (struct store_letter){.address = put.letters[i].address,
+		putting->letters[i] = (struct store_letter){.address = put.letters[i].address,
 			.size = put.letters[i].size,
 			.body = put.letters[i].bytes,
 			.unwanted = !take_share(server, exchange, &put.letters[i], 1)};
-	int result = store_put(server->store, letters, put.count, put_done, exchange);
-	for (unsigned i = 0; i < put.count; i++) {
-		exchange->answer[i] = letters[i].result == 0         ? SERVICES_STORED
-				      : letters[i].result == -EEXIST ? SERVICES_ALREADY_THERE
-								     : SERVICES_QUEUE_FULL;
-		if ((result != 0 || letters[i].result != 0) && !letters[i].unwanted)
-			take_share(server, exchange, &put.letters[i], -1);
-	}
-	if (result != 0) {
-		credit_return(server, exchange, put.credit, kib);
-		put_done(exchange, result);
-	}
+	const int result = store_put(server->store, putting->letters, put.count, put_done, putting);
+	if (result != 0)
+		put_done(putting, result);
 }
 
 // ---- pulling ----

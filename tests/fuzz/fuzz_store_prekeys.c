@@ -25,7 +25,7 @@ static size_t image_size;
 static uint32_t leading[LEADING_MAX]; // pages that are no long values
 static unsigned leading_count;
 
-static void mark_of(const struct piles_month *month, unsigned owner, uint8_t out[PILE_MARK_SIZE])
+static void mark_of(const struct piles_month *month, unsigned owner, uint8_t out[SEAL_MARK_SIZE])
 {
 	uint8_t address[32] = {(uint8_t)owner, (uint8_t)(owner >> 8)};
 	piles_month_mark(month, address, out);
@@ -34,7 +34,7 @@ static void mark_of(const struct piles_month *month, unsigned owner, uint8_t out
 static int put(struct piles_month *month, unsigned owner, uint32_t version, unsigned items)
 {
 	static uint8_t bundle[SERVICES_BUNDLE_SIZE], item[2 * SERVICES_ITEM_SIZE];
-	uint8_t mark[PILE_MARK_SIZE];
+	uint8_t mark[SEAL_MARK_SIZE];
 	struct pile pile;
 	memset(bundle, (int)owner, sizeof(bundle));
 	memset(item, (int)owner, sizeof(item));
@@ -50,7 +50,7 @@ static bool has_bundle(struct piles_month *month, unsigned owner)
 {
 	static struct pile_taken taken;
 	const struct pile_item none = {0};
-	uint8_t mark[PILE_MARK_SIZE];
+	uint8_t mark[SEAL_MARK_SIZE];
 	mark_of(month, owner, mark);
 	if (pile_take(month, mark, &none, true, &taken) != 0)
 		return false;

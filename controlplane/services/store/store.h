@@ -71,8 +71,8 @@ void store_close(struct store *store);
 // Every second or so. Deletes what has expired.
 void store_tick(struct store *store, uint32_t epoch);
 
-// The letters are borrowed during the call, and have their results when it returns 0. These count
-// once `done` is called with 0. Else: -EAGAIN too much waits for the disk; -ENOSPC the disk is
+// The letters are borrowed until `done` is called. If that gets 0, they have their results. Returns
+// 0, or: -EAGAIN too much waits for the disk; -ENOSPC the disk is
 // full; others: the disk cannot be trusted until a restart. `done` gets the same ones.
 int store_put(struct store *store, struct store_letter *letters, unsigned count, store_done done,
 	void *context);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The store of letters: what is stored once, in which order it comes, what expires, and what can be
 // read afterwards. test_store_crash.c has what goes wrong.
-#include "controlplane/services/store/local/chain.h"
+#include "controlplane/services/store/chain.h"
 #include "tests/unit/fixtures/store_world.h"
 
 #include <errno.h>
@@ -29,7 +29,7 @@ static void test_put_and_pull(void **state)
 	assert_int_equal(results[0], -EEXIST);
 	assert_int_equal(world_pull(&world, 2, WORLD_EPOCH, 0, 9), 0); // another one's
 	assert_int_equal(world_pull(&world, 1, WORLD_EPOCH, 0, 9), 3);
-	const uint64_t before = (uint64_t)WORLD_EPOCH << 32 | world.store->first_number;
+	const uint64_t before = (uint64_t)WORLD_EPOCH << 32 | world_local(&world)->first_number;
 	for (unsigned i = 0; i < 3; i++) {
 		assert_true(world_found(&world, i, 10 + i));
 		assert_int_equal(world.found[i].number, before + i + 1);
@@ -183,14 +183,14 @@ static void test_clock_was_ahead(void **state)
 		assert_int_equal(world_put(&world, i, i, 1, 0, NULL), 0);
 		assert_int_equal(world_pull(&world, i, WORLD_EPOCH + i, 0, 9), 1);
 	}
-	for (unsigned i = 0; i < world.store->part_count; i++)
-		open += world.store->parts[i]->state == PART_OPEN;
+	for (unsigned i = 0; i < world_local(&world)->part_count; i++)
+		open += world_local(&world)->parts[i]->state == PART_OPEN;
 	assert_in_range(open, 1, 4);
 	for (unsigned i = 0; i < 20; i++) {
 		assert_int_equal(world_pull(&world, i, WORLD_EPOCH + i, 0, 9), 1);
 		assert_true(world_found(&world, 0, i));
 	}
-	assert_in_range(world.store->part_count, 2, 20);
+	assert_in_range(world_local(&world)->part_count, 2, 20);
 	world_close(&world);
 	world_remove(&world);
 }

@@ -229,7 +229,7 @@ static void test_expired_meanwhile(void **state)
 	(void)state;
 	assert_int_equal(file_announce(&world, 1, EPOCH, 0, 1), 0);
 	assert_int_equal(file_put(&world, 1, EPOCH, 1), 0);
-	world.store->files.cleans = true; // as if it had ended before the folder was deleted
+	world_local(&world)->files.cleans = true; // as if it had ended before the folder was deleted
 	for (uint32_t epoch = EPOCH; epoch <= last + 1; epoch++)
 		world_tick(&world, epoch);
 	snprintf(name, sizeof(name), "%u", EPOCH);
@@ -246,19 +246,19 @@ static void test_clock_was_ahead(void **state)
 	const uint32_t last = EPOCH + SERVICES_CHUNK_EPOCHS + world.config.epochs;
 	(void)state;
 	world_tick(&world, EPOCH + 2000);
-	world.store->settled_ms = 0;
+	world_local(&world)->settled_ms = 0;
 	world_tick(&world, EPOCH + 2000);
 	world_tick(&world, EPOCH);
 	assert_int_equal(file_announce(&world, 1, EPOCH, 0, 1), 0);
-	world.store->settled_ms = 0;
+	world_local(&world)->settled_ms = 0;
 	world_tick(&world, EPOCH + 1);
 	assert_int_equal(file_put(&world, 1, EPOCH, 1), 0);
 	open_again();
 	for (uint32_t epoch = EPOCH; epoch <= last; epoch++)
 		world_tick(&world, epoch);
 	assert_int_equal(file_get(&world, 1, EPOCH, 1), 0);
-	world.store->settled_ms = 0;
-	world.store->files.cleaned_epoch = 0; // else within a minute
+	world_local(&world)->settled_ms = 0;
+	world_local(&world)->files.cleaned_epoch = 0; // else within a minute
 	world_tick(&world, last + 1);
 	assert_int_equal(file_get(&world, 1, EPOCH, 1), -ENOENT);
 	assert_int_equal(store_counts(world.store).chunks, 0);
@@ -267,14 +267,14 @@ static void test_clock_was_ahead(void **state)
 static void test_room(void **state)
 {
 	(void)state;
-	world.store->config.blobs = 0;
+	world_local(&world)->config.blobs = 0;
 	assert_int_equal(file_announce(&world, 1, EPOCH, 0, 1), -ENOSPC);
-	world.store->config.blobs = 50;
+	world_local(&world)->config.blobs = 50;
 	assert_int_equal(file_announce(&world, 1, EPOCH, 0, 1), 0);
-	world.store->config.reserve = 101;
+	world_local(&world)->config.reserve = 101;
 	assert_int_equal(file_put(&world, 1, EPOCH, 1), -ENOSPC);
 	assert_int_equal(file_announce(&world, 2, EPOCH, 0, 1), -ENOSPC);
-	world.store->config.reserve = 0;
+	world_local(&world)->config.reserve = 0;
 	assert_int_equal(file_put(&world, 1, EPOCH, 1), 0);
 }
 

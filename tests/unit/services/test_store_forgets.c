@@ -6,7 +6,7 @@
 //     store -- ext4 -- loop device -- image <== thief
 //
 // Letters that wait for their owners can be read like this, which shows that the thief knows how.
-#include "controlplane/services/store/local/chain.h"
+#include "controlplane/services/store/chain.h"
 #include "tests/unit/fixtures/file_world.h"
 #include "tests/unit/fixtures/raw_disk.h"
 
@@ -152,7 +152,7 @@ static void test_after_acknowledgement(void **state)
 	world_tick(&world, WORLD_EPOCH + 2);
 	acknowledge(&world, 2, WORLD_EPOCH);
 	world_tick(&world, WORLD_EPOCH + 2);
-	assert_int_equal(world.store->part_count, 0);
+	assert_int_equal(world_local(&world)->part_count, 0);
 	assert_int_equal(readable(&world), 0);
 	world_close(&world);
 	world_remove(&world);
@@ -189,7 +189,7 @@ static void fill_sorted(struct store_world *world)
 	for (unsigned i = 0; i < QUEUES; i++) {
 		put(world, i, 10 * i, 1 + i % 3);
 		letter_address(i, address);
-		part_mark(world->store->parts[0], address, marks[i]);
+		part_mark(world_local(world)->parts[0], address, marks[i]);
 	}
 	assert_int_equal(marks_on_disk(), (1u << QUEUES) - 1);
 	world_tick(world, WORLD_EPOCH + 2);
@@ -218,7 +218,7 @@ static void test_marks_at_start(void **state)
 	fill_sorted(&world);
 	for (unsigned i = 2; i < QUEUES; i++)
 		acknowledge(&world, i, WORLD_EPOCH);
-	const struct letter_index *index = &world.store->parts[0]->index;
+	const struct letter_index *index = &world_local(&world)->parts[0]->index;
 	for (uint32_t i = 1; i < index->count; i++)
 		if (!entry_live(&index->entries[i]))
 			memcpy(index->entries[i].mark, marks[i % QUEUES], ENTRY_MARK_SIZE);

@@ -189,7 +189,7 @@ static void test_month_ends(void **state)
 	assert_int_equal(take(2, 100, true), 0); // of a taker whose clock is ahead
 	assert_int_equal(got.item, 30);
 	copy("piles", "copy");
-	world.store->settled_ms = 0;
+	world_local(&world)->settled_ms = 0;
 	for (uint32_t epoch = WORLD_EPOCH; epoch / 720 == MONTH; epoch++)
 		world_tick(&world, epoch);
 	assert_int_equal(look(1, MONTH), 0);
@@ -222,7 +222,7 @@ static void test_clock_was_ahead(void **state)
 	(void)state;
 	assert_int_equal(put(1, MONTH, 1, 10, 3), 0);
 	world_tick(&world, (MONTH + 2) * 720);
-	world.store->settled_ms = 0;
+	world_local(&world)->settled_ms = 0;
 	world_tick(&world, (MONTH + 2) * 720);
 	assert_int_equal(look(1, MONTH), -ENOENT);
 	world_tick(&world, WORLD_EPOCH);
@@ -236,7 +236,7 @@ static void test_clock_was_ahead(void **state)
 	assert_int_equal(got.item, 10);
 	for (unsigned month = 0; month < 4; month++) {
 		world_tick(&world, (MONTH + month) * 720);
-		world.store->settled_ms = 0;
+		world_local(&world)->settled_ms = 0;
 		world_tick(&world, (MONTH + month) * 720);
 		assert_int_equal(look(2, MONTH), month == 0 ? 0 : -ENOENT);
 		assert_int_equal(look(2, MONTH + 1), month < 2 ? 0 : -ENOENT);
@@ -249,12 +249,12 @@ static void test_failed(void **state)
 {
 	(void)state;
 	assert_int_equal(put(1, MONTH, 1, 10, 3), 0);
-	world.store->counts.failed = EIO;
+	world_local(&world)->counts.failed = EIO;
 	assert_int_equal(put(1, MONTH, 2, 10, 3), -EIO);
 	assert_int_equal(take(1, 100, true), 0);
 	assert_int_equal(got.item, -1);
 	assert_int_equal(got.bundle, 1);
-	world.store->counts.failed = 0;
+	world_local(&world)->counts.failed = 0;
 	assert_int_equal(take(1, 100, true), 0);
 	assert_int_equal(got.item, 10);
 }

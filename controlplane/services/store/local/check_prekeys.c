@@ -24,11 +24,11 @@ static void check_record(void *context, const struct record_found *record)
 	struct month *month = context;
 	struct pile_record pile;
 	uint8_t bytes[SERVICES_BUNDLE_SIZE], item[SERVICES_ITEM_SIZE];
-	if (record->key_size != PILE_MARK_SIZE)
+	if (record->key_size != SEAL_MARK_SIZE)
 		return;
 	month->found.bytes += record->value_size;
 	if (!pile_record_read(&pile, record->value, record->value_size) ||
-		!pile_unseal(
+		!seal_open(
 			month->keys, record->key, PILE_BUNDLE, pile.bundle, sizeof(bytes), bytes)) {
 		month->found.damaged_prekeys++;
 		return;

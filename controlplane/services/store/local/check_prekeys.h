@@ -3,7 +3,7 @@
 #pragma once
 
 #include "controlplane/services/store/check.h"
-#include "controlplane/services/store/local/chain.h"
+#include "controlplane/services/store/chain.h"
 
 // piles: descriptor of the folder with the months. Adds what it finds. 0 or a negative errno.
 int check_prekeys(

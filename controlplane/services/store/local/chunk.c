@@ -2,8 +2,6 @@
 // See chunk.h.
 #include "controlplane/services/store/local/chunk.h"
 
-#include "lib/crypto/blake3.h"
-
 #include <sodium.h>
 
 #include <errno.h>
@@ -24,17 +22,6 @@ static int write_at(int fd, const void *bytes, size_t size, off_t at)
 	return pwrite(fd, bytes, size, at) == (ssize_t)size ? 0 : errno ? -errno : -ENOSPC;
 }
 
-static void make_key(struct chunk *chunk, const uint8_t secret[static 32])
-{
-	static const char context[] = "Blindrelay 2026-12 store chunk";
-	struct blake3 state;
-	blake3_begin_derive(&state, context, sizeof(context) - 1);
-	blake3_add(&state, secret, 32);
-	blake3_add(&state, chunk->header.salt, sizeof(chunk->header.salt));
-	blake3_finish(&state, chunk->key, sizeof(chunk->key));
-	blake3_wipe(&state);
-}
-
 // ---- life ----
 
 int chunk_make(struct chunk *chunk, struct spares *spares, int folder, const char *name,
@@ -44,9 +31,7 @@ int chunk_make(struct chunk *chunk, struct spares *spares, int folder, const cha
 	*chunk = (struct chunk){.fd = spares_make_file(spares, folder, name), .header = *header};
 	if (chunk->fd < 0)
 		return -errno;
-	memcpy(chunk->header.form, CHUNK_FORM, sizeof(chunk->header.form));
-	randombytes_buf(chunk->header.salt, sizeof(chunk->header.salt));
-	make_key(chunk, secret);
+	seal_chunk_key(&chunk->header, secret, chunk->key);
 	memcpy(page, &chunk->header, sizeof(chunk->header));
 	int result = write_at(chunk->fd, page, sizeof(page), 0);
 	if (result == 0)
@@ -54,13 +39,6 @@ int chunk_make(struct chunk *chunk, struct spares *spares, int folder, const cha
 	unlinkat(folder, name, 0);
 	chunk_close(chunk);
 	return result;
-}
-
-static bool is_sound(const struct chunk_header *header)
-{
-	return memcmp(header->form, CHUNK_FORM, sizeof(header->form)) == 0 && header->size > 0 &&
-	       header->size <= SERVICES_CHUNK_MAX && header->size % SERVICES_BLOCK_SIZE == 0 &&
-	       header->readers > 0 && header->readers <= SERVICES_READERS_MAX;
 }
 
 static int open_with(struct chunk *chunk, int folder, const char *name,
@@ -74,7 +52,7 @@ static int open_with(struct chunk *chunk, int folder, const char *name,
 		O_NOATIME); // as a flag of openat, it fails on another user's file
 	const ssize_t read = pread(chunk->fd, &chunk->header, sizeof(chunk->header), 0);
 	if (read < 0 || fstat(chunk->fd, &st) != 0 || read != sizeof(chunk->header) ||
-		!is_sound(&chunk->header)) {
+		!seal_chunk_is_sound(&chunk->header)) {
 		const int result = read < 0 ? -errno : -EBADMSG;
 		chunk_close(chunk);
 		return result;
@@ -83,7 +61,7 @@ static int open_with(struct chunk *chunk, int folder, const char *name,
 	const off_t blocks = size / CHUNK_SEALED_SIZE;
 	const uint32_t most = chunk->header.size / SERVICES_BLOCK_SIZE;
 	chunk->blocks = blocks < most ? (uint32_t)blocks : most;
-	make_key(chunk, secret);
+	seal_chunk_key(&chunk->header, secret, chunk->key);
 	return 0;
 }
 
@@ -142,21 +120,11 @@ int chunk_remove(int folder, const char *name)
 
 // ---- data ----
 
-static void make_nonce(
-	uint32_t number, uint8_t out[static crypto_aead_chacha20poly1305_IETF_NPUBBYTES])
-{
-	memset(out, 0, crypto_aead_chacha20poly1305_IETF_NPUBBYTES);
-	memcpy(out, &number, sizeof(number));
-}
-
 int chunk_write(struct chunk *chunk, uint8_t block[static CHUNK_SEALED_SIZE])
 {
-	uint8_t nonce[crypto_aead_chacha20poly1305_IETF_NPUBBYTES];
 	if (chunk_stored(chunk) >= chunk->header.size)
 		return -EFBIG;
-	make_nonce(chunk->blocks, nonce);
-	crypto_aead_chacha20poly1305_ietf_encrypt_detached(block, block + SERVICES_BLOCK_SIZE, NULL,
-		block, SERVICES_BLOCK_SIZE, NULL, 0, NULL, nonce, chunk->key);
+	seal_block(chunk->key, chunk->blocks, block);
 	int result = write_at(chunk->fd, block, CHUNK_SEALED_SIZE, place_of(chunk->blocks));
 	if (result == 0)
 		chunk->blocks++;
@@ -177,27 +145,17 @@ int chunk_sync(struct chunk *chunk)
 
 int chunk_read(const struct chunk *chunk, uint32_t number, uint8_t block[static CHUNK_SEALED_SIZE])
 {
-	uint8_t nonce[crypto_aead_chacha20poly1305_IETF_NPUBBYTES];
 	ssize_t size = pread(chunk->fd, block, CHUNK_SEALED_SIZE, place_of(number));
 	if (size < 0)
 		return -errno;
-	make_nonce(number, nonce);
-	return size == CHUNK_SEALED_SIZE &&
-			       crypto_aead_chacha20poly1305_ietf_decrypt_detached(block, NULL,
-				       block, SERVICES_BLOCK_SIZE, block + SERVICES_BLOCK_SIZE,
-				       NULL, 0, nonce, chunk->key) == 0
-		       ? 0
-		       : -EBADMSG;
+	return size == CHUNK_SEALED_SIZE && seal_block_open(chunk->key, number, block) ? 0 : -EBADMSG;
 }
 
 int chunk_release(struct chunk *chunk, const uint8_t mark[static CHUNK_MARK_SIZE], unsigned *left)
 {
 	static const uint8_t zeros[CHUNK_MARK_SIZE];
-	unsigned at = 0;
-	while (at < chunk->header.readers &&
-		sodium_memcmp(chunk->header.reader[at], mark, CHUNK_MARK_SIZE) != 0)
-		at++;
-	if (at == chunk->header.readers)
+	const int at = seal_chunk_reader(&chunk->header, mark);
+	if (at < 0)
 		return -ENOENT;
 	int result = write_at(chunk->fd, zeros, sizeof(zeros),
 		(off_t)offsetof(struct chunk_header, reader) + (off_t)at * CHUNK_MARK_SIZE);

@@ -7,31 +7,12 @@
 #pragma once
 
 #include "controlplane/services/store/local/spares.h"
-#include "lib/wire/services_blobs.h"
+#include "controlplane/services/store/seal.h"
 
-#include <assert.h>
 #include <stdbool.h>
 #include <stdint.h>
 
-enum {
-	CHUNK_HEADER_SIZE = 4096,
-	CHUNK_MARK_SIZE = 16,
-	CHUNK_TAG_SIZE = 16,
-	CHUNK_SEALED_SIZE = SERVICES_BLOCK_SIZE + CHUNK_TAG_SIZE,
-};
-
-#define CHUNK_FORM "chunk 1" // and its zero byte
-
-struct chunk_header {
-	char form[8];
-	uint32_t size; // of the whole chunk, in bytes of data
-	uint32_t readers;
-	uint8_t salt[32];
-	uint8_t run[16];                                       // chunk_open_file
-	uint8_t writer[CHUNK_MARK_SIZE];                       // keyed hashes of secrets
-	uint8_t reader[SERVICES_READERS_MAX][CHUNK_MARK_SIZE]; // zeros: this one is done
-};
-static_assert(sizeof(struct chunk_header) == 1104, "on disk");
+enum { CHUNK_HEADER_SIZE = 4096 };
 
 struct chunk {
 	int fd;
@@ -40,8 +21,7 @@ struct chunk {
 	uint8_t key[32];
 };
 
-// Makes the file. size, readers and marks of the header are set. secret: 32, of the chunk's epoch.
-// folder: descriptor. 0 or a negative errno: -EEXIST.
+// Makes the file. secret: 32, of the chunk's epoch. folder: descriptor. 0 or a negative errno: -EEXIST.
 int chunk_make(struct chunk *chunk, struct spares *spares, int folder, const char *name,
 	const struct chunk_header *header, const uint8_t secret[static 32]);
 // 0 or a negative errno: -EBADMSG the header is not whole.

@@ -21,7 +21,7 @@ enum {
 
 struct store_job {
 	uv_work_t work;
-	struct store *store;
+	struct local_store *store;
 	struct part *sorted; // NULL: none
 	struct part *freed;  // NULL: none
 	bool moves;          // the chain is written
@@ -52,12 +52,12 @@ static void work_on(uv_work_t *work)
 
 // ---- choosing ----
 
-static bool in_group(const struct store *store, const struct part *part)
+static bool in_group(const struct local_store *store, const struct part *part)
 {
 	return store->groups[0].part == part || store->groups[1].part == part;
 }
 
-static void remove_part(struct store *store, struct store_job *job, unsigned at)
+static void remove_part(struct local_store *store, struct store_job *job, unsigned at)
 {
 	struct part *part = store->parts[at];
 	job->removed[job->removed_count].epoch = part->epoch;
@@ -70,7 +70,7 @@ static void remove_part(struct store *store, struct store_job *job, unsigned at)
 }
 
 // Empty parts of the last two epochs stay: they tell which numbers were given.
-static void choose_removed(struct store *store, struct store_job *job)
+static void choose_removed(struct local_store *store, struct store_job *job)
 {
 	for (unsigned i = 0; i < store->part_count && job->removed_count < REMOVED_AT_ONCE;) {
 		struct part *part = store->parts[i];
@@ -88,7 +88,7 @@ static void choose_removed(struct store *store, struct store_job *job)
 	}
 }
 
-static bool has_room_for_index(const struct store *store, const struct part *part)
+static bool has_room_for_index(const struct local_store *store, const struct part *part)
 {
 	struct statvfs disk;
 	const uint64_t size = ((uint64_t)part->table.count + 1) * sizeof(struct store_entry);
@@ -98,7 +98,7 @@ static bool has_room_for_index(const struct store *store, const struct part *par
 
 // A part that is over, but not the last epoch's: new letters are compared with its own. Also one
 // that could not be sorted when the program began.
-static struct part *choose_sorted(const struct store *store)
+static struct part *choose_sorted(const struct local_store *store)
 {
 	for (unsigned i = 0; i < store->part_count; i++) {
 		struct part *part = store->parts[i];
@@ -116,7 +116,7 @@ static struct part *choose_sorted(const struct store *store)
 }
 
 // The part with the most to give back.
-static struct part *choose_freed(struct store *store)
+static struct part *choose_freed(struct local_store *store)
 {
 	struct part *chosen = NULL;
 	if (uv_now(store->loop) < store->free_ms && !store_is_full(store))
@@ -171,7 +171,7 @@ static int finish_sorting(struct part *part)
 static void worked(uv_work_t *work, int status)
 {
 	struct store_job *job = work->data;
-	struct store *store = job->store;
+	struct local_store *store = job->store;
 	int result = status ? status : job->result;
 	if (job->sorted && result == 0)
 		result = finish_sorting(job->sorted);
@@ -189,7 +189,7 @@ static void worked(uv_work_t *work, int status)
 	free(job);
 }
 
-void store_clean(struct store *store)
+void store_clean(struct local_store *store)
 {
 	if (store->job || store->closing || store->counts.failed)
 		return;

@@ -11,8 +11,9 @@
 #include <string.h>
 #include <unistd.h>
 
-struct store_file {
-	struct store_file *next; // of the writers; files->writers_lock
+struct local_file {
+	struct store_file base;
+	struct local_file *next; // of the writers; files->writers_lock
 	struct files *files;
 	struct files_place place;
 	pthread_mutex_t lock; // of what follows, for a writer
@@ -29,7 +30,7 @@ struct store_file {
 static bool replace_writers(struct files *files, const struct files_place *place)
 {
 	bool replaced = true;
-	for (struct store_file *other = files->writers; other; other = other->next) {
+	for (struct local_file *other = files->writers; other; other = other->next) {
 		if (other->place.epoch != place->epoch ||
 			memcmp(other->place.id, place->id, sizeof(place->id)) != 0)
 			continue;
@@ -43,10 +44,10 @@ static bool replace_writers(struct files *files, const struct files_place *place
 	return replaced;
 }
 
-static void forget_writer(struct store_file *file)
+static void forget_writer(struct local_file *file)
 {
 	pthread_mutex_lock(&file->files->writers_lock);
-	for (struct store_file **link = &file->files->writers; *link; link = &(*link)->next)
+	for (struct local_file **link = &file->files->writers; *link; link = &(*link)->next)
 		if (*link == file) {
 			*link = file->next;
 			break;
@@ -56,7 +57,7 @@ static void forget_writer(struct store_file *file)
 
 // ---- opening ----
 
-static int open_written(struct store_file *file)
+static int open_written(struct local_file *file)
 {
 	int result = files_find(file->files, &file->place, false, &file->chunk);
 	if (result == 0)
@@ -71,25 +72,21 @@ static int open_written(struct store_file *file)
 	return result;
 }
 
-static int open_read(struct store_file *file)
+static int open_read(struct local_file *file)
 {
-	const struct chunk_header *header = &file->chunk.header;
-	bool is_reader = false;
 	int result = files_find(file->files, &file->place, true, &file->chunk);
 	file->finished = true;
-	for (unsigned i = 0; result == 0 && i < header->readers; i++)
-		is_reader |=
-			sodium_memcmp(header->reader[i], file->place.asker, CHUNK_MARK_SIZE) == 0;
-	return result == 0 && !is_reader ? -ENOENT : result;
+	return result == 0 && seal_chunk_reader(&file->chunk.header, file->place.asker) < 0 ? -ENOENT
+											: result;
 }
 
 static int open_file(
-	struct files *files, const struct files_place *place, bool writes, struct store_file **out)
+	struct files *files, const struct files_place *place, bool writes, struct local_file **out)
 {
-	struct store_file *file = calloc(1, sizeof(*file));
+	struct local_file *file = calloc(1, sizeof(*file));
 	if (!file)
 		return -ENOMEM;
-	*file = (struct store_file){.files = files, .place = *place, .chunk.fd = -1};
+	*file = (struct local_file){.base = {&local_backend}, .files = files, .place = *place, .chunk.fd = -1};
 	pthread_mutex_init(&file->lock, NULL);
 	int result = 0;
 	if (writes) {
@@ -110,27 +107,30 @@ static int open_file(
 	if (result == 0)
 		*out = file;
 	else
-		store_file_close(file);
+		local_file_close(&file->base);
 	return result;
 }
 
-int store_file_open(struct store *store, const struct services_chunk_path *path, bool writes,
+int local_file_open(struct store *base, const struct services_chunk_path *path, bool writes,
 	struct store_file **out)
 {
+	struct local_store *store = (struct local_store *)base;
 	struct files_place place;
+	struct local_file *file;
 	int result = files_look_up(&store->files, path->epoch, path->id, path->secret, &place);
 	if (result == 0 && writes && store_is_full(store))
 		result = -ENOSPC;
 	if (result == 0)
-		result = open_file(&store->files, &place, writes, out);
+		result = open_file(&store->files, &place, writes, &file);
+	if (result == 0)
+		*out = &file->base;
 	sodium_memzero(&place, sizeof(place));
 	return result == -EACCES ? -ENOENT : result;
 }
 
-void store_file_close(struct store_file *file)
+void local_file_close(struct store_file *opened)
 {
-	if (!file)
-		return;
+	struct local_file *file = (struct local_file *)opened;
 	if (file->state != READS)
 		forget_writer(file);
 	chunk_close(&file->chunk);
@@ -141,18 +141,21 @@ void store_file_close(struct store_file *file)
 
 // ---- data ----
 
-uint32_t store_file_size(const struct store_file *file)
+uint32_t local_file_size(const struct store_file *opened)
 {
+	const struct local_file *file = (const struct local_file *)opened;
 	return file->chunk.header.size;
 }
 
-uint32_t store_file_stored(const struct store_file *file)
+uint32_t local_file_stored(const struct store_file *opened)
 {
+	const struct local_file *file = (const struct local_file *)opened;
 	return chunk_stored(&file->chunk);
 }
 
-int store_file_write(struct store_file *file, uint8_t block[static STORE_BLOCK_ROOM])
+int local_file_write(struct store_file *opened, uint8_t block[static STORE_BLOCK_ROOM])
 {
+	struct local_file *file = (struct local_file *)opened;
 	pthread_mutex_lock(&file->lock);
 	int result = file->state == WRITES ? file->failed : -ESTALE;
 	if (result == 0)
@@ -161,15 +164,16 @@ int store_file_write(struct store_file *file, uint8_t block[static STORE_BLOCK_R
 	return result;
 }
 
-int store_file_read(
-	const struct store_file *file, uint32_t number, uint8_t block[static STORE_BLOCK_ROOM])
+int local_file_read(
+	const struct store_file *opened, uint32_t number, uint8_t block[static STORE_BLOCK_ROOM])
 {
+	const struct local_file *file = (const struct local_file *)opened;
 	return chunk_read(&file->chunk, number, block);
 }
 
 // ---- finishing ----
 
-static void make_folder(struct store *store, uint32_t epoch)
+static void make_folder(struct local_store *store, uint32_t epoch)
 {
 	char name[16];
 	snprintf(name, sizeof(name), "%u", epoch);
@@ -178,7 +182,7 @@ static void make_folder(struct store *store, uint32_t epoch)
 }
 
 // A chunk that is all there moves to its place, where readers find it.
-static int sync_file(struct store *store, struct store_file *file)
+static int sync_file(struct local_store *store, struct local_file *file)
 {
 	const struct files *files = file->files;
 	char from[FILES_NAME_SIZE], to[FILES_NAME_SIZE];
@@ -201,7 +205,7 @@ static int sync_file(struct store *store, struct store_file *file)
 struct file_job {
 	struct pool_job job;
 	struct files_place place;
-	struct store_file *file;
+	struct local_file *file;
 	struct chunk_header header; // of a new chunk
 	struct store_filed filed;
 	store_file_done done;
@@ -212,14 +216,15 @@ static void finish(struct pool_job *base)
 {
 	struct file_job *job = (struct file_job *)base;
 	base->result = sync_file(base->store, job->file);
-	job->filed.size = store_file_size(job->file);
-	job->filed.stored = store_file_stored(job->file);
+	job->filed.size = job->file->chunk.header.size;
+	job->filed.stored = chunk_stored(&job->file->chunk);
 }
 
 static void ran(struct pool_job *base)
 {
 	struct file_job *job = (struct file_job *)base;
-	store_file_close(job->file);
+	if (job->file)
+		local_file_close(&job->file->base);
 	job->filed.result = base->result;
 	job->done(job->context, &job->filed);
 	sodium_memzero(job, sizeof(*job));
@@ -236,9 +241,11 @@ static struct file_job *make_job(
 	return job;
 }
 
-int store_file_finish(
-	struct store *store, struct store_file *file, store_file_done done, void *context)
+int local_file_finish(
+	struct store *base, struct store_file *opened, store_file_done done, void *context)
 {
+	struct local_store *store = (struct local_store *)base;
+	struct local_file *file = (struct local_file *)opened;
 	struct file_job *job = make_job(finish, done, context);
 	if (!job)
 		return -ENOMEM;
@@ -260,7 +267,7 @@ int store_file_finish(
 
 static int make(struct file_job *job)
 {
-	struct store *store = job->job.store;
+	struct local_store *store = job->job.store;
 	char name[FILES_NAME_SIZE];
 	struct chunk chunk;
 	if (!files_has_room(store, job->header.size))
@@ -280,7 +287,7 @@ static void announce(struct pool_job *base)
 {
 	struct file_job *job = (struct file_job *)base;
 	const uint8_t size = job->place.size;
-	struct store_file *file;
+	struct local_file *file;
 	job->filed.size = job->header.size;
 	base->result = open_file(&base->store->files, &job->place, true, &file);
 	if (base->result == -ENOENT) {
@@ -296,13 +303,14 @@ static void announce(struct pool_job *base)
 		base->result = -EEXIST;
 	else if (chunk_stored(&file->chunk) == header->size)
 		base->result = sync_file(base->store, file); // its last answer was never sent
-	job->filed.stored = store_file_stored(file);
-	store_file_close(file);
+	job->filed.stored = chunk_stored(&file->chunk);
+	local_file_close(&file->base);
 }
 
-int store_file_announce(struct store *store, const struct services_chunk *chunk,
+int local_file_announce(struct store *base, const struct services_chunk *chunk,
 	store_file_done done, void *context)
 {
+	struct local_store *store = (struct local_store *)base;
 	struct file_job *job = make_job(announce, done, context);
 	int result = job ? files_add_epoch(store, chunk->epoch) : -ENOMEM;
 	if (result == 0)
@@ -313,12 +321,7 @@ int store_file_announce(struct store *store, const struct services_chunk *chunk,
 		return result;
 	}
 	job->place.size = chunk->size;
-	job->header = (struct chunk_header){
-		.size = services_chunk_size(chunk->size), .readers = chunk->readers};
-	memcpy(job->header.writer, job->place.asker, CHUNK_MARK_SIZE);
-	for (unsigned i = 0; i < chunk->readers; i++)
-		files_mark(&job->place, chunk->secrets + (size_t)i * SERVICES_SECRET_SIZE,
-			job->header.reader[i]);
+	seal_chunk_header(job->place.mark, chunk, &job->header);
 	files_start(store, &job->job);
 	return 0;
 }
@@ -353,9 +356,10 @@ static void release(struct pool_job *base)
 		base->result = release_in(job, true);
 }
 
-int store_file_release(struct store *store, const struct services_chunk_path *path,
+int local_file_release(struct store *base, const struct services_chunk_path *path,
 	store_file_done done, void *context)
 {
+	struct local_store *store = (struct local_store *)base;
 	struct file_job *job = make_job(release, done, context);
 	int result =
 		job ? files_look_up(&store->files, path->epoch, path->id, path->secret, &job->place)

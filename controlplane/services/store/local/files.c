@@ -32,7 +32,7 @@ static struct files_epoch *find_epoch(struct files *files, uint32_t epoch)
 }
 
 // The chain does not go back. If the clock was ahead, it has passed epochs that are not over.
-static bool has_expired(const struct store *store, uint32_t epoch)
+static bool has_expired(const struct local_store *store, uint32_t epoch)
 {
 	const uint64_t last = (uint64_t)epoch + SERVICES_CHUNK_EPOCHS;
 	return last < store->chain.epoch && last + store->config.epochs < store->now;
@@ -40,7 +40,7 @@ static bool has_expired(const struct store *store, uint32_t epoch)
 
 // A chunk lives for as long as a letter that is sent at the end of the time in which the chunk can
 // be written. So it has the keys of that epoch.
-static int add_epoch(struct store *store, uint32_t epoch)
+static int add_epoch(struct local_store *store, uint32_t epoch)
 {
 	struct files *files = &store->files;
 	struct chain_keys keys;
@@ -63,7 +63,7 @@ static int add_epoch(struct store *store, uint32_t epoch)
 	return 0;
 }
 
-int files_add_epoch(struct store *store, uint32_t epoch)
+int files_add_epoch(struct local_store *store, uint32_t epoch)
 {
 	pthread_mutex_lock(&store->files.lock);
 	int result = add_epoch(store, epoch);
@@ -92,7 +92,7 @@ void files_add_counts(struct files *files, struct store_counts *counts)
 	pthread_mutex_unlock(&files->lock);
 }
 
-bool files_has_room(struct store *store, uint32_t size)
+bool files_has_room(struct local_store *store, uint32_t size)
 {
 	struct store_counts counts = {0};
 	struct statvfs disk;
@@ -103,12 +103,6 @@ bool files_has_room(struct store *store, uint32_t size)
 }
 
 // ---- places ----
-
-void files_mark(const struct files_place *place, const uint8_t secret[static SERVICES_SECRET_SIZE],
-	uint8_t out[static CHUNK_MARK_SIZE])
-{
-	crypto_shorthash_siphashx24(out, secret, SERVICES_SECRET_SIZE, place->mark);
-}
 
 int files_look_up(struct files *files, uint32_t epoch, const uint8_t *id, const uint8_t *secret,
 	struct files_place *out)
@@ -123,8 +117,8 @@ int files_look_up(struct files *files, uint32_t epoch, const uint8_t *id, const 
 	pthread_mutex_unlock(&files->lock);
 	if (!found)
 		return -ENOENT;
-	files_mark(out, id, out->id);
-	files_mark(out, secret, out->asker);
+	seal_chunk_mark(out->mark, id, out->id);
+	seal_chunk_mark(out->mark, secret, out->asker);
 	return 0;
 }
 
@@ -179,7 +173,7 @@ static void work_on(uv_work_t *work)
 
 static void worked(uv_work_t *work, int status);
 
-static void start_next(struct store *store)
+static void start_next(struct local_store *store)
 {
 	struct files *files = &store->files;
 	while (files->waiting && files->running < FILES_JOBS) {
@@ -194,7 +188,7 @@ static void start_next(struct store *store)
 static void worked(uv_work_t *work, int status)
 {
 	struct pool_job *job = work->data;
-	struct store *store = job->store;
+	struct local_store *store = job->store;
 	if (status != 0)
 		job->result = status;
 	if (job->result == -EIO)
@@ -205,7 +199,7 @@ static void worked(uv_work_t *work, int status)
 	start_next(store);
 }
 
-void files_start(struct store *store, struct pool_job *job)
+void files_start(struct local_store *store, struct pool_job *job)
 {
 	struct pool_job **last = &store->files.waiting;
 	while (*last)
@@ -219,9 +213,9 @@ void files_start(struct store *store, struct pool_job *job)
 
 // ---- what is there ----
 
-typedef void (*visit)(struct store *store, int folder, const char *name, const void *context);
+typedef void (*visit)(struct local_store *store, int folder, const char *name, const void *context);
 
-static int visit_all(struct store *store, const char *name, visit function, const void *context)
+static int visit_all(struct local_store *store, const char *name, visit function, const void *context)
 {
 	int fd = openat(store->files.folder, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW);
 	DIR *folder = fd < 0 ? NULL : fdopendir(fd);
@@ -248,7 +242,7 @@ static bool read_name(const char *name, struct files_place *out)
 	return true;
 }
 
-static void load_unfinished(struct store *store, int folder, const char *name, const void *context)
+static void load_unfinished(struct local_store *store, int folder, const char *name, const void *context)
 {
 	struct files_place place;
 	(void)context;
@@ -258,7 +252,7 @@ static void load_unfinished(struct store *store, int folder, const char *name, c
 		files_count(&store->files, &place, 1);
 }
 
-static void load_chunk(struct store *store, int folder, const char *name, const void *context)
+static void load_chunk(struct local_store *store, int folder, const char *name, const void *context)
 {
 	struct files_place place = {.epoch = *(const uint32_t *)context};
 	const char *size = strchr(name, '.');
@@ -269,13 +263,13 @@ static void load_chunk(struct store *store, int folder, const char *name, const 
 	}
 }
 
-static void remove_file(struct store *store, int folder, const char *name, const void *context)
+static void remove_file(struct local_store *store, int folder, const char *name, const void *context)
 {
 	(void)store, (void)context;
 	unlinkat(folder, name, 0);
 }
 
-static void remove_epoch(struct store *store, uint32_t epoch)
+static void remove_epoch(struct local_store *store, uint32_t epoch)
 {
 	char name[16];
 	snprintf(name, sizeof(name), "%u", epoch);
@@ -283,7 +277,7 @@ static void remove_epoch(struct store *store, uint32_t epoch)
 	unlinkat(store->files.folder, name, AT_REMOVEDIR);
 }
 
-static void load_epoch(struct store *store, int folder, const char *name, const void *context)
+static void load_epoch(struct local_store *store, int folder, const char *name, const void *context)
 {
 	char *end;
 	const uint32_t epoch = (uint32_t)strtoul(name, &end, 10);
@@ -296,7 +290,7 @@ static void load_epoch(struct store *store, int folder, const char *name, const 
 		visit_all(store, name, load_chunk, &epoch);
 }
 
-int files_open(struct store *store)
+int files_open(struct local_store *store)
 {
 	struct files *files = &store->files;
 	randombytes_buf(files->run, sizeof(files->run));
@@ -321,7 +315,7 @@ uint32_t files_newest(const struct files *files)
 	return newest;
 }
 
-void files_close(struct store *store)
+void files_close(struct local_store *store)
 {
 	struct files *files = &store->files;
 	if (files->folder >= 0)
@@ -342,7 +336,7 @@ struct cleaning {
 	uint32_t expired[];
 };
 
-static void remove_old(struct store *store, int folder, const char *name, const void *context)
+static void remove_old(struct local_store *store, int folder, const char *name, const void *context)
 {
 	const time_t before = *(const time_t *)context;
 	struct files_place place;
@@ -366,7 +360,7 @@ static void cleaned(struct pool_job *job)
 	free(job);
 }
 
-void files_tick(struct store *store)
+void files_tick(struct local_store *store)
 {
 	struct files *files = &store->files;
 	const uint64_t now_ms = uv_now(store->loop);

@@ -9,7 +9,7 @@
 // The names tell the space that chunks take, so a start needs to open none of them.
 #pragma once
 
-#include "controlplane/services/store/local/chain.h"
+#include "controlplane/services/store/chain.h"
 #include "controlplane/services/store/local/chunk.h"
 #include "controlplane/services/store/store.h"
 
@@ -17,6 +17,9 @@
 #include <uv.h>
 
 enum { FILES_NAME_SIZE = 64, FILES_JOBS = 2 };
+
+struct local_file;
+struct local_store;
 
 struct files_epoch {
 	uint32_t epoch;
@@ -32,7 +35,7 @@ struct files {
 	unsigned epoch_count;       // locked
 	// Its holder waits for a writer, and that writer may need `lock`.
 	pthread_mutex_t writers_lock;
-	struct store_file *writers; // writers_lock
+	struct local_file *writers; // writers_lock
 	struct pool_job *waiting;   // the first; each may hold a thread for long, so few run
 	unsigned running;
 	bool cleans;
@@ -53,33 +56,31 @@ struct files_place {
 struct pool_job {
 	uv_work_t work;
 	struct pool_job *next;
-	struct store *store;
+	struct local_store *store;
 	void (*run)(struct pool_job *job);
 	void (*ran)(struct pool_job *job); // on the loop; frees it
 	int result;
 };
 
-int files_open(struct store *store);
+int files_open(struct local_store *store);
 // The last epoch of which there is a chunk; 0: there is none.
 uint32_t files_newest(const struct files *files);
-void files_close(struct store *store);
+void files_close(struct local_store *store);
 // Expired epochs, and chunks without data for an hour.
-void files_tick(struct store *store);
+void files_tick(struct local_store *store);
 
-void files_start(struct store *store, struct pool_job *job);
+void files_start(struct local_store *store, struct pool_job *job);
 // -ENOENT: nothing is there from that epoch.
 int files_look_up(struct files *files, uint32_t epoch, const uint8_t *id, const uint8_t *secret,
 	struct files_place *out);
 // Makes sure that files_look_up finds the epoch. On the loop.
-int files_add_epoch(struct store *store, uint32_t epoch);
-void files_mark(const struct files_place *place, const uint8_t secret[static SERVICES_SECRET_SIZE],
-	uint8_t out[static CHUNK_MARK_SIZE]);
+int files_add_epoch(struct local_store *store, uint32_t epoch);
 void files_name(const struct files_place *place, bool finished, char out[static FILES_NAME_SIZE]);
 // Opens it, and sets the size of the place.
 int files_find(struct files *files, struct files_place *place, bool finished, struct chunk *out);
 void files_count(struct files *files, const struct files_place *place, int difference);
 // Whether a chunk of `size` bytes more may be kept.
-bool files_has_room(struct store *store, uint32_t size);
+bool files_has_room(struct local_store *store, uint32_t size);
 void files_add_counts(struct files *files, struct store_counts *counts);
 // The file is there after a power cut.
 int files_sync_folder(const struct files *files, const struct files_place *place, bool finished);

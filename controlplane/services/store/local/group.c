@@ -26,7 +26,7 @@ static void free_group(struct store_group *group)
 	free(group->waiters);
 }
 
-int store_group_open(struct store *store)
+int store_group_open(struct local_store *store)
 {
 	for (unsigned i = 0; i < 2; i++) {
 		struct store_group *group = &store->groups[i];
@@ -43,7 +43,7 @@ int store_group_open(struct store *store)
 	return 0;
 }
 
-void store_group_close(struct store *store)
+void store_group_close(struct local_store *store)
 {
 	free_group(&store->groups[0]);
 	free_group(&store->groups[1]);
@@ -97,7 +97,7 @@ static void name(struct names *names, const struct part *part, const struct stor
 }
 
 // 0, -EEXIST or -EDQUOT; the entry has all but its place.
-static int judge(const struct store *store, const struct part *part,
+static int judge(const struct local_store *store, const struct part *part,
 	const struct store_letter *letter, struct store_entry *entry)
 {
 	struct names names;
@@ -126,7 +126,7 @@ static int judge(const struct store *store, const struct part *part,
 	return no_room || letter->unwanted ? -EDQUOT : 0;
 }
 
-static int put_one(struct store *store, struct store_group *group,
+static int put_one(struct local_store *store, struct store_group *group,
 	const struct store_letter *letter, const uint8_t nonce[static 24])
 {
 	struct part *part = group->part;
@@ -150,7 +150,7 @@ static int put_one(struct store *store, struct store_group *group,
 	return 0;
 }
 
-uint64_t store_usable(const struct store *store)
+uint64_t store_usable(const struct local_store *store)
 {
 	struct statvfs disk;
 	if (fstatvfs(store->folder, &disk) != 0)
@@ -163,14 +163,14 @@ uint64_t store_usable(const struct store *store)
 	return available > kept ? available - kept : 0;
 }
 
-bool store_is_full(const struct store *store)
+bool store_is_full(const struct local_store *store)
 {
 	return store_usable(store) == 0;
 }
 
 // The part that a new group goes into: the last one, while it has room. After the clock was far
 // ahead, the epoch of arrival stays for long, so there is another part each day.
-static struct part *choose_part(struct store *store)
+static struct part *choose_part(struct local_store *store)
 {
 	struct part *last = store->part_count ? store->parts[store->part_count - 1] : NULL;
 	if (last && last->state == PART_OPEN && last->epoch == store->arrival &&
@@ -181,7 +181,7 @@ static struct part *choose_part(struct store *store)
 	return store_part_add(store, store->arrival);
 }
 
-static int begin_group(struct store *store, struct store_group *group)
+static int begin_group(struct local_store *store, struct store_group *group)
 {
 	if (store_is_full(store))
 		return -ENOSPC;
@@ -194,9 +194,10 @@ static int begin_group(struct store *store, struct store_group *group)
 	return 0;
 }
 
-int store_put(struct store *store, struct store_letter *letters, unsigned count, store_done done,
+int local_put(struct store *base, struct store_letter *letters, unsigned count, store_done done,
 	void *context)
 {
+	struct local_store *store = (struct local_store *)base;
 	uint8_t nonces[SERVICES_PUT_COUNT][24];
 	struct store_group *group = &store->groups[store->filling];
 	if (store->counts.failed)
@@ -234,7 +235,7 @@ static int write_whole(int fd, const void *bytes, size_t size, off_t at)
 }
 
 // On a thread of the pool. Entries are synced now and then only: part_load finds letters without.
-static int write_group(struct store *store, const struct store_group *group)
+static int write_group(struct local_store *store, const struct store_group *group)
 {
 	struct part *part = group->part;
 	int result = part->letters < 0 ? part_make(part, &store->spares, store->letters) : 0;
@@ -254,7 +255,7 @@ static int write_group(struct store *store, const struct store_group *group)
 
 static void commit(uv_work_t *work)
 {
-	struct store *store = work->data;
+	struct local_store *store = work->data;
 	struct store_group *group = &store->groups[1 - store->filling];
 	const uint64_t begun = uv_hrtime();
 	group->result = group->count > 0 ? write_group(store, group) : 0;
@@ -287,7 +288,7 @@ static void answer(struct store_group *group, int result)
 
 static void committed(uv_work_t *work, int status)
 {
-	struct store *store = work->data;
+	struct local_store *store = work->data;
 	struct store_group *group = &store->groups[1 - store->filling];
 	const int result = status ? status : group->result;
 	store->committing = false;
@@ -318,7 +319,7 @@ static void committed(uv_work_t *work, int status)
 	answer(next, result);
 }
 
-void store_group_send(struct store *store)
+void store_group_send(struct local_store *store)
 {
 	struct store_group *group = &store->groups[store->filling];
 	const uint64_t now_ms = uv_now(store->loop);

@@ -11,7 +11,7 @@
 // the upper bits of NUMBER tell how many epochs that may be.
 #pragma once
 
-#include "controlplane/services/store/local/chain.h"
+#include "controlplane/services/store/chain.h"
 #include "controlplane/services/store/local/letter_index.h"
 #include "controlplane/services/store/local/spares.h"
 

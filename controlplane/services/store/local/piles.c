@@ -66,7 +66,7 @@ static struct pile_taker *find_taker(const struct piles *piles, uint64_t who)
 
 static int take(struct piles *piles, struct pile_call *call, struct piles_month *month)
 {
-	uint8_t mark[PILE_MARK_SIZE];
+	uint8_t mark[SEAL_MARK_SIZE];
 	uint64_t who;
 	piles_month_mark(month, call->address, mark);
 	memcpy(&who, mark, sizeof(who));
@@ -84,7 +84,7 @@ static int take(struct piles *piles, struct pile_call *call, struct piles_month 
 static int carry_out(struct piles *piles, struct pile_call *call)
 {
 	struct piles_month *month;
-	uint8_t mark[PILE_MARK_SIZE];
+	uint8_t mark[SEAL_MARK_SIZE];
 	int result = use_month(piles, call->month, call->kind == PUT, &month);
 	if (result == 0 && call->kind == TAKE)
 		result = take(piles, call, month);
@@ -125,7 +125,7 @@ static void remove_old(struct piles *piles)
 
 static void work_on(uv_work_t *work)
 {
-	struct piles *piles = &((struct store *)work->data)->piles;
+	struct piles *piles = &((struct local_store *)work->data)->piles;
 	piles->result = 0;
 	if (piles->cleaned != piles->oldest)
 		remove_old(piles);
@@ -161,7 +161,7 @@ static void answer(struct pile_call *call, int result)
 
 static void worked(uv_work_t *work, int status)
 {
-	struct store *store = work->data;
+	struct local_store *store = work->data;
 	struct piles *piles = &store->piles;
 	const int result = status ? status : piles->result;
 	piles->working = false;
@@ -179,13 +179,13 @@ static void worked(uv_work_t *work, int status)
 }
 
 // The chain does not go back. If the clock was ahead, it has passed a month that is not over.
-uint32_t piles_oldest_month(const struct store *store)
+uint32_t piles_oldest_month(const struct local_store *store)
 {
 	const uint32_t now = services_month(store->now);
 	return now < store->chain.month ? now : store->chain.month;
 }
 
-void piles_send(struct store *store)
+void piles_send(struct local_store *store)
 {
 	struct piles *piles = &store->piles;
 	const uint32_t oldest = piles_oldest_month(store);
@@ -205,7 +205,7 @@ void piles_send(struct store *store)
 	uv_queue_work(store->loop, &piles->work, work_on, worked);
 }
 
-static int add(struct store *store, const struct pile_call *call, const uint8_t *address)
+static int add(struct local_store *store, const struct pile_call *call, const uint8_t *address)
 {
 	struct piles *piles = &store->piles;
 	struct pile_call *added = piles->waiting < WAITING_MAX ? malloc(sizeof(*added)) : NULL;
@@ -219,9 +219,10 @@ static int add(struct store *store, const struct pile_call *call, const uint8_t 
 	return 0;
 }
 
-int store_pile_put(
-	struct store *store, const struct store_pile_put *put, store_pile_done done, void *context)
+int local_pile_put(
+	struct store *base, const struct store_pile_put *put, store_pile_done done, void *context)
 {
+	struct local_store *store = (struct local_store *)base;
 	if (store->counts.failed)
 		return -store->counts.failed;
 	if (store_is_full(store))
@@ -235,9 +236,10 @@ int store_pile_put(
 		put->address);
 }
 
-int store_pile_take(struct store *store, const struct store_pile_take *take, store_pile_done done,
+int local_pile_take(struct store *base, const struct store_pile_take *take, store_pile_done done,
 	void *context)
 {
+	struct local_store *store = (struct local_store *)base;
 	return add(store,
 		&(struct pile_call){.kind = TAKE,
 			.month = take->month,
@@ -248,9 +250,10 @@ int store_pile_take(struct store *store, const struct store_pile_take *take, sto
 		take->address);
 }
 
-int store_pile_look(struct store *store, uint32_t month, const uint8_t address[static 32],
+int local_pile_look(struct store *base, uint32_t month, const uint8_t address[static 32],
 	store_pile_done done, void *context)
 {
+	struct local_store *store = (struct local_store *)base;
 	return add(store,
 		&(struct pile_call){.kind = LOOK, .month = month, .done = done, .context = context},
 		address);
@@ -258,7 +261,7 @@ int store_pile_look(struct store *store, uint32_t month, const uint8_t address[s
 
 // ---- life ----
 
-int piles_open(struct store *store, const char *folder)
+int piles_open(struct local_store *store, const char *folder)
 {
 	static const char name[] = "/piles";
 	struct piles *piles = &store->piles;
@@ -274,7 +277,7 @@ int piles_open(struct store *store, const char *folder)
 	return 0;
 }
 
-void piles_close(struct store *store)
+void piles_close(struct local_store *store)
 {
 	struct piles *piles = &store->piles;
 	for (unsigned i = 0; piles->recent && i < PILES_OPEN; i++)

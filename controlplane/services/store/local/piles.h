@@ -10,6 +10,7 @@
 
 enum { PILES_OPEN = 2, PILES_RECENT = 1 << 14 };
 
+struct local_store;
 struct pile_call; // piles.c
 
 struct piles {
@@ -34,9 +35,9 @@ struct piles {
 	int result;
 };
 
-int piles_open(struct store *store, const char *folder);
-void piles_close(struct store *store);
+int piles_open(struct local_store *store, const char *folder);
+void piles_close(struct local_store *store);
 // Returns the first month that is not over.
-uint32_t piles_oldest_month(const struct store *store);
+uint32_t piles_oldest_month(const struct local_store *store);
 // Starts what has been gathered, and deletes months that are over.
-void piles_send(struct store *store);
+void piles_send(struct local_store *store);

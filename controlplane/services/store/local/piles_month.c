@@ -30,7 +30,7 @@ int piles_error(int code)
 }
 
 void piles_month_mark(const struct piles_month *month, const uint8_t address[static 32],
-	uint8_t out[static PILE_MARK_SIZE])
+	uint8_t out[static SEAL_MARK_SIZE])
 {
 	crypto_shorthash_siphashx24(out, address, 32, month->keys.mark);
 }
@@ -170,7 +170,7 @@ int piles_month_end(struct piles_month *month)
 
 static int get(struct piles_month *month, const uint8_t *mark, struct pile_record *out)
 {
-	MDB_val key = {PILE_MARK_SIZE, (void *)(uintptr_t)mark}, value;
+	MDB_val key = {SEAL_MARK_SIZE, (void *)(uintptr_t)mark}, value;
 	int result = piles_error(mdb_get(month->txn, month->records, &key, &value));
 	if (result != 0)
 		return result;
@@ -197,7 +197,7 @@ static struct pile tell(const struct pile_record *record)
 }
 
 int pile_look(
-	struct piles_month *month, const uint8_t mark[static PILE_MARK_SIZE], struct pile *out)
+	struct piles_month *month, const uint8_t mark[static SEAL_MARK_SIZE], struct pile *out)
 {
 	struct pile_record record;
 	int result = get(month, mark, &record);
@@ -239,7 +239,7 @@ static int write_items(
 	if (!bytes)
 		return -ENOMEM;
 	for (unsigned i = 0; i < put->count; i++)
-		pile_seal(&month->keys, mark, i, put->items + (size_t)i * SERVICES_ITEM_SIZE,
+		seal_bytes(&month->keys, mark, i, put->items + (size_t)i * SERVICES_ITEM_SIZE,
 			SERVICES_ITEM_SIZE, bytes + (size_t)i * PILE_ITEM_ROOM);
 	month->wrote_items = true;
 	while (written < size) {
@@ -257,11 +257,11 @@ static bool is_same(const struct piles_month *month, const uint8_t *mark,
 	const struct pile_record *record, const uint8_t *bundle)
 {
 	uint8_t old[SERVICES_BUNDLE_SIZE];
-	return pile_unseal(&month->keys, mark, PILE_BUNDLE, record->bundle, sizeof(old), old) &&
+	return seal_open(&month->keys, mark, PILE_BUNDLE, record->bundle, sizeof(old), old) &&
 	       memcmp(old, bundle, sizeof(old)) == 0;
 }
 
-int pile_put(struct piles_month *month, const uint8_t mark[static PILE_MARK_SIZE],
+int pile_put(struct piles_month *month, const uint8_t mark[static SEAL_MARK_SIZE],
 	const struct pile_new *put, struct pile *out)
 {
 	struct pile_record record = {0};
@@ -275,7 +275,7 @@ int pile_put(struct piles_month *month, const uint8_t mark[static PILE_MARK_SIZE
 			       ? 0
 			       : -ESTALE;
 	record.version = put->version;
-	pile_seal(
+	seal_bytes(
 		&month->keys, mark, PILE_BUNDLE, put->bundle, SERVICES_BUNDLE_SIZE, record.bundle);
 	result = 0;
 	if (put->count > 0) {
@@ -287,7 +287,7 @@ int pile_put(struct piles_month *month, const uint8_t mark[static PILE_MARK_SIZE
 			result = write_items(month, mark, record.place, put);
 	}
 	if (result == 0)
-		result = set(month, mark, PILE_MARK_SIZE, &record, sizeof(record));
+		result = set(month, mark, SEAL_MARK_SIZE, &record, sizeof(record));
 	*out = tell(&record);
 	out->freed = put->count > 0 ? before : 0;
 	return result;
@@ -302,14 +302,14 @@ void pile_free(const struct piles_month *month, uint32_t place)
 
 // ---- taking ----
 
-int pile_take(struct piles_month *month, const uint8_t mark[static PILE_MARK_SIZE],
+int pile_take(struct piles_month *month, const uint8_t mark[static SEAL_MARK_SIZE],
 	const struct pile_item *again, bool wants_item, struct pile_taken *out)
 {
 	struct pile_record record;
 	int result = get(month, mark, &record);
 	if (result != 0)
 		return result;
-	if (!pile_unseal(&month->keys, mark, PILE_BUNDLE, record.bundle, SERVICES_BUNDLE_SIZE,
+	if (!seal_open(&month->keys, mark, PILE_BUNDLE, record.bundle, SERVICES_BUNDLE_SIZE,
 		    out->bundle))
 		return -EIO;
 	const bool had_it = again->place != 0 && again->place == record.place;
@@ -322,6 +322,6 @@ int pile_take(struct piles_month *month, const uint8_t mark[static PILE_MARK_SIZ
 	if (out->item.place == 0 && record.missed < SERVICES_TAKES_MAX)
 		record.missed++;
 	out->pile = tell(&record);
-	return month->writes && !had_it ? set(month, mark, PILE_MARK_SIZE, &record, sizeof(record))
+	return month->writes && !had_it ? set(month, mark, SEAL_MARK_SIZE, &record, sizeof(record))
 					: 0;
 }

@@ -55,12 +55,12 @@ int piles_month_begin(struct piles_month *month, bool writes);
 int piles_month_end(struct piles_month *month);
 
 void piles_month_mark(const struct piles_month *month, const uint8_t address[static 32],
-	uint8_t out[static PILE_MARK_SIZE]);
+	uint8_t out[static SEAL_MARK_SIZE]);
 // -ENOENT: nothing was left for that address.
 int pile_look(
-	struct piles_month *month, const uint8_t mark[static PILE_MARK_SIZE], struct pile *out);
+	struct piles_month *month, const uint8_t mark[static SEAL_MARK_SIZE], struct pile *out);
 // -ESTALE: the version is not higher; `out` has the last one. The same again changes nothing.
-int pile_put(struct piles_month *month, const uint8_t mark[static PILE_MARK_SIZE],
+int pile_put(struct piles_month *month, const uint8_t mark[static SEAL_MARK_SIZE],
 	const struct pile_new *put, struct pile *out);
 // After the end: its room is given back.
 void pile_free(const struct piles_month *month, uint32_t place);
@@ -78,5 +78,5 @@ struct pile_taken {
 // again: an item that the same taker got before, or zeros. If its pile is still there, it is that
 // one. wants_item: else it is the next one. If nothing can be written,
 // no new one leaves.
-int pile_take(struct piles_month *month, const uint8_t mark[static PILE_MARK_SIZE],
+int pile_take(struct piles_month *month, const uint8_t mark[static SEAL_MARK_SIZE],
 	const struct pile_item *again, bool wants_item, struct pile_taken *out);

@@ -3,41 +3,27 @@
 // pile of items in another file. Little endian. Any thread.
 #pragma once
 
-#include "controlplane/services/store/local/chain.h"
-#include "lib/wire/services_prekeys.h"
+#include "controlplane/services/store/seal.h"
 
 #include <assert.h>
 #include <sys/types.h>
 
-enum {
-	PILE_MARK_SIZE = 16,
-	PILE_SEAL_SIZE = 24 + 16, // nonce and tag
-	PILE_ITEM_ROOM = SERVICES_ITEM_SIZE + PILE_SEAL_SIZE,
-	PILE_PLACE_SIZE = 43 * 4096,
-	PILE_BUNDLE = UINT8_MAX, // its number beside those of items
-};
+enum { PILE_PLACE_SIZE = 43 * 4096 };
 static_assert(PILE_ITEM_ROOM * SERVICES_ITEMS_MAX <= PILE_PLACE_SIZE, "a pile has room");
 
 struct pile_record {
 	uint32_t version, missed;
 	uint32_t place; // of the items; the first is 1
 	uint8_t count, taken, zero[2];
-	uint8_t bundle[SERVICES_BUNDLE_SIZE + PILE_SEAL_SIZE];
+	uint8_t bundle[SERVICES_BUNDLE_SIZE + SEAL_SIZE];
 };
 static_assert(sizeof(struct pile_record) == 2104, "on disk");
 
 // Copies it. False: it is none.
 bool pile_record_read(struct pile_record *out, const void *value, size_t size);
 
-// Nonce, sealed bytes and tag into `out`. mark: of the address; number: of the item.
-void pile_seal(const struct chain_keys *keys, const uint8_t mark[static PILE_MARK_SIZE],
-	unsigned number, const uint8_t *bytes, size_t size, uint8_t *out);
-// size: of the bytes inside. False: it was not sealed so, or is damaged.
-bool pile_unseal(const struct chain_keys *keys, const uint8_t mark[static PILE_MARK_SIZE],
-	unsigned number, const uint8_t *sealed, size_t size, uint8_t *out);
-
 off_t pile_position(uint32_t place, unsigned number);
 // items: descriptor. False as above.
 bool pile_read_item(int items, const struct chain_keys *keys,
-	const uint8_t mark[static PILE_MARK_SIZE], const struct pile_record *record,
+	const uint8_t mark[static SEAL_MARK_SIZE], const struct pile_record *record,
 	unsigned number, uint8_t out[static SERVICES_ITEM_SIZE]);

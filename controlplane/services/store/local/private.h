@@ -3,11 +3,11 @@
 // threads of the loop's pool, which touch only what their struct says.
 #pragma once
 
+#include "controlplane/services/store/backend.h"
 #include "controlplane/services/store/local/files.h"
 #include "controlplane/services/store/local/part.h"
 #include "controlplane/services/store/local/piles.h"
 #include "controlplane/services/store/local/shelves.h"
-#include "controlplane/services/store/store.h"
 
 #include <uv.h>
 
@@ -51,7 +51,8 @@ struct store_times {
 
 struct store_job; // cleaner.c
 
-struct store {
+struct local_store {
+	struct store base;
 	uv_loop_t *loop;
 	struct store_config config;  // without the folder
 	int folder, letters, format; // descriptors; `format` holds the lock
@@ -82,34 +83,36 @@ struct store {
 	struct store_counts counts;
 };
 
+STORE_FUNCTIONS(STORE_DECLARE, local)
+
 // How many epochs the clock is behind that of new letters.
-uint32_t store_behind(const struct store *store);
+uint32_t store_behind(const struct local_store *store);
 // About a day, in epochs.
-static inline uint32_t store_day(const struct store *store)
+static inline uint32_t store_day(const struct local_store *store)
 {
 	return store->config.epochs / 30 + 1;
 }
 // The next part of the epoch of arrival. NULL: out of memory.
-struct part *store_part_add(struct store *store, uint32_t epoch);
+struct part *store_part_add(struct local_store *store, uint32_t epoch);
 // Deletes a letter that is on disk, in memory. Returns its number in `entries`, or UINT32_MAX.
-uint32_t store_part_delete(struct store *store, struct part *part, uint32_t at);
+uint32_t store_part_delete(struct local_store *store, struct part *part, uint32_t at);
 
 // ---- group.c ----
-int store_group_open(struct store *store);
-void store_group_close(struct store *store);
+int store_group_open(struct local_store *store);
+void store_group_close(struct local_store *store);
 // Returns the bytes that the store may still take. Any thread.
-uint64_t store_usable(const struct store *store);
+uint64_t store_usable(const struct local_store *store);
 // Too little of the disk is free to take more. Any thread.
-bool store_is_full(const struct store *store);
+bool store_is_full(const struct local_store *store);
 // Starts writing, if there is something and nothing is on its way.
-void store_group_send(struct store *store);
+void store_group_send(struct local_store *store);
 
 // ---- times.c ----
 // Sets the times of all files to the present. Returns how many there are. Blocks; any thread.
-uint64_t store_times_sweep(const struct store *store);
+uint64_t store_times_sweep(const struct local_store *store);
 // Starts a sweep when one is due. The first one of an epoch also refills the spares.
-void store_times_tick(struct store *store);
+void store_times_tick(struct local_store *store);
 
 // ---- cleaner.c ----
 // Begins the next thing to do, if there is one: forget expired epochs, sort a part, give back room.
-void store_clean(struct store *store);
+void store_clean(struct local_store *store);

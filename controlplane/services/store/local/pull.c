@@ -27,7 +27,7 @@ struct reading {
 
 struct pull {
 	uv_work_t work;
-	struct store *store;
+	struct local_store *store;
 	store_pulled done;
 	void *context;
 	struct deletion *deletions;
@@ -127,7 +127,7 @@ static int visit_table(struct pull *pull, const struct wish *wish, struct part *
 
 static int visit_queue(struct pull *pull, const struct wish *wish)
 {
-	struct store *store = pull->store;
+	struct local_store *store = pull->store;
 	const uint32_t epoch = wish->queue->epoch;
 	int result = 0;
 	for (unsigned i = 0; i < store->part_count && result == 0 && !pull->more; i++) {
@@ -202,7 +202,7 @@ static bool look_behind(struct pull *pull)
 {
 	for (unsigned i = 0; i < pull->count; i++)
 		pull->queues[pull->found[i].queue].damaged = pull->found[i].number;
-	return store_pull(pull->store, pull->queues, pull->queue_count, pull->most, pull->room,
+	return local_pull(&pull->store->base, pull->queues, pull->queue_count, pull->most, pull->room,
 		       pull->done, pull->context) == 0;
 }
 
@@ -249,9 +249,10 @@ static int copy_queues(struct pull *pull, const struct store_queue *queues, unsi
 	return 0;
 }
 
-int store_pull(struct store *store, const struct store_queue *queues, unsigned count, unsigned most,
+int local_pull(struct store *base, const struct store_queue *queues, unsigned count, unsigned most,
 	size_t room, store_pulled done, void *context)
 {
+	struct local_store *store = (struct local_store *)base;
 	struct pull *pull = calloc(1, sizeof(*pull));
 	if (!pull)
 		return -ENOMEM;

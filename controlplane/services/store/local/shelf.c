@@ -7,31 +7,16 @@
 #include <errno.h>
 #include <string.h>
 
-enum {
-	HEAD_SIZE = offsetof(struct shelf_record, data),
-	SEALED_MAX = sizeof(struct shelf_record) + PILE_SEAL_SIZE,
-	SWEPT_AT_ONCE = 256,
-};
-static_assert(SEALED_MAX < 2000, "it lies in a leaf page, which records_check has checked");
-
-static void mark_of(
-	const struct shelf *shelf, const struct store_key *key, uint8_t out[static PILE_MARK_SIZE])
-{
-	uint8_t input[1 + sizeof(key->id)] = {key->kind};
-	memcpy(input + 1, key->id, sizeof(key->id));
-	crypto_shorthash_siphashx24(out, input, sizeof(input), shelf->files.keys.mark);
-}
+enum { SWEPT_AT_ONCE = 256 };
+static_assert(SEALED_RECORD_MAX < 2000, "it lies in a leaf page, which records_check has checked");
 
 static int unseal(const struct shelf *shelf, const MDB_val *mark, const MDB_val *value,
-	uint32_t now_s, struct shelf_record *out)
+	uint32_t now_s, struct plain_record *out)
 {
-	if (mark->mv_size != PILE_MARK_SIZE || value->mv_size < PILE_SEAL_SIZE + HEAD_SIZE ||
-		value->mv_size > SEALED_MAX)
+	if (mark->mv_size != SEAL_MARK_SIZE)
 		return -EBADMSG;
-	const size_t size = value->mv_size - PILE_SEAL_SIZE;
-	if (!pile_unseal(&shelf->files.keys, mark->mv_data, 0, value->mv_data, size, (void *)out))
-		return -EBADMSG;
-	return out->expiry != 0 && out->expiry < now_s ? -ENOENT : (int)(size - HEAD_SIZE);
+	return seal_record_open(
+		&shelf->files.keys, mark->mv_data, value->mv_data, value->mv_size, now_s, out);
 }
 
 // Notes a failed write, which aborts the transaction.
@@ -44,11 +29,11 @@ static int wrote(struct shelf *shelf, int code)
 }
 
 int shelf_get(
-	struct shelf *shelf, const struct store_key *key, uint32_t now_s, struct shelf_record *out)
+	struct shelf *shelf, const struct store_key *key, uint32_t now_s, struct plain_record *out)
 {
-	uint8_t bytes[PILE_MARK_SIZE];
+	uint8_t bytes[SEAL_MARK_SIZE];
 	MDB_val mark = {sizeof(bytes), bytes}, value;
-	mark_of(shelf, key, bytes);
+	seal_record_mark(&shelf->files.keys, key, bytes);
 	const int code = mdb_get(shelf->files.txn, shelf->files.records, &mark, &value);
 	return code ? piles_error(code) : unseal(shelf, &mark, &value, now_s, out);
 }
@@ -56,8 +41,8 @@ int shelf_get(
 int shelf_swap(struct shelf *shelf, const struct store_change *change, uint32_t now_s, bool grows)
 {
 	struct piles_month *files = &shelf->files;
-	struct shelf_record record = {0};
-	uint8_t bytes[PILE_MARK_SIZE], sealed[SEALED_MAX];
+	struct plain_record record = {0};
+	uint8_t bytes[SEAL_MARK_SIZE], sealed[SEALED_RECORD_MAX];
 	MDB_val mark = {sizeof(bytes), bytes};
 	const int size = shelf_get(shelf, &change->key, now_s, &record);
 	sodium_memzero(record.data, sizeof(record.data));
@@ -66,24 +51,19 @@ int shelf_swap(struct shelf *shelf, const struct store_change *change, uint32_t 
 	const uint32_t version = size < 0 ? 0 : record.version;
 	if (change->expected != STORE_ANY_VERSION && change->expected != version)
 		return -ESTALE;
-	mark_of(shelf, &change->key, bytes);
+	seal_record_mark(&shelf->files.keys, &change->key, bytes);
 	if (change->size == 0)
 		return wrote(shelf, mdb_del(files->txn, files->records, &mark, NULL));
 	if (version == 0 && !grows)
 		return -ENOSPC;
-	record.version = version % (STORE_ANY_VERSION - 1) + 1;
-	record.expiry = change->expiry;
-	memcpy(record.data, change->data, change->size);
-	pile_seal(&files->keys, bytes, 0, (const void *)&record, HEAD_SIZE + change->size, sealed);
-	sodium_memzero(&record, sizeof(record));
-	MDB_val value = {HEAD_SIZE + change->size + PILE_SEAL_SIZE, sealed};
+	MDB_val value = {seal_record(&files->keys, bytes, change, version, sealed), sealed};
 	return wrote(shelf, mdb_put(files->txn, files->records, &mark, &value, 0));
 }
 
 // Keeps records that do not decrypt, because the right key may be put back.
 void shelf_sweep(struct shelf *shelf, uint32_t now_s)
 {
-	struct shelf_record record;
+	struct plain_record record;
 	MDB_val mark = {sizeof(shelf->swept), shelf->swept}, value;
 	MDB_cursor *cursor;
 	if (mdb_cursor_open(shelf->files.txn, shelf->files.records, &cursor) != 0)

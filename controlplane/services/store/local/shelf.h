@@ -13,18 +13,12 @@
 
 struct shelf {
 	struct piles_month files;
-	uint8_t swept[PILE_MARK_SIZE]; // the next sweep starts here
-};
-
-// A record before it is sealed. Little endian.
-struct shelf_record {
-	uint32_t version, expiry;
-	uint8_t data[STORE_RECORD_MAX];
+	uint8_t swept[SEAL_MARK_SIZE]; // the next sweep starts here
 };
 
 // Returns the size of the data, -ENOENT, or -EBADMSG for a damaged record.
 int shelf_get(
-	struct shelf *shelf, const struct store_key *key, uint32_t now_s, struct shelf_record *out);
+	struct shelf *shelf, const struct store_key *key, uint32_t now_s, struct plain_record *out);
 // Returns 0, -ESTALE, or an error of the disk. Without `grows`, a new record gets -ENOSPC.
 int shelf_swap(struct shelf *shelf, const struct store_change *change, uint32_t now_s, bool grows);
 // Deletes the expired ones among the next few records.

@@ -23,7 +23,7 @@ struct shelves_call {
 	store_got got; // NULL: it is a swap
 	store_done done;
 	unsigned count;
-	// Their data follow. A get has one for its key, and a struct shelf_record follows.
+	// Their data follow. A get has one for its key, and a struct plain_record follows.
 	struct store_change changes[];
 };
 
@@ -34,7 +34,7 @@ static void *data_of(struct shelves_call *call)
 
 // ---- on a thread ----
 
-static int open_shelf(struct store *store, struct shelf *shelf, uint32_t month, bool make)
+static int open_shelf(struct local_store *store, struct shelf *shelf, uint32_t month, bool make)
 {
 	struct shelves *shelves = &store->shelves;
 	struct chain_keys keys = shelves->lasting_keys;
@@ -48,7 +48,7 @@ static int open_shelf(struct store *store, struct shelf *shelf, uint32_t month, 
 }
 
 // Opens a shelf and begins its transaction. Returns -ENOENT if there is none.
-static int use_shelf(struct store *store, uint32_t month, bool make, struct shelf **out)
+static int use_shelf(struct local_store *store, uint32_t month, bool make, struct shelf **out)
 {
 	struct shelves *shelves = &store->shelves;
 	const bool lasts = month == STORE_LASTING;
@@ -67,7 +67,7 @@ static int use_shelf(struct store *store, uint32_t month, bool make, struct shel
 	return result;
 }
 
-static int carry_out(struct store *store, struct shelves_call *call)
+static int carry_out(struct local_store *store, struct shelves_call *call)
 {
 	const struct shelves *shelves = &store->shelves;
 	int result = call->got || shelves->writes ? 0 : -EIO;
@@ -92,7 +92,7 @@ static void remove_old(struct shelves *shelves)
 	shelves->cleaned = shelves->oldest;
 }
 
-static void sweep(struct store *store, uint32_t month)
+static void sweep(struct local_store *store, uint32_t month)
 {
 	struct shelf *shelf;
 	if (use_shelf(store, month, false, &shelf) == 0)
@@ -101,7 +101,7 @@ static void sweep(struct store *store, uint32_t month)
 
 static void work_on(uv_work_t *work)
 {
-	struct store *store = work->data;
+	struct local_store *store = work->data;
 	struct shelves *shelves = &store->shelves;
 	MDB_stat lasting;
 	shelves->result = 0;
@@ -127,7 +127,7 @@ static void work_on(uv_work_t *work)
 
 static void answer(struct shelves_call *call, int result)
 {
-	const struct shelf_record *found = data_of(call);
+	const struct plain_record *found = data_of(call);
 	if (!call->got)
 		call->done(call->context, result);
 	else if (result < 0)
@@ -141,7 +141,7 @@ static void answer(struct shelves_call *call, int result)
 
 static void worked(uv_work_t *work, int status)
 {
-	struct store *store = work->data;
+	struct local_store *store = work->data;
 	struct shelves *shelves = &store->shelves;
 	const int result = status ? status : shelves->result;
 	store->counts.mended += shelves->mended;
@@ -160,7 +160,7 @@ static void worked(uv_work_t *work, int status)
 	store->busy--;
 }
 
-void shelves_send(struct store *store)
+void shelves_send(struct local_store *store)
 {
 	struct shelves *shelves = &store->shelves;
 	if (shelves->working || (!shelves->first && !shelves->sweep_due))
@@ -196,9 +196,10 @@ static struct shelves_call *add(struct shelves *shelves, unsigned count, size_t 
 	return call;
 }
 
-int store_get(struct store *store, const struct store_key *key, store_got got, void *context)
+int local_get(struct store *base, const struct store_key *key, store_got got, void *context)
 {
-	struct shelves_call *call = add(&store->shelves, 1, sizeof(struct shelf_record), context);
+	struct local_store *store = (struct local_store *)base;
+	struct shelves_call *call = add(&store->shelves, 1, sizeof(struct plain_record), context);
 	if (!call)
 		return -EAGAIN;
 	call->got = got;
@@ -206,9 +207,10 @@ int store_get(struct store *store, const struct store_key *key, store_got got, v
 	return 0;
 }
 
-int store_swap(struct store *store, const struct store_change *changes, unsigned count,
+int local_swap(struct store *base, const struct store_change *changes, unsigned count,
 	store_done done, void *context)
 {
+	struct local_store *store = (struct local_store *)base;
 	size_t size = 0;
 	if (store->counts.failed)
 		return -store->counts.failed;
@@ -233,7 +235,7 @@ int store_swap(struct store *store, const struct store_change *changes, unsigned
 
 // ---- life ----
 
-int shelves_open(struct store *store, const char *folder)
+int shelves_open(struct local_store *store, const char *folder)
 {
 	struct shelves *shelves = &store->shelves;
 	char *path;
@@ -247,7 +249,7 @@ int shelves_open(struct store *store, const char *folder)
 	return 0;
 }
 
-void shelves_close(struct store *store)
+void shelves_close(struct local_store *store)
 {
 	struct shelves *shelves = &store->shelves;
 	for (unsigned i = 0; shelves->folder && i < SHELVES_OPEN; i++)

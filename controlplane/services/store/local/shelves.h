@@ -10,6 +10,7 @@
 // The lasting records, the last month, this one, and those ahead.
 enum { SHELVES_OPEN = 3 + STORE_MONTHS_AHEAD };
 
+struct local_store;
 struct shelves_call; // shelves.c
 
 struct shelves {
@@ -31,7 +32,7 @@ struct shelves {
 	int result;
 };
 
-int shelves_open(struct store *store, const char *folder);
-void shelves_close(struct store *store);
+int shelves_open(struct local_store *store, const char *folder);
+void shelves_close(struct local_store *store);
 // Starts the collected requests, and a sweep if one is due.
-void shelves_send(struct store *store);
+void shelves_send(struct local_store *store);

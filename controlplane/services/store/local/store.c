@@ -33,7 +33,7 @@ __attribute__((format(printf, 3, 4))) static int fail(
 
 // ---- parts ----
 
-static int insert(struct store *store, struct part *part)
+static int insert(struct local_store *store, struct part *part)
 {
 	unsigned at = store->part_count;
 	struct part **grown =
@@ -51,7 +51,7 @@ static int insert(struct store *store, struct part *part)
 	return 0;
 }
 
-static struct part *new_part(const struct store *store, uint32_t epoch, uint32_t number)
+static struct part *new_part(const struct local_store *store, uint32_t epoch, uint32_t number)
 {
 	struct part *part = calloc(1, sizeof(*part));
 	if (!part)
@@ -66,13 +66,13 @@ static struct part *new_part(const struct store *store, uint32_t epoch, uint32_t
 	return NULL;
 }
 
-uint32_t store_behind(const struct store *store)
+uint32_t store_behind(const struct local_store *store)
 {
 	const uint32_t behind = store->arrival - store->now;
 	return behind < PART_BEHIND_MAX ? behind : PART_BEHIND_MAX;
 }
 
-struct part *store_part_add(struct store *store, uint32_t epoch)
+struct part *store_part_add(struct local_store *store, uint32_t epoch)
 {
 	const struct part *last = store->part_count ? store->parts[store->part_count - 1] : NULL;
 	const bool same = last && last->epoch == epoch;
@@ -93,7 +93,7 @@ struct part *store_part_add(struct store *store, uint32_t epoch)
 	return NULL;
 }
 
-uint32_t store_part_delete(struct store *store, struct part *part, uint32_t at)
+uint32_t store_part_delete(struct local_store *store, struct part *part, uint32_t at)
 {
 	store->counts.deleted++;
 	part->left.letters--;
@@ -124,7 +124,7 @@ uint32_t store_part_delete(struct store *store, struct part *part, uint32_t at)
 
 // ---- opening ----
 
-static int open_folder(struct store *store, const char *path, char *error)
+static int open_folder(struct local_store *store, const char *path, char *error)
 {
 	if (mkdir(path, 0700) != 0 && errno != EEXIST)
 		return fail(error, -errno,
@@ -149,7 +149,7 @@ static int open_folder(struct store *store, const char *path, char *error)
 }
 
 // Sets is_new: there was no store.
-static int check_format(struct store *store, const char *path, bool *is_new, char *error)
+static int check_format(struct local_store *store, const char *path, bool *is_new, char *error)
 {
 	char line[64] = "";
 	ssize_t size = pread(store->format, line, sizeof(line) - 1, 0);
@@ -168,7 +168,7 @@ static int check_format(struct store *store, const char *path, bool *is_new, cha
 }
 
 // Last, so that a store without it is known to be without letters.
-static int write_format(struct store *store)
+static int write_format(struct local_store *store)
 {
 	const ssize_t size = sizeof(format_line) - 1;
 	if (pwrite(store->format, format_line, (size_t)size, 0) != size ||
@@ -177,7 +177,7 @@ static int write_format(struct store *store)
 	return 0;
 }
 
-static int load_part(struct store *store, uint32_t epoch, uint32_t number)
+static int load_part(struct local_store *store, uint32_t epoch, uint32_t number)
 {
 	struct part *part = epoch >= store->chain.epoch ? new_part(store, epoch, number) : NULL;
 	int result = part ? part_load(part, store->letters) : -ENOENT;
@@ -198,7 +198,7 @@ static int load_part(struct store *store, uint32_t epoch, uint32_t number)
 
 // The highest number that a part has given may be lost, with its entries in a power cut, or in a
 // damaged index. Each of its letters, which take a KiB at least, got the next one at most.
-static void raise_numbers(struct store *store)
+static void raise_numbers(struct local_store *store)
 {
 	uint32_t epoch = 0, before = 0;
 	for (unsigned i = 0; i < store->part_count; i++) {
@@ -210,7 +210,7 @@ static void raise_numbers(struct store *store)
 	}
 }
 
-static int load_parts(struct store *store, const char *path, char *error)
+static int load_parts(struct local_store *store, const char *path, char *error)
 {
 	int copy = dup(store->letters), result = 0;
 	DIR *folder = copy < 0 ? NULL : fdopendir(copy);
@@ -233,7 +233,7 @@ static int load_parts(struct store *store, const char *path, char *error)
 	return result;
 }
 
-static int open_letters(struct store *store, const char *path, bool is_new, char *error)
+static int open_letters(struct local_store *store, const char *path, bool is_new, char *error)
 {
 	int result = chain_open(&store->chain, store->folder, store->now, is_new);
 	if (result != 0)
@@ -266,7 +266,7 @@ static void close_fd(int fd)
 		close(fd);
 }
 
-static void free_store(struct store *store)
+static void free_store(struct local_store *store)
 {
 	for (unsigned i = 0; i < store->part_count; i++) {
 		part_close(store->parts[i]);
@@ -294,7 +294,7 @@ static uint32_t number_from_clock(void)
 }
 
 // A clock that is far from where it was is not believed at once: what it would delete is gone.
-static void look_at_clock(struct store *store, uint32_t epoch, uint32_t known)
+static void look_at_clock(struct local_store *store, uint32_t epoch, uint32_t known)
 {
 	const uint32_t far = store_day(store);
 	if (epoch > known + far || epoch + far < known)
@@ -304,13 +304,14 @@ static void look_at_clock(struct store *store, uint32_t epoch, uint32_t known)
 		store->arrival = epoch;
 }
 
-int store_open(const struct store_config *config, struct uv_loop_s *loop, uint32_t epoch,
+int local_open(const struct store_config *config, struct uv_loop_s *loop, uint32_t epoch,
 	struct store **out, char error[static STORE_ERROR_SIZE])
 {
-	struct store *store = calloc(1, sizeof(*store));
+	struct local_store *store = calloc(1, sizeof(*store));
 	bool is_new = false;
 	if (!store)
 		return fail(error, -ENOMEM, "out of memory");
+	store->base.backend = &local_backend;
 	store->loop = loop;
 	store->config = *config;
 	store->folder = store->letters = store->format = store->chain.fd = -1;
@@ -347,7 +348,7 @@ int store_open(const struct store_config *config, struct uv_loop_s *loop, uint32
 	uv_prepare_init(loop, &store->prepare);
 	store->prepare.data = store;
 	uv_prepare_start(&store->prepare, on_prepare);
-	*out = store;
+	*out = &store->base;
 	return 0;
 }
 
@@ -356,8 +357,9 @@ static void on_closed(uv_handle_t *handle)
 	free_store(handle->data);
 }
 
-void store_settle(struct store *store)
+void local_settle(struct store *base)
 {
+	struct local_store *store = (struct local_store *)base;
 	store->closing = true;
 	store_group_send(store);
 	piles_send(store);
@@ -370,19 +372,19 @@ void store_settle(struct store *store)
 	}
 }
 
-void store_close(struct store *store)
+void local_close(struct store *base)
 {
-	if (!store)
-		return;
-	store_settle(store);
+	struct local_store *store = (struct local_store *)base;
+	local_settle(base);
 	store_times_sweep(store);
 	uv_prepare_stop(&store->prepare);
 	uv_close((uv_handle_t *)&store->prepare, on_closed);
 	uv_run(store->loop, UV_RUN_NOWAIT);
 }
 
-void store_tick(struct store *store, uint32_t epoch)
+void local_tick(struct store *base, uint32_t epoch)
 {
+	struct local_store *store = (struct local_store *)base;
 	look_at_clock(store, epoch, store->now);
 	store_clean(store);
 	files_tick(store);
@@ -390,9 +392,10 @@ void store_tick(struct store *store, uint32_t epoch)
 	store->shelves.sweep_due = true;
 }
 
-void store_count_days(
-	const struct store *store, uint32_t epoch_seconds, struct store_day out[static STORE_DAYS])
+void local_count_days(
+	const struct store *base, uint32_t epoch_seconds, struct store_day out[static STORE_DAYS])
 {
+	const struct local_store *store = (const struct local_store *)base;
 	enum { DAY_S = 86400 };
 	const uint64_t today = (uint64_t)store->now * epoch_seconds / DAY_S;
 	memset(out, 0, STORE_DAYS * sizeof(*out));
@@ -406,8 +409,9 @@ void store_count_days(
 	}
 }
 
-struct store_counts store_counts(struct store *store)
+struct store_counts local_counts(struct store *base)
 {
+	struct local_store *store = (struct local_store *)base;
 	struct store_counts counts = store->counts;
 	struct statvfs disk;
 	counts.usable = store_usable(store);
@@ -424,3 +428,5 @@ struct store_counts store_counts(struct store *store)
 	}
 	return counts;
 }
+
+const struct store_backend local_backend = {STORE_FUNCTIONS(STORE_ENTRY, local)};

@@ -34,7 +34,7 @@ static uint64_t touch(int parent, const char *name, unsigned depth)
 	return count;
 }
 
-uint64_t store_times_sweep(const struct store *store)
+uint64_t store_times_sweep(const struct local_store *store)
 {
 	return touch(store->folder, "letters", 2) + touch(store->folder, "blobs", 2) +
 	       touch(store->folder, "piles", 2) + touch(store->folder, "spare", 0) +
@@ -43,7 +43,7 @@ uint64_t store_times_sweep(const struct store *store)
 
 static void sweep(struct pool_job *job)
 {
-	struct store *store = job->store;
+	struct local_store *store = job->store;
 	if (store->times.refills)
 		spares_refill(&store->spares);
 	store->times.touched = store_times_sweep(store);
@@ -57,7 +57,7 @@ static void swept(struct pool_job *job)
 	times->running = false;
 }
 
-void store_times_tick(struct store *store)
+void store_times_tick(struct local_store *store)
 {
 	struct store_times *times = &store->times;
 	const bool refills = times->epoch != store->now;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // See chain.h.
-#include "controlplane/services/store/local/chain.h"
+#include "controlplane/services/store/chain.h"
 
 #include "lib/crypto/blake3.h"
 #include "lib/wire/services_prekeys.h"

@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// What local/ and rados/ give to store.c. Each backend has the functions of store.h
+// under a prefix of its own.
+#pragma once
+
+#include "controlplane/services/store/store.h"
+
+// clang-format off
+#define STORE_FUNCTIONS(X, prefix) \
+	X(prefix, open) X(prefix, settle) X(prefix, close) X(prefix, tick) X(prefix, counts) \
+	X(prefix, count_days) X(prefix, put) X(prefix, pull) X(prefix, pile_put) \
+	X(prefix, pile_take) X(prefix, pile_look) X(prefix, get) X(prefix, swap) \
+	X(prefix, file_announce) X(prefix, file_release) X(prefix, file_open) \
+	X(prefix, file_finish) X(prefix, file_size) X(prefix, file_stored) \
+	X(prefix, file_write) X(prefix, file_read) X(prefix, file_close)
+// clang-format on
+#define STORE_MEMBER(prefix, name)  __typeof__(store_##name) *(name);
+#define STORE_DECLARE(prefix, name) __typeof__(store_##name) prefix##_##name;
+#define STORE_ENTRY(prefix, name)   .name = prefix##_##name,
+
+struct store_backend {
+	STORE_FUNCTIONS(STORE_MEMBER, store)
+};
+
+// These are the first members of each backend's own structs.
+struct store {
+	const struct store_backend *backend;
+};
+struct store_file {
+	const struct store_backend *backend;
+};
+
+extern const struct store_backend local_backend, ceph_backend;
