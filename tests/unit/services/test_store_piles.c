@@ -65,6 +65,9 @@ static void test_taking(void **state)
 	assert_int_equal(got.pile.left, 0);
 	assert_int_equal(got.pile.missed, 1);
 	assert_int_equal(look(1, MONTH + 1), -ENOENT);
+	alarm(60); // the key of that month would take four billion hashes
+	assert_int_equal(look(1, UINT32_MAX), -ENOENT);
+	alarm(0);
 }
 
 static void test_versions(void **state)

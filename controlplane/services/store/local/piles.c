@@ -38,6 +38,8 @@ static int use_month(struct piles *piles, uint32_t number, bool make, struct pil
 	struct piles_month *month = &piles->months[number % PILES_OPEN];
 	struct chain_keys keys;
 	int result = 0;
+	if (number > piles->newest)
+		return -ENOENT;
 	if (month->env && month->number != number) {
 		if (month->txn)
 			return -EAGAIN;
@@ -192,6 +194,7 @@ void piles_send(struct local_store *store)
 	if (piles->working || (!piles->first && piles->cleaned == oldest))
 		return;
 	piles->oldest = oldest;
+	piles->newest = services_month(store->now) + STORE_MONTHS_AHEAD;
 	piles->calls = piles->first;
 	piles->first = NULL;
 	piles->last = &piles->first;
@@ -236,8 +239,8 @@ int local_pile_put(
 		put->address);
 }
 
-int local_pile_take(struct store *base, const struct store_pile_take *take, store_pile_done done,
-	void *context)
+int local_pile_take(
+	struct store *base, const struct store_pile_take *take, store_pile_done done, void *context)
 {
 	struct local_store *store = (struct local_store *)base;
 	return add(store,

@@ -30,6 +30,7 @@ struct piles {
 	} * recent; // PILES_RECENT: takers who get the same item again
 	uint32_t now_s;
 	uint32_t oldest, cleaned; // months: earlier ones are over; and are deleted
+	uint32_t newest;          // a client names the month, and each one ahead costs a hash
 	bool writes;
 	unsigned mended; // months that were damaged
 	int result;
