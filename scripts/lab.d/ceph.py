@@ -74,7 +74,9 @@ class Ceph:
     """
 
     def __init__(self, osds: int = 1, durable: bool = False,
-                 hosts: Sequence[tuple[str, Sequence[str]]] = (("127.0.0.1", ()),)) -> None:
+                 hosts: Sequence[tuple[str, Sequence[str]]] = ()) -> None:
+        pid = os.getpid()  # gives an address of loopback that no other cluster has
+        hosts = hosts or [(f"127.{128 | pid >> 16}.{pid >> 8 & 255}.{pid & 255}", ())]
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix="brceph"))
         self.folder.chmod(0o755)
         self.osds, self.durable, self.hosts = osds, durable, hosts

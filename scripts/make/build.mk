@@ -69,7 +69,7 @@ lib_c := $(filter-out $(lib_not:%=lib/crypto/%.c) lib/sandbox/freed_memory.c,$(w
 # What relaycall and libendpoint may use of it: they build without the libraries of the daemons.
 client_lib_c := $(filter-out lib/config/% lib/sandbox/%,$(lib_c))
 dataplane_c := $(filter-out dataplane/main.c,$(wildcard dataplane/*.c dataplane/*/*.c)) $(filter-out %.bpf.c,$(wildcard ebpf/*.c))
-relayctl_c := $(filter-out controlplane/relayctl/relayctl.c,$(wildcard controlplane/relayctl/*.c controlplane/machine/*.c)) controlplane/admin/warnings.c
+relayctl_c := $(filter-out controlplane/relayctl/relayctl.c,$(wildcard controlplane/relayctl/*.c controlplane/machine/*.c)) controlplane/admin/warnings.c $(wildcard controlplane/tokens/store*.c)
 front_c := $(filter-out controlplane/front/main.c,$(wildcard controlplane/front/*.c))
 services_c := $(filter-out controlplane/services/main.c,$(wildcard $(patsubst %,controlplane/services/%.c,* */* */*/*)))
 controlplane_c := $(filter-out controlplane/main.c controlplane/relayctl/% controlplane/front/% controlplane/services/%,$(wildcard controlplane/*.c controlplane/*/*.c))
@@ -164,6 +164,12 @@ $(OUT)/%.a:
 
 # It replaces free and realloc. From an archive, every program would get it.
 $(patsubst %,$(OUT)/bin/relay-%,dataplane controlplane front services): $(OUT)/obj/lib/sandbox/freed_memory.o
+
+# librados is loaded late and throws exceptions. AddressSanitizer can pass them on only if libstdc++ was there at its start.
+ifdef SANITIZE
+$(OUT)/bin/relay-services $(OUT)/bin/relayctl $(addprefix $(OUT)/tests/test_store,_files _piles _records) $(OUT)/tests/test_store: \
+	LDFLAGS += -Wl,--push-state,--no-as-needed,-l:libstdc++.so.6,--pop-state
+endif
 
 $(OUT)/bin/relay-dataplane: $(OUT)/obj/dataplane/main.o $(OUT)/dataplane.a $(OUT)/lib.a
 	@mkdir -p $(@D)

@@ -5,7 +5,8 @@
 int store_open(const struct store_config *config, struct uv_loop_s *loop, uint32_t epoch,
 	struct store **out, char error[static STORE_ERROR_SIZE])
 {
-	return local_backend.open(config, loop, epoch, out, error);
+	const struct store_backend *backend = config->rados_pool ? &ceph_backend : &local_backend;
+	return backend->open(config, loop, epoch, out, error);
 }
 
 void store_settle(struct store *store)

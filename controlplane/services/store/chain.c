@@ -14,7 +14,7 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { COPY_SIZE = 4096, CHECK_SIZE = 16 };
+enum { COPY_SIZE = CHAIN_FILE_SIZE / 2, CHECK_SIZE = 16 };
 
 struct chain_copy {
 	char form[8];
@@ -125,15 +125,14 @@ int chain_store(const struct chain *chain)
 	return result;
 }
 
-// The copy that has moved on further. The other one may be what a torn write has left.
-static int load(struct chain *chain)
+// Takes the copy that has moved on further. The other one may be what a torn write has left.
+int chain_parse(struct chain *chain, const uint8_t *bytes, size_t size)
 {
 	struct chain_copy copy;
 	uint8_t check[CHECK_SIZE];
 	unsigned whole = 0;
-	for (unsigned i = 0; i < 2; i++) {
-		if (pread(chain->fd, &copy, sizeof(copy), i * COPY_SIZE) != sizeof(copy))
-			continue;
+	for (size_t at = 0; at < CHAIN_FILE_SIZE && at + sizeof(copy) <= size; at += COPY_SIZE) {
+		memcpy(&copy, bytes + at, sizeof(copy));
 		check_of(&copy, check);
 		if (memcmp(copy.form, form, sizeof(form)) != 0 ||
 			sodium_memcmp(check, copy.check, sizeof(check)) != 0)
@@ -149,20 +148,36 @@ static int load(struct chain *chain)
 	return whole > 0 ? 0 : -EBADMSG;
 }
 
-static int make(struct chain *chain, int folder, uint32_t epoch)
+// Reads each copy by itself, because one may lie on a bad sector.
+static int load(struct chain *chain)
+{
+	uint8_t bytes[CHAIN_FILE_SIZE] = {0};
+	for (size_t at = 0; at < sizeof(bytes); at += COPY_SIZE)
+		(void)!pread(chain->fd, bytes + at, sizeof(struct chain_copy), (off_t)at);
+	const int result = chain_parse(chain, bytes, sizeof(bytes));
+	sodium_memzero(bytes, sizeof(bytes));
+	return result;
+}
+
+int chain_create(struct chain *chain, int folder)
 {
 	static const char name[] = "chain.new";
 	chain->fd = openat(folder, name, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
 	if (chain->fd < 0)
 		return -errno;
-	chain->epoch = epoch;
-	chain->month = services_month(epoch);
-	randombytes_buf(chain->secret, sizeof(chain->secret));
-	randombytes_buf(chain->month_secret, sizeof(chain->month_secret));
 	int result = chain_store(chain);
 	if (result == 0 && (renameat(folder, name, folder, "chain") != 0 || fsync(folder) != 0))
 		result = -errno;
 	return result;
+}
+
+static int make(struct chain *chain, int folder, uint32_t epoch)
+{
+	chain->epoch = epoch;
+	chain->month = services_month(epoch);
+	randombytes_buf(chain->secret, sizeof(chain->secret));
+	randombytes_buf(chain->month_secret, sizeof(chain->month_secret));
+	return chain_create(chain, folder);
 }
 
 int chain_open(struct chain *chain, int folder, uint32_t epoch, bool is_new)

@@ -9,9 +9,10 @@
 #pragma once
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
-enum { CHAIN_SECRET_SIZE = 32 };
+enum { CHAIN_SECRET_SIZE = 32, CHAIN_FILE_SIZE = 8192 };
 
 struct chain {
 	int fd;
@@ -33,6 +34,10 @@ struct chain_keys {
 int chain_open(struct chain *chain, int folder, uint32_t epoch, bool is_new);
 // The same for a process that only reads, beside the one whose store it is.
 int chain_look(struct chain *chain, int folder);
+// Reads the bytes of the file. Returns 0 or -EBADMSG.
+int chain_parse(struct chain *chain, const uint8_t *bytes, size_t size);
+// Writes a chain that has no file yet, in the place of any other. Returns 0 or a negative errno.
+int chain_create(struct chain *chain, int folder);
 // Wipes it.
 void chain_close(struct chain *chain);
 

@@ -73,8 +73,8 @@ size_t seal_record(const struct chain_keys *keys, const uint8_t mark[static SEAL
 
 // ---- chunks ----
 
-void seal_chunk_mark(const uint8_t key[static 16], const uint8_t secret[static SERVICES_SECRET_SIZE],
-	uint8_t out[static CHUNK_MARK_SIZE])
+void seal_chunk_mark(const uint8_t key[static 16],
+	const uint8_t secret[static SERVICES_SECRET_SIZE], uint8_t out[static CHUNK_MARK_SIZE])
 {
 	crypto_shorthash_siphashx24(out, secret, SERVICES_SECRET_SIZE, key);
 }

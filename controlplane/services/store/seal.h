@@ -58,14 +58,15 @@ struct chunk_header {
 static_assert(sizeof(struct chunk_header) == 1104, "on disk");
 
 // Hashes the id of a chunk, or a secret, with the epoch's key for marks.
-void seal_chunk_mark(const uint8_t key[static 16], const uint8_t secret[static SERVICES_SECRET_SIZE],
-	uint8_t out[static CHUNK_MARK_SIZE]);
+void seal_chunk_mark(const uint8_t key[static 16],
+	const uint8_t secret[static SERVICES_SECRET_SIZE], uint8_t out[static CHUNK_MARK_SIZE]);
 // Fills the header of a new chunk, and draws its salt.
 void seal_chunk_header(
 	const uint8_t key[static 16], const struct services_chunk *chunk, struct chunk_header *out);
 bool seal_chunk_is_sound(const struct chunk_header *header);
 // Returns the place of a reader, or -1.
-int seal_chunk_reader(const struct chunk_header *header, const uint8_t mark[static CHUNK_MARK_SIZE]);
+int seal_chunk_reader(
+	const struct chunk_header *header, const uint8_t mark[static CHUNK_MARK_SIZE]);
 // Derives the key of a chunk from the secret of its epoch.
 void seal_chunk_key(
 	const struct chunk_header *header, const uint8_t secret[static 32], uint8_t out[static 32]);

@@ -2,8 +2,9 @@
 // What relay-services keeps for people who are away. README.md tells how it lies on disk.
 //
 // If nothing else is said, functions are called, and call back, on the event loop's thread. `done`
-// is called later, never from inside the call. Result 0 means that it is on disk: it survives kill
-// -9 and a power cut.
+// is called later, never from inside the call. Result 0 means that it is on disk, or on all
+// replicas in Ceph: it survives kill -9 and a power cut. While Ceph does not answer, each call and
+// each `done` may have the result -EAGAIN. After that, the change may have been made or not.
 #pragma once
 
 #include "lib/wire/services_blobs.h"
@@ -15,9 +16,17 @@
 struct store;
 struct uv_loop_s;
 
-#define STORE_FORMAT "blindrelay store 1\n" // all of the file `format`
+// All of the file `format`: of a local store, and of a machine whose store lies in Ceph.
+#define STORE_FORMAT      "blindrelay store 1\n"
+#define STORE_FORMAT_CEPH "blindrelay rados 1\n"
 
 enum { STORE_ERROR_SIZE = 512, STORE_PULL_MOST = 255 };
+
+enum store_news {
+	STORE_NEWS_LETTER, // another machine has stored a letter for the address
+	STORE_NEWS_PULLED, // another machine has given letters of the address to their owner
+	STORE_NEWS_KEYS,   // site_token_keys may have changed; there is no address
+};
 
 struct store_config {
 	const char *folder;  // made if it is missing
@@ -28,6 +37,11 @@ struct store_config {
 	unsigned spares;     // new files of an epoch whose time of birth is hidden
 	// Encrypts the lasting records, which outlive the keys of `chain`.
 	uint8_t lasting_secret[32];
+	// The rest is for a store in Ceph (site.h).
+	const char *rados_conf, *rados_pool; // NULL: the store is local
+	uint32_t epoch_seconds;
+	void (*heard)(void *context, enum store_news news, const uint8_t *address); // or NULL
+	void *context;
 };
 
 struct store_letter {
@@ -97,6 +111,10 @@ struct store_counts {
 	int failed;        // errno of the disk; 0: it works
 	bool full;         // less is free than `reserve`, so nothing new is taken
 	bool clock_jumped; // so nothing expires for some minutes
+	// The rest is of a store in Ceph. Its gauges are those of the whole site.
+	bool space_unknown;  // so the figures of the disk are 0
+	unsigned machines;   // that use the store now
+	const char *trouble; // why requests get -EAGAIN, and what to do; NULL or empty: they do not
 };
 struct store_counts store_counts(struct store *store);
 
@@ -169,8 +187,8 @@ struct store_record {
 // result: 0, -ENOENT, -EBADMSG the record is damaged, or an error of the disk.
 typedef void (*store_got)(void *context, int result, const struct store_record *record);
 
-// Reads a record, after all earlier swaps. Returns 0, or -EAGAIN: then `got` is not called. The
-// callbacks of store_get and store_swap may call both.
+// Reads a record, after all earlier swaps that begin with it. Returns 0, or -EAGAIN: then `got` is
+// not called. The callbacks of store_get and store_swap may call both.
 int store_get(struct store *store, const struct store_key *key, store_got got, void *context);
 
 struct store_change {
@@ -211,7 +229,8 @@ int store_file_announce(struct store *store, const struct services_chunk *chunk,
 int store_file_release(struct store *store, const struct services_chunk_path *path,
 	store_file_done done, void *context);
 
-// These functions may be called by any thread, between opening and closing the store. `writes`: the
+// These functions may be called by any thread, between opening and closing the store. With Ceph
+// they wait for the network (site_defer). `writes`: the
 // secret is the writer's; else it is a reader's, and the chunk is complete. -ENOENT as above.
 int store_file_open(struct store *store, const struct services_chunk_path *path, bool writes,
 	struct store_file **out);

@@ -29,7 +29,9 @@ static void test_put_and_pull(void **state)
 	assert_int_equal(results[0], -EEXIST);
 	assert_int_equal(world_pull(&world, 2, WORLD_EPOCH, 0, 9), 0); // another one's
 	assert_int_equal(world_pull(&world, 1, WORLD_EPOCH, 0, 9), 3);
-	const uint64_t before = (uint64_t)WORLD_EPOCH << 32 | world_local(&world)->first_number;
+	const uint64_t before =
+		world_is_local() ? (uint64_t)WORLD_EPOCH << 32 | world_local(&world)->first_number
+				 : (uint64_t)(WORLD_EPOCH + 2) << 32;
 	for (unsigned i = 0; i < 3; i++) {
 		assert_true(world_found(&world, i, 10 + i));
 		assert_int_equal(world.found[i].number, before + i + 1);
@@ -114,6 +116,49 @@ static void test_epochs(void **state)
 	world_tick(&world, WORLD_EPOCH + 8);
 	assert_int_equal(store_counts(world.store).letters, 0);
 	assert_int_equal(store_counts(world.store).expired, 2 * QUEUES);
+	world_close(&world);
+	world_remove(&world);
+}
+
+static void count_put(void *context, int result)
+{
+	assert_int_equal(result, 0);
+	++*(unsigned *)context;
+}
+
+// Requests that are under way together write to the same queues, and repeat each other's letters.
+static void test_many_at_once(void **state)
+{
+	enum { REQUESTS = 24, QUEUES = 4 };
+	static uint8_t bodies[REQUESTS / 2][SERVICES_LETTER_MAX];
+	struct store_letter letters[REQUESTS][QUEUES];
+	uint8_t addresses[QUEUES][32];
+	struct store_world world;
+	unsigned answered = 0, stored = 0;
+	(void)state;
+	world_make(&world);
+	open_world(&world);
+	for (unsigned i = 0; i < REQUESTS / 2; i++)
+		letter_body(i, bodies[i]);
+	for (unsigned queue = 0; queue < QUEUES; queue++)
+		letter_address(queue, addresses[queue]);
+	for (unsigned i = 0; i < REQUESTS; i++) {
+		for (unsigned k = 0; k < QUEUES; k++)
+			letters[i][k] = (struct store_letter){
+				.address = addresses[(i + k) % QUEUES], .body = bodies[i / 2]};
+		assert_int_equal(
+			store_put(world.store, letters[i], QUEUES, count_put, &answered), 0);
+	}
+	while (answered < REQUESTS)
+		uv_run(&world.loop, UV_RUN_ONCE);
+	for (unsigned i = 0; i < REQUESTS * QUEUES; i++)
+		stored += letters[i / QUEUES][i % QUEUES].result == 0;
+	assert_int_equal(stored, REQUESTS / 2 * QUEUES);
+	for (unsigned queue = 0; queue < QUEUES; queue++) {
+		assert_int_equal(world_pull(&world, queue, WORLD_EPOCH, 0, 99), REQUESTS / 2);
+		for (unsigned i = 1; i < REQUESTS / 2; i++)
+			assert_true(world.found[i].number > world.found[i - 1].number);
+	}
 	world_close(&world);
 	world_remove(&world);
 }
@@ -405,10 +450,13 @@ static void test_damaged_files(void **state)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {
+	const struct CMUnitTest both[] = {
 		cmocka_unit_test(test_put_and_pull),
 		cmocka_unit_test(test_queue_is_bounded),
 		cmocka_unit_test(test_epochs),
+		cmocka_unit_test(test_many_at_once),
+	};
+	const struct CMUnitTest local[] = {
 		cmocka_unit_test(test_clock),
 		cmocka_unit_test(test_clock_behind),
 		cmocka_unit_test(test_clock_was_ahead),
@@ -420,5 +468,5 @@ int main(void)
 		cmocka_unit_test(test_damaged_answer),
 		cmocka_unit_test(test_damaged_files),
 	};
-	return sodium_init() < 0 ? 1 : cmocka_run_group_tests(tests, NULL, NULL);
+	return WORLD_RUN(both, local);
 }

@@ -142,7 +142,8 @@ static void test_unanswered(void **state)
 	assert_int_equal(store_file_open(world.store, &path, true, &file), 0);
 	assert_int_equal(file_write(file, 1, 1), 0);
 	store_file_close(file);
-	assert_int_equal(file_get(&world, 1, EPOCH, 1), -ENOENT);
+	// Readers get what is durable. In Ceph, each block is so at once.
+	assert_int_equal(file_get(&world, 1, EPOCH, 1), world_is_local() ? -ENOENT : 0);
 	assert_int_equal(file_announce(&world, 1, EPOCH, 0, 1), 0);
 	assert_int_equal(file_filed.stored, FILE_BLOCK);
 	assert_int_equal(file_get(&world, 1, EPOCH, 1), 0);
@@ -210,14 +211,15 @@ static void test_expiry(void **state)
 	(void)state;
 	assert_int_equal(file_announce(&world, 1, EPOCH, 0, 1), 0);
 	assert_int_equal(file_put(&world, 1, EPOCH, 1), 0);
-	for (uint32_t epoch = EPOCH; epoch <= last; epoch++)
-		world_tick(&world, epoch);
+	world_jump(&world, last);
+	world_sweep(&world);
 	assert_int_equal(file_get(&world, 1, EPOCH, 1), 0);
 	world_tick(&world, last + 1);
+	world_sweep(&world);
 	assert_int_equal(file_get(&world, 1, EPOCH, 1), -ENOENT);
 	assert_int_equal(file_announce(&world, 1, EPOCH, 0, 1), -ESTALE);
 	snprintf(name, sizeof(name), "%u", EPOCH);
-	assert_int_equal(files_in(name, path), 0);
+	assert_int_equal(world_is_local() ? files_in(name, path) : world_list(&world, "chunk."), 0);
 	assert_int_equal(store_counts(world.store).chunks, 0);
 }
 
@@ -229,7 +231,8 @@ static void test_expired_meanwhile(void **state)
 	(void)state;
 	assert_int_equal(file_announce(&world, 1, EPOCH, 0, 1), 0);
 	assert_int_equal(file_put(&world, 1, EPOCH, 1), 0);
-	world_local(&world)->files.cleans = true; // as if it had ended before the folder was deleted
+	world_local(&world)->files.cleans =
+		true; // as if it had ended before the folder was deleted
 	for (uint32_t epoch = EPOCH; epoch <= last + 1; epoch++)
 		world_tick(&world, epoch);
 	snprintf(name, sizeof(name), "%u", EPOCH);
@@ -335,9 +338,21 @@ static void test_two_writers_of_damaged_chunk(void **state)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {TEST(life), TEST(strangers), TEST(replaced),
-		TEST(unanswered), TEST(damaged_end), TEST(damaged_header), TEST(forgotten),
-		TEST(expiry), TEST(expired_meanwhile), TEST(clock_was_ahead), TEST(room),
-		TEST(two_writers_of_damaged_chunk)};
-	return sodium_init() < 0 ? 1 : cmocka_run_group_tests(tests, NULL, NULL);
+	const struct CMUnitTest both[] = {
+		TEST(life),
+		TEST(strangers),
+		TEST(replaced),
+		TEST(unanswered),
+		TEST(expiry),
+	};
+	const struct CMUnitTest local[] = {
+		TEST(damaged_end),
+		TEST(damaged_header),
+		TEST(forgotten),
+		TEST(expired_meanwhile),
+		TEST(clock_was_ahead),
+		TEST(room),
+		TEST(two_writers_of_damaged_chunk),
+	};
+	return WORLD_RUN(both, local);
 }

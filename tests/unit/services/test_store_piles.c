@@ -184,28 +184,34 @@ static void copy(const char *from, const char *to)
 
 static void test_month_ends(void **state)
 {
-	char path[256], error[STORE_ERROR_SIZE];
 	(void)state;
 	assert_int_equal(put(1, MONTH, 1, 10, 3), 0);
 	assert_int_equal(put(1, MONTH + 1, 2, 20, 3), 0);
 	assert_int_equal(put(2, MONTH + 1, 3, 30, 3), 0);
 	assert_int_equal(take(2, 100, true), 0); // of a taker whose clock is ahead
 	assert_int_equal(got.item, 30);
-	copy("piles", "copy");
-	world_local(&world)->settled_ms = 0;
-	for (uint32_t epoch = WORLD_EPOCH; epoch / 720 == MONTH; epoch++)
-		world_tick(&world, epoch);
+	world_jump(&world, (MONTH + 1) * 720 - 1);
 	assert_int_equal(look(1, MONTH), 0);
+	assert_true(world_has_month(&world, "piles", MONTH));
 	world_tick(&world, (MONTH + 1) * 720);
 	assert_int_equal(look(1, MONTH), -ENOENT);
 	assert_int_equal(look(1, MONTH + 1), 0);
 	assert_int_equal(got.pile.version, 2);
-	snprintf(path, sizeof(path), "%s/piles/%u", world.folder, MONTH);
-	assert_int_equal(access(path, F_OK), -1);
-	snprintf(path, sizeof(path), "%s/piles/%u", world.folder, MONTH + 1);
-	assert_int_equal(access(path, F_OK), 0);
+	assert_false(world_has_month(&world, "piles", MONTH));
+	assert_true(world_has_month(&world, "piles", MONTH + 1));
+}
+
+// A copy of the files does not help, and is deleted.
+static void test_copy_of_month(void **state)
+{
+	char path[256], error[STORE_ERROR_SIZE];
+	(void)state;
+	assert_int_equal(put(1, MONTH, 1, 10, 3), 0);
+	assert_int_equal(put(1, MONTH + 1, 2, 20, 3), 0);
+	copy("piles", "copy");
+	world_jump(&world, (MONTH + 1) * 720);
+	assert_int_equal(look(1, MONTH), -ENOENT);
 	world_close(&world);
-	// A copy of the files does not help, and is deleted.
 	copy("copy", "piles");
 	snprintf(path, sizeof(path), "mv %s/piles/copy/%u %s/piles/", world.folder, MONTH,
 		world.folder);
@@ -264,14 +270,17 @@ static void test_failed(void **state)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {
+	const struct CMUnitTest both[] = {
 		cmocka_unit_test_setup_teardown(test_taking, begin, end),
 		cmocka_unit_test_setup_teardown(test_versions, begin, end),
 		cmocka_unit_test_setup_teardown(test_at_once, begin, end),
-		cmocka_unit_test_setup_teardown(test_kill, begin, end),
 		cmocka_unit_test_setup_teardown(test_month_ends, begin, end),
+	};
+	const struct CMUnitTest local[] = {
+		cmocka_unit_test_setup_teardown(test_kill, begin, end),
+		cmocka_unit_test_setup_teardown(test_copy_of_month, begin, end),
 		cmocka_unit_test_setup_teardown(test_clock_was_ahead, begin, end),
 		cmocka_unit_test_setup_teardown(test_failed, begin, end),
 	};
-	return sodium_init() < 0 ? 1 : cmocka_run_group_tests(tests, NULL, NULL);
+	return WORLD_RUN(both, local);
 }

@@ -101,25 +101,37 @@ static void test_versions(void **state)
 	assert_int_equal(get(&one), -ENOENT);
 }
 
+// The changes before one that fails stay, and those behind it are not made.
+static void test_order(void **state)
+{
+	struct store_change changes[5];
+	(void)state;
+	for (unsigned i = 0; i < 5; i++) {
+		changes[i] = change(i, MONTH, 10);
+		changes[i].expected = i == 2 ? 7 : STORE_ANY_VERSION;
+	}
+	assert_int_equal(swap(changes, 5), -ESTALE);
+	for (unsigned i = 0; i < 5; i++)
+		assert_int_equal(get(&changes[i]), i < 2 ? 10 : -ENOENT);
+}
+
 static void test_month_ends(void **state)
 {
 	const uint32_t months[] = {MONTH, MONTH + 1, MONTH + 2, STORE_LASTING};
 	const struct store_change far = change(1, MONTH + 3, 1);
 	struct store_change many[MANY];
-	char path[128];
 	(void)state;
 	for (unsigned i = 0; i < MANY; i++)
 		many[i] = change(i, months[i % 4], STORE_RECORD_MAX - i);
 	assert_int_equal(swap(many, MANY), 0);
 	assert_int_equal(swap(&far, 1), -ERANGE);
-	snprintf(path, sizeof(path), "%s/records/%d", world.folder, MONTH);
-	assert_int_equal(access(path, F_OK), 0);
+	assert_true(world_has_month(&world, "records", MONTH));
 	world.epoch += MONTH_EPOCHS;
 	restart();
 	world_tick(&world, world.epoch);
 	for (int i = 0; i < MANY; i++)
 		assert_int_equal(get(&many[i]), i % 4 ? STORE_RECORD_MAX - i : -ENOENT);
-	assert_int_equal(access(path, F_OK), -1);
+	assert_false(world_has_month(&world, "records", MONTH));
 	assert_int_equal(swap(many, 1), -ERANGE);
 }
 
@@ -137,6 +149,9 @@ static void test_expiry(void **state)
 		assert_int_equal(get(&many[i]), i % 3 ? -ENOENT : 900);
 		store_tick(world.store, world.epoch);
 	}
+	for (unsigned i = 0; i < 4 * LASTING_SHARDS && store_counts(world.store).lasting > MANY / 3;
+		i++)
+		world_sweep(&world);
 	assert_int_equal(store_counts(world.store).lasting, MANY / 3);
 }
 
@@ -154,11 +169,14 @@ static void test_full(void **state)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {
+	const struct CMUnitTest both[] = {
 		cmocka_unit_test_setup_teardown(test_versions, begin, end),
+		cmocka_unit_test_setup_teardown(test_order, begin, end),
 		cmocka_unit_test_setup_teardown(test_month_ends, begin, end),
 		cmocka_unit_test_setup_teardown(test_expiry, begin, end),
+	};
+	const struct CMUnitTest local[] = {
 		cmocka_unit_test_setup_teardown(test_full, begin, end),
 	};
-	return sodium_init() < 0 ? 1 : cmocka_run_group_tests(tests, NULL, NULL);
+	return WORLD_RUN(both, local);
 }

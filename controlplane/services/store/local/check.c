@@ -340,6 +340,13 @@ static int check_format(const struct checking *checking, char error[static STORE
 		close(fd);
 	if (size > 0 && strcmp(line, STORE_FORMAT) == 0)
 		return 0;
+	if (strcmp(line, STORE_FORMAT_CEPH) == 0) {
+		snprintf(error, STORE_ERROR_SIZE,
+			"the store of %s lies in Ceph, which checks its own data: run ceph health "
+			"detail, or ceph osd pool deep-scrub POOL",
+			checking->path);
+		return -EREMOTE;
+	}
 	snprintf(error, STORE_ERROR_SIZE,
 		size < 0 ? "%s is not a store: it has no file `format`"
 			 : "%s is in another format, which this release cannot read: check it with "

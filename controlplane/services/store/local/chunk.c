@@ -148,7 +148,8 @@ int chunk_read(const struct chunk *chunk, uint32_t number, uint8_t block[static 
 	ssize_t size = pread(chunk->fd, block, CHUNK_SEALED_SIZE, place_of(number));
 	if (size < 0)
 		return -errno;
-	return size == CHUNK_SEALED_SIZE && seal_block_open(chunk->key, number, block) ? 0 : -EBADMSG;
+	return size == CHUNK_SEALED_SIZE && seal_block_open(chunk->key, number, block) ? 0
+										       : -EBADMSG;
 }
 
 int chunk_release(struct chunk *chunk, const uint8_t mark[static CHUNK_MARK_SIZE], unsigned *left)

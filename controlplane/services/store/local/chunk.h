@@ -21,7 +21,8 @@ struct chunk {
 	uint8_t key[32];
 };
 
-// Makes the file. secret: 32, of the chunk's epoch. folder: descriptor. 0 or a negative errno: -EEXIST.
+// Makes the file. secret: 32, of the chunk's epoch. folder: descriptor. 0 or a negative errno:
+// -EEXIST.
 int chunk_make(struct chunk *chunk, struct spares *spares, int folder, const char *name,
 	const struct chunk_header *header, const uint8_t secret[static 32]);
 // 0 or a negative errno: -EBADMSG the header is not whole.

@@ -76,8 +76,9 @@ static int open_read(struct local_file *file)
 {
 	int result = files_find(file->files, &file->place, true, &file->chunk);
 	file->finished = true;
-	return result == 0 && seal_chunk_reader(&file->chunk.header, file->place.asker) < 0 ? -ENOENT
-											: result;
+	return result == 0 && seal_chunk_reader(&file->chunk.header, file->place.asker) < 0
+		       ? -ENOENT
+		       : result;
 }
 
 static int open_file(
@@ -86,7 +87,8 @@ static int open_file(
 	struct local_file *file = calloc(1, sizeof(*file));
 	if (!file)
 		return -ENOMEM;
-	*file = (struct local_file){.base = {&local_backend}, .files = files, .place = *place, .chunk.fd = -1};
+	*file = (struct local_file){
+		.base = {&local_backend}, .files = files, .place = *place, .chunk.fd = -1};
 	pthread_mutex_init(&file->lock, NULL);
 	int result = 0;
 	if (writes) {
@@ -307,8 +309,8 @@ static void announce(struct pool_job *base)
 	local_file_close(&file->base);
 }
 
-int local_file_announce(struct store *base, const struct services_chunk *chunk,
-	store_file_done done, void *context)
+int local_file_announce(
+	struct store *base, const struct services_chunk *chunk, store_file_done done, void *context)
 {
 	struct local_store *store = (struct local_store *)base;
 	struct file_job *job = make_job(announce, done, context);

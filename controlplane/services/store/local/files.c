@@ -215,7 +215,8 @@ void files_start(struct local_store *store, struct pool_job *job)
 
 typedef void (*visit)(struct local_store *store, int folder, const char *name, const void *context);
 
-static int visit_all(struct local_store *store, const char *name, visit function, const void *context)
+static int visit_all(
+	struct local_store *store, const char *name, visit function, const void *context)
 {
 	int fd = openat(store->files.folder, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW);
 	DIR *folder = fd < 0 ? NULL : fdopendir(fd);
@@ -242,7 +243,8 @@ static bool read_name(const char *name, struct files_place *out)
 	return true;
 }
 
-static void load_unfinished(struct local_store *store, int folder, const char *name, const void *context)
+static void load_unfinished(
+	struct local_store *store, int folder, const char *name, const void *context)
 {
 	struct files_place place;
 	(void)context;
@@ -263,7 +265,8 @@ static void load_chunk(struct local_store *store, int folder, const char *name, 
 	}
 }
 
-static void remove_file(struct local_store *store, int folder, const char *name, const void *context)
+static void remove_file(
+	struct local_store *store, int folder, const char *name, const void *context)
 {
 	(void)store, (void)context;
 	unlinkat(folder, name, 0);

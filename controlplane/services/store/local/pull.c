@@ -202,8 +202,8 @@ static bool look_behind(struct pull *pull)
 {
 	for (unsigned i = 0; i < pull->count; i++)
 		pull->queues[pull->found[i].queue].damaged = pull->found[i].number;
-	return local_pull(&pull->store->base, pull->queues, pull->queue_count, pull->most, pull->room,
-		       pull->done, pull->context) == 0;
+	return local_pull(&pull->store->base, pull->queues, pull->queue_count, pull->most,
+		       pull->room, pull->done, pull->context) == 0;
 }
 
 static void worked(uv_work_t *work, int status)

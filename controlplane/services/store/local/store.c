@@ -155,6 +155,12 @@ static int check_format(struct local_store *store, const char *path, bool *is_ne
 	ssize_t size = pread(store->format, line, sizeof(line) - 1, 0);
 	if (size == sizeof(format_line) - 1 && strcmp(line, format_line) == 0)
 		return 0;
+	if (strcmp(line, STORE_FORMAT_CEPH) == 0)
+		return fail(error, -EREMOTE,
+			"the store of %s lies in Ceph: set [store] rados, or empty that folder to "
+			"begin "
+			"a new local store",
+			path);
 	// A crash may have kept it from being written whole.
 	*is_new = size >= 0 && size < (ssize_t)sizeof(format_line) &&
 		  (memcmp(line, format_line, (size_t)size) == 0 ||

@@ -1,0 +1,141 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// See clocks.h.
+#include "controlplane/services/store/rados/clocks.h"
+
+#include "controlplane/services/store/rados/jobs.h"
+#include "controlplane/services/store/rados/layout.h"
+
+#include <stdlib.h>
+#include <time.h>
+
+enum { SILENT_BEATS = 5, RESTART_S = 900, DAY_S = 86400, SETTLE_MS = 600000 };
+
+static bool runs(const struct clock_member *member)
+{
+	return member->silent < SILENT_BEATS;
+}
+
+static bool follows(uint32_t now_s, uint32_t then_s, int64_t most_s)
+{
+	const int64_t since = (int64_t)now_s - then_s;
+	return since >= -CLOCKS_NEAR_S && since <= most_s;
+}
+
+// Tells whether the clock has run evenly since it was last trusted.
+static bool is_steady(const struct clocks *clocks, uint32_t now_s, uint64_t now_ms)
+{
+	if (clocks->trusted_ms == 0)
+		return follows(now_s, clocks->own.trusted, RESTART_S);
+	const uint32_t passed_s = (uint32_t)((now_ms - clocks->trusted_ms) / 1000);
+	return follows(now_s, clocks->own.trusted + passed_s, CLOCKS_NEAR_S);
+}
+
+unsigned clocks_running(const struct clocks *clocks)
+{
+	unsigned count = 1;
+	for (unsigned i = 0; i < clocks->count; i++)
+		count += runs(&clocks->others[i]);
+	return count;
+}
+
+// Believes a step of up to a day, as the local store does.
+static enum clock_verdict judge_alone(const struct clocks *clocks, uint32_t now_s, uint64_t now_ms)
+{
+	uint32_t last = clocks->own.trusted;
+	for (unsigned i = 0; i < clocks->count; i++)
+		if (clocks->others[i].entry.trusted > last)
+			last = clocks->others[i].entry.trusted;
+	if (last == 0 || llabs((long long)now_s - last) <= DAY_S ||
+		is_steady(clocks, now_s, now_ms))
+		return CLOCK_TRUSTED;
+	if (clocks->count > 0)
+		return CLOCK_ALONE;
+	return clocks->doubted_ms && now_ms >= clocks->doubted_ms + SETTLE_MS ? CLOCK_TRUSTED
+									      : CLOCK_SETTLES;
+}
+
+enum clock_verdict clocks_judge(struct clocks *clocks, uint32_t now_s, uint64_t now_ms)
+{
+	const unsigned running = clocks_running(clocks);
+	unsigned agreeing = 1;
+	enum clock_verdict verdict = CLOCK_OUTVOTED;
+	for (unsigned i = 0; i < clocks->count; i++)
+		agreeing += runs(&clocks->others[i]) &&
+			    follows(now_s, clocks->others[i].entry.time, CLOCKS_NEAR_S);
+	if (running == 1)
+		verdict = judge_alone(clocks, now_s, now_ms);
+	else if (2 * agreeing + is_steady(clocks, now_s, now_ms) > running) // it decides a tie
+		verdict = CLOCK_TRUSTED;
+	clocks->own.time = now_s;
+	clocks->own.beats++;
+	if (verdict == CLOCK_TRUSTED) {
+		clocks->own.trusted = now_s;
+		clocks->trusted_ms = now_ms;
+		clocks->doubted_ms = 0;
+	} else if (clocks->doubted_ms == 0) {
+		clocks->doubted_ms = now_ms;
+	}
+	return verdict;
+}
+
+// ---- the object ----
+
+static unsigned silence_of(const struct clocks *clocks, const struct clock_member *member)
+{
+	for (const struct clock_member *old = clocks->others; old < clocks->others + clocks->count;
+		old++)
+		if (strcmp(old->id, member->id) == 0 &&
+			memcmp(&old->entry, &member->entry, sizeof(old->entry)) == 0)
+			return old->silent + runs(old);
+	return 0;
+}
+
+static void take_entries(struct clocks *clocks, const struct visit *visit)
+{
+	struct clock_member read[CLOCKS_MAX] = {0};
+	struct clock_entry own = {0};
+	unsigned count = 0;
+	for (unsigned i = 0; i < visit->count && i < CLOCKS_MAX; i++) {
+		const struct visit_key *key = &visit->keys[i];
+		if (key->value.size != sizeof(own) || strlen(key->key) != CLOCKS_ID_SIZE - 1)
+			continue;
+		if (strcmp(key->key, clocks->id) == 0) {
+			memcpy(&own, key->value.bytes, sizeof(own));
+			continue;
+		}
+		memcpy(read[count].id, key->key, CLOCKS_ID_SIZE);
+		memcpy(&read[count].entry, key->value.bytes, sizeof(own));
+		read[count].silent = silence_of(clocks, &read[count]);
+		count++;
+	}
+	memcpy(clocks->others, read, sizeof(read));
+	clocks->count = count;
+	// The entry of an earlier process counts. An operator who removes the object resets it.
+	if (clocks->own.beats == 0 || own.beats == 0) {
+		clocks->own = own;
+		clocks->trusted_ms = 0;
+	}
+}
+
+int clocks_exchange(struct clocks *clocks, const struct pool *pool)
+{
+	struct visit visit;
+	visit_begin(&visit, CLOCKS_OBJECT);
+	visit_scan(&visit, "", CLOCKS_MAX);
+	int result = visits_read(pool, &visit, 1);
+	if (result != 0) {
+		visits_end(&visit, 1);
+		return result;
+	}
+	take_entries(clocks, &visit);
+	const enum clock_verdict verdict =
+		clocks_judge(clocks, (uint32_t)time(NULL), jobs_now_ms());
+	visit_set(&visit, clocks->id, &clocks->own, sizeof(clocks->own));
+	for (unsigned i = 0; i < clocks->count && verdict == CLOCK_TRUSTED; i++)
+		if (!runs(&clocks->others[i]) &&
+			!follows(clocks->own.time, clocks->others[i].entry.trusted, DAY_S))
+			visit_set(&visit, clocks->others[i].id, NULL, 0);
+	result = visits_write(pool, &visit, 1);
+	visits_end(&visit, 1);
+	return result != 0 ? result : (int)verdict;
+}

@@ -1,0 +1,217 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// See pool.h.
+#include "controlplane/services/store/rados/pool.h"
+
+#include "controlplane/services/store/rados/visit.h"
+
+#include <jansson.h>
+
+#include <errno.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+enum { TIMEOUT_MS = 2000, REMOVED_AT_ONCE = 64 };
+
+int pool_fail(char error[static STORE_ERROR_SIZE], int result, const char *format, ...)
+{
+	va_list arguments;
+	va_start(arguments, format);
+	vsnprintf(error, STORE_ERROR_SIZE, format, arguments);
+	va_end(arguments);
+	return result;
+}
+
+int pool_explain(char error[static STORE_ERROR_SIZE], int result)
+{
+	if (result == -EAGAIN)
+		return pool_fail(error, result,
+			"Ceph does not answer: run ceph status, and check the network to its "
+			"monitors and OSDs");
+	if (result == -ENOSPC)
+		return pool_fail(
+			error, result, "the Ceph pool is full: add OSDs, or raise its quota");
+	if (result == -EACCES)
+		return pool_fail(error, result,
+			"Ceph denies client.blindrelay the pool: give it the caps mon 'allow r' "
+			"and "
+			"osd 'allow rw pool=POOL'");
+	return pool_fail(error, result,
+		"the Ceph pool fails (%s): run ceph health detail, and check that the pool is a "
+		"replicated one; then restart relay-services",
+		strerror(-result));
+}
+
+// ---- connecting ----
+
+// Sets the time-outs, without which an operation waits for as long as its OSD is away. The
+// operator's own value stays.
+static void configure(struct pool *pool, unsigned least_ms)
+{
+	static const char *const timeouts[] = {
+		"rados_osd_op_timeout", "rados_mon_op_timeout", "client_mount_timeout"};
+	// The throttles would block a thread without a time-out. Jobs limit the operations instead.
+	static const char *const fixed[][2] = {{"log_file", ""}, {"admin_socket", ""},
+		{"log_to_stderr", "false"}, {"err_to_stderr", "false"},
+		{"objecter_inflight_ops", "1000000"}, {"objecter_inflight_op_bytes", "4G"}};
+	char text[32] = "";
+	librados.conf_get(pool->cluster, timeouts[0], text, sizeof(text));
+	const double own = strtod(text, NULL) * 1000;
+	pool->timeout_ms = own >= 1000 && own <= 3600000 ? (unsigned)own : TIMEOUT_MS;
+	if (pool->timeout_ms < least_ms)
+		pool->timeout_ms = least_ms;
+	snprintf(text, sizeof(text), "%u", pool->timeout_ms / 1000);
+	for (size_t i = 0; i < sizeof(timeouts) / sizeof(*timeouts); i++)
+		librados.conf_set(pool->cluster, timeouts[i], text);
+	for (size_t i = 0; i < sizeof(fixed) / sizeof(*fixed); i++)
+		librados.conf_set(pool->cluster, fixed[i][0], fixed[i][1]);
+}
+
+static int read_conf(struct pool *pool, const char *conf, char *error)
+{
+	char monitors[8] = "";
+	if (access(conf, R_OK) != 0)
+		return pool_fail(error, -errno,
+			"cannot read %s ([store] rados): %s; the user relay-services needs to read "
+			"that file",
+			conf, strerror(errno));
+	const int result = librados.conf_read_file(pool->cluster, conf);
+	if (result != 0)
+		return pool_fail(error, result,
+			"%s is not a configuration file of Ceph: write one with ceph config "
+			"generate-minimal-conf",
+			conf);
+	// Without monitors, librados would search for them in DNS, with no time-out of ours.
+	if (librados.conf_get(pool->cluster, "mon_host", monitors, sizeof(monitors)) == 0 &&
+		!monitors[0])
+		return pool_fail(error, -EINVAL,
+			"%s names no monitor: set mon_host in its section [global]", conf);
+	return 0;
+}
+
+static int connect_to(struct pool *pool, const char *conf, const char *name, char *error)
+{
+	int result = librados.connect(pool->cluster);
+	if (result == -ETIMEDOUT)
+		return pool_explain(error, -EAGAIN);
+	if (result != 0)
+		return pool_fail(error, result,
+			"cannot log in to Ceph as client.blindrelay (%s): check mon_host and the "
+			"key "
+			"in %s; the user relay-services needs to read a keyring that it names",
+			strerror(-result), conf);
+	rados_ioctx_t io;
+	result = librados.ioctx_create(pool->cluster, name, &io);
+	if (result == -ENOENT)
+		return pool_fail(error, result,
+			"Ceph has no pool \"%s\": create it, or correct [store] rados", name);
+	if (result != 0)
+		return pool_explain(error, visit_error(result));
+	librados.ioctx_set_namespace(io, POOL_NAMESPACE);
+	pool->io = io;
+	return 0;
+}
+
+int pool_open(struct pool *pool, const char *conf, const char *name, unsigned least_ms,
+	char error[static STORE_ERROR_SIZE])
+{
+	const char *missing = librados_load();
+	if (missing)
+		return pool_fail(error, -ELIBACC,
+			"[store] rados needs Ceph's library (%.200s): run apt install librados2",
+			missing);
+	int result = librados.create(&pool->cluster, "blindrelay");
+	if (result != 0)
+		return pool_explain(error, result);
+	result = read_conf(pool, conf, error);
+	if (result == 0) {
+		configure(pool, least_ms);
+		result = connect_to(pool, conf, name, error);
+	}
+	if (result != 0)
+		pool_close(pool);
+	return result;
+}
+
+void pool_close(struct pool *pool)
+{
+	if (pool->cluster)
+		librados.shutdown(pool->cluster);
+	// Notifications in flight use the context without a reference, until the shutdown is over.
+	if (pool->io)
+		librados.ioctx_destroy(pool->io);
+	pool->io = pool->cluster = NULL;
+}
+
+// ---- space ----
+
+static uint64_t number_of(const json_t *stats, const char *name)
+{
+	const json_int_t number = json_integer_value(json_object_get(stats, name));
+	return number > 0 ? (uint64_t)number : 0;
+}
+
+struct pool_space pool_space_parse(const char *json, size_t size, const char *name)
+{
+	struct pool_space space = {0};
+	json_t *answer = json_loadb(json, size, 0, NULL), *pool;
+	size_t i;
+	json_array_foreach(json_object_get(answer, "pools"), i, pool)
+	{
+		const char *own = json_string_value(json_object_get(pool, "name"));
+		const json_t *stats = json_object_get(pool, "stats");
+		if (!own || strcmp(own, name) != 0)
+			continue;
+		const uint64_t stored = number_of(stats, "stored");
+		const uint64_t quota = number_of(stats, "quota_bytes");
+		space.bytes = stored + number_of(stats, "max_avail");
+		if (quota > 0 && quota < space.bytes)
+			space.bytes = quota;
+		space.free = space.bytes > stored ? space.bytes - stored : 0;
+	}
+	json_decref(answer);
+	return space;
+}
+
+int pool_space(const struct pool *pool, const char *name, struct pool_space *out)
+{
+	const char *command = "{\"prefix\": \"df\", \"detail\": \"detail\", \"format\": \"json\"}";
+	char *json = NULL, *status = NULL;
+	size_t size = 0, status_size = 0;
+	const int result = librados.mon_command(
+		pool->cluster, &command, 1, NULL, 0, &json, &size, &status, &status_size);
+	if (result == 0)
+		*out = pool_space_parse(json, size, name);
+	librados.buffer_free(json);
+	librados.buffer_free(status);
+	return visit_error(result);
+}
+
+// ---- listing ----
+
+int pool_remove_each(const struct pool *pool, bool (*goes)(const void *context, const char *name),
+	const void *context, const _Atomic bool *stops)
+{
+	struct visit visits[REMOVED_AT_ONCE];
+	rados_list_ctx_t list;
+	int listed = librados.nobjects_list_open(pool->io, &list), result = 0;
+	if (listed != 0)
+		return visit_error(listed);
+	while (listed == 0 && result == 0) {
+		unsigned count = 0;
+		const char *name;
+		while (count < REMOVED_AT_ONCE && listed == 0) {
+			listed = stops && *stops
+					 ? -ETIMEDOUT
+					 : librados.nobjects_list_next(list, &name, NULL, NULL);
+			if (listed != 0 || !goes(context, name))
+				continue;
+			visit_begin(&visits[count], "%s", name);
+			visit_remove(&visits[count++]);
+		}
+		result = visits_write_present(pool, visits, count);
+		visits_end(visits, count);
+	}
+	librados.nobjects_list_close(list);
+	return result != 0 || listed == -ENOENT ? result : visit_error(listed);
+}

@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// What the files of this folder share. Each request of store.h becomes a job, which visits objects
+// on a thread. The beat is a job that runs once a second, and decides whether requests are taken.
+#pragma once
+
+#include "controlplane/services/store/backend.h"
+#include "controlplane/services/store/rados/clocks.h"
+#include "controlplane/services/store/rados/jobs.h"
+#include "controlplane/services/store/rados/member.h"
+#include "controlplane/services/store/rados/tally.h"
+#include "controlplane/services/store/site.h"
+
+#include <stdatomic.h>
+
+enum { NEWS_MAX = 1024 };
+
+struct news_item {
+	uint8_t kind, address[32];
+};
+
+struct ceph_store {
+	struct store base;
+	// The same from opening to closing.
+	struct store_config config;
+	char folder[SITE_NAME_SIZE], conf[SITE_NAME_SIZE], name[SITE_NAME_SIZE];
+	struct chain_keys lasting;
+	uint64_t instance; // tells our own news from that of others
+	struct jobs jobs;
+
+	// The beat writes these. `pool` and `facts` stay the same once `answers` has been true.
+	struct pool pool;
+	struct site_facts facts;
+	struct member member;
+	bool is_attached, chain_is_stored;
+	struct clocks clocks;
+	uint32_t trusted_now; // `now` at the last beat, if the clock was trusted then
+	uint64_t space_ms;    // when the space is next asked for
+	uint64_t watch;
+	rados_completion_t watching;
+
+	// The sweep writes these.
+	unsigned swept_shard; // of the lasting records
+	char swept_key[VISIT_KEY_SIZE];
+
+	// The loop writes these.
+	bool beats, beats_again, sweeps;
+	char trouble[STORE_ERROR_SIZE];
+	uv_timer_t news_timer;
+	unsigned news_count;
+	struct news_item news[NEWS_MAX];
+	atomic_uint now; // epoch
+	atomic_bool closing;
+
+	// The beat writes these, and all threads read them.
+	atomic_bool answers;       // the last beat has reached the site
+	atomic_bool is_outvoted;   // by the last verdict on the clock
+	_Atomic int64_t offset_ms; // of the trusted clock against jobs_now_ms
+	atomic_uint running;       // machines
+
+	pthread_mutex_t lock; // of what follows
+	struct chain chain;   // a copy without the file
+	// The keys of all epochs from chain.epoch on. Deriving one takes up to 720 hashes.
+	struct chain_keys *keys;
+	uint32_t key_count;
+	struct tally site, flying, changes; // as last read; being added to it; since then
+	struct store_counts counts;         // of this machine
+	struct pool_space space;
+	struct site_token_keys tokens;
+};
+
+STORE_FUNCTIONS(STORE_DECLARE, ceph)
+
+// ---- ceph_store.c: any thread ----
+
+// Returns true if Ceph answers, and the clock has not jumped since it was trusted.
+bool ceph_serves(const struct ceph_store *store);
+// Allocates a job that has the time of one operation to begin. Returns NULL without memory.
+void *ceph_job(struct ceph_store *store, size_t size, int (*run)(struct job *job),
+	void (*ran)(struct job *job));
+// Does the same, and also returns NULL unless ceph_serves.
+void *ceph_request(struct ceph_store *store, size_t size, int (*run)(struct job *job),
+	void (*ran)(struct job *job));
+// Copies keys, which the caller wipes. Returns false if they have expired, or lie far ahead.
+bool ceph_epoch_keys(struct ceph_store *store, uint32_t epoch, struct chain_keys *out);
+bool ceph_month_keys(
+	struct ceph_store *store, uint32_t month, bool of_records, struct chain_keys *out);
+// Returns true if less of the pool is free than [store] reserve.
+bool ceph_is_full(struct ceph_store *store);
+// Sums the site's counts and our changes. The caller holds the lock.
+void ceph_tally(const struct ceph_store *store, struct tally *out);
+// Adds to the counts of the day of an epoch.
+void ceph_count(struct ceph_store *store, uint32_t epoch, struct tally_day change);
+void ceph_count_lasting(struct ceph_store *store, int64_t change);
+
+// Starts a beat now, or after the one that runs. Only the loop may call it.
+void ceph_start_beat(struct ceph_store *store);
+
+// ---- beat.c ----
+
+// Runs one beat. Blocks. `trouble` is empty afterwards if requests are taken.
+void ceph_beat(struct ceph_store *store, char trouble[static STORE_ERROR_SIZE]);
+
+// ---- sweep.c ----
+
+// Removes what has expired. Blocks.
+int ceph_sweep(struct job *job);
+
+// ---- news.c ----
+
+// Watches the object `site`, again after an error. The beat calls it.
+void ceph_news_watch(struct ceph_store *store);
+// Ends the watch. Its callback may run until the pool is closed.
+void ceph_news_close(struct ceph_store *store);
+
+// ---- ceph_tokens.c ----
+
+// Keeps keys that were read, unless newer ones are known. Any thread.
+void ceph_tokens_note(struct ceph_store *store, const struct site_token_keys *keys);
