@@ -87,6 +87,11 @@ static int explain(const struct relayctl_options *options, int error)
 		      "request is damaged, or was made by another program\n",
 			stderr);
 		break;
+	case -EAGAIN:
+		fputs("relayctl: token: the keys of tokens in Ceph cannot be reached: \"relayctl "
+		      "status\" shows details\n",
+			stderr);
+		break;
 	case -ENOSPC:
 		fputs("relayctl: token: the disk under [node] state is full: free some space\n",
 			stderr);

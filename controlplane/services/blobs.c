@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Files, in chunks: they are announced on the event loop, which takes them from the sender's
 // credit. Their data goes block by block between the connection and the disk, on threads of the
-// HTTP server. Only the end of a piece comes to the loop again, to be synced.
+// HTTP server or of the store in Ceph. Only the end of a piece comes to the loop again, to be
+// synced.
 #include "controlplane/services/server.h"
 
 #include "lib/wire/native.h"
@@ -18,7 +19,9 @@ struct transfer {
 	struct services_range range; // of the chunk
 	uint32_t begun;              // of a GET: when the last block had gone; server_time
 	uint32_t filled;             // of a PUT: bytes in `block`
-	uint8_t block[];             // the same: STORE_BLOCK_ROOM
+	uint32_t wanted;             // of a GET: the number of `block`
+	int result;                  // of reading it; -EINPROGRESS until then
+	uint8_t block[STORE_BLOCK_ROOM];
 };
 
 static void refuse(const struct server *server, struct exchange *exchange, int result)
@@ -98,11 +101,12 @@ static bool read_range(
 	       range->begin < range->end && (!length || bytes == range->end - range->begin);
 }
 
-static void begin_put(const struct server *server, struct exchange *exchange)
+static void open_written(struct exchange *exchange)
 {
+	const struct server *server = exchange->server;
 	struct services_chunk_path path;
 	struct services_range range = {0};
-	struct transfer *transfer = calloc(1, sizeof(*transfer) + STORE_BLOCK_ROOM);
+	struct transfer *transfer = calloc(1, sizeof(*transfer));
 	exchange->transfer = transfer;
 	if (!transfer) {
 		refuse(server, exchange, -EAGAIN);
@@ -124,27 +128,36 @@ static void begin_put(const struct server *server, struct exchange *exchange)
 	sodium_memzero(&path, sizeof(path));
 }
 
+static void begin_put(const struct server *server, struct exchange *exchange)
+{
+	(void)server;
+	exchange_defer(exchange, open_written);
+}
+
+static void write_block(struct exchange *exchange)
+{
+	const int result = store_file_write(exchange->transfer->file, exchange->transfer->block);
+	if (result == -EFBIG)
+		server_refuse(exchange->server, exchange, 413, SERVICES_WRONG_SIZE, 0);
+	else if (result != 0)
+		refuse(exchange->server, exchange, result == -ESTALE ? -EAGAIN : result);
+}
+
 static void take_data(
 	const struct server *server, struct exchange *exchange, const uint8_t *data, size_t size)
 {
 	struct transfer *transfer = exchange->transfer;
-	int result = 0;
-	while (size > 0 && result == 0) {
+	(void)server;
+	while (size > 0 && !exchange->status) {
 		const size_t room = SERVICES_BLOCK_SIZE - transfer->filled;
 		const size_t part = size < room ? size : room;
 		memcpy(transfer->block + transfer->filled, data, part);
-		transfer->filled += (uint32_t)part;
+		transfer->filled = (transfer->filled + (uint32_t)part) % SERVICES_BLOCK_SIZE;
 		data += part;
 		size -= part;
-		if (transfer->filled < SERVICES_BLOCK_SIZE)
-			break;
-		result = store_file_write(transfer->file, transfer->block);
-		transfer->filled = 0;
+		if (transfer->filled == 0)
+			exchange_defer(exchange, write_block);
 	}
-	if (result == -EFBIG)
-		server_refuse(server, exchange, 413, SERVICES_WRONG_SIZE, 0);
-	else if (result != 0)
-		refuse(server, exchange, result == -ESTALE ? -EAGAIN : result);
 }
 
 void blobs_check_put(const struct server *server, struct exchange *exchange)
@@ -183,7 +196,7 @@ static void end_transfer(struct exchange *exchange)
 }
 
 const struct route_stream blobs_put_stream = {
-	.room = sizeof(struct transfer) + STORE_BLOCK_ROOM,
+	.room = sizeof(struct transfer),
 	.begin = begin_put,
 	.take = take_data,
 	.end = end_transfer,
@@ -191,20 +204,30 @@ const struct route_stream blobs_put_stream = {
 
 // ---- fetching data ----
 
+static void read_block(struct exchange *exchange)
+{
+	struct transfer *transfer = exchange->transfer;
+	transfer->result = store_file_read(transfer->file, transfer->wanted, transfer->block);
+}
+
 static ssize_t read_data(struct exchange *exchange, size_t at, uint8_t *out, size_t room)
 {
-	static _Thread_local uint8_t block[STORE_BLOCK_ROOM];
 	struct transfer *transfer = exchange->transfer;
 	const uint32_t place = transfer->range.begin + (uint32_t)at, now = server_time();
 	const uint32_t from = place % SERVICES_BLOCK_SIZE;
 	size_t size = SERVICES_BLOCK_SIZE - from;
-	if (now > transfer->begun + HTTP_BLOCK_S ||
-		store_file_read(transfer->file, place / SERVICES_BLOCK_SIZE, block) != 0)
+	if (now > transfer->begun + HTTP_BLOCK_S)
 		return -1;
+	if (transfer->wanted != place / SERVICES_BLOCK_SIZE) {
+		transfer->wanted = place / SERVICES_BLOCK_SIZE;
+		transfer->result = -EINPROGRESS;
+		exchange_defer(exchange, read_block);
+	}
+	if (transfer->result != 0)
+		return transfer->result == -EINPROGRESS ? 0 : -1;
 	size = size < room ? size : room;
 	size = size < transfer->range.end - place ? size : transfer->range.end - place;
-	memcpy(out, block + from, size);
-	sodium_memzero(block, sizeof(block));
+	memcpy(out, transfer->block + from, size);
 	transfer->begun = now;
 	return (ssize_t)size;
 }
@@ -214,7 +237,6 @@ static void answer_data(const struct server *server, struct exchange *exchange)
 	struct transfer *transfer = exchange->transfer;
 	const uint32_t size = store_file_size(transfer->file);
 	const char *text = exchange_header(exchange, "Range");
-	uint8_t first;
 	const int result = text ? services_range_parse(text, size, &transfer->range) : -EBADMSG;
 	if (result == -ERANGE) {
 		server_refuse(server, exchange, 416, SERVICES_WRONG_SIZE, size);
@@ -223,9 +245,11 @@ static void answer_data(const struct server *server, struct exchange *exchange)
 	if (result != 0)
 		transfer->range = (struct services_range){.end = size};
 	transfer->begun = server_time();
+	transfer->wanted = transfer->range.begin / SERVICES_BLOCK_SIZE;
+	read_block(exchange);
 	// The disk has damaged it. Once an answer has begun, the client would ask again and again.
-	if (read_data(exchange, 0, &first, sizeof(first)) < 0) {
-		refuse(server, exchange, -ENOENT);
+	if (transfer->result != 0) {
+		refuse(server, exchange, transfer->result == -EAGAIN ? -EAGAIN : -ENOENT);
 		return;
 	}
 	if (result == 0)
@@ -235,8 +259,9 @@ static void answer_data(const struct server *server, struct exchange *exchange)
 		transfer->range.end - transfer->range.begin);
 }
 
-void blobs_check_get(const struct server *server, struct exchange *exchange)
+static void open_read(struct exchange *exchange)
 {
+	const struct server *server = exchange->server;
 	struct services_chunk_path path;
 	struct transfer *transfer = exchange->transfer = calloc(1, sizeof(*transfer));
 	int result = !transfer ? -EAGAIN
@@ -248,6 +273,12 @@ void blobs_check_get(const struct server *server, struct exchange *exchange)
 	else
 		refuse(server, exchange, result);
 	sodium_memzero(&path, sizeof(path));
+}
+
+void blobs_check_get(const struct server *server, struct exchange *exchange)
+{
+	(void)server;
+	exchange_defer(exchange, open_read);
 }
 
 const struct route_stream blobs_get_stream = {

@@ -39,6 +39,7 @@ struct desk {
 	struct handover handover;
 	struct desk_names names;
 	struct desk_push push, next_push; // the latter waits for its settings
+	struct desk_site site, next_site; // the same
 	struct spend *spends;
 	unsigned spend_count;
 	uint32_t last_id;
@@ -229,6 +230,7 @@ static void disconnect(struct desk *desk)
 	close_mesh(desk);
 	sodium_memzero(&desk->key, sizeof(desk->key));
 	sodium_memzero(&desk->next_push, sizeof(desk->next_push));
+	desk->next_site = (struct desk_site){0};
 	uv_close((uv_handle_t *)&desk->poll, disconnected);
 }
 
@@ -245,7 +247,10 @@ static void take_settings(struct desk *desk, const struct desk_settings *setting
 	const bool pushes_alike = memcmp(&desk->push, &desk->next_push, sizeof(desk->push)) == 0;
 	desk->push = desk->next_push;
 	sodium_memzero(&desk->next_push, sizeof(desk->next_push));
-	if (pushes_alike && memcmp(settings, &desk->settings, sizeof(*settings)) == 0)
+	const bool site_alike = memcmp(&desk->site, &desk->next_site, sizeof(desk->site)) == 0;
+	desk->site = desk->next_site;
+	desk->next_site = (struct desk_site){0};
+	if (pushes_alike && site_alike && memcmp(settings, &desk->settings, sizeof(*settings)) == 0)
 		return;
 	desk->settings = *settings;
 	desk->output.settings(desk->output.context, settings);
@@ -270,6 +275,9 @@ union desk_message {
 	struct desk_push push;
 	struct desk_spent_message spent;
 	struct desk_mesh mesh;
+	struct desk_site site;
+	struct desk_token_change change;
+	struct desk_token_keys keys;
 };
 
 static void on_message(uv_poll_t *poll, int status, int events)
@@ -292,6 +300,14 @@ static void on_message(uv_poll_t *poll, int status, int events)
 		take_names(desk, &message.names);
 	} else if (size == sizeof(message.push) && message.type == DESK_PUSH) {
 		desk->next_push = message.push;
+	} else if (size == sizeof(message.site) && message.type == DESK_SITE) {
+		desk->next_site = message.site;
+		desk->next_site.conf[SITE_NAME_SIZE - 1] =
+			desk->next_site.pool[SITE_NAME_SIZE - 1] = '\0';
+	} else if (size == sizeof(message.change) && message.type == DESK_TOKEN_CHANGE) {
+		desk->output.token_change(desk->output.context, &message.change);
+	} else if (size == sizeof(message.keys) && message.type == DESK_TOKEN_KEYS) {
+		desk->output.token_keys(desk->output.context, &message.keys);
 	} else if (size == sizeof(message.type) && message.type == DESK_OFF) {
 		sodium_memzero(&desk->settings, sizeof(desk->settings));
 		disconnect(desk);
@@ -301,7 +317,7 @@ static void on_message(uv_poll_t *poll, int status, int events)
 		desk->refused = !desk->settings.version;
 		disconnect(desk);
 	}
-	sodium_memzero(&message, sizeof(message));
+	sodium_memzero(&message, size > 0 ? (size_t)size : 0);
 }
 
 static void connect_again(uv_timer_t *timer)
@@ -310,7 +326,7 @@ static void connect_again(uv_timer_t *timer)
 	struct desk_hello hello = {.type = DESK_HELLO,
 		.version = DESK_VERSION,
 		.valid_until = desk->tls->valid_until,
-		.forwards = 1 | DESK_KNOWS_NAMES | DESK_HELLO_PUSHES};
+		.forwards = 1 | DESK_KNOWS_NAMES | DESK_HELLO_PUSHES | DESK_HELLO_SITE};
 	if (desk->fd >= 0)
 		return;
 	int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
@@ -353,10 +369,15 @@ void desk_tell(struct desk *desk, const struct desk_report *report)
 		disconnect(desk);
 }
 
-void desk_tell_pushes(const struct desk *desk, const struct desk_push_report *report)
+void desk_send(const struct desk *desk, const void *message, size_t size)
 {
 	if (desk_is_up(desk))
-		send(desk->fd, report, sizeof(*report), MSG_DONTWAIT | MSG_NOSIGNAL);
+		send(desk->fd, message, size, MSG_DONTWAIT | MSG_NOSIGNAL);
+}
+
+const struct desk_site *desk_site_settings(const struct desk *desk)
+{
+	return &desk->site;
 }
 
 const struct desk_push *desk_push_settings(const struct desk *desk)

@@ -6,6 +6,7 @@
 #include "controlplane/services/handover.h"
 #include "controlplane/services/messages.h"
 #include "controlplane/services/push/push_messages.h"
+#include "controlplane/services/site_messages.h"
 
 #include <stdbool.h>
 
@@ -27,6 +28,9 @@ struct desk_output {
 		size_t size);
 	// Takes the answer to desk_ask_middles.
 	void (*middles)(void *context, const struct desk_middles *middles);
+	// Take requests about the tokens of a site.
+	void (*token_change)(void *context, const struct desk_token_change *change);
+	void (*token_keys)(void *context, const struct desk_token_keys *keys);
 };
 
 // run: the folder of the sockets. Connects again and again by itself. 0 or -ENOMEM.
@@ -49,7 +53,10 @@ void desk_cancel(struct desk *desk);
 // Has the devices that hold an address told of a letter, if the control plane is there.
 void desk_mail(struct desk *desk, const uint8_t address[static 32]);
 void desk_tell(struct desk *desk, const struct desk_report *report);
-void desk_tell_pushes(const struct desk *desk, const struct desk_push_report *report);
+// Sends a message that may be lost.
+void desk_send(const struct desk *desk, const void *message, size_t size);
+// Returns what has come with the last settings: zeros if the store is local.
+const struct desk_site *desk_site_settings(const struct desk *desk);
 // Returns what has come with the last settings: zeros if [push] is off.
 const struct desk_push *desk_push_settings(const struct desk *desk);
 

@@ -3,6 +3,8 @@
 #include "controlplane/services/http.h"
 
 #include "controlplane/services/greetings.h"
+#include "controlplane/services/server.h"
+#include "controlplane/services/store/site.h"
 #include "controlplane/services/test_page.h"
 #include "lib/wire/native.h"
 #include "lib/wire/services.h"
@@ -94,6 +96,47 @@ static bool keeps_pace(struct exchange *exchange, size_t size)
 	return true;
 }
 
+// ---- steps that wait for Ceph ----
+
+static void run_step(void *context)
+{
+	struct exchange *exchange = context;
+	void (*step)(struct exchange *) = exchange->step;
+	exchange->step = NULL;
+	step(exchange);
+}
+
+static void step_done(void *context, int result)
+{
+	struct exchange *exchange = context;
+	exchange->step = NULL;
+	if (result != 0 && !exchange->status)
+		server_refuse_store(exchange->server, exchange, result);
+	else if (result != 0)
+		exchange->read = NULL; // the answer has begun, so the connection ends
+	MHD_resume_connection(exchange->connection);
+}
+
+void exchange_defer(struct exchange *exchange, void (*step)(struct exchange *exchange))
+{
+	if (exchange->connection && site_has(exchange->server->store))
+		exchange->step = step;
+	else
+		step(exchange);
+}
+
+// Starts the step that a route has deferred. Returns true if the connection waits for it.
+static bool start_step(struct exchange *exchange)
+{
+	if (!exchange->step)
+		return false;
+	MHD_suspend_connection(exchange->connection);
+	const int result = site_defer(exchange->server->store, run_step, step_done, exchange);
+	if (result != 0)
+		step_done(exchange, result);
+	return true;
+}
+
 // ---- answering ----
 
 void exchange_answer(struct exchange *exchange, unsigned status, uint8_t *bytes, size_t size)
@@ -132,7 +175,10 @@ static void give_reason(struct exchange *exchange)
 static ssize_t read_answer(void *context, uint64_t at, char *out, size_t room)
 {
 	struct exchange *exchange = context;
-	const ssize_t size = exchange->read(exchange, at, (uint8_t *)out, room);
+	const ssize_t size =
+		exchange->read ? exchange->read(exchange, at, (uint8_t *)out, room) : -1;
+	if (size == 0 && start_step(exchange))
+		return 0;
 	return size > 0 ? size : MHD_CONTENT_READER_END_WITH_ERROR;
 }
 
@@ -258,17 +304,23 @@ const struct route *route_find(const struct route *routes, const char *method, c
 	return route;
 }
 
-// True: the answer goes out now.
-static bool begin_stream(struct http *http, struct exchange *exchange)
+// Runs again when the connection has waited for the route's first step.
+static enum MHD_Result begin_stream(struct http *http, struct exchange *exchange)
 {
 	const struct route_stream *stream = exchange->route->stream;
-	if (!reserve_room(http, exchange, stream->room))
+	const bool has_waited = exchange->waits_to_begin;
+	if (!has_waited && !reserve_room(http, exchange, stream->room))
 		exchange->status = MHD_HTTP_SERVICE_UNAVAILABLE;
-	else if (stream->begin)
+	else if (!has_waited && stream->begin)
 		stream->begin(http->config.server, exchange);
+	exchange->waits_to_begin = exchange->step != NULL;
+	if (start_step(exchange))
+		return MHD_YES;
 	// A client that does not ask first sends its body anyway. If the connection were closed
 	// meanwhile, it might not see the answer.
-	return exchange->status && exchange_header(exchange, MHD_HTTP_HEADER_EXPECT);
+	return exchange->status && exchange_header(exchange, MHD_HTTP_HEADER_EXPECT)
+		       ? respond(exchange)
+		       : MHD_YES;
 }
 
 static enum MHD_Result begin(struct http *http, struct MHD_Connection *connection, const char *path,
@@ -297,8 +349,10 @@ static enum MHD_Result begin(struct http *http, struct MHD_Connection *connectio
 		exchange->status = MHD_HTTP_NOT_FOUND;
 	else if (exchange->length > route->most)
 		exchange->status = MHD_HTTP_CONTENT_TOO_LARGE;
+	else if (site_doubts_clock(exchange->server->store))
+		exchange->status = MHD_HTTP_SERVICE_UNAVAILABLE;
 	else if (route->stream)
-		return begin_stream(http, exchange) ? respond(exchange) : MHD_YES;
+		return begin_stream(http, exchange);
 	// The body of what is refused is not waited for.
 	return exchange->status ? respond(exchange) : MHD_YES;
 }
@@ -339,6 +393,24 @@ static void take(struct http *http, struct exchange *exchange, const char *data,
 	}
 }
 
+// Passes the bytes on block by block, and leaves in *size those that wait for a step.
+static enum MHD_Result take_body(
+	struct http *http, struct exchange *exchange, const char *data, size_t *size)
+{
+	while (*size > 0) {
+		const size_t room = SERVICES_BLOCK_SIZE - exchange->size % SERVICES_BLOCK_SIZE;
+		const size_t part = *size < room ? *size : room;
+		if (!keeps_pace(exchange, part))
+			return MHD_NO;
+		take(http, exchange, data, part);
+		data += part;
+		*size -= part;
+		if (start_step(exchange))
+			break;
+	}
+	return MHD_YES;
+}
+
 // Hands it to the loop. False: nothing is taken any more.
 static bool hand_over(struct http *http, struct exchange *exchange)
 {
@@ -366,15 +438,14 @@ static enum MHD_Result handle(void *context, struct MHD_Connection *connection, 
 		return test_page_send(connection) ? MHD_YES : MHD_NO;
 	if (!exchange)
 		return begin(http, connection, path, method, own);
-	if (*size > 0) {
-		if (!keeps_pace(exchange, *size))
-			return MHD_NO;
-		take(http, exchange, data, *size);
-		*size = 0;
-		return MHD_YES;
-	}
+	if (exchange->waits_to_begin)
+		return begin_stream(http, exchange);
+	if (*size > 0)
+		return take_body(http, exchange, data, size);
 	if (!exchange->status)
 		exchange->route->check(http->config.server, exchange);
+	if (start_step(exchange))
+		return MHD_YES;
 	if (!exchange->status && hand_over(http, exchange))
 		return MHD_YES;
 	if (!exchange->status)

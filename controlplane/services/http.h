@@ -34,10 +34,12 @@ struct exchange {
 	unsigned status;   // of the answer; 0: there is none yet
 	uint8_t *answer;
 	size_t answer_size;
-	uint32_t retry_ms; // for Retry-After; 0: none
-	bool on_loop;      // the connection waits
-	bool counted;      // prekeys.c: it may get a one-time item
-	struct wait *wait; // waiting.c
+	uint32_t retry_ms;                       // for Retry-After; 0: none
+	bool on_loop;                            // the connection waits
+	bool counted;                            // prekeys.c: it may get a one-time item
+	void (*step)(struct exchange *exchange); // that exchange_defer has left for another thread
+	bool waits_to_begin;                     // the route's `begin` has left it
+	struct wait *wait;                       // waiting.c
 	const char *path;
 	struct transfer *transfer; // blobs.c
 	struct forward *forward;   // forward.c
@@ -47,7 +49,7 @@ struct exchange {
 	const char *range; // its Content-Range; NULL: none
 	void (*answered)(struct exchange *exchange); // called with an answer that comes on the loop
 	// If it is set, it gives the answer's bytes instead of `answer`, on a thread of the HTTP
-	// server: how many, or -1 to end the connection.
+	// server: how many, 0 after exchange_defer, or -1 to end the connection.
 	ssize_t (*read)(struct exchange *exchange, size_t at, uint8_t *out, size_t room);
 	char content_range[SERVICES_RANGE_SIZE]; // of the answer; empty: none
 };
@@ -58,7 +60,8 @@ struct route_stream {
 	bool keeps_body; // the body counts against the limits, too
 	// The headers have come. If it answers, the body is read and forgotten.
 	void (*begin)(const struct server *server, struct exchange *exchange);
-	// Takes the next bytes.
+	// Takes the next bytes. From a connection they never pass the end of a block of
+	// SERVICES_BLOCK_SIZE.
 	void (*take)(const struct server *server, struct exchange *exchange, const uint8_t *data,
 		size_t size);
 	// The request is over, whether it was answered or not.
@@ -105,5 +108,10 @@ const struct route *route_find(const struct route *routes, const char *method, c
 
 // NULL: the request has no such header.
 const char *exchange_header(const struct exchange *exchange, const char *name);
+// Runs a step that uses the store's files. If these lie in Ceph, another thread runs it while the
+// connection waits, so that Ceph holds up no thread of the HTTP server. It is the caller's last use
+// of the exchange. A step of `check` has to answer. If the step cannot run, the request gets status
+// 429.
+void exchange_defer(struct exchange *exchange, void (*step)(struct exchange *exchange));
 // bytes: from malloc, taken over; or NULL.
 void exchange_answer(struct exchange *exchange, unsigned status, uint8_t *bytes, size_t size);

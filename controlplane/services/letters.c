@@ -2,6 +2,7 @@
 // Letters: who may leave some, who may fetch them, and what the store says to it.
 #include "controlplane/services/server.h"
 
+#include "controlplane/services/site_desk.h"
 #include "controlplane/services/wake/wake.h"
 #include "lib/wire/native.h"
 
@@ -67,6 +68,7 @@ static void put_done(void *context, int result)
 			waiting_wake(server, letter->address);
 			notices_add(server, letter->address);
 			wake_letter(server, &put.letters[i]);
+			site_desk_tell(server, STORE_NEWS_LETTER, letter->address);
 		} else if (!letter->unwanted) {
 			take_share(server, exchange, &put.letters[i], -1);
 		}
@@ -167,6 +169,19 @@ static void answer_pull(
 		body ? services_pulled_build(body, room, &pulled) : 0);
 }
 
+// Keeps the machine that has stored these letters from sending a push for them.
+static void tell_pulled(struct exchange *exchange, const struct store_found *found, unsigned count)
+{
+	struct services_pull pull;
+	if (count == 0 || !exchange->server->wake)
+		return;
+	services_pull_parse(exchange->body, exchange->size, &pull);
+	for (unsigned i = 0; i < count; i++)
+		if (i == 0 || found[i].queue != found[i - 1].queue)
+			site_desk_tell(exchange->server, STORE_NEWS_PULLED,
+				pull.queues[found[i].queue].address);
+}
+
 static void letters_pulled(
 	void *context, int result, const struct store_found *found, unsigned count, bool more)
 {
@@ -174,13 +189,13 @@ static void letters_pulled(
 	if (result == 0 && count == 0 && !more && exchange->wait && waiting_goes_on(exchange))
 		return;
 	waiting_remove(exchange);
-	if (result == 0)
-		server_count(exchange->server,
-			count > 0 ? DESK_COUNT_pulls_found : DESK_COUNT_pulls_empty);
-	if (result == 0)
-		answer_pull(exchange, found, count, more);
-	else
+	if (result != 0) {
 		server_refuse_store(exchange->server, exchange, result);
+		return;
+	}
+	server_count(exchange->server, count > 0 ? DESK_COUNT_pulls_found : DESK_COUNT_pulls_empty);
+	tell_pulled(exchange, found, count);
+	answer_pull(exchange, found, count, more);
 }
 
 int letters_pull(struct server *server, struct exchange *exchange)

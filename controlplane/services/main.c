@@ -5,6 +5,7 @@
 #include "controlplane/services/desk.h"
 #include "controlplane/services/resolver.h"
 #include "controlplane/services/server.h"
+#include "controlplane/services/site_desk.h"
 #include "lib/log/log.h"
 #include "lib/sandbox/sandbox.h"
 
@@ -147,6 +148,18 @@ static void on_middles(void *context, const struct desk_middles *middles)
 		middles_answer(&program.server, middles);
 }
 
+static void on_token_change(void *context, const struct desk_token_change *change)
+{
+	(void)context;
+	site_desk_change(&program.server, program.serves, change);
+}
+
+static void on_token_keys(void *context, const struct desk_token_keys *keys)
+{
+	(void)context;
+	site_desk_swap(&program.server, program.serves, keys);
+}
+
 static void on_signal(uv_signal_t *handle, int number)
 {
 	(void)handle, (void)number;
@@ -234,7 +247,9 @@ static int begin(const char *path)
 	const struct desk_output output = {.settings = on_settings,
 		.connection = on_connection,
 		.parcel = on_parcel,
-		.middles = on_middles};
+		.middles = on_middles,
+		.token_change = on_token_change,
+		.token_keys = on_token_keys};
 	library_handshake = (int (*)(gnutls_session_t))dlsym(RTLD_NEXT, "gnutls_handshake");
 	int result = library_handshake ? uv_loop_init(&program.loop) : -ELIBACC;
 	if (result == 0)

@@ -99,6 +99,7 @@ static_assert(sizeof(struct desk_mail) == 1928, "crosses a process boundary");
 // What is counted since the start; nothing in it tells one client from another. Every second.
 // letters, letter_bytes and waiting (pulls that wait for a letter) are how many there are now.
 // clock_jumped is 1 while nothing expires for that, failed while the disk takes nothing.
+// machines: that use the store in Ceph now.
 // clang-format off
 #define DESK_COUNTERS(X) \
 	X(letters) X(letter_bytes) X(stored) X(repeated) X(queue_full) X(deleted) X(expired) X(groups) \
@@ -109,7 +110,8 @@ static_assert(sizeof(struct desk_mail) == 1928, "crosses a process boundary");
 	X(forwarded) X(forwarded_by_tcp) X(forwards_failed) X(sealed_requests) \
 	X(waiting_full) X(forwards_busy) X(http_full) \
 	X(names) X(names_asked) X(names_limited) \
-	X(names_claimed) X(names_renewed) X(names_transferred) X(names_released)
+	X(names_claimed) X(names_renewed) X(names_transferred) X(names_released) \
+	X(machines)
 // clang-format on
 #define DESK_ENUM_COUNTER(name) DESK_COUNT_##name,
 enum desk_counter { DESK_COUNTERS(DESK_ENUM_COUNTER) DESK_COUNTER_COUNT };

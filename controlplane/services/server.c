@@ -3,6 +3,8 @@
 #include "controlplane/services/server.h"
 
 #include "controlplane/services/desk.h"
+#include "controlplane/services/site_desk.h"
+#include "controlplane/services/store/site.h"
 #include "controlplane/services/wake/wake.h"
 #include "lib/wire/native.h"
 #include "lib/wire/services_prekeys.h"
@@ -108,6 +110,7 @@ void server_refuse_store(const struct server *server, struct exchange *exchange,
 static int open_store(struct server *server, char error[static STORE_ERROR_SIZE])
 {
 	const struct desk_settings *settings = &server->settings;
+	const struct desk_site *site = desk_site_settings(server->desk);
 	const uint64_t epochs = (uint64_t)settings->days * DAY_S / settings->epoch_seconds;
 	struct store_config config = {
 		.folder = settings->folder,
@@ -119,6 +122,11 @@ static int open_store(struct server *server, char error[static STORE_ERROR_SIZE]
 		.reserve = settings->reserve,
 		.blobs = settings->blobs,
 		.spares = SPARE_FILES,
+		.rados_conf = site->conf,
+		.rados_pool = site->pool[0] ? site->pool : NULL,
+		.epoch_seconds = settings->epoch_seconds,
+		.heard = site_desk_heard,
+		.context = server,
 	};
 	server->epochs = (uint16_t)config.epochs;
 	memcpy(config.lasting_secret, server->names.settings.secret, sizeof(config.lasting_secret));
@@ -153,6 +161,11 @@ static void look_at_room(struct server *server)
 	const uint64_t files = counts.disk_bytes / 100 * settings->blobs;
 	const uint64_t all = counts.usable;
 	const uint64_t left = files > counts.chunk_bytes ? files - counts.chunk_bytes : 0;
+	if (counts.space_unknown) { // [services] source-mib alone limits a network then
+		server->rooms[ROOM_LETTERS].daily_kib = UINT64_MAX;
+		server->rooms[ROOM_FILES].daily_kib = settings->blobs > 0 ? UINT64_MAX : 0;
+		return;
+	}
 	credit_set_room(server, ROOM_LETTERS, (all + 1023) / 1024,
 		(counts.bytes + counts.chunk_bytes) / 1024);
 	credit_set_room(
@@ -255,6 +268,7 @@ void server_report(const struct server *server, struct desk_report *report)
 	report->counters[DESK_COUNT_longest_sync_us] = counts.longest_us;
 	report->counters[DESK_COUNT_mended] = counts.mended;
 	report->counters[DESK_COUNT_failed] = counts.failed != 0;
+	report->counters[DESK_COUNT_machines] = counts.machines;
 	report->counters[DESK_COUNT_connections] = http_connections(server->http);
 	report->counters[DESK_COUNT_http_full] = http_refusals(server->http);
 	struct store_day days[STORE_DAYS];
@@ -264,7 +278,14 @@ void server_report(const struct server *server, struct desk_report *report)
 		report->days[i].letters = days[i].letters;
 		report->days[i].kib = days[i].kib;
 	}
-	if (counts.failed)
+	if (counts.trouble && counts.trouble[0])
+		snprintf(report->trouble, sizeof(report->trouble), "%s", counts.trouble);
+	else if (counts.full && site_has(server->store))
+		snprintf(report->trouble, sizeof(report->trouble),
+			"the Ceph pool has less free space than [store] reserve requires: add "
+			"OSDs, "
+			"raise the pool's quota, or lower the reserve");
+	else if (counts.failed)
 		snprintf(report->trouble, sizeof(report->trouble),
 			"the disk of [store] folder fails (%s), so no letters are accepted: repair "
 			"the disk, then restart relay-services",

@@ -3,6 +3,7 @@
 #include "controlplane/services/unseal.h"
 
 #include "controlplane/services/desk.h"
+#include "controlplane/services/store/site.h"
 
 #include <sodium.h>
 #include <uv.h>
@@ -118,7 +119,7 @@ unsigned unseal_begin(struct server *server, uint64_t source, const uint8_t *req
 		return NATIVE_REFUSED_MALFORMED;
 	struct job *job = malloc(sizeof(*job));
 	uint8_t *plain = malloc(size);
-	if (!key || !job || !plain) {
+	if (!key || !job || !plain || site_doubts_clock(server->store)) {
 		free(job);
 		free(plain);
 		return NATIVE_REFUSED_BUSY;

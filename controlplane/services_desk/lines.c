@@ -101,16 +101,24 @@ void services_tell_names(
 						: "");
 }
 
-void services_tell_store(const struct desk_report *report, struct admin_reply *reply)
+void services_tell_store(
+	const struct desk_report *report, const struct config *config, struct admin_reply *reply)
 {
 	char room[SERVICES_ROOM_SIZE], all[SERVICES_ROOM_SIZE];
 	if (!is_there(report, reply))
 		return;
+	if (config->store.rados.pool[0])
+		admin_reply_line(reply, "Ceph", "pool %s; machines that use it now: %" PRIu64,
+			config->store.rados.pool, COUNTED(machines));
 	admin_reply_line(reply, "letters", "%s", services_room_text(COUNTED(letter_bytes), room));
 	admin_reply_line(reply, "files", "%s in %" PRIu64 " chunks",
 		services_room_text(COUNTED(chunk_bytes), room), COUNTED(chunks));
-	admin_reply_line(reply, "free", "%s of %s", services_room_text(COUNTED(disk_free), room),
-		services_room_text(COUNTED(disk_bytes), all));
+	if (config->store.rados.pool[0] && COUNTED(disk_bytes) == 0)
+		admin_reply_line(reply, "free", "unknown: Ceph reports it while a ceph-mgr runs");
+	else
+		admin_reply_line(reply, "free", "%s of %s",
+			services_room_text(COUNTED(disk_free), room),
+			services_room_text(COUNTED(disk_bytes), all));
 	admin_reply_line(
 		reply, "state", "%s", report->trouble[0] ? report->trouble : "takes letters");
 }

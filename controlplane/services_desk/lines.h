@@ -18,4 +18,5 @@ const char *services_room_text(uint64_t bytes, char text[static SERVICES_ROOM_SI
 void services_tell_queue(const struct desk_report *report, struct admin_reply *reply);
 void services_tell_names(
 	const struct desk_report *report, const struct config *config, struct admin_reply *reply);
-void services_tell_store(const struct desk_report *report, struct admin_reply *reply);
+void services_tell_store(
+	const struct desk_report *report, const struct config *config, struct admin_reply *reply);

@@ -23,7 +23,7 @@ void names_settings_fill(struct desk_names *out, const struct config *config,
 			(void)app_tag_parse(config->names.last_writer[i], &tag);
 		names_group(out->groups[i], tag);
 	}
-	names_derive(out->secret, "Blindrelay 2026-12 names secret", relay_secret, 32);
+	names_secret(out->secret, relay_secret);
 	names_keys_derive(&keys, out->secret);
 	names_certify(&out->certificate, &keys, signer);
 	sodium_memzero(&keys, sizeof(keys));

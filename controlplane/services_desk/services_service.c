@@ -13,7 +13,7 @@
 #include "controlplane/services_desk/lines.h"
 #include "controlplane/services_desk/names_settings.h"
 #include "controlplane/services_desk/pushes.h"
-#include "controlplane/tokens/tokens.h"
+#include "controlplane/tokens/site_tokens.h"
 #include "lib/crypto/blake3.h"
 #include "lib/wire/native.h"
 #include "lib/wire/record.h"
@@ -97,6 +97,7 @@ static void drop_client(struct services_desk *desk)
 	parcel_bridge_close(&desk->bridge);
 	if (!desk->polls || uv_is_closing((uv_handle_t *)&desk->client))
 		return;
+	tokens_site_link(desk->context->tokens, NULL, NULL);
 	desk->report = (struct desk_report){0};
 	desk->pushes = (struct desk_push_report){0};
 	desk->missed_ms = now_ms(desk);
@@ -156,6 +157,29 @@ static void send_names(struct services_desk *desk)
 	sodium_memzero(&names, sizeof(names));
 }
 
+static bool send_message(void *context, const void *message, size_t size)
+{
+	const struct services_desk *desk = context;
+	return send(desk->fd, message, size, MSG_DONTWAIT | MSG_NOSIGNAL) >= 0;
+}
+
+static void send_site(struct services_desk *desk)
+{
+	const struct config *config = desk->context->config;
+	struct desk_site site = {.type = DESK_SITE};
+	snprintf(site.conf, sizeof(site.conf), "%s", config->store.rados.conf);
+	snprintf(site.pool, sizeof(site.pool), "%s", config->store.rados.pool);
+	if (!send_message(desk, &site, sizeof(site)))
+		drop_client(desk);
+}
+
+// Returns true if relay-services is of a release that would serve a local store in place of Ceph.
+static bool is_too_old(const struct services_desk *desk)
+{
+	return desk->context->config->store.rados.pool[0] && desk->hello.version &&
+	       !(desk->hello.forwards & DESK_HELLO_SITE);
+}
+
 // Sends a new sealing key, and the socket for parcels if there is none.
 static void send_mesh(struct services_desk *desk)
 {
@@ -176,7 +200,9 @@ static void instruct(struct services_desk *desk)
 {
 	const uint32_t off = DESK_OFF;
 	// Without the key, cookies and credit would have no secret.
-	const bool serves = desk->handover >= 0 && desk->context->key;
+	const bool serves = desk->handover >= 0 && desk->context->key && !is_too_old(desk);
+	if (serves && desk->context->config->store.rados.pool[0])
+		send_site(desk);
 	if (serves && (desk->hello.forwards & DESK_KNOWS_NAMES))
 		send_names(desk);
 	if (serves && desk->hello.forwards && !desk->bridge.socket)
@@ -257,6 +283,8 @@ union desk_message {
 	struct desk_hello hello;
 	struct desk_spend spend;
 	struct desk_report report;
+	struct desk_token_keys keys;
+	struct desk_token_changed changed;
 };
 
 static void on_message(uv_poll_t *poll, int status, int events)
@@ -271,6 +299,7 @@ static void on_message(uv_poll_t *poll, int status, int events)
 		message.hello.version == DESK_VERSION) {
 		desk->hello = message.hello;
 		desk->greeted = true;
+		tokens_site_link(desk->context->tokens, send_message, desk);
 		instruct(desk);
 	} else if (desk->greeted && size == sizeof(message.report) && message.type == DESK_REPORT) {
 		desk->report = message.report;
@@ -280,6 +309,13 @@ static void on_message(uv_poll_t *poll, int status, int events)
 		desk->pushes = message.pushes;
 	} else if (desk->greeted && size == sizeof(message.spend) && message.type == DESK_SPEND) {
 		spend(desk, &message.spend);
+	} else if (desk->greeted && size == sizeof(message.keys) &&
+		   message.type == DESK_TOKEN_KEYS) {
+		tokens_site_take_keys(desk->context->tokens, &message.keys);
+		sodium_memzero(&message, sizeof(message));
+	} else if (desk->greeted && size == sizeof(message.changed) &&
+		   message.type == DESK_TOKEN_CHANGED) {
+		tokens_site_take_answer(desk->context->tokens, &message.changed);
 	} else if (desk->greeted && size == sizeof(message.mail) && message.type == DESK_MAIL &&
 		   message.mail.count <= DESK_MAIL_COUNT) {
 		for (unsigned i = 0; i < message.mail.count; i++)
@@ -527,8 +563,9 @@ static void push(void *self, const struct admin_request *request, struct admin_r
 
 static void store(void *self, const struct admin_request *request, struct admin_reply *reply)
 {
+	const struct services_desk *desk = self;
 	(void)request;
-	services_tell_store(report_of(self), reply);
+	services_tell_store(report_of(desk), desk->context->config, reply);
 	admin_reply_end(reply, 0);
 }
 
@@ -588,6 +625,10 @@ static void warn(const void *self, struct warnings *warnings)
 			"letters are not accepted, because desk.sock or services.sock cannot be "
 			"made in %s: %s; check that folder",
 			config->node.run, strerror(desk->listen_error));
+	else if (is_too_old(desk))
+		status_tell(warnings, LOG_ERR,
+			"letters are not accepted, because relay-services is too old for [store] "
+			"rados: update the package blindrelay-services");
 	else if (desk->report.trouble[0])
 		status_tell(
 			warnings, LOG_ERR, "letters are not accepted: %s", desk->report.trouble);

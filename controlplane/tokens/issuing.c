@@ -20,7 +20,8 @@ unsigned tokens_keys(
 			.state = key->state,
 			.created_s = key->created_s,
 			.issued = key->issued,
-			.spent = token_store_spent(tokens->store, key->slot)};
+			.spent = tokens->site ? token_site_spent(tokens->site, key->slot)
+					      : token_store_spent(tokens->store, key->slot)};
 		memcpy(out[i].public_key, key->key.public_key, sizeof(out[i].public_key));
 	}
 	return ring->count;
@@ -45,6 +46,18 @@ static void change_keys(uv_work_t *work)
 	change->result = token_store_commit(change->tokens->store, change->changes, change->count);
 }
 
+static void end_change(void *context, int result)
+{
+	struct key_change *change = context;
+	struct tokens *tokens = change->tokens;
+	tokens->key_change = false;
+	// Another machine of the site has changed the keys first.
+	change->done(change->context, result == -ESTALE ? -EBUSY : result);
+	sodium_memzero(change, sizeof(*change));
+	free(change);
+	tokens_release(tokens);
+}
+
 static void keys_changed(uv_work_t *work, int status)
 {
 	struct key_change *change = work->data;
@@ -58,11 +71,7 @@ static void keys_changed(uv_work_t *work, int status)
 		if (result != 0)
 			tokens->failed = result;
 	}
-	tokens->key_change = false;
-	change->done(change->context, result);
-	sodium_memzero(change, sizeof(*change));
-	free(change);
-	tokens_release(tokens);
+	end_change(change, result);
 }
 
 static int begin_change(
@@ -85,14 +94,18 @@ static int begin_change(
 
 static int queue_change(struct key_change *change)
 {
-	int rc = uv_queue_work(change->tokens->loop, &change->work, change_keys, keys_changed);
+	struct tokens *tokens = change->tokens;
+	int rc = tokens->site
+			 ? token_site_change_keys(
+				   tokens, change->changes, change->count, end_change, change)
+			 : uv_queue_work(tokens->loop, &change->work, change_keys, keys_changed);
 	if (rc != 0) {
 		sodium_memzero(change, sizeof(*change));
 		free(change);
 		return rc;
 	}
-	change->tokens->key_change = true;
-	change->tokens->references++;
+	tokens->key_change = true;
+	tokens->references++;
 	return 0;
 }
 
@@ -137,37 +150,34 @@ struct issue {
 	struct token_answer answer;
 };
 
+static struct token_store_change change_of(const struct issue *issue)
+{
+	return (struct token_store_change){.kind = TOKEN_STORE_ISSUED,
+		.key_id = issue->answer.key_id,
+		.count = issue->request.count};
+}
+
 static void evaluate(uv_work_t *work)
 {
 	struct issue *issue = work->data;
 	struct token_answer *answer = &issue->answer;
-	struct token_store_change change = {.kind = TOKEN_STORE_ISSUED,
-		.key_id = answer->key_id,
-		.count = issue->request.count};
+	struct token_store_change change = change_of(issue);
 	answer->count = issue->request.count;
 	memcpy(answer->public_key, issue->key.public_key, sizeof(answer->public_key));
 	issue->result = voprf_blind_evaluate(answer->evaluated, answer->proof, &issue->key,
 		issue->request.blinded, issue->request.count);
 	sodium_memzero(&issue->key, sizeof(issue->key));
-	if (issue->result != 0)
+	if (issue->result != 0 || issue->tokens->site)
 		return;
 	issue->result = token_store_commit(issue->tokens->store, &change, 1);
 	issue->committed = true;
 }
 
-static void evaluated(uv_work_t *work, int status)
+static void end_issue(void *context, int result)
 {
-	struct issue *issue = work->data;
+	struct issue *issue = context;
 	struct tokens *tokens = issue->tokens;
-	int result = status != 0 ? status : issue->result;
 	tokens->issues--;
-	if (issue->committed) {
-		tokens_count(tokens, TOKENS_COUNTER_commits);
-		tokens_note_commit(tokens, result);
-	}
-	for (unsigned i = 0; result == 0 && i < tokens->ring->count; i++)
-		if (tokens->ring->keys[i].id == issue->answer.key_id)
-			tokens->ring->keys[i].issued += issue->answer.count;
 	if (result == 0)
 		tokens->counters[TOKENS_COUNTER_issued] += issue->answer.count;
 	issue->done(issue->context, result, result == 0 ? &issue->answer : NULL);
@@ -176,12 +186,31 @@ static void evaluated(uv_work_t *work, int status)
 	tokens_release(tokens);
 }
 
+static void evaluated(uv_work_t *work, int status)
+{
+	struct issue *issue = work->data;
+	struct tokens *tokens = issue->tokens;
+	const struct token_store_change change = change_of(issue);
+	int result = status != 0 ? status : issue->result;
+	if (result == 0 && tokens->site &&
+		(result = token_site_change(tokens, &change, end_issue, issue)) == 0)
+		return;
+	if (issue->committed) {
+		tokens_count(tokens, TOKENS_COUNTER_commits);
+		tokens_note_commit(tokens, result);
+	}
+	for (unsigned i = 0; result == 0 && i < tokens->ring->count; i++)
+		if (tokens->ring->keys[i].id == issue->answer.key_id)
+			tokens->ring->keys[i].issued += issue->answer.count;
+	end_issue(issue, result);
+}
+
 int tokens_issue(struct tokens *tokens, const struct token_request *request, tokens_issue_done done,
 	void *context)
 {
 	const struct token_ring_key *key = token_ring_issuing(tokens->ring);
 	if (tokens->failed != 0 || key == NULL)
-		return -EIO;
+		return tokens->site ? -EAGAIN : -EIO;
 	if (tokens->issues == TOKENS_ISSUES_MAX || tokens->closing)
 		return -EBUSY;
 	if (request->count == 0 || request->count > VOPRF_BATCH_MAX)

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The issuer's side: keys, their rotation, and blind issuing. What is issued cannot be recognised
 // when it is spent; of a request nothing is kept but how many tokens it was for. The loop's thread;
-// every done is called once, from the loop, if the function returned 0.
+// every done is called once, from the loop, if the function returned 0. In a site, each function
+// and each done may have the result -EAGAIN: Ceph does not answer.
 #pragma once
 
 #include "controlplane/tokens/store.h"

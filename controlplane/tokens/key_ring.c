@@ -28,17 +28,22 @@ static int load_key(struct token_ring_key *key, const struct token_store_key *st
 	return 0;
 }
 
+int token_ring_fill(struct token_ring *ring, const struct token_store_key *stored, unsigned count)
+{
+	int rc = 0;
+	sodium_memzero(ring, sizeof(*ring));
+	for (unsigned i = 0; rc == 0 && i < count; i++) {
+		rc = load_key(&ring->keys[i], &stored[i]);
+		ring->count = i + 1;
+	}
+	return rc;
+}
+
 int token_ring_load(struct token_ring *ring, struct token_store *store)
 {
 	struct token_store_key stored[TOKEN_STORE_KEYS_MAX];
-	int count = token_store_keys(store, stored);
-	int rc = count < 0 ? count : 0;
-	if (rc == 0)
-		sodium_memzero(ring, sizeof(*ring));
-	for (int i = 0; rc == 0 && i < count; i++) {
-		rc = load_key(&ring->keys[i], &stored[i]);
-		ring->count = (unsigned)i + 1;
-	}
+	const int count = token_store_keys(store, stored);
+	const int rc = count < 0 ? count : token_ring_fill(ring, stored, (unsigned)count);
 	sodium_memzero(stored, sizeof(stored));
 	return rc;
 }

@@ -64,6 +64,8 @@ struct token_ring {
 
 // The keys as they are on disk; -EPROTO when a secret there is none. Wipes what was there before.
 int token_ring_load(struct token_ring *ring, struct token_store *store);
+// Does the same with keys from elsewhere.
+int token_ring_fill(struct token_ring *ring, const struct token_store_key *stored, unsigned count);
 // NULL: there is none.
 const struct token_ring_key *token_ring_find(const struct token_ring *ring, uint32_t id);
 const struct token_ring_key *token_ring_issuing(const struct token_ring *ring);
@@ -95,7 +97,8 @@ enum {
 
 struct tokens {
 	uv_loop_t *loop;
-	struct token_store *store;
+	struct token_store *store; // NULL in a site
+	struct token_site *site;   // NULL on a single machine
 	struct token_ring *ring;
 	uint64_t spent_max, spent; // over all keys
 	uv_prepare_t prepare; // before the loop waits, what its turn has gathered goes on its way
@@ -121,3 +124,20 @@ static inline void tokens_count(struct tokens *tokens, enum tokens_counter count
 void tokens_release(struct tokens *tokens);
 // What a commit came to, for what is told and refused from now on.
 void tokens_note_commit(struct tokens *tokens, int result);
+// Counts the result of a spending, or of a return.
+void tokens_count_change(struct tokens *tokens, bool spends, int result);
+
+// ---- site_tokens.c ----
+
+// Both return 0 or -EAGAIN. `done` may be NULL, and gets desk_token_changed.result or -ECANCELED.
+int token_site_change(struct tokens *tokens, const struct token_store_change *change,
+	tokens_done done, void *context);
+int token_site_change_keys(struct tokens *tokens, const struct token_store_change *changes,
+	size_t count, tokens_done done, void *context);
+// Returns true if a key that the ring lacks is no key of the site.
+bool token_site_knows_keys(const struct token_site *site);
+uint64_t token_site_spent(const struct token_site *site, unsigned slot);
+const char *token_site_trouble(const struct tokens *tokens);
+// Ends all requests. `closed` gets a handle whose data is `tokens`.
+void token_site_close(struct tokens *tokens, uv_close_cb closed);
+void token_site_free(struct token_site *site);

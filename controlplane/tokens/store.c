@@ -17,6 +17,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 #include <sys/statvfs.h>
 
 enum {
@@ -243,4 +244,43 @@ uint64_t token_store_spent(struct token_store *store, unsigned slot)
 	uint64_t count = token_store_entries(store->reading, store->spent[slot]);
 	mdb_txn_reset(store->reading);
 	return count;
+}
+
+// ---- moving ----
+
+bool token_store_exists(const char *state)
+{
+	char path[TOKEN_STORE_PATH_SIZE];
+	snprintf(path, sizeof(path), "%s/tokens/data.mdb", state);
+	return access(path, F_OK) == 0;
+}
+
+int token_store_each(struct token_store *store, unsigned slot,
+	int (*take)(
+		void *context, const uint8_t tag[static TOKEN_STORE_TAG_SIZE], const void *value),
+	void *context)
+{
+	MDB_cursor *cursor = NULL;
+	MDB_val tag, value;
+	int result = 0, rc = mdb_txn_renew(store->reading);
+	if (rc != 0)
+		return token_store_error(rc);
+	rc = mdb_cursor_open(store->reading, store->spent[slot], &cursor);
+	while (rc == 0 && result == 0 && (rc = mdb_cursor_get(cursor, &tag, &value, MDB_NEXT)) == 0)
+		result = tag.mv_size == TOKEN_STORE_TAG_SIZE &&
+					 value.mv_size == sizeof(struct token_spending)
+				 ? take(context, tag.mv_data, value.mv_data)
+				 : -EPROTO;
+	mdb_cursor_close(cursor);
+	mdb_txn_reset(store->reading);
+	return result != 0 || rc == MDB_NOTFOUND ? result : token_store_error(rc);
+}
+
+int token_store_remove(struct token_store *store)
+{
+	return unlinkat(store->folder, "data.mdb", 0) != 0 ||
+			       unlinkat(store->folder, "lock.mdb", 0) != 0 ||
+			       fsync(store->folder) != 0
+		       ? -errno
+		       : 0;
 }

@@ -89,3 +89,15 @@ uint64_t token_store_spent(struct token_store *store, unsigned slot);
 // there, or is; any other negative errno means that the disk cannot be trusted until the store was
 // opened again.
 int token_store_commit(struct token_store *store, struct token_store_change *changes, size_t count);
+
+// ---- for moving the store to a site ----
+
+bool token_store_exists(const char *state);
+// Calls `take` for each spent token of a slot, with its mark and how often it was spent (4).
+// Returns 0, the first error of `take`, or another negative errno.
+int token_store_each(struct token_store *store, unsigned slot,
+	int (*take)(
+		void *context, const uint8_t tag[static TOKEN_STORE_TAG_SIZE], const void *value),
+	void *context);
+// Deletes the files. The store is closed afterwards as usual.
+int token_store_remove(struct token_store *store);

@@ -26,6 +26,7 @@ static void free_tokens(struct tokens *tokens)
 		free(tokens->batches[i].waiters);
 	}
 	token_store_close(tokens->store);
+	token_site_free(tokens->site);
 	sodium_free(tokens->ring);
 	free(tokens);
 }
@@ -121,6 +122,10 @@ void tokens_close(struct tokens *tokens)
 	if (tokens == NULL || tokens->closing)
 		return;
 	tokens->closing = true;
+	if (tokens->site != NULL) {
+		token_site_close(tokens, on_closed);
+		return;
+	}
 	for (unsigned i = 0; i < 2; i++)
 		for (unsigned j = 0; j < tokens->batches[i].count; j++)
 			answer(&tokens->batches[i].waiters[j], -ECANCELED);
@@ -156,9 +161,14 @@ static void commit(uv_work_t *work)
 	batch->result = token_store_commit(tokens->store, batch->changes, batch->count);
 }
 
-static void count_result(struct tokens *tokens, int result)
+void tokens_count_change(struct tokens *tokens, bool spends, int result)
 {
-	if (result == 0)
+	if (!spends)
+		tokens_count(tokens,
+			result == 0 ? TOKENS_COUNTER_returned : TOKENS_COUNTER_returns_lost);
+	else if (result == -EAGAIN)
+		tokens_count(tokens, TOKENS_COUNTER_refused_busy);
+	else if (result == 0)
 		tokens_count(tokens, TOKENS_COUNTER_spent);
 	else if (result == -EALREADY)
 		tokens_count(tokens, TOKENS_COUNTER_refused_spent);
@@ -177,14 +187,8 @@ static void committed(uv_work_t *work, int status)
 	tokens_note_commit(tokens, result);
 	unsigned count = batch->count;
 	for (unsigned i = 0; i < count; i++) {
-		bool spending = batch->changes[i].kind == TOKEN_STORE_SPEND;
 		int each = result != 0 ? result : batch->changes[i].result;
-		if (spending)
-			count_result(tokens, each);
-		else if (each == 0)
-			tokens_count(tokens, TOKENS_COUNTER_returned);
-		else
-			tokens_count(tokens, TOKENS_COUNTER_returns_lost);
+		tokens_count_change(tokens, batch->changes[i].kind == TOKEN_STORE_SPEND, each);
 		answer(&batch->waiters[i], each);
 	}
 	sodium_memzero(batch->changes, count * sizeof(*batch->changes));
@@ -233,14 +237,32 @@ static const struct token_ring_key *accepting(const struct tokens *tokens, uint3
 	return key != NULL && key->state != TOKEN_KEY_RETIRED ? key : NULL;
 }
 
-// Whether a change may join the batch, and where it goes.
-static struct token_store_change *join(struct tokens *tokens, tokens_done done, void *context)
+// Returns true if another machine of the site may have made a key that this one has not heard of.
+static bool may_lack_keys(const struct tokens *tokens)
+{
+	return tokens->site != NULL && !token_site_knows_keys(tokens->site);
+}
+
+// Clients throw a bad token away, and keep one that gets -EAGAIN.
+static int refuse_key(struct tokens *tokens)
+{
+	return may_lack_keys(tokens) ? refuse(tokens, TOKENS_COUNTER_refused_busy, -EAGAIN)
+				     : refuse(tokens, TOKENS_COUNTER_refused_bad, -EBADMSG);
+}
+
+// Adds a change to the batch, or sends it to the site. Returns 0 or -EAGAIN.
+static int submit(struct tokens *tokens, const struct token_store_change *change, tokens_done done,
+	void *context)
 {
 	struct tokens_batch *batch = &tokens->batches[tokens->filling];
-	if (batch->count == TOKENS_BATCH_MAX)
-		return NULL;
+	if (tokens->site != NULL)
+		return token_site_change(tokens, change, done, context);
+	if (batch->count == TOKENS_BATCH_MAX || tokens->closing)
+		return -EAGAIN;
 	batch->waiters[batch->count] = (struct tokens_waiter){done, context};
-	return &batch->changes[batch->count++];
+	batch->changes[batch->count++] = *change;
+	tokens->spendings += change->kind == TOKEN_STORE_SPEND;
+	return 0;
 }
 
 static int may_spend(struct tokens *tokens)
@@ -254,8 +276,10 @@ static int may_spend(struct tokens *tokens)
 static int look(struct tokens *tokens, const struct token_ring_key *key,
 	const struct token_store_change *change)
 {
-	bool same;
-	int rc = token_store_find(tokens->store, key->slot, change->tag, change->mark, &same);
+	bool same = false;
+	int rc = tokens->site != NULL ? -ENOENT
+				      : token_store_find(tokens->store, key->slot, change->tag,
+						change->mark, &same);
 	if (rc == 0 && !same)
 		return refuse(tokens, TOKENS_COUNTER_refused_spent, -EALREADY);
 	if (rc == 0)
@@ -268,12 +292,8 @@ static int look(struct tokens *tokens, const struct token_ring_key *key,
 static int enqueue(struct tokens *tokens, const struct token_store_change *change, tokens_done done,
 	void *context)
 {
-	struct token_store_change *queued = join(tokens, done, context);
-	if (queued == NULL)
-		return refuse(tokens, TOKENS_COUNTER_refused_busy, -EAGAIN);
-	*queued = *change;
-	tokens->spendings++;
-	return 0;
+	const int rc = submit(tokens, change, done, context);
+	return rc == 0 ? 0 : refuse(tokens, TOKENS_COUNTER_refused_busy, rc);
 }
 
 int tokens_redeem(struct tokens *tokens, const struct native_token *token, const uint8_t *covered,
@@ -281,7 +301,7 @@ int tokens_redeem(struct tokens *tokens, const struct native_token *token, const
 {
 	const struct token_ring_key *key = accepting(tokens, token->key_id);
 	if (key == NULL)
-		return refuse(tokens, TOKENS_COUNTER_refused_bad, -EBADMSG);
+		return refuse_key(tokens);
 	struct token_store_change change = {.kind = TOKEN_STORE_SPEND, .key_id = token->key_id};
 	static_assert(sizeof(change.mark) <= NATIVE_TOKEN_MAC_SIZE, "part of the mac");
 	token_ring_tag(key, token->nonce, change.tag);
@@ -309,7 +329,7 @@ int tokens_spend(struct tokens *tokens, uint32_t key_id,
 {
 	const struct token_ring_key *key = accepting(tokens, key_id);
 	if (key == NULL)
-		return refuse(tokens, TOKENS_COUNTER_refused_bad, -EBADMSG);
+		return refuse_key(tokens);
 	struct token_store_change change = {.kind = TOKEN_STORE_SPEND, .key_id = key_id};
 	token_ring_tag(key, nonce, change.tag);
 	randombytes_buf(change.mark, sizeof(change.mark));
@@ -322,20 +342,17 @@ int tokens_spend(struct tokens *tokens, uint32_t key_id,
 void tokens_return(struct tokens *tokens, const struct native_token *token)
 {
 	const struct token_ring_key *key = accepting(tokens, token->key_id);
-	struct token_store_change *change =
-		key != NULL && !tokens->closing ? join(tokens, NULL, NULL) : NULL;
-	if (change == NULL) {
+	struct token_store_change change = {.kind = TOKEN_STORE_RETURN, .key_id = token->key_id};
+	if (key != NULL)
+		token_ring_tag(key, token->nonce, change.tag);
+	if (key == NULL || submit(tokens, &change, NULL, NULL) != 0)
 		tokens_count(tokens, TOKENS_COUNTER_returns_lost);
-		return;
-	}
-	*change = (struct token_store_change){.kind = TOKEN_STORE_RETURN, .key_id = token->key_id};
-	token_ring_tag(key, token->nonce, change->tag);
 }
 
 bool tokens_known(const struct tokens *tokens, uint32_t key_id, bool retired)
 {
-	return (retired ? token_ring_find(tokens->ring, key_id) : accepting(tokens, key_id)) !=
-	       NULL;
+	const struct token_ring_key *key = token_ring_find(tokens->ring, key_id);
+	return key != NULL ? retired || key->state != TOKEN_KEY_RETIRED : may_lack_keys(tokens);
 }
 
 int tokens_key(struct tokens *tokens, uint32_t key_id,
@@ -344,7 +361,9 @@ int tokens_key(struct tokens *tokens, uint32_t key_id,
 {
 	const struct token_ring_key *key =
 		retired ? token_ring_find(tokens->ring, key_id) : accepting(tokens, key_id);
-	int rc = key != NULL ? evaluate(tokens, key, nonce, out) : -EBADMSG;
+	if (key == NULL)
+		return refuse_key(tokens);
+	int rc = evaluate(tokens, key, nonce, out);
 	return rc == 0 ? 0 : refuse(tokens, TOKENS_COUNTER_refused_bad, rc);
 }
 
@@ -357,6 +376,8 @@ uint64_t tokens_counter(const struct tokens *tokens, enum tokens_counter counter
 
 const char *tokens_trouble(const struct tokens *tokens)
 {
+	if (tokens->site != NULL && token_site_trouble(tokens) != NULL)
+		return token_site_trouble(tokens);
 	if (tokens->failed != 0)
 		return "the token store cannot be written, so no token can be spent: check the "
 		       "disk under [node] state, then restart relay-controlplane";

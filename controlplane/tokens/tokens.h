@@ -54,12 +54,14 @@ int tokens_redeem(struct tokens *tokens, const struct native_token *token, const
 // again. Only key_id and nonce are looked at.
 void tokens_return(struct tokens *tokens, const struct native_token *token);
 
-// Whether there is such a key and it accepts; retired: or did once.
+// Whether there is such a key and it accepts; retired: or did once. Also true for an unknown key
+// while the keys of a site cannot be read.
 bool tokens_known(const struct tokens *tokens, uint32_t key_id, bool retired);
 
 // For credentials that prove the token key in another way than by a mac: the token key of a nonce.
-// 0; -EBADMSG: no such key, or it accepts no more. retired: a retired key is good enough (for what
-// was bought before it was retired). Costs a VOPRF evaluation. The caller wipes key.
+// 0; -EBADMSG: no such key, or it accepts no more; -EAGAIN: as above. retired: a retired key is
+// good enough (for what was bought before it was retired). Costs a VOPRF evaluation. The caller
+// wipes key.
 int tokens_key(struct tokens *tokens, uint32_t key_id,
 	const uint8_t nonce[static NATIVE_TOKEN_NONCE_SIZE], bool retired,
 	uint8_t key[static TOKEN_KEY_SIZE]);

@@ -7,6 +7,7 @@
 #include "controlplane/admin/verbs.h"
 #include "controlplane/admin/warnings.h"
 #include "controlplane/tokens/issuing.h"
+#include "controlplane/tokens/site_tokens.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -28,6 +29,9 @@ static int open_store(struct service_context *context, void **self, char error[S
 	*self = context;
 	if (!config_uses_tokens(context->config))
 		return 0;
+	if (context->config->store.rados.pool[0])
+		return tokens_open_site(context->loop, context->config->node.state,
+			context->config->tokens.spent, &context->tokens);
 	return tokens_open(context->loop, context->config->node.state,
 		context->config->tokens.spent, &context->tokens, error);
 }

@@ -286,8 +286,11 @@ static bool token_user_key(const struct authentication_input *input,
 		return false;
 	}
 	result->evaluated = true;
-	return checks->key(tokens->output->context, result->key_id, result->nonce, retired, key) ==
-	       0;
+	const int rc =
+		checks->key(tokens->output->context, result->key_id, result->nonce, retired, key);
+	if (rc == -EAGAIN)
+		result->error = AUTHENTICATION_LATER;
+	return rc == 0;
 }
 
 static bool identify_token(const struct authentication_input *input, const struct attempt *attempt,

@@ -187,10 +187,22 @@ static void check_front(struct config_parser *parser)
 	}
 }
 
+static void check_store(struct config_parser *parser)
+{
+	const struct config *config = parser->config;
+
+	if (config->store.rados.pool[0] && config_uses_tokens(config) && !config->services.enabled)
+		config_fail_key(parser, CONFIG_KEY(store.rados),
+			"tokens in Ceph are spent through relay-services; expected [services] "
+			"enabled "
+			"= yes");
+}
+
 void config_check(struct config_parser *parser)
 {
 	check_dataplane(parser);
 	check_address(parser);
 	check_turn(parser);
 	check_front(parser);
+	check_store(parser);
 }

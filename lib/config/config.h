@@ -313,6 +313,9 @@ struct config {
 		char folder[CONFIG_PATH_SIZE]; // empty: config_store_folder
 		unsigned reserve;              // percent
 		unsigned blobs;                // percent
+		struct {
+			char conf[CONFIG_PATH_SIZE], pool[64]; // empty: the store is local
+		} rados;
 	} store;
 	struct config_push push;
 	struct {

@@ -1,7 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // [store]: where relay-services keeps them.
 
+#include "lib/config/parser.h"
 #include "lib/config/printer.h"
+
+#include <stdio.h>
+#include <string.h>
 
 enum { RESERVE_MAX = 90, BLOBS_MAX = 100 };
 
@@ -12,6 +16,43 @@ static void print_folder(const struct config *config, unsigned item, struct conf
 	(void)item;
 	config_store_folder(config, folder);
 	out->text(out, folder);
+}
+
+// The path may have spaces, so the pool is the last word.
+static void parse_rados(struct config_parser *parser, const char *value)
+{
+	struct config *config = parser->config;
+	char conf[CONFIG_LINE_MAX + 1];
+	size_t length = strlen(value);
+
+	while (length > 0 && !strchr(" \t", value[length - 1]))
+		length--;
+	const char *pool = value + length;
+	while (length > 0 && strchr(" \t", value[length - 1]))
+		length--;
+	if (length == 0) {
+		config_fail(parser, "a file and a pool are needed; expected something like "
+				    "/etc/blindrelay/ceph.conf blindrelay");
+		return;
+	}
+	snprintf(conf, sizeof(conf), "%.*s", (int)length, value);
+	if (strpbrk(conf, ",;")) // librados takes these for a list of files
+		config_fail(parser,
+			"Ceph cannot read a path with a comma or semicolon; expected another path");
+	else if (config_path(parser, conf, config->store.rados.conf, CONFIG_PATH_SIZE))
+		config_copy(parser, pool, config->store.rados.pool,
+			sizeof(config->store.rados.pool), "the name of the pool");
+}
+
+static void print_rados(const struct config *config, unsigned item, struct config_printer *out)
+{
+	char text[sizeof(config->store.rados.conf) + sizeof(config->store.rados.pool)] = "";
+
+	(void)item;
+	if (config->store.rados.pool[0])
+		snprintf(text, sizeof(text), "%s %s", config->store.rados.conf,
+			config->store.rados.pool);
+	out->text(out, text);
 }
 
 static const struct config_key keys[] = {
@@ -43,6 +84,20 @@ static const struct config_key keys[] = {
 		.usual = "50",
 		.help = "The share of the disk that files for offline users may fill. With 0, no "
 			"new files are accepted.",
+	},
+	{
+		.name = "rados",
+		CONFIG_OWN(store.rados),
+		.restart = CONFIG_RESTART_CONTROLPLANE,
+		.parse = parse_rados,
+		.print = print_rados,
+		.values = "absolute path of Ceph's configuration file, then a pool",
+		.example = "/etc/blindrelay/ceph.conf blindrelay",
+		.help = "Keeps letters, files, prekeys, names, push tokens and spent tokens in a "
+			"Ceph "
+			"pool that the machines of a site share. `folder` then holds only the "
+			"store's keys.",
+		.details = "`reserve` and `blobs` then count for the pool. See [Ceph](ceph.md).",
 	},
 };
 

@@ -44,6 +44,11 @@ void names_derive(uint8_t out[static 32], const char *context, const void *input
 	blake3_wipe(&state);
 }
 
+void names_secret(uint8_t out[static 32], const uint8_t relay_secret[static 32])
+{
+	names_derive(out, "Blindrelay 2026-12 names secret", relay_secret, 32);
+}
+
 void names_group(uint8_t out[static 32], uint64_t tag)
 {
 	tag = htobe64(tag);

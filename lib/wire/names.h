@@ -81,6 +81,8 @@ uint32_t names_number(const uint8_t bytes[static 4]);
 void names_set_number(uint8_t bytes[static 4], uint32_t number);
 // Computes BLAKE3-derive.
 void names_derive(uint8_t out[static 32], const char *context, const void *input, size_t size);
+// Derives the secret of names and of the store's lasting records from the relay's secret key.
+void names_secret(uint8_t out[static 32], const uint8_t relay_secret[static 32]);
 // Computes the group of an application's tag.
 void names_group(uint8_t out[static 32], uint64_t tag);
 

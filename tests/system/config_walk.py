@@ -51,6 +51,7 @@ VALUES = {
     "front metrics": ["no", *(f"127.0.0.1:{port}" for port in METRICS_PORTS)],
     "names last-writer": [None, "default", "org.example.chat\norg.example.game"],
     "services listen": [None, *(f"11.0.0.1:{port}" for port in LETTER_PORTS)],
+    "store rados": [None, "@/missing.conf pool"],
     "push contact": [None, "mailto:admin@example.org"],
     "push apns": [None, "TEAM123456 KEY1234567 @/one.key org.example.chat"],
     "push fcm": [None, "@/missing.json"],

@@ -199,20 +199,24 @@ void wake_letter(struct server *server, const struct services_letter *letter)
 	}
 }
 
-void wake_pulled(struct server *server, const struct services_pull *pull)
+void wake_pulled_address(struct server *server, const uint8_t address[static EPOCH_ADDRESS_SIZE])
 {
 	struct wake *wake = server->wake;
-	for (unsigned i = 0; wake && pull->most > 0 && i < pull->count; i++) {
-		struct alarm **known = tfind(pull->queues[i].address, &wake->alarms, compare);
-		if (!known)
-			continue;
-		struct alarm *alarm = *known;
-		alarm->was_pulled = true;
-		alarm->has_newer = false;
-		wake->counters[WAKE_followed] += alarm->state == SENT;
-		if (alarm->state != BUSY)
-			end(alarm);
-	}
+	struct alarm **known = wake ? tfind(address, &wake->alarms, compare) : NULL;
+	if (!known)
+		return;
+	struct alarm *alarm = *known;
+	alarm->was_pulled = true;
+	alarm->has_newer = false;
+	wake->counters[WAKE_followed] += alarm->state == SENT;
+	if (alarm->state != BUSY)
+		end(alarm);
+}
+
+void wake_pulled(struct server *server, const struct services_pull *pull)
+{
+	for (unsigned i = 0; pull->most > 0 && i < pull->count; i++)
+		wake_pulled_address(server, pull->queues[i].address);
 }
 
 void alarms_close(struct wake *wake)

@@ -84,6 +84,6 @@ void wake_tick(struct server *server)
 	push_report(wake->push, &report);
 	memcpy(report.wakes, wake->counters, sizeof(report.wakes));
 	report.wakes[WAKE_full] += wake->rations.refusals;
-	desk_tell_pushes(server->desk, &report);
+	desk_send(server->desk, &report, sizeof(report));
 	sodium_stackzero(STACK_USED); // parsed tokens are copies
 }

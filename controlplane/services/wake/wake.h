@@ -16,6 +16,7 @@ void wake_tick(struct server *server);
 // Notes a stored letter, whose owner gets a push unless it pulls in time.
 void wake_letter(struct server *server, const struct services_letter *letter);
 void wake_pulled(struct server *server, const struct services_pull *pull);
+void wake_pulled_address(struct server *server, const uint8_t address[static EPOCH_ADDRESS_SIZE]);
 
 void wake_check_key(const struct server *server, struct exchange *exchange);
 void wake_check_test(const struct server *server, struct exchange *exchange);

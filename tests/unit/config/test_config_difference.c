@@ -121,6 +121,7 @@ static const struct change {
 	{"store", "folder", "/a", "/b", 0},
 	{"store", "reserve", "7", "8", 0},
 	{"store", "blobs", "7", "8", 0},
+	{"store", "rados", "/a one", "/a two", CONFIG_RESTART_CONTROLPLANE},
 	{"push", "enabled", "no", "yes", 0},
 	{"push", "contact", "mailto:a@example.org", "https://example.org", 0},
 	{"push", "delay", "7", "8", 0},
