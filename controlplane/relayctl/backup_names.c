@@ -58,18 +58,26 @@ static int hand_over(const char *folder, const char *name, bool is_folder, const
 	return lchown(path, store->st_uid, store->st_gid) != 0 ? -errno : 0;
 }
 
-int backup_names_hand_over(const struct config *config)
+int backup_names_make_folder(const struct config *config, struct stat *out)
 {
 	const struct passwd *user = geteuid() == 0 ? getpwnam("relay-services") : NULL;
 	char folder[CONFIG_STORE_FOLDER_SIZE];
-	struct stat store;
 
 	config_store_folder(config, folder);
 	if (mkdir(folder, 0700) == 0 && user && chown(folder, user->pw_uid, user->pw_gid) != 0)
 		return -errno;
-	if (stat(folder, &store) != 0)
-		return -errno;
-	int result = hand_over(folder, "records", true, &store);
+	return stat(folder, out) != 0 ? -errno : 0;
+}
+
+int backup_names_hand_over(const struct config *config)
+{
+	char folder[CONFIG_STORE_FOLDER_SIZE];
+	struct stat store;
+
+	config_store_folder(config, folder);
+	int result = backup_names_make_folder(config, &store);
+	if (result == 0)
+		result = hand_over(folder, "records", true, &store);
 	if (result == 0)
 		result = hand_over(folder, "records/0", true, &store);
 	return result ? result : hand_over(folder, BACKUP_NAMES_PATH, false, &store);

@@ -4,6 +4,8 @@
 
 #include "lib/config/config.h"
 
+#include <sys/stat.h>
+
 #define BACKUP_NAMES_PATH "records/0/records" // in the store's folder
 
 // Copies the records to an empty file, while relay-services may write. Warns of damaged ones.
@@ -14,3 +16,5 @@ bool backup_names_in_use(const struct config *config);
 // Makes the file's folders. Gives them, and the file if it exists, to the store's owner. Returns 0
 // or a negative errno.
 int backup_names_hand_over(const struct config *config);
+// Makes the folder of [store] for the user relay-services if it is missing, and returns its owner.
+int backup_names_make_folder(const struct config *config, struct stat *out);

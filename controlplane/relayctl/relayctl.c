@@ -37,6 +37,9 @@ static const char usage_text[] =
 	"letters\n"
 	"  store restore FOLDER [--replace] [--file FILE]\n"
 	"                               restore a backup, on this or another machine\n"
+	"  store move [--file FILE]     move the local store into the Ceph pool of [store] rados\n"
+	"  store join CHAIN [--file FILE]\n"
+	"                               use that pool with another machine's file chain; -: stdin\n"
 	"  drain [--deadline SECONDS] [--wait]\n"
 	"                               refuse new allocations; end existing ones at the deadline\n"
 	"  undrain                      accept new allocations again\n"
@@ -177,12 +180,15 @@ static int read_config_words(unsigned count, char **words, struct relayctl_optio
 // The words behind "store".
 static int read_store_words(unsigned count, char **words, struct relayctl_options *options)
 {
-	const bool checks = count == 1 && strcmp(words[0], "check") == 0;
+	const bool is_alone =
+		count == 1 && (strcmp(words[0], "check") == 0 || strcmp(words[0], "move") == 0);
 	const bool restores = count == 2 && strcmp(words[0], "restore") == 0;
+	const bool has_path =
+		count == 2 && (strcmp(words[0], "backup") == 0 || strcmp(words[0], "join") == 0);
 
-	if (count > 0 && !checks && !restores && (count != 2 || strcmp(words[0], "backup") != 0))
-		return wrong_usage("expected: relayctl store, store check, store backup FOLDER or "
-				   "store restore FOLDER",
+	if (count > 0 && !is_alone && !restores && !has_path)
+		return wrong_usage("expected: relayctl store, store check, store backup FOLDER, "
+				   "store restore FOLDER, store move or store join CHAIN",
 			NULL);
 	if (options->replace && !restores)
 		return wrong_usage("--replace is valid only with relayctl store restore", NULL);

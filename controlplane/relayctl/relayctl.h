@@ -60,6 +60,8 @@ int relayctl_push(const struct relayctl_options *options);
 int relayctl_store(const struct relayctl_options *options);
 int relayctl_store_room(const struct relayctl_options *options);
 int relayctl_store_check(const struct relayctl_options *options);
+int relayctl_store_move(const struct relayctl_options *options);
+int relayctl_store_join(const struct relayctl_options *options);
 int relayctl_store_backup(const struct relayctl_options *options);
 int relayctl_store_restore(const struct relayctl_options *options);
 int relayctl_workers(const struct relayctl_options *options);

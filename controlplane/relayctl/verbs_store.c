@@ -103,6 +103,10 @@ int relayctl_store(const struct relayctl_options *options)
 		return relayctl_store_room(options);
 	if (strcmp(options->action, "backup") == 0)
 		return relayctl_store_backup(options);
+	if (strcmp(options->action, "move") == 0)
+		return relayctl_store_move(options);
+	if (strcmp(options->action, "join") == 0)
+		return relayctl_store_join(options);
 	return strcmp(options->action, "restore") == 0 ? relayctl_store_restore(options)
 						       : relayctl_store_check(options);
 }
