@@ -18,12 +18,14 @@ import time
 from cryptography import x509
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
+import ceph_lab
 import lab
 import native_keys
 from native_keys import SODIUM, blake3, sodium
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 STARTED = itertools.count()
+IN_CEPH = os.environ.get("STORE") == "ceph"  # each Relay then has a pool of its own
 SIZES = 960, 4032, 16320
 STORED, ALREADY_THERE, QUEUE_FULL = range(3)
 MALFORMED, NOT_THE_KEY, SIGNATURE = 1, 3, 4
@@ -144,16 +146,23 @@ def read_pulled(data):
     return bool(more), letters
 
 
+def on_disk(function):
+    """Marks a check that looks at the files of the local store."""
+    return (lambda: print("        left out: it looks at the files of the local store")) if IN_CEPH else function
+
+
 class Relay:
     """relay-controlplane and relay-services. There is no dataplane, because letters need none."""
 
-    def __init__(self, lines=""):
+    def __init__(self, lines="", rados=None):
+        """rados: the value of that key."""
+        self.rados = rados or (ceph_lab.new_pool() if IN_CEPH else None)
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix="brletters"))
         self.bin = ROOT / os.environ.get("LAB_BIN", "build/bin")
         # An address of loopback that no other test has: a port that is free now may be taken a moment later.
         pid = os.getpid()
         self.place = f"127.{64 | pid >> 16}.{pid >> 8 & 255}.{pid & 255}", 20000 + next(STARTED)
-        self.processes = {}
+        self.processes, self.enter = {}, []  # the command that enters its network namespace
         (self.folder / "run").mkdir()
         self.write_config(lines)
 
@@ -173,7 +182,7 @@ auth = open
 enabled = yes
 listen = {self.place[0]}:{self.place[1]}
 {lines}
-""")
+""" + (f"[store]\nrados = {self.rados}\n" if self.rados else ""))
 
     def start(self, *names, **environment):
         commands = {"controlplane": ["relay-controlplane", "-c", str(self.folder / "blindrelay.conf")],
@@ -181,8 +190,8 @@ listen = {self.place[0]}:{self.place[1]}
         for name in names or commands:
             with open(self.folder / f"{name}.log", "a", encoding="utf-8") as log:
                 program, *options = commands[name]
-                self.processes[name] = subprocess.Popen([str(self.bin / program), *options], stdin=subprocess.DEVNULL,
-                                                        stdout=log, stderr=log, env={**os.environ, **environment})
+                self.processes[name] = subprocess.Popen([*self.enter, str(self.bin / program), *options], stdout=log,
+                                                        stderr=log, stdin=subprocess.DEVNULL, env={**os.environ, **environment})
         return self
 
     def kill(self, name="services", number=signal.SIGKILL):
@@ -208,9 +217,9 @@ listen = {self.place[0]}:{self.place[1]}
                     raise AssertionError(f"relay-services does not answer: {error}\n{self.logs()}") from error
                 time.sleep(0.02)
 
-    def relayctl(self, *arguments):
+    def relayctl(self, *arguments, text=None):
         return subprocess.run([str(self.bin / "relayctl"), "-s", str(self.folder / "run/control.sock"), *arguments],
-                              capture_output=True, text=True, check=False, timeout=20)
+                              input=text, capture_output=True, text=True, check=False, timeout=lab.patient(20))
 
     def owners_waiting(self):
         """As relay-services tells the control plane each second; None before the first time."""

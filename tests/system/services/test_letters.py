@@ -247,6 +247,7 @@ def _():
 
 
 @check("the folder of letters is deleted: senders learn that nothing is taken, and a restart helps")
+@letters.on_disk
 def _():
     RELAY.kill()
     RELAY.start("services")

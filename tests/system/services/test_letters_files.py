@@ -18,6 +18,7 @@ import threading
 import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+import ceph_lab
 import letter_files
 import letters
 from lab import check, expect, run_checks, wait_for
@@ -34,6 +35,14 @@ def connect():
     client = letter_files.Client(RELAY.key(), RELAY.place)
     client.connect()
     return client
+
+
+def most_bytes():
+    """Returns the size of the largest unfinished chunk, without a request that would end its upload."""
+    if not letters.IN_CEPH:
+        return max((path.stat().st_size for path in (BLOBS / "unfinished").iterdir()), default=0)
+    ceph, pool = ceph_lab.cluster(), RELAY.rados.split()[1]
+    return max(len(ceph.rados(pool, "get", name, "-")) for name in ceph.rados(pool, "ls").decode().split())
 
 
 def reason(answer):
@@ -101,7 +110,7 @@ def _():
     client.connection.putheader("Content-Length", str(len(chunk.data)))
     client.connection.endheaders()
     client.connection.send(chunk.data[:5 * BLOCK + 999])
-    wait_for(lambda: any(path.stat().st_size > 5 * BLOCK for path in (BLOBS / "unfinished").iterdir()), 20, "five blocks")
+    wait_for(lambda: most_bytes() > 5 * BLOCK, 20, "five blocks")
     expect("what is there", other.announce(chunk), 5 * BLOCK)
     expect("the rest, while the first connection is open", other.leave(chunk, 5 * BLOCK), (204, b""))
     client.connection.sock.shutdown(socket.SHUT_RDWR)
@@ -114,6 +123,32 @@ def _():
     expect("what came", got == chunk.data, True)
     client.close()
     other.close()
+
+
+@check("relayctl store and queue tell how much there is, and nothing of whose it is")
+def _():
+    client = connect()
+    chunk = Chunk(client.epoch(), 2)
+    client.until_whole(chunk, len(chunk.data))
+
+    def counted():
+        told = RELAY.relayctl("store").stdout
+        return "files" in told and " in 0 chunks" not in told
+    wait_for(counted, 20, "the file to be counted")
+    client.put((letters.owner().at(client.epoch()).address, os.urandom(960)))
+    today = time.strftime("%Y-%m-%d", time.gmtime())
+    wait_for(lambda: f"{today} " in RELAY.relayctl("queue").stdout, 20, "the letter to be counted by its day")
+    told = RELAY.relayctl("store").stdout + RELAY.relayctl("queue").stdout
+    for word in "files", "free", "takes letters", "waiting", "refused", " ms; the slowest in ":
+        expect(word, word in told, True)
+    expect("digits of an id", chunk.id.hex()[:8] in told, False)
+    result = RELAY.relayctl("store", "check", "--file", str(RELAY.folder / "blindrelay.conf"))
+    if letters.IN_CEPH:
+        assert result.returncode == 1 and "ceph health" in result.stderr, result
+    else:
+        expect("store check", (result.returncode, result.stderr, " chunks intact, 0 damaged" in result.stdout), (0, "", True))
+    client.ask("DELETE", chunk.path(chunk.writer))
+    client.close()
 
 
 @check(f"relay-services is killed {KILLS} times while files come and go: each arrives whole")
@@ -153,6 +188,7 @@ def _():
 
 
 @check("a block is damaged on disk: what is before it comes, and a client that asks on learns that the rest is gone")
+@letters.on_disk
 def _():
     client = connect()
     chunk = Chunk(client.epoch(), 1)
@@ -169,30 +205,8 @@ def _():
     client.close()
 
 
-@check("relayctl store and queue tell how much there is, and nothing of whose it is")
-def _():
-    client = connect()
-    chunk = Chunk(client.epoch(), 2)
-    client.until_whole(chunk, len(chunk.data))
-
-    def counted():
-        told = RELAY.relayctl("store").stdout
-        return "files" in told and " in 0 chunks" not in told
-    wait_for(counted, 20, "the file to be counted")
-    client.put((letters.owner().at(client.epoch()).address, os.urandom(960)))
-    today = time.strftime("%Y-%m-%d", time.gmtime())
-    wait_for(lambda: f"{today} " in RELAY.relayctl("queue").stdout, 20, "the letter to be counted by its day")
-    told = RELAY.relayctl("store").stdout + RELAY.relayctl("queue").stdout
-    for word in "files", "free", "takes letters", "waiting", "refused", " ms; the slowest in ":
-        expect(word, word in told, True)
-    expect("digits of an id", chunk.id.hex()[:8] in told, False)
-    result = RELAY.relayctl("store", "check", "--file", str(RELAY.folder / "blindrelay.conf"))
-    expect("store check", (result.returncode, result.stderr, " chunks intact, 0 damaged" in result.stdout), (0, "", True))
-    client.ask("DELETE", chunk.path(chunk.writer))
-    client.close()
-
-
 @check("the clock jumps by three days: status warns, and files expire ten minutes later")
+@letters.on_disk
 def _():
     if "asan" in os.environ.get("LAB_BIN", ""):
         print("        left out: the sanitizers and a false clock do not go together")
@@ -214,6 +228,7 @@ def _():
 
 
 @check("relay-services runs for months, or begins with a clock that is behind: clients go on trusting its TLS key")
+@letters.on_disk
 def _():
     if "asan" in os.environ.get("LAB_BIN", ""):
         print("        left out: the sanitizers and a false clock do not go together")
