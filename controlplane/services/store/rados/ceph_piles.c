@@ -46,6 +46,7 @@ static int read_pile(struct pile_job *pile, uint32_t month, struct visit *visit)
 	memcpy(&pile->state, state.bytes, state.size);
 	pile->has_bundle = pile->state.count <= SERVICES_ITEMS_MAX &&
 			   pile->state.taken <= pile->state.count &&
+			   pile->state.missed <= SERVICES_TAKES_MAX &&
 			   visit->data_size == sizeof(pile->sealed) &&
 			   seal_open(&pile->keys, pile->mark, PILE_BUNDLE, pile->sealed,
 				   sizeof(pile->bundle), pile->bundle);
