@@ -3,6 +3,7 @@
 #include "controlplane/services/server.h"
 
 #include "controlplane/services/site_desk.h"
+#include "controlplane/services/store/site.h"
 #include "controlplane/services/wake/wake.h"
 #include "lib/wire/native.h"
 
@@ -64,14 +65,17 @@ static void put_done(void *context, int result)
 	uint8_t *answer = result == 0 ? malloc(put.count) : NULL;
 	for (unsigned i = 0; i < put.count; i++) {
 		const struct store_letter *letter = &putting->letters[i];
-		if (result == 0 && letter->result == 0) {
+		const bool is_new = result == 0 && letter->result == 0;
+		// In Ceph, a write that has timed out may have stored the letter without a notice.
+		if (is_new ||
+			(result == 0 && letter->result == -EEXIST && site_has(server->store))) {
 			waiting_wake(server, letter->address);
 			notices_add(server, letter->address);
 			wake_letter(server, &put.letters[i]);
 			site_desk_tell(server, STORE_NEWS_LETTER, letter->address);
-		} else if (!letter->unwanted) {
-			take_share(server, exchange, &put.letters[i], -1);
 		}
+		if (!is_new && !letter->unwanted)
+			take_share(server, exchange, &put.letters[i], -1);
 		if (answer)
 			answer[i] = letter->result == 0         ? SERVICES_STORED
 				    : letter->result == -EEXIST ? SERVICES_ALREADY_THERE

@@ -97,11 +97,12 @@ static void drop_client(struct services_desk *desk)
 	parcel_bridge_close(&desk->bridge);
 	if (!desk->polls || uv_is_closing((uv_handle_t *)&desk->client))
 		return;
-	tokens_site_link(desk->context->tokens, NULL, NULL);
 	desk->report = (struct desk_report){0};
 	desk->pushes = (struct desk_push_report){0};
 	desk->missed_ms = now_ms(desk);
 	uv_close((uv_handle_t *)&desk->client, client_closed);
+	// Last, because its callbacks may come here again.
+	tokens_site_link(desk->context->tokens, NULL, NULL);
 }
 
 static void fill_settings(const struct services_desk *desk, struct desk_settings *out)

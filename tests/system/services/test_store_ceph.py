@@ -3,7 +3,7 @@
 """The unit tests of the store run against a real Ceph, under the sanitizers: one monitor and one OSD on loopback."""
 # light
 # limit: 400
-# needs: build/asan/tests/test_store build/asan/tests/test_store_files build/asan/tests/test_store_piles build/asan/tests/test_store_records
+# needs: build/asan/tests/test_store build/asan/tests/test_store_%
 import os
 import pathlib
 import subprocess
