@@ -267,7 +267,7 @@ build/perf/push: build/obj/perf/push.o build/obj/lib/sandbox/freed_memory.o buil
 	@mkdir -p $(@D)
 	$(call show,LD)$(CC) $(LDFLAGS) $(call wraps,perf/push.c) -o $@ $^ $(SERVICES_LIBS)
 
-build/perf/letters build/perf/names: build/perf/%: build/obj/perf/%.o build/services.a build/lib.a
+build/perf/letters build/perf/letters_ceph build/perf/names: build/perf/%: build/obj/perf/%.o build/services.a build/lib.a
 	@mkdir -p $(@D)
 	$(call show,LD)$(CC) $(LDFLAGS) -o $@ $^ $(SERVICES_LIBS)
 
