@@ -229,7 +229,9 @@ static int tell_backup(const struct backup *backup, bool json)
 	     "The backup contains no letters (offline messages), files or prekeys of offline "
 	     "users,\n"
 	     "because a copy of the storage keys would also decrypt expired data.\n"
-	     "Use RAID if this data must survive a disk failure.");
+	     "Use RAID or Ceph if this data must survive a disk failure.");
+	if (backup->config->store.rados.pool[0])
+		puts("It contains no names or tokens either, because they are in Ceph.");
 	remind_of_files("Keep", backup->config);
 	return RELAYCTL_OK;
 }
@@ -406,7 +408,9 @@ static int tell_restored(const struct backup *backup, bool json)
 	       "  relayctl config check %s    # checks that the configuration fits this machine\n"
 	       "  systemctl start relay-dataplane relay-controlplane\n",
 		backup->config_file);
-	if (backup->sums[BACKUP_TOKENS][0])
+	if (backup->config->store.rados.pool[0])
+		puts("  relayctl store join CHAIN    # with the file `chain` of another machine");
+	else if (backup->sums[BACKUP_TOKENS][0])
 		puts("Tokens that were spent since the backup can be spent again. To prevent this, "
 		     "run\n"
 		     "\"relayctl token rotate\" twice, and issue new tokens.");

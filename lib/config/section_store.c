@@ -32,7 +32,7 @@ static void parse_rados(struct config_parser *parser, const char *value)
 		length--;
 	if (length == 0) {
 		config_fail(parser, "a file and a pool are needed; expected something like "
-				    "/etc/blindrelay/ceph.conf blindrelay");
+				    "/etc/ceph/blindrelay.conf blindrelay");
 		return;
 	}
 	snprintf(conf, sizeof(conf), "%.*s", (int)length, value);
@@ -92,7 +92,7 @@ static const struct config_key keys[] = {
 		.parse = parse_rados,
 		.print = print_rados,
 		.values = "absolute path of Ceph's configuration file, then a pool",
-		.example = "/etc/blindrelay/ceph.conf blindrelay",
+		.example = "/etc/ceph/blindrelay.conf blindrelay",
 		.help = "Keeps letters, files, prekeys, names, push tokens and spent tokens in a "
 			"Ceph "
 			"pool that the machines of a site share. `folder` then holds only the "

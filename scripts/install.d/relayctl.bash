@@ -57,10 +57,15 @@ _relayctl() {
 		;;
 	store)
 		case $previous in
-		store) options='check backup restore' ;;
+		store) options='check backup restore move join' ;;
 		backup | restore)
 			compopt -o filenames 2>/dev/null
 			mapfile -t COMPREPLY < <(compgen -d -- "$word")
+			return
+			;;
+		join)
+			compopt -o filenames 2>/dev/null
+			mapfile -t COMPREPLY < <(compgen -f -- "$word")
 			return
 			;;
 		*) options+=' --file --replace' ;;
