@@ -90,6 +90,7 @@ static void check_address(struct config_parser *parser)
 	check_outside_relay_ports(parser, CONFIG_KEY(address.alternate_port), "alternate-port",
 		config->address.alternate_port);
 	check_stun_ports(parser);
+	config_check_roles(parser);
 	config_check_external(parser);
 }
 

@@ -41,8 +41,20 @@ enum {
 	CONFIG_FRONT_PROXIES_MAX = 32,
 	CONFIG_FRONT_THREADS_MAX = 16,
 	CONFIG_CERTIFICATES_MAX = 16,
+	CONFIG_ALTERNATES_MAX = 32,
 	CONFIG_FAMILY_OF_CLIENT = 1,  // for turn.default_family
 	CONFIG_ALTERNATE_PORT = 3479, // is served for RFC 5780 only; any other one always
+};
+
+// What a listen address is for. docs/sites.md explains the last two.
+enum config_role { CONFIG_ROLE_OWN, CONFIG_ROLE_HOME, CONFIG_ROLE_ENTRANCE };
+
+enum config_transport { CONFIG_BY_UDP = 1, CONFIG_BY_TCP = 2, CONFIG_BY_TLS = 4 };
+
+// A line of [turn] alternate-server.
+struct config_alternate {
+	struct net_endpoint at;
+	uint32_t transports; // set of enum config_transport
 };
 
 enum config_port_type {
@@ -184,8 +196,12 @@ struct config {
 		enum config_switch channel_cache; // auto: on cards whose driver has XDP and copies
 	} dataplane;
 	struct {
-		struct net_address listen[CONFIG_LISTEN_MAX]; // at least one, no duplicates
-		unsigned listen_count;
+		// No duplicates. This machine's own come first (at least one), then the site's home
+		// addresses, then its entrances.
+		struct net_address listen[CONFIG_LISTEN_MAX];
+		unsigned home_count, entrance_count;
+		unsigned listen_count;   // all three kinds
+		unsigned entrance_delay; // seconds
 		// What the world sees instead of listen[i], behind 1:1 NAT; the same family, or
 		// NET_UNSPECIFIED: none.
 		struct net_address external[CONFIG_LISTEN_MAX];
@@ -214,6 +230,9 @@ struct config {
 		unsigned prefix_quota;   // 0: no limit
 		unsigned total_quota;    // 0: no limit
 		unsigned default_family; // NET_UNSPECIFIED: auto; see config_default_family
+		unsigned redirect;       // 0 or 1
+		unsigned alternate_count;
+		struct config_alternate alternates[CONFIG_ALTERNATES_MAX];
 	} turn;
 	struct {
 		struct net_range allow[CONFIG_RULES_MAX];
@@ -375,6 +394,28 @@ void config_free(struct config *config);
 
 // Whether the control plane opens the store of tokens.
 bool config_uses_tokens(const struct config *config);
+
+// Returns how many listen addresses belong to this machine alone. They are the first ones.
+static inline unsigned config_own_count(const struct config *config)
+{
+	return config->address.listen_count - config->address.home_count -
+	       config->address.entrance_count;
+}
+
+static inline enum config_role config_role_of(const struct config *config, unsigned listen)
+{
+	const unsigned own = config_own_count(config);
+	return listen < own                                ? CONFIG_ROLE_OWN
+	       : listen < own + config->address.home_count ? CONFIG_ROLE_HOME
+							   : CONFIG_ROLE_ENTRANCE;
+}
+
+// Tells if a listen address serves the native protocol and the mesh.
+static inline bool config_is_native(const struct config *config, unsigned listen)
+{
+	return config_role_of(config, listen) ==
+	       (config->address.home_count ? CONFIG_ROLE_HOME : CONFIG_ROLE_OWN);
+}
 
 // The family of a relayed address for clients that name none: the configured one, by default IPv4;
 // the other one while the relay listens on no address of it. CONFIG_FAMILY_OF_CLIENT counts as the

@@ -34,6 +34,7 @@ struct config_parser {
 	unsigned section_line[CONFIG_SECTIONS_MAX]; // 0: not given
 	unsigned port_line[CONFIG_PORTS_MAX];       // line of each port =
 	unsigned listen_line[CONFIG_LISTEN_MAX];    // line of each listen =
+	uint8_t listen_role[CONFIG_LISTEN_MAX];     // enum config_role
 	struct config_external externals[CONFIG_LISTEN_MAX];
 	unsigned external_count;
 };
@@ -61,6 +62,8 @@ void config_set_defaults(struct config *config);
 // Runs the text (of `length` bytes, any content) through libinih into the section parsers.
 void config_read_text(struct config_parser *parser, const char *text, size_t length);
 
+// Sorts the listen addresses by their roles, and counts each role.
+void config_check_roles(struct config_parser *parser);
 // Gives the "external =" lines to the listen addresses they belong to, and judges all of them.
 void config_check_external(struct config_parser *parser);
 

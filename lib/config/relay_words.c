@@ -39,7 +39,7 @@ bool config_relay_key(
 	return false;
 }
 
-static bool parse_place(const char *word, struct net_endpoint *out)
+bool config_relay_place(const char *word, struct net_endpoint *out)
 {
 	if (net_address_parse(word, &out->address) == 0)
 		out->port = PORT;
@@ -56,7 +56,7 @@ unsigned config_relay_addresses(struct config_parser *parser, const char *text,
 
 	while (config_relay_word(&text, word)) {
 		struct net_endpoint place = {0};
-		if (!parse_place(word, &place)) {
+		if (!config_relay_place(word, &place)) {
 			config_fail(parser,
 				"\"%.64s\" is not a relay's address; expected one like 192.0.2.1, "
 				"2001:db8::1 or [2001:db8::1]:3478",

@@ -16,6 +16,9 @@ bool config_relay_word(const char **text, char word[static CONFIG_RELAY_WORD_SIZ
 bool config_relay_key(
 	struct config_parser *parser, const char *word, uint8_t key[static CONFIG_KEY_SIZE]);
 
+// Parses a host's address with an optional port, by default 3478.
+bool config_relay_place(const char *word, struct net_endpoint *out);
+
 // All that is left of text. The number of addresses; errors are noted.
 unsigned config_relay_addresses(struct config_parser *parser, const char *text,
 	struct net_endpoint out[static CONFIG_RELAY_ADDRESSES_MAX]);

@@ -9,6 +9,7 @@
 #include "lib/wire/stun_ports.h"
 
 #include <ctype.h>
+#include <strings.h>
 
 enum { WORD_SIZE = CONFIG_HOST_SIZE, HOST_MAX = 253, LABEL_MAX = 63 };
 
@@ -106,7 +107,62 @@ static bool add_external(
 	return true;
 }
 
-// "ADDRESS", "ADDRESS external=PUBLIC", and several of these.
+static const char *const role_words[] = {"", "home", "entrance"}; // by enum config_role
+
+static enum config_role role_named(const char *word)
+{
+	return strcasecmp(word, role_words[CONFIG_ROLE_HOME]) == 0       ? CONFIG_ROLE_HOME
+	       : strcasecmp(word, role_words[CONFIG_ROLE_ENTRANCE]) == 0 ? CONFIG_ROLE_ENTRANCE
+									 : CONFIG_ROLE_OWN;
+}
+
+// Gives a role to the last address of a line, whose first address has the index `first`.
+static bool set_role(struct config_parser *parser, unsigned first, enum config_role role)
+{
+	const unsigned count = parser->config->address.listen_count;
+
+	if (count == first)
+		config_fail(parser,
+			"%s without an address before it; expected something like 192.0.2.1 %s",
+			role_words[role], role_words[role]);
+	else if (parser->listen_role[count - 1] != CONFIG_ROLE_OWN)
+		config_fail(parser, "two roles for one address; expected either entrance or home");
+	else {
+		parser->listen_role[count - 1] = (uint8_t)role;
+		return true;
+	}
+	return false;
+}
+
+void config_check_roles(struct config_parser *parser)
+{
+	struct config *config = parser->config;
+	struct net_address given[CONFIG_LISTEN_MAX];
+	unsigned count = 0, of_role[CONFIG_ROLE_ENTRANCE + 1] = {0};
+	bool has_own[2] = {false};
+
+	memcpy(given, config->address.listen, sizeof(given));
+	for (unsigned role = 0; role <= CONFIG_ROLE_ENTRANCE; role++)
+		for (unsigned i = 0; i < config->address.listen_count; i++) {
+			const bool is_ipv6 = given[i].family == NET_IPV6;
+			if (parser->listen_role[i] != role)
+				continue;
+			has_own[is_ipv6] |= role == CONFIG_ROLE_OWN;
+			if (!has_own[is_ipv6])
+				config_fail_line(parser, parser->listen_line[i],
+					CONFIG_KEY(address.listen),
+					"this %s address is shared, so it cannot hold relayed "
+					"addresses; expected another listen line with an IPv%d "
+					"address of this machine alone",
+					role_words[role], is_ipv6 ? 6 : 4);
+			config->address.listen[count++] = given[i];
+			of_role[role]++;
+		}
+	config->address.home_count = of_role[CONFIG_ROLE_HOME];
+	config->address.entrance_count = of_role[CONFIG_ROLE_ENTRANCE];
+}
+
+// Parses one or more addresses. "external=PUBLIC", and "entrance" or "home", may follow each.
 static void parse_listen(struct config_parser *parser, const char *value)
 {
 	struct config *config = parser->config;
@@ -114,6 +170,11 @@ static void parse_listen(struct config_parser *parser, const char *value)
 	char word[WORD_SIZE];
 
 	while (next_word(&value, word)) {
+		if (role_named(word) != CONFIG_ROLE_OWN) {
+			if (!set_role(parser, before, role_named(word)))
+				return;
+			continue;
+		}
 		if (strcmp(word, "external") != 0) {
 			if (!add_listen(parser, word))
 				return;
@@ -276,8 +337,22 @@ static void parse_relay_ports(struct config_parser *parser, const char *value)
 static void print_listen(const struct config *config, unsigned item, struct config_printer *out)
 {
 	char text[NET_ADDRESS_TEXT_SIZE];
+	const enum config_role role = config_role_of(config, item);
 
-	out->text(out, out->address(&config->address.listen[item], text));
+	config_print(out, "%s%s%s", out->address(&config->address.listen[item], text),
+		role != CONFIG_ROLE_OWN ? " " : "", role_words[role]);
+}
+
+// Without roles the digest is that of released dataplanes, which know none.
+static void walk_listen(const struct config *config, struct config_feed *feed)
+{
+	const unsigned roles[] = {config->address.home_count, config->address.entrance_count};
+	const unsigned count =
+		config_feed_count(feed, config->address.listen_count, CONFIG_LISTEN_MAX);
+
+	config_feed_bytes(feed, config->address.listen, count * sizeof(struct net_address));
+	if (roles[0] || roles[1])
+		config_feed_bytes(feed, roles, sizeof(roles));
 }
 
 static void print_external(const struct config *config, unsigned item, struct config_printer *out)
@@ -315,7 +390,12 @@ static_assert(CONFIG_ALTERNATE_PORT == 3479 && STUN_PORTS_USUAL == 16, "the defa
 static const struct config_key keys[] = {
 	{
 		.name = "listen",
-		CONFIG_LIST(address.listen, address.listen_count),
+		.type = CONFIG_TYPE_OWN,
+		.value = {offsetof(struct config, address.listen),
+			CONFIG_SIZE_OF(address.listen) + 2 * sizeof(unsigned)}, // with the roles
+		.count = CONFIG_PART(address.listen_count),
+		.most = CONFIG_LISTEN_MAX,
+		.walk = walk_listen,
 		.repeatable = true,
 		.required = true,
 		.restart = CONFIG_RESTART_BOTH,
@@ -330,6 +410,11 @@ static const struct config_key keys[] = {
 			"Behind 1:1 NAT, as on AWS, GCP, Azure and OpenStack, the machine has a "
 			"private address and the world sees a public one. Name both on one line, "
 			"the private one first: `listen = 10.0.0.5 external=203.0.113.9`.",
+		.details =
+			"In [a site of several machines](sites.md), `entrance` behind an address "
+			"marks one that all machines announce for TURN. `home` marks the floating "
+			"address of the native protocol and the mesh. Each needs a plain address "
+			"of its family beside it. Neither counts for RFC 5780.",
 	},
 	{
 		.name = "external",
@@ -356,6 +441,13 @@ static const struct config_key keys[] = {
 			   "the one in use. With a name, the rules of `[peers]` recognise the "
 			   "relay only by its `listen` address. When the address changes, calls "
 			   "through the old address need an ICE restart.",
+	},
+	{
+		.name = "entrance-delay",
+		CONFIG_NUMBER(address.entrance_delay, 0, 600),
+		.unit = &config_seconds,
+		.usual = "10",
+		.help = "How long the relay has to be healthy before it announces its entrances.",
 	},
 	{
 		.name = "port",

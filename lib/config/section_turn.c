@@ -494,6 +494,36 @@ static const struct config_key keys[] = {
 			"else IPv6. With `client`, each client gets the family by which it reaches "
 			"the relay.",
 	},
+	{
+		.name = "redirect",
+		CONFIG_CHOICE(turn.redirect, config_yes_no),
+		.usual = "yes",
+		.help = "Whether an entrance or a home address sends clients by UDP and TCP to "
+			"this "
+			"machine's own address, with error 300.",
+		.details =
+			"With `no`, the relay serves them at the shared address. Their calls then "
+			"end when that address moves to another machine. See "
+			"[sites](sites.md#clients).",
+	},
+	{
+		.name = "alternate-server",
+		CONFIG_LIST(turn.alternates, turn.alternate_count),
+		.repeatable = true,
+		.parse = config_parse_alternate,
+		.print = config_print_alternate,
+		.values = "`ADDRESS[:PORT]`, then any of `udp`, `tcp`, `tls`",
+		.example = "192.0.2.7:3478",
+		.help = "Another TURN server. The relay sends new clients there with error 300, "
+			"instead of serving them.\n\n"
+			"Without a transport, the line applies to UDP and TCP. Several lines take "
+			"turns. The default port is 3478.",
+		.details = "The relay serves a client itself if no line has the client's transport "
+			   "and "
+			   "address family. It does the same if such a line names the address and "
+			   "port that the client uses. It does not check whether the other server "
+			   "works.",
+	},
 };
 
 const struct config_section config_section_turn = CONFIG_SECTION("turn", keys);

@@ -23,3 +23,8 @@ const char *config_secret_add(
 // Parses an absolute path, or the name of a systemd credential.
 void config_secret_file_parse(
 	struct config_parser *parser, const char *value, char out[static CONFIG_PATH_SIZE]);
+
+// ---- alternate.c ----
+
+void config_parse_alternate(struct config_parser *parser, const char *value);
+void config_print_alternate(const struct config *config, unsigned item, struct config_printer *out);
