@@ -236,7 +236,8 @@ bool links_send(struct front *front, const struct client *client, enum front_kin
 		.listen = client->listen,
 		.way = client->way,
 		.length = (uint16_t)length,
-		.kind = (uint16_t)kind};
+		.kind = (uint16_t)kind,
+		.is_plain = client->tls == NULL};
 	if (front_room(ring) < front_padded(length)) {
 		count(front, FRONT_COUNT_ring_full);
 		return false;

@@ -79,8 +79,11 @@ struct front_message {
 	uint8_t way;
 	uint16_t length;
 	uint16_t kind; // enum front_kind
-	// To the front: how long it may let datagrams gather. Release 0.2 sends 0, and ignores it.
-	uint32_t latency_us;
+	// Release 0.2 sends 0, and ignores both.
+	union {
+		uint32_t latency_us; // to the front: how long it may let datagrams gather
+		uint32_t is_plain;   // to the worker: 1 if the client uses TCP without TLS
+	};
 };
 static_assert(sizeof(struct front_message) == 32, "crosses a process boundary");
 

@@ -36,8 +36,12 @@ uint32_t dataplane_drain_left(const struct dataplane *dataplane)
 static void take_addresses(struct node_addresses *out, const struct config *config)
 {
 	out->listen_count = config->address.listen_count;
-	for (unsigned i = 0; i < out->listen_count; i++)
+	out->shared_count = (uint16_t)(out->listen_count - config_own_count(config));
+	for (unsigned i = 0; i < out->listen_count; i++) {
 		out->listen[i] = config->address.listen[i];
+		if (!config_is_native(config, i))
+			out->turn_only |= (uint16_t)(1u << i);
+	}
 	out->port = config->address.port;
 	out->alternate_port = config->address.alternate_port;
 	out->second_port = config->address.alternate_port != CONFIG_ALTERNATE_PORT;
@@ -46,9 +50,7 @@ static void take_addresses(struct node_addresses *out, const struct config *conf
 	out->channel_last = config->turn.channel_last;
 	out->relay_last = config->address.relay_last;
 	for (unsigned i = 0; i < out->listen_count; i++)
-		for (unsigned j = 0; j < i; j++)
-			if (out->listen[i].family == out->listen[j].family)
-				out->behaviour_discovery = true;
+		out->behaviour_discovery |= own_address_other(out, i) != OWN_ADDRESS_NONE;
 }
 
 struct steer_config dataplane_steering(const struct dataplane *dataplane)

@@ -107,6 +107,8 @@ static void classify_client(struct pass *pass, unsigned at)
 			pass, at, h, (unsigned)payload[0] << 8 | payload[1], pass->server[at]);
 	else if (payload[0] <= FIRST_BYTE_STUN_LAST)
 		classify_stun(pass, at, payload);
+	else if (payload[0] <= TRUNK_FIRST && worker->addresses->turn_only >> pass->own[at] & 1)
+		pass_drop(pass, at, DROP_native_off);
 	else if (payload[0] <= NATIVE_FIRST_HANDLE && !(pass->server[at] & SERVER_ALTERNATE_PORT))
 		classify_native(pass, at, payload);
 	else if (payload[0] == TRUNK_FIRST && worker->native != NULL &&

@@ -46,7 +46,7 @@ struct known {
 	const uint16_t *port_channels;
 	unsigned port;
 	unsigned first[PASS_FLOWS], span[PASS_FLOWS];
-	bool native; // is served
+	unsigned native; // bit i: listen address i serves the native protocol
 };
 
 static void know(struct known *known, const struct worker *worker)
@@ -55,7 +55,9 @@ static void know(struct known *known, const struct worker *worker)
 	known->addresses = worker->addresses;
 	known->port_channels = worker->mappings->port_channels;
 	known->port = worker->addresses->port;
-	known->native = worker->native != NULL && worker->native->served;
+	known->native = worker->native != NULL && worker->native->served
+				? ~(unsigned)worker->addresses->turn_only
+				: 0;
 	relay_ports_ranges(worker->relay_ports, &now, &earlier);
 	known->first[PASS_PEER] = now.first;
 	known->span[PASS_PEER] = (unsigned)(now.last - now.first);
@@ -73,7 +75,7 @@ static __attribute__((noinline)) bool tell_control(
 	const uint8_t first = frame[HEADERS_PLAIN_IPV4];
 	const bool trunk = first == TRUNK_FIRST;
 	// Cells come by classify.
-	if (worker->native == NULL ||
+	if (worker->native == NULL || worker->addresses->turn_only >> own & 1 ||
 		(trunk ? worker->native->trunks == NULL
 		       : first != NATIVE_FIRST_CONTROL || !worker->native->served))
 		return false;
@@ -114,9 +116,10 @@ static inline __attribute__((always_inline)) bool tell_native(struct pass *pass,
 	const struct known *known, unsigned at, const uint8_t *frame, unsigned own)
 {
 	const uint8_t *payload = frame + HEADERS_PLAIN_IPV4;
-	if (known->native && payload[0] == NATIVE_FIRST_HANDLE)
+	const bool native = known->native >> own & 1;
+	if (native && payload[0] == NATIVE_FIRST_HANDLE)
 		pass_add_native(pass, at, PASS_BY_HANDLE, payload);
-	else if (known->native && payload[0] == NATIVE_FIRST_ADDRESS)
+	else if (native && payload[0] == NATIVE_FIRST_ADDRESS)
 		pass_add_native(pass, at, PASS_BY_ADDRESS, payload);
 	else if (payload[0] == 0 && payload[1] == (STUN_SEND | 0x10))
 		return tell_send(pass, at, frame, own);

@@ -16,6 +16,8 @@
 struct node_addresses {
 	struct net_address listen[16];
 	unsigned listen_count;
+	uint16_t shared_count;         // the last ones are a site's: home addresses and entrances
+	uint16_t turn_only;            // bit i: listen[i] serves no native protocol and no trunks
 	uint16_t port, alternate_port; // host order
 	uint16_t stun_ports;           // how many: lib/wire/stun_ports.h
 	uint16_t relay_first, relay_last;
@@ -122,11 +124,13 @@ static inline unsigned own_address_find_named(
 	return own_address_find(addresses, listen.family, listen.bytes);
 }
 
-// The RFC 5780 alternate of a listen address: the next other one of its family.
+// The RFC 5780 alternate of a listen address: the next other one of its family. A site's addresses
+// have none and are none, because a request to one may reach another machine.
 static inline unsigned own_address_other(const struct node_addresses *addresses, unsigned index)
 {
-	for (unsigned i = 1; i < addresses->listen_count; i++) {
-		unsigned other = (index + i) % addresses->listen_count;
+	const unsigned count = addresses->listen_count - addresses->shared_count;
+	for (unsigned i = 1; index < count && i < count; i++) {
+		unsigned other = (index + i) % count;
 		if (addresses->listen[other].family == addresses->listen[index].family)
 			return other;
 	}

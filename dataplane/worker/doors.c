@@ -169,6 +169,7 @@ void worker_punt(struct worker *worker, struct rte_mbuf *mbuf, const struct head
 		.length = headers->payload_length,
 	};
 	punt.destination.reserved = port_way(port);
+	punt.is_plain_tcp = way_is_front(port_way(port)) && mbuf->hash.usr != 0;
 	static_assert(sizeof(punt) >= PUNTED_HEADERS,
 		"written over all headers: whoever wipes what the mbuf holds wipes them too");
 	punted_send(worker, mbuf, headers, PACKET_PUNT, port, &punt, sizeof(punt));

@@ -52,6 +52,7 @@ static struct rte_mbuf *copy_in(struct worker *worker, struct worker_front *fron
 		.family = m->client.family,
 		.ttl = DATAGRAM_TTL,
 	};
+	mbuf->hash.usr = m->is_plain; // for worker_punt
 	mbuf->data_off = HEADERS_ROOM + RTE_PKTMBUF_HEADROOM;
 	void *p = m->length <= rte_pktmbuf_tailroom(mbuf) ? rte_pktmbuf_append(mbuf, m->length)
 							  : NULL;
