@@ -18,7 +18,7 @@ enum {
 	TURN_CHANNEL_LIFETIME_MS = 600 * 1000,    // RFC 8656 12
 	TURN_CHANNEL_FIRST = 0x4000,
 	TURN_NO_POOL = 0xFF,
-	TURN_REFUSALS = 52,         // four methods, thirteen codes
+	TURN_REFUSALS = 53,         // four methods with thirteen codes, and Allocate with 300
 	TURN_ALLOCATE_ATTEMPTS = 4, // ports tried when the dataplane says one is taken
 };
 
@@ -65,7 +65,7 @@ struct turn_core {
 	struct authentication authentication;
 	struct authentication_tokens tokens;
 	struct peer_rules peers;
-	struct relay_pool pools[CONFIG_LISTEN_MAX]; // one per listen address, same order
+	struct relay_pool pools[CONFIG_LISTEN_MAX]; // one per own listen address, same order
 	unsigned pool_count;
 	struct turn_steering steering[2]; // [0] IPv4, [1] IPv6
 	struct quota credential_quota, prefix_quota;
@@ -80,7 +80,8 @@ struct turn_core {
 	bool counting;                          // a snapshot is being told
 	bool ready;                             // the first snapshot is complete
 	bool draining;
-	uint32_t purchases; // begun
+	unsigned redirects[3][2]; // by transport and family: the turn of [turn] alternate-server
+	uint32_t purchases;       // begun
 	uint64_t counters[TURN_COUNTER_COUNT];
 	uint64_t refusals[TURN_REFUSALS]; // turn_core_refusals
 	struct turn_history history;
@@ -94,7 +95,12 @@ struct turn_call {
 	const struct stun_message *message;
 	const struct api_allocation_context *context; // allocation_id 0: none
 	uint64_t now_ms;
+	bool is_plain_tcp;
 };
+
+// Answers an Allocate with 300 if another address is to serve it. Returns false if the caller has
+// to serve it.
+bool turn_redirect(struct turn_core *core, const struct turn_call *call);
 
 static inline void turn_count(struct turn_core *core, enum turn_counter counter)
 {

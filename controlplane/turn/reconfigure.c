@@ -31,7 +31,7 @@ struct turn_change *turn_core_prepare(const struct turn_core *core, const struct
 	struct turn_change *change = calloc(1, sizeof(*change));
 	if (change == NULL)
 		return NULL;
-	assert(config->address.listen_count == core->pool_count);
+	assert(config_own_count(config) == core->pool_count);
 	change->config = config;
 	change->other_ports = config->address.relay_first != core->pools[0].first ||
 			      config->address.relay_last != core->pools[0].last;

@@ -45,7 +45,8 @@ static const struct {
 	{STUN_CHANNEL_BIND, "channel_bind"},
 };
 enum { KINDS = sizeof(error_kinds) / sizeof(*error_kinds) };
-static_assert(TURN_REFUSALS == KINDS * (sizeof(methods) / sizeof(*methods)), "one for each pair");
+enum { REDIRECTS = KINDS * (sizeof(methods) / sizeof(*methods)) }; // behind the pairs
+static_assert(TURN_REFUSALS == REDIRECTS + 1, "one for each pair");
 
 static void count_refusal(struct turn_core *core, uint16_t method, const struct error_kind *kind)
 {
@@ -58,8 +59,12 @@ bool turn_core_refusals(const struct turn_core *core, unsigned i, struct turn_re
 {
 	if (i >= TURN_REFUSALS)
 		return false;
-	*out = (struct turn_refusals){
-		methods[i / KINDS].name, error_kinds[i % KINDS].code, core->refusals[i]};
+	if (i == REDIRECTS)
+		*out = (struct turn_refusals){
+			"allocate", 300, core->counters[TURN_COUNTER_error_300]};
+	else
+		*out = (struct turn_refusals){
+			methods[i / KINDS].name, error_kinds[i % KINDS].code, core->refusals[i]};
 	return true;
 }
 
@@ -132,6 +137,17 @@ void turn_reply_error(struct turn_core *core, const struct turn_request *request
 {
 	struct turn_reply reply;
 	begin_error(core, &reply, request, code);
+	turn_reply_send(core, &reply, request);
+}
+
+void turn_reply_redirect(
+	struct turn_core *core, const struct turn_request *request, const struct net_endpoint *to)
+{
+	struct turn_reply reply;
+	turn_count(core, TURN_COUNTER_error_300);
+	turn_reply_begin(&reply, request, STUN_ERROR);
+	stun_add_error(&reply.builder, 300, request->authenticated ? "Try Alternate" : NULL);
+	stun_add_address(&reply.builder, STUN_ALTERNATE_SERVER, to);
 	turn_reply_send(core, &reply, request);
 }
 

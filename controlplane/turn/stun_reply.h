@@ -21,6 +21,9 @@ bool turn_reply_send(
 
 // An error response with that code; counts it.
 void turn_reply_error(struct turn_core *core, const struct turn_request *request, unsigned code);
+// Sends 300 with ALTERNATE-SERVER (RFC 8489 10).
+void turn_reply_redirect(
+	struct turn_core *core, const struct turn_request *request, const struct net_endpoint *to);
 // 420 with UNKNOWN-ATTRIBUTES (RFC 8489 6.3.1).
 void turn_reply_unknown(struct turn_core *core, const struct turn_request *request,
 	const uint16_t *types, size_t count);

@@ -36,7 +36,7 @@ struct turn_core *turn_core_create(const struct config *config, const struct tur
 		turn_core_free(core);
 		return NULL;
 	}
-	for (unsigned i = 0; i < config->address.listen_count; i++) {
+	for (unsigned i = 0; i < config_own_count(config); i++) {
 		if (relay_pool_init(&core->pools[i], &config->address.listen[i],
 			    config->address.relay_first, config->address.relay_last) != 0) {
 			turn_core_free(core);
@@ -350,6 +350,7 @@ void turn_core_punt(struct turn_core *core, const struct api_punt *punt, const u
 	struct turn_call call = {.message = &message,
 		.context = &punt->allocation,
 		.now_ms = now_ms,
+		.is_plain_tcp = punt->is_plain_tcp != 0,
 		.request = {.client = punt->source,
 			.server = punt->destination,
 			.method = message.method,

@@ -168,6 +168,7 @@ uint64_t turn_core_tick(struct turn_core *core, uint64_t now_ms);
 	X(error_443)                                                                               \
 	X(error_486)                                                                               \
 	X(error_500)                                                                               \
+	X(error_300)                                                                               \
 	X(error_508)
 #define TURN_ENUM_COUNTER(name) TURN_COUNTER_##name,
 enum turn_counter { TURN_COUNTERS(TURN_ENUM_COUNTER) TURN_COUNTER_COUNT };

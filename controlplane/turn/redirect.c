@@ -1,0 +1,109 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Sends an Allocate elsewhere with 300 (RFC 8656 7.2, RFC 8489 10): to a server of [turn]
+// alternate-server, or from a site's shared address to this machine's own. The request has been
+// authenticated, so the answer is signed. No token has been spent for it.
+#include "controlplane/turn/external_address.h"
+#include "controlplane/turn/private.h"
+#include "controlplane/turn/stun_reply.h"
+#include "dataplane/api/ways.h"
+
+enum transport { UDP, TCP, TLS }; // bits of enum config_transport
+
+static enum transport transport_of(const struct turn_call *call)
+{
+	return !way_is_front(call->request.server.reserved) ? UDP : call->is_plain_tcp ? TCP : TLS;
+}
+
+// Returns the index of a listen address, or listen_count.
+static unsigned listen_index(const struct config *config, const struct net_address *address)
+{
+	unsigned i = 0;
+	while (i < config->address.listen_count &&
+		!net_address_equal(&config->address.listen[i], address))
+		i++;
+	return i;
+}
+
+// Returns the port that the client has dialled. A front's way names one of its ports.
+static uint16_t dialled_port(const struct config *config, const struct net_endpoint *server)
+{
+	if (!way_is_front(server->reserved))
+		return server->port;
+	const unsigned port = config->front.ports[server->reserved % WAY_KERNEL - 1];
+	return (uint16_t)(port ? port : config->front.ports[0]);
+}
+
+static bool names(const struct config *config, const struct net_endpoint *line,
+	const struct net_endpoint *server)
+{
+	struct net_address told = server->address;
+	external_tell(config, &told);
+	return line->port == dialled_port(config, server) &&
+	       (net_address_equal(&line->address, &told) ||
+		       net_address_equal(&line->address, &server->address));
+}
+
+// Returns the next alternate server for the request, or NULL. All servers may have the same list,
+// so a server that is in the list serves the client itself.
+static const struct net_endpoint *next_alternate(
+	struct turn_core *core, const struct turn_call *call)
+{
+	const struct config *config = core->config;
+	const struct net_endpoint *fitting[CONFIG_ALTERNATES_MAX], *server = &call->request.server;
+	const enum transport transport = transport_of(call);
+	unsigned count = 0;
+
+	for (unsigned i = 0; i < config->turn.alternate_count; i++) {
+		const struct config_alternate *line = &config->turn.alternates[i];
+		if (!(line->transports & 1u << transport) ||
+			line->at.address.family != server->address.family)
+			continue;
+		if (names(config, &line->at, server))
+			return NULL;
+		fitting[count++] = &line->at;
+	}
+	unsigned *turn = &core->redirects[transport][server->address.family == NET_IPV6];
+	return count ? fitting[(*turn)++ % count] : NULL;
+}
+
+// Returns this machine's own address of the server's family. The configuration guarantees one.
+static struct net_endpoint own_server(
+	const struct config *config, const struct net_endpoint *server)
+{
+	unsigned i = 0;
+	while (config->address.listen[i].family != server->address.family)
+		i++;
+	struct net_endpoint own = {
+		.address = config->address.listen[i], .port = dialled_port(config, server)};
+	external_tell(config, &own.address);
+	return own;
+}
+
+bool turn_redirect(struct turn_core *core, const struct turn_call *call)
+{
+	const struct config *config = core->config;
+	const struct turn_request *request = &call->request;
+
+	// The health probe comes from a listen address, and has to be served here.
+	if (listen_index(config, &request->client.address) < config->address.listen_count)
+		return false;
+	const struct net_endpoint *alternate = next_alternate(core, call);
+	if (alternate) {
+		turn_reply_redirect(core, request, alternate);
+		return true;
+	}
+	const unsigned listen = listen_index(config, &request->server.address);
+	if (listen < config_own_count(config) || listen == config->address.listen_count)
+		return false;
+	// The address is moving to another machine, which will get the retransmission.
+	if (core->draining && transport_of(call) == UDP) {
+		turn_count(core, TURN_COUNTER_allocate_delayed);
+		return true;
+	}
+	// A client by TLS would check the certificate against the address, and reject it.
+	if (!config->turn.redirect || core->draining || transport_of(call) == TLS)
+		return false;
+	const struct net_endpoint own = own_server(config, &request->server);
+	turn_reply_redirect(core, request, &own);
+	return true;
+}
