@@ -62,6 +62,8 @@ void coturn_import_ports(const struct coturn_file *file, struct coturn_addresses
 // Takes credentials and limits.
 void coturn_import_turn(
 	const struct coturn_file *file, struct draft *out, struct warnings *warnings);
+// Takes alternate-server and its variants.
+void coturn_import_alternates(const struct coturn_file *file, struct draft *out);
 // Takes the rules about peers.
 void coturn_import_peers(const struct coturn_file *file, const struct coturn_addresses *addresses,
 	struct draft *out, struct warnings *warnings);

@@ -51,11 +51,6 @@ void coturn_import_restrictions(const struct coturn_file *file)
 		{"check-origin-consistency", coturn_file_is_on, relays},
 		// The relay would take a part of the user's name for the expiry.
 		{"rest-api-separator", is_no_colon, relays},
-		// coturn sends clients there instead of serving them.
-		{"alternate-server", has_value, relays},
-		{"udp-alternate-server", has_value, relays},
-		{"tcp-alternate-server", has_value, relays},
-		{"tls-alternate-server", has_value, relays && tls},
 		{"CA-file", has_value, tls},
 	};
 

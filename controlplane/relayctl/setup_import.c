@@ -192,6 +192,7 @@ static int translate(struct import *import, const char *path)
 	follow_addresses(setup);
 	coturn_import_ports(file, &setup->named, &lines, &setup->warnings);
 	coturn_import_turn(file, &lines, &setup->warnings);
+	coturn_import_alternates(file, &lines);
 	coturn_import_peers(file, &setup->named, &lines, &setup->warnings);
 	coturn_import_restrictions(file);
 	close_other_services(setup, coturn_import_relays(file), &lines);

@@ -30,6 +30,8 @@ static const struct {
 	{"max-allocate-lifetime", "[turn] max-lifetime", NULL},
 	{"rfc5766-channel-numbers", "[turn] channels", NULL},
 	{"allocation-default-address-family keep-address-family", "[turn] default-family", NULL},
+	{"alternate-server udp-alternate-server tcp-alternate-server tls-alternate-server",
+		"[turn] alternate-server", NULL},
 	{"allowed-peer-ip", "[peers] allow", NULL},
 	{"denied-peer-ip", "[peers] deny", NULL},
 	{"tls-listening-port alt-tls-listening-port no-tcp no-tls", "[front] port", NULL},
@@ -84,8 +86,7 @@ static const struct {
 	{"pkey-pwd", NULL, "the relay reads only keys without a password: openssl pkey -in KEY"},
 	{"unauthorized-ratelimit unauthorized-ratelimit-rps", NULL,
 		"[guard] limits the replies to unauthenticated senders"},
-	{"dtls oauth server-name mobility alternate-server tls-alternate-server "
-	 "tcp-alternate-server udp-alternate-server acme-redirect check-origin-consistency "
+	{"dtls oauth server-name mobility acme-redirect check-origin-consistency "
 	 "software-attribute include-reason-string respond-http-unsupported",
 		NULL, "the relay does not have this feature"},
 };
