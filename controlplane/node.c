@@ -97,7 +97,16 @@ static void service_is_ready(void *context)
 
 static void host_has_addresses(void *context, const struct net_address *addresses, size_t count)
 {
-	EACH(context, addresses, addresses, count);
+	struct node *node = context;
+	const struct config *config = node->context.config;
+	if (config->address.home_count > 0)
+		node->context.home = SERVICE_HOME_ELSEWHERE;
+	for (unsigned i = 0; i < config->address.home_count; i++)
+		for (size_t k = 0; k < count; k++)
+			if (net_address_equal(&addresses[k],
+				    &config->address.listen[config_own_count(config) + i]))
+				node->context.home = SERVICE_HOME_HERE;
+	EACH(node, addresses, addresses, count);
 }
 
 static bool set_external(void *node, unsigned index, const struct net_address *address)
@@ -258,6 +267,8 @@ int node_start(struct node *node, uv_loop_t *loop, const char **what)
 		.loop = loop,
 		.config = &node->view.config,
 		.key_trouble = node->key_trouble,
+		.home = node->config->address.home_count ? SERVICE_HOME_UNKNOWN : SERVICE_HOME_NONE,
+		.unfit = "the relay is starting",
 		.node = node,
 		.is_ready = service_is_ready,
 		.has_addresses = host_has_addresses,

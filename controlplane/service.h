@@ -38,6 +38,7 @@ struct warnings;
 	X(onion)                                                                                   \
 	X(front)                                                                                   \
 	X(metrics)                                                                                 \
+	X(site)                                                                                    \
 	X(services)                                                                                \
 	X(machine)                                                                                 \
 	X(busy_ports)
@@ -110,7 +111,16 @@ struct service_health {
 	const char *calls;                // TURN is broken
 	const char *full;                 // TURN works, but has no room
 	const char *others;               // another configured service serves no client
+	bool lacks_front;                 // [front] is enabled, and no relay-front serves
 	bool unprobed[CONFIG_LISTEN_MAX]; // this machine cannot reach that listen address
+};
+
+// Where the site's home address is.
+enum service_home {
+	SERVICE_HOME_NONE,    // none is configured
+	SERVICE_HOME_UNKNOWN, // the host's addresses have not been read yet
+	SERVICE_HOME_HERE,
+	SERVICE_HOME_ELSEWHERE, // this machine is a standby
 };
 
 // What a service gets. It is the same one from open to free, and its members change meanwhile.
@@ -133,6 +143,9 @@ struct service_context {
 	struct service_certificate certificates[CONFIG_CERTIFICATES_MAX];
 	unsigned certificate_count;
 	struct port_set busy_ports; // of busy_ports: what the kernel uses at our addresses
+	enum service_home home;     // is set before `addresses` is called
+	// Of metrics: why this machine must not have a site's shared addresses; NULL: it may.
+	const char *unfit;
 	// The relay's own client, by which relay-front probes it; empty until a dataplane has
 	// connected. They come from its secret, so a restart of ours changes nothing.
 	char probe_user[33], probe_password[33];

@@ -354,6 +354,7 @@ static void health(const void *self, struct service_health *out)
 		any_valid |= one->line != CERTIFICATE_OWN && one->facts.begins_s <= now &&
 			     now < one->facts.expires_s;
 	}
+	out->lacks_front = !desk->visitors.serving;
 	if (visitors_are_refused(&desk->visitors))
 		out->others = "relay-front refuses its settings";
 	else if (context->config->front.certificate_count > 0 && !any_valid)

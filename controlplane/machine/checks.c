@@ -2,6 +2,7 @@
 // The checks of checks.h.
 #include "controlplane/machine/checks.h"
 
+#include "controlplane/machine/entrance.h"
 #include "controlplane/machine/local_ports.h"
 #include "controlplane/machine/sockets.h"
 #include "lib/crypto/cpu.h"
@@ -129,9 +130,10 @@ static void check_ways(const struct machine *machine, const struct config *confi
 				text, out->facts.name, out->facts.name);
 		return;
 	}
-	// An address on a loopback or dummy interface is reached by any port.
+	// An address on a loopback or dummy interface is reached by any port. So is an entrance.
 	if (in && in->facts.hardware == ARPHRD_ETHER && strcmp(in->facts.kind, "dummy") != 0 &&
-		!is_port(machine, config, in) && !has_port_as_member(machine, config, in))
+		strcmp(in->facts.name, ENTRANCE_LINK) != 0 && !is_port(machine, config, in) &&
+		!has_port_as_member(machine, config, in))
 		status_warn(warnings,
 			"[address] listen %s is on %s, which is not a dataplane port: add \"port = "
 			"af_xdp:%s\", or listen on an address of a dataplane port",
@@ -159,7 +161,7 @@ static void check_external(const struct config *config, struct warnings *warning
 static void check_present(
 	const struct machine *machine, const struct config *config, struct warnings *warnings)
 {
-	for (unsigned i = 0; i < config->address.listen_count; i++) {
+	for (unsigned i = 0; i < config_own_count(config); i++) {
 		char text[NET_ADDRESS_TEXT_SIZE];
 		if (!machine_find_address(machine, &config->address.listen[i]))
 			status_tell(warnings, LOG_ERR,

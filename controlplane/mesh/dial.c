@@ -19,7 +19,8 @@ static bool find_server(const struct mesh_core *core, struct mesh_place *place)
 {
 	for (unsigned i = 0; i < core->config->address.listen_count; i++) {
 		const struct net_address *listen = &core->config->address.listen[i];
-		if (listen->family != place->remote.address.family)
+		if (listen->family != place->remote.address.family ||
+			!config_is_native(core->config, i))
 			continue;
 		place->server = (struct net_endpoint){
 			.address = *listen, .port = core->config->address.port};

@@ -76,7 +76,8 @@ void mesh_core_free(struct mesh_core *core)
 
 static bool wants_trunks(const struct mesh_core *core)
 {
-	return core->config && core->config->federation.mode != CONFIG_FEDERATION_OFF;
+	return core->config && core->config->federation.mode != CONFIG_FEDERATION_OFF &&
+	       !core->standby;
 }
 
 // Also without a federation: a control plane before us may have had one.
@@ -168,6 +169,25 @@ void mesh_core_resync(struct mesh_core *core)
 void mesh_core_drain(struct mesh_core *core, bool on)
 {
 	core->draining = on;
+}
+
+// No BYE is sent. It could end the trunk that the far relay has with the new holder by now.
+void mesh_core_stand_by(struct mesh_core *core, bool on, uint64_t now_ms)
+{
+	if (core->standby == on)
+		return;
+	core->now_ms = now_ms;
+	core->standby = on;
+	core->self.superseded = true;
+	mesh_answering_tick(&core->answering, UINT64_MAX);
+	mesh_held_clear(core);
+	while (core->relay_count > 0)
+		mesh_dismiss(core, core->relays[core->relay_count - 1], 0);
+	if (!core->config)
+		return;
+	tell_settings(core);
+	mesh_take_peers(core);
+	ask_trunks(core);
 }
 
 static void set_time(struct mesh_core *core, uint64_t now_ms)

@@ -61,6 +61,9 @@ void mesh_core_disconnected(struct mesh_core *core);
 void mesh_core_resync(struct mesh_core *core);
 // While draining, no relay that has no trunk gets one.
 void mesh_core_drain(struct mesh_core *core, bool on);
+// Ends all trunks and makes none, while another machine holds the site's home address. Afterwards
+// each trunk begins with a handshake, so two machines never have the same trunk keys.
+void mesh_core_stand_by(struct mesh_core *core, bool on, uint64_t now_ms);
 
 // payload: punt->length bytes.
 void mesh_core_punt(struct mesh_core *core, const struct api_trunk_punt *punt,

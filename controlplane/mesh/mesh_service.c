@@ -181,12 +181,30 @@ static void connected(void *self, const struct api_hello_answer *hello, bool res
 {
 	struct mesh *mesh = self;
 	(void)restarted; // its trunks tell
-	mesh_core_connected(mesh->core, hello, uv_now(mesh->context->loop));
+	// A standby must not dial, and the holder of the home address must not end its trunks.
+	mesh->awaits_home = mesh->context->home == SERVICE_HOME_UNKNOWN;
+	if (!mesh->awaits_home)
+		mesh_core_connected(mesh->core, hello, uv_now(mesh->context->loop));
+}
+
+static bool is_standby(const struct mesh *mesh)
+{
+	return mesh->context->home == SERVICE_HOME_ELSEWHERE;
+}
+
+static void addresses(void *self, const struct net_address *list, size_t count)
+{
+	struct mesh *mesh = self;
+	(void)list, (void)count;
+	mesh_core_stand_by(mesh->core, is_standby(mesh), uv_now(mesh->context->loop));
+	if (mesh->awaits_home)
+		connected(mesh, &mesh->context->hello, false);
 }
 
 static void disconnected(void *self)
 {
 	struct mesh *mesh = self;
+	mesh->awaits_home = false;
 	mesh_core_disconnected(mesh->core);
 }
 
@@ -268,7 +286,7 @@ static void lines(const void *self, struct admin_reply *reply)
 	enum config_federation_mode mode = mesh->context->config->federation.mode;
 	struct mesh_relay_status relay;
 	unsigned up[2] = {0}, peers = 0;
-	if (mode == CONFIG_FEDERATION_OFF)
+	if (mode == CONFIG_FEDERATION_OFF || is_standby(mesh))
 		return;
 	for (unsigned i = 0; mesh_core_relay(mesh->core, i, uv_now(mesh->context->loop), &relay);
 		i++) {
@@ -287,7 +305,7 @@ static void health(const void *self, struct service_health *out)
 {
 	const struct mesh *mesh = self;
 	if (mesh->context->config->federation.mode != CONFIG_FEDERATION_OFF &&
-		(!mesh->has_key || !mesh_core_ready(mesh->core)))
+		(!mesh->has_key || (!is_standby(mesh) && !mesh_core_ready(mesh->core))))
 		out->others = "the relay cannot make trunks to other relays";
 }
 
@@ -301,6 +319,8 @@ static void warn(const void *self, struct warnings *warnings)
 	if (!mesh->has_key)
 		status_warn(warnings, "no trunks to other relays: %s",
 			mesh->context->key ? CPU_LACKS_CLMUL : mesh->context->key_trouble);
+	else if (is_standby(mesh) || mesh->awaits_home)
+		return;
 	else if (link && dataplane_link_up(link) && !mesh_core_ready(mesh->core))
 		status_warn(warnings,
 			"no trunks to other relays: relay-dataplane does not support trunks; "
@@ -331,6 +351,7 @@ const struct service mesh_service = {
 	.events = events,
 	.answers = answers,
 	.drain = drain,
+	.addresses = addresses,
 	.commit = commit,
 	.verbs = verbs,
 	.counters = counters,

@@ -27,8 +27,7 @@ struct choice {
 static struct choice choice_of(const struct mesh_core *core)
 {
 	struct choice choice = {.core = core};
-	for (unsigned i = 0; i < core->config->address.listen_count; i++)
-		choice.families |= core->config->address.listen[i].family == NET_IPV4 ? 1 : 2;
+	choice.families = mesh_families(core);
 	return choice;
 }
 

@@ -114,6 +114,7 @@ struct mesh_core {
 	uint64_t now_ms, wall_offset_ms;
 	uint32_t api; // version that the dataplane speaks
 	bool connected, draining;
+	bool standby;     // another machine of the site has our key and the home address
 	uint32_t list_id; // API_TRUNKS under way; 0: none
 	bool listed;      // it has been answered
 	bool told;        // the dataplane serves trunks
@@ -153,12 +154,13 @@ static inline bool mesh_serves(const struct mesh_core *core)
 	       core->listed;
 }
 
-// The families of our addresses: 1 IPv4, 2 IPv6.
+// The families of our addresses in the mesh: 1 IPv4, 2 IPv6.
 static inline uint8_t mesh_families(const struct mesh_core *core)
 {
 	uint8_t families = 0;
 	for (unsigned i = 0; i < core->config->address.listen_count; i++)
-		families |= core->config->address.listen[i].family == NET_IPV4 ? 1 : 2;
+		if (config_is_native(core->config, i))
+			families |= core->config->address.listen[i].family == NET_IPV4 ? 1 : 2;
 	return families;
 }
 

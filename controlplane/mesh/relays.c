@@ -282,7 +282,7 @@ void mesh_take_peers(struct mesh_core *core)
 			relay->renew_ms = core->now_ms;
 		}
 	}
-	if (config->federation.mode == CONFIG_FEDERATION_OFF)
+	if (config->federation.mode == CONFIG_FEDERATION_OFF || core->standby)
 		return;
 	for (unsigned i = 0; i < config->federation.peer_count; i++)
 		take_peer(core, &config->federation.peers[i]);

@@ -113,7 +113,8 @@ static void take_addresses(const struct config *config, struct record *record)
 		const struct net_address *external = &config->address.external[i];
 		const struct net_address *address =
 			external->family != NET_UNSPECIFIED ? external : &config->address.listen[i];
-		if (config->federation.private_addresses || !special_range_denied(address, NULL))
+		if (config_is_native(config, i) && (config->federation.private_addresses ||
+							   !special_range_denied(address, NULL)))
 			record->addresses[record->address_count++] = (struct net_endpoint){
 				.address = *address, .port = config->address.port};
 	}
@@ -252,6 +253,7 @@ void mesh_self_tick(struct mesh_core *core)
 	// If a copy of this relay has told where it is, others look for us there until they have a
 	// later record.
 	bool old = self->made_ms + RENEWED_MS <= core->book->wall_ms || is_of_future(core) ||
+		   self->superseded ||
 		   (core->book->twin_ms > self->made_ms &&
 			   core->book->twin_ms + TWIN_RENEWED_MS <= core->book->wall_ms);
 	// The address of a host name changes without a reload.
@@ -270,7 +272,7 @@ void mesh_self_tick(struct mesh_core *core)
 			renew_trunks(core);
 	}
 	self->flags = flags;
-	self->stale = self->has_new_boxes = false;
+	self->stale = self->has_new_boxes = self->superseded = false;
 }
 
 // ---- others ----

@@ -26,6 +26,7 @@ struct mesh_self {
 	uint16_t box_day;                 // of its first key for boxes
 	uint8_t boxes[RECORD_BOXES_SIZE]; // these keys; zeros: it tells none
 	bool stale;
-	bool has_new_boxes;                             // the record lacks them
+	bool superseded;    // the last holder of the home address may have told a later one
+	bool has_new_boxes; // the record lacks them
 	struct net_address external[CONFIG_LISTEN_MAX]; // at the last tick
 };

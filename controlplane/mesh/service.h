@@ -19,7 +19,8 @@ struct mesh_file {
 struct mesh {
 	struct service_context *context;
 	struct mesh_core *core;
-	bool has_key; // and a CPU that can use it
+	bool has_key;     // and a CPU that can use it
+	bool awaits_home; // the core has not been told of the connection to the dataplane
 	struct mesh_file file;
 };
 

@@ -41,7 +41,7 @@ static void add_relays(
 static bool relays_to_itself(const struct config *config, unsigned family)
 {
 	for (unsigned i = 0; i < config->peers.deny_count; i++)
-		for (unsigned a = 0; a < config->address.listen_count; a++)
+		for (unsigned a = 0; a < config_own_count(config); a++)
 			if (config->address.listen[a].family == family &&
 				(net_range_contains(
 					 &config->peers.deny[i], &config->address.listen[a]) ||
@@ -65,9 +65,9 @@ static void plan_probe(const struct service_context *context, const struct servi
 {
 	const struct config *config = context->config;
 	unsigned i = 0;
-	while (i < config->address.listen_count && health->unprobed[i])
+	while (i < config_own_count(config) && health->unprobed[i])
 		i++;
-	if (i == config->address.listen_count)
+	if (i == config_own_count(config))
 		return;
 	out->self.address = config->address.listen[i];
 	out->self.port = config->address.port;
@@ -105,6 +105,19 @@ static uint8_t state_of_calls(const struct config *config, const struct series_f
 	if (series_trouble(facts) || health->calls)
 		return METRICS_FAILING;
 	return health->full ? METRICS_FULL : METRICS_SERVING;
+}
+
+const char *health_unfit(const struct service_context *context, const struct series_facts *facts)
+{
+	struct service_health health = {0};
+	context->ask_health(context->node, &health);
+	if (series_trouble(facts))
+		return series_trouble(facts);
+	if (health.calls)
+		return health.calls;
+	if (context->config->address.home_count > 0 && !context->key)
+		return "the relay's key cannot be used";
+	return health.lacks_front ? "relay-front does not run" : NULL;
 }
 
 void health_describe(const struct service_context *context, const struct series_facts *facts,

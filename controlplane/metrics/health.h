@@ -9,3 +9,7 @@
 // Fills all of the message but its text and its length. It may hold the probe's password.
 void health_describe(const struct service_context *context, const struct series_facts *facts,
 	struct metrics_message *out);
+
+// Returns why this machine must not have a site's shared addresses, as a static text, or NULL. A
+// full relay stays fit, and so does one whose store fails. Both can happen to all machines at once.
+const char *health_unfit(const struct service_context *context, const struct series_facts *facts);

@@ -36,6 +36,7 @@ enum {
 	NOBODY = 65534,
 	AGAIN_MS = 1000,
 	REPORTS_MS = 3000, // until relay-front and relay-services have reported their counters
+	HUNG_MS = 3000,    // without an answer of the dataplane
 	SOON_MS = 100,     // until what has changed is told
 };
 
@@ -261,13 +262,19 @@ static uint64_t tick(void *self)
 		if (listener_renew(metrics->listen, MODE) > 0)
 			uv_poll_start(&metrics->listener, UV_READABLE, on_connection);
 	}
-	bool wanted = metrics->context->config->node.log == LOG_DEBUG;
+	const struct config *config = metrics->context->config;
+	const bool is_in_site = config_own_count(config) < config->address.listen_count;
+	bool wanted = is_in_site || config->node.log == LOG_DEBUG;
 	for (unsigned i = 0; i < FRONTS; i++)
 		wanted |= metrics->fronts[i] >= 0;
 	if (wanted && !metrics->asking && now >= metrics->due_ms)
 		look(metrics);
 	else if (wanted && !metrics->asking)
 		follow_health(metrics);
+	if (is_in_site && !metrics->asking)
+		metrics->context->unfit = health_unfit(metrics->context, &metrics->facts);
+	else if (is_in_site && now >= metrics->looked_ms + HUNG_MS)
+		metrics->context->unfit = "relay-dataplane does not answer";
 	if (now >= metrics->read_due_ms)
 		read_limits(metrics);
 	return SOON_MS;

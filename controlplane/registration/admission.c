@@ -23,7 +23,7 @@ static struct api_native_settings settings_of(const struct registration_core *co
 	};
 	if (config->registration.admission == CONFIG_ADMISSION_POW)
 		settings.difficulty = core->load.difficulty;
-	if (registration_served(core))
+	if (registration_served(core) && !core->standby)
 		settings.flags |= API_NATIVE_SERVED;
 	if (core->output.unknown != NULL)
 		settings.flags |= API_NATIVE_TELL_UNKNOWN;

@@ -26,6 +26,7 @@ struct registration_core {
 	uint8_t ticket_key[REGISTRATION_TICKET_KEY_SIZE];
 	bool connected; // once; before that there is no key of tickets
 	bool draining;
+	bool standby; // another machine holds the home address
 	struct registration_load load;
 	struct registration_flight flight;
 	uint64_t now_ms, wall_s; // as of the last call that told them

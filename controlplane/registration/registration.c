@@ -84,6 +84,12 @@ void registration_core_drain(struct registration_core *core, bool on)
 	core->draining = on;
 }
 
+void registration_core_stand_by(struct registration_core *core, bool on)
+{
+	core->standby = on;
+	registration_settings(core);
+}
+
 // ---- requests to the dataplane ----
 
 bool registration_room(struct registration_core *core, const struct registration_party *to)

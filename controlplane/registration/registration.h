@@ -66,6 +66,8 @@ void registration_core_connected(struct registration_core *core,
 	const struct api_hello_answer *hello, uint64_t now_ms, uint64_t wall_s);
 
 void registration_core_drain(struct registration_core *core, bool on);
+// Makes the workers drop the native protocol, while another machine holds the home address.
+void registration_core_stand_by(struct registration_core *core, bool on);
 
 // A punted datagram (payload: punt->length bytes).
 void registration_core_punt(struct registration_core *core, const struct api_native_punt *punt,

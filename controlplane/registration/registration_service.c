@@ -161,6 +161,14 @@ static void drain(void *self, bool on)
 	registration_core_drain(registration->core, on);
 }
 
+static void addresses(void *self, const struct net_address *list, size_t count)
+{
+	struct registration *registration = self;
+	(void)list, (void)count;
+	registration_core_stand_by(
+		registration->core, registration->context->home == SERVICE_HOME_ELSEWHERE);
+}
+
 static void commit(void *self)
 {
 	struct registration *registration = self;
@@ -245,6 +253,7 @@ const struct service registration_service = {
 	.events = events,
 	.answers = answers,
 	.drain = drain,
+	.addresses = addresses,
 	.commit = commit,
 	.counters = counters,
 	.status = status,

@@ -43,6 +43,9 @@ static const char usage_text[] =
 	"  drain [--deadline SECONDS] [--wait]\n"
 	"                               refuse new allocations; end existing ones at the deadline\n"
 	"  undrain                      accept new allocations again\n"
+	"  site                         entrances and home address; fails if this machine is\n"
+	"                               not fit to have them\n"
+	"  site withdraw                stop announcing the entrances for a few seconds\n"
 	"  reload [--check]             apply the changed configuration file, and list the "
 	"changes\n"
 	"                               that need a restart; --check: list them, but apply "
@@ -197,6 +200,15 @@ static int read_store_words(unsigned count, char **words, struct relayctl_option
 	return RELAYCTL_OK;
 }
 
+// The words behind "site".
+static int read_site_words(unsigned count, char **words, struct relayctl_options *options)
+{
+	if (count > 1 || (count == 1 && strcmp(words[0], "withdraw") != 0))
+		return wrong_usage("expected: relayctl site, or site withdraw", NULL);
+	options->action = count > 0 ? words[0] : NULL;
+	return RELAYCTL_OK;
+}
+
 // What is behind "setup" and "service".
 static int read_all_words(unsigned count, char **words, struct relayctl_options *options)
 {
@@ -273,6 +285,7 @@ static const struct verb verbs[] = {
 	{"circuits", .read_words = read_no_words, .service = "onion", .table = "circuits"},
 	{"drain", TAKES_DRAIN, false, read_no_words, .run = relayctl_drain},
 	{"undrain", 0, false, read_no_words, .run = relayctl_undrain},
+	{"site", 0, false, read_site_words, .run = relayctl_site},
 	{"reload", TAKES_RELOAD, false, read_no_words, .run = relayctl_reload},
 	{"guard", 0, false, read_guard_words, .run = relayctl_guard},
 	{"token", TAKES_TOKEN, false, read_token_words, .run = relayctl_token},

@@ -69,6 +69,7 @@ int relayctl_stats(const struct relayctl_options *options);
 int relayctl_top(const struct relayctl_options *options);
 int relayctl_drain(const struct relayctl_options *options);
 int relayctl_undrain(const struct relayctl_options *options);
+int relayctl_site(const struct relayctl_options *options);
 int relayctl_reload(const struct relayctl_options *options);
 int relayctl_guard(const struct relayctl_options *options);
 int relayctl_token(const struct relayctl_options *options);

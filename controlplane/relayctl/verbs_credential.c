@@ -57,9 +57,12 @@ static json_t *ice_server(const struct config *config, const struct credential *
 	json_t *object = json_object();
 	json_t *urls = json_array();
 	char url[URL_SIZE], turns[TEST_PAGE_URL_SIZE];
+	const enum config_role role =
+		config->address.entrance_count ? CONFIG_ROLE_ENTRANCE : CONFIG_ROLE_OWN;
 
 	for (unsigned i = 0; i < config->address.listen_count; i++)
-		json_array_append_new(urls, json_string(write_url(config, i, url)));
+		if (config_role_of(config, i) == role)
+			json_array_append_new(urls, json_string(write_url(config, i, url)));
 	if (config->front.enabled) {
 		test_page_turns_url(config, turns);
 		json_array_append_new(urls, json_string(turns));

@@ -229,7 +229,7 @@ static void health(const void *self, struct service_health *out)
 {
 	const struct routing *routing = self;
 	bool any_there = false;
-	for (unsigned i = 0; i < routing->context->config->address.listen_count; i++) {
+	for (unsigned i = 0; i < config_own_count(routing->context->config); i++) {
 		any_there |= !routing->listen_missing[i];
 		out->unprobed[i] |= routing->listen_missing[i];
 	}
@@ -241,7 +241,8 @@ static void warn(const void *self, struct warnings *warnings)
 {
 	const struct routing *routing = self;
 	const struct config *config = routing->context->config;
-	unsigned count = config->address.listen_count;
+	// A standby lacks the home address, and the site service reports on entrances.
+	const unsigned count = config_own_count(config);
 	bool any_there = false;
 	for (unsigned i = 0; i < count; i++)
 		any_there |= !routing->listen_missing[i];
@@ -257,7 +258,8 @@ static void warn(const void *self, struct warnings *warnings)
 			"add) or correct the configuration",
 			text);
 	}
-	routes_warn(routes_mirror_of(routing->routes), config->address.listen, count, warnings);
+	routes_warn(routes_mirror_of(routing->routes), config->address.listen,
+		config->address.listen_count, warnings);
 }
 
 const struct service routing_service = {

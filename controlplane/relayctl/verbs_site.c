@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// site: whether this machine may have a site's shared addresses, as an exit code for keepalived and
+// for scripts. site withdraw needs no control plane, so it works after one has died.
+
+#include "controlplane/machine/entrance.h"
+#include "controlplane/relayctl/ask_table.h"
+#include "controlplane/relayctl/json.h"
+#include "controlplane/relayctl/relayctl.h"
+
+#include <errno.h>
+#include <string.h>
+
+static int withdraw(const struct relayctl_options *options)
+{
+	// A machine without entrances is no failure, because the unit runs this on every machine.
+	const bool was_on = entrance_carrier() == 1;
+	const int rc = was_on ? entrance_switch(false) : 0;
+
+	if (rc < 0)
+		return relayctl_complain("site withdraw: cannot switch " ENTRANCE_LINK " off: %s%s",
+			strerror(-rc), rc == -EPERM ? "; run this as root" : "");
+	if (options->json)
+		printf("{\"withdrawn\":%s}\n", was_on ? "true" : "false");
+	else if (was_on)
+		puts("the entrances are withdrawn");
+	return RELAYCTL_OK;
+}
+
+static int print(const struct relayctl_options *options, const struct relayctl_answer *answer)
+{
+	json_t *object = relayctl_answer_json(answer);
+	const bool is_fit = json_is_true(json_object_get(object, "fit"));
+	int code = RELAYCTL_OK;
+
+	if (options->json) {
+		code = relayctl_json_answer(object);
+	} else {
+		relayctl_answer_print(answer, stdout);
+		json_decref(object);
+	}
+	return is_fit ? code : RELAYCTL_FAILED;
+}
+
+int relayctl_site(const struct relayctl_options *options)
+{
+	const struct admin_words words = {.service = "site", .verb = "show"};
+	struct relayctl_client *client;
+	struct relayctl_answer answer;
+
+	if (options->action != NULL)
+		return withdraw(options);
+	int rc = relayctl_client_open(options->socket, &client);
+	if (rc < 0)
+		return relayctl_client_explain(options->socket, NULL, rc);
+	relayctl_answer_begin(&answer);
+	rc = relayctl_ask_table(client, options->socket, &words, &answer);
+	relayctl_client_close(client);
+	rc = rc < 0 ? relayctl_client_explain(options->socket, "site", rc)
+		    : print(options, &answer);
+	relayctl_answer_free(&answer);
+	return rc;
+}
