@@ -43,6 +43,7 @@
 #   LAB_NETWORKS="a=cone b=symmetric"  hosts behind such networks around a core (tests/lab) in place of
 #                             client and peer; then LAB_DELAY=25 (ms, each access wire), LAB_RELAYS=2
 #                             and LAB_SEED=1 (of losses, jitter, and the wires' NATs)
+#   LAB_SITE=3                a site of that many relays behind a router, with BIRD and keepalived: see site.sh
 #   CAPTURE=1                 tcpdump in client and peer (or core), kept when the test fails
 #   KEEP=1                    keep the directory in any case
 #
@@ -77,6 +78,7 @@ case $LAB_BIN in /*) ;; *) LAB_BIN=$LAB_ROOT/$LAB_BIN ;; esac
 
 . "$LAB_ROOT/scripts/lab.d/wait.sh"
 . "$LAB_ROOT/scripts/lab.d/networks.sh"
+. "$LAB_ROOT/scripts/lab.d/site.sh"
 
 lab_die() {
 	lab_say "$*"
@@ -491,6 +493,11 @@ lab_up() {
 	trap 'exit 143' TERM HUP
 	if [ -n "$LAB_NETWORKS" ]; then
 		lab_networks
+	elif [ -n "${LAB_SITE:-}" ]; then
+		lab_site_network
+		[ -z "$CAPTURE" ] || lab_capture
+		lab_site_start
+		return
 	else
 		lab_network
 	fi

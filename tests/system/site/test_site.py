@@ -1,0 +1,120 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: BSD-3-Clause
+# light
+# limit: 300
+"""A site of two relays with real BIRD and keepalived (scripts/lab.d/site.sh). whole_site.py has three, and lets them die.
+
+    client, peer ==== router ==== relay, relay2
+"""
+import pathlib
+import re
+import subprocess
+import sys
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent))
+import front_lab  # noqa: E402
+import lab  # noqa: E402
+import native  # noqa: E402
+import native_lab  # noqa: E402
+import site_lab  # noqa: E402
+import turn_client  # noqa: E402
+from lab import check, expect, wait_for  # noqa: E402
+
+# Slow BFD, so that a busy machine does not look dead.
+lab.enter(site=2, site_bfd=5000, site_delay=0)
+ONE, TWO = MACHINES = site_lab.machines()
+OWN4, OWN6 = {one.own4 for one in MACHINES}, {one.own6 for one in MACHINES}
+
+
+@check("holder and standby have one key, are ready, and warn of nothing")
+def _():
+    expect("keys", len({one.told("status")["registration"]["relay_key"] for one in MACHINES}), 1)
+    for one in MACHINES:
+        expect(f"warnings of {one}", [text for text in one.told("status")["warnings"] if "listen" in text or "entrance" in text], [])
+        expect(f"site of {one}", one.told("site"), {"fit": True, "announced": True, "home": one.has(lab.HOME4)})
+
+
+@check("an entrance and the home address send authenticated clients by UDP to a machine's own address")
+def _():
+    seen = set()
+    for server, own in (lab.ENTRANCE4, OWN4), (lab.ENTRANCE6, OWN6), (lab.HOME4, OWN4):
+        client = lab.client(server=server)
+        binding = client.binding()
+        expect("Binding", binding.address(), lab.endpoint(client.sock))
+        if binding.has(turn_client.OTHER_ADDRESS):
+            expect("OTHER-ADDRESS", turn_client.read_address(binding.get(turn_client.OTHER_ADDRESS))[0], server)
+        expect("a wrong password", lab.client(server=server, user=lab.LAB_USER, password="wrong").allocate().code, 401)
+        response = client.allocate()
+        expect("code", response.code, 300)
+        assert turn_client.integrity_right(response, client.key), "the 300 is not signed"
+        client.server = site_lab.alternate(response)
+        expect("alternate", client.server, {(address, 3478) for address in own})
+        expect("there", client.allocate().code, 0)
+        expect("relayed address", client.relayed[0][0], OWN4)
+    wait_for(lambda: seen.add(site_lab.alternate(lab.client(server=lab.ENTRANCE4).allocate())[0]) or seen == OWN4, 10,
+             "both machines to answer")
+
+
+@check("a client by TCP is sent to the same port; one by TLS is served in place")
+def _():
+    for port in 443, 3478:
+        response = front_lab.turn(lab.ENTRANCE4, port=port).allocate()
+        expect("code", response.code, 300)
+        expect("alternate", site_lab.alternate(response), {(address, port) for address in OWN4})
+    client, peer = front_lab.turn(lab.ENTRANCE6, port=443, tls=True), lab.udp("peer", lab.PEER4)
+    expect("by TLS", client.allocate().code, 0)
+    expect("ChannelBind", client.bind(0x4000, lab.endpoint(peer)).code, 0)
+    client.send_channel(0x4000, b"ping")
+    expect("at the peer", lab.receive(peer, lab.patient(3)), (b"ping", client.relayed[0]))
+    expect("relayed address", client.relayed[0][0], OWN4)
+    client.refresh(0)
+
+
+@check("only the home address answers the native protocol")
+def _():
+    for address in lab.HOME4, lab.HOME6:
+        native_lab.registered(server=address)
+    for address in lab.HOME4, lab.HOME6, lab.ENTRANCE4, lab.ENTRANCE6, *OWN4, *OWN6:
+        client = lab.client(server=address)
+        client.send_raw(native.build(native.SOLICIT))
+        client.binding()
+        expect(f"answers of {address}", len(client.inbox), int(address in (lab.HOME4, lab.HOME6)))
+
+
+@check("the unit withdraws the entrances of a killed control plane; so does a control plane without its dataplane")
+def _():
+    standby = ONE if site_lab.holder().number == 2 else TWO
+    others = [3 - standby.number]
+    unit = (lab.ROOT / "scripts/install.d/relay-controlplane.service").read_text()
+    standby.run("lab_stop controlplane KILL; " + re.search(r"^ExecStopPost=-@PREFIX@/bin/(.*)", unit, re.M)[1])
+    wait_for(lambda: site_lab.announced() == site_lab.announced(lab.ENTRANCE6) == others, 5, "the withdrawal")
+    standby.run("lab_controlplane_start")
+    site_lab.wait_until_whole()
+    standby.run("lab_stop dataplane KILL")
+    wait_for(lambda: site_lab.announced() == others, 5, "the withdrawal")
+    expect("relayctl site", (standby.relayctl("site").returncode, standby.told("site")["reason"]),
+           (1, "relay-dataplane does not answer"))
+    refused, _ = site_lab.upgrade(capture_output=True)
+    expect("relay-upgrade", (refused.returncode, f"{standby} does not serve" in refused.stderr, refused.stdout), (1, True, ""))
+    standby.run("lab_dataplane_start")
+    site_lab.wait_until_whole()
+
+
+@check("relay-upgrade replaces all daemons under load, and no call fails or loses a packet")
+def _():
+    with site_lab.People() as people:
+        load = site_lab.Load(4, 3)
+        try:
+            done, folder = site_lab.upgrade(stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+        finally:
+            load.stop()
+        print(load)
+        assert done.returncode == 0, done.stdout
+        expect("programs", [site_lab.runs_from(one) for one in MACHINES], [{folder}] * 2)
+        expect("failed calls", load.failures, [])
+        expect("packets that came back", load.back, load.sent)
+        expect("machines that carried calls", sorted(load.calls), sorted(OWN4))
+        people.reach()
+
+
+lab.run_checks()
