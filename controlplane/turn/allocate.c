@@ -342,8 +342,6 @@ void turn_allocate(struct turn_core *core, struct turn_call *call)
 		answer_existing(core, call);
 		return;
 	}
-	if (turn_redirect(core, call))
-		return;
 	// A client by UDP asks again, and then finds all live allocations counted. A 508 would send
 	// it away for good. One by TCP asks only once: its request waits in the dataplane, unless
 	// that is an earlier one.

@@ -98,8 +98,8 @@ struct turn_call {
 	bool is_plain_tcp;
 };
 
-// Answers an Allocate with 300 if another address is to serve it. Returns false if the caller has
-// to serve it.
+// Answers a new Allocate with 300 if another address is to serve it. Returns false if the caller
+// has to go on with the request.
 bool turn_redirect(struct turn_core *core, const struct turn_call *call);
 
 static inline void turn_count(struct turn_core *core, enum turn_counter counter)

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Sends an Allocate elsewhere with 300 (RFC 8656 7.2, RFC 8489 10): to a server of [turn]
-// alternate-server, or from a site's shared address to this machine's own. The request has been
-// authenticated, so the answer is signed. No token has been spent for it.
+// alternate-server, or from a site's shared address to this machine's own.
+//
+// This happens before authentication, so the answer is not signed. libwebrtc would take the nonce
+// of a challenge to the other server, and give up at its 438.
 #include "controlplane/turn/external_address.h"
 #include "controlplane/turn/private.h"
 #include "controlplane/turn/stun_reply.h"
@@ -84,6 +86,8 @@ bool turn_redirect(struct turn_core *core, const struct turn_call *call)
 	const struct config *config = core->config;
 	const struct turn_request *request = &call->request;
 
+	if (request->method != STUN_ALLOCATE || call->context->allocation_id != 0)
+		return false;
 	// The health probe comes from a listen address, and has to be served here.
 	if (listen_index(config, &request->client.address) < config->address.listen_count)
 		return false;
@@ -100,8 +104,7 @@ bool turn_redirect(struct turn_core *core, const struct turn_call *call)
 		turn_count(core, TURN_COUNTER_allocate_delayed);
 		return true;
 	}
-	// A client by TLS would check the certificate against the address, and reject it.
-	if (!config->turn.redirect || core->draining || transport_of(call) == TLS)
+	if (!(config->turn.redirect & 1u << transport_of(call)) || core->draining)
 		return false;
 	const struct net_endpoint own = own_server(config, &request->server);
 	turn_reply_redirect(core, request, &own);

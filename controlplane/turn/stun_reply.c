@@ -146,7 +146,7 @@ void turn_reply_redirect(
 	struct turn_reply reply;
 	turn_count(core, TURN_COUNTER_error_300);
 	turn_reply_begin(&reply, request, STUN_ERROR);
-	stun_add_error(&reply.builder, 300, request->authenticated ? "Try Alternate" : NULL);
+	stun_add_error(&reply.builder, 300, NULL);
 	stun_add_address(&reply.builder, STUN_ALTERNATE_SERVER, to);
 	turn_reply_send(core, &reply, request);
 }

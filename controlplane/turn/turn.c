@@ -367,7 +367,7 @@ void turn_core_punt(struct turn_core *core, const struct api_punt *punt, const u
 		turn_reply_error(core, &call.request, 403);
 	else if (turn_in_flight_duplicate(&core->in_flight, &call.request))
 		turn_count(core, TURN_COUNTER_retransmissions);
-	else if (authenticate(core, &call, wall_s))
+	else if (!turn_redirect(core, &call) && authenticate(core, &call, wall_s))
 		dispatch(core, &call);
 	sodium_memzero(&call, sizeof(call));
 }

@@ -221,6 +221,7 @@ struct config {
 		char secret_file[CONFIG_PATH_SIZE]; // empty: none; see config_read_secrets
 		struct config_tenant *tenants;
 		unsigned tenant_count;
+		unsigned redirect;                        // set of enum config_transport
 		uint64_t allocation_bandwidth, bandwidth; // bit/s; 0: no limit
 		struct config_user *users;
 		unsigned user_count;
@@ -230,7 +231,6 @@ struct config {
 		unsigned prefix_quota;   // 0: no limit
 		unsigned total_quota;    // 0: no limit
 		unsigned default_family; // NET_UNSPECIFIED: auto; see config_default_family
-		unsigned redirect;       // 0 or 1
 		unsigned alternate_count;
 		struct config_alternate alternates[CONFIG_ALTERNATES_MAX];
 	} turn;

@@ -301,6 +301,14 @@ static const struct config_choice families[] = {
 	{0},
 };
 
+static const struct config_choice redirects[] = {
+	{.name = "udp", .value = CONFIG_BY_UDP},
+	{.name = "both", .value = CONFIG_BY_UDP | CONFIG_BY_TCP},
+	{.name = "no", .value = 0},
+	{.name = "off", .value = 0},
+	{0},
+};
+
 static const struct config_key keys[] = {
 	{
 		.name = "enabled",
@@ -496,15 +504,14 @@ static const struct config_key keys[] = {
 	},
 	{
 		.name = "redirect",
-		CONFIG_CHOICE(turn.redirect, config_yes_no),
-		.usual = "yes",
-		.help = "Whether an entrance or a home address sends clients by UDP and TCP to "
-			"this "
-			"machine's own address, with error 300.",
+		CONFIG_CHOICE(turn.redirect, redirects),
+		.usual = "udp",
+		.help = "Which clients an entrance or a home address sends to this machine's own "
+			"address, with error 300. `both` means UDP and TCP.",
 		.details =
-			"With `no`, the relay serves them at the shared address. Their calls then "
-			"end when that address moves to another machine. See "
-			"[sites](sites.md#clients).",
+			"The relay serves all other clients at the shared address. Their calls end "
+			"when that address moves to another machine. Not every client "
+			"[follows the error](sites.md#clients).",
 	},
 	{
 		.name = "alternate-server",

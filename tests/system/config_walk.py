@@ -45,6 +45,8 @@ VALUES = {
     "federation seed": [None, f"{SECOND} 11.0.3.22"],
     "federation refuse": [None, THIRD],
     "front port": [None, "443", "8444 3478"],
+    # No probe of the walk uses TLS by IPv6.
+    "turn alternate-server": [None, "[2a00:b10c:2::7]:5349 tls"],
     "front listen": [None, "11.0.0.1:8446", "127.0.0.1:8446\n[::1]:8446"],
     "front proxy": [None, "127.0.0.1", "::1\n10.3.0.0/16"],
     "front certificate": [None, "@/one.pem @/one.key", "@/two.pem @/two.key\n@/one.pem @/one.key"],

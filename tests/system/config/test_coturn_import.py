@@ -192,13 +192,26 @@ def _():
     lines = ["no-udp", "no-stun", "secure-stun", "listening-device=r0", "relay-device=r0",
              "check-origin-consistency", "rest-api-separator=#", "CA-file=/ca.pem", "relay-ip=11.0.1.1",
              "external-ip=11.9.0.9/11.0.1.1", "denied-peer-ip=db.example.org", "denied-peer-ip=10.0.0.0-",
-             *(f"{kind}alternate-server=11.0.0.9" for kind in ("", "udp-", "tcp-", "tls-")), "total-quota=-1",
+             *(f"{kind}alternate-server=turn.example.org" for kind in ("udp-", "tcp-", "tls-")), "total-quota=-1",
              "max-bps=5"]
     expect("named", refused("no-auth\nlistening-ip=11.0.0.1\ncert=/c\npkey=/k\n" + "\n".join(lines)),
            [line.split("=")[0] for line in lines])
     expect("loopback alone", refused("no-auth\nlistening-ip=127.0.0.1\n"), ["listening-ip"])
     refused("".join(f"denied-peer-ip=12.{n // 256}.{n % 256}.1\n" for n in range(1025)))
     imported("no-auth\nno-udp=no\nmax-bps=0\nCA-file=/ca.pem\nrest-api-separator=:\n")
+
+
+@check("alternate-server applies to each transport that has no list of its own")
+def _():
+    def servers(text):
+        return [line.split(" = ")[1] for line in keys(imported("no-auth\n" + text)) if line.startswith("alternate-server")]
+    expect("alone", servers("alternate-server=11.0.0.9\r\nalternate-server = [2a00:b10c:1::9]:99\n"),
+           ["11.0.0.9:3478 udp tcp", "[2a00:b10c:1::9]:99 udp tcp"])
+    expect("with TLS", servers("cert=/c\npkey=/k\nalternate-server=11.0.0.9\nudp-alternate-server=[2a00:b10c:1::9]\n"),
+           ["[2a00:b10c:1::9]:3478 udp", "11.0.0.9:3478 tcp tls"])
+    expect("for TLS", servers("cert=/c\npkey=/k\ntls-alternate-server=11.0.0.9\n"), ["11.0.0.9:5349 tls"])
+    expect("without TLS", servers("tls-alternate-server=11.0.0.9\n"), [])
+    expect("a host name", refused("no-auth\nalternate-server=turn.example.org\n"), ["alternate-server"])
 
 
 @check("a permission that coturn did not grant is not written")

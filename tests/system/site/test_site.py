@@ -6,6 +6,7 @@
 
     client, peer ==== router ==== relay, relay2
 """
+import contextlib
 import pathlib
 import re
 import subprocess
@@ -26,15 +27,16 @@ ONE, TWO = MACHINES = site_lab.machines()
 OWN4, OWN6 = {one.own4 for one in MACHINES}, {one.own6 for one in MACHINES}
 
 
-@check("holder and standby have one key, are ready, and warn of nothing")
+@check("holder and standby have one key, are fit, and warn of no address")
 def _():
     expect("keys", len({one.told("status")["registration"]["relay_key"] for one in MACHINES}), 1)
     for one in MACHINES:
-        expect(f"warnings of {one}", [text for text in one.told("status")["warnings"] if "listen" in text or "entrance" in text], [])
+        warnings = one.told("status")["warnings"]
+        expect(f"warnings of {one}", [text for text in warnings if "listen" in text or "entrance" in text], [])
         expect(f"site of {one}", one.told("site"), {"fit": True, "announced": True, "home": one.has(lab.HOME4)})
 
 
-@check("an entrance and the home address send authenticated clients by UDP to a machine's own address")
+@check("an entrance and the home address send clients by UDP to a machine's own address")
 def _():
     seen = set()
     for server, own in (lab.ENTRANCE4, OWN4), (lab.ENTRANCE6, OWN6), (lab.HOME4, OWN4):
@@ -43,10 +45,9 @@ def _():
         expect("Binding", binding.address(), lab.endpoint(client.sock))
         if binding.has(turn_client.OTHER_ADDRESS):
             expect("OTHER-ADDRESS", turn_client.read_address(binding.get(turn_client.OTHER_ADDRESS))[0], server)
-        expect("a wrong password", lab.client(server=server, user=lab.LAB_USER, password="wrong").allocate().code, 401)
         response = client.allocate()
         expect("code", response.code, 300)
-        assert turn_client.integrity_right(response, client.key), "the 300 is not signed"
+        expect("a challenge before the 300", client.nonce, None)
         client.server = site_lab.alternate(response)
         expect("alternate", client.server, {(address, 3478) for address in own})
         expect("there", client.allocate().code, 0)
@@ -55,19 +56,48 @@ def _():
              "both machines to answer")
 
 
-@check("a client by TCP is sent to the same port; one by TLS is served in place")
-def _():
-    for port in 443, 3478:
-        response = front_lab.turn(lab.ENTRANCE4, port=port).allocate()
-        expect("code", response.code, 300)
-        expect("alternate", site_lab.alternate(response), {(address, port) for address in OWN4})
-    client, peer = front_lab.turn(lab.ENTRANCE6, port=443, tls=True), lab.udp("peer", lab.PEER4)
-    expect("by TLS", client.allocate().code, 0)
+def served_in_place(client):
+    peer = lab.udp("peer", lab.PEER4)
+    expect("Allocate", client.allocate().code, 0)
     expect("ChannelBind", client.bind(0x4000, lab.endpoint(peer)).code, 0)
     client.send_channel(0x4000, b"ping")
     expect("at the peer", lab.receive(peer, lab.patient(3)), (b"ping", client.relayed[0]))
     expect("relayed address", client.relayed[0][0], OWN4)
     client.refresh(0)
+
+
+@contextlib.contextmanager
+def reloaded(section, line):
+    for one in MACHINES:
+        one.reload(f"[{section}]\n", f"[{section}]\n{line}\n")
+    try:
+        yield
+    finally:
+        for one in MACHINES:
+            one.reload(f"{line}\n", "")
+
+
+@check("[turn] redirect says whether clients by UDP and TCP are served in place; clients by TLS always are")
+def _():
+    served_in_place(front_lab.turn(lab.ENTRANCE4))
+    with reloaded("turn", "redirect = both"):
+        for port in 443, 3478:
+            response = front_lab.turn(lab.ENTRANCE4, port=port).allocate()
+            expect("code", response.code, 300)
+            expect("alternate", site_lab.alternate(response), {(address, port) for address in OWN4})
+        served_in_place(front_lab.turn(lab.ENTRANCE6, port=443, tls=True))
+    with reloaded("turn", "redirect = no"):
+        served_in_place(lab.client(server=lab.ENTRANCE4))
+
+
+@check("alternate-server sends each transport to its own servers, and spares the health probe")
+def _():
+    with reloaded("turn", "alternate-server = 11.0.1.7\nalternate-server = 11.0.1.8:5349 tls"):
+        for client, wanted in ((lab.client(), ("11.0.1.7", 3478)), (front_lab.turn(), ("11.0.1.7", 3478)),
+                               (front_lab.turn(tls=True), ("11.0.1.8", 5349))):
+            expect("alternate", site_lab.alternate(client.allocate()), wanted)
+        local = turn_client.Client(lab.udp("relay", ONE.own4), (ONE.own4, 3478), lab.LAB_USER, lab.LAB_PASSWORD)
+        expect("a client at the relay's own address", (local.allocate().code, local.refresh(0).code), (0, 0))
 
 
 @check("only the home address answers the native protocol")

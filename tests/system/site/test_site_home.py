@@ -71,7 +71,8 @@ def dial(machine):
 def sent(wire):
     """Returns the datagrams for other relays that a machine has sent since the last call."""
     packets = iter(lambda: wire.next(seconds=0), None)
-    return [packet for packet in packets if not packet["outgoing"] and packet["destination"] == lab.PEER4 and packet["data"][:1] == b"\x08"]
+    return [packet for packet in packets if not packet["outgoing"]
+            and packet["destination"] == lab.PEER4 and packet["data"][:1] == b"\x08"]
 
 
 @check("a standby is ready without trunks, and answers no client or relay even if their packets reach it")

@@ -49,6 +49,7 @@ static const struct change {
 	{"address", "external", "a.example.org", "b.example.org", 0},
 	{"address", "external", NULL, "203.0.113.9", 0},
 	{"address", "port", "3000", "3001", CONFIG_RESTART_DATAPLANE | CONFIG_RESTART_CONTROLPLANE},
+	{"address", "entrance-delay", "3", "4", 0},
 	{"address", "stun-ports", "3", "4", CONFIG_RESTART_DATAPLANE | CONFIG_RESTART_CONTROLPLANE},
 	{"address", "alternate-port", "3000", "3001",
 		CONFIG_RESTART_DATAPLANE | CONFIG_RESTART_CONTROLPLANE},
@@ -73,6 +74,8 @@ static const struct change {
 	{"turn", "total-quota", "7", "8", 0},
 	{"turn", "enabled", "yes\n[registration]\nenabled = no", "no", 0},
 	{"turn", "default-family", "auto", "ipv4", 0},
+	{"turn", "redirect", "udp", "no", 0},
+	{"turn", "alternate-server", "192.0.2.7", "192.0.2.7 tls", 0},
 	{"peers", "allow", "10.0.0.0/8", "10.0.0.0/9", 0},
 	{"peers", "allow", NULL, "10.0.0.0/9", 0},
 	{"peers", "deny", "10.0.0.0-10.0.0.7", "10.0.0.0-10.0.0.8", 0},
@@ -243,6 +246,7 @@ static void test_every_member_belongs_to_one_key(void **state)
 	SECTION(services);
 	SECTION(store);
 	SECTION(push);
+	SECTION(names);
 	SECTION(letters);
 	sections += sizeof(config->notes); // about the file, no key's
 	// Less than the alignment between any two of them: none is missing above.
