@@ -3,7 +3,7 @@
 
 _relayctl() {
 	local word=${COMP_WORDS[COMP_CWORD]} previous=${COMP_WORDS[COMP_CWORD - 1]} verb='' i
-	local verbs='status stats top ports workers tenants drain undrain reload guard peers mesh circuits names queue push store token service setup credential report image config version'
+	local verbs='status stats top ports workers tenants drain undrain site reload guard peers mesh circuits names queue push store token service setup credential report image config version'
 	COMPREPLY=()
 
 	# Words that are the value of an option.
@@ -41,6 +41,9 @@ _relayctl() {
 	top) options+=' -d --delay -n --count' ;;
 	drain) options+=' --deadline --wait' ;;
 	reload) options+=' --check' ;;
+	site)
+		[[ $previous != site ]] || options='withdraw'
+		;;
 	guard)
 		[[ $previous != guard ]] || options='block allow remove'
 		;;
