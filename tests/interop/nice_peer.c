@@ -4,7 +4,7 @@
 //
 //     {"wish": "start", "controlling": bool, "regular": bool, "bind": [a...], "relay": a, "stun":
 //     a,
-//      "only_relay": bool, "user": u, "password": w}      ("": none)
+//      "only_relay": bool, "relay_by_tcp": bool, "user": u, "password": w}      ("": none)
 //     {"wish": "remote", "fragment": f, "password": p, "candidates": [text...]}
 //     {"wish": "send", "data": text}
 //
@@ -12,6 +12,7 @@
 #include <jansson.h>
 #include <nice/agent.h>
 
+#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -85,6 +86,7 @@ static void start(const json_t *wish)
 {
 	const json_t *bind = json_object_get(wish, "bind");
 	const char *relay = text_of(wish, "relay"), *stun = text_of(wish, "stun");
+	const bool by_tcp = json_is_true(json_object_get(wish, "relay_by_tcp"));
 	NiceAgentOption options = json_is_true(json_object_get(wish, "regular"))
 					  ? NICE_AGENT_OPTION_REGULAR_NOMINATION
 					  : 0;
@@ -105,9 +107,9 @@ static void start(const json_t *wish)
 	g_signal_connect(agent, "candidate-gathering-done", G_CALLBACK(on_gathered), NULL);
 	g_signal_connect(agent, "component-state-changed", G_CALLBACK(on_state), NULL);
 	stream = nice_agent_add_stream(agent, COMPONENT);
-	if (relay[0] != 0 &&
-		!nice_agent_set_relay_info(agent, stream, COMPONENT, relay, PORT,
-			text_of(wish, "user"), text_of(wish, "password"), NICE_RELAY_TYPE_TURN_UDP))
+	if (relay[0] != 0 && !nice_agent_set_relay_info(agent, stream, COMPONENT, relay, PORT,
+				     text_of(wish, "user"), text_of(wish, "password"),
+				     by_tcp ? NICE_RELAY_TYPE_TURN_TCP : NICE_RELAY_TYPE_TURN_UDP))
 		abort();
 	nice_agent_attach_recv(agent, stream, COMPONENT, NULL, on_data, NULL);
 	if (!nice_agent_gather_candidates(agent, stream))

@@ -132,10 +132,10 @@ class Aioice:
 class Nice:
     """libnice, in C."""
 
-    def __init__(self, where, controlling, relay=None, stun=None, only_relay=False, bind=(), regular=True):
+    def __init__(self, where, controlling, relay=None, stun=None, only_relay=False, bind=(), regular=True, relay_by_tcp=False):
         self.program = Program("nice_peer", where)
         self.program.wish("start", controlling=controlling, regular=regular, bind=list(bind), relay=relay or "", stun=stun or "",
-                          only_relay=only_relay, user=lab.LAB_USER, password=lab.LAB_PASSWORD)
+                          only_relay=only_relay, relay_by_tcp=relay_by_tcp, user=lab.LAB_USER, password=lab.LAB_PASSWORD)
 
     def description(self):
         local = self.program.wait("gathered", seconds=20)

@@ -98,8 +98,6 @@ def allocate(server):
     client = turn_client.Client(sock, (server, 3478), lab.LAB_USER, lab.LAB_PASSWORD)
     try:
         response = client.allocate()
-        if response.code == 438:  # the router has moved the flow between two requests
-            response = client.allocate()
         if response.code == 300:
             client.server = alternate(response)
             response = client.allocate()

@@ -1,0 +1,105 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: BSD-3-Clause
+"""A site of three relays with the default timers: upgraded under load, and with machines that die. `make test-long T=site`.
+
+    client, peer ==== router ==== relay, relay2, relay3
+"""
+import pathlib
+import sys
+import time
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent))
+import lab  # noqa: E402
+import site_lab  # noqa: E402
+from lab import check, expect, wait_for  # noqa: E402
+
+lab.enter(site=3, site_delay=10, turn_lines="quota = 0\nprefix-quota = 0")
+MACHINES = site_lab.machines()
+ECHO = site_lab.Echo()
+
+
+@check("all three relays are upgraded under load, and no TURN call by UDP fails or loses a packet")
+def _():
+    with site_lab.People() as people:
+        load = site_lab.Load(40, 10)
+        try:
+            done, folder = site_lab.upgrade()
+        finally:
+            load.stop()
+        print(load)
+        expect("relay-upgrade", done.returncode, 0)
+        expect("programs", [site_lab.runs_from(one) for one in MACHINES], [{folder}] * 3)
+        expect("failed calls", load.failures, [])
+        expect("packets that came back", load.back, load.sent)
+        expect("machines that carried calls", sorted(load.calls), [one.own4 for one in MACHINES])
+        people.reach()
+
+
+@check("a failed upgrade puts its machine back into service, and leaves the others alone")
+def _():
+    before = [one.pid("dataplane") for one in MACHINES]
+    done, _ = site_lab.upgrade("--run", "false", capture_output=True)
+    expect("exit", (done.returncode, "failed on relay1" in done.stderr), (1, True))
+    site_lab.wait_until_whole()
+    expect("dataplanes", [one.pid("dataplane") for one in MACHINES], before)
+
+
+@check("a reload moves no address; after a restart of the control plane the home stays, and the entrances return after 10 s")
+def _():
+    holder = site_lab.holder()
+    others = [one.number for one in MACHINES if one.number != holder.number]
+    holder.reload("prefix-quota = 0", "prefix-quota = 5000")
+    lab.stays(lambda: len(site_lab.announced()) == 3, 2, "the announcement")
+    began = time.monotonic()
+    holder.run("systemctl restart relay-controlplane")
+    wait_for(lambda: site_lab.announced() == others, 5, "the withdrawal")
+    lab.stays(lambda: holder.has(lab.HOME4), 5, "the home address")
+    site_lab.wait_until_whole()
+    assert time.monotonic() - began >= 10, "the entrances came back too early"
+
+
+@check("a machine gives up its addresses while it drains, lacks relay-front, or has a hung dataplane")
+def _():
+    for fault, repair in (("relayctl drain", "relayctl undrain"), ("lab_stop front", "lab_front_start"),
+                          ('kill -STOP "$(<"$LAB_DIR/dataplane.pid")"', 'kill -CONT "$(<"$LAB_DIR/dataplane.pid")"')):
+        holder = site_lab.holder()
+        holder.run(fault)
+        try:
+            wait_for(lambda: not holder.has(lab.HOME4) and holder.number not in site_lab.announced(), 20, fault)
+            assert site_lab.holder().number != holder.number
+        finally:
+            holder.run(repair)
+        site_lab.wait_until_whole()
+
+
+@check("when the holder dies, calls on the other machines lose nothing, and new TURN and native calls work")
+def _():
+    for home in lab.HOME4, lab.HOME6:
+        with site_lab.People(home) as people:
+            people.reach()
+            spared = [one for one in MACHINES if one.number != site_lab.holder().number]
+            load = site_lab.Load(4, 60, servers=[one.own4 for one in spared])
+            victim, turn, native = site_lab.fail_over(people, ECHO)
+            load.stop()
+            print(f"{victim} died: TURN calls after {turn:.1f} s, native calls after {native:.1f} s; other machines: {load}")
+            expect("calls on the other machines", (load.failures, load.back, load.sent > 0), ([], load.sent, True))
+            victim.boot()
+            site_lab.wait_until_whole()
+            expect("the returned machine holds the home address", victim.has(lab.HOME4), False)
+            people.reach()
+
+
+@check("FRR announces and withdraws the entrances in the place of BIRD")
+def _():
+    machine = MACHINES[2]
+    machine.run("lab_stop bird")
+    wait_for(lambda: site_lab.announced() == site_lab.announced(lab.ENTRANCE6) == [1, 2], 5, "BIRD's routes to go")
+    machine.run("lab_site_frr")
+    site_lab.wait_until_whole()
+    machine.run("relayctl drain")
+    wait_for(lambda: site_lab.announced() == site_lab.announced(lab.ENTRANCE6) == [1, 2], 5, "the withdrawal")
+    machine.run("relayctl undrain")
+    site_lab.wait_until_whole()
+
+
+lab.run_checks()
