@@ -12,7 +12,7 @@
 # addresses are HOME4 and HOME6. Each relay runs its four daemons, and BIRD and keepalived with the files that the
 # packages bring. Relay 1 has its files in LAB_DIR, the others in LAB_DIR/relayN.
 #
-#   LAB_SITE=3                2 to 9 relays
+#   LAB_SITE=3                2 to 8 relays
 #   LAB_SITE_LINES            further lines for each relay, with their section headers. @N@ is the relay's number, @DIR@ its folder
 #   LAB_SITE_LINES_2          the same for relay 2 alone
 #   LAB_SITE_BEFORE           a command that runs when the network is up, before any relay starts. It may use lab_site_attach
@@ -82,7 +82,7 @@ lab_site_router() {
 
 lab_site_network() {
 	local n
-	[[ $LAB_SITE = [2-9] ]] || lab_die "LAB_SITE=$LAB_SITE: expected 2 to 9 relays"
+	[[ $LAB_SITE = [2-8] ]] || lab_die "LAB_SITE=$LAB_SITE: expected 2 to 8 relays"
 	hash bird keepalived || lab_die "a site needs BIRD and keepalived: make site-dependencies"
 	LAB_SITE_DIR=$LAB_DIR LAB_ONE_SEGMENT=1
 	: "${LAB_SITE_DELAY:=1}" "${LAB_SITE_BFD:=300}" "${LAB_SERVICES_LINES=enabled = yes}"
@@ -190,6 +190,16 @@ lab_site_start() {
 	lab_wait 30 "the router to learn the entrances" lab_site_is_announced || lab_die "the site did not come up"
 	[ "${LAB_SITE_KEEPALIVED:-}" = no ] ||
 		lab_wait 30 "a holder of the home address" lab_in client ping -c 1 -W 0.2 $HOME4 || lab_die "the site did not come up"
+}
+
+# lab_site_far LINES: starts a relay with a key of its own outside of the site, at 11.0.2.2. LINES are those of its [federation].
+lab_site_far() {
+	lab_site_host far r0 2
+	LAB_DIR=$LAB_SITE_DIR/relay9 LAB_RELAY_SPACE=far RELAY4=11.0.2.2 RELAY6=2a00:b10c:3::2
+	LAB_FEDERATION_LINES=$1 LAB_FRONT_LINES='' LAB_SERVICES_LINES=''
+	lab_files
+	lab_configure
+	lab_relay_start
 }
 
 # Stands in for systemd on a machine of the site. It knows `restart UNIT...` and `--quiet is-active UNIT`.

@@ -7,7 +7,6 @@ round. The exit code is 0 only if no call failed or lost a packet during the upg
 """
 import os
 import pathlib
-import signal
 import sys
 import time
 
@@ -58,18 +57,13 @@ def stay_live() -> None:
     say("\nThe traffic goes on until Ctrl-C. In another terminal, try:")
     say(f"  {lab.LAB_BIN}/relayctl -s {lab.LAB_CONTROL} drain      # or undrain, site, status")
     load = site_lab.Load(CALLS, CALL_SECONDS, LIVE_SECONDS)
-    try:
-        while time.monotonic() < load.end:
-            time.sleep(3)
-            say(f"\n{load}")
-            show_machines()
-    except KeyboardInterrupt:
-        load.stop()
+    while time.monotonic() < load.end:  # at Ctrl-C, the lab ends this program
+        time.sleep(3)
+        say(f"\n{load}")
+        show_machines()
 
 
 def main() -> int:
-    # The lab starts this program in the background, where a shell has it ignore Ctrl-C.
-    signal.signal(signal.SIGINT, signal.default_int_handler)
     with site_lab.People() as people:
         is_lossless = show_upgrade()
         show_death(people)
@@ -79,7 +73,4 @@ def main() -> int:
 
 
 if __name__ == "__main__":
-    try:
-        sys.exit(main())
-    except KeyboardInterrupt:
-        sys.exit(130)
+    sys.exit(main())

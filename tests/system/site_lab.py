@@ -198,11 +198,12 @@ class People:
     """Two users of relaycall whose cards name the home address. One listens; the other can send it a text message, which is a
     call of the native protocol."""
 
-    def __init__(self, home=None):
+    def __init__(self, home=None, callers_relay=None):
         self.folder = pathlib.Path(lab.LAB_SITE_DIR, f"people-{time.monotonic_ns()}")
         self.folder.mkdir()
-        self.card, _ = (subprocess.run(self.command(where, "id", "--relay", home or lab.HOME4), text=True, capture_output=True,
-                                       check=True).stdout.strip() for where in ("peer", "client"))
+        relays = {"peer": home or lab.HOME4, "client": callers_relay or home or lab.HOME4}
+        self.card, _ = (subprocess.run(self.command(where, "id", "--relay", relay), text=True, capture_output=True,
+                                       check=True).stdout.strip() for where, relay in relays.items())
         self.log, self.sent = self.folder / "heard", 0
         with open(self.log, "w", encoding="utf-8") as log:
             self.listener = subprocess.Popen(self.command("peer", "listen"), stdin=subprocess.DEVNULL, stdout=log, stderr=log,

@@ -4,7 +4,9 @@
 
     client, peer ==== router ==== relay, relay2, relay3
 """
+import os
 import pathlib
+import signal
 import sys
 import time
 
@@ -13,7 +15,7 @@ import lab  # noqa: E402
 import site_lab  # noqa: E402
 from lab import check, expect, wait_for  # noqa: E402
 
-lab.enter(site=3, site_delay=10, turn_lines="quota = 0\nprefix-quota = 0")
+lab.enter(site=3, site_delay=10, federation_lines="mode = open", turn_lines="quota = 0\nprefix-quota = 0")
 MACHINES = site_lab.machines()
 ECHO = site_lab.Echo()
 
@@ -87,6 +89,42 @@ def _():
             site_lab.wait_until_whole()
             expect("the returned machine holds the home address", victim.has(lab.HOME4), False)
             people.reach()
+
+
+@check("a hung control plane loses the home address; a machine without relay-services keeps its addresses")
+def _():
+    holder = site_lab.holder()
+    holder.run("lab_stop services")
+    lab.stays(lambda: holder.has(lab.HOME4) and holder.number in site_lab.announced(), 6, "the machine's part in the site")
+    holder.run("lab_services_start")
+    os.kill(holder.pid("controlplane"), signal.SIGSTOP)
+    try:
+        wait_for(lambda: not holder.has(lab.HOME4), 10, "the home address to move")
+    finally:
+        os.kill(holder.pid("controlplane"), signal.SIGCONT)
+    site_lab.wait_until_whole()
+
+
+@check("a relay of the open mesh gets a trunk to each new holder, and its clients reach the site's")
+def _():
+    def has_trunk(machine):
+        return any(row["state"] == "up" for row in machine.told("peers"))
+    key = MACHINES[0].told("status")["registration"]["relay_key"]
+    MACHINES[0].run(f"lab_site_far 'mode = open\nseed = {key} {lab.HOME4}'")
+    with site_lab.People(callers_relay="11.0.2.2") as people:
+        for leave, come_back in ("lab_site_kill", "lab_site_boot"), ("relayctl drain", "relayctl undrain"):
+            old = site_lab.holder()
+            wait_for(lambda: has_trunk(old), 15, "the trunk")
+            began = time.monotonic()
+            old.run(leave)
+            wait_for(lambda: any(has_trunk(one) for one in MACHINES if one.number != old.number), 30, "the new trunk")
+            print(f"{leave}: a new trunk after {time.monotonic() - began:.1f} s")
+            people.reach()
+            old.run(come_back)
+            site_lab.wait_until_whole()
+            expect("machines with a trunk", [one.number for one in MACHINES if has_trunk(one)], [site_lab.holder().number])
+    for one in MACHINES:
+        expect("warnings of a copied key", [text for text in one.told("status")["warnings"] if "key" in text], [])
 
 
 @check("FRR announces and withdraws the entrances in the place of BIRD")
