@@ -108,6 +108,7 @@ def _():
         client = lab.client(server=address)
         client.send_raw(native.build(native.SOLICIT))
         client.binding()
+        client.binding()  # the first may have overtaken an answer within one burst
         expect(f"answers of {address}", len(client.inbox), int(address in (lab.HOME4, lab.HOME6)))
 
 

@@ -82,6 +82,7 @@ def _():
     client.send_raw(native.build(native.SOLICIT))
     client.send_raw(far_relay().hello())
     client.binding()
+    client.binding()  # the first may have overtaken an answer within one burst
     expect("answers", client.inbox, [])
     expect("warnings", [text for text in TWO.told("status")["warnings"] if "trunk" in text or "listen" in text], [])
     ready = "import urllib.request as r; r.urlopen('http://127.0.0.1:9478/ready')"
