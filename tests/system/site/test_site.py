@@ -104,6 +104,7 @@ def _():
 def _():
     for address in lab.HOME4, lab.HOME6:
         native_lab.registered(server=address)
+        expect("by TLS", front_lab.device(address, port=443, tls=True).register().kind, native.REGISTERED)
     for address in lab.HOME4, lab.HOME6, lab.ENTRANCE4, lab.ENTRANCE6, *OWN4, *OWN6:
         client = lab.client(server=address)
         client.send_raw(native.build(native.SOLICIT))
