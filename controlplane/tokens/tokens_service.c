@@ -199,8 +199,10 @@ static void health(const void *self, struct service_health *out)
 	const struct config *config = context->config;
 	if (!context->tokens || !tokens_trouble(context->tokens))
 		return;
+	// Ceph fails for all machines at once, and `calls` would take the site's addresses from
+	// each.
 	if (config->turn.enabled && config->turn.auth == CONFIG_AUTH_TOKEN)
-		out->calls = reason;
+		*(config->store.rados.pool[0] ? &out->others : &out->calls) = reason;
 	if (config->registration.admission == CONFIG_ADMISSION_TOKEN &&
 		(config->registration.enabled || config->services.enabled))
 		out->others = reason;
