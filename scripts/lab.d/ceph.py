@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""A small Ceph cluster from Debian's packages, for labs, tests and benchmarks: one monitor and some OSDs in one folder."""
+"""A small Ceph cluster from Debian's packages, for labs, tests and benchmarks: one monitor and some OSDs in one folder.
+
+As a program, `ceph.py ADDRESS OSDS FILE` runs a cluster with the pool "site" until SIGTERM, and links FILE to its client's file.
+"""
 import base64
 import os
 import pathlib
@@ -7,6 +10,7 @@ import shutil
 import signal
 import struct
 import subprocess
+import sys
 import tempfile
 import time
 import uuid
@@ -179,3 +183,14 @@ class Ceph:
 
     def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None) -> None:
         self.stop()
+
+
+def main(address: str, osds: str, link: str) -> None:
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(0))
+    with Ceph(int(osds), hosts=[(address, ())]).start("site") as ceph:
+        os.symlink(ceph.client_conf(), link)
+        signal.pause()
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])

@@ -15,9 +15,7 @@
 #   LAB_SITE=3                2 to 8 relays
 #   LAB_SITE_LINES            further lines for each relay, with their section headers. @N@ is the relay's number, @DIR@ its folder
 #   LAB_SITE_LINES_2          the same for relay 2 alone
-#   LAB_SITE_BEFORE           a command that runs when the network is up, before any relay starts. It may use lab_site_attach
-#   LAB_SITE_EACH             a command that runs for each relay before its start, with its LAB_DIR, LAB_CONFIG and LAB_SITE_NUMBER.
-#                             Relay 1 runs by the time that it runs for the others
+#   LAB_SITE_OSDS=1           the relays share their store in a Ceph with that many OSDs, at 10.0.7.100 in the namespace "ceph"
 #   LAB_SITE_DELAY=1          [address] entrance-delay
 #   LAB_SITE_KEEPALIVED=no    no machine gets the home addresses
 #   LAB_SITE_BFD=300          ms between BFD packets
@@ -124,7 +122,10 @@ lab_site_configure() {
 	lab_site_sample bird.conf >"$LAB_DIR/bird.conf"
 	lab_site_sample keepalived.conf >"$LAB_DIR/keepalived.conf"
 	[ "$LAB_SITE_NUMBER" = 1 ] || cp -p "$LAB_SITE_DIR/state/node.key" "$LAB_DIR/state/"
-	eval "${LAB_SITE_EACH:-}"
+	[ -n "${LAB_SITE_OSDS:-}" ] || return 0
+	printf '%s\n' '[store]' "rados = $LAB_SITE_DIR/ceph.conf site" >>"$LAB_CONFIG"
+	[ "$LAB_SITE_NUMBER" = 1 ] ||
+		lab_in "$LAB_RELAY_SPACE" "$LAB_BIN/relayctl" store join - --file "$LAB_CONFIG" <"$LAB_SITE_DIR/state-store/chain" >/dev/null
 }
 
 # Starts FRR, on a machine whose BIRD has been stopped. Its user needs a folder outside of the lab's closed one.
@@ -175,11 +176,23 @@ lab_site_is_announced() {
 	[ "$({ lab_in router ip route show $ENTRANCE4 && lab_in router ip -6 route show $ENTRANCE6; } | grep -c via)" = $((2 * LAB_SITE)) ]
 }
 
+lab_site_ceph() {
+	hash ceph ceph-mon ceph-osd || lab_die "this site needs Ceph: make site-dependencies"
+	lab_namespace ceph
+	lab_site_attach ceph e0 10.0.7.100/24
+	lab_spawn ceph ceph env "TMPDIR=$LAB_DIR" /usr/bin/python3 "$LAB_ROOT/scripts/lab.d/ceph.py" 10.0.7.100 "$LAB_SITE_OSDS" "$LAB_DIR/ceph.conf"
+	lab_wait 180 Ceph lab_site_has_ceph && lab_alive ceph || lab_die "Ceph did not start: $(tail -n 3 "$LAB_DIR/ceph.log")"
+}
+
+lab_site_has_ceph() { [ -e "$LAB_DIR/ceph.conf" ] || lab_gone "$(<"$LAB_DIR/ceph.pid")"; }
+
 lab_site_start() {
 	local n pids=()
-	eval "${LAB_SITE_BEFORE:-}"
+	[ -z "${LAB_SITE_OSDS:-}" ] || lab_site_ceph
 	lab_site_configure
 	lab_site_boot
+	[ -z "${LAB_SITE_OSDS:-}" ] || lab_wait 60 "the store in Ceph" test -s "$LAB_DIR/state-store/member" ||
+		lab_die "the first relay does not reach Ceph"
 	for ((n = 2; n <= LAB_SITE; n++)); do
 		(trap - EXIT && lab_site_relay "$n" && lab_site_configure && lab_site_boot) &
 		pids+=($!)

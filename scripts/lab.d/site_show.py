@@ -3,7 +3,7 @@
 """make site: calls through a site of three relays, a rolling upgrade, and the death of a machine.
 
 With a terminal, the traffic then goes on until Ctrl-C, for an hour at most. Without one, or with ONCE=1, the site ends after one
-round. The exit code is 0 only if no call failed or lost a packet during the upgrade, and calls worked after the death.
+round. The exit code is 0 only if no call failed or lost a packet during the upgrade, and calls and letters outlived the death.
 """
 import os
 import pathlib
@@ -44,10 +44,13 @@ def show_upgrade() -> bool:
 
 def show_death(people: site_lab.People) -> None:
     people.reach()
-    say(f"\nrelaycall reaches a contact at the home address {lab.HOME4}; now its holder loses power")
+    fetch_letter = people.leave_letter()
+    say(f"\nrelaycall reaches a contact at the home address {lab.HOME4}, and leaves a letter; now the holder loses power")
     victim, turn, native = site_lab.fail_over(people, site_lab.Echo())
     show_machines()
     say(f"  new TURN calls work after {turn:.1f} s, and relaycall reaches the contact after {native:.1f} s")
+    fetch_letter()
+    say("  the letter that the dead machine took comes from Ceph through the new holder")
     victim.boot()
     site_lab.wait_until_whole()
     say(f"  {victim} is back")

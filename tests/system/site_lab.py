@@ -42,7 +42,7 @@ class Machine:
 
     def told(self, verb):
         """Returns the JSON of a verb of relayctl, or {} if the control plane does not answer."""
-        return json.loads(self.relayctl("-j", verb).stdout or "{}")
+        return json.loads(self.relayctl("-j", *verb.split()).stdout or "{}")
 
     def pid(self, daemon):
         return int((self.folder / f"{daemon}.pid").read_text())
@@ -220,6 +220,19 @@ class People:
     def command(self, where, *arguments):
         return ["ip", "netns", "exec", f"{lab.LAB_NAME}-{where}", lab.LAB_BIN + "/relaycall", "--identity",
                 self.folder / f"{where}.id", *arguments]
+
+    def relaycall(self, where, *arguments):
+        done = subprocess.run(self.command(where, *arguments), stdin=subprocess.DEVNULL, capture_output=True, text=True,
+                              check=False, start_new_session=True)
+        assert done.returncode == 0, f"relaycall {arguments[0]}: {done.stderr}"
+        return done.stdout
+
+    def leave_letter(self):
+        """Lets the listener write to the other user, who is away. Returns a function by which that user fetches the letter."""
+        text = f"letter {time.monotonic_ns()}"
+        self.relaycall("client", "mail")  # leaves prekeys
+        self.relaycall("peer", "send", self.relaycall("client", "id").strip(), "--later", "--text", text)
+        return lambda: lab.expect("the letter has come", text in self.relaycall("client", "mail"), True)
 
     def reach(self, seconds=30):
         """Calls again and again, for a second each, until the listener shows the text."""

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""A site of three relays with the default timers: upgraded under load, and with machines that die. `make test-long T=site`.
+"""A site of three relays with the default timers, and with Ceph: upgraded under load, and with machines that die. `make test-long T=site`.
 
     client, peer ==== router ==== relay, relay2, relay3
 """
@@ -15,7 +15,7 @@ import lab  # noqa: E402
 import site_lab  # noqa: E402
 from lab import check, expect, wait_for  # noqa: E402
 
-lab.enter(site=3, site_delay=10, federation_lines="mode = open", turn_lines="quota = 0\nprefix-quota = 0")
+lab.enter(site=3, site_osds=3, site_delay=10, federation_lines="mode = open", turn_lines="quota = 0\nprefix-quota = 0")
 MACHINES = site_lab.machines()
 ECHO = site_lab.Echo()
 
@@ -23,6 +23,7 @@ ECHO = site_lab.Echo()
 @check("all three relays are upgraded under load, and no TURN call by UDP fails or loses a packet")
 def _():
     with site_lab.People() as people:
+        fetch_letter = people.leave_letter()
         load = site_lab.Load(40, 10)
         try:
             done, folder = site_lab.upgrade()
@@ -35,6 +36,7 @@ def _():
         expect("packets that came back", load.back, load.sent)
         expect("machines that carried calls", sorted(load.calls), [one.own4 for one in MACHINES])
         people.reach()
+        fetch_letter()
 
 
 @check("a failed upgrade puts its machine back into service, and leaves the others alone")
@@ -79,12 +81,14 @@ def _():
     for home in lab.HOME4, lab.HOME6:
         with site_lab.People(home) as people:
             people.reach()
+            fetch_letter = people.leave_letter()
             spared = [one for one in MACHINES if one.number != site_lab.holder().number]
             load = site_lab.Load(4, 60, servers=[one.own4 for one in spared])
             victim, turn, native = site_lab.fail_over(people, ECHO)
             load.stop()
             print(f"{victim} died: TURN calls after {turn:.1f} s, native calls after {native:.1f} s; other machines: {load}")
             expect("calls on the other machines", (load.failures, load.back, load.sent > 0), ([], load.sent, True))
+            fetch_letter()
             victim.boot()
             site_lab.wait_until_whole()
             expect("the returned machine holds the home address", victim.has(lab.HOME4), False)
