@@ -10,6 +10,7 @@ import subprocess
 import sys
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+import ceph_lab
 import letters
 import names
 from lab import check, expect, patient, run_checks, wait_for
@@ -34,8 +35,11 @@ def owner_of(name, app=None):
 
 def go_to_day(day):
     RELAY.kill("services", signal.SIGTERM)
-    shutil.rmtree(STORE / "letters")  # their dates would make the store doubt its clock for ten minutes
-    shutil.rmtree(STORE / "blobs")
+    if letters.IN_CEPH:  # the last time would make the store doubt its clock for ten minutes
+        ceph_lab.cluster().rados(RELAY.rados.split()[1], "rm", "clocks")
+    else:
+        shutil.rmtree(STORE / "letters")
+        shutil.rmtree(STORE / "blobs")
     RELAY.start("services", **names.days_later(day)).client().close()
     User.days = day
 
@@ -154,6 +158,7 @@ def _():
 
 
 @check("a backup brings names back, and owners put back those that it lacks")
+@letters.on_disk
 def _():
     def store(verb):
         return RELAY.relayctl("store", verb, RELAY.folder / "saved", "--file", RELAY.folder / "blindrelay.conf")
@@ -214,6 +219,7 @@ def _():
 
 
 @check("store check and backup tell of a damaged file of names, and the relay starts with it")
+@letters.on_disk
 def _():
     RELAY.kill()
     file, config = STORE / "records/0/records", ("--file", RELAY.folder / "blindrelay.conf")
