@@ -2,13 +2,14 @@
 // Scenario letters-ceph: letters of 960 bytes that the store in Ceph takes in a second, each for an
 // address of its own. Baseline: librados alone, with one write of the sealed size for each letter.
 // Both sides keep as many letters in flight. Each word is a turn, and prints a line.
-//   letters_ceph CONF POOL FOLDER SECONDS objects|keys|store|batches|pulls...
+//   letters_ceph CONF POOL FOLDER SECONDS objects|keys|compared|store|batches|pulls...
 #include "controlplane/services/store/rados/layout.h"
 #include "lib/wire/services.h"
 
 #include <sodium.h>
 #include <uv.h>
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/resource.h>
@@ -105,6 +106,16 @@ static void run_store(uv_loop_t *loop, unsigned at_once)
 
 // ---- librados alone ----
 
+enum bare_kind { BARE_OBJECTS, BARE_KEYS, BARE_COMPARED };
+
+// One letter, as an object or as a key in one of as many objects as the store has.
+struct bare {
+	const struct pool *pool;
+	enum bare_kind kind;
+	char name[32], key[33];
+	rados_omap_iter_t values;
+};
+
 static uv_sem_t places;
 
 static void written(rados_completion_t completion, void *context)
@@ -114,36 +125,65 @@ static void written(rados_completion_t completion, void *context)
 	uv_sem_post(&places);
 }
 
-// Writes an object, or a key in one of as many objects as the store has.
-static void start_write(const struct pool *pool, bool as_key)
+static void start_write(rados_completion_t read, void *context)
 {
-	char name[32], key[33];
-	const char *keys = key, *value = (const char *)body;
+	struct bare *bare = context;
+	const char *key = bare->key, *value = (const char *)body;
 	const size_t size = sizeof(body);
-	uint8_t id[16];
 	rados_completion_t completion;
 	rados_write_op_t write = librados.create_write_op();
-	randombytes_buf(id, sizeof(id));
-	sodium_bin2hex(key, sizeof(key), id, sizeof(id));
-	snprintf(name, sizeof(name), "bare.%u", randombytes_uniform(LETTER_SHARDS));
-	if (as_key)
-		librados.write_op_omap_set(write, &keys, &value, &size, 1);
-	else
+	if (read) {
+		const int result = librados.aio_get_return_value(read);
+		demand(result == -ENOENT ? 0 : result, "a read");
+		if (result != 0)
+			librados.write_op_create(write, LIBRADOS_CREATE_IDEMPOTENT, NULL);
+		librados.omap_get_end(bare->values);
+		librados.write_op_omap_cmp(write, key, LIBRADOS_CMPXATTR_OP_EQ, "", 0, NULL);
+	}
+	if (bare->kind == BARE_OBJECTS)
 		librados.write_op_write(write, value, size, 0);
+	else
+		librados.write_op_omap_set(write, &key, &value, &size, 1);
 	demand(librados.aio_create_completion2(NULL, written, &completion), "a completion");
-	demand(librados.aio_write_op_operate(
-		       write, pool->io, completion, as_key ? name : key, NULL, 0),
+	demand(librados.aio_write_op_operate(write, bare->pool->io, completion,
+		       bare->kind == BARE_OBJECTS ? key : bare->name, NULL, 0),
 		"a write");
 	librados.aio_release(completion);
 	librados.release_write_op(write);
+	free(bare);
 }
 
-static void run_bare(const struct pool *pool, bool as_key)
+// Reads the key before it is written, as each store must that numbers or limits letters.
+static void start_read(struct bare *bare)
 {
+	const char *key = bare->key;
+	rados_completion_t completion;
+	rados_read_op_t read = librados.create_read_op();
+	librados.read_op_omap_get_vals_by_keys(read, &key, 1, &bare->values, NULL);
+	demand(librados.aio_create_completion2(bare, start_write, &completion), "a completion");
+	demand(librados.aio_read_op_operate(read, bare->pool->io, completion, bare->name, 0),
+		"a read");
+	librados.aio_release(completion);
+	librados.release_read_op(read);
+}
+
+static void run_bare(const struct pool *pool, enum bare_kind kind)
+{
+	uint8_t id[16];
 	uv_sem_init(&places, IN_FLIGHT);
 	for (; seconds() < until; finished++) {
+		struct bare *bare = malloc(sizeof(*bare));
+		demand(bare ? 0 : ENOMEM, "a letter");
+		*bare = (struct bare){.pool = pool, .kind = kind};
+		randombytes_buf(id, sizeof(id));
+		sodium_bin2hex(bare->key, sizeof(bare->key), id, sizeof(id));
+		snprintf(bare->name, sizeof(bare->name), "bare.%u",
+			randombytes_uniform(LETTER_SHARDS));
 		uv_sem_wait(&places);
-		start_write(pool, as_key);
+		if (kind == BARE_COMPARED)
+			start_read(bare);
+		else
+			start_write(NULL, bare);
 	}
 	for (unsigned i = 0; i < IN_FLIGHT; i++)
 		uv_sem_wait(&places);
@@ -174,8 +214,12 @@ int main(int argc, char **argv)
 		const double begin = seconds(), used = processor_seconds();
 		until = begin + strtod(argv[4], NULL);
 		finished = 0;
-		if (strcmp(*turn, "objects") == 0 || strcmp(*turn, "keys") == 0)
-			run_bare(&pool, **turn == 'k');
+		if (strcmp(*turn, "objects") == 0)
+			run_bare(&pool, BARE_OBJECTS);
+		else if (strcmp(*turn, "keys") == 0)
+			run_bare(&pool, BARE_KEYS);
+		else if (strcmp(*turn, "compared") == 0)
+			run_bare(&pool, BARE_COMPARED);
 		else
 			run_store(&loop, **turn == 's' ? 1 : **turn == 'b' ? IN_FLIGHT / 8 : 0);
 		printf("{\"turn\": \"%s\", \"rate\": %.0f, \"processor_us\": %.1f}\n", *turn,
