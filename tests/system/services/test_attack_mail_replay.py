@@ -88,6 +88,7 @@ def _():
 @check("a token buys credit once")
 def _():
     client = admitted_by(2, "token")
+    wait_for(lambda: "issuing" in RELAY.relayctl("token", "keys").stdout, 20, "a key of tokens")  # Ceph gives it a moment later
     request = token_client.Request(1)
     answer = subprocess.run([str(RELAY.bin / "relayctl"), "-s", str(RELAY.folder / "run/control.sock"), "token", "issue"],
                             input=request.text, capture_output=True, text=True, check=True)

@@ -7,6 +7,7 @@
 #include <sodium.h>
 
 #include <errno.h>
+#include <unistd.h>
 
 enum {
 	GATHER_MS = 20,
@@ -49,6 +50,12 @@ static uint8_t *plain_of(struct news *news)
 
 // ---- sending ----
 
+static void notified(rados_completion_t completion, void *context)
+{
+	(void)completion;
+	((struct ceph_store *)context)->notifying--;
+}
+
 // Does not wait for the watchers, because a dead one would hold a thread for each notification.
 static int notify(struct job *job)
 {
@@ -65,10 +72,12 @@ static int notify(struct job *job)
 	memcpy(news->sealed, &epoch, sizeof(epoch));
 	seal_bytes(&keys, mark, 0, plain_of(news), plain_size(news), news->sealed + sizeof(epoch));
 	sodium_memzero(&keys, sizeof(keys));
-	if (librados.aio_create_completion2(NULL, NULL, &completion) != 0)
+	if (librados.aio_create_completion2(store, notified, &completion) != 0)
 		return 0;
-	librados.aio_notify(store->pool.io, SITE_OBJECT, completion, (const char *)news->sealed,
-		(int)news->size, NOTIFY_MS, NULL, NULL);
+	store->notifying++;
+	if (librados.aio_notify(store->pool.io, SITE_OBJECT, completion, (const char *)news->sealed,
+		    (int)news->size, NOTIFY_MS, NULL, NULL) != 0)
+		store->notifying--;
 	librados.aio_release(completion);
 	return 0;
 }
@@ -179,5 +188,9 @@ void ceph_news_watch(struct ceph_store *store)
 
 void ceph_news_close(struct ceph_store *store)
 {
+	// The shutdown of librados would drop the last notifications.
+	const uint64_t until_ms = jobs_now_ms() + 2 * NOTIFY_MS;
+	while (store->answers && store->notifying > 0 && jobs_now_ms() < until_ms)
+		usleep(10000);
 	end_watch(store);
 }

@@ -47,6 +47,7 @@ struct ceph_store {
 	char trouble[STORE_ERROR_SIZE];
 	uv_timer_t news_timer;
 	unsigned news_count;
+	atomic_uint notifying; // notifications in flight
 	struct news_item news[NEWS_MAX];
 	atomic_uint now; // epoch
 	atomic_bool closing;

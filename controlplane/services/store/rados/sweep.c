@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <time.h>
 
-enum { AT_ONCE = 32, PAGE = 256, DIGEST_EPOCHS = 3 };
+enum { AT_ONCE = 32, PAGE = 256, LASTING_PAGES = 16, DIGEST_EPOCHS = 3 };
 
 // ---- each epoch: letters and chunks ----
 
@@ -97,7 +97,7 @@ static bool has_expired(const void *context, const char *name)
 	return month != STORE_LASTING && month < services_month(progress->now);
 }
 
-// ---- each second: a page of the lasting records ----
+// ---- each second: some pages of the lasting records ----
 
 // Keeps records that do not decrypt, as the local store does.
 static int sweep_lasting(struct ceph_store *store, uint32_t now_s)
@@ -193,7 +193,9 @@ int ceph_sweep(struct job *job)
 {
 	struct ceph_store *store = job->store;
 	const uint32_t now_s = (uint32_t)time(NULL);
-	int result = ceph_serves(store) ? sweep_lasting(store, now_s) : -EAGAIN;
+	int result = ceph_serves(store) ? 0 : -EAGAIN;
+	for (unsigned i = 0; i < LASTING_PAGES && result == 0 && !store->closing; i++)
+		result = sweep_lasting(store, now_s);
 	while ((result == 0 || result == -ECANCELED) && !store->closing) {
 		struct site_progress before, after;
 		struct visit site;
