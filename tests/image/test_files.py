@@ -3,11 +3,16 @@
 import base64
 import contextlib
 import json
+import pathlib
+import sys
 
 from clients import GATEWAY, RELAY, check_node, files_of_node, leave_letter
 from container import Container
 from machine import run, wait_for
 from network import add_addresses
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "scripts/lab.d"))
+from ceph import Ceph  # noqa: E402
 
 NETWORK = f"""version: 1
 config:
@@ -15,6 +20,7 @@ config:
     name: host0
     subnets: [{{type: static, address: {RELAY}, netmask: 255.255.255.0, gateway: {GATEWAY}}}]
 """
+MONITOR = "11.77.93.203"
 BIRD = "router id 10.0.0.1;\nprotocol kernel { ipv4 { export all; }; }\nprotocol static { ipv4; route 10.71.0.0/16 blackhole; }\n"
 FRR = "ip route 10.72.0.0/16 blackhole\nrouter bgp 64512\n"
 OPENSTACK = {"links": [{"id": "a", "type": "phy", "ethernet_mac_address": "52:54:00:00:00:0a"}],
@@ -103,3 +109,25 @@ def test_renewals_keep_what_works(machine):
         (state / "ballast").write_bytes(bytes(16 << 20))
     assert "privkey.pem of the firmware was not taken: /state is full" in start(old)
     assert has(new)
+
+
+def test_a_file_connects_the_store_to_ceph(machine):
+    box = machine.at_end.enter_context(contextlib.closing(Container(machine)))
+    box.address = RELAY
+    files = files_of_node(box.folder)
+    box.start_with({"network-config": NETWORK, "authorized_keys": machine.key.with_suffix(".pub").read_text(), **files})
+    add_addresses("ve-box")
+    leave_letter(box.folder)
+    box.close()
+
+    run("ip", "address", "add", f"{MONITOR}/32", "dev", "lo")
+    machine.at_end.callback(run, "ip", "address", "delete", f"{MONITOR}/32", "dev", "lo")
+    ceph = machine.at_end.enter_context(Ceph(hosts=[(MONITOR, ())]).start("site"))
+    box.start_with({"ceph.conf": "\ufeff" + ceph.client_conf().read_text().replace("\n", "\r\n"),
+                    "blindrelay.conf": files["blindrelay.conf"] + "[store]\nreserve = 0\nrados = /etc/ceph/ceph.conf site\n"})
+    add_addresses("ve-box")
+    box.wait_until_serving()
+    wait_for(lambda: "relayctl store move" in box.ssh("relayctl store 2>&1 || true"), "the request to move", 120, pause=2)
+    box.ssh("relayctl store move")
+    check_node(box.folder)
+    assert b"letters." in ceph.rados("site", "ls")
