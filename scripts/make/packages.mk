@@ -56,7 +56,7 @@ reproduce-image: image-dependencies deb13 ## the same for the disk image
 	@scripts/packaging/reproduce-image
 
 .PHONY: test-packages
-test-packages: package-dependencies ## install, upgrade and purge them on a new Debian 12 in a container: some minutes
+test-packages: package-dependencies test-dependencies programs ## install, upgrade and purge them on a new Debian 12 in a container: some minutes
 	@scripts/packaging/deb
 	@tests/packages/run
 

@@ -3,6 +3,9 @@
 # The clients of a container whose ports are published at 11.0.0.1. The test defines $work, and the functions `client`, `inside`
 # and `healthy`.
 
+# shellcheck source=tests/packages/letters.sh
+. tests/packages/letters.sh
+
 answers() { client curl -skf --http1.1 --max-time 5 -o /dev/null https://11.0.0.1/v1/node; }
 serves() { # WHEN
 	local options transport
@@ -16,13 +19,3 @@ serves() { # WHEN
 	done
 	say "$1: TURN by UDP and TCP, and HTTPS"
 }
-as() { client build/bin/relaycall --identity "$work/$1" "${@:2}"; }
-
-leave_letter() {
-	local key name card
-	key=$(inside relayctl -j status | sed -n 's/.*"relay_key": *"\([^"]*\)".*/\1/p')
-	for name in alice bob; do card=$(as $name id --relay 11.0.0.1 --relay-key "$key" | grep -o 'blindrelay:[^ ]*'); done
-	as bob mail
-	as alice send "$card" --later --text 'kept in the volume'
-}
-fetch_letter() { [[ $(as bob mail) = *'kept in the volume'* ]] || fail "the letter is lost"; }

@@ -101,8 +101,8 @@ def _():
     done = A.relayctl("-j", *A.verb("move"))
     expect("copied", json.loads(done.stdout or "0") or done.stderr,
            {"letters": 899, "chunks": 2, "bundles": 1, "records": 5, "tokens": 2, "damaged": 0})
-    expect("letters in the pool, without those of the first try", sum(
-        key[0] == "l" for name, (_, values, _) in shared_store.dump(CEPH, POOL).items() if "letters" in name for key in values), 899)
+    keys = [key for name, (_, values, _) in shared_store.dump(CEPH, POOL).items() if "letters" in name for key in values]
+    expect("letters in the pool, without those of the first try", sum(key[0] == "l" for key in keys), 899)
     A.says("takes letters")
     expect("left on this machine", (sorted(path.name for path in A.store.iterdir()), [*A.folder.glob("state/tokens/*")]),
            (["chain", "format", "member"], []))

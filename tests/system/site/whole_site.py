@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""A site of three relays with the default timers, and with Ceph: upgraded under load, and with machines that die. `make test-long T=site`.
+"""A site with Ceph and the default timers: upgraded under load, and with machines that die. `make test-long T=site`.
 
     client, peer ==== router ==== relay, relay2, relay3
 """
