@@ -302,8 +302,9 @@ static void on_ready(void *context, const uint8_t *node, const uint8_t *relay_ke
 		mailing_give_up(g, BR_ERROR, MAIL_NO_MEMORY, OPERATION_NO_MEMORY);
 		return;
 	}
-	if (mail_wallet_at(own_wallet(g), relay_key)->forwarding.is_held)
-		g->credits[mailing_visit(g)->own] = own_wallet(g)->forwarding;
+	struct mail_credit *kept = &mail_wallet_at(own_wallet(g), relay_key)->forwarding;
+	if (kept->is_held || kept->keeps_token)
+		g->credits[mailing_visit(g)->own] = *kept;
 	mail_forward_begin(g->forward, node, relay_key);
 	go_on(g);
 }

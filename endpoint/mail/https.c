@@ -333,8 +333,10 @@ static bool try_pinned(struct https *https, struct transfer *t)
 static void on_tried(struct https *https, struct transfer *t, CURLcode result)
 {
 	uint8_t node[SERVICES_NODE_SIZE], relay_key[ENDPOINT_KEY_SIZE];
+	long status = 0;
 
 	https->running--;
+	curl_easy_getinfo(t->curl, CURLINFO_RESPONSE_CODE, &status);
 	// The small packets of TCP's handshake have passed, and those of TLS have not.
 	if (!https->narrow && result == CURLE_OPERATION_TIMEDOUT && https->connected) {
 		https->narrow = true;
@@ -345,6 +347,8 @@ static void on_tried(struct https *https, struct transfer *t, CURLcode result)
 		note(https, HTTPS_STRANGER, NODE_CHECK_OTHER_KEY);
 	} else if (result != CURLE_OK) {
 		note_silence(https, t, result);
+	} else if (status == 503) {
+		note(https, HTTPS_SILENT, NODE_CHECK_UNAVAILABLE);
 	} else if (https->pins && !t->pinned) {
 		if (is_genuine(https, t, relay_key) && try_pinned(https, t))
 			return;

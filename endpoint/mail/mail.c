@@ -110,7 +110,10 @@ static void take_node(struct mail *m, const uint8_t *body, uint32_t now)
 static int buy_next(struct mail *m, struct mail_state *state, struct mail_request *request)
 {
 	(void)state;
-	return (int)mail_credit_buy(&m->credit, &m->calls, request, &m->trouble);
+	const enum mail_step step = mail_credit_buy(&m->credit, &m->calls, request, &m->trouble);
+	if (m->wallet != NULL) // the token is on its way, so no other visit may offer it
+		m->wallet->own.keeps_token = false;
+	return (int)step;
 }
 
 static void buy_answer(struct mail *m, struct mail_state *state, unsigned status,
@@ -118,8 +121,14 @@ static void buy_answer(struct mail *m, struct mail_state *state, unsigned status
 {
 	(void)state, (void)whole;
 	mail_credit_bought(&m->credit, status, body, size);
-	if (m->wallet != NULL && m->credit.is_held)
+	if (m->wallet != NULL && (m->credit.is_held || memcmp(m->wallet->relay_key, m->relay_key,
+							       MAIL_KEY_SIZE) == 0))
 		mail_wallet_at(m->wallet, m->relay_key)->own = m->credit;
+}
+
+static void buy_refused(struct mail *m, struct mail_state *state, unsigned status)
+{
+	buy_answer(m, state, status, NULL, 0, true);
 }
 
 void mail_use_wallet(struct mail *m, struct mail_wallet *wallet)
@@ -129,9 +138,12 @@ void mail_use_wallet(struct mail *m, struct mail_wallet *wallet)
 	m->wallet = mail_wallet_at(wallet, m->relay_key);
 	m->credit.is_held = wallet->own.is_held;
 	memcpy(m->credit.bytes, wallet->own.bytes, sizeof(m->credit.bytes));
+	m->credit.keeps_token = wallet->own.keeps_token;
+	m->credit.token = wallet->own.token;
 }
 
-static const struct mail_work buying = {.next = buy_next, .answer = buy_answer};
+static const struct mail_work buying = {
+	.next = buy_next, .answer = buy_answer, .refused = buy_refused};
 
 // ---- steps ----
 
@@ -176,9 +188,10 @@ static void refuse(struct mail *m, unsigned status, const struct services_error 
 		mail_fail(m, MAIL_BUSY);
 		break;
 	case 403:
-		mail_fail(m, m->current == &buying && m->credit.admission == NATIVE_ADMISSION_TOKEN
-				     ? MAIL_TOKEN_REFUSED
-				     : MAIL_UNKNOWN);
+		if (m->current != &buying || m->credit.admission != NATIVE_ADMISSION_TOKEN)
+			mail_fail(m, MAIL_UNKNOWN);
+		else // the busy relay may have spent a repeated token; the next try takes another
+			mail_fail(m, m->credit.repeats_token ? MAIL_BUSY : MAIL_TOKEN_REFUSED);
 		break;
 	case 507:
 		mail_fail(m, MAIL_DISK_FULL);
@@ -248,6 +261,8 @@ void mail_visit(struct mail *m, const uint8_t node[static SERVICES_NODE_SIZE],
 	m->person = m->card = person;
 	m->devices_visited = 0;
 	m->knows_devices = m->skips_device = false;
+	if (memcmp(m->relay_key, relay_key, MAIL_KEY_SIZE) != 0)
+		m->credit.keeps_token = false;
 	memcpy(m->relay_key, relay_key, MAIL_KEY_SIZE);
 	take_node(m, node, now);
 	m->works = works[place];

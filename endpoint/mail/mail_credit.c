@@ -56,20 +56,22 @@ static size_t buy_by_token(struct mail_credit *credit, const struct mail_calls *
 {
 	struct services_purchase purchase = {
 		.cookie = credit->cookie, .kind = NATIVE_ADMISSION_TOKEN};
-	struct endpoint_token token;
+	struct endpoint_token *token = &credit->token;
 	struct voprf_output output;
 	uint8_t key[TOKEN_KEY_SIZE];
-	if (calls->token == NULL || !calls->token(calls->token_context, &token))
+	credit->repeats_token = credit->keeps_token;
+	credit->keeps_token = false;
+	if (!credit->repeats_token &&
+		(calls->token == NULL || !calls->token(calls->token_context, token)))
 		return 0;
-	purchase.key_id = token.key_id;
-	purchase.nonce = token.nonce;
+	purchase.key_id = token->key_id;
+	purchase.nonce = token->nonce;
 	const size_t size =
 		services_purchase_build(credit->purchase, sizeof(credit->purchase), &purchase);
-	memcpy(output.bytes, token.output, sizeof(output.bytes));
+	memcpy(output.bytes, token->output, sizeof(output.bytes));
 	token_key(key, &output);
 	token_mac(credit->purchase + SERVICES_TOKEN_COVERED, key, credit->purchase,
 		SERVICES_TOKEN_COVERED);
-	sodium_memzero(&token, sizeof(token));
 	sodium_memzero(&output, sizeof(output));
 	sodium_memzero(key, sizeof(key));
 	return size;
@@ -97,6 +99,10 @@ void mail_credit_bought(
 	struct mail_credit *credit, unsigned status, const uint8_t *body, size_t size)
 {
 	credit->solving = false;
+	credit->keeps_token = credit->admission == NATIVE_ADMISSION_TOKEN &&
+			      (status == 401 || status == 429 || status == 503);
+	if (!credit->keeps_token)
+		sodium_memzero(&credit->token, sizeof(credit->token));
 	if (status == 200 && size == SERVICES_CREDIT_SIZE)
 		hold(credit, body);
 }
@@ -105,7 +111,7 @@ struct mail_wallet *mail_wallet_at(
 	struct mail_wallet *wallet, const uint8_t relay_key[static MAIL_KEY_SIZE])
 {
 	if (memcmp(wallet->relay_key, relay_key, MAIL_KEY_SIZE) != 0)
-		wallet->own.is_held = wallet->forwarding.is_held = false;
+		wallet->own = wallet->forwarding = (struct mail_credit){0};
 	memcpy(wallet->relay_key, relay_key, MAIL_KEY_SIZE);
 	return wallet;
 }

@@ -10,6 +10,9 @@ struct mail_credit {
 	uint32_t left_kib; // at first; the caller may count it down
 	uint8_t admission, difficulty;
 	bool solving;
+	// A token that a busy relay has not taken. The next purchase offers it again.
+	bool keeps_token, repeats_token;
+	struct endpoint_token token;
 	uint8_t purchase[SERVICES_TOKEN_COVERED + SERVICES_MAC_SIZE];
 	uint8_t solution[SERVICES_SOLUTION_SIZE];
 };
@@ -40,6 +43,6 @@ void mail_credit_take_node(struct mail_credit *credit, const struct services_nod
 // MAIL_AGAIN while it solves a puzzle, or MAIL_FAILED and the trouble.
 enum mail_step mail_credit_buy(struct mail_credit *credit, const struct mail_calls *calls,
 	struct mail_request *request, enum mail_trouble *trouble);
-// Takes the answer to that request.
+// Takes the answer to that request, or its refusal.
 void mail_credit_bought(
 	struct mail_credit *credit, unsigned status, const uint8_t *body, size_t size);

@@ -227,7 +227,7 @@ static enum forward_result take_error(
 	if (status == 429 || status == 503)
 		return FORWARD_OWN_BUSY;
 	if (status == 403 && f->credit->admission == NATIVE_ADMISSION_TOKEN)
-		return FORWARD_OWN_TOKEN;
+		return f->credit->repeats_token ? FORWARD_OWN_BUSY : FORWARD_OWN_TOKEN;
 	return status == 404 ? FORWARD_OWN_OLD : FORWARD_OWN_REFUSES;
 }
 
@@ -285,6 +285,8 @@ static void end_post(struct mail_forward *f, uint64_t took_ms)
 enum forward_result mail_forward_answer(struct mail_forward *f, uint32_t now, uint64_t now_ms,
 	unsigned *status, const uint8_t **body, size_t *size)
 {
+	if (f->asked == ASKED_CREDIT)
+		mail_credit_bought(f->credit, *status, *body, *size);
 	if (*status != 200 || f->asked == ASKED_FORWARD) {
 		const enum forward_result result = open_layers(f, now, status, body, size);
 		if (result == FORWARD_ANSWERED)
@@ -295,7 +297,6 @@ enum forward_result mail_forward_answer(struct mail_forward *f, uint32_t now, ui
 		return take_middles(f, *body, *size);
 	if (f->asked == ASKED_NODE)
 		return take_node(f, *body, *size);
-	mail_credit_bought(f->credit, *status, *body, *size);
 	return f->credit->is_held && f->repeats++ < REPEATS_MAX ? FORWARD_GOES_ON
 								: FORWARD_OWN_REFUSES;
 }

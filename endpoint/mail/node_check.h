@@ -4,6 +4,9 @@
 
 #include "endpoint/mail/https.h"
 
+#define NODE_CHECK_UNAVAILABLE                                                                     \
+	"the relay's service for letters and files is unavailable: try again later, or ask its "   \
+	"operator"
 #define NODE_CHECK_OTHER_KEY                                                                       \
 	"the server at the relay's address is not the relay: it answers with another key"
 
