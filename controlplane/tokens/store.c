@@ -10,6 +10,7 @@
 #include "controlplane/tokens/private.h"
 
 #include "controlplane/tokens/store_files.h"
+#include "lib/file/file.h"
 
 #include <errno.h>
 #include <lmdb.h>
@@ -253,6 +254,20 @@ bool token_store_exists(const char *state)
 	char path[TOKEN_STORE_PATH_SIZE];
 	snprintf(path, sizeof(path), "%s/tokens/data.mdb", state);
 	return access(path, F_OK) == 0;
+}
+
+int token_store_note_ceph(const char *state)
+{
+	char path[TOKEN_STORE_PATH_SIZE];
+	snprintf(path, sizeof(path), "%s/" TOKEN_STORE_IN_CEPH, state);
+	return access(path, F_OK) == 0 ? 0 : file_replace(path, "", 0, 0600);
+}
+
+bool token_store_is_in_ceph(const char *state)
+{
+	char path[TOKEN_STORE_PATH_SIZE];
+	snprintf(path, sizeof(path), "%s/" TOKEN_STORE_IN_CEPH, state);
+	return access(path, F_OK) == 0 && !token_store_exists(state);
 }
 
 int token_store_each(struct token_store *store, unsigned slot,

@@ -93,6 +93,13 @@ int token_store_commit(struct token_store *store, struct token_store_change *cha
 // ---- for moving the store to a site ----
 
 bool token_store_exists(const char *state);
+// An empty file of this name in `state` says that the keys lie in Ceph. Without it, a relay that
+// loses [store] rados would make a new key, and clients would discard their tokens as forged.
+#define TOKEN_STORE_IN_CEPH "tokens-in-ceph"
+// Makes that file. Returns 0 or a negative errno.
+int token_store_note_ceph(const char *state);
+// Returns true if that file exists, and no local store.
+bool token_store_is_in_ceph(const char *state);
 // Calls `take` for each spent token of a slot, with its mark and how often it was spent (4).
 // Returns 0, the first error of `take`, or another negative errno.
 int token_store_each(struct token_store *store, unsigned slot,

@@ -29,11 +29,19 @@ static int open_store(struct service_context *context, void **self, char error[S
 	*self = context;
 	if (!config_uses_tokens(context->config))
 		return 0;
-	if (context->config->store.rados.pool[0])
-		return tokens_open_site(context->loop, context->config->node.state,
-			context->config->tokens.spent, &context->tokens);
-	return tokens_open(context->loop, context->config->node.state,
-		context->config->tokens.spent, &context->tokens, error);
+	const char *state = context->config->node.state;
+	const uint64_t spent = context->config->tokens.spent;
+	if (context->config->store.rados.pool[0]) {
+		(void)token_store_note_ceph(state); // the tokens work without it
+		return tokens_open_site(context->loop, state, spent, &context->tokens);
+	}
+	if (!token_store_is_in_ceph(state))
+		return tokens_open(context->loop, state, spent, &context->tokens, error);
+	snprintf(error, SERVICE_ERROR_SIZE,
+		"the keys of tokens lie in Ceph: set [store] rados; to begin with new keys, delete "
+		"%.120s/" TOKEN_STORE_IN_CEPH,
+		state);
+	return -EREMOTE;
 }
 
 static void stop(void *self)
@@ -110,7 +118,10 @@ static void list_keys(void *self, const struct admin_request *request, struct ad
 		struct admin_token_key item = item_of(&keys[i]);
 		admin_reply_item(reply, &item, sizeof(item));
 	}
-	admin_reply_end(reply, context->tokens ? 0 : -EOPNOTSUPP);
+	if (!context->tokens)
+		admin_reply_end(reply, -EOPNOTSUPP);
+	else // only Ceph leaves a relay without a key
+		admin_reply_end(reply, count > 0 ? 0 : -EAGAIN);
 }
 
 static void rotated(void *context, int result)
