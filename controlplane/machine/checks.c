@@ -150,12 +150,26 @@ static void check_external(const struct config *config, struct warnings *warning
 			config->address.external_name[i][0] != 0 ||
 			!special_range_denied(&config->address.listen[i], &name))
 			continue;
+		const enum config_role role = config_role_of(config, i);
 		net_address_format(&config->address.listen[i], text);
 		status_warn(warnings,
 			"[address] listen %s is not reachable from the Internet (%s): if clients "
-			"come from there, set listen = %s external=PUBLIC-ADDRESS",
-			text, name, text);
+			"come from there, set listen = %s%s external=PUBLIC-ADDRESS",
+			text, name, text,
+			role == CONFIG_ROLE_HOME       ? " home"
+			: role == CONFIG_ROLE_ENTRANCE ? " entrance"
+						       : "");
 	}
+}
+
+// Each machine of a site would have other letters, and would accept the same token once.
+static void check_shared_store(const struct config *config, struct warnings *warnings)
+{
+	if (config->address.listen_count > config_own_count(config) &&
+		!config->store.rados.pool[0] &&
+		(config->services.enabled || config_uses_tokens(config)))
+		status_warn(warnings, "the machines of this site share no letters and no spent "
+				      "tokens: set [store] rados");
 }
 
 static void check_present(
@@ -321,6 +335,7 @@ void machine_check(
 	for (unsigned i = 0; i < config->address.listen_count; i++)
 		check_ways(machine, config, &config->address.listen[i], warnings);
 	check_external(config, warnings);
+	check_shared_store(config, warnings);
 	check_sockets(machine, config, warnings);
 	check_local_ports(machine, config, warnings);
 }
