@@ -115,7 +115,11 @@ def test_a_file_connects_the_store_to_ceph(machine):
     box = machine.at_end.enter_context(contextlib.closing(Container(machine)))
     box.address = RELAY
     files = files_of_node(box.folder)
-    box.start_with({"network-config": NETWORK, "authorized_keys": machine.key.with_suffix(".pub").read_text(), **files})
+    mounts = []  # the container has no fstab
+    for name, place in ("lib", "blindrelay"), ("store", "blindrelay-store"):
+        (box.folder / "state" / name).mkdir()
+        mounts.append(f"--bind={box.folder}/state/{name}:/var/lib/{place}")
+    box.start_with({"network-config": NETWORK, "authorized_keys": machine.key.with_suffix(".pub").read_text(), **files}, *mounts)
     add_addresses("ve-box")
     leave_letter(box.folder)
     box.close()
@@ -124,7 +128,8 @@ def test_a_file_connects_the_store_to_ceph(machine):
     machine.at_end.callback(run, "ip", "address", "delete", f"{MONITOR}/32", "dev", "lo")
     ceph = machine.at_end.enter_context(Ceph(hosts=[(MONITOR, ())]).start("site"))
     box.start_with({"ceph.conf": "\ufeff" + ceph.client_conf().read_text().replace("\n", "\r\n"),
-                    "blindrelay.conf": files["blindrelay.conf"] + "[store]\nreserve = 0\nrados = /etc/ceph/ceph.conf site\n"})
+                    "blindrelay.conf": files["blindrelay.conf"] + "[store]\nreserve = 0\nrados = /etc/ceph/ceph.conf site\n"},
+                   *mounts)
     add_addresses("ve-box")
     box.wait_until_serving()
     wait_for(lambda: "relayctl store move" in box.ssh("relayctl store 2>&1 || true"), "the request to move", 120, pause=2)
