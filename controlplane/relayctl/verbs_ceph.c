@@ -249,7 +249,7 @@ int relayctl_store_join(const struct relayctl_options *options)
 			site.store.rados_pool);
 	if (code == RELAYCTL_OK && strcmp(options->operand, "-") != 0)
 		fprintf(stderr,
-			"Delete %s now: a copy of the chain can decrypt letters that have "
+			"If %s is a copy, delete it now: it can decrypt letters that have "
 			"expired.\n",
 			options->operand);
 	sodium_memzero(chain, sizeof(chain));

@@ -167,7 +167,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	use_file();
 	DEMAND(came == KINDS || !sodium_is_zero(data, size));
 	clocks = (struct clocks){.id = "fedcba9876543210"};
-	DEMAND(clocks_exchange(&clocks, &((struct ceph_store *)store)->pool) >= 0);
+	DEMAND(clocks_exchange(&clocks, &((struct ceph_store *)store)->pool, 1) >= 0);
 	const struct pool_space space = pool_space_parse((const char *)data, size, "pool");
 	DEMAND(space.free <= space.bytes);
 	liar_left = 0;

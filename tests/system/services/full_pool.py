@@ -7,12 +7,12 @@ import sys
 import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-import ceph_lab
-import letters
-from lab import check, expect, run_checks, wait_for
-from letter_files import Chunk
-from letters import STORED
-from shared_store import Machine, letter, refusal
+import ceph_lab  # noqa: E402
+import letters  # noqa: E402
+from lab import check, expect, run_checks, wait_for  # noqa: E402
+from letter_files import Chunk  # noqa: E402
+from letters import STORED  # noqa: E402
+from shared_store import Machine, letter, refusal  # noqa: E402
 
 CEPH = ceph_lab.cluster()
 

@@ -23,7 +23,8 @@ static int begin(void **state)
 
 static void other(unsigned place, uint32_t time, uint32_t trusted, unsigned silent)
 {
-	clocks.others[place] = (struct clock_member){.entry = {time, trusted, 1}, .silent = silent};
+	clocks.others[place] =
+		(struct clock_member){.entry = {time, trusted, 1, 1}, .silent = silent};
 	clocks.count = place + 1;
 }
 
@@ -60,6 +61,18 @@ static void test_of_two_the_steady_one_goes_on(void **state)
 	other(1, THEN, THEN, SILENT);
 	assert_int_equal(after(121, 5 * HOUR), CLOCK_OUTVOTED);
 	assert_int_equal(after(121 + HOUR, 5 * HOUR), CLOCK_OUTVOTED);
+}
+
+static void test_restart_with_a_wrong_clock_loses_the_tie(void **state)
+{
+	(void)state;
+	clocks.trusted_ms = 0;
+	other(0, THEN + 1, THEN + 1, RUNS);
+	clocks.others[0].is_unheard = true;
+	assert_int_equal(after(1, 300), CLOCK_COMPARES);
+	other(0, THEN + 2, THEN + 2, RUNS);
+	assert_int_equal(after(2, 300), CLOCK_OUTVOTED);
+	assert_int_equal(after(3, 0), CLOCK_TRUSTED);
 }
 
 static void test_site_returns_after_months(void **state)
@@ -117,7 +130,8 @@ static void test_space(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {TEST(most_machines_decide),
-		TEST(of_two_the_steady_one_goes_on), TEST(site_returns_after_months),
-		TEST(last_machine_goes_on), TEST(single_machine_waits_ten_minutes), TEST(space)};
+		TEST(of_two_the_steady_one_goes_on), TEST(restart_with_a_wrong_clock_loses_the_tie),
+		TEST(site_returns_after_months), TEST(last_machine_goes_on),
+		TEST(single_machine_waits_ten_minutes), TEST(space)};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -77,9 +77,9 @@ static int check_site(struct ceph_store *store, struct visit *site, char *troubl
 		return found_site(store, site, trouble);
 	if (member->state == MEMBER_LOCAL && member_has_data(member))
 		return pool_fail(trouble, -EEXIST,
-			"both %s and the Ceph pool hold a store, and two cannot be merged: empty "
-			"that "
-			"folder and run relayctl store join, or name another pool",
+			"both %s and the Ceph pool hold a store, and two cannot be merged: to keep "
+			"this one, name an empty pool and run relayctl store move; to lose it, "
+			"empty that folder and run relayctl store join",
 			store->folder);
 	if (member->chain.fd < 0 || !member_chain_fits(&member->chain, &store->facts))
 		return pool_fail(trouble, -ENOKEY,
@@ -144,8 +144,9 @@ static int update_site(struct ceph_store *store, uint32_t believed, struct site 
 		progress->sweeping = believed;
 	if (advances)
 		progress->now = believed;
-	if (advances && believed > store->config.epochs + (uint64_t)progress->oldest)
-		progress->oldest = believed - store->config.epochs;
+	const uint32_t kept = clocks_kept_epochs(&store->clocks);
+	if (advances && believed > kept + (uint64_t)progress->oldest)
+		progress->oldest = believed - kept;
 	tally_add(&site->tally, &store->flying);
 	const uint64_t expired = tally_expire(&site->tally,
 		tally_day_of(progress->oldest, store->config.epoch_seconds), &site->tokens);
@@ -254,6 +255,9 @@ static void explain_clock(const struct ceph_store *store, int verdict, char *tro
 			"machines "
 			"of the site: correct it, for example with NTP",
 			CLOCKS_NEAR_S);
+	else if (verdict == CLOCK_COMPARES)
+		pool_fail(trouble, 0,
+			"this machine compares its clock with the site's: wait some seconds");
 	else if (verdict == CLOCK_ALONE)
 		pool_fail(trouble, 0,
 			"the clock is more than a day from the site's last time, and no other "
@@ -288,7 +292,7 @@ static int beat(struct ceph_store *store, char *trouble)
 	const uint32_t now = store->now;
 	struct site_progress progress;
 	ceph_news_watch(store);
-	const int verdict = clocks_exchange(&store->clocks, &store->pool);
+	const int verdict = clocks_exchange(&store->clocks, &store->pool, store->config.epochs);
 	if (verdict < 0)
 		return pool_explain(trouble, verdict);
 	// `now` may be from before a step of the clock, so two beats have to agree on it.

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <time.h>
 
-enum { SILENT_BEATS = 5, RESTART_S = 900, DAY_S = 86400, SETTLE_MS = 600000 };
+enum { SILENT_BEATS = 5, FORGET_BEATS = 3600, RESTART_S = 900, DAY_S = 86400, SETTLE_MS = 600000 };
 
 static bool runs(const struct clock_member *member)
 {
@@ -38,6 +38,15 @@ unsigned clocks_running(const struct clocks *clocks)
 	return count;
 }
 
+uint32_t clocks_kept_epochs(const struct clocks *clocks)
+{
+	uint32_t most = clocks->own.epochs;
+	for (unsigned i = 0; i < clocks->count; i++)
+		if (clocks->others[i].entry.epochs > most)
+			most = clocks->others[i].entry.epochs;
+	return most;
+}
+
 // Believes a step of up to a day, as the local store does.
 static enum clock_verdict judge_alone(const struct clocks *clocks, uint32_t now_s, uint64_t now_ms)
 {
@@ -54,18 +63,33 @@ static enum clock_verdict judge_alone(const struct clocks *clocks, uint32_t now_
 									      : CLOCK_SETTLES;
 }
 
+static enum clock_verdict vote(const struct clocks *clocks, uint32_t now_s, uint64_t now_ms)
+{
+	unsigned agreeing = 1, heard_against = 0;
+	bool wins_tie = is_steady(clocks, now_s, now_ms);
+	for (unsigned i = 0; i < clocks->count; i++) {
+		const struct clock_member *other = &clocks->others[i];
+		if (!runs(other))
+			continue;
+		if (follows(now_s, other->entry.time, CLOCKS_NEAR_S)) {
+			agreeing++;
+			continue;
+		}
+		heard_against += !other->is_unheard;
+		// A new process cannot tell a step of its clock from the time of its restart.
+		if (clocks->trusted_ms == 0 && other->entry.trusted == other->entry.time)
+			wins_tie = false;
+	}
+	if (2 * agreeing + wins_tie > clocks_running(clocks))
+		return CLOCK_TRUSTED;
+	return heard_against > 0 ? CLOCK_OUTVOTED : CLOCK_COMPARES;
+}
+
 enum clock_verdict clocks_judge(struct clocks *clocks, uint32_t now_s, uint64_t now_ms)
 {
-	const unsigned running = clocks_running(clocks);
-	unsigned agreeing = 1;
-	enum clock_verdict verdict = CLOCK_OUTVOTED;
-	for (unsigned i = 0; i < clocks->count; i++)
-		agreeing += runs(&clocks->others[i]) &&
-			    follows(now_s, clocks->others[i].entry.time, CLOCKS_NEAR_S);
-	if (running == 1)
-		verdict = judge_alone(clocks, now_s, now_ms);
-	else if (2 * agreeing + is_steady(clocks, now_s, now_ms) > running) // it decides a tie
-		verdict = CLOCK_TRUSTED;
+	const enum clock_verdict verdict = clocks_running(clocks) == 1
+						   ? judge_alone(clocks, now_s, now_ms)
+						   : vote(clocks, now_s, now_ms);
 	clocks->own.time = now_s;
 	clocks->own.beats++;
 	if (verdict == CLOCK_TRUSTED) {
@@ -80,14 +104,17 @@ enum clock_verdict clocks_judge(struct clocks *clocks, uint32_t now_s, uint64_t 
 
 // ---- the object ----
 
-static unsigned silence_of(const struct clocks *clocks, const struct clock_member *member)
+static void note_silence(const struct clocks *clocks, struct clock_member *member)
 {
+	member->is_unheard = true;
 	for (const struct clock_member *old = clocks->others; old < clocks->others + clocks->count;
-		old++)
-		if (strcmp(old->id, member->id) == 0 &&
-			memcmp(&old->entry, &member->entry, sizeof(old->entry)) == 0)
-			return old->silent + runs(old);
-	return 0;
+		old++) {
+		if (strcmp(old->id, member->id) != 0)
+			continue;
+		const bool is_same = memcmp(&old->entry, &member->entry, sizeof(old->entry)) == 0;
+		member->silent = is_same ? old->silent + 1 : 0;
+		member->is_unheard = is_same && old->is_unheard;
+	}
 }
 
 static void take_entries(struct clocks *clocks, const struct visit *visit)
@@ -105,7 +132,7 @@ static void take_entries(struct clocks *clocks, const struct visit *visit)
 		}
 		memcpy(read[count].id, key->key, CLOCKS_ID_SIZE);
 		memcpy(&read[count].entry, key->value.bytes, sizeof(own));
-		read[count].silent = silence_of(clocks, &read[count]);
+		note_silence(clocks, &read[count]);
 		count++;
 	}
 	memcpy(clocks->others, read, sizeof(read));
@@ -117,7 +144,7 @@ static void take_entries(struct clocks *clocks, const struct visit *visit)
 	}
 }
 
-int clocks_exchange(struct clocks *clocks, const struct pool *pool)
+int clocks_exchange(struct clocks *clocks, const struct pool *pool, uint32_t epochs)
 {
 	struct visit visit;
 	visit_begin(&visit, CLOCKS_OBJECT);
@@ -128,11 +155,12 @@ int clocks_exchange(struct clocks *clocks, const struct pool *pool)
 		return result;
 	}
 	take_entries(clocks, &visit);
+	clocks->own.epochs = epochs;
 	const enum clock_verdict verdict =
 		clocks_judge(clocks, (uint32_t)time(NULL), jobs_now_ms());
 	visit_set(&visit, clocks->id, &clocks->own, sizeof(clocks->own));
 	for (unsigned i = 0; i < clocks->count && verdict == CLOCK_TRUSTED; i++)
-		if (!runs(&clocks->others[i]) &&
+		if (clocks->others[i].silent >= FORGET_BEATS &&
 			!follows(clocks->own.time, clocks->others[i].entry.trusted, DAY_S))
 			visit_set(&visit, clocks->others[i].id, NULL, 0);
 	result = visits_write(pool, &visit, 1);

@@ -13,12 +13,14 @@ struct clock_entry {
 	uint32_t time;
 	uint32_t trusted; // when its clock was last trusted; 0: never
 	uint32_t beats;   // shows that it runs
+	uint32_t epochs;  // that its configuration keeps letters
 };
 
 struct clock_member {
 	char id[CLOCKS_ID_SIZE];
 	struct clock_entry entry;
 	unsigned silent; // our beats since the entry has changed
+	bool is_unheard; // the entry has never changed, so the machine may be dead
 };
 
 struct clocks {
@@ -33,6 +35,7 @@ struct clocks {
 enum clock_verdict {
 	CLOCK_TRUSTED,
 	CLOCK_OUTVOTED, // by machines that run
+	CLOCK_COMPARES, // by machines that may be dead; the next beats will tell
 	CLOCK_ALONE,    // it has jumped, and none of the other machines runs
 	CLOCK_SETTLES,  // it has jumped, and the site has no other machine
 };
@@ -41,5 +44,7 @@ enum clock_verdict {
 enum clock_verdict clocks_judge(struct clocks *clocks, uint32_t now_s, uint64_t now_ms);
 // Returns how many machines run, with this one.
 unsigned clocks_running(const struct clocks *clocks);
+// Returns the most epochs that any machine keeps letters, because it has promised that to senders.
+uint32_t clocks_kept_epochs(const struct clocks *clocks);
 // Reads the entries, judges, and writes ours. Blocks. Returns the verdict or a negative errno.
-int clocks_exchange(struct clocks *clocks, const struct pool *pool);
+int clocks_exchange(struct clocks *clocks, const struct pool *pool, uint32_t epochs);

@@ -3,15 +3,18 @@
 #include "controlplane/services/store/rados/pool.h"
 
 #include "controlplane/services/store/rados/visit.h"
+#include "lib/file/file.h"
 
 #include <jansson.h>
+#include <sodium.h>
 
 #include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/mman.h>
 
-enum { TIMEOUT_MS = 2000, REMOVED_AT_ONCE = 64 };
+enum { TIMEOUT_MS = 2000, REMOVED_AT_ONCE = 64, CONF_SIZE = 64 << 10 };
 
 int pool_fail(char error[static STORE_ERROR_SIZE], int result, const char *format, ...)
 {
@@ -67,15 +70,38 @@ static void configure(struct pool *pool, unsigned least_ms)
 		librados.conf_set(pool->cluster, fixed[i][0], fixed[i][1]);
 }
 
+// Returns a descriptor of a copy that librados can parse, or a negative errno. librados aborts at
+// bytes beyond ASCII, such as a byte order mark, and refuses a last line without its end.
+static int plain_copy(const char *conf)
+{
+	char text[CONF_SIZE + 1];
+	size_t size = 0, kept = 0;
+	int result = file_read(conf, text, CONF_SIZE, &size);
+	for (size_t i = 0; result == 0 && i < size; i++)
+		if ((unsigned char)text[i] < 0x80)
+			text[kept++] = text[i];
+	text[kept++] = '\n';
+	const int fd = result == 0 ? memfd_create("ceph.conf", MFD_CLOEXEC) : -1;
+	if (result == 0 && (fd < 0 || write(fd, text, kept) != (ssize_t)kept))
+		result = -ENOMEM;
+	sodium_memzero(text, sizeof(text));
+	if (result != 0 && fd >= 0)
+		close(fd);
+	return result != 0 ? result : fd;
+}
+
 static int read_conf(struct pool *pool, const char *conf, char *error)
 {
-	char monitors[8] = "";
-	if (access(conf, R_OK) != 0)
-		return pool_fail(error, -errno,
+	char monitors[8] = "", path[32];
+	const int copy = plain_copy(conf);
+	if (copy < 0)
+		return pool_fail(error, copy,
 			"cannot read %s ([store] rados): %s; the user relay-services needs to read "
-			"that file",
-			conf, strerror(errno));
-	const int result = librados.conf_read_file(pool->cluster, conf);
+			"that file, of 64 KiB at most",
+			conf, strerror(-copy));
+	snprintf(path, sizeof(path), "/proc/self/fd/%d", copy);
+	const int result = librados.conf_read_file(pool->cluster, path);
+	close(copy);
 	if (result != 0)
 		return pool_fail(error, result,
 			"%s is not a configuration file of Ceph: write one with ceph config "
