@@ -226,7 +226,7 @@ static void begin_visit(struct mailing *g)
 	if (plan->at == plan->count)
 		finish(g);
 	else
-		visit_begin(g);
+		visit_start(g);
 }
 
 // ---- which relays ----

@@ -227,7 +227,7 @@ static void go_on(struct mailing *g)
 	const enum mail_step step = ask_core(g, &request);
 	if (g->mail == NULL) {
 		visit_close(g);
-		visit_begin(g);
+		visit_start(g);
 	} else if (step == MAIL_ASK && g->forward != NULL) {
 		mail_forward_post(g->forward, &request, uv_now(g->loop));
 		(void)go_on_forwarding(g);
@@ -250,7 +250,7 @@ static void arrive(struct mailing *g, const uint8_t *node, const uint8_t *relay_
 	if (!g->patience.reached && services_node_parse(node, SERVICES_NODE_SIZE, &parsed) == 0 &&
 		(parsed.offers & SERVICES_DRAINS) != 0 && mail_plan_postpone(&g->plan)) {
 		visit_close(g);
-		visit_begin(g);
+		visit_start(g);
 		return;
 	}
 	if (g->name_job == NULL || g->name_job->action != NAME_FIND)
@@ -361,7 +361,7 @@ static void report_exposure(struct mailing *g)
 					"relaycall id --relay-key");
 }
 
-void visit_begin(struct mailing *g)
+void visit_start(struct mailing *g)
 {
 	static const struct https_calls calls = {
 		.ready = on_ready, .answer = on_answer, .trouble = on_trouble};

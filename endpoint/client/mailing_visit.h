@@ -79,6 +79,6 @@ void mailing_end_waking(struct mailing *g);
 
 // ---- mailing_visit.c ----
 
-void visit_begin(struct mailing *g);
+void visit_start(struct mailing *g);
 // Closes the connection, if there is one.
 void visit_close(struct mailing *g);
