@@ -112,6 +112,8 @@ def switch(config, keys, random):
     auth = changes.get("turn auth", config["turn auth"])
     if "turn user" in keys and "static" not in auth or set(keys) & set(REST_KEYS) and "rest" not in auth:
         changes["turn auth"] = "static rest" if config["turn auth"] != "static rest" else "static rest token"
+    if changes.get("store rados"):
+        changes["services enabled"] = "yes"
     return changes
 
 
@@ -141,6 +143,8 @@ def text_of(config, folder):
     if config.get("turn secret-file"):
         (file := pathlib.Path(folder, "walk.secret")).touch(0o600)
         file.write_text("a-secret-from-a-file\n")
+    if not is_on(config, "services enabled"):
+        config["store rados"] = None
     if config.get("dataplane cores"):
         config["dataplane cores"] = f"0-{config['dataplane workers']}"
     sections = {}
