@@ -72,7 +72,7 @@ int backup_names_make_folder(const struct config *config, struct stat *out)
 int backup_names_hand_over(const struct config *config)
 {
 	char folder[CONFIG_STORE_FOLDER_SIZE];
-	struct stat store;
+	struct stat store = {0};
 
 	config_store_folder(config, folder);
 	int result = backup_names_make_folder(config, &store);
