@@ -145,7 +145,7 @@ class Attempt:
 
     def __init__(self, cell, stack):
         self.situation = SITUATIONS[cell.situation]
-        self.to = "receiver"
+        self.to, self.wanted = "receiver", []
         self.failure = self.situation.fails(cell)
         self.sender, self.receiver = (Person(cell, role, stack) for role in ROLES)
         self.sender.add(self.receiver)
@@ -204,7 +204,7 @@ class Attempt:
 
     def send(self, messages, *options, stored=False):
         """Sends texts and files. Each arrives once, and a letter's receipt returns. After a refusal nothing arrives."""
-        stored, wanted = stored or self.situation.away or "--later" in options, []
+        stored, wanted = stored or self.situation.away or "--later" in options, self.wanted
         listening = self.wait_as_receiver("listen", "--dir", self.receiver.folder)
         for message in messages:
             is_text = isinstance(message, str)
@@ -245,6 +245,8 @@ class Attempt:
 
     def device(self):
         further = self.receiver.add_device() if self.receiver.has_relay else None
+        if self.situation.lan:  # the LAN reaches one device until a letter has shown the device list to the sender
+            self.send(["shows the list"], "--later")
         self.send(["to both"], stored=True)
         if further:
             further.fetch()
