@@ -75,9 +75,9 @@ for name, one, outside in ("alice", alice, lab.CLIENT4), ("bob", bob, lab.PEER4)
     seen = observed(one.lease)
     print(f"{name} {lab.endpoint(one.sock)} is seen from {seen}")
     expect(f"{name} is seen from", seen[0], outside)
-    # Symmetric: from the same socket another destination sees another port.
+    # A NAT that preserves ports keeps both. A random choice keeps one port in 64,512.
     probe = registered(name, lab.endpoint(one.sock)[0], server=lab.RELAY4)
-    assert observed(probe.lease)[1] != lab.endpoint(probe.sock)[1], "the NAT kept the port"
+    assert any(observed(each.lease)[1] != lab.endpoint(each.sock)[1] for each in (one, probe)), "the NAT kept the ports"
 
 ours, theirs, _ = call(alice, bob)
 traffic = native_traffic.Call(alice, bob, (ours, theirs))
