@@ -219,8 +219,8 @@ static const struct config_key keys[] = {
 		CONFIG_NUMBER(federation.trunk_bytes, BYTES_MIN, BYTES_MAX),
 		.unit = &config_bytes,
 		.usual = "12500000",
-		.help = "Bytes of data per second accepted from each relay that is not listed as "
-			"`peer`.",
+		.help = "Bytes of data per second that each worker accepts from one relay that is "
+			"not listed as `peer`.",
 	},
 	{
 		.name = "private",

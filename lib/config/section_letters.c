@@ -16,13 +16,15 @@ static const struct config_key keys[] = {
 		.name = "count",
 		CONFIG_NUMBER(letters.count, 1, COUNT_MAX),
 		.usual = "512",
-		.help = "Letters that an address can get in an hour.",
+		.help = "How many letters an address can get in one epoch (an hour by default). "
+			"One source network may send half of them.",
 	},
 	{
 		.name = "kib",
 		CONFIG_NUMBER(letters.kib, 16, KIB_MAX),
 		.usual = "2048",
-		.help = "KiB of letters that an address can get in an hour.",
+		.help = "KiB of letters that an address can get in one epoch. One source network "
+			"may send half of this volume.",
 	},
 };
 
