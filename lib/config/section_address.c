@@ -406,15 +406,16 @@ static const struct config_key keys[] = {
 			   "2001:db8::1\n"
 			   "10.0.0.5 external=203.0.113.9",
 		.help = "An address of this machine that clients use and peers see.\n\n"
-			"Two addresses of one family switch NAT behaviour discovery (RFC 5780) on. "
-			"Behind 1:1 NAT, as on AWS, GCP, Azure and OpenStack, the machine has a "
-			"private address and the world sees a public one. Name both on one line, "
-			"the private one first: `listen = 10.0.0.5 external=203.0.113.9`.",
-		.details =
-			"In [a site of several machines](sites.md), `entrance` behind an address "
-			"marks one that all machines announce for TURN. `home` marks the floating "
-			"address of the native protocol and the mesh. Each needs a plain address "
-			"of its family beside it. Neither counts for RFC 5780.",
+			"With two addresses of one family, the relay supports NAT behaviour "
+			"discovery (RFC 5780). Behind 1:1 NAT, as on AWS, GCP, Azure and "
+			"OpenStack, the machine has a private address and the world sees a public "
+			"one. Write both addresses on one line, the private one first: `listen = "
+			"10.0.0.5 external=203.0.113.9`.",
+		.details = "In [a site of several machines](sites.md), the word `entrance` after "
+			   "an address means that all machines announce this address for TURN. The "
+			   "word `home` marks the floating address of the native protocol and the "
+			   "mesh. An entrance or home address needs a second, unmarked `listen` "
+			   "address of its family. Marked addresses do not count for RFC 5780.",
 	},
 	{
 		.name = "external",
@@ -429,25 +430,27 @@ static const struct config_key keys[] = {
 		.values = "`PUBLIC` or `PUBLIC/LISTEN`",
 		.example = "203.0.113.9",
 		.help = "The public address behind 1:1 NAT, on a line of its own.\n\n"
-			"The relay announces this address to clients and peers instead of the "
-			"`listen` address of the same family. If that family has several `listen` "
-			"addresses, add a slash and the matching `listen` address. `PUBLIC` may be "
-			"a host name, such as a dynamic DNS name.",
-		.details = "`relay-services` resolves the name every 10 seconds and at each "
-			   "reload, even while `[services]` is off. That daemon is in the package "
-			   "blindrelay-services. A name without `LISTEN` stands for IPv4, if the "
-			   "relay listens on IPv4. While a look-up fails, the relay keeps the last "
-			   "address and warns. If the name has several addresses, the relay keeps "
-			   "the one in use. With a name, the rules of `[peers]` recognise the "
-			   "relay only by its `listen` address. When the address changes, calls "
-			   "through the old address need an ICE restart.",
+			"The relay announces the external address to clients and peers instead of "
+			"the `listen` address of the same family. If that family has several "
+			"`listen` addresses, add a slash and the matching `listen` address. "
+			"`PUBLIC` may be a host name, such as a dynamic DNS name.",
+		.details =
+			"`relay-services` resolves the host name every 10 seconds and at each "
+			"reload, even while `[services]` is off. `relay-services` is in the "
+			"package blindrelay-services. A host name without `LISTEN` stands for "
+			"IPv4, if the relay listens on IPv4. While a look-up fails, the relay "
+			"keeps the last address and warns. If the host name has several addresses, "
+			"the relay keeps the one in use. With a host name, the rules of `[peers]` "
+			"recognise the relay only by its `listen` address. When the external "
+			"address changes, calls through the old address need an ICE restart.",
 	},
 	{
 		.name = "entrance-delay",
 		CONFIG_NUMBER(address.entrance_delay, 0, 600),
 		.unit = &config_seconds,
 		.usual = "10",
-		.help = "How long the relay has to be healthy before it announces its entrances.",
+		.help = "How long the relay has to be healthy before it announces its entrances "
+			"(the shared addresses of a site).",
 	},
 	{
 		.name = "port",
@@ -462,8 +465,9 @@ static const struct config_key keys[] = {
 		.usual = "3479",
 		.restart = CONFIG_RESTART_BOTH,
 		.help = "Second UDP port of STUN and TURN.\n\n"
-			"The relay serves this port if RFC 5780 is on, or if the value is not the "
-			"default. So `alternate-port = 443` offers TURN there, too.",
+			"The relay serves the alternate port if RFC 5780 is on, or if the value is "
+			"not the default. For example, `alternate-port = 443` also offers TURN on "
+			"UDP port 443.",
 	},
 	{
 		.name = "stun-ports",
@@ -472,9 +476,9 @@ static const struct config_key keys[] = {
 		.restart = CONFIG_RESTART_BOTH,
 		.help = "Number of extra ports, starting at `port` + 2, that answer only STUN "
 			"Binding requests. 0: none.\n\n"
-			"With the defaults these are 3480-3495. Clients query several of these "
-			"ports at once to learn how their NAT behaves.",
-		.details = "Another program on this machine no longer receives UDP on these ports "
+			"With the defaults, the extra STUN ports are 3480-3495. Clients query "
+			"several of these ports at once to learn how their NAT behaves.",
+		.details = "Other programs on this machine receive no UDP on the extra STUN ports "
 			   "of a `listen` address.",
 	},
 	{

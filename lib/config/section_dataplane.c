@@ -114,18 +114,18 @@ static const struct config_key keys[] = {
 			"The value begins with a type and its target:\n\n"
 			"- `af_xdp:INTERFACE`: an AF_XDP socket. The kernel keeps the interface, "
 			"and the relay takes only its own UDP traffic.\n"
-			"- `af_packet:INTERFACE`: the same through a packet socket. It is slower, "
-			"and is meant for interfaces without AF_XDP.\n"
+			"- `af_packet:INTERFACE`: like `af_xdp`, but through a packet socket. This "
+			"type is slower, and is meant for interfaces without AF_XDP.\n"
 			"- `pci:ADDRESS`: a NIC bound to vfio-pci, such as `pci:0000:01:00.0`. The "
 			"kernel gets its own traffic through a TAP. If the kernel still drives the "
 			"NIC, the port falls back to `af_xdp`.\n"
-			"- `tap:NAME`: a TAP interface that the relay makes.\n"
+			"- `tap:NAME`: a TAP interface that the relay creates.\n"
 			"- `memif:PATH`: shared memory with another DPDK program.\n"
 			"- `ring` or `ring:NAME`: a ring inside the process, for tests.\n\n"
 			"Options follow, separated by commas, as in "
 			"`memif:/run/other.sock,id=1,role=server,queues=2`:\n\n"
 			"- `queues=`: 1 to 64 queues. The default is one for each worker, or the "
-			"number that the port has.\n"
+			"number of queues that the port has.\n"
 			"- `kernel=`: name of the TAP by which the kernel gets its own packets, "
 			"for `pci`, `tap`, `memif` and `ring`. The default is `relayN`.\n"
 			"- `id=`: number of a `memif` connection. The default is 0.\n"
@@ -155,10 +155,10 @@ static const struct config_key keys[] = {
 		CONFIG_CHOICE(dataplane.hugepages, switches),
 		.usual = "auto",
 		.restart = CONFIG_RESTART_DATAPLANE,
-		.help = "Whether 2 MiB hugepages are used.\n\n"
+		.help = "Whether the dataplane uses 2 MiB hugepages.\n\n"
 			"With `auto` the relay uses hugepages if enough are free (sysctl "
-			"`vm.nr_hugepages`). Reserve them on the NUMA node of the main thread. "
-			"With `yes` the relay requires them.",
+			"`vm.nr_hugepages`). Reserve the hugepages on the NUMA node of the main "
+			"thread. With `yes` the relay does not start without hugepages.",
 	},
 	{
 		.name = "memory",
@@ -166,8 +166,8 @@ static const struct config_key keys[] = {
 		.unit = &config_mebibytes,
 		.usual = "512",
 		.restart = CONFIG_RESTART_DATAPLANE,
-		.help = "Memory for packets and tables. `relayctl config check` reports if it is "
-			"too small.",
+		.help = "Memory for packets and tables. `relayctl config check` reports if the "
+			"value is too small.",
 	},
 	{
 		.name = "routes",
@@ -175,12 +175,12 @@ static const struct config_key keys[] = {
 		.usual = "131072",
 		.restart = CONFIG_RESTART_DATAPLANE,
 		.shown_behind = "allocations",
-		.help = "Prefixes of the kernel's routing tables that the relay can hold, about 50 "
-			"bytes each.\n\n"
-			"A table of the whole Internet has more than a million prefixes: set "
-			"2000000.",
-		.details = "IPv4 and IPv6 count together. If there are more prefixes, the rest is "
-			   "not routed, and `relayctl status` warns.",
+		.help = "How many prefixes of the kernel's routing tables the relay can hold, at "
+			"about 50 bytes each.\n\n"
+			"A full Internet routing table has more than a million prefixes: set "
+			"2000000 for it.",
+		.details = "IPv4 and IPv6 prefixes count together. If the kernel has more prefixes "
+			   "than `routes`, the rest is not routed, and `relayctl status` warns.",
 	},
 	{
 		.name = "mappings",
@@ -202,15 +202,15 @@ static const struct config_key keys[] = {
 		.name = "idle",
 		CONFIG_CHOICE(dataplane.idle, idle_modes),
 		.usual = "poll",
-		.help = "What a worker without packets does.\n\n"
-			"With `poll` a worker polls for packets continuously. It uses its whole "
-			"CPU, and latency is lowest. With `sleep` it sleeps until a packet comes, "
-			"which suits machines with other work.",
+		.help = "What a worker does while no packets arrive.\n\n"
+			"With `poll` a worker polls for packets continuously. A polling worker "
+			"uses its whole CPU, and has the lowest latency. With `sleep` a worker "
+			"sleeps until a packet comes, which suits machines with other work.",
 		.details = "A worker goes to sleep after some microseconds without a packet. With "
 			   "ring ports, and with PCI devices without an interrupt for each queue, "
-			   "it pauses for up to 40 us at a time instead. After a reload to "
-			   "`sleep`, a `pci` or `memif` port that was started with `poll` pauses "
-			   "in this way until the next start.",
+			   "the worker pauses for up to 40 us at a time instead. If a reload "
+			   "changes `poll` to `sleep`, workers with a `pci` or `memif` port use "
+			   "these short pauses until the dataplane restarts.",
 	},
 	{
 		.name = "latency",
@@ -220,13 +220,13 @@ static const struct config_key keys[] = {
 		.restart = CONFIG_RESTART_DATAPLANE,
 		.help = "With `idle = sleep`: how long packets may wait under load, to be relayed "
 			"in a batch.\n\n"
-			"A longer time saves CPU. With 0, packets never wait, and each wakes the "
-			"worker.",
-		.details = "If the worker expects several packets within that time, it waits and "
-			   "relays them in one batch. That costs much less CPU than being woken "
-			   "for each. The time to relay the batch adds to the delay. A lone packet "
-			   "leaves at once. `relay-front` does the same, so a packet to a client "
-			   "by TCP or TLS can wait twice.",
+			"A higher `latency` saves CPU time. With 0, packets never wait, and each "
+			"packet wakes the worker.",
+		.details = "If the worker expects several packets within `latency`, it waits and "
+			   "relays them in one batch. A batch costs much less CPU time than a "
+			   "wake-up for each packet. The time to relay the batch adds to the "
+			   "delay. A lone packet leaves at once. `relay-front` also batches "
+			   "packets, so a packet to a client by TCP or TLS can wait twice.",
 	},
 	{
 		.name = "real-time",
@@ -238,7 +238,7 @@ static const struct config_key keys[] = {
 		.details = "With `no`, a worker may get its CPU up to 4 ms later. With `yes`, a "
 			   "worker has the lowest real-time priority as long as it sleeps for at "
 			   "least a quarter of the time. Busy programs that share the CPU, such as "
-			   "other relays, may then get little more than that quarter.",
+			   "other relays, may then get little more than a quarter of its time.",
 	},
 	{
 		.name = "channel-cache",
@@ -249,9 +249,10 @@ static const struct config_key keys[] = {
 			"itself](interfaces.md#the-channel-cache), if the driver has XDP and "
 			"copies packets.\n\n"
 			"With `auto` the cache works on NICs, for packets that leave by the same "
-			"NIC. With `yes` it also works on virtual interfaces, and between ports.",
-		.details = "Set `yes` only if each of these interfaces can send the frames of an "
-			   "XDP program. If one cannot, its calls go silent.",
+			"NIC. With `yes` the cache also works on virtual interfaces, and between "
+			"ports.",
+		.details = "Set `yes` only if each interface of the relay can send the frames of "
+			   "an XDP program. If an interface cannot, its calls go silent.",
 	},
 };
 

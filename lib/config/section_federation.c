@@ -178,9 +178,9 @@ static const struct config_key keys[] = {
 		.example =
 			"W8F+RIOgn+/Jf+Ork2JmlbZoGTZMOyWEg+P6PfTxdHE= 192.0.2.7 [2001:db8::7]:3478",
 		.help = "A relay to which this relay keeps a trunk.\n\n"
-			"`KEY` is what `relayctl status` prints on that relay. Up to four "
-			"addresses follow, written as in `[relays]`. A peer without an address has "
-			"to connect to this relay.",
+			"`KEY` is the public key that `relayctl status` prints on the peer. Up to "
+			"four addresses follow, written as in `[relays]`. A peer without an "
+			"address has to connect to this relay.",
 	},
 	{
 		.name = "seed",
@@ -193,7 +193,7 @@ static const struct config_key keys[] = {
 		.example = "W8F+RIOgn+/Jf+Ork2JmlbZoGTZMOyWEg+P6PfTxdHE= 192.0.2.7",
 		.help = "With `mode = open`: a relay by which this one joins a mesh.\n\n"
 			"A seed is written like a `peer`, but needs an address. One seed is "
-			"enough, because this relay learns of the other relays from it.",
+			"enough, because this relay learns of the other relays from the seed.",
 	},
 	{
 		.name = "refuse",
@@ -212,7 +212,7 @@ static const struct config_key keys[] = {
 		.help = "Maximum number of trunks to relays that are not listed as `peer`.",
 		.details =
 			"The dataplane allocates the table of trunks when `mode` is first switched "
-			"on. After that, a larger number needs a restart of `relay-dataplane`.",
+			"on. Raising `trunks` later needs a restart of `relay-dataplane`.",
 	},
 	{
 		.name = "trunk-bytes",
@@ -237,8 +237,8 @@ static const struct config_key keys[] = {
 		.shown_behind = "private",
 		.example = "example",
 		.help = "A word that all relays of one operator share.",
-		.details = "Other relays see a hash of it, so that a path does not lead through "
-			   "two relays of one operator.",
+		.details = "Other relays see a hash of this word, so that a path does not lead "
+			   "through two relays of one operator.",
 	},
 	{
 		.name = "anchor",

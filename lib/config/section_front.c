@@ -216,9 +216,10 @@ static const struct config_key keys[] = {
 		.print = print_proxy,
 		.values = "address or prefix",
 		.example = "127.0.0.1",
-		.help = "Proxies that name the client by the PROXY protocol, version 1 or 2.\n\n"
-			"Each connection from these addresses has to begin with a PROXY header, on "
-			"every port. The relay accepts a header from no other address.",
+		.help = "Proxies that pass on the client's address by the PROXY protocol, version "
+			"1 or 2.\n\n"
+			"Each connection from a `proxy` address has to begin with a PROXY header, "
+			"on every port. The relay accepts a PROXY header from no other address.",
 	},
 	{
 		.name = "public-port",
@@ -248,14 +249,14 @@ static const struct config_key keys[] = {
 		.example = "/etc/ssl/relay.pem /etc/ssl/relay.key",
 		.help = "A chain of certificates and its key. With several entries, the server "
 			"name that the client requests selects one.\n\n"
-			"Browsers refuse the certificate that the relay makes and signs itself. "
-			"The relay notices [renewed files](tls.md#renewal) by itself.",
-		.details = "The files may belong to any user. The control plane's unit sees "
-			   "nothing below `/home`, `/root` and `/tmp`. `relayctl config check` and "
-			   "`relayctl reload --check` report if a file cannot be used, or if "
-			   "clients would refuse a certificate. The server name that a client asks "
-			   "for may contain only letters, digits, `-` and `.` characters. With "
-			   "other characters the TLS handshake fails.",
+			"Browsers refuse the relay's default, self-signed certificate. The relay "
+			"notices [renewed certificate files](tls.md#renewal) by itself.",
+		.details = "The certificate files may belong to any user. The control plane's "
+			   "systemd unit hides all files below `/home`, `/root` and `/tmp`. "
+			   "`relayctl config check` and `relayctl reload --check` report if a file "
+			   "cannot be used, or if clients would refuse a certificate. The server "
+			   "name that a client asks for may contain only letters, digits, `-` and "
+			   "`.` characters. With other characters the TLS handshake fails.",
 	},
 	{
 		.name = "metrics",
@@ -266,7 +267,8 @@ static const struct config_key keys[] = {
 		.values = "address with a port, or `no` for nowhere",
 		.help = "Where `relay-front` serves [metrics](monitoring.md#metrics) for "
 			"Prometheus and health checks, even with `enabled = no`.\n\n"
-			"There is no password, so keep the address within your own network.",
+			"The metrics have no password, so keep this address within your own "
+			"network.",
 	},
 	{
 		.name = "connections",

@@ -95,8 +95,8 @@ static const struct config_key keys[] = {
 		.values = "address or prefix",
 		.example = "198.51.100.0/24",
 		.help = "Sources whose packets to the relay are dropped without processing.",
-		.details = "The machine's own services still get their packets, and such a rule "
-			   "ends no allocation.",
+		.details = "The machine's other services still get packets from a blocked source. "
+			   "A `block` rule ends no allocation.",
 	},
 	{
 		.name = "allow",
@@ -129,10 +129,10 @@ static const struct config_key keys[] = {
 		.name = "punts-with-allocation",
 		CONFIG_NUMBER(guard.punts_with_allocation, 1, RATE_MAX),
 		.usual = "20000",
-		.help = "Requests per second that one source network may send from addresses with "
-			"an allocation.",
-		.details = "Registered clients get an eighth of this rate, because their requests "
-			   "are signed, and a signature is costly to check.",
+		.help = "Requests per second that one source network may send to the control plane "
+			"from addresses with an allocation.",
+		.details = "Registered clients of the native protocol get an eighth of this rate, "
+			   "because the signatures of their requests are costly to check.",
 	},
 	{
 		.name = "punts-total",
@@ -144,8 +144,8 @@ static const struct config_key keys[] = {
 			"and for registered clients.",
 		.details = "A signed request of the native protocol counts as three requests, "
 			   "whether or not its sender has a lease. A worker admits the budget of "
-			   "one second in one burst. While packets pile up in its receive queue, "
-			   "it admits only about 300 TURN requests in a burst.",
+			   "one second in one burst. While packets pile up in its receive queue, a "
+			   "worker admits only about 300 TURN requests in a burst.",
 	},
 	{
 		.name = "new-allocations",
@@ -161,10 +161,10 @@ static const struct config_key keys[] = {
 		.restart = CONFIG_RESTART_DATAPLANE,
 		.help = "[Where datagrams go](interfaces.md#containers-and-other-programs) if no "
 			"allocation uses their relayed port.\n\n"
-			"With `auto` the kernel's NAT gets these datagrams while this machine "
-			"forwards packets, as it does for containers. With `kernel` the kernel's "
-			"NAT and the sockets of other programs always get them. With `drop` they "
-			"are dropped.",
+			"With `auto`, datagrams for unused relayed ports go to the kernel's NAT if "
+			"this machine forwards packets, as it does for containers. With `kernel` "
+			"they always go to the kernel's NAT and to the sockets of other programs. "
+			"With `drop` the relay drops them.",
 	},
 };
 

@@ -24,7 +24,7 @@ static const struct config_key keys[] = {
 		.name = "region",
 		CONFIG_WORD(node.region),
 		.example = "eu-west",
-		.help = "Where the relay is, in your own words. Clients get it on request.",
+		.help = "Where the relay is, in your own words. Clients get this text on request.",
 	},
 	{
 		.name = "state",
@@ -45,9 +45,9 @@ static const struct config_key keys[] = {
 		.name = "log",
 		CONFIG_CHOICE(node.log, levels),
 		.usual = "notice",
-		.help = "What is written to the log. Each level includes those before it.\n\n"
+		.help = "The log level. Each level includes the levels before it.\n\n"
 			"At the level `debug`, the relay logs its decisions and their reasons "
-			"every ten seconds. No line names a client. Restart the dataplane to "
+			"every ten seconds. No log line names a client. Restart the dataplane to "
 			"change its log level.",
 	},
 };

@@ -16,9 +16,9 @@ static const struct config_key keys[] = {
 		CONFIG_NUMBER(onion.circuits, 0, CIRCUITS_MAX),
 		.usual = "16384",
 		.help = "Maximum number of [circuits](onion.md) through this relay. 0: none.",
-		.details = "The dataplane allocates the table of circuits when it first serves "
-			   "circuits. After that, a larger number needs a restart of "
-			   "`relay-dataplane`.",
+		.details =
+			"The dataplane allocates the table of circuits when it first serves "
+			"circuits. Raising `circuits` later needs a restart of `relay-dataplane`.",
 	},
 	{
 		.name = "creations",
@@ -32,7 +32,7 @@ static const struct config_key keys[] = {
 		.usual = "500",
 		.help = "[Boxes](onion.md#boxes) (single hidden messages) per second that this "
 			"relay opens and forwards. 0: none.",
-		.details = "There are no boxes without circuits.",
+		.details = "With `circuits = 0`, the relay also forwards no boxes.",
 	},
 	{
 		.name = "delay",

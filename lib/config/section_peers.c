@@ -112,8 +112,9 @@ static const struct config_key keys[] = {
 		.help = "Special-purpose addresses that the relay may send to.",
 		.details = "If a line names a single address of this machine, clients can also "
 			   "reach the programs on this machine at that address, such as a media "
-			   "server. This applies to all ports except the relay's own. Allowing a "
-			   "whole network that contains the address does not open these ports.",
+			   "server. Such a line opens all ports of that address except the relay's "
+			   "own. A line for a whole network that contains the address opens no "
+			   "port of this machine.",
 	},
 	{
 		.name = "deny",
@@ -123,7 +124,8 @@ static const struct config_key keys[] = {
 		.print = print_deny,
 		.values = "address, prefix or `FIRST-LAST`",
 		.example = "198.51.100.0/24",
-		.help = "Addresses that the relay never sends to. It checks these before `allow`.",
+		.help = "Addresses that the relay never sends to. `deny` takes precedence over "
+			"`allow`.",
 	},
 };
 

@@ -165,7 +165,7 @@ static const struct config_key keys[] = {
 		.name = "enabled",
 		CONFIG_CHOICE(push.enabled, config_yes_no),
 		.usual = "no",
-		.help = "Whether `relay-services` wakes devices. It then connects to the push "
+		.help = "Whether `relay-services` wakes devices. To do so, it connects to the push "
 			"servers that clients name.",
 	},
 	{
@@ -175,15 +175,16 @@ static const struct config_key keys[] = {
 		.print = print_contact,
 		.values = "`mailto:` or `https:` URL",
 		.example = "mailto:admin@example.org",
-		.help = "Where Web Push providers reach you. A provider may reject pushes without "
-			"it.",
+		.help = "Your contact address for Web Push providers. A provider may reject pushes "
+			"without one.",
 	},
 	{
 		.name = "delay",
 		CONFIG_NUMBER(push.delay, 0, 60),
 		.unit = &config_seconds,
 		.usual = "3",
-		.help = "Time in which a device may fetch a letter before it gets a push.",
+		.help = "How long the relay waits for a device to fetch a letter before it sends a "
+			"push.",
 	},
 	{
 		.name = "apns",
@@ -212,8 +213,8 @@ static const struct config_key keys[] = {
 		.print = print_gateway,
 		.values = "`https:` URL",
 		.example = "https://push.example.org",
-		.help = "This relay's public URL. With it, other relays can wake the apps of "
-			"`apns` and `fcm`.",
+		.help = "This relay's public URL. If it is set, other relays can wake the apps of "
+			"`apns` and `fcm` through this relay.",
 	},
 	{
 		.name = "allow",

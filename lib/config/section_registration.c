@@ -38,21 +38,21 @@ static const struct config_key keys[] = {
 		CONFIG_CHOICE(registration.admission, admissions),
 		.usual = "open",
 		.help = "The proof that a device needs to register.\n\n"
-			"There are three kinds:\n\n"
+			"There are three kinds of proof:\n\n"
 			"- `open`: no proof.\n"
 			"- `pow`: a solved puzzle, while there are more than `puzzle-above` "
 			"registrations per second. The puzzle gets harder as the rate rises.\n"
 			"- `token`: a [token](#tokens) from `relayctl token`, which the "
 			"registration spends. A caller that hides behind a circuit [spends a token "
-			"only at its own "
-			"relay](onion.md#tokens).",
+			"only at its own relay](onion.md#tokens).",
 	},
 	{
 		.name = "lease",
 		CONFIG_NUMBER(registration.lease, 60, 3600),
 		.unit = &config_seconds,
 		.usual = "600",
-		.help = "Longest lease of an address.",
+		.help = "Longest time for which an address stays registered without a renewal (its "
+			"lease).",
 	},
 	{
 		.name = "keepalive",
@@ -69,8 +69,8 @@ static const struct config_key keys[] = {
 		.unit = &config_seconds,
 		.usual = "3600",
 		.restart = CONFIG_RESTART_CONTROLPLANE,
-		.help = "How long an address lasts. Relays and clients need the same value to "
-			"reach each other.",
+		.help = "How long a client's address lasts before it changes. Relays and clients "
+			"need the same value to reach each other.",
 	},
 	{
 		.name = "leases",
@@ -78,12 +78,12 @@ static const struct config_key keys[] = {
 		.usual = "65536",
 		.restart = CONFIG_RESTART_DATAPLANE,
 		.help = "Maximum number of registered clients. Their leases use `[dataplane] "
-			"memory`. The page about performance gives their size.\n\n"
-			"One source network (/24, or /56 for IPv6) gets at most a quarter of this "
-			"number, or 256 if that is more.",
+			"memory`; the page about performance says how much.\n\n"
+			"One source network (/24, or /56 for IPv6) gets at most a quarter of "
+			"`leases`, or 256 if that is more.",
 		.details = "A client has two leases, and three in the last quarter of an epoch. If "
-			   "the memory does not hold three leases for each client, the limit is "
-			   "lower.",
+			   "the memory does not hold three leases for each client, the relay "
+			   "admits fewer clients than `leases`.",
 	},
 	{
 		.name = "handles",
@@ -92,9 +92,10 @@ static const struct config_key keys[] = {
 		.restart = CONFIG_RESTART_DATAPLANE,
 		.parse = parse_handles,
 		.values = "even",
-		.help = "Maximum number of handles; a call has one for each of its two ends. They "
-			"also use `[dataplane] memory`.\n\n"
-			"One source network gets the same share of the handles as of `leases`.",
+		.help = "Maximum number of handles. A call has one handle for each of its two "
+			"ends. Handles use `[dataplane] memory`.\n\n"
+			"One source network gets at most a quarter of `handles`, or 256 if that is "
+			"more.",
 		.details = "A handle takes 64 bytes more if its client "
 			   "[measures](protocol.md#measure) the path to the relay.",
 	},
@@ -118,7 +119,7 @@ static const struct config_key keys[] = {
 		.name = "new-leases",
 		CONFIG_NUMBER(registration.new_leases, 1, RATE_MAX),
 		.usual = "20000",
-		.help = "New leases per second. Renewals of existing leases are not limited by it.",
+		.help = "New leases per second. Renewals of existing leases do not count.",
 	},
 	{
 		.name = "puzzle-above",
@@ -132,8 +133,8 @@ static const struct config_key keys[] = {
 		.usual = "4096",
 		.help = "Maximum number of rooms for group calls. Each member takes two `handles`. "
 			"With 0, no new room can be opened.\n\n"
-			"One source network may open at most a quarter of these rooms, or 256 if "
-			"that is more.",
+			"One source network may open at most a quarter of `rooms`, or 256 if that "
+			"is more.",
 	},
 };
 

@@ -80,10 +80,10 @@ static const struct config_key keys[] = {
 		.example = "ams-1 eu-west W8F+RIOgn+/Jf+Ork2JmlbZoGTZMOyWEg+P6PfTxdHE= 192.0.2.7 "
 			   "[2001:db8::7]:3478",
 		.help = "Another relay that this relay announces to clients.\n\n"
-			"`NAME` and `REGION` are what that relay has in `[node]`, with `-` for no "
-			"region. `KEY` is what `relayctl status` prints there. One to four "
-			"addresses follow, with a port if it is not 3478. Put an IPv6 address in "
-			"brackets if it has a port.",
+			"`NAME` and `REGION` are the other relay's values in `[node]`, with `-` "
+			"for no region. `KEY` is the public key that `relayctl status` prints on "
+			"the other relay. One to four addresses follow, with a port if it is not "
+			"3478. Put an IPv6 address in brackets if it has a port.",
 		.details = "    relay = ams-1 eu-west W8F+RIOgn+/Jf+Ork2JmlbZoGTZMOyWEg+P6PfTxdHE= "
 			   "192.0.2.7 [2001:db8::7]:443",
 	},

@@ -52,14 +52,14 @@ static const struct config_key keys[] = {
 		.usual = "4096",
 		.help = "Volume of letters and files that one source network (/24, or /56 for "
 			"IPv6) may upload in an hour.\n\n"
-			"A network's unused allowance accumulates for up to a day.",
+			"A source network's unused upload allowance accumulates for up to a day.",
 		.details =
-			"So a user can upload a file of 5 GB without waiting. A day's allowance is "
-			"at most a quarter of the free space, and a smaller part as the store "
-			"fills. For files, only the space that `[store] blobs` gives them counts. "
-			"With the defaults, an empty disk of 50 GB accepts such a file at once. On "
-			"a smaller disk the end of the file has to wait. One network that floods "
-			"an empty store for 30 days leaves about a tenth of the space to others.",
+			"A day's allowance is at most a quarter of the store's free space, and a "
+			"smaller part as the store fills. For files, only the space that `[store] "
+			"blobs` gives them counts. With the defaults and an empty disk of 50 GB, a "
+			"user can upload a file of 5 GB without waiting. On a smaller disk, the "
+			"end of such an upload has to wait. One network that floods an empty store "
+			"for 30 days leaves about a tenth of the space to others.",
 	},
 };
 

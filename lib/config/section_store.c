@@ -64,18 +64,17 @@ static const struct config_key keys[] = {
 		.example = "/var/lib/blindrelay-store",
 		.help = "Where letters and files are stored, encrypted. After a change of folder, "
 			"the store starts empty.",
-		.details =
-			"The unit of `relay-services` can write to the default folder only. For "
-			"another one, add `ReadWritePaths=` with `systemctl edit relay-services`. "
-			"The appliance has only the default folder.",
+		.details = "The unit of `relay-services` can write to the default folder only. For "
+			   "another folder, add `ReadWritePaths=` with `systemctl edit "
+			   "relay-services`. The appliance has only the default folder.",
 	},
 	{
 		.name = "reserve",
 		CONFIG_NUMBER(store.reserve, 0, RESERVE_MAX),
 		.unit = &config_percent,
 		.usual = "5",
-		.help = "The share of the disk that stays free. Below that, no new letters are "
-			"accepted.",
+		.help = "The share of the disk that stays free. With less free space, the relay "
+			"accepts no new letters.",
 	},
 	{
 		.name = "blobs",
@@ -97,7 +96,8 @@ static const struct config_key keys[] = {
 			"Ceph "
 			"pool that the machines of a site share. `folder` then holds only the "
 			"store's keys.",
-		.details = "`reserve` and `blobs` then count for the pool. See [Ceph](ceph.md).",
+		.details = "With this key, `reserve` and `blobs` apply to the Ceph pool instead of "
+			   "the disk. See [Ceph](ceph.md).",
 	},
 };
 

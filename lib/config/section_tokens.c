@@ -11,8 +11,8 @@ static const struct config_key keys[] = {
 		CONFIG_CHOICE(tokens.issue, config_yes_no),
 		.usual = "no",
 		.restart = CONFIG_RESTART_CONTROLPLANE,
-		.help = "Whether the relay keeps keys and issues tokens before `admission = token` "
-			"or `auth = token` is set.",
+		.help = "Whether the relay keeps token keys and issues tokens even before "
+			"`admission = token` or `auth = token` is set.",
 	},
 	{
 		.name = "spent",
@@ -21,10 +21,10 @@ static const struct config_key keys[] = {
 		.restart = CONFIG_RESTART_CONTROLPLANE,
 		.help = "How many spent tokens the relay remembers, for all keys together. Each "
 			"takes at most 128 bytes of disk.\n\n"
-			"When the store is full, no token is accepted until a key is retired with "
-			"`relayctl token rotate`.",
-		.details =
-			"A token usually takes about 64 bytes. The store may take another 192 MiB.",
+			"When the token store is full, the relay accepts no token until you retire "
+			"a key with `relayctl token rotate`.",
+		.details = "A spent token usually takes about 64 bytes of disk. The token store "
+			   "may take another 192 MiB.",
 	},
 };
 

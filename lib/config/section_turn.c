@@ -316,10 +316,10 @@ static const struct config_key keys[] = {
 		.usual = "yes",
 		.help = "Whether TURN is served. With `no` the relay is a STUN server, and needs "
 			"no `auth`.",
-		.details =
-			"With `no`, each TURN request gets error 403. The native protocol relays "
-			"too, so `[registration] enabled` then defaults to `no`. `[federation]` "
-			"and `[services]` have switches of their own, which are off by default.",
+		.details = "With `no`, each TURN request gets error 403. The native protocol also "
+			   "relays traffic, so `[registration] enabled` defaults to `no` when TURN "
+			   "is off. `[federation]` and `[services]` have switches of their own, "
+			   "which are off by default.",
 	},
 	{
 		.name = "realm",
@@ -332,8 +332,8 @@ static const struct config_key keys[] = {
 		.values = "at most 44 bytes, or 127 with `auth = open`",
 		.example = "example.org",
 		.help = "The realm that the relay sends to clients.",
-		.details = "The realm must not contain a quote or a backslash. Its length is "
-			   "limited because a longer challenge would exceed the size that the "
+		.details = "The realm must not contain a quote or a backslash. The realm's length "
+			   "is limited, because a longer challenge would exceed the size that the "
 			   "relay may send to an unauthenticated client.",
 	},
 	{
@@ -351,14 +351,14 @@ static const struct config_key keys[] = {
 			"- `rest`: time-limited credentials that your application server derives "
 			"from a `secret`.\n"
 			"- `token`: a [token](#tokens) that this relay has issued (`relayctl "
-			"token`). Each token pays for one allocation.\n"
-			"- `open`: no proof. Everybody may relay, which is for closed networks and "
-			"tests only.",
+			"token`). A client spends one token on each allocation.\n"
+			"- `open`: no proof. Everybody may relay, so use `open` only in closed "
+			"networks and tests.",
 		.details = "With `rest`, the user name is `EXPIRY:NAME`, `NAME:EXPIRY` or "
-			   "`EXPIRY`, in seconds of UNIX time. The password is the base64 text of "
-			   "HMAC-SHA1 over the user name, keyed with a `secret`. If a name can "
-			   "consist of ten digits, put the expiry first, because ten digits in the "
-			   "first place are read as the expiry. An expiry that is given in "
+			   "`EXPIRY`. The expiry is in seconds of UNIX time. The password is the "
+			   "base64 text of HMAC-SHA1 over the user name, keyed with a `secret`. If "
+			   "`NAME` can consist of ten digits, use `EXPIRY:NAME`, because the relay "
+			   "reads ten leading digits as the expiry. An expiry that is given in "
 			   "milliseconds is read as a date thousands of years ahead. The relay "
 			   "serves such credentials, and `relayctl status` warns of them.\n\n"
 			   "With `token`, the user name is `t.` and the base64url text of key id "
@@ -377,9 +377,9 @@ static const struct config_key keys[] = {
 		.example = "change-me",
 		.sample_sets = true,
 		.help = "A secret for `auth = rest`. Generate one with `openssl rand -hex 32`.\n\n"
-			"While you change the secret, list the new and the old one: the relay "
-			"accepts credentials of each. The relay does not start with the secret of "
-			"the sample file, because everybody knows it.",
+			"While you change the secret, list both the new and the old secret: the "
+			"relay accepts credentials made with either. The relay does not start with "
+			"the secret of the sample file, because everybody knows it.",
 	},
 	{
 		.name = "secret-file",
@@ -425,18 +425,18 @@ static const struct config_key keys[] = {
 		.help = "A user for `auth = static`, one per line.",
 		.details = "The relay does not start with the password of the sample file, because "
 			   "everybody knows it. A password may be given as coturn stores it: `0x` "
-			   "and the 32 hexadecimal digits of MD5 over `name:realm:password`. That "
-			   "hash is valid for one realm only. No SHA-256 key can be derived from "
-			   "it, so all clients use MD5 keys while such a user is configured. Put a "
-			   "password that looks like a hash in quotes.",
+			   "and the 32 hexadecimal digits of MD5 over `name:realm:password`. Such "
+			   "a password hash is valid for one realm only. No SHA-256 key can be "
+			   "derived from the hash, so all clients use MD5 keys while any user has "
+			   "a hashed password. Put a password that looks like a hash in quotes.",
 	},
 	{
 		.name = "channels",
 		CONFIG_CHOICE(turn.channel_last, channel_ranges),
 		.usual = "rfc8656",
 		.help = "Channel numbers that clients may bind.\n\n"
-			"Older clients choose higher numbers and need `rfc5766`. coturn's "
-			"`turnutils_uclient` is one of them.",
+			"Older clients, such as coturn's `turnutils_uclient`, choose higher "
+			"channel numbers and need `rfc5766`.",
 	},
 	{
 		.name = "max-lifetime",
@@ -470,7 +470,7 @@ static const struct config_key keys[] = {
 		CONFIG_NUMBER(turn.total_quota, 0, 100000000),
 		.usual = "0",
 		.help = "Maximum number of allocations of all clients together. 0: no limit.",
-		.details = "The relay's own probe uses two of these allocations while "
+		.details = "The relay's own health probe uses two allocations of this quota while "
 			   "`relay-front` serves metrics.",
 	},
 	{
@@ -506,12 +506,12 @@ static const struct config_key keys[] = {
 		.name = "redirect",
 		CONFIG_CHOICE(turn.redirect, redirects),
 		.usual = "udp",
-		.help = "Which clients an entrance or a home address sends to this machine's own "
-			"address, with error 300. `both` means UDP and TCP.",
-		.details =
-			"The relay serves all other clients at the shared address. Their calls end "
-			"when that address moves to another machine. Not every client "
-			"[follows the error](sites.md#clients).",
+		.help = "In a site: which clients the relay redirects from an entrance or home "
+			"address to this machine's own address, with error 300. `both` means UDP "
+			"and TCP.",
+		.details = "Clients that are not redirected stay at the site's shared address. "
+			   "Their calls end when the shared address moves to another machine. Not "
+			   "every client [follows error 300](sites.md#clients).",
 	},
 	{
 		.name = "alternate-server",
@@ -523,13 +523,12 @@ static const struct config_key keys[] = {
 		.example = "192.0.2.7:3478",
 		.help = "Another TURN server. The relay sends new clients there with error 300, "
 			"instead of serving them.\n\n"
-			"Without a transport, the line applies to UDP and TCP. Several lines take "
-			"turns. The default port is 3478.",
+			"Without a transport, the line applies to UDP and TCP. With several lines, "
+			"the relay names the servers in turn. The default port is 3478.",
 		.details = "The relay serves a client itself if no line has the client's transport "
-			   "and "
-			   "address family. It does the same if such a line names the address and "
-			   "port that the client uses. It does not check whether the other server "
-			   "works.",
+			   "and address family. The relay also serves the client if a matching "
+			   "line names the address and port that the client already uses. The "
+			   "relay does not check whether the other server works.",
 	},
 };
 
