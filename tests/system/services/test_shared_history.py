@@ -31,7 +31,7 @@ import prekeys
 import shared_store
 import waking
 from ceph_lab import Ceph
-from lab import expect, patient, wait_for
+from lab import expect, wait_for
 from letters import QUEUE_FULL, Refused
 from shared_store import Machine, letter
 
@@ -94,11 +94,10 @@ class Traffic:
             return None
 
     def anywhere(self, ask):
-        deadline = time.monotonic() + patient(120)
-        while (answer := self.once(random.choice(self.machines), ask)) is None:
-            assert time.monotonic() < deadline, "no machine answers"
-            time.sleep(0.02)
-        return answer
+        def answers():  # in a list, because an answer may be empty
+            answer = self.once(random.choice(self.machines), ask)
+            return [] if answer is None else [answer]
+        return wait_for(answers, 120, "an answer of any machine")[0]
 
     def everywhere(self, ask):
         """Asks all machines at the same time. ask(number, client)"""

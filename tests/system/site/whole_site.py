@@ -48,18 +48,19 @@ def _():
     expect("dataplanes", [one.pid("dataplane") for one in MACHINES], before)
 
 
-@check("a reload moves no address; after a restart of the control plane the home stays, and the entrances return after 10 s")
+@check("a reload moves no address; after a restart of the control plane the home stays, and the entrances await their delay")
 def _():
     holder = site_lab.holder()
     others = [one.number for one in MACHINES if one.number != holder.number]
     holder.reload("prefix-quota = 0", "prefix-quota = 5000")
+    holder.reload("entrance-delay = 10", "entrance-delay = 600")
     lab.stays(lambda: len(site_lab.announced()) == 3, 2, "the announcement")
-    began = time.monotonic()
     holder.run("systemctl restart relay-controlplane")
     wait_for(lambda: site_lab.announced() == others, 5, "the withdrawal")
-    lab.stays(lambda: holder.has(lab.HOME4), 5, "the home address")
+    lab.stays(lambda: holder.has(lab.HOME4) and site_lab.announced() == others, 15, "the home address without entrances")
+    holder.reload("entrance-delay = 600", "entrance-delay = 10")
+    holder.run("systemctl restart relay-controlplane")
     site_lab.wait_until_whole()
-    assert time.monotonic() - began >= 10, "the entrances came back too early"
 
 
 @check("a machine gives up its addresses while it drains, lacks relay-front, or has a hung dataplane")
