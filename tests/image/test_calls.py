@@ -43,7 +43,7 @@ def test_calls_leave_nothing_behind(machine):
         for address in CLIENT, PEER, GATEWAY:
             run("ip", "address", "add", f"{address}/24", "dev", "ve-box")
         box.wait_for_text(f"{RELAY}:3478")
-        assert "other.network.txt of the firmware was not taken: it has no section [Match]" in box.said()
+        assert "other.network.txt of the firmware was not imported: it has no section [Match]" in box.said()
         assert call(400) == 400
         # What it writes at its end is searched, too.
         box.ssh("systemctl stop relay-controlplane relay-dataplane")

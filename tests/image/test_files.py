@@ -44,7 +44,7 @@ def test_cloud_init_data_starts_a_whole_node(machine):
     box.wait_for_text("key(s)")
     for text in "blindrelay.cfg of the firmware was ignored", "were ignored: runcmd", "guest was ignored":
         assert text in box.said(), text
-    assert "not taken" not in box.said()
+    assert "not imported" not in box.said()
     box.wait_until_serving()
     box.close()
 
@@ -56,7 +56,7 @@ def test_cloud_init_data_starts_a_whole_node(machine):
     add_addresses("ve-box")
     box.wait_for_text("key(s)", before)
     for name in mistakes:
-        assert any(name in line and "not taken" in line for line in box.said()[before:].splitlines()), name
+        assert any(name in line and "not imported" in line for line in box.said()[before:].splitlines()), name
     leave_letter(box.folder)
     check_node(box.folder)
     wait_for(lambda: box.ssh("ip route").count("blackhole") == 2, "the routes of BIRD and FRR", pause=2)
@@ -101,13 +101,13 @@ def test_renewals_keep_what_works(machine):
     assert "leaver" in (state / "ssh/authorized_keys").read_text()
     said = start({"fullchain.pem": new["fullchain.pem"], "authorized_keys": f"{key}{key[:40]}\n{key[40:]}"})
     assert has(old) and "does not belong to the certificate" in said
-    assert "with 1 key(s)" in said and "lines that are no key" in said
+    assert "with 1 key(s)" in said and "lines that are not keys" in said
     start(new)
     assert has(new) and "leaver" not in (state / "ssh/authorized_keys").read_text()
 
     with contextlib.suppress(OSError):
         (state / "ballast").write_bytes(bytes(16 << 20))
-    assert "privkey.pem of the firmware was not taken: /state is full" in start(old)
+    assert "privkey.pem of the firmware was not imported: /state is full" in start(old)
     assert has(new)
 
 

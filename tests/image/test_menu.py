@@ -34,24 +34,24 @@ def test_first_start_by_the_menu(machine):
         box.start("--cpu-affinity=0", authorized_keys=machine.key.with_suffix(".pub"))
         person = Person(box)
         person.sees("The relay has no configuration yet: choose 3", "one processor core", "root, with 1 key", MENU)
-        person.answers("/bin/sh", "There is no /bin/sh", MENU)
+        person.answers("/bin/sh", "There is no /bin/sh in the menu", MENU)
 
         person.answers("2", "The public key, in one line")
         person.answers("-----BEGIN OPENSSH PRIVATE KEY-----", "That is a private key", "The public key")
-        person.answers("ssh-ed25519 AAAA", "That is no public key", "The public key")
+        person.answers("ssh-ed25519 AAAA", "That is not a public key", "The public key")
         person.answers(second, "SHA256:", "root, with 2 key", MENU)
 
-        person.answers("1", "Its address")
-        person.answers("10.0.2.300/24", "That is no address", "Its address")
-        person.answers("10.0.2.15", "That is no address", "Its address")
+        person.answers("1", "Address of ")
+        person.answers("10.0.2.300/24", "That is not an", "Address of ")
+        person.answers("10.0.2.15", "That is not an", "Address of ")
         person.answers("10.0.2.15/24", "Gateway")
-        person.answers("10.0.2.2/24", "That is no address", "Gateway")
+        person.answers("10.0.2.2/24", "That is not an", "Gateway")
         person.answers("10.0.2.2", "DNS server")
         person.answers("10.0.2.53", "NTP server")
         person.answers("", MENU)
 
         person.answers("3", "Which address do clients on the Internet see?")
-        person.answers("the blue one", "That is no address")
+        person.answers("the blue one", "That is not an")
         person.answers("", "is written", "Enter: back to the menu")
         person.answers("", "The relay serves clients at:", "10.0.2.15:3478")
         box.wait_until_serving()
@@ -63,7 +63,7 @@ def test_first_start_by_the_menu(machine):
 
         # The relay follows an address that is typed later.
         box.address = "10.0.2.16"
-        for line, then in ("1", "Its address"), ("10.0.2.16/24", "Gateway"), ("10.0.2.2", "DNS"), ("", "NTP"):
+        for line, then in ("1", "Address of "), ("10.0.2.16/24", "Gateway"), ("10.0.2.2", "DNS"), ("", "NTP"):
             person.answers(line, then)
         person.answers("", "10.0.2.16:3478")
         box.wait_until_serving()

@@ -22,7 +22,7 @@ def test_late_cable_new_address_and_management_network(machine):
                     "management.txt": "admin0\r\n", "admin.network": f"[Match]\nName=admin0\n[Network]\nAddress={ADMIN}/24\n"},
                    "--network-veth-extra=office:admin0")
     run("ip", "link", "set", "ve-box", "down")
-    person.sees("ssh only by admin0")
+    person.sees("ssh only on admin0")
     run("ip", "link", "set", "office", "up")
     run("ip", "address", "add", "10.9.0.2/24", "dev", "office")
     person.sees("Only the management network has an address")
