@@ -36,16 +36,17 @@ const char *dataplane_service_trouble(const struct dataplane_link *link)
 	case DATAPLANE_LINK_FINE:
 		return "exchanging allocations and the kernel's routes with relay-dataplane";
 	case DATAPLANE_LINK_NO_SOCKET:
-		return "relay-dataplane is not running, or is still starting: \"systemctl start "
-		       "relay-dataplane\" starts it, \"journalctl -u relay-dataplane\" tells why "
+		return "relay-dataplane is not running, or is still starting: run \"systemctl "
+		       "start relay-dataplane\", or see \"journalctl -u relay-dataplane\" for why "
 		       "it ended";
 	case DATAPLANE_LINK_FORBIDDEN:
-		return "not permitted to connect to relay-dataplane: both must run as one user";
+		return "relay-controlplane may not connect to relay-dataplane: run both as the "
+		       "same user";
 	case DATAPLANE_LINK_BUSY:
 		return "relay-dataplane is connected to another relay-controlplane";
 	case DATAPLANE_LINK_VERSION:
-		return "relay-dataplane is of another version: install both from one package and "
-		       "restart";
+		return "relay-dataplane and relay-controlplane have different versions: install "
+		       "both from one package, and restart them";
 	case DATAPLANE_LINK_BAD_MESSAGE:
 		return "relay-dataplane sent an invalid message: install both programs from one "
 		       "package and restart";

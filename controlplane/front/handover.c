@@ -134,8 +134,9 @@ static void wait_for_all(struct front *front)
 	if (front->desk.whole && links_complete(front))
 		ask(front);
 	else if (refused && front->now_ms + PATIENCE_MS >= front->handover.until_ms + REFUSED_MS)
-		fail(front, "its predecessor still has connections; try again when they have "
-			    "ended, or end them all with \"systemctl restart relay-front\"");
+		fail(front,
+			"an older relay-front process still has connections; try again when they "
+			"have ended, or end them all with \"systemctl restart relay-front\"");
 	else if (front->now_ms >= front->handover.until_ms)
 		fail(front, front->desk.whole ? "the dataplane does not answer"
 					      : "relay-controlplane does not answer");

@@ -371,8 +371,9 @@ static void warn(const void *self, struct warnings *warnings)
 	certificates_warn(&desk->certificates, (uint64_t)time(NULL), warnings);
 	if (visitors_are_refused(&desk->visitors))
 		status_tell(warnings, LOG_ERR,
-			"relay-front takes no settings and no certificates, which happens if its "
-			"release is too old: run systemctl restart relay-front");
+			"relay-front does not accept the settings and certificates from "
+			"relay-controlplane, which happens if its release is too old: run "
+			"systemctl restart relay-front");
 	if (!desk->visitors.serving) {
 		if (desk->listen_error)
 			status_tell(warnings, LOG_ERR,

@@ -425,8 +425,8 @@ static void warn(const void *self, struct warnings *warnings)
 		return;
 	net_address_format(&config->address.listen[0], own);
 	status_warn(warnings,
-		"a rule of the guard blocks %s, this relay itself, so its health probe cannot test "
-		"that address: add allow = %s to [guard], then \"relayctl reload\"",
+		"a [guard] rule blocks %s, which is this relay's own address, so the health probe "
+		"cannot test it: add allow = %s to [guard], then \"relayctl reload\"",
 		own, own);
 }
 

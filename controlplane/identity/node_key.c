@@ -45,7 +45,7 @@ static int open_folder(const char *state, char *trouble)
 	folder = open(state, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (folder < 0)
 		return fail(trouble, -errno,
-			"cannot open %s ([node] state): %s; it has to be a folder of this user's, "
+			"cannot open %s ([node] state): %s; make it a folder that this user owns, "
 			"or set [node] state to such a folder",
 			state, strerror(errno));
 	return folder;

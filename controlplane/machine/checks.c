@@ -168,8 +168,9 @@ static void check_shared_store(const struct config *config, struct warnings *war
 	if (config->address.listen_count > config_own_count(config) &&
 		!config->store.rados.pool[0] &&
 		(config->services.enabled || config_uses_tokens(config)))
-		status_warn(warnings, "the machines of this site share no letters and no spent "
-				      "tokens: set [store] rados");
+		status_warn(warnings,
+			"each machine of this site keeps its own letters (offline messages) and "
+			"spent tokens: set [store] rados to share them in Ceph");
 }
 
 static void check_present(

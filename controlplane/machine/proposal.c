@@ -491,9 +491,9 @@ static void write_relay_ports(const struct machine *machine, FILE *out)
 		first = port + 1;
 	}
 	if (machine->masquerades)
-		because(out, "Containers behind this machine's NAT use the ports below this range. "
-			     "A wider range allows more calls, but replies to a container are lost "
-			     "if a call uses the same port.");
+		because(out, "Containers behind this machine's NAT use the ports below this range "
+			     "of relayed ports. A wider range allows more calls, but replies to a "
+			     "container are lost if a call uses the same port.");
 	if (taken)
 		because(out, "Another program on this machine uses UDP port %u.", taken);
 	if (taken || machine->masquerades)

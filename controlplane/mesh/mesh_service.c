@@ -306,7 +306,7 @@ static void health(const void *self, struct service_health *out)
 	const struct mesh *mesh = self;
 	if (mesh->context->config->federation.mode != CONFIG_FEDERATION_OFF &&
 		(!mesh->has_key || (!is_standby(mesh) && !mesh_core_ready(mesh->core))))
-		out->others = "the relay cannot make trunks to other relays";
+		out->others = "the relay cannot open trunks (encrypted links) to other relays";
 }
 
 static void warn(const void *self, struct warnings *warnings)

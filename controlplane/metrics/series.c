@@ -149,7 +149,8 @@ static void write_clients(const struct series_facts *facts, FILE *out)
 	sample(out, "relayed_ports_free", "family=\"ipv6\"", less(status->relay_ports_free, ipv4));
 	gauge(out, "leases", "Devices that are registered for addresses.",
 		status->registration.leases);
-	gauge(out, "handles", "Call ends that have a handle at this relay.",
+	gauge(out, "handles",
+		"Endpoints of native calls at this relay; each endpoint has one handle.",
 		status->registration.handles);
 	family(out, "connections", "gauge", "Connections to relay-front and relay-services.");
 	sample(out, "connections", "protocol=\"tcp\"", less(value(t, "front_connections"), secret));
@@ -288,8 +289,10 @@ static void write_letters(const struct series_totals *t, FILE *out)
 {
 	if (!value(t, "services_disk_bytes")) // relay-services does not run
 		return;
-	gauge(out, "letters", "Letters that wait for their owners.", value(t, "services_letters"));
-	gauge(out, "letters_bytes", "Their size.", value(t, "services_letter_bytes"));
+	gauge(out, "letters", "Letters (offline messages) that wait to be fetched.",
+		value(t, "services_letters"));
+	gauge(out, "letters_bytes", "Size of the letters that wait to be fetched.",
+		value(t, "services_letter_bytes"));
 	gauge(out, "blobs_bytes", "Size of the files stored for offline users.",
 		value(t, "services_chunk_bytes"));
 	gauge(out, "store_free_bytes", "Free space on the disk that stores letters and files.",
@@ -317,7 +320,7 @@ static void write_letters(const struct series_totals *t, FILE *out)
 		"Whether the disk that stores letters has failed, so that no letter is accepted.",
 		value(t, "services_failed"));
 	family(out, "takes_total", "counter",
-		"Prekeys that were fetched, with or without a one-time item.");
+		"Prekey bundles that senders fetched, with or without a one-time prekey.");
 	sample(out, "takes_total", "item=\"yes\"", value(t, "services_prekeys_taken"));
 	sample(out, "takes_total", "item=\"no\"", value(t, "services_prekeys_missed"));
 	write_names(t, out);

@@ -198,8 +198,9 @@ static int explain_connection(const char *path, int error)
 		break;
 	case ECONNREFUSED:
 		fprintf(stderr,
-			"relayctl: nobody listens at %s: relay-controlplane has stopped; start it "
-			"(systemctl start relay-controlplane) and check its log for the reason\n",
+			"relayctl: no program listens at %s: relay-controlplane has stopped; start "
+			"it (systemctl start relay-controlplane) and check its log for the "
+			"reason\n",
 			path);
 		break;
 	case EACCES:

@@ -108,7 +108,8 @@ static bool take_credentials(
 			auth == COTURN_AUTH_USERS ? "user" : "secret");
 	if (auth == COTURN_AUTH_SECRET) {
 		leave_out(file, "user", "coturn ignores static users when a shared secret is set");
-		leave_out(file, "no-auth", "a shared secret is also set and takes precedence");
+		leave_out(file, "no-auth",
+			"a shared secret is also set, and takes precedence over this line");
 		take_secrets(file, out);
 		return false;
 	}

@@ -64,7 +64,7 @@ static const char usage_text[] =
 	"  service [NAME VERB [WORD...]]\n"
 	"                               list the additional verbs of the relay's services, or run "
 	"one\n"
-	"  setup [INTERFACE...] [--cards] [--external ADDRESS]... [--write [--replace]] [--file "
+	"  setup [INTERFACE...] [--cards] [--external ADDRESS]... [--write | --replace] [--file "
 	"FILE]\n"
 	"                               propose a configuration for this machine; --write: save "
 	"it;\n"
@@ -81,7 +81,7 @@ static const char usage_text[] =
 	"                               restart into the other version\n"
 	"  config check FILE            check a configuration; needs no running relay\n"
 	"  config show [FILE]           print the parsed configuration, without secrets\n"
-	"  config import COTURN-FILE [--cards] [--external ADDRESS]... [--write [--replace]] "
+	"  config import COTURN-FILE [--cards] [--external ADDRESS]... [--write | --replace] "
 	"[--file FILE]\n"
 	"                               like setup, but with the settings of coturn's "
 	"turnserver.conf\n"
@@ -174,7 +174,7 @@ static int read_config_words(unsigned count, char **words, struct relayctl_optio
 			NULL);
 	if (!imports && (options->write || options->cards || options->external_count > 0 ||
 				options->file != NULL))
-		return wrong_usage("one of the options is not valid for this verb", "config");
+		return wrong_usage("one of the options is not valid for this command", "config");
 	options->action = words[0];
 	options->operand = count == 2 ? words[1] : RELAYCTL_CONFIG_FILE;
 	return RELAYCTL_OK;
@@ -418,20 +418,21 @@ static int read_options(int argc, char **argv, struct relayctl_options *options,
 		case 'n':
 			if (!read_number(optarg, 1000000000, &options->count))
 				return wrong_usage(
-					"-n wants a whole number of rounds (0: unlimited)", optarg);
+					"-n needs a whole number of rounds (0: unlimited)", optarg);
 			options->has_count = true;
 			*given |= TAKES_RATES;
 			break;
 		case 'd':
 			if (!read_seconds(optarg, &options->delay_s))
-				return wrong_usage("-d wants seconds from 0.1 to 86400", optarg);
+				return wrong_usage(
+					"-d needs a number of seconds from 0.1 to 86400", optarg);
 			*given |= TAKES_RATES;
 			break;
 		case OPTION_DEADLINE:
 			// In milliseconds it must stay below ADMIN_NO_DEADLINE.
 			if (!read_number(optarg, 4000000, &options->deadline_s))
-				return wrong_usage(
-					"--deadline wants seconds from 0 (at once) to 4000000",
+				return wrong_usage("--deadline needs a number of seconds from 0 "
+						   "(at once) to 4000000",
 					optarg);
 			options->has_deadline = true;
 			*given |= TAKES_DRAIN;
@@ -446,7 +447,7 @@ static int read_options(int argc, char **argv, struct relayctl_options *options,
 			break;
 		case OPTION_RETIRE:
 			if (strlen(optarg) != 8 || optarg[strspn(optarg, "0123456789abcdef")] != 0)
-				return wrong_usage("--retire wants a key id of 8 hex digits, as "
+				return wrong_usage("--retire needs a key id of 8 hex digits, as "
 						   "shown by \"relayctl token keys\"",
 					optarg);
 			options->retire = optarg;
@@ -480,7 +481,8 @@ static int read_options(int argc, char **argv, struct relayctl_options *options,
 			if (!read_number(optarg, 31536000, &options->lifetime_s) ||
 				options->lifetime_s == 0)
 				return wrong_usage(
-					"--lifetime wants seconds from 1 to 31536000", optarg);
+					"--lifetime needs a number of seconds from 1 to 31536000",
+					optarg);
 			options->has_lifetime = true;
 			*given |= TAKES_CREDENTIAL;
 			break;
@@ -525,7 +527,7 @@ int main(int argc, char **argv)
 	if (verb == NULL)
 		return wrong_usage("unknown verb", argv[optind]);
 	if (given & ~verb->takes)
-		return wrong_usage("one of the options is not valid for this verb", verb->name);
+		return wrong_usage("one of the options is not valid for this command", verb->name);
 	code = verb->read_words(operands, words, &options);
 	if (code != RELAYCTL_OK)
 		return code;

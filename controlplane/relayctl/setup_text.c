@@ -137,8 +137,8 @@ static void complete_auth(struct setup *setup, const struct config *kept)
 			others == CONFIG_AUTH_REST    ? "rest"
 			: others == CONFIG_AUTH_TOKEN ? "token"
 						      : "rest token");
-		status_warn(&setup->warnings,
-			"[turn] auth no longer names static, because no user is left");
+		status_warn(&setup->warnings, "\"static\" was removed from [turn] auth, because no "
+					      "\"user\" line is left");
 	} else if (kept->turn.auth == 0 && users) {
 		draft_add(
 			&setup->kept, 0, "turn", "auth", NULL, secrets ? "rest static" : "static");

@@ -126,8 +126,8 @@ static int open_tokens(struct site *site, struct store_tokens *out)
 		config->node.state, config->tokens.spent, &site->tokens, site->error);
 	if (result == -EBUSY)
 		return relayctl_complain(
-			"relay-controlplane still spends tokens on this machine: run "
-			"systemctl restart relay-controlplane, then this command");
+			"relay-controlplane still records spent tokens on this machine's disk: run "
+			"systemctl restart relay-controlplane, then repeat this command");
 	if (result != 0)
 		return relayctl_complain("%s", site->error);
 	site->key_count = token_store_keys(site->tokens, site->keys);
@@ -161,9 +161,8 @@ static int tell_moved(const struct site *site, const struct store_moved *moved, 
 
 	if (site->key_count > 0 && !moved->has_tokens)
 		fprintf(stderr,
-			"relayctl: the site has other keys of tokens, so this machine's tokens are "
-			"no "
-			"longer accepted: issue new ones, and delete %s/tokens\n",
+			"relayctl: the site uses different token keys, so this machine's tokens "
+			"are no longer accepted: issue new ones, and delete %s/tokens\n",
 			site->config->node.state);
 	if (!json)
 		printf("The store is in the Ceph pool \"%s\". This command has copied:\n",

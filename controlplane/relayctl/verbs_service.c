@@ -93,7 +93,7 @@ int relayctl_service(const struct relayctl_options *options)
 	relayctl_client_close(client);
 	if (rc == -ENOENT && runs) {
 		fprintf(stderr,
-			"relayctl: no service of the relay has this verb: %s %s\n"
+			"relayctl: no service of the relay knows this command: %s %s\n"
 			"Try: relayctl service\n",
 			words.service, words.verb);
 		return RELAYCTL_USAGE;

@@ -88,7 +88,7 @@ static int explain(const struct relayctl_options *options, int error)
 			stderr);
 		break;
 	case -EAGAIN:
-		fputs("relayctl: token: the keys of tokens in Ceph cannot be reached: \"relayctl "
+		fputs("relayctl: token: the token keys in Ceph cannot be reached: \"relayctl "
 		      "status\" shows details\n",
 			stderr);
 		break;

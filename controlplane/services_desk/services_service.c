@@ -587,7 +587,7 @@ static void lines(const void *self, struct admin_reply *reply)
 	char room[SERVICES_ROOM_SIZE];
 	if (desk->report.version)
 		admin_reply_line(reply, "letters",
-			"%llu wait for their owners, %s; owners that wait for a letter: %llu",
+			"%llu wait to be fetched, %s; clients that wait for a letter: %llu",
 			(unsigned long long)counted[DESK_COUNT_letters],
 			services_room_text(counted[DESK_COUNT_letter_bytes], room),
 			(unsigned long long)counted[DESK_COUNT_waiting]);
@@ -643,9 +643,9 @@ static void warn(const void *self, struct warnings *warnings)
 			"intact data: check the disk (smartctl -a), then run relayctl store check");
 	if (desk->report.counters[DESK_COUNT_clock_jumped])
 		status_tell(warnings, LOG_WARNING,
-			"the clock is more than a day from the time that relay-services last saw: "
-			"if the clock is wrong, correct it within ten minutes, because it decides "
-			"when letters expire");
+			"the clock differs by more than a day from the time that relay-services "
+			"last saw: if the clock is wrong, correct it within ten minutes, because "
+			"it decides when letters expire");
 }
 
 // relay-services has a copy of services.sock, and gets the new one when it connects again.

@@ -98,7 +98,7 @@ static void addresses(void *self, const struct net_address *list, size_t count)
 		log_say("relay-controlplane", LOG_NOTICE, "%s",
 			home == SERVICE_HOME_HERE
 				? "this machine holds the home address"
-				: "this machine is a standby for the home address");
+				: "this machine is a standby for the site's home address");
 	site->home = home;
 }
 

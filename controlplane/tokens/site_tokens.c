@@ -246,8 +246,8 @@ const char *token_site_trouble(const struct tokens *tokens)
 {
 	const struct token_site *site = tokens->site;
 	if (site->is_unmoved)
-		return "no token can be spent, because their keys are still on this machine: run "
-		       "relayctl store move";
+		return "no token is accepted, because the token keys are still on this machine: "
+		       "run relayctl store move to put them into Ceph";
 	if (token_site_knows_keys(site) || uv_now(tokens->loop) < site->opened_ms + START_MS)
 		return NULL;
 	return "no token can be spent, because relay-services does not reach the store in Ceph: "

@@ -38,8 +38,8 @@ static int open_store(struct service_context *context, void **self, char error[S
 	if (!token_store_is_in_ceph(state))
 		return tokens_open(context->loop, state, spent, &context->tokens, error);
 	snprintf(error, SERVICE_ERROR_SIZE,
-		"the keys of tokens lie in Ceph: set [store] rados; to begin with new keys, delete "
-		"%.120s/" TOKEN_STORE_IN_CEPH,
+		"the token keys are stored in Ceph: set [store] rados; to begin with new keys, "
+		"delete %.120s/" TOKEN_STORE_IN_CEPH,
 		state);
 	return -EREMOTE;
 }

@@ -195,8 +195,8 @@ int eal_start(const struct config *config, struct eal *eal, char error[static EA
 #ifdef __AES__
 	if (rte_cpu_get_flag_enabled(RTE_CPUFLAG_AES) != 1) {
 		snprintf(error, EAL_ERROR_SIZE,
-			"this CPU has no AES instructions, which this build's tables hash with; "
-			"expected an x86-64 CPU with AES-NI");
+			"this CPU lacks the AES instructions that the relay needs for its hash "
+			"tables; expected an x86-64 CPU with AES-NI");
 		return -ENOTSUP;
 	}
 #endif

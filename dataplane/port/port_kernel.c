@@ -37,7 +37,8 @@ static int sit_on(
 	int result = interface_facts(port->config->target, facts);
 	if (result == -ENODEV)
 		return port_fail(error, port, result,
-			"no such interface; \"ip link\" lists those of this network namespace");
+			"no such interface; \"ip link\" lists the interfaces of this network "
+			"namespace");
 	if (result)
 		return port_fail(error, port, result, "querying the kernel about the interface: %s",
 			strerror(-result));
@@ -72,11 +73,9 @@ static int fail_steer(char error[static PORT_ERROR_SIZE], const struct port *por
 			"another relay-dataplane serves this interface; stop it first");
 	if (result == -EBUSY)
 		return port_fail(error, port, result,
-			"the program \"%.15s\" is attached to the interface and is not ours; "
-			"remove "
-			"it (\"ip link set %s xdp off\", or \"tc qdisc del dev %s clsact\") or "
-			"choose "
-			"another port type",
+			"the program \"%.15s\" is attached to the interface, and does not belong "
+			"to the relay; remove it (\"ip link set %s xdp off\", or \"tc qdisc del "
+			"dev %s clsact\") or choose another port type",
 			foreign, port->config->target, port->config->target);
 	if (result == -EPERM || result == -EACCES)
 		return port_fail(error, port, result,

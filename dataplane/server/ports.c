@@ -64,7 +64,7 @@ static int make_ports(struct dataplane *dataplane, char error[static DATAPLANE_E
 		if (port.id >= PORTS_MAX || dataplane->ports[port.id].made) {
 			port_close(&port);
 			snprintf(error, DATAPLANE_ERROR_SIZE,
-				"port %s: DPDK has made more devices than are configured",
+				"port %s: DPDK has created more devices than are configured",
 				port.name);
 			return -EINVAL;
 		}

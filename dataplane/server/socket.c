@@ -140,9 +140,8 @@ bool socket_keep(struct api_socket *api, const struct config *config)
 	}
 	if (result < 0 && !api->lost)
 		dataplane_say(LOG_ERR,
-			"the socket is gone and cannot be made again (%s); calls go on, but "
-			"restart "
-			"both daemons soon",
+			"the control socket was deleted and cannot be created again (%s); calls go "
+			"on, but restart both daemons soon",
 			error);
 	api->lost = result < 0;
 	return !api->lost;

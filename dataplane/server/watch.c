@@ -134,7 +134,8 @@ static bool watch_sockets(struct watch *watch, struct dataplane *dataplane, uint
 	if (find_changed(dataplane) || !interface_has_carrier(port->kernel_interface) ||
 		!all_can_open(dataplane))
 		return true;
-	dataplane_say(LOG_ERR, "port %s: the kernel no longer takes its packets; opening it again",
+	dataplane_say(LOG_ERR,
+		"port %s: the kernel no longer accepts packets from this port; opening it again",
 		port->name);
 	watch->reopened_ms = now_ms;
 	if (port->stalls < UINT16_MAX)

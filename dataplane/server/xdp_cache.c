@@ -82,7 +82,8 @@ static int arrange_port(
 	};
 	if (!port->inherits)
 		dataplane_say(LOG_NOTICE,
-			"port %s: the driver copies packets, so the XDP program relays channels",
+			"port %s: the driver lacks zero-copy, so TURN channels are relayed in the "
+			"kernel by the XDP program",
 			port->name);
 	return 0;
 }

@@ -161,7 +161,7 @@ static int block_form(struct contacts *book, const char *form, bool blocked, cha
 			strcmp(form, marks_key(card->peer.delivery_key, text)) == 0 ||
 			strcmp(form, endpoint_contact_fingerprint(card->identity_key, text)) == 0)
 			return contacts_fail(error, -EEXIST,
-				"this is your contact %s: block a contact by its name",
+				"this identity is your contact %s: give that name to block it",
 				book->entries[i].name);
 	}
 	return mark(book, MARK_BLOCKED, form, blocked, error);
@@ -224,7 +224,8 @@ static int make_add(struct contacts *book, const struct change *change, char *er
 	}
 	if (entry != NULL)
 		return contacts_fail(error, -EEXIST,
-			"this is %s: the card's identity is already stored under that name",
+			"this is %s: the identity on this contact card is already stored under "
+			"that name",
 			entry->name);
 	int result = contacts_append(book, change->name, contact, error);
 	return result == 0 ? 1 : result;

@@ -16,9 +16,9 @@
 
 enum { KEY_TEXT_SIZE = 44 };
 
-static const char opening[] = "# An identity of relaycall(1). Keep it to yourself and keep a copy: "
-			      "who has it is you, and\n"
-			      "# receives what is meant for you.\n";
+static const char opening[] = "# An identity of relaycall(1). Keep it secret, and keep a copy. "
+			      "Anybody with this file can\n"
+			      "# impersonate you and receive your messages.\n";
 
 // The longest: both relays with four names each.
 static_assert(

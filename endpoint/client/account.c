@@ -95,8 +95,9 @@ static int check_lan_only(struct operation *op)
 	op->contact.relay_count = 0;
 	if ((op->flags & (BR_LATER | BR_QUEUE)) != 0)
 		return operation_fail(op, BR_INVALID,
-			"the contact has no relay that could keep a letter: leave out --later and "
-			"--queue, and send while the contact listens on this network");
+			"the contact has no relay that could store a letter (offline message): "
+			"leave out --later and --queue, and send while the contact listens on this "
+			"network");
 	return op->lan ? BR_OK
 		       : operation_fail(op, BR_INVALID,
 				 "the contact's card names no relay, so the contact is reachable "
@@ -107,11 +108,12 @@ static int check_lan_only(struct operation *op)
 void operation_check_loan(struct operation *op)
 {
 	if (op->br->borrower != NULL && !op->lan)
-		operation_warn(op, "this operation needs your own uplink, because a borrowed "
-				   "uplink works only with the privacy setting \"direct\"");
+		operation_warn(op,
+			"this operation needs your own Internet connection, because one borrowed "
+			"from a contact works only with the privacy setting \"direct\"");
 	else if (op->br->borrower != NULL && (op->flags & BR_LATER) != 0)
-		operation_warn(op, "this operation needs your own uplink, because a borrowed "
-				   "uplink carries no letters (offline messages)");
+		operation_warn(op, "this operation needs your own Internet connection, because one "
+				   "borrowed from a contact carries no letters (offline messages)");
 }
 
 int operation_find_contact(struct operation *op, const char *word, unsigned flags)

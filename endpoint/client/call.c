@@ -641,7 +641,8 @@ int br_call(struct br *br, const char *to, const struct br_sound *sound, unsigne
 	struct operation *op = &o->op;
 	const int code = (flags & ~(unsigned)(BR_HIDDEN | BR_COVER)) != 0
 				 ? operation_fail(op, BR_INVALID,
-					   "a flag is not valid for a call: leave it out")
+					   "the flags are not valid for a call: give only "
+					   "BR_HIDDEN or BR_COVER")
 				 : find_callee(o, to, flags != 0 ? flags | BR_HIDDEN : 0);
 	if (sound != NULL)
 		op->sound = *sound;

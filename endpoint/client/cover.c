@@ -78,8 +78,8 @@ static void report_running(struct flow *f)
 static void report_failure(struct flow *f, const char *why)
 {
 	if (!f->failed)
-		operation_warn(f->cover->session->op, "not covered at relay %s: %s; still trying",
-			f->relay->text, why);
+		operation_warn(f->cover->session->op,
+			"no cover traffic at relay %s: %s; still trying", f->relay->text, why);
 	f->runs = false;
 	f->failed = true;
 }
@@ -191,7 +191,7 @@ static void send_box(struct flow *f, struct cover_text *text)
 	if (!send_chaff(f, loop, (uint8_t)(wait_ms(f->cover, HOLD) / 1000))) {
 		if (!f->failed)
 			f->read_ms = now_ms() + wait_ms(f->cover, READ_SOON);
-		report_failure(f, "that relay knows too few other relays that forward boxes (cover "
+		report_failure(f, "your relay knows too few other relays that forward boxes (cover "
 				  "traffic messages)");
 	} else if (!f->runs) {
 		report_running(f);
@@ -252,8 +252,8 @@ bool cover_event(
 		return cover_texts_confirm(&cover->texts, event->data, event->size);
 	if (!f->not_held)
 		operation_warn(op,
-			"incoming texts and receipts are not covered: relay %s is too old or too "
-			"busy to delay them; tell its operator",
+			"no cover traffic for incoming texts and receipts: relay %s is too old or "
+			"too busy to delay them; tell its operator",
 			relay->text);
 	f->not_held = true;
 	return true;

@@ -425,8 +425,8 @@ static int promote_begin(struct job *j)
 {
 	if (!j->is_further && !j->is_displaced)
 		return operation_fail(&j->op, BR_INVALID,
-			"this is the first device: start its removal on the device that will "
-			"replace it");
+			"the first device cannot remove itself: run the removal on the device that "
+			"will replace it");
 	return fetch(j, 0, promote);
 }
 

@@ -202,8 +202,8 @@ static void stream_ended(struct direct *s, const struct phone_event *event)
 					  "contact's relaycall listen shows the reason");
 		else
 			finish(s, BR_PEER, "declined",
-				"the contact cannot save the file: either the contact's relaycall "
-				"listen shows the reason, or the same file is on its way already");
+				"the contact cannot save the file, or is already receiving it: ask "
+				"the contact what relaycall listen shows");
 		break;
 	default: // the way was lost; another call goes on
 		s->offered = false;

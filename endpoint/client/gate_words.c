@@ -13,7 +13,8 @@ void gate_words_note(struct operation *op, unsigned own, const struct endpoint_e
 	relay->silent = why != NULL && why->type == ENDPOINT_UNREACHABLE;
 	op->unanswered = why == NULL;
 	if (why == NULL)
-		snprintf(text, size, "nothing comes back through your own relay %s", relay->text);
+		snprintf(text, size, "no answer from the contact arrives through your own relay %s",
+			relay->text);
 	else if (relay->silent)
 		snprintf(text, size, "your own relay %s does not answer, or the network blocks it",
 			relay->text);
@@ -64,7 +65,7 @@ void gate_words_expose(struct operation *op, unsigned its)
 void gate_words_proof(struct operation *op, const char *relay)
 {
 	emit(op, relay,
-		"a direct path through these NATs requires proof that the address is yours");
+		"a direct path through these NATs requires proof that the IP address is yours");
 }
 
 const char *gate_words_refusal(const struct operation *op, char text[static OPERATION_TEXT_SIZE])

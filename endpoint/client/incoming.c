@@ -241,7 +241,7 @@ bool incoming_receive(struct incoming *in, const uint8_t *data, size_t size)
 		return false;
 	if (status.state == ENDPOINT_TRANSFER_DAMAGED && !in->told)
 		operation_warn(in->relay->session->op,
-			"the received file \"%s\" is not what was sent", in->offer->name);
+			"the received file \"%s\" differs from the original", in->offer->name);
 	in->told = true; // or said where it failed
 	return true;
 }

@@ -50,7 +50,7 @@ static void on_loan(uv_timer_t *timer)
 		uv_timer_start(timer, on_loan, LOAN_MS, 0);
 	} else if (lending_has_loan(op)) {
 		on_found(op, address != NULL ? address : &none, address != NULL,
-			"no contact on this network lends an uplink to this relay");
+			"no contact on this network offers to forward your traffic to this relay");
 	} else {
 		look_up_next(op);
 	}

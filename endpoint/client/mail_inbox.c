@@ -66,8 +66,8 @@ static void show_asked(void *context, const struct mail_person *person)
 	char who[ARRIVAL_NAME_SIZE];
 
 	operation_warn(inbox->op,
-		"the key for a letter from %s is lost; that contact's program is asked to send it "
-		"again",
+		"a letter from %s cannot be decrypted, because its key is lost; the sender's "
+		"program is asked to send it again",
 		arrival_name(inbox->op, &from, who));
 }
 

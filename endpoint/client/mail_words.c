@@ -46,8 +46,8 @@ const char *mail_words_trouble(enum mail_trouble trouble, bool contact, char tex
 		what = "the relay is busy: try again later";
 		break;
 	case MAIL_TOKEN_WANTED:
-		what = "the relay wants a token: get some with relaycall token, and add --tokens "
-		       "FILE";
+		what = "the relay requires a token: get tokens with relaycall token, and add "
+		       "--tokens FILE";
 		break;
 	case MAIL_TOKEN_REFUSED:
 		what = "the relay refuses a token that is already spent or is from another relay: "
@@ -122,11 +122,11 @@ const char *mail_words_forward(enum forward_result failure)
 	case FORWARD_OWN_BUSY:
 		return "your relay cannot forward letters at the moment: try again later";
 	case FORWARD_OWN_TOKEN:
-		return "your relay wants a token: get some with relaycall token, and add --tokens "
-		       "FILE";
+		return "your relay requires a token: get tokens with relaycall token, and add "
+		       "--tokens FILE";
 	case FORWARD_NO_MIDDLE:
-		return "your relay knows no middle relay with [services], which a hidden letter "
-		       "needs: ask its operator to join a larger mesh";
+		return "a hidden letter must pass a middle relay that runs relay-services, and "
+		       "your relay knows none: ask its operator to join a larger mesh";
 	case FORWARD_MIDDLE_FAILS:
 		return "no middle relay answers: try again later";
 	case FORWARD_UNKNOWN:

@@ -10,15 +10,18 @@ static const struct meaning {
 	const char *text;
 } meanings[] = {
 	[WAKING_PENDING] = {"pending", BR_OK,
-		"the relay is waiting for this device to return the payload of the test push"},
+		"the relay has sent a test push, and waits for this device to confirm it with the "
+		"push's payload"},
 	[WAKING_ACTIVE] = {"active", BR_OK, "the relay wakes this device"},
-	[WAKING_OFF] = {"off", BR_OK, "the relay does not wake this device any more"},
+	[WAKING_OFF] = {"off", BR_OK,
+		"the relay no longer sends push notifications to this device"},
 	[WAKING_GONE] = {"gone", BR_INVALID,
 		"the push provider has ended the subscription: get a new subscription"},
 	[WAKING_NOT_OFFERED] = {"failed", BR_UNREACHABLE,
-		"the relay wakes no devices: ask its operator to set [push] enabled"},
+		"the relay sends no push notifications: ask its operator to set [push] enabled"},
 	[WAKING_NO_KEY] = {"failed", BR_UNREACHABLE,
-		"the relay has no push key for this app: subscribe through the app's gateway"},
+		"the relay has no APNs or FCM key for this app: subscribe through the app's push "
+		"gateway"},
 	[WAKING_REJECTED] = {"failed", BR_INVALID,
 		"the test push was rejected: check the subscription, and that it was made with "
 		"this client's VAPID key"},

@@ -116,7 +116,7 @@ static void on_due(struct session *session)
 		}
 	}
 	if (m->removed)
-		fail(m, BR_PEER, "the owner does not let you into the room, or has removed you");
+		fail(m, BR_PEER, "the room's owner does not admit you, or has removed you");
 	else if (now >= m->leave_at)
 		session_finish(session, BR_OK);
 	else if (now >= m->enter_at)
@@ -177,7 +177,7 @@ static void unseated(struct meeting *m, const struct endpoint_event *event)
 	}
 	if (m->status_at != ENDPOINT_NEVER)
 		meeting_tell(m, "interrupted",
-			"your seat in the room was lost at the relay; entering again");
+			"the relay has dropped you from the room; entering again");
 	group_unseat(m->group);
 	m->call = 0;
 	m->status_at = ENDPOINT_NEVER;
@@ -346,7 +346,7 @@ static void answer(struct operation *op, br_id id, bool yes)
 		if (m->members[seat].id != id)
 			continue;
 		if (!yes && memcmp(identity, op->self.identity_key, GROUP_KEY_SIZE) == 0)
-			operation_warn(op, "this member is another device with your identity: "
+			operation_warn(op, "another device with your identity is in the room: "
 					   "leave the room on that device");
 		else
 			group_decide(m->group, identity, yes, now_ms());
@@ -407,8 +407,8 @@ static int prepare(struct meeting *m, const char *room)
 		return operation_fail(op, BR_INVALID, "the room is NULL: give a name or a card");
 	if ((op->flags & ~(unsigned)BR_HIDDEN) != 0 || op->settings.cover_call)
 		return operation_fail(op, BR_INVALID,
-			"rooms have no cover traffic: unset cover-call, and give no flag but "
-			"BR_HIDDEN");
+			"rooms do not support cover traffic: unset cover-call, and pass no flag "
+			"other than BR_HIDDEN");
 	const int result = room_book_find(op->storage, room, &op->contact, error);
 	if (result != 0)
 		return operation_fail(op, result == -ENOENT ? BR_INVALID : BR_ERROR, "%s", error);

@@ -106,12 +106,13 @@ static int explain(
 			"the name belongs to another identity: choose another name"},
 		[NAME_HELD] = {BR_PEER,
 			"the name is reserved for its last owner: try again in 7 days"},
-		[NAME_BAD_CARD] = {BR_PEER,
-			"the name holds no card of its owner: ask the contact for a card"},
+		[NAME_BAD_CARD] = {BR_PEER, "the relay has no valid contact card for this name: "
+					    "ask the contact for a card"},
 		[NAME_OTHER_APP] = {BR_PEER, "the name belongs to a user of another application: "
 					     "ask the contact for a card for this application"},
 		[NAME_NOT_OFFERED] = {BR_UNREACHABLE,
-			"the relay keeps no names: use a card, or ask its operator"},
+			"the relay does not offer names such as @alice: use a contact card, or ask "
+			"its operator"},
 		[NAME_BUSY] = {BR_UNREACHABLE,
 			"the relay has had too many requests for names: try again later"},
 		[NAME_FORGED] = {BR_UNREACHABLE,

@@ -152,12 +152,13 @@ static int find_contact(struct operation *op, const char *to, unsigned flags, co
 		return code;
 	if (op->hidden_once && (flags & (BR_LATER | BR_QUEUE)) != 0)
 		return operation_fail(op, BR_INVALID,
-			"a letter may be sent again later, so it is not hidden by --hidden alone: "
-			"run relaycall contacts privacy NAME hidden");
+			"--hidden does not apply to a letter, which may be sent again later: to "
+			"hide all letters to this contact, run relaycall contacts privacy NAME "
+			"hidden");
 	if (text != NULL && (flags & BR_BY_ADDRESS) != 0 && (op->flags & BR_HIDDEN) != 0 &&
 		strlen(text) > ROUTE_CELL_TEXT_MAX)
 		return operation_fail(op, BR_INVALID,
-			"a hidden text that is sent by address is limited to %d bytes: leave out "
+			"a text with --hidden and --by-address is limited to %d bytes: leave out "
 			"--by-address",
 			ROUTE_CELL_TEXT_MAX);
 	return (flags & BR_QUEUE) != 0 ? send_queue_check(op, text) : BR_OK;
@@ -246,7 +247,7 @@ static int check_flags(struct operation *op, unsigned flags)
 	const char *wrong = NULL;
 
 	if ((flags & ~(unsigned)(EXCLUSIVE | BR_HIDDEN | BR_QUEUE)) != 0)
-		wrong = "a flag is not valid for a message: leave it out";
+		wrong = "the flags are not valid for a message: see br_send in endpoint_client(3)";
 	else if (__builtin_popcount(flags & EXCLUSIVE) > 1)
 		wrong = "give only one of --now, --later and --by-address";
 	else if ((flags & BR_BY_ADDRESS) != 0 && op->lane != ENDPOINT_OFFER_TEXT)

@@ -30,14 +30,14 @@ static int uncovered(struct sending *s, int failure, const char *why)
 
 	if (!s->covered_only)
 		return operation_fail(&s->op, failure,
-			"not covered: %s; an observer can see that you are sending (send --cover "
-			"always refuses to send without cover)",
+			"sending without cover traffic: %s; an observer can see that you are "
+			"sending (send --cover always refuses to send without cover)",
 			why);
 	if (failure == ROUTE_SILENT)
 		return sending_fail(s, BR_PEER, "no answer", why);
 	snprintf(text, sizeof(text),
-		"not covered, so not sent: %s; to send without cover traffic, use --hidden instead "
-		"of --cover",
+		"nothing was sent, because cover traffic cannot hide it: %s; to send without cover "
+		"traffic, use --hidden instead of --cover",
 		why);
 	return sending_fail(s, BR_ERROR, "not covered", text);
 }
@@ -176,7 +176,8 @@ static const char *obstacle(const struct sending *s, int fd)
 {
 	static_assert(BOXED_TEXT_MAX == 492, "as the message says");
 	if (fd == -ECONNREFUSED)
-		return "no relaycall listen with --cover always is running for this identity";
+		return "cover traffic needs \"relaycall listen --cover always\", which is not "
+		       "running for this identity";
 	if (s->message.has_devices || identity_has_devices(s->op.storage))
 		return "an identity with several devices cannot use boxes (cover traffic messages)";
 	if (s->route.transport == ROUTE_LETTER)
@@ -188,7 +189,8 @@ static const char *obstacle(const struct sending *s, int fd)
 	if (s->offer.size > BOXED_TEXT_MAX)
 		return "a box (cover traffic message) holds at most 492 bytes of text";
 	if (!s->message.has_thread)
-		return "the first text to a contact in 7 days needs a handshake";
+		return "the first text to a contact in 7 days needs a handshake, which cover "
+		       "traffic cannot carry";
 	return "your relaycall listen cannot be reached";
 }
 

@@ -62,15 +62,16 @@ int sending_fail_transfer(struct sending *s, enum endpoint_transfer_state state)
 	switch (state) {
 	case ENDPOINT_TRANSFER_DAMAGED:
 		return sending_fail(s, BR_ERROR, "damaged",
-			"what arrived is not what was sent: check whether the file changed during "
-			"the transfer");
+			"the received data differs from the original: check whether the file "
+			"changed during the transfer");
 	case ENDPOINT_TRANSFER_UNREAD:
 		return sending_fail(s, BR_ERROR, "unread", sent_file_trouble(&s->file));
 	case ENDPOINT_TRANSFER_UNKEPT:
 		return sending_fail(s, BR_ERROR, "unkept",
 			s->text == NULL ? "the file has reached the contact, which could not write "
 					  "it: its disk may be full"
-					: "the contact received the text and could not show it");
+					: "the contact's program received the text, but could not "
+					  "display it");
 	case ENDPOINT_TRANSFER_NO_FILES:
 		return sending_fail(s, BR_PEER, "declined",
 			"the contact has declined: it accepts no files (its relaycall listen has "

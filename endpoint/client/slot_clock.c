@@ -53,11 +53,11 @@ static void on_due(uv_poll_t *poll, int status, int events)
 static void on_told(void *context, bool covered)
 {
 	struct slot_clock *clock = context;
-	const char *text = covered ? "the call is covered; its cover traffic continues for up to "
-				     "20 s after the call ends"
-				   : "not covered: the contact's program does not support --cover "
-				     "call, so an observer can see when this call is answered and "
-				     "when it ends; ask the contact to upgrade";
+	const char *text = covered ? "this call uses cover traffic, which continues for up to 20 s "
+				     "after the call ends"
+				   : "no cover traffic: the contact's program does not support "
+				     "--cover call, so an observer can see when this call is "
+				     "answered and when it ends; ask the contact to upgrade";
 
 	if (covered && clock->beat_ms == 0)
 		set(clock, uv_hrtime() / MS_NS + randombytes_uniform(PHONE_SLOT_MS));

@@ -14,7 +14,7 @@ const char *endpoint_refusal_text(enum endpoint_refusal reason)
 	case ENDPOINT_REFUSED_PUZZLE:
 		return "it is overloaded and demands a proof of work that is too hard";
 	case ENDPOINT_REFUSED_TOKEN_WANTED:
-		return "it wants a token";
+		return "it requires a token";
 	case ENDPOINT_REFUSED_TOKEN_BAD:
 		return "the token was not issued by its operator";
 	case ENDPOINT_REFUSED_TOKEN_SPENT:

@@ -305,7 +305,7 @@ static void note_silence(struct https *https, const struct transfer *t, CURLcode
 		 curl_easy_getinfo(t->curl, CURLINFO_OS_ERRNO, &number) == CURLE_OK && number != 0)
 		why = strerror((int)number);
 	snprintf(text, sizeof(text),
-		t->by_proxy ? "the relay is not reached at %s through the proxy (%s): check "
+		t->by_proxy ? "the relay cannot be reached at %s through the proxy (%s): check "
 			      "https_proxy, or ask the proxy's operator"
 			    : "the relay's service for letters and files is unavailable at %s "
 			      "(%s): try again later, or ask its operator",

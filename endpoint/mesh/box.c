@@ -63,7 +63,7 @@ struct hidden_boxes *hidden_boxes_create(const struct hidden_boxes_config *confi
 	boxes->config = *config;
 	boxes->config.relay_key = NULL;
 	boxes->calls = *calls;
-	boxes->why = "our own relay does not answer";
+	boxes->why = "your relay does not answer";
 	boxes->has_relay = config->relay_key != NULL;
 	if (boxes->has_relay)
 		memcpy(boxes->relay_key, config->relay_key, sizeof(boxes->relay_key));
@@ -316,7 +316,7 @@ static void try(struct hidden_boxes *boxes, uint64_t now_ms)
 	if (!last || !box_relay_of(boxes, last, now_ms, &to)) {
 		fail(boxes,
 			last ? "the contact's relay serves no boxes"
-			     : "our own relay does not know the contact's relay",
+			     : "your relay does not know the contact's relay",
 			now_ms);
 		return;
 	}
@@ -324,7 +324,7 @@ static void try(struct hidden_boxes *boxes, uint64_t now_ms)
 	const int result = hidden_boxes_send(boxes, &to, address, payload, size, now_ms);
 	sodium_memzero(payload, sizeof(payload));
 	if (result != 0) {
-		fail(boxes, "our own relay knows too few other relays that serve boxes", now_ms);
+		fail(boxes, "your relay knows too few other relays that serve boxes", now_ms);
 		return;
 	}
 	boxes->due = now_ms + (++boxes->tries == HIDDEN_BOX_TRIES
@@ -359,13 +359,13 @@ static void look(struct hidden_boxes *boxes, uint64_t now_ms)
 	if (!directory->done || boxes->told_ready)
 		return;
 	if (directory->failed)
-		boxes->why = directory->teller.serves_none ? "our own relay serves no circuits"
-							   : "our own relay does not answer";
+		boxes->why = directory->teller.serves_none ? "your relay serves no circuits"
+							   : "your relay does not answer";
 	else if (boxes->config.own_pinned &&
 		 memcmp(own->key, boxes->config.own_key, sizeof(own->key)) != 0)
-		boxes->why = "our own relay presents a key that differs from the stored key";
+		boxes->why = "your relay presents a key that differs from the stored key";
 	else if (!box_relay_of(boxes, own, now_ms, &ignored))
-		boxes->why = "our own relay serves no boxes";
+		boxes->why = "your relay serves no boxes";
 	else {
 		memcpy(boxes->cookie, directory->teller.cookie, sizeof(boxes->cookie));
 		boxes->told_ready = true;

@@ -51,10 +51,12 @@ const char *phone_step_why_text(enum phone_step_why why)
 		[PHONE_WHY_IN_TIME] = "it carries the call",
 		[PHONE_WHY_NO_MEETING] = "no probe got through",
 		[PHONE_WHY_NO_PROOF] = "the other end has not proven its address",
-		[PHONE_WHY_UNWANTED] = "one end has switched this off or is on a metered network",
+		[PHONE_WHY_UNWANTED] =
+			"one end has switched the search off or is on a metered network",
 		[PHONE_WHY_HOPELESS] =
 			"both NATs choose random ports; a search would take too many probes",
-		[PHONE_WHY_SPENT] = "this call has used up its probe budget",
+		[PHONE_WHY_SPENT] =
+			"this call has sent the most probes allowed for finding a direct path",
 		[PHONE_WHY_STOPPED] = "the network has changed, or one end gave up",
 	};
 

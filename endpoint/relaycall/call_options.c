@@ -57,12 +57,13 @@ int call_option_read(
 			o->hidden = o->cover = true;
 		else
 			return relaycall_wrong_usage(
-				"--cover must be followed by always or call", argument);
+				"--cover must be followed by \"always\" or \"call\"", argument);
 		return -1;
 	case CALL_OPTION_COVER_INTERVAL:
 		if (!relaycall_read_number(argument, 10, 10000, &number))
 			return relaycall_wrong_usage(
-				"--cover-interval wants milliseconds from 10 to 10000", argument);
+				"--cover-interval needs a number of milliseconds from 10 to 10000",
+				argument);
 		o->cover_interval_ms = (unsigned)number;
 		return -1;
 	case CALL_OPTION_NO_PORT_MAPPING:
@@ -71,7 +72,8 @@ int call_option_read(
 	case CALL_OPTION_RELAY_AFTER:
 		if (!relaycall_read_number(argument, 0, RELAY_AFTER_MAX_MS, &number))
 			return relaycall_wrong_usage(
-				"--relay-after wants milliseconds from 0 to 60000", argument);
+				"--relay-after needs a number of milliseconds from 0 to 60000",
+				argument);
 		o->has_relay_after = true;
 		o->relay_after_ms = (unsigned)number;
 		return -1;
@@ -87,13 +89,14 @@ int call_option_read(
 	case CALL_OPTION_PROBE_RATE:
 		if (!relaycall_read_number(argument, 1, PROBE_RATE_MAX, &number))
 			return relaycall_wrong_usage(
-				"--probe-rate wants probes a second from 1 to 1000", argument);
+				"--probe-rate needs a number of probes per second from 1 to 1000",
+				argument);
 		o->probe_rate = (unsigned)number;
 		return -1;
 	case CALL_OPTION_DURATION:
 		if (!relaycall_read_number(argument, 1, DURATION_MAX_S, &number))
 			return relaycall_wrong_usage(
-				"--duration wants seconds from 1 to 604800", argument);
+				"--duration needs a number of seconds from 1 to 604800", argument);
 		o->duration_s = (unsigned)number;
 		return -1;
 	case CALL_OPTION_HANGUP_AT_END:
@@ -126,8 +129,8 @@ int call_options_check(const struct relaycall_options *options)
 		return relaycall_wrong_usage(
 			"--hidden never uses a direct path: leave --relay-after out", NULL);
 	if (o->hidden && o->quic)
-		return relaycall_wrong_usage("--hidden sends voice in fixed-size cells and cannot "
-					     "use QUIC: leave --quic out",
+		return relaycall_wrong_usage("--hidden sends voice in packets of a fixed size and "
+					     "cannot use QUIC: leave --quic out",
 			NULL);
 	if (o->cover_call && (o->quic || o->has_relay_after))
 		return relaycall_wrong_usage("--cover call sends fixed-size frames, and only by "

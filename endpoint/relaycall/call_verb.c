@@ -141,8 +141,8 @@ static void ask_to_call(struct call_run *c, const struct br_event *event)
 		    &c->run.questions, br_event_id(event), br_event_text(event, "description"))) {
 		if (!c->asked)
 			c->code = relaycall_fail(RELAYCALL_USAGE,
-				"--cover always asks you when to start the call, "
-				"but there is no terminal to ask on");
+				"with \"--cover always\", relaycall asks you when to start the "
+				"call, but there is no terminal: run it in one");
 		(void)br_end(c->run.br, c->run.id);
 	}
 	c->asked = true;
@@ -222,7 +222,7 @@ int relaycall_answer(const struct relaycall_options *options)
 {
 	if (!options->automatic && !options->ask && !isatty(STDIN_FILENO))
 		return relaycall_fail(RELAYCALL_USAGE,
-			"there is no terminal to ask at: use --auto to answer "
-			"every call, or --ask to read y or n from standard input");
+			"there is no terminal for asking whether to answer a call: use --auto to "
+			"answer every call, or --ask to read y or n from standard input");
 	return talk(options, true);
 }

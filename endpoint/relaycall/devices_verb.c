@@ -31,8 +31,8 @@ static void on_event(struct run *run, const struct br_event *event)
 		output_line("device %s gets no new messages", id);
 		output_line(KEEPS_IDENTITY);
 	} else {
-		output_line("this is the first device now; restart relaycall listen if it runs "
-			    "here, and claim your names again");
+		output_line("this device is now your identity's first (main) device; restart "
+			    "relaycall listen if it runs here, and claim your names again");
 		output_line(KEEPS_IDENTITY);
 		output_line("check that these are your devices:");
 	}

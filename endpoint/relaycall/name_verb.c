@@ -62,7 +62,7 @@ int relaycall_name(const struct relaycall_options *options)
 
 	if (words[0] != NULL && words[1] == NULL)
 		return relaycall_wrong_usage(
-			"name wants claim NAME, give NAME CONTACT, release NAME or find NAME",
+			"name needs claim NAME, give NAME CONTACT, release NAME or find NAME",
 			NULL);
 	int code = run_open(&n.run);
 	if (code == BR_OK && words[0] != NULL) {

@@ -69,7 +69,7 @@ static int add_named(struct netcheck_relays *relays, const char *word)
 	struct endpoint_contact_relay named = {.address_count = 1};
 	if (endpoint_contact_address_parse(word, &named.addresses[0]) != 0)
 		return relaycall_wrong_usage(
-			"netcheck wants a relay's address or host name, with an optional port",
+			"netcheck needs a relay's address or host name, with an optional port",
 			word);
 	if (!add(relays, RELAYMAP_OWN, &named, error))
 		return relaycall_fail(
@@ -90,7 +90,7 @@ int netcheck_relays_find(struct netcheck_relays *relays, const struct relaycall_
 		return code;
 	if (access(relaycall_files(options)->identity, F_OK) != 0) {
 		if (word == NULL)
-			return relaycall_wrong_usage("netcheck wants a RELAY", NULL);
+			return relaycall_wrong_usage("netcheck needs a RELAY", NULL);
 		apply_gate(relays, options);
 		return RELAYCALL_OK;
 	}

@@ -113,12 +113,13 @@ static int read_relay(struct endpoint_contact_relay *relay)
 	struct endpoint_contact_address *address = &relay->addresses[relay->address_count++];
 	if (endpoint_contact_address_parse(optarg, address) != 0)
 		return relaycall_wrong_usage(
-			"--relay wants an address or a host name, with an optional port", optarg);
+			"--relay needs an address or a host name, with an optional port", optarg);
 	// As it stands in the configuration of a relay that listens on all its addresses.
 	if (address->name[0] == 0 &&
 		sodium_is_zero(address->transport.address, sizeof(address->transport.address)))
 		return relaycall_wrong_usage(
-			"--relay wants an address at which others reach the relay", optarg);
+			"--relay needs an address at which other users can reach the relay",
+			optarg);
 	return -1;
 }
 
@@ -131,7 +132,7 @@ static int read_stun(struct endpoint_contact_relay *servers)
 		endpoint_contact_address_parse(optarg + (is_uri ? 5 : 0),
 			&servers->addresses[servers->address_count++]) != 0)
 		return relaycall_wrong_usage(
-			"--stun wants HOST[:PORT], and may be given up to four times", optarg);
+			"--stun needs HOST[:PORT], and may be given up to four times", optarg);
 	return -1;
 }
 
@@ -140,7 +141,7 @@ static int read_relay_key(struct endpoint_contact_relay *relay)
 	relay->has_key = identity_key_parse(optarg, relay->key);
 	return relay->has_key
 		       ? -1
-		       : relaycall_wrong_usage("--relay-key wants 32 bytes in base64", optarg);
+		       : relaycall_wrong_usage("--relay-key needs 32 bytes in base64", optarg);
 }
 
 // Of id. -1: fine.
@@ -161,7 +162,7 @@ static int read_id_option(int c, struct relaycall_options *o, unsigned *given)
 	case OPTION_APP:
 		return app_tag_parse(optarg, &o->app)
 			       ? -1
-			       : relaycall_wrong_usage("--app wants " APP_ID_RULE, optarg);
+			       : relaycall_wrong_usage("--app needs " APP_ID_RULE, optarg);
 	case OPTION_QR:
 		o->qr = true;
 		return -1;
@@ -170,7 +171,7 @@ static int read_id_option(int c, struct relaycall_options *o, unsigned *given)
 		return qr_format_of(optarg) != QR_NONE
 			       ? -1
 			       : relaycall_wrong_usage(
-					 "--qr-file wants a name that ends with .svg or .pbm",
+					 "--qr-file needs a name that ends with .svg or .pbm",
 					 optarg);
 	case OPTION_FINGERPRINT:
 		o->fingerprint = true;
@@ -192,7 +193,7 @@ static int read_verb_option(int c, struct relaycall_options *o, unsigned *given)
 		return -1;
 	case OPTION_LIMIT:
 		if (!relaycall_read_number(optarg, 0, UINT64_MAX, &o->limit))
-			return relaycall_wrong_usage("--limit wants a number of bytes", optarg);
+			return relaycall_wrong_usage("--limit needs a number of bytes", optarg);
 		o->has_limit = true;
 		*given |= TAKES_FILES;
 		return -1;
@@ -243,7 +244,7 @@ static int read_verb_option(int c, struct relaycall_options *o, unsigned *given)
 	case OPTION_TIMEOUT:
 		if (!relaycall_read_number(optarg, 1, 86400, &number))
 			return relaycall_wrong_usage(
-				"--timeout wants seconds from 1 to 86400", optarg);
+				"--timeout needs a number of seconds from 1 to 86400", optarg);
 		o->timeout_s = (unsigned)number;
 		*given |= TAKES_PATIENCE;
 		return -1;
@@ -311,7 +312,8 @@ static int read_option(int c, struct relaycall_options *o, unsigned *given)
 	case OPTION_EPOCH:
 		*given |= TAKES_NETWORK;
 		if (!relaycall_read_number(optarg, 2, UINT32_MAX, &number))
-			return relaycall_wrong_usage("--epoch wants seconds, at least 2", optarg);
+			return relaycall_wrong_usage(
+				"--epoch needs a number of seconds, at least 2", optarg);
 		o->epoch_seconds = (unsigned)number;
 		return -1;
 	default:

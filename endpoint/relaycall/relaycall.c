@@ -78,7 +78,7 @@ static const struct verb *find_verb(const char *name)
 static int check_send(const struct relaycall_options *o, int operands)
 {
 	if ((o->text != NULL) == (operands == 2))
-		return relaycall_wrong_usage("send wants either --text TEXT or a FILE", NULL);
+		return relaycall_wrong_usage("send needs either --text TEXT or a FILE", NULL);
 	return -1;
 }
 
@@ -103,7 +103,7 @@ static int check_cover(const struct relaycall_options *o, const struct verb *ver
 		return relaycall_wrong_usage("--cover call works only with call and answer", NULL);
 	if (o->cover && verb->run == relaycall_answer)
 		return relaycall_wrong_usage(
-			"--cover always works only with call, listen and send", NULL);
+			"\"--cover always\" works only with call, listen and send", NULL);
 	if (o->cover_interval_ms != 0 && !(o->cover && verb->run == relaycall_listen))
 		return relaycall_wrong_usage(
 			"--cover-interval works only with listen --cover always", NULL);
@@ -134,12 +134,13 @@ int main(int argc, char **argv)
 	const unsigned wrong = given & ~verb->takes;
 	if (wrong != 0)
 		return relaycall_fail(RELAYCALL_USAGE,
-			"--%s is an option that this verb does not take: %s\nTry: relaycall --help",
+			"--%s is an option that this command does not take: %s\nTry: relaycall "
+			"--help",
 			options.first[__builtin_ctz(wrong)], verb->name);
 	if (operands > verb->most)
 		return relaycall_wrong_usage("unexpected word", argv[optind + 1 + verb->most]);
 	if (operands < verb->least) {
-		fprintf(stderr, "relaycall: %s wants%s\nTry: relaycall --help\n", verb->name,
+		fprintf(stderr, "relaycall: %s needs%s\nTry: relaycall --help\n", verb->name,
 			verb->operands);
 		return RELAYCALL_USAGE;
 	}

@@ -64,9 +64,8 @@ int relaycall_room(const struct relaycall_options *options)
 	if (is(words, "join", 1))
 		return relaycall_room_join(options, words[1]);
 	if (!changes && !lists)
-		return relaycall_wrong_usage(
-			"room wants list, new NAME, show NAME, invite NAME CONTACT, "
-			"add NAME CARD, remove NAME or join ROOM",
+		return relaycall_wrong_usage("room needs list, new NAME, show NAME, invite NAME "
+					     "CONTACT, add NAME CARD, remove NAME or join ROOM",
 			NULL);
 	int code = run_open(&l.run);
 	if (code == BR_OK && makes)

@@ -50,7 +50,7 @@ static void print_sent(const struct br_event *event)
 			"this message is not post-quantum, and no identity was checked: %s",
 			advice);
 	if (br_event_type(event) == BR_SENT)
-		output_line("sent a text, %lld bytes; nobody confirms delivery with --by-address",
+		output_line("sent a text, %lld bytes; delivery is not confirmed with --by-address",
 			size);
 	else if (hash == NULL)
 		output_line("sent a text, %lld bytes in %.1f s; the contact has it", size, seconds);

@@ -50,7 +50,7 @@ static int request(const char *number, const char *path)
 	if (number[0] < '0' || number[0] > '9' || *end != 0 || count == 0 ||
 		count > ENDPOINT_TOKENS_REQUEST_MAX)
 		return relaycall_fail(RELAYCALL_USAGE,
-			"token request wants a number from 1 to %u: %s",
+			"token request needs a number from 1 to %u: %s",
 			ENDPOINT_TOKENS_REQUEST_MAX, number);
 	int result = pending_path(pending_file, path);
 	if (result == 0 && access(pending_file, F_OK) == 0)

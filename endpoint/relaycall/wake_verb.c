@@ -34,7 +34,7 @@ static int begin(struct run *run, const char *action, const char *operand)
 		return subscribe(run, operand);
 	if (operand != NULL && strcmp(action, "push") == 0)
 		return br_woken(run->br, operand, &run->id);
-	return relaycall_wrong_usage("wake wants key, on FILE, push PAYLOAD or off", NULL);
+	return relaycall_wrong_usage("wake needs key, on FILE, push PAYLOAD or off", NULL);
 }
 
 void relaycall_show_waking(const struct br_event *event, bool json)

@@ -108,21 +108,23 @@ static void check_turn(struct config_parser *parser)
 			"not given; expected open, or one or more of static, rest and token");
 	if ((auth & CONFIG_AUTH_REST) && !config_names_secret(config))
 		config_fail_key(parser, CONFIG_KEY(turn.auth),
-			"rest without a secret; expected at least one \"secret\", \"secret-file\" "
-			"or \"tenant\" entry");
+			"\"rest\" is set, but no secret is; expected at least one \"secret\", "
+			"\"secret-file\" or \"tenant\" entry");
 	if ((auth & CONFIG_AUTH_STATIC) && config->turn.user_count == 0)
 		config_fail_key(parser, CONFIG_KEY(turn.auth),
-			"static without a user; expected at least one line \"user = "
+			"\"static\" is set, but no user is; expected at least one line \"user = "
 			"name:password\"");
 	if (!(auth & CONFIG_AUTH_REST) && config_names_secret(config))
 		config_fail_key(parser,
 			config->turn.secret_count > 0   ? CONFIG_KEY(turn.secrets)
 			: config->turn.tenant_count > 0 ? CONFIG_KEY(turn.tenants)
 							: CONFIG_KEY(turn.secret_file),
-			"given, but auth does not name rest; expected auth = rest, or no secret");
+			"given, but auth does not include \"rest\"; expected auth = rest, or no "
+			"secret");
 	if (!(auth & CONFIG_AUTH_STATIC) && config->turn.user_count > 0)
 		config_fail_key(parser, CONFIG_KEY(turn.users),
-			"given, but auth does not name static; expected auth = static, or no user");
+			"given, but auth does not include \"static\"; expected auth = static, or "
+			"no user");
 	if (config->turn.default_family != NET_UNSPECIFIED &&
 		config->turn.default_family != CONFIG_FAMILY_OF_CLIENT &&
 		config_default_family(config) != config->turn.default_family)

@@ -45,16 +45,19 @@ static const struct {
 		"listening-ip"},
 	{"relay-threads cpus ne sock-buf-size udp-recvmmsg udp-gso multiplex-peer "
 	 "multiplex-peer-port multiplex-peer-max-peers udp-self-balance",
-		NULL, "it tunes coturn's sockets and threads; [dataplane] is set for this machine"},
+		NULL,
+		"it tunes coturn's sockets and threads; the import chooses [dataplane] settings "
+		"for this machine instead"},
 	{"no-tcp-relay no-multicast-peers no-dtls no-cli no-software-attribute prod no-sslv2 "
 	 "no-sslv3 no-tlsv1 no-tlsv1_1 no-loopback-peers no-auth-pings no-dynamic-ip-list "
 	 "no-dynamic-realms drop-invalid-packets response-origin-only-with-rfc5780 stateless-nonce",
 		NULL, "the relay always behaves this way"},
-	{"fingerprint", NULL, "an answer has a fingerprint if its request has one"},
+	{"fingerprint", NULL, "the relay adds FINGERPRINT to an answer only if the request has it"},
 	{"stale-nonce stateless-nonce-secret channel-lifetime permission-lifetime "
 	 "max-allocate-timeout",
 		NULL, "nonces, channels and permissions have fixed lifetimes"},
-	{"rfc5780 no-rfc5780", NULL, "two listen addresses of one family switch RFC 5780 on"},
+	{"rfc5780 no-rfc5780", NULL,
+		"the relay supports RFC 5780 if it has two listen addresses of one family"},
 	{"stun-backward-compatibility no-stun-backward-compatibility rfc3489-compatibility", NULL,
 		"only clients of RFC 3489 get answers in the format of RFC 3489"},
 	{"no-udp no-stun secure-stun", NULL,
@@ -73,7 +76,7 @@ static const struct {
 	{"verbose log-file no-stdout-log syslog syslog-facility simple-log log-min-level "
 	 "new-log-timestamp new-log-timestamp-format log-binding drop-invalid-packets-log "
 	 "udp-recvmmsg-log udp-sendmmsg-log",
-		NULL, "the log is the journal, and [node] log says how much is written"},
+		NULL, "the relay logs to the journal, and [node] log sets the log level"},
 	{"daemon pidfile proc-user proc-group version", NULL, "systemd runs the daemons"},
 	{"cli cli-ip cli-port cli-password cli-max-output-sessions web-admin web-admin-ip "
 	 "web-admin-port web-admin-listen-on-workers drain-min-allocations",

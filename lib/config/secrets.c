@@ -53,7 +53,7 @@ const char *config_secret_add(
 		return "this is still the secret of the sample file; expected one of your own: "
 		       "openssl rand -hex 32";
 	if (is_taken(config, secret))
-		return "the same secret twice; expected each secret only once";
+		return "the same secret is given twice; expected each secret only once";
 	if (tenant != NULL && *count == CONFIG_TENANT_SECRETS_MAX)
 		return "too many; expected at most 2 secrets for a tenant";
 	if (*count == CONFIG_SECRETS_MAX)

@@ -91,7 +91,7 @@ static void take_secret(
 			wrong = "the secret looks like a path; expected secret-file=, or the "
 				"secret in quotes";
 		else if (!secret.quoted && strpbrk(value, ",;") != NULL)
-			wrong = "the secret holds a comma or semicolon; expected blanks between "
+			wrong = "the secret contains a comma or semicolon; expected blanks between "
 				"options, or the secret in quotes";
 		else
 			wrong = config_secret_add(parser->config, tenant, secret.text);

@@ -109,8 +109,8 @@ bool config_word(
 {
 	if (value[strspn(value, "abcdefghijklmnopqrstuvwxyz0123456789-")] != 0) {
 		config_fail(parser,
-			"\"%.64s\" holds characters that are not allowed; expected a-z, 0-9 and - "
-			"only",
+			"\"%.64s\" contains characters that are not allowed; expected a-z, 0-9 and "
+			"- only",
 			value);
 		return false;
 	}

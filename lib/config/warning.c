@@ -117,7 +117,7 @@ static void judge_own(const struct net_address *own, const struct net_range *den
 
 	if (net_ranges_cover(denied, count, &(struct net_range){*own, *own}))
 		warn(search,
-			"[peers] deny holds %s, this relay's own address, so two of its clients "
+			"[peers] deny includes %s, this relay's own address, so two of its clients "
 			"cannot reach each other: split the denied range so that it leaves out "
 			"this address",
 			net_address_format(own, text));
@@ -140,16 +140,15 @@ static void judge_peers(const struct config *config, struct search *search)
 		const char *name = NULL;
 		if (net_ranges_cover(denied, count, range))
 			warn(search,
-				"[peers] allow %s-%s does nothing, because deny holds it and takes "
-				"precedence: split the denied range around it",
+				"[peers] allow %s-%s does nothing, because deny includes it and "
+				"takes precedence: split the denied range around it",
 				net_address_format(&range->first, first),
 				net_address_format(&range->last, last));
 		else if (special_range_denied(&range->first, &name) ||
 			 special_range_denied(&range->last, &name))
 			warn(search,
 				"[peers] allow opens %s-%s, a special-purpose range (%s): clients "
-				"reach "
-				"hosts there through this node",
+				"can reach hosts in that range through this relay",
 				net_address_format(&range->first, first),
 				net_address_format(&range->last, last), name);
 	}

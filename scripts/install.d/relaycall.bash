@@ -62,7 +62,7 @@ _relaycall() {
 	'') options+=" $verbs" ;;
 	id) options+=' --app --relay --relay-key --second-relay --second-relay-key --no-second-relay --nearest --qr --qr-file --fingerprint' ;;
 	contacts)
-		[[ $operands -gt 0 || $word == -* ]] || options='list add accept show remove privacy hide unhide block unblock blocked'
+		[[ $operands -gt 0 || $word == -* ]] || options='list add accept show remove privacy hide unhide cover uncover block unblock blocked'
 		[[ $operands -ne 2 || ${COMP_WORDS[COMP_CWORD - 2]} != privacy ]] || options='direct relay hidden'
 		if [[ $operands -eq 1 && $word != -* ]]; then
 			_relaycall_names

@@ -184,8 +184,8 @@ def wake_for_released_sender():
 
 def ask_released_relay():
     new_people(RELAYS[RELEASE], a="today", b="today")
-    for words, reason in (("name", "claim", "bob"), "keeps no names"), (("wake", "key"), "wakes no devices"), \
-            (("call", "@bob", "--in", "tone", "--out", "none"), "keeps no names"):
+    for words, reason in (("name", "claim", "bob"), "does not offer names"), (("wake", "key"), "sends no push notifications"), \
+            (("call", "@bob", "--in", "tone", "--out", "none"), "does not offer names"):
         run = calls.Run("b", *words)
         assert run.wait(60) == 3 and reason in run.errors(), run.errors()
     expect("a call to an absent user", calls.call("a", "b", "--in", "tone", "--out", "none").wait(60), 4)

@@ -223,7 +223,7 @@ listen = {self.place[0]}:{self.place[1]}
 
     def owners_waiting(self):
         """As relay-services tells the control plane each second; None before the first time."""
-        found = re.search(r"owners that wait for a letter: (\d+)", self.relayctl("status").stdout)
+        found = re.search(r"clients that wait for a letter: (\d+)", self.relayctl("status").stdout)
         return found and int(found[1])
 
     def logs(self):

@@ -89,8 +89,8 @@ static unsigned react(struct push_app *app, struct push_verdict verdict, long st
 			app->failures < 7 ? (unsigned)DOWN_LEAST_S << app->failures : DOWN_MAX_S;
 		if (++app->failures >= DOWN_WARNING || verdict.outcome.result == PUSH_blocked)
 			snprintf(app->trouble, sizeof(app->trouble),
-				"the provider for the key %s fails or is not reached: check DNS, "
-				"the firewall, and [push] allow, deny and ca",
+				"the push provider for the key %s fails or cannot be reached: "
+				"check DNS, the firewall, and [push] allow, deny and ca",
 				app->file);
 		return pause_s;
 	}
@@ -99,7 +99,7 @@ static unsigned react(struct push_app *app, struct push_verdict verdict, long st
 		(app->apns ? time(NULL) >= app->issued + DENIED_S : app->has_worked))
 		return 0;
 	snprintf(app->trouble, sizeof(app->trouble),
-		"the provider refuses the key %s (HTTP %ld): check the key, its ids and this "
+		"the push provider refuses the key %s (HTTP %ld): check the key, its ids and this "
 		"machine's clock, then run relayctl reload",
 		app->file, status);
 	return DENIED_S;

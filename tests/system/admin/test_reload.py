@@ -274,7 +274,7 @@ lab.shell("lab_stop dataplane TERM")
 lab.wait_for(lambda: lab.status()["state"] == "unreachable", 10, "the control plane to notice")
 for verb in "status", "stats", "ports", "workers", "drain":
     told = lab.relayctl(verb)
-    expect(f"{verb} names the command", '"systemctl start relay-dataplane" starts it' in told.stdout + told.stderr, True)
+    expect(f"{verb} names the command", 'run "systemctl start relay-dataplane"' in told.stdout + told.stderr, True)
 change(r"^relay-ports = .*", "relay-ports = 62000-62099")
 done = json.loads(lab.relayctl("-j", "reload").stdout)
 expect("told later", done["dataplane_told_later"], True)

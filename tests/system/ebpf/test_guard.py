@@ -142,7 +142,7 @@ def _():
 @check("if only some may come, the operator is told that the relay's own probe is to be among them")
 def _():
     def told():
-        return "blocks 11.0.0.1, this relay itself" in lab.relayctl("status").stdout
+        return "blocks 11.0.0.1, which is this relay's own address" in lab.relayctl("status").stdout
     expect("before", told(), False)
     guard("block", "0.0.0.0/0")
     expect("blocked", told(), True)

@@ -88,7 +88,7 @@ def _():
     expect("the process of connections of before", sorted({serves(one), *(serves(client) for client, _ in pairs)}), [old])
     expect("the process of a new connection", serves(turn()[0]), new)
     expect("exit status of a third front", replace()[0], 1)
-    assert "its predecessor still has connections" in LOG.read_text(), "it does not say why"
+    assert "an older relay-front process still has connections" in LOG.read_text(), "it does not say why"
     expect("the process of a new connection after that", serves(turn()[0]), new)
     traffic.finish()
     expect("connections that ended", [client for client, _ in pairs if client.sock.ended.is_set()], [])

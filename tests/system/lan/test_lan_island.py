@@ -88,7 +88,7 @@ def _():
     alice, bob = lan_lab.contacts("a", "b")
     alice.run("send", bob.name, "--text", "x", "--timeout", 1, code=4, says="not found on this network")
     alice.run("call", bob.name, *people.QUIET, "--timeout", 1, code=4, says="not found on this network")
-    alice.run("send", bob.name, "--text", "x", "--later", code=2, says="no relay that could keep")
+    alice.run("send", bob.name, "--text", "x", "--later", code=2, says="no relay that could store")
     alice.run("lan", "maybe", code=2, says="give on, off, find")
     alice.run("lan", "OFF")
     alice.run("send", bob.name, "--text", "x", code=2, says="relaycall lan on")

@@ -95,7 +95,7 @@ def _():
     expect("the configuration", (understood(), "first-0123456789abcdef" in FILE.read_text()), (before, True))
     expect("the file's end", FILE.read_text().splitlines()[-2:], ["# [turn] qouta = 12", "# [fedaration] mode = open"])
     write(OLD.replace("its-own-password", "a-long-password"))
-    expect("without its only user", ("no longer names static" in again(), "auth = rest\n" in FILE.read_text()), (True, True))
+    expect("without its only user", ("removed from [turn] auth" in again(), "auth = rest\n" in FILE.read_text()), (True, True))
 
 
 @check("a new secret is told of")

@@ -170,7 +170,7 @@ def unprinted():
     lab.wait_for(registered, what="bob's registration")
     code, run = send("--text", "important")
     lab.expect("exit of send", code, 1)
-    assert "could not show it" in run.errors(), run.errors()
+    assert "could not display it" in run.errors(), run.errors()
     assert "cannot print the received message" in said(), said()
     process.terminate()
     process.wait(10)

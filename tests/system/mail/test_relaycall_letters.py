@@ -78,7 +78,8 @@ def _():
 def _():
     os.environ["https_proxy"] = f"http://{lab.RELAY4}:9"
     try:
-        run("alice", "mail", "--timeout", 1, code=3, said="not reached at 11.0.0.1:443 through the proxy (Connection refused)")
+        run("alice", "mail", "--timeout", 1, code=3,
+            said="cannot be reached at 11.0.0.1:443 through the proxy (Connection refused)")
     finally:
         del os.environ["https_proxy"]
 

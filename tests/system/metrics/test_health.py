@@ -133,7 +133,7 @@ def _():
             sock.recv(65536)
 
     def is_told():
-        return "relay-front takes no settings" in str(lab.status()["warnings"])
+        return "relay-front does not accept the settings" in str(lab.status()["warnings"])
 
     def is_refused():
         visit()
@@ -176,7 +176,7 @@ def _():
         with lab.namespace("relay"):
             for _ in range(2100):
                 stack.enter_context(socket.create_connection(("127.0.0.1", 8443), 30))
-        expect_shown("services_http", "relay-services or one network")
+        expect_shown("services_http", "relay-services or one client network")
 
 
 @long_check("relay-services has no port, or the relay's key is damaged")
@@ -190,7 +190,7 @@ def _():
             path.write_bytes(key[:5])
         wait_for_ready("the relay's key cannot be used")
         with configured("[front]", "[federation]\nmode = open\n[front]"):
-            wait_for_ready("cannot make trunks")
+            wait_for_ready("cannot open trunks")
     finally:
         with stopped("controlplane"):
             path.write_bytes(key)

@@ -34,14 +34,14 @@ def texts(who):
 
 @lab.check("send says what is not covered, and with --cover always it does not send that")
 def _():
-    refused("no relaycall listen", "--text", "never")
+    refused("not running for this identity", "--text", "never")
     LISTENERS["a"] = listen("a", INTERVAL_MS)
     refused("needs a handshake", "--text", "never")
     refused("492 bytes", "--text", "n" * 493)
     refused("a file", __file__)
     for option, why in ("--hidden", "the first text"), ("--now", "only a hidden text"):
         result, notices = send("a", "b", option, "--text", option)
-        expect(f"the notice: {notices}", ("covered" in result, f"not covered: {why}" in notices), (False, True))
+        expect(f"the notice: {notices}", ("covered" in result, f"without cover traffic: {why}" in notices), (False, True))
     lab.wait_for(lambda: texts("b") == ["--hidden", "--now"], 10, lambda: f"two texts: {texts('b')}")
     second = calls.Run("a", "listen", *STRICT)
     expect("a second listener", (second.wait(10), "another listener" in second.errors()), (1, True))
@@ -69,7 +69,7 @@ def _():
     send("b", "a", "--hidden", "--text", "makes the thread")
     expect("what shows without cover", observe("b", None), {"sockets": True, "questions": True})
     expect("what shows with cover", observe("a", INTERVAL_MS), {"sockets": False, "questions": False})
-    assert "not covered" not in LISTENERS["a"].errors(), LISTENERS["a"].errors()
+    assert "no cover traffic" not in LISTENERS["a"].errors(), LISTENERS["a"].errors()
 
 
 @lab.check("a text passes between two covered devices, and an absent contact causes no other packet")
@@ -92,7 +92,7 @@ def _():
         callee = calls.answer("b", "--in", "tone", "--out", "none", ask=True)
         caller = calls.call("a", "b", "--cover", "call", "--in", "tone", "--out", "none", *options)
         callee.event("incoming", 1, 60)
-        says(caller, "the call is covered")
+        says(caller, "this call uses cover traffic")
         capture = pairs.Capture("b", "udp")
         callee.say("y")
         for run in caller, callee:
@@ -113,7 +113,7 @@ def _():
     RELAYS[0].stop_controlplane()
     RELAYS[0].start_controlplane()
     listener = calls.Run("a", "listen", *STRICT, "--cover-interval", INTERVAL_MS)
-    says(listener, "not covered at relay")
+    says(listener, "no cover traffic at relay")
     refused("too few relays", "--text", "never")
     stop(listener)
 

@@ -85,7 +85,7 @@ def late():
             expect(f"at the peer after {error}", receive(peer, 3)[0], error.encode())
             peer.sendto(b"back", one.relayed[0])
             expect(f"at the client after {error}", (one.receive(3) or (0, 0, None))[2], b"back")
-    expect("ports opened again", "no longer takes" in log(), False)
+    expect("ports opened again", "no longer accepts" in log(), False)
 
 
 def log():
@@ -99,7 +99,7 @@ def silent():
     with failing("EAGAIN"), failing("EAGAIN", workers=False, when=":when=1..3"):
         begin = time.monotonic()
         one.send_channel(0x4000, b"lost")
-        lab.wait_for(lambda: "no longer takes its packets" in log(), 5, "a word about it")
+        lab.wait_for(lambda: "no longer accepts packets" in log(), 5, "a word about it")
         seconds = time.monotonic() - begin
     print(f"noticed after {seconds:.1f} s")  # tests/unit/port/test_stall.c holds it to a second
     lab.wait_for(lambda: "the ports are open again" in log(), 10, "the port")

@@ -74,7 +74,7 @@ mkdir "$LAB_DIR/in"
 listen --dir "$LAB_DIR/in"
 expect 0 "sent a text, 5 bytes" call alice send "$bob" --text hello
 heard ': hello$'
-expect 0 "nobody confirms" call alice send "$bob" --text "by address" --by-address
+expect 0 "delivery is not confirmed" call alice send "$bob" --text "by address" --by-address
 heard ': by address$'
 expect 0 "sent a text" call alice send "$bob6" --text "over IPv6"
 heard ': over IPv6$'

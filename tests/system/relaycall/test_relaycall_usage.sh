@@ -16,26 +16,26 @@ expect 2 "If it is the name of a file, put ./ before it" send X -photo.jpg
 expect 2 "the value of this option is missing: --text" send X --text
 expect 2 "unexpected word: now" id now
 expect 2 "unexpected word: now" listen now
-expect 2 "--dir is an option that this verb does not take: id" id --dir /tmp
-expect 2 "--relay is an option that this verb does not take: send" send X --relay 192.0.2.1 --text x
-expect 2 "--verbose is an option that this verb does not take: mail" mail --timeout 5 -v
+expect 2 "--dir is an option that this command does not take: id" id --dir /tmp
+expect 2 "--relay is an option that this command does not take: send" send X --relay 192.0.2.1 --text x
+expect 2 "--verbose is an option that this command does not take: mail" mail --timeout 5 -v
 expect 2 "does not take: listen" listen --text x
-expect 2 "send wants CONTACT" send
+expect 2 "send needs CONTACT" send
 expect 2 "either --text TEXT or a FILE" send X
 expect 2 "either --text TEXT or a FILE" send X file --text line
 expect 2 "only a text message can be sent by address" send X file --by-address
-expect 2 "--timeout wants" send X file --timeout 0
-expect 2 "--limit wants" listen --limit 1M
-expect 2 "--epoch wants" listen --epoch 1
-expect 2 "call wants a CONTACT" call
+expect 2 "--timeout needs" send X file --timeout 0
+expect 2 "--limit needs" listen --limit 1M
+expect 2 "--epoch needs" listen --epoch 1
+expect 2 "call needs a CONTACT" call
 expect 2 "unexpected word: now" call X now
 expect 2 "unexpected word: now" answer now
 expect 2 "does not take: call" call X --auto
 expect 2 "does not take: call" call X --relay 192.0.2.1
 expect 2 "does not take: send" send X file --in a.wav
 expect 2 "does not take: answer" answer --timeout 5
-expect 2 "--relay-after wants" call X --relay-after 1s
-expect 2 "--duration wants" call X --duration 0
+expect 2 "--relay-after needs" call X --relay-after 1s
+expect 2 "--duration needs" call X --duration 0
 expect 2 "a name is empty" call X --in ""
 expect 2 "leave --relay-after out" call X --relay-only --relay-after 5
 expect 2 "leave --relay-after out" call X --hidden --relay-after 5
@@ -43,20 +43,20 @@ expect 2 "does not take: answer" answer --hidden
 expect 2 "a microphone has no end" call X --hangup-at-end
 expect 2 "--device is for" call X --in tone --out none --device hw:0
 expect 2 "either --auto or --ask" answer --auto --ask
-expect 2 "no terminal to ask at" answer
+expect 2 "no terminal for asking" answer
 expect 2 "relaycall: " call X --in tone --out none
-expect 2 "netcheck wants a RELAY" netcheck
+expect 2 "netcheck needs a RELAY" netcheck
 expect 2 "unexpected word: now" netcheck 192.0.2.1 now
 expect 2 "does not take: send" send X file --long
 for relay in "" 192.0.2.1:0 192.0.2.256 "[::1" a_b:1; do
-	expect 2 "--relay wants an address" id --relay "$relay"
-	expect 2 "netcheck wants a relay's address" netcheck "$relay"
+	expect 2 "--relay needs an address" id --relay "$relay"
+	expect 2 "netcheck needs a relay's address" netcheck "$relay"
 done
-expect 2 "--relay wants an address" id --relay -x
-expect 2 "at which others reach the relay: 0.0.0.0" id --relay 0.0.0.0
-expect 2 "at which others reach the relay: [::]:3478" id --relay "[::]:3478"
+expect 2 "--relay needs an address" id --relay -x
+expect 2 "at which other users can reach the relay: 0.0.0.0" id --relay 0.0.0.0
+expect 2 "at which other users can reach the relay: [::]:3478" id --relay "[::]:3478"
 expect 2 "a relay can have at most four addresses" id --relay a --relay b --relay c --relay d --relay e
-expect 2 "--relay-key wants 32 bytes" id --relay-key AAAA
+expect 2 "--relay-key needs 32 bytes" id --relay-key AAAA
 for contact in blindrelay: blindrelay:AQ "blindrelay:AgAAAAAA"; do
 	expect 2 "this is not a contact card" send "$contact" --text hello
 done

@@ -15,21 +15,21 @@ expect 2 "unknown verb: stat" stat
 expect 2 "option not understood" --colour status
 expect 2 "option not understood" status -s
 expect 2 "unexpected word: now" status now
-expect 2 "not valid for this verb: status" status --wait
-expect 2 "not valid for this verb: drain" drain -n 3
-expect 2 "not valid for this verb: drain" drain --check
+expect 2 "not valid for this command: status" status --wait
+expect 2 "not valid for this command: drain" drain -n 3
+expect 2 "not valid for this command: drain" drain --check
 expect 2 "unexpected word: now" reload now
-expect 2 "--deadline wants seconds" drain --deadline soon
-expect 2 "--deadline wants seconds" drain --deadline -1
-expect 2 "--deadline wants seconds" drain --deadline 4294968
-expect 2 "-n wants" top -n x
-expect 2 "-d wants" top -d 0
-expect 2 "-d wants" top -d nan
+expect 2 "--deadline needs a number of seconds" drain --deadline soon
+expect 2 "--deadline needs a number of seconds" drain --deadline -1
+expect 2 "--deadline needs a number of seconds" drain --deadline 4294968
+expect 2 "-n needs" top -n x
+expect 2 "-d needs" top -d 0
+expect 2 "-d needs" top -d nan
 expect 2 "guard block|allow|remove PREFIX" guard block
 expect 2 "guard block|allow|remove PREFIX" guard 192.0.2.0/24
 expect 2 "guard block|allow|remove PREFIX" guard forbid 192.0.2.0/24
 expect 2 "guard block|allow|remove PREFIX" guard block 192.0.2.1 192.0.2.2
-expect 2 "not valid for this verb: guard" guard --wait
+expect 2 "not valid for this command: guard" guard --wait
 for prefix in 192.0.2.1/24 192.0.2.0/33 192.0.2 2001:db8::1/64 example.org 192.0.2.0-192.0.2.9 ""; do
 	expect 2 "\"$prefix\" is not a prefix; expected" -s "$dir/control.sock" guard block "$prefix"
 done
@@ -44,15 +44,15 @@ expect 2 "--replace is valid only with relayctl store restore" store backup "$di
 expect 1 "cannot open $dir/x" store restore "$dir/x"
 expect 2 "expected: relayctl credential NAME" credential
 expect 2 "expected: relayctl credential NAME" credential alice bob
-expect 2 "--lifetime wants seconds" credential alice --lifetime 0
+expect 2 "--lifetime needs a number of seconds" credential alice --lifetime 0
 expect 2 "expected: relayctl report" report one two
 expect 1 "File exists; name another file" report "$dir"
 expect 2 "expected: relayctl image, image install FILE" image install
 expect 2 "expected: relayctl image, image install FILE" image update FILE
 expect 2 "--no-restart is valid only with" image --no-restart
 expect 1 "does not run from the appliance's disk image" image install /dev/null
-expect 2 "not valid for this verb: setup" setup --lifetime 60
-expect 2 "not valid for this verb: status" status --file "$dir/x"
+expect 2 "not valid for this command: setup" setup --lifetime 60
+expect 2 "not valid for this command: status" status --file "$dir/x"
 expect 2 "--external can be given twice" setup --external 1 --external 2 --external 3
 expect 1 "--external 1.2.3 is not an address" setup --external 1.2.3
 expect 1 "there is no interface nowhere0" setup nowhere0 --external none
@@ -67,7 +67,7 @@ for verb in stats top ports workers drain undrain reload guard "guard block 192.
 done
 expect 3 "is too long for a socket" -s "$(printf '/%0120d' 0)" status
 touch "$dir/file"
-expect 3 "nobody listens at" -s "$dir/file" status
+expect 3 "no program listens at" -s "$dir/file" status
 expect 0 "relay-controlplane  not reachable" -s "$dir/control.sock" version
 expect 0 '"relayctl":' -s "$dir/control.sock" version -j
 

@@ -175,7 +175,7 @@ done
 
 [ "$(complete_of relaycall "")" = "id contacts name devices call answer room listen send mail sent wake lan token netcheck " ] || wrong "completion of relaycall: $(complete_of relaycall "")"
 [[ $(complete_of relaycall -j listen --) == *--dir*--ask* ]] || wrong "completion of relaycall listen --"
-[[ $(complete_of relaycall contacts "") == "list add accept show remove privacy hide unhide block unblock blocked " ]] || wrong "completion of relaycall contacts: $(complete_of relaycall contacts "")"
+[[ $(complete_of relaycall contacts "") == "list add accept show remove privacy hide unhide cover uncover block unblock blocked " ]] || wrong "completion of relaycall contacts: $(complete_of relaycall contacts "")"
 [ "$(complete_of relaycall send CONTACT "$dir/etc/bli")" = "$dir/etc/blindrelay " ] || wrong "completion of relaycall send"
 # Every option that one of the three tells is known to the other two.
 page=$dir/usr/share/man/man1/relaycall.1

@@ -108,7 +108,7 @@ def _():
 def _():
     client, owner = RELAY.client(), letters.owner()
     client.put((owner.at(client.epoch()).address, os.urandom(960)))
-    wait_for(lambda: "wait for their owners" in RELAY.relayctl("status").stdout, 10, "relayctl status")
+    wait_for(lambda: "wait to be fetched" in RELAY.relayctl("status").stdout, 10, "relayctl status")
     client.close()
 
 
@@ -206,7 +206,7 @@ def _():
     expect("put", client.put((key.address, os.urandom(960))), [STORED])
     expect("pull", len(client.pull((key, 0))[1]), 1)
     RELAY.start("controlplane")
-    wait_for(lambda: "wait for their owners" in RELAY.relayctl("status").stdout, 20, "relay-services to have found it")
+    wait_for(lambda: "wait to be fetched" in RELAY.relayctl("status").stdout, 20, "relay-services to have found it")
     client.close()
 
 

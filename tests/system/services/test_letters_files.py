@@ -219,7 +219,7 @@ def _():
     expect("on disk", folder.is_dir(), True)
     RELAY.kill()
     RELAY.start("services", LD_PRELOAD=FAKETIME, FAKETIME="+3d")
-    wait_for(lambda: "the clock is more than a day from" in RELAY.relayctl("status").stdout, 20, "a warning")
+    wait_for(lambda: "the clock differs by more than a day from" in RELAY.relayctl("status").stdout, 20, "a warning")
     expect("on disk still", folder.is_dir(), True)
     RELAY.kill()
     # Ten minutes last two seconds, because a clock that has jumped is not believed at once.

@@ -163,8 +163,8 @@ def _():
 def _():
     reload(MIDDLE, "[services]\nenabled = yes", "[services]\nenabled = no")
     lab.wait_for(lambda: refusal(forwarding.Client, at(OWN), KEYS[MIDDLE]) == (502, NOT_SERVED), 20, "the refusal")
-    Run("alice", "send", "bob", "--later", "--text", "refused").ends(3, "no middle relay")
-    Run("alice", "send", "bob", "--text", "refused").ends(4, "no middle relay")
+    Run("alice", "send", "bob", "--later", "--text", "refused").ends(3, "must pass a middle relay")
+    Run("alice", "send", "bob", "--text", "refused").ends(4, "must pass a middle relay")
     Run("bob", "send", "alice", "--later", "--text", "answer").ends(0)
     Run("alice", "mail").ends(0, "receipts or letters for bob cannot be sent")
     reload(OWN, "[services]\nenabled = yes", "[services]\nenabled = no")

@@ -142,7 +142,7 @@ def _():
 @check("a reload switches names off and on")
 def _():
     reload(LINES + "enabled = no", False)
-    User(RELAY).run("name", "find", "alice", code=3, says="keeps no names")
+    User(RELAY).run("name", "find", "alice", code=3, says="does not offer names")
     reload(LINES, True)
     card_of("alice")
 

@@ -269,7 +269,7 @@ def main(stack):
             machine.join(machines[0])
         machine.start("controlplane").start("services", **(shared_store.clock("+365d") if number == 3 else {}))
         machines.append(machine.says("takes letters") if number == 0 else machine)
-    machines[3].says("clock is more than")
+    machines[3].says("clock differs by more than")
     traffic = Traffic(machines)
     stack.callback(traffic.ends.set)
     for thread in traffic.threads:

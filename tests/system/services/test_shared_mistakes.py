@@ -92,7 +92,7 @@ def _():
 def _():
     A.use(None)
     expect("exit code", A.processes.pop("controlplane").wait(patient(20)) != 0, True)
-    assert "the keys of tokens lie in Ceph" in (A.folder / "controlplane.log").read_text()
+    assert "the token keys are stored in Ceph" in (A.folder / "controlplane.log").read_text()
 
 
 with STACK:

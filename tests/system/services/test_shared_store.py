@@ -190,7 +190,7 @@ def _():
     file.with_suffix(".new").write_text("+365d")
     file.with_suffix(".new").rename(file)
     expect("at once", refusal(client.exchange, "GET", "/v1/node"), (503, 13))
-    c.says("clock is more than 60 s from")
+    c.says("clock differs by more than 60 s from")
     expect("later", refusal(client.connect), (503, 13))
     for machine in MACHINES[:2]:
         machine.kill()

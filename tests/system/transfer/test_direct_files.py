@@ -137,7 +137,7 @@ def _():
     wait_for_part(SIZE // 8)
     second = pairs.host("a").run(*relaycall("a", "send", CARDS["b"], film))
     lab.expect("exit of the second", second.returncode, 4)
-    assert "the same file is on its way already" in second.stderr, second.stderr
+    assert "is already receiving it" in second.stderr, second.stderr
     pairs.host("a").set("out", rate=0)
     lab.expect("exit of the first", first.wait(60), 0)
     arrived(film)

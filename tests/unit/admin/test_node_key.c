@@ -193,7 +193,7 @@ static void file_in_place_of_the_folder_is_told(void **unused)
 	int fd = open(state, O_WRONLY | O_CREAT | O_EXCL, 0600);
 	assert_true(fd >= 0);
 	close(fd);
-	assert_trouble(-ENOTDIR, "it has to be a folder of this user's");
+	assert_trouble(-ENOTDIR, "make it a folder that this user owns");
 	unlink(state);
 }
 

@@ -317,7 +317,7 @@ static void relays_without_boxes(void **state)
 	hidden_boxes_free(net.boxes);
 	net.events[HIDDEN_BOXES_FAILED] = 0;
 	world.relays[OWN].config->onion.boxes = 0;
-	says_why("our own relay serves no boxes");
+	says_why("your relay serves no boxes");
 }
 
 static void too_few_relays(void **state)
@@ -328,7 +328,7 @@ static void too_few_relays(void **state)
 	pass(5000);
 	assert_int_equal(net.events[HIDDEN_BOXES_FAILED], 1);
 	assert_string_equal(hidden_boxes_why(net.boxes),
-		"our own relay knows too few other relays that serve boxes");
+		"your relay knows too few other relays that serve boxes");
 }
 
 int main(void)

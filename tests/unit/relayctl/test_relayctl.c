@@ -415,7 +415,7 @@ static void test_tables_of_an_older_control_plane(void **state)
 			    "    5,000\n");
 	assert_says(output, "\n\nRules: none\n");
 	assert_int_equal(RUN(relayctl_service, WORDS("hello", "guests")), RELAYCTL_USAGE);
-	assert_says(errors, "no service of the relay has this verb: hello guests");
+	assert_says(errors, "no service of the relay knows this command: hello guests");
 }
 
 static void test_verbs_that_a_service_refuses(void **state)
@@ -427,7 +427,7 @@ static void test_verbs_that_a_service_refuses(void **state)
 	assert_int_equal(RUN(relayctl_service, WORDS("hello", "forget")), RELAYCTL_FAILED);
 	assert_says(errors, "only root");
 	assert_int_equal(RUN(relayctl_service, WORDS("hello", "goodbye")), RELAYCTL_USAGE);
-	assert_says(errors, "no service of the relay has this verb: hello goodbye");
+	assert_says(errors, "no service of the relay knows this command: hello goodbye");
 	assert_int_equal(RUN(relayctl_service, WORDS("hello")), RELAYCTL_USAGE);
 	assert_int_equal(
 		RUN(relayctl_service, WORDS("a-name-that-is-too-long", "greet")), RELAYCTL_USAGE);
@@ -543,11 +543,11 @@ static void test_without_a_dataplane(void **state)
 	start(PLAY_NO_DATAPLANE);
 	assert_int_equal(RUN(relayctl_status), RELAYCTL_FAILED);
 	assert_says(output, "dataplane unreachable: ");
-	assert_says(output, "\"systemctl start relay-dataplane\" starts it");
+	assert_says(output, "run \"systemctl start relay-dataplane\"");
 	assert_int_equal(RUN(relayctl_stats), RELAYCTL_FAILED);
-	assert_says(errors, "\"systemctl start relay-dataplane\" starts it");
+	assert_says(errors, "run \"systemctl start relay-dataplane\"");
 	assert_int_equal(RUN(relayctl_top), RELAYCTL_FAILED);
-	assert_says(errors, "\"journalctl -u relay-dataplane\" tells why it ended");
+	assert_says(errors, "\"journalctl -u relay-dataplane\" for why it ended");
 }
 
 static void test_without_a_control_plane(void **state)
@@ -564,7 +564,7 @@ static void test_without_a_control_plane(void **state)
 	waitpid(child, NULL, 0);
 	child = 0;
 	assert_int_equal(RUN(relayctl_drain), RELAYCTL_UNREACHABLE);
-	assert_says(errors, "nobody listens at ");
+	assert_says(errors, "no program listens at ");
 }
 
 // ---- answers that no control plane gives ----

@@ -342,8 +342,8 @@ static int check_format(const struct checking *checking, char error[static STORE
 		return 0;
 	if (strcmp(line, STORE_FORMAT_CEPH) == 0) {
 		snprintf(error, STORE_ERROR_SIZE,
-			"the store of %s lies in Ceph, which checks its own data: run ceph health "
-			"detail, or ceph osd pool deep-scrub POOL",
+			"the store in %s has been moved to Ceph, which checks its own data: run "
+			"ceph health detail, or ceph osd pool deep-scrub POOL",
 			checking->path);
 		return -EREMOTE;
 	}

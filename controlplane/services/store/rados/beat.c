@@ -39,9 +39,9 @@ static int found_site(struct ceph_store *store, struct visit *site, char *troubl
 	struct member *member = &store->member;
 	if (member->state == MEMBER_JOINED)
 		return pool_fail(trouble, -ENOENT,
-			"the Ceph pool \"%s\" holds no store, but this machine has used one: "
-			"correct "
-			"[store] rados; to begin with an empty store, empty %s on all machines",
+			"the Ceph pool \"%s\" is empty, but this machine has used a store in Ceph "
+			"before: correct [store] rados; to begin with an empty store, empty %s on "
+			"all machines",
 			store->name, store->folder);
 	// The clock of another machine may still be in the last epoch.
 	int result = member->chain.fd >= 0
@@ -77,9 +77,9 @@ static int check_site(struct ceph_store *store, struct visit *site, char *troubl
 		return found_site(store, site, trouble);
 	if (member->state == MEMBER_LOCAL && member_has_data(member))
 		return pool_fail(trouble, -EEXIST,
-			"both %s and the Ceph pool hold a store, and two cannot be merged: to keep "
-			"this one, name an empty pool and run relayctl store move; to lose it, "
-			"empty that folder and run relayctl store join",
+			"both %s and the Ceph pool hold a store, and stores cannot be merged: to "
+			"keep the local store, name an empty pool and run relayctl store move; to "
+			"discard it, empty that folder and run relayctl store join",
 			store->folder);
 	if (member->chain.fd < 0 || !member_chain_fits(&member->chain, &store->facts))
 		return pool_fail(trouble, -ENOKEY,
@@ -239,8 +239,9 @@ static int move_chain(
 			store->folder, strerror(-result));
 	if (chain->epoch > now + 1)
 		return pool_fail(trouble, -ERANGE,
-			"the clocks of the site were far ahead, and today's keys are erased: set "
-			"[store] rados to a new pool, and empty %s on all machines",
+			"the site's clocks were far in the future, so the store has already erased "
+			"its encryption keys for today: set [store] rados to a new pool, and empty "
+			"%s on all machines",
 			store->folder);
 	return 0;
 }
@@ -251,26 +252,25 @@ static void explain_clock(const struct ceph_store *store, int verdict, char *tro
 {
 	if (verdict == CLOCK_OUTVOTED)
 		pool_fail(trouble, 0,
-			"this machine's clock is more than %d s from the clocks of the other "
-			"machines "
-			"of the site: correct it, for example with NTP",
+			"this machine's clock differs by more than %d s from the clocks of the "
+			"other machines of the site: correct it, for example with NTP",
 			CLOCKS_NEAR_S);
 	else if (verdict == CLOCK_COMPARES)
 		pool_fail(trouble, 0,
-			"this machine compares its clock with the site's: wait some seconds");
+			"this machine is comparing its clock with the site's other machines: wait "
+			"a few seconds");
 	else if (verdict == CLOCK_ALONE)
 		pool_fail(trouble, 0,
-			"the clock is more than a day from the site's last time, and no other "
-			"machine "
-			"confirms it: correct the clock, or start another machine; if they are "
-			"gone for "
-			"good, run rados -p %s -N " POOL_NAMESPACE " rm " CLOCKS_OBJECT,
+			"the clock differs by more than a day from the time last written to Ceph, "
+			"and no other machine confirms it: correct the clock, or start another "
+			"machine; if they are gone for good, run rados -p %s -N " POOL_NAMESPACE
+			" rm " CLOCKS_OBJECT,
 			store->name);
 	else if (verdict == CLOCK_SETTLES)
 		pool_fail(trouble, 0,
-			"the clock is more than a day from the store's last time: if it is wrong, "
-			"correct it within ten minutes; after that the relay believes it, and "
-			"serves");
+			"the clock differs by more than a day from the time last written to the "
+			"store: if it is wrong, correct it within ten minutes; after that the "
+			"relay accepts it");
 }
 
 static void look_at_space(struct ceph_store *store)

@@ -220,15 +220,14 @@ static int copy_store(struct mover *mover, const struct store_tokens *tokens)
 	if (mover->has_site &&
 		(!mover->facts.is_moving || !member_chain_fits(&member->chain, &mover->facts)))
 		return pool_fail(mover->error, -EEXIST,
-			"the Ceph pool holds another store, and two cannot be merged: name an "
-			"empty pool "
-			"in [store] rados, or use relayctl store join on this machine");
+			"the Ceph pool already holds another store, and stores cannot be merged: "
+			"name an empty pool in [store] rados, or use relayctl store join on this "
+			"machine");
 	if (member->chain.epoch > mover->copy.now ||
 		member->chain.month > services_month(mover->copy.now))
 		return pool_fail(mover->error, -ERANGE,
-			"the keys of %s are ahead of the clock: check the clock; if it is right, "
-			"this "
-			"store cannot be moved before that time",
+			"the encryption keys in %s are dated in the future: check the clock; if it "
+			"is right, this store cannot be moved before that date",
 			member->path);
 	int result = announce_move(mover);
 	if (result == 0 && (result = pool_remove_each(&mover->pool, is_data, NULL, NULL)) != 0)
@@ -318,9 +317,8 @@ static int join(struct mover *mover, const struct chain *given)
 			"status says what is missing");
 	if (!member_chain_fits(given, &mover->facts))
 		return pool_fail(mover->error, -EKEYREJECTED,
-			"this chain is not that of the store in Ceph: copy the file from a machine "
-			"whose "
-			"relayctl store says that it takes letters");
+			"this `chain` file does not belong to the store in Ceph: copy the file "
+			"from a machine where relayctl store shows that letters are accepted");
 	int result = open_folder(mover);
 	if (result != 0 || member->format < 0)
 		return result;
@@ -350,9 +348,8 @@ int store_join(const struct store_config *config, const uint8_t *bytes, size_t s
 	struct chain given = {.fd = -1};
 	if (chain_parse(&given, bytes, size) != 0)
 		return pool_fail(error, -EBADMSG,
-			"this is not the file `chain` of a store, or it was changed on its way: "
-			"copy its "
-			"%d bytes again, without a terminal in between",
+			"this is not the file `chain` of a store, or it was damaged in transit: "
+			"copy its %d bytes again as binary data, not through a terminal",
 			CHAIN_FILE_SIZE);
 	struct mover *mover = begin(config, error);
 	int result = mover ? open_site(mover) : -ENOMEM;

@@ -36,9 +36,8 @@ int pool_explain(char error[static STORE_ERROR_SIZE], int result)
 			error, result, "the Ceph pool is full: add OSDs, or raise its quota");
 	if (result == -EACCES)
 		return pool_fail(error, result,
-			"Ceph denies client.blindrelay the pool: give it the caps mon 'allow r' "
-			"and "
-			"osd 'allow rw pool=POOL'");
+			"Ceph denies client.blindrelay access to the pool: give it the caps mon "
+			"'allow r' and osd 'allow rw pool=POOL'");
 	return pool_fail(error, result,
 		"the Ceph pool fails (%s): run ceph health detail, and check that the pool is a "
 		"replicated one; then restart relay-services",
@@ -96,8 +95,8 @@ static int read_conf(struct pool *pool, const char *conf, char *error)
 	const int copy = plain_copy(conf);
 	if (copy < 0)
 		return pool_fail(error, copy,
-			"cannot read %s ([store] rados): %s; the user relay-services needs to read "
-			"that file, of 64 KiB at most",
+			"cannot read %s ([store] rados): %s; the file must be readable by the user "
+			"relay-services, and have at most 64 KiB",
 			conf, strerror(-copy));
 	snprintf(path, sizeof(path), "/proc/self/fd/%d", copy);
 	const int result = librados.conf_read_file(pool->cluster, path);
@@ -123,8 +122,8 @@ static int connect_to(struct pool *pool, const char *conf, const char *name, cha
 	if (result != 0)
 		return pool_fail(error, result,
 			"cannot log in to Ceph as client.blindrelay (%s): check mon_host and the "
-			"key "
-			"in %s; the user relay-services needs to read a keyring that it names",
+			"key in %s; if that file names a keyring, the user relay-services must be "
+			"able to read it",
 			strerror(-result), conf);
 	rados_ioctx_t io;
 	result = librados.ioctx_create(pool->cluster, name, &io);
