@@ -28,7 +28,8 @@ const struct limit limits_table[] = {
 		"their tenant had too many allocations",
 		"find the tenant with \"relayctl tenants\", raise its quota" RELOAD},
 	{"tenant_search", ADMIN_COUNTER_TURN, "tenant_search_rationed", "requests were dropped",
-		"they named no tenant, and trying each tenant's secret took too much work",
+		"their user names named no tenant, and trying each tenant's secret took too much "
+		"work",
 		"have applications write user names as EXPIRY:USER@TENANT"},
 	{"relay_ports_ipv4", ADMIN_COUNTER_TURN, "no_port_ipv4", "allocations were refused",
 		"no relayed port was free for IPv4", "widen [address] relay-ports" RELOAD},

@@ -587,7 +587,7 @@ static void lines(const void *self, struct admin_reply *reply)
 	char room[SERVICES_ROOM_SIZE];
 	if (desk->report.version)
 		admin_reply_line(reply, "letters",
-			"%llu wait to be fetched, %s; clients that wait for a letter: %llu",
+			"%llu letters wait to be fetched, %s; clients that wait for a letter: %llu",
 			(unsigned long long)counted[DESK_COUNT_letters],
 			services_room_text(counted[DESK_COUNT_letter_bytes], room),
 			(unsigned long long)counted[DESK_COUNT_waiting]);

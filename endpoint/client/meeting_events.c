@@ -74,8 +74,8 @@ void meeting_member_event(
 		[GROUP_LEFT] = {"left", "has left"},
 		[GROUP_REFUSES_US] = {"refuses", "does not let you listen"},
 		[GROUP_DIFFERS] = {"differs",
-			"does not have the same listeners as you: a member is joining, has lost "
-			"its connection, or is admitted by only one of you"},
+			"is not heard by the same members as you: another member is joining, has "
+			"lost its connection, or was let in by only one of you two"},
 	};
 	struct meeting *m = context;
 	struct meeting_member *member = &m->members[seat];

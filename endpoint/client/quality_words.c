@@ -62,7 +62,9 @@ static void reason(const struct phone_quality *quality, char *text, size_t size)
 		snprintf(text, size, "the network has more bandwidth now");
 		break;
 	default:
-		snprintf(text, size, "chosen by a setting or a metered network on one side");
+		snprintf(text, size,
+			"one side has limited the quality, by a setting or because its network is "
+			"metered");
 		break;
 	}
 }

@@ -49,9 +49,9 @@ static int make_at_nearest(struct nearest *nearest, const struct nearest_relay *
 			"no relay answers by UDP, so the room is created at your first relay, %s",
 			op->relays[0].text);
 	} else if (chosen->has_key && !relay->card.has_key) {
-		operation_warn(op, "the room is created at your first relay, because hidden "
-				   "members need the relay's key, and the key of the nearer relay "
-				   "is unknown: set it with relaycall id --relay-key");
+		operation_warn(op, "the room is created at your first relay, not at the nearest: "
+				   "hidden members need the nearest relay's key, which you can set "
+				   "with relaycall id --relay-key");
 	} else {
 		nearest_tell(op, relay, false);
 		chosen = &relay->card;

@@ -16,7 +16,7 @@ const char *endpoint_refusal_text(enum endpoint_refusal reason)
 	case ENDPOINT_REFUSED_TOKEN_WANTED:
 		return "it requires a token";
 	case ENDPOINT_REFUSED_TOKEN_BAD:
-		return "the token was not issued by its operator";
+		return "the token was not issued by that relay's operator";
 	case ENDPOINT_REFUSED_TOKEN_SPENT:
 		return "the token has already been used";
 	case ENDPOINT_REFUSED_FULL:

@@ -324,7 +324,10 @@ static void try(struct hidden_boxes *boxes, uint64_t now_ms)
 	const int result = hidden_boxes_send(boxes, &to, address, payload, size, now_ms);
 	sodium_memzero(payload, sizeof(payload));
 	if (result != 0) {
-		fail(boxes, "your relay knows too few other relays that serve boxes", now_ms);
+		fail(boxes,
+			"your relay knows too few other relays that forward hidden messages "
+			"(boxes)",
+			now_ms);
 		return;
 	}
 	boxes->due = now_ms + (++boxes->tries == HIDDEN_BOX_TRIES

@@ -137,8 +137,8 @@ static void print_relays(const struct netcheck_report *report)
 		row("  other relays", "%s",
 			report->result.other_relays == NETCHECK_YES
 				? "this relay forwards calls to other relays"
-				: "this relay reaches no other relay; calls to their users go "
-				  "straight to those relays");
+				: "this relay has no link to other relays, so you call their users "
+				  "by connecting to those relays yourself");
 	for (size_t i = 0; i < report->relay_count && report->relay_count > 1; i++) {
 		const struct relaymap_entry *entry = &report->relays[i];
 		relay_text(entry, text, sizeof(text));

@@ -414,8 +414,9 @@ static const struct config_key keys[] = {
 		.details = "In [a site of several machines](sites.md), the word `entrance` after "
 			   "an address means that all machines announce this address for TURN. The "
 			   "word `home` marks the floating address of the native protocol and the "
-			   "mesh. An entrance or home address needs a second, unmarked `listen` "
-			   "address of its family. Marked addresses do not count for RFC 5780.",
+			   "mesh. A `listen` address with the word `entrance` or `home` needs a "
+			   "second `listen` address of its family without such a word. Marked "
+			   "addresses do not count for RFC 5780.",
 	},
 	{
 		.name = "external",

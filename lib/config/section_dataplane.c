@@ -110,8 +110,10 @@ static const struct config_key keys[] = {
 		.walk = config_port_walk,
 		.values = "`TYPE:TARGET,OPTION...`",
 		.example = "af_xdp:eth0",
-		.help = "A network port of the relay.\n\n"
-			"The value begins with a type and its target:\n\n"
+		.help = "A network port of the relay.\n"
+			"\n"
+			"The value begins with a type and its target:\n"
+			"\n"
 			"- `af_xdp:INTERFACE`: an AF_XDP socket. The kernel keeps the interface, "
 			"and the relay takes only its own UDP traffic.\n"
 			"- `af_packet:INTERFACE`: like `af_xdp`, but through a packet socket. This "
@@ -121,11 +123,13 @@ static const struct config_key keys[] = {
 			"NIC, the port falls back to `af_xdp`.\n"
 			"- `tap:NAME`: a TAP interface that the relay creates.\n"
 			"- `memif:PATH`: shared memory with another DPDK program.\n"
-			"- `ring` or `ring:NAME`: a ring inside the process, for tests.\n\n"
+			"- `ring` or `ring:NAME`: a ring inside the process, for tests.\n"
+			"\n"
 			"Options follow, separated by commas, as in "
-			"`memif:/run/other.sock,id=1,role=server,queues=2`:\n\n"
-			"- `queues=`: 1 to 64 queues. The default is one for each worker, or the "
-			"number of queues that the port has.\n"
+			"`memif:/run/other.sock,id=1,role=server,queues=2`:\n"
+			"\n"
+			"- `queues=`: 1 to 64 queues. By default, a port uses one queue for each "
+			"worker, or the number of queues that its interface has.\n"
 			"- `kernel=`: name of the TAP by which the kernel gets its own packets, "
 			"for `pci`, `tap`, `memif` and `ring`. The default is `relayN`.\n"
 			"- `id=`: number of a `memif` connection. The default is 0.\n"
@@ -209,8 +213,8 @@ static const struct config_key keys[] = {
 		.details = "A worker goes to sleep after some microseconds without a packet. With "
 			   "ring ports, and with PCI devices without an interrupt for each queue, "
 			   "the worker pauses for up to 40 us at a time instead. If a reload "
-			   "changes `poll` to `sleep`, workers with a `pci` or `memif` port use "
-			   "these short pauses until the dataplane restarts.",
+			   "changes `poll` to `sleep`, workers with a `pci` or `memif` port only "
+			   "pause briefly, and do not sleep, until the dataplane restarts.",
 	},
 	{
 		.name = "latency",
@@ -252,7 +256,8 @@ static const struct config_key keys[] = {
 			"NIC. With `yes` the cache also works on virtual interfaces, and between "
 			"ports.",
 		.details = "Set `yes` only if each interface of the relay can send the frames of "
-			   "an XDP program. If an interface cannot, its calls go silent.",
+			   "an XDP program. If an interface cannot send such frames, the calls "
+			   "through that interface go silent.",
 	},
 };
 

@@ -116,7 +116,7 @@ static const struct config_key keys[] = {
 		.unit = &config_bytes,
 		.usual = "262144",
 		.help = "Bytes per second of unauthenticated replies to one source network.",
-		.details = "A burst may use the budget of one second.",
+		.details = "A single burst may use a whole second's allowance of bytes.",
 	},
 	{
 		.name = "punts",
@@ -142,10 +142,11 @@ static const struct config_key keys[] = {
 			"networks.\n\n"
 			"A quarter of this rate is reserved for networks that have an allocation "
 			"and for registered clients.",
-		.details = "A signed request of the native protocol counts as three requests, "
-			   "whether or not its sender has a lease. A worker admits the budget of "
-			   "one second in one burst. While packets pile up in its receive queue, a "
-			   "worker admits only about 300 TURN requests in a burst.",
+		.details =
+			"A signed request of the native protocol counts as three requests, whether "
+			"or not its sender has a lease. In a single burst, a worker admits as many "
+			"requests as the limit allows in one second. While packets pile up in its "
+			"receive queue, a worker admits only about 300 TURN requests in a burst.",
 	},
 	{
 		.name = "new-allocations",
@@ -160,11 +161,13 @@ static const struct config_key keys[] = {
 		.usual = "auto",
 		.restart = CONFIG_RESTART_DATAPLANE,
 		.help = "[Where datagrams go](interfaces.md#containers-and-other-programs) if no "
-			"allocation uses their relayed port.\n\n"
+			"allocation uses their relayed port.\n"
+			"\n"
 			"With `auto`, datagrams for unused relayed ports go to the kernel's NAT if "
-			"this machine forwards packets, as it does for containers. With `kernel` "
-			"they always go to the kernel's NAT and to the sockets of other programs. "
-			"With `drop` the relay drops them.",
+			"this machine forwards packets, as it does for containers. With `kernel`, "
+			"datagrams for unused relayed ports always go to the kernel's NAT and to "
+			"the sockets of other programs. With `drop`, the relay drops datagrams for "
+			"unused relayed ports.",
 	},
 };
 

@@ -113,8 +113,8 @@ static const struct config_key keys[] = {
 		.details = "If a line names a single address of this machine, clients can also "
 			   "reach the programs on this machine at that address, such as a media "
 			   "server. Such a line opens all ports of that address except the relay's "
-			   "own. A line for a whole network that contains the address opens no "
-			   "port of this machine.",
+			   "own. If an `allow` line names a whole network that contains this "
+			   "machine's address, the machine's own ports stay closed.",
 	},
 	{
 		.name = "deny",

@@ -462,8 +462,8 @@ static const struct config_key keys[] = {
 			"A call of 12 people without a media server takes 264 allocations, often "
 			"all from one office's address.",
 		.details = "On each of its network interfaces, a browser makes one allocation for "
-			   "every other participant. The default is an eighth of the default "
-			   "`relay-ports`.",
+			   "every other participant. The default quota for a network is an eighth "
+			   "of the default range of `relay-ports`.",
 	},
 	{
 		.name = "total-quota",
@@ -525,10 +525,11 @@ static const struct config_key keys[] = {
 			"instead of serving them.\n\n"
 			"Without a transport, the line applies to UDP and TCP. With several lines, "
 			"the relay names the servers in turn. The default port is 3478.",
-		.details = "The relay serves a client itself if no line has the client's transport "
-			   "and address family. The relay also serves the client if a matching "
-			   "line names the address and port that the client already uses. The "
-			   "relay does not check whether the other server works.",
+		.details = "The relay does not redirect a client if no `alternate-server` line has "
+			   "the client's transport and address family. The relay also does not "
+			   "redirect a client that already uses the address and port of a matching "
+			   "`alternate-server` line. The relay does not check whether the other "
+			   "server works.",
 	},
 };
 

@@ -90,8 +90,8 @@ def headline(results: Results, rows: Rows) -> str:
 def table(results: Results, rows: Rows) -> str:
     figures = figures_of(results)
     rounds = min(result.get("rounds", 1) for result in results.values())
-    intro = paragraph(source(results), f"Scenarios with rounds ran at least {rounds}, and a figure is their median.",
-                      "A ratio is the median of the rounds' ratios, so it can differ from the quotient of its row.",
+    intro = paragraph(source(results), f"Repeated scenarios ran at least {rounds} rounds. A figure is their median.",
+                      "The ratio is the median of each round's ratio, so it may not equal relay divided by baseline.",
                       "A row that is [not valid](#method) shows only the order of magnitude.")
     return f"{intro}\n\n{grid(rows['table'], figures)}"
 

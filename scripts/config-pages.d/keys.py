@@ -6,9 +6,9 @@ from typing import Any
 
 # The daemons that have to restart, and what that costs.
 RESTARTS = {
-    "dataplane": ("`relay-dataplane`", "That ends all calls and allocations."),
-    "both": ("`relay-dataplane` and `relay-controlplane`", "That ends all calls and allocations."),
-    "controlplane": ("`relay-controlplane`", "That ends no call."),
+    "dataplane": ("`relay-dataplane`", "This restart ends all calls and allocations."),
+    "both": ("`relay-dataplane` and `relay-controlplane`", "This restart ends all calls and allocations."),
+    "controlplane": ("`relay-controlplane`", "This restart ends no call."),
     "front": ("`relay-front`", "`systemctl reload relay-front` ends no connection."),
 }
 UNITS = {"us": "microseconds", "%": "percent"}

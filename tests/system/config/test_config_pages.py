@@ -26,7 +26,7 @@ NEW = {**QUOTA, "name": "nonce", "least": 60, "most": 900, "usual": "600", "unit
        "help": "How long.", "details": ".5 is no number."}
 SAYS = {
     PAGE: ["Above.", "| `nonce` | 600 | 60 to 900 seconds | How long. |", "**`nonce`**: .5 is no number.", "Below.",
-           "- A restart of `relay-controlplane`: `[turn]` `nonce`."],
+           "- Restart `relay-controlplane` after changing `[turn]` `nonce`."],
     MANUAL: ["Above.", ".It Cm nonce\nHow long.\nValues: 60 to 900 seconds.\nDefault: 600.\nA change needs a restart of",
              "\n\\&.5 is no number.", "Below."],
     SAMPLE: ["[turn]\n# Above.\n", "# How long.\n# Values: 60 to 900 seconds.\n#nonce = 600\n"],
