@@ -13,8 +13,8 @@
 //      |<-----------------------------------------------------------------------|
 //
 // Then the old one serves its clients until they have gone, for [front] linger at most. If there is
-// none, the new one gets its own end back. If something fails before the byte, the old one goes on
-// as before.
+// none, the new one gets its own end back, and asks again for a while. If something fails before
+// the byte, the old one goes on as before.
 #include "controlplane/front/private.h"
 
 #include "controlplane/front/descriptors.h"
@@ -108,6 +108,18 @@ static void ask(struct front *front)
 		turn_to(front, HANDOVER_ASKS, PATIENCE_MS);
 }
 
+// Looks for the old front again, because it needs a moment to connect to a restarted control plane.
+// Without the handover, both fronts would go on and compete for the ports.
+static void ask_again(struct front *front)
+{
+	if (front->handover.alone_ms == 0)
+		front->handover.alone_ms = front->now_ms + PATIENCE_MS;
+	if (front->now_ms < front->handover.alone_ms)
+		turn_to(front, HANDOVER_COMES, PATIENCE_MS);
+	else
+		serve(front);
+}
+
 static void take(struct front *front)
 {
 	int fds[DESCRIPTORS_MAX];
@@ -150,7 +162,7 @@ void handover_asked(struct front *front, int fd)
 	end_talk(front);
 	if (front->handover.state == HANDOVER_ASKS) { // our own end: there is no other front
 		close(fd);
-		serve(front);
+		ask_again(front);
 		return;
 	}
 	static_assert((int)DESCRIPTORS_MAX >= (int)LISTENERS_MAX, "room for all");

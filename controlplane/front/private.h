@@ -159,6 +159,7 @@ struct front {
 		int fd;     // to the other one; -1: none
 		int caller; // pipe: of the process that started the new one; -1: none
 		uint64_t until_ms;
+		uint64_t alone_ms; // when the new one stops looking for an old one; 0: not set yet
 	} handover;
 	bool done, failed; // it is time to stop
 

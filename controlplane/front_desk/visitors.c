@@ -163,12 +163,13 @@ void visitors_tell(struct visitors *visitors)
 
 // ---- what they say ----
 
-// Introduces it to the front that serves, by the descriptor of a socket pair's end. If there is
-// none, it gets that back.
+// Introduces it to the other front, by the descriptor of a socket pair's end. If there is none, it
+// gets that back. After our restart either front may connect first, so `serving` does not tell.
 static void replace(struct visitor *visitor, const struct front_replace *message, int fd)
 {
-	struct visitor *serving = visitor->all->serving;
-	if (!serving || descriptors_send(serving->fd, message, sizeof(*message), &fd, 1) != 0)
+	static_assert(VISITORS_MAX == 2, "there is only one other front");
+	const struct visitor *other = &visitor->all->list[visitor == visitor->all->list];
+	if (!is_here(other) || descriptors_send(other->fd, message, sizeof(*message), &fd, 1) != 0)
 		descriptors_send(visitor->fd, message, sizeof(*message), &fd, 1);
 	visitor->all->serving = visitor;
 }

@@ -11,9 +11,10 @@
 import os
 import pathlib
 import re
+import signal
 import socket
 import sys
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor, wait
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import front_lab
@@ -107,6 +108,23 @@ def _():
     assert client.sock.ended.wait(5), "the connection stays open"
     wait_for(lambda: not lives(old), 5, "the old front to end")
     expect("the process of a new connection", serves(turn()[0]), new)
+
+
+@check("as in a package update: the new front reaches a restarted control plane before the old front does")
+def _():
+    old = lab.pid("front")
+    with ThreadPoolExecutor() as pool:
+        os.kill(old, signal.SIGSTOP)
+        try:
+            expect("restart", lab.shell("lab_stop controlplane && lab_controlplane_start").returncode, 0)
+            replacing = pool.submit(replace)
+            wait([replacing], 1)
+        finally:
+            os.kill(old, signal.SIGCONT)
+        code, new = replacing.result()
+    expect("exit status", code, 0)
+    expect("the process of a new connection", serves(turn()[0]), new)
+    wait_for(lambda: not lives(old), 5, "the old front to end")
 
 
 @check("if no front runs, the new one serves, too")
