@@ -17,21 +17,21 @@ static const struct guard_reason {
 	const char *workers[2]; // names of drops or events
 } guard_reasons[] = {
 	{"blocked", "source is blocked", "steer_drop_blocked", {"blocked"}},
-	{"source", "source nobody can answer", "steer_drop_source", {"bad_relayed_source"}},
-	{"unallocated", "relayed port nobody has", "steer_drop_unallocated", {"no_allocation"}},
+	{"source", "invalid source address", "steer_drop_source", {"bad_relayed_source"}},
+	{"unallocated", "relayed port not in use", "steer_drop_unallocated", {"no_allocation"}},
 	{"length", "contradicting lengths", "steer_drop_length", {"bad_length"}},
 	{"short", "shorter than any message", "steer_drop_short", {"truncated"}},
 	{"first_byte", "unknown protocol", "steer_drop_first_byte", {"first_byte_unknown"}},
-	{"stun", "no STUN a client sends", "steer_drop_stun",
+	{"stun", "invalid or unexpected STUN", "steer_drop_stun",
 		{"stun_malformed", "stun_unexpected"}},
 	{"channel_data", "malformed ChannelData", "steer_drop_channel", {"channel_malformed"}},
 	{"requests", "requests of one network", "steer_drop_budget", {"punt_budget"}},
 	{"requests_total", "requests of all networks", NULL, {"punt_total"}},
 	{"replies", "replies to one network", NULL, {"reply_budget"}},
 	{"new_allocations", "new allocations", NULL, {"flood_refused"}},
-	{"native", "nothing a native client sends", NULL, {"native_malformed", "native_type"}},
-	{"sender", "data by address of one sender", NULL, {"sender_budget"}},
-	{"address", "data for one address", NULL, {"address_budget"}},
+	{"native", "invalid native message", NULL, {"native_malformed", "native_type"}},
+	{"sender", "native data of one sender", NULL, {"sender_budget"}},
+	{"address", "native data for one address", NULL, {"address_budget"}},
 };
 
 enum {

@@ -175,7 +175,7 @@ static const char *trouble_text(const struct mesh_relay_status *relay)
 	case MESH_SENT_BYE:
 		return relay->bye == TRUNK_BYE_NOT_ADMITTED
 			       ? "it does not admit this relay: add a \"peer\" entry with this "
-				 "relay's key to its configuration"
+				 "relay's key to its configuration, or correct the key there"
 			       : "it accepts no more relays at the moment";
 	default:
 		return "it does not answer: check that it has [federation] enabled, and that its "

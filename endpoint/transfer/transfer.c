@@ -151,8 +151,8 @@ const char *endpoint_transfer_text(enum endpoint_transfer_state state)
 	static const char *const texts[] = {
 		[ENDPOINT_TRANSFER_RUNNING] = "it is on its way",
 		[ENDPOINT_TRANSFER_DONE] = "it has arrived whole",
-		[ENDPOINT_TRANSFER_DAMAGED] = "the received data differs from the original: check "
-					      "whether the file changed during the transfer",
+		[ENDPOINT_TRANSFER_DAMAGED] = ("the received data differs from the original: check "
+					       "whether the file changed during the transfer"),
 		[ENDPOINT_TRANSFER_UNKEPT] = "the contact received the data but could not store it",
 		[ENDPOINT_TRANSFER_SILENT] = "the contact has stopped answering",
 		[ENDPOINT_TRANSFER_UNREAD] =
