@@ -94,9 +94,11 @@ static const struct config_key keys[] = {
 		.print = print_block,
 		.values = "address or prefix",
 		.example = "198.51.100.0/24",
-		.help = "Sources whose packets to the relay are dropped without processing.",
-		.details = "The machine's other services still get packets from a blocked source. "
-			   "A `block` rule ends no allocation.",
+		.help = "Sources whose STUN, TURN and native packets are dropped without "
+			"processing.",
+		.details =
+			"A blocked source can still reach the relay's offline messages over TCP, "
+			"and the machine's other services. A `block` rule ends no allocation.",
 	},
 	{
 		.name = "allow",
