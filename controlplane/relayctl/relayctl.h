@@ -8,8 +8,8 @@
 
 // Behind a message that there is no dataplane. The unit's name is that of scripts/install.d.
 #define RELAYCTL_START_DATAPLANE                                                                   \
-	"if relay-dataplane has ended, \"systemctl start relay-dataplane\" starts it, and "        \
-	"\"journalctl -u relay-dataplane\" tells why it ended"
+	"if relay-dataplane has ended, run \"systemctl start relay-dataplane\", and see "          \
+	"\"journalctl -u relay-dataplane\" for why it ended"
 
 enum {
 	RELAYCTL_OK = 0,

@@ -224,8 +224,7 @@ static int make_add(struct contacts *book, const struct change *change, char *er
 	}
 	if (entry != NULL)
 		return contacts_fail(error, -EEXIST,
-			"this is %s: you have already stored this contact card's identity under "
-			"that name",
+			"this is %s: the contact card's identity is already stored under that name",
 			entry->name);
 	int result = contacts_append(book, change->name, contact, error);
 	return result == 0 ? 1 : result;

@@ -75,8 +75,8 @@ static void end_visit(struct mailing *g)
 		trouble, mailing_visit(g)->place == MAIL_CONTACT && g->name_job == NULL, text);
 	if (trouble == MAIL_TOKEN_WANTED && !g->at_own)
 		snprintf(text, sizeof(text),
-			"the contact's relay accepts only its own tokens: ask its operator for "
-			"tokens, and add --tokens FILE");
+			"the contact's relay requires a token that it has issued itself: ask its "
+			"operator for tokens, and add --tokens FILE");
 	if (trouble == MAIL_UNREAD && g->inbox.sent != NULL) {
 		snprintf(text, sizeof(text), "%s", sent_file_trouble(g->inbox.sent));
 		g->plan.count = g->plan.at + 1; // another relay would not mend it

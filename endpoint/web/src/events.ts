@@ -38,7 +38,7 @@ export interface Fields {
 const ADVICE: [RegExp, string][] = [
   [/run relaycall listen, answer or mail/, "go online"],
   [/; run the same command again to resume/, ""],
-  [/(get some with )?relaycall token, and (add )?--tokens FILE|add --tokens FILE/, "add some"],
+  [/(get tokens with )?relaycall token, and (add )?--tokens FILE|add --tokens FILE/, "add some"],
   [/relaycall contacts accept \S+ CARD/, "replaceContact()"],
   [/relaycall contacts remove \S+/, "changeContact()"],
   [/relaycall contacts\b/, "contacts()"],
@@ -65,7 +65,7 @@ export function reword(text: string): string {
 
 export function failure(code: number, text: string, outcome?: Fields): BlindrelayError {
   const codes = ["failed", "invalid", "unreachable", "peer", "stopped"] as const;
-  const word = code === 3 && / (wants|refuses) a token/.test(text) ? "tokens" : codes[code - 1];
+  const word = code === 3 && / (requires|refuses) a token/.test(text) ? "tokens" : codes[code - 1];
   return new BlindrelayError(word, reword(text), outcome?.may_have_arrived ? outcome.id : undefined);
 }
 

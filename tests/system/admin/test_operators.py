@@ -45,7 +45,7 @@ def _():
     for done in lab.run_in("relay", lab.LAB_BIN + "/relayctl", "config", "check", lab.LAB_CONFIG), lab.relayctl("reload"):
         said = done.stdout + done.stderr
         expect(said, (said.count("does nothing"), "allow 11.0.1.1-11.0.1.4 does nothing" in said), (1, True))
-    expect("status", (len(warned("does nothing")), len(warned(f"deny holds {lab.RELAY4}, this relay's own"))), (1, 1))
+    expect("status", (len(warned("does nothing")), len(warned(f"deny includes {lab.RELAY4}, this relay's own"))), (1, 1))
     CONFIG.write_text(plain)
     expect("reload", lab.relayctl("reload").returncode, 0)
 

@@ -119,7 +119,7 @@ def _():
     _, bob = lan_lab.contacts("a", "b", *RELAY)
     listening = bob.start("answer", "--auto", "--borrow", *people.QUIET)
     lan_lab.Person("b", *RELAY[:2]).run("listen", "--borrow", code=2, says="key of your relay")
-    lab.wait_for(lambda: "no contact on this network offers" in listening.errors(), 10, listening.errors)
+    lab.wait_for(lambda: "no contact on this network lends" in listening.errors(), 10, listening.errors)
 
 
 lab.run_checks()

@@ -54,7 +54,7 @@ def _() -> None:
     run("alice", "send", "bob", "--queue", __file__, code=2, said="only a text")
     finish(queue("x" * 14581), 2, "too long")
     finish(queue("no", "--now"), 2, "leave out --now")
-    finish(queue("no", "--hidden"), 2, "not hidden")
+    finish(queue("no", "--hidden"), 2, "--hidden does not apply")
     run("alice", "contacts", "block", "bob")
     finish(queue("no"), 2, "blocked contact")
     run("alice", "contacts", "unblock", "bob")

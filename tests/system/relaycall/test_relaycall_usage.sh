@@ -157,7 +157,7 @@ expect 0 '/ä"' -j --identity "$dir/ä" id --relay 192.0.2.1
 
 expect 2 "token request COUNT FILE" token
 expect 2 "token request COUNT FILE" token take a b
-expect 2 "wants a number from 1 to 64" token request 65 "$dir/request"
+expect 2 "needs a number from 1 to 64" token request 65 "$dir/request"
 expect 0 "relayctl token issue" token request 3 "$dir/request"
 [ "$(stat -c %a "$dir/request.pending")" = 600 ] || wrong "what is kept of a request is open to others"
 expect 1 "was not answered yet" token request 3 "$dir/request"

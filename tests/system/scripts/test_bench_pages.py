@@ -112,7 +112,7 @@ def resumed_run_writes_both_pages(repository):
         assert page.startswith(f"above\n{pages.BEGIN}\n") and page.endswith(f"\n{pages.END}\nbelow\n"), page
         assert page.count(commit) == 1 and page.count("1.2.3") == 1 and "old figures" not in page, page
     assert "| speed | at least 935,000 | 398,000, coturn 9.9 | at least 2.31 |\n\nThese figures" in readme, readme
-    assert TABLE in performance and "ran at least 3," in performance.replace("\n", " "), performance
+    assert TABLE in performance and "ran at least 3 rounds" in performance.replace("\n", " "), performance
     repository.run("--report")
     assert repository.pages() == [readme, performance]
 
@@ -157,7 +157,7 @@ def pages_need_only_what_they_quote(repository):
     repository.run("--pages")
     assert repository.result("aside")["machine"]["commit"] == old
     assert all(new in page and old not in page for page in repository.pages()), repository.pages()
-    assert "ran at least 5," in repository.pages()[1].replace("\n", " ")
+    assert "ran at least 5 rounds" in repository.pages()[1].replace("\n", " ")
     repository.run("--resume")
     assert repository.result("aside")["machine"]["commit"] == new
 

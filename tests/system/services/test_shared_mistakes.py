@@ -50,7 +50,7 @@ def _():
 @check("a machine that restarts with its clock five minutes ahead serves nothing, and says that this may pass")
 def _():
     B.kill("services", signal.SIGTERM)
-    B.start("services", **clock("+300")).says("clock is more than 60 s from")
+    B.start("services", **clock("+300")).says("clock differs by more than 60 s from")
     User(B).run("mail", code=3, says="try again later")
     A.says("takes letters")
     B.kill("services", signal.SIGTERM)

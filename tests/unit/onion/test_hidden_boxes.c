@@ -328,7 +328,7 @@ static void too_few_relays(void **state)
 	pass(5000);
 	assert_int_equal(net.events[HIDDEN_BOXES_FAILED], 1);
 	assert_string_equal(hidden_boxes_why(net.boxes),
-		"your relay knows too few other relays that forward hidden messages");
+		"your relay knows too few other relays that forward hidden messages (boxes)");
 }
 
 int main(void)

@@ -249,9 +249,8 @@ static void test_status_for_people(void **state)
 	out = begin();
 	relayctl_print_status(&status, NULL, 0, some_warnings, 2, out);
 	fclose(out);
-	assert_shows(
-		"dataplane unreachable: if relay-dataplane has ended, \"systemctl start "
-		"relay-dataplane\" starts it, and \"journalctl -u relay-dataplane\" tells why");
+	assert_shows("dataplane unreachable: if relay-dataplane has ended, run \"systemctl start "
+		     "relay-dataplane\", and see \"journalctl -u relay-dataplane\" for why");
 	assert_hides("allocations");
 	assert_hides("leases");
 
