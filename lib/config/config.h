@@ -352,6 +352,8 @@ struct config {
 	struct {
 		char unread_secret[400]; // the first failure of config_read_secrets; empty: none
 		unsigned unread_count;   // files that have failed
+		char doubt[440]; // the first value that is probably not read as it was meant
+		unsigned doubt_count;
 		struct config_note list[CONFIG_NOTES_MAX];
 		unsigned count;
 	} notes;
