@@ -21,6 +21,10 @@ enum {
 	LEVEL_DAY = 24 * LEVEL_HOUR,
 	LEVEL_LETTERS = LEVEL_DAY / 8 * 9,     // the letter that names a file follows it
 	LEVEL_FORWARDED = LEVEL_DAY / 16 * 17, // leaves a part of that to our other clients
+	// A network gets less in an epoch than the smallest overflow share (store/quota.c). A
+	// request in flight counts as a large letter, so parallel requests gain nothing.
+	OVERFLOW_PARTS = SERVICES_QUEUE_PARTS / 64 * 3,
+	OVERFLOW_DEPOSIT = SERVICES_QUEUE_PARTS / 128,
 	DAILY_LEAST_KIB = 64,
 	AHEAD_S = 60, // clocks of relays with one key
 	COOKIE_FIELDS = 4,
@@ -129,6 +133,28 @@ bool credit_charge_target(struct server *server, uint64_t source,
 	return true;
 }
 
+static void charge_overflow(struct server *server, uint64_t source, int32_t parts)
+{
+	const uint32_t now = server_time(), epoch_s = server->settings.epoch_seconds;
+	budget_use(&server->overflows, &source, sizeof(source), now, now - now % epoch_s + epoch_s,
+		parts);
+}
+
+bool credit_grant_overflow(struct server *server, uint64_t source)
+{
+	if (budget_used(&server->overflows, &source, sizeof(source), server_time()) >
+		OVERFLOW_PARTS - OVERFLOW_DEPOSIT)
+		return false;
+	charge_overflow(server, source, OVERFLOW_DEPOSIT);
+	return true;
+}
+
+void credit_settle_overflow(struct server *server, uint64_t source, uint8_t parts)
+{
+	charge_overflow(server, source, -OVERFLOW_DEPOSIT);
+	charge_overflow(server, source, parts);
+}
+
 uint32_t credit_part_of_day(uint32_t parts)
 {
 	return LEVEL_DAY / parts;
@@ -204,7 +230,7 @@ void credit_tick(struct server *server)
 {
 	const uint32_t now = server_time();
 	budget_sweep(&server->credits, now, 0);
-	budget_sweep(&server->shares, now, 0);
+	budget_sweep(&server->overflows, now, 0);
 	budget_sweep(&server->items, now, 0);
 	budget_sweep(&server->targets, now, LEVEL_HOUR);
 	budget_sweep(&server->sources, now, LEVEL_HOUR);

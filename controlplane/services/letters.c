@@ -4,14 +4,15 @@
 
 #include "controlplane/services/site_desk.h"
 #include "controlplane/services/store/site.h"
+#include "controlplane/services/unseal.h"
 #include "controlplane/services/wake/wake.h"
 #include "lib/wire/native.h"
+
+#include <sodium.h>
 
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
-
-enum { HOUR_S = 3600 };
 
 // ---- putting ----
 
@@ -24,28 +25,31 @@ void letters_check_put(const struct server *server, struct exchange *exchange)
 		server_refuse(server, exchange, 401, SERVICES_CREDIT_WANTED, 0);
 }
 
-// A source may fill half of a queue, so that it cannot keep out what others send. False: it has.
-static bool take_share(struct server *server, const struct exchange *exchange,
-	const struct services_letter *letter, int32_t amount)
+// Returns the number of a source's share, which differs from queue to queue. All hidden senders are
+// one source, because each of them can choose any middle relay.
+static uint32_t share_of(const struct exchange *exchange, const uint8_t *address, bool is_overflow)
 {
 	struct {
-		uint64_t source, unit;
+		uint64_t source, is_overflow;
 		uint8_t address[EPOCH_ADDRESS_SIZE];
-	} count = {.source = exchange->source}, kib;
-	const struct budget *shares = &server->shares;
-	const uint32_t now = server_time();
-	memcpy(count.address, letter->address, sizeof(count.address));
-	kib = count;
-	kib.unit = 1;
-	if (amount > 0 && (budget_used(shares, &count, sizeof(count), now) >=
-					  (server->settings.count + 1) / 2 ||
-				  budget_used(shares, &kib, sizeof(kib), now) >=
-					  (server->settings.kib + 1) / 2))
-		return false;
-	budget_use(&server->shares, &count, sizeof(count), now, now + HOUR_S, amount);
-	budget_use(&server->shares, &kib, sizeof(kib), now, now + HOUR_S,
-		amount * (1 << 2 * letter->size));
-	return true;
+	} input = {.source = exchange->hops > 1 ? UINT64_MAX : exchange->source,
+		.is_overflow = is_overflow};
+	uint64_t hash;
+	memcpy(input.address, address, sizeof(input.address));
+	crypto_shorthash((uint8_t *)&hash, (const uint8_t *)&input, sizeof(input),
+		exchange->server->share_key);
+	sodium_memzero(&input, sizeof(input));
+	return 1 + (uint32_t)(hash % STORE_SHARE_MAX);
+}
+
+// Returns the parts of a queue that a letter takes, by the tighter limit.
+static uint8_t parts_of(const struct desk_settings *settings, const struct store_letter *letter)
+{
+	const uint32_t by_kib = settings->kib >> 2 * letter->size;
+	const uint32_t fitting = by_kib < settings->count ? by_kib : settings->count;
+	return fitting <= SERVICES_QUEUE_PARTS / UINT8_MAX
+		       ? UINT8_MAX
+		       : (uint8_t)((SERVICES_QUEUE_PARTS + fitting - 1) / fitting);
 }
 
 // A request while the store has its letters.
@@ -74,8 +78,8 @@ static void put_done(void *context, int result)
 			wake_letter(server, &put.letters[i]);
 			site_desk_tell(server, STORE_NEWS_LETTER, letter->address);
 		}
-		if (!is_new && !letter->unwanted)
-			take_share(server, exchange, &put.letters[i], -1);
+		if (is_new && letter->charged != letter->share)
+			unseal_report_overflow(exchange, parts_of(&server->settings, letter));
 		if (answer)
 			answer[i] = letter->result == 0         ? SERVICES_STORED
 				    : letter->result == -EEXIST ? SERVICES_ALREADY_THERE
@@ -110,7 +114,9 @@ void letters_run_put(struct server *server, struct exchange *exchange)
 		putting->letters[i] = (struct store_letter){.address = put.letters[i].address,
 			.size = put.letters[i].size,
 			.body = put.letters[i].bytes,
-			.unwanted = !take_share(server, exchange, &put.letters[i], 1)};
+			.share = share_of(exchange, put.letters[i].address, false)};
+	if (unseal_may_overflow(exchange))
+		putting->letters[0].overflow = share_of(exchange, put.letters[0].address, true);
 	const int result = store_put(server->store, putting->letters, put.count, put_done, putting);
 	if (result != 0)
 		put_done(putting, result);

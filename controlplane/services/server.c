@@ -23,7 +23,6 @@ enum {
 	SPARE_FILES = 1024,
 	CREDIT_PLACES = 1 << 18,
 	SOURCE_PLACES = 1 << 16,
-	SHARE_PLACES = 1 << 20,
 	ITEM_PLACES = 1 << 18
 };
 
@@ -176,6 +175,7 @@ int server_open(struct server *server, char error[static STORE_ERROR_SIZE])
 {
 	memset(server->counters, 0, sizeof(server->counters));
 	memset(server->rooms, 0, sizeof(server->rooms));
+	randombytes_buf(server->share_key, sizeof(server->share_key));
 	server->http = NULL;
 	server->store = NULL;
 	server->waiting = NULL;
@@ -183,7 +183,7 @@ int server_open(struct server *server, char error[static STORE_ERROR_SIZE])
 	snprintf(error, STORE_ERROR_SIZE, "out of memory");
 	int result = budget_open(&server->credits, CREDIT_PLACES) |
 		     budget_open(&server->sources, SOURCE_PLACES) |
-		     budget_open(&server->shares, SHARE_PLACES) |
+		     budget_open(&server->overflows, SOURCE_PLACES) |
 		     budget_open(&server->items, ITEM_PLACES) | names_open(&server->names) |
 		     budget_open(&server->targets, SOURCE_PLACES) | forward_open(server) |
 		     target_open(server) | waiting_open(server) | notices_open(server);
@@ -222,7 +222,7 @@ void server_close(struct server *server)
 	wake_close(server);
 	budget_close(&server->credits);
 	budget_close(&server->sources);
-	budget_close(&server->shares);
+	budget_close(&server->overflows);
 	budget_close(&server->items);
 	names_close(&server->names);
 	budget_close(&server->targets);

@@ -32,7 +32,8 @@ struct server {
 	// the same for as long as it serves
 	struct desk_settings settings;
 	struct tls_key *tls;
-	uint16_t epochs; // that letters are kept
+	uint16_t epochs;       // that letters are kept
+	uint8_t share_key[16]; // random and never on disk, so a stored share names no network
 
 	struct http *http;
 	struct store *store;
@@ -46,7 +47,7 @@ struct server {
 	struct budget targets;    // parts of our daily share at another relay, for each source
 	struct budget credits;    // KiB
 	struct budget sources;    // parts of a daily share
-	struct budget shares;     // letters of one source for one address
+	struct budget overflows;  // parts of queues at other relays, for each source
 	struct room_share rooms[ROOMS]; // a second old at most
 	struct budget items;            // one-time items of an address
 	atomic_uint_least64_t counters[DESK_COUNTER_COUNT];
@@ -104,6 +105,11 @@ bool credit_read_pass(const struct server *server, const uint8_t pass[static SER
 // of that share is for other sources.
 bool credit_charge_target(struct server *server, uint64_t source,
 	const uint8_t relay[static SERVICES_RELAY_ID_SIZE], uint32_t cost);
+// Grants a source the overflow share of a queue at another relay, for one request. Returns false if
+// the rest of such a share is for other sources.
+bool credit_grant_overflow(struct server *server, uint64_t source);
+// Ends a grant, and charges the parts of a queue that the request has taken.
+void credit_settle_overflow(struct server *server, uint64_t source, uint8_t parts);
 // Returns the cost of one of so many equal parts of a daily share.
 uint32_t credit_part_of_day(uint32_t parts);
 // Forgets what does not count any more.

@@ -37,7 +37,8 @@ const char *mail_words_trouble(enum mail_trouble trouble, bool contact, char tex
 		what = MAIL_WORDS_DISPLACED;
 		break;
 	case MAIL_QUEUE_FULL:
-		what = "the contact's mailbox at the relay is full: try again in an hour";
+		what = "the contact's mailbox at the relay is full: try again in an hour, "
+		       "or after the contact has fetched its letters";
 		break;
 	case MAIL_DISK_FULL:
 		what = "the relay's disk is full: try again later, or tell its operator";

@@ -16,15 +16,18 @@ static const struct config_key keys[] = {
 		.name = "count",
 		CONFIG_NUMBER(letters.count, 1, COUNT_MAX),
 		.usual = "512",
-		.help = "How many letters an address can get in one epoch (an hour by default). "
-			"One source network may send half of them.",
+		.help = "How many letters of one epoch (an hour by default) may wait for an "
+			"address. "
+			"Fetched letters do not count. One source network may fill half of this "
+			"limit.",
 	},
 	{
 		.name = "kib",
 		CONFIG_NUMBER(letters.kib, 16, KIB_MAX),
 		.usual = "2048",
-		.help = "KiB of letters that an address can get in one epoch. One source network "
-			"may send half of this volume.",
+		.help = "KiB of letters of one epoch that may wait for an address. One source "
+			"network "
+			"may fill half of this limit.",
 	},
 };
 

@@ -20,7 +20,7 @@ struct uv_loop_s;
 #define STORE_FORMAT      "blindrelay store 1\n"
 #define STORE_FORMAT_CEPH "blindrelay rados 1\n"
 
-enum { STORE_ERROR_SIZE = 512, STORE_PULL_MOST = 255 };
+enum { STORE_ERROR_SIZE = 512, STORE_PULL_MOST = 255, STORE_SHARE_MAX = 1 << 30 };
 
 enum store_news {
 	STORE_NEWS_LETTER, // another machine has stored a letter for the address
@@ -31,7 +31,7 @@ enum store_news {
 struct store_config {
 	const char *folder;  // made if it is missing
 	uint32_t epochs;     // that letters are kept, at least 1
-	uint32_t count, kib; // of an address in one epoch
+	uint32_t count, kib; // of the letters that wait for an address, from one epoch
 	unsigned reserve;    // percent of the disk that stay free
 	unsigned blobs;      // percent of the disk that chunks of files may take
 	unsigned spares;     // new files of an epoch whose time of birth is hidden
@@ -48,8 +48,11 @@ struct store_letter {
 	const uint8_t *address; // 32
 	uint8_t size;           // number in services_letter_size
 	const uint8_t *body;
-	bool unwanted; // it is refused unless it is there already
-	int result;    // out: 0, -EEXIST it is there already, -EDQUOT the queue is full
+	// The sender's share of the queue, and the one to use if that is full (quota.h). Each is a
+	// number up to STORE_SHARE_MAX, or 0 for none.
+	uint32_t share, overflow;
+	uint32_t charged; // out: which of both holds the letter
+	int result;       // out: 0, -EEXIST it is there already, -EDQUOT the queue is full
 };
 
 struct store_queue {

@@ -39,6 +39,37 @@ def _():
         client.close()
 
 
+@check("each fetched letter frees its own sender's share")
+def _():
+    talker, other = from_network(12), from_network(13)
+    key = letters.owner().at(talker.epoch())
+
+    def stored(client, count):
+        return client.put(*[(key.address, os.urandom(960)) for _ in range(count)]).count(STORED)
+
+    def fetch(count):
+        other.pull((key, other.pull((key, 0), most=count)[1][-1][1]), most=0)
+
+    expect("at first", (stored(other, 2), stored(talker, 9)), (2, 8))
+    fetch(2)
+    expect("after the other's letters were fetched", stored(talker, 1), 0)
+    for count in 1, 3, 8, 8, 5, 8:
+        fetch(count)
+        expect("after its own were fetched", stored(talker, 9), count)
+    talker.close()
+    other.close()
+
+
+@check("a flooder with four networks leaves space for a friend")
+def _():
+    address, counts = os.urandom(32), []
+    for network in range(20, 25):
+        client = from_network(network)
+        counts.append(client.put(*[(address, os.urandom(960)) for _ in range(16)]).count(STORED))
+        client.close()
+    expect("stored", counts, [8, 4, 1, 1, 1])
+
+
 @check("with large letters, a flooder fills half of the queue's bytes")
 def _():
     flooder, friend, owner = from_network(17), from_network(18), letters.owner()

@@ -10,6 +10,7 @@ import base64
 import os
 import pathlib
 import sys
+import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import forwarding
@@ -53,9 +54,9 @@ def at(relay, host="a"):
     return client
 
 
-def through(*relays):
+def through(*relays, host="a"):
     def greet():
-        client = at(OWN)
+        client = at(OWN, host)
         for relay in relays:
             client = forwarding.Client(client, KEYS[relay])
         return client
@@ -93,6 +94,22 @@ def _():
         assert [letter for *_, letter in at(FAR, "b").pull((queue, 0))[1]] == sent
     listed = at(OWN).exchange("GET", "/v1/relays")
     expect("middle relays", sorted([listed[:32], listed[32:]]), sorted([KEYS[FAR], KEYS[MIDDLE]]))
+
+
+@check("a client that fills a queue on all its paths does not close it for another client of its relay")
+def _():
+    def fill(sender):
+        return sum(1 for _ in iter(lambda: sender.put((queue.address, os.urandom(16320))), [letters.QUEUE_FULL]))
+
+    if time.time() % 3600 > 3570:  # a new epoch begins a new queue
+        time.sleep(3601 - time.time() % 3600)
+    queue = letters.owner().at(at(FAR).epoch())
+    counts = [fill(sender) for sender in (through(MIDDLE, FAR), through(FAR), at(FAR))]
+    for friend in through(FAR, host="b"), through(MIDDLE, FAR, host="b"):
+        expect("the friend's letters", [friend.put((queue.address, os.urandom(4032)))[0] for _ in range(8)], [letters.STORED] * 8)
+    expect("the flooder's letters, of 128", counts, [64 + 6, 26, 2])
+    at(FAR, "b").pull((queue, 2 ** 64 - 1), most=0)
+    expect("after the fetch", through(MIDDLE, FAR).put((queue.address, os.urandom(960))), [letters.STORED])
 
 
 @check("a relay is no open proxy, and forwarding gives no credit at the target")

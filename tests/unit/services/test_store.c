@@ -78,6 +78,36 @@ static void test_queue_is_bounded(void **state)
 	world_remove(&world);
 }
 
+// The letters outnumber the first size of the local store's table.
+static void test_only_waiting_letters_count(void **state)
+{
+	(void)state;
+	enum { SHARE = 50, FETCHED = 40, ROUNDS = 26 };
+	struct store_world world;
+	int results[SHARE + 1];
+	unsigned next = 0;
+	world_make(&world);
+	world.share = STORE_SHARE_MAX;
+	open_world(&world);
+	for (unsigned round = 0; round < ROUNDS; round++) {
+		const unsigned space = round == 0 ? SHARE : FETCHED;
+		assert_int_equal(world_put(&world, 1, next, space + 1, 0, results), 0);
+		for (unsigned i = 0; i <= space; i++)
+			assert_int_equal(results[i], i < space ? 0 : -EDQUOT);
+		next += space;
+		assert_int_equal(world_pull(&world, 1, WORLD_EPOCH, 0, 255), SHARE);
+		assert_true(world_found(&world, 0, next - SHARE));
+		world_pull(&world, 1, WORLD_EPOCH, world.found[FETCHED - 1].number, 0);
+	}
+	// A new letter is compared with the last config.count, so its cost has a bound.
+	assert_int_equal(world_put(&world, 1, next - world.config.count, 1, 0, results), 0);
+	assert_int_equal(results[0], -EEXIST);
+	assert_int_equal(world_put(&world, 1, next - world.config.count - 1, 1, 0, results), 0);
+	assert_int_equal(results[0], 0);
+	world_close(&world);
+	world_remove(&world);
+}
+
 // Letters arrive in three epochs; their owner asks for each. Meanwhile parts are sorted, and the
 // first ones expire.
 static void test_epochs(void **state)
@@ -453,6 +483,7 @@ int main(void)
 	const struct CMUnitTest both[] = {
 		cmocka_unit_test(test_put_and_pull),
 		cmocka_unit_test(test_queue_is_bounded),
+		cmocka_unit_test(test_only_waiting_letters_count),
 		cmocka_unit_test(test_epochs),
 		cmocka_unit_test(test_many_at_once),
 	};

@@ -3,6 +3,7 @@
 // their senders are answered. The slower the disk, the larger the groups.
 #include "controlplane/services/store/local/private.h"
 
+#include "controlplane/services/store/quota.h"
 #include "lib/wire/services.h"
 
 #include <sodium.h>
@@ -53,15 +54,17 @@ void store_group_close(struct local_store *store)
 
 // What the queue of an address has got.
 struct got {
-	uint32_t count, kib;
+	const struct store_letter *letter; // the new one
+	struct quota quota;
 	uint32_t counter; // the highest in this part
 	bool same;        // the letter is among them
 };
 
-static void look_at(struct got *got, const struct store_entry *entry, const uint8_t *digest)
+static void look_at(
+	struct got *got, const struct store_entry *entry, uint32_t share, const uint8_t *digest)
 {
-	got->count++;
-	got->kib += entry_live(entry) ? entry_kib(entry) : 0;
+	if (entry_live(entry))
+		quota_count(&got->quota, got->letter, share, entry_kib(entry));
 	got->same |= memcmp(entry->digest, digest, ENTRY_DIGEST_SIZE) == 0;
 }
 
@@ -74,13 +77,14 @@ static void look_into(
 		for (; i < index->count && !memcmp(index->entries[i].mark, mark, ENTRY_MARK_SIZE);
 			i++)
 			if (entry_live(&index->entries[i]))
-				look_at(got, &index->entries[i], digest);
+				look_at(got, &index->entries[i], 0, digest);
 		return;
 	}
 	uint32_t number = letter_table_newest(&part->table, mark);
 	got->counter = number ? part->table.entries[number - 1].counter : 0;
 	for (; number; number = letter_table_older(&part->table, number))
-		look_at(got, &part->table.entries[number - 1], digest);
+		look_at(got, &part->table.entries[number - 1], part->table.shares[number - 1],
+			digest);
 }
 
 // Marks and digests differ from epoch to epoch.
@@ -98,10 +102,10 @@ static void name(struct names *names, const struct part *part, const struct stor
 
 // 0, -EEXIST or -EDQUOT; the entry has all but its place.
 static int judge(const struct local_store *store, const struct part *part,
-	const struct store_letter *letter, struct store_entry *entry)
+	struct store_letter *letter, struct store_entry *entry)
 {
 	struct names names;
-	struct got here = {0}, before = {0};
+	struct got here = {.letter = letter}, before = here;
 	name(&names, part, letter);
 	look_into(&here, part, names.mark, names.digest);
 	memcpy(entry->mark, names.mark, sizeof(names.mark));
@@ -120,14 +124,11 @@ static int judge(const struct local_store *store, const struct part *part,
 	}
 	if (here.same || before.same)
 		return -EEXIST;
-	const uint32_t kib = 1u << 2 * letter->size;
-	const bool no_room =
-		here.count >= store->config.count || here.kib + kib > store->config.kib;
-	return no_room || letter->unwanted ? -EDQUOT : 0;
+	return quota_judge(&here.quota, &store->config, letter);
 }
 
 static int put_one(struct local_store *store, struct store_group *group,
-	const struct store_letter *letter, const uint8_t nonce[static 24])
+	struct store_letter *letter, const uint8_t nonce[static 24])
 {
 	struct part *part = group->part;
 	struct store_entry entry = {0};
@@ -141,6 +142,8 @@ static int put_one(struct local_store *store, struct store_group *group,
 	entry.place = (uint32_t)letter->size << ENTRY_PLACE_BITS | part->end;
 	part_seal(part, &entry, nonce, letter->body, group->bytes + (size_t)group->kib * 1024);
 	letter_table_add(&part->table, &entry);
+	part->table.shares[part->table.count - 1] = letter->charged;
+	letter_table_trim(&part->table, entry.mark, store->config.count);
 	group->entries[group->count++] = entry;
 	group->kib += entry_kib(&entry);
 	part->end += entry_kib(&entry);

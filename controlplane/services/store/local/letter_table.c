@@ -7,6 +7,7 @@
 #include <string.h>
 
 enum { FIRST_ROOM = 1024 };
+#define UNCHAINED UINT32_MAX // in `older`
 
 static uint32_t chain_of(const struct letter_table *table, const uint8_t *mark)
 {
@@ -35,7 +36,10 @@ int letter_table_reserve(struct letter_table *table, uint32_t more)
 	uint32_t *older = realloc(table->older, room * sizeof(*older));
 	if (older)
 		table->older = older;
-	uint32_t *heads = entries && older ? calloc(room, sizeof(*heads)) : NULL;
+	uint32_t *shares = realloc(table->shares, room * sizeof(*shares));
+	if (shares)
+		table->shares = shares;
+	uint32_t *heads = entries && older && shares ? calloc(room, sizeof(*heads)) : NULL;
 	if (!heads)
 		return -ENOMEM;
 	free(table->heads);
@@ -43,7 +47,8 @@ int letter_table_reserve(struct letter_table *table, uint32_t more)
 	table->room = room;
 	table->mask = room - 1;
 	for (uint32_t i = 0; i < table->count; i++)
-		link(table, i);
+		if (older[i] != UNCHAINED)
+			link(table, i);
 	return 0;
 }
 
@@ -51,13 +56,32 @@ void letter_table_add(struct letter_table *table, const struct store_entry *entr
 {
 	assert(table->count < table->room);
 	table->entries[table->count] = *entry;
+	table->shares[table->count] = 0;
 	link(table, table->count++);
+}
+
+void letter_table_trim(
+	struct letter_table *table, const uint8_t mark[static ENTRY_MARK_SIZE], uint32_t kept)
+{
+	uint32_t passed = 0;
+	for (uint32_t *next = &table->heads[chain_of(table, mark)]; *next != 0;) {
+		const struct store_entry *entry = &table->entries[*next - 1];
+		uint32_t *older = &table->older[*next - 1];
+		if (memcmp(entry->mark, mark, ENTRY_MARK_SIZE) == 0 && ++passed > kept &&
+			!entry_live(entry)) {
+			*next = *older;
+			*older = UNCHAINED;
+		} else {
+			next = older;
+		}
+	}
 }
 
 void letter_table_free(struct letter_table *table)
 {
 	free(table->entries);
 	free(table->older);
+	free(table->shares);
 	free(table->heads);
 	*table = (struct letter_table){0};
 }

@@ -48,7 +48,8 @@ static inline bool entry_live(const struct store_entry *entry)
 
 struct letter_table {
 	struct store_entry *entries;
-	uint32_t *older; // of the same chain; numbers are those below
+	uint32_t *older;  // of the same chain; numbers are those below
+	uint32_t *shares; // that hold the letters (quota.h); never on disk
 	uint32_t *heads;
 	uint32_t count, room, mask;
 };
@@ -56,10 +57,14 @@ struct letter_table {
 // Room for so many more. 0 or -ENOMEM, and then nothing has changed.
 int letter_table_reserve(struct letter_table *table, uint32_t more);
 void letter_table_add(struct letter_table *table, const struct store_entry *entry);
+// Unchains the deleted letters of a mark, except those among its newest `kept` letters. So a chain
+// does not grow with the letters that were fetched.
+void letter_table_trim(
+	struct letter_table *table, const uint8_t mark[static ENTRY_MARK_SIZE], uint32_t kept);
 void letter_table_free(struct letter_table *table);
 
 // The newest letter of a mark, and the one before it: 1 + its index, or 0. Letters that are gone
-// stay in the chain.
+// stay in the chain until it is trimmed.
 uint32_t letter_table_newest(
 	const struct letter_table *table, const uint8_t mark[static ENTRY_MARK_SIZE]);
 uint32_t letter_table_older(const struct letter_table *table, uint32_t number);

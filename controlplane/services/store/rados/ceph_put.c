@@ -2,10 +2,12 @@
 // Puts letters: one read and one write for each address. A letter gets its number in the write that
 // stores it. Owners delete all up to a number, so a lower number that came later would be lost.
 //
-// The value of LETTER_DIGESTS is the queue's last counter (8), and a digest (8) for each letter of
-// that epoch. It outlives the letters, for as long as the address can get more of them.
+// The value of LETTER_DIGESTS is the queue's last counter (8), and a digest (8) for each of the
+// last [letters] count letters of that epoch. It outlives them, for as long as the address can get
+// more.
 #include "controlplane/services/store/rados/private.h"
 
+#include "controlplane/services/store/quota.h"
 #include "lib/wire/services.h"
 
 #include <sodium.h>
@@ -36,7 +38,7 @@ struct queue {
 	struct visit_value digests[EPOCHS];
 	uint64_t counter;
 	struct head_entry *head;
-	size_t listed, kib;
+	size_t listed;
 };
 
 static void place_of(
@@ -86,16 +88,15 @@ static bool is_repeated(
 	return false;
 }
 
-static int judge(
-	const struct put *put, const struct queue *queue, const struct store_letter *letter)
+static int judge(const struct put *put, const struct queue *queue, struct store_letter *letter)
 {
-	const struct store_config *config = &put->job.store->config;
+	struct quota quota = {0};
 	if (is_repeated(put, queue, letter))
 		return -EEXIST;
-	return letter->unwanted || queue->digests[AROUND].size / DIGEST_SIZE > config->count ||
-			       queue->kib + (1u << 2 * letter->size) > config->kib
-		       ? -EDQUOT
-		       : 0;
+	for (size_t i = 0; i < queue->listed; i++)
+		quota_count(&quota, letter, queue->head[i].size / SERVICES_LETTER_SIZES,
+			1u << 2 * (queue->head[i].size % SERVICES_LETTER_SIZES));
+	return quota_judge(&quota, &put->job.store->config, letter);
 }
 
 // Copies what was read. Returns the digests of the epoch of arrival, or NULL without memory.
@@ -127,10 +128,8 @@ static uint8_t *read_queue(
 	if (own.size > 0)
 		memcpy(digests, own.bytes, own.size);
 	out->digests[AROUND] = (struct visit_value){digests, own.size ? own.size : DIGEST_SIZE};
-	for (size_t i = 0; i < out->listed; i++) {
-		memcpy(&out->head[i], head.bytes + i * sizeof(*out->head), sizeof(*out->head));
-		out->kib += 1u << 2 * (out->head[i].size % SERVICES_LETTER_SIZES);
-	}
+	if (out->listed > 0)
+		memcpy(out->head, head.bytes, out->listed * sizeof(*out->head));
 	return digests;
 }
 
@@ -153,17 +152,20 @@ static int add_letters(struct put *put, const uint8_t *address, struct visit *vi
 			continue;
 		for (unsigned k = 0; k < visit->count && queue.listed == before; k++)
 			visit_keep(visit, visit->keys[k].key);
-		const struct head_entry entry = {(uint32_t)++queue.counter, letter->size};
+		struct head_entry entry = {(uint32_t)++queue.counter, letter->size};
 		layout_set_letter(visit, &put->keys[AROUND], place, entry, letter->body);
 		digest_of(put, AROUND, letter, digests + queue.digests[AROUND].size);
 		queue.digests[AROUND].size += DIGEST_SIZE;
+		entry.size += letter->charged * SERVICES_LETTER_SIZES;
 		queue.head[queue.listed++] = entry;
-		queue.kib += 1u << 2 * letter->size;
 	}
 	if (digests && queue.listed > before) {
-		memcpy(digests, &queue.counter, sizeof(queue.counter));
-		visit_set(visit, layout_letter_key(LETTER_DIGESTS, place, 0, key), digests,
-			queue.digests[AROUND].size);
+		const size_t size = queue.digests[AROUND].size;
+		const size_t most = ((size_t)put->job.store->config.count + 1) * DIGEST_SIZE;
+		const size_t dropped = size > most ? size - most : 0;
+		memcpy(digests + dropped, &queue.counter, sizeof(queue.counter));
+		visit_set(visit, layout_letter_key(LETTER_DIGESTS, place, 0, key),
+			digests + dropped, size - dropped);
 		visit_set(visit, layout_letter_key(LETTER_HEAD, place, 0, key), queue.head,
 			queue.listed * sizeof(*queue.head));
 	}

@@ -78,7 +78,8 @@ struct letter_place {
 	uint8_t mark[SEAL_MARK_SIZE];
 };
 
-// A head lists the letters of a place.
+// A head lists the letters of a place. There, `size` also holds the letter's share (quota.h) times
+// SERVICES_LETTER_SIZES. All releases take the remainder as the size.
 struct head_entry {
 	uint32_t counter, size;
 };
