@@ -31,10 +31,11 @@ enum metrics_calls {
 // What the relay offers. A control plane of release 0.2 sends zeros.
 struct metrics_offer {
 	uint16_t udp_port;
-	uint8_t calls;   // enum metrics_calls
-	uint8_t hairpin; // 1: [peers] lets two clients of this relay reach each other
-	uint8_t front;   // [front] enabled
-	uint8_t reserved[3];
+	uint8_t calls;       // enum metrics_calls
+	uint8_t hairpin;     // 1: [peers] lets two clients of this relay reach each other
+	uint8_t front;       // [front] enabled
+	uint8_t no_services; // 1: [services] is off; 0 before release 0.4
+	uint8_t reserved[2];
 };
 
 struct metrics_relay {

@@ -18,15 +18,21 @@ static const char misdirected[] =
 	"Connection: close\r\nCache-Control: no-store\r\n\r\n"
 	"relay-services does not run. Ask the relay's operator to enable [services].\n";
 
+static const char unavailable[] = "HTTP/1.1 503 Service Unavailable\r\nContent-Length: "
+				  "0\r\nAccess-Control-Allow-Origin: *\r\n"
+				  "Connection: close\r\nCache-Control: no-store\r\n\r\n";
+
 struct health {
-	uint16_t udp_port, tcp_port, calls, hairpin;
+	uint16_t udp_port, tcp_port, calls;
+	uint8_t hairpin, no_services;
 };
 
 static _Atomic struct health published; // main thread: writes; all threads: read
 
 void page_publish(const struct metrics_offer *offer, uint16_t tcp_port)
 {
-	published = (struct health){offer->udp_port, tcp_port, offer->calls, offer->hairpin};
+	published = (struct health){
+		offer->udp_port, tcp_port, offer->calls, offer->hairpin, offer->no_services};
 }
 
 // Writes only what a client could find out by trying, because the answer is public.
@@ -94,9 +100,15 @@ const char *page_answer(const uint8_t *request, size_t length, size_t *size)
 	}
 	if (asks(request, length, "GET /health"))
 		return answer_health(size);
-	if (asks(request, length, "GET /v1/node")) {
+	const struct health now = published;
+	if (now.no_services && asks(request, length, "GET /v1/node")) {
 		*size = sizeof(misdirected) - 1;
 		return misdirected;
+	}
+	// After 404, a relay would delete a push token, and a recipient would give up a file.
+	if (page_is_for_services(request, length)) {
+		*size = sizeof(unavailable) - 1;
+		return unavailable;
 	}
 	*size = sizeof(missing) - 1;
 	return missing;

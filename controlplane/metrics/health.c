@@ -134,6 +134,7 @@ void health_describe(const struct service_context *context, const struct series_
 		.calls = state_of_calls(config, facts, &health),
 		.hairpin = relays_to_itself(config, config_default_family(config)),
 		.front = config->front.enabled != 0,
+		.no_services = !config->services.enabled,
 	};
 	snprintf(out->trouble, sizeof(out->trouble), "%s", find_reason(facts, &health));
 	add_relays(config, facts->status.registration.relay_key, out);

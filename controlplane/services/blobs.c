@@ -67,8 +67,8 @@ static void announced(void *context, const struct store_filed *filed)
 			services_chunk_size(chunk.size) / 1024);
 	if (filed->result == 0)
 		answer_stored(exchange, filed->stored);
-	else
-		refuse(exchange->server, exchange, filed->result);
+	else // the store's folder may be gone
+		refuse(exchange->server, exchange, filed->result == -ENOENT ? -EIO : filed->result);
 }
 
 void blobs_run_announce(struct server *server, struct exchange *exchange)
@@ -247,9 +247,9 @@ static void answer_data(const struct server *server, struct exchange *exchange)
 	transfer->begun = server_time();
 	transfer->wanted = transfer->range.begin / SERVICES_BLOCK_SIZE;
 	read_block(exchange);
-	// The disk has damaged it. Once an answer has begun, the client would ask again and again.
+	// A damaged block is gone for good. A failed read may work later.
 	if (transfer->result != 0) {
-		refuse(server, exchange, transfer->result == -EAGAIN ? -EAGAIN : -ENOENT);
+		refuse(server, exchange, transfer->result == -EBADMSG ? -ENOENT : transfer->result);
 		return;
 	}
 	if (result == 0)

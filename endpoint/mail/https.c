@@ -347,7 +347,7 @@ static void on_tried(struct https *https, struct transfer *t, CURLcode result)
 		note(https, HTTPS_STRANGER, NODE_CHECK_OTHER_KEY);
 	} else if (result != CURLE_OK) {
 		note_silence(https, t, result);
-	} else if (status == 503) {
+	} else if (status >= 502) { // also from a reverse proxy
 		note(https, HTTPS_SILENT, NODE_CHECK_UNAVAILABLE);
 	} else if (https->pins && !t->pinned) {
 		if (is_genuine(https, t, relay_key) && try_pinned(https, t))

@@ -184,7 +184,9 @@ static void refuse(struct mail *m, unsigned status, const struct services_error 
 	m->busy = error->reason == NATIVE_REFUSED_BUSY ? error->detail / 1000 + 1 : BUSY_S;
 	switch (status) {
 	case 429:
+	case 502: // this and 504 come from a reverse proxy
 	case 503:
+	case 504:
 		mail_fail(m, MAIL_BUSY);
 		break;
 	case 403:

@@ -224,7 +224,7 @@ static enum forward_result take_error(
 	}
 	if (status == 429 && f->posted.method != NULL) // mail_answer reads how long to wait
 		return FORWARD_ANSWERED;
-	if (status == 429 || status == 503)
+	if (status == 429 || status == 503 || status == 504)
 		return FORWARD_OWN_BUSY;
 	if (status == 403 && f->credit->admission == NATIVE_ADMISSION_TOKEN)
 		return f->credit->repeats_token ? FORWARD_OWN_BUSY : FORWARD_OWN_TOKEN;

@@ -21,6 +21,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	if (answer == NULL)
 		return 0;
 	DEMAND(memmem(answer, answer_size, "\r\n\r\n", 4) != NULL);
-	DEMAND(!is_tunnel || memcmp(answer, "HTTP/1.1 404", 12) == 0);
+	DEMAND(!is_tunnel || memcmp(answer, "HTTP/1.1 503", 12) == 0);
 	return 0;
 }

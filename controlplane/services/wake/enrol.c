@@ -147,8 +147,8 @@ static void on_written(void *context, int result)
 	struct exchange *exchange = context;
 	if (result == 0)
 		wake_answer_result(exchange, SERVICES_WAKE_OK);
-	else
-		server_refuse_store(exchange->server, exchange, result);
+	else // the store's folder may be gone
+		server_refuse_store(exchange->server, exchange, result == -ENOENT ? -EIO : result);
 }
 
 struct inquiry {

@@ -28,7 +28,9 @@ static void on_found(void *context, int result, const struct services_token *tok
 	const struct server *server = ring->search.server;
 	struct wake *wake = server->wake;
 	if (result != 0 || !token->takes_calls) {
-		wake_answer_result(ring->exchange, SERVICES_WAKE_UNKNOWN);
+		const bool is_certain = result == 0 || result == -ENOENT || result == -EKEYREVOKED;
+		wake_answer_result(
+			ring->exchange, is_certain ? SERVICES_WAKE_UNKNOWN : SERVICES_WAKE_LATER);
 		free(ring);
 		return;
 	}

@@ -109,7 +109,7 @@ void EXPORT(web_answer)(struct attempt *attempt, unsigned status, const uint8_t 
 		https->calls->trouble(https->context, HTTPS_BROKEN, error);
 	} else if (error != NULL) {
 		fail_try(https, HTTPS_SILENT, error);
-	} else if (status == 503) {
+	} else if (status >= 502) { // also from a reverse proxy
 		fail_try(https, HTTPS_SILENT, NODE_CHECK_UNAVAILABLE);
 	} else if (!node_check(&check, &https->relay, body, size, tls_key)) {
 		fail_try(https, check.trouble, check.text);

@@ -195,6 +195,9 @@ def _():
     client.until_whole(chunk, len(chunk.data))
     header, sealed = 4096, BLOCK + 16
     [path] = [path for path in (BLOBS / str(chunk.epoch)).iterdir() if path.stat().st_size == header + 4 * sealed]
+    path.chmod(0)
+    expect("a file with wrong permissions is not gone", client.fetch(chunk)[0], 503)
+    path.chmod(0o600)
     with open(path, "r+b") as file:
         file.seek(header + 2 * sealed)
         file.write(bytes(64))

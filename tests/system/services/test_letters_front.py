@@ -121,18 +121,29 @@ def _():
     assert "services_letters" in counted and lab.CLIENT4 not in counted, counted
 
 
-def status_of(path):
+def status_of(path, method="GET", protocols=("http/1.1",)):
     context = front_lab.unchecked()
-    context.set_alpn_protocols(["http/1.1"])
+    context.set_alpn_protocols(protocols)
     connection = http.client.HTTPSConnection(lab.RELAY4, context=context, timeout=10)
     try:
         with lab.namespace("client"):
-            connection.request("GET", path)
+            connection.request(method, path)
         return connection.getresponse().status
     except OSError:
         return None
     finally:
         connection.close()
+
+
+@check("while both daemons restart, no request gets a permanent error")
+def _():
+    lab.shell("lab_stop services; lab_stop controlplane")
+    for protocols in ("http/1.1",), ("h2", "http/1.1"):
+        for method, path in ("POST", "/v1/push/x"), ("GET", "/v1/blobs/1/2/3"), ("POST", "/v1/prekeys/take"):
+            expect(path, status_of(path, method, protocols), 503)
+        expect("the node body", status_of("/v1/node", "GET", protocols), 503)
+    lab.shell("lab_controlplane_start; lab_services_start")
+    wait_for(lambda: status_of("/v1/node") == 200, 10, "relay-services")
 
 
 @check("letters are switched off and on by a reload, and by a restart of the control plane; the test page stays")
@@ -145,6 +156,8 @@ def _():
             lab.shell(apply)
             wait_for(lambda wanted=status: status_of("/v1/node") == wanted, 10, f"{status} after {apply}")
             expect("the test page", status_of("/"), 200)
+            if status == 404:
+                expect("a push, whose sender would delete its token after 404", status_of("/v1/push/x", "POST"), 503)
 
 
 lab.run_checks()

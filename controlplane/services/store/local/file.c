@@ -68,7 +68,7 @@ static int open_written(struct local_file *file)
 	}
 	if (result == 0 &&
 		sodium_memcmp(file->chunk.header.writer, file->place.asker, CHUNK_MARK_SIZE) != 0)
-		result = -EACCES;
+		result = -EKEYREJECTED;
 	return result;
 }
 
@@ -127,7 +127,7 @@ int local_file_open(struct store *base, const struct services_chunk_path *path, 
 	if (result == 0)
 		*out = &file->base;
 	sodium_memzero(&place, sizeof(place));
-	return result == -EACCES ? -ENOENT : result;
+	return result == -EKEYREJECTED ? -ENOENT : result;
 }
 
 void local_file_close(struct store_file *opened)
@@ -296,7 +296,7 @@ static void announce(struct pool_job *base)
 		job->place.size = size;
 		base->result = make(job);
 	}
-	if (base->result == -EACCES)
+	if (base->result == -EKEYREJECTED)
 		base->result = -EEXIST;
 	if (base->result != 0 || job->filed.is_new)
 		return;
