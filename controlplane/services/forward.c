@@ -26,6 +26,7 @@ enum {
 	PATIENCE_MS = 24000, // after the last byte; a client waits for 30 s
 	HOP_MS = 3000,       // a middle relay gives up earlier
 	BUSY_MS = 60000,
+	CHAINS = 1 << 14,
 };
 
 struct forward {
@@ -39,7 +40,7 @@ struct forward {
 	size_t posted_size;
 	bool is_posted, has_ended;
 	// The loop's.
-	LIST_ENTRY(forward) entry;
+	LIST_ENTRY(forward) entry, chained;
 	uint8_t relay[SERVICES_RELAY_ID_SIZE];
 	struct exchange outcome;  // without a connection: is charged, and holds an early answer
 	struct exchange *waiting; // NULL: the body is not whole yet
@@ -56,6 +57,7 @@ struct forwards {
 	uv_async_t wake;
 	uv_timer_t timer;
 	LIST_HEAD(actives, forward) active;
+	struct actives chains[CHAINS]; // those in a trunk, by their random transaction ids
 	struct bulk *bulk;
 	bool drains;
 	unsigned closed; // handles
@@ -144,10 +146,12 @@ static void finish(struct forward *forward)
 	struct exchange *outcome = &forward->outcome, *waiting = forward->waiting;
 	const struct server *server = outcome->server;
 	uint8_t *answer = outcome->answer;
-	if (forward->by_trunk)
+	if (forward->by_trunk) {
+		LIST_REMOVE(forward, chained);
 		desk_send_parcel(server->desk, forward->relay,
 			&(struct trunk_parcel){
 				.transaction = forward->flow.transaction, .kind = PARCEL_END});
+	}
 	if (forward->is_active)
 		LIST_REMOVE(forward, entry);
 	forward->is_active = forward->by_trunk = false;
@@ -204,6 +208,11 @@ static void take_answer(struct forward *forward, const struct parcel_sender *fro
 
 // ---- sending ----
 
+static struct actives *chain_of(const struct server *server, const uint8_t *transaction)
+{
+	return &server->forwards->chains[(transaction[0] << 8 | transaction[1]) % CHAINS];
+}
+
 // Sends the parcels that are due, once the body is whole and TCP does not carry it.
 static void send_parcels(struct forward *forward)
 {
@@ -212,8 +221,11 @@ static void send_parcels(struct forward *forward)
 	struct trunk_parcel piece;
 	if (!forward->waiting || forward->bulk.curl)
 		return;
-	if (!forward->by_trunk)
+	if (!forward->by_trunk) {
 		parcel_flow_begin(&forward->flow, forward->bytes, forward->size, now_ms);
+		struct actives *chain = chain_of(server, forward->flow.transaction);
+		LIST_INSERT_HEAD(chain, forward, chained);
+	}
 	forward->by_trunk = true;
 	while (parcel_flow_next(&forward->flow, now_ms, &piece))
 		desk_send_parcel(server->desk, forward->relay, &piece);
@@ -225,11 +237,10 @@ void forward_take_parcel(
 	struct server *server, const struct parcel_sender *from, const struct trunk_parcel *parcel)
 {
 	struct forward *forward;
-	for (forward = LIST_FIRST(&server->forwards->active); forward;
-		forward = LIST_NEXT(forward, entry)) {
+	for (forward = LIST_FIRST(chain_of(server, parcel->transaction)); forward;
+		forward = LIST_NEXT(forward, chained)) {
 		struct parcel_flow *flow = &forward->flow;
-		if (!forward->by_trunk ||
-			memcmp(flow->transaction, parcel->transaction, sizeof(flow->transaction)) !=
+		if (memcmp(flow->transaction, parcel->transaction, sizeof(flow->transaction)) !=
 				0 ||
 			memcmp(forward->relay, from->relay, sizeof(forward->relay)) != 0)
 			continue;

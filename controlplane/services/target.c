@@ -11,6 +11,7 @@
 #include <sys/queue.h>
 #include <uv.h>
 
+#include <search.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -23,12 +24,23 @@ enum {
 	LIFE_MS = 30000,
 };
 
+struct usage {
+	uint64_t source; // first: the key of the tree
+	size_t arrivals, bytes;
+};
+
+struct arrival_id {
+	uint8_t transaction[NATIVE_TRANSACTION_SIZE], relay[SERVICES_RELAY_ID_SIZE];
+};
+
 // A request from a trunk.
 struct arrival {
+	struct arrival_id id; // first: the key of the tree
 	LIST_ENTRY(arrival) entry;
-	uint8_t transaction[NATIVE_TRANSACTION_SIZE], relay[SERVICES_RELAY_ID_SIZE];
 	struct server *server;
-	uint64_t source, begun_ms, heard_ms;
+	struct usage *usage; // of its source
+	uint32_t size;       // as its first piece has announced it
+	uint64_t begun_ms, heard_ms;
 	bool runs;
 	uint8_t *answer;
 	size_t answer_size;
@@ -37,6 +49,8 @@ struct arrival {
 
 struct target {
 	LIST_HEAD(arrivals, arrival) arrivals;
+	void *by_id, *usages; // of tsearch
+	struct usage all;
 	unsigned running; // requests in unseal.c
 };
 
@@ -52,49 +66,89 @@ static uint64_t source_of(const struct parcel_sender *from)
 	return source;
 }
 
+static int compare_ids(const void *a, const void *b)
+{
+	return memcmp(a, b, sizeof(struct arrival_id));
+}
+
+static int compare_sources(const void *a, const void *b)
+{
+	return memcmp(a, b, sizeof(uint64_t));
+}
+
+// Finds or adds the usage of a source. Returns NULL without memory.
+static struct usage *usage_of(struct target *target, uint64_t source)
+{
+	struct usage **known = tfind(&source, &target->usages, compare_sources);
+	if (known)
+		return *known;
+	struct usage *usage = malloc(sizeof(*usage));
+	if (!usage)
+		return NULL;
+	*usage = (struct usage){.source = source};
+	if (tsearch(usage, &target->usages, compare_sources))
+		return usage;
+	free(usage);
+	return NULL;
+}
+
 static void forget(struct arrival *arrival)
 {
+	struct target *target = arrival->server->target;
+	target->all.arrivals--;
+	target->all.bytes -= arrival->size;
+	arrival->usage->bytes -= arrival->size;
+	if (--arrival->usage->arrivals == 0) {
+		tdelete(arrival->usage, &target->usages, compare_sources);
+		free(arrival->usage);
+	}
+	tdelete(arrival, &target->by_id, compare_ids);
 	LIST_REMOVE(arrival, entry);
 	free(arrival->request.bytes);
 	free(arrival->answer);
 	free(arrival);
 }
 
+// Counts an arrival. Returns false if that exceeds a limit.
+static bool use(struct usage *usage, uint32_t size, size_t most, size_t most_bytes)
+{
+	usage->bytes += size;
+	return ++usage->arrivals <= most && (size <= SMALL || usage->bytes <= most_bytes);
+}
+
 // Returns a new arrival, or NULL above a limit.
 static struct arrival *admit(
-	struct server *server, const struct parcel_sender *from, const struct trunk_parcel *piece)
+	struct server *server, uint64_t source, const struct arrival_id *id, uint32_t size)
 {
-	const uint64_t source = source_of(from);
-	size_t counts[2] = {0}, bytes[2] = {0, piece->total}; // of other sources, and of this one
-	struct arrival *arrival;
-	for (arrival = LIST_FIRST(&server->target->arrivals); arrival;
-		arrival = LIST_NEXT(arrival, entry)) {
-		counts[arrival->source == source]++;
-		bytes[arrival->source == source] += arrival->request.total;
+	struct target *target = server->target;
+	struct arrival *arrival = malloc(sizeof(*arrival));
+	struct usage *usage = arrival ? usage_of(target, source) : NULL;
+	if (!usage) {
+		free(arrival);
+		return NULL;
 	}
-	if (counts[0] + counts[1] >= ARRIVALS_MAX || counts[1] >= SOURCE_ARRIVALS ||
-		(piece->total > SMALL &&
-			(bytes[0] + bytes[1] > BYTES_MAX || bytes[1] > SOURCE_BYTES)))
-		return NULL;
-	arrival = malloc(sizeof(*arrival));
-	if (!arrival)
-		return NULL;
-	*arrival = (struct arrival){
-		.server = server, .source = source, .begun_ms = uv_now(server->loop)};
-	memcpy(arrival->transaction, piece->transaction, sizeof(arrival->transaction));
-	memcpy(arrival->relay, from->relay, sizeof(arrival->relay));
-	LIST_INSERT_HEAD(&server->target->arrivals, arrival, entry);
-	return arrival;
+	*arrival = (struct arrival){.id = *id,
+		.server = server,
+		.usage = usage,
+		.size = size,
+		.begun_ms = uv_now(server->loop)};
+	LIST_INSERT_HEAD(&target->arrivals, arrival, entry);
+	const bool fits = use(&target->all, size, ARRIVALS_MAX, BYTES_MAX);
+	if (use(usage, size, SOURCE_ARRIVALS, SOURCE_BYTES) && fits &&
+		tsearch(arrival, &target->by_id, compare_ids))
+		return arrival;
+	forget(arrival);
+	return NULL;
 }
 
 static void send_answer(const struct arrival *arrival)
 {
-	struct trunk_parcel piece = {.transaction = arrival->transaction,
+	struct trunk_parcel piece = {.transaction = arrival->id.transaction,
 		.kind = PARCEL_ANSWER,
 		.total = (uint32_t)arrival->answer_size};
 	for (size_t at = 0; at < arrival->answer_size; at += PARCEL_PIECE, piece.number++) {
 		piece.bytes = arrival->answer + at;
-		desk_send_parcel(arrival->server->desk, arrival->relay, &piece);
+		desk_send_parcel(arrival->server->desk, arrival->id.relay, &piece);
 	}
 }
 
@@ -113,13 +167,14 @@ static unsigned add(
 	struct server *server, struct arrival *arrival, const struct trunk_parcel *piece)
 {
 	struct parcel_assembly *request = &arrival->request;
-	if (!parcel_assembly_add(request, piece, SERVICES_FORWARD_MAX))
+	if (piece->total != arrival->size ||
+		!parcel_assembly_add(request, piece, SERVICES_FORWARD_MAX))
 		return NATIVE_REFUSED_MALFORMED;
 	arrival->heard_ms = uv_now(server->loop);
 	if (arrival->runs || !parcel_assembly_is_whole(request))
 		return 0;
-	const unsigned reason = unseal_begin(
-		server, arrival->source, request->bytes, request->total, arrival_answered, arrival);
+	const unsigned reason = unseal_begin(server, arrival->usage->source, request->bytes,
+		request->total, arrival_answered, arrival);
 	arrival->runs = reason == 0;
 	server->target->running += arrival->runs;
 	return reason;
@@ -129,14 +184,11 @@ void target_take_parcel(
 	struct server *server, const struct parcel_sender *from, const struct trunk_parcel *parcel)
 {
 	struct trunk_parcel reply = {.transaction = parcel->transaction, .kind = PARCEL_REFUSAL};
-	struct arrival *arrival;
-	for (arrival = LIST_FIRST(&server->target->arrivals); arrival;
-		arrival = LIST_NEXT(arrival, entry)) {
-		if (memcmp(arrival->transaction, parcel->transaction,
-			    sizeof(arrival->transaction)) == 0 &&
-			memcmp(arrival->relay, from->relay, sizeof(arrival->relay)) == 0)
-			break;
-	}
+	struct arrival_id id;
+	memcpy(id.transaction, parcel->transaction, sizeof(id.transaction));
+	memcpy(id.relay, from->relay, sizeof(id.relay));
+	struct arrival **known = tfind(&id, &server->target->by_id, compare_ids);
+	struct arrival *arrival = known ? *known : NULL;
 	if (parcel->kind == PARCEL_END) {
 		if (arrival && !arrival->runs)
 			forget(arrival);
@@ -148,7 +200,7 @@ void target_take_parcel(
 		return;
 	}
 	if (!arrival)
-		arrival = admit(server, from, parcel);
+		arrival = admit(server, source_of(from), &id, parcel->total);
 	if (!arrival)
 		server_count(server, DESK_COUNT_forwards_busy);
 	reply.number = (uint16_t)(arrival ? add(server, arrival, parcel) : NATIVE_REFUSED_BUSY);

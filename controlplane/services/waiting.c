@@ -3,6 +3,7 @@
 // for the first time, so a letter that comes meanwhile makes it look again.
 #include "controlplane/services/server.h"
 
+#include <sodium.h>
 #include <uv.h>
 
 #include <stdlib.h>
@@ -27,19 +28,24 @@ struct waiting {
 	struct wait *first;
 	unsigned count;
 	bool closing;
+	uint8_t key[crypto_shorthash_KEYBYTES];
 	struct wait_place *buckets[BUCKETS];
 };
 
 int waiting_open(struct server *server)
 {
 	server->waiting = calloc(1, sizeof(*server->waiting));
-	return server->waiting ? 0 : -1;
+	if (!server->waiting)
+		return -1;
+	crypto_shorthash_keygen(server->waiting->key);
+	return 0;
 }
 
-// The second half of an address is a hash of its key.
 static struct wait_place **bucket_of(struct waiting *waiting, const uint8_t *address)
 {
-	return &waiting->buckets[(address[16] << 8 | address[17]) % BUCKETS];
+	uint64_t hash;
+	crypto_shorthash((uint8_t *)&hash, address, EPOCH_ADDRESS_SIZE, waiting->key);
+	return &waiting->buckets[hash % BUCKETS];
 }
 
 bool waiting_add(struct server *server, struct exchange *exchange, const struct services_pull *pull)

@@ -11,6 +11,9 @@
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ptrace.h>
+#include <sys/wait.h>
+#include <unistd.h>
 #include <uv.h>
 
 #include <cmocka.h>
@@ -179,10 +182,60 @@ static void a_forwarded_request_beyond_the_share_is_counted(void **state)
 	target_close(&server);
 }
 
+static void begin_request(uint64_t number)
+{
+	static const uint8_t bytes[PARCEL_PIECE];
+	target_take_parcel(&server,
+		&(struct parcel_sender){.is_peer = 1, .relay = {0, (uint8_t)(number / 100)}},
+		&(struct trunk_parcel){.transaction = (const uint8_t *)&number,
+			.kind = PARCEL_REQUEST,
+			.total = 2 * PARCEL_PIECE,
+			.bytes = bytes});
+}
+
+// Counts the instructions for a piece of the oldest request, in a child process.
+static unsigned count_instructions(void)
+{
+	unsigned count = 0;
+	int status = 0;
+	const pid_t child = fork();
+	if (child == 0) {
+		if (ptrace(PTRACE_TRACEME, 0, NULL, NULL) == 0 && raise(SIGSTOP) == 0)
+			begin_request(0);
+		raise(SIGKILL);
+	}
+	for (; waitpid(child, &status, 0) == child && WIFSTOPPED(status); count++)
+		if (count > 0 && WSTOPSIG(status) != SIGTRAP)
+			kill(child, SIGKILL);
+		else
+			assert_int_equal(ptrace(PTRACE_SINGLESTEP, child, NULL, NULL), 0);
+	return count;
+}
+
+static void a_piece_costs_little_more_among_ten_times_the_requests(void **state)
+{
+	uv_loop_t loop = {0};
+	unsigned few = 0;
+	(void)state;
+	server = (struct server){.loop = &loop};
+	assert_int_equal(target_open(&server), 0);
+	for (unsigned i = 0; i < 2000; i++) {
+		begin_request(i);
+		assert_int_equal(refusal, 0);
+		if (i == 200)
+			few = count_instructions();
+	}
+	const unsigned many = count_instructions();
+	print_message("%u and %u instructions\n", few, many);
+	assert_in_range(many, 1, 2 * few);
+	target_close(&server);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {cmocka_unit_test(a_pull_that_may_not_wait_is_counted),
 		cmocka_unit_test(a_forwarded_request_beyond_the_share_is_counted),
+		cmocka_unit_test(a_piece_costs_little_more_among_ten_times_the_requests),
 		cmocka_unit_test(one_network_leaves_letters_to_its_relays_other_clients),
 		cmocka_unit_test(test_letters), cmocka_unit_test(test_files)};
 	return sodium_init() < 0 ? 1 : cmocka_run_group_tests(tests, NULL, NULL);

@@ -25,12 +25,18 @@ struct local_file {
 
 // ---- writers: a chunk has one at most ----
 
+// Returns the chain of a chunk's writers. Its id is a keyed hash.
+static struct local_file **writers_of(struct files *files, const struct files_place *place)
+{
+	return &files->writers[(place->id[0] << 8 | place->id[1]) % FILES_WRITER_CHAINS];
+}
+
 // If a client comes again because its connection broke, the earlier one may not have ended here.
 // Called with files->writers_lock.
 static bool replace_writers(struct files *files, const struct files_place *place)
 {
 	bool replaced = true;
-	for (struct local_file *other = files->writers; other; other = other->next) {
+	for (struct local_file *other = *writers_of(files, place); other; other = other->next) {
 		if (other->place.epoch != place->epoch ||
 			memcmp(other->place.id, place->id, sizeof(place->id)) != 0)
 			continue;
@@ -47,7 +53,8 @@ static bool replace_writers(struct files *files, const struct files_place *place
 static void forget_writer(struct local_file *file)
 {
 	pthread_mutex_lock(&file->files->writers_lock);
-	for (struct local_file **link = &file->files->writers; *link; link = &(*link)->next)
+	for (struct local_file **link = writers_of(file->files, &file->place); *link;
+		link = &(*link)->next)
 		if (*link == file) {
 			*link = file->next;
 			break;
@@ -97,8 +104,8 @@ static int open_file(
 		file->state = WRITES;
 		pthread_mutex_lock(&files->writers_lock);
 		result = replace_writers(files, place) ? 0 : -EAGAIN;
-		file->next = files->writers;
-		files->writers = file;
+		file->next = *writers_of(files, place);
+		*writers_of(files, place) = file;
 		pthread_mutex_unlock(&files->writers_lock);
 		if (result == 0)
 			result = open_written(file);

@@ -201,10 +201,9 @@ static void worked(uv_work_t *work, int status)
 
 void files_start(struct local_store *store, struct pool_job *job)
 {
-	struct pool_job **last = &store->files.waiting;
-	while (*last)
-		last = &(*last)->next;
-	*last = job;
+	struct files *files = &store->files;
+	*(files->waiting ? &files->last->next : &files->waiting) = job;
+	files->last = job;
 	job->next = NULL;
 	job->store = store;
 	store->busy++;

@@ -27,6 +27,8 @@ struct files_epoch {
 	uint32_t chunks[SERVICES_CHUNK_SIZES]; // with unfinished ones
 };
 
+enum { FILES_WRITER_CHAINS = 4096 };
+
 struct files {
 	int folder;      // -1: not open
 	uint8_t run[16]; // chunk_go_on
@@ -35,8 +37,8 @@ struct files {
 	unsigned epoch_count;       // locked
 	// Its holder waits for a writer, and that writer may need `lock`.
 	pthread_mutex_t writers_lock;
-	struct local_file *writers; // writers_lock
-	struct pool_job *waiting;   // the first; each may hold a thread for long, so few run
+	struct local_file *writers[FILES_WRITER_CHAINS]; // writers_lock
+	struct pool_job *waiting, *last; // each may hold a thread for long, so few run
 	unsigned running;
 	bool cleans;
 	uint64_t cleaned_ms;
