@@ -40,6 +40,7 @@ static struct program {
 	uv_signal_t signals[2];
 	struct tls_key tls, next_tls;
 	struct server server;
+	struct desk_settings next_settings; // threads read those of the server until it closes
 	bool has_settings, changed, serves, renews, stops;
 	unsigned refusals; // ticks without settings
 	char trouble[STORE_ERROR_SIZE];
@@ -111,7 +112,7 @@ static void on_settings(void *context, const struct desk_settings *settings)
 {
 	(void)context;
 	if (settings)
-		program.server.settings = *settings;
+		program.next_settings = *settings;
 	else if (program.has_settings)
 		say(LOG_INFO, "not serving: [services] is switched off, or the relay has no key");
 	program.has_settings = settings != NULL;
@@ -206,6 +207,7 @@ static void serve(void)
 {
 	char trouble[STORE_ERROR_SIZE];
 	program.changed = false;
+	program.server.settings = program.next_settings;
 	program.server.names.settings = *desk_names(program.server.desk);
 	program.serves = server_open(&program.server, trouble) == 0;
 	if (program.serves) {
