@@ -55,7 +55,8 @@ static void fill_rooms(struct native_world *rooms, struct mapping_world *world, 
 		for (unsigned key = 0; key < ROOM_KEYS; key++)
 			memcpy(in.key[key], &room, sizeof(room));
 		world_ends(world, 0, i, &in.member.client, &peer);
-		if (rooms_enter(rooms->handles, &world->addresses, &in, false, world->now,
+		if (rooms_enter(rooms->handles, &world->addresses,
+			    &(struct api_room_seat){.enter = in}, false, world->now,
 			    &entered) != 0 ||
 			entered.seat >= members)
 			lost("refused");

@@ -107,6 +107,8 @@ const struct limit limits_table[] = {
 		"raise [registration] address-bytes" RELOAD},
 	{"registration_rooms", ADMIN_COUNTER_REGISTRATION, "refused_no_rooms", "rooms were refused",
 		"the relay or one network had too many rooms", "raise [registration] rooms" RELOAD},
+	{"registration_seats", ADMIN_COUNTER_REGISTRATION, "refused_seats", "members were refused",
+		"their lease had too many seats in rooms", "raise [registration] seats" RELOAD},
 	{"room_members", ADMIN_COUNTER_REGISTRATION, "refused_room_full", "members were refused",
 		"their room already had 32 members", "the users have to split the group"},
 	{"room_bytes", API_COUNTER_DROP, "room_budget", "packets were dropped",

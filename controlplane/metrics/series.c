@@ -152,6 +152,9 @@ static void write_clients(const struct series_facts *facts, FILE *out)
 	gauge(out, "handles",
 		"Endpoints of native calls at this relay; each endpoint has one handle.",
 		status->registration.handles);
+	gauge(out, "rooms", "Rooms of group calls.", live(t, "rooms_begun", "rooms_ended"));
+	gauge(out, "room_seats", "Seats that are taken, in all rooms.",
+		live(t, "seats_taken", "seats_freed"));
 	family(out, "connections", "gauge", "Connections to relay-front and relay-services.");
 	sample(out, "connections", "protocol=\"tcp\"", less(value(t, "front_connections"), secret));
 	sample(out, "connections", "protocol=\"tls\"", secret);

@@ -19,7 +19,8 @@ static bool is_signed(const struct registration_call *call, const struct room_en
 static void install(struct registration_core *core, struct registration_request *request,
 	const struct room_enter *message, bool has_lease)
 {
-	struct api_room_enter enter = {
+	struct api_room_seat seat = {.seats_max = core->config->registration.seats};
+	seat.enter = (struct api_room_enter){
 		.member = {.client = request->from.client, .server = request->from.server},
 		.lifetime_ms = registration_handle_s(core) * 1000,
 		// A guest begins no room, so the first member has paid here.
@@ -27,12 +28,20 @@ static void install(struct registration_core *core, struct registration_request 
 		.again = message->again,
 	};
 	memcpy(request->open_id, message->open_id, NATIVE_OPEN_ID_SIZE);
-	memcpy(enter.open_id, message->open_id, NATIVE_OPEN_ID_SIZE);
-	memcpy(enter.member.key, request->path_key[0], NATIVE_PATH_KEY_SIZE);
+	memcpy(seat.enter.open_id, message->open_id, NATIVE_OPEN_ID_SIZE);
+	memcpy(seat.enter.member.key, request->path_key[0], NATIVE_PATH_KEY_SIZE);
 	for (unsigned i = 0; i < ROOM_KEYS; i++)
-		memcpy(enter.key[i], message->key[i], NATIVE_KEY_SIZE);
-	registration_start(core, request, API_ROOM_ENTER, &enter, sizeof(enter));
-	sodium_memzero(&enter, sizeof(enter));
+		memcpy(seat.enter.key[i], message->key[i], NATIVE_KEY_SIZE);
+	// A guest can name any address, so its circuit holds the seat.
+	if (has_lease)
+		memcpy(seat.holder, message->address, NATIVE_ADDRESS_SIZE);
+	else
+		memcpy(seat.holder, &request->from.client, sizeof(request->from.client));
+	if (core->limits_seats)
+		registration_start(core, request, API_ROOM_SEAT, &seat, sizeof(seat));
+	else
+		registration_start(core, request, API_ROOM_ENTER, &seat.enter, sizeof(seat.enter));
+	sodium_memzero(&seat, sizeof(seat));
 }
 
 void registration_enter(struct registration_core *core, struct registration_call *call)

@@ -15,8 +15,8 @@ enum {
 };
 
 #define FIRST_REFUSAL REGISTRATION_COUNTER_refused_malformed
-static_assert(REGISTRATION_COUNTER_refused_no_rooms - FIRST_REFUSAL ==
-		      NATIVE_REFUSED_NO_ROOMS - NATIVE_REFUSED_MALFORMED,
+static_assert(REGISTRATION_COUNTER_refused_seats - FIRST_REFUSAL ==
+		      NATIVE_REFUSED_SEATS - NATIVE_REFUSED_MALFORMED,
 	"a counter for each reason");
 
 static void transmit(struct registration_core *core, const struct registration_party *to,
@@ -59,6 +59,7 @@ unsigned registration_reason_of(int result, uint32_t *detail)
 		{-ENOENT, NATIVE_REFUSED_NO_ADDRESS, 0},
 		{-EUSERS, NATIVE_REFUSED_ROOM_FULL, 0},
 		{-EDQUOT, NATIVE_REFUSED_NO_ROOMS, 0},
+		{-ETOOMANYREFS, NATIVE_REFUSED_SEATS, 0},
 	};
 	for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
 		if (kinds[i].error == result) {

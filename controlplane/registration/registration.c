@@ -71,6 +71,7 @@ void registration_core_connected(struct registration_core *core,
 	registration_flight_clear(&core->flight);
 	registration_ticket_key(core->ticket_key, hello->secret);
 	core->connected = true;
+	core->limits_seats = hello->version >= api_type_since(API_ROOM_SEAT);
 	core->draining = hello->draining != 0;
 	core->settings_id = 0;
 	core->settings_due = true;

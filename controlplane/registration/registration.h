@@ -108,7 +108,8 @@ uint64_t registration_core_tick(struct registration_core *core, uint64_t now_ms,
 	X(refused_relay_unknown)                                                                   \
 	X(refused_relay_silent)                                                                    \
 	X(refused_room_full)                                                                       \
-	X(refused_no_rooms)
+	X(refused_no_rooms)                                                                        \
+	X(refused_seats)
 #define REGISTRATION_COUNTERS(X)                                                                   \
 	X(registered)                                                                              \
 	X(renewed)                                                                                 \

@@ -4,6 +4,7 @@
 #include "controlplane/service.h"
 
 #include "controlplane/admin/admin.h"
+#include "controlplane/admin/table.h"
 #include "controlplane/admin/warnings.h"
 #include "controlplane/link/dataplane_link.h"
 #include "controlplane/identity/node_key.h"
@@ -18,9 +19,14 @@
 
 enum { STRAYED_ENOUGH = 3 }; // fewer are a client's own clock
 
+struct room_counts {
+	uint64_t rooms, seats;
+};
+
 struct registration {
 	struct service_context *context;
 	struct registration_core *core;
+	struct room_counts live, reading; // of the last status; of the counters that are arriving
 };
 
 static uint64_t wall_s(void)
@@ -152,6 +158,7 @@ static const struct dataplane_event events[] = {
 static const struct dataplane_layout answers[] = {
 	DATAPLANE_ANSWER(API_HANDLES_INSTALL, struct api_handles_installed),
 	DATAPLANE_ANSWER(API_ROOM_ENTER, struct api_room_entered),
+	DATAPLANE_ANSWER(API_ROOM_SEAT, struct api_room_entered),
 	{0},
 };
 
@@ -222,6 +229,66 @@ static void status(const void *self, const struct api_gauges *gauges, struct adm
 	}
 }
 
+// Returns what a counter adds to the difference of two counters.
+static uint64_t share_of(const struct api_counter *counter, const char *begun, const char *ended)
+{
+	if (strncmp(counter->name, begun, sizeof(counter->name)) == 0)
+		return counter->value;
+	return strncmp(counter->name, ended, sizeof(counter->name)) == 0 ? -counter->value : 0;
+}
+
+static void take_counter(void *context, const struct dataplane_answer *answer)
+{
+	struct registration *registration = context;
+	struct api_counter counter;
+	if (answer->last) {
+		registration->live =
+			answer->result == 0 ? registration->reading : (struct room_counts){0};
+		registration->reading = (struct room_counts){0};
+		return;
+	}
+	memcpy(&counter, answer->payload, sizeof(counter));
+	registration->reading.rooms += share_of(&counter, "rooms_begun", "rooms_ended");
+	registration->reading.seats += share_of(&counter, "seats_taken", "seats_freed");
+}
+
+static void count_rooms(void *self)
+{
+	struct registration *registration = self;
+	if (!dataplane_link_request(
+		    registration->context->link, API_COUNTERS, NULL, 0, take_counter, self))
+		registration->live = (struct room_counts){0};
+}
+
+static void lines(const void *self, struct admin_reply *reply)
+{
+	const struct registration *registration = self;
+	const struct service_context *context = registration->context;
+	if (context->config->registration.enabled && dataplane_link_up(context->link))
+		admin_reply_line(reply, "rooms", "%u of %u; seats taken: %u",
+			(unsigned)registration->live.rooms, context->config->registration.rooms,
+			(unsigned)registration->live.seats);
+}
+
+// Gives the numbers of that line to `relayctl -j status`.
+static void figures(void *self, const struct admin_request *request, struct admin_reply *reply)
+{
+	const struct registration *registration = self;
+	struct admin_table *table = admin_reply_table(reply);
+	(void)request;
+	admin_table_record(table, NULL, NULL, NULL);
+	admin_table_count(table, "rooms", NULL, registration->live.rooms);
+	admin_table_count(
+		table, "rooms_max", NULL, registration->context->config->registration.rooms);
+	admin_table_count(table, "seats", NULL, registration->live.seats);
+	admin_reply_end(reply, 0);
+}
+
+static const struct service_verb verbs[] = {
+	{.name = "figures", .is_table = true, .run = figures},
+	{0},
+};
+
 static void health(const void *self, struct service_health *out)
 {
 	const struct registration *registration = self;
@@ -256,7 +323,10 @@ const struct service registration_service = {
 	.addresses = addresses,
 	.commit = commit,
 	.counters = counters,
+	.verbs = verbs,
+	.before_status = count_rooms,
 	.status = status,
+	.lines = lines,
 	.warn = warn,
 	.health = health,
 };

@@ -45,12 +45,14 @@ static int fetch_warnings(struct relayctl_client *client, const struct admin_sta
 	return 0;
 }
 
-// Sets *out to what `relayctl -j mesh` prints, if the control plane tells it. Returns 0 or -ENOMEM.
-static int fetch_mesh(struct relayctl_client *client, const char *path, json_t **out)
+// Sets *out to the figures of a service, if the control plane tells them. Returns 0 or -ENOMEM.
+static int fetch_figures(
+	struct relayctl_client *client, const char *path, const char *service, json_t **out)
 {
-	const struct admin_words words = {.service = "mesh", .verb = "figures"};
+	struct admin_words words = {.verb = "figures"};
 	struct relayctl_answer answer;
 
+	snprintf(words.service, sizeof(words.service), "%s", service);
 	relayctl_answer_begin(&answer);
 	int rc = relayctl_ask_table(client, path, &words, &answer);
 	if (rc == 0)
@@ -72,7 +74,7 @@ int relayctl_status(const struct relayctl_options *options)
 	struct relayctl_client *client;
 	struct relayctl_list warnings = {0}, lines = {0};
 	struct admin_status status;
-	json_t *mesh = NULL;
+	json_t *mesh = NULL, *rooms = NULL;
 	int rc = relayctl_client_open(options->socket, &client);
 
 	if (rc < 0)
@@ -85,9 +87,12 @@ int relayctl_status(const struct relayctl_options *options)
 		relayctl_client_list(
 			client, ADMIN_SERVICE_LINES, sizeof(struct admin_line), &lines);
 	if (rc == 0 && options->json)
-		rc = fetch_mesh(client, options->socket, &mesh);
+		rc = fetch_figures(client, options->socket, "mesh", &mesh);
+	if (rc == 0 && options->json)
+		rc = fetch_figures(client, options->socket, "registration", &rooms);
 	relayctl_client_close(client);
 	if (rc < 0) {
+		json_decref(mesh);
 		free(warnings.items);
 		free(lines.items);
 		return relayctl_client_explain(options->socket, "status", rc);
@@ -105,6 +110,8 @@ int relayctl_status(const struct relayctl_options *options)
 				object, "services", relayctl_json_lines(lines.items, lines.count));
 		if (mesh != NULL)
 			json_object_set_new(object, "mesh", mesh);
+		if (rooms != NULL)
+			json_object_update_new(json_object_get(object, "registration"), rooms);
 		rc = relayctl_json_answer(object);
 	} else {
 		relayctl_print_status(

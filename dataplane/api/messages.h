@@ -29,7 +29,7 @@
 #include <stdint.h>
 
 enum {
-	API_VERSION = 10,
+	API_VERSION = 11,
 	API_VERSION_OLDEST = 2,
 	API_DATAGRAM_MAX = 65536,
 	API_PAYLOAD_MAX = 16384,
@@ -95,6 +95,7 @@ enum api_type {
 	API_NATIVE_DELIVER,    // struct api_native_deliver; answer: struct api_native_delivered
 	API_NATIVE_SETTINGS,   // struct api_native_settings
 	API_ROOM_ENTER,        // struct api_room_enter; answer: struct api_room_entered
+	API_ROOM_SEAT,         // struct api_room_seat; the same answer
 	API_NATIVE_PUNT = 128, // event
 	// trunks, links to other relays; control role only
 	API_MESH_SETTINGS = 144, // struct api_mesh_settings
@@ -152,6 +153,8 @@ static inline uint32_t api_type_since(uint32_t type)
 		return 9;
 	case API_ROOM_ENTER:
 		return 10;
+	case API_ROOM_SEAT:
+		return 11;
 	default:
 		return API_VERSION_OLDEST;
 	}
@@ -588,6 +591,15 @@ struct api_room_enter {
 	uint16_t again; // 1: -ESTALE unless the open id has a seat
 };
 static_assert(sizeof(struct api_room_enter) == 152, "wire");
+
+// The same with a limit. -ETOOMANYREFS: the holder has seats_max seats, in all rooms together.
+struct api_room_seat {
+	struct api_room_enter enter;
+	uint8_t holder[32]; // the lease's address, or a guest's circuit
+	uint32_t seats_max; // 0: the seat counts for no holder
+	uint32_t reserved;
+};
+static_assert(sizeof(struct api_room_seat) == 192, "wire");
 
 struct api_room_entered {
 	uint32_t index;

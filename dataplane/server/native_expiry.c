@@ -162,6 +162,8 @@ static unsigned expire(struct dataplane *dataplane)
 	if (leases_empty(dataplane->leases))
 		native->owed_leases = 0;
 	native->counters[NATIVE_rooms_ended] += rooms_sweep(dataplane->handles, now);
+	native->counters[NATIVE_seats_freed] =
+		native->counters[NATIVE_seats_taken] - rooms_seats(dataplane->handles);
 	return expire_handles(dataplane, now) + expire_leases(dataplane, now);
 }
 

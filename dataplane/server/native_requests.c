@@ -153,16 +153,18 @@ static bool is_paced(const struct dataplane *dataplane, const struct net_endpoin
 	return circuit != NULL && circuit->paced;
 }
 
-int native_enter(struct dataplane *dataplane, const struct api_room_enter *enter,
-	struct api_room_entered *out)
+int native_enter(
+	struct dataplane *dataplane, const struct api_room_seat *seat, struct api_room_entered *out)
 {
 	const uint32_t before = rooms_used(dataplane->handles);
 	int result = -EINVAL;
-	if (!is_paced(dataplane, &enter->member.client))
+	if (!is_paced(dataplane, &seat->enter.member.client))
 		result = rooms_enter(dataplane->handles, &publish_current(dataplane)->addresses,
-			enter, dataplane->drain.on, dataplane_now_tsc(), out);
+			seat, dataplane->drain.on, dataplane_now_tsc(), out);
 	if (rooms_used(dataplane->handles) > before)
 		count(dataplane, NATIVE_rooms_begun);
+	if (result == 0 && !out->again)
+		count(dataplane, NATIVE_seats_taken);
 	count(dataplane, result < 0   ? NATIVE_handles_refused
 			 : out->again ? NATIVE_handles_repeated
 				      : NATIVE_handles_installed);

@@ -27,7 +27,9 @@ struct dataplane;
 	X(handles_drained)                                                                         \
 	X(handles_trunk_ended)                                                                     \
 	X(rooms_begun)                                                                             \
-	X(rooms_ended)
+	X(rooms_ended)                                                                             \
+	X(seats_taken)                                                                             \
+	X(seats_freed)
 
 #define NATIVE_COUNTER_ENUM(name) NATIVE_##name,
 enum native_counter { NATIVE_COUNTERS(NATIVE_COUNTER_ENUM) NATIVE_COUNTER_COUNT };
@@ -53,8 +55,8 @@ int native_lease(struct dataplane *dataplane, uint32_t type, const struct api_le
 // API_HANDLES_INSTALL.
 int native_install(struct dataplane *dataplane, const struct api_handles_install *install,
 	struct api_handles_installed *out);
-// Executes API_ROOM_ENTER.
-int native_enter(struct dataplane *dataplane, const struct api_room_enter *enter,
+// Executes API_ROOM_SEAT.
+int native_enter(struct dataplane *dataplane, const struct api_room_seat *seat,
 	struct api_room_entered *out);
 // API_NATIVE_SETTINGS: as settings_set.
 int native_settings_set(struct dataplane *dataplane, const struct api_native_settings *settings,

@@ -70,6 +70,8 @@ bool request_size_is_right(const struct api_frame *frame)
 		return frame->size == sizeof(struct api_handles_install);
 	case API_ROOM_ENTER:
 		return frame->size == sizeof(struct api_room_enter);
+	case API_ROOM_SEAT:
+		return frame->size == sizeof(struct api_room_seat);
 	case API_NATIVE_DELIVER: {
 		struct api_native_deliver deliver;
 		if (frame->size < sizeof(deliver))
@@ -131,6 +133,6 @@ bool request_needs_control(uint32_t type)
 {
 	return type < API_COUNTERS || (type >= API_GUARD_SET && type < API_GUARD_RULES) ||
 	       (type >= API_SETTINGS && type < API_STEERING) ||
-	       (type >= API_LEASE_SET && type <= API_ROOM_ENTER) ||
+	       (type >= API_LEASE_SET && type <= API_ROOM_SEAT) ||
 	       (type >= API_MESH_SETTINGS && type <= API_CIRCUIT_END) || type == API_FRONT_SERVE;
 }

@@ -396,6 +396,7 @@ int request_execute(struct connection *connection, const struct api_frame *frame
 	case API_LEASE_REMOVE:
 	case API_HANDLES_INSTALL:
 	case API_ROOM_ENTER:
+	case API_ROOM_SEAT:
 		return request_native(connection, frame);
 	case API_TRUNK_HELLO:
 	case API_TRUNK_SET:

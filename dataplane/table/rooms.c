@@ -110,6 +110,57 @@ static void add_name(struct rooms *rooms, unsigned room, uint64_t name)
 	names[0] = name;
 }
 
+// ---- holders ----
+
+static uint32_t *chain_of(struct rooms *rooms, uint64_t holder)
+{
+	return &rooms->chains[(holder >> 32) % ROOM_HOLDER_CHAINS];
+}
+
+// Counts a holder's seats. A seat that was left counts no more, also before the sweep.
+static uint32_t seats_of(struct rooms *rooms, uint64_t holder)
+{
+	uint32_t count = 0;
+	for (uint32_t link = *chain_of(rooms, holder); link != 0;) {
+		const uint32_t at = link - 1;
+		if (rooms->holders[at].name == holder)
+			count += rooms->all[at / ROOM_MEMBERS].present >> at % ROOM_MEMBERS & 1;
+		link = rooms->holders[at].next;
+	}
+	return count;
+}
+
+// Forgets the holders of a set of seats.
+static void release(struct rooms *rooms, uint32_t room, uint32_t seats)
+{
+	seats &= rooms->entries[room].held;
+	rooms->entries[room].held &= ~seats;
+	for (; seats != 0; seats &= seats - 1) {
+		const uint32_t at = room * ROOM_MEMBERS + (uint32_t)__builtin_ctz(seats);
+		struct room_holder *holder = &rooms->holders[at];
+		rooms->seats--;
+		if (holder->name == 0)
+			continue;
+		uint32_t *link = chain_of(rooms, holder->name);
+		while (*link != at + 1)
+			link = &rooms->holders[*link - 1].next;
+		*link = holder->next;
+		table_memory_wipe(holder, sizeof(*holder));
+	}
+}
+
+static void hold(struct rooms *rooms, struct room_place place, uint64_t holder)
+{
+	const uint32_t at = (uint32_t)place.room * ROOM_MEMBERS + place.seat;
+	release(rooms, place.room, 1u << place.seat);
+	rooms->entries[place.room].held |= 1u << place.seat;
+	rooms->seats++;
+	if (holder == 0)
+		return;
+	rooms->holders[at] = (struct room_holder){holder, *chain_of(rooms, holder)};
+	*chain_of(rooms, holder) = at + 1;
+}
+
 // ---- entering ----
 
 // Returns an unused room, or -EDQUOT.
@@ -186,8 +237,10 @@ static int make_pair(struct handles *handles, const struct node_addresses *addre
 }
 
 int rooms_enter(struct handles *handles, const struct node_addresses *addresses,
-	const struct api_room_enter *in, bool draining, uint64_t now, struct api_room_entered *out)
+	const struct api_room_seat *request, bool draining, uint64_t now,
+	struct api_room_entered *out)
 {
+	const struct api_room_enter *in = &request->enter;
 	struct api_handles_installed made;
 	if (in->member.client.address.family == NET_TRUNK)
 		return -EINVAL;
@@ -198,8 +251,11 @@ int rooms_enter(struct handles *handles, const struct node_addresses *addresses,
 		return -ENOSPC;
 	const uint64_t names[] = {name_of(handles, in->key[0]), name_of(handles, in->key[1])};
 	const uint16_t network = handles_network_of(handles, &in->member.client.address);
+	const uint64_t holder = request->seats_max != 0 ? name_of(handles, request->holder) : 0;
+	const bool has_all = holder != 0 && seats_of(rooms, holder) >= request->seats_max;
 	const int room = in->again  ? -ESTALE
 			 : draining ? -ESHUTDOWN
+			 : has_all  ? -ETOOMANYREFS
 				    : choose(rooms, names, in->rooms_max, network);
 	const int result = make_pair(handles, addresses, in, room < 0, now, &made);
 	if (result != 0)
@@ -213,6 +269,7 @@ int rooms_enter(struct handles *handles, const struct node_addresses *addresses,
 		if (rooms->entries[room].names[0] == 0)
 			begin(rooms, (unsigned)room, network, now);
 		seat(handles, index, (unsigned)room);
+		hold(rooms, room_place_of(line), holder);
 	}
 	const bool seated = line->flags & HANDLE_ROOM;
 	const struct room_place place = room_place_of(line);
@@ -230,6 +287,7 @@ int rooms_enter(struct handles *handles, const struct node_addresses *addresses,
 
 static void wipe(struct rooms *rooms, uint32_t room)
 {
+	release(rooms, room, UINT32_MAX);
 	table_memory_wipe(&rooms->entries[room], sizeof(rooms->entries[room]));
 	table_memory_wipe(&rooms->all[room], sizeof(rooms->all[room]));
 }
@@ -242,7 +300,10 @@ unsigned rooms_sweep(struct handles *handles, uint64_t now)
 		return 0;
 	rooms->swept = now;
 	for (uint32_t i = 0; i < rooms->touched; i++) {
-		if (rooms->entries[i].names[0] != 0 && rooms->all[i].present == 0) {
+		if (rooms->entries[i].names[0] == 0)
+			continue;
+		release(rooms, i, ~rooms->all[i].present);
+		if (rooms->all[i].present == 0) {
 			wipe(rooms, i);
 			ended++;
 		}

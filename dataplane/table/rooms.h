@@ -18,6 +18,8 @@
 
 enum { ROOM_NAMES = 4 }; // members' clocks may be an epoch apart
 
+enum { ROOM_HOLDER_CHAINS = 1 << 15 };
+
 struct room_place {
 	uint16_t room, seat;
 };
@@ -60,13 +62,23 @@ struct room {
 // main: rw
 struct room_entry {
 	uint64_t names[ROOM_NAMES]; // the newest first; 0: none
+	uint32_t held;              // seats that count; the sweep frees those whose member has left
 	uint16_t network;           // the first member's place in the shares of handles
 	uint8_t next_seat;
+};
+
+// The holder of a seat, in a hash table with chains. A link is the seat's index + 1. main: rw
+struct room_holder {
+	uint64_t name; // a keyed hash; 0: the seat is in no chain
+	uint32_t next;
 };
 
 struct rooms {
 	uint32_t used, touched; // main: rw; rooms from `touched` on were never used
 	uint64_t swept;         // main: rw; TSC
+	uint32_t seats;         // main: rw; that are held
+	uint32_t chains[ROOM_HOLDER_CHAINS];
+	struct room_holder holders[ROOMS_MAX * ROOM_MEMBERS];
 	struct room_entry entries[ROOMS_MAX];
 	struct room all[ROOMS_MAX];
 };
@@ -90,14 +102,20 @@ void rooms_leave(struct handles *handles, const struct handle_fields *line);
 
 // ---- main ----
 
-// Executes API_ROOM_ENTER.
+// Executes API_ROOM_SEAT.
 int rooms_enter(struct handles *handles, const struct node_addresses *addresses,
-	const struct api_room_enter *in, bool draining, uint64_t now, struct api_room_entered *out);
-// Wipes the empty rooms, at most twice a second. Returns their number.
+	const struct api_room_seat *request, bool draining, uint64_t now,
+	struct api_room_entered *out);
+// Wipes the empty seats and rooms, at most twice a second. Returns the number of those rooms.
 unsigned rooms_sweep(struct handles *handles, uint64_t now);
 void rooms_free(struct handles *handles);
 
 static inline uint32_t rooms_used(const struct handles *handles)
 {
 	return handles->rooms != NULL ? handles->rooms->used : 0;
+}
+
+static inline uint32_t rooms_seats(const struct handles *handles)
+{
+	return handles->rooms != NULL ? handles->rooms->seats : 0;
 }

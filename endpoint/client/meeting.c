@@ -159,6 +159,8 @@ static const char *why_no_seat(const struct meeting *m, const struct endpoint_ev
 	if (event->ended.reason == NATIVE_REFUSED_TOKEN_WANTED)
 		return "the first member to enter needs a token for this relay; wait until another "
 		       "member has entered";
+	if (event->ended.reason == NATIVE_REFUSED_SEATS)
+		return "you are in too many rooms at this relay; leave one, or ask its operator";
 	if (event->ended.reason == NATIVE_REFUSED_NO_ROOMS)
 		return "the relay does not let you start a room now; wait until another member has "
 		       "entered, or ask its operator";

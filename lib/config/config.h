@@ -268,7 +268,7 @@ struct config {
 		unsigned address_bytes;
 		unsigned new_leases;
 		unsigned puzzle_above;
-		unsigned rooms;
+		unsigned rooms, seats;
 	} registration;
 	// The store of tokens in <state>/tokens; see config_uses_tokens.
 	struct {

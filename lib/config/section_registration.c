@@ -136,6 +136,14 @@ static const struct config_key keys[] = {
 			"One source network may open at most a quarter of `rooms`, or 256 if that "
 			"is more.",
 	},
+	{
+		.name = "seats",
+		CONFIG_NUMBER(registration.seats, 1, ROOMS_MAX),
+		.usual = "8",
+		.help = "Maximum number of seats for one leased address, in all rooms together.",
+		.details = "The devices of an address share its seats. For a guest without a "
+			   "lease, the limit applies to its circuit.",
+	},
 };
 
 const struct config_section config_section_registration = CONFIG_SECTION("registration", keys);

@@ -123,6 +123,7 @@ enum native_reason {
 	NATIVE_REFUSED_RELAY_SILENT,  // it is known, and not reached now
 	NATIVE_REFUSED_ROOM_FULL,
 	NATIVE_REFUSED_NO_ROOMS,
+	NATIVE_REFUSED_SEATS,
 };
 
 enum native_close_reason {

@@ -7,7 +7,7 @@ import native
 from native_keys import Ephemeral, Owner
 from native_lab import registered, settle, take
 
-ROOM_FULL, NO_ROOMS, ALL = 22, 23, 0xFFFFFFFF
+ROOM_FULL, NO_ROOMS, SEATS, ALL = 22, 23, 24, 0xFFFFFFFF
 
 
 class Member:
