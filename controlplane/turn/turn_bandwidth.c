@@ -66,6 +66,7 @@ void turn_bandwidth_send(struct turn_service *turn)
 	turn->metered = has_tenants(turn);
 	const struct api_bandwidth limits = {.allocation = config->turn.allocation_bandwidth,
 		.relay = config->turn.bandwidth,
+		.node_kbit = (uint32_t)(config->node.bandwidth / 1000),
 		.has_tenants = turn->metered};
 	turn->limits_due = !dataplane_link_request(
 		link, API_BANDWIDTH_SET, &limits, sizeof(limits), NULL, NULL);
@@ -93,6 +94,10 @@ void turn_bandwidth_warn(const struct turn_service *turn, struct warnings *warni
 			config->turn.tenant_count))
 		status_warn(warnings, "relay-dataplane is too old to limit bandwidth or to count "
 				      "the traffic of tenants: restart it");
+	if (dataplane_link_up(link) && !dataplane_link_speaks(link, API_BANDWIDTH_CHARGE) &&
+		config->node.bandwidth)
+		status_warn(
+			warnings, "relay-dataplane is too old for [node] bandwidth: restart it");
 }
 
 void turn_bandwidth_table(

@@ -24,9 +24,16 @@ enum api_direction { API_TO_CLIENT, API_TO_PEER, API_DIRECTIONS };
 struct api_bandwidth {
 	uint64_t allocation, relay;
 	uint32_t has_tenants; // not 0: count traffic, also without a limit
-	uint32_t reserved;
+	uint32_t node_kbit;   // kbit/s of all that the relay sends; ignored before version 11
 };
 static_assert(sizeof(struct api_bandwidth) == 24, "wire");
+
+// API_BANDWIDTH_CHARGE counts bytes that another program has sent against node_kbit. The answer has
+// the bytes that this program may send now without harm to calls.
+struct api_bandwidth_bytes {
+	uint64_t bytes;
+};
+static_assert(sizeof(struct api_bandwidth_bytes) == 8, "wire");
 
 struct api_tenant_sums {
 	uint64_t bytes[API_DIRECTIONS]; // of relayed payload

@@ -116,6 +116,8 @@ enum api_type {
 	API_CIRCUITS = 168,   // one api_circuits; any role
 	// relay-front; control role only
 	API_FRONT_SERVE = 192, // struct api_front_serve
+	// relay-services; control role only
+	API_BANDWIDTH_CHARGE = 208, // struct api_bandwidth_bytes, and so is the answer
 };
 
 // The version that a type came with. A type that is added gets its case here.
@@ -154,6 +156,7 @@ static inline uint32_t api_type_since(uint32_t type)
 	case API_ROOM_ENTER:
 		return 10;
 	case API_ROOM_SEAT:
+	case API_BANDWIDTH_CHARGE:
 		return 11;
 	default:
 		return API_VERSION_OLDEST;

@@ -16,7 +16,21 @@ void bandwidth_set(struct dataplane *dataplane, const void *payload)
 	memcpy(&in, payload, sizeof(in));
 	meter_limit_set(&limits->allocation, in.allocation, rte_get_tsc_hz());
 	meter_limit_set(&limits->relay, in.relay, rte_get_tsc_hz());
+	const uint64_t pace = limits->node.pace;
+	meter_limit_set(&limits->node, in.node_kbit * UINT64_C(1000), rte_get_tsc_hz());
+	// A debt is a time, so one from a far too low rate would outlast the correction.
+	if (limits->node.pace != pace)
+		limits->node.full_at[METER_ALL] = limits->node.full_at[METER_CONTROL] = 0;
 	limits->on = in.allocation || in.relay || in.has_tenants;
+}
+
+struct api_bandwidth_bytes bandwidth_charge(struct dataplane *dataplane, const void *payload)
+{
+	struct api_bandwidth_bytes in;
+
+	memcpy(&in, payload, sizeof(in));
+	return (struct api_bandwidth_bytes){meter_limit_share(&dataplane->bandwidth.limits.node,
+		in.bytes, dataplane_now_tsc(), rte_get_tsc_hz())};
 }
 
 static struct api_tenant_sums sums_of(const struct dataplane *dataplane, uint32_t number)

@@ -14,6 +14,8 @@ struct bandwidth {
 
 // Executes API_BANDWIDTH_SET.
 void bandwidth_set(struct dataplane *dataplane, const void *payload);
+// Executes API_BANDWIDTH_CHARGE, and returns its answer.
+struct api_bandwidth_bytes bandwidth_charge(struct dataplane *dataplane, const void *payload);
 // Executes API_TENANT_SET. Returns 0 or -EINVAL.
 int bandwidth_set_tenant(struct dataplane *dataplane, const void *payload);
 // Moves *number on to the next tenant, if it is none, and describes that. Returns false at the end.

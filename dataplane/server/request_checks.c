@@ -45,6 +45,8 @@ bool request_size_is_right(const struct api_frame *frame)
 		return frame->size == sizeof(struct api_peer_review);
 	case API_BANDWIDTH_SET:
 		return frame->size == sizeof(struct api_bandwidth);
+	case API_BANDWIDTH_CHARGE:
+		return frame->size == sizeof(struct api_bandwidth_bytes);
 	case API_TENANT_SET:
 		return frame->size == sizeof(struct api_tenant);
 	case API_LINK_SET:
@@ -134,5 +136,6 @@ bool request_needs_control(uint32_t type)
 	return type < API_COUNTERS || (type >= API_GUARD_SET && type < API_GUARD_RULES) ||
 	       (type >= API_SETTINGS && type < API_STEERING) ||
 	       (type >= API_LEASE_SET && type <= API_ROOM_SEAT) ||
-	       (type >= API_MESH_SETTINGS && type <= API_CIRCUIT_END) || type == API_FRONT_SERVE;
+	       (type >= API_MESH_SETTINGS && type <= API_CIRCUIT_END) || type == API_FRONT_SERVE ||
+	       type == API_BANDWIDTH_CHARGE;
 }

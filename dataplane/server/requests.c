@@ -382,6 +382,13 @@ int request_execute(struct connection *connection, const struct api_frame *frame
 	case API_BANDWIDTH_SET:
 		bandwidth_set(dataplane, frame->payload);
 		return answer(connection, frame, 0);
+	case API_BANDWIDTH_CHARGE: {
+		const struct api_bandwidth_bytes spare =
+			bandwidth_charge(dataplane, frame->payload);
+		connection_append(connection, frame->header.id, frame->header.type, &spare,
+			sizeof(spare), NULL, 0);
+		return 0;
+	}
 	case API_TENANT_SET:
 		return answer(connection, frame, bandwidth_set_tenant(dataplane, frame->payload));
 	case API_PEER_LIST:

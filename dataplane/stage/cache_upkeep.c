@@ -130,8 +130,8 @@ static void review(struct worker *worker, uint32_t session, enum cache_direction
 	const struct sides sides = sides_of(worker->addresses, s);
 	struct cache_rewrite rewrite;
 	// The XDP program does not meter, so metered packets have to reach a worker.
-	if (lease == 0 || meter_limits_on(worker->limits) || !is_plain(worker, s) ||
-		!find_rewrite(worker, s, &sides, direction, &rewrite)) {
+	if (lease == 0 || meter_limits_on(worker->limits) || meter_limits_node(worker->limits) ||
+		!is_plain(worker, s) || !find_rewrite(worker, s, &sides, direction, &rewrite)) {
 		if (channel != NULL)
 			cached_channels_remove(m->cached, channel);
 		return;

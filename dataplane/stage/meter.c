@@ -2,7 +2,11 @@
 // See meter.h.
 #include "dataplane/stage/meter.h"
 
-enum { BURST_BYTES = BURST_MAX * 1500 };
+enum {
+	BURST_BYTES = BURST_MAX * 1500,
+	STREAM_BYTES = 50, // what TCP, a TLS record and the framing take more than UDP
+	CONTROL_PARTS = 4, // control messages have priority in one such part of the node's rate
+};
 
 static uint64_t pace_of(const struct meter_limit *limit)
 {
@@ -30,8 +34,8 @@ static bool has_room(const struct pass *pass, const struct meter_limit *limit)
 
 // Pays a worker's debt from a shared bucket, and takes a grant. Returns false if the bucket is
 // empty.
-static __attribute__((noinline)) bool renew_credit(const struct pass *pass,
-	struct meter_limit *limit, enum api_direction direction, int64_t *credit)
+static __attribute__((noinline)) bool take_grant(
+	struct meter_limit *limit, unsigned bucket, int64_t *credit, uint64_t now, uint64_t latest)
 {
 	if (*credit >= 0)
 		return true;
@@ -41,16 +45,17 @@ static __attribute__((noinline)) bool renew_credit(const struct pass *pass,
 		return true;
 	}
 	const uint32_t grant = atomic_load_explicit(&limit->grant, memory_order_relaxed);
-	const uint64_t cost =
-		(uint64_t)((double)(grant - *credit) * (double)pace / (1 << METER_PACE_SHIFT));
-	uint64_t full_at = atomic_load_explicit(&limit->full_at[direction], memory_order_relaxed);
-	do {
-		if (full_at > empty_at(pass))
-			return false;
-	} while (!atomic_compare_exchange_weak(&limit->full_at[direction], &full_at,
-		token_bucket_after(full_at, pass->burst.now, cost)));
+	if (!meter_bucket_take(&limit->full_at[bucket], now,
+		    meter_cost((uint64_t)(grant - *credit), pace), latest))
+		return false;
 	*credit = grant;
 	return true;
+}
+
+static bool renew_credit(const struct pass *pass, struct meter_limit *limit,
+	enum api_direction direction, int64_t *credit)
+{
+	return take_grant(limit, direction, credit, pass->burst.now, empty_at(pass));
 }
 
 // Drops a packet and returns false, unless it is the probe's.
@@ -113,4 +118,35 @@ void meter_charge_all(const struct pass *pass, const struct meter_charge *charge
 		!renew_credit(pass, &limits->relay, direction, &meters->relay_credit[direction]))
 		for (size_t i = 0; i < count; i++)
 			meters_note_room(meters, charges[i].slot, false);
+}
+
+// Takes bytes from the reserve for control messages. They delay data, so the sum keeps the limit.
+static bool take_reserve(struct meter_limit *node, uint64_t bytes, uint64_t now, uint64_t latest)
+{
+	const uint64_t cost = meter_cost(bytes, pace_of(node));
+	return meter_bucket_take(
+		       &node->full_at[METER_CONTROL], now, cost * CONTROL_PARTS, latest) &&
+	       meter_bucket_take(&node->full_at[METER_ALL], now, cost, UINT64_MAX);
+}
+
+bool meter_judge_exit(
+	struct worker *worker, struct rte_mbuf **mbufs, unsigned count, uint16_t port, uint64_t now)
+{
+	struct meter_limit *node = &worker->limits->node;
+	int64_t *credit = &worker->mappings->meters->node_credit;
+	const uint64_t latest = now + worker->mappings->hz;
+	uint32_t bytes = way_is_front(port_way(port)) ? count * STREAM_BYTES : 0;
+
+	for (unsigned i = 0; i < count; i++)
+		bytes += mbufs[i]->pkt_len;
+	int64_t left = *credit - bytes;
+	if (take_grant(node, METER_ALL, &left, now, latest)) {
+		*credit = left;
+		return true;
+	}
+	if (worker->sends_control && take_reserve(node, bytes, now, latest))
+		return true;
+	for (unsigned i = 0; i < count; i++)
+		worker_drop(worker, mbufs[i], DROP_node_bandwidth);
+	return false;
 }

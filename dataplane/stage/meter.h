@@ -8,6 +8,9 @@
 // The fast path reads one bit instead, which says that all three had room for a whole burst. It
 // charges after the burst, when the meters have reached the cache, and that may clear the bit. What
 // has passed in excess stays as debt. Owner worker.
+//
+// The node's limit applies where finished frames leave (transmit.c), so it covers every protocol.
+// Frames that leave together pass or fail together, so no seat of a room is always the last.
 #pragma once
 
 #include "dataplane/stage/pass.h"
@@ -55,4 +58,16 @@ static inline void meter_charge_one(
 {
 	if (pass->meters)
 		meter_charge_all(pass, &(struct meter_charge){slot, bytes}, 1, direction);
+}
+
+// Charges frames to the node's limit, or drops them all and returns false. Needs that limit.
+bool meter_judge_exit(struct worker *worker, struct rte_mbuf **mbufs, unsigned count, uint16_t port,
+	uint64_t now);
+
+// Does what meter_judge_exit does, if the node has a limit.
+static inline bool meter_admit_exit(
+	struct worker *worker, struct rte_mbuf **mbufs, unsigned count, uint16_t port, uint64_t now)
+{
+	return __builtin_expect(!meter_limits_node(worker->limits), 1) ||
+	       meter_judge_exit(worker, mbufs, count, port, now);
 }

@@ -24,9 +24,12 @@ int originate(struct worker *worker, struct datagram *out, const uint8_t *payloa
 		rte_pktmbuf_free(mbuf);
 		return -ENOBUFS;
 	}
+	const bool before = worker->sends_control;
+	worker->sends_control = true;
 	if (out->way != 0)
-		transmit_by_way(worker, mbuf, out->way);
+		transmit_by_way(worker, mbuf, out->way, now);
 	else
 		transmit_unrouted(worker, mbuf, (uint32_t)out->destination_port * 0x9E3779B1u, now);
+	worker->sends_control = before;
 	return 0;
 }

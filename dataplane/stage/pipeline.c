@@ -74,7 +74,8 @@ static uint64_t look_up(struct pass *pass, uint64_t start)
 static void offer(const struct pass *pass, enum pass_flow flow, enum cache_direction direction)
 {
 	struct cached_channels *cached = pass->burst.worker->mappings->cached;
-	if (cached != NULL && pass->meters == NULL)
+	if (cached != NULL && pass->meters == NULL &&
+		!meter_limits_node(pass->burst.worker->limits))
 		cached_channels_offer(
 			cached, direction, pass->flow[flow].session, pass->flow[flow].count);
 }
@@ -112,6 +113,47 @@ static __attribute__((noinline)) void hairpin_run(
 	stage_classify_hairpins(&pass, mbufs, count);
 	start = pass_count(worker, STAGE_classify, count, start);
 	peers_and_transmit(&pass, true, look_up(&pass, start));
+}
+
+// Answers go back the way their request came, and that was no port: the routes say where to.
+static void route_answers(struct pass *pass)
+{
+	unsigned kept = 0;
+	for (unsigned i = 0; i < pass->out_count; i++) {
+		struct rte_mbuf *mbuf = pass->out[i];
+		if (pass->out_port[i] == API_NO_PORT) {
+			rte_pktmbuf_adj(mbuf, HEADERS_ETHERNET_LENGTH);
+			transmit_unrouted(pass->burst.worker, mbuf, 0, pass->burst.now);
+			continue;
+		}
+		pass->out_port[kept] = pass->out_port[i];
+		pass->out[kept++] = mbuf;
+	}
+	pass->out_count = kept;
+}
+
+static __attribute__((noinline)) void flush(struct pass *pass)
+{
+	route_answers(pass);
+	stage_transmit(pass);
+	pass->out_count = 0;
+}
+
+// Runs a stage that answers requests. Under the node's limit its frames leave apart from data,
+// because they have priority.
+static inline void run_answering(struct pass *pass, void (*stage)(struct pass *pass))
+{
+	struct worker *worker = pass->burst.worker;
+	const bool is_limited = meter_limits_node(worker->limits);
+	if (is_limited) {
+		flush(pass);
+		worker->sends_control = true;
+	}
+	stage(pass);
+	if (is_limited) {
+		flush(pass);
+		worker->sends_control = false;
+	}
 }
 
 static uint64_t native_side(struct pass *pass, uint64_t start);
@@ -204,7 +246,7 @@ static uint64_t native_side(struct pass *pass, uint64_t start)
 			worker, STAGE_by_address, pass->native[PASS_BY_ADDRESS].count, start);
 	}
 	if (pass->native[PASS_CONTROL].count) {
-		stage_control(pass);
+		run_answering(pass, stage_control);
 		start = pass_count(worker, STAGE_control, pass->native[PASS_CONTROL].count, start);
 	}
 	if (__builtin_expect(
@@ -234,7 +276,7 @@ static uint64_t clients_side(struct pass *pass, uint64_t start)
 		start = pass_count(worker, STAGE_client_to_peer, pass->send.count, start);
 	}
 	if (pass->binding.count) {
-		stage_binding_reply(pass);
+		run_answering(pass, stage_binding_reply);
 		start = pass_count(worker, STAGE_binding_reply, pass->binding.count, start);
 	}
 	return native_side(pass, start);
@@ -267,23 +309,6 @@ void pipeline_run(
 		unsigned part = count - done < BURST_MAX ? count - done : BURST_MAX;
 		burst_run(worker, port, mbufs + done, part, now);
 	}
-}
-
-// Answers go back the way their request came, and that was no port: the routes say where to.
-static void route_answers(struct pass *pass)
-{
-	unsigned kept = 0;
-	for (unsigned i = 0; i < pass->out_count; i++) {
-		struct rte_mbuf *mbuf = pass->out[i];
-		if (pass->out_port[i] == API_NO_PORT) {
-			rte_pktmbuf_adj(mbuf, HEADERS_ETHERNET_LENGTH);
-			transmit_unrouted(pass->burst.worker, mbuf, 0, pass->burst.now);
-			continue;
-		}
-		pass->out_port[kept] = pass->out_port[i];
-		pass->out[kept++] = mbuf;
-	}
-	pass->out_count = kept;
 }
 
 // What came by no port, but by the kernel's door or from a front: as from a port, but for the few

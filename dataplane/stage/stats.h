@@ -27,7 +27,7 @@
 	X(trunk_inside) X(trunk_budget) X(trunk_down) X(trunk_room) X(transit_off) X(transit_budget) \
 	X(cell_malformed) X(cell_unknown) X(cell_source) X(cell_replay) X(cell_forged) X(cell_budget) X(cell_not_joined) X(cell_inside) X(cell_room) X(cell_held) \
 	X(front_gone) X(front_malformed) X(front_ring_full) \
-	X(allocation_bandwidth) X(tenant_bandwidth) X(relay_bandwidth) \
+	X(allocation_bandwidth) X(tenant_bandwidth) X(relay_bandwidth) X(node_bandwidth) \
 	X(room_malformed) X(room_budget)
 
 #define STATS_EVENTS(X) \

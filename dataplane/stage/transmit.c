@@ -6,6 +6,7 @@
 #include "dataplane/stage/cell.h"
 #include "dataplane/stage/fragment.h"
 #include "dataplane/stage/hold.h"
+#include "dataplane/stage/meter.h"
 #include "dataplane/stage/relay.h"
 #include "dataplane/table/held.h"
 #include "dataplane/table/narrow.h"
@@ -18,7 +19,7 @@ static inline void leave(
 {
 	if (__builtin_expect(port == CIRCUITS_PORT, 0))
 		cell_seal_frames(worker, mbufs, count, now);
-	else
+	else if (meter_admit_exit(worker, mbufs, count, port, now))
 		worker_transmit(worker, mbufs, count, port);
 }
 
@@ -158,7 +159,10 @@ void transmit_unrouted(struct worker *worker, struct rte_mbuf *mbuf, uint32_t fl
 		worker_drop(worker, mbuf, DROP_link_down);
 		return;
 	case NEXT_HOP_LOCAL:
-		worker_to_kernel(worker, mbuf, API_NO_PORT);
+		// The kernel may send it on by another interface. The relay's probe stays here.
+		if (own_address_find(worker->addresses, to.family, to.bytes) != OWN_ADDRESS_NONE ||
+			meter_admit_exit(worker, &mbuf, 1, API_NO_PORT, now))
+			worker_to_kernel(worker, mbuf, API_NO_PORT);
 		return;
 	}
 }
@@ -176,11 +180,11 @@ static void transmit_framed(
 	leave(worker, &mbuf, 1, hop->port, now);
 }
 
-void transmit_by_way(struct worker *worker, struct rte_mbuf *mbuf, unsigned way)
+void transmit_by_way(struct worker *worker, struct rte_mbuf *mbuf, unsigned way, uint64_t now)
 {
 	const struct next_hop_view view = {
 		.port = (uint16_t)(PORT_FRONT + way), .header_length = 12};
-	transmit_framed(worker, mbuf, &view, 0); // only a circuit wants to know the time
+	transmit_framed(worker, mbuf, &view, now);
 }
 
 void transmit_fragments(
@@ -226,7 +230,7 @@ void transmit_queued(struct pass *pass, uint16_t port)
 		return;
 	for (unsigned i = 0; i < pass->out_count; i++) {
 		if (pass->out_port[i] == port) {
-			worker_transmit(pass->burst.worker, &pass->out[i], 1, port);
+			leave(pass->burst.worker, &pass->out[i], 1, port, pass->burst.now);
 		} else {
 			pass->out_port[kept] = pass->out_port[i];
 			pass->out[kept++] = pass->out[i];

@@ -18,7 +18,7 @@ bool transmit_hop(struct worker *worker, const struct hop_cache *cache,
 	const struct datagram *packet, uint32_t flow, struct next_hop_view *view);
 
 // A whole IP packet to a client that is not reached by the network; way: not 0.
-void transmit_by_way(struct worker *worker, struct rte_mbuf *mbuf, unsigned way);
+void transmit_by_way(struct worker *worker, struct rte_mbuf *mbuf, unsigned way, uint64_t now);
 
 // A whole IP packet (no Ethernet header) without a cached next hop: looks it up, sends, holds or
 // drops it. Slow path.

@@ -11,6 +11,7 @@
 #include "dataplane/stage/relay_usual.h"
 #include "dataplane/stage/trunk.h"
 #include "lib/wire/cell.h"
+#include "lib/wire/trunk_parcel.h"
 
 #include <errno.h>
 
@@ -298,5 +299,13 @@ int pipeline_trunk_send(struct worker *worker, const struct api_trunk_send *send
 	if (!may_seal(line, pass.tick) ||
 		(!elsewhere && line->family == NET_TRUNK && !carrier_of(worker, line, pass.tick)))
 		return -EAGAIN;
-	return send_message(&pass, line, elsewhere ? &send->remote : NULL, message, send->length);
+	// Chaff has to be dropped as cells are, and parcels carry files.
+	const bool before = worker->sends_control;
+	struct native_header header;
+	worker->sends_control = native_header_parse(message, send->length, &header) == 0 &&
+				header.type != TRUNK_PARCEL;
+	const int result =
+		send_message(&pass, line, elsewhere ? &send->remote : NULL, message, send->length);
+	worker->sends_control = before;
+	return result;
 }

@@ -29,7 +29,8 @@ struct worker_machine; // worker/worker_machine.h: queues, rings, buffers
 struct worker {
 	uint16_t id;
 	uint16_t core;
-	bool backlog; // packets pile up in the receive queue of the present burst
+	bool backlog;       // packets pile up in the receive queue of the present burst
+	bool sends_control; // the frames that leave now have priority under the node's limit
 	const struct node_addresses *addresses; // worker: rw, main: rw before it runs
 	struct mappings *mappings;
 	struct relay_ports *relay_ports;

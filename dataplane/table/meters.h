@@ -20,6 +20,9 @@ enum {
 	METER_GRANT_MAX = 1 << 16, // bytes
 };
 
+// The node's limit has no directions. Its second bucket is the reserve for control messages.
+enum { METER_ALL, METER_CONTROL };
+
 struct meter_limit {
 	// main: rw, workers: ro
 	_Atomic uint64_t pace;  // cycles a byte << METER_PACE_SHIFT; 0: no limit
@@ -33,7 +36,8 @@ struct meter_limits {
 	_Atomic bool on;               // main: rw, workers: ro
 	struct meter_limit allocation; // only its pace is used
 	struct meter_limit tenants[API_TENANTS_MAX];
-	struct meter_limit relay;
+	struct meter_limit relay; // all of TURN
+	struct meter_limit node;  // all that leaves; independent of `on`
 };
 
 // It is wiped with its allocation.
@@ -52,6 +56,7 @@ struct meters {
 	struct tenant_meter tenants[API_TENANTS_MAX][API_DIRECTIONS];
 	uint64_t dropped[API_TENANTS_MAX]; // worker: rw, main: ro
 	int64_t relay_credit[API_DIRECTIONS];
+	int64_t node_credit;
 	uint64_t has_room[METER_SLOTS / 64];   // a bit for each slot: it is far from all limits
 	struct allocation_meter allocations[]; // by slot
 };
@@ -71,6 +76,47 @@ static inline void meters_note_room(struct meters *meters, uint32_t slot, bool h
 static inline bool meter_limits_on(const struct meter_limits *limits)
 {
 	return limits && atomic_load_explicit(&limits->on, memory_order_relaxed);
+}
+
+// Tells if the node has a limit. limits may be NULL. Any thread.
+static inline bool meter_limits_node(const struct meter_limits *limits)
+{
+	return limits && atomic_load_explicit(&limits->node.pace, memory_order_relaxed) != 0;
+}
+
+// Returns the cycles in which a bucket regains so many bytes.
+static inline uint64_t meter_cost(uint64_t bytes, uint64_t pace)
+{
+	return (uint64_t)((double)bytes * (double)pace / (1 << METER_PACE_SHIFT));
+}
+
+// Charges a shared bucket. Returns false instead if it is full later than `latest`. Any thread.
+static inline bool meter_bucket_take(
+	_Atomic uint64_t *bucket, uint64_t now, uint64_t cost, uint64_t latest)
+{
+	uint64_t full_at = atomic_load_explicit(bucket, memory_order_relaxed);
+	do {
+		if (full_at > latest)
+			return false;
+	} while (!atomic_compare_exchange_weak(
+		bucket, &full_at, token_bucket_after(full_at, now, cost)));
+	return true;
+}
+
+// Charges the node's limit with another program's bytes. Returns the bytes in the top quarter of
+// the bucket; the rest is kept for calls. Main lcore.
+static inline uint64_t meter_limit_share(
+	struct meter_limit *node, uint64_t bytes, uint64_t now, uint64_t hz)
+{
+	const uint64_t pace = node->pace;
+	if (pace == 0)
+		return 0;
+	// A late report covers a long time, and must not silence the calls.
+	const uint64_t most = (hz / 2 << METER_PACE_SHIFT) / pace;
+	(void)meter_bucket_take(&node->full_at[METER_ALL], now,
+		meter_cost(bytes < most ? bytes : most, pace), UINT64_MAX);
+	const uint64_t used = node->full_at[METER_ALL] - now;
+	return used < hz / 4 ? ((hz / 4 - used) << METER_PACE_SHIFT) / pace : 0;
 }
 
 // Sets a rate in bit/s; 0: no limit. hz: of the TSC. Main lcore.

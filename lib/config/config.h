@@ -175,7 +175,8 @@ struct config {
 		char region[CONFIG_REGION_SIZE];
 		char state[CONFIG_PATH_SIZE];
 		char run[CONFIG_PATH_SIZE];
-		unsigned log; // LOG_ERR, LOG_WARNING, LOG_INFO (notice) or LOG_DEBUG
+		unsigned log;       // LOG_ERR, LOG_WARNING, LOG_INFO (notice) or LOG_DEBUG
+		uint64_t bandwidth; // bit/s; 0: no limit
 	} node;
 	struct {
 		struct config_port ports[CONFIG_PORTS_MAX];

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// [node]: what this relay is called and where it keeps its files.
+// [node]: what this relay is called, where it keeps its files, and how much it may send.
 
 #include "lib/config/schema.h"
+#include "lib/config/turn_values.h"
 
 #include <syslog.h>
 
@@ -12,6 +13,19 @@ static const struct config_choice levels[] = {
 	{.name = "debug", .value = LOG_DEBUG},
 	{0},
 };
+
+static void parse_bandwidth(struct config_parser *parser, const char *value)
+{
+	config_rate_parse(parser, value, &parser->config->node.bandwidth);
+}
+
+static void print_bandwidth(const struct config *config, unsigned item, struct config_printer *out)
+{
+	char text[CONFIG_PRINTED_SIZE] = "";
+	(void)item;
+	config_rate_append(text, config->node.bandwidth);
+	out->text(out, text);
+}
 
 static const struct config_key keys[] = {
 	{
@@ -49,6 +63,17 @@ static const struct config_key keys[] = {
 			"At the level `debug`, the relay logs its decisions and their reasons "
 			"every ten seconds. No log line names a client. Restart the dataplane to "
 			"change its log level.",
+	},
+	{
+		.name = "bandwidth",
+		CONFIG_OWN(node.bandwidth),
+		.parse = parse_bandwidth,
+		.print = print_bandwidth,
+		.usual = "0",
+		.values = "a rate, like `400Mbit` or `10Gbit`",
+		.help = "Highest rate at which the relay sends, over all protocols together. 0: no "
+			"limit.",
+		.details = "See [bandwidth limits](tenants.md#limit-all-traffic).",
 	},
 };
 

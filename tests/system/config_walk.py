@@ -34,6 +34,7 @@ VALUES = {
     "turn secret-file": [None, "@/walk.secret"],
     "turn tenant": [None, "one secret=of-the-first-tenant", "two secret=of-the-second-tenant quota=9 bandwidth=1Gbit"],
     "turn allocation-bandwidth": ["0", "100Mbit"],
+    "node bandwidth": ["0", "10Gbit"],
     "turn bandwidth": ["0", "10Gbit"],
     "turn user": [f"{users}\ncaller:on-the-line" for users in (*USERS, "\n".join(USERS))],
     "peers allow": [None, "10.1.0.0/16", "10.1.0.0/16\n10.2.0.1"],

@@ -24,6 +24,7 @@ static const struct change {
 	{"node", "region", NULL, "other", 0},
 	{"node", "state", "/var/lib/a", "/var/lib/b", CONFIG_RESTART_CONTROLPLANE},
 	{"node", "run", "/run/a", "/run/b", CONFIG_RESTART_DATAPLANE | CONFIG_RESTART_CONTROLPLANE},
+	{"node", "bandwidth", "5Gbit", "6Gbit", 0},
 	{"node", "log", "notice", "debug", 0},
 	{"dataplane", "port", "af_xdp:eth0", "af_xdp:eth1", CONFIG_RESTART_DATAPLANE},
 	{"dataplane", "port", "memif:/run/x,id=1", "memif:/run/x,id=2", CONFIG_RESTART_DATAPLANE},
