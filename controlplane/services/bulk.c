@@ -27,6 +27,7 @@ struct place {
 
 struct bulk {
 	uv_loop_t *loop;
+	struct pacer *pacer;
 	struct curl_loop *curl;
 	struct curl_slist *headers;
 	uint8_t key[crypto_shorthash_KEYBYTES];
@@ -66,9 +67,13 @@ void bulk_tick(struct bulk *bulk)
 static size_t on_read(char *out, size_t one, size_t room, void *context)
 {
 	struct bulk_request *request = context;
-	const size_t left = request->ready - request->sent, size = left < room ? left : room;
+	const size_t left = request->ready - request->sent;
+	const size_t size =
+		left == 0 ? 0
+			  : pacer_allow(request->pacer, &request->flow, left < room ? left : room);
 	(void)one;
-	request->is_paused = left == 0 && request->sent < request->size;
+	pacer_use(&request->flow, size);
+	request->is_paused = size == 0 && request->sent < request->size;
 	memcpy(out, request->bytes + request->sent, size);
 	request->sent += size;
 	return request->is_paused ? CURL_READFUNC_PAUSE : size;
@@ -118,6 +123,11 @@ static bool set_options(
 	return curl_loop_pin(curl, place->tls_key);
 }
 
+static void on_turn(void *request)
+{
+	bulk_resume(request);
+}
+
 bool bulk_begin(struct bulk *bulk, struct bulk_request *request)
 {
 	const struct place *place = place_of(bulk, request->relay);
@@ -133,6 +143,8 @@ bool bulk_begin(struct bulk *bulk, struct bulk_request *request)
 		return false;
 	}
 	memcpy(request->bytes, place->pass, sizeof(place->pass));
+	request->pacer = bulk->pacer;
+	request->flow = (struct pacer_flow){.resume = on_turn, .context = request};
 	curl_loop_add(bulk->curl, request->curl);
 	return true;
 }
@@ -148,6 +160,7 @@ void bulk_resume(struct bulk_request *request)
 void bulk_end(struct bulk *bulk, struct bulk_request *request)
 {
 	if (request->curl) {
+		pacer_cancel(bulk->pacer, &request->flow);
 		curl_loop_remove(bulk->curl, request->curl);
 		curl_easy_cleanup(request->curl);
 	}
@@ -194,12 +207,13 @@ static void on_closed(void *context)
 	free(bulk);
 }
 
-struct bulk *bulk_open(uv_loop_t *loop)
+struct bulk *bulk_open(uv_loop_t *loop, struct pacer *pacer)
 {
 	struct bulk *bulk = calloc(1, sizeof(*bulk));
 	if (!bulk)
 		return NULL;
 	bulk->loop = loop;
+	bulk->pacer = pacer;
 	randombytes_buf(bulk->key, sizeof(bulk->key));
 	bulk->headers = curl_slist_append(NULL, "Expect:");
 	bulk->curl = curl_loop_begin(

@@ -4,6 +4,7 @@
 // where a relay has proven its key, and only to the ports that clients use. On the loop's thread.
 #pragma once
 
+#include "controlplane/services/pacer.h"
 #include "lib/wire/services_forward.h"
 #include "lib/wire/trunk_parcel.h"
 
@@ -25,10 +26,12 @@ struct bulk_request {
 	uint8_t *answer;
 	unsigned port; // its number in the order of tries
 	bool is_paused;
+	struct pacer *pacer;
+	struct pacer_flow flow;
 };
 
 // Returns NULL without memory.
-struct bulk *bulk_open(uv_loop_t *loop);
+struct bulk *bulk_open(uv_loop_t *loop, struct pacer *pacer);
 // Frees by the loop's next turn. All requests have ended before.
 void bulk_close(struct bulk *bulk);
 // Forgets relays that have not answered for some minutes.

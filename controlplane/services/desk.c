@@ -3,6 +3,7 @@
 #include "controlplane/services/desk.h"
 
 #include "controlplane/services/handover.h"
+#include "controlplane/services/pacer.h"
 #include "controlplane/services/tls_key.h"
 
 #include <sodium.h>
@@ -50,6 +51,9 @@ struct desk {
 	int mesh_fd;
 	struct sealed_key key;
 	atomic_bool drains;
+	struct pacer pacer;
+	uv_timer_t pace;
+	bool is_paced; // this connection has brought DESK_PACE, so it takes DESK_SENT
 };
 
 // ---- tokens ----
@@ -212,6 +216,31 @@ static void take_mesh(struct desk *desk, const struct desk_mesh *mesh, int fd)
 	uv_poll_start(poll, UV_READABLE, on_mesh);
 }
 
+// ---- bandwidth ----
+
+struct pacer *desk_pacer(struct desk *desk)
+{
+	return &desk->pacer;
+}
+
+static void on_pace(uv_timer_t *timer)
+{
+	struct desk *desk = timer->data;
+	const struct desk_sent sent = pacer_tick(&desk->pacer);
+	if (desk->is_paced)
+		desk_send(desk, &sent, sizeof(sent));
+}
+
+static void take_pace(struct desk *desk, const struct desk_pace *pace)
+{
+	desk->is_paced = pace->rate != 0;
+	pacer_set(&desk->pacer, pace);
+	if (!desk->is_paced)
+		uv_timer_stop(&desk->pace);
+	else if (!uv_is_active((uv_handle_t *)&desk->pace))
+		uv_timer_start(&desk->pace, on_pace, 0, 1000 / DESK_PACE_TICKS);
+}
+
 // ---- the connection ----
 
 static void disconnected(uv_handle_t *handle)
@@ -226,6 +255,7 @@ static void disconnect(struct desk *desk)
 {
 	if (!desk_is_up(desk))
 		return;
+	desk->is_paced = false;
 	desk_cancel(desk);
 	close_mesh(desk);
 	sodium_memzero(&desk->key, sizeof(desk->key));
@@ -244,6 +274,8 @@ static void take_settings(struct desk *desk, const struct desk_settings *setting
 	}
 	handover_listen(&desk->handover, listener, settings->front_uid);
 	desk->refused = false;
+	if (!desk->is_paced)
+		take_pace(desk, &(struct desk_pace){0});
 	const bool pushes_alike = memcmp(&desk->push, &desk->next_push, sizeof(desk->push)) == 0;
 	desk->push = desk->next_push;
 	sodium_memzero(&desk->next_push, sizeof(desk->next_push));
@@ -275,6 +307,7 @@ union desk_message {
 	struct desk_push push;
 	struct desk_spent_message spent;
 	struct desk_mesh mesh;
+	struct desk_pace pace;
 	struct desk_site site;
 	struct desk_token_change change;
 	struct desk_token_keys keys;
@@ -296,6 +329,8 @@ static void on_message(uv_poll_t *poll, int status, int events)
 		take_mesh(desk, &message.mesh, passed);
 	} else if (size == sizeof(message.spent) && message.type == DESK_SPENT) {
 		take_spent(desk, &message.spent);
+	} else if (size == sizeof(message.pace) && message.type == DESK_PACE) {
+		take_pace(desk, &message.pace);
 	} else if (size == sizeof(message.names) && message.type == DESK_NAMES) {
 		take_names(desk, &message.names);
 	} else if (size == sizeof(message.push) && message.type == DESK_PUSH) {
@@ -326,7 +361,8 @@ static void connect_again(uv_timer_t *timer)
 	struct desk_hello hello = {.type = DESK_HELLO,
 		.version = DESK_VERSION,
 		.valid_until = desk->tls->valid_until,
-		.forwards = 1 | DESK_KNOWS_NAMES | DESK_HELLO_PUSHES | DESK_HELLO_SITE};
+		.forwards = 1 | DESK_KNOWS_NAMES | DESK_HELLO_PUSHES | DESK_HELLO_SITE |
+			    DESK_HELLO_PACES};
 	if (desk->fd >= 0)
 		return;
 	int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
@@ -409,7 +445,10 @@ int desk_open(struct uv_loop_s *loop, const char *run, const struct tls_key *tls
 	uv_prepare_init(loop, &desk->prepare);
 	desk->prepare.data = desk;
 	uv_prepare_start(&desk->prepare, on_prepare);
-	desk->handles = 2;
+	pacer_open(&desk->pacer);
+	uv_timer_init(loop, &desk->pace);
+	desk->pace.data = desk;
+	desk->handles = 3;
 	uv_timer_start(&desk->again, connect_again, 0, AGAIN_MS);
 	*out = desk;
 	return 0;
@@ -424,10 +463,12 @@ void desk_close(struct desk *desk)
 {
 	disconnect(desk);
 	uv_close((uv_handle_t *)&desk->again, handle_closed);
+	uv_close((uv_handle_t *)&desk->pace, handle_closed);
 	uv_close((uv_handle_t *)&desk->prepare, handle_closed);
 	handover_close(&desk->handover);
 	while (desk->handles > 0 || desk->handover.handles > 0)
 		uv_run(desk->loop, UV_RUN_ONCE);
+	pacer_close(&desk->pacer);
 	sodium_memzero(desk, sizeof(*desk));
 	free(desk);
 }

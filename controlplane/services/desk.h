@@ -12,6 +12,7 @@
 
 struct desk;
 struct http;
+struct pacer;
 struct tls_key;
 struct uv_loop_s;
 
@@ -71,3 +72,5 @@ void desk_ask_middles(const struct desk *desk);
 bool desk_drains(const struct desk *desk);
 // Returns the settings for names, which are zeros if none have come.
 const struct desk_names *desk_names(const struct desk *desk);
+// Returns the pacer, which lives as long as the desk.
+struct pacer *desk_pacer(struct desk *desk);

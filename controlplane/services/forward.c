@@ -396,7 +396,7 @@ static void on_wake(uv_async_t *wake)
 int forward_open(struct server *server)
 {
 	struct forwards *all = calloc(1, sizeof(*all));
-	struct bulk *bulk = all ? bulk_open(server->loop) : NULL;
+	struct bulk *bulk = all ? bulk_open(server->loop, desk_pacer(server->desk)) : NULL;
 	if (!bulk) {
 		free(all);
 		return -ENOMEM;

@@ -2,6 +2,7 @@
 // See http.h.
 #include "controlplane/services/http.h"
 
+#include "controlplane/services/desk.h"
 #include "controlplane/services/greetings.h"
 #include "controlplane/services/server.h"
 #include "controlplane/services/store/site.h"
@@ -35,6 +36,7 @@ enum {
 	BODIES_MAX = 256 << 20, // bytes of all requests that are not answered
 	SOURCE_BODIES = BODIES_MAX / 4,
 	FIRST_ROOM = 4096,
+	HEAD_SIZE = 300, // about what an answer's headers and its first packet take
 };
 
 struct http {
@@ -172,14 +174,52 @@ static void give_reason(struct exchange *exchange)
 			services_error_build(exchange->answer, SERVICES_ERROR_SIZE, &error);
 }
 
+static void pause_answer(void *connection)
+{
+	MHD_suspend_connection(connection);
+}
+
+static void resume_answer(void *connection)
+{
+	MHD_resume_connection(connection);
+}
+
+static ssize_t read_buffer(struct exchange *exchange, size_t at, uint8_t *out, size_t room)
+{
+	memcpy(out, exchange->answer + at, room);
+	return (ssize_t)room;
+}
+
+// Charges the head and a small body. A larger body is charged as it is read. Returns false if the
+// connection waits.
+static bool pace_head(struct exchange *exchange)
+{
+	struct pacer *pacer = desk_pacer(exchange->server->desk);
+	if (pacer->rate != 0 && exchange->answer && HEAD_SIZE + exchange->answer_size > PACER_LEAST)
+		exchange->read = read_buffer;
+	const size_t size = HEAD_SIZE + (exchange->read ? 0 : exchange->answer_size);
+	if (pacer_allow(pacer, &exchange->flow, size) == 0)
+		return false;
+	pacer_use(&exchange->flow, size);
+	return true;
+}
+
 static ssize_t read_answer(void *context, uint64_t at, char *out, size_t room)
 {
 	struct exchange *exchange = context;
+	const size_t left = exchange->answer_size - at;
+	room = pacer_allow(
+		desk_pacer(exchange->server->desk), &exchange->flow, left < room ? left : room);
+	if (room == 0)
+		return 0;
 	const ssize_t size =
 		exchange->read ? exchange->read(exchange, at, (uint8_t *)out, room) : -1;
 	if (size == 0 && start_step(exchange))
 		return 0;
-	return size > 0 ? size : MHD_CONTENT_READER_END_WITH_ERROR;
+	if (size <= 0)
+		return MHD_CONTENT_READER_END_WITH_ERROR;
+	pacer_use(&exchange->flow, (size_t)size);
+	return size;
 }
 
 static struct MHD_Response *make_response(struct exchange *exchange)
@@ -336,6 +376,8 @@ static enum MHD_Result begin(struct http *http, struct MHD_Connection *connectio
 		return MHD_NO;
 	exchange->server = http->config.server;
 	exchange->connection = connection;
+	exchange->flow = (struct pacer_flow){
+		.pause = pause_answer, .resume = resume_answer, .context = connection};
 	exchange->route = route;
 	exchange->source = source_of(address_of(connection));
 	exchange->path = path;
@@ -450,7 +492,7 @@ static enum MHD_Result handle(void *context, struct MHD_Connection *connection, 
 		return MHD_YES;
 	if (!exchange->status)
 		exchange->status = MHD_HTTP_SERVICE_UNAVAILABLE;
-	return respond(exchange);
+	return pace_head(exchange) ? respond(exchange) : MHD_YES;
 }
 
 // ---- connections ----
@@ -541,6 +583,7 @@ uint64_t http_refusals(const struct http *http)
 
 void http_drain(struct http *http)
 {
+	pacer_bypass(desk_pacer(http->config.server->desk), true);
 	for (struct exchange *next, *one = take_queue(http, true); one; one = next) {
 		next = one->next;
 		exchange_answer(one, MHD_HTTP_SERVICE_UNAVAILABLE, NULL, 0);
@@ -662,5 +705,6 @@ void http_close(struct http *http)
 		MHD_stop_daemon(http->tunnels);
 	if (http->greetings)
 		greetings_close(http->greetings);
+	pacer_bypass(desk_pacer(http->config.server->desk), false);
 	uv_close((uv_handle_t *)&http->wake, on_closed);
 }

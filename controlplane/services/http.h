@@ -3,6 +3,7 @@
 // goes to the event loop, and the connection waits for its answer.
 #pragma once
 
+#include "controlplane/services/pacer.h"
 #include "lib/net/address.h"
 #include "lib/wire/services_blobs.h"
 #include "lib/wire/services_forward.h"
@@ -40,6 +41,7 @@ struct exchange {
 	void (*step)(struct exchange *exchange); // that exchange_defer has left for another thread
 	bool waits_to_begin;                     // the route's `begin` has left it
 	struct wait *wait;                       // waiting.c
+	struct pacer_flow flow;                  // of the answer
 	const char *path;
 	struct transfer *transfer; // blobs.c
 	struct forward *forward;   // forward.c

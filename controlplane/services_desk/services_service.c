@@ -12,6 +12,7 @@
 #include "controlplane/services/messages.h"
 #include "controlplane/services_desk/lines.h"
 #include "controlplane/services_desk/names_settings.h"
+#include "controlplane/services_desk/pace_bridge.h"
 #include "controlplane/services_desk/pushes.h"
 #include "controlplane/tokens/site_tokens.h"
 #include "lib/crypto/blake3.h"
@@ -63,6 +64,7 @@ struct services_desk {
 	uint8_t relay_key[32], secret[32];
 	struct record_signer signer;
 	struct parcel_bridge bridge;
+	struct pace_bridge pace;
 	uint64_t keyed_ms; // when the sealing key was made
 	struct desk_push_report pushes;
 	struct desk_hello hello;
@@ -95,6 +97,7 @@ static void client_closed(uv_handle_t *handle)
 static void drop_client(struct services_desk *desk)
 {
 	parcel_bridge_close(&desk->bridge);
+	desk->pace = (struct pace_bridge){0};
 	if (!desk->polls || uv_is_closing((uv_handle_t *)&desk->client))
 		return;
 	desk->report = (struct desk_report){0};
@@ -143,7 +146,8 @@ static void send_settings(struct services_desk *desk)
 		return;
 	}
 	fill_settings(desk, &settings);
-	if (descriptors_send(desk->fd, &settings, sizeof(settings), &desk->handover, 1) != 0)
+	if (!pace_bridge_announce(&desk->pace) ||
+		descriptors_send(desk->fd, &settings, sizeof(settings), &desk->handover, 1) != 0)
 		drop_client(desk);
 	sodium_memzero(&settings, sizeof(settings));
 }
@@ -283,6 +287,7 @@ union desk_message {
 	struct desk_push_report pushes;
 	struct desk_hello hello;
 	struct desk_spend spend;
+	struct desk_sent sent;
 	struct desk_report report;
 	struct desk_token_keys keys;
 	struct desk_token_changed changed;
@@ -300,6 +305,8 @@ static void on_message(uv_poll_t *poll, int status, int events)
 		message.hello.version == DESK_VERSION) {
 		desk->hello = message.hello;
 		desk->greeted = true;
+		if (desk->hello.forwards & DESK_HELLO_PACES)
+			desk->pace = (struct pace_bridge){.context = desk->context, .fd = desk->fd};
 		tokens_site_link(desk->context->tokens, send_message, desk);
 		instruct(desk);
 	} else if (desk->greeted && size == sizeof(message.report) && message.type == DESK_REPORT) {
@@ -308,6 +315,8 @@ static void on_message(uv_poll_t *poll, int status, int events)
 	} else if (desk->greeted && size == sizeof(message.pushes) &&
 		   message.type == DESK_PUSH_REPORT) {
 		desk->pushes = message.pushes;
+	} else if (desk->greeted && size == sizeof(message.sent) && message.type == DESK_SENT) {
+		pace_bridge_take(&desk->pace, &message.sent);
 	} else if (desk->greeted && size == sizeof(message.spend) && message.type == DESK_SPEND) {
 		spend(desk, &message.spend);
 	} else if (desk->greeted && size == sizeof(message.keys) &&
@@ -529,6 +538,10 @@ static void counters(const void *self, struct admin_reply *reply)
 	if (desk->handover >= 0) {
 		admin_reply_counter(reply, ADMIN_COUNTER_SERVICE, desk->told, "devices_told");
 		admin_reply_counter(reply, ADMIN_COUNTER_SERVICE, desk->busy, "notices_dropped");
+		admin_reply_counter(
+			reply, ADMIN_COUNTER_SERVICE, desk->pace.charged.bytes, "paced_bytes");
+		admin_reply_counter(
+			reply, ADMIN_COUNTER_SERVICE, desk->pace.charged.waits, "paced_waits");
 		pushes_count(&desk->pushes, reply);
 	}
 }
@@ -637,6 +650,9 @@ static void warn(const void *self, struct warnings *warnings)
 		status_tell(warnings, LOG_ERR,
 			"letters are not accepted, because relay-services does not run: run "
 			"systemctl start relay-services (package blindrelay-services)");
+	if (config->node.bandwidth && desk->report.version && !desk->pace.context)
+		status_warn(warnings, "relay-services is too old for [node] bandwidth: update the "
+				      "package blindrelay-services");
 	if (desk->report.counters[DESK_COUNT_mended])
 		status_tell(warnings, LOG_WARNING,
 			"files in [store] folder were damaged and have been rebuilt from the "
@@ -662,6 +678,11 @@ static uint64_t tick(void *self)
 	return LISTENER_LOOK_MS;
 }
 
+static const struct dataplane_layout answers[] = {
+	DATAPLANE_ANSWER(API_BANDWIDTH_CHARGE, struct api_bandwidth_bytes),
+	{0},
+};
+
 const struct service services_service = {
 	.name = "services",
 	.what = "the sockets of relay-services",
@@ -670,6 +691,7 @@ const struct service services_service = {
 	.free = free_desk,
 	.tick = tick,
 	.connected = connected,
+	.answers = answers,
 	.drain = drain,
 	.commit = commit,
 	.verbs = verbs,

@@ -8,6 +8,7 @@
 #include "controlplane/link/dataplane_link.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 enum { READ_EVERY_MS = 1000 };
 
@@ -66,7 +67,7 @@ void turn_bandwidth_send(struct turn_service *turn)
 	turn->metered = has_tenants(turn);
 	const struct api_bandwidth limits = {.allocation = config->turn.allocation_bandwidth,
 		.relay = config->turn.bandwidth,
-		.node_kbit = (uint32_t)(config->node.bandwidth / 1000),
+		.node_kbit = (uint32_t)MIN(config->node.bandwidth / 1000, UINT32_MAX),
 		.has_tenants = turn->metered};
 	turn->limits_due = !dataplane_link_request(
 		link, API_BANDWIDTH_SET, &limits, sizeof(limits), NULL, NULL);

@@ -11,10 +11,10 @@ import lab
 import native
 from lab import check, expect
 from native_keys import Owner
-from native_lab import arrived, configure, counted, registered
-from room_member import ALL, NO_ROOMS, ROOM_FULL, Member, copies, three
+from native_lab import arrived, configure, counted, registered, registration
+from room_member import ALL, NO_ROOMS, ROOM_FULL, SEATS, Member, copies, three
 
-lab.enter(registration_lines="rooms = 100")
+lab.enter(registration_lines="rooms = 100\nseats = 40")
 if lab.coturn():
     lab.skip("turnserver knows nothing of the native protocol")
 
@@ -78,6 +78,32 @@ def _():
     expect("refusal, and rooms", (member.refusal, counted()["rooms_begun"]), (native.OLDER, 0))
     member.enter(8)
     expect("as a newcomer", (member.refusal, counted()["rooms_begun"]), (None, 1))
+
+
+@check("a lease has few seats, also from another port and after a restart; status counts them")
+def _():
+    def wait_for_status(**wanted):
+        lab.wait_for(lambda: wanted.items() <= registration().items(), what=f"a status with {wanted}")
+
+    configure(seats=3)
+    room, client = Owner(), registered()
+    members = [Member(client, one) for one in (room, room, Owner())]
+    lab.shell("lab_controlplane_stop KILL; lab_controlplane_start; lab_wait 30 relay lab_ready").check_returncode()
+    expect("refusals", [Member(client, one).refusal for one in (room, Owner())], [SEATS] * 2)
+    expect("another device", Member(registered(owner=client.owner), room).refusal, SEATS)
+    expect("counted", counted("registration")["refused_seats"], 3)
+    for again in 0, 1:
+        members[0].enter(8, again)
+        expect("a repeated ENTER", (members[0].refusal, members[0].seat), (None, 0))
+    expect("another lease", Member(registered(), room).refusal, None)
+    for _ in range(35):
+        members[1].leave()
+        members[1] = Member(client, room)
+        expect("after leaving", members[1].refusal, None)
+    wait_for_status(rooms=2, rooms_max=100, seats=4)
+    assert "2 of 100; seats taken: 4" in lab.relayctl("status").stdout
+    members[2].leave()
+    wait_for_status(rooms=1, seats=3)
 
 
 @check("rooms end, and the limit spares those that run")

@@ -139,6 +139,14 @@ def _():
     leave_chunk(through(MIDDLE, FAR), 3)
 
 
+@check("a chunk by TCP waits for [node] bandwidth")
+def _():
+    reload(OWN, "[node]", "[node]\nbandwidth = 2Mbit")
+    assert leave_chunk(through(FAR), 1) > letter_files.BLOCK
+    lab.wait_for(lambda: mesh_lab.told(OWN, "stats")["services"]["services_paced_bytes"] > 4 * letter_files.BLOCK, 10, "the charge")
+    reload(OWN, "bandwidth = 2Mbit", "")
+
+
 @check("without TCP a chunk takes the trunk, which loses each 20th frame")
 def _():
     ends = f"{{ {OWN.address4}, {FAR.address4} }}"

@@ -130,6 +130,18 @@ def _():
     front_lab.release()
 
 
+@check("so does the limit of the whole node")
+def _():
+    reload()
+    call = Call(client_of(None))
+    wait_for(call.is_cached, 10, "the cache to take the channel")
+    reload("[node]", "bandwidth = 32kbit")
+    wait_for(lambda: not call.is_cached(), 10, "the channel to leave the cache")
+    call.check_limit(least=0)  # both directions and all calls share one bucket
+    Call(client_of(None, make=lambda: front_lab.turn(tls=front_lab.unchecked()))).check_limit(least=0)
+    front_lab.release()
+
+
 @check("quotas and sums of 1,024 tenants survive a restart and another order, and name no user")
 def _():
     lines = ["quota = 1", *(tenant(f"{number:063}") for number in range(1022)), tenant("acme", "quota=2"), tenant("zeta")]

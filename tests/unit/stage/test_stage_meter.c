@@ -169,6 +169,80 @@ static void empty_packets_cost_their_headers(void **state)
 	world_close();
 }
 
+static void workers_and_directions_share_the_rate_of_the_node(void **state)
+{
+	(void)state;
+	const unsigned size = SIZE - HEADERS_ETHERNET_LENGTH;
+	struct call calls[] = {{.id = 1, .every_ms = 1, .size = size - CHANNEL_DATA_HEADER_LENGTH},
+		{.id = 2,
+			.direction = API_TO_PEER,
+			.by_indication = true,
+			.every_ms = 1,
+			.size = size}};
+	open_calls(calls, 2);
+	limits.on = false;
+	meter_limit_set(&limits.node, RATE, seconds(1));
+	offer(calls, 2);
+	const unsigned relayed = calls[0].relayed + calls[1].relayed;
+	assert_limited(relayed);
+	assert_int_equal(world.workers[0].stats.drop[DROP_node_bandwidth] +
+				 world.workers[1].stats.drop[DROP_node_bandwidth],
+		6000 - relayed);
+	world_close();
+}
+
+static void answers_have_priority_in_a_quarter_of_the_rate(void **state)
+{
+	static const uint8_t payload[SIZE];
+	(void)state;
+	for (unsigned every_ms = 1; every_ms <= 100; every_ms *= 100) {
+		struct call call = {
+			.id = 2, .direction = API_TO_PEER, .size = SIZE - HEADERS_ETHERNET_LENGTH};
+		const struct api_packet_send answer = {.source = endpoint(world_server[0], 3478),
+			.destination = endpoint(world_client[0], 40000),
+			.length = (uint16_t)call.size};
+		unsigned answers = 0;
+		open_calls(&call, 1);
+		meter_limit_set(&limits.node, RATE, seconds(1));
+		for (unsigned ms = 0; ms < 3000; ms++, world.now += seconds(1) / 1000) {
+			send_one(&call);
+			world.frame_count = 0;
+			if (ms % every_ms == 0)
+				assert_int_equal(pipeline_send(&world.workers[0], &answer, payload,
+							 world.now),
+					0);
+			answers += world.frame_count;
+		}
+		assert_limited(call.relayed + answers);
+		if (every_ms == 100)
+			assert_int_equal(answers, 30);
+		else // they also get half of the full bucket
+			assert_in_range(answers, EACH_SECOND, EACH_SECOND * 5 / 3);
+		world_close();
+	}
+}
+
+static void downloads_get_what_calls_leave(void **state)
+{
+	(void)state;
+	struct call call = {
+		.id = 2, .direction = API_TO_PEER, .size = SIZE - HEADERS_ETHERNET_LENGTH};
+	uint64_t spare = 0, downloaded = 0;
+	open_calls(&call, 1);
+	meter_limit_set(&limits.node, RATE, seconds(1));
+	for (unsigned ms = 0; ms < 3750; ms += 10, world.now += seconds(1) / 100) {
+		send_one(&call);
+		spare = meter_limit_share(&limits.node, spare, world.now, seconds(1));
+		downloaded += spare;
+	}
+	assert_int_equal(call.relayed, 375);
+	assert_limited(call.relayed + (unsigned)(downloaded / 1000));
+	assert_int_equal(meter_limit_share(&limits.node, UINT64_MAX, world.now, seconds(1)), 0);
+	send_one(&call);
+	assert_int_equal(call.relayed, 376);
+	world_close();
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -176,6 +250,9 @@ int main(void)
 		cmocka_unit_test(workers_share_the_rate_of_a_tenant),
 		cmocka_unit_test(the_relay_limits_all_but_its_probe),
 		cmocka_unit_test(empty_packets_cost_their_headers),
+		cmocka_unit_test(workers_and_directions_share_the_rate_of_the_node),
+		cmocka_unit_test(answers_have_priority_in_a_quarter_of_the_rate),
+		cmocka_unit_test(downloads_get_what_calls_leave),
 	};
 	return cmocka_run_group_tests(tests, world_setup, NULL);
 }

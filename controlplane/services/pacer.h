@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Holds what relay-services sends to its part of [node] bandwidth (pacer_messages.h).
+//
+// Transfers get the bytes that calls leave over. A tenth of the rate is always theirs, so letters
+// flow under a flood and without the control plane. Transfers that wait are served in turn. Nothing
+// is dropped.
+#pragma once
+
+#include "controlplane/services/pacer_messages.h"
+
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <stddef.h>
+#include <sys/queue.h>
+
+enum { PACER_LEAST = 1400 }; // bytes; a turn is not cut to less
+
+// One transfer. The caller sets the fields up to `context`, and zeros the others.
+struct pacer_flow {
+	void (*pause)(void *context);  // called inside pacer_allow, with the lock held; may be NULL
+	void (*resume)(void *context); // called on the loop's thread
+	void *context;
+
+	size_t wanted, granted;
+	bool waits;
+	TAILQ_ENTRY(pacer_flow) entry;
+};
+
+struct pacer {
+	_Atomic uint64_t rate; // loop: rw, others: ro
+	pthread_mutex_t lock;  // of what follows
+	uint64_t sent, until, waits;
+	int64_t reserve; // bytes that are left of this tick's tenth
+	bool is_bypassed;
+	size_t waiting;
+	TAILQ_HEAD(pacer_queue, pacer_flow) queue;
+};
+
+// ---- on the flow's thread ----
+
+// Returns how many of the wanted bytes (not 0) may be sent. With 0, the flow is paused.
+size_t pacer_allow(struct pacer *pacer, struct pacer_flow *flow, size_t wanted);
+// Notes that some of those bytes were sent.
+void pacer_use(struct pacer_flow *flow, size_t bytes);
+
+// ---- on the loop's thread ----
+
+void pacer_open(struct pacer *pacer);
+void pacer_close(struct pacer *pacer);
+// Takes the control plane's message.
+void pacer_set(struct pacer *pacer, const struct desk_pace *pace);
+// Renews the reserve, and returns the report. Is due DESK_PACE_TICKS times a second.
+struct desk_sent pacer_tick(struct pacer *pacer);
+// Removes a flow from the queue without resuming it.
+void pacer_cancel(struct pacer *pacer, struct pacer_flow *flow);
+// Resumes all flows and pauses none while it is on, so that the HTTP server can stop.
+void pacer_bypass(struct pacer *pacer, bool on);

@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Messages on desk.sock by which relay-services shares [node] bandwidth with the dataplane.
+//
+// DESK_PACE precedes the settings. If there is a limit, relay-services sends DESK_SENT at each
+// tick. The control plane charges the dataplane, and answers with DESK_PACE. The counts run from
+// the start of relay-services, so a report or its answer may be lost.
+#pragma once
+
+#include <assert.h>
+#include <stdint.h>
+
+enum {
+	DESK_PACE = 64, // beside enum desk_type
+	DESK_SENT,
+	DESK_HELLO_PACES = 16, // a bit of desk_hello.forwards
+	DESK_PACE_TICKS = 20,  // a second
+};
+
+struct desk_sent {
+	uint32_t type, reserved;
+	uint64_t bytes;
+	uint64_t waits; // how often a transfer had to wait
+};
+static_assert(sizeof(struct desk_sent) == 24, "crosses a process boundary");
+
+struct desk_pace {
+	uint32_t type, reserved;
+	uint64_t rate;  // bytes a second of the whole relay; 0: no limit
+	uint64_t until; // desk_sent.bytes may grow to this without harm to calls
+};
+static_assert(sizeof(struct desk_pace) == 24, "crosses a process boundary");

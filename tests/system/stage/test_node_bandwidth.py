@@ -1,0 +1,130 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: BSD-3-Clause
+"""[node] bandwidth covers rooms, native calls, letters and downloads. A slow machine only widens the bounds.
+
+    clients == UDP, HTTPS ==> relay, two workers ==> clients
+"""
+# light
+# sanitizers
+import concurrent.futures
+import contextlib
+import http.client
+import os
+import pathlib
+import sys
+import time
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+import lab
+import letter_files
+import letters
+import native
+from lab import check, expect, wait_for
+from native_keys import Owner, sodium
+from native_lab import counted, registered, settle, take
+from room_member import SEATS, Member
+
+lab.enter(workers=2, front_lines="enabled = yes\nmetrics = 127.0.0.1:9478", services_lines="enabled = yes")
+if lab.coturn():
+    lab.skip("this is about our own programs")
+CONFIG = pathlib.Path(lab.LAB_CONFIG)
+PLAIN = CONFIG.read_text()
+
+
+def limit(kbit, more=""):
+    """Returns a function that gives the most bytes that may have left since."""
+    began = time.monotonic()
+    CONFIG.write_text(f"{PLAIN}\n[node]\nbandwidth = {kbit}kbit\n{more}\n")
+    done = lab.relayctl("reload")
+    expect(done.stdout + done.stderr, done.returncode, 0)
+    lab.status()  # the dataplane answers in order
+    return lambda: kbit * 125 * (1 + time.monotonic() - began)
+
+
+def dropped():
+    return counted("drops")["node_bandwidth"]
+
+
+def metrics():
+    with lab.namespace("relay"), contextlib.suppress(OSError):
+        connection = http.client.HTTPConnection("127.0.0.1", 9478, timeout=10)
+        connection.request("GET", "/metrics")
+        return connection.getresponse().read().decode()
+    return ""
+
+
+def connect():
+    def attempt():
+        with lab.namespace("client"), contextlib.suppress(OSError):
+            client.connect()
+            return client
+        return None
+    key = sodium("crypto_scalarmult_base", 32, pathlib.Path(lab.LAB_DIR, "state/node.key").read_bytes())
+    client = letter_files.Client(key, (lab.RELAY4, 443))
+    return wait_for(attempt, 20, "relay-services")
+
+
+def stored_chunk():
+    client = connect()
+    chunk = letter_files.Chunk(client.epoch(), 1)
+    expect("stored", (client.announce(chunk), client.leave(chunk)[0]), (0, 204))
+    return chunk
+
+
+@check("by default a lease has 8 seats")
+def _():
+    room, client = Owner(), registered()
+    expect("refusals", [Member(client, room).refusal for _ in range(9)], [None] * 8 + [SEATS])
+
+
+@check("rooms and calls share the limit, requests are answered, and each drop is counted")
+def _():
+    room, sender, receiver, data, frame = Owner(), registered(), registered("peer"), os.urandom(500), None
+    speaker, handle = Member(sender, room), native.call(sender, receiver)[0]
+    for _ in range(4):
+        Member(receiver, room).measure()
+    most = limit(64)
+    for _ in range(20):
+        frame = speaker.send(data)
+        sender.send(handle, data)
+        sender.send_to(receiver.address, data)
+    settle(sender, receiver)
+    came = take(receiver, frame) + take(receiver, data)
+    assert 10 <= came <= most() / 550 + 20, f"{came} packets passed"  # a burst passes as a whole
+    expect("drops", dropped(), 120 - came)
+    wait_for(lambda: "blindrelay_rooms 1\n" in metrics() and "blindrelay_room_seats 5\n" in metrics(), 30, "the series")
+    wait_for(lambda: "raise [node] bandwidth" in lab.relayctl("status").stdout, 30, "the warning")
+
+
+@check("downloads and letters share the limit, and arrive whole")
+def _():
+    most = limit(3000)
+    chunk, client = stored_chunk(), connect()
+    queue, sent = letters.owner().at(client.epoch()), [os.urandom(size) for size in letters.SIZES]
+    client.put(*((queue.address, letter) for letter in sent))
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        fetches = [pool.submit(connect().fetch, chunk) for _ in range(4)]
+        assert [letter for *_, letter in client.pull((queue, 0))[1]] == sent
+        assert all(fetch.result() == (200, chunk.data) for fetch in fetches)
+    assert 4 * len(chunk.data) <= most(), "the downloads have exceeded the limit"
+
+
+@check("a waiting download survives the end of the limit, and does not block new settings")
+def _():
+    chunk = stored_chunk()
+    for kbit, more in (0, ""), (64, "[letters]\ndays = 2"):
+        limit(64)
+        client = connect()
+        client.connection.request("GET", chunk.path(chunk.readers[0]))
+        answer = client.connection.getresponse()
+        head = answer.read(3000)
+        limit(kbit, more)
+        if kbit == 0:
+            assert head + answer.read() == chunk.data
+    with contextlib.suppress(OSError):
+        while client.connection.sock.recv(65536):
+            pass
+    connect()
+
+
+lab.run_checks()
