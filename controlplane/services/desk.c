@@ -41,7 +41,7 @@ struct desk {
 	struct desk_names names;
 	struct desk_push push, next_push; // the latter waits for its settings
 	struct desk_site site, next_site; // the same
-	struct spend *spends;
+	struct spend *spends, **spends_end; // in the order of their answers
 	unsigned spend_count;
 	uint32_t last_id;
 	unsigned handles;      // that are not closed
@@ -63,6 +63,8 @@ static void end_spend(struct desk *desk, struct spend **link, int result)
 	struct spend ended = **link;
 	free(*link);
 	*link = ended.next;
+	if (!ended.next)
+		desk->spends_end = link;
 	desk->spend_count--;
 	ended.spent(ended.context, result);
 }
@@ -86,8 +88,9 @@ void desk_spend(struct desk *desk, const uint8_t covered[static DESK_COVERED_SIZ
 		spent(context, -EAGAIN);
 		return;
 	}
-	*spend = (struct spend){desk->spends, message.id, spent, context};
-	desk->spends = spend;
+	*spend = (struct spend){NULL, message.id, spent, context};
+	*(desk->spends ? desk->spends_end : &desk->spends) = spend;
+	desk->spends_end = &spend->next;
 	desk->spend_count++;
 }
 
