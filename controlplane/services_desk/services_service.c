@@ -235,7 +235,7 @@ static void spend(struct services_desk *desk, const struct desk_spend *message)
 	uint8_t body[DESK_COVERED_SIZE + 32];
 	struct services_purchase purchase;
 	struct spending *spending = malloc(sizeof(*spending));
-	int result = -EBADMSG;
+	int result = desk->context->tokens ? -EBADMSG : -EAGAIN;
 	if (!spending)
 		return; // relay-services repeats it with its next request
 	*spending = (struct spending){desk, desk->connection, message->id};
