@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// See rooms.h. Main finds a room by a scan, which costs less than the signatures of one ENTER.
+// See rooms.h.
 #include "dataplane/table/rooms.h"
 
 #include "dataplane/table/handles_pair.h"
@@ -91,23 +91,41 @@ static uint64_t name_of(const struct handles *handles, const uint8_t key[static 
 	return name;
 }
 
-// Returns the room with this name, or -ENOENT.
-static int find(const struct rooms *rooms, uint64_t name)
+// Returns the link to a name, or the end of its chain.
+static uint16_t *link_to(struct rooms *rooms, uint64_t name)
 {
-	for (uint32_t i = 0; i < rooms->touched; i++)
-		for (unsigned n = 0; n < ROOM_NAMES; n++)
-			if (rooms->entries[i].names[n] == name)
-				return (int)i;
-	return -ENOENT;
+	uint16_t *link = &rooms->name_chains[(uint32_t)(name >> 32) % (ROOMS_MAX * ROOM_NAMES)];
+	while (*link != 0 &&
+		rooms->entries[(*link - 1) / ROOM_NAMES].names[(*link - 1) % ROOM_NAMES] != name)
+		link = &rooms->name_links[*link - 1];
+	return link;
 }
 
+// Returns the room with this name, or -ENOENT.
+static int find(struct rooms *rooms, uint64_t name)
+{
+	const uint16_t link = *link_to(rooms, name);
+	return link != 0 ? (link - 1) / ROOM_NAMES : -ENOENT;
+}
+
+// Replaces one of a room's names. name 0: by none.
+static void set_name(struct rooms *rooms, unsigned room, unsigned place, uint64_t name)
+{
+	const unsigned at = room * ROOM_NAMES + place;
+	uint64_t *stored = &rooms->entries[room].names[place];
+	if (*stored != 0)
+		*link_to(rooms, *stored) = rooms->name_links[at];
+	rooms->name_links[at] = 0;
+	*stored = name;
+	if (name != 0)
+		*link_to(rooms, name) = (uint16_t)(at + 1);
+}
+
+// Puts a new name in the place of the room's oldest.
 static void add_name(struct rooms *rooms, unsigned room, uint64_t name)
 {
-	uint64_t *names = rooms->entries[room].names;
-	if (find(rooms, name) >= 0)
-		return;
-	memmove(names + 1, names, (ROOM_NAMES - 1) * sizeof(*names));
-	names[0] = name;
+	if (find(rooms, name) < 0)
+		set_name(rooms, room, rooms->entries[room].next_name++ % ROOM_NAMES, name);
 }
 
 // ---- holders ----
@@ -166,19 +184,15 @@ static void hold(struct rooms *rooms, struct room_place place, uint64_t holder)
 // Returns an unused room, or -EDQUOT.
 static int find_unused(const struct rooms *rooms, uint32_t most, uint16_t network)
 {
-	uint32_t unused = rooms->touched, of_network = 0;
-	for (uint32_t i = rooms->touched; i-- > 0;)
-		if (rooms->entries[i].names[0] == 0)
-			unused = i;
-		else
-			of_network += rooms->entries[i].network == network;
-	if (rooms->used >= most || unused == ROOMS_MAX || of_network >= prefix_shares_of(most))
+	const uint32_t unused = rooms->touched - rooms->used;
+	if (rooms->used >= most || rooms->used == ROOMS_MAX ||
+		rooms->of_network[network] >= prefix_shares_of(most))
 		return -EDQUOT;
-	return (int)unused;
+	return unused > 0 ? rooms->unused[unused - 1] : (int)rooms->touched;
 }
 
 // Returns the room for a new member, or why there is none.
-static int choose(const struct rooms *rooms, const uint64_t names[static ROOM_KEYS], uint32_t most,
+static int choose(struct rooms *rooms, const uint64_t names[static ROOM_KEYS], uint32_t most,
 	uint16_t network)
 {
 	for (unsigned i = 0; i < ROOM_KEYS; i++) {
@@ -193,6 +207,7 @@ static void begin(struct rooms *rooms, unsigned room, uint16_t network, uint64_t
 {
 	rooms->entries[room].network = network;
 	rooms->all[room].since = now;
+	rooms->of_network[network]++;
 	rooms->used++;
 	if (room == rooms->touched)
 		rooms->touched++;
@@ -288,6 +303,8 @@ int rooms_enter(struct handles *handles, const struct node_addresses *addresses,
 static void wipe(struct rooms *rooms, uint32_t room)
 {
 	release(rooms, room, UINT32_MAX);
+	for (unsigned i = 0; i < ROOM_NAMES; i++)
+		set_name(rooms, room, i, 0);
 	table_memory_wipe(&rooms->entries[room], sizeof(rooms->entries[room]));
 	table_memory_wipe(&rooms->all[room], sizeof(rooms->all[room]));
 }
@@ -304,11 +321,12 @@ unsigned rooms_sweep(struct handles *handles, uint64_t now)
 			continue;
 		release(rooms, i, ~rooms->all[i].present);
 		if (rooms->all[i].present == 0) {
+			rooms->of_network[rooms->entries[i].network]--;
+			rooms->unused[rooms->touched - rooms->used--] = (uint16_t)i;
 			wipe(rooms, i);
 			ended++;
 		}
 	}
-	rooms->used -= ended;
 	return ended;
 }
 

@@ -14,6 +14,7 @@
 #pragma once
 
 #include "dataplane/table/handles.h"
+#include "dataplane/table/prefix_shares.h"
 #include "lib/wire/room.h"
 
 enum { ROOM_NAMES = 4 }; // members' clocks may be an epoch apart
@@ -61,10 +62,10 @@ struct room {
 
 // main: rw
 struct room_entry {
-	uint64_t names[ROOM_NAMES]; // the newest first; 0: none
+	uint64_t names[ROOM_NAMES]; // 0: none; a room in use has the first
 	uint32_t held;              // seats that count; the sweep frees those whose member has left
 	uint16_t network;           // the first member's place in the shares of handles
-	uint8_t next_seat;
+	uint8_t next_seat, next_name;
 };
 
 // The holder of a seat, in a hash table with chains. A link is the seat's index + 1. main: rw
@@ -79,6 +80,10 @@ struct rooms {
 	uint32_t seats;         // main: rw; that are held
 	uint32_t chains[ROOM_HOLDER_CHAINS];
 	struct room_holder holders[ROOMS_MAX * ROOM_MEMBERS];
+	// A hash table of the names. A link is room * ROOM_NAMES + the name's place + 1. main: rw
+	uint16_t name_chains[ROOMS_MAX * ROOM_NAMES], name_links[ROOMS_MAX * ROOM_NAMES];
+	uint16_t unused[ROOMS_MAX];                // main: rw; a stack of touched - used rooms
+	uint16_t of_network[PREFIX_SHARES_PLACES]; // main: rw; rooms in use
 	struct room_entry entries[ROOMS_MAX];
 	struct room all[ROOMS_MAX];
 };
