@@ -209,6 +209,9 @@ static void on_event(struct session_relay *relay, const struct endpoint_event *e
 {
 	struct meeting *m = relay->session->context;
 
+	// A draining relay refuses circuits too.
+	m->refused |= event->type == ENDPOINT_REFUSED &&
+		      event->refused.reason == ENDPOINT_REFUSED_DRAINING;
 	if (session_trouble(relay, event, m->was_seated) || event->call != m->call)
 		return;
 	switch (event->type) {
