@@ -104,6 +104,7 @@ def _():
     assert "2 of 100; seats taken: 4" in lab.relayctl("status").stdout
     members[2].leave()
     wait_for_status(rooms=1, seats=3)
+    configure(seats=40)
 
 
 @check("rooms end, and the limit spares those that run")
