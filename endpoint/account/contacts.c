@@ -4,6 +4,7 @@
 
 #include "endpoint/account/private.h"
 #include "endpoint/account/lines.h"
+#include "endpoint/account/name_label.h"
 #include "endpoint/transfer.h"
 #include "lib/crypto/blake3.h"
 
@@ -222,7 +223,9 @@ int contacts_load(struct contacts *contacts, const struct br_storage *storage,
 	if (result == 0)
 		result = load_record(contacts, MARKS_RECORD, (size_t)MARKS_MAX * MARK_LINE_MAX,
 			parse_marks, error);
-	if (result != 0)
+	if (result == 0)
+		name_label_correct(contacts);
+	else
 		contacts_free(contacts);
 	return result;
 }

@@ -3,6 +3,7 @@
 #include "endpoint/account/private.h"
 
 #include "endpoint/account/identity.h"
+#include "endpoint/account/name_label.h"
 #include "endpoint/contact/app.h"
 #include "endpoint/account/threads.h"
 
@@ -92,6 +93,13 @@ static int mark_relay(
 {
 	char key[MARK_VALUE_SIZE];
 	return mark(book, MARK_RELAY, marks_key(card->identity_key, key), set, error);
+}
+
+static int mark_named(
+	struct contacts *book, const struct endpoint_contact *card, bool set, char *error)
+{
+	char key[MARK_VALUE_SIZE];
+	return mark(book, MARK_NAMED, marks_key(card->identity_key, key), set, error);
 }
 
 static int forget_hybrid(struct contacts *book, const struct contacts_entry *entry, char *error)
@@ -227,6 +235,8 @@ static int make_add(struct contacts *book, const struct change *change, char *er
 			"this is %s: the contact card's identity is already stored under that name",
 			entry->name);
 	int result = contacts_append(book, change->name, contact, error);
+	if (result == 0)
+		result = mark_named(book, contact, name_label_has_host(change->name), error);
 	return result == 0 ? 1 : result;
 }
 
@@ -333,6 +343,7 @@ static int make_remove(struct contacts *book, const struct change *change, char 
 	if (result != 0)
 		return result;
 	(void)mark_relay(book, &entry->contact, false, error);
+	(void)mark_named(book, &entry->contact, false, error);
 	size_t at = (size_t)(entry - book->entries);
 	memmove(&book->entries[at], &book->entries[at + 1],
 		(book->count - at - 1) * sizeof(*book->entries));

@@ -5,6 +5,7 @@
 //     blocked = FORM     the user has blocked the key with this form (marks_key_forms)
 //     hybrid = KEY       this identity has used the hybrid handshake for messages
 //     lan = on           the user has turned the LAN on
+//     named = KEY        the user or a lookup has checked the host in this contact's name
 //     relay = KEY        this identity has the privacy setting "relay", unless it is hidden
 //     token = NUMBER     an own relay has been shown a token with this key id
 //
@@ -16,6 +17,7 @@
 #define MARK_BLOCKED "blocked"
 #define MARK_HYBRID  "hybrid"
 #define MARK_LAN     "lan"
+#define MARK_NAMED   "named"
 #define MARK_TOKEN   "token"
 #define MARK_RELAY   "relay"
 

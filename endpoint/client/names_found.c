@@ -5,7 +5,6 @@
 #include "endpoint/client/naming.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <string.h>
 
 bool names_is_meant(const struct operation *op, const char *word)
@@ -31,6 +30,9 @@ static int take_contact(struct operation *op, struct naming *naming, const uint8
 	const struct contacts_entry *entry = contacts_find_name(&contacts, naming->given);
 	if (entry == NULL && identity_key != NULL)
 		entry = contacts_find_identity(&contacts, identity_key);
+	// A label with a key binds the name at that relay, whatever host the address has.
+	if (entry == NULL && strchr(naming->label, '#') != NULL)
+		entry = contacts_find_name(&contacts, naming->label);
 	if (entry != NULL) {
 		memcpy(naming->contact, entry->name, sizeof(naming->contact));
 		naming->job.found = entry->contact;
@@ -39,7 +41,7 @@ static int take_contact(struct operation *op, struct naming *naming, const uint8
 	return BR_OK;
 }
 
-int names_recall(struct operation *op, struct naming *naming)
+static int recall(struct operation *op, struct naming *naming, const char *address)
 {
 	uint8_t key[ENDPOINT_KEY_SIZE];
 	struct name_book book;
@@ -47,23 +49,28 @@ int names_recall(struct operation *op, struct naming *naming)
 	if (name_book_open(&book, op->storage, false) != 0)
 		return operation_fail(op, BR_ERROR, "%s", book.error);
 	const bool is_bound =
-		name_book_bytes(json_object_get(book.found, naming->given), key, sizeof(key));
+		name_book_bytes(json_object_get(book.found, address), key, sizeof(key));
 	(void)name_book_close(&book);
 	return take_contact(op, naming, is_bound ? key : NULL);
+}
+
+int names_recall(struct operation *op, struct naming *naming)
+{
+	return recall(op, naming, naming->given);
 }
 
 int names_bind(struct operation *op, struct naming *naming)
 {
 	const struct endpoint_contact *card = &naming->job.found;
-	char error[CONTACTS_ERROR_SIZE];
+	char error[CONTACTS_ERROR_SIZE], with_key[NAME_ADDRESS_SIZE];
 	struct name_book book;
 
-	if (take_contact(op, naming, card->identity_key) != BR_OK)
+	// The host has shown its key by now. An earlier lookup with that key still binds.
+	if (recall(op, naming, name_address_format(&naming->job.address, with_key)) != BR_OK ||
+		take_contact(op, naming, card->identity_key) != BR_OK)
 		return BR_ERROR;
 	if (naming->contact[0] == 0) {
-		snprintf(naming->contact, sizeof(naming->contact), "%.*s", CONTACTS_NAME_MAX,
-			naming->given);
-		naming->contact[strcspn(naming->contact, "#")] = 0;
+		memcpy(naming->contact, naming->label, sizeof(naming->contact));
 		const int result = contacts_add(op->storage, naming->contact, card, error);
 		if (result != 0)
 			return operation_fail(

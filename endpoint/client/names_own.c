@@ -39,8 +39,22 @@ static bool is_lost(const struct name_job *job)
 	       (job->outcome == NAME_MISSING && job->action == NAME_RENEW);
 }
 
+// Compares keys if it can, because an address can pair a key with any host. Only an own relay is
+// known to have changed its key.
+static bool is_same_relay(const struct operation *op, const struct endpoint_contact_relay *noted,
+	const struct endpoint_contact_relay *relay)
+{
+	bool by_host = !relay->has_key;
+
+	for (size_t i = 0; i < op->self.relay_count; i++)
+		by_host |= route_has_address(&op->self.relays[i], &relay->addresses[0]);
+	return by_host ? route_same_relay(noted, relay)
+		       : memcmp(noted->key, relay->key, sizeof(relay->key)) == 0;
+}
+
 // Removes the entries of a name, under each address of its relay. Returns false if there is none.
-static bool forget(struct name_book *book, const struct name_address *name)
+static bool forget(
+	const struct operation *op, struct name_book *book, const struct name_address *name)
 {
 	const size_t before = json_object_size(book->own);
 	struct name_address noted;
@@ -50,7 +64,7 @@ static bool forget(struct name_book *book, const struct name_address *name)
 		next = json_object_iter_next(book->own, at);
 		if (name_address_parse(text, &noted) == NULL &&
 			strcmp(noted.name, name->name) == 0 &&
-			route_same_relay(&noted.relay, &name->relay))
+			is_same_relay(op, &noted.relay, &name->relay))
 			json_object_del(book->own, text);
 	}
 	return json_object_size(book->own) < before;
@@ -67,7 +81,7 @@ int names_note(struct operation *op, const struct name_job *job)
 		return BR_OK;
 	if (name_book_open(&book, op->storage, true) != 0)
 		return operation_fail(op, BR_ERROR, "%s", book.error);
-	const bool was_noted = forget(&book, &job->address);
+	const bool was_noted = forget(op, &book, &job->address);
 	if (!ends && (was_noted || job->action != NAME_RENEW))
 		json_object_set_new(book.own, name_address_format(&job->address, address),
 			json_pack("{s:I,s:I,s:o,s:o}", "until",

@@ -2,6 +2,7 @@
 // Runs one job for a name, and reports its outcome. See naming.h.
 #include "endpoint/client/naming.h"
 
+#include "endpoint/account/name_label.h"
 #include "endpoint/client/mailing_visit.h"
 #include "endpoint/messages/route.h"
 
@@ -19,6 +20,7 @@ int naming_prepare(struct operation *op, struct naming *naming, const char *name
 		return operation_fail(op, BR_INVALID, "%s", wrong);
 	name_address_format(&job->address, naming->given);
 	int code = operation_find_self(op);
+	name_label(&job->address, &op->self, naming->label);
 	if (code == BR_OK && job->action == NAME_FIND)
 		code = names_recall(op, naming);
 	if (code != BR_OK || naming->contact[0] != 0)

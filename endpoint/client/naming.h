@@ -11,6 +11,7 @@ struct naming {
 	struct mail_round round; // first: the stage is cast
 	struct name_job job;
 	char given[NAME_ADDRESS_SIZE];       // the address before its relay was filled in
+	char label[CONTACTS_NAME_MAX + 1];   // for a new contact
 	char contact[CONTACTS_NAME_MAX + 1]; // that the name leads to; "": not known yet
 };
 

@@ -163,7 +163,8 @@ export class Client {
   /** Stores the owner of a name as a contact. Only the first call asks a relay. */
   findName(name: string): Promise<Contact> {
     return this.#lane(`name ${name}`).run(async () => {
-      const known = name.startsWith("@") && (await this.contacts()).find(one => one.name === name.toLowerCase());
+      const known = name.startsWith("@")
+        && (await this.contacts()).find(one => one.name.toLowerCase() === name.toLowerCase());
       if (known) return known;
       const {contact} = await this.#name("find", name);
       return this.#engine.turn(() => this.#recipient(contact));

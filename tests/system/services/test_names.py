@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Names as users of relaycall and an operator meet them, over a year."""
 # light
+import json
 import os
 import pathlib
 import shutil
@@ -137,6 +138,51 @@ def _():
         user.run("name", "find", address, code=3, says="#KEY")
         user.run("contacts", "remove", "shy")
         expect("card", user.run("name", "find", address, says="sees your IP address")[0]["card"], card_of("alice"))
+
+
+def labels(user):
+    return [one["name"] for one in user.run("contacts")]
+
+
+@check("an address with a key gives its unchecked host to no contact, also if release 0.3 has stored it")
+def _():
+    with letters.Relay(LINES).start() as far:
+        far.client().close()
+        shop, mallory = User(far), owner_of("help")
+        true = shop.run("name", "claim", "help")[0]["address"].split("#")[0]
+        shop.run("mail")
+        own = mallory.run("name")[0]["address"]
+        key = own.split("#")[1]
+        forged, label = f"{true}#{key}", f"@help#{key[:22]}"
+        for is_stored in False, True:
+            user = User(RELAY)
+            user.run("name", "find", forged)
+            if is_stored:
+                (user.folder / "contacts").write_text(f"{true} = {mallory.card}\n")
+            expect("labels", labels(user), [label])
+            for to in true, forged, label:
+                user.run("send", to, "--later", "--text", to)
+            expect("texts", (shop.texts(), mallory.texts()), ([true], [forged, label]))
+            expect("labels", labels(user), [label, true])
+        for name in label, true:
+            user.run("contacts", "remove", name)
+        user.run("contacts", "add", true, mallory.card)
+        expect("a name that the user has chosen", labels(user), [true])
+        expect("at an own relay", User(RELAY).run("name", "find", own)[0]["contact"], own.split("#")[0])
+        user.run("name", "claim", true.replace("help", "mine"))
+        user.run("name", "claim", forged.replace("help", "mine", 1))
+        expect("names that are renewed", len(user.run("name")), 2)
+
+
+@check("a long host is not truncated to look like another")
+def _():
+    user, shown = User(RELAY), "@alice@" + "x" * 49 + ".invalid"
+    card = user.run("name", "find", "alice")[0]["card"]
+    book = json.loads((user.folder / "names").read_text())
+    book["found"] = {shown + ".other.invalid": book["found"]["@alice"]}
+    (user.folder / "names").write_text(json.dumps(book))
+    (user.folder / "contacts").write_text(f"{shown} = {card}\n")
+    assert labels(user)[0].startswith("@alice#"), labels(user)
 
 
 @check("a reload switches names off and on")
