@@ -183,7 +183,8 @@ struct reach {
 	bool wanted; // by the user, who is told
 	uint8_t relay_key[NATIVE_KEY_SIZE];
 	struct request request;
-	uint64_t give_up_at; // ENDPOINT_NEVER: it waits for contact with our relay
+	struct request solicit; // shows whether the relay hears us; sent beside `request`
+	unsigned tries_left;
 };
 
 // A question about that relay, perhaps one that is under way. NULL: there are too many.

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Whether our relay passes calls and data on to another one. REACH is asked five times within a
-// second. An older relay does not answer it: then it does not pass anything on.
+// Asks whether our relay passes calls and data on to another one.
+//
+// An older relay does not answer REACH, and the application may then show its address to the other
+// relay. A stalled link or a paused process must not look like that. So a SOLICIT, which each relay
+// answers, follows each repetition, and the limits count tries instead of time.
 #include "endpoint/core/private.h"
 
 #include <sodium.h>
@@ -8,11 +11,16 @@
 #include <errno.h>
 #include <string.h>
 
-enum { AGAIN_MS = 200, PATIENCE_MS = 1000 };
+enum {
+	AGAIN_MS = 200,
+	TRIES_SILENT = 25,
+	TRIES_HEARD = 3, // after the relay has answered a SOLICIT
+};
 
 static void end(struct reach *reach)
 {
-	*reach = (struct reach){.give_up_at = ENDPOINT_NEVER};
+	*reach = (struct reach){0};
+	core_request_clear(&reach->solicit);
 	core_request_clear(&reach->request);
 }
 
@@ -24,7 +32,7 @@ void core_reaches_clear(struct endpoint *e)
 
 static void begin(struct endpoint *e, struct reach *reach)
 {
-	reach->give_up_at = e->now.monotonic_ms + PATIENCE_MS;
+	reach->tries_left = TRIES_SILENT;
 	core_request_begin(e, &reach->request);
 }
 
@@ -64,7 +72,7 @@ int endpoint_ask_reach(struct endpoint *endpoint, const uint8_t relay_key[ENDPOI
 void core_reaches_connected(struct endpoint *e)
 {
 	for (unsigned i = 0; i < CORE_REACHES_MAX; i++)
-		if (e->reaches[i].used && e->reaches[i].give_up_at == ENDPOINT_NEVER)
+		if (e->reaches[i].used && e->reaches[i].request.due == ENDPOINT_NEVER)
 			begin(e, &e->reaches[i]);
 }
 
@@ -93,6 +101,14 @@ static void send(struct endpoint *e, struct reach *reach)
 		});
 
 	core_request_sent(e, &reach->request, AGAIN_MS);
+	reach->request.due = e->now.monotonic_ms + AGAIN_MS; // no jitter: five tries take a second
+	core_send(e, message, size);
+	if (--reach->tries_left < TRIES_HEARD || reach->request.tries == 1)
+		return;
+	if (reach->solicit.due == ENDPOINT_NEVER)
+		core_request_begin(e, &reach->solicit);
+	size = native_solicit_build(message, sizeof(message),
+		&(struct native_solicit){.transaction = reach->solicit.transaction});
 	core_send(e, message, size);
 }
 
@@ -100,9 +116,11 @@ void core_reaches_tick(struct endpoint *e)
 {
 	for (unsigned i = 0; i < CORE_REACHES_MAX; i++) {
 		struct reach *reach = &e->reaches[i];
-		if (reach->used && core_due(e, reach->give_up_at))
+		if (!reach->used || !core_due(e, reach->request.due))
+			continue;
+		if (reach->tries_left == 0)
 			answered(e, reach, NATIVE_REFUSED_RELAY_UNKNOWN);
-		else if (reach->used && core_due(e, reach->request.due))
+		else
 			send(e, reach);
 	}
 }
@@ -111,8 +129,7 @@ uint64_t core_reaches_deadline(const struct endpoint *e)
 {
 	uint64_t at = ENDPOINT_NEVER;
 	for (unsigned i = 0; i < CORE_REACHES_MAX; i++)
-		at = core_earlier(
-			at, core_earlier(e->reaches[i].request.due, e->reaches[i].give_up_at));
+		at = core_earlier(at, e->reaches[i].request.due);
 	return at;
 }
 
@@ -124,12 +141,25 @@ static struct reach *of_transaction(struct endpoint *e, const uint8_t *transacti
 	return NULL;
 }
 
+static bool hear_solicited(struct endpoint *e, const uint8_t *transaction)
+{
+	for (unsigned i = 0; i < CORE_REACHES_MAX; i++) {
+		struct reach *reach = &e->reaches[i];
+		if (!core_request_is(&reach->solicit, transaction))
+			continue;
+		if (reach->tries_left > TRIES_HEARD)
+			reach->tries_left = TRIES_HEARD;
+		return true;
+	}
+	return false;
+}
+
 bool core_reach_challenge(struct endpoint *e, const struct native_challenge *m)
 {
 	struct reach *reach = of_transaction(e, m->transaction);
 
 	if (reach == NULL)
-		return false;
+		return hear_solicited(e, m->transaction);
 	core_request_challenged(e, &reach->request);
 	core_path_cookie(e, m->cookie);
 	core_reaches_tick(e);

@@ -161,7 +161,8 @@ static unsigned answer_about(const uint8_t *relay_key)
 {
 	unsigned before = alice->event_count;
 	assert_int_equal(endpoint_ask_reach(alice->endpoint, relay_key, world_time(alice)), 0);
-	struct world_event *event = world_wait(&w, alice, before, ENDPOINT_REACHES, 1100);
+	struct world_event *event =
+		world_wait(&w, alice, before, ENDPOINT_REACHES, w.loss > 0 ? 5100 : 1100);
 	assert_non_null(event);
 	return event->event.reaches.reason;
 }
