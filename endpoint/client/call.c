@@ -10,7 +10,6 @@
 #include "endpoint/client/calling.h"
 #include "endpoint/client/conversation.h"
 #include "endpoint/client/crossing.h"
-#include "endpoint/client/far_probe.h"
 #include "endpoint/client/gate.h"
 #include "endpoint/client/gate_words.h"
 #include "endpoint/client/mail_file.h"
@@ -39,9 +38,7 @@ struct outgoing {
 	uint64_t call;
 	unsigned silent;    // a bit for each relay of the contact that does not answer us
 	unsigned connected; // and for each that has answered
-	size_t own_core;    // of our relay that has answered last
-	struct far_probe probes[PHONE_RELAYS_MAX]; // of the contact's relays, through that one
-	br_id offer;                               // to call, with cover traffic; 0: none
+	br_id offer;        // to call, with cover traffic; 0: none
 
 	// While nobody has answered (crossing.h).
 	uv_timer_t look;
@@ -128,14 +125,6 @@ static void take_theirs(struct outgoing *o)
 		finish(o, call_words_end(PHONE_END_CANCELLED));
 }
 
-static void probe_relays(struct outgoing *o)
-{
-	struct endpoint *core = phone_core(o->calling.phone, o->own_core);
-
-	for (size_t i = 0; o->op.unanswered && core != NULL && i < o->contact.relay_count; i++)
-		far_probe_ask(&o->probes[i], core, o->contact.relays[i].key, phone_driver_now());
-}
-
 static void on_look(uv_timer_t *timer)
 {
 	struct outgoing *o = timer->data;
@@ -145,7 +134,6 @@ static void on_look(uv_timer_t *timer)
 
 	if (o->calling.ending)
 		return;
-	probe_relays(o);
 	if (verdict == CROSSING_ANSWER) {
 		take_theirs(o);
 	} else if (verdict == CROSSING_BUSY) {
@@ -221,14 +209,8 @@ static void note_answers(struct outgoing *o, const struct phone_event *event)
 	const int number =
 		operation_relay_at(&o->op, OPERATION_ITS, &event->relay.is->addresses[0]);
 
-	for (size_t i = 0; event->relay.number == o->own_core && i < PHONE_RELAYS_MAX; i++)
-		far_probe_event(&o->probes[i], event->relay.inner);
-	if (event->relay.inner->type != ENDPOINT_CONNECTED)
-		return;
-	if (number >= 0)
+	if (event->relay.inner->type == ENDPOINT_CONNECTED && number >= 0)
 		o->connected |= 1u << number;
-	else if (o->probes[0].call == 0)
-		o->own_core = event->relay.number;
 }
 
 // Names the party that has kept a call from ringing.
@@ -239,12 +221,12 @@ static struct call_end blame(
 	const struct operation_relay *its = &op->relays[OPERATION_ITS];
 	const bool went_there = !its[0].foreign || its[0].exposed || its[1].exposed;
 	const struct call_end end = call_words_end(why);
+	const struct far_probe *probe = phone_far_probe(o->calling.phone);
 	char way[WAY_WORDS_SIZE];
 
 	if (o->contact.relay_count == 0)
 		return (struct call_end){end.word, NEARBY_BLOCKED, BR_PEER};
-	if (relay_answers(o) || o->probes[0].answered || o->probes[1].answered ||
-		phone_callee_was_absent(o->calling.phone))
+	if (relay_answers(o) || probe->answered || phone_callee_was_absent(o->calling.phone))
 		return end;
 	if (went_there && why == PHONE_END_UNREACHABLE) {
 		way_words_trouble(&o->op, phone_driver_way(o->calling.driver), way);
@@ -256,7 +238,7 @@ static struct call_end blame(
 	} else if (why == PHONE_END_RELAY) {
 		snprintf(text, OPERATION_TEXT_SIZE,
 			"the contact's relay refuses the call: try again later");
-	} else if (far_probe_is_silent(&o->probes[0])) {
+	} else if (far_probe_is_silent(probe)) {
 		snprintf(text, OPERATION_TEXT_SIZE, FAR_PROBE_SILENT);
 	} else {
 		return end;

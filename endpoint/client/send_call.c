@@ -3,13 +3,13 @@
 // See sending.h.
 
 #include "endpoint/client/admission.h"
-#include "endpoint/client/far_probe.h"
 #include "endpoint/client/gate.h"
 #include "endpoint/client/gate_words.h"
 #include "endpoint/client/presence.h"
 #include "endpoint/client/hiding.h"
 #include "endpoint/client/sending.h"
 #include "endpoint/client/session.h"
+#include "endpoint/core/far_probe.h"
 #include "endpoint/io/hidden_way.h"
 #include "endpoint/messages/live.h"
 
@@ -24,7 +24,6 @@ enum {
 	ANSWER_S = 5,    // then the relay keeps it for the contact
 	LAST_MS = 10000, // for our last relay, if the gate allows no other
 	PROBE_MS = 1000, // of silence, until the relay behind the trunk is probed
-	REACH_MS = 2000, // for our relay's word that it passes on
 	NARROW_MS = 5000,
 	TOO_OLD_MS = 10000, // a contact that takes nothing through circuits
 };
@@ -95,11 +94,12 @@ static void leave_own_relay(struct attempt *s, const struct endpoint_event *why)
 
 // ---- the transfer ----
 
-// A trunk over a narrow path carries no whole packets of a file, though all else.
+// A trunk over a narrow path carries no whole packets of a file, though all else. A receiver
+// with the hybrid handshake takes them in pieces, so its silence has another cause.
 static bool is_too_narrow(const struct attempt *s, uint64_t now)
 {
-	return s->at != NULL && s->sending->offer.size > 0 && now - s->opened_ms >= NARROW_MS &&
-	       transfer_of(s).arrived == 0;
+	return s->at != NULL && !s->shown_hybrid && s->sending->offer.size > 0 &&
+	       now - s->opened_ms >= NARROW_MS && transfer_of(s).arrived == 0;
 }
 
 static bool is_too_old(const struct attempt *s, uint64_t now)
@@ -396,7 +396,8 @@ static void on_event(struct session_relay *relay, const struct endpoint_event *e
 	if (is_not_passed_on(s, event) || session_trouble(relay, event, s->sending->accepted))
 		return;
 	if (event->type == ENDPOINT_CONNECTED && s->at != NULL && !s->passes)
-		session_wake(session, endpoint_driver_now().monotonic_ms + REACH_MS);
+		session_wake(session,
+			endpoint_driver_now().monotonic_ms + gate_patience_ms(session->op));
 	if (event->type == ENDPOINT_REACHES) {
 		s->passes = true;
 		send_call(s);

@@ -33,6 +33,7 @@ void leg_open(struct talk *talk, unsigned number)
 	}
 	endpoint_call_bare(leg->relay->core, leg->call);
 	leg->state = LEG_OPENING;
+	silence_begin(talk, leg);
 }
 
 void leg_accept(struct talk *talk, unsigned number)
@@ -64,6 +65,7 @@ void legs_close(struct talk *talk)
 			(leg->state == LEG_INVITED || leg->state == LEG_OPENING ||
 				leg->state == LEG_OPEN))
 			endpoint_close(leg->relay->core, leg->call, talk->phone->now);
+		silence_end(talk, leg);
 		*leg = (struct leg){.retry_at = ENDPOINT_NEVER};
 	}
 }
@@ -222,6 +224,7 @@ void leg_tick(struct talk *talk, unsigned number)
 {
 	struct leg *leg = &talk->legs[number];
 
+	silence_tick(talk, leg);
 	if (!inside_due(talk->phone, leg->retry_at))
 		return;
 	leg->retry_at = ENDPOINT_NEVER;

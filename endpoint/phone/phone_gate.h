@@ -5,6 +5,7 @@
 // A contact's relay with a key and no address is reached only through an own relay.
 #pragma once
 
+#include "endpoint/core/far_probe.h"
 #include "endpoint/phone/phone.h"
 
 // The callbacks must not call the phone.
@@ -31,3 +32,5 @@ struct phone_gate {
 void phone_set_gate(struct phone *phone, const struct phone_gate *gate);
 // Returns true if a relay has said that the callee of the last call is not registered there.
 bool phone_callee_was_absent(const struct phone *phone);
+// Returns whether the last call has probed a relay behind a trunk, and whether any has answered.
+const struct far_probe *phone_far_probe(const struct phone *phone);

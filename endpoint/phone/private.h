@@ -148,7 +148,8 @@ struct phone {
 	phone_token_at *token_at;   // NULL: each relay gets tokens
 	struct phone_gate gate;
 	bool gated, callee_absent;
-	const struct lan *lan; // by_lan.h; NULL: none
+	struct far_probe far_probe; // of all legs of the last call
+	const struct lan *lan;      // by_lan.h; NULL: none
 	const struct phone_lan_callee *lan_callee;
 	bool has_streams;
 	struct blinding_secret signing;     // for these alone
@@ -326,6 +327,24 @@ bool ways_is_own(const struct phone *phone, const struct phone_relay *at);
 void ways_tick(struct talk *talk);
 // Relays that were asked as well, and have registered us, are used if there is no session yet.
 void ways_settle(struct talk *talk);
+// Returns how long an own relay or its trunk may be silent.
+unsigned ways_patience_ms(const struct phone *phone);
+// Calls the gate's not_passed for the leg's relay.
+void ways_report(
+	const struct phone *phone, const struct leg *leg, const struct endpoint_event *why);
+// Calls at the callee's relay, beside a leg that is passed on.
+void ways_bypass(struct talk *talk, struct leg *leg);
+
+// ---- silence.c ----
+
+// Watches a leg whose OPEN is about to leave.
+void silence_begin(const struct talk *talk, struct leg *leg);
+// Closes the probes. Call it before the leg loses its relay.
+void silence_end(const struct talk *talk, struct leg *leg);
+void silence_tick(struct talk *talk, struct leg *leg);
+uint64_t silence_deadline(const struct leg *leg);
+// Returns true if the event belongs to a probe.
+bool silence_event(const struct known_relay *relay, const struct endpoint_event *event);
 
 // ---- leg.c ----
 

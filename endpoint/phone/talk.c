@@ -316,8 +316,10 @@ uint64_t talks_deadline(const struct phone *phone)
 		at = inside_earlier(at, search_deadline(talk));
 		if (talk->setup != NULL)
 			at = inside_earlier(at, talk->setup->due);
-		for (unsigned j = 0; j < PHONE_LEGS; j++)
+		for (unsigned j = 0; j < PHONE_LEGS; j++) {
 			at = inside_earlier(at, talk->legs[j].retry_at);
+			at = inside_earlier(at, silence_deadline(&talk->legs[j]));
+		}
 	}
 	return at;
 }
@@ -372,6 +374,7 @@ static int call_contact(struct phone *phone, const struct phone_contact *contact
 	talk->quiet = kind == CALL_QUIET;
 	talk->forked = kind == CALL_FORKED;
 	phone->callee_absent = false;
+	phone->far_probe = (struct far_probe){0};
 	talk->trust = PHONE_KNOWN;
 	inside_random(phone, talk->call_id, sizeof(talk->call_id));
 	result = talk_choose_legs(talk, contact);

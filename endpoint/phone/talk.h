@@ -4,6 +4,7 @@
 
 #include "endpoint/agent/agent.h"
 #include "endpoint/core/recent.h"
+#include "endpoint/core/far_probe.h"
 #include "endpoint/paths/path_control.h"
 #include "endpoint/paths/paths.h"
 #include "endpoint/paths/slot.h"
@@ -35,6 +36,13 @@ enum talk_state {
 
 enum leg_state { LEG_NONE, LEG_INVITED, LEG_OPENING, LEG_OPEN, LEG_RESTING };
 
+// The probes of a leg that does not ring (silence.c). Zeros: none.
+struct silence {
+	uint64_t due;
+	struct far_probe relay;
+	uint64_t invitation; // the core's id of the probe for the callee's release
+};
+
 struct leg {
 	enum leg_state state;
 	struct known_relay *relay;
@@ -50,6 +58,7 @@ struct leg {
 	struct known_relay *spare;  // our other relay, which is asked while `relay` is silent
 	bool refused;               // by our other relay
 	bool deferred; // no own relay leads to `at`; it is asked when no own relay serves the call
+	struct silence silence;
 };
 
 // What a handshake carries besides keys: who we are to the relay, how to check paths with us, and

@@ -2,7 +2,7 @@
 // Chooses the relay of each leg that we open. If the callee is registered at another relay, our own
 // relays are asked in turn to pass the call on. The callee's relay then learns nothing of us, and
 // need not be reachable from here. It is the last resort: if our relays refuse or are silent, or
-// if the callee is too old for calls that are passed on. phone_gate.h narrows that.
+// if the trunk cannot carry the call (silence.c). phone_gate.h narrows that.
 #include "endpoint/phone/private.h"
 
 #include <string.h>
@@ -18,6 +18,11 @@ void phone_set_gate(struct phone *phone, const struct phone_gate *gate)
 bool phone_callee_was_absent(const struct phone *phone)
 {
 	return phone->callee_absent;
+}
+
+unsigned ways_patience_ms(const struct phone *phone)
+{
+	return phone->gated ? phone->gate.patience_ms : PATIENCE_MS;
 }
 
 // ---- our own relays ----
@@ -82,8 +87,7 @@ int ways_choose(struct talk *talk, unsigned number, const struct phone_relay *at
 	leg->deferred = phone->gated && foreign && !leg->passed_on && at->address_count > 0;
 	if (leg->passed_on || leg->deferred) {
 		talk->spare_at = phone->now.monotonic_ms + PATIENCE_MS;
-		talk->itself_at = phone->now.monotonic_ms +
-				  (phone->gated ? phone->gate.patience_ms : PATIENCE_MS);
+		talk->itself_at = phone->now.monotonic_ms + ways_patience_ms(phone);
 		return 0;
 	}
 	leg->relay = relays_want(phone, at, &error);
@@ -114,6 +118,7 @@ static void take(struct talk *talk, struct leg *leg, struct known_relay *relay, 
 {
 	if (leg->state == LEG_OPENING || leg->state == LEG_OPEN)
 		endpoint_close(leg->relay->core, leg->call, talk->phone->now);
+	silence_end(talk, leg);
 	leg->relay = relay;
 	leg->itself = leg->spare = NULL;
 	leg->passed_on = passed_on;
@@ -156,8 +161,7 @@ void ways_go_on(struct talk *talk)
 		take_deferred(talk);
 }
 
-static void report(
-	const struct phone *phone, const struct leg *leg, const struct endpoint_event *why)
+void ways_report(const struct phone *phone, const struct leg *leg, const struct endpoint_event *why)
 {
 	if (phone->gated)
 		phone->gate.not_passed(phone->gate.context, &leg->relay->is, why);
@@ -169,7 +173,7 @@ bool ways_refused(struct talk *talk, unsigned number, const struct endpoint_even
 
 	if (!leg->passed_on)
 		return false;
-	report(talk->phone, leg, why);
+	ways_report(talk->phone, leg, why);
 	leg->state = LEG_NONE; // it has ended already
 	struct known_relay *other = leg->refused ? NULL : own_relay(talk->phone, leg->relay);
 	leg->refused = other != NULL;
@@ -202,14 +206,18 @@ static void ask_itself(struct talk *talk, struct leg *leg)
 {
 	static const struct endpoint_event silent = {.type = ENDPOINT_UNREACHABLE};
 
-	if (!leg->passed_on || leg->why != 0)
+	if (!leg->passed_on || leg->why != 0 || leg->relay->registered)
 		return;
-	const bool works = leg->relay->registered;
-	if (works && (talk->state != TALK_CALLING || talk->forked))
-		return;
-	report(talk->phone, leg, works ? NULL : &silent);
-	if (!works || !talk->phone->gate.callee_is_recent)
-		leg->itself = go_there(talk->phone, leg);
+	ways_report(talk->phone, leg, &silent);
+	leg->itself = go_there(talk->phone, leg);
+}
+
+void ways_bypass(struct talk *talk, struct leg *leg)
+{
+	struct known_relay *relay = go_there(talk->phone, leg);
+
+	leg->itself = used_already(talk, relay) ? NULL : relay;
+	setup_begin(talk); // that relay may have registered us before
 }
 
 void ways_tick(struct talk *talk)

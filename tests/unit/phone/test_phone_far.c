@@ -2,6 +2,8 @@
 // Calls between people who are registered at different relays, of which each reaches only his own:
 // by the trunk between both, or directly. And when the caller goes to the callee's relay himself:
 // if his own has no trunk there, is too old to pass calls on, or the callee is. Virtual clock.
+#include "endpoint/phone/forking.h"
+#include "endpoint/phone/private.h"
 #include "tests/unit/fixtures/phone_world.h"
 
 #include <setjmp.h>
@@ -178,13 +180,18 @@ static void lossy_ways(void **state)
 
 // ---- the caller goes to the callee's relay himself ----
 
-static void assert_goes_himself(uint64_t ms)
+static void assert_talks_within(uint64_t ms)
 {
-	call(alice);
 	assert_non_null(town_wait(&t, alice, 0, PHONE_ANSWERED, ms));
 	talk_for(2000);
 	assert_int_equal(town_lost(alice, bob, 0), 0);
 	assert_int_equal(town_lost(bob, alice, 0), 0);
+}
+
+static void assert_goes_himself(uint64_t ms)
+{
+	call(alice);
+	assert_talks_within(ms);
 }
 
 static void without_a_trunk(void **state)
@@ -229,12 +236,33 @@ static bool old_callee(struct town *town, struct town_packet *packet)
 		 packet->data[36] == 2 && packet->data[37] > 2);
 }
 
+static bool has_no_devices(void *context)
+{
+	(void)context;
+	return false;
+}
+
+// Declines each forked invitation, as phones of earlier releases do.
+static void decline_forked(struct phone *phone)
+{
+	for (unsigned i = 0; i < PHONE_CALLS_MAX; i++) {
+		const struct talk *talk = phone->talks[i];
+		if (talk != NULL && talk->forked)
+			endpoint_decline(
+				talk->legs[0].relay->core, talk->legs[0].call, town_time(&t));
+	}
+}
+
 static void if_the_callee_is_old(void **state)
 {
 	(void)state;
 	begin(8, &symmetric);
 	t.look = old_callee;
-	assert_goes_himself(1500 + 600);
+	phone_allow_forking(bob->phone, has_no_devices);
+	call(alice);
+	town_run(&t, 1500 + 100);
+	decline_forked(bob->phone);
+	assert_talks_within(500);
 }
 
 static void a_callee_at_the_own_relay_costs_nothing(void **state)

@@ -16,6 +16,7 @@ static struct phone_gate gate;
 static struct {
 	unsigned to_its_relay[2], to_contact[2], notices, failures;
 	bool forbids_direct;
+	uint64_t stalls_until_ms;
 } seen;
 
 static bool count(struct town *town, struct town_packet *packet)
@@ -244,6 +245,72 @@ static void a_recent_callee_cannot_lure_by_silence(void **state)
 	assert_each_relay_sees_one_end();
 }
 
+static void an_unknown_callee_cannot_either(void **state)
+{
+	(void)state;
+	call();
+	phone_free(bob->phone);
+	bob->phone = NULL;
+	assert_non_null(town_wait(&t, alice, 0, PHONE_ENDED, 61000));
+	assert_each_relay_sees_one_end();
+}
+
+static bool lose_offers(struct town *town, struct town_packet *packet)
+{
+	return count(town, packet) && packet->data[0] != NATIVE_FIRST_ADDRESS;
+}
+
+static void a_late_offer_stays_on_the_trunk(void **state)
+{
+	(void)state;
+	t.look = lose_offers;
+	call();
+	town_run(&t, PATIENCE_MS + 1000);
+	t.look = count;
+	town_run(&t, 30000);
+	talk();
+	assert_null(town_find(bob, 0, PHONE_ENDED));
+	assert_each_relay_sees_one_end();
+}
+
+// Loses all packets for three seconds from the first REACH on.
+static bool stall(struct town *town, struct town_packet *packet)
+{
+	struct native_reach reach;
+
+	if (seen.stalls_until_ms == 0 &&
+		native_reach_parse(packet->data, packet->size, &reach) == 0)
+		seen.stalls_until_ms = town->now_ms + 3000;
+	return count(town, packet) && town->now_ms >= seen.stalls_until_ms;
+}
+
+static void a_stalled_link_is_no_old_relay(void **state)
+{
+	(void)state;
+	t.look = stall;
+	call();
+	town_run(&t, 3000);
+	talk();
+	assert_true(seen.stalls_until_ms != 0);
+	assert_each_relay_sees_one_end();
+}
+
+static bool lose_opens_at(struct town *town, struct town_packet *packet)
+{
+	struct native_open_at open;
+
+	return count(town, packet) && native_open_at_parse(packet->data, packet->size, &open) != 0;
+}
+
+static void a_trunk_that_carries_no_call_is_bypassed(void **state)
+{
+	(void)state;
+	t.look = lose_opens_at;
+	call();
+	talk();
+	assert_true(seen.to_its_relay[ALICE] > 0 && seen.notices > 0);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
@@ -260,6 +327,10 @@ int main(void)
 		TEST(a_second_relay_without_trunk_is_left_alone),
 		TEST(it_is_asked_if_the_callee_is_not_at_the_first),
 		TEST(a_recent_callee_cannot_lure_by_silence),
+		TEST(an_unknown_callee_cannot_either),
+		TEST(a_late_offer_stays_on_the_trunk),
+		TEST(a_stalled_link_is_no_old_relay),
+		TEST(a_trunk_that_carries_no_call_is_bypassed),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

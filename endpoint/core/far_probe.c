@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // See far_probe.h.
-#include "endpoint/client/far_probe.h"
+#include "endpoint/core/far_probe.h"
 
 #include <sodium.h>
 
