@@ -23,6 +23,7 @@ class Situation:
     others: tuple = ()  # further relays of the mesh
     away: bool = False  # the receiver runs no program until the sender has ended
     asleep: bool = False  # the receiver is away until a push comes
+    silent: bool = False  # a first call finds only `listen`, and the receiver's link stalls during a text
     lan: bool = False  # both are on the sender's network, and have turned the LAN on
     fails: typing.Callable = lambda cell: None  # returns the party that the sender has to name
 
@@ -32,7 +33,7 @@ class Situation:
 
 SITUATIONS = {
     "one": Situation(receiver=("first",)),
-    "two": Situation(),
+    "two": Situation(silent=True),
     "nat": Situation(receiver=("nat",)),
     "family": Situation(("second",), ("ipv6",), networks=("cone", "v6")),
     "moved": Situation(receiver=("moved",)),

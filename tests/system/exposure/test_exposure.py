@@ -34,6 +34,11 @@ GRACE_S = 6  # to start and end a program on a busy machine
 LARGE, SMALL = 1_100_000, 70_000  # bytes; a large file looks for a direct path
 SSDP = "239.255.255.250"
 SAYS_DETOUR = r"relay.* (sees|learns) (your|this host's)"
+# Drops all packets of a source for 6 s, from its first large datagram on.
+STALL = """add table ip stall; add set ip stall cut { type ipv4_addr; flags dynamic, timeout; timeout 6s; };
+add chain ip stall in { type filter hook input priority 0; };
+add rule ip stall in udp length > 1000 limit rate 1/hour burst 1 packets add @cut { ip saddr };
+add rule ip stall in ip saddr @cut counter drop"""
 
 
 def events(run, name=None):
@@ -103,6 +108,15 @@ class Person:
         file.write_text(json.dumps(self.device.subscription))
         self.run("wake", "on", file)
         self.run("wake", "push", self.device.next().payload)
+
+    def make_room(self):
+        """Returns the card of a room at the first relay. Of two relays, `room new` would take the faster one."""
+        if len(self.relays) > 1:
+            self.run("id", "--no-second-relay")
+        room = self.run("room", "new", "work")[0]
+        if len(self.relays) > 1:
+            self.choose_relays(on_card=False)
+        return room["card"]
 
     def add_device(self):
         """Returns a further device on the same host, so that one capture sees both."""
@@ -188,6 +202,10 @@ class Attempt:
         def both_hear():
             return all(any(one["received"] >= 10 for one in person.shown("status")) for person in (self.sender, self.receiver))
 
+        if self.situation.silent:
+            listening = self.wait_as_receiver("listen")
+            self.sender.start("call", self.to, *people.QUIET, "--timeout", 8).ends(CONTACT[0])
+            listening.interrupt().ends(0)
         answering = self.wait_as_receiver("answer", "--auto", "--once", *people.QUIET)
         calling = self.start("call", *people.QUIET)
         if self.situation.asleep:
@@ -231,6 +249,12 @@ class Attempt:
 
     def text(self):
         self.send(["first", "second"])  # the first one starts a thread, so a hidden second one takes a box
+        if self.situation.silent and self.sender.setting != "hidden":
+            host = self.receiver.host.name
+            expect("nft", lab.run_in(host, "nft", STALL).stderr, "")
+            self.receiver.stack.callback(lab.run_in, host, "nft", "delete table ip stall")
+            self.send(["long" * 300], "--now")
+            assert re.search("counter packets [1-9]", lab.run_in(host, "nft", "list table ip stall").stdout), "no stall"
 
     def file(self):
         self.send([FILES[SMALL], FILES[LARGE]])
@@ -257,7 +281,7 @@ class Attempt:
             return all(any(alone or any(member["received"] >= 10 for member in status["members"])
                            for status in events(run, "status")) for run in runs)
 
-        card, alone = self.receiver.run("room", "new", "work")[0]["card"], self.failure or self.situation.away
+        card, alone = self.receiver.make_room(), self.failure or self.situation.away
         runs = [] if alone else [self.receiver.start("room", "join", card, *people.QUIET).says('"entered"')]
         self.to = "join"
         runs.append(self.start("room", card, *people.QUIET))
