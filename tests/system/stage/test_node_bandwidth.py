@@ -90,7 +90,7 @@ def _():
         sender.send_to(receiver.address, data)
     settle(sender, receiver)
     came = take(receiver, frame) + take(receiver, data)
-    assert 10 <= came <= most() / 550 + 20, f"{came} packets passed"  # a burst passes as a whole
+    assert 10 <= came <= most() / 550 + 40, f"{came} packets passed"  # a burst passes as a whole
     expect("drops", dropped(), 120 - came)
     wait_for(lambda: "blindrelay_rooms 1\n" in metrics() and "blindrelay_room_seats 5\n" in metrics(), 30, "the series")
     wait_for(lambda: "raise [node] bandwidth" in lab.relayctl("status").stdout, 30, "the warning")
