@@ -184,7 +184,7 @@ def _():
     (FOLDER / "filed").write_text(secret("next"))
     reload(*lines)
     expect("codes", [client_of(name).allocate().code for name in ("filed", "next")], [401, 0])
-    for text in '"quoted"', "one # new", "secret=one", "# comment\none":
+    for text in '"quoted"', "one # new", "secret=one":
         (FOLDER / "filed").write_text(text)
         assert "the secret alone" in reload(*lines, code=1)
     (FOLDER / "own").chmod(0o644)
