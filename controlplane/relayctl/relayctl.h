@@ -82,6 +82,8 @@ int relayctl_config_check(const struct relayctl_options *options);
 int relayctl_config_show(const struct relayctl_options *options);
 int relayctl_config_import(const struct relayctl_options *options);
 int relayctl_config_reserve(const struct relayctl_options *options);
+// Moves the reservation of `config reserve`, if there is one, to the running relay's ports.
+void relayctl_reserve_again(const struct relayctl_options *options);
 int relayctl_config_release(const struct relayctl_options *options);
 
 // Prints the table that a service has under `verb`. Messages call it `name`. Returns the exit code.

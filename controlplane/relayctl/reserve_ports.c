@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // config reserve: keeps the host's own connections off the relay's ports. The kernel draws the port
-// of a DNS query, say, from ip_local_port_range, which overlaps the usual relayed ports; the answer
-// would be taken for a relayed packet. For this network namespace, until the machine is started
+// of a socket from ip_local_port_range, which overlaps the default relayed ports, and so may draw a
+// port that an allocation has. For this network namespace, until the machine is started
 // again. config release takes it back, by a note in the run folder of what was changed.
 
 #include "controlplane/machine/local_ports.h"
+#include "controlplane/relayctl/control_socket.h"
 #include "controlplane/relayctl/json.h"
 #include "controlplane/relayctl/print.h"
 #include "controlplane/relayctl/relayctl.h"
@@ -132,7 +133,8 @@ static int tell_reserved(
 	return RELAYCTL_OK;
 }
 
-static int reserve(const struct relayctl_options *options, const char *ours, const char *note)
+// Sets *lowered_to to the new start of the kernel's range, or to 0. Returns the exit code.
+static int reserve(const char *ours, const char *note, unsigned *lowered_to)
 {
 	struct local now, before, after;
 	int rc = local_read(&now);
@@ -146,8 +148,8 @@ static int reserve(const struct relayctl_options *options, const char *ours, con
 	if (rc == 0 && after.first == 0) {
 		fprintf(stderr,
 			"%srelayctl: ports %s are not reserved, because that would leave this "
-			"machine too few ports for its own connections: narrow [address] "
-			"relay-ports, or set \"unallocated = kernel\" in [guard]\n",
+			"machine too few ports for its own connections: if \"relayctl status\" "
+			"warns of these ports, narrow [address] relay-ports\n",
 			log_prefix(LOG_ERR), ours);
 		return RELAYCTL_FAILED;
 	}
@@ -162,7 +164,8 @@ static int reserve(const struct relayctl_options *options, const char *ours, con
 		return RELAYCTL_FAILED;
 	}
 	write_note(note, &before, &after);
-	return tell_reserved(options, ours, after.first != before.first ? after.first : 0);
+	*lowered_to = after.first != before.first ? after.first : 0;
+	return RELAYCTL_OK;
 }
 
 int relayctl_config_reserve(const struct relayctl_options *options)
@@ -185,7 +188,46 @@ int relayctl_config_reserve(const struct relayctl_options *options)
 	mkdir(config->node.run, 0755);
 	snprintf(note, sizeof(note), "%s/reserved-ports", config->node.run);
 	config_free(config);
-	return reserve(options, ours, note);
+	unsigned lowered_to;
+	const int code = reserve(ours, note, &lowered_to);
+	return code == RELAYCTL_OK ? tell_reserved(options, ours, lowered_to) : code;
+}
+
+// Tells if the noted reservation is in force in this network namespace, and this user may change
+// it.
+static bool is_in_force(const char *note)
+{
+	struct local now, before;
+
+	if (access(note, W_OK) != 0 || local_read(&now) < 0)
+		return false;
+	before = now;
+	take_back(note, &before);
+	return memcmp(&before.reserved, &now.reserved, sizeof(now.reserved)) != 0;
+}
+
+void relayctl_reserve_again(const struct relayctl_options *options)
+{
+	const char *slash = strrchr(options->socket, '/');
+	char ours[64], note[NOTE_SIZE];
+	struct relayctl_client *client;
+	struct admin_status status;
+	unsigned lowered_to;
+
+	snprintf(note, sizeof(note), "%.*sreserved-ports",
+		slash != NULL ? (int)(slash + 1 - options->socket) : 0, options->socket);
+	if (!is_in_force(note) || relayctl_client_open(options->socket, &client) < 0)
+		return;
+	const int rc = relayctl_client_ask(client, ADMIN_STATUS, NULL, 0, &status, sizeof(status));
+	relayctl_client_close(client);
+	if (rc < 0)
+		return;
+	const int length =
+		snprintf(ours, sizeof(ours), "%u-%u", status.relay_first, status.relay_last);
+	if (status.stun_first != 0)
+		snprintf(ours + length, sizeof(ours) - (size_t)length, ",%u-%u", status.stun_first,
+			status.stun_last);
+	reserve(ours, note, &lowered_to);
 }
 
 // A file with a mistake must not keep the ports reserved, so the usual run folder serves then.

@@ -45,6 +45,8 @@ int relayctl_reload(const struct relayctl_options *options)
 	} else {
 		relayctl_print_changes(list.items, list.count, options->check, stdout);
 	}
+	if (error == NULL && !options->check)
+		relayctl_reserve_again(options);
 	free(list.items);
 	return code;
 }
