@@ -82,13 +82,15 @@ struct steer_cursor {
 // What the guard asks about a frame that is the relay's.
 struct steer_datagram {
 	struct steer_cursor payload;
-	struct steer_address source;
+	struct steer_address source; // in an ICMP error the quoted destination
+	struct steer_address destination;
 	__u32 payload_length;
 	__u32 address; // which of ours it was sent to
 	__u16 port;    // of ours: the destination, in an ICMP error the quoted source
 	__be16 source_port;
 	bool binding_only; // to a STUN port
 	bool about_client; // an ICMP error that quotes what a client was sent
+	bool shared;       // to a relayed port, which other programs may use
 };
 
 // The bytes at the cursor, then moves behind them; NULL when there are fewer.
@@ -167,7 +169,7 @@ static __always_inline bool port_allocated(__u32 address, __u16 port)
 static __always_inline bool port_left(
 	const struct steer_settings *settings, __u32 address, __u16 port)
 {
-	return settings->unallocated != STEER_UNALLOCATED_DROP && !port_allocated(address, port);
+	return settings->unallocated >= STEER_UNALLOCATED_NAT && !port_allocated(address, port);
 }
 
 // cursor: at the UDP header. length: bytes the IP header promises from there on; 0 when its own
@@ -189,12 +191,13 @@ static __always_inline enum steer_counter classify_udp(struct steer_cursor *curs
 		return client || peer ? STEER_DROP_LENGTH : STEER_PASS_MALFORMED;
 	if (!client && !peer)
 		return STEER_PASS_OTHER_PORT;
+	out->port = port;
+	out->source_port = udp->source;
+	out->shared = !client && settings->unallocated != STEER_UNALLOCATED_DROP;
 	if (!client && port_left(settings, out->address, port))
 		return STEER_PASS_UNALLOCATED;
 	out->payload = *cursor;
 	out->payload_length = udp_length - (__u32)sizeof(*udp);
-	out->port = port;
-	out->source_port = udp->source;
 	out->binding_only = binding_only;
 	return client ? STEER_TAKE_CLIENT : STEER_TAKE_PEER;
 }
@@ -213,9 +216,12 @@ static __always_inline enum steer_counter classify_embedded_udp(struct steer_cur
 					       out->port == settings->alternate_port);
 	if (out->about_client)
 		return STEER_TAKE_ICMP_ERROR;
-	return port_relayed(settings, out->port) && !port_left(settings, out->address, out->port)
-		       ? STEER_TAKE_ICMP_ERROR
-		       : STEER_PASS_ICMP;
+	if (!port_relayed(settings, out->port))
+		return STEER_PASS_ICMP;
+	out->source_port = udp->dest;
+	out->shared = settings->unallocated != STEER_UNALLOCATED_DROP;
+	return port_left(settings, out->address, out->port) ? STEER_PASS_ICMP
+							    : STEER_TAKE_ICMP_ERROR;
 }
 
 // An error comes to the address that sent the embedded datagram; where the two differ it is forged
@@ -238,6 +244,7 @@ static __always_inline enum steer_counter classify_icmp4(struct steer_cursor *cu
 	if (embedded->version != 4 || embedded->ihl != 5 || embedded->protocol != IPPROTO_UDP ||
 		(embedded->frag_off & bpf_htons(0x1fff)) || embedded->saddr != destination)
 		return STEER_PASS_ICMP;
+	out->source = address_v4(&embedded->daddr);
 	bool too_big = icmp[0] == STEER_ICMP4_UNREACHABLE && icmp[1] == STEER_ICMP4_TOO_BIG;
 	return classify_embedded_udp(cursor, too_big, settings, out);
 }
@@ -262,6 +269,7 @@ static __always_inline enum steer_counter classify_icmp6(struct steer_cursor *cu
 	for (int i = 0; i < 4; i++)
 		if (embedded->saddr.in6_u.u6_addr32[i] != destination->in6_u.u6_addr32[i])
 			return STEER_PASS_ICMP;
+	out->source = address_v6(&embedded->daddr);
 	return classify_embedded_udp(cursor, icmp[0] == STEER_ICMP6_TOO_BIG, settings, out);
 }
 
@@ -275,8 +283,8 @@ static __always_inline enum steer_counter classify_ipv4(struct steer_cursor *cur
 		return STEER_PASS_MALFORMED;
 	if (ip->protocol != IPPROTO_UDP && ip->protocol != IPPROTO_ICMP)
 		return STEER_PASS_OTHER_PROTOCOL;
-	struct steer_address destination = address_v4(&ip->daddr);
-	const __u8 *own = address_find(&destination);
+	out->destination = address_v4(&ip->daddr);
+	const __u8 *own = address_find(&out->destination);
 	if (!own)
 		return STEER_PASS_OTHER_ADDRESS;
 	out->address = *own;
@@ -333,8 +341,8 @@ static __always_inline enum steer_counter classify_ipv6(struct steer_cursor *cur
 	if (protocol != IPPROTO_UDP && protocol != IPPROTO_ICMPV6 &&
 		!protocol_is_extension(protocol))
 		return STEER_PASS_OTHER_PROTOCOL;
-	struct steer_address destination = address_v6(&ip->daddr);
-	const __u8 *own = address_find(&destination);
+	out->destination = address_v6(&ip->daddr);
+	const __u8 *own = address_find(&out->destination);
 	if (!own)
 		return STEER_PASS_OTHER_ADDRESS;
 	out->address = *own;
@@ -352,7 +360,7 @@ static __always_inline enum steer_counter classify_ipv6(struct steer_cursor *cur
 
 // data, end: the mapped part of the frame, from the Ethernet header on. length: of the whole frame.
 // tags: VLAN tags already taken off it (tc: the one in the metadata). *out is set when the answer
-// is one of STEER_TAKE_.
+// is one of STEER_TAKE_. Its addresses and ports are also set if out->shared is.
 static __always_inline enum steer_counter steer_classify(
 	const void *data, const void *end, __u32 length, __u32 tags, struct steer_datagram *out)
 {

@@ -3,7 +3,7 @@
 // rest: datagrams that came in fragments, merged ones, and those of programs on this machine. The
 // first program gives all of it that is addressed to the relay to the dataplane's UDP socket,
 // whatever the port. The kernel asks it once per datagram, after connected sockets and before bound
-// ones.
+// ones. It leaves relayed ports to other programs as host_sockets.h describes.
 //
 // The second program is that socket's filter. A datagram from one of the relay's own addresses is
 // from this machine, so it must have come over the loopback interface. The kernel checks that for
@@ -12,7 +12,7 @@
 // The third is the filter of AF_PACKET ports' sockets. A frame of several datagrams is taken apart
 // by the kernel, for the door, and shall not come to them as one.
 
-#include "ebpf/classify.h"
+#include "ebpf/host_sockets.h"
 
 struct {
 	__uint(type, BPF_MAP_TYPE_SOCKMAP);
@@ -21,7 +21,16 @@ struct {
 	__type(value, __u64);
 } steer_door SEC(".maps");
 
+// For each port, the time until which another program's socket is known to have it.
+struct {
+	__uint(type, BPF_MAP_TYPE_ARRAY);
+	__uint(max_entries, 1 << 16);
+	__type(key, __u32);
+	__type(value, __u64);
+} steer_announced SEC(".maps");
+
 enum {
+	ANNOUNCED_NS = 2000000000,
 	LOOPBACK = 1, // the interface's index in every network namespace
 	IPV4_SOURCE = 12,
 	IPV6_SOURCE = 8,
@@ -43,6 +52,54 @@ static __always_inline struct steer_address local_address(const struct bpf_sk_lo
 	return address_v6(&v6);
 }
 
+static __always_inline struct steer_address remote_address(const struct bpf_sk_lookup *context)
+{
+	struct in6_addr v6;
+	__be32 v4 = context->remote_ip4;
+
+	if (context->family == 2)
+		return address_v4(&v4);
+	v6.s6_addr32[0] = context->remote_ip6[0];
+	v6.s6_addr32[1] = context->remote_ip6[1];
+	v6.s6_addr32[2] = context->remote_ip6[2];
+	v6.s6_addr32[3] = context->remote_ip6[3];
+	return address_v6(&v6);
+}
+
+static __always_inline bool port_listens(const struct steer_settings *settings, __u16 port)
+{
+	return port == settings->listen_port || port == settings->alternate_port ||
+	       (__u32)port - settings->stun_first < settings->stun_count;
+}
+
+// Tells if a lookup for a relayed port goes on to the sockets of other programs.
+static __always_inline bool is_for_host(
+	const struct bpf_sk_lookup *context, const struct steer_settings *settings, __u32 address)
+{
+	const struct steer_address remote = remote_address(context);
+	const __u16 remote_port = bpf_ntohs(context->remote_port);
+	const __u32 port = context->local_port;
+	__u64 *until = bpf_map_lookup_elem(&steer_announced, &port);
+	const bool is_local = address_find(&remote);
+	__u32 first;
+
+	if (is_local && port_listens(settings, remote_port)) // to a client on this machine
+		return true;
+	if (!until || settings->unallocated == STEER_UNALLOCATED_DROP)
+		return false;
+	__builtin_memcpy(&first, remote.bytes, sizeof(first));
+	if (first == ~0u) {
+		if (remote_port == HOST_ANNOUNCE)
+			*until = bpf_ktime_get_ns() + ANNOUNCED_NS;
+		return true;
+	}
+	if ((is_local || settings->unallocated == STEER_UNALLOCATED_KERNEL) &&
+		!port_allocated(address, (__u16)port))
+		return true;
+	return *until && host_may_receive(address, (__u16)port, remote_port) &&
+	       bpf_ktime_get_ns() < *until;
+}
+
 SEC("sk_lookup")
 int blindrelay_door(struct bpf_sk_lookup *context)
 {
@@ -52,14 +109,11 @@ int blindrelay_door(struct bpf_sk_lookup *context)
 
 	if (context->protocol != IPPROTO_UDP || !settings || !settings->enabled)
 		return SK_PASS;
-	if (port != settings->listen_port && port != settings->alternate_port &&
-		(__u32)port - settings->stun_first >= settings->stun_count &&
-		!port_relayed(settings, port))
+	if (!port_listens(settings, port) && !port_relayed(settings, port))
 		return SK_PASS;
 	struct steer_address address = local_address(context);
 	const __u8 *own = address_find(&address);
-	if (!own || (settings->unallocated == STEER_UNALLOCATED_KERNEL &&
-			    port_relayed(settings, port) && !port_allocated(*own, port)))
+	if (!own || (port_relayed(settings, port) && is_for_host(context, settings, *own)))
 		return SK_PASS;
 	struct bpf_sock *socket = bpf_map_lookup_elem(&steer_door, &key);
 	if (!socket)

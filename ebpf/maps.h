@@ -51,7 +51,7 @@ enum steer_counter {
 	STEER_PASS_OTHER_PORT,     // UDP to the relay's address, port not the relay's
 	STEER_PASS_ICMP,           // echo, ND, MLD, errors about what the kernel sent
 	STEER_PASS_MERGED,         // several datagrams in one frame: the kernel takes them apart
-	STEER_PASS_UNALLOCATED,    // a relayed port that no allocation has, on a shared machine
+	STEER_PASS_UNALLOCATED,    // a relayed port that is left to the kernel's NAT or to a socket
 	// Back to the wire.
 	STEER_CACHED, // relayed by the channel cache (cache.h)
 	// To nobody: to an address and port of the relay, but ...
@@ -70,9 +70,16 @@ enum steer_counter {
 // What gets a datagram to a relayed port that no allocation has.
 enum steer_unallocated {
 	STEER_UNALLOCATED_DROP,
-	STEER_UNALLOCATED_NAT,    // the kernel's NAT; the door drops what that does not forward
-	STEER_UNALLOCATED_KERNEL, // the kernel's NAT and sockets
+	STEER_UNALLOCATED_SOCKETS, // a socket of another program, if there is one (host_sockets.h)
+	STEER_UNALLOCATED_NAT,     // also the kernel's NAT; the door drops the rest
+	STEER_UNALLOCATED_KERNEL,  // the kernel, which answers the rest with ICMP errors
 };
+
+// Tells if a source port is that of DNS or NTP. The machine needs their replies on any port.
+static inline int steer_is_host_service(__u16 port)
+{
+	return port == 53 || port == 123;
+}
 
 // The only element of STEER_SETTINGS_MAP. Ports in host order. Written by the loader, read by the
 // programs. alternate_port equals listen_port where there is none.

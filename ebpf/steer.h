@@ -8,6 +8,7 @@
 #pragma once
 
 #include "ebpf/guard.h"
+#include "ebpf/host_sockets.h"
 #include "ebpf/sockets.h"
 
 static __always_inline bool has_socket(__u32 queue)
@@ -17,12 +18,14 @@ static __always_inline bool has_socket(__u32 queue)
 
 // Decides where the frame goes. Fills *datagram, which is zeroed, if the dataplane is to get it.
 static __always_inline enum steer_counter steer_decide(
-	const struct xdp_md *context, struct steer_datagram *datagram)
+	struct xdp_md *context, struct steer_datagram *datagram)
 {
 	const void *data = (const void *)(long)context->data;
 	const void *end = (const void *)(long)context->data_end;
 	enum steer_counter counter = steer_classify(data, end, (__u32)(end - data), 0, datagram);
 
+	if (host_receives(context, datagram))
+		return STEER_PASS_UNALLOCATED;
 	if (!steer_takes(counter) && !steer_drops(counter))
 		return counter;
 	if (!has_socket(context->rx_queue_index))

@@ -6,7 +6,7 @@
 // gives each to the kernel's door (door.bpf.c). Everything else goes on to the next filter, as
 // if this one were not there (TC_ACT_OK would end the walk and silence an operator's own filters).
 
-#include "ebpf/classify.h"
+#include "ebpf/host_sockets.h"
 
 #include <linux/pkt_cls.h>
 
@@ -30,6 +30,8 @@ int blindrelay_tc(struct __sk_buff *frame)
 	struct steer_datagram datagram = {0};
 	enum steer_counter counter =
 		steer_classify(data, end, frame->len, frame->vlan_present ? 1 : 0, &datagram);
+	if (host_receives(frame, &datagram))
+		counter = STEER_PASS_UNALLOCATED;
 	if (frame->gso_size && (steer_takes(counter) || steer_drops(counter)))
 		counter = STEER_PASS_MERGED;
 	steer_count(counter);

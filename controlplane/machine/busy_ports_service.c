@@ -144,7 +144,7 @@ static uint64_t tick(void *self)
 	busy->look_ms = now_ms + LOOK_MS;
 	look_at_nat(busy, now_ms);
 	busy->context->busy_ports = busy->nat;
-	sockets_read(&sockets, &count);
+	sockets_read(true, &sockets, &count);
 	for (size_t i = 0; i < count; i++)
 		if (sockets_meet(&sockets[i], config->address.listen, config->address.listen_count))
 			port_set_add(&busy->context->busy_ports, sockets[i].port, sockets[i].port);

@@ -194,6 +194,19 @@ static bool is_served(const struct config *config, uint16_t port)
 	       stun_ports_contain(config->address.port, config->address.stun_ports, port);
 }
 
+// Tells if other programs get their datagrams at relayed ports. With `auto`, that takes the XDP or
+// tc program on each network port.
+static bool shares_ports(const struct config *config)
+{
+	bool steered = true;
+	for (unsigned i = 0; i < config->dataplane.port_count; i++) {
+		const enum config_port_type type = config->dataplane.ports[i].type;
+		steered &= type == CONFIG_PORT_AF_XDP || type == CONFIG_PORT_AF_PACKET;
+	}
+	return config->guard.unallocated == CONFIG_UNALLOCATED_KERNEL ||
+	       (config->guard.unallocated == CONFIG_UNALLOCATED_AUTO && steered);
+}
+
 static void check_sockets(
 	const struct machine *machine, const struct config *config, struct warnings *warnings)
 {
@@ -218,7 +231,7 @@ static void check_sockets(
 			"TURN server: find it with \"ss -lunp sport = :%u\" and stop it (Debian's "
 			"coturn: systemctl disable --now coturn)",
 			served, served);
-	if (relayed && config->guard.unallocated != CONFIG_UNALLOCATED_KERNEL)
+	if (relayed && !shares_ports(config))
 		// told: ports of this machine's own programs
 		status_warn(warnings,
 			"%u sockets of other programs use relayed ports and get no packets from "
@@ -248,7 +261,7 @@ static void check_local_ports(
 		status_warn(warnings,
 			"containers behind this machine's NAT do not receive replies that arrive "
 			"on relayed ports: remove \"unallocated = drop\" from [guard]");
-	if (config->guard.unallocated != CONFIG_UNALLOCATED_KERNEL)
+	if (!shares_ports(config))
 		check_local_range(machine, "relayed", config->address.relay_first,
 			config->address.relay_last, warnings);
 	if (config->address.stun_ports)

@@ -197,7 +197,7 @@ int machine_read(struct machine *out)
 			out->addresses[i].way_out = network_way_out(&out->addresses[i].address);
 	for (size_t i = 0; i < out->interface_count; i++)
 		read_driver(&out->interfaces[i]);
-	sockets_read(&out->sockets, &out->socket_count);
+	sockets_read(false, &out->sockets, &out->socket_count);
 	read_text("/proc/sys/net/ipv4/ip_local_port_range", out->local_ports,
 		sizeof(out->local_ports));
 	read_text("/proc/sys/net/ipv4/ip_local_reserved_ports", out->reserved_ports,

@@ -33,14 +33,14 @@ static bool parse_address(const char *text, size_t digits, struct net_address *o
 	return true;
 }
 
-bool sockets_parse_line(const char *line, struct net_endpoint *out)
+bool sockets_parse_line(const char *line, bool connected_too, struct net_endpoint *out)
 {
 	char local[33], remote[33];
 	unsigned port, remote_port, uid = 0;
 	struct net_endpoint found = {0};
 	if (sscanf(line, " %*u: %32[0-9A-F]:%4x %32[0-9A-F]:%4x %*s %*s %*s %*s %u", local, &port,
 		    remote, &remote_port, &uid) < 4 ||
-		uid == SINK_UID || remote_port != 0 || port == 0 ||
+		uid == SINK_UID || (remote_port != 0 && !connected_too) || port == 0 ||
 		!parse_address(local, strlen(local), &found.address))
 		return false;
 	found.port = (uint16_t)port;
@@ -48,7 +48,7 @@ bool sockets_parse_line(const char *line, struct net_endpoint *out)
 	return true;
 }
 
-static int read_file(const char *path, struct net_endpoint **out, size_t *count)
+static int read_file(const char *path, bool connected_too, struct net_endpoint **out, size_t *count)
 {
 	char line[LINE_SIZE];
 	struct net_endpoint socket;
@@ -58,7 +58,7 @@ static int read_file(const char *path, struct net_endpoint **out, size_t *count)
 	if (!file)
 		return errno == ENOENT ? 0 : -errno;
 	while (!result && fgets(line, sizeof(line), file)) {
-		if (!sockets_parse_line(line, &socket))
+		if (!sockets_parse_line(line, connected_too, &socket))
 			continue;
 		struct net_endpoint *grown = reallocarray(*out, *count + 1, sizeof(*grown));
 		if (!grown) {
@@ -72,12 +72,12 @@ static int read_file(const char *path, struct net_endpoint **out, size_t *count)
 	return result;
 }
 
-int sockets_read(struct net_endpoint **out, size_t *count)
+int sockets_read(bool connected_too, struct net_endpoint **out, size_t *count)
 {
 	*out = NULL;
 	*count = 0;
-	int result = read_file("/proc/net/udp", out, count);
-	return result ? result : read_file("/proc/net/udp6", out, count);
+	int result = read_file("/proc/net/udp", connected_too, out, count);
+	return result ? result : read_file("/proc/net/udp6", connected_too, out, count);
 }
 
 bool sockets_meet(

@@ -7,13 +7,13 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-// One line of either file. False: the heading, a socket that is connected (nothing but its peer
-// reaches it), a sink socket of the dataplane, or nothing that can be understood. An address of
+// Parses one line of either file. False: the heading, a connected socket unless `connected_too`, a
+// sink socket of the dataplane, or nothing that can be understood. An address of
 // zeros takes packets to all addresses of its family; the one of IPv6 those to IPv4 addresses, too.
-bool sockets_parse_line(const char *line, struct net_endpoint *out);
+bool sockets_parse_line(const char *line, bool connected_too, struct net_endpoint *out);
 
-// All that are not connected, in this process's network namespace; free(*out). 0 or -errno.
-int sockets_read(struct net_endpoint **out, size_t *count);
+// Lists the sockets of this process's network namespace; free(*out). 0 or -errno.
+int sockets_read(bool connected_too, struct net_endpoint **out, size_t *count);
 
 // Tells if a socket would get packets to one of the addresses.
 bool sockets_meet(

@@ -20,12 +20,12 @@ static void apply(struct dataplane *dataplane)
 		dataplane->config->guard.unallocated == CONFIG_UNALLOCATED_KERNEL
 			? STEER_UNALLOCATED_KERNEL
 		: conntrack_forwards() ? STEER_UNALLOCATED_NAT
-				       : STEER_UNALLOCATED_DROP;
+				       : STEER_UNALLOCATED_SOCKETS;
 	for (unsigned i = 0; i <= dataplane->port_count; i++)
 		if (settings_steering(dataplane, i)->settings >= 0)
 			steer_unallocated(settings_steering(dataplane, i), wanted);
-	atomic_store_explicit(&dataplane->relay_ports->shared, wanted != STEER_UNALLOCATED_DROP,
-		memory_order_relaxed);
+	atomic_store_explicit(
+		&dataplane->relay_ports->unallocated, (uint8_t)wanted, memory_order_relaxed);
 }
 
 static int listen_to_kernel(void)

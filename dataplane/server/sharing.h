@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Relayed ports that no allocation has: whether datagrams to them are dropped or left to the kernel
-// ([guard] unallocated). The kernel's NAT gives such ports to containers. With `auto` the dataplane
-// follows whether the kernel forwards. Main lcore.
+// ([guard] unallocated). The kernel gives such ports to other programs, and its NAT to containers.
+// With `auto` the dataplane follows whether the kernel forwards. Main lcore.
 #pragma once
 
 #include "dataplane/table/limits.h"

@@ -52,11 +52,11 @@ static void classify_native(struct pass *pass, unsigned at, const uint8_t *paylo
 }
 
 // What another worker has handed over may have come by the kernel's door, and was looked at there.
-static inline bool bad_source(const struct pass *pass, const struct headers *h)
+static inline bool bad_source(const struct pass *pass, const struct headers *h, bool is_peer)
 {
 	const struct worker *worker = pass->burst.worker;
 	if (__builtin_expect(pass->from_host | pass->handed, 0))
-		return source_bad_here(worker, h->family, h->source, h->source_port);
+		return source_bad_here(worker, h->family, h->source, h->source_port, is_peer);
 	return source_bad(worker->addresses, h->family, h->source, h->source_port);
 }
 
@@ -64,7 +64,7 @@ static inline bool bad_source(const struct pass *pass, const struct headers *h)
 static inline bool accept_client(struct pass *pass, unsigned at)
 {
 	const struct headers *h = &pass->burst.headers[at];
-	if (bad_source(pass, h)) {
+	if (bad_source(pass, h, false)) {
 		pass_drop(pass, at, DROP_bad_relayed_source);
 		return false;
 	}
@@ -144,7 +144,7 @@ void stage_classify(struct pass *pass)
 			pass->server[i] = (uint8_t)(own | pass->way);
 			classify_client(pass, i);
 		} else if (relay_ports_contains(worker->relay_ports, own, port)) {
-			if (bad_source(pass, h))
+			if (bad_source(pass, h, true))
 				pass_drop(pass, i, DROP_bad_relayed_source);
 			else if (h->family == NET_IPV6 &&
 				 datagram_udp_checksum(pass_frame(pass, i), h) == 0)

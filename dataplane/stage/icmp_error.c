@@ -67,7 +67,8 @@ void stage_icmp_error(struct pass *pass, bool hand_off)
 			continue;
 		}
 		uint32_t slot, handle;
-		if (!peer_side_owner(pass, at, own, q.source_port, hand_off, &slot, &handle))
+		if (!peer_side_owner(pass, at, own, q.source_port, q.destination_port, hand_off,
+			    &slot, &handle))
 			continue;
 		struct allocation *a = peer_side_allocation(pass, at, slot, handle);
 		if (a == NULL)

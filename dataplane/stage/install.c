@@ -91,7 +91,7 @@ static int install_allocation(
 {
 	struct mappings *m = worker->mappings;
 	unsigned family = install->client.address.family;
-	int server = own_server_find(worker->addresses, &install->server);
+	int server = own_server_of_client(worker->addresses, &install->client, &install->server);
 	struct allocation a = {
 		.client_port = install->client.port,
 		.server = (uint8_t)server,
@@ -104,13 +104,7 @@ static int install_allocation(
 	};
 	memcpy(a.client, install->client.address.bytes, 16);
 	memcpy(a.transaction, install->transaction, sizeof(a.transaction));
-	// A client at one of our own ports would make packets go in circles; at others of our
-	// addresses are programs on this machine.
-	unsigned own = own_address_find_named(worker->addresses, &install->client.address);
 	if (server < 0 || install->worker != worker->id || install->allocation_id == 0 ||
-		install->client.port == 0 || family != install->server.address.family ||
-		(own != OWN_ADDRESS_NONE && own_port_relays(worker->addresses, worker->relay_ports,
-						    own, install->client.port)) ||
 		relayed_of(worker, install->relayed, &a) < 0)
 		return -EINVAL;
 	m->addresses = worker->addresses;

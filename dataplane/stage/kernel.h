@@ -8,7 +8,8 @@
 static inline void kernel_or_drop(struct pass *pass, unsigned at, enum stats_drop reason)
 {
 	struct worker *worker = pass->burst.worker;
-	uint16_t port = pass->burst.port;
+	const struct packet_private *private = rte_mbuf_to_priv(pass->burst.mbufs[at]);
+	const uint16_t port = pass->handed ? private->port : pass->burst.port;
 	if (port >= PORTS_MAX || worker->port_has_kernel[port]) {
 		pass_drop(pass, at, reason);
 		return;

@@ -7,19 +7,30 @@
 #include "dataplane/stage/meter.h"
 #include "dataplane/stage/relay.h"
 #include "dataplane/table/relay_ports.h"
+#include "ebpf/maps.h"
+
+// Drops a packet that no allocation takes, unless the kernel may need it and has no copy.
+static __attribute__((noinline, unused)) void peer_side_refuse(
+	struct pass *pass, unsigned at, uint16_t peer_port, enum stats_drop reason)
+{
+	const unsigned unallocated = atomic_load_explicit(
+		&pass->burst.worker->relay_ports->unallocated, memory_order_relaxed);
+	if ((unallocated >= STEER_UNALLOCATED_NAT && reason == DROP_no_allocation) ||
+		(unallocated != STEER_UNALLOCATED_DROP && steer_is_host_service(peer_port)))
+		kernel_or_drop(pass, at, reason);
+	else
+		pass_drop(pass, at, reason);
+}
 
 // Finds who owns the port. True: this worker; *slot and *handle are set. False: handed to the owner
 // (only when hand_off), or dropped.
 static inline bool peer_side_owner(struct pass *pass, unsigned at, unsigned address, uint16_t port,
-	bool hand_off, uint32_t *slot, uint32_t *handle)
+	uint16_t peer_port, bool hand_off, uint32_t *slot, uint32_t *handle)
 {
 	struct worker *worker = pass->burst.worker;
 	struct relay_port_owner owner;
 	if (!relay_ports_find(worker->relay_ports, address, port, &owner)) {
-		if (atomic_load_explicit(&worker->relay_ports->shared, memory_order_relaxed))
-			kernel_or_drop(pass, at, DROP_no_allocation);
-		else
-			pass_drop(pass, at, DROP_no_allocation);
+		peer_side_refuse(pass, at, peer_port, DROP_no_allocation);
 		return false;
 	}
 	if (owner.worker != worker->id) {

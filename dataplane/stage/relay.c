@@ -59,8 +59,8 @@ bool relay_admit(struct pass *pass, unsigned at, struct relay_path *path)
 }
 
 // To ourselves: as a frame that the peer's side could have received. It visits the owner once and
-// leaves for a client. That may be a program on this machine, but none of our own ports
-// (install.c), so it cannot come back.
+// leaves for a client. That may be a program on this machine, but not the relay itself
+// (own_client_loops), so it cannot come back.
 static void hairpin(struct pass *pass, struct rte_mbuf *mbuf, unsigned family)
 {
 	uint8_t *p = (uint8_t *)rte_pktmbuf_prepend(mbuf, HEADERS_ETHERNET_LENGTH);

@@ -216,8 +216,11 @@ static inline __attribute__((always_inline)) bool relay_usual_hairpin(struct pas
 	struct rte_mbuf *mbuf = pass->burst.mbufs[at];
 	const unsigned ip = family == NET_IPV4 ? HEADERS_IPV4_LENGTH : HEADERS_IPV6_LENGTH;
 	const unsigned headers = ip + HEADERS_UDP_LENGTH;
-	if (ours != PEER_OURS && (ours == PEER_HOST || !relay_ports_contains(worker->relay_ports, 0,
-							       (uint16_t)u->destination_port)))
+	if (ours != PEER_OURS &&
+		(ours == PEER_HOST ||
+			!own_port_relays(worker->addresses, worker->relay_ports,
+				own_address_find(worker->addresses, family, u->destination),
+				(uint16_t)u->destination_port)))
 		return false;
 	if (r->ttl <= 1 || (family == NET_IPV6 && r->checksum == 0) ||
 		fragment_came_cut(worker, mbuf) ||

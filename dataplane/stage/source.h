@@ -33,12 +33,13 @@ static inline bool source_bad(const struct node_addresses *addresses, unsigned f
 }
 
 // The same of what came by the kernel's door. There our own addresses are those of programs on this
-// machine, but never with a port that the relay itself sends from.
-static __attribute__((noinline, unused)) bool source_bad_here(
-	const struct worker *worker, unsigned family, const uint8_t *source, uint16_t port)
+// machine, but never with a listen port. A peer must not pose as an allocation either.
+static __attribute__((noinline, unused)) bool source_bad_here(const struct worker *worker,
+	unsigned family, const uint8_t *source, uint16_t port, bool is_peer)
 {
 	unsigned own = own_address_find(worker->addresses, family, source);
 	if (port == 0 || own == OWN_ADDRESS_NONE)
 		return source_bad(worker->addresses, family, source, port);
-	return own_port_relays(worker->addresses, worker->relay_ports, own, port);
+	return is_peer ? own_port_relays(worker->addresses, worker->relay_ports, own, port)
+		       : own_port_listens(worker->addresses, port);
 }

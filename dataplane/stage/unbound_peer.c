@@ -122,7 +122,7 @@ static __attribute__((noinline)) int forward(
 	if (a == NULL)
 		return -1;
 	if (!permits(pass, a, permission, h->source_port)) {
-		pass_drop(pass, at, DROP_no_permission);
+		peer_side_refuse(pass, at, h->source_port, DROP_no_permission);
 		return -1;
 	}
 	if (!meter_admit_one(pass, at, slot, API_TO_CLIENT))
@@ -161,8 +161,8 @@ static void want_permissions(
 		const uint64_t *key = flow->key[n].words;
 		const unsigned own = (unsigned)(key[2] >> 32);
 		uint32_t slot, handle;
-		if (!peer_side_owner(pass, flow->at[n], own, (uint16_t)(key[2] >> 16), hand_off,
-			    &slot, &handle))
+		if (!peer_side_owner(pass, flow->at[n], own, (uint16_t)(key[2] >> 16),
+			    (uint16_t)key[2], hand_off, &slot, &handle))
 			continue;
 		__builtin_prefetch(&worker->mappings->allocations[slot]);
 		permission_key_of_words(&wanted->permission[count], key,

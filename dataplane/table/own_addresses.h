@@ -75,12 +75,15 @@ static inline bool own_port_listens(const struct node_addresses *addresses, uint
 	       stun_ports_contain(addresses->port, addresses->stun_ports, port);
 }
 
-// Whether a port of an own address is the relay's. All others are those of programs on this
-// machine.
+// Tells if the relay uses a port of an own address. Programs on this machine may use all others,
+// also relayed ports without an allocation.
 static inline bool own_port_relays(const struct node_addresses *addresses,
 	const struct relay_ports *relay_ports, unsigned own, uint16_t port)
 {
-	return relay_ports_contains(relay_ports, own, port) || own_port_listens(addresses, port);
+	struct relay_port_owner owner;
+	return (relay_ports_contains(relay_ports, own, port) &&
+		       relay_ports_find(relay_ports, own, port, &owner)) ||
+	       own_port_listens(addresses, port);
 }
 
 // What the world calls a listen address.
@@ -153,19 +156,31 @@ static inline int own_server_find(
 	return -EINVAL;
 }
 
-// The same when the client can be one: of the server's family, with a port, and at none of our own
-// ports, which would make packets go in circles.
+// Tells if packets to this client could come back to the relay and go in circles. A program on this
+// machine may have the number of a relayed port: the relay takes no datagram from its own listen
+// ports. A NAT on the way would hide that source.
+static inline bool own_client_loops(
+	const struct node_addresses *addresses, const struct net_endpoint *client, unsigned way)
+{
+	const unsigned own = own_address_find_named(addresses, &client->address);
+	if (own == OWN_ADDRESS_NONE)
+		return false;
+	const bool by_nat =
+		way == WAY_KERNEL ||
+		(way == WAY_UDP && !net_address_equal(&client->address, &addresses->listen[own]));
+	return own_port_listens(addresses, client->port) ||
+	       (by_nat && client->port >= addresses->relay_first &&
+		       client->port <= addresses->relay_last);
+}
+
+// Does what own_server_find does, if the client has the server's family and a port, and is not the
+// relay itself.
 static inline int own_server_of_client(const struct node_addresses *addresses,
 	const struct net_endpoint *client, const struct net_endpoint *server)
 {
 	unsigned family = client->address.family;
 	if ((family != NET_IPV4 && family != NET_IPV6) || family != server->address.family ||
-		client->port == 0)
-		return -EINVAL;
-	if (own_address_find_named(addresses, &client->address) != OWN_ADDRESS_NONE &&
-		(own_port_listens(addresses, client->port) ||
-			(client->port >= addresses->relay_first &&
-				client->port <= addresses->relay_last)))
+		client->port == 0 || own_client_loops(addresses, client, server->reserved))
 		return -EINVAL;
 	return own_server_find(addresses, server);
 }

@@ -40,7 +40,7 @@ struct relay_ports {
 	// pointers are main's, before workers start; the bits workers: rw.
 	_Atomic uint64_t *guards[PORTS_MAX + 1]; // the door's, too
 	unsigned guard_count;
-	_Atomic bool shared; // ports without an owner are the kernel's; main: rw, workers: ro
+	_Atomic uint8_t unallocated; // enum steer_unallocated; main: rw, workers: ro
 };
 
 struct relay_range {

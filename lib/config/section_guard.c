@@ -165,11 +165,10 @@ static const struct config_key keys[] = {
 		.help = "[Where datagrams go](interfaces.md#containers-and-other-programs) if no "
 			"allocation uses their relayed port.\n"
 			"\n"
-			"With `auto`, datagrams for unused relayed ports go to the kernel's NAT if "
-			"this machine forwards packets, as it does for containers. With `kernel`, "
-			"datagrams for unused relayed ports always go to the kernel's NAT and to "
-			"the sockets of other programs. With `drop`, the relay drops datagrams for "
-			"unused relayed ports.",
+			"With `auto`, such a datagram goes to another program that has a socket on "
+			"the port. It also goes to the kernel's NAT if this machine forwards "
+			"packets, as it does for containers. With `kernel`, the kernel gets all "
+			"such datagrams. With `drop`, the relay drops them.",
 	},
 };
 

@@ -63,7 +63,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	require(text != NULL);
 	memcpy(text, data, size);
 	text[size] = 0;
-	if (sockets_parse_line(text, &socket))
+	if (sockets_parse_line(text, true, &socket))
 		require(socket.port && socket.address.family);
 	propose(text);
 	free(text);

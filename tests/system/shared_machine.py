@@ -4,6 +4,7 @@
     client == r0 relay r1 == peer
                    d0 == container, 172.17.0.2
 """
+import contextlib
 import pathlib
 import socket
 
@@ -11,7 +12,7 @@ import lab
 import native
 import native_lab
 from lab import check, endpoint, expect, receive, wait_for
-from turn_client import Client
+from turn_client import IPV4, IPV6, REQUESTED_ADDRESS_FAMILY, Client, u8x4
 
 BOX, BOX6 = "172.17.0.2", "2a00:b10c:17::2"
 FIRST, LAST = 50000, 50019
@@ -99,6 +100,37 @@ def _():
         both_ways(client, lab.udp("box", BOX), size)
 
 
+def own_sockets_get_replies(free):
+    """Asks a DNS server and another one, from a free relayed port and from an allocated one."""
+    for own, far in (lab.RELAY4, lab.CLIENT4), (lab.RELAY6, lab.CLIENT6):
+        client = lab.client(server=own)
+        family = REQUESTED_ADDRESS_FAMILY, u8x4(IPV6 if ":" in own else IPV4)
+        while client.allocate(family).code == 0 and client.relayed[0][1] in (free, FIRST + 10):  # that one must stay unused
+            expect("Refresh", client.refresh(0).code, 0)
+        cases = [(free, 53, True), (client.relayed[0][1], 53, True)]
+        if lab.LAB_PORT != "tap":
+            cases += [(client.relayed[0][1], 53, False), (free, 5000, True), (free, 5000, False)]
+        for port, service, connected in cases:
+            with lab.udp("relay", own, port) as asker, lab.udp("client", far, service) as server:
+                if connected:
+                    asker.connect(endpoint(server))
+                expect(f"a reply from port {service} to {own} {port}, {connected=}", answered(asker, server, 10), True)
+        with lab.udp("peer", lab.PEER6 if ":" in own else lab.PEER4, 53) as peer:
+            both_ways(client, peer)
+        with lab.udp("relay", own, free) as asker, contextlib.suppress(ConnectionRefusedError):
+            asker.connect((far, 53))
+            asker.send(b"question")
+            receive(asker, 10)
+            raise AssertionError("no ICMP error has come from a closed port")
+        lab.release()
+
+
+@check("the machine's own sockets get their replies at relayed ports")
+def _():
+    expect("a free port stays silent", is_silent(FIRST), True)
+    own_sockets_get_replies(FIRST)
+
+
 @check("once the machine forwards, answers to a container arrive at relayed ports, which no allocation gets then")
 def _():
     run("lab_in relay sysctl -qw net.ipv4.ip_forward=1 net.ipv4.icmp_ratelimit=0")
@@ -115,6 +147,11 @@ def _():
     client = lab.client()
     expect("Allocate", client.allocate().code, 0)
     both_ways(client, lab.udp("peer", lab.PEER4))
+
+
+@check("the machine's own sockets also get their replies while it forwards")
+def _():
+    own_sockets_get_replies(FIRST + 6)
 
 
 @check("what nftables redirects from port 443 is answered from there")
@@ -143,12 +180,15 @@ def own_interface_checks():
     @check("unallocated = kernel: another program has a relayed port")
     def _():
         other = lab.udp("relay", "0.0.0.0", FIRST + 7)
-        wait_for(lambda: any("unallocated = kernel" in text for text in lab.status()["warnings"]), 10, "the advice")
+        expect("it gets its datagrams by default", answered(lab.udp("client", lab.CLIENT4), Named(other)), True)
+        connected = lab.udp("relay", lab.RELAY4, FIRST + 9)
+        connected.connect((lab.CLIENT4, 5000))
         restart("unallocated = kernel")
         expect("it gets its datagrams", answered(lab.udp("client", lab.CLIENT4), Named(other)), True)
-        expect("no allocation gets its port", FIRST + 7 in allocated_ports(), False)
+        expect("no allocations get their ports", sorted({FIRST + 7, FIRST + 9} & allocated_ports()), [])
         expect("warnings of it", [text for text in lab.status()["warnings"] if "sockets of other" in text], [])
         other.close()
+        connected.close()
 
     @check("unallocated = drop: the guard drops all, and status says what that costs")
     def _():

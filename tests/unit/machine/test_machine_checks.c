@@ -150,7 +150,7 @@ static void another_server_on_the_relays_ports(void **state)
 		{"185.1.1.1", 3479, "ss -lunp sport = :3479"},
 		{"::", 3481, "ss -lunp sport = :3481"}, {"185.1.1.2", 3478, NULL},
 		{"127.0.0.1", 3478, NULL}, {"0.0.0.0", 53, NULL},
-		{"0.0.0.0", 51820, "ss -lunp sport = :51820"}, // WireGuard's usual port
+		{"0.0.0.0", 51820, NULL}, // WireGuard's usual port
 	};
 	machine_add("eth0", "");
 	machine_add_address("185.1.1.1", "eth0", "eth0");
@@ -163,6 +163,8 @@ static void another_server_on_the_relays_ports(void **state)
 		else
 			assert_string_equal(said, "");
 	}
+	expect(say("port = af_xdp:eth0\n", "listen = 185.1.1.1\n[guard]\nunallocated = drop\n"),
+		'4', "other", "ss -lunp sport = :51820");
 }
 
 static void ports_that_the_hosts_own_connections_may_take(void **state)
@@ -171,8 +173,9 @@ static void ports_that_the_hosts_own_connections_may_take(void **state)
 	machine_add("eth0", "");
 	machine_add_address("185.1.1.1", "eth0", "eth0");
 	strcpy(machine.reserved_ports, "");
-	expect(say("port = af_xdp:eth0\n", "listen = 185.1.1.1\n"), '4',
-		"11848 of the relayed ports",
+	assert_string_equal(say("port = af_xdp:eth0\n", "listen = 185.1.1.1\n"), "");
+	expect(say("port = af_xdp:eth0\n", "listen = 185.1.1.1\n[guard]\nunallocated = drop\n"),
+		'4', "11848 of the relayed ports",
 		"add 49152-65535 to sysctl net.ipv4.ip_local_reserved_ports");
 }
 

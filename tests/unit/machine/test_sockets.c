@@ -48,7 +48,7 @@ static void lines_of_the_kernel(void **state)
 	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
 		struct net_endpoint socket;
 		char text[NET_ENDPOINT_TEXT_SIZE];
-		bool found = sockets_parse_line(cases[i].line, &socket);
+		bool found = sockets_parse_line(cases[i].line, false, &socket);
 		if (found != (cases[i].expected != NULL) ||
 			(found && strcmp(net_endpoint_format(&socket, text), cases[i].expected)))
 			fail_msg("%s: %s", cases[i].line, found ? text : "nothing");
@@ -67,7 +67,7 @@ static void sockets_of_this_process(void **state)
 		struct net_endpoint *sockets;
 		size_t count;
 		bool found = false;
-		assert_int_equal(sockets_read(&sockets, &count), 0);
+		assert_int_equal(sockets_read(false, &sockets, &count), 0);
 		for (size_t i = 0; i < count; i++)
 			found |= sockets[i].port == ntohs(own.sin_port) &&
 				 sockets[i].address.family == NET_IPV4 &&

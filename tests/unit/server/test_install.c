@@ -53,7 +53,7 @@ static void allocation_malformed(void **state)
 	refused(a.client.port = 0);
 	refused(a.client = endpoint(world_client[1], 40000));
 	refused(a.client = endpoint(world_server[0], 3478)); // at others are programs
-	refused(a.client = endpoint(world_server[0], 50000));
+	refused((a.client = endpoint(world_server[0], 50000), a.server.reserved = WAY_KERNEL));
 	refused(a.server.port = 3479);
 	refused(a.server = endpoint("192.0.2.9", 3478));
 	refused(a.relayed[0] = a.relayed[1]);

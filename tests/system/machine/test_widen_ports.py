@@ -1,0 +1,96 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: BSD-3-Clause
+# light
+"""The relayed ports include all ports that the kernel gives to the machine's own sockets, and none is reserved.
+
+    proxy, media server, the relay's probe --> relay (on the same machine) --> peer
+"""
+import pathlib
+import sys
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+import front_lab
+import health_lab
+import lab
+import native
+import native_lab
+from lab import check, endpoint, expect, receive
+from turn_client import Client
+
+NARROW, WIDE = "61000-65535", "32768-65535"
+health_lab.enter("port = 3478", relay_ports=NARROW, workers=2, peers_lines="allow = 11.0.0.1")
+if lab.coturn():
+    lab.skip("this is about our own programs")
+
+
+def reserved():
+    return lab.run_in("relay", "sysctl", "-n", "net.ipv4.ip_local_reserved_ports").stdout.strip()
+
+
+def local_client(port=0):
+    lab.CLIENTS.append(Client(lab.udp("relay", lab.RELAY4, port), (lab.RELAY4, 3478), lab.LAB_USER, lab.LAB_PASSWORD))
+    return lab.CLIENTS[-1]
+
+
+def call(client, peer):
+    expect("Allocate", client.allocate().code, 0)
+    expect("ChannelBind", client.bind(0x4000, endpoint(peer)).code, 0)
+    return client, peer
+
+
+def talk(client, peer):
+    client.send_channel(0x4000, b"there")
+    expect("at the peer", receive(peer, 10)[0], b"there")
+    peer.sendto(b"back", client.relayed[0])
+    expect("at the client", client.receive(10), ("channel", 0x4000, b"back"))
+
+
+def local_calls():
+    return [call(front_lab.turn(where="relay"), lab.udp("peer", lab.PEER4)), call(local_client(), lab.udp("peer", lab.PEER4))]
+
+
+def serves_new_clients():
+    for client, peer in local_calls():
+        talk(client, peer)
+    talk(*call(local_client(port=client.relayed[0][1]), peer))  # the kernel does not know that the port is allocated
+    here, there = native_lab.registered("relay", lab.RELAY4), native_lab.registered("peer", lab.PEER4)
+    there.send(native.call(here, there)[1], b"voice")
+    assert native_lab.arrived(here, b"voice") is not None
+    health_lab.wait_for_ready()
+    expect("advice about ports", [text for text in lab.status()["warnings"] if "relayed ports" in text], [])
+    expect("reserved ports", reserved(), NARROW)
+
+
+@check("a reload widens the range, and local clients and peers go on")
+def _():
+    health_lab.wait_for_ready()
+    calls = [*local_calls(), call(lab.client(), lab.udp("relay", lab.RELAY4))]
+    with health_lab.configured(NARROW, WIDE):
+        for one in calls:
+            talk(*one)
+        serves_new_clients()
+
+
+@check("the relay starts with the wide range")
+def _():
+    with health_lab.configured(NARROW, WIDE):
+        done = lab.shell("lab_stop front; lab_stop controlplane; lab_stop dataplane; rm -f $LAB_DIR/run/*.sock; lab_relay_start")
+        expect(f"restart: {done.stderr}", done.returncode, 0)
+        health_lab.wait_for_ready()
+        serves_new_clients()
+
+
+@check("if the ports are reserved, a reload reserves the new range")
+def _():
+    def relayctl(*words):
+        expect(words, lab.run_in("relay", f"{lab.LAB_BIN}/relayctl", "-s", lab.LAB_CONTROL, *words).returncode, 0)
+    config = pathlib.Path(lab.LAB_CONFIG)
+    relayctl("config", "reserve", config)
+    config.write_text(config.read_text().replace(NARROW, WIDE))
+    relayctl("reload")
+    expect("reserved ports", reserved(), f"3480-3495,{WIDE}")
+    relayctl("config", "release", config)
+    expect("after the release", reserved(), NARROW)
+
+
+lab.run_checks()
