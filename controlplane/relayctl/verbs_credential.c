@@ -144,6 +144,8 @@ static int print_json(const struct config *config, const struct credential *cred
 static const char *choose_secret(struct config *config, const char *name, const char *file)
 {
 	const bool is_whole = config_read_secrets(config);
+	if (config->notes.doubt_count > 0)
+		relayctl_complain("warning: %s", config->notes.doubt);
 	const struct config_tenant *tenant =
 		name != NULL ? config_tenant_find(config, name, strlen(name)) : NULL;
 

@@ -52,6 +52,11 @@ void config_fail_key(struct config_parser *parser, unsigned key, const char *for
 void config_fail_line(struct config_parser *parser, unsigned line, unsigned key, const char *format,
 	...) __attribute__((format(printf, 4, 5)));
 
+// Notes for config_warning that a value is accepted, but probably not read as it was meant. The
+// warning has the first text and the number of all. Secrets never go into it.
+void config_doubt(struct config *config, const char *format, ...)
+	__attribute__((format(printf, 2, 3)));
+
 // Appends an item to a list for an error: "a, b or c". left: how many items follow it.
 void config_list_add(char list[static CONFIG_ERROR_SIZE], unsigned left, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));

@@ -25,6 +25,15 @@ static double unit_bits(const char *text)
 	return strcmp(text, "bps") == 0 || strcmp(text, "b/s") == 0 ? factor : 0;
 }
 
+// Tells if the point may be meant to group thousands, as in 1.000 or 12.500.
+static bool may_group_thousands(const char *text)
+{
+	const size_t before = strspn(text, "0123456789");
+
+	return text[0] != '0' && before <= 3 && text[before] == '.' &&
+	       strspn(text + before + 1, "0123456789") == 3;
+}
+
 bool config_rate_parse(struct config_parser *parser, const char *text, uint64_t *out)
 {
 	const char *c = text;
@@ -42,6 +51,12 @@ bool config_rate_parse(struct config_parser *parser, const char *text, uint64_t 
 	const bool is_zero = number == 0 && (unit > 0 || *c == 0);
 	if (has_digits && (is_zero || (rate >= RATE_LEAST && rate <= RATE_MOST))) {
 		*out = ((uint64_t)(2 * rate) + 1) / 2;
+		if (may_group_thousands(text))
+			config_doubt(parser->config,
+				"line %u: %s: \"%.40s\" is read as %g%.16s, because the point is a "
+				"decimal point; write %.0f%.16s if it separates thousands, or else "
+				"%" PRIu64 "bit",
+				parser->line, parser->key, text, number, c, number * 1000, c, *out);
 		return true;
 	}
 	config_fail(parser,

@@ -4,6 +4,7 @@
 #include "lib/config/lines.h"
 #include "lib/config/turn_values.h"
 #include "lib/config/typed.h"
+#include "lib/file/secret_line.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -72,48 +73,85 @@ void config_secret_file_parse(
 		config_copy(parser, value, out, CONFIG_PATH_SIZE, "name");
 }
 
-// Tells if a line is only a secret. As a secret, a comment would be easy to guess.
+// A file that is being read.
+struct secret_file {
+	struct config *config;
+	struct config_tenant *tenant;      // NULL: the relay's own secrets
+	char name[CONFIG_NAME_SIZE + 180]; // for messages
+	unsigned line;                     // being read; 0: none
+	unsigned secrets;
+	bool has_one_line;
+};
+
 static bool is_bare(const char *line)
 {
-	return strchr("#\"'", *line) == NULL && !strstr(line, " #") &&
+	return strchr("\"'", *line) == NULL && !strstr(line, " #") &&
 	       !strcasestr(line, "secret=") && !strcasestr(line, "secret =");
 }
 
-static const char *add_line(
-	struct config *config, struct config_tenant *tenant, const char *line, size_t length)
+// Takes the whole line as a secret, even a doubtful one, because an application may use it so.
+static const char *add_secret(struct secret_file *file, const char *line)
 {
-	char secret[CONFIG_SECRET_SIZE + 1];
+	const char *doubt = secret_line_doubt(line);
 
-	for (size_t i = 0; i < length; i++)
-		if ((unsigned char)line[i] < ' ')
-			return "holds a control character; expected text, one secret per line";
-	snprintf(secret, sizeof(secret), "%.*s", (int)length, line);
-	const char *wrong =
-		is_bare(secret)
-			? config_secret_add(config, tenant, secret)
-			: "a line has a comment, quotes or \"secret =\"; expected the secret alone";
-	sodium_memzero(secret, sizeof(secret));
+	if (!is_bare(line))
+		return "has a comment, quotes or \"secret =\"; expected the secret alone";
+	const char *wrong = config_secret_add(file->config, file->tenant, line);
+	if (wrong == NULL && doubt != NULL)
+		config_doubt(file->config,
+			"%s: line %u %s, and the whole line is a valid secret; if that is not "
+			"intended, leave only the secret there",
+			file->name, file->line, doubt);
+	file->secrets++;
 	return wrong;
 }
 
-static const char *add_lines(
-	struct config *config, struct config_tenant *tenant, const char *text, size_t size)
+// Skips a comment, because it would be a secret that is easy to guess.
+static const char *add_line(struct secret_file *file, const char *line, size_t length)
+{
+	char text[CONFIG_SECRET_SIZE + 1];
+	const char *wrong = NULL;
+
+	snprintf(text, sizeof(text), "%.*s", (int)length, line);
+	const enum secret_line kind =
+		text[0] != 0 ? secret_line_classify(text, file->has_one_line) : SECRET_LINE_SECRET;
+	for (size_t i = 0; i < length; i++)
+		if ((unsigned char)line[i] < ' ' && (line[i] != '\t' || kind == SECRET_LINE_SECRET))
+			wrong = "holds a control character; expected text, one secret per line";
+	if (wrong == NULL && kind == SECRET_LINE_SECRET)
+		wrong = add_secret(file, text);
+	else if (kind == SECRET_LINE_LIKE_COMMENT)
+		config_doubt(file->config,
+			"%s: line %u is skipped as a comment; begin it with #, or if it is a "
+			"secret, put it in quotes into the configuration",
+			file->name, file->line);
+	sodium_memzero(text, sizeof(text));
+	return wrong;
+}
+
+static const char *add_lines(struct secret_file *file, const char *text, size_t size)
 {
 	struct config_lines lines = config_lines_begin(text, size);
-	const char *wrong = "is empty; expected one secret per line", *line;
+	const char *line;
+	size_t length, filled = 0;
 
-	for (size_t length; config_lines_next(&lines, &line, &length);) {
-		length = typed_visible_length(line, length);
-		if (length == 0)
-			continue;
-		wrong = add_line(config, tenant, line, length);
+	for (struct config_lines all = lines; config_lines_next(&all, &line, &length);)
+		filled += length > 0;
+	file->has_one_line = filled == 1;
+	while (config_lines_next(&lines, &line, &length)) {
+		file->line = lines.number;
+		const char *wrong =
+			length > 0 ? add_line(file, line, typed_visible_length(line, length))
+				   : NULL;
 		if (wrong != NULL)
-			break;
+			return wrong;
 	}
-	return wrong;
+	file->line = 0;
+	return file->secrets > 0 ? NULL
+				 : "is empty or has only comments; expected one secret per line";
 }
 
-static const char *add_file(struct config *config, struct config_tenant *tenant, int fd)
+static const char *add_file(struct secret_file *file, int fd)
 {
 	char bytes[FILE_MAX + 1], text[FILE_MAX / 2 * 3 + 3];
 	struct stat st;
@@ -126,10 +164,9 @@ static const char *add_file(struct config *config, struct config_tenant *tenant,
 	else if (st.st_mode & (S_IROTH | S_IWOTH))
 		wrong = "everybody may read or write it; expected mode 0640 or stricter";
 	else if (config_is_utf16(bytes, (size_t)size))
-		wrong = add_lines(
-			config, tenant, text, config_from_utf16(bytes, (size_t)size, text));
+		wrong = add_lines(file, text, config_from_utf16(bytes, (size_t)size, text));
 	else
-		wrong = add_lines(config, tenant, bytes, (size_t)size);
+		wrong = add_lines(file, bytes, (size_t)size);
 	sodium_memzero(bytes, sizeof(bytes));
 	sodium_memzero(text, sizeof(text));
 	return wrong;
@@ -149,7 +186,8 @@ static const char *explain_open(int error, bool is_credential)
 static void read_one(struct config *config, struct config_tenant *tenant, const char *file)
 {
 	const char *folder = getenv("CREDENTIALS_DIRECTORY");
-	char path[PATH_MAX];
+	struct secret_file reading = {.config = config, .tenant = tenant};
+	char path[PATH_MAX], line[24] = "";
 
 	if (file[0] == 0)
 		return;
@@ -158,15 +196,18 @@ static void read_one(struct config *config, struct config_tenant *tenant, const 
 	else
 		snprintf(path, sizeof(path), "%s/%s", folder != NULL ? folder : UNIT_CREDENTIALS,
 			file);
+	snprintf(reading.name, sizeof(reading.name), "[turn] %s%s: %.160s",
+		tenant != NULL ? "tenant " : "secret-file", tenant != NULL ? tenant->name : "",
+		path);
 	const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-	const char *wrong =
-		fd < 0 ? explain_open(errno, file[0] != '/') : add_file(config, tenant, fd);
+	const char *wrong = fd < 0 ? explain_open(errno, file[0] != '/') : add_file(&reading, fd);
 	if (fd >= 0)
 		close(fd);
+	if (reading.line != 0)
+		snprintf(line, sizeof(line), ": line %u", reading.line);
 	if (wrong != NULL && config->notes.unread_count++ == 0)
 		snprintf(config->notes.unread_secret, sizeof(config->notes.unread_secret),
-			"[turn] %s%s: %.160s: %s", tenant != NULL ? "tenant " : "secret-file",
-			tenant != NULL ? tenant->name : "", path, wrong);
+			"%s%s: %s", reading.name, line, wrong);
 }
 
 bool config_read_secrets(struct config *config)

@@ -3,6 +3,8 @@
 
 #include "lib/config/typed.h"
 
+#include "lib/file/secret_line.h"
+
 #include <stdint.h>
 #include <string.h>
 
@@ -233,12 +235,20 @@ bool typed_plain(struct config_parser *parser, char *value)
 
 // ---- free text ----
 
+// Tells if a comment stands in place of the value, as in "secret = ; fill this in".
+static bool is_comment(const char *text, size_t length)
+{
+	return length > 0 && (text[0] == ';' || text[0] == '#') &&
+	       (length == 1 || is_blank(text[1]));
+}
+
 // Whether text without its quotes would be read as something else.
 static bool needs_quotes(const char *text, size_t length)
 {
 	return length == 0 || is_blank(text[0]) || is_blank(text[length - 1]) ||
-	       holds_comment(text, length) || has_quote_at_end(text, length) ||
-	       strchr(";,", text[length - 1]) != NULL || begins_with(text, length, "0x");
+	       is_comment(text, length) || holds_comment(text, length) ||
+	       has_quote_at_end(text, length) || strchr(";,", text[length - 1]) != NULL ||
+	       begins_with(text, length, "0x");
 }
 
 bool typed_needs_quotes(const char *text, size_t length)
@@ -316,16 +326,30 @@ bool typed_text(
 				    "own, or quotes around the value if the text is part of it");
 		return false;
 	}
+	if (!out->quoted && is_comment(text, length) && parser->key_id != CONFIG_KEY(turn.realm)) {
+		config_fail(parser, "a comment stands in place of the value; expected a value, or "
+				    "quotes around the text if it is the value");
+		return false;
+	}
 	if (!judge_unseen(parser, text, length, out->quoted))
 		return false;
-	if (out->quoted && !needs_quotes(text, length))
+	memcpy(out->text, text, length);
+	out->text[length] = 0;
+	const char *doubt = secret_line_shell_doubt(out->text);
+	if (doubt == NULL && length > 0 &&
+		secret_line_classify(out->text, false) != SECRET_LINE_SECRET)
+		doubt = "looks like a comment";
+	if (!out->quoted && doubt != NULL)
+		config_doubt(parser->config,
+			"line %u: %s: the value %s, and is used as it stands; correct it, or put "
+			"it in quotes to keep it",
+			parser->line, parser->key, doubt);
+	if (out->quoted && doubt == NULL && !needs_quotes(text, length))
 		note(parser, CONFIG_NOTE_QUOTES, 0);
 	if (!out->quoted && length > 0 && strchr(";,", text[length - 1]) != NULL)
 		note(parser, CONFIG_NOTE_SEMICOLON, (unsigned char)text[length - 1]);
 	if (!out->quoted && has_quote_at_end(text, length))
 		note(parser, CONFIG_NOTE_QUOTE, 0);
-	memcpy(out->text, text, length);
-	out->text[length] = 0;
 	return true;
 }
 

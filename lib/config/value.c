@@ -6,8 +6,20 @@
 #include "lib/config/typed.h"
 #include "lib/net/address_text.h"
 
+#include <stdarg.h>
 #include <stdint.h>
 #include <stdio.h>
+
+void config_doubt(struct config *config, const char *format, ...)
+{
+	va_list arguments;
+
+	if (config->notes.doubt_count++ > 0)
+		return;
+	va_start(arguments, format);
+	vsnprintf(config->notes.doubt, sizeof(config->notes.doubt), format, arguments);
+	va_end(arguments);
+}
 
 // Returns the factor that the text behind a number names, or 0. An empty text is 1.
 static unsigned factor_of(const struct config_unit *unit, const char *name)

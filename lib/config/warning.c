@@ -170,6 +170,11 @@ static void judge_federation(const struct config *config, struct search *search)
 // secret.
 static void judge_notes(const struct config *config, struct search *search)
 {
+	if (config->notes.doubt_count == 1)
+		warn(search, "%s", config->notes.doubt);
+	else if (config->notes.doubt_count > 1)
+		warn(search, "%s (the first of %u doubtful values)", config->notes.doubt,
+			config->notes.doubt_count);
 	for (unsigned i = 0; i < config->notes.count; i++) {
 		const struct config_note *note = &config->notes.list[i];
 		char place[64];

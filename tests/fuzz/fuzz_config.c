@@ -5,6 +5,7 @@
 //
 // topic: config
 #include "lib/config/config.h"
+#include "lib/file/secret_line.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -87,6 +88,17 @@ static void check_turn(const struct config *c)
 			0);
 }
 
+// Checks that only a plain line of a secret file can become a secret without a warning.
+static void check_secret_line(const uint8_t *data, size_t size)
+{
+	char *line = strndup((const char *)data, size);
+	require(line != NULL);
+	if (line[0] != 0 && secret_line_classify(line, size & 1) == SECRET_LINE_SECRET &&
+		secret_line_doubt(line) == NULL)
+		require(strchr(";#\"", line[0]) == NULL && strchr(line, ' ') == NULL);
+	free(line);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -94,6 +106,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	char error[CONFIG_ERROR_SIZE], warning[CONFIG_WARNING_SIZE];
 	struct config *config = NULL;
 
+	check_secret_line(data, size);
 	// Of its own size, so that the sanitizer sees a read behind the end.
 	char *text = malloc(size + (size == 0));
 	require(text != NULL);
