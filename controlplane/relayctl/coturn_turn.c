@@ -195,6 +195,27 @@ static void take_limits(const struct coturn_file *file, struct draft *out)
 		draft_add(out, 0, "turn", "default-family", NULL, "client");
 }
 
+// Warns of limits like 1.000 or 10M, of which coturn and the import read only the first digits.
+static void warn_of_cut_numbers(const struct coturn_file *file, struct warnings *warnings)
+{
+	static const char *const names[] = {
+		"user-quota", "total-quota", "max-bps", "bps-capacity", "max-allocate-lifetime"};
+
+	for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++) {
+		const struct coturn_line *line = coturn_file_last(file, names[i]);
+		char *end;
+		if (line == NULL)
+			continue;
+		const long number = strtol(line->value, &end, 10);
+		if (*end != 0)
+			status_warn(warnings,
+				"line %u: %s is read as %ld, because coturn ignores all from the "
+				"first separator or unit on: write only digits if you meant "
+				"another number",
+				line->number, names[i], number);
+	}
+}
+
 void coturn_import_turn(
 	const struct coturn_file *file, struct draft *out, struct warnings *warnings)
 {
@@ -211,4 +232,5 @@ void coturn_import_turn(
 	}
 	take_realm(file, take_credentials(file, out, warnings), out);
 	take_limits(file, out);
+	warn_of_cut_numbers(file, warnings);
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 #include "perf/load/arguments.h"
 
+#include "lib/file/secret_line.h"
 #include "lib/net/address_text.h"
 #include "perf/generator/socket_endpoint.h"
 #include "perf/load/server_name.h"
@@ -75,6 +76,10 @@ static double number(const char *name, double least, double most)
 static unsigned whole(const char *name, unsigned least, unsigned most)
 {
 	const double value = number(name, least, most);
+	const char *point = strchr(optarg, '.');
+	if (point && most >= 1000 && strspn(point + 1, "0123456789") == 3)
+		errx(USAGE, "--%s %s: expected a whole number without a thousands separator", name,
+			optarg);
 	if (value != (unsigned)value)
 		errx(USAGE, "--%s %s: expected a whole number", name, optarg);
 	return (unsigned)value;
@@ -103,6 +108,11 @@ static const char *read_credential(struct arguments *a, const char *name)
 		text[--length] = 0;
 	if (text[0] == 0)
 		errx(1, "--%s: the first line is empty; put the credential there", name);
+	const char *doubt = secret_line_doubt(text);
+	if (doubt)
+		warnx("--%s: the first line %s, and is used as a whole; if the server refuses it, "
+		      "put only the credential there",
+			name, doubt);
 	return text;
 }
 

@@ -105,6 +105,8 @@ def _():
     result = finish(start(f"--secret-file {DIR}/password --calls 4 {lab.RELAY4}"))
     assert result["limit"] == "failed" and "401" in result["message"] and len(result["trials"]) == 1, result
     expect("exit status", start(REST).wait(), 2)
+    said = lab.run_in("client", f"{lab.LAB_BIN}/relayload", "--secret-file", "-", "--calls", "1.000", input="KEY=word\n").stderr
+    assert "NAME=" in said and "thousands separator" in said, said
 
 
 @check("Ctrl-C in a trial and the time limit in a set-up both delete the allocations")
