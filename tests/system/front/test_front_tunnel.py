@@ -87,7 +87,7 @@ def _():
     config = pathlib.Path(lab.LAB_CONFIG)
     config.write_text(config.read_text().replace("[services]\nenabled = yes", "[services]\nenabled = no"))
     lab.shell("lab_ctl reload; lab_stop services")
-    assert b"enable [services]" in ask(connect(), "GET", "/v1/node").body
+    wait_for(lambda: b"enable [services]" in ask(connect(), "GET", "/v1/node").body, 20, "the front to learn of the reload")
 
 
 lab.run_checks()
