@@ -290,28 +290,28 @@ static void shake(struct front *front, struct client *client)
 // It is its turn.
 void client_shake(struct front *front, struct client *client)
 {
-	if (client->state == CLIENT_WAITS) {
-		front_watch(front, client->fd, (uint64_t)(uintptr_t)client, EPOLLIN, false);
-		client->deadline_ms = front->now_ms + FIRST_MS; // waiting took none of its time
-	}
+	const bool waited = client->state == CLIENT_WAITS;
 	client->state = CLIENT_HANDSHAKE;
+	if (waited) {
+		client->deadline_ms = front->now_ms + FIRST_MS; // waiting took none of its time
+		if (front_watch(front, client->fd, (uint64_t)(uintptr_t)client, EPOLLIN, true) <
+			0) {
+			clients_end(front, client, FRONT_COUNT_handshakes_failed);
+			return;
+		}
+	}
 	shake(front, client);
 }
 
 static void wait_to_shake(struct front *front, struct client *client)
 {
-	if (!front->waiting && clients_may_shake(front, client)) {
+	if (handshakes_admit(front, client)) {
 		client_shake(front, client);
 		return;
 	}
 	count(front, FRONT_COUNT_handshakes_waited);
 	client->state = CLIENT_WAITS;
 	client->deadline_ms = front->now_ms + SILENT_MS; // it has said what it had to
-	client->ready = NULL;
-	*front->waiting_end = client;
-	front->waiting_end = &client->ready;
-	// If it gives up meanwhile, it takes no turn from the others.
-	front_watch(front, client->fd, (uint64_t)(uintptr_t)client, EPOLLRDHUP, false);
 }
 
 // Has epoll tell when so many bytes are there: they stay in the socket.
@@ -400,13 +400,10 @@ void client_ready(struct front *front, struct client *client, uint32_t events)
 	case CLIENT_TUNNEL:
 		tunnel_ready(front, client);
 		return;
-	case CLIENT_WAITS:
-		// Only that it has gone.
-		clients_end(front, client, FRONT_COUNT_none);
-		return;
 	case CLIENT_HANDSHAKE:
 		shake(front, client);
 		return;
+	case CLIENT_WAITS:
 	case CLIENT_CLOSED:
 		return;
 	default:

@@ -16,10 +16,8 @@ enum {
 	// configured, since one that has ended keeps its place for the rest of the turn.
 	SLOTS = FRONT_CONNECTIONS_MAX + 4096,
 	BUCKETS = 1 << 17,
-	SCAN_TICKS = 10,   // in which all connections are looked at once
-	VICTIMS = 256,     // looked at for the oldest one without an allocation
-	SHAKES_TICK = 100, // so 1,000 a second
-	SHAKES_PREFIX = 100,
+	SCAN_TICKS = 10, // in which all connections are looked at once
+	VICTIMS = 256,   // looked at for the oldest one without an allocation
 };
 
 int clients_open(struct front *front, struct front_limits *limits)
@@ -28,12 +26,13 @@ int clients_open(struct front *front, struct front_limits *limits)
 	front->slots = calloc(SLOTS, sizeof(struct client *));
 	front->free_slots = calloc(SLOTS, sizeof(uint32_t));
 	front->buckets = calloc(BUCKETS, sizeof(struct client *));
-	front->waiting_end = &front->waiting;
+	TAILQ_INIT(&front->flush);
+	TAILQ_INIT(&front->dead);
 	if (!front->slots || !front->free_slots || !front->buckets || !front->limits)
 		return -ENOMEM;
 	if (!limits)
 		randombytes_buf(front->limits->hash_key, sizeof(front->limits->hash_key));
-	return 0;
+	return handshakes_open(front);
 }
 
 static uint64_t hash(const struct front *front, const void *bytes, size_t length)
@@ -186,14 +185,6 @@ struct client *clients_add(struct front *front, const struct client *from)
 
 // ---- going ----
 
-static void unlist(struct client **link, const struct client *client)
-{
-	while (*link && *link != client)
-		link = &(*link)->ready;
-	if (*link)
-		*link = client->ready;
-}
-
 void clients_end(struct front *front, struct client *client, enum front_counter reason)
 {
 	if (client->state == CLIENT_CLOSED)
@@ -205,13 +196,9 @@ void clients_end(struct front *front, struct client *client, enum front_counter 
 	if (client->state == CLIENT_TUNNEL)
 		close(client->tunnel);
 	if (client->listed)
-		unlist(&front->flush, client);
-	if (client->state == CLIENT_WAITS) {
-		unlist(&front->waiting, client);
-		front->waiting_end = &front->waiting;
-		while (*front->waiting_end)
-			front->waiting_end = &(*front->waiting_end)->ready;
-	}
+		TAILQ_REMOVE(&front->flush, client, link);
+	if (client->state == CLIENT_WAITS)
+		handshakes_leave(front, client);
 	client->state = CLIENT_CLOSED;
 	leave_place(front, client->prefix);
 	forget(front, client);
@@ -221,8 +208,7 @@ void clients_end(struct front *front, struct client *client, enum front_counter 
 	tls_end(client->tls);
 	if (client->fd >= 0)
 		close(client->fd);
-	client->ready = front->dead;
-	front->dead = client;
+	TAILQ_INSERT_HEAD(&front->dead, client, link);
 }
 
 void clients_end_all(struct front *front)
@@ -234,9 +220,11 @@ void clients_end_all(struct front *front)
 
 void clients_bury(struct front *front)
 {
-	while (front->dead) {
-		struct client *client = front->dead;
-		front->dead = client->ready;
+	struct client *next = TAILQ_FIRST(&front->dead);
+	TAILQ_INIT(&front->dead);
+	while (next) {
+		struct client *client = next;
+		next = TAILQ_NEXT(client, link);
 		front->slots[client->slot] = NULL;
 		front->free_slots[front->free_count++] = client->slot;
 		queue_clear(&client->queue);
@@ -255,15 +243,14 @@ void clients_list(struct front *front, struct client *client)
 	if (client->listed || client->state == CLIENT_CLOSED)
 		return;
 	client->listed = true;
-	client->ready = front->flush;
-	front->flush = client;
+	TAILQ_INSERT_HEAD(&front->flush, client, link);
 }
 
 void clients_flush(struct front *front)
 {
-	while (front->flush) {
-		struct client *client = front->flush;
-		front->flush = client->ready;
+	while (!TAILQ_EMPTY(&front->flush)) {
+		struct client *client = TAILQ_FIRST(&front->flush);
+		TAILQ_REMOVE(&front->flush, client, link);
 		client->listed = false;
 		client_flush(front, client);
 	}
@@ -280,57 +267,20 @@ static void judge(struct front *front, struct client *client)
 						    : FRONT_COUNT_closed_silent);
 }
 
-bool clients_may_shake(struct front *front, const struct client *client)
-{
-	_Atomic uint8_t *of_prefix = &front->limits->handshakes[client->prefix];
-	if (front->handshakes_left == 0 || *of_prefix >= SHAKES_PREFIX)
-		return false;
-	front->handshakes_left--;
-	(*of_prefix)++;
-	return true;
-}
-
-// Of those that wait, in their order.
-static void shake_some(struct front *front)
-{
-	struct client *waiting = front->waiting;
-	front->waiting = NULL;
-	front->waiting_end = &front->waiting;
-	while (waiting) {
-		struct client *client = waiting;
-		waiting = client->ready;
-		if (clients_may_shake(front, client)) {
-			client_shake(front, client);
-			continue;
-		}
-		client->ready = NULL;
-		*front->waiting_end = client;
-		front->waiting_end = &client->ready;
-	}
-}
-
-// This thread's part of what all may begin in a tick.
-static uint32_t handshakes_of(const struct front *front)
-{
-	const unsigned threads = front->threads ? front->threads : 1;
-	return SHAKES_TICK * (front->number + 1) / threads - SHAKES_TICK * front->number / threads;
-}
-
 void clients_tick(struct front *front)
 {
-	const uint32_t part = (front->slots_used + SCAN_TICKS - 1) / SCAN_TICKS;
-	for (uint32_t i = 0; i < part; i++) {
+	if (front->scan_left < front->slots_used)
+		front->scan_left += (front->slots_used + SCAN_TICKS - 1) / SCAN_TICKS;
+	handshakes_tick(front);
+}
+
+bool clients_work(struct front *front)
+{
+	for (unsigned i = 0; i < LOOP_BATCH && front->scan_left > 0; i++, front->scan_left--) {
 		front->scan = (front->scan + 1) % front->slots_used;
 		struct client *client = front->slots[front->scan];
 		if (client && client->state != CLIENT_CLOSED)
 			judge(front, client);
 	}
-	front->handshakes_left = handshakes_of(front);
-	if (front->number == 0 && front->now_ms >= front->limits->handshakes_until) {
-		for (unsigned i = 0; i < PREFIXES; i++)
-			atomic_store_explicit(
-				&front->limits->handshakes[i], 0, memory_order_relaxed);
-		front->limits->handshakes_until = front->now_ms + 1000;
-	}
-	shake_some(front);
+	return handshakes_work(front) || front->scan_left > 0;
 }

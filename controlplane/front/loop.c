@@ -47,6 +47,8 @@ static void dispatch(struct front *front, const struct epoll_event *event)
 		handover_ready(front);
 	else if (tag == TAG_ORDERS)
 		threads_ready(front);
+	else if (tag == TAG_WAITING)
+		handshakes_ready(front);
 	else if (tag == TAG_SIGNALS)
 		front->done = true;
 }
@@ -106,6 +108,7 @@ void front_serve(struct front *front)
 			next_tick = front->now_ms + TICK_MS;
 			tick(front);
 		}
+		work += clients_work(front);
 		clients_flush(front);
 		links_flush(front);
 		threads_flush(front);

@@ -9,6 +9,8 @@
 #include "lib/rate/gather.h"
 #include "lib/wire/stream.h"
 
+#include <sys/queue.h>
+
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -44,8 +46,8 @@ enum client_state {
 
 // One connection.
 struct client {
-	struct client *next;  // of the same bucket
-	struct client *ready; // next of a list: to be flushed, to shake hands, or to be freed
+	struct client *next;      // of the same bucket
+	TAILQ_ENTRY(client) link; // in one list: to be flushed, to shake hands, or to be freed
 	struct tls_session *tls;
 	uint8_t *partial; // what has come of a datagram or a request that is not whole
 	uint32_t partial_length;
@@ -59,7 +61,7 @@ struct client {
 	uint8_t listen, way;
 	uint8_t state; // enum client_state
 	uint8_t kind;  // enum stream_kind
-	bool listed;   // in `ready` of the flush list
+	bool listed;   // in the flush list
 	bool blocked;  // epoll tells when it can be written
 	bool once;     // epoll tells of each segment once (EPOLLET)
 	bool proxied;  // the address is from a PROXY header
@@ -69,6 +71,16 @@ struct client {
 	uint64_t until_ms;     // of its allocation; 0: it has none
 	uint64_t stuck_ms;     // since when nothing could be sent; 0: it can
 	uint64_t connected_ms; // when
+};
+
+TAILQ_HEAD(client_list, client);
+TAILQ_HEAD(network_list, waiting_network);
+
+// The clients of one network that wait for a handshake, the oldest first.
+struct waiting_network {
+	struct client_list clients;
+	struct network_list *list; // that it is in; NULL: no client waits
+	TAILQ_ENTRY(waiting_network) link;
 };
 
 struct listener {
@@ -172,8 +184,16 @@ struct front {
 	struct client **slots, **buckets;
 	uint32_t *free_slots;
 	uint32_t slots_used, free_count, scan;
-	struct client *flush, *dead, *waiting, **waiting_end;
-	uint32_t handshakes_left; // in this tick
+	uint32_t scan_left; // slots whose deadlines are due for a check
+	struct client_list flush, dead;
+
+	// handshakes.c
+	struct {
+		int epoll;                          // of the waiting clients
+		struct waiting_network *networks;   // PREFIXES of them
+		struct network_list ready, limited; // limited: at their rate, until the next tick
+		uint32_t left;                      // in this tick
+	} handshakes;
 
 	struct tls_store *tls;   // for new connections; NULL: none
 	struct metrics *metrics; // (*)
@@ -188,6 +208,7 @@ enum front_tag {
 	TAG_METRICS,
 	TAG_HANDOVER,
 	TAG_ORDERS,
+	TAG_WAITING,
 	TAG_LISTENERS = 16,
 	TAG_END = 4096
 };
@@ -303,7 +324,7 @@ void handover_ready(struct front *front);
 void handover_asked(struct front *front, int fd);
 
 // ---- clients.c ----
-// limits: of the other threads; NULL: this one makes them. 0 or -ENOMEM.
+// limits: of the other threads; NULL: this one makes them. 0 or -errno.
 int clients_open(struct front *front, struct front_limits *limits);
 // Takes the descriptor. NULL: there is no room, and it is closed.
 struct client *clients_add(struct front *front, const struct client *from);
@@ -315,10 +336,23 @@ void clients_list(struct front *front, struct client *client);
 void clients_flush(struct front *front);
 void clients_bury(struct front *front);
 void clients_tick(struct front *front);
-// Whether the client may shake hands now; counts it.
-bool clients_may_shake(struct front *front, const struct client *client);
+// Does a bounded part of the work that clients_tick has made due. Returns true if some may be left.
+bool clients_work(struct front *front);
 // Closed without a reason to count.
 #define FRONT_COUNT_none FRONT_COUNTER_COUNT
+
+// ---- handshakes.c ----
+// Returns 0 or -errno.
+int handshakes_open(struct front *front);
+// Ends some of the waiting clients that have given up.
+void handshakes_ready(struct front *front);
+// Returns true if the client may shake hands now. Otherwise it queues the client.
+bool handshakes_admit(struct front *front, struct client *client);
+// Takes a client out of its queue.
+void handshakes_leave(struct front *front, struct client *client);
+// Begins a few of the waiting handshakes. Returns true if more may be due.
+bool handshakes_work(struct front *front);
+void handshakes_tick(struct front *front);
 
 // ---- client.c ----
 // Read and write once, by TLS or not. Return the number of bytes, or a negative errno.

@@ -12,12 +12,11 @@ static void item_free(struct queue_item *item)
 }
 
 // The oldest that may go: data of which nothing has been sent.
-static struct queue_item **oldest_data(struct queue *queue, struct queue_item **before)
+static struct queue_item **oldest_data(struct queue *queue)
 {
-	struct queue_item **link = &queue->first;
-	*before = NULL;
+	struct queue_item **link = queue->kept ? &queue->kept->next : &queue->first;
 	while (*link && (!(*link)->data || (link == &queue->first && queue->sent > 0))) {
-		*before = *link;
+		queue->kept = *link;
 		link = &(*link)->next;
 	}
 	return link;
@@ -25,12 +24,12 @@ static struct queue_item **oldest_data(struct queue *queue, struct queue_item **
 
 static bool drop_one(struct queue *queue, uint32_t more, uint64_t now_ms)
 {
-	struct queue_item *before, **link = oldest_data(queue, &before), *item = *link;
+	struct queue_item **link = oldest_data(queue), *item = *link;
 	if (!item || (queue->bytes + more <= QUEUE_MAX && now_ms - item->since_ms < QUEUE_AGE_MS))
 		return false;
 	*link = item->next;
 	if (queue->last == item)
-		queue->last = before;
+		queue->last = queue->kept;
 	queue->bytes -= item->length;
 	item_free(item);
 	return true;
@@ -61,6 +60,8 @@ static void first_done(struct queue *queue)
 {
 	struct queue_item *item = queue->first;
 	queue->first = item->next;
+	if (queue->kept == item)
+		queue->kept = NULL;
 	if (!queue->first)
 		queue->last = NULL;
 	queue->sent = 0;
@@ -101,6 +102,8 @@ bool queue_return(struct queue *queue, const uint8_t *bytes, size_t length)
 		item->next = rest->next;
 		if (queue->last == rest)
 			queue->last = item;
+		if (queue->kept == rest)
+			queue->kept = item;
 		item_free(queue->first);
 	}
 	if (!queue->last)

@@ -23,6 +23,7 @@ struct queue_item {
 
 struct queue {
 	struct queue_item *first, *last;
+	struct queue_item *kept; // no item up to this one may be dropped; NULL: not known
 	uint32_t bytes;
 	uint32_t sent; // of the first
 };

@@ -79,18 +79,26 @@ static void take_client(struct front *front, const struct client *from)
 	clients_add(front, &client);
 }
 
+static struct order *next_order(struct thread *self)
+{
+	pthread_mutex_lock(&self->lock);
+	struct order *order = self->first;
+	self->first = order ? order->next : NULL;
+	if (!self->first)
+		self->end = &self->first;
+	pthread_mutex_unlock(&self->lock);
+	return order;
+}
+
 void threads_ready(struct front *front)
 {
 	struct thread *self = front->self;
 	eventfd_t rings;
 	eventfd_read(self->bell, &rings);
-	pthread_mutex_lock(&self->lock);
-	struct order *order = self->first;
-	self->first = NULL;
-	self->end = &self->first;
-	pthread_mutex_unlock(&self->lock);
-	while (order) {
-		struct order *next = order->next;
+	for (unsigned i = 0; i < LOOP_BATCH; i++) {
+		struct order *order = next_order(self);
+		if (!order)
+			return;
 		if (order->kind == ORDER_SETTINGS)
 			take_settings(front, order);
 		else if (order->kind == ORDER_LINKS)
@@ -103,8 +111,8 @@ void threads_ready(struct front *front)
 			front->done = true;
 		explicit_bzero(order, sizeof(*order));
 		free(order);
-		order = next;
 	}
+	eventfd_write(self->bell, 1); // the next turn takes the rest
 }
 
 static void *run(void *argument)

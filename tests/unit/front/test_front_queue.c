@@ -10,6 +10,8 @@
 
 #include <cmocka.h>
 
+#include "tests/unit/fixtures/cost.h"
+
 static unsigned add(struct queue *queue, char what, uint32_t length, bool data, uint64_t now)
 {
 	unsigned dropped;
@@ -89,6 +91,27 @@ static void test_answers_have_an_end(void **state)
 	queue_clear(&queue);
 }
 
+static struct queue unread;
+
+static void add_answer(void)
+{
+	unsigned dropped;
+	queue_add(&unread, 32, false, 0, &dropped);
+}
+
+static void add_answers(unsigned count)
+{
+	while (unread.bytes < 32 * count)
+		add_answer();
+}
+
+static void test_unread_answers_are_not_searched_again(void **state)
+{
+	(void)state;
+	cost_is_flat(add_answers, add_answer, 8000);
+	queue_clear(&unread);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -96,6 +119,7 @@ int main(void)
 		cmocka_unit_test(test_age),
 		cmocka_unit_test(test_size),
 		cmocka_unit_test(test_answers_have_an_end),
+		cmocka_unit_test(test_unread_answers_are_not_searched_again),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,121 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Limits the rate of TLS handshakes, in each thread. A client above the rate waits in the queue of
+// its network, and the networks take turns. So no step passes over other waiting clients.
+//
+// Waiting clients have an epoll of their own, which is one event in the thread's. epoll reports in
+// order of arrival, so a call's datagram would otherwise wait behind all clients that give up.
+#include "controlplane/front/private.h"
+
+#include <sys/epoll.h>
+
+#include <errno.h>
+#include <stdlib.h>
+
+enum {
+	TICK_MAX = 100,    // of all threads, so 1,000 a second
+	NETWORK_MAX = 100, // a second
+	TURN_MAX = 8,      // running calls wait while these are computed
+	GONE_MAX = 64,     // in one turn
+};
+
+int handshakes_open(struct front *front)
+{
+	TAILQ_INIT(&front->handshakes.ready);
+	TAILQ_INIT(&front->handshakes.limited);
+	front->handshakes.networks = calloc(PREFIXES, sizeof(struct waiting_network));
+	if (!front->handshakes.networks)
+		return -ENOMEM;
+	front->handshakes.epoll = epoll_create1(EPOLL_CLOEXEC);
+	if (front->handshakes.epoll < 0)
+		return -errno;
+	return front_watch(front, front->handshakes.epoll, TAG_WAITING, EPOLLIN, true);
+}
+
+// Moves a network to the end of a list. list NULL: to none.
+static void move(struct waiting_network *network, struct network_list *list)
+{
+	if (network->list)
+		TAILQ_REMOVE(network->list, network, link);
+	network->list = list;
+	if (list)
+		TAILQ_INSERT_TAIL(list, network, link);
+}
+
+// Counts a handshake. Returns false if a limit forbids it.
+static bool take(struct front *front, const struct client *client)
+{
+	_Atomic uint8_t *of_network = &front->limits->handshakes[client->prefix];
+	if (front->handshakes.left == 0 || *of_network >= NETWORK_MAX)
+		return false;
+	front->handshakes.left--;
+	(*of_network)++;
+	return true;
+}
+
+bool handshakes_admit(struct front *front, struct client *client)
+{
+	struct waiting_network *network = &front->handshakes.networks[client->prefix];
+	if (!network->list) {
+		if (TAILQ_EMPTY(&front->handshakes.ready) && take(front, client))
+			return true;
+		TAILQ_INIT(&network->clients);
+		move(network, &front->handshakes.ready);
+	}
+	TAILQ_INSERT_TAIL(&network->clients, client, link);
+	struct epoll_event event = {.events = EPOLLRDHUP, .data.ptr = client};
+	epoll_ctl(front->epoll, EPOLL_CTL_DEL, client->fd, NULL);
+	// If this fails, the handshake finds out whether the client has gone.
+	epoll_ctl(front->handshakes.epoll, EPOLL_CTL_ADD, client->fd, &event);
+	return false;
+}
+
+void handshakes_ready(struct front *front)
+{
+	struct epoll_event events[GONE_MAX];
+	const int gone = epoll_wait(front->handshakes.epoll, events, GONE_MAX, 0);
+	for (int i = 0; i < gone; i++)
+		clients_end(front, events[i].data.ptr, FRONT_COUNT_none);
+}
+
+void handshakes_leave(struct front *front, struct client *client)
+{
+	struct waiting_network *network = &front->handshakes.networks[client->prefix];
+	TAILQ_REMOVE(&network->clients, client, link);
+	if (TAILQ_EMPTY(&network->clients))
+		move(network, NULL);
+}
+
+bool handshakes_work(struct front *front)
+{
+	for (unsigned i = 0; i < TURN_MAX; i++) {
+		struct waiting_network *network = TAILQ_FIRST(&front->handshakes.ready);
+		if (!network || front->handshakes.left == 0)
+			return false;
+		struct client *client = TAILQ_FIRST(&network->clients);
+		if (take(front, client)) {
+			move(network, &front->handshakes.ready);
+			handshakes_leave(front, client);
+			epoll_ctl(front->handshakes.epoll, EPOLL_CTL_DEL, client->fd, NULL);
+			client_shake(front, client);
+		} else {
+			move(network, &front->handshakes.limited);
+		}
+	}
+	return true;
+}
+
+void handshakes_tick(struct front *front)
+{
+	const unsigned threads = front->threads ? front->threads : 1;
+	front->handshakes.left =
+		TICK_MAX * (front->number + 1) / threads - TICK_MAX * front->number / threads;
+	if (front->number == 0 && front->now_ms >= front->limits->handshakes_until) {
+		for (unsigned i = 0; i < PREFIXES; i++)
+			atomic_store_explicit(
+				&front->limits->handshakes[i], 0, memory_order_relaxed);
+		front->limits->handshakes_until = front->now_ms + 1000;
+	}
+	// The total rate lets only ten networks reach their limit in a second.
+	while (!TAILQ_EMPTY(&front->handshakes.limited))
+		move(TAILQ_FIRST(&front->handshakes.limited), &front->handshakes.ready);
+}
