@@ -33,7 +33,7 @@ int registration_flight_init(struct registration_flight *flight)
 void registration_flight_free(struct registration_flight *flight)
 {
 	if (flight->slots != NULL)
-		sodium_memzero(flight->slots, REGISTRATION_IN_FLIGHT_MAX * sizeof(*flight->slots));
+		sodium_memzero(flight->slots, flight->touched * sizeof(*flight->slots));
 	free(flight->slots);
 	free(flight->unused);
 	id_table_free(&flight->by_install);
@@ -63,6 +63,7 @@ void registration_flight_clear(struct registration_flight *flight)
 	id_table_clear(&flight->by_duplicate);
 	id_table_clear(&flight->by_join);
 	randombytes_buf(flight->key, sizeof(flight->key));
+	TAILQ_INIT(&flight->by_age);
 	flight->unused_count = 0;
 	// The first slot is taken first: few pages are touched where few requests wait.
 	for (uint32_t i = REGISTRATION_IN_FLIGHT_MAX; i-- > 0;) {
@@ -128,6 +129,7 @@ struct registration_request *registration_flight_hold(struct registration_flight
 	held->used = true;
 	held->duplicate_key = key;
 	held->deadline_ms = now_ms + REGISTRATION_IN_FLIGHT_TIMEOUT_MS;
+	TAILQ_INSERT_TAIL(&flight->by_age, held, link);
 	return held;
 }
 
@@ -187,8 +189,10 @@ void registration_flight_release(
 	struct registration_flight *flight, struct registration_request *held)
 {
 	assert(held->used);
-	if (!held->given_up)
+	if (!held->given_up) {
+		TAILQ_REMOVE(&flight->by_age, held, link);
 		id_table_remove(&flight->by_duplicate, held->duplicate_key);
+	}
 	forget_join(flight, held);
 	sodium_memzero(held, sizeof(*held));
 	flight->unused[flight->unused_count++] = (uint16_t)(held - flight->slots);
@@ -196,25 +200,16 @@ void registration_flight_release(
 
 uint64_t registration_flight_give_up(struct registration_flight *flight, uint64_t now_ms)
 {
-	uint64_t next = UINT64_MAX;
-	if (flight->unused_count == REGISTRATION_IN_FLIGHT_MAX)
-		return next;
-	for (uint32_t i = 0; i < flight->touched; i++) {
-		struct registration_request *held = &flight->slots[i];
-		if (!held->used || held->given_up)
-			continue;
-		if (held->deadline_ms > now_ms) {
-			if (held->deadline_ms < next)
-				next = held->deadline_ms;
-			continue;
-		}
+	struct registration_request *held;
+	while ((held = TAILQ_FIRST(&flight->by_age)) && held->deadline_ms <= now_ms) {
 		if (held->join_key != 0 && !held->joining) {
 			registration_flight_release(flight, held); // JOIN may never come
 			continue;
 		}
 		id_table_remove(&flight->by_duplicate, held->duplicate_key);
 		forget_join(flight, held);
+		TAILQ_REMOVE(&flight->by_age, held, link);
 		give_up(held);
 	}
-	return next;
+	return held ? held->deadline_ms : UINT64_MAX;
 }

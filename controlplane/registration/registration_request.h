@@ -11,6 +11,8 @@
 #include "lib/wire/native.h"
 #include "lib/wire/trunk_calls.h"
 
+#include <sys/queue.h>
+
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -62,6 +64,7 @@ struct registration_request {
 	// Only while it waits.
 	struct registration_core *core;
 	uint64_t deadline_ms;
+	TAILQ_ENTRY(registration_request) link; // in by_age
 	uint64_t duplicate_key;
 	uint64_t join_key; // ACCEPT: it waits for JOIN with this handle; 0: not
 	bool joining;      // JOIN has come
@@ -80,10 +83,11 @@ struct registration_flight {
 	struct registration_request *slots;
 	uint16_t *unused;
 	uint32_t unused_count;
-	uint32_t touched;             // slots from this number on were never taken
-	struct id_table by_install;   // id of the dataplane's request -> slot number
-	struct id_table by_duplicate; // duplicate key -> slot number
-	struct id_table by_join;      // join key -> slot number
+	uint32_t touched;                          // slots from this number on were never taken
+	TAILQ_HEAD(, registration_request) by_age; // those that are not given up
+	struct id_table by_install;                // id of the dataplane's request -> slot number
+	struct id_table by_duplicate;              // duplicate key -> slot number
+	struct id_table by_join;                   // join key -> slot number
 	uint8_t key[16];
 };
 

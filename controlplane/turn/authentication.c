@@ -35,6 +35,18 @@ static int by_name(const void *a, const void *b)
 		left->user.name, left->name_length, right->user.name, right->name_length);
 }
 
+static int compare_hash(const void *hash, const void *element)
+{
+	const struct authentication_user *const *user = element;
+	return memcmp(hash, (*user)->hash, STUN_USERHASH_LENGTH);
+}
+
+static int by_hash(const void *a, const void *b)
+{
+	const struct authentication_user *const *left = a;
+	return compare_hash((*left)->hash, b);
+}
+
 // OpaqueString (RFC 8265 4.2) of a configured value. What that profile refuses, or what grows out
 // of its room, stays as it was written: only a client that sends the same bytes can use it.
 static void prepare(const char *text, char *out, size_t size)
@@ -74,11 +86,15 @@ int authentication_init(struct authentication *authentication, const struct conf
 	if ((config->turn.auth & CONFIG_AUTH_STATIC) == 0 || config->turn.user_count == 0)
 		return 0;
 	authentication->users = calloc(config->turn.user_count, sizeof(*authentication->users));
-	if (authentication->users == NULL)
+	authentication->by_hash = calloc(config->turn.user_count, sizeof(void *));
+	if (authentication->users == NULL || authentication->by_hash == NULL) {
+		authentication_free(authentication);
 		return -ENOMEM;
+	}
 	authentication->user_count = config->turn.user_count;
 	for (unsigned i = 0; i < config->turn.user_count; i++) {
 		struct authentication_user *entry = &authentication->users[i];
+		authentication->by_hash[i] = entry;
 		entry->user = config->turn.users[i];
 		prepare(config->turn.users[i].name, entry->user.name, sizeof(entry->user.name));
 		prepare(config->turn.users[i].password, entry->user.password,
@@ -91,6 +107,7 @@ int authentication_init(struct authentication *authentication, const struct conf
 	}
 	qsort(authentication->users, authentication->user_count, sizeof(*authentication->users),
 		by_name);
+	qsort(authentication->by_hash, authentication->user_count, sizeof(void *), by_hash);
 	return 0;
 }
 
@@ -100,8 +117,10 @@ void authentication_free(struct authentication *authentication)
 		sodium_memzero(authentication->users,
 			authentication->user_count * sizeof(*authentication->users));
 	free(authentication->users);
+	free(authentication->by_hash);
 	nonce_keys_wipe(&authentication->nonces);
 	authentication->users = NULL;
+	authentication->by_hash = NULL;
 	authentication->user_count = 0;
 }
 
@@ -135,11 +154,11 @@ static const struct authentication_user *user_by_name(
 static const struct authentication_user *user_by_hash(const struct authentication *authentication,
 	const uint8_t hash[static STUN_USERHASH_LENGTH])
 {
-	for (unsigned i = 0; i < authentication->user_count; i++) {
-		if (memcmp(authentication->users[i].hash, hash, STUN_USERHASH_LENGTH) == 0)
-			return &authentication->users[i];
-	}
-	return NULL;
+	if (authentication->user_count == 0)
+		return NULL;
+	const struct authentication_user *const *found = bsearch(hash, authentication->by_hash,
+		authentication->user_count, sizeof(void *), compare_hash);
+	return found ? *found : NULL;
 }
 
 // The "password algorithms" checks of 9.2.4. 0, and the algorithm for the key, or -EBADMSG.

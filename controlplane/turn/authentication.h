@@ -22,6 +22,7 @@ struct authentication_user; // a static user and their USERHASH
 struct authentication {
 	const struct config *config; // borrowed
 	struct authentication_user *users;
+	const struct authentication_user **by_hash; // sorted
 	unsigned user_count;
 	// A user's password is known as its MD5 key only. No choice of algorithms is offered then:
 	// clients would choose SHA-256, and which user asks is not known yet.

@@ -5,7 +5,7 @@
 void reservations_init(struct reservations *reservations)
 {
 	id_table_init(&reservations->by_token, sizeof(struct reservation));
-	reservations->next_expiry_ms = UINT64_MAX;
+	reservations_clear(reservations);
 }
 
 void reservations_free(struct reservations *reservations)
@@ -16,6 +16,7 @@ void reservations_free(struct reservations *reservations)
 void reservations_clear(struct reservations *reservations)
 {
 	id_table_clear(&reservations->by_token);
+	reservations->first = reservations->last = 0;
 	reservations->next_expiry_ms = UINT64_MAX;
 }
 
@@ -25,7 +26,7 @@ struct reservation *reservations_add(struct reservations *reservations, uint64_t
 		return NULL;
 	struct reservation *added = id_table_insert(&reservations->by_token, token);
 	if (added != NULL)
-		added->expires_ms = UINT64_MAX;
+		*added = (struct reservation){.expires_ms = UINT64_MAX, .token = token};
 	return added;
 }
 
@@ -34,53 +35,69 @@ struct reservation *reservations_find(const struct reservations *reservations, u
 	return id_table_find(&reservations->by_token, token);
 }
 
+// Makes two entries neighbours in the order of expiry. Token 0 stands for an end of the list.
+static void join(struct reservations *reservations, uint64_t earlier, uint64_t later)
+{
+	struct reservation *before = reservations_find(reservations, earlier);
+	struct reservation *after = reservations_find(reservations, later);
+	*(before ? &before->later : &reservations->first) = later;
+	*(after ? &after->earlier : &reservations->last) = earlier;
+	if (!before)
+		reservations->next_expiry_ms = after ? after->expires_ms : UINT64_MAX;
+}
+
+static bool is_listed(const struct reservations *reservations, const struct reservation *entry)
+{
+	return entry->earlier != 0 || reservations->first == entry->token;
+}
+
+static void unlist(struct reservations *reservations, struct reservation *entry)
+{
+	if (is_listed(reservations, entry))
+		join(reservations, entry->earlier, entry->later);
+	entry->earlier = entry->later = 0;
+}
+
 void reservations_start(
 	struct reservations *reservations, struct reservation *reservation, uint64_t now_ms)
 {
+	unlist(reservations, reservation);
 	reservation->expires_ms = now_ms + RESERVATION_LIFETIME_MS;
-	if (reservation->expires_ms < reservations->next_expiry_ms)
-		reservations->next_expiry_ms = reservation->expires_ms;
+	join(reservations, reservations->last, reservation->token);
+	join(reservations, reservation->token, 0);
 }
 
 void reservations_remove(struct reservations *reservations, uint64_t token)
 {
+	struct reservation *reservation = reservations_find(reservations, token);
+	if (reservation != NULL)
+		unlist(reservations, reservation);
 	id_table_remove(&reservations->by_token, token);
 }
 
 void reservations_unclaim(struct reservations *reservations, struct reservation *reservation)
 {
 	reservation->claimed = false;
-	if (reservation->expires_ms < reservations->next_expiry_ms)
-		reservations->next_expiry_ms = reservation->expires_ms;
+	if (is_listed(reservations, reservation) || reservation->expires_ms == UINT64_MAX)
+		return;
+	// It has expired during the claim.
+	join(reservations, reservation->token, reservations->first);
+	join(reservations, 0, reservation->token);
 }
 
 size_t reservations_expire(
 	struct reservations *reservations, uint64_t now_ms, struct reservation *out, size_t max)
 {
-	uint64_t due[64];
 	size_t count = 0;
-	if (now_ms < reservations->next_expiry_ms)
-		return 0;
-	if (max > sizeof(due) / sizeof(due[0]))
-		max = sizeof(due) / sizeof(due[0]);
-	uint64_t next = UINT64_MAX, token;
-	uint32_t position = 0;
-	void *value;
-	while (count < max && id_table_next(&reservations->by_token, &position, &token, &value)) {
-		const struct reservation *reservation = value;
-		if (reservation->claimed)
-			continue;
-		if (reservation->expires_ms <= now_ms) {
-			due[count] = token;
-			out[count++] = *reservation;
-		} else if (reservation->expires_ms < next) {
-			next = reservation->expires_ms;
+	while (count < max) {
+		struct reservation *oldest = reservations_find(reservations, reservations->first);
+		if (oldest == NULL || oldest->expires_ms > now_ms)
+			break;
+		unlist(reservations, oldest);
+		if (!oldest->claimed) {
+			out[count++] = *oldest;
+			id_table_remove(&reservations->by_token, oldest->token);
 		}
 	}
-	for (size_t i = 0; i < count; i++)
-		id_table_remove(&reservations->by_token, due[i]);
-	// A full batch may have left some behind; then the next call looks again.
-	if (count < max)
-		reservations->next_expiry_ms = next;
 	return count;
 }

@@ -15,6 +15,8 @@ enum { RESERVATION_LIFETIME_MS = 30 * 1000 };
 struct reservation {
 	uint64_t expires_ms; // UINT64_MAX while its allocation is not answered yet
 	uint64_t credential_tag, prefix_tag;
+	uint64_t token;
+	uint64_t earlier, later; // tokens of its neighbours in the order of expiry; 0: none
 	uint16_t port;
 	uint8_t pool;
 	bool claimed; // an Allocate with its token is in flight
@@ -22,6 +24,7 @@ struct reservation {
 
 struct reservations {
 	struct id_table by_token;
+	uint64_t first, last;    // tokens, because entries move within the table; 0: none
 	uint64_t next_expiry_ms; // no entry expires earlier
 };
 

@@ -420,13 +420,11 @@ void turn_core_expired(struct turn_core *core, uint64_t allocation_id)
 uint64_t turn_core_tick(struct turn_core *core, uint64_t now_ms)
 {
 	nonce_keys_advance(&core->authentication.nonces, now_ms);
-	struct reservation over[64];
-	size_t count;
-	while ((count = reservations_expire(
-			&core->reservations, now_ms, over, sizeof(over) / sizeof(over[0]))) > 0) {
-		for (size_t i = 0; i < count; i++)
-			turn_reservation_release(core, &over[i]);
-	}
+	struct reservation over[256]; // the next tick takes the rest
+	const size_t count = reservations_expire(
+		&core->reservations, now_ms, over, sizeof(over) / sizeof(over[0]));
+	for (size_t i = 0; i < count; i++)
+		turn_reservation_release(core, &over[i]);
 	uint64_t next = turn_in_flight_give_up(&core->in_flight, now_ms);
 	if (core->reservations.next_expiry_ms < next)
 		next = core->reservations.next_expiry_ms;

@@ -40,6 +40,7 @@ void turn_in_flight_clear(struct turn_in_flight *flight)
 	for (uint32_t i = 0; i < TURN_IN_FLIGHT_MAX; i++)
 		flight->unused[i] = (uint16_t)i;
 	flight->unused_count = TURN_IN_FLIGHT_MAX;
+	TAILQ_INIT(&flight->by_age);
 	id_table_clear(&flight->by_install);
 	id_table_clear(&flight->by_duplicate);
 	randombytes_buf(flight->key, sizeof(flight->key));
@@ -104,6 +105,7 @@ bool turn_in_flight_add(struct turn_in_flight *flight, uint64_t install,
 	flight->slots[number] = *request;
 	flight->slots[number].duplicate_key = key;
 	flight->slots[number].deadline_ms = now_ms + TURN_IN_FLIGHT_TIMEOUT_MS;
+	TAILQ_INSERT_TAIL(&flight->by_age, &flight->slots[number], link);
 	return true;
 }
 
@@ -115,8 +117,10 @@ bool turn_in_flight_take(struct turn_in_flight *flight, uint64_t install, struct
 	uint16_t number = *found;
 	*out = flight->slots[number];
 	id_table_remove(&flight->by_install, install);
-	if (!out->given_up)
+	if (!out->given_up) {
+		TAILQ_REMOVE(&flight->by_age, &flight->slots[number], link);
 		id_table_remove(&flight->by_duplicate, out->duplicate_key);
+	}
 	sodium_memzero(&flight->slots[number], sizeof(flight->slots[number]));
 	flight->unused[flight->unused_count++] = number;
 	return true;
@@ -124,18 +128,9 @@ bool turn_in_flight_take(struct turn_in_flight *flight, uint64_t install, struct
 
 uint64_t turn_in_flight_give_up(struct turn_in_flight *flight, uint64_t now_ms)
 {
-	uint64_t next = UINT64_MAX, install;
-	uint32_t position = 0;
-	void *value;
-	while (id_table_next(&flight->by_install, &position, &install, &value)) {
-		struct turn_request *request = &flight->slots[*(uint16_t *)value];
-		if (request->given_up)
-			continue;
-		if (request->deadline_ms > now_ms) {
-			if (request->deadline_ms < next)
-				next = request->deadline_ms;
-			continue;
-		}
+	struct turn_request *request;
+	while ((request = TAILQ_FIRST(&flight->by_age)) && request->deadline_ms <= now_ms) {
+		TAILQ_REMOVE(&flight->by_age, request, link);
 		id_table_remove(&flight->by_duplicate, request->duplicate_key);
 		struct turn_request kept = {.method = request->method,
 			.allocation_id = request->allocation_id,
@@ -150,5 +145,5 @@ uint64_t turn_in_flight_give_up(struct turn_in_flight *flight, uint64_t now_ms)
 		sodium_memzero(request, sizeof(*request));
 		*request = kept;
 	}
-	return next;
+	return request ? request->deadline_ms : UINT64_MAX;
 }

@@ -12,10 +12,13 @@
 #include "lib/wire/stun.h"
 #include "lib/wire/stun_integrity.h"
 
+#include <sys/queue.h>
+
 #include <stdbool.h>
 #include <stdint.h>
 
 struct turn_request {
+	TAILQ_ENTRY(turn_request) link; // in by_age
 	struct net_endpoint client, server;
 	uint8_t transaction[STUN_TRANSACTION_LENGTH];
 	uint16_t method;
@@ -66,8 +69,9 @@ struct turn_in_flight {
 	struct turn_request *slots;
 	uint16_t *unused;
 	uint32_t unused_count;
-	struct id_table by_install;   // install id or purchase -> slot number
-	struct id_table by_duplicate; // duplicate key -> install id or purchase
+	struct id_table by_install;        // install id or purchase -> slot number
+	struct id_table by_duplicate;      // duplicate key -> install id or purchase
+	TAILQ_HEAD(, turn_request) by_age; // those that are not given up
 	uint8_t key[16];
 };
 
