@@ -13,7 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { TICK_LAST_MS = 1000 };
+enum { TICK_LAST_MS = 1000, TICK_SHARED_MS = 100 };
 
 // Calls a function of all services that have it.
 #define EACH(pointer, function, ...)                                                               \
@@ -189,15 +189,25 @@ static const struct service node_service = {.name = "node", .verbs = verbs, .war
 
 // ---- life ----
 
+// Ticks the services that are due. The others share the wake-up only every TICK_SHARED_MS, so that
+// the timeouts of one service's clients do not each cost a tick of all services.
 static void on_tick(uv_timer_t *timer)
 {
 	struct node *node = timer->data;
+	const uint64_t now = uv_now(timer->loop);
 	uint64_t wait = TICK_LAST_MS;
 	for (size_t i = 0; i < node->place_count; i++) {
 		const struct service_place *place = &node->places[i];
-		uint64_t its = place->service->tick ? place->service->tick(place->self) : wait;
-		if (its < wait)
-			wait = its;
+		struct node_tick *tick = &node->ticks[i];
+		if (!place->service->tick)
+			continue;
+		if (now >= tick->due_ms || now - tick->last_ms >= TICK_SHARED_MS) {
+			const uint64_t its = place->service->tick(place->self);
+			tick->last_ms = now;
+			tick->due_ms = now + (its < TICK_LAST_MS ? its : TICK_LAST_MS);
+		}
+		if (tick->due_ms - now < wait)
+			wait = tick->due_ms - now;
 	}
 	uv_timer_start(&node->tick, on_tick, wait > 0 ? wait : 1, 0);
 }

@@ -37,6 +37,9 @@ struct node {
 	struct status_desk desk;
 	struct admin_server *admin;
 	uv_timer_t tick;
+	struct node_tick {
+		uint64_t last_ms, due_ms;
+	} ticks[2 + SERVICE_COUNT]; // of each place
 	struct reload reload;
 	bool started;
 	bool was_connected;
