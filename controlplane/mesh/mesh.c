@@ -45,7 +45,7 @@ struct mesh_core *mesh_core_create(const struct mesh_output *output)
 {
 	struct mesh_core *core = calloc(1, sizeof(*core));
 	struct mesh_book *book = mesh_book_create();
-	if (!core || !book) {
+	if (!core || !book || !keyed_set_init(&core->by_id, TRUNK_ID_SIZE)) {
 		mesh_book_free(book);
 		free(core);
 		return NULL;
@@ -68,6 +68,7 @@ void mesh_core_free(struct mesh_core *core)
 	mesh_answering_tick(&core->answering, UINT64_MAX);
 	mesh_held_clear(core);
 	free(core->relays);
+	keyed_set_free(&core->by_id, NULL);
 	mesh_gossip_end(&core->gossip);
 	mesh_book_free(core->book);
 	sodium_memzero(core, sizeof(*core));

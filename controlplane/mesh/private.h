@@ -10,6 +10,7 @@
 #include "controlplane/mesh/neighbours.h"
 #include "controlplane/mesh/reach.h"
 #include "controlplane/mesh/self.h"
+#include "controlplane/table/keyed_set.h"
 
 enum {
 	MESH_DIAL_MS = 5000,       // for an answer to HELLO, and again for each message
@@ -30,7 +31,7 @@ enum {
 	MESH_CARRIES_MS = 300000, // a trunk is kept so long after the last use
 	MESH_CLOCK_MS = 60000,    // what clocks may differ by, before it is told
 	MESH_STRANGERS_MAX = 65536,
-	MESH_FOUND = 64,
+	MESH_FOUND = 16384,       // one for each slot of the dataplane's largest table
 	MESH_UNASKED_MS = 600000, // longer than any NAT lets answers in
 };
 
@@ -59,6 +60,7 @@ struct mesh_dial {
 
 // What each look at all relays reads comes first, side by side.
 struct mesh_relay {
+	struct keyed_node node; // in by_id; the key follows
 	uint8_t id[TRUNK_ID_SIZE];
 	bool peer;
 	// Of one that the configuration does not name:
@@ -131,6 +133,7 @@ struct mesh_core {
 
 	struct mesh_relay **relays;
 	unsigned relay_count, relay_room;
+	struct keyed_set by_id;
 	uint16_t found[MESH_FOUND]; // see mesh_find_trunk
 	struct mesh_answering answering;
 	struct {

@@ -11,14 +11,7 @@ enum { OLD_MS = 7 * 24 * 3600 * 1000 };
 
 struct mesh_relay *mesh_find(const struct mesh_core *core, const uint8_t *id)
 {
-	uint64_t first, other;
-	memcpy(&first, id, sizeof(first));
-	for (unsigned i = 0; i < core->relay_count; i++) {
-		memcpy(&other, core->relays[i]->id, sizeof(other));
-		if (first == other && memcmp(core->relays[i]->id, id, TRUNK_ID_SIZE) == 0)
-			return core->relays[i];
-	}
-	return NULL;
+	return (struct mesh_relay *)keyed_set_find(&core->by_id, id);
 }
 
 static bool has_trunk(const struct mesh_relay *relay, uint32_t slot, uint16_t generation)
@@ -26,7 +19,7 @@ static bool has_trunk(const struct mesh_relay *relay, uint32_t slot, uint16_t ge
 	return relay->live && relay->trunk.slot == slot && relay->trunk.generation == generation;
 }
 
-// Each message asks. A small table tells where the relay of a slot was last time.
+// Each message asks. A table tells where the relay of a slot was last time.
 struct mesh_relay *mesh_find_trunk(const struct mesh_core *core, uint32_t slot, uint16_t generation)
 {
 	uint16_t *last = ((struct mesh_core *)(uintptr_t)core)->found + slot % MESH_FOUND;
@@ -59,6 +52,7 @@ struct mesh_relay *mesh_add(struct mesh_core *core, const uint8_t *id)
 		return NULL;
 	memcpy(relay->id, id, TRUNK_ID_SIZE);
 	relay->since_ms = core->now_ms;
+	keyed_set_insert(&core->by_id, &relay->node);
 	core->relays[core->relay_count++] = relay;
 	return relay;
 }
@@ -69,6 +63,7 @@ void mesh_remove(struct mesh_core *core, struct mesh_relay *relay)
 	while (core->relays[i] != relay)
 		i++;
 	core->relays[i] = core->relays[--core->relay_count];
+	keyed_set_remove(&core->by_id, &relay->node);
 	mesh_dial_end(core, relay);
 	if (relay->link)
 		mesh_gossip_leave(&core->gossip, relay->link);

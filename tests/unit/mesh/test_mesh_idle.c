@@ -34,8 +34,10 @@ static void alone(unsigned relay)
 static void call_b(void)
 {
 	struct api_trunk_name name;
-	assert_int_equal(
-		mesh_core_reach(world.relays[0].core, world.relays[1].key.public_key, &name), 0);
+	struct mesh_core *core = world.relays[0].core;
+	// The core dates a call by its last tick, which the control plane gives it every second.
+	mesh_core_tick(core, world.now_ms, world.now_ms + core->wall_offset_ms);
+	assert_int_equal(mesh_core_reach(core, world.relays[1].key.public_key, &name), 0);
 }
 
 static void connect(void)
