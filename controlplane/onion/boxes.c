@@ -22,7 +22,7 @@ enum {
 	OLDEST = 10,
 	WAITING_FIRST = 64, // places; doubled when there are more boxes
 	WAITING_MAX = 8192,
-	OPENED_AT_ONCE = 32, // 2 ms
+	TICK_MAX = 32, // boxes; opening them takes 2 ms
 	TRUNK_AGAIN_MS = 200,
 	TRUNK_MS = 6000, // for a trunk that is being made: by small datagrams that takes 4 s
 	HOPS_SHOWN = 1,  // of data by address
@@ -78,32 +78,44 @@ static bool make_room(struct onion_boxes *boxes)
 	const unsigned room = boxes->room ? 2 * boxes->room : WAITING_FIRST;
 	if (boxes->count < boxes->room)
 		return true;
-	uint64_t *due = room <= WAITING_MAX ? calloc(room, sizeof(*due)) : NULL;
-	struct onion_waiting_box *waiting = due ? calloc(room, sizeof(*waiting)) : NULL;
-	if (!waiting) {
-		free(due);
+	struct onion_due_box *heap =
+		room <= WAITING_MAX ? realloc(boxes->heap, room * sizeof(*heap)) : NULL;
+	if (!heap)
 		return false;
-	}
-	if (boxes->count > 0) {
-		memcpy(due, boxes->due, boxes->count * sizeof(*due));
-		memcpy(waiting, boxes->waiting, boxes->count * sizeof(*waiting));
-		sodium_memzero(boxes->waiting, boxes->count * sizeof(*waiting));
-	}
-	free(boxes->due);
-	free(boxes->waiting);
-	boxes->due = due;
-	boxes->waiting = waiting;
+	boxes->heap = heap;
 	boxes->room = room;
 	return true;
 }
 
-static void leave(struct onion_boxes *boxes, unsigned at)
+static void push(struct onion_boxes *boxes, struct onion_waiting_box *box, uint64_t due_ms)
 {
-	const unsigned last = --boxes->count;
-	boxes->due[at] = boxes->due[last];
-	if (at != last)
-		boxes->waiting[at] = boxes->waiting[last];
-	sodium_memzero(&boxes->waiting[last], sizeof(boxes->waiting[last]));
+	unsigned at = boxes->count++;
+	for (; at > 0 && boxes->heap[(at - 1) / 2].due_ms > due_ms; at = (at - 1) / 2)
+		boxes->heap[at] = boxes->heap[(at - 1) / 2];
+	boxes->heap[at] = (struct onion_due_box){due_ms, box};
+}
+
+// Takes out the box that is due first.
+static struct onion_waiting_box *pop(struct onion_boxes *boxes)
+{
+	struct onion_due_box *heap = boxes->heap;
+	const struct onion_due_box first = heap[0], last = heap[--boxes->count];
+	unsigned at = 0;
+	for (unsigned child = 1; child < boxes->count; child = 2 * at + 1) {
+		child += child + 1 < boxes->count && heap[child + 1].due_ms < heap[child].due_ms;
+		if (heap[child].due_ms >= last.due_ms)
+			break;
+		heap[at] = heap[child];
+		at = child;
+	}
+	heap[at] = last;
+	return first.box;
+}
+
+static void discard(struct onion_waiting_box *box)
+{
+	sodium_memzero(box, sizeof(*box));
+	free(box);
 }
 
 void onion_boxes_take(
@@ -125,14 +137,14 @@ void onion_boxes_take(
 		onion_count(core, ONION_COUNTER_boxes_busy);
 		return;
 	}
-	if (!make_room(boxes)) {
+	struct onion_waiting_box *waiting = make_room(boxes) ? calloc(1, sizeof(*waiting)) : NULL;
+	if (!waiting) {
 		onion_count(core, ONION_COUNTER_boxes_full);
 		return;
 	}
-	struct onion_waiting_box *waiting = &boxes->waiting[boxes->count];
 	memcpy(waiting->data, data, BOX_SIZE);
 	memcpy(waiting->before, party->relay, sizeof(waiting->before));
-	boxes->due[boxes->count++] = core->now_ms + 1 + drawn_ms(core->config->onion.delay);
+	push(boxes, waiting, core->now_ms + 1 + drawn_ms(core->config->onion.delay));
 }
 
 // ---- leaving ----
@@ -250,36 +262,28 @@ static void deliver_expired(struct onion_core *core)
 uint64_t onion_boxes_tick(struct onion_core *core)
 {
 	struct onion_boxes *boxes = &core->boxes;
-	uint64_t next = UINT64_MAX;
-	unsigned opened = 0;
 	if (!onion_boxes_served(core) || !core->connected) {
 		onion_boxes_forget(core);
-		return next;
+		return UINT64_MAX;
 	}
 	deliver_expired(core);
 	const uint32_t minute = turn(core);
-	for (unsigned i = 0; i < boxes->count;) {
-		struct onion_waiting_box *waiting = &boxes->waiting[i];
-		if (boxes->due[i] <= core->now_ms && opened < OPENED_AT_ONCE) {
-			const bool was_opened = waiting->until_ms != 0;
-			opened += !was_opened;
-			if (was_opened ? pass_on(core, waiting) : open_box(core, waiting, minute)) {
-				leave(boxes, i);
-				continue;
-			}
-			boxes->due[i] = core->now_ms + TRUNK_AGAIN_MS;
-		}
-		next = boxes->due[i] < next ? boxes->due[i] : next;
-		i++;
+	for (unsigned i = 0; i < TICK_MAX && onion_core_wait(core, core->now_ms) == 0; i++) {
+		struct onion_waiting_box *waiting = pop(boxes);
+		const bool was_opened = waiting->until_ms != 0;
+		if (was_opened ? pass_on(core, waiting) : open_box(core, waiting, minute))
+			discard(waiting);
+		else
+			push(boxes, waiting, core->now_ms + TRUNK_AGAIN_MS);
 	}
-	return next;
+	return boxes->count > 0 ? boxes->heap[0].due_ms : UINT64_MAX;
 }
 
 void onion_boxes_forget(struct onion_core *core)
 {
 	struct onion_boxes *boxes = &core->boxes;
 	while (boxes->count > 0)
-		leave(boxes, boxes->count - 1);
+		discard(boxes->heap[--boxes->count].box);
 	onion_holding_forget(&boxes->holding);
 }
 
@@ -287,6 +291,5 @@ void onion_boxes_free(struct onion_core *core)
 {
 	onion_boxes_forget(core);
 	onion_seen_forget(&core->boxes.seen);
-	free(core->boxes.due);
-	free(core->boxes.waiting);
+	free(core->boxes.heap);
 }

@@ -25,49 +25,63 @@ static void release(struct onion_core *core, struct onion_creation *creation)
 		onion_answer_wipe(creation->answer);
 		free(creation->answer);
 	}
+	unsigned *of_source = id_table_find(&core->by_source, creation->source + 1ull);
+	if (--*of_source == 0)
+		id_table_remove(&core->by_source, creation->source + 1ull);
+	id_table_remove(&core->by_name, creation->name);
+	if (creation->phase == ONION_INSTALLING)
+		id_table_remove(&core->by_request, creation->request);
+	TAILQ_REMOVE(&core->by_age, creation, link);
 	sodium_memzero(creation, sizeof(*creation));
-	core->names[creation - core->creations] = 0;
+	core->unused[core->unused_count++] = (uint16_t)(creation - core->creations);
 }
 
 void onion_creating_forget(struct onion_core *core, bool all)
 {
-	unsigned used = 0;
-	for (unsigned i = 0; i < core->creation_count; i++) {
-		if (core->names[i] != 0 && (all || core->creations[i].until_ms <= core->now_ms))
-			release(core, &core->creations[i]);
-		if (core->names[i] != 0)
-			used = i + 1;
-	}
-	core->creation_count = used;
+	struct onion_creation *oldest;
+	while ((oldest = TAILQ_FIRST(&core->by_age)) && (all || oldest->until_ms <= core->now_ms))
+		release(core, oldest);
+}
+
+static struct onion_creation *look_up(const struct id_table *index, uint64_t key)
+{
+	struct onion_creation **found = id_table_find(index, key);
+	return found ? *found : NULL;
+}
+
+// Makes room for one more creation, so that no insert into an index fails.
+static bool reserve(struct onion_core *core)
+{
+	const uint32_t count = core->by_name.count + 1;
+	return count <= ONION_CREATIONS_MAX && id_table_reserve(&core->by_name, count) &&
+	       id_table_reserve(&core->by_request, count) &&
+	       id_table_reserve(&core->by_source, count);
 }
 
 // What has begun under that name, or a free place for it. NULL: there is no room for this source.
 static struct onion_creation *find(
 	struct onion_core *core, const struct onion_party *party, uint64_t name)
 {
+	struct onion_creation *creation = look_up(&core->by_name, name);
+	if (creation || !reserve(core))
+		return creation;
 	const uint32_t source = onion_source_of(core, party);
-	unsigned same = 0, unused = ONION_CREATIONS_MAX;
-	for (unsigned i = 0; i < core->creation_count; i++) {
-		if (core->names[i] == name)
-			return &core->creations[i];
-		if (core->names[i] == 0 && unused == ONION_CREATIONS_MAX)
-			unused = i;
-		same += core->names[i] != 0 && core->creations[i].source == source;
-	}
-	if (unused == ONION_CREATIONS_MAX)
-		unused = core->creation_count;
-	if (unused == ONION_CREATIONS_MAX ||
-		(!party->peer && same >= ONION_CREATIONS_MAX / ONION_CREATIONS_SHARE))
+	unsigned *of_source = id_table_insert(&core->by_source, source + 1ull);
+	if (!party->peer && *of_source >= ONION_CREATIONS_MAX / ONION_CREATIONS_SHARE)
 		return NULL;
-	if (unused == core->creation_count)
-		core->creation_count++;
-	core->names[unused] = name;
-	core->creations[unused] = (struct onion_creation){.phase = ONION_ASSEMBLING,
+	++*of_source;
+	const unsigned place =
+		core->unused_count ? core->unused[--core->unused_count] : core->creation_count++;
+	creation = &core->creations[place];
+	*creation = (struct onion_creation){.phase = ONION_ASSEMBLING,
+		.name = name,
 		.source = source,
 		.until_ms = core->now_ms + ONION_CREATION_MS,
 		.party = *party};
-	core->creations[unused].party.again = false;
-	return &core->creations[unused];
+	creation->party.again = false;
+	*(struct onion_creation **)id_table_insert(&core->by_name, name) = creation;
+	TAILQ_INSERT_TAIL(&core->by_age, creation, link);
+	return creation;
 }
 
 // ---- the answer ----
@@ -147,15 +161,12 @@ static bool finish(struct onion_core *core, struct onion_creation *creation,
 void onion_creating_answer(
 	struct onion_core *core, uint32_t id, int result, const void *payload, uint32_t size)
 {
-	struct onion_creation *creation = NULL;
+	struct onion_creation *creation = look_up(&core->by_request, id);
 	struct api_circuit_made made;
 	enum onion_counter counter;
-	for (unsigned i = 0; i < core->creation_count && !creation; i++)
-		if (core->names[i] != 0 && core->creations[i].phase == ONION_INSTALLING &&
-			core->creations[i].request == id)
-			creation = &core->creations[i];
 	if (!creation)
 		return;
+	id_table_remove(&core->by_request, id);
 	if (result == 0 && size == sizeof(made)) {
 		memcpy(&made, payload, sizeof(made));
 		if (finish(core, creation, &made)) {
@@ -211,7 +222,10 @@ static bool install(struct onion_core *core, struct onion_creation *creation)
 		core->output.install(core->output.context, API_CIRCUIT_SET, &set, sizeof(set));
 	sodium_memzero(&set, sizeof(set));
 	sodium_memzero(&keys, sizeof(keys));
-	return creation->request != 0;
+	if (creation->request == 0)
+		return false;
+	*(struct onion_creation **)id_table_insert(&core->by_request, creation->request) = creation;
+	return true;
 }
 
 void onion_creating(struct onion_core *core, const struct onion_party *party, unsigned hops,

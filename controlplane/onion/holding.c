@@ -11,12 +11,12 @@ enum { PROBES = 16, SWEEP_MS = 1000 };
 struct onion_covered {
 	uint64_t hash; // 0: free
 	uint64_t until_ms;
+	struct onion_held *held; // a list, the oldest first
 	unsigned held_count;
 };
 
 struct onion_held {
 	struct onion_held *next;
-	struct onion_covered *address;
 	struct box_opened box;
 };
 
@@ -34,15 +34,17 @@ static struct onion_covered *find(struct onion_holding *holding, uint64_t hash, 
 		if (add && !unused && entry->hash == 0)
 			unused = entry;
 	}
-	if (unused)
+	if (unused) {
 		unused->hash = hash;
+		holding->covered_count++;
+	}
 	return unused;
 }
 
 static bool hold(
 	struct onion_holding *holding, struct onion_covered *address, const struct box_opened *box)
 {
-	struct onion_held **link = &holding->held;
+	struct onion_held **link = &address->held;
 
 	if (holding->held_count == ONION_HELD_MAX || address->held_count == ONION_HELD_EACH)
 		return false;
@@ -51,20 +53,21 @@ static bool hold(
 	*link = malloc(sizeof(**link));
 	if (!*link)
 		return false;
-	**link = (struct onion_held){.address = address, .box = *box};
+	**link = (struct onion_held){.box = *box};
 	address->held_count++;
 	holding->held_count++;
 	return true;
 }
 
-static void release(struct onion_holding *holding, struct onion_held **link, struct box_opened *out)
+static void release(
+	struct onion_holding *holding, struct onion_covered *address, struct box_opened *out)
 {
-	struct onion_held *held = *link;
+	struct onion_held *held = address->held;
 
 	if (out)
 		*out = held->box;
-	*link = held->next;
-	held->address->held_count--;
+	address->held = held->next;
+	address->held_count--;
 	holding->held_count--;
 	sodium_memzero(held, sizeof(*held));
 	free(held);
@@ -76,17 +79,14 @@ bool onion_holding_take(
 	// A box of another size would show in a loop's place, too.
 	struct onion_covered *address =
 		box->size == BOX_PAYLOAD_MAX ? find(holding, hash, box->loop) : NULL;
-	struct onion_held **link = &holding->held;
 
 	if (!address)
 		return false;
 	if (!box->loop)
 		return now_ms < address->until_ms && hold(holding, address, box);
 	address->until_ms = now_ms + box->hold_s * UINT64_C(1000);
-	while (*link && (*link)->address != address)
-		link = &(*link)->next;
-	if (*link)
-		release(holding, link, box);
+	if (address->held)
+		release(holding, address, box);
 	else // a loop that returns unchanged tells its device that nothing is held
 		box->text[BOX_PAYLOAD + BOX_PAYLOAD_MAX - 1] ^= 1;
 	return false;
@@ -94,31 +94,32 @@ bool onion_holding_take(
 
 bool onion_holding_expire(struct onion_holding *holding, uint64_t now_ms, struct box_opened *out)
 {
-	bool any = false;
-
 	if (!holding->covered || now_ms < holding->sweep_ms)
 		return false;
-	for (struct onion_held **link = &holding->held; *link; link = &(*link)->next)
-		if ((*link)->address->until_ms <= now_ms) {
-			release(holding, link, out);
+	for (; holding->sweep_at < ONION_COVERED_MAX; holding->sweep_at++) {
+		struct onion_covered *address = &holding->covered[holding->sweep_at];
+		if (address->hash == 0 || address->until_ms > now_ms)
+			continue;
+		if (address->held) {
+			release(holding, address, out);
 			return true;
 		}
-	for (unsigned i = 0; i < ONION_COVERED_MAX; i++) {
-		if (holding->covered[i].until_ms <= now_ms)
-			holding->covered[i] = (struct onion_covered){0};
-		else
-			any = true;
+		*address = (struct onion_covered){0};
+		holding->covered_count--;
 	}
+	holding->sweep_at = 0;
 	holding->sweep_ms = now_ms + SWEEP_MS;
-	if (!any)
+	if (holding->covered_count == 0)
 		onion_holding_forget(holding);
 	return false;
 }
 
 void onion_holding_forget(struct onion_holding *holding)
 {
-	while (holding->held)
-		release(holding, &holding->held, NULL);
+	for (unsigned i = 0; holding->held_count > 0; i++)
+		while (holding->covered[i].held)
+			release(holding, &holding->covered[i], NULL);
+	holding->covered_count = holding->sweep_at = 0;
 	if (holding->covered)
 		sodium_memzero(holding->covered, ONION_COVERED_MAX * sizeof(*holding->covered));
 	free(holding->covered);

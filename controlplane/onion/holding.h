@@ -14,13 +14,13 @@ enum {
 };
 
 struct onion_covered;
-struct onion_held;
 
 // Zeros are an empty one.
 struct onion_holding {
 	struct onion_covered *covered; // a hash table
-	struct onion_held *held;       // a list, the oldest first
 	unsigned held_count;
+	unsigned covered_count;
+	unsigned sweep_at; // where an unfinished sweep goes on
 	uint64_t sweep_ms;
 };
 

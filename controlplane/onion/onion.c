@@ -21,6 +21,10 @@ struct onion_core *onion_core_create(const struct onion_output *output)
 	if (!core)
 		return NULL;
 	core->output = *output;
+	TAILQ_INIT(&core->by_age);
+	id_table_init(&core->by_name, sizeof(struct onion_creation *));
+	id_table_init(&core->by_request, sizeof(struct onion_creation *));
+	id_table_init(&core->by_source, sizeof(unsigned));
 	randombytes_buf(core->hash_key, sizeof(core->hash_key));
 	return core;
 }
@@ -34,6 +38,9 @@ void onion_core_free(struct onion_core *core)
 	onion_boxes_free(core);
 	free(core->circuits);
 	free(core->creations);
+	id_table_free(&core->by_name);
+	id_table_free(&core->by_request);
+	id_table_free(&core->by_source);
 	sodium_memzero(core, sizeof(*core));
 	free(core);
 }
@@ -101,11 +108,9 @@ uint64_t onion_core_tick(struct onion_core *core, uint64_t now_ms)
 
 uint64_t onion_core_wait(const struct onion_core *core, uint64_t now_ms)
 {
-	uint64_t next = UINT64_MAX;
-	for (unsigned i = 0; i < core->boxes.count; i++)
-		next = core->boxes.due[i] < next ? core->boxes.due[i] : next;
-	if (next == UINT64_MAX)
-		return next;
+	if (core->boxes.count == 0)
+		return UINT64_MAX;
+	const uint64_t next = core->boxes.heap[0].due_ms;
 	return next > now_ms ? next - now_ms : 0;
 }
 

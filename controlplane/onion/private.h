@@ -6,9 +6,12 @@
 #include "controlplane/onion/onion.h"
 #include "controlplane/onion/rates.h"
 #include "controlplane/onion/seen.h"
+#include "controlplane/table/id_table.h"
 #include "lib/wire/box.h"
 #include "lib/wire/cell.h"
 #include "lib/wire/onion_handshake.h"
+
+#include <sys/queue.h>
 
 enum {
 	ONION_CREATIONS_MAX = 1024, // handshakes remembered, so that a repetition gets the same
@@ -40,6 +43,8 @@ enum onion_phase {
 
 // A handshake of somebody with this relay.
 struct onion_creation {
+	TAILQ_ENTRY(onion_creation) link;
+	uint64_t name; // a keyed hash of its client and transaction
 	enum onion_phase phase;
 	uint32_t source;  // of whom: a keyed hash of its network
 	uint32_t request; // API_CIRCUIT_SET
@@ -81,8 +86,10 @@ struct onion_boxes {
 	struct onion_seen seen;
 	struct onion_holding holding;
 	struct onion_rates rates;
-	uint64_t *due; // when each leaves: apart, since it is looked through
-	struct onion_waiting_box *waiting;
+	struct onion_due_box {
+		uint64_t due_ms;
+		struct onion_waiting_box *box;
+	} * heap; // binary; the first box leaves next
 	unsigned count, room;
 	uint32_t deliveries[ONION_DELIVERIES]; // ids of API_NATIVE_DELIVER
 	unsigned delivery;
@@ -99,9 +106,13 @@ struct onion_core {
 	struct onion_rates rates;
 
 	struct onion_rates guest_calls;
-	uint64_t names[ONION_CREATIONS_MAX]; // keyed hashes of who asks for what; 0: free
 	struct onion_creation *creations; // NULL: trunks were never wanted, or there is no memory
-	unsigned creation_count;          // places below this one may be in use
+	unsigned creation_count;          // places from this one on were never used
+	unsigned unused_count;
+	uint16_t unused[ONION_CREATIONS_MAX]; // free places below creation_count
+	TAILQ_HEAD(, onion_creation) by_age;
+	struct id_table by_name, by_request; // pointers to creations
+	struct id_table by_source;           // source + 1 -> number of its creations
 
 	struct onion_circuit *circuits; // by their place in the dataplane's table
 	unsigned circuit_room;
