@@ -166,14 +166,14 @@ static int end(struct dataplane *dataplane, const struct api_circuit_name *name)
 	return 0;
 }
 
-void circuit_tick(struct dataplane *dataplane, struct connection *control)
+bool circuit_tick(struct dataplane *dataplane, struct connection *control)
 {
 	struct circuit_server *server = &dataplane->circuit;
 	struct circuit_ended ended;
 	const uint64_t now_ms = dataplane_now_ms();
 	if (server->table == NULL ||
 		(server->position == 0 && now_ms - server->looked_ms < CIRCUITS_SWEEP_MS))
-		return;
+		return false;
 	server->looked_ms = now_ms;
 	circuits_settle(server->table);
 	for (unsigned i = 0; i < ENDED_AT_ONCE; i++) {
@@ -187,6 +187,12 @@ void circuit_tick(struct dataplane *dataplane, struct connection *control)
 			connection_event(control, API_CIRCUIT_ENDED, &name, sizeof(name));
 	}
 	explicit_bzero(&ended, sizeof(ended));
+	// A worker wakes main when it has sent the notices. Going on before that could fill its
+	// lane.
+	for (unsigned w = 0; w < dataplane->worker_count; w++)
+		if (dataplane->workers[w]->machine->lane.free_count < COMMAND_SLOTS)
+			return false;
+	return server->position != 0;
 }
 
 int request_circuit(struct connection *connection, const struct api_frame *frame)

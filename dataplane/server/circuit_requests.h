@@ -29,5 +29,6 @@ int request_circuit(struct connection *connection, const struct api_frame *frame
 // API_HANDLES_JOIN, if its handle is a circuit's.
 int circuit_join(struct dataplane *dataplane, const struct api_handles_join *join);
 // Once per turn of the loop. control: NULL: there is none.
-void circuit_tick(struct dataplane *dataplane, struct connection *control);
+// Returns true if the next turn should follow without a sleep.
+bool circuit_tick(struct dataplane *dataplane, struct connection *control);
 void circuit_server_close(struct dataplane *dataplane);

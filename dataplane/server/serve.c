@@ -407,8 +407,8 @@ bool serve_run(struct serve *serve)
 			host_tick(dataplane->host, dataplane_now_ms());
 		narrow_tick(dataplane->next_hops, dataplane_now_ms());
 		work += native_expire(dataplane);
-		trunk_tick(dataplane, serve->api.server.control);
-		circuit_tick(dataplane, serve->api.server.control);
+		work += trunk_tick(dataplane, serve->api.server.control);
+		work += circuit_tick(dataplane, serve->api.server.control);
 		socket_work(&serve->api);
 		keep_sockets(serve, dataplane_now_ms());
 		if (!watch_tick(&serve->watch, dataplane, dataplane_now_ms()))

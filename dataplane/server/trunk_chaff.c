@@ -9,6 +9,11 @@
 
 #include <sodium.h>
 
+enum {
+	LATE_MAX_US = 4000, // after a longer pause, the missed chaff is not made up for
+	DRAWS_MAX = 16,
+};
+
 static void draw(void *context, void *out, size_t size)
 {
 	(void)context;
@@ -21,24 +26,25 @@ static void say(struct dataplane *dataplane, uint32_t slot, uint16_t generation,
 	trunk_say(dataplane, slot, generation, NULL, nothing, sizeof(nothing));
 }
 
-static bool wanted(const struct dataplane *dataplane, const struct trunk *trunk)
+// Sends the chaff that asks, and returns when the next is due. One Poisson process serves all
+// slots, and each of its events draws one. That gives each trunk an independent Poisson process.
+static uint64_t ask(struct dataplane *dataplane, uint64_t now)
 {
-	return trunk->live && !(trunk->flags & API_TRUNK_WAIT) &&
-	       publish_current(dataplane)->native.circuits != NULL;
-}
-
-// When the trunk's next is due.
-static uint64_t ask(struct dataplane *dataplane, uint32_t slot, uint64_t now)
-{
-	struct trunk_care *care = &dataplane->trunk.care[slot];
-	const uint16_t generation = dataplane->trunk.table->trunks[slot].generation;
-	if (care->generation != generation)
-		return now + TRUNK_CHAFF_MS; // main has not seen it yet
-	if (care->chaff_ms != 0 && care->chaff_ms <= now)
-		say(dataplane, slot, generation, true);
-	if (care->chaff_ms <= now)
-		care->chaff_ms = now + 1 + random_wait(TRUNK_CHAFF_MS, draw, NULL);
-	return care->chaff_ms;
+	struct trunk_chaff *chaff = &dataplane->trunk.chaff;
+	const uint32_t slots = dataplane->trunk.used_to;
+	const uint64_t now_us = now * 1000;
+	if (slots == 0 || publish_current(dataplane)->native.circuits == NULL)
+		return UINT64_MAX;
+	while (chaff->ask_us <= now_us) {
+		const uint32_t slot = randombytes_uniform(slots);
+		const struct trunk *trunk = &dataplane->trunk.table->trunks[slot];
+		if (chaff->ask_us != 0 && trunk->live && !(trunk->flags & API_TRUNK_WAIT))
+			say(dataplane, slot, trunk->generation, true);
+		if (now_us - chaff->ask_us > LATE_MAX_US)
+			chaff->ask_us = now_us - LATE_MAX_US;
+		chaff->ask_us += 1 + random_wait(TRUNK_CHAFF_MS * 1000 / slots, draw, NULL);
+	}
+	return (chaff->ask_us + 999) / 1000;
 }
 
 static uint64_t answer(struct dataplane *dataplane, uint64_t now)
@@ -61,37 +67,31 @@ static uint64_t answer(struct dataplane *dataplane, uint64_t now)
 
 void trunk_chaff_tick(struct dataplane *dataplane)
 {
-	const struct trunks *trunks = dataplane->trunk.table;
 	struct trunk_chaff *chaff = &dataplane->trunk.chaff;
 	const uint64_t now = dataplane_now_ms();
 	if (now < chaff->due_ms)
 		return;
-	// So a new trunk is found in time.
+	// So chaff begins soon after circuits are switched on.
 	uint64_t due = now + TRUNK_CHAFF_MS, its = answer(dataplane, now);
 	due = its < due ? its : due;
-	for (uint32_t i = 0; i < trunks->count; i++) {
-		if (!wanted(dataplane, &trunks->trunks[i]))
-			continue;
-		its = ask(dataplane, i, now);
-		due = its < due ? its : due;
-	}
-	chaff->due_ms = due;
+	its = ask(dataplane, now);
+	chaff->due_ms = its < due ? its : due;
 }
 
 // The round trip of another trunk, drawn by chance; 0: there is none.
 static uint32_t round_trip_ms(const struct dataplane *dataplane, uint32_t but)
 {
 	const struct trunks *trunks = dataplane->trunk.table;
-	uint32_t found = 0, out = 0;
-	for (uint32_t i = 0; i < trunks->count; i++) {
-		const struct trunk_care *care = &dataplane->trunk.care[i];
-		if (i == but || !trunks->trunks[i].live || care->round_trip_us == 0 ||
-			care->generation != trunks->trunks[i].generation)
-			continue;
-		if (randombytes_uniform(++found) == 0)
-			out = care->round_trip_us / 1000;
+	const uint32_t slots = dataplane->trunk.used_to;
+	// If few slots have a round trip, the search goes on from the last draw.
+	for (uint32_t i = 0, slot = 0; slots > 1 && i < DRAWS_MAX + slots; i++) {
+		slot = i < DRAWS_MAX ? randombytes_uniform(slots) : (slot + 1) % slots;
+		const struct trunk_care *care = &dataplane->trunk.care[slot];
+		if (slot != but && trunks->trunks[slot].live && care->round_trip_us != 0 &&
+			care->generation == trunks->trunks[slot].generation)
+			return care->round_trip_us / 1000;
 	}
-	return out;
+	return 0;
 }
 
 void trunk_chaff_asked(struct dataplane *dataplane, const struct trunk_event *event)

@@ -25,6 +25,7 @@ enum {
 // main: rw
 struct trunk_chaff {
 	uint64_t due_ms; // of anything; 0: look now
+	uint64_t ask_us; // when the next slot is drawn; 0: not known yet
 	unsigned answer_count;
 	struct trunk_chaff_answer {
 		uint64_t due_ms;

@@ -24,10 +24,24 @@ static struct trunk_care *care_of(struct dataplane *dataplane, const struct trun
 	struct trunk_care *care =
 		&dataplane->trunk.care[trunks_slot(dataplane->trunk.table, trunk)];
 	if (care->generation != trunk->generation) {
+		const struct trunk_news news = care->news;
 		explicit_bzero(care, sizeof(*care));
+		care->news = news;
 		care->generation = trunk->generation;
 	}
 	return care;
+}
+
+void trunk_note(struct dataplane *dataplane, uint32_t slot)
+{
+	struct trunk_server *server = &dataplane->trunk;
+	struct trunk_care *care = &server->care[slot];
+	if (slot >= server->used_to)
+		server->used_to = slot + 1;
+	if (care->news.listed)
+		return;
+	care->news = (struct trunk_news){.next = server->news, .listed = true};
+	server->news = care;
 }
 
 // ---- PING ----
@@ -132,9 +146,10 @@ void trunk_told(struct dataplane *dataplane, const struct trunk_event *event)
 {
 	struct trunks *trunks = dataplane->trunk.table;
 	struct trunk *trunk = trunks_named(trunks, event->slot, event->generation);
-	dataplane->trunk.news |= event->kind != TRUNK_EVENT_CHAFF;
 	if (trunk == NULL)
 		return;
+	if (event->kind != TRUNK_EVENT_CHAFF)
+		trunk_note(dataplane, event->slot);
 	struct trunk_care *care = care_of(dataplane, trunk);
 	switch ((enum trunk_event_kind)event->kind) {
 	case TRUNK_EVENT_CHAFF:
@@ -293,27 +308,53 @@ static void look_after(struct dataplane *dataplane, struct connection *control, 
 		care->tell_up = false;
 }
 
-void trunk_tick(struct dataplane *dataplane, struct connection *control)
+static void visit(struct dataplane *dataplane, struct connection *control, uint32_t slot)
+{
+	struct trunk *trunk = &dataplane->trunk.table->trunks[slot];
+	if (!trunk->live)
+		return;
+	if (trunk->pending || !command_all_free(dataplane))
+		trunk_note(dataplane, slot);
+	else
+		look_after(dataplane, control, trunk);
+}
+
+static void visit_news(struct dataplane *dataplane, struct connection *control)
+{
+	struct trunk_server *server = &dataplane->trunk;
+	struct trunk_care *next = server->news;
+	server->news = NULL;
+	while (next != NULL) {
+		struct trunk_care *care = next;
+		next = care->news.next;
+		care->news.listed = false;
+		visit(dataplane, control, (uint32_t)(care - server->care));
+	}
+}
+
+bool trunk_tick(struct dataplane *dataplane, struct connection *control)
 {
 	struct trunk_server *server = &dataplane->trunk;
 	const uint64_t now = dataplane_now_ms();
 	if (server->table == NULL || server->table->live == 0)
-		return;
+		return false;
 	trunk_chaff_tick(dataplane);
-	if (!server->news && now - server->looked_ms < TRUNK_LOOK_MS)
-		return;
-	server->looked_ms = now;
-	server->news = false;
-	for (uint32_t i = 0; i < server->table->count; i++) {
-		struct trunk *trunk = &server->table->trunks[i];
-		if (!trunk->live)
-			continue;
-		// Soon.
-		if (trunk->pending || !command_all_free(dataplane))
-			server->news = true;
-		else
-			look_after(dataplane, control, trunk);
+	if (!command_all_free(dataplane))
+		return false; // the worker wakes main when it has room again
+	visit_news(dataplane, control);
+	if (server->position == 0) {
+		if (now - server->looked_ms < TRUNK_LOOK_MS)
+			return false;
+		server->looked_ms = now;
 	}
+	for (unsigned i = 0; i < TRUNK_LOOK_PART && server->position < server->used_to; i++)
+		visit(dataplane, control, server->position++);
+	if (server->position < server->used_to)
+		return true;
+	server->position = 0;
+	while (server->used_to > 0 && !server->table->trunks[server->used_to - 1].live)
+		server->used_to--;
+	return false;
 }
 
 void trunk_server_close(struct dataplane *dataplane)

@@ -82,7 +82,7 @@ void trunk_publish(struct dataplane *dataplane, struct trunk *trunk)
 	const struct command_request request = {.id = trunks_slot(trunks, trunk)};
 	const struct command_trunk payload = {trunks, request.id};
 	trunk->pending = dataplane->worker_count;
-	dataplane->trunk.news = true;
+	trunk_note(dataplane, request.id);
 	command_all_submit(dataplane, COMMAND_TRUNK, &request, &payload, sizeof(payload));
 }
 

@@ -28,6 +28,7 @@ struct trunks;      // table/trunks.h
 
 enum {
 	TRUNK_LOOK_MS = 100,
+	TRUNK_LOOK_PART = 64, // slots in one turn
 	TRUNK_SILENT_MS = 15000,
 	TRUNK_PING_MS = 1000,
 	TRUNK_PINGS = 5, // without an answer
@@ -44,6 +45,10 @@ enum {
 
 // What main keeps of a trunk beside its entry in the table.
 struct trunk_care {
+	struct trunk_news {
+		struct trunk_care *next;
+		bool listed;
+	} news; // of the slot: it stays when another trunk takes the slot
 	uint16_t generation;
 	bool tell_up;    // the control plane has to hear that it is up
 	uint8_t unheard; // PINGs since the last frame
@@ -51,7 +56,6 @@ struct trunk_care {
 	bool long_asked; // the last PING was long
 	uint32_t pings, lost, round_trip_us;
 	uint64_t pinged_ms, pinged_us;
-	uint64_t chaff_ms;  // when the next one goes; 0: not drawn yet
 	uint64_t paired_ms; // when there was a call or a circuit last; 0: none yet
 	uint64_t token;     // of the last PING; 0: answered
 	uint64_t candidate_token, candidate_ms;
@@ -63,7 +67,9 @@ struct trunk_server {
 	struct trunks *table; // NULL: never asked for
 	struct trunk_care *care;
 	uint64_t looked_ms;
-	bool news; // a worker has told something
+	uint32_t position;       // of a look at all that is not finished
+	uint32_t used_to;        // no live trunk is at or behind this slot
+	struct trunk_care *news; // a list of the trunks that the next turn looks after
 	struct trunk_chaff chaff;
 };
 
@@ -92,7 +98,10 @@ bool trunk_say(struct dataplane *dataplane, uint32_t slot, uint16_t generation,
 uint32_t trunk_silent_ms(const struct trunks *trunks, const struct trunk *trunk, uint64_t now);
 // struct api_trunk's.
 uint32_t trunk_idle(const struct dataplane *dataplane, const struct trunk *trunk, uint64_t now);
+// Has the next turn look after a trunk that is new or has changed.
+void trunk_note(struct dataplane *dataplane, uint32_t slot);
 void trunk_told(struct dataplane *dataplane, const struct trunk_event *event);
 // Once per turn of the loop. control: NULL: there is none.
-void trunk_tick(struct dataplane *dataplane, struct connection *control);
+// Returns true if the next turn should follow without a sleep.
+bool trunk_tick(struct dataplane *dataplane, struct connection *control);
 void trunk_server_close(struct dataplane *dataplane);

@@ -27,7 +27,10 @@ struct circuits_main {
 	// meanwhile others come to `ended`.
 	struct queue ended, leaving;
 	uint32_t seen[WORKERS_MAX];
-	uint64_t *marks;       // of each live one: keyed hash of its client and key; else 0
+	uint64_t *marks; // of each live one: keyed hash of its client and key; else 0
+	// A hash table of the marks: `count` buckets, then the successor of each circuit. Each
+	// holds a position + 1, or 0 at the end of a chain.
+	uint16_t *chains;
 	uint16_t *generations; // of each: the last one
 	uint16_t *shares_of;   // of each: its place in `shares`
 	struct prefix_shares shares;
@@ -152,10 +155,11 @@ static bool take_main(struct circuits *c)
 	randombytes_buf(&m->mark_key, sizeof(m->mark_key));
 	m->shares.taken = table_pages_take(PREFIX_SHARES_PLACES, sizeof(*m->shares.taken));
 	m->marks = table_pages_take(c->count, sizeof(*m->marks));
+	m->chains = table_pages_take(c->count, 2 * sizeof(*m->chains));
 	m->shares_of = table_pages_take(c->count, sizeof(*m->shares_of));
 	m->generations = table_pages_take(c->count, sizeof(*m->generations));
-	return m->shares.taken != NULL && m->marks != NULL && m->shares_of != NULL &&
-	       m->generations != NULL && queue_open(&m->free, c->count) &&
+	return m->shares.taken != NULL && m->marks != NULL && m->chains != NULL &&
+	       m->shares_of != NULL && m->generations != NULL && queue_open(&m->free, c->count) &&
 	       queue_open(&m->ended, c->count) && queue_open(&m->leaving, c->count);
 }
 
@@ -216,6 +220,7 @@ void circuits_free(struct circuits *c)
 		queue_close(&m->leaving);
 		table_pages_give(m->shares.taken, PREFIX_SHARES_PLACES, sizeof(*m->shares.taken));
 		table_pages_give(m->marks, c->count, sizeof(*m->marks));
+		table_pages_give(m->chains, c->count, 2 * sizeof(*m->chains));
 		table_pages_give(m->shares_of, c->count, sizeof(*m->shares_of));
 		table_pages_give(m->generations, c->count, sizeof(*m->generations));
 		free(m);
@@ -243,6 +248,16 @@ static uint64_t mark_of(const struct circuits *c, const struct api_circuit_set *
 	const uint64_t mark = keyed_hash(&c->main->mark_key, words, 8);
 	explicit_bzero(words, sizeof(words));
 	return mark ? mark : 1;
+}
+
+// Returns the link to the live circuit with this mark, or the end of its chain.
+static uint16_t *link_of(const struct circuits *c, uint64_t mark)
+{
+	static_assert(API_CIRCUITS_MAX <= UINT16_MAX, "a link has 16 bits");
+	uint16_t *link = &c->main->chains[mark % c->count];
+	while (*link != 0 && c->main->marks[*link - 1] != mark)
+		link = &c->main->chains[c->count + *link - 1];
+	return link;
 }
 
 // Clients of one source network have places in one, and so have all that one trunk brings.
@@ -310,11 +325,11 @@ int circuits_set(struct circuits *c, const struct api_circuit_set *set, unsigned
 	if (!well_formed(set))
 		return -EINVAL;
 	const uint64_t mark = mark_of(c, set);
-	for (uint32_t i = 0; i < m->used_to; i++)
-		if (m->marks[i] == mark) {
-			told(c, &c->circuits[i], out);
-			return 0;
-		}
+	uint16_t *link = link_of(c, mark);
+	if (*link != 0) {
+		told(c, &c->circuits[*link - 1], out);
+		return 0;
+	}
 	// Of a relay the trunk counts as the network.
 	const uint16_t network = network_of(c, &set->client);
 	const uint8_t bytes[3] = {0, (uint8_t)(network >> 8), (uint8_t)network};
@@ -330,6 +345,7 @@ int circuits_set(struct circuits *c, const struct api_circuit_set *set, unsigned
 		m->generations[at] = 1;
 	fill(c, circuit, set, server, family, now);
 	m->marks[at] = mark;
+	*link = (uint16_t)(at + 1);
 	m->shares_of[at] = share;
 	prefix_shares_take(&m->shares, share);
 	m->live[set->class]++;
@@ -398,13 +414,15 @@ static void end(struct circuits *c, struct circuit *circuit, struct circuit_ende
 	}
 	// No worker that comes from now on finds it.
 	atomic_store_explicit(&circuit->generation, 0, memory_order_seq_cst);
+	*link_of(c, m->marks[at]) = m->chains[c->count + at];
+	m->chains[c->count + at] = 0;
 	m->marks[at] = 0;
 	prefix_shares_give(&m->shares, m->shares_of[at]);
 	m->live[circuit->class]--;
 	m->over++;
 	queue_put(&m->ended, at);
-	while (m->used_to > 0 && m->marks[m->used_to - 1] == 0)
-		m->used_to--;
+	if (m->live[CELL_SMALL] + m->live[CELL_LARGE] == 0)
+		m->used_to = 0;
 }
 
 bool circuits_end(struct circuits *c, struct native_handle handle, struct circuit_ended *out)
@@ -449,10 +467,13 @@ bool circuits_expire(struct circuits *c, uint64_t now,
 	bool all, uint32_t *position, struct circuit_ended *out)
 {
 	const struct circuits_main *m = c->main;
+	const uint32_t stop = (*position / CIRCUITS_SWEEP_PART + 1) * CIRCUITS_SWEEP_PART;
 	for (; *position < m->used_to; ++*position) {
+		if (*position == stop)
+			return false;
 		struct circuit *circuit = &c->circuits[*position];
 		bool told[CIRCUIT_WAYS] = {false, false};
-		if (circuit->generation == 0)
+		if (m->marks[*position] == 0)
 			continue;
 		const uint8_t reason =
 			all ? NATIVE_CLOSED_DRAINING

@@ -43,8 +43,9 @@ enum {
 	CIRCUITS_MTU = HEADERS_IPV6_LENGTH + HEADERS_UDP_LENGTH + CELL_LARGE_TEXT - CELL_LENGTH -
 		       CELL_CUT_MAX,
 	CIRCUITS_SWEEP_MS = 100,
-	CIRCUITS_HELD = 8,        // for one client
-	CIRCUITS_HELD_ALL = 4096, // packet buffers
+	CIRCUITS_SWEEP_PART = 1024, // places
+	CIRCUITS_HELD = 8,          // for one client
+	CIRCUITS_HELD_ALL = 4096,   // packet buffers
 };
 
 enum circuit_way { CIRCUIT_AWAY, CIRCUIT_BACK, CIRCUIT_WAYS }; // from the client, and to it
@@ -246,7 +247,7 @@ struct circuit_ended {
 // API_CIRCUIT_END. False: there is none of that name.
 bool circuits_end(struct circuits *c, struct native_handle handle, struct circuit_ended *out);
 // Looks from *position on for one that is due, and ends it. trunk_live: whether a trunk is still
-// there. False: none is left; *position is 0 again.
+// there. False: none is left in this part of the table. After the last part, *position is 0.
 bool circuits_expire(struct circuits *c, uint64_t now,
 	bool (*trunk_live)(void *context, uint32_t slot, uint16_t generation), void *context,
 	bool all, uint32_t *position, struct circuit_ended *out);

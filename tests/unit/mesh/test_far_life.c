@@ -235,7 +235,7 @@ static void a_trunk_tells_when_it_was_used(void **state)
 	const struct api_handles_install in = call_of(1, &trunk, &far_handle);
 	const struct api_handles_installed pair = install(&in);
 	assert_int_equal(idle(), 1);
-	bench->dataplane.trunk.news = true;
+	bench->dataplane.trunk.looked_ms = 0;
 	trunk_tick(&bench->dataplane, control);
 	struct handles_ended ended;
 	assert_int_equal(handles_far_end_pair(bench->dataplane.handles,

@@ -165,7 +165,7 @@ static void trunks_are_measured(void **state)
 	trunks_line(server->table, 0, trunk.slot)->heard_tick = ticks_of(dataplane_now_tsc());
 	for (unsigned served = 0; served < 2; served++) {
 		care->pinged_ms = 0;
-		server->news = true;
+		server->looked_ms = 0;
 		const unsigned pings = care->pings;
 		trunk_tick(&bench->dataplane, control);
 		bench_work(64);
