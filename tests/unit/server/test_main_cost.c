@@ -12,6 +12,7 @@
 
 #include "dataplane/stage/trunk.h"
 #include "dataplane/table/circuits.h"
+#include "dataplane/table/rooms.h"
 
 enum { TRUNKS = 1000, CIRCUITS = 16384 };
 
@@ -84,6 +85,50 @@ static void circuits_are_swept_in_parts(void **state)
 	} while (bench->dataplane.circuit.position != 0);
 	assert_int_equal(turns, 16);
 	assert_int_equal(live_circuits(), CIRCUITS);
+}
+
+static struct handles *members;
+
+// Gives a new member a seat in the room with this number.
+static void enter(unsigned room)
+{
+	static unsigned member;
+	struct api_room_seat seat = {
+		.enter = {.key = {{1}, {2}}, .lifetime_ms = 60000, .rooms_max = ROOMS_MAX}};
+	struct api_room_entered entered;
+	member++;
+	seat.enter.member.client = place(200, 4000);
+	seat.enter.member.client.address.bytes[2] = (uint8_t)member;
+	seat.enter.member.server = place(1, 3478);
+	memcpy(seat.enter.open_id, &member, sizeof(member));
+	for (unsigned i = 0; i < ROOM_KEYS; i++)
+		memcpy(seat.enter.key[i] + 1, &room, sizeof(room));
+	rooms_enter(members, &publish_current(&bench->dataplane)->addresses, &seat, false,
+		dataplane_now_tsc(), &entered);
+}
+
+static void open_room(void)
+{
+	enter(made++);
+}
+
+static void add_rooms(unsigned count)
+{
+	while (made < count)
+		open_room();
+}
+
+static void a_room_is_opened(void **state)
+{
+	(void)state;
+	members = handles_create(8 * ROOMS_MAX, -1);
+	assert_non_null(members);
+	cost_is_flat(add_rooms, open_room, 4000);
+	for (unsigned room = 0; room < made; room++)
+		enter(room);
+	assert_int_equal(rooms_used(members), made);
+	assert_int_equal(rooms_seats(members), 2 * made);
+	handles_free(members);
 }
 
 static void turn(void)
@@ -188,6 +233,7 @@ int main(void)
 		cmocka_unit_test_setup_teardown(a_trunk_has_news, begin, down),
 		cmocka_unit_test_setup_teardown(chaff_is_answered, begin, down),
 		cmocka_unit_test_setup_teardown(each_trunk_gets_chaff_and_pings, begin, down),
+		cmocka_unit_test_setup_teardown(a_room_is_opened, begin, down),
 	};
 	return cmocka_run_group_tests(tests, set_up, NULL);
 }
