@@ -110,7 +110,7 @@ struct onion_core {
 	unsigned creation_count;          // places from this one on were never used
 	unsigned unused_count;
 	uint16_t unused[ONION_CREATIONS_MAX]; // free places below creation_count
-	TAILQ_HEAD(, onion_creation) by_age;
+	TAILQ_HEAD(onion_creation_list, onion_creation) by_age;
 	struct id_table by_name, by_request; // pointers to creations
 	struct id_table by_source;           // source + 1 -> number of its creations
 

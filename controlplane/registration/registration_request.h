@@ -83,11 +83,12 @@ struct registration_flight {
 	struct registration_request *slots;
 	uint16_t *unused;
 	uint32_t unused_count;
-	uint32_t touched;                          // slots from this number on were never taken
-	TAILQ_HEAD(, registration_request) by_age; // those that are not given up
-	struct id_table by_install;                // id of the dataplane's request -> slot number
-	struct id_table by_duplicate;              // duplicate key -> slot number
-	struct id_table by_join;                   // join key -> slot number
+	uint32_t touched; // slots from this number on were never taken
+	TAILQ_HEAD(registration_request_list, registration_request)
+	by_age;                       // those that are not given up
+	struct id_table by_install;   // id of the dataplane's request -> slot number
+	struct id_table by_duplicate; // duplicate key -> slot number
+	struct id_table by_join;      // join key -> slot number
 	uint8_t key[16];
 };
 

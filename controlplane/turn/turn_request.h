@@ -69,9 +69,9 @@ struct turn_in_flight {
 	struct turn_request *slots;
 	uint16_t *unused;
 	uint32_t unused_count;
-	struct id_table by_install;        // install id or purchase -> slot number
-	struct id_table by_duplicate;      // duplicate key -> install id or purchase
-	TAILQ_HEAD(, turn_request) by_age; // those that are not given up
+	struct id_table by_install;   // install id or purchase -> slot number
+	struct id_table by_duplicate; // duplicate key -> install id or purchase
+	TAILQ_HEAD(turn_request_list, turn_request) by_age; // those that are not given up
 	uint8_t key[16];
 };
 
