@@ -143,7 +143,8 @@ def _():
 def _():
     reload(OWN, "[node]", "[node]\nbandwidth = 2Mbit")
     assert leave_chunk(through(FAR), 1) > letter_files.BLOCK
-    lab.wait_for(lambda: mesh_lab.told(OWN, "stats")["services"]["services_paced_bytes"] > 4 * letter_files.BLOCK, 10, "the charge")
+    lab.wait_for(lambda: mesh_lab.told(OWN, "stats")["services"]["services_paced_bytes"] > 4 * letter_files.BLOCK,
+                 10, "the charge")
     reload(OWN, "bandwidth = 2Mbit", "")
 
 

@@ -88,10 +88,13 @@ def _():
         frame = speaker.send(data)
         sender.send(handle, data)
         sender.send_to(receiver.address, data)
-    settle(sender, receiver)
+
+    def accounted():
+        settle(sender, receiver)
+        return dropped() + sum(message.get("payload") in (frame, data) for message in receiver.inbox)
+    wait_for(lambda: accounted() == 120, 20, "each packet to arrive or to be counted")
     came = take(receiver, frame) + take(receiver, data)
     assert 10 <= came <= most() / 550 + 40, f"{came} packets passed"  # a burst passes as a whole
-    expect("drops", dropped(), 120 - came)
     wait_for(lambda: "blindrelay_rooms 1\n" in metrics() and "blindrelay_room_seats 5\n" in metrics(), 30, "the series")
     wait_for(lambda: "raise [node] bandwidth" in lab.relayctl("status").stdout, 30, "the warning")
 
