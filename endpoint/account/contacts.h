@@ -38,6 +38,7 @@ struct contacts {
 	struct contacts_entry *entries; // in the order in which they were noted
 	size_t count;
 	struct marks marks; // from the record "contacts.marks", which the same lock guards
+	bool is_relabelled; // a name differs from the stored one (name_label.h)
 };
 
 // Reads the book; without a record it is empty. A negative errno and in error what is wrong:

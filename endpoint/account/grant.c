@@ -34,7 +34,7 @@ static void write_section(struct native_fields *f, struct section *section)
 
 static int refuse(int result, const char *text, char error[RECORD_ERROR_SIZE])
 {
-	snprintf(error, RECORD_ERROR_SIZE, "%.*s", RECORD_ERROR_SIZE - 1, text);
+	snprintf(error, RECORD_ERROR_SIZE, "%s", text);
 	return result;
 }
 
@@ -46,30 +46,22 @@ void grant_free(struct grant *grant)
 
 // ---- the first device ----
 
-// Formats the contacts anew, because the new device lacks the record that corrects their labels.
-static int write_contacts(
-	struct native_fields *f, const struct br_storage *storage, char error[RECORD_ERROR_SIZE])
+// Reads a record for the new device. That device lacks the record "names", so it could not correct
+// the labels of contacts itself (name_label.h).
+static int read_section(const struct br_storage *storage, unsigned section, char **data,
+	size_t *size, char error[RECORD_ERROR_SIZE])
 {
-	char reason[CONTACTS_ERROR_SIZE];
+	char ignored[CONTACTS_ERROR_SIZE];
 	struct contacts book;
-	int result = contacts_load(&book, storage, reason);
 
-	if (result != 0)
-		return refuse(result, reason, error);
-	for (unsigned i = 0; i < IDENTITY && result == 0; i++) {
-		const size_t count = i == MARKS ? book.marks.count : book.count;
-		size_t size = 0;
-		char *data = i == MARKS ? marks_format(&book.marks, &size)
-					: contacts_format(&book, &size);
-		if (data == NULL)
-			result = refuse(-ENOMEM, "there is no memory", error);
-		else
-			write_section(f,
-				&(struct section){count > 0 ? (uint32_t)size : 0, (uint8_t *)data});
-		record_free(data, size);
+	if (section == CONTACTS && contacts_load(&book, storage, ignored) == 0) {
+		const bool is_relabelled = book.is_relabelled;
+		*data = is_relabelled ? contacts_format(&book, size) : NULL;
+		contacts_free(&book);
+		if (is_relabelled)
+			return *data != NULL ? 0 : refuse(-ENOMEM, "there is no memory", error);
 	}
-	contacts_free(&book);
-	return result;
+	return record_read(storage, records[section], INT32_MAX, data, size, error);
 }
 
 int grant_make(struct grant *out, const struct identity *identity, char error[RECORD_ERROR_SIZE])
@@ -80,9 +72,15 @@ int grant_make(struct grant *out, const struct identity *identity, char error[RE
 
 	if (out->data == NULL)
 		return refuse(-ENOMEM, "there is no memory", error);
-	const int result = write_contacts(&f, identity->storage, error);
-	if (result != 0)
-		return result;
+	for (unsigned i = 0; i < IDENTITY; i++) {
+		char *data = NULL;
+		size_t size = 0;
+		const int result = read_section(identity->storage, i, &data, &size, error);
+		if (result != 0 && result != -ENOENT)
+			return result;
+		write_section(&f, &(struct section){(uint32_t)size, (uint8_t *)data});
+		record_free(data, size);
+	}
 	write_section(
 		&f, &(struct section){(uint32_t)identity_format(identity, text), (uint8_t *)text});
 	sodium_memzero(text, sizeof(text));

@@ -106,8 +106,10 @@ static void correct(struct contacts *contacts, const struct name_book *book,
 		label_by_hash(&address, label);
 		holder = contacts_find_name(contacts, label);
 	}
-	if (holder == NULL)
-		memcpy(contacts->entries[entry - contacts->entries].name, label, strlen(label) + 1);
+	if (holder != NULL)
+		return;
+	contacts->is_relabelled = true;
+	memcpy(contacts->entries[entry - contacts->entries].name, label, strlen(label) + 1);
 }
 
 void name_label_correct(struct contacts *contacts)

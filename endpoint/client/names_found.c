@@ -23,6 +23,7 @@ bool names_is_meant(const struct operation *op, const char *word)
 // Takes the contact of the given name, or else the one with this identity key, which may be NULL.
 static int take_contact(struct operation *op, struct naming *naming, const uint8_t *identity_key)
 {
+	const bool has_key = strchr(naming->label, '#') != NULL;
 	struct contacts contacts;
 
 	if (operation_contacts(op, &contacts) != BR_OK)
@@ -31,7 +32,7 @@ static int take_contact(struct operation *op, struct naming *naming, const uint8
 	if (entry == NULL && identity_key != NULL)
 		entry = contacts_find_identity(&contacts, identity_key);
 	// A label with a key binds the name at that relay, whatever host the address has.
-	if (entry == NULL && strchr(naming->label, '#') != NULL)
+	if (entry == NULL && has_key)
 		entry = contacts_find_name(&contacts, naming->label);
 	if (entry != NULL) {
 		memcpy(naming->contact, entry->name, sizeof(naming->contact));

@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Names as users of relaycall and an operator meet them, over a year."""
 # light
+import copy
 import json
 import os
 import pathlib
@@ -183,6 +184,13 @@ def _():
     (user.folder / "names").write_text(json.dumps(book))
     (user.folder / "contacts").write_text(f"{shown} = {card}\n")
     assert labels(user)[0].startswith("@alice#"), labels(user)
+    device = copy.copy(user)
+    device.folder = RELAY.folder / "device"
+    with subprocess.Popen(["timeout", str(patient(30)), RELAY.bin / "relaycall", "-j", "--identity", device.folder / "identity",
+                           "devices", "join", user.card], stdout=subprocess.PIPE) as joining:
+        user.run("devices", "add", json.loads(joining.stdout.readline())["device_code"])
+        joining.communicate()
+    expect("on a new device", labels(device), labels(user))
 
 
 @check("a reload switches names off and on")
