@@ -83,9 +83,9 @@ int relayctl_status(const struct relayctl_options *options)
 	if (rc == 0)
 		rc = fetch_warnings(client, &status, &warnings);
 	// An older control plane has none of these.
-	if (rc == 0)
-		relayctl_client_list(
-			client, ADMIN_SERVICE_LINES, sizeof(struct admin_line), &lines);
+	if (rc == 0 && relayctl_client_list(client, ADMIN_SERVICE_LINES, sizeof(struct admin_line),
+			       &lines) == -ENOMEM)
+		rc = -ENOMEM;
 	if (rc == 0 && options->json)
 		rc = fetch_figures(client, options->socket, "mesh", &mesh);
 	if (rc == 0 && options->json)
