@@ -150,7 +150,7 @@ static void add_trunks(unsigned count)
 	}
 }
 
-static void tell_main(enum trunk_event_kind kind)
+static void tell_main(uint8_t kind)
 {
 	const struct trunk_event event = {
 		.generation = bench->dataplane.trunk.table->trunks[0].generation, .kind = kind};
