@@ -60,6 +60,7 @@ export class Receiver {
         const woken = new Promise<void>(resolve => this.wake = resolve), last = ended;
         await this.engine.turn(() => {}); // throws if the client has stopped
         const message = await this.inbox.first(this.contacts);
+        if (loop.signal.aborted) return; // the message stays for the next loop
         if (message) yield Object.defineProperty(message, "done", {enumerable: false}); // for postMessage
         else if (last) return await fetching;
         await (message ? message.done() : woken);

@@ -98,6 +98,23 @@ def _():
         expect("again", texts(second), [])
 
 
+@check("a loop that is aborted while it reads a message leaves it for the next loop")
+def _():
+    with Node() as node:
+        card = node("""(records = new Map, stop = new AbortController, c = await open({...$, store: {
+            list: async () => [...records.keys()],
+            async read(name) {
+                if (Buffer.from(records.get(name) ?? []).includes('"text":"unread"')) stop.abort();
+                return records.get(name);
+            },
+            write: async changes => changes.forEach(([name, data]) => data ? records.set(name, data) : records.delete(name)),
+            tryLock: async () => async () => {},
+        }})).card""", OPTIONS)
+        bob("send", "--later", card, "--text", "unread")
+        expect("the aborted loop", node("c.receive({signal: stop.signal}).next()"), {"done": True})
+        expect("the next loop", texts(node), ["unread"])
+
+
 @check("a store that cannot write stops the client, and the letter stays at the relay")
 def _():
     bob("send", "--later", "alice", "--text", "full disk")
