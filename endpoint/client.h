@@ -5,8 +5,9 @@
 // Sending, listening, fetching and calling are operations. Each has an id, runs beside the others
 // while the loop turns, and ends with BR_DONE. A pointer for an id may be NULL.
 //
-// One thread at a time uses a client. A callback may call each function except br_process, br_wait
-// and br_close. The client copies its arguments. It catches no signal and prints nothing.
+// One thread at a time uses a client. Different clients may run on different threads at once. A
+// callback may call each function except br_process, br_wait and br_close. The client copies its
+// arguments. It catches no signal and prints nothing.
 #pragma once
 
 #include "endpoint/storage.h"

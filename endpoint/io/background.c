@@ -8,12 +8,14 @@
 #include <sys/eventfd.h>
 
 #include <stdatomic.h>
+#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 struct background {
-	atomic_uint users; // the thread and the loop
+	atomic_uint users;  // the thread and the loop
+	atomic_bool worked; // thread: w, loop: ro; hands data over
 	int fd;
 	uv_poll_t poll;                                // loop
 	void (*work)(void *data);                      // thread
@@ -35,6 +37,7 @@ static void *run(void *argument)
 	struct background *background = argument;
 
 	background->work(background->data);
+	atomic_store(&background->worked, true);
 	(void)eventfd_write(background->fd, 1);
 	leave(background);
 	return NULL;
@@ -50,6 +53,8 @@ static void on_done(uv_poll_t *poll, int status, int events)
 	struct background *background = poll->data;
 
 	(void)status, (void)events;
+	if (!atomic_load(&background->worked))
+		return;
 	uv_close((uv_handle_t *)poll, on_closed);
 	background->done(background->context, background->data);
 }

@@ -217,7 +217,7 @@ static void seal(struct mail *m, struct mail_state *state, const struct content 
 
 static void take_keys(struct mail *m, struct mail_state *state, const uint8_t *body, size_t size)
 {
-	static struct content content;
+	struct content content = {0};
 	struct mail_taken taken;
 
 	m->trouble = mail_take_bundle(m, state, body, size, &taken);
@@ -334,7 +334,7 @@ static void look_up_posted(struct mail *m, struct mail_state *state)
 
 static int letters_next(struct mail *m, struct mail_state *state, struct mail_request *request)
 {
-	static struct content content;
+	struct content content = {0};
 	const uint32_t at = find_outgoing(m, state);
 
 	if (m->kind != 0 && m->kind != 'f' && m->size > MAIL_TEXT_MAX)

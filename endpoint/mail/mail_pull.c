@@ -110,15 +110,14 @@ static void sign(struct mail *m, size_t size, uint16_t count)
 
 static int pull_next(struct mail *m, struct mail_state *state, struct mail_request *request)
 {
-	static struct services_pull pull;
-	static uint8_t addresses[SERVICES_PULL_COUNT][EPOCH_ADDRESS_SIZE];
-	static uint8_t keys[SERVICES_PULL_COUNT][BLINDING_KEY_SIZE];
+	uint8_t addresses[SERVICES_PULL_COUNT][EPOCH_ADDRESS_SIZE];
+	uint8_t keys[SERVICES_PULL_COUNT][BLINDING_KEY_SIZE];
 
 	if (m->pulled)
 		return MAIL_NOTHING;
 	if (m->last == 0)
 		begin(m, state);
-	pull = (struct services_pull){.cookie = m->credit.cookie, .most = MOST};
+	struct services_pull pull = {.cookie = m->credit.cookie, .most = MOST};
 	for (uint32_t epoch = m->from; epoch <= m->last && pull.count < SERVICES_PULL_COUNT;
 		epoch++) {
 		const uint16_t i = pull.count++;
@@ -152,7 +151,7 @@ static int compare(const void *a, const void *b)
 static void pull_answer(struct mail *m, struct mail_state *state, unsigned status,
 	const uint8_t *body, size_t size, bool whole)
 {
-	static struct services_pulled pulled;
+	struct services_pulled pulled;
 
 	if (status != 200 || !whole || services_pulled_parse(body, size, &pulled) != 0) {
 		if (status != 0)

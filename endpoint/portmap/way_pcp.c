@@ -8,6 +8,8 @@
 
 #include <sodium.h>
 
+#include <pthread.h>
+
 enum { NATPMP_ANNOUNCEMENT = 0x80 };
 
 static void send_datagram(void *context, const struct endpoint_transport *destination,
@@ -77,24 +79,23 @@ void pcp_way_announced(struct asking *asking, const struct endpoint_transport *s
 // Of this process, for all its mappings: a router that sees another nonce for a port that it has
 // mapped takes us for somebody else (RFC 6887 11.3.1), also when we begin anew after a change of
 // network.
-static const uint8_t *process_nonce(void)
-{
-	static uint8_t nonce[PCP_NONCE_SIZE];
-	static bool made;
+static uint8_t process_nonce[PCP_NONCE_SIZE];
 
-	if (!made)
-		randombytes_buf(nonce, sizeof(nonce));
-	made = true;
-	return nonce;
+static void make_nonce(void)
+{
+	randombytes_buf(process_nonce, sizeof(process_nonce));
 }
 
 void pcp_way_begin(struct asking *asking)
 {
+	static pthread_once_t once = PTHREAD_ONCE_INIT;
+
+	pthread_once(&once, make_nonce);
 	const struct pcp_config config = {
 		.router = asking->router,
 		.own = asking->own,
 		.lifetime_s = asking->lifetime_s,
-		.nonce = process_nonce(),
+		.nonce = process_nonce,
 	};
 	const struct pcp_output output = {
 		.context = asking,

@@ -61,7 +61,7 @@ struct quic_connection {
 // ngtcp2 sees a path between places that do not exist, and another one after each quic_moved.
 static inline ngtcp2_path connection_path(struct quic_connection *c)
 {
-	static struct sockaddr_in nowhere = {.sin_family = AF_INET};
+	static const struct sockaddr_in nowhere = {.sin_family = AF_INET};
 	return (ngtcp2_path){
 		.local = {(ngtcp2_sockaddr *)&c->place, sizeof(c->place)},
 		.remote = {(ngtcp2_sockaddr *)&nowhere, sizeof(nowhere)},

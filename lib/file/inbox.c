@@ -260,13 +260,25 @@ static int put_in_place(const char *part, const char *path)
 	return result;
 }
 
+// Reads the umask, or returns 077. umask(2) would change it for the other threads, too.
+static mode_t read_umask(void)
+{
+	static const char field[] = "\nUmask:";
+	char status[256] = "";
+	const int fd = open("/proc/thread-self/status", O_RDONLY | O_CLOEXEC);
+
+	if (fd < 0)
+		return 077;
+	const char *found = read(fd, status, sizeof(status) - 1) > 0 ? strstr(status, field) : NULL;
+	close(fd);
+	return found != NULL ? (mode_t)strtoul(found + strlen(field), NULL, 8) : 077;
+}
+
 int inbox_keep(struct inbox *inbox)
 {
-	mode_t mask = umask(077); // not 0, because another thread may make a file meanwhile
 	int result;
 
-	umask(mask);
-	(void)fchmod(inbox->fd, 0666 & ~mask); // where there are such things
+	(void)fchmod(inbox->fd, 0666 & ~read_umask()); // where there are such things
 	if (fsync(inbox->fd) != 0 && errno != EINVAL && errno != ENOSYS && errno != EOPNOTSUPP)
 		return -errno;
 	for (unsigned i = 0; i < NAMES_TRIED; i++) {
