@@ -99,11 +99,11 @@ static int open_file(
 	pthread_mutex_init(&file->lock, NULL);
 	int result = 0;
 	if (writes) {
+		pthread_mutex_lock(&files->writers_lock);
+		result = replace_writers(files, place) ? 0 : -EAGAIN;
 		// The lock keeps away the next writer until this one knows how much is there.
 		pthread_mutex_lock(&file->lock);
 		file->state = WRITES;
-		pthread_mutex_lock(&files->writers_lock);
-		result = replace_writers(files, place) ? 0 : -EAGAIN;
 		file->next = *writers_of(files, place);
 		*writers_of(files, place) = file;
 		pthread_mutex_unlock(&files->writers_lock);
