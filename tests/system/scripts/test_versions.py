@@ -64,6 +64,16 @@ def _():
     run("scripts/lint-symbols", changed)
 
 
+@check("lint refuses a library with a writable static or a call that changes the process")
+def _():
+    for body, said in (("static const int seen[9] = {1}; return seen[i];", ""),
+                       ("static int seen[9]; return seen[i]++;", "one.c: seen is writable"),
+                       ("return umask(i);", "umask() uses state")):
+        (DIR / "one.c").write_text(f"#include <sys/stat.h>\nint f(int i) {{ {body} }}\n")
+        run("gcc", "-shared", "-fPIC", "-o", "one.so", "one.c", cwd=DIR)
+        assert said in run("scripts/lint-statics", DIR / "one.so", code=int(bool(said))), said
+
+
 @check("the build prints one short line for a file, the command with V=1, and nothing with -s")
 def _():
     def make(*options):
