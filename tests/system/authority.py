@@ -40,8 +40,8 @@ class Certificate:
         return f"certificate = {chain} {key}"
 
 
-ROOT = Certificate(None, subject="root", days=(-999, 9999), extensions=[CA])
-ISSUER = Certificate(ROOT, subject="issuer", days=(-999, 999), extensions=[CA])
+ROOT = Certificate(None, subject="root", days=(-9999, 9999), extensions=[CA])
+ISSUER = Certificate(ROOT, subject="issuer", days=(-9999, 999), extensions=[CA])
 
 
 def trusting():

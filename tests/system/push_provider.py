@@ -103,7 +103,7 @@ class Device:
 
 def tls_context(folder, *names):
     files = folder / "provider.pem", folder / "provider.key"
-    authority.Certificate(authority.ISSUER, *names, days=(-1, 365)).write(*files)
+    authority.Certificate(authority.ISSUER, *names, days=(-9999, 365)).write(*files)
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(*files)
     return context

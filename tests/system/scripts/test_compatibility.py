@@ -237,8 +237,8 @@ def state_opens(old):
         shutil.copytree(old / who, DIR / who)
         private(DIR / who)
         command[who] = [lab.LAB_BIN + "/relaycall", "--identity", str(DIR / who / "identity")]
-        for verb in "id", "contacts":
-            same(f"{who}'s {verb}", old / f"answers/{who}-{verb}", run(*command[who], "-j", verb))
+        for answer in old.glob(f"answers/{who}-*"):
+            same(answer.name, answer, run(*command[who], "-j", answer.name.partition("-")[2]))
 
     spent = lab.run_in("peer", *command["bob"], "send", "Älice", "--text", "no", "--tokens", str(DIR / "bob/spent"),
                        timeout=60)
