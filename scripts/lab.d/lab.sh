@@ -578,7 +578,7 @@ lab_daemons_well() {
 			return 1
 		fi
 	done
-	logs=$(grep -ls -E 'ERROR: [A-Za-z]+Sanitizer|runtime error:' "$LAB_DIR"/*.log "$LAB_DIR"/relay?/*.log || true)
+	logs=$(grep -ls -E '(ERROR|WARNING): [A-Za-z]+Sanitizer|runtime error:' "$LAB_DIR"/*.log "$LAB_DIR"/relay?/*.log || true)
 	[ -z "$logs" ] || lab_say "a sanitizer has reported in $logs"
 	[ -z "$logs" ]
 }

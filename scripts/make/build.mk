@@ -10,6 +10,13 @@ MODE_FLAGS := -O1 -gline-tables-only -fsanitize=fuzzer-no-link,address,undefined
 LDFLAGS += -fuse-ld=lld -Wl,--threads=1
 # clang and lld spend a sixth of their time on page faults that large pages save (glibc's manual, "Memory Allocation Tunables").
 $(OUT)/obj/%.o $(OUT)/tests/% build/fuzz/%: export GLIBC_TUNABLES = glibc.malloc.hugetlb=1:glibc.malloc.top_pad=33554432
+else ifdef TSAN
+# TSAN=1 builds with ThreadSanitizer. That of gcc names functions without another process, which the sandbox would refuse.
+# The other builds check the warnings; without optimisation gcc gives false ones.
+CC := gcc
+OUT := build/tsan
+MODE_FLAGS := -O0 -g1 -fsanitize=thread -w
+$(OUT)/obj/lib/crypto/%.o: CFLAGS += -Og
 else
 OUT := build
 MODE_FLAGS := -O3 -g -D_FORTIFY_SOURCE=2 -fstack-protector-strong
@@ -162,8 +169,10 @@ $(OUT)/%.a:
 
 # ---- programs ----
 
-# It replaces free and realloc. From an archive, every program would get it.
+# It replaces free and realloc. From an archive, every program would get it. ThreadSanitizer needs its own.
+ifndef TSAN
 $(patsubst %,$(OUT)/bin/relay-%,dataplane controlplane front services): $(OUT)/obj/lib/sandbox/freed_memory.o
+endif
 
 # librados is loaded late and throws exceptions. AddressSanitizer can pass them on only if libstdc++ was there at its start.
 ifdef SANITIZE

@@ -29,7 +29,8 @@ perf_c := $(wildcard perf/*.c)
 test: test-dependencies ## install, build and run every test; T="topics, names or patterns" builds and runs only those
 	@needs=$(if $(T),$$(tests/run --needs $(T:%='%')),%) && \
 		$(MAKE) --no-print-directory $(jobs) needed NEEDS="$$needs" && \
-		$(MAKE) --no-print-directory $(jobs) needed NEEDS="$$needs" SANITIZE=1
+		$(MAKE) --no-print-directory $(jobs) needed NEEDS="$$needs" SANITIZE=1 && \
+		$(MAKE) --no-print-directory $(jobs) needed NEEDS="$$needs" TSAN=1
 	@tests/run $(T:%='%')
 
 .PHONY: unit
@@ -52,6 +53,9 @@ secrets_programs := $(patsubst tests/secrets/%.c,build/secrets/%,$(secrets_c))
 ifdef SANITIZE
 test_programs := $(filter-out $(counted:%=$(OUT)/tests/%),$(unit_programs)) $(OUT)/tests/controlplane-without-clmul $(OUT)/tests/application
 fuzz_programs := $(patsubst tests/fuzz/%.c,build/fuzz/%,$(fuzz_c))
+else ifdef TSAN
+programs := build/tsan/lab
+test_programs := $(OUT)/tests/clients_on_threads
 else
 test_programs := $(addprefix $(OUT)/tests/,$(shipped) $(counted) sim sim-calls sim-punch sim-mesh sim-messages sim-rooms wire sound-device scarce-memory.so) $(peers) $(secrets_programs) $(OUT)/config-schema $(npm_tarball)
 endif
@@ -219,7 +223,12 @@ $(OUT)/tests/sound-device: $(OUT)/obj/tests/sound/sound_device.o $(OUT)/relaycal
 	@mkdir -p $(@D)
 	$(call show,LD)$(CC) $(LDFLAGS) -o $@ $^ -luv -lopus -lasound -lm
 
-$(OUT)/tests/application: $(OUT)/obj/tests/interop/application.o $(OUT)/endpoint.a $(OUT)/client.a
+# A folder for LAB_BIN: the front and the services have ThreadSanitizer, and the other programs are the shipped ones.
+build/tsan/lab: build/tsan/bin/relay-front build/tsan/bin/relay-services
+	@mkdir -p $@
+	@ln -sfr -t $@ $^ $(addprefix build/bin/,relay-dataplane relay-controlplane relayctl relaycall relayload)
+
+$(OUT)/tests/application $(OUT)/tests/clients_on_threads: $(OUT)/tests/%: $(OUT)/obj/tests/interop/%.o $(OUT)/endpoint.a $(OUT)/client.a
 	@mkdir -p $(@D)
 	$(call show,LD)$(CC) $(LDFLAGS) -o $@ $^ $(RELAYCALL_LIBS)
 

@@ -11,6 +11,8 @@ LIMIT = 120
 FUZZ_INPUTS = 1000  # for each target, seeds included; a line "// inputs: N" in a slow one tells fewer
 PATIENCE = 20  # times its limit, for a test that runs on what the others leave
 BESIDE = "computes"  # the kind of such a test
+TSAN_LAB = "build/tsan/lab"
+TSAN_OPTIONS = f"halt_on_error=1 suppressions='{ROOT}/tests/runner/tsan-suppressions'"
 LAB_NEEDS = "build/bin/%", "build/lib/%", "build/tests/wire"  # what any system test may start
 
 
@@ -33,7 +35,7 @@ class Test:
         names = self.name, self.path.stem, self.path.name
         if pattern == self.topic or any(fnmatch.fnmatchcase(name, pattern) for name in names):
             return True
-        return not self.name.startswith("asan/") and pathlib.Path(pattern).resolve() == self.path
+        return not self.name.startswith(("asan/", "tsan/")) and pathlib.Path(pattern).resolve() == self.path
 
 
 def executables(folder, pattern="test_*"):
@@ -57,8 +59,8 @@ def limit_of(path):
     return int(found[1]) if found else LIMIT
 
 
-def sanitized(path, built):
-    return (line_of(path, "sanitizers") is not None and (not built or (ROOT / "build/asan/bin/relay-dataplane").exists())
+def sanitized(path, built, line, program):
+    return (line_of(path, line) is not None and (not built or (ROOT / program).exists())
             and os.environ.get("RELAY") != "coturn" and "LAB_BIN" not in os.environ)
 
 
@@ -72,9 +74,13 @@ def system_tests(built):
             topic = path.parent.name if folder == "system" else value_of(path, "topic")
             needs = [*LAB_NEEDS, *value_of(path, "needs").split()]
             yield Test(f"{folder}/{path.stem}", path, kind, limit, [path], topic, needs, environment)
-            if sanitized(path, built):
+            if sanitized(path, built, "sanitizers", "build/asan/bin/relay-dataplane"):
                 yield Test(f"asan/{path.stem}", path, kind, limit, [path], topic, [*needs, "build/asan/bin/%"],
                            dict(environment, LAB_BIN="build/asan/bin"))
+            if sanitized(path, built, "races", TSAN_LAB):
+                # ThreadSanitizer cannot start where the kernel randomises 32 bits of an address.
+                yield Test(f"tsan/{path.stem}", path, kind, limit, ["setarch", "-R", path], topic, [*needs, TSAN_LAB],
+                           dict(environment, LAB_BIN=TSAN_LAB, TSAN_OPTIONS=TSAN_OPTIONS))
 
 
 def simulations():

@@ -236,7 +236,9 @@ listen = {self.place[0]}:{self.place[1]}
         codes = {name: self.kill(name, signal.SIGTERM) for name in list(self.processes)}
         if any(codes.values()) or (kind is not None and getattr(error, "code", 1)):
             print(codes, self.logs())
+        reported = "Sanitizer:" in self.logs()
         shutil.rmtree(self.folder)
+        assert not reported, "a sanitizer has reported"
 
 
 def owner():

@@ -5,6 +5,7 @@
     client == TCP, TLS ==> thread 1, 2 or 3 == its rings ==> worker 1 or 2 == UDP ==> peer
 """
 # light
+# races
 # sanitizers
 import os
 import pathlib

@@ -8,6 +8,7 @@
 KILLS=100 kills relay-services that often, at random moments, instead of 6 times.
 """
 # light
+# races
 # sanitizers
 import http.client
 import os

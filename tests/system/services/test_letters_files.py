@@ -6,6 +6,7 @@ pieces and fetches them, while connections break and relay-services is killed.
 KILLS=100 kills relay-services that often, at random moments, instead of 4 times.
 """
 # light
+# races
 # sanitizers
 import http.client
 import os
@@ -211,7 +212,7 @@ def _():
 @check("the clock jumps by three days: status warns, and files expire ten minutes later")
 @letters.on_disk
 def _():
-    if "asan" in os.environ.get("LAB_BIN", ""):
+    if {"asan", "tsan"} & set(RELAY.bin.parts):
         print("        left out: the sanitizers and a false clock do not go together")
         return
     client = connect()
@@ -233,7 +234,7 @@ def _():
 @check("relay-services runs for months, or begins with a clock that is behind: clients go on trusting its TLS key")
 @letters.on_disk
 def _():
-    if "asan" in os.environ.get("LAB_BIN", ""):
+    if {"asan", "tsan"} & set(RELAY.bin.parts):
         print("        left out: the sanitizers and a false clock do not go together")
         return
     clock = RELAY.folder / "clock"

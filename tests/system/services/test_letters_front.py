@@ -6,6 +6,7 @@
     device <== UDP, or TLS by relay-front == dataplane <-- relay-controlplane <-- "a letter has come" --'
 """
 # light
+# races
 import http.client
 import os
 import pathlib

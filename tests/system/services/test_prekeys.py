@@ -5,6 +5,7 @@
     owner, strangers == HTTPS on loopback ==> relay-services --> records and items of a month, on disk
 """
 # light
+# races
 # sanitizers
 import http.client
 import os

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
+# races
 """Pushes reach the imitated providers, and each of their errors has its effect. The clock of relay-services jumps."""
 import pathlib
 import sys

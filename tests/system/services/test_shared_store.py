@@ -5,6 +5,7 @@
     clients == HTTPS on loopback ==> A, B, C: relay-services and relay-controlplane ==> Ceph: one monitor, one OSD
 """
 # light
+# races
 # limit: 400
 import contextlib
 import json
