@@ -81,10 +81,14 @@ bool meter_judge(struct pass *pass, unsigned at, uint32_t slot, enum api_directi
 		return refuse(pass, at, own->tenant, DROP_tenant_bandwidth);
 	if (!renew_credit(pass, &limits->relay, direction, &meters->relay_credit[direction]))
 		return refuse(pass, at, own->tenant, DROP_relay_bandwidth);
+	// The exit would drop the packet, too, but only after its tenant was billed.
+	if (!take_grant(&limits->node, METER_ALL, &meters->node_credit, pass->burst.now,
+		    empty_at(pass)))
+		return refuse(pass, at, own->tenant, DROP_node_bandwidth);
 	const uint64_t latest = roomy_at(pass, &limits->allocation);
 	if (own->bucket[API_TO_CLIENT].full_at < latest &&
 		own->bucket[API_TO_PEER].full_at < latest && has_room(pass, tenant) &&
-		has_room(pass, &limits->relay))
+		has_room(pass, &limits->relay) && has_room(pass, &limits->node))
 		meters_note_room(meters, slot, true);
 	return true;
 }
@@ -114,8 +118,9 @@ void meter_charge_all(const struct pass *pass, const struct meter_charge *charge
 			meters_note_room(meters, charge->slot, false);
 	}
 	meters->relay_credit[direction] = relay_credit;
-	if (relay_credit < 0 &&
-		!renew_credit(pass, &limits->relay, direction, &meters->relay_credit[direction]))
+	if ((relay_credit < 0 && !renew_credit(pass, &limits->relay, direction,
+					 &meters->relay_credit[direction])) ||
+		(meter_limits_node(limits) && !has_room(pass, &limits->node)))
 		for (size_t i = 0; i < count; i++)
 			meters_note_room(meters, charges[i].slot, false);
 }
@@ -139,9 +144,8 @@ bool meter_judge_exit(
 
 	for (unsigned i = 0; i < count; i++)
 		bytes += mbufs[i]->pkt_len;
-	int64_t left = *credit - bytes;
-	if (take_grant(node, METER_ALL, &left, now, latest)) {
-		*credit = left;
+	if (take_grant(node, METER_ALL, credit, now, latest)) {
+		*credit -= bytes;
 		return true;
 	}
 	if (worker->sends_control && take_reserve(node, bytes, now, latest))

@@ -12,6 +12,7 @@ static void exhaust(unsigned relay)
 	world.workers[relay].limits = &limits;
 	meter_limit_set(&limits.node, 1000000, seconds(1));
 	limits.node.full_at[METER_ALL] = world.now + seconds(2);
+	world.workers[relay].mappings->meters->node_credit = -1;
 }
 
 static void each_relay_of_a_circuit_limits_cells(void **state)

@@ -191,6 +191,23 @@ static void workers_and_directions_share_the_rate_of_the_node(void **state)
 	world_close();
 }
 
+static void a_tenant_is_not_billed_for_what_the_node_drops(void **state)
+{
+	(void)state;
+	struct call call = {.id = 1,
+		.tenant = ACME,
+		.direction = API_TO_PEER,
+		.every_ms = 1,
+		.size = SIZE - HEADERS_ETHERNET_LENGTH};
+	open_calls(&call, 1);
+	meter_limit_set(&limits.node, RATE, seconds(1));
+	offer(&call, 1);
+	assert_limited(call.relayed);
+	assert_int_equal(sums_of(ACME).bytes[API_TO_PEER], call.relayed * call.size);
+	assert_int_equal(sums_of(ACME).dropped, 3000 - call.relayed);
+	world_close();
+}
+
 static void answers_have_priority_in_a_quarter_of_the_rate(void **state)
 {
 	static const uint8_t payload[SIZE];
@@ -251,6 +268,7 @@ int main(void)
 		cmocka_unit_test(the_relay_limits_all_but_its_probe),
 		cmocka_unit_test(empty_packets_cost_their_headers),
 		cmocka_unit_test(workers_and_directions_share_the_rate_of_the_node),
+		cmocka_unit_test(a_tenant_is_not_billed_for_what_the_node_drops),
 		cmocka_unit_test(answers_have_priority_in_a_quarter_of_the_rate),
 		cmocka_unit_test(downloads_get_what_calls_leave),
 	};
