@@ -145,6 +145,7 @@ static void fail_forward(struct mailing *g, enum forward_result failure)
 		failure == FORWARD_OWN_BUSY || failure == FORWARD_MIDDLE_FAILS ||
 		(failure == FORWARD_UNKNOWN && g->patience.reached); // its control plane restarts
 	g->plan.was_silent[visit->own][visit->its] = may_recover && g->patience.usual_ms > 1;
+	g->result.has_outage |= may_recover;
 	if (failure == FORWARD_NOT_SERVED)
 		settle(g);
 	if (hear_nothing(g))
@@ -167,8 +168,11 @@ static void on_trouble(void *context, enum https_trouble trouble, const char *te
 			has_subject ? text + sizeof(subject) - 1 : text);
 		text = named;
 	}
+	g->result.has_outage |= trouble == HTTPS_UNAVAILABLE;
 	if (trouble != HTTPS_BROKEN || hear_nothing(g))
-		miss(g, trouble == HTTPS_SILENT || trouble == HTTPS_BROKEN,
+		miss(g,
+			trouble == HTTPS_SILENT || trouble == HTTPS_UNAVAILABLE ||
+				trouble == HTTPS_BROKEN,
 			trouble == HTTPS_NO_SERVICES ? MAIL_NOT_OFFERED : MAIL_NO_TROUBLE, text);
 }
 
@@ -176,6 +180,7 @@ static void on_deadline(uv_timer_t *timer)
 {
 	struct mailing *g = timer->data;
 	const bool is_own = g->forward == NULL && mailing_visit(g)->way != PLAN_DIRECT;
+	g->result.has_outage = true;
 	miss(g, false, MAIL_NO_TROUBLE,
 		is_own ? "your relay does not answer: check the network, or ask its operator"
 		       : mail_words_forward(g->forward != NULL ? mail_forward_silence(g->forward)

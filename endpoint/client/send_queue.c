@@ -62,7 +62,7 @@ bool send_queue_takes(const struct sending *s, const struct mailing_result *resu
 	if ((s->op.flags & BR_QUEUE) == 0 || result->code == BR_STOPPED)
 		return false;
 	// A relay that answers calls and no request for letters may never take the text.
-	if (!result->reached && s->route.failure != ROUTE_UNREACHABLE &&
+	if (!result->reached && !result->has_outage && s->route.failure != ROUTE_UNREACHABLE &&
 		s->route.failure != ROUTE_DEVICES)
 		return false;
 	switch (result->trouble) {

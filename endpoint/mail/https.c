@@ -310,7 +310,8 @@ static void note_silence(struct https *https, const struct transfer *t, CURLcode
 			    : "the relay's service for letters and files is unavailable at %s "
 			      "(%s): try again later, or ask its operator",
 		t->place, why);
-	note(https, HTTPS_SILENT, text);
+	// relay-front keeps a connection waiting while relay-services is down.
+	note(https, https->connected ? HTTPS_UNAVAILABLE : HTTPS_SILENT, text);
 }
 
 // Repeats a try with the key of its answer pinned. Returns false if libcurl cannot pin.
@@ -348,7 +349,7 @@ static void on_tried(struct https *https, struct transfer *t, CURLcode result)
 	} else if (result != CURLE_OK) {
 		note_silence(https, t, result);
 	} else if (status >= 502) { // also from a reverse proxy
-		note(https, HTTPS_SILENT, NODE_CHECK_UNAVAILABLE);
+		note(https, HTTPS_UNAVAILABLE, NODE_CHECK_UNAVAILABLE);
 	} else if (https->pins && !t->pinned) {
 		if (is_genuine(https, t, relay_key) && try_pinned(https, t))
 			return;

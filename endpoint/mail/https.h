@@ -17,6 +17,7 @@ struct https;
 
 enum https_trouble {
 	HTTPS_SILENT,      // no address answers
+	HTTPS_UNAVAILABLE, // a relay answers, and its service for letters is down
 	HTTPS_NO_SERVICES, // a relay answers, and keeps nothing for others
 	HTTPS_STRANGER,    // something with another key answers
 	HTTPS_CLOCK,       // the relay's key is right, and its clock differs by days from ours

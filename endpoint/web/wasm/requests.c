@@ -110,7 +110,7 @@ void EXPORT(web_answer)(struct attempt *attempt, unsigned status, const uint8_t 
 	} else if (error != NULL) {
 		fail_try(https, HTTPS_SILENT, error);
 	} else if (status >= 502) { // also from a reverse proxy
-		fail_try(https, HTTPS_SILENT, NODE_CHECK_UNAVAILABLE);
+		fail_try(https, HTTPS_UNAVAILABLE, NODE_CHECK_UNAVAILABLE);
 	} else if (!node_check(&check, &https->relay, body, size, tls_key)) {
 		fail_try(https, check.trouble, check.text);
 	} else {

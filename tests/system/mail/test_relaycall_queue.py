@@ -84,6 +84,17 @@ def _() -> None:
         assert b"secret" not in pathlib.Path(calls.path(f"alice.id.{name}")).read_bytes(), f"a text stays in {name}"
 
 
+@check("a text waits while the relay answers calls and relay-services is down")
+def _() -> None:
+    lab.shell("lab_stop services")
+    try:
+        expect("result", finish(queue("in the outage"))[0]["result"], "queued")
+    finally:
+        lab.shell("lab_services_start")
+    run("alice", "mail")
+    expect("texts", [event["text"] for event in run("bob", "mail")], ["in the outage"])
+
+
 @check("a new text does not overtake a queued one, although the contact listens")
 def _() -> None:
     with blocked("tcp, udp"):
