@@ -23,7 +23,8 @@ enum {
 	LEVEL_FORWARDED = LEVEL_DAY / 16 * 17, // leaves a part of that to our other clients
 	// A network gets less in an epoch than the smallest overflow share (store/quota.c). A
 	// request in flight counts as a large letter, so parallel requests gain nothing.
-	OVERFLOW_PARTS = SERVICES_QUEUE_PARTS / 64 * 3,
+	OVERFLOW_NETWORK = SERVICES_QUEUE_PARTS / 128 * 7,
+	OVERFLOW_HOST = SERVICES_QUEUE_PARTS / 128 * 5,
 	OVERFLOW_DEPOSIT = SERVICES_QUEUE_PARTS / 128,
 	DAILY_LEAST_KIB = 64,
 	AHEAD_S = 60, // clocks of relays with one key
@@ -133,26 +134,40 @@ bool credit_charge_target(struct server *server, uint64_t source,
 	return true;
 }
 
-static void charge_overflow(struct server *server, uint64_t source, int32_t parts)
+// The first word alone is the key of the network.
+struct overflow_key {
+	uint64_t source, host;
+};
+
+static void charge_overflow(const struct exchange *client, bool forwards, int32_t parts)
 {
+	struct server *server = client->server;
+	const struct overflow_key key = {client->source, client->host};
 	const uint32_t now = server_time(), epoch_s = server->settings.epoch_seconds;
-	budget_use(&server->overflows, &source, sizeof(source), now, now - now % epoch_s + epoch_s,
-		parts);
+	const uint32_t until = now - now % epoch_s + epoch_s;
+	budget_use(&server->overflows, &key, sizeof(key), now, until, parts);
+	if (forwards)
+		budget_use(&server->overflows, &key, sizeof(key.source), now, until, parts);
 }
 
-bool credit_grant_overflow(struct server *server, uint64_t source)
+bool credit_grant_overflow(const struct exchange *client, bool forwards)
 {
-	if (budget_used(&server->overflows, &source, sizeof(source), server_time()) >
-		OVERFLOW_PARTS - OVERFLOW_DEPOSIT)
+	const struct budget *used = &client->server->overflows;
+	const struct overflow_key key = {client->source, client->host};
+	const uint32_t now = server_time();
+	if (budget_used(used, &key, sizeof(key), now) > OVERFLOW_HOST - OVERFLOW_DEPOSIT)
 		return false;
-	charge_overflow(server, source, OVERFLOW_DEPOSIT);
+	if (forwards && budget_used(used, &key, sizeof(key.source), now) >
+				OVERFLOW_NETWORK - OVERFLOW_DEPOSIT)
+		return false;
+	charge_overflow(client, forwards, OVERFLOW_DEPOSIT);
 	return true;
 }
 
-void credit_settle_overflow(struct server *server, uint64_t source, uint8_t parts)
+void credit_settle_overflow(const struct exchange *client, bool forwards, uint8_t parts)
 {
-	charge_overflow(server, source, -OVERFLOW_DEPOSIT);
-	charge_overflow(server, source, parts);
+	charge_overflow(client, forwards, -OVERFLOW_DEPOSIT);
+	charge_overflow(client, forwards, parts);
 }
 
 uint32_t credit_part_of_day(uint32_t parts)

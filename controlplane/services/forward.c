@@ -161,7 +161,7 @@ static void finish(struct forward *forward)
 	if (forward->may_overflow && waiting->hops > 0)
 		unseal_report_overflow(waiting, forward->overflow);
 	else if (forward->may_overflow)
-		credit_settle_overflow(outcome->server, outcome->source, forward->overflow);
+		credit_settle_overflow(waiting, true, forward->overflow);
 	forward->waiting = NULL;
 	outcome->answer = NULL;
 	waiting->retry_ms = outcome->retry_ms;
@@ -309,12 +309,12 @@ static void charge(struct server *server, struct forward *forward)
 
 // Decides whether a request that may hold a letter gets services_overflow_grant. The target cannot
 // tell our clients apart, so this keeps one of them from closing a queue for the others.
-static bool grant_overflow(struct server *server, const struct forward *forward)
+static bool grant_overflow(const struct forward *forward)
 {
 	if (forward->size < services_letter_size[0] || forward->size > LARGE)
 		return false;
 	return forward->outcome.hops > 0 ? unseal_may_overflow(forward->waiting)
-					 : credit_grant_overflow(server, forward->outcome.source);
+					 : credit_grant_overflow(forward->waiting, true);
 }
 
 static void admit(struct server *server, struct forward *forward)
@@ -323,7 +323,7 @@ static void admit(struct server *server, struct forward *forward)
 	charge(server, forward);
 	if (forward->outcome.status)
 		return;
-	forward->may_overflow = grant_overflow(server, forward);
+	forward->may_overflow = grant_overflow(forward);
 	// This overwrites the client's credit, which must not leave this relay.
 	services_forward_build(forward->bytes, SERVICES_FORWARD_SIZE,
 		&(struct services_forward){

@@ -66,6 +66,7 @@ static void put_done(void *context, int result)
 	struct server *server = exchange->server;
 	struct services_put put;
 	services_put_parse(exchange->body, exchange->size, &put);
+	uint8_t overflow = 0;
 	uint8_t *answer = result == 0 ? malloc(put.count) : NULL;
 	for (unsigned i = 0; i < put.count; i++) {
 		const struct store_letter *letter = &putting->letters[i];
@@ -79,12 +80,16 @@ static void put_done(void *context, int result)
 			site_desk_tell(server, STORE_NEWS_LETTER, letter->address);
 		}
 		if (is_new && letter->charged != letter->share)
-			unseal_report_overflow(exchange, parts_of(&server->settings, letter));
+			overflow = parts_of(&server->settings, letter);
 		if (answer)
 			answer[i] = letter->result == 0         ? SERVICES_STORED
 				    : letter->result == -EEXIST ? SERVICES_ALREADY_THERE
 								: SERVICES_QUEUE_FULL;
 	}
+	if (exchange->hops > 0)
+		unseal_report_overflow(exchange, overflow);
+	else if (putting->letters[0].overflow != 0)
+		credit_settle_overflow(exchange, false, overflow);
 	if (result != 0) {
 		credit_return(server, exchange, put.credit, putting->kib);
 		// The store's folder may be gone. To the sender, that is a disk that fails.
@@ -115,7 +120,8 @@ void letters_run_put(struct server *server, struct exchange *exchange)
 			.size = put.letters[i].size,
 			.body = put.letters[i].bytes,
 			.share = share_of(exchange, put.letters[i].address, false)};
-	if (unseal_may_overflow(exchange))
+	if (exchange->hops > 0 ? unseal_may_overflow(exchange)
+			       : credit_grant_overflow(exchange, false))
 		putting->letters[0].overflow = share_of(exchange, put.letters[0].address, true);
 	const int result = store_put(server->store, putting->letters, put.count, put_done, putting);
 	if (result != 0)

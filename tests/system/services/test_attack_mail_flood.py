@@ -32,7 +32,8 @@ def _():
     results = flooder.put(*[(key.address, os.urandom(960)) for _ in range(40)])
     expect("of the flooder", (results.count(STORED), results.count(QUEUE_FULL)), (8, 32))
     again = RELAY.client(source="127.0.7.99")
-    expect("from elsewhere in that network", again.put((key.address, os.urandom(960))), [QUEUE_FULL])
+    for name, host in ("the flooder", flooder), ("another host of its network", again):
+        expect(f"the overflow of {name}", [host.put((key.address, os.urandom(960)))[0] for _ in range(2)], [STORED, QUEUE_FULL])
     expect("of the friend", friend.put((key.address, wanted)), [STORED])
     assert wanted in [letter for _, _, letter in friend.pull((key, 0))[1]], "the friend's letter is not there"
     for client in flooder, friend, again:
@@ -51,10 +52,11 @@ def _():
         other.pull((key, other.pull((key, 0), most=count)[1][-1][1]), most=0)
 
     expect("at first", (stored(other, 2), stored(talker, 9)), (2, 8))
+    expect("the overflow", stored(talker, 9), 1)
     fetch(2)
     expect("after the other's letters were fetched", stored(talker, 1), 0)
-    for count in 1, 3, 8, 8, 5, 8:
-        fetch(count)
+    for fetched, count in (1, 1), (3, 3), (9, 8), (8, 8), (5, 5), (8, 8):
+        fetch(fetched)
         expect("after its own were fetched", stored(talker, 9), count)
     talker.close()
     other.close()

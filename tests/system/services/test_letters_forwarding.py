@@ -9,6 +9,7 @@
 import base64
 import os
 import pathlib
+import socket
 import sys
 import time
 
@@ -47,16 +48,16 @@ def eventually(act):
     return lab.wait_for(attempt, 30, lambda: f"an answer after {errors[-1:]}")
 
 
-def at(relay, host="a"):
-    client = letter_files.Client(KEYS[relay], (relay.address4, 443))
+def at(relay, host="a", source=None):
+    client = letter_files.Client(KEYS[relay], (relay.address4, 443), source=source)
     with lab.namespace(host):
         eventually(lambda: client.connect() or True)
     return client
 
 
-def through(*relays, host="a"):
+def through(*relays, host="a", source=None):
     def greet():
-        client = at(OWN, host)
+        client = at(OWN, host, source)
         for relay in relays:
             client = forwarding.Client(client, KEYS[relay])
         return client
@@ -107,7 +108,13 @@ def _():
     counts = [fill(sender) for sender in (through(MIDDLE, FAR), through(FAR), at(FAR))]
     for friend in through(FAR, host="b"), through(MIDDLE, FAR, host="b"):
         expect("the friend's letters", [friend.put((queue.address, os.urandom(4032)))[0] for _ in range(8)], [letters.STORED] * 8)
-    expect("the flooder's letters, of 128", counts, [64 + 6, 26, 2])
+    expect("the flooder's letters, of 128", counts, [64 + 5, 27, 2 + 5])
+    with lab.namespace("a"), socket.create_connection((OWN.address4, 443)) as probe:
+        neighbour = probe.getsockname()[0].rsplit(".", 1)[0] + ".99"
+    expect("ip", lab.run_in("a", "ip", "address", "add", neighbour, "dev", "lo").stderr, "")
+    for path in (FAR,), (MIDDLE, FAR):
+        expect("a letter from the flooder's network", through(*path, source=neighbour).put((queue.address, os.urandom(960))),
+               [letters.STORED])
     at(FAR, "b").pull((queue, 2 ** 64 - 1), most=0)
     expect("after the fetch", through(MIDDLE, FAR).put((queue.address, os.urandom(960))), [letters.STORED])
 
