@@ -10,7 +10,7 @@ import tempfile
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 FILES = {
-    "README.md": "# Blindrelay\n\n[page](docs/page.md), [configuration](docs/configuration.md)\n",
+    "docs/README.md": "# Blindrelay\n\n[page](page.md), [configuration](configuration.md)\n",
     "lib/wire/stun.h": "", "lib/wire/stun.c": "", "tests/unit/test_stun.c": "",
     "docs/configuration.md": "# Configuration\n\n## [turn]\n\n| key |\n|---|\n| `realm` |\n",
 }
@@ -61,8 +61,8 @@ def main():
         page = "\n\n".join(WRONG) + "\n"
         expect(lint(folder, **{"docs/page.md": page}),
                (1, [f"docs/page.md:{2 * n + 1}: {trouble}" for n, trouble in enumerate(WRONG.values())]))
-        expect(lint(folder, **{"docs/page.md": "# Page\n", "README.md": "# Blindrelay\n\n[page](docs/page.md)\n"}),
-               (1, ["README.md: no link to docs/configuration.md"]))
+        expect(lint(folder, **{"docs/page.md": "# Page\n", "docs/README.md": "# Blindrelay\n\n[page](page.md)\n"}),
+               (1, ["docs/README.md: no link to docs/configuration.md"]))
 
 
 if __name__ == "__main__":
