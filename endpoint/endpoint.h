@@ -346,9 +346,9 @@ int endpoint_send_to_address_at(struct endpoint *endpoint,
 	const uint8_t address[ENDPOINT_ADDRESS_SIZE], const uint8_t relay_key[ENDPOINT_KEY_SIZE],
 	const void *data, size_t size, struct endpoint_time now);
 // Asks our relay whether it passes calls and data on to another one. ENDPOINT_REACHES follows
-// within a second after there is contact, also if our relay is too old to know the question. 0;
-// -ENOTCONN: neither endpoint_connect nor endpoint_register was called; -EMFILE: four relays are
-// asked about.
+// within a second after there is contact, also if our relay is too old to know the question. If our
+// relay answers nothing at all, it takes five seconds. 0; -ENOTCONN: neither endpoint_connect nor
+// endpoint_register was called; -EMFILE: four relays are asked about.
 int endpoint_ask_reach(struct endpoint *endpoint, const uint8_t relay_key[ENDPOINT_KEY_SIZE],
 	struct endpoint_time now);
 // The address of a peer in an epoch. -EINVAL: delivery_key is no key.
@@ -364,7 +364,7 @@ int endpoint_open(struct endpoint *endpoint, const struct endpoint_peer *peer, c
 	size_t size, uint64_t *call, struct endpoint_time now);
 // Calls a peer that is registered at another relay. relay_key: that relay's, as a card names it
 // (endpoint/contact.h); with our own relay's key this is endpoint_open. If our relay does not pass
-// the call on, ENDPOINT_ENDED tells so within a second after there is contact: ended.why is
+// the call on, ENDPOINT_ENDED tells so in the time of endpoint_ask_reach: ended.why is
 // ENDPOINT_END_REFUSED, and ended.reason ENDPOINT_RELAY_UNKNOWN or ENDPOINT_RELAY_SILENT. Errors as
 // above.
 int endpoint_open_at(struct endpoint *endpoint, const struct endpoint_peer *peer,
