@@ -39,8 +39,8 @@ struct desk {
 	struct desk_settings settings; // of last time
 	struct handover handover;
 	struct desk_names names;
-	struct desk_push push, next_push; // the latter waits for its settings
-	struct desk_site site, next_site; // the same
+	struct desk_push push, next_push;   // the latter waits for its settings
+	struct desk_site site, next_site;   // the same
 	struct spend *spends, **spends_end; // in the order of their answers
 	unsigned spend_count;
 	uint32_t last_id;

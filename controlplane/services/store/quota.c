@@ -12,7 +12,7 @@ static void add(struct quota_use *use, uint32_t kib)
 	use->kib += kib;
 }
 
-void quota_count(
+void quota_include(
 	struct quota *quota, const struct store_letter *letter, uint32_t share, uint32_t kib)
 {
 	add(&quota->queue, kib);

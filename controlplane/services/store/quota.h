@@ -14,7 +14,7 @@ struct quota {
 };
 
 // Counts a letter that waits in the queue of the new `letter`.
-void quota_count(
+void quota_include(
 	struct quota *quota, const struct store_letter *letter, uint32_t share, uint32_t kib);
 // Returns 0 or -EDQUOT, and sets letter->charged.
 int quota_judge(

@@ -64,7 +64,7 @@ static void look_at(
 	struct got *got, const struct store_entry *entry, uint32_t share, const uint8_t *digest)
 {
 	if (entry_live(entry))
-		quota_count(&got->quota, got->letter, share, entry_kib(entry));
+		quota_include(&got->quota, got->letter, share, entry_kib(entry));
 	got->same |= memcmp(entry->digest, digest, ENTRY_DIGEST_SIZE) == 0;
 }
 

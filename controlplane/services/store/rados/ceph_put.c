@@ -94,7 +94,7 @@ static int judge(const struct put *put, const struct queue *queue, struct store_
 	if (is_repeated(put, queue, letter))
 		return -EEXIST;
 	for (size_t i = 0; i < queue->listed; i++)
-		quota_count(&quota, letter, queue->head[i].size / SERVICES_LETTER_SIZES,
+		quota_include(&quota, letter, queue->head[i].size / SERVICES_LETTER_SIZES,
 			1u << 2 * (queue->head[i].size % SERVICES_LETTER_SIZES));
 	return quota_judge(&quota, &put->job.store->config, letter);
 }
