@@ -109,6 +109,7 @@ static struct onion_waiting_box *pop(struct onion_boxes *boxes)
 		at = child;
 	}
 	heap[at] = last;
+	// NOLINTNEXTLINE(clang-analyzer-unix.Malloc): a box is in the heap only once
 	return first.box;
 }
 
