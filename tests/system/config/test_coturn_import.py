@@ -282,7 +282,7 @@ def unserved(answer, words):
 def _():
     imported("no-auth\nmax-bps=250000\nbps-capacity=1250000000\n", "--write", "--file", str(DIR / "rates.conf"))
     expect("rates", re.findall(".*bandwidth = .*", relayctl("config", "show", str(DIR / "rates.conf")).stdout),
-           ["allocation-bandwidth = 2Mbit", "bandwidth = 10Gbit"])
+           ["bandwidth = 0", "allocation-bandwidth = 2Mbit", "bandwidth = 10Gbit"])
     assert "line 2: max-bps is read as 250," in str(imported("no-auth\nmax-bps=250.000\n")["warnings"])
 
 

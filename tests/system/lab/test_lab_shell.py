@@ -60,7 +60,7 @@ def terminal(answers):
 
 code, said = script("relayctl status\nexit 3\n")
 expect("exit code of the script", code, 3)
-expect("relayctl reaches the relay", "state           serving" in said, True)
+expect("relayctl reaches the relay", "state serving" in " ".join(said.split()), True)
 expect("a word about a terminal, or logs", "job control" in said or "----" in said, False)
 
 code, said = script("a ping -c 1 -W 5 11.0.9.1\n", DELAY="10", RELAYS="2")

@@ -40,7 +40,8 @@ class World(letters.Relay):
     def __init__(self, kind):
         super().__init__(rados=ceph_lab.new_pool() if kind == "ceph" else None)
         self.place, self.clock, self.provider = PLACE, {}, Provider(self.folder, waking.PUBLIC, self.place[1])
-        self.write_config(f"{self.provider.lines}{self.provider.key_lines}allow = {waking.PUBLIC}\ndelay = 0\n[names]\npuzzle = 8")
+        self.write_config(f"{self.provider.lines}{self.provider.key_lines}allow = {waking.PUBLIC}\ndelay = 0\n"
+                          "[names]\npuzzle = 8")
         self.device = self.provider.devices[PUSH_TOKEN] = Device(self.provider, "apns")
         self.tar("-xf", self.bin.parent / "npm/blindrelay.tgz")
 

@@ -27,7 +27,7 @@ static const struct mistake mistakes[] = {
 	{"[node]\nname\n", "2: ", "neither a section nor a key"},
 	{"[node]\nname : x\n", "2: ", "neither a section nor a key"},
 	{"[node]\n\n# c\ncolour = red\n",
-		"4: [node] colour: ", "expected name, region, state, run or log"},
+		"4: [node] colour: ", "expected name, region, state, run, log or bandwidth"},
 	{"[node]\n= red\n", "2: [node] : ", "unknown key"},
 	{"[node]\nNOM = x\n", "2: [node] NOM: ", "unknown key"},
 	{"[node]\nlisten = 192.0.2.1\n", "2: [node] listen: ", "unknown key"},
