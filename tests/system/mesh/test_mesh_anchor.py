@@ -59,18 +59,26 @@ class Stream(threading.Thread):
     def __init__(self, sender, receiver):
         super().__init__(daemon=True)
         self.sender, self.receiver, self.sent, self.done = sender, receiver, 0, threading.Event()
+        self.arrived = set()
         self.start()
+
+    def collect(self, seconds):
+        """Reads until the socket is silent for that long, so that its buffer does not overflow."""
+        while (message := self.receiver.receive(seconds=seconds)) is not None:
+            self.arrived.add(message.get("payload"))
 
     def run(self):
         while not self.done.wait(0.005):
             send(self.sender, self.receiver, b"number %d" % self.sent)
             self.sent += 1
+            self.collect(0)
 
     def finish(self, first):
         """Which have not arrived, from that one on."""
         self.done.set()
         self.join()
-        return [number for number in range(first, self.sent) if not heard(self.receiver, b"number %d" % number, 2)]
+        self.collect(2)
+        return [number for number in range(first, self.sent) if b"number %d" % number not in self.arrived]
 
 
 @lab.check("relays behind NATs find an anchor by themselves")
