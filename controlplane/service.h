@@ -4,9 +4,9 @@
 // called on the event loop's thread; any of them may be NULL, but open.
 #pragma once
 
+#include "controlplane/machine/busy_ports.h"
 #include "dataplane/api/messages.h"
 #include "lib/config/config.h"
-#include "lib/net/port_set.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -142,8 +142,8 @@ struct service_context {
 	// Of front: those in use.
 	struct service_certificate certificates[CONFIG_CERTIFICATES_MAX];
 	unsigned certificate_count;
-	struct port_set busy_ports; // of busy_ports: what the kernel uses at our addresses
-	enum service_home home;     // is set before `addresses` is called
+	struct busy_ports busy_ports; // of busy_ports: what the kernel uses at our addresses
+	enum service_home home;       // is set before `addresses` is called
 	// Of metrics: why this machine must not have a site's shared addresses; NULL: it may.
 	const char *unfit;
 	// The relay's own client, by which relay-front probes it; empty until a dataplane has

@@ -5,6 +5,7 @@
 // Sockets are listed every few seconds. The NAT tells of each new connection at once, and is asked
 // for all of them now and then, so that ended ones are forgotten. Its messages name other hosts:
 // only the port is kept, and the message is wiped.
+#include "controlplane/machine/local_ports.h"
 #include "controlplane/machine/sockets.h"
 #include "controlplane/service.h"
 #include "lib/host/conntrack.h"
@@ -13,6 +14,7 @@
 #include <linux/netfilter/nfnetlink.h>
 #include <stdalign.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 #include <uv.h>
@@ -66,7 +68,7 @@ static void take(struct busy *busy, const struct nlmsghdr *message)
 	const unsigned port = entry.answers_to.port;
 	port_set_add(&busy->nat, port, port);
 	port_set_add(&busy->listed, port, port);
-	port_set_add(&busy->context->busy_ports, port, port);
+	port_set_add(&busy->context->busy_ports.used, port, port);
 }
 
 static void on_readable(uv_poll_t *poll, int status, int events)
@@ -131,6 +133,19 @@ static void look_at_nat(struct busy *busy, uint64_t now_ms)
 
 // ---- together ----
 
+static void update_avoided(struct busy_ports *ports)
+{
+	struct port_set avoided = ports->used;
+	struct local_ports local;
+
+	if (local_ports_read(&local) == 0)
+		for (unsigned port = local.first; port <= local.last; port++)
+			if (!port_set_has(&local.reserved, port))
+				port_set_add(&avoided, port, port);
+	ports->version += memcmp(&avoided, &ports->avoided, sizeof(avoided)) != 0;
+	ports->avoided = avoided;
+}
+
 static uint64_t tick(void *self)
 {
 	struct busy *busy = self;
@@ -143,12 +158,14 @@ static uint64_t tick(void *self)
 		return busy->look_ms - now_ms < LOOK_MS ? busy->look_ms - now_ms : LOOK_MS;
 	busy->look_ms = now_ms + LOOK_MS;
 	look_at_nat(busy, now_ms);
-	busy->context->busy_ports = busy->nat;
+	busy->context->busy_ports.used = busy->nat;
 	sockets_read(true, &sockets, &count);
 	for (size_t i = 0; i < count; i++)
 		if (sockets_meet(&sockets[i], config->address.listen, config->address.listen_count))
-			port_set_add(&busy->context->busy_ports, sockets[i].port, sockets[i].port);
+			port_set_add(
+				&busy->context->busy_ports.used, sockets[i].port, sockets[i].port);
 	free(sockets);
+	update_avoided(&busy->context->busy_ports);
 	return LOOK_MS;
 }
 

@@ -2,7 +2,23 @@
 // See local_ports.h.
 #include "controlplane/machine/local_ports.h"
 
+#include "lib/file/file.h"
+
+#include <errno.h>
 #include <stdio.h>
+
+int local_ports_read(struct local_ports *out)
+{
+	char reserved[4097] = "", range[32] = "";
+	size_t size;
+
+	*out = (struct local_ports){0};
+	int rc = file_read(LOCAL_PORTS_RESERVED_FILE, reserved, sizeof(reserved) - 1, &size);
+	port_set_parse(&out->reserved, reserved);
+	if (rc == 0)
+		rc = file_read(LOCAL_PORTS_RANGE_FILE, range, sizeof(range) - 1, &size);
+	return rc == 0 && sscanf(range, "%u %u", &out->first, &out->last) != 2 ? -EINVAL : rc;
+}
 
 unsigned local_ports_overlap(const char *range, const char *reserved, uint16_t first, uint16_t last)
 {

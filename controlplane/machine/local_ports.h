@@ -13,6 +13,18 @@ enum {
 	LOCAL_PORTS_LOWEST = 10240, // below, programs listen on fixed ports
 };
 
+#define LOCAL_PORTS_RANGE_FILE    "/proc/sys/net/ipv4/ip_local_port_range"
+#define LOCAL_PORTS_RESERVED_FILE "/proc/sys/net/ipv4/ip_local_reserved_ports"
+
+// The kernel gives a new socket a port from first to last that is not reserved.
+struct local_ports {
+	struct port_set reserved;
+	unsigned first, last;
+};
+
+// Reads the settings of this network namespace. Returns 0 or a negative errno.
+int local_ports_read(struct local_ports *out);
+
 // How many ports of first-last the kernel may pick. range: text of net.ipv4.ip_local_port_range
 // ("32768\t60999"); reserved: of net.ipv4.ip_local_reserved_ports ("49152-65535,8080", or empty).
 // What cannot be read counts as nothing.

@@ -144,7 +144,8 @@ static void write_clients(const struct series_facts *facts, FILE *out)
 	sample(out, "allocations", "transport=\"tls\"", tls);
 	gauge(out, "allocations_max", "Allocations that the relay can hold.",
 		status->allocations_max);
-	family(out, "relayed_ports_free", "gauge", "Relayed ports that no allocation uses.");
+	family(out, "relayed_ports_free", "gauge",
+		"Relayed ports that no allocation or other program uses.");
 	sample(out, "relayed_ports_free", "family=\"ipv4\"", ipv4);
 	sample(out, "relayed_ports_free", "family=\"ipv6\"", less(status->relay_ports_free, ipv4));
 	gauge(out, "leases", "Devices that are registered for addresses.",

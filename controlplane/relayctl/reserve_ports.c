@@ -20,18 +20,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-static const char reserved_file[] = "/proc/sys/net/ipv4/ip_local_reserved_ports";
-static const char range_file[] = "/proc/sys/net/ipv4/ip_local_port_range";
-
 enum {
 	TEXT_SIZE = 4096, // the kernel takes a page less one byte
 	NOTE_SIZE = CONFIG_PATH_SIZE + sizeof("/reserved-ports"),
-};
-
-// The ports that the kernel may give to the host's own connections.
-struct local {
-	struct port_set reserved;
-	unsigned first, last;
 };
 
 // Reads the first line.
@@ -63,35 +54,24 @@ static int write_text(const char *file, int flags, const char *text)
 	return rc;
 }
 
-static int local_read(struct local *out)
-{
-	char text[TEXT_SIZE];
-	*out = (struct local){0};
-	int rc = read_text(reserved_file, text);
-	port_set_parse(&out->reserved, text);
-	if (rc == 0)
-		rc = read_text(range_file, text);
-	return rc == 0 && sscanf(text, "%u %u", &out->first, &out->last) != 2 ? -EINVAL : rc;
-}
-
-static int local_write(const struct local *now, const struct local *wanted)
+static int local_write(const struct local_ports *now, const struct local_ports *wanted)
 {
 	char text[TEXT_SIZE];
 	int rc = 0;
 	if (wanted->first != now->first) {
 		snprintf(text, sizeof(text), "%u %u", wanted->first, wanted->last);
-		rc = write_text(range_file, 0, text);
+		rc = write_text(LOCAL_PORTS_RANGE_FILE, 0, text);
 	}
 	if (rc < 0 || memcmp(&wanted->reserved, &now->reserved, sizeof(now->reserved)) == 0)
 		return rc;
 	return port_set_format(&wanted->reserved, text, sizeof(text) - 1)
-		       ? write_text(reserved_file, 0, text)
+		       ? write_text(LOCAL_PORTS_RESERVED_FILE, 0, text)
 		       : -E2BIG;
 }
 
 // ---- the note: the range's first port before and after, and the ports that were added ----
 
-static void take_back(const char *note, struct local *local)
+static void take_back(const char *note, struct local_ports *local)
 {
 	char text[TEXT_SIZE];
 	struct port_set added = {0};
@@ -105,7 +85,8 @@ static void take_back(const char *note, struct local *local)
 		local->first = before;
 }
 
-static void write_note(const char *note, const struct local *before, const struct local *after)
+static void write_note(
+	const char *note, const struct local_ports *before, const struct local_ports *after)
 {
 	char text[TEXT_SIZE];
 	struct port_set added = after->reserved;
@@ -136,8 +117,8 @@ static int tell_reserved(
 // Sets *lowered_to to the new start of the kernel's range, or to 0. Returns the exit code.
 static int reserve(const char *ours, const char *note, unsigned *lowered_to)
 {
-	struct local now, before, after;
-	int rc = local_read(&now);
+	struct local_ports now, before, after;
+	int rc = local_ports_read(&now);
 
 	before = now;
 	take_back(note, &before);
@@ -197,9 +178,9 @@ int relayctl_config_reserve(const struct relayctl_options *options)
 // it.
 static bool is_in_force(const char *note)
 {
-	struct local now, before;
+	struct local_ports now, before;
 
-	if (access(note, W_OK) != 0 || local_read(&now) < 0)
+	if (access(note, W_OK) != 0 || local_ports_read(&now) < 0)
 		return false;
 	before = now;
 	take_back(note, &before);
@@ -235,7 +216,7 @@ int relayctl_config_release(const struct relayctl_options *options)
 {
 	char error[CONFIG_ERROR_SIZE], note[NOTE_SIZE];
 	struct config *config = NULL;
-	struct local now, before;
+	struct local_ports now, before;
 
 	if (config_load(options->operand, &config, error) < 0)
 		config = config_usual();
@@ -244,7 +225,7 @@ int relayctl_config_release(const struct relayctl_options *options)
 	snprintf(note, sizeof(note), "%s/reserved-ports", config->node.run);
 	config_free(config);
 	const bool noted = access(note, F_OK) == 0;
-	int rc = noted ? local_read(&now) : 0;
+	int rc = noted ? local_ports_read(&now) : 0;
 	if (noted && rc == 0) {
 		before = now;
 		take_back(note, &before);

@@ -64,17 +64,17 @@ static void set_state(struct relay_pool *pool, uint32_t index, enum relay_port_s
 // Lays the permutation out anew: a counting sort by home and class.
 static void group(struct relay_pool *pool, uint32_t homes)
 {
-	uint32_t next[RELAY_POOL_HOMES_MAX * RELAY_PAIR_CLASSES] = {0};
+	uint32_t next[RELAY_POOL_GROUPS_MAX * RELAY_PAIR_CLASSES] = {0};
 	pool->homes = homes;
 	for (uint32_t pair = 0; pair < pool->pairs; pair++)
 		next[pool->home[pair] * RELAY_PAIR_CLASSES + class_of(pool, pair)]++;
 	uint32_t place = 0;
-	for (uint32_t i = 0; i < homes * RELAY_PAIR_CLASSES; i++) {
+	for (uint32_t i = 0; i < 2 * homes * RELAY_PAIR_CLASSES; i++) {
 		pool->start[i] = place;
 		place += next[i];
 		next[i] = pool->start[i];
 	}
-	pool->start[homes * RELAY_PAIR_CLASSES] = place;
+	pool->start[2 * homes * RELAY_PAIR_CLASSES] = place;
 	for (uint32_t pair = 0; pair < pool->pairs; pair++) {
 		unsigned of = pool->home[pair] * RELAY_PAIR_CLASSES + class_of(pool, pair);
 		pool->place[pair] = (uint16_t)next[of];
@@ -127,6 +127,33 @@ void relay_pool_steer(
 		pool->home[pair] = steered && home >= workers ? (uint8_t)workers : home;
 	}
 	group(pool, steered ? workers + 1 : 1);
+	pool->avoided_version = 0;
+}
+
+void relay_pool_avoid(struct relay_pool *pool, const struct port_set *ports, uint64_t version)
+{
+	if (version == pool->avoided_version)
+		return;
+	pool->avoided_version = version;
+	for (uint32_t pair = 0; pair < pool->pairs; pair++) {
+		const unsigned even = (pool->first & ~1u) + 2 * pair;
+		const bool avoided = (even >= pool->first && port_set_has(ports, even)) ||
+				     (even < pool->last && port_set_has(ports, even + 1));
+		pool->home[pair] =
+			(uint8_t)(pool->home[pair] % pool->homes + (avoided ? pool->homes : 0));
+	}
+	group(pool, pool->homes);
+}
+
+uint32_t relay_pool_available(const struct relay_pool *pool, const struct port_set *busy)
+{
+	uint32_t count = pool->count[RELAY_PORT_FREE];
+	for (int word = pool->first / 64; word <= pool->last / 64; word++)
+		for (uint64_t bits = busy->words[word]; bits != 0; bits &= bits - 1) {
+			const uint16_t port = (uint16_t)(64 * word + __builtin_ctzll(bits));
+			count -= relay_pool_state(pool, port) == RELAY_PORT_FREE;
+		}
+	return count;
 }
 
 // What can be drawn from one home.
@@ -173,14 +200,18 @@ static int draw(struct relay_pool *pool, enum wish wish, unsigned worker, uint16
 {
 	uint32_t home = pool->homes == 1 ? 0 : worker;
 	uint32_t own = 0, all = 0;
-	if (home < pool->homes)
+	if (home < pool->homes) {
+		if (choices_of(pool, home, wish).total == 0)
+			home += pool->homes;
 		own = choices_of(pool, home, wish).total;
+	}
 	if (own > 0) {
 		*port = choice(pool, home, wish, randombytes_uniform(own));
 		return 0;
 	}
-	for (home = 0; home < pool->homes; home++)
-		all += choices_of(pool, home, wish).total;
+	for (uint32_t first = 0; first <= pool->homes && all == 0; first += pool->homes)
+		for (home = first; home < first + pool->homes; home++)
+			all += choices_of(pool, home, wish).total;
 	if (all == 0)
 		return -ENOSPC;
 	uint32_t drawn = randombytes_uniform(all);
@@ -215,7 +246,7 @@ int relay_pool_take_pair(struct relay_pool *pool, unsigned worker, uint16_t *eve
 bool relay_pool_is_home(const struct relay_pool *pool, uint16_t port, unsigned worker)
 {
 	return pool->homes == 1 || port < pool->first || port > pool->last ||
-	       pool->home[index_of(pool, port) / 2] == worker;
+	       pool->home[index_of(pool, port) / 2] % pool->homes == worker;
 }
 
 bool relay_pool_change(struct relay_pool *pool, uint16_t port, enum relay_port_state from,

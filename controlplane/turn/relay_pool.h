@@ -14,9 +14,13 @@
 // its home (both halves always the same one); the permutation is then grouped by home first, by
 // class within each, and a draw is uniform over the free ports of the home asked for. When that has
 // none left, it is uniform over all other free ports.
+//
+// Each home has a second group for the ports to avoid, which the kernel may give to other programs.
+// A draw takes from it only if the home's first group is empty.
 #pragma once
 
 #include "lib/net/address.h"
+#include "lib/net/port_set.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -33,6 +37,7 @@ enum {
 	RELAY_PAIR_CLASSES = 4,
 	RELAY_POOL_HOMES_MAX = 65, // workers, and one for pairs without
 	RELAY_POOL_PAIRS = 32768,  // of all ports there are
+	RELAY_POOL_GROUPS_MAX = 2 * RELAY_POOL_HOMES_MAX,
 	RELAY_HOME_NOBODY = 0xFF,
 };
 
@@ -43,10 +48,11 @@ struct relay_pool {
 	uint16_t *order; // pair numbers, grouped by home and class
 	uint16_t *place; // where a pair stands in order
 	uint8_t *state;  // enum relay_port_state per port of all pairs
-	uint8_t *home;   // group of each pair: a worker, or homes - 1 for those without
+	uint8_t *home;   // each pair's group: a worker, or homes - 1 for none; + homes if avoided
 	uint32_t homes;  // 1: every port is as good for every worker
-	uint32_t start[RELAY_POOL_HOMES_MAX * RELAY_PAIR_CLASSES + 1];
+	uint32_t start[RELAY_POOL_GROUPS_MAX * RELAY_PAIR_CLASSES + 1];
 	uint32_t count[RELAY_PORT_STATES];
+	uint64_t avoided_version;
 };
 
 // first <= last, host order. 0 or -ENOMEM.
@@ -59,6 +65,11 @@ void relay_pool_free(struct relay_pool *pool);
 // (homes is not looked at), or more than 64: every port is as good for every worker.
 void relay_pool_steer(
 	struct relay_pool *pool, unsigned workers, const uint8_t homes[static RELAY_POOL_PAIRS]);
+
+// Sets the ports to avoid. Does nothing if `version` is that of the last call.
+void relay_pool_avoid(struct relay_pool *pool, const struct port_set *ports, uint64_t version);
+// Returns how many ports are free and not in `busy`.
+uint32_t relay_pool_available(const struct relay_pool *pool, const struct port_set *busy);
 
 // A random free port becomes allocated, one of this worker's while it has any. 0; 1 when it had
 // none and another one was taken; -ENOSPC.

@@ -29,17 +29,20 @@ uint64_t turn_reservation_token(const struct turn_core *core, uint64_t allocatio
 static int draw_unused(const struct turn_core *core, struct relay_pool *pool,
 	const struct turn_request *request, uint16_t *port)
 {
-	const struct port_set *busy = core->output.busy_ports;
+	const struct busy_ports *busy = core->output.busy_ports;
 	const bool pair = request->reserve_next;
 	uint16_t passed[BUSY_DRAWS_MAX];
 	unsigned count = 0;
 	int result = -ENOSPC;
 
+	if (busy != NULL)
+		relay_pool_avoid(pool, &busy->avoided, busy->version);
 	while (count < BUSY_DRAWS_MAX) {
 		result = pair ? relay_pool_take_pair(pool, request->worker, port)
 			      : relay_pool_take(pool, request->even_port, request->worker, port);
 		if (result < 0 || busy == NULL ||
-			!(port_set_has(busy, *port) || (pair && port_set_has(busy, *port + 1u))))
+			!(port_set_has(&busy->used, *port) ||
+				(pair && port_set_has(&busy->used, *port + 1u))))
 			break;
 		passed[count++] = *port;
 		result = -ENOSPC;

@@ -447,8 +447,11 @@ void turn_core_usage(const struct turn_core *core, struct turn_usage *out)
 	for (unsigned i = 0; i < core->pool_count; i++) {
 		const struct relay_pool *pool = &core->pools[i];
 		unsigned slot = pool->address.family == NET_IPV4 ? 0 : 1;
-		out->ports_free += pool->count[RELAY_PORT_FREE];
+		const struct busy_ports *busy = core->output.busy_ports;
+		const uint32_t available = busy != NULL ? relay_pool_available(pool, &busy->used)
+							: pool->count[RELAY_PORT_FREE];
+		out->ports_free += available;
 		out->ports_total += (uint64_t)pool->last - pool->first + 1;
-		out->family_free[slot] += pool->count[RELAY_PORT_FREE];
+		out->family_free[slot] += available;
 	}
 }

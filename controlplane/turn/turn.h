@@ -9,7 +9,7 @@
 #include "dataplane/api/messages.h"
 #include "lib/config/config.h"
 #include "lib/net/peer_lists.h"
-#include "lib/net/port_set.h"
+#include "controlplane/machine/busy_ports.h"
 #include "controlplane/turn/tenants.h"
 
 #include <stdbool.h>
@@ -42,7 +42,7 @@ struct turn_output {
 	struct turn_tokens tokens;
 	// The relay's own client, which may always allocate. NULL, or an empty name: there is none.
 	const char *own_user, *own_password;
-	const struct port_set *busy_ports; // that no allocation gets; NULL: none
+	const struct busy_ports *busy_ports; // NULL: none
 };
 
 struct turn_core;

@@ -80,6 +80,20 @@ def _():
         serves_new_clients()
 
 
+@check("allocations take the kernel's ports last, and a port of another program does not count as free")
+def _():
+    def allocate(count):
+        clients = [lab.client() for _ in range(count)]
+        expect("Allocate", [client.allocate().code for client in clients], [0] * count)
+        return sorted(client.relayed[0][1] for client in clients)
+    with lab.udp("relay", lab.RELAY4, 32775), health_lab.configured(NARROW, "32760-32775"):
+        lab.wait_for(lambda: lab.status()["relay_ports_free_ipv4"] == 15, 15, "15 free ports")
+        expect("below the kernel's range", allocate(8), list(range(32760, 32768)))
+        expect("in that range", allocate(7), list(range(32768, 32775)))
+        expect("free ports", lab.status()["relay_ports_free_ipv4"], 0)
+        lab.release()
+
+
 @check("if the ports are reserved, a reload reserves the new range")
 def _():
     def relayctl(*words):

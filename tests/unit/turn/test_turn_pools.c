@@ -229,6 +229,32 @@ static void test_homes_keep_conservation(void **state)
 	relay_pool_free(&pool);
 }
 
+static void test_avoided_ports_are_drawn_last(void **state)
+{
+	(void)state;
+	static uint8_t homes[RELAY_POOL_PAIRS];
+	struct net_address address = desk_address("198.51.100.1");
+	struct port_set avoided = {0};
+	struct relay_pool pool;
+	uint16_t port;
+	homes_of(homes);
+	port_set_add(&avoided, 32768, 50039);
+	assert_int_equal(relay_pool_init(&pool, &address, 50000, 50079), 0);
+	relay_pool_avoid(&pool, &avoided, 1);
+	relay_pool_steer(&pool, HOMES, homes);
+	relay_pool_avoid(&pool, &avoided, 1);
+	assert_int_equal(relay_pool_available(&pool, &avoided), 40);
+	// The worker has 20 ports and the others 60. Half of each are avoided.
+	for (unsigned i = 0; i < 80; i++) {
+		assert_int_equal(relay_pool_take(&pool, false, 1, &port), i >= 20);
+		assert_int_equal(relay_pool_is_home(&pool, port, 1), i < 20);
+		assert_int_equal(port_set_has(&avoided, port), (i >= 10 && i < 20) || i >= 50);
+	}
+	assert_int_equal(relay_pool_take(&pool, false, 1, &port), -ENOSPC);
+	assert_int_equal(relay_pool_available(&pool, &avoided), 0);
+	relay_pool_free(&pool);
+}
+
 // The home's ports first, all of them; then any other, and told so.
 static void test_homes_are_drawn_first(void **state)
 {
@@ -469,6 +495,7 @@ int main(void)
 		cmocka_unit_test(test_draws_are_uniform),
 		cmocka_unit_test(test_homes_keep_conservation),
 		cmocka_unit_test(test_homes_are_drawn_first),
+		cmocka_unit_test(test_avoided_ports_are_drawn_last),
 		cmocka_unit_test(test_homes_draw_uniformly),
 		cmocka_unit_test(test_id_table),
 		cmocka_unit_test(test_id_table_that_is_large),
