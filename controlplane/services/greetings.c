@@ -3,6 +3,8 @@
 // epoll set of its own that a client has gone on.
 #include "controlplane/services/greetings.h"
 
+#include "controlplane/services/shards.h"
+
 #include <gnutls/gnutls.h>
 #include <microhttpd.h>
 #include <uv.h>
@@ -49,7 +51,7 @@ static void wait_for_client(struct greeting *greeting)
 			greeting->polled = true;
 		} else { // no memory
 			shutdown(greeting->fd, SHUT_RDWR);
-			MHD_resume_connection(greeting->connection);
+			shards_resume(greeting->connection);
 		}
 	}
 	pthread_mutex_unlock(&all->lock);
@@ -127,7 +129,7 @@ void greeting_end(struct greeting *greeting)
 static void go_on(struct greeting *greeting)
 {
 	if (greeting->waits)
-		MHD_resume_connection(greeting->connection);
+		shards_resume(greeting->connection);
 	greeting->waits = false;
 }
 

@@ -2,9 +2,11 @@
 // See http.h.
 #include "controlplane/services/http.h"
 
+#include "controlplane/services/acceptor.h"
 #include "controlplane/services/desk.h"
 #include "controlplane/services/greetings.h"
 #include "controlplane/services/server.h"
+#include "controlplane/services/shards.h"
 #include "controlplane/services/store/site.h"
 #include "controlplane/services/test_page.h"
 #include "lib/wire/native.h"
@@ -28,8 +30,6 @@
 #include <unistd.h>
 
 enum {
-	THREADS = 2,
-	CONNECTIONS = 16384,
 	SOURCE_CONNECTIONS = 2048, // of one source network
 	SOURCES = 1 << 16,
 	SILENT_S = 30,
@@ -41,7 +41,8 @@ enum {
 
 struct http {
 	struct http_config config;
-	struct MHD_Daemon *daemon, *tunnels; // with TLS and without
+	struct shards *secure, *tunnels; // with TLS and without
+	struct acceptor *acceptor;       // NULL: there is no listener
 	uv_async_t wake;
 	pthread_mutex_t lock; // of what follows
 	struct exchange *first, **last;
@@ -116,7 +117,7 @@ static void step_done(void *context, int result)
 		server_refuse_store(exchange->server, exchange, result);
 	else if (result != 0)
 		exchange->read = NULL; // the answer has begun, so the connection ends
-	MHD_resume_connection(exchange->connection);
+	shards_resume(exchange->connection);
 }
 
 void exchange_defer(struct exchange *exchange, void (*step)(struct exchange *exchange))
@@ -149,7 +150,7 @@ void exchange_answer(struct exchange *exchange, unsigned status, uint8_t *bytes,
 	if (exchange->answered)
 		exchange->answered(exchange);
 	else if (exchange->on_loop)
-		MHD_resume_connection(exchange->connection); // and may be gone at once
+		shards_resume(exchange->connection); // and may be gone at once
 }
 
 const char *exchange_header(const struct exchange *exchange, const char *name)
@@ -181,7 +182,7 @@ static void pause_answer(void *connection)
 
 static void resume_answer(void *connection)
 {
-	MHD_resume_connection(connection);
+	shards_resume(connection);
 }
 
 static ssize_t read_buffer(struct exchange *exchange, size_t at, uint8_t *out, size_t room)
@@ -575,16 +576,9 @@ static void on_wake(uv_async_t *wake)
 	}
 }
 
-static unsigned count_connections(struct MHD_Daemon *daemon)
-{
-	const union MHD_DaemonInfo *info =
-		MHD_get_daemon_info(daemon, MHD_DAEMON_INFO_CURRENT_CONNECTIONS);
-	return info ? info->num_connections : 0;
-}
-
 unsigned http_connections(const struct http *http)
 {
-	return count_connections(http->daemon) + count_connections(http->tunnels);
+	return shards_count(http->secure) + shards_count(http->tunnels);
 }
 
 uint64_t http_refusals(const struct http *http)
@@ -603,29 +597,24 @@ void http_drain(struct http *http)
 
 // ---- life ----
 
-static void *open_daemon(struct http *http, struct sockaddr *address, bool tls)
+static int open_shards(struct http *http, bool tls, struct shards **out)
 {
-	enum { TLS_OPTIONS = 3 }; // the first ones
-	const unsigned flags = MHD_USE_EPOLL_INTERNAL_THREAD | (tls ? MHD_USE_TLS : 0) |
-			       MHD_ALLOW_SUSPEND_RESUME | MHD_USE_ITC;
-	const unsigned own = !address                         ? MHD_USE_NO_LISTEN_SOCKET
-			     : address->sa_family == AF_INET6 ? MHD_USE_IPv6
-							      : 0;
-	const struct MHD_OptionItem options[] = {
-		{MHD_OPTION_HTTPS_MEM_CERT, 0, (void *)(uintptr_t)http->config.certificate},
-		{MHD_OPTION_HTTPS_MEM_KEY, 0, (void *)(uintptr_t)http->config.key},
-		{MHD_OPTION_HTTPS_PRIORITIES, 0,
-			(void *)(uintptr_t) "NORMAL:-VERS-ALL:+VERS-TLS1.3"},
-		{MHD_OPTION_NOTIFY_COMPLETED, (intptr_t)ended, http},
-		{MHD_OPTION_NOTIFY_CONNECTION, (intptr_t)count, http},
-		{MHD_OPTION_CONNECTION_LIMIT, CONNECTIONS, NULL},
-		{MHD_OPTION_CONNECTION_TIMEOUT, SILENT_S, NULL},
-		{MHD_OPTION_THREAD_POOL_SIZE, THREADS, NULL},
-		{address ? MHD_OPTION_SOCK_ADDR : MHD_OPTION_END, 0, address},
-		{MHD_OPTION_END, 0, NULL},
+	const struct shards_config config = {
+		.certificate = tls ? http->config.certificate : NULL,
+		.key = tls ? http->config.key : NULL,
+		.silent_s = SILENT_S,
+		.admits = admits,
+		.notify = count,
+		.handle = handle,
+		.ended = ended,
+		.context = http,
 	};
-	return MHD_start_daemon(flags | own, 0, admits, http, handle, http, MHD_OPTION_ARRAY,
-		options + (tls ? 0 : TLS_OPTIONS), MHD_OPTION_END);
+	return shards_open(&config, out);
+}
+
+static void on_accepted(void *http, int fd)
+{
+	http_add(http, fd, &(struct net_address){0}, false);
 }
 
 static socklen_t socket_address(const struct net_endpoint *place, struct sockaddr_storage *out)
@@ -665,15 +654,14 @@ int http_open(const struct http_config *config, struct http **out)
 	uv_async_init(config->loop, &http->wake, on_wake);
 	http->wake.data = http;
 	socket_address(&config->listen, &address);
-	errno = 0;
 	int result = greetings_open(config->loop, SILENT_S, &http->greetings);
 	if (result == 0)
-		http->daemon = open_daemon(
-			http, config->listen.port ? (struct sockaddr *)&address : NULL, true);
-	if (http->daemon)
-		http->tunnels = open_daemon(http, NULL, false);
-	if (!http->tunnels) {
-		result = result ? result : errno ? -errno : -EIO;
+		result = open_shards(http, true, &http->secure);
+	if (result == 0)
+		result = open_shards(http, false, &http->tunnels);
+	if (result == 0 && config->listen.port)
+		result = acceptor_open(config->loop, &address, on_accepted, http, &http->acceptor);
+	if (result != 0) {
 		http_close(http);
 		return result;
 	}
@@ -690,13 +678,10 @@ void http_add(struct http *http, int fd, const struct net_address *client, bool 
 	setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
 	if (!client->family && getpeername(fd, (struct sockaddr *)&address, &size) != 0)
 		close(fd);
-	else if (MHD_add_connection(is_tunnel ? http->tunnels : http->daemon, fd,
-			 (struct sockaddr *)&address, size) != MHD_YES &&
-		 errno == ENFILE)
-		http->refusals++; // the library closes the socket after any failure
+	else if (shards_add(is_tunnel ? http->tunnels : http->secure, fd, &address, size) != 0)
+		http->refusals++;
 	sodium_memzero(&address, sizeof(address));
 	sodium_memzero(&named, sizeof(named));
-	sodium_stackzero(16 * 1024); // libmicrohttpd 1.0 leaves a copy of the address there
 }
 
 static void on_closed(uv_handle_t *handle)
@@ -710,10 +695,9 @@ void http_close(struct http *http)
 {
 	if (http->greetings)
 		greetings_let_go(http->greetings);
-	if (http->daemon)
-		MHD_stop_daemon(http->daemon);
-	if (http->tunnels)
-		MHD_stop_daemon(http->tunnels);
+	acceptor_close(http->acceptor);
+	shards_close(http->secure);
+	shards_close(http->tunnels);
 	if (http->greetings)
 		greetings_close(http->greetings);
 	pacer_bypass(desk_pacer(http->config.server->desk), false);
