@@ -4,7 +4,7 @@
 // `web-again` measures the second push to each device. perf/scenarios/push runs it.
 //
 //     push web|web-again|apns|bare|floor URL CA-FILE APNS-KEY STORE
-// wrap: desk_push_settings
+// wrap: desk_push_settings desk_backlog
 #include "controlplane/services/desk.h"
 #include "controlplane/services/push/p256.h"
 #include "controlplane/services/wake/private.h"
@@ -12,6 +12,7 @@
 #include "lib/host/curl_loop.h"
 
 #include <err.h>
+#include <sys/mman.h>
 #include <time.h>
 
 enum { DEVICES = 10000, AT_ONCE = 100 };
@@ -28,6 +29,15 @@ const struct desk_push *__wrap_desk_push_settings(const struct desk *desk)
 {
 	(void)desk;
 	return &settings;
+}
+
+int __wrap_desk_backlog(const struct desk *desk)
+{
+	static int fd = -1;
+	(void)desk;
+	if (fd < 0)
+		fd = memfd_create("pushes", MFD_CLOEXEC);
+	return fd;
 }
 
 static void on_stored(void *context, int result)

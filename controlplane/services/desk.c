@@ -5,6 +5,7 @@
 #include "controlplane/services/handover.h"
 #include "controlplane/services/pacer.h"
 #include "controlplane/services/tls_key.h"
+#include "controlplane/services/wake/backlog.h"
 
 #include <sodium.h>
 #include <uv.h>
@@ -41,6 +42,7 @@ struct desk {
 	struct desk_names names;
 	struct desk_push push, next_push;   // the latter waits for its settings
 	struct desk_site site, next_site;   // the same
+	int backlog;                        // -1: none
 	struct spend *spends, **spends_end; // in the order of their answers
 	unsigned spend_count;
 	uint32_t last_id;
@@ -282,6 +284,8 @@ static void take_settings(struct desk *desk, const struct desk_settings *setting
 	const bool pushes_alike = memcmp(&desk->push, &desk->next_push, sizeof(desk->push)) == 0;
 	desk->push = desk->next_push;
 	sodium_memzero(&desk->next_push, sizeof(desk->next_push));
+	if (!desk->push.config.enabled)
+		backlog_move(&desk->backlog, -1);
 	const bool site_alike = memcmp(&desk->site, &desk->next_site, sizeof(desk->site)) == 0;
 	desk->site = desk->next_site;
 	desk->next_site = (struct desk_site){0};
@@ -338,6 +342,8 @@ static void on_message(uv_poll_t *poll, int status, int events)
 		take_names(desk, &message.names);
 	} else if (size == sizeof(message.push) && message.type == DESK_PUSH) {
 		desk->next_push = message.push;
+		if (passed >= 0)
+			backlog_move(&desk->backlog, passed);
 	} else if (size == sizeof(message.site) && message.type == DESK_SITE) {
 		desk->next_site = message.site;
 		desk->next_site.conf[SITE_NAME_SIZE - 1] =
@@ -349,6 +355,7 @@ static void on_message(uv_poll_t *poll, int status, int events)
 	} else if (size == sizeof(message.type) && message.type == DESK_OFF) {
 		sodium_memzero(&desk->settings, sizeof(desk->settings));
 		disconnect(desk);
+		backlog_move(&desk->backlog, -1);
 		handover_close(&desk->handover); // relay-front keeps its HTTP clients again
 		desk->output.settings(desk->output.context, NULL);
 	} else {
@@ -365,7 +372,7 @@ static void connect_again(uv_timer_t *timer)
 		.version = DESK_VERSION,
 		.valid_until = desk->tls->valid_until,
 		.forwards = 1 | DESK_KNOWS_NAMES | DESK_HELLO_PUSHES | DESK_HELLO_SITE |
-			    DESK_HELLO_PACES};
+			    DESK_HELLO_PACES | DESK_HELLO_BACKLOG};
 	if (desk->fd >= 0)
 		return;
 	int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
@@ -424,6 +431,11 @@ const struct desk_push *desk_push_settings(const struct desk *desk)
 	return &desk->push;
 }
 
+int desk_backlog(const struct desk *desk)
+{
+	return desk->backlog;
+}
+
 // ---- life ----
 
 int desk_open(struct uv_loop_s *loop, const char *run, const struct tls_key *tls,
@@ -433,7 +445,7 @@ int desk_open(struct uv_loop_s *loop, const char *run, const struct tls_key *tls
 	if (!desk)
 		return -ENOMEM;
 	desk->loop = loop;
-	desk->fd = -1;
+	desk->fd = desk->backlog = -1;
 	desk->tls = tls;
 	desk->output = *output;
 	desk->address.sun_family = AF_UNIX;
@@ -471,6 +483,8 @@ void desk_close(struct desk *desk)
 	handover_close(&desk->handover);
 	while (desk->handles > 0 || desk->handover.handles > 0)
 		uv_run(desk->loop, UV_RUN_ONCE);
+	if (desk->backlog >= 0)
+		close(desk->backlog);
 	pacer_close(&desk->pacer);
 	sodium_memzero(desk, sizeof(*desk));
 	free(desk);

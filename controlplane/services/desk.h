@@ -60,6 +60,8 @@ void desk_send(const struct desk *desk, const void *message, size_t size);
 const struct desk_site *desk_site_settings(const struct desk *desk);
 // Returns what has come with the last settings: zeros if [push] is off.
 const struct desk_push *desk_push_settings(const struct desk *desk);
+// Returns the file of wake/backlog.h, or -1. The next turn of the loop may replace it.
+int desk_backlog(const struct desk *desk);
 
 // Returns the sealing key, or NULL while no control plane passes parcels.
 const struct sealed_key *desk_sealing_key(const struct desk *desk);

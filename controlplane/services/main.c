@@ -234,7 +234,7 @@ static void run(void)
 		uv_run(&program.loop, UV_RUN_DEFAULT);
 		if (program.serves && (program.changed || program.renews || program.stops)) {
 			program.serves = false;
-			server_close(&program.server);
+			server_close(&program.server, program.stops);
 		}
 		if (program.renews)
 			use_next_key();

@@ -196,11 +196,13 @@ int server_open(struct server *server, char error[static STORE_ERROR_SIZE])
 		result = open_http(server, error);
 	}
 	if (result != 0)
-		server_close(server);
+		server_close(server, false);
+	else
+		wake_restore(server);
 	return result;
 }
 
-void server_close(struct server *server)
+void server_close(struct server *server, bool exits)
 {
 	if (server->http)
 		http_drain(server->http);
@@ -210,6 +212,8 @@ void server_close(struct server *server)
 	middles_answer(server, NULL);
 	forward_drain(server);
 	target_close(server);
+	if (exits)
+		wake_flush(server);
 	wake_drain(server);
 	if (server->store)
 		store_settle(server->store);

@@ -69,7 +69,8 @@ uint32_t server_epoch(const struct server *server);
 // settings, desk, tls and loop are set. 0, or a negative errno and one line in error.
 int server_open(struct server *server, char error[static STORE_ERROR_SIZE]);
 // Not from a callback of the loop: it runs the loop until everything was answered.
-void server_close(struct server *server);
+// exits: the process ends next.
+void server_close(struct server *server, bool exits);
 void server_tick(struct server *server);
 void server_report(const struct server *server, struct desk_report *report);
 

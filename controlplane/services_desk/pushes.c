@@ -4,19 +4,41 @@
 
 #include "controlplane/admin/admin.h"
 #include "controlplane/admin/warnings.h"
+#include "controlplane/front/descriptors.h"
 #include "lib/config/config.h"
 #include "lib/file/file.h"
 
 #include <sodium.h>
 
+#include <fcntl.h>
 #include <inttypes.h>
+#include <linux/magic.h>
 #include <stdio.h>
-#include <sys/socket.h>
+#include <sys/mman.h>
+#include <sys/vfs.h>
 
 #define NAME(name) #name,
 static const char *const providers[PUSH_PLATFORMS] = {"apns", "fcm", "web"};
 static const char *const results[] = {PUSH_RESULTS(NAME)};
 static const char *const wakes[] = {WAKE_COUNTERS(NAME)};
+
+int pushes_open_backlog(const struct config *config)
+{
+	char path[PATH_MAX];
+	struct statfs folder;
+	int fd = -1;
+	snprintf(path, sizeof(path), "%s/pushes", config->node.run);
+	if (statfs(config->node.run, &folder) == 0 && folder.f_type == TMPFS_MAGIC)
+		fd = open(path, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+	pushes_clean_backlog(fd, config);
+	return fd >= 0 ? fd : memfd_create("pushes", MFD_CLOEXEC);
+}
+
+void pushes_clean_backlog(int backlog, const struct config *config)
+{
+	if (backlog >= 0 && !(config->services.enabled && config->push.enabled))
+		(void)!ftruncate(backlog, 0);
+}
 
 static void read_key(const char *path, struct desk_push_key *key)
 {
@@ -26,14 +48,15 @@ static void read_key(const char *path, struct desk_push_key *key)
 		sodium_memzero(key->text, sizeof(key->text));
 }
 
-bool pushes_send_settings(int fd, const struct config_push *config)
+bool pushes_send_settings(int fd, const struct config_push *config, int backlog)
 {
 	struct desk_push message = {.type = DESK_PUSH, .config = *config};
 	for (unsigned i = 0; i < config->apns_count; i++)
 		read_key(config->apns[i].file, &message.keys[i]);
 	for (unsigned i = 0; i < config->fcm_count; i++)
 		read_key(config->fcm[i], &message.keys[CONFIG_PUSH_APPS + i]);
-	const bool is_sent = send(fd, &message, sizeof(message), MSG_DONTWAIT | MSG_NOSIGNAL) > 0;
+	const bool is_sent =
+		descriptors_send(fd, &message, sizeof(message), &backlog, backlog >= 0) == 0;
 	sodium_memzero(&message, sizeof(message));
 	return is_sent;
 }

@@ -9,8 +9,14 @@ struct admin_reply;
 struct config;
 struct warnings;
 
-// Sends DESK_PUSH. Returns false if that fails.
-bool pushes_send_settings(int fd, const struct config_push *config);
+// Opens the file of services/wake/backlog.h, before the sandbox forbids that. It is <run>/pushes if
+// that folder lies in memory. Else it has no name. Returns the descriptor, or -1.
+int pushes_open_backlog(const struct config *config);
+// Empties that file if waking is off.
+void pushes_clean_backlog(int backlog, const struct config *config);
+
+// Sends DESK_PUSH, with the backlog unless it is -1. Returns false if that fails.
+bool pushes_send_settings(int fd, const struct config_push *config, int backlog);
 
 void pushes_tell(const struct config *config, const struct desk_push_report *report,
 	struct admin_reply *reply);

@@ -52,9 +52,9 @@ static const char *const counter_names[] = {
 struct services_desk {
 	struct service_context *context;
 	uv_poll_t listener, client;
-	int listen, fd, handover; // -1: none
-	bool polls;               // `client` is in use, or being closed
-	int listen_error;         // errno of the last attempt to listen
+	int listen, fd, handover, backlog; // -1: none
+	bool polls;                        // `client` is in use, or being closed
+	int listen_error;                  // errno of the last attempt to listen
 	bool greeted, drains;
 	unsigned connection; // how many there have been
 	bool stopped;        // the program ends
@@ -140,8 +140,9 @@ static void send_settings(struct services_desk *desk)
 {
 	struct desk_settings settings;
 	const struct config_push *push = &desk->context->config->push;
+	const int backlog = desk->hello.forwards & DESK_HELLO_BACKLOG ? desk->backlog : -1;
 	if (push->enabled && (desk->hello.forwards & DESK_HELLO_PUSHES) &&
-		!pushes_send_settings(desk->fd, push)) {
+		!pushes_send_settings(desk->fd, push, backlog)) {
 		drop_client(desk);
 		return;
 	}
@@ -479,6 +480,7 @@ static int open_desk(struct service_context *context, void **self, char error[SE
 		return -ENOMEM;
 	desk->context = context;
 	desk->listen = desk->fd = desk->handover = -1;
+	desk->backlog = pushes_open_backlog(context->config);
 	take_key(desk);
 	parcel_bridge_begin(&desk->bridge, context);
 	*self = desk;
@@ -496,7 +498,9 @@ static void stop_desk(void *self)
 
 static void free_desk(void *self)
 {
-	((struct services_desk *)self)->context->parcels.take = NULL;
+	struct services_desk *desk = self;
+	desk->context->parcels.take = NULL;
+	descriptors_close(&desk->backlog, 1);
 	sodium_memzero(self, sizeof(struct services_desk));
 	free(self);
 }
@@ -505,6 +509,7 @@ static void commit(void *self)
 {
 	struct services_desk *desk = self;
 	take_key(desk);
+	pushes_clean_backlog(desk->backlog, desk->context->config);
 	if (!desk->context->config->services.enabled)
 		close_handover(desk);
 	resume_listening(desk);

@@ -9,12 +9,14 @@ enum {
 	DESK_PUSH = 32, // beside enum desk_type
 	DESK_PUSH_REPORT,
 	DESK_HELLO_PUSHES = 4,            // a bit of desk_hello.forwards
+	DESK_HELLO_BACKLOG = 64,          // the same
 	PUSH_APPS = 2 * CONFIG_PUSH_APPS, // those of APNs, then those of FCM
 	PUSH_PLATFORMS = 3,
 	PUSH_TROUBLE_SIZE = 320,
 };
 
-// Precedes each DESK_SETTINGS.
+// Precedes each DESK_SETTINGS. If the hello has DESK_HELLO_BACKLOG, it brings the file of
+// wake/backlog.h (SCM_RIGHTS).
 struct desk_push {
 	uint32_t type;
 	struct config_push config;

@@ -4,26 +4,33 @@
 //     letter -> WAITING -> BUSY (find the token, push) -> SENT -> gone after a pull or a minute
 //                  ^--------' a limit, a failure, or a newer letter
 //
-// A pull ends an alarm. So the store is not asked about devices that are online.
+// A pull ends an alarm. So the store is not asked about devices that are online. The backlog
+// has the address of each WAITING or BUSY alarm, for the next process.
 #include "controlplane/services/wake/private.h"
+
+#include "controlplane/services/desk.h"
 
 #include <search.h>
 
 enum {
-	ALARMS_MAX = 1 << 18,
+	ALARMS_MAX = BACKLOG_SLOTS,
 	RETRIES = 8,
 	RETRY_LEAST_MS = 10000,
 	RETRY_MAX_MS = 900000,
 	FOLLOWED_MS = 60000,
 	STORE_BUSY_MS = 1000,
+	FLUSH_MS = 2000,
 };
+
+enum alarm_state { SENT, WAITING, BUSY }; // a new alarm is SENT
 
 struct alarm {
 	uint8_t address[EPOCH_ADDRESS_SIZE]; // first: the key of the tree
 	uv_timer_t timer;
 	struct wake_search search;
 	struct ration_id ration;
-	enum { WAITING, BUSY, SENT } state;
+	enum alarm_state state;
+	uint32_t slot;              // in the backlog
 	bool was_pulled, has_newer; // since it became BUSY
 	unsigned failures;
 };
@@ -46,10 +53,27 @@ static void release(void *alarm)
 	uv_close((uv_handle_t *)&((struct alarm *)alarm)->timer, on_closed);
 }
 
+static void set_state(struct alarm *alarm, enum alarm_state state)
+{
+	const struct server *server = alarm->search.server;
+	struct wake *wake = server->wake;
+	const int fd = desk_backlog(server->desk);
+	if (alarm->state == SENT && state != SENT) {
+		wake->counters[WAKE_waiting]++;
+		alarm->slot = backlog_add(&wake->backlog, fd, alarm->address);
+	} else if (alarm->state != SENT && state == SENT) {
+		wake->counters[WAKE_waiting]--;
+		backlog_remove(&wake->backlog, fd, alarm->slot);
+	}
+	wake->busy_count -= alarm->state == BUSY;
+	wake->busy_count += state == BUSY;
+	alarm->state = state;
+}
+
 static void end(struct alarm *alarm)
 {
 	struct wake *wake = alarm->search.server->wake;
-	wake->counters[WAKE_waiting] -= alarm->state != SENT;
+	set_state(alarm, SENT);
 	wake->alarm_count--;
 	tdelete(alarm, &wake->alarms, compare);
 	release(alarm);
@@ -57,8 +81,13 @@ static void end(struct alarm *alarm)
 
 static void wait_for(struct alarm *alarm, uint64_t ms)
 {
-	alarm->state = WAITING;
+	set_state(alarm, WAITING);
 	uv_timer_start(&alarm->timer, on_due, ms, 0);
+}
+
+static uint64_t delay_ms(const struct wake *wake)
+{
+	return wake->flushes ? 0 : wake->config.delay * UINT64_C(1000);
 }
 
 static bool is_needed(const struct alarm *alarm)
@@ -66,18 +95,20 @@ static bool is_needed(const struct alarm *alarm)
 	return !alarm->was_pulled || alarm->has_newer;
 }
 
-// Returns the time until the next try.
+// Returns the time until the next try. A try that a stop may have cut short is never the last one.
 static uint64_t retry(struct alarm *alarm, uint32_t least_s)
 {
+	struct wake *wake = alarm->search.server->wake;
 	uint32_t ms = (uint32_t)RETRY_LEAST_MS << alarm->failures;
 	if (ms > RETRY_MAX_MS)
 		ms = RETRY_MAX_MS;
 	if (ms < least_s * 1000)
 		ms = least_s * 1000;
-	if (is_needed(alarm) && alarm->failures++ < RETRIES) {
+	if (is_needed(alarm) && (wake->flushes || wake->drains || alarm->failures < RETRIES)) {
+		alarm->failures += alarm->failures < RETRIES;
 		wait_for(alarm, ms + randombytes_uniform(ms / 4));
 	} else {
-		alarm->search.server->wake->counters[WAKE_abandoned] += is_needed(alarm);
+		wake->counters[WAKE_abandoned] += is_needed(alarm);
 		end(alarm);
 	}
 	return ms;
@@ -88,12 +119,11 @@ static void note_accepted(struct wake *wake, struct alarm *alarm)
 	alarm->failures = 0;
 	wake->counters[WAKE_followed] += alarm->was_pulled;
 	if (alarm->has_newer) {
-		wait_for(alarm, wake->config.delay * UINT64_C(1000));
+		wait_for(alarm, delay_ms(wake));
 	} else if (alarm->was_pulled || wake->alarm_count > ALARMS_MAX / 2) {
 		end(alarm);
 	} else {
-		wake->counters[WAKE_waiting]--;
-		alarm->state = SENT;
+		set_state(alarm, SENT);
 		uv_timer_start(&alarm->timer, on_due, FOLLOWED_MS, 0);
 	}
 }
@@ -154,11 +184,13 @@ static void on_found(void *context, int result, const struct services_token *tok
 static void on_due(uv_timer_t *timer)
 {
 	struct alarm *alarm = timer->data;
-	if (alarm->state == SENT || alarm->search.server->wake->drains) {
+	if (alarm->state == SENT) {
 		end(alarm);
 		return;
 	}
-	alarm->state = BUSY;
+	if (alarm->search.server->wake->drains)
+		return;
+	set_state(alarm, BUSY);
 	alarm->was_pulled = alarm->has_newer = false;
 	directory_find_address(&alarm->search, alarm->address);
 }
@@ -181,22 +213,61 @@ static struct alarm *add(struct server *server, const uint8_t *address)
 	return alarm;
 }
 
-void wake_letter(struct server *server, const struct services_letter *letter)
+static void arm(struct server *server, const uint8_t *address, uint64_t later_ms)
 {
 	struct wake *wake = server->wake;
-	if (!wake || (letter->wake && letter->wake[0] == SERVICES_NO_WAKE))
-		return;
-	struct alarm **known = tfind(letter->address, &wake->alarms, compare);
-	struct alarm *alarm = known ? *known : add(server, letter->address);
+	struct alarm **known = tfind(address, &wake->alarms, compare);
+	struct alarm *alarm = known ? *known : add(server, address);
 	if (!alarm) {
 		wake->counters[WAKE_full]++;
-	} else if (known && alarm->state != SENT) {
+	} else if (alarm->state != SENT) {
 		wake->counters[WAKE_merged]++;
 		alarm->has_newer = true;
 	} else {
-		wake->counters[WAKE_waiting]++;
-		wait_for(alarm, wake->config.delay * UINT64_C(1000));
+		wait_for(alarm, delay_ms(wake) + later_ms);
 	}
+}
+
+void wake_letter(struct server *server, const struct services_letter *letter)
+{
+	if (server->wake && !(letter->wake && letter->wake[0] == SERVICES_NO_WAKE))
+		arm(server, letter->address, 0);
+}
+
+// Spreads the pushes to one in a millisecond.
+static void restore(void *context, const uint8_t *address)
+{
+	struct server *server = context;
+	arm(server, address, server->wake->alarm_count);
+}
+
+void wake_restore(struct server *server)
+{
+	if (server->wake)
+		backlog_take(desk_backlog(server->desk), restore, server);
+}
+
+static void hurry(const void *node, VISIT visit, int depth)
+{
+	struct alarm *alarm = *(struct alarm *const *)node;
+	(void)depth;
+	if ((visit == postorder || visit == leaf) && alarm->state == WAITING)
+		wait_for(alarm, 0);
+}
+
+void wake_flush(struct server *server)
+{
+	struct wake *wake = server->wake;
+	if (!wake)
+		return;
+	const uint64_t until_ms = uv_now(server->loop) + FLUSH_MS;
+	wake->flushes = true;
+	rations_close(&wake->rations); // as the next start would
+	rations_open(&wake->rations);
+	twalk(wake->alarms, hurry);
+	uv_run(server->loop, UV_RUN_NOWAIT);
+	while (wake->busy_count > 0 && uv_now(server->loop) < until_ms)
+		uv_run(server->loop, UV_RUN_ONCE); // until the program's next tick at most
 }
 
 void wake_pulled_address(struct server *server, const uint8_t address[static EPOCH_ADDRESS_SIZE])

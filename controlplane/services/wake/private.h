@@ -3,6 +3,7 @@
 #pragma once
 
 #include "controlplane/services/push/push.h"
+#include "controlplane/services/wake/backlog.h"
 #include "controlplane/services/wake/rations.h"
 #include "controlplane/services/wake/wake.h"
 #include "lib/wire/native.h"
@@ -17,12 +18,13 @@
 struct wake {
 	struct config_push config; // constant
 	struct push *push;
-	bool drains;
+	bool flushes, drains;
 	struct rations rations;
 	struct budget tests; // of each source network
 	void *alarms;        // of tsearch
-	unsigned alarm_count;
+	unsigned alarm_count, busy_count;
 	uint64_t counters[WAKE_COUNTER_COUNT];
+	struct backlog backlog;
 };
 
 // ---- wake.c: any thread ----

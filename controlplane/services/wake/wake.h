@@ -7,6 +7,10 @@
 #include "lib/wire/services_wake.h"
 
 int wake_open(struct server *server);
+// Takes over the pushes that waited before a restart or a reload. Follows store_open.
+void wake_restore(struct server *server);
+// Tries all waiting pushes at once, because a reboot may follow. Runs the loop for up to 3 s.
+void wake_flush(struct server *server);
 // Ends all pushes. Precedes store_settle.
 void wake_drain(struct server *server);
 // Frees the rest, after the store and HTTPS are closed.

@@ -140,6 +140,9 @@ def _():
     device.answers = [HANG]
     one.letter().next()
     expect("exits while a push hangs", [relay.kill("services", signal.SIGTERM) for relay in (HOME, GATEWAY)], [0, 0])
+    GATEWAY.start("services").client().close()
+    HOME.start("services")
+    device.next()  # that push again
 
 
 with HOME, GATEWAY:

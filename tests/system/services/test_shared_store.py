@@ -155,6 +155,15 @@ def _():
     expect("pushes", one.device.pushes, [])
 
 
+@check("a waiting push survives a crash and a reload")
+def _():
+    device = waking.Sleeper(A, Device(PROVIDER, "web")).register().letter()
+    A.kill()
+    A.start("services").client().close()
+    waking.reload(A, LINES)
+    device.next()
+
+
 @check("tokens: one machine issues and rotates, and all follow; a retired key buys nothing")
 def _():
     a, b = A.client(), MACHINES[1].client()

@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The addresses whose pushes wait, in a file in memory that outlives this process. The control
+// plane makes the file. It must never lie on a disk, because an address opens its push token.
+//
+// The file is an array of addresses, in which a free slot has zeros. If there is no file (fd -1) or
+// a write fails, a push still goes out, but does not survive a restart. The event loop's thread.
+#pragma once
+
+#include "lib/crypto/epoch.h"
+
+enum { BACKLOG_SLOTS = 1 << 18 };
+
+// The slots of the file. All zeros: the file is empty.
+struct backlog {
+	uint32_t slot_count, free_count;
+	uint32_t free[BACKLOG_SLOTS];
+};
+
+// Returns the address's slot. The caller holds BACKLOG_SLOTS at most.
+uint32_t backlog_add(
+	struct backlog *backlog, int fd, const uint8_t address[static EPOCH_ADDRESS_SIZE]);
+void backlog_remove(struct backlog *backlog, int fd, uint32_t slot);
+// Empties the file, and then passes each of its addresses to `take`. Precedes backlog_add.
+void backlog_take(int fd, void (*take)(void *context, const uint8_t *address), void *context);
+// Moves the contents of *fd to the file `next`, which takes its place. -1 discards them.
+void backlog_move(int *fd, int next);
