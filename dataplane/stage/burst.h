@@ -33,6 +33,8 @@ struct packet_private {
 	uint32_t flow; // what tells mappings apart on their way through a ring to another worker
 	// With PACKET_INTO_TRUNK: what goes into a frame of the trunk whose slot is `flow`.
 	uint16_t offset, length, generation;
+	uint64_t
+		admitted_at; // TSC of the burst in which the node's limit has admitted it (meter.h)
 };
 // In the place of a port: the packet is to be sealed, and nothing else.
 enum { PACKET_INTO_TRUNK = 0xFFFE };

@@ -3,6 +3,7 @@
 #include "dataplane/stage/room_copy.h"
 
 #include "dataplane/stage/deliver.h"
+#include "dataplane/stage/meter.h"
 #include "dataplane/stage/relay_usual.h"
 #include "dataplane/table/fetch.h"
 #include "dataplane/table/rooms.h"
@@ -252,6 +253,11 @@ static void fan_out(struct pass *copies, const struct room *room, uint32_t recei
 		worker->stats.drop[DROP_no_mbuf] += count;
 		return;
 	}
+	// The copies pass or fail together, so no seat is always the last.
+	if (meter_wants_flows(copies) &&
+		!meter_judge_flow(copies, &(struct flow_name){FLOW_ROOM, 0, {(uintptr_t)room}},
+			copies->burst.mbufs, count, original.length))
+		return;
 	for (unsigned i = 0; i < count; i++, receivers &= receivers - 1) {
 		const struct receiver to = receiver_of(&room->exits[__builtin_ctz(receivers)]);
 		// A next hop that is as young as the model's is valid, too.

@@ -13,13 +13,23 @@
 #include "dataplane/table/own_addresses.h"
 #include "lib/wire/headers.h"
 
+static __attribute__((noinline)) void leave_limited(
+	struct worker *worker, struct rte_mbuf **mbufs, unsigned count, uint16_t port, uint64_t now)
+{
+	count = meter_judge_exit(worker, mbufs, count, port, now);
+	if (count > 0)
+		worker_transmit(worker, mbufs, count, port);
+}
+
 // Out by a port, or to clients behind circuits.
 static inline void leave(
 	struct worker *worker, struct rte_mbuf **mbufs, unsigned count, uint16_t port, uint64_t now)
 {
 	if (__builtin_expect(port == CIRCUITS_PORT, 0))
 		cell_seal_frames(worker, mbufs, count, now);
-	else if (meter_admit_exit(worker, mbufs, count, port, now))
+	else if (__builtin_expect(meter_limits_node(worker->limits), 0))
+		leave_limited(worker, mbufs, count, port, now);
+	else
 		worker_transmit(worker, mbufs, count, port);
 }
 
@@ -161,7 +171,8 @@ void transmit_unrouted(struct worker *worker, struct rte_mbuf *mbuf, uint32_t fl
 	case NEXT_HOP_LOCAL:
 		// The kernel may send it on by another interface. The relay's probe stays here.
 		if (own_address_find(worker->addresses, to.family, to.bytes) != OWN_ADDRESS_NONE ||
-			meter_admit_exit(worker, &mbuf, 1, API_NO_PORT, now))
+			!meter_limits_node(worker->limits) ||
+			meter_judge_exit(worker, &mbuf, 1, API_NO_PORT, now) > 0)
 			worker_to_kernel(worker, mbuf, API_NO_PORT);
 		return;
 	}

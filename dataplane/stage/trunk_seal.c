@@ -7,6 +7,7 @@
 //
 // No header may tell chaff from a large cell. So every frame leaves by send_frame, and large cells
 // use lane 0 as chaff does.
+#include "dataplane/stage/meter.h"
 #include "dataplane/stage/pipeline.h"
 #include "dataplane/stage/relay_usual.h"
 #include "dataplane/stage/trunk.h"
@@ -211,8 +212,31 @@ void trunk_seal_handed(struct pass *pass)
 	stage_trunk_seal(pass);
 }
 
+// Applies the node's limit to each call, because the exit sees a trunk as one flow. The first bytes
+// name a handle, circuit, address or relay. The exit judges large cells, as it does chaff.
+static __attribute__((noinline)) void judge_flows(struct pass *pass)
+{
+	unsigned kept = 0;
+	for (unsigned i = 0; i < pass->seal.count; i++) {
+		const uint8_t at = pass->seal.at[i];
+		const struct headers *h = &pass->burst.headers[at];
+		const uint8_t *inside = pass_frame(pass, at) + h->payload_offset;
+		struct flow_name flow = {.kind = FLOW_IN_TRUNK, .number = pass->trunk_slot[at]};
+
+		memcpy(flow.words, inside, NATIVE_HANDLE_SIZE);
+		(void)meter_take_mark(pass->burst.mbufs[at], pass->burst.now);
+		if ((h->payload_length == CELL_LARGE_SIZE && inside[0] == CELL_FIRST) ||
+			meter_judge_flow(pass, &flow, &pass->burst.mbufs[at], 1,
+				h->payload_length + (unsigned)TRUNK_FRAME_OVERHEAD))
+			pass->seal.at[kept++] = at;
+	}
+	pass->seal.count = kept;
+}
+
 void stage_trunk_seal(struct pass *pass)
 {
+	if (meter_wants_flows(pass))
+		judge_flows(pass);
 	struct worker *worker = pass->burst.worker;
 	const struct trunks *trunks = trunks_of(worker);
 	for (unsigned i = 0; i < pass->seal.count; i++) {

@@ -74,8 +74,10 @@ struct mappings *mappings_create(unsigned allocations, unsigned entries, int soc
 	}
 	m->meters = table_pages_take(1, meters_size(allocations));
 	m->port_channels = table_pages_take(RELAY_PORTS_EACH, sizeof(*m->port_channels));
-	if (m->meters != NULL && m->port_channels != NULL)
+	if (m->meters != NULL && m->port_channels != NULL) {
+		randombytes_buf(&m->meters->loads.key, sizeof(m->meters->loads.key));
 		return m;
+	}
 	mappings_free(m);
 	return NULL;
 }
@@ -98,6 +100,8 @@ void mappings_free(struct mappings *m)
 	pool_close(&m->permission_pool);
 	held_free(m->held);
 	table_pages_drop(m->port_channels, RELAY_PORTS_EACH, sizeof(*m->port_channels));
+	if (m->meters != NULL)
+		sodium_memzero(&m->meters->loads.key, sizeof(m->meters->loads.key));
 	// Meters name no client, and wiping would touch all their pages.
 	table_pages_drop(m->meters, 1, meters_size(m->allocation_pool.size));
 	table_memory_give(m, 1, sizeof(*m));

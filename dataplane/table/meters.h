@@ -4,10 +4,11 @@
 // An allocation belongs to one worker, and so do its token buckets. The buckets of a tenant and of
 // the relay are shared. A worker takes about a millisecond's worth from them at once and keeps it
 // as credit, so most packets touch no shared cache line. All buckets run on the TSC and hold a
-// second.
+// second. The lower half of a shared bucket is reserved for light flows (flow_loads.h).
 #pragma once
 
 #include "dataplane/api/bandwidth_messages.h"
+#include "dataplane/table/flow_loads.h"
 #include "lib/rate/token_bucket.h"
 
 #include <stdatomic.h>
@@ -57,6 +58,9 @@ struct meters {
 	uint64_t dropped[API_TENANTS_MAX]; // worker: rw, main: ro
 	int64_t relay_credit[API_DIRECTIONS];
 	int64_t node_credit;
+	// Bytes that the node's limit has admitted in the burst at that TSC, and not yet charged.
+	uint64_t pending, pending_at;
+	struct flow_loads loads;
 	uint64_t has_room[METER_SLOTS / 64];   // a bit for each slot: it is far from all limits
 	struct allocation_meter allocations[]; // by slot
 };

@@ -2,6 +2,7 @@
 // Calls between clients of two relays, packet by packet: a pair of handles at each, joined by a
 // trunk. What one client sends reaches the other under that one's own handle, what either relay
 // ends is ended at both, and nobody else can use a handle.
+#include "dataplane/table/meters.h"
 #include "tests/unit/fixtures/trunk_wires.h"
 
 static const uint8_t voice[1500] = {0x80, 0x60, 1, 2, 3, 4, 5, [170] = 0xAB, [1231] = 0xCD};
@@ -589,9 +590,33 @@ static void without_the_trunk_data_is_dropped(void **state)
 	relays_close();
 }
 
+static void voice_passes_the_limit_beside_a_flood_in_its_trunk(void **state)
+{
+	(void)state;
+	static struct meter_limits limits;
+	unsigned flooded = 0;
+	relays_open(0);
+	call_open(0, 0);
+	const struct native_handle flood = call.handle[0];
+	call_open(0, 0);
+	world.workers[A].limits = &limits;
+	meter_limit_set(&limits.node, 1000000, seconds(1));
+	for (unsigned ms = 0; ms < 2000; ms++, world.now += seconds(1) / 1000) {
+		send_to_relay(A, &call.client[0], message, data_make(message, &flood, voice, 1000));
+		network();
+		flooded += arrived_count;
+		forget();
+		if (ms % 20 == 0)
+			assert_data_arrives(0, 160);
+	}
+	assert_in_range(flooded, 250, 375);
+	relays_close();
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(voice_passes_the_limit_beside_a_flood_in_its_trunk),
 		cmocka_unit_test(voice_crosses_both_ways),
 		cmocka_unit_test(bursts_may_mix_near_and_far),
 		cmocka_unit_test(measured_at_both_relays),

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Bandwidth limits and the sums of tenants on a virtual clock, for each kind of TURN data.
+#define WORLD_WORKERS 16
 #include "dataplane/table/meters.h"
 #include "tests/unit/fixtures/relay_world.h"
 
@@ -12,8 +13,9 @@ enum {
 };
 
 static struct meter_limits limits;
+static unsigned workers = 2; // that have calls
 
-// An allocation with a channel to the peer's port 5000, and none to 5001. Its id chooses the
+// An allocation with a channel to the peer's port 5000, and none to higher ones. Its id chooses the
 // worker.
 struct call {
 	unsigned id, tenant, family;
@@ -28,10 +30,11 @@ static void open_calls(const struct call *calls, unsigned count)
 	world_open();
 	memset(&limits, 0, sizeof(limits));
 	limits.on = true;
-	world.workers[0].limits = world.workers[1].limits = &limits;
+	for (unsigned w = 0; w < WORLD_WORKERS; w++)
+		world.workers[w].limits = &limits;
 	for (const struct call *call = calls; call < calls + count; call++) {
 		struct api_allocation_install a = allocation_for(call->family, call->id);
-		a.worker = call->id % 2;
+		a.worker = (uint16_t)(call->id % workers);
 		a.client.port = (uint16_t)(40000 + call->id);
 		a.flags = (uint16_t)(call->tenant << API_TENANT_SHIFT);
 		assert_int_equal(install(a.worker, API_ALLOCATION_INSTALL, &a, sizeof(a)), 0);
@@ -41,12 +44,12 @@ static void open_calls(const struct call *calls, unsigned count)
 	}
 }
 
-static void send_one(struct call *call)
+static void send_burst(struct call *call, uint16_t count)
 {
 	static const uint8_t data[SIZE];
 	uint8_t message[SIZE + 100] = {0};
-	struct frame f = {
-		.source = endpoint(world_peer[call->family], call->by_indication ? 5001 : 5000),
+	struct frame f = {.source = endpoint(world_peer[call->family],
+				  call->by_indication ? (uint16_t)(5001 + call->relayed) : 5000),
 		.destination = relayed_of_id(call->family, call->id),
 		.payload = message,
 		.length = (uint16_t)call->size};
@@ -66,8 +69,16 @@ static void send_one(struct call *call)
 		f.destination = endpoint(world_server[call->family], 3478);
 	}
 	world.frame_count = 0;
-	run_on(call->id % 2, frame_make(&f));
+	struct rte_mbuf *mbufs[BURST_MAX];
+	for (unsigned i = 0; i < count; i++)
+		mbufs[i] = frame_make(&f);
+	pipeline_run(&world.workers[call->id % workers], 0, mbufs, count, world.now);
 	call->relayed += world.frame_count;
+}
+
+static void send_one(struct call *call)
+{
+	send_burst(call, 1);
 }
 
 // Sends for three seconds. A full bucket makes that four seconds' worth.
@@ -82,6 +93,14 @@ static void offer(struct call *calls, unsigned count)
 static void assert_limited(unsigned packets)
 {
 	assert_in_range(packets, 4 * EACH_SECOND - 2, 4 * EACH_SECOND + 4);
+}
+
+// Counts the reserve, too, which heavy flows leave in a shared bucket.
+static void assert_shared(unsigned packets, const struct meter_limit *limit)
+{
+	const uint64_t reserve = world.now + seconds(1) - limit->full_at[0];
+	assert_in_range(reserve, 0, seconds(1) / 5);
+	assert_limited(packets + (unsigned)(reserve * EACH_SECOND / seconds(1)));
 }
 
 static struct api_tenant_sums sums_of(unsigned tenant)
@@ -126,7 +145,7 @@ static void workers_share_the_rate_of_a_tenant(void **state)
 	open_calls(calls, 3);
 	meter_limit_set(&limits.tenants[ACME], RATE, seconds(1));
 	offer(calls, 3);
-	assert_limited(calls[0].relayed + calls[1].relayed);
+	assert_shared(calls[0].relayed + calls[1].relayed, &limits.tenants[ACME]);
 	assert_int_equal(calls[2].relayed, 3000);
 	assert_int_equal(
 		world.workers[1].stats.drop[DROP_tenant_bandwidth], 3000 - calls[0].relayed);
@@ -142,7 +161,7 @@ static void the_relay_limits_all_but_its_probe(void **state)
 	open_calls(calls, 3);
 	meter_limit_set(&limits.relay, RATE, seconds(1));
 	offer(calls, 3);
-	assert_limited(calls[0].relayed + calls[1].relayed);
+	assert_shared(calls[0].relayed + calls[1].relayed, &limits.relay);
 	assert_int_equal(calls[2].relayed, 30);
 	world_close();
 }
@@ -184,7 +203,7 @@ static void workers_and_directions_share_the_rate_of_the_node(void **state)
 	meter_limit_set(&limits.node, RATE, seconds(1));
 	offer(calls, 2);
 	const unsigned relayed = calls[0].relayed + calls[1].relayed;
-	assert_limited(relayed);
+	assert_shared(relayed, &limits.node);
 	assert_int_equal(world.workers[0].stats.drop[DROP_node_bandwidth] +
 				 world.workers[1].stats.drop[DROP_node_bandwidth],
 		6000 - relayed);
@@ -202,7 +221,7 @@ static void a_tenant_is_not_billed_for_what_the_node_drops(void **state)
 	open_calls(&call, 1);
 	meter_limit_set(&limits.node, RATE, seconds(1));
 	offer(&call, 1);
-	assert_limited(call.relayed);
+	assert_shared(call.relayed, &limits.node);
 	assert_int_equal(sums_of(ACME).bytes[API_TO_PEER], call.relayed * call.size);
 	assert_int_equal(sums_of(ACME).dropped, 3000 - call.relayed);
 	world_close();
@@ -230,10 +249,10 @@ static void answers_have_priority_in_a_quarter_of_the_rate(void **state)
 					0);
 			answers += world.frame_count;
 		}
-		assert_limited(call.relayed + answers);
+		assert_shared(call.relayed + answers, &limits.node);
 		if (every_ms == 100)
 			assert_int_equal(answers, 30);
-		else // they also get half of the full bucket
+		else // they also share the upper half of the full bucket
 			assert_in_range(answers, EACH_SECOND, EACH_SECOND * 5 / 3);
 		world_close();
 	}
@@ -260,6 +279,48 @@ static void downloads_get_what_calls_leave(void **state)
 	world_close();
 }
 
+enum { CROWD_RATE = 20 * RATE, FLOODS = WORLD_WORKERS, CROWD = 2 * FLOODS };
+
+// Gives each worker a flood and a voice call. Floods come in bursts, and indications use a new port
+// each time.
+static void check_crowd(struct meter_limit *limit, bool is_billed, enum api_direction direction)
+{
+	struct call calls[CROWD];
+	uint64_t bytes = 0;
+	for (unsigned i = 0; i < CROWD; i++)
+		calls[i] = (struct call){
+			i + 1, ACME, i & 1, i & 2, direction, 20, i < FLOODS ? SIZE : 160, 0};
+	workers = WORLD_WORKERS;
+	open_calls(calls, CROWD);
+	limits.on = is_billed;
+	meter_limit_set(limit, CROWD_RATE, seconds(1));
+	for (unsigned ms = 0; ms < 3000; ms++, world.now += seconds(1) / 1000)
+		for (unsigned i = ms % 20; i < CROWD; i += 20)
+			send_burst(&calls[i], (uint16_t)(i < FLOODS ? 8 + i : 1));
+	for (unsigned i = 0; i < CROWD; i++)
+		bytes += (uint64_t)calls[i].relayed * calls[i].size;
+	for (unsigned i = 0; i < FLOODS; i++) {
+		assert_int_equal(calls[FLOODS + i].relayed, 150);
+		assert_in_range(
+			calls[i].relayed, calls[0].relayed * 2 / 3, calls[0].relayed * 3 / 2);
+	}
+	assert_in_range(bytes, CROWD_RATE / 8 * 34 / 10, CROWD_RATE / 8 * 4);
+	assert_int_equal(sums_of(ACME).bytes[direction], is_billed ? bytes : 0);
+	workers = 2;
+	world_close();
+}
+
+static void voice_loses_nothing_beside_floods(void **state)
+{
+	(void)state;
+	for (enum api_direction direction = 0; direction < API_DIRECTIONS; direction++) {
+		check_crowd(&limits.tenants[ACME], true, direction);
+		check_crowd(&limits.relay, true, direction);
+		check_crowd(&limits.node, true, direction);
+		check_crowd(&limits.node, false, direction);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -271,6 +332,7 @@ int main(void)
 		cmocka_unit_test(a_tenant_is_not_billed_for_what_the_node_drops),
 		cmocka_unit_test(answers_have_priority_in_a_quarter_of_the_rate),
 		cmocka_unit_test(downloads_get_what_calls_leave),
+		cmocka_unit_test(voice_loses_nothing_beside_floods),
 	};
 	return cmocka_run_group_tests(tests, world_setup, NULL);
 }
