@@ -98,6 +98,7 @@ int br_open(struct br **out, const char *identity, br_event_fn *event, void *con
 int br_open_storage(
 	struct br **out, const struct br_storage *storage, br_event_fn *event, void *context);
 // Ends all operations, waits up to four seconds for the relays, and frees. NULL is fine.
+// After a covered call, it first waits up to 20 s for the cover traffic to end.
 void br_close(struct br *br);
 // Changes a setting for the operations that begin from now on. value NULL: the default.
 int br_set(struct br *br, const char *key, const char *value);
