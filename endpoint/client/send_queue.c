@@ -57,13 +57,25 @@ bool send_queue_has_earlier(struct sending *s)
 	return mail_file_close(&file) == 0 && has_earlier;
 }
 
-bool send_queue_takes(const struct sending *s, const struct mailing_result *result)
+// Returns true if a relay has taken our prekeys, or has served those of a contact.
+static bool has_used_letters(struct sending *s)
+{
+	struct mail_file file = {.op = &s->op};
+
+	if (mail_file_read(&file) != 0)
+		return false;
+	const bool has_used = file.state.pile_count > 0 || file.state.writer_count > 0;
+	return mail_file_close(&file) == 0 && has_used;
+}
+
+bool send_queue_takes(struct sending *s, const struct mailing_result *result)
 {
 	if ((s->op.flags & BR_QUEUE) == 0 || result->code == BR_STOPPED)
 		return false;
-	// A relay that answers calls and no request for letters may never take the text.
+	// A relay that answers calls and no request for letters may never take the text. A
+	// closed TCP port is an outage only if letters have worked before.
 	if (!result->reached && !result->has_outage && s->route.failure != ROUTE_UNREACHABLE &&
-		s->route.failure != ROUTE_DEVICES)
+		s->route.failure != ROUTE_DEVICES && !(result->lacks_tcp && has_used_letters(s)))
 		return false;
 	switch (result->trouble) {
 	case MAIL_NO_TROUBLE:

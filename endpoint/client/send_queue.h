@@ -11,6 +11,6 @@ int send_queue_check(struct operation *op, const char *text);
 // Returns true if texts for the same contact are queued.
 bool send_queue_has_earlier(struct sending *s);
 // Returns true if the message is to be queued after this failure of its letter.
-bool send_queue_takes(const struct sending *s, const struct mailing_result *result);
+bool send_queue_takes(struct sending *s, const struct mailing_result *result);
 // Writes the message into the outbox, and emits BR_QUEUED.
 int send_queue_add(struct sending *s, const char *reason);

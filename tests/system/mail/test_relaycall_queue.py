@@ -95,6 +95,15 @@ def _() -> None:
     expect("texts", [event["text"] for event in run("bob", "mail")], ["in the outage"])
 
 
+@check("a text waits while the relay answers calls and refuses TCP")
+def _() -> None:
+    with blocked("tcp"):
+        said = finish(queue("without TCP"))[0]
+    expect("result and reason", (said["result"], "refused" in said["message"]), ("queued", True))
+    run("alice", "mail")
+    expect("texts", [event["text"] for event in run("bob", "mail")], ["without TCP"])
+
+
 @check("a new text does not overtake a queued one, although the contact listens")
 def _() -> None:
     with blocked("tcp, udp"):
