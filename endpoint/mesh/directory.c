@@ -14,7 +14,8 @@ enum {
 	PAGES_MAX = 64,
 	DRAWN_LEAST = 4, // two ways' relays between
 	DRAWS_MAX = 8,
-	ANSWER_ROOM = 32, // more records than one answer holds
+	DRAWS_NEEDED_MAX = 16, // while too few are drawn, although enough relays are known
+	ANSWER_ROOM = 32,      // more records than one answer holds
 };
 
 void hidden_directory_begin(struct hidden_directory *directory, const uint8_t *wanted,
@@ -93,13 +94,13 @@ static void begin_region(struct hidden_directory *directory)
 	turn_page(directory, first);
 }
 
-// Those that are drawn by network, but for both ends of a way.
-static unsigned count_drawn(const struct hidden_directory *directory)
+// Counts the relays that have all these bits in `told`, without both ends of a way.
+static unsigned count_middle(const struct hidden_directory *directory, uint8_t told)
 {
 	unsigned count = 0;
 	for (unsigned i = 0; i < directory->records.count; i++) {
 		const struct hidden_relay *relay = &directory->records.known[i];
-		count += (relay->told & HIDDEN_DRAWN) != 0 &&
+		count += (relay->told & told) == told &&
 			 memcmp(relay->key, directory->teller.itself.key, NATIVE_KEY_SIZE) != 0 &&
 			 (!directory->wants || directory->any_end ||
 				 memcmp(relay->key, directory->wanted, NATIVE_RELAY_ID_SIZE) != 0);
@@ -112,8 +113,11 @@ static void draw_networks(struct hidden_directory *directory)
 	const unsigned before = directory->drawn;
 	// Two between; and if no relay is wanted, the far end may be among those that were drawn.
 	const unsigned least = directory->wants && !directory->any_end ? 2 : 3;
-	directory->drawn = count_drawn(directory);
-	if (directory->drawn >= DRAWN_LEAST || directory->draws == DRAWS_MAX ||
+	directory->drawn = count_middle(directory, HIDDEN_DRAWN);
+	// A point brings one relay of each network, so chance can miss relays that share one.
+	const bool has_missed = directory->drawn < least && count_middle(directory, 0) >= least;
+	if (directory->drawn >= DRAWN_LEAST ||
+		directory->draws >= (has_missed ? DRAWS_NEEDED_MAX : DRAWS_MAX) ||
 		(directory->draws > 1 && directory->drawn >= least && directory->drawn == before))
 		return;
 	directory->draws++;

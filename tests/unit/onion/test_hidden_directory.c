@@ -20,9 +20,9 @@ static struct {
 	unsigned count; // relays of this mesh
 	uint8_t asked[ASKED_MAX][NATIVE_RELAY_ID_SIZE];
 	unsigned asked_count;
-	bool drawn[MANY]; // told for a point that draws networks
-	bool one_each;    // such a point brings one relay, and the last one comes late
-	unsigned draws;
+	bool drawn[MANY];     // told for a point that draws networks
+	bool one_each;        // such a point brings one relay, and the last one comes late
+	unsigned draws, late; // points so far, and before the last relay comes
 } own;
 
 static int by_id(const void *a, const void *b)
@@ -69,7 +69,7 @@ static size_t answer(const struct onion_records *asked, uint8_t *out)
 		first++;
 	const bool one = own.one_each && onion_point_draws(asked->point);
 	if (one)
-		first = own.draws < 6 ? 1 + own.draws % 2 : own.count - 1;
+		first = own.draws < own.late ? 1 + own.draws % 2 : own.count - 1;
 	own.draws += one;
 	for (unsigned i = 0; i < (itself || one ? 1 : own.count); i++) {
 		const struct told *next = &told[(first + i) % own.count];
@@ -198,10 +198,27 @@ static void three_are_drawn_if_none_is_wanted(void **state)
 	begin_mesh(4);
 	own.one_each = true;
 	own.draws = 0;
+	own.late = 6;
 	read_all(&directory, NULL);
 	own.one_each = false;
 	for (unsigned i = 1; i < 4; i++)
 		assert_non_null(find(&directory, told[i].id));
+}
+
+// If four relays share a network, 24 points miss one of the two middle relays once in 8,400 times.
+static void draws_go_on_while_a_needed_relay_is_known(void **state)
+{
+	static struct hidden_directory directory;
+	(void)state;
+	own.one_each = true;
+	own.late = 30;
+	for (unsigned count = 3; count <= 4; count++) {
+		begin_mesh(count);
+		own.draws = 0;
+		read_all(&directory, told[1].id);
+		assert_true(count == 4 ? own.drawn[3] : own.draws == 24);
+	}
+	own.one_each = false;
 }
 
 static void draw_middle(void *context, void *out, size_t size)
@@ -233,6 +250,7 @@ int main(void)
 		cmocka_unit_test(a_region_may_exceed_the_table),
 		cmocka_unit_test(relays_for_ways_are_drawn),
 		cmocka_unit_test(three_are_drawn_if_none_is_wanted),
+		cmocka_unit_test(draws_go_on_while_a_needed_relay_is_known),
 	};
 	return cmocka_run_group_tests(tests, setup, NULL);
 }
