@@ -6,6 +6,7 @@
 #include "endpoint/io/relay_names.h"
 #include "endpoint/messages/route.h"
 #include "endpoint/phone/phone_gate.h"
+#include "endpoint/phone/phone_quality.h"
 
 #include <string.h>
 
@@ -121,11 +122,11 @@ void gate_attach(struct operation *op, struct phone *phone, const struct contact
 		.stun = op->stun.found,
 		.borrows = op->borrows,
 		.patience_ms = gate_patience_ms(op),
-		.callee_is_recent = callee != NULL && callee->hybrid,
-		.proves_address = op->settings.prove_address};
+		.callee_is_recent = callee != NULL && callee->hybrid};
 
 	if (op->relays[0].found.address_count > 0)
 		gate.second_witness = op->relays[1].found;
+	(void)phone_set(phone, PHONE_SETTING_PROVE_ADDRESS, op->settings.prove_address);
 	// The driver of a hidden phone sends into circuits alone.
 	if (exposure_allows(op->privacy, EXPOSURE_OWN_RELAY))
 		phone_set_gate(phone, &gate);

@@ -419,6 +419,8 @@ int phone_set(struct phone *phone, enum phone_setting setting, uint32_t value)
 		phone->level_max = (uint8_t)value;
 	else if (setting == PHONE_SETTING_QUIC && value <= 1)
 		phone->voice_by_quic = value != 0;
+	else if (setting == PHONE_SETTING_PROVE_ADDRESS && value <= 1)
+		phone->proves_address = value != 0;
 	else
 		return -EINVAL;
 	return 0;

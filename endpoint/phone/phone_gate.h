@@ -25,7 +25,6 @@ struct phone_gate {
 	unsigned patience_ms;              // with own relays
 	bool callee_is_recent; // it takes calls that are passed on, so its silence changes nothing
 	bool borrows;          // relays see a neighbour's address, which is no candidate of ours
-	bool proves_address;   // at the peer's relay, also in a call that is passed on
 };
 
 // Copies the gate. Call it before the first call.

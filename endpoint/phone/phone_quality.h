@@ -24,6 +24,9 @@ enum phone_setting {
 	// 1: the voice of our own calls travels as datagrams of QUIC, if both phones know
 	// phone_take (phone_streams.h). 0 by default.
 	PHONE_SETTING_QUIC,
+	// 1: a call through a trunk may show our IP address to the peer's relay. The search through
+	// hard NATs needs that at both ends. 0 by default.
+	PHONE_SETTING_PROVE_ADDRESS,
 };
 
 enum { PHONE_LEVEL_MAX = 5 };

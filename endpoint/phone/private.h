@@ -165,11 +165,12 @@ struct phone {
 	void (*whole)(void *context, bool whole); // burst.h; NULL: packets stay short
 	void (*suspect)(void *context);           // relay_moved.h; NULL: none
 	unsigned depth;
-	bool withdrawing;   // nothing new is begun
-	bool hidden;        // all goes by circuits
-	bool yields;        // somebody talks in another program
-	bool levels;        // PHONE_SETTING_LEVELS
-	bool voice_by_quic; // PHONE_SETTING_QUIC
+	bool withdrawing;    // nothing new is begun
+	bool hidden;         // all goes by circuits
+	bool yields;         // somebody talks in another program
+	bool levels;         // PHONE_SETTING_LEVELS
+	bool voice_by_quic;  // PHONE_SETTING_QUIC
+	bool proves_address; // PHONE_SETTING_PROVE_ADDRESS
 	uint8_t level_max;
 	uint64_t deadline_told;
 	struct handshake_identity identity;

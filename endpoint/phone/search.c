@@ -68,13 +68,14 @@ static bool may_prove(void *context, const struct endpoint_transport *witness, b
 	const struct phone_relay relay = {.addresses = {*witness}, .address_count = 1};
 	bool passed_on = talk->came_by_trunk;
 
-	if (!phone->gated || relays_are_at(phone, witness) || ways_is_own(phone, &relay))
+	if (relays_are_at(phone, witness) || ways_is_own(phone, &relay))
 		return true;
 	for (unsigned i = 0; i < talk->leg_count; i++)
 		passed_on = passed_on || talk->legs[i].passed_on;
-	if (!needed || (passed_on && !phone->gate.proves_address))
+	if (!needed || (passed_on && !phone->proves_address))
 		return false;
-	phone->gate.exposes(phone->gate.context, witness, true);
+	if (phone->gated)
+		phone->gate.exposes(phone->gate.context, witness, true);
 	return true;
 }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Where a phone with a gate sends. Alice is at the first relay and calls Bob, who is at the second.
 #include "endpoint/phone/phone_gate.h"
+#include "endpoint/phone/phone_quality.h"
 #include "tests/unit/fixtures/phone_world.h"
 
 #include <setjmp.h>
@@ -125,10 +126,32 @@ static void a_call_by_the_trunk_proves_no_address(void **state)
 	assert_each_relay_sees_one_end();
 }
 
+static void a_phone_without_a_gate_proves_none_either(void **state)
+{
+	(void)state;
+	assert_int_equal(phone_call(alice->phone, &card, &alice->call, town_time(&t)), 0);
+	talk();
+	assert_each_relay_sees_one_end();
+}
+
+static void allow_proofs(void)
+{
+	assert_int_equal(phone_set(alice->phone, PHONE_SETTING_PROVE_ADDRESS, 1), 0);
+	assert_int_equal(phone_set(bob->phone, PHONE_SETTING_PROVE_ADDRESS, 1), 0);
+}
+
+static void phones_without_a_gate_may_choose_to(void **state)
+{
+	(void)state;
+	allow_proofs();
+	assert_int_equal(phone_call(alice->phone, &card, &alice->call, town_time(&t)), 0);
+	assert_true(talk());
+}
+
 static void both_may_choose_to_prove_their_addresses(void **state)
 {
 	(void)state;
-	gate.proves_address = true;
+	allow_proofs();
 	call();
 	assert_true(talk());
 	assert_int_equal(seen.notices, 2);
@@ -137,7 +160,7 @@ static void both_may_choose_to_prove_their_addresses(void **state)
 static void a_stranger_that_rings_gets_no_proof(void **state)
 {
 	(void)state;
-	gate.proves_address = true;
+	allow_proofs();
 	bob->answers = false;
 	call();
 	town_run(&t, 10000);
@@ -148,7 +171,8 @@ static void a_stranger_that_rings_gets_no_proof(void **state)
 static void a_forbidden_caller_learns_no_candidate(void **state)
 {
 	(void)state;
-	seen.forbids_direct = gate.proves_address = true;
+	seen.forbids_direct = true;
+	allow_proofs();
 	call();
 	assert_false(talk());
 	assert_int_equal(seen.to_contact[ALICE] + seen.to_contact[BOB], 0);
@@ -316,6 +340,8 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
 	const struct CMUnitTest tests[] = {
 		TEST(a_call_by_the_trunk_proves_no_address),
+		TEST(a_phone_without_a_gate_proves_none_either),
+		TEST(phones_without_a_gate_may_choose_to),
 		TEST(both_may_choose_to_prove_their_addresses),
 		TEST(a_stranger_that_rings_gets_no_proof),
 		TEST(a_forbidden_caller_learns_no_candidate),
