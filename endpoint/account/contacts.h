@@ -77,6 +77,10 @@ void contacts_explain(const struct contacts_entry *entry,
 // another version; -EKEYREJECTED: a card that contradicts the book. error says what and what to do.
 int contacts_meant(const struct contacts *contacts, const char *word, struct endpoint_contact *out,
 	const char **name, char error[CONTACTS_ERROR_SIZE]);
+// Works as contacts_meant, but gives a contact's stored card, because a card's relays are not
+// signed. -EKEYREJECTED also if the card lacks a stored relay: the contact may have left it.
+int contacts_recipient(const struct contacts *contacts, const char *word,
+	struct endpoint_contact *out, const char **name, char error[CONTACTS_ERROR_SIZE]);
 
 // A card alone. -EINVAL, -EPROTONOSUPPORT as above.
 int contacts_card(const char *word, struct endpoint_contact *out, char error[CONTACTS_ERROR_SIZE]);

@@ -302,6 +302,8 @@ static int make_accept(struct contacts *book, const struct change *change, char 
 		result = block_key(book, change->contact->identity_key, true, error);
 	if (result == 0)
 		result = mark_relay(book, change->contact, entry->relayed, error);
+	if (result == 0)
+		result = mark_named(book, change->contact, name_label_has_host(entry->name), error);
 	return result != 0 ? result : put_card(book, entry, change->contact, error);
 }
 

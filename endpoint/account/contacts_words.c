@@ -3,6 +3,8 @@
 // has changed; see contacts.h.
 #include "endpoint/account/private.h"
 
+#include "endpoint/contact/contact_address.h"
+
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -71,6 +73,40 @@ int contacts_meant(const struct contacts *contacts, const char *word, struct end
 	default:
 		break;
 	}
+	return 0;
+}
+
+// Returns true if a card has a stored relay under one of its addresses, and with no other key.
+static bool has_relay(
+	const struct endpoint_contact *card, const struct endpoint_contact_relay *stored)
+{
+	for (size_t i = 0; i < card->relay_count; i++) {
+		const struct endpoint_contact_relay *relay = &card->relays[i];
+		if (relay->has_key && memcmp(relay->key, stored->key, sizeof(relay->key)) != 0)
+			continue;
+		for (size_t j = 0; j < relay->address_count; j++)
+			if (contact_relay_has_address(stored, &relay->addresses[j]))
+				return true;
+	}
+	return false;
+}
+
+int contacts_recipient(const struct contacts *contacts, const char *word,
+	struct endpoint_contact *out, const char **name, char error[CONTACTS_ERROR_SIZE])
+{
+	const int result = contacts_meant(contacts, word, out, name, error);
+	const struct contacts_entry *entry =
+		result == 0 ? contacts_find_identity(contacts, out->identity_key) : NULL;
+
+	if (entry == NULL)
+		return result;
+	for (size_t i = 0; i < entry->contact.relay_count; i++) {
+		if (!has_relay(out, &entry->contact.relays[i])) {
+			contacts_moved(entry, error);
+			return -EKEYREJECTED;
+		}
+	}
+	*out = entry->contact;
 	return 0;
 }
 

@@ -46,7 +46,7 @@ void grant_free(struct grant *grant)
 
 // ---- the first device ----
 
-// Reads a record for the new device. That device lacks the record "names", so it could not correct
+// Reads a record for the new device. That device lacks the record "names", so it could not check
 // the labels of contacts itself (name_label.h).
 static int read_section(const struct br_storage *storage, unsigned section, char **data,
 	size_t *size, char error[RECORD_ERROR_SIZE])
@@ -54,11 +54,13 @@ static int read_section(const struct br_storage *storage, unsigned section, char
 	char ignored[CONTACTS_ERROR_SIZE];
 	struct contacts book;
 
-	if (section == CONTACTS && contacts_load(&book, storage, ignored) == 0) {
-		const bool is_relabelled = book.is_relabelled;
-		*data = is_relabelled ? contacts_format(&book, size) : NULL;
+	if (contacts_load(&book, storage, ignored) == 0) {
+		const bool differs = section == MARKS ? book.marks.changed : book.is_relabelled;
+		if (differs)
+			*data = section == MARKS ? marks_format(&book.marks, size)
+						 : contacts_format(&book, size);
 		contacts_free(&book);
-		if (is_relabelled)
+		if (differs)
 			return *data != NULL ? 0 : refuse(-ENOMEM, "there is no memory", error);
 	}
 	return record_read(storage, records[section], INT32_MAX, data, size, error);

@@ -4,6 +4,7 @@
 
 #include "endpoint/account/identity.h"
 #include "endpoint/account/name_book.h"
+#include "endpoint/contact/contact_address.h"
 #include "lib/crypto/blake3.h"
 
 #include <stdio.h>
@@ -32,19 +33,11 @@ static void label_by_hash(const struct name_address *address, char *label)
 // Returns true if one own relay has both the host and the key.
 static bool is_own(const struct endpoint_contact_relay *relay, const struct endpoint_contact *self)
 {
-	char host[NAME_ADDRESS_SIZE], own_host[NAME_ADDRESS_SIZE];
-
-	endpoint_contact_address_format(&relay->addresses[0], host, sizeof(host));
 	for (size_t i = 0; i < self->relay_count; i++) {
 		const struct endpoint_contact_relay *own = &self->relays[i];
-		if (!own->has_key || memcmp(own->key, relay->key, sizeof(own->key)) != 0)
-			continue;
-		for (size_t j = 0; j < own->address_count; j++) {
-			endpoint_contact_address_format(
-				&own->addresses[j], own_host, sizeof(own_host));
-			if (strcmp(host, own_host) == 0)
-				return true;
-		}
+		if (own->has_key && memcmp(own->key, relay->key, sizeof(own->key)) == 0 &&
+			contact_relay_has_address(own, &relay->addresses[0]))
+			return true;
 	}
 	return false;
 }
@@ -83,6 +76,25 @@ static bool is_doubtful(const struct contacts *contacts, const struct contacts_e
 		       &contacts->marks, MARK_NAMED, marks_key(entry->contact.identity_key, key));
 }
 
+static void keep_name(struct contacts *contacts, const struct contacts_entry *entry)
+{
+	char key[MARK_VALUE_SIZE];
+
+	(void)marks_set(
+		&contacts->marks, MARK_NAMED, marks_key(entry->contact.identity_key, key), true);
+}
+
+// Returns false if another contact has the label.
+static bool relabel(
+	struct contacts *contacts, const struct contacts_entry *entry, const char *label)
+{
+	if (contacts_find_name(contacts, label) != NULL)
+		return false;
+	contacts->is_relabelled = true;
+	memcpy(contacts->entries[entry - contacts->entries].name, label, strlen(label) + 1);
+	return true;
+}
+
 static void correct(struct contacts *contacts, const struct name_book *book,
 	const struct endpoint_contact *self, const char *found)
 {
@@ -98,18 +110,32 @@ static void correct(struct contacts *contacts, const struct name_book *book,
 	(void)label_by_host(&address, label);
 	if (entry == NULL || strcmp(entry->name, label) != 0 || !is_doubtful(contacts, entry))
 		return;
-	if (json_equal(bound, json_object_get(book->found, label)))
-		return; // the host itself has named this identity
-	name_label(&address, self, label);
-	const struct contacts_entry *holder = contacts_find_name(contacts, label);
-	if (holder != NULL && holder != entry) { // another owner of the same name
+	// The name stays if the host itself has named this identity.
+	if (!json_equal(bound, json_object_get(book->found, label)))
+		name_label(&address, self, label);
+	if (strcmp(entry->name, label) == 0) {
+		keep_name(contacts, entry);
+	} else if (!relabel(contacts, entry, label)) { // another owner of the same name
 		label_by_hash(&address, label);
-		holder = contacts_find_name(contacts, label);
+		(void)relabel(contacts, entry, label);
 	}
-	if (holder != NULL)
-		return;
-	contacts->is_relabelled = true;
-	memcpy(contacts->entries[entry - contacts->entries].name, label, strlen(label) + 1);
+}
+
+// Takes the host out of a name that another device may have found. The contact's card cannot
+// confirm the host, because its owner chooses the relays in it.
+static void correct_copy(struct contacts *contacts, const struct contacts_entry *entry)
+{
+	char label[CONTACTS_NAME_MAX + 1];
+	uint8_t hash[BLAKE3_HASH_LENGTH];
+	struct name_address address;
+
+	// A truncated host may not parse.
+	snprintf(label, sizeof(label), "%.*s", (int)strcspn(entry->name + 1, "@"), entry->name + 1);
+	if (name_address_parse(label, &address) != NULL || strcmp(address.name, label) != 0)
+		return; // no lookup gives this name
+	blake3_hash(entry->contact.identity_key, ENDPOINT_KEY_SIZE, hash);
+	label_by_key(&address, hash, label);
+	(void)relabel(contacts, entry, label);
 }
 
 void name_label_correct(struct contacts *contacts)
@@ -118,17 +144,28 @@ void name_label_correct(struct contacts *contacts)
 	char error[IDENTITY_ERROR_SIZE];
 	struct identity identity;
 	struct name_book book;
-	bool any = false;
+	bool any = false, has_joined = false;
 
 	for (size_t i = 0; i < contacts->count && !any; i++)
 		any = is_doubtful(contacts, &contacts->entries[i]);
 	if (!any || name_book_open(&book, contacts->storage, false) != 0)
 		return;
-	if (identity_read(&identity, contacts->storage, error) == 0)
+	if (identity_read(&identity, contacts->storage, error) == 0) {
 		identity_contact(&identity, &self);
+		has_joined = identity.devices.is_further || identity.devices.term > 0;
+	}
 	identity_wipe(&identity);
 	for (void *at = json_object_iter(book.found); at != NULL;
 		at = json_object_iter_next(book.found, at))
 		correct(contacts, &book, &self, json_object_iter_key(at));
 	(void)name_book_close(&book);
+	for (size_t i = 0; i < contacts->count; i++) {
+		const struct contacts_entry *entry = &contacts->entries[i];
+		if (!is_doubtful(contacts, entry))
+			continue;
+		if (has_joined)
+			correct_copy(contacts, entry);
+		else
+			keep_name(contacts, entry); // the user has chosen it
+	}
 }

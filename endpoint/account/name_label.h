@@ -15,5 +15,6 @@ void name_label(const struct name_address *address, const struct endpoint_contac
 // Returns true if a contact name has the form @NAME@HOST.
 bool name_label_has_host(const char *name);
 // Relabels, in memory, each contact that release 0.3 has named after an unchecked or truncated
-// host. Changes nothing if the record "names" cannot be read.
+// host, and marks the other names with a host as checked. A device that has joined trusts only
+// marks and its own lookups. Changes nothing if the record "names" cannot be read.
 void name_label_correct(struct contacts *contacts);

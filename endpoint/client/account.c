@@ -127,7 +127,7 @@ int operation_find_contact(struct operation *op, const char *word, unsigned flag
 	int code = operation_contacts(op, &contacts);
 	if (code != BR_OK)
 		return code;
-	const int result = contacts_meant(&contacts, word, &op->contact, &name, error);
+	const int result = contacts_recipient(&contacts, word, &op->contact, &name, error);
 	const struct contacts_entry *entry =
 		contacts_find_identity(&contacts, op->contact.identity_key);
 	const bool known = entry != NULL;

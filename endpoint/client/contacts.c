@@ -3,7 +3,7 @@
 #include "endpoint/account/card_json.h"
 #include "endpoint/account/lan_card.h"
 #include "endpoint/client/private.h"
-#include "endpoint/messages/route.h"
+#include "endpoint/contact/contact_address.h"
 
 #include <errno.h>
 #include <string.h>
@@ -21,7 +21,7 @@ static void change_relay(struct identity *identity, const void *context)
 
 	*stored = change->relay;
 	if (!stored->has_key && stored->address_count > 0 && before.has_key &&
-		route_has_address(&before, &stored->addresses[0])) {
+		contact_relay_has_address(&before, &stored->addresses[0])) {
 		stored->has_key = true;
 		memcpy(stored->key, before.key, sizeof(stored->key));
 	}

@@ -4,6 +4,7 @@
 
 #include "endpoint/client/gate_words.h"
 #include "endpoint/io/relay_names.h"
+#include "endpoint/contact/contact_address.h"
 #include "endpoint/messages/route.h"
 #include "endpoint/phone/phone_gate.h"
 #include "endpoint/phone/phone_quality.h"
@@ -31,7 +32,7 @@ static void share(
 	its->address_count = own->address_count;
 	for (size_t i = 0; allowed && i < card.address_count; i++)
 		if (its->address_count < ENDPOINT_CONTACT_ADDRESSES_MAX &&
-			!route_has_address(own, &card.addresses[i]))
+			!contact_relay_has_address(own, &card.addresses[i]))
 			its->addresses[its->address_count++] = card.addresses[i];
 }
 

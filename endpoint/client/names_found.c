@@ -81,5 +81,8 @@ int names_bind(struct operation *op, struct naming *naming)
 		return operation_fail(op, BR_ERROR, "%s", book.error);
 	json_object_set_new(
 		book.found, naming->given, name_book_hex(card->identity_key, ENDPOINT_KEY_SIZE));
-	return name_book_close(&book) == 0 ? BR_OK : operation_fail(op, BR_ERROR, "%s", book.error);
+	if (name_book_close(&book) != 0)
+		return operation_fail(op, BR_ERROR, "%s", book.error);
+	// The lookup may have changed the label of a contact of release 0.3 (name_label.h).
+	return take_contact(op, naming, card->identity_key);
 }

@@ -4,6 +4,7 @@
 #include "endpoint/account/name_book.h"
 #include "endpoint/client/mailing_visit.h"
 #include "endpoint/client/naming.h"
+#include "endpoint/contact/contact_address.h"
 #include "endpoint/messages/route.h"
 #include "lib/crypto/blake3.h"
 
@@ -47,7 +48,7 @@ static bool is_same_relay(const struct operation *op, const struct endpoint_cont
 	bool by_host = !relay->has_key;
 
 	for (size_t i = 0; i < op->self.relay_count; i++)
-		by_host |= route_has_address(&op->self.relays[i], &relay->addresses[0]);
+		by_host |= contact_relay_has_address(&op->self.relays[i], &relay->addresses[0]);
 	return by_host ? route_same_relay(noted, relay)
 		       : memcmp(noted->key, relay->key, sizeof(relay->key)) == 0;
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // An address of a relay as people write it: an address or a name, and a port.
 #include "endpoint/contact.h"
+#include "endpoint/contact/contact_address.h"
 #include "endpoint/contact/private.h"
 
 #include "lib/net/address_text.h"
@@ -93,4 +94,22 @@ const char *endpoint_contact_address_format(
 	};
 	snprintf(text, size, "%s", net_endpoint_format(&e, address));
 	return text;
+}
+
+static bool same_address(
+	const struct endpoint_contact_address *a, const struct endpoint_contact_address *b)
+{
+	return strcmp(a->name, b->name) == 0 && a->transport.family == b->transport.family &&
+	       a->transport.port == b->transport.port &&
+	       memcmp(a->transport.address, b->transport.address, sizeof(a->transport.address)) ==
+		       0;
+}
+
+bool contact_relay_has_address(
+	const struct endpoint_contact_relay *relay, const struct endpoint_contact_address *address)
+{
+	for (size_t i = 0; i < relay->address_count; i++)
+		if (same_address(&relay->addresses[i], address))
+			return true;
+	return false;
 }

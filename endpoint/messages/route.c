@@ -3,6 +3,7 @@
 #include "endpoint/messages/route.h"
 
 #include "endpoint/client.h"
+#include "endpoint/contact/contact_address.h"
 #include "endpoint/mesh/hidden_text.h"
 #include "endpoint/messages/threaded.h"
 #include "endpoint/transfer.h"
@@ -11,29 +12,11 @@
 
 enum { PAIRS = 4 };
 
-static bool same_address(
-	const struct endpoint_contact_address *a, const struct endpoint_contact_address *b)
-{
-	return strcmp(a->name, b->name) == 0 && a->transport.family == b->transport.family &&
-	       a->transport.port == b->transport.port &&
-	       memcmp(a->transport.address, b->transport.address, sizeof(a->transport.address)) ==
-		       0;
-}
-
-bool route_has_address(
-	const struct endpoint_contact_relay *relay, const struct endpoint_contact_address *address)
-{
-	for (size_t i = 0; i < relay->address_count; i++)
-		if (same_address(&relay->addresses[i], address))
-			return true;
-	return false;
-}
-
 bool route_same_relay(
 	const struct endpoint_contact_relay *a, const struct endpoint_contact_relay *b)
 {
 	for (size_t i = 0; i < b->address_count; i++)
-		if (route_has_address(a, &b->addresses[i]))
+		if (contact_relay_has_address(a, &b->addresses[i]))
 			return true;
 	return a->has_key && b->has_key && memcmp(a->key, b->key, sizeof(a->key)) == 0;
 }

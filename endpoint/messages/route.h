@@ -61,8 +61,6 @@ struct route {
 	unsigned pair;              // how many pairs of relays were tried for a hidden message
 };
 
-bool route_has_address(
-	const struct endpoint_contact_relay *relay, const struct endpoint_contact_address *address);
 // Returns the number of the own relay that shares the key or an address with `its`, or
 // ROUTE_NO_RELAY.
 unsigned route_own_relay(

@@ -85,7 +85,7 @@ int EXPORT(web_recipient)(struct br *br, const char *to)
 
 	if (code != BR_OK)
 		return code;
-	if (contacts_meant(&book, to, &card, &name, error) == 0) {
+	if (contacts_recipient(&book, to, &card, &name, error) == 0) {
 		char text[ENDPOINT_CONTACT_TEXT_SIZE];
 		endpoint_contact_format(&card, text);
 		json_t *fields = card_json(&card, text);

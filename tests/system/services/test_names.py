@@ -15,6 +15,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import ceph_lab
 import letters
 import names
+import token_client
 from lab import check, expect, patient, run_checks, wait_for
 from names import User
 
@@ -145,6 +146,16 @@ def labels(user):
     return [one["name"] for one in user.run("contacts")]
 
 
+def new_device(user):
+    device = copy.copy(user)
+    device.folder = user.folder / "device"
+    with subprocess.Popen(["timeout", str(patient(30)), RELAY.bin / "relaycall", "-j", "--identity", device.folder / "identity",
+                           "devices", "join", user.card], stdout=subprocess.PIPE) as joining:
+        user.run("devices", "add", json.loads(joining.stdout.readline())["device_code"])
+        joining.communicate()
+    return device
+
+
 @check("an address with a key gives its unchecked host to no contact, also if release 0.3 has stored it")
 def _():
     with letters.Relay(LINES).start() as far:
@@ -184,13 +195,54 @@ def _():
     (user.folder / "names").write_text(json.dumps(book))
     (user.folder / "contacts").write_text(f"{shown} = {card}\n")
     assert labels(user)[0].startswith("@alice#"), labels(user)
-    device = copy.copy(user)
-    device.folder = RELAY.folder / "device"
-    with subprocess.Popen(["timeout", str(patient(30)), RELAY.bin / "relaycall", "-j", "--identity", device.folder / "identity",
-                           "devices", "join", user.card], stdout=subprocess.PIPE) as joining:
-        user.run("devices", "add", json.loads(joining.stdout.readline())["device_code"])
-        joining.communicate()
-    expect("on a new device", labels(device), labels(user))
+    expect("on a new device", labels(new_device(user)), labels(user))
+
+
+@check("a device that has joined under release 0.3 shows only the hosts that it has checked")
+def _():
+    shop, mallory, user = owner_of("bakery"), owner_of("mallory"), User(RELAY)
+    true = user.run("name", "find", "@bakery@{}:{}".format(*RELAY.place))[0]["contact"]
+    (user.folder / "contacts.marks").unlink()  # 0.3 marks no names
+    device = new_device(user)
+    expect("from a current first device", labels(device), [true])
+    for owner in shop, mallory:
+        for record in "contacts.marks", "names":
+            (device.folder / record).unlink(missing_ok=True)
+        (device.folder / "contacts").write_text(f"{true} = {owner.card}\n")
+        label, = labels(device)
+        assert label.startswith("@bakery#"), label
+        device.run("send", true, "--later", "--text", "hello")
+        expect("texts", (shop.texts(), mallory.texts()), (["hello"], []))
+        expect("labels", labels(device), [true] if owner is shop else [label, true])
+    device.run("contacts", "accept", true, User(RELAY).card)
+    expect("with a new identity", labels(device), [label, true])
+
+
+@check("a card with a contact's keys and another relay is used only after the user has accepted it")
+def _():
+    with letters.Relay(LINES).start() as far:
+        far.client().close()
+        user, bob = User(RELAY), owner_of("moving")
+        user.run("contacts", "add", "bob", bob.card)
+        there = "{}:{}".format(*far.place), token_client.text(far.key())
+        here = "{}:{}".format(*RELAY.place), token_client.text(RELAY.key())
+
+        def card(relay, *more):
+            return bob.run("id", "--relay", relay[0], "--relay-key", relay[1], *more)[0]["contact"]
+        wider = card(there, "--second-relay", here[0], "--second-relay-key", here[1])
+        bob.run("mail")
+        user.run("send", wider, "--later", "--text", "to the stored relay")
+        card(here, "--no-second-relay")
+        expect("texts", bob.texts(), ["to the stored relay"])
+        for relay in (here[0], there[1]), (there[0], here[1]), there:
+            moved = card(relay)
+            user.run("send", moved, "--later", "--text", "no", code=1, says="contacts accept bob")
+        user.run("call", moved, "--in", "tone", "--out", "none", code=1, says="contacts accept bob")
+        for action in "block", "unblock":
+            user.run("contacts", action, moved)
+        user.run("contacts", "accept", "bob", moved)
+        user.run("send", moved, "--later", "--text", "accepted")
+        expect("texts", bob.texts(), ["accepted"])
 
 
 @check("a reload switches names off and on")

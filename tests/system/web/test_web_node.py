@@ -180,6 +180,17 @@ def _():
         expect("released", node("(await d.releaseName('alice'), d.names())"), [])
 
 
+@check("a card with a contact's keys and another relay is used only after replaceContact")
+def _():
+    with opened("stays") as node:
+        node("c.addContact('mover', $)", web_lab.person("mover", "--app", OPTIONS["app"]))
+        moved = web_lab.person("mover", "--relay", pairs.relay(1).address4, "--relay-key", OPTIONS["key"])
+        said = node("failure(c.send($, 'no'))", moved)
+        assert str(said).startswith("invalid") and "replaceContact" in said, said
+        node("(await c.replaceContact('mover', $), await c.send($, 'at the new relay'))", moved, moved)
+        people.Run("mover", "mail").ends(0, "at the new relay")
+
+
 @check("wrong input names its cause")
 def _():
     with opened("alice") as node:

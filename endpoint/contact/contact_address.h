@@ -1,0 +1,9 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Compares the addresses in contact cards, for the library. Plain functions of any thread.
+#pragma once
+
+#include "endpoint/contact.h"
+
+// Returns true if the relay has this address or name, with this port.
+bool contact_relay_has_address(
+	const struct endpoint_contact_relay *relay, const struct endpoint_contact_address *address);
