@@ -4,9 +4,9 @@
 // called on the event loop's thread; any of them may be NULL, but open.
 #pragma once
 
-#include "controlplane/machine/busy_ports.h"
 #include "dataplane/api/messages.h"
 #include "lib/config/config.h"
+#include "lib/net/port_set.h"
 
 #include <stdbool.h>
 #include <stddef.h>

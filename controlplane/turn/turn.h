@@ -9,7 +9,7 @@
 #include "dataplane/api/messages.h"
 #include "lib/config/config.h"
 #include "lib/net/peer_lists.h"
-#include "controlplane/machine/busy_ports.h"
+#include "lib/net/port_set.h"
 #include "controlplane/turn/tenants.h"
 
 #include <stdbool.h>

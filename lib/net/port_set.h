@@ -27,3 +27,10 @@ unsigned port_set_lacking(const struct port_set *set, unsigned first, unsigned l
 void port_set_parse(struct port_set *set, const char *text);
 // Writes the text. False: it does not fit.
 bool port_set_format(const struct port_set *set, char *text, size_t size);
+
+// The UDP ports that the relay shares with the kernel.
+struct busy_ports {
+	struct port_set used;    // by a socket or by the NAT: no allocation gets them
+	struct port_set avoided; // those and the ephemeral ports: they are allocated last
+	uint64_t version;        // rises when `avoided` changes
+};
