@@ -21,11 +21,6 @@ enum {
 	LEVEL_DAY = 24 * LEVEL_HOUR,
 	LEVEL_LETTERS = LEVEL_DAY / 8 * 9,     // the letter that names a file follows it
 	LEVEL_FORWARDED = LEVEL_DAY / 16 * 17, // leaves a part of that to our other clients
-	// A network gets less in an epoch than the smallest overflow share (store/quota.c). A
-	// request in flight counts as a large letter, so parallel requests gain nothing.
-	OVERFLOW_NETWORK = SERVICES_QUEUE_PARTS / 128 * 7,
-	OVERFLOW_HOST = SERVICES_QUEUE_PARTS / 128 * 5,
-	OVERFLOW_DEPOSIT = SERVICES_QUEUE_PARTS / 128,
 	DAILY_LEAST_KIB = 64,
 	AHEAD_S = 60, // clocks of relays with one key
 	COOKIE_FIELDS = 4,
@@ -134,42 +129,6 @@ bool credit_charge_target(struct server *server, uint64_t source,
 	return true;
 }
 
-// The first word alone is the key of the network.
-struct overflow_key {
-	uint64_t source, host;
-};
-
-static void charge_overflow(const struct exchange *client, bool forwards, int32_t parts)
-{
-	struct server *server = client->server;
-	const struct overflow_key key = {client->source, client->host};
-	const uint32_t now = server_time(), epoch_s = server->settings.epoch_seconds;
-	const uint32_t until = now - now % epoch_s + epoch_s;
-	budget_use(&server->overflows, &key, sizeof(key), now, until, parts);
-	if (forwards)
-		budget_use(&server->overflows, &key, sizeof(key.source), now, until, parts);
-}
-
-bool credit_grant_overflow(const struct exchange *client, bool forwards)
-{
-	const struct budget *used = &client->server->overflows;
-	const struct overflow_key key = {client->source, client->host};
-	const uint32_t now = server_time();
-	if (budget_used(used, &key, sizeof(key), now) > OVERFLOW_HOST - OVERFLOW_DEPOSIT)
-		return false;
-	if (forwards && budget_used(used, &key, sizeof(key.source), now) >
-				OVERFLOW_NETWORK - OVERFLOW_DEPOSIT)
-		return false;
-	charge_overflow(client, forwards, OVERFLOW_DEPOSIT);
-	return true;
-}
-
-void credit_settle_overflow(const struct exchange *client, bool forwards, uint8_t parts)
-{
-	charge_overflow(client, forwards, -OVERFLOW_DEPOSIT);
-	charge_overflow(client, forwards, parts);
-}
-
 uint32_t credit_part_of_day(uint32_t parts)
 {
 	return LEVEL_DAY / parts;
@@ -245,7 +204,6 @@ void credit_tick(struct server *server)
 {
 	const uint32_t now = server_time();
 	budget_sweep(&server->credits, now, 0);
-	budget_sweep(&server->overflows, now, 0);
 	budget_sweep(&server->items, now, 0);
 	budget_sweep(&server->targets, now, LEVEL_HOUR);
 	budget_sweep(&server->sources, now, LEVEL_HOUR);

@@ -10,7 +10,6 @@
 #include "controlplane/services/bulk.h"
 #include "controlplane/services/desk.h"
 #include "controlplane/services/parcel.h"
-#include "controlplane/services/unseal.h"
 
 #include <sys/queue.h>
 
@@ -45,8 +44,7 @@ struct forward {
 	struct exchange outcome;  // without a connection: is charged, and holds an early answer
 	struct exchange *waiting; // NULL: the body is not whole yet
 	uint64_t until_ms;
-	bool is_active, by_trunk, may_overflow;
-	uint8_t overflow; // as the target has reported
+	bool is_active, by_trunk;
 	struct bulk_request bulk;
 	struct parcel_flow flow;
 };
@@ -158,10 +156,6 @@ static void finish(struct forward *forward)
 	bulk_end(server->forwards->bulk, &forward->bulk);
 	if (!waiting)
 		return;
-	if (forward->may_overflow && waiting->hops > 0)
-		unseal_report_overflow(waiting, forward->overflow);
-	else if (forward->may_overflow)
-		credit_settle_overflow(waiting, true, forward->overflow);
 	forward->waiting = NULL;
 	outcome->answer = NULL;
 	waiting->retry_ms = outcome->retry_ms;
@@ -196,7 +190,6 @@ static void take_answer(struct forward *forward, const struct parcel_sender *fro
 		fail(forward, 502, SERVICES_CONFLICT);
 		return;
 	}
-	forward->overflow = answer.overflow;
 	(void)credit_charge_target(server, forward->outcome.source, forward->relay, answer.cost);
 	uint8_t *body = malloc(answer.size);
 	if (body)
@@ -307,29 +300,16 @@ static void charge(struct server *server, struct forward *forward)
 		memcpy(forward->relay, head.relay, sizeof(forward->relay));
 }
 
-// Decides whether a request that may hold a letter gets services_overflow_grant. The target cannot
-// tell our clients apart, so this keeps one of them from closing a queue for the others.
-static bool grant_overflow(const struct forward *forward)
-{
-	if (forward->size < services_letter_size[0] || forward->size > LARGE)
-		return false;
-	return forward->outcome.hops > 0 ? unseal_may_overflow(forward->waiting)
-					 : credit_grant_overflow(forward->waiting, true);
-}
-
 static void admit(struct server *server, struct forward *forward)
 {
 	struct forwards *all = server->forwards;
 	charge(server, forward);
 	if (forward->outcome.status)
 		return;
-	forward->may_overflow = grant_overflow(forward);
 	// This overwrites the client's credit, which must not leave this relay.
 	services_forward_build(forward->bytes, SERVICES_FORWARD_SIZE,
 		&(struct services_forward){
-			.credit = forward->may_overflow ? services_overflow_grant : NULL,
-			.relay = forward->relay,
-			.hops = (uint8_t)(forward->outcome.hops + 1)});
+			.relay = forward->relay, .hops = (uint8_t)(forward->outcome.hops + 1)});
 	forward->is_active = true;
 	LIST_INSERT_HEAD(&all->active, forward, entry);
 	if (!uv_is_active((uv_handle_t *)&all->timer))

@@ -4,7 +4,6 @@
 
 #include "controlplane/services/site_desk.h"
 #include "controlplane/services/store/site.h"
-#include "controlplane/services/unseal.h"
 #include "controlplane/services/wake/wake.h"
 #include "lib/wire/native.h"
 
@@ -27,13 +26,12 @@ void letters_check_put(const struct server *server, struct exchange *exchange)
 
 // Returns the number of a source's share, which differs from queue to queue. All hidden senders are
 // one source, because each of them can choose any middle relay.
-static uint32_t share_of(const struct exchange *exchange, const uint8_t *address, bool is_overflow)
+static uint32_t share_of(const struct exchange *exchange, const uint8_t *address)
 {
 	struct {
-		uint64_t source, is_overflow;
+		uint64_t source;
 		uint8_t address[EPOCH_ADDRESS_SIZE];
-	} input = {.source = exchange->hops > 1 ? UINT64_MAX : exchange->source,
-		.is_overflow = is_overflow};
+	} input = {.source = exchange->hops > 1 ? UINT64_MAX : exchange->source};
 	uint64_t hash;
 	memcpy(input.address, address, sizeof(input.address));
 	crypto_shorthash((uint8_t *)&hash, (const uint8_t *)&input, sizeof(input),
@@ -42,14 +40,13 @@ static uint32_t share_of(const struct exchange *exchange, const uint8_t *address
 	return 1 + (uint32_t)(hash % STORE_SHARE_MAX);
 }
 
-// Returns the parts of a queue that a letter takes, by the tighter limit.
-static uint8_t parts_of(const struct desk_settings *settings, const struct store_letter *letter)
+// Returns a letter's byte of the answer. A client of release 0.3 would take a price for success.
+static uint8_t result_of(const struct services_letter *sent, const struct store_letter *letter)
 {
-	const uint32_t by_kib = settings->kib >> 2 * letter->size;
-	const uint32_t fitting = by_kib < settings->count ? by_kib : settings->count;
-	return fitting <= SERVICES_QUEUE_PARTS / UINT8_MAX
-		       ? UINT8_MAX
-		       : (uint8_t)((SERVICES_QUEUE_PARTS + fitting - 1) / fitting);
+	if (letter->result != -EDQUOT)
+		return letter->result == 0 ? SERVICES_STORED : SERVICES_ALREADY_THERE;
+	return letter->price != 0 && sent->postage == SERVICES_PAYS_POSTAGE ? letter->price
+									    : SERVICES_QUEUE_FULL;
 }
 
 // A request while the store has its letters.
@@ -66,7 +63,6 @@ static void put_done(void *context, int result)
 	struct server *server = exchange->server;
 	struct services_put put;
 	services_put_parse(exchange->body, exchange->size, &put);
-	uint8_t overflow = 0;
 	uint8_t *answer = result == 0 ? malloc(put.count) : NULL;
 	for (unsigned i = 0; i < put.count; i++) {
 		const struct store_letter *letter = &putting->letters[i];
@@ -79,17 +75,11 @@ static void put_done(void *context, int result)
 			wake_letter(server, &put.letters[i]);
 			site_desk_tell(server, STORE_NEWS_LETTER, letter->address);
 		}
-		if (is_new && letter->charged != letter->share)
-			overflow = parts_of(&server->settings, letter);
+		if (result == 0 && letter->result == -EDQUOT && letter->price != 0)
+			server_count(server, DESK_COUNT_postage_wanted);
 		if (answer)
-			answer[i] = letter->result == 0         ? SERVICES_STORED
-				    : letter->result == -EEXIST ? SERVICES_ALREADY_THERE
-								: SERVICES_QUEUE_FULL;
+			answer[i] = result_of(&put.letters[i], letter);
 	}
-	if (exchange->hops > 0)
-		unseal_report_overflow(exchange, overflow);
-	else if (putting->letters[0].overflow != 0)
-		credit_settle_overflow(exchange, false, overflow);
 	if (result != 0) {
 		credit_return(server, exchange, put.credit, putting->kib);
 		// The store's folder may be gone. To the sender, that is a disk that fails.
@@ -119,10 +109,8 @@ void letters_run_put(struct server *server, struct exchange *exchange)
 		putting->letters[i] = (struct store_letter){.address = put.letters[i].address,
 			.size = put.letters[i].size,
 			.body = put.letters[i].bytes,
-			.share = share_of(exchange, put.letters[i].address, false)};
-	if (exchange->hops > 0 ? unseal_may_overflow(exchange)
-			       : credit_grant_overflow(exchange, false))
-		putting->letters[0].overflow = share_of(exchange, put.letters[0].address, true);
+			.share = share_of(exchange, put.letters[i].address),
+			.postage = services_postage_paid(&put.letters[i])};
 	const int result = store_put(server->store, putting->letters, put.count, put_done, putting);
 	if (result != 0)
 		put_done(putting, result);

@@ -100,6 +100,7 @@ static_assert(sizeof(struct desk_mail) == 1928, "crosses a process boundary");
 // letters, letter_bytes and waiting (pulls that wait for a letter) are how many there are now.
 // clock_jumped is 1 while nothing expires for that, failed while the disk takes nothing.
 // machines: that use the store in Ceph now.
+// postage_wanted: the part of queue_full that postage would have admitted.
 // clang-format off
 #define DESK_COUNTERS(X) \
 	X(letters) X(letter_bytes) X(stored) X(repeated) X(queue_full) X(deleted) X(expired) X(groups) \
@@ -111,7 +112,7 @@ static_assert(sizeof(struct desk_mail) == 1928, "crosses a process boundary");
 	X(waiting_full) X(forwards_busy) X(http_full) \
 	X(names) X(names_asked) X(names_limited) \
 	X(names_claimed) X(names_renewed) X(names_transferred) X(names_released) \
-	X(machines)
+	X(machines) X(postage_wanted)
 // clang-format on
 #define DESK_ENUM_COUNTER(name) DESK_COUNT_##name,
 enum desk_counter { DESK_COUNTERS(DESK_ENUM_COUNTER) DESK_COUNTER_COUNT };

@@ -183,7 +183,6 @@ int server_open(struct server *server, char error[static STORE_ERROR_SIZE])
 	snprintf(error, STORE_ERROR_SIZE, "out of memory");
 	int result = budget_open(&server->credits, CREDIT_PLACES) |
 		     budget_open(&server->sources, SOURCE_PLACES) |
-		     budget_open(&server->overflows, SOURCE_PLACES) |
 		     budget_open(&server->items, ITEM_PLACES) | names_open(&server->names) |
 		     budget_open(&server->targets, SOURCE_PLACES) | forward_open(server) |
 		     target_open(server) | waiting_open(server) | notices_open(server);
@@ -226,7 +225,6 @@ void server_close(struct server *server, bool exits)
 	wake_close(server);
 	budget_close(&server->credits);
 	budget_close(&server->sources);
-	budget_close(&server->overflows);
 	budget_close(&server->items);
 	names_close(&server->names);
 	budget_close(&server->targets);

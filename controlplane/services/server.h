@@ -47,7 +47,6 @@ struct server {
 	struct budget targets;    // parts of our daily share at another relay, for each source
 	struct budget credits;    // KiB
 	struct budget sources;    // parts of a daily share
-	struct budget overflows;  // parts of queues, for each host and each source
 	struct room_share rooms[ROOMS]; // a second old at most
 	struct budget items;            // one-time items of an address
 	atomic_uint_least64_t counters[DESK_COUNTER_COUNT];
@@ -106,11 +105,6 @@ bool credit_read_pass(const struct server *server, const uint8_t pass[static SER
 // of that share is for other sources.
 bool credit_charge_target(struct server *server, uint64_t source,
 	const uint8_t relay[static SERVICES_RELAY_ID_SIZE], uint32_t cost);
-// Grants a client the overflow share of a queue, for one request. Returns false if the rest of such
-// a share is for other hosts or, if this relay forwards the request, for other networks.
-bool credit_grant_overflow(const struct exchange *client, bool forwards);
-// Ends a grant, and charges the parts of a queue that the request has taken.
-void credit_settle_overflow(const struct exchange *client, bool forwards, uint8_t parts);
 // Returns the cost of one of so many equal parts of a daily share.
 uint32_t credit_part_of_day(uint32_t parts);
 // Forgets what does not count any more.

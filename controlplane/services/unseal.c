@@ -12,28 +12,17 @@
 #include <string.h>
 
 struct job {
-	struct exchange exchange; // first: an exchange with hops is cast to its job
+	struct exchange exchange; // first: `answered` casts it
 	uv_work_t work;
 	struct sealed_key key; // a copy, because the loop replaces it
 	struct hpke_context keys;
 	const uint8_t *sealed;
 	size_t size;
 	uint8_t *plain;
-	bool is_open, may_overflow;
-	uint8_t overflow;
+	bool is_open;
 	unseal_done done;
 	void *context;
 };
-
-bool unseal_may_overflow(const struct exchange *exchange)
-{
-	return exchange->hops > 0 && ((const struct job *)exchange)->may_overflow;
-}
-
-void unseal_report_overflow(struct exchange *exchange, uint8_t parts)
-{
-	((struct job *)exchange)->overflow = parts;
-}
 
 static void check(struct exchange *exchange, const struct services_head *head)
 {
@@ -85,8 +74,7 @@ static size_t write_answer(const struct job *job, uint8_t out[static SERVICES_FO
 	struct services_forwarded answer = {.cost = exchange->cost,
 		.pass = pass,
 		.tls_key = exchange->server->tls->hash,
-		.sealed = sealed,
-		.overflow = job->overflow};
+		.sealed = sealed};
 	credit_make_pass(exchange->server, exchange->source, pass);
 	memcpy(sealed, &job->key.certificate, at);
 	if (job->is_open && sealed_answer_seal(&job->keys, exchange->status, exchange->answer,
@@ -142,8 +130,6 @@ unsigned unseal_begin(struct server *server, uint64_t source, const uint8_t *req
 		.sealed = request + SERVICES_FORWARD_SIZE,
 		.size = size - SERVICES_FORWARD_SIZE,
 		.plain = plain,
-		.may_overflow = head.credit && memcmp(head.credit, services_overflow_grant,
-						       SERVICES_CREDIT_SIZE) == 0,
 		.done = done,
 		.context = context};
 	server_count(server, DESK_COUNT_sealed_requests);

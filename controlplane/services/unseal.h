@@ -12,8 +12,3 @@ typedef void (*unseal_done)(void *context, uint8_t *answer, size_t size);
 // `done` is called at a later turn. Returns 0, or the reason for a refusal.
 unsigned unseal_begin(struct server *server, uint64_t source, const uint8_t *request, size_t size,
 	unseal_done done, void *context);
-
-// Returns true if the request was forwarded with services_overflow_grant.
-bool unseal_may_overflow(const struct exchange *exchange);
-// Notes for the forwarding relay how many parts of a queue such a request has taken.
-void unseal_report_overflow(struct exchange *exchange, uint8_t parts);

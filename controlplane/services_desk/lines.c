@@ -69,10 +69,12 @@ void services_tell_queue(const struct desk_report *report, struct admin_reply *r
 		COUNTED(deleted));
 	admin_reply_line(reply, "expired", "%" PRIu64, COUNTED(expired));
 	admin_reply_line(reply, "refused",
-		"%" PRIu64 " queue full, %" PRIu64 " source over its limit, %" PRIu64
-		" disk, %" PRIu64 " credit, %" PRIu64 " proof, %" PRIu64 " malformed",
-		COUNTED(queue_full), over_limit, COUNTED(refused_disk), COUNTED(refused_credit),
-		COUNTED(refused_proof), COUNTED(refused_malformed));
+		"%" PRIu64 " queue full, %" PRIu64 " share of a queue full, %" PRIu64
+		" source over its limit, %" PRIu64 " disk, %" PRIu64 " credit, %" PRIu64
+		" proof, %" PRIu64 " malformed",
+		COUNTED(queue_full) - COUNTED(postage_wanted), COUNTED(postage_wanted), over_limit,
+		COUNTED(refused_disk), COUNTED(refused_credit), COUNTED(refused_proof),
+		COUNTED(refused_malformed));
 	admin_reply_line(reply, "synced",
 		"%" PRIu64 " times, %.1f letters each, in %.1f ms; the slowest in %.1f ms", groups,
 		groups ? (double)COUNTED(stored) / (double)groups : 0,

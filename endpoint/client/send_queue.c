@@ -82,6 +82,7 @@ bool send_queue_takes(struct sending *s, const struct mailing_result *result)
 		return result->code == BR_UNREACHABLE;
 	case MAIL_BUSY:
 	case MAIL_QUEUE_FULL:
+	case MAIL_SHARE_FULL:
 	case MAIL_DISK_FULL:
 		return true;
 	default:

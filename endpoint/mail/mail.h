@@ -51,8 +51,9 @@ enum mail_trouble {
 	MAIL_TOO_SLOW, // the file has not reached the relay within a day
 	MAIL_OLD_KEYS, // the contact's prekeys are outdated, or a clock is wrong
 	MAIL_TOKEN_REFUSED,
-	MAIL_OLD_PEER,  // the contact reads neither bytes nor cards
-	MAIL_DISPLACED, // we were the identity's first device, and another one is now
+	MAIL_OLD_PEER,   // the contact reads neither bytes nor cards
+	MAIL_DISPLACED,  // we were the identity's first device, and another one is now
+	MAIL_SHARE_FULL, // the rest of the contact's queue is for other senders
 };
 
 enum { MAIL_FIRST_AWAY_DAYS = 21 };

@@ -279,7 +279,9 @@ static int put_letter(struct mail *m, struct mail_state *state, struct mail_outg
 	struct services_put put = {.credit = m->credit.bytes,
 		.count = 1,
 		.letters = {{.address = address, .size = letter->size, .bytes = letter->bytes}}};
-	static const uint8_t no_wake[EPOCH_ADDRESS_SIZE] = {SERVICES_NO_WAKE};
+	if (!mail_postage_attach(m, &put.letters[0]))
+		return MAIL_AGAIN;
+	static const uint8_t no_wake[SERVICES_WAKE_FIELD_SIZE] = {SERVICES_NO_WAKE};
 	// A browser has to show each push, and a receipt is no news. Only a relay that wakes is
 	// told.
 	if ((m->offers & SERVICES_WAKING) != 0 && mail_outbox_of(state, letter) == NULL)
@@ -313,7 +315,11 @@ static void put_answer(struct mail *m, struct mail_state *state, const uint8_t *
 	} else if (body[0] == SERVICES_QUEUE_FULL) {
 		letters_refused(m, state, 200);
 		mail_fail(m, MAIL_QUEUE_FULL);
+	} else if (body[0] > SERVICES_QUEUE_FULL) {
+		letters_refused(m, state, 200);
+		m->trouble = mail_postage_accept(m, state, body[0]);
 	} else if (at < state->outgoing_count) { // else another program of ours has left it, too
+		mail_postage_spent(m, state);
 		mail_outbox_stored(m, state, &state->outgoings[at]);
 		mail_remove_outgoing(state, at);
 	}

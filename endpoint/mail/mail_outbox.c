@@ -424,6 +424,7 @@ void mail_outbox_hear(const struct mail *m, struct mail_state *state,
 {
 	const struct mail_person *card = mail_card_of(state, from);
 
+	mail_postage_renew(state, from);
 	hear(m, state, from, content, false);
 	if (card != NULL && content->kind == 'r')
 		hear(m, state, card, content, true);

@@ -150,7 +150,7 @@ static void writer_fields(struct native_fields *f, struct mail_writer *w)
 	person_fields(f, &w->to);
 	field_array(f, w->relay_key, MAIL_KEY_SIZE);
 	field_u32(f, &w->begun);
-	field_u32(f, &w->letters);
+	field_u32(f, &w->paid);
 	field_u32(f, &w->keys);
 	field_array(f, w->thread.chain, THREAD_KEY_SIZE);
 }

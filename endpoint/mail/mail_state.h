@@ -52,12 +52,12 @@ struct mail_pile {
 	uint32_t devices; // tells the list in its bundle, and which device we were
 };
 
-// The newest bundle that one relay has served of one person. Only release 0.2 has used `letters`
-// and `thread`.
+// The newest bundle that one relay has served of one person. Only release 0.2 has used `thread`.
 struct mail_writer {
 	struct mail_person to;
 	uint8_t relay_key[MAIL_KEY_SIZE];
-	uint32_t begun, letters;
+	uint32_t begun;
+	uint32_t paid; // epoch << 8 | letters with postage; release 0.3 writes 0
 	uint32_t keys; // when the contact signed the newest keys that we have seen
 	struct thread_writer thread;
 };

@@ -60,19 +60,30 @@ static bool is_stale(const struct mail *m, struct mail_state *state, const struc
 		       services_month(epoch_at(writer->begun, m->epoch_seconds));
 }
 
-static void note_bundle(const struct mail *m, struct mail_state *state, const struct bundle *bundle)
+struct mail_writer *mail_ensure_writer(const struct mail *m, struct mail_state *state)
 {
 	struct mail_writer *writer = find_writer(m, state);
 
+	if (writer != NULL)
+		return writer;
+	writer = mail_add_writer(state);
+	if (writer == NULL)
+		return NULL;
+	*writer = (struct mail_writer){.to = m->person, .begun = m->now};
+	memcpy(writer->relay_key, m->relay_key, MAIL_KEY_SIZE);
+	return writer;
+}
+
+static void note_bundle(const struct mail *m, struct mail_state *state, const struct bundle *bundle)
+{
 	if (m->relay_now > m->now) // an implausible clock must not erase what we have seen
 		return;
-	if (writer == NULL)
-		writer = mail_add_writer(state);
+	struct mail_writer *writer = mail_ensure_writer(m, state);
 	if (writer == NULL)
 		return;
-	*writer =
-		(struct mail_writer){.to = m->person, .begun = m->relay_now, .keys = bundle->time};
-	memcpy(writer->relay_key, m->relay_key, MAIL_KEY_SIZE);
+	writer->begun = m->relay_now;
+	writer->keys = bundle->time;
+	writer->thread = (struct thread_writer){0};
 	state->changed = true;
 }
 

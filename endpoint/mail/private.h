@@ -32,6 +32,14 @@ struct mail_hash {
 	uint64_t done;
 };
 
+// The puzzle of the letter that is leaving.
+struct mail_postage {
+	uint8_t challenge[SERVICES_COOKIE_SIZE], solution[SERVICES_SOLUTION_SIZE];
+	unsigned price; // 0: the relay has named none
+	unsigned surcharge;
+	unsigned bits; // that the solution has
+};
+
 struct mail {
 	struct mail_calls calls;
 	uint8_t namespace_id[MAIL_KEY_SIZE], identity_seed[MAIL_KEY_SIZE];
@@ -77,6 +85,7 @@ struct mail {
 	uint32_t used_item;            // the last one-time item that a letter was sealed with
 	uint8_t leaving[MAIL_ID_SIZE]; // else the letter in it
 	unsigned resends_left;         // in this visit
+	struct mail_postage postage;
 
 	struct name_job *name_job; // of mail_visit_name
 
@@ -169,6 +178,19 @@ bool mail_open_bundle(const struct mail *m, const uint8_t *namespace_id,
 // Opens the answer for m->person, refuses an outdated bundle, and notes its time and its devices.
 enum mail_trouble mail_take_bundle(struct mail *m, struct mail_state *state, const uint8_t *body,
 	size_t size, struct mail_taken *out);
+// Returns the record of m->person at the visited relay, which may be new. NULL: no memory.
+struct mail_writer *mail_ensure_writer(const struct mail *m, struct mail_state *state);
+
+// ---- mail_postage.c ----
+
+// Adds the postage that the relay has asked for. Returns false while the puzzle is not solved.
+bool mail_postage_attach(struct mail *m, struct services_letter *letter);
+// Decides whether we pay this price for the letter that the relay has just refused.
+enum mail_trouble mail_postage_accept(struct mail *m, struct mail_state *state, unsigned price);
+// Counts the letter that the relay has just stored, if it had postage.
+void mail_postage_spent(struct mail *m, struct mail_state *state);
+// Forgets the paid letters for a person who has fetched letters.
+void mail_postage_renew(struct mail_state *state, const struct mail_person *to);
 
 // ---- mail_devices.c ----
 

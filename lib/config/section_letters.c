@@ -17,17 +17,15 @@ static const struct config_key keys[] = {
 		CONFIG_NUMBER(letters.count, 1, COUNT_MAX),
 		.usual = "512",
 		.help = "How many letters of one epoch (an hour by default) may wait for an "
-			"address. "
-			"Fetched letters do not count. One source network may fill half of this "
-			"limit.",
+			"address. Fetched letters do not count. Above half of this limit, a "
+			"letter may cost its sender a proof of work.",
 	},
 	{
 		.name = "kib",
 		CONFIG_NUMBER(letters.kib, 16, KIB_MAX),
 		.usual = "2048",
-		.help = "KiB of letters of one epoch that may wait for an address. One source "
-			"network "
-			"may fill half of this limit.",
+		.help = "KiB of letters of one epoch that may wait for an address. Above half of "
+			"this limit, a letter may cost its sender a proof of work.",
 	},
 };
 

@@ -137,13 +137,43 @@ static void put_fields(struct native_fields *f, struct services_put *m)
 	for (unsigned i = 0; !f->failed && i < m->count; i++) {
 		struct services_letter *letter = &m->letters[i];
 		field_bytes(f, &letter->address, EPOCH_ADDRESS_SIZE);
-		field_or_none(f, &letter->wake, EPOCH_ADDRESS_SIZE);
+		field_or_none(f, &letter->wake, SERVICES_WAKE_FIELD_SIZE);
+		field_u8(f, &letter->postage);
+		field_or_none(f, &letter->solution, SERVICES_SOLUTION_SIZE);
 		field_u8(f, &letter->size);
 		field_zero(f, 3);
 		field_letter(f, letter->size, &letter->bytes);
 	}
 }
 BODY(put)
+
+void services_postage_challenge(
+	const struct services_letter *letter, uint8_t out[static SERVICES_COOKIE_SIZE])
+{
+	struct blake3 state;
+	blake3_begin(&state);
+	blake3_add(&state, letter->address, EPOCH_ADDRESS_SIZE);
+	blake3_add(&state, letter->bytes, services_letter_size[letter->size]);
+	blake3_finish(&state, out, SERVICES_COOKIE_SIZE);
+	blake3_wipe(&state);
+}
+
+unsigned services_postage_surcharge(uint8_t size)
+{
+	// The largest letter takes the space of four others in a queue with the default limits.
+	return size == SERVICES_LETTER_SIZES - 1 ? 2 : 0;
+}
+
+uint8_t services_postage_paid(const struct services_letter *letter)
+{
+	uint8_t challenge[SERVICES_COOKIE_SIZE];
+	if (letter->solution == NULL)
+		return 0;
+	services_postage_challenge(letter, challenge);
+	const unsigned bits = services_puzzle_bits(challenge, letter->solution);
+	const unsigned surcharge = services_postage_surcharge(letter->size);
+	return bits > surcharge ? (uint8_t)(bits - surcharge) : 0;
+}
 
 static void pull_fields(struct native_fields *f, struct services_pull *m)
 {

@@ -118,10 +118,19 @@ unsigned services_puzzle_bits(const uint8_t cookie[static SERVICES_COOKIE_SIZE],
 
 // ---- POST /v1/letters ----
 
+enum {
+	SERVICES_WAKE_FIELD_SIZE = 23,
+	SERVICES_PAYS_POSTAGE = 1,
+	SERVICES_POSTAGE_MIN = 16, // prices, in zero bits of a puzzle
+	SERVICES_POSTAGE_MAX = 22,
+};
+
 struct services_letter {
-	const uint8_t *address; // EPOCH_ADDRESS_SIZE
-	const uint8_t *wake;    // the same, or NULL; see SERVICES_NO_WAKE
-	uint8_t size;           // number in services_letter_size
+	const uint8_t *address;  // EPOCH_ADDRESS_SIZE
+	const uint8_t *wake;     // SERVICES_WAKE_FIELD_SIZE, or NULL; see SERVICES_NO_WAKE
+	const uint8_t *solution; // SERVICES_SOLUTION_SIZE, or NULL: it has no postage
+	uint8_t postage;         // SERVICES_PAYS_POSTAGE: the answer may be a price
+	uint8_t size;            // number in services_letter_size
 	const uint8_t *bytes;
 };
 struct services_put {
@@ -132,7 +141,15 @@ struct services_put {
 int services_put_parse(const uint8_t *data, size_t size, struct services_put *out);
 size_t services_put_build(uint8_t *out, size_t room, const struct services_put *in);
 
-// The answer has a byte for each letter.
+// Derives what stands in place of the cookie in the puzzle of a letter's postage.
+void services_postage_challenge(
+	const struct services_letter *letter, uint8_t out[static SERVICES_COOKIE_SIZE]);
+// Returns the zero bits that a letter of this size needs beyond the price.
+unsigned services_postage_surcharge(uint8_t size);
+// Returns the highest price that the letter's solution pays, or 0.
+uint8_t services_postage_paid(const struct services_letter *letter);
+
+// The answer has a byte for each letter: one of these, or the price of its postage.
 enum services_put_result { SERVICES_STORED, SERVICES_ALREADY_THERE, SERVICES_QUEUE_FULL };
 
 // ---- POST /v1/letters/pull ----

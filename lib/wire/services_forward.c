@@ -4,8 +4,6 @@
 
 #include "lib/wire/services_fields.h"
 
-const uint8_t services_overflow_grant[SERVICES_CREDIT_SIZE] = {1};
-
 static void forward_fields(struct native_fields *f, struct services_forward *m)
 {
 	field_or_none(f, &m->credit, SERVICES_CREDIT_SIZE);
@@ -24,10 +22,6 @@ static void forwarded_fields(struct native_fields *f, struct services_forwarded 
 	field_u32(f, &m->size);
 	fields_require(f, m->size <= SERVICES_FORWARDED_MAX - SERVICES_FORWARDED_SIZE);
 	field_bytes(f, &m->sealed, m->size);
-	if (fields_writing(f) ? m->overflow > 0 : cursor_left(&f->in) > 0) {
-		field_u8(f, &m->overflow);
-		fields_require(f, m->overflow > 0);
-	}
 }
 BODY(forwarded)
 

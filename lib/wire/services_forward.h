@@ -13,13 +13,9 @@ enum {
 	SERVICES_FORWARDED_MAX = 8192,                    // with it
 	SERVICES_HOPS_MAX = 2,                            // relays that forward one request
 	SERVICES_MIDDLES_MAX = 16,                        // keys in the answer to GET /v1/relays
-	SERVICES_QUEUE_PARTS = 1024,                      // of a whole queue
 	SERVICES_METHOD_SIZE = 8,
 	SERVICES_HEAD_SIZE = SERVICES_METHOD_SIZE + SERVICES_CHUNK_PATH_SIZE + SERVICES_RANGE_SIZE,
 };
-
-// In place of a pass: the request's first letter may use the overflow share of its queue.
-extern const uint8_t services_overflow_grant[SERVICES_CREDIT_SIZE];
 
 // The beginning of POST /v1/forward and POST /v1/sealed.
 struct services_forward {
@@ -37,7 +33,6 @@ struct services_forwarded {
 	const uint8_t *tls_key; // SERVICES_KEY_SIZE
 	uint32_t size;          // 0: the request does not open
 	const uint8_t *sealed;
-	uint8_t overflow; // parts of a queue that the request has taken by its grant
 };
 int services_forwarded_parse(const uint8_t *data, size_t size, struct services_forwarded *out);
 size_t services_forwarded_build(uint8_t *out, size_t room, const struct services_forwarded *in);

@@ -116,11 +116,14 @@ class Client:
     def epoch(self):
         return int(time.time()) // self.epoch_seconds
 
-    def put(self, *letters):
-        """(address, letter)...; a result for each."""
+    def put(self, *letters, solution=None):
+        """(address, letter)...; a result for each. solution: of the postage, or 0 to ask for the price."""
+        postage = bytes(9) if solution is None else struct.pack("<BQ", 1, solution)
+
         def make():
             return self.credit + struct.pack("!HH", len(letters), 0) + b"".join(
-                address + bytes(32) + bytes([SIZES.index(len(letter)), 0, 0, 0]) + letter for address, letter in letters)
+                address + bytes(23) + postage + bytes([SIZES.index(len(letter)), 0, 0, 0]) + letter
+                for address, letter in letters)
         return list(self.post("/v1/letters", make))
 
     def pull(self, *queues, most=255, wait=0, request="POST /v1/letters/pull", relay_key=None):

@@ -2,9 +2,12 @@
 // See quota.h.
 #include "controlplane/services/store/quota.h"
 
+#include "lib/wire/services.h"
+
 #include <errno.h>
 
-enum { WHOLE = 64, CROWDED = 48, SHARE = 32, CROWDED_SHARE = 1, OVERFLOW_SHARE = 4 };
+// In parts of a queue.
+enum { WHOLE = 32, OPEN = 16, SHARED = 24, SHARE = 1, PARTS_PER_BIT = 2 };
 
 static void add(struct quota_use *use, uint32_t kib)
 {
@@ -16,31 +19,30 @@ void quota_include(
 	struct quota *quota, const struct store_letter *letter, uint32_t share, uint32_t kib)
 {
 	add(&quota->queue, kib);
-	if (share != 0 && share == letter->share)
+	if (share == letter->share)
 		add(&quota->share, kib);
-	if (share != 0 && share == letter->overflow)
-		add(&quota->overflow, kib);
 }
 
-static bool is_below(struct quota_use use, const struct store_config *config, uint64_t parts)
+// Returns the whole parts of a queue that are used, by the tighter limit.
+static uint64_t parts_of(struct quota_use use, const struct store_config *config)
 {
-	return (uint64_t)use.count * WHOLE < config->count * parts &&
-	       (uint64_t)use.kib * WHOLE < config->kib * parts;
+	const uint64_t by_count = (uint64_t)use.count * WHOLE / config->count;
+	const uint64_t by_kib = (uint64_t)use.kib * WHOLE / config->kib;
+	return by_count > by_kib ? by_count : by_kib;
 }
 
 int quota_judge(
 	const struct quota *quota, const struct store_config *config, struct store_letter *letter)
 {
+	letter->price = 0;
 	if (quota->queue.count >= config->count ||
 		quota->queue.kib + (1u << 2 * letter->size) > config->kib)
 		return -EDQUOT;
-	const bool is_crowded = !is_below(quota->queue, config, CROWDED);
-	if (is_below(quota->share, config, is_crowded ? CROWDED_SHARE : SHARE))
-		letter->charged = letter->share;
-	else if (letter->overflow != 0 &&
-		 is_below(quota->overflow, config, is_crowded ? OVERFLOW_SHARE : SHARE))
-		letter->charged = letter->overflow;
-	else
-		return -EDQUOT;
-	return 0;
+	const uint64_t used = parts_of(quota->queue, config);
+	if (letter->share == 0 || used < OPEN ||
+		(used < SHARED && parts_of(quota->share, config) < SHARE))
+		return 0;
+	const uint64_t price = SERVICES_POSTAGE_MIN + (used - OPEN) / PARTS_PER_BIT;
+	letter->price = price < SERVICES_POSTAGE_MAX ? (uint8_t)price : SERVICES_POSTAGE_MAX;
+	return letter->postage >= letter->price ? 0 : -EDQUOT;
 }

@@ -48,11 +48,10 @@ struct store_letter {
 	const uint8_t *address; // 32
 	uint8_t size;           // number in services_letter_size
 	const uint8_t *body;
-	// The sender's share of the queue, and the one to use if that is full (quota.h). Each is a
-	// number up to STORE_SHARE_MAX, or 0 for none.
-	uint32_t share, overflow;
-	uint32_t charged; // out: which of both holds the letter
-	int result;       // out: 0, -EEXIST it is there already, -EDQUOT the queue is full
+	uint32_t share;  // of its source (quota.h), up to STORE_SHARE_MAX; 0: the whole queue
+	uint8_t postage; // the price that it has paid
+	uint8_t price;   // out, with -EDQUOT: the postage that admits it; 0: the queue is full
+	int result;      // out: 0, -EEXIST it is there already, -EDQUOT it is refused
 };
 
 struct store_queue {

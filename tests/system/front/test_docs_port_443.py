@@ -24,8 +24,7 @@ import native
 from authority import ISSUER, Certificate, trusting
 from lab import check, expect, wait_for
 
-lab.enter(front_lines="enabled = yes", services_lines="enabled = yes\n[letters]\ncount = 16")
-NEIGHBOURS = (f"11.0.2.{host}" for host in range(10, 99))  # one letter uses up a host's overflow
+lab.enter(front_lines="enabled = yes", services_lines="enabled = yes\n[letters]\ncount = 4")
 if lab.coturn():
     lab.skip("relay-front is not coturn's")
 DIR, WEB, RELAY = pathlib.Path(lab.LAB_DIR), "www.example.org", "relay.example.org"
@@ -82,12 +81,12 @@ def call(server, tls):
 
 
 def store_letters():
-    """Shows which address relay-services counts: a network fills half of a queue, and then one letter overflows."""
+    """A source network may fill half of a queue, so this shows which address relay-services counts."""
     key, queue = base64.b64decode(lab.status()["registration"]["relay_key"]), os.urandom(32)
-    for source, sent, stored in ("11.0.2.9", 8, 8), (next(NEIGHBOURS), 2, 1), (lab.CLIENT4, 2, 2):
+    for source, stored in (lab.CLIENT4, 2), (lab.CLIENT4B, 0), ("11.0.2.9", 1):
         with lab.namespace("client"), contextlib.closing(letters.Client(key, (lab.RELAY4, 443), source=source)) as client:
             client.connect()
-            results = client.put(*[(queue, os.urandom(960)) for _ in range(sent)])
+            results = client.put(*[(queue, os.urandom(960)) for _ in range(stored or 1)])
             expect(f"letters from {source}", results.count(letters.STORED), stored)
 
 

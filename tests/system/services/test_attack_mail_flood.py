@@ -10,12 +10,14 @@ test_letters_disk.py.)
 import os
 import pathlib
 import sys
+import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import letter_files
 import letters
-from lab import check, expect, run_checks
-from letters import QUEUE_FULL, STORED, Refused
+import postage
+from lab import check, expect, run_checks, wait_for
+from letters import ALREADY_THERE, QUEUE_FULL, STORED, Refused
 
 BUSY = 429, 12
 RELAY = letters.Relay("source-mib = 1\n[letters]\ncount = 16\nkib = 128\n").start()
@@ -25,6 +27,52 @@ def from_network(number):
     return RELAY.client(source=f"127.0.{number}.1")
 
 
+def stored(network, address, count=16):
+    """Returns how many letters without postage the queue takes from a network."""
+    client = from_network(network)
+    results = client.put(*[(address, os.urandom(960)) for _ in range(count)])
+    client.close()
+    assert set(results) <= {STORED, QUEUE_FULL}, "release 0.3 takes any other answer for success"
+    return results.count(STORED)
+
+
+def stay_in_epoch():
+    if time.time() % 3600 > 3570:  # a new epoch begins a new queue
+        time.sleep(3601 - time.time() % 3600)
+
+
+@check("postage admits letters from the flooder's own address, and its price rises until the queue is full")
+def _():
+    def price():
+        return client.put((postage.ADDRESS, os.urandom(960)), solution=0)[0]
+
+    stay_in_epoch()
+    client, other = from_network(30), bytes(32)
+    expect("the flood", [stored(30, address, 9) for address in (postage.ADDRESS, other)], [8, 8])
+    expect("postage for another address", postage.put(client, 16, address=other), 16)
+    expect("postage for another letter", client.put((postage.ADDRESS, bytes(960)), solution=postage.SOLVED[0][2]), [16])
+    expect("paid, and repeated", [postage.put(client, 16) for _ in range(2)], [STORED, ALREADY_THERE])
+    expect("the old price and the new one", [postage.put(client, 16, which=1), postage.put(client, 17)], [17, STORED])
+    expect("a large letter", [postage.put(client, bits, 16320) for bits in (19, 20)], [18, STORED])
+    expect("other networks", [stored(network, postage.ADDRESS, 1) for network in (31, 32)], [1, 0])
+    for bits, which in (20, 0), (21, 0), (22, 0), (22, 1):
+        expect("in the last quarter", (price(), postage.put(client, bits, which=which)), (bits, STORED))
+    expect("at the end", price(), QUEUE_FULL)
+    client.close()
+    wait_for(lambda: " 1 queue full, 11 share of a queue full" in RELAY.relayctl("queue").stdout, 20,
+             lambda: RELAY.relayctl("queue").stdout)
+
+
+@check("a restart gives a flooder no second half, and a friend's letter needs no postage")
+def _():
+    stay_in_epoch()
+    address = os.urandom(32)
+    expect("before", stored(33, address), 8)
+    RELAY.kill()
+    RELAY.start("services")
+    expect("of the flooder and the friend", (stored(33, address), stored(34, address, 1)), (1, 1))
+
+
 @check("a flooder fills half of a queue, and a friend's letter still gets in")
 def _():
     flooder, friend, owner = from_network(7), from_network(8), letters.owner()
@@ -32,44 +80,33 @@ def _():
     results = flooder.put(*[(key.address, os.urandom(960)) for _ in range(40)])
     expect("of the flooder", (results.count(STORED), results.count(QUEUE_FULL)), (8, 32))
     again = RELAY.client(source="127.0.7.99")
-    for name, host in ("the flooder", flooder), ("another host of its network", again):
-        expect(f"the overflow of {name}", [host.put((key.address, os.urandom(960)))[0] for _ in range(2)], [STORED, QUEUE_FULL])
+    expect("of another host of its network", again.put((key.address, os.urandom(960))), [QUEUE_FULL])
     expect("of the friend", friend.put((key.address, wanted)), [STORED])
     assert wanted in [letter for _, _, letter in friend.pull((key, 0))[1]], "the friend's letter is not there"
     for client in flooder, friend, again:
         client.close()
 
 
-@check("each fetched letter frees its own sender's share")
+@check("each fetched letter frees its space, and its own sender's share")
 def _():
-    talker, other = from_network(12), from_network(13)
-    key = letters.owner().at(talker.epoch())
-
-    def stored(client, count):
-        return client.put(*[(key.address, os.urandom(960)) for _ in range(count)]).count(STORED)
-
     def fetch(count):
-        other.pull((key, other.pull((key, 0), most=count)[1][-1][1]), most=0)
+        reader.pull((key, reader.pull((key, 0), most=count)[1][-1][1]), most=0)
 
-    expect("at first", (stored(other, 2), stored(talker, 9)), (2, 8))
-    expect("the overflow", stored(talker, 9), 1)
-    fetch(2)
-    expect("after the other's letters were fetched", stored(talker, 1), 0)
-    for fetched, count in (1, 1), (3, 3), (9, 8), (8, 8), (5, 5), (8, 8):
+    reader = from_network(13)
+    key = letters.owner().at(reader.epoch())
+    expect("at first", [stored(13, key.address, 1), stored(12, key.address), stored(14, key.address)], [1, 7, 1])
+    fetch(1)
+    expect("after the first letter was fetched", [stored(network, key.address) for network in (12, 14, 13)], [0, 0, 1])
+    for fetched, count in (2, 1), (3, 3), (8, 8), (5, 5), (8, 8):
         fetch(fetched)
-        expect("after its own were fetched", stored(talker, 9), count)
-    talker.close()
-    other.close()
+        expect("after more were fetched", stored(12, key.address), count)
+    reader.close()
 
 
-@check("a flooder with four networks leaves space for a friend")
+@check("no number of networks takes the last quarter without postage")
 def _():
-    address, counts = os.urandom(32), []
-    for network in range(20, 25):
-        client = from_network(network)
-        counts.append(client.put(*[(address, os.urandom(960)) for _ in range(16)]).count(STORED))
-        client.close()
-    expect("stored", counts, [8, 4, 1, 1, 1])
+    address = os.urandom(32)
+    expect("stored", [stored(network, address) for network in range(20, 28)], [8, 1, 1, 1, 1, 0, 0, 0])
 
 
 @check("with large letters, a flooder fills half of the queue's bytes")

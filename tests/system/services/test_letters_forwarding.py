@@ -9,7 +9,6 @@
 import base64
 import os
 import pathlib
-import socket
 import sys
 import time
 
@@ -21,6 +20,7 @@ import letters
 import mesh_lab
 import pairs
 import people
+import postage
 from lab import check, expect
 from people import Run
 
@@ -48,16 +48,16 @@ def eventually(act):
     return lab.wait_for(attempt, 30, lambda: f"an answer after {errors[-1:]}")
 
 
-def at(relay, host="a", source=None):
-    client = letter_files.Client(KEYS[relay], (relay.address4, 443), source=source)
+def at(relay, host="a"):
+    client = letter_files.Client(KEYS[relay], (relay.address4, 443))
     with lab.namespace(host):
         eventually(lambda: client.connect() or True)
     return client
 
 
-def through(*relays, host="a", source=None):
+def through(*relays, host="a"):
     def greet():
-        client = at(OWN, host, source)
+        client = at(OWN, host)
         for relay in relays:
             client = forwarding.Client(client, KEYS[relay])
         return client
@@ -80,11 +80,16 @@ def reload(relay, old, new):
 def leave_chunk(client, size):
     """Returns the bytes that the own relay has sent to the far one by TCP."""
     chunk = letter_files.Chunk(client.epoch(), size)
-    capture = pairs.Capture("relay2", f"tcp and src {OWN.address4}")
+    mesh_lab.nft(f"""table ip tally {{ chain f {{ type filter hook postrouting priority filter;
+        ip saddr {OWN.address4} ip daddr {FAR.address4} meta l4proto tcp counter
+    }}
+    }}""")
     expect("announced", client.announce(chunk), 0)
     expect("left", client.leave(chunk)[0], 204)
     assert at(FAR, "b").fetch(chunk) == (200, chunk.data), "the chunk has changed"
-    return sum(len(packet) for _, packet in capture.packets())
+    listed = lab.run_in("core", "nft", "list table ip tally").stdout
+    mesh_lab.nft("delete table ip tally")
+    return int(listed.split(" bytes ")[1].split()[0])
 
 
 @check("letters of each size arrive through one relay and through two")
@@ -97,26 +102,17 @@ def _():
     expect("middle relays", sorted([listed[:32], listed[32:]]), sorted([KEYS[FAR], KEYS[MIDDLE]]))
 
 
-@check("a client that fills a queue on all its paths does not close it for another client of its relay")
+@check("a client that fills a queue on all its paths does not close it for another client with its IP address")
 def _():
     def fill(sender):
-        return sum(1 for _ in iter(lambda: sender.put((queue.address, os.urandom(16320))), [letters.QUEUE_FULL]))
+        return sum(1 for _ in iter(lambda: sender.put((postage.ADDRESS, os.urandom(16320))), [letters.QUEUE_FULL]))
 
     if time.time() % 3600 > 3570:  # a new epoch begins a new queue
         time.sleep(3601 - time.time() % 3600)
-    queue = letters.owner().at(at(FAR).epoch())
-    counts = [fill(sender) for sender in (through(MIDDLE, FAR), through(FAR), at(FAR))]
-    for friend in through(FAR, host="b"), through(MIDDLE, FAR, host="b"):
-        expect("the friend's letters", [friend.put((queue.address, os.urandom(4032)))[0] for _ in range(8)], [letters.STORED] * 8)
-    expect("the flooder's letters, of 128", counts, [64 + 5, 27, 2 + 5])
-    with lab.namespace("a"), socket.create_connection((OWN.address4, 443)) as probe:
-        neighbour = probe.getsockname()[0].rsplit(".", 1)[0] + ".99"
-    expect("ip", lab.run_in("a", "ip", "address", "add", neighbour, "dev", "lo").stderr, "")
-    for path in (FAR,), (MIDDLE, FAR):
-        expect("a letter from the flooder's network", through(*path, source=neighbour).put((queue.address, os.urandom(960))),
-               [letters.STORED])
-    at(FAR, "b").pull((queue, 2 ** 64 - 1), most=0)
-    expect("after the fetch", through(MIDDLE, FAR).put((queue.address, os.urandom(960))), [letters.STORED])
+    paths = through(MIDDLE, FAR), through(FAR), at(FAR)
+    expect("the flooder's letters, of 128", [fill(sender) for sender in paths], [64, 4, 4])
+    for friend, bits in zip(paths, (17, 20, 21)):
+        expect("too little postage, and enough", (postage.put(friend, 16), postage.put(friend, bits)), (17, letters.STORED))
 
 
 @check("a relay is no open proxy, and forwarding gives no credit at the target")
@@ -190,6 +186,16 @@ def _():
     assert sum(len(packet) for _, packet in seen.packets()) < letter_files.BLOCK, "more than chaff and gossip"
     Run("bob", "mail", "--dir", people.folder("kept")).ends(0)
     assert people.place("kept/plan").read_bytes() == people.place("plan").read_bytes()
+
+
+@check("relaycall pays postage for a hidden letter")
+def _():
+    reload(FAR, "[services]", "[letters]\ncount = 2\n[services]")
+    lab.wait_for(lambda: eventually(lambda: at(FAR).put(*zip([os.urandom(32)] * 2, (bytes(960), os.urandom(960)))))
+                 == [letters.STORED, letters.QUEUE_FULL], 30, "the new limit")
+    for text in "without postage", "with postage":
+        Run("alice", "send", "bob", "--later", "--text", text).ends(0)
+    Run("bob", "mail").ends(0, "with postage")
 
 
 @check("without services at a relay, the error names that relay")

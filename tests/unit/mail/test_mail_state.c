@@ -48,7 +48,7 @@ static struct mail_state make(void)
 	*mail_add_writer(&s) = (struct mail_writer){.to = person(13),
 		.relay_key = {14},
 		.begun = 15,
-		.letters = 16,
+		.paid = 16,
 		.keys = 17,
 		.thread = {.chain = {18}}};
 	struct mail_reader *reader = mail_add_reader(&s);

@@ -156,7 +156,7 @@ static int add_letters(struct put *put, const uint8_t *address, struct visit *vi
 		layout_set_letter(visit, &put->keys[AROUND], place, entry, letter->body);
 		digest_of(put, AROUND, letter, digests + queue.digests[AROUND].size);
 		queue.digests[AROUND].size += DIGEST_SIZE;
-		entry.size += letter->charged * SERVICES_LETTER_SIZES;
+		entry.size += letter->share * SERVICES_LETTER_SIZES;
 		queue.head[queue.listed++] = entry;
 	}
 	if (digests && queue.listed > before) {
