@@ -183,6 +183,12 @@ static void answer_page(
 			clients_end(front, client, FRONT_COUNT_closed_malformed);
 		return;
 	}
+	if (page == front_page && !pacer_take(&front->limits->pacer, size)) {
+		page = page_unavailable;
+		size = strlen(page);
+	}
+	if (page != front_page)
+		pacer_charge(&front->limits->pacer, size);
 	uint8_t *at = queue_add(&client->queue, (uint32_t)size, false, front->now_ms, &dropped);
 	if (!at) {
 		clients_end(front, client, FRONT_COUNT_none);
@@ -274,6 +280,8 @@ static void receive(struct front *front, struct client *client)
 static void shake(struct front *front, struct client *client)
 {
 	int result = tls_shake(client->tls);
+	if (front->limits->pacer.rate != 0)
+		pacer_charge(&front->limits->pacer, tls_take_sent(client->tls));
 	if (result == 0) {
 		count(front, FRONT_COUNT_handshakes);
 		client->state = CLIENT_SECRET;

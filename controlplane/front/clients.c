@@ -30,8 +30,10 @@ int clients_open(struct front *front, struct front_limits *limits)
 	TAILQ_INIT(&front->dead);
 	if (!front->slots || !front->free_slots || !front->buckets || !front->limits)
 		return -ENOMEM;
-	if (!limits)
+	if (!limits) {
+		pacer_open(&front->limits->pacer);
 		randombytes_buf(front->limits->hash_key, sizeof(front->limits->hash_key));
+	}
 	return handshakes_open(front);
 }
 

@@ -21,6 +21,7 @@ static void lose(struct front *front)
 	if (front->desk.fd >= 0)
 		close(front->desk.fd);
 	front->desk.fd = -1;
+	front->desk.is_paced = false;
 	front->desk.again_ms = front->now_ms + AGAIN_MS;
 	tls_store_release(front->desk.store);
 	front->desk.store = NULL;
@@ -43,6 +44,7 @@ static void report(struct front *front)
 	struct front_report out = {
 		.version = FRONT_SETTINGS_VERSION,
 		.connections = front->limits->live,
+		.paces = 1,
 		.threads = front->threads,
 		.rings_error = front->dataplane.error,
 		.certificate_error = front->desk.certificate_error,
@@ -58,8 +60,18 @@ static void report(struct front *front)
 		lose(front);
 }
 
+static void report_sent(struct front *front)
+{
+	struct desk_sent sent;
+	for (unsigned i = 0; i < DESK_PACE_TICKS * TICK_MS / 1000; i++)
+		sent = pacer_tick(&front->limits->pacer);
+	if (front->desk.is_paced)
+		(void)send(front->desk.fd, &sent, sizeof(sent), MSG_DONTWAIT | MSG_NOSIGNAL);
+}
+
 void desk_tick(struct front *front)
 {
+	report_sent(front);
 	if (front->desk.fd >= 0) {
 		if (front->desk.whole && front->now_ms - front->desk.told_ms >= REPORT_MS)
 			report(front);
@@ -149,6 +161,13 @@ void desk_ready(struct front *front)
 		return;
 	}
 	descriptors_close(fds, count);
+	struct desk_pace pace;
+	memcpy(&pace, bytes, sizeof(pace));
+	if (length == sizeof(pace) && pace.type == DESK_PACE) {
+		front->desk.is_paced = pace.rate != 0;
+		pacer_set(&front->limits->pacer, &pace);
+		return;
+	}
 	bool good = length > 0 &&
 		    (front->desk.missing > 0 ? certificate(front, (char *)bytes, (size_t)length)
 					     : begin(front, bytes, (size_t)length));

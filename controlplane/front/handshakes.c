@@ -41,11 +41,17 @@ static void move(struct waiting_network *network, struct network_list *list)
 		TAILQ_INSERT_TAIL(list, network, link);
 }
 
+// Tells if the total rate and [node] bandwidth allow a handshake.
+static bool may_begin(struct front *front)
+{
+	return front->handshakes.left > 0 && !pacer_is_overdrawn(&front->limits->pacer);
+}
+
 // Counts a handshake. Returns false if a limit forbids it.
 static bool take(struct front *front, const struct client *client)
 {
 	_Atomic uint8_t *of_network = &front->limits->handshakes[client->prefix];
-	if (front->handshakes.left == 0 || *of_network >= NETWORK_MAX)
+	if (!may_begin(front) || *of_network >= NETWORK_MAX)
 		return false;
 	front->handshakes.left--;
 	(*of_network)++;
@@ -89,7 +95,7 @@ bool handshakes_work(struct front *front)
 {
 	for (unsigned i = 0; i < TURN_MAX; i++) {
 		struct waiting_network *network = TAILQ_FIRST(&front->handshakes.ready);
-		if (!network || front->handshakes.left == 0)
+		if (!network || !may_begin(front))
 			return false;
 		struct client *client = TAILQ_FIRST(&network->clients);
 		if (take(front, client)) {

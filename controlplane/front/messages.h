@@ -77,7 +77,7 @@ static_assert(sizeof(struct front_replace) == 8, "crosses a process boundary");
 #define FRONT_ENUM_COUNTER(name) FRONT_COUNT_##name,
 enum front_counter { FRONT_COUNTERS(FRONT_ENUM_COUNTER) FRONT_COUNTER_COUNT };
 
-enum { FRONT_COUNTERS_ROOM = 32 };
+enum { FRONT_COUNTERS_ROOM = 31 };
 static_assert((int)FRONT_COUNTER_COUNT <= (int)FRONT_COUNTERS_ROOM, "room for more");
 
 struct front_report {
@@ -88,6 +88,7 @@ struct front_report {
 	int32_t rings_error;                  // the same of the dataplane's rings
 	int32_t certificate_error;            // errno: the certificates cannot be used
 	uint64_t counters[FRONT_COUNTERS_ROOM];
+	uint64_t paces; // 1: the front takes pacer_messages.h; up to release 0.3 an unused counter
 	// The second part.
 	int32_t extra_errors[FRONT_EXTRA_MAX]; // as port_errors, of [front] listen
 };

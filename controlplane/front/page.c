@@ -18,9 +18,9 @@ static const char misdirected[] =
 	"Connection: close\r\nCache-Control: no-store\r\n\r\n"
 	"relay-services does not run. Ask the relay's operator to enable [services].\n";
 
-static const char unavailable[] = "HTTP/1.1 503 Service Unavailable\r\nContent-Length: "
-				  "0\r\nAccess-Control-Allow-Origin: *\r\n"
-				  "Connection: close\r\nCache-Control: no-store\r\n\r\n";
+const char page_unavailable[] = "HTTP/1.1 503 Service Unavailable\r\nContent-Length: "
+				"0\r\nAccess-Control-Allow-Origin: *\r\n"
+				"Connection: close\r\nCache-Control: no-store\r\n\r\n";
 
 struct health {
 	uint16_t udp_port, tcp_port, calls;
@@ -107,8 +107,8 @@ const char *page_answer(const uint8_t *request, size_t length, size_t *size)
 	}
 	// After 404, a relay would delete a push token, and a recipient would give up a file.
 	if (page_is_for_services(request, length)) {
-		*size = sizeof(unavailable) - 1;
-		return unavailable;
+		*size = sizeof(page_unavailable) - 1;
+		return page_unavailable;
 	}
 	*size = sizeof(missing) - 1;
 	return missing;

@@ -14,6 +14,9 @@ enum { PAGE_REQUEST_MAX = 8192 };
 extern const char front_page[];
 extern const size_t front_page_length;
 
+// The answer with status 503.
+extern const char page_unavailable[];
+
 // Returns the size of the head, with its empty line.
 size_t page_head_size(void);
 // Whether a request may begin so: GET or HEAD.

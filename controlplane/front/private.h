@@ -4,6 +4,7 @@
 #pragma once
 
 #include "controlplane/front/messages.h"
+#include "controlplane/front/pacer.h"
 #include "controlplane/front/queue.h"
 #include "dataplane/api/front.h"
 #include "lib/rate/gather.h"
@@ -96,6 +97,7 @@ struct front_limits {
 	_Atomic uint32_t prefixes[PREFIXES];  // of each
 	_Atomic uint8_t handshakes[PREFIXES]; // of each in this second
 	uint64_t handshakes_until;            // when that ends; main thread
+	struct pacer pacer;                   // of handshakes and pages; workers count the rest
 };
 
 // links.c: a thread's rings to and from the workers
@@ -129,7 +131,8 @@ struct front {
 	struct {
 		int fd;
 		uint64_t again_ms, told_ms;
-		bool whole; // settings and all certificates have come
+		bool is_paced; // the control plane wants DESK_SENT
+		bool whole;    // settings and all certificates have come
 		struct front_settings settings, coming;
 		struct tls_store *store; // that is coming
 		uint32_t missing;        // certificates

@@ -23,6 +23,7 @@ struct tls_session {
 	bool gone;     // it has closed its end or the session has failed: no goodbye follows
 	uint8_t *kept; // came behind the handshake's last message
 	size_t kept_length;
+	size_t sent; // bytes of the handshake, for tls_take_sent
 };
 
 // What was taken from a socket at once. Empty between two calls.
@@ -76,11 +77,14 @@ static ssize_t pull(gnutls_transport_ptr_t pointer, void *out, size_t room)
 
 static ssize_t push(gnutls_transport_ptr_t pointer, const giovec_t *parts, int count)
 {
-	const struct tls_session *session = pointer;
+	struct tls_session *session = pointer;
 	const struct msghdr message = {
 		.msg_iov = (struct iovec *)(uintptr_t)parts, .msg_iovlen = (size_t)count};
-	return sendmsg(session->fd, &message,
+	const ssize_t sent = sendmsg(session->fd, &message,
 		MSG_DONTWAIT | MSG_NOSIGNAL | (session->shaking ? MSG_MORE : 0));
+	if (session->shaking && sent > 0)
+		session->sent += (size_t)sent;
+	return sent;
 }
 
 // Runs when GnuTLS has read the server name, and before it chooses a cipher suite.
@@ -181,6 +185,13 @@ int tls_shake(struct tls_session *session)
 	if (!keep_rest(session))
 		return -ENOMEM;
 	return result == 0 ? 0 : code(result);
+}
+
+size_t tls_take_sent(struct tls_session *session)
+{
+	const size_t sent = session->sent;
+	session->sent = 0;
+	return sent;
 }
 
 bool tls_holds(const struct tls_session *session)

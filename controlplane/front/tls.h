@@ -20,6 +20,8 @@ struct tls_session *tls_begin(struct tls_store *store, int fd);
 void tls_refuse(int fd, enum tls_alert alert);
 // 0: done; -EAGAIN: more has to come, or to go (tls_wants_write); others: it has failed.
 int tls_shake(struct tls_session *session);
+// Returns the bytes that the handshake has sent since the last call.
+size_t tls_take_sent(struct tls_session *session);
 // Whether tls_read has something to give that epoll does not tell of, because it was taken from the
 // socket already: what came behind the handshake, or the end that came behind the last data.
 bool tls_holds(const struct tls_session *session);

@@ -80,6 +80,7 @@ static void end(struct visitor *visitor)
 	note_brief_visit(visitor);
 	keep_counters(all, &visitor->report);
 	visitor->report = (struct front_report){0};
+	visitor->pace = (struct pace_bridge){0};
 	uv_close((uv_handle_t *)&visitor->poll, closed);
 	if (all->serving != visitor)
 		return;
@@ -150,7 +151,7 @@ static void tell(struct visitor *visitor)
 	bool sent = descriptors_send(visitor->fd, &settings, length, NULL, 0) == 0;
 	for (unsigned i = 0; i < certificates->count && sent; i++)
 		sent = send_certificate(visitor->fd, &certificates->list[i]);
-	if (!sent)
+	if (!sent || !pace_bridge_announce(&visitor->pace))
 		end(visitor);
 }
 
@@ -174,12 +175,23 @@ static void replace(struct visitor *visitor, const struct front_replace *message
 	visitor->all->serving = visitor;
 }
 
+static void take_report(struct visitor *visitor, const struct front_report *report)
+{
+	visitor->report = *report;
+	if (!report->paces || visitor->pace.context)
+		return;
+	visitor->pace = (struct pace_bridge){.context = visitor->all->context, .fd = visitor->fd};
+	if (!pace_bridge_announce(&visitor->pace))
+		end(visitor);
+}
+
 static void on_message(uv_poll_t *poll, int status, int events)
 {
 	struct visitor *visitor = poll->data;
 	union {
 		struct front_report report;
 		struct front_replace replace;
+		struct desk_sent sent;
 	} message = {0};
 	int fds[DESCRIPTORS_MAX];
 	unsigned count = 0;
@@ -191,7 +203,9 @@ static void on_message(uv_poll_t *poll, int status, int events)
 		return;
 	if ((length == sizeof(message.report) || length == FRONT_REPORT_FIRST) &&
 		message.report.version == FRONT_SETTINGS_VERSION)
-		visitor->report = message.report;
+		take_report(visitor, &message.report);
+	else if (length == sizeof(message.sent) && message.sent.type == DESK_SENT)
+		pace_bridge_take(&visitor->pace, &message.sent);
 	else if (length == sizeof(message.replace) && count == 1)
 		replace(visitor, &message.replace, fds[0]);
 	else

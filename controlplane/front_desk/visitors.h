@@ -4,6 +4,7 @@
 #pragma once
 
 #include "controlplane/front/messages.h"
+#include "controlplane/front_desk/pace_bridge.h"
 
 #include <uv.h>
 
@@ -22,6 +23,7 @@ struct visitor {
 	uint64_t came_ms;
 	bool polls;                 // `poll` is in use, or being closed
 	struct front_report report; // zeros: none has come
+	struct pace_bridge pace;
 };
 
 struct visitors {

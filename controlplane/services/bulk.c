@@ -160,6 +160,9 @@ void bulk_resume(struct bulk_request *request)
 void bulk_end(struct bulk *bulk, struct bulk_request *request)
 {
 	if (request->curl) {
+		long connections = 0;
+		curl_easy_getinfo(request->curl, CURLINFO_NUM_CONNECTS, &connections);
+		pacer_charge(bulk->pacer, (size_t)connections * PACER_HANDSHAKE);
 		pacer_cancel(bulk->pacer, &request->flow);
 		curl_loop_remove(bulk->curl, request->curl);
 		curl_easy_cleanup(request->curl);

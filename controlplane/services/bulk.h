@@ -4,7 +4,7 @@
 // where a relay has proven its key, and only to the ports that clients use. On the loop's thread.
 #pragma once
 
-#include "controlplane/services/pacer.h"
+#include "controlplane/front/pacer.h"
 #include "lib/wire/services_forward.h"
 #include "lib/wire/trunk_parcel.h"
 

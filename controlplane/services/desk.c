@@ -3,7 +3,7 @@
 #include "controlplane/services/desk.h"
 
 #include "controlplane/services/handover.h"
-#include "controlplane/services/pacer.h"
+#include "controlplane/front/pacer.h"
 #include "controlplane/services/tls_key.h"
 #include "controlplane/services/wake/backlog.h"
 

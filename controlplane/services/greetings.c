@@ -23,6 +23,7 @@ struct greetings {
 	uv_timer_t timer;
 	unsigned handles; // of the two that are open
 	int epoll;
+	struct pacer *pacer;
 	uint64_t most_ms;
 	pthread_mutex_t lock;                            // of what follows, and of all greetings
 	TAILQ_HEAD(greeting_list, greeting) in_progress; // the oldest first
@@ -57,9 +58,25 @@ static void wait_for_client(struct greeting *greeting)
 	pthread_mutex_unlock(&all->lock);
 }
 
+static void pause_handshake(void *connection)
+{
+	MHD_suspend_connection(connection);
+}
+
+static void resume_handshake(void *connection)
+{
+	shards_resume(connection);
+}
+
 static ssize_t pull(gnutls_transport_ptr_t transport, void *out, size_t room)
 {
 	struct greeting *greeting = transport;
+	if (!greeting->is_paid &&
+		pacer_allow(greeting->all->pacer, &greeting->flow, PACER_HANDSHAKE) == 0) {
+		errno = EAGAIN;
+		return -1;
+	}
+	greeting->is_paid = true;
 	const ssize_t size = recv(greeting->fd, out, room, 0);
 	if (size < 0 && errno == EAGAIN && !greeting->over) {
 		wait_for_client(greeting);
@@ -103,6 +120,9 @@ void greeting_begin(
 	*greeting = (struct greeting){.all = greetings,
 		.connection = connection,
 		.fd = fd,
+		.flow = {.pause = pause_handshake,
+			.resume = resume_handshake,
+			.context = connection},
 		.until_ms = now_ms() + greetings->most_ms,
 		.has_time = true};
 	gnutls_transport_set_ptr2(session, greeting, (gnutls_transport_ptr_t)(intptr_t)fd);
@@ -160,7 +180,8 @@ static void on_tick(uv_timer_t *timer)
 	pthread_mutex_unlock(&greetings->lock);
 }
 
-int greetings_open(struct uv_loop_s *loop, unsigned seconds, struct greetings **out)
+int greetings_open(
+	struct uv_loop_s *loop, struct pacer *pacer, unsigned seconds, struct greetings **out)
 {
 	struct greetings *greetings = calloc(1, sizeof(*greetings));
 	const int set = epoll_create1(EPOLL_CLOEXEC);
@@ -174,6 +195,7 @@ int greetings_open(struct uv_loop_s *loop, unsigned seconds, struct greetings **
 		return failed;
 	}
 	greetings->epoll = set;
+	greetings->pacer = pacer;
 	greetings->most_ms = seconds * 1000u;
 	greetings->handles = 2;
 	TAILQ_INIT(&greetings->in_progress);

@@ -2,6 +2,7 @@
 // See http.h.
 #include "controlplane/services/http.h"
 
+#include "controlplane/front/page.h"
 #include "controlplane/services/acceptor.h"
 #include "controlplane/services/desk.h"
 #include "controlplane/services/greetings.h"
@@ -286,6 +287,13 @@ static enum MHD_Result respond(struct exchange *exchange)
 	return result;
 }
 
+// Refuses a request before its body has come, without a wait for the pacer.
+static enum MHD_Result refuse_early(struct exchange *exchange)
+{
+	pacer_charge(desk_pacer(exchange->server->desk), HEAD_SIZE);
+	return respond(exchange);
+}
+
 static void ended(void *context, struct MHD_Connection *connection, void **own,
 	enum MHD_RequestTerminationCode code)
 {
@@ -370,7 +378,7 @@ static enum MHD_Result begin_stream(struct http *http, struct exchange *exchange
 	// A client that does not ask first sends its body anyway. If the connection were closed
 	// meanwhile, it might not see the answer.
 	return exchange->status && exchange_header(exchange, MHD_HTTP_HEADER_EXPECT)
-		       ? respond(exchange)
+		       ? refuse_early(exchange)
 		       : MHD_YES;
 }
 
@@ -400,7 +408,9 @@ static enum MHD_Result begin(struct http *http, struct MHD_Connection *connectio
 	if (!exchange->body)
 		return MHD_NO;
 	if (!route->method)
-		exchange->status = MHD_HTTP_NOT_FOUND;
+		exchange->status = test_page_is_requested(method, path)
+					   ? MHD_HTTP_SERVICE_UNAVAILABLE
+					   : MHD_HTTP_NOT_FOUND;
 	else if (exchange->length > route->most)
 		exchange->status = MHD_HTTP_CONTENT_TOO_LARGE;
 	else if (site_doubts_clock(exchange->server->store))
@@ -408,7 +418,7 @@ static enum MHD_Result begin(struct http *http, struct MHD_Connection *connectio
 	else if (route->stream)
 		return begin_stream(http, exchange);
 	// The body of what is refused is not waited for.
-	return exchange->status ? respond(exchange) : MHD_YES;
+	return exchange->status ? refuse_early(exchange) : MHD_YES;
 }
 
 static void collect(struct http *http, struct exchange *exchange, const char *data, size_t size)
@@ -488,7 +498,8 @@ static enum MHD_Result handle(void *context, struct MHD_Connection *connection, 
 	struct http *http = context;
 	struct exchange *exchange = *own;
 	(void)version;
-	if (test_page_is_requested(method, path))
+	if (!exchange && test_page_is_requested(method, path) &&
+		pacer_take(desk_pacer(http->config.server->desk), front_page_length))
 		return test_page_send(connection) ? MHD_YES : MHD_NO;
 	if (!exchange)
 		return begin(http, connection, path, method, own);
@@ -654,7 +665,8 @@ int http_open(const struct http_config *config, struct http **out)
 	uv_async_init(config->loop, &http->wake, on_wake);
 	http->wake.data = http;
 	socket_address(&config->listen, &address);
-	int result = greetings_open(config->loop, SILENT_S, &http->greetings);
+	int result = greetings_open(
+		config->loop, desk_pacer(config->server->desk), SILENT_S, &http->greetings);
 	if (result == 0)
 		result = open_shards(http, true, &http->secure);
 	if (result == 0)

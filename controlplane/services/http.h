@@ -3,7 +3,7 @@
 // goes to the event loop, and the connection waits for its answer.
 #pragma once
 
-#include "controlplane/services/pacer.h"
+#include "controlplane/front/pacer.h"
 #include "lib/net/address.h"
 #include "lib/wire/services_blobs.h"
 #include "lib/wire/services_forward.h"

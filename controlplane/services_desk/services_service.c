@@ -12,7 +12,7 @@
 #include "controlplane/services/messages.h"
 #include "controlplane/services_desk/lines.h"
 #include "controlplane/services_desk/names_settings.h"
-#include "controlplane/services_desk/pace_bridge.h"
+#include "controlplane/front_desk/pace_bridge.h"
 #include "controlplane/services_desk/pushes.h"
 #include "controlplane/tokens/site_tokens.h"
 #include "lib/crypto/blake3.h"

@@ -90,6 +90,7 @@ extern const struct push_provider push_apns, push_fcm, push_web;
 
 struct push {
 	struct config_push config; // constant
+	struct pacer *pacer;       // constant
 	struct push_app apps[PUSH_APPS];
 
 	// of the event loop's thread

@@ -132,13 +132,15 @@ static void on_closed(uv_handle_t *handle)
 	free(push);
 }
 
-struct push *push_open(struct uv_loop_s *loop, const struct desk_push *settings)
+struct push *push_open(
+	struct uv_loop_s *loop, struct pacer *pacer, const struct desk_push *settings)
 {
 	struct push *push = calloc(1, sizeof(*push));
 	if (!push || uv_loop_init(&push->loop) != 0) {
 		free(push);
 		return NULL;
 	}
+	push->pacer = pacer;
 	push->config = settings->config;
 	push->lock = (uv_mutex_t)PTHREAD_MUTEX_INITIALIZER;
 	TAILQ_INIT(&push->submitted);

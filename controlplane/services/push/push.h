@@ -6,6 +6,7 @@
 #include "controlplane/services/push/push_messages.h"
 #include "lib/wire/services_wake.h"
 
+struct pacer;
 struct push;
 struct uv_loop_s;
 
@@ -18,8 +19,9 @@ struct push_outcome {
 };
 typedef void (*push_done)(void *context, struct push_outcome outcome);
 
-// Copies the settings. Returns NULL without memory or threads.
-struct push *push_open(struct uv_loop_s *loop, const struct desk_push *settings);
+// Copies the settings. Charges all requests to the pacer. Returns NULL without memory or threads.
+struct push *push_open(
+	struct uv_loop_s *loop, struct pacer *pacer, const struct desk_push *settings);
 // Ends all pushes, calls back for them, and takes no more.
 void push_stop(struct push *push);
 // Has the loop free the rest, after push_stop.

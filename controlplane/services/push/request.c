@@ -3,6 +3,7 @@
 // libcurl is about to connect to, and there are no proxies and no redirects.
 #include "controlplane/services/push/private.h"
 
+#include "controlplane/front/pacer.h"
 #include "lib/net/special_ranges.h"
 
 #include <stdarg.h>
@@ -10,6 +11,8 @@
 #include <unistd.h>
 
 #define SYSTEM_CA "/etc/ssl/certs/ca-certificates.crt"
+
+enum { FRAMING_SIZE = 200 }; // about what a request sends beside its HTTP head and body
 
 static bool is_listed(
 	const struct net_prefix *list, unsigned count, const struct net_address *address)
@@ -124,8 +127,21 @@ bool push_request_post(struct push_job *job, const char *url, const void *body, 
 	       curl_easy_setopt(job->curl, CURLOPT_COPYPOSTFIELDS, body) == CURLE_OK;
 }
 
+// Charges a request to [node] bandwidth. A push does not wait for that limit, because it may ring.
+static void charge(const struct push *push, const struct push_job *job)
+{
+	long head = 0;
+	curl_off_t body = 0;
+	curl_easy_getinfo(job->curl, CURLINFO_REQUEST_SIZE, &head);
+	curl_easy_getinfo(job->curl, CURLINFO_SIZE_UPLOAD_T, &body);
+	pacer_charge(push->pacer,
+		(size_t)(head + body + FRAMING_SIZE + (job->has_socket ? PACER_HANDSHAKE : 0)));
+}
+
 void push_request_end(struct push *push, struct push_job *job)
 {
+	if (job->curl)
+		charge(push, job);
 	if (job->curl && push->spare_count < PUSH_SPARES) {
 		curl_easy_reset(job->curl);
 		push->spares[push->spare_count++] = job->curl;

@@ -46,7 +46,7 @@ int wake_open(struct server *server)
 		return -ENOMEM;
 	wake->config = settings->config;
 	rations_open(&wake->rations);
-	wake->push = push_open(server->loop, settings);
+	wake->push = push_open(server->loop, desk_pacer(server->desk), settings);
 	return wake->push ? budget_open(&wake->tests, SOURCE_PLACES) : -ENOMEM;
 }
 

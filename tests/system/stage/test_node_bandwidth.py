@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""[node] bandwidth covers rooms, native calls, letters and downloads. A slow machine only widens the bounds.
+"""[node] bandwidth covers rooms, native calls, letters, downloads, TLS handshakes and the test page.
+A slow machine only widens the bounds.
 
     clients == UDP, HTTPS ==> relay, two workers ==> clients
 """
@@ -11,10 +12,13 @@ import contextlib
 import http.client
 import os
 import pathlib
+import socket
+import struct
 import sys
 import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+import front_lab
 import lab
 import letter_files
 import letters
@@ -29,6 +33,7 @@ if lab.coturn():
     lab.skip("this is about our own programs")
 CONFIG = pathlib.Path(lab.LAB_CONFIG)
 PLAIN = CONFIG.read_text()
+FRONT, SERVICES = "stun.turn", "http/1.1"
 
 
 def limit(kbit, more=""):
@@ -112,7 +117,46 @@ def _():
     assert 4 * len(chunk.data) <= most(), "the downloads have exceeded the limit"
 
 
-@check("a waiting download survives the end of the limit, and does not block new settings")
+def visit(protocol, wants_page=False):
+    """Returns the page's status, or else the bytes of the handshake. ALPN chooses the program."""
+    context = front_lab.unchecked()
+    context.set_alpn_protocols([protocol])
+    with lab.namespace("client"), context.wrap_socket(socket.create_connection((lab.RELAY4, 443), 30)) as sock:
+        if wants_page:
+            sock.sendall(b"GET / HTTP/1.1\r\nHost: relay\r\n\r\n")
+            return int(sock.recv(12)[9:])
+        return struct.unpack_from("Q", sock.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, 136), 128)[0]  # tcpi_bytes_received
+
+
+def check_handshakes(protocol, count, debt):
+    most = limit(120)
+    came = sum(visit(protocol) for _ in range(count))
+    assert count * 400 < came <= most() + debt, f"{came} bytes passed, of {most() + debt:.0f}"
+
+
+def check_page(protocol):
+    limit(64)
+    expect("the first page", visit(protocol, True), 200)
+    wait_for(lambda: visit(protocol, True) == 503, 10, "a refusal")
+
+
+@check("relay-services holds its handshakes and the test page to the limit")
+def _():
+    check_handshakes(SERVICES, 40, 0)
+    check_page(SERVICES)
+    limit(0)
+    wait_for(lambda: visit(SERVICES, True) == 200, 10, "the page")
+
+
+@check("so does relay-front")
+def _():
+    check_page(FRONT)
+    check_handshakes(FRONT, 95, 34000)  # the pages have used the other half of the highest debt
+    limit(0)
+    wait_for(lambda: visit(FRONT, True) == 200, 10, "the page")
+
+
+@check("waiting downloads and handshakes survive the end of the limit, and do not block new settings")
 def _():
     chunk = stored_chunk()
     for kbit, more in (0, ""), (64, "[letters]\ndays = 2"):
@@ -121,8 +165,12 @@ def _():
         client.connection.request("GET", chunk.path(chunk.readers[0]))
         answer = client.connection.getresponse()
         head = answer.read(3000)
-        limit(kbit, more)
+        with concurrent.futures.ThreadPoolExecutor(20) as pool:
+            handshakes = [pool.submit(visit, SERVICES) for _ in range(20)]
+            next(concurrent.futures.as_completed(handshakes))
+            limit(kbit, more)
         if kbit == 0:
+            assert all(one.result() for one in handshakes)
             assert head + answer.read() == chunk.data
     with contextlib.suppress(OSError):
         while client.connection.sock.recv(65536):

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Messages on desk.sock by which relay-services shares [node] bandwidth with the dataplane.
+// Messages on desk.sock and front.sock, by which relay-services and relay-front share
+// [node] bandwidth with the dataplane.
 //
-// DESK_PACE precedes the settings. If there is a limit, relay-services sends DESK_SENT at each
+// The control plane begins with DESK_PACE. If there is a limit, the program sends DESK_SENT at each
 // tick. The control plane charges the dataplane, and answers with DESK_PACE. The counts run from
-// the start of relay-services, so a report or its answer may be lost.
+// the start of the program, so a report or its answer may be lost.
 #pragma once
 
 #include <assert.h>

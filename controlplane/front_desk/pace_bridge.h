@@ -1,20 +1,20 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Charges the dataplane's limit with what relay-services sends, and tells relay-services what is
-// left (services/pacer_messages.h). The event loop's thread.
+// Charges the dataplane's limit with what relay-services or relay-front sends, and tells that
+// program what is left (front/pacer_messages.h). The event loop's thread.
 #pragma once
 
 #include "controlplane/service.h"
-#include "controlplane/services/pacer_messages.h"
+#include "controlplane/front/pacer_messages.h"
 
 // The owner sets the first two fields for each connection, and zeros the others.
 struct pace_bridge {
-	const struct service_context *context; // NULL: no relay-services takes these messages
+	const struct service_context *context; // NULL: no program takes these messages
 	int fd;
 	struct desk_sent charged; // the last report that was passed on; type 0: none
 	bool is_asking;
 };
 
-// Sends the configured rate, if relay-services can take it. Returns false if the socket fails.
+// Sends the configured rate, if the program can take it. Returns false if the socket fails.
 bool pace_bridge_announce(const struct pace_bridge *bridge);
 // Takes a report, and answers it once the dataplane has.
 void pace_bridge_take(struct pace_bridge *bridge, const struct desk_sent *sent);

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // See pacer.h.
-#include "controlplane/services/pacer.h"
+#include "controlplane/front/pacer.h"
 
 #include <sys/param.h>
 
 enum {
 	RESERVE_PARTS = 10,
-	HEADER_PARTS = 20, // Ethernet, IP, TCP and TLS add one such part to full segments
+	DEBT_LEAST = 64 * 1024, // bytes; leaves room for handshakes behind the test page
+	HEADER_PARTS = 20,      // Ethernet, IP, TCP and TLS add one such part to full segments
 };
 
 static bool is_off(const struct pacer *pacer)
@@ -19,19 +20,72 @@ static uint64_t spare_of(const struct pacer *pacer)
 	return pacer->until > pacer->sent ? pacer->until - pacer->sent : 0;
 }
 
-// Gives a flow one of so many parts of the available bytes. Returns false if there are none.
-static bool grant(struct pacer *pacer, struct pacer_flow *flow, size_t parts)
+static uint64_t available(const struct pacer *pacer)
+{
+	return spare_of(pacer) + (uint64_t)MAX(pacer->reserve, 0);
+}
+
+static void spend(struct pacer *pacer, uint64_t cost)
 {
 	const uint64_t spare = spare_of(pacer);
-	const uint64_t available = spare + (uint64_t)MAX(pacer->reserve, 0);
-	if (available == 0)
-		return false;
-	const uint64_t part = MAX(available / parts, PACER_LEAST);
-	flow->granted = MIN(flow->wanted, part);
-	const uint64_t cost = flow->granted + flow->granted / HEADER_PARTS;
 	pacer->sent += cost;
 	if (pacer->reserve > 0 && cost > spare)
 		pacer->reserve -= (int64_t)(cost - spare);
+}
+
+// Pays the debt, but leaves half of the available bytes to waiting flows.
+static void repay(struct pacer *pacer)
+{
+	const uint64_t most = available(pacer) / (pacer->waiting > 0 ? 2 : 1);
+	const uint64_t bytes = MIN(pacer->debt, most);
+	spend(pacer, bytes);
+	pacer->debt = pacer->rate != 0 ? pacer->debt - bytes : 0;
+}
+
+// Tells if the debt exceeds one of so many parts of the highest debt.
+static bool owes(struct pacer *pacer, unsigned parts)
+{
+	const uint64_t rate = pacer->rate;
+	if (rate == 0)
+		return false;
+	pthread_mutex_lock(&pacer->lock);
+	const uint64_t debt = pacer->debt;
+	pthread_mutex_unlock(&pacer->lock);
+	return debt > MAX(rate / RESERVE_PARTS, DEBT_LEAST) / parts;
+}
+
+void pacer_charge(struct pacer *pacer, size_t bytes)
+{
+	if (pacer->rate == 0)
+		return;
+	pthread_mutex_lock(&pacer->lock);
+	pacer->debt += bytes + bytes / HEADER_PARTS;
+	repay(pacer);
+	pthread_mutex_unlock(&pacer->lock);
+}
+
+bool pacer_take(struct pacer *pacer, size_t bytes)
+{
+	if (owes(pacer, 2))
+		return false;
+	pacer_charge(pacer, bytes);
+	return true;
+}
+
+bool pacer_is_overdrawn(struct pacer *pacer)
+{
+	return owes(pacer, 1);
+}
+
+// Gives a flow one of so many parts of the available bytes. Returns false if there are none.
+static bool grant(struct pacer *pacer, struct pacer_flow *flow, size_t parts)
+{
+	const uint64_t bytes = available(pacer);
+	if (bytes == 0)
+		return false;
+	const uint64_t part = MAX(bytes / parts, PACER_LEAST);
+	flow->granted = MIN(flow->wanted, part);
+	spend(pacer, flow->granted + flow->granted / HEADER_PARTS);
 	return true;
 }
 
@@ -73,6 +127,7 @@ static void dequeue(struct pacer *pacer, struct pacer_flow *flow)
 static void serve(struct pacer *pacer)
 {
 	struct pacer_flow *flow;
+	repay(pacer);
 	while ((flow = TAILQ_FIRST(&pacer->queue)) &&
 		(is_off(pacer) || grant(pacer, flow, pacer->waiting))) {
 		dequeue(pacer, flow);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // See pace_bridge.h.
-#include "controlplane/services_desk/pace_bridge.h"
+#include "controlplane/front_desk/pace_bridge.h"
 
 #include "controlplane/link/dataplane_link.h"
 

@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Holds what relay-services sends to its part of [node] bandwidth (pacer_messages.h).
+// Holds what a program sends to its part of [node] bandwidth (pacer_messages.h).
 //
 // Transfers get the bytes that calls leave over. A tenth of the rate is always theirs, so letters
 // flow under a flood and without the control plane. Transfers that wait are served in turn. Nothing
 // is dropped.
+//
+// Bytes that cannot wait become a debt, which is paid from the same share. The dataplane learns of
+// them only then, so a burst of them takes nothing from calls.
 #pragma once
 
-#include "controlplane/services/pacer_messages.h"
+#include "controlplane/front/pacer_messages.h"
 
 #include <pthread.h>
 #include <stdatomic.h>
@@ -14,7 +17,8 @@
 #include <stddef.h>
 #include <sys/queue.h>
 
-enum { PACER_LEAST = 1400 }; // bytes; a turn is not cut to less
+enum { PACER_LEAST = 1400 };     // bytes; a turn is not cut to less
+enum { PACER_HANDSHAKE = 1000 }; // about what TCP and TLS send to connect, without a CA's chain
 
 // One transfer. The caller sets the fields up to `context`, and zeros the others.
 struct pacer_flow {
@@ -30,7 +34,7 @@ struct pacer_flow {
 struct pacer {
 	_Atomic uint64_t rate; // loop: rw, others: ro
 	pthread_mutex_t lock;  // of what follows
-	uint64_t sent, until, waits;
+	uint64_t sent, until, waits, debt;
 	int64_t reserve; // bytes that are left of this tick's tenth
 	bool is_bypassed;
 	size_t waiting;
@@ -43,6 +47,15 @@ struct pacer {
 size_t pacer_allow(struct pacer *pacer, struct pacer_flow *flow, size_t wanted);
 // Notes that some of those bytes were sent.
 void pacer_use(struct pacer_flow *flow, size_t bytes);
+
+// ---- on any thread ----
+
+// Adds bytes that were sent without pacer_allow to the debt.
+void pacer_charge(struct pacer *pacer, size_t bytes);
+// Charges bytes that the caller can do without. Returns false instead above half the highest debt.
+bool pacer_take(struct pacer *pacer, size_t bytes);
+// Tells if the debt is so high that new work has to wait.
+bool pacer_is_overdrawn(struct pacer *pacer);
 
 // ---- on the loop's thread ----
 
