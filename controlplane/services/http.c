@@ -330,16 +330,6 @@ static uint64_t source_of(const struct sockaddr *address)
 	return source;
 }
 
-static uint8_t host_of(const struct sockaddr *address)
-{
-	if (address && address->sa_family == AF_INET)
-		return (uint8_t)ntohl(((const struct sockaddr_in *)address)->sin_addr.s_addr);
-	if (!address || address->sa_family != AF_INET6)
-		return 0;
-	const struct in6_addr *six = &((const struct sockaddr_in6 *)address)->sin6_addr;
-	return six->s6_addr[IN6_IS_ADDR_V4MAPPED(six) ? 15 : 7];
-}
-
 static const struct sockaddr *address_of(struct MHD_Connection *connection)
 {
 	const union MHD_ConnectionInfo *info =
@@ -399,7 +389,6 @@ static enum MHD_Result begin(struct http *http, struct MHD_Connection *connectio
 		.pause = pause_answer, .resume = resume_answer, .context = connection};
 	exchange->route = route;
 	exchange->source = source_of(address_of(connection));
-	exchange->host = host_of(address_of(connection));
 	exchange->path = path;
 	exchange->length = length ? strtoull(length, NULL, 10) : 0;
 	exchange->block_time = time(NULL);

@@ -27,7 +27,6 @@ struct exchange {
 	const struct route *route;
 	uint64_t source; // its network (/24, /56)
 	uint32_t cost;   // that credit_take has charged to the network
-	uint8_t host;    // the next 8 bits of its address
 	uint8_t *body;
 	size_t size, room;
 	size_t length;     // that the request announces for its body; 0: none
