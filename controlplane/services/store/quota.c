@@ -7,7 +7,7 @@
 #include <errno.h>
 
 // In parts of a queue.
-enum { WHOLE = 32, OPEN = 16, SHARED = 24, SHARE = 1, PARTS_PER_BIT = 2 };
+enum { WHOLE = 32, OPEN = 16, SHARED = 24, SHARE = 1, SOURCE_MAX = 30, PARTS_PER_BIT = 2 };
 
 static void add(struct quota_use *use, uint32_t kib)
 {
@@ -42,6 +42,8 @@ int quota_judge(
 	if (letter->share == 0 || used < OPEN ||
 		(used < SHARED && parts_of(quota->share, config) < SHARE))
 		return 0;
+	if (parts_of(quota->share, config) >= SOURCE_MAX)
+		return -EDQUOT;
 	const uint64_t price = SERVICES_POSTAGE_MIN + (used - OPEN) / PARTS_PER_BIT;
 	letter->price = price < SERVICES_POSTAGE_MAX ? (uint8_t)price : SERVICES_POSTAGE_MAX;
 	return letter->postage >= letter->price ? 0 : -EDQUOT;

@@ -4,7 +4,7 @@
 //     the queue is     it takes
 //     below 1/2        any letter
 //     below 3/4        a letter whose source holds less than its share, or one with postage
-//     fuller           a letter with postage
+//     fuller           a letter with postage, if its source holds less than 15/16
 //
 // Shares serve the clients that cannot pay postage. The price depends only on how full the queue
 // is, so neither further networks nor a restart lower it.
