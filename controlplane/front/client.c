@@ -277,6 +277,18 @@ static void receive(struct front *front, struct client *client)
 
 // ---- the beginning ----
 
+// Moves a client from the epoll `from` to that of its new state. Returns false if that has ended
+// it.
+static bool enter(struct front *front, struct client *client, int from, enum client_state state)
+{
+	epoll_ctl(from, EPOLL_CTL_DEL, client->fd, NULL);
+	client->state = (uint8_t)state;
+	if (front_watch(front, client->fd, (uint64_t)(uintptr_t)client, EPOLLIN, true) == 0)
+		return true;
+	clients_end(front, client, FRONT_COUNT_handshakes_failed);
+	return false;
+}
+
 static void shake(struct front *front, struct client *client)
 {
 	int result = tls_shake(client->tls);
@@ -284,9 +296,9 @@ static void shake(struct front *front, struct client *client)
 		pacer_charge(&front->limits->pacer, tls_take_sent(client->tls));
 	if (result == 0) {
 		count(front, FRONT_COUNT_handshakes);
-		client->state = CLIENT_SECRET;
 		watch(front, client, false);
-		if (tls_holds(client->tls))
+		if (enter(front, client, front->handshakes.running, CLIENT_SECRET) &&
+			tls_holds(client->tls))
 			receive_some(front, client);
 	} else if (result == -EAGAIN) {
 		watch(front, client, tls_wants_write(client->tls));
@@ -298,23 +310,15 @@ static void shake(struct front *front, struct client *client)
 // It is its turn.
 void client_shake(struct front *front, struct client *client)
 {
-	const bool waited = client->state == CLIENT_WAITS;
-	client->state = CLIENT_HANDSHAKE;
-	if (waited) {
-		client->deadline_ms = front->now_ms + FIRST_MS; // waiting took none of its time
-		if (front_watch(front, client->fd, (uint64_t)(uintptr_t)client, EPOLLIN, true) <
-			0) {
-			clients_end(front, client, FRONT_COUNT_handshakes_failed);
-			return;
-		}
-	}
-	shake(front, client);
+	client->deadline_ms = front->now_ms + FIRST_MS; // waiting took none of its time
+	if (enter(front, client, front->handshakes.epoll, CLIENT_HANDSHAKE))
+		shake(front, client);
 }
 
 static void wait_to_shake(struct front *front, struct client *client)
 {
 	if (handshakes_admit(front, client)) {
-		client_shake(front, client);
+		enter(front, client, front->epoll, CLIENT_HANDSHAKE); // its hello is still unread
 		return;
 	}
 	count(front, FRONT_COUNT_handshakes_waited);

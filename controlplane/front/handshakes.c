@@ -4,6 +4,7 @@
 //
 // Waiting clients have an epoll of their own, which is one event in the thread's. epoll reports in
 // order of arrival, so a call's datagram would otherwise wait behind all clients that give up.
+// Running handshakes have a third epoll, because each of their steps may take an RSA signature.
 #include "controlplane/front/private.h"
 
 #include <sys/epoll.h>
@@ -14,7 +15,7 @@
 enum {
 	TICK_MAX = 100,    // of all threads, so 1,000 a second
 	NETWORK_MAX = 100, // a second
-	TURN_MAX = 8,      // running calls wait while these are computed
+	TURN_MAX = 8,      // steps; running calls wait while these are computed
 	GONE_MAX = 64,     // in one turn
 };
 
@@ -26,9 +27,12 @@ int handshakes_open(struct front *front)
 	if (!front->handshakes.networks)
 		return -ENOMEM;
 	front->handshakes.epoll = epoll_create1(EPOLL_CLOEXEC);
-	if (front->handshakes.epoll < 0)
+	front->handshakes.running = epoll_create1(EPOLL_CLOEXEC);
+	if (front->handshakes.epoll < 0 || front->handshakes.running < 0)
 		return -errno;
-	return front_watch(front, front->handshakes.epoll, TAG_WAITING, EPOLLIN, true);
+	const int result = front_watch(front, front->handshakes.epoll, TAG_WAITING, EPOLLIN, true);
+	return result ? result
+		      : front_watch(front, front->handshakes.running, TAG_WAITING, EPOLLIN, true);
 }
 
 // Moves a network to the end of a list. list NULL: to none.
@@ -62,7 +66,8 @@ bool handshakes_admit(struct front *front, struct client *client)
 {
 	struct waiting_network *network = &front->handshakes.networks[client->prefix];
 	if (!network->list) {
-		if (TAILQ_EMPTY(&front->handshakes.ready) && take(front, client))
+		if (TAILQ_EMPTY(&front->handshakes.ready) && !front->handshakes.is_behind &&
+			take(front, client))
 			return true;
 		TAILQ_INIT(&network->clients);
 		move(network, &front->handshakes.ready);
@@ -79,6 +84,7 @@ void handshakes_ready(struct front *front)
 {
 	struct epoll_event events[GONE_MAX];
 	const int gone = epoll_wait(front->handshakes.epoll, events, GONE_MAX, 0);
+	front->handshakes.is_due = true;
 	for (int i = 0; i < gone; i++)
 		clients_end(front, events[i].data.ptr, FRONT_COUNT_none);
 }
@@ -91,17 +97,31 @@ void handshakes_leave(struct front *front, struct client *client)
 		move(network, NULL);
 }
 
+// Continues running handshakes, and returns the number of steps. Leaves one step for a new
+// handshake, so that slow clients cannot keep out the others.
+static unsigned continue_running(struct front *front)
+{
+	struct epoll_event events[TURN_MAX - 1];
+	if (!front->handshakes.is_due)
+		return 0;
+	const int steps = epoll_wait(front->handshakes.running, events, TURN_MAX - 1, 0);
+	for (int i = 0; i < steps; i++)
+		client_ready(front, events[i].data.ptr, events[i].events);
+	front->handshakes.is_due = front->handshakes.is_behind = steps == TURN_MAX - 1;
+	front->nap.backlog |= front->handshakes.is_behind;
+	return steps > 0 ? (unsigned)steps : 0;
+}
+
 bool handshakes_work(struct front *front)
 {
-	for (unsigned i = 0; i < TURN_MAX; i++) {
+	for (unsigned i = continue_running(front); i < TURN_MAX; i++) {
 		struct waiting_network *network = TAILQ_FIRST(&front->handshakes.ready);
 		if (!network || !may_begin(front))
-			return false;
+			return front->handshakes.is_behind;
 		struct client *client = TAILQ_FIRST(&network->clients);
 		if (take(front, client)) {
 			move(network, &front->handshakes.ready);
 			handshakes_leave(front, client);
-			epoll_ctl(front->handshakes.epoll, EPOLL_CTL_DEL, client->fd, NULL);
 			client_shake(front, client);
 		} else {
 			move(network, &front->handshakes.limited);

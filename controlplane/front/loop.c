@@ -26,8 +26,10 @@ uint64_t front_clock(void)
 int front_watch(const struct front *front, int fd, uint64_t tag, uint32_t events, bool anew)
 {
 	struct epoll_event event = {.events = events, .data.u64 = tag};
-	return epoll_ctl(front->epoll, anew ? EPOLL_CTL_ADD : EPOLL_CTL_MOD, fd, &event) ? -errno
-											 : 0;
+	const bool shakes = tag >= TAG_END &&
+			    ((const struct client *)(uintptr_t)tag)->state == CLIENT_HANDSHAKE;
+	const int epoll = shakes ? front->handshakes.running : front->epoll;
+	return epoll_ctl(epoll, anew ? EPOLL_CTL_ADD : EPOLL_CTL_MOD, fd, &event) ? -errno : 0;
 }
 
 static void dispatch(struct front *front, const struct epoll_event *event)

@@ -192,7 +192,9 @@ struct front {
 
 	// handshakes.c
 	struct {
-		int epoll;                          // of the waiting clients
+		int epoll;              // of the waiting clients
+		int running;            // the epoll of the clients in CLIENT_HANDSHAKE
+		bool is_due, is_behind; // that epoll may have events; it had a full turn's
 		struct waiting_network *networks;   // PREFIXES of them
 		struct network_list ready, limited; // limited: at their rate, until the next tick
 		uint32_t left;                      // in this tick
@@ -232,6 +234,7 @@ static inline void count(struct front *front, enum front_counter counter)
 uint64_t front_clock(void);
 // Until front->done.
 void front_serve(struct front *front);
+// Adds fd to the epoll of its tag, or changes its events. Returns 0 or a negative errno.
 int front_watch(const struct front *front, int fd, uint64_t tag, uint32_t events, bool anew);
 void front_say(int priority, const char *format, ...) __attribute__((format(printf, 2, 3)));
 

@@ -94,18 +94,23 @@ static void tick(struct front *front)
 		continue;
 }
 
+static void dispatch(struct front *front, const struct epoll_event *event)
+{
+	if (event->data.u64 == TAG_WAITING)
+		handshakes_ready(front);
+	else
+		client_ready(front, event->data.ptr, event->events);
+}
+
 static void turn(struct front *front)
 {
 	struct epoll_event event;
 	assert_int_equal(epoll_wait(front->epoll, &event, 1, PATIENCE_MS), 1);
-	if (event.data.u64 == TAG_WAITING)
-		handshakes_ready(front);
-	else
-		client_ready(front, (struct client *)(uintptr_t)event.data.u64, event.events);
+	dispatch(front, &event);
 }
 
-// A client that has sent its ClientHello, and whose turn has not come. *end: its own socket.
-static struct client *wait_in_line(struct front *front, int *end)
+// Returns a client whose ClientHello is on its way. *end: its own socket.
+static struct client *say_hello(struct front *front, int *end)
 {
 	struct sockaddr_in at = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
 	socklen_t size = sizeof(at);
@@ -122,6 +127,13 @@ static struct client *wait_in_line(struct front *front, int *end)
 	struct client *client = clients_add(front, &from);
 	assert_non_null(client);
 	assert_int_equal(send(*end, hello, sizeof(hello), 0), sizeof(hello));
+	return client;
+}
+
+// Returns a client that has sent its ClientHello, and whose turn has not come.
+static struct client *wait_in_line(struct front *front, int *end)
+{
+	struct client *client = say_hello(front, end);
 	while (client->state == CLIENT_NEW)
 		turn(front);
 	assert_int_equal(client->state, CLIENT_WAITS);
@@ -177,6 +189,29 @@ static void test_has_its_time_when_its_turn_comes(void **state)
 	tick(front);
 	assert_int_equal(client->state, CLIENT_CLOSED);
 	close(end);
+}
+
+// The played handshakes read nothing, so each of them has input in every turn.
+static void test_a_burst_shakes_hands_in_parts(void **state)
+{
+	enum { MANY = 90 };
+	struct front *front = *state;
+	struct epoll_event events[LOOP_BATCH];
+	int ends[MANY];
+	tick(front);
+	for (unsigned i = 0; i < MANY; i++)
+		say_hello(front, &ends[i]);
+	while (crowd.handshakes < 3 * MANY) {
+		const unsigned before = crowd.handshakes;
+		const int ready = epoll_wait(front->epoll, events, LOOP_BATCH, PATIENCE_MS);
+		assert_true(ready > 0);
+		for (int i = 0; i < ready; i++)
+			dispatch(front, &events[i]);
+		clients_work(front);
+		assert_in_range(crowd.handshakes - before, 0, 8);
+	}
+	for (unsigned i = 0; i < MANY; i++)
+		close(ends[i]);
 }
 
 static struct client *join_crowd(unsigned network)
@@ -243,6 +278,8 @@ static void test_networks_take_turns_within_their_rates(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test_setup_teardown(
+			test_a_burst_shakes_hands_in_parts, with_store, front_tear_down),
 		cmocka_unit_test_setup_teardown(test_leaves_the_line, with_store, front_tear_down),
 		cmocka_unit_test_setup_teardown(
 			test_has_its_time_when_its_turn_comes, with_store, front_tear_down),
