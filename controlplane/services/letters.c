@@ -72,9 +72,11 @@ static void put_done(void *context, int result)
 			(result == 0 && letter->result == -EEXIST && site_has(server->store))) {
 			waiting_wake(server, letter->address);
 			notices_add(server, letter->address);
-			wake_letter(server, &put.letters[i]);
 			site_desk_tell(server, STORE_NEWS_LETTER, letter->address);
 		}
+		// After a crash, the sender repeats a stored letter that has caused no push.
+		if (is_new || (result == 0 && letter->result == -EEXIST))
+			wake_letter(server, &put.letters[i]);
 		if (result == 0 && letter->result == -EDQUOT && letter->price != 0)
 			server_count(server, DESK_COUNT_postage_wanted);
 		if (answer)

@@ -5,6 +5,7 @@
 """A waiting push survives the end of relay-services. No other device is woken, and no disk gets the address."""
 import pathlib
 import signal
+import struct
 import subprocess
 import sys
 
@@ -69,6 +70,15 @@ def _():
         one.device.next()
     wait_for_count("wakes", "waiting", 0)
     expect("other pushes", woken.device.pushes + fetched.device.pushes, [])
+
+
+@check("a repeated letter wakes, because a crash may fall between storing it and noting its push")
+def _():
+    one = sleeper()
+    for no_wake, result in (1, letters.STORED), (0, letters.ALREADY_THERE):
+        body = struct.pack("!H2x32sB35x960x", 1, one.key.address, no_wake)
+        expect("result", one.ask("POST", "/v1/letters", lambda client, body=body: client.credit + body)[0], result)
+    one.device.next()
 
 
 @check("a reload with other settings")
