@@ -117,6 +117,7 @@ for descriptor in "/proc/$CONTROL/fd"/*; do
 	case $(readlink "$descriptor") in
 	/*/control.log | socket:* | pipe:* | anon_inode:* | /dev/*) ;;
 	*/run/external) [ -z "$(tr -d "\\0" <"$descriptor")" ] || fail "external holds something without a host name" ;;
+	*/run/pushes | /memfd:pushes*) [ ! -s "$descriptor" ] || fail "pushes holds something without [push]" ;;
 	*) fail "open: $(readlink "$descriptor")" ;;
 	esac
 done
