@@ -148,7 +148,7 @@ static int open_http(struct server *server, char error[static STORE_ERROR_SIZE])
 	if (result != 0)
 		snprintf(error, STORE_ERROR_SIZE,
 			"cannot serve HTTPS: %s; if [services] listen is set, its address must "
-			"belong to this machine and its port must be free",
+			"belong to this machine, and its port must be free and above 1023",
 			strerror(-result));
 	return result;
 }

@@ -43,7 +43,7 @@ static const struct config_key keys[] = {
 		.values = "`ADDRESS:PORT`",
 		.example = "127.0.0.1:8443",
 		.help = "A separate listener of `relay-services`, in addition to the connections "
-			"that `relay-front` hands over.",
+			"that `relay-front` hands over. Its port must be above 1023.",
 	},
 	{
 		.name = "source-mib",
