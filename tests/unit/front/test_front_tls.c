@@ -38,8 +38,13 @@ static int without(void **state)
 static void run(struct front *front)
 {
 	struct epoll_event event;
-	while (epoll_wait(front->epoll, &event, 1, 0) > 0)
-		client_ready(front, (struct client *)(uintptr_t)event.data.u64, event.events);
+	while (epoll_wait(front->epoll, &event, 1, 0) > 0) {
+		if (event.data.u64 == TAG_WAITING)
+			handshakes_ready(front);
+		else
+			client_ready(front, event.data.ptr, event.events);
+		handshakes_work(front);
+	}
 }
 
 struct caller {
