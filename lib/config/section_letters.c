@@ -16,16 +16,16 @@ static const struct config_key keys[] = {
 		.name = "count",
 		CONFIG_NUMBER(letters.count, 1, COUNT_MAX),
 		.usual = "512",
-		.help = "How many letters of one epoch (an hour by default) may wait for an "
-			"address. Fetched letters do not count. Above half of this limit, a "
-			"letter may cost its sender a proof of work.",
+		.help = "Waiting letters of one epoch (an hour by default) that fill the queue of "
+			"an address. One network gets half of them. A full queue still admits new "
+			"networks, and letters with a proof of work, up to 16 times this number.",
 	},
 	{
 		.name = "kib",
 		CONFIG_NUMBER(letters.kib, 16, KIB_MAX),
 		.usual = "2048",
-		.help = "KiB of letters of one epoch that may wait for an address. Above half of "
-			"this limit, a letter may cost its sender a proof of work.",
+		.help = "KiB of waiting letters of one epoch that fill the queue of an address. "
+			"The rules of count apply.",
 	},
 };
 

@@ -5,7 +5,7 @@ from native_keys import blake3, blake3_derive
 ADDRESS = bytes([7]) * 32
 # Size, zero bits and solution. Each byte of a letter is its place in this list, from 1.
 SOLVED = [(960, 16, 238345), (960, 16, 24475), (960, 17, 28079), (16320, 19, 251287), (16320, 20, 3271331),
-          (960, 20, 12334390), (960, 21, 1211847), (960, 22, 3946612), (960, 22, 9161950)]
+          (960, 20, 12334390), (960, 21, 1211847), (960, 22, 3946612), (960, 22, 9161950), (16320, 17, 128246)]
 
 
 def put(client, bits, size=960, which=0, address=ADDRESS):

@@ -31,7 +31,7 @@ enum store_news {
 struct store_config {
 	const char *folder;  // made if it is missing
 	uint32_t epochs;     // that letters are kept, at least 1
-	uint32_t count, kib; // of the letters that wait for an address, from one epoch
+	uint32_t count, kib; // the size of the queue for one address and epoch (quota.h)
 	unsigned reserve;    // percent of the disk that stay free
 	unsigned blobs;      // percent of the disk that chunks of files may take
 	unsigned spares;     // new files of an epoch whose time of birth is hidden
@@ -48,10 +48,11 @@ struct store_letter {
 	const uint8_t *address; // 32
 	uint8_t size;           // number in services_letter_size
 	const uint8_t *body;
-	uint32_t share;  // of its source (quota.h), up to STORE_SHARE_MAX; 0: the whole queue
-	uint8_t postage; // the price that it has paid
-	uint8_t price;   // out, with -EDQUOT: the postage that admits it; 0: the queue is full
-	int result;      // out: 0, -EEXIST it is there already, -EDQUOT it is refused
+	uint32_t share;   // of its source (quota.h), up to STORE_SHARE_MAX; 0: the whole queue
+	uint8_t postage;  // the price that it has paid
+	uint8_t price;    // out, with -EDQUOT: the postage that admits it; 0: the queue is full
+	uint32_t charged; // out: the share that holds it; 0: none
+	int result;       // out: 0, -EEXIST it is there already, -EDQUOT it is refused
 };
 
 struct store_queue {

@@ -41,7 +41,7 @@ def stay_in_epoch():
         time.sleep(3601 - time.time() % 3600)
 
 
-@check("postage admits letters from the flooder's own address, and its price rises until the queue is full")
+@check("postage admits letters from the flooder's own address, and takes no space from other networks")
 def _():
     def price():
         return client.put((postage.ADDRESS, os.urandom(960)), solution=0)[0]
@@ -52,25 +52,26 @@ def _():
     expect("postage for another address", postage.put(client, 16, address=other), 16)
     expect("postage for another letter", client.put((postage.ADDRESS, bytes(960)), solution=postage.SOLVED[0][2]), [16])
     expect("paid, and repeated", [postage.put(client, 16) for _ in range(2)], [STORED, ALREADY_THERE])
-    expect("the old price and the new one", [postage.put(client, 16, which=1), postage.put(client, 17)], [17, STORED])
-    expect("a large letter", [postage.put(client, bits, 16320) for bits in (19, 20)], [18, STORED])
-    expect("other networks", [stored(network, postage.ADDRESS, 1) for network in (31, 32)], [1, 0])
-    for bits, which in (20, 0), (21, 0), (22, 0), (22, 1):
-        expect("in the last quarter", (price(), postage.put(client, bits, which=which)), (bits, STORED))
-    expect("at the end", price(), QUEUE_FULL)
+    expect("too little for a large letter", postage.put(client, 17, 16320), 16)
+    paid = [postage.put(client, bits, size, which) for bits, size, which in
+            [(17, 960, 0), (19, 16320, 0), (20, 16320, 0), (20, 960, 0), (21, 960, 0), (22, 960, 0), (22, 960, 1)]]
+    expect("seven more", paid, [STORED] * 7)
+    expect("the next price, and the old one", [price(), postage.put(client, 16, which=1)], [17, 17])
+    expect("other networks", [stored(network, postage.ADDRESS, 9) for network in (31, 32)], [8, 1])
+    expect("repeated after a whole queue of later letters", postage.put(client, 16), ALREADY_THERE)
     client.close()
-    wait_for(lambda: " 1 queue full, 11 share of a queue full" in RELAY.relayctl("queue").stdout, 20,
+    wait_for(lambda: " 0 queue full, 16 share of a queue full" in RELAY.relayctl("queue").stdout, 20,
              lambda: RELAY.relayctl("queue").stdout)
 
 
-@check("a restart gives a flooder no second half, and a friend's letter needs no postage")
+@check("after a restart, a flooder cannot keep out a friend who pays no postage")
 def _():
     stay_in_epoch()
     address = os.urandom(32)
     expect("before", stored(33, address), 8)
     RELAY.kill()
     RELAY.start("services")
-    expect("of the flooder and the friend", (stored(33, address), stored(34, address, 1)), (1, 1))
+    expect("of the flooder and the friend", (stored(33, address), stored(34, address, 1)), (8, 1))
 
 
 @check("a flooder fills half of a queue, and a friend's letter still gets in")
@@ -94,19 +95,24 @@ def _():
 
     reader = from_network(13)
     key = letters.owner().at(reader.epoch())
-    expect("at first", [stored(13, key.address, 1), stored(12, key.address), stored(14, key.address)], [1, 7, 1])
+    expect("at first", [stored(13, key.address, 1), stored(12, key.address), stored(14, key.address)], [1, 8, 7])
     fetch(1)
-    expect("after the first letter was fetched", [stored(network, key.address) for network in (12, 14, 13)], [0, 0, 1])
-    for fetched, count in (2, 1), (3, 3), (8, 8), (5, 5), (8, 8):
+    expect("after the first letter was fetched", [stored(network, key.address) for network in (12, 14, 13)], [0, 1, 1])
+    for fetched, count in (2, 1), (3, 3), (16, 8), (5, 5), (8, 8):
         fetch(fetched)
         expect("after more were fetched", stored(12, key.address), count)
     reader.close()
 
 
-@check("no number of networks takes the last quarter without postage")
+@check("many networks fill two queues without postage, and the recipient gets all their letters in order")
 def _():
-    address = os.urandom(32)
-    expect("stored", [stored(network, address) for network in range(20, 28)], [8, 1, 1, 1, 1, 0, 0, 0])
+    stay_in_epoch()
+    reader = from_network(13)
+    key = letters.owner().at(reader.epoch())
+    expect("stored", [stored(network, key.address) for network in range(40, 60)], [8, 8] + [1] * 16 + [0, 0])
+    numbers = [number for _, number, _ in reader.pull((key, 0), most=64)[1]]
+    expect("fetched", numbers, list(range(numbers[0], numbers[0] + 32)))
+    reader.close()
 
 
 @check("with large letters, a flooder fills half of the queue's bytes")

@@ -110,9 +110,10 @@ def _():
     if time.time() % 3600 > 3570:  # a new epoch begins a new queue
         time.sleep(3601 - time.time() % 3600)
     paths = through(MIDDLE, FAR), through(FAR), at(FAR)
-    expect("the flooder's letters, of 128", [fill(sender) for sender in paths], [64, 4, 4])
+    expect("the flooder's letters", [fill(sender) for sender in paths], [64, 64, 4])
     for friend, bits in zip(paths, (17, 20, 21)):
-        expect("too little postage, and enough", (postage.put(friend, 16), postage.put(friend, bits)), (17, letters.STORED))
+        expect("no postage", friend.put((postage.ADDRESS, os.urandom(960)), solution=0), [16])
+        expect("with postage", postage.put(friend, bits), letters.STORED)
 
 
 @check("a relay is no open proxy, and forwarding gives no credit at the target")

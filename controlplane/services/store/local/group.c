@@ -142,7 +142,7 @@ static int put_one(struct local_store *store, struct store_group *group,
 	entry.place = (uint32_t)letter->size << ENTRY_PLACE_BITS | part->end;
 	part_seal(part, &entry, nonce, letter->body, group->bytes + (size_t)group->kib * 1024);
 	letter_table_add(&part->table, &entry);
-	part->table.shares[part->table.count - 1] = letter->share;
+	part->table.shares[part->table.count - 1] = letter->charged;
 	letter_table_trim(&part->table, entry.mark, store->config.count);
 	group->entries[group->count++] = entry;
 	group->kib += entry_kib(&entry);

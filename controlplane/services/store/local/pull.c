@@ -3,6 +3,7 @@
 // thread of the pool overwrites the deleted ones on disk, and reads and decrypts the next ones.
 #include "controlplane/services/store/local/private.h"
 
+#include "controlplane/services/store/quota.h"
 #include "lib/wire/services.h"
 
 #include <sodium.h>
@@ -111,7 +112,9 @@ static int visit_index(struct pull *pull, const struct wish *wish, struct part *
 static int visit_table(struct pull *pull, const struct wish *wish, struct part *part,
 	const uint8_t mark[static ENTRY_MARK_SIZE])
 {
-	uint32_t numbers[8192], count = 0; // [letters] count is at most half of it
+	// Only the loop's thread uses it. [letters] count is 4096 at most.
+	static uint32_t numbers[QUOTA_STRETCH * 4096];
+	uint32_t count = 0;
 	int result = 0;
 	for (uint32_t n = letter_table_newest(&part->table, mark);
 		n && count < sizeof(numbers) / sizeof(*numbers);

@@ -156,12 +156,15 @@ static int add_letters(struct put *put, const uint8_t *address, struct visit *vi
 		layout_set_letter(visit, &put->keys[AROUND], place, entry, letter->body);
 		digest_of(put, AROUND, letter, digests + queue.digests[AROUND].size);
 		queue.digests[AROUND].size += DIGEST_SIZE;
-		entry.size += letter->share * SERVICES_LETTER_SIZES;
+		entry.size += letter->charged * SERVICES_LETTER_SIZES;
 		queue.head[queue.listed++] = entry;
 	}
 	if (digests && queue.listed > before) {
 		const size_t size = queue.digests[AROUND].size;
-		const size_t most = ((size_t)put->job.store->config.count + 1) * DIGEST_SIZE;
+		// Each waiting letter keeps its digest, or its postage would pay for a copy.
+		const size_t count = put->job.store->config.count;
+		const size_t most =
+			((queue.listed > count ? queue.listed : count) + 1) * DIGEST_SIZE;
 		const size_t dropped = size > most ? size - most : 0;
 		memcpy(digests + dropped, &queue.counter, sizeof(queue.counter));
 		visit_set(visit, layout_letter_key(LETTER_DIGESTS, place, 0, key),
