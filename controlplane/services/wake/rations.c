@@ -8,8 +8,15 @@
 
 #include <search.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
-enum { ENTRIES_MAX = 1 << 21, SWEEP_S = 120, FULL_MS = 60000, BUCKETS = 2 };
+enum {
+	ENTRIES_MAX = 1 << 21,
+	SWEEP_S = 120,    // for a round through a small table
+	SWEPT_BY_ADD = 4, // so that the sweep keeps up with any rate of new entries
+	FULL_MS = 60000,
+	BUCKETS = 2,
+};
 
 static const struct rule {
 	uint64_t cost, burst;
@@ -44,11 +51,10 @@ void rations_close(struct rations *rations)
 	tdestroy(rations->tree, free);
 }
 
-void rations_sweep(struct rations *rations, uint64_t now)
+static void sweep(struct rations *rations, unsigned left, uint64_t now)
 {
 	struct ration *entry = TAILQ_FIRST(&rations->all), *next;
-	for (unsigned left = rations->count / SWEEP_S + 1; entry && left > 0;
-		left--, entry = next) {
+	for (; entry && left > 0; left--, entry = next) {
 		next = TAILQ_NEXT(entry, link);
 		TAILQ_REMOVE(&rations->all, entry, link);
 		if (entry->paused_until > now || entry->buckets[0].full_at > now ||
@@ -62,6 +68,11 @@ void rations_sweep(struct rations *rations, uint64_t now)
 	}
 }
 
+void rations_sweep(struct rations *rations, uint64_t now)
+{
+	sweep(rations, MIN(rations->count / SWEEP_S + 1, RATIONS_SWEPT_MAX), now);
+}
+
 struct ration_id rations_id(
 	const struct rations *rations, const struct services_token *token, enum push_kind kind)
 {
@@ -72,11 +83,12 @@ struct ration_id rations_id(
 	return id;
 }
 
-static struct ration *find_or_add(struct rations *rations, struct ration_id id)
+static struct ration *find_or_add(struct rations *rations, struct ration_id id, uint64_t now)
 {
 	struct ration **known = tfind(&id, &rations->tree, compare);
 	if (known)
 		return *known;
+	sweep(rations, SWEPT_BY_ADD, now);
 	struct ration *entry = rations->count < ENTRIES_MAX ? calloc(1, sizeof(*entry)) : NULL;
 	if (!entry)
 		return NULL;
@@ -93,7 +105,7 @@ static struct ration *find_or_add(struct rations *rations, struct ration_id id)
 uint64_t rations_take(struct rations *rations, struct ration_id id, enum push_kind kind,
 	unsigned senders, uint64_t now)
 {
-	struct ration *entry = find_or_add(rations, id);
+	struct ration *entry = find_or_add(rations, id, now);
 	if (!entry) {
 		rations->refusals++;
 		return FULL_MS;

@@ -7,7 +7,7 @@
 
 #include <sys/queue.h>
 
-enum { RATIONS_CALL_GAP_MS = 5000 };
+enum { RATIONS_CALL_GAP_MS = 5000, RATIONS_SWEPT_MAX = 256 };
 
 struct ration_id {
 	uint8_t hash[16];
@@ -23,7 +23,8 @@ struct rations {
 
 void rations_open(struct rations *rations);
 void rations_close(struct rations *rations);
-// Forgets tokens whose limits have recovered. Call it every second.
+// Forgets tokens whose limits have recovered, among RATIONS_SWEPT_MAX at most. Call it every
+// second.
 void rations_sweep(struct rations *rations, uint64_t now);
 
 // Names the limits of a token for one kind of push.

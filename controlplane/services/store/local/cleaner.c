@@ -14,6 +14,7 @@
 
 enum {
 	REMOVED_AT_ONCE = 64,
+	LATE_ON_LOOP = 64, // deletions during a sort that the event loop repeats in the index
 	MARGIN = 64 << 10,
 	FREE_MS = 600000, // between two parts, unless the disk is full
 	FREE_KIB = 64,    // fewer are not worth it
@@ -26,10 +27,10 @@ struct store_job {
 	struct part *freed;  // NULL: none
 	bool moves;          // the chain is written
 	struct chain chain;
-	struct {
-		uint32_t epoch, number;
-	} removed[REMOVED_AT_ONCE];
+	struct part *removed[REMOVED_AT_ONCE];
 	unsigned removed_count;
+	uint32_t *late, late_count; // taken from sorted->deleted
+	struct letter_table spent;  // of `sorted`, once the index has replaced it
 	int result;
 };
 
@@ -39,13 +40,20 @@ static void work_on(uv_work_t *work)
 {
 	struct store_job *job = work->data;
 	job->result = job->moves ? chain_store(&job->chain) : 0;
-	for (unsigned i = 0; i < job->removed_count; i++)
-		part_remove(job->removed[i].epoch, job->removed[i].number, job->store->letters);
+	for (unsigned i = 0; i < job->removed_count; i++) {
+		struct part *part = job->removed[i];
+		const uint32_t epoch = part->epoch, number = part->number;
+		part_close(part);
+		free(part);
+		part_remove(epoch, number, job->store->letters);
+	}
 	if (job->sorted && job->result == 0)
 		job->result = letter_index_write(
 			job->sorted->folder, &job->sorted->table, job->sorted->highest);
 	if (job->sorted && job->result == 0)
 		part_remove_entries(job->sorted);
+	if (job->sorted && job->result == 0)
+		job->result = letter_index_open(&job->sorted->index, job->sorted->folder);
 	if (job->freed)
 		part_free_room(job->freed);
 }
@@ -59,11 +67,7 @@ static bool in_group(const struct local_store *store, const struct part *part)
 
 static void remove_part(struct local_store *store, struct store_job *job, unsigned at)
 {
-	struct part *part = store->parts[at];
-	job->removed[job->removed_count].epoch = part->epoch;
-	job->removed[job->removed_count++].number = part->number;
-	part_close(part);
-	free(part);
+	job->removed[job->removed_count++] = store->parts[at];
 	store->part_count--;
 	memmove(&store->parts[at], &store->parts[at + 1],
 		(store->part_count - at) * sizeof(struct part *));
@@ -137,11 +141,13 @@ static struct part *choose_freed(struct local_store *store)
 
 // ---- the end ----
 
-// What was deleted while the thread was sorting.
-static void delete_late(struct part *part)
+// Deletes from the index what was deleted while the thread was sorting. Any thread.
+static void delete_late(uv_work_t *work)
 {
-	for (uint32_t i = 0; i < part->deleted_count; i++) {
-		const struct store_entry *gone = &part->table.entries[part->deleted[i]];
+	struct store_job *job = work->data;
+	struct part *part = job->sorted;
+	for (uint32_t i = 0; i < job->late_count; i++) {
+		const struct store_entry *gone = &part->table.entries[job->late[i]];
 		uint32_t at = letter_index_find(&part->index, gone->mark);
 		while (at < part->index.count &&
 			memcmp(part->index.entries[at].mark, gone->mark, ENTRY_MARK_SIZE) == 0 &&
@@ -152,32 +158,44 @@ static void delete_late(struct part *part)
 			entry_live(&part->index.entries[at]))
 			letter_index_delete(&part->index, at);
 	}
-	free(part->deleted);
-	part->deleted = NULL;
-	part->deleted_count = part->deleted_room = 0;
+	free(job->late);
 }
 
-static int finish_sorting(struct part *part)
+static void free_spent(uv_work_t *work)
 {
-	int result = letter_index_open(&part->index, part->folder);
-	if (result != 0)
-		return result;
-	delete_late(part);
+	letter_table_free(&((struct store_job *)work->data)->spent);
+}
+
+// Replaces the table by the index, unless the index is far behind. Returns the thread's next work.
+static uv_work_cb finish_sorting(struct store_job *job)
+{
+	struct part *part = job->sorted;
+	job->late = part->deleted;
+	job->late_count = part->deleted_count;
+	part->deleted = NULL;
+	part->deleted_count = part->deleted_room = 0;
+	if (job->late_count > LATE_ON_LOOP)
+		return delete_late;
+	delete_late(&job->work);
 	part->state = PART_SORTED;
-	letter_table_free(&part->table);
-	return 0;
+	job->spent = part->table;
+	part->table = (struct letter_table){0};
+	job->sorted = NULL;
+	return free_spent;
 }
 
 static void worked(uv_work_t *work, int status)
 {
 	struct store_job *job = work->data;
 	struct local_store *store = job->store;
-	int result = status ? status : job->result;
-	if (job->sorted && result == 0)
-		result = finish_sorting(job->sorted);
+	const int result = status ? status : job->result;
+	if (job->sorted && result == 0) {
+		uv_queue_work(store->loop, work, finish_sorting(job), worked);
+		return;
+	}
 	if (job->freed)
 		job->freed->users--;
-	if (job->sorted && result != 0) { // the next tick tries again
+	if (job->sorted) { // the next tick tries again
 		job->sorted->state = PART_OPEN;
 		job->sorted->deleted_count = 0;
 	}

@@ -1,7 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Letters of a part that is still being written, in memory: in the order of their arrival, and
 // chained by the marks of their addresses. Marks are keyed hashes, so a few bits of one choose the
-// chain. Three numbers and 32 bytes for each letter; the number of chains grows with the letters.
+// chain. Three numbers and 32 bytes for each letter.
+//
+// The work for a new letter does not grow with the table. Each letter adds one chain, by splitting
+// one older chain (linear hashing). The arrays never move, because the table reserves address space
+// for the largest part.
 #pragma once
 
 #include <assert.h>
@@ -51,7 +55,7 @@ struct letter_table {
 	uint32_t *older;  // of the same chain; numbers are those below
 	uint32_t *shares; // that hold the letters (quota.h); never on disk
 	uint32_t *heads;
-	uint32_t count, room, mask;
+	uint32_t count, room;
 };
 
 // Room for so many more. 0 or -ENOMEM, and then nothing has changed.
@@ -61,6 +65,7 @@ void letter_table_add(struct letter_table *table, const struct store_entry *entr
 // does not grow with the letters that were fetched.
 void letter_table_trim(
 	struct letter_table *table, const uint8_t mark[static ENTRY_MARK_SIZE], uint32_t kept);
+// Wipes and frees the table. That takes long for a large one, so the event loop must not call it.
 void letter_table_free(struct letter_table *table);
 
 // The newest letter of a mark, and the one before it: 1 + its index, or 0. Letters that are gone
