@@ -119,8 +119,10 @@ static void say_what_is_served(const struct program *program)
 	const struct dataplane *dataplane = program->dataplane;
 	for (unsigned p = 0; p < dataplane->port_count; p++) {
 		const struct port *port = &dataplane->ports[p];
-		dataplane_say(LOG_INFO, "port %s: %u queue%s, kernel interface %s", port->name,
-			port->queues, port->queues == 1 ? "" : "s", port->kernel_interface);
+		dataplane_say(LOG_INFO, "port %s: %u queue%s%s%s", port->name, port->queues,
+			port->queues == 1 ? "" : "s",
+			port->kernel_interface[0] ? ", kernel interface " : "",
+			port->kernel_interface);
 		if (port->warning[0])
 			dataplane_say(LOG_WARNING, "port %s: %s", port->name, port->warning);
 	}
@@ -230,7 +232,8 @@ static int start(struct program *program)
 			"no permission to bring up ports: %s is missing; run as root (in a "
 			"container: "
 			"with CAP_NET_ADMIN, CAP_NET_RAW, CAP_BPF, CAP_SYS_ADMIN, and "
-			"CAP_IPC_LOCK; for af_packet ports, CAP_NET_RAW and CAP_CHOWN are enough)",
+			"CAP_IPC_LOCK; for af_packet ports, CAP_NET_RAW and CAP_CHOWN are enough), "
+			"or set [dataplane] port = socket",
 			missing);
 		return -EPERM;
 	}
@@ -260,7 +263,10 @@ static int start(struct program *program)
 	if (serve_interrupted(&program->serve))
 		return INTERRUPTED;
 	progress_step("opening the slow path through the kernel");
-	if (serve_host(&program->serve, program->error)) {
+	result = serve_host(&program->serve, program->error);
+	if (result && program->config->dataplane.ports[0].type == CONFIG_PORT_SOCKET)
+		return result;
+	if (result) {
 		dataplane_say(LOG_WARNING, "%s", program->error);
 		program->error[0] = '\0';
 	}

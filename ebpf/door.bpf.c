@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: (BSD-3-Clause OR GPL-2.0-only)
 // The kernel's door. XDP and packet sockets see frames; what reaches the kernel's own UDP is the
 // rest: datagrams that came in fragments, merged ones, and those of programs on this machine. The
-// first program gives all of it that is addressed to the relay to the dataplane's UDP socket,
+// first program gives all of it that is addressed to the relay to the dataplane's UDP sockets,
 // whatever the port. The kernel asks it once per datagram, after connected sockets and before bound
 // ones. It leaves relayed ports to other programs as host_sockets.h describes.
 //
-// The second program is that socket's filter. A datagram from one of the relay's own addresses is
+// The second program is their filter. A datagram from one of the relay's own addresses is
 // from this machine, so it must have come over the loopback interface. The kernel checks that for
 // IPv4 only. The filter also drops what was left to the kernel's NAT and was not for it.
 //
@@ -14,12 +14,21 @@
 
 #include "ebpf/host_sockets.h"
 
+// The main thread's socket, then those of the workers.
 struct {
 	__uint(type, BPF_MAP_TYPE_SOCKMAP);
-	__uint(max_entries, 1);
+	__uint(max_entries, 1 + STEER_DOOR_WORKERS);
 	__type(key, __u32);
 	__type(value, __u64);
 } steer_door SEC(".maps");
+
+struct {
+	__uint(type, BPF_MAP_TYPE_ARRAY);
+	__uint(max_entries, 1);
+	__uint(map_flags, BPF_F_MMAPABLE);
+	__type(key, __u32);
+	__type(value, struct steer_door_workers);
+} steer_workers SEC(".maps");
 
 // For each port, the time until which another program's socket is known to have it.
 struct {
@@ -100,6 +109,28 @@ static __always_inline bool is_for_host(
 	       bpf_ktime_get_ns() < *until;
 }
 
+// Returns the index in steer_door. Workers get peers, and clients on this machine. The main thread
+// gets other clients, and packets of an allocation that a NAT rule has led back to the listen port.
+static __always_inline __u32 choose_socket(
+	const struct bpf_sk_lookup *context, const struct steer_settings *settings, __u16 port)
+{
+	const __u32 key = 0;
+	const struct steer_door_workers *workers = bpf_map_lookup_elem(&steer_workers, &key);
+	const struct steer_address remote = remote_address(context);
+	const __u16 remote_port = bpf_ntohs(context->remote_port);
+
+	if (!workers)
+		return 0;
+	if (port_relayed(settings, port))
+		return 1u + workers->owners[port];
+	const __u8 *own = address_find(&remote);
+	if (!own || (port_relayed(settings, remote_port) &&
+			    (settings->unallocated == STEER_UNALLOCATED_DROP ||
+				    port_allocated(*own, remote_port))))
+		return 0;
+	return 1 + remote_port / 2u % workers->count; // RTP uses even ports
+}
+
 SEC("sk_lookup")
 int blindrelay_door(struct bpf_sk_lookup *context)
 {
@@ -115,6 +146,7 @@ int blindrelay_door(struct bpf_sk_lookup *context)
 	const __u8 *own = address_find(&address);
 	if (!own || (port_relayed(settings, port) && is_for_host(context, settings, *own)))
 		return SK_PASS;
+	key = choose_socket(context, settings, port);
 	struct bpf_sock *socket = bpf_map_lookup_elem(&steer_door, &key);
 	if (!socket)
 		return SK_PASS;

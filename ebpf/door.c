@@ -11,6 +11,7 @@
 #include <bpf/libbpf.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <sys/mman.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -44,10 +45,9 @@ static int filter_by(const struct bpf_object *object, const char *name, int sock
 	return setsockopt(socket, SOL_SOCKET, SO_ATTACH_BPF, &filter, sizeof(filter)) ? -errno : 0;
 }
 
-static int socket_put(const struct bpf_object *object, int fd)
+static int socket_put(const struct bpf_object *object, uint32_t key, int fd)
 {
 	int map = bpf_object__find_map_fd_by_name(object, STEER_DOOR_MAP);
-	uint32_t key = 0;
 	uint64_t value = (uint64_t)fd;
 
 	if (map < 0)
@@ -70,8 +70,20 @@ static int attach(const struct bpf_object *object)
 	return link;
 }
 
-static int object_open(const struct bpf_object *object, int socket,
-	const struct steer_config *config, int *one, struct steer_handles *handles)
+static int map_workers(const struct bpf_object *object, struct steer_door *door, unsigned count)
+{
+	void *memory = mmap(NULL, sizeof(*door->workers), PROT_READ | PROT_WRITE, MAP_SHARED,
+		bpf_object__find_map_fd_by_name(object, STEER_WORKERS_MAP), 0);
+
+	if (memory == MAP_FAILED)
+		return -errno;
+	door->workers = memory;
+	door->workers->count = count;
+	return 0;
+}
+
+static int object_open(const struct bpf_object *object, struct steer_door *door, const int *sockets,
+	unsigned workers, const struct steer_config *config)
 {
 	struct steer_maps maps = {
 		.settings = map_of(object, STEER_SETTINGS_MAP),
@@ -85,31 +97,39 @@ static int object_open(const struct bpf_object *object, int socket,
 	if (!result)
 		result = steer_maps_fill(&maps, config);
 	if (!result)
-		result = socket_put(object, socket);
-	*one = result ? -1 : copy_of(program_of(object, STEER_ONE_PROGRAM));
-	if (!result && *one < 0)
-		result = *one;
+		result = map_workers(object, door, workers);
+	for (uint32_t i = 0; !result && i <= workers; i++)
+		result = socket_put(object, i, sockets[i]);
 	if (!result)
-		result = attach(object);
+		result = door->one = copy_of(program_of(object, STEER_ONE_PROGRAM));
 	if (result >= 0)
-		*handles = steer_maps_keep(&maps);
-	else if (*one >= 0)
-		close(*one);
+		result = door->link = attach(object);
+	if (result >= 0)
+		door->steering = steer_maps_keep(&maps);
 	steer_maps_close(&maps);
-	return result;
+	return result < 0 ? result : 0;
 }
 
-int steer_door_open(
-	int socket, const struct steer_config *config, int *one, struct steer_handles *handles)
+void steer_door_close(struct steer_door *door)
 {
-	*handles = STEER_HANDLES_NONE;
-	*one = -1;
+	if (door->link >= 0)
+		close(door->link);
+	if (door->one >= 0)
+		close(door->one);
+	if (door->workers)
+		munmap(door->workers, sizeof(*door->workers));
+	steer_handles_close(&door->steering);
+}
+
+int steer_door_open(struct steer_door *door, const int *sockets, unsigned workers,
+	const struct steer_config *config)
+{
 	struct steer_prints prints = steer_prints_silence();
 	struct bpf_object *object =
 		bpf_object__open_mem(steer_lookup_object, steer_lookup_object_length, NULL);
 	int result = object ? bpf_object__load(object) : -errno;
 	if (!result)
-		result = object_open(object, socket, config, one, handles);
+		result = object_open(object, door, sockets, workers, config);
 	bpf_object__close(object);
 	steer_prints_restore(prints);
 	return result;

@@ -5,13 +5,22 @@
 
 #include "ebpf/load.h"
 
-// From now on the kernel gives `socket` every UDP datagram to the relay's addresses and ports that
-// it would deliver itself. socket: UDP and bound; IPv6's takes both families unless it was made for
-// IPv6 alone. Returns the descriptor that holds the program in its place until it is closed, and
-// *handles, for steer_relay_ports and steer_handles_close; or a negative errno: -EINVAL also from a
-// kernel before 5.9, which knows no such program.
-//
-// *one: a filter for the sockets of AF_PACKET ports (SO_ATTACH_BPF), so that they do not get what
-// comes by the door; the caller closes it. -1 on an error.
-int steer_door_open(
-	int socket, const struct steer_config *config, int *one, struct steer_handles *handles);
+struct steer_door {
+	int link; // holds the program in its place
+	// A filter for the sockets of AF_PACKET ports (SO_ATTACH_BPF), so that they do not get what
+	// comes by the door.
+	int one;
+	struct steer_handles steering;      // for steer_relay_ports
+	struct steer_door_workers *workers; // mapped
+};
+
+#define STEER_DOOR_NONE ((struct steer_door){-1, -1, STEER_HANDLES_NONE, NULL})
+
+// Has the kernel give the sockets every UDP datagram to the relay's addresses and ports that it
+// would deliver itself. sockets: the main thread's, then one for each worker; all UDP and bound.
+// IPv6's take both families. *door is STEER_DOOR_NONE before, and the caller closes it also after
+// an error. Returns 0 or a negative errno: -EINVAL also from a kernel before 5.9, which knows no
+// such program.
+int steer_door_open(struct steer_door *door, const int *sockets, unsigned workers,
+	const struct steer_config *config);
+void steer_door_close(struct steer_door *door);

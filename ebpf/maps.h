@@ -23,6 +23,7 @@
 #define STEER_BUDGETS_MAP   "steer_budgets"
 #define STEER_INSTEAD_MAP   "steer_instead"
 #define STEER_DOOR_MAP      "steer_door"
+#define STEER_WORKERS_MAP   "steer_workers"
 
 enum {
 	STEER_QUEUES_MAX = 1024,  // slots of xsks_map: the highest receive queue served, plus one
@@ -133,4 +134,13 @@ enum steer_rule {
 	STEER_RULE_NONE = 0,
 	STEER_RULE_BLOCK = 1,
 	STEER_RULE_ALLOW = 2,
+};
+
+enum { STEER_DOOR_WORKERS = 64 };
+
+// Which worker's socket the kernel's door chooses. Addresses share an entry, so it is a hint: a
+// worker hands over what it does not own.
+struct steer_door_workers {
+	__u32 count;
+	__u8 owners[1 << 16]; // of each relayed port; workers: rw
 };

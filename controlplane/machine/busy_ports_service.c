@@ -151,15 +151,17 @@ static uint64_t tick(void *self)
 	struct busy *busy = self;
 	const struct config *config = busy->context->config;
 	const uint64_t now_ms = uv_now(busy->context->loop);
-	struct net_endpoint *sockets;
-	size_t count;
+	struct net_endpoint *sockets = NULL;
+	size_t count = 0;
 
 	if (now_ms < busy->look_ms)
 		return busy->look_ms - now_ms < LOOK_MS ? busy->look_ms - now_ms : LOOK_MS;
 	busy->look_ms = now_ms + LOOK_MS;
 	look_at_nat(busy, now_ms);
 	busy->context->busy_ports.used = busy->nat;
-	sockets_read(true, &sockets, &count);
+	// The list would have each allocation of a socket port. There bind() finds a port in use.
+	if (config->dataplane.ports[0].type != CONFIG_PORT_SOCKET)
+		sockets_read(true, &sockets, &count);
 	for (size_t i = 0; i < count; i++)
 		if (sockets_meet(&sockets[i], config->address.listen, config->address.listen_count))
 			port_set_add(

@@ -20,6 +20,7 @@ static const struct {
 	{"no_port_ipv4", "508, because no relayed port of IPv4 is free"},
 	{"no_port_ipv6", "508, because no relayed port of IPv6 is free"},
 	{"over_new_allocations", "508, because of [guard] new-allocations"},
+	{"no_descriptor", "508, because the dataplane may open no more sockets"},
 	{"no_room_in_dataplane", "508, because the dataplane's tables are full"},
 	{"token_rationed", "no answer, because too many tokens had to be checked"},
 	{"amplification_refused",

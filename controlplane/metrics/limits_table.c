@@ -42,6 +42,9 @@ const struct limit limits_table[] = {
 		"the tables of relay-dataplane were full, or an allocation had 64 permissions or "
 		"channels",
 		"raise [dataplane] mappings and allocations" RESTART},
+	{"dataplane_files", ADMIN_COUNTER_TURN, "no_descriptor", "allocations were refused",
+		"relay-dataplane could open no more sockets",
+		"raise its limit of open files (ulimit -Hn, LimitNOFILE)" RESTART},
 	{"turn_peers", ADMIN_COUNTER_TURN, "too_many_peers", "requests were refused",
 		"they named more than 32 peers", "have the client split its CreatePermission"},
 	{"turn_pending", ADMIN_COUNTER_TURN, "in_flight_full", "requests were dropped",

@@ -7,7 +7,8 @@
 
 // ---- gathering ----
 
-// What the XDP program of a port drops before a worker sees it, and a worker's name for the reason.
+// What an XDP program or the main thread drops before a worker sees it, and a worker's name for the
+// reason.
 static const struct {
 	const char *event, *drop;
 } early_drops[] = {
@@ -20,6 +21,10 @@ static const struct {
 	{"steer_drop_stun", "stun_malformed"},
 	{"steer_drop_channel", "channel_malformed"},
 	{"steer_drop_budget", "punt_budget"},
+	{"host_too_big", "too_big"},
+	{"host_no_buffer", "no_mbuf"},
+	{"host_ring_full", "handoff_ring_full"},
+	{"host_socket_receive", "socket_receive"},
 };
 
 static void add(struct series_totals *totals, const struct api_counter *counter)

@@ -423,12 +423,14 @@ void turn_allocate_done(
 		unsigned code = 500;
 		if (result == -ENOSPC)
 			turn_count(core, TURN_COUNTER_no_room_in_dataplane);
+		else if (result == -EMFILE)
+			turn_count(core, TURN_COUNTER_no_descriptor);
 		else if (result == -EAGAIN)
 			turn_count(core, TURN_COUNTER_over_new_allocations);
 		if (result == -EEXIST)
 			code = 437;
 		else if (result == -ENOSPC || result == -EAGAIN || result == -ESHUTDOWN ||
-			 result == -EADDRINUSE)
+			 result == -EADDRINUSE || result == -EMFILE)
 			code = 508;
 		turn_reply_error(core, request, code);
 		return;

@@ -18,8 +18,8 @@ enum {
 	TURN_CHANNEL_LIFETIME_MS = 600 * 1000,    // RFC 8656 12
 	TURN_CHANNEL_FIRST = 0x4000,
 	TURN_NO_POOL = 0xFF,
-	TURN_REFUSALS = 53,         // four methods with thirteen codes, and Allocate with 300
-	TURN_ALLOCATE_ATTEMPTS = 4, // ports tried when the dataplane says one is taken
+	TURN_REFUSALS = 53,          // four methods with thirteen codes, and Allocate with 300
+	TURN_ALLOCATE_ATTEMPTS = 16, // ports tried when the dataplane says one is taken
 };
 
 // One allocation as the control plane knows it: nothing of a client.

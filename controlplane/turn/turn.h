@@ -155,6 +155,7 @@ uint64_t turn_core_tick(struct turn_core *core, uint64_t now_ms);
 	X(no_port_ipv6)                                                                            \
 	X(over_new_allocations)                                                                    \
 	X(too_many_peers)                                                                          \
+	X(no_descriptor)                                                                           \
 	X(no_room_in_dataplane)                                                                    \
 	X(error_400)                                                                               \
 	X(error_401)                                                                               \

@@ -94,5 +94,6 @@ static_assert(sizeof(struct api_circuits) == 32, "wire");
 static inline bool api_circuit_place(const struct net_address *address)
 {
 	return (address->family == NET_IPV4 && address->bytes[0] == 0) ||
-	       (address->family == NET_IPV6 && address->bytes[0] == 0 && address->bytes[1] == 0);
+	       (address->family == NET_IPV6 && address->bytes[0] == 0 && address->bytes[1] == 0 &&
+		       (address->bytes[2] | address->bytes[3])); // not ::1
 }

@@ -88,6 +88,9 @@ int hugepages_choose(
 	}
 	if (config->dataplane.hugepages == CONFIG_NO || all < memory)
 		return 0;
+	// Sockets gain nothing by them, and an ordinary user may be refused them.
+	if (!demanded && config->dataplane.ports[0].type == CONFIG_PORT_SOCKET)
+		return 0;
 	const int home = node_of_cpu(eal->main_core);
 	int lacking = find_short_node(config, home);
 	eal->hugepages = demanded || lacking < 0;

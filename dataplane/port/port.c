@@ -40,6 +40,7 @@ static const char *const type_names[] = {
 	[CONFIG_PORT_MEMIF] = "memif",
 	[CONFIG_PORT_RING] = "ring",
 	[CONFIG_PORT_PCI] = "pci",
+	[CONFIG_PORT_SOCKET] = "socket",
 };
 
 static void wake_by(struct wake *wake, int fd)
@@ -92,6 +93,8 @@ static int make_device(struct port *port, unsigned index, char error[static PORT
 		return result ? port_fail_device(error, port, result, "making rings") : 0;
 	case CONFIG_PORT_PCI:
 		return port_pci_probe(port, error);
+	case CONFIG_PORT_SOCKET:
+		return -ENODEV;
 	}
 	if (result)
 		return result;
@@ -120,8 +123,8 @@ static int make_device(struct port *port, unsigned index, char error[static PORT
 
 static void name_port(struct port *port)
 {
-	snprintf(port->name, sizeof(port->name), "%s:%.50s", type_names[port->config->type],
-		port->config->target);
+	snprintf(port->name, sizeof(port->name), "%s%s%.50s", type_names[port->config->type],
+		port->config->target[0] ? ":" : "", port->config->target);
 }
 
 int port_check(const struct config_port *config, char error[static PORT_ERROR_SIZE])
@@ -152,6 +155,11 @@ int port_make(struct port *port, const struct config_port *config, unsigned inde
 	name_port(port);
 	if (port->queues == 0 && config->type != CONFIG_PORT_AF_XDP)
 		port->queues = (uint16_t)workers;
+	if (config->type == CONFIG_PORT_SOCKET) { // no device: server/socket_port.h
+		port->has_kernel = true;
+		strcpy(port->driver, "socket");
+		return 0;
+	}
 	if (!port_sits_on_interface(config)) {
 		if (config->kernel[0])
 			memcpy(port->kernel_interface, config->kernel,
@@ -273,6 +281,8 @@ int port_start(struct port *port, struct rte_mempool *pool, const struct steer_c
 	char error[static PORT_ERROR_SIZE])
 {
 	static const struct rte_eth_conf plain;
+	if (port->config->type == CONFIG_PORT_SOCKET)
+		return 0;
 	if (port->config->type == CONFIG_PORT_PCI)
 		return port_pci_start(port, pool, start_device, error);
 	int result = rte_eth_dev_configure(port->id, port->queues, port->queues, &plain);

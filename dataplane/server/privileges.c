@@ -50,11 +50,12 @@ static const char *missing_for_programs(void)
 	return NULL;
 }
 
-static bool without_programs;
+static bool without_programs, by_sockets;
 
 const char *privileges_missing(const struct config *config)
 {
-	const char *missing = missing_for_programs();
+	by_sockets = config->dataplane.ports[0].type == CONFIG_PORT_SOCKET;
+	const char *missing = by_sockets ? NULL : missing_for_programs();
 	without_programs = missing != NULL;
 	for (unsigned i = 0; i < config->dataplane.port_count; i++)
 		if (!missing || config->dataplane.ports[i].type != CONFIG_PORT_AF_PACKET)
@@ -124,11 +125,11 @@ int privileges_drop(char error[static SANDBOX_ERROR_SIZE])
 	const uint64_t ports =
 		SANDBOX_BIT(CAP_NET_ADMIN) | SANDBOX_BIT(CAP_NET_RAW) | SANDBOX_BIT(CAP_BPF);
 	const struct sandbox sandbox = {
-		.capabilities = lock | ports,
+		.capabilities = lock | (by_sockets ? 0 : ports),
 		.thread_capabilities = lock | (workers_keep_nice ? SANDBOX_BIT(CAP_SYS_NICE) : 0),
 		.files = SANDBOX_FILES_EXISTING,
 		.network = true,
-		.bpf = true,
+		.bpf = !by_sockets,
 	};
 	return sandbox_enter(&sandbox, error);
 }

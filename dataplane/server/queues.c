@@ -19,6 +19,8 @@
 
 static int add_queue(struct worker_machine *machine, const struct port *port, uint16_t queue)
 {
+	if (port->config->type == CONFIG_PORT_SOCKET)
+		return 0;
 	if (machine->queue_count == MACHINE_QUEUES_MAX)
 		return -ENOSPC;
 	struct machine_queue *entry = &machine->queues[machine->queue_count++];

@@ -9,6 +9,7 @@
 #include "dataplane/server/dataplane.h"
 #include "dataplane/server/guard_requests.h"
 #include "dataplane/server/host.h"
+#include "dataplane/server/socket_port.h"
 #include "dataplane/table/handles.h"
 #include "dataplane/table/leases.h"
 #include "ebpf/load.h"
@@ -123,7 +124,7 @@ static bool counter_item(
 		index -= NATIVE_COUNTER_COUNT;
 		if (dataplane->host == NULL || index >= HOST_COUNTER_COUNT)
 			return false;
-		out->value = host_count(dataplane->host, (enum host_counter)index);
+		out->value = host_count(dataplane, (enum host_counter)index);
 		snprintf(out->name, sizeof(out->name), "%s", host_counter_names[index]);
 		return true;
 	}
@@ -158,6 +159,11 @@ static bool port_item(struct dataplane *dataplane, uint32_t position, struct api
 	}
 	memcpy(out->driver, port->driver, sizeof(out->driver));
 	memcpy(out->kernel_interface, port->kernel_interface, sizeof(out->kernel_interface));
+	if (port->config->type == CONFIG_PORT_SOCKET) {
+		out->up = true;
+		socket_port_count(dataplane, out);
+		return true;
+	}
 	if (rte_eth_link_get_nowait(port->id, &link) == 0) {
 		out->up = link.link_status == RTE_ETH_LINK_UP;
 		// Drivers without a wire name a speed all the same; it would mislead.

@@ -8,8 +8,10 @@
 #include "dataplane/server/dataplane.h"
 #include "dataplane/server/exception.h"
 #include "dataplane/server/host.h"
+#include "dataplane/server/ports.h"
 #include "dataplane/server/say.h"
 #include "dataplane/server/settings.h"
+#include "dataplane/server/socket_port.h"
 #include "dataplane/table/narrow.h"
 #include "lib/host/listener.h"
 
@@ -95,16 +97,15 @@ int serve_exceptions(struct serve *serve, char error[static SOCKET_ERROR_SIZE])
 int serve_host(struct serve *serve, char error[static SOCKET_ERROR_SIZE])
 {
 	struct dataplane *dataplane = serve->dataplane;
-	const struct steer_config steer = dataplane_steering(dataplane);
+	const bool by_sockets = ports_include(dataplane, CONFIG_PORT_SOCKET);
 	char cause[HOST_ERROR_SIZE];
-	dataplane->host = host_open(&steer, cause);
-	if (!dataplane->host) {
+	if (!host_open(dataplane, !by_sockets, cause)) {
 		snprintf(error, SOCKET_ERROR_SIZE,
 			"fragmented datagrams and local programs are not served: %s", cause);
 		return -ENOTSUP;
 	}
-	for (unsigned w = 0; w < dataplane->worker_count; w++)
-		dataplane->workers[w]->machine->kernel_door = true;
+	if (by_sockets)
+		return socket_port_open(dataplane, error);
 	return watch(serve, host_socket(dataplane->host), READY_HOST);
 }
 
@@ -126,8 +127,7 @@ void serve_close(struct serve *serve)
 {
 	sharing_close(&serve->sharing);
 	front_server_close(serve->dataplane);
-	host_close(serve->dataplane->host);
-	serve->dataplane->host = NULL;
+	host_close(serve->dataplane);
 	socket_close(&serve->api);
 	unanswered_free(&serve->unanswered);
 	for (unsigned i = 0; i < PORTS_MAX; i++)
@@ -201,10 +201,7 @@ static unsigned take_kernel(struct serve *serve, struct worker_machine *machine)
 		rte_ring_sc_dequeue_burst(machine->kernel, (void **)mbufs, PUNT_BATCH, NULL);
 	for (unsigned i = 0; i < count; i++) {
 		const struct packet_private *private = rte_mbuf_to_priv(mbufs[i]);
-		if (private->port == API_NO_PORT)
-			host_send(serve->dataplane->host, mbufs[i]);
-		else
-			exception_to_kernel(serve->exceptions[private->port], mbufs[i]);
+		exception_to_kernel(serve->exceptions[private->port], mbufs[i]);
 	}
 	return count;
 }
@@ -404,7 +401,7 @@ bool serve_run(struct serve *serve)
 		settings_tick(dataplane);
 		front_server_tick(dataplane, dataplane_now_ms());
 		if (dataplane->host)
-			host_tick(dataplane->host, dataplane_now_ms());
+			host_tick(dataplane, dataplane_now_ms());
 		narrow_tick(dataplane->next_hops, dataplane_now_ms());
 		work += native_expire(dataplane);
 		work += trunk_tick(dataplane, serve->api.server.control);

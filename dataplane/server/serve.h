@@ -28,7 +28,8 @@ struct serve {
 int serve_open(struct serve *serve, struct dataplane *dataplane);
 // Opens the exception TAPs of the ports that need one. 0, or -errno and the message.
 int serve_exceptions(struct serve *serve, char error[static SOCKET_ERROR_SIZE]);
-// Opens the kernel's door (server/host.h). -errno and the cause: the relay serves all else.
+// Opens the kernel's door (server/host.h), or the socket port in its place. Returns 0, or -errno
+// and the cause. Without the door the relay serves all else.
 int serve_host(struct serve *serve, char error[static SOCKET_ERROR_SIZE]);
 // Follows [guard] unallocated, behind serve_host. 0, or -errno and the message.
 int serve_sharing(struct serve *serve, char error[static SOCKET_ERROR_SIZE]);

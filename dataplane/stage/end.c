@@ -9,12 +9,14 @@
 #include "dataplane/table/relay_ports.h"
 
 static void release_port(
-	const struct worker *worker, const struct allocation *a, uint32_t slot, unsigned side)
+	struct worker *worker, const struct allocation *a, uint32_t slot, unsigned side)
 {
 	const struct relay_port_owner owner = {worker->id, slot, a->generation};
-	if (a->relayed_port[side])
-		relay_ports_release(
-			worker->relay_ports, a->relayed_index[side], a->relayed_port[side], &owner);
+	if (a->relayed_port[side] == 0)
+		return;
+	worker_close_port(worker, a->relayed_index[side], a->relayed_port[side]);
+	relay_ports_release(
+		worker->relay_ports, a->relayed_index[side], a->relayed_port[side], &owner);
 }
 
 void allocation_end(struct worker *worker, uint32_t slot)

@@ -10,7 +10,10 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-enum { FRAGMENTS_MAX = 64 };
+enum {
+	FRAGMENTS_MAX = 64,
+	FRAGMENT_FROM_SOCKET = 0xFFFE, // as an mbuf's port
+};
 
 // mbuf: one segment, data begins at an IPv4 header without options and without DF. mtu: bytes of IP
 // packet. Writes up to FRAGMENTS_MAX new mbufs of `pool` with right headers and checksums, frees
@@ -24,9 +27,9 @@ int fragment_ipv4(
 int fragment_ipv6(struct rte_mbuf *mbuf, unsigned mtu, uint32_t identification,
 	struct rte_mempool *pool, struct rte_mbuf **out);
 
-// Whether the kernel has put the packet together, or it is from this machine: then it may be cut,
-// also over IPv6. Such packets lie in buffers of their own (server/host.h).
+// Tells if the packet came by a socket, or is a large one of a front. The kernel may have put it
+// together, so it may be cut, also over IPv6.
 static inline bool fragment_came_cut(const struct worker *worker, const struct rte_mbuf *mbuf)
 {
-	return mbuf->pool != worker->pool;
+	return mbuf->pool != worker->pool || mbuf->port == FRAGMENT_FROM_SOCKET;
 }

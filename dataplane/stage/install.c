@@ -58,23 +58,28 @@ static int relayed_of(const struct worker *worker, const struct net_endpoint rel
 	return have ? 0 : -EINVAL;
 }
 
-// Both or none.
-static int ports_claim(struct worker *worker, const struct allocation *a, uint32_t slot)
+static int port_claim(
+	struct worker *worker, unsigned own, uint16_t port, const struct relay_port_owner *owner)
 {
-	struct relay_port_owner owner = {worker->id, slot, a->generation};
+	int result = relay_ports_claim(worker->relay_ports, own, port, owner);
+	if (result == 0 && (result = worker_open_port(worker, own, port)) < 0)
+		relay_ports_release(worker->relay_ports, own, port, owner);
+	return result;
+}
+
+// Claims the allocation's ports. After an error, it names only those that have to be released.
+static int ports_claim(struct worker *worker, struct allocation *a, uint32_t slot)
+{
+	const struct relay_port_owner owner = {worker->id, slot, a->generation};
+	int result = 0;
 	for (unsigned i = 0; i < 2; i++) {
-		if (a->relayed_port[i] == 0)
-			continue;
-		int result = relay_ports_claim(
-			worker->relay_ports, a->relayed_index[i], a->relayed_port[i], &owner);
-		if (result < 0) {
-			if (i == 1 && a->relayed_port[0])
-				relay_ports_release(worker->relay_ports, a->relayed_index[0],
-					a->relayed_port[0], &owner);
-			return result;
-		}
+		if (result == 0 && a->relayed_port[i] != 0)
+			result =
+				port_claim(worker, a->relayed_index[i], a->relayed_port[i], &owner);
+		if (result < 0)
+			a->relayed_port[i] = 0;
 	}
-	return 0;
+	return result;
 }
 
 static void prepare_client(struct worker *worker, struct allocation *a, uint64_t now)
@@ -132,8 +137,6 @@ static int install_allocation(
 	guard_known(worker->guard, a.client, a.client_family, 1);
 	result = ports_claim(worker, &m->allocations[slot], slot);
 	if (result < 0) {
-		// Its ports are somebody else's: they are not to be released with it.
-		m->allocations[slot].relayed_port[0] = m->allocations[slot].relayed_port[1] = 0;
 		allocation_end(worker, slot);
 		return result;
 	}

@@ -400,6 +400,11 @@ void pipeline_front(
 	aside_run(worker, (uint16_t)(PORT_FRONT + way), mbufs, count, now);
 }
 
+void pipeline_sockets(struct worker *worker, struct rte_mbuf **mbufs, unsigned count, uint64_t now)
+{
+	aside_run(worker, API_NO_PORT, mbufs, count, now);
+}
+
 void pipeline_handed(struct worker *worker, struct rte_mbuf **mbufs, uint16_t count, uint64_t now)
 {
 	for (unsigned done = 0; done < count; done += BURST_MAX) {

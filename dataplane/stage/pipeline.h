@@ -18,6 +18,8 @@ void pipeline_run(struct worker *worker, uint16_t port, struct rte_mbuf **mbufs,
 // BURST_MAX at most, all by one way.
 void pipeline_front(
 	struct worker *worker, unsigned way, struct rte_mbuf **mbufs, unsigned count, uint64_t now);
+// Does the same for datagrams from the worker's own sockets (worker/sockets.h).
+void pipeline_sockets(struct worker *worker, struct rte_mbuf **mbufs, unsigned count, uint64_t now);
 // Packets handed over by other workers (peer -> client, or client side of a mapping owned here).
 void pipeline_handed(struct worker *worker, struct rte_mbuf **mbufs, uint16_t count, uint64_t now);
 // Sends one datagram of ours (API_PACKET_SEND). 0 or -errno; never blocks.

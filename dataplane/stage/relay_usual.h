@@ -222,8 +222,7 @@ static inline __attribute__((always_inline)) bool relay_usual_hairpin(struct pas
 				own_address_find(worker->addresses, family, u->destination),
 				(uint16_t)u->destination_port)))
 		return false;
-	if (r->ttl <= 1 || (family == NET_IPV6 && r->checksum == 0) ||
-		fragment_came_cut(worker, mbuf) ||
+	if (r->ttl <= 1 || (family == NET_IPV6 && r->checksum == 0) || mbuf->pool != worker->pool ||
 		mbuf->data_off + u->offset < HEADERS_ETHERNET_LENGTH + headers)
 		return false;
 	uint8_t *p = relay_usual_udp(mbuf, HEADERS_ETHERNET_LENGTH, ip, u, r);

@@ -3,6 +3,7 @@
 // and 2.7). Answering one would make packets to groups, or to ourselves. Owner worker.
 #pragma once
 
+#include "dataplane/table/next_hops.h"
 #include "dataplane/table/own_addresses.h"
 
 static __attribute__((noinline, unused)) bool source_bad_ipv6(
@@ -38,6 +39,11 @@ static __attribute__((noinline, unused)) bool source_bad_here(const struct worke
 	unsigned family, const uint8_t *source, uint16_t port, bool is_peer)
 {
 	unsigned own = own_address_find(worker->addresses, family, source);
+	// A program that sends to 127.0.0.2 has the source 127.0.0.1. The kernel takes no such
+	// source from a wire.
+	if (own == OWN_ADDRESS_NONE && family == NET_IPV4 && source[0] == 127 &&
+		worker->next_hops->by_sockets)
+		return port == 0;
 	if (port == 0 || own == OWN_ADDRESS_NONE)
 		return source_bad(worker->addresses, family, source, port);
 	return is_peer ? own_port_relays(worker->addresses, worker->relay_ports, own, port)

@@ -67,6 +67,8 @@ static enum next_hop_verdict hop_refresh(struct worker *worker, const struct hop
 			atomic_load_explicit(&n->epoch, memory_order_acquire));
 		return NEXT_HOP_FOUND;
 	}
+	if (n->by_sockets)
+		return NEXT_HOP_LOCAL;
 	unsigned learnt = narrow_learnt(n, *cache->hop, *cache->epoch);
 	enum next_hop_verdict verdict =
 		next_hops_resolve_path(n, from, destination, flow, learnt, &hop, &epoch, wanted);

@@ -65,7 +65,7 @@ void worker_punt(struct worker *worker, struct rte_mbuf *mbuf, const struct head
 void worker_punt_native(struct worker *worker, struct rte_mbuf *mbuf, const struct headers *headers,
 	uint16_t port, const struct api_native_punt *punt);
 // A whole frame to the kernel, by the port's exception TAP; dropped and counted when the port has
-// none. API_NO_PORT: an IP packet to this machine itself, by the kernel's door (server/host.h).
+// none. API_NO_PORT: an IP packet that the kernel routes, by a socket (worker/sockets.h).
 void worker_to_kernel(struct worker *worker, struct rte_mbuf *mbuf, uint16_t port);
 // To the worker that owns the mapping. The frame is as received (a hairpinned packet: rewritten as
 // if the peer had sent it).
@@ -74,5 +74,10 @@ void worker_hand_off(struct worker *worker, uint16_t owner, struct rte_mbuf *mbu
 void worker_want_neighbour(struct worker *worker, const struct api_neighbour_wanted *wanted);
 // Tells the control plane that an allocation ended by itself.
 void worker_expired(struct worker *worker, uint64_t allocation_id);
+// Prepares the kernel for a relayed port that this worker has claimed (worker/sockets.c). Returns 0
+// or a negative errno: -EADDRINUSE if another program has it, -EMFILE if no descriptor is left.
+int worker_open_port(struct worker *worker, unsigned own, uint16_t port);
+// Undoes that, before the port is released.
+void worker_close_port(struct worker *worker, unsigned own, uint16_t port);
 // Counts and frees.
 void worker_drop(struct worker *worker, struct rte_mbuf *mbuf, enum stats_drop reason);

@@ -150,9 +150,11 @@ static inline uint32_t circuits_index(const struct circuits *c, const struct cir
 	return CELL_INDEX_BIT | (uint32_t)(circuit - c->circuits) * 2;
 }
 
+// Tells if an address is a place. No place has the network 0, so ::1 is none.
 static inline bool circuit_place(unsigned family, const uint8_t *address)
 {
-	return address[0] == 0 && (family == NET_IPV4 || address[1] == 0);
+	return address[0] == 0 &&
+	       (family == NET_IPV4 || (address[1] == 0 && (address[2] | address[3])));
 }
 
 // The live circuit whose client has that place. address: 4 or 16 bytes. NULL: none any more.

@@ -81,6 +81,7 @@ struct next_hops {
 	_Atomic unsigned round;            // 0 or 1: the one that is learning
 	// since start; here, because no worker writes this line. Per-packet readers need no lock
 	struct next_hop *hops;
+	bool by_sockets; // since start: the port is `socket`, so the kernel routes all packets
 	// workers: rw by trylock, main: rw
 	rte_rwlock_t lock __attribute__((aligned(64)));
 	// the rest: under the lock

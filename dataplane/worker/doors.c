@@ -8,6 +8,7 @@
 #include "dataplane/worker/front.h"
 #include "dataplane/worker/handoff.h"
 #include "dataplane/worker/punted.h"
+#include "dataplane/worker/sockets.h"
 #include "dataplane/worker/worker_machine.h"
 
 #include <rte_ethdev.h>
@@ -193,10 +194,11 @@ void worker_punt_native(struct worker *worker, struct rte_mbuf *mbuf, const stru
 void worker_to_kernel(struct worker *worker, struct rte_mbuf *mbuf, uint16_t port)
 {
 	struct worker_machine *machine = worker->machine;
-	bool none = port == API_NO_PORT
-			    ? !machine->kernel_door
-			    : port >= machine->port_count || worker->port_has_kernel[port];
-	if (none) {
+	if (port == API_NO_PORT) {
+		sockets_send(worker, mbuf);
+		return;
+	}
+	if (port >= machine->port_count || worker->port_has_kernel[port]) {
 		worker_drop(worker, mbuf, DROP_no_kernel_path);
 		return;
 	}

@@ -2,8 +2,9 @@
 // A worker lcore's loop: receive, run the stages, take in what others handed over, execute main's
 // commands, expire, transmit; and when there was nothing to do, launder and rest.
 //
-// One turn costs no system call of ours as long as packets come (the drivers' own aside), takes no
-// lock, and reads the TSC once, plus once per received burst. Nothing here waits for anybody.
+// One turn costs no system call of ours as long as packets come (drivers and sockets.h aside),
+// takes no lock, and reads the TSC once, plus once per received burst. Nothing here waits for
+// anybody.
 
 #include "dataplane/port/memif_ring.h"
 #include "dataplane/port/scrub.h"
@@ -14,6 +15,7 @@
 #include "dataplane/table/cached_channels.h"
 #include "dataplane/table/mappings.h"
 #include "dataplane/worker/front.h"
+#include "dataplane/worker/sockets.h"
 #include "dataplane/worker/worker_machine.h"
 
 #include <rte_cycles.h>
@@ -162,6 +164,8 @@ unsigned worker_turn(struct worker *worker, uint64_t now, uint64_t *next_expiry)
 	packets += command_execute(worker, &machine->lane, now, COMMAND_BUDGET);
 	pipeline_held(worker, now);
 	packets += expire(worker, now, next_expiry);
+	if (now >= machine->sockets_due)
+		packets += sockets_turn(worker, now);
 	machine_flush(worker);
 	keep_cache(worker);
 	for (unsigned i = 0; i < FRONTS_MAX; i++)

@@ -39,7 +39,7 @@ enum {
 	REST_NAP_MAX_NS = 40000,
 	REST_SLEEP_MS = 10,
 	REST_LAUNDER_MS = 1, // while buffers remain to be wiped
-	REST_DESCRIPTORS_MAX = 68,
+	REST_DESCRIPTORS_MAX = 69,
 };
 
 struct rest {
@@ -53,8 +53,8 @@ struct rest {
 	struct gather gather;
 	struct real_time real_time;
 	unsigned descriptor_count;
-	struct pollfd descriptors[REST_DESCRIPTORS_MAX]; // the bell's, the timer's, the fronts',
-							 // the queues'
+	struct pollfd descriptors[REST_DESCRIPTORS_MAX]; // the bell's, the timer's, the sockets',
+							 // the fronts', the queues'
 };
 
 // Before the workers start. 0 or -errno.

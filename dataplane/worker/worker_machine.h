@@ -26,8 +26,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-struct handoff;      // worker/handoff.h
-struct worker_front; // worker/front.h
+struct handoff;        // worker/handoff.h
+struct worker_front;   // worker/front.h
+struct worker_sockets; // worker/sockets.h
 struct rte_ring;
 
 enum {
@@ -61,9 +62,8 @@ struct machine_transmit {
 struct worker_machine {
 	struct doorbell *main;    // rung after something was queued for the main lcore
 	const _Atomic bool *stop; // main: rw; ends worker_run
-	bool kernel_door;      // main: rw before it runs; the kernel takes IP packets (API_NO_PORT)
-	bool scrubs;           // main: rw before it runs; the pool does (port/scrub.h)
-	unsigned worker_count; // of all workers; main: rw before it runs
+	bool scrubs;              // main: rw before it runs; the pool does (port/scrub.h)
+	unsigned worker_count;    // of all workers; main: rw before it runs
 	unsigned queue_count;
 	struct machine_queue queues[MACHINE_QUEUES_MAX];
 	struct machine_transmit transmit[PORTS_MAX];
@@ -78,6 +78,8 @@ struct worker_machine {
 	struct event_ring events;                // worker produces, main consumes
 	struct command_lane lane;
 	struct worker_front *fronts[FRONTS_MAX]; // NULL: none
+	struct worker_sockets *sockets;          // NULL: none
+	uint64_t sockets_due;                    // TSC from which they need a turn
 	bool ring_doorbell;                      // something for main was queued in this turn
 	struct rest rest;
 

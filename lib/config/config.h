@@ -64,6 +64,7 @@ enum config_port_type {
 	CONFIG_PORT_MEMIF,
 	CONFIG_PORT_RING,
 	CONFIG_PORT_PCI,
+	CONFIG_PORT_SOCKET, // always the only port
 };
 
 // "af_xdp:eth0", "memif:/run/x.sock,id=0,role=server,queues=2,kernel=relay0",

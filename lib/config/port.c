@@ -21,6 +21,7 @@ static const char *const type_names[] = {
 	[CONFIG_PORT_MEMIF] = "memif",
 	[CONFIG_PORT_RING] = "ring",
 	[CONFIG_PORT_PCI] = "pci",
+	[CONFIG_PORT_SOCKET] = "socket",
 	NULL,
 };
 
@@ -81,6 +82,8 @@ static bool parse_target(struct config_parser *parser, struct config_port *port,
 		}
 		return config_copy(parser, *target != 0 ? target : "ring", port->target,
 			CONFIG_PATH_SIZE, "ring");
+	case CONFIG_PORT_SOCKET:
+		return true;
 	case CONFIG_PORT_PCI:
 		if (!parse_pci(target, port->target)) {
 			config_fail(parser,
@@ -216,6 +219,12 @@ static void add_port(struct config_parser *parser, const struct config_port *por
 {
 	struct config *config = parser->config;
 
+	if (config->dataplane.port_count > 0 &&
+		(port->type == CONFIG_PORT_SOCKET ||
+			config->dataplane.ports[0].type == CONFIG_PORT_SOCKET)) {
+		config_fail(parser, "socket serves all interfaces; expected it as the only port");
+		return;
+	}
 	for (unsigned i = 0; i < config->dataplane.port_count; i++)
 		if (clashes(&config->dataplane.ports[i], port)) {
 			config_fail(parser,
@@ -246,11 +255,17 @@ static char *parse_port(struct config_parser *parser, char *text)
 	if (target != NULL)
 		*target++ = 0;
 	int type = config_choice(text, type_names);
-	if (type < 0 || (target == NULL && type != CONFIG_PORT_RING)) {
+	if (type < 0 ||
+		(target == NULL && type != CONFIG_PORT_RING && type != CONFIG_PORT_SOCKET)) {
 		config_fail(parser,
 			"\"%.40s\" is not a valid port; expected af_xdp:IF, af_packet:IF, "
-			"tap:NAME, memif:PATH, ring or pci:ADDRESS",
+			"socket, tap:NAME, memif:PATH, ring or pci:ADDRESS",
 			text);
+		return NULL;
+	}
+	if (type == CONFIG_PORT_SOCKET && (target != NULL || options != NULL)) {
+		config_fail(
+			parser, "socket has no target and no options; expected \"socket\" alone");
 		return NULL;
 	}
 	port.type = (enum config_port_type)type;
@@ -288,7 +303,8 @@ void config_port_print(const struct config *config, unsigned item, struct config
 	const struct config_port *port = &config->dataplane.ports[item];
 	char text[CONFIG_PRINTED_SIZE] = "";
 
-	config_append(text, "%s:%s", type_names[port->type], port->target);
+	config_append(
+		text, "%s%s%s", type_names[port->type], port->target[0] ? ":" : "", port->target);
 	if (port->type == CONFIG_PORT_MEMIF)
 		config_append(text, ",id=%u,role=%s", port->memif_id,
 			port->memif_server ? "server" : "client");

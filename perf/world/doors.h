@@ -75,6 +75,17 @@ void worker_want_neighbour(struct worker *worker, const struct api_neighbour_wan
 	(void)worker, (void)wanted;
 }
 
+int worker_open_port(struct worker *worker, unsigned own, uint16_t port)
+{
+	(void)worker, (void)own, (void)port;
+	return 0;
+}
+
+void worker_close_port(struct worker *worker, unsigned own, uint16_t port)
+{
+	(void)worker, (void)own, (void)port;
+}
+
 void worker_expired(struct worker *worker, uint64_t allocation_id)
 {
 	(void)worker, (void)allocation_id;

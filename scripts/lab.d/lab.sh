@@ -20,7 +20,7 @@
 #   LAB_BIN=build/bin         whose daemons; build/asan/bin for the sanitizer builds
 #   LAB_PROFILE=everything    TLS, letters, push, metrics, an open mesh, circuits, tokens, the channel cache and two
 #                             workers; further relays join the first. Other knobs overrule it
-#   LAB_PORT=af_xdp|af_packet|tap|memif
+#   LAB_PORT=af_xdp|af_packet|socket|tap|memif
 #   LAB_WORKERS=1   LAB_IDLE=sleep|poll   LAB_HUGEPAGES=auto|yes|no
 #   LAB_AUTH="static"         open | static | rest | "static rest"
 #   LAB_LISTEN="v4 v6"        which of the two listen addresses
@@ -239,7 +239,7 @@ lab_network() {
 	lab_ip peer "route add local 11.0.3.0/24 dev lo" "route add local 2a00:b10c:4::/64 dev lo" \
 		"route add default via $beyond4" "route add default via $beyond6"
 	case $LAB_PORT in
-	af_xdp | af_packet)
+	af_xdp | af_packet | socket)
 		local relay_side=r0 peer_side=r1
 		if [ -n "$LAB_VLAN" ]; then
 			relay_side=r0.$LAB_VLAN
@@ -273,11 +273,12 @@ lab_ports() {
 		echo "port = $LAB_PORT:r0"
 		[ -n "$LAB_ONE_SEGMENT" ] || echo "port = $LAB_PORT:r1"
 		;;
+	socket) echo 'port = socket' ;;
 	tap) printf 'port = tap:t%s,kernel=relay%s\n' 0 0 1 1 ;;
 	memif)
 		printf "port = memif:$LAB_DIR/memif%s.sock,id=0,role=server,queues=$LAB_WORKERS,kernel=relay%s\n" 0 0 1 1
 		;;
-	*) lab_die "LAB_PORT=$LAB_PORT: expected af_xdp, af_packet, tap or memif" ;;
+	*) lab_die "LAB_PORT=$LAB_PORT: expected af_xdp, af_packet, socket, tap or memif" ;;
 	esac
 }
 

@@ -8,8 +8,8 @@
 lab_networks() {
 	[ -x "$LAB_ROOT/build/tests/wire" ] || lab_die "build/tests/wire is missing: make build/tests/wire"
 	case $LAB_PORT in
-	af_xdp | af_packet) ;;
-	*) lab_die "LAB_PORT=$LAB_PORT: expected af_xdp or af_packet with LAB_NETWORKS" ;;
+	af_xdp | af_packet | socket) ;;
+	*) lab_die "LAB_PORT=$LAB_PORT: expected af_xdp, af_packet or socket with LAB_NETWORKS" ;;
 	esac
 	LAB_PROBE=core LAB_ONE_SEGMENT=1
 	lab_namespace core

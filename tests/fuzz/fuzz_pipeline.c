@@ -108,6 +108,17 @@ void worker_want_neighbour(struct worker *w, const struct api_neighbour_wanted *
 	MUST(wanted->ifindex == 5);
 }
 
+int worker_open_port(struct worker *w, unsigned own, uint16_t port)
+{
+	(void)w, (void)own, (void)port;
+	return 0;
+}
+
+void worker_close_port(struct worker *w, unsigned own, uint16_t port)
+{
+	(void)w, (void)own, (void)port;
+}
+
 void worker_expired(struct worker *w, uint64_t allocation_id)
 {
 	(void)w;

@@ -100,6 +100,17 @@ void worker_want_neighbour(struct worker *w, const struct api_neighbour_wanted *
 	(void)w, (void)wanted;
 }
 
+int worker_open_port(struct worker *w, unsigned own, uint16_t port)
+{
+	(void)w, (void)own, (void)port;
+	return 0;
+}
+
+void worker_close_port(struct worker *w, unsigned own, uint16_t port)
+{
+	(void)w, (void)own, (void)port;
+}
+
 void worker_expired(struct worker *w, uint64_t allocation_id)
 {
 	(void)w, (void)allocation_id;

@@ -57,6 +57,8 @@ static const struct mistake mistakes[] = {
 	// [dataplane]
 	{ADDRESS TURN, "5: [dataplane] port: ", "not given"},
 	{"[dataplane]\nworkers = 1\n" ADDRESS TURN, "1: [dataplane] port: ", "not given"},
+	{"[dataplane]\nport = socket:eth0\n", "2: [dataplane] port: ", "no target"},
+	{"[dataplane]\nport = socket\nport = ring\n", "3: [dataplane] port: ", "the only port"},
 	{"[dataplane]\nport = eth0\n", "2: [dataplane] port: ", "not a valid port"},
 	{"[dataplane]\nport = dpdk:eth0\n", "2: [dataplane] port: ", "not a valid port"},
 	{"[dataplane]\nport = af_xdp\n", "2: [dataplane] port: ", "not a valid port"},

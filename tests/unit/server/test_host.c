@@ -4,12 +4,14 @@
 // root; in a network namespace of its own, whose loopback interface has the relay's addresses.
 // wrap: dataplane_now_ms
 // wrap: steer_door_open
+// wrap: pipeline_sockets
 #include "tests/unit/fixtures/dpdk_env.h"
 
 #include "dataplane/server/dataplane.h"
 #include "dataplane/server/host.h"
 #include "dataplane/stage/datagram.h"
 #include "dataplane/table/relay_ports.h"
+#include "dataplane/worker/sockets.h"
 #include "ebpf/door.h"
 #include "lib/wire/headers.h"
 
@@ -44,14 +46,20 @@ uint64_t __wrap_dataplane_now_ms(void)
 
 static bool old_kernel; // knows no such program
 
-int __real_steer_door_open(
-	int socket, const struct steer_config *config, int *one, struct steer_handles *handles);
-int __wrap_steer_door_open(
-	int socket, const struct steer_config *config, int *one, struct steer_handles *handles);
-int __wrap_steer_door_open(
-	int socket, const struct steer_config *config, int *one, struct steer_handles *handles)
+__typeof__(steer_door_open) __real_steer_door_open, __wrap_steer_door_open;
+int __wrap_steer_door_open(struct steer_door *door, const int *sockets, unsigned count,
+	const struct steer_config *config)
 {
-	return old_kernel ? -EINVAL : __real_steer_door_open(socket, config, one, handles);
+	return old_kernel ? -EINVAL : __real_steer_door_open(door, sockets, count, config);
+}
+
+void __wrap_pipeline_sockets(
+	struct worker *worker, struct rte_mbuf **mbufs, unsigned count, uint64_t now);
+void __wrap_pipeline_sockets(
+	struct worker *worker, struct rte_mbuf **mbufs, unsigned count, uint64_t now)
+{
+	(void)worker, (void)now;
+	rte_pktmbuf_free_bulk(mbufs, count);
 }
 
 static struct net_address address_of(const char *text)
@@ -75,7 +83,7 @@ static int network_make(void **state)
 	dpdk_env_start();
 	if (unshare(CLONE_NEWNET))
 		return -1;
-	command("ip link set lo up");
+	command("ip link set lo up && ip address add 203.0.113.7 dev lo");
 	for (int v6 = 0; v6 < 2; v6++) {
 		char line[96];
 		snprintf(line, sizeof(line), "ip address add %s dev lo %s", ours[v6],
@@ -110,10 +118,9 @@ static int up(void **state)
 		assert_non_null(workers[w].machine);
 		dataplane.workers[w] = &workers[w];
 	}
-	const struct steer_config steer = dataplane_steering(&dataplane);
-	dataplane.host = host_open(&steer, error);
-	if (!dataplane.host)
+	if (!host_open(&dataplane, true, error))
 		fail_msg("%s", error);
+	workers[0].pool = workers[1].pool = host_buffers(dataplane.host);
 	now_ms = 1000000;
 	return 0;
 }
@@ -122,8 +129,10 @@ static int down(void **state)
 {
 	(void)state;
 	for (unsigned w = 0; w < 2; w++)
+		machine_drain(workers[w].machine);
+	host_close(&dataplane);
+	for (unsigned w = 0; w < 2; w++)
 		machine_free(workers[w].machine);
-	host_close(dataplane.host);
 	relay_ports_free(dataplane.relay_ports);
 	return 0;
 }
@@ -173,6 +182,15 @@ static unsigned take_in(void)
 	return count;
 }
 
+static unsigned read_by(unsigned worker)
+{
+	unsigned count = 0, more;
+	workers[worker].machine->sockets->read_due = 0;
+	while ((more = sockets_turn(&workers[worker], 0)) > 0)
+		count += more;
+	return count;
+}
+
 static struct rte_mbuf *given_to(unsigned worker)
 {
 	void *mbuf = NULL;
@@ -182,7 +200,7 @@ static struct rte_mbuf *given_to(unsigned worker)
 
 static uint64_t counted(enum host_counter counter)
 {
-	return host_count(dataplane.host, counter);
+	return host_count(&dataplane, counter);
 }
 
 // ---- the story ----
@@ -190,7 +208,7 @@ static uint64_t counted(enum host_counter counter)
 static void a_datagram_gets_its_headers_back(void **state)
 {
 	(void)state;
-	uint8_t data[HOST_DATAGRAM_MAX];
+	uint8_t data[UDP_DATAGRAM_MAX];
 	for (unsigned i = 0; i < sizeof(data); i++)
 		data[i] = (uint8_t)(i * 7);
 	for (int v6 = 0; v6 < 2; v6++) {
@@ -229,14 +247,29 @@ static void a_datagram_gets_its_headers_back(void **state)
 static void the_owner_of_a_port_gets_it(void **state)
 {
 	(void)state;
-	const struct relay_port_owner owner = {.worker = 1, .slot = 3, .generation = 1};
-	assert_int_equal(relay_ports_claim(dataplane.relay_ports, 0, FIRST + 5, &owner), 0);
+	assert_int_equal(worker_open_port(&workers[1], 0, FIRST + 5), 0);
 	int fd = udp(client[0], OTHER);
 	say(fd, ours[0], FIRST + 5, "x", 1);
-	assert_int_equal(take_in(), 1);
-	struct rte_mbuf *mbuf = given_to(1);
-	assert_non_null(mbuf);
-	rte_pktmbuf_free(mbuf);
+	assert_int_equal(take_in() + read_by(0), 0);
+	assert_int_equal(read_by(1), 1);
+	close(fd);
+}
+
+// The socket overflows, and no later datagram comes to tell of it.
+static void workers_read_a_local_client_and_count_the_kernels_drops(void **state)
+{
+	(void)state;
+	enum { SENT = 2000 };
+	static const uint8_t data[8000];
+	int fd = udp(ours[0], OTHER);
+	for (unsigned i = 0; i < SENT; i++)
+		say(fd, ours[0], LISTEN, data, sizeof(data));
+	assert_int_equal(take_in(), 0);
+	const unsigned count = read_by(0) + read_by(1);
+	assert_in_range(count, HOST_BUFFERS + 1, SENT - 1);
+	assert_int_equal(workers[0].stats.drop[DROP_socket_receive] +
+				 workers[1].stats.drop[DROP_socket_receive],
+		SENT - count);
 	close(fd);
 }
 
@@ -255,7 +288,7 @@ static void what_is_not_the_relays_stays_with_its_program(void **state)
 static void longer_ones_are_dropped_and_counted(void **state)
 {
 	(void)state;
-	static const uint8_t data[HOST_DATAGRAM_MAX + 1];
+	static const uint8_t data[UDP_DATAGRAM_MAX + 1];
 	int fd = udp(client[0], OTHER);
 	say(fd, ours[0], LISTEN, data, sizeof(data));
 	assert_int_equal(take_in(), 1);
@@ -304,7 +337,7 @@ static void one_network_gets_a_quarter(void **state)
 {
 	(void)state;
 	const unsigned share = HOST_RATE / 10 / HOST_SHARE;
-	int flood = udp(client[0], OTHER), honest = udp(ours[0], OTHER);
+	int flood = udp(client[0], OTHER), honest = udp("203.0.113.7", OTHER);
 	assert_int_equal(accepted(flood, share + 100), share);
 	assert_int_equal(counted(HOST_share), 100);
 	assert_int_equal(accepted(honest, 10), 10);
@@ -333,7 +366,8 @@ static void the_way_back(void **state)
 		struct rte_mbuf *mbuf = rte_pktmbuf_alloc(pool);
 		memcpy(rte_pktmbuf_append(mbuf, 5), "hello", 5);
 		assert_true(datagram_wrap(mbuf, &d, DATAGRAM_COMPUTE));
-		host_send(dataplane.host, mbuf);
+		worker_to_kernel(&workers[v6], mbuf, API_NO_PORT);
+		sockets_turn(&workers[v6], 0);
 		char data[8];
 		struct pollfd ready = {.fd = fd, .events = POLLIN};
 		assert_int_equal(poll(&ready, 1, 3000), 1);
@@ -362,10 +396,10 @@ static void nothing_stays_in_free_buffers(void **state)
 	mbuf = mbuf ? mbuf : given_to(1);
 	assert_true(holds(mbuf, secret));
 	now_ms += 200;
-	host_tick(dataplane.host, now_ms); // it is still on its way
+	host_tick(&dataplane, now_ms); // it is still on its way
 	assert_true(holds(mbuf, secret));
 	rte_pktmbuf_free(mbuf);
-	host_tick(dataplane.host, now_ms);
+	host_tick(&dataplane, now_ms);
 	assert_false(holds(mbuf, secret));
 	close(fd);
 }
@@ -374,12 +408,11 @@ static void a_door_that_does_not_open_says_why(void **state)
 {
 	(void)state;
 	char error[HOST_ERROR_SIZE] = "";
-	const struct steer_config steer = dataplane_steering(&dataplane);
 	int before = dup(0);
 	close(before);
-	host_close(dataplane.host);
+	host_close(&dataplane);
 	old_kernel = true;
-	dataplane.host = host_open(&steer, error);
+	host_open(&dataplane, true, error);
 	old_kernel = false;
 	assert_null(dataplane.host);
 	assert_int_equal(host_error(), EINVAL);
@@ -396,10 +429,9 @@ static void opens_when_every_local_port_is_reserved(void **state)
 {
 	(void)state;
 	char error[HOST_ERROR_SIZE] = "";
-	const struct steer_config steer = dataplane_steering(&dataplane);
-	host_close(dataplane.host);
+	host_close(&dataplane);
 	command("echo 1024-65535 >/proc/sys/net/ipv4/ip_local_reserved_ports");
-	dataplane.host = host_open(&steer, error);
+	host_open(&dataplane, true, error);
 	command("echo >/proc/sys/net/ipv4/ip_local_reserved_ports");
 	assert_string_equal(error, "");
 	assert_non_null(dataplane.host);
@@ -417,6 +449,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		OPENED(a_datagram_gets_its_headers_back),
 		OPENED(the_owner_of_a_port_gets_it),
+		OPENED(workers_read_a_local_client_and_count_the_kernels_drops),
 		OPENED(what_is_not_the_relays_stays_with_its_program),
 		OPENED(longer_ones_are_dropped_and_counted),
 		OPENED(memory_is_bounded),

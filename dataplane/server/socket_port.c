@@ -1,0 +1,115 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// See socket_port.h.
+#include "dataplane/server/socket_port.h"
+
+#include "dataplane/port/udp_socket.h"
+#include "dataplane/server/host.h"
+#include "dataplane/table/next_hops.h"
+#include "dataplane/worker/sockets.h"
+
+#include <rte_common.h>
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <unistd.h>
+
+// Descriptors that allocations leave to the connections of the control plane and the fronts.
+enum { SPARE = 128, SPARE_OF_WORKER = 4 };
+
+// Grows the table of descriptors now. Later each doubling would stop a worker for an RCU grace
+// period.
+static void grow_descriptors(int fd, int count)
+{
+	const int last = fcntl(fd, F_DUPFD_CLOEXEC, count);
+
+	if (last >= 0)
+		close(last);
+}
+
+static int equip(struct dataplane *dataplane, struct worker *worker)
+{
+	const unsigned addresses = worker->addresses->listen_count;
+	const int epoll = epoll_create1(EPOLL_CLOEXEC);
+
+	if (epoll < 0)
+		return -errno;
+	struct worker_sockets *sockets =
+		sockets_create(worker, epoll, addresses, host_buffers(dataplane->host));
+	if (!sockets)
+		return -ENOMEM;
+	sockets->fd_limit =
+		getdtablesize() - SPARE - SPARE_OF_WORKER * (int)dataplane->worker_count;
+	grow_descriptors(epoll, RTE_MIN(sockets->fd_limit, (int)(addresses << 16) - 1));
+	return 0;
+}
+
+static int listen_at(struct dataplane *dataplane, unsigned own, const struct net_endpoint *at)
+{
+	const unsigned shared = dataplane->worker_count > 1 ? UDP_SOCKET_SHARED : 0;
+	// SO_REUSEPORT alone would silently share the port with another server of the same user.
+	const int probe = udp_socket_open(at, 0, NULL, 0);
+	int result = 0;
+
+	if (probe < 0)
+		return probe;
+	close(probe);
+	for (unsigned w = 0; result == 0 && w < dataplane->worker_count; w++)
+		result = sockets_bind(
+			dataplane->workers[w], own, at->port, UDP_SOCKET_BUSY | shared);
+	return result;
+}
+
+static int explain(const struct net_endpoint *at, int result, char *error)
+{
+	const char *advice = "check [address] listen";
+
+	if (result == -EADDRINUSE)
+		advice = "find the other program with \"ss -lunp\" and stop it, or change the port "
+			 "in [address]";
+	else if (result == -EACCES)
+		advice = "use ports above 1023, or grant CAP_NET_BIND_SERVICE";
+	else if (result == -EMFILE)
+		advice = "raise the limit of open files (ulimit -Hn)";
+	snprintf(error, SOCKET_ERROR_SIZE, "cannot listen on UDP port %u (%s): %s; %s", at->port,
+		at->address.family == NET_IPV4 ? "IPv4" : "IPv6", strerror(-result), advice);
+	return result;
+}
+
+int socket_port_open(struct dataplane *dataplane, char error[static SOCKET_ERROR_SIZE])
+{
+	const struct node_addresses *addresses = &publish_current(dataplane)->addresses;
+
+	dataplane->next_hops->by_sockets = true;
+	for (unsigned w = 0; w < dataplane->worker_count; w++) {
+		const int result = equip(dataplane, dataplane->workers[w]);
+		if (result) {
+			snprintf(error, SOCKET_ERROR_SIZE, "port socket: %s", strerror(-result));
+			return result;
+		}
+	}
+	for (uint16_t port = UINT16_MAX; port > 0; port--)
+		for (unsigned own = 0;
+			own < addresses->listen_count && own_port_listens(addresses, port); own++) {
+			const struct net_endpoint at = {
+				.address = addresses->listen[own], .port = port};
+			const int result = listen_at(dataplane, own, &at);
+			if (result)
+				return explain(&at, result, error);
+		}
+	return 0;
+}
+
+void socket_port_count(const struct dataplane *dataplane, struct api_port *out)
+{
+	for (unsigned w = 0; w < dataplane->worker_count; w++) {
+		const struct worker *worker = dataplane->workers[w];
+		const struct worker_sockets *sockets = worker->machine->sockets;
+		out->rx_packets += sockets->packets;
+		out->rx_bytes += sockets->bytes;
+		out->rx_missed += worker->stats.drop[DROP_socket_receive];
+		out->tx_packets += sockets->writer.packets;
+		out->tx_bytes += sockets->writer.bytes;
+		out->tx_errors += sockets->writer.failed;
+	}
+}

@@ -1,0 +1,15 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: BSD-3-Clause
+"""As test_door_af_xdp.py, on the socket port, which reads and writes merged datagrams itself."""
+import pathlib
+import sys
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+# light
+# sanitizers
+import lab
+
+lab.enter(port="socket", workers=2)
+import large_datagrams  # noqa: E402,F401
+
+lab.run_checks()
