@@ -13,6 +13,7 @@ enum {
 	LOOKED_AT_MAX = 1024, // records for one answer
 	DRAWN_MAX = 16,
 	CIRCUIT_RELAYS = 3,
+	SMALL_MESH = 5, // relays; about so many records fit into one answer
 };
 
 bool mesh_circuits_take(
@@ -48,14 +49,20 @@ static bool is_silent(const struct mesh_book *book, unsigned at)
 	return book->marks[at].silent_s > book->now_ms / 1000;
 }
 
+// Counts the offered relays that are not silent, up to `most`.
+static unsigned count_answering(const struct mesh_core *core, unsigned most)
+{
+	unsigned count = 0;
+	for (unsigned i = 0; i < core->book->count && count < most; i++)
+		count += is_offered(core, i) && !is_silent(core->book, i);
+	return count;
+}
+
 // Returns true if a circuit is possible without silent relays. Otherwise our own network may have
 // been down, and clients should try them.
 static bool enough_answer(const struct mesh_core *core)
 {
-	unsigned count = 0;
-	for (unsigned i = 0; i < core->book->count && count < CIRCUIT_RELAYS; i++)
-		count += is_offered(core, i) && !is_silent(core->book, i);
-	return count == CIRCUIT_RELAYS;
+	return count_answering(core, CIRCUIT_RELAYS) == CIRCUIT_RELAYS;
 }
 
 struct drawn {
@@ -64,19 +71,21 @@ struct drawn {
 };
 
 // The lowest numbers win: those of networks, and in each that of one relay. Two relays with the
-// same book draw the same for one point.
+// same book draw the same for one point. A small mesh is drawn whole, because a box may need each
+// of its relays. The client still chooses among them by network.
 static unsigned draw(
 	const struct mesh_core *core, const uint8_t *point, struct drawn best[static DRAWN_MAX])
 {
 	const struct mesh_book *book = core->book;
 	const bool skips_silent = enough_answer(core);
+	const bool whole = skips_silent && count_answering(core, SMALL_MESH + 1) <= SMALL_MESH;
 	unsigned count = 0;
 	uint64_t salt;
 	memcpy(&salt, point + (TRUNK_ID_SIZE - sizeof(salt)), sizeof(salt));
 	for (unsigned i = 0; i < book->count; i++) {
 		const struct mesh_mark *mark = &book->marks[i];
-		const struct drawn one = {
-			mix64(salt + mark->network), mix64(salt ^ mark->first), i};
+		const uint64_t own = mix64(salt ^ mark->first);
+		const struct drawn one = {whole ? own : mix64(salt + mark->network), own, i};
 		unsigned at = count;
 		while (at > 0 && best[at - 1].network >= one.network)
 			at--;

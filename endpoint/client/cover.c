@@ -144,10 +144,13 @@ static bool send_chaff(const struct flow *f, bool loop, uint8_t hold_s)
 
 static bool send_receipt(const struct flow *f)
 {
+	struct receipts *receipts = f->cover->receipts;
 	struct receipt receipt;
 
-	return receipts_take(f->cover->receipts, &receipt) &&
-	       send_to(f, &receipt.to, &receipt.relay, receipt.message, receipt.size);
+	if (!receipts_take(receipts, &receipt))
+		return false;
+	receipts->unsent = !send_to(f, &receipt.to, &receipt.relay, receipt.message, receipt.size);
+	return !receipts->unsent;
 }
 
 // Sends the text to the contact's relays in turn.

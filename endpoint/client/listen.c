@@ -17,7 +17,11 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { INCOMING_MAX = 16, LINGER_MS = 2000, RECEIPT_MS = 6000 };
+enum {
+	INCOMING_MAX = 16,
+	LINGER_MS = 2000,
+	RECEIPT_MS = 28000, // a sender without a receipt turns to a circuit after 20 s
+};
 
 struct listening {
 	struct operation op;
@@ -44,6 +48,11 @@ static struct incoming *incoming_of(
 	return NULL;
 }
 
+static bool owes_receipt(const struct listening *l)
+{
+	return l->receipts.owed_count > 0 || l->receipts.unsent;
+}
+
 // Receipts leave once our relay has told which others there are, which takes some round trips.
 static uint64_t stop_time(const struct listening *l)
 {
@@ -51,7 +60,7 @@ static uint64_t stop_time(const struct listening *l)
 
 	if (l->stop_at == ENDPOINT_NEVER)
 		return ENDPOINT_NEVER;
-	if (l->receipts.owed_count > 0)
+	if (owes_receipt(l))
 		return l->stop_at + RECEIPT_MS + l->receipts.cover_wait_ms;
 	return answered > l->stop_at ? answered : l->stop_at;
 }
@@ -165,7 +174,9 @@ static void ended(
 
 	if (in == NULL)
 		return;
-	const bool told = in->told && !in->repeat;
+	// A session that repeats the text of a box replaces the receipt.
+	const bool is_awaited = l->stop_at != ENDPOINT_NEVER && owes_receipt(l);
+	const bool told = in->told && (!in->repeat || is_awaited);
 	incoming_end(in);
 	if (told && l->op.settings.once)
 		session_finish(&l->session, l->code);

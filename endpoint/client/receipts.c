@@ -9,17 +9,16 @@ enum {
 	WAYS = 2,         // for each receipt: a relay on one of them may lose it
 };
 
-static void send_one(struct receipts *receipts, const struct receipt *receipt)
+static bool send_one(struct receipts *receipts, const struct receipt *receipt)
 {
 	uint8_t address[ENDPOINT_ADDRESS_SIZE];
 	uint8_t sealed[sizeof(receipt->message) + SEALED_MESSAGE_OVERHEAD];
 	const struct endpoint_time now = endpoint_driver_now();
 
-	if (endpoint_seal_message(receipts->own->core, &receipt->to, receipt->message,
-		    receipt->size, now, address, sealed) == 0)
-		(void)hidden_boxes_send(box_way_boxes(receipts->way), &receipt->relay, address,
-			sealed, receipt->size + SEALED_MESSAGE_OVERHEAD,
-			now.monotonic_ms); // or the sender tries again
+	return endpoint_seal_message(receipts->own->core, &receipt->to, receipt->message,
+		       receipt->size, now, address, sealed) == 0 &&
+	       hidden_boxes_send(box_way_boxes(receipts->way), &receipt->relay, address, sealed,
+		       receipt->size + SEALED_MESSAGE_OVERHEAD, now.monotonic_ms) == 0;
 }
 
 bool receipts_take(struct receipts *receipts, struct receipt *out)
@@ -42,9 +41,12 @@ static void send_all(struct receipts *receipts)
 	if (receipts->owed_count == 0 || !hidden_boxes_own(box_way_boxes(receipts->way),
 						 endpoint_driver_now().monotonic_ms, &own))
 		return;
-	while (receipts_take(receipts, &receipt))
+	while (receipts_take(receipts, &receipt)) {
+		unsigned sent = 0;
 		for (unsigned i = 0; i < WAYS; i++)
-			send_one(receipts, &receipt);
+			sent += send_one(receipts, &receipt);
+		receipts->unsent = sent == 0; // the sender tries again
+	}
 }
 
 static void on_box(void *context, enum hidden_boxes_event event)

@@ -24,6 +24,7 @@ struct receipts {
 	struct box_way *way;
 	struct receipt owed[RECEIPTS_OWED];
 	unsigned owed_count;
+	bool unsent;            // the last one that was taken found no path
 	uint64_t left_ms;       // when one left last
 	uint64_t cover_wait_ms; // not 0: receipts wait about so long at most for receipts_take
 };

@@ -54,7 +54,8 @@ def observe(who, interval_ms):
     LISTENERS[who] = listen(who, interval_ms)
     began = time.time()
     for sender, recipient, text in ("a", "b", "x"), ("b", "a", "y" * 492):
-        expect("covered", send(sender, recipient, "--hidden", "--text", text)[0].get("covered", False), sender == "a")
+        result, notices = send(sender, recipient, "--hidden", "--text", text)
+        expect(f"covered: {notices}", result.get("covered", False), sender == "a")
         lab.wait_for(lambda r=recipient, t=text: t in texts(r), 10, "the text")
     seen = cover_lab.packets(capture, who)
     questions = [packet.time for packet in seen if packet.payload.startswith(RECORDS)]

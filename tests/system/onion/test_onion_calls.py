@@ -113,7 +113,8 @@ def send_line(text, *options):
     listening = calls.Run("b", "listen", "--once")
     listening.event("registered")
     sent = calls.Run("a", "send", "--hidden", calls.CARDS["b"], "--text", text, *options)
-    expect(f"exit of send: {sent.errors()}", sent.wait(60), 0)
+    code = sent.wait(60)
+    expect(f"exit of send: {sent.errors()} {sent.events}; the listener: {listening.events}", code, 0)
     expect("exit of listen", listening.wait(20), 0)
     expect("the text", [(event["text"], event["id"], event["post_quantum"]) for event in listening.events if "text" in event],
            [(text, sent.events[0]["id"], True)])

@@ -205,7 +205,8 @@ static void three_are_drawn_if_none_is_wanted(void **state)
 		assert_non_null(find(&directory, told[i].id));
 }
 
-// If four relays share a network, 24 points miss one of the two middle relays once in 8,400 times.
+// A relay of 0.3 draws one relay of each network, also in a small mesh. If four relays share a
+// network, 24 points then miss one of the two middle relays once in 500 times.
 static void draws_go_on_while_a_needed_relay_is_known(void **state)
 {
 	static struct hidden_directory directory;
