@@ -72,6 +72,11 @@ class Before:
                         self.tokens[0].start[4:], (A.store / "chain").read_bytes()[12:44]])
 
 
+def letters_in_pool():
+    objects = shared_store.dump(CEPH, POOL).items()
+    return sum(key[0] == "l" for name, (_, values, _) in objects if "letters" in name for key in values)
+
+
 def add_machine(**environment):
     MACHINES.append(STACK.enter_context(Machine(LINES, RADOS, A)))
     return MACHINES[-1].start("controlplane").start("services", **environment)
@@ -89,7 +94,7 @@ def _():
     os.mkfifo(records.rename(records.with_name("kept")).with_name("records"))
     with subprocess.Popen([A.bin / "relayctl", *A.verb("move")]) as move:
         try:
-            wait_for(lambda: CEPH.rados(POOL, "ls").count(b"letters.") > 8, 60, "letters in the pool")
+            wait_for(lambda: letters_in_pool() > 899, 60, "more letters in the pool than will remain")
         finally:
             move.kill()
     records.with_name("kept").rename(records)
@@ -102,8 +107,7 @@ def _():
     done = A.relayctl("-j", *A.verb("move"))
     expect("copied", json.loads(done.stdout or "0") or done.stderr,
            {"letters": 899, "chunks": 2, "bundles": 1, "records": 5, "tokens": 2, "damaged": 0})
-    keys = [key for name, (_, values, _) in shared_store.dump(CEPH, POOL).items() if "letters" in name for key in values]
-    expect("letters in the pool, without those of the first try", sum(key[0] == "l" for key in keys), 899)
+    expect("letters in the pool, without those of the first try", letters_in_pool(), 899)
     A.says("takes letters")
     expect("left on this machine", (sorted(path.name for path in A.store.iterdir()), [*A.folder.glob("state/tokens/*")]),
            (["chain", "format", "member"], []))
