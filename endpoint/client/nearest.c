@@ -30,11 +30,18 @@ static struct endpoint_contact_relay card_of(
 static int choose(struct nearest *n)
 {
 	struct relaymap_entry all[RELAYMAP_RELAYS_MAX];
+	const size_t count = relaymap_list(relaymap_driver_map(n->driver), all);
+	const struct relaymap_entry *best = &all[0];
 
-	if (relaymap_list(relaymap_driver_map(n->driver), all) == 0 || !all[0].answers)
+	if (count == 0 || !all[0].answers)
 		return n->take(n, NULL);
-	return n->take(n, &(struct nearest_relay){
-				  card_of(n, &all[0]), all[0].rtt_ms, all[0].id == n->ids[0]});
+	// Jitter must not move a user or a room away from the first relay.
+	for (size_t i = 1; i < count; i++)
+		if (all[i].id == n->ids[0] && all[i].answers &&
+			!relaymap_is_better(all[0].rtt_ms, all[i].rtt_ms))
+			best = &all[i];
+	return n->take(
+		n, &(struct nearest_relay){card_of(n, best), best->rtt_ms, best->id == n->ids[0]});
 }
 
 static void end(void *stage)

@@ -49,10 +49,10 @@ static struct map_relay *best(struct relaymap *map)
 	return found;
 }
 
-static bool is_better(const struct map_relay *relay, const struct map_relay *than)
+bool relaymap_is_better(uint32_t rtt_ms, uint32_t than_ms)
 {
-	uint32_t a = rtt_of(relay), b = rtt_of(than);
-	return a + RELAYMAP_BETTER_MS <= b && (uint64_t)a * 3 <= (uint64_t)b * 2;
+	return rtt_ms + RELAYMAP_BETTER_MS <= than_ms &&
+	       (uint64_t)rtt_ms * 3 <= (uint64_t)than_ms * 2;
 }
 
 static bool settled(const struct relaymap *map)
@@ -81,7 +81,7 @@ static void choose(struct relaymap *map, bool all_known)
 	} else if (map_fastest(chosen) == NULL) {
 		if (map->patience <= map->now)
 			map->chosen = found;
-	} else if (is_measured(chosen) && is_better(found, chosen)) {
+	} else if (is_measured(chosen) && relaymap_is_better(rtt_of(found), rtt_of(chosen))) {
 		map->chosen = found;
 	}
 }

@@ -146,6 +146,8 @@ bool relaymap_best(const struct relaymap *map, struct relaymap_entry *out);
 // All of them, by round trip, those that do not answer last. Returns how many.
 size_t relaymap_list(
 	const struct relaymap *map, struct relaymap_entry out[static RELAYMAP_RELAYS_MAX]);
+// Returns true if a round trip is so much shorter than another that a change of relays pays.
+bool relaymap_is_better(uint32_t rtt_ms, uint32_t than_ms);
 
 // Counters without identity.
 #define RELAYMAP_COUNTERS(X)                                                                       \

@@ -55,6 +55,17 @@ def _():
     expect("first lease", person.waits("listen", until="registered").event("registered")["relay"], NEAR.address4 + ":3478")
 
 
+@check("a relay that is only slightly nearer does not replace the first one")
+def _():
+    pairs.delay(100)
+    pairs.wire().set("detour", delay=10)
+    try:
+        expect("relays", relays_of(Person("a", *BOTH, "--nearest", lan=None)), [FAR.address4, NEAR.address4])
+    finally:
+        pairs.delay(0)
+        pairs.wire().set("detour", delay=150)
+
+
 @check("a strict privacy setting keeps listed relays out, and a silent relay is reported")
 def _():
     person, other = (Person("a", *BOTH[:2], lan=None) for _ in range(2))
