@@ -23,8 +23,7 @@ struct mailing_result {
 	bool failed;         // something has come that could not be kept or shown
 	bool served;         // a fetch or mailing_publish at one of our relays has succeeded
 	bool reached;        // a relay that keeps letters has answered
-	bool has_outage;     // a relay's service for letters is down or hangs
-	bool lacks_tcp;      // a relay takes no connection: its front is down, or it has none
+	bool has_outage;     // a relay's service for letters is down, hangs or takes no connection
 	bool unsure;         // the relay may have the letter, and the next round leaves it again
 	uint8_t id[MAIL_ID_SIZE]; // of the message that was left
 	char text[512];

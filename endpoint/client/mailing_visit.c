@@ -168,8 +168,7 @@ static void on_trouble(void *context, enum https_trouble trouble, const char *te
 			has_subject ? text + sizeof(subject) - 1 : text);
 		text = named;
 	}
-	g->result.has_outage |= trouble == HTTPS_UNAVAILABLE;
-	g->result.lacks_tcp |= trouble == HTTPS_SILENT;
+	g->result.has_outage |= trouble == HTTPS_UNAVAILABLE || trouble == HTTPS_SILENT;
 	if (trouble != HTTPS_BROKEN || hear_nothing(g))
 		miss(g,
 			trouble == HTTPS_SILENT || trouble == HTTPS_UNAVAILABLE ||

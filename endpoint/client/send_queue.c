@@ -72,10 +72,10 @@ bool send_queue_takes(struct sending *s, const struct mailing_result *result)
 {
 	if ((s->op.flags & BR_QUEUE) == 0 || result->code == BR_STOPPED)
 		return false;
-	// A relay that answers calls and no request for letters may never take the text. A
-	// closed TCP port is an outage only if letters have worked before.
+	// A relay that answers calls and declines letters will not take the text later. A closed
+	// TCP port may be an outage.
 	if (!result->reached && !result->has_outage && s->route.failure != ROUTE_UNREACHABLE &&
-		s->route.failure != ROUTE_DEVICES && !(result->lacks_tcp && has_used_letters(s)))
+		s->route.failure != ROUTE_DEVICES)
 		return false;
 	switch (result->trouble) {
 	case MAIL_NO_TROUBLE:
@@ -104,6 +104,10 @@ int send_queue_add(struct sending *s, const char *reason)
 		return BR_ERROR;
 	if (result != 0)
 		return operation_fail(&s->op, BR_ERROR, OPERATION_NO_MEMORY);
+	if (s->route.failure != ROUTE_UNREACHABLE && !has_used_letters(s))
+		operation_warn(&s->op,
+			"this device has never used letters, so the relay may keep none: if the "
+			"text stays queued, send it without --queue while the contact listens");
 	return sending_succeed(s, BR_QUEUED,
 		json_pack("{s:s,s:I,s:s}", "result", "queued", "until", (json_int_t)until,
 			"message", reason));

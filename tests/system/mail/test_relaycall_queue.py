@@ -58,8 +58,6 @@ def _() -> None:
     run("alice", "contacts", "block", "bob")
     finish(queue("no"), 2, "blocked contact")
     run("alice", "contacts", "unblock", "bob")
-    with blocked("tcp"):  # as at a relay that keeps no letters
-        finish(queue("no"), 4, "not registered")
     expect("sent", run("alice", "sent"), [])
 
 
@@ -102,6 +100,16 @@ def _() -> None:
     expect("result and reason", (said["result"], "refused" in said["message"]), ("queued", True))
     run("alice", "mail")
     expect("texts", [event["text"] for event in run("bob", "mail")], ["without TCP"])
+
+
+@check("so does the first letter of a device")
+def _() -> None:
+    run("carol", "contacts", "add", "bob", calls.CARDS["bob"])
+    with blocked("tcp"):
+        said = run("carol", "send", "bob", "--queue", "--text", "my first", said="never used letters")[0]
+    expect("result", said["result"], "queued")
+    run("carol", "mail")
+    expect("texts", [event["text"] for event in run("bob", "mail")], ["my first"])
 
 
 @check("a new text does not overtake a queued one, although the contact listens")
