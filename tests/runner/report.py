@@ -94,6 +94,11 @@ class Report:
                 lines += [] if self.verbose else ["    " + line for line in output.splitlines()[-200:]]
         self.say("\n".join(lines))
 
+    def skip_part(self, name, part, reason):
+        with self.lock:
+            self.count["skip"] += 1
+        self.say(f"skip  {name}: {part}  {reason}".rstrip())
+
     def passed(self):
         return not self.count["fail"] and self.count["flaky"] <= FLAKY_MOST
 

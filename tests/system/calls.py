@@ -94,6 +94,8 @@ class Run:
             return [e for e in self.events if e.get("event") == name][number - 1:number]
         with self.said:
             self.said.wait_for(lambda: found() or self.events[-1:] == [{"event": "end of output"}], seconds)
+            if not found() and self.events[-1:] == [{"event": "end of output"}]:
+                raise AssertionError(f"relaycall ended before {name} number {number}: {self.events[-8:]}; {self.errors()}")
             if not found():
                 raise AssertionError(f"no {name} number {number} within {seconds} s, only {self.events[-8:]}; {self.errors()}")
             return found()[0]
@@ -122,6 +124,7 @@ class Run:
         seconds = lab.patient(seconds)
         try:
             code = self.process.wait(seconds)
+            lab.report_crash(self.process)
             self.reader.join(5)  # what it said at the end is there, too
             return code
         except subprocess.TimeoutExpired:
@@ -147,6 +150,7 @@ class Run:
         if self.process.poll() is None:
             self.process.kill()
         self.process.wait()
+        lab.report_crash(self.process)
         self.reader.join()
         for stream in (self.process.stdin, self.process.stdout, self.error_file):
             if stream:

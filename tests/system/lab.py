@@ -9,6 +9,7 @@ import ctypes
 import json
 import os
 import pathlib
+import signal
 import socket
 import struct
 import subprocess
@@ -189,6 +190,12 @@ def xdp_statistics(process):
         os.close(copy)
     os.close(handle)
     return out
+
+
+def report_crash(process):
+    """Reports a client that has crashed. The runner then fails the test, even if all its checks pass."""
+    if -process.returncode in (signal.SIGSEGV, signal.SIGABRT, signal.SIGBUS, signal.SIGILL, signal.SIGFPE, signal.SIGSYS):
+        print(f"lab: a client has crashed with {signal.Signals(-process.returncode).name}: {process.args}", flush=True)
 
 
 def skip(reason):

@@ -76,6 +76,7 @@ class Run:
             except subprocess.TimeoutExpired:
                 self.process.kill()
         self.process.wait()
+        lab.report_crash(self.process)
         for descriptor in filter(None, (self.screen, self.terminal)):
             os.close(descriptor)
         self.screen = self.terminal = None

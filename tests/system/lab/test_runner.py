@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
+# needs: build/tests/test_blake3
 """tests/run and .ci/run: second tries, the closing lines, choosing tests, and what a test is kept from.
 A copy of the runner has made-up tests in a folder of its own."""
 import collections
@@ -15,6 +16,8 @@ import tempfile
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 from lab import expect
+
+LATE = "FAIL waited 9 s for the relay"
 
 
 def once(said):
@@ -56,36 +59,52 @@ def names(lines):
 
 @lab.check("a test that passes at its second try is named with its first failure, and does not count as passed")
 def _():
-    code, lines = run({"tests/system/test_shaky": once("FAIL too late")})
+    code, lines = run({"tests/system/test_shaky": once(LATE)})
     expect("result", (code, lines[-1]), (0, "1 passed, 0 failed, 0 skipped, 1 flaky"))
-    expect("the lines before", lines[-3:-1], ["flaky system/test_shaky: FAIL too late", "    again: tests/run system/test_shaky"])
+    expect("the lines before", lines[-3:-1], [f"flaky system/test_shaky: {LATE}", "    again: tests/run system/test_shaky"])
 
 
 @lab.check("a test that fails twice fails the run")
 def _():
-    code, lines = run({"tests/system/test_wrong": "echo begun; echo FAIL wrong answer; echo a report; exit 1"})
+    code, lines = run({"tests/system/test_wrong": f"echo begun; echo {LATE}; echo a report; exit 1"})
     expect("result", (code, lines[-1]), (1, "1 passed, 1 failed, 0 skipped"))
-    expect("its cause", lines[-3], "failed system/test_wrong: FAIL wrong answer")
+    expect("its cause", lines[-3], f"failed system/test_wrong: {LATE}")
 
 
 @lab.check("three flaky tests pass the run, and four fail it")
 def _():
     for count, wanted in (3, 0), (4, 1):
-        code, lines = run({f"tests/system/test_{number}": once("late") for number in range(count)})
+        code, lines = run({f"tests/system/test_{number}": once(LATE) for number in range(count)})
         expect("result", (code, lines[-1]), (wanted, f"1 passed, 0 failed, 0 skipped, {count} flaky"))
 
 
-@lab.check("a crash, a sanitizer's report and tests of other kinds get no second try")
+@lab.check("a crash, a sanitizer's report, a leak, a loss and tests of other kinds get no second try, even beside a timeout")
 def _():
-    tests = {"tests/system/test_daemon": once("lab: dataplane ended by itself"),
-             "tests/system/test_lab_report": once("lab: a sanitizer has reported in front.log"),
-             "tests/system/test_report": once("==1==ERROR: AddressSanitizer: heap-use-after-free"),
-             "tests/system/test_undefined": once("a.c:1:2: runtime error: signed integer overflow"),
-             "tests/system/test_signal": '[ ! -e "$0.tried" ] || exit 0; : >"$0.tried"; kill -KILL $$',
-             "tests/privacy/test_memory": once("found"), "tests/sim/test_seeds": once("seed 1"),
-             "build/tests/test_unit": once("wrong")}
+    faults = ("lab: dataplane ended by itself", "lab: a sanitizer has reported in front.log",
+              "==1==ERROR: AddressSanitizer: heap-use-after-free", "a.c:1:2: runtime error: signed integer overflow",
+              "FAIL    a call  -- line 1: exit: expected 0, saw -11", "CompletedProcess(args=[], returncode=-11)",
+              "FAIL    a cell  -- waited 9 s for the end  -- the sender (hidden) sent to ['the contact']",
+              "FAIL    a stream  -- line 1: lost: expected [], saw [7]", "FAIL    a box  -- line 1: waited 9 s for the text",
+              "FAIL    a box  -- line 1: no text number 2 within 60 s", "AssertionError: wrong")
+    tests = {f"tests/system/test_{number}": once(f"{LATE}\nok  a check\n{fault}") for number, fault in enumerate(faults)}
+    tests |= {"tests/system/test_signal": once(LATE).replace("exit 1", "kill -KILL $$"), "tests/system/test_mute": once(""),
+              "tests/privacy/test_memory": once(LATE), "tests/sim/test_seeds": once(LATE), "build/tests/test_unit": once(LATE)}
     code, lines = run(tests)
     expect("result", (code, lines[-1]), (1, f"1 passed, {len(tests)} failed, 0 skipped"))
+
+
+@lab.check("a crashed client fails a test that exits with 0")
+def _():
+    script = 'import lab, subprocess; lab.report_crash(subprocess.run("ulimit -c 0; kill -SEGV $$", shell=True))'
+    code, lines = run({"tests/system/test_client": f"PYTHONPATH='{lab.ROOT}/tests/system' {sys.executable} -c '{script}'"})
+    expect("result", (code, "crashed with SIGSEGV" in lines[-3]), (1, True))
+
+
+@lab.check("absent vectors count as skipped, with the reason")
+def _():
+    code, lines = run({"build/tests/test_hash": f"TEST_VECTORS=none '{lab.ROOT}/build/tests/test_blake3'"})
+    expect("result", (code, lines[-1]), (0, "2 passed, 0 failed, 1 skipped"))
+    assert any(line.startswith("skip  unit/test_hash: published_vectors  none/blake3/") for line in lines), lines
 
 
 @lab.check("the end has the machine, the assertion before a long report, a command that works, and logs outside the checkout")

@@ -6,6 +6,7 @@ NIST's vectors, its Noise against cacophony's (both where they lie beside the pr
 in tests/vectors."""
 import gzip
 import json
+import os
 import pathlib
 import sys
 
@@ -19,7 +20,7 @@ import mlkem
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 KEPT = ROOT / "tests" / "vectors" / "handshake.h"
-SHARED = ROOT.parent / "shared" / "vectors"
+SHARED = ROOT / os.environ.get("TEST_VECTORS", "../shared/vectors")
 failed = False
 
 
@@ -74,11 +75,11 @@ def test_noise(file):
 
 
 def main():
-    if (SHARED / "mlkem").is_dir():
-        test_mlkem(SHARED / "mlkem")
-        test_noise(SHARED / "noise" / "cacophony.txt")
-    else:
-        print(f"{SHARED} is not here: only the kept vectors are looked at")
+    for test, path in (test_mlkem, SHARED / "mlkem"), (test_noise, SHARED / "noise" / "cacophony.txt"):
+        if path.exists():
+            test(path)
+        else:
+            print(f"{path} is absent: see tests/vectors/README.md\n[  SKIPPED ] {test.__name__}")
     # But for how it is laid out.
     kept, made = ("".join(text.split()) for text in (KEPT.read_text(), noise_hfs.header()))
     check(kept == made, f"{KEPT.name} is what noise_hfs.py makes")

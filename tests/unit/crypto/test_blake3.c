@@ -6,6 +6,7 @@
 #include "lib/crypto/blake3.h"
 #include "tests/unit/fixtures/cpu_builds.h"
 #include "tests/vectors/blake3.h"
+#include "tests/vectors/published.h"
 
 #include <jansson.h>
 #include <sodium.h>
@@ -15,7 +16,7 @@
 #include <cmocka.h>
 #include <string.h>
 
-#define PUBLISHED "../shared/vectors/blake3/test_vectors.json"
+#define PUBLISHED "blake3/test_vectors.json"
 
 enum { INPUT_MAX = 102400, OUTPUT_MAX = 256 };
 
@@ -68,12 +69,9 @@ static void published_vectors(void **unused)
 {
 	(void)unused;
 	static const char *const names[MODES] = {"hash", "keyed_hash", "derive_key"};
-	json_t *file = json_load_file(PUBLISHED, 0, NULL), *one;
+	json_t *file = json_load_file(published_path(PUBLISHED), 0, NULL), *one;
 	size_t index;
-	if (file == NULL) {
-		print_message("%s is not here: only the kept vectors are tested\n", PUBLISHED);
-		skip();
-	}
+	assert_non_null(file);
 	const json_t *cases = json_object_get(file, "cases");
 	assert_true(json_array_size(cases) >= 35);
 	json_array_foreach(cases, index, one)

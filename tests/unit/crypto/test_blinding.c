@@ -3,6 +3,7 @@
 // beside the project); which signatures and public keys are refused.
 #include "lib/crypto/blinding.h"
 #include "tests/vectors/blinding.h"
+#include "tests/vectors/published.h"
 
 #include <sodium.h>
 
@@ -13,7 +14,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#define PUBLISHED "../shared/vectors/ed25519-blinding/ed25519_vectors.inc"
+#define PUBLISHED "ed25519-blinding/ed25519_vectors.inc"
 
 static void from_hex(uint8_t *out, size_t size, const char *hex)
 {
@@ -87,11 +88,8 @@ static void published_vectors(void **unused)
 		"*ED25519_BLINDING_PARAMS[]", "*ED25519_BLINDED_SECRET_KEYS[]",
 		"*ED25519_BLINDED_PUBLIC_KEYS[]", "*ED25519_SELF_SIGNATURES[]"};
 	static char text[65536];
-	FILE *file = fopen(PUBLISHED, "r");
-	if (file == NULL) {
-		print_message("%s is not here: only the kept vectors are tested\n", PUBLISHED);
-		skip();
-	}
+	FILE *file = fopen(published_path(PUBLISHED), "r");
+	assert_non_null(file);
 	size_t length = fread(text, 1, sizeof(text) - 1, file);
 	fclose(file);
 	assert_in_range(length, 1, sizeof(text) - 2);

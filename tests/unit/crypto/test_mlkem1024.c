@@ -8,6 +8,7 @@
 #include "lib/crypto/mlkem1024.h"
 #include "tests/unit/fixtures/cpu_builds.h"
 #include "tests/vectors/mlkem1024.h"
+#include "tests/vectors/published.h"
 #include "tests/unit/fixtures/mlkem_random.h"
 
 #include <jansson.h>
@@ -21,7 +22,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define ACVP "../shared/vectors/mlkem/"
+#define ACVP "mlkem/"
 
 enum {
 	PUBLIC = MLKEM1024_PUBLIC_SIZE,
@@ -127,22 +128,18 @@ static void kept_vectors(void **unused)
 	assert_encapsulates(public_key, message, ciphertext, shared);
 }
 
-// NULL, said so, when the file is not here.
 static json_t *load(const char *name)
 {
 	enum { TEXT = 4 << 20 };
+	gzFile file = gzopen(published_path(name), "rb"); // reads uncompressed files as well
 	char *text = malloc(TEXT);
-	gzFile file = gzopen(name, "rb"); // reads what is not compressed as well
+	assert_non_null(file);
 	assert_non_null(text);
-	int length = file != NULL ? gzread(file, text, TEXT) : 0;
-	json_t *json = file != NULL ? json_loadb(text, (size_t)length, 0, NULL) : NULL;
-	if (file != NULL) {
-		assert_in_range(length, 1, TEXT - 1);
-		assert_non_null(json);
-		gzclose(file);
-	} else {
-		print_message("%s is not here: only the kept vectors are tested\n", name);
-	}
+	const int length = gzread(file, text, TEXT);
+	assert_in_range(length, 1, TEXT - 1);
+	json_t *json = json_loadb(text, (size_t)length, 0, NULL);
+	assert_non_null(json);
+	gzclose(file);
 	free(text);
 	return json;
 }
@@ -214,8 +211,6 @@ static void acvp(void **unused)
 		json_t *questions = load(names[i][0]), *answers = load(names[i][1]);
 		const json_t *group, *question;
 		size_t g, t;
-		if (questions == NULL || answers == NULL)
-			skip();
 		json_array_foreach(json_object_get(questions, "testGroups"), g, group)
 		{
 			const char *function = string_of(group, "function");

@@ -4,6 +4,7 @@
 // wrap: crypto_core_ristretto255_scalar_random
 #include "lib/crypto/voprf.h"
 #include "tests/vectors/voprf.h"
+#include "tests/vectors/published.h"
 
 #include <jansson.h>
 #include <sodium.h>
@@ -15,7 +16,7 @@
 #include <stdbool.h>
 #include <string.h>
 
-#define PUBLISHED "../shared/vectors/voprf/allVectors.json"
+#define PUBLISHED "voprf/allVectors.json"
 
 enum { INPUT_MAX = 32 };
 
@@ -125,12 +126,9 @@ static const char *text(const json_t *object, const char *name)
 static void published_vectors(void **unused)
 {
 	(void)unused;
-	json_t *file = json_load_file(PUBLISHED, 0, NULL), *suite, *one;
+	json_t *file = json_load_file(published_path(PUBLISHED), 0, NULL), *suite, *one;
 	size_t s, i, tested = 0;
-	if (file == NULL) {
-		print_message("%s is not here: only the kept vectors are tested\n", PUBLISHED);
-		skip();
-	}
+	assert_non_null(file);
 	json_array_foreach(file, s, suite)
 	{
 		struct voprf_key key;

@@ -8,6 +8,7 @@
 #include "lib/crypto/hkdf.h"
 #include "lib/crypto/noise.h"
 #include "tests/vectors/noise.h"
+#include "tests/vectors/published.h"
 
 #include <jansson.h>
 #include <sodium.h>
@@ -19,7 +20,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define CACOPHONY "../shared/vectors/noise/cacophony.txt"
+#define CACOPHONY "noise/cacophony.txt"
 
 enum { LIBRARIES = 2, TEXT_MAX = 600, MESSAGES = 6 };
 
@@ -255,10 +256,7 @@ static void kept_handshakes(void **unused)
 static json_t *load(const char *path)
 {
 	json_t *file = json_load_file(path, 0, NULL);
-	if (file == NULL) {
-		print_message("%s is not here: only the kept vectors are tested\n", path);
-		skip();
-	}
+	assert_non_null(file);
 	return file;
 }
 
@@ -271,7 +269,7 @@ static const char *text(const json_t *object, const char *name)
 static void published_handshakes(void **unused)
 {
 	(void)unused;
-	json_t *file = load(CACOPHONY), *one, *message;
+	json_t *file = load(published_path(CACOPHONY)), *one, *message;
 	size_t i, m, tested = 0;
 	library = 0;
 	json_array_foreach(json_object_get(file, "vectors"), i, one)
