@@ -156,8 +156,12 @@ struct intake {
 
 static void run_stages(struct intake *intake)
 {
+	struct worker *worker = intake->worker;
+
+	worker->backlog = intake->count == BURST_MAX && worker->machine->sockets->was_full;
 	if (intake->count)
-		pipeline_sockets(intake->worker, intake->mbufs, intake->count, intake->now);
+		pipeline_sockets(worker, intake->mbufs, intake->count, intake->now);
+	worker->backlog = false;
 	intake->count = 0;
 }
 
@@ -227,6 +231,7 @@ static unsigned receive(struct worker *worker, struct worker_sockets *sockets, u
 					      : read_socket(&intake, &sockets->wake);
 
 	run_stages(&intake);
+	sockets->was_full = count >= BURST_MAX;
 	worker->machine->received += count;
 	worker->stats.stage[STAGE_receive].packets += count;
 	if (count)

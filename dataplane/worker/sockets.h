@@ -37,6 +37,7 @@ struct worker_sockets {
 	struct udp_reader *reader;
 	struct udp_writer writer;
 	uint64_t read_due, read_last; // TSC: the next look; the last one that found a datagram
+	bool was_full;                // the last look found a whole burst
 	uint64_t packets, bytes;      // received; worker: rw, main: ro
 };
 

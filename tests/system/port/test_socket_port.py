@@ -57,8 +57,8 @@ def start(name, run="run", **how):
         for path in FOLDER, config:
             os.chown(path, NOBODY, NOBODY)
     with open(BIN / f"relay-{name}", "rb") as program:  # the user may be unable to enter the checkout
-        process = subprocess.Popen(["prlimit", f"--nofile={FILES}", "--memlock=65536", f"/dev/fd/{program.fileno()}", "-c", config],
-                                   pass_fds=[program.fileno()], cwd=FOLDER, **how)
+        command = ["prlimit", f"--nofile={FILES}", "--memlock=65536", f"/dev/fd/{program.fileno()}", "-c", config]
+        process = subprocess.Popen(command, pass_fds=[program.fileno()], cwd=FOLDER, **how)
     atexit.register(lambda: (process.kill(), process.wait()))
     return process
 

@@ -7,7 +7,9 @@ relay as its clients, and clients reach them as their peers where [peers] allow 
 """
 # light
 # sanitizers
+import os
 import pathlib
+import signal
 import struct
 import sys
 
@@ -71,6 +73,26 @@ def as_peer():
     other = lab.udp("relay", lab.RELAY4)
     one.send(endpoint(other), b"by indication")
     expect("Send indication", receive(other)[0], b"by indication")
+
+
+@check("key frames of a media server that come while the relay has no CPU all arrive", coturn="has no dataplane")
+def key_frames():
+    media, viewers = lab.udp("relay", lab.RELAY4), [lab.client() for _ in range(6)]
+    frame, so_rcvbufforce = [b"%100d" % number for number in range(500)], 33
+    for one in viewers:
+        one.sock.setsockopt(socket.SOL_SOCKET, so_rcvbufforce, 1 << 22)
+        expect("Allocate", one.allocate().code, 0)
+        expect("ChannelBind", one.bind(0x4000, endpoint(media)).code, 0)
+    os.kill(lab.pid("dataplane"), signal.SIGSTOP)
+    try:
+        for data in frame:
+            for one in viewers:
+                media.sendto(data, one.relayed[0])
+    finally:
+        os.kill(lab.pid("dataplane"), signal.SIGCONT)
+    for one in viewers:
+        for data in frame:
+            expect("at a viewer", receive(one.sock)[0], channel_data(0x4000, data))
 
 
 @check("client and peer, both on the machine", coturn="needs another option for it")
