@@ -23,6 +23,13 @@ static bool sits_on_interface(const struct config_port *port)
 	return port->type == CONFIG_PORT_AF_XDP || port->type == CONFIG_PORT_AF_PACKET;
 }
 
+// Returns true if the kernel routes, filters and assigns ports for the relay.
+static bool uses_sockets(const struct config *config)
+{
+	return config->dataplane.port_count > 0 &&
+	       config->dataplane.ports[0].type == CONFIG_PORT_SOCKET;
+}
+
 static bool has_members(const struct machine *machine, const struct machine_interface *interface)
 {
 	for (size_t i = 0; i < machine->interface_count; i++)
@@ -115,7 +122,7 @@ static void check_ways(const struct machine *machine, const struct config *confi
 {
 	const struct machine_address *address = machine_find_address(machine, listen);
 	char text[NET_ADDRESS_TEXT_SIZE];
-	if (!address)
+	if (!address || uses_sockets(config))
 		return;
 	const struct machine_interface *out = machine_find_index(machine, address->way_out);
 	const struct machine_interface *in = machine_find_index(machine, address->interface);
@@ -148,6 +155,7 @@ static void check_external(const struct config *config, struct warnings *warning
 		const char *name = NULL;
 		if (config->address.external[i].family != NET_UNSPECIFIED ||
 			config->address.external_name[i][0] != 0 ||
+			special_range_loopback(&config->address.listen[i]) ||
 			!special_range_denied(&config->address.listen[i], &name))
 			continue;
 		const enum config_role role = config_role_of(config, i);
@@ -336,7 +344,7 @@ static void check_cpus(
 static void check_firewall(
 	const struct machine *machine, const struct config *config, struct warnings *warnings)
 {
-	if (machine->filtered && !config->guard.block_count)
+	if (machine->filtered && !uses_sockets(config) && !config->guard.block_count)
 		status_warn(warnings, "this machine's firewall does not see the relay's packets, "
 				      "so sources that the firewall blocks still reach the relay: "
 				      "block them with [guard] block or \"relayctl guard block\"");
@@ -350,6 +358,8 @@ void machine_check(
 		check_ways(machine, config, &config->address.listen[i], warnings);
 	check_external(config, warnings);
 	check_shared_store(config, warnings);
+	if (uses_sockets(config))
+		return;
 	check_sockets(machine, config, warnings);
 	check_local_ports(machine, config, warnings);
 }

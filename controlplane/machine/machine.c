@@ -8,15 +8,18 @@
 #include "lib/crypto/cpu.h"
 #include "lib/host/conntrack.h"
 #include "lib/host/ethtool.h"
+#include "lib/sandbox/sandbox.h"
 
 #include <dirent.h>
 #include <errno.h>
 #include <glob.h>
+#include <linux/capability.h>
 #include <linux/ethtool.h>
 #include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 enum { DUMP_TRIES = 3 };
@@ -180,7 +183,23 @@ static void read_host(struct machine *out)
 	out->vfio = access("/sys/bus/pci/drivers/vfio-pci", F_OK) == 0;
 }
 
-int machine_read(struct machine *out)
+static enum machine_rights read_rights(void)
+{
+	struct rlimit locked = {0};
+	char users[64];
+	// Only the first user namespace maps all users. In others, capabilities do not permit BPF.
+	read_text("/proc/self/uid_map", users, sizeof(users));
+	if ((users[0] && !strstr(users, "4294967295")) || !sandbox_has_capability(CAP_NET_RAW))
+		return MACHINE_MAY_SOCKET;
+	getrlimit(RLIMIT_MEMLOCK, &locked);
+	if (sandbox_has_capability(CAP_NET_ADMIN) && sandbox_has_capability(CAP_BPF) &&
+		sandbox_has_capability(CAP_SYS_ADMIN) &&
+		(sandbox_has_capability(CAP_IPC_LOCK) || locked.rlim_cur == RLIM_INFINITY))
+		return MACHINE_MAY_XDP;
+	return sandbox_has_capability(CAP_CHOWN) ? MACHINE_MAY_PACKET : MACHINE_MAY_SOCKET;
+}
+
+int machine_read(struct machine *out, bool with_sockets)
 {
 	int result = -EINTR;
 	*out = (struct machine){0};
@@ -197,7 +216,8 @@ int machine_read(struct machine *out)
 			out->addresses[i].way_out = network_way_out(&out->addresses[i].address);
 	for (size_t i = 0; i < out->interface_count; i++)
 		read_driver(&out->interfaces[i]);
-	sockets_read(false, &out->sockets, &out->socket_count);
+	if (with_sockets)
+		sockets_read(false, &out->sockets, &out->socket_count);
 	read_text("/proc/sys/net/ipv4/ip_local_port_range", out->local_ports,
 		sizeof(out->local_ports));
 	read_text("/proc/sys/net/ipv4/ip_local_reserved_ports", out->reserved_ports,
@@ -208,11 +228,12 @@ int machine_read(struct machine *out)
 
 int machine_read_whole(struct machine *out)
 {
-	int result = machine_read(out);
+	int result = machine_read(out, true);
 	if (result)
 		return result;
 	network_read_xdp(out);
 	out->filtered = network_is_filtered();
+	out->rights = read_rights();
 	read_host(out);
 	return 0;
 }

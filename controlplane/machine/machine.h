@@ -20,6 +20,13 @@ enum machine_xdp {
 	MACHINE_XDP_ZERO_COPY, // AF_XDP without copying, too
 };
 
+// The fastest port type that this process would be permitted to open.
+enum machine_rights {
+	MACHINE_MAY_XDP,
+	MACHINE_MAY_PACKET,
+	MACHINE_MAY_SOCKET,
+};
+
 struct machine_interface {
 	struct interface_facts facts;
 	enum machine_xdp xdp;
@@ -61,13 +68,14 @@ struct machine {
 	bool iommu;
 	bool vfio;     // the module vfio-pci is there
 	bool filtered; // a packet filter decides what comes in
+	enum machine_rights rights;
 };
 
 // Reads what a running relay watches. 0, or a negative errno when the kernel's interfaces or
 // addresses could not be read. What else is not known stays 0. Free with machine_forget in either
 // case.
-int machine_read(struct machine *out);
-// Also what matters only before the relay starts: XDP of drivers, firewall, CPUs, memory.
+int machine_read(struct machine *out, bool with_sockets);
+// Also what matters only before the relay starts: XDP of drivers, firewall, CPUs, memory, rights.
 int machine_read_whole(struct machine *out);
 void machine_forget(struct machine *machine);
 

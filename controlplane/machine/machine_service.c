@@ -41,7 +41,9 @@ static void look(void *self, uint64_t age_ms)
 	if (seen->machine.interface_count && now - seen->read_ms < age_ms)
 		return;
 	machine_forget(&seen->machine);
-	machine_read(&seen->machine);
+	// With a socket port, the list would grow with the allocations, and no check needs it.
+	machine_read(&seen->machine,
+		seen->context->config->dataplane.ports[0].type != CONFIG_PORT_SOCKET);
 	seen->read_ms = now;
 }
 

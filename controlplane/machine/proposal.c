@@ -39,6 +39,9 @@ struct chosen_port {
 };
 
 struct choice {
+	enum machine_rights rights;
+	bool loopback; // the wish names that interface
+	bool sockets;  // one socket port serves all chosen interfaces
 	struct chosen_port ports[CONFIG_PORTS_MAX];
 	unsigned port_count;
 	const struct machine_address *listen[CHOSEN_MAX];
@@ -75,6 +78,10 @@ static void choose_port(
 	if (!interface || is_chosen(choice, interface->facts.index) ||
 		choice->port_count == CONFIG_PORTS_MAX)
 		return;
+	if (choice->sockets) {
+		choice->ports[choice->port_count++] = (struct chosen_port){.interface = interface};
+		return;
+	}
 	if (cards && interface->whole && !interface->master) {
 		choice->ports[choice->port_count++] =
 			(struct chosen_port){.interface = interface, .whole = true};
@@ -88,7 +95,9 @@ static void choose_port(
 		return;
 	}
 	// AF_XDP first: it is faster.
-	for (int use = INTERFACE_AF_XDP; use <= INTERFACE_AF_PACKET; use++) {
+	const int fastest =
+		choice->rights == MACHINE_MAY_XDP ? INTERFACE_AF_XDP : INTERFACE_AF_PACKET;
+	for (int use = fastest; use <= INTERFACE_AF_PACKET; use++) {
 		struct interface_verdict verdict = verdict_on(&interface->facts, use);
 		if (verdict.judgement != INTERFACE_REFUSED) {
 			choice->ports[choice->port_count++] =
@@ -135,6 +144,8 @@ static const char *external_for(const struct proposal_wish *wish, const struct n
 // Whether clients that come by a port can use the address, and replies leave by one.
 static bool fits(const struct choice *choice, const struct machine_address *address)
 {
+	if (choice->loopback)
+		return special_range_loopback(&address->address);
 	if (!address->lasting || (address->way_out && !is_chosen(choice, address->way_out)))
 		return false;
 	// A public address may lie on a loopback interface, with routes that lead to it. A private
@@ -199,6 +210,11 @@ static void choose(
 	const struct machine *machine, const struct proposal_wish *wish, struct choice *choice)
 {
 	memset(choice, 0, sizeof(*choice));
+	const struct machine_interface *only =
+		wish->interface_count == 1 ? machine_find(machine, wish->interfaces[0]) : NULL;
+	choice->rights = machine->rights;
+	choice->loopback = only && only->facts.hardware == ARPHRD_LOOPBACK;
+	choice->sockets = choice->loopback || machine->rights == MACHINE_MAY_SOCKET;
 	choose_ports(machine, wish, choice);
 	choose_listen(machine, wish, choice);
 }
@@ -209,6 +225,8 @@ enum proposal_lack proposal_lacks_external(
 	struct choice choice;
 	bool reached = false; // by any family
 	choose(machine, wish, &choice);
+	if (choice.loopback)
+		return PROPOSAL_LACKS_NOTHING;
 	for (unsigned i = 0; i < choice.listen_count; i++) {
 		const struct net_address *address = &choice.listen[i]->address;
 		if (is_private(address) && !external_for(wish, address))
@@ -227,6 +245,16 @@ enum proposal_lack proposal_lacks_external(
 	return PROPOSAL_LACKS_NOTHING;
 }
 
+const char *proposal_lacks_rights(const struct machine *machine, const struct proposal_wish *wish)
+{
+	struct choice choice;
+	choose(machine, wish, &choice);
+	if (choice.loopback || choice.rights == MACHINE_MAY_XDP)
+		return NULL;
+	return "af_xdp would be faster, but is not permitted: run setup and the relay as root, and "
+	       "give a container NET_ADMIN, NET_RAW, BPF, PERFMON, SYS_ADMIN and IPC_LOCK";
+}
+
 // ---- writing ----
 
 __attribute__((format(printf, 2, 3))) static void because(FILE *out, const char *format, ...)
@@ -241,6 +269,11 @@ __attribute__((format(printf, 2, 3))) static void because(FILE *out, const char 
 
 static void write_ports(const struct choice *choice, bool cards, FILE *out)
 {
+	if (choice->sockets) {
+		because(out, "Ordinary UDP sockets, which need no privileges.");
+		fputs("port = socket\n", out);
+		return;
+	}
 	for (unsigned i = 0; i < choice->port_count; i++) {
 		const struct interface_facts *facts = &choice->ports[i].interface->facts;
 		static const char *const ways[] = {
@@ -274,7 +307,9 @@ static void write_ports(const struct choice *choice, bool cards, FILE *out)
 				ways[choice->ports[i].interface->xdp]);
 		else
 			because(out, "%s leads to the clients. AF_XDP would be faster, but: %s.",
-				facts->name, verdict.text);
+				facts->name,
+				choice->rights == MACHINE_MAY_XDP ? verdict.text
+								  : "capabilities are missing");
 		fprintf(out, "port = %s:%s\n", xdp ? "af_xdp" : "af_packet", facts->name);
 	}
 }
@@ -306,10 +341,12 @@ static void write_free_cards(const struct machine *machine, const struct choice 
 static unsigned count_workers(const struct machine *machine, const struct choice *choice)
 {
 	unsigned queues = 1, cpus = machine->cpus > 1 ? machine->cpus - 1 : 1;
+	if (choice->loopback)
+		return 1;
 	for (unsigned i = 0; i < choice->port_count; i++) {
 		const struct chosen_port *port = &choice->ports[i];
-		// A packet socket is spread over as many workers as there are.
-		unsigned has = port->whole || port->use == INTERFACE_AF_XDP
+		// Packet sockets and UDP sockets are spread over as many workers as there are.
+		unsigned has = !choice->sockets && (port->whole || port->use == INTERFACE_AF_XDP)
 				       ? interface_receive_queues(&port->interface->facts)
 				       : cpus;
 		if (port->whole && strcmp(port->interface->facts.driver, "ixgbe") == 0 &&
@@ -395,6 +432,10 @@ static unsigned choose_memory(const struct machine *machine, const struct propos
 							       : CONFIG_PORT_AF_PACKET;
 		snprintf(port->target, sizeof(port->target), "%s", chosen->interface->facts.name);
 	}
+	if (choice->sockets) {
+		config->dataplane.port_count = 1;
+		config->dataplane.ports[0] = (struct config_port){.type = CONFIG_PORT_SOCKET};
+	}
 	*need = machine_footprint(machine, config);
 	for (unsigned i = 0; i < choice->port_count; i++)
 		if (choice->ports[i].whole)
@@ -457,7 +498,9 @@ static void write_listen(const struct machine *machine, const struct proposal_wi
 			fprintf(out, "listen = %s external=%s\n", text, external);
 			continue;
 		}
-		if (is_private(&address->address))
+		if (choice->loopback)
+			because(out, "Only programs on this machine reach this address.");
+		else if (is_private(&address->address))
 			because(out,
 				"The address of %s is private: only clients of this network reach "
 				"it. For other clients, add external=PUBLIC-ADDRESS.",
@@ -551,7 +594,8 @@ int proposal_write(const struct machine *machine, const struct proposal_wish *wi
 		out);
 	fputs("\n[dataplane]\n", out);
 	write_ports(&choice, wish->cards, out);
-	write_free_cards(machine, &choice, out);
+	if (!choice.sockets)
+		write_free_cards(machine, &choice, out);
 	const int node = write_workers(machine, &choice, out);
 	if (write_memory(machine, wish, &choice, node, out) != 0) {
 		snprintf(error, PROPOSAL_ERROR_SIZE, "out of memory");
@@ -562,6 +606,9 @@ int proposal_write(const struct machine *machine, const struct proposal_wish *wi
 	fputs("idle = sleep\n", out);
 	fputs("\n[address]\n", out);
 	write_listen(machine, wish, &choice, out);
+	// The kernel shares the ports with other programs, and its firewall applies.
+	if (choice.sockets)
+		return 0;
 	write_relay_ports(machine, out);
 	fputs("\n[guard]\n", out);
 	write_unallocated(machine, wish, &choice, out);

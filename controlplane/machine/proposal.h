@@ -32,6 +32,9 @@ enum proposal_lack {
 enum proposal_lack proposal_lacks_external(
 	const struct machine *machine, const struct proposal_wish *wish, enum net_family family);
 
+// Returns what more privileges would bring, or NULL if they would not change the proposal.
+const char *proposal_lacks_rights(const struct machine *machine, const struct proposal_wish *wish);
+
 // Writes the configuration. 0, or -errno and one line in error; -ENODEV: the relay cannot serve
 // here.
 int proposal_write(const struct machine *machine, const struct proposal_wish *wish, FILE *out,

@@ -268,6 +268,9 @@ static int finish(struct setup *setup)
 	const int rc = config_parse(setup->text, "proposal", &config, error);
 
 	if (rc == 0) {
+		const char *rights = proposal_lacks_rights(&setup->machine, &setup->wish);
+		if (rights != NULL)
+			status_warn(&setup->warnings, "%s", rights);
 		warn_external(setup, config, &setup->warnings);
 		machine_check(&setup->machine, config, &setup->warnings);
 		machine_check_start(&setup->machine, config, &setup->warnings);
