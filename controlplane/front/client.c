@@ -6,6 +6,7 @@
 #include "controlplane/front/page.h"
 #include "controlplane/front/proxy_header.h"
 #include "controlplane/front/tls.h"
+#include "lib/net/special_ranges.h"
 #include "lib/wire/stun.h"
 
 #include <sodium.h>
@@ -156,17 +157,37 @@ static ssize_t relay(
 	return found < 0 ? found : (ssize_t)length;
 }
 
+// Returns true for a relay on loopback. It takes plain HTTP, because it has no certificate that a
+// browser trusts.
+static bool is_local(const struct front *front, const struct client *client)
+{
+	return special_range_loopback(&front->desk.settings.listen[client->listen]);
+}
+
 // By its first byte.
-static bool choose(struct client *client, uint8_t first)
+static bool choose(const struct front *front, struct client *client, uint8_t first)
 {
 	client->kind = first == STREAM_FIRST_NATIVE ? STREAM_NATIVE : STREAM_TURN;
 	if (first <= STREAM_FIRST_TURN_LAST || first == STREAM_FIRST_NATIVE)
 		client->state = CLIENT_OPEN;
-	else if ((client->tls || client->proxied) && page_begins(first))
+	else if ((client->tls || client->proxied || is_local(front, client)) && page_begins(first))
 		client->state = CLIENT_PAGE;
 	else
 		return false;
 	return true;
+}
+
+// Returns true if a plain request comes from a page on this machine. Any other web site could fill
+// the store, and recognise the user by the relay's key.
+static bool admit_plain(
+	struct front *front, struct client *client, const uint8_t *request, size_t length)
+{
+	const uint8_t *end = memmem(request, length, "\r\n\r\n", 4);
+	if (end && page_has_local_origin(request, (size_t)(end + 2 - request)))
+		return true;
+	if (end || length >= PAGE_REQUEST_MAX || !client_keep(client, request, length))
+		clients_end(front, client, FRONT_COUNT_closed_unknown);
+	return false;
 }
 
 static void answer_page(
@@ -174,6 +195,8 @@ static void answer_page(
 {
 	size_t size;
 	unsigned dropped;
+	if (!client->tls && !client->proxied && !admit_plain(front, client, request, length))
+		return;
 	if (!client->pins && !client->queue.first && page_is_for_services(request, length) &&
 		tunnel_begin(front, client, request, length))
 		return;
@@ -213,7 +236,7 @@ static void take(struct front *front, struct client *client, const uint8_t *byte
 {
 	if (client->state != CLIENT_OPEN && client->state != CLIENT_PAGE &&
 		(reason_to_close(bytes, length) == FRONT_COUNT_proxy_unnamed ||
-			!choose(client, bytes[0]))) {
+			!choose(front, client, bytes[0]))) {
 		clients_end(front, client, reason_to_close(bytes, length));
 		return;
 	}

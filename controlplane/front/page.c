@@ -79,6 +79,23 @@ bool page_is_for_services(const uint8_t *request, size_t length)
 	       memcmp(space, path, strlen(path)) == 0;
 }
 
+bool page_has_local_origin(const uint8_t *head, size_t length)
+{
+	static const char field[] = "\r\nOrigin: http";
+	static const char *const hosts[] = {"://localhost", "://127.0.0.1", "://[::1]"};
+	const uint8_t *at = memmem(head, length, field, strlen(field)), *last = head + length;
+	if (!at)
+		return false;
+	at += strlen(field);
+	at += at < last && *at == 's';
+	for (size_t i = 0; i < sizeof(hosts) / sizeof(*hosts); i++) {
+		const size_t size = strlen(hosts[i]);
+		if ((size_t)(last - at) > size && memcmp(at, hosts[i], size) == 0)
+			return at[size] == ':' || at[size] == '\r';
+	}
+	return false;
+}
+
 // Whether the request is for the page, whatever stands behind a question mark.
 static bool asks(const uint8_t *request, size_t length, const char *words)
 {

@@ -23,6 +23,8 @@ size_t page_head_size(void);
 bool page_begins(uint8_t first);
 // Returns true if the beginning of a request names a path of relay-services.
 bool page_is_for_services(const uint8_t *request, size_t length);
+// Returns true if the head of a request has the Origin of a page on this machine.
+bool page_has_local_origin(const uint8_t *head, size_t length);
 // Sets what /health tells the page. tcp_port 0: none is open.
 void page_publish(const struct metrics_offer *offer, uint16_t tcp_port);
 // Returns the whole answer, which is valid until this thread's next call. Returns NULL if the

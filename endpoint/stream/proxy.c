@@ -5,6 +5,7 @@
 #include "endpoint/core/transport.h"
 
 #include "lib/net/address_text.h"
+#include "lib/net/special_ranges.h"
 
 #include <sodium.h>
 
@@ -145,6 +146,9 @@ static bool excepted(
 	static const char between[] = ", \t\r\n";
 	const struct net_endpoint endpoint = transport_net(destination);
 
+	// The proxy would connect to its own loopback interface.
+	if (special_range_loopback(&endpoint.address))
+		return true;
 	while (list != NULL && *list != 0) {
 		const size_t length = strcspn(list, between);
 		if (covers(list, length, &endpoint.address, name))

@@ -16,6 +16,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 	for (size_t part = 0; part <= size; part++)
 		DEMAND(page_is_for_services(data, part) == (is_tunnel && data + part >= path + 5));
+	DEMAND(!page_has_local_origin(data, size) || memmem(data, size, "\nOrigin: ", 9));
 	const char *answer = page_answer(data, size, &answer_size);
 	DEMAND((answer != NULL) == (memmem(data, size, "\r\n\r\n", 4) != NULL));
 	if (answer == NULL)

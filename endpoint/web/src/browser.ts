@@ -26,10 +26,29 @@ async function *partsOf(answer: Response): AsyncGenerator<Uint8Array> {
   for (let part; (part = (await reader?.read())?.value);) yield part;
 }
 
+const LOCAL = ["localhost", "127.0.0.1", "[::1]"];
+const takesPlain = new Set<string>();
+
+/** Fetches from a relay. If page and relay are on this machine, tries plain HTTP first, which needs no certificate. */
+async function fetchFromRelay(url: URL, init: RequestInit): Promise<Response> {
+  const {host, hostname, port, pathname} = url, plain = url.href.replace("https:", "http:");
+  if (pathname === "/v1/node" && port && LOCAL.includes(hostname) && LOCAL.includes(location.hostname)) {
+    const answer = await fetch(plain, init).catch(() => undefined);
+    if (answer) {
+      takesPlain.add(host);
+      return answer;
+    }
+    const secure = await fetch(url, init);
+    takesPlain.delete(host);
+    return secure;
+  }
+  return fetch(takesPlain.has(host) ? plain : url, init);
+}
+
 const platform: Omit<Platform, "module"> = {
   store: (name, app) => openDatabase(name ?? `blindrelay ${app ?? ""}`.trim()),
   async request({url, method, headers, body, signal}) {
-    const answer = await fetch(url, {
+    const answer = await fetchFromRelay(url, {
       method, headers, body: body as BodyInit | undefined, signal,
       credentials: "omit", redirect: "error", referrerPolicy: "no-referrer",
     }).catch(() => {
