@@ -77,6 +77,11 @@ def ways(page):
     return page.evaluate('[...document.querySelectorAll("li .result")].map(one => one.textContent)')
 
 
+def inside(space):
+    """Returns the words that run a command in a namespace of the lab. None is the test's own namespace."""
+    return ["ip", "netns", "exec", f"{lab.LAB_NAME}-{space}"] if space else []
+
+
 class Browser:
     def __init__(self, folder, *options, space="client"):
         if not shutil.which("chromium"):
@@ -85,8 +90,7 @@ class Browser:
         (folder / "home").mkdir(exist_ok=True)
         its_input, self.output = os.pipe()
         self.input, its_output = os.pipe()
-        command = ["ip", "netns", "exec", f"{lab.LAB_NAME}-{space}",
-                   "bash", "-c", f'exec "$@" 3<&{its_input} 4>&{its_output}', "-",
+        command = [*inside(space), "bash", "-c", f'exec "$@" 3<&{its_input} 4>&{its_output}', "-",
                    "chromium", *OPTIONS, *options, f"--user-data-dir={folder}/home/profile", "about:blank"]
         with open(folder / "chromium.log", "ab") as log:
             self.process = subprocess.Popen(command, stdout=log, stderr=log, pass_fds=(its_input, its_output),

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Headless Firefox ESR in the client's namespace, driven by Marionette over that namespace's loopback. It has the `open` and
 `evaluate` of browser.py, but only one tab. Call browser.certify(folder, HOST) first."""
+import contextlib
 import json
 import os
 import shutil
@@ -8,6 +9,7 @@ import signal
 import socket
 import subprocess
 
+import browser
 import lab
 
 MARIONETTE = ("127.0.0.1", 2828)
@@ -20,7 +22,7 @@ PREFERENCES = {
 
 
 def connect(space):
-    with lab.namespace(space):
+    with lab.namespace(space) if space else contextlib.nullcontext():
         try:
             return socket.create_connection(MARIONETTE, 90)
         except ConnectionRefusedError:
@@ -30,12 +32,15 @@ def connect(space):
 class Firefox:
     def __init__(self, folder, space="client"):
         assert shutil.which("firefox-esr"), "there is no firefox-esr: make test-dependencies"
-        profile = shutil.copytree(folder / "home/.pki/nssdb", folder / "home/firefox")
-        preferences = {**PREFERENCES, "network.dns.forceResolve": lab.RELAY4}  # for every name
+        profile, preferences = folder / "home/firefox", dict(PREFERENCES)
+        if space:
+            shutil.copytree(folder / "home/.pki/nssdb", profile)
+            preferences["network.dns.forceResolve"] = lab.RELAY4  # for every name
+        else:
+            profile.mkdir(parents=True)
         (profile / "user.js").write_text("".join(f'user_pref("{name}", {json.dumps(value)});\n'
                                                  for name, value in preferences.items()))
-        command = ["ip", "netns", "exec", f"{lab.LAB_NAME}-{space}", "firefox-esr", "--headless", "--marionette", "--no-remote",
-                   "--profile", profile]
+        command = [*browser.inside(space), "firefox-esr", "--headless", "--marionette", "--no-remote", "--profile", profile]
         with open(folder / "firefox.log", "ab") as log:
             self.process = subprocess.Popen(command, stdout=log, stderr=log, start_new_session=True,
                                             env=dict(os.environ, HOME=str(folder / "home")))

@@ -1,0 +1,45 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: BSD-3-Clause
+# light
+"""`relayctl setup` and scripts/run with few rights: as an ordinary user, and as root with Docker's default capabilities."""
+import pathlib
+import re
+import shutil
+import sys
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+import lab
+from lab import check, expect
+from local_relay import DOCKER, FOLDER, USER, run
+
+for part in "scripts", "build/bin":  # the user may be unable to reach the checkout
+    shutil.copytree(lab.ROOT / part, FOLDER / part)
+run(f"chmod -R a+rX {FOLDER}", who=[])
+
+
+@check("make run carries traffic on loopback, and leaves no socket")
+def _():
+    for who in USER, DOCKER:
+        print(said := run(f"{FOLDER}/scripts/run", who=who))
+        for part in "using loopback", "held", "a text message arrived", "was delivered", "no packet was lost":
+            assert part in said, part
+        expect("sockets", run("ss -Hltun"), "")
+
+
+@check("one line names the missing packages")
+def _():
+    (FOLDER / "scripts/packages").write_text("build absent-a\nbuild make\nbuild absent-b\n")
+    expect("the line", run(f"{FOLDER}/scripts/install build", 1).splitlines()[-1],
+           "scripts/install: packages are missing; as root, run: apt-get install absent-a absent-b")
+
+
+@check("setup picks the fastest permitted port, and names the rights for a faster one")
+def _():
+    run("ip link add r0 up type veth peer name c0 && ip link set c0 up && ip address add 11.0.0.1/24 dev r0", who=[])
+    for who, port in ([], "af_xdp:r0"), (DOCKER, "af_packet:r0"), (USER, "socket"):
+        said = run("relayctl setup", who=who)
+        expect("port and address", re.findall(r"^(?:port|listen) = (.*)", said, re.M), [port, "11.0.0.1"])
+        expect("the advice", "SYS_ADMIN and IPC_LOCK" in said, bool(who))
+
+
+lab.run_checks()
