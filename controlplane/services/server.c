@@ -33,6 +33,7 @@ const struct route server_routes[] = {
 	{"POST", "/v1/letters/pull", SERVICES_PULL_MAX, letters_check_pull, letters_run_pull, NULL,
 		false},
 	{"POST", "/v1/wake", 32, wake_check_id, wake_run_call, NULL, true},
+	{"POST", "/v1/wake/remind", 36, wake_check_remind, wake_run_remind, NULL, true},
 	{"PUT", "/v1/wake", SERVICES_WAKE_MAX, wake_check_put, wake_run_put, NULL, false},
 	{"POST", "/v1/wake/key", 32, wake_check_key, NULL, NULL, false},
 	{"POST", "/v1/wake/test", 2048, wake_check_test, wake_run_test, NULL, false},

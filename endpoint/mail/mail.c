@@ -20,8 +20,8 @@ static const struct mail_work *const own_works[] = {&mail_work_prekeys, &mail_wo
 	&mail_work_wake, &mail_work_fetch, &mail_work_roster, NULL};
 static const struct mail_work *const own_keys_works[] = {
 	&mail_work_prekeys, &mail_work_roster, NULL};
-static const struct mail_work *const contact_works[] = {
-	&mail_work_readers, &mail_work_upload, &mail_work_letters, &mail_work_devices, NULL};
+static const struct mail_work *const contact_works[] = {&mail_work_readers, &mail_work_upload,
+	&mail_work_letters, &mail_work_remind, &mail_work_devices, NULL};
 
 // ---- small things for all works ----
 
@@ -53,6 +53,17 @@ int mail_ask(struct mail_request *request, const char *method, const char *path,
 uint32_t mail_epoch(const struct mail *m)
 {
 	return epoch_at(m->relay_now, m->epoch_seconds);
+}
+
+bool mail_address_at(uint8_t out[static EPOCH_ADDRESS_SIZE], const uint8_t *namespace_id,
+	const uint8_t *delivery, uint32_t epoch)
+{
+	uint8_t key[BLINDING_KEY_SIZE];
+
+	if (epoch_public_key(key, namespace_id, delivery, epoch) != 0)
+		return false;
+	epoch_address(out, namespace_id, key, epoch);
+	return true;
 }
 
 struct mail_person mail_person_of(const struct endpoint_contact *contact)

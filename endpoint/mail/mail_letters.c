@@ -269,13 +269,12 @@ static int put_letter(struct mail *m, struct mail_state *state, struct mail_outg
 	struct mail_request *request)
 {
 	const uint32_t epoch = mail_epoch(m);
-	uint8_t blinded[BLINDING_KEY_SIZE], address[EPOCH_ADDRESS_SIZE];
+	uint8_t address[EPOCH_ADDRESS_SIZE];
 
 	if (!m->credit.is_held)
 		return MAIL_ASK_FOR_CREDIT;
-	if (epoch_public_key(blinded, m->to.peer.namespace_id, m->person.delivery, epoch) != 0)
+	if (!mail_address_at(address, m->to.peer.namespace_id, m->person.delivery, epoch))
 		return mail_fail(m, MAIL_BAD_KEYS);
-	epoch_address(address, m->to.peer.namespace_id, blinded, epoch);
 	struct services_put put = {.credit = m->credit.bytes,
 		.count = 1,
 		.letters = {{.address = address, .size = letter->size, .bytes = letter->bytes}}};
@@ -289,6 +288,7 @@ static int put_letter(struct mail *m, struct mail_state *state, struct mail_outg
 	m->taking = false;
 	letter->unanswered++;
 	state->changed = true;
+	m->leaving_epoch = epoch;
 	memcpy(m->leaving, letter->id, MAIL_ID_SIZE);
 	return mail_ask(request, "POST", "/v1/letters", m,
 		services_put_build(m->body, MAIL_BODY_MAX, &put));

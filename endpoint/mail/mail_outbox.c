@@ -51,6 +51,7 @@ static void settle(struct mail_state *state, struct mail_sent *sent, enum mail_s
 	if (at < state->outgoing_count)
 		mail_remove_outgoing(state, at);
 	mail_sent_wipe_copy(sent);
+	mail_remind_cancel(state, sent);
 	sent->state = (uint8_t)outcome;
 	state->changed = true;
 }
@@ -143,6 +144,8 @@ void mail_outbox_stored(
 	sent->state = MAIL_STORED;
 	sent->prekey = letter->prekey;
 	sent->next = next_check(m, sent);
+	if (sent->copy != NULL)
+		mail_remind_plan(m, state, sent);
 	if (++sent->letters >= LETTERS_MAX || letter->prekey == 0)
 		mail_sent_wipe_copy(sent);
 	state->changed = true;
@@ -312,7 +315,7 @@ bool mail_outbox_waits(struct mail_state *state, const struct mail_person *to, u
 		if (mail_same_person(&state->oweds[i].to, to) &&
 			mail_is_due(state->oweds[i].next, now))
 			return true;
-	return mail_has_queued(state, to) ||
+	return mail_has_queued(state, to) || mail_remind_is_due(state, to, now) ||
 	       mail_cursors_seek(state, to, MAIL_SEARCH_DUE, now, &walk) != NULL;
 }
 

@@ -152,7 +152,12 @@ static void writer_fields(struct native_fields *f, struct mail_writer *w)
 	field_u32(f, &w->begun);
 	field_u32(f, &w->paid);
 	field_u32(f, &w->keys);
-	field_array(f, w->thread.chain, THREAD_KEY_SIZE);
+	field_array(f, w->reminder.message, sizeof(w->reminder.message));
+	field_u32(f, &w->reminder.epoch);
+	field_u32(f, &w->reminder.next);
+	field_u32(f, &w->reminder.missed);
+	field_u32(f, &w->reminder.count);
+	field_u64(f, &w->reminder.old_key);
 }
 
 static void reader_fields(struct native_fields *f, struct mail_reader *r)

@@ -52,14 +52,25 @@ struct mail_pile {
 	uint32_t devices; // tells the list in its bundle, and which device we were
 };
 
-// The newest bundle that one relay has served of one person. Only release 0.2 has used `thread`.
+// The reminders for a letter (mail_remind.c). Release 0.2 kept a chain key in these 32 bytes, and
+// release 0.3 ignores or wipes them.
+struct mail_reminder {
+	uint8_t message[8]; // the first bytes of its id
+	uint32_t epoch;     // of the letter's address
+	uint32_t next;      // when one is due; 0: never
+	uint32_t missed;    // when a visit of another relay first found it due; 0: not yet
+	uint32_t count;     // so far
+	uint64_t old_key;   // not 0: all of this is such a chain key
+};
+
+// The newest bundle that one relay has served of one person, and our letters there.
 struct mail_writer {
 	struct mail_person to;
 	uint8_t relay_key[MAIL_KEY_SIZE];
 	uint32_t begun;
 	uint32_t paid; // epoch << 8 | letters with postage; release 0.3 writes 0
 	uint32_t keys; // when the contact signed the newest keys that we have seen
-	struct thread_writer thread;
+	struct mail_reminder reminder;
 };
 
 struct mail_reader {

@@ -83,7 +83,8 @@ static void note_bundle(const struct mail *m, struct mail_state *state, const st
 		return;
 	writer->begun = m->relay_now;
 	writer->keys = bundle->time;
-	writer->thread = (struct thread_writer){0};
+	if (writer->reminder.old_key != 0)
+		writer->reminder = (struct mail_reminder){0};
 	state->changed = true;
 }
 

@@ -95,17 +95,6 @@ static uint32_t least(uint32_t a, uint32_t b)
 	return a < b ? a : b;
 }
 
-static bool address_at(uint8_t out[static EPOCH_ADDRESS_SIZE], const uint8_t *namespace_id,
-	const uint8_t *delivery, uint32_t epoch)
-{
-	uint8_t key[BLINDING_KEY_SIZE];
-
-	if (epoch_public_key(key, namespace_id, delivery, epoch) != 0)
-		return false;
-	epoch_address(out, namespace_id, key, epoch);
-	return true;
-}
-
 // Asks whether the relay still has the token, and then files the epochs that it lacks.
 static int ask_put(struct mail *m, const struct wake_state *state, const struct wake_relay *relay,
 	struct mail_request *request)
@@ -132,7 +121,8 @@ static int ask_put(struct mail *m, const struct wake_state *state, const struct 
 		w->filed = least(least(end, first + SERVICES_WAKE_COUNT),
 			(put.month + 1) * SERVICES_MONTH_EPOCHS);
 		put.count = (uint16_t)(w->filed - first);
-	} else if (first > now && address_at(last, m->namespace_id, m->self.delivery, first - 1)) {
+	} else if (first > now &&
+		   mail_address_at(last, m->namespace_id, m->self.delivery, first - 1)) {
 		// A store that was rolled back has the token, and lacks the newest addresses.
 		put.last = last;
 		put.month = services_month(first - 1);
@@ -298,7 +288,7 @@ static int ring_next(struct mail *m, struct mail_state *letters, struct mail_req
 	if (rung == 1 && !m->knows_devices && m->credit.is_held)
 		return mail_ask_bundle(m, m->to.peer.namespace_id, &m->card, request);
 	if (rung > devices->count ||
-		!address_at(m->body, m->to.peer.namespace_id,
+		!mail_address_at(m->body, m->to.peer.namespace_id,
 			rung > 0 ? devices->keys[rung - 1] : m->card.delivery, epoch))
 		return MAIL_NOTHING;
 	m->taking = false;

@@ -84,6 +84,7 @@ struct mail {
 	bool taking;                   // the last request was for the contact's keys
 	uint32_t used_item;            // the last one-time item that a letter was sealed with
 	uint8_t leaving[MAIL_ID_SIZE]; // else the letter in it
+	uint32_t leaving_epoch;        // of its address
 	unsigned resends_left;         // in this visit
 	struct mail_postage postage;
 
@@ -132,7 +133,7 @@ struct mail_work {
 extern const struct mail_work mail_work_prekeys, mail_work_pull, mail_work_fetch, mail_work_upload,
 	mail_work_letters;
 extern const struct mail_work mail_work_wake, mail_work_readers, mail_work_devices,
-	mail_work_roster;
+	mail_work_roster, mail_work_remind;
 
 int mail_fail(struct mail *m, enum mail_trouble trouble);
 void mail_random(struct mail *m, void *out, size_t size);
@@ -140,6 +141,9 @@ void mail_random(struct mail *m, void *out, size_t size);
 int mail_ask(struct mail_request *request, const char *method, const char *path, struct mail *m,
 	size_t size);
 uint32_t mail_epoch(const struct mail *m);
+// Computes the address of a queue. Returns false if the delivery key is invalid.
+bool mail_address_at(uint8_t out[static EPOCH_ADDRESS_SIZE], const uint8_t *namespace_id,
+	const uint8_t *delivery, uint32_t epoch);
 bool mail_same_person(const struct mail_person *a, const struct mail_person *b);
 // Goes on hashing up to `size`, by `read`. MAIL_NOTHING: it is done; MAIL_AGAIN; MAIL_FAILED: it
 // cannot be read.
@@ -191,6 +195,13 @@ enum mail_trouble mail_postage_accept(struct mail *m, struct mail_state *state, 
 void mail_postage_spent(struct mail *m, struct mail_state *state);
 // Forgets the paid letters for a person who has fetched letters.
 void mail_postage_renew(struct mail_state *state, const struct mail_person *to);
+
+// ---- mail_remind.c ----
+
+// Plans reminders for the message whose letter the relay has just stored.
+void mail_remind_plan(const struct mail *m, struct mail_state *state, const struct mail_sent *sent);
+void mail_remind_cancel(struct mail_state *state, const struct mail_sent *sent);
+bool mail_remind_is_due(const struct mail_state *state, const struct mail_person *to, uint32_t now);
 
 // ---- mail_devices.c ----
 

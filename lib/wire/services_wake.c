@@ -83,3 +83,10 @@ static void wake_put_fields(struct native_fields *f, struct services_wake_put *m
 	field_computed(f, &m->proofs, (size_t)m->count * BLINDING_SIGNATURE_SIZE);
 }
 BODY(wake_put)
+
+static void wake_remind_fields(struct native_fields *f, struct services_wake_remind *m)
+{
+	field_bytes(f, &m->address, EPOCH_ADDRESS_SIZE);
+	field_u32(f, &m->epoch);
+}
+BODY(wake_remind)

@@ -71,3 +71,11 @@ struct services_wake_put {
 enum { SERVICES_OWNED_SIZE = EPOCH_ADDRESS_SIZE + BLINDING_KEY_SIZE };
 int services_wake_put_parse(const uint8_t *data, size_t size, struct services_wake_put *out);
 size_t services_wake_put_build(uint8_t *out, size_t room, const struct services_wake_put *in);
+
+// POST /v1/wake/remind
+struct services_wake_remind {
+	const uint8_t *address; // EPOCH_ADDRESS_SIZE
+	uint32_t epoch;         // of the address
+};
+int services_wake_remind_parse(const uint8_t *data, size_t size, struct services_wake_remind *out);
+size_t services_wake_remind_build(uint8_t *out, size_t room, const struct services_wake_remind *in);

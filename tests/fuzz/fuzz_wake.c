@@ -82,6 +82,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	ROUND_TRIP(token);
 	ROUND_TRIP(wake_test);
 	ROUND_TRIP(wake_put);
+	ROUND_TRIP(wake_remind);
 	as_token(data, size);
 	as_json(text);
 	as_record(data, size);

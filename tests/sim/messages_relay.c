@@ -84,7 +84,8 @@ struct mailbox_answer mailbox_ask(struct person *owner, const struct mail_reques
 	const unsigned letters = r->letter_count;
 	bool broken;
 
-	if (strncmp(request->path, "/v1/wake", strlen("/v1/wake")) == 0)
+	if (strncmp(request->path, "/v1/wake", strlen("/v1/wake")) == 0 &&
+		strcmp(request->path, "/v1/wake/remind") != 0)
 		return waking_ask(owner, request);
 	r->queue_full = r->letter_count == RELAY_LETTERS;
 	if (r->queue_full)

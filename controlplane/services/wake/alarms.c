@@ -9,6 +9,7 @@
 #include "controlplane/services/wake/private.h"
 
 #include "controlplane/services/desk.h"
+#include "lib/log/log.h"
 
 #include <search.h>
 
@@ -243,8 +244,19 @@ static void restore(void *context, const uint8_t *address)
 
 void wake_restore(struct server *server)
 {
-	if (server->wake)
-		backlog_take(desk_backlog(server->desk), restore, server);
+	struct wake *wake = server->wake;
+	if (!wake)
+		return;
+	const uint32_t waited =
+		disk_count_open(&wake->disk_count, server->loop, server->settings.folder);
+	if (!backlog_take(desk_backlog(server->desk), restore, server) && waited > 0) {
+		wake->counters[WAKE_abandoned] += waited;
+		log_say("relay-services", LOG_WARNING,
+			"waiting pushes lost at the last stop: %u; their letters are kept, and a "
+			"sender's reminder or the next letter wakes each device",
+			waited);
+	}
+	disk_count_update(&wake->disk_count, (uint32_t)wake->counters[WAKE_waiting]);
 }
 
 static void hurry(const void *node, VISIT visit, int depth)

@@ -45,7 +45,7 @@ static size_t take_slots(int fd, uint8_t **slots)
 	return is_read ? count : 0;
 }
 
-void backlog_take(int fd, void (*take)(void *context, const uint8_t *address), void *context)
+bool backlog_take(int fd, void (*take)(void *context, const uint8_t *address), void *context)
 {
 	uint8_t *slots;
 	const size_t count = take_slots(fd, &slots);
@@ -53,6 +53,7 @@ void backlog_take(int fd, void (*take)(void *context, const uint8_t *address), v
 		if (!sodium_is_zero(slots + i * EPOCH_ADDRESS_SIZE, EPOCH_ADDRESS_SIZE))
 			take(context, slots + i * EPOCH_ADDRESS_SIZE);
 	sodium_free(slots);
+	return count > 0;
 }
 
 // Both descriptors may name the same file.

@@ -21,6 +21,7 @@ uint32_t backlog_add(
 	struct backlog *backlog, int fd, const uint8_t address[static EPOCH_ADDRESS_SIZE]);
 void backlog_remove(struct backlog *backlog, int fd, uint32_t slot);
 // Empties the file, and then passes each of its addresses to `take`. Precedes backlog_add.
-void backlog_take(int fd, void (*take)(void *context, const uint8_t *address), void *context);
+// Returns false if the file had no slots, as after a reboot.
+bool backlog_take(int fd, void (*take)(void *context, const uint8_t *address), void *context);
 // Moves the contents of *fd to the file `next`, which takes its place. -1 discards them.
 void backlog_move(int *fd, int next);

@@ -4,6 +4,7 @@
 
 #include "controlplane/services/push/push.h"
 #include "controlplane/services/wake/backlog.h"
+#include "controlplane/services/wake/disk_count.h"
 #include "controlplane/services/wake/rations.h"
 #include "controlplane/services/wake/wake.h"
 #include "lib/wire/native.h"
@@ -25,6 +26,7 @@ struct wake {
 	unsigned alarm_count, busy_count;
 	uint64_t counters[WAKE_COUNTER_COUNT];
 	struct backlog backlog;
+	struct disk_count disk_count;
 };
 
 // ---- wake.c: any thread ----

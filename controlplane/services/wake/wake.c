@@ -57,6 +57,7 @@ void wake_drain(struct server *server)
 		return;
 	wake->drains = true;
 	push_stop(wake->push);
+	disk_count_settle(&wake->disk_count);
 }
 
 void wake_close(struct server *server)
@@ -66,6 +67,7 @@ void wake_close(struct server *server)
 		return;
 	if (wake->push)
 		push_close(wake->push);
+	disk_count_close(&wake->disk_count, (uint32_t)wake->counters[WAKE_waiting]);
 	alarms_close(wake);
 	rations_close(&wake->rations);
 	budget_close(&wake->tests);
@@ -81,6 +83,7 @@ void wake_tick(struct server *server)
 		return;
 	rations_sweep(&wake->rations, uv_now(server->loop));
 	budget_sweep(&wake->tests, server_time(), 0);
+	disk_count_update(&wake->disk_count, (uint32_t)wake->counters[WAKE_waiting]);
 	push_report(wake->push, &report);
 	memcpy(report.wakes, wake->counters, sizeof(report.wakes));
 	report.wakes[WAKE_full] += wake->rations.refusals;

@@ -7,7 +7,8 @@
 #include "lib/wire/services_wake.h"
 
 int wake_open(struct server *server);
-// Takes over the pushes that waited before a restart or a reload. Follows store_open.
+// Takes over the pushes that waited before a restart or a reload, or reports their loss. Follows
+// store_open.
 void wake_restore(struct server *server);
 // Tries all waiting pushes at once, because a reboot may follow. Runs the loop for up to 3 s.
 void wake_flush(struct server *server);
@@ -31,6 +32,8 @@ void wake_run_put(struct server *server, struct exchange *exchange);
 void wake_check_id(const struct server *server, struct exchange *exchange);
 void wake_run_remove(struct server *server, struct exchange *exchange);
 void wake_run_call(struct server *server, struct exchange *exchange);
+void wake_check_remind(const struct server *server, struct exchange *exchange);
+void wake_run_remind(struct server *server, struct exchange *exchange);
 
 #define GATEWAY_PATH "/v1/push/"
 void gateway_check_endpoint(const struct server *server, struct exchange *exchange);

@@ -9,6 +9,7 @@
 import base64
 import os
 import pathlib
+import re
 import sys
 import time
 
@@ -21,6 +22,7 @@ import mesh_lab
 import pairs
 import people
 import postage
+import waking
 from lab import check, expect
 from people import Run
 
@@ -197,6 +199,20 @@ def _():
     for text in "without postage", "with postage":
         Run("alice", "send", "bob", "--later", "--text", text).ends(0)
     Run("bob", "mail").ends(0, "with postage")
+
+
+@check("the reminder for a hidden letter reaches the far relay")
+def _():
+    def wake_requests():
+        found = re.search(r"wakes +(\d+) waiting, (\d+) merged", FAR.ctl("push").stdout)
+        return found and int(found[1]) + int(found[2])
+
+    reload(FAR, "[letters]\ncount = 2", "[push]\nenabled = yes\ncontact = mailto:admin@example.org\ndelay = 60")
+    lab.wait_for(lambda: wake_requests() == 0, 30, "[push]")
+    Run("alice", "send", "bob", "--later", "--text", "unconfirmed").ends(0)
+    Run("alice", "mail", env=os.environ | {"LD_PRELOAD": waking.FAKETIME, "FAKETIME": "+700", "FAKETIME_DONT_FAKE_MONOTONIC": "1",
+                                           "ASAN_OPTIONS": "verify_asan_link_order=0"}).ends(0)
+    lab.wait_for(lambda: wake_requests() == 2, 10, "the letter and its reminder")
 
 
 @check("without services at a relay, the error names that relay")

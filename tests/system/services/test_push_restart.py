@@ -59,10 +59,10 @@ def files_with(one):
 
 @check("a crash: pushes in retry and in pacing go out, but none for a device that was woken or has fetched")
 def _():
+    waiting = throttled(), paced()  # first, or they would overwrite the slots of the others
     woken, fetched = sleeper(), throttled()
     woken.letter().next()
     fetched.pull()
-    waiting = throttled(), paced()
     wait_for_count("web", "accepted", 6)
     expect("files with the address", files_with(waiting[0]), [RUN / "pushes"] if IS_IN_MEMORY else [])
     restart("services")
@@ -70,6 +70,7 @@ def _():
         one.device.next()
     wait_for_count("wakes", "waiting", 0)
     expect("other pushes", woken.device.pushes + fetched.device.pushes, [])
+    expect("lost pushes", counted(RELAY, "wakes", "abandoned"), 0)
 
 
 @check("a repeated letter wakes, because a crash may fall between storing it and noting its push")

@@ -110,7 +110,7 @@ def _():
     expect("letters in the pool, without those of the first try", letters_in_pool(), 899)
     A.says("takes letters")
     expect("left on this machine", (sorted(path.name for path in A.store.iterdir()), [*A.folder.glob("state/tokens/*")]),
-           (["chain", "format", "member"], []))
+           (["chain", "format", "member", "push-count"], []))
 
 
 @check("a second machine says what it lacks, joins, and serves all that was moved")
@@ -166,6 +166,15 @@ def _():
     A.start("services").client().close()
     waking.reload(A, LINES)
     device.next()
+
+
+@check("a reminder wakes for a letter that another machine has stored")
+def _():
+    one = waking.Sleeper(A, Device(PROVIDER, "web")).register()
+    one.letter(wake=1)  # without a push
+    one.relay = MACHINES[1]
+    one.ask("POST", "/v1/wake/remind", lambda client: one.key.address + client.epoch().to_bytes(4, "big"))
+    one.device.next()
 
 
 @check("tokens: one machine issues and rotates, and all follow; a retired key buys nothing")

@@ -201,7 +201,7 @@ static void test_no_thread_is_stored(void **state)
 	fetch(&w.bob);
 	say(&w.alice, &w.bob, "hello");
 	struct mail_state alices = load(&w.alice);
-	assert_true(sodium_is_zero(alices.writers[0].thread.chain, THREAD_KEY_SIZE));
+	assert_true(sodium_is_zero((const uint8_t *)&alices.writers[0].reminder, THREAD_KEY_SIZE));
 	mail_state_free(&alices);
 }
 

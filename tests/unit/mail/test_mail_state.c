@@ -50,7 +50,7 @@ static struct mail_state make(void)
 		.begun = 15,
 		.paid = 16,
 		.keys = 17,
-		.thread = {.chain = {18}}};
+		.reminder = {.message = {18}}};
 	struct mail_reader *reader = mail_add_reader(&s);
 	reader->from = person(19);
 	reader->begun = 20;
@@ -113,7 +113,7 @@ static void assert_made(const struct mail_state *seen)
 	assert_int_equal(seen->secret_count, 2);
 	assert_int_equal(seen->secrets[0].kem_seed[0], 5);
 	assert_int_equal(seen->piles[0].checked, 12);
-	assert_int_equal(seen->writers[0].thread.chain[0], 18);
+	assert_int_equal(seen->writers[0].reminder.message[0], 18);
 	assert_int_equal(seen->readers[0].thread.count, THREAD_AHEAD + 1);
 	assert_int_equal(seen->reads[0].until, 23);
 	assert_int_equal(seen->outgoings[0].bytes[4031], 27);
