@@ -21,8 +21,8 @@ run(f"chmod -R a+rX {FOLDER}", who=[])
 def _():
     for who in USER, DOCKER:
         print(said := run(f"{FOLDER}/scripts/run", who=who))
-        for part in "using loopback", "held", "a text message arrived", "was delivered", "no packet was lost":
-            assert part in said, part
+        for part in "using loopback", r"sent [1-9]\d+, lost 0", "a text message arrived", "was delivered", "no packet was lost":
+            assert re.search(part, said), part
         expect("sockets", run("ss -Hltun"), "")
 
 
