@@ -4,6 +4,7 @@
 #include "dataplane/server/serve.h"
 
 #include "dataplane/port/buffer.h"
+#include "dataplane/port/scrub.h"
 #include "dataplane/server/command_all.h"
 #include "dataplane/server/dataplane.h"
 #include "dataplane/server/exception.h"
@@ -186,8 +187,13 @@ static unsigned take_punts(struct serve *serve, struct worker_machine *machine)
 			unanswered_keep(&serve->unanswered, event, length);
 		else if (control)
 			connection_event(control, punt_type(private->kind), event, length);
-		// The headers lay where struct api_punt is now (punt_payload).
-		buffer_wipe_data(mbufs[i]);
+		// The headers lay where struct api_punt is now (punt_payload). Unless the pool
+		// scrubs, earlier packets may lie around them, and no worker reaches this thread's
+		// cache.
+		if (scrub_is_attached(mbufs[i]->pool))
+			buffer_wipe_data(mbufs[i]);
+		else
+			buffer_wipe(mbufs[i]);
 	}
 	if (count)
 		rte_pktmbuf_free_bulk(mbufs, count);

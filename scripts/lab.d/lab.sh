@@ -238,6 +238,11 @@ lab_network() {
 		"route add default via $RELAY4" "route add default via $RELAY6"
 	lab_ip peer "route add local 11.0.3.0/24 dev lo" "route add local 2a00:b10c:4::/64 dev lo" \
 		"route add default via $beyond4" "route add default via $beyond6"
+	if [ "$LAB_PORT" = socket ]; then
+		# An ARP request from a routed address would make that address the relay's neighbour.
+		lab_in client sysctl -qw net.ipv4.conf.all.arp_announce=2
+		lab_in peer sysctl -qw net.ipv4.conf.all.arp_announce=2
+	fi
 	case $LAB_PORT in
 	af_xdp | af_packet | socket)
 		local relay_side=r0 peer_side=r1

@@ -45,8 +45,6 @@ def route(where, *arguments):
 
 for where, prefixes, via4, via6 in (("client", ("185.233.147.0/24", "2a0d:9e3b:71c5:d2f7::/64"), lab.CLIENT4, lab.CLIENT6),
                                     ("peer", ("91.199.173.0/24", "2a0e:83d9:5b17:c9e3::/64"), lab.PEER4, lab.PEER6)):
-    # An ARP request from such an address would make it the relay's neighbour, which the kernel remembers.
-    lab.run_in(where, "sysctl", "-qw", "net.ipv4.conf.all.arp_announce=2")
     for prefix, via in zip(prefixes, (via4, via6)):
         route(where, "route", "add", "local", prefix, "dev", "lo")
         route("relay", "route", "add", prefix, "via", via)
