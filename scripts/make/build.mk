@@ -135,7 +135,7 @@ folder = $(if $(made_$(@D)),,$(eval made_$(@D) := yes)$(shell mkdir -p $(@D)))
 $(OUT)/obj/%.o: SHELL := /bin/sh
 # The pragma in it keeps clang quiet, but not the notes of gcc.
 $(OUT)/obj/lib/crypto/blake3_wide.o: CFLAGS += -Wno-psabi
-# With sanitizers, optimising these takes longer than `make test` gains by it.
+# With sanitizers, optimising these takes longer than `make test-all` gains by it.
 ifdef SANITIZE
 $(patsubst %,$(OUT)/obj/%.o,controlplane/% dataplane/server/% dataplane/port/% dataplane/steering/% endpoint/relaycall/% endpoint/client/% lib/config/% tests/fuzz/% lib/crypto/blake3_wide): CFLAGS += -O0
 endif

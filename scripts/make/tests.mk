@@ -3,8 +3,6 @@
 
 unit_c := $(wildcard tests/unit/*/test_*.c)
 unit_names := $(basename $(notdir $(unit_c)))
-# The sanitizer build has all of them. Where optimisation matters (cryptography, vector instructions, races), `make test` also runs them as they are shipped.
-shipped := $(addprefix test_,blake3 blinding checksum channel_data flow_table freed_memory handles_race keccak leases_race mail_secrets mesh_secrets mlkem1024 mlkem_poly native_signed onion_secrets relaycall_contacts_race session_handshake session_noise session_secrets stun_integrity voprf)
 # They count over thousands of runs, which takes the sanitizer build many times as long: only as shipped. Other tests have the sanitizers look at the same code.
 counted := $(addprefix test_,behaviour mesh_months onion_cover paths_silence punch routes_full_table rss_plan trunk_chaff)
 fuzz_c := $(wildcard tests/fuzz/fuzz_*.c)
@@ -25,16 +23,24 @@ fixtures_c := $(wildcard tests/interop/turn/*.c) tests/interop/candidate_text.c 
 peers := $(patsubst tests/interop/%.c,$(OUT)/tests/%,$(wildcard tests/interop/*_peer.c))
 perf_c := $(wildcard perf/*.c)
 
-.PHONY: test
-test: test-dependencies ## install, build and run every test; T="topics, names or patterns" builds and runs only those
-	@needs=$(if $(T),$$(tests/run --needs $(T:%='%')),%) && \
+chosen = $(patsubst %,'%',$(or $(T),quick))
+
+.PHONY: test test-all
+test: ## the unit tests and real traffic for each feature, also without root; T="topics, names or patterns" runs those instead
+	@scripts/install $$(unshare --net --mount true 2>/dev/null && echo quick || echo unit)
+	@suites=$$(tests/run --suites $(chosen)) && { [ "$$suites" = quick ] || scripts/install test; }
+	@needs=$$(tests/run --needs $(chosen)) && \
 		$(MAKE) --no-print-directory $(jobs) needed NEEDS="$$needs" && \
 		$(MAKE) --no-print-directory $(jobs) needed NEEDS="$$needs" SANITIZE=1 && \
 		$(MAKE) --no-print-directory $(jobs) needed NEEDS="$$needs" TSAN=1
-	@tests/run $(T:%='%')
+	@tests/run $(chosen)
+
+test-all: ## also sanitizers, fuzzing, simulations, browsers, Ceph and the long tables
+	@$(MAKE) --no-print-directory test T='quick rest'
 
 .PHONY: unit
-unit: test-dependencies ## only the unit tests; T as for test, SANITIZE=1 under ASan and UBSan
+unit: ## only the unit tests; T as for test, SANITIZE=1 under ASan and UBSan
+	@scripts/install $(if $(SANITIZE),test,unit)
 	@needs=$$(tests/run --unit $(OUT)/tests --needs $(T:%='%')) && $(MAKE) --no-print-directory $(jobs) $$needs
 	@tests/run --unit $(OUT)/tests $(T:%='%')
 
@@ -57,7 +63,7 @@ else ifdef TSAN
 programs := build/tsan/lab
 test_programs := $(OUT)/tests/clients_on_threads
 else
-test_programs := $(addprefix $(OUT)/tests/,$(shipped) $(counted) sim sim-calls sim-punch sim-mesh sim-messages sim-rooms wire sound-device scarce-memory.so) $(peers) $(secrets_programs) $(OUT)/config-schema $(npm_tarball)
+test_programs := $(unit_programs) $(addprefix $(OUT)/tests/,sim sim-calls sim-punch sim-mesh sim-messages sim-rooms wire sound-device scarce-memory.so) $(peers) $(secrets_programs) $(OUT)/config-schema $(npm_tarball)
 endif
 
 # What `make test` builds: NEEDS has files and patterns. The runner also takes what `make unit` has left, so that is kept up to date.
@@ -171,7 +177,7 @@ comma := ,
 # Half of the time that clang needs to link one is its own start. gcc starts at once, and gets the sanitizers' functions by name.
 sanitizers = $(eval sanitizers := $$(shell $(CLANG) -print-file-name=libclang_rt.asan-x86_64.a))$(sanitizers)
 link_unit = $(if $(SANITIZE),gcc $(filter -pie -L% -Wl%,$(LDFLAGS)) -fuse-ld=lld -Wl$(comma)--whole-archive $(subst asan-,asan_static-,$(sanitizers)) \
-	$(sanitizers) -Wl$(comma)--no-whole-archive$(comma)--dynamic-list=$(sanitizers).syms -lpthread -lrt -lm -ldl,$(CC) $(LDFLAGS))
+	$(sanitizers) -Wl$(comma)--no-whole-archive$(comma)--dynamic-list=$(sanitizers).syms -lpthread -lrt -lm -ldl,$(CC) $(LDFLAGS) -fuse-ld=lld -Wl$(comma)--threads=1)
 # The programs of all topics lie in one folder.
 unit_source = $(filter %/$(notdir $(1)).c,$(unit_c))
 $(foreach source,$(unit_c),$(eval $(OUT)/tests/$(basename $(notdir $(source))): $(call object,$(source))))

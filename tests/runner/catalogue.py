@@ -6,6 +6,8 @@ import os
 import pathlib
 import re
 
+import quick
+
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 LIMIT = 120
 FUZZ_INPUTS = 1000  # for each target, seeds included; a line "// inputs: N" in a slow one tells fewer
@@ -30,10 +32,21 @@ class Test:
     def is_system(self):
         return self.path.is_relative_to(ROOT / "tests/system")
 
+    def suite(self):
+        """Returns "quick" for a test of `make test`, and "rest" for one that `make test-all` adds."""
+        folder = self.name.partition("/")[0]
+        listed = folder in ("system", "privacy") and self.path.stem in quick.names(*quick.LOOPBACK.values(), *quick.LAB.values())
+        return "quick" if folder == "unit" or listed else "rest"
+
+    def needs_privileges(self):
+        if self.is_system() or self.path.is_relative_to(ROOT / "tests/privacy"):
+            return self.path.stem not in quick.names(*quick.LOOPBACK.values())
+        return self.path.stem in quick.names(quick.PRIVILEGED_UNITS)
+
     def answers_to(self, pattern):
-        """Tells if a word means this test: its topic, its file, or its name or a pattern of it, with or without its folder."""
+        """Tells if a word means this test: its suite, topic, file, or name or a pattern of it, with or without its folder."""
         names = self.name, self.path.stem, self.path.name
-        if pattern == self.topic or any(fnmatch.fnmatchcase(name, pattern) for name in names):
+        if pattern in (self.topic, self.suite()) or any(fnmatch.fnmatchcase(name, pattern) for name in names):
             return True
         return not self.name.startswith(("asan/", "tsan/")) and pathlib.Path(pattern).resolve() == self.path
 

@@ -99,6 +99,11 @@ class Report:
             self.count["skip"] += 1
         self.say(f"skip  {name}: {part}  {reason}".rstrip())
 
+    def skip_all(self, count, reason):
+        self.count["skip"] += count
+        if count:
+            self.say(f"skip  {count} of the tests: {reason}")
+
     def passed(self):
         return not self.count["fail"] and self.count["flaky"] <= FLAKY_MOST
 

@@ -193,9 +193,42 @@ def _():
         expect("as root", run_in(folder, *outer, "tests/run")[1][-1], "4 passed, 0 failed, 0 skipped")
         (folder.parent / "logs").chmod(0o777)
         user = "setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"
-        allowed = run_in(folder, *user, "unshare", "--user", "--net", "--map-current-user", "true")[0] == 0
-        last = run_in(folder, *outer, *user, "tests/run")[1][-1]
-        assert last.startswith("4 passed, 0 failed" if allowed else "tests/run: cannot make the network namespace"), last
+        if run_in(folder, *user, "unshare", "--user", "--net", "--map-current-user", "true")[0] == 0:
+            expect("as a user", run_in(folder, *outer, *user, "tests/run")[1][-1], "3 passed, 0 failed, 1 skipped")
+        else:
+            print("this kernel forbids user namespaces\n[  SKIPPED ] without root")
+
+
+@lab.check("without namespaces, the tests on loopback run, and the others are skipped with one reason")
+def _():
+    tests = {"build/tests/test_a": "", "build/tests/test_steer": "exit 1", "tests/system/test_letters": "",
+             "bin/unshare": "exit 1"}
+    with checkout(tests) as folder:
+        code, lines = run_in(folder, "setpriv", "--bounding-set=-sys_admin", "--inh-caps=-all", "tests/run",
+                             PATH=f"{folder}/bin:{os.environ['PATH']}")
+    expect("result", (code, lines[-1]), (0, "2 passed, 0 failed, 2 skipped"))
+    expect("reasons", [line.partition(":")[0] for line in lines if line.startswith("skip")], ["skip  2 of the tests"])
+
+
+@lab.check("each test is in one of the two suites, and each name in their lists is a test")
+def _():
+    import catalogue
+    import quick
+    tests = catalogue.everything(built=False)
+    expect("in none or both", [test.name for test in tests if test.answers_to("quick") == test.answers_to("rest")], [])
+    listed = quick.names(*quick.LOOPBACK.values(), *quick.LAB.values(), quick.PRIVILEGED_UNITS)
+    expect("unknown", sorted(listed - {test.path.stem for test in tests if test.answers_to("quick")}), [])
+    needs = {need for test in tests if test.answers_to("quick") for need in test.needs}
+    expect("slow builds", [need for need in needs if need.split("/")[1] not in ("bin", "lib", "tests")], [])
+
+
+@lab.check("CI runs both suites, and fails if one does")
+def _():
+    for failing in "-s test", "-s test T=rest":
+        with checkout({"bin/make": f'echo "$*" >>made; [ "$*" != "{failing}" ]', "scripts/lint": "", ".ci/run": ""}) as folder:
+            shutil.copy(lab.ROOT / ".ci/run", folder / ".ci")
+            expect("exit code", run_in(folder, ".ci/run", PATH=f"{folder}/bin:{os.environ['PATH']}")[0], 1)
+            expect("made", (folder / "made").read_text().splitlines()[-2:], ["-s test", "-s test T=rest"])
 
 
 @lab.check("CI runs the tests after a failed lint, tells of both at the end, and ignores the environment")
