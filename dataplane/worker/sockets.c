@@ -84,6 +84,7 @@ int sockets_bind(struct worker *worker, unsigned own, uint16_t port, unsigned fl
 static void flush(struct worker *worker, struct worker_sockets *sockets)
 {
 	udp_writer_flush(worker, &sockets->writer);
+	sockets->turns_held = 0;
 	if (sockets->bound)
 		worker->stats.stage[STAGE_transmit].packets = worker->machine->transmitted =
 			sockets->writer.packets;
@@ -254,7 +255,9 @@ unsigned sockets_turn(struct worker *worker, uint64_t now)
 		return 0;
 	}
 	const unsigned count = now >= sockets->read_due ? receive(worker, sockets, now) : 0;
-	flush(worker, sockets);
+	// With a backlog, several bursts leave together: fewer system calls, and longer runs.
+	if (!sockets->bound || count < BURST_MAX || ++sockets->turns_held == UDP_WRITER_BURSTS)
+		flush(worker, sockets);
 	worker->machine->sockets_due = sockets->read_due;
 	return count;
 }

@@ -38,6 +38,7 @@ struct worker_sockets {
 	struct udp_writer writer;
 	uint64_t read_due, read_last; // TSC: the next look; the last one that found a datagram
 	bool was_full;                // the last look found a whole burst
+	unsigned turns_held;          // since the last flush
 	uint64_t packets, bytes;      // received; worker: rw, main: ro
 };
 
@@ -52,7 +53,8 @@ void sockets_free(struct worker_machine *machine);
 // Returns 0 or a negative errno.
 int sockets_bind(struct worker *worker, unsigned own, uint16_t port, unsigned flags);
 
-// Queues an IP packet for the kernel, and owns it. It leaves in the same turn.
+// Queues an IP packet for the kernel, and owns it. It leaves in the same turn, or within
+// UDP_WRITER_BURSTS turns if the socket port has a backlog.
 void sockets_send(struct worker *worker, struct rte_mbuf *mbuf);
 // Takes waiting datagrams through the stages, and sends what is queued. Returns how many came.
 unsigned sockets_turn(struct worker *worker, uint64_t now);

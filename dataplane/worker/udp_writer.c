@@ -211,24 +211,36 @@ void udp_writer_flush(struct worker *worker, struct udp_writer *writer)
 {
 	struct batch batch;
 
-	while (writer->count > 0) {
-		unsigned kept = 0;
-		batch.fd = writer->fds[0];
+	for (unsigned i = 0; i < writer->count;) {
+		batch.fd = (int)(writer->order[i] >> 32);
 		batch.packets = batch.count = 0;
-		for (unsigned i = 0; i < writer->count; i++) {
-			struct rte_mbuf *mbuf = writer->mbufs[i];
-			if (writer->fds[i] != batch.fd) {
-				writer->fds[kept] = writer->fds[i];
-				writer->mbufs[kept++] = mbuf;
-				continue;
-			}
+		do {
+			struct rte_mbuf *mbuf = writer->mbufs[(uint16_t)writer->order[i]];
 			(writer->raw ? add_raw : add_payload)(
 				&batch, rte_pktmbuf_mtod(mbuf, uint8_t *), mbuf->data_len);
 			batch.mbufs[batch.packets++] = mbuf;
-		}
-		writer->count = kept;
+			writer->order[i++] = 0;
+		} while (i < writer->count && batch.packets < BURST_MAX &&
+			 (int)(writer->order[i] >> 32) == batch.fd);
 		send_batch(worker, writer, &batch);
 	}
+	writer->count = 0;
+}
+
+// Queues a packet behind those with the same socket and receiver's port, so that they form runs.
+static void enqueue(struct udp_writer *writer, int fd, struct rte_mbuf *mbuf)
+{
+	const uint8_t *ip = rte_pktmbuf_mtod(mbuf, const uint8_t *);
+	const uint8_t *udp = ip + (ip[0] >> 4 == 4 ? HEADERS_IPV4_LENGTH : HEADERS_IPV6_LENGTH);
+	const uint64_t port = writer->raw ? 0 : (uint64_t)udp[2] << 8 | udp[3];
+	const uint64_t key = (uint64_t)fd << 32 | port << 16 | writer->count;
+	unsigned at = 0;
+
+	for (unsigned left = writer->count; left > 0; left /= 2)
+		at += writer->order[at + left / 2] < key ? left - left / 2 : 0;
+	memmove(writer->order + at + 1, writer->order + at, (writer->count - at) * sizeof(key));
+	writer->order[at] = key;
+	writer->mbufs[writer->count++] = mbuf;
 }
 
 // Sends what is queued, then changes DF. A UDP socket has no such option for a single message.
@@ -242,13 +254,15 @@ void udp_writer_add(struct worker *worker, struct udp_writer *writer, int fd, st
 {
 	const uint8_t *ip = rte_pktmbuf_mtod(mbuf, const uint8_t *);
 	const bool needs_df = !writer->raw && ip[0] >> 4 == 4 && ip[6] & 0x40;
+	// Raw sockets take no runs, and buffers for large datagrams are few.
+	const unsigned most =
+		writer->raw || mbuf->pool != worker->pool ? BURST_MAX : UDP_WRITER_QUEUE;
 
 	if (needs_df)
 		flush_and_set_df(worker, writer, fd, IP_PMTUDISC_DO);
-	writer->fds[writer->count] = fd;
-	writer->mbufs[writer->count++] = mbuf;
+	enqueue(writer, fd, mbuf);
 	if (needs_df)
 		flush_and_set_df(worker, writer, fd, IP_PMTUDISC_DONT);
-	else if (writer->count == BURST_MAX)
+	else if (writer->count >= most)
 		udp_writer_flush(worker, writer);
 }

@@ -104,6 +104,22 @@ for listen in [ADDRESS] + ["::1"] * HAS_IPV6:
         assert [other.receive()[2] for _ in burst] == burst
 
 
+@check("a backlog of three whole bursts reaches each of eight receivers in order")
+def _():
+    one, others = client(), {0x4000 + i: client() for i in range(8)}
+    expect("Allocate", one.allocate().code, 0)
+    for channel, other in others.items():
+        expect("Allocate", other.allocate().code, 0)
+        expect("ChannelBind", (one.bind(channel, other.relayed[0]).code, other.bind(channel, one.relayed[0]).code), (0, 0))
+    backlog = [(channel, secrets.token_bytes(size)) for size in (100, 100, 60) * 8 for channel in others]
+    dataplane.send_signal(signal.SIGSTOP)
+    os.waitpid(dataplane.pid, os.WUNTRACED)
+    for channel, data in backlog:
+        one.send_channel(channel, data)
+    dataplane.send_signal(signal.SIGCONT)
+    assert [(channel, others[channel].receive()[2]) for channel, _ in backlog] == backlog
+
+
 @check("allocations skip other programs' ports, stop at the limit of open files, and free their ports")
 def _():
     held = {port: udp(ADDRESS, port) for port in RELAYED[::5] if is_free(ADDRESS, port)}
