@@ -17,6 +17,8 @@
 #
 # The XDP program runs where r0 receives, so it gets the same thread. It hands each frame to p0's NAPI, which runs on core 1, as it does for a relay.
 # cache is blindrelay with the channel cache, and with that thread.
+#
+# SENDER=peer reverses the direction. SENDER=local does too, and puts the peer on the relay's machine.
 set -euo pipefail
 export RELAY=$1 LAB_IDLE=${LAB_IDLE:-poll}
 # Core 1 is the server's alone.
@@ -24,6 +26,8 @@ export RELAY=$1 LAB_IDLE=${LAB_IDLE:-poll}
 shift
 export LAB_COTURN_LINES="no-software-attribute"$'\n'"${COTURN_OPTIONS:-relay-threads=1}"
 . "$(dirname "${BASH_SOURCE[0]}")/../scripts/lab.d/lab.sh"
+
+[ "${SENDER:-}" != local ] || export LAB_PEERS_LINES="allow = 11.0.0.1/32"
 
 FLOWS=50 PLAIN_PORT=30000
 
@@ -138,6 +142,10 @@ cache)
 	;;
 esac
 
+peer=$NS_PEER,p0,$PEER4
+[ "${SENDER:-}" != local ] || peer=$NS_RELAY,lo,$RELAY4
+[ "${SENDER:-client}" = client ] || how+=(--from-peer)
+
 pids=
 for name in turnserver dataplane controlplane testpmd; do
 	[ -e "$LAB_DIR/$name.pid" ] || continue
@@ -155,5 +163,5 @@ ip -n "$NS_RELAY" neighbour replace $PEER4 lladdr "$(mac peer p0)" dev r1 nud pe
 
 echo "{\"trial\":\"server\",\"pids\":[$pids]}"
 prefer self
-nice -n -20 timeout --foreground 300 "$LAB_ROOT/build/perf/turn_load" --client "$NS_CLIENT,c0,$CLIENT4" --peer "$NS_PEER,p0,$PEER4" \
+nice -n -20 timeout --foreground 300 "$LAB_ROOT/build/perf/turn_load" --client "$NS_CLIENT,c0,$CLIENT4" --peer "$peer" \
 	--server "$RELAY4:$port" --relay-mac "$(mac relay r0)" --login "$LAB_USER:$LAB_PASSWORD" --core 0 --watch 1 "${how[@]}" "$@"

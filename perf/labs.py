@@ -69,9 +69,10 @@ def started(script: str, *arguments: str, **environment: str) -> Iterator[Lab]:
 
 
 @contextlib.contextmanager
-def forwarding(system: str, seconds: float, idle: str) -> Iterator[Lab]:
+def forwarding(system: str, seconds: float, idle: str, *arguments: str, **environment: str) -> Iterator[Lab]:
     """Starts a system of lab_trial.sh. A step is a rate, which the generator offers for so many seconds."""
-    with started("lab_trial.sh", system, "--paced", "--rate-seconds", str(seconds), LAB_IDLE=idle) as lab:
+    with started("lab_trial.sh", system, "--paced", "--rate-seconds", str(seconds), *arguments, LAB_IDLE=idle,
+                 **environment) as lab:
         lab.read()  # the warm-up
         lab.tell(signal.SIGSTOP)
         yield lab

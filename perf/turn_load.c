@@ -10,7 +10,8 @@
 // bisection, a rate counts only when it holds twice). `--plain` is for what is no TURN relay but a
 // NAT: the same payloads in plain UDP, flow i to the server's port + i. `--watch CORE` adds how
 // much of that core was not idle during a trial, interrupts included. `--paced` reads rates from
-// standard input, and runs a trial for each line.
+// standard input, and runs a trial for each line. `--from-peer` reverses the direction: the peer
+// sends through UDP sockets, so it may be in the relay's namespace.
 #include "lib/net/address_text.h"
 #include "lib/wire/channel_data.h"
 #include "lib/wire/headers.h"
@@ -18,6 +19,7 @@
 #include "perf/generator/fail.h"
 #include "perf/generator/flow_frames.h"
 #include "perf/generator/histogram.h"
+#include "perf/generator/socket_endpoint.h"
 #include "perf/generator/turn_session.h"
 
 #include <rte_cycles.h>
@@ -63,6 +65,7 @@ struct options {
 	unsigned rate_count;
 	bool plain;
 	bool paced;
+	bool from_peer;
 	int watch; // core; -1: none
 };
 
@@ -72,6 +75,7 @@ struct load {
 	uint16_t client_port, peer_port; // DPDK ids
 	struct flow_path path;
 	struct turn_session sessions[SESSIONS_MAX];
+	int peer_sockets[SESSIONS_MAX];
 	uint8_t frames[SESSIONS_MAX][FRAME_MAX];
 	uint16_t frame_length;
 	uint64_t run;
@@ -79,6 +83,7 @@ struct load {
 
 struct trial {
 	double asked, offered; // packets/s
+	double carried;        // packets/s that arrived before the sending ended
 	uint64_t sent, received,
 		refused;          // refused: the generator's own port did not take it in time
 	struct histogram latency; // TSC
@@ -101,6 +106,23 @@ static void make_frame(struct load *load, unsigned i)
 	if (!o->plain)
 		channel_data_write_header(p + FLOW_STAMP_PLAIN, s->channel, (uint16_t)o->size);
 	load->frame_length = (uint16_t)(FLOW_STAMP_PLAIN + framing + o->size);
+}
+
+static void open_peer_sockets(struct load *load)
+{
+	af_xdp_enter(load->options.peer_namespace);
+	for (unsigned i = 0; i < load->options.allocations; i++) {
+		const struct net_endpoint peer = {
+			.address = load->options.peer, .port = (uint16_t)(PEER_PORT_FIRST + i)};
+		struct sockaddr_storage from, to;
+		const socklen_t length = socket_endpoint_write(&peer, &from);
+		const int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+		socket_endpoint_write(&load->sessions[i].relayed, &to);
+		if (fd < 0 || bind(fd, (struct sockaddr *)&from, length) ||
+			connect(fd, (struct sockaddr *)&to, length))
+			fail("cannot open the peer's socket", strerror(errno));
+		load->peer_sockets[i] = fd;
+	}
 }
 
 static void set_up(struct load *load)
@@ -129,6 +151,10 @@ static void set_up(struct load *load)
 	load->pool = af_xdp_begin(o->core);
 	load->client_port = af_xdp_open(
 		load->pool, o->client_namespace, o->client_interface, "net_af_xdp_client");
+	if (o->from_peer) {
+		open_peer_sockets(load);
+		return;
+	}
 	load->peer_port =
 		af_xdp_open(load->pool, o->peer_namespace, o->peer_interface, "net_af_xdp_peer");
 	load->path = af_xdp_path(load->client_port, o->relay_mac);
@@ -139,15 +165,18 @@ static void set_up(struct load *load)
 static void receive(struct load *load, struct trial *trial)
 {
 	struct rte_mbuf *mbufs[BURST];
-	uint16_t n = rte_eth_rx_burst(load->peer_port, 0, mbufs, BURST);
+	const bool from_peer = load->options.from_peer;
+	const unsigned framing = from_peer ? CHANNEL_DATA_HEADER_LENGTH : 0;
+	uint16_t n =
+		rte_eth_rx_burst(from_peer ? load->client_port : load->peer_port, 0, mbufs, BURST);
 	uint64_t now = rte_rdtsc();
 	for (uint16_t i = 0; i < n; i++) {
 		struct headers h;
 		struct stamp stamp;
 		const uint8_t *frame = rte_pktmbuf_mtod(mbufs[i], const uint8_t *);
 		if (headers_parse(frame, mbufs[i]->data_len, &h) == HEADERS_UDP &&
-			h.payload_length == load->options.size) {
-			memcpy(&stamp, frame + h.payload_offset, sizeof(stamp));
+			h.payload_length == framing + load->options.size) {
+			memcpy(&stamp, frame + h.payload_offset + framing, sizeof(stamp));
 			if (stamp.magic == stamp_magic && stamp.run == load->run) {
 				trial->received++;
 				histogram_add(&trial->latency, now - stamp.tsc);
@@ -156,11 +185,30 @@ static void receive(struct load *load, struct trial *trial)
 	}
 	if (n)
 		rte_pktmbuf_free_bulk(mbufs, n);
+	if (from_peer)
+		return;
 	// What comes back to the client's side (ARP, stray answers) is thrown away, so that its
 	// ring does not fill.
 	n = rte_eth_rx_burst(load->client_port, 0, mbufs, BURST);
 	if (n)
 		rte_pktmbuf_free_bulk(mbufs, n);
+}
+
+static unsigned send_from_peer(
+	struct load *load, struct trial *trial, unsigned count, unsigned *next)
+{
+	for (unsigned i = 0; i < count; i++) {
+		const struct stamp stamp = {stamp_magic, load->run, trial->sent, rte_rdtsc()};
+		memcpy(load->frames[0], &stamp, sizeof(stamp));
+		if (send(load->peer_sockets[*next], load->frames[0], load->options.size, 0) < 0)
+			fail("the peer cannot send", strerror(errno));
+		trial->sent++;
+		*next = (*next + 1) % load->options.allocations;
+		if (i % (BURST / 4) ==
+			BURST / 4 - 1) // the sink must outrun a relay that catches up
+			receive(load, trial);
+	}
+	return count;
 }
 
 static unsigned transmit(struct load *load, struct trial *trial, unsigned count, unsigned *next)
@@ -220,7 +268,7 @@ static void run_trial(struct load *load, double rate, struct trial *trial)
 		uint64_t due = (uint64_t)((double)(now - start) / hz * rate);
 		if (due > offered) {
 			uint64_t count = due - offered;
-			offered += transmit(
+			offered += (load->options.from_peer ? send_from_peer : transmit)(
 				load, trial, count < BURST ? (unsigned)count : BURST, &next);
 		}
 		receive(load, trial);
@@ -228,6 +276,7 @@ static void run_trial(struct load *load, double rate, struct trial *trial)
 	idle = idle_seconds(load->options.watch) - idle;
 	trial->busy = 1 - idle / load->options.seconds;
 	trial->offered = (double)trial->sent / load->options.seconds;
+	trial->carried = (double)trial->received / load->options.seconds;
 	const uint64_t stop = rte_rdtsc() + (uint64_t)(DRAIN_MS * hz / 1000);
 	while (trial->received < trial->sent && rte_rdtsc() < stop)
 		receive(load, trial);
@@ -242,11 +291,11 @@ static double microseconds(const struct trial *trial, double fraction)
 static void print_trial(const char *kind, const struct trial *trial)
 {
 	printf("{\"trial\":\"%s\",\"rate\":%.0f,\"offered\":%.0f,\"sent\":%lu,\"received\":%lu,"
-	       "\"lost\":%ld,"
+	       "\"lost\":%ld,\"carried\":%.0f,"
 	       "\"p50_us\":%.1f,\"p99_us\":%.1f,\"p999_us\":%.1f,\"busy\":%.4f,\"generator_limit\":"
 	       "%s}\n",
 		kind, trial->asked, trial->offered, trial->sent, trial->received,
-		(long)(trial->sent - trial->received), microseconds(trial, 0.5),
+		(long)(trial->sent - trial->received), trial->carried, microseconds(trial, 0.5),
 		microseconds(trial, 0.99), microseconds(trial, 0.999), trial->busy,
 		trial->offered < trial->asked * 0.99 ? "true" : "false");
 	fflush(stdout);
@@ -300,7 +349,7 @@ static void usage(FILE *out)
 	      "--relay-mac MAC\n"
 	      "                 [--login USER:PASSWORD] [--allocations N] [--size BYTES] "
 	      "[--seconds S] [--core N]\n"
-	      "                 [--plain] [--watch CORE] [--paced]\n"
+	      "                 [--plain] [--watch CORE] [--paced] [--from-peer]\n"
 	      "                 [--search FIRST:HIGHEST] [--rate PACKETS/S|best,...] "
 	      "[--rate-seconds "
 	      "S]\n",
@@ -337,7 +386,7 @@ static void parse_options(int argc, char **argv, struct options *o)
 		{"allocations", 1, NULL, 'a'}, {"size", 1, NULL, 'z'}, {"seconds", 1, NULL, 't'},
 		{"core", 1, NULL, 'k'}, {"rate", 1, NULL, 'r'}, {"search", 1, NULL, 'f'},
 		{"rate-seconds", 1, NULL, 'T'}, {"plain", 0, NULL, 'P'}, {"watch", 1, NULL, 'w'},
-		{"paced", 0, NULL, 'i'}, {"help", 0, NULL, 'h'}, {0}};
+		{"paced", 0, NULL, 'i'}, {"from-peer", 0, NULL, 'R'}, {"help", 0, NULL, 'h'}, {0}};
 	*o = (struct options){.allocations = 50,
 		.size = 172,
 		.seconds = 1,
@@ -397,6 +446,9 @@ static void parse_options(int argc, char **argv, struct options *o)
 		case 'i':
 			o->paced = true;
 			break;
+		case 'R':
+			o->from_peer = true;
+			break;
 		case 'w':
 			o->watch = (int)strtol(value, NULL, 10);
 			break;
@@ -451,7 +503,8 @@ int main(int argc, char **argv)
 		if (!load->options.plain)
 			turn_session_close(&load->sessions[i]);
 	rte_eth_dev_stop(load->client_port);
-	rte_eth_dev_stop(load->peer_port);
+	if (!load->options.from_peer)
+		rte_eth_dev_stop(load->peer_port);
 	rte_eal_cleanup();
 	free(trial);
 	free(load);
