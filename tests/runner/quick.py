@@ -4,9 +4,8 @@
 # These use only loopback and the packages "unit" of scripts/packages. They run for any user.
 LOOPBACK = {
     "letters": "letters letters_files prekeys names attack_mail_flood",
-    "push": "attack_wake",
     "TURN": "socket_port",
-    "administration": "backup config_typed relayctl_usage relaycall_usage",
+    "administration": "config_typed relayctl_usage relaycall_usage",
 }
 # These need a lab network, and the packages "lab" and "quick".
 LAB = {
@@ -15,11 +14,12 @@ LAB = {
     "TCP and TLS": "front front_proxy",
     "native calls": "native_register native_two_hosts call_basic tokens direct_files",
     "federation and onion hops": "mesh_data letters_forwarding cover",
+    "push": "attack_wake",
     "rooms": "room_relay",
     "a relay without root": "local run_loopback",
     "LAN": "lan_island",
     "letters and devices": "relaycall_letters relaycall_devices",
-    "administration": "drain operators health setup_again kill_controlplane sandbox_filters",
+    "administration": "backup drain operators health setup_again kill_controlplane sandbox_filters",
     "privacy": "memory",
 }
 # These unit tests make interfaces, load BPF programs or mount file systems.

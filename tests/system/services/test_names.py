@@ -277,11 +277,12 @@ def _():
     for folder in STORE, RELAY.folder / "state":
         shutil.rmtree(folder)
     STORE.mkdir()
-    os.chown(STORE, 4321, 4321)
+    owner = (4321, 4321) if os.geteuid() == 0 else (os.geteuid(), os.getegid())
+    os.chown(STORE, *owner)
     expect("restore", store("restore").stderr, "")
     for path in STORE, *STORE.rglob("*"):
-        expect(f"owner of {path}", path.stat().st_uid, 4321)
-        os.chown(path, 0, 0)
+        expect(f"owner of {path}", path.stat().st_uid, owner[0])
+        os.chown(path, os.geteuid(), os.getegid())
     RELAY.start().client().close()
     expect("card", card_of("alice"), before)
     User(RELAY).run("name", "find", "late", code=4)

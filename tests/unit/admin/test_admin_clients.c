@@ -190,8 +190,10 @@ static void test_stranger_may_look_but_not_touch(void **state)
 	(void)state;
 	assert_int_equal(stat(path, &st), 0);
 	assert_int_equal(st.st_mode & 07777, ADMIN_SOCKET_MODE);
-	if (getuid() != 0)
+	if (getuid() != 0) {
+		print_message("only root can act as another user\n");
 		skip();
+	}
 	assert_int_equal(run_as_stranger(stranger_asks), 0);
 	assert_int_equal(provider_state.calls, 2);
 	assert_int_equal(provider_state.drain.on, 0);
@@ -200,8 +202,10 @@ static void test_stranger_may_look_but_not_touch(void **state)
 static void test_strangers_cannot_displace_root(void **state)
 {
 	(void)state;
-	if (getuid() != 0)
+	if (getuid() != 0) {
+		print_message("only root can act as another user\n");
 		skip();
+	}
 	int fd = client_open(); // the longest idle of all
 	assert_int_equal(run_as_stranger(stranger_takes_all_connections), 0);
 	assert_true(client_is_served(fd));

@@ -133,8 +133,10 @@ static void key_that_others_may_read_is_refused(void **unused)
 static void key_of_somebody_else_is_refused(void **unused)
 {
 	(void)unused;
-	if (geteuid() != 0)
+	if (geteuid() != 0) {
+		print_message("only root can give a file to another user\n");
 		skip();
+	}
 	put("a key, 32 bytes: 32 bytes: alas.", 32, 0600);
 	assert_int_equal(chown(file, 1, 1), 0);
 	assert_trouble(-EPERM, "belongs to user 1, expected 0");
@@ -174,9 +176,10 @@ static void folder_that_takes_no_files_is_told(void **unused)
 static void full_disk_is_told_as_such(void **unused)
 {
 	(void)unused;
-	if (geteuid() != 0)
+	if (geteuid() != 0 || unshare(CLONE_NEWNS) != 0) {
+		print_message("this process may not mount a file system\n");
 		skip();
-	assert_int_equal(unshare(CLONE_NEWNS), 0);
+	}
 	assert_int_equal(mount("none", "/", NULL, MS_REC | MS_PRIVATE, NULL), 0);
 	assert_int_equal(mkdir(state, 0700), 0);
 	assert_int_equal(mount("none", state, "tmpfs", 0, "nr_inodes=1"), 0);

@@ -298,8 +298,10 @@ static int dispatcher_network_make(void **state)
 
 static void dispatcher_needed(void **state)
 {
-	if (!*(bool *)*state)
+	if (!*(bool *)*state) {
+		print_message("libxdp's dispatcher does not load on this kernel\n");
 		skip();
+	}
 }
 
 static void ours_is_found_in_a_dispatcher(void **state)
@@ -531,8 +533,10 @@ static void tc_reads_headers_that_are_not_mapped(void **state)
 	int tap = open("/dev/net/tun", O_RDWR | O_CLOEXEC);
 
 	(void)state;
-	if (tap < 0)
+	if (tap < 0) {
+		print_message("a TAP interface cannot be made\n");
 		skip();
+	}
 	assert_return_code(ioctl(tap, TUNSETIFF, &request), 0);
 	command("ip link set pieces up");
 	assert_int_equal(steer_tc_attach("pieces", &config, &handles, foreign), 0);

@@ -98,8 +98,10 @@ static void a_kill_while_writing_leaves_nothing(void **state)
 	(void)state;
 	const int probe = open(".", O_WRONLY | O_TMPFILE, 0600);
 
-	if (probe < 0)
+	if (probe < 0) {
+		print_message("this file system lacks O_TMPFILE\n");
 		skip();
+	}
 	close(probe);
 	kill_writer("keys", AT_FSYNC);
 	assert_int_equal(count_files(false), 0);

@@ -300,7 +300,7 @@ static void ports_that_nobody_listens_at_disturb_nothing(void **state)
 
 	(void)state;
 	if (!has_only_loopback()) {
-		print_message("this would send beyond loopback: run it with tests/run\n");
+		print_message("this would send beyond loopback: run it with tests/run, as root\n");
 		skip();
 	}
 	for (unsigned i = 0; i < 10; i++) {

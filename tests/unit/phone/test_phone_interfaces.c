@@ -232,8 +232,10 @@ static void this_host(void **state)
 {
 	(void)state;
 	int result = interfaces_read(&all);
-	if (result == -EPERM || result == -EACCES || result == -EAFNOSUPPORT)
+	if (result == -EPERM || result == -EACCES || result == -EAFNOSUPPORT) {
+		print_message("this process may not read the interfaces\n");
 		skip();
+	}
 	assert_int_equal(result, 0);
 	assert_true(all.link_count > 0);
 	assert_int_equal(all.links[0].kind, INTERFACE_LOOPBACK);

@@ -89,8 +89,10 @@ static void test_no_worker_writes_the_variable_of_another(void **state)
 {
 	(void)state;
 	uint8_t text[TEXT] = {0}, tag[TAG];
-	if (imb_get_version() >= IMB_VERSION(1, 4, 0))
+	if (imb_get_version() >= IMB_VERSION(1, 4, 0)) {
+		print_message("this concerns only libipsec-mb before 1.4\n");
 		skip();
+	}
 	open_all();
 	for (unsigned w = 0; w < WORKERS_MAX; w++) {
 		cipher_seal(cipher_of(w), NULL, nonce, NULL, 0, text, TEXT, tag);
