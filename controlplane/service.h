@@ -139,6 +139,9 @@ struct service_context {
 	struct service_parcels parcels;
 	struct service_guests guests;
 	const struct tenants *tenants; // of turn
+	// Of turn: adds the ports of allocations. Returns false while they are not known.
+	bool (*add_held_ports)(const void *turn, struct port_set *ports);
+	const void *turn;
 	// Of front: those in use.
 	struct service_certificate certificates[CONFIG_CERTIFICATES_MAX];
 	unsigned certificate_count;

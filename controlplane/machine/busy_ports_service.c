@@ -5,21 +5,29 @@
 // Sockets are listed every few seconds. The NAT tells of each new connection at once, and is asked
 // for all of them now and then, so that ended ones are forgotten. Its messages name other hosts:
 // only the port is kept, and the message is wiped.
+//
+// With a socket port, the list has a socket for each allocation. So a thread reads
+// it, and sockets at the ports that TURN held just before or after count as the relay's own.
 #include "controlplane/machine/local_ports.h"
 #include "controlplane/machine/sockets.h"
 #include "controlplane/service.h"
+#include "controlplane/admin/warnings.h"
 #include "lib/host/conntrack.h"
 
 #include <errno.h>
 #include <linux/netfilter/nfnetlink.h>
 #include <stdalign.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <time.h>
 #include <unistd.h>
 #include <uv.h>
 
-enum { LOOK_MS = 5000, LIST_MS = 30000, MESSAGE_SIZE = 32768, MESSAGES_AT_ONCE = 64 };
+enum { LOOK_MS = 5000, LIST_MS = 30000, RETRY_MS = 20 };
+enum { MESSAGE_SIZE = 32768, MESSAGES_AT_ONCE = 64 };
+enum { REST_FACTOR = 100 }; // the thread lists sockets for about a hundredth of the time
 
 struct busy {
 	struct service_context *context;
@@ -28,6 +36,14 @@ struct busy {
 	uv_poll_t poll;
 	int fd; // ctnetlink; -1: there has been no NAT so far
 	uint64_t look_ms, list_ms;
+	bool listing;       // the thread has the members below
+	uv_thread_t thread; // not of the loop's pool, where commits of tokens would wait
+	atomic_bool finished;
+	uint64_t cost_ms; // CPU time of the last list of sockets
+	struct net_address listen[CONFIG_LISTEN_MAX];
+	unsigned listen_count;
+	struct port_set bound; // by sockets
+	struct port_set own;
 };
 
 static int open_busy(struct service_context *context, void **self, char error[SERVICE_ERROR_SIZE])
@@ -46,6 +62,9 @@ static void stop(void *self)
 {
 	struct busy *busy = self;
 	busy->look_ms = UINT64_MAX;
+	if (busy->listing)
+		uv_thread_join(&busy->thread);
+	busy->listing = false;
 	if (busy->fd < 0)
 		return;
 	uv_close((uv_handle_t *)&busy->poll, NULL);
@@ -146,29 +165,94 @@ static void update_avoided(struct busy_ports *ports)
 	ports->avoided = avoided;
 }
 
+static uint64_t thread_time_ms(void)
+{
+	struct timespec used = {0};
+	clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
+	return (uint64_t)used.tv_sec * 1000 + (uint64_t)used.tv_nsec / 1000000;
+}
+
+static void list_sockets(void *self)
+{
+	struct busy *busy = self;
+	const uint64_t began_ms = thread_time_ms();
+	struct net_endpoint *sockets;
+	size_t count;
+
+	busy->bound = (struct port_set){0};
+	sockets_read(true, &sockets, &count);
+	for (size_t i = 0; i < count; i++)
+		if (sockets_meet(&sockets[i], busy->listen, busy->listen_count))
+			port_set_add(&busy->bound, sockets[i].port, sockets[i].port);
+	free(sockets);
+	busy->cost_ms = thread_time_ms() - began_ms;
+	busy->finished = true;
+}
+
+static void publish(const struct busy *busy)
+{
+	struct busy_ports *ports = &busy->context->busy_ports;
+
+	for (size_t i = 0; i < PORT_SET_PORTS / 64; i++)
+		ports->used.words[i] = busy->nat.words[i] | busy->bound.words[i];
+	update_avoided(ports);
+}
+
+static void finish_listing(struct busy *busy)
+{
+	const struct service_context *context = busy->context;
+
+	busy->listing = false;
+	uv_thread_join(&busy->thread);
+	if (!context->add_held_ports(context->turn, &busy->own))
+		return;
+	busy->look_ms += REST_FACTOR * busy->cost_ms;
+	port_set_remove(&busy->bound, &busy->own);
+	publish(busy);
+}
+
 static uint64_t tick(void *self)
 {
 	struct busy *busy = self;
-	const struct config *config = busy->context->config;
-	const uint64_t now_ms = uv_now(busy->context->loop);
-	struct net_endpoint *sockets = NULL;
-	size_t count = 0;
+	const struct service_context *context = busy->context;
+	const struct config *config = context->config;
+	const bool by_sockets = config->dataplane.ports[0].type == CONFIG_PORT_SOCKET;
+	const uint64_t now_ms = uv_now(context->loop);
 
+	if (busy->listing && !busy->finished)
+		return RETRY_MS;
+	if (busy->listing)
+		finish_listing(busy);
 	if (now_ms < busy->look_ms)
 		return busy->look_ms - now_ms < LOOK_MS ? busy->look_ms - now_ms : LOOK_MS;
+	busy->own = (struct port_set){0};
+	if (by_sockets && !context->add_held_ports(context->turn, &busy->own))
+		return RETRY_MS;
 	busy->look_ms = now_ms + LOOK_MS;
 	look_at_nat(busy, now_ms);
-	busy->context->busy_ports.used = busy->nat;
-	// The list would have each allocation of a socket port. There bind() finds a port in use.
-	if (config->dataplane.ports[0].type != CONFIG_PORT_SOCKET)
-		sockets_read(true, &sockets, &count);
-	for (size_t i = 0; i < count; i++)
-		if (sockets_meet(&sockets[i], config->address.listen, config->address.listen_count))
-			port_set_add(
-				&busy->context->busy_ports.used, sockets[i].port, sockets[i].port);
-	free(sockets);
-	update_avoided(&busy->context->busy_ports);
+	memcpy(busy->listen, config->address.listen, sizeof(busy->listen));
+	busy->listen_count = config->address.listen_count;
+	if (by_sockets) {
+		busy->finished = false;
+		busy->listing = uv_thread_create(&busy->thread, list_sockets, busy) == 0;
+		return RETRY_MS;
+	}
+	list_sockets(busy);
+	publish(busy);
 	return LOOK_MS;
+}
+
+static void warn(const void *self, struct warnings *warnings)
+{
+	const struct busy *busy = self;
+	const struct config *config = busy->context->config;
+	const unsigned first = config->address.relay_first, last = config->address.relay_last;
+	const unsigned left = port_set_lacking(&busy->context->busy_ports.used, first, last);
+
+	if (config->turn.enabled && 2 * left < last - first + 1)
+		status_warn(warnings, "other programs or the kernel's NAT use more than half of "
+				      "the relayed ports: find the programs with \"ss -aunp\", or "
+				      "change [address] relay-ports");
 }
 
 const struct service busy_ports_service = {
@@ -178,4 +262,5 @@ const struct service busy_ports_service = {
 	.stop = stop,
 	.free = free,
 	.tick = tick,
+	.warn = warn,
 };

@@ -19,6 +19,14 @@ bool turn_family_configured(const struct turn_core *core, unsigned slot)
 	return false;
 }
 
+void turn_core_add_held_ports(const struct turn_core *core, struct port_set *ports)
+{
+	for (unsigned i = 0; i < core->pool_count; i++)
+		for (unsigned port = core->pools[i].first; port <= core->pools[i].last; port++)
+			if (relay_pool_state(&core->pools[i], (uint16_t)port) != RELAY_PORT_FREE)
+				port_set_add(ports, port, port);
+}
+
 uint64_t turn_reservation_token(const struct turn_core *core, uint64_t allocation_id)
 {
 	return turn_tag(core, TURN_TAG_RESERVATION, &allocation_id, sizeof(allocation_id));

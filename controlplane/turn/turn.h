@@ -197,3 +197,5 @@ struct turn_usage {
 	uint64_t family_free[2];          // of ports_free: [0] IPv4, [1] IPv6
 };
 void turn_core_usage(const struct turn_core *core, struct turn_usage *out);
+// Adds the ports that are allocated or reserved at any relay address.
+void turn_core_add_held_ports(const struct turn_core *core, struct port_set *ports);

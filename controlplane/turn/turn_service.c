@@ -241,6 +241,14 @@ static void addresses(void *self, const struct net_address *list, size_t count)
 	turn_core_local_addresses(turn->core, list, count);
 }
 
+static bool add_held_ports(const void *self, struct port_set *ports)
+{
+	const struct turn_service *turn = self;
+	if (turn->counted)
+		turn_core_add_held_ports(turn->core, ports);
+	return turn->counted;
+}
+
 // ---- life ----
 
 static int open_core(struct service_context *context, void **self, char error[SERVICE_ERROR_SIZE])
@@ -263,6 +271,8 @@ static int open_core(struct service_context *context, void **self, char error[SE
 		return -ENOMEM;
 	}
 	context->tenants = turn_core_tenants(turn->core);
+	context->add_held_ports = add_held_ports;
+	context->turn = turn;
 	*self = turn;
 	return 0;
 }

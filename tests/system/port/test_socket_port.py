@@ -137,6 +137,31 @@ def _():
     expect("Allocate afterwards", last.allocate().code, 0)
 
 
+@check("status counts other programs' ports but not the relay's own, and allocations find the few free ones")
+def _():
+    def free_ports():
+        return json.loads(relayctl("status").stdout)["relay_ports_free_ipv4"]
+
+    def warns():
+        return b"more than half of the relayed ports" in relayctl("status").stdout
+
+    assert not warns()
+    early = client()
+    expect("Allocate", early.allocate().code, 0)
+    free = [port for port in RELAYED if is_free(ADDRESS, port)]
+    spared = [port for port in free if not HAS_IPV6 or is_free("::1", port)][:40]
+    held = [udp(ADDRESS, port) for port in free if port not in spared]
+    wait_for(lambda: free_ports() < 50 and warns(), 30, "the count and the warning")
+    before = free_ports()
+    expect("Refresh", early.refresh(0).code, 0)
+    wait_for(lambda: is_free(*early.relayed[0]), 10, "a free port")
+    assert free_ports() > before
+    clients = [client() for _ in range(10)]
+    expect("Allocate", [one.allocate().code for one in clients], [0] * 10)
+    for sock in held:
+        sock.close()
+
+
 @check("each datagram that overflows a socket is counted")
 def _():
     one, stranger, sent = client(), udp(), 3000
