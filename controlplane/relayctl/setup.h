@@ -19,6 +19,7 @@ struct setup {
 	bool by_users; // coturn has no secret, so there is no application server
 	bool replaces; // a file is there
 	bool served;   // it was complete: it has an address
+	bool personal; // an ordinary user writes a file for a relay without systemd
 	struct draft kept;
 	struct draft refused; // lines of the old file with a mistake, as comments
 	struct warnings warnings;

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 enum { SECRET_BYTES = 32 };
+enum { FOLDER_LENGTH_MAX = 88 }; // leaves room in a socket's path for /run/dataplane.sock
 
 char *relayctl_setup_read(const char *file, bool quiet)
 {
@@ -90,6 +91,33 @@ static void name_of_host(char name[static CONFIG_NAME_SIZE])
 		if (isalnum((unsigned char)*c) || *c == '-')
 			name[length++] = (char)tolower((unsigned char)*c);
 	name[length] = 0;
+}
+
+// Puts an ordinary user's folders beside the file. A relay that has served keeps its folders,
+// because its key is there.
+static int complete_folders(struct setup *setup)
+{
+	static const char *const keys[] = {"state", "run"};
+	char here[PATH_MAX] = "", folder[FOLDER_LENGTH_MAX + 1];
+
+	if (!setup->personal || setup->served)
+		return RELAYCTL_OK;
+	if (setup->file[0] != '/' && getcwd(here, sizeof(here)) == NULL)
+		return relayctl_complain(
+			"setup: cannot find the current folder: give --file a full path");
+	const int length = snprintf(
+		folder, sizeof(folder), "%s%s%s.data", here, here[0] != 0 ? "/" : "", setup->file);
+	for (size_t i = 0; i < sizeof(keys) / sizeof(*keys); i++) {
+		if (draft_has(&setup->kept, "node", keys[i]))
+			continue;
+		if (length > FOLDER_LENGTH_MAX || strpbrk(folder, "\"'\\\n") != NULL)
+			return relayctl_complain(
+				"setup: the relay's sockets cannot be beside %s: give --file a "
+				"shorter path without quotes or backslashes",
+				setup->file);
+		draft_add(&setup->kept, 0, "node", keys[i], NULL, "\"%s/%s\"", folder, keys[i]);
+	}
+	return RELAYCTL_OK;
 }
 
 // A relay that has served keeps its name, also the default one: it is its realm, too.
@@ -211,7 +239,9 @@ int relayctl_setup_compose(struct setup *setup)
 	complete_name(setup, kept);
 	if (kept->turn.enabled || kept->turn.auth != 0)
 		complete_auth(setup, kept);
-	int code = propose(setup, kept, &proposal);
+	int code = complete_folders(setup);
+	if (code == RELAYCTL_OK)
+		code = propose(setup, kept, &proposal);
 	config_free(kept);
 	name_addresses(&setup->named, &proposal);
 	FILE *out = code == RELAYCTL_OK ? open_memstream(&setup->text, &setup->length) : NULL;

@@ -145,6 +145,19 @@ static unsigned print_unserved(const struct warnings *warnings, FILE *out)
 	return count;
 }
 
+// Prints the command for an ordinary user. A checkout's script is not on the PATH.
+static void print_personal_start(const char *file)
+{
+	char path[PATH_MAX], script[2 * PATH_MAX] = "";
+
+	if (realpath("/proc/self/exe", path) != NULL)
+		snprintf(script, sizeof(script), "%s/../../scripts/blindrelay-node", dirname(path));
+	if (realpath(script, path) != NULL)
+		printf("  '%s' run '%s'\n", path, file);
+	else
+		printf("  blindrelay-node run '%s'\n", file);
+}
+
 static void print_next_steps(const struct setup *setup, const struct config *config)
 {
 	const unsigned unserved = print_unserved(&setup->warnings, stdout);
@@ -156,11 +169,19 @@ static void print_next_steps(const struct setup *setup, const struct config *con
 	if (unserved > 0)
 		puts("  # Keep coturn running if you have clients that a \"not served\" line above "
 		     "describes.");
+	if (config->dataplane.ports[0].type == CONFIG_PORT_SOCKET)
+		printf("  # If this machine has a firewall, open UDP %u and %u-%u for TURN.\n",
+			config->address.port, config->address.relay_first,
+			config->address.relay_last);
 	if (named)
 		puts("  # Install the package blindrelay-services, which resolves the external "
 		     "host name.");
 	if (setup->left_out != NULL)
 		puts("  systemctl disable --now coturn");
+	if (setup->personal) {
+		print_personal_start(setup->file);
+		return;
+	}
 	printf("  systemctl enable --now relay-dataplane relay-controlplane%s\n  relayctl status\n",
 		config->front.enabled ? " relay-front" : "");
 }
@@ -175,7 +196,10 @@ static int write_file(const struct setup *setup, const struct config *config)
 			"new configuration and keep the old file as %s.old",
 			setup->file, setup->file);
 	if (rc < 0)
-		return relayctl_complain("setup: cannot write %s: %s", setup->file, strerror(-rc));
+		return relayctl_complain("setup: cannot write %s: %s%s", setup->file, strerror(-rc),
+			rc == -EACCES
+				? ": run setup as root, or name a file of your own with --file"
+				: "");
 	if (!setup->options->json)
 		print_next_steps(setup, config);
 	return RELAYCTL_OK;
@@ -336,6 +360,7 @@ static int run(const struct relayctl_options *options, const char *coturn)
 	struct setup setup = {
 		.options = options,
 		.file = options->write ? relayctl_place_of(file, path) : file,
+		.personal = options->write && options->file != NULL && geteuid() != 0,
 		.wish = {.interfaces = options->words,
 			.interface_count = options->word_count,
 			.cards = options->cards},

@@ -5,12 +5,13 @@
 import pathlib
 import re
 import shutil
+import subprocess
 import sys
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 from lab import check, expect
-from local_relay import DOCKER, FOLDER, USER, run
+from local_relay import DOCKER, FOLDER, HOW, USER, run
 
 for part in "scripts", "build/bin":  # the user may be unable to reach the checkout
     shutil.copytree(lab.ROOT / part, FOLDER / part)
@@ -40,6 +41,23 @@ def _():
         said = run("relayctl setup", who=who)
         expect("port and address", re.findall(r"^(?:port|listen) = (.*)", said, re.M), [port, "11.0.0.1"])
         expect("the advice", "SYS_ADMIN and IPC_LOCK" in said, bool(who))
+
+
+@check("an ordinary user starts the relay with the command that setup prints")
+def _():
+    assert "--file" in run("relayctl setup --write --external none", 1)
+    said = run("relayctl setup --write --external none --file r.conf 2>/dev/null")
+    assert "systemctl" not in said and "open UDP 3478 and 49152-65535" in said, said
+    with subprocess.Popen([*USER, "bash", "-c", "exec " + said.splitlines()[-1]], **HOW) as relay:
+        try:
+            while "To check it: " not in (line := relay.stdout.readline()):
+                assert line, said
+                said += line
+            assert "serving" in run(line.split("To check it: ")[1])
+        finally:
+            relay.terminate()
+            relay.wait(60)
+    expect("sockets", run("ss -Hltun"), "")
 
 
 lab.run_checks()
