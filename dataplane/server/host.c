@@ -5,7 +5,7 @@
 
 #include "dataplane/port/buffer.h"
 #include "dataplane/port/descriptors.h"
-#include "dataplane/port/udp_socket.h"
+#include "dataplane/port/kernel_socket.h"
 #include "dataplane/server/dataplane.h"
 #include "dataplane/server/pool.h"
 #include "dataplane/server/privileges.h"
@@ -101,10 +101,10 @@ static int udp_open(bool ipv6, const struct steer_config *steer)
 	static const uint8_t mapped[16] = {[10] = 0xFF, [11] = 0xFF, [12] = 127, [15] = 1};
 	struct net_endpoint at = {
 		.address = ipv6 ? net_address_v6(mapped) : net_address_v4(mapped + 12)};
-	int fd = udp_socket_open(&at, UDP_SOCKET_BUSY, NULL, 0);
+	int fd = kernel_socket_open(&at, KERNEL_SOCKET_BUSY, NULL, 0);
 	for (at.port = steer->relay_last;
 		fd == -EADDRINUSE && at.port >= steer->relay_first && at.port > 0; at.port--)
-		fd = udp_socket_open(&at, UDP_SOCKET_BUSY, NULL, 0);
+		fd = kernel_socket_open(&at, KERNEL_SOCKET_BUSY, NULL, 0);
 	return fd;
 }
 
@@ -171,7 +171,7 @@ static const char *open_door(struct dataplane *dataplane)
 			socket(v6 ? AF_INET6 : AF_INET, SOCK_RAW | SOCK_CLOEXEC, IPPROTO_RAW);
 		if (host->raw[v6] < 0)
 			return "opening a raw socket (CAP_NET_RAW)";
-		udp_socket_enlarge(host->raw[v6], UDP_SOCKET_BUSY);
+		kernel_socket_enlarge(host->raw[v6], KERNEL_SOCKET_BUSY);
 	}
 	errno = -steer_door_open(&host->door, fds, dataplane->worker_count, &steer);
 	if (errno)

@@ -2,7 +2,7 @@
 // See socket_port.h.
 #include "dataplane/server/socket_port.h"
 
-#include "dataplane/port/udp_socket.h"
+#include "dataplane/port/kernel_socket.h"
 #include "dataplane/server/host.h"
 #include "dataplane/table/next_hops.h"
 #include "dataplane/worker/sockets.h"
@@ -46,9 +46,9 @@ static int equip(struct dataplane *dataplane, struct worker *worker)
 
 static int listen_at(struct dataplane *dataplane, unsigned own, const struct net_endpoint *at)
 {
-	const unsigned shared = dataplane->worker_count > 1 ? UDP_SOCKET_SHARED : 0;
+	const unsigned shared = dataplane->worker_count > 1 ? KERNEL_SOCKET_SHARED : 0;
 	// SO_REUSEPORT alone would silently share the port with another server of the same user.
-	const int probe = udp_socket_open(at, 0, NULL, 0);
+	const int probe = kernel_socket_open(at, 0, NULL, 0);
 	int result = 0;
 
 	if (probe < 0)
@@ -56,7 +56,7 @@ static int listen_at(struct dataplane *dataplane, unsigned own, const struct net
 	close(probe);
 	for (unsigned w = 0; result == 0 && w < dataplane->worker_count; w++)
 		result = sockets_bind(
-			dataplane->workers[w], own, at->port, UDP_SOCKET_BUSY | shared);
+			dataplane->workers[w], own, at->port, KERNEL_SOCKET_BUSY | shared);
 	return result;
 }
 

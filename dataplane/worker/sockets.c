@@ -2,7 +2,7 @@
 // See sockets.h.
 #include "dataplane/worker/sockets.h"
 
-#include "dataplane/port/udp_socket.h"
+#include "dataplane/port/kernel_socket.h"
 #include "dataplane/stage/pipeline.h"
 #include "dataplane/table/own_addresses.h"
 #include "dataplane/worker/worker_machine.h"
@@ -67,8 +67,8 @@ int sockets_bind(struct worker *worker, unsigned own, uint16_t port, unsigned fl
 	const struct node_addresses *addresses = worker->addresses;
 	const struct net_endpoint at = {.address = addresses->listen[own], .port = port};
 	struct epoll_event event = {.events = EPOLLIN, .data.u32 = own << 16 | port};
-	const int fd = udp_socket_open(
-		&at, flags | UDP_SOCKET_MERGES, addresses->listen, addresses->listen_count);
+	const int fd = kernel_socket_open(
+		&at, flags | KERNEL_SOCKET_MERGES, addresses->listen, addresses->listen_count);
 
 	if (fd < 0)
 		return fd == -ENFILE ? -EMFILE : fd;

@@ -49,8 +49,8 @@ struct worker_sockets *sockets_create(
 // Closes them all, if the worker has any. It must not run.
 void sockets_free(struct worker_machine *machine);
 
-// Opens a socket of the socket port. own: index of the listen address; flags: of port/udp_socket.h.
-// Returns 0 or a negative errno.
+// Opens a socket of the socket port. own: index of the listen address; flags: of
+// port/kernel_socket.h. Returns 0 or a negative errno.
 int sockets_bind(struct worker *worker, unsigned own, uint16_t port, unsigned flags);
 
 // Queues an IP packet for the kernel, and owns it. It leaves in the same turn, or within

@@ -3,7 +3,7 @@
 #include "dataplane/worker/udp_reader.h"
 
 #include "dataplane/port/scrub.h"
-#include "dataplane/port/udp_socket.h"
+#include "dataplane/port/kernel_socket.h"
 #include "dataplane/stage/datagram.h"
 #include "dataplane/stage/fragment.h"
 

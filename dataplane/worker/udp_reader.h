@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Reads a batch of datagrams from a socket of port/udp_socket.h, and gives each the headers back
+// Reads a batch of datagrams from a socket of port/kernel_socket.h, and gives each the headers back
 // that it came with. One reader belongs to one thread, and is wiped after each batch.
 #pragma once
 

@@ -2,7 +2,7 @@
 // See udp_writer.h.
 #include "dataplane/worker/udp_writer.h"
 
-#include "dataplane/port/udp_socket.h"
+#include "dataplane/port/kernel_socket.h"
 #include "dataplane/stage/fragment.h"
 #include "dataplane/stage/relay.h"
 

@@ -12,10 +12,10 @@ union udp_name {
 	struct sockaddr_in6 v6;
 };
 
-enum udp_socket_flags {
-	UDP_SOCKET_SHARED = 1, // each worker has one with this address: SO_REUSEPORT
-	UDP_SOCKET_MERGES = 2, // one read may return many datagrams: UDP_GRO
-	UDP_SOCKET_BUSY = 4,   // it serves many flows, and gets larger buffers
+enum kernel_socket_flags {
+	KERNEL_SOCKET_SHARED = 1, // each worker has one with this address: SO_REUSEPORT
+	KERNEL_SOCKET_MERGES = 2, // one read may return many datagrams: UDP_GRO
+	KERNEL_SOCKET_BUSY = 4,   // it serves many flows, and gets larger buffers
 };
 
 // Writes a socket address, and returns its length. address: 4 or 16 bytes.
@@ -25,8 +25,8 @@ socklen_t udp_name_set(
 // Opens a bound socket that never blocks, sends without DF, and reports what worker/udp_reader.h
 // needs. An IPv6 socket takes datagrams from the `own` addresses, 16 at most, only by the loopback
 // interface. For IPv4 the kernel checks that itself. Returns the descriptor or a negative errno.
-int udp_socket_open(const struct net_endpoint *at, unsigned flags, const struct net_address *own,
+int kernel_socket_open(const struct net_endpoint *at, unsigned flags, const struct net_address *own,
 	unsigned own_count);
 
 // Sets the size of both buffers of any socket, as far as the process may.
-void udp_socket_enlarge(int fd, unsigned flags);
+void kernel_socket_enlarge(int fd, unsigned flags);

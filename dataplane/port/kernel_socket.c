@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// See udp_socket.h.
-#include "dataplane/port/udp_socket.h"
+// See kernel_socket.h.
+#include "dataplane/port/kernel_socket.h"
 
 #include <linux/filter.h>
 #include <netinet/udp.h>
@@ -36,12 +36,12 @@ static bool set(int fd, int level, int name, int value)
 	return setsockopt(fd, level, name, &value, sizeof(value)) == 0;
 }
 
-void udp_socket_enlarge(int fd, unsigned flags)
+void kernel_socket_enlarge(int fd, unsigned flags)
 {
-	const int size = flags & UDP_SOCKET_BUSY ? BUSY_BUFFER : BUFFER;
+	const int size = flags & KERNEL_SOCKET_BUSY ? BUSY_BUFFER : BUFFER;
 
 	// Without CAP_NET_ADMIN, net.core.rmem_max and wmem_max are the limits.
-	if (!(flags & UDP_SOCKET_BUSY) || !set(fd, SOL_SOCKET, SO_RCVBUFFORCE, size) ||
+	if (!(flags & KERNEL_SOCKET_BUSY) || !set(fd, SOL_SOCKET, SO_RCVBUFFORCE, size) ||
 		!set(fd, SOL_SOCKET, SO_SNDBUFFORCE, size)) {
 		set(fd, SOL_SOCKET, SO_RCVBUF, size);
 		set(fd, SOL_SOCKET, SO_SNDBUF, size);
@@ -81,13 +81,13 @@ static bool refuse_forged_sources(int fd, const struct net_address *own, unsigne
 // Sets IPv4's options on an IPv6 socket, too: those of the door get both families.
 static bool set_options(int fd, bool ipv6, unsigned flags)
 {
-	udp_socket_enlarge(fd, flags);
+	kernel_socket_enlarge(fd, flags);
 	// The socket also works without these three. A floating address may come later.
 	set(fd, IPPROTO_IP, IP_FREEBIND, 1);
 	set(fd, SOL_SOCKET, SO_RXQ_OVFL, 1);
-	if (flags & UDP_SOCKET_MERGES)
+	if (flags & KERNEL_SOCKET_MERGES)
 		set(fd, IPPROTO_UDP, UDP_GRO, 1);
-	if (flags & UDP_SOCKET_SHARED && !set(fd, SOL_SOCKET, SO_REUSEPORT, 1))
+	if (flags & KERNEL_SOCKET_SHARED && !set(fd, SOL_SOCKET, SO_REUSEPORT, 1))
 		return false;
 	if (ipv6 && !(set(fd, IPPROTO_IPV6, IPV6_V6ONLY, 0) &&
 			    set(fd, IPPROTO_IPV6, IPV6_RECVORIGDSTADDR, 1) &&
@@ -99,7 +99,7 @@ static bool set_options(int fd, bool ipv6, unsigned flags)
 	       set(fd, IPPROTO_IP, IP_MTU_DISCOVER, IP_PMTUDISC_DONT);
 }
 
-int udp_socket_open(const struct net_endpoint *at, unsigned flags, const struct net_address *own,
+int kernel_socket_open(const struct net_endpoint *at, unsigned flags, const struct net_address *own,
 	unsigned own_count)
 {
 	union udp_name name;
