@@ -49,10 +49,7 @@ void limits_warn(const struct limits *limits, struct warnings *warnings)
 		uint64_t sum = 0;
 		for (unsigned minute = 0; minute < LIMITS_MINUTES; minute++)
 			sum += limits->counts[i].recent[minute];
-		if (sum == 1)
-			status_warn(warnings, "%s once in the last %d minutes, because %s: %s",
-				limit->effect, LIMITS_MINUTES, limit->cause, limit->remedy);
-		else if (sum)
+		if (sum)
 			status_warn(warnings,
 				"%" PRIu64 " %s in the last %d minutes, because %s: %s", sum,
 				limit->effect, LIMITS_MINUTES, limit->cause, limit->remedy);

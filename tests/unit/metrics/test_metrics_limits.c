@@ -49,8 +49,7 @@ static uint64_t warned(const struct limits *limits)
 	struct warnings warnings = {0};
 	limits_warn(limits, &warnings);
 	assert_in_range(warnings.count, 0, 1);
-	const char *text = warnings.count ? warnings.list[0].text : "0";
-	const uint64_t count = strstr(text, " once in ") ? 1 : strtoull(text, NULL, 10);
+	const uint64_t count = warnings.count ? strtoull(warnings.list[0].text, NULL, 10) : 0;
 	warnings_clear(&warnings);
 	return count;
 }
