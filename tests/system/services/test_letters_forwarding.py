@@ -12,6 +12,7 @@ import pathlib
 import re
 import sys
 import time
+from unittest import mock
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import forwarding
@@ -210,8 +211,10 @@ def _():
     reload(FAR, "[letters]\ncount = 2", "[push]\nenabled = yes\ncontact = mailto:admin@example.org\ndelay = 60")
     lab.wait_for(lambda: wake_requests() == 0, 30, "[push]")
     Run("alice", "send", "bob", "--later", "--text", "unconfirmed").ends(0)
-    Run("alice", "mail", env=os.environ | {"LD_PRELOAD": waking.FAKETIME, "FAKETIME": "+700", "FAKETIME_DONT_FAKE_MONOTONIC": "1",
-                                           "ASAN_OPTIONS": "verify_asan_link_order=0"}).ends(0)
+    later = {"LD_PRELOAD": waking.FAKETIME, "FAKETIME": "+700", "FAKETIME_DONT_FAKE_MONOTONIC": "1"}
+    # A program with AddressSanitizer hangs at its start under libfaketime.
+    with mock.patch.dict(os.environ, LAB_BIN=str(lab.ROOT / "build/bin")):
+        Run("alice", "mail", env=os.environ | later).ends(0)
     lab.wait_for(lambda: wake_requests() == 2, 10, "the letter and its reminder")
 
 

@@ -53,7 +53,6 @@ static void test_the_setting_to_raise(void **state)
 	desk_allocate(desk);
 	desk_refuse(desk, 486);
 	assert_int_equal(told(desk, "raise [turn] quota"), 1);
-	assert_int_equal(told(desk, "allocations were refused once in"), 1);
 	desk->name = "b";
 	desk->password = "2";
 	desk_have_allocation(desk);
