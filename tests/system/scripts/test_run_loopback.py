@@ -15,6 +15,7 @@ from local_relay import DOCKER, FOLDER, HOW, USER, run
 
 for part in "scripts", "build/bin":  # the user may be unable to reach the checkout
     shutil.copytree(lab.ROOT / part, FOLDER / part)
+(FOLDER / "usr/bin/kill").symlink_to("/bin/false")  # a small container lacks procps
 run(f"chmod -R a+rX {FOLDER}", who=[])
 
 
