@@ -7,6 +7,7 @@
 #include <bpf/bpf.h>
 #include <errno.h>
 #include <linux/bpf.h>
+#include <sched.h>
 #include <stdio.h>
 #include <time.h>
 #include <unistd.h>
@@ -195,18 +196,24 @@ static void requests_have_a_wide_budget(void **state)
 		.payload = m,
 		.length = (uint16_t)length};
 	uint32_t size = bytes_of(&f, bytes);
+	// Each CPU has its own budget, so this thread stays on one.
+	cpu_set_t allowed, one;
+	CPU_ZERO(&one);
+	CPU_SET((size_t)sched_getcpu(), &one);
+	assert_return_code(sched_getaffinity(0, sizeof(allowed), &allowed), errno);
+	assert_return_code(sched_setaffinity(0, sizeof(one), &one), errno);
 	struct timespec start, now;
-	clock_gettime(CLOCK_MONOTONIC, &start);
+	clock_gettime(CLOCK_MONOTONIC_COARSE, &start); // the XDP program's clock
+	for (unsigned i = 0; i < RATE; i++)
+		assert_int_equal(xdp(bytes, size), STEER_TAKE_CLIENT);
+	// After that burst, only the time that has passed pays for requests.
 	unsigned taken = 0;
-	double elapsed;
-	do {
+	for (unsigned i = 0; i < 20 * RATE; i++)
 		taken += xdp(bytes, size) == STEER_TAKE_CLIENT;
-		clock_gettime(CLOCK_MONOTONIC, &now);
-		elapsed = (double)(now.tv_sec - start.tv_sec) +
-			  (double)(now.tv_nsec - start.tv_nsec) / 1e9;
-	} while (elapsed < 0.5);
-	// Each CPU has a budget of its own, and this thread may have moved.
-	assert_in_range(taken, RATE, (unsigned)((RATE + RATE * elapsed) * 4) + 4);
+	clock_gettime(CLOCK_MONOTONIC_COARSE, &now);
+	double elapsed =
+		(double)(now.tv_sec - start.tv_sec) + (double)(now.tv_nsec - start.tv_nsec) / 1e9;
+	assert_in_range(taken, 0, (unsigned)(RATE * elapsed) + 1);
 	// Another /24 is not concerned (unless it shares the slot: one in 8192; then the next is
 	// not).
 	unsigned free = 0;
@@ -224,6 +231,7 @@ static void requests_have_a_wide_budget(void **state)
 	size = bytes_of(&f, bytes);
 	for (unsigned i = 0; i < 3 * RATE; i++)
 		assert_int_equal(xdp(bytes, size), STEER_TAKE_CLIENT);
+	assert_return_code(sched_setaffinity(0, sizeof(allowed), &allowed), errno);
 	close_both();
 }
 
