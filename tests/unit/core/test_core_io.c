@@ -17,6 +17,7 @@
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 #include <cmocka.h>
@@ -171,10 +172,12 @@ static void a_network_that_never_rests_is_looked_at(void **state)
 	pid_t restless = fork();
 	if (restless == 0) {
 		setpgid(0, 0);
+		prctl(PR_SET_PDEATHSIG, SIGKILL);
 		execl("/bin/sh", "sh", "-c",
 			"ip address add 192.0.2.2/24 dev lan; ip address del 192.0.2.1/24 dev lan; "
 			"ip address add 192.0.2.2/24 dev lan 2>&-; "
-			"for i in $(seq 1000); do ip link set lan mtu $((1400 + i % 90)); done",
+			"i=0; while :; do "
+			"ip link set lan mtu $((1400 + (i += 1) % 90)); done",
 			NULL);
 		_exit(1);
 	}

@@ -92,12 +92,11 @@ static uint64_t now_ms(void)
 	return uv_hrtime() / 1000000;
 }
 
-// Turns the loop until the condition holds.
+// Turns the loop until the condition holds. The limit is in turns, which a pause does not use up.
 #define TURN_UNTIL(stage, condition)                                                               \
 	do {                                                                                       \
-		uint64_t deadline = now_ms() + 5000;                                               \
-		while (!(condition)) {                                                             \
-			assert_true(now_ms() < deadline);                                          \
+		for (unsigned turns = 0; !(condition); turns++) {                                  \
+			assert_true(turns < 25000);                                                \
 			uv_run(&(stage)->loop, UV_RUN_NOWAIT);                                     \
 			nanosleep(&(struct timespec){.tv_nsec = 200000}, NULL);                    \
 		}                                                                                  \

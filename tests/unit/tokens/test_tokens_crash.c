@@ -106,8 +106,14 @@ static void go_on(struct shop *shop)
 	}
 }
 
-static void live(struct shop *shop)
+// Buys until a timer kills this process. The parent could come too late for that.
+static void live(struct shop *shop, uint32_t microseconds)
 {
+	struct sigevent death = {.sigev_notify = SIGEV_SIGNAL, .sigev_signo = SIGKILL};
+	const struct itimerspec life = {.it_value.tv_nsec = (long)microseconds * 1000};
+	timer_t timer;
+	if (timer_create(CLOCK_MONOTONIC, &death, &timer) || timer_settime(timer, 0, &life, NULL))
+		abort();
 	purse_reopen(&shop->purse);
 	shop->key_id = token_ring_issuing(shop->purse.tokens->ring)->id;
 	go_on(shop);
@@ -115,12 +121,9 @@ static void live(struct shop *shop)
 	_exit(0);
 }
 
-static void kill_after(pid_t child, uint32_t microseconds)
+static void expect_killed(pid_t child)
 {
-	const struct timespec wait = {0, (long)microseconds * 1000};
 	int status;
-	nanosleep(&wait, NULL);
-	assert_int_equal(kill(child, SIGKILL), 0);
 	assert_int_equal(waitpid(child, &status, 0), child);
 	if (WIFSIGNALED(status) && WTERMSIG(status) != SIGKILL)
 		fail_msg("the child ended by signal %d", WTERMSIG(status));
@@ -178,8 +181,8 @@ static void killed_at_any_instant(void **unused)
 		pid_t child = fork();
 		assert_true(child >= 0);
 		if (child == 0)
-			live(&shop);
-		kill_after(child, 2000 + randombytes_uniform(LIFE_US));
+			live(&shop, 2000 + randombytes_uniform(LIFE_US));
+		expect_killed(child);
 	}
 	unsigned tried = atomic_load(&ledger->next);
 	if (tried > TOKENS)
