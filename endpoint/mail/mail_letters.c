@@ -325,7 +325,8 @@ static int put_letter(struct mail *m, struct mail_state *state, struct mail_outg
 	if (!m->credit.is_held)
 		return MAIL_ASK_FOR_CREDIT;
 	const struct mail_sent *sent = mail_outbox_of(state, letter);
-	m->is_diverted = is_flooded(m) && letter->prekey != 0 && sent != NULL && sent->copy != NULL;
+	m->is_diverted = is_flooded(m) && letter->prekey != 0 && sent != NULL &&
+			 sent->copy != NULL && mail_pair_claim(m, state, sent);
 	if (!address_of(m, address))
 		return mail_fail(m, MAIL_BAD_KEYS);
 	struct services_put put = {.credit = m->credit.bytes,

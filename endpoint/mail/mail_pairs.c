@@ -13,9 +13,9 @@
 
 enum {
 	PATHS = 3, // direct, forwarded and hidden letters must not be linked by their queue
-	// A flood grows with the contacts, so that it costs about as much as the pull it causes.
-	FLOOD_MIN = 128,
-	CONTACTS_PER_LETTER = 16,
+	HIDDEN = 2,
+	FLOOD_MIN = 128,  // letters
+	FLOOD_MAX = 4096, // further letters do not enlarge the pull
 };
 
 void mail_set_hops(struct mail *m, unsigned hops)
@@ -37,6 +37,34 @@ void mail_pair_namespace(const struct mail *m, const uint8_t *identity, uint32_t
 	blake3_add(&hash, &number, sizeof(number));
 	blake3_finish(&hash, out, MAIL_KEY_SIZE);
 	sodium_memzero(&hash, sizeof(hash));
+}
+
+bool mail_pair_claim(const struct mail *m, struct mail_state *state, const struct mail_sent *sent)
+{
+	uint8_t label[MAIL_KEY_SIZE];
+	uint64_t message;
+
+	if (m->hops != HIDDEN)
+		return true;
+	if (m->is_further) // our devices share the queue, but not their claims
+		return false;
+	memcpy(&message, sent->id, sizeof(message));
+	mail_pair_namespace(m, m->person.identity, PATHS, label); // no queue has this path
+	struct mail_seen *claim = NULL;
+	for (uint32_t i = 0; i < state->seen_count; i++)
+		if (memcmp(state->seens[i].relay_key, label, sizeof(label)) == 0)
+			claim = &state->seens[i];
+	// The relay names the epoch, and could return to an earlier one.
+	if (claim != NULL && claim->epoch >= mail_epoch(m))
+		return claim->epoch == mail_epoch(m) && claim->number == message;
+	if (claim == NULL)
+		claim = mail_add_seen(state);
+	if (claim == NULL)
+		return false;
+	*claim = (struct mail_seen){.epoch = mail_epoch(m), .number = message};
+	memcpy(claim->relay_key, label, sizeof(label));
+	state->changed = true;
+	return true;
 }
 
 // Gives the queue a secret place for this epoch. A fixed order would link a contact's epochs.
@@ -64,21 +92,26 @@ static int compare(const void *a, const void *b)
 int mail_pairs_begin(struct mail *m, uint32_t epoch, uint64_t backlog)
 {
 	const uint8_t *identity = NULL;
-	const int contacts =
-		m->calls.contact != NULL ? m->calls.contact(m->calls.context, 0, &identity) : 0;
 
+	if (backlog < FLOOD_MIN || m->calls.contact == NULL)
+		return -ENOENT;
+	const int contacts = m->calls.contact(m->calls.context, 0, &identity);
 	if (contacts < 0)
 		return -EIO;
-	if (contacts == 0 || backlog < FLOOD_MIN + (uint32_t)contacts / CONTACTS_PER_LETTER)
-		return -ENOENT;
-	// Unused queues of our own identity fill the last request, and hide the number of contacts.
-	const uint32_t count = ((uint32_t)contacts * PATHS + SERVICES_PULL_COUNT - 1) /
-			       SERVICES_PULL_COUNT * SERVICES_PULL_COUNT;
+	// The size of the pull depends on the backlog alone, which the relay knows already. Unused
+	// queues of our own identity fill it. If the contacts do not fit, they take turns by epoch.
+	const uint32_t places = backlog < FLOOD_MAX ? (uint32_t)backlog : FLOOD_MAX;
+	const uint32_t count = (places * PATHS + SERVICES_PULL_COUNT - 1) / SERVICES_PULL_COUNT *
+			       SERVICES_PULL_COUNT;
+	const uint64_t first = (uint64_t)epoch * places;
 	struct mail_pair *queues = calloc(count, sizeof(*queues));
 	if (queues == NULL)
 		return -ENOMEM;
 	for (uint32_t i = 0; i < count; i++) {
-		(void)m->calls.contact(m->calls.context, i / PATHS, &identity);
+		identity = NULL;
+		if (i / PATHS < (uint32_t)contacts)
+			(void)m->calls.contact(m->calls.context,
+				(uint32_t)((first + i / PATHS) % (uint32_t)contacts), &identity);
 		memcpy(queues[i].identity, identity != NULL ? identity : m->self.identity,
 			MAIL_KEY_SIZE);
 		queues[i].path = identity != NULL ? i % PATHS : PATHS + i;

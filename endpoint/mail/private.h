@@ -217,6 +217,9 @@ void mail_postage_renew(struct mail_state *state, const struct mail_person *to);
 // Derives the secret that replaces the namespace for a pair queue. The caller wipes it.
 void mail_pair_namespace(const struct mail *m, const uint8_t *identity, uint32_t path,
 	uint8_t out[static MAIL_KEY_SIZE]);
+// Returns true if the message may enter the pair queue. A hidden sender gives each epoch's queue to
+// one message, because the relay could link two.
+bool mail_pair_claim(const struct mail *m, struct mail_state *state, const struct mail_sent *sent);
 // Fills m->pairs if so large a backlog is a flood. Returns 0, -ENOENT if there is nothing to pull,
 // -EIO if the contacts cannot be read, or -ENOMEM.
 int mail_pairs_begin(struct mail *m, uint32_t epoch, uint64_t backlog);

@@ -209,7 +209,11 @@ def _():
         Run("alice", "send", "bob", "--later", "--text", f"sent with {privacy}").ends(4, "flooded")
         queues = [(letter_peer.pair_queue(alice, *bob, hops).at(flooder.epoch()), 0) for hops in range(3)]
         expect("hops of the waiting letters", [hops for hops, *_ in at(FAR).pull(*queues)[1]], waiting)
+    Run("alice", "send", "bob", "--later", "--queue", "--text", "held back").ends(0)
+    expect("after a second hidden text", [hops for hops, *_ in at(FAR).pull(*queues)[1]], [1, 2])
     assert "sent with relay" in Run("bob", "mail").ends(0, "sent with hidden")
+    Run("alice", "mail").ends(0)
+    Run("bob", "mail").ends(0, "held back")
 
 
 @check("relaycall pays postage for a hidden letter")

@@ -50,7 +50,7 @@ static void test_texts_keep_their_order(void **state)
 static void test_crash_after_each_request(void **state)
 {
 	(void)state;
-	for (unsigned steps = 1; steps <= 8; steps++) {
+	for (unsigned steps = 1; steps <= 9; steps++) {
 		say_diverted("hello");
 		visit(&w.bob, MAIL_OWN, NULL, steps);
 		begin_core(&w.bob);
@@ -141,13 +141,13 @@ static void test_only_a_flood_causes_the_pull(void **state)
 		flood(i == 0 ? 128 : 127);
 		w.relay->queues_pulled = 0;
 		fetch(&w.bob);
-		assert_int_equal(w.relay->queues_pulled / SERVICES_PULL_COUNT, i == 0);
+		assert_int_equal(w.relay->queues_pulled / SERVICES_PULL_COUNT, i == 0 ? 2 : 0);
 	}
 }
 
 static void test_order_links_no_epochs(void **state)
 {
-	bool was_used[SERVICES_PULL_COUNT] = {0};
+	bool was_used[2 * SERVICES_PULL_COUNT] = {0};
 	unsigned places = 0;
 
 	(void)state;
@@ -161,6 +161,74 @@ static void test_order_links_no_epochs(void **state)
 		mail_pairs_end(w.bob.mail);
 	}
 	assert_in_range(places, 8, 10);
+}
+
+static uint32_t book_size;
+
+// Serves an address book whose last contact is Alice.
+static int on_book(void *context, uint32_t number, const uint8_t **identity)
+{
+	(void)context;
+	*identity = number + 1 == book_size ? w.alice.keys.identity : NULL;
+	return (int)book_size;
+}
+
+static void test_pull_hides_the_number_of_contacts(void **state)
+{
+	static const uint32_t sizes[] = {0, 1, 86, 1000, 100000};
+
+	(void)state;
+	w.bob.mail->calls.contact = on_book;
+	for (size_t i = 0; i < sizeof(sizes) / sizeof(sizes[0]); i++) {
+		book_size = sizes[i];
+		flood(128);
+		w.relay->queues_pulled = 0;
+		fetch(&w.bob);
+		assert_int_equal(w.relay->queues_pulled / SERVICES_PULL_COUNT, 2);
+	}
+}
+
+static void test_contacts_take_turns(void **state)
+{
+	unsigned turns = 0;
+
+	(void)state;
+	w.bob.mail->calls.contact = on_book;
+	book_size = 1024;
+	for (uint32_t epoch = 1; epoch <= 4; epoch++) {
+		assert_int_equal(mail_pairs_begin(w.bob.mail, epoch, 256), 0);
+		for (uint32_t i = 0; i < w.bob.mail->pairs.count; i++)
+			turns += w.bob.mail->pairs.queues[i].path == 0;
+		mail_pairs_end(w.bob.mail);
+	}
+	assert_int_equal(turns, 1);
+}
+
+static void say_hidden_in_vain(void)
+{
+	mail_set_hops(w.alice.mail, 2);
+	assert_int_equal(say(&w.alice, &w.bob, "would be linked"), MAIL_QUEUE_FULL);
+	assert_int_equal(end_post(&w.alice), MAIL_REFUSED);
+}
+
+static void test_hidden_queue_takes_one_message(void **state)
+{
+	(void)state;
+	for (unsigned hour = 1; hour <= 2; hour++) {
+		w.relay->now += 3600;
+		flood(130);
+		mail_set_hops(w.alice.mail, 2);
+		say_diverted("passes");
+		say_hidden_in_vain();
+		assert_true(exchange(&w.bob));
+		assert_int_equal(w.bob.texts, hour);
+		fetch(&w.alice);
+		flood(130);
+		say_hidden_in_vain(); // the receipt has not freed the queue
+	}
+	w.relay->now -= 3600;
+	flood(130);
+	say_hidden_in_vain();
 }
 
 #define FLOODED(test) cmocka_unit_test_setup_teardown(test, begin_flooded, end)
@@ -177,6 +245,9 @@ int main(void)
 		FLOODED(test_high_price),
 		FLOODED(test_only_a_flood_causes_the_pull),
 		FLOODED(test_order_links_no_epochs),
+		FLOODED(test_pull_hides_the_number_of_contacts),
+		FLOODED(test_contacts_take_turns),
+		FLOODED(test_hidden_queue_takes_one_message),
 	};
 	return sodium_init() < 0 ? 1 : cmocka_run_group_tests(tests, NULL, NULL);
 }
