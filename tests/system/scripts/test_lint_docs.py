@@ -63,6 +63,8 @@ def main():
                (1, [f"docs/page.md:{2 * n + 1}: {trouble}" for n, trouble in enumerate(WRONG.values())]))
         expect(lint(folder, **{"docs/page.md": "# Page\n", "docs/README.md": "# Blindrelay\n\n[page](page.md)\n"}),
                (1, ["docs/README.md: no link to docs/configuration.md"]))
+        expect(lint(folder, **{"main.c": "// docs/page.md#page, docs/page.md#gone\n// See docs/gone.md.\n"}),
+               (1, ["main.c:1: docs/page.md has no heading gone", "main.c:2: the link to docs/gone.md is dead"]))
 
 
 if __name__ == "__main__":
