@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The devices of an identity, and the code with which a new one asks to join. docs/devices.md has
-// the formats. Plain functions of any thread.
+// The devices of an identity, and the code with which a new one asks to join.
+// docs/client-formats.md has the formats. Plain functions of any thread.
 #pragma once
 
 #include "endpoint/contact.h"

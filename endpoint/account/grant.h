@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The grant: what the first device sends a new one, in letters of the kind 'd'. It holds the
-// contacts, their marks and the identity. docs/devices.md has the format.
+// contacts, their marks and the identity. docs/client-formats.md has the format.
 #pragma once
 
 #include "endpoint/account/identity.h"

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The encryption between a client and a relay that it reaches through other relays
-// (docs/forwarding.md). Each request is one HPKE message. Its answer is sealed under the exported
+// (docs/services.md). Each request is one HPKE message. Its answer is sealed under the exported
 // secret with a random nonce, because a forwarding relay can repeat a request.
 //
 // A greeting is an encapsulated key alone. Its answer brings the certificate of the relay's sealing

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The bodies of requests that one relay forwards to another, as docs/forwarding.md specifies them.
+// The bodies of requests that one relay forwards to another, as docs/services.md specifies them.
 // Parsers and builders behave as those of services.h.
 #pragma once
 

@@ -2,7 +2,8 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 # needs: build/tests/room_peer
-"""The threats of docs/rooms.md at a real relay: entering without the card, amplification, and listening after a removal."""
+"""Attacks a room at a real relay (docs/client-formats.md): entering without the card, amplification, and listening
+after a removal."""
 import pathlib
 import sys
 import time
