@@ -13,7 +13,7 @@ export LAB_GUARD_LINES=$'punts = 4000000\npunts-with-allocation = 4000000\npunts
 export LAB_COTURN_LINES="no-software-attribute"$'\n'"${COTURN_OPTIONS:-relay-threads=1}"
 ulimit -n "$(ulimit -Hn)"
 . "$(dirname "${BASH_SOURCE[0]}")/lab_cores.sh"
-server_up
+UPLINKS=1 server_up
 server_announce
 
 [ -z "${WATCH:-}" ] || eval "$WATCH" # a profiler, say

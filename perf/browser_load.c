@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// relayload's engine (load/engine.h) on AF_XDP, for the scenario `browsers`. One core with kernel
-// sockets cannot fill a core of the relay.
+// relayload's engine (load/engine.h) on AF_XDP, for calls.py. One core with kernel sockets cannot
+// fill a core of the relay.
 //
-//   browser_load NAMESPACE INTERFACE RELAY-MAC IPV4:PORT [IPV6]:PORT SECRET CALLS
+//   browser_load NAMESPACE IPV4:PORT [IPV6]:PORT SECRET TENANTS PAIRED (INTERFACE RELAY-MAC)...
 //
-// Each line of input, "RATE SECONDS", runs a trial and prints a line of JSON. End n has the address
-// 11.64.x.y or 2a00:b10c:64:x00::y, with x = n % 256 and y = n / 256 + 1.
+// PAIRED percent of the calls are between two clients. The calls share one or two uplinks.
+// Each line of input, "CALLS SECONDS", runs so many calls at their true rate and prints a line of
+// JSON. End n has the address 11.64.x.y or 2a00:b10c:64:x00::y, with x = n % 256, y = n / 256 + 1.
 #include "lib/net/address_text.h"
 #include "perf/generator/af_xdp_port.h"
 #include "perf/generator/fail.h"
@@ -16,17 +17,20 @@
 #include <sodium.h>
 #include <time.h>
 
-enum { BURST = 64, CALLS_MAX = 30000, PORT_FIRST = 10000, PORTS = 30000 };
+enum { BURST = 64, CALLS_MAX = 30000, PORT_FIRST = 10000, PORTS = 30000, UPLINKS_MAX = 2 };
+
+struct uplink {
+	uint16_t port, queued;
+	struct flow_path path;
+	struct rte_mbuf *queue[BURST];
+	uint64_t unsent;
+};
 
 struct wire {
 	struct rte_mempool *pool;
-	uint16_t port;
-	struct flow_path path;
-	unsigned calls, opened;
+	struct uplink uplinks[UPLINKS_MAX];
+	unsigned uplink_count, opened;
 	uint16_t ports[2 * CALLS_MAX]; // of each end; 0: closed
-	struct rte_mbuf *queue[BURST];
-	uint16_t queued;
-	uint64_t unsent;
 };
 
 static struct net_endpoint address_of(const struct wire *wire, unsigned end, bool ipv6)
@@ -58,39 +62,38 @@ static void close_port(void *context, unsigned end)
 	wire->ports[end] = 0;
 }
 
-static void flush(struct wire *wire)
+static void flush(struct uplink *uplink)
 {
-	const unsigned sent = rte_eth_tx_burst(wire->port, 0, wire->queue, wire->queued);
-	rte_pktmbuf_free_bulk(wire->queue + sent, wire->queued - sent);
-	wire->unsent += wire->queued - sent;
-	wire->queued = 0;
+	const unsigned sent = rte_eth_tx_burst(uplink->port, 0, uplink->queue, uplink->queued);
+	rte_pktmbuf_free_bulk(uplink->queue + sent, uplink->queued - sent);
+	uplink->unsent += uplink->queued - sent;
+	uplink->queued = 0;
 }
 
 static void send_datagram(void *context, unsigned end, const struct net_endpoint *to,
 	const uint8_t *data, size_t length)
 {
 	struct wire *wire = context;
+	struct uplink *uplink = &wire->uplinks[end / 2 % wire->uplink_count];
 	const struct net_endpoint from = address_of(wire, end, to->address.family == NET_IPV6);
 	struct rte_mbuf *mbuf = rte_pktmbuf_alloc(wire->pool);
 	if (mbuf == NULL) {
-		wire->unsent++;
+		uplink->unsent++;
 		return;
 	}
 	mbuf->pkt_len = mbuf->data_len = flow_write_datagram(
-		rte_pktmbuf_mtod(mbuf, uint8_t *), &wire->path, &from, to, data, length);
-	wire->queue[wire->queued++] = mbuf;
-	if (wire->queued == BURST)
-		flush(wire);
+		rte_pktmbuf_mtod(mbuf, uint8_t *), &uplink->path, &from, to, data, length);
+	uplink->queue[uplink->queued++] = mbuf;
+	if (uplink->queued == BURST)
+		flush(uplink);
 }
 
-static bool poll_port(void *context, struct engine *engine, bool idle)
+static bool poll_uplink(const struct wire *wire, struct uplink *uplink, struct engine *engine)
 {
-	struct wire *wire = context;
 	struct rte_mbuf *mbufs[BURST];
-	(void)idle;
-	if (wire->queued)
-		flush(wire);
-	const uint16_t count = rte_eth_rx_burst(wire->port, 0, mbufs, BURST);
+	if (uplink->queued)
+		flush(uplink);
+	const uint16_t count = rte_eth_rx_burst(uplink->port, 0, mbufs, BURST);
 	const uint64_t now = engine_now();
 	for (uint16_t i = 0; i < count; i++) {
 		rte_prefetch0(rte_pktmbuf_mtod(mbufs[i], void *));
@@ -102,7 +105,7 @@ static bool poll_port(void *context, struct engine *engine, bool idle)
 		if (headers_parse(frame, mbufs[i]->data_len, &h) != HEADERS_UDP)
 			continue;
 		const unsigned end = end_of(&h);
-		if (end < 2 * wire->calls && wire->ports[end] == h.destination_port)
+		if (end < 2 * CALLS_MAX && wire->ports[end] == h.destination_port)
 			engine_receive(
 				engine, end, frame + h.payload_offset, h.payload_length, now);
 	}
@@ -110,24 +113,48 @@ static bool poll_port(void *context, struct engine *engine, bool idle)
 	return count == BURST;
 }
 
+static bool poll_port(void *context, struct engine *engine, bool idle)
+{
+	struct wire *wire = context;
+	bool more = false;
+	(void)idle;
+	for (unsigned i = 0; i < wire->uplink_count; i++)
+		more |= poll_uplink(wire, &wire->uplinks[i], engine);
+	return more;
+}
+
 static uint64_t count_dropped(void *context)
 {
 	const struct wire *wire = context;
-	struct rte_eth_stats stats = {0};
-	rte_eth_stats_get(wire->port, &stats);
-	return wire->unsent + stats.imissed;
+	uint64_t dropped = 0;
+	for (unsigned i = 0; i < wire->uplink_count; i++) {
+		struct rte_eth_stats stats = {0};
+		rte_eth_stats_get(wire->uplinks[i].port, &stats);
+		dropped += wire->uplinks[i].unsent + stats.imissed;
+	}
+	return dropped;
 }
 
-static void run_trial(struct engine *engine, unsigned calls, double rate, double seconds)
+static void open_uplink(
+	struct wire *wire, const char *namespace, const char *interface, const char *relay_mac)
+{
+	struct uplink *uplink = &wire->uplinks[wire->uplink_count++];
+	char device[32];
+	snprintf(device, sizeof(device), "net_af_xdp%u", wire->uplink_count);
+	uplink->port = af_xdp_open(wire->pool, namespace, interface, device);
+	uplink->path = af_xdp_path(uplink->port, relay_mac);
+}
+
+static void run_trial(struct engine *engine, unsigned calls, double seconds)
 {
 	char failure[VERDICT_TEXT_SIZE];
 	const struct engine_trial *t = engine_settle(engine, calls);
 	if (!t->failure.kind)
-		engine_run(engine, seconds, rate);
-	printf("{\"rate\":%.0f,\"offered\":%.0f,\"received\":%lu,\"lost\":%lu,\"bytes\":%lu,"
+		engine_run(engine, seconds, 0);
+	printf("{\"calls\":%u,\"offered\":%.0f,\"received\":%lu,\"lost\":%lu,\"bytes\":%lu,"
 	       "\"allocations\":%u,\"natural_rate\":%lu,\"replaced\":%u,\"p99_us\":%lu,"
 	       "\"generator_limit\":%s,\"failure\":\"%s\"}\n",
-		rate, (double)t->sent / seconds, t->received, verdict_lost(t), t->bytes,
+		calls, (double)t->sent / seconds, t->received, verdict_lost(t), t->bytes,
 		t->allocations, t->natural_rate, t->replaced,
 		histogram_quantile(&t->latency, 0.99) / 1000,
 		engine_was_limit(t) ? "true" : "false", verdict_explain(&t->failure, failure));
@@ -144,25 +171,29 @@ int main(int argc, char **argv)
 		.setup_rate = 3000,
 		.call_seconds = MIX_CALL_SECONDS,
 		.late_ms = 50};
-	if (argc != 8 || net_endpoint_parse(argv[4], &plan.server[0]) ||
-		net_endpoint_parse(argv[5], &plan.server[1]) ||
-		sscanf(argv[7], "%u", &wire.calls) != 1 || wire.calls > CALLS_MAX)
-		fail("expected NAMESPACE INTERFACE RELAY-MAC IPV4:PORT [IPV6]:PORT SECRET CALLS",
+	if ((argc != 9 && argc != 11) || net_endpoint_parse(argv[2], &plan.server[0]) ||
+		net_endpoint_parse(argv[3], &plan.server[1]) ||
+		sscanf(argv[5], "%u", &plan.tenants) != 1 ||
+		sscanf(argv[6], "%u", &plan.mix.paired) != 1)
+		fail("expected NAMESPACE IPV4:PORT [IPV6]:PORT SECRET TENANTS PAIRED (INTERFACE "
+		     "RELAY-MAC)...",
 			NULL);
 	if (sodium_init() < 0)
 		fail("libsodium does not start", NULL);
-	plan.secret = argv[6];
+	plan.secret = argv[4];
 	wire.pool = af_xdp_begin(0);
-	wire.port = af_xdp_open(wire.pool, argv[1], argv[2], "net_af_xdp_browsers");
-	wire.path = af_xdp_path(wire.port, argv[3]);
+	for (int i = 7; i < argc; i += 2)
+		open_uplink(&wire, argv[1], argv[i], argv[i + 1]);
 
 	const struct engine_transport transport = {
 		&wire, open_port, close_port, send_datagram, poll_port, count_dropped};
-	struct engine *engine = engine_open(&plan, 0, wire.calls, &transport);
-	for (double rate, seconds; scanf("%lf %lf", &rate, &seconds) == 2;)
-		run_trial(engine, wire.calls, rate, seconds);
+	struct engine *engine = engine_open(&plan, 0, CALLS_MAX, &transport);
+	unsigned calls;
+	for (double seconds; scanf("%u %lf", &calls, &seconds) == 2 && calls <= CALLS_MAX;)
+		run_trial(engine, calls, seconds);
 	engine_close(engine);
-	rte_eth_dev_stop(wire.port);
+	for (unsigned i = 0; i < wire.uplink_count; i++)
+		rte_eth_dev_stop(wire.uplinks[i].port);
 	rte_eal_cleanup();
 	return 0;
 }

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """The coturn that a scenario compares with: the installed `turnserver`, or the program that TURNSERVER names, in the
-mode that is fastest for what the scenario measures."""
+mode that is fastest for what the scenario measures. TURNSERVER_CFLAGS tells its compiler flags, for the result."""
 import os
+import pathlib
 import subprocess
 from typing import Callable
 
@@ -38,13 +39,20 @@ def use(mode: tuple[str, ...]) -> None:
     os.environ["COTURN_OPTIONS"] = "\n".join(mode)
 
 
+def describe(version: str) -> str:
+    """Returns "coturn VERSION, OPTION, ..." for the mode in use, with the compiler flags and the limit of socket buffers."""
+    rmem_max = int(pathlib.Path("/proc/sys/net/core/rmem_max").read_text(encoding="ascii"))
+    return ", ".join([f"coturn {version}", *os.environ["COTURN_OPTIONS"].splitlines(),
+                      f"built with {os.environ.get('TURNSERVER_CFLAGS', 'unknown flags')}", f"rmem_max {rmem_max}"])
+
+
 def choose(rate: Callable[[], float], one_peer: bool = False) -> str:
-    """Tries each mode, uses the one with the highest rate(), and returns "coturn VERSION, OPTION, ...". COTURN_OPTIONS,
+    """Tries each mode, uses the one with the highest rate(), and returns its description. COTURN_OPTIONS,
     lines of its configuration, names a mode, and then no other is tried. one_peer: all clients have the same peer, which
     coturn refuses with multiplex-peer."""
     version = ask("--version").split()[-1]
     if "COTURN_OPTIONS" in os.environ:
-        return ", ".join([f"coturn {version}", *os.environ["COTURN_OPTIONS"].splitlines()])
+        return describe(version)
     modes = [mode for mode in known_modes() if not (one_peer and "multiplex-peer" in mode)]
     rates: dict[tuple[str, ...], list[float]] = {mode: [] for mode in modes}
     for mode in modes * TRIES:
@@ -55,4 +63,4 @@ def choose(rate: Callable[[], float], one_peer: bool = False) -> str:
         rig.say(f"coturn {version}, {', '.join(mode)}: {rates[mode][-1]:.0f}/s")
     best = max(modes, key=lambda mode: rig.median(rates[mode]))
     use(best)
-    return f"coturn {version}, {', '.join(best)}"
+    return describe(version)

@@ -5,7 +5,11 @@
 #
 # The generator has core 0. LAYOUT says what the server has: `one` (default): everything of it core 1; `two`: Blindrelay's workers core 1,
 # its main thread and the control plane core 0 beside the generator; coturn's threads both cores.
+#
+# The server is a carrier's (scripts/lab.d/carrier.sh). An empty LAB_PROFILE gives the plain lab. UPLINKS=1 routes all clients by c0,
+# for a generator that has only that interface.
 
+export LAB_PROFILE=${LAB_PROFILE-carrier}
 . "$(dirname "${BASH_SOURCE[0]}")/../scripts/lab.d/lab.sh"
 
 server_pids() {
@@ -40,14 +44,22 @@ server_prefer() {
 	for pid in $(server_pids); do
 		echo -20 >"/proc/$pid/autogroup" || true
 	done
+	! lab_is_carrier || echo -20 >"/proc/$(cat "$LAB_DIR/routes.pid")/autogroup" || true
 }
 
 mac() { lab_in "$1" cat "/sys/class/net/$2/address"; }
 
-# server_route NEXT-HOP PREFIX: puts clients behind c0. Its AF_XDP socket takes ARP too, so the neighbour is permanent.
+# server_route NEXT-HOP PREFIX: puts clients behind c0, and at equal cost behind c1. An AF_XDP socket takes ARP too, so the
+# neighbours are permanent.
 server_route() {
+	local hops=(nexthop via "$1") second=$UPLINK4
+	[[ $1 != *:* ]] || second=$UPLINK6
 	ip -n "$NS_RELAY" neighbour replace "$1" lladdr "$(mac client c0)" dev r0 nud permanent
-	ip -n "$NS_RELAY" route add "$2" via "$1"
+	if lab_is_carrier && [ "${UPLINKS:-2}" = 2 ]; then
+		ip -n "$NS_RELAY" neighbour replace "$second" lladdr "$(mac client c1)" dev r2 nud permanent
+		hops+=(nexthop via "$second")
+	fi
+	ip -n "$NS_RELAY" route add "$2" "${hops[@]}"
 }
 
 server_up() {

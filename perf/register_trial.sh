@@ -11,7 +11,7 @@ export RELAY=blindrelay LAB_IDLE=${LAB_IDLE:-sleep} LAB_HUGEPAGES=${LAB_HUGEPAGE
 export LAB_GUARD_LINES=$'punts = 4000000\npunts-with-allocation = 4000000\npunts-total = 4000000\nreply-bytes = 16777216'
 export LAB_REGISTRATION_LINES="leases = ${LEASES:-262144}"$'\nhandles = 1024\nnew-leases = 4000000'
 . "$(dirname "${BASH_SOURCE[0]}")/lab_cores.sh"
-server_up
+UPLINKS=1 server_up
 
 limit() { [ -z "${LIMIT:-}" ] || preferred "$LAB_ROOT/build/perf/register_load" --limit "$LIMIT" --core 1; }
 

@@ -41,6 +41,7 @@ struct engine_plan {
 	const char *password; // NULL: none
 	const char *secret;   // of REST credentials; NULL: none
 	long expiry;          // of REST credentials, in seconds since 1970
+	unsigned tenants;     // that share the calls; tN has the secret SECRET-N. 0: none
 	struct mix mix;
 	unsigned engines;
 	unsigned setup_rate;   // calls/s, of all engines together

@@ -13,7 +13,7 @@ enum {
 	REPEATS = 6,
 	SETUP_BURST_MS = 50,
 	DELETIONS_PER_SETUP = 8,
-	USER_SIZE = ENGINE_USER_MAX + 40,
+	USER_SIZE = ENGINE_USER_MAX + 56,
 };
 
 // ---- requests ----
@@ -24,8 +24,11 @@ static const char *name_user(const struct engine *engine, unsigned end, char nam
 	const struct engine_plan *plan = engine->plan;
 	if (!plan->secret)
 		return plan->user;
-	snprintf(name, USER_SIZE, "%ld:%s-%u", plan->expiry, plan->user,
-		end * plan->engines + engine->index);
+	char tenant[16] = "";
+	if (plan->tenants)
+		snprintf(tenant, sizeof(tenant), "@t%u", end / 2 % plan->tenants);
+	snprintf(name, USER_SIZE, "%ld:%s-%u%s", plan->expiry, plan->user,
+		end * plan->engines + engine->index, tenant);
 	return name;
 }
 
@@ -252,11 +255,16 @@ void signalling_hang_up(struct engine *engine, unsigned number, uint64_t now)
 static bool take_challenge(struct engine *engine, unsigned end, const struct stun_message *answer)
 {
 	struct turn_credentials *credentials = &engine->ends[end].credentials;
-	const char *password = engine->plan->password;
-	char name[USER_SIZE], derived[29];
+	const char *password = engine->plan->password, *secret = engine->plan->secret;
+	char name[USER_SIZE], of_tenant[USER_SIZE], derived[29];
 	credentials->user = name_user(engine, end, name);
-	if (engine->plan->secret) {
-		stun_rest_password(engine->plan->secret, name, strlen(name), derived);
+	if (secret && engine->plan->tenants) {
+		snprintf(of_tenant, sizeof(of_tenant), "%s-%u", secret,
+			end / 2 % engine->plan->tenants);
+		secret = of_tenant;
+	}
+	if (secret) {
+		stun_rest_password(secret, name, strlen(name), derived);
 		password = derived;
 	}
 	const bool taken = password && turn_request_take_challenge(

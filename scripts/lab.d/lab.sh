@@ -20,6 +20,7 @@
 #   LAB_BIN=build/bin         whose daemons; build/asan/bin for the sanitizer builds
 #   LAB_PROFILE=everything    TLS, letters, push, metrics, an open mesh, circuits, tokens, the channel cache and two
 #                             workers; further relays join the first. Other knobs overrule it
+#   LAB_PROFILE=carrier       two uplinks, 16 addresses, block rules, tenants and route changes: see carrier.sh
 #   LAB_PORT=af_xdp|af_packet|socket|tap|memif
 #   LAB_WORKERS=1   LAB_IDLE=sleep|poll   LAB_HUGEPAGES=auto|yes|no
 #   LAB_AUTH="static"         open | static | rest | "static rest"
@@ -63,7 +64,12 @@ everything)
 	# turnutils_uclient binds channel numbers of RFC 5766.
 	: "${LAB_TURN_LINES=channels = rfc5766}"
 	;;
-*) echo "LAB_PROFILE=$LAB_PROFILE is unknown; use LAB_PROFILE=everything" >&2 && exit 1 ;;
+carrier)
+	: "${LAB_SECRET:=queen-of-hearts-and-her-tarts}"
+	# Tenants need `rest`. coturn takes only one kind of credential.
+	[ "${RELAY:-}" = coturn ] || : "${LAB_AUTH:=static rest}"
+	;;
+*) echo "LAB_PROFILE=$LAB_PROFILE is unknown; use LAB_PROFILE=everything or carrier" >&2 && exit 1 ;;
 esac
 
 : "${RELAY:=blindrelay}" "${LAB_BIN:=build/bin}" "${LAB_PORT:=af_xdp}" "${LAB_WORKERS:=1}"
@@ -79,6 +85,7 @@ case $LAB_BIN in /*) ;; *) LAB_BIN=$LAB_ROOT/$LAB_BIN ;; esac
 . "$LAB_ROOT/scripts/lab.d/wait.sh"
 . "$LAB_ROOT/scripts/lab.d/networks.sh"
 . "$LAB_ROOT/scripts/lab.d/site.sh"
+. "$LAB_ROOT/scripts/lab.d/carrier.sh"
 
 lab_die() {
 	lab_say "$*"
@@ -252,6 +259,7 @@ lab_network() {
 		fi
 		[ -z "$LAB_ONE_SEGMENT" ] || peer_side=
 		lab_relay_addresses "$relay_side" "$peer_side"
+		! lab_is_carrier || lab_carrier_network
 		;;
 	# Otherwise the interfaces with the addresses appear when the dataplane starts. Those that only
 	# carry frames must not answer ARP in their place.
@@ -269,6 +277,7 @@ lab_listen() {
 		[[ $LAB_LISTEN != *v4* ]] || listen+=" $RELAY4B"
 		[[ $LAB_LISTEN != *v6* ]] || listen+=" $RELAY6B"
 	fi
+	! lab_is_carrier || listen+=" $(lab_carrier_addresses)"
 	echo "$listen"
 }
 
@@ -277,6 +286,7 @@ lab_ports() {
 	af_xdp | af_packet)
 		echo "port = $LAB_PORT:r0"
 		[ -n "$LAB_ONE_SEGMENT" ] || echo "port = $LAB_PORT:r1"
+		! lab_is_carrier || echo "port = $LAB_PORT:r2"
 		;;
 	socket) echo 'port = socket' ;;
 	tap) printf 'port = tap:t%s,kernel=relay%s\n' 0 0 1 1 ;;
@@ -326,6 +336,7 @@ lab_configure() {
 			[[ $LAB_AUTH != *static* ]] || echo "user = $LAB_USER:$LAB_PASSWORD"
 			[[ $LAB_AUTH != *rest* ]] || echo "secret = $LAB_SECRET"
 			printf '%s' "${LAB_TURN_LINES:+$LAB_TURN_LINES$'\n'}"
+			! lab_is_carrier || lab_carrier_tenants
 			[ -z "${LAB_PEERS_LINES:-}" ] || printf '[peers]\n%s\n' "$LAB_PEERS_LINES"
 			[ -z "${LAB_FRONT_LINES:-}" ] || printf '[front]\n%s\n' "$LAB_FRONT_LINES"
 			# Their probe has two allocations, which tests would count.
@@ -334,15 +345,19 @@ lab_configure() {
 			[ -z "${LAB_PUSH_LINES:-}" ] || printf '[push]\n%s\n' "$LAB_PUSH_LINES"
 			[ -z "${LAB_FEDERATION_LINES:-}" ] || printf '[federation]\n%s\n' "$LAB_FEDERATION_LINES"
 			[ -z "${LAB_ONION_LINES:-}" ] || printf '[onion]\n%s\n' "$LAB_ONION_LINES"
-			[ -z "${LAB_GUARD_LINES:-}" ] || printf '[guard]\n%s\n' "$LAB_GUARD_LINES"
+			if lab_is_carrier || [ -n "${LAB_GUARD_LINES:-}" ]; then
+				printf '[guard]\n%s\n' "${LAB_GUARD_LINES:-}"
+				! lab_is_carrier || lab_carrier_rules
+			fi
 			printf '[registration]\n%s' "${LAB_REGISTRATION_LINES:+$LAB_REGISTRATION_LINES$'\n'}"
 			lab_tables "${LAB_REGISTRATION_LINES:-}" "leases = 4096" "handles = 4096"
 		} >"$LAB_CONFIG"
 		{
 			# shellcheck disable=SC2046  # a line for each
 			printf 'listening-ip=%s\n' $(lab_listen)
+			# coturn starts seconds later for each relayed address, so it gets none of a carrier's further ones.
 			# shellcheck disable=SC2046  # a line for each
-			printf 'relay-ip=%s\n' $(lab_listen)
+			printf 'relay-ip=%s\n' $(LAB_PROFILE='' lab_listen)
 			echo "min-port=${LAB_RELAY_PORTS%-*}"
 			echo "max-port=${LAB_RELAY_PORTS#*-}"
 			echo "realm=$LAB_REALM"
@@ -578,7 +593,7 @@ lab_inhabitants() {
 # A daemon that ended unasked, or what a sanitizer build found, fails whatever ran in the lab.
 lab_daemons_well() {
 	local name logs
-	for name in dataplane controlplane front services turnserver wire relay{2..9}/{dataplane,controlplane,front,services}; do
+	for name in dataplane controlplane front services turnserver wire routes relay{2..9}/{dataplane,controlplane,front,services}; do
 		if [ -e "$LAB_DIR/$name.pid" ] && ! lab_running "$(cat "$LAB_DIR/$name.pid")"; then
 			lab_say "$name ended by itself"
 			return 1
