@@ -41,10 +41,11 @@ struct json_t *card_json(const struct endpoint_contact *contact, const char *tex
 
 struct json_t *card_json_entry(const struct contacts_entry *entry)
 {
+	const struct endpoint_contact contact = contacts_entry_card(entry);
 	char card[ENDPOINT_CONTACT_TEXT_SIZE];
 
-	endpoint_contact_format(&entry->contact, card);
-	json_t *object = card_json(&entry->contact, card);
+	endpoint_contact_format(&contact, card);
+	json_t *object = card_json(&contact, card);
 	json_object_set_new(object, "name", json_string(entry->name));
 	json_object_set_new(object, "blocked", json_boolean(entry->blocked));
 	json_object_set_new(object, "hybrid", json_boolean(entry->hybrid));

@@ -5,8 +5,12 @@
 #include "endpoint/account/private.h"
 #include "endpoint/account/lines.h"
 #include "endpoint/account/name_label.h"
+#include "endpoint/contact/stored_card.h"
 #include "endpoint/transfer.h"
 #include "lib/crypto/blake3.h"
+#include "lib/wire/base64.h"
+
+#include <sodium.h>
 
 #include <errno.h>
 #include <stdarg.h>
@@ -15,7 +19,11 @@
 #include <string.h>
 #include <strings.h>
 
-enum { ENTRY_TEXT_MAX = CONTACTS_NAME_MAX + ENDPOINT_CONTACT_TEXT_SIZE + 4 + 7 + 8 };
+enum { RECORD_MAX = 256 << 20 };
+
+static const char *const records[] = {[CONTACTS_CARDS] = CONTACTS_RECORD,
+	[CONTACTS_MARKS] = MARKS_RECORD,
+	[CONTACTS_NAMES] = NAMES_RECORD};
 
 static const char opening[] =
 	"# The contacts of relaycall(1): name = card. To change it: relaycall contacts\n";
@@ -50,32 +58,12 @@ bool contacts_name_valid(const char *name)
 
 // ---- looking up ----
 
-const struct contacts_entry *contacts_find_name(const struct contacts *contacts, const char *name)
+struct endpoint_contact contacts_entry_card(const struct contacts_entry *entry)
 {
-	for (size_t i = 0; i < contacts->count; i++)
-		if (strcasecmp(contacts->entries[i].name, name) == 0)
-			return &contacts->entries[i];
-	return NULL;
-}
+	struct endpoint_contact card;
 
-const struct contacts_entry *contacts_find_identity(
-	const struct contacts *contacts, const uint8_t identity_key[ENDPOINT_KEY_SIZE])
-{
-	for (size_t i = 0; i < contacts->count; i++)
-		if (memcmp(contacts->entries[i].contact.identity_key, identity_key,
-			    ENDPOINT_KEY_SIZE) == 0)
-			return &contacts->entries[i];
-	return NULL;
-}
-
-const struct contacts_entry *contacts_find_delivery(
-	const struct contacts *contacts, const uint8_t delivery_key[ENDPOINT_KEY_SIZE])
-{
-	for (size_t i = 0; i < contacts->count; i++)
-		if (memcmp(contacts->entries[i].contact.peer.delivery_key, delivery_key,
-			    ENDPOINT_KEY_SIZE) == 0)
-			return &contacts->entries[i];
-	return NULL;
+	(void)contact_parse_stored(entry->card, &card); // it has been parsed or formatted before
+	return card;
 }
 
 enum contacts_standing contacts_check(const struct contacts *contacts,
@@ -91,7 +79,7 @@ enum contacts_standing contacts_check(const struct contacts *contacts,
 	}
 	if (*entry == NULL)
 		return CONTACTS_UNKNOWN;
-	return there != NULL && memcmp(there->contact.peer.namespace_id, peer->namespace_id,
+	return there != NULL && memcmp(there->peer.namespace_id, peer->namespace_id,
 					ENDPOINT_KEY_SIZE) == 0
 		       ? CONTACTS_KNOWN
 		       : CONTACTS_MOVED;
@@ -99,26 +87,55 @@ enum contacts_standing contacts_check(const struct contacts *contacts,
 
 // ---- reading ----
 
+// Sets the card of an entry. text: that of the card, or NULL. Returns false without memory.
+static bool set_card(
+	struct contacts_entry *entry, const struct endpoint_contact *contact, const char *text)
+{
+	char formatted[ENDPOINT_CONTACT_TEXT_SIZE];
+
+	formatted[0] = 0;
+	if (text == NULL)
+		(void)endpoint_contact_format(contact, formatted);
+	char *card = strdup(text != NULL ? text : formatted);
+	if (card == NULL)
+		return false;
+	free(entry->card);
+	entry->card = card;
+	entry->peer = contact->peer;
+	memcpy(entry->identity_key, contact->identity_key, ENDPOINT_KEY_SIZE);
+	return true;
+}
+
+static int append(struct contacts *contacts, const char *name,
+	const struct endpoint_contact *contact, const char *text, char error[CONTACTS_ERROR_SIZE])
+{
+	struct contacts_entry entry = {0};
+
+	if (contacts->count == CONTACTS_MAX)
+		return contacts_fail(error, -ENOSPC,
+			"%s is full: an identity can have %d contacts; remove some, or use a "
+			"second identity",
+			contacts->path, CONTACTS_MAX);
+	if (!contacts_reserve(contacts, contacts->count + 1) || !set_card(&entry, contact, text))
+		return contacts_fail(error, -ENOMEM, "there is no memory");
+	memcpy(entry.name, name, strnlen(name, CONTACTS_NAME_MAX));
+	contacts->entries[contacts->count++] = entry;
+	contacts_index_add(contacts, contacts->count - 1);
+	return 0;
+}
+
 int contacts_append(struct contacts *contacts, const char *name,
 	const struct endpoint_contact *contact, char error[CONTACTS_ERROR_SIZE])
 {
-	size_t count = contacts->count;
+	return append(contacts, name, contact, NULL, error);
+}
 
-	if (count == CONTACTS_MAX)
-		return contacts_fail(error, -ENOSPC, "%s is full: it already holds %d contacts",
-			contacts->path, CONTACTS_MAX);
-	if ((count & (count - 1)) == 0) { // 0, 1, 2, 4, 8: the room is used up
-		size_t room = count == 0 ? 1 : 2 * count;
-		void *more = realloc(contacts->entries, room * sizeof(*contacts->entries));
-		if (more == NULL)
-			return contacts_fail(error, -ENOMEM, "there is no memory");
-		contacts->entries = more;
-	}
-	struct contacts_entry *entry = &contacts->entries[count];
-	memset(entry, 0, sizeof(*entry));
-	snprintf(entry->name, sizeof(entry->name), "%s", name);
-	entry->contact = *contact;
-	contacts->count++;
+int contacts_replace(struct contacts *contacts, size_t at, const struct endpoint_contact *contact,
+	char error[CONTACTS_ERROR_SIZE])
+{
+	if (!set_card(&contacts->entries[at], contact, NULL))
+		return contacts_fail(error, -ENOMEM, "there is no memory");
+	contacts_index_add(contacts, at);
 	return 0;
 }
 
@@ -145,7 +162,7 @@ int contacts_parse(
 		const bool covered = take_word(card, " covered");
 		const bool hidden = take_word(card, " hidden");
 		int result = contacts_name_valid(name) && hidden >= covered
-				     ? endpoint_contact_parse(card, &contact)
+				     ? contact_parse_stored(card, &contact)
 				     : -EINVAL;
 		if (result == -EPROTONOSUPPORT)
 			return contacts_fail(error, -EINVAL,
@@ -161,7 +178,9 @@ int contacts_parse(
 				"%s, line %u: an earlier line has the same name, or a card with "
 				"the same key",
 				contacts->path, lines.number);
-		result = contacts_append(contacts, name, &contact, error);
+		// Behind a blank, the end of a card could be taken for a setting later.
+		result = append(
+			contacts, name, &contact, strchr(card, ' ') == NULL ? card : NULL, error);
 		if (result != 0)
 			return result;
 		contacts->entries[contacts->count - 1].hidden = hidden;
@@ -176,12 +195,45 @@ int contacts_parse(
 				   contacts->path, lines.number);
 }
 
+void contacts_apply_marks(struct contacts *contacts)
+{
+	struct contacts_entry *entries = contacts->entries;
+	uint8_t key[ENDPOINT_KEY_SIZE];
+	size_t size;
+
+	for (size_t i = 0; i < contacts->count; i++)
+		entries[i].blocked = entries[i].hybrid = entries[i].relayed = false;
+	for (size_t i = 0; i < contacts->marks.count; i++) {
+		const struct mark *mark = &contacts->marks.all[i];
+		if (!base64_decode(mark->value, strlen(mark->value),
+			    sodium_base64_VARIANT_URLSAFE_NO_PADDING, key, sizeof(key), &size) ||
+			size != sizeof(key))
+			continue;
+		const struct contacts_entry *found = contacts_find_identity(contacts, key);
+		if (found == NULL)
+			continue;
+		struct contacts_entry *entry = &entries[found - entries];
+		entry->blocked |= strcmp(mark->kind, MARK_BLOCKED) == 0;
+		entry->hybrid |= strcmp(mark->kind, MARK_HYBRID) == 0;
+		entry->relayed |= strcmp(mark->kind, MARK_RELAY) == 0;
+	}
+	contacts->strictest = contacts->widest = PRIVACY_DIRECT;
+	for (size_t i = 0; i < contacts->count; i++) {
+		const enum privacy privacy = privacy_of(&entries[i]);
+		if (privacy > contacts->strictest)
+			contacts->strictest = privacy;
+		if (i == 0 || privacy < contacts->widest)
+			contacts->widest = privacy;
+	}
+}
+
 static int parse_marks(
 	struct contacts *contacts, char *text, size_t size, char error[CONTACTS_ERROR_SIZE])
 {
-	char key[MARK_VALUE_SIZE], location[PATH_MAX];
+	char location[PATH_MAX];
 	unsigned line;
 
+	marks_free(&contacts->marks);
 	const int result = marks_parse(&contacts->marks, text, size, &line);
 	if (result != 0)
 		return contacts_fail(error, result, "%s, line %u: %s",
@@ -189,28 +241,45 @@ static int parse_marks(
 			result == -EILSEQ   ? "not plain text: save the file as UTF-8"
 			: result == -EINVAL ? "not understood (KIND = KEY is expected)"
 					    : "the file has too many entries: remove some lines");
-	for (size_t i = 0; i < contacts->count; i++) {
-		struct contacts_entry *entry = &contacts->entries[i];
-		marks_key(entry->contact.identity_key, key);
-		entry->blocked = marks_has(&contacts->marks, MARK_BLOCKED, key);
-		entry->hybrid = marks_has(&contacts->marks, MARK_HYBRID, key);
-		entry->relayed = marks_has(&contacts->marks, MARK_RELAY, key);
-	}
+	contacts_apply_marks(contacts);
+	name_label_correct(contacts);
 	return 0;
 }
 
-static int load_record(struct contacts *contacts, const char *name, size_t most,
-	int (*parse)(struct contacts *contacts, char *text, size_t size, char *error), char *error)
+// Reads and hashes a record. A missing one is empty, and *text is NULL.
+static int read_text(const struct br_storage *storage, enum contacts_record record, char **text,
+	size_t *size, uint8_t *digest, char *error)
 {
-	char *text;
+	const int result = record_read(storage, records[record], RECORD_MAX, text, size, error);
+
+	blake3_hash(*text != NULL ? *text : "", *size, digest);
+	return result == -ENOENT ? 0 : result;
+}
+
+int contacts_read(
+	struct contacts *contacts, enum contacts_record record, char error[CONTACTS_ERROR_SIZE])
+{
+	char *text, empty[4] = "";
 	size_t size;
 
-	int result = record_read(contacts->storage, name, most, &text, &size, error);
-	if (result != 0)
-		return result == -ENOENT ? 0 : result;
-	result = parse(contacts, text, size, error);
+	int result = read_text(
+		contacts->storage, record, &text, &size, contacts->digests[record], error);
+	if (result == 0 && record != CONTACTS_NAMES)
+		result = (record == CONTACTS_MARKS ? parse_marks : contacts_parse)(
+			contacts, text != NULL ? text : empty, size, error);
 	record_free(text, size);
 	return result;
+}
+
+bool contacts_match_storage(const struct contacts *contacts, enum contacts_record record)
+{
+	uint8_t digest[BLAKE3_HASH_LENGTH];
+	char error[RECORD_ERROR_SIZE], *text;
+	size_t size;
+
+	const int result = read_text(contacts->storage, record, &text, &size, digest, error);
+	record_free(text, size);
+	return result == 0 && memcmp(digest, contacts->digests[record], sizeof(digest)) == 0;
 }
 
 int contacts_load(struct contacts *contacts, const struct br_storage *storage,
@@ -218,66 +287,62 @@ int contacts_load(struct contacts *contacts, const struct br_storage *storage,
 {
 	*contacts = (struct contacts){.storage = storage};
 	record_location(storage, CONTACTS_RECORD, contacts->path);
-	int result = load_record(contacts, CONTACTS_RECORD, (size_t)CONTACTS_MAX * ENTRY_TEXT_MAX,
-		contacts_parse, error);
+	int result = contacts_read(contacts, CONTACTS_CARDS, error);
 	if (result == 0)
-		result = load_record(contacts, MARKS_RECORD, (size_t)MARKS_MAX * MARK_LINE_MAX,
-			parse_marks, error);
-	if (result == 0)
-		name_label_correct(contacts);
-	else
+		result = contacts_read(contacts, CONTACTS_MARKS, error);
+	if (result != 0)
 		contacts_free(contacts);
 	return result;
-}
-
-void contacts_version(const struct br_storage *storage, uint8_t out[CONTACTS_VERSION_SIZE])
-{
-	static const char *const names[] = {CONTACTS_RECORD, MARKS_RECORD};
-	char error[RECORD_ERROR_SIZE], *text;
-	struct blake3 hash;
-	size_t size;
-
-	blake3_begin(&hash);
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
-		const int result = record_read(storage, names[i],
-			(size_t)CONTACTS_MAX * ENTRY_TEXT_MAX, &text, &size, error);
-		blake3_add(&hash, &result, sizeof(result));
-		if (result != 0)
-			continue;
-		blake3_add(&hash, text, size);
-		record_free(text, size);
-	}
-	blake3_finish(&hash, out, CONTACTS_VERSION_SIZE);
-	blake3_wipe(&hash);
 }
 
 void contacts_free(struct contacts *contacts)
 {
 	marks_free(&contacts->marks);
+	while (contacts->count > 0)
+		free(contacts->entries[--contacts->count].card);
 	free(contacts->entries);
+	free(contacts->index.slots);
 	contacts->entries = NULL;
-	contacts->count = 0;
+	contacts->index = (struct contacts_index){0};
 }
 
 // ---- writing ----
 
 char *contacts_format(const struct contacts *contacts, size_t *size)
 {
-	char card[ENDPOINT_CONTACT_TEXT_SIZE];
-	size_t room = sizeof(opening) + contacts->count * ENTRY_TEXT_MAX;
-	char *text = malloc(room);
+	const struct contacts_entry *entries = contacts->entries;
+	size_t room = sizeof(opening);
 
+	for (size_t i = 0; i < contacts->count; i++)
+		room += strlen(entries[i].name) + strlen(entries[i].card) +
+			strlen(" =  hidden covered\n");
+	char *text = malloc(room);
 	if (text == NULL)
 		return NULL;
 	*size = (size_t)snprintf(text, room, "%s", opening);
-	for (size_t i = 0; i < contacts->count; i++) {
-		// What was parsed can be formatted.
-		if (endpoint_contact_format(&contacts->entries[i].contact, card) != 0)
-			continue;
+	for (size_t i = 0; i < contacts->count; i++)
 		*size += (size_t)snprintf(text + *size, room - *size, "%s = %s%s%s\n",
-			contacts->entries[i].name, card,
-			contacts->entries[i].hidden ? " hidden" : "",
-			contacts->entries[i].covered ? " covered" : "");
-	}
+			entries[i].name, entries[i].card, entries[i].hidden ? " hidden" : "",
+			entries[i].covered ? " covered" : "");
 	return text;
+}
+
+int contacts_write(
+	struct contacts *contacts, enum contacts_record record, char error[CONTACTS_ERROR_SIZE])
+{
+	size_t size;
+	char *text = record == CONTACTS_MARKS ? marks_format(&contacts->marks, &size)
+					      : contacts_format(contacts, &size);
+
+	if (text == NULL)
+		return contacts_fail(error, -ENOMEM, "there is no memory");
+	blake3_hash(text, size, contacts->digests[record]);
+	const int result =
+		size <= RECORD_MAX
+			? record_write(contacts->storage, records[record], text, size, error)
+			: contacts_fail(error, -ENOSPC,
+				  "%s is full: it can have 256 MiB; remove some contacts",
+				  contacts->path);
+	free(text);
+	return result;
 }

@@ -14,22 +14,33 @@
 
 #include "endpoint/account/exposure.h"
 #include "endpoint/account/marks.h"
+#include "endpoint/account/record.h"
 #include "endpoint/contact.h"
-#include "endpoint/storage.h"
 
 #include <limits.h>
 
 enum {
 	CONTACTS_NAME_MAX = 64,     // bytes of UTF-8
-	CONTACTS_MAX = 4096,        // in one book
+	CONTACTS_MAX = 100000,      // in one book
 	CONTACTS_ERROR_SIZE = 1024, // of a message, which may have several lines
 };
 
 struct contacts_entry {
 	char name[CONTACTS_NAME_MAX + 1];
-	struct endpoint_contact contact;
+	uint8_t identity_key[ENDPOINT_KEY_SIZE];
+	struct endpoint_peer peer;
+	char *card; // as text, because a parsed card is ten times as large
 	bool hidden, covered;
 	bool blocked, hybrid, relayed; // the marks on its identity key
+};
+
+enum contacts_record { CONTACTS_CARDS, CONTACTS_MARKS, CONTACTS_NAMES, CONTACTS_RECORDS };
+
+// Hash tables of the entries (contacts_index.c).
+struct contacts_index {
+	uint32_t *slots;
+	size_t size, used; // slots of each table
+	uint8_t seed[16];
 };
 
 struct contacts {
@@ -37,18 +48,43 @@ struct contacts {
 	char path[PATH_MAX];            // the record's location, for messages
 	struct contacts_entry *entries; // in the order in which they were noted
 	size_t count;
+	struct contacts_index index;
+	enum privacy strictest, widest; // of all entries; "direct" if there is none
 	struct marks marks; // from the record "contacts.marks", which the same lock guards
 	bool is_relabelled; // a name differs from the stored one (name_label.h)
+	bool uses_names;    // a contact's name depends on the record "names"
+	uint8_t digests[CONTACTS_RECORDS][32]; // of the stored texts
+	uint64_t version;    // from 1; each later snapshot of a store has a higher one
+	unsigned references; // to a snapshot
 };
+
+// Keeps the newest snapshot of the book in memory. A snapshot never changes, so its holder may run
+// callbacks that change the contacts. Set `storage`, and zero the rest. For one thread.
+struct contacts_store {
+	const struct br_storage *storage;
+	record_changed_fn *changed; // NULL: each use reads and hashes the records
+	struct contacts *newest;
+	uint64_t version;
+};
+
+// Sets *out to a snapshot of what the storage has now. Parses only the records that have changed.
+// Fails as contacts_load does, and sets *out to NULL then.
+int contacts_hold(
+	struct contacts_store *store, const struct contacts **out, char error[CONTACTS_ERROR_SIZE]);
+// Gives a snapshot back. Takes NULL.
+void contacts_release(const struct contacts *snapshot);
+// Returns the version of the current snapshot, or 0 if the book cannot be read.
+uint64_t contacts_version(struct contacts_store *store);
+// Releases the store's own reference. The store stays usable.
+void contacts_store_clear(struct contacts_store *store);
 
 // Reads the book; without a record it is empty. A negative errno and in error what is wrong:
 // then there is nothing to free.
 int contacts_load(struct contacts *contacts, const struct br_storage *storage,
 	char error[CONTACTS_ERROR_SIZE]);
 void contacts_free(struct contacts *contacts);
-// Hashes the stored book with its marks, which is much cheaper than contacts_load.
-enum { CONTACTS_VERSION_SIZE = 32 };
-void contacts_version(const struct br_storage *storage, uint8_t out[CONTACTS_VERSION_SIZE]);
+// Returns the whole card of an entry.
+struct endpoint_contact contacts_entry_card(const struct contacts_entry *entry);
 
 // NULL: none. Valid until the book is freed. Names are compared without ASCII's case.
 const struct contacts_entry *contacts_find_name(const struct contacts *contacts, const char *name);
@@ -89,39 +125,39 @@ int contacts_card(const char *word, struct endpoint_contact *out, char error[CON
 // -EINVAL: no name; -ENOENT: not in the book; -EEXIST: the name, the identity or the delivery key
 // is there already and is somebody or somewhere else; -ENOSPC: the book, or the disk, is full.
 // Notes somebody new. Again with the same card is harmless.
-int contacts_add(const struct br_storage *storage, const char *name,
+int contacts_add(struct contacts_store *store, const char *name,
 	const struct endpoint_contact *contact, char error[CONTACTS_ERROR_SIZE]);
 // The owner of this card is NAME from now on. Clears the hybrid mark and the threads, also with the
 // same card.
-int contacts_accept(const struct br_storage *storage, const char *name,
+int contacts_accept(struct contacts_store *store, const char *name,
 	const struct endpoint_contact *contact, char error[CONTACTS_ERROR_SIZE]);
 // The contact with this identity key is reached as its card says from now on. Only for what it has
 // proven: a card alone proves nothing.
-int contacts_update(const struct br_storage *storage, const struct endpoint_contact *contact,
+int contacts_update(struct contacts_store *store, const struct endpoint_contact *contact,
 	char error[CONTACTS_ERROR_SIZE]);
 int contacts_remove(
-	const struct br_storage *storage, const char *name, char error[CONTACTS_ERROR_SIZE]);
+	struct contacts_store *store, const char *name, char error[CONTACTS_ERROR_SIZE]);
 // Stores the privacy setting of NAME. It outlasts contacts_accept.
-int contacts_set_privacy(const struct br_storage *storage, const char *name, enum privacy privacy,
+int contacts_set_privacy(struct contacts_store *store, const char *name, enum privacy privacy,
 	char error[CONTACTS_ERROR_SIZE]);
 // Whether calls to NAME are hidden from now on, and covered. Unhiding restores the earlier setting.
-int contacts_hide(const struct br_storage *storage, const char *name, bool hidden, bool covered,
+int contacts_hide(struct contacts_store *store, const char *name, bool hidden, bool covered,
 	char error[CONTACTS_ERROR_SIZE]);
 // Blocks or unblocks a contact by name, or a stranger by card or by a form of marks_form_parse. A
 // block outlasts contacts_accept and contacts_remove. -EKEYREJECTED as for contacts_meant.
-int contacts_block(const struct br_storage *storage, const char *word, bool blocked,
+int contacts_block(struct contacts_store *store, const char *word, bool blocked,
 	char error[CONTACTS_ERROR_SIZE]);
 // Notes that a contact has used the hybrid handshake for messages. Stores nothing for a stranger,
 // and returns 0 then, too.
-int contacts_note_hybrid(const struct br_storage *storage,
+int contacts_note_hybrid(struct contacts_store *store,
 	const uint8_t identity_key[ENDPOINT_KEY_SIZE], char error[CONTACTS_ERROR_SIZE]);
 
 // Turns the LAN on or off.
-int contacts_set_lan(const struct br_storage *storage, bool on, char error[CONTACTS_ERROR_SIZE]);
+int contacts_set_lan(struct contacts_store *store, bool on, char error[CONTACTS_ERROR_SIZE]);
 
 // Notes that tokens with this key id, in decimal, belong to an own relay.
 int contacts_note_token(
-	const struct br_storage *storage, const char *key_id, char error[CONTACTS_ERROR_SIZE]);
+	struct contacts_store *store, const char *key_id, char error[CONTACTS_ERROR_SIZE]);
 
 // The book's text there and back. The parser adds to *contacts; it takes anything of `size` bytes
 // with a 0 behind them and writes to it. -EINVAL, -ENOSPC, -ENOMEM and error; whatever comes, the

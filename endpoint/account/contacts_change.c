@@ -23,42 +23,37 @@ struct change {
 	int (*make)(struct contacts *book, const struct change *change, char *error);
 };
 
-static int save(const struct contacts *book, bool marks, char error[CONTACTS_ERROR_SIZE])
+// Applies a change to a draft, and writes the records that it has changed.
+static int apply(struct contacts *book, const struct change *change, char *error)
 {
-	size_t size;
-	char *text = marks ? marks_format(&book->marks, &size) : contacts_format(book, &size);
+	const int made = change->make(book, change, error);
+	int result = made < 0 ? made : 0;
 
-	if (text == NULL)
-		return contacts_fail(error, -ENOMEM, "there is no memory");
-	const int result = record_write(
-		book->storage, marks ? MARKS_RECORD : CONTACTS_RECORD, text, size, error);
-	free(text);
+	// The marks go first, so that a blocked contact's new card is never without its mark.
+	if (result == 0 && book->marks.changed)
+		result = contacts_write(book, CONTACTS_MARKS, error);
+	if (result == 0 && made > 0)
+		result = contacts_write(book, CONTACTS_CARDS, error);
+	book->marks.changed = false;
+	contacts_apply_marks(book);
 	return result;
 }
 
-static int change_book(const struct br_storage *storage, const struct change *change, bool make,
+static int change_book(struct contacts_store *store, const struct change *change, bool make,
 	char error[CONTACTS_ERROR_SIZE])
 {
-	struct contacts book;
+	const bool has_contacts = store->newest != NULL && store->newest->count > 0;
+	struct contacts *book;
 
-	if (!make && record_is_missing(storage, CONTACTS_RECORD))
+	if (!make && !has_contacts && record_is_missing(store->storage, CONTACTS_RECORD))
 		return contacts_fail(error, -ENOENT, "there are no contacts yet");
-	const int lock = record_lock(storage, CONTACTS_RECORD, error);
+	const int lock = record_lock(store->storage, CONTACTS_RECORD, error);
 	if (lock < 0)
 		return lock;
-	int result = contacts_load(&book, storage, error);
-	if (result == 0) {
-		const int made = change->make(&book, change, error);
-		result = made < 0 ? made : 0;
-		// The marks go first, so that a blocked contact's new card is never without its
-		// mark.
-		if (result == 0 && book.marks.changed)
-			result = save(&book, true, error);
-		if (result == 0 && made > 0)
-			result = save(&book, false, error);
-		contacts_free(&book);
-	}
-	record_unlock(storage, lock);
+	int result = contacts_draft(store, &book, error);
+	if (result == 0)
+		result = contacts_commit(store, book, apply(book, change, error));
+	record_unlock(store->storage, lock);
 	return result;
 }
 
@@ -81,44 +76,30 @@ static int mark(struct contacts *book, const char *kind, const char *value, bool
 	return result == 0 ? 0 : contacts_fail(error, result, "there is no memory");
 }
 
-static int mark_hybrid(
-	struct contacts *book, const struct contacts_entry *entry, bool set, char *error)
+static int mark_key(
+	struct contacts *book, const char *kind, const uint8_t *key, bool set, char *error)
 {
-	char key[MARK_VALUE_SIZE];
-	return mark(book, MARK_HYBRID, marks_key(entry->contact.identity_key, key), set, error);
-}
-
-static int mark_relay(
-	struct contacts *book, const struct endpoint_contact *card, bool set, char *error)
-{
-	char key[MARK_VALUE_SIZE];
-	return mark(book, MARK_RELAY, marks_key(card->identity_key, key), set, error);
-}
-
-static int mark_named(
-	struct contacts *book, const struct endpoint_contact *card, bool set, char *error)
-{
-	char key[MARK_VALUE_SIZE];
-	return mark(book, MARK_NAMED, marks_key(card->identity_key, key), set, error);
+	char text[MARK_VALUE_SIZE];
+	return mark(book, kind, marks_key(key, text), set, error);
 }
 
 static int forget_hybrid(struct contacts *book, const struct contacts_entry *entry, char *error)
 {
-	(void)mark_hybrid(book, entry, false, error);
-	return threads_forget(book->storage, entry->contact.identity_key, error);
+	(void)mark_key(book, MARK_HYBRID, entry->identity_key, false, error);
+	return threads_forget(book->storage, entry->identity_key, error);
 }
 
 static int make_hybrid(struct contacts *book, const struct change *change, char *error)
 {
 	const struct contacts_entry *entry = contacts_find_identity(book, change->identity_key);
-	return entry == NULL ? 0 : mark_hybrid(book, entry, true, error);
+	return entry == NULL ? 0 : mark_key(book, MARK_HYBRID, entry->identity_key, true, error);
 }
 
-int contacts_note_hybrid(const struct br_storage *storage,
+int contacts_note_hybrid(struct contacts_store *store,
 	const uint8_t identity_key[ENDPOINT_KEY_SIZE], char error[CONTACTS_ERROR_SIZE])
 {
 	const struct change change = {.identity_key = identity_key, .make = make_hybrid};
-	const int result = change_book(storage, &change, false, error);
+	const int result = change_book(store, &change, false, error);
 
 	return result == -ENOENT ? 0 : result;
 }
@@ -129,10 +110,10 @@ static int make_token(struct contacts *book, const struct change *change, char *
 }
 
 int contacts_note_token(
-	const struct br_storage *storage, const char *key_id, char error[CONTACTS_ERROR_SIZE])
+	struct contacts_store *store, const char *key_id, char error[CONTACTS_ERROR_SIZE])
 {
 	return change_book(
-		storage, &(struct change){.name = key_id, .make = make_token}, true, error);
+		store, &(struct change){.name = key_id, .make = make_token}, true, error);
 }
 
 static int make_lan(struct contacts *book, const struct change *change, char *error)
@@ -140,9 +121,9 @@ static int make_lan(struct contacts *book, const struct change *change, char *er
 	return mark(book, MARK_LAN, "on", change->lan, error);
 }
 
-int contacts_set_lan(const struct br_storage *storage, bool on, char error[CONTACTS_ERROR_SIZE])
+int contacts_set_lan(struct contacts_store *store, bool on, char error[CONTACTS_ERROR_SIZE])
 {
-	return change_book(storage, &(struct change){.lan = on, .make = make_lan}, true, error);
+	return change_book(store, &(struct change){.lan = on, .make = make_lan}, true, error);
 }
 
 // Blocks the whole key, or unblocks each form of it.
@@ -164,7 +145,7 @@ static int block_form(struct contacts *book, const char *form, bool blocked, cha
 		return contacts_fail(
 			error, -ENOENT, "%s is not blocked: see relaycall contacts blocked", form);
 	for (size_t i = 0; i < book->count && blocked; i++) {
-		const struct endpoint_contact *card = &book->entries[i].contact;
+		const struct contacts_entry *card = &book->entries[i];
 		if (strcmp(form, marks_key(card->identity_key, text)) == 0 ||
 			strcmp(form, marks_key(card->peer.delivery_key, text)) == 0 ||
 			strcmp(form, endpoint_contact_fingerprint(card->identity_key, text)) == 0)
@@ -197,21 +178,22 @@ static int make_block(struct contacts *book, const struct change *change, char *
 	return result;
 }
 
-int contacts_block(const struct br_storage *storage, const char *word, bool blocked,
+int contacts_block(struct contacts_store *store, const char *word, bool blocked,
 	char error[CONTACTS_ERROR_SIZE])
 {
 	const struct change change = {.name = word, .blocked = blocked, .make = make_block};
-	return change_book(storage, &change, blocked, error);
+	return change_book(store, &change, blocked, error);
 }
 
 // ---- add ----
 
-static bool same_card(const struct endpoint_contact *a, const struct endpoint_contact *b)
+static bool same_card(const struct contacts_entry *entry, const struct endpoint_contact *b)
 {
+	const struct endpoint_contact a = contacts_entry_card(entry);
 	char text_a[ENDPOINT_CONTACT_TEXT_SIZE], text_b[ENDPOINT_CONTACT_TEXT_SIZE];
 
-	return endpoint_contact_format(a, text_a) == 0 && endpoint_contact_format(b, text_b) == 0 &&
-	       strcmp(text_a, text_b) == 0;
+	return endpoint_contact_format(&a, text_a) == 0 &&
+	       endpoint_contact_format(b, text_b) == 0 && strcmp(text_a, text_b) == 0;
 }
 
 static int make_add(struct contacts *book, const struct change *change, char *error)
@@ -222,7 +204,7 @@ static int make_add(struct contacts *book, const struct change *change, char *er
 	enum contacts_standing standing =
 		contacts_check(book, contact->identity_key, &contact->peer, &entry);
 	if (named != NULL && named == entry && standing != CONTACTS_CHANGED) {
-		if (same_card(&named->contact, contact))
+		if (same_card(named, contact))
 			return 0;
 		return contacts_moved(named, error);
 	}
@@ -236,7 +218,8 @@ static int make_add(struct contacts *book, const struct change *change, char *er
 			entry->name);
 	int result = contacts_append(book, change->name, contact, error);
 	if (result == 0)
-		result = mark_named(book, contact, name_label_has_host(change->name), error);
+		result = mark_key(book, MARK_NAMED, contact->identity_key,
+			name_label_has_host(change->name), error);
 	return result == 0 ? 1 : result;
 }
 
@@ -258,13 +241,13 @@ static int check_new(const struct br_storage *storage, const char *name,
 	return 0;
 }
 
-int contacts_add(const struct br_storage *storage, const char *name,
+int contacts_add(struct contacts_store *store, const char *name,
 	const struct endpoint_contact *contact, char error[CONTACTS_ERROR_SIZE])
 {
 	const struct change change = {.name = name, .contact = contact, .make = make_add};
 
-	int result = check_new(storage, name, contact, error);
-	return result == 0 ? change_book(storage, &change, true, error) : result;
+	int result = check_new(store->storage, name, contact, error);
+	return result == 0 ? change_book(store, &change, true, error) : result;
 }
 
 // ---- accept, update, remove ----
@@ -285,10 +268,10 @@ static int put_card(struct contacts *book, const struct contacts_entry *entry,
 				"one person, first run: relaycall contacts remove %s",
 				found[i]->name, i == 0 ? "identity" : "delivery key",
 				found[i]->name, entry->name, found[i]->name);
-	if (same_card(&entry->contact, contact))
+	if (same_card(entry, contact))
 		return 0;
-	book->entries[entry - book->entries].contact = *contact;
-	return 1;
+	const int result = contacts_replace(book, (size_t)(entry - book->entries), contact, error);
+	return result == 0 ? 1 : result;
 }
 
 static int make_accept(struct contacts *book, const struct change *change, char *error)
@@ -301,19 +284,21 @@ static int make_accept(struct contacts *book, const struct change *change, char 
 	if (result == 0 && entry->blocked)
 		result = block_key(book, change->contact->identity_key, true, error);
 	if (result == 0)
-		result = mark_relay(book, change->contact, entry->relayed, error);
+		result = mark_key(
+			book, MARK_RELAY, change->contact->identity_key, entry->relayed, error);
 	if (result == 0)
-		result = mark_named(book, change->contact, name_label_has_host(entry->name), error);
+		result = mark_key(book, MARK_NAMED, change->contact->identity_key,
+			name_label_has_host(entry->name), error);
 	return result != 0 ? result : put_card(book, entry, change->contact, error);
 }
 
-int contacts_accept(const struct br_storage *storage, const char *name,
+int contacts_accept(struct contacts_store *store, const char *name,
 	const struct endpoint_contact *contact, char error[CONTACTS_ERROR_SIZE])
 {
 	const struct change change = {.name = name, .contact = contact, .make = make_accept};
 
-	int result = check_new(storage, name, contact, error);
-	return result == 0 ? change_book(storage, &change, false, error) : result;
+	int result = check_new(store->storage, name, contact, error);
+	return result == 0 ? change_book(store, &change, false, error) : result;
 }
 
 static int make_update(struct contacts *book, const struct change *change, char *error)
@@ -324,13 +309,13 @@ static int make_update(struct contacts *book, const struct change *change, char 
 			     : put_card(book, entry, change->contact, error);
 }
 
-int contacts_update(const struct br_storage *storage, const struct endpoint_contact *contact,
+int contacts_update(struct contacts_store *store, const struct endpoint_contact *contact,
 	char error[CONTACTS_ERROR_SIZE])
 {
 	const struct change change = {.contact = contact, .make = make_update};
 
-	int result = check_new(storage, "name", contact, error);
-	return result == 0 ? change_book(storage, &change, false, error) : result;
+	int result = check_new(store->storage, "name", contact, error);
+	return result == 0 ? change_book(store, &change, false, error) : result;
 }
 
 static int make_remove(struct contacts *book, const struct change *change, char *error)
@@ -341,23 +326,24 @@ static int make_remove(struct contacts *book, const struct change *change, char 
 		return unknown_name(change->name, error);
 	int result = forget_hybrid(book, entry, error);
 	if (result == 0 && entry->blocked)
-		result = block_key(book, entry->contact.peer.delivery_key, true, error);
+		result = block_key(book, entry->peer.delivery_key, true, error);
 	if (result != 0)
 		return result;
-	(void)mark_relay(book, &entry->contact, false, error);
-	(void)mark_named(book, &entry->contact, false, error);
+	(void)mark_key(book, MARK_RELAY, entry->identity_key, false, error);
+	(void)mark_key(book, MARK_NAMED, entry->identity_key, false, error);
 	size_t at = (size_t)(entry - book->entries);
+	free(entry->card);
 	memmove(&book->entries[at], &book->entries[at + 1],
 		(book->count - at - 1) * sizeof(*book->entries));
 	book->count--;
+	contacts_index_rebuild(book);
 	return 1;
 }
 
-int contacts_remove(
-	const struct br_storage *storage, const char *name, char error[CONTACTS_ERROR_SIZE])
+int contacts_remove(struct contacts_store *store, const char *name, char error[CONTACTS_ERROR_SIZE])
 {
 	const struct change change = {.name = name, .make = make_remove};
-	return change_book(storage, &change, false, error);
+	return change_book(store, &change, false, error);
 }
 
 static int make_hide(struct contacts *book, const struct change *change, char *error)
@@ -373,12 +359,12 @@ static int make_hide(struct contacts *book, const struct change *change, char *e
 	return 1;
 }
 
-int contacts_hide(const struct br_storage *storage, const char *name, bool hidden, bool covered,
+int contacts_hide(struct contacts_store *store, const char *name, bool hidden, bool covered,
 	char error[CONTACTS_ERROR_SIZE])
 {
 	const struct change change = {
 		.name = name, .hidden = hidden, .covered = covered, .make = make_hide};
-	return change_book(storage, &change, false, error);
+	return change_book(store, &change, false, error);
 }
 
 static int make_privacy(struct contacts *book, const struct change *change, char *error)
@@ -391,15 +377,15 @@ static int make_privacy(struct contacts *book, const struct change *change, char
 	const struct change hide = {
 		.name = change->name, .hidden = hidden, .covered = hidden && entry->covered};
 	// Hiding keeps the mark, so a crash between the two records never widens the setting.
-	const int result =
-		hidden ? 0
-		       : mark_relay(book, &entry->contact, change->privacy == PRIVACY_RELAY, error);
+	const int result = hidden ? 0
+				  : mark_key(book, MARK_RELAY, entry->identity_key,
+					    change->privacy == PRIVACY_RELAY, error);
 	return result != 0 ? result : make_hide(book, &hide, error);
 }
 
-int contacts_set_privacy(const struct br_storage *storage, const char *name, enum privacy privacy,
+int contacts_set_privacy(struct contacts_store *store, const char *name, enum privacy privacy,
 	char error[CONTACTS_ERROR_SIZE])
 {
 	const struct change change = {.name = name, .privacy = privacy, .make = make_privacy};
-	return change_book(storage, &change, false, error);
+	return change_book(store, &change, false, error);
 }

@@ -24,7 +24,7 @@ void contacts_explain(const struct contacts_entry *entry,
 		"for the output of `relaycall id --fingerprint`. Only if it matches the line "
 		"\"shown\", run:\n"
 		"  relaycall contacts accept %s CARD",
-		name, endpoint_contact_fingerprint(entry->contact.identity_key, known),
+		name, endpoint_contact_fingerprint(entry->identity_key, known),
 		endpoint_contact_fingerprint(identity_key, shown), name, name, name, name);
 }
 
@@ -43,10 +43,8 @@ int contacts_meant(const struct contacts *contacts, const char *word, struct end
 	const struct contacts_entry *entry = contacts_find_name(contacts, word);
 
 	*name = entry != NULL ? entry->name : NULL;
-	if (entry != NULL) {
-		*out = entry->contact;
-		return 0;
-	}
+	if (entry != NULL) // checks the keys, because the user may have edited the record
+		return contacts_card(entry->card, out, error);
 	int result = contacts_card(word, out, error);
 	if (result != 0 && word[0] == '@')
 		return contacts_fail(error, -ENOENT,
@@ -100,13 +98,14 @@ int contacts_recipient(const struct contacts *contacts, const char *word,
 
 	if (entry == NULL)
 		return result;
-	for (size_t i = 0; i < entry->contact.relay_count; i++) {
-		if (!has_relay(out, &entry->contact.relays[i])) {
+	const struct endpoint_contact stored = contacts_entry_card(entry);
+	for (size_t i = 0; i < stored.relay_count; i++) {
+		if (!has_relay(out, &stored.relays[i])) {
 			contacts_moved(entry, error);
 			return -EKEYREJECTED;
 		}
 	}
-	*out = entry->contact;
+	*out = stored;
 	return 0;
 }
 

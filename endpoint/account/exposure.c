@@ -35,30 +35,10 @@ enum privacy privacy_in_force(const struct contacts_entry *entry, bool hidden, b
 	return relay_only ? PRIVACY_RELAY_ONLY : PRIVACY_DIRECT;
 }
 
-enum privacy privacy_strictest(const struct contacts *book)
-{
-	enum privacy found = PRIVACY_DIRECT;
-
-	for (size_t i = 0; i < book->count; i++)
-		if (privacy_of(&book->entries[i]) > found)
-			found = privacy_of(&book->entries[i]);
-	return found;
-}
-
-enum privacy privacy_widest(const struct contacts *book)
-{
-	enum privacy found = privacy_strictest(book);
-
-	for (size_t i = 0; i < book->count; i++)
-		if (privacy_of(&book->entries[i]) < found)
-			found = privacy_of(&book->entries[i]);
-	return found;
-}
-
 enum privacy privacy_of_caller(const struct contacts *book, const uint8_t *identity_key)
 {
 	const struct contacts_entry *entry = contacts_find_identity(book, identity_key);
-	return entry != NULL ? privacy_of(entry) : privacy_strictest(book);
+	return entry != NULL ? privacy_of(entry) : book->strictest;
 }
 
 const char *privacy_name(enum privacy privacy)

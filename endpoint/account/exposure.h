@@ -30,9 +30,6 @@ bool exposure_allows(enum privacy privacy, enum exposure destination);
 enum privacy privacy_of(const struct contacts_entry *entry);
 // Returns the stored setting, narrowed by an operation's BR_HIDDEN and "relay-only".
 enum privacy privacy_in_force(const struct contacts_entry *entry, bool hidden, bool relay_only);
-// Return the strictest and the widest setting of all contacts. Without contacts, both are direct.
-enum privacy privacy_strictest(const struct contacts *book);
-enum privacy privacy_widest(const struct contacts *book);
 // Returns the setting for a caller's proven identity. A stranger gets the strictest one, because
 // each contact can call under a new identity.
 enum privacy privacy_of_caller(const struct contacts *book, const uint8_t *identity_key);

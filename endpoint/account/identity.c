@@ -179,17 +179,6 @@ int identity_begin_joining(const struct br_storage *storage, const struct endpoi
 	return result;
 }
 
-bool identity_has_devices(const struct br_storage *storage)
-{
-	char error[IDENTITY_ERROR_SIZE];
-	struct identity own;
-	const bool has =
-		identity_read(&own, storage, error) == 0 && devices_are_several(&own.devices);
-
-	identity_wipe(&own);
-	return has;
-}
-
 bool identity_has_other_app(const struct br_storage *storage, const struct endpoint_contact *card)
 {
 	struct identity own = {.storage = storage};

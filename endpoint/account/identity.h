@@ -62,8 +62,6 @@ int identity_read(struct identity *identity, const struct br_storage *storage,
 // -EEXIST: it has another identity, or contacts.
 int identity_begin_joining(const struct br_storage *storage, const struct endpoint_contact *card,
 	char error[IDENTITY_ERROR_SIZE]);
-// Returns true if the storage has an identity with several devices.
-bool identity_has_devices(const struct br_storage *storage);
 // Reads the file of an identity that was loaded again, lets `change` change it, and writes it, all
 // under its lock. Negative errno, and error; the file is as it was then.
 int identity_change(struct identity *identity,

@@ -12,16 +12,16 @@ bool lan_is_on(const struct contacts *book)
 	return marks_has(&book->marks, MARK_LAN, "on");
 }
 
-void lan_card_complete(struct endpoint_contact *card, const struct br_storage *storage)
+void lan_card_complete(struct endpoint_contact *card, struct contacts_store *store)
 {
 	char error[CONTACTS_ERROR_SIZE];
-	struct contacts book;
+	const struct contacts *book;
 
-	if (card->relay_count > 0 || contacts_load(&book, storage, error) != 0)
+	if (card->relay_count > 0 || contacts_hold(store, &book, error) != 0)
 		return;
-	if (lan_is_on(&book))
+	if (lan_is_on(book))
 		card->relays[card->relay_count++] = placeholder;
-	contacts_free(&book);
+	contacts_release(book);
 }
 
 bool lan_card_has_no_relay(const struct endpoint_contact *card)

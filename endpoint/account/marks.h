@@ -25,7 +25,7 @@ enum {
 	MARK_KIND_SIZE = 16,
 	MARK_VALUE_SIZE = 44,
 	MARK_FORMS = 4,
-	MARKS_MAX = 65536,
+	MARKS_MAX = 500000, // four for each contact, and blocked strangers
 	MARK_LINE_MAX = MARK_KIND_SIZE + MARK_VALUE_SIZE + 4,
 };
 

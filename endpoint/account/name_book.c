@@ -2,13 +2,13 @@
 // See name_book.h.
 #include "endpoint/account/name_book.h"
 
+#include "endpoint/account/private.h"
+
 #include <sodium.h>
 
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
-
-#define RECORD "names"
 
 enum { BOOK_VERSION = 1, BOOK_MAX = 4 << 20 };
 
@@ -34,7 +34,7 @@ static int parse(struct name_book *book, const char *text, size_t size)
 	snprintf(book->error, sizeof(book->error),
 		"%.300s is damaged, or was written by a later release: remove it, and claim your "
 		"names again",
-		record_location(book->storage, RECORD, location));
+		record_location(book->storage, NAMES_RECORD, location));
 	return -EINVAL;
 }
 
@@ -44,9 +44,9 @@ int name_book_open(struct name_book *book, const struct br_storage *storage, boo
 	size_t size = 0;
 
 	*book = (struct name_book){.storage = storage, .lock = -1};
-	if (changes && (book->lock = record_lock(storage, RECORD, book->error)) < 0)
+	if (changes && (book->lock = record_lock(storage, NAMES_RECORD, book->error)) < 0)
 		return book->lock;
-	int result = record_read(storage, RECORD, BOOK_MAX, &text, &size, book->error);
+	int result = record_read(storage, NAMES_RECORD, BOOK_MAX, &text, &size, book->error);
 	if (result == 0) {
 		result = parse(book, text, size);
 		record_free(text, size);
@@ -66,7 +66,8 @@ static int save(struct name_book *book)
 		snprintf(book->error, sizeof(book->error), "there is no memory");
 		return -ENOMEM;
 	}
-	const int result = record_write(book->storage, RECORD, text, strlen(text), book->error);
+	const int result =
+		record_write(book->storage, NAMES_RECORD, text, strlen(text), book->error);
 	record_free(text, strlen(text));
 	return result;
 }

@@ -4,6 +4,7 @@
 
 #include "endpoint/account/identity.h"
 #include "endpoint/account/name_book.h"
+#include "endpoint/account/private.h"
 #include "endpoint/contact/contact_address.h"
 #include "lib/crypto/blake3.h"
 
@@ -72,16 +73,14 @@ static bool is_doubtful(const struct contacts *contacts, const struct contacts_e
 	char key[MARK_VALUE_SIZE];
 
 	return name_label_has_host(entry->name) &&
-	       !marks_has(
-		       &contacts->marks, MARK_NAMED, marks_key(entry->contact.identity_key, key));
+	       !marks_has(&contacts->marks, MARK_NAMED, marks_key(entry->identity_key, key));
 }
 
 static void keep_name(struct contacts *contacts, const struct contacts_entry *entry)
 {
 	char key[MARK_VALUE_SIZE];
 
-	(void)marks_set(
-		&contacts->marks, MARK_NAMED, marks_key(entry->contact.identity_key, key), true);
+	(void)marks_set(&contacts->marks, MARK_NAMED, marks_key(entry->identity_key, key), true);
 }
 
 // Returns false if another contact has the label.
@@ -92,6 +91,7 @@ static bool relabel(
 		return false;
 	contacts->is_relabelled = true;
 	memcpy(contacts->entries[entry - contacts->entries].name, label, strlen(label) + 1);
+	contacts_index_add(contacts, (size_t)(entry - contacts->entries));
 	return true;
 }
 
@@ -133,7 +133,7 @@ static void correct_copy(struct contacts *contacts, const struct contacts_entry 
 	snprintf(label, sizeof(label), "%.*s", (int)strcspn(entry->name + 1, "@"), entry->name + 1);
 	if (name_address_parse(label, &address) != NULL || strcmp(address.name, label) != 0)
 		return; // no lookup gives this name
-	blake3_hash(entry->contact.identity_key, ENDPOINT_KEY_SIZE, hash);
+	blake3_hash(entry->identity_key, ENDPOINT_KEY_SIZE, hash);
 	label_by_key(&address, hash, label);
 	(void)relabel(contacts, entry, label);
 }
@@ -141,14 +141,16 @@ static void correct_copy(struct contacts *contacts, const struct contacts_entry 
 void name_label_correct(struct contacts *contacts)
 {
 	struct endpoint_contact self = {0};
-	char error[IDENTITY_ERROR_SIZE];
+	char error[CONTACTS_ERROR_SIZE];
 	struct identity identity;
 	struct name_book book;
 	bool any = false, has_joined = false;
 
 	for (size_t i = 0; i < contacts->count && !any; i++)
 		any = is_doubtful(contacts, &contacts->entries[i]);
-	if (!any || name_book_open(&book, contacts->storage, false) != 0)
+	contacts->uses_names = any;
+	if (!any || contacts_read(contacts, CONTACTS_NAMES, error) != 0 ||
+		name_book_open(&book, contacts->storage, false) != 0)
 		return;
 	if (identity_read(&identity, contacts->storage, error) == 0) {
 		identity_contact(&identity, &self);

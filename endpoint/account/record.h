@@ -10,6 +10,10 @@
 
 enum { RECORD_ERROR_SIZE = 512 };
 
+// Returns false only if a record is surely as it was at the last call with its name. Takes the
+// storage's context. The name stays valid as long as the storage.
+typedef bool record_changed_fn(void *context, const char *name);
+
 // Reads a record of at most `most` bytes, and puts a 0 behind them. -ENOENT: there is none.
 int record_read(const struct br_storage *storage, const char *name, size_t most, char **data,
 	size_t *size, char error[RECORD_ERROR_SIZE]);

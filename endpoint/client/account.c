@@ -12,17 +12,19 @@
 #include <stdio.h>
 #include <string.h>
 
-int operation_identity(struct operation *op, struct identity *out)
+static int load_identity(struct operation *op, unsigned flags, struct identity *out)
 {
 	char error[IDENTITY_ERROR_SIZE], text[PATH_MAX + 8];
-	bool made = false;
+	const int source = state_load_identity(&op->br->state, op->settings.app,
+		flags | (op->joins ? STATE_AS_STORED : 0), out, error);
 
-	if ((op->joins ? identity_read(out, op->storage, error)
-		       : identity_load_app(out, op->storage, op->settings.app, &made, error)) != 0)
+	if (source == STATE_KEPT)
+		return BR_OK;
+	if (source < 0)
 		return operation_fail(op, BR_ERROR, "%s", error);
 	if (op->storage->context == &op->br->files)
 		file_storage_remove_leftovers(&op->br->files, out);
-	if (made) {
+	if (source == STATE_MADE) {
 		snprintf(text, sizeof(text), "made %s", out->path);
 		operation_emit(op, (struct br_event){.type = BR_NOTICE,
 					   .fields = json_pack("{s:b}", "made", true),
@@ -33,11 +35,21 @@ int operation_identity(struct operation *op, struct identity *out)
 	return BR_OK;
 }
 
-int operation_contacts(struct operation *op, struct contacts *out)
+int operation_identity(struct operation *op, struct identity *out)
+{
+	return load_identity(op, STATE_SEEDS, out);
+}
+
+bool operation_has_devices(const struct operation *op)
+{
+	return state_has_devices(&op->br->state);
+}
+
+int operation_contacts(struct operation *op, const struct contacts **out)
 {
 	char error[CONTACTS_ERROR_SIZE];
 
-	return contacts_load(out, op->storage, error) == 0
+	return contacts_hold(op->contacts, out, error) == 0
 		       ? BR_OK
 		       : operation_fail(op, BR_ERROR, "%s", error);
 }
@@ -55,13 +67,13 @@ int operation_find_self(struct operation *op)
 {
 	const struct endpoint_contact_relay *given = &op->settings.relay;
 	struct identity identity;
-	const int code = operation_identity(op, &identity);
+	const int code = load_identity(op, 0, &identity);
 
+	identity_wipe(&identity);
 	if (code != BR_OK)
 		return code;
-	identity_contact(&identity, &op->self);
-	op->is_further = identity.devices.is_further;
-	identity_wipe(&identity);
+	op->self = op->br->state.card;
+	op->is_further = op->br->state.is_further;
 	if (given->address_count > 0) {
 		op->self.relays[0] = *given;
 		op->self.relay_count = 1;
@@ -119,7 +131,7 @@ void operation_check_loan(struct operation *op)
 int operation_find_contact(struct operation *op, const char *word, unsigned flags)
 {
 	char error[CONTACTS_ERROR_SIZE];
-	struct contacts contacts;
+	const struct contacts *contacts;
 	const char *name;
 
 	if (word == NULL)
@@ -127,16 +139,16 @@ int operation_find_contact(struct operation *op, const char *word, unsigned flag
 	int code = operation_contacts(op, &contacts);
 	if (code != BR_OK)
 		return code;
-	const int result = contacts_recipient(&contacts, word, &op->contact, &name, error);
+	const int result = contacts_recipient(contacts, word, &op->contact, &name, error);
 	const struct contacts_entry *entry =
-		contacts_find_identity(&contacts, op->contact.identity_key);
+		contacts_find_identity(contacts, op->contact.identity_key);
 	const bool known = entry != NULL;
 	op->flags = flags | (known && entry->hidden ? BR_HIDDEN : 0) |
 		    (known && entry->covered ? BR_COVER : 0);
 	op->privacy = operation_privacy(op, entry);
-	op->lan = operation_may_use_lan(op, &contacts, entry);
+	op->lan = operation_may_use_lan(op, contacts, entry);
 	op->hidden_once = op->privacy == PRIVACY_HIDDEN && privacy_of(entry) != PRIVACY_HIDDEN;
-	contacts_free(&contacts);
+	contacts_release(contacts);
 	if (result != 0)
 		return operation_fail(
 			op, result == -EKEYREJECTED ? BR_ERROR : BR_INVALID, "%s", error);
@@ -170,7 +182,7 @@ static int check_folder(struct operation *op, const char *folder)
 
 static int prepare_receiving(struct operation *op, bool listens)
 {
-	struct contacts contacts;
+	const struct contacts *contacts;
 	int code =
 		op->settings.directory != NULL ? check_folder(op, op->settings.directory) : BR_OK;
 
@@ -178,8 +190,8 @@ static int prepare_receiving(struct operation *op, bool listens)
 		code = operation_contacts(op, &contacts);
 	if (code != BR_OK)
 		return code;
-	op->lan = listens && operation_may_use_lan(op, &contacts, NULL);
-	contacts_free(&contacts);
+	op->lan = listens && operation_may_use_lan(op, contacts, NULL);
+	contacts_release(contacts);
 	code = operation_find_self(op);
 	if (code == BR_OK && op->self.relay_count == 0 && !op->lan)
 		return operation_fail(op, BR_INVALID,

@@ -43,7 +43,7 @@ static void note_hybrid(
 	char error[CONTACTS_ERROR_SIZE];
 
 	if (entry != NULL && !entry->hybrid &&
-		contacts_note_hybrid(contacts->storage, identity_key, error) != 0)
+		contacts_note_hybrid(op->contacts, identity_key, error) != 0)
 		operation_warn(op, "%s", error);
 }
 
@@ -51,12 +51,12 @@ static bool admits(struct operation *op, const uint8_t *identity_key,
 	const struct endpoint_peer *from, unsigned flags)
 {
 	const struct contacts_entry *entry;
-	struct contacts contacts;
+	const struct contacts *contacts;
 
 	if (operation_contacts(op, &contacts) != BR_OK)
 		return false;
 	flags |= op->settings.known_only ? TRUST_KNOWN_ONLY : 0;
-	const enum trust trust = trust_check(&contacts, identity_key, from, flags, &entry);
+	const enum trust trust = trust_check(contacts, identity_key, from, flags, &entry);
 	if (trust == TRUST_CHANGED) {
 		report_changed(op, "message", entry, identity_key);
 	} else if (trust == TRUST_DOWNGRADED) {
@@ -65,9 +65,9 @@ static bool admits(struct operation *op, const uint8_t *identity_key,
 			op->settings.post_quantum ? "ask the sender to use send --post-quantum"
 						  : ADMISSION_DOWNGRADE_ADVICE);
 	} else if (trust == TRUST_CONTACT && identity_key != NULL) {
-		note_hybrid(op, &contacts, identity_key);
+		note_hybrid(op, contacts, identity_key);
 	}
-	contacts_free(&contacts);
+	contacts_release(contacts);
 	return trust_admits(trust);
 }
 
@@ -89,25 +89,25 @@ bool admission_of_message(
 
 int admission_of_receiver(struct operation *op, const struct endpoint_contact *to, bool *hybrid)
 {
-	struct contacts contacts;
+	const struct contacts *contacts;
 	const int code = operation_contacts(op, &contacts);
 
 	if (code != BR_OK)
 		return code;
-	const struct contacts_entry *entry = contacts_find_identity(&contacts, to->identity_key);
+	const struct contacts_entry *entry = contacts_find_identity(contacts, to->identity_key);
 	*hybrid = entry != NULL && entry->hybrid;
-	contacts_free(&contacts);
+	contacts_release(contacts);
 	return BR_OK;
 }
 
 void admission_note_hybrid(struct operation *op, const uint8_t *identity_key)
 {
-	struct contacts contacts;
+	const struct contacts *contacts;
 
 	if (operation_contacts(op, &contacts) != BR_OK)
 		return;
-	note_hybrid(op, &contacts, identity_key);
-	contacts_free(&contacts);
+	note_hybrid(op, contacts, identity_key);
+	contacts_release(contacts);
 }
 
 bool admission_keep_thread(struct operation *op, enum threads_kind kind, const struct live *live,
@@ -116,9 +116,9 @@ bool admission_keep_thread(struct operation *op, enum threads_kind kind, const s
 	const struct live_status status = live_status(live);
 	struct threads_entry entry = {.kind = (uint8_t)kind};
 	char error[RECORD_ERROR_SIZE];
-	struct contacts contacts;
+	const struct contacts *contacts;
 
-	if (kind != THREADS_OUTGOING && identity_has_devices(op->storage))
+	if (kind != THREADS_OUTGOING && operation_has_devices(op))
 		return false;
 	if (status.identity_key == NULL || operation_contacts(op, &contacts) != BR_OK)
 		return false;
@@ -128,9 +128,9 @@ bool admission_keep_thread(struct operation *op, enum threads_kind kind, const s
 	if (kind != THREADS_OUTGOING || status.thread_kept)
 		live_thread_key(live, entry.key);
 	const int result =
-		threads_add(op->storage, &contacts, &entry, endpoint_driver_now().wall_s, error);
+		threads_add(op->storage, contacts, &entry, endpoint_driver_now().wall_s, error);
 	sodium_memzero(&entry, sizeof(entry));
-	contacts_free(&contacts);
+	contacts_release(contacts);
 	// Another failure only costs the next short text a session. Here an outdated key may stay.
 	if (result != 0 &&
 		(op->settings.verbose ||

@@ -20,18 +20,18 @@
 static bool find_name(struct operation *op, const struct arrival_from *from,
 	char text[ARRIVAL_NAME_SIZE], uint8_t delivery_key[ENDPOINT_KEY_SIZE])
 {
-	struct contacts book;
+	const struct contacts *book;
 
 	if (operation_contacts(op, &book) != BR_OK)
 		return false;
 	const struct contacts_entry *entry =
-		from->identity_key != NULL ? contacts_find_identity(&book, from->identity_key)
-					   : contacts_find_delivery(&book, from->delivery_key);
+		from->identity_key != NULL ? contacts_find_identity(book, from->identity_key)
+					   : contacts_find_delivery(book, from->delivery_key);
 	if (entry != NULL) {
 		snprintf(text, ARRIVAL_NAME_SIZE, "%s", entry->name);
-		memcpy(delivery_key, entry->contact.peer.delivery_key, ENDPOINT_KEY_SIZE);
+		memcpy(delivery_key, entry->peer.delivery_key, ENDPOINT_KEY_SIZE);
 	}
-	contacts_free(&book);
+	contacts_release(book);
 	return entry != NULL;
 }
 

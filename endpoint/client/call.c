@@ -372,7 +372,7 @@ static void on_ended(struct calling *calling)
 static void record(struct outgoing *o, br_id id)
 {
 	const struct contacts_entry *entry =
-		contacts_find_identity(&o->calling.contacts, o->op.contact.identity_key);
+		contacts_find_identity(o->calling.contacts, o->op.contact.identity_key);
 
 	conversation_record(
 		&o->conversation, id, false, o->op.contact.identity_key, o->name, entry != NULL);

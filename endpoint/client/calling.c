@@ -28,7 +28,7 @@ static void on_closed(uv_handle_t *closing)
 {
 	struct calling *c = closing->data;
 
-	contacts_free(&c->contacts);
+	contacts_release(c->contacts);
 	operation_resume(c->op, c->code);
 }
 
@@ -168,11 +168,11 @@ static void own_relays(struct calling *c, struct phone_config *config)
 static void read_contacts_again(struct calling *c)
 {
 	char error[CONTACTS_ERROR_SIZE];
-	struct contacts now;
+	const struct contacts *now;
 
-	if (contacts_load(&now, c->contacts.storage, error) != 0)
+	if (contacts_hold(c->op->contacts, &now, error) != 0)
 		return;
-	contacts_free(&c->contacts);
+	contacts_release(c->contacts);
 	c->contacts = now;
 }
 
@@ -182,7 +182,7 @@ static enum phone_trust trust(void *context, const uint8_t identity_key[ENDPOINT
 	struct calling *c = context;
 
 	read_contacts_again(c);
-	return admission_of_caller(c->op, &c->contacts, identity_key, peer);
+	return admission_of_caller(c->op, c->contacts, identity_key, peer);
 }
 
 void calling_note_place(struct calling *calling, const uint8_t identity_key[ENDPOINT_KEY_SIZE],
@@ -191,11 +191,11 @@ void calling_note_place(struct calling *calling, const uint8_t identity_key[ENDP
 	const struct contacts_entry *entry;
 	char error[CONTACTS_ERROR_SIZE];
 
-	if (contacts_check(&calling->contacts, identity_key, peer, &entry) != CONTACTS_MOVED)
+	if (contacts_check(calling->contacts, identity_key, peer, &entry) != CONTACTS_MOVED)
 		return;
-	struct endpoint_contact contact = entry->contact;
+	struct endpoint_contact contact = contacts_entry_card(entry);
 	contact.peer = *peer;
-	if (contacts_update(calling->contacts.storage, &contact, error) == 0)
+	if (contacts_update(calling->op->contacts, &contact, error) == 0)
 		operation_warn(calling->op,
 			"%s has a new delivery key: the stored card was updated", entry->name);
 	else
@@ -206,7 +206,7 @@ static bool has_devices(void *context)
 {
 	const struct calling *c = context;
 
-	return identity_has_devices(c->op->storage);
+	return operation_has_devices(c->op);
 }
 
 static int begin(struct calling *c, struct phone_config *config)
@@ -227,7 +227,7 @@ static int begin(struct calling *c, struct phone_config *config)
 	nearby_attach(c->op, c->phone);
 	phone_limit_tokens(c->phone, purse_take_at);
 	gate_attach(
-		c->op, c->phone, contacts_find_identity(&c->contacts, c->op->contact.identity_key));
+		c->op, c->phone, contacts_find_identity(c->contacts, c->op->contact.identity_key));
 	if (c->sends_files)
 		phone_take(c->phone, 0, config->identity_seed);
 	else if ((c->op->flags & BR_HIDDEN) == 0)
@@ -281,7 +281,7 @@ bool calling_begin(struct calling *calling, struct operation *op, bool listening
 	sodium_memzero(config.delivery_seed, sizeof(config.delivery_seed));
 	identity_wipe(&identity);
 	if (code != BR_OK) {
-		contacts_free(&calling->contacts);
+		contacts_release(calling->contacts);
 		nearby_close(op);
 		operation_resume(op, code);
 	}
@@ -298,14 +298,14 @@ void calling_add_relays(struct calling *calling, bool listening)
 		own_relays(calling, &config);
 	phone_add_relays(calling->phone, &config);
 	gate_attach(op, calling->phone,
-		contacts_find_identity(&calling->contacts, op->contact.identity_key));
+		contacts_find_identity(calling->contacts, op->contact.identity_key));
 }
 
 const char *calling_name(const struct calling *calling,
 	const uint8_t identity_key[ENDPOINT_KEY_SIZE], char text[CALLING_NAME_SIZE])
 {
 	const struct contacts_entry *entry =
-		contacts_find_identity(&calling->contacts, identity_key);
+		contacts_find_identity(calling->contacts, identity_key);
 	char fingerprint[ENDPOINT_CONTACT_FINGERPRINT_SIZE];
 
 	if (entry != NULL)

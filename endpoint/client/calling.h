@@ -19,7 +19,7 @@ struct calling {
 	struct phone_driver *driver;
 	struct phone *phone;
 	struct slot_clock *slots; // NULL: the phone sends files
-	struct contacts contacts;
+	const struct contacts *contacts;
 	bool sends_files;                                                 // phone_streams.h
 	size_t relay_count;                                               // our own
 	char relay_text[PHONE_RELAYS_MAX][ENDPOINT_CONTACT_NAME_MAX + 8]; // of these, for messages

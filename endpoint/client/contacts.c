@@ -59,7 +59,7 @@ const char *br_card(struct br *br)
 {
 	if (operation_find_self(&br->base) != BR_OK)
 		return NULL;
-	lan_card_complete(&br->base.self, &br->storage);
+	lan_card_complete(&br->base.self, br->base.contacts);
 	if (endpoint_contact_format(&br->base.self, br->card) == 0)
 		return br->card;
 	operation_warn(&br->base, "the identity has no relay for its card: call br_relay first");
@@ -67,7 +67,7 @@ const char *br_card(struct br *br)
 }
 
 // Returns 0 or a negative errno, or 1 if there is no such action.
-static int apply(const struct br_storage *storage, const char *name, const char *action,
+static int apply(struct contacts_store *store, const char *name, const char *action,
 	const struct endpoint_contact *card, char error[CONTACTS_ERROR_SIZE])
 {
 	const bool on = strncmp(action, "un", 2) != 0;
@@ -75,19 +75,19 @@ static int apply(const struct br_storage *storage, const char *name, const char 
 	enum privacy privacy;
 
 	if (card != NULL && strcmp(action, "add") == 0)
-		return contacts_add(storage, name, card, error);
+		return contacts_add(store, name, card, error);
 	if (card != NULL)
-		return strcmp(action, "accept") == 0 ? contacts_accept(storage, name, card, error)
+		return strcmp(action, "accept") == 0 ? contacts_accept(store, name, card, error)
 						     : 1;
 	if (privacy_parse(action, &privacy))
-		return contacts_set_privacy(storage, name, privacy, error);
+		return contacts_set_privacy(store, name, privacy, error);
 	if (strcmp(action, "remove") == 0)
-		return contacts_remove(storage, name, error);
+		return contacts_remove(store, name, error);
 	if (strcmp(stem, "block") == 0)
-		return contacts_block(storage, name, on, error);
+		return contacts_block(store, name, on, error);
 	if (strcmp(stem, "hide") == 0)
-		return contacts_hide(storage, name, on, false, error);
-	return strcmp(stem, "cover") == 0 ? contacts_hide(storage, name, true, on, error) : 1;
+		return contacts_hide(store, name, on, false, error);
+	return strcmp(stem, "cover") == 0 ? contacts_hide(store, name, true, on, error) : 1;
 }
 
 int br_contact_change(struct br *br, const char *name, const char *action, const char *card)
@@ -95,7 +95,7 @@ int br_contact_change(struct br *br, const char *name, const char *action, const
 	struct operation *op = &br->base;
 	char error[CONTACTS_ERROR_SIZE];
 	struct endpoint_contact contact;
-	struct contacts contacts;
+	const struct contacts *contacts;
 
 	if (name == NULL || action == NULL)
 		return client_refuse_null(br, "the name or the action");
@@ -104,9 +104,8 @@ int br_contact_change(struct br *br, const char *name, const char *action, const
 	const int code = operation_contacts(op, &contacts);
 	if (code != BR_OK)
 		return code;
-	const int result =
-		apply(contacts.storage, name, action, card != NULL ? &contact : NULL, error);
-	contacts_free(&contacts);
+	const int result = apply(op->contacts, name, action, card != NULL ? &contact : NULL, error);
+	contacts_release(contacts);
 	if (result > 0)
 		return operation_fail(op, BR_INVALID,
 			"there is no action \"%s\" %s a card: endpoint_client(3) lists the actions",
@@ -129,18 +128,18 @@ int br_contacts(struct br *br, br_event_fn *each, void *context)
 {
 	if (each == NULL)
 		return client_refuse_null(br, "the callback");
-	struct contacts contacts;
+	const struct contacts *contacts;
 	const int code = operation_contacts(&br->base, &contacts);
 	bool more = true;
 
 	if (code != BR_OK)
 		return code;
-	for (size_t i = 0; more && i < contacts.count; i++) {
+	for (size_t i = 0; more && i < contacts->count; i++) {
 		const struct br_event item = {
-			.type = BR_ITEM, .fields = card_json_entry(&contacts.entries[i])};
+			.type = BR_ITEM, .fields = card_json_entry(&contacts->entries[i])};
 		more = each(context, &item);
 		json_decref(item.fields);
 	}
-	contacts_free(&contacts);
+	contacts_release(contacts);
 	return BR_OK;
 }

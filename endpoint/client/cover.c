@@ -89,14 +89,13 @@ static void report_failure(struct flow *f, const char *why)
 static void read_records(struct flow *f)
 {
 	char error[CONTACTS_ERROR_SIZE];
-	struct contacts contacts;
-	const bool loaded = contacts_load(&contacts, f->cover->session->op->storage, error) == 0;
+	const struct contacts *contacts;
+	const bool loaded = contacts_hold(f->cover->session->op->contacts, &contacts, error) == 0;
 
 	f->read_ms = ENDPOINT_NEVER;
-	cover_relays_read(&f->cover->relays, loaded ? &contacts : &(struct contacts){0},
+	cover_relays_read(&f->cover->relays, loaded ? contacts : &(struct contacts){0},
 		box_way_boxes(f->way), now_ms());
-	if (loaded)
-		contacts_free(&contacts);
+	contacts_release(contacts);
 	box_way_wake(f->way);
 }
 

@@ -286,7 +286,7 @@ static void connected(struct direct_inbox *inbox, const struct phone_event *even
 {
 	struct direct_file *file = file_of_call(inbox, 0);
 	if (file == NULL || event->incoming.trust != PHONE_KNOWN ||
-		(inbox->session != NULL && identity_has_devices(inbox->op->storage))) {
+		(inbox->session != NULL && operation_has_devices(inbox->op))) {
 		phone_hangup(phone_of(inbox), event->call, phone_driver_now());
 		return;
 	}
@@ -355,11 +355,11 @@ static enum phone_trust trust(void *context, const uint8_t identity_key[ENDPOINT
 	const struct endpoint_peer *peer)
 {
 	struct direct_inbox *inbox = context;
-	struct contacts contacts;
+	const struct contacts *contacts;
 	if (operation_contacts(inbox->op, &contacts) != BR_OK)
 		return PHONE_REFUSED;
-	enum phone_trust result = admission_of_caller(inbox->op, &contacts, identity_key, peer);
-	contacts_free(&contacts);
+	enum phone_trust result = admission_of_caller(inbox->op, contacts, identity_key, peer);
+	contacts_release(contacts);
 	if (result == PHONE_REFUSED)
 		id_set_add(&inbox->refused, peer->delivery_key);
 	else

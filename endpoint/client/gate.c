@@ -63,13 +63,13 @@ static bool allows_direct(void *context, const uint8_t *identity_key)
 {
 	const struct operation *op = context;
 	char error[CONTACTS_ERROR_SIZE];
-	struct contacts book;
+	const struct contacts *book;
 
-	if (contacts_load(&book, op->storage, error) != 0)
+	if (contacts_hold(op->contacts, &book, error) != 0)
 		return false;
-	const enum privacy privacy = identity_key != NULL ? privacy_of_caller(&book, identity_key)
-							  : privacy_widest(&book);
-	contacts_free(&book);
+	const enum privacy privacy =
+		identity_key != NULL ? privacy_of_caller(book, identity_key) : book->widest;
+	contacts_release(book);
 	return exposure_allows(privacy, EXPOSURE_CONTACT);
 }
 

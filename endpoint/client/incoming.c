@@ -139,7 +139,7 @@ static void take(struct incoming *in)
 
 static int accept_call(const struct incoming *in)
 {
-	const bool has_devices = identity_has_devices(in->relay->session->op->storage);
+	const bool has_devices = operation_has_devices(in->relay->session->op);
 
 	return endpoint_accept(in->relay->core, in->call, LIVE_ANSWER_DEVICES,
 		has_devices ? sizeof(LIVE_ANSWER_DEVICES) : sizeof(LIVE_ANSWER),

@@ -13,7 +13,7 @@ enum { SURVEY_MS = 1500 };
 
 struct survey {
 	struct operation op;
-	struct contacts book;
+	const struct contacts *book;
 	struct id_set shown[LAN_ROLES];
 	bool seeks;
 	bool heard, found; // any device; a contact
@@ -27,7 +27,7 @@ static void on_found(struct operation *op, const struct lan_contact *contact, en
 			    : role == LAN_MESSAGES ? "messages"
 						   : "borrowers";
 	const struct contacts_entry *entry =
-		contact != NULL ? contacts_find_identity(&s->book, contact->identity_key) : NULL;
+		contact != NULL ? contacts_find_identity(s->book, contact->identity_key) : NULL;
 	char text[CONTACTS_NAME_MAX + 32];
 
 	s->heard = s->heard || !lan_path_is_loop(path);
@@ -48,10 +48,10 @@ static int verdict(struct survey *s)
 		return BR_OK;
 	if (nearby_link_count(&s->op) == 0)
 		return operation_fail(&s->op, BR_UNREACHABLE, NEARBY_NO_NETWORK);
-	if (s->book.count == 0)
+	if (s->book->count == 0)
 		return operation_fail(&s->op, BR_PEER,
 			"you have no contact: add a contact with relaycall contacts add");
-	if (!exposure_allows(privacy_widest(&s->book), EXPOSURE_CONTACT))
+	if (!exposure_allows(s->book->widest, EXPOSURE_CONTACT))
 		return operation_fail(&s->op, BR_PEER,
 			"no contact has the privacy setting \"direct\": see relaycall contacts");
 	return operation_fail(&s->op, BR_PEER, "%s",
@@ -81,7 +81,7 @@ static void destroy(struct operation *op)
 {
 	struct survey *s = (struct survey *)op;
 
-	contacts_free(&s->book);
+	contacts_release(s->book);
 	for (size_t i = 0; i < LAN_ROLES; i++)
 		id_set_clear(&s->shown[i]);
 }
@@ -93,7 +93,7 @@ static int prepare(struct survey *s, const char *action)
 	const bool on = strcasecmp(action, "on") == 0;
 
 	if (on || strcasecmp(action, "off") == 0)
-		return contacts_set_lan(op->storage, on, error) == 0
+		return contacts_set_lan(op->contacts, on, error) == 0
 			       ? BR_OK
 			       : operation_fail(op, BR_ERROR, "%s", error);
 	if (strcasecmp(action, "find") != 0)
@@ -101,12 +101,11 @@ static int prepare(struct survey *s, const char *action)
 			"there is no action \"%s\": give on, off, find, lend or borrow", action);
 	s->seeks = true;
 	const int code = operation_contacts(op, &s->book);
-	if (code != BR_OK || operation_may_use_lan(op, &s->book, NULL))
+	if (code != BR_OK || operation_may_use_lan(op, s->book, NULL))
 		return code;
 	return operation_fail(op, BR_INVALID, "%s",
-		lan_is_on(&s->book)
-			? "a setting forbids the LAN: unset no-lan, relay-only and cover"
-			: "the LAN is off: run relaycall lan on");
+		lan_is_on(s->book) ? "a setting forbids the LAN: unset no-lan, relay-only and cover"
+				   : "the LAN is off: run relaycall lan on");
 }
 
 int br_lan(struct br *br, const char *action, br_id *id)

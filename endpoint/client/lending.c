@@ -45,14 +45,14 @@ static void send_loan(struct operation *op, const struct lan_contact *contact,
 // Emits a notice that begins with the contact's name.
 static void tell(struct operation *op, const struct lan_contact *contact, const char *what)
 {
-	struct contacts book;
+	const struct contacts *book;
 
 	if (operation_contacts(op, &book) != BR_OK)
 		return;
-	const struct contacts_entry *entry = contacts_find_identity(&book, contact->identity_key);
+	const struct contacts_entry *entry = contacts_find_identity(book, contact->identity_key);
 	if (entry != NULL)
 		operation_warn(op, "%s %s", entry->name, what);
-	contacts_free(&book);
+	contacts_release(book);
 }
 
 // ---- the lender ----

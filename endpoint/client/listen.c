@@ -377,7 +377,7 @@ int br_listen(struct br *br, br_id *id)
 		return BR_ERROR;
 	l->cover_socket = -1;
 	int code = operation_prepare_listening(&l->op);
-	if (code == BR_OK && l->op.settings.cover_always && identity_has_devices(l->op.storage))
+	if (code == BR_OK && l->op.settings.cover_always && operation_has_devices(&l->op))
 		code = operation_fail(&l->op, BR_INVALID,
 			"an identity with several devices receives its texts as letters (offline "
 			"messages), which cover traffic does not hide: leave out --cover, or "

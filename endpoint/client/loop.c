@@ -27,6 +27,7 @@ static int create(struct br **out, br_event_fn *event, void *context)
 	uv_async_init(&br->loop, &br->alive, NULL);
 	uv_timer_init(&br->loop, &br->deadline);
 	br->base.storage = &br->storage;
+	br->base.contacts = &br->state.contacts;
 	br->presence = -1;
 	*out = br;
 	return BR_OK;
@@ -52,6 +53,7 @@ int br_open(struct br **out, const char *identity, br_event_fn *event, void *con
 	// The first read reports a problem.
 	(void)file_storage_init(&br->files, anchor(identity, path));
 	br->storage = br->files.storage;
+	state_open(&br->state, &br->storage, file_storage_changed);
 	br->base.settings.identity = br->files.identity;
 	return BR_OK;
 }
@@ -67,6 +69,7 @@ int br_open_storage(
 		return BR_ERROR;
 	struct br *br = *out;
 	br->storage = *storage;
+	state_open(&br->state, &br->storage, NULL);
 	br->presence = presence_in_memory(br->presence_path);
 	br->base.settings.identity = br->presence_path;
 	return BR_OK;
@@ -100,6 +103,8 @@ void br_close(struct br *br)
 	for (size_t i = 0; i < CLIENT_OPERATIONS_MAX; i++)
 		free(br->results[i].reason);
 	presence_hide(&br->presence);
+	state_close(&br->state);
+	file_storage_close(&br->files);
 	tdestroy(br->strings, free);
 	free(br);
 }

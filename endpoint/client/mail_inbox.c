@@ -28,27 +28,26 @@ static struct arrival_from from_of(const struct mail_person *person, uint32_t wr
 
 static enum trust check_trust(const struct mail_inbox *inbox, const struct mail_person *person)
 {
-	return trust_check(&inbox->contacts, person->identity, NULL,
+	return trust_check(inbox->contacts, person->identity, NULL,
 		inbox->op->settings.known_only ? TRUST_KNOWN_ONLY : 0, NULL);
 }
 
 static bool load_contacts(struct mail_inbox *inbox)
 {
-	if (!inbox->has_contacts)
-		inbox->has_contacts = operation_contacts(inbox->op, &inbox->contacts) == BR_OK;
-	inbox->failed |= !inbox->has_contacts;
-	return inbox->has_contacts;
+	contacts_release(inbox->contacts);
+	inbox->failed |= operation_contacts(inbox->op, &inbox->contacts) != BR_OK;
+	return inbox->contacts != NULL;
 }
 
 static int find_contact(void *context, uint32_t number, const uint8_t **identity)
 {
 	struct mail_inbox *inbox = context;
-	const struct contacts *book = &inbox->contacts;
 
-	if (!load_contacts(inbox))
+	if (inbox->contacts == NULL && !load_contacts(inbox))
 		return -1;
+	const struct contacts *book = inbox->contacts;
 	*identity = number < book->count && !book->entries[number].blocked
-			    ? book->entries[number].contact.identity_key
+			    ? book->entries[number].identity_key
 			    : NULL;
 	return (int)book->count;
 }
@@ -385,9 +384,8 @@ struct mail_calls mail_inbox_calls(struct mail_inbox *inbox)
 
 void mail_inbox_end(struct mail_inbox *inbox)
 {
-	if (inbox->has_contacts)
-		contacts_free(&inbox->contacts);
-	inbox->has_contacts = false;
+	contacts_release(inbox->contacts);
+	inbox->contacts = NULL;
 	if (inbox->open)
 		inbox_close(&inbox->file);
 	inbox->open = false;

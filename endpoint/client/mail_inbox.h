@@ -14,13 +14,12 @@ struct mail_inbox {
 	struct operation *op;
 	struct inbox file; // the one that comes
 	bool open;
-	struct id_set told;       // files that were named as waiting; the owner clears it
-	unsigned shown;           // texts and files since the beginning
-	bool failed;              // something could not be kept or shown, is damaged, or is lost
-	bool warned;              // of another device
-	struct sent_file *sent;   // the file that is left for a contact
-	struct contacts contacts; // read once in a visit
-	bool has_contacts;
+	struct id_set told;     // files that were named as waiting; the owner clears it
+	unsigned shown;         // texts and files since the beginning
+	bool failed;            // something could not be kept or shown, is damaged, or is lost
+	bool warned;            // of another device
+	struct sent_file *sent; // the file that is left for a contact
+	const struct contacts *contacts; // as of the last letter; NULL: none yet
 };
 
 // What of struct mail_calls an inbox can do.

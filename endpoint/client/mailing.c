@@ -236,26 +236,29 @@ static void begin_visit(struct mailing *g)
 // Replaces the finished visits by those of the next contact for whom something waits.
 static void add_owed(struct mailing *g)
 {
-	struct contacts book;
+	const struct contacts *book;
 
 	mail_plan_clear(&g->plan);
 	g->unpassed[0] = 0;
 	if (operation_contacts(g->op, &book) != BR_OK)
 		return;
 	if (mail_file_open(&g->file) == 0) {
-		while (g->plan.count == 0 && g->next_contact < book.count) {
-			const size_t i = g->next_contact++;
-			const struct endpoint_contact *to = &book.entries[i].contact;
-			const struct mail_person person = mail_person_of(to);
-			if (lan_card_has_no_relay(to) || book.entries[i].blocked)
+		while (g->plan.count == 0 && g->next_contact < book->count) {
+			const struct contacts_entry *entry = &book->entries[g->next_contact++];
+			struct mail_person person;
+			memcpy(person.identity, entry->identity_key, MAIL_KEY_SIZE);
+			memcpy(person.delivery, entry->peer.delivery_key, MAIL_KEY_SIZE);
+			if (entry->blocked ||
+				!mail_waits(&g->file.state, &person, (uint32_t)time(NULL)))
 				continue;
-			if (mail_waits(&g->file.state, &person, (uint32_t)time(NULL)))
+			const struct endpoint_contact to = contacts_entry_card(entry);
+			if (!lan_card_has_no_relay(&to))
 				(void)mail_plan_add_contact(
-					&g->plan, to, operation_privacy(g->op, &book.entries[i]));
+					&g->plan, &to, operation_privacy(g->op, entry));
 		}
 		(void)mail_file_close(&g->file);
 	}
-	contacts_free(&book);
+	contacts_release(book);
 }
 
 static void begin_round(struct mailing *g, bool leaving, unsigned patience_ms)

@@ -89,12 +89,11 @@ static void move_frame(struct meeting *m, uint64_t now)
 // Applies a block, or a new contact, to the members who are present.
 static void follow_contacts(struct meeting *m, uint64_t now)
 {
-	uint8_t version[CONTACTS_VERSION_SIZE];
+	const uint64_t version = contacts_version(m->op.contacts);
 
-	contacts_version(m->op.storage, version);
-	if (memcmp(version, m->contacts_version, sizeof(version)) == 0)
+	if (version == m->contacts_version)
 		return;
-	memcpy(m->contacts_version, version, sizeof(version));
+	m->contacts_version = version;
 	group_trust_changed(m->group, now);
 }
 
@@ -373,19 +372,19 @@ static void destroy(struct operation *op)
 static int apply_gate(struct operation *op)
 {
 	struct operation_relay *relay = &op->relays[OPERATION_ITS];
-	struct contacts contacts;
+	const struct contacts *contacts;
 
 	relay->card = op->contact.relays[0];
 	endpoint_contact_address_format(
 		&relay->card.addresses[0], relay->text, sizeof(relay->text));
 	if (operation_contacts(op, &contacts) != BR_OK)
 		return BR_ERROR;
-	op->privacy = privacy_of_caller(&contacts, op->contact.identity_key);
+	op->privacy = privacy_of_caller(contacts, op->contact.identity_key);
 	const bool at_home = route_own_relay(&op->self, &relay->card) != ROUTE_NO_RELAY;
 	// A loan leads only to an own relay.
 	op->lan = at_home && op->privacy == PRIVACY_DIRECT &&
-		  operation_may_use_lan(op, &contacts, NULL);
-	contacts_free(&contacts);
+		  operation_may_use_lan(op, contacts, NULL);
+	contacts_release(contacts);
 	if (at_home)
 		operation_check_loan(op);
 	if (at_home && memcmp(op->contact.identity_key, op->self.identity_key, GROUP_KEY_SIZE) == 0)

@@ -25,8 +25,8 @@ struct meeting {
 	uint64_t call;                          // the seat at the relay; 0: none is asked for
 	uint64_t enter_at, status_at, leave_at; // or ENDPOINT_NEVER
 	uint64_t answered_at; // the relay's last MEASURED; ENDPOINT_NEVER: its silence was told
-	uint8_t contacts_version[CONTACTS_VERSION_SIZE]; // that the group has applied
-	unsigned first_hop;                              // which own relay begins the circuits
+	uint64_t contacts_version; // that the group has applied
+	unsigned first_hop;        // which own relay begins the circuits
 	bool was_seated;
 	bool refused, removed; // by the relay; by the owner
 	int shown;             // presence.h

@@ -14,15 +14,15 @@ static bool same(const uint8_t *identity, const struct endpoint_contact *card)
 enum group_standing meeting_trust(void *context, const uint8_t *identity)
 {
 	struct operation *op = context;
-	struct contacts contacts;
+	const struct contacts *contacts;
 
 	if (same(identity, &op->self))
 		return GROUP_IN;
 	if (operation_contacts(op, &contacts) != BR_OK)
 		return GROUP_OUT;
 	const enum trust trust = trust_check(
-		&contacts, identity, NULL, op->settings.known_only ? TRUST_KNOWN_ONLY : 0, NULL);
-	contacts_free(&contacts);
+		contacts, identity, NULL, op->settings.known_only ? TRUST_KNOWN_ONLY : 0, NULL);
+	contacts_release(contacts);
 	return trust == TRUST_CONTACT ? GROUP_IN
 	       : trust_admits(trust)  ? GROUP_UNDECIDED
 				      : GROUP_OUT;
@@ -31,7 +31,7 @@ enum group_standing meeting_trust(void *context, const uint8_t *identity)
 static void name(struct operation *op, struct meeting_member *member, const uint8_t *identity)
 {
 	char fingerprint[ENDPOINT_CONTACT_FINGERPRINT_SIZE];
-	struct contacts contacts;
+	const struct contacts *contacts;
 
 	*member = (struct meeting_member){.id = operation_new_id(op)};
 	memcpy(member->identity, identity, GROUP_KEY_SIZE);
@@ -44,11 +44,11 @@ static void name(struct operation *op, struct meeting_member *member, const uint
 		endpoint_contact_fingerprint(identity, fingerprint));
 	if (operation_contacts(op, &contacts) != BR_OK)
 		return;
-	const struct contacts_entry *entry = contacts_find_identity(&contacts, identity);
+	const struct contacts_entry *entry = contacts_find_identity(contacts, identity);
 	member->known = entry != NULL;
 	if (member->known)
 		memcpy(member->name, entry->name, sizeof(member->name));
-	contacts_free(&contacts);
+	contacts_release(contacts);
 }
 
 static bool has_other_seat(const struct meeting *m, unsigned seat)

@@ -21,13 +21,13 @@ static int find_heir(struct operation *op, struct name_job *job, const char *to)
 {
 	char error[CONTACTS_ERROR_SIZE];
 	struct endpoint_contact heir;
-	struct contacts contacts;
+	const struct contacts *contacts;
 	const char *name;
 
 	if (operation_contacts(op, &contacts) != BR_OK)
 		return BR_ERROR;
-	const int result = contacts_meant(&contacts, to, &heir, &name, error);
-	contacts_free(&contacts);
+	const int result = contacts_meant(contacts, to, &heir, &name, error);
+	contacts_release(contacts);
 	if (result != 0)
 		return operation_fail(op, BR_INVALID, "%s", error);
 	if (app_tag(heir.peer.namespace_id) != app_tag(op->self.peer.namespace_id))

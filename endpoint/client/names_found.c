@@ -10,13 +10,13 @@
 bool names_is_meant(const struct operation *op, const char *word)
 {
 	char error[CONTACTS_ERROR_SIZE];
-	struct contacts contacts;
+	const struct contacts *contacts;
 
 	if (word == NULL || !name_address_is_meant(word) ||
-		contacts_load(&contacts, op->storage, error) != 0)
+		contacts_hold(op->contacts, &contacts, error) != 0)
 		return false;
-	const bool is_contact = contacts_find_name(&contacts, word) != NULL;
-	contacts_free(&contacts);
+	const bool is_contact = contacts_find_name(contacts, word) != NULL;
+	contacts_release(contacts);
 	return !is_contact;
 }
 
@@ -24,21 +24,21 @@ bool names_is_meant(const struct operation *op, const char *word)
 static int take_contact(struct operation *op, struct naming *naming, const uint8_t *identity_key)
 {
 	const bool has_key = strchr(naming->label, '#') != NULL;
-	struct contacts contacts;
+	const struct contacts *contacts;
 
 	if (operation_contacts(op, &contacts) != BR_OK)
 		return BR_ERROR;
-	const struct contacts_entry *entry = contacts_find_name(&contacts, naming->given);
+	const struct contacts_entry *entry = contacts_find_name(contacts, naming->given);
 	if (entry == NULL && identity_key != NULL)
-		entry = contacts_find_identity(&contacts, identity_key);
+		entry = contacts_find_identity(contacts, identity_key);
 	// A label with a key binds the name at that relay, whatever host the address has.
 	if (entry == NULL && has_key)
-		entry = contacts_find_name(&contacts, naming->label);
+		entry = contacts_find_name(contacts, naming->label);
 	if (entry != NULL) {
 		memcpy(naming->contact, entry->name, sizeof(naming->contact));
-		naming->job.found = entry->contact;
+		naming->job.found = contacts_entry_card(entry);
 	}
-	contacts_free(&contacts);
+	contacts_release(contacts);
 	return BR_OK;
 }
 
@@ -72,7 +72,7 @@ int names_bind(struct operation *op, struct naming *naming)
 		return BR_ERROR;
 	if (naming->contact[0] == 0) {
 		memcpy(naming->contact, naming->label, sizeof(naming->contact));
-		const int result = contacts_add(op->storage, naming->contact, card, error);
+		const int result = contacts_add(op->contacts, naming->contact, card, error);
 		if (result != 0)
 			return operation_fail(
 				op, result == -EEXIST ? BR_PEER : BR_ERROR, "%s", error);

@@ -47,16 +47,16 @@ bool naming_plan(struct mailing *g)
 	const struct endpoint_contact to = {
 		.relays = {g->name_job->address.relay}, .relay_count = 1};
 	enum privacy privacy = operation_privacy(g->op, NULL);
-	struct contacts book;
+	const struct contacts *book;
 	bool is_own = false;
 
 	for (size_t i = 0; i < g->plan.own_count; i++)
 		is_own |= route_same_relay(&g->plan.own[i], &to.relays[0]);
 	if (operation_contacts(g->op, &book) != BR_OK)
 		return false;
-	if (!is_own && privacy_strictest(&book) > privacy)
-		privacy = privacy_strictest(&book);
-	contacts_free(&book);
+	if (!is_own && book->strictest > privacy)
+		privacy = book->strictest;
+	contacts_release(book);
 	return mail_plan_add_contact(&g->plan, &to, privacy);
 }
 

@@ -19,9 +19,9 @@ struct nearby {
 	struct lan lan;
 	struct lan_sockets sockets;
 	struct handshake_identity self;
-	uint8_t book_version[CONTACTS_VERSION_SIZE]; // that lan.contacts were made of
-	int socket_error;                            // that was reported
-	struct phone *phone;                         // NULL: none yet
+	uint64_t book_version; // that lan.contacts were made of
+	int socket_error;      // that was reported
+	struct phone *phone;   // NULL: none yet
 	struct phone_lan_callee callee;
 	unsigned seeks;
 	uint64_t seek_ms;
@@ -40,13 +40,14 @@ static bool make_room(struct nearby *n, size_t count)
 	return n->lan.contacts != NULL;
 }
 
-static void add_contact(struct nearby *n, const struct endpoint_contact *card)
+static void add_contact(
+	struct nearby *n, const uint8_t *identity_key, const struct endpoint_peer *peer)
 {
 	struct lan_contact *contact = &n->lan.contacts[n->lan.contact_count];
 
-	contact->peer = card->peer;
-	memcpy(contact->identity_key, card->identity_key, ENDPOINT_KEY_SIZE);
-	if (lan_pair_key(&n->self, card->identity_key, contact->pair_key))
+	contact->peer = *peer;
+	memcpy(contact->identity_key, identity_key, ENDPOINT_KEY_SIZE);
+	if (lan_pair_key(&n->self, identity_key, contact->pair_key))
 		n->lan.contact_count++;
 }
 
@@ -54,22 +55,21 @@ static void add_contact(struct nearby *n, const struct endpoint_contact *card)
 static bool refresh(void *context)
 {
 	struct nearby *n = context;
-	uint8_t version[CONTACTS_VERSION_SIZE];
-	struct contacts book;
+	const uint64_t version = contacts_version(n->op->contacts);
+	const struct contacts *book;
 
-	contacts_version(n->op->storage, version);
-	if (memcmp(version, n->book_version, sizeof(version)) == 0)
+	if (version == n->book_version)
 		return n->lan.contact_count > 0;
-	memcpy(n->book_version, version, sizeof(version));
+	n->book_version = version;
 	if (!make_room(n, 0) || operation_contacts(n->op, &book) != BR_OK)
 		return false;
-	const bool on = make_room(n, book.count) && lan_is_on(&book);
-	for (size_t i = 0; on && i < book.count; i++)
-		if (!book.entries[i].blocked &&
+	const bool on = make_room(n, book->count) && lan_is_on(book);
+	for (size_t i = 0; on && i < book->count; i++)
+		if (!book->entries[i].blocked &&
 			exposure_allows(
-				operation_privacy(n->op, &book.entries[i]), EXPOSURE_CONTACT))
-			add_contact(n, &book.entries[i].contact);
-	contacts_free(&book);
+				operation_privacy(n->op, &book->entries[i]), EXPOSURE_CONTACT))
+			add_contact(n, book->entries[i].identity_key, &book->entries[i].peer);
+	contacts_release(book);
 	return n->lan.contact_count > 0;
 }
 
@@ -276,7 +276,7 @@ void nearby_find(struct operation *op, enum lan_role role, uint64_t wait_ms,
 	struct nearby *n = create(op, role, false);
 
 	if (n != NULL && make_room(n, 1))
-		add_contact(n, &op->contact);
+		add_contact(n, op->contact.identity_key, &op->contact.peer);
 	run_stage(op, wait_ms, done);
 }
 

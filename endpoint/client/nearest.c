@@ -149,7 +149,7 @@ int br_relay_nearest(struct br *br, br_id *id)
 	static const struct operation_kind kind = {
 		.size = sizeof(struct nearest), .start = nearest_start};
 	struct nearest *n = operation_create(br, &kind, id);
-	struct contacts book;
+	const struct contacts *book;
 
 	if (n == NULL)
 		return BR_ERROR;
@@ -162,8 +162,8 @@ int br_relay_nearest(struct br *br, br_id *id)
 	if (code == BR_OK) {
 		// A listed relay may be a contact's. It also never displaces a stored second relay.
 		n->with_listed = op->self.relay_count == 1 &&
-				 exposure_allows(privacy_strictest(&book), EXPOSURE_ITS_RELAY);
-		contacts_free(&book);
+				 exposure_allows(book->strictest, EXPOSURE_ITS_RELAY);
+		contacts_release(book);
 	}
 	return operation_submit(op, code, id);
 }

@@ -161,6 +161,7 @@ void *operation_create(struct br *br, const struct operation_kind *kind, br_id *
 	op->br = br;
 	op->loop = &br->loop;
 	op->storage = &br->storage;
+	op->contacts = &br->state.contacts;
 	op->kind = kind;
 	op->settings = br->base.settings;
 	return op;

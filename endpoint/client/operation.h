@@ -64,6 +64,7 @@ struct operation {
 	struct br *br;
 	uv_loop_t *loop;
 	const struct br_storage *storage;
+	struct contacts_store *contacts;
 	br_id id;
 	const struct operation_kind *kind;
 	struct settings settings;
@@ -136,8 +137,10 @@ json_t *event_hex(const uint8_t *bytes, size_t size);
 
 // Reads the identity, or makes it. The caller wipes it.
 int operation_identity(struct operation *op, struct identity *out);
-// Reads the contacts. The caller frees them.
-int operation_contacts(struct operation *op, struct contacts *out);
+// Returns true if the identity has several devices.
+bool operation_has_devices(const struct operation *op);
+// Takes a snapshot of the contacts. The caller passes it to contacts_release.
+int operation_contacts(struct operation *op, const struct contacts **out);
 // Sets op->self and our relays.
 int operation_find_self(struct operation *op);
 // Sets op->contact and its relays from a name or a card, op->flags, op->privacy, and then what

@@ -4,6 +4,7 @@
 
 #include "endpoint/client/operation.h"
 #include "endpoint/client/presence.h"
+#include "endpoint/engine/state.h"
 #include "endpoint/io/file_storage.h"
 #include "endpoint/mail/mail_credit.h"
 #include "endpoint/messages/seen.h"
@@ -35,6 +36,7 @@ struct br {
 	struct mail_wallet wallets[ENDPOINT_CONTACT_RELAYS_MAX];
 	struct lending *borrower; // lending.h; NULL: none
 	struct br_storage storage;
+	struct state state;
 	struct file_storage files; // of br_open
 	int presence;              // of br_open_storage; else -1
 	char presence_path[PRESENCE_PATH_SIZE];

@@ -22,18 +22,18 @@ enum { PURSE_MAX = 1024 * 1024 };
 static bool may_show(struct operation *op, const struct endpoint_token *token, bool is_foreign)
 {
 	char key_id[MARK_VALUE_SIZE], error[CONTACTS_ERROR_SIZE];
-	struct contacts book;
+	const struct contacts *book;
 
 	if (op->self.relay_count == 0)
 		return true;
 	if (operation_contacts(op, &book) != BR_OK)
 		return !is_foreign;
 	snprintf(key_id, sizeof(key_id), "%u", token->key_id);
-	const bool is_ours = marks_has(&book.marks, MARK_TOKEN, key_id);
-	contacts_free(&book);
+	const bool is_ours = marks_has(&book->marks, MARK_TOKEN, key_id);
+	contacts_release(book);
 	if (is_foreign) // a silent relay could not ask for one
 		return !is_ours && !op->relays[0].silent && !op->relays[1].silent;
-	if (!is_ours && contacts_note_token(op->storage, key_id, error) != 0)
+	if (!is_ours && contacts_note_token(op->contacts, key_id, error) != 0)
 		operation_warn(op, "%s", error);
 	return true;
 }

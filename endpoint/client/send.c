@@ -75,7 +75,7 @@ static int find_thread(struct sending *s)
 	const uint8_t *key =
 		threads_sending_key(&threads, op->self.identity_key, &op->contact, &met);
 	// Our devices would replace each other's thread at the contact.
-	s->message.has_thread = key != NULL && !identity_has_devices(op->storage);
+	s->message.has_thread = key != NULL && !operation_has_devices(op);
 	s->message.hybrid_only = marked || met || op->settings.post_quantum;
 	if (key != NULL)
 		memcpy(s->thread_key, key, sizeof(s->thread_key));

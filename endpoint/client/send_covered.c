@@ -178,7 +178,7 @@ static const char *obstacle(const struct sending *s, int fd)
 	if (fd == -ECONNREFUSED)
 		return "cover traffic needs \"relaycall listen --cover always\", which is not "
 		       "running for this identity";
-	if (s->message.has_devices || identity_has_devices(s->op.storage))
+	if (s->message.has_devices || operation_has_devices(&s->op))
 		return "an identity with several devices cannot use boxes (cover traffic messages)";
 	if (s->route.transport == ROUTE_LETTER)
 		return "a letter cannot be carried by a box (cover traffic message)";

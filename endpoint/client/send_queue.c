@@ -26,7 +26,7 @@ static const char *obstacle(
 	if (entry->blocked)
 		return "no text is queued for a blocked contact: run relaycall contacts unblock "
 		       "NAME";
-	if (entry->contact.relay_count == 0)
+	if (contacts_entry_card(entry).relay_count == 0)
 		return "the contact's card names no relay: ask the contact for a new card";
 	if (op->self.relay_count == 0)
 		return "sending a queued text needs your own relay: run relaycall id --relay "
@@ -36,13 +36,13 @@ static const char *obstacle(
 
 int send_queue_check(struct operation *op, const char *text)
 {
-	struct contacts book;
+	const struct contacts *book;
 	const int code = operation_contacts(op, &book);
 
 	if (code != BR_OK)
 		return code;
-	const char *wrong = obstacle(op, text, &book);
-	contacts_free(&book);
+	const char *wrong = obstacle(op, text, book);
+	contacts_release(book);
 	return wrong == NULL ? BR_OK : operation_fail(op, BR_INVALID, "%s", wrong);
 }
 

@@ -101,7 +101,7 @@ enum short_text short_text_receive(
 		return result;
 	// A box would reach this device alone. Its sender goes on with a session, and learns of the
 	// others.
-	if (threaded && threaded_is_box(m.content, m.size) && identity_has_devices(op->storage))
+	if (threaded && threaded_is_box(m.content, m.size) && operation_has_devices(op))
 		return result;
 	if (threaded)
 		threads_load(&threads, op->storage, endpoint_driver_now().wall_s);

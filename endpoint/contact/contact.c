@@ -3,6 +3,7 @@
 #include "endpoint/contact.h"
 #include "endpoint/contact/app.h"
 #include "endpoint/contact/private.h"
+#include "endpoint/contact/stored_card.h"
 
 #include "lib/crypto/blake3.h"
 #include "lib/net/cursor.h"
@@ -121,11 +122,8 @@ static bool take_contact(struct cursor *c, struct endpoint_contact *out)
 }
 
 // What a card consists of, and what would be of another alphabet of base64.
-static bool belongs(char c)
-{
-	return (c >= '0' && c <= '9') || (c >= 'A' && c <= 'Z') || (c >= 'a' && c <= 'z') ||
-	       strchr("-_:+/=", c) != NULL;
-}
+static const char alphabet[] =
+	"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_:+/=";
 
 // Leaves out what mails, chats and web pages put into a card: blanks, line breaks, quotation marks,
 // brackets, and marks that nobody sees. The checksum tells whether the rest is whole.
@@ -134,12 +132,13 @@ static bool without_marks(const char *text, char out[static ENDPOINT_CONTACT_TEX
 {
 	size_t size = 0;
 
-	for (; *text != 0; text++) {
-		if (!belongs(*text))
-			continue;
-		if (size == ENDPOINT_CONTACT_TEXT_SIZE - 1)
+	while (*text != 0) {
+		const size_t run = strspn(text, alphabet);
+		if (run >= ENDPOINT_CONTACT_TEXT_SIZE - size)
 			return false;
-		out[size++] = *text;
+		memcpy(out + size, text, run);
+		size += run;
+		text += run > 0 ? run : 1;
 	}
 	out[size] = 0;
 	return true;
@@ -150,7 +149,7 @@ static uint8_t version_of(const struct endpoint_contact *contact)
 	return app_tag(contact->peer.namespace_id) != 0 ? VERSION_APP : VERSION_2;
 }
 
-int endpoint_contact_parse(const char *text, struct endpoint_contact *out)
+int contact_parse_stored(const char *text, struct endpoint_contact *out)
 {
 	uint8_t bytes[BYTES_MAX], check[BLAKE3_HASH_LENGTH];
 	char card[ENDPOINT_CONTACT_TEXT_SIZE];
@@ -173,8 +172,15 @@ int endpoint_contact_parse(const char *text, struct endpoint_contact *out)
 	if (bytes[0] != VERSION_2 && bytes[0] != VERSION_APP)
 		return -EPROTONOSUPPORT;
 	struct cursor c = cursor_make(bytes + 1, size - 1);
-	if (!take_contact(&c, out) || bytes[0] != version_of(out))
-		return -EINVAL;
+	return take_contact(&c, out) && bytes[0] == version_of(out) ? 0 : -EINVAL;
+}
+
+int endpoint_contact_parse(const char *text, struct endpoint_contact *out)
+{
+	const int result = contact_parse_stored(text, out);
+
+	if (result != 0)
+		return result;
 	if (crypto_core_ed25519_is_valid_point(out->identity_key) == 0 ||
 		crypto_core_ed25519_is_valid_point(out->peer.delivery_key) == 0)
 		return -EKEYREJECTED;

@@ -7,9 +7,11 @@
 #include <sodium.h>
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #define TOO_LONG "the path of the identity file is too long"
 
@@ -124,6 +126,49 @@ const char *file_storage_init(struct file_storage *files, const char *identity)
 	if (length >= PATH_MAX)
 		files->problem = TOO_LONG;
 	return files->problem;
+}
+
+static void unwatch(struct file_watch *watch)
+{
+	if (watch->name != NULL && watch->fd >= 0)
+		close(watch->fd);
+	watch->name = NULL;
+}
+
+// Compares two versions of a file. Each release writes a new inode, and the open descriptor keeps
+// the old number from being reused. The other fields reveal an editor that writes in place.
+static bool is_same(const struct stat *a, const struct stat *b)
+{
+	return a->st_dev == b->st_dev && a->st_ino == b->st_ino && a->st_size == b->st_size &&
+	       a->st_mode == b->st_mode && a->st_ctim.tv_sec == b->st_ctim.tv_sec &&
+	       a->st_ctim.tv_nsec == b->st_ctim.tv_nsec;
+}
+
+bool file_storage_changed(void *context, const char *name)
+{
+	struct file_storage *files = context;
+	struct file_watch *watch = files->watches, now = {.name = name};
+	char path[PATH_MAX];
+
+	while (watch->name != NULL && strcmp(watch->name, name) != 0)
+		if (++watch == files->watches + FILE_STORAGE_WATCHES)
+			return true;
+	if (file_storage_path(files, name, path) != 0)
+		return true;
+	// Unlike stat, open makes NFS ask its server.
+	now.fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+	const bool same = now.fd >= 0 && fstat(now.fd, &now.status) == 0 &&
+			  is_same(&now.status, &watch->status);
+	unwatch(same ? &now : watch);
+	if (!same)
+		*watch = now;
+	return !same;
+}
+
+void file_storage_close(struct file_storage *files)
+{
+	for (unsigned i = 0; i < FILE_STORAGE_WATCHES; i++)
+		unwatch(&files->watches[i]);
 }
 
 void file_storage_remove_leftovers(

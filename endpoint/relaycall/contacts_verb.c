@@ -52,15 +52,15 @@ static int list(const struct contacts *book, bool json)
 	}
 	for (size_t i = 0; i < book->count; i++) {
 		const struct contacts_entry *entry = &book->entries[i];
+		const struct endpoint_contact card = contacts_entry_card(entry);
 		if (json)
 			output_json(card_json_entry(entry));
 		else
 			printf("%s%*s  %s  %s  %s%s%s\n", entry->name,
 				widest - columns(entry->name), "",
-				endpoint_contact_fingerprint(
-					entry->contact.identity_key, fingerprint),
-				safety_number(&entry->contact, number),
-				privacy_name(privacy_of(entry)), entry->covered ? ", covered" : "",
+				endpoint_contact_fingerprint(entry->identity_key, fingerprint),
+				safety_number(&card, number), privacy_name(privacy_of(entry)),
+				entry->covered ? ", covered" : "",
 				entry->blocked ? "  blocked" : "");
 	}
 	if (book->count == 0 && !json)
@@ -126,24 +126,25 @@ static int show(const struct contacts *book, const char *name, bool json)
 		output_json(card_json_entry(entry));
 		return RELAYCALL_OK;
 	}
+	const struct endpoint_contact card = contacts_entry_card(entry);
 	printf("name         %s\n", entry->name);
-	printf("fingerprint  %s\n",
-		endpoint_contact_fingerprint(entry->contact.identity_key, text));
-	printf("safety no.   %s\n", safety_number(&entry->contact, text));
+	printf("fingerprint  %s\n", endpoint_contact_fingerprint(entry->identity_key, text));
+	printf("safety no.   %s\n", safety_number(&card, text));
 	printf("privacy      %s%s\n", privacy_name(privacy_of(entry)),
 		entry->covered ? ", covered" : "");
 	if (entry->blocked)
 		puts("blocked      yes");
-	card_print_relays(&entry->contact, "relay        ", stdout);
-	endpoint_contact_format(&entry->contact, text);
+	card_print_relays(&card, "relay        ", stdout);
+	endpoint_contact_format(&card, text);
 	printf("card         %s\n", text);
 	return RELAYCALL_OK;
 }
 
 // ---- changing ----
 
-static int change(const struct contacts *book, const struct relaycall_options *options,
-	int (*make)(const struct br_storage *storage, const char *name,
+static int change(struct contacts_store *store, const struct contacts *book,
+	const struct relaycall_options *options,
+	int (*make)(struct contacts_store *store, const char *name,
 		const struct endpoint_contact *contact, char *error),
 	const char *result)
 {
@@ -157,7 +158,7 @@ static int change(const struct contacts *book, const struct relaycall_options *o
 			endpoint_contact_parse(name, &contact) == 0
 				? "the name comes first, then the card"
 				: error);
-	if (make(book->storage, name, &contact, error) != 0)
+	if (make(store, name, &contact, error) != 0)
 		return relaycall_fail(
 			contacts_name_valid(name) ? RELAYCALL_FAILED : RELAYCALL_USAGE, "%s",
 			error);
@@ -185,12 +186,12 @@ static int change(const struct contacts *book, const struct relaycall_options *o
 	return RELAYCALL_OK;
 }
 
-static int drop(const struct contacts *book, const struct relaycall_options *options)
+static int drop(struct contacts_store *store, const struct relaycall_options *options)
 {
 	char error[CONTACTS_ERROR_SIZE];
 	const char *name = options->operand[1];
 
-	if (contacts_remove(book->storage, name, error) != 0)
+	if (contacts_remove(store, name, error) != 0)
 		return relaycall_fail(RELAYCALL_FAILED, "%s", error);
 	if (options->json)
 		output_json(json_pack("{s:s,s:s}", "result", "removed", "name", name));
@@ -199,13 +200,13 @@ static int drop(const struct contacts *book, const struct relaycall_options *opt
 	return RELAYCALL_OK;
 }
 
-static int hide(const struct contacts *book, const struct relaycall_options *options, bool hidden,
+static int hide(struct contacts_store *store, const struct relaycall_options *options, bool hidden,
 	bool covered, const char *result)
 {
 	char error[CONTACTS_ERROR_SIZE];
 	const char *name = options->operand[1];
 
-	if (contacts_hide(book->storage, name, hidden, covered, error) != 0)
+	if (contacts_hide(store, name, hidden, covered, error) != 0)
 		return relaycall_fail(RELAYCALL_FAILED, "%s", error);
 	if (options->json)
 		output_json(json_pack("{s:s,s:s}", "result", result, "name", name));
@@ -214,7 +215,7 @@ static int hide(const struct contacts *book, const struct relaycall_options *opt
 	return RELAYCALL_OK;
 }
 
-static int set_privacy(const struct contacts *book, const struct relaycall_options *options)
+static int set_privacy(struct contacts_store *store, const struct relaycall_options *options)
 {
 	char error[CONTACTS_ERROR_SIZE];
 	const char *name = options->operand[1];
@@ -224,7 +225,7 @@ static int set_privacy(const struct contacts *book, const struct relaycall_optio
 		return relaycall_fail(RELAYCALL_USAGE,
 			"there is no privacy setting \"%s\": give direct, relay or hidden",
 			options->operand[2]);
-	if (contacts_set_privacy(book->storage, name, privacy, error) != 0)
+	if (contacts_set_privacy(store, name, privacy, error) != 0)
 		return relaycall_fail(RELAYCALL_FAILED, "%s", error);
 	if (options->json)
 		output_json(json_pack("{s:s,s:s,s:s}", "result", "set", "name", name, "privacy",
@@ -235,12 +236,13 @@ static int set_privacy(const struct contacts *book, const struct relaycall_optio
 	return RELAYCALL_OK;
 }
 
-static int block(const struct contacts *book, const struct relaycall_options *options, bool blocked)
+static int block(
+	struct contacts_store *store, const struct relaycall_options *options, bool blocked)
 {
 	char error[CONTACTS_ERROR_SIZE];
 	const char *word = options->operand[1], *result = blocked ? "blocked" : "unblocked";
 
-	if (contacts_block(book->storage, word, blocked, error) != 0)
+	if (contacts_block(store, word, blocked, error) != 0)
 		return relaycall_fail(RELAYCALL_FAILED, "%s", error);
 	if (options->json)
 		output_json(json_pack("{s:s,s:s}", "result", result, "name", word));
@@ -302,7 +304,8 @@ static int find_action(const char *const operand[4])
 
 int relaycall_contacts(const struct relaycall_options *options)
 {
-	struct contacts book;
+	struct contacts_store store = {.storage = &relaycall_files(options)->storage};
+	const struct contacts *book;
 
 	int action = find_action(options->operand);
 	if (action < 0)
@@ -315,48 +318,49 @@ int relaycall_contacts(const struct relaycall_options *options)
 			"blocked,\n"
 			"           contacts cover NAME, or contacts uncover NAME");
 	char error[CONTACTS_ERROR_SIZE];
-	if (contacts_load(&book, &relaycall_files(options)->storage, error) != 0)
+	if (contacts_hold(&store, &book, error) != 0)
 		return relaycall_fail(RELAYCALL_FAILED, "%s", error);
 	int code;
 	switch (action) {
 	case LIST:
-		code = list(&book, options->json);
+		code = list(book, options->json);
 		break;
 	case SHOW:
-		code = show(&book, options->operand[1], options->json);
+		code = show(book, options->operand[1], options->json);
 		break;
 	case ADD:
-		code = change(&book, options, contacts_add, "added");
+		code = change(&store, book, options, contacts_add, "added");
 		break;
 	case ACCEPT:
-		code = change(&book, options, contacts_accept, "accepted");
+		code = change(&store, book, options, contacts_accept, "accepted");
 		break;
 	case PRIVACY:
-		code = set_privacy(&book, options);
+		code = set_privacy(&store, options);
 		break;
 	case HIDE:
-		code = hide(&book, options, true, false, "hidden");
+		code = hide(&store, options, true, false, "hidden");
 		break;
 	case UNHIDE:
-		code = hide(&book, options, false, false, "not hidden");
+		code = hide(&store, options, false, false, "not hidden");
 		break;
 	case COVER:
-		code = hide(&book, options, true, true, "hidden and covered");
+		code = hide(&store, options, true, true, "hidden and covered");
 		break;
 	case UNCOVER:
-		code = hide(&book, options, true, false, "hidden and not covered");
+		code = hide(&store, options, true, false, "hidden and not covered");
 		break;
 	case BLOCK:
 	case UNBLOCK:
-		code = block(&book, options, action == BLOCK);
+		code = block(&store, options, action == BLOCK);
 		break;
 	case BLOCKED:
-		code = list_blocked(&book, options->json);
+		code = list_blocked(book, options->json);
 		break;
 	default:
-		code = drop(&book, options);
+		code = drop(&store, options);
 		break;
 	}
-	contacts_free(&book);
+	contacts_release(book);
+	contacts_store_clear(&store);
 	return code;
 }

@@ -100,7 +100,9 @@ static int show(const struct identity *identity, const struct relaycall_options 
 	char text[ENDPOINT_CONTACT_TEXT_SIZE], fingerprint[ENDPOINT_CONTACT_FINGERPRINT_SIZE];
 
 	identity_contact(identity, &contact);
-	lan_card_complete(&contact, identity->storage);
+	struct contacts_store store = {.storage = identity->storage};
+	lan_card_complete(&contact, &store);
+	contacts_store_clear(&store);
 	if (options->fingerprint && !options->json) { // no relay is needed for it
 		puts(endpoint_contact_fingerprint(contact.identity_key, fingerprint));
 		// Scripts read the fingerprint from stdout, so it stays alone there.

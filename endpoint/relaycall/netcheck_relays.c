@@ -32,10 +32,10 @@ static void add_cards(struct netcheck_relays *relays, const struct contacts *con
 {
 	char error[ENDPOINT_RESOLVE_WHY_SIZE];
 
-	for (size_t i = 0; i < contacts->count; i++)
-		for (size_t j = 0; j < contacts->entries[i].contact.relay_count; j++) {
-			struct endpoint_contact_relay relay =
-				contacts->entries[i].contact.relays[j];
+	for (size_t i = 0; i < contacts->count; i++) {
+		const struct endpoint_contact card = contacts_entry_card(&contacts->entries[i]);
+		for (size_t j = 0; j < card.relay_count; j++) {
+			struct endpoint_contact_relay relay = card.relays[j];
 			size_t kept = 0;
 			for (size_t k = 0; k < relay.address_count; k++)
 				if (relay.addresses[k].name[0] == 0)
@@ -43,6 +43,7 @@ static void add_cards(struct netcheck_relays *relays, const struct contacts *con
 			relay.address_count = kept;
 			add(relays, RELAYMAP_CARD, &relay, error);
 		}
+	}
 	if (relays->count > 0)
 		relaycall_fail(0, "netcheck uses your contacts' relays, which see your IP address, "
 				  "because your own relay is not set or cannot be found");
@@ -57,7 +58,7 @@ static void apply_gate(struct netcheck_relays *relays, const struct relaycall_op
 	relays->own_only = true;
 	if (contacts_load(&contacts, &relaycall_files(options)->storage, error) != 0)
 		return;
-	relays->own_only = !exposure_allows(privacy_strictest(&contacts), EXPOSURE_ITS_RELAY);
+	relays->own_only = !exposure_allows(contacts.strictest, EXPOSURE_ITS_RELAY);
 	if (!relays->own_only && relays->count == 0)
 		add_cards(relays, &contacts);
 	contacts_free(&contacts);

@@ -6,7 +6,7 @@ npm_work := build/npm/package
 wasm_sources := build/wasm/sources
 sodium := $(wasm_sources)/libsodium/src/libsodium
 
-wasm_c := $(wildcard endpoint/web/wasm/*.c endpoint/account/*.c endpoint/contact/*.c endpoint/client/nam*.c) \
+wasm_c := $(wildcard endpoint/web/wasm/*.c endpoint/account/*.c endpoint/contact/*.c endpoint/engine/*.c endpoint/client/nam*.c) \
 	$(wildcard $(patsubst %,lib/%.c,wire/services* wire/app_id wire/names wire/base64 wire/sealed wire/subscription wire/token* net/address*)) \
 	$(filter-out %/https.c %/tcp_pace.c %/tls_key.c,$(wildcard endpoint/mail/*.c)) \
 	$(patsubst %,endpoint/client/%.c,account admission arrival contacts device_operation event gate gate_words hiding id_set loop mail_file mail_inbox \

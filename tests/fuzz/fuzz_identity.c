@@ -36,11 +36,17 @@ static void book(char *text, size_t size)
 
 	if (contacts_parse(&first, text, size, error) == 0) {
 		char *again = contacts_format(&first, &size);
-		if (contacts_parse(&second, again, size, error) != 0 ||
-			first.count != second.count ||
-			(first.count > 0 && memcmp(first.entries, second.entries,
-						    first.count * sizeof(*first.entries)) != 0))
+		if (contacts_parse(&second, again, size, error) != 0 || first.count != second.count)
 			abort();
+		for (size_t i = 0; i < first.count; i++) {
+			const struct contacts_entry *a = &first.entries[i], *b = &second.entries[i];
+			if (strcmp(a->name, b->name) != 0 || strcmp(a->card, b->card) != 0 ||
+				a->hidden != b->hidden || a->covered != b->covered ||
+				contacts_check(&second, a->identity_key, &a->peer, &b) !=
+					CONTACTS_KNOWN ||
+				contacts_find_name(&second, a->name) != b)
+				abort();
+		}
 		free(again);
 	}
 	contacts_free(&first);

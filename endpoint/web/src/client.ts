@@ -58,7 +58,7 @@ export class Client {
     this.#onNotice = options.onNotice ?? (() => {});
     const inbox = this.#inbox = new Inbox(platform, this.#records);
     this.#engine = new Engine(platform, this.#records, (type, fields) => inbox.add(type, fields, this.#engine.files));
-    this.#receiver = new Receiver(this.#engine, inbox, store, () => this.contacts(), this.#onNotice);
+    this.#receiver = new Receiver(this.#engine, inbox, store, key => this.#contact(undefined, key), this.#onNotice);
   }
 
   /** @internal */
@@ -129,7 +129,7 @@ export class Client {
   }
 
   contacts(): Promise<Contact[]> {
-    return this.#engine.turn(() => this.#contacts());
+    return this.#engine.turn(() => this.#engine.call("web_contacts").map(toContact));
   }
 
   addContact(name: string, card: string): Promise<void> {
@@ -163,8 +163,7 @@ export class Client {
   /** Stores the owner of a name as a contact. Only the first call asks a relay. */
   findName(name: string): Promise<Contact> {
     return this.#lane(`name ${name}`).run(async () => {
-      const known = name.startsWith("@")
-        && (await this.contacts()).find(one => one.name.toLowerCase() === name.toLowerCase());
+      const known = name.startsWith("@") && await this.#contact(word(name, "the name"));
       if (known) return known;
       const {contact} = await this.#name("find", name);
       return this.#engine.turn(() => this.#recipient(contact));
@@ -274,8 +273,8 @@ export class Client {
     return this.#engine.run("br_name", [action, word(name, "the name"), to], {onNotice: this.#onNotice});
   }
 
-  #contacts(): Contact[] {
-    return this.#engine.call("web_contacts").map(toContact);
+  #contact(name?: string, identity?: string): Promise<Contact | undefined> {
+    return this.#engine.turn(() => this.#engine.call("web_contact", name, identity).map(toContact)[0]);
   }
 
   #change(name: string, action: string, card?: string): void {

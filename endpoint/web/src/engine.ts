@@ -204,6 +204,7 @@ export class Engine {
         if (data && data.length <= capacity) bytes(out).set(data);
         return data?.length ?? -1;
       },
+      record_changed: name => this.records.changed(text(name)),
       record_write: (name, data, size) => this.records.set(text(name), data ? bytes(data, size).slice() : undefined),
       file_open: (id, size) => this.files.open(text(id), size),
       file_size: file => this.files.get(file)?.size ?? 0,

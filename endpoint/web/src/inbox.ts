@@ -9,6 +9,8 @@ import type {Contact, Content, Received} from "./types.js";
 
 const CARDS_MAX = 1024;
 
+export type FindContact = (identity: string) => Promise<Contact | undefined>;
+
 interface Entry extends Fields {
   type: EventType;
   written: number;
@@ -47,15 +49,15 @@ export class Inbox {
   }
 
   /** Returns the oldest message. Only the holder of the lock "receive" may ask. */
-  async first(contacts: () => Promise<Contact[]>): Promise<Received | undefined> {
+  async first(find: FindContact): Promise<Received | undefined> {
     const {first, end} = await this.records.transact(() => this.range());
     if (first >= end) return undefined;
     const done = () => this.records.transact(() => this.remove(first));
     const data = await this.records.store.read(`${UNCACHED}${first}`);
-    if (!data) return done().then(() => this.first(contacts)); // a crash has interrupted its removal
+    if (!data) return done().then(() => this.first(find)); // a crash has interrupted its removal
     const entry = JSON.parse(new TextDecoder().decode(data)) as Entry;
     if (entry.type === EventType.Receipt) return {type: "receipt", ...toSent(entry), done};
-    const contact = (await contacts()).find(one => one.identity === entry.identity_key);
+    const contact = await find(entry.identity_key);
     const from = {identity: entry.identity_key, name: contact?.name, card: contact?.card ?? entry.card};
     return {...await this.content(entry, first), id: entry.id, from, time: new Date(entry.written * 1000), done};
   }

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The loop behind Client.receive: fetches letters in the background, and hands out the inbox.
 import type {Engine} from "./engine.js";
-import type {Inbox} from "./inbox.js";
-import type {Contact, ReceiveOptions, Received, Store} from "./types.js";
+import type {FindContact, Inbox} from "./inbox.js";
+import type {ReceiveOptions, Received, Store} from "./types.js";
 import {sleep} from "./waiting.js";
 
 const WAIT_S = 25;
@@ -20,7 +20,7 @@ export class Receiver {
     private readonly engine: Engine,
     private readonly inbox: Inbox,
     private readonly store: Store,
-    private readonly contacts: () => Promise<Contact[]>,
+    private readonly find: FindContact,
     private readonly notice: (text: string) => void,
   ) {
     inbox.onAdded = () => {
@@ -59,7 +59,7 @@ export class Receiver {
       while (!loop.signal.aborted) {
         const woken = new Promise<void>(resolve => this.wake = resolve), last = ended;
         await this.engine.turn(() => {}); // throws if the client has stopped
-        const message = await this.inbox.first(this.contacts);
+        const message = await this.inbox.first(this.find);
         if (loop.signal.aborted) return; // the message stays for the next loop
         if (message) yield Object.defineProperty(message, "done", {enumerable: false}); // for postMessage
         else if (last) return await fetching;

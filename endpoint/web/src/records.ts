@@ -10,6 +10,7 @@ export const UNCACHED = "message-";
 export class Records {
   private readonly queue = new Queue();
   private readonly cache = new Map<string, Uint8Array>();
+  private readonly seen = new Map<string, Uint8Array | undefined>();
   private changes: [string, Uint8Array | undefined][] = [];
   private revision?: string;
 
@@ -23,6 +24,13 @@ export class Records {
     this.changes.push([name, data]);
     if (data && !name.startsWith(UNCACHED)) this.cache.set(name, data);
     else this.cache.delete(name);
+  }
+
+  /** Returns false only if a record is as it was at the last call with its name. */
+  changed(name: string): boolean {
+    const before = this.seen.get(name);
+    this.seen.set(name, this.get(name));
+    return !before || before !== this.get(name);
   }
 
   getJson<T>(name: string, missing: T): T {

@@ -34,6 +34,12 @@ static int write_record(void *context, const char *name, const void *data, size_
 	return 0;
 }
 
+static bool record_changed(void *context, const char *name)
+{
+	(void)context;
+	return host_record_changed(name);
+}
+
 static bool on_event(void *context, const struct br_event *event)
 {
 	char *json = br_event_json(event);
@@ -54,7 +60,8 @@ struct br *EXPORT(web_open)(void)
 	const struct br_storage storage = {.read = read_record, .write = write_record};
 	struct br *br;
 
-	(void)br_open_storage(&br, &storage, on_event, NULL);
+	if (br_open_storage(&br, &storage, on_event, NULL) == BR_OK)
+		state_open(&br->state, &br->storage, record_changed);
 	return br;
 }
 
@@ -73,19 +80,41 @@ int EXPORT(web_contacts)(struct br *br)
 	return br_contacts(br, on_event, NULL);
 }
 
+// Emits a BR_ITEM for the contact with this name, if there is one. name NULL: with this identity
+// key.
+int EXPORT(web_contact)(struct br *br, const char *name, const char *identity)
+{
+	const struct contacts_entry *entry = NULL;
+	const struct contacts *book;
+	uint8_t key[ENDPOINT_KEY_SIZE];
+	const int code = operation_contacts(&br->base, &book);
+
+	if (code != BR_OK)
+		return code;
+	if (name != NULL)
+		entry = contacts_find_name(book, name);
+	else if (identity != NULL && identity_key_parse(identity, key))
+		entry = contacts_find_identity(book, key);
+	if (entry != NULL)
+		operation_emit(&br->base,
+			(struct br_event){.type = BR_ITEM, .fields = card_json_entry(entry)});
+	contacts_release(book);
+	return BR_OK;
+}
+
 // Emits a BR_ITEM for the recipient of a name or a card. It has a name only if it is a contact.
 int EXPORT(web_recipient)(struct br *br, const char *to)
 {
 	struct operation *op = &br->base;
 	char error[CONTACTS_ERROR_SIZE];
 	struct endpoint_contact card;
-	struct contacts book;
+	const struct contacts *book;
 	const char *name;
 	int code = operation_contacts(op, &book);
 
 	if (code != BR_OK)
 		return code;
-	if (contacts_recipient(&book, to, &card, &name, error) == 0) {
+	if (contacts_recipient(book, to, &card, &name, error) == 0) {
 		char text[ENDPOINT_CONTACT_TEXT_SIZE];
 		endpoint_contact_format(&card, text);
 		json_t *fields = card_json(&card, text);
@@ -94,7 +123,7 @@ int EXPORT(web_recipient)(struct br *br, const char *to)
 	} else {
 		code = operation_fail(op, BR_INVALID, "%s", error);
 	}
-	contacts_free(&book);
+	contacts_release(book);
 	return code;
 }
 

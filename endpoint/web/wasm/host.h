@@ -25,6 +25,8 @@ void HOST(event)(int type, double id, const char *json, const char *description)
 
 // Returns the size of a record, or -1. Copies the record if it fits.
 int HOST(record_read)(const char *name, void *out, size_t capacity);
+// Returns false only if a record is as it was at the last call with its name.
+bool HOST(record_changed)(const char *name);
 // Replaces a record, or removes it if data is NULL.
 void HOST(record_write)(const char *name, const void *data, size_t size);
 

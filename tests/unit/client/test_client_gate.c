@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The addresses that an operation keeps of a contact's card, and the setting for a caller.
 #include "endpoint/client/gate.h"
+#include "endpoint/account/private.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -45,19 +46,26 @@ static void a_card_cannot_pose_as_our_relay(void **state)
 
 static void a_stranger_gets_the_strictest_setting(void **state)
 {
-	static struct contacts_entry entries[] = {
-		{.contact.identity_key = {1}}, {.contact.identity_key = {2}, .relayed = true}};
-	struct contacts book = {.entries = entries, .count = 1};
+	static const struct endpoint_contact cards[] = {
+		{.identity_key = {1}}, {.identity_key = {2}}};
+	char error[CONTACTS_ERROR_SIZE], key[MARK_VALUE_SIZE];
+	struct contacts book = {0};
 	const uint8_t stranger[ENDPOINT_KEY_SIZE] = {3};
 
 	(void)state;
+	assert_int_equal(contacts_append(&book, "a", &cards[0], error), 0);
+	contacts_apply_marks(&book);
 	assert_int_equal(privacy_of_caller(&book, stranger), PRIVACY_DIRECT);
-	book.count = 2;
+	assert_int_equal(contacts_append(&book, "b", &cards[1], error), 0);
+	marks_set(&book.marks, MARK_RELAY, marks_key(cards[1].identity_key, key), true);
+	contacts_apply_marks(&book);
 	assert_int_equal(privacy_of_caller(&book, stranger), PRIVACY_RELAY);
-	assert_int_equal(privacy_of_caller(&book, entries[0].contact.identity_key), PRIVACY_DIRECT);
-	assert_int_equal(privacy_widest(&book), PRIVACY_DIRECT);
-	entries[0].hidden = true;
-	assert_int_equal(privacy_widest(&book), PRIVACY_RELAY);
+	assert_int_equal(privacy_of_caller(&book, cards[0].identity_key), PRIVACY_DIRECT);
+	assert_int_equal(book.widest, PRIVACY_DIRECT);
+	book.entries[0].hidden = true;
+	contacts_apply_marks(&book);
+	assert_int_equal(book.widest, PRIVACY_RELAY);
+	contacts_free(&book);
 }
 
 int main(void)

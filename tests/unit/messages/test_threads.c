@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The keys of threads, the messages under them, and the list of messages that were shown.
+#include "endpoint/account/private.h"
 #include "endpoint/messages/seen.h"
 #include "endpoint/messages/threaded.h"
 #include "tests/unit/fixtures/memory_storage.h"
@@ -14,8 +15,8 @@ enum { NOW = 500000 * 3600, BOB = 1 };
 
 static struct memory_storage memory;
 static const struct br_storage storage = MEMORY_STORAGE(&memory);
-static struct contacts_entry bob = {.contact = {.identity_key = {BOB}, .peer.delivery_key = {BOB}}};
-static struct contacts book = {.entries = &bob};
+static struct endpoint_contact bob = {.identity_key = {BOB}, .peer.delivery_key = {BOB}};
+static struct contacts book;
 static const uint8_t own[ENDPOINT_KEY_SIZE] = {9};
 static char error[RECORD_ERROR_SIZE];
 static bool hybrid;
@@ -24,7 +25,7 @@ static int clear(void **state)
 {
 	(void)state;
 	memory_clear(&memory);
-	book.count = 0;
+	contacts_free(&book);
 	return 0;
 }
 
@@ -47,10 +48,10 @@ static const char *keys(const uint8_t *identity, uint64_t now)
 	size_t length = 1;
 
 	threads_load(&threads, &storage, now);
-	const uint8_t *key = threads_sending_key(&threads, identity, &bob.contact, &hybrid);
+	const uint8_t *key = threads_sending_key(&threads, identity, &bob, &hybrid);
 	text[0] = (char)(key != NULL ? key[0] : '-');
 	for (size_t i = 0; i < threads.count; i++)
-		if (threads_receives(&threads.entries[i], identity, &bob.contact.peer))
+		if (threads_receives(&threads.entries[i], identity, &bob.peer))
 			text[length++] = (char)threads.entries[i].key[0];
 	text[length] = 0;
 	threads_free(&threads);
@@ -84,7 +85,7 @@ static void new_keys_replace_old_ones(void **state)
 	assert_string_equal(keys((uint8_t[ENDPOINT_KEY_SIZE]){8}, NOW), "-");
 	add(THREADS_OUTGOING, BOB, 0);
 	assert_string_equal(keys(own, NOW), "-fedc");
-	assert_int_equal(threads_forget(&storage, bob.contact.identity_key, error), 0);
+	assert_int_equal(threads_forget(&storage, bob.identity_key, error), 0);
 	assert_string_equal(keys(own, NOW), "-");
 	assert_false(hybrid);
 }
@@ -95,7 +96,10 @@ static void strangers_displace_only_strangers(void **state)
 		clear(state);
 		add(THREADS_OUTGOING, BOB, 'o');
 		add(THREADS_FROM_STRANGER, BOB, 'i');
-		book.count = noted;
+		if (noted)
+			assert_int_equal(
+				contacts_append(&book, "bob", &bob, (char[CONTACTS_ERROR_SIZE]){0}),
+				0);
 		for (unsigned i = 1; i <= THREADS_OF_STRANGERS; i++)
 			add(THREADS_FROM_STRANGER, BOB + i, 's');
 		assert_string_equal(keys(own, NOW), noted ? "oi" : "o");
@@ -114,7 +118,7 @@ static void the_same_message_never_has_the_same_key_stream(void **state)
 	assert_memory_not_equal(first + 26, second + 26, MESSAGE_ID_SIZE);
 	assert_true(threaded_open(own, first, size, &opened));
 	assert_memory_equal(&opened, &message, MESSAGE_ID_SIZE + 7);
-	assert_false(threaded_open(bob.contact.identity_key, first, size, &opened));
+	assert_false(threaded_open(bob.identity_key, first, size, &opened));
 	for (size_t i = 0; i < size; i++) {
 		first[i] ^= 1;
 		assert_false(threaded_open(own, first, size, &opened));
@@ -126,7 +130,7 @@ static void a_repeat_is_known_after_a_flood_a_restart_or_a_full_disk(void **stat
 {
 	static struct seen before, after;
 	const uint8_t id[MESSAGE_ID_SIZE] = {1}, other[MESSAGE_ID_SIZE] = {2};
-	const uint8_t *sender = bob.contact.identity_key;
+	const uint8_t *sender = bob.identity_key;
 
 	(void)state;
 	seen_add(&before, &storage, sender, id, true);

@@ -19,6 +19,7 @@
 #include <unistd.h>
 
 static struct file_storage files;
+static struct contacts_store store = {.storage = &files.storage};
 static char folder[64], path[96], error[CONTACTS_ERROR_SIZE];
 static struct contacts book;
 static bool disk_full;
@@ -47,8 +48,17 @@ static int tear_down(void **state)
 {
 	(void)state;
 	contacts_free(&book);
+	contacts_store_clear(&store);
 	unlink(path);
 	return rmdir(folder); // fails where anything else was left
+}
+
+static void first_is(const struct endpoint_contact *expected)
+{
+	char card[ENDPOINT_CONTACT_TEXT_SIZE];
+
+	assert_int_equal(endpoint_contact_format(expected, card), 0);
+	assert_string_equal(book.entries[0].card, card);
 }
 
 // A person with the numbered keys.
@@ -80,7 +90,7 @@ static void says(const char *words)
 
 static void add(const char *name, const struct endpoint_contact *contact)
 {
-	if (contacts_add(&files.storage, name, contact, error) != 0)
+	if (contacts_add(&store, name, contact, error) != 0)
 		fail_msg("%s", error);
 }
 
@@ -98,53 +108,53 @@ static void pinned(void **state)
 	add("alice", &alice);
 	add("Alice", &alice);
 	load(1);
-	assert_memory_equal(&book.entries[0].contact, &alice, sizeof(alice));
+	first_is(&alice);
 	endpoint_contact_fingerprint(alice.identity_key, known);
 	assert_int_equal(strlen(known), ENDPOINT_CONTACT_FINGERPRINT_SIZE - 1);
 
 	// Another identity under the name.
-	assert_int_equal(contacts_add(&files.storage, "alice", &other, error), -EEXIST);
+	assert_int_equal(contacts_add(&store, "alice", &other, error), -EEXIST);
 	says("alice is somebody else now");
 	says(known);
 	says(endpoint_contact_fingerprint(other.identity_key, shown));
 	says("relaycall contacts accept alice CARD");
 	assert_string_not_equal(known, shown);
 	// Another identity where alice is reached.
-	assert_int_equal(contacts_add(&files.storage, "eve", &there, error), -EEXIST);
+	assert_int_equal(contacts_add(&store, "eve", &there, error), -EEXIST);
 	says("alice is somebody else now");
 	// Alice under another name, and elsewhere.
-	assert_int_equal(contacts_add(&files.storage, "bob", &alice, error), -EEXIST);
+	assert_int_equal(contacts_add(&store, "bob", &alice, error), -EEXIST);
 	says("this is alice");
-	assert_int_equal(contacts_add(&files.storage, "alice", &moved, error), -EEXIST);
+	assert_int_equal(contacts_add(&store, "alice", &moved, error), -EEXIST);
 	says("another place");
 	load(1);
-	assert_memory_equal(&book.entries[0].contact, &alice, sizeof(alice));
+	first_is(&alice);
 
 	// On purpose.
 	add("bob", &other);
-	assert_int_equal(contacts_accept(&files.storage, "carol", &alice, error), -ENOENT);
+	assert_int_equal(contacts_accept(&store, "carol", &alice, error), -ENOENT);
 	says("no contact \"carol\"");
-	assert_int_equal(contacts_accept(&files.storage, "bob", &alice, error), -EEXIST);
+	assert_int_equal(contacts_accept(&store, "bob", &alice, error), -EEXIST);
 	says("relaycall contacts remove alice");
-	assert_int_equal(contacts_accept(&files.storage, "bob", &there, error), -EEXIST);
-	assert_int_equal(contacts_accept(&files.storage, "alice", &there, error), 0);
+	assert_int_equal(contacts_accept(&store, "bob", &there, error), -EEXIST);
+	assert_int_equal(contacts_accept(&store, "alice", &there, error), 0);
 	load(2);
 	assert_memory_equal(&contacts_find_name(&book, "ALICE")->contact, &there, sizeof(there));
-	assert_int_equal(contacts_accept(&files.storage, "alice", &alice, error), 0);
+	assert_int_equal(contacts_accept(&store, "alice", &alice, error), 0);
 
 	// What alice itself has said.
-	assert_int_equal(contacts_update(&files.storage, &moved, error), 0);
+	assert_int_equal(contacts_update(&store, &moved, error), 0);
 	load(2);
 	assert_memory_equal(&contacts_find_name(&book, "alice")->contact, &moved, sizeof(moved));
 	const struct endpoint_contact thief = person(1, 2), stranger = person(9, 9);
-	assert_int_equal(contacts_update(&files.storage, &thief, error), -EEXIST);
-	assert_int_equal(contacts_update(&files.storage, &stranger, error), -ENOENT);
+	assert_int_equal(contacts_update(&store, &thief, error), -EEXIST);
+	assert_int_equal(contacts_update(&store, &stranger, error), -ENOENT);
 
-	assert_int_equal(contacts_remove(&files.storage, "carol", error), -ENOENT);
-	assert_int_equal(contacts_remove(&files.storage, "alice", error), 0);
+	assert_int_equal(contacts_remove(&store, "carol", error), -ENOENT);
+	assert_int_equal(contacts_remove(&store, "alice", error), 0);
 	load(1);
 	assert_string_equal(book.entries[0].name, "bob");
-	assert_int_equal(contacts_remove(&files.storage, "bob", error), 0);
+	assert_int_equal(contacts_remove(&store, "bob", error), 0);
 	load(0);
 }
 
@@ -243,10 +253,10 @@ static void names(void **state)
 		add(good[i], &alice);
 		load(1);
 		assert_string_equal(book.entries[0].name, good[i]);
-		assert_int_equal(contacts_remove(&files.storage, good[i], error), 0);
+		assert_int_equal(contacts_remove(&store, good[i], error), 0);
 	}
 	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
-		if (contacts_add(&files.storage, bad[i], &alice, error) != -EINVAL)
+		if (contacts_add(&store, bad[i], &alice, error) != -EINVAL)
 			fail_msg("row %zu is taken", i);
 		says("cannot be a name");
 	}
@@ -307,29 +317,29 @@ static void wrong_files(void **state)
 		put_file(text, 0600);
 		assert_int_equal(contacts_load(&book, &files.storage, error), -EINVAL);
 		says(rows[i].words);
-		assert_int_equal(contacts_add(&files.storage, "x", &bob, error), -EINVAL);
+		assert_int_equal(contacts_add(&store, "x", &bob, error), -EINVAL);
 		says(rows[i].words);
-		assert_int_equal(contacts_remove(&files.storage, "a", error), -EINVAL);
+		assert_int_equal(contacts_remove(&store, "a", error), -EINVAL);
 	}
 	put_file("# nobody\n\n", 0600);
 	load(0);
 	put_file("", 0644);
 	assert_int_equal(contacts_load(&book, &files.storage, error), -EPERM);
 	says("chmod 600");
-	assert_int_equal(contacts_add(&files.storage, "x", &bob, error), -EPERM);
+	assert_int_equal(contacts_add(&store, "x", &bob, error), -EPERM);
 	unlink(path);
 	mkfifo(path, 0600);
 	assert_int_equal(contacts_load(&book, &files.storage, error), -EISDIR);
-	assert_int_equal(contacts_add(&files.storage, "x", &bob, error), -EISDIR);
+	assert_int_equal(contacts_add(&store, "x", &bob, error), -EISDIR);
 	unlink(path);
-	assert_int_equal(contacts_remove(&files.storage, "x", error), -ENOENT);
+	assert_int_equal(contacts_remove(&store, "x", error), -ENOENT);
 	says("no contacts yet");
 
 	add("alice", &alice);
 	disk_full = true;
-	assert_int_equal(contacts_add(&files.storage, "bob", &bob, error), -ENOSPC);
+	assert_int_equal(contacts_add(&store, "bob", &bob, error), -ENOSPC);
 	says("cannot write");
-	assert_int_equal(contacts_remove(&files.storage, "alice", error), -ENOSPC);
+	assert_int_equal(contacts_remove(&store, "alice", error), -ENOSPC);
 	disk_full = false;
 	load(1);
 }
@@ -374,21 +384,19 @@ static void full(void **state)
 	(void)state;
 	char name[16];
 	struct contacts many = {.path = "many"}, back = {.path = "back"};
-	// Not by contacts_add, which would write the book 4,096 times.
+	// Not by contacts_add, which would write the book 100,000 times.
 	size_t size = 0, room = (size_t)CONTACTS_MAX * 256 + 512;
 	char *text = malloc(room), card[ENDPOINT_CONTACT_TEXT_SIZE];
+	struct endpoint_contact c = person(1, 1);
 	for (unsigned i = 0; i <= CONTACTS_MAX; i++) {
-		struct endpoint_contact c = person((uint8_t)i, (uint8_t)(i >> 8));
-		uint8_t secret[64], seed[32] = {(uint8_t)i, (uint8_t)(i >> 8), 9};
-		crypto_sign_seed_keypair(c.identity_key, secret, seed);
-		seed[31] = 1;
-		crypto_sign_seed_keypair(c.peer.delivery_key, secret, seed);
+		memcpy(c.identity_key, &i, sizeof(i));
+		memcpy(c.peer.delivery_key, &i, sizeof(i));
 		endpoint_contact_format(&c, card);
 		snprintf(name, sizeof(name), "n%u", i);
 		if (i == CONTACTS_MAX) {
 			put_file(text, 0600);
-			assert_int_equal(contacts_add(&files.storage, name, &c, error), -ENOSPC);
-			says("is full");
+			assert_int_equal(contacts_add(&store, name, &c, error), -ENOSPC);
+			says("is full: an identity can have 100000 contacts");
 		}
 		size += (size_t)snprintf(text + size, room - size, "%s = %s\n", name, card);
 	}
@@ -397,7 +405,13 @@ static void full(void **state)
 	text = contacts_format(&many, &size);
 	assert_int_equal(contacts_parse(&back, text, size, error), 0);
 	assert_int_equal(back.count, CONTACTS_MAX);
-	assert_memory_equal(back.entries, many.entries, CONTACTS_MAX * sizeof(*many.entries));
+	for (size_t i = 0; i < CONTACTS_MAX; i++) {
+		const struct contacts_entry *was = &many.entries[i], *is = &back.entries[i];
+		assert_string_equal(is->card, was->card);
+		assert_ptr_equal(contacts_find_name(&back, was->name), is);
+		assert_ptr_equal(contacts_find_identity(&back, was->identity_key), is);
+		assert_ptr_equal(contacts_find_delivery(&back, was->peer.delivery_key), is);
+	}
 	free(text);
 	contacts_free(&many);
 	contacts_free(&back);
