@@ -342,13 +342,23 @@ static __attribute__((noinline)) void seal_run(
 	peers_and_transmit(&pass, false, pass_count(worker, STAGE_trunk_seal, count, start));
 }
 
+static bool is_for_mapping(struct rte_mbuf *mbuf)
+{
+	const struct packet_private *private = rte_mbuf_to_priv(mbuf);
+	return private->kind == PACKET_HANDED_TO_OWNER && private->port != PACKET_INTO_TRUNK;
+}
+
 static void handed_run(struct worker *worker, struct rte_mbuf **mbufs, unsigned count, uint64_t now)
 {
 	struct pass pass;
 	struct rte_mbuf *from_host[BURST_MAX], *to_seal[BURST_MAX];
 	unsigned from_host_count = 0, to_seal_count = 0;
 	pass_begin(&pass, worker, API_NO_PORT, now);
-	for (unsigned i = 0; i < count; i++) {
+	unsigned usual = 0;
+	while (usual < count && is_for_mapping(mbufs[usual]))
+		usual++;
+	pass_take(&pass, mbufs, usual);
+	for (unsigned i = usual; i < count; i++) {
 		const struct packet_private *private = rte_mbuf_to_priv(mbufs[i]);
 		switch (private->kind) {
 		case PACKET_TRANSMIT:

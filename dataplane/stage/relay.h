@@ -35,13 +35,18 @@ static inline void relay_count(struct worker *worker, const struct relay_tally *
 // A hash of the outgoing 5-tuple: equal-cost choice and IPv6 flow label (RFC 6437 section 3; the
 // label is never copied, RFC 8656 section 13.2, and under a random key tells nothing).
 static inline uint32_t relay_flow(const struct mappings *m, const uint8_t source[static 16],
-	const uint8_t destination[static 16], uint32_t ports)
+	const uint8_t destination[static 16], unsigned source_port, unsigned destination_port)
 {
-	uint64_t words[5];
-	memcpy(words, source, 16);
+	// The ports share a block with the source. That is a listen address, so no sender can
+	// choose it to make two flows collide.
+	uint32_t __attribute__((vector_size(16))) own,
+		ports = {__builtin_bswap32(source_port << 16 | destination_port)};
+	uint64_t words[4];
+	memcpy(&own, source, 16);
+	own ^= ports;
+	memcpy(words, &own, 16);
 	memcpy(words + 2, destination, 16);
-	words[4] = ports;
-	return (uint32_t)keyed_hash(&m->label_key, words, 5);
+	return (uint32_t)keyed_hash(&m->label_key, words, 4);
 }
 
 // Returns what chooses a datagram's next hop among equal ones. Its low 20 bits are IPv6's flow
@@ -49,8 +54,8 @@ static inline uint32_t relay_flow(const struct mappings *m, const uint8_t source
 static inline uint32_t relay_packet_flow(const struct mappings *m, const struct datagram *packet)
 {
 	if (packet->family == NET_IPV6)
-		return relay_flow(m, packet->source, packet->destination,
-			packet->source_port | (uint32_t)packet->destination_port << 16);
+		return relay_flow(m, packet->source, packet->destination, packet->source_port,
+			packet->destination_port);
 	// The addresses count too, because trunks and many devices use one fixed port.
 	const uint64_t golden = 0x9E3779B97F4A7C15u;
 	uint64_t mixed =

@@ -35,8 +35,9 @@ static inline __attribute__((always_inline)) void relay_usual_widen(struct relay
 // What a packet brings along, as it was received.
 struct relay_received {
 	uint64_t first; // version, TOS and DF, where an IPv4 header has them in its first 8 bytes
-	uint16_t checksum; // whole; 0: there is none
-	uint8_t ttl, tos;
+	uint32_t traffic_class; // where an IPv6 header has it in its first 4 bytes
+	uint16_t checksum;      // whole; 0: there is none
+	uint8_t ttl;
 };
 
 enum { RELAY_DF_BIT = 6 * 8 + 6, RELAY_IPV4_FIRST = 0x45 };
@@ -63,27 +64,34 @@ static inline uint32_t relay_load32(const uint8_t *p)
 	return value;
 }
 
+// Tells if the UDP checksum of a plain frame equals the sum of its pseudo-header, modulo 65535.
+static inline __attribute__((always_inline)) bool relay_is_partial(
+	const uint8_t *udp, unsigned family)
+{
+	uint64_t sum =
+		headers_load16(udp + 4) + (datagram_be16(17) + 0xFFFFu) - headers_load16(udp + 6);
+	for (size_t back = 2 * datagram_address_length(family); back > 0; back -= 8)
+		sum = checksum_add(headers_load64(udp - back), sum);
+	return sum % 0xFFFF == 0;
+}
+
 // Tells what a plain frame brings along if it keeps its family, a constant. False: not usual,
 // because its checksum covers only the pseudo-header.
 static inline __attribute__((always_inline)) bool relay_received_plain(
 	const struct pass *pass, const uint8_t *payload, unsigned family, struct relay_received *r)
 {
 	const uint8_t *udp = payload - HEADERS_UDP_LENGTH;
-	const size_t address = datagram_address_length(family);
 	if (family == NET_IPV4) {
 		const uint8_t *ip = udp - HEADERS_IPV4_LENGTH;
 		r->first = headers_load64(ip) & (0xFFFF | 1ull << RELAY_DF_BIT);
 		r->ttl = ip[8];
 	} else {
 		const uint8_t *ip = udp - HEADERS_IPV6_LENGTH;
-		r->tos = (uint8_t)(headers_number(ip) >> 4);
+		r->traffic_class = relay_load32(ip) & __builtin_bswap32(0xFF << 20);
 		r->ttl = ip[7];
 	}
 	r->checksum = headers_load16(udp + 6);
-	return __builtin_expect(pass->checksums_whole, 1) ||
-	       r->checksum != checksum_fold(headers_load16(udp + 4) +
-					    datagram_pseudo_sum(
-						    udp - 2 * address, udp - address, family, 0));
+	return __builtin_expect(pass->checksums_whole, 1) || !relay_is_partial(udp, family);
 }
 
 // What any other frame brings along. length: of the outgoing UDP payload, family: its, a constant.
@@ -97,8 +105,8 @@ static inline __attribute__((always_inline)) bool relay_received_other(const str
 	header_fields_set(&fields, h, length);
 	r->first = RELAY_IPV4_FIRST | (uint64_t)fields.tos << 8 |
 		   (uint64_t)fields.dont_fragment << RELAY_DF_BIT;
+	r->traffic_class = __builtin_bswap32((uint32_t)h->tos << 20);
 	r->ttl = h->ttl;
-	r->tos = h->tos;
 	r->checksum = datagram_udp_checksum(frame, h);
 	return pass->checksums_whole ||
 	       datagram_checksum_kind(frame, h, &r->checksum) != DATAGRAM_PARTIAL;
@@ -126,12 +134,14 @@ static inline __attribute__((always_inline)) void relay_usual_ipv6(uint8_t *p,
 	relay_store16(p + 4, datagram_be16(length - HEADERS_IPV6_LENGTH));
 	p[6] = 17;
 	p[7] = (uint8_t)(r->ttl - 1);
-	uint32_t label = relay_flow(m, u->source, u->destination,
-				 u->source_port | u->destination_port << 16) &
-			 0xFFFFF;
-	relay_store32(p, __builtin_bswap32(6u << 28 | (uint32_t)r->tos << 20 | label));
-	memcpy(p + 8, u->source, 16);
-	memcpy(p + 24, u->destination, 16);
+	uint8_t __attribute__((vector_size(16))) source, destination;
+	memcpy(&source, u->source, 16);
+	memcpy(&destination, u->destination, 16);
+	const uint32_t flow =
+		relay_flow(m, u->source, u->destination, u->source_port, u->destination_port);
+	relay_store32(p, r->traffic_class | __builtin_bswap32(6u << 28 | (flow & 0xFFFFF)));
+	memcpy(p + 8, &source, 16);
+	memcpy(p + 24, &destination, 16);
 }
 
 // Cuts the mbuf to the outgoing frame, and writes its UDP header. ethernet, ip: sizes of these
