@@ -5,6 +5,8 @@
 #include <assert.h>
 #include <string.h>
 
+enum { ADDRESSES_USUAL = 2 }; // of a family, as NAT behaviour discovery needs
+
 static unsigned log2_of(unsigned power)
 {
 	return (unsigned)__builtin_ctz(power);
@@ -72,10 +74,37 @@ static void key_set(uint8_t *key, unsigned bit)
 	key[bit / 8] |= (uint8_t)(0x80 >> bit % 8);
 }
 
+static unsigned port_bit_of(enum net_family family)
+{
+	return family == NET_IPV4 ? 80 : 272;
+}
+
+static unsigned row_of(const struct rss_plan *plan, uint16_t port)
+{
+	return plan->in_blocks ? (port & 0x7FFFu) >> (15 - plan->class_bits)
+			       : rss_class(plan->class_bits, port);
+}
+
+uint8_t rss_plan_home(const struct rss_plan *plan, uint16_t port)
+{
+	return plan->home[row_of(plan, port)];
+}
+
+static void deal_rows(struct rss_plan *plan, const uint16_t *listen, unsigned listen_count)
+{
+	memset(plan->home, 0, sizeof(plan->home));
+	for (unsigned i = 0; i < listen_count; i++)
+		plan->home[row_of(plan, listen[i])] = RSS_NOBODY;
+	unsigned next = 0;
+	for (unsigned row = 0; row < 1u << plan->class_bits; row++)
+		if (plan->home[row] != RSS_NOBODY)
+			plan->home[row] = (uint8_t)(next++ % plan->workers);
+}
+
 void rss_plan_make(struct rss_plan *plan, enum net_family family, unsigned table,
 	unsigned class_bits, unsigned workers, const uint16_t *listen, unsigned listen_count)
 {
-	unsigned bits = log2_of(table), port_bit = family == NET_IPV4 ? 80 : 272;
+	unsigned bits = log2_of(table), port_bit = port_bit_of(family);
 	assert(class_bits > 0 && class_bits < bits && class_bits <= RSS_CLASS_BITS_MAX);
 	memset(plan, 0, sizeof(*plan));
 	plan->family = family;
@@ -84,17 +113,49 @@ void rss_plan_make(struct rss_plan *plan, enum net_family family, unsigned table
 	plan->spread_bits = bits - class_bits;
 	key_set(plan->key, port_bit + 31 - plan->spread_bits);
 	key_set(plan->key, port_bit + 46 - bits);
-	for (unsigned i = 0; i < listen_count; i++)
-		plan->home[rss_class(class_bits, listen[i])] = RSS_NOBODY;
-	unsigned next = 0;
-	for (unsigned class = 0; class < 1u << class_bits; class ++)
-		if (plan->home[class] != RSS_NOBODY)
-			plan->home[class] = (uint8_t)(next++ % workers);
+	deal_rows(plan, listen, listen_count);
+}
+
+// Returns the fewest ports of a range that any worker has.
+static unsigned fewest_ports(const struct rss_plan *plan, uint16_t first, uint16_t last)
+{
+	unsigned ports[RSS_NOBODY + 1] = {0}, fewest = UINT16_MAX;
+	for (unsigned port = first; port <= last; port++)
+		ports[rss_plan_home(plan, (uint16_t)port)]++;
+	for (unsigned w = 0; w < plan->workers; w++)
+		fewest = ports[w] < fewest ? ports[w] : fewest;
+	return fewest;
+}
+
+void rss_plan_fit(struct rss_plan *plan, unsigned addresses, uint16_t relay_first,
+	uint16_t relay_last, const uint16_t *listen, unsigned listen_count)
+{
+	struct rss_plan blocks = *plan;
+	const unsigned period = plan->spread_bits, end = port_bit_of(plan->family) + 32;
+	blocks.in_blocks = true;
+	memset(blocks.key, 0, sizeof(blocks.key));
+	for (unsigned bit = end % period; bit < end; bit += period)
+		key_set(blocks.key, bit);
+	deal_rows(&blocks, listen, listen_count);
+	if (addresses > ADDRESSES_USUAL && 2 * fewest_ports(&blocks, relay_first, relay_last) >
+						   3 * fewest_ports(plan, relay_first, relay_last))
+		*plan = blocks;
+}
+
+static unsigned row_at(const struct rss_plan *plan, unsigned index)
+{
+	const unsigned high = index >> plan->spread_bits;
+	if (!plan->in_blocks)
+		return high;
+	unsigned row = 0;
+	for (unsigned t = 0; t < plan->class_bits; t++)
+		row = row << 1 | ((high ^ index) >> t & 1);
+	return row;
 }
 
 unsigned rss_plan_entry(const struct rss_plan *plan, unsigned index)
 {
-	uint8_t home = plan->home[index >> plan->spread_bits];
+	uint8_t home = plan->home[row_at(plan, index)];
 	unsigned spread = index & ((1u << plan->spread_bits) - 1);
 	return home == RSS_NOBODY ? spread % plan->workers : home;
 }

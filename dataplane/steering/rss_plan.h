@@ -24,6 +24,12 @@
 // so clients spread; every other row belongs to one worker. Relayed ports in a listen port's row
 // have no home (1 of 2^c).
 //
+// So one worker has a row less: of 16 workers with 32 rows, one has half of the others' ports.
+// A plan in blocks can avoid that. Its class is the destination port's bits 14 ... 15-c, so the
+// default range and the default listen port share no row. Its key has bit D+32-k and every k-th
+// before it. Index bit b is then the sum of input bit D+1-k+b and every k-th before it. The low k
+// bits spread by the whole source, and index bits t and t+k differ by input bit D+1+t alone.
+//
 // One key serves one family: two nonzero key bits below 127 lie at 76-126 bits of the IPv6 input
 // and make every index bit depend on the source address there. No other key does better. Let the
 // index bits' linear combinations that do not see addresses be F4 and F6. As polynomials over the
@@ -50,7 +56,8 @@ enum {
 struct rss_plan {
 	enum net_family family;
 	unsigned workers;
-	unsigned spread_bits, class_bits;       // k, c
+	unsigned spread_bits, class_bits; // k, c
+	bool in_blocks;
 	uint8_t home[1u << RSS_CLASS_BITS_MAX]; // worker of a class, RSS_NOBODY: spread
 	uint8_t key[RSS_KEY_MAX];
 };
@@ -67,13 +74,16 @@ unsigned rss_class_bits(
 void rss_plan_make(struct rss_plan *plan, enum net_family family, unsigned table,
 	unsigned class_bits, unsigned workers, const uint16_t *listen, unsigned listen_count);
 
+// Changes to a plan in blocks if that gives the poorest worker over 1.5 times as many of the
+// relayed ports. A worker's ports are then side by side, and may all be ephemeral ports of the
+// kernel. So the plan stays unless the family has so many addresses that ports seem scarce.
+void rss_plan_fit(struct rss_plan *plan, unsigned addresses, uint16_t relay_first,
+	uint16_t relay_last, const uint16_t *listen, unsigned listen_count);
+
 unsigned rss_class(unsigned class_bits, uint16_t port);
 
 // The worker to which all that is sent to this port comes; RSS_NOBODY: spread.
-static inline uint8_t rss_plan_home(const struct rss_plan *plan, uint16_t port)
-{
-	return plan->home[rss_class(plan->class_bits, port)];
-}
+uint8_t rss_plan_home(const struct rss_plan *plan, uint16_t port);
 
 // The worker that a table entry leads to.
 unsigned rss_plan_entry(const struct rss_plan *plan, unsigned index);

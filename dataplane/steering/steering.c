@@ -25,13 +25,12 @@ static struct listen_ports listen_of(const struct steering_relay *relay)
 	};
 }
 
-static bool has_family(const struct steering_relay *relay, enum net_family family)
+static unsigned count_addresses(const struct steering_relay *relay, enum net_family family)
 {
-	const struct node_addresses *addresses = relay->addresses;
-	for (unsigned i = 0; i < addresses->listen_count; i++)
-		if (addresses->listen[i].family == family)
-			return true;
-	return false;
+	unsigned count = 0;
+	for (unsigned i = 0; i < relay->addresses->listen_count; i++)
+		count += relay->addresses->listen[i].family == family;
+	return count;
 }
 
 // ---- RSS ----
@@ -50,7 +49,7 @@ void steering_plan(const struct steering_relay *relay)
 	struct listen_ports listen = listen_of(relay);
 	unsigned workers = relay->workers, smallest = UINT32_MAX;
 	// One key, one family (rss_plan.h): most of the world's peers are where IPv4 is.
-	enum net_family family = has_family(relay, NET_IPV4) ? NET_IPV4 : NET_IPV6;
+	enum net_family family = count_addresses(relay, NET_IPV4) ? NET_IPV4 : NET_IPV6;
 	struct rte_eth_dev_info info;
 	for (unsigned p = 0; p < relay->port_count; p++) {
 		unsigned table = table_of(relay, &relay->ports[p], family, &info);
@@ -69,6 +68,9 @@ void steering_plan(const struct steering_relay *relay)
 			continue;
 		port->ways->planned = true;
 		rss_plan_make(&port->ways->plan, family, table, class_bits, workers, listen.ports,
+			listen.count);
+		rss_plan_fit(&port->ways->plan, count_addresses(relay, family),
+			relay->addresses->relay_first, relay->addresses->relay_last, listen.ports,
 			listen.count);
 	}
 }
@@ -174,7 +176,7 @@ static void apply_rules(const struct steering_relay *relay, unsigned slot)
 static void apply_family(const struct steering_relay *relay, unsigned slot)
 {
 	relay->homes[slot].known = false;
-	if (!has_family(relay, families[slot]))
+	if (!count_addresses(relay, families[slot]))
 		return;
 	for (unsigned p = 0; p < relay->port_count; p++) {
 		const struct steering_port *port = &relay->ports[p];
@@ -211,7 +213,7 @@ void steering_range_changed(const struct steering_relay *relay)
 	}
 	for (unsigned slot = 0; slot < 2; slot++) {
 		relay->homes[slot].known = rss[slot];
-		if (has_family(relay, families[slot]) && relay->workers > 1)
+		if (count_addresses(relay, families[slot]) && relay->workers > 1)
 			apply_rules(relay, slot);
 	}
 }

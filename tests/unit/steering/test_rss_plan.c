@@ -122,6 +122,37 @@ static void test_random_tuples(void **state)
 					check(families[f], tables[t], workers, listens);
 }
 
+// A NIC with a larger table has the same homes, and the other family's clients spread, too.
+static void check_blocks(
+	enum net_family family, unsigned smallest, unsigned table, unsigned workers)
+{
+	struct rss_plan plan;
+	rss_plan_make(&plan, family, table, rss_class_bits(smallest, workers, listen_ports, 2),
+		workers, listen_ports, 2);
+	rss_plan_fit(&plan, 2, 49152, 65535, listen_ports, 2);
+	rss_plan_fit(&plan, 8, 61000, 65535, listen_ports, 2);
+	assert_false(plan.in_blocks);
+	rss_plan_fit(&plan, 8, 49152, 65535, listen_ports, 2);
+	clients_spread(&plan, family, table, listen_ports[0], true);
+	clients_spread(&plan, NET_IPV6, table, listen_ports[1], false);
+	for (unsigned i = 0; i < 16384; i += 13) {
+		const uint16_t port = (uint16_t)(49152 + i);
+		assert_int_equal((rss_plan_home(&plan, port) + 1u) % workers, i * workers / 16384);
+		replies_come_home(&plan, family, table, port);
+	}
+}
+
+static void test_many_addresses_get_equal_blocks(void **state)
+{
+	(void)state;
+	for (unsigned f = 0; f < 2; f++) {
+		check_blocks(families[f], 128, 128, 8);
+		check_blocks(families[f], 128, 512, 8);
+		check_blocks(families[f], 512, 512, 16);
+		check_blocks(families[f], 2048, 2048, 32);
+	}
+}
+
 // How many workers a table is good for: these must not become fewer.
 static void test_what_is_possible(void **state)
 {
@@ -186,6 +217,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_random_tuples),
+		cmocka_unit_test(test_many_addresses_get_equal_blocks),
 		cmocka_unit_test(test_what_is_possible),
 		cmocka_unit_test(test_cards_agree),
 		cmocka_unit_test(test_one_key_is_for_one_family),

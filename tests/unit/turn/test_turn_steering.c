@@ -6,7 +6,7 @@
 
 #include <rte_thash.h>
 
-enum { WORKERS = 16, ADDRESSES = 16, TABLE = 512, CLIENTS = 100000 };
+enum { WORKERS = 16, ADDRESSES = 8, TABLE = 512, CLIENTS = 100000 };
 
 static const uint16_t listen_port = 3478;
 static struct rss_plan plan;
@@ -23,6 +23,8 @@ static struct desk *open_server(unsigned network)
 	desk->config->address.external[0] = desk_address("11.0.0.1");
 	rss_plan_make(&plan, NET_IPV4, TABLE, rss_class_bits(TABLE, WORKERS, &listen_port, 1),
 		WORKERS, &listen_port, 1);
+	rss_plan_fit(&plan, ADDRESSES, desk->config->address.relay_first,
+		desk->config->address.relay_last, &listen_port, 1);
 	turn_core_steering_begin(desk->core);
 	for (unsigned port = 0; port <= UINT16_MAX; port += 2) {
 		const struct api_steering item = {.family = NET_IPV4,
