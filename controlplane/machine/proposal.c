@@ -18,7 +18,8 @@
 #include <string.h>
 
 enum {
-	WORKERS_MAX = 16,
+	WORKERS_MAX = 32,
+	WORKERS_PLANNED = 16,  // the most that the RSS plan steers with a table of 512 entries
 	IXGBE_INTERRUPTS = 15, // with more queues, DPDK's driver has none
 	LISTEN_MAX = 2,        // of a family: two switch NAT behaviour discovery on
 	// Each family may also have one private address behind 1:1 NAT.
@@ -26,6 +27,7 @@ enum {
 	RELAY_FIRST = 49152,
 	RELAY_LAST = 65535,
 	CONTAINERS_END = 61000,
+	LARGE_MEMORY_MIB = 49152, // more workers need it: buffers may take 850 MiB each
 	SMALL_MEMORY_MIB = 1500,
 	SMALL_MIB = 256, // of [dataplane] memory there
 	MEMORY_STEP_MIB = 64,
@@ -340,6 +342,7 @@ static void write_free_cards(const struct machine *machine, const struct choice 
 
 // Returns the fewest workers that carry as much as `workers` do on a whole NIC. Above 8 workers,
 // the RSS plan deals 32 shares of the clients, and the worker with the most shares sets the limit.
+// Above WORKERS_PLANNED, rules steer the peers' packets. They are even for a power of two.
 static unsigned evenly_loaded(unsigned workers)
 {
 	const unsigned shares = 32, most = (shares + workers - 1) / workers;
@@ -365,8 +368,10 @@ static unsigned count_workers(const struct machine *machine, const struct choice
 		whole |= port->whole;
 	}
 	unsigned workers = queues < cpus ? queues : cpus;
-	workers = workers < WORKERS_MAX ? workers : WORKERS_MAX;
-	return whole ? evenly_loaded(workers) : workers;
+	const unsigned most =
+		machine->memory_mib < LARGE_MEMORY_MIB ? WORKERS_PLANNED : WORKERS_MAX;
+	workers = workers < most ? workers : most;
+	return whole || workers > WORKERS_PLANNED ? evenly_loaded(workers) : workers;
 }
 
 // Writes the first `wanted` CPUs of the kernel's list, "0-15,32-47", as "0,1,2". False: there are

@@ -408,6 +408,25 @@ static void the_rss_plan_loads_the_workers_of_a_whole_nic_evenly(void **state)
 	}
 }
 
+static void a_large_server_gets_more_than_16_workers(void **state)
+{
+	(void)state;
+	struct machine_interface *card = machine_add("eth0", "");
+	strcpy(card->bus, "0000:01:00.0");
+	card->facts.combined_queues = 64;
+	card->whole = true;
+	machine_add_address("185.1.1.1", "eth0", "eth0");
+	machine.memory_mib = 65536;
+	for (unsigned i = 0; i < 4; i++) {
+		wish.cards = i % 2;
+		machine.cpus = i < 2 ? 28 : 64;
+		propose();
+		assert_int_equal(config->dataplane.workers, i < 2 ? 16 : 32);
+		assert_true(
+			config->dataplane.memory >= machine_footprint(&machine, config).least_mib);
+	}
+}
+
 static void cards_of_a_running_relay(void **state)
 {
 	(void)state;
@@ -439,6 +458,7 @@ int main(void)
 		ON_A_MACHINE(a_card_to_spare),
 		ON_A_MACHINE(whole_cards),
 		ON_A_MACHINE(a_whole_ixgbe_keeps_interrupts_and_can_fall_back),
+		ON_A_MACHINE(a_large_server_gets_more_than_16_workers),
 		ON_A_MACHINE(the_rss_plan_loads_the_workers_of_a_whole_nic_evenly),
 		ON_A_MACHINE(cards_of_a_running_relay),
 	};
