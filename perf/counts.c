@@ -1,16 +1,19 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Scenario counts: instructions that one worker's stages take for a relayed packet, in the lab and
-// on a carrier's server (world/carrier.h). The processor's trap flag counts them, so a busy machine
-// gives the same figures. The tables' random keys move them by a few instructions.
+// on a carrier's server (world/carrier.h) with 16 workers. The processor's trap flag counts them,
+// so a busy machine gives the same figures. The tables' random keys move them by a few
+// instructions.
 #include "dataplane/stage/pipeline.h"
 #include "dataplane/table/ciphers.h"
 #include "perf/world/carrier.h"
-#include "perf/world/doors.h"
-#include "perf/world/mapping_world.h"
+#include "perf/world/ring_ports.h"
+#include "perf/generator/fail.h"
+#include "dataplane/worker/worker_machine.h"
 #include "tests/unit/fixtures/single_step.h"
 
 #include <rte_cycles.h>
 #include <rte_eal.h>
+#include <rte_mbuf.h>
 
 // A worker of 16 has about so many of 750,000 mappings. STRIDE is a prime, so it visits them all.
 enum { MAPPINGS = 48000, STRIDE = 7919, SEED = 1, BURSTS = 4, PACKETS_PER_SECOND = 100000 };
@@ -23,6 +26,8 @@ struct subject {
 	enum world_way way; // with WORLD_PERMISSIONS
 	bool is_video, is_handed, is_alone, follows_route_change;
 	bool from_kernel; // as on af_xdp, where a checksum may be left to an offload
+	bool is_turn;     // the whole turn of the loop, with the port and the rings of all other
+			  // workers
 };
 
 static const struct subject subjects[] = {
@@ -32,6 +37,12 @@ static const struct subject subjects[] = {
 	{.name = "alone", .is_alone = true},
 	{.name = "handed-alone", .is_handed = true, .is_alone = true},
 	{.name = "route-change", .follows_route_change = true},
+	{.name = "kernel-port-route-change", .from_kernel = true, .follows_route_change = true},
+	{.name = "handed-route-change", .is_handed = true, .follows_route_change = true},
+	{.name = "turn", .is_turn = true},
+	{.name = "handed-turn", .is_handed = true, .is_turn = true},
+	{.name = "turn-alone", .is_turn = true, .is_alone = true},
+	{.name = "handed-turn-alone", .is_handed = true, .is_turn = true, .is_alone = true},
 	{.name = "firefox-video",
 		.kind = WORLD_PERMISSIONS,
 		.way = WORLD_SEND_FINGERPRINT,
@@ -57,9 +68,40 @@ static void run_handed(void)
 	pipeline_handed(world.workers[0], burst, burst_size, world.now);
 }
 
+static void turn(struct worker *worker)
+{
+	uint64_t next_expiry = UINT64_MAX;
+	worker_turn(worker, world.now, &next_expiry);
+}
+
+static void run_turn(void)
+{
+	turn(world.workers[0]);
+}
+
+// Spreads the burst over the queues of the other workers, which hand it over.
+static void hand_over(void)
+{
+	if (world.worker_count < 2)
+		fail("this subject needs a carrier's server", NULL);
+	for (unsigned i = 0; i < burst_size; i++)
+		ring_ports_offer(world.workers[1 + i % (world.worker_count - 1)], &burst[i], 1);
+	for (unsigned w = 1; w < world.worker_count; w++)
+		turn(world.workers[w]);
+}
+
+static void check_sent(void)
+{
+	machine_flush(world.workers[0]);
+	if (ring_ports_drain(world.workers[0]) != burst_size)
+		fail("a packet was lost", NULL);
+}
+
 // Makes the n-th burst. Each of its packets has another mapping.
 static void fill_burst(const struct subject *subject, unsigned n)
 {
+	if (rte_pktmbuf_alloc_bulk(world.workers[0]->pool, burst, burst_size))
+		fail("no packet buffers", NULL);
 	for (unsigned i = 0; i < burst_size; i++) {
 		const unsigned packet = n * burst_size + i;
 		const enum world_way either =
@@ -70,7 +112,10 @@ static void fill_burst(const struct subject *subject, unsigned n)
 		*(struct packet_private *)rte_mbuf_to_priv(burst[i]) = (struct packet_private){
 			.kind = subject->is_handed ? PACKET_HANDED_TO_OWNER : PACKET_RECEIVED};
 	}
-	finished = 0;
+	if (subject->is_turn && subject->is_handed)
+		hand_over();
+	else if (subject->is_turn)
+		ring_ports_offer(world.workers[0], burst, burst_size);
 	world.now += burst_size * rte_get_tsc_hz() / PACKETS_PER_SECOND;
 }
 
@@ -78,6 +123,8 @@ static void fill_burst(const struct subject *subject, unsigned n)
 static double count(const struct subject *subject)
 {
 	void (*run)(void) = subject->is_handed ? run_handed : run_local;
+	if (subject->is_turn)
+		run = run_turn;
 	const unsigned bursts = subject->is_alone ? 8 * BURSTS : BURSTS;
 	double instructions = 0;
 	world.workers[0]->port_checksums_whole[0] = !subject->from_kernel;
@@ -85,15 +132,15 @@ static double count(const struct subject *subject)
 	for (unsigned n = 0; n < bursts; n++) {
 		fill_burst(subject, n);
 		run();
+		check_sent();
 	}
 	if (subject->follows_route_change &&
 		(world.carrier == NULL || !carrier_change_route(world.carrier, world.next_hops)))
-		lost("without a carrier's route change");
+		fail("this subject needs a carrier's server", NULL);
 	for (unsigned n = 0; n < bursts; n++) {
 		fill_burst(subject, n);
 		instructions += step_through(run, NULL, 0);
-		if (finished != burst_size)
-			lost("lost");
+		check_sent();
 	}
 	return instructions / bursts / burst_size;
 }
@@ -123,18 +170,20 @@ int main(int argc, char **argv)
 		return usage();
 	struct rte_mempool *pool = rte_pktmbuf_pool_create(
 		"packets", 255, 0, PACKET_PRIVATE_SIZE, RTE_MBUF_DEFAULT_BUF_SIZE, SOCKET_ID_ANY);
-	if (pool == NULL || rte_pktmbuf_alloc_bulk(pool, burst, BURST_MAX))
-		lost("without a buffer");
-	ciphers_open(1);
+	if (pool == NULL)
+		fail("no packet buffers", NULL);
+	ciphers_open(CARRIER_WORKERS);
 	struct carrier carrier = {.seed = SEED,
 		.family = is_ipv6 ? NET_IPV6 : NET_IPV4,
 		.divisor = strstr(server, "-tenth") ? 10 : 1};
 	if (is_lab)
 		world_open_kind(&world, subject->kind, 1, MAPPINGS, pool);
 	else
-		world_open_carrier(
-			&world, subject->kind, &carrier, MAPPINGS / carrier.divisor, pool);
+		world_open_carrier(&world, subject->kind, &carrier, CARRIER_WORKERS,
+			MAPPINGS / carrier.divisor, pool);
+	ring_ports_open(&world, pool);
 	printf("%.1f\n", count(subject));
+	ring_ports_close(&world);
 	world_close(&world);
 	rte_mempool_free(pool);
 	rte_eal_cleanup();

@@ -3,22 +3,22 @@
 // ports in this process, from rte_eth_rx_burst to rte_eth_tx_burst. One lcore per worker; each
 // makes its own packets, outside of what is timed, from mappings in random order, and gives the
 // worker one full burst a turn. With two workers both run at the same time, and share what workers
-// share: relayed ports, routes, the packet pool.
+// share: ports, relayed ports, routes, the packet pool. With `browsers`, they carry the browsers'
+// mix on a carrier's server, and hand packets over. MAPPINGS then counts a worker's calls.
 //
 // Each line on standard input starts one measurement, which prints a JSON line. So a scenario can
 // alternate short measurements with those of its baseline.
-#include "dataplane/server/dataplane.h"
+#include "dataplane/table/ciphers.h"
 #include "dataplane/worker/worker_machine.h"
-#include "perf/world/mapping_world.h"
+#include "perf/world/browser_world.h"
+#include "perf/world/carrier.h"
+#include "perf/world/ring_ports.h"
 
 #include <rte_cycles.h>
 #include <rte_eal.h>
-#include <rte_eth_ring.h>
-#include <rte_ethdev.h>
 #include <rte_launch.h>
 #include <rte_lcore.h>
 #include <rte_mbuf.h>
-#include <rte_ring.h>
 
 #include <stdalign.h>
 #include <stdio.h>
@@ -31,7 +31,8 @@ struct lane {
 	alignas(RTE_CACHE_LINE_SIZE * 2) struct mapping_world *world;
 	struct rte_mempool *pool;
 	struct worker *worker;
-	struct rte_ring *in, *out;
+	const struct browser_senders *senders; // NULL: the lab's channels
+	int64_t under_way;                     // packets offered, less those sent
 	unsigned rounds;
 	uint64_t random, next; // what chooses the next mapping
 	double cycles;         // median per packet
@@ -59,23 +60,19 @@ static uint64_t random_next(uint64_t *state)
 	return *state;
 }
 
-// A port for each lane, with DPDK's number that the world's routes know. Not two queues of one: the
-// ring driver counts packets of neighbouring queues in one cache line.
-static void open_port(struct lane *lane, uint16_t port, struct rte_mempool *pool)
+static void burst_of_browsers(struct lane *lane, struct rte_mbuf **mbufs)
 {
-	char name[32];
-	struct rte_eth_conf configuration = {0};
-	snprintf(name, sizeof(name), "in%u", port);
-	lane->in = rte_ring_create(name, 1024, SOCKET_ID_ANY, RING_F_SP_ENQ | RING_F_SC_DEQ);
-	snprintf(name, sizeof(name), "out%u", port);
-	lane->out = rte_ring_create(name, 1024, SOCKET_ID_ANY, RING_F_SP_ENQ | RING_F_SC_DEQ);
-	snprintf(name, sizeof(name), "wire%u", port);
-	if (lane->in == NULL || lane->out == NULL ||
-		rte_eth_from_rings(name, &lane->in, 1, &lane->out, 1, 0) != port ||
-		rte_eth_dev_configure(port, 1, 1, &configuration) ||
-		rte_eth_rx_queue_setup(port, 0, 1024, 0, NULL, pool) ||
-		rte_eth_tx_queue_setup(port, 0, 1024, 0, NULL) || rte_eth_dev_start(port))
-		fail("no ring port");
+	for (unsigned i = 0; i < BURST_MAX;)
+		i += browser_world_frame(
+			lane->world, lane->senders, random_next(&lane->random), mbufs[i]);
+}
+
+// Waits until all lanes have come to their n-th meeting, from 0.
+static void meet(const struct lane *lane, unsigned n)
+{
+	atomic_fetch_add(lane->ready, 1);
+	while (atomic_load(lane->ready) < (n + 1) * lane->lanes)
+		rte_pause();
 }
 
 // Every mapping once each way first: a first packet finds its next hop, later ones know it.
@@ -99,25 +96,24 @@ static int lane_run(void *argument)
 	double *cycles = calloc(lane->rounds, sizeof(*cycles));
 	uint64_t next_expiry = UINT64_MAX;
 	unsigned warm = WARM + (lane->next == 0 ? 2 * lane->world->mappings / BURST_MAX : 0);
-	if (cycles == NULL || rte_pktmbuf_alloc_bulk(lane->pool, mbufs, BURST_MAX))
+	if (cycles == NULL)
 		fail("no memory");
-	atomic_fetch_add(lane->ready, 1);
-	while (atomic_load(lane->ready) < lane->lanes)
-		rte_pause();
 	for (unsigned r = 0; r < warm + lane->rounds; r++) {
-		burst_make(lane, mbufs);
-		if (rte_ring_sp_enqueue_bulk(lane->in, (void **)mbufs, BURST_MAX, NULL) == 0)
-			fail("the port's ring is full");
+		if (rte_pktmbuf_alloc_bulk(lane->pool, mbufs, BURST_MAX))
+			fail("no packet buffers");
+		(lane->senders ? burst_of_browsers : burst_make)(lane, mbufs);
+		ring_ports_offer(worker, mbufs, BURST_MAX);
+		// A lane that fell behind would let its hand-off ring overflow.
+		if (r == 0 || lane->senders)
+			meet(lane, r);
 		uint64_t start = rte_rdtsc_precise();
 		// Deadlines are on the world's clock, which the flood rule has run ahead.
 		worker_turn(worker, lane->world->now, &next_expiry);
 		uint64_t end = rte_rdtsc_precise();
-		if (rte_ring_sc_dequeue_bulk(lane->out, (void **)mbufs, BURST_MAX, NULL) == 0)
-			fail("a packet was lost");
+		lane->under_way += BURST_MAX - (int64_t)ring_ports_drain(worker);
 		if (r >= warm)
 			cycles[r - warm] = (double)(end - start) / BURST_MAX;
 	}
-	rte_pktmbuf_free_bulk(mbufs, BURST_MAX);
 	qsort(cycles, lane->rounds, sizeof(*cycles), compare);
 	lane->cycles = cycles[lane->rounds / 2];
 	free(cycles);
@@ -137,8 +133,15 @@ static void measure(struct lane *lanes, unsigned workers)
 	lane_run(&lanes[0]);
 	rte_eal_mp_wait_lcore();
 	double rate = 0;
-	for (unsigned w = 0; w < workers; w++)
+	int64_t lost = 0;
+	for (unsigned w = 0; w < workers; w++) {
+		const struct worker_machine *machine = lanes[w].worker->machine;
 		rate += (double)rte_get_tsc_hz() / lanes[w].cycles;
+		lost += lanes[w].under_way -
+			(int64_t)(machine->handed_out_count - machine->handed_in_count);
+	}
+	if (lost != 0)
+		fail("a packet was lost");
 	printf("{\"workers\":%u,\"mappings\":%u,\"cycles\":%.1f,\"rate\":%.0f}\n", workers,
 		lanes[0].world->mappings, lanes[0].cycles, rate);
 	fflush(stdout);
@@ -147,31 +150,39 @@ static void measure(struct lane *lanes, unsigned workers)
 int main(int argc, char **argv)
 {
 	static struct mapping_world world;
-	static struct lane lanes[WORLD_WORKERS_MAX];
-	static struct dataplane dataplane;
+	static struct lane lanes[WORLD_PORTS];
+	static struct browser_senders senders[WORLD_PORTS];
+	static struct carrier carrier = {.seed = 1, .family = NET_IPV4, .divisor = 1};
 	_Atomic unsigned ready = 0;
 	int used = rte_eal_init(argc, argv);
 	if (used < 0)
 		return 1;
 	argc -= used;
 	argv += used;
-	if (argc != 4) {
-		fprintf(stderr, "usage: loop [EAL OPTIONS] -- WORKERS MAPPINGS ROUNDS\n");
+	const bool has_browsers = argc == 5 && strcmp(argv[4], "browsers") == 0;
+	if (argc != 4 && !has_browsers) {
+		fprintf(stderr,
+			"usage: loop [EAL OPTIONS] -- WORKERS MAPPINGS ROUNDS [browsers]\n");
 		return 2;
 	}
 	unsigned workers = (unsigned)strtoul(argv[1], NULL, 10);
 	uint32_t mappings = (uint32_t)strtoul(argv[2], NULL, 10);
 	unsigned rounds = (unsigned)strtoul(argv[3], NULL, 10);
-	if (workers == 0 || workers > WORLD_WORKERS_MAX || workers > rte_lcore_count() ||
-		mappings == 0 || rounds == 0)
+	if (workers == 0 || workers > WORLD_PORTS || workers > rte_lcore_count() || mappings == 0 ||
+		rounds == 0)
 		fail("expected 1 or 2 workers with an lcore each, and mappings and rounds");
 	struct rte_mempool *pool = rte_pktmbuf_pool_create("packets", POOL, 256,
 		PACKET_PRIVATE_SIZE, RTE_MBUF_DEFAULT_BUF_SIZE, SOCKET_ID_ANY);
 	if (pool == NULL)
 		fail("no packet buffers");
-	world_open(&world, workers, mappings, pool);
-	dataplane.worker_count = workers;
-	dataplane.doorbell.fd = -1;
+	if (has_browsers) {
+		ciphers_open(workers);
+		world_open_carrier(&world, WORLD_EMPTY, &carrier, workers, 2 * mappings, pool);
+		browser_world_install(&world, workers * mappings, senders);
+	} else {
+		world_open(&world, workers, mappings, pool);
+	}
+	ring_ports_open(&world, pool);
 	for (unsigned w = 0; w < workers; w++) {
 		struct lane *lane = &lanes[w];
 		lane->world = &world;
@@ -181,27 +192,14 @@ int main(int argc, char **argv)
 		lane->random = 88172645463325252u + w;
 		lane->ready = &ready;
 		lane->lanes = workers;
-		open_port(lane, (uint16_t)w, pool);
-		dataplane.workers[w] = lane->worker;
-		struct worker_machine *machine =
-			machine_create(&dataplane.doorbell, &dataplane.stop);
-		if (machine == NULL)
-			fail("no memory for a worker");
-		machine->queue_count = 1;
-		machine->queues[0] = (struct machine_queue){.port = (uint16_t)w};
-		machine->port_count = (uint16_t)workers;
-		machine->worker_count = workers;
-		machine->transmit[w].own = true;
-		lane->worker->machine = machine;
+		lane->senders = has_browsers ? &senders[w] : NULL;
 	}
 	for (int c; (c = getchar()) != EOF;)
 		if (c == '\n')
 			measure(lanes, workers);
-	for (unsigned w = 0; w < workers; w++) {
-		machine_free(lanes[w].worker->machine);
-		lanes[w].worker->machine = NULL;
-		rte_eth_dev_stop((uint16_t)w);
-	}
+	for (unsigned w = 0; w < workers; w++)
+		free(senders[w].all);
+	ring_ports_close(&world);
 	world_close(&world);
 	rte_eal_cleanup();
 	return 0;

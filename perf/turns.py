@@ -38,10 +38,10 @@ def program(*words: str) -> collections.abc.Iterator[Ask]:
 
 
 @contextlib.contextmanager
-def loop(workers: int, mappings: int, memory: int, figure: str) -> collections.abc.Iterator[Turn]:
+def loop(workers: int, mappings: int, memory: int, figure: str, *traffic: str) -> collections.abc.Iterator[Turn]:
     """Starts perf/loop.c. Gives a function that measures once, and returns that figure."""
     with program(os.path.join(rig.ROOT, "build", "perf", "loop"), *EAL, "-l", "1" if workers == 1 else "0,1", "-m", str(memory),
-                 "--", str(workers), str(mappings), str(BURSTS)) as ask:
+                 "--", str(workers), str(mappings), str(BURSTS), *traffic) as ask:
         def turn() -> float:
             return float(json.loads(ask("", '{"workers"'))[figure])
         turn()  # waits until it is set up

@@ -58,9 +58,14 @@ struct net_address carrier_host(const struct carrier *carrier, uint32_t number)
 		draw(carrier, n) << 8 | (1 + n / NETWORKS / SUBNETS));
 }
 
+unsigned carrier_listen_count(const struct carrier *carrier)
+{
+	return scaled(carrier, LISTEN_EACH);
+}
+
 struct net_address carrier_listen(const struct carrier *carrier, uint32_t number)
 {
-	return on_link(carrier->family, 1 + number % scaled(carrier, LISTEN_EACH));
+	return on_link(carrier->family, 1 + number % carrier_listen_count(carrier));
 }
 
 // Draws a tenth of the rules wide, and the others for a subnet or a host.
@@ -129,7 +134,7 @@ static struct meter_limits *create_limits(unsigned tenants)
 bool carrier_open(struct carrier *carrier, struct node_addresses *addresses, struct next_hops *hops)
 {
 	struct api_guard_rule rules[RULES];
-	addresses->listen_count = 2 * scaled(carrier, LISTEN_EACH);
+	addresses->listen_count = 2 * carrier_listen_count(carrier);
 	for (unsigned i = 0; i < addresses->listen_count; i++)
 		addresses->listen[i] = on_link(families[i % 2], 1 + i / 2);
 	for (unsigned port = 0; port < CARRIER_UPLINKS; port++)

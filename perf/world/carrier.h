@@ -11,6 +11,8 @@
 
 enum { CARRIER_VLAN = 100, CARRIER_UPLINKS = 2, CARRIER_HOSTS = 1 << 22 };
 
+enum { CARRIER_WORKERS = 16 };
+
 struct carrier {
 	uint64_t seed;
 	unsigned family;  // of all clients and peers
@@ -29,6 +31,8 @@ void carrier_close(struct carrier *carrier);
 void carrier_equip(const struct carrier *carrier, struct worker *worker);
 // Returns the address of a client or peer. Numbers below CARRIER_HOSTS give different addresses.
 struct net_address carrier_host(const struct carrier *carrier, uint32_t number);
+// Returns the number of listen addresses of each family.
+unsigned carrier_listen_count(const struct carrier *carrier);
 // Returns one of the listen addresses of the clients' family.
 struct net_address carrier_listen(const struct carrier *carrier, uint32_t number);
 // Adds or deletes a route that no mapping uses. Returns false if that fails.

@@ -4,6 +4,7 @@
 
 #include "dataplane/stage/datagram.h"
 #include "dataplane/stage/install.h"
+#include "dataplane/table/client_index.h"
 #include "dataplane/table/guard_budgets.h"
 #include "dataplane/table/next_hops.h"
 #include "dataplane/table/relay_ports.h"
@@ -41,33 +42,29 @@ static struct net_address ipv4(uint32_t host_order)
 	return net_address_v4((const uint8_t *)&wire);
 }
 
-// What mapping i of a worker is made of.
-struct parts {
-	struct net_address client, server, relay, peer;
-	uint16_t client_port, relayed_port, peer_port, channel;
-	unsigned listen;
-};
-
-static struct parts parts_of(const struct mapping_world *world, unsigned worker, uint32_t i)
+static struct world_mapping parts_of(const struct mapping_world *world, unsigned worker, uint32_t i)
 {
 	uint32_t allocation = i / world->channels;
-	// Every second relayed port is the other worker's.
+	// The workers take the relayed ports in turn.
 	uint32_t port = allocation * world->worker_count + worker;
-	struct parts p = {
+	struct world_mapping p = {
 		.client = ipv4(0xC6120000u + (worker << 17) + (allocation & 0xFFFF)),
 		.client_port = (uint16_t)(20000 + (allocation >> 16)),
-		.listen = port / WORLD_RELAY_COUNT,
+		.number = i,
 		.relayed_port = (uint16_t)(WORLD_RELAY_FIRST + port % WORLD_RELAY_COUNT),
 		.peer = ipv4(0xC6130000u + (worker << 17) + (i & 0xFFFF)),
 		.peer_port = (uint16_t)(30000 + (i >> 16)),
-		.channel = (uint16_t)(CHANNEL_NUMBER_FIRST + i % world->channels),
+		.channel = world->kind == WORLD_PERMISSIONS
+				   ? 0
+				   : (uint16_t)(CHANNEL_NUMBER_FIRST + i % world->channels),
 	};
-	p.relay = ipv4(0xC0000201u + p.listen);
+	p.relay = ipv4(0xC0000201u + port / WORLD_RELAY_COUNT);
 	p.server = world->addresses.listen[0];
 	if (world->carrier != NULL) {
-		p.client = carrier_host(world->carrier, world->mappings + allocation);
-		p.peer = carrier_host(world->carrier, i);
-		p.server = p.relay = carrier_listen(world->carrier, allocation + p.listen);
+		p.client = carrier_host(world->carrier, CARRIER_HOSTS / 2 + port);
+		p.peer = carrier_host(world->carrier, worker * world->mappings + i);
+		p.server = p.relay =
+			carrier_listen(world->carrier, allocation + port / WORLD_RELAY_COUNT);
 	} else if (world->kind == WORLD_HAIRPINS) {
 		const uint32_t other = allocation ^ (1 + i % world->channels);
 		p.peer = ipv4(0xC0000201u + other / WORLD_RELAY_COUNT);
@@ -105,25 +102,25 @@ static void install(struct mapping_world *world, struct worker *worker, uint32_t
 	exit(1);
 }
 
-static void install_mapping(struct mapping_world *world, struct worker *worker, uint32_t i)
+void world_install(struct mapping_world *world, struct worker *worker,
+	const struct world_mapping *p, uint32_t number, bool is_first)
 {
-	struct parts p = parts_of(world, worker->id, i);
-	uint64_t id = (uint64_t)(worker->id + 1u) << 32 | (i / world->channels + 1);
-	if (i % world->channels == 0) {
+	uint64_t id = (uint64_t)(worker->id + 1u) << 32 | (number + 1);
+	if (is_first) {
 		struct api_allocation_install allocation = {
 			.allocation_id = id,
-			.client = {.address = p.client, .port = p.client_port},
-			.server = {.address = p.server, .port = 3478},
+			.client = {.address = p->client, .port = p->client_port},
+			.server = {.address = p->server, .port = 3478},
 			.lifetime_ms = LIFETIME_MS,
 			.worker = worker->id,
 		};
-		allocation.relayed[p.relay.family == NET_IPV6] =
-			(struct net_endpoint){.address = p.relay, .port = p.relayed_port};
+		allocation.relayed[p->relay.family == NET_IPV6] =
+			(struct net_endpoint){.address = p->relay, .port = p->relayed_port};
 		// The flood rule's pace, on a clock of our own.
 		world->now += rte_get_tsc_hz() / INSTALLS_PER_SECOND;
 		install(world, worker, API_ALLOCATION_INSTALL, &allocation, sizeof(allocation));
 	}
-	if (world->kind == WORLD_PERMISSIONS) {
+	if (p->channel == 0) {
 		struct {
 			struct api_permissions_install head;
 			struct net_address peer;
@@ -131,7 +128,7 @@ static void install_mapping(struct mapping_world *world, struct worker *worker, 
 				    .lifetime_ms = LIFETIME_MS,
 				    .worker = worker->id,
 				    .count = 1},
-			.peer = p.peer};
+			.peer = p->peer};
 		install(world, worker, API_PERMISSIONS_INSTALL, &permit,
 			sizeof(permit.head) + sizeof(permit.peer));
 		return;
@@ -140,9 +137,9 @@ static void install_mapping(struct mapping_world *world, struct worker *worker, 
 		.allocation_id = id,
 		.lifetime_ms = LIFETIME_MS,
 		.permission_lifetime_ms = LIFETIME_MS,
-		.peer = {.address = p.peer, .port = p.peer_port},
+		.peer = {.address = p->peer, .port = p->peer_port},
 		.worker = worker->id,
-		.channel = p.channel,
+		.channel = p->channel,
 	};
 	install(world, worker, API_CHANNEL_BIND, &bind, sizeof(bind));
 }
@@ -160,12 +157,13 @@ static struct worker *open_worker(
 				world->mappings, -1),
 		.relay_ports = world->relay_ports,
 		.next_hops = world->next_hops,
+		.client_index = world->client_index,
 		.guard = guard_create(1, -1),
 		.pool = pool,
 	};
 	need(worker->mappings != NULL && worker->guard != NULL,
 		"the mapping tables do not fit into EAL's memory");
-	for (unsigned p = 0; p < WORLD_WORKERS_MAX; p++)
+	for (unsigned p = 0; p < WORLD_PORTS; p++)
 		worker->port_has_kernel[p] = worker->port_checksums_whole[p] = true;
 	return worker;
 }
@@ -176,15 +174,23 @@ void world_open(
 	world_open_kind(world, WORLD_CHANNELS, workers, mappings, pool);
 }
 
+// Returns the fewest channels an allocation with which the relayed ports suffice.
+static unsigned count_channels(const struct mapping_world *world)
+{
+	const unsigned ports =
+		WORLD_RELAY_COUNT * (world->carrier ? carrier_listen_count(world->carrier) : 1);
+	unsigned channels = CHANNELS_USUAL;
+	while (channels < MAPPINGS_CHANNELS_MAX &&
+		(world->mappings + channels - 1) / channels * world->worker_count > ports)
+		channels *= 2;
+	return world->kind == WORLD_EMPTY ? 1 : channels;
+}
+
 static void fill(struct mapping_world *world, struct rte_mempool *pool)
 {
 	struct node_addresses *a = &world->addresses;
 	const unsigned workers = world->worker_count, mappings = world->mappings;
-	// As few addresses and as few channels an allocation as it takes.
-	world->channels = CHANNELS_USUAL;
-	while (world->channels < MAPPINGS_CHANNELS_MAX &&
-		(mappings + world->channels - 1) / world->channels * workers > WORLD_RELAY_COUNT)
-		world->channels *= 2;
+	world->channels = count_channels(world);
 	unsigned ports = (mappings + world->channels - 1) / world->channels * workers;
 	unsigned listen = (ports + WORLD_RELAY_COUNT - 1) / WORLD_RELAY_COUNT;
 	need(listen <= WORLD_LISTEN, "more mappings than relayed ports have channels");
@@ -207,11 +213,18 @@ static void fill(struct mapping_world *world, struct rte_mempool *pool)
 	own_addresses_index(a);
 	world->relay_ports = relay_ports_create(a);
 	need(world->relay_ports != NULL, "no memory for relayed ports");
+	if (workers > 1) {
+		world->client_index = client_index_create(workers, ports / workers, -1);
+		need(world->client_index != NULL, "no memory for the index of clients");
+	}
 	world->now = rte_rdtsc();
 	for (uint16_t w = 0; w < workers; w++) {
 		world->workers[w] = open_worker(world, w, pool);
-		for (uint32_t i = 0; i < mappings; i++)
-			install_mapping(world, world->workers[w], i);
+		for (uint32_t i = 0; i < mappings && world->kind != WORLD_EMPTY; i++) {
+			const struct world_mapping p = parts_of(world, w, i);
+			world_install(world, world->workers[w], &p, i / world->channels,
+				i % world->channels == 0);
+		}
 	}
 }
 
@@ -224,12 +237,13 @@ void world_open_kind(struct mapping_world *world, enum world_kind kind, unsigned
 }
 
 void world_open_carrier(struct mapping_world *world, enum world_kind kind, struct carrier *carrier,
-	uint32_t mappings, struct rte_mempool *pool)
+	unsigned workers, uint32_t mappings, struct rte_mempool *pool)
 {
 	*world = (struct mapping_world){
-		.kind = kind, .worker_count = 1, .mappings = mappings, .carrier = carrier};
+		.kind = kind, .worker_count = workers, .mappings = mappings, .carrier = carrier};
 	fill(world, pool);
-	carrier_equip(carrier, world->workers[0]);
+	for (unsigned w = 0; w < workers; w++)
+		carrier_equip(carrier, world->workers[w]);
 	// On such a server, routes have changed since any install.
 	need(carrier_change_route(carrier, world->next_hops), "routes refused");
 }
@@ -243,6 +257,7 @@ void world_close(struct mapping_world *world)
 		guard_free(world->workers[w]->guard);
 		free(world->workers[w]);
 	}
+	client_index_free(world->client_index);
 	relay_ports_free(world->relay_ports);
 	next_hops_free(world->next_hops);
 	free(world->session);
@@ -251,14 +266,14 @@ void world_close(struct mapping_world *world)
 void world_ends(const struct mapping_world *world, unsigned worker, uint32_t i,
 	struct net_endpoint *client, struct net_endpoint *peer)
 {
-	struct parts parts = parts_of(world, worker, i);
+	struct world_mapping parts = parts_of(world, worker, i);
 	*client = (struct net_endpoint){.address = parts.client, .port = parts.client_port};
 	*peer = (struct net_endpoint){.address = parts.peer, .port = parts.peer_port};
 }
 
 // Writes a whole Send indication, with its attributes in the order of browsers.
 static unsigned send_make(
-	const struct parts *parts, enum world_way way, unsigned size, uint8_t *out)
+	const struct world_mapping *parts, enum world_way way, unsigned size, uint8_t *out)
 {
 	static const uint8_t zeros[PAYLOAD_MAX];
 	const struct net_endpoint peer = {.address = parts->peer, .port = parts->peer_port};
@@ -271,8 +286,8 @@ static unsigned send_make(
 }
 
 // What stands before the application's bytes.
-static unsigned header_make(const struct mapping_world *world, const struct parts *parts,
-	uint32_t i, enum world_way way, unsigned size, uint8_t *out)
+static unsigned header_make(const struct mapping_world *world, const struct world_mapping *parts,
+	enum world_way way, unsigned size, uint8_t *out)
 {
 	switch (way) {
 	case WORLD_CLIENT_TO_PEER:
@@ -281,8 +296,8 @@ static unsigned header_make(const struct mapping_world *world, const struct part
 	case WORLD_PEER_TO_CLIENT:
 		return 0;
 	default:
-		return native_world_header(
-			world->native, world, i, way, parts->client.bytes, parts->client_port, out);
+		return native_world_header(world->native, world, parts->number, way,
+			parts->client.bytes, parts->client_port, out);
 	}
 }
 
@@ -309,21 +324,27 @@ static uint8_t *frame_begin(
 void world_frame(const struct mapping_world *world, unsigned worker, uint32_t i, enum world_way way,
 	unsigned size, struct rte_mbuf *mbuf)
 {
-	struct parts parts = parts_of(world, worker, i);
+	struct world_mapping parts = parts_of(world, worker, i);
+	world_frame_of(world, &parts, way, size, mbuf);
+}
+
+void world_frame_of(const struct mapping_world *world, const struct world_mapping *parts,
+	enum world_way way, unsigned size, struct rte_mbuf *mbuf)
+{
 	bool client = way != WORLD_PEER_TO_CLIENT;
 	uint8_t header_bytes[PAYLOAD_MAX];
 	const bool send = way == WORLD_SEND || way == WORLD_SEND_FINGERPRINT;
-	unsigned header = send ? send_make(&parts, way, size, header_bytes)
-			       : header_make(world, &parts, i, way, size, header_bytes);
+	unsigned header = send ? send_make(parts, way, size, header_bytes)
+			       : header_make(world, parts, way, size, header_bytes);
 	if (send)
 		size = 0;
 	const unsigned udp_length = HEADERS_UDP_LENGTH + header + size;
 	const struct datagram d = {
-		.source = client ? parts.client.bytes : parts.peer.bytes,
-		.destination = client ? parts.server.bytes : parts.relay.bytes,
-		.source_port = client ? parts.client_port : parts.peer_port,
-		.destination_port = client ? 3478 : parts.relayed_port,
-		.family = parts.client.family,
+		.source = client ? parts->client.bytes : parts->peer.bytes,
+		.destination = client ? parts->server.bytes : parts->relay.bytes,
+		.source_port = client ? parts->client_port : parts->peer_port,
+		.destination_port = client ? 3478 : parts->relayed_port,
+		.family = client ? parts->client.family : parts->peer.family,
 		.ttl = DATAGRAM_TTL,
 	};
 	uint8_t *udp = frame_begin(mbuf, world->carrier != NULL, &d, udp_length);

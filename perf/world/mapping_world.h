@@ -23,7 +23,8 @@ enum {
 	WORLD_LISTEN = 16,
 	WORLD_RELAY_FIRST = 49152,
 	WORLD_RELAY_COUNT = 16384,
-	WORLD_WORKERS_MAX = 2,
+	WORLD_WORKERS_MAX = 16,
+	WORLD_PORTS = 2, // the lab has one for each worker
 };
 
 // The last two are client to peer with another header, native_world.h; world.native must be set.
@@ -41,6 +42,15 @@ enum world_kind {
 	WORLD_PERMISSIONS, // without a channel
 	WORLD_HAIRPINS, // a channel to another allocation; needs one worker and a power of two from
 			// 1,024
+	WORLD_EMPTY,    // the caller installs them, each in an allocation of its own
+};
+
+// The addresses of a mapping.
+struct world_mapping {
+	struct net_address client, server, relay, peer;
+	uint16_t client_port, relayed_port, peer_port;
+	uint16_t channel; // 0: only a permission
+	uint32_t number;  // for native data
 };
 
 struct carrier;
@@ -50,6 +60,7 @@ struct mapping_world {
 	struct node_addresses addresses;
 	struct next_hops *next_hops;
 	struct relay_ports *relay_ports;
+	struct client_index *client_index; // NULL: one worker
 	struct worker *workers[WORLD_WORKERS_MAX];
 	unsigned worker_count;
 	enum world_kind kind;
@@ -66,11 +77,15 @@ void world_open(
 	struct mapping_world *world, unsigned workers, uint32_t mappings, struct rte_mempool *pool);
 void world_open_kind(struct mapping_world *world, enum world_kind kind, unsigned workers,
 	uint32_t mappings, struct rte_mempool *pool);
-// Opens one worker of a carrier's server, whose addresses replace those above. It has no hairpins
+// Opens a carrier's server, whose addresses replace those above. It has no hairpins
 // and no native data. *carrier must outlive the world.
 void world_open_carrier(struct mapping_world *world, enum world_kind kind, struct carrier *carrier,
-	uint32_t mappings, struct rte_mempool *pool);
+	unsigned workers, uint32_t mappings, struct rte_mempool *pool);
 void world_close(struct mapping_world *world);
+
+// Installs a mapping in the allocation with that number. is_first: installs the allocation, too.
+void world_install(struct mapping_world *world, struct worker *worker,
+	const struct world_mapping *p, uint32_t number, bool is_first);
 
 // Where client and peer of mapping i are.
 void world_ends(const struct mapping_world *world, unsigned worker, uint32_t i,
@@ -79,3 +94,6 @@ void world_ends(const struct mapping_world *world, unsigned worker, uint32_t i,
 // Makes *mbuf the frame of mapping i of that worker with `size` application bytes (zeros).
 void world_frame(const struct mapping_world *world, unsigned worker, uint32_t i, enum world_way way,
 	unsigned size, struct rte_mbuf *mbuf);
+// Does the same for any mapping.
+void world_frame_of(const struct mapping_world *world, const struct world_mapping *parts,
+	enum world_way way, unsigned size, struct rte_mbuf *mbuf);
