@@ -7,6 +7,8 @@
 // The name is the C library's: the driver, a shared library, finds the program's function first.
 // Any thread.
 
+#include "dataplane/port/fanout.h"
+
 #include <linux/if_packet.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
@@ -14,10 +16,19 @@
 #include <string.h>
 #include <unistd.h>
 
+static unsigned expected;
+
+void fanout_expect(unsigned sockets)
+{
+	expected = sockets;
+}
+
 int setsockopt(int fd, int level, int name, const void *value, socklen_t length)
 {
 	unsigned fanout; // group, then type and flags in the upper half
 	if (level == SOL_PACKET && name == PACKET_FANOUT && length == sizeof(fanout)) {
+		if (expected == 1)
+			return 0;
 		memcpy(&fanout, value, sizeof(fanout));
 		fanout &= ~((unsigned)PACKET_FANOUT_FLAG_DEFRAG << 16);
 		value = &fanout;

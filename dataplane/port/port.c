@@ -9,6 +9,7 @@
 #include "dataplane/port/descriptors.h"
 #include "dataplane/port/interface.h"
 #include "dataplane/port/memif_ring.h"
+#include "dataplane/port/fanout.h"
 #include "dataplane/port/port_calls.h"
 #include "dataplane/port/port_error.h"
 #include "dataplane/port/port_frames.h"
@@ -101,6 +102,7 @@ static int make_device(struct port *port, unsigned index, char error[static PORT
 	snprintf(port->device, sizeof(port->device), "%s%u", drivers[port->config->type], index);
 	struct descriptors before;
 	descriptors_note(&before);
+	fanout_expect(port->queues);
 	port_calls_combine(port->config->type == CONFIG_PORT_AF_XDP);
 	result = rte_eal_hotplug_add("vdev", port->device, arguments);
 	port_calls_combine(false);

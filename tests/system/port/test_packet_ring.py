@@ -39,4 +39,10 @@ def _():
     assert received >= 4096 and 904 <= missed < 1000, (received, missed)
 
 
+@check("the only socket of a port joins no fan-out group, which would hash each packet")
+def _():
+    sockets = lab.run_in("relay", "ss", "--packet", "--extended").stdout
+    assert "ring_rx" in sockets and "fanout" not in sockets, sockets
+
+
 lab.run_checks()
