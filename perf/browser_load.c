@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// relayload's engine (load/engine.h) on AF_XDP, for calls.py. One core with kernel sockets cannot
-// fill a core of the relay.
+// relayload's engine (load/engine.h) on AF_XDP, for call_search.py. One core with kernel sockets
+// cannot fill a core of the relay.
 //
 //   browser_load NAMESPACE IPV4:PORT [IPV6]:PORT SECRET TENANTS PAIRED (INTERFACE RELAY-MAC)...
 //
@@ -23,6 +23,8 @@ struct uplink {
 	uint16_t port, queued;
 	struct flow_path path;
 	struct rte_mbuf *queue[BURST];
+	struct rte_mbuf *buffers[2 * BURST]; // for sending
+	unsigned next_buffer;
 	uint64_t unsent;
 };
 
@@ -70,13 +72,26 @@ static void flush(struct uplink *uplink)
 	uplink->queued = 0;
 }
 
+// Returns a buffer that is only ever sent. The server's core writes the received ones, so sharing
+// them would move each cache line between the cores, and slow both down.
+static struct rte_mbuf *take_buffer(struct uplink *uplink, struct rte_mempool *pool)
+{
+	struct rte_mbuf **kept = &uplink->buffers[uplink->next_buffer++ % RTE_DIM(uplink->buffers)];
+	if (*kept == NULL)
+		*kept = rte_pktmbuf_alloc(pool);
+	if (*kept == NULL || rte_mbuf_refcnt_read(*kept) > 1) // the driver still has it
+		return rte_pktmbuf_alloc(pool);
+	rte_mbuf_refcnt_set(*kept, 2);
+	return *kept;
+}
+
 static void send_datagram(void *context, unsigned end, const struct net_endpoint *to,
 	const uint8_t *data, size_t length)
 {
 	struct wire *wire = context;
 	struct uplink *uplink = &wire->uplinks[end / 2 % wire->uplink_count];
 	const struct net_endpoint from = address_of(wire, end, to->address.family == NET_IPV6);
-	struct rte_mbuf *mbuf = rte_pktmbuf_alloc(wire->pool);
+	struct rte_mbuf *mbuf = take_buffer(uplink, wire->pool);
 	if (mbuf == NULL) {
 		uplink->unsent++;
 		return;

@@ -2,20 +2,18 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # One relay in a lab network, one run of the generator against it. Prints turn_load's JSON lines.
 #
-#   lab_trial.sh blindrelay|cache|coturn|nat|xdp|testpmd TURN_LOAD-ARGUMENTS...
+#   lab_trial.sh blindrelay|cache|coturn|xdp|testpmd TURN_LOAD-ARGUMENTS...
 #
 #   client [c0] ==veth== [r0] relay under test [r1] ==veth== [p0] peer
 #
-# nat is the kernel forwarding the same flows, with the destination and the source of every packet translated (nftables), as a relay does it.
 # xdp is a program on r0 and r1 that relays bound channels inside the kernel (xdp/channels.bpf.c).
 #
 # The generator, both ends of it, has core 0; everything of the relay under test has core 1, and both go first there whatever else the machine does.
 # On veth the sender's core also runs the receiver's interrupt work, so core 0 pays for what comes into r0 and core 1 for what goes out of it as far
-# as p0's XDP socket. The kernel's NAT would happen on core 0 altogether, so r0's packets are received by a thread on core 1 (threaded NAPI), as if they
-# came from a network card whose interrupt is there; core 1 then pays for receiving, too. Receive packet steering (RPS) would do it with an interrupt from core
-# to core for nearly every packet, which a virtual machine's generator cannot afford: 150,000 packets/s instead of 550,000. Neighbours are permanent on the relay's side: AF_XDP takes every frame at the ends, ARP too.
+# as p0's XDP socket. Neighbours are permanent on the relay's side: AF_XDP takes every frame at the ends, ARP too.
 #
-# The XDP program runs where r0 receives, so it gets the same thread. It hands each frame to p0's NAPI, which runs on core 1, as it does for a relay.
+# The XDP program runs where r0 receives, which would be core 0. So a thread on core 1 receives r0's packets (threaded NAPI), and core 1 pays for
+# that, too. Receive packet steering (RPS) would interrupt core 1 for nearly every packet, which slows a virtual machine's generator to a quarter.
 # cache is blindrelay with the channel cache, and with that thread.
 #
 # SENDER=peer reverses the direction. SENDER=local does too, and puts the peer on the relay's machine.
@@ -29,7 +27,7 @@ export LAB_COTURN_LINES="no-software-attribute"$'\n'"${COTURN_OPTIONS:-relay-thr
 
 [ "${SENDER:-}" != local ] || export LAB_PEERS_LINES="allow = 11.0.0.1/32"
 
-FLOWS=50 PLAIN_PORT=30000
+PLAIN_PORT=30000
 
 # Where the kernel groups threads by session, a session has to be preferred, not a thread.
 prefer() { echo -20 >"/proc/$1/autogroup" 2>/dev/null || true; }
@@ -52,29 +50,6 @@ receive_on_core_1() {
 		taskset -cp 1 "$pid" >/dev/null
 		renice -n -20 -p "$pid" >/dev/null
 	done
-}
-
-nat() {
-	local port
-	lab_names
-	trap lab_exit EXIT
-	lab_network
-	lab_in relay sysctl -qw net.ipv4.ip_forward=1
-	{
-		echo 'table ip bench {'
-		echo '	map peers { type inet_service : ipv4_addr . inet_service; elements = {'
-		for ((port = 0; port < FLOWS; port++)); do
-			echo "		$((PLAIN_PORT + port)) : $PEER4 . $((5000 + port)),"
-		done
-		echo '	} }'
-		echo '	chain to { type nat hook prerouting priority dstnat; iif r0 ip daddr '$RELAY4' dnat ip to udp dport map @peers; }'
-		echo '	chain from { type nat hook postrouting priority srcnat; oif r1 masquerade; }'
-		echo '}'
-	} | lab_in relay nft -f -
-	# r0 gets NAPI, and uses it for what comes from an interface without segmentation offload.
-	lab_in relay ethtool -K r0 gro on
-	lab_in client ethtool -K c0 tso off
-	receive_on_core_1
 }
 
 xdp_serving() { grep -qx serving "$LAB_DIR/xdp.log"; }
@@ -118,11 +93,6 @@ testpmd)
 	how=(--plain)
 	port=$PLAIN_PORT
 	;;
-nat)
-	nat >&2
-	how=(--plain)
-	port=$PLAIN_PORT
-	;;
 xdp)
 	xdp >&2
 	how=()
@@ -157,6 +127,7 @@ for name in turnserver dataplane controlplane testpmd; do
 		renice -n -20 -p "${task##*/}" >/dev/null
 	done
 done
+! lab_is_carrier || prefer "$(cat "$LAB_DIR/routes.pid")"
 
 ip -n "$NS_RELAY" neighbour replace $CLIENT4 lladdr "$(mac client c0)" dev r0 nud permanent
 ip -n "$NS_RELAY" neighbour replace $PEER4 lladdr "$(mac peer p0)" dev r1 nud permanent

@@ -8,7 +8,7 @@
 #   senders (core 0) == TLS 1.3, POST /v1/letters ==> relay-front --> relay-services --> disk (core 1)
 set -euo pipefail
 server=$1
-export RELAY=blindrelay LAB_IDLE=sleep LAB_FRONT_LINES='enabled = yes' LAB_SERVICES_LINES='enabled = yes'
+export RELAY=blindrelay LAB_PROFILE='' LAB_IDLE=sleep LAB_FRONT_LINES='enabled = yes' LAB_SERVICES_LINES='enabled = yes'
 shift
 ulimit -n "$(ulimit -Hn)"
 . "$(dirname "${BASH_SOURCE[0]}")/lab_cores.sh"

@@ -7,8 +7,8 @@
 //
 // Prints one JSON line a trial: rate asked, packets sent and received, latency quantiles. `--search
 // FIRST:HIGHEST` looks for the highest rate without a lost packet (RFC 2544 section 26.1, by
-// bisection, a rate counts only when it holds twice). `--plain` is for what is no TURN relay but a
-// NAT: the same payloads in plain UDP, flow i to the server's port + i. `--watch CORE` adds how
+// bisection, a rate counts only when it holds twice). `--plain` is for a forwarder without
+// TURN: the same payloads in plain UDP, flow i to the server's port + i. `--watch CORE` adds how
 // much of that core was not idle during a trial, interrupts included. `--paced` reads rates from
 // standard input, and runs a trial for each line. `--from-peer` reverses the direction: the peer
 // sends through UDP sockets, so it may be in the relay's namespace.

@@ -48,7 +48,8 @@ uint16_t af_xdp_open(
 	uint16_t port;
 
 	af_xdp_enter(namespace);
-	snprintf(arguments, sizeof(arguments), "iface=%s", interface);
+	// Busy polling would cost a system call for each empty poll.
+	snprintf(arguments, sizeof(arguments), "iface=%s,busy_budget=0", interface);
 	if (rte_eal_hotplug_add("vdev", device, arguments) ||
 		rte_eth_dev_get_port_by_name(device, &port))
 		fail("cannot open AF_XDP on", interface);

@@ -19,7 +19,8 @@ Machine = dict[str, Any]
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 NOT_MEASURED = "docs", "README.md", "*/README.md", "perf/results", "perf/targets.json", "perf/figures.json"
 MEASURED = ".", *(f":!{path}" for path in NOT_MEASURED)
-SAME = "cpu", "cpu_model", "cores", "kernel", "dpdk", "commit"  # in all results of one run
+MACHINE = "cpu", "cpu_model", "cores", "kernel", "dpdk"
+SAME = *MACHINE, "commit"  # in all results of one run
 DIGITS = 12  # of a commit
 
 
@@ -66,9 +67,13 @@ def lacking(scenarios: Iterable[str], results: Results, machine: Machine) -> lis
     return [name for name in scenarios if not has(name)]
 
 
-def one_run(scenarios: Iterable[str], results: Results) -> bool:
-    """Tells whether every scenario has a result, and all results are of one machine and commit."""
-    return bool(results) and not lacking({*scenarios, *results}, results, next(iter(results.values()))["machine"])
+def uncommitted(scenarios: Iterable[str], results: Results) -> list[str]:
+    """Returns the scenarios that have no result of any commit."""
+    return [name for name in scenarios if name not in results or not committed(results[name]["machine"])]
+
+
+def one_machine(results: Iterable[Result]) -> bool:
+    return len({tuple(result["machine"].get(key) for key in MACHINE) for result in results}) == 1
 
 
 def words(machine: Machine) -> str:

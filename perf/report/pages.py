@@ -1,22 +1,23 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Makes the headline of README.md and the table "Figures" of docs/performance.md from the results of one run.
+"""Makes the headline of README.md, and the figures and the sizing table of docs/performance.md.
 
-perf/figures.json says what they show:
+perf/figures.json says what they show. A row is left out if its figure is not valid or not measured.
 
-    "table": [{"figure", "question", "baseline"}]   "baseline" is optional, and says in words what the baseline is
-    "headline": the same                            a row is left out if its figure is not valid or not measured
+    "headline", "table": [{"figure", "question", "baseline", "only"}]
 
+"baseline" is optional, and says in words what the baseline is. "only": "ratio" leaves the absolute figures out.
 A baseline may have {value}, {baseline}, {ratio} and {program}. The program is the figure's "baseline_is" up
 to its first comma, such as "coturn 4.17.1".
 """
 import pathlib
 import textwrap
 
-from . import origin
-from .judging import NOT_VALID, flaw
-from .reading import Figure, Malformed, Results, Row, Rows, figures_of
+from . import origin, sizing
+from .judging import flaw
+from .reading import Figure, Malformed, Result, Results, Row, Rows, figures_of
 
 BEGIN, END = "<!-- perf/run writes this part from perf/results and perf/figures.json -->", "<!-- end -->"
+SIZING = "<!-- perf/run calculates this part from perf/results -->"
 WIDTH = 120
 
 
@@ -37,9 +38,8 @@ def rounded(value: float | None) -> str:
 
 
 def numbers(figure: Figure) -> dict[str, str]:
-    """Returns what a row may name. A rate is only a lower bound if the generator was its limit in some round."""
-    ours, theirs = ("generator" in (limit if isinstance(limit, list) else [limit])
-                    for limit in (figure.get("limit"), figure.get("baseline_limit")))
+    """Returns what a row may name. A rate is a lower bound if the server lost nothing, and only the generator limited it."""
+    ours, theirs = (figure.get(key) in ("generator", ["generator"]) for key in ("limit", "baseline_limit"))
     bound = "" if ours == theirs or figure["ratio"] is None else "at least " if ours else "at most "
     return {"value": "at least " * ours + rounded(figure["value"]),
             "baseline": "at least " * theirs + rounded(figure.get("baseline")),
@@ -53,47 +53,33 @@ def filled(text: str, figure: Figure) -> str:
         raise Malformed(f"perf/figures.json: cannot fill {text!r}; use value, baseline, ratio or program") from error
 
 
-def paragraph(*sentences: str) -> str:
-    return textwrap.fill(" ".join(sentences), WIDTH, break_long_words=False, break_on_hyphens=False)
-
-
-def source(results: Results) -> str:
-    """Returns the sentence that names the machine and the commit."""
-    machine = next(iter(results.values()))["machine"]
-    return f"These figures are from one machine and one commit: {origin.words(machine)}, {origin.days(results.values())}."
-
-
-def cells(row: Row, figure: Figure | None) -> tuple[str, str, str]:
+def cells(row: Row, figure: Figure) -> tuple[str, str, str]:
     """Returns the relay's figure, the baseline and the ratio."""
-    if figure is None:
-        return "not measured", "", ""
     its = numbers(figure)
-    baseline = f"{its['baseline']}, {filled(row['baseline'], figure)}" if its["baseline"] and "baseline" in row else ""
-    ratio = its["ratio"] if baseline else ""
-    if flaw(figure):
-        ratio = f"{NOT_VALID} ({ratio})" if ratio else NOT_VALID
-    return its["value"], baseline, ratio
+    if not its["baseline"] or "baseline" not in row:
+        return its["value"], "", ""
+    baseline = filled(row["baseline"], figure)
+    if row.get("only") == "ratio":
+        return "", baseline, its["ratio"]
+    return its["value"], f"{its['baseline']}, {baseline}", its["ratio"]
 
 
-def grid(rows: list[Row], figures: dict[str, Figure]) -> str:
-    lines = ["| question | relay | baseline | ratio |", "|---|--:|---|--:|"]
-    lines += [f"| {' | '.join((row['question'], *cells(row, figures.get(row['figure']))))} |" for row in rows]
+def grid(results: Results, rows: list[Row]) -> str:
+    """Returns the rows that are valid. Each refers to its run in a list of machines and commits below."""
+    valid = {figure["name"]: (figure, result) for result in results.values() for figure in result["figures"] if not flaw(figure)}
+    runs: dict[str, list[Result]] = {}
+    lines = ["| question | relay | baseline | ratio | run |", "|---|--:|---|--:|--:|"]
+    for row in rows:
+        if row["figure"] in valid:
+            figure, result = valid[row["figure"]]
+            run = origin.words(result["machine"])
+            runs.setdefault(run, []).append(result)
+            lines.append(f"| {' | '.join((row['question'], *cells(row, figure)))} | {list(runs).index(run) + 1} |")
+    lines.append("")
+    for number, (run, its) in enumerate(runs.items(), 1):
+        text = f"{number}. {run}, {origin.days(its)}; rounds: {min(result.get('rounds', 1) for result in its)}."
+        lines.append(textwrap.fill(text, WIDTH, subsequent_indent="   ", break_on_hyphens=False))
     return "\n".join(lines)
-
-
-def headline(results: Results, rows: Rows) -> str:
-    valid = {name: figure for name, figure in figures_of(results).items() if not flaw(figure)}
-    shown = [row for row in rows["headline"] if row["figure"] in valid]
-    return f"{grid(shown, valid)}\n\n{paragraph(source(results))}"
-
-
-def table(results: Results, rows: Rows) -> str:
-    figures = figures_of(results)
-    rounds = min(result.get("rounds", 1) for result in results.values())
-    intro = paragraph(source(results), f"Repeated scenarios ran at least {rounds} rounds. A figure is their median.",
-                      "The ratio is the median of each round's ratio, so it may not equal relay divided by baseline.",
-                      "A row that is [not valid](#method) shows only the order of magnitude.")
-    return f"{intro}\n\n{grid(rows['table'], figures)}"
 
 
 def named(rows: Rows) -> set[str]:
@@ -117,13 +103,21 @@ def unmeasured(results: Results, rows: Rows) -> list[str]:
     return sorted(named(rows) - set(figures_of(results)))
 
 
+def not_valid(results: Results, rows: Rows) -> list[str]:
+    """Returns the figures that the pages leave out, although they are measured."""
+    return sorted(name for name, figure in figures_of(results).items() if name in named(rows) and flaw(figure))
+
+
 def texts(results: Results, rows: Rows) -> dict[pathlib.Path, str]:
     """Returns both pages, with new text between their markers."""
-    made = {}
-    for name, part in ("README.md", headline(results, rows)), ("docs/performance.md", table(results, rows)):
-        before, _, rest = (origin.ROOT / name).read_text(encoding="utf-8").partition(BEGIN)
+    made: dict[pathlib.Path, str] = {}
+    for name, begin, part in (("README.md", BEGIN, grid(results, rows["headline"])),
+                              ("docs/performance.md", BEGIN, grid(results, rows["table"])),
+                              ("docs/performance.md", SIZING, sizing.table(results))):
+        path = origin.ROOT / name
+        before, _, rest = (made.get(path) or path.read_text(encoding="utf-8")).partition(begin)
         _, end, after = rest.partition(END)
         if not end:
-            raise Malformed(f"{name}: the markers are missing; put {BEGIN} and {END} around its figures")
-        made[origin.ROOT / name] = f"{before}{BEGIN}\n\n{part}\n\n{END}{after}"
+            raise Malformed(f"{name}: the markers are missing; put {begin} and {END} around its figures")
+        made[path] = f"{before}{begin}\n\n{part}\n\n{END}{after}"
     return made

@@ -1,8 +1,8 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
 # light
-"""perf/run writes the figures of README.md and docs/performance.md only from a run of one machine and one commit,
-and resumes such a run. A copy of it runs made-up scenarios in a repository of its own; no namespaces, no traffic."""
+"""perf/run writes only valid figures into README.md and docs/performance.md, each with its machine and commit,
+and resumes a run. A copy of it runs made-up scenarios in a repository of its own; no namespaces, no traffic."""
 import json
 import os
 import pathlib
@@ -14,7 +14,7 @@ import tempfile
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 sys.dont_write_bytecode = True
 sys.path.insert(0, str(ROOT / "perf"))
-from report import origin, pages, reading
+from report import origin, pages, reading, sizing
 
 FIGURES = {
     "fast": {"value": 934786, "baseline": 398014, "ratio": 2.314, "min": 2.2, "max": 2.4, "limit": ["generator"],
@@ -30,12 +30,11 @@ ROWS = {
               {"figure": "plain", "question": "seconds"}, {"figure": "absent", "question": "nothing"}],
 }
 TABLE = """
-| rate | at least 935,000 | 398,000, coturn 9.9 | at least 2.31 |
-| capacity | 5.57 M | 8.19 M, testpmd | not valid (0.68) |
-| seconds | 3.39 |  |  |
-| nothing | not measured |  |  |
+| rate | at least 935,000 | 398,000, coturn 9.9 | at least 2.31 | 1 |
+| seconds | 3.39 |  |  | 1 |
+
 """
-OLD = f"above\n{pages.BEGIN}\nold figures\n{pages.END}\nbelow\n"
+OLD = f"above\n{pages.BEGIN}\nold figures\n{pages.END}\n{pages.SIZING}\n{pages.END}\nbelow\n"
 ENVIRONMENT = {key: value for key, value in os.environ.items()
                if key not in ("RESULTS", "SCENARIOS", "ROUNDS") and not key.startswith("GIT_")}
 ENVIRONMENT |= {"GIT_CONFIG_GLOBAL": os.devnull, "GIT_CONFIG_NOSYSTEM": "1"}
@@ -90,7 +89,7 @@ class Repository:
         """Checks that a run leaves the pages alone, and names exactly these scenarios."""
         self.reset_pages()
         said = self.run(*arguments, **environment)
-        assert f"B=--pages`: {names}\n" in said and self.pages() == [OLD, OLD], said
+        assert f"B=NAME`: {names}\n" in said and self.pages() == [OLD, OLD], said
         return said
 
 
@@ -102,7 +101,7 @@ def resumed_run_writes_both_pages(repository):
     repository.write("docs/more.md", "changed")
     said = repository.run("--resume", ROUNDS="3")
     assert [name for name in FIGURES if f"== {name}\n" in said] == ["noisy", "plain"], said
-    assert "No scenario has printed 'absent'" in said, said
+    assert "No scenario has printed 'absent'" in said and "leave out 'noisy'" in said, said
     result = repository.result("plain")
     assert (result["machine"]["commit"], result["machine"]["changed"], result["rounds"]) == (commit, False, 3), result
     assert isinstance(result["seconds"], int), result
@@ -111,8 +110,8 @@ def resumed_run_writes_both_pages(repository):
     for page in readme, performance:
         assert page.startswith(f"above\n{pages.BEGIN}\n") and page.endswith(f"\n{pages.END}\nbelow\n"), page
         assert page.count(commit) == 1 and page.count("1.2.3") == 1 and "old figures" not in page, page
-    assert "| speed | at least 935,000 | 398,000, coturn 9.9 | at least 2.31 |\n\nThese figures" in readme, readme
-    assert TABLE in performance and "ran at least 3 rounds" in performance.replace("\n", " "), performance
+    assert "| speed | at least 935,000 | 398,000, coturn 9.9 | at least 2.31 | 1 |\n\n1. " in readme, readme
+    assert TABLE in performance and "rounds: 3." in " ".join(performance.split()), performance
     repository.run("--report")
     assert repository.pages() == [readme, performance]
 
@@ -123,21 +122,24 @@ def resumed_run_writes_both_pages(repository):
     assert repository.pages() == [OLD, OLD]
 
 
-def mixed_results_leave_the_pages_alone(repository):
-    result = repository.result("noisy")
+def each_row_names_its_run(repository):
+    result = repository.result("plain")
     result["machine"]["cpu_model"] = "another"
-    repository.write("perf/results/noisy.json", json.dumps(result))
-    repository.asks_for("noisy", "--report")
-    repository.run("--resume")
-
-    # A full run of an older commit is still good for the pages, until a newer result joins it.
-    repository.write("relay.c", "new code")
-    repository.reset_pages()
-    repository.commit()
+    repository.write("perf/results/plain.json", json.dumps(result))
     repository.run("--report")
+    first, second = repository.pages()[1].split("\n2. ")
+    assert "| seconds | 3.39 |  |  | 2 |" in first and "another" not in first and "(another)" in second, (first, second)
+    repository.run("--resume")
     assert TABLE in repository.pages()[1]
-    repository.asks_for("fast noisy", "plain")
 
+    repository.write("relay.c", "new code")
+    commit = repository.commit()
+    repository.run("plain")
+    first, second = repository.pages()[1].split("\n2. ")
+    assert commit not in first and commit in second, (first, second)
+
+
+def changed_code_leaves_the_pages_alone(repository):
     repository.write("relay.c", "changed code")
     assert "commit it first" in repository.asks_for("fast noisy plain")
     assert repository.result("fast")["machine"]["changed"]
@@ -157,7 +159,7 @@ def pages_need_only_what_they_quote(repository):
     repository.run("--pages")
     assert repository.result("aside")["machine"]["commit"] == old
     assert all(new in page and old not in page for page in repository.pages()), repository.pages()
-    assert "ran at least 5 rounds" in repository.pages()[1].replace("\n", " ")
+    assert "rounds: 5." in " ".join(repository.pages()[1].split())
     repository.run("--resume")
     assert repository.result("aside")["machine"]["commit"] == new
 
@@ -172,6 +174,23 @@ def damage_is_told(repository):
     assert "expected figure and question" in repository.run("--report", status=1)
 
 
+def a_loss_forbids_at_least():
+    shown = pages.numbers(FIGURES["fast"] | {"limit": ["device", "generator"]})
+    assert (shown["value"], shown["ratio"]) == ("935,000", "2.31"), shown
+
+
+def sizing_adds_the_cost_of_tls():
+    def result(cpu, values, like="plain"):
+        return {"machine": {"cpu": cpu}, "figures": [FIGURES[like] | {"name": n, "value": v} for n, v in values.items()]}
+
+    udp = {mix: result("a", {f"{mix}-af_xdp": 200000, f"{mix}-af_xdp-calls": 1000}) for mix in ("browsers", "media")}
+    # A packet takes 5 us, and TLS adds 15 us to 30 % or 20 % of them.
+    table = sizing.table(udp | {"tls": result("a", {"tls": 50000})})
+    assert "| `af_xdp` | 20 % | 260 | 310 |" in table and "| `af_xdp` | 0 % | 500 | 500 |" in table, table
+    for tls in result("b", {"tls": 50000}), result("a", {"tls": 50000}, "noisy"):
+        assert "| `af_xdp` | 20 % | not measured | not measured |" in sizing.table(udp | {"tls": tls})
+
+
 def own_pages_match_own_results():
     results, rows = reading.read_results(str(ROOT / "perf/results")), reading.read_rows(str(ROOT / "perf/figures.json"))
     scenarios = os.listdir(ROOT / "perf/scenarios")
@@ -179,7 +198,7 @@ def own_pages_match_own_results():
         assert pages.unmeasured(results, rows) == [], pages.unmeasured(results, rows)
     quoted = pages.quoted(results, rows)
     made = pages.texts(quoted, rows)
-    if origin.one_run(pages.needed(scenarios, results, rows), quoted):
+    if not origin.uncommitted(pages.needed(scenarios, results, rows), results):
         for path, text in made.items():
             assert path.read_text() == text, f"{path.name} differs from perf/results; run perf/run --report"
 
@@ -188,11 +207,14 @@ def main():
     with tempfile.TemporaryDirectory() as folder:
         repository = Repository(pathlib.Path(folder))
         resumed_run_writes_both_pages(repository)
-        mixed_results_leave_the_pages_alone(repository)
+        each_row_names_its_run(repository)
+        changed_code_leaves_the_pages_alone(repository)
         pages_need_only_what_they_quote(repository)
         damage_is_told(repository)
+    a_loss_forbids_at_least()
+    sizing_adds_the_cost_of_tls()
     own_pages_match_own_results()
-    print("the pages have the figures of one machine and one commit, or stay as they are")
+    print("the pages have valid figures with their machine and commit, or stay as they are")
 
 
 if __name__ == "__main__":
