@@ -25,7 +25,7 @@ struct uv_loop_s;
 
 typedef uint64_t br_id; // of an operation, an offer or a call; never 0
 
-// The result of functions that return int, and of operations. br_error has the reason.
+// The result of functions that return int, and of operations. br_reason tells the cause.
 enum br_result {
 	BR_OK,
 	BR_ERROR,       // either end cannot read or write
@@ -102,19 +102,35 @@ int br_open_storage(
 void br_close(struct br *br);
 // Changes a setting for the operations that begin from now on. value NULL: the default.
 int br_set(struct br *br, const char *key, const char *value);
-// Returns the reason of the last failure. br may be NULL, after br_open has failed.
+
+// ---- reasons ----
+
+// A reason code is a word for one cause, such as "MAILBOX_FULL". Notices and failures have it in
+// the field "reason". Codes stay, and a later library may add some. Sentences may change.
+
+// Returns the sentence of the last failure. br may be NULL, after br_open has failed.
 const char *br_error(const struct br *br);
+// Returns the reason code of that failure, as a static string.
+const char *br_reason(const struct br *br);
+// Calls `each` with a BR_ITEM for each reason code, until it returns false.
+int br_reasons(struct br *br, br_event_fn *each, void *context);
+// Replaces the sentence of a reason code, to give the application's own advice or a translation.
+// It may name the code's fields in braces. sentence NULL: the library's.
+int br_reword(struct br *br, const char *reason, const char *sentence);
 
 // ---- identity and contacts ----
 
 // Stores the user's first (0) or second (1) relay. addresses: up to four HOST[:PORT] with spaces
-// between; NULL removes the second relay. key: base64; NULL keeps the key of the same relay.
+// between; NULL removes the second relay. key: base64; NULL keeps the key of the same relay, and
+// "none" forgets it.
 int br_relay(struct br *br, unsigned number, const char *addresses, const char *key);
 // Begins to measure the user's relays, or the only one and those that it lists. Stores the nearest
 // as the first, and the former first as the second.
 int br_relay_nearest(struct br *br, br_id *id);
 // Returns the user's card, valid until the next br_card. NULL: see br_error.
 const char *br_card(struct br *br);
+// Calls `each` with one BR_ITEM for the stored identity, also if it has no relay yet.
+int br_identity(struct br *br, br_event_fn *each, void *context);
 // Stores a contact. The same name and card again are no failure.
 int br_contact_add(struct br *br, const char *name, const char *card);
 // Changes a contact. action: "accept" with a new card; else card is NULL, and action is "remove",
@@ -123,6 +139,10 @@ int br_contact_add(struct br *br, const char *name, const char *card);
 int br_contact_change(struct br *br, const char *name, const char *action, const char *card);
 // Calls `each` with a BR_ITEM for each contact, until it returns false.
 int br_contacts(struct br *br, br_event_fn *each, void *context);
+// Does the same for the contact with this name. BR_INVALID: there is none.
+int br_contact(struct br *br, const char *name, br_event_fn *each, void *context);
+// Calls `each` with a BR_ITEM for each blocked key, until it returns false.
+int br_blocks(struct br *br, br_event_fn *each, void *context);
 
 // ---- names ----
 

@@ -2,6 +2,7 @@
 // See card_json.h.
 #include "endpoint/account/card_json.h"
 
+#include "endpoint/account/lan_card.h"
 #include "endpoint/account/safety_number.h"
 
 #include <jansson.h>
@@ -32,11 +33,12 @@ struct json_t *card_json(const struct endpoint_contact *contact, const char *tex
 
 	for (size_t i = 0; i < contact->relay_count; i++)
 		json_array_append_new(relays, relay_json(&contact->relays[i]));
-	return json_pack("{s:s,s:s,s:s,s:s,s:o,s:s}", "contact", text, "identity_key",
+	return json_pack("{s:s*,s:s,s:s,s:s,s:o,s:s,s:o*}", "contact", text, "identity_key",
 		marks_key(contact->identity_key, identity_key), "fingerprint",
 		endpoint_contact_fingerprint(contact->identity_key, fingerprint), "delivery_key",
 		marks_key(contact->peer.delivery_key, delivery_key), "relays", relays,
-		"safety_number", safety_number(contact, number));
+		"safety_number", safety_number(contact, number), "lan_only",
+		lan_card_has_no_relay(contact) ? json_true() : NULL);
 }
 
 struct json_t *card_json_entry(const struct contacts_entry *entry)

@@ -166,7 +166,7 @@ int contacts_parse(
 				     : -EINVAL;
 		if (result == -EPROTONOSUPPORT)
 			return contacts_fail(error, -EINVAL,
-				"%s, line %u: the card has another version, which this relaycall "
+				"%s, line %u: the card has another version, which this program "
 				"cannot read",
 				contacts->path, lines.number);
 		if (result != 0)

@@ -16,6 +16,7 @@
 #include "endpoint/account/marks.h"
 #include "endpoint/account/record.h"
 #include "endpoint/contact.h"
+#include "endpoint/reasons.h"
 
 #include <limits.h>
 
@@ -104,60 +105,58 @@ enum contacts_standing {
 enum contacts_standing contacts_check(const struct contacts *contacts,
 	const uint8_t identity_key[ENDPOINT_KEY_SIZE], const struct endpoint_peer *peer,
 	const struct contacts_entry **entry);
-// What CONTACTS_CHANGED means and what to do about it, in words for a person.
+// Gives the reason for CONTACTS_CHANGED.
 void contacts_explain(const struct contacts_entry *entry,
-	const uint8_t identity_key[ENDPOINT_KEY_SIZE], char error[CONTACTS_ERROR_SIZE]);
+	const uint8_t identity_key[ENDPOINT_KEY_SIZE], struct reason *why);
 
 // What somebody means who writes CONTACT: a name of the book or a card. *name is the name that it
 // has in the book, or NULL. -ENOENT: no such name; -EINVAL, -EPROTONOSUPPORT: no card, or one of
-// another version; -EKEYREJECTED: a card that contradicts the book. error says what and what to do.
+// another version; -EKEYREJECTED: a card that contradicts the book.
 int contacts_meant(const struct contacts *contacts, const char *word, struct endpoint_contact *out,
-	const char **name, char error[CONTACTS_ERROR_SIZE]);
+	const char **name, struct reason *why);
 // Works as contacts_meant, but gives a contact's stored card, because a card's relays are not
 // signed. -EKEYREJECTED also if the card lacks a stored relay: the contact may have left it.
 int contacts_recipient(const struct contacts *contacts, const char *word,
-	struct endpoint_contact *out, const char **name, char error[CONTACTS_ERROR_SIZE]);
+	struct endpoint_contact *out, const char **name, struct reason *why);
 
 // A card alone. -EINVAL, -EPROTONOSUPPORT as above.
-int contacts_card(const char *word, struct endpoint_contact *out, char error[CONTACTS_ERROR_SIZE]);
+int contacts_card(const char *word, struct endpoint_contact *out, struct reason *why);
 
-// Changes, each on the disk when 0 comes back; else a negative errno, and the reason in error.
+// Changes, each on the disk when 0 comes back; else a negative errno, and the reason in *why.
 // -EINVAL: no name; -ENOENT: not in the book; -EEXIST: the name, the identity or the delivery key
 // is there already and is somebody or somewhere else; -ENOSPC: the book, or the disk, is full.
 // Notes somebody new. Again with the same card is harmless.
 int contacts_add(struct contacts_store *store, const char *name,
-	const struct endpoint_contact *contact, char error[CONTACTS_ERROR_SIZE]);
+	const struct endpoint_contact *contact, struct reason *why);
 // The owner of this card is NAME from now on. Clears the hybrid mark and the threads, also with the
 // same card.
 int contacts_accept(struct contacts_store *store, const char *name,
-	const struct endpoint_contact *contact, char error[CONTACTS_ERROR_SIZE]);
+	const struct endpoint_contact *contact, struct reason *why);
 // The contact with this identity key is reached as its card says from now on. Only for what it has
 // proven: a card alone proves nothing.
-int contacts_update(struct contacts_store *store, const struct endpoint_contact *contact,
-	char error[CONTACTS_ERROR_SIZE]);
-int contacts_remove(
-	struct contacts_store *store, const char *name, char error[CONTACTS_ERROR_SIZE]);
+int contacts_update(
+	struct contacts_store *store, const struct endpoint_contact *contact, struct reason *why);
+int contacts_remove(struct contacts_store *store, const char *name, struct reason *why);
 // Stores the privacy setting of NAME. It outlasts contacts_accept.
-int contacts_set_privacy(struct contacts_store *store, const char *name, enum privacy privacy,
-	char error[CONTACTS_ERROR_SIZE]);
+int contacts_set_privacy(
+	struct contacts_store *store, const char *name, enum privacy privacy, struct reason *why);
 // Whether calls to NAME are hidden from now on, and covered. Unhiding restores the earlier setting.
 int contacts_hide(struct contacts_store *store, const char *name, bool hidden, bool covered,
-	char error[CONTACTS_ERROR_SIZE]);
+	struct reason *why);
 // Blocks or unblocks a contact by name, or a stranger by card or by a form of marks_form_parse. A
 // block outlasts contacts_accept and contacts_remove. -EKEYREJECTED as for contacts_meant.
-int contacts_block(struct contacts_store *store, const char *word, bool blocked,
-	char error[CONTACTS_ERROR_SIZE]);
+int contacts_block(
+	struct contacts_store *store, const char *word, bool blocked, struct reason *why);
 // Notes that a contact has used the hybrid handshake for messages. Stores nothing for a stranger,
 // and returns 0 then, too.
 int contacts_note_hybrid(struct contacts_store *store,
-	const uint8_t identity_key[ENDPOINT_KEY_SIZE], char error[CONTACTS_ERROR_SIZE]);
+	const uint8_t identity_key[ENDPOINT_KEY_SIZE], struct reason *why);
 
 // Turns the LAN on or off.
-int contacts_set_lan(struct contacts_store *store, bool on, char error[CONTACTS_ERROR_SIZE]);
+int contacts_set_lan(struct contacts_store *store, bool on, struct reason *why);
 
 // Notes that tokens with this key id, in decimal, belong to an own relay.
-int contacts_note_token(
-	struct contacts_store *store, const char *key_id, char error[CONTACTS_ERROR_SIZE]);
+int contacts_note_token(struct contacts_store *store, const char *key_id, struct reason *why);
 
 // The book's text there and back. The parser adds to *contacts; it takes anything of `size` bytes
 // with a 0 behind them and writes to it. -EINVAL, -ENOSPC, -ENOMEM and error; whatever comes, the

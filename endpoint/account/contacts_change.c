@@ -20,169 +20,163 @@ struct change {
 	enum privacy privacy;
 	bool lan;
 	// Returns 1 if it has changed an entry, else 0 or a negative errno.
-	int (*make)(struct contacts *book, const struct change *change, char *error);
+	int (*make)(struct contacts *book, const struct change *change, struct reason *why);
 };
 
 // Applies a change to a draft, and writes the records that it has changed.
-static int apply(struct contacts *book, const struct change *change, char *error)
+static int apply(struct contacts *book, const struct change *change, struct reason *why)
 {
-	const int made = change->make(book, change, error);
+	const int made = change->make(book, change, why);
 	int result = made < 0 ? made : 0;
 
 	// The marks go first, so that a blocked contact's new card is never without its mark.
 	if (result == 0 && book->marks.changed)
-		result = contacts_write(book, CONTACTS_MARKS, error);
+		result = contacts_write(book, CONTACTS_MARKS, reason_storage(why));
 	if (result == 0 && made > 0)
-		result = contacts_write(book, CONTACTS_CARDS, error);
+		result = contacts_write(book, CONTACTS_CARDS, reason_storage(why));
 	book->marks.changed = false;
 	contacts_apply_marks(book);
 	return result;
 }
 
-static int change_book(struct contacts_store *store, const struct change *change, bool make,
-	char error[CONTACTS_ERROR_SIZE])
+static int change_book(
+	struct contacts_store *store, const struct change *change, bool make, struct reason *why)
 {
 	const bool has_contacts = store->newest != NULL && store->newest->count > 0;
 	struct contacts *book;
 
 	if (!make && !has_contacts && record_is_missing(store->storage, CONTACTS_RECORD))
-		return contacts_fail(error, -ENOENT, "there are no contacts yet");
-	const int lock = record_lock(store->storage, CONTACTS_RECORD, error);
+		return reason_fail(why, -ENOENT, REASON(NO_CONTACTS));
+	const int lock = record_lock(store->storage, CONTACTS_RECORD, reason_storage(why));
 	if (lock < 0)
 		return lock;
-	int result = contacts_draft(store, &book, error);
+	int result = contacts_draft(store, &book, reason_storage(why));
 	if (result == 0)
-		result = contacts_commit(store, book, apply(book, change, error));
+		result = contacts_commit(store, book, apply(book, change, why));
 	record_unlock(store->storage, lock);
 	return result;
 }
 
-static int unknown_name(const char *name, char error[CONTACTS_ERROR_SIZE])
+static int unknown_name(const char *name, struct reason *why)
 {
-	return contacts_fail(error, -ENOENT,
-		"there is no contact \"%s\": list your contacts with relaycall contacts", name);
+	return reason_fail(why, -ENOENT, REASON(UNKNOWN_CONTACT, name));
 }
 
 // ---- marks ----
 
-static int mark(struct contacts *book, const char *kind, const char *value, bool set, char *error)
+static int mark(
+	struct contacts *book, const char *kind, const char *value, bool set, struct reason *why)
 {
 	const int result = marks_set(&book->marks, kind, value, set);
 	char location[PATH_MAX];
 
 	if (result == -ENOSPC)
-		return contacts_fail(error, result, "%s is full: unblock some keys",
-			record_location(book->storage, MARKS_RECORD, location));
-	return result == 0 ? 0 : contacts_fail(error, result, "there is no memory");
+		return reason_fail(why, result,
+			REASON(BLOCKS_FULL,
+				record_location(book->storage, MARKS_RECORD, location)));
+	return result == 0 ? 0 : reason_fail(why, result, REASON(NO_MEMORY));
 }
 
 static int mark_key(
-	struct contacts *book, const char *kind, const uint8_t *key, bool set, char *error)
+	struct contacts *book, const char *kind, const uint8_t *key, bool set, struct reason *why)
 {
 	char text[MARK_VALUE_SIZE];
-	return mark(book, kind, marks_key(key, text), set, error);
+	return mark(book, kind, marks_key(key, text), set, why);
 }
 
-static int forget_hybrid(struct contacts *book, const struct contacts_entry *entry, char *error)
+static int forget_hybrid(
+	struct contacts *book, const struct contacts_entry *entry, struct reason *why)
 {
-	(void)mark_key(book, MARK_HYBRID, entry->identity_key, false, error);
-	return threads_forget(book->storage, entry->identity_key, error);
+	(void)mark_key(book, MARK_HYBRID, entry->identity_key, false, why);
+	return threads_forget(book->storage, entry->identity_key, reason_storage(why));
 }
 
-static int make_hybrid(struct contacts *book, const struct change *change, char *error)
+static int make_hybrid(struct contacts *book, const struct change *change, struct reason *why)
 {
 	const struct contacts_entry *entry = contacts_find_identity(book, change->identity_key);
-	return entry == NULL ? 0 : mark_key(book, MARK_HYBRID, entry->identity_key, true, error);
+	return entry == NULL ? 0 : mark_key(book, MARK_HYBRID, entry->identity_key, true, why);
 }
 
 int contacts_note_hybrid(struct contacts_store *store,
-	const uint8_t identity_key[ENDPOINT_KEY_SIZE], char error[CONTACTS_ERROR_SIZE])
+	const uint8_t identity_key[ENDPOINT_KEY_SIZE], struct reason *why)
 {
 	const struct change change = {.identity_key = identity_key, .make = make_hybrid};
-	const int result = change_book(store, &change, false, error);
+	const int result = change_book(store, &change, false, why);
 
 	return result == -ENOENT ? 0 : result;
 }
 
-static int make_token(struct contacts *book, const struct change *change, char *error)
+static int make_token(struct contacts *book, const struct change *change, struct reason *why)
 {
-	return mark(book, MARK_TOKEN, change->name, true, error);
+	return mark(book, MARK_TOKEN, change->name, true, why);
 }
 
-int contacts_note_token(
-	struct contacts_store *store, const char *key_id, char error[CONTACTS_ERROR_SIZE])
+int contacts_note_token(struct contacts_store *store, const char *key_id, struct reason *why)
 {
-	return change_book(
-		store, &(struct change){.name = key_id, .make = make_token}, true, error);
+	return change_book(store, &(struct change){.name = key_id, .make = make_token}, true, why);
 }
 
-static int make_lan(struct contacts *book, const struct change *change, char *error)
+static int make_lan(struct contacts *book, const struct change *change, struct reason *why)
 {
-	return mark(book, MARK_LAN, "on", change->lan, error);
+	return mark(book, MARK_LAN, "on", change->lan, why);
 }
 
-int contacts_set_lan(struct contacts_store *store, bool on, char error[CONTACTS_ERROR_SIZE])
+int contacts_set_lan(struct contacts_store *store, bool on, struct reason *why)
 {
-	return change_book(store, &(struct change){.lan = on, .make = make_lan}, true, error);
+	return change_book(store, &(struct change){.lan = on, .make = make_lan}, true, why);
 }
 
 // Blocks the whole key, or unblocks each form of it.
-static int block_key(struct contacts *book, const uint8_t *key, bool blocked, char *error)
+static int block_key(struct contacts *book, const uint8_t *key, bool blocked, struct reason *why)
 {
 	char forms[MARK_FORMS][MARK_VALUE_SIZE];
 
 	marks_key_forms(key, forms);
 	for (unsigned i = 1; i < MARK_FORMS && !blocked; i++)
-		(void)mark(book, MARK_BLOCKED, forms[i], false, error);
-	return mark(book, MARK_BLOCKED, forms[0], blocked, error);
+		(void)mark(book, MARK_BLOCKED, forms[i], false, why);
+	return mark(book, MARK_BLOCKED, forms[0], blocked, why);
 }
 
-static int block_form(struct contacts *book, const char *form, bool blocked, char *error)
+static int block_form(struct contacts *book, const char *form, bool blocked, struct reason *why)
 {
 	char text[MARK_VALUE_SIZE];
 
 	if (!blocked && !marks_has(&book->marks, MARK_BLOCKED, form))
-		return contacts_fail(
-			error, -ENOENT, "%s is not blocked: see relaycall contacts blocked", form);
+		return reason_fail(why, -ENOENT, REASON(NOT_BLOCKED, form));
 	for (size_t i = 0; i < book->count && blocked; i++) {
 		const struct contacts_entry *card = &book->entries[i];
 		if (strcmp(form, marks_key(card->identity_key, text)) == 0 ||
 			strcmp(form, marks_key(card->peer.delivery_key, text)) == 0 ||
 			strcmp(form, endpoint_contact_fingerprint(card->identity_key, text)) == 0)
-			return contacts_fail(error, -EEXIST,
-				"this identity is your contact %s: give that name to block it",
-				book->entries[i].name);
+			return reason_fail(
+				why, -EEXIST, REASON(BLOCK_BY_NAME, book->entries[i].name));
 	}
-	return mark(book, MARK_BLOCKED, form, blocked, error);
+	return mark(book, MARK_BLOCKED, form, blocked, why);
 }
 
-static int make_block(struct contacts *book, const struct change *change, char *error)
+static int make_block(struct contacts *book, const struct change *change, struct reason *why)
 {
 	char form[MARK_VALUE_SIZE];
 	struct endpoint_contact card;
 	const char *name;
 
-	int result = contacts_meant(book, change->name, &card, &name, error);
+	int result = contacts_meant(book, change->name, &card, &name, why);
 	if (result == -ENOENT && marks_form_parse(change->name, form))
-		return block_form(book, form, change->blocked, error);
+		return block_form(book, form, change->blocked, why);
 	if (result == -ENOENT)
-		return contacts_fail(error, result,
-			"there is no contact \"%s\": for a stranger, give the card, the "
-			"fingerprint, or the text \"unknown ...\" that relaycall showed",
-			change->name);
+		return reason_fail(why, result, REASON(UNKNOWN_STRANGER, change->name));
 	if (result == 0)
-		result = block_key(book, card.identity_key, change->blocked, error);
+		result = block_key(book, card.identity_key, change->blocked, why);
 	// A contact's delivery key needs no mark, because it leads to the entry.
 	if (result == 0 && (name == NULL || !change->blocked))
-		result = block_key(book, card.peer.delivery_key, change->blocked, error);
+		result = block_key(book, card.peer.delivery_key, change->blocked, why);
 	return result;
 }
 
-int contacts_block(struct contacts_store *store, const char *word, bool blocked,
-	char error[CONTACTS_ERROR_SIZE])
+int contacts_block(struct contacts_store *store, const char *word, bool blocked, struct reason *why)
 {
 	const struct change change = {.name = word, .blocked = blocked, .make = make_block};
-	return change_book(store, &change, blocked, error);
+	return change_book(store, &change, blocked, why);
 }
 
 // ---- add ----
@@ -196,7 +190,7 @@ static bool same_card(const struct contacts_entry *entry, const struct endpoint_
 	       endpoint_contact_format(b, text_b) == 0 && strcmp(text_a, text_b) == 0;
 }
 
-static int make_add(struct contacts *book, const struct change *change, char *error)
+static int make_add(struct contacts *book, const struct change *change, struct reason *why)
 {
 	const struct endpoint_contact *contact = change->contact;
 	const struct contacts_entry *named = contacts_find_name(book, change->name), *entry;
@@ -206,55 +200,54 @@ static int make_add(struct contacts *book, const struct change *change, char *er
 	if (named != NULL && named == entry && standing != CONTACTS_CHANGED) {
 		if (same_card(named, contact))
 			return 0;
-		return contacts_moved(named, error);
+		return contacts_moved(named, why);
 	}
 	if (named != NULL || standing == CONTACTS_CHANGED) {
-		contacts_explain(named != NULL ? named : entry, contact->identity_key, error);
+		contacts_explain(named != NULL ? named : entry, contact->identity_key, why);
 		return -EEXIST;
 	}
 	if (entry != NULL)
-		return contacts_fail(error, -EEXIST,
-			"this is %s: the contact card's identity is already stored under that name",
-			entry->name);
-	int result = contacts_append(book, change->name, contact, error);
+		return reason_fail(why, -EEXIST, REASON(CONTACT_EXISTS, entry->name));
+	int result = contacts_append(book, change->name, contact, reason_storage(why));
+	if (result == -ENOSPC)
+		why->code = REASON_CONTACTS_FULL;
 	if (result == 0)
 		result = mark_key(book, MARK_NAMED, contact->identity_key,
-			name_label_has_host(change->name), error);
+			name_label_has_host(change->name), why);
 	return result == 0 ? 1 : result;
 }
 
 // Names come from a person, cards from wherever.
 static int check_new(const struct br_storage *storage, const char *name,
-	const struct endpoint_contact *contact, char *error)
+	const struct endpoint_contact *contact, struct reason *why)
 {
 	char text[ENDPOINT_CONTACT_TEXT_SIZE];
 
 	if (identity_has_other_app(storage, contact))
-		return contacts_fail(error, -EINVAL, APP_OTHER);
+		return reason_fail(why, -EINVAL, REASON(CARD_OF_OTHER_APP));
 	if (!contacts_name_valid(name))
-		return contacts_fail(error, -EINVAL,
-			"\"%s\" cannot be a name: use up to %d bytes without spaces or \"=\", and "
-			"do not begin with \"-\", \"#\", \".\" or \"%s\"",
-			name, CONTACTS_NAME_MAX, ENDPOINT_CONTACT_SCHEME);
+		return reason_fail(why, -EINVAL,
+			REASON(BAD_CONTACT_NAME, name, REASON_NUMBER(CONTACTS_NAME_MAX),
+				ENDPOINT_CONTACT_SCHEME));
 	if (endpoint_contact_format(contact, text) != 0)
-		return contacts_fail(error, -EINVAL, "the card cannot be written");
+		return reason_fail(why, -EINVAL, REASON(CARD_TOO_LONG));
 	return 0;
 }
 
 int contacts_add(struct contacts_store *store, const char *name,
-	const struct endpoint_contact *contact, char error[CONTACTS_ERROR_SIZE])
+	const struct endpoint_contact *contact, struct reason *why)
 {
 	const struct change change = {.name = name, .contact = contact, .make = make_add};
 
-	int result = check_new(store->storage, name, contact, error);
-	return result == 0 ? change_book(store, &change, true, error) : result;
+	int result = check_new(store->storage, name, contact, why);
+	return result == 0 ? change_book(store, &change, true, why) : result;
 }
 
 // ---- accept, update, remove ----
 
 // entry becomes what the card says, unless that is somebody else of the book.
 static int put_card(struct contacts *book, const struct contacts_entry *entry,
-	const struct endpoint_contact *contact, char *error)
+	const struct endpoint_contact *contact, struct reason *why)
 {
 	const struct contacts_entry *found[] = {
 		contacts_find_identity(book, contact->identity_key),
@@ -263,74 +256,73 @@ static int put_card(struct contacts *book, const struct contacts_entry *entry,
 
 	for (unsigned i = 0; i < 2; i++)
 		if (found[i] != NULL && found[i] != entry)
-			return contacts_fail(error, -EEXIST,
-				"this is %s: that contact's card has the same %s; if %s and %s are "
-				"one person, first run: relaycall contacts remove %s",
-				found[i]->name, i == 0 ? "identity" : "delivery key",
-				found[i]->name, entry->name, found[i]->name);
+			return reason_fail(why, -EEXIST,
+				REASON(CONTACT_CONFLICT, found[i]->name,
+					i == 0 ? "identity" : "delivery key", entry->name));
 	if (same_card(entry, contact))
 		return 0;
-	const int result = contacts_replace(book, (size_t)(entry - book->entries), contact, error);
+	const int result = contacts_replace(
+		book, (size_t)(entry - book->entries), contact, reason_storage(why));
 	return result == 0 ? 1 : result;
 }
 
-static int make_accept(struct contacts *book, const struct change *change, char *error)
+static int make_accept(struct contacts *book, const struct change *change, struct reason *why)
 {
 	const struct contacts_entry *entry = contacts_find_name(book, change->name);
 
 	if (entry == NULL)
-		return unknown_name(change->name, error);
-	int result = forget_hybrid(book, entry, error);
+		return unknown_name(change->name, why);
+	int result = forget_hybrid(book, entry, why);
 	if (result == 0 && entry->blocked)
-		result = block_key(book, change->contact->identity_key, true, error);
+		result = block_key(book, change->contact->identity_key, true, why);
 	if (result == 0)
 		result = mark_key(
-			book, MARK_RELAY, change->contact->identity_key, entry->relayed, error);
+			book, MARK_RELAY, change->contact->identity_key, entry->relayed, why);
 	if (result == 0)
 		result = mark_key(book, MARK_NAMED, change->contact->identity_key,
-			name_label_has_host(entry->name), error);
-	return result != 0 ? result : put_card(book, entry, change->contact, error);
+			name_label_has_host(entry->name), why);
+	return result != 0 ? result : put_card(book, entry, change->contact, why);
 }
 
 int contacts_accept(struct contacts_store *store, const char *name,
-	const struct endpoint_contact *contact, char error[CONTACTS_ERROR_SIZE])
+	const struct endpoint_contact *contact, struct reason *why)
 {
 	const struct change change = {.name = name, .contact = contact, .make = make_accept};
 
-	int result = check_new(store->storage, name, contact, error);
-	return result == 0 ? change_book(store, &change, false, error) : result;
+	int result = check_new(store->storage, name, contact, why);
+	return result == 0 ? change_book(store, &change, false, why) : result;
 }
 
-static int make_update(struct contacts *book, const struct change *change, char *error)
+static int make_update(struct contacts *book, const struct change *change, struct reason *why)
 {
 	const struct contacts_entry *entry =
 		contacts_find_identity(book, change->contact->identity_key);
-	return entry == NULL ? contacts_fail(error, -ENOENT, "no contact has this identity")
-			     : put_card(book, entry, change->contact, error);
+	return entry == NULL ? reason_fail(why, -ENOENT, REASON(UNKNOWN_IDENTITY))
+			     : put_card(book, entry, change->contact, why);
 }
 
-int contacts_update(struct contacts_store *store, const struct endpoint_contact *contact,
-	char error[CONTACTS_ERROR_SIZE])
+int contacts_update(
+	struct contacts_store *store, const struct endpoint_contact *contact, struct reason *why)
 {
 	const struct change change = {.contact = contact, .make = make_update};
 
-	int result = check_new(store->storage, "name", contact, error);
-	return result == 0 ? change_book(store, &change, false, error) : result;
+	int result = check_new(store->storage, "name", contact, why);
+	return result == 0 ? change_book(store, &change, false, why) : result;
 }
 
-static int make_remove(struct contacts *book, const struct change *change, char *error)
+static int make_remove(struct contacts *book, const struct change *change, struct reason *why)
 {
 	const struct contacts_entry *entry = contacts_find_name(book, change->name);
 
 	if (entry == NULL)
-		return unknown_name(change->name, error);
-	int result = forget_hybrid(book, entry, error);
+		return unknown_name(change->name, why);
+	int result = forget_hybrid(book, entry, why);
 	if (result == 0 && entry->blocked)
-		result = block_key(book, entry->peer.delivery_key, true, error);
+		result = block_key(book, entry->peer.delivery_key, true, why);
 	if (result != 0)
 		return result;
-	(void)mark_key(book, MARK_RELAY, entry->identity_key, false, error);
-	(void)mark_key(book, MARK_NAMED, entry->identity_key, false, error);
+	(void)mark_key(book, MARK_RELAY, entry->identity_key, false, why);
+	(void)mark_key(book, MARK_NAMED, entry->identity_key, false, why);
 	size_t at = (size_t)(entry - book->entries);
 	free(entry->card);
 	memmove(&book->entries[at], &book->entries[at + 1],
@@ -340,18 +332,18 @@ static int make_remove(struct contacts *book, const struct change *change, char 
 	return 1;
 }
 
-int contacts_remove(struct contacts_store *store, const char *name, char error[CONTACTS_ERROR_SIZE])
+int contacts_remove(struct contacts_store *store, const char *name, struct reason *why)
 {
 	const struct change change = {.name = name, .make = make_remove};
-	return change_book(store, &change, false, error);
+	return change_book(store, &change, false, why);
 }
 
-static int make_hide(struct contacts *book, const struct change *change, char *error)
+static int make_hide(struct contacts *book, const struct change *change, struct reason *why)
 {
 	const struct contacts_entry *entry = contacts_find_name(book, change->name);
 
 	if (entry == NULL)
-		return unknown_name(change->name, error);
+		return unknown_name(change->name, why);
 	if (entry->hidden == change->hidden && entry->covered == change->covered)
 		return 0;
 	book->entries[entry - book->entries].hidden = change->hidden;
@@ -360,32 +352,32 @@ static int make_hide(struct contacts *book, const struct change *change, char *e
 }
 
 int contacts_hide(struct contacts_store *store, const char *name, bool hidden, bool covered,
-	char error[CONTACTS_ERROR_SIZE])
+	struct reason *why)
 {
 	const struct change change = {
 		.name = name, .hidden = hidden, .covered = covered, .make = make_hide};
-	return change_book(store, &change, false, error);
+	return change_book(store, &change, false, why);
 }
 
-static int make_privacy(struct contacts *book, const struct change *change, char *error)
+static int make_privacy(struct contacts *book, const struct change *change, struct reason *why)
 {
 	const struct contacts_entry *entry = contacts_find_name(book, change->name);
 	const bool hidden = change->privacy == PRIVACY_HIDDEN;
 
 	if (entry == NULL)
-		return unknown_name(change->name, error);
+		return unknown_name(change->name, why);
 	const struct change hide = {
 		.name = change->name, .hidden = hidden, .covered = hidden && entry->covered};
 	// Hiding keeps the mark, so a crash between the two records never widens the setting.
 	const int result = hidden ? 0
 				  : mark_key(book, MARK_RELAY, entry->identity_key,
-					    change->privacy == PRIVACY_RELAY, error);
-	return result != 0 ? result : make_hide(book, &hide, error);
+					    change->privacy == PRIVACY_RELAY, why);
+	return result != 0 ? result : make_hide(book, &hide, why);
 }
 
-int contacts_set_privacy(struct contacts_store *store, const char *name, enum privacy privacy,
-	char error[CONTACTS_ERROR_SIZE])
+int contacts_set_privacy(
+	struct contacts_store *store, const char *name, enum privacy privacy, struct reason *why)
 {
 	const struct change change = {.name = name, .privacy = privacy, .make = make_privacy};
-	return change_book(store, &change, false, error);
+	return change_book(store, &change, false, why);
 }

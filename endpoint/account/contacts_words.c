@@ -10,60 +10,43 @@
 #include <string.h>
 
 void contacts_explain(const struct contacts_entry *entry,
-	const uint8_t identity_key[ENDPOINT_KEY_SIZE], char error[CONTACTS_ERROR_SIZE])
+	const uint8_t identity_key[ENDPOINT_KEY_SIZE], struct reason *why)
 {
 	char known[ENDPOINT_CONTACT_FINGERPRINT_SIZE], shown[ENDPOINT_CONTACT_FINGERPRINT_SIZE];
 	const char *name = entry->name;
 
-	contacts_fail(error, 0,
-		"%s is somebody else now: the identity differs from the one in your contacts.\n"
-		"  noted  %s\n"
-		"  shown  %s\n"
-		"Either %s has a new identity, or somebody is impersonating %s. Ask %s over "
-		"another channel\n"
-		"for the output of `relaycall id --fingerprint`. Only if it matches the line "
-		"\"shown\", run:\n"
-		"  relaycall contacts accept %s CARD",
-		name, endpoint_contact_fingerprint(entry->identity_key, known),
-		endpoint_contact_fingerprint(identity_key, shown), name, name, name, name);
+	*why = REASON(IDENTITY_CHANGED, name,
+		endpoint_contact_fingerprint(entry->identity_key, known),
+		endpoint_contact_fingerprint(identity_key, shown));
 }
 
-int contacts_moved(const struct contacts_entry *entry, char error[CONTACTS_ERROR_SIZE])
+int contacts_moved(const struct contacts_entry *entry, struct reason *why)
 {
-	return contacts_fail(error, -EEXIST,
-		"%s is already a contact: this card has the same identity, but names another place "
-		"to reach it. A card alone proves nothing:\n"
-		"only if %s gave you this card, run relaycall contacts accept %s CARD",
-		entry->name, entry->name, entry->name);
+	return reason_fail(why, -EEXIST, REASON(CONTACT_MOVED, entry->name));
 }
 
 int contacts_meant(const struct contacts *contacts, const char *word, struct endpoint_contact *out,
-	const char **name, char error[CONTACTS_ERROR_SIZE])
+	const char **name, struct reason *why)
 {
 	const struct contacts_entry *entry = contacts_find_name(contacts, word);
 
 	*name = entry != NULL ? entry->name : NULL;
 	if (entry != NULL) // checks the keys, because the user may have edited the record
-		return contacts_card(entry->card, out, error);
-	int result = contacts_card(word, out, error);
+		return contacts_card(entry->card, out, why);
+	int result = contacts_card(word, out, why);
 	if (result != 0 && word[0] == '@')
-		return contacts_fail(error, -ENOENT,
-			"there is no contact \"%s\": look up the name's owner with relaycall name "
-			"find",
-			word);
+		return reason_fail(why, -ENOENT, REASON(NAME_NOT_LOOKED_UP, word));
 	if (result != 0 && strcasestr(word, ENDPOINT_CONTACT_SCHEME) == NULL)
-		return contacts_fail(error, -ENOENT,
-			"there is no contact \"%s\": list your contacts with relaycall contacts, "
-			"or give a card, which begins with %s",
-			word, ENDPOINT_CONTACT_SCHEME);
+		return reason_fail(
+			why, -ENOENT, REASON(UNKNOWN_RECIPIENT, word, ENDPOINT_CONTACT_SCHEME));
 	if (result != 0)
 		return result;
 	switch (contacts_check(contacts, out->identity_key, &out->peer, &entry)) {
 	case CONTACTS_CHANGED:
-		contacts_explain(entry, out->identity_key, error);
+		contacts_explain(entry, out->identity_key, why);
 		return -EKEYREJECTED;
 	case CONTACTS_MOVED:
-		contacts_moved(entry, error);
+		contacts_moved(entry, why);
 		return -EKEYREJECTED;
 	case CONTACTS_KNOWN:
 		*name = entry->name;
@@ -90,9 +73,9 @@ static bool has_relay(
 }
 
 int contacts_recipient(const struct contacts *contacts, const char *word,
-	struct endpoint_contact *out, const char **name, char error[CONTACTS_ERROR_SIZE])
+	struct endpoint_contact *out, const char **name, struct reason *why)
 {
-	const int result = contacts_meant(contacts, word, out, name, error);
+	const int result = contacts_meant(contacts, word, out, name, why);
 	const struct contacts_entry *entry =
 		result == 0 ? contacts_find_identity(contacts, out->identity_key) : NULL;
 
@@ -101,7 +84,7 @@ int contacts_recipient(const struct contacts *contacts, const char *word,
 	const struct endpoint_contact stored = contacts_entry_card(entry);
 	for (size_t i = 0; i < stored.relay_count; i++) {
 		if (!has_relay(out, &stored.relays[i])) {
-			contacts_moved(entry, error);
+			contacts_moved(entry, why);
 			return -EKEYREJECTED;
 		}
 	}
@@ -109,15 +92,12 @@ int contacts_recipient(const struct contacts *contacts, const char *word,
 	return 0;
 }
 
-int contacts_card(const char *word, struct endpoint_contact *out, char error[CONTACTS_ERROR_SIZE])
+int contacts_card(const char *word, struct endpoint_contact *out, struct reason *why)
 {
 	int result = endpoint_contact_parse(word, out);
 	if (result == -EPROTONOSUPPORT)
-		return contacts_fail(error, result,
-			"the card is of another version, which this relaycall cannot read");
+		return reason_fail(why, result, REASON(CARD_VERSION));
 	if (result != 0)
-		return contacts_fail(error, -EINVAL,
-			"this is not a contact card, or the card is incomplete; `relaycall id` "
-			"prints one");
+		return reason_fail(why, -EINVAL, REASON(BAD_CARD));
 	return 0;
 }

@@ -86,12 +86,20 @@ int identity_change(struct identity *identity,
 int identity_load(struct identity *identity, const struct br_storage *storage, bool *made,
 	char error[IDENTITY_ERROR_SIZE])
 {
-	return identity_load_app(identity, storage, 0, made, error);
+	char text[REASON_SIZE];
+	struct reason why;
+	const int result = identity_load_app(identity, storage, 0, made, &why);
+
+	if (result != 0)
+		snprintf(error, IDENTITY_ERROR_SIZE, "%.*s", IDENTITY_ERROR_SIZE - 1,
+			reason_format(&why, NULL, text));
+	return result;
 }
 
 int identity_load_app(struct identity *identity, const struct br_storage *storage, uint64_t app,
-	bool *made, char error[IDENTITY_ERROR_SIZE])
+	bool *made, struct reason *why)
 {
+	char *error = reason_storage(why);
 	unsigned version = 2;
 
 	*identity = (struct identity){.storage = storage};
@@ -105,17 +113,11 @@ int identity_load_app(struct identity *identity, const struct br_storage *storag
 			result = read_record(identity, &version, error);
 	}
 	if (result == 0 && app != 0 && app_tag(identity->namespace_id) != app) {
-		snprintf(error, IDENTITY_ERROR_SIZE,
-			"%.400s belongs to another application: use a separate identity for each "
-			"app id",
-			identity->path);
+		*why = REASON(IDENTITY_OF_OTHER_APP, identity->path);
 		result = -EINVAL;
 	}
 	if (result == 0 && identity->is_joining) {
-		snprintf(error, IDENTITY_ERROR_SIZE,
-			"this device has not finished joining: run relaycall devices join again, "
-			"or remove %.400s",
-			identity->path);
+		*why = REASON(JOIN_UNFINISHED, identity->path);
 		result = -EINPROGRESS;
 	}
 	if (result == 0 && version == 1)
@@ -136,8 +138,9 @@ int identity_read(struct identity *identity, const struct br_storage *storage,
 
 // Does the work of identity_begin_joining under the lock.
 static int begin_joining(
-	struct identity *own, const struct endpoint_contact *card, char error[IDENTITY_ERROR_SIZE])
+	struct identity *own, const struct endpoint_contact *card, struct reason *why)
 {
+	char *error = reason_storage(why);
 	const int result = identity_read(own, own->storage, error);
 	uint8_t key[ENDPOINT_KEY_SIZE];
 
@@ -147,10 +150,7 @@ static int begin_joining(
 	if (result == 0 && memcmp(key, card->identity_key, sizeof(key)) == 0)
 		return 0;
 	if (result == 0 ? !own->is_joining : !record_is_missing(own->storage, CONTACTS_RECORD)) {
-		snprintf(error, IDENTITY_ERROR_SIZE,
-			"this device already has another identity or contacts, which joining would "
-			"replace: choose a new file with --identity, or remove them if they are "
-			"unused");
+		*why = REASON(IDENTITY_IN_USE);
 		return -EEXIST;
 	}
 	if (result != 0 || memcmp(own->joins, card->identity_key, sizeof(key)) != 0) {
@@ -165,15 +165,16 @@ static int begin_joining(
 	return write_record(own, error);
 }
 
-int identity_begin_joining(const struct br_storage *storage, const struct endpoint_contact *card,
-	char error[IDENTITY_ERROR_SIZE])
+int identity_begin_joining(
+	const struct br_storage *storage, const struct endpoint_contact *card, struct reason *why)
 {
+	char *error = reason_storage(why);
 	struct identity own = {.storage = storage};
 	const int lock = record_lock(storage, NAME, error);
 
 	if (lock < 0)
 		return lock;
-	const int result = begin_joining(&own, card, error);
+	const int result = begin_joining(&own, card, why);
 	identity_wipe(&own);
 	record_unlock(storage, lock);
 	return result;

@@ -24,15 +24,13 @@
 #include "endpoint/account/devices.h"
 #include "endpoint/account/record.h"
 #include "endpoint/contact.h"
+#include "endpoint/reasons.h"
 
 #include <limits.h>
 
 enum { IDENTITY_ERROR_SIZE = RECORD_ERROR_SIZE, IDENTITY_TEXT_SIZE = 4096 };
 
 // Tells the user of `upgraded`. Takes the path.
-#define IDENTITY_UPGRADED                                                                          \
-	"%s has an identity key of its own now, so your card has changed: give your contacts the " \
-	"new card that relaycall id prints"
 
 struct identity {
 	const struct br_storage *storage;
@@ -54,14 +52,14 @@ int identity_load(struct identity *identity, const struct br_storage *storage, b
 	char error[IDENTITY_ERROR_SIZE]);
 // Does the same for the application with this tag, and refuses another's identity. 0: any.
 int identity_load_app(struct identity *identity, const struct br_storage *storage, uint64_t app,
-	bool *made, char error[IDENTITY_ERROR_SIZE]);
+	bool *made, struct reason *why);
 // Reads the record, also while the device joins. Makes none.
 int identity_read(struct identity *identity, const struct br_storage *storage,
 	char error[IDENTITY_ERROR_SIZE]);
 // Stores a temporary identity at the card's relays, unless the storage has the card's identity.
 // -EEXIST: it has another identity, or contacts.
-int identity_begin_joining(const struct br_storage *storage, const struct endpoint_contact *card,
-	char error[IDENTITY_ERROR_SIZE]);
+int identity_begin_joining(
+	const struct br_storage *storage, const struct endpoint_contact *card, struct reason *why);
 // Reads the file of an identity that was loaded again, lets `change` change it, and writes it, all
 // under its lock. Negative errno, and error; the file is as it was then.
 int identity_change(struct identity *identity,

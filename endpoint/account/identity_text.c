@@ -155,7 +155,7 @@ int identity_parse(struct identity *identity, char *text, size_t size, unsigned 
 		if (seen == 0 && strcmp(key, "version") == 0) {
 			if (strcmp(value, "2") != 0)
 				return refuse(error, identity,
-					" is of another version, which this relaycall cannot read");
+					" is of another version, which this program cannot read");
 			seen |= HAS_VERSION;
 			continue;
 		}

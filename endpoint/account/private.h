@@ -43,4 +43,4 @@ int contacts_draft(
 int contacts_commit(struct contacts_store *store, struct contacts *draft, int result);
 
 // -EEXIST, and what it means that a card names another place than the one that is noted.
-int contacts_moved(const struct contacts_entry *entry, char error[CONTACTS_ERROR_SIZE]);
+int contacts_moved(const struct contacts_entry *entry, struct reason *why);

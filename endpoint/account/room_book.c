@@ -13,8 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define RECORD  "rooms"
-#define NO_ROOM "there is no room \"%.64s\": list your rooms with relaycall room"
+#define RECORD "rooms"
 
 enum { RECORD_MAX = 1 << 18 };
 
@@ -68,13 +67,13 @@ bool room_card_format(const struct endpoint_contact *room, char text[ROOM_CARD_S
 
 int room_book_each(const struct br_storage *storage,
 	bool (*each)(void *context, const char *name, const struct endpoint_contact *room),
-	void *context, char error[CONTACTS_ERROR_SIZE])
+	void *context, struct reason *why)
 {
 	char *text, *name, *card, path[PATH_MAX];
 	struct endpoint_contact room;
 	size_t size;
 
-	int result = record_read(storage, RECORD, RECORD_MAX, &text, &size, error);
+	int result = record_read(storage, RECORD, RECORD_MAX, &text, &size, reason_storage(why));
 	if (result != 0)
 		return result == -ENOENT ? 0 : result;
 	struct lines lines = lines_make(text, size);
@@ -88,9 +87,9 @@ int room_book_each(const struct br_storage *storage,
 	record_free(text, size);
 	if (result >= 0)
 		return 0;
-	return contacts_fail(error, -EBADMSG,
-		"line %u of %s is not NAME = CARD in UTF-8: correct or remove it", lines.number,
-		record_location(storage, RECORD, path));
+	return reason_fail(why, -EBADMSG,
+		REASON(ROOMS_DAMAGED, REASON_NUMBER(lines.number),
+			record_location(storage, RECORD, path)));
 }
 
 struct search {
@@ -122,68 +121,62 @@ static bool look_at(void *context, const char *name, const struct endpoint_conta
 }
 
 int room_book_find(const struct br_storage *storage, const char *word, struct endpoint_contact *out,
-	char error[CONTACTS_ERROR_SIZE])
+	struct reason *why)
 {
 	if (room_card_parse(word, out))
 		return 0;
 	if (strcasestr(word, ROOM_CARD_SCHEME) != NULL)
-		return contacts_fail(
-			error, -ENOENT, "the room's card is damaged or cut off: copy it again");
+		return reason_fail(why, -ENOENT, REASON(BAD_ROOM_CARD));
 	if (strcasestr(word, ENDPOINT_CONTACT_SCHEME) != NULL)
-		return contacts_fail(error, -ENOENT,
-			"this is a person's card: give a room's card, which begins "
-			"with " ROOM_CARD_SCHEME);
+		return reason_fail(why, -ENOENT, REASON(CARD_OF_PERSON, ROOM_CARD_SCHEME));
 	out->relay_count = 0;
-	const int result = room_book_each(
-		storage, look_at, &(struct search){.name = word, .found = out}, error);
-	return result != 0 || out->relay_count > 0 ? result
-						   : contacts_fail(error, -ENOENT, NO_ROOM, word);
+	const int result =
+		room_book_each(storage, look_at, &(struct search){.name = word, .found = out}, why);
+	return result != 0 || out->relay_count > 0
+		       ? result
+		       : reason_fail(why, -ENOENT, REASON(UNKNOWN_ROOM, word));
 }
 
 static int rewrite(const struct br_storage *storage, struct search *s,
-	const struct endpoint_contact *room, char error[CONTACTS_ERROR_SIZE])
+	const struct endpoint_contact *room, struct reason *why)
 {
-	const int result = room_book_each(storage, look_at, s, error);
+	const int result = room_book_each(storage, look_at, s, why);
 	const bool exists = s->found->relay_count > 0;
 
 	if (result != 0)
 		return result;
 	if (room == NULL && !exists)
-		return contacts_fail(error, -ENOENT, NO_ROOM, s->name);
+		return reason_fail(why, -ENOENT, REASON(UNKNOWN_ROOM, s->name));
 	if (room != NULL && exists &&
 		memcmp(room->identity_key, s->found->identity_key, ENDPOINT_KEY_SIZE) != 0)
-		return contacts_fail(error, -EEXIST,
-			"%s is a room of another owner: choose another name, or remove that room",
-			s->name);
+		return reason_fail(why, -EEXIST, REASON(ROOM_EXISTS, s->name));
 	if (room != NULL)
 		append(s, s->name, room);
 	if (s->size >= RECORD_MAX)
-		return contacts_fail(error, -ENOSPC, "there are too many rooms: remove one");
-	return record_write(storage, RECORD, s->others, s->size, error);
+		return reason_fail(why, -ENOSPC, REASON(TOO_MANY_ROOMS));
+	return record_write(storage, RECORD, s->others, s->size, reason_storage(why));
 }
 
-int room_book_check_name(const char *name, char error[CONTACTS_ERROR_SIZE])
+int room_book_check_name(const char *name, struct reason *why)
 {
 	if (contacts_name_valid(name) && strchr(name, ':') == NULL)
 		return 0;
-	return contacts_fail(error, -EINVAL,
-		"the room name is not valid: use one word of up to 64 bytes that begins with a "
-		"letter or a digit and has no = or :");
+	return reason_fail(why, -EINVAL, REASON(BAD_ROOM_NAME));
 }
 
 int room_book_set(const struct br_storage *storage, const char *name,
-	const struct endpoint_contact *room, char error[CONTACTS_ERROR_SIZE])
+	const struct endpoint_contact *room, struct reason *why)
 {
 	struct endpoint_contact found = {0};
 
-	if (room_book_check_name(name, error) != 0)
+	if (room_book_check_name(name, why) != 0)
 		return -EINVAL;
-	const int lock = record_lock(storage, RECORD, error);
+	const int lock = record_lock(storage, RECORD, reason_storage(why));
 	if (lock < 0)
 		return lock;
 	struct search s = {.name = name, .found = &found, .others = malloc(RECORD_MAX)};
-	const int result = s.others != NULL ? rewrite(storage, &s, room, error)
-					    : contacts_fail(error, -ENOMEM, "there is no memory");
+	const int result = s.others != NULL ? rewrite(storage, &s, room, why)
+					    : reason_fail(why, -ENOMEM, REASON(NO_MEMORY));
 	record_unlock(storage, lock);
 	record_free(s.others, RECORD_MAX);
 	sodium_memzero(&found, sizeof(found));

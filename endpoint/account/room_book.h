@@ -18,18 +18,18 @@ void room_card_make(struct endpoint_contact *out, const uint8_t owner[static END
 bool room_card_parse(const char *text, struct endpoint_contact *out);
 bool room_card_format(const struct endpoint_contact *room, char text[ROOM_CARD_SIZE]);
 
-// These return 0, or a negative errno and a message in error.
+// These return 0, or a negative errno and the reason in *why.
 
 // Calls `each` for each room, until it returns false.
 int room_book_each(const struct br_storage *storage,
 	bool (*each)(void *context, const char *name, const struct endpoint_contact *room),
-	void *context, char error[CONTACTS_ERROR_SIZE]);
+	void *context, struct reason *why);
 // Finds a room by its name, or parses a card. -ENOENT: it is neither.
 int room_book_find(const struct br_storage *storage, const char *word, struct endpoint_contact *out,
-	char error[CONTACTS_ERROR_SIZE]);
+	struct reason *why);
 // Checks that a word can name a room.
-int room_book_check_name(const char *name, char error[CONTACTS_ERROR_SIZE]);
+int room_book_check_name(const char *name, struct reason *why);
 // Stores a room, or removes the name if room is NULL. -EEXIST: the name has a room of another
 // owner.
 int room_book_set(const struct br_storage *storage, const char *name,
-	const struct endpoint_contact *room, char error[CONTACTS_ERROR_SIZE]);
+	const struct endpoint_contact *room, struct reason *why);

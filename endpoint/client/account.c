@@ -9,29 +9,25 @@
 #include "lib/file/inbox.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <string.h>
 
 static int load_identity(struct operation *op, unsigned flags, struct identity *out)
 {
-	char error[IDENTITY_ERROR_SIZE], text[PATH_MAX + 8];
+	struct reason why;
 	const int source = state_load_identity(&op->br->state, op->settings.app,
-		flags | (op->joins ? STATE_AS_STORED : 0), out, error);
+		flags | (op->joins ? STATE_AS_STORED : 0), out, &why);
 
 	if (source == STATE_KEPT)
 		return BR_OK;
 	if (source < 0)
-		return operation_fail(op, BR_ERROR, "%s", error);
+		return operation_fail(op, BR_ERROR, why);
 	if (op->storage->context == &op->br->files)
 		file_storage_remove_leftovers(&op->br->files, out);
-	if (source == STATE_MADE) {
-		snprintf(text, sizeof(text), "made %s", out->path);
-		operation_emit(op, (struct br_event){.type = BR_NOTICE,
-					   .fields = json_pack("{s:b}", "made", true),
-					   .description = text});
-	}
+	if (source == STATE_MADE)
+		operation_tell(op, BR_NOTICE, json_pack("{s:b}", "made", true),
+			REASON(IDENTITY_MADE, out->path));
 	if (out->upgraded)
-		operation_warn(op, IDENTITY_UPGRADED, out->path);
+		operation_warn(op, REASON(IDENTITY_UPGRADED, out->path));
 	return BR_OK;
 }
 
@@ -51,7 +47,7 @@ int operation_contacts(struct operation *op, const struct contacts **out)
 
 	return contacts_hold(op->contacts, out, error) == 0
 		       ? BR_OK
-		       : operation_fail(op, BR_ERROR, "%s", error);
+		       : operation_fail(op, BR_ERROR, REASON(STORAGE, error));
 }
 
 static void copy_relays(struct operation_relay *to, const struct endpoint_contact *card)
@@ -106,40 +102,30 @@ static int check_lan_only(struct operation *op)
 		return BR_OK;
 	op->contact.relay_count = 0;
 	if ((op->flags & (BR_LATER | BR_QUEUE)) != 0)
-		return operation_fail(op, BR_INVALID,
-			"the contact has no relay that could store a letter (offline message): "
-			"leave out --later and --queue, and send while the contact listens on this "
-			"network");
-	return op->lan ? BR_OK
-		       : operation_fail(op, BR_INVALID,
-				 "the contact's card names no relay, so the contact is reachable "
-				 "only on the LAN: run relaycall lan on and keep the contact's "
-				 "privacy setting \"direct\", or ask for a card with a relay");
+		return operation_fail(op, BR_INVALID, REASON(LAN_NO_LETTERS));
+	return op->lan ? BR_OK : operation_fail(op, BR_INVALID, REASON(LAN_ONLY_CONTACT));
 }
 
 void operation_check_loan(struct operation *op)
 {
 	if (op->br->borrower != NULL && !op->lan)
-		operation_warn(op,
-			"this operation needs your own Internet connection, because one borrowed "
-			"from a contact works only with the privacy setting \"direct\"");
+		operation_warn(op, REASON(LOAN_NEEDS_DIRECT));
 	else if (op->br->borrower != NULL && (op->flags & BR_LATER) != 0)
-		operation_warn(op, "this operation needs your own Internet connection, because one "
-				   "borrowed from a contact carries no letters (offline messages)");
+		operation_warn(op, REASON(LOAN_NO_LETTERS));
 }
 
 int operation_find_contact(struct operation *op, const char *word, unsigned flags)
 {
-	char error[CONTACTS_ERROR_SIZE];
+	struct reason why;
 	const struct contacts *contacts;
 	const char *name;
 
 	if (word == NULL)
-		return operation_fail(op, BR_INVALID, "the contact is NULL: give a name or a card");
+		return operation_fail(op, BR_INVALID, REASON(NULL_CONTACT));
 	int code = operation_contacts(op, &contacts);
 	if (code != BR_OK)
 		return code;
-	const int result = contacts_recipient(contacts, word, &op->contact, &name, error);
+	const int result = contacts_recipient(contacts, word, &op->contact, &name, &why);
 	const struct contacts_entry *entry =
 		contacts_find_identity(contacts, op->contact.identity_key);
 	const bool known = entry != NULL;
@@ -150,8 +136,7 @@ int operation_find_contact(struct operation *op, const char *word, unsigned flag
 	op->hidden_once = op->privacy == PRIVACY_HIDDEN && privacy_of(entry) != PRIVACY_HIDDEN;
 	contacts_release(contacts);
 	if (result != 0)
-		return operation_fail(
-			op, result == -EKEYREJECTED ? BR_ERROR : BR_INVALID, "%s", error);
+		return operation_fail(op, result == -EKEYREJECTED ? BR_ERROR : BR_INVALID, why);
 	if (check_lan_only(op) != BR_OK)
 		return BR_INVALID;
 	operation_check_loan(op);
@@ -159,12 +144,12 @@ int operation_find_contact(struct operation *op, const char *word, unsigned flag
 	code = operation_find_self(op);
 	if (code == BR_OK &&
 		app_tag(op->contact.peer.namespace_id) != app_tag(op->self.peer.namespace_id))
-		code = operation_fail(op, BR_INVALID, APP_OTHER);
+		code = operation_fail(op, BR_INVALID, REASON(CARD_OF_OTHER_APP));
 	if (code != BR_OK)
 		return code;
 	if (!known &&
 		memcmp(op->self.identity_key, op->contact.identity_key, ENDPOINT_KEY_SIZE) == 0)
-		operation_warn(op, "this card is your own; ask your contact for their card");
+		operation_warn(op, REASON(OWN_CARD));
 	return (op->flags & BR_HIDDEN) != 0 ? hiding_prepare(op) : gate_prepare(op);
 }
 
@@ -173,10 +158,10 @@ static int check_folder(struct operation *op, const char *folder)
 	const int result = inbox_prepare(folder);
 
 	if (result == -ENOTDIR)
-		return operation_fail(op, BR_ERROR, "%s is not a folder", folder);
+		return operation_fail(op, BR_ERROR, REASON(NOT_A_FOLDER, folder));
 	if (result != 0)
 		return operation_fail(
-			op, BR_ERROR, "cannot write into %s: %s", folder, strerror(-result));
+			op, BR_ERROR, REASON(FOLDER_UNWRITABLE, folder, strerror(-result)));
 	return BR_OK;
 }
 
@@ -194,9 +179,7 @@ static int prepare_receiving(struct operation *op, bool listens)
 	contacts_release(contacts);
 	code = operation_find_self(op);
 	if (code == BR_OK && op->self.relay_count == 0 && !op->lan)
-		return operation_fail(op, BR_INVALID,
-			"no relay is known: set your relay once with relaycall id --relay "
-			"ADDRESS[:PORT]");
+		return operation_fail(op, BR_INVALID, REASON(NO_RELAY));
 	return code;
 }
 

@@ -6,20 +6,18 @@
 
 #include <sodium.h>
 
-#include <stdio.h>
 #include <string.h>
 
 static void report_changed(struct operation *op, const char *what,
 	const struct contacts_entry *entry, const uint8_t *identity_key)
 {
-	char error[CONTACTS_ERROR_SIZE], text[OPERATION_TEXT_SIZE];
+	struct reason why;
 
-	contacts_explain(entry, identity_key, error);
-	snprintf(text, sizeof(text), "a %s was refused: %s", what, error);
-	operation_emit(op, (struct br_event){.type = BR_IDENTITY_CHANGED,
-				   .description = text,
-				   .fields = json_pack("{s:s,s:o}", "name", entry->name,
-					   "identity_key", event_key(identity_key))});
+	contacts_explain(entry, identity_key, &why);
+	operation_tell(op, BR_IDENTITY_CHANGED,
+		json_pack(
+			"{s:s,s:o}", "name", entry->name, "identity_key", event_key(identity_key)),
+		REASON_FROM(why, REFUSED_CHANGED, what));
 }
 
 enum phone_trust admission_of_caller(struct operation *op, const struct contacts *contacts,
@@ -40,11 +38,11 @@ static void note_hybrid(
 	struct operation *op, const struct contacts *contacts, const uint8_t *identity_key)
 {
 	const struct contacts_entry *entry = contacts_find_identity(contacts, identity_key);
-	char error[CONTACTS_ERROR_SIZE];
+	struct reason why;
 
 	if (entry != NULL && !entry->hybrid &&
-		contacts_note_hybrid(op->contacts, identity_key, error) != 0)
-		operation_warn(op, "%s", error);
+		contacts_note_hybrid(op->contacts, identity_key, &why) != 0)
+		operation_warn(op, why);
 }
 
 static bool admits(struct operation *op, const uint8_t *identity_key,
@@ -60,10 +58,9 @@ static bool admits(struct operation *op, const uint8_t *identity_key,
 	if (trust == TRUST_CHANGED) {
 		report_changed(op, "message", entry, identity_key);
 	} else if (trust == TRUST_DOWNGRADED) {
-		operation_warn(op, "refused a message from %s, because it is not post-quantum: %s",
-			entry != NULL ? entry->name : "a stranger",
-			op->settings.post_quantum ? "ask the sender to use send --post-quantum"
-						  : ADMISSION_DOWNGRADE_ADVICE);
+		const char *name = entry != NULL ? entry->name : "a stranger";
+		operation_warn(op, op->settings.post_quantum ? REASON(REFUSED_CLASSICAL, name)
+							     : REASON(REFUSED_DOWNGRADE, name));
 	} else if (trust == TRUST_CONTACT && identity_key != NULL) {
 		note_hybrid(op, contacts, identity_key);
 	}
@@ -135,6 +132,6 @@ bool admission_keep_thread(struct operation *op, enum threads_kind kind, const s
 	if (result != 0 &&
 		(op->settings.verbose ||
 			(kind == THREADS_OUTGOING && !record_is_missing(op->storage, "threads"))))
-		operation_warn(op, "%s", error);
+		operation_warn(op, REASON(STORAGE, error));
 	return result == 0;
 }

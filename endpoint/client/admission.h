@@ -7,9 +7,6 @@
 #include "endpoint/client/operation.h"
 #include "endpoint/messages/live.h"
 
-#define ADMISSION_DOWNGRADE_ADVICE                                                                 \
-	"if the contact confirms using an older program, run relaycall contacts accept NAME CARD"
-
 // Judges the caller of a phone, by contacts that were read already.
 enum phone_trust admission_of_caller(struct operation *op, const struct contacts *contacts,
 	const uint8_t *identity_key, const struct endpoint_peer *from);

@@ -50,7 +50,7 @@ static void close_call(struct answering *a, struct call_end end)
 
 	a->ringing = a->talking = 0;
 	a->conversation.record.relay_by = way_words_name(phone_driver_way(a->calling.driver));
-	conversation_end(&a->conversation, end.word, end.text);
+	conversation_end(&a->conversation, end.word, end.why);
 	mail_watch_pause(&a->letters, false);
 }
 
@@ -59,6 +59,7 @@ static void over_with(struct answering *a, struct call_end end)
 	const bool talked = a->talking != 0;
 
 	close_call(a, end);
+	a->op.notice = end.why;
 	if (talked && a->op.settings.once)
 		calling_finish(&a->calling, end.code);
 }
@@ -70,8 +71,9 @@ static void hang_up(struct answering *a)
 	if (call == 0)
 		return;
 	phone_hangup(a->calling.phone, call, phone_driver_now());
-	over_with(a, a->talking != 0 ? (struct call_end){"by_self", "hung up", BR_OK}
-				     : (struct call_end){"declined_here", "declined", BR_OK});
+	over_with(a, a->talking != 0
+			     ? (struct call_end){"by_self", REASON(HUNG_UP), BR_OK}
+			     : (struct call_end){"declined_here", REASON(DECLINED_HERE), BR_OK});
 }
 
 static void over(void *context)
@@ -90,7 +92,7 @@ static void take(struct answering *a)
 	a->ringing = 0;
 	a->talking = call;
 	if (phone_answer(a->calling.phone, call, phone_driver_now()) != 0)
-		over_with(a, (struct call_end){"cancelled", "the caller has given up", BR_PEER});
+		over_with(a, (struct call_end){"cancelled", REASON(CALL_CANCELLED), BR_PEER});
 }
 
 static void on_answer(struct operation *op, br_id id, bool yes)
@@ -183,8 +185,7 @@ static void decide_held(struct answering *a)
 	}
 	if (current != 0) {
 		phone_hangup(a->calling.phone, current, phone_driver_now());
-		close_call(
-			a, (struct call_end){"replaced", "the contact is calling again", BR_PEER});
+		close_call(a, (struct call_end){"replaced", REASON(CALL_REPLACED), BR_PEER});
 	}
 	ring(a, verdict == CROSSING_ANSWER);
 }
@@ -255,8 +256,7 @@ static void silent(struct answering *a, size_t number)
 	if (number >= PHONE_CORES_MAX || !way_words_is_news(&a->silence[number], way))
 		return;
 	a->seen_as[number][0] = 0; // so that people are told when the relay is back
-	operation_warn(
-		&a->op, "no answer from relay %s%s; still trying", relay_text(a, number), way);
+	operation_warn(&a->op, REASON(RELAY_SILENT_YET, relay_text(a, number), way));
 }
 
 static void trouble(struct answering *a, const struct phone_event *event)

@@ -10,7 +10,6 @@
 #include <sodium.h>
 
 #include <limits.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -175,14 +174,10 @@ br_id arrival_offer(
 }
 
 void arrival_declined(struct operation *op, const struct arrival_from *from, const char *name,
-	uint64_t size, const char *format, ...)
+	uint64_t size, struct reason why)
 {
-	char who[ARRIVAL_NAME_SIZE], why[PATH_MAX + 128];
-	va_list list;
+	char who[ARRIVAL_NAME_SIZE];
 
-	va_start(list, format);
-	vsnprintf(why, sizeof(why), format, list);
-	va_end(list);
-	operation_warn(op, "declined a file from %s, \"%s\" (%llu bytes): %s",
-		arrival_name(op, from, who), name, (unsigned long long)size, why);
+	operation_warn(op, REASON_FROM(why, FILE_DECLINED, arrival_name(op, from, who), name,
+				   REASON_NUMBER(size)));
 }

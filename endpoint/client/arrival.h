@@ -37,7 +37,7 @@ void arrival_file(struct operation *op, const struct arrival_from *from, const c
 	uint64_t size, const uint8_t hash[32]);
 // Reports a file that is not taken. The format tells why.
 void arrival_declined(struct operation *op, const struct arrival_from *from, const char *name,
-	uint64_t size, const char *format, ...) __attribute__((format(printf, 5, 6)));
+	uint64_t size, struct reason why);
 
 // Emits a BR_OFFER, and returns its id.
 br_id arrival_offer(

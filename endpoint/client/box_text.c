@@ -10,7 +10,6 @@
 
 #include <jansson.h>
 
-#include <stdio.h>
 #include <string.h>
 
 enum {
@@ -70,13 +69,11 @@ static void on_box(void *context, enum hidden_boxes_event event)
 		s->relays = hiding_boxes_json(boxes);
 		const char *path = hiding_boxes_path(s->session.op, boxes, text);
 		if (s->session.op->settings.verbose)
-			operation_warn(s->session.op, "sent by way of %s", path);
+			operation_warn(s->session.op, REASON(BOX_SENT, path));
 	} else if (!s->left) {
 		if (s->session.op->settings.verbose)
 			operation_warn(s->session.op,
-				"the text cannot be sent by a box (a single message over several "
-				"relays): %s",
-				hidden_boxes_why(boxes));
+				REASON_FROM(reason_make(hidden_boxes_why(boxes), NULL), NO_BOX));
 		session_finish(&s->session, ROUTE_UNUSABLE);
 	}
 }
@@ -164,10 +161,9 @@ static void on_interrupted(struct session *session)
 	struct boxing *s = session->context;
 
 	s->sending->may_have_arrived = s->left;
-	session_finish(session,
-		sending_fail(s->sending, BR_STOPPED, "interrupted",
-			s->left ? "interrupted; the text was sent, but no receipt has arrived"
-				: "interrupted; nothing was sent"));
+	session_finish(session, sending_fail(s->sending, BR_STOPPED, "interrupted",
+					s->left ? REASON_FROM(REASON(INTERRUPTED), SENT_UNCONFIRMED)
+						: REASON_FROM(REASON(INTERRUPTED), NOTHING_SENT)));
 }
 
 static void on_ended(struct session *session)

@@ -77,11 +77,11 @@ static void finish(struct outgoing *o, struct call_end end)
 	o->call = 0;
 	stop_waiting(o);
 	o->conversation.record.relay_by = way_words_name(phone_driver_way(o->calling.driver));
-	conversation_end(&o->conversation, end.word, end.text);
+	conversation_end(&o->conversation, end.word, end.why);
 	if (!answered && end.code != BR_STOPPED)
-		operation_warn(&o->op, "%s", end.text);
+		operation_warn(&o->op, end.why);
 	else
-		snprintf(o->op.notice, sizeof(o->op.notice), "%s", end.text);
+		o->op.notice = end.why;
 	if (is_covered(o) && !o->op.stopped)
 		ask(o);
 	else
@@ -93,8 +93,8 @@ static void hang_up(struct outgoing *o)
 	bool answered = o->conversation.record.answered_ms != 0;
 
 	phone_hangup(o->calling.phone, o->call, phone_driver_now());
-	finish(o, answered ? (struct call_end){"by_self", "hung up", BR_OK}
-			   : (struct call_end){"interrupted", "", BR_STOPPED});
+	finish(o, answered ? (struct call_end){"by_self", REASON(HUNG_UP), BR_OK}
+			   : (struct call_end){"interrupted", REASON(INTERRUPTED), BR_STOPPED});
 }
 
 static void over(void *context)
@@ -104,8 +104,10 @@ static void over(void *context)
 
 // ---- the contact calls us, too ----
 
-static const struct call_end crossed = {
-	"crossed", "you are already talking to the contact in another relaycall process", BR_OK};
+static struct call_end crossed(void)
+{
+	return (struct call_end){"crossed", REASON(CALL_CROSSED), BR_OK};
+}
 
 static bool talks_elsewhere(const struct outgoing *o)
 {
@@ -138,7 +140,7 @@ static void on_look(uv_timer_t *timer)
 		take_theirs(o);
 	} else if (verdict == CROSSING_BUSY) {
 		phone_hangup(o->calling.phone, o->call, phone_driver_now());
-		finish(o, crossed);
+		finish(o, crossed());
 	}
 }
 
@@ -194,8 +196,9 @@ static void trouble(struct outgoing *o, const struct phone_event *event)
 		return;
 	}
 	o->silent |= 1u << number;
-	operation_warn(&o->op, "no answer from relay %s%s; still trying", text,
-		way_words_trouble(&o->op, phone_driver_way(o->calling.driver), way));
+	operation_warn(&o->op,
+		REASON(RELAY_SILENT_YET, text,
+			way_words_trouble(&o->op, phone_driver_way(o->calling.driver), way)));
 }
 
 // Returns true if one of the contact's relays has answered this phone.
@@ -214,8 +217,7 @@ static void note_answers(struct outgoing *o, const struct phone_event *event)
 }
 
 // Names the party that has kept a call from ringing.
-static struct call_end blame(
-	const struct outgoing *o, enum phone_end why, char text[static OPERATION_TEXT_SIZE])
+static struct call_end blame(const struct outgoing *o, enum phone_end why)
 {
 	const struct operation *op = &o->op;
 	const struct operation_relay *its = &op->relays[OPERATION_ITS];
@@ -223,28 +225,28 @@ static struct call_end blame(
 	const struct call_end end = call_words_end(why);
 	const struct far_probe *probe = phone_far_probe(o->calling.phone);
 	char way[WAY_WORDS_SIZE];
+	struct reason cause;
 
 	if (o->contact.relay_count == 0)
-		return (struct call_end){end.word, NEARBY_BLOCKED, BR_PEER};
+		return (struct call_end){end.word, REASON(LAN_BLOCKED), BR_PEER};
 	if (relay_answers(o) || probe->answered || phone_callee_was_absent(o->calling.phone))
 		return end;
 	if (went_there && why == PHONE_END_UNREACHABLE) {
 		way_words_trouble(&o->op, phone_driver_way(o->calling.driver), way);
-		snprintf(text, OPERATION_TEXT_SIZE, "no relay of the contact answers%s%s",
-			way[0] != 0 ? way : ": check that UDP gets there and back",
-			gate_words_network(op));
-	} else if (op->not_passed[0] != 0 && !op->unanswered) {
-		gate_words_refusal(op, text);
+		cause = gate_words_network(
+			op, REASON(FAR_RELAYS_SILENT,
+				    way[0] != 0 ? way : ": check that UDP gets there and back"));
+	} else if (op->not_passed.code != REASON_UNSPECIFIED && !op->unanswered) {
+		cause = gate_words_refusal(op);
 	} else if (why == PHONE_END_RELAY) {
-		snprintf(text, OPERATION_TEXT_SIZE,
-			"the contact's relay refuses the call: try again later");
+		cause = REASON(CALL_RELAY_REFUSES);
 	} else if (far_probe_is_silent(probe)) {
-		snprintf(text, OPERATION_TEXT_SIZE, FAR_PROBE_SILENT);
+		cause = REASON(TRUNK_PROBE_SILENT);
 	} else {
 		return end;
 	}
 	return (struct call_end){
-		why == PHONE_END_RELAY ? end.word : "relay_silent", text, BR_UNREACHABLE};
+		why == PHONE_END_RELAY ? end.word : "relay_silent", cause, BR_UNREACHABLE};
 }
 
 static void report_ringing(struct outgoing *o)
@@ -259,8 +261,6 @@ static void report_ringing(struct outgoing *o)
 
 static void ended(struct outgoing *o, enum phone_end why)
 {
-	char text[OPERATION_TEXT_SIZE];
-
 	if (why == PHONE_END_TAKEN && !o->took_theirs &&
 		phone_call_forked(o->calling.phone, &o->contact, &o->call, phone_driver_now()) ==
 			0) {
@@ -272,11 +272,11 @@ static void ended(struct outgoing *o, enum phone_end why)
 		phone_callee_was_absent(o->calling.phone) && call_wake_absent(&o->wake))
 		return;
 	if (why == PHONE_END_BUSY && talks_elsewhere(o))
-		finish(o, crossed);
+		finish(o, crossed());
 	else if (why == PHONE_END_UNREACHABLE && o->theirs != 0)
 		take_theirs(o);
 	else if (why == PHONE_END_UNREACHABLE || why == PHONE_END_RELAY)
-		finish(o, blame(o, why, text));
+		finish(o, blame(o, why));
 	else
 		finish(o, call_words_end(why));
 }
@@ -387,8 +387,8 @@ static int dial(struct outgoing *o)
 		return BR_ERROR;
 	int result = phone_call(o->calling.phone, &o->contact, &o->call, phone_driver_now());
 	if (result != 0) {
-		conversation_end(c, "unknown", "");
-		return operation_fail(&o->op, BR_ERROR, "cannot call: %s", strerror(-result));
+		conversation_end(c, "unknown", REASON(CANNOT_CALL, strerror(-result)));
+		return operation_fail(&o->op, BR_ERROR, REASON(CANNOT_CALL, strerror(-result)));
 	}
 	begin_waiting(o);
 	snprintf(text, sizeof(text), "calling %s", o->name);
@@ -480,14 +480,13 @@ static void lack_way(struct outgoing *o)
 	if (op->lan && !o->sought_long)
 		seek_long(o);
 	else if (op->contact.relay_count == 0)
-		operation_resume(op, operation_fail(op, BR_PEER, "%s", nearby_failure(op)));
+		operation_resume(op, operation_fail(op, BR_PEER, nearby_failure(op)));
 	else if (op->privacy == PRIVACY_RELAY)
 		operation_resume(op, gate_words_refuse(op, BR_UNREACHABLE));
 	else
 		operation_resume(
 			op, operation_fail(op, BR_UNREACHABLE,
-				    "the address of the contact's relay cannot be found: %s",
-				    op->relays[OPERATION_ITS].why));
+				    REASON(FAR_RELAY_UNRESOLVED, op->relays[OPERATION_ITS].why)));
 }
 
 static void on_found_later(struct operation *op)
@@ -524,7 +523,7 @@ static void on_found(struct operation *op)
 	config.voice = true;
 	config.cover = is_covered(o);
 	if (hidden && phone_driver_hide(o->calling.driver, &config, on_hidden, o) != 0)
-		calling_finish(&o->calling, operation_fail(op, BR_ERROR, OPERATION_NO_MEMORY));
+		calling_finish(&o->calling, operation_fail(op, BR_ERROR, REASON(NO_MEMORY)));
 	else if (!hidden && dial(o) != BR_OK)
 		calling_finish(&o->calling, BR_ERROR);
 	else if (o->contact.relay_count == 0 && op->contact.relay_count > 0)
@@ -605,7 +604,7 @@ static void resume(struct operation *op)
 		operation_finish(op, BR_UNREACHABLE);
 	} else {
 		o->route = route_next(&o->message, o->route, ROUTE_UNUSABLE);
-		operation_warn(op, "trying other relays");
+		operation_warn(op, REASON(TRYING_OTHER_RELAYS));
 		start(op);
 	}
 }
@@ -622,9 +621,7 @@ int br_call(struct br *br, const char *to, const struct br_sound *sound, unsigne
 		return BR_ERROR;
 	struct operation *op = &o->op;
 	const int code = (flags & ~(unsigned)(BR_HIDDEN | BR_COVER)) != 0
-				 ? operation_fail(op, BR_INVALID,
-					   "the flags are not valid for a call: give only "
-					   "BR_HIDDEN or BR_COVER")
+				 ? operation_fail(op, BR_INVALID, REASON(BAD_CALL_FLAGS))
 				 : find_callee(o, to, flags != 0 ? flags | BR_HIDDEN : 0);
 	if (sound != NULL)
 		op->sound = *sound;

@@ -3,6 +3,7 @@
 #include "endpoint/client/call_words.h"
 
 #include "endpoint/phone/phone_driver.h"
+#include "endpoint/phone/phone_texts.h"
 #include "endpoint/client.h"
 #include "endpoint/io/relay_names.h"
 
@@ -116,9 +117,9 @@ struct call_end call_words_end(enum phone_end why)
 		[PHONE_END_BROKEN] = {"broken", BR_PEER},
 		[PHONE_END_BUSY] = {"busy", BR_PEER},
 	};
-	const char *text = phone_end_text(why);
+	const struct reason reason = reason_make(phone_end_reason(why), NULL);
 
 	if (why >= PHONE_END_BY_PEER && why <= PHONE_END_BUSY)
-		return (struct call_end){rows[why].word, text, rows[why].code};
-	return (struct call_end){"unknown", text, BR_ERROR};
+		return (struct call_end){rows[why].word, reason, rows[why].code};
+	return (struct call_end){"unknown", reason, BR_ERROR};
 }

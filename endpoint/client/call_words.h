@@ -3,6 +3,7 @@
 #pragma once
 
 #include "endpoint/phone/phone.h"
+#include "endpoint/reasons.h"
 
 #include <stdbool.h>
 
@@ -21,9 +22,10 @@ const char *call_words_change(uint8_t before, uint8_t now, enum phone_path_why w
 // port only, the kernel is asked.
 const char *call_words_local(const struct phone_path_info *path, char *text, size_t size);
 
-// What an end means: the word of JSON, the words for people, and the result.
+// What an end means: the word of JSON, the reason, and the result.
 struct call_end {
-	const char *word, *text;
+	const char *word;
+	struct reason why;
 	int code;
 };
 struct call_end call_words_end(enum phone_end why);

@@ -189,17 +189,16 @@ void calling_note_place(struct calling *calling, const uint8_t identity_key[ENDP
 	const struct endpoint_peer *peer)
 {
 	const struct contacts_entry *entry;
-	char error[CONTACTS_ERROR_SIZE];
+	struct reason why;
 
 	if (contacts_check(calling->contacts, identity_key, peer, &entry) != CONTACTS_MOVED)
 		return;
 	struct endpoint_contact contact = contacts_entry_card(entry);
 	contact.peer = *peer;
-	if (contacts_update(calling->op->contacts, &contact, error) == 0)
-		operation_warn(calling->op,
-			"%s has a new delivery key: the stored card was updated", entry->name);
+	if (contacts_update(calling->op->contacts, &contact, &why) == 0)
+		operation_warn(calling->op, REASON(CARD_UPDATED, entry->name));
 	else
-		operation_warn(calling->op, "%s", error);
+		operation_warn(calling->op, why);
 }
 
 static bool has_devices(void *context)
@@ -213,13 +212,11 @@ static int begin(struct calling *c, struct phone_config *config)
 {
 	const int result = phone_driver_create(&c->driver, c->op->loop, config, on_event, c);
 	if (result != 0)
-		return operation_fail(
-			c->op, BR_ERROR, "cannot open a socket: %s", strerror(-result));
+		return operation_fail(c->op, BR_ERROR, REASON(NO_SOCKET, strerror(-result)));
 	c->phone = phone_driver_phone(c->driver);
 	if (!c->sends_files && (c->slots = slot_clock_open(c->op, c->phone)) == NULL) {
 		phone_driver_close(c->driver, NULL, NULL);
-		return operation_fail(c->op, BR_ERROR,
-			"cannot create a timer: free some memory or file descriptors");
+		return operation_fail(c->op, BR_ERROR, REASON(NO_TIMER));
 	}
 	// The packets of a forked call show when it is answered.
 	if (!c->sends_files && !c->op->settings.cover_call && (c->op->flags & BR_COVER) == 0)

@@ -64,12 +64,11 @@ bool conversation_open(struct conversation *conversation)
 
 	if (voice_sender_create(&c->sender, &(struct voice_sender_config){0}) != 0 ||
 		voice_receiver_create(&c->receiver, &(struct voice_receiver_config){0}) != 0)
-		operation_warn(c->op, "no memory for a call");
+		operation_warn(c->op, REASON(NO_MEMORY));
 	else if (sound->open == NULL || sound->open(sound->context, c->record.id))
 		return true;
 	else
-		snprintf(c->op->notice, sizeof(c->op->notice),
-			"the audio for the call could not be opened");
+		c->op->notice = REASON(NO_AUDIO);
 	close_sound(c);
 	return false;
 }
@@ -338,7 +337,7 @@ static void drain(struct conversation *c)
 	}
 }
 
-void conversation_end(struct conversation *conversation, const char *word, const char *text)
+void conversation_end(struct conversation *conversation, const char *word, struct reason why)
 {
 	struct conversation *c = conversation;
 
@@ -358,5 +357,8 @@ void conversation_end(struct conversation *conversation, const char *word, const
 	c->record.ended = word;
 	json_t *more = json_pack("{s:s,s:o}", "why", word, "call",
 		call_record_json(&c->record, c->op->settings.verbose));
-	call_event(c->op, &c->record, BR_HUNG_UP, "ended", more, text);
+	char text[REASON_SIZE];
+	json_object_set_new(more, "reason", json_string(reason_name(why.code)));
+	call_event(c->op, &c->record, BR_HUNG_UP, "ended", more,
+		operation_describe(c->op, &why, text));
 }

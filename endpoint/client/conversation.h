@@ -66,6 +66,6 @@ void conversation_level(struct conversation *conversation, const struct phone_ev
 void conversation_voice(struct conversation *conversation, const struct phone_event *event);
 // The call is over, or is going to be: what was received is written, everything closed, the record
 // emitted. word, text: call_words.h.
-void conversation_end(struct conversation *conversation, const char *word, const char *text);
+void conversation_end(struct conversation *conversation, const char *word, struct reason why);
 // Closes the timer.
 void conversation_close(struct conversation *conversation);

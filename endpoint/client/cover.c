@@ -62,24 +62,17 @@ static uint64_t wait_ms(const struct cover *c, uint64_t intervals)
 
 static void report_running(struct flow *f)
 {
-	char text[OPERATION_TEXT_SIZE];
-
 	f->runs = true;
 	f->failed = false;
-	snprintf(text, sizeof(text),
-		"cover traffic runs at relay %s; it covers short texts that are sent hidden, but "
-		"no letters, files or calls",
-		f->relay->text);
-	operation_emit(f->cover->session->op, (struct br_event){.type = BR_NOTICE,
-						      .fields = json_pack("{s:b}", "covered", true),
-						      .description = text});
+	operation_tell(f->cover->session->op, BR_NOTICE, json_pack("{s:b}", "covered", true),
+		REASON(COVER_RUNS, f->relay->text));
 }
 
-static void report_failure(struct flow *f, const char *why)
+static void report_failure(struct flow *f, struct reason why)
 {
 	if (!f->failed)
-		operation_warn(f->cover->session->op,
-			"no cover traffic at relay %s: %s; still trying", f->relay->text, why);
+		operation_warn(
+			f->cover->session->op, REASON_FROM(why, COVER_STALLED, f->relay->text));
 	f->runs = false;
 	f->failed = true;
 }
@@ -107,7 +100,7 @@ static void on_box(void *context, enum hidden_boxes_event event)
 			      cover_relays_store(&f->cover->relays, boxes, now_ms());
 
 	if (event == HIDDEN_BOXES_FAILED)
-		report_failure(f, hidden_boxes_why(boxes));
+		report_failure(f, reason_make(hidden_boxes_why(boxes), NULL));
 	f->read_ms = now_ms() + wait_ms(f->cover, complete && !f->failed ? READ : READ_SOON);
 }
 
@@ -193,8 +186,7 @@ static void send_box(struct flow *f, struct cover_text *text)
 	if (!send_chaff(f, loop, (uint8_t)(wait_ms(f->cover, HOLD) / 1000))) {
 		if (!f->failed)
 			f->read_ms = now_ms() + wait_ms(f->cover, READ_SOON);
-		report_failure(f, "your relay knows too few other relays that forward boxes (cover "
-				  "traffic messages)");
+		report_failure(f, REASON(COVER_TOO_FEW_RELAYS));
 	} else if (!f->runs) {
 		report_running(f);
 	}
@@ -253,10 +245,7 @@ bool cover_event(
 		memcmp(event->message.from, &op->self.peer, sizeof(op->self.peer)) != 0)
 		return cover_texts_confirm(&cover->texts, event->data, event->size);
 	if (!f->not_held)
-		operation_warn(op,
-			"no cover traffic for incoming texts and receipts: relay %s is too old or "
-			"too busy to delay them; tell its operator",
-			relay->text);
+		operation_warn(op, REASON(COVER_NOT_INCOMING, relay->text));
 	f->not_held = true;
 	return true;
 }
@@ -266,10 +255,9 @@ int cover_reserve(struct operation *op, int *socket)
 	*socket = cover_socket_listen(op);
 	if (*socket >= 0)
 		return BR_OK;
-	return operation_fail(op, BR_ERROR, "cannot start cover traffic: %s",
-		*socket == -EADDRINUSE ? "another listener of this identity already runs cover "
-					 "traffic; stop that listener first"
-				       : strerror(-*socket));
+	return operation_fail(op, BR_ERROR,
+		*socket == -EADDRINUSE ? REASON(COVER_RUNS_ELSEWHERE)
+				       : REASON(COVER_NOT_STARTED, strerror(-*socket)));
 }
 
 struct cover *cover_begin(struct session *session, struct receipts *receipts, int *socket)
@@ -278,7 +266,7 @@ struct cover *cover_begin(struct session *session, struct receipts *receipts, in
 	struct cover *c = calloc(1, sizeof(*c));
 
 	if (c == NULL) {
-		operation_warn(op, OPERATION_NO_MEMORY);
+		operation_warn(op, REASON(NO_MEMORY));
 		return NULL;
 	}
 	c->session = session;
@@ -293,7 +281,7 @@ struct cover *cover_begin(struct session *session, struct receipts *receipts, in
 		const int result = receipts_open_way(&f->way, f->relay,
 			&(struct hidden_boxes_calls){.context = f, .event = on_box});
 		if (result != 0) {
-			operation_warn(op, "cannot open a socket: %s", strerror(-result));
+			operation_warn(op, REASON(NO_SOCKET, strerror(-result)));
 			cover_end(c);
 			return NULL;
 		}

@@ -83,7 +83,7 @@ static int change(struct job *j, void (*how)(struct identity *identity, const vo
 	const int result = identity_change(&identity, how, j, error);
 
 	identity_wipe(&identity);
-	return result == 0 ? BR_OK : operation_fail(&j->op, BR_ERROR, "%s", error);
+	return result == 0 ? BR_OK : operation_fail(&j->op, BR_ERROR, REASON(STORAGE, error));
 }
 
 static bool is_listed(const struct job *j, const uint8_t *key)
@@ -145,18 +145,15 @@ static int fetch(struct job *j, uint8_t wait_s, step_fn *next)
 	return BR_RUNNING;
 }
 
-static int fail_round(struct job *j, const char *what)
+static int fail_round(struct job *j, enum reason_code effect)
 {
-	return operation_fail(&j->op, j->result.code != BR_OK ? j->result.code : BR_ERROR, "%s: %s",
-		what, j->result.text);
+	return operation_fail(&j->op, j->result.code != BR_OK ? j->result.code : BR_ERROR,
+		reason_wrap(j->result.why, effect, NULL));
 }
 
 static int end_publishing(struct job *j)
 {
-	return j->result.code == BR_OK
-		       ? BR_OK
-		       : fail_round(j, "the change is stored, but a relay will not learn of it "
-				       "until this device next fetches letters");
+	return j->result.code == BR_OK ? BR_OK : fail_round(j, REASON_DEVICES_UNPUBLISHED);
 }
 
 // ---- list ----
@@ -172,9 +169,9 @@ static int report_list(struct job *j)
 static int list_end(struct job *j)
 {
 	if (j->is_displaced)
-		return operation_fail(&j->op, BR_ERROR, MAIL_WORDS_DISPLACED);
+		return operation_fail(&j->op, BR_ERROR, REASON(DEVICE_DISPLACED));
 	if (!j->result.served)
-		(void)fail_round(j, "the list may be outdated");
+		(void)fail_round(j, REASON_DEVICES_OUTDATED);
 	return report_list(j);
 }
 
@@ -196,9 +193,7 @@ static int join_end(struct job *j)
 static int join_poll(struct job *j)
 {
 	if (uv_now(j->op.loop) >= j->until_ms)
-		return operation_fail(&j->op, BR_PEER,
-			"the first device did not add this device in time: run relaycall devices "
-			"join again; the code stays the same");
+		return operation_fail(&j->op, BR_PEER, REASON(JOIN_TIMEOUT));
 	return fetch(j, WAIT_S, join_wait);
 }
 
@@ -223,7 +218,7 @@ static int join_show_code(struct job *j)
 	char code[DEVICE_CODE_SIZE];
 
 	if (!j->result.served)
-		return fail_round(j, "this device cannot join");
+		return fail_round(j, REASON_NOT_JOINED);
 	if (is_listed(j, j->self.key))
 		return join_end(j);
 	device_code_format(&j->self, j->op.contact.identity_key, code);
@@ -242,9 +237,7 @@ static void become_further(struct identity *identity, const void *job)
 static int join_as_first(struct job *j)
 {
 	if (!j->is_displaced)
-		return operation_fail(&j->op, BR_INVALID,
-			"this is the identity's first device: run relaycall devices join on the "
-			"new device");
+		return operation_fail(&j->op, BR_INVALID, REASON(JOIN_ON_FIRST_DEVICE));
 	return change(j, become_further) == BR_OK ? publish(j, join_show_code) : BR_ERROR;
 }
 
@@ -256,15 +249,15 @@ static int join_begin(struct job *j)
 static int join_prepare(struct job *j, const char *card)
 {
 	struct operation *op = &j->op;
-	char error[CONTACTS_ERROR_SIZE];
+	struct reason why;
 
-	if (contacts_card(card, &op->contact, error) != 0)
-		return operation_fail(op, BR_INVALID, "%s", error);
+	if (contacts_card(card, &op->contact, &why) != 0)
+		return operation_fail(op, BR_INVALID, why);
 	if (op->settings.app != 0 && op->settings.app != app_tag(op->contact.peer.namespace_id))
-		return operation_fail(op, BR_INVALID, APP_OTHER);
-	const int result = identity_begin_joining(op->storage, &op->contact, error);
+		return operation_fail(op, BR_INVALID, REASON(CARD_OF_OTHER_APP));
+	const int result = identity_begin_joining(op->storage, &op->contact, &why);
 	if (result != 0)
-		return operation_fail(op, result == -EEXIST ? BR_INVALID : BR_ERROR, "%s", error);
+		return operation_fail(op, result == -EEXIST ? BR_INVALID : BR_ERROR, why);
 	op->joins = op->changes_place = true;
 	j->next = join_begin;
 	return BR_OK;
@@ -287,10 +280,8 @@ static int add_fail(struct job *j)
 	if (!j->was_listed && !j->result.unsure && change(j, unlist_device) != BR_OK)
 		return BR_ERROR;
 	if (j->result.trouble == MAIL_NO_KEYS || j->result.trouble == MAIL_BAD_KEYS)
-		return operation_fail(&j->op, BR_PEER,
-			"no device is waiting with this code: run relaycall devices join again on "
-			"the new device, and use the code that it shows");
-	return fail_round(j, "the device was not added");
+		return operation_fail(&j->op, BR_PEER, REASON(NO_DEVICE_WAITS));
+	return fail_round(j, REASON_DEVICE_NOT_ADDED);
 }
 
 // Sends the next part of the grant.
@@ -321,12 +312,9 @@ static int add_send(struct job *j)
 static int demand_first(struct job *j)
 {
 	if (j->is_displaced)
-		return operation_fail(&j->op, BR_ERROR, MAIL_WORDS_DISPLACED);
+		return operation_fail(&j->op, BR_ERROR, REASON(DEVICE_DISPLACED));
 	return !j->is_further ? BR_OK
-			      : operation_fail(&j->op, BR_INVALID,
-					"only the first device can add and remove devices: use "
-					"that device. If the first device is lost, run relaycall "
-					"devices remove first");
+			      : operation_fail(&j->op, BR_INVALID, REASON(NOT_FIRST_DEVICE));
 }
 
 static int make_grant(struct job *j)
@@ -338,7 +326,7 @@ static int make_grant(struct job *j)
 		return BR_ERROR;
 	const int result = grant_make(&j->grant, &identity, error);
 	identity_wipe(&identity);
-	return result == 0 ? BR_OK : operation_fail(&j->op, BR_ERROR, "%s", error);
+	return result == 0 ? BR_OK : operation_fail(&j->op, BR_ERROR, REASON(STORAGE, error));
 }
 
 // Lists the device before it gets the identity, so that a repeated command finishes the work.
@@ -348,9 +336,7 @@ static int add_begin(struct job *j)
 
 	j->was_listed = is_listed(j, j->code.key);
 	if (code == BR_OK && !device_list_add(&j->list, j->code.key))
-		code = operation_fail(&j->op, BR_INVALID,
-			"the identity has 8 devices, which is the limit: remove a device before "
-			"you add another");
+		code = operation_fail(&j->op, BR_INVALID, REASON(TOO_MANY_DEVICES));
 	if (code == BR_OK && memcmp(j->code.identity, j->self.identity, ENDPOINT_KEY_SIZE) != 0)
 		code = make_grant(j);
 	if (code == BR_OK)
@@ -363,7 +349,8 @@ static int add_prepare(struct job *j, const char *code)
 	const char *wrong = device_code_parse(code, j->self.identity, &j->code);
 
 	j->next = add_begin;
-	return wrong == NULL ? BR_OK : operation_fail(&j->op, BR_INVALID, "%s", wrong);
+	return wrong == NULL ? BR_OK
+			     : operation_fail(&j->op, BR_INVALID, REASON(BAD_DEVICE_CODE, wrong));
 }
 
 // ---- remove ----
@@ -416,7 +403,7 @@ static int promote_subscribe(struct job *j)
 static int promote(struct job *j)
 {
 	if (!j->is_displaced && (!j->result.served || j->result.failed))
-		return fail_round(j, "the first device was not removed");
+		return fail_round(j, REASON_FIRST_NOT_REMOVED);
 	return change(j, become_first) == BR_OK ? publish(j, promote_subscribe) : BR_ERROR;
 }
 
@@ -424,9 +411,7 @@ static int promote(struct job *j)
 static int promote_begin(struct job *j)
 {
 	if (!j->is_further && !j->is_displaced)
-		return operation_fail(&j->op, BR_INVALID,
-			"the first device cannot remove itself: run the removal on the device that "
-			"will replace it");
+		return operation_fail(&j->op, BR_INVALID, REASON(FIRST_REMOVES_ITSELF));
 	return fetch(j, 0, promote);
 }
 
@@ -453,8 +438,7 @@ static int remove_prepare(struct job *j, const char *text)
 		j->next = remove_begin;
 		return BR_OK;
 	}
-	return operation_fail(
-		&j->op, BR_INVALID, "no device has this id: relaycall devices lists the ids");
+	return operation_fail(&j->op, BR_INVALID, REASON(UNKNOWN_DEVICE));
 }
 
 // ---- the operation ----
@@ -488,12 +472,9 @@ static int prepare(struct job *j, const char *action, const char *argument)
 
 	if (argument == NULL ? strcmp(action, "list") != 0
 			     : !joins && !adds && strcmp(action, "remove") != 0)
-		return operation_fail(&j->op, BR_INVALID,
-			"the action is not valid: use list, join CARD, add CODE or remove ID");
+		return operation_fail(&j->op, BR_INVALID, REASON(BAD_DEVICE_ACTION));
 	if (!joins && record_is_missing(j->op.storage, "identity"))
-		return operation_fail(&j->op, BR_INVALID,
-			"this device has no identity yet: run relaycall devices join with your "
-			"card");
+		return operation_fail(&j->op, BR_INVALID, REASON(NO_IDENTITY));
 	j->op.lane = 'd';
 	j->next = list_begin;
 	int code = joins ? join_prepare(j, argument) : look(j, false);

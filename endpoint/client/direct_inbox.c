@@ -64,10 +64,8 @@ static void close_file(struct direct_inbox *inbox, struct direct_file *file, boo
 	}
 	if (file->open && !told)
 		operation_warn(inbox->op,
-			"the transfer from %s has broken off after %llu of %llu bytes; these bytes "
-			"are kept so that it can resume",
-			name_of(inbox, file, name), (unsigned long long)file->size,
-			(unsigned long long)file->thing.size);
+			REASON(INCOMING_RESUMABLE, name_of(inbox, file, name),
+				REASON_NUMBER(file->size), REASON_NUMBER(file->thing.size)));
 	if (file->open)
 		inbox_close(&file->file);
 	file->open = false;
@@ -139,13 +137,11 @@ static enum phone_stream_answer check(
 		return PHONE_STREAM_DECLINED;
 	memcpy(file->thing.name, offer->name, sizeof(offer->name)); // the parser has made it safe
 	if (op->settings.directory == NULL) {
-		arrival_declined(op, &from, offer->name, offer->size,
-			"no folder is set for received files (--dir FOLDER)");
+		arrival_declined(op, &from, offer->name, offer->size, REASON(NO_FOLDER));
 		return PHONE_STREAM_DECLINED;
 	}
 	if (file->thing.size > op->settings.limit) {
-		arrival_declined(op, &from, offer->name, offer->size,
-			"its size is more than --limit allows");
+		arrival_declined(op, &from, offer->name, offer->size, REASON(OVER_LIMIT));
 		return PHONE_STREAM_TOO_LARGE;
 	}
 	return PHONE_STREAM_GO_ON;
@@ -172,12 +168,11 @@ static enum phone_stream_answer take(struct direct_inbox *inbox, struct direct_f
 	if (result == 0 && show_have(inbox, file))
 		return PHONE_STREAM_GO_ON;
 	if (result == -EBUSY)
-		arrival_declined(op, &from, thing->name, thing->size,
-			"the same file is already being received");
+		arrival_declined(op, &from, thing->name, thing->size, REASON(ALREADY_RECEIVING));
 	else
 		arrival_declined(op, &from, thing->name, thing->size,
-			"it cannot be saved in %s: %s", op->settings.directory,
-			strerror(result != 0 ? -result : EIO));
+			REASON(CANNOT_SAVE, op->settings.directory,
+				strerror(result != 0 ? -result : EIO)));
 	return result == -ENOSPC || result == -EDQUOT || result == -EFBIG ? PHONE_STREAM_NO_ROOM
 									  : PHONE_STREAM_DECLINED;
 }
@@ -249,8 +244,8 @@ static void data(
 	file->size += event->size;
 	if (result == 0)
 		return;
-	operation_warn(inbox->op, "cannot write into %s: %s", inbox->op->settings.directory,
-		strerror(-result));
+	operation_warn(inbox->op,
+		REASON(FOLDER_UNWRITABLE, inbox->op->settings.directory, strerror(-result)));
 	phone_stream_keep(phone_of(inbox), file->stream, false, phone_driver_now());
 }
 
@@ -275,8 +270,9 @@ static void whole(
 	if (result == 0)
 		arrival_file(inbox->op, &from, file->file.path, file->thing.size, event->data);
 	else
-		operation_warn(inbox->op, "cannot put \"%s\" into %s: %s", file->thing.name,
-			inbox->op->settings.directory, strerror(-result));
+		operation_warn(
+			inbox->op, REASON(CANNOT_KEEP, file->thing.name,
+					   inbox->op->settings.directory, strerror(-result)));
 	phone_stream_keep(phone_of(inbox), file->stream, result == 0, phone_driver_now());
 }
 
@@ -328,10 +324,7 @@ static void on_event(void *context, const struct phone_event *event)
 	} else if (event->type == PHONE_STREAM_ENDED) {
 		bool kept = event->stream.result == PHONE_STREAM_KEPT;
 		if (event->stream.result == PHONE_STREAM_DAMAGED) {
-			operation_warn(inbox->op,
-				"the received file \"%s\" differs from the original and was "
-				"removed: ask the sender to send it again",
-				file->thing.name);
+			operation_warn(inbox->op, REASON(INCOMING_DAMAGED, file->thing.name));
 			file->file.stays = false;
 		}
 		close_file(inbox, file, event->stream.result != PHONE_STREAM_BROKEN);
@@ -401,7 +394,7 @@ bool direct_inbox_begin_lan(struct direct_inbox *inbox, struct operation *op,
 	const int result = open_phone(inbox, &config, &identity);
 	identity_wipe(&identity);
 	if (result != 0)
-		operation_warn(op, "cannot open a socket: %s", strerror(-result));
+		operation_warn(op, REASON(NO_SOCKET, strerror(-result)));
 	if (result != 0 || !nearby_listen(op, LAN_MESSAGES))
 		return false;
 	nearby_attach(op, phone_of(inbox));
@@ -432,10 +425,7 @@ void direct_inbox_begin(struct direct_inbox *inbox, struct session *session,
 	}
 	const int result = open_phone(inbox, &config, identity);
 	if (result != 0) {
-		operation_warn(inbox->op,
-			"large files will arrive through the relay, because direct transfers "
-			"cannot be set up: %s",
-			strerror(-result));
+		operation_warn(inbox->op, REASON(NO_DIRECT_TRANSFERS, strerror(-result)));
 		return;
 	}
 	phone_listen(phone_of(inbox), phone_driver_now());

@@ -16,7 +16,6 @@
 #include <jansson.h>
 #include <sodium.h>
 
-#include <stdio.h>
 #include <string.h>
 
 enum {
@@ -86,9 +85,9 @@ static void show_progress(struct direct *s)
 		sending_progress(s->sending, is_direct(s) ? "directly" : "by the relay", s->at);
 }
 
-static void finish(struct direct *s, int code, const char *result, const char *text)
+static void finish(struct direct *s, int code, const char *result, struct reason why)
 {
-	calling_finish(&s->calling, sending_fail(s->sending, code, result, text));
+	calling_finish(&s->calling, sending_fail(s->sending, code, result, why));
 }
 
 static void finish_failed(struct direct *s, enum endpoint_transfer_state state)
@@ -196,14 +195,10 @@ static void stream_ended(struct direct *s, const struct phone_event *event)
 			finish_failed(s, refused[answer]);
 		else if (s->lan)
 			finish(s, BR_PEER, "declined",
-				s->sending->text != NULL
-					? "the contact has declined"
-					: "the contact has declined, or cannot save the file: the "
-					  "contact's relaycall listen shows the reason");
+				s->sending->text != NULL ? REASON(DECLINED)
+							 : REASON(DECLINED_OR_UNSAVED));
 		else
-			finish(s, BR_PEER, "declined",
-				"the contact cannot save the file, or is already receiving it: ask "
-				"the contact what relaycall listen shows");
+			finish(s, BR_PEER, "declined", REASON(UNSAVED_OR_DUPLICATE));
 		break;
 	default: // the way was lost; another call goes on
 		s->offered = false;
@@ -231,8 +226,7 @@ static void tell_silence(struct direct *s)
 	if (s->told || now_ms() - s->moved_ms < TELL_MS)
 		return;
 	s->told = true;
-	operation_warn(
-		s->calling.op, "the contact has stopped answering; waiting up to ten minutes");
+	operation_warn(s->calling.op, REASON(CONTACT_SILENT_YET));
 }
 
 // Returns true while the phone may still turn from a silent own relay to another relay.
@@ -253,8 +247,7 @@ static void on_timer(uv_timer_t *timer)
 	if (s->retracted) {
 		finish_failed(s, ENDPOINT_TRANSFER_UNREAD);
 	} else if (s->offered && s->lan && s->begun_ms == 0) {
-		finish(s, BR_PEER, "no answer",
-			"the contact did not accept the transfer in time: send it again");
+		finish(s, BR_PEER, "no answer", REASON(NOT_ACCEPTED_IN_TIME));
 	} else if (s->offered) {
 		write_on(s);
 	} else if (!s->began && waits_for_relay(s)) {
@@ -262,7 +255,7 @@ static void on_timer(uv_timer_t *timer)
 	} else if (!s->began) {
 		calling_finish(&s->calling, unusable(s));
 	} else if (s->sending->text != NULL && !has_fallback(s)) {
-		finish(s, BR_PEER, "silent", "the contact has stopped answering");
+		finish(s, BR_PEER, "silent", REASON(CONTACT_SILENT));
 	} else if (has_fallback(s) || now_ms() - s->moved_ms > GIVE_UP_MS) {
 		calling_finish(&s->calling, ROUTE_GONE);
 	} else {
@@ -326,7 +319,7 @@ static void on_event(struct calling *calling, const struct phone_event *event)
 		// PHONE_END_REFUSED does not tell a wrong identity from a contact who has not noted
 		// us. So the next transport checks the identity, too.
 		if (event->ended.why == PHONE_END_NOT_PEER)
-			finish(s, BR_PEER, "forged", SENDING_NOT_CONTACT);
+			finish(s, BR_PEER, "forged", REASON(WRONG_IDENTITY));
 		else
 			wake(s, s->began ? AGAIN_MS : 0);
 		break;
@@ -340,8 +333,8 @@ static void on_interrupted(struct calling *calling)
 	struct direct *s = calling->context;
 	finish(s, BR_STOPPED, "interrupted",
 		s->began && s->sending->text == NULL && !s->file->spooled
-			? "interrupted; run the same command again to resume"
-			: "interrupted");
+			? REASON_FROM(REASON(INTERRUPTED), RESUMABLE)
+			: REASON(INTERRUPTED));
 }
 
 static void on_ended(struct calling *calling)

@@ -4,15 +4,48 @@
 #include "endpoint/transfer.h"
 
 #include <sodium.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+char *operation_describe(
+	const struct operation *op, const struct reason *why, char text[static REASON_SIZE])
+{
+	endpoint_printable(reason_format(why, op->br->reworded, text), true);
+	return text;
+}
+
+// Adds a field, unless the event has one of that name.
+static void add_field(void *fields, const char *field, const char *value)
+{
+	char text[REASON_SIZE];
+
+	snprintf(text, sizeof(text), "%s", value);
+	endpoint_printable(text, true);
+	if (json_object_get(fields, field) == NULL)
+		json_object_set_new(fields, field, json_string(text));
+}
+
+static json_t *add_reason(json_t *fields, const struct reason *why)
+{
+	if (fields == NULL)
+		fields = json_object();
+	add_field(fields, "reason", reason_name(why->code));
+	if (why->effect_count > 0)
+		add_field(fields, "effect", reason_name(why->effects[why->effect_count - 1]));
+	reason_each_field(why, add_field, fields);
+	return fields;
+}
+
 bool operation_emit(struct operation *op, struct br_event event)
 {
 	struct br *br = op->br;
+	char text[REASON_SIZE];
 
+	if (event.why != NULL) {
+		event.fields = add_reason(event.fields, event.why);
+		event.description = operation_describe(op, event.why, text);
+	}
 	if (event.id == 0)
 		event.id = op->id;
 	br->depth++;
@@ -22,30 +55,35 @@ bool operation_emit(struct operation *op, struct br_event event)
 	return taken;
 }
 
-int operation_fail(struct operation *op, int code, const char *format, ...)
+void operation_tell(
+	struct operation *op, enum br_event_type type, json_t *fields, struct reason why)
 {
-	char text[OPERATION_TEXT_SIZE];
-	va_list list;
+	operation_emit(op, (struct br_event){.type = type, .fields = fields, .why = &why});
+}
 
-	va_start(list, format);
-	vsnprintf(text, sizeof(text), format, list);
-	va_end(list);
-	endpoint_printable(text, true);
+int operation_fail(struct operation *op, int code, struct reason why)
+{
 	// A callback may answer a notice with a function that fails again.
 	if (!op->br->in_notice) {
 		op->br->in_notice = true;
-		operation_emit(op, (struct br_event){.type = BR_NOTICE, .description = text});
+		operation_tell(op, BR_NOTICE, NULL, why);
 		op->br->in_notice = false;
 	}
-	snprintf(op->notice, sizeof(op->notice), "%s", text);
-	if (op->id == 0)
-		snprintf(op->br->error, sizeof(op->br->error), "%s", text);
-	return code;
+	op->notice = why;
+	return op->id == 0 ? client_set_error(op->br, code, why) : code;
+}
+
+bool client_item(br_event_fn *each, void *context, json_t *fields)
+{
+	const bool more = each(context, &(struct br_event){.type = BR_ITEM, .fields = fields});
+
+	json_decref(fields);
+	return more;
 }
 
 int client_refuse_null(struct br *br, const char *what)
 {
-	return operation_fail(&br->base, BR_INVALID, "%s is NULL: pass a valid pointer", what);
+	return operation_fail(&br->base, BR_INVALID, REASON(NULL_ARGUMENT, what));
 }
 
 json_t *event_key(const uint8_t key[ENDPOINT_KEY_SIZE])

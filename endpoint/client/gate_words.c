@@ -2,54 +2,41 @@
 // See gate_words.h.
 #include "endpoint/client/gate_words.h"
 
-#include <stdio.h>
-
 void gate_words_note(struct operation *op, unsigned own, const struct endpoint_event *why)
 {
 	struct operation_relay *relay = &op->relays[own];
-	const size_t size = sizeof(op->not_passed);
-	char *text = op->not_passed;
 
 	relay->silent = why != NULL && why->type == ENDPOINT_UNREACHABLE;
 	op->unanswered = why == NULL;
 	if (why == NULL)
-		snprintf(text, size, "no answer from the contact arrives through your own relay %s",
-			relay->text);
+		op->not_passed = REASON(TRUNK_CONTACT_SILENT, relay->text);
 	else if (relay->silent)
-		snprintf(text, size, "your own relay %s does not answer, or the network blocks it",
-			relay->text);
+		op->not_passed = REASON(OWN_RELAY_SILENT, relay->text);
 	else if (why->type == ENDPOINT_REFUSED)
-		snprintf(text, size, "your own relay %s refuses: %s", relay->text,
-			endpoint_refusal_text(why->refused.reason));
+		op->not_passed = REASON(
+			OWN_RELAY_REFUSES, relay->text, endpoint_refusal_text(why->refused.reason));
 	else if ((why->type == ENDPOINT_REACHES ? why->reaches.reason : why->ended.reason) ==
 		 ENDPOINT_RELAY_SILENT)
-		snprintf(text, size, "the contact's relay does not answer your own relay %s",
-			relay->text);
+		op->not_passed = REASON(TRUNK_SILENT, relay->text);
 	else
-		snprintf(text, size, "your own relay %s has no trunk to the contact's relay",
-			relay->text);
+		op->not_passed = REASON(NO_TRUNK, relay->text);
 }
 
-static const char *cause(const struct operation *op)
+static struct reason cause(const struct operation *op)
 {
-	if (op->not_passed[0] != 0)
+	if (op->not_passed.code != REASON_UNSPECIFIED)
 		return op->not_passed;
 	if (op->self.relay_count == 0)
-		return "you have configured no relay of your own (relaycall id --relay ADDRESS)";
+		return REASON(NO_OWN_RELAY);
 	if (op->relays[0].why[0] != 0 && op->relays[0].found.address_count == 0)
-		return "the address of your own relay cannot be found";
-	return "the contact's card does not contain the relay's key (ask for a new card)";
+		return REASON(OWN_RELAY_UNRESOLVED);
+	return REASON(TRUNK_NEEDS_KEY);
 }
 
-static void emit(struct operation *op, const char *relay, const char *because)
+static void emit(struct operation *op, const char *relay, struct reason why)
 {
-	char text[OPERATION_TEXT_SIZE];
-
-	snprintf(text, sizeof(text), "the contact's relay %s sees your address, because %s", relay,
-		because);
-	operation_emit(op, (struct br_event){.type = BR_NOTICE,
-				   .fields = json_pack("{s:s}", "exposed_to", relay),
-				   .description = text});
+	operation_tell(op, BR_NOTICE, json_pack("{s:s}", "exposed_to", relay),
+		REASON_FROM(why, ADDRESS_EXPOSED, relay));
 }
 
 void gate_words_expose(struct operation *op, unsigned its)
@@ -64,29 +51,24 @@ void gate_words_expose(struct operation *op, unsigned its)
 
 void gate_words_proof(struct operation *op, const char *relay)
 {
-	emit(op, relay,
-		"a direct path through these NATs requires proof that the IP address is yours");
+	emit(op, relay, REASON(ADDRESS_PROOF));
 }
 
-const char *gate_words_refusal(const struct operation *op, char text[static OPERATION_TEXT_SIZE])
+struct reason gate_words_refusal(const struct operation *op)
 {
-	snprintf(text, OPERATION_TEXT_SIZE, "%s; %s", cause(op),
-		exposure_allows(op->privacy, EXPOSURE_ITS_RELAY)
-			? "the address of the contact's relay cannot be found"
-			: "the privacy setting \"relay\" allows no other route (relaycall contacts "
-			  "privacy)");
-	return text;
+	return exposure_allows(op->privacy, EXPOSURE_ITS_RELAY)
+		       ? REASON_FROM(cause(op), NO_ROUTE_FOUND)
+		       : REASON_FROM(cause(op), NO_ROUTE_ALLOWED);
 }
 
 int gate_words_refuse(struct operation *op, int code)
 {
-	char text[OPERATION_TEXT_SIZE];
-	return operation_fail(op, code, "%s", gate_words_refusal(op, text));
+	return operation_fail(op, code, gate_words_refusal(op));
 }
 
-const char *gate_words_network(const struct operation *op)
+struct reason gate_words_network(const struct operation *op, struct reason why)
 {
 	return op->relays[0].silent && (op->self.relay_count == 1 || op->relays[1].silent)
-		       ? "; your own relay does not answer either, so check the network"
-		       : "";
+		       ? REASON_FROM(why, CHECK_NETWORK)
+		       : why;
 }

@@ -11,9 +11,9 @@ void gate_words_note(struct operation *op, unsigned own, const struct endpoint_e
 void gate_words_expose(struct operation *op, unsigned its);
 // Emits a notice that the client proves its address at the contact's relay.
 void gate_words_proof(struct operation *op, const char *relay);
-// Writes why the contact's relay is out of reach under op->privacy, and returns text.
-const char *gate_words_refusal(const struct operation *op, char text[static OPERATION_TEXT_SIZE]);
+// Returns why the contact's relay is out of reach under op->privacy.
+struct reason gate_words_refusal(const struct operation *op);
 // Emits that as a notice, and returns code.
 int gate_words_refuse(struct operation *op, int code);
-// Returns the advice to check the network if all own relays are silent, too. Else returns "".
-const char *gate_words_network(const struct operation *op);
+// Adds the advice to check the network if all own relays are silent, too.
+struct reason gate_words_network(const struct operation *op, struct reason why);

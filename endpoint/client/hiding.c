@@ -10,10 +10,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#define NO_OWN_RELAY                                                                               \
-	"--hidden needs your own relay, but no relay is configured or its address cannot be "      \
-	"found: set it once with relaycall id --relay ADDRESS[:PORT]"
-
 enum {
 	TIMEOUT_S = 60,
 	LEAST_MS = 5000, // enough to fall back to TLS
@@ -41,11 +37,9 @@ int hiding_prepare(struct operation *op)
 	for (size_t i = 0; i < op->contact.relay_count; i++)
 		remove_names(&op->relays[OPERATION_ITS + i].card);
 	if (op->self.relay_count == 0)
-		return operation_fail(op, BR_INVALID, NO_OWN_RELAY);
+		return operation_fail(op, BR_INVALID, REASON(HIDDEN_NEEDS_RELAY));
 	if (route_first(&message).transport == ROUTE_NONE)
-		return operation_fail(op, BR_INVALID,
-			"--hidden: the contact's card does not contain the relay's key; ask for a "
-			"new card");
+		return operation_fail(op, BR_INVALID, REASON(HIDDEN_NEEDS_KEY));
 	return BR_OK;
 }
 
@@ -81,7 +75,7 @@ bool hiding_config(struct operation *op, const struct route *route, struct hidde
 	if (own->address_count == 0)
 		operation_resume(
 			op, operation_fail(op, route->has_other ? ROUTE_UNUSABLE : BR_INVALID,
-				    NO_OWN_RELAY));
+				    REASON(HIDDEN_NEEDS_RELAY)));
 	return own->address_count > 0;
 }
 
@@ -104,10 +98,9 @@ size_t hiding_write_names(struct operation *op, char names[][64], unsigned count
 		size += (size_t)snprintf(text + size, HIDING_TEXT_SIZE - size, "%s%.48s",
 			i > 0 ? ", " : "", names[i]);
 	if (near && count > 0 && strcmp(names[0], names[count - 1]) == 0 && shares_a_relay(op))
-		operation_warn(op, HIDING_SAME_RELAY);
+		operation_warn(op, REASON(HIDDEN_SAME_RELAY));
 	else if (near)
-		operation_warn(op, "two relays of the circuit share a network or an operator, who "
-				   "may see both ends: no other relays are known");
+		operation_warn(op, REASON(HIDDEN_RELATED_RELAYS));
 	return size;
 }
 
@@ -166,5 +159,6 @@ struct json_t *hiding_json(const struct hidden *hidden)
 
 int hiding_failed(struct operation *op, const struct hidden *hidden)
 {
-	return operation_fail(op, ROUTE_UNUSABLE, "there is no circuit: %s", hidden_why(hidden));
+	return operation_fail(
+		op, ROUTE_UNUSABLE, REASON_FROM(reason_make(hidden_why(hidden), NULL), NO_CIRCUIT));
 }

@@ -36,7 +36,3 @@ struct json_t *hiding_boxes_json(const struct hidden_boxes *boxes); // names
 size_t hiding_write_names(struct operation *op, char names[][64], unsigned count, bool near,
 	char text[static HIDING_TEXT_SIZE]);
 struct json_t *hiding_json_names(char names[][64], unsigned count);
-
-#define HIDING_SAME_RELAY                                                                          \
-	"your own relay is also the contact's relay, so it sees both ends and can link them by "   \
-	"their timing: use another relay to prevent this"

@@ -8,11 +8,8 @@
 #include <sodium.h>
 
 #include <errno.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#define NO_MEMORY "declined a text or file from a contact: not enough memory"
 
 enum { STALL_MS = 90 * 1000 }; // a sender gives up after a minute
 
@@ -50,8 +47,9 @@ static bool write_bytes(void *context, const uint8_t *data, size_t size)
 	}
 	int result = inbox_write(&in->file, data, size);
 	if (result != 0)
-		operation_warn(in->relay->session->op, "cannot write into %s: %s",
-			in->relay->session->op->settings.directory, strerror(-result));
+		operation_warn(in->relay->session->op,
+			REASON(FOLDER_UNWRITABLE, in->relay->session->op->settings.directory,
+				strerror(-result)));
 	return result == 0;
 }
 
@@ -75,9 +73,9 @@ static bool keep(void *context)
 		return arrival_text(in->relay->session->op, &from, in->text, in->text_size);
 	int result = inbox_keep(&in->file);
 	if (result != 0) {
-		operation_warn(in->relay->session->op, "cannot put \"%s\" into %s: %s",
-			in->offer->name, in->relay->session->op->settings.directory,
-			strerror(-result));
+		operation_warn(in->relay->session->op,
+			REASON(CANNOT_KEEP, in->offer->name,
+				in->relay->session->op->settings.directory, strerror(-result)));
 		return false;
 	}
 	tell_file(in);
@@ -98,13 +96,11 @@ static enum endpoint_transfer_state begin_file(struct incoming *in)
 	const struct arrival_from from = from_of(in);
 
 	if (op->settings.directory == NULL) {
-		arrival_declined(op, &from, in->offer->name, in->offer->size,
-			"no folder is set for received files (--dir FOLDER)");
+		arrival_declined(op, &from, in->offer->name, in->offer->size, REASON(NO_FOLDER));
 		return ENDPOINT_TRANSFER_NO_FILES;
 	}
 	if (too_large(op, in->offer)) {
-		arrival_declined(op, &from, in->offer->name, in->offer->size,
-			"its size is more than --limit allows");
+		arrival_declined(op, &from, in->offer->name, in->offer->size, REASON(OVER_LIMIT));
 		return ENDPOINT_TRANSFER_TOO_LARGE;
 	}
 	int result =
@@ -112,7 +108,7 @@ static enum endpoint_transfer_state begin_file(struct incoming *in)
 	if (result == 0)
 		return ENDPOINT_TRANSFER_RUNNING;
 	arrival_declined(op, &from, in->offer->name, in->offer->size,
-		"it cannot be saved in %s: %s", op->settings.directory, strerror(-result));
+		REASON(CANNOT_SAVE, op->settings.directory, strerror(-result)));
 	return result == -ENOSPC || result == -EDQUOT || result == -EFBIG
 		       ? ENDPOINT_TRANSFER_NO_ROOM
 		       : ENDPOINT_TRANSFER_UNKEPT;
@@ -215,7 +211,7 @@ void incoming_begin(struct incoming *in, const struct handshake_identity *self,
 	in->stall_at = ENDPOINT_NEVER;
 	endpoint_self(in->relay->core, &config.receiver);
 	if (live_invited(&in->live, &config, invite->data, invite->size) != 0) {
-		operation_warn(in->relay->session->op, NO_MEMORY);
+		operation_warn(in->relay->session->op, REASON(INCOMING_NO_MEMORY));
 		incoming_answer(in, false);
 		return;
 	}
@@ -240,8 +236,7 @@ bool incoming_receive(struct incoming *in, const uint8_t *data, size_t size)
 	if (status.state == ENDPOINT_TRANSFER_RUNNING || !in->taken)
 		return false;
 	if (status.state == ENDPOINT_TRANSFER_DAMAGED && !in->told)
-		operation_warn(in->relay->session->op,
-			"the received file \"%s\" differs from the original", in->offer->name);
+		operation_warn(in->relay->session->op, REASON(INCOMING_DAMAGED, in->offer->name));
 	in->told = true; // or said where it failed
 	return true;
 }
@@ -257,16 +252,14 @@ uint64_t incoming_tick(struct incoming *in)
 	char name[ARRIVAL_NAME_SIZE];
 
 	if (live_status(in->live).state == LIVE_FAILED) {
-		operation_warn(in->relay->session->op, NO_MEMORY);
+		operation_warn(in->relay->session->op, REASON(INCOMING_NO_MEMORY));
 	} else if (now.monotonic_ms < in->stall_at) {
 		const uint64_t at = live_tick(in->live, now);
 		return at < in->stall_at ? at : in->stall_at;
 	} else if (in->taken && !in->told) {
 		operation_warn(in->relay->session->op,
-			"%s has sent nothing for %d s, after %llu of %llu bytes: ask the sender to "
-			"send it again",
-			name_of(in, name), STALL_MS / 1000, (unsigned long long)in->arrived,
-			(unsigned long long)in->offer->size);
+			REASON(INCOMING_STALLED, name_of(in, name), REASON_NUMBER(STALL_MS / 1000),
+				REASON_NUMBER(in->arrived), REASON_NUMBER(in->offer->size)));
 	}
 	in->told = true;
 	endpoint_close(in->relay->core, in->call, now);
@@ -285,9 +278,8 @@ void incoming_end(struct incoming *in)
 			(struct br_event){.type = BR_OFFER_GONE, .id = in->id});
 	if (in->taken && !in->told)
 		operation_warn(in->relay->session->op,
-			"the transfer from %s has broken off after %llu of %llu bytes",
-			name_of(in, name), (unsigned long long)in->arrived,
-			(unsigned long long)in->offer->size);
+			REASON(INCOMING_BROKEN, name_of(in, name), REASON_NUMBER(in->arrived),
+				REASON_NUMBER(in->offer->size)));
 	inbox_close(&in->file);
 	if (in->text != NULL)
 		sodium_memzero(in->text, in->offer->size);

@@ -47,18 +47,13 @@ static int verdict(struct survey *s)
 	if (s->found)
 		return BR_OK;
 	if (nearby_link_count(&s->op) == 0)
-		return operation_fail(&s->op, BR_UNREACHABLE, NEARBY_NO_NETWORK);
+		return operation_fail(&s->op, BR_UNREACHABLE, REASON(LAN_NO_NETWORK));
 	if (s->book->count == 0)
-		return operation_fail(&s->op, BR_PEER,
-			"you have no contact: add a contact with relaycall contacts add");
+		return operation_fail(&s->op, BR_PEER, REASON(LAN_NO_CONTACTS));
 	if (!exposure_allows(s->book->widest, EXPOSURE_CONTACT))
-		return operation_fail(&s->op, BR_PEER,
-			"no contact has the privacy setting \"direct\": see relaycall contacts");
-	return operation_fail(&s->op, BR_PEER, "%s",
-		s->heard ? "other devices answer, but none of them is recognised as a contact: you "
-			   "and your contact must each store the other's card"
-			 : "no other device answers: if a contact is listening here, this network "
-			   "or a firewall isolates clients from each other, and you need a relay");
+		return operation_fail(&s->op, BR_PEER, REASON(LAN_NO_DIRECT_CONTACTS));
+	return operation_fail(
+		&s->op, BR_PEER, s->heard ? REASON(LAN_ONLY_STRANGERS) : REASON(LAN_SILENT));
 }
 
 static void on_done(struct operation *op)
@@ -89,23 +84,21 @@ static void destroy(struct operation *op)
 static int prepare(struct survey *s, const char *action)
 {
 	struct operation *op = &s->op;
-	char error[CONTACTS_ERROR_SIZE];
+	struct reason why;
 	const bool on = strcasecmp(action, "on") == 0;
 
 	if (on || strcasecmp(action, "off") == 0)
-		return contacts_set_lan(op->contacts, on, error) == 0
+		return contacts_set_lan(op->contacts, on, &why) == 0
 			       ? BR_OK
-			       : operation_fail(op, BR_ERROR, "%s", error);
+			       : operation_fail(op, BR_ERROR, why);
 	if (strcasecmp(action, "find") != 0)
-		return operation_fail(op, BR_INVALID,
-			"there is no action \"%s\": give on, off, find, lend or borrow", action);
+		return operation_fail(op, BR_INVALID, REASON(BAD_LAN_ACTION, action));
 	s->seeks = true;
 	const int code = operation_contacts(op, &s->book);
 	if (code != BR_OK || operation_may_use_lan(op, s->book, NULL))
 		return code;
-	return operation_fail(op, BR_INVALID, "%s",
-		lan_is_on(s->book) ? "a setting forbids the LAN: unset no-lan, relay-only and cover"
-				   : "the LAN is off: run relaycall lan on");
+	return operation_fail(
+		op, BR_INVALID, lan_is_on(s->book) ? REASON(LAN_FORBIDDEN) : REASON(LAN_OFF));
 }
 
 int br_lan(struct br *br, const char *action, br_id *id)

@@ -42,8 +42,8 @@ static void send_loan(struct operation *op, const struct lan_contact *contact,
 	lan_setup(nearby_lan(op), contact->identity_key, path, port, id, sizeof(id));
 }
 
-// Emits a notice that begins with the contact's name.
-static void tell(struct operation *op, const struct lan_contact *contact, const char *what)
+// Emits a notice whose field is the contact's name.
+static void tell(struct operation *op, const struct lan_contact *contact, enum reason_code code)
 {
 	const struct contacts *book;
 
@@ -51,7 +51,7 @@ static void tell(struct operation *op, const struct lan_contact *contact, const 
 		return;
 	const struct contacts_entry *entry = contacts_find_identity(book, contact->identity_key);
 	if (entry != NULL)
-		operation_warn(op, "%s %s", entry->name, what);
+		operation_warn(op, reason_make(code, REASON_VALUES(entry->name)));
 	contacts_release(book);
 }
 
@@ -72,7 +72,7 @@ static void on_request(struct operation *op, const struct lan_contact *contact,
 		if (port != 0)
 			send_loan(op, contact, path, (size_t)number, port);
 		if (port != 0 && port != message->port)
-			tell(op, contact, "borrows your uplink");
+			tell(op, contact, REASON_CONTACT_BORROWS);
 		return;
 	}
 }
@@ -89,7 +89,7 @@ static void lend(struct operation *op)
 	op->stop = stop;
 	l->loans = loans_open(op->loop);
 	if (l->loans == NULL)
-		operation_resume(op, operation_fail(op, BR_ERROR, OPERATION_NO_MEMORY));
+		operation_resume(op, operation_fail(op, BR_ERROR, REASON(NO_MEMORY)));
 	else if (nearby_listen(op, LAN_LOANS))
 		nearby_take_loans(op, on_request);
 	else
@@ -129,7 +129,7 @@ static void on_grant(struct operation *op, const struct lan_contact *contact,
 	if (loan == NULL || !may_come_from(loan, path))
 		return;
 	if (!is_current(loan))
-		tell(op, contact, "lends you its uplink, and sees when and how much you send");
+		tell(op, contact, REASON_CONTACT_LENDS);
 	*loan = (struct borrowed){
 		path->remote, endpoint_driver_now().monotonic_ms + LOAN_LIFETIME_MS};
 	loan->address.port = message->port;
@@ -211,16 +211,11 @@ int lending_begin(struct br *br, bool lends, br_id *id)
 	struct operation *op = &l->op;
 	int code = operation_prepare_listening(op);
 	if (code == BR_OK && !op->lan)
-		code = operation_fail(op, BR_INVALID,
-			"lending or borrowing an uplink needs the LAN: run relaycall lan on, and "
-			"leave out --no-lan, --relay-only and --cover");
+		code = operation_fail(op, BR_INVALID, REASON(LOAN_NEEDS_LAN));
 	else if (code == BR_OK && !op->self.relays[0].has_key && !op->self.relays[1].has_key)
-		code = operation_fail(op, BR_INVALID,
-			"lending or borrowing an uplink needs the key of your relay: run relaycall "
-			"id --relay HOST --relay-key KEY");
+		code = operation_fail(op, BR_INVALID, REASON(LOAN_NEEDS_KEY));
 	else if (code == BR_OK && !lends && br->borrower != NULL)
-		code = operation_fail(op, BR_INVALID,
-			"the client is already borrowing an uplink: end that operation first");
+		code = operation_fail(op, BR_INVALID, REASON(ALREADY_BORROWING));
 	op->lan = false; // a lender passes on no loan of its own
 	l->begun_ms = endpoint_driver_now().monotonic_ms;
 	if (code == BR_OK && !lends)

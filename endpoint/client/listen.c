@@ -12,7 +12,6 @@
 #include <jansson.h>
 #include <sodium.h>
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -111,10 +110,8 @@ static void tell_full(struct listening *l, const struct endpoint_peer *from)
 	const struct arrival_from shown = {.delivery_key = from->delivery_key};
 	char name[ARRIVAL_NAME_SIZE];
 
-	operation_warn(&l->op,
-		"declined a text or file from %s, because %d transfers are running or waiting for "
-		"an answer: ask the sender to send it again later",
-		arrival_name(&l->op, &shown, name), INCOMING_MAX);
+	operation_warn(&l->op, REASON(TOO_MANY_TRANSFERS, arrival_name(&l->op, &shown, name),
+				       REASON_NUMBER(INCOMING_MAX)));
 }
 
 static void on_answer(struct operation *op, br_id id, bool yes)
@@ -378,10 +375,7 @@ int br_listen(struct br *br, br_id *id)
 	l->cover_socket = -1;
 	int code = operation_prepare_listening(&l->op);
 	if (code == BR_OK && l->op.settings.cover_always && operation_has_devices(&l->op))
-		code = operation_fail(&l->op, BR_INVALID,
-			"an identity with several devices receives its texts as letters (offline "
-			"messages), which cover traffic does not hide: leave out --cover, or "
-			"remove the other devices");
+		code = operation_fail(&l->op, BR_INVALID, REASON(COVER_LISTENER_HAS_DEVICES));
 	if (code == BR_OK && l->op.settings.cover_always)
 		code = cover_reserve(&l->op, &l->cover_socket);
 	return operation_submit(&l->op, code, id);

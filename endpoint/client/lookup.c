@@ -24,9 +24,7 @@ static void on_found(
 	op->lookup.running = NULL;
 	op->lookup.patient = op->lookup.patient && count == 0;
 	if (relay == &op->stun && count == 0)
-		operation_warn(op,
-			"continuing without a STUN server, because its address cannot be found: %s",
-			why);
+		operation_warn(op, REASON(STUN_UNRESOLVED, why));
 	relay->found.address_count = count;
 	relay->found.has_key = relay->card.has_key;
 	memcpy(relay->found.key, relay->card.key, ENDPOINT_KEY_SIZE);
@@ -65,9 +63,7 @@ static bool awaits_loan(struct operation *op)
 	if (lending_is_pending(op) || lending_has_loan(op))
 		return true;
 	if (!op->lookup.lacks_loan)
-		operation_warn(op, "no contact on this network lends an uplink, so your own uplink "
-				   "is tried: a lender must use the same relay as you, and serves "
-				   "at most four contacts");
+		operation_warn(op, REASON(NO_LENDER));
 	op->lookup.lacks_loan = true;
 	return false;
 }
@@ -91,9 +87,7 @@ static void look_up_next(struct operation *op)
 		if (op->lookup.beside)
 			uv_timer_start(&op->timer, on_again, AGAIN_MS, 0);
 		else
-			operation_resume(op, operation_fail(op, BR_ERROR,
-						     "cannot look up a relay: free some memory, "
-						     "threads or file descriptors"));
+			operation_resume(op, operation_fail(op, BR_ERROR, REASON(NO_RESOLVER)));
 		return;
 	}
 	op->lookup.at = 0;
@@ -102,8 +96,9 @@ static void look_up_next(struct operation *op)
 		return;
 	}
 	if (!op->lookup.reported)
-		operation_warn(op, "the relay's address cannot be found yet: %s; still trying",
-			op->relays[op->self.relay_count > 0 ? 0 : OPERATION_ITS].why);
+		operation_warn(
+			op, REASON(RELAY_UNRESOLVED_YET,
+				    op->relays[op->self.relay_count > 0 ? 0 : OPERATION_ITS].why));
 	op->lookup.reported = true;
 	uv_timer_start(&op->timer, on_again, AGAIN_MS, 0);
 }

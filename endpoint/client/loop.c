@@ -101,19 +101,12 @@ void br_close(struct br *br)
 	turn(br, UV_RUN_DEFAULT);
 	uv_loop_close(&br->loop);
 	for (size_t i = 0; i < CLIENT_OPERATIONS_MAX; i++)
-		free(br->results[i].reason);
+		free(br->results[i].why);
 	presence_hide(&br->presence);
 	state_close(&br->state);
 	file_storage_close(&br->files);
 	tdestroy(br->strings, free);
 	free(br);
-}
-
-const char *br_error(const struct br *br)
-{
-	return br != NULL ? br->error
-			  : "cannot open a client: there is not enough memory, no file descriptor "
-			    "is free, or the storage lacks a callback";
 }
 
 static bool runs(const struct br *br, br_id id)
@@ -131,13 +124,10 @@ static int result_of(struct br *br, br_id id)
 		const struct client_result *result = &br->results[i];
 		if (result->id != id)
 			continue;
-		if (result->reason != NULL)
-			snprintf(br->error, sizeof(br->error), "%s", result->reason);
-		return result->code;
+		return result->why != NULL ? client_set_error(br, result->code, *result->why)
+					   : result->code;
 	}
-	return operation_fail(&br->base, BR_INVALID,
-		"the id given to br_wait is not among the last 1,024 operations: use the event "
-		"BR_DONE");
+	return operation_fail(&br->base, BR_INVALID, REASON(UNKNOWN_OPERATION));
 }
 
 // Keeps this turn of the loop from waiting.
@@ -148,11 +138,8 @@ static void on_deadline(uv_timer_t *timer)
 
 int br_wait(struct br *br, br_id id, int timeout_ms)
 {
-	if (br->depth > 0) {
-		snprintf(br->error, sizeof(br->error),
-			"a callback cannot call br_wait: use the event BR_DONE");
-		return BR_INVALID;
-	}
+	if (br->depth > 0)
+		return client_set_error(br, BR_INVALID, REASON(WAIT_IN_CALLBACK));
 	uv_update_time(&br->loop);
 	if (timeout_ms >= 0)
 		uv_timer_start(&br->deadline, on_deadline, (uint64_t)timeout_ms, 0);
@@ -161,9 +148,7 @@ int br_wait(struct br *br, br_id id, int timeout_ms)
 	uv_timer_stop(&br->deadline);
 	if (!runs(br, id))
 		return id == 0 ? BR_OK : result_of(br, id);
-	snprintf(br->error, sizeof(br->error),
-		"the operation is still running: wait again, or end it");
-	return BR_RUNNING;
+	return client_set_error(br, BR_RUNNING, REASON(STILL_RUNNING));
 }
 
 int br_fd(const struct br *br)

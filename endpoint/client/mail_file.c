@@ -7,7 +7,8 @@
 
 static int report(const struct mail_file *file, int result)
 {
-	return result != 0 ? operation_fail(file->op, result, "%s", file->store.message) : 0;
+	return result != 0 ? operation_fail(file->op, result, REASON(STORAGE, file->store.message))
+			   : 0;
 }
 
 int mail_file_open(struct mail_file *file)

@@ -71,9 +71,8 @@ static void show_refused(void *context, const struct mail_person *person)
 	char who[ARRIVAL_NAME_SIZE];
 
 	if (check_trust(inbox, person) == TRUST_UNKNOWN_REFUSED)
-		operation_warn(inbox->op,
-			"dropped a letter from %s: --known accepts only stored contacts",
-			arrival_name(inbox->op, &from, who));
+		operation_warn(
+			inbox->op, REASON(LETTER_OF_STRANGER, arrival_name(inbox->op, &from, who)));
 }
 
 static void show_asked(void *context, const struct mail_person *person)
@@ -82,10 +81,7 @@ static void show_asked(void *context, const struct mail_person *person)
 	const struct arrival_from from = from_of(person, 0);
 	char who[ARRIVAL_NAME_SIZE];
 
-	operation_warn(inbox->op,
-		"a letter from %s cannot be decrypted, because its key is lost; the sender's "
-		"program is asked to send it again",
-		arrival_name(inbox->op, &from, who));
+	operation_warn(inbox->op, REASON(LETTER_KEY_LOST, arrival_name(inbox->op, &from, who)));
 }
 
 static void report_receipt(void *context, const struct mail_sent *sent)
@@ -103,10 +99,8 @@ static void show_expired(void *context, const struct mail_sent *sent)
 	char who[ARRIVAL_NAME_SIZE], day[MAIL_WORDS_DAY_SIZE];
 
 	operation_warn(inbox->op,
-		"the %s sent on %s to %s has expired without a receipt, and may not have arrived; "
-		"see relaycall sent",
-		mail_words_kind(sent->kind), mail_words_day(sent->time, day),
-		arrival_name(inbox->op, &to, who));
+		REASON(LETTER_EXPIRED, mail_words_kind(sent->kind), mail_words_day(sent->time, day),
+			arrival_name(inbox->op, &to, who)));
 	report_receipt(context, sent);
 }
 
@@ -114,9 +108,7 @@ static void show_forgotten(void *context)
 {
 	const struct mail_inbox *inbox = context;
 
-	operation_warn(inbox->op, "older messages are missing from the outbox, and may not have "
-				  "arrived: restore the files sent-N in the identity's folder, or "
-				  "ask your contacts whether the messages arrived");
+	operation_warn(inbox->op, REASON(OUTBOX_INCOMPLETE));
 }
 
 static bool show_text(void *context, const struct mail_person *person, const uint8_t *text,
@@ -155,11 +147,7 @@ static void show_unreadable(void *context, unsigned count)
 {
 	const struct mail_inbox *inbox = context;
 
-	operation_warn(inbox->op,
-		"%u letters could not be opened: they are junk, or their keys are lost or on "
-		"another device; if you are missing a message, ask your contacts to send again "
-		"(relaycall send --later)",
-		count);
+	operation_warn(inbox->op, REASON(LETTERS_UNREADABLE, REASON_NUMBER(count)));
 }
 
 static void show_elsewhere(void *context)
@@ -167,9 +155,7 @@ static void show_elsewhere(void *context)
 	struct mail_inbox *inbox = context;
 
 	if (!inbox->warned)
-		operation_warn(inbox->op, "another device has a copy of this identity, and a "
-					  "letter reaches at most one of the two devices: remove "
-					  "the copy there, and use relaycall devices join");
+		operation_warn(inbox->op, REASON(IDENTITY_COPIED));
 	inbox->warned = true;
 }
 
@@ -181,14 +167,9 @@ static void show_standing(void *context, enum mail_standing standing)
 	if (inbox->op->changes_place)
 		return;
 	if (standing == MAIL_FIRST_AWAY)
-		operation_warn(inbox->op,
-			"the first device's prekeys are missing or three weeks old, and "
-			"contacts cannot write to you without them: fetch letters on "
-			"that device, or run relaycall devices remove first");
+		operation_warn(inbox->op, REASON(FIRST_DEVICE_AWAY));
 	else
-		operation_warn(inbox->op,
-			"the first device does not list this device, so no new messages "
-			"arrive here: run relaycall devices join with your card");
+		operation_warn(inbox->op, REASON(DEVICE_UNLISTED));
 }
 
 static bool take_grant(
@@ -204,7 +185,7 @@ static bool take_grant(
 		result = grant_take(&identity, content->data, content->size, error);
 	identity_wipe(&identity);
 	if (result != 0) {
-		operation_warn(inbox->op, "%s", error);
+		operation_warn(inbox->op, REASON(STORAGE, error));
 		inbox->failed = true;
 	}
 	return result == 0;
@@ -226,7 +207,7 @@ static void safe_name(const struct mail_incoming *file, char name[ENDPOINT_OFFER
 }
 
 static int64_t leave_there(
-	struct mail_inbox *inbox, const struct mail_incoming *file, const char *why)
+	struct mail_inbox *inbox, const struct mail_incoming *file, struct reason why)
 {
 	const struct arrival_from from = from_of(&file->from, 0);
 	char name[ENDPOINT_OFFER_NAME_MAX + 1], who[ARRIVAL_NAME_SIZE], day[MAIL_WORDS_DAY_SIZE];
@@ -235,10 +216,9 @@ static int64_t leave_there(
 		return -1;
 	id_set_add(&inbox->told, file->id);
 	safe_name(file, name);
-	operation_warn(inbox->op,
-		"%s has sent the file \"%s\" of %llu bytes; it waits at the relay until %s: %s",
-		arrival_name(inbox->op, &from, who), name, (unsigned long long)file->size,
-		mail_words_day(file->expiry, day), why);
+	operation_warn(
+		inbox->op, REASON_FROM(why, FILE_WAITS, arrival_name(inbox->op, &from, who), name,
+				   REASON_NUMBER(file->size), mail_words_day(file->expiry, day)));
 	return -1;
 }
 
@@ -254,9 +234,9 @@ static int64_t open_file(void *context, const struct mail_incoming *file)
 	if (trust == MAIL_TRUST_REFUSED || trust == MAIL_TRUST_UNDECIDED)
 		return -1;
 	if (op->settings.directory == NULL || op->settings.ask)
-		return leave_there(inbox, file, "fetch it with relaycall mail --dir FOLDER");
+		return leave_there(inbox, file, REASON(FETCH_NEEDS_FOLDER));
 	if (file->size > op->settings.limit)
-		return leave_there(inbox, file, "it is larger than --limit allows");
+		return leave_there(inbox, file, REASON(FETCH_OVER_LIMIT));
 	if (inbox->open)
 		inbox_close(&inbox->file);
 	inbox->open = false;
@@ -268,12 +248,12 @@ static int64_t open_file(void *context, const struct mail_incoming *file)
 		return -1;
 	if (result == -ENOSPC) {
 		inbox->failed = true;
-		return leave_there(
-			inbox, file, "the --dir folder has too little free space; free some space");
+		return leave_there(inbox, file, REASON(FOLDER_FULL));
 	}
 	if (result != 0) {
 		inbox->failed = true;
-		return leave_there(inbox, file, strerror(-result));
+		return leave_there(inbox, file,
+			REASON(CANNOT_SAVE, op->settings.directory, strerror(-result)));
 	}
 	inbox->open = true;
 	return (int64_t)have;
@@ -288,9 +268,9 @@ static bool write_file(void *context, uint64_t offset, const uint8_t *data, size
 		if (put < 0 && errno == EINTR)
 			continue;
 		if (put <= 0) {
-			operation_warn(inbox->op,
-				"cannot write into %s: %s; the file waits at the relay",
-				inbox->op->settings.directory, strerror(errno));
+			operation_warn(
+				inbox->op, REASON(FETCH_CANNOT_WRITE, inbox->op->settings.directory,
+						   strerror(errno)));
 			inbox->failed = true;
 			return false;
 		}
@@ -320,16 +300,14 @@ static bool keep_file(void *context, const struct mail_incoming *file, bool dama
 	} else if (damaged) {
 		safe_name(file, name);
 		operation_warn(inbox->op,
-			"the file \"%s\" from %s differs from the original, because it changed "
-			"while it was sent; ask the sender to send it again",
-			name, arrival_name(inbox->op, &from, who));
+			REASON(FETCH_DAMAGED, name, arrival_name(inbox->op, &from, who)));
 		inbox->file.stays = false;
 	} else {
 		result = inbox_keep(&inbox->file);
 		if (result != 0)
-			operation_warn(inbox->op,
-				"cannot put a file into %s: %s; it waits at the relay",
-				inbox->op->settings.directory, strerror(-result));
+			operation_warn(
+				inbox->op, REASON(FETCH_CANNOT_KEEP, inbox->op->settings.directory,
+						   strerror(-result)));
 		else
 			arrival_file(inbox->op, &from, inbox->file.path, file->size, file->hash);
 	}
@@ -348,9 +326,7 @@ static void lose_file(void *context, const struct mail_incoming *file)
 	char name[ENDPOINT_OFFER_NAME_MAX + 1], who[ARRIVAL_NAME_SIZE];
 
 	safe_name(file, name);
-	operation_warn(inbox->op,
-		"the relay has lost the file \"%s\" from %s: ask the sender to send it again", name,
-		arrival_name(inbox->op, &from, who));
+	operation_warn(inbox->op, REASON(FILE_LOST, name, arrival_name(inbox->op, &from, who)));
 	inbox->file.stays = false;
 	inbox_close(&inbox->file);
 	inbox->open = false;

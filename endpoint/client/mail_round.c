@@ -28,12 +28,11 @@ static void on_look(uv_timer_t *timer)
 
 	if (!round->put_off && mailing_is_put_off(round->mailing)) {
 		round->put_off = true;
-		operation_warn(op, "the relay accepts no more data for now; it will be asked "
-				   "again, and the transfer will then continue");
+		operation_warn(op, REASON(MAIL_PUT_OFF));
 	}
 	if (!round->silent && mailing_is_silent(round->mailing)) {
 		round->silent = true;
-		operation_warn(op, "the relay has stopped answering; waiting up to ten minutes");
+		operation_warn(op, REASON(MAIL_SILENT_YET));
 	}
 	if (round->progress != NULL && done > 0) // else nothing is known of an earlier try yet
 		round->progress(op, done);

@@ -40,7 +40,7 @@ static void tell_trouble(struct mail_watch *w, const struct mailing_result *resu
 		return;
 	w->told = result->trouble;
 	if (result->trouble != MAIL_NO_TROUBLE && result->trouble != MAIL_NOT_OFFERED)
-		operation_warn(w->op, "letters cannot be fetched now: %s", result->text);
+		operation_warn(w->op, REASON_FROM(result->why, LETTERS_NOT_FETCHED));
 }
 
 // A relay that was not reached is asked again soon, and then ever more slowly.

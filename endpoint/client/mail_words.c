@@ -7,82 +7,33 @@
 #include <stdio.h>
 #include <time.h>
 
-const char *mail_words_trouble(enum mail_trouble trouble, bool contact, char text[MAIL_WORDS_SIZE])
+struct reason mail_words_trouble(enum mail_trouble trouble, bool contact)
 {
-	const char *what = contact ? "the contact's relay refuses the request; ask its operator"
-				   : "the relay refuses the request; ask its operator";
+	static const enum reason_code codes[] = {
+		[MAIL_NO_KEYS] = REASON_NO_PREKEYS,
+		[MAIL_BAD_KEYS] = REASON_WRONG_PREKEYS,
+		[MAIL_OLD_KEYS] = REASON_OLD_PREKEYS,
+		[MAIL_OLD_PEER] = REASON_TOO_OLD_FOR_BYTES,
+		[MAIL_DISPLACED] = REASON_DEVICE_DISPLACED,
+		[MAIL_QUEUE_FULL] = REASON_MAILBOX_FULL,
+		[MAIL_SHARE_FULL] = REASON_MAILBOX_SHARE_USED,
+		[MAIL_FLOODED] = REASON_MAILBOX_FLOODED,
+		[MAIL_DISK_FULL] = REASON_RELAY_DISK_FULL,
+		[MAIL_BUSY] = REASON_RELAY_BUSY,
+		[MAIL_TOKEN_WANTED] = REASON_TOKEN_WANTED,
+		[MAIL_TOKEN_REFUSED] = REASON_TOKEN_REFUSED,
+		[MAIL_PUZZLE] = REASON_PUZZLE_TOO_HARD,
+		[MAIL_TOO_LONG] = REASON_LETTER_TOO_LONG,
+		[MAIL_UNREAD] = REASON_FILE_TRUNCATED,
+		[MAIL_TOO_SLOW] = REASON_UPLOAD_TOO_SLOW,
+		[MAIL_NO_MEMORY] = REASON_NO_MEMORY,
+	};
 
-	switch (trouble) {
-	case MAIL_NOT_OFFERED:
-		what = contact ? "the contact's relay does not store offline messages (letters)"
-			       : "the relay does not store offline messages (letters)";
-		break;
-	case MAIL_NO_KEYS:
-		what = "the contact has published no keys for offline messages (letters): the "
-		       "contact has to run relaycall listen, answer or mail once";
-		break;
-	case MAIL_BAD_KEYS:
-		what = "the keys at the relay are not the contact's: compare fingerprints with the "
-		       "contact, and ask for a new card";
-		break;
-	case MAIL_OLD_KEYS:
-		what = "the contact's keys for letters appear to be over three months old: check "
-		       "the date on this machine, the contact's machine and the contact's relay";
-		break;
-	case MAIL_OLD_PEER:
-		what = "the contact's program version reads only texts and files: send a text or a "
-		       "file, or ask the contact to update";
-		break;
-	case MAIL_DISPLACED:
-		what = MAIL_WORDS_DISPLACED;
-		break;
-	case MAIL_QUEUE_FULL:
-		what = "the contact's mailbox at the relay is full: try again in an hour, "
-		       "or after the contact has fetched its letters";
-		break;
-	case MAIL_SHARE_FULL:
-		what = "you have used up your share of the contact's mailbox: try again in an "
-		       "hour, or after the contact has fetched its letters";
-		break;
-	case MAIL_FLOODED:
-		what = "the contact's mailbox is flooded, so the contact gets only letters of "
-		       "senders whose cards it has saved";
-		break;
-	case MAIL_DISK_FULL:
-		what = "the relay's disk is full: try again later, or tell its operator";
-		break;
-	case MAIL_BUSY:
-		what = "the relay is busy: try again later";
-		break;
-	case MAIL_TOKEN_WANTED:
-		what = "the relay requires a token: get tokens with relaycall token, and add "
-		       "--tokens FILE";
-		break;
-	case MAIL_TOKEN_REFUSED:
-		what = "the relay refuses a token that is already spent or is from another relay: "
-		       "try again with the next token, or get new tokens";
-		break;
-	case MAIL_PUZZLE:
-		what = "the relay's proof-of-work puzzle is too hard: try again later";
-		break;
-	case MAIL_TOO_LONG:
-		what = "the text is too long for a letter: send it as a file";
-		break;
-	case MAIL_UNREAD:
-		what = "the file could not be read to its end: check whether it was truncated";
-		break;
-	case MAIL_TOO_SLOW:
-		what = "the file has not reached the relay within a day, which is the limit: send "
-		       "it in smaller parts";
-		break;
-	case MAIL_NO_MEMORY:
-		what = "there is not enough memory";
-		break;
-	default:
-		break;
-	}
-	snprintf(text, MAIL_WORDS_SIZE, "%s", what);
-	return text;
+	if (trouble < sizeof(codes) / sizeof(codes[0]) && codes[trouble] != REASON_UNSPECIFIED)
+		return reason_make(codes[trouble], NULL);
+	if (trouble == MAIL_NOT_OFFERED)
+		return contact ? REASON(MAIL_FAR_NOT_OFFERED) : REASON(MAIL_NOT_OFFERED);
+	return contact ? REASON(MAIL_FAR_REFUSED) : REASON(MAIL_REFUSED);
 }
 
 int mail_words_code(enum mail_trouble trouble)
@@ -125,40 +76,40 @@ const char *mail_words_day(uint32_t time, char text[MAIL_WORDS_DAY_SIZE])
 	return text[0] == ' ' ? text + 1 : text;
 }
 
-const char *mail_words_forward(enum forward_result failure)
+struct reason mail_words_forward(enum forward_result failure)
 {
-	switch (failure) {
-	case FORWARD_OWN_OLD:
-		return "your relay's version cannot forward letters: ask its operator to update it";
-	case FORWARD_OWN_BUSY:
-		return "your relay cannot forward letters at the moment: try again later";
-	case FORWARD_OWN_TOKEN:
-		return "your relay requires a token: get tokens with relaycall token, and add "
-		       "--tokens FILE";
-	case FORWARD_NO_MIDDLE:
-		return "a hidden letter must pass a middle relay that runs relay-services, and "
-		       "your relay knows none: ask its operator to join a larger mesh";
-	case FORWARD_MIDDLE_FAILS:
-		return "no middle relay answers: try again later";
-	case FORWARD_UNKNOWN:
-		return "the contact's relay is not in the mesh of your relay: ask the operators to "
-		       "connect the two relays";
-	case FORWARD_SILENT:
-		return "the contact's relay does not answer: try again later, or ask its operator";
-	case FORWARD_BUSY:
-		return "the contact's relay is busy: try again later";
-	case FORWARD_NOT_SERVED:
-		return "the contact's relay does not store offline messages (letters)";
-	case FORWARD_OLD:
-		return "the contact's relay runs a version that does not accept forwarded letters: "
-		       "ask its operator to update it";
-	case FORWARD_FORGED:
-		return "a relay has altered the answer of the contact's relay: tell the operator "
-		       "of your relay";
-	case FORWARD_CLOCK:
-		return "the clock of this machine differs by days from the relay's clock: correct "
-		       "this machine's clock";
-	default:
-		return "your relay refuses to forward letters: ask its operator";
-	}
+	static const enum reason_code codes[] = {
+		[FORWARD_OWN_OLD] = REASON_FORWARD_OWN_OLD,
+		[FORWARD_OWN_BUSY] = REASON_FORWARD_OWN_BUSY,
+		[FORWARD_OWN_TOKEN] = REASON_TOKEN_WANTED_TO_FORWARD,
+		[FORWARD_NO_MIDDLE] = REASON_FORWARD_NO_MIDDLE,
+		[FORWARD_MIDDLE_FAILS] = REASON_FORWARD_MIDDLE_SILENT,
+		[FORWARD_UNKNOWN] = REASON_FORWARD_FAR_UNKNOWN,
+		[FORWARD_SILENT] = REASON_FORWARD_FAR_SILENT,
+		[FORWARD_BUSY] = REASON_FORWARD_FAR_BUSY,
+		[FORWARD_NOT_SERVED] = REASON_MAIL_FAR_NOT_OFFERED,
+		[FORWARD_OLD] = REASON_FORWARD_FAR_OLD,
+		[FORWARD_FORGED] = REASON_FORWARD_FORGED,
+		[FORWARD_CLOCK] = REASON_FORWARD_WRONG_CLOCK,
+	};
+
+	if (failure < sizeof(codes) / sizeof(codes[0]) && codes[failure] != REASON_UNSPECIFIED)
+		return reason_make(codes[failure], NULL);
+	return REASON(FORWARD_OWN_REFUSES);
+}
+
+struct reason mail_words_https(enum https_trouble trouble, const char *detail)
+{
+	static const enum reason_code codes[] = {
+		[HTTPS_SILENT] = REASON_MAIL_RELAY_SILENT,
+		[HTTPS_UNAVAILABLE] = REASON_MAIL_SERVICE_DOWN,
+		[HTTPS_NO_SERVICES] = REASON_MAIL_NO_SERVICES,
+		[HTTPS_STRANGER] = REASON_MAIL_WRONG_RELAY_KEY,
+		[HTTPS_CLOCK] = REASON_MAIL_WRONG_CLOCK,
+		[HTTPS_PROXY] = REASON_MAIL_BAD_PROXY,
+		[HTTPS_BACKEND] = REASON_MAIL_TLS_BACKEND,
+		[HTTPS_BROKEN] = REASON_MAIL_REQUEST_BROKEN,
+	};
+
+	return reason_make(codes[trouble], REASON_VALUES(detail));
 }

@@ -12,7 +12,6 @@
 
 #include <sodium.h>
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -172,7 +171,7 @@ void mailing_next(struct mailing *g)
 
 // Reports once why the queued texts for the visited contact have not left. Reports the same for
 // other letters if the client may not go to that relay itself.
-static void report_stalled(struct mailing *g, const char *text)
+static void report_stalled(struct mailing *g, struct reason why)
 {
 	const struct mail_person to = mail_person_of(&g->plan.to);
 	const struct arrival_from from = {.delivery_key = to.delivery, .identity_key = to.identity};
@@ -185,21 +184,20 @@ static void report_stalled(struct mailing *g, const char *text)
 		(!has_queued && mailing_visit(g)->way != PLAN_FORWARDED))
 		return;
 	id_set_add(&g->stalled, to.identity);
-	operation_warn(g->op,
-		has_queued ? "the texts for %s stay queued: %s"
-			   : "receipts or letters for %s cannot be sent: %s",
-		arrival_name(g->op, &from, name), text);
+	operation_warn(
+		g->op, reason_wrap(why, has_queued ? REASON_STAYS_QUEUED : REASON_LETTERS_NOT_SENT,
+			       REASON_VALUES(arrival_name(g->op, &from, name))));
 }
 
 // What went wrong counts, but not with keys that are left on the way, or with receipts.
-void mailing_give_up(struct mailing *g, int code, enum mail_trouble trouble, const char *text)
+void mailing_give_up(struct mailing *g, int code, enum mail_trouble trouble, struct reason why)
 {
 	if (g->leaving == (mailing_visit(g)->place == MAIL_CONTACT)) {
 		g->result.code = code;
 		g->result.trouble = trouble;
-		snprintf(g->result.text, sizeof(g->result.text), "%s", text);
+		g->result.why = why;
 	} else if (!g->leaving && g->name_job == NULL && !mail_plan_has_other(&g->plan)) {
-		report_stalled(g, text);
+		report_stalled(g, why);
 	}
 	mailing_next(g);
 }
@@ -239,7 +237,7 @@ static void add_owed(struct mailing *g)
 	const struct contacts *book;
 
 	mail_plan_clear(&g->plan);
-	g->unpassed[0] = 0;
+	g->unpassed = REASON(UNSPECIFIED);
 	if (operation_contacts(g->op, &book) != BR_OK)
 		return;
 	if (mail_file_open(&g->file) == 0) {
@@ -270,7 +268,7 @@ static void begin_round(struct mailing *g, bool leaving, unsigned patience_ms)
 	memset(g->plan.is_down, 0, sizeof(g->plan.is_down));
 	g->patience.usual_ms = patience_ms;
 	mail_plan_clear(&g->plan);
-	g->unpassed[0] = 0;
+	g->unpassed = REASON(UNSPECIFIED);
 	g->result = (struct mailing_result){0};
 }
 
@@ -298,9 +296,7 @@ static void leave(struct mailing *g, const uint8_t *id, const struct endpoint_co
 		mail_plan_add_own(&g->plan, MAIL_OWN_KEYS);
 	} else {
 		g->result.code = BR_UNREACHABLE;
-		snprintf(g->result.text, sizeof(g->result.text),
-			"this privacy setting needs a relay of your own, and a card with the key "
-			"of the contact's relay: see relaycall id --relay and --relay-key");
+		g->result.why = REASON(MAIL_NEEDS_OWN_RELAY);
 	}
 	begin_visit(g);
 }
@@ -345,9 +341,7 @@ void mailing_name(struct mailing *g, struct name_job *job, unsigned patience_ms)
 	g->until_ms = uv_now(g->loop) + patience_ms;
 	if (!naming_plan(g)) {
 		g->result.code = BR_UNREACHABLE;
-		snprintf(g->result.text, sizeof(g->result.text),
-			"your privacy settings need a relay of your own, and the key of the relay "
-			"that holds the name: write the name as @NAME@HOST#KEY");
+		g->result.why = REASON(NAME_NEEDS_OWN_RELAY);
 	}
 	begin_visit(g);
 }
@@ -384,8 +378,8 @@ struct mailing_result mailing_interrupt(struct mailing *g)
 {
 	end_post(g);
 	g->result.code = BR_STOPPED;
-	snprintf(g->result.text, sizeof(g->result.text), "interrupted%s",
-		g->sealed ? "" : "; run the same command again to resume");
+	g->result.why =
+		g->sealed ? REASON(INTERRUPTED) : REASON_FROM(REASON(INTERRUPTED), RESUMABLE);
 	return g->result;
 }
 
@@ -432,7 +426,7 @@ struct mailing *mailing_open(uv_loop_t *loop, struct operation *op, const struct
 	struct mailing *g = calloc(1, sizeof(*g));
 
 	if (g == NULL) {
-		operation_warn(op, OPERATION_NO_MEMORY);
+		operation_warn(op, REASON(NO_MEMORY));
 		return NULL;
 	}
 	g->loop = loop;

@@ -14,7 +14,7 @@
 struct mailing;
 struct name_job;
 
-// How a round has ended. text: what went wrong, for people; "": nothing.
+// How a round has ended.
 struct mailing_result {
 	int code; // BR_OK, _UNREACHABLE, _PEER, _FAILED
 	enum mail_trouble trouble;
@@ -26,8 +26,8 @@ struct mailing_result {
 	bool has_outage;     // a relay's service for letters is down, hangs or takes no connection
 	bool unsure;         // the relay may have the letter, and the next round leaves it again
 	uint8_t id[MAIL_ID_SIZE]; // of the message that was left
-	char text[512];
-	bool wakes; // a relay has done what mailing_subscribe or mailing_ring asks
+	struct reason why;        // of a failure that no notice has reported
+	bool wakes;               // a relay has done what mailing_subscribe or mailing_ring asks
 };
 
 // identity: its place and relays are copied; secrets are read again when they are needed. NULL:

@@ -49,10 +49,10 @@ static void on_retry(uv_timer_t *timer)
 }
 
 static void retry(
-	struct mailing *g, int64_t after_ms, int code, enum mail_trouble trouble, const char *text)
+	struct mailing *g, int64_t after_ms, int code, enum mail_trouble trouble, struct reason why)
 {
 	if (after_ms == MAIL_PATIENCE_OVER)
-		mailing_give_up(g, code, trouble, text);
+		mailing_give_up(g, code, trouble, why);
 	else
 		uv_timer_start(&g->timer, on_retry, (uint64_t)after_ms, 0);
 }
@@ -60,7 +60,6 @@ static void retry(
 static void end_visit(struct mailing *g)
 {
 	const enum mail_trouble trouble = mail_trouble(g->mail);
-	char text[MAIL_WORDS_SIZE];
 
 	if (trouble == MAIL_NO_TROUBLE) {
 		g->result.served |= mailing_visit(g)->place == MAIL_OWN ||
@@ -71,14 +70,12 @@ static void end_visit(struct mailing *g)
 		mailing_next(g);
 		return;
 	}
-	mail_words_trouble(
-		trouble, mailing_visit(g)->place == MAIL_CONTACT && g->name_job == NULL, text);
+	struct reason why = mail_words_trouble(
+		trouble, mailing_visit(g)->place == MAIL_CONTACT && g->name_job == NULL);
 	if (trouble == MAIL_TOKEN_WANTED && !g->at_own)
-		snprintf(text, sizeof(text),
-			"the contact's relay requires a token that it has issued itself: ask its "
-			"operator for tokens, and add --tokens FILE");
+		why = REASON(TOKEN_WANTED_BY_FAR_RELAY);
 	if (trouble == MAIL_UNREAD && g->inbox.sent != NULL) {
-		snprintf(text, sizeof(text), "%s", sent_file_trouble(g->inbox.sent));
+		why = sent_file_trouble(g->inbox.sent);
 		g->plan.count = g->plan.at + 1; // another relay would not mend it
 	}
 	const int code = mail_words_code(trouble);
@@ -88,16 +85,14 @@ static void end_visit(struct mailing *g)
 			mail_progress(g->mail), mail_busy(g->mail), g->leaving && g->text == NULL);
 	if (after_ms == MAIL_PATIENCE_OVER)
 		settle(g);
-	retry(g, after_ms, code, trouble, text);
+	retry(g, after_ms, code, trouble, why);
 }
 
 // mail_file.c has said what is wrong with the file.
 static void give_up_unwritten(struct mailing *g)
 {
 	settle(g);
-	mailing_give_up(g, BR_ERROR, MAIL_NO_TROUBLE,
-		"a file with the state of your letters (offline messages) cannot be written: fix "
-		"the error reported above, then run the same command again");
+	mailing_give_up(g, BR_ERROR, MAIL_NO_TROUBLE, REASON(MAIL_STATE_UNWRITABLE));
 }
 
 // False: the answer was not kept, so the same request would follow again, and for ever.
@@ -111,19 +106,18 @@ static bool hear(struct mailing *g, const struct https_answer *answer)
 }
 
 // Handles a relay that is not reached. If a relay cannot forward, the next way follows at once.
-static void miss(struct mailing *g, bool may_recover, enum mail_trouble trouble, const char *text)
+static void miss(struct mailing *g, bool may_recover, enum mail_trouble trouble, struct reason why)
 {
 	if (is_forwarded(g)) {
 		g->plan.is_down[mailing_visit(g)->own] = g->forward == NULL;
-		snprintf(g->unpassed, sizeof(g->unpassed), "%.*s", (int)sizeof(g->unpassed) - 1,
-			text);
+		g->unpassed = why;
 		may_recover &= g->patience.reached || !mail_plan_has_other(&g->plan);
 	}
 	retry(g,
 		may_recover ? mail_patience_silent(&g->patience, endpoint_driver_now().monotonic_ms,
 				      mailing_progress(g))
 			    : MAIL_PATIENCE_OVER,
-		BR_UNREACHABLE, trouble, text);
+		BR_UNREACHABLE, trouble, why);
 }
 
 // Tells the core that its request has no answer, if it has made one. Returns false if the visit has
@@ -159,7 +153,7 @@ static void on_trouble(void *context, enum https_trouble trouble, const char *te
 	static const char subject[] = "the relay";
 	struct mailing *g = context;
 	const struct plan_visit *visit = mailing_visit(g);
-	char named[sizeof(g->result.text)];
+	char named[REASON_SIZE];
 	if (visit->way != PLAN_OWN) {
 		const bool has_subject = strncmp(text, subject, sizeof(subject) - 1) == 0;
 		snprintf(named, sizeof(named), "%s%s%s",
@@ -173,7 +167,8 @@ static void on_trouble(void *context, enum https_trouble trouble, const char *te
 		miss(g,
 			trouble == HTTPS_SILENT || trouble == HTTPS_UNAVAILABLE ||
 				trouble == HTTPS_BROKEN,
-			trouble == HTTPS_NO_SERVICES ? MAIL_NOT_OFFERED : MAIL_NO_TROUBLE, text);
+			trouble == HTTPS_NO_SERVICES ? MAIL_NOT_OFFERED : MAIL_NO_TROUBLE,
+			mail_words_https(trouble, text));
 }
 
 static void on_deadline(uv_timer_t *timer)
@@ -182,7 +177,7 @@ static void on_deadline(uv_timer_t *timer)
 	const bool is_own = g->forward == NULL && mailing_visit(g)->way != PLAN_DIRECT;
 	g->result.has_outage = true;
 	miss(g, false, MAIL_NO_TROUBLE,
-		is_own ? "your relay does not answer: check the network, or ask its operator"
+		is_own ? REASON(MAIL_TIMEOUT)
 		       : mail_words_forward(g->forward != NULL ? mail_forward_silence(g->forward)
 							       : FORWARD_SILENT));
 }
@@ -267,7 +262,7 @@ static void arrive(struct mailing *g, const uint8_t *node, const uint8_t *relay_
 			     memcmp(g->plan.own[i].key, relay_key, MAIL_KEY_SIZE) == 0;
 	if (!mailing_begin_core(g)) {
 		settle(g);
-		mailing_give_up(g, BR_ERROR, MAIL_NO_MEMORY, OPERATION_NO_MEMORY);
+		mailing_give_up(g, BR_ERROR, MAIL_NO_MEMORY, REASON(NO_MEMORY));
 		return;
 	}
 	mail_visit(g->mail, node, relay_key, mailing_visit(g)->place, &g->plan.to,
@@ -299,13 +294,13 @@ static void on_ready(void *context, const uint8_t *node, const uint8_t *relay_ke
 	}
 	if (g->forward == NULL && g->leaving && g->waking.goal != WAKING_RING &&
 		memcmp(relay_key, its_relay(g)->key, MAIL_KEY_SIZE) == 0)
-		operation_warn(g->op, HIDING_SAME_RELAY);
+		operation_warn(g->op, REASON(HIDDEN_SAME_RELAY));
 	if (g->forward == NULL)
 		g->forward = mail_forward_create(its_relay(g)->key, g->plan.is_hidden,
 			&g->credits[mailing_visit(g)->own], &calls);
 	if (g->forward == NULL) {
 		settle(g);
-		mailing_give_up(g, BR_ERROR, MAIL_NO_MEMORY, OPERATION_NO_MEMORY);
+		mailing_give_up(g, BR_ERROR, MAIL_NO_MEMORY, REASON(NO_MEMORY));
 		return;
 	}
 	struct mail_credit *kept = &mail_wallet_at(own_wallet(g), relay_key)->forwarding;
@@ -358,13 +353,9 @@ static void report_exposure(struct mailing *g)
 	if (g->plan.own_count == 0 || id_set_has(&g->exposed, from.identity_key))
 		return;
 	id_set_add(&g->exposed, from.identity_key);
-	operation_warn(g->op,
-		"letters for %s go straight to the contact's relay, which sees your IP address, "
-		"because %s",
-		arrival_name(g->op, &from, name),
-		its_relay(g)->has_key ? g->unpassed
-				      : "the card lacks that relay's key: ask for a card made with "
-					"relaycall id --relay-key");
+	operation_warn(
+		g->op, REASON_FROM(its_relay(g)->has_key ? g->unpassed : REASON(FORWARD_NEEDS_KEY),
+			       LETTERS_EXPOSED, arrival_name(g->op, &from, name)));
 }
 
 void visit_start(struct mailing *g)
@@ -399,7 +390,7 @@ void visit_start(struct mailing *g)
 	g->https = https_open(g->loop, &relay, &calls, g);
 	mail_yield_visit(&g->yield, g->https);
 	if (g->https == NULL)
-		mailing_give_up(g, BR_ERROR, MAIL_NO_MEMORY, OPERATION_NO_MEMORY);
+		mailing_give_up(g, BR_ERROR, MAIL_NO_MEMORY, REASON(NO_MEMORY));
 }
 
 void visit_close(struct mailing *g)

@@ -32,11 +32,11 @@ struct mailing {
 	bool leaving;        // something for a contact; else our own letters
 	size_t next_contact; // in the book: those before it have had their receipts
 	struct mail_plan plan;
-	uint64_t until_ms;              // for reaching a relay of the contact; 0: no limit
-	char unpassed[MAIL_WORDS_SIZE]; // why our relays have not forwarded; "": none was asked
-	bool at_own;                    // the visit talks to a relay of ours
-	struct mail_forward *forward;   // of the visit; NULL: it is not forwarded
-	struct https *https;            // of the visit
+	uint64_t until_ms;            // for reaching a relay of the contact; 0: no limit
+	struct reason unpassed;       // why our relays have not forwarded
+	bool at_own;                  // the visit talks to a relay of ours
+	struct mail_forward *forward; // of the visit; NULL: it is not forwarded
+	struct https *https;          // of the visit
 	struct mail_yield yield;
 	struct mail_waking waking;
 	struct mail_patience patience;
@@ -70,7 +70,7 @@ bool mailing_drop_outdated_core(struct mailing *g);
 // Ends the visit, and begins the next one.
 void mailing_next(struct mailing *g);
 // Does the same after a failure.
-void mailing_give_up(struct mailing *g, int code, enum mail_trouble trouble, const char *text);
+void mailing_give_up(struct mailing *g, int code, enum mail_trouble trouble, struct reason why);
 
 // ---- mailing_wake.c ----
 

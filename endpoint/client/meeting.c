@@ -10,7 +10,6 @@
 #include "endpoint/io/hidden_way.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <string.h>
 
 enum {
@@ -32,9 +31,9 @@ static uint64_t now_ms(void)
 	return endpoint_driver_now().monotonic_ms;
 }
 
-static void fail(struct meeting *m, int code, const char *text)
+static void fail(struct meeting *m, int code, struct reason why)
 {
-	session_finish(&m->session, operation_fail(&m->op, code, "%s", text));
+	session_finish(&m->session, operation_fail(&m->op, code, why));
 }
 
 // ---- from the group ----
@@ -64,7 +63,7 @@ static void enter(struct meeting *m)
 	endpoint_register(core_of(m), endpoint_driver_now());
 	if (room_seat_enter(core_of(m), m->op.contact.peer.namespace_id, &m->call,
 		    endpoint_driver_now()) != 0)
-		fail(m, BR_ERROR, OPERATION_NO_MEMORY);
+		fail(m, BR_ERROR, REASON(NO_MEMORY));
 }
 
 static void move_frame(struct meeting *m, uint64_t now)
@@ -110,12 +109,11 @@ static void on_due(struct session *session)
 		meeting_tell_status(m);
 		if (m->answered_at != ENDPOINT_NEVER && now >= m->answered_at + SILENT_MS) {
 			m->answered_at = ENDPOINT_NEVER;
-			operation_warn(&m->op, "the relay does not answer, so the other members "
-					       "may not hear you; still trying");
+			operation_warn(&m->op, REASON(ROOM_SILENT_YET));
 		}
 	}
 	if (m->removed)
-		fail(m, BR_PEER, "the room's owner does not admit you, or has removed you");
+		fail(m, BR_PEER, REASON(ROOM_NOT_ADMITTED));
 	else if (now >= m->leave_at)
 		session_finish(session, BR_OK);
 	else if (now >= m->enter_at)
@@ -143,37 +141,34 @@ static void seated(struct meeting *m, unsigned seat)
 	meeting_tell(m, "entered", "you are in the room");
 }
 
-static const char *why_no_seat(const struct meeting *m, const struct endpoint_event *event)
+static struct reason why_no_seat(const struct meeting *m, const struct endpoint_event *event)
 {
 	struct endpoint_usage usage;
 
 	endpoint_usage(core_of(m), &usage);
 	if (event->ended.why == ENDPOINT_END_NO_ANSWER)
-		return usage.leases > 0 ? "the relay may be too old for rooms; ask its operator"
-					: "the relay does not answer; check the network";
+		return usage.leases > 0 ? REASON(ROOM_RELAY_OLD) : REASON(ROOM_RELAY_SILENT);
 	if (event->ended.why != ENDPOINT_END_REFUSED)
-		return endpoint_end_text(event->ended.why);
+		return REASON(RELAY_REFUSES, endpoint_end_text(event->ended.why));
 	if (event->ended.reason == NATIVE_REFUSED_ROOM_FULL)
-		return "the room is full (32 members); wait until a member leaves";
+		return REASON(ROOM_FULL);
 	if (event->ended.reason == NATIVE_REFUSED_TOKEN_WANTED)
-		return "the first member to enter needs a token for this relay; wait until another "
-		       "member has entered";
+		return REASON(ROOM_NEEDS_TOKEN);
 	if (event->ended.reason == NATIVE_REFUSED_SEATS)
-		return "you are in too many rooms at this relay; leave one, or ask its operator";
+		return REASON(TOO_MANY_SEATS);
 	if (event->ended.reason == NATIVE_REFUSED_NO_ROOMS)
-		return "the relay does not let you start a room now; wait until another member has "
-		       "entered, or ask its operator";
-	return endpoint_refusal_text((enum endpoint_refusal)event->ended.reason);
+		return REASON(ROOM_NOT_STARTED);
+	return REASON(
+		RELAY_REFUSES, endpoint_refusal_text((enum endpoint_refusal)event->ended.reason));
 }
 
 static void unseated(struct meeting *m, const struct endpoint_event *event)
 {
 	if (!m->was_seated) {
 		m->refused = event->ended.why != ENDPOINT_END_NO_ANSWER;
-		session_finish(
-			&m->session, operation_fail(&m->op, BR_UNREACHABLE,
-					     "relay %s does not let you into the room: %s",
-					     m->session.relays[0].text, why_no_seat(m, event)));
+		session_finish(&m->session, operation_fail(&m->op, BR_UNREACHABLE,
+						    REASON_FROM(why_no_seat(m, event), NO_SEAT,
+							    m->session.relays[0].text)));
 		return;
 	}
 	if (m->status_at != ENDPOINT_NEVER)
@@ -199,7 +194,7 @@ static void measured(struct meeting *m, const struct endpoint_event *event)
 	};
 
 	if (m->answered_at == ENDPOINT_NEVER)
-		operation_warn(&m->op, "the relay answers again");
+		operation_warn(&m->op, REASON(RELAY_ANSWERS_AGAIN));
 	m->answered_at = reading.answered_ms;
 	group_measured(m->group, &reading, news.present, news.layers);
 }
@@ -263,13 +258,9 @@ static void on_interrupted(struct session *session)
 static void tell_exposure(struct operation *op)
 {
 	const char *relay = op->relays[OPERATION_ITS].text;
-	char text[OPERATION_TEXT_SIZE];
 
-	snprintf(text, sizeof(text), "the room's relay %s sees your address; --hidden avoids that",
-		relay);
-	operation_emit(op, (struct br_event){.type = BR_NOTICE,
-				   .description = text,
-				   .fields = json_pack("{s:s}", "exposed_to", relay)});
+	operation_tell(op, BR_NOTICE, json_pack("{s:s}", "exposed_to", relay),
+		REASON(ROOM_EXPOSED, relay));
 }
 
 // Returns true if circuits are left to try for another's relay.
@@ -304,7 +295,7 @@ static void looked_up(struct operation *op)
 	if (!hides)
 		enter(m);
 	else if (endpoint_driver_hide(m->session.relays[0].driver, &config, on_hidden, m) != 0)
-		fail(m, BR_ERROR, OPERATION_NO_MEMORY);
+		fail(m, BR_ERROR, REASON(NO_MEMORY));
 }
 
 static void look_up(struct operation *op)
@@ -316,7 +307,7 @@ static void look_up(struct operation *op)
 static void start(struct operation *op)
 {
 	if (op->sound.open != NULL && !op->sound.open(op->sound.context, op->id))
-		operation_resume(op, operation_fail(op, BR_ERROR, "the audio cannot be opened"));
+		operation_resume(op, operation_fail(op, BR_ERROR, REASON(NO_AUDIO)));
 	else
 		look_up(op);
 }
@@ -331,7 +322,7 @@ static void resume(struct operation *op)
 	m->call = 0;
 	if (again && may_hide(m) && hiding_prepare(op) == BR_OK) {
 		op->privacy = PRIVACY_HIDDEN;
-		operation_warn(op, "trying to reach the room through circuits from your own relay");
+		operation_warn(op, REASON(ROOM_BY_CIRCUITS));
 		look_up(op);
 	} else if (again && op->privacy == PRIVACY_HIDDEN &&
 		   ++m->first_hop < op->self.relay_count) {
@@ -350,8 +341,7 @@ static void answer(struct operation *op, br_id id, bool yes)
 		if (m->members[seat].id != id)
 			continue;
 		if (!yes && memcmp(identity, op->self.identity_key, GROUP_KEY_SIZE) == 0)
-			operation_warn(op, "another device with your identity is in the room: "
-					   "leave the room on that device");
+			operation_warn(op, REASON(ROOM_OTHER_DEVICE));
 		else
 			group_decide(m->group, identity, yes, now_ms());
 	}
@@ -395,30 +385,26 @@ static int apply_gate(struct operation *op)
 	if (op->privacy == PRIVACY_HIDDEN)
 		return hiding_prepare(op);
 	if (!allowed)
-		return operation_fail(op, BR_INVALID,
-			"the privacy setting \"relay\" needs circuits to this room, but the room's "
-			"card lacks the relay's key: ask for a new card");
+		return operation_fail(op, BR_INVALID, REASON(ROOM_NEEDS_KEY));
 	return gate_prepare(op);
 }
 
 static int prepare(struct meeting *m, const char *room)
 {
 	struct operation *op = &m->op;
-	char error[CONTACTS_ERROR_SIZE];
+	struct reason why;
 	struct identity identity;
 
 	if (room == NULL)
-		return operation_fail(op, BR_INVALID, "the room is NULL: give a name or a card");
+		return operation_fail(op, BR_INVALID, REASON(NULL_ROOM));
 	if ((op->flags & ~(unsigned)BR_HIDDEN) != 0 || op->settings.cover_call)
-		return operation_fail(op, BR_INVALID,
-			"rooms do not support cover traffic: unset cover-call, and pass no flag "
-			"other than BR_HIDDEN");
-	const int result = room_book_find(op->storage, room, &op->contact, error);
+		return operation_fail(op, BR_INVALID, REASON(ROOM_NO_COVER));
+	const int result = room_book_find(op->storage, room, &op->contact, &why);
 	if (result != 0)
-		return operation_fail(op, result == -ENOENT ? BR_INVALID : BR_ERROR, "%s", error);
+		return operation_fail(op, result == -ENOENT ? BR_INVALID : BR_ERROR, why);
 	m->echo = op->settings.cancel_echo ? echo_create() : NULL;
 	if (op->settings.cancel_echo && m->echo == NULL)
-		return operation_fail(op, BR_ERROR, OPERATION_NO_MEMORY);
+		return operation_fail(op, BR_ERROR, REASON(NO_MEMORY));
 	int code = operation_find_self(op);
 	if (code == BR_OK)
 		code = apply_gate(op);
@@ -431,7 +417,7 @@ static int prepare(struct meeting *m, const char *room)
 		&(struct group_output){
 			m, on_send, on_measure, meeting_trust, meeting_member_event, on_voice});
 	identity_wipe(&identity);
-	return m->group != NULL ? BR_OK : operation_fail(op, BR_ERROR, OPERATION_NO_MEMORY);
+	return m->group != NULL ? BR_OK : operation_fail(op, BR_ERROR, REASON(NO_MEMORY));
 }
 
 int br_room_join(

@@ -19,21 +19,19 @@ static void start(struct operation *op)
 
 static int find_heir(struct operation *op, struct name_job *job, const char *to)
 {
-	char error[CONTACTS_ERROR_SIZE];
+	struct reason why;
 	struct endpoint_contact heir;
 	const struct contacts *contacts;
 	const char *name;
 
 	if (operation_contacts(op, &contacts) != BR_OK)
 		return BR_ERROR;
-	const int result = contacts_meant(contacts, to, &heir, &name, error);
+	const int result = contacts_meant(contacts, to, &heir, &name, &why);
 	contacts_release(contacts);
 	if (result != 0)
-		return operation_fail(op, BR_INVALID, "%s", error);
+		return operation_fail(op, BR_INVALID, why);
 	if (app_tag(heir.peer.namespace_id) != app_tag(op->self.peer.namespace_id))
-		return operation_fail(op, BR_INVALID,
-			"the card belongs to another application: give the name to a user of this "
-			"application");
+		return operation_fail(op, BR_INVALID, REASON(NAME_FOR_OTHER_APP));
 	memcpy(job->heir, heir.identity_key, sizeof(job->heir));
 	return BR_OK;
 }
@@ -51,9 +49,7 @@ static int prepare(struct name_operation *n, const char *action, const char *nam
 	while (job->action <= NAME_RELEASE && strcmp(action, actions[job->action]) != 0)
 		job->action++;
 	if (job->action > NAME_RELEASE || (job->action == NAME_GIVE) != (to != NULL))
-		return operation_fail(&n->op, BR_INVALID,
-			"the action is not valid: use claim NAME, give NAME CONTACT, release NAME "
-			"or find NAME");
+		return operation_fail(&n->op, BR_INVALID, REASON(BAD_NAME_ACTION));
 	n->op.lane = job->action == NAME_FIND ? 0 : '@';
 	const int code = naming_prepare(&n->op, &n->naming, name);
 	return code == BR_OK && to != NULL ? find_heir(&n->op, job, to) : code;
@@ -77,18 +73,16 @@ int br_names(struct br *br, br_event_fn *each, void *context)
 	if (each == NULL)
 		return client_refuse_null(br, "the callback");
 	if (name_book_open(&book, &br->storage, false) != 0)
-		return operation_fail(&br->base, BR_ERROR, "%s", book.error);
+		return operation_fail(&br->base, BR_ERROR, REASON(STORAGE, book.error));
 	for (void *at = json_object_iter(book.own); more && at != NULL;
 		at = json_object_iter_next(book.own, at)) {
 		const char *text = json_object_iter_key(at);
 		const json_t *until = json_object_get(json_object_iter_value(at), "until");
 		if (name_address_parse(text, &address) != NULL)
 			continue;
-		const struct br_event item = {.type = BR_ITEM,
-			.fields = json_pack("{s:s+,s:s,s:I}", "name", "@", address.name, "address",
-				text, "until", json_integer_value(until))};
-		more = each(context, &item);
-		json_decref(item.fields);
+		more = client_item(each, context,
+			json_pack("{s:s+,s:s,s:I}", "name", "@", address.name, "address", text,
+				"until", json_integer_value(until)));
 	}
 	(void)name_book_close(&book);
 	return BR_OK;

@@ -48,7 +48,7 @@ static int recall(struct operation *op, struct naming *naming, const char *addre
 	struct name_book book;
 
 	if (name_book_open(&book, op->storage, false) != 0)
-		return operation_fail(op, BR_ERROR, "%s", book.error);
+		return operation_fail(op, BR_ERROR, REASON(STORAGE, book.error));
 	const bool is_bound =
 		name_book_bytes(json_object_get(book.found, address), key, sizeof(key));
 	(void)name_book_close(&book);
@@ -63,7 +63,8 @@ int names_recall(struct operation *op, struct naming *naming)
 int names_bind(struct operation *op, struct naming *naming)
 {
 	const struct endpoint_contact *card = &naming->job.found;
-	char error[CONTACTS_ERROR_SIZE], with_key[NAME_ADDRESS_SIZE];
+	struct reason why;
+	char with_key[NAME_ADDRESS_SIZE];
 	struct name_book book;
 
 	// The host has shown its key by now. An earlier lookup with that key still binds.
@@ -72,17 +73,16 @@ int names_bind(struct operation *op, struct naming *naming)
 		return BR_ERROR;
 	if (naming->contact[0] == 0) {
 		memcpy(naming->contact, naming->label, sizeof(naming->contact));
-		const int result = contacts_add(op->contacts, naming->contact, card, error);
+		const int result = contacts_add(op->contacts, naming->contact, card, &why);
 		if (result != 0)
-			return operation_fail(
-				op, result == -EEXIST ? BR_PEER : BR_ERROR, "%s", error);
+			return operation_fail(op, result == -EEXIST ? BR_PEER : BR_ERROR, why);
 	}
 	if (name_book_open(&book, op->storage, true) != 0)
-		return operation_fail(op, BR_ERROR, "%s", book.error);
+		return operation_fail(op, BR_ERROR, REASON(STORAGE, book.error));
 	json_object_set_new(
 		book.found, naming->given, name_book_hex(card->identity_key, ENDPOINT_KEY_SIZE));
 	if (name_book_close(&book) != 0)
-		return operation_fail(op, BR_ERROR, "%s", book.error);
+		return operation_fail(op, BR_ERROR, REASON(STORAGE, book.error));
 	// The lookup may have changed the label of a contact of release 0.3 (name_label.h).
 	return take_contact(op, naming, card->identity_key);
 }

@@ -81,7 +81,7 @@ int names_note(struct operation *op, const struct name_job *job)
 	if (job->outcome != NAME_DONE && !ends)
 		return BR_OK;
 	if (name_book_open(&book, op->storage, true) != 0)
-		return operation_fail(op, BR_ERROR, "%s", book.error);
+		return operation_fail(op, BR_ERROR, REASON(STORAGE, book.error));
 	const bool was_noted = forget(op, &book, &job->address);
 	if (!ends && (was_noted || job->action != NAME_RENEW))
 		json_object_set_new(book.own, name_address_format(&job->address, address),
@@ -89,7 +89,9 @@ int names_note(struct operation *op, const struct name_job *job)
 				(json_int_t)names_expiry(&job->answer.record), "due",
 				(json_int_t)time(NULL) + CHECK_S, "card", hash_of(&job->own),
 				"output", name_book_hex(job->output.bytes, sizeof(job->output))));
-	return name_book_close(&book) == 0 ? BR_OK : operation_fail(op, BR_ERROR, "%s", book.error);
+	return name_book_close(&book) == 0
+		       ? BR_OK
+		       : operation_fail(op, BR_ERROR, REASON(STORAGE, book.error));
 }
 
 // ---- renewal ----
@@ -153,13 +155,11 @@ static void end_renewal(struct mailing *g)
 	name_address_format(&job->address, address);
 	(void)names_note(g->op, job);
 	if (is_lost(job)) {
-		operation_warn(g->op, "@%s is not your name any more: stop giving it to others",
-			job->address.name);
+		operation_warn(g->op, REASON(NAME_LOST, job->address.name));
 		naming_emit(g->op, job, "lost", "");
 	} else if (job->outcome != NAME_DONE && g->renewal_until < time(NULL) + WARN_S) {
 		operation_warn(g->op,
-			"your name expires on %s and was not renewed: run relaycall name claim %s",
-			mail_words_day(g->renewal_until, day), address);
+			REASON(NAME_EXPIRES, mail_words_day(g->renewal_until, day), address));
 	}
 }
 
@@ -183,14 +183,11 @@ void names_renew_next(struct mailing *g)
 		follow_own_relay(g, &g->renewal.address.relay);
 		mail_plan_clear(&g->plan);
 		if (names_number(g->renewal.own.size) == 0)
-			operation_warn(g->op,
-				"@%s still points to your old card, because the new card is too "
-				"long: set fewer or shorter relay addresses with relaycall id",
-				g->renewal.address.name);
+			operation_warn(g->op, REASON(NAME_CARD_OUTDATED, g->renewal.address.name));
 		else if (naming_plan(g))
 			return;
 		end_renewal(g);
 	}
 	if (result < 0)
-		operation_warn(g->op, "your names cannot be renewed: %s", book.error);
+		operation_warn(g->op, REASON(NAMES_NOT_RENEWED, book.error));
 }

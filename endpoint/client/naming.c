@@ -17,7 +17,7 @@ int naming_prepare(struct operation *op, struct naming *naming, const char *name
 	const char *wrong = name_address_parse(name, &job->address);
 
 	if (wrong != NULL)
-		return operation_fail(op, BR_INVALID, "%s", wrong);
+		return operation_fail(op, BR_INVALID, REASON(BAD_NAME, wrong));
 	name_address_format(&job->address, naming->given);
 	int code = operation_find_self(op);
 	name_label(&job->address, &op->self, naming->label);
@@ -26,18 +26,14 @@ int naming_prepare(struct operation *op, struct naming *naming, const char *name
 	if (code != BR_OK || naming->contact[0] != 0)
 		return code;
 	if (op->self.relay_count == 0 && (relay->address_count == 0 || job->action != NAME_FIND))
-		return operation_fail(op, BR_INVALID,
-			"no relay is known: set your relay once with relaycall id --relay "
-			"ADDRESS[:PORT]");
+		return operation_fail(op, BR_INVALID, REASON(NO_RELAY));
 	const unsigned own = relay->address_count == 0 ? 0 : route_own_relay(&op->self, relay);
 	if (own != ROUTE_NO_RELAY && !relay->has_key)
 		*relay = op->self.relays[own];
 	if ((job->action == NAME_CLAIM || job->action == NAME_GIVE) &&
 		!names_own_card(op, &job->own))
-		return operation_fail(op, BR_INVALID,
-			"your card is longer than the %d bytes that can be stored under a name: "
-			"set fewer or shorter relay addresses with relaycall id",
-			NAMES_CARD_MAX);
+		return operation_fail(
+			op, BR_INVALID, REASON(NAME_CARD_TOO_LONG, REASON_NUMBER(NAMES_CARD_MAX)));
 	return BR_OK;
 }
 
@@ -66,14 +62,8 @@ void naming_report_exposure(struct mailing *g)
 
 	if (g->plan.own_count > 0 || !address->relay.has_key)
 		operation_warn(g->op,
-			"the request for @%s goes straight to its relay, which sees your IP "
-			"address, because %s",
-			address->name,
-			address->relay.has_key
-				? g->unpassed
-				: "the name's address lacks the relay's key. Without that key the "
-				  "answer cannot be verified either: ask for the address with "
-				  "#KEY, or compare safety numbers");
+			REASON_FROM(address->relay.has_key ? g->unpassed : REASON(NAME_NEEDS_KEY),
+				NAME_EXPOSED, address->name));
 }
 
 void naming_emit(
@@ -100,34 +90,27 @@ static int explain(
 {
 	static const struct {
 		int code;
-		const char *text;
+		enum reason_code reason;
 	} failures[] = {
-		[NAME_MISSING] = {BR_PEER,
-			"the relay has no such name: check its spelling and its relay"},
-		[NAME_TAKEN] = {BR_PEER,
-			"the name belongs to another identity: choose another name"},
-		[NAME_HELD] = {BR_PEER,
-			"the name is reserved for its last owner: try again in 7 days"},
-		[NAME_BAD_CARD] = {BR_PEER, "the relay has no valid contact card for this name: "
-					    "ask the contact for a card"},
-		[NAME_OTHER_APP] = {BR_PEER, "the name belongs to a user of another application: "
-					     "ask the contact for a card for this application"},
-		[NAME_NOT_OFFERED] = {BR_UNREACHABLE,
-			"the relay does not offer names such as @alice: use a contact card, or ask "
-			"its operator"},
-		[NAME_BUSY] = {BR_UNREACHABLE,
-			"the relay has had too many requests for names: try again later"},
-		[NAME_FORGED] = {BR_UNREACHABLE,
-			"the answer lacks a valid signature: tell the relay's operator"},
+		[NAME_MISSING] = {BR_PEER, REASON_NAME_MISSING},
+		[NAME_TAKEN] = {BR_PEER, REASON_NAME_TAKEN},
+		[NAME_HELD] = {BR_PEER, REASON_NAME_HELD},
+		[NAME_BAD_CARD] = {BR_PEER, REASON_NAME_BAD_CARD},
+		[NAME_OTHER_APP] = {BR_PEER, REASON_NAME_OF_OTHER_APP},
+		[NAME_NOT_OFFERED] = {BR_UNREACHABLE, REASON_NAMES_NOT_OFFERED},
+		[NAME_BUSY] = {BR_UNREACHABLE, REASON_NAMES_BUSY},
+		[NAME_FORGED] = {BR_UNREACHABLE, REASON_NAME_FORGED},
 	};
 	const enum name_outcome outcome =
 		result->trouble == MAIL_NOT_OFFERED && job->outcome == NAME_OPEN ? NAME_NOT_OFFERED
 										 : job->outcome;
-	const char *text = outcome != NAME_OPEN ? failures[outcome].text : result->text;
+	const struct reason why =
+		outcome != NAME_OPEN ? reason_make(failures[outcome].reason, NULL) : result->why;
 	const int code = outcome != NAME_OPEN ? failures[outcome].code : result->code;
 
-	return operation_fail(op, code != BR_OK ? code : BR_ERROR, "@%s: %s%s", job->address.name,
-		text, job->unsure ? "; the change may have been made, so repeat the command" : "");
+	return operation_fail(op, code != BR_OK ? code : BR_ERROR,
+		job->unsure ? REASON_FROM(why, NAME_UNSURE, job->address.name)
+			    : REASON_FROM(why, NAME_FAILED, job->address.name));
 }
 
 static int on_done(struct operation *op, const struct mailing_result *result)

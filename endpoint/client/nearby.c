@@ -175,8 +175,7 @@ static void open_links(struct nearby *n)
 	if (result == 0)
 		result = lan_sockets_set(&n->sockets, links, count, n->lan.listens);
 	if (result != 0 && result != n->socket_error)
-		operation_warn(n->op, "cannot use the LAN on some or all interfaces: %s",
-			strerror(-result));
+		operation_warn(n->op, REASON(LAN_UNUSABLE, strerror(-result)));
 	n->socket_error = result;
 }
 
@@ -222,7 +221,7 @@ static struct nearby *create(struct operation *op, enum lan_role role, bool list
 	identity_wipe(&identity);
 	if (n == NULL || (n->sockets.io = core_io_create(op->loop, &calls, n)) == NULL) {
 		record_free(n, sizeof(*n));
-		operation_warn(op, OPERATION_NO_MEMORY);
+		operation_warn(op, REASON(NO_MEMORY));
 		return NULL;
 	}
 	n->op = op;
@@ -315,14 +314,13 @@ size_t nearby_link_count(const struct operation *op)
 	return op->nearby != NULL ? op->nearby->sockets.count : 0;
 }
 
-const char *nearby_failure(const struct operation *op)
+struct reason nearby_failure(const struct operation *op)
 {
 	if (nearby_is_found(op))
-		return NEARBY_BLOCKED;
+		return REASON(LAN_BLOCKED);
 	if (op->nearby != NULL && nearby_link_count(op) == 0)
-		return NEARBY_NO_NETWORK;
-	return "the contact is not found on this network, and has no relay: the contact must store "
-	       "your card, run relaycall lan on, and then run relaycall listen or answer";
+		return REASON(LAN_NO_NETWORK);
+	return REASON(LAN_CONTACT_ABSENT);
 }
 
 void nearby_seek_again(struct operation *op)

@@ -11,11 +11,6 @@ enum {
 	NEARBY_LONG_MS = 3000, // if nothing does
 };
 
-#define NEARBY_NO_NETWORK "no local network is connected: join one by cable or Wi-Fi"
-#define NEARBY_BLOCKED                                                                             \
-	"the contact is on this network, but accepts no connection: check both firewalls, and "    \
-	"check that the contact has your current card"
-
 typedef void nearby_found_fn(struct operation *op, const struct lan_contact *contact,
 	enum lan_role role, const struct lan_path *path);
 typedef void nearby_loan_fn(struct operation *op, const struct lan_contact *contact,
@@ -39,7 +34,7 @@ const struct lan *nearby_lan(const struct operation *op);
 bool nearby_is_found(const struct operation *op);
 size_t nearby_link_count(const struct operation *op);
 // Returns why a contact without a relay has not taken the call.
-const char *nearby_failure(const struct operation *op);
+struct reason nearby_failure(const struct operation *op);
 // Seeks anew, because the contact may have another socket now.
 void nearby_seek_again(struct operation *op);
 // Lets the phone's handshakes pass the LAN. Close the phone first.

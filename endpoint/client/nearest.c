@@ -5,7 +5,6 @@
 
 #include "endpoint/relaymap/relaymap_driver.h"
 
-#include <stdio.h>
 #include <string.h>
 
 enum { MOST_MS = 5000 };
@@ -70,8 +69,8 @@ static void measure(struct operation *op)
 	const int result = relaymap_driver_create(&n->driver, op->loop, &config, on_event, n);
 
 	if (result != 0) {
-		operation_resume(op, operation_fail(op, BR_ERROR, "cannot open a socket: %s",
-					     strerror(-result)));
+		operation_resume(
+			op, operation_fail(op, BR_ERROR, REASON(NO_SOCKET, strerror(-result))));
 		return;
 	}
 	op->stop = end;
@@ -83,8 +82,7 @@ static void measure(struct operation *op)
 		memcpy(relay.key, found->key, sizeof(relay.key));
 		memcpy(relay.addresses, found->addresses, sizeof(relay.addresses));
 		if (found->address_count == 0)
-			operation_warn(
-				op, "the relay's address cannot be found: %s", op->relays[i].why);
+			operation_warn(op, REASON(RELAY_UNRESOLVED, op->relays[i].why));
 		else
 			n->ids[i] = relaymap_add(relaymap_driver_map(n->driver), RELAYMAP_OWN,
 				&relay, relaymap_driver_now());
@@ -99,15 +97,13 @@ void nearest_start(struct operation *op)
 
 void nearest_tell(struct operation *op, const struct nearest_relay *relay, bool changed)
 {
-	char address[sizeof(op->relays[0].text)], text[OPERATION_TEXT_SIZE];
+	char address[sizeof(op->relays[0].text)];
 
 	endpoint_contact_address_format(&relay->card.addresses[0], address, sizeof(address));
-	snprintf(text, sizeof(text), "the nearest relay is %s, with a round trip of %u ms", address,
-		relay->round_trip_ms);
 	json_t *fields = json_pack("{s:s,s:i,s:b}", "relay", address, "round_trip_ms",
 		(int)relay->round_trip_ms, "changed", changed);
-	operation_emit(
-		op, (struct br_event){.type = BR_NOTICE, .fields = fields, .description = text});
+	operation_tell(op, BR_NOTICE, fields,
+		REASON(NEAREST_RELAY, address, REASON_NUMBER(relay->round_trip_ms)));
 }
 
 // ---- br_relay_nearest ----
@@ -126,7 +122,7 @@ static int store(struct operation *op, const struct endpoint_contact_relay *rela
 	int code = operation_identity(op, &identity);
 
 	if (code == BR_OK && identity_change(&identity, put_first, relay, error) != 0)
-		code = operation_fail(op, BR_ERROR, "%s", error);
+		code = operation_fail(op, BR_ERROR, REASON(STORAGE, error));
 	identity_wipe(&identity);
 	return code;
 }
@@ -134,10 +130,8 @@ static int store(struct operation *op, const struct endpoint_contact_relay *rela
 static int take_as_first(struct nearest *n, const struct nearest_relay *relay)
 {
 	if (relay == NULL)
-		return operation_fail(&n->op, BR_UNREACHABLE,
-			"no relay answers by UDP, so %s remains your first relay: run relaycall "
-			"netcheck",
-			n->op.relays[0].text);
+		return operation_fail(
+			&n->op, BR_UNREACHABLE, REASON(NO_NEAREST_RELAY, n->op.relays[0].text));
 	if (!relay->is_first && store(&n->op, &relay->card) != BR_OK)
 		return BR_ERROR;
 	nearest_tell(&n->op, relay, !relay->is_first);

@@ -33,17 +33,19 @@ static void retire(struct operation *op)
 {
 	struct br *br = op->br;
 	struct client_result *result = &br->results[br->result_count++ % CLIENT_OPERATIONS_MAX];
-	const char *reason = op->code == BR_STOPPED ? "interrupted" : op->notice;
+	const struct reason why = op->code == BR_STOPPED ? REASON(INTERRUPTED) : op->notice;
 
-	free(result->reason);
-	*result =
-		(struct client_result){op->id, op->code, op->code != BR_OK ? strdup(reason) : NULL};
+	free(result->why);
+	*result = (struct client_result){
+		op->id, op->code, op->code != BR_OK ? malloc(sizeof(why)) : NULL};
+	if (result->why != NULL)
+		*result->why = why;
 	TAILQ_REMOVE(&br->operations, op, link);
 	br->operation_count--;
 	operation_emit(op, (struct br_event){.type = BR_DONE,
 				   .fields = json_pack("{s:i,s:o*}", "code", op->code, "partial",
 					   op->partial ? json_true() : NULL),
-				   .description = result->reason});
+				   .why = op->code != BR_OK ? &why : NULL});
 	uv_close((uv_handle_t *)&op->timer, on_closed);
 	uv_idle_start(&br->work, on_work); // its lane is free
 }
@@ -152,10 +154,10 @@ void *operation_create(struct br *br, const struct operation_kind *kind, br_id *
 	if (id != NULL)
 		*id = 0;
 	if (op == NULL) {
-		operation_fail(&br->base, BR_ERROR, "%s",
-			br->closing ? "the client is closing: no new operation can start"
-			: full      ? "1,024 operations are unfinished: wait until one has ended"
-				    : OPERATION_NO_MEMORY);
+		operation_fail(&br->base, BR_ERROR,
+			br->closing ? REASON(CLOSED)
+			: full      ? REASON(TOO_MANY_OPERATIONS)
+				    : REASON(NO_MEMORY));
 		return NULL;
 	}
 	op->br = br;
@@ -192,7 +194,7 @@ static int queue_answer(struct br *br, br_id id, bool yes)
 		return BR_OK;
 	struct client_answer *answer = malloc(sizeof(*answer));
 	if (answer == NULL)
-		return operation_fail(&br->base, BR_ERROR, OPERATION_NO_MEMORY);
+		return operation_fail(&br->base, BR_ERROR, REASON(NO_MEMORY));
 	*answer = (struct client_answer){.id = id, .yes = yes};
 	STAILQ_INSERT_TAIL(&br->answers, answer, link);
 	uv_idle_start(&br->work, on_work);

@@ -15,12 +15,11 @@
 #include "endpoint/client/settings.h"
 #include "endpoint/driver.h"
 #include "endpoint/phone/phone_contact.h"
+#include "endpoint/reasons.h"
 
 #include <jansson.h>
 #include <sys/queue.h>
 #include <uv.h>
-
-#define OPERATION_NO_MEMORY "there is not enough memory"
 
 enum {
 	OPERATION_TEXT_SIZE = 2048,
@@ -32,10 +31,11 @@ enum {
 
 struct br_event {
 	enum br_event_type type;
-	br_id id;                // 0: the operation's
-	json_t *fields;          // NULL: none
-	const char *description; // NULL: none
-	const char *text;        // of BR_TEXT and BR_BYTES; in no field, so that it can be wiped
+	br_id id;                 // 0: the operation's
+	json_t *fields;           // NULL: none
+	const char *description;  // NULL: none
+	const char *text;         // of BR_TEXT and BR_BYTES; in no field, so that it can be wiped
+	const struct reason *why; // adds its code and fields, and gives the description; NULL: none
 };
 
 struct operation_relay {
@@ -89,9 +89,9 @@ struct operation {
 	uv_timer_t timer;   // for the stage
 	void (*stop)(void *stage); // ends the stage; a second call does not wait for relays
 	void *stage;
-	char notice[OPERATION_TEXT_SIZE];         // the last one
-	char not_passed[OPERATION_TEXT_SIZE / 4]; // why no own relay passes on; see gate_words.h
-	bool unanswered; // that reason is only the silence behind an own relay
+	struct reason notice;     // the last one
+	struct reason not_passed; // why no own relay passes on; see gate_words.h
+	bool unanswered;          // that reason is only the silence behind an own relay
 	struct {
 		char relay[ENDPOINT_CONTACT_NAME_MAX + 8];
 		enum endpoint_refusal reason;
@@ -126,9 +126,14 @@ br_id operation_new_id(struct operation *op);
 // Passes an event to the application, and releases its fields. Returns the callback's result.
 bool operation_emit(struct operation *op, struct br_event event);
 // Emits a BR_NOTICE, and returns code.
-int operation_fail(struct operation *op, int code, const char *format, ...)
-	__attribute__((format(printf, 3, 4)));
-#define operation_warn(op, ...) ((void)operation_fail(op, BR_OK, __VA_ARGS__))
+int operation_fail(struct operation *op, int code, struct reason why);
+#define operation_warn(op, why) ((void)operation_fail(op, BR_OK, why))
+// Emits an event with a reason that does not explain the operation's result.
+void operation_tell(
+	struct operation *op, enum br_event_type type, json_t *fields, struct reason why);
+// Writes a reason in the application's words, and returns text.
+char *operation_describe(
+	const struct operation *op, const struct reason *why, char text[static REASON_SIZE]);
 // Return new strings for fields. size: up to 32.
 json_t *event_key(const uint8_t key[ENDPOINT_KEY_SIZE]);
 json_t *event_hex(const uint8_t *bytes, size_t size);

@@ -22,7 +22,7 @@ struct client_answer {
 struct client_result {
 	br_id id;
 	int code;
-	char *reason; // of a failure, from malloc
+	struct reason *why; // of a failure, from malloc
 };
 
 struct br {
@@ -50,7 +50,9 @@ struct br {
 	void *strings;  // a tree of tsearch
 	unsigned depth; // of turns of the loop and callbacks that are running
 	bool in_notice, closing;
-	char error[OPERATION_TEXT_SIZE], card[ENDPOINT_CONTACT_TEXT_SIZE];
+	const char *reworded[REASON_COUNT]; // by br_reword, in `strings`
+	enum reason_code reason;            // of `error`
+	char error[REASON_SIZE], card[ENDPOINT_CONTACT_TEXT_SIZE];
 };
 
 // Returns a copy that stays until br_close, or NULL.
@@ -58,5 +60,9 @@ const char *client_keep_string(struct br *br, const char *text);
 // Asks an operation to end.
 void client_stop(struct operation *op);
 
+// Sets what br_error and br_reason return. Returns code.
+int client_set_error(struct br *br, int code, struct reason why);
+// Calls `each` with a BR_ITEM, and releases the fields. Returns the callback's result.
+bool client_item(br_event_fn *each, void *context, json_t *fields);
 // Reports that an argument is NULL, and returns BR_INVALID.
 int client_refuse_null(struct br *br, const char *what);

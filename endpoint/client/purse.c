@@ -21,7 +21,8 @@ enum { PURSE_MAX = 1024 * 1024 };
 // note the keys of those that our own relays were shown.
 static bool may_show(struct operation *op, const struct endpoint_token *token, bool is_foreign)
 {
-	char key_id[MARK_VALUE_SIZE], error[CONTACTS_ERROR_SIZE];
+	char key_id[MARK_VALUE_SIZE];
+	struct reason why;
 	const struct contacts *book;
 
 	if (op->self.relay_count == 0)
@@ -33,8 +34,8 @@ static bool may_show(struct operation *op, const struct endpoint_token *token, b
 	contacts_release(book);
 	if (is_foreign) // a silent relay could not ask for one
 		return !is_ours && !op->relays[0].silent && !op->relays[1].silent;
-	if (!is_ours && contacts_note_token(op->contacts, key_id, error) != 0)
-		operation_warn(op, "%s", error);
+	if (!is_ours && contacts_note_token(op->contacts, key_id, &why) != 0)
+		operation_warn(op, why);
 	return true;
 }
 
@@ -45,23 +46,21 @@ static int take(struct operation *op, bool is_foreign, char *text, struct endpoi
 
 	int result = file_read(path, text, PURSE_MAX, &size);
 	if (result != 0)
-		return operation_fail(op, result, "cannot read %s: %s", path, strerror(-result));
+		return operation_fail(op, result, REASON(FILE_UNREADABLE, path, strerror(-result)));
 	result = endpoint_tokens_next(text, &size, 0, out);
 	if (result == -ENOENT)
-		return operation_fail(op, result, "%s is empty: all tokens are spent", path);
+		return operation_fail(op, result, REASON(TOKENS_SPENT, path));
 	if (result != 0)
-		return operation_fail(op, result, "%s is not a token file", path);
+		return operation_fail(op, result, REASON(BAD_TOKEN_FILE, path));
 	if (!may_show(op, out, is_foreign)) {
 		sodium_memzero(out, sizeof(*out));
-		return operation_fail(op, -EPERM,
-			"tokens from your own relay are spent only at that relay, not at the "
-			"contact's relay: ask the operators to connect the two relays");
+		return operation_fail(op, -EPERM, REASON(TOKENS_OF_OWN_RELAY));
 	}
 	result = file_replace(path, text, size, 0600);
 	if (result != 0) {
 		sodium_memzero(out, sizeof(*out));
-		return operation_fail(op, result, "cannot write %s: %s; no token was spent", path,
-			strerror(-result));
+		return operation_fail(
+			op, result, REASON(TOKENS_UNWRITABLE, path, strerror(-result)));
 	}
 	return 0;
 }

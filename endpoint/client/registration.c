@@ -37,20 +37,19 @@ static bool told_before(struct operation *op, const char *relay, const struct en
 bool refusal_tell(struct operation *op, const char *relay, const struct endpoint_event *event)
 {
 	const enum endpoint_refusal reason = event->refused.reason;
-	char hint[64] = "";
+	const char *detail = endpoint_refusal_text(reason);
+	struct reason why = REASON(RELAY_REFUSES, detail);
 
 	if (reason == ENDPOINT_REFUSED_DEVICES)
-		snprintf(hint, sizeof(hint), "; waiting for a free slot");
+		why = REASON(NO_DEVICE_SLOT, detail);
 	else if (reason == ENDPOINT_REFUSED_TOKEN_WANTED)
-		snprintf(hint, sizeof(hint),
-			": get some with relaycall token, and add --tokens FILE");
+		why = REASON(TOKEN_WANTED_TO_REGISTER, detail);
 	else if (reason == ENDPOINT_REFUSED_EPOCH_SECONDS)
-		snprintf(hint, sizeof(hint), ": use --epoch %u", event->refused.detail);
-	else if (strcmp(endpoint_refusal_text(reason), endpoint_refusal_text(0)) == 0)
-		snprintf(hint, sizeof(hint), " (%u)", (unsigned)reason);
+		why = REASON(WRONG_EPOCH, detail, REASON_NUMBER(event->refused.detail));
+	else if (strcmp(detail, endpoint_refusal_text(0)) == 0)
+		why = REASON(RELAY_REFUSES_UNKNOWN, detail, REASON_NUMBER(reason));
 	if (!told_before(op, relay, event))
-		operation_warn(op, "relay %s does not register this client: %s%s", relay,
-			endpoint_refusal_text(reason), hint);
+		operation_warn(op, REASON_FROM(why, NOT_REGISTERED, relay));
 	return reason != ENDPOINT_REFUSED_DEVICES && reason != ENDPOINT_REFUSED_FULL &&
 	       reason != ENDPOINT_REFUSED_BUSY;
 }

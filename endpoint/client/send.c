@@ -58,7 +58,7 @@ static void run_route(struct operation *op)
 	s->stage_size = transport->size;
 	s->stage = calloc(1, transport->size);
 	if (s->stage == NULL)
-		operation_resume(op, operation_fail(op, BR_ERROR, OPERATION_NO_MEMORY));
+		operation_resume(op, operation_fail(op, BR_ERROR, REASON(NO_MEMORY)));
 	else
 		operation_lookup(op, relays_of(&s->route), false, transport->begin);
 }
@@ -118,28 +118,23 @@ static void start(struct operation *op)
 static int give_up(struct sending *s, int code)
 {
 	if (s->op.stopped)
-		return sending_fail(s, BR_STOPPED, "interrupted", "interrupted");
+		return sending_fail(s, BR_STOPPED, "interrupted", REASON(INTERRUPTED));
 	if (s->route.boxed && code != ROUTE_UNREACHABLE && code != BR_UNREACHABLE)
-		return sending_fail(s, BR_PEER, "no answer",
-			"no receipt arrived before the timeout: the contact may be offline");
+		return sending_fail(s, BR_PEER, "no answer", REASON(NO_RECEIPT));
 	switch (code) {
 	case ROUTE_ABSENT:
-		return sending_fail(s, BR_PEER, "absent",
-			"the contact is not registered at its relay now: check that the contact "
-			"runs relaycall listen");
+		return sending_fail(s, BR_PEER, "absent", REASON(CONTACT_ABSENT));
 	case ROUTE_GONE:
 		return sending_fail(s, BR_PEER, "broken off",
-			s->file.spooled ? "the contact has not answered for ten minutes; send the "
-					  "file again"
-					: "the contact has not answered for ten minutes; run the "
-					  "same command again to resume");
+			s->file.spooled ? REASON_FROM(REASON(CONTACT_GONE), SEND_AGAIN)
+					: REASON_FROM(REASON(CONTACT_GONE), RESUMABLE));
 	case ROUTE_UNREACHABLE:
 	case BR_UNREACHABLE:
 		if (s->route.unpassed != 0)
 			(void)gate_words_refuse(&s->op, BR_UNREACHABLE);
-		return sending_fail(s, BR_UNREACHABLE, "unreachable", NULL);
+		return sending_fail_as_noticed(s, BR_UNREACHABLE, "unreachable");
 	default:
-		return sending_fail(s, code == BR_INVALID ? code : BR_ERROR, "failed", NULL);
+		return sending_fail_as_noticed(s, code == BR_INVALID ? code : BR_ERROR, "failed");
 	}
 }
 
@@ -151,16 +146,11 @@ static int find_contact(struct operation *op, const char *to, unsigned flags, co
 	if (code != BR_OK)
 		return code;
 	if (op->hidden_once && (flags & (BR_LATER | BR_QUEUE)) != 0)
-		return operation_fail(op, BR_INVALID,
-			"--hidden does not apply to a letter, which may be sent again later: to "
-			"hide all letters to this contact, run relaycall contacts privacy NAME "
-			"hidden");
+		return operation_fail(op, BR_INVALID, REASON(HIDDEN_LETTER));
 	if (text != NULL && (flags & BR_BY_ADDRESS) != 0 && (op->flags & BR_HIDDEN) != 0 &&
 		strlen(text) > ROUTE_CELL_TEXT_MAX)
 		return operation_fail(op, BR_INVALID,
-			"a text with --hidden and --by-address is limited to %d bytes: leave out "
-			"--by-address",
-			ROUTE_CELL_TEXT_MAX);
+			REASON(HIDDEN_TEXT_TOO_LONG, REASON_NUMBER(ROUTE_CELL_TEXT_MAX)));
 	return (flags & BR_QUEUE) != 0 ? send_queue_check(op, text) : BR_OK;
 }
 
@@ -178,7 +168,7 @@ static int find_recipient(struct sending *s, const char *to, unsigned flags, con
 	s->op.flags = flags;
 	s->naming = calloc(1, sizeof(*s->naming));
 	if (s->naming == NULL)
-		return operation_fail(&s->op, BR_ERROR, OPERATION_NO_MEMORY);
+		return operation_fail(&s->op, BR_ERROR, REASON(NO_MEMORY));
 	int code = naming_prepare(&s->op, s->naming, to);
 	if (code == BR_OK && s->naming->contact[0] != 0) {
 		code = find_contact(&s->op, s->naming->contact, flags, text);
@@ -199,8 +189,9 @@ static void end_naming(struct sending *s)
 	if (code == BR_OK)
 		operation_restart(op);
 	else
-		operation_finish(op, code == BR_PEER ? sending_fail(s, code, "unknown name", NULL)
-						     : give_up(s, code));
+		operation_finish(op, code == BR_PEER
+					     ? sending_fail_as_noticed(s, code, "unknown name")
+					     : give_up(s, code));
 }
 
 static void resume(struct operation *op)
@@ -221,7 +212,7 @@ static void resume(struct operation *op)
 		code = s->route.failure;
 		if (s->route.pair > pair && s->route.transport != ROUTE_NONE &&
 			s->route.transport != ROUTE_LETTER)
-			operation_warn(op, "trying other relays");
+			operation_warn(op, REASON(TRYING_OTHER_RELAYS));
 		if (s->route.transport != ROUTE_NONE) {
 			run_route(op);
 			return;
@@ -244,15 +235,13 @@ static void destroy(struct operation *op)
 
 static int check_flags(struct operation *op, unsigned flags)
 {
-	const char *wrong = NULL;
-
 	if ((flags & ~(unsigned)(EXCLUSIVE | BR_HIDDEN | BR_QUEUE)) != 0)
-		wrong = "the flags are not valid for a message: see br_send in endpoint_client(3)";
-	else if (__builtin_popcount(flags & EXCLUSIVE) > 1)
-		wrong = "give only one of --now, --later and --by-address";
-	else if ((flags & BR_BY_ADDRESS) != 0 && op->lane != ENDPOINT_OFFER_TEXT)
-		wrong = "only a text message can be sent by address: leave out --by-address";
-	return wrong == NULL ? BR_OK : operation_fail(op, BR_INVALID, "%s", wrong);
+		return operation_fail(op, BR_INVALID, REASON(BAD_SEND_FLAGS));
+	if (__builtin_popcount(flags & EXCLUSIVE) > 1)
+		return operation_fail(op, BR_INVALID, REASON(EXCLUSIVE_FLAGS));
+	if ((flags & BR_BY_ADDRESS) != 0 && op->lane != ENDPOINT_OFFER_TEXT)
+		return operation_fail(op, BR_INVALID, REASON(BY_ADDRESS_NO_FILES));
+	return BR_OK;
 }
 
 static int copy_text(struct sending *s, const char *text, size_t size)
@@ -263,16 +252,14 @@ static int copy_text(struct sending *s, const char *text, size_t size)
 	s->offer = (struct endpoint_offer){.kind = ENDPOINT_OFFER_TEXT, .size = size};
 	if (s->offer.size > ENDPOINT_OFFER_TEXT_MAX)
 		return operation_fail(op, BR_INVALID,
-			"a text of more than %u bytes must be sent as a file",
-			ENDPOINT_OFFER_TEXT_MAX);
+			REASON(TEXT_TOO_LONG, REASON_NUMBER(ENDPOINT_OFFER_TEXT_MAX)));
 	if (by_address && s->offer.size > ENDPOINT_TEXT_MAX)
 		return operation_fail(op, BR_INVALID,
-			"a text of more than %u bytes cannot be sent with --by-address",
-			ENDPOINT_TEXT_MAX);
+			REASON(BY_ADDRESS_TOO_LONG, REASON_NUMBER(ENDPOINT_TEXT_MAX)));
 	s->text = calloc(1, size + 1);
 	if (s->text != NULL)
 		memcpy(s->text, text, size);
-	return s->text != NULL ? BR_OK : operation_fail(op, BR_ERROR, OPERATION_NO_MEMORY);
+	return s->text != NULL ? BR_OK : operation_fail(op, BR_ERROR, REASON(NO_MEMORY));
 }
 
 // letter_kind: as in mail/letter.h. content: `size` bytes, or the file's path.
@@ -317,7 +304,7 @@ int br_send_bytes(struct br *br, const char *to, const void *data, size_t size, 
 {
 	if (size > MAIL_TEXT_MAX)
 		return operation_fail(&br->base, BR_INVALID,
-			"a letter holds %d bytes at most: send a file", MAIL_TEXT_MAX);
+			REASON(BYTES_TOO_LONG, REASON_NUMBER(MAIL_TEXT_MAX)));
 	return submit(br, to, 'b', size > 0 ? data : "", size, BR_LATER, id);
 }
 

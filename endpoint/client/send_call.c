@@ -16,7 +16,6 @@
 #include <jansson.h>
 #include <sodium.h>
 
-#include <stdio.h>
 #include <string.h>
 
 enum {
@@ -61,9 +60,9 @@ static struct endpoint_transfer_status transfer_of(const struct attempt *s)
 			       : (struct endpoint_transfer_status){0};
 }
 
-static void fail(struct attempt *s, int code, const char *result, const char *text)
+static void fail(struct attempt *s, int code, const char *result, struct reason why)
 {
-	session_finish(&s->session, sending_fail(s->sending, code, result, text));
+	session_finish(&s->session, sending_fail(s->sending, code, result, why));
 }
 
 static bool read_bytes(void *context, uint64_t offset, uint8_t *out, size_t size)
@@ -158,9 +157,7 @@ static void follow_transfer(struct attempt *s, uint64_t now, uint64_t at)
 	} else if (is_too_narrow(s, now)) {
 		leave_own_relay(s, NULL);
 	} else if (is_too_old(s, now)) {
-		fail(s, BR_PEER, "silent",
-			"no data arrives: the contact's relaycall is too old to receive more than "
-			"short texts through circuits; ask the contact to upgrade");
+		fail(s, BR_PEER, "silent", REASON(TOO_OLD_FOR_CIRCUITS));
 	} else {
 		session_wake(&s->session, at);
 	}
@@ -171,7 +168,7 @@ static void give_up(struct attempt *s)
 	if (s->sending->route.may_store)
 		session_finish(&s->session, ROUTE_SILENT);
 	else
-		fail(s, BR_PEER, "no answer", "the contact does not answer before the timeout");
+		fail(s, BR_PEER, "no answer", REASON(NO_ANSWER_IN_TIME));
 }
 
 static void look_after(struct attempt *s)
@@ -197,27 +194,21 @@ static void look_after(struct attempt *s)
 		follow_transfer(s, now, at);
 		break;
 	case LIVE_DECLINED:
-		fail(s, BR_PEER, "declined", "the contact has declined");
+		fail(s, BR_PEER, "declined", REASON(DECLINED));
 		break;
 	case LIVE_WRONG_IDENTITY:
-		fail(s, BR_PEER, "forged", SENDING_NOT_CONTACT);
+		fail(s, BR_PEER, "forged", REASON(WRONG_IDENTITY));
 		break;
 	case LIVE_NOT_HYBRID:
 		fail(s, BR_PEER, "not post-quantum",
-			s->session.op->settings.post_quantum
-				? "the contact's program has no post-quantum handshake, and got no "
-				  "content: ask the contact to upgrade, or use --later"
-				: "the receiver got no content, because it lacks the post-quantum "
-				  "handshake that this contact has used "
-				  "before: " ADMISSION_DOWNGRADE_ADVICE);
+			s->session.op->settings.post_quantum ? REASON(NOT_POST_QUANTUM)
+							     : REASON(DOWNGRADE));
 		break;
 	case LIVE_SILENT:
-		fail(s, BR_PEER, "silent", "the contact has stopped answering");
+		fail(s, BR_PEER, "silent", REASON(CONTACT_SILENT));
 		break;
 	case LIVE_FAILED:
-		fail(s, BR_ERROR, "failed",
-			"there is not enough memory, or the file is too large for the relay: free "
-			"some memory, or split the file");
+		fail(s, BR_ERROR, "failed", REASON(TRANSFER_TOO_LARGE));
 		break;
 	default:
 		if (!s->sending->accepted && now >= s->give_up_ms)
@@ -236,19 +227,21 @@ static bool is_accepted(const struct attempt *s)
 
 static void ended(struct attempt *s, const struct endpoint_event *event)
 {
-	char text[128];
-	const char *result = "failed", *why = text;
+	const char *result = "failed";
+	struct reason why;
 
 	if (!s->sending->accepted && (event->ended.why == ENDPOINT_END_DRAINING ||
 					     event->ended.why == ENDPOINT_END_REFUSED)) {
 		session_finish(&s->session,
 			operation_fail(s->session.op, BR_UNREACHABLE,
-				"the contact's relay %s refuses: %s",
-				s->session.op->relays[OPERATION_ITS + s->sending->route.its].text,
-				endpoint_refusal_text(
-					event->ended.why == ENDPOINT_END_DRAINING
-						? ENDPOINT_REFUSED_DRAINING
-						: (enum endpoint_refusal)event->ended.reason)));
+				REASON(FAR_RELAY_REFUSES,
+					s->session.op->relays[OPERATION_ITS + s->sending->route.its]
+						.text,
+					endpoint_refusal_text(
+						event->ended.why == ENDPOINT_END_DRAINING
+							? ENDPOINT_REFUSED_DRAINING
+							: (enum endpoint_refusal)
+								  event->ended.reason))));
 		return;
 	}
 	switch (event->ended.why) {
@@ -257,28 +250,26 @@ static void ended(struct attempt *s, const struct endpoint_event *event)
 		return;
 	case ENDPOINT_END_NO_ANSWER:
 		result = "no answer";
-		why = "the contact does not answer";
+		why = REASON(NO_ANSWER);
 		break;
 	case ENDPOINT_END_DECLINED:
 		result = "declined";
-		why = "the contact has declined";
+		why = REASON(DECLINED);
 		break;
 	case ENDPOINT_END_NOT_SEALED:
 		result = "forged";
-		why = "somebody other than the contact has answered";
+		why = REASON(FORGED_ANSWER);
 		break;
 	case ENDPOINT_END_DRAINING:
-		why = "the call has ended because the relay is draining";
+		why = REASON(TRANSFER_DRAINED);
 		break;
 	case ENDPOINT_END_REFUSED:
-		snprintf(text, sizeof(text), "the relay refuses the call (reason %u)",
-			event->ended.reason);
+		why = REASON(TRANSFER_REFUSED, REASON_NUMBER(event->ended.reason));
 		break;
 	default:
 		result = "broken off";
-		snprintf(text, sizeof(text), "the call has ended after %llu of %llu bytes",
-			(unsigned long long)transfer_of(s).arrived,
-			(unsigned long long)s->sending->offer.size);
+		why = REASON(TRANSFER_BROKEN, REASON_NUMBER(transfer_of(s).arrived),
+			REASON_NUMBER(s->sending->offer.size));
 		break;
 	}
 	fail(s, BR_PEER, result, why);
@@ -339,7 +330,7 @@ static void send_message(struct attempt *s)
 
 	if (result != 0) {
 		session_finish(&s->session, operation_fail(s->session.op, BR_ERROR,
-						    "cannot send: %s", strerror(-result)));
+						    REASON(CANNOT_SEND, strerror(-result))));
 		return;
 	}
 	json_t *fields = json_pack("{s:s,s:b,s:b}", "result", "sent", "confirmed", false,
@@ -368,7 +359,7 @@ static void send_call(struct attempt *s)
 	int result = open_call(s);
 	if (result != 0)
 		session_finish(&s->session, operation_fail(s->session.op, BR_ERROR,
-						    "cannot call: %s", strerror(-result)));
+						    REASON(CANNOT_CALL, strerror(-result))));
 }
 
 // Our own relay is of no use here: it does not answer, does not register us, or passes nothing on
@@ -466,8 +457,8 @@ static void on_due(struct session *session)
 				&s->probe, session->relays[0].core, s->at, endpoint_driver_now());
 		session_wake(session, s->give_up_ms);
 	} else if (far_probe_is_silent(&s->probe)) {
-		session_finish(
-			session, operation_fail(session->op, BR_UNREACHABLE, FAR_PROBE_SILENT));
+		session_finish(session,
+			operation_fail(session->op, BR_UNREACHABLE, REASON(TRUNK_PROBE_SILENT)));
 	} else {
 		give_up(s);
 	}
@@ -476,12 +467,11 @@ static void on_due(struct session *session)
 static void on_interrupted(struct session *session)
 {
 	struct attempt *s = session->context;
-	char text[96];
 
-	snprintf(text, sizeof(text), "interrupted; %llu of %llu bytes had arrived",
-		(unsigned long long)transfer_of(s).arrived,
-		(unsigned long long)s->sending->offer.size);
-	fail(s, BR_STOPPED, "interrupted", text);
+	fail(s, BR_STOPPED, "interrupted",
+		REASON_FROM(REASON(INTERRUPTED), PARTLY_ARRIVED,
+			REASON_NUMBER(transfer_of(s).arrived),
+			REASON_NUMBER(s->sending->offer.size)));
 }
 
 static void on_ended(struct session *session)
@@ -575,7 +565,7 @@ static void begin_hidden(struct operation *op)
 		return;
 	s->hidden = true;
 	if (endpoint_driver_hide(s->session.relays[0].driver, &config, on_hidden, s) != 0)
-		fail(s, BR_ERROR, "failed", OPERATION_NO_MEMORY);
+		fail(s, BR_ERROR, "failed", REASON(NO_MEMORY));
 }
 
 const struct sending_transport send_by_relay = {sizeof(struct attempt), begin};

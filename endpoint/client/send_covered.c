@@ -24,22 +24,13 @@ struct handover {
 };
 
 // Reports why the message is not covered. Returns `failure` if it may go another way.
-static int uncovered(struct sending *s, int failure, const char *why)
+static int uncovered(struct sending *s, int failure, struct reason why)
 {
-	char text[OPERATION_TEXT_SIZE];
-
 	if (!s->covered_only)
-		return operation_fail(&s->op, failure,
-			"sending without cover traffic: %s; an observer can see that you are "
-			"sending (send --cover always refuses to send without cover)",
-			why);
+		return operation_fail(&s->op, failure, REASON_FROM(why, SENT_UNCOVERED));
 	if (failure == ROUTE_SILENT)
 		return sending_fail(s, BR_PEER, "no answer", why);
-	snprintf(text, sizeof(text),
-		"nothing was sent, because cover traffic cannot hide it: %s; to send without cover "
-		"traffic, use --hidden instead of --cover",
-		why);
-	return sending_fail(s, BR_ERROR, "not covered", text);
+	return sending_fail(s, BR_ERROR, "not covered", REASON_FROM(why, NOT_SENT_UNCOVERED));
 }
 
 static void on_closed(uv_handle_t *poll)
@@ -60,7 +51,7 @@ static void finish(struct handover *h, int code)
 }
 
 // Ends without a receipt. The listener may have sent the text just now.
-static void give_up(struct handover *h, const char *why)
+static void give_up(struct handover *h, struct reason why)
 {
 	h->sending->may_have_arrived = true;
 	finish(h, uncovered(h->sending, ROUTE_SILENT, why));
@@ -79,7 +70,7 @@ static void note_path(struct handover *h, struct cover_reply *reply)
 	h->relays = hiding_json_names(reply->names, count);
 	hiding_write_names(op, reply->names, count, warns, text);
 	if (op->settings.verbose)
-		operation_warn(op, "sent under cover by way of %s", text);
+		operation_warn(op, REASON(SENT_COVERED, text));
 }
 
 static void confirmed(struct handover *h)
@@ -102,16 +93,13 @@ static void on_reply(uv_poll_t *poll, int status, int events)
 	if (status == 0 && size < 0 && errno == EAGAIN)
 		return;
 	if (size != sizeof(reply))
-		give_up(h, "your relaycall listen has ended before a receipt arrived");
+		give_up(h, REASON(COVER_LISTENER_ENDED));
 	else if (reply.news == COVER_LEFT)
 		note_path(h, &reply);
 	else if (reply.news == COVER_CONFIRMED)
 		confirmed(h);
 	else
-		finish(h,
-			uncovered(h->sending, ROUTE_UNUSABLE,
-				"your relaycall listen knows too few relays that forward boxes "
-				"(cover traffic messages), or does not know the contact's relay"));
+		finish(h, uncovered(h->sending, ROUTE_UNUSABLE, REASON(COVER_NO_PATH)));
 }
 
 static void on_timeout(uv_timer_t *timer)
@@ -119,10 +107,7 @@ static void on_timeout(uv_timer_t *timer)
 	const struct operation *op = timer->data;
 	struct handover *h = op->stage;
 
-	give_up(h, h->relays != NULL ? "no receipt has arrived: a relay may have restarted, or the "
-				       "contact may be offline"
-				     : "your relaycall listen had no free box (cover traffic "
-				       "message) for the text before the timeout");
+	give_up(h, h->relays != NULL ? REASON(COVER_NO_RECEIPT) : REASON(COVER_NO_FREE_BOX));
 }
 
 static void stop(void *stage)
@@ -130,7 +115,7 @@ static void stop(void *stage)
 	struct handover *h = stage;
 
 	h->sending->may_have_arrived = true;
-	finish(h, sending_fail(h->sending, BR_STOPPED, "interrupted", "interrupted"));
+	finish(h, sending_fail(h->sending, BR_STOPPED, "interrupted", REASON(INTERRUPTED)));
 }
 
 static bool send_request(const struct sending *s, int fd)
@@ -172,26 +157,24 @@ static bool hand_over(struct sending *s, int fd)
 	return true;
 }
 
-static const char *obstacle(const struct sending *s, int fd)
+static struct reason obstacle(const struct sending *s, int fd)
 {
 	static_assert(BOXED_TEXT_MAX == 492, "as the message says");
 	if (fd == -ECONNREFUSED)
-		return "cover traffic needs \"relaycall listen --cover always\", which is not "
-		       "running for this identity";
+		return REASON(COVER_NO_LISTENER);
 	if (s->message.has_devices || operation_has_devices(&s->op))
-		return "an identity with several devices cannot use boxes (cover traffic messages)";
+		return REASON(COVER_HAS_DEVICES);
 	if (s->route.transport == ROUTE_LETTER)
-		return "a letter cannot be carried by a box (cover traffic message)";
+		return REASON(COVER_NO_LETTERS);
 	if (s->text == NULL)
-		return "a file cannot be carried by a box (cover traffic message)";
+		return REASON(COVER_NO_FILES);
 	if ((s->op.flags & BR_HIDDEN) == 0)
-		return "only a hidden text can be carried by a box (cover traffic message)";
+		return REASON(COVER_NOT_HIDDEN);
 	if (s->offer.size > BOXED_TEXT_MAX)
-		return "a box (cover traffic message) holds at most 492 bytes of text";
+		return REASON(COVER_TEXT_TOO_LONG);
 	if (!s->message.has_thread)
-		return "the first text to a contact in 7 days needs a handshake, which cover "
-		       "traffic cannot carry";
-	return "your relaycall listen cannot be reached";
+		return REASON(COVER_NEEDS_HANDSHAKE);
+	return REASON(COVER_LISTENER_SILENT);
 }
 
 bool send_covered(struct sending *s)

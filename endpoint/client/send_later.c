@@ -30,22 +30,20 @@ static int on_done(struct operation *op, const struct mailing_result *result)
 		return BR_ERROR;
 	s->may_have_arrived |= result->unsure;
 	if (send_queue_takes(s, result))
-		return send_queue_add(s, result->text);
+		return send_queue_add(s, result->why);
 	if (s->route.failure == ROUTE_DEVICES && !result->unsure && result->code != BR_STOPPED &&
 		result->trouble != MAIL_BAD_KEYS) {
-		operation_warn(
-			op, "trying only the contact's first device, because %s", result->text);
+		operation_warn(op, REASON_FROM(result->why, FIRST_DEVICE_ONLY));
 		return ROUTE_UNUSABLE;
 	}
 	if ((op->flags & BR_LATER) == 0 && !result->reached) {
 		if (s->route.failure != ROUTE_UNREACHABLE &&
 			!exposure_allows(op->privacy, EXPOSURE_ITS_RELAY))
-			operation_warn(op, "no offline message (letter) was stored, because %s",
-				result->text);
+			operation_warn(op, REASON_FROM(result->why, LETTER_NOT_STORED));
 		return ROUTE_UNUSABLE;
 	}
 	return sending_fail(s, result->code,
-		result->code == BR_STOPPED ? "interrupted" : "not kept", result->text);
+		result->code == BR_STOPPED ? "interrupted" : "not kept", result->why);
 }
 
 static void on_progress(struct operation *op, uint64_t bytes)

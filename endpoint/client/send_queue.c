@@ -7,31 +7,27 @@
 #include <string.h>
 #include <time.h>
 
-// Names what would keep a later round of letters from sending the message, or returns NULL.
-static const char *obstacle(
+// Names what would keep a later round of letters from sending the message, or returns UNSPECIFIED.
+static struct reason obstacle(
 	const struct operation *op, const char *text, const struct contacts *book)
 {
 	const struct contacts_entry *entry = contacts_find_identity(book, op->contact.identity_key);
 
 	if (text == NULL)
-		return "only a text message can be queued: leave out --queue";
+		return REASON(QUEUE_NO_FILES);
 	if (strlen(text) > MAIL_TEXT_MAX)
-		return "the text is too long for a letter: shorten it, or leave out --queue";
+		return REASON(QUEUE_TEXT_TOO_LONG);
 	if ((op->flags & (BR_NOW | BR_BY_ADDRESS)) != 0)
-		return "a queued text is sent as a letter: leave out --now and --by-address, or "
-		       "leave out --queue";
+		return REASON(QUEUE_BAD_FLAGS);
 	if (entry == NULL || entry != contacts_find_delivery(book, op->contact.peer.delivery_key))
-		return "a text can be queued only for a stored contact: run relaycall contacts add "
-		       "NAME CARD";
+		return REASON(QUEUE_NEEDS_CONTACT);
 	if (entry->blocked)
-		return "no text is queued for a blocked contact: run relaycall contacts unblock "
-		       "NAME";
+		return REASON(QUEUE_BLOCKED);
 	if (contacts_entry_card(entry).relay_count == 0)
-		return "the contact's card names no relay: ask the contact for a new card";
+		return REASON(QUEUE_NEEDS_FAR_RELAY);
 	if (op->self.relay_count == 0)
-		return "sending a queued text needs your own relay: run relaycall id --relay "
-		       "ADDRESS";
-	return NULL;
+		return REASON(QUEUE_NEEDS_RELAY);
+	return REASON(UNSPECIFIED);
 }
 
 int send_queue_check(struct operation *op, const char *text)
@@ -41,9 +37,9 @@ int send_queue_check(struct operation *op, const char *text)
 
 	if (code != BR_OK)
 		return code;
-	const char *wrong = obstacle(op, text, book);
+	const struct reason wrong = obstacle(op, text, book);
 	contacts_release(book);
-	return wrong == NULL ? BR_OK : operation_fail(op, BR_INVALID, "%s", wrong);
+	return wrong.code == REASON_UNSPECIFIED ? BR_OK : operation_fail(op, BR_INVALID, wrong);
 }
 
 bool send_queue_has_earlier(struct sending *s)
@@ -91,10 +87,11 @@ bool send_queue_takes(struct sending *s, const struct mailing_result *result)
 	}
 }
 
-int send_queue_add(struct sending *s, const char *reason)
+int send_queue_add(struct sending *s, struct reason why)
 {
 	const struct mail_person to = mail_person_of(&s->op.contact);
 	struct mail_file file = {.op = &s->op};
+	char text[REASON_SIZE];
 	uint32_t until = 0;
 
 	if (mail_file_open(&file) != 0)
@@ -104,12 +101,11 @@ int send_queue_add(struct sending *s, const char *reason)
 	if (mail_file_close(&file) != 0)
 		return BR_ERROR;
 	if (result != 0)
-		return operation_fail(&s->op, BR_ERROR, OPERATION_NO_MEMORY);
+		return operation_fail(&s->op, BR_ERROR, REASON(NO_MEMORY));
 	if (s->route.failure != ROUTE_UNREACHABLE && !has_used_letters(s))
-		operation_warn(&s->op,
-			"this device has never used letters, so the relay may keep none: if the "
-			"text stays queued, send it without --queue while the contact listens");
+		operation_warn(&s->op, REASON(QUEUE_UNTRIED));
 	return sending_succeed(s, BR_QUEUED,
-		json_pack("{s:s,s:I,s:s}", "result", "queued", "until", (json_int_t)until,
-			"message", reason));
+		json_pack("{s:s,s:I,s:s,s:s}", "result", "queued", "until", (json_int_t)until,
+			"message", operation_describe(&s->op, &why, text), "reason",
+			reason_name(why.code)));
 }

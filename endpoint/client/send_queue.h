@@ -13,4 +13,4 @@ bool send_queue_has_earlier(struct sending *s);
 // Returns true if the message is to be queued after this failure of its letter.
 bool send_queue_takes(struct sending *s, const struct mailing_result *result);
 // Writes the message into the outbox, and emits BR_QUEUED.
-int send_queue_add(struct sending *s, const char *reason);
+int send_queue_add(struct sending *s, struct reason why);

@@ -38,22 +38,35 @@ int sending_succeed(struct sending *s, enum br_event_type type, json_t *more)
 	return BR_OK;
 }
 
-int sending_fail(struct sending *s, int code, const char *result, const char *text)
+static bool may_have_arrived(const struct sending *s)
 {
-	const char *advice = s->route.transport == ROUTE_LETTER && s->may_have_arrived
-				     ? "; the letter may have reached the relay and is also still "
-				       "in your outbox, so retry with relaycall mail, not with send"
-				     : "; the message may have arrived, so ask the contact before "
-				       "you send it again";
+	return s->may_have_arrived || s->route.boxed || s->lan_unconfirmed;
+}
 
-	s->may_have_arrived = s->may_have_arrived || s->route.boxed || s->lan_unconfirmed;
-	if (text != NULL)
-		operation_warn(&s->op, "%s%s", text, s->may_have_arrived ? advice : "");
+static void report_failure(struct sending *s, const char *result, struct reason why)
+{
+	char text[REASON_SIZE];
 	json_t *fields = json_pack("{s:s,s:s,s:o*}", "result", result, "message",
-		text != NULL ? text : s->op.notice, "may_have_arrived",
-		s->may_have_arrived ? json_true() : NULL);
-	report(s, (struct br_event){
-			  .type = BR_FAILED, .fields = fields, .description = s->op.notice});
+		operation_describe(&s->op, &why, text), "may_have_arrived",
+		may_have_arrived(s) ? json_true() : NULL);
+
+	report(s, (struct br_event){.type = BR_FAILED, .fields = fields, .why = &s->op.notice});
+}
+
+int sending_fail(struct sending *s, int code, const char *result, struct reason why)
+{
+	if (s->route.transport == ROUTE_LETTER && s->may_have_arrived)
+		operation_warn(&s->op, REASON_FROM(why, MAY_BE_STORED));
+	else
+		operation_warn(
+			&s->op, may_have_arrived(s) ? REASON_FROM(why, MAY_HAVE_ARRIVED) : why);
+	report_failure(s, result, why);
+	return code;
+}
+
+int sending_fail_as_noticed(struct sending *s, int code, const char *result)
+{
+	report_failure(s, result, s->op.notice);
 	return code;
 }
 
@@ -61,30 +74,20 @@ int sending_fail_transfer(struct sending *s, enum endpoint_transfer_state state)
 {
 	switch (state) {
 	case ENDPOINT_TRANSFER_DAMAGED:
-		return sending_fail(s, BR_ERROR, "damaged",
-			"the received data differs from the original: check whether the file "
-			"changed during the transfer");
+		return sending_fail(s, BR_ERROR, "damaged", REASON(DAMAGED));
 	case ENDPOINT_TRANSFER_UNREAD:
 		return sending_fail(s, BR_ERROR, "unread", sent_file_trouble(&s->file));
 	case ENDPOINT_TRANSFER_UNKEPT:
 		return sending_fail(s, BR_ERROR, "unkept",
-			s->text == NULL ? "the file has reached the contact, which could not write "
-					  "it: its disk may be full"
-					: "the contact's program received the text, but could not "
-					  "display it");
+			s->text == NULL ? REASON(FILE_NOT_KEPT) : REASON(TEXT_NOT_KEPT));
 	case ENDPOINT_TRANSFER_NO_FILES:
-		return sending_fail(s, BR_PEER, "declined",
-			"the contact has declined: it accepts no files (its relaycall listen has "
-			"no --dir)");
+		return sending_fail(s, BR_PEER, "declined", REASON(DECLINED_FILES));
 	case ENDPOINT_TRANSFER_TOO_LARGE:
-		return sending_fail(s, BR_PEER, "declined",
-			"the contact has declined: the file is larger than the contact's --limit "
-			"allows");
+		return sending_fail(s, BR_PEER, "declined", REASON(DECLINED_SIZE));
 	case ENDPOINT_TRANSFER_NO_ROOM:
-		return sending_fail(s, BR_PEER, "declined",
-			"the contact has declined: it has no free space for a file of this size");
+		return sending_fail(s, BR_PEER, "declined", REASON(DECLINED_SPACE));
 	default:
-		return sending_fail(s, BR_PEER, "silent", "the contact has stopped answering");
+		return sending_fail(s, BR_PEER, "silent", REASON(CONTACT_SILENT));
 	}
 }
 

@@ -8,10 +8,6 @@
 #include "endpoint/messages/route.h"
 #include "endpoint/messages/threaded.h"
 
-#define SENDING_NOT_CONTACT                                                                        \
-	"another identity answered instead of the contact, and got no content: ask the contact "   \
-	"for a new card, and compare the safety numbers"
-
 struct sending {
 	struct operation op;
 	uint8_t id[MESSAGE_ID_SIZE];
@@ -47,10 +43,11 @@ extern const struct sending_transport send_direct, send_by_lan, send_by_relay, s
 uint64_t sending_wait_ms(const struct sending *s, uint64_t usual_ms);
 // Emits the outcome, with the fields of `more`, which it releases. Returns BR_OK.
 int sending_succeed(struct sending *s, enum br_event_type type, json_t *more);
-// Emits a notice and BR_FAILED, and returns code. result: the word for programs. text NULL: the
-// last notice has the reason.
-int sending_fail(struct sending *s, int code, const char *result, const char *text);
+// Emits a notice and BR_FAILED, and returns code. result: the word for programs.
+int sending_fail(struct sending *s, int code, const char *result, struct reason why);
 // Does the same for a transfer that has ended in this state.
 int sending_fail_transfer(struct sending *s, enum endpoint_transfer_state state);
+// Emits only BR_FAILED, with the reason of the last notice.
+int sending_fail_as_noticed(struct sending *s, int code, const char *result);
 // Emits the progress of a file, four times a second at most and at its end.
 void sending_progress(struct sending *s, const char *way, uint64_t done);

@@ -47,12 +47,9 @@ bool sent_file_read(struct sent_file *file, uint64_t offset, uint8_t *out, size_
 	return whole && !file->changed;
 }
 
-const char *sent_file_trouble(const struct sent_file *file)
+struct reason sent_file_trouble(const struct sent_file *file)
 {
-	return file->changed ? "the file has changed while it was read, and the contact gets none "
-			       "of it: send it again once it is saved"
-			     : "the file could not be read to its end: check its disk, then send "
-			       "it again";
+	return file->changed ? REASON(FILE_CHANGED) : REASON(FILE_READ_FAILED);
 }
 
 void sent_file_close(struct sent_file *file)
@@ -76,7 +73,7 @@ static void watch_writes(struct sent_file *file, const char *path)
 
 static int cannot_read(struct operation *op, const char *name)
 {
-	return operation_fail(op, BR_ERROR, "cannot read %s: %s", name, strerror(errno));
+	return operation_fail(op, BR_ERROR, REASON(FILE_UNREADABLE, name, strerror(errno)));
 }
 
 static int use_copy(struct sent_file *file, int copy)
@@ -97,8 +94,7 @@ static int pack(struct operation *op, struct sent_file *file, const char *path,
 	const char *name = basename(whole);
 	size_t length = strnlen(name, ENDPOINT_OFFER_NAME_MAX - strlen(".tar"));
 	if (length == 0)
-		return operation_fail(
-			op, BR_ERROR, "%s is the root folder: give a folder inside it", path);
+		return operation_fail(op, BR_ERROR, REASON(FILE_IS_ROOT, path));
 	while (length > 1 && (name[length] & 0xc0) == 0x80) // cuts between characters of UTF-8
 		length--;
 	memcpy(mempcpy(offer->name, name, length), ".tar", sizeof(".tar"));
@@ -121,7 +117,7 @@ int sent_file_open(struct operation *op, struct sent_file *file, const char *pat
 	if (is_input)
 		path = "/dev/stdin";
 	if (is_input && isatty(file->fd))
-		operation_warn(op, "reading the file from the terminal: end it with Ctrl-D");
+		operation_warn(op, REASON(READING_TERMINAL));
 	*offer = (struct endpoint_offer){.kind = ENDPOINT_OFFER_FILE};
 	snprintf(offer->name, sizeof(offer->name), "%s", basename(path));
 	if (S_ISDIR(stat.st_mode))
@@ -131,13 +127,13 @@ int sent_file_open(struct operation *op, struct sent_file *file, const char *pat
 	else if (is_input || S_ISREG(stat.st_mode) || S_ISFIFO(stat.st_mode)) // /proc has no sizes
 		code = use_copy(file, spool_stream(op, file->fd, shown, file->key));
 	else
-		code = operation_fail(op, BR_ERROR, "%s is not a file", shown);
+		code = operation_fail(op, BR_ERROR, REASON(NOT_A_FILE, shown));
 	if (code != BR_OK)
 		return code;
 	if (fstat(file->fd, &file->was) != 0)
 		return cannot_read(op, shown);
 	offer->size = (uint64_t)file->was.st_size;
 	if (offer->size > ENDPOINT_TRANSFER_SIZE_MAX)
-		return operation_fail(op, BR_ERROR, "%s is too large", shown);
+		return operation_fail(op, BR_ERROR, REASON(FILE_TOO_LARGE, shown));
 	return BR_OK;
 }

@@ -52,9 +52,7 @@ static int open_copy(void)
 
 static int cannot_copy(struct operation *op, const char *name)
 {
-	return operation_fail(op, -1,
-		"cannot make a temporary copy of %s (%s): set TMPDIR to a folder with free space",
-		name, strerror(errno));
+	return operation_fail(op, -1, REASON(NO_TEMPORARY_COPY, name, strerror(errno)));
 }
 
 // Returns 0, or -1 after a message.
@@ -67,7 +65,8 @@ static int fill(struct operation *op, int copy, int from, const char *name,
 	randombytes_buf(key, SPOOL_KEY_SIZE);
 	for (ssize_t got; (got = read(from, bytes, sizeof(bytes))) != 0;) {
 		if (got < 0 && errno != EAGAIN && errno != EINTR)
-			return operation_fail(op, -1, "cannot read %s: %s", name, strerror(errno));
+			return operation_fail(
+				op, -1, REASON(FILE_UNREADABLE, name, strerror(errno)));
 		if (got < 0) {
 			(void)poll(&(struct pollfd){.fd = from, .events = POLLIN}, 1, -1);
 			continue;
@@ -127,22 +126,18 @@ int spool_folder(struct operation *op, const char *path, uint8_t key[static SPOO
 		return cannot_copy(op, path);
 	if (pipe2(ends, O_CLOEXEC) != 0) {
 		close(copy);
-		return operation_fail(op, -1, "cannot pack %s: %s", path, strerror(errno));
+		return operation_fail(op, -1, REASON(CANNOT_PACK, path, strerror(errno)));
 	}
 	const int trouble = start_tar(path, ends[1], &pid);
 	close(ends[1]);
 	const bool filled = trouble == 0 && fill(op, copy, ends[0], path, key) == 0;
 	close(ends[0]);
 	if (trouble != 0)
-		operation_warn(op, "cannot start tar to pack %s (%s): install GNU tar", path,
-			strerror(trouble));
+		operation_warn(op, REASON(NO_TAR, path, strerror(trouble)));
 	else if (waitpid(pid, &status, 0) == pid && status == 0 && filled)
 		return copy;
 	else if (filled)
-		operation_warn(op,
-			"tar could not pack all of %s, so nothing was sent: correct what it "
-			"reports above",
-			path);
+		operation_warn(op, REASON(TAR_FAILED, path));
 	close(copy);
 	return -1;
 }

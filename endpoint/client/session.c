@@ -12,7 +12,6 @@
 #include <sodium.h>
 
 #include <errno.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -126,16 +125,18 @@ bool session_trouble(struct session_relay *relay, const struct endpoint_event *e
 		if (patient) {
 			if (way_words_is_news(&relay->silence, way))
 				operation_warn(relay->session->op,
-					"no answer from relay %s%s; still trying", relay->text,
-					way);
+					REASON(RELAY_SILENT_YET, relay->text, way));
 			return false;
 		}
-		operation_warn(relay->session->op, "no answer from relay %s%s%s%s", relay->text,
-			relay->foreign ? " (the contact's relay)" : "",
-			way[0] != 0 ? way
-				    : ": check that the relay is running, and that UDP gets there "
-				      "and back",
-			gate_words_network(relay->session->op));
+		operation_warn(relay->session->op,
+			gate_words_network(relay->session->op,
+				reason_make(relay->foreign ? REASON_FAR_RELAY_SILENT
+							   : REASON_RELAY_SILENT,
+					REASON_VALUES(relay->text,
+						way[0] != 0 ? way
+							    : ": check that the relay is running, "
+							      "and that UDP gets there "
+							      "and back"))));
 		return give_up(relay);
 	}
 	if (event->type != ENDPOINT_REFUSED)
@@ -237,8 +238,7 @@ bool session_begin(struct session *session, struct operation *op, size_t first, 
 	session->op = op;
 	for (size_t i = first; code == BR_OK && i < first + count; i++) {
 		if (op->relays[i].found.address_count == 0) {
-			operation_warn(
-				op, "the relay's address cannot be found: %s", op->relays[i].why);
+			operation_warn(op, REASON(RELAY_UNRESOLVED, op->relays[i].why));
 			continue;
 		}
 		set_up_relay(session, &op->relays[i]);
@@ -246,8 +246,7 @@ bool session_begin(struct session *session, struct operation *op, size_t first, 
 		if (result == 0)
 			session->relay_count++;
 		else
-			code = operation_fail(
-				op, BR_ERROR, "cannot open a socket: %s", strerror(-result));
+			code = operation_fail(op, BR_ERROR, REASON(NO_SOCKET, strerror(-result)));
 	}
 	identity_wipe(&identity);
 	if (session->relay_count == 0) {

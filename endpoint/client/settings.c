@@ -164,11 +164,10 @@ int br_set(struct br *br, const char *key, const char *value)
 		}
 		if (row->kind == NUMBER)
 			return operation_fail(&br->base, BR_INVALID,
-				"%s cannot be \"%s\": give a number from %llu to %llu", key, value,
-				(unsigned long long)row->least, (unsigned long long)row->most);
-		return operation_fail(&br->base, BR_INVALID, "%s cannot be \"%s\": give %s", key,
-			value, wanted[row->kind]);
+				REASON(SETTING_OUT_OF_RANGE, key, value, REASON_NUMBER(row->least),
+					REASON_NUMBER(row->most)));
+		return operation_fail(
+			&br->base, BR_INVALID, REASON(BAD_SETTING, key, value, wanted[row->kind]));
 	}
-	return operation_fail(&br->base, BR_INVALID,
-		"there is no setting \"%s\": endpoint_client(3) lists the settings", key);
+	return operation_fail(&br->base, BR_INVALID, REASON(UNKNOWN_SETTING, key));
 }

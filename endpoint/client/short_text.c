@@ -36,10 +36,7 @@ static bool open_threaded(struct operation *op, const struct threads *threads, s
 	// A box may be a receipt for a sender with our identity. If it is a text, its sender
 	// notices.
 	if (!threaded_is_box(m->content, m->size) && admission_of_invitation(op, m->from))
-		operation_warn(op,
-			"the key for a short text from %s is missing: if the text does not arrive, "
-			"ask the sender to send it again without --by-address",
-			arrival_name(op, &from, name));
+		operation_warn(op, REASON(SHORT_TEXT_KEY_LOST, arrival_name(op, &from, name)));
 	return false;
 }
 

@@ -53,17 +53,11 @@ static void on_due(uv_poll_t *poll, int status, int events)
 static void on_told(void *context, bool covered)
 {
 	struct slot_clock *clock = context;
-	const char *text = covered ? "this call uses cover traffic, which continues for up to 20 s "
-				     "after the call ends"
-				   : "no cover traffic: the contact's program does not support "
-				     "--cover call, so an observer can see when this call is "
-				     "answered and when it ends; ask the contact to upgrade";
 
 	if (covered && clock->beat_ms == 0)
 		set(clock, uv_hrtime() / MS_NS + randombytes_uniform(PHONE_SLOT_MS));
-	operation_emit(clock->op, (struct br_event){.type = BR_NOTICE,
-					  .fields = json_pack("{s:b}", "covered", covered),
-					  .description = text});
+	operation_tell(clock->op, BR_NOTICE, json_pack("{s:b}", "covered", covered),
+		covered ? REASON(CALL_COVERED) : REASON(CALL_UNCOVERED));
 }
 
 struct slot_clock *slot_clock_open(struct operation *op, struct phone *phone)

@@ -12,8 +12,9 @@ struct syncing {
 static int on_done(struct operation *op, const struct mailing_result *result)
 {
 	op->partial = result->served && result->code == BR_UNREACHABLE;
-	return result->text[0] == 0 ? result->code
-				    : operation_fail(op, result->code, "%s", result->text);
+	return result->why.code == REASON_UNSPECIFIED
+		       ? result->code
+		       : operation_fail(op, result->code, result->why);
 }
 
 static void start(struct operation *op)

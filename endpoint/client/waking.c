@@ -44,8 +44,9 @@ static int change_record(struct waking *w)
 		result = wake_state_close(op->storage, &state, error);
 	}
 	(void)mail_file_close(&lock);
-	return result == 0 || w->goal == WAKING_RENEW ? BR_OK
-						      : operation_fail(op, BR_ERROR, "%s", error);
+	return result == 0 || w->goal == WAKING_RENEW
+		       ? BR_OK
+		       : operation_fail(op, BR_ERROR, REASON(STORAGE, error));
 }
 
 // Emits the public VAPID key. Returns false if it is not known yet.
@@ -74,8 +75,9 @@ static int on_done(struct operation *op, const struct mailing_result *result)
 	if (w->goal == WAKING_GET_KEY ? emit_key(op)
 				      : w->goal == WAKING_SUBSCRIBE && !w->removes && result->wakes)
 		return BR_OK;
-	return result->text[0] == 0 ? result->code
-				    : operation_fail(op, result->code, "%s", result->text);
+	return result->why.code == REASON_UNSPECIFIED
+		       ? result->code
+		       : operation_fail(op, result->code, result->why);
 }
 
 static void start(struct operation *op)
@@ -111,7 +113,7 @@ static struct waking *create(struct br *br, enum mail_waking_goal goal, br_id *i
 static int submit(struct waking *w, const char *fault, br_id *id)
 {
 	return operation_submit(&w->op,
-		fault != NULL ? operation_fail(&w->op, BR_INVALID, "%s", fault)
+		fault != NULL ? operation_fail(&w->op, BR_INVALID, REASON(BAD_PUSH_ARGUMENT, fault))
 			      : operation_prepare_receiving(&w->op),
 		id);
 }

@@ -12,14 +12,12 @@ void way_words_tell(struct operation *op, const struct relay_way_news *news)
 	char way[WAY_WORDS_SIZE];
 
 	if (news->way == RELAY_WAY_TLS)
-		operation_warn(op,
-			"UDP to the relay is blocked; the relay is reached by TLS on port %u%s",
-			news->port, news->by_proxy ? ", through the proxy" : "");
+		operation_warn(op, REASON(UDP_BLOCKED, REASON_NUMBER(news->port),
+					   news->by_proxy ? ", through the proxy" : ""));
 	else if (news->way == RELAY_WAY_UDP)
-		operation_warn(op, "UDP to the relay works again");
+		operation_warn(op, REASON(UDP_WORKS_AGAIN));
 	else if (news->in_call)
-		operation_warn(op, "your voice does not reach the relay%s; still trying",
-			way_words_trouble(op, news, way));
+		operation_warn(op, REASON(VOICE_BLOCKED, way_words_trouble(op, news, way)));
 }
 
 const char *way_words_trouble(const struct operation *op, const struct relay_way_news *news,

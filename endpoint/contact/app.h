@@ -9,9 +9,6 @@
 #include <stdint.h>
 
 #define APP_ID_RULE "up to 128 letters, digits and . _ -, such as org.example.chat"
-#define APP_OTHER                                                                                  \
-	"the card belongs to another application: use an identity with that app id, or ask for a " \
-	"card of this application"
 
 enum { APP_NAMESPACE_SIZE = 32 };
 

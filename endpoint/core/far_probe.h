@@ -5,9 +5,6 @@
 
 #include "endpoint/endpoint.h"
 
-#define FAR_PROBE_SILENT                                                                           \
-	"the contact's relay does not answer on the trunk from your relay: try again later"
-
 // Zeros: not asked.
 struct far_probe {
 	uint64_t call;

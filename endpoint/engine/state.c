@@ -4,6 +4,8 @@
 
 #include "endpoint/contact/app.h"
 
+#include <string.h>
+
 void state_open(struct state *state, const struct br_storage *storage, record_changed_fn *changed)
 {
 	*state = (struct state){.contacts = {.storage = storage, .changed = changed}};
@@ -14,8 +16,8 @@ void state_close(struct state *state)
 	contacts_store_clear(&state->contacts);
 }
 
-int state_load_identity(struct state *state, uint64_t app, unsigned flags, struct identity *out,
-	char error[IDENTITY_ERROR_SIZE])
+int state_load_identity(
+	struct state *state, uint64_t app, unsigned flags, struct identity *out, struct reason *why)
 {
 	const struct br_storage *storage = state->contacts.storage;
 	record_changed_fn *changed = state->contacts.changed;
@@ -27,8 +29,8 @@ int state_load_identity(struct state *state, uint64_t app, unsigned flags, struc
 
 	if (kept && (flags & STATE_SEEDS) == 0)
 		return STATE_KEPT;
-	const int result = as_stored ? identity_read(out, storage, error)
-				     : identity_load_app(out, storage, app, &made, error);
+	const int result = as_stored ? identity_read(out, storage, reason_storage(why))
+				     : identity_load_app(out, storage, app, &made, why);
 	if (result == 0 && kept && !made)
 		return STATE_KEPT;
 	state->is_checked = result == 0 && !as_stored;
@@ -40,12 +42,24 @@ int state_load_identity(struct state *state, uint64_t app, unsigned flags, struc
 	return made ? STATE_MADE : STATE_READ;
 }
 
-bool state_has_devices(struct state *state)
+// Brings the card up to date, and makes no identity. Returns false if there is none.
+static bool peek(struct state *state)
 {
-	char error[IDENTITY_ERROR_SIZE];
 	struct identity identity;
-	const int source = state_load_identity(state, 0, STATE_AS_STORED, &identity, error);
+	struct reason why;
+	const int source = state_load_identity(state, 0, STATE_AS_STORED, &identity, &why);
 
 	identity_wipe(&identity);
-	return source >= 0 && state->has_devices;
+	return source >= 0;
+}
+
+bool state_has_devices(struct state *state)
+{
+	return peek(state) && state->has_devices;
+}
+
+bool state_is_own(struct state *state, const uint8_t identity_key[ENDPOINT_KEY_SIZE])
+{
+	return peek(state) &&
+	       memcmp(state->card.identity_key, identity_key, ENDPOINT_KEY_SIZE) == 0;
 }

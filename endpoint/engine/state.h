@@ -28,8 +28,10 @@ void state_open(struct state *state, const struct br_storage *storage, record_ch
 void state_close(struct state *state);
 // Brings the card up to date, by identity_load_app. Fills *out, unless the result is STATE_KEPT
 // without STATE_SEEDS; the caller wipes it. Returns an enum state_source, or a negative errno and a
-// message.
+// reason.
 int state_load_identity(struct state *state, uint64_t app, unsigned flags, struct identity *out,
-	char error[IDENTITY_ERROR_SIZE]);
+	struct reason *why);
 // Returns true if the storage has an identity with several devices.
 bool state_has_devices(struct state *state);
+// Returns true if the storage has an identity with this key.
+bool state_is_own(struct state *state, const uint8_t identity_key[ENDPOINT_KEY_SIZE]);

@@ -122,7 +122,7 @@ const char *file_storage_init(struct file_storage *files, const char *identity)
 	else if (home != NULL && home[0] == '/')
 		length = snprintf(path, PATH_MAX, "%s/.config/blindrelay/identity", home);
 	else
-		files->problem = "there is no home folder: name a file with --identity";
+		files->problem = "there is no home folder: set HOME, or name the identity file";
 	if (length >= PATH_MAX)
 		files->problem = TOO_LONG;
 	return files->problem;

@@ -25,7 +25,7 @@ static void fail(struct mail_store *store, int error, const char *name)
 	if (store->error != 0)
 		return;
 	if (error == -EPROTONOSUPPORT)
-		what = "was written by a later release of relaycall: use that release";
+		what = "was written by a later release: use that release";
 	else if (error == -EBADMSG && name == state_name)
 		what = "is damaged: restore it from a backup, or remove it; if you remove it, "
 		       "letters now on their way to you cannot be opened";

@@ -37,7 +37,7 @@ struct hidden_boxes {
 	unsigned failure_count;
 	uint8_t cookie[NATIVE_COOKIE_SIZE];
 	uint8_t last[BOX_SIZE]; // the last box, should our relay want another cookie
-	const char *why;
+	enum reason_code why;
 };
 
 static void draw(void *context, void *out, size_t size)
@@ -63,7 +63,7 @@ struct hidden_boxes *hidden_boxes_create(const struct hidden_boxes_config *confi
 	boxes->config = *config;
 	boxes->config.relay_key = NULL;
 	boxes->calls = *calls;
-	boxes->why = "your relay does not answer";
+	boxes->why = REASON_BOX_OWN_SILENT;
 	boxes->has_relay = config->relay_key != NULL;
 	if (boxes->has_relay)
 		memcpy(boxes->relay_key, config->relay_key, sizeof(boxes->relay_key));
@@ -286,7 +286,7 @@ static void note_failure(struct hidden_boxes *boxes)
 
 // A relay that is being restarted may be unknown for a while. So what has left once is tried again
 // with what our own relay knows later.
-static void fail(struct hidden_boxes *boxes, const char *why, uint64_t now_ms)
+static void fail(struct hidden_boxes *boxes, enum reason_code why, uint64_t now_ms)
 {
 	boxes->why = why;
 	if (boxes->posting && boxes->left) {
@@ -314,20 +314,14 @@ static void try(struct hidden_boxes *boxes, uint64_t now_ms)
 	boxes->renewed = false;
 	boxes->tries %= HIDDEN_BOX_TRIES;
 	if (!last || !box_relay_of(boxes, last, now_ms, &to)) {
-		fail(boxes,
-			last ? "the contact's relay serves no boxes"
-			     : "your relay does not know the contact's relay",
-			now_ms);
+		fail(boxes, last ? REASON_BOX_FAR_UNSERVED : REASON_BOX_FAR_UNKNOWN, now_ms);
 		return;
 	}
 	const size_t size = boxes->calls.write(boxes->calls.context, address, payload);
 	const int result = hidden_boxes_send(boxes, &to, address, payload, size, now_ms);
 	sodium_memzero(payload, sizeof(payload));
 	if (result != 0) {
-		fail(boxes,
-			"your relay knows too few other relays that forward hidden messages "
-			"(boxes)",
-			now_ms);
+		fail(boxes, REASON_BOX_TOO_FEW_RELAYS, now_ms);
 		return;
 	}
 	boxes->due = now_ms + (++boxes->tries == HIDDEN_BOX_TRIES
@@ -362,13 +356,13 @@ static void look(struct hidden_boxes *boxes, uint64_t now_ms)
 	if (!directory->done || boxes->told_ready)
 		return;
 	if (directory->failed)
-		boxes->why = directory->teller.serves_none ? "your relay serves no circuits"
-							   : "your relay does not answer";
+		boxes->why = directory->teller.serves_none ? REASON_BOX_OWN_NO_MESH
+							   : REASON_BOX_OWN_SILENT;
 	else if (boxes->config.own_pinned &&
 		 memcmp(own->key, boxes->config.own_key, sizeof(own->key)) != 0)
-		boxes->why = "your relay presents a key that differs from the stored key";
+		boxes->why = REASON_BOX_OWN_KEY;
 	else if (!box_relay_of(boxes, own, now_ms, &ignored))
-		boxes->why = "your relay serves no boxes";
+		boxes->why = REASON_BOX_OWN_UNSERVED;
 	else {
 		memcpy(boxes->cookie, directory->teller.cookie, sizeof(boxes->cookie));
 		boxes->told_ready = true;
@@ -431,7 +425,7 @@ unsigned hidden_boxes_path(
 	return boxes->count;
 }
 
-const char *hidden_boxes_why(const struct hidden_boxes *boxes)
+enum reason_code hidden_boxes_why(const struct hidden_boxes *boxes)
 {
 	return boxes->why;
 }

@@ -12,6 +12,7 @@
 #pragma once
 
 #include "endpoint/mesh/directory.h"
+#include "endpoint/reasons.h"
 
 #include "lib/wire/box.h"
 
@@ -93,4 +94,4 @@ uint64_t hidden_boxes_tick(struct hidden_boxes *boxes, uint64_t now_ms);
 unsigned hidden_boxes_path(
 	const struct hidden_boxes *boxes, char names[static CELL_HOPS_MAX][64], bool *near);
 // Returns the reason for HIDDEN_BOXES_FAILED, as the end of a sentence.
-const char *hidden_boxes_why(const struct hidden_boxes *boxes);
+enum reason_code hidden_boxes_why(const struct hidden_boxes *boxes);

@@ -51,7 +51,7 @@ struct hidden *hidden_create(
 		hidden->output.lease = &hidden->lease;
 	}
 	hidden->active = -1;
-	hidden->why = TROUBLE_OWN_SILENT;
+	hidden->why = REASON_CIRCUIT_OWN_SILENT;
 	hidden->limit_at = config->limit_ms ? now_ms + config->limit_ms : ENDPOINT_NEVER;
 	memcpy(hidden->target.key, config->relay_key, sizeof(hidden->target.key));
 	memcpy(hidden->target.name, "the contact's relay", sizeof("the contact's relay"));
@@ -91,7 +91,7 @@ static void note_failure(struct hidden *hidden, const struct line *line)
 }
 
 // Counts a failure, and delays the next try. The first one is repeated at once, by other relays.
-static void back_off(struct hidden *hidden, const char *why, uint64_t now_ms)
+static void back_off(struct hidden *hidden, enum reason_code why, uint64_t now_ms)
 {
 	const unsigned doubled = ++hidden->failed < DOUBLED_MAX ? hidden->failed : DOUBLED_MAX;
 	hidden->why = why;
@@ -99,7 +99,7 @@ static void back_off(struct hidden *hidden, const char *why, uint64_t now_ms)
 }
 
 // Does the same for an unusable answer of our own relay. Pauses are short until the user knows.
-void hidden_ask_later(struct hidden *hidden, const char *why, uint64_t now_ms)
+void hidden_ask_later(struct hidden *hidden, enum reason_code why, uint64_t now_ms)
 {
 	back_off(hidden, why, now_ms);
 	if (hidden->failed < FAILURES_MAX)
@@ -180,7 +180,7 @@ static void build(struct hidden *hidden, struct line *line, uint64_t now_ms)
 		draw_path(wish, line);
 	}
 	if (line->count == 0) {
-		hidden_ask_later(hidden, TROUBLE_TOO_FEW, now_ms);
+		hidden_ask_later(hidden, REASON_CIRCUIT_TOO_FEW_RELAYS, now_ms);
 		return;
 	}
 	begin(hidden, line, CELL_LARGE, now_ms);
@@ -412,7 +412,7 @@ unsigned hidden_path(const struct hidden *hidden, char names[static CELL_HOPS_MA
 	return line->count;
 }
 
-const char *hidden_why(const struct hidden *hidden)
+enum reason_code hidden_why(const struct hidden *hidden)
 {
 	return hidden->why;
 }

@@ -16,6 +16,7 @@
 
 #include "endpoint/mesh/circuit.h"
 #include "endpoint/mesh/records.h"
+#include "endpoint/reasons.h"
 
 enum {
 	HIDDEN_CIRCUITS = 2,
@@ -86,4 +87,4 @@ void hidden_moved(struct hidden *hidden, const struct endpoint_transport *relay,
 unsigned hidden_path(const struct hidden *hidden, char names[static CELL_HOPS_MAX][64],
 	unsigned *round_trip_ms, bool *near);
 // Returns which relay has failed and what the user can do, as the end of a sentence.
-const char *hidden_why(const struct hidden *hidden);
+enum reason_code hidden_why(const struct hidden *hidden);

@@ -79,9 +79,9 @@ void hidden_ask_own(struct hidden *hidden, uint64_t now_ms)
 		if (hidden->config.hasty && !hidden->told_ready)
 			hidden->failed += FAILURES_HASTY - 1;
 		hidden_ask_later(hidden,
-			silent  ? TROUBLE_OWN_SILENT
-			: other ? TROUBLE_OWN_KEY
-				: TROUBLE_OWN_UNSERVED,
+			silent  ? REASON_CIRCUIT_OWN_SILENT
+			: other ? REASON_CIRCUIT_OWN_KEY
+				: REASON_CIRCUIT_OWN_UNSERVED,
 			now_ms);
 		if (silent) // the question's own tries were the pause
 			hidden->again_ms = now_ms + AGAIN_FIRST_MS;

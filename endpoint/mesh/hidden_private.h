@@ -54,7 +54,7 @@ struct hidden {
 	uint32_t failures[HIDDEN_FAILURES][CELL_HOPS_MAX];
 	unsigned failure_count;
 	uint32_t suspects[CELL_HOPS_MAX]; // of the last failure
-	const char *why;
+	enum reason_code why;
 	struct {
 		uint16_t size;
 		uint8_t data[CELL_LARGE_TEXT];
@@ -63,7 +63,7 @@ struct hidden {
 };
 
 // hidden.c
-void hidden_ask_later(struct hidden *hidden, const char *why, uint64_t now_ms);
+void hidden_ask_later(struct hidden *hidden, enum reason_code why, uint64_t now_ms);
 bool hidden_ends_at_own(const struct hidden *hidden);
 int hidden_best_line(const struct hidden *hidden);
 

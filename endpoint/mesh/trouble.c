@@ -4,38 +4,37 @@
 
 enum position { OWN, MIDDLE, LAST, POSITIONS };
 
-static const char *const silent[POSITIONS] = {
-	TROUBLE_OWN_SILENT,
-	"a middle relay does not answer; try again later",
-	"the contact's relay does not answer; try again later",
+static const enum reason_code silent[POSITIONS] = {
+	REASON_CIRCUIT_OWN_SILENT,
+	REASON_CIRCUIT_MIDDLE_SILENT,
+	REASON_CIRCUIT_FAR_SILENT,
 };
-static const char *const unserved[POSITIONS] = {
-	TROUBLE_OWN_UNSERVED,
-	"a middle relay serves no circuits; try again later",
-	"the contact's relay serves no circuits; ask its operator",
+static const enum reason_code unserved[POSITIONS] = {
+	REASON_CIRCUIT_OWN_UNSERVED,
+	REASON_CIRCUIT_MIDDLE_UNSERVED,
+	REASON_CIRCUIT_FAR_UNSERVED,
 };
-static const char *const unknown[POSITIONS] = {
-	TROUBLE_OWN_KEY,
-	"a middle relay cannot be found; try again later",
-	"the contact's relay is not in your relay's mesh; check that the card is up to date",
+static const enum reason_code unknown[POSITIONS] = {
+	REASON_CIRCUIT_OWN_KEY,
+	REASON_CIRCUIT_MIDDLE_UNKNOWN,
+	REASON_CIRCUIT_FAR_UNKNOWN,
 };
-static const char *const draining[POSITIONS] = {
-	("your own relay is draining; try again later, or add a second relay with relaycall id "
-	 "--second-relay"),
-	"a middle relay is draining; try again later",
-	"the contact's relay is draining; try again later",
+static const enum reason_code draining[POSITIONS] = {
+	REASON_CIRCUIT_OWN_DRAINING,
+	REASON_CIRCUIT_MIDDLE_DRAINING,
+	REASON_CIRCUIT_FAR_DRAINING,
 };
-static const char *const busy[POSITIONS] = {
-	"your own relay is overloaded; try again later",
-	"a middle relay is overloaded; try again later",
-	"the contact's relay is overloaded; try again later",
+static const enum reason_code busy[POSITIONS] = {
+	REASON_CIRCUIT_OWN_BUSY,
+	REASON_CIRCUIT_MIDDLE_BUSY,
+	REASON_CIRCUIT_FAR_BUSY,
 };
 
-const char *trouble_of_circuit(const struct hidden_circuit *circuit)
+enum reason_code trouble_of_circuit(const struct hidden_circuit *circuit)
 {
 	enum position at = circuit->built + 1 == circuit->count ? LAST : MIDDLE;
 	if (circuit->built == circuit->count)
-		return "a relay of the circuit has stopped answering; try again";
+		return REASON_CIRCUIT_BROKEN;
 	if (circuit->built == 0 || circuit->must_pay)
 		at = OWN;
 	switch (circuit->reason) {

@@ -1,28 +1,31 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Ends of calls, and steps of the search for a path, in words for users.
-#include "endpoint/phone/phone.h"
+#include "endpoint/phone/phone_texts.h"
+
+enum reason_code phone_end_reason(enum phone_end why)
+{
+	static const enum reason_code codes[] = {
+		[PHONE_END_BY_PEER] = REASON_PEER_HUNG_UP,
+		[PHONE_END_BY_SELF] = REASON_HUNG_UP,
+		[PHONE_END_DECLINED] = REASON_DECLINED,
+		[PHONE_END_REFUSED] = REASON_CALL_REFUSED,
+		[PHONE_END_NO_ANSWER] = REASON_NO_ANSWER,
+		[PHONE_END_UNREACHABLE] = REASON_CALLEE_ABSENT,
+		[PHONE_END_NOT_PEER] = REASON_CALL_WRONG_IDENTITY,
+		[PHONE_END_LOST] = REASON_CALL_LOST,
+		[PHONE_END_CANCELLED] = REASON_CALL_CANCELLED,
+		[PHONE_END_TAKEN] = REASON_CALL_TAKEN,
+		[PHONE_END_RELAY] = REASON_CALL_NOT_REGISTERED,
+		[PHONE_END_BROKEN] = REASON_CALL_PROTOCOL_ERROR,
+		[PHONE_END_BUSY] = REASON_CALLEE_BUSY,
+	};
+
+	return why >= PHONE_END_BY_PEER && why <= PHONE_END_BUSY ? codes[why] : REASON_CALL_ENDED;
+}
 
 const char *phone_end_text(enum phone_end why)
 {
-	static const char *const texts[] = {
-		[PHONE_END_BY_PEER] = "the other side has hung up",
-		[PHONE_END_BY_SELF] = "hung up",
-		[PHONE_END_DECLINED] = "the contact has declined",
-		[PHONE_END_REFUSED] = "the contact does not take calls from this identity",
-		[PHONE_END_NO_ANSWER] = "the contact does not answer",
-		[PHONE_END_UNREACHABLE] = ("the contact is not registered at its relay now: it may "
-					   "not be running relaycall answer"),
-		[PHONE_END_NOT_PEER] =
-			"an identity other than the contact's has answered; it heard no audio",
-		[PHONE_END_LOST] = "the contact is unreachable on all paths",
-		[PHONE_END_CANCELLED] = "the caller has given up",
-		[PHONE_END_TAKEN] = "the call was answered on another device",
-		[PHONE_END_RELAY] = "the relay does not accept this client",
-		[PHONE_END_BROKEN] = "the other side violates the protocol",
-		[PHONE_END_BUSY] = "the contact is busy with another call",
-	};
-
-	return why >= PHONE_END_BY_PEER && why <= PHONE_END_BUSY ? texts[why] : "ended";
+	return reason_sentence(phone_end_reason(why));
 }
 
 const char *phone_step_text(enum phone_step step)

@@ -1,11 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // relaycall id: who we are, as a card for others, in text or as a code. Makes the identity at first
 // use and notes the relays that it is given.
-#include "endpoint/account/card_json.h"
-#include "endpoint/account/contacts.h"
-#include "endpoint/account/lan_card.h"
-#include "endpoint/io/file_storage.h"
-#include "endpoint/account/safety_number.h"
 #include "endpoint/relaycall/qr.h"
 #include "endpoint/relaycall/run.h"
 
@@ -17,45 +12,23 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
-// ---- noting relays ----
+struct id_run {
+	struct run run;
+	int code; // of the callback of br_identity
+};
 
-static bool gives_relays(const struct relaycall_options *options)
-{
-	const struct endpoint_contact_relay *r = options->relays;
-	return r[0].address_count > 0 || r[0].has_key || r[1].address_count > 0 || r[1].has_key ||
-	       options->no_second_relay;
-}
+// ---- storing relays ----
 
-static void note_relays(struct identity *identity, const void *context)
-{
-	const struct relaycall_options *options = context;
-
-	for (size_t i = 0; i < ENDPOINT_CONTACT_RELAYS_MAX; i++) {
-		const struct endpoint_contact_relay *given = &options->relays[i];
-		struct endpoint_contact_relay *noted = &identity->relays[i];
-		if (given->address_count > 0) {
-			*noted = *given; // the noted key was the other relay's
-		} else if (given->has_key) {
-			noted->has_key = true;
-			memcpy(noted->key, given->key, ENDPOINT_KEY_SIZE);
-		}
-	}
-	if (options->no_second_relay)
-		memset(&identity->relays[1], 0, sizeof(identity->relays[1]));
-	identity->relay_count = identity->relays[0].address_count == 0   ? 0
-				: identity->relays[1].address_count == 0 ? 1
-									 : 2;
-}
-
-// Whether what is given goes together with what is noted.
-static int check_relays(const struct identity *identity, const struct relaycall_options *options)
+// Checks that the given relays go together with the stored ones.
+static int check_relays(
+	const struct endpoint_contact *stored, const struct relaycall_options *options)
 {
 	static const char *const option[] = {"--relay", "--second-relay"};
 	bool there[ENDPOINT_CONTACT_RELAYS_MAX];
 
 	for (size_t i = 0; i < ENDPOINT_CONTACT_RELAYS_MAX; i++) {
-		there[i] = identity->relays[i].address_count > 0 ||
-			   options->relays[i].address_count > 0;
+		there[i] =
+			stored->relays[i].address_count > 0 || options->relays[i].address_count > 0;
 		if (options->relays[i].has_key && !there[i])
 			return relaycall_fail(RELAYCALL_USAGE,
 				"%s-key needs a relay, but that relay is not set yet: also give %s",
@@ -65,6 +38,35 @@ static int check_relays(const struct identity *identity, const struct relaycall_
 		return relaycall_fail(RELAYCALL_USAGE, "there is no first relay yet: set it with "
 						       "--relay before you use --second-relay");
 	return RELAYCALL_OK;
+}
+
+static int store_relay(
+	const struct run *run, unsigned number, const struct endpoint_contact *stored)
+{
+	const struct endpoint_contact_relay *given = &run->options->relays[number];
+
+	if (number == 1 && run->options->no_second_relay)
+		return stored->relay_count > 1 ? br_relay(run->br, 1, NULL, NULL) : BR_OK;
+	if (given->address_count == 0 && !given->has_key)
+		return BR_OK;
+	const struct run_relay text = run_format_relay(given),
+			       old = run_format_relay(&stored->relays[number]);
+	return br_relay(run->br, number, given->address_count > 0 ? text.addresses : old.addresses,
+		given->has_key ? text.key : "none");
+}
+
+static bool store_relays(void *context, const struct br_event *identity)
+{
+	struct id_run *r = context;
+	const char *card = br_event_text(identity, "contact");
+	struct endpoint_contact stored = {0};
+
+	if (card != NULL && br_event_number(identity, "lan_only") == 0)
+		(void)endpoint_contact_parse(card, &stored);
+	r->code = check_relays(&stored, r->run.options);
+	for (unsigned i = 0; r->code == BR_OK && i < ENDPOINT_CONTACT_RELAYS_MAX; i++)
+		r->code = store_relay(&r->run, i, &stored);
+	return true;
 }
 
 // ---- showing ----
@@ -94,17 +96,15 @@ static int show_code(const char *text)
 	return RELAYCALL_OK;
 }
 
-static int show(const struct identity *identity, const struct relaycall_options *options, bool made)
+static int show(const struct br_event *identity, const struct relaycall_options *options, bool made)
 {
-	struct endpoint_contact contact;
-	char text[ENDPOINT_CONTACT_TEXT_SIZE], fingerprint[ENDPOINT_CONTACT_FINGERPRINT_SIZE];
+	const char *text = br_event_text(identity, "contact");
+	// The client has made a relative path absolute.
+	const char *path =
+		options->identity != NULL ? options->identity : br_event_text(identity, "identity");
 
-	identity_contact(identity, &contact);
-	struct contacts_store store = {.storage = identity->storage};
-	lan_card_complete(&contact, &store);
-	contacts_store_clear(&store);
 	if (options->fingerprint && !options->json) { // no relay is needed for it
-		puts(endpoint_contact_fingerprint(contact.identity_key, fingerprint));
+		puts(br_event_text(identity, "fingerprint"));
 		// Scripts read the fingerprint from stdout, so it stays alone there.
 		fflush(stdout);
 		fprintf(stderr,
@@ -112,24 +112,23 @@ static int show(const struct identity *identity, const struct relaycall_options 
 			"Compare the safety number: it covers every key of your card.\n"
 			"If your contact's relaycall shows no safety number, compare the "
 			"fingerprint above.\n",
-			safety_number(&contact, text));
+			br_event_text(identity, "safety_number"));
 		return RELAYCALL_OK;
 	}
-	if (contact.relay_count == 0)
+	if (text == NULL)
 		return relaycall_fail(RELAYCALL_FAILED,
-			"%s names no relay yet: relaycall id --relay ADDRESS[:PORT]",
-			identity->path);
-	if (endpoint_contact_format(&contact, text) != 0)
-		return relaycall_fail(
-			RELAYCALL_FAILED, "%s: its relays do not fit into a card", identity->path);
+			br_event_number(identity, "lan_only") != 0
+				? "%s names no relay yet: relaycall id --relay ADDRESS[:PORT]"
+				: "%s: its relays do not fit into a card",
+			path != NULL ? path : "the identity");
 	int result = options->qr_file == NULL
 			     ? 0
 			     : qr_write(text, options->qr_file, qr_format_of(options->qr_file));
 	if (result != 0)
 		return fail_code(result, options->qr_file);
 	if (options->json) {
-		json_t *object = card_json(&contact, text);
-		json_object_set_new(object, "identity", json_string(identity->path));
+		json_t *object = output_fields(identity);
+		json_object_set_new(object, "identity", json_string(path));
 		json_object_set_new(object, "made", json_boolean(made));
 		output_json(object);
 		return RELAYCALL_OK;
@@ -140,62 +139,34 @@ static int show(const struct identity *identity, const struct relaycall_options 
 	return code;
 }
 
-const struct file_storage *relaycall_files(const struct relaycall_options *options)
+static bool show_identity(void *context, const struct br_event *identity)
 {
-	static struct file_storage files;
+	struct id_run *r = context;
 
-	(void)file_storage_init(&files, options->identity); // the first read reports a problem
-	return &files;
+	r->code = show(identity, r->run.options, r->run.made);
+	return true;
 }
 
-static int load(const struct relaycall_options *options, struct identity *identity, bool *made)
+static int with_identity(struct id_run *r, br_event_fn *use)
 {
-	char error[IDENTITY_ERROR_SIZE];
+	const int code = br_identity(r->run.br, use, r);
 
-	if (identity_load_app(
-		    identity, &relaycall_files(options)->storage, options->app, made, error) != 0)
-		return relaycall_fail(RELAYCALL_FAILED, "%s", error);
-	file_storage_remove_leftovers(relaycall_files(options), identity);
-	if (*made && !options->json)
-		relaycall_fail(0, "made %s", identity->path);
-	if (identity->upgraded)
-		relaycall_fail(0, IDENTITY_UPGRADED, identity->path);
-	return RELAYCALL_OK;
-}
-
-// Stores the nearest relay, and reads the identity again.
-static int choose_nearest(const struct relaycall_options *options, struct identity *identity)
-{
-	struct run run = {.options = options};
-	int code = run_open(&run);
-	bool made;
-
-	if (code == BR_OK)
-		code = br_relay_nearest(run.br, &run.id);
-	code = run_wait(&run, code);
-	br_close(run.br);
-	return code == BR_OK ? load(options, identity, &made) : code;
+	return code == BR_OK ? r->code : code;
 }
 
 int relaycall_id(const struct relaycall_options *options)
 {
-	char error[IDENTITY_ERROR_SIZE];
-	struct identity identity;
-	bool made;
+	struct id_run r = {.run.options = options};
+	int code = run_open(&r.run);
 
-	int code = load(options, &identity, &made);
-	if (code != RELAYCALL_OK)
-		return code;
-	if (gives_relays(options)) {
-		code = check_relays(&identity, options);
-		if (code == RELAYCALL_OK &&
-			identity_change(&identity, note_relays, options, error) != 0)
-			code = relaycall_fail(RELAYCALL_FAILED, "%s", error);
-	}
-	if (code == RELAYCALL_OK && options->nearest)
-		code = choose_nearest(options, &identity);
-	if (code == RELAYCALL_OK)
-		code = show(&identity, options, made);
-	identity_wipe(&identity);
+	if (code == BR_OK)
+		code = br_set(r.run.br, "app", options->app);
+	if (code == BR_OK)
+		code = with_identity(&r, store_relays);
+	if (code == BR_OK && options->nearest)
+		code = run_wait(&r.run, br_relay_nearest(r.run.br, &r.run.id));
+	if (code == BR_OK)
+		code = with_identity(&r, show_identity);
+	br_close(r.run.br);
 	return code;
 }

@@ -9,6 +9,14 @@
 #include <string.h>
 #include <unistd.h>
 
+static const struct file_storage *files_of(const struct relaycall_options *options)
+{
+	static struct file_storage files;
+
+	(void)file_storage_init(&files, options->identity); // the first read reports a problem
+	return &files;
+}
+
 // False, and error: it cannot be found.
 static bool add(struct netcheck_relays *relays, enum relaymap_source source,
 	const struct endpoint_contact_relay *relay, char error[ENDPOINT_RESOLVE_WHY_SIZE])
@@ -56,7 +64,7 @@ static void apply_gate(struct netcheck_relays *relays, const struct relaycall_op
 	struct contacts contacts;
 
 	relays->own_only = true;
-	if (contacts_load(&contacts, &relaycall_files(options)->storage, error) != 0)
+	if (contacts_load(&contacts, &files_of(options)->storage, error) != 0)
 		return;
 	relays->own_only = !exposure_allows(contacts.strictest, EXPOSURE_ITS_RELAY);
 	if (!relays->own_only && relays->count == 0)
@@ -89,13 +97,13 @@ int netcheck_relays_find(struct netcheck_relays *relays, const struct relaycall_
 	int code = word == NULL ? RELAYCALL_OK : add_named(relays, word);
 	if (code != RELAYCALL_OK)
 		return code;
-	if (access(relaycall_files(options)->identity, F_OK) != 0) {
+	if (access(files_of(options)->identity, F_OK) != 0) {
 		if (word == NULL)
 			return relaycall_wrong_usage("netcheck needs a RELAY", NULL);
 		apply_gate(relays, options);
 		return RELAYCALL_OK;
 	}
-	if (identity_load(&identity, &relaycall_files(options)->storage, &made, error) != 0)
+	if (identity_load(&identity, &files_of(options)->storage, &made, error) != 0)
 		return relaycall_fail(RELAYCALL_FAILED, "%s", error);
 	for (size_t i = 0; i < identity.relay_count; i++)
 		add(relays, RELAYMAP_OWN, &identity.relays[i], error);
@@ -106,5 +114,5 @@ int netcheck_relays_find(struct netcheck_relays *relays, const struct relaycall_
 	return relays->count > 0
 		       ? RELAYCALL_OK
 		       : relaycall_fail(RELAYCALL_UNREACHABLE, "no relay of %s can be found: %s",
-				 relaycall_files(options)->identity, error);
+				 files_of(options)->identity, error);
 }

@@ -160,7 +160,8 @@ static int read_id_option(int c, struct relaycall_options *o, unsigned *given)
 		o->nearest = true;
 		return -1;
 	case OPTION_APP:
-		return app_tag_parse(optarg, &o->app)
+		o->app = optarg;
+		return app_tag_parse(optarg, &(uint64_t){0})
 			       ? -1
 			       : relaycall_wrong_usage("--app needs " APP_ID_RULE, optarg);
 	case OPTION_QR:

@@ -26,7 +26,7 @@ struct relaycall_options {
 	bool nearest;           // --nearest
 	bool qr;                // --qr
 	const char *qr_file;    // --qr-file
-	uint64_t app;           // the tag of --app; 0: not given
+	const char *app;        // NULL: not given
 	bool fingerprint;       // --fingerprint
 	unsigned epoch_seconds; // --epoch; 0: as usual
 	const char *tokens;     // --tokens: a tokens file; NULL: none
@@ -122,6 +122,3 @@ bool relaycall_read_number(const char *text, uint64_t least, uint64_t most, uint
 
 // "relaycall: ..." and a newline to stderr; returns code.
 int relaycall_fail(int code, const char *format, ...) __attribute__((format(printf, 2, 3)));
-
-// Returns the storage of the identity that the options name.
-const struct file_storage *relaycall_files(const struct relaycall_options *options);

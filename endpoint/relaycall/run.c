@@ -17,6 +17,7 @@ static bool on_event(void *context, const struct br_event *event)
 	switch (br_event_type(event)) {
 	case BR_NOTICE:
 	case BR_IDENTITY_CHANGED:
+		run->made |= br_event_number(event, "made") != 0;
 		if (!run->options->json || br_event_number(event, "made") == 0)
 			relaycall_fail(0, "%s", description);
 		break;
@@ -49,21 +50,28 @@ static bool on_event(void *context, const struct br_event *event)
 	return true;
 }
 
-static int set_relay(struct br *br, const char *key, const struct endpoint_contact_relay *relay)
+struct run_relay run_format_relay(const struct endpoint_contact_relay *relay)
 {
-	enum { ADDRESS_SIZE = ENDPOINT_CONTACT_NAME_MAX + 8 };
-	char text[ENDPOINT_CONTACT_ADDRESSES_MAX * ADDRESS_SIZE + 1] = "";
+	struct run_relay text = {0};
 	size_t at = 0;
 
 	for (size_t i = 0; i < relay->address_count; i++) {
-		text[at++] = ' ';
+		text.addresses[at++] = ' ';
 		at += strlen(endpoint_contact_address_format(
-			&relay->addresses[i], text + at, ADDRESS_SIZE));
+			&relay->addresses[i], text.addresses + at, sizeof(text.addresses) - at));
 	}
-	const int code = br_set(br, key, at > 0 ? text : NULL);
-	sodium_bin2base64(
-		text, sizeof(text), relay->key, sizeof(relay->key), sodium_base64_VARIANT_ORIGINAL);
-	return code == BR_OK && relay->has_key ? br_set(br, "relay-key", text) : code;
+	if (relay->has_key)
+		sodium_bin2base64(text.key, sizeof(text.key), relay->key, sizeof(relay->key),
+			sodium_base64_VARIANT_ORIGINAL);
+	return text;
+}
+
+static int set_relay(struct br *br, const char *key, const struct endpoint_contact_relay *relay)
+{
+	const struct run_relay text = run_format_relay(relay);
+	const int code = br_set(br, key, relay->address_count > 0 ? text.addresses : NULL);
+
+	return code == BR_OK && relay->has_key ? br_set(br, "relay-key", text.key) : code;
 }
 
 int run_open(struct run *run)
@@ -99,7 +107,9 @@ int run_open(struct run *run)
 
 	if (br_open(&run->br, o->identity, on_event, run) != BR_OK)
 		return relaycall_fail(RELAYCALL_FAILED, "%s", br_error(NULL));
-	int code = set_relay(run->br, "relay", &o->relays[0]);
+	int code = run_add_advice(run->br);
+	if (code == BR_OK)
+		code = set_relay(run->br, "relay", &o->relays[0]);
 	if (code == BR_OK)
 		code = set_relay(run->br, "stun", &o->stun);
 	for (size_t i = 0; code == BR_OK && i < sizeof(numbers) / sizeof(numbers[0]); i++) {

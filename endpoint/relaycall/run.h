@@ -11,14 +11,24 @@ struct run {
 	br_id id;             // the verb's operation
 	br_id call;           // a signal ends this instead; 0: none
 	const char *farewell; // is printed at the first signal; may be NULL
+	bool made;            // the client has made the identity
 	struct questions questions;
 	uv_signal_t signals[3];
 	// Gets the events that are not common. The verb's struct begins with its run. May be NULL.
 	void (*event)(struct run *run, const struct br_event *event);
 };
 
+struct run_relay {
+	char addresses[ENDPOINT_CONTACT_ADDRESSES_MAX * (ENDPOINT_CONTACT_NAME_MAX + 9) + 1];
+	char key[2 * ENDPOINT_KEY_SIZE];
+};
+
 // Opens the client with the settings of the options. Returns an exit code.
 int run_open(struct run *run);
+// Gives the client the sentences of advice.c.
+int run_add_advice(struct br *br);
+// Formats a relay as br_set and br_relay take it. A missing part is "".
+struct run_relay run_format_relay(const struct endpoint_contact_relay *relay);
 // Begins to read answers from the standard input. Each accepts or ends the id of its question.
 void run_read_answers(struct run *run);
 // Waits for run->id, if code is BR_OK. Returns the exit code. The verb then calls br_close.

@@ -82,7 +82,7 @@ services_c := $(filter-out controlplane/services/main.c,$(wildcard $(patsubst %,
 controlplane_c := $(filter-out controlplane/main.c controlplane/relayctl/% controlplane/front/% controlplane/services/%,$(wildcard controlplane/*.c controlplane/*/*.c))
 # Of voice/ the library has what needs no device; relaycall has all of it.
 endpoint_c := $(wildcard $(patsubst %,endpoint/%/*.c,core io lan contact session behaviour agent punch paths portmap quality group phone relaymap netcheck transfer mesh stream mail quic account engine messages client)) \
-	$(patsubst %,endpoint/voice/%.c,arrivals encode playout receiver timescale)
+	$(patsubst %,endpoint/voice/%.c,arrivals encode playout receiver timescale) endpoint/reasons.c
 relaycall_c := $(filter-out endpoint/relaycall/relaycall.c $(endpoint_c),$(wildcard endpoint/relaycall/*.c endpoint/voice/*.c))
 relayload_c := $(filter-out perf/load/main.c,$(wildcard perf/load/*.c)) $(patsubst %,perf/generator/%.c,socket_endpoint turn_request)
 bpf_c := $(wildcard ebpf/*.bpf.c)

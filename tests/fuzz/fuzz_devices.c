@@ -42,7 +42,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	DEMAND(sodium_init() >= 0);
 	try_code(data, size);
 	device_key(seed, card.identity_key);
-	DEMAND(identity_begin_joining(&storage, &card, error) == 0);
+	DEMAND(identity_begin_joining(&storage, &card, &(struct reason){0}) == 0);
 	DEMAND(identity_read(&own, &storage, error) == 0);
 	DEMAND(grant_take(&own, data, size, error) == 0);
 	for (unsigned i = 0; (size = grant_part(&grant, i, part)) > 0; i++)

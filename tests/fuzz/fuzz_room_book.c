@@ -44,10 +44,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	const struct br_storage storage = {
 		.context = &(struct input){data, size}, .read = read_input};
-	char error[CONTACTS_ERROR_SIZE] = "";
+	struct reason why = {0};
 
-	if (sodium_init() < 0 ||
-		(room_book_each(&storage, check, NULL, error) != 0 && error[0] == 0))
+	if (sodium_init() < 0 || (room_book_each(&storage, check, NULL, &why) != 0 &&
+					 why.code == REASON_UNSPECIFIED))
 		abort();
 	return 0;
 }

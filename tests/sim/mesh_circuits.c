@@ -195,7 +195,7 @@ void circuits_check(void)
 		if (client->ready_us == 0 || taken_s > READY_S)
 			mesh_fail("no circuit leads from relay %u to relay %u within %d s: %s",
 				client->own->number, client->home->number, READY_S,
-				hidden_why(client->hidden));
+				reason_sentence(hidden_why(client->hidden)));
 		if (taken_s > circuit_figures.slowest_s)
 			circuit_figures.slowest_s = taken_s;
 		said += client->said;

@@ -5,7 +5,8 @@ import {gcm} from "@noble/ciphers/aes.js";
 import {Client} from "./client.js";
 import {openDatabase} from "./database_store.js";
 import type {Platform} from "./platform.js";
-import {BlindrelayError, type Options} from "./types.js";
+import {ownError} from "./events.js";
+import type {Options} from "./types.js";
 
 export * from "./types.js";
 export type {Client};
@@ -16,7 +17,7 @@ async function compile(url: string | URL = new URL("./blindrelay.wasm", import.m
   try {
     return await WebAssembly.compile(await (await fetch(url)).arrayBuffer());
   } catch (error) {
-    throw new BlindrelayError("failed", `cannot load ${String(url)} (${String(error)}): `
+    throw ownError("failed", "NO_WASM", `cannot load ${String(url)} (${String(error)}): `
       + "give the file's URL as the option wasm, and check the page's content security policy");
   }
 }

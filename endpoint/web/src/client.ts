@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The client that applications use. docs/applications.md is its manual.
 import {Engine} from "./engine.js";
-import {toContact, toName, toSent} from "./events.js";
+import {ADVICE, ownError, toContact, toName, toSent} from "./events.js";
 import {Inbox} from "./inbox.js";
 import type {Platform} from "./platform.js";
 import {Receiver} from "./receiver.js";
 import {Records} from "./records.js";
-import {BlindrelayError} from "./types.js";
+import type {BlindrelayError} from "./types.js";
 import type {
   Contact, Device, Join, Name, Options, ReceiveOptions, Received, SendOptions, Sent, Store,
 } from "./types.js";
@@ -17,8 +17,8 @@ const LETTER_MAX = 14_580;
 const FILE_MAX = 2 ** 30;
 const TOKENS_HEAD = "blindrelay-tokens 1";
 
-function demand(holds: unknown, message: string): asserts holds {
-  if (!holds) throw new BlindrelayError("invalid", message);
+function demand(holds: unknown, message: string, reason = "BAD_ARGUMENT"): asserts holds {
+  if (!holds) throw ownError("invalid", reason, message);
 }
 
 /** Returns a name, card or setting for C, which would take a number for a pointer. */
@@ -30,7 +30,7 @@ function word(value: unknown, what: string): string {
 /** Checks the content of a message, and copies what the caller could change. */
 function checked(content: unknown): string | Uint8Array | Blob {
   if (content instanceof Blob) {
-    demand(content.size <= FILE_MAX, "the file is larger than 1 GiB: send it in parts");
+    demand(content.size <= FILE_MAX, "the file is larger than 1 GiB: send it in parts", "FILE_TOO_LARGE");
     return content;
   }
   const isText = typeof content === "string";
@@ -38,7 +38,7 @@ function checked(content: unknown): string | Uint8Array | Blob {
   const view = isText ? new TextEncoder().encode(content) : content instanceof ArrayBuffer ? new DataView(content)
     : content;
   demand(ArrayBuffer.isView(view), "the content has a wrong type: give a string, a Uint8Array or a File");
-  demand(view.byteLength <= LETTER_MAX, "a letter holds 14,580 bytes at most: send a File");
+  demand(view.byteLength <= LETTER_MAX, "a letter holds 14,580 bytes at most: send a File", "LETTER_TOO_LONG");
   return isText ? content : new Uint8Array(view.buffer, view.byteOffset, view.byteLength).slice();
 }
 
@@ -46,7 +46,7 @@ export class Client {
   readonly #records: Records;
   readonly #engine: Engine;
   readonly #receiver: Receiver;
-  readonly #onNotice: (text: string) => void;
+  readonly #onNotice: (text: string, reason: string) => void;
   readonly #lanes = new Map<string, Queue>();
   readonly #inbox: Inbox;
   readonly #introduced = new Map<string, number>();
@@ -100,7 +100,7 @@ export class Client {
     to = word(to, "the recipient");
     const contact = await (to.startsWith("@") ? this.findName(to) : this.#engine.turn(() => this.#recipient(to)));
     const run = async (name: string, ...values: (string | number | Uint8Array)[]) => {
-      if (this.#closed) throw new BlindrelayError("stopped", "the client is closed: open another one");
+      if (this.#closed) throw ownError("stopped", "CLOSED", "the client is closed: open another one");
       return toSent(await this.#engine.run(name, [contact.name, ...values], begin));
     };
     const introduce = () => this.#introduce(contact, () => run("br_send_card"));
@@ -211,7 +211,7 @@ export class Client {
     return this.#engine.turn(() => {
       const lines = (all: string) => all.split("\n").map(line => line.trim()).filter(line => line);
       const added = lines(word(text, "the text")), kept = lines(new TextDecoder().decode(this.#records.get("tokens")));
-      demand(added[0] === TOKENS_HEAD, "this is not a token file: get one with relaycall token take");
+      demand(added[0] === TOKENS_HEAD, "this is not a token file: get one with relaycall token take", "BAD_TOKEN_FILE");
       this.#records.set("tokens", new TextEncoder().encode([...new Set([...added, ...kept]), ""].join("\n")));
     });
   }
@@ -223,7 +223,10 @@ export class Client {
     return this.#engine.close();
   }
 
-  #configure({app, known = false, limit = 256 << 20, timeout = 10}: Options): void {
+  #configure({app, known = false, limit = 256 << 20, timeout = 10, sentences}: Options): void {
+    for (const [reason, sentence] of Object.entries({...ADVICE, ...sentences})) {
+      this.#engine.call("br_reword", reason, word(sentence, `the sentence of ${reason}`));
+    }
     demand(Number.isInteger(limit) && limit >= 0 && limit <= FILE_MAX, "the option limit is wrong: give 0 to 2 ** 30");
     for (const [name, value] of Object.entries({app, known, limit, timeout})) {
       if (value !== undefined) this.#engine.call("br_set", name, String(value));
@@ -240,7 +243,8 @@ export class Client {
       if (secondRelay) store(1, secondRelay, "secondRelay.");
       this.#own = toContact(this.#engine.call("web_card")[0]);
       demand(move || !before || [before, published].includes(this.card),
-        "the store has other relays or keys: leave them out, or set the option move and give contacts the new card");
+        "the store has other relays or keys: leave them out, or set the option move and give contacts the new card",
+        "RELAYS_DIFFER");
     } catch (error) {
       this.#records.set("identity", identity);
       throw error;
@@ -299,9 +303,10 @@ export class Client {
     try {
       await send();
     } catch (error) {
-      const {code, message} = error as BlindrelayError;
+      const {code, message, reason, details} = error as BlindrelayError;
       if (code === "peer") return; // an earlier release reads no cards
-      throw new BlindrelayError(code, message.split(";")[0]); // the message itself has surely not left
+      // The message itself has surely not left, and the outcome's sentence lacks the advice for one that may have.
+      throw ownError(code, reason, details.message as string | undefined ?? message);
     }
     this.#introduced.set(identity, Date.now());
   }

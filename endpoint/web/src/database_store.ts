@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A store in IndexedDB. Web Locks keep tabs and workers apart.
-import {BlindrelayError, type Store} from "./types.js";
+import {ownError} from "./events.js";
+import type {Store} from "./types.js";
 
 const TABLE = "records";
 const BLOB_SIZE = 16 << 20; // browsers limit the size of other values
@@ -14,7 +15,7 @@ function resultOf<T>(request: IDBRequest<T>): Promise<T> {
 
 export async function openDatabase(databaseName: string): Promise<Store> {
   if (!navigator.locks) {
-    throw new BlindrelayError("failed", "this page has no Web Locks: serve it by HTTPS or from localhost");
+    throw ownError("failed", "NO_WEB_LOCKS", "this page has no Web Locks: serve it by HTTPS or from localhost");
   }
   const opening = indexedDB.open(databaseName, 1);
   opening.onupgradeneeded = () => opening.result.createObjectStore(TABLE);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Runs the C client. Each entry into it is a turn: one transaction of the store. Requests and events of a turn
 // leave only when its changes are durable. If they cannot be written, the engine stops, as if it had crashed.
-import {EventType, type Fields, failure, reword} from "./events.js";
+import {EventType, type Fields, failure, ownError} from "./events.js";
 import {exchange} from "./exchange.js";
 import {Files} from "./files.js";
 import type {Platform} from "./platform.js";
@@ -14,14 +14,14 @@ export interface Begin extends SendOptions {
   /** Settings of br_set for this operation alone. */
   onDevice?: (fields: Fields) => void;
   settings?: Record<string, string>;
-  onNotice?: (text: string) => void;
+  onNotice?: (text: string, reason: string) => void;
 }
 
 interface Operation extends Begin {
   resolve(fields: Fields): void;
   reject(error: Error): void;
   fields: Fields; // of its last event
-  notices: string[];
+  notices: [text: string, reason: string][];
 }
 
 export class Engine {
@@ -32,6 +32,7 @@ export class Engine {
   private br = 0;
   private idAt = 0;
   private items: Fields[] = [];
+  private notice?: Fields; // the last one of a function
   private effects: (() => void)[] = [];
   private timer?: ReturnType<typeof setTimeout>;
   private turns = 0; // that wait or run
@@ -60,7 +61,7 @@ export class Engine {
   call(name: string, ...values: Argument[]): Fields[] {
     this.items = [];
     const code = this.wasm.call(name, this.br, ...values);
-    if (code) throw failure(code, this.wasm.text(this.wasm.call("br_error", this.br)));
+    if (code) throw failure(code, this.wasm.text(this.wasm.call("br_error", this.br)), this.notice!);
     return this.items;
   }
 
@@ -70,7 +71,7 @@ export class Engine {
     try {
       done = await this.records.transact(() => this.enter(work));
     } catch (error) {
-      this.stop(new BlindrelayError("failed", `the client has stopped (${String(error)}): fix that, and open it anew`));
+      this.stop(ownError("failed", "STORAGE", `the client has stopped (${String(error)}): fix that, and open it anew`));
     }
     this.turns--;
     if (this.stopped || !done) throw this.stopped!;
@@ -92,7 +93,7 @@ export class Engine {
     options.signal?.addEventListener("abort", end);
     return new Promise<Fields>((resolve, reject) => {
       this.turn(() => {
-        if (options.signal?.aborted) throw new BlindrelayError("stopped", "interrupted");
+        if (options.signal?.aborted) throw ownError("stopped", "INTERRUPTED", "interrupted");
         const settings = Object.entries(options.settings ?? {});
         try {
           for (const [key, value] of settings) this.call("br_set", key, value);
@@ -113,7 +114,7 @@ export class Engine {
       await this.turn(() => this.operations.forEach((_, id) => this.call("br_end", BigInt(id)))).catch(() => {});
       await sleep(10);
     }
-    this.stop(new BlindrelayError("stopped", "the client is closed: open another one"));
+    this.stop(ownError("stopped", "CLOSED", "the client is closed: open another one"));
   }
 
   private stop(error: BlindrelayError): void {
@@ -147,20 +148,22 @@ export class Engine {
     const operation = this.operations.get(id);
     this.arrive(type, fields);
     if (type === EventType.Item) this.items.push(fields);
+    if (type === EventType.Notice && id === 0) this.notice = fields;
     if (!operation) return;
     const warns = type === EventType.Waking && ["gone", "failed"].includes(String(fields.state));
     if (type === EventType.Progress) this.effects.push(() => operation.onProgress?.(fields.done, fields.bytes));
     else if (type === EventType.Device) this.effects.push(() => operation.onDevice?.(fields));
-    else if (type === EventType.Notice || warns) operation.notices.push(description);
+    else if (type === EventType.Notice || warns) operation.notices.push([description, fields.reason]);
     else if (type !== EventType.Done) operation.fields = fields;
     if (type !== EventType.Done) return;
     const fails = fields.code !== 0 && !fields.partial;
-    for (const notice of operation.notices) {
-      if (!fails || !notice.startsWith(description)) this.effects.push(() => operation.onNotice?.(reword(notice)));
+    for (const [text, reason] of operation.notices) {
+      const isFailure = fails && reason === fields.reason && text.startsWith(description);
+      if (!isFailure) this.effects.push(() => operation.onNotice?.(text, reason));
     }
     this.effects.push(() => {
       this.operations.delete(id);
-      if (fails) operation.reject(failure(fields.code, description, operation.fields));
+      if (fails) operation.reject(failure(fields.code, description, {...operation.fields, ...fields}));
       else operation.resolve(operation.fields);
     });
   }

@@ -27,6 +27,7 @@ export interface Fields {
   name: string;
   partial?: boolean;
   path: string;
+  reason: string;
   safety_number: string;
   state?: Sent["state"];
   text?: string;
@@ -35,38 +36,38 @@ export interface Fields {
   written?: number;
 }
 
-const ADVICE: [RegExp, string][] = [
-  [/run relaycall listen, answer or mail/, "go online"],
-  [/; run the same command again to resume/, ""],
-  [/(get tokens with )?relaycall token, and (add )?--tokens FILE|add --tokens FILE/, "add some"],
-  [/relaycall contacts accept \S+ CARD/, "replaceContact()"],
-  [/relaycall contacts remove \S+/, "changeContact()"],
-  [/relaycall contacts\b/, "contacts()"],
-  [/relaycall mail\b/, "receive()"],
-  [/relaycall sent\b/, "sent()"],
-  [/; `relaycall id` prints one/, ": copy it again"],
-  [/ \(relaycall send --later\)/, ""],
-  [/--(limit|known)/, "the option $1"],
-  [/number 0 or 1, and up to four /, ""],
-  [/ without a card: endpoint_client.*/, ": use remove, block, unblock or a privacy setting"],
-  [/identity is already stored under that name/, "$&; remove that contact first to rename it"],
-  [/call br_relay first/, "give the options relay and key"],
-  [/run relaycall devices remove first/, 'call removeDevice("first")'],
-  [/(run|use) relaycall devices join( with your card| again, or remove identity)?/, "open with the option join"],
-  [/relaycall devices\b/, "devices()"],
-  [/a new file with --identity/, "another store"],
-  [/run relaycall name claim/, "claim"],
-];
+/** The sentences that name this package's methods and options, by reason code. */
+export const ADVICE: Record<string, string> = {
+  BAD_CONTACT_ACTION: 'there is no action "{action}": use remove, block, unblock or a privacy setting',
+  BAD_RELAY: "{what}: give relay addresses as HOST[:PORT]",
+  CARD_NEEDS_RELAY: "{what}: give the options relay and key",
+  CONTACT_EXISTS: "{what}: the card's identity is already stored under that name; remove that contact to rename it",
+  CONTACT_MOVED: "{what}, and this card names another place: only if {name} gave you the card, call replaceContact()",
+  DEVICE_DISPLACED: "{what}: open with the option join",
+  DEVICE_UNLISTED: "{what}: open with the option join",
+  FIRST_DEVICE_AWAY: '{what}: fetch letters on that device, or call removeDevice("first")',
+  IDENTITY_CHANGED: "{what}: compare the new card's safety number with {name}. If it matches, call replaceContact()",
+  JOIN_UNFINISHED: "{what}: open with the option join",
+  LETTER_EXPIRED: "{what}; see sent()",
+  MAY_BE_STORED: "{cause}; the letter may have reached the relay, so retry with receive(), not with send()",
+  NOT_FIRST_DEVICE: '{what}: use that device. If it is lost, call removeDevice("first")',
+  RESUMABLE: "{cause}",
+  TOKEN_WANTED: "{what}: add some with addTokens()",
+  UNKNOWN_CONTACT: "{what}: list your contacts with contacts()",
+  UNKNOWN_DEVICE: "{what}: devices() lists the ids",
+  UNKNOWN_RECIPIENT: "{what}: list your contacts with contacts(), or give a card, which begins with {scheme}",
+};
 
-/** Replaces advice for users of relaycall. */
-export function reword(text: string): string {
-  return ADVICE.reduce((result, [pattern, advice]) => result.replace(pattern, advice), text);
+/** Makes the error of a result of client.h. `fields` are those of the failure's events. */
+export function failure(code: number, text: string, fields: Fields): BlindrelayError {
+  const codes = ["failed", "invalid", "unreachable", "peer", "stopped"] as const;
+  const word = code === 3 && fields.reason.startsWith("TOKEN_") ? "tokens" : codes[code - 1];
+  return new BlindrelayError(word, text, fields.may_have_arrived ? fields.id : undefined, fields.reason, {...fields});
 }
 
-export function failure(code: number, text: string, outcome?: Fields): BlindrelayError {
-  const codes = ["failed", "invalid", "unreachable", "peer", "stopped"] as const;
-  const word = code === 3 && / (requires|refuses) a token/.test(text) ? "tokens" : codes[code - 1];
-  return new BlindrelayError(word, reword(text), outcome?.may_have_arrived ? outcome.id : undefined);
+/** Makes an error whose cause is outside of the C client. */
+export function ownError(code: BlindrelayError["code"], reason: string, message: string): BlindrelayError {
+  return new BlindrelayError(code, message, undefined, reason);
 }
 
 export function toSent({id, to, state = "stored", until}: Fields): Sent {

@@ -6,7 +6,8 @@ import {mkdir, open, readdir, readFile, rename, rm} from "node:fs/promises";
 import {connect, createServer} from "node:net";
 import {join, resolve} from "node:path";
 
-import {BlindrelayError, type Store} from "./types.js";
+import {ownError} from "./events.js";
+import type {Store} from "./types.js";
 
 const codeOf = (error: unknown) => (error as {code: string}).code;
 
@@ -58,12 +59,12 @@ async function tryLock(folder: string, name: string): ReturnType<Store["tryLock"
 }
 
 export async function openFolder(path: string | undefined): Promise<Store> {
-  if (!path) throw new BlindrelayError("invalid", "the option store is missing: name a folder for the user's keys");
+  if (!path) throw ownError("invalid", "BAD_ARGUMENT", "the option store is missing: name a folder for the keys");
   const folder = resolve(path, "records"), locks = resolve(path, "locks"), part = join(folder, "_new");
   try {
     for (const one of [folder, locks]) await mkdir(one, {recursive: true, mode: 0o700});
   } catch (error) {
-    throw new BlindrelayError("failed", `cannot make the store ${path} (${codeOf(error)}): name a writable folder`);
+    throw ownError("failed", "STORAGE", `cannot make the store ${path} (${codeOf(error)}): name a writable folder`);
   }
   return {
     list: async () => (await readdir(folder)).filter(name => /^[a-z0-9.-]+$/.test(name)),

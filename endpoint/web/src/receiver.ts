@@ -2,7 +2,7 @@
 // The loop behind Client.receive: fetches letters in the background, and hands out the inbox.
 import type {Engine} from "./engine.js";
 import type {FindContact, Inbox} from "./inbox.js";
-import type {ReceiveOptions, Received, Store} from "./types.js";
+import type {BlindrelayError, ReceiveOptions, Received, Store} from "./types.js";
 import {sleep} from "./waiting.js";
 
 const WAIT_S = 25;
@@ -21,7 +21,7 @@ export class Receiver {
     private readonly inbox: Inbox,
     private readonly store: Store,
     private readonly find: FindContact,
-    private readonly notice: (text: string) => void,
+    private readonly notice: (text: string, reason: string) => void,
   ) {
     inbox.onAdded = () => {
       this.arrivals++;
@@ -77,10 +77,10 @@ export class Receiver {
   }
 
   private async fetch(waitS: number, signal: AbortSignal): Promise<void> {
-    const onNotice = (text: string) => { // each round repeats those about a lasting state
-      if (!this.told.has(text)) this.notice(text);
+    const onNotice = (text: string, reason: string) => { // each round repeats those about a lasting state
+      if (!this.told.has(reason + text)) this.notice(text, reason);
       if (this.told.size >= 1000) this.told.clear();
-      this.told.add(text);
+      this.told.add(reason + text);
     };
     await this.engine.run("br_sync", [], {signal, onNotice, settings: {dir: "memory", wait: String(waitS)}});
   }
@@ -94,7 +94,8 @@ export class Receiver {
         await this.fetch(waits ? WAIT_S : 0, round);
         failures = 0;
       } catch (error) {
-        if (!round.aborted && failures++ === 0) this.notice((error as Error).message);
+        const {message, reason} = error as BlindrelayError;
+        if (!round.aborted && failures++ === 0) this.notice(message, reason);
       }
       this.wake(); // another client of the store may have added messages
       const leftMs = Math.min(ROUND_MS * 2 ** failures, RETRY_MAX_MS) - (performance.now() - begun);

@@ -36,8 +36,10 @@ export interface Options {
   limit?: number;
   /** Seconds for which a silent relay is tried. Default: 10. */
   timeout?: number;
-  /** Takes English sentences that the user should read. */
-  onNotice?: (text: string) => void;
+  /** Takes sentences that the user should read, each with its reason code. */
+  onNotice?: (text: string, reason: string) => void;
+  /** Replaces the sentences of these reason codes. A sentence may name its code's fields in braces. */
+  sentences?: Record<string, string>;
 }
 
 export interface Join {
@@ -120,6 +122,10 @@ export class BlindrelayError extends Error {
     message: string,
     /** The id of a message that the relay may have. `receive` goes on with it, so do not send it again. */
     readonly unsure?: string,
+    /** The reason code of the cause, such as "MAILBOX_FULL". */
+    readonly reason = "UNSPECIFIED",
+    /** The fields of that code, such as `name`. */
+    readonly details: Readonly<Record<string, unknown>> = {},
   ) {
     super(message);
   }

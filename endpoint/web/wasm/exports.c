@@ -68,11 +68,7 @@ struct br *EXPORT(web_open)(void)
 // Emits a BR_ITEM for the user's card.
 int EXPORT(web_card)(struct br *br)
 {
-	if (br_card(br) == NULL)
-		return BR_ERROR;
-	operation_emit(&br->base,
-		(struct br_event){.type = BR_ITEM, .fields = card_json(&br->base.self, br->card)});
-	return BR_OK;
+	return br_card(br) != NULL ? br_identity(br, on_event, NULL) : BR_ERROR;
 }
 
 int EXPORT(web_contacts)(struct br *br)
@@ -106,7 +102,7 @@ int EXPORT(web_contact)(struct br *br, const char *name, const char *identity)
 int EXPORT(web_recipient)(struct br *br, const char *to)
 {
 	struct operation *op = &br->base;
-	char error[CONTACTS_ERROR_SIZE];
+	struct reason why;
 	struct endpoint_contact card;
 	const struct contacts *book;
 	const char *name;
@@ -114,14 +110,14 @@ int EXPORT(web_recipient)(struct br *br, const char *to)
 
 	if (code != BR_OK)
 		return code;
-	if (contacts_recipient(book, to, &card, &name, error) == 0) {
+	if (contacts_recipient(book, to, &card, &name, &why) == 0) {
 		char text[ENDPOINT_CONTACT_TEXT_SIZE];
 		endpoint_contact_format(&card, text);
 		json_t *fields = card_json(&card, text);
 		json_object_set_new(fields, "name", json_string(name));
 		operation_emit(op, (struct br_event){.type = BR_ITEM, .fields = fields});
 	} else {
-		code = operation_fail(op, BR_INVALID, "%s", error);
+		code = operation_fail(op, BR_INVALID, why);
 	}
 	contacts_release(book);
 	return code;

@@ -33,8 +33,7 @@ int sent_file_open(struct operation *op, struct sent_file *file, const char *pat
 		.kind = ENDPOINT_OFFER_FILE, .size = (uint64_t)host_file_size(file->fd)};
 	if (snprintf(offer->name, sizeof(offer->name), "%s", slash + 1) > ENDPOINT_OFFER_NAME_MAX)
 		return operation_fail(op, BR_INVALID,
-			"the file's name has more than %d bytes: shorten it",
-			ENDPOINT_OFFER_NAME_MAX);
+			REASON(FILE_NAME_TOO_LONG, REASON_NUMBER(ENDPOINT_OFFER_NAME_MAX)));
 	return BR_OK;
 }
 
@@ -43,10 +42,10 @@ bool sent_file_read(struct sent_file *file, uint64_t offset, uint8_t *out, size_
 	return file_read_at(file->fd, offset, out, size);
 }
 
-const char *sent_file_trouble(const struct sent_file *file)
+struct reason sent_file_trouble(const struct sent_file *file)
 {
 	(void)file;
-	return "the file cannot be read: send it again";
+	return REASON(FILE_READ_FAILED);
 }
 
 void sent_file_close(struct sent_file *file)

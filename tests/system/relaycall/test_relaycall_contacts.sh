@@ -73,6 +73,9 @@ echo "QR codes: 201 and ${#both} characters, read as pictures and from a termina
 
 bob=$(person bob --relay 192.0.2.2)
 eve=$(person eve --relay 192.0.2.2)
+expect 0 '"identity":"bob"' -j --identity bob id
+[ "$(person bob --relay-key "$key")" != "$bob" ] || wrong "a key alone is not stored"
+[ "$(person bob --relay 192.0.2.2)" = "$bob" ] || wrong "--relay alone keeps the key"
 expect 0 "no contacts yet" contacts
 for words in "now" "add" "add bob" "show" "remove" "remove a b" "list bob" "accept bob"; do
 	expect 2 "contacts accept NAME CARD" contacts $words
@@ -225,9 +228,9 @@ full_disk() {
 	dd if=/dev/zero of=disk/rest bs=1k 2>/dev/null
 	sha256sum disk/identity disk/contacts >before
 	! "$program" --identity disk/identity contacts add eve "$eve" 2>log || return 1
-	grep -q "cannot write disk/contacts: No space left on device" log || return 1
+	grep -q "cannot write $(pwd -P)/disk/contacts: No space left on device" log || return 1
 	! "$program" --identity disk/identity id --relay 192.0.2.9 2>log || return 1
-	grep -q "cannot write disk/identity: No space left on device" log || return 1
+	grep -q "cannot write $(pwd -P)/disk/identity: No space left on device" log || return 1
 	sha256sum --quiet -c before && [ "$(ls disk)" = "$(printf 'contacts\nidentity\nrest')" ]
 }
 if [ "$(id -u)" = 0 ] && unshare -m true 2>/dev/null; then

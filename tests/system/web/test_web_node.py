@@ -191,6 +191,22 @@ def _():
         people.Run("mover", "mail").ends(0, "at the new relay")
 
 
+@check("each failure has its reason code, also with every sentence replaced by x")
+def _():
+    codes = re.findall(r"^ROW\((\w+)", pathlib.Path(lab.ROOT, "endpoint/reasons.def").read_text(), re.M)
+    terse = {**OPTIONS, "store": "terse", "sentences": dict.fromkeys(codes, "x")}
+    people.HOSTS["absent"] = "b"
+    absent = web_lab.relaycall("absent", "id", "--app", web_lab.APP, "--relay", OPTIONS["relay"])[0]["contact"]
+    with opened(**terse) as node:
+        def fails(call, value):
+            return node(call + ".catch(e => [e.code, e.reason, e.details.effect, e.details.name, e.message])", value)
+        expect("no contact", fails("c.send($, 'a')", "nobody"), ["invalid", "UNKNOWN_RECIPIENT", None, "nobody", "x"])
+        expect("no prekeys", fails("c.send($, 'a')", absent), ["peer", "NO_PREKEYS", None, None, "x"])
+        expect("no name", fails("c.findName($)", "@nobody"), ["peer", "NAME_MISSING", "NAME_FAILED", "nobody", "x"])
+        expect("another key", fails("open($)", {**terse, "store": "misled", "key": mesh_lab.key(pairs.relay(2))}),
+               ["unreachable", "MAIL_WRONG_RELAY_KEY", None, None, "x"])
+
+
 @check("wrong input names its cause")
 def _():
     with opened("alice") as node:

@@ -16,6 +16,7 @@
 static struct file_storage files;
 static struct contacts_store store = {.storage = &files.storage};
 static char folder[64], path[96], marks_path[112], error[CONTACTS_ERROR_SIZE];
+static struct reason why;
 static char named[CONTACTS_NAME_MAX + 1]; // by the last check
 static struct endpoint_contact alice, stranger;
 
@@ -41,7 +42,7 @@ static int set_up(void **state)
 	snprintf(marks_path, sizeof(marks_path), "%s.marks", path);
 	alice = person(1);
 	stranger = person(2);
-	return contacts_add(&store, "alice", &alice, error);
+	return contacts_add(&store, "alice", &alice, &why);
 }
 
 static int tear_down(void **state)
@@ -104,20 +105,20 @@ static void no_downgrade_until_the_user_accepts(void **state)
 	assert_int_equal(
 		check(NULL, &alice, TRUST_HYBRID_ONLY | TRUST_INVITATION), TRUST_DOWNGRADED);
 	assert_int_equal(check(NULL, &stranger, TRUST_HYBRID_ONLY), TRUST_DOWNGRADED);
-	assert_int_equal(contacts_note_hybrid(&store, stranger.identity_key, error), 0);
+	assert_int_equal(contacts_note_hybrid(&store, stranger.identity_key, &why), 0);
 	assert_int_equal(access(marks_path, F_OK), -1);
 
 	text_of(path, before);
-	assert_int_equal(contacts_note_hybrid(&store, alice.identity_key, error), 0);
+	assert_int_equal(contacts_note_hybrid(&store, alice.identity_key, &why), 0);
 	assert_string_equal(text_of(path, after), before);
-	assert_int_equal(contacts_add(&store, "alice", &alice, error), 0);
+	assert_int_equal(contacts_add(&store, "alice", &alice, &why), 0);
 	alice.peer = person(3).peer;
-	assert_int_equal(contacts_update(&store, &alice, error), 0);
+	assert_int_equal(contacts_update(&store, &alice, &why), 0);
 	assert_int_equal(check(NULL, &alice, 0), TRUST_DOWNGRADED);
 	assert_int_equal(check(NULL, &alice, TRUST_INVITATION), TRUST_CONTACT);
 	assert_int_equal(check(&alice, &alice, 0), TRUST_CONTACT);
 
-	assert_int_equal(contacts_accept(&store, "alice", &alice, error), 0);
+	assert_int_equal(contacts_accept(&store, "alice", &alice, &why), 0);
 	assert_int_equal(check(NULL, &alice, 0), TRUST_CONTACT);
 }
 
@@ -131,7 +132,7 @@ static void an_edited_marks_file(void **state)
 		marks_key(alice.identity_key, key));
 	assert_int_equal(file_replace(marks_path, text, strlen(text), 0600), 0);
 	assert_int_equal(check(NULL, &alice, 0), TRUST_DOWNGRADED);
-	assert_int_equal(contacts_remove(&store, "alice", error), 0);
+	assert_int_equal(contacts_remove(&store, "alice", &why), 0);
 	assert_non_null(strstr(text_of(marks_path, text), "later = kept\n"));
 	assert_null(strstr(text, key));
 
@@ -146,17 +147,17 @@ static void a_block_follows_the_contact(void **state)
 	const struct endpoint_contact renewed = person(3);
 	char card[ENDPOINT_CONTACT_TEXT_SIZE];
 
-	assert_int_equal(contacts_block(&store, "ALICE", true, error), 0);
+	assert_int_equal(contacts_block(&store, "ALICE", true, &why), 0);
 	assert_int_equal(check(&alice, &stranger, 0), TRUST_BLOCKED);
 	assert_int_equal(check(NULL, &alice, TRUST_INVITATION), TRUST_BLOCKED);
 	assert_int_equal(check(&stranger, &stranger, 0), TRUST_STRANGER);
-	assert_int_equal(contacts_accept(&store, "alice", &renewed, error), 0);
+	assert_int_equal(contacts_accept(&store, "alice", &renewed, &why), 0);
 	assert_int_equal(check(&renewed, &renewed, 0), TRUST_BLOCKED);
-	assert_int_equal(contacts_remove(&store, "alice", error), 0);
+	assert_int_equal(contacts_remove(&store, "alice", &why), 0);
 	assert_int_equal(check(&renewed, NULL, 0), TRUST_BLOCKED);
 	assert_int_equal(check(NULL, &renewed, 0), TRUST_BLOCKED);
 	endpoint_contact_format(&renewed, card);
-	assert_int_equal(contacts_block(&store, card, false, error), 0);
+	assert_int_equal(contacts_block(&store, card, false, &why), 0);
 	assert_int_equal(check(&renewed, &renewed, 0), TRUST_STRANGER);
 }
 
@@ -168,13 +169,13 @@ static void a_stranger_is_blocked_as_shown(void **state)
 	marks_key_forms(stranger.identity_key, forms);
 	for (unsigned i = 0; i < MARK_FORMS; i++) {
 		sprintf(word, " Unknown  %s\r\n", forms[i]);
-		assert_int_equal(contacts_block(&store, word, true, error), 0);
+		assert_int_equal(contacts_block(&store, word, true, &why), 0);
 		assert_int_equal(check(&stranger, &stranger, 0), TRUST_BLOCKED);
-		assert_int_equal(contacts_block(&store, word, false, error), 0);
+		assert_int_equal(contacts_block(&store, word, false, &why), 0);
 		assert_int_equal(check(&stranger, &stranger, 0), TRUST_STRANGER);
-		assert_int_equal(contacts_block(&store, word, false, error), -ENOENT);
+		assert_int_equal(contacts_block(&store, word, false, &why), -ENOENT);
 	}
-	assert_int_equal(contacts_block(&store, "alexandria", true, error), -ENOENT);
+	assert_int_equal(contacts_block(&store, "alexandria", true, &why), -ENOENT);
 	assert_true(marks_form_parse("unknown 1A2B3C4D", word));
 	assert_string_equal(word, "1a2b 3c4d");
 }
@@ -188,11 +189,11 @@ static void a_stranger_cannot_get_a_contact_blocked(void **state)
 	for (unsigned i = 0; i < MARK_FORMS; i++) {
 		sprintf(word, "unknown %s", forms[i]);
 		assert_int_equal(
-			contacts_block(&store, word, true, error), i % 2 == 0 ? -EEXIST : 0);
+			contacts_block(&store, word, true, &why), i % 2 == 0 ? -EEXIST : 0);
 	}
 	memcpy(stranger.identity_key, alice.identity_key, ENDPOINT_KEY_SIZE);
 	endpoint_contact_format(&stranger, word);
-	assert_int_equal(contacts_block(&store, word, true, error), -EKEYREJECTED);
+	assert_int_equal(contacts_block(&store, word, true, &why), -EKEYREJECTED);
 	assert_int_equal(check(&alice, &alice, 0), TRUST_CONTACT);
 }
 

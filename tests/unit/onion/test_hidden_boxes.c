@@ -305,7 +305,7 @@ static void says_why(const char *why)
 	start(HOME);
 	pass(5000);
 	assert_int_equal(net.events[HIDDEN_BOXES_FAILED], 1);
-	assert_string_equal(hidden_boxes_why(net.boxes), why);
+	assert_string_equal(reason_sentence(hidden_boxes_why(net.boxes)), why);
 	assert_int_equal(net.written, 0);
 }
 
@@ -327,7 +327,7 @@ static void too_few_relays(void **state)
 	start(HOME);
 	pass(5000);
 	assert_int_equal(net.events[HIDDEN_BOXES_FAILED], 1);
-	assert_string_equal(hidden_boxes_why(net.boxes),
+	assert_string_equal(reason_sentence(hidden_boxes_why(net.boxes)),
 		"your relay knows too few other relays that forward hidden messages (boxes)");
 }
 

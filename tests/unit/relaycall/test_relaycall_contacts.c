@@ -20,7 +20,8 @@
 
 static struct file_storage files;
 static struct contacts_store store = {.storage = &files.storage};
-static char folder[64], path[96], error[CONTACTS_ERROR_SIZE];
+static char folder[64], path[96], error[REASON_SIZE];
+static struct reason why;
 static struct contacts book;
 static bool disk_full;
 
@@ -77,21 +78,21 @@ static struct endpoint_contact person(uint8_t identity, uint8_t delivery)
 static void load(size_t count)
 {
 	contacts_free(&book);
-	if (contacts_load(&book, &files.storage, error) != 0)
-		fail_msg("%s", error);
+	if (contacts_load(&book, &files.storage, reason_storage(&why)) != 0)
+		fail_msg("%s", reason_format(&why, NULL, error));
 	assert_int_equal(book.count, count);
 }
 
 static void says(const char *words)
 {
-	if (strstr(error, words) == NULL)
+	if (strstr(reason_format(&why, NULL, error), words) == NULL)
 		fail_msg("not \"%s\": %s", words, error);
 }
 
 static void add(const char *name, const struct endpoint_contact *contact)
 {
-	if (contacts_add(&store, name, contact, error) != 0)
-		fail_msg("%s", error);
+	if (contacts_add(&store, name, contact, &why) != 0)
+		fail_msg("%s", reason_format(&why, NULL, error));
 }
 
 static void pinned(void **state)
@@ -113,48 +114,52 @@ static void pinned(void **state)
 	assert_int_equal(strlen(known), ENDPOINT_CONTACT_FINGERPRINT_SIZE - 1);
 
 	// Another identity under the name.
-	assert_int_equal(contacts_add(&store, "alice", &other, error), -EEXIST);
+	assert_int_equal(contacts_add(&store, "alice", &other, &why), -EEXIST);
 	says("alice is somebody else now");
 	says(known);
 	says(endpoint_contact_fingerprint(other.identity_key, shown));
-	says("relaycall contacts accept alice CARD");
+	assert_int_equal(why.code, REASON_IDENTITY_CHANGED);
 	assert_string_not_equal(known, shown);
 	// Another identity where alice is reached.
-	assert_int_equal(contacts_add(&store, "eve", &there, error), -EEXIST);
+	assert_int_equal(contacts_add(&store, "eve", &there, &why), -EEXIST);
 	says("alice is somebody else now");
 	// Alice under another name, and elsewhere.
-	assert_int_equal(contacts_add(&store, "bob", &alice, error), -EEXIST);
+	assert_int_equal(contacts_add(&store, "bob", &alice, &why), -EEXIST);
 	says("this is alice");
-	assert_int_equal(contacts_add(&store, "alice", &moved, error), -EEXIST);
+	assert_int_equal(contacts_add(&store, "alice", &moved, &why), -EEXIST);
 	says("another place");
 	load(1);
 	first_is(&alice);
 
 	// On purpose.
 	add("bob", &other);
-	assert_int_equal(contacts_accept(&store, "carol", &alice, error), -ENOENT);
+	assert_int_equal(contacts_accept(&store, "carol", &alice, &why), -ENOENT);
 	says("no contact \"carol\"");
-	assert_int_equal(contacts_accept(&store, "bob", &alice, error), -EEXIST);
-	says("relaycall contacts remove alice");
-	assert_int_equal(contacts_accept(&store, "bob", &there, error), -EEXIST);
-	assert_int_equal(contacts_accept(&store, "alice", &there, error), 0);
+	assert_int_equal(contacts_accept(&store, "bob", &alice, &why), -EEXIST);
+	says("first remove alice");
+	assert_int_equal(contacts_accept(&store, "bob", &there, &why), -EEXIST);
+	assert_int_equal(contacts_accept(&store, "alice", &there, &why), 0);
 	load(2);
-	assert_memory_equal(&contacts_find_name(&book, "ALICE")->contact, &there, sizeof(there));
-	assert_int_equal(contacts_accept(&store, "alice", &alice, error), 0);
+	const struct endpoint_contact stored_there =
+		contacts_entry_card(contacts_find_name(&book, "ALICE"));
+	assert_memory_equal(&stored_there, &there, sizeof(there));
+	assert_int_equal(contacts_accept(&store, "alice", &alice, &why), 0);
 
 	// What alice itself has said.
-	assert_int_equal(contacts_update(&store, &moved, error), 0);
+	assert_int_equal(contacts_update(&store, &moved, &why), 0);
 	load(2);
-	assert_memory_equal(&contacts_find_name(&book, "alice")->contact, &moved, sizeof(moved));
+	const struct endpoint_contact stored_moved =
+		contacts_entry_card(contacts_find_name(&book, "alice"));
+	assert_memory_equal(&stored_moved, &moved, sizeof(moved));
 	const struct endpoint_contact thief = person(1, 2), stranger = person(9, 9);
-	assert_int_equal(contacts_update(&store, &thief, error), -EEXIST);
-	assert_int_equal(contacts_update(&store, &stranger, error), -ENOENT);
+	assert_int_equal(contacts_update(&store, &thief, &why), -EEXIST);
+	assert_int_equal(contacts_update(&store, &stranger, &why), -ENOENT);
 
-	assert_int_equal(contacts_remove(&store, "carol", error), -ENOENT);
-	assert_int_equal(contacts_remove(&store, "alice", error), 0);
+	assert_int_equal(contacts_remove(&store, "carol", &why), -ENOENT);
+	assert_int_equal(contacts_remove(&store, "alice", &why), 0);
 	load(1);
 	assert_string_equal(book.entries[0].name, "bob");
-	assert_int_equal(contacts_remove(&store, "bob", error), 0);
+	assert_int_equal(contacts_remove(&store, "bob", &why), 0);
 	load(0);
 }
 
@@ -203,10 +208,10 @@ static void meant(void **state)
 	const char *name;
 	add("alice", &alice);
 	load(1);
-	assert_int_equal(contacts_meant(&book, "aLICE", &out, &name, error), 0);
+	assert_int_equal(contacts_meant(&book, "aLICE", &out, &name, &why), 0);
 	assert_string_equal(name, "alice");
 	assert_memory_equal(&out, &alice, sizeof(out));
-	assert_int_equal(contacts_meant(&book, "bob", &out, &name, error), -ENOENT);
+	assert_int_equal(contacts_meant(&book, "bob", &out, &name, &why), -ENOENT);
 	says("no contact \"bob\"");
 	assert_null(name);
 	static const struct {
@@ -222,20 +227,20 @@ static void meant(void **state)
 	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
 		struct endpoint_contact c = person(rows[i].identity, rows[i].delivery);
 		assert_int_equal(endpoint_contact_format(&c, card), 0);
-		assert_int_equal(contacts_meant(&book, card, &out, &name, error), rows[i].result);
+		assert_int_equal(contacts_meant(&book, card, &out, &name, &why), rows[i].result);
 		if (rows[i].words != NULL)
 			says(rows[i].words);
 		else
 			assert_memory_equal(&out, &c, sizeof(c));
 		assert_int_equal(name != NULL, i == 0);
 		sprintf(quoted, "\ufeff\"%s\"", card);
-		assert_int_equal(contacts_meant(&book, quoted, &out, &name, error), rows[i].result);
+		assert_int_equal(contacts_meant(&book, quoted, &out, &name, &why), rows[i].result);
 	}
 	quoted[strlen(quoted) - 2] ^= 1;
-	assert_int_equal(contacts_meant(&book, quoted, &out, &name, error), -EINVAL);
+	assert_int_equal(contacts_meant(&book, quoted, &out, &name, &why), -EINVAL);
 	says("not a contact card");
 	card[strlen(card) - 1] ^= 1;
-	assert_int_equal(contacts_meant(&book, card, &out, &name, error), -EINVAL);
+	assert_int_equal(contacts_meant(&book, card, &out, &name, &why), -EINVAL);
 	says("not a contact card");
 }
 
@@ -253,10 +258,10 @@ static void names(void **state)
 		add(good[i], &alice);
 		load(1);
 		assert_string_equal(book.entries[0].name, good[i]);
-		assert_int_equal(contacts_remove(&store, good[i], error), 0);
+		assert_int_equal(contacts_remove(&store, good[i], &why), 0);
 	}
 	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
-		if (contacts_add(&store, bad[i], &alice, error) != -EINVAL)
+		if (contacts_add(&store, bad[i], &alice, &why) != -EINVAL)
 			fail_msg("row %zu is taken", i);
 		says("cannot be a name");
 	}
@@ -315,31 +320,32 @@ static void wrong_files(void **state)
 		snprintf(text, sizeof(text), "%s = %s\n%s = %s\n", rows[i].first, card,
 			rows[i].name, rows[i].card);
 		put_file(text, 0600);
-		assert_int_equal(contacts_load(&book, &files.storage, error), -EINVAL);
+		assert_int_equal(
+			contacts_load(&book, &files.storage, reason_storage(&why)), -EINVAL);
 		says(rows[i].words);
-		assert_int_equal(contacts_add(&store, "x", &bob, error), -EINVAL);
+		assert_int_equal(contacts_add(&store, "x", &bob, &why), -EINVAL);
 		says(rows[i].words);
-		assert_int_equal(contacts_remove(&store, "a", error), -EINVAL);
+		assert_int_equal(contacts_remove(&store, "a", &why), -EINVAL);
 	}
 	put_file("# nobody\n\n", 0600);
 	load(0);
 	put_file("", 0644);
-	assert_int_equal(contacts_load(&book, &files.storage, error), -EPERM);
+	assert_int_equal(contacts_load(&book, &files.storage, reason_storage(&why)), -EPERM);
 	says("chmod 600");
-	assert_int_equal(contacts_add(&store, "x", &bob, error), -EPERM);
+	assert_int_equal(contacts_add(&store, "x", &bob, &why), -EPERM);
 	unlink(path);
 	mkfifo(path, 0600);
-	assert_int_equal(contacts_load(&book, &files.storage, error), -EISDIR);
-	assert_int_equal(contacts_add(&store, "x", &bob, error), -EISDIR);
+	assert_int_equal(contacts_load(&book, &files.storage, reason_storage(&why)), -EISDIR);
+	assert_int_equal(contacts_add(&store, "x", &bob, &why), -EISDIR);
 	unlink(path);
-	assert_int_equal(contacts_remove(&store, "x", error), -ENOENT);
+	assert_int_equal(contacts_remove(&store, "x", &why), -ENOENT);
 	says("no contacts yet");
 
 	add("alice", &alice);
 	disk_full = true;
-	assert_int_equal(contacts_add(&store, "bob", &bob, error), -ENOSPC);
+	assert_int_equal(contacts_add(&store, "bob", &bob, &why), -ENOSPC);
 	says("cannot write");
-	assert_int_equal(contacts_remove(&store, "alice", error), -ENOSPC);
+	assert_int_equal(contacts_remove(&store, "alice", &why), -ENOSPC);
 	disk_full = false;
 	load(1);
 }
@@ -365,7 +371,8 @@ static void other_characters(void **state)
 			bool scheme = i < begin + strlen(ENDPOINT_CONTACT_SCHEME);
 			if (c == text[i] || (scheme && tolower(c) == text[i]))
 				continue;
-			if (contacts_parse(&read, copy, size, error) == 0 && read.count > 0)
+			if (contacts_parse(&read, copy, size, reason_storage(&why)) == 0 &&
+				read.count > 0)
 				fail_msg("%zu: %d is taken", i, c);
 			contacts_free(&read);
 		}
@@ -373,7 +380,7 @@ static void other_characters(void **state)
 	for (size_t cut = begin; cut + 1 < size; cut++) {
 		memcpy(copy, text, cut);
 		copy[cut] = 0;
-		assert_int_equal(contacts_parse(&read, copy, cut, error), -EINVAL);
+		assert_int_equal(contacts_parse(&read, copy, cut, reason_storage(&why)), -EINVAL);
 		contacts_free(&read);
 	}
 	free(text);
@@ -395,15 +402,15 @@ static void full(void **state)
 		snprintf(name, sizeof(name), "n%u", i);
 		if (i == CONTACTS_MAX) {
 			put_file(text, 0600);
-			assert_int_equal(contacts_add(&store, name, &c, error), -ENOSPC);
+			assert_int_equal(contacts_add(&store, name, &c, &why), -ENOSPC);
 			says("is full: an identity can have 100000 contacts");
 		}
 		size += (size_t)snprintf(text + size, room - size, "%s = %s\n", name, card);
 	}
-	assert_int_equal(contacts_parse(&many, text, size, error), -ENOSPC);
+	assert_int_equal(contacts_parse(&many, text, size, reason_storage(&why)), -ENOSPC);
 	free(text);
 	text = contacts_format(&many, &size);
-	assert_int_equal(contacts_parse(&back, text, size, error), 0);
+	assert_int_equal(contacts_parse(&back, text, size, reason_storage(&why)), 0);
 	assert_int_equal(back.count, CONTACTS_MAX);
 	for (size_t i = 0; i < CONTACTS_MAX; i++) {
 		const struct contacts_entry *was = &many.entries[i], *is = &back.entries[i];

@@ -26,6 +26,7 @@ enum { WRITERS = 6, ADDS = 12, KILLS = 25, KILL_ADDS = 200, LIFE_US = 6000 };
 static struct file_storage files;
 static struct contacts_store store = {.storage = &files.storage};
 static char folder[64], path[96], error[CONTACTS_ERROR_SIZE];
+static struct reason why;
 
 static int set_up(void **state)
 {
@@ -64,7 +65,7 @@ static int add(unsigned writer, unsigned number)
 	crypto_sign_seed_keypair(c.peer.delivery_key, secret, seed);
 	endpoint_contact_address_parse("192.0.2.1", &c.relays[0].addresses[0]);
 	name_of(name, writer, number);
-	return contacts_add(&store, name, &c, error);
+	return contacts_add(&store, name, &c, &why);
 }
 
 static void load(struct contacts *book)
@@ -85,7 +86,7 @@ static void writers(void **state)
 		for (unsigned i = 0; i < ADDS; i++) {
 			name_of(name, w, i - 1);
 			if (add(w, i) != 0 ||
-				(i % 2 == 1 && contacts_remove(&store, name, error) != 0))
+				(i % 2 == 1 && contacts_remove(&store, name, &why) != 0))
 				_exit(1);
 		}
 		_exit(0);
