@@ -14,59 +14,61 @@
 #include <stdlib.h>
 #include <string.h>
 
-// The book is read each time: it may have changed since. delivery_key: where the contact is
-// reached.
-static bool find_name(struct operation *op, const struct arrival_from *from,
-	char text[ARRIVAL_NAME_SIZE], uint8_t delivery_key[ENDPOINT_KEY_SIZE])
+static const struct contacts_entry *find(
+	const struct contacts *book, const struct arrival_from *from)
 {
-	const struct contacts *book;
+	if (book == NULL)
+		return NULL;
+	return from->identity_key != NULL ? contacts_find_identity(book, from->identity_key)
+					  : contacts_find_delivery(book, from->delivery_key);
+}
 
-	if (operation_contacts(op, &book) != BR_OK)
-		return false;
-	const struct contacts_entry *entry =
-		from->identity_key != NULL ? contacts_find_identity(book, from->identity_key)
-					   : contacts_find_delivery(book, from->delivery_key);
-	if (entry != NULL) {
-		snprintf(text, ARRIVAL_NAME_SIZE, "%s", entry->name);
-		memcpy(delivery_key, entry->peer.delivery_key, ENDPOINT_KEY_SIZE);
-	}
-	contacts_release(book);
-	return entry != NULL;
+const char *arrival_name_in(
+	const struct contacts *book, const struct arrival_from *from, char text[ARRIVAL_NAME_SIZE])
+{
+	const struct contacts_entry *entry = find(book, from);
+	char whole[MARK_VALUE_SIZE];
+
+	if (entry != NULL)
+		return memcpy(text, entry->name, ARRIVAL_NAME_SIZE);
+	snprintf(text, ARRIVAL_NAME_SIZE, "unknown %.10s",
+		marks_key(from->identity_key != NULL && !from->live ? from->identity_key
+								    : from->delivery_key,
+			whole));
+	return text;
 }
 
 const char *arrival_name(
 	struct operation *op, const struct arrival_from *from, char text[ARRIVAL_NAME_SIZE])
 {
-	uint8_t delivery_key[ENDPOINT_KEY_SIZE];
-	char whole[MARK_VALUE_SIZE];
+	const struct contacts *book;
 
-	if (!find_name(op, from, text, delivery_key))
-		snprintf(text, ARRIVAL_NAME_SIZE, "unknown %.10s",
-			marks_key(from->identity_key != NULL && !from->live ? from->identity_key
-									    : from->delivery_key,
-				whole));
+	(void)operation_contacts(op, &book);
+	arrival_name_in(book, from, text);
+	contacts_release(book);
 	return text;
 }
 
 // "from" is a delivery key that was proven, or that is noted with the identity that was.
 static json_t *event_json(struct operation *op, const char *event, const struct arrival_from *from)
 {
-	uint8_t delivery_key[ENDPOINT_KEY_SIZE];
+	const struct contacts *book;
 	char name[ARRIVAL_NAME_SIZE];
 	json_t *object = json_pack("{s:s}", "event", event);
-	const bool known = find_name(op, from, name, delivery_key);
 
+	(void)operation_contacts(op, &book);
+	const struct contacts_entry *entry = find(book, from);
 	if (from->identity_key == NULL || from->live)
 		json_object_set_new(object, "from", event_key(from->delivery_key));
-	else if (known)
-		json_object_set_new(object, "from", event_key(delivery_key));
-	if (known)
-		json_object_set_new(object, "name", json_string(name));
+	else if (entry != NULL)
+		json_object_set_new(object, "from", event_key(entry->peer.delivery_key));
+	if (entry != NULL)
+		json_object_set_new(object, "name", json_string(entry->name));
 	if (from->identity_key != NULL)
 		json_object_set_new(object, "identity_key", event_key(from->identity_key));
 	json_object_set_new(object, "post_quantum", json_boolean(from->identity_key != NULL));
-	json_object_set_new(
-		object, "sender", json_string(known ? name : arrival_name(op, from, name)));
+	json_object_set_new(object, "sender", json_string(arrival_name_in(book, from, name)));
+	contacts_release(book);
 	if (from->id != NULL && from->identity_key != NULL)
 		json_object_set_new(object, "id", event_hex(from->id, MESSAGE_ID_SIZE));
 	if (from->written != 0)
@@ -122,18 +124,20 @@ bool arrival_bytes(
 bool arrival_card(
 	struct operation *op, const struct arrival_from *from, const uint8_t *data, size_t size)
 {
-	char text[ENDPOINT_CONTACT_TEXT_SIZE], name[ARRIVAL_NAME_SIZE];
-	uint8_t delivery_key[ENDPOINT_KEY_SIZE];
+	char text[ENDPOINT_CONTACT_TEXT_SIZE];
 	struct endpoint_contact card;
 
 	snprintf(text, sizeof(text), "%.*s", (int)size, (const char *)data);
 	// The parser skips foreign characters, so the application gets the card formatted anew.
 	if (endpoint_contact_parse(text, &card) != 0 || endpoint_contact_format(&card, text) != 0 ||
 		memcmp(card.identity_key, from->identity_key, ENDPOINT_KEY_SIZE) != 0 ||
-		app_tag(card.peer.namespace_id) != app_tag(op->self.peer.namespace_id) ||
-		find_name(op, from, name, delivery_key))
+		app_tag(card.peer.namespace_id) != app_tag(op->self.peer.namespace_id))
 		return true;
 	json_t *fields = event_json(op, "card", from);
+	if (json_object_get(fields, "name") != NULL) { // a contact
+		json_decref(fields);
+		return true;
+	}
 	return json_object_set_new(fields, "card", json_string(text)) == 0 &&
 	       emit(op, from, (struct br_event){.type = BR_CARD, .fields = fields});
 }

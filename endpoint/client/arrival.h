@@ -22,6 +22,9 @@ struct arrival_from {
 enum { ARRIVAL_NAME_SIZE = CONTACTS_NAME_MAX + 1 };
 const char *arrival_name(
 	struct operation *op, const struct arrival_from *from, char text[ARRIVAL_NAME_SIZE]);
+// Does the same with a snapshot of the contacts, which may be NULL.
+const char *arrival_name_in(
+	const struct contacts *book, const struct arrival_from *from, char text[ARRIVAL_NAME_SIZE]);
 // Returns true if this message was emitted before. The caller confirms it, and drops it.
 bool arrival_is_repeat(struct operation *op, const struct arrival_from *from);
 // Emits a text of `size` bytes, with space for one more. Returns false if it was not taken.

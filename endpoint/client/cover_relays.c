@@ -31,10 +31,14 @@ void cover_relays_read(struct cover_relays *relays, const struct contacts *conta
 	const struct cover_relays before = *relays;
 	struct cover_relay *oldest = &relays->relays[0]; // without contacts, any key will do
 
-	relays->count = 0;
-	for (size_t i = 0; i < contacts->count; i++) {
-		const struct endpoint_contact card = contacts_entry_card(&contacts->entries[i]);
-		add(relays, &before, &card);
+	if (relays->version != contacts->version) {
+		relays->version = contacts->version;
+		relays->count = 0;
+		for (size_t i = 0; i < contacts->count; i++) {
+			const struct endpoint_contact card =
+				contacts_entry_card(&contacts->entries[i]);
+			add(relays, &before, &card);
+		}
 	}
 	for (unsigned i = 1; i < relays->count; i++)
 		if (relays->relays[i].read_ms < oldest->read_ms)

@@ -19,6 +19,7 @@ struct cover_relay {
 struct cover_relays {
 	struct cover_relay relays[COVER_RELAYS_MAX];
 	unsigned count;
+	uint64_t version; // of the contacts that name these relays
 };
 
 // Starts a reading for the contacts' relay that has waited longest.

@@ -86,10 +86,11 @@ static void show_asked(void *context, const struct mail_person *person)
 
 static void report_receipt(void *context, const struct mail_sent *sent)
 {
-	const struct mail_inbox *inbox = context;
+	struct mail_inbox *inbox = context;
 
-	operation_emit(inbox->op,
-		(struct br_event){.type = BR_RECEIPT, .fields = outbox_fields(inbox->op, sent)});
+	(void)load_contacts(inbox);
+	operation_emit(inbox->op, (struct br_event){.type = BR_RECEIPT,
+					  .fields = outbox_fields(inbox->contacts, sent)});
 }
 
 static void show_expired(void *context, const struct mail_sent *sent)

@@ -231,6 +231,28 @@ static void begin_visit(struct mailing *g)
 
 // ---- which relays ----
 
+struct owed_search {
+	struct mailing *mailing;
+	const struct contacts *book;
+	size_t first; // the earliest contact from next_contact on for whom something waits
+};
+
+static void consider_owed(void *context, const uint8_t *identity)
+{
+	struct owed_search *search = context;
+	const struct contacts_entry *entry = contacts_find_identity(search->book, identity);
+	struct mail_person person;
+
+	if (entry == NULL || entry->blocked)
+		return;
+	const size_t at = (size_t)(entry - search->book->entries);
+	memcpy(person.identity, identity, MAIL_KEY_SIZE);
+	memcpy(person.delivery, entry->peer.delivery_key, MAIL_KEY_SIZE);
+	if (at >= search->mailing->next_contact && at < search->first &&
+		mail_waits(&search->mailing->file.state, &person, (uint32_t)time(NULL)))
+		search->first = at;
+}
+
 // Replaces the finished visits by those of the next contact for whom something waits.
 static void add_owed(struct mailing *g)
 {
@@ -242,13 +264,12 @@ static void add_owed(struct mailing *g)
 		return;
 	if (mail_file_open(&g->file) == 0) {
 		while (g->plan.count == 0 && g->next_contact < book->count) {
+			struct owed_search search = {g, book, book->count};
+			mail_each_pending(&g->file.state, consider_owed, &search);
+			g->next_contact = search.first;
+			if (search.first == book->count)
+				break;
 			const struct contacts_entry *entry = &book->entries[g->next_contact++];
-			struct mail_person person;
-			memcpy(person.identity, entry->identity_key, MAIL_KEY_SIZE);
-			memcpy(person.delivery, entry->peer.delivery_key, MAIL_KEY_SIZE);
-			if (entry->blocked ||
-				!mail_waits(&g->file.state, &person, (uint32_t)time(NULL)))
-				continue;
 			const struct endpoint_contact to = contacts_entry_card(entry);
 			if (!lan_card_has_no_relay(&to))
 				(void)mail_plan_add_contact(

@@ -40,15 +40,41 @@ static bool make_room(struct nearby *n, size_t count)
 	return n->lan.contacts != NULL;
 }
 
-static void add_contact(
-	struct nearby *n, const uint8_t *identity_key, const struct endpoint_peer *peer)
+// known: the contact's earlier place, with its pair key, or NULL.
+static void add_contact(struct nearby *n, const uint8_t *identity_key,
+	const struct endpoint_peer *peer, const struct lan_contact *known)
 {
 	struct lan_contact *contact = &n->lan.contacts[n->lan.contact_count];
 
+	if (known != NULL)
+		*contact = *known;
 	contact->peer = *peer;
 	memcpy(contact->identity_key, identity_key, ENDPOINT_KEY_SIZE);
-	if (lan_pair_key(&n->self, identity_key, contact->pair_key))
+	if (known != NULL || lan_pair_key(&n->self, identity_key, contact->pair_key))
 		n->lan.contact_count++;
+}
+
+// Lists the contacts that may find us. Reuses the pair keys of the earlier list, which has the
+// book's order too, because deriving 1,000 keys would stall a call.
+static void list_contacts(struct nearby *n, const struct contacts *book)
+{
+	struct lan_contact *old = n->lan.contacts;
+	const size_t count = n->lan.contact_count;
+
+	n->lan.contacts = NULL;
+	const bool on = make_room(n, book->count) && lan_is_on(book);
+	for (size_t i = 0, at = 0; on && i < book->count; i++) {
+		const struct contacts_entry *entry = &book->entries[i], *was = NULL;
+		while (at < count &&
+			((was = contacts_find_identity(book, old[at].identity_key)) == NULL ||
+				was < entry))
+			at++;
+		if (!entry->blocked &&
+			exposure_allows(operation_privacy(n->op, entry), EXPOSURE_CONTACT))
+			add_contact(n, entry->identity_key, &entry->peer,
+				was == entry ? &old[at] : NULL);
+	}
+	record_free(old, count * sizeof(*old));
 }
 
 // Reads the contacts if they have changed. Returns false if none may find us, or the LAN is off.
@@ -61,14 +87,10 @@ static bool refresh(void *context)
 	if (version == n->book_version)
 		return n->lan.contact_count > 0;
 	n->book_version = version;
-	if (!make_room(n, 0) || operation_contacts(n->op, &book) != BR_OK)
-		return false;
-	const bool on = make_room(n, book->count) && lan_is_on(book);
-	for (size_t i = 0; on && i < book->count; i++)
-		if (!book->entries[i].blocked &&
-			exposure_allows(
-				operation_privacy(n->op, &book->entries[i]), EXPOSURE_CONTACT))
-			add_contact(n, book->entries[i].identity_key, &book->entries[i].peer);
+	if (operation_contacts(n->op, &book) == BR_OK)
+		list_contacts(n, book);
+	else
+		(void)make_room(n, 0);
 	contacts_release(book);
 	return n->lan.contact_count > 0;
 }
@@ -275,7 +297,7 @@ void nearby_find(struct operation *op, enum lan_role role, uint64_t wait_ms,
 	struct nearby *n = create(op, role, false);
 
 	if (n != NULL && make_room(n, 1))
-		add_contact(n, op->contact.identity_key, &op->contact.peer);
+		add_contact(n, op->contact.identity_key, &op->contact.peer, NULL);
 	run_stage(op, wait_ms, done);
 }
 

@@ -51,16 +51,17 @@ static bool title_of(const struct mail_sent *sent, char title[static MAIL_TITLE_
 	return true;
 }
 
-json_t *outbox_fields(struct operation *op, const struct mail_sent *sent)
+json_t *outbox_fields(const struct contacts *book, const struct mail_sent *sent)
 {
 	const struct arrival_from to = {
 		.delivery_key = sent->to.delivery, .identity_key = sent->to.identity};
 	char name[ARRIVAL_NAME_SIZE], id[2 * MAIL_ID_SIZE + 1], title[MAIL_TITLE_SIZE];
-	json_t *line = json_pack("{s:s,s:s,s:s,s:I,s:I,s:I,s:s}", "to", arrival_name(op, &to, name),
-		"id", sodium_bin2hex(id, sizeof(id), sent->id, sizeof(sent->id)), "kind",
-		mail_words_kind(sent->kind), "bytes", (json_int_t)sent->size, "time",
-		(json_int_t)sent->time, "until", (json_int_t)sent->expiry, "state",
-		state_word(sent));
+	json_t *line =
+		json_pack("{s:s,s:s,s:s,s:I,s:I,s:I,s:s}", "to", arrival_name_in(book, &to, name),
+			"id", sodium_bin2hex(id, sizeof(id), sent->id, sizeof(sent->id)), "kind",
+			mail_words_kind(sent->kind), "bytes", (json_int_t)sent->size, "time",
+			(json_int_t)sent->time, "until", (json_int_t)sent->expiry, "state",
+			state_word(sent));
 
 	if (title_of(sent, title))
 		json_object_set_new(line, "shortened", json_true());
@@ -82,17 +83,20 @@ int br_outbox(struct br *br, br_event_fn *each, void *context)
 	struct operation *op = &br->base;
 	struct mail_file file = {.op = op};
 	struct mail_walk walk = {0};
+	const struct contacts *book;
 	bool more = true;
 
 	if (mail_file_read(&file) != 0)
 		return BR_ERROR;
+	(void)operation_contacts(op, &book); // without it, each recipient is "unknown"
 	for (const struct mail_sent *sent;
 		more && (sent = mail_walk_next(&file.state, &walk)) != NULL;) {
 		if (sent->is_unlisted)
 			continue;
-		const struct br_event item = {.type = BR_ITEM, .fields = outbox_fields(op, sent)};
+		const struct br_event item = {.type = BR_ITEM, .fields = outbox_fields(book, sent)};
 		more = each(context, &item);
 		json_decref(item.fields);
 	}
+	contacts_release(book);
 	return mail_file_close(&file) == 0 ? BR_OK : BR_ERROR;
 }

@@ -6,4 +6,4 @@
 #include "endpoint/mail/mail_state.h"
 
 // Returns a new object with the fields of such an event.
-json_t *outbox_fields(struct operation *op, const struct mail_sent *sent);
+json_t *outbox_fields(const struct contacts *book, const struct mail_sent *sent);

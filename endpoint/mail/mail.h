@@ -210,3 +210,6 @@ void mail_expire(struct mail *mail, struct mail_state *state, uint32_t now);
 // Returns true if this person's relay is to be visited: for a queued text, a letter without an
 // answer, a receipt, or a message that may have to be sent again.
 bool mail_waits(struct mail_state *state, const struct mail_person *to, uint32_t now);
+// Passes each identity key for which mail_waits can be true, and some others. Keys may repeat.
+void mail_each_pending(const struct mail_state *state,
+	void (*each)(void *context, const uint8_t *identity), void *context);

@@ -319,6 +319,26 @@ bool mail_outbox_waits(struct mail_state *state, const struct mail_person *to, u
 	       mail_cursors_seek(state, to, MAIL_SEARCH_DUE, now, &walk) != NULL;
 }
 
+// Covers each table that mail_outbox_waits reads.
+void mail_each_pending(const struct mail_state *state,
+	void (*each)(void *context, const uint8_t *identity), void *context)
+{
+	for (uint32_t i = 0; i < state->outgoing_count; i++)
+		each(context, state->outgoings[i].to.identity);
+	for (uint32_t i = 0; i < state->owed_count; i++)
+		each(context, state->oweds[i].to.identity);
+	for (uint32_t i = 0; i < state->writer_count; i++)
+		if (state->writers[i].reminder.next != 0)
+			each(context, state->writers[i].to.identity);
+	for (uint32_t i = 0; i < state->sent_count; i++)
+		if (state->sents[i].copy != NULL)
+			each(context, state->sents[i].to.identity);
+	for (uint32_t i = 0; i < state->cursor_count; i++)
+		if (state->cursors[i].page[MAIL_SEARCH_QUEUED] != MAIL_NO_PAGE ||
+			state->cursors[i].page[MAIL_SEARCH_DUE] != MAIL_NO_PAGE)
+			each(context, state->cursors[i].to.identity);
+}
+
 // ---- receipts, requests and expiry ----
 
 // Returns true if the user needs no further word about the message.
