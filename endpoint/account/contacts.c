@@ -10,8 +10,6 @@
 #include "lib/crypto/blake3.h"
 #include "lib/wire/base64.h"
 
-#include <sodium.h>
-
 #include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -19,7 +17,7 @@
 #include <string.h>
 #include <strings.h>
 
-enum { RECORD_MAX = 256 << 20 };
+enum { RECORD_MAX = 256 << 20, LINE_MIN = 160 };
 
 static const char *const records[] = {[CONTACTS_CARDS] = CONTACTS_RECORD,
 	[CONTACTS_MARKS] = MARKS_RECORD,
@@ -158,6 +156,9 @@ int contacts_parse(
 	char *name, *card;
 	int more;
 
+	// Saves rebuilding the index while it grows. A failure shows when an entry is added.
+	(void)contacts_reserve(
+		contacts, size / LINE_MIN < CONTACTS_MAX ? size / LINE_MIN : CONTACTS_MAX);
 	while ((more = lines_next(&lines, &name, &card)) > 0) {
 		const bool covered = take_word(card, " covered");
 		const bool hidden = take_word(card, " hidden");
@@ -205,8 +206,8 @@ void contacts_apply_marks(struct contacts *contacts)
 		entries[i].blocked = entries[i].hybrid = entries[i].relayed = false;
 	for (size_t i = 0; i < contacts->marks.count; i++) {
 		const struct mark *mark = &contacts->marks.all[i];
-		if (!base64_decode(mark->value, strlen(mark->value),
-			    sodium_base64_VARIANT_URLSAFE_NO_PADDING, key, sizeof(key), &size) ||
+		if (!base64_decode_public(
+			    mark->value, strlen(mark->value), key, sizeof(key), &size) ||
 			size != sizeof(key))
 			continue;
 		const struct contacts_entry *found = contacts_find_identity(contacts, key);

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Finds a contact by name, identity key or delivery key in constant time.
 //
-// Each key has a hash table with linear probing. A slot holds an entry's position plus 1, or 0. A
-// lookup compares with the entry itself, so the slot of a replaced key can stay until the next
-// rebuild. Strangers choose the keys of a bot's contacts, so the hash is SipHash with a random
-// seed.
+// Each key has a hash table with linear probing. A slot is 0, or holds an entry's position plus 1
+// below some bits of the hash. Those bits spare most cache misses on other entries. A lookup
+// compares with the entry itself, so the slot of a replaced key can stay until the next rebuild.
+// Strangers choose the keys of a bot's contacts, so the hash is SipHash with a random seed.
 #include "endpoint/account/private.h"
 
 #include <sodium.h>
@@ -14,6 +14,8 @@
 #include <strings.h>
 
 enum table { BY_NAME, BY_IDENTITY, BY_DELIVERY, TABLES };
+enum { POSITION = (1 << 20) - 1 }; // its bits in a slot
+_Static_assert((int)CONTACTS_MAX < POSITION, "fits");
 
 static const void *key_of(const struct contacts_entry *entry, enum table table)
 {
@@ -22,7 +24,7 @@ static const void *key_of(const struct contacts_entry *entry, enum table table)
 	return table == BY_IDENTITY ? entry->identity_key : entry->peer.delivery_key;
 }
 
-static size_t hash(const struct contacts_index *index, enum table table, const uint8_t *key)
+static uint32_t hash(const struct contacts_index *index, enum table table, const uint8_t *key)
 {
 	uint8_t folded[CONTACTS_NAME_MAX];
 	size_t size = ENDPOINT_KEY_SIZE;
@@ -35,19 +37,24 @@ static size_t hash(const struct contacts_index *index, enum table table, const u
 		key = folded;
 	}
 	crypto_shorthash((uint8_t *)&value, key, size, index->seed);
-	return (size_t)value;
+	return (uint32_t)value;
 }
 
-// Returns the slot of a key, or the free one where it belongs.
-static uint32_t *probe(const struct contacts *contacts, enum table table, const void *key)
+// Returns the slot of a key, or the free one where it belongs. Sets *tag to its bits of the hash.
+static uint32_t *probe(
+	const struct contacts *contacts, enum table table, const void *key, uint32_t *tag)
 {
 	const struct contacts_index *index = &contacts->index;
+	const uint32_t start = hash(index, table, key);
 
-	for (size_t at = hash(index, table, key);; at++) {
+	*tag = start & ~(uint32_t)POSITION;
+	for (size_t at = start;; at++) {
 		uint32_t *slot = &index->slots[table * index->size + (at & (index->size - 1))];
 		if (*slot == 0)
 			return slot;
-		const void *there = key_of(&contacts->entries[*slot - 1], table);
+		if ((*slot ^ *tag) > POSITION)
+			continue;
+		const void *there = key_of(&contacts->entries[(*slot & POSITION) - 1], table);
 		if ((table == BY_NAME ? strcasecmp(there, key)
 				      : memcmp(there, key, ENDPOINT_KEY_SIZE)) == 0)
 			return slot;
@@ -57,7 +64,9 @@ static uint32_t *probe(const struct contacts *contacts, enum table table, const 
 static const struct contacts_entry *find(
 	const struct contacts *contacts, enum table table, const void *key)
 {
-	const uint32_t slot = contacts->count > 0 ? *probe(contacts, table, key) : 0;
+	uint32_t tag;
+	const uint32_t slot =
+		contacts->count > 0 ? *probe(contacts, table, key, &tag) & POSITION : 0;
 	return slot != 0 ? &contacts->entries[slot - 1] : NULL;
 }
 
@@ -80,8 +89,11 @@ const struct contacts_entry *contacts_find_delivery(
 
 static void insert(struct contacts *contacts, size_t at)
 {
-	for (enum table table = 0; table < TABLES; table++)
-		*probe(contacts, table, key_of(&contacts->entries[at], table)) = (uint32_t)at + 1;
+	for (enum table table = 0; table < TABLES; table++) {
+		uint32_t tag,
+			*slot = probe(contacts, table, key_of(&contacts->entries[at], table), &tag);
+		*slot = tag | ((uint32_t)at + 1);
+	}
 	contacts->index.used++;
 }
 

@@ -21,8 +21,9 @@ static bool find(const struct marks *marks, const char *kind, const char *value,
 {
 	size_t low = 0, high = marks->count;
 
+	// Tries the last mark first, because a stored set is in order.
 	while (low < high) {
-		*at = low + (high - low) / 2;
+		*at = high == marks->count ? high - 1 : low + (high - low) / 2;
 		int order = strcmp(kind, marks->all[*at].kind);
 		if (order == 0)
 			order = strcmp(value, marks->all[*at].value);
@@ -47,8 +48,8 @@ static int insert(struct marks *marks, size_t at, const char *kind, const char *
 {
 	struct mark mark = {0};
 
-	if (snprintf(mark.kind, MARK_KIND_SIZE, "%s", kind) >= MARK_KIND_SIZE ||
-		snprintf(mark.value, MARK_VALUE_SIZE, "%s", value) >= MARK_VALUE_SIZE)
+	if (memccpy(mark.kind, kind, 0, MARK_KIND_SIZE) == NULL ||
+		memccpy(mark.value, value, 0, MARK_VALUE_SIZE) == NULL)
 		return -EINVAL;
 	if (marks->count == MARKS_MAX)
 		return -ENOSPC;

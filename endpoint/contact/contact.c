@@ -161,8 +161,8 @@ int contact_parse_stored(const char *text, struct endpoint_contact *out)
 		strncasecmp(card, ENDPOINT_CONTACT_SCHEME, SCHEME_SIZE) != 0)
 		return -EINVAL;
 	// Refuses what is not of the alphabet, padding, and bits that belong to no byte.
-	if (!base64_decode(card + SCHEME_SIZE, strlen(card + SCHEME_SIZE),
-		    sodium_base64_VARIANT_URLSAFE_NO_PADDING, bytes, sizeof(bytes), &size) ||
+	if (!base64_decode_public(
+		    card + SCHEME_SIZE, strlen(card + SCHEME_SIZE), bytes, sizeof(bytes), &size) ||
 		size <= 1 + CHECK_SIZE)
 		return -EINVAL;
 	size -= CHECK_SIZE;

@@ -14,3 +14,34 @@ bool base64_decode(
 	return (high & 0x80) == 0 &&
 	       sodium_base642bin(out, room, text, length, NULL, size, NULL, variant) == 0;
 }
+
+bool base64_decode_public(const char *text, size_t length, uint8_t *out, size_t room, size_t *size)
+{
+	// Each character's value plus 1; 0: it is not in the alphabet.
+	// clang-format off
+	static const uint8_t values[256] = {
+		['A'] = 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13,
+		['N'] = 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26,
+		['a'] = 27, 28, 29, 30, 31, 32, 33, 34, 35, 36, 37, 38, 39,
+		['n'] = 40, 41, 42, 43, 44, 45, 46, 47, 48, 49, 50, 51, 52,
+		['0'] = 53, 54, 55, 56, 57, 58, 59, 60, 61, 62, ['-'] = 63, ['_'] = 64,
+	};
+	// clang-format on
+	unsigned bits = 0, count = 0;
+
+	*size = length / 4 * 3 + length % 4 * 3 / 4;
+	if (length % 4 == 1 || *size > room)
+		return false;
+	for (size_t i = 0; i < length; i++) {
+		const unsigned value = values[(unsigned char)text[i]];
+		if (value == 0)
+			return false;
+		bits = bits << 6 | (value - 1);
+		count += 6;
+		if (count >= 8) {
+			count -= 8;
+			*out++ = (uint8_t)(bits >> count);
+		}
+	}
+	return (bits & ((1u << count) - 1)) == 0;
+}

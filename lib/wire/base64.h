@@ -12,3 +12,6 @@
 // variant: libsodium's. False: not base64, not in its one form, or more than `room` bytes.
 bool base64_decode(
 	const char *text, size_t length, int variant, uint8_t *out, size_t room, size_t *size);
+// Does the same for base64url without padding, by a table. It is several times as fast, but its
+// timing depends on the text, so it is not for secret keys.
+bool base64_decode_public(const char *text, size_t length, uint8_t *out, size_t room, size_t *size);

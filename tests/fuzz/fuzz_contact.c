@@ -5,6 +5,7 @@
 // topic: core
 #include "endpoint/contact.h"
 #include "lib/crypto/blake3.h"
+#include "lib/wire/base64.h"
 
 #include <sodium.h>
 
@@ -31,6 +32,18 @@ static void back_again(const struct endpoint_contact_address *address)
 	// An IPv4-mapped address is written as IPv6 writes it and may not come back.
 	if (address->name[0] != 0 &&
 		(endpoint_contact_address_parse(text, &back) != 0 || !same(&back, address)))
+		abort();
+}
+
+static void decoders_agree(const char *text, size_t length)
+{
+	uint8_t ours[64], theirs[sizeof(ours)];
+	size_t our_size, their_size;
+	const bool valid = base64_decode(text, length, sodium_base64_VARIANT_URLSAFE_NO_PADDING,
+		theirs, sizeof(theirs), &their_size);
+
+	if (base64_decode_public(text, length, ours, sizeof(ours), &our_size) != valid ||
+		(valid && (our_size != their_size || memcmp(ours, theirs, our_size) != 0)))
 		abort();
 }
 
@@ -61,6 +74,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 	if (size == 0 || size > 2400 || sodium_init() < 0)
 		return 0;
+	decoders_agree((const char *)data + 1, size - 1);
 	if (data[0] & 1) {
 		memcpy(text, data + 1, size - 1);
 		text[size - 1] = 0;

@@ -125,7 +125,7 @@ export class Client {
 
   /** Lists the sent messages with their states. */
   sent(): Promise<Sent[]> {
-    return this.#engine.turn(() => this.#engine.call("web_outbox").filter(one => one.kind !== "card").map(toSent));
+    return this.#engine.turn(() => this.#engine.call("web_outbox").map(toSent));
   }
 
   contacts(): Promise<Contact[]> {

@@ -3,6 +3,8 @@
 
 export type Argument = number | bigint | string | Uint8Array | undefined;
 
+const decoder = new TextDecoder();
+
 export class Wasm {
   constructor(private readonly exports: WebAssembly.Exports) {}
 
@@ -12,7 +14,7 @@ export class Wasm {
   }
 
   text(at: number): string {
-    return at ? new TextDecoder().decode(this.bytes(at, this.bytes(at).indexOf(0))) : "";
+    return at ? decoder.decode(this.bytes(at, this.bytes(at).indexOf(0))) : "";
   }
 
   /** Passes strings and arrays as pointers to copies, and undefined as NULL. */

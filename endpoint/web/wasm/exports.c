@@ -123,9 +123,22 @@ int EXPORT(web_recipient)(struct br *br, const char *to)
 	return code;
 }
 
+// Passes on only the fields that sent() returns, because JSON takes most of its time.
+static bool on_sent(void *context, const struct br_event *event)
+{
+	static const char *const unused[] = {"kind", "bytes", "time", "text", "name", "received"};
+	const char *kind = br_event_text(event, "kind");
+
+	if (kind != NULL && strcmp(kind, "card") == 0) // the application has not sent it
+		return true;
+	for (size_t i = 0; i < sizeof(unused) / sizeof(unused[0]); i++)
+		json_object_del(event->fields, unused[i]);
+	return on_event(context, event);
+}
+
 int EXPORT(web_outbox)(struct br *br)
 {
-	return br_outbox(br, on_event, NULL);
+	return br_outbox(br, on_sent, NULL);
 }
 
 int EXPORT(web_names)(struct br *br)
