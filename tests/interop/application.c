@@ -52,6 +52,10 @@ static int obey(struct br *br, char *line)
 		return br_name(br, first, rest, NULL, NULL);
 	if (strcmp(verb, "text") == 0)
 		return br_send_text(br, first, rest, 0, NULL);
+	if (strcmp(verb, "live") == 0)
+		return br_send_text(br, first, rest, BR_NOW, NULL);
+	if (strcmp(verb, "letter") == 0)
+		return br_send_text(br, first, rest, BR_LATER, NULL);
 	if (strcmp(verb, "file") == 0)
 		return br_send_file(br, first, rest, 0, NULL);
 	if (strcmp(verb, "call") == 0)

@@ -13,6 +13,7 @@ import pairs
 
 QUIET = "--in", "tone", "--out", "none"
 HOSTS, CARDS, RUNS = {}, {}, []
+IDENTITIES = {}  # paths, for people whose identity is not WHO.id
 COUNT = itertools.count()
 
 
@@ -31,7 +32,7 @@ def file(name, size):
 
 
 def command(who, *arguments):
-    return [lab.LAB_BIN + "/relaycall", "--identity", place(who + ".id"), *arguments]
+    return [lab.LAB_BIN + "/relaycall", "--identity", IDENTITIES.get(who, place(who + ".id")), *arguments]
 
 
 class Run:

@@ -29,9 +29,9 @@ for await (const line of readline.createInterface({input: process.stdin}))
 """
 
 
-def enter():
+def enter(more_lines=""):
     """Returns the options of `open`, and bob's card."""
-    pairs.enter("a=none b=none", relays=2, front_lines="enabled = yes", services_lines="enabled = yes", quiet=1)
+    pairs.enter("a=none b=none", relays=2, front_lines="enabled = yes", services_lines="enabled = yes" + more_lines, quiet=1)
     if lab.coturn():
         lab.skip("relay-services is not coturn's")
     own, far = pairs.relay(1), pairs.relay(2)
