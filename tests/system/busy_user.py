@@ -91,8 +91,8 @@ class Client:
 
     def __init__(self, user, build="build"):
         self.events, self.said = [], threading.Condition()
-        self.process = user.host.popen(lab.ROOT / build / "tests/application", "-j", "--identity", user.records / "identity", "run",
-                                       stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+        self.process = user.host.popen(lab.ROOT / build / "tests/application", "-j", "--identity", user.records / "identity",
+                                       "run", stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
         threading.Thread(target=self.read, daemon=True).start()
         self.say("set timeout 60")
 
