@@ -38,11 +38,14 @@ def offer(lab: labs.Lab, calls: float, seconds: float = SECONDS) -> rig.Figure:
 
 
 def rough_calls(lab: labs.Lab) -> float:
-    """Returns the calls that hold in short trials. The staircase begins there."""
+    """Returns the calls that a quick search finds. The staircase begins there."""
     calls = float(FEWEST)
-    for step in 2, 1.25, 1.08:
+    for step in 2, 1.15:
         while calls * step < MOST and any(holds(offer(lab, calls * step, ROUGH_SECONDS)) for _ in range(2)):
             calls *= step
+    # Buffers hide an overload in a short trial.
+    while calls > FEWEST and not holds(offer(lab, calls)):
+        calls /= 1.1
     return calls
 
 
@@ -58,7 +61,8 @@ def try_coturn(paired: int) -> float:
 
 def summary(stairs: Staircase) -> rig.Figure:
     held = list(filter(holds, stairs.counted))
-    return {"limits": stairs.limits(), **{key: statistics.mean(trial[key] for trial in held) for key in ("calls", "offered", "core")}}
+    means = {key: statistics.mean(trial[key] for trial in held) for key in ("calls", "offered", "core")}
+    return {"limits": stairs.limits(), **means}
 
 
 def one_round(words: str, up: dict[str, labs.Lab], calls: dict[str, float]) -> slices.Round:
