@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Limits the rate of TLS handshakes, in each thread. A client above the rate waits in the queue of
-// its network, and the networks take turns. So no step passes over other waiting clients.
+// Gives TLS handshakes half of each thread's time, so their rate grows with the threads. A client
+// above that waits in the queue of its network, and the networks take turns. So no step passes over
+// other waiting clients.
 //
 // Waiting clients have an epoll of their own, which is one event in the thread's. epoll reports in
 // order of arrival, so a call's datagram would otherwise wait behind all clients that give up.
@@ -11,12 +12,13 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <time.h>
 
 enum {
-	TICK_MAX = 100,    // of all threads, so 1,000 a second
-	NETWORK_MAX = 100, // a second
-	TURN_MAX = 8,      // steps; running calls wait while these are computed
-	GONE_MAX = 64,     // in one turn
+	SHARE_NS = TICK_MS * 1000000 / 2, // of CPU time in a tick
+	NETWORK_MAX = 100,                // a second
+	TURN_MAX = 8,                     // steps; running calls wait while these are computed
+	GONE_MAX = 64,                    // in one turn
 };
 
 int handshakes_open(struct front *front)
@@ -45,10 +47,10 @@ static void move(struct waiting_network *network, struct network_list *list)
 		TAILQ_INSERT_TAIL(list, network, link);
 }
 
-// Tells if the total rate and [node] bandwidth allow a handshake.
+// Tells if the share of time and [node] bandwidth allow a handshake.
 static bool may_begin(struct front *front)
 {
-	return front->handshakes.left > 0 && !pacer_is_overdrawn(&front->limits->pacer);
+	return front->handshakes.left_ns > 0 && !pacer_is_overdrawn(&front->limits->pacer);
 }
 
 // Counts a handshake. Returns false if a limit forbids it.
@@ -57,7 +59,6 @@ static bool take(struct front *front, const struct client *client)
 	_Atomic uint8_t *of_network = &front->limits->handshakes[client->prefix];
 	if (!may_begin(front) || *of_network >= NETWORK_MAX)
 		return false;
-	front->handshakes.left--;
 	(*of_network)++;
 	return true;
 }
@@ -112,7 +113,7 @@ static unsigned continue_running(struct front *front)
 	return steps > 0 ? (unsigned)steps : 0;
 }
 
-bool handshakes_work(struct front *front)
+static bool run_steps(struct front *front)
 {
 	for (unsigned i = continue_running(front); i < TURN_MAX; i++) {
 		struct waiting_network *network = TAILQ_FIRST(&front->handshakes.ready);
@@ -130,18 +131,36 @@ bool handshakes_work(struct front *front)
 	return true;
 }
 
+static int64_t thread_ns(void)
+{
+	struct timespec used;
+	clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
+	return used.tv_sec * 1000000000 + used.tv_nsec;
+}
+
+bool handshakes_work(struct front *front)
+{
+	// Reading this clock is a system call.
+	if (!front->handshakes.is_due &&
+		(TAILQ_EMPTY(&front->handshakes.ready) || !may_begin(front)))
+		return false;
+	const int64_t begin = thread_ns();
+	const bool has_more = run_steps(front);
+	front->handshakes.left_ns -= thread_ns() - begin;
+	return has_more;
+}
+
 void handshakes_tick(struct front *front)
 {
-	const unsigned threads = front->threads ? front->threads : 1;
-	front->handshakes.left =
-		TICK_MAX * (front->number + 1) / threads - TICK_MAX * front->number / threads;
+	// No debt is kept, or slow clients in running handshakes could keep out all new ones.
+	front->handshakes.left_ns = SHARE_NS;
 	if (front->number == 0 && front->now_ms >= front->limits->handshakes_until) {
 		for (unsigned i = 0; i < PREFIXES; i++)
 			atomic_store_explicit(
 				&front->limits->handshakes[i], 0, memory_order_relaxed);
 		front->limits->handshakes_until = front->now_ms + 1000;
 	}
-	// The total rate lets only ten networks reach their limit in a second.
+	// This list is short: each of its networks has had NETWORK_MAX handshakes in this second.
 	while (!TAILQ_EMPTY(&front->handshakes.limited))
 		move(TAILQ_FIRST(&front->handshakes.limited), &front->handshakes.ready);
 }

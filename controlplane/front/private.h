@@ -197,7 +197,7 @@ struct front {
 		bool is_due, is_behind; // that epoll may have events; it had a full turn's
 		struct waiting_network *networks;   // PREFIXES of them
 		struct network_list ready, limited; // limited: at their rate, until the next tick
-		uint32_t left;                      // in this tick
+		int64_t left_ns;                    // of CPU time in this tick
 	} handshakes;
 
 	struct tls_store *tls;   // for new connections; NULL: none

@@ -39,7 +39,7 @@ enum {
 	FRONT_MEMORY = FRONT_ENDS + 2 * FRONT_RING,
 	FRONT_WAYS = 3, // TCP ports of a front
 	FRONT_WORKERS_MAX = 64,
-	FRONT_THREADS_MAX = 16,
+	FRONT_THREADS_MAX = 64,
 	FRONT_WAKE_BATCH = 64, // bytes read from a pipe at once
 };
 

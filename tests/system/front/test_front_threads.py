@@ -93,4 +93,13 @@ def _():
     wait_for(lambda: "systemctl reload relay-front" in lab.relayctl("status").stdout, 5, "a warning")
 
 
+@check("64 threads serve calls")
+def _():
+    front_lab.configure("enabled = yes\nthreads = 64")
+    expect("a new front", lab.shell("lab_stop front; lab_front_start").returncode, 0)
+    for _ in range(CLIENTS):
+        echo(front_lab.turn(tls=True))
+    assert sum(share > 0 for share in shares()) > 16, shares()  # 30 on average
+
+
 lab.run_checks()

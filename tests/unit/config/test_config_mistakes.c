@@ -317,8 +317,8 @@ static const struct mistake mistakes[] = {
 	{"[front]\nproxy = ::/0\n", "2: [front] proxy: ", "forge its address"},
 	{"[front]\nmin-tls-version = 1.1\n", "2: [front] min-tls-version: ", "1.2 or 1.3"},
 	{"[front]\nlinger = 65536\n", "2: [front] linger: ", "from 0 to 65535"},
-	{"[front]\nthreads = 0\n", "2: [front] threads: ", "from 1 to 16"},
-	{"[front]\nthreads = 17\n", "2: [front] threads: ", "from 1 to 16"},
+	{"[front]\nthreads = 0\n", "2: [front] threads: ", "from 1 to 64"},
+	{"[front]\nthreads = 65\n", "2: [front] threads: ", "from 1 to 64"},
 	// [services], [store], [letters]
 	{"[services]\nenabled = 1\n", "2: [services] enabled: ", "expected yes or no"},
 	{"[services]\nlisten = 127.0.0.1\n", "2: [services] listen: ", "address with a port"},

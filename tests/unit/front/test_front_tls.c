@@ -18,7 +18,7 @@ static int with_certificate(void **state)
 	front_set_up(state);
 	struct front *front = *state;
 	front->tls = tls_store_new(false);
-	front->handshakes.left = 1;
+	front->handshakes.left_ns = 1;
 	assert_int_equal(certificate_own(&config, &made, &own), 0);
 	assert_int_equal(
 		tls_store_add(front->tls, own.chain, own.chain_length, own.key, own.key_length), 0);

@@ -6,6 +6,7 @@
 // wrap: tls_end
 // wrap: front_watch
 // wrap: recv
+// wrap: clock_gettime
 #include "controlplane/front/tls.h"
 
 #include <arpa/inet.h>
@@ -14,6 +15,7 @@
 #include <sys/socket.h>
 
 #include <errno.h>
+#include <time.h>
 
 #include "tests/unit/fixtures/front_world.h"
 
@@ -29,7 +31,18 @@ static const uint8_t hello[] = {
 static struct {
 	struct front *front;
 	unsigned count, handshakes;
+	long step_ns, used_ns; // CPU time: of a handshake's step, and of all
 } crowd;
+
+int __real_clock_gettime(clockid_t clock, struct timespec *out);
+int __wrap_clock_gettime(clockid_t clock, struct timespec *out);
+int __wrap_clock_gettime(clockid_t clock, struct timespec *out)
+{
+	if (clock != CLOCK_THREAD_CPUTIME_ID)
+		return __real_clock_gettime(clock, out);
+	*out = (struct timespec){crowd.used_ns / 1000000000, crowd.used_ns % 1000000000};
+	return 0;
+}
 
 int __real_front_watch(const struct front *front, int fd, uint64_t tag, uint32_t events, bool anew);
 int __wrap_front_watch(const struct front *front, int fd, uint64_t tag, uint32_t events, bool anew);
@@ -59,6 +72,7 @@ int __wrap_tls_shake(struct tls_session *session)
 {
 	(void)session;
 	crowd.handshakes++;
+	crowd.used_ns += crowd.step_ns;
 	return -EAGAIN;
 }
 
@@ -81,6 +95,7 @@ static int with_store(void **state)
 	front_set_up(state);
 	crowd.front = *state;
 	crowd.count = crowd.handshakes = 0;
+	crowd.step_ns = 625000; // 80 in a tick
 	crowd.front->desk.settings.connections = 100000;
 	crowd.front->desk.settings.prefix_connections = 4096;
 	crowd.front->tls = (struct tls_store *)&store; // not looked into
@@ -263,7 +278,7 @@ static void test_networks_take_turns_within_their_rates(void **state)
 	fill_five_networks(2000);
 	const struct client *other = join_crowd(5);
 	tick(front);
-	assert_int_equal(crowd.handshakes, 100);
+	assert_int_equal(crowd.handshakes, 80);
 	assert_int_equal(other->state, CLIENT_HANDSHAKE);
 	for (unsigned i = 1; i < 20; i++) {
 		front->now_ms += TICK_MS;
@@ -275,9 +290,24 @@ static void test_networks_take_turns_within_their_rates(void **state)
 	assert_int_equal(join_crowd(6)->state, CLIENT_HANDSHAKE);
 }
 
+static void test_each_thread_gives_half_of_its_time(void **state)
+{
+	struct front *front = *state;
+	while (crowd.count < 4000)
+		join_crowd(crowd.count % 200);
+	for (front->threads = 1; front->threads <= FRONT_THREADS_MAX; front->threads *= 4)
+		for (crowd.step_ns = 125000; crowd.step_ns < 5000000; crowd.step_ns *= 5) {
+			crowd.used_ns = 0;
+			tick(front);
+			assert_int_equal(crowd.used_ns, TICK_MS * 1000000 / 2);
+		}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test_setup_teardown(
+			test_each_thread_gives_half_of_its_time, with_store, front_tear_down),
 		cmocka_unit_test_setup_teardown(
 			test_a_burst_shakes_hands_in_parts, with_store, front_tear_down),
 		cmocka_unit_test_setup_teardown(test_leaves_the_line, with_store, front_tear_down),
