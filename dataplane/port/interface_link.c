@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 enum { ANSWER_SIZE = 32768 }; // the kernel's own largest part of an answer
+enum { TX_DROPPED = offsetof(struct rtnl_link_stats64, tx_dropped) };
 
 struct attribute {
 	uint16_t type;
@@ -84,6 +85,11 @@ static void read_attribute(
 	case IFLA_ADDRESS:
 		if (attribute->length == sizeof(out->mac))
 			memcpy(out->mac, attribute->data, sizeof(out->mac));
+		break;
+	case IFLA_STATS64:
+		if (attribute->length >= TX_DROPPED + sizeof(out->tx_dropped))
+			memcpy(&out->tx_dropped, attribute->data + TX_DROPPED,
+				sizeof(out->tx_dropped));
 		break;
 	case IFLA_MASTER:
 		*master = read_number(attribute);

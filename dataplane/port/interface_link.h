@@ -6,9 +6,9 @@
 
 #include <stddef.h>
 
-// Reads an answer to RTM_GETLINK. Fills name, index, up, mtu, mac, hardware and kind of *out, and
-// *master with the index of its master (0: none). 0; -errno of the kernel; -EBADMSG: not such an
-// answer.
+// Reads an answer to RTM_GETLINK. Fills name, index, up, mtu, tx_dropped, mac, hardware and kind of
+// *out, and *master with the index of its master (0: none). 0; -errno of the kernel; -EBADMSG: not
+// such an answer.
 int interface_link_read(
 	const void *message, size_t length, struct interface_facts *out, uint32_t *master);
 // Asks the kernel, by name or (name "") by index. Main lcore.

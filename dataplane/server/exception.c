@@ -4,6 +4,7 @@
 #include "dataplane/server/exception.h"
 
 #include "dataplane/port/interface.h"
+#include "dataplane/port/interface_link.h"
 #include "dataplane/port/port_pci.h"
 #include "dataplane/server/dataplane.h"
 #include "dataplane/worker/taps.h"
@@ -49,6 +50,24 @@ int exception_open(const struct dataplane *dataplane, const struct port *port)
 	return result;
 }
 
+static int query_tap(const struct port *port, struct interface_facts *out)
+{
+	uint32_t master;
+	return interface_link_ask(port->kernel_interface, 0, out, &master);
+}
+
+uint64_t exception_drops(const struct dataplane *dataplane)
+{
+	uint64_t sum = 0;
+	for (unsigned p = 0; p < dataplane->port_count; p++) {
+		const struct port *port = &dataplane->ports[p];
+		struct interface_facts tap;
+		if (!port->has_kernel && query_tap(port, &tap) == 0)
+			sum += tap.tx_dropped;
+	}
+	return sum;
+}
+
 // Tells if the driver knows the state of a cable. That of tap cannot see an interface that has
 // moved to another network namespace.
 static bool knows_link(const struct port *port)
@@ -65,4 +84,9 @@ void exception_follow_link(const struct dataplane *dataplane, const struct port 
 		      link.link_status == RTE_ETH_LINK_UP;
 	// The kernel ignores a state that it has already.
 	ioctl(dataplane->workers[0]->machine->taps->queues[port->id], TUNSETCARRIER, &carrier);
+	// After any other link's event, the kernel delays ours by up to 1 s, and TCP backs off
+	// meanwhile. Since Linux 6.8, a query of the link ends that delay.
+	struct interface_facts tap;
+	if (!carrier)
+		query_tap(port, &tap);
 }

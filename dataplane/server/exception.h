@@ -5,12 +5,17 @@
 // moves the frames of its own queue (worker/taps.h). Main lcore.
 #pragma once
 
+#include <stdint.h>
+
 struct dataplane;
 struct port;
 
 // Creates the TAP called port->kernel_interface, gives each worker a queue, and brings it up.
 // Returns 0 or a negative errno: -EEXIST an interface of that name is there already.
 int exception_open(const struct dataplane *dataplane, const struct port *port);
+
+// Returns how many of its own frames the kernel has dropped at all TAPs, mostly at a full queue.
+uint64_t exception_drops(const struct dataplane *dataplane);
 
 // Gives the TAP a carrier while the port has a link. So the kernel, routing daemons and the
 // relay's own next hops notice a pulled cable.

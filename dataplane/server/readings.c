@@ -7,6 +7,7 @@
 
 #include "dataplane/port/interface.h"
 #include "dataplane/server/dataplane.h"
+#include "dataplane/server/exception.h"
 #include "dataplane/server/guard_requests.h"
 #include "dataplane/server/host.h"
 #include "dataplane/server/socket_port.h"
@@ -119,7 +120,13 @@ static bool counter_item(
 		snprintf(out->name, sizeof(out->name), "neighbours_waited_for");
 		return true;
 	}
-	index--;
+	if (index == 1) {
+		out->kind = API_COUNTER_DROP;
+		out->value = exception_drops(dataplane);
+		snprintf(out->name, sizeof(out->name), "tap_queue_full");
+		return true;
+	}
+	index -= 2;
 	if (index >= NATIVE_COUNTER_COUNT) {
 		index -= NATIVE_COUNTER_COUNT;
 		if (dataplane->host == NULL || index >= HOST_COUNTER_COUNT)

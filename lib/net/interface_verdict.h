@@ -29,6 +29,7 @@ struct interface_facts {
 	int index;
 	bool up;
 	uint32_t mtu;
+	uint64_t tx_dropped; // of IFLA_STATS64
 	uint8_t mac[6];
 	uint16_t hardware;                // ARPHRD_ of <linux/if_arp.h>: ifi_type, SIOCGIFHWADDR
 	char kind[INTERFACE_NAME_SIZE];   // IFLA_INFO_KIND: "bond", "veth"; "" for a NIC

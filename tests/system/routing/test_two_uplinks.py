@@ -8,7 +8,12 @@
     relay1 - t1 ---- p0 11.0.1.2
 
 The ports are of the type tap. As with a whole NIC, only the dataplane sees their links."""
+import fcntl
+import os
 import pathlib
+import re
+import socket
+import struct
 import sys
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
@@ -17,6 +22,7 @@ from lab import check, expect, wait_for
 
 lab.enter(port="tap", listen="v4", turn_lines="quota = 0")
 CALLS, CHANNEL = 48, 0x4001
+TUNSETIFF, IFF_TAP, IFF_RUNNING, RTMGRP_LINK = 0x400454CA, 2, 0x40, 1
 
 
 def ip(where, line):
@@ -71,6 +77,36 @@ def _():
     assert "NO-CARRIER" in lab.run_in("relay", "ip", "link", "show", "relay1").stdout
     ip("relay", "link set t1 up")
     wait_until_all_arrive(is_even, "media on both uplinks again")
+
+
+def cable_overtakes():
+    """Pulls the cable after another link has lost its carrier. Returns True if the kernel acts on the cable first."""
+    ip("relay", "link set t1 up")
+    ip("relay", "link set other carrier on")
+    wait_for(lambda: "linkdown" not in lab.run_in("relay", "ip", "route").stdout, 10, "all links")
+    # The test only listens, because a query by `ip` would hurry the events.
+    with lab.namespace("relay"), socket.socket(socket.AF_NETLINK, socket.SOCK_RAW) as events:
+        cable, other = map(socket.if_nametoindex, ("relay1", "other"))
+        events.bind((0, RTMGRP_LINK))
+        events.settimeout(30)
+        ip("relay", "link set other carrier off")
+        ip("relay", "link set t1 down")
+        while True:
+            link, flags = struct.unpack_from("iI", events.recv(65536), 20)
+            if link in (cable, other) and not flags & IFF_RUNNING:
+                return link == cable
+
+
+if [int(part) for part in re.findall(r"\d+", os.uname().release)[:2]] < [6, 8]:
+    print("skipped the kernel's routes: before Linux 6.8, a link's event cannot be hurried")
+else:
+    @check("the routes of TCP leave a dead uplink without waiting for the kernel's batch of link events")
+    def _():
+        with lab.namespace("relay"):
+            fcntl.ioctl(os.open("/dev/net/tun", os.O_RDWR), TUNSETIFF, struct.pack("16sH22x", b"other", IFF_TAP))
+        for line in "link set other up", "address add 11.0.9.1/24 dev other":
+            ip("relay", line)
+        wait_for(cable_overtakes, 10, "the cable's event to come first")
 
 
 lab.run_checks()

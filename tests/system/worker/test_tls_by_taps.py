@@ -2,13 +2,18 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 """On a port that the kernel does not see, such as a whole NIC, the workers carry TLS to the kernel and back."""
+import os
 import pathlib
+import select
+import signal
+import socket
 import sys
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import front_lab
 import lab
-from lab import check, expect
+from lab import check, expect, wait_for
+from native_lab import counted
 from turn_client import Client
 
 lab.enter(port="tap", workers=2, front_lines="enabled = yes", turn_lines="quota = 0")
@@ -36,6 +41,31 @@ def _():
         expect("at the client", client.receive(10)[2], b"back")
     calls = main_thread_calls() - before
     assert calls < CALLS * ROUNDS, f"{calls} reads and writes for {2 * CALLS * ROUNDS} packets"
+
+
+@check("each frame that the kernel sends beside stalled workers arrives or counts as a drop")
+def _():
+    sent, arrived, force_receive_buffer = 3000, [], 33
+    sender, receiver = lab.udp("relay", lab.RELAY4, 9000), lab.udp("client", lab.CLIENT4)
+    receiver.setsockopt(socket.SOL_SOCKET, force_receive_buffer, 1 << 24)
+    sender.setblocking(False)
+    expect("drops before", counted("drops").get("tap_queue_full", 0), 0)
+    os.kill(lab.pid("dataplane"), signal.SIGSTOP)
+    try:
+        threads = list(pathlib.Path(f"/proc/{lab.pid('dataplane')}/task").glob("*/stat"))
+        wait_for(lambda: all(") T " in thread.read_text() for thread in threads), 10, "the workers to stop")
+        for _ in range(sent):
+            sender.sendto(b"frame", lab.endpoint(receiver))
+    finally:
+        os.kill(lab.pid("dataplane"), signal.SIGCONT)
+
+    def missing():
+        while select.select([receiver], [], [], 0.1)[0]:
+            arrived.append(receiver.recv(16))
+        return sent - len(arrived) - counted("drops").get("tap_queue_full", 0)
+    wait_for(lambda: missing() <= 0, 10, "all frames")
+    assert len(arrived) < sent, "no queue was full"
+    assert missing() > -100, "more drops than the kernel's ARP, ND and TCP explain"
 
 
 lab.run_checks()
