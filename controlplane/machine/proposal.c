@@ -16,6 +16,7 @@
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 enum {
 	WORKERS_MAX = 32,
@@ -28,6 +29,7 @@ enum {
 	RELAY_LAST = 65535,
 	CONTAINERS_END = 61000,
 	LARGE_MEMORY_MIB = 49152, // more workers need it: buffers may take 850 MiB each
+	THREAD_MEMORY_MIB = 1024, // for each thread of the front, whose rings take up to 64 MiB
 	SMALL_MEMORY_MIB = 1500,
 	SMALL_MIB = 256, // of [dataplane] memory there
 	MEMORY_STEP_MIB = 64,
@@ -48,6 +50,7 @@ struct choice {
 	unsigned port_count;
 	const struct machine_address *listen[CHOSEN_MAX];
 	unsigned listen_count;
+	unsigned threads_max;              // of the front; 0: it is off
 	char refusal[PROPOSAL_ERROR_SIZE]; // of the last interface that cannot be served on
 };
 
@@ -208,6 +211,16 @@ static void choose_listen(
 			choose_listen_of(machine, wish, choice, families[f], PLACE_PRIVATE);
 }
 
+static unsigned most_threads(const struct machine *machine, const struct proposal_wish *wish)
+{
+	if (!wish->kept || !wish->kept->front.enabled)
+		return 0;
+	if (wish->keeps_threads)
+		return wish->kept->front.threads;
+	return (unsigned)MIN(
+		MAX(machine->memory_mib / THREAD_MEMORY_MIB, 1), CONFIG_FRONT_THREADS_MAX);
+}
+
 static void choose(
 	const struct machine *machine, const struct proposal_wish *wish, struct choice *choice)
 {
@@ -217,6 +230,7 @@ static void choose(
 	choice->rights = machine->rights;
 	choice->loopback = only && only->facts.hardware == ARPHRD_LOOPBACK;
 	choice->sockets = choice->loopback || machine->rights == MACHINE_MAY_SOCKET;
+	choice->threads_max = most_threads(machine, wish);
 	choose_ports(machine, wish, choice);
 	choose_listen(machine, wish, choice);
 }
@@ -355,6 +369,8 @@ static unsigned count_workers(const struct machine *machine, const struct choice
 	bool whole = false;
 	if (choice->loopback)
 		return 1;
+	// If a fifth of the clients use TLS, the front needs about as much time as the workers.
+	cpus -= MIN(cpus / 2, choice->threads_max);
 	for (unsigned i = 0; i < choice->port_count; i++) {
 		const struct chosen_port *port = &choice->ports[i];
 		// Packet sockets and UDP sockets are spread over as many workers as there are.
@@ -423,6 +439,16 @@ static int write_workers(const struct machine *machine, const struct choice *cho
 	if (machine->lacks_clmul)
 		because(out, "The relay cannot connect to other relays: %s.", CPU_LACKS_CLMUL);
 	return node;
+}
+
+static void write_threads(const struct machine *machine, const struct choice *choice, FILE *out)
+{
+	const unsigned taken = 1 + count_workers(machine, choice);
+	if (choice->loopback || choice->threads_max <= 1 || machine->cpus <= taken + 1)
+		return;
+	fputs("\n[front]\n", out);
+	because(out, "Clients by TCP and TLS get the CPUs that the dataplane leaves.");
+	fprintf(out, "threads = %u\n", MIN(machine->cpus - taken, choice->threads_max));
 }
 
 // Chooses [dataplane] memory for the ports, workers and tables. 0: out of memory.
@@ -620,6 +646,8 @@ int proposal_write(const struct machine *machine, const struct proposal_wish *wi
 	because(out, "An idle worker sleeps. With \"idle = poll\" it responds a few microseconds "
 		     "sooner, but uses a whole CPU.");
 	fputs("idle = sleep\n", out);
+	if (!wish->keeps_threads)
+		write_threads(machine, &choice, out);
 	fputs("\n[address]\n", out);
 	write_listen(machine, wish, &choice, out);
 	// The kernel shares the ports with other programs, and its firewall applies.

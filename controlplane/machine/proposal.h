@@ -13,6 +13,7 @@ enum { PROPOSAL_ERROR_SIZE = 512 };
 struct proposal_wish {
 	const struct config *kept; // its tables have to fit into the memory; NULL: the defaults
 	bool keeps_ports;          // its relay-ports stay
+	bool keeps_threads;        // its [front] threads stay
 	const char *const
 		*interfaces; // to serve on; those that lead to the Internet if there are none
 	size_t interface_count;

@@ -192,6 +192,7 @@ static int propose(struct setup *setup, const struct config *kept, struct draft 
 		return relayctl_complain("setup: %s", strerror(errno));
 	setup->wish.kept = kept;
 	setup->wish.keeps_ports = draft_has(&setup->kept, "address", "relay-ports");
+	setup->wish.keeps_threads = draft_has(&setup->kept, "front", "threads");
 	const int rc = proposal_write(&setup->machine, &setup->wish, stream, error);
 	setup->wish.kept = NULL;
 	out->failed = fclose(stream) == EOF;

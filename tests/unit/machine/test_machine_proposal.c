@@ -343,6 +343,30 @@ static void a_card_to_spare(void **state)
 	assert_null(strstr(text, "01:00.1"));
 }
 
+static void workers_and_front_divide_the_cpus(void **state)
+{
+	(void)state;
+	static const struct {
+		unsigned cpus, gib, kept, workers, threads;
+	} rows[] = {{1, 1, 0, 1, 1}, {2, 4, 0, 1, 1}, {8, 16, 0, 4, 3}, {32, 64, 0, 16, 15},
+		{128, 256, 0, 32, 64}, {8, 2, 0, 5, 2}, {8, 16, 2, 5, 1}, {8, 16, 64, 4, 1}};
+	struct config *kept = config_usual();
+	kept->front.enabled = true;
+	wish.kept = kept;
+	machine_add("eth0", "")->facts.combined_queues = 64;
+	machine_add_address("185.1.1.1", "eth0", "eth0");
+	for (size_t i = 0; i < sizeof(rows) / sizeof(*rows); i++) {
+		machine.cpus = rows[i].cpus;
+		machine.memory_mib = rows[i].gib * 1024;
+		kept->front.threads = rows[i].kept;
+		wish.keeps_threads = rows[i].kept > 0; // the proposal then has no such line
+		propose();
+		assert_int_equal(config->dataplane.workers, rows[i].workers);
+		assert_int_equal(config->front.threads, rows[i].threads);
+	}
+	config_free(kept);
+}
+
 static void whole_cards(void **state)
 {
 	(void)state;
@@ -457,6 +481,7 @@ int main(void)
 		ON_A_MACHINE(a_small_machine),
 		ON_A_MACHINE(a_card_to_spare),
 		ON_A_MACHINE(whole_cards),
+		ON_A_MACHINE(workers_and_front_divide_the_cpus),
 		ON_A_MACHINE(a_whole_ixgbe_keeps_interrupts_and_can_fall_back),
 		ON_A_MACHINE(a_large_server_gets_more_than_16_workers),
 		ON_A_MACHINE(the_rss_plan_loads_the_workers_of_a_whole_nic_evenly),
