@@ -88,7 +88,8 @@ static void on_news(struct node *node, enum node_news news)
 			node->context.hello.draining ? ", draining" : "");
 		break;
 	case NODE_DATAPLANE_RESTARTED:
-		say(LOG_WARNING, "the dataplane was restarted: earlier allocations are gone");
+		say(LOG_WARNING,
+			"the dataplane was restarted; \"relayctl status\" tells which calls go on");
 		break;
 	case NODE_SERVING:
 		routing_service_count(node_self(node, &routing_service), &counts);
@@ -245,7 +246,9 @@ static int confine(void)
 	const unsigned read_all = sandbox_has_capability(CAP_DAC_READ_SEARCH) ? CAP_DAC_READ_SEARCH
 									      : CAP_DAC_OVERRIDE;
 	const struct sandbox sandbox = {
-		.capabilities = SANDBOX_BIT(CAP_NET_ADMIN) | SANDBOX_BIT(read_all),
+		// CAP_IPC_LOCK locks the ledger where RLIMIT_MEMLOCK is low, as in a container.
+		.capabilities = SANDBOX_BIT(CAP_NET_ADMIN) | SANDBOX_BIT(CAP_IPC_LOCK) |
+				SANDBOX_BIT(read_all),
 		.files = SANDBOX_FILES_READ,
 	};
 	char error[SANDBOX_ERROR_SIZE];

@@ -16,7 +16,7 @@
 enum node_news {
 	NODE_WAITING,             // not connected; dataplane_service_trouble tells why
 	NODE_CONNECTED,           // node->context.hello is fresh
-	NODE_DATAPLANE_RESTARTED, // another instance than before: all allocations are gone
+	NODE_DATAPLANE_RESTARTED, // another instance than before
 	NODE_SERVING,             // every service is ready
 };
 

@@ -29,6 +29,7 @@ struct warnings;
 // precedes its users.
 #define SERVICES(X)                                                                                \
 	X(dataplane)                                                                               \
+	X(keeper)                                                                                  \
 	X(tokens)                                                                                  \
 	X(external)                                                                                \
 	X(turn)                                                                                    \

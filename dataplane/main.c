@@ -279,7 +279,10 @@ static int start(struct program *program)
 		return result;
 	progress_end();
 	result = privileges_drop(program->error);
-	return result ? result : dataplane_launch(dataplane, program->error);
+	if (result)
+		return result;
+	restart_begin(dataplane);
+	return dataplane_launch(dataplane, program->error);
 }
 
 static int run(struct program *program)
@@ -300,6 +303,9 @@ static int run(struct program *program)
 		dataplane_say(LOG_NOTICE, "stopping");
 	}
 	dataplane_stop(program->dataplane);
+	restart_finish(program->dataplane, program->serve.stops_for_good ? RESTART_NEVER
+					   : result < 0                  ? RESTART_FAILED
+									 : RESTART_PLANNED);
 	serve_close(&program->serve);
 	dataplane_close(program->dataplane);
 	eal_stop();

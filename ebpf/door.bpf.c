@@ -15,10 +15,10 @@
 #include "ebpf/door_map.h"
 #include "ebpf/host_sockets.h"
 
-// The main thread's socket, then those of the workers.
+// The main thread's socket, then those of the workers, and the sink.
 struct {
 	__uint(type, BPF_MAP_TYPE_SOCKMAP);
-	__uint(max_entries, 1 + STEER_DOOR_WORKERS);
+	__uint(max_entries, STEER_DOOR_SINK + 1);
 	__type(key, __u32);
 	__type(value, __u64);
 } steer_door SEC(".maps");
@@ -164,9 +164,16 @@ int blindrelay_door(struct bpf_sk_lookup *context)
 		return SK_PASS;
 	key = choose_socket(context, settings, &address, port);
 	struct bpf_sock *socket = bpf_map_lookup_elem(&steer_door, &key);
+	// A running dataplane overrides the sink of an ended one.
+	__u64 flags = BPF_SK_LOOKUP_F_REPLACE;
+	if (!socket) {
+		key = STEER_DOOR_SINK;
+		flags = 0;
+		socket = bpf_map_lookup_elem(&steer_door, &key);
+	}
 	if (!socket)
 		return SK_PASS;
-	bpf_sk_assign(context, socket, 0);
+	bpf_sk_assign(context, socket, flags);
 	bpf_sk_release(socket);
 	return SK_PASS;
 }

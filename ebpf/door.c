@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// See door.h. The program is held by a link: when the process ends, however it ends, the kernel
+// See door.h. The program is held by a link: when its last descriptor is closed, the kernel
 // takes it out of its place.
 
 #include "ebpf/door.h"
@@ -11,6 +11,7 @@
 #include <bpf/libbpf.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/filter.h>
 #include <sodium.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
@@ -55,6 +56,22 @@ static int socket_put(const struct bpf_object *object, uint32_t key, int fd)
 		return map;
 	int result = filter_by(object, STEER_WIRE_PROGRAM, fd);
 	return result ? result : bpf_map_update_elem(map, &key, &value, BPF_ANY);
+}
+
+// Makes the socket useless to the process that will hold it: it neither receives nor sends.
+static int sink_put(const struct bpf_object *object, int fd)
+{
+	struct sock_filter drop = BPF_STMT(BPF_RET | BPF_K, 0);
+	const struct sock_fprog filter = {1, &drop};
+	const int on = 1, result = socket_put(object, STEER_DOOR_SINK, fd);
+
+	if (result)
+		return result;
+	shutdown(fd, SHUT_RDWR); // reports ENOTCONN, but takes effect
+	if (setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &filter, sizeof(filter)) ||
+		setsockopt(fd, SOL_SOCKET, SO_LOCK_FILTER, &on, sizeof(on)))
+		return -errno;
+	return 0;
 }
 
 static int attach(const struct bpf_object *object)
@@ -103,6 +120,8 @@ static int object_open(const struct bpf_object *object, struct steer_door *door,
 	for (uint32_t i = 0; !result && i <= workers; i++)
 		result = socket_put(object, i, sockets[i]);
 	if (!result)
+		result = sink_put(object, door->sink);
+	if (!result)
 		result = door->one = copy_of(program_of(object, STEER_ONE_PROGRAM));
 	if (result >= 0)
 		result = door->link = attach(object);
@@ -116,6 +135,8 @@ void steer_door_close(struct steer_door *door)
 {
 	if (door->link >= 0)
 		close(door->link);
+	if (door->sink >= 0)
+		close(door->sink);
 	if (door->one >= 0)
 		close(door->one);
 	if (door->workers)

@@ -7,6 +7,7 @@
 
 enum {
 	STEER_DOOR_WORKERS = 64,
+	STEER_DOOR_SINK = 1 + STEER_DOOR_WORKERS, // index of the socket that drops everything
 	STEER_DOOR_BUCKETS = 1 << 13,
 	STEER_DOOR_BUCKET_FLOWS = 8, // one cache line
 };

@@ -151,7 +151,7 @@ static void resume_listeners(struct front *front)
 
 void accept_tick(struct front *front)
 {
-	if (!front->desk.whole || !links_complete(front)) {
+	if (!front->desk.whole || !links_accept(front)) {
 		accept_close(front);
 		return;
 	}
@@ -215,7 +215,7 @@ void accept_ready(struct front *front, unsigned number)
 {
 	const struct listener *listener = &front->listeners[number];
 	const struct net_endpoint at = endpoint_at(&front->desk.settings, number);
-	for (unsigned i = 0; i < BATCH && listener->fd >= 0 && links_complete(front); i++) {
+	for (unsigned i = 0; i < BATCH && listener->fd >= 0 && links_accept(front); i++) {
 		struct sockaddr_in6 from = {0};
 		socklen_t size = sizeof(from);
 		int fd = accept4(listener->fd, (struct sockaddr *)&from, &size,

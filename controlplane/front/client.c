@@ -24,6 +24,7 @@ enum {
 	FIRST_STUN_RESPONSE = 1,
 	FIRST_CHANNEL = 0x40,
 	DATA_INDICATION = 0x17,
+	REQUESTS_END = 0x10, // of the second byte
 };
 
 // ---- out ----
@@ -111,8 +112,10 @@ void client_take(
 	unsigned dropped;
 	if (client->state != CLIENT_OPEN)
 		return;
-	if (!native && first == FIRST_STUN_RESPONSE)
+	if (!native && first == FIRST_STUN_RESPONSE) {
 		learn_lifetime(front, client, datagram, length);
+		requests_answered(client, datagram, length);
+	}
 	uint8_t *at =
 		queue_add(&client->queue, (uint32_t)frame.before + length + (uint32_t)frame.behind,
 			data, front->now_ms, &dropped);
@@ -149,6 +152,9 @@ static ssize_t relay(
 	int found = 0;
 	while ((found = stream_next(client->kind, bytes, length, &piece)) > 0) {
 		links_send(front, client, FRONT_DATAGRAM, piece.datagram, piece.length);
+		if (client->kind == STREAM_TURN && piece.datagram[0] == 0 &&
+			piece.datagram[1] < REQUESTS_END)
+			requests_keep(client, piece.datagram, piece.length);
 		count(front, FRONT_COUNT_received);
 		client->deadline_ms = front->now_ms + SILENT_MS;
 		bytes += piece.size;
@@ -242,6 +248,10 @@ static void take(struct front *front, struct client *client, const uint8_t *byte
 	}
 	if (client->state == CLIENT_PAGE) {
 		answer_page(front, client, bytes, length);
+		return;
+	}
+	if (front->gap.lasts && client->kind == STREAM_NATIVE) { // it may have another relay
+		clients_end(front, client, FRONT_COUNT_none);
 		return;
 	}
 	ssize_t left = relay(front, client, bytes, length);

@@ -193,8 +193,8 @@ void clients_end(struct front *front, struct client *client, enum front_counter 
 		return;
 	if (reason != FRONT_COUNT_none)
 		count(front, reason);
-	if (client->state == CLIENT_OPEN)
-		links_send(front, client, FRONT_CLOSED, NULL, 0);
+	if (client->state == CLIENT_OPEN && !links_send(front, client, FRONT_CLOSED, NULL, 0))
+		gap_note_closed(front, client);
 	if (client->state == CLIENT_TUNNEL)
 		close(client->tunnel);
 	if (client->listed)
@@ -230,6 +230,7 @@ void clients_bury(struct front *front)
 		front->slots[client->slot] = NULL;
 		front->free_slots[front->free_count++] = client->slot;
 		queue_clear(&client->queue);
+		requests_clear(client);
 		if (client->partial)
 			sodium_memzero(client->partial, client->partial_length);
 		free(client->partial);
@@ -284,5 +285,6 @@ bool clients_work(struct front *front)
 		if (client && client->state != CLIENT_CLOSED)
 			judge(front, client);
 	}
-	return handshakes_work(front) || front->scan_left > 0;
+	const bool names = gap_work(front);
+	return handshakes_work(front) || names || front->scan_left > 0;
 }

@@ -3,7 +3,7 @@
 // goes, connections go on, and the last settings count.
 #include "controlplane/front/private.h"
 
-#include "controlplane/front/descriptors.h"
+#include "lib/host/descriptors.h"
 #include "controlplane/front/tls.h"
 
 #include <sodium.h>

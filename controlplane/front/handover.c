@@ -17,7 +17,7 @@
 // the byte, the old one goes on as before.
 #include "controlplane/front/private.h"
 
-#include "controlplane/front/descriptors.h"
+#include "lib/host/descriptors.h"
 #include "controlplane/front/metrics.h"
 
 #include <sys/epoll.h>

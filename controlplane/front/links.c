@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The rings to and from the workers (dataplane/api/front.h). When the dataplane ends, so do all
-// connections: their allocations are gone, and clients make new ones.
+// The rings to and from the workers (dataplane/api/front.h). If the dataplane ends and its
+// allocations are kept, the connections wait for the next one (gap.c). Otherwise they end.
 #include "controlplane/front/private.h"
 
-#include "controlplane/front/descriptors.h"
+#include "dataplane/api/keeper.h"
+#include "lib/host/descriptors.h"
 
 #include <sodium.h>
 #include <sys/epoll.h>
@@ -34,15 +35,24 @@ static void unmap(struct links *links)
 	descriptors_close(&links->wake, 1);
 }
 
-void links_drop(struct front *front)
+// Gives up the rings, and ends all clients of this thread.
+static void links_drop(struct front *front)
 {
 	unmap(&front->links);
+	gap_end(front);
 	clients_end_all(front);
+}
+
+static void suspend(struct front *front)
+{
+	unmap(&front->links);
+	gap_begin(front);
 }
 
 int links_adopt(struct front *front, const struct links *links)
 {
-	links_drop(front);
+	if (links_open(front))
+		links_drop(front);
 	front->links = *links;
 	int result = front_watch(front, links->wake, TAG_WAKE, EPOLLIN, true);
 	if (result < 0)
@@ -72,20 +82,42 @@ static int map(const struct front_welcome *welcome, int *descriptors, struct lin
 
 // ---- the connection to the dataplane: main thread ----
 
-static void lose(struct front *front, int error)
+static bool keeps(const struct links *links)
 {
-	if (front->dataplane.threads > 0)
+	return links->workers > 0 && links->worker[0].rings.ring[0].ends->keeps;
+}
+
+static void end_connections(struct front *front)
+{
+	if (front->dataplane.threads > 0 || front->gap.lasts)
 		front_say(LOG_WARNING,
 			"relay-dataplane has ended, or [front] enabled is no: all connections end");
+	accept_close(front);
+	threads_call(front, links_drop);
+}
+
+static bool gap_is_too_long(const struct front *front)
+{
+	return front->gap.lasts && front->now_ms >= front->dataplane.gap_until_ms;
+}
+
+static void lose(struct front *front, int error)
+{
+	const bool may_wait = links_open(front) ? keeps(&front->links) : front->gap.lasts;
+	if (!may_wait || !links_accept(front) || error == EBADMSG || gap_is_too_long(front)) {
+		end_connections(front);
+	} else if (links_open(front)) {
+		front_say(
+			LOG_NOTICE, "relay-dataplane has ended: connections wait for the next one");
+		front->dataplane.gap_until_ms = front->now_ms + KEEPER_GAP_MS;
+		threads_call(front, suspend);
+	}
 	front->dataplane.error = error;
 	front->dataplane.again_ms = front->now_ms + AGAIN_MS;
 	front->dataplane.threads = 0;
 	front->dataplane.asked = false;
 	descriptors_close(&front->dataplane.fd, 1);
-	accept_close(front);
-	links_drop(front);
 	front->links_broken = false;
-	threads_lose(front);
 }
 
 static int connect_to(struct front *front)
@@ -110,13 +142,23 @@ bool links_complete(const struct front *front)
 	return links_open(front) && front->threads > 0 && front->dataplane.threads >= wanted(front);
 }
 
+bool links_accept(const struct front *front)
+{
+	return front->gap.lasts || links_complete(front);
+}
+
+unsigned links_thread(const struct front *front, const struct client *client)
+{
+	return front_thread(front->dataplane.key, wanted(front), &client->address, client->port);
+}
+
 // For the rings of the next thread, if there is one.
 static int ask(struct front *front)
 {
 	if (!links_open(front) || front->dataplane.asked ||
 		front->dataplane.threads >= wanted(front))
 		return 0;
-	if (front->dataplane.threads == 1)
+	if (front->dataplane.threads == 1 && !front->gap.lasts)
 		randombytes_buf(&front->dataplane.key, sizeof(front->dataplane.key));
 	const struct front_more message = {
 		.key = front->dataplane.key, .thread = front->dataplane.threads};
@@ -132,7 +174,9 @@ static bool broken(const struct front *front)
 void links_tick(struct front *front)
 {
 	int result = 0;
-	if (front->dataplane.fd >= 0)
+	if (gap_is_too_long(front))
+		result = -ETIMEDOUT;
+	else if (front->dataplane.fd >= 0)
 		result = broken(front) ? -EBADMSG : ask(front);
 	else if (front->now_ms >= front->dataplane.again_ms)
 		result = connect_to(front);
@@ -152,6 +196,13 @@ static int hand_on(struct front *front, unsigned number, struct links *links)
 	return result;
 }
 
+// Tells if the connections can go on with this dataplane, by the same ways and threads.
+static bool can_resume(const struct front *front, const struct links *links, unsigned threads)
+{
+	return keeps(links) && links->ways == front->links.ways &&
+	       (front->threads < threads ? front->threads : threads) == wanted(front);
+}
+
 static int adopt(struct front *front, const struct front_welcome *welcome, int *descriptors)
 {
 	const unsigned number = front->dataplane.threads;
@@ -165,11 +216,16 @@ static int adopt(struct front *front, const struct front_welcome *welcome, int *
 		free(links);
 		return result;
 	}
+	if (number == 0 && front->gap.lasts && !can_resume(front, links, welcome->threads))
+		end_connections(front);
 	result = hand_on(front, number, links);
 	if (number == 0)
 		front->dataplane.most = welcome->threads ? welcome->threads : 1;
 	front->dataplane.threads = number + 1;
 	front->dataplane.asked = false;
+	// Before all threads have rings, the workers would answer to the wrong ones.
+	if (result == 0 && front->gap.lasts && links_complete(front))
+		threads_call(front, gap_end);
 	return result ? result : ask(front);
 }
 
@@ -214,12 +270,13 @@ void links_ready(struct front *front)
 
 uint16_t links_choose(struct front *front)
 {
-	return (uint16_t)(front->links.next++ % front->links.workers);
+	return (uint16_t)(front->links.next++ %
+			  (front->gap.lasts ? FRONT_WORKERS_MAX : front->links.workers));
 }
 
 bool links_have_room(const struct front *front, const struct client *client)
 {
-	return !links_open(front) ||
+	return !links_open(front) || front->gap.lasts ||
 	       front_room(&front->links.worker[client->worker].rings.ring[FRONT_TO_WORKER]) >=
 		       FRONT_RING / 2;
 }
@@ -227,7 +284,7 @@ bool links_have_room(const struct front *front, const struct client *client)
 bool links_send(struct front *front, const struct client *client, enum front_kind kind,
 	const uint8_t *datagram, uint32_t length)
 {
-	if (!links_open(front))
+	if (!links_open(front) || front->gap.lasts)
 		return false;
 	struct front_link *link = &front->links.worker[client->worker];
 	struct front_ring *ring = &link->rings.ring[FRONT_TO_WORKER];
@@ -284,10 +341,12 @@ unsigned links_receive(struct front *front)
 			i++, all++) {
 			struct client *client = clients_find(front, &message);
 			front->links.latency_us = message.latency_us;
-			if (client)
-				client_take(front, client, bytes, message.length);
-			else
+			if (!client)
 				count(front, FRONT_COUNT_client_unknown);
+			else if (message.kind != FRONT_LOST)
+				client_take(front, client, bytes, message.length);
+			else if (client->until_ms)
+				clients_end(front, client, FRONT_COUNT_none);
 			if (!client && message.length > 0 && bytes[0] == FIRST_STUN_RESPONSE)
 				answer_nobody(front, w, &message);
 			front_take(ring, &message);

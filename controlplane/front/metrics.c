@@ -6,7 +6,7 @@
 #include "controlplane/front/probes.h"
 #include "lib/log/log.h"
 #include "lib/net/address_text.h"
-#include "controlplane/front/descriptors.h"
+#include "lib/host/descriptors.h"
 
 #include <microhttpd.h>
 #include <sodium.h>

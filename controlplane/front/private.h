@@ -67,6 +67,8 @@ struct client {
 	bool once;     // epoll tells of each segment once (EPOLLET)
 	bool proxied;  // the address is from a PROXY header
 	bool pins;     // it wants the TLS key of relay-services, so a tunnel would look forged
+	uint16_t requests_length;
+	uint8_t *requests; // that have no answer yet (requests.c); NULL: none
 	struct queue queue;
 	uint64_t deadline_ms;  // of silence
 	uint64_t until_ms;     // of its allocation; 0: it has none
@@ -146,11 +148,19 @@ struct front {
 		int fd; // -1: none
 		uint64_t again_ms;
 		int error;
-		unsigned threads; // that have rings
-		unsigned most;    // that may have some
-		bool asked;       // for those of the next one
-		uint64_t key;     // of front_thread
+		unsigned threads;      // that have rings
+		unsigned most;         // that may have some
+		bool asked;            // for those of the next one
+		uint64_t key;          // of front_thread
+		uint64_t gap_until_ms; // when a gap ends all connections
 	} dataplane;
+
+	// gap.c
+	struct {
+		bool lasts;
+		uint32_t unnamed;      // slots that the new dataplane has not heard of
+		struct client *closed; // copies of the clients that have left meanwhile
+	} gap;
 
 	// nap.c
 	struct {
@@ -250,8 +260,8 @@ void threads_tell(struct front *front);
 // Rings for a thread, which owns them from now on, and frees the struct. False: no memory, and they
 // stay the caller's.
 bool threads_link(struct front *front, unsigned number, struct links *links);
-// The dataplane has gone.
-void threads_lose(struct front *front);
+// Calls the function in each thread, in this one at once.
+void threads_call(struct front *front, void (*function)(struct front *front));
 // Takes the descriptor of a new client, which may belong to another thread.
 void threads_give(struct front *front, const struct client *client);
 // Wakes threads that were told something.
@@ -275,8 +285,10 @@ void links_ready(struct front *front);
 bool links_open(const struct front *front);
 // Whether all threads have some.
 bool links_complete(const struct front *front);
-// Ends all clients of this thread, and gives up its rings.
-void links_drop(struct front *front);
+// Tells if new connections are accepted: all threads have rings, or wait for the next dataplane.
+bool links_accept(const struct front *front);
+// Returns the thread that serves a client.
+unsigned links_thread(const struct front *front, const struct client *client);
 // Takes rings over. 0 or -errno.
 int links_adopt(struct front *front, const struct links *links);
 // The worker for a new client.
@@ -293,6 +305,22 @@ void links_flush(struct front *front);
 // Before a sleep. False: there is something.
 bool links_announce(struct front *front);
 void links_awake(struct front *front, bool rung);
+
+// ---- gap.c ----
+void gap_begin(struct front *front);
+// Remembers a client that leaves during a gap, so that its allocation ends right after it.
+void gap_note_closed(struct front *front, const struct client *client);
+// Ends the gap, with new rings or without any.
+void gap_end(struct front *front);
+// Names some connections to the new dataplane. Returns true if more are due.
+bool gap_work(struct front *front);
+
+// ---- requests.c ----
+void requests_keep(struct client *client, const uint8_t *request, size_t length);
+// Forgets the request that this STUN response answers.
+void requests_answered(struct client *client, const uint8_t *response, size_t length);
+void requests_repeat(struct front *front, const struct client *client);
+void requests_clear(struct client *client);
 
 // ---- services.c ----
 // Gives relay-services the client's socket, or an end of its tunnel. 0; -ENOTCONN: relay-services

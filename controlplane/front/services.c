@@ -5,7 +5,7 @@
 // and always the address.
 #include "controlplane/front/private.h"
 
-#include "controlplane/front/descriptors.h"
+#include "lib/host/descriptors.h"
 
 #include <sys/epoll.h>
 #include <sys/socket.h>

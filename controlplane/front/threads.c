@@ -10,7 +10,7 @@
 // same one (front_thread). Orders are taken in the order in which they were given.
 #include "controlplane/front/private.h"
 
-#include "controlplane/front/descriptors.h"
+#include "lib/host/descriptors.h"
 #include "controlplane/front/tls.h"
 
 #include <pthread.h>
@@ -24,7 +24,7 @@
 enum order_kind {
 	ORDER_SETTINGS,
 	ORDER_LINKS,
-	ORDER_LOSE, // the rings
+	ORDER_CALL,
 	ORDER_CLIENT,
 	ORDER_END,
 };
@@ -38,6 +38,7 @@ struct order {
 			struct tls_store *tls;
 		} settings;
 		struct links *links;
+		void (*function)(struct front *front);
 		struct client client;
 	};
 };
@@ -71,7 +72,7 @@ static void take_links(struct front *front, struct links *links)
 static void take_client(struct front *front, const struct client *from)
 {
 	struct client client = *from;
-	if (!links_open(front)) {
+	if (!links_open(front) && !front->gap.lasts) {
 		close(client.fd);
 		return;
 	}
@@ -103,8 +104,8 @@ void threads_ready(struct front *front)
 			take_settings(front, order);
 		else if (order->kind == ORDER_LINKS)
 			take_links(front, order->links);
-		else if (order->kind == ORDER_LOSE)
-			links_drop(front);
+		else if (order->kind == ORDER_CALL)
+			order->function(front);
 		else if (order->kind == ORDER_CLIENT)
 			take_client(front, &order->client);
 		else
@@ -201,20 +202,22 @@ bool threads_link(struct front *front, unsigned number, struct links *links)
 	return give(&front->others[number - 1], &order);
 }
 
-void threads_lose(struct front *front)
+void threads_call(struct front *front, void (*function)(struct front *front))
 {
-	const struct order order = {.kind = ORDER_LOSE};
+	const struct order order = {.kind = ORDER_CALL, .function = function};
+	function(front);
 	for (unsigned i = 0; i < others(front); i++) {
 		front->others[i].front.links_broken = false;
-		give(&front->others[i], &order);
+		// Without the order its state is unknown, so all threads get new rings.
+		if (!give(&front->others[i], &order))
+			front->others[i].front.links_broken = true;
 	}
 }
 
 void threads_give(struct front *front, const struct client *client)
 {
 	const struct order order = {.kind = ORDER_CLIENT, .client = *client};
-	const unsigned number = front_thread(
-		front->dataplane.key, front->dataplane.threads, &client->address, client->port);
+	const unsigned number = links_thread(front, client);
 	if (number == 0)
 		take_client(front, client);
 	else if (!give(&front->others[number - 1], &order))

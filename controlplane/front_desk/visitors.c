@@ -2,7 +2,7 @@
 // See visitors.h.
 #include "controlplane/front_desk/visitors.h"
 
-#include "controlplane/front/descriptors.h"
+#include "lib/host/descriptors.h"
 #include "controlplane/machine/certificates.h"
 #include "controlplane/service.h"
 

@@ -98,6 +98,12 @@ void dataplane_link_restart(struct dataplane_link *link)
 	fail(link, DATAPLANE_LINK_CLOSED);
 }
 
+void dataplane_link_hurry(struct dataplane_link *link)
+{
+	if (link->fd < 0 && !link->closing)
+		uv_timer_start(&link->retry, on_retry, 0, 0);
+}
+
 // ---- session events ----
 
 static void session_connected(void *context, const struct api_hello_answer *hello)

@@ -62,6 +62,8 @@ int dataplane_link_open(uv_loop_t *loop, const char *path,
 void dataplane_link_close(struct dataplane_link *link);
 // Ends the connection and makes a new one.
 void dataplane_link_restart(struct dataplane_link *link);
+// Tries to connect at once, if there is no connection.
+void dataplane_link_hurry(struct dataplane_link *link);
 
 bool dataplane_link_up(const struct dataplane_link *link);
 // Whether the dataplane that is connected knows a type of message: one of an earlier version lacks

@@ -12,7 +12,7 @@
 #include "lib/log/log.h"
 #include "lib/host/listener.h"
 #include "controlplane/metrics/tenant_series.h"
-#include "controlplane/front/descriptors.h"
+#include "lib/host/descriptors.h"
 
 #include <sodium.h>
 #include <sys/socket.h>

@@ -364,6 +364,17 @@ static void write_certificates(
 			out, "start", certificates[i].name, certificates[i].begins_s);
 }
 
+static void write_restarts(const struct series_totals *totals, FILE *out)
+{
+	family(out, "dataplane_restarts_total", "counter", "Restarts of relay-dataplane.");
+	fprintf(out, "blindrelay_dataplane_restarts_total %" PRIu64 "\n",
+		value(totals, "keeper_restarts"));
+	family(out, "restart_mappings", "gauge",
+		"Allocations, permissions and channels that relay-dataplane found at its start.");
+	sample(out, "restart_mappings", "result=\"restored\"", value(totals, "keeper_restored"));
+	sample(out, "restart_mappings", "result=\"skipped\"", value(totals, "keeper_skipped"));
+}
+
 void series_write(const struct series_facts *facts, const struct service_certificate *certificates,
 	unsigned certificate_count, FILE *out)
 {
@@ -376,6 +387,7 @@ void series_write(const struct series_facts *facts, const struct service_certifi
 	gauge(out, "draining", "Whether the relay refuses new allocations.",
 		facts->status.state == ADMIN_STATE_DRAINING);
 	gauge(out, "start_time_seconds", "When relay-dataplane started.", facts->dataplane_start_s);
+	write_restarts(&facts->totals, out);
 	write_clients(facts, out);
 	write_traffic(facts, out);
 	write_requests(facts, out);

@@ -69,7 +69,7 @@ void registration_core_connected(struct registration_core *core,
 	const struct api_hello_answer *hello, uint64_t now_ms, uint64_t wall_s)
 {
 	registration_flight_clear(&core->flight);
-	registration_ticket_key(core->ticket_key, hello->secret);
+	registration_ticket_key(core->ticket_key, hello->secret, hello->instance);
 	core->connected = true;
 	core->limits_seats = hello->version >= api_type_since(API_ROOM_SEAT);
 	core->draining = hello->draining != 0;

@@ -35,13 +35,15 @@ static_assert(AT_REFERENCE + TRUNK_REFERENCE_SIZE == PLAIN_SIZE, "layout");
 static_assert(offsetof(struct api_trunk_place, zero) == PLACE_SIZE, "the rest is not known yet");
 static_assert(REGISTRATION_TICKET_KEY_SIZE == crypto_aead_xchacha20poly1305_ietf_KEYBYTES, "");
 
-void registration_ticket_key(
-	uint8_t key[static REGISTRATION_TICKET_KEY_SIZE], const uint8_t secret[static 32])
+void registration_ticket_key(uint8_t key[static REGISTRATION_TICKET_KEY_SIZE],
+	const uint8_t secret[static 32], uint64_t instance)
 {
 	static const char context[] = "Blindrelay 2026-11 ticket key";
 	struct blake3 state;
 	blake3_begin_derive(&state, context, sizeof(context) - 1);
 	blake3_add(&state, secret, 32);
+	// The secret outlives a dataplane, but the tombstones that stop replays do not.
+	blake3_add(&state, &instance, sizeof(instance));
 	blake3_finish(&state, key, REGISTRATION_TICKET_KEY_SIZE);
 	blake3_wipe(&state);
 }

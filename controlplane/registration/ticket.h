@@ -21,8 +21,8 @@
 enum { REGISTRATION_TICKET_KEY_SIZE = 32 };
 
 // The key of tickets for one run of the dataplane, from its secret.
-void registration_ticket_key(
-	uint8_t key[static REGISTRATION_TICKET_KEY_SIZE], const uint8_t secret[static 32]);
+void registration_ticket_key(uint8_t key[static REGISTRATION_TICKET_KEY_SIZE],
+	const uint8_t secret[static 32], uint64_t instance);
 
 struct registration_ticket {
 	struct registration_party caller;

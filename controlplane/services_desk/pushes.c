@@ -4,7 +4,7 @@
 
 #include "controlplane/admin/admin.h"
 #include "controlplane/admin/warnings.h"
-#include "controlplane/front/descriptors.h"
+#include "lib/host/descriptors.h"
 #include "lib/config/config.h"
 #include "lib/file/file.h"
 

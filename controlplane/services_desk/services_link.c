@@ -2,7 +2,7 @@
 // The connection to relay-services: sends its settings and keys, and handles its messages.
 #include "controlplane/services_desk/private.h"
 
-#include "controlplane/front/descriptors.h"
+#include "lib/host/descriptors.h"
 #include "controlplane/identity/node_key.h"
 #include "controlplane/link/dataplane_link.h"
 #include "controlplane/services_desk/names_settings.h"

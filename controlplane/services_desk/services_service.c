@@ -5,7 +5,7 @@
 // that it is off.
 #include "controlplane/services_desk/private.h"
 
-#include "controlplane/front/descriptors.h"
+#include "lib/host/descriptors.h"
 #include "controlplane/identity/node_key.h"
 #include "controlplane/link/dataplane_link.h"
 #include "lib/crypto/blake3.h"

@@ -69,6 +69,10 @@ static_assert(sizeof(struct front_more) == 16, "crosses a process boundary");
 enum front_kind {
 	FRONT_DATAGRAM = 0,
 	FRONT_CLOSED = 1, // to the worker: the client's connection has ended
+	// To the worker: the connection has outlived the last dataplane. A restored allocation that
+	// is not named so ends soon. If there is none, the worker answers FRONT_LOST.
+	FRONT_KEPT,
+	FRONT_LOST,
 };
 
 // `length` bytes follow.
@@ -94,6 +98,9 @@ struct front_ends {
 	_Alignas(64) _Atomic uint32_t head; // producer: w, consumer: ro
 	_Alignas(64) _Atomic uint32_t tail; // consumer: w, producer: ro
 	_Atomic uint32_t sleeping;          // the consumer sets it, the producer clears it
+	// Of the first ring, written by the dataplane. 1: if it ends now, its allocations are kept
+	// for the next one (keeper.h). Release 0.3 leaves it 0.
+	_Atomic uint32_t keeps;
 };
 static_assert(2 * sizeof(struct front_ends) <= FRONT_ENDS, "before the rings");
 

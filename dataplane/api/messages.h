@@ -192,15 +192,14 @@ struct api_hello_answer {
 	uint32_t workers;
 	uint32_t ports;
 	uint32_t allocations_max; // per worker
-	uint64_t
-		instance; // random per start of the dataplane: a change means all mappings are gone
+	uint64_t instance; // random per start: after a change, only the ledger's mappings remain
 	uint64_t uptime_ms;
 	uint8_t tag_key[16];    // SipHash key for quota tags; zero for observers
 	uint32_t draining;      // 0 or 1
 	uint32_t drain_left_ms; // UINT32_MAX: no deadline
 	char program_version[16];
-	uint8_t secret[32]; // random per start, for what the control plane seals and must be able
-			    // to open after a restart of its own; zero for observers
+	uint8_t secret[32]; // as old as the ledger; for what the control plane seals and must be
+			    // able to open after a restart of its own; zero for observers
 };
 static_assert(sizeof(struct api_hello_answer) == 104, "wire");
 

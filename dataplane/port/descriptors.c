@@ -52,14 +52,14 @@ static bool was_open(const struct descriptors *descriptors, int fd)
 void descriptors_note(struct descriptors *descriptors)
 {
 	memset(descriptors, 0, sizeof(*descriptors));
-	for (int fd = 0; fd < DESCRIPTORS_MAX; fd++)
+	for (int fd = 0; fd < DESCRIPTORS_NOTED; fd++)
 		if (fcntl(fd, F_GETFD) >= 0)
 			descriptors->open[fd / 64] |= 1ull << (fd % 64);
 }
 
 int descriptors_new(const struct descriptors *before, enum descriptor_kind kind, int from)
 {
-	for (int fd = from; fd < DESCRIPTORS_MAX; fd++)
+	for (int fd = from; fd < DESCRIPTORS_NOTED; fd++)
 		if (!was_open(before, fd) && kind_of(fd) == kind)
 			return fd;
 	return -1;
@@ -68,7 +68,7 @@ int descriptors_new(const struct descriptors *before, enum descriptor_kind kind,
 void descriptors_close_new(const struct descriptors *before, const struct descriptors *after,
 	enum descriptor_kind kind)
 {
-	for (int fd = 0; fd < DESCRIPTORS_MAX; fd++)
+	for (int fd = 0; fd < DESCRIPTORS_NOTED; fd++)
 		if (was_open(after, fd) && !was_open(before, fd) && kind_of(fd) == kind)
 			close(fd);
 }

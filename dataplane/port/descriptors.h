@@ -8,7 +8,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-enum { DESCRIPTORS_MAX = 4096 };
+enum { DESCRIPTORS_NOTED = 4096 };
 
 enum descriptor_kind {
 	DESCRIPTOR_OTHER = 0,
@@ -19,7 +19,7 @@ enum descriptor_kind {
 };
 
 struct descriptors {
-	uint64_t open[DESCRIPTORS_MAX / 64];
+	uint64_t open[DESCRIPTORS_NOTED / 64];
 };
 
 void descriptors_note(struct descriptors *descriptors);

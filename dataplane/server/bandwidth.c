@@ -14,6 +14,7 @@ void bandwidth_set(struct dataplane *dataplane, const void *payload)
 	struct api_bandwidth in;
 
 	memcpy(&in, payload, sizeof(in));
+	dataplane->bandwidth.rates = in;
 	meter_limit_set(&limits->allocation, in.allocation, rte_get_tsc_hz());
 	meter_limit_set(&limits->relay, in.relay, rte_get_tsc_hz());
 	const uint64_t pace = limits->node.pace;
@@ -58,6 +59,17 @@ int bandwidth_set_tenant(struct dataplane *dataplane, const void *payload)
 	meter_limit_set(
 		&dataplane->bandwidth.limits.tenants[in.number], in.bandwidth, rte_get_tsc_hz());
 	return 0;
+}
+
+void bandwidth_restore_tenant(struct dataplane *dataplane, const struct api_tenant *tenant)
+{
+	if (bandwidth_set_tenant(dataplane, tenant) != 0)
+		return;
+	// Readings subtract these modulo 2^64.
+	struct api_tenant_sums *base = &dataplane->bandwidth.tenants[tenant->number].sums;
+	for (unsigned d = 0; d < API_DIRECTIONS; d++)
+		base->bytes[d] = -tenant->sums.bytes[d];
+	base->dropped = -tenant->sums.dropped;
 }
 
 bool bandwidth_tenant_item(

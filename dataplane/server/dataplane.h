@@ -10,6 +10,7 @@
 #include "dataplane/server/native_requests.h"
 #include "dataplane/server/peer_review.h"
 #include "dataplane/server/publish.h"
+#include "dataplane/server/restart.h"
 #include "dataplane/server/circuit_requests.h"
 #include "dataplane/server/trunk_requests.h"
 #include "dataplane/server/xdp_cache.h"
@@ -75,12 +76,13 @@ struct dataplane {
 	bool launched;
 
 	uint64_t instance;   // random per start
-	uint8_t tag_key[16]; // random per start: quota tags
-	uint8_t secret[32];  // random per start: the control plane's, kept for it
+	uint8_t tag_key[16]; // random, or from the ledger: quota tags
+	uint8_t secret[32];  // the same: the control plane's, kept for it
 	uint64_t started_ms;
 	bool hugepages;
 	struct drain drain; // main: rw
 	struct peer_review peer_review;
+	struct restart restart;     // main: rw
 	struct bandwidth bandwidth; // main: rw; its limits: workers, too
 
 	struct doorbell doorbell; // workers ring it, main waits on it

@@ -7,6 +7,7 @@
 #include "dataplane/server/command_all.h"
 #include "dataplane/server/dataplane.h"
 #include "dataplane/server/host.h"
+#include "dataplane/server/summary.h"
 #include "dataplane/worker/front.h"
 #include "lib/host/listener.h"
 
@@ -112,6 +113,13 @@ static int send_welcome(
 	return sendmsg(to, &message, MSG_NOSIGNAL | MSG_DONTWAIT) < 0 ? -errno : 0;
 }
 
+// Tells a front if its connections should wait when this dataplane is gone.
+static void tell_keeps(const struct front_place *place, bool keeps)
+{
+	if (place->fronts)
+		place->fronts->lanes[0].rings.ring[0].ends->keeps = keeps;
+}
+
 // Makes the rings of one of the front's threads, and hands the front its ends.
 static int thread_make(struct dataplane *dataplane, struct front_place *place, unsigned thread)
 {
@@ -141,6 +149,8 @@ static int thread_make(struct dataplane *dataplane, struct front_place *place, u
 		front_announce(&front->lanes[thread].rings.ring[FRONT_TO_WORKER]);
 		atomic_store_explicit(&front->threads, thread + 1, memory_order_release);
 	}
+	if (result == 0 && thread == 0)
+		tell_keeps(place, dataplane->front.keeps);
 	if (result == 0)
 		result = send_welcome(place->connection, descriptors, count, &welcome);
 	close_one(&descriptors[0]);
@@ -183,33 +193,39 @@ static void tell_workers(
 
 // ---- the connection ----
 
-static bool may_connect(const struct front_server *server, int fd)
+// Returns the place for the front that has connected, or NULL if it is refused. A front gets the
+// place that it had with the last dataplane, because its clients' ways depend on that.
+static struct front_place *take_place(struct front_server *server, int fd)
 {
+	struct front_place *found = NULL;
 	struct ucred peer;
 	socklen_t size = sizeof(peer);
-	return getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &size) == 0 &&
-	       (peer.uid == server->uid || peer.uid == 0 || peer.uid == geteuid());
-}
-
-static struct front_place *free_place(struct front_server *server)
-{
-	for (unsigned i = 0; i < FRONTS_MAX; i++)
-		if (!server->places[i].fronts)
-			return &server->places[i];
-	return NULL;
+	if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &size) != 0 ||
+		(peer.uid != server->uid && peer.uid != 0 && peer.uid != geteuid()))
+		return NULL;
+	const uint32_t process = (uint32_t)peer.pid;
+	for (unsigned i = 0; i < FRONTS_MAX && !(found && found->process == process); i++) {
+		struct front_place *place = &server->places[i];
+		if (!place->fronts && (!found || place->process == process ||
+					      (found->process && !place->process)))
+			found = place;
+	}
+	if (found)
+		found->process = process;
+	return found;
 }
 
 static void front_arrives(struct dataplane *dataplane)
 {
 	struct front_server *server = &dataplane->front;
-	struct front_place *place = free_place(server);
 	if (server->changes || !command_all_free(dataplane))
 		return; // soon
 	int fd = accept4(server->listen, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
 	if (fd < 0)
 		return;
 	// One that is refused sees the connection end, and tries again.
-	if (!place || !may_connect(server, fd)) {
+	struct front_place *place = take_place(server, fd);
+	if (!place) {
 		close(fd);
 		return;
 	}
@@ -220,6 +236,7 @@ static void front_arrives(struct dataplane *dataplane)
 		close_one(&place->connection);
 		return;
 	}
+	summary_save(dataplane);
 	tell_workers(dataplane, place, place->fronts);
 }
 
@@ -229,6 +246,7 @@ static void front_ends(struct dataplane *dataplane, struct front_place *place)
 		return; // soon
 	close_one(&place->connection);
 	place->ending = true;
+	place->process = 0;
 	tell_workers(dataplane, place, NULL);
 }
 
@@ -347,9 +365,11 @@ int front_server_set(struct dataplane *dataplane, const struct api_front_serve *
 		return server->listen >= 0 ? 0 : listen_on(dataplane);
 	stop_listening(dataplane);
 	// The fronts see it, and go.
-	for (unsigned i = 0; i < FRONTS_MAX; i++)
+	for (unsigned i = 0; i < FRONTS_MAX; i++) {
+		tell_keeps(&server->places[i], false);
 		if (server->places[i].connection >= 0)
 			shutdown(server->places[i].connection, SHUT_RDWR);
+	}
 	return 0;
 }
 
@@ -358,6 +378,7 @@ void front_server_close(struct dataplane *dataplane)
 	struct front_server *server = &dataplane->front;
 	stop_listening(dataplane);
 	for (unsigned i = 0; i < FRONTS_MAX; i++) {
+		tell_keeps(&server->places[i], server->keeps);
 		close_one(&server->places[i].connection);
 		for (unsigned w = 0; w < dataplane->worker_count; w++)
 			dataplane->workers[w]->machine->fronts[i] = NULL;

@@ -19,12 +19,14 @@ struct front_place {
 	struct worker_front *fronts; // one for each worker; NULL: none
 	int wake[FRONT_THREADS_MAX]; // pipes: of the front's threads; -1: none
 	bool ending;
+	uint32_t process; // of the front that is here, or was before a restart; 0: none
 };
 
 struct front_server {
 	int epoll;    // serve.c's
 	int listen;   // -1: none
 	uint32_t uid; // that may connect, beside root and our own
+	bool keeps;   // allocations outlive this process (restart.h)
 	struct front_place places[FRONTS_MAX];
 	struct front_place *changes; // its last change is being told to workers; NULL: none
 	unsigned told;               // workers that have not taken notice of that

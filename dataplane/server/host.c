@@ -77,6 +77,15 @@ const struct steer_handles *host_steering(const struct host *host)
 	return &host->door.steering;
 }
 
+unsigned host_silencers(const struct host *host, int fds[static 2])
+{
+	if (!host || host->door.link < 0)
+		return 0;
+	fds[0] = host->door.link;
+	fds[1] = host->door.sink;
+	return 2;
+}
+
 uint64_t host_count(const struct dataplane *dataplane, enum host_counter counter)
 {
 	uint64_t sum = dataplane->host->counters[counter];
@@ -131,7 +140,7 @@ int host_filter(const struct host *host)
 	return result;
 }
 
-// Opens the main thread's socket, then those of the workers. Returns 0 or a negative errno.
+// Opens the main thread's socket, those of the workers, and the sink. Returns 0 or -errno.
 static int open_sockets(struct dataplane *dataplane, const struct steer_config *steer, int *fds)
 {
 	struct host *host = dataplane->host;
@@ -144,7 +153,8 @@ static int open_sockets(struct dataplane *dataplane, const struct steer_config *
 		else if (!sockets_create(dataplane->workers[i - 1], fds[i], 0, host->pool))
 			return -ENOMEM;
 	}
-	return 0;
+	host->door.sink = udp_open(serves(steer, NET_IPV6), steer);
+	return host->door.sink < 0 ? host->door.sink : 0;
 }
 
 // Returns NULL, or the step that failed, with errno.

@@ -8,6 +8,7 @@
 #include "dataplane/server/dataplane.h"
 #include "dataplane/server/guard_requests.h"
 #include "dataplane/server/settings.h"
+#include "dataplane/server/summary.h"
 #include "dataplane/table/next_hops.h"
 
 #include <errno.h>
@@ -225,6 +226,7 @@ static int drain(struct dataplane *dataplane, const struct api_frame *frame)
 		.has_deadline = drain.on && drain.deadline_ms != UINT32_MAX,
 		.deadline_ms = dataplane_now_ms() + drain.deadline_ms,
 	};
+	summary_save(dataplane);
 	return 0;
 }
 
@@ -363,6 +365,9 @@ int request_execute(struct connection *connection, const struct api_frame *frame
 			request_snapshot_continue(connection);
 		else
 			reading_continue(connection);
+		// The ledger gets the sums before the answer leaves, so a crash never lowers them.
+		if (type == API_TENANTS)
+			summary_save(dataplane);
 		return 0;
 	case API_GAUGES:
 		reading_gauges(connection, frame->header.id);
@@ -381,6 +386,7 @@ int request_execute(struct connection *connection, const struct api_frame *frame
 		return answer(connection, frame, limits(dataplane, frame));
 	case API_BANDWIDTH_SET:
 		bandwidth_set(dataplane, frame->payload);
+		summary_save(dataplane); // also of the tenants, which precede this request
 		return answer(connection, frame, 0);
 	case API_BANDWIDTH_CHARGE: {
 		const struct api_bandwidth_bytes spare =

@@ -154,6 +154,7 @@ bool serve_interrupted(struct serve *serve)
 						  "apply the settings that can change at run time");
 		else
 			stop = true;
+		serve->stops_for_good |= info.ssi_signo == SIGINT;
 	}
 	if (stop) {
 		// A second signal ends the process at once.
@@ -396,6 +397,7 @@ bool serve_run(struct serve *serve)
 		work += trunk_tick(dataplane, serve->api.server.control);
 		work += circuit_tick(dataplane, serve->api.server.control);
 		socket_work(&serve->api);
+		restart_tick(dataplane, serve->api.server.control, dataplane_now_ms());
 		keep_sockets(serve, dataplane_now_ms());
 		follow_links(serve, dataplane_now_ms());
 		if (!watch_tick(&serve->watch, dataplane, dataplane_now_ms()))

@@ -21,6 +21,7 @@ struct serve {
 	uint64_t sockets_ms; // when their files are looked for again
 	uint64_t links_ms;   // when the links are read again
 	struct unanswered unanswered;
+	bool stops_for_good; // SIGINT has come; after SIGTERM, calls wait for the next dataplane
 };
 
 // Makes epoll, the doorbell and the signalfd (SIGTERM, SIGINT, SIGHUP are blocked for it). 0 or

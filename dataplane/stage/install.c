@@ -24,6 +24,8 @@ enum {
 	// removals.
 	END_SCAN = 8192,
 	END_MAX = 32,
+	// The lifetime of a restored allocation until its front names the connection.
+	UNNAMED_MS = 15000,
 };
 
 static uint32_t deadline_of(const struct mappings *m, uint64_t now, uint32_t lifetime_ms)
@@ -113,8 +115,10 @@ static void prepare_peer(
 		transmit_prepare(worker, &cache, &packet, now);
 }
 
-static int install_allocation(
-	struct worker *worker, const struct api_allocation_install *install, uint64_t now)
+// Enters an allocation into all tables. Returns its slot, or a negative errno. The flood rule
+// applies only to a new one.
+static int add_allocation(struct worker *worker, const struct api_allocation_install *install,
+	bool is_new, uint64_t now)
 {
 	struct mappings *m = worker->mappings;
 	unsigned family = install->client.address.family;
@@ -148,8 +152,7 @@ static int install_allocation(
 	} else if (slot != MAPPINGS_NONE) {
 		return -EEXIST;
 	}
-	// Flood rule; existing allocations are not touched by it.
-	if (!guard_allocation(worker->guard, now)) {
+	if (is_new && !guard_allocation(worker->guard, now)) {
 		worker->stats.event[EVENT_flood_refused]++;
 		return -EAGAIN;
 	}
@@ -164,7 +167,18 @@ static int install_allocation(
 	}
 	if (!client_index_add(worker->client_index, &key, worker->id))
 		worker->stats.event[EVENT_client_index_full]++;
-	prepare_client(worker, &m->allocations[slot], now);
+	ledger_write(&m->ledger, LEDGER_ALLOCATIONS, slot, install, install->lifetime_ms,
+		LEDGER_IPV4 | LEDGER_IPV6);
+	return (int)slot;
+}
+
+static int install_allocation(
+	struct worker *worker, const struct api_allocation_install *install, uint64_t now)
+{
+	const int slot = add_allocation(worker, install, true, now);
+	if (slot < 0)
+		return slot;
+	prepare_client(worker, &worker->mappings->allocations[slot], now);
 	worker->stats.event[EVENT_allocations_installed]++;
 	return 0;
 }
@@ -188,6 +202,7 @@ static int refresh_allocation(
 	struct allocation *a = &m->allocations[slot];
 	transmit_refreshed(worker, &(struct hop_cache){&a->to_client, NULL, &a->hop_epoch});
 	allocation_set_deadline(m, slot, deadline_of(m, now, change->lifetime_ms));
+	ledger_refresh(&m->ledger, LEDGER_ALLOCATIONS, slot, change->lifetime_ms);
 	return 0;
 }
 
@@ -234,10 +249,21 @@ static uint8_t peer_ours(const struct worker *worker, const struct net_address *
 			 (peer->reserved[0] & API_PEER_HOST ? PEER_HOST : 0));
 }
 
+static void record_permission(const struct mappings *m, uint32_t index, uint32_t lifetime_ms)
+{
+	const struct permission *p = &m->permissions[index];
+	struct ledger_peer body = {.allocation_id = m->allocations[mappings_slot(p->handle)].id,
+		.address.family = p->peer_family};
+	memcpy(body.address.bytes, p->peer, sizeof(p->peer));
+	ledger_write(&m->ledger, LEDGER_PERMISSIONS, index, &body, lifetime_ms, p->peer_ours);
+	explicit_bzero(&body, sizeof(body));
+}
+
 static int permissions(struct worker *worker, uint32_t slot, const struct net_address *peers,
-	unsigned count, uint32_t deadline, uint64_t now)
+	unsigned count, uint32_t lifetime_ms, uint64_t now)
 {
 	struct mappings *m = worker->mappings;
+	const uint32_t deadline = deadline_of(m, now, lifetime_ms);
 	uint32_t added[API_PERMISSIONS_MAX] = {0}, all[API_PERMISSIONS_MAX] = {0};
 	unsigned added_count = 0;
 	int result = 0;
@@ -260,6 +286,7 @@ static int permissions(struct worker *worker, uint32_t slot, const struct net_ad
 		transmit_refreshed(worker, &(struct hop_cache){&p->to_peer, NULL, &p->hop_epoch});
 		permission_set_deadline(m, all[i], deadline);
 		p->peer_ours = peer_ours(worker, &peers[i]); // the rules may have changed
+		record_permission(m, all[i], lifetime_ms);
 	}
 	for (unsigned i = 0; i < added_count; i++)
 		prepare_peer(worker, &m->allocations[slot], &m->permissions[added[i]], now);
@@ -278,8 +305,7 @@ static int install_permissions(struct worker *worker, const struct api_permissio
 	for (unsigned i = 0; i < install->count; i++)
 		if (!peer_relayable(&m->allocations[slot], &peers[i]))
 			return -EINVAL;
-	return permissions(worker, slot, peers, install->count,
-		deadline_of(m, now, install->lifetime_ms), now);
+	return permissions(worker, slot, peers, install->count, install->lifetime_ms, now);
 }
 
 static uint32_t session_of_channel(
@@ -325,6 +351,43 @@ static void inherit_paths(const struct worker *worker, uint32_t slot, uint32_t s
 	s->hop_epoch = atomic_load_explicit(&n->epoch, memory_order_acquire);
 }
 
+static bool channel_valid(const struct worker *worker, const struct allocation *a,
+	const struct net_endpoint *peer, uint16_t channel)
+{
+	return peer_relayable(a, &peer->address) && peer->port != 0 &&
+	       channel >= CHANNEL_NUMBER_FIRST && channel <= worker->addresses->channel_last;
+}
+
+// Adds a channel whose peer has no permission until permission_set_deadline gives it one.
+static int add_channel(const struct worker *worker, uint32_t slot, const struct net_endpoint *peer,
+	uint16_t channel, uint32_t deadline, uint64_t now, uint32_t *index)
+{
+	const struct allocation *a = &worker->mappings->allocations[slot];
+	const unsigned side = peer->address.family == NET_IPV6;
+	const struct session_parts parts = {
+		.peer = *peer,
+		.relay_address = &worker->addresses->listen[a->relayed_index[side]],
+		.server_address = &worker->addresses->listen[a->server & SERVER_INDEX_MASK],
+		.server_port = own_server_port(worker->addresses, a->server),
+		.channel = channel,
+		.peer_ours = peer_ours(worker, &peer->address),
+	};
+	return session_add(worker->mappings, slot, &parts, deadline, ticks_of(now), index);
+}
+
+static void record_channel(const struct mappings *m, uint32_t index, uint32_t lifetime_ms)
+{
+	const struct session *s = &m->sessions[index];
+	struct ledger_peer body = {.allocation_id = m->allocations[mappings_slot(s->handle)].id,
+		.address.family = s->relay & SESSION_PEER_IPV6 ? NET_IPV6 : NET_IPV4,
+		.port = s->peer_port,
+		.channel = s->channel};
+	memcpy(body.address.bytes, s->peer, sizeof(s->peer));
+	ledger_write(&m->ledger, LEDGER_CHANNELS, index, &body, lifetime_ms,
+		s->relay / SESSION_PEER_OURS);
+	explicit_bzero(&body, sizeof(body));
+}
+
 static int bind_channel(struct worker *worker, const struct api_channel_bind *bind, uint64_t now)
 {
 	struct mappings *m = worker->mappings;
@@ -333,34 +396,21 @@ static int bind_channel(struct worker *worker, const struct api_channel_bind *bi
 	if (slot == MAPPINGS_NONE)
 		return -ENOENT;
 	struct allocation *a = &m->allocations[slot];
-	if (!peer_relayable(a, &peer->address) || peer->port == 0 ||
-		bind->channel < CHANNEL_NUMBER_FIRST ||
-		bind->channel > worker->addresses->channel_last)
+	if (!channel_valid(worker, a, peer, bind->channel))
 		return -EINVAL;
 	uint32_t bound = session_drop_expired(m, session_of_channel(m, a, bind->channel), now);
 	uint32_t other = session_drop_expired(m, session_of_peer(m, slot, peer), now);
 	if (bound != other)
 		return -EADDRINUSE;
 	uint32_t deadline = deadline_of(m, now, bind->lifetime_ms);
-	uint32_t permission_deadline = deadline_of(m, now, bind->permission_lifetime_ms);
 	bool fresh = bound == MAPPINGS_NONE;
 	if (fresh) {
-		unsigned side = peer->address.family == NET_IPV6;
-		struct session_parts parts = {
-			.peer = *peer,
-			.relay_address = &worker->addresses->listen[a->relayed_index[side]],
-			.server_address = &worker->addresses->listen[a->server & SERVER_INDEX_MASK],
-			.server_port = a->server & SERVER_ALTERNATE_PORT
-					       ? worker->addresses->alternate_port
-					       : worker->addresses->port,
-			.channel = bind->channel,
-			.peer_ours = peer_ours(worker, &peer->address),
-		};
-		int result = session_add(m, slot, &parts, deadline, permission_deadline, &bound);
+		int result = add_channel(worker, slot, peer, bind->channel, deadline, now, &bound);
 		if (result < 0)
 			return result;
 	}
-	int result = permissions(worker, slot, &peer->address, 1, permission_deadline, now);
+	int result =
+		permissions(worker, slot, &peer->address, 1, bind->permission_lifetime_ms, now);
 	if (result < 0) {
 		if (fresh)
 			session_end(m, bound);
@@ -372,6 +422,7 @@ static int bind_channel(struct worker *worker, const struct api_channel_bind *bi
 	else
 		transmit_refreshed(worker, &(struct hop_cache){&s->to_peer, s, &s->hop_epoch});
 	session_set_deadline(m, bound, deadline);
+	record_channel(m, bound, bind->lifetime_ms);
 	worker->stats.event[EVENT_channels_bound]++;
 	return 0;
 }
@@ -431,6 +482,92 @@ int install_execute(
 	explicit_bzero(peers, sizeof(peers));
 	return result;
 }
+
+// ---- records of an earlier ledger: no routes are known yet, so next hops are not prepared ----
+
+static int restore_allocation(struct worker *worker, struct ledger_record *record, uint64_t now)
+{
+	struct api_allocation_install *install = &record->allocation;
+	install->worker = worker->id;
+	install->lifetime_ms = record->left_ms;
+	if (!(record->flags & LEDGER_IPV4))
+		install->relayed[0] = (struct net_endpoint){0};
+	if (!(record->flags & LEDGER_IPV6))
+		install->relayed[1] = (struct net_endpoint){0};
+	const int slot = add_allocation(worker, install, false, now);
+	if (slot >= 0 && way_is_front(install->server.reserved) && record->left_ms > UNNAMED_MS)
+		allocation_set_deadline(worker->mappings, (uint32_t)slot,
+			deadline_of(worker->mappings, now, UNNAMED_MS));
+	return slot < 0 ? slot : 0;
+}
+
+static int restore_permission(
+	struct mappings *m, uint32_t slot, const struct ledger_record *record, uint64_t now)
+{
+	const struct net_address *peer = &record->peer.address;
+	const uint32_t deadline = deadline_of(m, now, record->left_ms);
+	uint32_t index;
+	if (!peer_relayable(&m->allocations[slot], peer) ||
+		permission_of(m, slot, peer) != MAPPINGS_NONE)
+		return -EINVAL;
+	const int result = permission_add(m, slot, peer, record->flags, deadline, &index);
+	if (result < 0)
+		return result;
+	permission_set_deadline(m, index, deadline);
+	record_permission(m, index, record->left_ms);
+	return 0;
+}
+
+static int restore_channel(const struct worker *worker, uint32_t slot,
+	const struct ledger_record *record, uint64_t now)
+{
+	const struct mappings *m = worker->mappings;
+	const struct net_endpoint peer = {
+		.address = record->peer.address, .port = record->peer.port};
+	const uint16_t channel = record->peer.channel;
+	uint32_t index;
+	if (!channel_valid(worker, &m->allocations[slot], &peer, channel) ||
+		session_of_channel(m, &m->allocations[slot], channel) != MAPPINGS_NONE ||
+		session_of_peer(m, slot, &peer) != MAPPINGS_NONE)
+		return -EINVAL;
+	const int result = add_channel(
+		worker, slot, &peer, channel, deadline_of(m, now, record->left_ms), now, &index);
+	if (result == 0)
+		record_channel(m, index, record->left_ms);
+	return result;
+}
+
+int install_record(
+	struct worker *worker, enum ledger_pool pool, struct ledger_record *record, uint64_t now)
+{
+	if (pool == LEDGER_ALLOCATIONS)
+		return restore_allocation(worker, record, now);
+	const uint32_t slot = live(worker->mappings, record->peer.allocation_id, now);
+	if (slot == MAPPINGS_NONE)
+		return -ENOENT;
+	record->peer.address.reserved[0] = record->flags & PEER_HOST ? API_PEER_HOST : 0;
+	// If the listen addresses have changed, the control plane's decision no longer holds.
+	if (peer_ours(worker, &record->peer.address) != record->flags)
+		return -EINVAL;
+	return pool == LEDGER_CHANNELS ? restore_channel(worker, slot, record, now)
+				       : restore_permission(worker->mappings, slot, record, now);
+}
+
+bool install_keep_client(struct worker *worker, const struct client_key *client, uint64_t now)
+{
+	struct mappings *m = worker->mappings;
+	const uint32_t slot = mappings_find_client(m, client_key_hash(m, client), client);
+	struct ledger_record record;
+	const bool lives = slot != MAPPINGS_NONE &&
+			   !ticks_passed(m->allocations[slot].deadline, ticks_of(now)) &&
+			   ledger_read(&m->ledger, LEDGER_ALLOCATIONS, slot, &record) == 0;
+	if (lives)
+		allocation_set_deadline(m, slot, deadline_of(m, now, record.left_ms));
+	explicit_bzero(&record, sizeof(record));
+	return lives;
+}
+
+// ---- ends ----
 
 static void end_and_tell(struct worker *worker, uint32_t slot)
 {

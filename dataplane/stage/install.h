@@ -3,6 +3,8 @@
 // worker's commands call it, on that worker's lcore.
 #pragma once
 
+#include "dataplane/table/ledger.h"
+
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -14,6 +16,13 @@ struct worker;
 // was checked against type already. 0 or -errno as messages.h says.
 int install_execute(
 	struct worker *worker, uint32_t type, const void *payload, uint32_t size, uint64_t now);
+// Installs a record of an earlier ledger with the same checks, and may change *record. Returns 0,
+// -ENOENT if its allocation has ended, or another negative errno if it no longer fits.
+int install_record(
+	struct worker *worker, enum ledger_pool pool, struct ledger_record *record, uint64_t now);
+// Gives the restored allocation of a front's client its whole lifetime back. Returns false if the
+// client has none.
+bool install_keep_client(struct worker *worker, const struct client_key *client, uint64_t now);
 // Turns to other addresses (worker_settings.h), between two bursts.
 void install_addresses(struct worker *worker, const struct node_addresses *addresses);
 // Ends every allocation, wipes it and tells its end (drain deadline). One call does a

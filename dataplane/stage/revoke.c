@@ -35,6 +35,7 @@ static void judge_session(
 			own_address_find(worker->addresses, ipv6 ? NET_IPV6 : NET_IPV4, s->peer);
 		kept = relay_ports_contains(worker->relay_ports, own, s->peer_port);
 		s->relay &= (uint8_t)~SESSION_PEER_HOST;
+		ledger_clear_flags(&worker->mappings->ledger, LEDGER_CHANNELS, index, PEER_HOST);
 	}
 	if (!kept)
 		session_end(worker->mappings, index);
@@ -45,6 +46,8 @@ static void judge_permission(struct mappings *m, const struct peer_lists *lists,
 	struct permission *p = &m->permissions[index];
 	if (!stays(lists, p->peer, p->peer_family == NET_IPV6, &p->peer_ours))
 		permission_end(m, index);
+	else if (!(p->peer_ours & PEER_HOST))
+		ledger_clear_flags(&m->ledger, LEDGER_PERMISSIONS, index, PEER_HOST);
 }
 
 bool revoke_some(struct worker *worker, const struct peer_lists *lists, uint32_t *position)

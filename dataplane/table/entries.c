@@ -80,6 +80,7 @@ void allocation_remove(struct mappings *m, uint32_t slot)
 {
 	struct allocation *a = &m->allocations[slot];
 	struct client_key key;
+	ledger_erase(&m->ledger, LEDGER_ALLOCATIONS, slot);
 	while (a->first_session != MAPPINGS_NONE)
 		session_end(m, a->first_session);
 	while (a->first_permission != MAPPINGS_NONE)
@@ -101,6 +102,7 @@ void allocation_remove_family(struct mappings *m, uint32_t slot, unsigned side)
 {
 	struct allocation *a = &m->allocations[slot];
 	unsigned family = side ? NET_IPV6 : NET_IPV4;
+	ledger_clear_flags(&m->ledger, LEDGER_ALLOCATIONS, slot, side ? LEDGER_IPV6 : LEDGER_IPV4);
 	for (uint32_t next, i = a->first_session; i != MAPPINGS_NONE; i = next) {
 		next = m->session_chains[i].next;
 		if (((m->sessions[i].relay & SESSION_PEER_IPV6) != 0) == (side != 0))
@@ -190,6 +192,7 @@ void permission_end(struct mappings *m, uint32_t index)
 {
 	struct permission *p = &m->permissions[index];
 	struct allocation *a = &m->allocations[mappings_slot(p->handle)];
+	ledger_erase(&m->ledger, LEDGER_PERMISSIONS, index);
 	flow_table_remove(&m->by_permission, permission_hash(m, p), index);
 	// At most MAPPINGS_PERMISSIONS_MAX steps, and one where the whole allocation ends.
 	uint32_t *link = &a->first_permission;
@@ -296,6 +299,7 @@ void session_end(struct mappings *m, uint32_t index)
 	struct allocation *a = &m->allocations[mappings_slot(s->handle)];
 	struct client_key channel;
 	struct peer_key peer;
+	ledger_erase(&m->ledger, LEDGER_CHANNELS, index);
 	cached_channels_end(m->cached, index);
 	session_keys(s, &channel, &peer);
 	flow_table_remove(&m->by_channel, client_key_hash(m, &channel), index);

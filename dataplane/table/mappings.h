@@ -27,6 +27,7 @@
 #include "dataplane/api/messages.h"
 #include "dataplane/table/flow_table.h"
 #include "dataplane/table/keyed_hash.h"
+#include "dataplane/table/ledger.h"
 #include "dataplane/table/limits.h"
 #include "dataplane/table/ticks.h"
 #include "dataplane/table/cookie_mac.h"
@@ -161,6 +162,7 @@ struct mappings {
 	uint16_t worker;
 	// worker: rw, any: ro
 	_Atomic uint64_t used_allocations, used_permissions, used_channels;
+	struct ledger_part ledger; // stage/install.c writes records, and entries.c erases them
 };
 
 static inline uint32_t mappings_handle(uint32_t slot, uint32_t generation)

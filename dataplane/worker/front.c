@@ -68,12 +68,23 @@ static struct rte_mbuf *copy_in(struct worker *worker, struct worker_front *fron
 	return NULL;
 }
 
-static void client_gone(struct worker *worker, const struct front_message *m)
+// Takes FRONT_CLOSED or FRONT_KEPT.
+static void take_notice(
+	struct worker *worker, struct front_lane *lane, struct front_message m, uint64_t now)
 {
+	struct front_ring *back = &lane->rings.ring[FRONT_TO_CLIENT];
 	struct client_key key;
-	client_key_set(&key, m->client.bytes, m->client.family, m->client_port, 0,
-		m->listen | (unsigned)m->way << SERVER_WAY_SHIFT);
-	install_end_client(worker, &key);
+	client_key_set(&key, m.client.bytes, m.client.family, m.client_port, 0,
+		m.listen | (unsigned)m.way << SERVER_WAY_SHIFT);
+	if (m.kind == FRONT_CLOSED) {
+		install_end_client(worker, &key);
+	} else if (!install_keep_client(worker, &key, now) && front_room(back) >= front_padded(0)) {
+		m.kind = FRONT_LOST;
+		m.length = 0;
+		m.latency_us = worker->machine->rest.latency_us;
+		front_put(back, &m);
+		lane->told = true;
+	}
 }
 
 struct gathered {
@@ -110,10 +121,10 @@ static unsigned receive(
 		count++;
 		if (!plausible(worker->addresses, &message, front->ways)) {
 			worker->stats.drop[DROP_front_malformed]++;
-		} else if (message.kind == FRONT_CLOSED) {
+		} else if (message.kind == FRONT_CLOSED || message.kind == FRONT_KEPT) {
 			// What it has sent before comes first.
 			run(worker, message.way, &of[message.way - first], now);
-			client_gone(worker, &message);
+			take_notice(worker, lane, message, now);
 		} else {
 			struct gathered *gathered = &of[message.way - first];
 			struct rte_mbuf *mbuf = copy_in(worker, front, &message, bytes);

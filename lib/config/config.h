@@ -194,6 +194,7 @@ struct config {
 		unsigned allocations; // per worker; not 0 once parsed
 		enum config_idle idle;
 		unsigned latency;                 // us
+		unsigned keep_calls;              // 0 or 1
 		unsigned real_time;               // 0 or 1
 		enum config_switch channel_cache; // auto: on cards whose driver has XDP and copies
 	} dataplane;

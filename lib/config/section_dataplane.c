@@ -249,6 +249,16 @@ static const struct config_key keys[] = {
 			   "other relays, may then get little more than a quarter of its time.",
 	},
 	{
+		.name = "keep-calls",
+		CONFIG_CHOICE(dataplane.keep_calls, config_yes_no),
+		.usual = "yes",
+		.restart = CONFIG_RESTART_DATAPLANE,
+		.help = "Whether TURN calls survive a crash or restart of the dataplane.",
+		.details = "With `yes`, the control plane keeps the mappings of live calls in "
+			   "memory for up to 30 s after the dataplane has ended. A client with one "
+			   "channel takes 256 bytes, in addition to `memory`.",
+	},
+	{
 		.name = "channel-cache",
 		CONFIG_CHOICE(dataplane.channel_cache, switches),
 		.usual = "auto",

@@ -6,7 +6,7 @@ from typing import Any
 
 # The daemons that have to restart, and what that costs.
 RESTARTS = {
-    "dataplane": ("`relay-dataplane`", "This restart ends all calls and allocations."),
+    "dataplane": ("`relay-dataplane`", "TURN calls go on after a short gap, unless `keep-calls` is `no`."),
     "both": ("`relay-dataplane` and `relay-controlplane`", "This restart ends all calls and allocations."),
     "controlplane": ("`relay-controlplane`", "This restart ends no call."),
     "front": ("`relay-front`", "`systemctl reload relay-front` ends no connection."),

@@ -17,6 +17,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: the relay does not serve its clients"
           description: "The page /ready has the reason, and relayctl status the command that mends it."
+      - alert: BlindrelayDataplaneRestarted
+        expr: increase(blindrelay_dataplane_restarts_total[15m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: relay-dataplane has restarted"
+          description: "relayctl status tells how many mappings came back, and journalctl -u relay-dataplane why it ended."
       - alert: BlindrelayLoss
         expr: rate(blindrelay_probe_lost_total{target="self"}[5m]) / (rate(blindrelay_probe_lost_total{target="self"}[5m]) + rate(blindrelay_probe_seconds_count{target="self"}[5m])) > 0.01
         for: 5m

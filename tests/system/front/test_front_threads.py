@@ -75,7 +75,7 @@ def _():
 @check("if the dataplane is started anew, all threads serve again")
 def _():
     before = [front_lab.turn() for _ in range(4 * THREADS)]
-    lab.shell("lab_stop dataplane; lab_dataplane_start")
+    lab.shell("lab_stop dataplane INT; lab_dataplane_start")
     for client in before:
         assert client.sock.ended.wait(5), "a connection outlives the dataplane"
     expect("listens", lab.shell('lab_wait 20 "relay-front to listen" lab_front_listens').returncode, 0)

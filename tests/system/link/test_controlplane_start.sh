@@ -104,8 +104,8 @@ grep -q "^relay-controlplane: error: interface r0 is down or gone: .*ip link set
 
 # What it can still do.
 has() { grep -q "^$1:[[:space:]]*$2\$" "/proc/$CONTROL/status" || fail "$1: $(grep "^$1" "/proc/$CONTROL/status")"; }
-has CapEff 0000000000001004
-has CapPrm 0000000000001004
+has CapEff 0000000000005004
+has CapPrm 0000000000005004
 has CapBnd 0000000000000000
 has NoNewPrivs 1
 has Seccomp 2

@@ -25,7 +25,7 @@ from lab import check, expect, wait_for
 lab.enter(front_lines="enabled = yes\nmetrics = 127.0.0.1:9478", services_lines="enabled = yes", workers=2)
 FAMILIES = """allocations allocations_max relayed_ports_free relayed_packets_total relayed_bytes_total dropped_packets_total
 requests_total credentials_refused_total worker_seconds_total leases handles rooms room_seats
-draining healthy start_time_seconds build_info
+draining healthy start_time_seconds build_info dataplane_restarts_total restart_mappings
 connections slow_reader_drops_total handshakes_total certificate_expiry_timestamp_seconds probe_seconds probe_lost_total
 certificate_start_timestamp_seconds
 names name_changes_total name_lookups_total
@@ -118,7 +118,7 @@ def _():
     text = ask("/metrics")[1]
     wanted = set(re.findall(r"blindrelay_[a-z_]+", "".join(file.read_text() for file in monitoring.glob("*.*[ln]"))))
     expect("series that do not exist", [name for name in sorted(wanted) if not re.search(rf"^{name}[ {{]", text, re.M)], [])
-    expect("alerts", (monitoring / "alerts.yml").read_text().count("- alert: "), 9)
+    expect("alerts", (monitoring / "alerts.yml").read_text().count("- alert: "), 10)
     folder = pathlib.Path(lab.LAB_DIR, "prometheus")
     folder.mkdir()
     (folder / "prometheus.yml").write_text(json.dumps({
@@ -141,13 +141,14 @@ def _():
         --web.listen-address=127.0.0.1:9090 --log.level=warn""")
     wait_for(lambda: value('up{job="blindrelay"}') == "1", 20, "Prometheus to read the relay")
     expect("healthy", value("blindrelay_healthy"), "1")
-    expect("rules", len(query("rules")["groups"][0]["rules"]), 9)
+    expect("rules", len(query("rules")["groups"][0]["rules"]), 10)
     lab.shell("lab_stop prometheus")
 
 
 # What each minute adds to a series of a relay with every trouble, and of one without any.
 MINUTES = {
     'up{job="blindrelay",%s}': ("0x40", "1x40"),
+    "blindrelay_dataplane_restarts_total{%s}": ("0x25 1x15", "1x40"),
     "blindrelay_healthy{%s}": ("0x40", "1x40"),
     'blindrelay_probe_lost_total{target="self",%s}': ("0+30x40", "0x40"),
     'blindrelay_probe_seconds_count{target="self",%s}': ("0+570x40", "0+600x40"),

@@ -24,7 +24,7 @@ if lab.coturn():
     lab.skip("the sandbox is not coturn's")
 lab.shell("lab_stop controlplane; lab_stop dataplane")
 NUMBERS = {"dac_read_search": 2, "net_bind_service": 10, "net_admin": 12, "net_raw": 13, "ipc_lock": 14, "bpf": 39}
-KEPT = {"dataplane": {"net_admin", "net_raw", "bpf", "ipc_lock"}, "controlplane": {"net_admin", "dac_read_search"},
+KEPT = {"dataplane": {"net_admin", "net_raw", "bpf", "ipc_lock"}, "controlplane": {"net_admin", "dac_read_search", "ipc_lock"},
         "front": {"net_bind_service"}, "services": set()}
 USER = 65534
 

@@ -10,6 +10,7 @@ if [ "$RELAY" != coturn ]; then
 	grep -Eq 'by handle [1-9][0-9]* of [0-9]+; [1-9][0-9]* leases, [1-9][0-9]* handles' <<<"$shown" || fail "no registration and no call by handle is shown"
 	grep -Eq '^relaycall: +sent [1-9]' <<<"$shown" || fail "relaycall has sent nothing"
 	[ "$(grep -Ec '^TURN by (UDP: +sent 1000, back 1000|TLS: +sent 40, back 40),' <<<"$shown")" = 2 ] || fail "traffic by UDP and by TLS is not shown"
+	grep -q '^the call by TLS goes on' <<<"$shown" || fail "no call is shown that survives a crash"
 	grep -Eq '^letter: +was delivered' <<<"$shown" || fail "no letter was delivered"
 	[ "$(grep -c 'as it should be' <<<"$shown")" = 2 ] || fail "two calls, one direct and one by the relay, are not shown"
 	grep -q 'path: changed from relay to direct' <<<"$shown" || fail "no switch from the relay to a direct path is shown"

@@ -41,6 +41,7 @@ static const struct change {
 	{"dataplane", "idle", "poll", "sleep", 0},
 	{"dataplane", "latency", "0", "1", CONFIG_RESTART_DATAPLANE},
 	{"dataplane", "real-time", "no", "yes", CONFIG_RESTART_DATAPLANE},
+	{"dataplane", "keep-calls", "yes", "no", CONFIG_RESTART_DATAPLANE},
 	{"dataplane", "channel-cache", "auto", "no", CONFIG_RESTART_DATAPLANE},
 	{"address", "listen", "192.0.2.2", "192.0.2.3",
 		CONFIG_RESTART_DATAPLANE | CONFIG_RESTART_CONTROLPLANE},

@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Carries TURN calls from one dataplane process to the next: fetches the old ledger from the keeper
+// (api/keeper.h), has it replayed, and deposits the new one. An upgrade and a crash take the same
+// path. A failure here costs the calls at most, never the start. Main lcore.
+#pragma once
+
+#include "dataplane/api/keeper.h"
+#include "dataplane/table/ledger.h"
+
+struct connection;
+struct dataplane;
+
+struct restart {
+	struct ledger_view ledger; // without memory, no other member is valid
+	int memory;                // the ledger's descriptor
+	int keeper;                // the connection; -1: none
+	uint64_t control;          // serial of the control connection at the last look
+	uint64_t look_ms;          // when the next look at the keeper is due
+	struct keeper_message deposit;
+};
+
+enum restart_end { RESTART_PLANNED, RESTART_FAILED, RESTART_NEVER };
+
+// Makes the ledger and restores the earlier one. Call it just before dataplane_launch.
+void restart_begin(struct dataplane *dataplane);
+// Deposits the ledger again if the control plane has restarted. control may be NULL.
+void restart_tick(struct dataplane *dataplane, const struct connection *control, uint64_t now_ms);
+// Leaves the ledger to the keeper, or wipes it. Call it after the workers have stopped.
+void restart_finish(struct dataplane *dataplane, enum restart_end end);

@@ -1,0 +1,81 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""TURN calls, and restarts of the dataplane under them."""
+import json
+import os
+import pathlib
+
+import front_lab
+import lab
+from lab import expect
+from turn_client import Client
+
+CHANNEL = 0x4001
+
+
+def run(command):
+    done = lab.shell(command)
+    assert done.returncode == 0, f"{command}: {done.stderr}"
+
+
+def start():
+    run("rm -f $LAB_DIR/run/dataplane.sock; lab_dataplane_start; lab_wait 60 relay lab_ready")
+
+
+def restart(signal="TERM"):
+    run(f"lab_stop dataplane {signal}")
+    start()
+
+
+def ledgers(daemon="controlplane"):
+    """Returns the paths of the ledgers that a daemon holds."""
+    return [link for link in pathlib.Path(f"/proc/{lab.pid(daemon)}/fd").iterdir() if "memfd:ledger" in os.path.realpath(link)]
+
+
+def new_keeper():
+    """Restarts the control plane, which thereby forgets earlier crashes."""
+    run("lab_controlplane_stop KILL; lab_controlplane_start; lab_wait 60 relay lab_ready")
+    lab.wait_for(ledgers, 10, "the deposit")
+
+
+def configure(old, new):
+    path = pathlib.Path(lab.LAB_CONFIG)
+    assert old in path.read_text(), old
+    path.write_text(path.read_text().replace(old, new, 1))
+
+
+def ask(*verb):
+    return json.loads(lab.relayctl("-j", *verb).stdout)
+
+
+def await_status(words):
+    lab.wait_for(lambda: words in lab.relayctl("status").stdout, 10, lambda: f"{words} in {lab.relayctl('status').stdout}")
+
+
+class Call:
+    """A client and a plain peer. transport: udp, tcp or tls. channel=False: by indications."""
+
+    def __init__(self, transport="udp", channel=True, peer=None, **how):
+        self.client = lab.client(**how) if transport == "udp" else Client(
+            front_lab.Stream(lab.RELAY4, 443, transport == "tls" or None), (lab.RELAY4, 3478), lab.LAB_USER, lab.LAB_PASSWORD)
+        self.peer, self.channel = lab.udp("peer", peer or lab.PEER4), channel
+        expect("Allocate", self.client.allocate().code, 0)
+        there = lab.endpoint(self.peer)
+        expect("the permission", (self.client.bind(CHANNEL, there) if channel else self.client.permit(there)).code, 0)
+
+    def send(self, data):
+        if self.channel:
+            self.client.send_channel(CHANNEL, data)
+        else:
+            self.client.send(lab.endpoint(self.peer), data)
+
+    def works(self, seconds=0.3):
+        """Tells if a new packet passes in each direction."""
+        data = os.urandom(160)
+        self.send(data)
+        if data not in iter(lambda: lab.receive(self.peer, seconds)[0], None):
+            return False
+        self.peer.sendto(data, self.client.relayed[0])
+        return any(data in got for got in iter(lambda: self.client.receive(seconds), None))
+
+    def goes_on(self):
+        lab.wait_for(self.works, 10, "media in both directions")
