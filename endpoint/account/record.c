@@ -37,7 +37,9 @@ int record_read(const struct br_storage *storage, const char *name, size_t most,
 	*size = 0;
 	int result = storage->read(storage->context, name, &stored, size);
 	if (result == 0) {
-		*data = *size <= most ? calloc(1, *size + 1) : NULL;
+		*data = *size <= most ? malloc(*size + 1) : NULL;
+		if (*data != NULL)
+			(*data)[*size] = 0;
 		if (*data != NULL && *size > 0)
 			memcpy(*data, stored, *size);
 		record_free(stored, *size);

@@ -2,6 +2,8 @@
 // Opens and closes a client, and turns its loop.
 #include "endpoint/client/private.h"
 
+#include "endpoint/client/link.h"
+
 #include <search.h>
 #include <sodium.h>
 #include <stdio.h>
@@ -95,6 +97,7 @@ void br_close(struct br *br)
 		if (!op->stopped)
 			client_stop(op);
 	(void)br_wait(br, 0, -1);
+	link_end_idle(br);
 	uv_close((uv_handle_t *)&br->work, NULL);
 	uv_close((uv_handle_t *)&br->alive, NULL);
 	uv_close((uv_handle_t *)&br->deadline, NULL);

@@ -43,6 +43,7 @@ struct br {
 	struct operation base; // never runs; has the settings, and reports for other functions
 	TAILQ_HEAD(operation_list, operation) operations;
 	STAILQ_HEAD(answer_list, client_answer) answers;
+	LIST_HEAD(link_list, link) idle_links; // link.h
 	unsigned operation_count;
 	br_id last_id;
 	struct client_result results[CLIENT_OPERATIONS_MAX]; // a ring

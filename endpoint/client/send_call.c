@@ -6,6 +6,7 @@
 #include "endpoint/client/gate.h"
 #include "endpoint/client/gate_words.h"
 #include "endpoint/client/presence.h"
+#include "endpoint/client/private.h"
 #include "endpoint/client/hiding.h"
 #include "endpoint/client/sending.h"
 #include "endpoint/client/session.h"
@@ -151,6 +152,7 @@ static void follow_transfer(struct attempt *s, uint64_t now, uint64_t at)
 			(json_int_t)status.repeated, "post_quantum",
 			live_status(s->live).identity_key != NULL);
 		add_short_text_fields(s, fields);
+		endpoint_close(s->session.relays[0].core, s->call, endpoint_driver_now());
 		session_finish(&s->session, sending_succeed(s->sending, BR_DELIVERED, fields));
 	} else if (!runs) {
 		session_finish(&s->session, sending_fail_transfer(s->sending, status.state));
@@ -447,7 +449,8 @@ static void on_due(struct session *session)
 	}
 	endpoint_usage(session->relays[0].core, &usage);
 	// Without a lease no invitation has left, so the contact is not to blame.
-	if (!usage.connected || (s->hidden && usage.leases == 0)) {
+	if (!usage.connected || link_is_doubtful(session->relays[0].link) ||
+		(s->hidden && usage.leases == 0)) {
 		session_trouble(&session->relays[0], &silence, false);
 		return;
 	}
@@ -504,6 +507,9 @@ static struct attempt *begin_at(struct sending *sending, size_t relay)
 		.due = on_due,
 		.interrupted = on_interrupted,
 		.ended = on_ended,
+		.shares_link = sending->route.transport == ROUTE_RELAY && sending->text != NULL &&
+			       !by_address(s) && !op->relays[relay].foreign &&
+			       op->br->borrower == NULL,
 		// The timer of send_call decides how long it rings.
 		.open_timeout_ms = (op->settings.timeout_s + 2 * TIMEOUT_S) * 1000};
 	return session_begin(&s->session, op, relay, 1) ? s : NULL;

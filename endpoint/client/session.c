@@ -24,13 +24,18 @@ static void on_closed(uv_handle_t *closing)
 	operation_resume(s->op, s->code);
 }
 
+static bool keeps_link(const struct session *s)
+{
+	return s->shares_link && s->code == BR_OK;
+}
+
 static void on_closing(uv_timer_t *timer)
 {
 	struct session *s = timer->data;
 
 	for (size_t i = 0; i < s->relay_count; i++) {
 		resolve_again_end(&s->relays[i].again);
-		endpoint_driver_close(s->relays[i].driver, NULL, NULL);
+		(keeps_link(s) ? link_keep : link_close)(s->relays[i].link);
 		s->relays[i].driver = NULL;
 		s->relays[i].core = NULL;
 	}
@@ -51,6 +56,10 @@ void session_finish(struct session *session, int code)
 	session->ending = true;
 	session->code = code;
 	uv_timer_stop(&session->op->timer);
+	if (keeps_link(session)) {
+		close_soon(session);
+		return;
+	}
 	session->leaving = (unsigned)session->relay_count;
 	if (session->leave != NULL && session->leave(session))
 		session->leaving++;
@@ -85,8 +94,10 @@ static void on_resolved(
 {
 	struct session_relay *relay = again->context;
 
-	if (relay->core != NULL && !relay->session->ending)
-		endpoint_set_relays(relay->core, addresses, count, endpoint_driver_now());
+	if (relay->core == NULL || relay->session->ending)
+		return;
+	relay->session->shares_link = false; // the next borrower's gate may forbid these addresses
+	endpoint_set_relays(relay->core, addresses, count, endpoint_driver_now());
 }
 
 static void on_event(void *context, const struct endpoint_event *event)
@@ -149,7 +160,7 @@ bool session_trouble(struct session_relay *relay, const struct endpoint_event *e
 
 static void on_way(void *context, const struct relay_way_news *news)
 {
-	const struct session *s = context;
+	const struct session *s = ((const struct session_relay *)context)->session;
 	if (!s->ending)
 		way_words_tell(s->op, news);
 }
@@ -220,13 +231,19 @@ static int open_relay(struct session_relay *relay, const struct identity *identi
 		config->token = take_token;
 		config->token_context = relay;
 	}
-	const int result =
-		endpoint_driver_create(&relay->driver, session->op->loop, config, on_event, relay);
+	const struct link_user user = {relay, on_event, on_way, config->token};
+	if (session->shares_link) {
+		config->lease_seconds = LINK_LEASE_S;
+		relay->link = link_borrow(op, config, &user);
+	}
+	const int result = session->shares_link && relay->link != NULL
+				   ? 0
+				   : link_open(&relay->link, op, config, &user);
 	sodium_memzero(config->delivery_seed, sizeof(config->delivery_seed));
 	if (result != 0)
 		return result;
+	relay->driver = link_driver(relay->link);
 	relay->core = endpoint_driver_core(relay->driver);
-	endpoint_driver_on_way(relay->driver, on_way, session);
 	return 0;
 }
 

@@ -3,9 +3,8 @@
 // withdraws what the relays hold, waits shortly for the confirmation, and resumes the operation.
 #pragma once
 
-#include "endpoint/io/driver_way.h"
 #include "endpoint/account/identity.h"
-#include "endpoint/client/operation.h"
+#include "endpoint/client/link.h"
 #include "endpoint/client/resolve_again.h"
 #include "endpoint/client/way_words.h"
 
@@ -13,6 +12,7 @@
 
 struct session_relay {
 	struct session *session;
+	struct link *link;
 	struct endpoint_driver *driver;
 	struct endpoint *core;
 	struct endpoint_config config;
@@ -29,8 +29,9 @@ struct session {
 	struct session_relay relays[ENDPOINT_CONTACT_RELAYS_MAX];
 	size_t relay_count;
 	uint32_t open_timeout_ms; // as in endpoint.h
-	bool as_device; // a further device registers its own key, and so learns of its letters
-	bool anonymous; // registers a random address in the place of the user's
+	bool as_device;   // a further device registers its own key, and so learns of its letters
+	bool anonymous;   // registers a random address in the place of the user's
+	bool shares_link; // borrows an idle link, and keeps its link after a success (link.h)
 	int code;
 	bool ending;
 	unsigned leaving; // withdrawals that no relay has confirmed yet

@@ -89,10 +89,10 @@ class BusyUser:
 class Client:
     """An open client of client.h: tests/interop/application.c."""
 
-    def __init__(self, user, build="build"):
+    def __init__(self, who, build="build"):
         self.events, self.said = [], threading.Condition()
-        self.process = user.host.popen(lab.ROOT / build / "tests/application", "-j", "--identity", user.records / "identity",
-                                       "run", stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+        command = lab.ROOT / build / "tests/application", "-j", *people.command(who, "run")[1:]
+        self.process = pairs.host(people.HOSTS[who]).popen(*command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
         threading.Thread(target=self.read, daemon=True).start()
         self.say("set timeout 60")
 

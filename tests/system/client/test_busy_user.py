@@ -41,7 +41,7 @@ def watch_reads(path):
 def _():
     people.waits("bob", "listen")
     people.waits("bob", "answer", "--auto", *people.QUIET)
-    with watch_reads(ALICE.records / "contacts") as was_read, Client(ALICE, "build/asan") as alice:
+    with watch_reads(ALICE.records / "contacts") as was_read, Client("alice", "build/asan") as alice:
         alice.say("set known true", "listen", "calls")
         alice.got("REGISTERED", 4)
         assert was_read()
@@ -58,7 +58,7 @@ def _():
 
 @check("a block that another process stores applies to the next letter")
 def _():
-    with Client(ALICE, "build/asan") as alice:
+    with Client("alice", "build/asan") as alice:
         alice.run("sync")
         for action in "block", "unblock":
             ALICE.run("contacts", action, "bob")
