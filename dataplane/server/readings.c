@@ -357,7 +357,8 @@ void reading_gauges(struct connection *connection, uint32_t id)
 		.leases_max = dataplane->leases->capacity,
 		.handles = 2 * dataplane->handles->used,
 		.handles_max = dataplane->handles->count,
-		.drops = steering_sum(dataplane, STEER_DROP_LENGTH, STEER_COUNTERS - 1),
+		.drops = steering_sum(dataplane, STEER_DROP_LENGTH, STEER_COUNTERS - 1) +
+			 exception_drops(dataplane),
 	};
 	for (unsigned w = 0; w < dataplane->worker_count; w++) {
 		const struct stats *stats = &dataplane->workers[w]->stats;

@@ -65,6 +65,7 @@ def _():
         return sent - len(arrived) - counted("drops").get("tap_queue_full", 0)
     wait_for(lambda: missing() <= 0, 10, "all frames")
     assert len(arrived) < sent, "no queue was full"
+    assert lab.status()["dropped"] >= sent - len(arrived), lab.status()
     assert missing() > -100, "more drops than the kernel's ARP, ND and TCP explain"
 
 
