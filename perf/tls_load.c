@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Clients by TLS for a TURN server (perf/tls_trial.sh), from one thread. Each comes from a /24 of
-// its own. Prints one JSON line, with the core time that the server's threads took.
+// Clients by TLS for a TURN server (perf/tls_trial.sh). Each comes from a /24 of its own. Prints
+// a JSON line for each trial, with the core time that the server's threads took.
 //
-//   calls N SECONDS RATE   N clients, whose packets a peer returns: RATE relayed packets a second,
-//                          or 0: as many as there can be with 512 always under way
-//   idle N                 N clients that have an allocation and say nothing: memory of each
-//   new N                  32 at a time: connect, Allocate, ChannelBind, go
+//   calls N   connects N clients. Then each line of input, "CALLS SECONDS", is a trial: so many of
+//             them send a voice packet every 20 ms, which their peers return. The rest is silent
+//   idle N    N clients that have an allocation and say nothing: memory of each
+//   new N     32 at a time: connect, Allocate, ChannelBind, go
 #include "lib/net/address_text.h"
 #include "lib/wire/stream.h"
 #include "perf/generator/fail.h"
@@ -16,8 +16,10 @@
 
 #include <arpa/inet.h>
 #include <fcntl.h>
+#include <pthread.h>
 #include <sched.h>
 #include <sodium.h>
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
@@ -29,19 +31,18 @@ enum {
 	CHANNEL = 0x4000,
 	VOICE = 172, // 20 ms of G.711 with its RTP header
 	PEER_PORT = 5000,
-	UNDER_WAY = 512,
+	FRAME_NS = 20000000,
 	AT_ONCE = 32,
-	HOLDERS = 128, // processes with silent clients
+	HOLDERS = 128, // processes or threads that connect clients
 	BATCH = 64,
-	READ_SIZE = 64 * 1024,
-	STUCK_NS = 200000000, // a lost packet is sent anew
-	WARM_NS = 500000000,
+	READ_SIZE = 16 * 1024, // one record
+	WARM_NS = 300000000,
+	DRAIN_NS = 2000000000, // until a packet counts as lost
 };
 
 struct call {
 	struct turn_session session;
 	bool blocked; // the library has a record that the socket has not taken
-	uint64_t heard_ns;
 	size_t kept;
 	uint8_t bytes[STREAM_PIECE_MAX + READ_SIZE];
 };
@@ -54,8 +55,9 @@ struct load {
 	int echo; // the peer's socket
 	struct call *calls;
 	unsigned count;
+	_Atomic unsigned opened;
 	uint64_t now, sent, relayed, returned;
-	struct histogram latency;
+	struct histogram latency, lateness; // of round trips; of the generator
 };
 
 static uint64_t now_ns(void)
@@ -75,22 +77,21 @@ static void enter(const char *space)
 	close(fd);
 }
 
-static struct sockaddr_in at(const struct net_endpoint *endpoint)
-{
-	struct sockaddr_in out = {.sin_family = AF_INET, .sin_port = htons(endpoint->port)};
-	memcpy(&out.sin_addr, endpoint->address.bytes, 4);
-	return out;
-}
-
 // ---- clients ----
 
 static void open_one(struct load *load, struct turn_session *session, unsigned number)
 {
 	const struct turn_login login = {load->user, load->password};
+	struct net_endpoint peer = load->peer;
 	unsigned code = 0;
+	// coturn's multiplex-peer needs a peer for each client.
+	if (peer.address.bytes[3] == 0) {
+		peer.address.bytes[2] = (uint8_t)((number + 1) >> 8);
+		peer.address.bytes[3] = (uint8_t)(number + 1);
+	}
 	*session = (struct turn_session){.tls = tls_connection_open(&load->server, number, NULL)};
 	session->socket = gnutls_transport_get_int(session->tls);
-	if (turn_session_begin(session, &login, &load->peer, CHANNEL, &code) != 0) {
+	if (turn_session_begin(session, &login, &peer, CHANNEL, &code) != 0) {
 		char text[16];
 		snprintf(text, sizeof(text), "%u", code);
 		fail("no allocation; error", text);
@@ -103,11 +104,24 @@ static void close_one(struct turn_session *session)
 	turn_session_close(session);
 }
 
+static void *open_some(void *argument)
+{
+	struct load *load = argument;
+	for (unsigned i = load->opened++; i < load->count; i = load->opened++)
+		open_one(load, &load->calls[i].session, i);
+	return NULL;
+}
+
 static void open_all(struct load *load)
 {
+	pthread_t threads[HOLDERS];
 	load->calls = take(load->count, sizeof(*load->calls));
-	for (unsigned i = 0; i < load->count; i++)
-		open_one(load, &load->calls[i].session, i);
+	open_one(load, &load->calls[0].session, load->opened++); // makes the shared credentials
+	for (unsigned i = 0; i < HOLDERS; i++)
+		if (pthread_create(&threads[i], NULL, open_some, load) != 0)
+			fail("cannot start a thread", NULL);
+	for (unsigned i = 0; i < HOLDERS; i++)
+		pthread_join(threads[i], NULL);
 }
 
 // ---- calls ----
@@ -126,41 +140,62 @@ static void send_one(struct load *load, struct call *call)
 	call->blocked = result == GNUTLS_E_AGAIN;
 	if (result < 0 && !call->blocked)
 		fail("a connection has ended", gnutls_strerror((int)result));
-	load->sent++;
 }
 
-// Returns how many packets have come back.
-static unsigned receive(struct load *load, struct call *call)
+// Holds one read of a socket. GnuTLS alone would make three system calls for a record.
+static struct {
+	size_t at, length;
+	uint8_t bytes[READ_SIZE];
+} input;
+
+static ssize_t pull(gnutls_transport_ptr_t socket, void *out, size_t room)
+{
+	(void)socket;
+	const size_t length = room < input.length - input.at ? room : input.length - input.at;
+	memcpy(out, input.bytes + input.at, length);
+	input.at += length;
+	errno = EAGAIN;
+	return length ? (ssize_t)length : -1;
+}
+
+static void count_returned(struct load *load, struct call *call)
 {
 	struct stream_piece piece;
-	unsigned count = 0;
-	for (;;) {
-		ssize_t length =
-			gnutls_record_recv(call->session.tls, call->bytes + call->kept, READ_SIZE);
+	const uint8_t *bytes = call->bytes;
+	while (stream_next(STREAM_TURN, bytes, call->kept, &piece) > 0) {
+		uint64_t when;
+		memcpy(&when, piece.datagram + 4, sizeof(when));
+		histogram_add(&load->latency, load->now - when);
+		bytes += piece.size;
+		call->kept -= piece.size;
+		load->returned++;
+	}
+	memmove(call->bytes, bytes, call->kept);
+}
+
+static void receive(struct load *load, struct call *call)
+{
+	ssize_t length = recv(call->session.socket, input.bytes, sizeof(input.bytes), 0);
+	if (length <= 0)
+		fail("a connection has ended", NULL);
+	input.length = (size_t)length;
+	for (input.at = 0; input.at < input.length;) {
+		length = gnutls_record_recv(call->session.tls, call->bytes + call->kept, READ_SIZE);
 		if (length == GNUTLS_E_AGAIN)
-			return count;
+			continue;
 		if (length <= 0)
 			fail("a connection has ended", NULL);
 		call->kept += (size_t)length;
-		const uint8_t *bytes = call->bytes;
-		while (stream_next(STREAM_TURN, bytes, call->kept, &piece) > 0) {
-			uint64_t when;
-			memcpy(&when, piece.datagram + 4, sizeof(when));
-			histogram_add(&load->latency, load->now - when);
-			bytes += piece.size;
-			call->kept -= piece.size;
-			count++;
-		}
-		memmove(call->bytes, bytes, call->kept);
-		call->heard_ns = load->now;
+		count_returned(load, call);
 	}
 }
 
-// The peer returns what it gets.
+// Returns each packet from the address that it was sent to.
 static void echo(struct load *load)
 {
 	static uint8_t bytes[BATCH][VOICE + 4];
 	struct sockaddr_in from[BATCH];
+	_Alignas(struct cmsghdr) uint8_t to[BATCH][CMSG_SPACE(sizeof(struct in_pktinfo))];
 	struct iovec parts[BATCH];
 	struct mmsghdr messages[BATCH];
 	for (unsigned i = 0; i < BATCH; i++) {
@@ -168,7 +203,9 @@ static void echo(struct load *load)
 		messages[i].msg_hdr = (struct msghdr){.msg_name = &from[i],
 			.msg_namelen = sizeof(from[i]),
 			.msg_iov = &parts[i],
-			.msg_iovlen = 1};
+			.msg_iovlen = 1,
+			.msg_control = to[i],
+			.msg_controllen = sizeof(to[i])};
 	}
 	int count = recvmmsg(load->echo, messages, BATCH, MSG_DONTWAIT, NULL);
 	for (int i = 0; i < count; i++)
@@ -179,64 +216,66 @@ static void echo(struct load *load)
 	}
 }
 
-static void run(struct load *load, int epoll, double rate, uint64_t lasts_ns)
+// Sends the packets of so many calls, evenly spread, and waits for their return.
+static void run(struct load *load, int epoll, unsigned calls, uint64_t lasts_ns)
 {
 	struct epoll_event events[BATCH];
-	const uint64_t begin = now_ns();
-	uint64_t due = 0;
-	if (load->count == 0)
-		return;
-	for (load->now = begin; load->now - begin < lasts_ns; load->now = now_ns()) {
-		if (rate > 0)
-			due = (uint64_t)((double)(load->now - begin) * rate / 2e9);
-		for (unsigned i = 0; i < BATCH && load->sent < due; i++)
-			send_one(load, &load->calls[load->sent % load->count]);
+	const uint64_t begin = now_ns(), all = lasts_ns / FRAME_NS * calls;
+	load->sent = load->relayed = load->returned = 0;
+	load->latency = load->lateness = (struct histogram){0};
+	for (load->now = begin; load->returned < all && load->now - begin < lasts_ns + DRAIN_NS;
+		load->now = now_ns()) {
+		for (unsigned i = 0; i < BATCH && load->sent < all; i++) {
+			const uint64_t due = begin + load->sent * FRAME_NS / calls;
+			if (due > load->now)
+				break;
+			histogram_add(&load->lateness, load->now - due);
+			send_one(load, &load->calls[load->sent++ % calls]);
+		}
 		echo(load);
-		int count = epoll_wait(epoll, events, BATCH, 0);
-		for (int i = 0; i < count; i++) {
-			struct call *call = events[i].data.ptr;
-			unsigned came = receive(load, call);
-			load->returned += came;
-			while (rate == 0 && came-- > 0)
-				send_one(load, call);
-		}
-		struct call *one = &load->calls[load->now / 1024 % load->count];
-		if (rate == 0 && load->now - one->heard_ns > STUCK_NS) {
-			one->heard_ns = load->now;
-			for (unsigned i = 0; i < UNDER_WAY / (load->count | 1) + 1; i++)
-				send_one(load, one);
-		}
+		const int count = epoll_wait(epoll, events, BATCH, 0);
+		load->now = now_ns();
+		for (int i = 0; i < count; i++)
+			receive(load, events[i].data.ptr);
 	}
 }
 
-static void calls(struct load *load, double seconds, double rate)
+static void trial(struct load *load, int epoll, unsigned calls, double seconds)
 {
 	struct thread_times before, after;
-	int epoll = epoll_create1(EPOLL_CLOEXEC);
+	run(load, epoll, calls, WARM_NS);
+	thread_times_read(&before, load->processes, load->process_count);
+	run(load, epoll, calls, (uint64_t)(seconds * 1e9));
+	thread_times_read(&after, load->processes, load->process_count);
+	printf("{\"packets\":%lu,\"sent\":%lu,\"returned\":%lu,", load->relayed + load->returned,
+		load->sent, load->returned);
+	printf("\"p50_us\":%lu,\"p99_us\":%lu,\"late_p99_us\":%lu,\"threads\":",
+		histogram_quantile(&load->latency, 0.5) / 1000,
+		histogram_quantile(&load->latency, 0.99) / 1000,
+		histogram_quantile(&load->lateness, 0.99) / 1000);
+	thread_times_print(&before, &after);
+	puts("}");
+}
+
+static void run_trials(struct load *load)
+{
+	const int epoll = epoll_create1(EPOLL_CLOEXEC);
+	char line[64], *rest;
 	open_all(load);
 	for (unsigned i = 0; i < load->count; i++) {
 		struct epoll_event event = {.events = EPOLLIN, .data.ptr = &load->calls[i]};
 		const int fd = load->calls[i].session.socket;
 		fcntl(fd, F_SETFL, O_NONBLOCK);
 		epoll_ctl(epoll, EPOLL_CTL_ADD, fd, &event);
+		gnutls_transport_set_pull_function(load->calls[i].session.tls, pull);
 	}
-	run(load, epoll, rate, WARM_NS);
-	load->sent = load->relayed = load->returned = 0;
-	load->latency = (struct histogram){0};
-	thread_times_read(&before, load->processes, load->process_count);
-	const uint64_t begin = now_ns();
-	run(load, epoll, rate, (uint64_t)(seconds * 1e9));
-	const double took = (double)(now_ns() - begin) / 1e9;
-	thread_times_read(&after, load->processes, load->process_count);
-	const uint64_t all = load->relayed + load->returned;
-	printf("{\"rate\":%.0f,\"packets\":%lu,\"sent\":%lu,\"returned\":%lu,\"p50_us\":%.0f,\"p99_"
-	       "us\":"
-	       "%.0f,\"threads\":",
-		(double)all / took, all, load->sent, load->returned,
-		(double)histogram_quantile(&load->latency, 0.5) / 1e3,
-		(double)histogram_quantile(&load->latency, 0.99) / 1e3);
-	thread_times_print(&before, &after);
-	puts("}");
+	printf("{\"connected\":%u}\n", load->count);
+	while (fflush(stdout) == 0 && fgets(line, sizeof(line), stdin)) {
+		const unsigned long calls = strtoul(line, &rest, 10);
+		if (calls == 0 || calls > load->count)
+			fail("not a number of connected clients", line);
+		trial(load, epoll, (unsigned)calls, atof(rest));
+	}
 }
 
 // ---- the others ----
@@ -327,7 +366,8 @@ int main(int argc, char **argv)
 	static struct load load;
 	if (argc < 10) {
 		fputs("usage: tls_load CLIENT-SPACE PEER-SPACE PEER SERVER:PORT USER PASSWORD "
-		      "PID,... calls|idle|new N [SECONDS RATE]\n",
+		      "PID,... calls|idle|new N\n"
+		      "If PEER ends with .0, each client has its own peer in that /16.\n",
 			stderr);
 		return 2;
 	}
@@ -344,10 +384,11 @@ int main(int argc, char **argv)
 	if (load.count == 0)
 		fail("no number of clients", argv[9]);
 	enter(argv[2]);
-	const struct sockaddr_in peer = at(&load.peer);
-	const int room = 8 << 20;
+	const struct sockaddr_in peer = {.sin_family = AF_INET, .sin_port = htons(PEER_PORT)};
+	const int room = 8 << 20, yes = 1;
 	load.echo = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 	setsockopt(load.echo, SOL_SOCKET, SO_RCVBUFFORCE, &room, sizeof(room));
+	setsockopt(load.echo, IPPROTO_IP, IP_PKTINFO, &yes, sizeof(yes));
 	if (bind(load.echo, (const struct sockaddr *)&peer, sizeof(peer)) != 0)
 		fail("cannot be the peer", strerror(errno));
 	enter(argv[1]);
@@ -355,7 +396,7 @@ int main(int argc, char **argv)
 		idle(&load);
 	else if (strcmp(argv[8], "new") == 0)
 		fresh(&load);
-	else if (argc > 11)
-		calls(&load, atof(argv[10]), atof(argv[11]));
+	else
+		run_trials(&load);
 	return 0;
 }
