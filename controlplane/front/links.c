@@ -84,7 +84,8 @@ static int map(const struct front_welcome *welcome, int *descriptors, struct lin
 
 static bool keeps(const struct links *links)
 {
-	return links->workers > 0 && links->worker[0].rings.ring[0].ends->keeps;
+	const struct front_ends *ends = links->worker[0].rings.ring[0].ends;
+	return ends && ends->keeps;
 }
 
 static void end_connections(struct front *front)

@@ -41,7 +41,7 @@ void requests_keep(struct client *client, const uint8_t *request, size_t length)
 	if (length < HEADER || length > KEPT_MAX || size_of(request) != length)
 		return;
 	if (!client->requests)
-		client->requests = malloc(KEPT_MAX);
+		client->requests = calloc(1, KEPT_MAX);
 	if (!client->requests)
 		return;
 	while (client->requests_length + length > KEPT_MAX)
