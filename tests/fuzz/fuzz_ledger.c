@@ -80,7 +80,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	const size_t bytes = ledger_size(&world_head);
 	if (!original)
 		original = make_original(bytes);
-	struct ledger_view copy = {memcpy(malloc(bytes), original, bytes), world_head}, earlier;
+	struct ledger_view copy = {malloc(bytes), world_head}, earlier;
+	assert_non_null(copy.memory);
+	memcpy(copy.memory, original, bytes);
 	for (size_t at = 0; at + STEP <= size; at += STEP)
 		damage(&copy, data + at);
 	if (ledger_parse(&earlier, copy.memory, bytes) == 0)

@@ -18,6 +18,8 @@ def run(command):
 
 
 def start():
+    if lab.LAB_PORT == "tap":  # the lab lays the wires again, and the new devices have other MACs
+        run("lab_ip relay 'link del b0' 'link del b1'; lab_ip client 'neighbour flush all'; lab_ip peer 'neighbour flush all'")
     run("rm -f $LAB_DIR/run/dataplane.sock; lab_dataplane_start; lab_wait 60 relay lab_ready")
 
 

@@ -20,6 +20,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import front_lab
 import lab
 import native
+import restart_lab
 from lab import check, expect, wait_for
 from native_lab import registered
 from steady_traffic import Traffic
@@ -63,6 +64,20 @@ def turn(**how):
     expect("ChannelBind", client.bind(0x4000, lab.endpoint(peer)).code, 0)
     peer.setblocking(False)
     return client, peer
+
+
+@check("as in an upgrade, the dataplane restarts under both fronts, and then under the new one alone: their calls go on")
+def _():
+    old, first = lab.pid("front"), restart_lab.Call("tls")
+    expect("exit status", replace()[0], 0)
+    second = restart_lab.Call("tls")
+    for call in first, second:
+        restart_lab.restart()
+        call.goes_on()
+        second.goes_on()
+        expect("Refresh", call.client.refresh(0).code, 0)
+        call.client.close()
+        wait_for(lambda: not lives(old), 10, "the old front to end")
 
 
 @check("calls and new connections go on while the front is replaced: nothing is lost")

@@ -121,7 +121,7 @@ for descriptor in "/proc/$CONTROL/fd"/*; do
 	*) fail "open: $(readlink "$descriptor")" ;;
 	esac
 done
-echo "ok: two capabilities, no dumps, no swap, no file with contents"
+echo "ok: three capabilities, no dumps, no swap, no file with contents"
 
 kill -HUP "$CONTROL"
 until_true "SIGHUP takes the configuration over" grep -q "configuration reloaded; nothing changed" "$DIR/control.log"

@@ -293,6 +293,12 @@ static void ticket_of_another_dataplane_is_refused(void **state)
 	desk_connect(desk);
 	accept();
 	assert_int_equal(desk_refusal(desk, &callee, NULL), NATIVE_REFUSED_TICKET);
+	// The ledger brings the secret back, but not the tombstones.
+	desk->secret[31] ^= 1;
+	desk->instance++;
+	desk_connect(desk);
+	accept();
+	assert_int_equal(desk_refusal(desk, &callee, NULL), NATIVE_REFUSED_TICKET);
 	assert_int_equal(desk->installed, 1);
 }
 
