@@ -94,6 +94,8 @@ static bool emit(struct operation *op, const struct arrival_from *from, struct b
 	event.id = from->offer;
 	const bool taken = operation_emit(op, event) || event.type == BR_FILE;
 
+	if (!taken)
+		op->notice = REASON(NOT_TAKEN);
 	if (taken && from->id != NULL && !from->letter)
 		seen_add(&op->br->seen, op->storage, proven_key(from), from->id, of_contact);
 	return taken;

@@ -93,9 +93,7 @@ int br_outbox(struct br *br, br_event_fn *each, void *context)
 		more && (sent = mail_walk_next(&file.state, &walk)) != NULL;) {
 		if (sent->is_unlisted)
 			continue;
-		const struct br_event item = {.type = BR_ITEM, .fields = outbox_fields(book, sent)};
-		more = each(context, &item);
-		json_decref(item.fields);
+		more = client_item(each, context, outbox_fields(book, sent));
 	}
 	contacts_release(book);
 	return mail_file_close(&file) == 0 ? BR_OK : BR_ERROR;

@@ -38,6 +38,11 @@ static void play(void *context, br_id call, const int16_t *frame)
 			heard = puts("{\"event\":\"heard\"}") >= 0;
 }
 
+static bool reword(void *br, const struct br_event *item)
+{
+	return br_reword(br, br_event_text(item, "reason"), "x") == BR_OK;
+}
+
 static int obey(struct br *br, char *line)
 {
 	const struct br_sound sound = {.capture = capture, .play = play};
@@ -46,6 +51,8 @@ static int obey(struct br *br, char *line)
 
 	if (strcmp(verb, "add") == 0)
 		return br_contact_add(br, first, rest);
+	if (strcmp(verb, "terse") == 0)
+		return br_reasons(br, reword, br);
 	if (strcmp(verb, "set") == 0)
 		return br_set(br, first, rest);
 	if (strcmp(verb, "name") == 0)

@@ -94,6 +94,7 @@ def _():
         expect("receipts", alice.all("RECEIPT"), [])
         bob = Application("bob", *commands)
         expect("sync", (bob.got("DONE")[0]["code"], [event["text"] for event in bob.all("TEXT")]), (code, ["later"]))
+        expect("its reason", bob.all("DONE")[0].get("reason"), "NOT_TAKEN" if code else None)
         bob.quit()
     expect("receipt", [(event["id"], event["state"]) for event in alice.got("RECEIPT")], [(stored["id"], "received")])
     alice.quit()
@@ -116,6 +117,19 @@ def _():
     expect("failures", len(alice.all("FAILED")), 1)
     alice.quit()
     bob.quit()
+
+
+@check("both ends tell causes apart by their codes, with every sentence replaced by x")
+def _():
+    for setting, here, there in ("limit 1", "DECLINED_FILES", "NO_FOLDER"), (f"dir {DIR}/in", "DECLINED_SIZE", "OVER_LIMIT"):
+        bob = Application("bob", "terse", "set limit 1", f"set {setting}", "listen")
+        bob.got("REGISTERED")
+        alice = Application("alice", "terse", "set timeout 600", f"file bob {DIR}/tell.c")
+        failed, notice = alice.got("FAILED")[0], bob.got("NOTICE")[0]
+        expect("the sender", (failed["reason"], failed["message"], alice.got("DONE")[0]["reason"]), (here, "x", here))
+        expect("the receiver", (notice["reason"], notice["effect"], notice["name"]), (there, "FILE_DECLINED", "alice"))
+        alice.quit()
+        bob.quit()
 
 
 @check("closing ends each operation, gives each message one outcome, and leaks nothing")
