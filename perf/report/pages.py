@@ -93,8 +93,8 @@ def quoted(results: Results, rows: Rows) -> Results:
 
 
 def needed(scenarios: list[str], results: Results, rows: Rows) -> list[str]:
-    """Returns the scenarios that the pages need. One without a result is among them, because its figures are unknown."""
-    others = set(results) - set(quoted(results, rows))
+    """Returns the scenarios that the pages need. If a figure is missing, any scenario without a result may have it."""
+    others = set(results if unmeasured(results, rows) else scenarios) - set(quoted(results, rows))
     return [name for name in scenarios if name not in others]
 
 
