@@ -33,7 +33,7 @@ static inline __attribute__((always_inline)) void usual_parts(const struct pass 
 	u->destination = s->peer;
 	u->source_port = s->relayed_port;
 	relay_usual_widen(u);
-	u->destination_port = s->peer_port;
+	u->destination_port = relay_wide(s->peer_port);
 	u->hop = s->to_peer;
 	u->epoch = s->hop_epoch;
 	u->offset = offset;
@@ -55,7 +55,7 @@ static inline __attribute__((always_inline)) int forward_plain(
 	struct headers h;
 	const uint8_t *payload = pass_plain(pass, at, family, &h);
 	const unsigned received = h.l4_length - (unsigned)HEADERS_UDP_LENGTH,
-		       length = headers_number(payload + 2);
+		       length = relay_wide(headers_number(payload + 2));
 	struct relay_usual u;
 	struct relay_received as;
 	if (__builtin_expect(received - (unsigned)CHANNEL_DATA_HEADER_LENGTH - length > 3 ||

@@ -32,12 +32,19 @@ static inline __attribute__((always_inline)) void relay_usual_widen(struct relay
 	u->source_port = port;
 }
 
+// Hides that a number has only 8 or 16 bits. Otherwise gcc keeps a narrow copy on the stack.
+static inline __attribute__((always_inline)) unsigned relay_wide(unsigned number)
+{
+	__asm__("" : "+r"(number));
+	return number;
+}
+
 // What a packet brings along, as it was received.
 struct relay_received {
 	uint64_t first; // version, TOS and DF, where an IPv4 header has them in its first 8 bytes
 	uint32_t traffic_class; // where an IPv6 header has it in its first 4 bytes
 	uint16_t checksum;      // whole; 0: there is none
-	uint8_t ttl;
+	unsigned ttl;
 };
 
 enum { RELAY_DF_BIT = 6 * 8 + 6, RELAY_IPV4_FIRST = 0x45 };
@@ -84,7 +91,7 @@ static inline __attribute__((always_inline)) bool relay_received_plain(
 	if (family == NET_IPV4) {
 		const uint8_t *ip = udp - HEADERS_IPV4_LENGTH;
 		r->first = headers_load64(ip) & (0xFFFF | 1ull << RELAY_DF_BIT);
-		r->ttl = ip[8];
+		r->ttl = relay_wide(ip[8]);
 	} else {
 		const uint8_t *ip = udp - HEADERS_IPV6_LENGTH;
 		r->traffic_class = relay_load32(ip) & __builtin_bswap32(0xFF << 20);
@@ -119,11 +126,12 @@ static inline __attribute__((always_inline)) void relay_usual_ipv4(uint8_t *p,
 	const uint32_t source = relay_load32(u->source), destination = relay_load32(u->destination);
 	const uint64_t first =
 		r->first | (uint64_t)datagram_be16(length) << 16 | (uint64_t)identification << 32;
-	uint64_t second = (r->ttl - 1u) | 17u << 8 | (uint64_t)source << 32;
-	const uint64_t sum = checksum_add(checksum_add(first, second), destination);
-	second |= (uint32_t)(uint16_t)~checksum_fold(sum) << 16;
+	const uint32_t second = r->ttl + (17u << 8) - 1; // TTL and protocol
+	const uint64_t sum = checksum_add(first, (uint64_t)second + source + destination);
 	relay_store64(p, first);
-	relay_store64(p + 8, second);
+	relay_store16(p + 8, (uint16_t)second);
+	relay_store16(p + 10, (uint16_t)~checksum_fold(sum));
+	relay_store32(p + 12, source);
 	relay_store32(p + 16, destination);
 }
 
@@ -190,8 +198,8 @@ static inline __attribute__((always_inline)) bool relay_usual_hop(struct pass *p
 		    0))
 		return false;
 	memcpy(&out->header, hop->header, sizeof(out->header));
-	out->ethernet = hop->header_length + 2u;
-	out->mtu = hop->mtu;
+	out->ethernet = relay_wide(hop->header_length + 2u);
+	out->mtu = relay_wide(hop->mtu);
 	pass->out_port[pass->out_count] = hop->port;
 	atomic_thread_fence(memory_order_acquire);
 	return __builtin_expect(
@@ -212,8 +220,8 @@ static inline __attribute__((always_inline)) bool relay_usual_send(struct pass *
 				     mbuf->data_off + u->offset < NEXT_HOP_HEADER_MAX + 2 + headers,
 		    0))
 		return false;
-	uint8_t *p = relay_usual_udp(mbuf, hop->ethernet, ip, u, r);
 	pass->out[pass->out_count++] = mbuf;
+	uint8_t *p = relay_usual_udp(mbuf, hop->ethernet, ip, u, r);
 	// Only a tagged header needs all these bytes. The type and the IP header overwrite the
 	// rest.
 	memcpy(p - hop->ethernet, &hop->header, sizeof(hop->header));

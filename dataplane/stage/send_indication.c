@@ -7,7 +7,6 @@
 #include "dataplane/stage/meter.h"
 #include "dataplane/stage/relay_usual.h"
 #include "dataplane/table/ciphers.h"
-#include "dataplane/table/fetch.h"
 #include "lib/wire/send_indication.h"
 
 // Replaces an external address of the relay by its listen address.
@@ -29,8 +28,9 @@ static inline __attribute__((always_inline)) void fetch_for_crc(const struct pas
 	const uint8_t *frame = rte_pktmbuf_mtod(mbuf, const uint8_t *);
 	if (headers_number(frame + mbuf->data_len - STUN_FINGERPRINT_LENGTH) != STUN_FINGERPRINT)
 		return;
-	for (unsigned i = 2 * RTE_CACHE_LINE_SIZE; i < mbuf->data_len; i += RTE_CACHE_LINE_SIZE)
-		fetch_start(frame + i);
+#pragma GCC unroll 4
+	for (size_t i = 2 * RTE_CACHE_LINE_SIZE; i < mbuf->data_len; i += RTE_CACHE_LINE_SIZE)
+		__builtin_prefetch(frame + i);
 }
 
 static inline __attribute__((always_inline)) bool parse(
@@ -40,12 +40,12 @@ static inline __attribute__((always_inline)) bool parse(
 	const uint8_t *message = pass_frame(pass, at) +
 				 (n < pass->plain_sends ? pass->plain_offset[at]
 							: pass->burst.headers[at].payload_offset);
-	const unsigned size = (unsigned)(message[-4] << 8 | message[-3]) - HEADERS_UDP_LENGTH;
+	const unsigned size = (unsigned)headers_number(message - 4) - HEADERS_UDP_LENGTH;
 	if (__builtin_expect(!send_indication_parse_usual(message, size, send), 0))
 		return send_indication_parse(message, size, send);
 	if (!send->unchecked)
 		return true;
-	fetch_for_crc(pass, n + 2);
+	fetch_for_crc(pass, n + 1);
 	return send_indication_crc(message, size) == cipher_crc(cipher_of(pass->burst.worker->id),
 							     message,
 							     size - STUN_FINGERPRINT_LENGTH);
@@ -189,10 +189,21 @@ static inline __attribute__((always_inline)) bool forward_plain(struct pass *pas
 		send->dont_fragment || !permission_lives(m, a, index, pass->tick) ||
 		!meter_is_roomy(pass, slot))
 		return false;
+	const struct permission *permission = &m->permissions[index];
 	struct headers h;
-	pass_plain(pass, at, family, &h);
-	const struct relay_usual u = outgoing(pass, &h, send, a, &m->permissions[index], family);
-	return forward_usual(pass, at, &u, m->permissions[index].peer_ours, true, family);
+	struct relay_hop hop;
+	struct relay_received as;
+	if (__builtin_expect(permission->peer_ours, 0)) {
+		pass_plain(pass, at, family, &h);
+		const struct relay_usual u = outgoing(pass, &h, send, a, permission, family);
+		return forward_usual(pass, at, &u, permission->peer_ours, true, family);
+	}
+	if (!relay_usual_hop(pass, family, permission->peer, permission->to_peer,
+		    permission->hop_epoch, &hop) ||
+		!relay_received_plain(pass, pass_plain(pass, at, family, &h), family, &as))
+		return false;
+	const struct relay_usual u = outgoing(pass, &h, send, a, permission, family);
+	return relay_usual_send(pass, at, family, &hop, &u, &as, NULL);
 }
 
 // noinline: IPv4 keeps the loop's registers.
@@ -209,6 +220,7 @@ void stage_send_indication(struct pass *pass)
 	struct mappings_wanted wanted;
 	struct relay_tally tally = {0};
 	struct meter_charge charges[BURST_MAX], *charge = charges;
+	fetch_for_crc(pass, 0);
 	mappings_find_clients(worker->mappings, &pass->send);
 	want_permissions(pass, sends, &wanted);
 	const unsigned count = wanted.count;
