@@ -7,6 +7,7 @@
 // PAIRED percent of the calls are between two clients. The calls share one or two uplinks.
 // Each line of input, "CALLS SECONDS", runs so many calls at their true rate and prints a line of
 // JSON. End n has the address 11.64.x.y or 2a00:b10c:64:x00::y, with x = n % 256, y = n / 256 + 1.
+// With UPLOADS=firefox or chromium, all packets are that browser's video to peers, over IPv4.
 #include "lib/net/address_text.h"
 #include "perf/generator/af_xdp_port.h"
 #include "perf/generator/fail.h"
@@ -195,6 +196,11 @@ int main(int argc, char **argv)
 			NULL);
 	if (sodium_init() < 0)
 		fail("libsodium does not start", NULL);
+	const char *browser = getenv("UPLOADS");
+	plan.only_uploads = browser != NULL;
+	if (plan.only_uploads)
+		plan.mix = (struct mix){
+			.video = 100, .indications = strcmp(browser, "firefox") == 0 ? 100 : 0};
 	plan.secret = argv[4];
 	wire.pool = af_xdp_begin(0);
 	for (int i = 7; i < argc; i += 2)

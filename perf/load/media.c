@@ -62,6 +62,12 @@ void media_send_probe(struct engine *engine, unsigned end)
 	send_stamped(engine, end, (struct stamp){.probe = true, .length = sizeof(struct stamp)});
 }
 
+static bool is_upload(const struct engine *engine, unsigned end, unsigned packet)
+{
+	return end_is_client(engine, end) &&
+	       mix_size(engine->calls[end / 2].kind.firefox[end % 2], packet) >= MIX_VIDEO_MIN;
+}
+
 // A fixed order would let the server's caches predict the next call. Rejection sampling gives each
 // end its share of the packets.
 void media_send(struct engine *engine, uint64_t now)
@@ -71,7 +77,8 @@ void media_send(struct engine *engine, uint64_t now)
 		const uint64_t random = draw(engine);
 		end = (unsigned)((random >> 32) * 2 * engine->wanted >> 32);
 		packet = (unsigned)(random >> 16 & 0xFFFF) % MIX_RATE_MAX;
-	} while (packet >= engine->rates[end]);
+	} while (packet >= engine->rates[end] ||
+		 (engine->plan->only_uploads && !is_upload(engine, end, packet)));
 	struct call *call = &engine->calls[end / 2];
 	const uint16_t length = mix_size(call->kind.firefox[end % 2], packet);
 	call->in_flight++;

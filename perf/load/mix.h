@@ -8,6 +8,8 @@
 
 enum { MIX_PAYLOAD_MAX = 1200, MIX_RATE_MAX = 256, MIX_CALL_SECONDS = 180 };
 
+enum { MIX_VIDEO_MIN = 1000 }; // payload bytes that only video has
+
 // Shares in percent.
 struct mix {
 	unsigned video;       // of the calls; all have voice
