@@ -153,7 +153,7 @@ int main(int argc, char **argv)
 	static struct lane lanes[WORLD_PORTS];
 	static struct browser_senders senders[WORLD_PORTS];
 	static struct carrier carrier = {.seed = 1, .family = NET_IPV4, .divisor = 1};
-	_Atomic unsigned ready = 0;
+	static _Atomic unsigned ready;
 	int used = rte_eal_init(argc, argv);
 	if (used < 0)
 		return 1;

@@ -10,6 +10,8 @@
 
 #include <rte_jhash.h>
 
+#include <assert.h>
+
 struct browser_sender {
 	uint32_t end;
 	uint8_t rate; // packets/s
@@ -44,6 +46,7 @@ static unsigned client_of(const struct mix_call *call, unsigned end)
 void browser_world_install(
 	struct mapping_world *world, unsigned calls, struct browser_senders *senders)
 {
+	assert(world->worker_count > 0);
 	for (unsigned w = 0; w < world->worker_count; w++) {
 		senders[w] = (struct browser_senders){
 			.all = calloc(calls, 2 * sizeof(struct browser_sender))};
