@@ -59,7 +59,7 @@ struct rss_plan {
 	unsigned spread_bits, class_bits; // k, c
 	bool in_blocks;
 	uint8_t home[1u << RSS_CLASS_BITS_MAX]; // worker of a class, RSS_NOBODY: spread
-	uint8_t key[RSS_KEY_MAX];
+	_Alignas(4) uint8_t key[RSS_KEY_MAX];   // DPDK reads it in words
 };
 
 // The class bits for a table of `table` entries (a power of two), `workers` (2 or more) and the
