@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// What of a configuration does not fit the machine, as warnings that name the command that mends
-// it. `relayctl config check`, `relayctl setup` and `relayctl status` all ask here. No I/O.
+// Compares a configuration with the machine. Each warning names the command that fixes it.
+// `relayctl config check`, `relayctl setup` and `relayctl status` share these checks. No I/O.
 #pragma once
 
 #include "controlplane/machine/machine.h"
@@ -10,12 +10,12 @@
 // Computes what a configuration needs of [dataplane] memory with the interfaces of this machine.
 struct footprint machine_footprint(const struct machine *machine, const struct config *config);
 
-// Of a relay that runs or is about to.
+// Runs the checks that apply both before the start and to a running relay.
 void machine_check(
 	const struct machine *machine, const struct config *config, struct warnings *warnings);
 
-// What only matters before it starts, since the running relay holds it or watches it itself: memory
-// and hugepages, CPUs, interfaces that are missing or down, listen addresses, the firewall, the
-// listen ports of a socket port.
+// Runs the checks that apply only before the start: memory and hugepages, CPUs, interfaces that are
+// missing or down, listen addresses, the firewall, and the listen ports of a socket port. A running
+// relay holds or watches these itself.
 void machine_check_start(
 	const struct machine *machine, const struct config *config, struct warnings *warnings);

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// What this machine is: read from the kernel (netlink, ioctls, /proc, /sys) by this process alone,
-// without privileges and without any other program. What follows from it is checks.h and
-// proposal.h, which do no I/O.
+// Reads facts about this machine from the kernel (netlink, ioctls, /proc, /sys). It needs no
+// privileges and runs no other program. checks.h and proposal.h judge the facts.
 #pragma once
 
 #include "lib/net/address.h"
@@ -42,8 +41,8 @@ struct machine_interface {
 struct machine_address {
 	struct net_address address;
 	int interface; // index
-	// Neither link-local, temporary (RFC 8981), tentative nor on its way out: clients may be
-	// told of it.
+	// True if clients may be given this address: it is not link-local, temporary (RFC 8981),
+	// tentative or deprecated.
 	bool lasting;
 	// Index of the interface by which the kernel sends from this address to the Internet. 0: it
 	// has no such route.
@@ -72,17 +71,16 @@ struct machine {
 	bool dataplane_runs; // so it holds its memory and its sockets already
 };
 
-// Reads what a running relay watches. 0, or a negative errno when the kernel's interfaces or
-// addresses could not be read. What else is not known stays 0. Free with machine_forget in either
-// case.
+// Reads the facts that a running relay watches. Returns 0, or a negative errno if the interfaces or
+// addresses cannot be read. Other unknown facts stay 0. Call machine_forget in either case.
 int machine_read(struct machine *out, bool with_sockets);
-// Also what matters only before the relay starts: XDP of drivers, firewall, CPUs, memory, rights.
+// Does the same, and adds the facts for a start: XDP support, firewall, CPUs, memory and rights.
 int machine_read_whole(struct machine *out);
 // Sets dataplane_runs. run: [node] run. A folder that this user cannot enter counts as in use.
 void machine_read_dataplane(struct machine *machine, const char *run);
 void machine_forget(struct machine *machine);
 
-// NULL: there is none.
+// Finds an interface. Returns NULL if there is none.
 const struct machine_interface *machine_find(const struct machine *machine, const char *name);
 const struct machine_interface *machine_find_index(const struct machine *machine, int index);
 const struct machine_address *machine_find_address(

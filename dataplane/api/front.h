@@ -33,7 +33,8 @@ enum {
 	FRONT_VERSION = 1,
 	FRONT_RING = 1 << 20, // bytes
 	FRONT_ALIGN = 64,
-	// Of a client's datagram. What goes to a client may be longer by TURN's headers.
+	// The longest datagram from a client. A message to a client may be longer by TURN's
+	// headers.
 	FRONT_DATAGRAM_MAX = 9216,
 	FRONT_ENDS = 4096, // bytes before the first ring
 	FRONT_MEMORY = FRONT_ENDS + 2 * FRONT_RING,
@@ -56,9 +57,9 @@ struct front_welcome {
 };
 static_assert(sizeof(struct front_welcome) == 8, "crosses a process boundary");
 
-// From a front with several threads: one for each further thread, from 1 on. The dataplane answers
-// each with another struct front_welcome, and the descriptors of this thread's rings. Messages to a
-// client come by the rings of the thread that front_thread tells.
+// The front sends one such request for each further thread, numbered from 1. The dataplane answers
+// with another struct front_welcome, and the descriptors of that thread's rings. front_thread
+// chooses the thread whose rings carry the messages to a client.
 struct front_more {
 	uint64_t key; // of front_thread; the same in all of them
 	uint32_t thread;
@@ -93,7 +94,7 @@ static_assert(sizeof(struct front_message) == 32, "crosses a process boundary");
 
 enum front_direction { FRONT_TO_WORKER, FRONT_TO_CLIENT };
 
-// What both sides see of a ring's ends. The numbers count bytes since the start and wrap.
+// The positions of a ring, in shared memory. They count bytes since the start, and wrap.
 struct front_ends {
 	_Alignas(64) _Atomic uint32_t head; // producer: w, consumer: ro
 	_Alignas(64) _Atomic uint32_t tail; // consumer: w, producer: ro
@@ -122,8 +123,8 @@ static inline uint32_t front_padded(uint32_t length)
 	       ~(uint32_t)(FRONT_ALIGN - 1);
 }
 
-// The front's thread that serves this client, below `threads`. The product of two sums with a
-// secret key spreads clients evenly, whichever ports they choose.
+// Returns the number of the front's thread that serves this client. A keyed hash spreads clients
+// evenly, whichever ports they choose.
 static inline unsigned front_thread(
 	uint64_t key, unsigned threads, const struct net_address *client, uint16_t port)
 {
@@ -146,7 +147,7 @@ static inline void front_unmap(struct front_rings *rings)
 	*rings = (struct front_rings){0};
 }
 
-// fd: memory of FRONT_MEMORY bytes. 0 or -errno.
+// Maps the rings. fd: shared memory of FRONT_MEMORY bytes. Returns 0 or a negative errno.
 static inline int front_map(int fd, struct front_rings *rings)
 {
 	const size_t all = FRONT_ENDS + 4 * (size_t)FRONT_RING;
@@ -174,21 +175,21 @@ static inline int front_map(int fd, struct front_rings *rings)
 
 // ---- the producer ----
 
-// Bytes that can be put in; 0 also if the other side tells nonsense.
+// Returns the free bytes of the ring, or 0 if the other side's position is invalid.
 static inline uint32_t front_room(const struct front_ring *ring)
 {
 	uint32_t used = ring->own - atomic_load_explicit(&ring->ends->tail, memory_order_acquire);
 	return used <= FRONT_RING ? FRONT_RING - used : 0;
 }
 
-// Where the next message's bytes belong. They are the caller's to write, if front_room has
+// Returns where to write the next message's payload. front_room must have returned at least
 // front_padded(length).
 static inline uint8_t *front_next(const struct front_ring *ring)
 {
 	return ring->bytes + ring->own % FRONT_RING + sizeof(struct front_message);
 }
 
-// Hands the message over whose bytes have been written.
+// Publishes the message whose payload the caller has written.
 static inline void front_put(struct front_ring *ring, const struct front_message *message)
 {
 	memcpy(ring->bytes + ring->own % FRONT_RING, message, sizeof(*message));
@@ -196,7 +197,7 @@ static inline void front_put(struct front_ring *ring, const struct front_message
 	atomic_store_explicit(&ring->ends->head, ring->own, memory_order_release);
 }
 
-// After some were put in: wakes the consumer if it sleeps. pipe: its, not blocking.
+// Wakes the consumer if it sleeps. Call it after front_put. pipe: the consumer's, non-blocking.
 static inline void front_ring_bell(struct front_ring *ring, int pipe)
 {
 	atomic_thread_fence(memory_order_seq_cst);
@@ -213,8 +214,8 @@ static inline bool front_empty(const struct front_ring *ring)
 	return atomic_load_explicit(&ring->ends->head, memory_order_acquire) == ring->own;
 }
 
-// The oldest message: 1, and its head and bytes, which the other side may still change; 0: there is
-// none; -EBADMSG: the ring cannot be used any more.
+// Reads the oldest message without removing it. The other side can still change the payload.
+// Returns 1, 0 if the ring is empty, or -EBADMSG if the ring is corrupt.
 static inline int front_peek(
 	const struct front_ring *ring, struct front_message *message, const uint8_t **bytes)
 {
@@ -231,7 +232,7 @@ static inline int front_peek(
 	return front_padded(message->length) <= used ? 1 : -EBADMSG;
 }
 
-// Wipes the message that front_peek has told, and gives its place back.
+// Wipes the message that front_peek has returned, and frees its space.
 static inline void front_take(struct front_ring *ring, const struct front_message *message)
 {
 	uint32_t size = front_padded(message->length);
@@ -240,14 +241,14 @@ static inline void front_take(struct front_ring *ring, const struct front_messag
 	atomic_store_explicit(&ring->ends->tail, ring->own, memory_order_release);
 }
 
-// Before the consumer sleeps. Then it looks at the ring once more.
+// Marks the consumer as asleep. The consumer must then check the ring once more.
 static inline void front_announce(struct front_ring *ring)
 {
 	atomic_store(&ring->ends->sleeping, 1);
 	atomic_thread_fence(memory_order_seq_cst);
 }
 
-// It is awake. rung: the pipe was readable.
+// Marks the consumer as awake. rung: the pipe was readable, and has to be emptied.
 static inline void front_awake(struct front_ring *ring, int pipe, bool rung)
 {
 	char wakes[FRONT_WAKE_BATCH];

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// What an install says of a peer's address beside its bytes: flags in the first reserved byte of
-// its struct net_address, in struct api_permissions_install and struct api_channel_bind.
+// Flags for a peer's address in struct api_permissions_install and struct api_channel_bind. They
+// lie in the first reserved byte of its struct net_address.
 #pragma once
 
 enum {

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// What the reserved members of struct api_route (messages.h) tell since version 3. Zeros mean what
-// they always did: a route of all packets, with the link's MTU.
+// The meaning of the reserved members of struct api_route (messages.h) since version 3. Zeros
+// describe a route for all packets, with the link's MTU.
 #pragma once
 
 #include "dataplane/api/messages.h"
 
 enum {
-	// In route.prefix.reserved. Which table the prefix is in. 0: the one of all packets. 1 + n:
-	// the one of packets from listen address n, which is asked first. 1 + n + 16 * k, with k
-	// from 1 to API_TABLES_BEHIND: those that are asked behind table 0, in this order.
+	// In route.prefix.reserved: the routing table of the prefix. Table 0 applies to all
+	// packets. Table 1 + n applies to packets from listen address n, and is searched first.
+	// Tables 1 + n + 16 * k are searched after table 0, for k from 1 to API_TABLES_BEHIND.
 	API_PREFIX_TABLE = 0,
 	API_PREFIX_BACK = 1, // 1: what matches is looked up in the next table instead
 	API_PREFIX_KERNEL =

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// How a client is connected. A client is known by its address, port and way. Messages have the way
-// in the reserved member of the server's struct net_endpoint.
+// A "way" numbers a client's transport. The dataplane identifies a client by its address, port and
+// way. Messages carry the way in the reserved member of the server's struct net_endpoint.
 #pragma once
 
 #include <stdbool.h>

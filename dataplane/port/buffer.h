@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Overwriting one packet buffer. Any thread that owns the buffer.
+// Wipes a packet buffer. Any thread that owns the buffer may call this.
 #pragma once
 
 struct rte_mbuf;
 
 // Zeroes its data room and private area.
 void buffer_wipe(struct rte_mbuf *mbuf);
-// Zeroes the packet that it holds now and the private area: enough if nobody has cut the packet
-// short.
+// Zeroes only the current packet and the private area. That is enough unless the packet was
+// trimmed.
 void buffer_wipe_data(struct rte_mbuf *mbuf);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Which file descriptors DPDK's drivers opened for a queue. The drivers do not tell, but a worker
-// wants to sleep on them and to wipe what their rings keep; so the process is looked at before and
-// after. Main lcore, while ports are set up.
+// Finds the file descriptors that a DPDK driver has opened for a queue. A worker needs them to
+// sleep, and to wipe their rings. The drivers do not expose them, so this file compares the open
+// descriptors before and after. Main lcore, while ports are set up.
 #pragma once
 
 #include <stdbool.h>
@@ -23,19 +23,19 @@ struct descriptors {
 };
 
 void descriptors_note(struct descriptors *descriptors);
-// The lowest descriptor of that kind that was not open when `before` was noted, from `from` on; -1:
-// none.
+// Returns the lowest descriptor of that kind, from `from` on, that is not in `before`. Returns -1
+// if there is none.
 int descriptors_new(const struct descriptors *before, enum descriptor_kind kind, int from);
 
-// Closes what of that kind was opened between the two notes and is open still.
+// Closes the descriptors of that kind that were opened between the two snapshots.
 void descriptors_close_new(const struct descriptors *before, const struct descriptors *after,
 	enum descriptor_kind kind);
 
-// Is it an eventfd?
+// Returns true for an eventfd.
 bool descriptors_is_event(int fd);
 
-// Where a socket's memory is mapped in this process: the mapping that begins at `offset` of it.
-// NULL: not mapped. *length: whole pages.
+// Returns the address at which this process has mapped `offset` of a socket, or NULL. Sets *length
+// to whole pages.
 void *descriptors_mapping(int socket, uint64_t offset, size_t *length);
 
 // A socket that its driver may or may not close, and whose memory it may leave mapped; either would
@@ -45,5 +45,5 @@ struct descriptors_socket {
 	uint64_t inode; // 0: none
 };
 struct descriptors_socket descriptors_socket(int fd);
-// Ends what is left of it.
+// Unmaps and closes the socket, unless its driver has done so.
 void descriptors_socket_end(const struct descriptors_socket *socket);

@@ -20,13 +20,13 @@ struct eal {
 	bool shared_cores;          // fewer CPUs than lcores: some run several
 };
 
-// 0, or -errno and what to do in error.
+// Starts DPDK. Returns 0, or a negative errno and a message.
 int eal_start(const struct config *config, struct eal *eal, char error[static EAL_ERROR_SIZE]);
-// At the end of the process, after the devices were closed.
+// Stops DPDK. Call it at exit, after the devices are closed.
 void eal_stop(void);
 
-// What DPDK's libraries and drivers have printed since the last call, its last lines that fit into
-// size, on one line. For error messages about devices.
+// Copies the end of DPDK's log since the last call, joined into one line. Error messages about
+// devices quote it.
 void eal_last_words(char *out, size_t size);
 // Discards that text.
 void eal_forget_words(void);

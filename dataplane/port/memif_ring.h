@@ -22,8 +22,8 @@
 
 struct rte_mempool;
 
-// Is the receive queue laid out as known here? Main lcore, after the port was started
-// with `pool`.
+// Returns true if the receive queue has a known layout. The main lcore calls it after the port has
+// started with `pool`.
 bool memif_ring_known(uint16_t port, uint16_t queue, const struct rte_mempool *pool);
 
 // Tells the peer whether to say when it sends into this receive queue. Returns the eventfd; -1: no
@@ -35,7 +35,7 @@ bool memif_ring_known(uint16_t port, uint16_t queue, const struct rte_mempool *p
 // are over: look at the queue a few times before sleeping.
 int memif_ring_interrupts(uint16_t port, uint16_t queue, bool wanted);
 
-// Sends for what the next packets are read from, `most` at most, and for what the next `count` are
-// written to. The queue's worker.
+// Prefetch the ring's memory: of up to `most` packets to receive, or of `count` packets to send.
+// The queue's worker calls them.
 void memif_ring_fetch_next(uint16_t port, uint16_t queue, unsigned most);
 void memif_ring_fetch_free(uint16_t port, uint16_t queue, unsigned count);

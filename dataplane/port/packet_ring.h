@@ -47,8 +47,8 @@ void packet_ring_prefetch(const struct packet_ring *ring, unsigned most);
 
 // Returns the packets that found the receive ring full since the last call.
 unsigned packet_ring_count_drops(int socket);
-// Begins a walk.
+// Starts a pass that wipes the rings.
 void packet_ring_begin(struct packet_ring *ring);
-// Goes on with the walk, and wipes up to PACKET_RING_BATCH frames that hold something. Returns how
-// many it wiped. silent: no packet came for a second.
+// Continues that pass, and wipes up to PACKET_RING_BATCH used frames. Returns how many. silent: no
+// packet has come for a second.
 unsigned packet_ring_launder(struct packet_ring *ring, bool silent);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The ports of the configuration as DPDK ethdevs: made, set up with one pool, started, and taken
-// down so that nothing of us stays on an interface. Main lcore; workers only use the ids and the
-// queue owners, which do not change once they run.
+// Creates, starts and closes the configured ports as DPDK ethdevs with one pool. A closed port
+// leaves nothing behind on its interface. Main lcore. Workers read only the ids and the queue
+// owners, which do not change while they run.
 #pragma once
 
 #include "dataplane/port/descriptors.h"
@@ -67,8 +67,8 @@ struct port {
 	char program[STEER_PATH_SIZE];
 };
 
-// Whether the port's interface is there and can be served, before DPDK starts. 0, or -errno and
-// what to do: -ENODEV and -ENETDOWN may change by themselves.
+// Checks that the port's interface exists and is usable, before DPDK starts. Returns 0, or a
+// negative errno and a message. -ENODEV and -ENETDOWN may be temporary.
 int port_check(const struct config_port *config, char error[static PORT_ERROR_SIZE]);
 // Makes the ethdev of one configured port. *port is zeroed by the caller but for `sleeps`,
 // `may_lock` and what port_inherit took. 0, or -errno and what to do in error.
@@ -80,8 +80,7 @@ int port_start(struct port *port, struct rte_mempool *pool, const struct steer_c
 // Counts the packets that found a ring of an af_packet port full. DPDK's driver leaves them out.
 uint64_t port_ring_drops(struct port *port);
 
-// Takes it down; safe on a port that was never made or is down.
+// Closes the port. It may be closed already, or never created.
 void port_close(struct port *port);
-// Gives the steering program of a port that is going to be closed to the one that comes in its
-// place.
+// Moves the steering program from a port that is about to close to its replacement.
 void port_inherit(struct port *port, struct port *before);

@@ -35,9 +35,9 @@ struct rte_mempool *scrub_store(struct rte_mempool *pool);
 // scrubs.
 void scrub_note(struct rte_mbuf **mbufs, unsigned count);
 
-// Notes that a worker gives buffers to the driver of a PCI port. That keeps what it has sent until
-// it needs the place in its ring, and not every driver can be told to let go sooner.
+// Marks buffers that a worker transmits on a PCI port. The driver keeps a sent buffer until it
+// reuses the ring's slot, and not every driver can free it sooner.
 void scrub_note_sent(struct rte_mbuf **mbufs, unsigned count, unsigned worker);
-// Zeroes such buffers of a worker, among the next few of the pool. That worker calls it when they
-// have long been sent. from: NULL, then what the last call returned. NULL: it has seen all.
+// Zeroes a worker's marked buffers among the next few of the pool. The worker calls it long after
+// they were sent. from: NULL at first, then the last result. Returns NULL at the end of the pool.
 const void *scrub_sent(struct rte_mempool *pool, const void *from, unsigned worker);

@@ -26,11 +26,11 @@ struct wake {
 // *wake alone where there is none.
 void wake_find_interrupt(struct wake *wake, uint16_t port, uint16_t queue);
 
-// Asks for a word. Returns the descriptor to wait for; -1: no packet can come (memif without a
-// peer, a NIC in a reset).
+// Enables the queue's notifications. Returns the descriptor to wait for, or -1 if no packet can
+// come (memif without a peer, a NIC in a reset).
 int wake_arm(struct wake *wake, uint16_t port, uint16_t queue);
-// The descriptor says that something is wrong, and would do so, and wake the worker, for ever: a
-// packet socket whose interface went down.
+// Clears the error of a packet socket whose interface went down. The error would keep waking the
+// worker.
 void wake_clear_error(const struct wake *wake);
-// No more words, please; readable: the descriptor was.
+// Disables the queue's notifications. readable: the descriptor has woken the worker.
 void wake_disarm(const struct wake *wake, uint16_t port, uint16_t queue, bool readable);

@@ -94,7 +94,7 @@ struct dataplane {
 // both cases.
 int dataplane_open(struct dataplane *dataplane, const struct config *config, const struct eal *eal,
 	char error[static DATAPLANE_ERROR_SIZE]);
-// What the steering programs are told at start.
+// Returns the initial configuration of the steering programs.
 struct steer_config dataplane_steering(const struct dataplane *dataplane);
 // Starts the workers on their lcores.
 int dataplane_launch(struct dataplane *dataplane, char error[static DATAPLANE_ERROR_SIZE]);
@@ -103,8 +103,8 @@ void dataplane_stop(struct dataplane *dataplane);
 // Takes ports down, wipes and frees tables.
 void dataplane_close(struct dataplane *dataplane);
 
-// Milliseconds of the monotonic clock, the one clock of the main lcore; and the clock of the
-// workers, for the tables that it shares with them.
+// Return the main lcore's monotonic clock in milliseconds, and the workers' clock. Shared tables
+// use the workers' clock.
 uint64_t dataplane_now_ms(void);
 uint64_t dataplane_now_tsc(void);
 // Milliseconds left until the drain deadline, UINT32_MAX when there is none.

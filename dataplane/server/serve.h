@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The main lcore's loop: what the workers have for the control plane and the kernel, the socket,
-// the ports' links, the drain deadline, signals. Works while there is work and sleeps in epoll
-// otherwise; a worker's doorbell wakes it.
+// The main lcore's event loop. It serves the workers' messages, the control socket, link states,
+// the drain deadline and signals. It sleeps in epoll when idle, and a worker's doorbell wakes it.
 #pragma once
 
 #include "dataplane/server/sharing.h"
@@ -32,11 +31,12 @@ int serve_exceptions(struct serve *serve, char error[static SOCKET_ERROR_SIZE]);
 // Opens the kernel's door (server/host.h), or the socket port in its place. Returns 0, or -errno
 // and the cause. Without the door the relay serves all else.
 int serve_host(struct serve *serve, char error[static SOCKET_ERROR_SIZE]);
-// Follows [guard] unallocated, behind serve_host. 0, or -errno and the message.
+// Applies [guard] unallocated. Call it after serve_host. Returns 0, or a negative errno and a
+// message.
 int serve_sharing(struct serve *serve, char error[static SOCKET_ERROR_SIZE]);
-// True when SIGTERM or SIGINT has come; takes signals in. For the time before serve_run.
+// Reads pending signals before serve_run. Returns true after SIGTERM or SIGINT.
 bool serve_interrupted(struct serve *serve);
-// Until SIGTERM or SIGINT: true; after that a second one ends the process at once. Or until the
-// ports are lost: false.
+// Runs the loop. Returns true after SIGTERM or SIGINT, and false if the ports are lost. A second
+// signal ends the process at once.
 bool serve_run(struct serve *serve);
 void serve_close(struct serve *serve);

@@ -35,7 +35,7 @@ struct packet_private {
 	uint64_t
 		admitted_at; // TSC of the burst in which the node's limit has admitted it (meter.h)
 };
-// In the place of a port: the packet is to be sealed, and nothing else.
+// A pseudo port: the receiving worker only encrypts the packet for a trunk.
 enum { PACKET_INTO_TRUNK = 0xFFFE };
 enum { PACKET_PRIVATE_SIZE = 64 }; // room for struct packet_private, one cache line
 

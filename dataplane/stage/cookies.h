@@ -22,7 +22,7 @@
 #include <string.h>
 
 enum {
-	// Not the future, but two cores' readings of the TSC are not one.
+	// A cookie may seem this far ahead, because the TSCs of two cores differ slightly.
 	COOKIE_AHEAD_TICKS = 64,
 };
 
@@ -33,7 +33,7 @@ static inline uint32_t cookie_issued(const uint8_t *cookie)
 	return __builtin_bswap32(word);
 }
 
-// How old a cookie of so many seconds is at most, in ticks. hz: TSC frequency.
+// Converts a cookie's lifetime from seconds to ticks. hz: TSC frequency.
 static inline uint32_t cookie_ticks(unsigned seconds, uint64_t hz)
 {
 	return (uint32_t)((seconds * hz) >> TICKS_SHIFT);
@@ -47,7 +47,7 @@ static inline void cookie_write(
 	memcpy(out + 4, &hash, 8);
 }
 
-// When it says that it was issued: the whole count of ticks, and how many ago.
+// Returns the full tick count at which a cookie claims to be issued, and sets its age in ticks.
 static inline uint64_t cookie_tick(
 	const uint8_t *cookie, uint32_t offset, uint64_t now, int32_t *age)
 {
@@ -75,7 +75,7 @@ static inline void cookie_make(const struct native_settings *native,
 	cookie_write(out, native->tick_offset, tick, cookie_mac_of(&mac, holder, tick));
 }
 
-// For many: mac is opened with native->cookie_key.
+// Checks a cookie with a MAC that the caller has opened with native->cookie_key, once for a burst.
 static inline __attribute__((always_inline)) bool cookie_check_by(const struct cookie_mac *mac,
 	const struct native_settings *native, const struct cookie_holder *holder, uint64_t now,
 	uint32_t oldest, const uint8_t *cookie)

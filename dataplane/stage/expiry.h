@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The end of mappings whose time has come. Owner worker.
+// Removes expired mappings. The worker that owns them calls it.
 #pragma once
 
 #include <stdint.h>
 
 struct worker;
 
-// Looks at a bounded number of entries and ends those whose time has come. Returns how many it
-// ended.
+// Scans up to `budget` entries, and removes the expired ones. Returns how many it removed.
 unsigned expiry_scan(struct worker *worker, uint64_t now, unsigned budget);

@@ -13,7 +13,7 @@
 
 enum { FAR_MESSAGE_MAX = 48 };
 
-// Each returns the size; 0: the far handle is not known.
+// Build a message about a pair. Return its size, or 0 if the far handle is unknown.
 static inline size_t far_keepalive_build(uint8_t out[static FAR_MESSAGE_MAX],
 	const struct api_trunk_place *to, const uint8_t transaction[static NATIVE_TRANSACTION_SIZE])
 {
@@ -33,23 +33,24 @@ static inline size_t far_closed_build(uint8_t out[static FAR_MESSAGE_MAX],
 	return to->far_handle[0] ? native_closed_build(out, FAR_MESSAGE_MAX, &message) : 0;
 }
 
-// Into the trunk, by this worker or, if it has no lane there, by main. What is lost is said again
-// when the far relay sends for the pair.
+// Sends a message into the trunk, through the main lcore if this worker has no lane there. A lost
+// message is repeated at the far relay's next packet for the pair.
 void far_say(struct worker *worker, const struct api_trunk_place *to, const uint8_t *message,
 	size_t size, uint64_t now);
 
-// The far relay has sent for a pair that is not live. If it was closed lately, the far relay hears
-// it once more. False: it was not.
+// Repeats CLOSED to a far relay that still sends for a recently closed pair. Returns false if the
+// pair was not closed recently.
 bool far_closed_again(struct pass *pass, struct native_handle handle, uint64_t trunk,
 	const uint8_t transaction[static NATIVE_TRANSACTION_SIZE]);
 
-// The usual of it: plain packets of native[PASS_BY_HANDLE], from number `first` on, one after the
-// other as long as their peer is at another relay. Returns how many it took.
+// Is the fast path of far_send. Takes plain packets of native[PASS_BY_HANDLE] from number `first`
+// on, as long as their peer is at another relay. Returns how many.
 unsigned far_send_usual(struct pass *pass, unsigned first);
 
-// Data by handle from our client. index, line: the client's, of a pair with a far end. Takes the
-// packet.
+// Forwards our client's packet into the trunk of its pair, and owns the packet. index, line: the
+// client's end of the pair.
 void far_send(struct pass *pass, unsigned at, uint32_t index, const struct handle_fields *line);
 
-// A control message from inside a frame. False: it is not about a pair, and still the caller's.
+// Handles a control message from a trunk. Returns false, and leaves the packet to the caller, if it
+// is not about a pair.
 bool far_control(struct pass *pass, unsigned at, uint32_t slot, uint16_t generation);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// What the control plane has decided, carried out on the worker that owns the mappings. The
-// worker's commands call it, on that worker's lcore.
+// Applies the control plane's decisions to a worker's mappings. The worker's commands call it, on
+// that worker's lcore.
 #pragma once
 
 #include "dataplane/table/ledger.h"
@@ -23,12 +23,12 @@ int install_record(
 // Gives the restored allocation of a front's client its whole lifetime back. Returns false if the
 // client has none.
 bool install_keep_client(struct worker *worker, const struct client_key *client, uint64_t now);
-// Turns to other addresses (worker_settings.h), between two bursts.
+// Switches the worker to new listen addresses (worker_settings.h), between two bursts.
 void install_addresses(struct worker *worker, const struct node_addresses *addresses);
-// Ends every allocation, wipes it and tells its end (drain deadline). One call does a
-// bounded part of it, from *position (at first 0) on; true when that was the last.
+// Ends, wipes and reports all allocations at the drain deadline. Each call does a bounded part from
+// *position on, which starts at 0. Returns true after the last part.
 bool install_end_some(struct worker *worker, uint32_t *position);
-// The same for the clients of one front (way_front).
+// Does the same for the clients of one front (way_front).
 bool install_end_front(struct worker *worker, unsigned front, uint32_t *position);
 // Ends the allocation of a client that is gone, if it has one.
 void install_end_client(struct worker *worker, const struct client_key *client);

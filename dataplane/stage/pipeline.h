@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The ways of packets into the stages. The worker's loop and its commands call them, on the lcore
-// that owns the worker.
+// The entry points of the packet pipeline. The worker's loop and its commands call them, on that
+// worker's lcore.
 #pragma once
 
 #include <stdint.h>
@@ -14,13 +14,14 @@ struct worker;
 // Takes a received burst through all stages; owns the mbufs.
 void pipeline_run(struct worker *worker, uint16_t port, struct rte_mbuf **mbufs, uint16_t count,
 	uint64_t now);
-// Datagrams of a front's clients (api/front.h), as frames that a port could have received;
-// BURST_MAX at most, all by one way.
+// Runs the stages on up to BURST_MAX messages of the front's clients (api/front.h). They have the
+// form of received frames, and share one transport (way).
 void pipeline_front(
 	struct worker *worker, unsigned way, struct rte_mbuf **mbufs, unsigned count, uint64_t now);
 // Does the same for datagrams from the worker's own sockets (worker/sockets.h).
 void pipeline_sockets(struct worker *worker, struct rte_mbuf **mbufs, unsigned count, uint64_t now);
-// Packets handed over by other workers (peer -> client, or client side of a mapping owned here).
+// Runs the stages on packets that other workers have handed over, because this one owns their
+// mappings.
 void pipeline_handed(struct worker *worker, struct rte_mbuf **mbufs, uint16_t count, uint64_t now);
 // Sends one datagram of ours (API_PACKET_SEND). 0 or -errno; never blocks.
 int pipeline_send(struct worker *worker, const struct api_packet_send *send, const uint8_t *payload,

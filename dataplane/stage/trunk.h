@@ -16,7 +16,7 @@
 #include "dataplane/table/native_settings.h"
 #include "dataplane/table/trunks.h"
 
-// What the main lcore has to know of a trunk, from a worker.
+// Events of a trunk that a worker reports to the main lcore.
 enum trunk_event_kind {
 	TRUNK_EVENT_HEARD = 1, // a first frame under a key
 	TRUNK_EVENT_PLACE,     // a frame from another transport address
@@ -41,9 +41,10 @@ struct trunk_event {
 	};
 };
 
-// Doors out of the stages, beside those of worker.h; worker/trunk_doors.c implements them.
+// Reports an event to the main lcore. worker/trunk_doors.c implements this function and the next.
 void worker_trunk_event(struct worker *worker, const struct trunk_event *event);
-// remote, server, length and worker are filled in here; takes the mbuf.
+// Passes a trunk's message to the control plane, and owns the mbuf. Fills in remote, server, length
+// and worker.
 void worker_punt_trunk(struct worker *worker, struct rte_mbuf *mbuf, const struct headers *headers,
 	const struct api_trunk_punt *punt);
 
@@ -68,11 +69,11 @@ static inline bool same_source(const uint8_t *address, const struct headers *h)
 				     : memcmp(address, h->source, 16) == 0;
 }
 
-// Frames that have come inside those of other trunks. headers[] describe them.
+// Decrypts frames that arrived inside the frames of another trunk. headers[] describes them.
 void trunk_open_carried(struct pass *pass, const struct pass_list *list);
-// HELLO, COOKIE and PART.
+// Handles a handshake packet: HELLO, COOKIE or PART.
 void trunk_handshake(struct pass *pass, unsigned at);
-// A control message from inside a frame, which headers[at] describes.
+// Handles a control message from a decrypted frame, which headers[at] describes.
 void trunk_control(
 	struct pass *pass, unsigned at, uint32_t slot, uint16_t generation, bool carried);
 // Punts packet `at` within the budgets of its source and of all. It takes the packet.
@@ -108,16 +109,15 @@ static inline bool trunk_hand_off(struct pass *pass, unsigned at, const struct t
 	return true;
 }
 
-// headers[at] describes what goes into a frame of that trunk. There are TRUNK_FRAME_HEADER bytes
-// before it that are free, behind the headers.
+// Queues the payload of headers[at] for encryption into that trunk. TRUNK_FRAME_HEADER bytes must
+// be free between the headers and the payload.
 static inline void trunk_seal_later(struct pass *pass, unsigned at, uint32_t slot)
 {
 	pass->trunk_slot[at] = slot;
 	pass_list_add(&pass->seal, at);
 }
 
-// Packets of other workers that are to use this worker's lane (PACKET_INTO_TRUNK): all of the
-// burst.
+// Encrypts a burst that other workers have handed over for this worker's lane (PACKET_INTO_TRUNK).
 void trunk_seal_handed(struct pass *pass);
 
 // Seals `size` bytes at `inside` in place: the header goes before them, the tag behind. The frame's

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// One worker lcore as the stages see it: what it owns, and the doors out of the stages. Everything
-// in struct worker is written by its own lcore only unless a member says otherwise.
+// A worker as the stages see it: its tables, and the functions by which packets leave the stages.
+// Only the worker's own lcore writes struct worker, unless a member says otherwise.
 #pragma once
 
 #include "dataplane/api/messages.h"
@@ -55,20 +55,20 @@ struct worker {
 // ---- doors out of the stages; worker/doors.c implements them, unit tests fake them. Each takes
 // ownership of the mbuf, and none waits. ----
 
-// Finished frames for one port, in order. Buffered; flushed at the end of the loop.
+// Buffers finished frames for one port, in order. The loop sends them at the end of its turn.
 void worker_transmit(struct worker *worker, struct rte_mbuf **mbufs, unsigned count, uint16_t port);
-// UDP payload to the control plane. The worker has found `context` (allocation_id 0: none). The
-// mbuf still holds the whole frame; headers describe it.
+// Passes a UDP payload to the control plane. context: the client's allocation, or allocation_id 0.
+// The mbuf holds the whole frame, which headers describes.
 void worker_punt(struct worker *worker, struct rte_mbuf *mbuf, const struct headers *headers,
 	uint16_t port, const struct api_allocation_context *context);
-// The same of a native message. source, destination, worker, port and length are filled in here.
+// Does the same for a native message. Fills in source, destination, worker, port and length.
 void worker_punt_native(struct worker *worker, struct rte_mbuf *mbuf, const struct headers *headers,
 	uint16_t port, const struct api_native_punt *punt);
-// A whole frame to the kernel, by the port's exception TAP; dropped and counted when the port has
-// none. API_NO_PORT: an IP packet that the kernel routes, by a socket (worker/sockets.h).
+// Passes a frame to the kernel by the port's exception TAP. Drops and counts it if the port has
+// none. With API_NO_PORT, it passes an IP packet by a socket (worker/sockets.h).
 void worker_to_kernel(struct worker *worker, struct rte_mbuf *mbuf, uint16_t port);
-// To the worker that owns the mapping. The frame is as received (a hairpinned packet: rewritten as
-// if the peer had sent it).
+// Hands a frame, as received, to the worker that owns its mapping. A hairpinned packet has been
+// rewritten as if the peer had sent it.
 void worker_hand_off(struct worker *worker, uint16_t owner, struct rte_mbuf *mbuf, uint16_t port);
 // Asks the control plane to have the kernel resolve a neighbour; rate limited by the caller.
 void worker_want_neighbour(struct worker *worker, const struct api_neighbour_wanted *wanted);
@@ -79,5 +79,5 @@ void worker_expired(struct worker *worker, uint64_t allocation_id);
 int worker_open_port(struct worker *worker, unsigned own, uint16_t port);
 // Undoes that, before the port is released.
 void worker_close_port(struct worker *worker, unsigned own, uint16_t port);
-// Counts and frees.
+// Drops a packet, and counts the reason.
 void worker_drop(struct worker *worker, struct rte_mbuf *mbuf, enum stats_drop reason);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// What all workers go by, and what may change while they run. There are two of it: main fills the
-// one that no worker uses, and each worker turns to it between two bursts (server/publish.h). So
-// workers read plain memory that nobody writes.
+// The settings that all workers share, in a double buffer. The main lcore fills the unused copy,
+// and each worker switches to it between two bursts (server/publish.h). So workers read without a
+// lock.
 #pragma once
 
 #include "dataplane/table/native_settings.h"

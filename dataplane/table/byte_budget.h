@@ -34,7 +34,7 @@ struct byte_budget {
 	uint8_t fraction;  // of a byte that the clock lacks, times 256
 };
 
-// False: no memory.
+// Allocates the table. Returns false without memory.
 bool byte_budget_open(struct byte_budget *budget, uint64_t hz, int socket);
 void byte_budget_close(struct byte_budget *budget);
 // Sets the clock for another tick or another rate.
@@ -83,7 +83,7 @@ static inline struct byte_clock byte_budget_clock(
 	return budget->clock;
 }
 
-// Returns what a slot becomes if it is charged. It affords that up to clock.limit.
+// Returns the value of a slot after a charge. The charge is allowed if that is at most clock.limit.
 static inline uint64_t byte_slot_charged(uint64_t slot, struct byte_clock clock, unsigned bytes)
 {
 	return token_bucket_after(slot, clock.now, bytes);

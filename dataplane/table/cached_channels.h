@@ -22,13 +22,14 @@ struct cached_channel {
 	enum cache_direction direction;
 };
 
-// A direction of a session that has no entry and had a packet, or has one and has changed.
+// A direction of a session that needs a review: it had a packet without a cache entry, or its entry
+// is stale.
 struct cached_note {
 	uint32_t session;
 	enum cache_direction direction;
 };
 
-// A port as a way out for the XDP programs.
+// An egress port of the XDP programs.
 struct cached_exit {
 	uint32_t ifindex; // 0: they cannot send by it
 	uint8_t tally;

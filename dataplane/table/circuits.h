@@ -123,10 +123,9 @@ static inline void circuits_leave(const struct circuits *c, unsigned worker)
 		memory_order_release);
 }
 
-// Sends for what the cipher reads of a key: its schedule in the first four cache lines, and powers
-// of the hash key. Where the processor has VAES, those that a short text needs are the last ones
-// of 48. (Not by __builtin_prefetch: gcc takes a function that does nothing else for one without
-// effect, and leaves out its calls.)
+// Prefetches the parts of a key that the cipher reads: the schedule in the first four cache lines,
+// and powers of the hash key. With VAES, a short text needs the last of the 48 powers. It avoids
+// __builtin_prefetch, because gcc removes calls of a function that only prefetches.
 static inline void circuit_key_prefetch(
 	const struct circuits *c, const struct gcm_key_data *key, unsigned class)
 {
@@ -138,7 +137,7 @@ static inline void circuit_key_prefetch(
 		rte_prefetch0(at + 64 * i);
 }
 
-// The one that may have this name; NULL: none. The caller compares the generation.
+// Returns the circuit at this index, or NULL. The caller compares the generation.
 static inline struct circuit *circuits_named(const struct circuits *c, uint32_t index)
 {
 	const uint32_t at = (index & ~CELL_INDEX_BIT) / 2;
@@ -157,7 +156,8 @@ static inline bool circuit_place(unsigned family, const uint8_t *address)
 	       (family == NET_IPV4 || (address[1] == 0 && (address[2] | address[3])));
 }
 
-// The live circuit whose client has that place. address: 4 or 16 bytes. NULL: none any more.
+// Returns the live circuit with that virtual client address (place), or NULL. address: 4 or 16
+// bytes.
 static inline struct circuit *circuits_at(
 	const struct circuits *c, unsigned family, const uint8_t *address, uint16_t port)
 {
@@ -174,7 +174,7 @@ static inline struct circuit *circuits_at(
 		       : NULL;
 }
 
-// The place, as that address and port. address: 16 bytes.
+// Writes the circuit's virtual client address (16 bytes), and returns its port.
 static inline uint16_t circuit_place_write(
 	const struct circuits *c, const struct circuit *circuit, uint8_t address[static 16])
 {
@@ -186,8 +186,8 @@ static inline uint16_t circuit_place_write(
 	return (uint16_t)(circuit - c->circuits + 1);
 }
 
-// Cells a second; a second's worth at once. Two workers at the same time may count two cells for
-// one. now: TSC.
+// Charges a cell to a token bucket that holds one second. Two workers at once may charge two cells
+// as one. now: TSC.
 static inline bool circuit_affords(
 	const struct circuits *c, struct circuit *circuit, enum circuit_way way, uint64_t now)
 {
@@ -200,7 +200,7 @@ static inline bool circuit_affords(
 	return true;
 }
 
-// A cell from the client has opened.
+// Notes that an authentic cell has come from the client.
 static inline void circuit_heard(const struct circuits *c, struct circuit *circuit, uint32_t tick)
 {
 	const uint32_t before = atomic_load_explicit(&circuit->heard, memory_order_relaxed);
@@ -208,34 +208,35 @@ static inline void circuit_heard(const struct circuits *c, struct circuit *circu
 		atomic_store_explicit(&circuit->heard, tick, memory_order_relaxed);
 }
 
-// Keeps a packet for the client of a paced circuit. What has to be dropped for it, perhaps itself;
-// else NULL.
+// Queues a packet for the client of a paced circuit. Returns a packet to drop, possibly this one,
+// or NULL.
 struct rte_mbuf *circuits_hold(struct circuits *c, struct circuit *circuit, struct rte_mbuf *mbuf);
-// The oldest that is kept, or NULL.
+// Takes the oldest queued packet, or returns NULL.
 struct rte_mbuf *circuits_held(struct circuits *c, struct circuit *circuit);
 
-// Its neighbour on that side, or the client itself, has said that it is over. Main
-// ends it within CIRCUITS_SWEEP_MS. False: there is none of that name.
+// Marks a circuit that a neighbouring relay or the client has closed. The main lcore ends it within
+// CIRCUITS_SWEEP_MS. Returns false if no circuit has that handle.
 bool circuits_over(struct circuits *c, struct native_handle handle, uint64_t trunk, uint8_t reason);
-// CLOSE with a good proof, of the client at the first relay. False: not one.
+// Handles the client's CLOSE at the first relay. Returns false unless it has a valid proof for a
+// circuit.
 bool circuits_close(struct circuits *c, const struct native_close *close);
 
 // ---- main. now: TSC ----
 
-// NULL: no memory, or a processor without AES instructions.
+// Creates the table. Returns NULL without memory, or if the processor lacks AES instructions.
 struct circuits *circuits_create(uint32_t count, unsigned workers, uint64_t hz);
 void circuits_free(struct circuits *c); // wipes
-// How many may be live from now on.
+// Sets the highest number of live circuits.
 void circuits_limit(struct circuits *c, uint32_t most);
 
-// API_CIRCUIT_SET with good places. server: index of the listen address, of the client or of the
-// trunk. family: of that address. 0; -EINVAL; -ENOSPC.
+// Executes API_CIRCUIT_SET, whose addresses the caller has checked. server, family: the listen
+// address that the client or trunk uses. Returns 0, -EINVAL or -ENOSPC.
 int circuits_set(struct circuits *c, const struct api_circuit_set *set, unsigned server,
 	unsigned family, uint64_t now, struct api_circuit_made *out);
-// API_HANDLES_JOIN for a `next`. As struct api_handles_join says.
+// Executes API_HANDLES_JOIN for a circuit's next hop. Returns as struct api_handles_join describes.
 int circuits_join(struct circuits *c, const struct api_handles_join *join);
 
-// One that has ended. The caller wipes it.
+// Describes a circuit that has ended. The caller wipes it.
 struct circuit_ended {
 	struct native_handle handle;
 	uint8_t family, server;
@@ -246,10 +247,10 @@ struct circuit_ended {
 	uint8_t reason;              // enum native_close_reason
 	bool told[CIRCUIT_WAYS];     // that side knows it already
 };
-// API_CIRCUIT_END. False: there is none of that name.
+// Executes API_CIRCUIT_END. Returns false if no circuit has that handle.
 bool circuits_end(struct circuits *c, struct native_handle handle, struct circuit_ended *out);
-// Looks from *position on for one that is due, and ends it. trunk_live: whether a trunk is still
-// there. False: none is left in this part of the table. After the last part, *position is 0.
+// Ends the next expired circuit from *position on. trunk_live tells if a trunk still exists.
+// Returns false if this part of the table has none left. After the last part, *position is 0.
 bool circuits_expire(struct circuits *c, uint64_t now,
 	bool (*trunk_live)(void *context, uint32_t slot, uint16_t generation), void *context,
 	bool all, uint32_t *position, struct circuit_ended *out);

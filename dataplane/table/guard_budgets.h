@@ -61,18 +61,19 @@ enum {
 struct guard;
 struct byte_budget; // byte_budget.h
 
-// Main, while the worker does not run. NULL: no memory.
+// Creates a worker's budgets before it runs. Returns NULL without memory. Main lcore.
 struct guard *guard_create(unsigned workers, int socket);
 void guard_free(struct guard *guard);
 
-// Main. Bursts are one second's worth. guard_create sets the defaults. Each limit at
-// least 1 and at most 10^9.
+// Replaces the default limits. Each is from 1 to 10^9 a second, with a burst of one second. Main
+// lcore.
 void guard_limits_set(struct guard *guard, const struct api_guard_limits *limits, unsigned workers);
 
-// Asks the cache for what the source's prefix has left, some packets ahead of the question.
+// Prefetches the token buckets of the source's prefix.
 void guard_prefetch(const struct guard *guard, const uint8_t *source, unsigned family);
 
-// Each: false means over budget, and nothing is charged. bytes: of IP packet. tick: ticks.h.
+// Charges a reply of so many IP bytes. Over budget, this and the next functions return false and
+// charge nothing. tick: see ticks.h.
 bool guard_reply(
 	struct guard *guard, const uint8_t *source, unsigned family, unsigned bytes, uint32_t tick);
 bool guard_excess(
@@ -96,12 +97,12 @@ bool guard_knows(const struct guard *guard, const uint8_t *source, unsigned fami
 enum guard_verdict guard_punt_signed(
 	struct guard *guard, const uint8_t *source, unsigned family, bool has_lease, uint32_t tick);
 
-// Data by address of the native protocol: bytes a second of one sender, and for one address, both
-// of this worker.
+// Return this worker's byte budgets for native data by address: for each sender, and for each
+// recipient.
 struct byte_budget *guard_senders(struct guard *guard);
 struct byte_budget *guard_addresses(struct guard *guard);
 
-// Flood rule. now: TSC.
+// Charges a new allocation to the worker's rate. Returns false over budget. now: TSC.
 bool guard_allocation(struct guard *guard, uint64_t now);
-// An allocation of a client there begins (change 1) or ends (-1).
+// Counts a new (change 1) or ended (-1) allocation for the client's prefix.
 void guard_known(struct guard *guard, const uint8_t *client, unsigned family, int change);

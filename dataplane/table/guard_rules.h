@@ -27,21 +27,22 @@ struct guard_rules {
 	bool in_use;                 // workers use `table`
 };
 
-// NULL: no memory. Main lcore; free: while no worker runs.
+// Creates an empty set of rules, or returns NULL without memory. Main lcore. Free it only while no
+// worker runs.
 struct guard_rules *guard_rules_create(void);
 void guard_rules_free(struct guard_rules *rules);
 
-// Main. The rule of exactly this prefix, or NULL.
+// Returns the rule of exactly this prefix, or NULL. Main lcore.
 const struct api_guard_rule *guard_rules_find(
 	const struct guard_rules *rules, const struct net_prefix *prefix);
-// Main. Whether the rule can be set: 0; -EINVAL no prefix, action or origin; -ENOSPC there are
-// GUARD_RULES_MAX.
+// Checks a rule. Returns 0, -EINVAL for a bad prefix, action or origin, or -ENOSPC at
+// GUARD_RULES_MAX rules. Main lcore.
 int guard_rules_check(const struct guard_rules *rules, const struct api_guard_rule *rule);
-// Main. Sets a prefix's rule in the place of the one it had. 0; as guard_rules_check; -ENOMEM.
-// After an error nothing has changed.
+// Adds or replaces the rule of a prefix. Returns as guard_rules_check, or -ENOMEM. An error changes
+// nothing. Main lcore.
 int guard_rules_set(struct guard_rules *rules, const struct api_guard_rule *rule);
-// Main. 0; -ENOENT; -EINVAL; -ENOMEM (the rule stays).
+// Removes a rule. Returns 0, -ENOENT, -EINVAL, or -ENOMEM, after which the rule stays. Main lcore.
 int guard_rules_remove(struct guard_rules *rules, const struct net_prefix *prefix);
 
-// Main. All workers use `table` now: frees the one before.
+// Frees the previous table. The main lcore calls it once all workers use `table`.
 void guard_rules_reclaim(struct guard_rules *rules);

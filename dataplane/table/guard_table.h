@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The table of guard_rules.h: made of rules, then only read.
+// The read-only lookup table that guard_rules.h builds from the block rules.
 #pragma once
 
 #include "dataplane/api/messages.h"
@@ -20,7 +20,7 @@ struct guard_table {
 	struct guard_range storage[];
 };
 
-// NULL: no memory. rules: any order, one per prefix.
+// Builds a table from rules in any order, one for each prefix. Returns NULL without memory.
 struct guard_table *guard_table_create(const struct api_guard_rule *rules, unsigned count);
 // Wipes, then frees.
 void guard_table_free(struct guard_table *table);

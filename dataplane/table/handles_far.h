@@ -25,13 +25,13 @@ static_assert(sizeof(struct api_trunk_place) == sizeof(((struct handle_fields *)
 		      sizeof(struct api_trunk_place) == NATIVE_PROOF_SIZE,
 	"it takes the place of a client's address, and of a proof");
 
-// The first word of a place.
+// Packs a trunk's slot and generation into the word that binds a far end.
 static inline uint64_t handles_far_word(uint32_t slot, uint16_t generation)
 {
 	return slot | (uint64_t)generation << 32;
 }
 
-// A far handle as a number, of one that is known.
+// Decodes a far handle. It must be known.
 static inline struct native_handle handles_far_name(const uint8_t far_handle[static 8])
 {
 	uint64_t word;
@@ -48,37 +48,40 @@ enum handle_verdict handles_far_read(const struct handles *handles, struct nativ
 	uint64_t trunk, uint32_t tick, struct handle_fields *out, uint32_t *sequence);
 enum handle_verdict handles_far_keepalive(
 	struct handles *handles, struct native_handle handle, uint64_t trunk, uint32_t tick);
-// reason: enum native_close_reason, as the far relay tells it to our client; 0: it asks for the
-// end.
+// Ends a pair at the far relay's word. reason: the enum native_close_reason for our client, or 0 if
+// the far relay only requests the end.
 enum handle_verdict handles_far_end_pair(struct handles *handles, struct native_handle handle,
 	uint64_t trunk, uint8_t reason, uint32_t tick, struct handles_ended *out);
-// Whether the pair was closed lately: then where to tell it, and why.
+// Returns true if the pair was closed recently. Then it also gives the far end and the reason.
 bool handles_far_closed(const struct handles *handles, struct native_handle handle, uint64_t trunk,
 	uint32_t tick, struct api_trunk_place *place, uint8_t *reason);
 
 // ---- for main ----
 
-// Before the first far end. False: no memory. trunks: slots.
+// Allocates the state for so many trunk slots, before the first far end. Returns false without
+// memory.
 bool handles_far_open(struct handles *handles, uint32_t trunks);
 void handles_far_close(struct handles *handles); // wipes
-// Whether there are pairs in that trunk.
+// Returns true if a pair has its far end in that trunk.
 bool handles_far_has(const struct handles *handles, uint32_t slot);
 // API_HANDLES_JOIN: 0 or -errno as struct api_handles_join says. After -ENOENT *reason is what the
 // far relay is to be told.
 int handles_far_join(struct handles *handles, const struct api_handles_join *join, uint8_t *reason);
-// The trunk has ended, or leads to another life of its relay: its pairs are to be ended.
+// Marks all pairs of a trunk as lost, because the trunk has ended or its relay has restarted.
 void handles_far_lost(struct handles *handles, uint32_t slot);
-// Ends one of those. False: there is none any more, or *budget is used up.
+// Ends one lost pair. Returns false if none is left, or *budget is used up.
 bool handles_far_end_lost(
 	struct handles *handles, uint64_t now, unsigned *budget, struct handles_ended *out);
 
 // ---- for handles.c ----
 
-// Which end is far: 0 or 1; -ENOENT: none; -EINVAL, -EOPNOTSUPP as the api says.
+// Returns which end of a request is far, 0 or 1. Returns -ENOENT if none is, or -EINVAL or
+// -EOPNOTSUPP as the API describes.
 int handles_far_end(const struct handles *handles, const struct api_handles_install *in);
-// Both lines taken. Binds that side to its trunk.
+// Binds the far end to its trunk. The caller has locked both lines.
 void handles_far_bind(struct handles *handles, uint32_t index, const struct net_endpoint *client);
-// Both lines taken. Whether the live far end is the same; takes a far handle that was not known.
+// Returns true if a repeated request names the same far end. Stores its handle if that was unknown.
+// The caller has locked both lines.
 bool handles_far_again(struct handles *handles, uint32_t index, const struct net_endpoint *client);
-// The pair is over.
+// Removes an ended pair from its trunk's ring.
 void handles_far_forget(struct handles *handles, uint32_t pair);

@@ -32,7 +32,7 @@ struct meter_limit {
 	_Atomic uint64_t full_at[API_DIRECTIONS]; // as in struct token_bucket
 };
 
-// One for all workers. Zeros: off.
+// The limits that all workers share. Zeros mean no limit.
 struct meter_limits {
 	_Atomic bool on;               // main: rw, workers: ro
 	struct meter_limit allocation; // only its pace is used
@@ -41,7 +41,7 @@ struct meter_limits {
 	struct meter_limit node;  // all that leaves; independent of `on`
 };
 
-// It is wiped with its allocation.
+// The token buckets of one allocation. They are wiped with it.
 struct allocation_meter {
 	struct token_bucket bucket[API_DIRECTIONS];
 	uint32_t tenant;

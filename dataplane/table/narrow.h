@@ -32,15 +32,16 @@ static_assert(NEXT_HOP_LEARNT_MAX == NARROW_SIZES * 2, "two rounds");
 
 // ---- any worker ----
 
-// The code that a cached next hop carries, found at `epoch`; 0: nothing, or too long ago.
+// Returns the path MTU code of a next hop that was cached at `epoch`, or 0 if it has none or the
+// code has expired.
 unsigned narrow_learnt(const struct next_hops *next_hops, uint16_t hop, uint32_t epoch);
 
-// The code of a path whose router allows `mtu` bytes of IP packet and of which `before` is known:
-// the smaller of the two, never below 576 (IPv4) or 1280 (IPv6).
+// Returns the code for the smaller of a reported `mtu` and the earlier code `before`. The MTU is at
+// least 576 for IPv4, and 1280 for IPv6.
 unsigned narrow_learn(
 	const struct next_hops *next_hops, unsigned family, unsigned mtu, unsigned before);
 
-// The next hop to cache when only the code is known.
+// Returns a placeholder for a next hop, which keeps only the path MTU code.
 static inline uint16_t narrow_unknown(unsigned learnt)
 {
 	return (uint16_t)(NEXT_HOP_NONE - learnt);
@@ -48,8 +49,8 @@ static inline uint16_t narrow_unknown(unsigned learnt)
 
 // ---- under the lock ----
 
-// The line to use for a neighbour on a route. False: it is to be made, which takes the write lock.
-// Without room for a copy the neighbour's own line has to do.
+// Finds the neighbour's line with the MTU of a route. Returns false if that copy has to be made,
+// which needs the write lock. If the table is full, the neighbour's own line is used.
 bool narrow_find(const struct next_hops *next_hops, const struct fib_group *route, uint32_t hop,
 	unsigned learnt, uint32_t *line);
 void narrow_make(struct next_hops *next_hops, const struct fib_group *route, uint32_t hop,

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// What all workers know of the native protocol (docs/protocol.md): what the control plane told
-// (API_NATIVE_SETTINGS), and keys of this start. It is a part of the workers' settings
-// (stage/worker_settings.h), so it never changes while a worker reads it. Before the control plane
-// has spoken, nothing is served.
+// The workers' settings for the native protocol (docs/protocol.md): those of API_NATIVE_SETTINGS,
+// and the keys of this start. They are a part of stage/worker_settings.h, so they never change
+// while a worker reads them. The protocol is off until the control plane has sent them.
 #pragma once
 
 #include <stdbool.h>
@@ -25,9 +24,11 @@ struct native_settings {
 	// Added to ticks (table/ticks.h) where a time leaves the process, so that it does not tell
 	// how long the machine has been running.
 	uint32_t tick_offset;
-	// Of proofs of address (lib/wire/address_proof.h), whether the protocol is served or not.
+	// The key for proofs of address (lib/wire/address_proof.h). It is used also if the protocol
+	// is off.
 	uint8_t proof_key[16];
-	// Of trunks (API_MESH_SETTINGS), whether the protocol is served to clients or not.
+	// Settings of trunks (API_MESH_SETTINGS). They apply also if the protocol is off for
+	// clients.
 	struct trunks *trunks; // NULL: first byte 8 and data for other relays are unknown
 	uint8_t relay_id[16];
 	uint64_t trunk_bytes;      // per second and worker, of what one trunk brings

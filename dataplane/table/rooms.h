@@ -100,9 +100,10 @@ static inline struct room_place room_place_of(const struct handle_fields *line)
 // Stores what the member asks for, and sets the numbers of the answer.
 void rooms_measure(struct handles *handles, const struct handle_fields *line,
 	const struct room_measure *asked, uint64_t now, struct room_measured *out);
-// Copies a member's odd line into its exit. index: of either line. The odd one is taken.
+// Copies a member's odd line into its exit. index: of either line. The caller has locked the odd
+// one.
 void rooms_exit_update(struct handles *handles, uint32_t index);
-// Frees the seat. Both lines are taken.
+// Frees the seat. The caller has locked both lines.
 void rooms_leave(struct handles *handles, const struct handle_fields *line);
 
 // ---- main ----

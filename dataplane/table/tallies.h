@@ -17,7 +17,7 @@
 
 enum { TALLIES_A_SECOND = 5 }; // answers for a handle
 
-// Of the client with that handle.
+// The counters of the client with that handle.
 struct tally {
 	_Atomic uint64_t since; // TSC; that of the pair
 	_Atomic uint32_t came;  // from it
@@ -37,25 +37,25 @@ static inline void tally_add(_Atomic uint32_t *number)
 	atomic_store_explicit(number, before + 1, memory_order_relaxed);
 }
 
-// A datagram by that handle, whose line has HANDLE_COUNTED. Any worker.
+// Counts a datagram received by a handle whose line has HANDLE_COUNTED. Any worker.
 static inline void tally_came(const struct handles *handles, uint32_t index)
 {
 	tally_add(&handles->tallies[index].came);
 }
 
-// It is on its way to the peer.
+// Counts that datagram as forwarded to the peer.
 static inline void tally_went(const struct handles *handles, uint32_t index)
 {
 	tally_add(&handles->tallies[index].went);
 }
 
-// Wipes the tallies of a pair, if it has any. Both lines taken; index: one of the two.
+// Wipes the tallies of a pair, if it has any. The caller has locked both lines. index: of either.
 void tallies_wipe(struct handles *handles, uint32_t index);
-// The table, before the lines are given back. Wipes.
+// Wipes and frees the table. Call it before the handles' lines are freed.
 void tallies_free(struct handles *handles);
 
-// Any worker. MEASURE for a handle that its client has just kept alive: HANDLE_HERE and *out; the
-// first one begins the tally. HANDLE_ELSEWHERE: too soon after the last one. HANDLE_NONE: the pair
-// has ended meanwhile; HANDLE_BUSY. line: as read for this MEASURE; now: TSC.
+// Reads the counters for a MEASURE; the first one starts them. Returns HANDLE_HERE and *out,
+// HANDLE_ELSEWHERE if it comes too soon after the last, HANDLE_NONE if the pair has ended, or
+// HANDLE_BUSY. line: as read when this MEASURE kept the handle alive. now: TSC. Any worker.
 enum handle_verdict tallies_read(struct handles *handles, struct native_handle handle,
 	const struct handle_fields *line, uint64_t now, struct tally_reading *out);

@@ -123,7 +123,7 @@ struct trunk {
 	struct trunk_set sets[TRUNK_SETS];
 };
 
-// Bytes of transit that one worker has passed on, of a budget.
+// The bytes that one worker has charged to a transit budget.
 struct trunk_transit_spent {
 	uint32_t bytes, tick;
 };
@@ -167,7 +167,7 @@ static inline struct trunk_transit_spent *trunks_transit(
 	return &trunks->transit[worker * trunks_transit_stride(trunks) + slot];
 }
 
-// By a frame's index. NULL: none.
+// Returns the receive key that a frame's index names, or NULL.
 static inline struct trunk_receive *trunks_receive(const struct trunks *trunks, uint32_t index)
 {
 	const _Atomic uint64_t *bucket =
@@ -180,7 +180,7 @@ static inline struct trunk_receive *trunks_receive(const struct trunks *trunks, 
 	return NULL;
 }
 
-// The slot of the trunk to a relay, or API_TRUNK_NEW. Its line may have no key yet.
+// Returns the slot of the trunk to a relay, or API_TRUNK_NEW. Its line may have no key yet.
 static inline uint32_t trunks_find(
 	const struct trunks *trunks, unsigned worker, const uint8_t id[static TRUNK_ID_SIZE])
 {
@@ -201,33 +201,34 @@ void trunks_adopt(struct trunks *trunks, unsigned worker, uint32_t slot,
 
 // ---- for main. now: TSC ----
 
-// NULL: no memory, or a processor without AES instructions.
+// Creates the table. Returns NULL without memory, or if the processor lacks AES instructions.
 struct trunks *trunks_create(uint32_t count, unsigned workers, uint64_t hz);
 void trunks_free(struct trunks *trunks); // wipes
 
-// The live trunk of that name, or NULL.
+// Returns the live trunk with that slot and generation, or NULL.
 struct trunk *trunks_named(struct trunks *trunks, uint32_t slot, uint16_t generation);
 static inline uint32_t trunks_slot(const struct trunks *trunks, const struct trunk *trunk)
 {
 	return (uint32_t)(trunk - trunks->trunks);
 }
 
-// API_TRUNK_SET; the message's addresses are good. 0 or -errno as struct api_trunk_set says;
-// -EAGAIN: ask again when the trunk's last change is settled. *changed: the trunk that all workers
-// have to adopt now, also beside -EAGAIN; NULL: none.
+// Executes API_TRUNK_SET, whose addresses the caller has checked. Returns as struct api_trunk_set
+// describes, or -EAGAIN until the trunk's last change is settled. Sets *changed to a trunk that all
+// workers must adopt, or to NULL, also with -EAGAIN.
 int trunks_set(struct trunks *trunks, const struct api_trunk_set *set, unsigned server,
 	uint64_t now, struct api_trunk_name *out, struct trunk **changed);
-// Each of the following only while nothing of the trunk is pending, and all workers have to adopt
-// it afterwards.
+// Call the following functions only while the trunk has no pending change. All workers must adopt
+// the trunk afterwards.
 void trunks_move(struct trunk *trunk, unsigned server, const struct net_endpoint *remote);
 void trunks_end(struct trunks *trunks, struct trunk *trunk);
-// Does what is due: a set that was heard is used, an old one retires. True: something has changed.
+// Switches to a key set under which a frame has arrived, and retires an old one. Returns true if it
+// changed the trunk.
 bool trunks_age(struct trunks *trunks, struct trunk *trunk, uint64_t now);
-// Whether the keys that are used, or were to be, are too old.
+// Returns true if the current or waiting keys are too old.
 bool trunks_outlived(const struct trunk *trunk, uint64_t now);
 // All workers have adopted the last change: wipes what it retired.
 void trunks_settled(struct trunks *trunks, struct trunk *trunk);
-// Bytes inside a frame.
+// Returns the largest payload of a frame.
 uint16_t trunk_room(const struct trunk *trunk);
-// The set that is used, or NULL.
+// Returns the current key set, or NULL.
 const struct trunk_set *trunk_used(const struct trunk *trunk);

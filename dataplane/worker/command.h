@@ -20,7 +20,7 @@ struct worker_settings; // stage/worker_settings.h
 enum {
 	COMMAND_SLOTS = 256, // per worker, a power of two
 	COMMAND_PAYLOAD_MAX = 2048,
-	// Of one COMMAND_SNAPSHOT. Half a million allocations are told in 2,500 round trips.
+	// The items of one COMMAND_SNAPSHOT. Half a million allocations take 2,500 round trips.
 	COMMAND_SNAPSHOT_ITEMS = 200,
 };
 
@@ -46,8 +46,8 @@ struct command_settings {
 	const struct worker_settings *settings;
 };
 
-// Serve a front, each worker by the struct at its own number. NULL: the front is gone, and its
-// clients' allocations end.
+// Attaches a front; each worker uses the struct at its own number. NULL detaches the front, and
+// ends its clients' allocations.
 struct command_front {
 	struct worker_front *fronts;
 };
@@ -82,16 +82,17 @@ struct command_lane {
 	bool snapshot_taken; // main: rw
 };
 
-// 0 or -ENOMEM.
+// Allocates a worker's slots and rings. Returns 0 or -ENOMEM.
 int command_lane_create(struct command_lane *lane);
 void command_lane_free(struct command_lane *lane);
 
-// Main. An empty slot, or NULL when all are on their way: try again when one has come back.
+// Returns an empty slot, or NULL while all are in use. Main lcore.
 struct command *command_take(struct command_lane *lane);
-// The same for COMMAND_SNAPSHOT; NULL also while another one of this lane is on its way.
+// Does the same for COMMAND_SNAPSHOT. Also returns NULL while this worker runs another snapshot.
 struct command *command_take_snapshot(struct command_lane *lane);
 void command_submit(struct command_lane *lane, struct command *command);
-// Main. The next executed command, or NULL. Release it, or submit it again (snapshot).
+// Returns the next executed command, or NULL. The main lcore releases it, or submits a snapshot
+// again.
 struct command *command_completed(struct command_lane *lane);
 void command_release(struct command_lane *lane, struct command *command);
 bool command_lane_idle(const struct command_lane *lane);

@@ -16,14 +16,13 @@ struct rte_mempool;
 struct worker;
 
 enum {
-	// Larger datagrams lie in buffers of their own, and so may be cut on their way
-	// (stage/fragment.h): this one fits every link.
+	// A datagram of this size fits every link. Larger ones get buffers of their own, and may be
+	// fragmented (stage/fragment.h).
 	FRONT_USUAL = 1280 - 48,
-	FRONT_RESERVE =
-		FRONT_RING / 8, // for answers: a client by TCP does not ask twice
-				// Above half a ring, each client gets a sixteenth of what is put
-				// in, so that one who is sent more than the front can take costs
-				// the others nothing. Clients are told apart by buckets.
+	FRONT_RESERVE = FRONT_RING / 8, // for answers: a client by TCP does not ask twice
+					// Once the ring is half full, a client gets at most a
+					// sixteenth of the new bytes. So a flooded client does not
+					// harm the others. Hash buckets tell the clients apart.
 	FRONT_CONTENDED = FRONT_RING / 2,
 	FRONT_SHARE = FRONT_RING / 16,
 	FRONT_BUCKETS = 1024,
@@ -50,14 +49,15 @@ struct worker_front {
 
 // Takes in up to BURST_MAX messages of each thread. Returns how many.
 unsigned front_receive(struct worker *worker, struct worker_front *front, uint64_t now);
-// Whether there are any.
+// Returns true if a message of the front waits.
 bool front_waits(const struct worker_front *front);
-// Before the worker sleeps, and after that. rung: `wake` was readable.
+// Tell the front that the worker sleeps, or is awake again. rung: `wake` was readable.
 void front_rest(struct worker_front *front);
 void front_rise(struct worker_front *front, bool rung);
 
-// Finished frames to clients by this port (PORT_FRONT). front NULL: there is no front.
+// Passes finished frames of a front's port (PORT_FRONT) to that front. front is NULL if none is
+// connected.
 void front_transmit(struct worker *worker, struct worker_front *front, struct rte_mbuf **mbufs,
 	unsigned count, uint16_t port);
-// Wakes the front if it was told something. At the end of a turn.
+// Wakes the front if it has new messages. Call it at the end of a turn.
 void front_flush(struct worker_front *front);

@@ -43,18 +43,19 @@ struct handoff {
 	uint16_t bucket_of[HANDOFF_NOTED]; // of the packets enqueued, by their number
 };
 
-// Takes what waits out of `waiting`: the first `sent` are in the ring, the next `full` found no
-// room, the last `unfair` were beyond their flow's share. The last two are the caller's to drop.
+// Divides `waiting` after a flush. The first `sent` packets are in the ring, the next `full` found
+// no space, and the last `unfair` exceeded their flow's share. The caller drops the last two
+// groups.
 struct handoff_result {
 	unsigned sent, full, unfair;
 };
 
-// NULL: no memory. The caller sets `bell`.
+// Creates a hand-off, or returns NULL without memory. The caller sets `bell`.
 struct handoff *handoff_create(void);
 // Frees it and every mbuf still in the ring.
 void handoff_free(struct handoff *handoff);
 
-// Gathers one packet; true: it is the last one for which there is room, flush now.
+// Adds a packet to the batch. Returns true if the batch is full, and must be flushed now.
 static inline bool handoff_add(struct handoff *handoff, struct rte_mbuf *mbuf, uint32_t flow)
 {
 	handoff->waiting[handoff->count] = mbuf;

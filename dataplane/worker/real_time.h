@@ -28,12 +28,12 @@ struct real_time {
 	uint64_t begin, rested; // of the window that has begun
 };
 
-// The thread starts. A policy that somebody else has given it stays.
+// Notes the thread's scheduling policy at its start. A policy that was set from outside stays.
 void real_time_begin(struct real_time *real_time);
-// The window is over: takes the policy, or gives it back.
+// Takes or drops the real-time policy at the end of a window.
 void real_time_judge(struct real_time *real_time, uint64_t now);
 
-// Once a turn.
+// Calls real_time_judge if the window is over. Call it once a turn.
 static inline void real_time_look(struct real_time *real_time, uint64_t now)
 {
 	if (now - real_time->begin >= real_time->window)

@@ -92,14 +92,15 @@ struct worker_machine {
 	uint64_t received, transmitted, handed_in_count, handed_out_count;
 };
 
-// Allocates a machine and its rings (handed_out and handed_in are server/queues.c's), for a worker
-// alone. NULL: no memory.
+// Allocates a worker's machine and rings. server/queues.c adds handed_out and handed_in. Returns
+// NULL without memory.
 struct worker_machine *machine_create(struct doorbell *main, const _Atomic bool *stop);
 // Frees every mbuf in the rings that this worker consumes or that main does. No worker runs.
 void machine_drain(struct worker_machine *machine);
 // Frees it and every mbuf still in its rings.
 void machine_free(struct worker_machine *machine);
-// Room for `count` pointers (a power of two), one producer, one consumer. NULL: no memory.
+// Creates a ring of `count` pointers, a power of two, for one producer and one consumer. Returns
+// NULL without memory.
 struct rte_ring *machine_ring_create(const char *name, unsigned count);
 void machine_ring_free(struct rte_ring *ring);
 
@@ -107,7 +108,7 @@ void machine_ring_free(struct rte_ring *ring);
 void machine_flush(struct worker *worker);
 void machine_flush_port(struct worker *worker, uint16_t port);
 
-// A turn had work: no rest.
+// Keeps the worker from sleeping, because this turn had work.
 static inline void machine_disturb(struct worker_machine *machine)
 {
 	machine->rest.empty_turns = 0;
@@ -115,8 +116,8 @@ static inline void machine_disturb(struct worker_machine *machine)
 		rest_wake(machine);
 }
 
-// One turn of the loop: receives, relays, takes in, executes, expires, transmits. now: TSC;
-// *next_expiry is the turn's own. How many packets and commands there were. Worker's lcore.
+// Runs one turn of the worker's loop: packets, commands and expiry. now: TSC. *next_expiry is kept
+// between turns. Returns the number of packets and commands.
 unsigned worker_turn(struct worker *worker, uint64_t now, uint64_t *next_expiry);
 
 // The lcore's loop (rte_eal_remote_launch): runs until *stop.

@@ -41,23 +41,25 @@ struct https_answer {
 };
 
 struct https_calls {
-	// relay_key: X25519. The card's, or if it names none, the one that the relay has shown.
+	// Reports a verified connection. relay_key: the card's X25519 key, or the relay's own if
+	// the card has none.
 	void (*ready)(void *context, const uint8_t *node, const uint8_t *relay_key);
 	void (*answer)(void *context, const struct https_answer *answer);
-	// text: what happened, for people. The same https goes on with https_again.
+	// Reports a failure, with a sentence for the user. https_again can retry.
 	void (*trouble)(void *context, enum https_trouble trouble, const char *text);
 };
 
-// Begins. relay is copied; calls stay where they are. NULL: no memory.
+// Starts to connect. Copies relay, and borrows calls. Returns NULL without memory.
 struct https *https_open(uv_loop_t *loop, const struct endpoint_contact_relay *relay,
 	const struct https_calls *calls, void *context);
-// After trouble: begins anew.
+// Connects again after a failure.
 void https_again(struct https *https);
 void https_send(struct https *https, const struct https_request *request);
-// Tells whether somebody talks on the same line: requests then leave room for the voice. Call it
-// every TCP_PACE_MS (tcp_pace.h) as long as that is so.
+// Paces requests while a call shares the link. Call it every TCP_PACE_MS (tcp_pace.h) during the
+// call.
 void https_yield(struct https *https, bool yields);
-// Ends the request on its way, if there is one. What has come is its answer, as a broken one.
+// Aborts the running request, if any. The bytes received so far are reported as an incomplete
+// answer.
 void https_cut(struct https *https);
-// Nothing is told any more; freed by the loop. NULL is fine.
+// Stops all callbacks. The loop frees the struct later. Accepts NULL.
 void https_close(struct https *https);

@@ -76,9 +76,9 @@ enum mail_trust {
 // Callbacks come from inside mail_next and mail_answer, and may not call them.
 struct mail_calls {
 	void *context;
-	// NULL: libsodium's.
+	// Supplies random bytes. NULL selects libsodium's generator.
 	void (*random)(void *context, void *out, size_t size);
-	// As in struct endpoint_config; NULL: there are none.
+	// Supplies an admission token, as in struct endpoint_config. NULL: there are none.
 	bool (*token)(void *context, struct endpoint_token *out);
 	void *token_context;
 
@@ -96,7 +96,7 @@ struct mail_calls {
 	// Does the same for bytes and cards. NULL: they are dropped without a receipt.
 	bool (*data)(void *context, const struct mail_person *from,
 		const struct letter_content *content, const uint8_t id[static MAIL_ID_SIZE]);
-	// A file has come to the relay, and is fetched if there is a place for it.
+	// Reports a file that waits at the relay. It is fetched if `open` accepts it.
 	void (*announced)(void *context, const struct mail_incoming *file);
 	void (*received)(void *context, const struct mail_sent *sent);
 	// Reports a message whose time has ended without a receipt.
@@ -105,26 +105,29 @@ struct mail_calls {
 	void (*forgotten)(void *context);
 	// Reports a contact's letter that cannot be opened. The contact is asked to send it again.
 	void (*asked)(void *context, const struct mail_person *from);
-	// Letters that nobody can read any more.
+	// Reports the number of letters that could not be decrypted.
 	void (*unreadable)(void *context, unsigned count);
-	// Another program with our keys has left prekeys: each letter reaches one of the two.
+	// Reports that another program with our identity has uploaded prekeys. Each letter then
+	// reaches only one of the two.
 	void (*elsewhere)(void *context);
 	void (*standing)(void *context, enum mail_standing standing);
 	// Hands over a part of a grant, as `text` does. NULL: it is dropped.
 	bool (*grant)(void *context, const struct mail_person *from,
 		const struct letter_content *content);
 
-	// Where a file comes to: how many bytes of it there are from an earlier time; -1: nowhere.
+	// Opens the destination of a file. Returns the bytes that an earlier download has stored,
+	// or -1 to leave the file at the relay.
 	int64_t (*open)(void *context, const struct mail_incoming *file);
 	bool (*write)(void *context, uint64_t offset, const uint8_t *data, size_t size);
 	bool (*read)(void *context, uint64_t offset, uint8_t *out, size_t size);
-	// It is whole, and what was sent; or it is damaged. false: it could not be kept.
+	// Finishes a download, which is either verified or damaged. Returns false if the file could
+	// not be kept.
 	bool (*keep)(void *context, const struct mail_incoming *file, bool damaged);
 
-	// The relay does not have it any more.
+	// Reports a file that the relay no longer has.
 	void (*lost)(void *context, const struct mail_incoming *file);
 
-	// Of the file that is sent.
+	// Reads a part of the file that is being sent.
 	bool (*read_sent)(void *context, uint64_t offset, uint8_t *out, size_t size);
 };
 
@@ -134,7 +137,7 @@ struct mail_owner {
 
 struct mail_person mail_person_of(const struct endpoint_contact *contact);
 
-// owner is copied, and wiped by mail_free. NULL: no memory.
+// Creates the core. Copies owner, which mail_free wipes. Returns NULL without memory.
 struct mail *mail_create(const struct mail_owner *owner, const struct mail_calls *calls);
 void mail_free(struct mail *mail);
 // Tells which device of the owner this is. Call it before the first visit.
@@ -152,17 +155,18 @@ enum mail_place {
 	MAIL_CONTACT,     // a relay of `to`
 	MAIL_OWN_CHECKED, // as MAIL_OWN_KEYS, and asks whether the relay still holds them
 };
-// A relay has shown its node body. Again after a broken connection: the visit goes on.
+// Begins a visit with the relay's answer to GET /v1/node. After a broken connection, a second call
+// continues the visit.
 void mail_visit(struct mail *mail, const uint8_t node[static SERVICES_NODE_SIZE],
 	const uint8_t relay_key[static MAIL_KEY_SIZE], enum mail_place place,
 	const struct endpoint_contact *to, uint32_t now);
 // Tells how many relays forward the requests of this visit: 0 to 2.
 void mail_set_hops(struct mail *mail, unsigned hops);
-// What the contact gets in this visit. The text stays where it is.
+// Posts the text that this visit sends to the contact. Borrows the text.
 void mail_post_text(struct mail *mail, const char *text);
-// kind: 't', 'b', 'c' or 'd', as in letter.h.
+// Posts a message of kind 't', 'b', 'c' or 'd' (letter.h).
 void mail_post_data(struct mail *mail, uint8_t kind, const char *data, size_t size);
-// identity: 32 bytes that tell this file and its contents from all others.
+// Posts a file. identity: 32 bytes that distinguish this file and its contents from all others.
 void mail_post_file(struct mail *mail, const char *name, uint64_t size,
 	const uint8_t identity[static MAIL_KEY_SIZE]);
 // Replaces the random id of the message that was just posted. A recipient takes one id of one
@@ -179,7 +183,8 @@ enum mail_sent_state mail_post_end(struct mail *mail, struct mail_state *state);
 
 enum mail_step mail_next(
 	struct mail *mail, struct mail_state *state, uint32_t now, struct mail_request *request);
-// status 0: none has come, and the request may have been done. whole: the body is.
+// Handles the answer to the last request. Status 0 means no answer; the relay may still have
+// executed the request. whole: the body is complete.
 void mail_answer(struct mail *mail, struct mail_state *state, uint32_t now, unsigned status,
 	const uint8_t *body, size_t size, bool whole);
 
@@ -189,13 +194,13 @@ void mail_wait(struct mail *mail, uint8_t seconds);
 void mail_limit_piece(struct mail *mail, uint32_t bytes);
 
 enum mail_trouble mail_trouble(const struct mail *mail);
-// After MAIL_BUSY: seconds.
+// Returns the seconds to wait after MAIL_BUSY.
 uint32_t mail_busy(const struct mail *mail);
-// Whether something is posted that was not sealed yet: no relay has it.
+// Returns true if the posted message is not sealed yet, so that no relay has it.
 bool mail_is_posting(const struct mail *mail);
-// Until when the relay keeps what was posted; 0: nothing was.
+// Returns the time until which the relay keeps the posted message, or 0 if it has stored none.
 uint32_t mail_posted(const struct mail *mail);
-// Bytes of the file that is on its way, in either direction.
+// Returns the bytes transferred of the current upload or download.
 uint64_t mail_progress(const struct mail *mail);
 
 // Puts a text into the outbox, unless a message with this id is on its way. The next visit of the

@@ -34,7 +34,7 @@ struct mail_wallet *mail_wallet_at(
 	struct mail_wallet *wallet, const uint8_t relay_key[static MAIL_KEY_SIZE]);
 // Notes a one-time item. Returns false if it was noted before.
 bool mail_wallet_use_item(struct mail_wallet *wallet, uint32_t item);
-// Lets the visit that has just begun use and refill a wallet, which stays where it is.
+// Lets the visit that has just begun use and refill a wallet. Borrows the wallet.
 void mail_use_wallet(struct mail *mail, struct mail_wallet *wallet);
 
 // Takes the cookie, the price, and a free credit if there is one. A held credit stays otherwise.

@@ -31,13 +31,14 @@ enum forward_result {
 	FORWARD_CLOCK,  // its certificate has expired by our clock
 };
 
-// credit: that of our own relay; it stays where it is, and can serve later visits. Of calls, only
-// `token` and `random` are used. hidden: a middle relay is between. Returns NULL without memory.
+// Creates a forwarder, or returns NULL without memory. Borrows credit, which is that of our own
+// relay and can serve later visits. Uses only `token` and `random` of calls. hidden: adds a middle
+// relay.
 struct mail_forward *mail_forward_create(const uint8_t target[static MAIL_KEY_SIZE], bool hidden,
 	struct mail_credit *credit, const struct mail_calls *calls);
 void mail_forward_free(struct mail_forward *forward);
 
-// Begins, also after a failure. Forgets the posted request.
+// Starts or restarts with our relay's answer to GET /v1/node. Forgets the posted request.
 void mail_forward_begin(struct mail_forward *forward, const uint8_t node[static SERVICES_NODE_SIZE],
 	const uint8_t own_key[static MAIL_KEY_SIZE]);
 // Takes a request for the target. Its body stays until the answer.

@@ -55,6 +55,6 @@ struct name_job {
 	unsigned puzzle, puts, cut_answers;
 };
 
-// Makes the visit that mail_visit has just begun do this job, and nothing else. The job stays where
-// it is. After a broken connection, the next visit can take it again.
+// Makes the visit that mail_visit has just begun do only this job. Borrows the job. After a broken
+// connection, the next visit can continue it.
 void mail_visit_name(struct mail *mail, struct name_job *job);

@@ -31,7 +31,7 @@ struct mail_person {
 
 enum mail_secret_kind { MAIL_PREKEY = 1, MAIL_ONE_TIME, MAIL_LAST_RESORT };
 
-// Of a key that was published.
+// The secret of a published prekey.
 struct mail_secret {
 	uint8_t kind;
 	uint32_t id;
@@ -41,7 +41,7 @@ struct mail_secret {
 	uint8_t kem_seed[MLKEM1024_SEED_SIZE];
 };
 
-// What lies at one of our relays for one month.
+// The prekeys that one of our relays holds for one month.
 struct mail_pile {
 	uint8_t relay_key[MAIL_KEY_SIZE];
 	uint32_t month, version;
@@ -128,7 +128,7 @@ struct mail_sent {
 	bool is_unlisted; // for a further or a joining device: the user is told nothing about it
 };
 
-// A file that is being uploaded. Which one it is, tell its place and its times.
+// A file that is being uploaded. Its location and timestamps identify it.
 struct mail_upload {
 	struct mail_person to;
 	uint8_t relay_key[MAIL_KEY_SIZE];
@@ -139,7 +139,7 @@ struct mail_upload {
 	uint32_t readers; // device_list_digest of the further devices that its chunks name
 };
 
-// A file that somebody has sent, until it is whole.
+// A received file whose download is not complete.
 struct mail_incoming {
 	struct mail_person from;
 	uint8_t relay_key[MAIL_KEY_SIZE], id[MAIL_ID_SIZE];
@@ -187,7 +187,7 @@ struct mail_roster {
 	struct device_list devices;
 };
 
-// name, plural: of the members; the order is that of the file.
+// Lists the name and plural of each table, in the order of the file.
 #define MAIL_TABLES(X) MAIL_VERSION_1_TABLES(X) X(cursor, cursors) X(roster, rosters)
 #define MAIL_VERSION_1_TABLES(X)                                                                   \
 	X(secret, secrets)                                                                         \
@@ -237,10 +237,10 @@ bool mail_sent_keep_copy(struct mail_sent *sent, const uint8_t *data, uint16_t s
 // Wipes and frees the copy. Call it before mail_remove_sent.
 void mail_sent_wipe_copy(struct mail_sent *sent);
 
-// -EBADMSG: damaged; -EPROTONOSUPPORT: of a later version; -ENOMEM. There is nothing to free then.
-// size 0: an empty state.
+// Parses a stored state; size 0 gives an empty one. Returns 0, -EBADMSG if it is damaged,
+// -EPROTONOSUPPORT for a later version, or -ENOMEM. An error leaves nothing to free.
 int mail_state_read(struct mail_state *state, const uint8_t *data, size_t size);
-// *out is the caller's, who wipes and frees it. 0 or -ENOMEM.
+// Serialises the state. The caller wipes and frees *out. Returns 0 or -ENOMEM.
 int mail_state_write(const struct mail_state *state, uint8_t **out, size_t *size);
 void mail_state_free(struct mail_state *state);
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The works of waking. At our own relay the client tests, renews or removes its token. At a
-// contact's relay it asks for a push before a call. Their failures never fail a visit. No I/O.
+// The requests for push notifications. At our own relay the client tests, renews or removes its
+// token. At a contact's relay it asks for a push before a call. A failure never fails the visit. No
+// I/O.
 #pragma once
 
 #include "endpoint/mail/mail.h"
@@ -22,7 +23,7 @@ enum mail_waking_outcome {
 	WAKING_UNREAD,    // the record; `error` has the reason
 };
 
-// Of one visit. The caller zeroes it, and sets the first two members.
+// The push state of one visit. The caller zeroes it, and sets the first two members.
 struct mail_waking {
 	const struct br_storage *storage;
 	enum mail_waking_goal { WAKING_RENEW, WAKING_SUBSCRIBE, WAKING_GET_KEY, WAKING_RING } goal;

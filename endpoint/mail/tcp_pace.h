@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Makes what a TCP connection sends leave room for a voice on the same line. The kernel paces the
-// packets, and endpoint/quality/bucket.h finds the rate. Round trips are measured here, from what
-// was sent and acknowledged: the kernel tells only an average, which lags and has delayed ACKs in
-// it.
+// Paces a TCP connection so that a call on the same link keeps its bandwidth. The kernel paces the
+// packets, and endpoint/quality/bucket.h finds the rate. This file measures round trips itself,
+// because the kernel's average lags and includes delayed ACKs.
 #pragma once
 
 #include "endpoint/quality/bucket.h"
@@ -12,7 +11,7 @@ enum {
 	TCP_PACE_MARKS = 512,
 };
 
-// Zeros: it does not yield.
+// Zeros mean that the connection is not paced.
 struct tcp_pace {
 	bool yields;
 	struct bucket bucket;
@@ -23,5 +22,6 @@ struct tcp_pace {
 	unsigned first, count;
 };
 
-// Sets the socket's rate. yields: somebody talks. A socket that refuses goes on as it is.
+// Sets the socket's pacing rate. yields: a call shares the link. If the socket refuses the option,
+// its rate stays.
 void tcp_pace(struct tcp_pace *pace, int socket, bool yields, uint64_t now_ns);
