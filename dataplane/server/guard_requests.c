@@ -4,6 +4,7 @@
 // any worker has heard of it. Main lcore.
 #include "dataplane/server/guard_requests.h"
 
+#include "dataplane/server/command_all.h"
 #include "dataplane/server/dataplane.h"
 #include "dataplane/table/guard_rules.h"
 #include "dataplane/table/relay_ports.h"
@@ -136,8 +137,9 @@ int guard_set(struct dataplane *dataplane, const struct api_guard_rule *rule,
 {
 	if (publish_next(dataplane) == NULL)
 		return -EAGAIN;
+	dataplane->guard_rules->defers = from == NULL;
 	int result = set_rule(dataplane, rule);
-	if (result)
+	if (result || from == NULL)
 		return result;
 	publish_all(dataplane, from);
 	return 1;
@@ -148,11 +150,19 @@ int guard_remove(struct dataplane *dataplane, const struct net_prefix *prefix,
 {
 	if (publish_next(dataplane) == NULL)
 		return -EAGAIN;
+	dataplane->guard_rules->defers = from == NULL;
 	int result = remove_rule(dataplane, prefix);
-	if (result)
+	if (result || from == NULL)
 		return result;
 	publish_all(dataplane, from);
 	return 1;
+}
+
+void guard_publish_stale(struct dataplane *dataplane)
+{
+	struct guard_rules *rules = dataplane->guard_rules;
+	if (rules->is_stale && publish_next(dataplane) && guard_rules_build(rules) == 0)
+		publish_all(dataplane, &(struct command_request){0});
 }
 
 bool guard_rule_at(
@@ -192,11 +202,14 @@ int guard_start(struct dataplane *dataplane, const struct config *config)
 	for (unsigned p = 0; p < dataplane->port_count; p++)
 		if (dataplane->ports[p].guard.settings)
 			relay_ports_mirror(dataplane->relay_ports, dataplane->ports[p].guard.ports);
+	dataplane->guard_rules->defers = true;
 	int result = configured(
 		dataplane, config->guard.block, config->guard.block_count, API_GUARD_BLOCK);
 	if (result == 0)
 		result = configured(
 			dataplane, config->guard.allow, config->guard.allow_count, API_GUARD_ALLOW);
+	if (result == 0)
+		result = guard_rules_build(dataplane->guard_rules);
 	if (result == 0)
 		limits_apply(dataplane);
 	return result;

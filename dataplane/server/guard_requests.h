@@ -20,11 +20,15 @@ void guard_settings_changed(struct dataplane *dataplane);
 
 // API_GUARD_SET, API_GUARD_REMOVE. 1: on its way to the workers; the last of them answers the
 // request. -EAGAIN: workers are still busy with the change before. Other errno as messages.h says;
-// then nothing has changed.
+// then nothing has changed. If `from` is NULL, success is 0, and the workers get this change
+// together with the next one.
 int guard_set(struct dataplane *dataplane, const struct api_guard_rule *rule,
 	const struct command_request *from);
 int guard_remove(struct dataplane *dataplane, const struct net_prefix *prefix,
 	const struct command_request *from);
+// Gives the workers the changes that still wait, because the next change failed or did not come.
+// Call it in each turn of the loop.
+void guard_publish_stale(struct dataplane *dataplane);
 // API_GUARD_LIMITS_SET: 0 or -errno, at once. Each limit is one word that the workers read.
 int guard_limit(struct dataplane *dataplane, const struct api_guard_limits *limits);
 // API_GUARD_RULES: the rule at a position from 0, false behind the last. A change meanwhile may

@@ -230,6 +230,16 @@ static int drain(struct dataplane *dataplane, const struct api_frame *frame)
 	return 0;
 }
 
+// Tells if the next request of the datagram changes a rule of the guard. Consecutive changes reach
+// the workers together, and only the answer to the last one waits for them.
+static bool rule_follows(const struct connection *connection, const struct api_frame *frame)
+{
+	const uint8_t *position = frame->payload + api_padded(frame->size);
+	struct api_frame next;
+	return api_frame_next(&position, connection->in + connection->in_length, &next) == 1 &&
+	       (next.header.type == API_GUARD_SET || next.header.type == API_GUARD_REMOVE);
+}
+
 // What goes to all workers: the last of them answers it (connection_completed).
 static int settings(struct connection *connection, const struct api_frame *frame)
 {
@@ -264,10 +274,12 @@ static int settings(struct connection *connection, const struct api_frame *frame
 		result = circuit_settings(dataplane, &in.circuit, &from);
 		break;
 	case API_GUARD_SET:
-		result = guard_set(dataplane, &in.rule, &from);
+		result = guard_set(
+			dataplane, &in.rule, rule_follows(connection, frame) ? NULL : &from);
 		break;
 	default:
-		result = guard_remove(dataplane, &in.prefix, &from);
+		result = guard_remove(
+			dataplane, &in.prefix, rule_follows(connection, frame) ? NULL : &from);
 	}
 	if (result == -EAGAIN)
 		return result;

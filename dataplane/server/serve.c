@@ -8,6 +8,7 @@
 #include "dataplane/server/command_all.h"
 #include "dataplane/server/dataplane.h"
 #include "dataplane/server/exception.h"
+#include "dataplane/server/guard_requests.h"
 #include "dataplane/server/host.h"
 #include "dataplane/server/ports.h"
 #include "dataplane/server/say.h"
@@ -397,6 +398,7 @@ bool serve_run(struct serve *serve)
 		work += trunk_tick(dataplane, serve->api.server.control);
 		work += circuit_tick(dataplane, serve->api.server.control);
 		socket_work(&serve->api);
+		guard_publish_stale(dataplane);
 		restart_tick(dataplane, serve->api.server.control, dataplane_now_ms());
 		keep_sockets(serve, dataplane_now_ms());
 		follow_links(serve, dataplane_now_ms());

@@ -39,7 +39,7 @@ void guard_rules_reclaim(struct guard_rules *rules)
 	rules->in_use = true;
 }
 
-static int make_table(struct guard_rules *rules)
+int guard_rules_build(struct guard_rules *rules)
 {
 	struct guard_table *table = NULL;
 	if (rules->count) {
@@ -53,6 +53,15 @@ static int make_table(struct guard_rules *rules)
 		guard_table_free(rules->table);
 	rules->in_use = false;
 	rules->table = table;
+	rules->is_stale = false;
+	return 0;
+}
+
+static int build_or_defer(struct guard_rules *rules)
+{
+	if (!rules->defers)
+		return guard_rules_build(rules);
+	rules->is_stale = true;
 	return 0;
 }
 
@@ -105,7 +114,7 @@ int guard_rules_set(struct guard_rules *rules, const struct api_guard_rule *rule
 		found = &rules->rules[rules->count++];
 	*found = *rule;
 	found->reserved = 0;
-	result = make_table(rules);
+	result = build_or_defer(rules);
 	if (result && saved.action)
 		*found = saved;
 	else if (result)
@@ -123,7 +132,7 @@ int guard_rules_remove(struct guard_rules *rules, const struct net_prefix *prefi
 	struct api_guard_rule saved = *found, *last = &rules->rules[rules->count - 1];
 	*found = *last;
 	rules->count--;
-	int result = make_table(rules);
+	int result = build_or_defer(rules);
 	if (result) {
 		rules->count++;
 		*found = saved;

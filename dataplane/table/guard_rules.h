@@ -25,6 +25,8 @@ struct guard_rules {
 	struct guard_table *table;   // of all of them; NULL: there is none
 	struct guard_table *retired; // workers use it, but it is no longer `table`
 	bool in_use;                 // workers use `table`
+	bool defers;   // set by the caller: changes build no table, because more follow
+	bool is_stale; // `table` lacks deferred changes
 };
 
 // Creates an empty set of rules, or returns NULL without memory. Main lcore. Free it only while no
@@ -43,6 +45,8 @@ int guard_rules_check(const struct guard_rules *rules, const struct api_guard_ru
 int guard_rules_set(struct guard_rules *rules, const struct api_guard_rule *rule);
 // Removes a rule. Returns 0, -ENOENT, -EINVAL, or -ENOMEM, after which the rule stays. Main lcore.
 int guard_rules_remove(struct guard_rules *rules, const struct net_prefix *prefix);
+// Builds `table` from all rules. Returns 0, or -ENOMEM, which changes nothing. Main lcore.
+int guard_rules_build(struct guard_rules *rules);
 
 // Frees the previous table. The main lcore calls it once all workers use `table`.
 void guard_rules_reclaim(struct guard_rules *rules);

@@ -2,8 +2,13 @@
 // Rules and limits of the guard on the dataplane's socket, until the workers go by them.
 // wrap: install_addresses
 // wrap: next_hops_mark
+// wrap: guard_table_create
 
 #include "tests/unit/fixtures/socket_bench.h"
+
+#include "dataplane/server/guard_requests.h"
+
+enum { MANY = 800 };
 
 // The workers have no tables.
 void __wrap_install_addresses(struct worker *worker, const struct node_addresses *addresses);
@@ -16,6 +21,17 @@ void __wrap_next_hops_mark(struct next_hops *next_hops);
 void __wrap_next_hops_mark(struct next_hops *next_hops)
 {
 	(void)next_hops;
+}
+
+static unsigned tables_built;
+static bool lacks_memory;
+
+struct guard_table *__real_guard_table_create(const struct api_guard_rule *rules, unsigned count);
+struct guard_table *__wrap_guard_table_create(const struct api_guard_rule *rules, unsigned count);
+struct guard_table *__wrap_guard_table_create(const struct api_guard_rule *rules, unsigned count)
+{
+	tables_built++;
+	return lacks_memory ? NULL : __real_guard_table_create(rules, count);
 }
 
 static int request_result(
@@ -73,6 +89,88 @@ static void rules_of_the_guard(void **state)
 	assert_int_equal(bench_list(observer, API_GUARD_RULES, sizeof(rule)), GUARD_RULES_MAX);
 }
 
+static struct net_prefix network(unsigned number)
+{
+	const uint8_t bytes[4] = {10, (uint8_t)(number >> 8), (uint8_t)number};
+	return (struct net_prefix){.address = net_address_v4(bytes), .length = 24};
+}
+
+static void start_with_many_rules(void)
+{
+	for (unsigned i = 0; i < MANY; i++)
+		bench->config.guard.block[bench->config.guard.block_count++] = network(i);
+	tables_built = 0;
+	assert_int_equal(guard_start(&bench->dataplane, &bench->config), 0);
+	publish_start(&bench->dataplane);
+	assert_int_equal(tables_built, 1);
+}
+
+static void replace_all_rules(struct connection *control)
+{
+	static uint8_t data[API_DATAGRAM_MAX];
+	struct api_batch batch = {data, 0};
+	for (unsigned i = 0; i < 2 * MANY; i++) {
+		const struct api_guard_rule rule = {
+			.prefix = network(i), .action = API_GUARD_BLOCK, .origin = API_GUARD_ADDED};
+		assert_true(
+			api_batch_append(&batch, i + 1, i < MANY ? API_GUARD_REMOVE : API_GUARD_SET,
+				&rule, i < MANY ? sizeof(rule.prefix) : sizeof(rule), NULL, 0));
+	}
+	assert_int_equal(bench_receive(control, data, batch.length), 0);
+	assert_true(connection_wants_input(control));
+}
+
+static unsigned successes(struct connection *control)
+{
+	struct bench_reader reader = {.connection = control};
+	struct api_frame frame;
+	unsigned count = 0;
+	while (bench_next(&reader, &frame))
+		count += frame.header.length == 0;
+	return count;
+}
+
+static void expect_blocked(unsigned first, unsigned end)
+{
+	for (unsigned i = 0; i < 2 * MANY; i++) {
+		const struct net_prefix source = network(i);
+		assert_int_equal(guard_table_blocks(bench->dataplane.workers[1]->blocked,
+					 source.address.bytes, NET_IPV4),
+			i >= first && i < end);
+	}
+}
+
+static void many_rules_take_one_table_and_one_command(void **state)
+{
+	(void)state;
+	struct connection *control = bench_connection(API_ROLE_CONTROL);
+	start_with_many_rules();
+	replace_all_rules(control);
+	assert_int_equal(successes(control), 2 * MANY - 1);
+	expect_blocked(0, MANY);
+	assert_int_equal(bench_work(10), bench->dataplane.worker_count);
+	assert_int_equal(successes(control), 1);
+	expect_blocked(MANY, 2 * MANY);
+	guard_publish_stale(&bench->dataplane);
+	assert_int_equal(tables_built, 2);
+}
+
+static void accepted_rules_hold_although_the_last_one_fails(void **state)
+{
+	(void)state;
+	struct connection *control = bench_connection(API_ROLE_CONTROL);
+	start_with_many_rules();
+	lacks_memory = true;
+	replace_all_rules(control);
+	guard_publish_stale(&bench->dataplane);
+	lacks_memory = false;
+	assert_int_equal(bench_work(10), 0);
+	guard_publish_stale(&bench->dataplane);
+	bench_work(10);
+	assert_int_equal(successes(control), 2 * MANY - 1);
+	expect_blocked(MANY, 2 * MANY - 1);
+}
+
 static void limits_of_the_guard(void **state)
 {
 	(void)state;
@@ -102,6 +200,8 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST(rules_of_the_guard),
+		TEST(many_rules_take_one_table_and_one_command),
+		TEST(accepted_rules_hold_although_the_last_one_fails),
 		TEST(limits_of_the_guard),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
