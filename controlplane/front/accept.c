@@ -220,6 +220,9 @@ void accept_ready(struct front *front, unsigned number)
 		socklen_t size = sizeof(from);
 		int fd = accept4(listener->fd, (struct sockaddr *)&from, &size,
 			SOCK_NONBLOCK | SOCK_CLOEXEC);
+		// accept4 also fails like this without a client. Only the first try surely has one.
+		if (fd < 0 && i == 0 && (errno == EMFILE || errno == ENFILE))
+			count(front, FRONT_COUNT_no_descriptor);
 		if (fd < 0 && (errno == EMFILE || errno == ENFILE || errno == ENOMEM))
 			pause_listener(front, number, errno);
 		if (fd < 0)

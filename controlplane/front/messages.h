@@ -72,7 +72,8 @@ static_assert(sizeof(struct front_replace) == 8, "crosses a process boundary");
 	X(slow_reader_drops) X(ring_full) X(client_unknown) X(received) X(sent) X(pages) \
 	X(to_services) X(services_busy) \
 	X(tls_begun) X(tls_ended) X(tcp_allocations) X(tcp_allocations_ended) X(tls_allocations) X(tls_allocations_ended) \
-	X(proxied) X(proxy_malformed) X(proxy_unnamed) X(refused_family) X(refused_duplicate)
+	X(proxied) X(proxy_malformed) X(proxy_unnamed) X(refused_family) X(refused_duplicate) \
+	X(no_descriptor)
 // clang-format on
 #define FRONT_ENUM_COUNTER(name) FRONT_COUNT_##name,
 enum front_counter { FRONT_COUNTERS(FRONT_ENUM_COUNTER) FRONT_COUNTER_COUNT };

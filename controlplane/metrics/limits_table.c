@@ -73,6 +73,9 @@ const struct limit limits_table[] = {
 		"one network sent too many packets through the kernel",
 		"configure clients to avoid IP fragments, and list each interface as a [dataplane] "
 		"port"},
+	{"front_files", ADMIN_COUNTER_SERVICE, "front_no_descriptor",
+		"attempts to accept a connection failed", "relay-front had too many open files",
+		"raise its limit (ulimit -Hn, LimitNOFILE), then restart relay-front"},
 	{"front_connections", ADMIN_COUNTER_SERVICE, "front_refused_full",
 		"connections were refused or closed", "relay-front had too many connections",
 		"raise [front] connections" RELOAD},

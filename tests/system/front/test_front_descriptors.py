@@ -29,7 +29,7 @@ def sleeps():
     return "State:\tS" in (PROCESS / "status").read_text()
 
 
-@lab.check("without a free descriptor the front sleeps, and serves the waiting client once one is free")
+@lab.check("without a free descriptor the front sleeps, status names the limit, and the waiting client is served later")
 def _():
     limit = max(descriptors()) + 4
     resource.prlimit(lab.pid("front"), resource.RLIMIT_NOFILE, (limit, limit))
@@ -38,6 +38,8 @@ def _():
     lab.wait_for(lambda: len(descriptors()) == limit, 5, "all descriptors to be in use")
     lab.wait_for(lambda: all(sleeps() for _ in range(8)) and len(descriptors()) == limit, 2,
                  "the front to sleep between its tries")
+    lab.wait_for(lambda: "relay-front had too many open files: raise" in lab.relayctl("status").stdout, 10,
+                 "status to name the limit")
     for other in others:
         other.close()
     lab.wait_for(lambda: len(descriptors()) < limit, 10, "a free descriptor")
