@@ -54,6 +54,12 @@ struct routes_nexthop {
 	uint32_t members[ROUTES_GROUP_MAX];
 };
 
+// Returns the link's bit in a set of links. Links may share a bit, which costs a needless dump.
+static inline uint64_t routes_link_bit(uint32_t ifindex)
+{
+	return UINT64_C(1) << ifindex % 64;
+}
+
 struct routes_route {
 	struct net_prefix prefix;
 	uint32_t table; // of the kernel
@@ -69,6 +75,7 @@ struct routes_route {
 	bool goes_first;     // before the others of that prefix and metric; else behind them
 	uint16_t count;
 	struct api_next_hop hops[API_NEXT_HOPS_MAX]; // ifindex 0: one we cannot follow
+	uint64_t dead_links;                         // routes_link_bit of each dead hop
 };
 
 struct routes_neighbour {

@@ -112,7 +112,9 @@ static int decode_multipath(
 		const struct rtnexthop *hop = (const struct rtnexthop *)cursor.position;
 		if (hop->rtnh_len < sizeof(*hop) || hop->rtnh_len > cursor.left)
 			return -EBADMSG;
-		if (!(hop->rtnh_flags & RTNH_F_DEAD) && route->count < API_NEXT_HOPS_MAX) {
+		if (hop->rtnh_flags & RTNH_F_DEAD) {
+			route->dead_links |= routes_link_bit((uint32_t)hop->rtnh_ifindex);
+		} else if (route->count < API_NEXT_HOPS_MAX) {
 			int rc = decode_hop(hop, family, &route->hops[route->count]);
 			if (rc)
 				return rc;
@@ -279,7 +281,9 @@ int routes_decode_route(const struct nlmsghdr *message, struct routes_event *out
 	default:
 		return 0;
 	}
-	if (!details.multipath && details.by_hop && !(info->rtm_flags & RTNH_F_DEAD)) {
+	if (info->rtm_flags & RTNH_F_DEAD) {
+		route->dead_links |= routes_link_bit(details.hop.ifindex);
+	} else if (!details.multipath && details.by_hop) {
 		route->hops[0] = details.hop;
 		route->count = 1;
 	}

@@ -39,6 +39,7 @@ struct routes_mirror {
 	struct routes_neighbours *neighbours;
 	struct routes_links *links;
 	struct keyed_set addresses;
+	uint64_t dead_links; // have had dead hops, which the kernel revives without an event
 	uint32_t generation; // counts dumps of addresses
 	bool addresses_changed;
 	bool in_part; // the last flush did not get to the end
@@ -79,15 +80,23 @@ void routes_mirror_free(struct routes_mirror *mirror)
 
 // ---- links ----
 
+static bool may_revive_hops(const struct routes_mirror *mirror, uint32_t ifindex)
+{
+	return mirror->dead_links & routes_link_bit(ifindex);
+}
+
 static unsigned apply_link(
 	struct routes_mirror *mirror, const struct routes_link *link, bool gone, bool dumped)
 {
 	bool flapped;
 	if (!routes_links_apply(mirror->links, link, gone, &flapped))
 		return 1u << ROUTES_DUMP_LINKS;
+	if (!flapped || dumped)
+		return 0;
 	// With a link, IPv4 routes, hops of groups and nexthop objects disappear without a word,
 	// and hops come back so.
-	return flapped && !dumped && routes_prefixes_use_link(mirror->prefixes, link->ifindex)
+	return may_revive_hops(mirror, link->ifindex) ||
+			       routes_prefixes_use_link(mirror->prefixes, link->ifindex)
 		       ? ALL_ROUTES
 		       : 0;
 }
@@ -200,6 +209,7 @@ static unsigned apply_route(
 	unsigned count = routes_rules_tables(
 		&mirror->rules, route.table, route.prefix.address.family, tables);
 	bool unclear = false;
+	mirror->dead_links |= route.dead_links;
 	for (unsigned i = 0; i < count; i++) {
 		route.prefix.reserved[API_PREFIX_TABLE] = tables[i];
 		unclear |= routes_prefixes_apply(mirror->prefixes, &route, event->gone, dumped);
@@ -219,8 +229,10 @@ unsigned routes_mirror_apply(
 	case ROUTES_ADDRESS:
 		if (!apply_address(mirror, &event->address, event->gone))
 			return 1u << ROUTES_DUMP_ADDRESSES;
-		// So do IPv4 routes that used the address as their source.
-		return event->gone && event->address.address.family == NET_IPV4
+		if (dumped || event->address.address.family != NET_IPV4)
+			return 0;
+		// IPv4 routes and hops go silently with an address, and hops come back with it.
+		return event->gone || may_revive_hops(mirror, event->address.ifindex)
 			       ? 1u << ROUTES_DUMP_ROUTES_V4
 			       : 0;
 	case ROUTES_NEXTHOP:

@@ -65,18 +65,37 @@ lab.run_in("client", "sysctl", "-qw", "net.ipv4.conf.all.rp_filter=0", "net.ipv4
 for step in "address add 11.0.1.2/24 dev p0", "link set p0 up", "route add local 11.64.0.0/16 dev lo":
     ip("client", step)
 ip("relay", "route add 11.64.0.0/16 nexthop via 11.0.0.2 dev relay0 nexthop via 11.0.1.2 dev relay1")
-calls = {kind: [open_call(number, kind) for number in range(CALLS)] for kind in (False, True)}
-wires = [lab.Frames("client", name) for name in ("c0", "p0")]
+calls, wires = {}, []
+
+
+def start_calls():
+    """Opens the sockets, which the lab closes after each check."""
+    calls.update({kind: [open_call(number, kind) for number in range(CALLS)] for kind in (False, True)})
+    wires[:] = [lab.Frames("client", name) for name in ("c0", "p0")]
 
 
 @check("indications and channels use both uplinks, leave a dead one, and return to it")
 def _():
+    start_calls()
     wait_until_all_arrive(is_even, "media on both uplinks")
     ip("relay", "link set t1 down")
     wait_until_all_arrive(lambda counts: counts[1] == 0, "all media on the first uplink")
     assert "NO-CARRIER" in lab.run_in("relay", "ip", "link", "show", "relay1").stdout
     ip("relay", "link set t1 up")
     wait_until_all_arrive(is_even, "media on both uplinks again")
+
+
+@check("media returns to a next hop that the kernel had marked as dead")
+def _():
+    start_calls()
+    expect("sysctl", lab.run_in("relay", "sysctl", "-qw", "net.ipv4.conf.all.ignore_routes_with_linkdown=1",
+                                "net.ipv6.conf.all.ignore_routes_with_linkdown=1").returncode, 0)
+    for fault, repair in (("link set t1 down", "link set t1 up"),
+                          ("-4 address flush dev relay1", "address add 11.0.1.1/24 dev relay1")):
+        ip("relay", fault)
+        wait_until_all_arrive(lambda counts: counts[1] == 0, f"all media on the first uplink after {fault}")
+        ip("relay", repair)
+        wait_until_all_arrive(is_even, f"media on both uplinks after {repair}")
 
 
 def cable_overtakes():
