@@ -52,6 +52,7 @@ struct routes_nexthop {
 	uint8_t reserved;        // no padding: compared as bytes
 	uint16_t member_count;
 	uint32_t members[ROUTES_GROUP_MAX];
+	uint16_t extra_weights[ROUTES_GROUP_MAX]; // each member's weight minus 1
 };
 
 // Returns the link's bit in a set of links. Links may share a bit, which costs a needless dump.

@@ -17,8 +17,13 @@ static int decode_nexthop_group(const struct nlattr *attribute, struct routes_ne
 	size_t count = size / sizeof(*members);
 	if (count > ROUTES_GROUP_MAX)
 		count = ROUTES_GROUP_MAX;
-	for (size_t i = 0; i < count; i++)
+	for (size_t i = 0; i < count; i++) {
 		memcpy(&nexthop->members[i], &members[i].id, sizeof(uint32_t));
+		// The high byte follows the low one. Older headers call it reserved.
+		const uint8_t *weight =
+			(const uint8_t *)&members[i] + offsetof(struct nexthop_grp, weight);
+		nexthop->extra_weights[i] = (uint16_t)(weight[0] | weight[1] << 8);
+	}
 	nexthop->member_count = (uint16_t)count;
 	return 0;
 }
@@ -100,6 +105,7 @@ static int decode_hop(const struct rtnexthop *hop, uint8_t family, struct api_ne
 	}
 	if (!followed)
 		out->ifindex = 0;
+	*out = api_hop_weighted(*out, hop->rtnh_hops);
 	return 0;
 }
 

@@ -188,10 +188,12 @@ static bool candidate_insert(struct routes_prefixes *prefixes, struct entry *ent
 
 // ---- IPv6 has one route of several hops where IPv4 has several routes ----
 
+// Ignores weights, because the kernel reports a single hop without its weight.
 static bool has_hop(const struct api_next_hop *hops, unsigned count, const struct api_next_hop *hop)
 {
 	for (unsigned i = 0; i < count; i++)
-		if (memcmp(&hops[i], hop, sizeof(*hop)) == 0)
+		if (hops[i].ifindex == hop->ifindex &&
+			net_address_equal(&hops[i].gateway, &hop->gateway))
 			return true;
 	return false;
 }

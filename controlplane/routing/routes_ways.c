@@ -89,14 +89,15 @@ static struct gateway *gateway_find(
 // Without memory the gateway counts as one that answers, until the next round of questions.
 static void hop_link(struct routes_ways *ways, struct way_hop *hop, const struct api_next_hop *to)
 {
-	struct gateway *gateway = gateway_find(ways, to->ifindex, &to->gateway);
+	const struct net_address address = api_hop_weighted(*to, 0).gateway;
+	struct gateway *gateway = gateway_find(ways, to->ifindex, &address);
 	if (!gateway) {
 		gateway = calloc(1, sizeof(*gateway));
 		if (!gateway) {
 			ways->gateway_missing = true;
 			return;
 		}
-		gateway->key = (struct gateway_key){to->ifindex, to->gateway};
+		gateway->key = (struct gateway_key){to->ifindex, address};
 		keyed_set_insert(&ways->gateways, &gateway->node);
 	}
 	hop->gateway = gateway;
@@ -359,8 +360,8 @@ struct hops {
 	struct api_next_hop hops[API_NEXT_HOPS_MAX];
 };
 
-static void resolve_object(
-	const struct routes_ways *ways, uint32_t id, bool member, struct hops *out)
+static void resolve_object(const struct routes_ways *ways, uint32_t id, bool member,
+	uint16_t extra_weight, struct hops *out)
 {
 	const struct object *object = (const struct object *)keyed_set_find(&ways->objects, &id);
 	if (!object || !object->known)
@@ -371,9 +372,10 @@ static void resolve_object(
 	} else if (nexthop->member_count) {
 		// The kernel has no groups within groups.
 		for (unsigned i = 0; i < nexthop->member_count && !member; i++)
-			resolve_object(ways, nexthop->members[i], true, out);
+			resolve_object(
+				ways, nexthop->members[i], true, nexthop->extra_weights[i], out);
 	} else if (out->count < API_NEXT_HOPS_MAX) {
-		out->hops[out->count++] = nexthop->hop;
+		out->hops[out->count++] = api_hop_weighted(nexthop->hop, extra_weight);
 	}
 }
 
@@ -381,7 +383,7 @@ static struct hops resolve(const struct routes_ways *ways, const struct way_key 
 {
 	struct hops out = {.blackhole = key->flags & WAY_BLACKHOLE, .count = key->count};
 	if (key->nexthop_id)
-		resolve_object(ways, key->nexthop_id, false, &out);
+		resolve_object(ways, key->nexthop_id, false, 0, &out);
 	else
 		memcpy(out.hops, key->hops, sizeof(out.hops));
 	return out;

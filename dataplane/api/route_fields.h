@@ -20,3 +20,18 @@ enum {
 	API_ROUTE_MTU = 0,        // 0: the link's
 	API_ROUTE_MTU_LOCKED = 1, // 1: no smaller one of a path counts
 };
+
+// Returns the hop's weight minus 1, which gateway.reserved holds. An older dataplane ignores it.
+static inline uint16_t api_hop_extra_weight(const struct api_next_hop *hop)
+{
+	uint16_t extra;
+	memcpy(&extra, hop->gateway.reserved, sizeof(extra));
+	return extra;
+}
+
+// Returns the hop with the weight 1 + extra.
+static inline struct api_next_hop api_hop_weighted(struct api_next_hop hop, uint16_t extra)
+{
+	memcpy(hop.gateway.reserved, &extra, sizeof(extra));
+	return hop;
+}

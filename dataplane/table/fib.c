@@ -110,6 +110,8 @@ static int group_take(struct fib *fib, const struct api_route *route)
 		.mtu = route->reserved[API_ROUTE_MTU],
 		.mtu_locked = route->reserved[API_ROUTE_MTU_LOCKED] != 0};
 	memcpy(group->hops, route->hops, route->count * sizeof(route->hops[0]));
+	for (unsigned i = 0; i < group->count; i++)
+		group->weight += 1u + api_hop_extra_weight(&group->hops[i]);
 	return free_group;
 }
 

@@ -31,8 +31,20 @@ struct fib_group {
 	bool kernel;    // no blackhole: it leads out of an interface that is no port
 	uint16_t mtu;   // 0: the link's
 	bool mtu_locked;
+	uint32_t weight; // the sum over all hops
 	struct api_next_hop hops[API_NEXT_HOPS_MAX];
 };
+
+// Returns the index of the hop for a flow's hash. Each hop gets a share by its weight.
+static inline unsigned fib_group_pick(const struct fib_group *group, uint32_t flow)
+{
+	unsigned point = (unsigned)((uint64_t)flow * group->weight >> 32), i = 0;
+	if (group->weight == group->count)
+		return point;
+	while (point > api_hop_extra_weight(&group->hops[i]))
+		point -= 1u + api_hop_extra_weight(&group->hops[i++]);
+	return i;
+}
 
 struct fib_route {
 	struct net_prefix prefix; // family NET_UNSPECIFIED: free

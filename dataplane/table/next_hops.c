@@ -398,7 +398,7 @@ static enum next_hop_verdict choose(const struct next_hops *n, const struct fib_
 {
 	// Beginning at the flow's own. One whose link is down is passed over, and one whose
 	// neighbour is not known, unless none is.
-	unsigned choice = (unsigned)((uint64_t)flow * group->count >> 32);
+	unsigned choice = fib_group_pick(group, flow);
 	for (unsigned i = 0; i < group->count; i++) {
 		const struct api_next_hop *hop = &group->hops[(choice + i) % group->count];
 		const struct link *link = link_find(n, hop->ifindex);

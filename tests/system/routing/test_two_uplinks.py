@@ -98,6 +98,17 @@ def _():
         wait_until_all_arrive(is_even, f"media on both uplinks after {repair}")
 
 
+@check("media follows the weights of a route and of a nexthop group")
+def _():
+    start_calls()
+    ip("relay", "route replace 11.64.0.0/16 nexthop via 11.0.0.2 weight 6 nexthop via 11.0.1.2")
+    wait_until_all_arrive(lambda counts: counts[0] > 2 * counts[1] > 0, "most media on the first uplink")
+    for line in ("nexthop add id 1 via 11.0.0.2 dev relay0", "nexthop add id 2 via 11.0.1.2 dev relay1",
+                 "nexthop add id 3 group 1,10/2,60", "route replace 11.64.0.0/16 nhid 3"):
+        ip("relay", line)
+    wait_until_all_arrive(lambda counts: counts[1] > 2 * counts[0] > 0, "most media on the second uplink")
+
+
 def cable_overtakes():
     """Pulls the cable after another link has lost its carrier. Returns True if the kernel acts on the cable first."""
     ip("relay", "link set t1 up")
