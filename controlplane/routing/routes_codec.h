@@ -63,7 +63,8 @@ static inline uint64_t routes_link_bit(uint32_t ifindex)
 
 struct routes_route {
 	struct net_prefix prefix;
-	uint32_t table; // of the kernel
+	struct net_prefix source; // of an IPv6 source route; length 0: any
+	uint32_t table;           // of the kernel
 	uint32_t metric;
 	uint32_t nexthop_id; // not 0: this object tells the hops
 	uint32_t identity;   // tells apart what leads the same way: protocol, scope, source...

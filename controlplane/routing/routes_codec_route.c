@@ -185,6 +185,9 @@ static int decode_route_attribute(const struct nlattr *attribute, uint8_t family
 	case RTA_DST:
 		good = attribute_address(attribute, family, &route->prefix.address);
 		break;
+	case RTA_SRC:
+		good = attribute_address(attribute, family, &route->source.address);
+		break;
 	case RTA_OIF:
 		good = attribute_copy(
 			attribute, &details->hop.ifindex, sizeof(details->hop.ifindex));
@@ -220,7 +223,6 @@ static int decode_route_attribute(const struct nlattr *attribute, uint8_t family
 		break;
 	case RTA_ENCAP:
 	case RTA_NEWDST:
-	case RTA_SRC:
 	case RTA_IIF:
 		details->special = true;
 		break;
@@ -250,7 +252,8 @@ int routes_decode_route(const struct nlmsghdr *message, struct routes_event *out
 		return -EBADMSG;
 	const struct rtmsg *info = mnl_nlmsg_get_payload(message);
 	uint8_t family = family_of(info->rtm_family);
-	if (!family || (info->rtm_flags & RTM_F_CLONED) || info->rtm_tos || info->rtm_src_len)
+	if (!family || (info->rtm_flags & RTM_F_CLONED) || info->rtm_tos ||
+		(info->rtm_src_len && family == NET_IPV4))
 		return 0;
 	struct routes_route *route = &out->route;
 	*route = (struct routes_route){.prefix.address.family = family, .preference = 1};
@@ -266,6 +269,7 @@ int routes_decode_route(const struct nlmsghdr *message, struct routes_event *out
 	if (info->rtm_dst_len > (family == NET_IPV4 ? 32 : 128))
 		return -EBADMSG;
 	route->prefix = net_prefix_of(&route->prefix.address, info->rtm_dst_len);
+	route->source = net_prefix_of(&route->source.address, info->rtm_src_len);
 	route->replaces = message->nlmsg_flags & NLM_F_REPLACE;
 	route->goes_first = goes_first(message, family);
 	route->table = details.table;

@@ -206,8 +206,8 @@ static unsigned apply_route(
 {
 	struct routes_route route = event->route;
 	uint8_t tables[API_TABLES];
-	unsigned count = routes_rules_tables(
-		&mirror->rules, route.table, route.prefix.address.family, tables);
+	unsigned count = routes_rules_tables(&mirror->rules, route.table,
+		route.prefix.address.family, route.source.length ? &route.source : NULL, tables);
 	bool unclear = false;
 	mirror->dead_links |= route.dead_links;
 	for (unsigned i = 0; i < count; i++) {

@@ -15,13 +15,14 @@
 
 struct candidate {
 	struct ring user;       // of its way
-	struct candidate *next; // in the kernel's order: by metric, then as they were put there
+	struct candidate *next; // in the kernel's order: by rank, then as they were put there
 	struct entry *entry;
 	struct way *way;
 	uint32_t metric;
 	uint32_t identity;
 	uint32_t generation; // of the dump that saw it last
 	uint8_t preference;
+	uint8_t source_length;
 };
 
 struct entry {
@@ -133,22 +134,38 @@ static void drop_gone(struct routes_prefixes *prefixes, struct entry *entry)
 	}
 }
 
-static struct candidate **first_of(struct entry *entry, uint32_t metric)
+// Orders the routes of one prefix: the longest source prefix first, then the lowest metric.
+static uint64_t rank_of(uint8_t source_length, uint32_t metric)
+{
+	return (uint64_t)(128 - source_length) << 32 | metric;
+}
+
+static uint64_t route_rank(const struct routes_route *route)
+{
+	return rank_of(route->source.length, route->metric);
+}
+
+static uint64_t candidate_rank(const struct candidate *candidate)
+{
+	return rank_of(candidate->source_length, candidate->metric);
+}
+
+static struct candidate **first_of(struct entry *entry, uint64_t rank)
 {
 	struct candidate **place = &entry->candidates;
-	while (*place && (*place)->metric < metric)
+	while (*place && candidate_rank(*place) < rank)
 		place = &(*place)->next;
 	return place;
 }
 
-static bool is_of(const struct candidate *candidate, uint32_t metric)
+static bool is_of(const struct candidate *candidate, uint64_t rank)
 {
-	return candidate && candidate->metric == metric;
+	return candidate && candidate_rank(candidate) == rank;
 }
 
-static struct candidate **behind_all(struct candidate **place, uint32_t metric)
+static struct candidate **behind_all(struct candidate **place, uint64_t rank)
 {
-	while (is_of(*place, metric))
+	while (is_of(*place, rank))
 		place = &(*place)->next;
 	return place;
 }
@@ -156,7 +173,7 @@ static struct candidate **behind_all(struct candidate **place, uint32_t metric)
 // The very route, else NULL.
 static struct candidate **find_same(struct candidate **place, const struct routes_route *route)
 {
-	for (; is_of(*place, route->metric); place = &(*place)->next)
+	for (; is_of(*place, route_rank(route)); place = &(*place)->next)
 		if ((*place)->identity == route->identity && routes_way_is((*place)->way, route))
 			return place;
 	return NULL;
@@ -175,6 +192,7 @@ static bool candidate_insert(struct routes_prefixes *prefixes, struct entry *ent
 		.identity = route->identity,
 		.generation = prefixes->dumps[side_of(&entry->prefix)].generation,
 		.preference = route->preference,
+		.source_length = route->source.length,
 	};
 	candidate->way = routes_way_join(prefixes->ways, route, &candidate->user);
 	if (!candidate->way) {
@@ -215,7 +233,7 @@ static bool has_hops(const struct api_next_hop *hops, unsigned count,
 // The route that got more hops: it is reported with all of them.
 static struct candidate **find_extended(struct candidate **place, const struct routes_route *route)
 {
-	for (; is_of(*place, route->metric); place = &(*place)->next) {
+	for (; is_of(*place, route_rank(route)); place = &(*place)->next) {
 		const struct way_key *way = &(*place)->way->key;
 		if (way->count < route->count &&
 			has_hops(route->hops, route->count, way->hops, way->count))
@@ -227,10 +245,10 @@ static struct candidate **find_extended(struct candidate **place, const struct r
 // A replacement takes the place of the first route of its kind, with or without a gateway.
 static struct candidate **find_replaced(struct candidate **place, const struct routes_route *route)
 {
-	struct candidate **first = is_of(*place, route->metric) ? place : NULL;
+	struct candidate **first = is_of(*place, route_rank(route)) ? place : NULL;
 	if (side_of(&route->prefix) == 0)
 		return first;
-	for (; is_of(*place, route->metric); place = &(*place)->next) {
+	for (; is_of(*place, route_rank(route)); place = &(*place)->next) {
 		const struct way_key *way = &(*place)->way->key;
 		if (has_gateway(way->hops, way->count) == has_gateway(route->hops, route->count))
 			return place;
@@ -241,7 +259,7 @@ static struct candidate **find_replaced(struct candidate **place, const struct r
 // The route that lost some of its hops: those are reported as a route that went.
 static struct candidate **find_reduced(struct candidate **place, const struct routes_route *route)
 {
-	for (; is_of(*place, route->metric); place = &(*place)->next) {
+	for (; is_of(*place, route_rank(route)); place = &(*place)->next) {
 		const struct way_key *way = &(*place)->way->key;
 		if (way->count > route->count &&
 			has_hops(way->hops, way->count, route->hops, route->count))
@@ -288,10 +306,10 @@ static bool add_dumped(
 	struct routes_prefixes *prefixes, struct entry *entry, const struct routes_route *route)
 {
 	struct candidate *last = prefixes->dumped_last;
-	struct candidate **place = first_of(entry, route->metric);
-	if (last && last->entry == entry && last->metric == route->metric)
+	struct candidate **place = first_of(entry, route_rank(route));
+	if (last && last->entry == entry && is_of(last, route_rank(route)))
 		place = &last->next;
-	if (!is_of(*place, route->metric) || (*place)->identity != route->identity ||
+	if (!is_of(*place, route_rank(route)) || (*place)->identity != route->identity ||
 		!routes_way_is((*place)->way, route)) {
 		struct candidate **same = find_same(place, route);
 		if (!candidate_insert(prefixes, entry, place, route))
@@ -307,7 +325,7 @@ static bool add_dumped(
 static bool add_reported(
 	struct routes_prefixes *prefixes, struct entry *entry, const struct routes_route *route)
 {
-	struct candidate **first = first_of(entry, route->metric);
+	struct candidate **first = first_of(entry, route_rank(route));
 	struct candidate **same = find_same(first, route);
 	if (same) {
 		(*same)->generation = prefixes->dumps[side_of(&entry->prefix)].generation;
@@ -323,22 +341,22 @@ static bool add_reported(
 		return candidate_insert(prefixes, entry, old, route);
 	}
 	return candidate_insert(prefixes, entry,
-		route->goes_first ? first : behind_all(first, route->metric), route);
+		route->goes_first ? first : behind_all(first, route_rank(route)), route);
 }
 
 static bool remove_reported(
 	struct routes_prefixes *prefixes, struct entry *entry, const struct routes_route *route)
 {
-	struct candidate **first = first_of(entry, route->metric);
+	struct candidate **first = first_of(entry, route_rank(route));
 	struct candidate **place = find_same(first, route);
 	if (!place && side_of(&route->prefix) && (place = find_reduced(first, route)))
 		return reduce(prefixes, entry, place, route);
 	// A hop may have died without a word, so that the route is not as it was known. If there is
 	// only one, it is the one.
-	if (!place && is_of(*first, route->metric) && !is_of((*first)->next, route->metric))
+	if (!place && is_of(*first, route_rank(route)) && !is_of((*first)->next, route_rank(route)))
 		place = first;
 	if (!place)
-		return !is_of(*first, route->metric);
+		return !is_of(*first, route_rank(route));
 	candidate_drop(prefixes, place);
 	mark(prefixes, entry);
 	return true;
@@ -407,8 +425,8 @@ static const struct way *choose(const struct entry *entry)
 			continue;
 		if (!first)
 			first = c;
-		bool other_metric = c->metric != (best ? best : first)->metric;
-		if (other_metric && (best || side_of(&entry->prefix) == 0))
+		bool other_rank = candidate_rank(c) != candidate_rank(best ? best : first);
+		if (other_rank && (best || side_of(&entry->prefix) == 0))
 			break;
 		if (!c->way->failed && (!best || c->preference > best->preference))
 			best = c;

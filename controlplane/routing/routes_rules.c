@@ -215,11 +215,11 @@ bool routes_rules_listen(
 	if (count == rules->listen_count &&
 		memcmp(rules->listen, listen, count * sizeof(*listen)) == 0)
 		return false;
-	bool led = routes_rules_lead_elsewhere(rules);
 	rules->listen_count = count;
 	memcpy(rules->listen, listen, count * sizeof(*listen));
 	memset(rules->lookups, 0, sizeof(rules->lookups));
-	return look_again(rules) || led;
+	look_again(rules);
+	return true;
 }
 
 void routes_rules_begin(struct routes_rules *rules)
@@ -257,15 +257,19 @@ bool routes_rules_lead_elsewhere(const struct routes_rules *rules)
 }
 
 unsigned routes_rules_tables(const struct routes_rules *rules, uint32_t table, uint8_t family,
-	uint8_t out[static API_TABLES])
+	const struct net_prefix *source, uint8_t out[static API_TABLES])
 {
 	unsigned count = 0;
-	if (table == RT_TABLE_MAIN) {
+	if (table == RT_TABLE_MAIN && !source) {
 		out[0] = 0;
 		return 1;
 	}
 	for (unsigned i = 0; i < rules->listen_count && table != 0; i++) {
 		const struct routes_lookup *lookup = &rules->lookups[i];
+		if (source && !net_prefix_contains(source, &rules->listen[i]))
+			continue;
+		if (table == RT_TABLE_MAIN)
+			out[count++] = (uint8_t)(1 + i + API_TABLES_SOURCE);
 		for (unsigned k = 0; k <= API_TABLES_BEHIND && rules->listen[i].family == family;
 			k++)
 			if ((k == 0 ? lookup->table : lookup->behind[k - 1]) == table)

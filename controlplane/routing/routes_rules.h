@@ -49,7 +49,7 @@ struct routes_rules {
 
 void routes_rules_free(struct routes_rules *rules);
 
-// Another list of listen addresses. True when other tables count now: routes are to be read again.
+// Another list of listen addresses. True if it differs: routes are to be read again.
 bool routes_rules_listen(
 	struct routes_rules *rules, const struct net_address *listen, unsigned count);
 // A new list of rules: begin, add each (false without memory: the list has to be read again), end.
@@ -61,6 +61,6 @@ bool routes_rules_end(struct routes_rules *rules);
 // Whether some other table than main counts.
 bool routes_rules_lead_elsewhere(const struct routes_rules *rules);
 // The dataplane's tables that a route of a kernel's table belongs into (route_fields.h).
-// Returns how many.
+// Returns how many. source is NULL unless the route is a source route.
 unsigned routes_rules_tables(const struct routes_rules *rules, uint32_t table, uint8_t family,
-	uint8_t out[static API_TABLES]);
+	const struct net_prefix *source, uint8_t out[static API_TABLES]);

@@ -9,13 +9,17 @@ enum {
 	// In route.prefix.reserved: the routing table of the prefix. Table 0 applies to all
 	// packets. Table 1 + n applies to packets from listen address n, and is searched first.
 	// Tables 1 + n + 16 * k are searched after table 0, for k from 1 to API_TABLES_BEHIND.
+	// Table 1 + n + API_TABLES_SOURCE adds the source routes of address n to table 0. The
+	// longer prefix wins, and the source route wins a tie. An older dataplane refuses these
+	// tables.
 	API_PREFIX_TABLE = 0,
 	API_PREFIX_BACK = 1, // 1: what matches is looked up in the next table instead
 	API_PREFIX_KERNEL =
 		2, // 1: a route without hops is no blackhole, but the kernel's to send by
 	API_TABLES_EACH = 16,
 	API_TABLES_BEHIND = 4,
-	API_TABLES = 1 + API_TABLES_EACH * (1 + API_TABLES_BEHIND),
+	API_TABLES_SOURCE = API_TABLES_EACH * (1 + API_TABLES_BEHIND),
+	API_TABLES = 1 + API_TABLES_SOURCE + API_TABLES_EACH,
 	// In route.reserved.
 	API_ROUTE_MTU = 0,        // 0: the link's
 	API_ROUTE_MTU_LOCKED = 1, // 1: no smaller one of a path counts

@@ -167,6 +167,7 @@ int fib_set(struct fib *fib, const struct api_route *route)
 	fib->routes[at].prefix.length = route->prefix.length;
 	fib->routes[at].prefix.reserved[API_PREFIX_TABLE] = (uint8_t)table_of(&route->prefix);
 	++*length_users(fib, &route->prefix);
+	fib->source_routes += table_of(&route->prefix) > API_TABLES_SOURCE;
 	return 1;
 full:
 	group_give(fib, (uint16_t)group);
@@ -178,6 +179,7 @@ static void route_remove(struct fib *fib, uint32_t at)
 	struct fib_route *route = &fib->routes[at];
 	flow_table_remove(&fib->table, prefix_hash(fib, &route->prefix), at);
 	--*length_users(fib, &route->prefix);
+	fib->source_routes -= table_of(&route->prefix) > API_TABLES_SOURCE;
 	group_give(fib, route->group);
 	*route = (struct fib_route){0};
 	fib->free_routes[fib->free_count++] = at;
@@ -192,7 +194,7 @@ int fib_delete(struct fib *fib, const struct net_prefix *prefix)
 	return 1;
 }
 
-static const struct fib_group *find_in(
+static const struct fib_route *find_in(
 	const struct fib *fib, unsigned table, const struct net_address *address)
 {
 	unsigned side = address->family == NET_IPV6;
@@ -203,21 +205,37 @@ static const struct fib_group *find_in(
 		prefix.reserved[API_PREFIX_TABLE] = (uint8_t)table;
 		uint32_t at = route_find(fib, &prefix);
 		if (at != FLOW_TABLE_NONE)
-			return &fib->groups[fib->routes[at].group];
+			return &fib->routes[at];
 	}
 	return NULL;
+}
+
+static const struct fib_route *find_in_main(
+	const struct fib *fib, unsigned table, const struct net_address *address)
+{
+	const struct fib_route *shared = find_in(fib, 0, address);
+	if (fib->source_routes == 0 || table == 0)
+		return shared;
+	const struct fib_route *own = find_in(fib, table + API_TABLES_SOURCE, address);
+	return own != NULL && (shared == NULL || own->prefix.length >= shared->prefix.length)
+		       ? own
+		       : shared;
+}
+
+static bool ends_search(const struct fib *fib, const struct fib_route *route)
+{
+	return route != NULL && !fib->groups[route->group].back;
 }
 
 const struct fib_group *fib_find(
 	const struct fib *fib, unsigned table, const struct net_address *address)
 {
-	const struct fib_group *group = table != 0 ? find_in(fib, table, address) : NULL;
-	if (group == NULL || group->back)
-		group = find_in(fib, 0, address);
-	for (unsigned k = 1; table != 0 && k <= API_TABLES_BEHIND && (group == NULL || group->back);
-		k++)
-		group = find_in(fib, table + k * API_TABLES_EACH, address);
-	return group != NULL && !group->back ? group : NULL;
+	const struct fib_route *route = table != 0 ? find_in(fib, table, address) : NULL;
+	if (!ends_search(fib, route))
+		route = find_in_main(fib, table, address);
+	for (unsigned k = 1; table != 0 && k <= API_TABLES_BEHIND && !ends_search(fib, route); k++)
+		route = find_in(fib, table + k * API_TABLES_EACH, address);
+	return ends_search(fib, route) ? &fib->groups[route->group] : NULL;
 }
 
 bool fib_is_equal_cost(const struct fib *fib, uint32_t ifindex, const struct net_address *gateway)

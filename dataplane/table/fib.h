@@ -61,6 +61,7 @@ struct fib {
 	unsigned groups_end; // no used group at or behind it
 	struct flow_table table;
 	uint32_t lengths[API_TABLES][2][129]; // routes of each length, IPv4 and IPv6
+	uint32_t source_routes;               // in the tables above API_TABLES_SOURCE
 	struct keyed_hash_key key;
 };
 
@@ -72,7 +73,7 @@ int fib_set(struct fib *fib, const struct api_route *route);
 // 1 or -ENOENT.
 int fib_delete(struct fib *fib, const struct net_prefix *prefix);
 // The group of the longest prefix that holds the address, in the table (at most API_TABLES_EACH),
-// then in table 0, then in those behind it; NULL: no route.
+// then in table 0 with the source routes, then in those behind it; NULL: no route.
 const struct fib_group *fib_find(
 	const struct fib *fib, unsigned table, const struct net_address *address);
 // Tells if a route has this gateway as one of several next hops.

@@ -3,7 +3,7 @@
 # light
 """What `ip route` and `ip rule` say of the relay's packets is what the relay does with them.
 
-The topology is the lab's (scripts/lab.d/lab.sh) with two listen addresses: 11.0.0.1 and 11.0.0.3. The peer 11.0.3.9 is
+The topology is the lab's (scripts/lab.d/lab.sh) with two IPv4 listen addresses: 11.0.0.1 and 11.0.0.3. The peer 11.0.3.9 is
 behind 11.0.1.2; a packet to it that leaves towards 11.0.0.2 is seen in the client's namespace."""
 import pathlib
 import socket
@@ -11,9 +11,10 @@ import sys
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
+import turn_client
 from lab import check, expect, wait_for
 
-lab.enter(second=1, listen="v4")
+lab.enter(second=1)
 PEER = "11.0.3.9"
 
 
@@ -60,6 +61,27 @@ def _():
     expect("warnings of rules", [w for w in lab.status()["warnings"] if "routing rule" in str(w)], [])
     relay("rule", "del", "priority", "1000")
     reached(second, peer, b"by table main again")
+
+
+@check("IPv6 source routes count: the longest destination first, then the longest source")
+def _():
+    far, frames = "2a00:b10c:4::9", {lab.CLIENT6: lab.Frames("client", "c0"), lab.PEER6: lab.Frames("peer", "p0")}
+    peer, client = lab.udp("peer", far), lab.client(server=lab.RELAY6)
+    expect("Allocate", client.allocate((turn_client.REQUESTED_ADDRESS_FAMILY, bytes([2, 0, 0, 0]))).code, 0)
+    expect("permission", client.permit(lab.endpoint(peer)).code, 0)
+    own = client.relayed[0][0]
+
+    def leads_to(gateway, change):
+        def leaves():
+            client.send(lab.endpoint(peer), change.encode())
+            return frames[gateway].next(lambda p: p["destination"] == far and p.get("data") == change.encode(), 0.3)
+        relay("-6", "route", *change.split())
+        wait_for(leaves, 10, f"the packet at {gateway} after {change}")
+    relay("-6", "route", "add", "blackhole", far, "from", "2a99::/64")
+    leads_to(lab.CLIENT6, f"add 2a00:b10c:4::/64 from 2a00::/16 via {lab.CLIENT6} metric 2000")
+    leads_to(lab.PEER6, f"add 2a00:b10c:4::/64 from {own} via {lab.PEER6} metric 3000")
+    leads_to(lab.CLIENT6, f"del 2a00:b10c:4::/64 from {own}")
+    leads_to(lab.PEER6, f"add 2a00:b10c:4::/80 via {lab.PEER6}")
 
 
 @check("status warns of a rule that is not followed")

@@ -179,10 +179,10 @@ static void test_tables_behind_main(void **state)
 		take(rule(10 + i, order[i], order[i] == RT_TABLE_MAIN ? NULL : "192.0.2.1"));
 	routes_rules_listen(&rules, listen, 2);
 	for (uint32_t k = 1; k <= API_TABLES_BEHIND; k++) {
-		assert_int_equal(routes_rules_tables(&rules, 200 + k, NET_IPV4, tables), 1);
+		assert_int_equal(routes_rules_tables(&rules, 200 + k, NET_IPV4, NULL, tables), 1);
 		assert_int_equal(tables[0], 2 + k * API_TABLES_EACH);
 	}
-	assert_int_equal(routes_rules_tables(&rules, 205, NET_IPV4, tables), 0);
+	assert_int_equal(routes_rules_tables(&rules, 205, NET_IPV4, NULL, tables), 0);
 	assert_int_equal(rules.lookups[1].other_priority, 19);
 	assert_false(rules.lookups[0].other);
 	routes_rules_free(&rules);
