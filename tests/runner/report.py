@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """What the runner prints and keeps: a line for each test, whole logs, and the closing lines."""
 import contextlib
+import fcntl
 import os
 import pathlib
 import re
@@ -38,6 +39,10 @@ def machine():
             f"up {minutes:.0f} minutes")
 
 
+def lock_until_exit(folder):
+    fcntl.flock(os.open(folder, os.O_RDONLY | os.O_DIRECTORY), fcntl.LOCK_EX | fcntl.LOCK_NB)
+
+
 def log_folder():
     """Makes a folder for this run's logs outside the checkout, and removes the oldest of this user's."""
     # Not /var/tmp: privacy tests search that for addresses, which their own output has.
@@ -45,8 +50,12 @@ def log_folder():
     parent.mkdir(parents=True, exist_ok=True)
     prefix = f"blindrelay-tests-{os.geteuid()}-"
     for old in sorted(parent.glob(prefix + "*"), reverse=True)[RUNS_KEPT - 1:]:
-        shutil.rmtree(old, ignore_errors=True)  # it follows no link
-    return pathlib.Path(tempfile.mkdtemp(prefix=prefix + time.strftime("%Y%m%dT%H%M%S-", time.gmtime()), dir=parent))
+        with contextlib.suppress(OSError):  # its run goes on
+            lock_until_exit(old)
+            shutil.rmtree(old)  # it follows no link
+    folder = tempfile.mkdtemp(prefix=prefix + time.strftime("%Y%m%dT%H%M%S-", time.gmtime()), dir=parent)
+    lock_until_exit(folder)
+    return pathlib.Path(folder)
 
 
 def failed_before():
