@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The messages of messages.h about counters, ports, workers and gauges.
+#pragma once
+
+#include <assert.h>
+#include <stdint.h>
+
+enum { API_NO_PORT = 0xFFFF };
+
+enum api_counter_kind {
+	API_COUNTER_STAGE = 1, // value: packets, cycles: TSC cycles spent
+	API_COUNTER_DROP = 2,
+	API_COUNTER_EVENT = 3,
+};
+
+struct api_counter {
+	uint16_t worker; // API_NO_PORT: not of a worker (main lcore, XDP program)
+	uint16_t kind;
+	char name[36]; // terminated; [a-z0-9_]
+	uint64_t value;
+	uint64_t cycles;
+};
+static_assert(sizeof(struct api_counter) == 56, "wire");
+
+// How what peers send to a relayed port gets to the worker that owns it, per port and family.
+enum api_steering_way {
+	API_STEERING_NONE = 0,   // no address of this family
+	API_STEERING_ONE_WORKER, // all of the port comes to one worker
+	API_STEERING_RSS,        // hash key and redirection table of the device
+	API_STEERING_RULES,      // rte_flow rules of the device
+	API_STEERING_NTUPLE,     // the kernel's n-tuple filters of the card (ethtool)
+	API_STEERING_HANDOFF,    // the worker that receives it hands it over
+};
+
+struct api_port {
+	uint16_t port;
+	uint16_t queues;
+	uint8_t mac[6];
+	uint8_t up;
+	uint8_t has_exception; // packets for the kernel go through a TAP
+	uint32_t speed_mbps;   // 0: unknown
+	char name[64];         // as configured
+	char driver[32];
+	char kernel_interface[16]; // whose addresses, routes and neighbours count for this port
+	uint8_t steering[2];       // enum api_steering_way: IPv4, IPv6
+	uint16_t stalls;           // how often it was opened again because it no longer sent
+	uint64_t rx_packets, rx_bytes, rx_missed, rx_errors;
+	uint64_t tx_packets, tx_bytes, tx_errors;
+};
+static_assert(sizeof(struct api_port) == 192, "wire");
+
+struct api_worker {
+	uint16_t worker;
+	uint16_t core;
+	uint32_t queues;
+	uint64_t allocations, permissions, channels, allocations_max;
+	uint64_t rx_packets, tx_packets, handoffs_in, handoffs_out;
+	uint64_t busy_cycles, idle_cycles;
+};
+static_assert(sizeof(struct api_worker) == 88, "wire");
+
+// Which worker receives what peers send to a relayed port: a run of pairs of ports of one family,
+// (first_port, first_port + 1) and so on, the same worker for both ports of a pair. Pairs that are
+// in no run, or whose worker is API_STEERING_NOBODY, are as good for one worker as for another. A
+// stream without items: all are.
+enum { API_STEERING_PAIRS = 1024, API_STEERING_NOBODY = 0xFF };
+struct api_steering {
+	uint16_t family;     // enum net_family
+	uint16_t first_port; // even
+	uint16_t pairs;      // 1 to API_STEERING_PAIRS
+	uint16_t workers;    // of the dataplane
+	uint8_t worker[API_STEERING_PAIRS];
+};
+static_assert(sizeof(struct api_steering) == 1032, "wire");
+
+struct api_gauges {
+	uint64_t uptime_ms;
+	uint64_t allocations;
+	uint64_t relayed_to_peer_packets, relayed_to_peer_bytes;
+	uint64_t relayed_to_client_packets, relayed_to_client_bytes;
+	uint64_t drops;
+	uint64_t mbufs_free, mbufs_total;
+	uint32_t draining, drain_left_ms;
+	uint32_t hugepages;  // 1: in use
+	uint32_t host_error; // errno: why the kernel's door did not open (server/host.h); 0: it did
+	uint64_t leases, leases_max;   // of the native protocol: devices of addresses
+	uint64_t handles, handles_max; // ends of pairs
+};
+static_assert(sizeof(struct api_gauges) == 120, "wire");
