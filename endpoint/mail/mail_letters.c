@@ -303,12 +303,13 @@ static uint32_t find_outgoing(const struct mail *m, struct mail_state *state)
 	return i;
 }
 
-static bool address_of(const struct mail *m, uint8_t out[static EPOCH_ADDRESS_SIZE])
+static bool address_of(const struct mail *m, struct mail_state *state, const struct mail_sent *sent,
+	uint8_t out[static EPOCH_ADDRESS_SIZE])
 {
 	uint8_t secret[MAIL_KEY_SIZE];
 
 	if (m->is_diverted)
-		mail_pair_namespace(m, m->person.identity, m->hops, secret);
+		mail_pair_claim(m, state, sent, secret);
 	const bool is_valid =
 		mail_address_at(out, m->is_diverted ? secret : m->to.peer.namespace_id,
 			m->person.delivery, mail_epoch(m));
@@ -325,9 +326,8 @@ static int put_letter(struct mail *m, struct mail_state *state, struct mail_outg
 	if (!m->credit.is_held)
 		return MAIL_ASK_FOR_CREDIT;
 	const struct mail_sent *sent = mail_outbox_of(state, letter);
-	m->is_diverted = is_flooded(m) && letter->prekey != 0 && sent != NULL &&
-			 sent->copy != NULL && mail_pair_claim(m, state, sent);
-	if (!address_of(m, address))
+	m->is_diverted = is_flooded(m) && letter->prekey != 0 && sent != NULL && sent->copy != NULL;
+	if (!address_of(m, state, sent, address))
 		return mail_fail(m, MAIL_BAD_KEYS);
 	struct services_put put = {.credit = m->credit.bytes,
 		.count = 1,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Derives pair queues, which take a contact's letters while the recipient's queue is flooded
+// Derives and reads pair queues, which take a contact's letters while the main queue is flooded
 // (docs/letters.md#flooded-queues). A secret of the two identities replaces the namespace in the
 // address, so a flooder cannot name such a queue.
 #include "endpoint/mail/private.h"
@@ -12,8 +12,9 @@
 #include <string.h>
 
 enum {
-	PATHS = 3, // direct, forwarded and hidden letters must not be linked by their queue
-	HIDDEN = 2,
+	HIDDEN = 2, // hops, and the number of the first hidden queue
+	QUEUES_PER_LETTER = 4,
+	HELD_MAX = 2048,  // letters in memory; further ones may be opened out of order
 	FLOOD_MIN = 128,  // letters
 	FLOOD_MAX = 4096, // further letters do not enlarge the pull
 };
@@ -23,62 +24,86 @@ void mail_set_hops(struct mail *m, unsigned hops)
 	m->hops = hops;
 }
 
-void mail_pair_namespace(const struct mail *m, const uint8_t *identity, uint32_t path,
-	uint8_t out[static MAIL_KEY_SIZE])
+void mail_pair_namespace(
+	const struct mail *m, const struct mail_pair *pair, uint8_t out[static MAIL_KEY_SIZE])
 {
 	static const char context[] = "Blindrelay 2026-12 pair queue";
-	const uint32_t number = htobe32(path);
+	const uint32_t number = htobe32(pair->number);
 	struct blake3 hash;
 
-	if (pqxdh_pair_key(m->identity_seed, identity, out) != 0) // an invalid key writes no letter
-		memcpy(out, identity, MAIL_KEY_SIZE);
+	// An invalid key writes no letter.
+	if (pqxdh_pair_key(m->identity_seed, pair->identity, out) != 0)
+		memcpy(out, pair->identity, MAIL_KEY_SIZE);
 	blake3_begin_derive(&hash, context, strlen(context));
 	blake3_add(&hash, out, MAIL_KEY_SIZE);
 	blake3_add(&hash, &number, sizeof(number));
+	blake3_add(&hash, pair->device, MAIL_KEY_SIZE);
 	blake3_finish(&hash, out, MAIL_KEY_SIZE);
 	sodium_memzero(&hash, sizeof(hash));
 }
 
-bool mail_pair_claim(const struct mail *m, struct mail_state *state, const struct mail_sent *sent)
-{
-	uint8_t label[MAIL_KEY_SIZE];
-	uint64_t message;
+// ---- the sender ----
 
-	if (m->hops != HIDDEN)
-		return true;
-	if (m->is_further) // our devices share the queue, but not their claims
-		return false;
-	memcpy(&message, sent->id, sizeof(message));
-	mail_pair_namespace(m, m->person.identity, PATHS, label); // no queue has this path
+// Returns the number of a hidden queue that no other message has used. The state keeps the last
+// number for each recipient, with the start of its message's id in the upper half.
+static uint32_t claim_hidden(const struct mail *m, struct mail_state *state, const uint8_t *id)
+{
 	struct mail_seen *claim = NULL;
+	uint8_t label[BLAKE3_HASH_LENGTH];
+	uint32_t message;
+
+	memcpy(&message, id, sizeof(message));
+	blake3_hash(&m->person, sizeof(m->person), label);
 	for (uint32_t i = 0; i < state->seen_count; i++)
 		if (memcmp(state->seens[i].relay_key, label, sizeof(label)) == 0)
 			claim = &state->seens[i];
-	// The relay names the epoch, and could return to an earlier one.
-	if (claim != NULL && claim->epoch >= mail_epoch(m))
-		return claim->epoch == mail_epoch(m) && claim->number == message;
-	if (claim == NULL)
-		claim = mail_add_seen(state);
-	if (claim == NULL)
-		return false;
-	*claim = (struct mail_seen){.epoch = mail_epoch(m), .number = message};
-	memcpy(claim->relay_key, label, sizeof(label));
+	if (claim == NULL && (claim = mail_add_seen(state)) != NULL) {
+		*claim = (struct mail_seen){0};
+		memcpy(claim->relay_key, label, sizeof(label));
+	}
+	// The relay could return to an epoch whose count we have forgotten. The message then takes
+	// a queue that nobody reads, and waits for the main queue.
+	if (claim == NULL || claim->epoch > mail_epoch(m))
+		return message | UINT32_C(0x80000000);
+	const uint32_t number =
+		claim->epoch < mail_epoch(m)
+			? HIDDEN
+			: (uint32_t)claim->number + (claim->number >> 32 != message);
+	claim->epoch = mail_epoch(m);
+	claim->number = (uint64_t)message << 32 | number;
 	state->changed = true;
-	return true;
+	return number;
 }
+
+void mail_pair_claim(const struct mail *m, struct mail_state *state, const struct mail_sent *sent,
+	uint8_t out[static MAIL_KEY_SIZE])
+{
+	struct mail_pair pair = {.number = m->hops};
+
+	memcpy(pair.identity, m->person.identity, MAIL_KEY_SIZE);
+	if (m->hops == HIDDEN) {
+		pair.number = claim_hidden(m, state, sent->id);
+		if (m->is_further)
+			memcpy(pair.device, m->self.delivery, MAIL_KEY_SIZE);
+	}
+	mail_pair_namespace(m, &pair, out);
+}
+
+// ---- the recipient ----
 
 // Gives the queue a secret place for this epoch. A fixed order would link a contact's epochs.
 static void rank(const struct mail *m, uint32_t epoch, struct mail_pair *pair)
 {
 	static const char context[] = "Blindrelay 2026-12 pair order";
-	const uint32_t numbers[] = {epoch, pair->path};
+	const uint32_t numbers[] = {epoch, pair->number};
 	struct blake3 hash;
 
 	blake3_begin_derive(&hash, context, strlen(context));
 	blake3_add(&hash, m->identity_seed, MAIL_KEY_SIZE);
 	blake3_add(&hash, pair->identity, MAIL_KEY_SIZE);
+	blake3_add(&hash, pair->device, MAIL_KEY_SIZE);
 	blake3_add(&hash, numbers, sizeof(numbers));
-	blake3_finish(&hash, pair->rank, sizeof(pair->rank));
+	blake3_finish(&hash, (uint8_t *)&pair->rank, sizeof(pair->rank));
 	sodium_memzero(&hash, sizeof(hash));
 }
 
@@ -86,11 +111,42 @@ static int compare(const void *a, const void *b)
 {
 	const struct mail_pair *first = a, *second = b;
 
-	return memcmp(first->rank, second->rank, sizeof(first->rank));
+	return (first->rank > second->rank) - (first->rank < second->rank);
 }
 
-int mail_pairs_begin(struct mail *m, uint32_t epoch, uint64_t backlog)
+static struct mail_pair *add(struct mail_pairs *pairs, const uint8_t *identity, uint32_t number)
 {
+	struct mail_pair *pair = &pairs->queues[pairs->count++];
+
+	memcpy(pair->identity, identity, MAIL_KEY_SIZE);
+	pair->number = number;
+	return pair;
+}
+
+// Widens a list of direct queues to `size`. Adds the forwarded queues, and then shares the rest
+// evenly between the hidden queues of all senders' devices.
+static void widen(struct mail_pairs *pairs, const struct mail_state *state, uint32_t size)
+{
+	const uint32_t contacts = pairs->count;
+
+	for (uint32_t i = 0; i < HIDDEN * contacts; i++)
+		add(pairs, pairs->queues[i].identity, pairs->queues[i].number + 1);
+	for (uint32_t i = 0; i < state->roster_count; i++) {
+		const struct mail_roster *roster = &state->rosters[i];
+		for (unsigned k = 0; k < roster->devices.count && pairs->count < size; k++)
+			memcpy(add(pairs, roster->card.identity, HIDDEN)->device,
+				roster->devices.keys[k], MAIL_KEY_SIZE);
+	}
+	for (uint32_t i = HIDDEN * contacts; pairs->count < size; i++) {
+		pairs->queues[pairs->count] = pairs->queues[i];
+		pairs->queues[pairs->count++].number++;
+	}
+}
+
+int mail_pairs_begin(
+	struct mail *m, const struct mail_state *state, uint32_t epoch, uint64_t backlog)
+{
+	struct mail_pairs *pairs = &m->pairs;
 	const uint8_t *identity = NULL;
 
 	if (backlog < FLOOD_MIN || m->calls.contact == NULL)
@@ -98,32 +154,120 @@ int mail_pairs_begin(struct mail *m, uint32_t epoch, uint64_t backlog)
 	const int contacts = m->calls.contact(m->calls.context, 0, &identity);
 	if (contacts < 0)
 		return -EIO;
-	// The size of the pull depends on the backlog alone, which the relay knows already. Unused
-	// queues of our own identity fill it. If the contacts do not fit, they take turns by epoch.
+	// The size of the pull depends on the backlog alone, which the relay knows already. If the
+	// contacts do not fit, they take turns by epoch.
 	const uint32_t places = backlog < FLOOD_MAX ? (uint32_t)backlog : FLOOD_MAX;
-	const uint32_t count = (places * PATHS + SERVICES_PULL_COUNT - 1) / SERVICES_PULL_COUNT *
-			       SERVICES_PULL_COUNT;
+	const uint32_t size = places * QUEUES_PER_LETTER;
 	const uint64_t first = (uint64_t)epoch * places;
-	struct mail_pair *queues = calloc(count, sizeof(*queues));
-	if (queues == NULL)
+	*pairs =
+		(struct mail_pairs){.queues = calloc(size, sizeof(*pairs->queues)), .epoch = epoch};
+	if (pairs->queues == NULL)
 		return -ENOMEM;
-	for (uint32_t i = 0; i < count; i++) {
+	for (uint32_t i = 0; i < places && i < (uint32_t)contacts; i++) {
 		identity = NULL;
-		if (i / PATHS < (uint32_t)contacts)
-			(void)m->calls.contact(m->calls.context,
-				(uint32_t)((first + i / PATHS) % (uint32_t)contacts), &identity);
-		memcpy(queues[i].identity, identity != NULL ? identity : m->self.identity,
-			MAIL_KEY_SIZE);
-		queues[i].path = identity != NULL ? i % PATHS : PATHS + i;
-		rank(m, epoch, &queues[i]);
+		(void)m->calls.contact(
+			m->calls.context, (uint32_t)((first + i) % (uint32_t)contacts), &identity);
+		if (identity != NULL)
+			add(pairs, identity, 0);
 	}
-	qsort(queues, count, sizeof(*queues), compare);
-	m->pairs = (struct mail_pairs){.queues = queues, .count = count, .epoch = epoch};
+	if (pairs->count == 0)
+		add(pairs, m->self.identity, 0);
+	widen(pairs, state, size);
+	for (uint32_t i = 0; i < size; i++)
+		rank(m, epoch, &pairs->queues[i]);
+	qsort(pairs->queues, size, sizeof(*pairs->queues), compare);
 	return 0;
+}
+
+uint16_t mail_pairs_batch(const struct mail_pairs *pairs)
+{
+	const uint32_t left = pairs->count - pairs->done;
+
+	return left < SERVICES_PULL_COUNT ? (uint16_t)left : SERVICES_PULL_COUNT;
+}
+
+// Moves the queues that have letters to the front, each with a copy of its oldest letter.
+static void probe(struct mail_pairs *pairs, const struct services_pulled *pulled)
+{
+	const uint32_t start = pairs->done, batch = mail_pairs_batch(pairs);
+	const struct services_pulled_letter *oldest[SERVICES_PULL_COUNT] = {0};
+
+	for (uint16_t i = pulled->count; i-- > 0;)
+		if (pulled->letters[i].queue < batch)
+			oldest[pulled->letters[i].queue] = &pulled->letters[i];
+	for (uint32_t i = 0; i < batch; i++) {
+		if (oldest[i] == NULL)
+			continue;
+		const size_t size = services_letter_size[oldest[i]->size];
+		struct mail_pair pair = pairs->queues[start + i];
+		pair.held = pairs->found < HELD_MAX ? malloc(sizeof(*pair.held) + size) : NULL;
+		if (pair.held != NULL) {
+			*pair.held = *oldest[i];
+			pair.held->bytes = memcpy(pair.held + 1, oldest[i]->bytes, size);
+		}
+		pairs->queues[start + i] = pairs->queues[pairs->done++];
+		pairs->queues[pairs->found++] = pair;
+	}
+	// After a full answer, the other queues of the batch are asked again.
+	if (!pulled->more || pairs->done == start)
+		pairs->done = start + batch;
+}
+
+static int compare_numbers(const void *a, const void *b)
+{
+	const struct mail_pair *first = a, *second = b;
+
+	return (first->number > second->number) - (first->number < second->number);
+}
+
+static void open_letter(struct mail *m, struct mail_state *state, struct mail_pair *pair,
+	const struct services_pulled_letter *letter)
+{
+	if (letter == NULL || m->pulled)
+		return;
+	m->pulled = !mail_open_letter(m, state, letter); // later again
+	if (!m->pulled)
+		pair->seen = letter->number;
+}
+
+// Opens the copies in their senders' order. Requests in that order would link the queues.
+static void end_probe(struct mail *m, struct mail_state *state)
+{
+	struct mail_pairs *pairs = &m->pairs;
+
+	qsort(pairs->queues, pairs->found, sizeof(*pairs->queues), compare_numbers);
+	for (uint32_t i = 0; i < pairs->found; i++)
+		open_letter(m, state, &pairs->queues[i], pairs->queues[i].held);
+	qsort(pairs->queues, pairs->found, sizeof(*pairs->queues), compare);
+	pairs->count = pairs->found;
+	pairs->done = 0;
+	pairs->is_probed = true;
+}
+
+bool mail_pairs_take(struct mail *m, struct mail_state *state, const struct services_pulled *pulled)
+{
+	struct mail_pairs *pairs = &m->pairs;
+
+	if (pairs->is_probed) {
+		for (uint16_t i = 0; i < pulled->count; i++)
+			if (pulled->letters[i].queue < mail_pairs_batch(pairs))
+				open_letter(m, state,
+					&pairs->queues[pairs->done + pulled->letters[i].queue],
+					&pulled->letters[i]);
+		if (pulled->count == 0)
+			pairs->done += mail_pairs_batch(pairs);
+	} else {
+		probe(pairs, pulled);
+		if (pairs->done == pairs->count)
+			end_probe(m, state);
+	}
+	return pairs->done == pairs->count;
 }
 
 void mail_pairs_end(struct mail *m)
 {
+	for (uint32_t i = 0; i < m->pairs.found; i++)
+		free(m->pairs.queues[i].held);
 	free(m->pairs.queues);
 	m->pairs = (struct mail_pairs){0};
 }

@@ -98,7 +98,7 @@ static bool turn_to_pairs(struct mail *m, struct mail_state *state)
 		if (seen->epoch < BACKLOG || seen->epoch - BACKLOG > m->to_epoch ||
 			memcmp(seen->relay_key, m->relay_key, MAIL_KEY_SIZE) != 0)
 			continue;
-		const int result = mail_pairs_begin(m, seen->epoch - BACKLOG, seen->number);
+		const int result = mail_pairs_begin(m, state, seen->epoch - BACKLOG, seen->number);
 		if (result != -ENOENT) {
 			m->pulled = result != 0; // later again
 			return true;
@@ -112,16 +112,7 @@ static bool turn_to_pairs(struct mail *m, struct mail_state *state)
 static void take_pairs(
 	struct mail *m, struct mail_state *state, const struct services_pulled *pulled)
 {
-	for (uint16_t i = 0; i < pulled->count && !m->pulled; i++) {
-		const struct services_pulled_letter *letter = &pulled->letters[i];
-		if (letter->queue >= SERVICES_PULL_COUNT)
-			continue;
-		m->pulled = !mail_open_letter(m, state, letter); // later again
-		m->pairs.queues[m->pairs.done + letter->queue].seen = letter->number;
-	}
-	if (pulled->count == 0)
-		m->pairs.done += SERVICES_PULL_COUNT;
-	if (m->pairs.done < m->pairs.count)
+	if (!mail_pairs_take(m, state, pulled))
 		return;
 	(void)set_seen(m, state, BACKLOG | m->pairs.epoch, 0);
 	mail_pairs_end(m);
@@ -162,7 +153,7 @@ static int ask(struct mail *m, const struct services_pull *wanted, struct mail_r
 		memcpy(owned[i].namespace_id, m->namespace_id, MAIL_KEY_SIZE);
 		if (m->pairs.queues != NULL) {
 			const struct mail_pair *pair = &m->pairs.queues[m->pairs.done + i];
-			mail_pair_namespace(m, pair->identity, pair->path, owned[i].namespace_id);
+			mail_pair_namespace(m, pair, owned[i].namespace_id);
 		}
 		epoch_secret_key(&owned[i].secret, owned[i].key, &m->delivery,
 			owned[i].namespace_id, m->self.delivery, queue->epoch);
@@ -188,7 +179,7 @@ static int pull_next(struct mail *m, struct mail_state *state, struct mail_reque
 		begin(m, state);
 	struct services_pull pull = {.cookie = m->credit.cookie, .most = MOST};
 	if (m->pairs.queues != NULL) {
-		for (; pull.count < SERVICES_PULL_COUNT; pull.count++)
+		for (; pull.count < mail_pairs_batch(&m->pairs); pull.count++)
 			pull.queues[pull.count] = (struct services_queue){.epoch = m->pairs.epoch,
 				.seen = m->pairs.queues[m->pairs.done + pull.count].seen};
 		return ask(m, &pull, request);

@@ -43,12 +43,16 @@ struct mail_postage {
 // The pair queues of one epoch, while they are pulled.
 struct mail_pairs {
 	struct mail_pair {
-		uint8_t rank[8], identity[MAIL_KEY_SIZE];
-		uint32_t path;
+		uint8_t identity[MAIL_KEY_SIZE];
+		uint8_t device[MAIL_KEY_SIZE]; // zeros unless a further device sends hidden
+		uint32_t number;
+		uint64_t rank;                       // orders the queues
+		struct services_pulled_letter *held; // a copy of its oldest letter, or NULL
 		uint64_t seen; // not stored: a letter that comes again is dropped as a repeat
 	} * queues;            // NULL: none
-	uint32_t count, done;  // multiples of SERVICES_PULL_COUNT
-	uint32_t epoch;
+	uint32_t epoch, count, done;
+	uint32_t found; // queues with letters, which the probe has moved to the front
+	bool is_probed; // only those are left
 };
 
 struct mail {
@@ -215,14 +219,22 @@ void mail_postage_renew(struct mail_state *state, const struct mail_person *to);
 // ---- mail_pairs.c ----
 
 // Derives the secret that replaces the namespace for a pair queue. The caller wipes it.
-void mail_pair_namespace(const struct mail *m, const uint8_t *identity, uint32_t path,
+void mail_pair_namespace(
+	const struct mail *m, const struct mail_pair *pair, uint8_t out[static MAIL_KEY_SIZE]);
+// Chooses a message's pair queue, and derives its secret. Each hidden message gets a queue of its
+// own, because the relay could link two in one.
+void mail_pair_claim(const struct mail *m, struct mail_state *state, const struct mail_sent *sent,
 	uint8_t out[static MAIL_KEY_SIZE]);
-// Returns true if the message may enter the pair queue. A hidden sender gives each epoch's queue to
-// one message, because the relay could link two.
-bool mail_pair_claim(const struct mail *m, struct mail_state *state, const struct mail_sent *sent);
 // Fills m->pairs if so large a backlog is a flood. Returns 0, -ENOENT if there is nothing to pull,
 // -EIO if the contacts cannot be read, or -ENOMEM.
-int mail_pairs_begin(struct mail *m, uint32_t epoch, uint64_t backlog);
+int mail_pairs_begin(
+	struct mail *m, const struct mail_state *state, uint32_t epoch, uint64_t backlog);
+// Returns how many queues the next request names, from `done` on.
+uint16_t mail_pairs_batch(const struct mail_pairs *pairs);
+// Takes the sorted answer for a batch. A first pass finds the queues with letters, and a second
+// empties them. Returns true when all are empty.
+bool mail_pairs_take(
+	struct mail *m, struct mail_state *state, const struct services_pulled *pulled);
 void mail_pairs_end(struct mail *m);
 
 // ---- mail_remind.c ----

@@ -52,9 +52,9 @@ def keys_of(path):
     return Owner(identity), Owner(delivery, namespace)
 
 
-def pair_queue(sender, identity, delivery, hops):
+def pair_queue(sender, identity, delivery, which):
     pair = derive(b"pair", dh(identity.scalar, montgomery(sender.public)))
-    return Owner(delivery.seed, blake3_derive("Blindrelay 2026-12 pair queue", pair, number(hops)))
+    return Owner(delivery.seed, blake3_derive("Blindrelay 2026-12 pair queue", pair, number(which), bytes(32)))
 
 
 def published(identity, delivery, month, name, fields, zeros, nonce):

@@ -195,6 +195,13 @@ def _():
 
 @check("hidden and forwarded letters pass a flood, in pair queues that the relay cannot link")
 def _():
+    people.HOSTS["tablet"] = "a"
+    card = re.search(r"blindrelay:\S+", Run("alice", "id").ends(0))[0]
+    Run("alice", "mail").ends(0)
+    joining = Run("tablet", "devices", "join", card).says("blindrelay-device:")
+    Run("alice", "devices", "add", re.search(r"blindrelay-device:\S+", joining.said())[0]).ends(0)
+    joining.ends(0)
+    Run("bob", "send", "alice", "--later", "--text", "to both devices").ends(0)
     if time.time() % 3600 > 3540:
         time.sleep(3601 - time.time() % 3600)
     (alice, _), bob = (letter_peer.keys_of(people.place(who + ".id")) for who in ("alice", "bob"))
@@ -204,16 +211,17 @@ def _():
     reload(FAR, "[services]", "[letters]\ncount = 2\n[services]")
     lab.wait_for(lambda: eventually(lambda: at(FAR).put(*zip([os.urandom(32)] * 2, (bytes(960), os.urandom(960)))))
                  == [letters.STORED, letters.QUEUE_FULL], 30, "the new limit")
-    for privacy, waiting in ("relay", [1]), ("hidden", [1, 2]):
-        Run("alice", "contacts", "privacy", "bob", privacy).ends(0)
-        Run("alice", "send", "bob", "--later", "--text", f"sent with {privacy}").ends(4, "flooded")
-        queues = [(letter_peer.pair_queue(alice, *bob, hops).at(flooder.epoch()), 0) for hops in range(3)]
-        expect("hops of the waiting letters", [hops for hops, *_ in at(FAR).pull(*queues)[1]], waiting)
-    Run("alice", "send", "bob", "--later", "--queue", "--text", "held back").ends(0)
-    expect("after a second hidden text", [hops for hops, *_ in at(FAR).pull(*queues)[1]], [1, 2])
-    assert "sent with relay" in Run("bob", "mail").ends(0, "sent with hidden")
+    queues = [(letter_peer.pair_queue(alice, *bob, which).at(flooder.epoch()), 0) for which in range(6)]
+    steps = [("alice", "relay", [1]), ("alice", "hidden", [1, 2]), ("tablet", "hidden", [1, 2]),
+             ("alice", "hidden", [1, 2, 3]), ("tablet", "hidden", [1, 2, 3])]
+    for step, (who, privacy, waiting) in enumerate(steps):
+        Run(who, "contacts", "privacy", "bob", privacy).ends(0)
+        Run(who, "send", "bob", "--later", "--text", f"step {step}").ends(4, "flooded")
+        expect("the first device's queues with a letter", [which for which, *_ in at(FAR).pull(*queues)[1]], waiting)
+    shown = re.findall(r"step (\d)", Run("bob", "mail").ends(0))
+    expect("each device's texts", sorted(shown, key=lambda step: steps[int(step)][0]), list("01324"))
     Run("alice", "mail").ends(0)
-    Run("bob", "mail").ends(0, "held back")
+    Run("bob", "mail").ends(0)
 
 
 @check("relaycall pays postage for a hidden letter")

@@ -3,6 +3,8 @@
 #include "endpoint/mail/private.h"
 #include "tests/unit/fixtures/mail_world.h"
 
+static const struct mail_state no_state;
+
 // Fills this epoch's queue of Bob.
 static void flood(unsigned letters)
 {
@@ -50,7 +52,7 @@ static void test_texts_keep_their_order(void **state)
 static void test_crash_after_each_request(void **state)
 {
 	(void)state;
-	for (unsigned steps = 1; steps <= 9; steps++) {
+	for (unsigned steps = 1; steps <= 11; steps++) {
 		say_diverted("hello");
 		visit(&w.bob, MAIL_OWN, NULL, steps);
 		begin_core(&w.bob);
@@ -152,9 +154,9 @@ static void test_order_links_no_epochs(void **state)
 
 	(void)state;
 	for (uint32_t epoch = 1; epoch <= 10; epoch++) {
-		assert_int_equal(mail_pairs_begin(w.bob.mail, epoch, 128), 0);
+		assert_int_equal(mail_pairs_begin(w.bob.mail, &no_state, epoch, 128), 0);
 		unsigned at = 0;
-		while (w.bob.mail->pairs.queues[at].path != 0)
+		while (w.bob.mail->pairs.queues[at].number != 0)
 			at++;
 		places += !was_used[at];
 		was_used[at] = true;
@@ -196,39 +198,52 @@ static void test_contacts_take_turns(void **state)
 	w.bob.mail->calls.contact = on_book;
 	book_size = 1024;
 	for (uint32_t epoch = 1; epoch <= 4; epoch++) {
-		assert_int_equal(mail_pairs_begin(w.bob.mail, epoch, 256), 0);
+		assert_int_equal(mail_pairs_begin(w.bob.mail, &no_state, epoch, 256), 0);
 		for (uint32_t i = 0; i < w.bob.mail->pairs.count; i++)
-			turns += w.bob.mail->pairs.queues[i].path == 0;
+			turns += w.bob.mail->pairs.queues[i].number == 0 &&
+				 memcmp(w.bob.mail->pairs.queues[i].identity, w.alice.keys.identity,
+					 MAIL_KEY_SIZE) == 0;
 		mail_pairs_end(w.bob.mail);
 	}
 	assert_int_equal(turns, 1);
 }
 
-static void say_hidden_in_vain(void)
+static void say_hidden(const char *text)
 {
 	mail_set_hops(w.alice.mail, 2);
-	assert_int_equal(say(&w.alice, &w.bob, "would be linked"), MAIL_QUEUE_FULL);
-	assert_int_equal(end_post(&w.alice), MAIL_REFUSED);
+	say_diverted(text);
+	for (unsigned i = 0; i < w.relay->letter_count; i++)
+		for (unsigned k = 0; k < i; k++)
+			assert_memory_not_equal(w.relay->letters[i].address,
+				w.relay->letters[k].address, EPOCH_ADDRESS_SIZE);
 }
 
-static void test_hidden_queue_takes_one_message(void **state)
+// Sends so many that a batch of queues needs two answers.
+static void test_hidden_texts_arrive_in_order(void **state)
 {
 	(void)state;
-	for (unsigned hour = 1; hour <= 2; hour++) {
-		w.relay->now += 3600;
+	w.bob.wants_numbers = true;
+	queue_numbers(0, 150);
+	say_hidden("number 150");
+	fetch(&w.bob);
+	assert_int_equal(w.bob.texts, 151);
+	assert_int_equal(w.relay->letter_count, 0);
+}
+
+static void test_hidden_texts_share_no_queue(void **state)
+{
+	static const int steps[] = {0, 0, 3600, 0, -3600, 0, 3600}; // of the relay's clock
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(steps) / sizeof(steps[0]); i++) {
+		w.relay->now += (uint32_t)steps[i];
 		flood(130);
-		mail_set_hops(w.alice.mail, 2);
-		say_diverted("passes");
-		say_hidden_in_vain();
-		assert_true(exchange(&w.bob));
-		assert_int_equal(w.bob.texts, hour);
-		fetch(&w.alice);
-		flood(130);
-		say_hidden_in_vain(); // the receipt has not freed the queue
+		say_hidden("hello");
 	}
-	w.relay->now -= 3600;
-	flood(130);
-	say_hidden_in_vain();
+	fetch(&w.bob);
+	assert_true(exchange(&w.alice));
+	fetch(&w.bob);
+	assert_int_equal(w.bob.texts, 7);
 }
 
 #define FLOODED(test) cmocka_unit_test_setup_teardown(test, begin_flooded, end)
@@ -247,7 +262,8 @@ int main(void)
 		FLOODED(test_order_links_no_epochs),
 		FLOODED(test_pull_hides_the_number_of_contacts),
 		FLOODED(test_contacts_take_turns),
-		FLOODED(test_hidden_queue_takes_one_message),
+		FLOODED(test_hidden_texts_arrive_in_order),
+		FLOODED(test_hidden_texts_share_no_queue),
 	};
 	return sodium_init() < 0 ? 1 : cmocka_run_group_tests(tests, NULL, NULL);
 }
