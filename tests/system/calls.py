@@ -3,22 +3,20 @@
 
 alice and carol are in the client namespace, bob in the peer namespace; begin() makes them.
 """
-import json
+import functools
 import os
-import pathlib
-import signal
 import subprocess
-import threading
 import wave
 
+import clients
 import compare_speech
 import lab
 import numpy
+from clients.run import BUILDS, HOSTS as PLACES, RUNS, close_all, on  # noqa: F401
 
-PLACES = {"alice": "client", "bob": "peer", "carol": "client", "nowhere": "client"}
+PLACES.update({"alice": "client", "bob": "peer", "carol": "client", "nowhere": "client", **PLACES})
 CARDS = {}
-BUILDS = {}  # who runs the relaycall of another folder
-RUNS = []
+Run = functools.partial(clients.Run, as_json=True, ends_by_kill=True)
 RELAY_AFTER = 795  # ms: 800, less the rounding of two clocks
 
 
@@ -48,113 +46,7 @@ def route(open_):
 
 def end():
     route(True)
-    while RUNS:
-        RUNS.pop().close()
-
-
-def on(path, now):
-    """Tells whether `now` of a path event means that path. After a pause of the machine, copies take the relay, too."""
-    used = now.split(" and ")
-    return path in used and (path == "direct" or "direct" not in used)
-
-
-class Run:
-    """relaycall -j of somebody; what it says is gathered while it runs."""
-
-    count = 0
-
-    def __init__(self, who, verb, *arguments, stdin=subprocess.DEVNULL, program=None):
-        Run.count += 1
-        self.stats = path(f"{who}-{Run.count}.json")
-        self.events, self.said = [], threading.Condition()
-        self.error_file = open(path(f"{who}-{Run.count}.err"), "w+")
-        extra = ["--stats", self.stats] if verb in ("call", "answer") else []
-        self.process = subprocess.Popen(
-            ["ip", "netns", "exec", f"{lab.LAB_NAME}-{PLACES[who]}", program or BUILDS.get(who, lab.LAB_BIN) + "/relaycall", "-j",
-             "--identity", path(who + ".id"), verb, *map(str, arguments), *extra],
-            stdin=stdin, stdout=subprocess.PIPE, stderr=self.error_file, text=True)
-        self.reader = threading.Thread(target=self.read, daemon=True)
-        self.reader.start()
-        RUNS.append(self)
-
-    def read(self):
-        for line in self.process.stdout:
-            with self.said:
-                self.events.append(json.loads(line))
-                self.said.notify_all()
-        with self.said:
-            self.events.append({"event": "end of output"})
-            self.said.notify_all()
-
-    def event(self, name, number=1, seconds=15):
-        """The number-th event of that name."""
-        seconds = lab.patient(seconds)
-
-        def found():
-            return [e for e in self.events if e.get("event") == name][number - 1:number]
-        with self.said:
-            self.said.wait_for(lambda: found() or self.events[-1:] == [{"event": "end of output"}], seconds)
-            if not found() and self.events[-1:] == [{"event": "end of output"}]:
-                raise AssertionError(f"relaycall ended before {name} number {number}: {self.events[-8:]}; {self.errors()}")
-            if not found():
-                raise AssertionError(f"no {name} number {number} within {seconds} s, only {self.events[-8:]}; {self.errors()}")
-            return found()[0]
-
-    def until(self, done, seconds):
-        """Whether done(events) came true in that time."""
-        with self.said:
-            return self.said.wait_for(lambda: done(self.events) or self.events[-1:] == [{"event": "end of output"}],
-                                      max(seconds, 0))
-
-    def last(self, name):
-        """Returns the newest event of that name, or {}."""
-        return next((event for event in reversed(list(self.events)) if event.get("event") == name), {})
-
-    def is_on(self, path):
-        """Tells whether it sends its voice on that path now. See `on`."""
-        return on(path, self.last("path").get("now", ""))
-
-    def hears(self, frames):
-        """Waits until so many more frames of voice have come."""
-        before = self.event("status", 1 + sum(event.get("event") == "status" for event in list(self.events)))["received"]
-        lab.wait_for(lambda: self.last("status")["received"] >= before + frames, 15,
-                     lambda: f"{frames} frames of voice: {self.events[-3:]}")
-
-    def wait(self, seconds):
-        seconds = lab.patient(seconds)
-        try:
-            code = self.process.wait(seconds)
-            lab.report_crash(self.process)
-            self.reader.join(5)  # what it said at the end is there, too
-            return code
-        except subprocess.TimeoutExpired:
-            return f"none within {seconds} s; it said {self.events[-3:]} {self.errors()}"
-
-    def interrupt(self):
-        self.process.send_signal(signal.SIGINT)
-
-    def say(self, line):
-        self.process.stdin.write(line + "\n")
-        self.process.stdin.flush()
-
-    def errors(self):
-        return pathlib.Path(self.error_file.name).read_text()
-
-    def records(self):
-        return [json.loads(line) for line in pathlib.Path(self.stats).read_text().splitlines()]
-
-    def record(self):
-        return self.records()[0]
-
-    def close(self):
-        if self.process.poll() is None:
-            self.process.kill()
-        self.process.wait()
-        lab.report_crash(self.process)
-        self.reader.join()
-        for stream in (self.process.stdin, self.process.stdout, self.error_file):
-            if stream:
-                stream.close()
+    close_all()
 
 
 def answer(who, *arguments, ask=False):

@@ -286,8 +286,8 @@ def timed(name, value, most, unit="ms", case=""):
 
 
 def run_checks(only=""):
-    """Runs what @check registered; ends the process. An argument on the command line selects by substring."""
-    only = only or (sys.argv[1] if len(sys.argv) > 1 else "")
+    """Runs what @check registered; ends the process. An argument or $CHECK selects by substring."""
+    only = only or (sys.argv[1] if len(sys.argv) > 1 else os.environ.get("CHECK", ""))
     failed = 0
     for title, function, differs in CHECKS:
         if only not in title:

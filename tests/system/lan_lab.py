@@ -1,18 +1,16 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """People who have turned the LAN on, on hosts of pairs.py that share a router's bridge."""
 import contextlib
-import itertools
 import pathlib
 import re
 import shutil
 
-import calls
 import lab
 import pairs
 import people
+from clients import Person
 
 GROUPS, PORT = ("239.255.177.29", "ff12::b11d"), 17477
-NUMBERS = itertools.count()
 
 
 def ip(space, *words):
@@ -57,41 +55,17 @@ def own_names(*hosts):
         yield write
 
 
-class Person:
-    """A new identity."""
-
-    def __init__(self, host, *id_options, lan="on"):
-        self.name = f"{host}{next(NUMBERS)}"
-        calls.PLACES[self.name] = host
-        self.folder = people.folder(self.name)
-        if lan:
-            self.run("lan", lan)
-        self.card = self.run("id", *id_options).events[0]["contact"]
-
-    def start(self, *arguments, **how):
-        return calls.Run(self.name, *arguments, **how)
-
-    def run(self, *arguments, code=0, says=""):
-        run = self.start(*arguments)
-        assert run.wait(30) == code and says in run.errors(), f"{arguments[0]}: {run.process.returncode} {run.errors()}"
-        return run
-
-    def waits(self, *arguments, until="lan", **how):
-        run = self.start(*arguments, **how)
-        run.event(until)
-        return run
-
-    def add(self, other):
-        self.run("contacts", "add", other.name, other.card)
-
-    def send(self, other, *arguments):
-        """Returns the outcome's event."""
-        return self.run("send", other.name, *arguments).events[-2]
+def person(host, *id_options, lan="on"):
+    """Returns a person with a new identity."""
+    made = Person(host, ends_by_kill=True)
+    if lan:
+        made.run("lan", lan)
+    return made.identify(*id_options)
 
 
 def contacts(first, second, *id_options):
     """Returns two people on these hosts who have stored each other's card."""
-    one, other = Person(first, *id_options), Person(second, *id_options)
+    one, other = person(first, *id_options), person(second, *id_options)
     one.add(other)
     other.add(one)
     return one, other

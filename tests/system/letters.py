@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """A client of docs/services.md, written from that page alone, and the two programs that it needs, on loopback."""
+import base64
 import ctypes
 import hashlib
 import http.client
@@ -206,6 +207,10 @@ listen = {self.place[0]}:{self.place[1]}
         """What contact cards have."""
         secret = (self.folder / "state/node.key").read_bytes()
         return sodium("crypto_scalarmult_base", 32, secret)
+
+    def options(self):
+        """Returns the options of `relaycall id` that choose this relay."""
+        return "--relay", "{}:{}".format(*self.place), "--relay-key", base64.urlsafe_b64encode(self.key()).decode().rstrip("=")
 
     def client(self, seconds=20, **how):
         """Connected, as soon as that is possible."""

@@ -1,22 +1,11 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """What tests of several relays do with them, within pairs.enter(..., relays=N)."""
-import json
-
 import calls
 import lab
 import pairs
 from lab import expect
 
-
-def told(relay, verb):
-    """What `relayctl -j VERB` says there."""
-    done = relay.ctl("-j", verb)
-    expect(f"relayctl {verb}", done.returncode, 0)
-    return json.loads(done.stdout)
-
-
-def key(relay):
-    return told(relay, "status")["registration"]["relay_key"]
+told, key, join = pairs.Relay.told, pairs.Relay.key, pairs.Relay.join
 
 
 def ip(space, *words):
@@ -60,14 +49,6 @@ def listen_at(relay, address):
     relay.start_controlplane()
     for name in more:
         relay.shell(f"lab_{name}_start")
-
-
-def join(relay, *lines):
-    """An open mesh."""
-    path = relay.directory / "blindrelay.conf"
-    path.write_text(path.read_text() + "\n".join(["[federation]", "mode = open", *lines, ""]))
-    done = relay.ctl("reload")
-    expect(f"reload: {done.stderr}", done.returncode, 0)
 
 
 def people(homes):

@@ -3,15 +3,12 @@
 import ctypes
 import hashlib
 import itertools
-import json
 import os
-import re
 import struct
-import subprocess
 import time
 
-import lab
 import token_client
+from clients import Person
 from letters import Refused
 from native_keys import SODIUM, Key, blake3, blake3_derive, clamp, reduced, scalar_op, sodium
 
@@ -109,26 +106,9 @@ def days_later(days):
             "ASAN_OPTIONS": "verify_asan_link_order=0"} if days else {}
 
 
-class User:
-    """A new identity of relaycall at a letters.Relay."""
-    made, days = itertools.count(), 0
+def user_at(relay, app=None):
+    """Returns a person with a new identity at a letters.Relay."""
+    return Person(None, relay, *["--app", app] * bool(app))
 
-    def __init__(self, relay, app=None):
-        self.relay, self.folder = relay, relay.folder / f"user-{next(self.made)}"
-        self.run("id", "--relay", "{}:{}".format(*relay.place), "--relay-key", token_client.text(relay.key()))
-        if app:
-            file = self.folder / "identity"
-            file.write_text(re.sub("namespace = .*", "namespace = " + token_client.text(namespace_of(app)), file.read_text()))
-        self.card = self.run("id")[0]["contact"]
 
-    def run(self, *words, code=0, says="", options=("-j",)):
-        """Returns the lines of JSON."""
-        done = subprocess.run([self.relay.bin / "relaycall", *options, "--identity", self.folder / "identity", *words],
-                              capture_output=True, text=True, check=False, timeout=lab.patient(60),
-                              env={**os.environ, **days_later(self.days)})
-        self.said = done.stdout + done.stderr
-        assert done.returncode == code and says in self.said, f"{words} ended with {done.returncode}: {self.said}"
-        return [json.loads(line) for line in done.stdout.splitlines() if options]
-
-    def texts(self):
-        return [event["text"] for event in self.run("mail") if event.get("event") == "text"]
+User = user_at  # for scripts outside the repository

@@ -235,6 +235,23 @@ class Relay:
         return subprocess.run([os.environ["LAB_BIN"] + "/relayctl", "-s", str(self.directory / "run/control.sock"), *arguments],
                               text=True, capture_output=True, check=False, timeout=20)
 
+    def told(self, verb):
+        """Returns what `relayctl -j VERB` says."""
+        return json.loads(_ok(self.ctl("-j", verb), f"relayctl {verb}"))
+
+    def key(self):
+        return self.told("status")["registration"]["relay_key"]
+
+    def options(self, option="--relay"):
+        """Returns the options of `relaycall id` that choose this relay."""
+        return option, self.address4, option + "-key", self.key()
+
+    def join(self, *lines):
+        """Joins an open mesh."""
+        with open(self.directory / "blindrelay.conf", "a") as file:
+            print("[federation]", "mode = open", *lines, sep="\n", file=file)
+        _ok(self.ctl("reload"), "reload")
+
     def configure(self, old, new):
         """Replaces text in its configuration file."""
         path = self.directory / "blindrelay.conf"

@@ -7,6 +7,7 @@ import wave
 import calls
 import lab
 import numpy
+from clients.run import COUNT
 from peer_program import Program
 
 RATE, PIECE = 48000, 4800
@@ -28,7 +29,7 @@ def join(who, room, *options, said=None):
         with wave.open(said, "w") as out:
             out.setparams((1, 2, RATE, 0, "NONE", ""))
             out.writeframes(second * 240)
-    recording = calls.path(f"{who}-{calls.Run.count}.wav")
+    recording = calls.path(f"{who}-{next(COUNT)}.wav")
     run = calls.Run(who, "room", "join", room, "--in", said, "--out", recording, *options, stdin=subprocess.PIPE)
     run.recording = recording
     run.event("entered", seconds=40)

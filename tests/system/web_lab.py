@@ -10,9 +10,9 @@ import select
 import subprocess
 
 import lab
-import mesh_lab
 import pairs
 import people
+from clients import Lab
 
 APP = "org.example.chat"
 SIZE = int(os.environ.get("MEGABYTES", 5)) * 10**6
@@ -31,24 +31,18 @@ for await (const line of readline.createInterface({input: process.stdin}))
 
 def enter(more_lines=""):
     """Returns the options of `open`, and bob's card."""
-    pairs.enter("a=none b=none", relays=2, front_lines="enabled = yes", services_lines="enabled = yes" + more_lines, quiet=1)
-    if lab.coturn():
-        lab.skip("relay-services is not coturn's")
-    own, far = pairs.relay(1), pairs.relay(2)
-    mesh_lab.join(own)
-    mesh_lab.join(far, f"seed = {mesh_lab.key(own)} {own.address4}")
+    own, _ = Lab("a=none b=none", relays=2, services=more_lines).relays
     (people.folder("app") / "package.json").write_text("{}")
     subprocess.run(["npm", "install", "--offline", "--silent", "--cache", people.place("cache"),
                     pathlib.Path(lab.ROOT, "build/npm/blindrelay.tgz")], cwd=people.place("app"), check=True)
-    lab.wait_for(lambda: all(mesh_lab.told(one, "mesh")["records"] == 1 for one in (own, far)), 30, "the mesh")
     people.folder("files")
-    return {"relay": own.address4, "key": mesh_lab.key(own), "app": APP}, person("bob", "--app", APP)
+    return {"relay": own.address4, "key": own.key(), "app": APP}, person("bob", "--app", APP)
 
 
 def person(who, *options):
     """Makes an identity for relaycall at the far relay, and returns its card."""
     people.HOSTS[who], far = "b", pairs.relay(2)
-    card = relaycall(who, "id", "--relay", far.address4, "--relay-key", mesh_lab.key(far), *options)[0]["contact"]
+    card = relaycall(who, "id", *far.options(), *options)[0]["contact"]
     relaycall(who, "mail", "--timeout", "60")
     return card
 

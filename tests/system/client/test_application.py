@@ -13,30 +13,12 @@ import sys
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import calls
 import lab
+from clients import Application
 from lab import check, expect
 
 lab.enter(registration_lines="keepalive = 2", front_lines="enabled = yes", services_lines="enabled = yes\n[names]\npuzzle = 8")
 calls.begin()
 DIR = pathlib.Path(lab.LAB_DIR)
-HEADER = re.search(r"enum br_event_type \{(.*?)\};", (lab.ROOT / "endpoint/client.h").read_text(), re.S)[1]
-TYPES = dict(enumerate(re.findall(r"^\tBR_(\w+)", HEADER, re.M), 1))
-
-
-class Application(calls.Run):
-    def __init__(self, who, *commands):
-        super().__init__(who, "run", stdin=subprocess.PIPE, program=lab.ROOT / "build/asan/tests/application")
-        self.say("\n".join(commands))
-
-    def all(self, kind):
-        return [event for event in list(self.events) if TYPES.get(event.get("type")) == kind]
-
-    def got(self, kind, count=1):
-        lab.wait_for(lambda: len(self.all(kind)) >= count, 30, lambda: f"{count} of {kind}: {self.events[-5:]} {self.errors()}")
-        return self.all(kind)
-
-    def quit(self):
-        self.process.stdin.close()
-        expect("exit and stderr", (self.wait(30), self.errors()), (0, ""))
 
 
 @check("the programs of the manual have 25 lines at most, and reach a contact who is away")

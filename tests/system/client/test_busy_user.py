@@ -15,7 +15,8 @@ import busy_user
 import lab
 import people
 import web_lab
-from busy_user import BusyUser, Client
+from busy_user import BusyUser
+from clients import Application
 from lab import check, expect
 from web_lab import Node, bob
 
@@ -25,7 +26,6 @@ web_lab.person("stranger", "--app", web_lab.APP)
 ALICE = BusyUser("alice", "a")
 ALICE.run("contacts", "add", "bob", BOB)
 bob("contacts", "add", "alice", ALICE.card)
-lab.AFTER_CHECK.append(people.close_all)
 
 
 @contextlib.contextmanager
@@ -41,7 +41,7 @@ def watch_reads(path):
 def _():
     people.waits("bob", "listen")
     people.waits("bob", "answer", "--auto", *people.QUIET)
-    with watch_reads(ALICE.records / "contacts") as was_read, Client("alice", "build/asan") as alice:
+    with watch_reads(ALICE.records / "contacts") as was_read, Application("alice") as alice:
         alice.say("set known true", "listen", "calls")
         alice.got("REGISTERED", 4)
         assert was_read()
@@ -58,7 +58,7 @@ def _():
 
 @check("a block that another process stores applies to the next letter")
 def _():
-    with Client("alice", "build/asan") as alice:
+    with Application("alice") as alice:
         alice.run("sync")
         for action in "block", "unblock":
             ALICE.run("contacts", action, "bob")

@@ -10,7 +10,6 @@ Arguments or CELLS choose cells: `all`, `text,hidden,sender,nat`, `letter,moved 
 """
 
 import contextlib
-import copy
 import json
 import os
 import pathlib
@@ -24,6 +23,7 @@ import lab
 import lan_lab
 import pairs
 import people
+from clients import Person
 from exposure_lab import KEYS, RELAYS, address, addresses
 from exposure_table import CONTACT, ROLES, SITUATIONS, choose
 from lab import expect
@@ -41,26 +41,18 @@ add rule ip stall in udp length > 1000 limit rate 1/hour burst 1 packets add @cu
 add rule ip stall in ip saddr @cut counter drop"""
 
 
-def events(run, name=None):
-    found = [json.loads(line) for line in re.findall(r"^(\{.*\})\n", run.said(), re.M)]
-    return [event for event in found if name in (None, event.get("event"))]
-
-
 def errors(run):
-    return [line for line in run.said().splitlines() if not line.startswith("{")]
+    return run.errors().splitlines()
 
 
-class Person:
-    """A new identity on a host whose packets are captured."""
+class Party(Person):
+    """The sender or the receiver of a cell. Its host's packets are captured."""
 
     def __init__(self, cell, role, stack):
         self.role, self.setting, self.relays = role, cell.setting_of(role), getattr(SITUATIONS[cell.situation], role)
-        self.who, self.stack, self.runs, self.tokens = f"{cell}-{role}", stack, [], ()
-        self.host = pairs.host(exposure_lab.host_name(cell.situation, role))
-        self.has_relay = self.relays != ("dead",)
-        people.HOSTS[self.who] = self.host.name
-        self.folder = people.folder(self.who)
-        self.capture = pairs.Destinations(self.host)
+        super().__init__(exposure_lab.host_name(cell.situation, role), name=f"{cell}-{role}")
+        self.stack, self.tokens, self.machine, self.has_relay = stack, (), pairs.host(self.host), self.relays != ("dead",)
+        self.capture = pairs.Destinations(self.machine)
         stack.callback(self.capture.stop)
         self.card = self.choose_relays(on_card=True)
         self.lan = SITUATIONS[cell.situation].lan
@@ -73,14 +65,9 @@ class Person:
 
     def start(self, verb, *arguments):
         tokens = self.tokens if verb in ("call", "answer", "send", "listen", "mail", "name", "devices", "room") else ()
-        self.runs.append(people.Run(self.who, "-j", verb, *arguments, *tokens))
-        self.stack.callback(self.runs[-1].close)
-        return self.runs[-1]
-
-    def run(self, *arguments):
-        run = self.start(*arguments)
-        run.ends(0)
-        return events(run)
+        run = super().start(verb, *arguments, *tokens)
+        self.stack.callback(run.close)
+        return run
 
     def choose_relays(self, on_card):
         options = [word for option, name in zip(("--relay", "--second-relay"), self.relays)
@@ -88,7 +75,7 @@ class Person:
         return self.run("id", *options)[0]["contact"]
 
     def get_tokens(self):
-        request, answer, tokens = (people.place(f"{self.who}.{end}") for end in ("request", "answer", "tokens"))
+        request, answer, tokens = (people.place(f"{self.name}.{end}") for end in ("request", "answer", "tokens"))
         self.run("token", "request", 40, request)
         answer.write_text(RELAYS[self.relays[0]].ctl("token", "issue", str(request)).stdout)
         self.run("token", "take", request, answer, tokens)
@@ -104,7 +91,7 @@ class Person:
             self.run("mail", "--dir", self.folder)
 
     def subscribe(self):
-        self.device, file = Device(exposure_lab.PROVIDERS[self.relays[0]], "web", calls=True), people.place(self.who + ".json")
+        self.device, file = Device(exposure_lab.PROVIDERS[self.relays[0]], "web", calls=True), people.place(self.name + ".json")
         file.write_text(json.dumps(self.device.subscription))
         self.run("wake", "on", file)
         self.run("wake", "push", self.device.next().payload)
@@ -118,18 +105,8 @@ class Person:
             self.choose_relays(on_card=False)
         return room["card"]
 
-    def add_device(self):
-        """Returns a further device on the same host, so that one capture sees both."""
-        further = copy.copy(self)
-        further.who, further.runs = self.who + "2", []
-        further.folder, people.HOSTS[further.who] = people.folder(further.who), self.host.name
-        joining = further.start("devices", "join", self.run("id")[0]["contact"]).says("device_code")
-        self.run("devices", "add", events(joining)[0]["device_code"])
-        joining.ends(0)
-        return further
-
     def shown(self, name):
-        return [event for run in self.runs for event in events(run, name)]
+        return [event for run in self.runs for event in run.all(name)]
 
     def received(self):
         """Returns the texts, then the contents of the files."""
@@ -139,16 +116,16 @@ class Person:
     def check_destinations(self, other):
         seen, allowed = self.capture.addresses(), addresses(self.relays)
         if self.setting == "direct":
-            allowed |= {self.host.uplink["gateway4"], self.host.uplink["gateway6"], SSDP}  # port mapping
+            allowed |= {self.machine.uplink["gateway4"], self.machine.uplink["gateway6"], SSDP}  # port mapping
             allowed |= set(lan_lab.GROUPS if self.lan else ())
             if other.setting == "direct":  # otherwise this person must not know the address
-                allowed |= {other.host.outside4, other.host.address4, other.host.address6}
-                allowed |= lan_lab.link_local(other.host.name) if self.lan else set()
+                allowed |= {other.machine.outside4, other.machine.address4, other.machine.address6}
+                allowed |= lan_lab.link_local(other.host) if self.lan else set()
             if not (self.has_relay and other.has_relay) and any(re.search(SAYS_DETOUR, run.said()) for run in self.runs):
                 allowed |= addresses(other.relays)
             if any("the room's relay" in line and "sees your address" in line for run in self.runs for line in errors(run)):
                 allowed |= addresses(other.relays[:1])
-        names = {one: f"relay {name}" for name in RELAYS for one in addresses([name])} | {other.host.outside4: "the contact"}
+        names = {one: f"relay {name}" for name in RELAYS for one in addresses([name])} | {other.machine.outside4: "the contact"}
         assert seen <= allowed, f"the {self.role} ({self.setting}) sent to {sorted(names.get(a, a) for a in seen - allowed)}"
         if self.has_relay or self.role == "sender":
             assert seen, f"the capture of the {self.role} is empty"
@@ -161,7 +138,7 @@ class Attempt:
         self.situation = SITUATIONS[cell.situation]
         self.to, self.wanted = "receiver", []
         self.failure = self.situation.fails(cell)
-        self.sender, self.receiver = (Person(cell, role, stack) for role in ROLES)
+        self.sender, self.receiver = (Party(cell, role, stack) for role in ROLES)
         self.sender.add(self.receiver)
         self.receiver.add(self.sender)
         self.receiver.fetch()  # leaves prekeys
@@ -218,7 +195,7 @@ class Attempt:
         else:
             assert both_hear(), f"the call ended without voice: {errors(calling)}"
             answering.ends(0)
-            self.check_hops(events(calling, "hidden"))
+            self.check_hops(calling.all("hidden"))
 
     def send(self, messages, *options, stored=False):
         """Sends texts and files. Each arrives once, and a letter's receipt returns. After a refusal nothing arrives."""
@@ -230,11 +207,11 @@ class Attempt:
             self.check_end(run)
             if self.failure:
                 break
-            expect(f"result after {errors(run)}", events(run)[-1]["result"], "kept" if stored else "sent")
+            expect(f"result after {errors(run)}", run.all()[-1]["result"], "kept" if stored else "sent")
             wanted.append(message if is_text else message.read_bytes())
             if not stored:
-                self.check_hops(events(run)[-1:])
-                expect("use of the LAN", events(run)[-1].get("way") == "lan",
+                self.check_hops(run.all()[-1:])
+                expect("use of the LAN", run.all()[-1].get("way") == "lan",
                        self.situation.lan and self.sender.setting == self.receiver.setting == "direct")
         if self.situation.asleep:
             expect("urgency of the push", self.receiver.device.next().headers["urgency"], "normal")
@@ -250,7 +227,7 @@ class Attempt:
     def text(self):
         self.send(["first", "second"])  # the first one starts a thread, so a hidden second one takes a box
         if self.situation.silent and self.sender.setting != "hidden":
-            host = self.receiver.host.name
+            host = self.receiver.host
             expect("nft", lab.run_in(host, "nft", STALL).stderr, "")
             self.receiver.stack.callback(lab.run_in, host, "nft", "delete table ip stall")
             self.send(["long" * 300], "--now")
@@ -279,7 +256,7 @@ class Attempt:
     def room(self):
         def all_hear():
             return all(any(alone or any(member["received"] >= 10 for member in status["members"])
-                           for status in events(run, "status")) for run in runs)
+                           for status in run.all("status")) for run in runs)
 
         card, alone = self.receiver.make_room(), self.failure or self.situation.away
         runs = [] if alone else [self.receiver.start("room", "join", card, *people.QUIET).says('"entered"')]

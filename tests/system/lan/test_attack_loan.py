@@ -42,7 +42,7 @@ def is_answered(sock, loan, seconds=10):
 
 @check("a host without an uplink calls, writes and listens through its neighbour, also after that has restarted")
 def _():
-    (lender, bob), carol = lan_lab.contacts("a", "b", *RELAY), lan_lab.Person("c", *RELAY, lan=None)
+    (lender, bob), carol = lan_lab.contacts("a", "b", *RELAY), lan_lab.person("c", *RELAY, lan=None)
     lending = lender.waits("listen", "--lend", until="lending")
     listening = bob.waits("listen", "--borrow", until="registered")
     carol.run("send", bob.card, "--now", "--text", "there")
@@ -61,7 +61,7 @@ def _():
     lender.waits("lan", "lend", until="lending")
     calling.hears(100)
     mesh_lab.hang_up(calling, answering)
-    card = carol.run("room", "new", "work").events[0]["card"]
+    card = carol.run("room", "new", "work")[0]["card"]
     meeting = [room_lab.join(carol.name, card, "--auto"), room_lab.join(bob.name, card, "--borrow")]
     room_lab.together(meeting)
     room_lab.hear(meeting, 25)
@@ -70,7 +70,7 @@ def _():
 
 @check("a listener goes on by its own uplink when its lender has left")
 def _():
-    (lender, bob), carol = lan_lab.contacts("a", "e", *RELAY), lan_lab.Person("c", *RELAY, lan=None)
+    (lender, bob), carol = lan_lab.contacts("a", "e", *RELAY), lan_lab.person("c", *RELAY, lan=None)
     lending = lender.waits("lan", "lend", until="lending")
     listening = bob.waits("listen", "--borrow", until="registered")
     assert f"{lender.name} lends" in listening.errors(), listening.errors()
@@ -83,7 +83,7 @@ def _():
 
 @check("only four contacts get a loan, only for the lender's relay, and only their host can use it")
 def _():
-    lender, stranger, *others = lan_lab.Person("a", *RELAY), *(lan_lab.Person("e") for _ in range(6))
+    lender, stranger, *others = lan_lab.person("a", *RELAY), *(lan_lab.person("e") for _ in range(6))
     for other in others:
         lender.add(other)
     lender.waits("lan", "lend", until="lending")
@@ -118,7 +118,7 @@ def _():
 def _():
     _, bob = lan_lab.contacts("a", "b", *RELAY)
     listening = bob.start("answer", "--auto", "--borrow", *people.QUIET)
-    lan_lab.Person("b", *RELAY[:2]).run("listen", "--borrow", code=2, says="key of your relay")
+    lan_lab.person("b", *RELAY[:2]).run("listen", "--borrow", code=2, says="key of your relay")
     lab.wait_for(lambda: "no contact on this network lends" in listening.errors(), 10, listening.errors)
 
 

@@ -30,7 +30,7 @@ def converse(*hosts):
     alice, bob = lan_lab.contacts(*hosts)
     listening = bob.waits("listen", "--dir", bob.folder)
     call = lan_lab.talk(alice, bob)
-    expect("found", sorted((one["name"], one["takes"]) for one in alice.run("lan").events[:-1]),
+    expect("found", sorted((one["name"], one["takes"]) for one in alice.run("lan")),
            [(bob.name, "calls"), (bob.name, "messages")])
     expect("lost frames", mesh_lab.hang_up(*call), [0, 0])
     for number, text in enumerate(("grüß dich", "", "x" * 65536), 1):

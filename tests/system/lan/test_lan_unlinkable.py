@@ -34,7 +34,7 @@ def captured(frames, *types):
 
 @check("no two announcements share any content, and their size tells nothing")
 def _():
-    (alice, bob), carol = lan_lab.contacts("a", "b"), lan_lab.Person("e")
+    (alice, bob), carol = lan_lab.contacts("a", "b"), lan_lab.person("e")
     carol.add(bob)
     carol.add(alice)
     bob.waits("listen")
@@ -61,7 +61,7 @@ def _():
     seek = honest.make_seek()
     expect("alice", honest.ask(seek), "messages")
     expect("a replay from another address", Peer("e", alice, bob).ask(seek), "noise")
-    expect("a stranger", Peer("e", lan_lab.Person("e"), bob).ask(), "noise")
+    expect("a stranger", Peer("e", lan_lab.person("e"), bob).ask(), "noise")
     for to in honest.listener, (honest.listener[0], lan_lab.PORT):
         expect("a SEEK that may have passed a router", honest.ask(to=to, seconds=SILENCE_S), None)
 
@@ -69,7 +69,7 @@ def _():
 @check("a running listener follows each change of the contacts at once")
 def _():
     alice, bob = lan_lab.contacts("a", "b")
-    bob.add(lan_lab.Person("e"))
+    bob.add(lan_lab.person("e"))
     bob.waits("answer", "--auto", *people.QUIET)
     peer = Peer("a", alice, bob)
     for action, *more, wanted in (("privacy", "relay", "noise"), ("privacy", "hidden", "noise"), ("privacy", "direct", "calls"),
@@ -82,7 +82,7 @@ def _():
 
 @check("a recorded offer does not ring, even with a fresh tag; with another contact's tag it gets no answer")
 def _():
-    (alice, bob), carol = lan_lab.contacts("a", "b"), lan_lab.Person("e")
+    (alice, bob), carol = lan_lab.contacts("a", "b"), lan_lab.person("e")
     bob.add(carol)
     frames = lab.Frames("b", "u0")
     mesh_lab.hang_up(*lan_lab.talk(alice, bob))
@@ -100,7 +100,7 @@ def _():
 @check("no datagram of the LAN leaves by default, or with --no-lan, --relay-only or --cover")
 def _():
     relay = "--relay", pairs.relay().address4
-    (alice, bob), carol = lan_lab.contacts("a", "b", *relay), lan_lab.Person("b", *relay, lan=None)
+    (alice, bob), carol = lan_lab.contacts("a", "b", *relay), lan_lab.person("b", *relay, lan=None)
     carol.add(alice)
     frames = lab.Frames("b", "u0")
     for person, *options in (carol,), (bob, "--no-lan"), (bob, "--relay-only"), (bob, "--cover", "call"):

@@ -28,16 +28,10 @@ def unmount():
         subprocess.run(["umount", "-l", MOUNTS.pop()], check=False)
 
 
-def plain(who, *arguments, stdout=None):
+def plain(who, *arguments, **how):
     """relaycall as people see it; listen is there when it says so."""
-    log = open(calls.path(f"{who}-{len(calls.RUNS)}-plain"), "w+b")
-    process = subprocess.Popen(
-        ["ip", "netns", "exec", f"{lab.LAB_NAME}-{calls.PLACES[who]}", lab.LAB_BIN + "/relaycall", "--identity",
-         calls.path(who + ".id"), *map(str, arguments)], stdin=subprocess.DEVNULL, stdout=stdout or log, stderr=log)
-
-    def said():
-        return pathlib.Path(log.name).read_text(errors="replace")
-    return process, said
+    run = calls.Run(who, *arguments, as_json=False, **how)
+    return run.process, run.said
 
 
 def listen(*arguments):

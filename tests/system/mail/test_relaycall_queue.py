@@ -13,6 +13,7 @@ from typing import Any
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import calls
+import clients
 import lab
 from lab import check, expect
 
@@ -20,7 +21,7 @@ lab.enter(front_lines="enabled = yes", services_lines="enabled = yes")
 calls.begin()
 
 
-def finish(started: calls.Run, code: int = 0, said: str = "") -> list[dict[str, Any]]:
+def finish(started: clients.Run, code: int = 0, said: str = "") -> list[dict[str, Any]]:
     seen, errors = started.wait(60), started.errors()
     assert seen == code and said in errors, f"exit {seen}: {errors}"
     return list(started.events[:-1])
@@ -30,7 +31,7 @@ def run(who: str, *arguments: str, code: int = 0, said: str = "") -> list[dict[s
     return finish(calls.Run(who, *arguments), code, said)
 
 
-def queue(text: str, *more: str) -> calls.Run:
+def queue(text: str, *more: str) -> clients.Run:
     return calls.Run("alice", "send", "bob", "--queue", "--text", text, *more)
 
 

@@ -36,8 +36,7 @@ SHORT_FINDS = {}  # of the running check: {what: where}
 
 
 def end():
-    while calls.RUNS:
-        calls.RUNS.pop().close()
+    calls.close_all()
 
 
 lab.AFTER_CHECK.append(end)

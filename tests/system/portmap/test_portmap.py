@@ -176,8 +176,7 @@ def begin_calls():
 
 
 def close_calls():
-    while calls.RUNS:
-        calls.RUNS.pop().close()
+    calls.close_all()
 
 
 def talk(caller, callee, *arguments, path="direct"):

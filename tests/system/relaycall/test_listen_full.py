@@ -59,7 +59,7 @@ def _():
     lab.expect("exit of the next sender", send_text().wait(30), 0)
     for sender in stalled:
         sender.wait(30)
-    said = pathlib.Path(bob.error_file.name).read_text()
+    said = bob.errors()
     lab.expect("stalled transfers", said.count("has sent nothing for 90 s"), SLOTS)
     assert "16 transfers are running" in said, said
 

@@ -15,7 +15,6 @@ import struct
 import subprocess
 import sys
 import termios
-import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import calls
@@ -28,12 +27,8 @@ FAKETIME = "/usr/lib/x86_64-linux-gnu/faketime/libfaketime.so.1"
 
 def start(who, *arguments, **how):
     """relaycall without -j: what it says is in the file that is returned as well."""
-    log = pathlib.Path(calls.path(f"{who}-{time.monotonic_ns()}"))
-    with open(log, "wb") as out:
-        process = subprocess.Popen(
-            ["ip", "netns", "exec", f"{lab.LAB_NAME}-{calls.PLACES[who]}", lab.LAB_BIN + "/relaycall", "--identity",
-             calls.path(who + ".id"), *map(str, arguments)], stdin=subprocess.DEVNULL, stdout=out, stderr=out, **how)
-    return process, log
+    run = calls.Run(who, *arguments, as_json=False, **how)
+    return run.process, run.log
 
 
 def send(number=0, *options):

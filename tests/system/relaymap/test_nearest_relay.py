@@ -14,11 +14,12 @@ import sys
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import calls
 import lab
+import lan_lab
 import mesh_lab
 import pairs
 import people
 from lab import check, expect
-from lan_lab import Person, ip
+from lan_lab import ip
 
 pairs.enter("a=cone b=cone c=cone", relays=2, front_lines="enabled = yes")
 if lab.coturn():
@@ -37,7 +38,7 @@ for line in ("link set detour0 up", "link set detour1 up", f"route add {FAR.addr
 
 
 def relays_of(person, *options):
-    return [relay["addresses"][0].split(":")[0] for relay in person.run("id", *options).events[0]["relays"]]
+    return [relay["addresses"][0].split(":")[0] for relay in person.run("id", *options)[0]["relays"]]
 
 
 def call(caller, callee, *options, relays=1):
@@ -49,7 +50,7 @@ def call(caller, callee, *options, relays=1):
 @check("a new identity takes the nearest of its relays, or of those that its relay lists")
 def _():
     for options in BOTH, BOTH[:2]:
-        person = Person("a", *options, "--nearest", lan=None)
+        person = lan_lab.person("a", *options, "--nearest", lan=None)
         expect("relays", relays_of(person), [NEAR.address4, FAR.address4])
     expect("a second time", relays_of(person, "--nearest"), [NEAR.address4, FAR.address4])
     expect("first lease", person.waits("listen", until="registered").event("registered")["relay"], NEAR.address4 + ":3478")
@@ -60,7 +61,7 @@ def _():
     pairs.delay(100)
     pairs.wire().set("detour", delay=10)
     try:
-        expect("relays", relays_of(Person("a", *BOTH, "--nearest", lan=None)), [FAR.address4, NEAR.address4])
+        expect("relays", relays_of(lan_lab.person("a", *BOTH, "--nearest", lan=None)), [FAR.address4, NEAR.address4])
     finally:
         pairs.delay(0)
         pairs.wire().set("detour", delay=150)
@@ -68,7 +69,7 @@ def _():
 
 @check("a strict privacy setting keeps listed relays out, and a silent relay is reported")
 def _():
-    person, other = (Person("a", *BOTH[:2], lan=None) for _ in range(2))
+    person, other = (lan_lab.person("a", *BOTH[:2], lan=None) for _ in range(2))
     person.add(other)
     person.run("contacts", "privacy", other.name, "relay")
     capture = pairs.Destinations(pairs.host("a"))
@@ -80,8 +81,8 @@ def _():
 @check("a new room takes the nearer relay, unless hidden members could not reach it there")
 def _():
     def room_of(*options):
-        person = Person("a", *options, lan=None)
-        return person, next(one for one in person.run("room", "new", "work").events if "card" in one)["relay"]
+        person = lan_lab.person("a", *options, lan=None)
+        return person, next(one for one in person.run("room", "new", "work") if "card" in one)["relay"]
 
     owner, relay = room_of(*BOTH)
     expect("the room's relay", relay, NEAR.address4 + ":3478")
@@ -93,7 +94,7 @@ def _():
 
 @check("a call takes the leg of the nearer relay, although that is the second on the card")
 def _():
-    sides = call(Person("a", *BOTH, lan=None), Person("b", *BOTH, lan=None), "--relay-only", relays=2)
+    sides = call(lan_lab.person("a", *BOTH, lan=None), lan_lab.person("b", *BOTH, lan=None), "--relay-only", relays=2)
     sides[0].hears(50)
     lab.wait_for(lambda: all(side.last("path").get("now") == "second relay" for side in sides), 15,
                  lambda: str([side.last("path") for side in sides]))
@@ -104,7 +105,7 @@ def _():
 def _():
     rule = f"table wall {{ chain c {{ type filter hook forward priority 0; ip daddr {NEAR.address4} ip protocol udp drop; }}; }}"
     expect("nft", lab.run_in(pairs.host("c").routers[0], "nft", rule).returncode, 0)
-    caller, callee = (Person(host, "--relay", NEAR.address4, lan=None) for host in "cb")
+    caller, callee = (lan_lab.person(host, "--relay", NEAR.address4, lan=None) for host in "cb")
     named = "--stun", "stun:" + FAR.address4
     for options, path in ((), "relay"), ((*named, "--relay-only"), "relay"), (named, "direct"):
         capture = pairs.Destinations(pairs.host("c"))

@@ -73,7 +73,7 @@ def _():
 
 @check("relaycall refuses a card that is not the owner's, or of another application")
 def _():
-    user = names.User(RELAY)
+    user = names.user_at(RELAY)
     for text, card, code, says in (("borrowed", names.card_of(BOB), 4, "no valid contact card"),
                                    ("foreign", names.card_of(ALICE, "org.example.chat"), 4, "another application"),
                                    ("honest", names.card_of(ALICE), 0, "found")):

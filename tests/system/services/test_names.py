@@ -2,7 +2,6 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Names as users of relaycall and an operator meet them, over a year."""
 # light
-import copy
 import json
 import os
 import pathlib
@@ -16,8 +15,9 @@ import ceph_lab
 import letters
 import names
 import token_client
+from clients import Person
 from lab import check, expect, patient, run_checks, wait_for
-from names import User
+from names import user_at
 
 LINES = "[store]\nreserve = 0\n[names]\npuzzle = 8\nlast-writer = Org.Example.Open\n"
 RELAY = letters.Relay(LINES)
@@ -26,11 +26,11 @@ STORE = RELAY.folder / "state-store"
 
 def card_of(name, app=None):
     """Returns the card that a stranger finds."""
-    return User(RELAY, app).run("name", "find", name)[0]["card"]
+    return user_at(RELAY, app).run("name", "find", name)[0]["card"]
 
 
 def owner_of(name, app=None):
-    user = User(RELAY, app)
+    user = user_at(RELAY, app)
     user.run("name", "claim", name)
     user.run("mail")
     return user
@@ -44,7 +44,7 @@ def go_to_day(day):
         shutil.rmtree(STORE / "letters")
         shutil.rmtree(STORE / "blobs")
     RELAY.start("services", **names.days_later(day)).client().close()
-    User.days = day
+    Person.environment = names.days_later(day)
 
 
 def reload(lines, is_served):
@@ -59,20 +59,20 @@ def reload(lines, is_served):
 
 @check("a text and a file reach a name, however it is typed, after one lookup")
 def _():
-    alice, bob = owner_of("Alice"), User(RELAY)
+    alice, bob = ALICE, user_at(RELAY)
     for typed in "@alice", "\ufeff @ALICE\r\n":
         expect("result", [one["result"] for one in bob.run("send", typed, "--later", "--text", "hi")], ["kept"])
     expect("texts", alice.texts(), ["hi", "hi"])
     wait_for(lambda: "2 answered" in RELAY.relayctl("names").stdout, 20, lambda: RELAY.relayctl("names").stdout)
     assert "1 claimed" in RELAY.relayctl("names").stdout
-    bob.run("send", alice.run("name")[0]["address"], "--later", __file__, says="your contact @alice", options=())
+    bob.run("send", alice.run("name")[0]["address"], "--later", __file__, says="your contact @alice", as_json=False)
     alice.run("mail", "--dir", alice.folder)
     expect("file", (alice.folder / "test_names.py").read_bytes(), pathlib.Path(__file__).read_bytes())
 
 
 @check("a signal ends a claim in the middle of its puzzle")
 def _():
-    user = User(RELAY)
+    user = user_at(RELAY)
     reload(LINES + "enabled = no\n", False)
     reload(LINES.replace("puzzle = 8", "puzzle = 26"), True)
     try:
@@ -87,8 +87,8 @@ def _():
 
 @check("mistakes get their reason")
 def _():
-    user = User(RELAY)
-    user.run("name", says="you have no name", options=())
+    user = user_at(RELAY)
+    user.run("name", says="you have no name", as_json=False)
     user.run("name", "claim", "alice", code=4, says="another identity")
     user.run("name", "release", "alice", code=4, says="another identity")
     user.run("send", "@nobody", "--text", "hi", code=4, says='"unknown name"')
@@ -102,13 +102,13 @@ def _():
 
 @check("a transfer needs both owners, and redirects no existing contact")
 def _():
-    giver, heir, friend = owner_of("shop"), User(RELAY), User(RELAY)
+    giver, heir, friend = owner_of("shop"), user_at(RELAY), user_at(RELAY)
     friend.run("contacts", "add", "@g", giver.card)  # no valid name, and a valid contact
     expect("contact", friend.run("name", "find", "shop")[0]["contact"], "@g")
     giver.run("name", "give", "shop", heir.card)
-    giver.run("name", "claim", "shop", says="is yours until", options=())
+    giver.run("name", "claim", "shop", says="is yours until", as_json=False)
     heir.run("name", "claim", "shop", code=4)
-    giver.run("name", "give", "shop", heir.card, says="relaycall name claim @shop@", options=())
+    giver.run("name", "give", "shop", heir.card, says="relaycall name claim @shop@", as_json=False)
     expect("before the heir has signed", card_of("shop"), giver.card)
     friend.run("name", "claim", "shop", code=4)
     heir.run("name", "claim", "shop")
@@ -124,18 +124,18 @@ def _():
 
 @check("each application has its own names")
 def _():
-    User(RELAY, "org.example.chat").run("name", "find", "alice", code=4, says="no such name")
+    user_at(RELAY, "org.example.chat").run("name", "find", "alice", code=4, says="no such name")
     other = owner_of("alice", "org.example.chat")
     expect("card", card_of("alice", "org.example.chat"), other.card)
-    other.run("name", "give", "alice", User(RELAY).card, code=2, says="application")
+    other.run("name", "give", "alice", user_at(RELAY).card, code=2, says="application")
 
 
 @check("a name at another relay is asked for there only if no contact's setting forbids it")
 def _():
     with letters.Relay().start() as far:
         far.client().close()
-        user, address = User(far), "@alice@{}:{}".format(*RELAY.place)
-        user.run("contacts", "add", "shy", User(far).card)
+        user, address = user_at(far), "@alice@{}:{}".format(*RELAY.place)
+        user.run("contacts", "add", "shy", user_at(far).card)
         user.run("contacts", "privacy", "shy", "relay")
         user.run("name", "find", address, code=3, says="#KEY")
         user.run("contacts", "remove", "shy")
@@ -146,28 +146,18 @@ def labels(user):
     return [one["name"] for one in user.run("contacts")]
 
 
-def new_device(user):
-    device = copy.copy(user)
-    device.folder = user.folder / "device"
-    with subprocess.Popen(["timeout", str(patient(30)), RELAY.bin / "relaycall", "-j", "--identity", device.folder / "identity",
-                           "devices", "join", user.card], stdout=subprocess.PIPE) as joining:
-        user.run("devices", "add", json.loads(joining.stdout.readline())["device_code"])
-        joining.communicate()
-    return device
-
-
 @check("an address with a key gives its unchecked host to no contact, also if release 0.3 has stored it")
 def _():
     with letters.Relay(LINES).start() as far:
         far.client().close()
-        shop, mallory = User(far), owner_of("help")
+        shop, mallory = user_at(far), owner_of("help")
         true = shop.run("name", "claim", "help")[0]["address"].split("#")[0]
         shop.run("mail")
         own = mallory.run("name")[0]["address"]
         key = own.split("#")[1]
         forged, label = f"{true}#{key}", f"@help#{key[:22]}"
         for is_stored in False, True:
-            user = User(RELAY)
+            user = user_at(RELAY)
             user.run("name", "find", forged)
             if is_stored:
                 (user.folder / "contacts").write_text(f"{true} = {mallory.card}\n")
@@ -180,7 +170,7 @@ def _():
             user.run("contacts", "remove", name)
         user.run("contacts", "add", true, mallory.card)
         expect("a name that the user has chosen", labels(user), [true])
-        expect("at an own relay", User(RELAY).run("name", "find", own)[0]["contact"], own.split("#")[0])
+        expect("at an own relay", user_at(RELAY).run("name", "find", own)[0]["contact"], own.split("#")[0])
         user.run("name", "claim", true.replace("help", "mine"))
         user.run("name", "claim", forged.replace("help", "mine", 1))
         expect("names that are renewed", len(user.run("name")), 2)
@@ -188,22 +178,22 @@ def _():
 
 @check("a long host is not truncated to look like another")
 def _():
-    user, shown = User(RELAY), "@alice@" + "x" * 49 + ".invalid"
+    user, shown = user_at(RELAY), "@alice@" + "x" * 49 + ".invalid"
     card = user.run("name", "find", "alice")[0]["card"]
     book = json.loads((user.folder / "names").read_text())
     book["found"] = {shown + ".other.invalid": book["found"]["@alice"]}
     (user.folder / "names").write_text(json.dumps(book))
     (user.folder / "contacts").write_text(f"{shown} = {card}\n")
     assert labels(user)[0].startswith("@alice#"), labels(user)
-    expect("on a new device", labels(new_device(user)), labels(user))
+    expect("on a new device", labels(user.add_device()), labels(user))
 
 
 @check("a device that has joined under release 0.3 shows only the hosts that it has checked")
 def _():
-    shop, mallory, user = owner_of("bakery"), owner_of("mallory"), User(RELAY)
+    shop, mallory, user = owner_of("bakery"), owner_of("mallory"), user_at(RELAY)
     true = user.run("name", "find", "@bakery@{}:{}".format(*RELAY.place))[0]["contact"]
     (user.folder / "contacts.marks").unlink()  # 0.3 marks no names
-    device = new_device(user)
+    device = user.add_device()
     expect("from a current first device", labels(device), [true])
     for owner in shop, mallory:
         for record in "contacts.marks", "names":
@@ -214,7 +204,7 @@ def _():
         device.run("send", true, "--later", "--text", "hello")
         expect("texts", (shop.texts(), mallory.texts()), (["hello"], []))
         expect("labels", labels(device), [true] if owner is shop else [label, true])
-    device.run("contacts", "accept", true, User(RELAY).card)
+    device.run("contacts", "accept", true, user_at(RELAY).card)
     expect("with a new identity", labels(device), [label, true])
 
 
@@ -222,7 +212,7 @@ def _():
 def _():
     with letters.Relay(LINES).start() as far:
         far.client().close()
-        user, bob = User(RELAY), owner_of("moving")
+        user, bob = user_at(RELAY), owner_of("moving")
         user.run("contacts", "add", "bob", bob.card)
         there = "{}:{}".format(*far.place), token_client.text(far.key())
         here = "{}:{}".format(*RELAY.place), token_client.text(RELAY.key())
@@ -248,7 +238,7 @@ def _():
 @check("a reload switches names off and on")
 def _():
     reload(LINES + "enabled = no", False)
-    User(RELAY).run("name", "find", "alice", code=3, says="does not offer names")
+    user_at(RELAY).run("name", "find", "alice", code=3, says="does not offer names")
     reload(LINES, True)
     card_of("alice")
 
@@ -285,7 +275,7 @@ def _():
         os.chown(path, os.geteuid(), os.getegid())
     RELAY.start().client().close()
     expect("card", card_of("alice"), before)
-    User(RELAY).run("name", "find", "late", code=4)
+    user_at(RELAY).run("name", "find", "late", code=4)
     go_to_day(2)
     late.run("mail")
     expect("card", card_of("late"), late.card)
@@ -301,7 +291,7 @@ def _():
 
 @check("fetching renews a name; a released or expired one is kept for 7 days")
 def _():
-    keeper, idle, leaver, other = owner_of("kept"), owner_of("idle"), owner_of("left"), User(RELAY)
+    keeper, idle, leaver, other = owner_of("kept"), owner_of("idle"), owner_of("left"), user_at(RELAY)
     idle.run("name", "claim", "back")
     keeper.run("name", "give", "kept", other.card)
     for _ in range(2):
@@ -321,7 +311,7 @@ def _():
     expect("cards", (card_of("kept"), card_of("back")), (keeper.card, idle.card))
     other.run("name", "claim", "kept")
     go_to_day(400)
-    User(RELAY).run("name", "claim", "last")
+    user_at(RELAY).run("name", "claim", "last")
     wait_for(lambda: RELAY.relayctl("names").stdout.split()[1:3] == ["names", "1"], 20, lambda: RELAY.relayctl("names").stdout)
 
 
@@ -335,10 +325,11 @@ def _():
     checked = RELAY.relayctl("store", "check", *config)
     expect("check", (checked.returncode, "records/0" in checked.stderr), (1, True))
     assert "damaged" in RELAY.relayctl("store", "backup", RELAY.folder / "damaged", *config).stderr
-    RELAY.start("services", **names.days_later(User.days)).client().close()
+    RELAY.start("services", **Person.environment).client().close()
     owner_of("anew")
 
 
 with RELAY.start():
     RELAY.client().close()
+    ALICE = owner_of("Alice")
     run_checks()

@@ -13,8 +13,9 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import ceph_lab
 import lab
 import shared_store
+from clients import Person
 from lab import check, expect, patient, run_checks, wait_for
-from names import User
+from names import days_later, user_at
 from shared_store import Machine, clock
 
 STACK = contextlib.ExitStack()
@@ -25,11 +26,11 @@ A = STACK.enter_context(Machine(LINES + "30", f"{CEPH.client_conf(ceph_lab.PATIE
 
 def paying_user():
     """Returns a user with ten tokens, and the option that names them."""
-    user = User(A)
+    user = user_at(A)
     request, answer, tokens = (user.folder / name for name in ("request", "answer", "tokens"))
-    user.run("token", "request", "10", request, options=())
+    user.run("token", "request", "10", request, as_json=False)
     answer.write_text(wait_for(lambda: A.relayctl("token", "issue", request).stdout, 60, "tokens"))
-    user.run("token", "take", request, answer, tokens, options=())
+    user.run("token", "take", request, answer, tokens, as_json=False)
     return user, ("--tokens", tokens)
 
 
@@ -51,7 +52,7 @@ def _():
 def _():
     B.kill("services", signal.SIGTERM)
     B.start("services", **clock("+300")).says("clock differs by more than 60 s from")
-    User(B).run("mail", code=3, says="try again later")
+    user_at(B).run("mail", code=3, says="try again later")
     A.says("takes letters")
     B.kill("services", signal.SIGTERM)
 
@@ -84,7 +85,7 @@ def _():
     for machine in A, B:
         machine.says("takes letters")
     lab.stays(lambda: max(map(shared_store.first_epoch, (A, B))) <= today, 4, "the keys of the letter")
-    User.days = 10
+    Person.environment = days_later(10)
     expect("texts", [event["text"] for event in OWNER.run("mail", *OWNS) if "text" in event], ["after all"])
 
 

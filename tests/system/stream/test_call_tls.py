@@ -40,8 +40,7 @@ def expect_asked(through, host):
 
 
 def end():
-    while calls.RUNS:
-        calls.RUNS.pop().close()
+    calls.close_all()
 
 
 lab.AFTER_CHECK.append(end)
