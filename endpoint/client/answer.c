@@ -32,7 +32,7 @@ struct answering {
 	struct calling calling;
 	struct conversation conversation;
 	struct mail_watch letters;
-	uv_timer_t look;           // at a call that rings or is held
+	struct timer look;         // at a call that rings or is held
 	uint64_t ringing, talking; // calls; 0: none
 	struct caller caller;
 	uint64_t held; // a call that crossing.h has not decided yet; 0: none
@@ -191,12 +191,12 @@ static void decide_held(struct answering *a)
 }
 
 // The user may call the caller instead of answering the question.
-static void on_look(uv_timer_t *timer)
+static void on_look(void *context)
 {
-	struct answering *a = timer->data;
+	struct answering *a = context;
 
 	if (a->calling.ending || (a->held == 0 && a->ringing == 0))
-		uv_timer_stop(timer);
+		timer_stop(&a->look);
 	else if (a->held != 0)
 		decide_held(a);
 	else if (judge(a, &a->caller) == CROSSING_ANSWER)
@@ -215,7 +215,7 @@ static void incoming(struct answering *a, const struct phone_event *event)
 	}
 	a->held = event->call;
 	a->held_caller = caller;
-	uv_timer_start(&a->look, on_look, CROSSING_LOOK_MS, CROSSING_LOOK_MS);
+	timer_repeat(&a->look, on_look, CROSSING_LOOK_MS);
 	decide_held(a);
 }
 
@@ -353,7 +353,7 @@ static void on_ended(struct calling *calling)
 {
 	struct answering *a = calling->context;
 
-	uv_close((uv_handle_t *)&a->look, NULL);
+	timer_close(&a->look, NULL);
 	presence_hide(&a->shown);
 	mail_watch_end(&a->letters);
 	conversation_close(&a->conversation);
@@ -371,8 +371,7 @@ static void begin_letters(struct answering *a)
 
 	if (operation_identity(a->calling.op, &identity) != BR_OK)
 		return;
-	(void)mail_watch_begin(
-		&a->letters, a->op.loop, a->calling.op, &identity, false, letter_came, a);
+	(void)mail_watch_begin(&a->letters, a->calling.op, &identity, false, letter_came, a);
 	identity_wipe(&identity);
 }
 
@@ -400,8 +399,7 @@ static void begin(struct operation *op)
 		return;
 	conversation_begin(&a->conversation, &a->calling, over, a);
 	a->shown = presence_show(op->settings.identity, PRESENCE_ANSWERS);
-	uv_timer_init(op->loop, &a->look);
-	a->look.data = a;
+	timer_init(&a->look, op->host, a);
 	if (!op->lan)
 		use_relays(a);
 	else if (op->self.relay_count > 0)

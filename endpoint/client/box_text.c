@@ -189,7 +189,7 @@ static int open_way(struct boxing *s)
 
 	memcpy(boxes.own, config->relays, sizeof(boxes.own));
 	memcpy(boxes.own_key, config->relay_key, sizeof(boxes.own_key));
-	return box_way_open(&s->way, s->session.op->loop, &boxes, &calls);
+	return box_way_open(&s->way, s->session.op->host->loop, &boxes, &calls);
 }
 
 static void begin_stage(struct operation *op)

@@ -41,7 +41,7 @@ struct outgoing {
 	br_id offer;        // to call, with cover traffic; 0: none
 
 	// While nobody has answered (crossing.h).
-	uv_timer_t look;
+	struct timer look;
 	int shown;       // to `answer`, that we call; -1: not
 	uint64_t theirs; // the contact's call to us, which rings here; 0: none
 	bool took_theirs;
@@ -62,7 +62,7 @@ static bool is_covered(const struct outgoing *o)
 
 static void stop_waiting(struct outgoing *o)
 {
-	uv_timer_stop(&o->look);
+	timer_stop(&o->look);
 	call_wake_stop(&o->wake);
 	presence_hide(&o->shown);
 	if (o->theirs != 0)
@@ -127,9 +127,9 @@ static void take_theirs(struct outgoing *o)
 		finish(o, call_words_end(PHONE_END_CANCELLED));
 }
 
-static void on_look(uv_timer_t *timer)
+static void on_look(void *context)
 {
-	struct outgoing *o = timer->data;
+	struct outgoing *o = context;
 	const enum crossing_verdict verdict =
 		crossing_judge(&o->crossing, o->op.self.identity_key, o->op.contact.identity_key,
 			o->theirs != 0, talks_elsewhere(o), phone_driver_now().monotonic_ms);
@@ -155,19 +155,19 @@ static void begin_waiting(struct outgoing *o)
 		phone_take_crossing(o->calling.phone);
 	o->shown = presence_show(
 		o->op.settings.identity, presence_with(PRESENCE_CALLS, o->op.contact.identity_key));
-	uv_timer_start(&o->look, on_look, CROSSING_LOOK_MS, CROSSING_LOOK_MS);
+	timer_repeat(&o->look, on_look, CROSSING_LOOK_MS);
 }
 
 static void incoming(struct outgoing *o, const struct phone_event *event)
 {
-	if (o->theirs != 0 || !uv_is_active((uv_handle_t *)&o->look) ||
+	if (o->theirs != 0 || !o->look.is_active ||
 		memcmp(event->incoming.identity_key, o->op.contact.identity_key,
 			ENDPOINT_KEY_SIZE) != 0) {
 		phone_busy(o->calling.phone, event->call, phone_driver_now());
 		return;
 	}
 	o->theirs = event->call;
-	on_look(&o->look);
+	on_look(o);
 }
 
 // ---- hooks ----
@@ -364,7 +364,7 @@ static void on_ended(struct calling *calling)
 	o->offer = o->silent = o->connected = 0;
 	conversation_close(&o->conversation);
 	call_wake_close(&o->wake);
-	uv_close((uv_handle_t *)&o->look, NULL);
+	timer_close(&o->look, NULL);
 }
 
 // ---- dialling ----
@@ -513,8 +513,7 @@ static void on_found(struct operation *op)
 	if ((hidden && !hiding_config(op, &o->route, &config)) ||
 		!calling_begin(&o->calling, op, false))
 		return;
-	uv_timer_init(op->loop, &o->look);
-	o->look.data = o;
+	timer_init(&o->look, op->host, o);
 	call_wake_begin(&o->wake, op, on_wake);
 	o->shown = -1;
 	calling_name(&o->calling, op->contact.identity_key, o->name);

@@ -8,13 +8,12 @@ void call_wake_begin(struct call_wake *wake, struct operation *op,
 	void (*step)(struct operation *op, enum call_wake_step step))
 {
 	*wake = (struct call_wake){.op = op, .step = step};
-	uv_timer_init(op->loop, &wake->timer);
-	wake->timer.data = wake;
+	timer_init(&wake->timer, op->host, wake);
 }
 
-static void on_timer(uv_timer_t *timer)
+static void on_timer(void *context)
 {
-	struct call_wake *wake = timer->data;
+	struct call_wake *wake = context;
 
 	call_wake_stop(wake);
 	if (!wake->is_early)
@@ -26,11 +25,11 @@ static void on_asked(void *context, const struct mailing_result *result)
 	struct call_wake *wake = context;
 	const unsigned timeout_s = wake->op->settings.timeout_s;
 
-	uv_timer_start(&wake->timer, on_timer, result->wakes ? DIAL_MS : 0, 0);
+	timer_start(&wake->timer, on_timer, result->wakes ? DIAL_MS : 0);
 	if (!result->wakes)
 		return;
 	wake->until_ms =
-		uv_now(wake->op->loop) +
+		host_now_ms() +
 		UINT64_C(1000) * (timeout_s > 0 && timeout_s < WAIT_S ? timeout_s : WAIT_S);
 	wake->step(wake->op, CALL_WAKE_PUSHED);
 }
@@ -59,11 +58,11 @@ static bool ask(struct call_wake *wake)
 	if ((op->flags & BR_COVER) != 0 || op->settings.cover_call)
 		return false;
 	if (operation_identity(op, &identity) == BR_OK)
-		wake->mailing = mailing_open(op->loop, op, &identity, on_asked, wake);
+		wake->mailing = mailing_open(op, &identity, on_asked, wake);
 	identity_wipe(&identity);
 	if (wake->mailing == NULL)
 		return false;
-	uv_timer_start(&wake->timer, on_timer, 2 * (uint64_t)ask_ms, 0);
+	timer_start(&wake->timer, on_timer, 2 * (uint64_t)ask_ms);
 	mailing_ring(wake->mailing, &op->contact, request_privacy(op), ask_ms);
 	return true;
 }
@@ -77,15 +76,17 @@ void call_wake_devices(struct call_wake *wake)
 bool call_wake_absent(struct call_wake *wake)
 {
 	wake->is_early = false;
-	if (wake->until_ms != 0)
-		return uv_now(wake->op->loop) < wake->until_ms &&
-		       uv_timer_start(&wake->timer, on_timer, DIAL_MS, 0) == 0;
-	return wake->mailing != NULL || ask(wake);
+	if (wake->until_ms == 0)
+		return wake->mailing != NULL || ask(wake);
+	if (host_now_ms() >= wake->until_ms)
+		return false;
+	timer_start(&wake->timer, on_timer, DIAL_MS);
+	return true;
 }
 
 void call_wake_stop(struct call_wake *wake)
 {
-	uv_timer_stop(&wake->timer);
+	timer_stop(&wake->timer);
 	mailing_close(wake->mailing);
 	wake->mailing = NULL;
 }
@@ -93,5 +94,5 @@ void call_wake_stop(struct call_wake *wake)
 void call_wake_close(struct call_wake *wake)
 {
 	call_wake_stop(wake);
-	uv_close((uv_handle_t *)&wake->timer, NULL);
+	timer_close(&wake->timer, NULL);
 }

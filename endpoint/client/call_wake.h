@@ -14,7 +14,7 @@ struct call_wake {
 	struct operation *op;
 	void (*step)(struct operation *op, enum call_wake_step step);
 	struct mailing *mailing; // while the relay is asked
-	uv_timer_t timer;
+	struct timer timer;
 	uint64_t until_ms; // 0: no push was sent
 	bool is_early;     // the relay is asked while the first attempt still runs
 };

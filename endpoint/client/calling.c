@@ -24,17 +24,17 @@ enum { LOOK_MS = 10 };
 
 // ---- the end ----
 
-static void on_closed(uv_handle_t *closing)
+static void on_closed(void *context)
 {
-	struct calling *c = closing->data;
+	struct calling *c = context;
 
 	contacts_release(c->contacts);
 	operation_resume(c->op, c->code);
 }
 
-static void on_closing(uv_timer_t *timer)
+static void on_closing(void *context)
 {
-	struct calling *c = timer->data;
+	struct calling *c = context;
 
 	for (size_t i = 0; i < c->relay_count; i++)
 		resolve_again_end(&c->again[i]);
@@ -44,23 +44,22 @@ static void on_closing(uv_timer_t *timer)
 	c->slots = NULL;
 	c->driver = NULL;
 	c->phone = NULL;
-	uv_close((uv_handle_t *)&c->closing, on_closed);
+	timer_close(&c->closing, on_closed);
 	if (c->ended != NULL)
 		c->ended(c);
 }
 
 static void close_within(struct calling *c, uint64_t ms)
 {
-	if (!uv_is_closing((uv_handle_t *)&c->closing))
-		uv_timer_start(&c->closing, on_closing, ms, 0);
+	timer_start(&c->closing, on_closing, ms);
 }
 
 // Without a relay, no event tells that the phone has left.
-static void on_look(uv_timer_t *timer)
+static void on_look(void *context)
 {
-	struct calling *c = timer->data;
+	struct calling *c = context;
 
-	if (phone_withdraw(c->phone, phone_driver_now()) || uv_now(timer->loop) >= c->leave_ms)
+	if (phone_withdraw(c->phone, phone_driver_now()) || host_now_ms() >= c->leave_ms)
 		close_within(c, 0);
 }
 
@@ -74,9 +73,9 @@ void calling_finish(struct calling *calling, int code)
 		operation_lookup_cancel(calling->op);
 	const uint64_t tail_ms = slot_clock_runs(calling->slots) ? PHONE_SLOTS_TAIL_MS : 0;
 	const bool left = phone_withdraw(calling->phone, phone_driver_now());
-	calling->leave_ms = uv_now(calling->op->loop) + WITHDRAW_MS + tail_ms;
+	calling->leave_ms = host_now_ms() + WITHDRAW_MS + tail_ms;
 	if (!left && calling->op->nearby != NULL)
-		uv_timer_start(&calling->closing, on_look, LOOK_MS, LOOK_MS);
+		timer_repeat(&calling->closing, on_look, LOOK_MS);
 	else
 		close_within(calling, left ? 0 : WITHDRAW_MS + tail_ms);
 }
@@ -156,7 +155,7 @@ static void own_relays(struct calling *c, struct phone_config *config)
 			continue;
 		config->relays[config->relay_count++] = relay->found;
 		memcpy(c->relay_text[c->relay_count], relay->text, sizeof(relay->text));
-		c->again[c->relay_count++] = (struct resolve_again){.loop = c->op->loop,
+		c->again[c->relay_count++] = (struct resolve_again){.loop = c->op->host->loop,
 			.relay = relay->card,
 			.op = c->op,
 			.found = on_resolved,
@@ -210,7 +209,7 @@ static bool has_devices(void *context)
 
 static int begin(struct calling *c, struct phone_config *config)
 {
-	const int result = phone_driver_create(&c->driver, c->op->loop, config, on_event, c);
+	const int result = phone_driver_create(&c->driver, c->op->host->loop, config, on_event, c);
 	if (result != 0)
 		return operation_fail(c->op, BR_ERROR, REASON(NO_SOCKET, strerror(-result)));
 	c->phone = phone_driver_phone(c->driver);
@@ -232,8 +231,7 @@ static int begin(struct calling *c, struct phone_config *config)
 	(void)phone_set(c->phone, PHONE_SETTING_QUIC, c->op->settings.quic);
 	(void)phone_set(c->phone, PHONE_SETTING_LEVELS, 1);
 	phone_driver_on_way(c->driver, on_way, c);
-	uv_timer_init(c->op->loop, &c->closing);
-	c->closing.data = c;
+	timer_init(&c->closing, c->op->host, c);
 	c->op->stop = stop;
 	c->op->stage = c;
 	return BR_OK;

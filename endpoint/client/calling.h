@@ -11,11 +11,9 @@
 #include "endpoint/client/resolve_again.h"
 #include "endpoint/client/slot_clock.h"
 
-#include <uv.h>
-
 struct calling {
 	struct operation *op;
-	uv_timer_t closing; // the end, outside of all callbacks
+	struct timer closing; // the end, outside of all callbacks
 	struct phone_driver *driver;
 	struct phone *phone;
 	struct slot_clock *slots; // NULL: the phone sends files

@@ -38,13 +38,12 @@ void conversation_begin(struct conversation *conversation, const struct calling 
 	conversation->slots = calling->slots;
 	conversation->over = over;
 	conversation->context = context;
-	uv_timer_init(calling->op->loop, &conversation->timer);
-	conversation->timer.data = conversation;
+	timer_init(&conversation->timer, calling->op->host, conversation);
 }
 
 void conversation_close(struct conversation *conversation)
 {
-	uv_close((uv_handle_t *)&conversation->timer, NULL);
+	timer_close(&conversation->timer, NULL);
 }
 
 // ---- sound ----
@@ -176,9 +175,9 @@ static void show_hearing(struct conversation *c)
 }
 
 // An event in between may end the conversation: each step looks whether it still goes on.
-static void on_timer(uv_timer_t *timer)
+static void on_timer(void *context)
 {
-	struct conversation *c = timer->data;
+	struct conversation *c = context;
 	uint64_t now = now_ms();
 
 	send_held(c, now);
@@ -210,7 +209,7 @@ static void set_timer(struct conversation *c)
 		return;
 	if (c->held_count > 0 && c->held[0].at_ms < at)
 		at = c->held[0].at_ms;
-	uv_timer_start(&c->timer, on_timer, core_io_timeout(c->op->loop, at, 1), 0);
+	timer_start_at(&c->timer, on_timer, at);
 }
 
 // ---- what happens ----
@@ -341,7 +340,7 @@ void conversation_end(struct conversation *conversation, const char *word, struc
 {
 	struct conversation *c = conversation;
 
-	uv_timer_stop(&c->timer);
+	timer_stop(&c->timer);
 	if (c->call != 0) {
 		refresh(c);
 		drain(c);

@@ -11,8 +11,6 @@
 #include "endpoint/client/call_events.h"
 #include "endpoint/client/calling.h"
 
-#include <uv.h>
-
 enum { CONVERSATION_HELD = 5 };
 
 struct held_packet {
@@ -28,7 +26,7 @@ struct conversation {
 	const struct slot_clock *slots;
 	struct voice_sender *sender;
 	struct voice_receiver *receiver;
-	uv_timer_t timer;
+	struct timer timer;
 	uint64_t call;     // 0: not talking
 	int shown;         // to other programs, that somebody talks (presence.h); -1: not
 	int shown_hears;   // the same, that the other side is heard

@@ -38,7 +38,7 @@ struct cover {
 	struct cover_texts texts;
 	struct cover_relays relays;
 	struct flow flows[ENDPOINT_CONTACT_RELAYS_MAX];
-	uv_timer_t timer;
+	struct timer timer;
 	double due_ms;
 };
 
@@ -204,9 +204,9 @@ static bool all_failed(const struct cover *c)
 
 // Sends one box. The times are a Poisson process that counts from the last due time, so the work
 // for a text moves no later box.
-static void on_due(uv_timer_t *timer)
+static void on_due(void *context)
 {
-	struct cover *c = timer->data;
+	struct cover *c = context;
 	const uint32_t count = (uint32_t)c->session->relay_count;
 	const double chance = (randombytes_random() + 1.0) / 4294967296.0;
 	struct flow *f = &c->flows[randombytes_uniform(count)];
@@ -221,7 +221,7 @@ static void on_due(uv_timer_t *timer)
 	if (c->due_ms + LEAST_MS < now) // the process was suspended
 		c->due_ms = now;
 	c->due_ms -= log(chance) * c->session->op->settings.cover_interval_ms / count;
-	uv_timer_start(timer, on_due, core_io_timeout(timer->loop, (uint64_t)c->due_ms, 1), 0);
+	timer_start_at(&c->timer, on_due, (uint64_t)c->due_ms);
 }
 
 // ---- the listener's hooks ----
@@ -273,8 +273,7 @@ struct cover *cover_begin(struct session *session, struct receipts *receipts, in
 	c->receipts = receipts;
 	c->texts.listening = *socket;
 	*socket = -1;
-	uv_timer_init(op->loop, &c->timer);
-	c->timer.data = c;
+	timer_init(&c->timer, op->host, c);
 	for (size_t i = 0; i < session->relay_count; i++) {
 		struct flow *f = &c->flows[i];
 		*f = (struct flow){.cover = c, .relay = &session->relays[i]};
@@ -288,13 +287,8 @@ struct cover *cover_begin(struct session *session, struct receipts *receipts, in
 		read_records(f);
 	}
 	receipts->cover_wait_ms = wait_ms(c, HOLD);
-	uv_timer_start(&c->timer, on_due, 0, 0);
+	timer_start(&c->timer, on_due, 0);
 	return c;
-}
-
-static void on_closed(uv_handle_t *timer)
-{
-	free(timer->data);
 }
 
 void cover_end(struct cover *cover)
@@ -307,5 +301,5 @@ void cover_end(struct cover *cover)
 		box_way_close(cover->flows[i].way);
 	}
 	cover_texts_end(&cover->texts);
-	uv_close((uv_handle_t *)&cover->timer, on_closed);
+	timer_close(&cover->timer, free);
 }

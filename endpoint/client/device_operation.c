@@ -192,14 +192,14 @@ static int join_end(struct job *j)
 
 static int join_poll(struct job *j)
 {
-	if (uv_now(j->op.loop) >= j->until_ms)
+	if (host_now_ms() >= j->until_ms)
 		return operation_fail(&j->op, BR_PEER, REASON(JOIN_TIMEOUT));
 	return fetch(j, WAIT_S, join_wait);
 }
 
-static void on_paused(uv_timer_t *timer)
+static void on_paused(void *context)
 {
-	operation_resume(timer->data, BR_OK);
+	operation_resume(context, BR_OK);
 }
 
 static int join_wait(struct job *j)
@@ -209,7 +209,7 @@ static int join_wait(struct job *j)
 	if (j->result.code == BR_ERROR) // a notice has the reason
 		return BR_ERROR;
 	j->next = join_poll;
-	uv_timer_start(&j->op.timer, on_paused, PAUSE_MS, 0); // a busy relay does not wait
+	timer_start(&j->op.timer, on_paused, PAUSE_MS); // a busy relay does not wait
 	return BR_RUNNING;
 }
 
@@ -223,7 +223,7 @@ static int join_show_code(struct job *j)
 		return join_end(j);
 	device_code_format(&j->self, j->op.contact.identity_key, code);
 	report(j, "code", j->self.key, code);
-	j->until_ms = uv_now(j->op.loop) + JOIN_S * UINT64_C(1000);
+	j->until_ms = host_now_ms() + JOIN_S * UINT64_C(1000);
 	return j->is_joining ? join_poll(j) : BR_OK; // a removed device has the identity already
 }
 

@@ -372,7 +372,7 @@ static int open_phone(
 	memcpy(config->identity_seed, identity->identity_seed, ENDPOINT_KEY_SIZE);
 	memcpy(config->delivery_seed, identity->delivery_seed, ENDPOINT_KEY_SIZE);
 	const int result =
-		phone_driver_create(&inbox->driver, inbox->op->loop, config, on_event, inbox);
+		phone_driver_create(&inbox->driver, inbox->op->host->loop, config, on_event, inbox);
 	if (result == 0) {
 		phone_take(phone_of(inbox), PHONE_TAKE_STREAMS, config->identity_seed);
 		gate_attach(inbox->op, phone_of(inbox), NULL);

@@ -33,7 +33,7 @@ enum {
 struct direct {
 	struct calling calling;
 	struct phone_contact to;
-	uv_timer_t timer, look;
+	struct timer timer, look;
 	struct sent_file *file;
 	struct sending *sending;
 	struct phone_thing thing;
@@ -239,9 +239,9 @@ static bool waits_for_relay(const struct direct *s)
 	       now_ms() <= s->moved_ms + gate_patience_ms(op) + ANSWER_MS / 2;
 }
 
-static void on_timer(uv_timer_t *timer)
+static void on_timer(void *context)
 {
-	struct direct *s = timer->data;
+	struct direct *s = context;
 	if (s->calling.ending)
 		return;
 	if (s->retracted) {
@@ -267,9 +267,9 @@ static void on_timer(uv_timer_t *timer)
 }
 
 // A call of the same user has the first right to the line.
-static void on_look(uv_timer_t *timer)
+static void on_look(void *context)
 {
-	struct direct *s = timer->data;
+	struct direct *s = context;
 	if (s->calling.ending)
 		return;
 	phone_yield(
@@ -279,7 +279,7 @@ static void on_look(uv_timer_t *timer)
 
 static void wake(struct direct *s, uint64_t ms)
 {
-	uv_timer_start(&s->timer, on_timer, ms, 0);
+	timer_start(&s->timer, on_timer, ms);
 }
 
 static void on_event(struct calling *calling, const struct phone_event *event)
@@ -340,8 +340,8 @@ static void on_interrupted(struct calling *calling)
 static void on_ended(struct calling *calling)
 {
 	struct direct *s = calling->context;
-	uv_close((uv_handle_t *)&s->timer, NULL);
-	uv_close((uv_handle_t *)&s->look, NULL);
+	timer_close(&s->timer, NULL);
+	timer_close(&s->look, NULL);
 }
 
 // The same for the same file, so that the contact knows what it has of it.
@@ -379,11 +379,10 @@ static void begin(struct operation *op)
 	}
 	if (!calling_begin(&s->calling, op, false))
 		return;
-	uv_timer_init(op->loop, &s->timer);
-	uv_timer_init(op->loop, &s->look);
-	s->timer.data = s->look.data = s;
-	on_look(&s->look);
-	uv_timer_start(&s->look, on_look, PRESENCE_LOOK_MS, PRESENCE_LOOK_MS);
+	timer_init(&s->timer, op->host, s);
+	timer_init(&s->look, op->host, s);
+	on_look(s);
+	timer_repeat(&s->look, on_look, PRESENCE_LOOK_MS);
 	s->moved_ms = now_ms();
 	call(s);
 }

@@ -46,7 +46,7 @@ int hiding_prepare(struct operation *op)
 // Returns the time that a route gets for its first circuit. All routes share the time-out.
 static uint64_t limit_ms(struct operation *op, const struct route *route)
 {
-	const uint64_t now = uv_now(op->loop);
+	const uint64_t now = host_now_ms();
 	const uint64_t timeout_s = op->settings.timeout_s > 0 ? op->settings.timeout_s : TIMEOUT_S;
 
 	if (op->circuits_until == 0) // a box has had half of it

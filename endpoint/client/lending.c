@@ -87,7 +87,7 @@ static void lend(struct operation *op)
 	struct lending *l = (struct lending *)op;
 
 	op->stop = stop;
-	l->loans = loans_open(op->loop);
+	l->loans = loans_open(op->host->loop);
 	if (l->loans == NULL)
 		operation_resume(op, operation_fail(op, BR_ERROR, REASON(NO_MEMORY)));
 	else if (nearby_listen(op, LAN_LOANS))
@@ -136,16 +136,16 @@ static void on_grant(struct operation *op, const struct lan_contact *contact,
 	nearby_stop_seeking(op);
 }
 
-static void on_renew(uv_timer_t *timer)
+static void on_renew(void *context)
 {
-	nearby_seek_again(timer->data);
+	nearby_seek_again(context);
 }
 
 static void borrow(struct operation *op)
 {
 	op->stop = stop;
 	nearby_take_loans(op, on_grant);
-	uv_timer_start(&op->timer, on_renew, RENEW_MS, RENEW_MS);
+	timer_repeat(&op->timer, on_renew, RENEW_MS);
 }
 
 bool lending_serves(const struct operation *op)

@@ -18,7 +18,7 @@ struct link {
 	struct endpoint_driver *driver;
 	struct endpoint_config config; // without the seed
 	struct link_user user;         // zeros while it has none
-	uv_timer_t timer;
+	struct timer timer;
 	uint64_t idle_until_ms;
 	bool doubtful;
 	LIST_ENTRY(link) idle;
@@ -26,28 +26,23 @@ struct link {
 
 // ---- the end ----
 
-static void on_closed(uv_handle_t *timer)
-{
-	free(timer->data);
-}
-
 void link_close(struct link *link)
 {
 	endpoint_driver_close(link->driver, NULL, NULL);
-	uv_close((uv_handle_t *)&link->timer, on_closed);
+	timer_close(&link->timer, free);
 }
 
-static void on_withdrawn(uv_timer_t *timer)
+static void on_withdrawn(void *context)
 {
-	link_close(timer->data);
+	link_close(context);
 }
 
-static void withdraw(uv_timer_t *timer)
+static void withdraw(void *context)
 {
-	struct link *link = timer->data;
+	struct link *link = context;
 
 	LIST_REMOVE(link, idle);
-	uv_timer_start(timer, on_withdrawn, WITHDRAW_MS, 0);
+	timer_start(&link->timer, on_withdrawn, WITHDRAW_MS);
 	endpoint_withdraw(endpoint_driver_core(link->driver), endpoint_driver_now());
 }
 
@@ -56,13 +51,13 @@ void link_keep(struct link *link)
 	link->user = (struct link_user){0};
 	link->idle_until_ms = endpoint_driver_now().monotonic_ms + IDLE_MS;
 	LIST_INSERT_HEAD(&link->br->idle_links, link, idle);
-	uv_timer_start(&link->timer, withdraw, IDLE_MS, 0);
+	timer_start(&link->timer, withdraw, IDLE_MS);
 }
 
 void link_end_idle(struct br *br)
 {
 	while (!LIST_EMPTY(&br->idle_links))
-		withdraw(&LIST_FIRST(&br->idle_links)->timer);
+		withdraw(LIST_FIRST(&br->idle_links));
 }
 
 // ---- in use ----
@@ -77,7 +72,7 @@ static void on_event(void *context, const struct endpoint_event *event)
 	if (link->user.event != NULL)
 		link->user.event(link->user.context, event);
 	else if (event->type == ENDPOINT_WITHDRAWN)
-		uv_timer_start(&link->timer, on_withdrawn, 0, 0);
+		timer_start(&link->timer, on_withdrawn, 0);
 }
 
 static void on_way(void *context, const struct relay_way_news *news)
@@ -117,16 +112,16 @@ int link_open(struct link **out, struct operation *op, const struct endpoint_con
 	link->config = *config;
 	link->config.token = take_token;
 	link->config.token_context = link;
-	const int result =
-		endpoint_driver_create(&link->driver, op->loop, &link->config, on_event, link);
+	const int result = endpoint_driver_create(
+		&link->driver, op->host->loop, &link->config, on_event, link);
 	sodium_memzero(link->config.delivery_seed, ENDPOINT_KEY_SIZE);
 	if (result != 0) {
 		free(link);
 		return result;
 	}
 	endpoint_driver_on_way(link->driver, on_way, link);
-	uv_timer_init(op->loop, &link->timer);
-	*out = link->timer.data = link;
+	timer_init(&link->timer, op->host, link);
+	*out = link;
 	return 0;
 }
 
@@ -150,9 +145,9 @@ static bool suits(const struct link *link, const struct endpoint_peer *self,
 }
 
 // Renews the registration, because a relay that has failed is as silent as a contact who is away.
-static void check_relay(uv_timer_t *timer)
+static void check_relay(void *context)
 {
-	const struct link *link = timer->data;
+	const struct link *link = context;
 
 	if (link->doubtful)
 		endpoint_network_changed(endpoint_driver_core(link->driver), endpoint_driver_now());
@@ -170,6 +165,6 @@ struct link *link_borrow(
 	LIST_REMOVE(link, idle);
 	link->user = *user;
 	link->doubtful = true;
-	uv_timer_start(&link->timer, check_relay, DOUBT_MS, 0);
+	timer_start(&link->timer, check_relay, DOUBT_MS);
 	return link;
 }

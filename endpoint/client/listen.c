@@ -289,7 +289,7 @@ static void on_found(struct operation *op)
 		l->cover = cover_begin(&l->session, &l->receipts, &l->cover_socket);
 	if ((l->cover != NULL || !op->settings.cover_always) &&
 		operation_identity(op, &identity) == BR_OK &&
-		mail_watch_begin(&l->letters, op->loop, op, &identity, true, came_unconfirmed, l)) {
+		mail_watch_begin(&l->letters, op, &identity, true, came_unconfirmed, l)) {
 		handshake_identity_make(&l->self, identity.identity_seed);
 		if (op->settings.directory != NULL && !op->settings.ask &&
 			!devices_are_several(&identity.devices))
@@ -312,9 +312,9 @@ static void stop_without_relay(void *stage)
 	operation_resume(&l->op, l->code);
 }
 
-static void on_lingered(uv_timer_t *timer)
+static void on_lingered(void *context)
 {
-	stop_without_relay(timer->data);
+	stop_without_relay(context);
 }
 
 static void came_by_lan(void *context, bool kept)
@@ -327,7 +327,7 @@ static void came_by_lan(void *context, bool kept)
 	} else if (l->op.settings.once) {
 		l->code = kept ? BR_OK : BR_ERROR;
 		operation_lookup_cancel(&l->op);
-		uv_timer_start(&l->op.timer, on_lingered, LINGER_MS, 0);
+		timer_start(&l->op.timer, on_lingered, LINGER_MS);
 	}
 }
 

@@ -33,19 +33,19 @@ static void on_found(
 	look_up_next(op);
 }
 
-static void on_again(uv_timer_t *timer)
+static void on_again(void *context)
 {
-	look_up_next(timer->data);
+	look_up_next(context);
 }
 
-static void on_loan(uv_timer_t *timer)
+static void on_loan(void *context)
 {
-	struct operation *op = timer->data;
+	struct operation *op = context;
 	const struct endpoint_transport none = {0},
 					*address = lending_address(op, &current(op)->card);
 
 	if (lending_serves(op) && lending_is_pending(op)) {
-		uv_timer_start(timer, on_loan, LOAN_MS, 0);
+		timer_start(&op->timer, on_loan, LOAN_MS);
 	} else if (lending_has_loan(op)) {
 		on_found(op, address != NULL ? address : &none, address != NULL,
 			"no contact on this network offers to forward your traffic to this relay");
@@ -78,14 +78,14 @@ static void look_up_next(struct operation *op)
 		if (!wanted || relay->card.address_count == 0)
 			continue;
 		if (awaits_loan(op)) {
-			uv_timer_start(&op->timer, on_loan, 0, 0);
+			timer_start(&op->timer, on_loan, 0);
 			return;
 		}
 		if (endpoint_lookup_start(
-			    &op->lookup.running, op->loop, &relay->card, on_found, op) == 0)
+			    &op->lookup.running, op->host->loop, &relay->card, on_found, op) == 0)
 			return;
 		if (op->lookup.beside)
-			uv_timer_start(&op->timer, on_again, AGAIN_MS, 0);
+			timer_start(&op->timer, on_again, AGAIN_MS);
 		else
 			operation_resume(op, operation_fail(op, BR_ERROR, REASON(NO_RESOLVER)));
 		return;
@@ -100,7 +100,7 @@ static void look_up_next(struct operation *op)
 			op, REASON(RELAY_UNRESOLVED_YET,
 				    op->relays[op->self.relay_count > 0 ? 0 : OPERATION_ITS].why));
 	op->lookup.reported = true;
-	uv_timer_start(&op->timer, on_again, AGAIN_MS, 0);
+	timer_start(&op->timer, on_again, AGAIN_MS);
 }
 
 static void stop(void *stage)
@@ -134,7 +134,7 @@ void operation_lookup_cancel(struct operation *op)
 {
 	endpoint_lookup_cancel(op->lookup.running);
 	op->lookup.running = NULL;
-	uv_timer_stop(&op->timer);
+	timer_stop(&op->timer);
 }
 
 int operation_relay_at(

@@ -15,19 +15,17 @@ static int create(struct br **out, br_event_fn *event, void *context)
 	struct br *br = calloc(1, sizeof(*br));
 
 	*out = NULL;
-	if (br == NULL || sodium_init() < 0 || uv_loop_init(&br->loop) != 0) {
+	if (br == NULL || sodium_init() < 0 || (br->base.host = host_create()) == NULL) {
 		free(br);
 		return BR_ERROR;
 	}
 	br->event = event;
 	br->context = context;
-	br->base.br = br->work.data = br;
+	br->base.br = br;
 	br->base.settings = settings_default;
 	TAILQ_INIT(&br->operations);
 	STAILQ_INIT(&br->answers);
-	uv_idle_init(&br->loop, &br->work);
-	uv_async_init(&br->loop, &br->alive, NULL);
-	uv_timer_init(&br->loop, &br->deadline);
+	timer_init(&br->work, br->base.host, br);
 	br->base.storage = &br->storage;
 	br->base.contacts = &br->state.contacts;
 	br->presence = -1;
@@ -77,10 +75,10 @@ int br_open_storage(
 	return BR_OK;
 }
 
-static void turn(struct br *br, uv_run_mode mode)
+static void turn(struct br *br, bool waits)
 {
 	br->depth++;
-	uv_run(&br->loop, mode);
+	host_turn(br->base.host, waits);
 	br->depth--;
 }
 
@@ -90,19 +88,15 @@ void br_close(struct br *br)
 		return;
 	br->closing = true;
 	while (!STAILQ_EMPTY(&br->answers))
-		turn(br, UV_RUN_NOWAIT);
-	uv_update_time(&br->loop);
+		turn(br, false);
 	for (struct operation *op = TAILQ_FIRST(&br->operations); op != NULL;
 		op = TAILQ_NEXT(op, link))
 		if (!op->stopped)
 			client_stop(op);
 	(void)br_wait(br, 0, -1);
 	link_end_idle(br);
-	uv_close((uv_handle_t *)&br->work, NULL);
-	uv_close((uv_handle_t *)&br->alive, NULL);
-	uv_close((uv_handle_t *)&br->deadline, NULL);
-	turn(br, UV_RUN_DEFAULT);
-	uv_loop_close(&br->loop);
+	br->depth++;
+	host_destroy(br->base.host);
 	for (size_t i = 0; i < CLIENT_OPERATIONS_MAX; i++)
 		free(br->results[i].why);
 	presence_hide(&br->presence);
@@ -133,22 +127,30 @@ static int result_of(struct br *br, br_id id)
 	return operation_fail(&br->base, BR_INVALID, REASON(UNKNOWN_OPERATION));
 }
 
-// Keeps this turn of the loop from waiting.
-static void on_deadline(uv_timer_t *timer)
+struct deadline {
+	struct timer timer;
+	bool has_passed;
+};
+
+static void on_deadline(void *context)
 {
-	uv_stop(timer->loop);
+	struct deadline *deadline = context;
+
+	deadline->has_passed = true;
+	timer_start(&deadline->timer, on_deadline, 0); // keeps this turn from sleeping
 }
 
 int br_wait(struct br *br, br_id id, int timeout_ms)
 {
 	if (br->depth > 0)
 		return client_set_error(br, BR_INVALID, REASON(WAIT_IN_CALLBACK));
-	uv_update_time(&br->loop);
+	struct deadline deadline = {0};
+	timer_init(&deadline.timer, br->base.host, &deadline);
 	if (timeout_ms >= 0)
-		uv_timer_start(&br->deadline, on_deadline, (uint64_t)timeout_ms, 0);
-	while (runs(br, id) && (timeout_ms < 0 || uv_is_active((uv_handle_t *)&br->deadline)))
-		turn(br, UV_RUN_ONCE);
-	uv_timer_stop(&br->deadline);
+		timer_start(&deadline.timer, on_deadline, (uint64_t)timeout_ms);
+	while (runs(br, id) && !deadline.has_passed)
+		turn(br, true);
+	timer_stop(&deadline.timer);
 	if (!runs(br, id))
 		return id == 0 ? BR_OK : result_of(br, id);
 	return client_set_error(br, BR_RUNNING, REASON(STILL_RUNNING));
@@ -156,18 +158,17 @@ int br_wait(struct br *br, br_id id, int timeout_ms)
 
 int br_fd(const struct br *br)
 {
-	return uv_backend_fd(&br->loop);
+	return host_descriptor(br->base.host);
 }
 
 int br_process(struct br *br)
 {
 	if (br->depth == 0)
-		turn(br, UV_RUN_NOWAIT);
-	uv_update_time(&br->loop);
-	return uv_backend_timeout(&br->loop);
+		turn(br, false);
+	return host_timeout(br->base.host);
 }
 
 struct uv_loop_s *br_loop(struct br *br)
 {
-	return &br->loop;
+	return br->base.host->loop;
 }

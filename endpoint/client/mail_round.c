@@ -20,9 +20,9 @@ static void stop(void *stage)
 	on_done(stage, &result);
 }
 
-static void on_look(uv_timer_t *timer)
+static void on_look(void *context)
 {
-	struct operation *op = timer->data;
+	struct operation *op = context;
 	struct mail_round *round = op->stage;
 	const uint64_t done = mailing_progress(round->mailing);
 
@@ -44,7 +44,7 @@ bool mail_round_begin(struct mail_round *round)
 	struct identity identity;
 
 	if (operation_identity(op, &identity) == BR_OK)
-		round->mailing = mailing_open(op->loop, op, &identity, on_done, round);
+		round->mailing = mailing_open(op, &identity, on_done, round);
 	identity_wipe(&identity);
 	if (round->mailing == NULL) {
 		operation_resume(op, BR_ERROR);
@@ -52,6 +52,6 @@ bool mail_round_begin(struct mail_round *round)
 	}
 	op->stop = stop;
 	op->stage = round;
-	uv_timer_start(&op->timer, on_look, LOOK_MS, LOOK_MS);
+	timer_repeat(&op->timer, on_look, LOOK_MS);
 	return true;
 }

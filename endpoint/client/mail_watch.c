@@ -8,9 +8,9 @@
 
 enum { EVERY_MS = 15 * 60 * 1000, LOST_MS = 60000, PATIENCE_MS = 60000, COPY_S = 10 };
 
-static void on_due(uv_timer_t *timer)
+static void on_due(void *context)
 {
-	mail_watch_notice(timer->data);
+	mail_watch_notice(context);
 }
 
 // Letters belong where lines and files are shown, if there is such a program.
@@ -29,7 +29,7 @@ static void fetch(struct mail_watch *w)
 	if (is_ours(w))
 		mailing_fetch(w->mailing, PATIENCE_MS);
 	else
-		uv_timer_start(&w->timer, on_due, EVERY_MS, 0);
+		timer_start(&w->timer, on_due, EVERY_MS);
 }
 
 // That the relay is silent, or keeps nothing, is no news here: the registration tells the first,
@@ -60,7 +60,7 @@ static void on_done(void *context, const struct mailing_result *result)
 	struct mail_watch *w = context;
 
 	tell_trouble(w, result);
-	uv_timer_start(&w->timer, on_due, next_round(w, result), 0);
+	timer_start(&w->timer, on_due, next_round(w, result));
 	if (w->again && !w->paused)
 		fetch(w);
 	if (result->shown > 0 || result->failed)
@@ -91,18 +91,16 @@ void mail_watch_pause(struct mail_watch *w, bool paused)
 		mail_watch_notice(w);
 }
 
-bool mail_watch_begin(struct mail_watch *w, uv_loop_t *loop, struct operation *op,
-	const struct identity *identity, bool listens, void (*shown)(void *context, bool kept),
-	void *context)
+bool mail_watch_begin(struct mail_watch *w, struct operation *op, const struct identity *identity,
+	bool listens, void (*shown)(void *context, bool kept), void *context)
 {
 	*w = (struct mail_watch){.op = op, .lock = -1, .shown = shown, .context = context};
-	w->mailing = mailing_open(loop, op, identity, on_done, w);
+	w->mailing = mailing_open(op, identity, on_done, w);
 	if (w->mailing == NULL)
 		return false;
 	if (listens)
 		w->lock = presence_show(op->settings.identity, PRESENCE_LISTENS);
-	uv_timer_init(loop, &w->timer);
-	w->timer.data = w;
+	timer_init(&w->timer, op->host, w);
 	fetch(w);
 	return true;
 }
@@ -115,5 +113,5 @@ void mail_watch_end(struct mail_watch *w)
 	w->mailing = NULL;
 	if (w->lock >= 0)
 		close(w->lock);
-	uv_close((uv_handle_t *)&w->timer, NULL);
+	timer_close(&w->timer, NULL);
 }

@@ -8,7 +8,7 @@
 
 struct mail_watch {
 	struct mailing *mailing; // NULL: not begun
-	uv_timer_t timer;
+	struct timer timer;
 	struct operation *op;
 	int lock;   // on the identity file, if this is `listen`; else -1: nothing is fetched beside
 		    // one
@@ -22,7 +22,7 @@ struct mail_watch {
 };
 
 // listens: this is `listen`. False: said why; nothing to end.
-bool mail_watch_begin(struct mail_watch *watch, uv_loop_t *loop, struct operation *op,
+bool mail_watch_begin(struct mail_watch *watch, struct operation *op,
 	const struct identity *identity, bool listens, void (*shown)(void *context, bool kept),
 	void *context);
 // A letter has come.

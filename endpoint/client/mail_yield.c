@@ -5,34 +5,35 @@
 #include "endpoint/mail/tcp_pace.h"
 #include "endpoint/client/presence.h"
 
+#include <uv.h>
+
 #include <stdio.h>
 #include <string.h>
 
 static const char range_name[] = "Range: ";
 
-static void look(uv_timer_t *timer)
+static void look(void *context)
 {
-	struct mail_yield *y = timer->data;
+	struct mail_yield *y = context;
 
-	if (uv_now(timer->loop) >= y->look_ms) {
+	if (host_now_ms() >= y->look_ms) {
 		const bool talked = y->talks;
 		y->talks = presence_seen(y->identity, PRESENCE_TALKS);
-		y->look_ms = uv_now(timer->loop) + PRESENCE_LOOK_MS;
+		y->look_ms = host_now_ms() + PRESENCE_LOOK_MS;
 		if (y->talks && !talked)
 			slices_begin(&y->slices);
 	}
 	const bool paces = y->talks && !y->fetches;
 	https_yield(y->https, paces);
-	uv_timer_start(timer, look, paces ? TCP_PACE_MS : PRESENCE_LOOK_MS, 0);
+	timer_start(&y->timer, look, paces ? TCP_PACE_MS : PRESENCE_LOOK_MS);
 	if (y->talks && y->unsliced)
 		https_cut(y->https);
 }
 
-void mail_yield_begin(struct mail_yield *y, uv_loop_t *loop, const char *identity)
+void mail_yield_begin(struct mail_yield *y, const struct operation *op)
 {
-	y->identity = identity;
-	uv_timer_init(loop, &y->timer);
-	y->timer.data = y;
+	y->identity = op->settings.identity;
+	timer_init(&y->timer, op->host, y);
 }
 
 void mail_yield_visit(struct mail_yield *y, struct https *https)
@@ -41,9 +42,9 @@ void mail_yield_visit(struct mail_yield *y, struct https *https)
 	y->talks = y->fetches = y->unsliced = false;
 	y->look_ms = y->asked = 0;
 	if (https != NULL)
-		look(&y->timer);
+		look(y);
 	else
-		uv_timer_stop(&y->timer);
+		timer_stop(&y->timer);
 }
 
 static void ask_slice(struct mail_yield *y)

@@ -5,11 +5,12 @@
 
 #include "endpoint/mail/https.h"
 #include "endpoint/mail/mail.h"
+#include "endpoint/client/operation.h"
 #include "endpoint/client/slices.h"
 #include "lib/wire/services_blobs.h"
 
 struct mail_yield {
-	uv_timer_t timer;     // its owner closes it
+	struct timer timer;
 	const char *identity; // as for presence_seen
 	struct https *https;  // NULL: no relay is visited
 	bool talks;           // somebody did at the last look
@@ -25,7 +26,7 @@ struct mail_yield {
 	uint8_t block[SERVICES_BLOCK_SIZE];
 };
 
-void mail_yield_begin(struct mail_yield *yield, uv_loop_t *loop, const char *identity);
+void mail_yield_begin(struct mail_yield *yield, const struct operation *op);
 // Names the relay that is visited from now on. NULL: none.
 void mail_yield_visit(struct mail_yield *yield, struct https *https);
 // Sends a request, or its first slice.

@@ -121,9 +121,9 @@ static void end_post(struct mailing *g)
 
 // ---- rounds ----
 
-static void on_finished(uv_timer_t *timer)
+static void on_finished(void *context)
 {
-	struct mailing *g = timer->data;
+	struct mailing *g = context;
 	struct mailing_result result = g->result;
 
 	result.shown = g->inbox.shown;
@@ -150,7 +150,7 @@ static void finish(struct mailing *g)
 	visit_close(g);
 	if (!g->leaving && !g->result.reached)
 		expire_offline(g);
-	uv_timer_start(&g->timer, on_finished, 0, 0);
+	timer_start(&g->timer, on_finished, 0);
 }
 
 // A contact's other relay is for when the first has failed, and our own keys for when something was
@@ -312,7 +312,7 @@ static void leave(struct mailing *g, const uint8_t *id, const struct endpoint_co
 	begin_round(g, true, patience_ms);
 	memcpy(g->result.id, id, sizeof(g->result.id));
 	if (g->op->settings.timeout_s > 0)
-		g->until_ms = uv_now(g->loop) + g->op->settings.timeout_s * UINT64_C(1000);
+		g->until_ms = host_now_ms() + g->op->settings.timeout_s * UINT64_C(1000);
 	if (mail_plan_add_contact(&g->plan, contact, g->op->privacy)) {
 		mail_plan_add_own(&g->plan, MAIL_OWN_KEYS);
 	} else {
@@ -359,7 +359,7 @@ void mailing_name(struct mailing *g, struct name_job *job, unsigned patience_ms)
 {
 	begin_round(g, true, patience_ms);
 	g->name_job = job;
-	g->until_ms = uv_now(g->loop) + patience_ms;
+	g->until_ms = host_now_ms() + patience_ms;
 	if (!naming_plan(g)) {
 		g->result.code = BR_UNREACHABLE;
 		g->result.why = REASON(NAME_NEEDS_OWN_RELAY);
@@ -389,7 +389,7 @@ void mailing_ring(struct mailing *g, const struct endpoint_contact *contact, enu
 {
 	begin_round(g, true, 1);
 	g->waking.goal = WAKING_RING;
-	g->until_ms = uv_now(g->loop) + limit_ms;
+	g->until_ms = host_now_ms() + limit_ms;
 	id_set_add(&g->exposed, contact->identity_key); // the call has reported that
 	(void)mail_plan_add_contact(&g->plan, contact, privacy);
 	begin_visit(g);
@@ -441,7 +441,7 @@ static void choose_relays(struct mailing *g, const struct identity *identity)
 	}
 }
 
-struct mailing *mailing_open(uv_loop_t *loop, struct operation *op, const struct identity *identity,
+struct mailing *mailing_open(struct operation *op, const struct identity *identity,
 	void (*done)(void *context, const struct mailing_result *result), void *context)
 {
 	struct mailing *g = calloc(1, sizeof(*g));
@@ -450,30 +450,16 @@ struct mailing *mailing_open(uv_loop_t *loop, struct operation *op, const struct
 		operation_warn(op, REASON(NO_MEMORY));
 		return NULL;
 	}
-	g->loop = loop;
 	g->op = op;
 	g->done = done;
 	g->context = context;
 	g->inbox.op = g->file.op = op;
 	g->waking.storage = op->storage;
 	choose_relays(g, identity);
-	uv_timer_init(loop, &g->timer);
-	uv_timer_init(loop, &g->deadline);
-	g->timer.data = g->deadline.data = g;
-	mail_yield_begin(&g->yield, loop, op->settings.identity);
+	timer_init(&g->timer, op->host, g);
+	timer_init(&g->deadline, op->host, g);
+	mail_yield_begin(&g->yield, op);
 	return g;
-}
-
-static void on_closed(uv_handle_t *handle)
-{
-	free(handle->data);
-}
-
-static void on_yield_closed(uv_handle_t *handle)
-{
-	struct mailing *g = handle->data;
-
-	uv_close((uv_handle_t *)&g->timer, on_closed);
 }
 
 void mailing_close(struct mailing *g)
@@ -485,8 +471,5 @@ void mailing_close(struct mailing *g)
 	id_set_clear(&g->stalled);
 	id_set_clear(&g->exposed);
 	id_set_clear(&g->inbox.told);
-	uv_timer_stop(&g->timer);
-	uv_close((uv_handle_t *)&g->deadline, NULL);
-	g->yield.timer.data = g;
-	uv_close((uv_handle_t *)&g->yield.timer, on_yield_closed);
+	timer_close(&g->timer, free);
 }

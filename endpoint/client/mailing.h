@@ -9,8 +9,6 @@
 #include "endpoint/client/operation.h"
 #include "endpoint/client/sent_file.h"
 
-#include <uv.h>
-
 struct mailing;
 struct name_job;
 
@@ -32,7 +30,7 @@ struct mailing_result {
 
 // identity: its place and relays are copied; secrets are read again when they are needed. NULL:
 // said why.
-struct mailing *mailing_open(uv_loop_t *loop, struct operation *op, const struct identity *identity,
+struct mailing *mailing_open(struct operation *op, const struct identity *identity,
 	void (*done)(void *context, const struct mailing_result *result), void *context);
 // Nothing is told any more; freed by the loop. NULL is fine.
 void mailing_close(struct mailing *mailing);

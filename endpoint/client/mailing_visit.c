@@ -12,7 +12,6 @@
 #include <time.h>
 
 enum {
-	AGAIN_MS = 1,      // libuv repeats a timer of 0 ms without reading sockets or signals
 	LEAST_MS = 1000,   // for a visit, after earlier ones have used up the time-out
 	DOUBTED_MS = 4000, // for a relay that the mesh has found silent
 };
@@ -42,9 +41,9 @@ static void settle(struct mailing *g)
 
 // ---- failures ----
 
-static void on_retry(uv_timer_t *timer)
+static void on_retry(void *context)
 {
-	const struct mailing *g = timer->data;
+	const struct mailing *g = context;
 	https_again(g->https);
 }
 
@@ -54,7 +53,7 @@ static void retry(
 	if (after_ms == MAIL_PATIENCE_OVER)
 		mailing_give_up(g, code, trouble, why);
 	else
-		uv_timer_start(&g->timer, on_retry, (uint64_t)after_ms, 0);
+		timer_start(&g->timer, on_retry, (uint64_t)after_ms);
 }
 
 static void end_visit(struct mailing *g)
@@ -171,9 +170,9 @@ static void on_trouble(void *context, enum https_trouble trouble, const char *te
 			mail_words_https(trouble, text));
 }
 
-static void on_deadline(uv_timer_t *timer)
+static void on_deadline(void *context)
 {
-	struct mailing *g = timer->data;
+	struct mailing *g = context;
 	const bool is_own = g->forward == NULL && mailing_visit(g)->way != PLAN_DIRECT;
 	g->result.has_outage = true;
 	miss(g, false, MAIL_NO_TROUBLE,
@@ -184,9 +183,9 @@ static void on_deadline(uv_timer_t *timer)
 
 // ---- steps ----
 
-static void on_again(uv_timer_t *timer)
+static void on_again(void *context)
 {
-	go_on(timer->data);
+	go_on(context);
 }
 
 // Returns the core's next step, or MAIL_NOTHING if the state cannot be written.
@@ -213,7 +212,7 @@ static bool go_on_forwarding(struct mailing *g)
 	if (step == MAIL_ASK)
 		mail_yield_send(&g->yield, &request);
 	else if (step == MAIL_AGAIN)
-		uv_timer_start(&g->timer, on_again, AGAIN_MS, 0);
+		timer_start(&g->timer, on_again, 0);
 	else if (step == MAIL_FAILED)
 		fail_forward(g, failure);
 	return step != MAIL_NOTHING;
@@ -229,12 +228,12 @@ static void go_on(struct mailing *g)
 		visit_close(g);
 		visit_start(g);
 	} else if (step == MAIL_ASK && g->forward != NULL) {
-		mail_forward_post(g->forward, &request, uv_now(g->loop));
+		mail_forward_post(g->forward, &request, host_now_ms());
 		(void)go_on_forwarding(g);
 	} else if (step == MAIL_ASK) {
 		mail_yield_send(&g->yield, &request);
 	} else if (step == MAIL_AGAIN) {
-		uv_timer_start(&g->timer, on_again, AGAIN_MS, 0);
+		timer_start(&g->timer, on_again, 0);
 	} else if (step == MAIL_NOTHING) {
 		give_up_unwritten(g);
 	} else {
@@ -254,7 +253,7 @@ static void arrive(struct mailing *g, const uint8_t *node, const uint8_t *relay_
 		return;
 	}
 	if (g->name_job == NULL || g->name_job->action != NAME_FIND)
-		uv_timer_stop(&g->deadline);
+		timer_stop(&g->deadline);
 	g->at_own = g->plan.own_count == 0 ||
 		    (g->forward == NULL && mailing_visit(g)->way != PLAN_DIRECT);
 	for (size_t i = 0; i < g->plan.own_count; i++) // a card can give our relay another name
@@ -316,7 +315,7 @@ static bool unseal(struct mailing *g, struct https_answer *answer)
 	const enum forward_result result =
 		answer->broken
 			? FORWARD_OWN_BUSY
-			: mail_forward_answer(g->forward, (uint32_t)time(NULL), uv_now(g->loop),
+			: mail_forward_answer(g->forward, (uint32_t)time(NULL), host_now_ms(),
 				  &answer->status, &answer->body, &answer->size);
 	own_wallet(g)->forwarding = g->credits[mailing_visit(g)->own];
 	if (result == FORWARD_GOES_ON)
@@ -364,7 +363,7 @@ void visit_start(struct mailing *g)
 		.ready = on_ready, .answer = on_answer, .trouble = on_trouble};
 	const struct plan_visit *visit = mailing_visit(g);
 	const bool has_other = mail_plan_has_other(&g->plan);
-	const uint64_t now_ms = uv_now(g->loop);
+	const uint64_t now_ms = host_now_ms();
 	struct endpoint_contact_relay relay = *mail_plan_relay(&g->plan);
 	if (visit->way == PLAN_OWN && visit->place == MAIL_CONTACT && its_relay(g)->has_key) {
 		relay.has_key = true;
@@ -382,12 +381,12 @@ void visit_start(struct mailing *g)
 	if (visit->way == PLAN_DIRECT && g->plan.was_silent[0][visit->its] && limit_ms > DOUBTED_MS)
 		limit_ms = DOUBTED_MS;
 	if (limit_ms != UINT64_MAX)
-		uv_timer_start(&g->deadline, on_deadline, limit_ms, 0);
+		timer_start(&g->deadline, on_deadline, limit_ms);
 	if (visit->way == PLAN_DIRECT && g->name_job != NULL)
 		naming_report_exposure(g);
 	else if (visit->way == PLAN_DIRECT)
 		report_exposure(g);
-	g->https = https_open(g->loop, &relay, &calls, g);
+	g->https = https_open(g->op->host->loop, &relay, &calls, g);
 	mail_yield_visit(&g->yield, g->https);
 	if (g->https == NULL)
 		mailing_give_up(g, BR_ERROR, MAIL_NO_MEMORY, REASON(NO_MEMORY));
@@ -395,8 +394,8 @@ void visit_start(struct mailing *g)
 
 void visit_close(struct mailing *g)
 {
-	uv_timer_stop(&g->timer);
-	uv_timer_stop(&g->deadline);
+	timer_stop(&g->timer);
+	timer_stop(&g->deadline);
 	mail_yield_visit(&g->yield, NULL);
 	https_close(g->https);
 	mail_forward_free(g->forward);

@@ -13,7 +13,6 @@
 #include "endpoint/mail/https.h"
 
 struct mailing {
-	uv_loop_t *loop;
 	struct operation *op;
 	void (*done)(void *context, const struct mailing_result *result);
 	void *context;
@@ -24,7 +23,7 @@ struct mailing {
 	struct mail_inbox inbox;
 	struct id_set stalled; // contacts whose queued texts were reported
 	struct id_set exposed; // contacts whose relays were reported to see us
-	uv_timer_t timer, deadline;
+	struct timer timer, deadline;
 
 	// ---- of the round ----
 	bool busy;

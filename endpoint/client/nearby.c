@@ -103,9 +103,9 @@ static void send_datagram(
 	lan_sockets_send(&((const struct nearby *)context)->sockets, path, data, size);
 }
 
-static void on_waited(uv_timer_t *timer)
+static void on_waited(void *context)
 {
-	struct operation *op = timer->data;
+	struct operation *op = context;
 	void (*done)(struct operation * op) = op->nearby->done;
 
 	op->nearby->done = NULL;
@@ -126,7 +126,7 @@ static void on_found(void *context, const struct lan_contact *contact, enum lan_
 	phone_lan_callee_add(&n->callee, path);
 	n->seek_ms = ENDPOINT_NEVER;
 	if (n->done != NULL)
-		uv_timer_start(&n->op->timer, on_waited, 0, 0);
+		timer_start(&n->op->timer, on_waited, 0);
 }
 
 static void on_setup(void *context, const struct lan_contact *contact, const struct lan_path *path,
@@ -241,7 +241,7 @@ static struct nearby *create(struct operation *op, enum lan_role role, bool list
 	if (n != NULL)
 		handshake_identity_make(&n->self, identity.identity_seed);
 	identity_wipe(&identity);
-	if (n == NULL || (n->sockets.io = core_io_create(op->loop, &calls, n)) == NULL) {
+	if (n == NULL || (n->sockets.io = core_io_create(op->host->loop, &calls, n)) == NULL) {
 		record_free(n, sizeof(*n));
 		operation_warn(op, REASON(NO_MEMORY));
 		return NULL;
@@ -288,7 +288,7 @@ static void run_stage(struct operation *op, uint64_t wait_ms, void (*done)(struc
 	nearby_seek_again(op);
 	const uint64_t end_ms =
 		core_io_now().monotonic_ms + (nearby_link_count(op) > 0 ? wait_ms : 0);
-	uv_timer_start(&op->timer, on_waited, core_io_timeout(op->loop, end_ms, 0), 0);
+	timer_start_at(&op->timer, on_waited, end_ms);
 }
 
 void nearby_find(struct operation *op, enum lan_role role, uint64_t wait_ms,

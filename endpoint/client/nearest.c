@@ -51,22 +51,22 @@ static void end(void *stage)
 	relaymap_driver_close(n->driver, NULL, NULL);
 }
 
-static void on_due(uv_timer_t *timer)
+static void on_due(void *context)
 {
-	end(timer->data);
+	end(context);
 }
 
 static void on_event(void *context, const struct relaymap_event *event)
 {
 	if (event->type == RELAYMAP_SETTLED)
-		uv_timer_start(&((struct operation *)context)->timer, on_due, 0, 0);
+		timer_start(&((struct operation *)context)->timer, on_due, 0);
 }
 
 static void measure(struct operation *op)
 {
 	struct nearest *n = (struct nearest *)op;
 	const struct relaymap_config config = {.no_lists = !n->with_listed};
-	const int result = relaymap_driver_create(&n->driver, op->loop, &config, on_event, n);
+	const int result = relaymap_driver_create(&n->driver, op->host->loop, &config, on_event, n);
 
 	if (result != 0) {
 		operation_resume(
@@ -87,7 +87,7 @@ static void measure(struct operation *op)
 			n->ids[i] = relaymap_add(relaymap_driver_map(n->driver), RELAYMAP_OWN,
 				&relay, relaymap_driver_now());
 	}
-	uv_timer_start(&op->timer, on_due, n->ids[0] > 0 || n->ids[1] > 0 ? MOST_MS : 0, 0);
+	timer_start(&op->timer, on_due, n->ids[0] > 0 || n->ids[1] > 0 ? MOST_MS : 0);
 }
 
 void nearest_start(struct operation *op)

@@ -14,19 +14,22 @@ struct lanes {
 	unsigned count;
 };
 
-static void on_work(uv_idle_t *work);
+static void on_work(void *context);
 
-static void destroy(struct operation *op)
+static void work_soon(struct br *br)
 {
+	if (!br->work.is_active)
+		timer_start(&br->work, on_work, 0);
+}
+
+static void destroy(void *context)
+{
+	struct operation *op = context;
+
 	if (op->kind->destroy != NULL)
 		op->kind->destroy(op);
 	sodium_memzero(op, op->kind->size);
 	free(op);
-}
-
-static void on_closed(uv_handle_t *timer)
-{
-	destroy(timer->data);
 }
 
 static void retire(struct operation *op)
@@ -46,8 +49,8 @@ static void retire(struct operation *op)
 				   .fields = json_pack("{s:i,s:o*}", "code", op->code, "partial",
 					   op->partial ? json_true() : NULL),
 				   .why = op->code != BR_OK ? &why : NULL});
-	uv_close((uv_handle_t *)&op->timer, on_closed);
-	uv_idle_start(&br->work, on_work); // its lane is free
+	timer_close(&op->timer, destroy);
+	work_soon(br); // its lane is free
 }
 
 static bool take_lane(struct lanes *lanes, const struct operation *op)
@@ -89,19 +92,19 @@ static void pass_answer(struct br *br)
 	free(answer);
 }
 
-static void on_work(uv_idle_t *work)
+static void on_work(void *context)
 {
-	struct br *br = work->data;
+	struct br *br = context;
 	struct lanes lanes = {0};
 	struct operation *op, *next;
 
 	// One in each turn, because an answer may cause the next one.
-	if (!STAILQ_EMPTY(&br->answers)) {
+	if (!STAILQ_EMPTY(&br->answers))
 		pass_answer(br);
-		if (!STAILQ_EMPTY(&br->answers))
-			return;
+	if (!STAILQ_EMPTY(&br->answers)) {
+		work_soon(br);
+		return;
 	}
-	uv_idle_stop(work);
 	for (op = TAILQ_FIRST(&br->operations); op != NULL; op = TAILQ_NEXT(op, link))
 		if (op->state != OPERATION_NEW)
 			(void)take_lane(&lanes, op);
@@ -125,14 +128,14 @@ void operation_resume(struct operation *op, int code)
 	op->code = code;
 	op->stop = NULL;
 	op->state = OPERATION_RESUMES;
-	uv_timer_stop(&op->timer);
-	uv_idle_start(&op->br->work, on_work);
+	timer_stop(&op->timer);
+	work_soon(op->br);
 }
 
 void operation_restart(struct operation *op)
 {
 	op->state = OPERATION_NEW;
-	uv_idle_start(&op->br->work, on_work);
+	work_soon(op->br);
 }
 
 void operation_finish(struct operation *op, int code)
@@ -161,7 +164,7 @@ void *operation_create(struct br *br, const struct operation_kind *kind, br_id *
 		return NULL;
 	}
 	op->br = br;
-	op->loop = &br->loop;
+	op->host = br->base.host;
 	op->storage = &br->storage;
 	op->contacts = &br->state.contacts;
 	op->kind = kind;
@@ -180,11 +183,10 @@ int operation_submit(struct operation *op, int code, br_id *id)
 	op->id = operation_new_id(op);
 	if (id != NULL)
 		*id = op->id;
-	uv_timer_init(op->loop, &op->timer);
-	op->timer.data = op;
+	timer_init(&op->timer, op->host, op);
 	TAILQ_INSERT_TAIL(&br->operations, op, link);
 	br->operation_count++;
-	uv_idle_start(&br->work, on_work);
+	work_soon(br);
 	return BR_OK;
 }
 
@@ -197,7 +199,7 @@ static int queue_answer(struct br *br, br_id id, bool yes)
 		return operation_fail(&br->base, BR_ERROR, REASON(NO_MEMORY));
 	*answer = (struct client_answer){.id = id, .yes = yes};
 	STAILQ_INSERT_TAIL(&br->answers, answer, link);
-	uv_idle_start(&br->work, on_work);
+	work_soon(br);
 	return BR_OK;
 }
 

@@ -13,13 +13,12 @@
 #include "endpoint/account/identity.h"
 #include "endpoint/client.h"
 #include "endpoint/client/settings.h"
-#include "endpoint/driver.h"
+#include "endpoint/engine/timer.h"
 #include "endpoint/phone/phone_contact.h"
 #include "endpoint/reasons.h"
 
 #include <jansson.h>
 #include <sys/queue.h>
-#include <uv.h>
 
 enum {
 	OPERATION_TEXT_SIZE = 2048,
@@ -62,7 +61,7 @@ struct operation_kind {
 
 struct operation {
 	struct br *br;
-	uv_loop_t *loop;
+	struct client_host *host;
 	const struct br_storage *storage;
 	struct contacts_store *contacts;
 	br_id id;
@@ -86,7 +85,7 @@ struct operation {
 	bool changes_place; // it changes this device's role, so it needs no advice to do that
 	bool is_further;    // this device is not the identity's first
 	bool stopped;       // by br_end
-	uv_timer_t timer;   // for the stage
+	struct timer timer; // for the stage
 	void (*stop)(void *stage); // ends the stage; a second call does not wait for relays
 	void *stage;
 	struct reason notice;     // the last one

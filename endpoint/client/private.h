@@ -26,10 +26,7 @@ struct client_result {
 };
 
 struct br {
-	uv_loop_t loop;
-	uv_idle_t work;      // active while an operation or an answer waits
-	uv_async_t alive;    // keeps the loop alive, so that it reports its time-out
-	uv_timer_t deadline; // of br_wait
+	struct timer work; // active while an operation or an answer waits
 	br_event_fn *event;
 	void *context;
 	struct seen seen;

@@ -64,7 +64,7 @@ int receipts_open_way(struct box_way **out, const struct session_relay *relay,
 
 	memcpy(boxes.own, config->relays, sizeof(boxes.own));
 	memcpy(boxes.own_key, config->relay_key, sizeof(boxes.own_key));
-	return box_way_open(out, relay->session->op->loop, &boxes, calls);
+	return box_way_open(out, relay->session->op->host->loop, &boxes, calls);
 }
 
 static bool open_way(struct receipts *receipts, struct session_relay *relay)

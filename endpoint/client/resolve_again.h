@@ -5,10 +5,8 @@
 
 #include "endpoint/resolve.h"
 
-#include <uv.h>
-
 struct resolve_again {
-	uv_loop_t *loop;
+	struct uv_loop_s *loop;
 	struct endpoint_contact_relay relay;
 	struct endpoint_lookup *lookup; // NULL: none
 	void (*found)(struct resolve_again *again, const struct endpoint_transport *addresses,

@@ -5,6 +5,8 @@
 #include "endpoint/client/cover_socket.h"
 #include "endpoint/client/hiding.h"
 
+#include <uv.h>
+
 #include <sodium.h>
 
 #include <errno.h>
@@ -45,7 +47,7 @@ static void finish(struct handover *h, int code)
 {
 	h->code = code;
 	h->sending->op.stop = NULL;
-	uv_timer_stop(&h->sending->op.timer);
+	timer_stop(&h->sending->op.timer);
 	uv_close((uv_handle_t *)&h->poll, on_closed);
 	close(h->fd);
 }
@@ -102,9 +104,9 @@ static void on_reply(uv_poll_t *poll, int status, int events)
 		finish(h, uncovered(h->sending, ROUTE_UNUSABLE, REASON(COVER_NO_PATH)));
 }
 
-static void on_timeout(uv_timer_t *timer)
+static void on_timeout(void *context)
 {
-	const struct operation *op = timer->data;
+	const struct operation *op = context;
 	struct handover *h = op->stage;
 
 	give_up(h, h->relays != NULL ? REASON(COVER_NO_RECEIPT) : REASON(COVER_NO_FREE_BOX));
@@ -144,7 +146,7 @@ static bool hand_over(struct sending *s, int fd)
 		return false;
 	*h = (struct handover){
 		.sending = s, .fd = fd, .begun_ms = endpoint_driver_now().monotonic_ms};
-	if (!send_request(s, fd) || uv_poll_init(op->loop, &h->poll, fd) != 0) {
+	if (!send_request(s, fd) || uv_poll_init(op->host->loop, &h->poll, fd) != 0) {
 		free(h);
 		return false;
 	}
@@ -153,7 +155,7 @@ static bool hand_over(struct sending *s, int fd)
 	op->stop = stop;
 	uv_poll_start(&h->poll, UV_READABLE, on_reply);
 	// The next route gets the other half.
-	uv_timer_start(&op->timer, on_timeout, timeout_s * (s->covered_only ? 1000 : 500), 0);
+	timer_start(&op->timer, on_timeout, timeout_s * (s->covered_only ? 1000 : 500));
 	return true;
 }
 

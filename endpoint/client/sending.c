@@ -93,7 +93,7 @@ int sending_fail_transfer(struct sending *s, enum endpoint_transfer_state state)
 
 void sending_progress(struct sending *s, const char *way, uint64_t done)
 {
-	const uint64_t now_ms = uv_now(s->op.loop);
+	const uint64_t now_ms = host_now_ms();
 
 	if (s->text != NULL || (done < s->offer.size && now_ms < s->progress_ms))
 		return;

@@ -17,9 +17,9 @@
 
 // ---- the end ----
 
-static void on_closed(uv_handle_t *closing)
+static void on_closed(void *context)
 {
-	const struct session *s = closing->data;
+	const struct session *s = context;
 
 	operation_resume(s->op, s->code);
 }
@@ -29,9 +29,9 @@ static bool keeps_link(const struct session *s)
 	return s->shares_link && s->code == BR_OK;
 }
 
-static void on_closing(uv_timer_t *timer)
+static void on_closing(void *context)
 {
-	struct session *s = timer->data;
+	struct session *s = context;
 
 	for (size_t i = 0; i < s->relay_count; i++) {
 		resolve_again_end(&s->relays[i].again);
@@ -39,14 +39,14 @@ static void on_closing(uv_timer_t *timer)
 		s->relays[i].driver = NULL;
 		s->relays[i].core = NULL;
 	}
-	uv_close((uv_handle_t *)&s->closing, on_closed);
+	timer_close(&s->closing, on_closed);
 	if (s->ended != NULL)
 		s->ended(s);
 }
 
 static void close_soon(struct session *s)
 {
-	uv_timer_start(&s->closing, on_closing, 0, 0);
+	timer_start(&s->closing, on_closing, 0);
 }
 
 void session_finish(struct session *session, int code)
@@ -55,7 +55,7 @@ void session_finish(struct session *session, int code)
 		return;
 	session->ending = true;
 	session->code = code;
-	uv_timer_stop(&session->op->timer);
+	timer_stop(&session->op->timer);
 	if (keeps_link(session)) {
 		close_soon(session);
 		return;
@@ -78,8 +78,7 @@ static void stop(void *stage)
 	struct session *s = stage;
 
 	if (s->ending) { // asked twice: at once
-		if (!uv_is_closing((uv_handle_t *)&s->closing))
-			close_soon(s);
+		close_soon(s);
 		return;
 	}
 	if (s->interrupted != NULL)
@@ -165,9 +164,9 @@ static void on_way(void *context, const struct relay_way_news *news)
 		way_words_tell(s->op, news);
 }
 
-static void on_due(uv_timer_t *timer)
+static void on_due(void *context)
 {
-	const struct operation *op = timer->data;
+	const struct operation *op = context;
 	struct session *s = op->stage;
 	if (!s->ending && s->due != NULL)
 		s->due(s);
@@ -176,11 +175,10 @@ static void on_due(uv_timer_t *timer)
 void session_wake(struct session *session, uint64_t at_ms)
 {
 	if (at_ms == ENDPOINT_NEVER || session->ending) {
-		uv_timer_stop(&session->op->timer);
+		timer_stop(&session->op->timer);
 		return;
 	}
-	uv_timer_start(
-		&session->op->timer, on_due, core_io_timeout(session->op->loop, at_ms, 0), 0);
+	timer_start_at(&session->op->timer, on_due, at_ms);
 }
 
 // ---- the beginning ----
@@ -197,7 +195,7 @@ static void set_up_relay(struct session *session, const struct operation_relay *
 	memcpy(relay->text, from->text, sizeof(relay->text));
 	relay->session = session;
 	relay->foreign = from->foreign;
-	relay->again = (struct resolve_again){.loop = session->op->loop,
+	relay->again = (struct resolve_again){.loop = session->op->host->loop,
 		.relay = from->card,
 		.op = session->op,
 		.found = on_resolved,
@@ -270,8 +268,8 @@ bool session_begin(struct session *session, struct operation *op, size_t first, 
 		operation_resume(op, code == BR_OK ? BR_UNREACHABLE : code);
 		return false;
 	}
-	uv_timer_init(op->loop, &session->closing);
-	op->stage = session->closing.data = session;
+	timer_init(&session->closing, op->host, session);
+	op->stage = session;
 	op->stop = stop;
 	return true;
 }

@@ -8,8 +8,6 @@
 #include "endpoint/client/resolve_again.h"
 #include "endpoint/client/way_words.h"
 
-#include <uv.h>
-
 struct session_relay {
 	struct session *session;
 	struct link *link;
@@ -25,7 +23,7 @@ struct session_relay {
 
 struct session {
 	struct operation *op;
-	uv_timer_t closing; // the end, outside of all callbacks
+	struct timer closing; // the end, outside of all callbacks
 	struct session_relay relays[ENDPOINT_CONTACT_RELAYS_MAX];
 	size_t relay_count;
 	uint32_t open_timeout_ms; // as in endpoint.h

@@ -26,7 +26,7 @@ static void start(struct operation *op)
 	if (!mail_round_begin(round))
 		return;
 	if (op->settings.wait_s > 0) // an idle device has no progress to look at
-		uv_timer_stop(&op->timer);
+		timer_stop(&op->timer);
 	mailing_wait(round->mailing, (uint8_t)op->settings.wait_s);
 	mailing_fetch(round->mailing, timeout_s * 1000);
 }

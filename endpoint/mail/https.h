@@ -11,9 +11,8 @@
 
 #include "endpoint/contact.h"
 
-#include <uv.h>
-
 struct https;
+struct uv_loop_s;
 
 enum https_trouble {
 	HTTPS_SILENT,      // no address answers
@@ -50,7 +49,7 @@ struct https_calls {
 };
 
 // Starts to connect. Copies relay, and borrows calls. Returns NULL without memory.
-struct https *https_open(uv_loop_t *loop, const struct endpoint_contact_relay *relay,
+struct https *https_open(struct uv_loop_s *loop, const struct endpoint_contact_relay *relay,
 	const struct https_calls *calls, void *context);
 // Connects again after a failure.
 void https_again(struct https *https);

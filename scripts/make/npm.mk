@@ -40,7 +40,7 @@ build/wasm/libraries/done: $(wasm_sources)/done
 build/wasm/obj/lib/crypto/blake3.o: WASM_CC += -O3
 build/wasm/obj/lib/crypto/blake3_wide.o: WASM_CC += -msimd128
 build/wasm/obj/%.o: %.c $(wasm_sources)/done
-	$(call show,WASM,$<)$(folder)$(WASM_CC) -std=gnu17 -Wall -Wno-bitwise-instead-of-logical $(werror) -I. -Iendpoint/web/wasm/include -include endpoint/web/wasm/include/linux.h \
+	$(call show,WASM,$<)$(folder)$(WASM_CC) -std=gnu17 -Wall -Wno-bitwise-instead-of-logical $(werror) -I. -include endpoint/web/wasm/error_numbers.h \
 		-D_GNU_SOURCE -MMD -MP -c -o $@ $<
 
 # The stack comes first, so that an overflow traps.

@@ -185,7 +185,7 @@ export class Engine {
     this.effects.push(() => void send());
   }
 
-  /** Returns the functions of wasm/host.h. */
+  /** Returns the functions of wasm/imports.h. */
   private imports(): Record<string, (...values: number[]) => unknown> {
     const bytes = (at: number, size?: number) => this.wasm.bytes(at, size), text = (at: number) => this.wasm.text(at);
     return {

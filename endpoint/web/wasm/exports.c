@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The functions of client.h that take callbacks, with those of host.h filled in.
+// The functions of client.h that take callbacks, with those of imports.h filled in.
 #include "endpoint/account/card_json.h"
 #include "endpoint/client/private.h"
-#include "endpoint/web/wasm/host.h"
+#include "endpoint/web/wasm/imports.h"
 
 #include <errno.h>
 #include <sodium.h>

@@ -5,6 +5,11 @@
 #include <stdint.h>
 #include <unistd.h>
 
+// Each instance of the module has its own memory, and only a build with atomics could share it.
+#ifdef __wasm_atomics__
+#error "sbrk has no lock: build the module without threads"
+#endif
+
 #ifdef __wasm__
 enum { PAGE = 65536 };
 

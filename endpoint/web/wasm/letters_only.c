@@ -28,10 +28,9 @@ int presence_in_memory(char path[static PRESENCE_PATH_SIZE])
 	return -1;
 }
 
-void mail_yield_begin(struct mail_yield *yield, uv_loop_t *loop, const char *identity)
+void mail_yield_begin(struct mail_yield *yield, const struct operation *op)
 {
-	(void)identity;
-	uv_timer_init(loop, &yield->timer);
+	(void)yield, (void)op;
 }
 
 void mail_yield_visit(struct mail_yield *yield, struct https *https)

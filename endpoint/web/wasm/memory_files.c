@@ -4,7 +4,7 @@
 #include "endpoint/client/operation.h"
 #include "endpoint/client/sent_file.h"
 #include "endpoint/io/file_storage.h"
-#include "endpoint/web/wasm/host.h"
+#include "endpoint/web/wasm/imports.h"
 #include "lib/file/file.h"
 #include "lib/file/inbox.h"
 

@@ -3,7 +3,7 @@
 #include "endpoint/mail/https.h"
 
 #include "endpoint/mail/node_check.h"
-#include "endpoint/web/wasm/host.h"
+#include "endpoint/web/wasm/imports.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,7 +12,6 @@
 enum { PORT = 443, APART_MS = 250, TRIES_MAX = 2 * ENDPOINT_CONTACT_ADDRESSES_MAX };
 
 struct https {
-	uv_loop_t *loop;
 	const struct https_calls *calls;
 	void *context;
 	struct endpoint_contact_relay relay;
@@ -55,14 +54,15 @@ void https_again(struct https *https)
 	}
 }
 
-struct https *https_open(uv_loop_t *loop, const struct endpoint_contact_relay *relay,
+struct https *https_open(struct uv_loop_s *loop, const struct endpoint_contact_relay *relay,
 	const struct https_calls *calls, void *context)
 {
 	struct https *https = malloc(sizeof(*https));
 
+	(void)loop;
 	if (https == NULL)
 		return NULL;
-	*https = (struct https){.loop = loop, .calls = calls, .context = context, .relay = *relay};
+	*https = (struct https){.calls = calls, .context = context, .relay = *relay};
 	https_again(https);
 	return https;
 }
@@ -101,7 +101,6 @@ void EXPORT(web_answer)(struct attempt *attempt, unsigned status, const uint8_t 
 	struct https *https = attempt->https;
 	struct node_check check;
 
-	uv_update_time(https->loop);
 	if (https->chosen != NULL && (error == NULL || (status / 100 == 2 && size > 0))) {
 		https->calls->answer(
 			https->context, &(struct https_answer){status, body, size, error != NULL});

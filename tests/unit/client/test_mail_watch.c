@@ -5,7 +5,7 @@
 // wrap: mailing_busy
 // wrap: mailing_close
 // wrap: presence_show
-// wrap: uv_timer_start
+// wrap: timer_start
 #include "endpoint/client/mail_watch.h"
 
 #include "endpoint/client/presence.h"
@@ -25,20 +25,18 @@ static struct played {
 	uint64_t next_ms; // as the timer was set
 } played;
 
-struct mailing *__wrap_mailing_open(uv_loop_t *loop, struct operation *op,
-	const struct identity *identity,
+struct mailing *__wrap_mailing_open(struct operation *op, const struct identity *identity,
 	void (*done)(void *context, const struct mailing_result *result), void *context);
 void __wrap_mailing_fetch(struct mailing *mailing, unsigned patience_ms);
 bool __wrap_mailing_busy(const struct mailing *mailing);
 void __wrap_mailing_close(struct mailing *mailing);
 int __wrap_presence_show(const char *identity, uint64_t what);
-int __wrap_uv_timer_start(uv_timer_t *timer, uv_timer_cb run, uint64_t after, uint64_t again);
+void __wrap_timer_start(struct timer *timer, timer_fn *run, uint64_t after);
 
-struct mailing *__wrap_mailing_open(uv_loop_t *loop, struct operation *op,
-	const struct identity *identity,
+struct mailing *__wrap_mailing_open(struct operation *op, const struct identity *identity,
 	void (*done)(void *context, const struct mailing_result *result), void *context)
 {
-	(void)loop, (void)op, (void)identity;
+	(void)op, (void)identity;
 	played = (struct played){.done = done, .context = context};
 	return (struct mailing *)&played;
 }
@@ -68,11 +66,10 @@ int __wrap_presence_show(const char *identity, uint64_t what)
 	return 1000; // no descriptor of ours
 }
 
-int __wrap_uv_timer_start(uv_timer_t *timer, uv_timer_cb run, uint64_t after, uint64_t again)
+void __wrap_timer_start(struct timer *timer, timer_fn *run, uint64_t after)
 {
-	(void)timer, (void)run, (void)again;
+	(void)timer, (void)run;
 	played.next_ms = after;
-	return 0;
 }
 
 static void shown(void *context, bool kept)
@@ -89,27 +86,18 @@ static uint64_t end_round(int code, enum mail_trouble trouble)
 	return played.next_ms / MINUTE;
 }
 
-static void begin(struct mail_watch *watch, uv_loop_t *loop)
+static void begin(struct mail_watch *watch)
 {
 	static struct operation op;
-	uv_loop_init(loop);
-	assert_true(mail_watch_begin(watch, loop, &op, NULL, true, shown, NULL));
+	assert_true(mail_watch_begin(watch, &op, NULL, true, shown, NULL));
 	assert_int_equal(played.rounds, 1);
-}
-
-static void end(struct mail_watch *watch, uv_loop_t *loop)
-{
-	mail_watch_end(watch);
-	uv_run(loop, UV_RUN_DEFAULT);
-	assert_int_equal(uv_loop_close(loop), 0);
 }
 
 static void a_relay_that_is_there_again_is_asked_at_once(void **state)
 {
 	(void)state;
 	struct mail_watch watch;
-	uv_loop_t loop;
-	begin(&watch, &loop);
+	begin(&watch);
 	mail_watch_connected(&watch); // the first time, which the round at the beginning covers
 	assert_int_equal(end_round(BR_OK, MAIL_NO_TROUBLE), 15);
 	assert_int_equal(played.rounds, 1);
@@ -118,19 +106,18 @@ static void a_relay_that_is_there_again_is_asked_at_once(void **state)
 	mail_watch_connected(&watch); // in the middle of a round: one more follows
 	end_round(BR_OK, MAIL_NO_TROUBLE);
 	assert_int_equal(played.rounds, 3);
-	end(&watch, &loop);
+	mail_watch_end(&watch);
 }
 
 static void a_program_that_starts_without_a_network_asks_when_there_is_one(void **state)
 {
 	(void)state;
 	struct mail_watch watch;
-	uv_loop_t loop;
-	begin(&watch, &loop);
+	begin(&watch);
 	end_round(BR_UNREACHABLE, MAIL_NO_TROUBLE);
 	mail_watch_connected(&watch);
 	assert_int_equal(played.rounds, 2);
-	end(&watch, &loop);
+	mail_watch_end(&watch);
 }
 
 static void a_relay_that_is_gone_is_asked_ever_more_slowly(void **state)
@@ -138,8 +125,7 @@ static void a_relay_that_is_gone_is_asked_ever_more_slowly(void **state)
 	(void)state;
 	static const unsigned minutes[] = {1, 2, 4, 8, 15, 15};
 	struct mail_watch watch;
-	uv_loop_t loop;
-	begin(&watch, &loop);
+	begin(&watch);
 	for (unsigned i = 0; i < 6; i++) {
 		assert_int_equal(end_round(BR_UNREACHABLE, MAIL_NO_TROUBLE), minutes[i]);
 		mail_watch_notice(&watch);
@@ -150,7 +136,7 @@ static void a_relay_that_is_gone_is_asked_ever_more_slowly(void **state)
 	// That it keeps no letters does not change within minutes.
 	mail_watch_notice(&watch);
 	assert_int_equal(end_round(BR_UNREACHABLE, MAIL_NOT_OFFERED), 15);
-	end(&watch, &loop);
+	mail_watch_end(&watch);
 }
 
 int main(void)

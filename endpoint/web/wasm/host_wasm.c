@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Clocks, randomness and AES-GCM, all from JavaScript.
-#include "endpoint/driver.h"
-#include "endpoint/web/wasm/host.h"
+// Implements host.h and AES-GCM by JavaScript, which turns the loop by br_process.
+#include "endpoint/engine/timer.h"
+#include "endpoint/web/wasm/imports.h"
 #include "lib/crypto/aes256gcm.h"
 
 #include <errno.h>
@@ -9,6 +9,32 @@
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
+
+struct client_host *host_create(void)
+{
+	return calloc(1, sizeof(struct client_host));
+}
+
+// Needs no alarm: JavaScript calls br_process after each other call.
+void host_alarm(struct client_host *host, uint64_t at_ms)
+{
+	(void)host, (void)at_ms;
+}
+
+void host_turn(struct client_host *host, bool waits)
+{
+	(void)waits;
+	timers_run(host);
+}
+
+int host_timeout(struct client_host *host)
+{
+	const uint64_t now_ms = host_now_ms();
+
+	if (host->timers == NULL)
+		return -1;
+	return host->timers->due_ms > now_ms ? (int)(host->timers->due_ms - now_ms) : 0;
+}
 
 time_t time(time_t *out)
 {
