@@ -218,6 +218,7 @@ lab_site_far() {
 # Stands in for systemd on a machine of the site. It knows `restart UNIT...` and `--quiet is-active UNIT`.
 lab_site_systemctl() {
 	local unit
+	[ "$2" != is-failed ] || return
 	[ "$1" = restart ] || { lab_alive "${3#relay-}" && return; } || return
 	for unit in "${@:2}"; do
 		lab_stop "${unit#relay-}"

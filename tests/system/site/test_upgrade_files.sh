@@ -20,7 +20,10 @@ cat >"$dir/ssh" <<-'END'
 	mktemp() { command mktemp -d "$dir/copy.XXXXXX"; }
 	sleep() { :; }
 	apt-get() { note "$1" $(command cat "${@:3}"); [ -z "${BROKEN:-}" ]; }
-	systemctl() { [ "$1" = restart ] || [ "$1" = reboot ] || return 1; note "$1"; touch "$dir/$host.restarted"; }
+	systemctl() { [ "$*" != '--quiet is-active keepalived' ] || has_lost keepalived || return 0
+		[ "$1" = restart ] || [ "$1" = reboot ] || return 1; note "$1"; touch "$dir/$host.restarted"; }
+	has_lost() { [[ ${LOSES:-} = "$1" && -e $dir/$host.restarted ]]; }
+	ss() { has_lost bgp || echo "0 0 [2001:db8::11]:179 [2001:db8::1]:$RANDOM  "; }
 	cat() {
 		case ${1:-} in
 		*/boot_id) ls "$dir/$host.restarted" 2>&1 || true ;;
@@ -30,7 +33,8 @@ cat >"$dir/ssh" <<-'END'
 	}
 	relayctl() {
 		case $* in
-		'-j site') echo '{"fit": true, "announced": true}' ;;
+		'-j site') ! has_lost letters && [[ ${SICK:-} != *$host* ]]
+			echo "{\"fit\": true, \"faults\": $?, \"announced\": true}" ;;
 		--version) echo relayctl 1 ;;
 		image*) note image $(command cat "$3") ;;
 		drain* | undrain | site*) note "$*" ;;
@@ -61,6 +65,12 @@ BROKEN=1 expect 1 "$(by_packages a),a undrain" "${packages[@]}" a b
 expect 0 "$(by_image a),$(by_image b)" --image "$dir/new.update" a b
 BROKEN=1 expect 1 "$(by_image a)" --image "$dir/new.update" a b
 grep -q 'a runs its previous version again' "$dir/said"
+for loss in 'letters:letters, TLS' 'keepalived:lacks keepalived;' 'bgp:lacks BGP with [2001:db8::1];'; do
+	LOSES=${loss%%:*} expect 1 "$(by_packages a),a restart" --patience 0 "${packages[@]}" a b
+	grep -qF "${loss#*:}" "$dir/said"
+done
+SICK=a expect 1 "$(by_packages a),a restart" --patience 0 "${packages[@]}" a b
+SICK=ab expect 0 "$(by_packages a),a restart,$(by_packages b),b restart" "${packages[@]}" a b
 expect 2 '' a a
 expect 2 '' --package "$dir/one.deb" "$dir/the other.deb" a b
 expect 2 '' --image "$dir/missing" a b
