@@ -110,10 +110,11 @@ struct service_certificate {
 
 // Why a new client would not be served. The reasons are static texts for /ready; NULL: none.
 struct service_health {
-	const char *calls;                // TURN is broken
-	const char *full;                 // TURN works, but has no room
-	const char *others;               // another configured service serves no client
-	bool lacks_front;                 // [front] is enabled, and no relay-front serves
+	const char *calls;  // TURN is broken
+	const char *full;   // TURN works, but has no room
+	const char *others; // another configured service serves no client
+	unsigned faults;    // broken services that another machine of a site might offer
+	bool lacks_front;   // [front] is enabled, and no relay-front serves
 	bool unprobed[CONFIG_LISTEN_MAX]; // this machine cannot reach that listen address
 };
 

@@ -355,9 +355,11 @@ static void health(const void *self, struct service_health *out)
 			     now < one->facts.expires_s;
 	}
 	out->lacks_front = !desk->visitors.serving;
+	const bool lacks_certificate = context->config->front.certificate_count > 0 && !any_valid;
+	out->faults += visitors_are_refused(&desk->visitors) || lacks_certificate;
 	if (visitors_are_refused(&desk->visitors))
 		out->others = "relay-front refuses its settings";
-	else if (context->config->front.certificate_count > 0 && !any_valid)
+	else if (lacks_certificate)
 		out->others = "no certificate of [front] is valid";
 	else if (allocations(&desk->visitors) >= context->config->front.connections)
 		out->others = "the relay is full: [front] connections";

@@ -45,6 +45,7 @@ static const char usage_text[] =
 	"  undrain                      accept new allocations again\n"
 	"  site                         entrances and home address; fails if this machine is\n"
 	"                               not fit to have them\n"
+	"  site tolerate N              the same; also fails with more than N broken services\n"
 	"  site withdraw                stop announcing the entrances for a few seconds\n"
 	"  reload [--check]             apply the changed configuration file, and list the "
 	"changes\n"
@@ -203,8 +204,14 @@ static int read_store_words(unsigned count, char **words, struct relayctl_option
 // The words behind "site".
 static int read_site_words(unsigned count, char **words, struct relayctl_options *options)
 {
+	if (count == 2 && strcmp(words[0], "tolerate") == 0 && strlen(words[1]) == 1 &&
+		strspn(words[1], "0123456789") == 1) {
+		options->operand = words[1];
+		return RELAYCTL_OK;
+	}
 	if (count > 1 || (count == 1 && strcmp(words[0], "withdraw") != 0))
-		return wrong_usage("expected: relayctl site, or site withdraw", NULL);
+		return wrong_usage(
+			"expected: relayctl site, site tolerate 0 to 9, or site withdraw", NULL);
 	options->action = count > 0 ? words[0] : NULL;
 	return RELAYCTL_OK;
 }

@@ -29,7 +29,7 @@ struct relayctl_options {
 	bool has_count;      // -n
 	unsigned count;      // 0: without end
 	double delay_s;      // -d
-	const char *operand; // FILE, PREFIX of guard, FOLDER of store
+	const char *operand; // FILE, PREFIX of guard, FOLDER of store, N of site
 	const char *action;  // of guard, token, config, store, image; NULL: show
 	const char *retire;  // --retire: 8 hexadecimal digits; NULL: none
 	const char *file;    // --file of setup, credential and report; NULL: RELAYCTL_CONFIG_FILE

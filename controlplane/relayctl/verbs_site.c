@@ -29,7 +29,9 @@ static int withdraw(const struct relayctl_options *options)
 static int print(const struct relayctl_options *options, const struct relayctl_answer *answer)
 {
 	json_t *object = relayctl_answer_json(answer);
-	const bool is_fit = json_is_true(json_object_get(object, "fit"));
+	const json_int_t faults = json_integer_value(json_object_get(object, "faults"));
+	const bool is_fit = json_is_true(json_object_get(object, "fit")) &&
+			    (options->operand == NULL || faults <= options->operand[0] - '0');
 	int code = RELAYCTL_OK;
 
 	if (options->json) {

@@ -103,6 +103,9 @@ void services_status_health(const void *self, struct service_health *out)
 		out->others = "relay-services does not answer";
 	else if (desk->report.trouble[0] || desk->listen_error || !desk->context->key)
 		out->others = "relay-services takes no letters";
+	else
+		return;
+	out->faults++;
 }
 
 void services_status_warn(const void *self, struct warnings *warnings)

@@ -176,11 +176,14 @@ static void show(void *self, const struct admin_request *request, struct admin_r
 				    ? context->unfit
 				    : "no [address] listen line has \"entrance\" or \"home\"";
 	struct admin_table *table = admin_reply_table(reply);
+	struct service_health health = {0};
 	(void)request;
+	context->ask_health(context->node, &health);
 	admin_table_record(table, NULL, NULL, NULL);
 	admin_table_flag(table, "fit", "fit", !unfit);
 	if (unfit)
 		admin_table_text(table, "reason", "reason", "%s", unfit);
+	admin_table_count(table, "faults", "broken services", health.faults);
 	if (config->address.entrance_count > 0)
 		admin_table_flag(table, "announced", "entrances announced", site->announced);
 	if (config->address.home_count > 0)

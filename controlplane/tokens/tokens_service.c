@@ -217,6 +217,7 @@ static void health(const void *self, struct service_health *out)
 	if (config->registration.admission == CONFIG_ADMISSION_TOKEN &&
 		(config->registration.enabled || config->services.enabled))
 		out->others = reason;
+	out->faults += out->others == reason;
 }
 
 static void warn(const void *self, struct warnings *warnings)

@@ -42,7 +42,7 @@ _relayctl() {
 	drain) options+=' --deadline --wait' ;;
 	reload) options+=' --check' ;;
 	site)
-		[[ $previous != site ]] || options='withdraw'
+		[[ $previous != site ]] || options='tolerate withdraw'
 		;;
 	guard)
 		[[ $previous != guard ]] || options='block allow remove'

@@ -33,7 +33,8 @@ def _():
     for one in MACHINES:
         warnings = one.told("status")["warnings"]
         expect(f"warnings of {one}", [text for text in warnings if "listen" in text or "entrance" in text], [])
-        expect(f"site of {one}", one.told("site"), {"fit": True, "announced": True, "home": one.has(lab.HOME4)})
+        wait_for(lambda one=one: one.told("site")["faults"] == 0, 15, "the report of relay-services")
+        expect(f"site of {one}", one.told("site"), {"fit": True, "faults": 0, "announced": True, "home": one.has(lab.HOME4)})
 
 
 @check("an entrance and the home address send clients by UDP to a machine's own address")
@@ -130,6 +131,19 @@ def _():
     expect("relay-upgrade", (refused.returncode, f"{standby} does not serve" in refused.stderr, refused.stdout), (1, True, ""))
     standby.run("lab_dataplane_start")
     site_lab.wait_until_whole()
+
+
+@check("the home address leaves a machine without letters, unless all lack them")
+def _():
+    sick = site_lab.holder()
+    well = MACHINES[2 - sick.number]
+    sick.run("lab_stop services")
+    wait_for(lambda: well.has(lab.HOME4) and not sick.has(lab.HOME4), 40, "the home address to move")
+    well.run("lab_stop services")
+    wait_for(lambda: well.told("site")["faults"] == 1, 15, "the fault")
+    expect("exit codes", [well.relayctl("site", *words.split()).returncode for words in ("", "tolerate 0", "tolerate 1")], [0, 1, 0])
+    for one in well, sick:
+        one.run("lab_services_start")
 
 
 @check("relay-upgrade replaces all daemons under load, and no call fails or loses a packet")

@@ -96,12 +96,14 @@ def _():
             people.reach()
 
 
-@check("a hung control plane loses the home address; a machine without relay-services keeps its addresses")
+@check("a hung control plane loses the home address; a fault of all machines moves no address")
 def _():
     holder = site_lab.holder()
-    holder.run("lab_stop services")
-    lab.stays(lambda: holder.has(lab.HOME4) and holder.number in site_lab.announced(), 6, "the machine's part in the site")
-    holder.run("lab_services_start")
+    for one in MACHINES:
+        one.run("lab_stop services")
+    lab.stays(lambda: holder.has(lab.HOME4) and holder.number in site_lab.announced(), 20, "the machine's part in the site")
+    for one in MACHINES:
+        one.run("lab_services_start")
     os.kill(holder.pid("controlplane"), signal.SIGSTOP)
     try:
         wait_for(lambda: not holder.has(lab.HOME4), 10, "the home address to move")
