@@ -11,6 +11,7 @@
 #include "dataplane/server/privileges.h"
 #include "dataplane/server/say.h"
 #include "dataplane/server/serve.h"
+#include "dataplane/server/watchdog.h"
 #include "lib/config/config.h"
 #include "lib/log/log.h"
 
@@ -295,6 +296,7 @@ static int run(struct program *program)
 	if (result == 0) {
 		say_what_is_served(program);
 		sd_notify(0, "READY=1\nSTATUS=Serving");
+		watchdog_feed();
 		if (!serve_run(&program->serve))
 			result = -EIO;
 	}
@@ -303,6 +305,7 @@ static int run(struct program *program)
 		dataplane_say(LOG_NOTICE, "stopping");
 	}
 	dataplane_stop(program->dataplane);
+	watchdog_stop();
 	restart_finish(program->dataplane, program->serve.stops_for_good ? RESTART_NEVER
 					   : result < 0                  ? RESTART_FAILED
 									 : RESTART_PLANNED);

@@ -9,10 +9,9 @@
 #include "dataplane/port/port_kernel.h"
 #include "dataplane/server/host.h"
 #include "dataplane/server/ports.h"
+#include "dataplane/server/watchdog.h"
 #include "dataplane/table/held.h"
 #include "dataplane/table/mappings.h"
-
-#include <systemd/sd-daemon.h>
 
 #include <errno.h>
 #include <string.h>
@@ -101,7 +100,7 @@ int dataplane_reopen(struct dataplane *dataplane, char error[static DATAPLANE_ER
 	// an interface that was just made may still change.
 	for (unsigned attempt = 0;
 		result != 0 && (attempt < ATTEMPTS || dataplane_now_ms() < end_ms); attempt++) {
-		sd_notify(0, "WATCHDOG=1");
+		watchdog_feed();
 		if (attempt > 0)
 			usleep(PAUSE_MS * 1000);
 		let_go(dataplane, earlier);

@@ -10,6 +10,7 @@
 #include "dataplane/server/dataplane.h"
 #include "dataplane/server/reopen.h"
 #include "dataplane/server/say.h"
+#include "dataplane/server/watchdog.h"
 
 #include <systemd/sd-daemon.h>
 
@@ -42,7 +43,7 @@ static void watch_workers(struct watch *watch, const struct dataplane *dataplane
 		sd_notify(0, "STATUS=Serving");
 	watch->hung = hung;
 	if (!hung)
-		sd_notify(0, "WATCHDOG=1");
+		watchdog_feed();
 }
 
 // ---- interfaces ----

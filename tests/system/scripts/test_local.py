@@ -2,8 +2,10 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 """An ordinary user starts `blindrelay-node local` as it is installed, and pastes what it prints."""
+import os
 import pathlib
 import re
+import signal
 import socket
 import sys
 
@@ -73,6 +75,24 @@ def _():
     with Relay() as second:
         expect("the settings", second.said, first.said)
         assert "waited" in run("relaycall --identity bob mail")
+
+
+@check("a dataplane that hangs is replaced, and its call goes on")
+def _():
+    with Relay() as relay:
+        talk(one := allocate(relay), other := allocate(relay))
+        hung = next(pid for pid in relay.daemons() if "dataplane" in pathlib.Path(f"/proc/{pid}/comm").read_text())
+        os.kill(int(hung), signal.SIGSTOP)
+        try:
+            lab.wait_for(lambda: hung not in relay.daemons(), 12, "the watchdog")
+        except AssertionError:
+            os.kill(int(hung), signal.SIGCONT)
+            raise
+
+        def arrives():
+            one.send(other.relayed[0], b"again")
+            return other.receive(0.2)
+        expect("the relayed datagram", lab.wait_for(arrives, 20, "the call")[2], b"again")
 
 
 @check("a second start names the running relay; another folder gets another port and other secrets")
