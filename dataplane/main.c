@@ -252,6 +252,7 @@ static int start(struct program *program)
 		return result;
 	if (serve_interrupted(&program->serve))
 		return INTERRUPTED;
+	restart_prepare(program->config);
 	dataplane->configured = program->config;
 	result =
 		dataplane_open(dataplane, &program->fallback.config, &program->eal, program->error);
@@ -309,6 +310,8 @@ static int run(struct program *program)
 	restart_finish(program->dataplane, program->serve.stops_for_good ? RESTART_NEVER
 					   : result < 0                  ? RESTART_FAILED
 									 : RESTART_PLANNED);
+	if (result < 0)
+		restart_report_failure(program->config);
 	serve_close(&program->serve);
 	dataplane_close(program->dataplane);
 	eal_stop();

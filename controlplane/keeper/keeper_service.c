@@ -3,6 +3,7 @@
 // The keeper never reads the ledger, and does not know its format.
 #include "controlplane/admin/admin.h"
 #include "controlplane/admin/warnings.h"
+#include "controlplane/keeper/copies.h"
 #include "controlplane/link/dataplane_link.h"
 #include "controlplane/service.h"
 #include "dataplane/api/keeper.h"
@@ -29,8 +30,8 @@ struct keeper {
 	uv_poll_t *talking; // of the connection
 	bool leaves;        // the connected dataplane has announced its end
 
-	int held[KEEPER_DESCRIPTORS_MAX]; // [0]: the ledger
-	unsigned held_count;
+	int ledger; // -1: none
+	struct copies copies;
 	struct keeper_message deposit; // the latest
 	uint64_t wipe_ms;              // 0: the ledger's dataplane lives, or there is no ledger
 	struct sparse_lock lock;
@@ -49,11 +50,11 @@ static uint64_t now_ms(const struct keeper *keeper)
 // Gives the descriptors up. Wipes the ledger unless its dataplane lives.
 static void release(struct keeper *keeper)
 {
+	copies_close(&keeper->copies);
 	if (keeper->wipe_ms)
-		sparse_memory_wipe(keeper->held[0]);
+		sparse_memory_wipe(keeper->ledger);
 	sparse_memory_unlock(&keeper->lock);
-	descriptors_close(keeper->held, keeper->held_count);
-	keeper->held_count = 0;
+	descriptors_close(&keeper->ledger, 1);
 	keeper->wipe_ms = 0;
 	keeper->lock_error = 0;
 }
@@ -92,13 +93,14 @@ static bool count_crash(struct keeper *keeper)
 static void dataplane_ended(struct keeper *keeper)
 {
 	hang_up(keeper);
-	if (keeper->held_count == 0)
+	if (keeper->ledger < 0)
 		return;
 	// A dataplane that dies during the replay does not prolong the time.
 	if (keeper->wipe_ms == 0) {
 		keeper->wipe_ms = now_ms(keeper) + KEEPER_GAP_MS;
-		keeper->lock_error = -sparse_memory_lock(keeper->held[0], &keeper->lock);
+		keeper->lock_error = -sparse_memory_lock(keeper->ledger, &keeper->lock);
 		keeper->loss = NULL;
+		copies_retire(&keeper->copies);
 	}
 	if (!keeper->leaves && count_crash(keeper))
 		end_calls(keeper, "relay-dataplane crashed three times in a minute");
@@ -107,16 +109,21 @@ static void dataplane_ended(struct keeper *keeper)
 static void take(
 	struct keeper *keeper, const struct keeper_message *message, int *fds, unsigned count)
 {
-	if (message->kind == KEEPER_DEPOSIT && count > 0 && count <= KEEPER_DESCRIPTORS_MAX) {
+	if (message->kind == KEEPER_COPIES) {
+		copies_change(&keeper->copies, &message->copies, fds, count);
+		return;
+	}
+	if (message->kind == KEEPER_DEPOSIT && count == 1) {
 		release(keeper);
-		memcpy(keeper->held, fds, count * sizeof(*fds));
-		keeper->held_count = count;
+		keeper->ledger = fds[0];
 		keeper->deposit = *message;
 		dataplane_link_hurry(keeper->context->link);
 		return;
 	}
 	descriptors_close(fds, count);
 	keeper->leaves |= message->kind == KEEPER_RESTARTS;
+	if (message->kind == KEEPER_FAILS)
+		copies_close_taps(&keeper->copies);
 	if (message->kind == KEEPER_STOPS)
 		end_calls(keeper, "relay-dataplane was stopped");
 }
@@ -180,7 +187,7 @@ static void on_connection(uv_poll_t *poll, int status, int events)
 	keeper->connection = fd;
 	keeper->leaves = false;
 	uv_poll_start(talking, UV_READABLE, on_message);
-	descriptors_send(fd, &offer, sizeof(offer), keeper->held, keeper->held_count > 0);
+	descriptors_send(fd, &offer, sizeof(offer), &keeper->ledger, keeper->ledger >= 0);
 }
 
 // ---- life ----
@@ -192,7 +199,7 @@ static int open_keeper(struct service_context *context, void **self, char error[
 	if (!keeper)
 		return -ENOMEM;
 	keeper->context = context;
-	keeper->connection = -1;
+	keeper->connection = keeper->ledger = -1;
 	snprintf(
 		keeper->path, sizeof(keeper->path), "%s/" KEEPER_SOCKET, context->config->node.run);
 	unlink(keeper->path);
@@ -278,7 +285,7 @@ static void lines(const void *self, struct admin_reply *reply)
 			n->allocations, n->permissions, n->channels, n->skipped);
 	else if (keeper->restarts)
 		admin_reply_line(reply, "restart", "calls ended, because no ledger was replayed");
-	if (dataplane_link_up(keeper->context->link) && keeper->held_count == 0 &&
+	if (dataplane_link_up(keeper->context->link) && keeper->ledger < 0 &&
 		keeper->context->config->dataplane.keep_calls)
 		admin_reply_line(reply, "ledger",
 			"none: the next restart of relay-dataplane ends all calls, because it is "
@@ -288,6 +295,11 @@ static void lines(const void *self, struct admin_reply *reply)
 static void warn(const void *self, struct warnings *warnings)
 {
 	const struct keeper *keeper = self;
+	if (keeper->copies.incomplete)
+		status_warn(warnings, "relay-controlplane cannot hold all sockets of "
+				      "relay-dataplane, so a restart "
+				      "may draw \"port unreachable\": raise its limit of open "
+				      "files (ulimit -Hn)");
 	if (keeper->lock_error)
 		status_warn(warnings,
 			"the ledger of calls is not locked in memory (%s), so the kernel may swap "

@@ -5,11 +5,13 @@
 //     dataplane                                       control plane
 //         |<-- KEEPER_OFFER, the old ledger or none --------|
 //         |    replays it, if it is starting                |
-//         |--- KEEPER_DEPOSIT, its own descriptors -------->| wipes the old ledger
+//         |--- KEEPER_DEPOSIT, its own ledger ------------->| gives up all of the old dataplane
+//         |--- KEEPER_COPIES, sockets and TAPs ------------>| at each change (port/lasting.h)
 //         |--- KEEPER_RESTARTS or KEEPER_STOPS ------------>|
 //
-// Only the end of the dataplane's process closes its connection. So the keeper never wipes the
-// ledger of a dataplane that merely hangs. Without the last message, the end is a crash.
+// The dataplane keeps its connection until its workers have stopped. So the keeper never wipes the
+// ledger of a dataplane that merely hangs. Without the last message, the end is a crash. Before it
+// opens its ports, a dataplane makes a short connection without a deposit, to see the offer.
 #pragma once
 
 #include <assert.h>
@@ -19,11 +21,26 @@
 
 enum {
 	KEEPER_GAP_MS = 30000, // without a dataplane, then all calls end (RFC 7675 5.1)
-	// Of a deposit: the ledger, then those that keep the kernel silent (ebpf/door.h).
-	KEEPER_DESCRIPTORS_MAX = 8,
+	KEEPER_GROUPS = 32768, // of 64 descriptors: more than all ports of 16 addresses
 };
 
-enum keeper_kind { KEEPER_OFFER = 1, KEEPER_DEPOSIT, KEEPER_RESTARTS, KEEPER_STOPS };
+enum keeper_kind {
+	KEEPER_OFFER = 1,
+	KEEPER_DEPOSIT,
+	KEEPER_RESTARTS,
+	KEEPER_STOPS,
+	KEEPER_COPIES,
+	// The dataplane ends with an error. Its TAPs must go, because a NIC that returns to the
+	// kernel may need the name.
+	KEEPER_FAILS,
+};
+
+// Changes among 64 descriptors of the dataplane. Bit n stands for the number 64 * group + n.
+struct keeper_copies {
+	uint64_t group;
+	uint64_t changed;  // the keeper closes its copies of these
+	uint64_t attached; // those of them that come with the message, in this order
+};
 
 // The result of a replay.
 struct keeper_counts {
@@ -32,9 +49,12 @@ struct keeper_counts {
 };
 
 struct keeper_message {
-	uint32_t kind;     // enum keeper_kind; the other members belong to a deposit
+	uint32_t kind;     // enum keeper_kind
 	uint32_t replayed; // 1: the dataplane got a readable ledger at its start
 	uint64_t instance; // as in struct api_hello_answer
-	struct keeper_counts restored;
+	union {
+		struct keeper_counts restored; // of KEEPER_DEPOSIT, like the two members above
+		struct keeper_copies copies;   // of KEEPER_COPIES
+	};
 };
 static_assert(sizeof(struct keeper_message) == 48, "crosses a process boundary");

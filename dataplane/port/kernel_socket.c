@@ -2,6 +2,8 @@
 // See kernel_socket.h.
 #include "dataplane/port/kernel_socket.h"
 
+#include "dataplane/port/lasting.h"
+
 #include <linux/filter.h>
 #include <netinet/udp.h>
 #include <sys/socket.h>
@@ -114,20 +116,32 @@ static bool set_options(int fd, bool ipv6, unsigned flags)
 	       set(fd, IPPROTO_IP, IP_MTU_DISCOVER, IP_PMTUDISC_DONT);
 }
 
+bool kernel_socket_bind(int fd, const struct net_endpoint *at)
+{
+	union udp_name name;
+	const socklen_t length =
+		udp_name_set(&name, at->address.family, at->address.bytes, at->port);
+
+	if (bind(fd, &name.any, length) == 0)
+		return true;
+	// The keeper has set SO_REUSEPORT on the old socket, and closes it when this dataplane
+	// serves.
+	return errno == EADDRINUSE && lasting_inherited() && set(fd, SOL_SOCKET, SO_REUSEPORT, 1) &&
+	       bind(fd, &name.any, length) == 0 && set(fd, SOL_SOCKET, SO_REUSEPORT, 0);
+}
+
 int kernel_socket_open(const struct net_endpoint *at, unsigned flags, const struct net_address *own,
 	unsigned own_count)
 {
-	union udp_name name;
 	const bool ipv6 = at->address.family == NET_IPV6;
-	const socklen_t length =
-		udp_name_set(&name, at->address.family, at->address.bytes, at->port);
-	const int fd = socket(name.any.sa_family, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+	const int fd =
+		socket(ipv6 ? AF_INET6 : AF_INET, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 
 	if (fd < 0)
 		return -errno;
 	if (set_options(fd, ipv6, flags) &&
 		(!ipv6 || own_count == 0 || refuse_forged_sources(fd, own, own_count)) &&
-		bind(fd, &name.any, length) == 0)
+		kernel_socket_bind(fd, at))
 		return fd;
 	const int result = -errno;
 	close(fd);

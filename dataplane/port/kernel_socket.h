@@ -25,6 +25,9 @@ socklen_t udp_name_set(
 // Converts a socket address. An IPv4 address that an IPv6 socket shows becomes IPv4 again.
 struct net_endpoint udp_name_endpoint(const union udp_name *name);
 
+// Binds a socket, also beside one of the previous dataplane (lasting.h). Sets errno if it fails.
+bool kernel_socket_bind(int fd, const struct net_endpoint *at);
+
 // Opens a bound socket that never blocks, sends without DF, and reports what worker/udp_reader.h
 // needs. An IPv6 socket takes datagrams from the `own` addresses, 16 at most, only by the loopback
 // interface. For IPv4 the kernel checks that itself. Returns the descriptor or a negative errno.

@@ -8,6 +8,7 @@
 
 #include "dataplane/port/descriptors.h"
 #include "dataplane/port/interface.h"
+#include "dataplane/port/lasting.h"
 #include "dataplane/port/memif_ring.h"
 #include "dataplane/port/fanout.h"
 #include "dataplane/port/port_calls.h"
@@ -143,6 +144,16 @@ static void forget_program(struct port *port)
 	port->kept = STEER_KEPT_NONE;
 }
 
+// Takes the MAC that the neighbours know, because a virtual device draws a new one at each start.
+static void inherit_mac(struct port *port)
+{
+	struct interface_facts tap;
+	if (lasting_inherited() && port->config->type != CONFIG_PORT_PCI &&
+		!port_sits_on_interface(port->config) &&
+		interface_facts(port->kernel_interface, &tap) == 0)
+		memcpy(port->mac, tap.mac, sizeof(port->mac));
+}
+
 int port_make(struct port *port, const struct config_port *config, unsigned index, unsigned workers,
 	char error[static PORT_ERROR_SIZE])
 {
@@ -187,6 +198,7 @@ int port_make(struct port *port, const struct config_port *config, unsigned inde
 	if (rte_is_zero_ether_addr(&mac)) // rings
 		rte_eth_random_addr(mac.addr_bytes);
 	memcpy(port->mac, mac.addr_bytes, sizeof(port->mac));
+	inherit_mac(port);
 	snprintf(
 		port->driver, sizeof(port->driver), "%s", info.driver_name ? info.driver_name : "");
 	// A wire's checksums are whole, and memif and rings carry no word about one that is not.
@@ -299,6 +311,7 @@ int port_start(struct port *port, struct rte_mempool *pool, const struct steer_c
 	for (uint16_t q = 0; port->memif && port->sleeps && q < port->queues; q++)
 		port->wake[q] = (struct wake){.kind = WAKE_MEMIF, .fd = -1};
 	if (port->config->type == CONFIG_PORT_TAP) {
+		lasting_add(port->wake[0].fd); // so the interface stays in its bridge
 		result = part_tap_mac(port);
 		if (result)
 			return port_fail(error, port, result,

@@ -5,6 +5,7 @@
 
 #include "dataplane/port/interface.h"
 #include "dataplane/port/interface_link.h"
+#include "dataplane/port/lasting.h"
 #include "dataplane/port/port_pci.h"
 #include "dataplane/server/dataplane.h"
 #include "dataplane/worker/taps.h"
@@ -18,6 +19,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <string.h>
 #include <unistd.h>
 
 static int add_queue(struct worker_machine *machine, const struct port *port)
@@ -37,11 +39,16 @@ static int add_queue(struct worker_machine *machine, const struct port *port)
 int exception_open(const struct dataplane *dataplane, const struct port *port)
 {
 	struct interface_facts facts;
-	// Opening a TAP by name joins one that exists; ours is new.
-	int result = interface_facts(port->kernel_interface, &facts) == 0 ? -EEXIST : 0;
+	// Opening a TAP by name joins one that exists. Only the previous dataplane's may be joined.
+	const bool exists = interface_facts(port->kernel_interface, &facts) == 0;
+	int result = exists && !lasting_inherited() ? -EEXIST : 0;
 	for (unsigned w = 0; result == 0 && w < dataplane->worker_count; w++)
 		result = add_queue(dataplane->workers[w]->machine, port);
-	if (result == 0)
+	if (result)
+		return result;
+	lasting_add(dataplane->workers[0]->machine->taps->queues[port->id]);
+	// Setting even the same MAC would flush the kernel's neighbours.
+	if (!exists || memcmp(facts.mac, port->mac, sizeof(port->mac)) != 0)
 		result = interface_set_mac(port->kernel_interface, port->mac);
 	if (result == 0)
 		result = interface_set_mtu(port->kernel_interface, port->mtu);

@@ -6,6 +6,7 @@
 
 #include "dataplane/server/command_all.h"
 #include "dataplane/server/dataplane.h"
+#include "dataplane/server/summary.h"
 #include "dataplane/table/guard_rules.h"
 #include "dataplane/table/relay_ports.h"
 
@@ -132,6 +133,12 @@ static int remove_rule(struct dataplane *dataplane, const struct net_prefix *pre
 	return result;
 }
 
+static void publish_rules(struct dataplane *dataplane, const struct command_request *from)
+{
+	summary_save(dataplane);
+	publish_all(dataplane, from);
+}
+
 int guard_set(struct dataplane *dataplane, const struct api_guard_rule *rule,
 	const struct command_request *from)
 {
@@ -141,7 +148,7 @@ int guard_set(struct dataplane *dataplane, const struct api_guard_rule *rule,
 	int result = set_rule(dataplane, rule);
 	if (result || from == NULL)
 		return result;
-	publish_all(dataplane, from);
+	publish_rules(dataplane, from);
 	return 1;
 }
 
@@ -154,7 +161,7 @@ int guard_remove(struct dataplane *dataplane, const struct net_prefix *prefix,
 	int result = remove_rule(dataplane, prefix);
 	if (result || from == NULL)
 		return result;
-	publish_all(dataplane, from);
+	publish_rules(dataplane, from);
 	return 1;
 }
 
@@ -162,7 +169,7 @@ void guard_publish_stale(struct dataplane *dataplane)
 {
 	struct guard_rules *rules = dataplane->guard_rules;
 	if (rules->is_stale && publish_next(dataplane) && guard_rules_build(rules) == 0)
-		publish_all(dataplane, &(struct command_request){0});
+		publish_rules(dataplane, &(struct command_request){0});
 }
 
 bool guard_rule_at(
@@ -188,6 +195,15 @@ static int configured(struct dataplane *dataplane, const struct net_prefix *pref
 		result = set_rule(dataplane, &rule);
 	}
 	return result;
+}
+
+void guard_restore(struct dataplane *dataplane, const struct api_guard_rule *rules, size_t count)
+{
+	dataplane->guard_rules->defers = true;
+	for (size_t i = 0; i < count; i++)
+		set_rule(dataplane, &rules[i]);
+	if (count > 0 && guard_rules_build(dataplane->guard_rules) == 0)
+		publish_start(dataplane);
 }
 
 int guard_start(struct dataplane *dataplane, const struct config *config)

@@ -14,6 +14,8 @@ struct dataplane;
 // Takes limits and rules from the configuration, behind the start of the ports and before that of
 // the workers. 0 or -errno.
 int guard_start(struct dataplane *dataplane, const struct config *config);
+// Adds the rules of an earlier ledger, before the workers start. Skips a rule that fails.
+void guard_restore(struct dataplane *dataplane, const struct api_guard_rule *rules, size_t count);
 
 // Other settings are on their way to the workers: the XDP programs learn the highest channel.
 void guard_settings_changed(struct dataplane *dataplane);

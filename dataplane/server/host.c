@@ -6,6 +6,7 @@
 #include "dataplane/port/buffer.h"
 #include "dataplane/port/descriptors.h"
 #include "dataplane/port/kernel_socket.h"
+#include "dataplane/port/lasting.h"
 #include "dataplane/server/dataplane.h"
 #include "dataplane/server/pool.h"
 #include "dataplane/server/privileges.h"
@@ -75,15 +76,6 @@ int host_socket(const struct host *host)
 const struct steer_handles *host_steering(const struct host *host)
 {
 	return &host->door.steering;
-}
-
-unsigned host_silencers(const struct host *host, int fds[static 2])
-{
-	if (!host || host->door.link < 0)
-		return 0;
-	fds[0] = host->door.link;
-	fds[1] = host->door.sink;
-	return 2;
 }
 
 uint64_t host_count(const struct dataplane *dataplane, enum host_counter counter)
@@ -219,8 +211,11 @@ bool host_open(struct dataplane *dataplane, bool with_door, char error[static HO
 		last_error = errno;
 		snprintf(error, HOST_ERROR_SIZE, "%s: %s", failed, strerror(errno));
 		host_close(dataplane);
+		return false;
 	}
-	return !failed;
+	lasting_add(host->door.link);
+	lasting_add(host->door.sink);
+	return true;
 }
 
 static void close_one(int fd)

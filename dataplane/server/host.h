@@ -60,6 +60,3 @@ struct rte_mempool *host_buffers(const struct host *host);
 void host_used(struct host *host, uint64_t now_ms);
 // Removes idle flows, and wipes what datagrams have left in free buffers. Several times a second.
 void host_tick(struct dataplane *dataplane, uint64_t now_ms);
-// Lists the descriptors that keep the kernel silent after this process has ended (ebpf/door.h).
-// Returns how many there are. host may be NULL.
-unsigned host_silencers(const struct host *host, int fds[static 2]);

@@ -2,9 +2,9 @@
 // See restart.h.
 #include "dataplane/server/restart.h"
 
+#include "dataplane/port/lasting.h"
 #include "dataplane/server/connection.h"
 #include "dataplane/server/dataplane.h"
-#include "dataplane/server/host.h"
 #include "dataplane/server/say.h"
 #include "dataplane/server/summary.h"
 #include "dataplane/stage/restore.h"
@@ -22,6 +22,7 @@
 
 enum {
 	OFFER_MS = 5000, // how long a control plane that hangs may delay the start
+	LEAVE_MS = 1000, // the same for the end
 	LOOK_MS = 1000,
 };
 
@@ -66,21 +67,56 @@ static int take_offer(int keeper)
 	return -1;
 }
 
-static void deposit(struct dataplane *dataplane)
+static void tell(int keeper, enum keeper_kind kind)
 {
-	struct restart *restart = &dataplane->restart;
-	int fds[KEEPER_DESCRIPTORS_MAX] = {restart->memory};
-	const unsigned count = 1 + host_silencers(dataplane->host, fds + 1);
+	const struct keeper_message message = {.kind = kind};
+	if (keeper >= 0)
+		descriptors_send(keeper, &message, sizeof(message), NULL, 0);
+}
+
+// Closes the connection, once the keeper has acted on all messages.
+static void leave(int *keeper)
+{
+	struct pollfd hangup = {.fd = *keeper};
+	if (*keeper >= 0 && shutdown(*keeper, SHUT_WR) == 0)
+		poll(&hangup, 1, LEAVE_MS);
+	descriptors_close(keeper, 1);
+}
+
+void restart_prepare(const struct config *config)
+{
+	int keeper = connect_keeper(config);
+	tell(keeper, KEEPER_RESTARTS);
+	int ledger = take_offer(keeper);
+	lasting_set_inherited(ledger >= 0);
+	descriptors_close(&ledger, 1);
+	leave(&keeper);
+}
+
+void restart_report_failure(const struct config *config)
+{
+	int keeper = connect_keeper(config);
+	tell(keeper, KEEPER_RESTARTS);
+	tell(keeper, KEEPER_FAILS);
+	leave(&keeper);
+}
+
+static void deposit(struct restart *restart)
+{
 	if (restart->keeper >= 0 && descriptors_send(restart->keeper, &restart->deposit,
-					    sizeof(restart->deposit), fds, count) != 0)
+					    sizeof(restart->deposit), &restart->memory, 1) != 0)
 		descriptors_close(&restart->keeper, 1);
+	lasting_renew();
+	lasting_send(restart->keeper);
 }
 
 void restart_tick(struct dataplane *dataplane, const struct connection *control, uint64_t now_ms)
 {
 	struct restart *restart = &dataplane->restart;
-	if (!restart->ledger.memory || !control ||
-		(control->serial == restart->control && now_ms < restart->look_ms))
+	if (!restart->ledger.memory)
+		return;
+	lasting_send(restart->keeper);
+	if (!control || (control->serial == restart->control && now_ms < restart->look_ms))
 		return;
 	restart->control = control->serial;
 	restart->look_ms = now_ms + LOOK_MS;
@@ -88,7 +124,7 @@ void restart_tick(struct dataplane *dataplane, const struct connection *control,
 		return;
 	descriptors_close(&restart->keeper, 1);
 	restart->keeper = connect_keeper(dataplane->config);
-	deposit(dataplane);
+	deposit(restart);
 }
 
 // ---- the two ledgers ----
@@ -193,12 +229,10 @@ static struct keeper_counts replay_all(
 	return sum;
 }
 
-void restart_begin(struct dataplane *dataplane)
+static void carry_over(struct dataplane *dataplane)
 {
 	struct restart *restart = &dataplane->restart;
 	struct ledger_view earlier = {0};
-	if (!dataplane->config->dataplane.keep_calls)
-		return;
 	restart->keeper = connect_keeper(dataplane->config);
 	open_earlier(dataplane, &earlier);
 	const int result = make_ledger(dataplane);
@@ -214,7 +248,7 @@ void restart_begin(struct dataplane *dataplane)
 	if (result == 0) {
 		dataplane->front.keeps = true;
 		summary_save(dataplane);
-		deposit(dataplane);
+		deposit(restart);
 		return;
 	}
 	dataplane_say(LOG_WARNING,
@@ -223,6 +257,13 @@ void restart_begin(struct dataplane *dataplane)
 		strerror(-result));
 	descriptors_close(&restart->memory, 1);
 	descriptors_close(&restart->keeper, 1);
+}
+
+void restart_begin(struct dataplane *dataplane)
+{
+	if (dataplane->config->dataplane.keep_calls)
+		carry_over(dataplane);
+	lasting_set_inherited(false);
 }
 
 // ---- the end ----
@@ -241,7 +282,6 @@ void restart_finish(struct dataplane *dataplane, enum restart_end end)
 	if (!restart->ledger.memory)
 		return;
 	const bool kept = end != RESTART_NEVER && keeper_lives(restart);
-	const struct keeper_message last = {.kind = kept ? KEEPER_RESTARTS : KEEPER_STOPS};
 	// An operator who drains and then restarts expects the new dataplane to serve.
 	if (end == RESTART_PLANNED && !has_allocations(dataplane))
 		dataplane->drain.on = false;
@@ -249,8 +289,9 @@ void restart_finish(struct dataplane *dataplane, enum restart_end end)
 	dataplane->front.keeps = kept;
 	if (!kept)
 		sparse_memory_wipe(restart->memory);
-	if (end != RESTART_FAILED && restart->keeper >= 0)
-		descriptors_send(restart->keeper, &last, sizeof(last), NULL, 0);
-	// The mapping and the connection stay until the process ends, so the pages stay locked.
+	if (end != RESTART_FAILED)
+		tell(restart->keeper, kept ? KEEPER_RESTARTS : KEEPER_STOPS);
+	leave(&restart->keeper);
+	// The mapping stays until the process ends, so the pages stay locked.
 	explicit_bzero(&restart->ledger, sizeof(restart->ledger));
 }

@@ -7,6 +7,7 @@
 #include "dataplane/api/keeper.h"
 #include "dataplane/table/ledger.h"
 
+struct config;
 struct connection;
 struct dataplane;
 
@@ -21,9 +22,15 @@ struct restart {
 
 enum restart_end { RESTART_PLANNED, RESTART_FAILED, RESTART_NEVER };
 
+// Asks the keeper if it holds the previous dataplane's sockets and TAPs (port/lasting.h). Call it
+// before any port is made.
+void restart_prepare(const struct config *config);
 // Makes the ledger and restores the earlier one. Call it just before dataplane_launch.
 void restart_begin(struct dataplane *dataplane);
-// Deposits the ledger again if the control plane has restarted. control may be NULL.
+// Updates the keeper's copies, and deposits the ledger again if the control plane has restarted.
+// control may be NULL.
 void restart_tick(struct dataplane *dataplane, const struct connection *control, uint64_t now_ms);
 // Leaves the ledger to the keeper, or wipes it. Call it after the workers have stopped.
 void restart_finish(struct dataplane *dataplane, enum restart_end end);
+// Has the keeper close its TAPs. Call it after restart_finish if the process ends with an error.
+void restart_report_failure(const struct config *config);

@@ -397,9 +397,10 @@ bool serve_run(struct serve *serve)
 		work += native_expire(dataplane);
 		work += trunk_tick(dataplane, serve->api.server.control);
 		work += circuit_tick(dataplane, serve->api.server.control);
+		// The keeper gets an allocation's socket before the client gets its answer.
+		restart_tick(dataplane, serve->api.server.control, dataplane_now_ms());
 		socket_work(&serve->api);
 		guard_publish_stale(dataplane);
-		restart_tick(dataplane, serve->api.server.control, dataplane_now_ms());
 		keep_sockets(serve, dataplane_now_ms());
 		follow_links(serve, dataplane_now_ms());
 		if (!watch_tick(&serve->watch, dataplane, dataplane_now_ms()))

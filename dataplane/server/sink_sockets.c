@@ -2,6 +2,8 @@
 // See sink_sockets.h.
 #include "dataplane/server/sink_sockets.h"
 
+#include "dataplane/port/kernel_socket.h"
+#include "dataplane/port/lasting.h"
 #include "lib/host/sink_owner.h"
 
 #include <linux/filter.h>
@@ -9,7 +11,6 @@
 #include <sys/socket.h>
 
 #include <errno.h>
-#include <string.h>
 #include <unistd.h>
 
 static uint16_t covered_first, covered_last = UINT16_MAX;
@@ -18,22 +19,19 @@ static int open_one(const struct net_address *address, uint16_t port)
 {
 	struct sock_filter drop = BPF_STMT(BPF_RET | BPF_K, 0);
 	const struct sock_fprog filter = {1, &drop};
-	struct sockaddr_in v4 = {.sin_family = AF_INET, .sin_port = htons(port)};
-	struct sockaddr_in6 v6 = {.sin6_family = AF_INET6, .sin6_port = htons(port)};
+	const struct net_endpoint at = {.address = *address, .port = port};
 	const bool ipv6 = address->family == NET_IPV6;
-	const struct sockaddr *name = ipv6 ? (void *)&v6 : (void *)&v4;
 	const int on = 1, fd = socket(ipv6 ? AF_INET6 : AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 
 	if (fd < 0)
 		return -errno;
-	memcpy(&v4.sin_addr, address->bytes, sizeof(v4.sin_addr));
-	memcpy(&v6.sin6_addr, address->bytes, sizeof(v6.sin6_addr));
 	// IP_FREEBIND counts for both families. A floating address may come later.
 	if (setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &filter, sizeof(filter)) == 0 &&
 		setsockopt(fd, IPPROTO_IP, IP_FREEBIND, &on, sizeof(on)) == 0 &&
-		fchown(fd, SINK_UID, (gid_t)-1) == 0 &&
-		bind(fd, name, ipv6 ? sizeof(v6) : sizeof(v4)) == 0)
+		fchown(fd, SINK_UID, (gid_t)-1) == 0 && kernel_socket_bind(fd, &at)) {
+		lasting_add(fd);
 		return 0;
+	}
 	const int result = errno == EADDRINUSE ? 0 : -errno;
 	close(fd);
 	return result;

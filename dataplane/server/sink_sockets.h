@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // One UDP socket on each port of the relay, for a dataplane that may not load BPF programs. Then
 // the kernel gets a copy of each datagram, and without a socket it would answer "port unreachable".
-// The sockets queue nothing, and stay open until the process ends. Main lcore.
+// The sockets queue nothing, and outlast the process (port/lasting.h). Main lcore.
 #pragma once
 
 #include "ebpf/load.h"

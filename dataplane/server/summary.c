@@ -3,8 +3,21 @@
 #include "dataplane/server/summary.h"
 
 #include "dataplane/server/dataplane.h"
+#include "dataplane/server/guard_requests.h"
+
+#include <string.h>
 
 static struct ledger_summary summary; // too large for the stack
+
+static void copy_added_rules(const struct dataplane *dataplane)
+{
+	struct api_guard_rule rule;
+	memset(summary.rules, 0, sizeof(summary.rules));
+	summary.rule_count = 0;
+	for (unsigned i = 0; guard_rule_at(dataplane, i, &rule); i++)
+		if (rule.origin == API_GUARD_ADDED)
+			summary.rules[summary.rule_count++] = rule;
+}
 
 void summary_save(const struct dataplane *dataplane)
 {
@@ -22,6 +35,7 @@ void summary_save(const struct dataplane *dataplane)
 		summary.tenant_count++;
 	for (unsigned i = 0; i < FRONTS_MAX; i++)
 		summary.fronts[i] = dataplane->front.places[i].process;
+	copy_added_rules(dataplane);
 	ledger_write_summary(&dataplane->restart.ledger, &summary);
 }
 
@@ -36,6 +50,7 @@ void summary_restore(struct dataplane *dataplane, const struct ledger_view *earl
 		.deadline_ms =
 			dataplane_now_ms() + (uint32_t)(end_ms > now_ms ? end_ms - now_ms : 0),
 	};
+	guard_restore(dataplane, summary.rules, summary.rule_count);
 	bandwidth_set(dataplane, &summary.bandwidth);
 	for (uint32_t i = 0; i < summary.tenant_count; i++)
 		bandwidth_restore_tenant(dataplane, &summary.tenants[i]);

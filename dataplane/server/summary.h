@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The main lcore's state in the ledger: the drain, bandwidth limits, tenants and fronts.
+// The main lcore's state in the ledger: the drain, bandwidth limits, tenants, blocks and fronts.
 #pragma once
 
 struct dataplane;

@@ -150,7 +150,7 @@ static bool read_summary(const uint64_t *block, struct ledger_summary *out)
 	memcpy(out, block + BODY, summary_size(0));
 	const uint32_t count = out->tenant_count;
 	return count <= API_TENANTS_MAX && unseal(block, out, summary_size(count)) &&
-	       out->tenant_count == count;
+	       out->tenant_count == count && out->rule_count <= API_GUARD_RULES_MAX;
 }
 
 bool ledger_read_summary(const struct ledger_view *ledger, struct ledger_summary *out)

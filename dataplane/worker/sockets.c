@@ -3,6 +3,7 @@
 #include "dataplane/worker/sockets.h"
 
 #include "dataplane/port/kernel_socket.h"
+#include "dataplane/port/lasting.h"
 #include "dataplane/stage/pipeline.h"
 #include "dataplane/table/own_addresses.h"
 #include "dataplane/worker/udp_errors.h"
@@ -83,6 +84,7 @@ int sockets_bind(struct worker *worker, unsigned own, uint16_t port, unsigned fl
 		return -EMFILE;
 	}
 	sockets->bound[event.data.u32].fd = fd;
+	lasting_add(fd);
 	return 0;
 }
 
@@ -114,6 +116,9 @@ void worker_close_port(struct worker *worker, unsigned own, uint16_t port)
 	udp_writer_flush(
 		worker, &sockets->writer, source->fd); // queued packets name the descriptor
 	udp_source_count_drops(source, &worker->stats.drop[DROP_socket_receive]);
+	// The keeper's copy would keep the socket in the epoll set.
+	epoll_ctl(sockets->wake.fd, EPOLL_CTL_DEL, source->fd, NULL);
+	lasting_remove(source->fd);
 	close(source->fd);
 	*source = (struct udp_source){0};
 }

@@ -393,7 +393,7 @@ lab_dataplane_start() {
 	lab_wait 60 "the dataplane's socket" lab_socket_or_death dataplane.sock "$pid" &&
 		lab_running "$pid" || return 1
 	case $LAB_PORT in
-	tap) lab_tap_wires ;;
+	tap) lab_taps_kept || lab_tap_wires ;;
 	memif) lab_memif_wires ;;
 	esac
 }
@@ -463,6 +463,9 @@ lab_relay_start() {
 	[ "$RELAY" = coturn ] || [ -z "${LAB_SERVICES_LINES:-}" ] || lab_services_start
 }
 
+# Tells if the TAPs of an earlier dataplane are still there, with their addresses.
+lab_taps_kept() { [ -n "$(ip -n "$NS_RELAY" -4 address show relay0)" ]; }
+
 # The far end of a TAP port's wire is a Linux interface: bridge it to the veth that leads away. The
 # relay's addresses sit on the exception TAP.
 lab_tap_wires() {
@@ -490,7 +493,7 @@ lab_memif_wires() {
 	for i in 0 1; do
 		ip -n "$NS_RELAY" link set relay$i up
 	done
-	lab_relay_addresses relay0 relay1
+	lab_taps_kept || lab_relay_addresses relay0 relay1
 }
 
 # ---- beginning and end ----

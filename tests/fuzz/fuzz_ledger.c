@@ -43,7 +43,8 @@ static void replay(const struct ledger_view *earlier)
 	static struct ledger_summary summary;
 	const struct mappings *m = world.workers[0].mappings;
 	if (ledger_read_summary(earlier, &summary))
-		assert_true(summary.tenant_count <= API_TENANTS_MAX);
+		assert_true(summary.tenant_count <= API_TENANTS_MAX &&
+			    summary.rule_count <= API_GUARD_RULES_MAX);
 	struct keeper_counts first = restore_mappings(world.workers, 1, earlier, world_tsc);
 	assert_int_equal(first.allocations, m->used_allocations);
 	assert_int_equal(first.permissions, m->used_permissions);

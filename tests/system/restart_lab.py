@@ -1,8 +1,11 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """TURN calls, and restarts of the dataplane under them."""
+import concurrent.futures
+import contextlib
 import json
 import os
 import pathlib
+import threading
 
 import front_lab
 import lab
@@ -18,7 +21,7 @@ def run(command):
 
 
 def start():
-    if lab.LAB_PORT == "tap":  # the lab lays the wires again, and the new devices have other MACs
+    if lab.LAB_PORT == "tap" and lab.shell("lab_taps_kept").returncode:  # the lab lays new wires, with other MACs
         run("lab_ip relay 'link del b0' 'link del b1'; lab_ip client 'neighbour flush all'; lab_ip peer 'neighbour flush all'")
     run("rm -f $LAB_DIR/run/dataplane.sock; lab_dataplane_start; lab_wait 60 relay lab_ready")
 
@@ -43,6 +46,35 @@ def configure(old, new):
     path = pathlib.Path(lab.LAB_CONFIG)
     assert old in path.read_text(), old
     path.write_text(path.read_text().replace(old, new, 1))
+
+
+def closed_ports():
+    """Returns how many datagrams the relay's kernel has found no socket for, in each family."""
+    lines = lab.run_in("relay", "cat", "/proc/net/snmp", "/proc/net/snmp6").stdout.splitlines()
+    rows = {words[0]: words for words in map(str.split, lines)}
+    return int(rows["Udp:"][2]), int(rows["Udp6NoPorts"][1])
+
+
+@contextlib.contextmanager
+def silence(*calls):
+    """Sends to the calls' ports each 2 ms. Fails if a datagram draws a "port unreachable"."""
+    before, over = closed_ports(), threading.Event()
+    knocks = [(lab.udp("client", lab.CLIENT6 if ":" in to[0] else lab.CLIENT4), to)
+              for to in [(lab.RELAY4, 3478), (lab.RELAY6, 3478)] + [call.client.relayed[0] for call in calls]]
+
+    def knock():
+        while not over.wait(0.002):
+            for sock, to in knocks:
+                sock.sendto(b"in the gap", to)
+
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        knocking = pool.submit(knock)
+        try:
+            yield
+        finally:
+            over.set()
+        knocking.result()
+    expect("datagrams that drew a port unreachable", closed_ports(), before)
 
 
 def ask(*verb):

@@ -9,6 +9,7 @@ import sys
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
 from lab import check, endpoint, expect, receive
+from restart_lab import Call, silence
 
 lab.enter(port="af_packet")
 if lab.coturn():
@@ -21,11 +22,15 @@ def set_relay_ports(ports):
     config.write_text(f"{text}\n[address]\nrelay-ports = {ports}\n[dataplane]\nhugepages = no\n".replace("af_xdp:", "af_packet:"))
 
 
+def spawn(name):
+    lab.shell(f'lab_spawn {name} relay setpriv --bounding-set=-all,+net_raw,+chown "$LAB_BIN/relay-{name}" -c "$LAB_CONFIG"')
+
+
 lab.shell("lab_stop controlplane; lab_stop dataplane")
 set_relay_ports("61000-61099")
 lab.run_in("relay", "ip", "neighbour", "flush", "all")
-for name in "dataplane", "controlplane":
-    lab.shell(f'lab_spawn {name} relay setpriv --bounding-set=-all,+net_raw,+chown "$LAB_BIN/relay-{name}" -c "$LAB_CONFIG"')
+spawn("dataplane")
+spawn("controlplane")
 lab.wait_for(lambda: lab.relayctl("status").returncode == 0, 60, "the relay")
 
 for near, far in (lab.CLIENT4, lab.PEER4), (lab.CLIENT6, lab.PEER4):
@@ -40,6 +45,15 @@ for near, far in (lab.CLIENT4, lab.PEER4), (lab.CLIENT6, lab.PEER4):
             expect("at the peer", receive(there), (b"out %d" % number, client.relayed[0]))
             there.send(b"back %d" % number)
             expect("at the client", client.receive(), ("data", endpoint(there), b"back %d" % number))
+
+
+@check("a call survives a crash of the dataplane, and the kernel stays silent")
+def _():
+    call = Call()
+    with silence(call):
+        lab.shell("lab_stop dataplane KILL")
+        spawn("dataplane")
+        call.goes_on()
 
 
 @check("each port has a socket that queues nothing, and status does not take it for another program's")

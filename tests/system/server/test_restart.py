@@ -13,7 +13,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import front_lab
 import lab
 from lab import check, expect, wait_for
-from restart_lab import Call, ask, await_status, configure, ledgers, new_keeper, restart, run, start
+from restart_lab import Call, ask, await_status, closed_ports, configure, ledgers, new_keeper, restart, run, start
 from turn_client import REFRESH, parse, rest_credentials
 
 SECRET = "a-secret-of-the-tenant"
@@ -31,12 +31,6 @@ def hang_up(*calls):
         call.client.close()
 
 
-def closed_ports():
-    """Returns how many datagrams the relay's kernel has found no socket for."""
-    lines = lab.run_in("relay", "cat", "/proc/net/snmp").stdout.splitlines()
-    return [line.split()[2] for line in lines if line.startswith("Udp:")][1]
-
-
 @check("media goes on by each transport, after a crash and after a restart with fewer workers")
 def _():
     calls = [Call(transport, channel) for transport in ("udp", "tcp", "tls") for channel in (True, False) * 2]
@@ -51,8 +45,7 @@ def _():
         for call in calls:
             call.goes_on()
         await_status("restored 12 allocations, 12 permissions and 6 channels; skipped 0")
-        if lab.LAB_PORT != "socket":  # its sockets end with the process
-            expect("datagrams that drew a port unreachable", closed_ports(), before)
+        expect("datagrams that drew a port unreachable", closed_ports(), before)
     configure("workers = 1", "workers = 2")
     hang_up(*calls)
     await_allocations(0)

@@ -98,6 +98,8 @@ static void the_format_is_fixed(void **state)
 		.tenant_count = 1,
 		.fronts = {2, 3},
 		.bandwidth.relay = 4,
+		.rule_count = 1,
+		.rules = {{.prefix.length = 8, .action = API_GUARD_BLOCK}},
 		.tenants = {{.name = "acme", .number = 5, .sums.dropped = 6}}};
 	uint8_t hash[crypto_hash_sha256_BYTES];
 	char text[17];
@@ -105,7 +107,7 @@ static void the_format_is_fixed(void **state)
 	begin_call();
 	ledger_write_summary(&world_ledger, &summary);
 	crypto_hash_sha256(hash, (const uint8_t *)world_ledger.memory, ledger_size(&world_head));
-	assert_string_equal(sodium_bin2hex(text, sizeof(text), hash, 8), "8f59adce073af3f5");
+	assert_string_equal(sodium_bin2hex(text, sizeof(text), hash, 8), "faff91442a2ec72b");
 	world_close();
 }
 
