@@ -278,22 +278,15 @@ int mail_store_read(struct mail_store *store, struct mail_state *state)
 	return load(store, state, false);
 }
 
-int mail_store_save(struct mail_state *state)
-{
-	unload_page(state);
-	if (state->changed)
-		write_record(state->store, state_name, state, NULL);
-	state->changed = false;
-	return state->store->error;
-}
-
 int mail_store_close(struct mail_state *state)
 {
 	const struct mail_store *store = state->store;
-	const int result = mail_store_save(state);
 
+	unload_page(state);
+	if (state->changed)
+		write_record(state->store, state_name, state, NULL);
 	mail_state_free(state);
 	if (store->lock >= 0)
 		record_unlock(store->storage, store->lock);
-	return result;
+	return store->error;
 }

@@ -37,10 +37,7 @@ struct mail_store {
 int mail_store_open(struct mail_store *store, struct mail_state *state);
 // Does the same without the lock. No record will be written.
 int mail_store_read(struct mail_store *store, struct mail_state *state);
-// Writes what has changed. Returns 0 or the first failure. A storage may lose its lock here, so a
-// caller that shares it uses only mail_store_close.
-int mail_store_save(struct mail_state *state);
-// Saves, wipes the state and unlocks. Returns as mail_store_save.
+// Writes what has changed, wipes the state and unlocks. Returns 0 or the first failure.
 int mail_store_close(struct mail_state *state);
 
 // Returns the sent messages of a page as a state, which is empty after a failure. Only one page is

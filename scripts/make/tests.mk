@@ -110,7 +110,7 @@ sim-mesh: test-dependencies ## simulate relays that form a mesh from a seed: SEE
 	@$(OUT)/tests/sim-mesh --seed '$(or $(SEED),1)' --relays '$(or $(RELAYS),1000)' $(if $(SYBILS),--sybils '$(SYBILS)')
 
 .PHONY: sim-messages
-sim-messages: test-dependencies ## simulate letters under faults from a seed: SEED=n, PEOPLE=n, DAYS=n, REAL=1, FOLLOW=1
+sim-messages: test-dependencies ## simulate clients under faults from a seed: SEED=n, PEOPLE=n, DAYS=n, REAL=1, FOLLOW=1
 	@$(MAKE) --no-print-directory $(OUT)/tests/sim-messages
 	@$(OUT)/tests/sim-messages --seed '$(or $(SEED),1)' --people '$(or $(PEOPLE),20)' --days '$(or $(DAYS),120)' $(if $(REAL),--real-crypto) $(if $(FOLLOW),--follow)
 
@@ -216,11 +216,11 @@ $(OUT)/tests/sim-rooms: $(call object,$(rooms_sim_c) tests/sim/number.c) $(OUT)/
 messages_sim_parts := $(call object,$(messages_sim_c) $(patsubst %,tests/sim/%.c,dice map number)) $(OUT)/endpoint.a $(OUT)/lib.a
 $(OUT)/tests/sim-messages: $(messages_sim_parts)
 	@mkdir -p $(@D)
-	$(call show,LD)$(CC) $(LDFLAGS) $(call wraps,$(messages_sim_c)) -o $@ $^ $(LIB_LIBS) -lgnutls -lcmocka -lm
+	$(call show,LD)$(CC) $(LDFLAGS) $(call wraps,$(messages_sim_c)) -o $@ $^ -Wl,--as-needed $(RELAYCALL_LIBS) $(LIB_LIBS) -lcmocka
 
 # The same with one altered source file, which tests/sim/messages_mutants writes.
 $(OUT)/mutants/%: $(OUT)/mutants/%.c $(messages_sim_parts)
-	$(call show,LD)$(CC) $(CFLAGS) -w $(LDFLAGS) $(call wraps,$(messages_sim_c)) -o $@ $^ $(LIB_LIBS) -lgnutls -lcmocka -lm
+	$(call show,LD)$(CC) $(CFLAGS) -w $(LDFLAGS) $(call wraps,$(messages_sim_c)) -o $@ $^ -Wl,--as-needed $(RELAYCALL_LIBS) $(LIB_LIBS) -lcmocka
 
 $(OUT)/tests/wire: $(OUT)/obj/tests/lab/wire_main.o $(OUT)/lab.a $(OUT)/lib.a
 	@mkdir -p $(@D)

@@ -10,9 +10,16 @@
 // wrap: crypto_sign_ed25519_pk_to_curve25519
 // wrap: crypto_sign_detached
 // wrap: crypto_sign_verify_detached
+// wrap: crypto_core_ed25519_is_valid_point
+// wrap: record_signer_make
+// wrap: blinding_secret_expand
+// wrap: blinding_secret_public
+// wrap: blinding_public_key
+// wrap: blinding_secret_key
 // wrap: blinding_sign
 // wrap: blinding_verify
 // wrap: blake3_hash
+// wrap: sodium_memzero
 // wrap: epoch_address
 // wrap: epoch_address_owned_by
 // wrap: epoch_public_key
@@ -22,13 +29,14 @@
 // wrap: mlkem1024_decapsulate
 #include "tests/sim/messages_sim.h"
 
+#include "lib/wire/record.h"
 #include "tests/sim/map.h"
 
 #include <sodium.h>
 
 #include <string.h>
 
-enum { KEY = 32, NONCE = 24 };
+enum { KEY = 32, NONCE = 24, LANES = 8 };
 
 __typeof__(crypto_aead_xchacha20poly1305_ietf_encrypt)
 	__real_crypto_aead_xchacha20poly1305_ietf_encrypt;
@@ -61,7 +69,7 @@ static void multiply(uint8_t *out, const uint8_t *secret, const uint8_t *point)
 	memcpy(a, secret, KEY);
 	memcpy(b, point, KEY);
 	for (unsigned i = 0; i < 4; i++)
-		b[i] *= a[i] | 1;
+		b[i] = (b[i] | 1) * (a[i] | 1);
 	memcpy(out, b, KEY);
 }
 
@@ -151,6 +159,66 @@ int __wrap_crypto_sign_verify_detached(
 	return verifies(signature, data, size, key) ? 0 : -1;
 }
 
+__typeof__(crypto_core_ed25519_is_valid_point) __real_crypto_core_ed25519_is_valid_point;
+int __wrap_crypto_core_ed25519_is_valid_point(const uint8_t *key)
+{
+	if (sim.real_crypto)
+		return __real_crypto_core_ed25519_is_valid_point(key);
+	return 1;
+}
+
+__typeof__(record_signer_make) __real_record_signer_make;
+void __wrap_record_signer_make(struct record_signer *out, const uint8_t *secret)
+{
+	if (sim.real_crypto) {
+		__real_record_signer_make(out, secret);
+		return;
+	}
+	blinding_secret_expand(&out->secret, secret);
+	multiply(out->key, secret, generator);
+}
+
+__typeof__(blinding_secret_expand) __real_blinding_secret_expand;
+void __wrap_blinding_secret_expand(struct blinding_secret *out, const uint8_t *seed)
+{
+	if (sim.real_crypto) {
+		__real_blinding_secret_expand(out, seed);
+		return;
+	}
+	memcpy(out->scalar, seed, KEY);
+	memcpy(out->prefix, seed, KEY);
+}
+
+__typeof__(blinding_secret_public) __real_blinding_secret_public;
+void __wrap_blinding_secret_public(uint8_t *out, const struct blinding_secret *secret)
+{
+	if (sim.real_crypto) {
+		__real_blinding_secret_public(out, secret);
+		return;
+	}
+	multiply(out, secret->scalar, generator);
+}
+
+__typeof__(blinding_public_key) __real_blinding_public_key;
+int __wrap_blinding_public_key(uint8_t *out, const uint8_t *key, const uint8_t *factor)
+{
+	if (sim.real_crypto)
+		return __real_blinding_public_key(out, key, factor);
+	multiply(out, factor, key);
+	return 0;
+}
+
+__typeof__(blinding_secret_key) __real_blinding_secret_key;
+void __wrap_blinding_secret_key(
+	struct blinding_secret *out, const struct blinding_secret *secret, const uint8_t *factor)
+{
+	if (sim.real_crypto) {
+		__real_blinding_secret_key(out, secret, factor);
+		return;
+	}
+	multiply(out->scalar, factor, secret->scalar);
+}
+
 __typeof__(blinding_sign) __real_blinding_sign;
 void __wrap_blinding_sign(uint8_t *out, const uint8_t *data, size_t size,
 	const struct blinding_secret *secret, const uint8_t *key)
@@ -170,7 +238,7 @@ bool __wrap_blinding_verify(
 	return verifies(signature, data, size, key);
 }
 
-// Hashes requests and states by Poly1305, because BLAKE3 would take 40 % of a run.
+// Hashes requests and states by multiplying and Poly1305, because BLAKE3 would take most of a run.
 __typeof__(blake3_hash) __real_blake3_hash;
 void __wrap_blake3_hash(const void *data, size_t size, uint8_t *out)
 {
@@ -180,8 +248,27 @@ void __wrap_blake3_hash(const void *data, size_t size, uint8_t *out)
 		__real_blake3_hash(data, size, out);
 		return;
 	}
-	crypto_onetimeauth(out, data, size, key);
+	uint64_t lanes[2 * LANES] = {size}; // the second half takes the rest
+	const uint8_t *at = data;
+	for (; size >= sizeof(lanes) / 2; size -= sizeof(lanes) / 2) {
+#pragma GCC unroll 8
+		for (unsigned i = 0; i < LANES; i++, at += sizeof(lanes[0])) {
+			uint64_t word;
+			memcpy(&word, at, sizeof(word));
+			lanes[i] = ((lanes[i] << 29 | lanes[i] >> 35) ^ word) * 0x9E3779B97F4A7C15u;
+		}
+	}
+	if (size > 0)
+		memcpy(lanes + LANES, at, size);
+	crypto_onetimeauth(out, (const uint8_t *)lanes, sizeof(lanes), key);
 	memcpy(out + crypto_onetimeauth_BYTES, out, crypto_onetimeauth_BYTES);
+}
+
+// Skips the scratch buffer that each visit wipes before it frees it.
+void __wrap_sodium_memzero(void *data, size_t size)
+{
+	if (size > 0 && size != MAIL_HASHED)
+		memset(data, 0, size);
 }
 
 __typeof__(epoch_address) __real_epoch_address;

@@ -42,24 +42,19 @@ void follow(const char *format, ...)
 unsigned ledger_add(struct person *from, struct person *to)
 {
 	require(sim.message_count < MESSAGES_MAX, "the ledger is full: take fewer days");
-	sim.messages[sim.message_count] =
-		(struct message){.from = from, .to = to, .day = sim.day, .is_file = one_in(12)};
+	sim.messages[sim.message_count] = (struct message){
+		.from = from, .to = to, .day = sim.day, .flags = BR_LATER, .is_file = one_in(12)};
 	return sim.message_count++;
 }
 
-void ledger_id(unsigned number, uint8_t id[static MAIL_ID_SIZE])
+unsigned ledger_number(const char *id)
 {
-	memset(id, 0xA5, MAIL_ID_SIZE);
-	memcpy(id, &number, sizeof(number));
-}
+	unsigned after = sim.message_count;
 
-unsigned ledger_number(const uint8_t id[static MAIL_ID_SIZE])
-{
-	unsigned number;
-
-	memcpy(&number, id, sizeof(number));
-	require(number < sim.message_count, "identity: a message has an id that was never sent");
-	return number;
+	while (after > 0 && strcmp(sim.messages[after - 1].id, id) != 0)
+		after--;
+	require(after > 0, "identity: a message has an id that was never sent");
+	return after - 1;
 }
 
 size_t ledger_body(unsigned number, char out[static BODY_MAX])
@@ -68,22 +63,39 @@ size_t ledger_body(unsigned number, char out[static BODY_MAX])
 		out, BODY_MAX, "message %u.%*s", number, number % 16 == 0 ? 5000 : 0, "");
 }
 
-void ledger_arrived(const struct person *at, const struct mail_person *from, unsigned number,
-	const void *body, size_t size)
+unsigned ledger_arrived(const struct person *at, const struct br_event *event, const char *body)
 {
+	const size_t size = (size_t)br_event_number(event, "bytes");
+	const unsigned number = (unsigned)strtoul(body + strcspn(body, " "), NULL, 10);
+	require(number < sim.message_count, "identity: a message was never sent");
 	struct message *m = &sim.messages[number];
 	char sent[BODY_MAX];
 
 	follow("person %u takes message %u", at->number, number);
-	require(!m->forged && at->number == m->to->number && mail_same_person(from, &m->from->keys),
+	require(!m->forged && at->number == m->to->number &&
+			event_has(event, "name", m->from->name),
 		"identity: message %u is shown under a wrong name", number);
 	require(!at->blocks[m->from->number], "identity: message %u of a blocked sender is shown",
 		number);
-	require(size == ledger_body(number, sent) && memcmp(body, sent, size) == 0,
+	require(size == ledger_body(number, sent) && memcmp(body, sent, size) == 0 &&
+			(m->id[0] == 0 || event_has(event, "id", m->id)),
 		"identity: message %u was altered", number);
 	require(m->outcome != REFUSED, "delivery: message %u arrives after its refusal", number);
 	m->arrivals++;
-	m->has_reached[at->devices.is_further] = true;
+	m->has_reached[at->is_further] = true;
+	return number;
+}
+
+void ledger_receipt(const struct br_event *event)
+{
+	const unsigned number = ledger_number(br_event_text(event, "id"));
+
+	follow("message %u is %s", number, br_event_text(event, "state"));
+	if (event_has(event, "state", "expired"))
+		sim.messages[number].told = true;
+	else
+		require(sim.messages[number].arrivals > 0,
+			"delivery: message %u has a receipt, but has not arrived", number);
 }
 
 // Returns true if an accepted message is missing, and its sender's disk still knows it.
@@ -139,14 +151,14 @@ void ledger_check_end(void)
 		arrived += m->arrivals > 0;
 		repeated += m->arrivals > (unsigned)m->has_reached[0] + m->has_reached[1];
 		told += m->arrivals == 0 && m->told;
-		forgotten += m->arrivals == 0 && !m->told;
+		forgotten += m->arrivals == 0 && !m->told && m->outcome != UNSURE;
 	}
 	require(arrived > 0, "delivery: no message has arrived");
 	printf("seed %" PRIu64
-	       ": %u stored, %u unsure, %u queued, %u refused; %u arrived (%u again after "
+	       ": %u live, %u stored, %u unsure, %u queued, %u refused; %u arrived (%u again after "
 	       "lost state), %u told as expired, %u lost with the sender's state; "
 	       "%u faults, %u crashes, %u requests, %u changes of names, %u pushes\n",
-		sim.seed, outcomes[STORED], outcomes[UNSURE], outcomes[QUEUED], outcomes[REFUSED],
-		arrived, repeated, told, forgotten, sim.faults, sim.crashes, sim.requests_to_resend,
-		sim.name_changes, sim.pushes);
+		sim.seed, outcomes[DELIVERED], outcomes[STORED], outcomes[UNSURE], outcomes[QUEUED],
+		outcomes[REFUSED], arrived, repeated, told, forgotten, sim.faults, sim.crashes,
+		sim.requests_to_resend, sim.name_changes, sim.pushes);
 }

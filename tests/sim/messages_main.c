@@ -7,9 +7,12 @@
 #include <sodium.h>
 
 #include <getopt.h>
+#include <malloc.h>
 #include <stdlib.h>
 
-struct simulation sim = {.seed = 1, .people_count = 20, .days = 120};
+enum { BEGIN = 1830000000 };
+
+struct simulation sim;
 
 int main(int argc, char **argv)
 {
@@ -18,6 +21,9 @@ int main(int argc, char **argv)
 		{"real-crypto", no_argument, NULL, 'r'}, {"follow", no_argument, NULL, 'f'},
 		{"letters-only", no_argument, NULL, 'l'}, {0}};
 
+	sim.seed = 1;
+	sim.people_count = 20;
+	sim.days = 120;
 	for (int option; (option = getopt_long(argc, argv, "", options, NULL)) != -1;) {
 		if (option == 's')
 			sim.seed = option_number("seed", optarg, 0, UINT64_MAX);
@@ -39,6 +45,10 @@ int main(int argc, char **argv)
 	dice_replace_libsodium(sim.seed);
 	if (sodium_init() < 0)
 		return 1;
+	mallopt(M_MMAP_THRESHOLD, 32 << 20); // each client would map its buffers anew
+	mallopt(M_TRIM_THRESHOLD, 256 << 20);
+	host_move_clock((BEGIN + dice_below(&sim.dice, 30 * DAY)) * 1000);
+	site_make_all();
 	scenario_play();
 	return 0;
 }

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Each relay has one name, for which four people compete. The real client core and names_judge
+// Each relay has one name, for which four people compete. The real client and names_judge
 // decide. A ledger written from docs/names.md says what they should decide.
 #include "tests/sim/messages_sim.h"
 
 #include "tests/unit/fixtures/name_relay.h"
 
-enum { RIVALS = 4, LIFE_S = 180 * DAY, HOLD_S = 7 * DAY, RENEW_S = 30 * DAY, HOUR_S = 3600 };
+enum { LIFE_S = 180 * DAY, HOLD_S = 7 * DAY, RENEW_S = 30 * DAY, HOUR_S = 3600 };
 
-// People count from 1, as in name_relay.h.
+// People count from 1. The one after the rivals is only ever an heir.
 struct title {
 	struct names_record record;
 	unsigned owner, heir;
@@ -18,7 +18,9 @@ struct title {
 static struct name {
 	struct name_relay relay;
 	struct title title, backup;
+	struct person people[RIVALS + 2];
 	bool renews[RIVALS + 1];
+	unsigned last_day[RIVALS + 1]; // with a job other than a lookup
 } names[RELAYS];
 
 // The job that runs.
@@ -26,7 +28,7 @@ static struct job {
 	struct name *name;
 	unsigned who;
 	enum name_action action;
-	bool has_changed, has_crashed, is_forged, has_rival;
+	bool has_changed, has_crashed, is_forged, has_rival, has_ended;
 } job;
 
 static void run_job(struct name *name, unsigned who, enum name_action action);
@@ -65,12 +67,11 @@ static void note_change(struct name *name)
 	sim.name_changes++;
 }
 
-static void meddle(unsigned number, const struct mail_request *request, struct name_reply *reply)
+static void meddle(const struct mail_request *request, struct name_reply *reply)
 {
 	struct name *name = job.name;
 	const bool is_lost = one_in(15);
 
-	(void)number;
 	if (is_lost && one_in(2)) // on its way to the relay
 		name->relay.record = name->title.record;
 	if (memcmp(&name->relay.record, &name->title.record, sizeof(name->relay.record)) != 0)
@@ -81,10 +82,12 @@ static void meddle(unsigned number, const struct mail_request *request, struct n
 	} else if (one_in(30)) {
 		job.is_forged = true;
 		reply->bytes[one_in(2) ? reply->size - 1 : dice_below(&sim.dice, reply->size)] ^= 1;
-	} else if (request->size == sizeof(struct names_find) && one_in(8)) {
+	} else if (request->size == sizeof(struct names_find) &&
+		   name->people[job.who % RIVALS + 1].run.br == NULL && one_in(8)) {
 		const struct job interrupted = job;
 		run_job(name, job.who % RIVALS + 1, NAME_CLAIM);
 		job = interrupted;
+		sim.current = &name->people[job.who];
 		job.has_rival = true;
 	}
 }
@@ -101,7 +104,7 @@ static void check_outcome(const struct name *name, const struct name_job *done)
 	if (job.is_forged || job.has_crashed || (job.has_rival && done->puts == 0))
 		return;
 	if (job.action == NAME_FIND) {
-		const struct endpoint_contact card = name_person((uint8_t)title->owner);
+		const struct endpoint_contact card = name->people[title->owner].card;
 		require(succeeds == is_live &&
 				(!is_live || memcmp(done->found.identity_key, card.identity_key,
 						     MAIL_KEY_SIZE) == 0),
@@ -116,15 +119,58 @@ static void check_outcome(const struct name *name, const struct name_job *done)
 		"names: a name is not renewed");
 }
 
+struct mailbox_answer names_ask(const struct mail_request *request)
+{
+	static struct name_reply kept; // meddle may run another job
+	struct name_reply reply = name_relay_serve(&job.name->relay, request);
+
+	meddle(request, &reply);
+	kept = reply;
+	return (struct mailbox_answer){kept.status, kept.bytes, kept.size};
+}
+
+void names_note_visit(const struct name_job *done)
+{
+	follow("person %u does %d with name %td: outcome %d", job.who, job.action, job.name - names,
+		done->outcome);
+	check_outcome(job.name, done);
+	job.has_ended = true;
+	if (job.action == NAME_RELEASE ||
+		(job.action != NAME_FIND && !job.is_forged && !job.has_crashed))
+		job.name->renews[job.who] =
+			done->outcome == NAME_DONE && job.action != NAME_RELEASE;
+}
+
 static void run_job(struct name *name, unsigned who, enum name_action action)
 {
+	static const char *const words[] = {[NAME_FIND] = "find",
+		[NAME_CLAIM] = "claim",
+		[NAME_GIVE] = "give",
+		[NAME_RELEASE] = "release"};
+	struct person *p = &name->people[who];
+	const char *heir = action == NAME_GIVE ? p[1].card_text : NULL;
+
 	job = (struct job){.name = name, .who = who, .action = action};
-	const struct name_job done = name_visit(&name->relay, (uint8_t)who, action);
-	follow("person %u does %d with name %td: outcome %d", who, action, name - names,
-		done.outcome);
-	check_outcome(name, &done);
-	if (action != NAME_FIND && !job.is_forged && !job.has_crashed)
-		name->renews[who] = done.outcome == NAME_DONE && action != NAME_RELEASE;
+	disk_copy(&p->backup, &p->disk);
+	struct program *run = program_begin(p);
+	program_expect(run, br_set(run->br, "timeout", "120"));
+	program_wait(run, action == NAME_RENEW
+				  ? br_sync(run->br, &run->id)
+				  : br_name(run->br, words[action], "@alice", heir, &run->id));
+	program_end(p);
+	require(job.has_ended || (action == NAME_RENEW && sim.day <= name->last_day[who] + 1),
+		"names: person %u does not ask the relay", who);
+	if (action == NAME_FIND)
+		disk_copy(&p->disk, &p->backup); // else the name stays bound to its first owner
+	else
+		name->last_day[who] = sim.day;
+}
+
+static void make_name(unsigned site)
+{
+	name_relay_make(&names[site].relay, (uint8_t)(1 + site));
+	for (unsigned i = 0; i <= RIVALS; i++)
+		person_make(&names[site].people[1 + i], FIRST_RIVAL + i * RELAYS + site, false);
 }
 
 static void act(struct name *name)
@@ -155,19 +201,14 @@ void names_disturb(unsigned relay, bool backs_up, bool loses, bool restores)
 
 void names_play_day(void)
 {
-	const bool real_crypto = sim.real_crypto;
-
-	sim.real_crypto = true; // the fast primitives cannot blind an identity key
 	for (unsigned i = 0; i < RELAYS && !sim.letters_only; i++) {
 		struct name *name = &names[i];
-		if (name->relay.meddle == NULL)
-			name_relay_make(&name->relay, (uint8_t)(1 + i));
-		name->relay.meddle = meddle;
+		if (sim.day == 0)
+			make_name(i);
 		name->relay.now = relay_clock(&sim.relays[i]);
 		if (name->relay.now >= name->title.ends + HOLD_S)
 			name->title = (struct title){0};
 		name->relay.record = name->title.record;
 		act(name);
 	}
-	sim.real_crypto = real_crypto;
 }

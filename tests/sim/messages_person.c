@@ -1,107 +1,74 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A person's program: drives the core as endpoint/client/mailing.c does. It can crash before or
-// after any write, its disk can fill up, and requests and answers get lost.
+// What people do with their applications, through client.h alone, and what they may expect.
 #include "tests/sim/messages_sim.h"
 
-#include <limits.h>
-#include <stdlib.h>
-#include <string.h>
+#include <sodium.h>
 
-enum { STEPS_MAX = 2000 };
+#include <sys/mman.h>
+#include <unistd.h>
 
-// The one program that runs.
-static struct program {
-	struct person *person;
-	struct mail *mail;
-	struct br_storage storage;
-	struct mail_store store;
-	struct mail_state state;
-	struct mail_waking waking;
-	uint8_t holds[MESSAGES_MAX];
-	unsigned writes_left;
-	enum { DISK_FILLS, CRASH_BEFORE_WRITE, CRASH_AFTER_WRITE } fault; // when no write is left
-	bool stopped, is_attacker;
-	char body[BODY_MAX]; // that is sent, or the file that comes
-} run;
+enum { SETTLE_MS = 3000 };
 
-// ---- callbacks ----
-
-static enum mail_trust on_trust(void *context, const struct mail_person *from)
+static void pause_a_while(void)
 {
-	(void)context;
-	for (unsigned i = 0; i < sim.people_count; i++)
-		if (memcmp(sim.people[i].keys.identity, from->identity, MAIL_KEY_SIZE) == 0)
-			return run.person->blocks[i] ? MAIL_TRUST_REFUSED : MAIL_TRUST_CONTACT;
-	return MAIL_TRUST_STRANGER;
+	host_move_clock(sim.now_ms + dice_below(&sim.dice, 90000));
 }
 
-static bool on_text(void *context, const struct mail_person *from, const uint8_t *text, size_t size,
-	uint32_t written, const uint8_t id[static MAIL_ID_SIZE])
-{
-	const unsigned number = ledger_number(id);
+// ---- installing ----
 
-	(void)context, (void)written;
-	require(!run.is_attacker, "secrecy: message %u opens without ML-KEM", number);
-	if (one_in(200)) { // a closed pipe
-		run.person->disturbed = sim.day;
-		return false;
-	}
-	ledger_arrived(run.person, from, number, text, size);
-	require(run.holds[number] != HOLDS_TAKEN, "delivery: message %u arrives twice", number);
-	run.holds[number] = HOLDS_TAKEN;
-	return true;
+void person_make(struct person *p, unsigned number, bool has_proxy)
+{
+	char address[32], key[64];
+
+	p->number = number;
+	p->is_spared = true;
+	snprintf(p->name, sizeof(p->name), "person%u", number);
+	snprintf(address, sizeof(address), "%s.%u", has_proxy ? "198.51.100" : "192.0.2",
+		1 + number % RELAYS);
+	sodium_bin2base64(key, sizeof(key), sim.relays[number % RELAYS].key, MAIL_KEY_SIZE,
+		sodium_base64_VARIANT_ORIGINAL);
+	const struct program *run = program_begin(p);
+	program_expect(run, br_relay(run->br, 0, address, key));
+	snprintf(p->card_text, sizeof(p->card_text), "%s", br_card(run->br));
+	require(endpoint_contact_parse(p->card_text, &p->card) == 0, "a card is malformed");
+	program_end(p);
 }
 
-static void on_received(void *context, const struct mail_sent *sent)
+void person_add_contact(struct person *p, const struct person *contact)
 {
-	const unsigned number = ledger_number(sent->id);
+	const struct program *run = program_begin(p);
 
-	(void)context;
-	require(sim.messages[number].arrivals > 0,
-		"delivery: message %u has a receipt, but has not arrived", number);
-	const bool first_waits =
-		sim.messages[number].to->further != NULL && mail_sent_is_open(sent);
-	require((sent->copy == NULL || first_waits) && (sent->kind == 'f' || sent->title[0] == 0),
-		"secrecy: message %u stays after its receipt", number);
+	program_expect(run, br_contact_add(run->br, contact->name, contact->card_text));
+	program_expect(
+		run, br_contact_change(run->br, contact->name, privacy_name(p->privacy), NULL));
+	if (p->blocks[contact->number])
+		program_expect(run, br_contact_change(run->br, contact->name, "block", NULL));
+	program_end(p);
 }
 
-static void on_expired(void *context, const struct mail_sent *sent)
+void person_add_device(struct person *p, struct person *further)
 {
-	(void)context;
-	follow("message %u expires", ledger_number(sent->id));
-	sim.messages[ledger_number(sent->id)].told = true;
+	*further = *p;
+	further->disk = (struct disk){0};
+	further->is_further = true;
+	p->further = further;
+	struct program *joins = program_begin(further);
+	program_expect(joins, br_devices(joins->br, "join", p->card_text, &joins->id));
+	br_wait(joins->br, joins->id, SETTLE_MS);
+	struct program *adds = program_begin(p);
+	program_expect(adds,
+		program_wait(adds, br_devices(adds->br, "add", joins->device_code, &adds->id)));
+	program_end(p);
+	program_expect(joins, program_wait(joins, BR_OK));
+	program_end(further);
 }
 
-static void on_asked(void *context, const struct mail_person *from)
+void person_end_installing(struct person *p)
 {
-	(void)context, (void)from;
-	sim.requests_to_resend += !run.is_attacker;
-}
-
-static int64_t on_open(void *context, const struct mail_incoming *file)
-{
-	(void)context;
-	return file->size < BODY_MAX ? 0 : -1;
-}
-
-static bool on_write(void *context, uint64_t offset, const uint8_t *data, size_t size)
-{
-	(void)context;
-	memcpy(run.body + offset, data, size);
-	return true;
-}
-
-static bool on_read(void *context, uint64_t offset, uint8_t *out, size_t size)
-{
-	(void)context;
-	memcpy(out, run.body + offset, size);
-	return true;
-}
-
-static bool on_keep(void *context, const struct mail_incoming *file, bool damaged)
-{
-	require(!damaged, "delivery: a file is damaged");
-	return on_text(context, &file->from, (const uint8_t *)run.body, file->size, 0, file->id);
+	disk_copy(&p->installed, &p->disk);
+	memory_write(&p->installed.memory, "letters", NULL, 0);
+	disk_copy(&p->backup, &p->installed);
+	p->is_spared = false;
 }
 
 // ---- the disk ----
@@ -110,16 +77,33 @@ void disk_copy(struct disk *to, const struct disk *from)
 {
 	memory_copy_all(&to->memory, &from->memory);
 	memcpy(to->holds, from->holds, sizeof(to->holds));
+	memcpy(to->has_seen, from->has_seen, sizeof(to->has_seen));
+}
+
+struct outbox {
+	bool lists[MESSAGES_MAX], has_queued[PEOPLE_MAX];
+};
+
+static bool on_sent(void *context, const struct br_event *item)
+{
+	struct outbox *outbox = context;
+	const unsigned number = ledger_number(br_event_text(item, "id"));
+
+	outbox->lists[number] |= !event_has(item, "state", "refused");
+	outbox->has_queued[sim.messages[number].to->number] |= event_has(item, "state", "queued");
+	return true;
+}
+
+static struct outbox read_outbox(const struct program *run)
+{
+	struct outbox outbox = {0};
+
+	program_expect(run, br_outbox(run->br, on_sent, &outbox));
+	return outbox;
 }
 
 void person_restore_part(struct person *p)
 {
-	const struct br_storage storage = MEMORY_STORAGE(&p->disk.memory);
-	struct mail_store store = {.storage = &storage};
-	struct mail_state state;
-	struct mail_walk walk = {0};
-	bool found[MESSAGES_MAX] = {false};
-
 	for (unsigned i = 0; i < MEMORY_RECORDS; i++) {
 		const struct memory_record now = p->disk.memory.records[i];
 		if (now.data == NULL || one_in(2))
@@ -128,262 +112,155 @@ void person_restore_part(struct person *p)
 		memory_write(&p->disk.memory, now.name, then->data, then->size);
 		if (strcmp(now.name, "letters") == 0)
 			memcpy(p->disk.holds, p->backup.holds, MESSAGES_MAX);
+		if (strcmp(now.name, "seen") == 0)
+			memcpy(p->disk.has_seen, p->backup.has_seen, MESSAGES_MAX);
 	}
-	require(mail_store_read(&store, &state) == 0, "%s", store.message);
-	for (const struct mail_sent *sent; (sent = mail_walk_next(&state, &walk)) != NULL;)
-		found[ledger_number(sent->id)] |= !sent->is_unlisted;
-	require(mail_store_close(&state) == 0, "%s", store.message);
+	const struct outbox outbox = read_outbox(program_begin(p));
+	program_end(p);
 	for (unsigned i = 0; i < sim.message_count; i++) {
 		sim.messages[i].may_lack_copies |=
 			sim.messages[i].from == p && sim.messages[i].to->further != NULL;
-		if (p->disk.holds[i] == HOLDS_SENT && !found[i])
+		if (p->disk.holds[i] == HOLDS_SENT && !outbox.lists[i])
 			p->disk.holds[i] = HOLDS_NOTHING;
 	}
 }
 
-static int write_record(void *context, const char *name, const void *data, size_t size)
+// ---- sending ----
+
+// Returns true if no fault has touched the person's last program.
+static bool was_calm(const struct person *p)
 {
-	run.stopped = run.writes_left == 0;
-	if (run.stopped)
-		return -ENOSPC;
-	run.stopped = --run.writes_left == 0 && run.fault == CRASH_AFTER_WRITE;
-	if (strcmp(name, "letters") == 0)
-		memcpy(run.person->disk.holds, run.holds, sizeof(run.holds));
-	return memory_write(context, name, data, size);
+	const struct program *run = &p->run;
+
+	return p->skew == 0 && relay_clock(&sim.relays[p->number % RELAYS]) == sim.now &&
+	       !run->stopped && !run->is_offline && !run->lacks_trunks && !run->loses_datagrams &&
+	       !run->has_lost_request && !run->has_declined;
 }
 
-// Loads the state once for a program, because no other one runs. Returns false on a write fault.
-static bool load(void)
+static void start_listening(struct person *p)
 {
-	mail_state_free(&run.state);
-	memcpy(run.holds, run.person->disk.holds, sizeof(run.holds));
-	const int result = mail_store_open(&run.store, &run.state);
-	require(result == 0 || result == -ENOSPC, "%s", run.store.message);
-	return result == 0;
+	struct program *run = program_begin(p);
+
+	run->loses_datagrams = one_in(6);
+	program_expect(run, br_listen(run->br, &run->id));
+	br_wait(run->br, run->id, SETTLE_MS);
 }
 
-// Returns false if the program cannot go on.
-static bool save(void)
+static int start_sending(struct program *run, unsigned number)
 {
-	const int result = mail_store_save(&run.state);
+	const struct message *m = &sim.messages[number];
+	const char *to = m->forged ? m->to->card_text : m->to->name;
+	char body[BODY_MAX], path[32];
+	const size_t size = ledger_body(number, body);
 
-	require(result == 0 || result == -ENOSPC, "%s", run.store.message);
-	return result == 0 && (!run.stopped || run.fault == DISK_FILLS);
+	if (!m->is_file)
+		return br_send_text(run->br, to, body, m->flags, &run->id);
+	const int file = memfd_create("sent", MFD_CLOEXEC);
+	require(write(file, body, size) == (ssize_t)size, "no memory");
+	snprintf(path, sizeof(path), "/proc/self/fd/%d", file);
+	const int result = br_send_file(run->br, to, path, m->flags, &run->id);
+	close(file);
+	return result;
 }
 
-// ---- programs ----
-
-static void begin(struct person *p)
+static void check_outcome(const struct person *p, unsigned number, bool follows_queued)
 {
-	static const struct mail_calls calls = {.trust = on_trust,
-		.text = on_text,
-		.received = on_received,
-		.expired = on_expired,
-		.asked = on_asked,
-		.open = on_open,
-		.write = on_write,
-		.read = on_read,
-		.keep = on_keep,
-		.read_sent = on_read};
+	const struct message *m = &sim.messages[number];
+	const bool is_live = m->outcome == DELIVERED;
 
-	run = (struct program){.person = p, .writes_left = UINT_MAX};
-	run.storage = (struct br_storage){
-		.context = &p->disk.memory, .read = memory_read, .write = write_record};
-	run.store = (struct mail_store){.storage = &run.storage, .page_size = 2U << p->number % 4};
-	run.mail = mail_create(
-		&(struct mail_owner){sim_namespace, p->identity_seed, p->delivery_seed}, &calls);
-	mail_set_devices(run.mail, &p->devices);
-	if (sim.day < p->full_until) {
-		run.writes_left = (unsigned)dice_below(&sim.dice, 4);
-	} else if (one_in(6)) {
-		run.writes_left = (unsigned)dice_wait(&sim.dice, 6);
-		run.fault = one_in(2) ? CRASH_BEFORE_WRITE : CRASH_AFTER_WRITE;
-	}
-	sim.now += (uint32_t)dice_below(&sim.dice, 90);
-	load();
-}
-
-static void end(void)
-{
-	if (run.state.store != NULL)
-		(void)mail_store_close(&run.state);
-	sim.crashes += run.stopped && run.fault != DISK_FILLS;
-	mail_free(run.mail);
-}
-
-static uint32_t own_clock(void)
-{
-	return sim.now + (uint32_t)run.person->skew;
-}
-
-static void connect_to(const uint8_t *node, const uint8_t *key, enum mail_place place,
-	const struct endpoint_contact *contact)
-{
-	mail_visit(run.mail, node, key, place, contact, own_clock());
-	run.waking.storage = &run.storage;
-	mail_add_waking(run.mail, &run.waking);
-}
-
-static void visit(enum mail_place place, struct person *owner)
-{
-	struct endpoint_contact contact = {0};
-	uint8_t node[SERVICES_NODE_SIZE], key[MAIL_KEY_SIZE];
-	struct mail_request request;
-
-	memcpy(contact.identity_key, owner->keys.identity, MAIL_KEY_SIZE);
-	memcpy(contact.peer.delivery_key, owner->keys.delivery, MAIL_KEY_SIZE);
-	memcpy(contact.peer.namespace_id, sim_namespace, MAIL_KEY_SIZE);
-	mailbox_connect(owner, node, key);
-	connect_to(node, key, place, &contact);
-	const bool impatient = mail_is_posting(run.mail) && one_in(2);
-	for (unsigned steps = 0; !run.stopped; steps++) {
-		require(steps < STEPS_MAX, "bounds: a visit does not end");
-		const enum mail_step step = mail_next(run.mail, &run.state, own_clock(), &request);
-		if (!save() || step == MAIL_DONE || step == MAIL_FAILED)
-			break;
-		if (step != MAIL_ASK)
-			continue;
-		const bool lost = one_in(30);
-		struct mailbox_answer answer = {0};
-		if (!lost || one_in(2))
-			answer = mailbox_ask(owner, &request);
-		if (lost)
-			answer = (struct mailbox_answer){0};
-		mail_answer(run.mail, &run.state, own_clock(), answer.status, answer.body,
-			answer.size, !lost);
-		if (!save() || (lost && impatient))
-			break;
-		if (lost)
-			connect_to(node, key, place, &contact);
-	}
-	if (place == MAIL_OWN && !owner->devices.is_further)
-		waking_note_visit(owner, &run.waking);
-	follow("person %u has visited the mailbox of person %u: trouble %d%s", run.person->number,
-		owner->number, mail_trouble(run.mail), run.stopped ? ", stopped" : "");
-}
-
-static enum outcome end_post(void)
-{
-	if (run.stopped && run.fault != DISK_FILLS)
-		return CRASHED;
-	if (run.stopped && !load())
-		return CRASHED;
-	if (!mail_post_is_recorded(run.mail, &run.state))
-		return REFUSED;
-	const enum mail_sent_state state = mail_post_end(run.mail, &run.state);
-	if (!save())
-		return run.fault == DISK_FILLS ? UNSURE : CRASHED;
-	return state == MAIL_STORED ? STORED : state == MAIL_UNSURE ? UNSURE : REFUSED;
-}
-
-static enum outcome queue(const struct message *m, const uint8_t *id)
-{
-	uint32_t until;
-
-	require(mail_queue(&run.state, &m->to->keys, id, run.body, own_clock(), &until) == 0,
-		"a text is not queued");
-	if (save())
-		return QUEUED;
-	return run.fault == DISK_FILLS ? REFUSED : CRASHED;
+	require(!is_live || m->arrivals > 0,
+		"delivery: message %u is confirmed, but has not arrived", number);
+	require(m->outcome != REFUSED || m->arrivals == 0,
+		"delivery: message %u is refused, but has arrived", number);
+	require(!is_live || !follows_queued, "queue: message %u overtakes a queued one", number);
+	if ((m->flags & BR_QUEUE) == 0)
+		require(m->outcome != QUEUED, "queue: message %u is queued unasked", number);
+	else if (p->run.is_offline && !p->run.stopped)
+		require(m->outcome == QUEUED, "queue: message %u is not queued", number);
+	if ((m->flags & BR_NOW) != 0)
+		require(!p->run.has_visited_recipient, "route: message %u must not be a letter",
+			number);
+	else if (was_calm(p) && !m->finds_listener)
+		require(p->run.has_visited_recipient, "route: message %u does not become a letter",
+			number);
+	if ((m->flags & BR_LATER) != 0)
+		require(!is_live, "route: message %u has to be a letter", number);
+	else if (m->finds_listener && was_calm(p) && was_calm(m->to) && !follows_queued &&
+		 !m->forged && !m->to->blocks[p->number] && m->to->further == NULL)
+		require(is_live, "route: message %u does not reach its listener", number);
 }
 
 enum outcome person_send(struct person *p, unsigned number)
 {
 	struct message *m = &sim.messages[number];
-	uint8_t id[MAIL_KEY_SIZE] = {0};
+	const bool may_queue = (m->flags & BR_QUEUE) != 0;
 
-	begin(p);
-	run.mail->self = m->from->keys;
-	const size_t size = ledger_body(number, run.body);
-	ledger_id(number, id);
-	if (m->is_file)
-		mail_post_file(run.mail, "file", size, id);
-	else
-		mail_post_text(run.mail, run.body);
-	mail_post_id(run.mail, id);
+	pause_a_while();
+	datagrams_prepare(p, m->to);
+	if (m->finds_listener)
+		start_listening(m->to);
+	struct program *run = program_begin(p);
+	run->message = m;
+	run->recipient = m->to;
+	run->is_offline |= may_queue && one_in(2);
+	run->is_impatient = one_in(2);
+	run->lacks_trunks = one_in(10);
+	run->loses_datagrams = one_in(6);
+	const bool follows_queued = may_queue && read_outbox(run).has_queued[m->to->number];
 	const struct wake_watch watch = waking_watch(m->to);
-	if (sim.day >= p->away_until && !(m->may_queue && one_in(2))) // a relay answers
-		visit(MAIL_CONTACT, m->to);
-	m->outcome = end_post();
+	program_wait(run, start_sending(run, number));
+	// An unconfirmed live text is not in the outbox, and its sender has been told.
+	const bool is_accepted = m->outcome == STORED || m->outcome == QUEUED ||
+				 (m->outcome == UNSURE && ((m->flags & BR_LATER) != 0 ||
+								  read_outbox(run).lists[number]));
+	program_end(p);
+	if (m->finds_listener)
+		program_end(m->to);
+	if (is_accepted)
+		p->disk.holds[number] = HOLDS_SENT;
+	follow("person %u sends message %u to person %u with flags %u: outcome %d", p->number,
+		number, m->to->number, m->flags, m->outcome);
 	if (m->outcome == STORED)
 		waking_expect_push(watch);
-	if (m->outcome == REFUSED && m->may_queue)
-		m->outcome = queue(m, id);
-	const bool accepted = m->outcome != CRASHED && m->outcome != REFUSED;
-	if (accepted && m->outcome != QUEUED && p == m->from)
-		visit(MAIL_OWN_KEYS, p);
-	end();
-	if (accepted)
-		p->disk.holds[number] = HOLDS_SENT;
-	follow("person %u sends message %u to person %u: outcome %d", p->number, number,
-		m->to->number, m->outcome);
+	check_outcome(p, number, follows_queued);
 	return m->outcome;
 }
 
+// ---- fetching and waking ----
+
 bool person_fetch(struct person *p)
 {
-	begin(p);
-	visit(MAIL_OWN, p);
-	for (unsigned i = 0; i < sim.people_count && !run.stopped; i++) {
-		if (!mail_waits(&run.state, &sim.people[i].keys, own_clock()))
-			continue;
-		require(sim.people[p->number].in_touch[i] && !p->blocks[i],
-			"exposure: person %u connects to the relay of person %u", p->number, i);
-		const struct wake_watch watch = waking_watch(&sim.people[i]);
-		visit(MAIL_CONTACT, &sim.people[i]);
-		waking_expect_silence(watch, p);
-	}
-	if (!run.stopped && p->skew == 0 && sim.relays[p->number % RELAYS].skew <= 0)
-		for (uint32_t i = 0; i < run.state.secret_count; i++)
-			require(run.state.secrets[i].until - sim.now <= 92 * DAY,
-				"secrecy: a key of person %u outlives its time", p->number);
-	end();
-	return !run.stopped;
+	pause_a_while();
+	struct program *run = program_begin(p);
+	run->began = sim.now;
+	program_expect(run, br_set(run->br, "dir", "/files"));
+	program_wait(run, p->push[0] != 0 ? br_woken(run->br, p->push, &run->id)
+					  : br_sync(run->br, &run->id));
+	if (!program_end(p))
+		return false;
+	p->push[0] = 0;
+	if (p->skew == 0 && sim.relays[p->number % RELAYS].skew <= 0)
+		probe_key_lives(p);
+	return true;
 }
 
-bool person_visit_for_waking(struct person *p, struct person *owner, enum mail_waking_goal goal)
+void person_subscribe(struct person *p, const char *subscription)
 {
-	begin(p);
-	run.waking.goal = goal;
-	visit(goal == WAKING_RING ? MAIL_CONTACT : MAIL_OWN, owner);
-	end();
-	return !run.stopped;
+	struct program *run = program_begin(p);
+
+	program_wait(run, br_wake(run->br, subscription, &run->id));
+	program_end(p);
 }
 
-void person_break_x25519(struct person *p)
+bool person_call(struct person *p, struct person *callee)
 {
-	struct services_pulled_letter letter;
+	struct program *run = program_begin(p);
 
-	if (!mailbox_peek(p, &letter))
-		return;
-	begin(p);
-	run.is_attacker = true;
-	run.store.writable = false;
-	run.mail->epoch_seconds = EPOCH_SECONDS;
-	for (uint32_t i = 0; i < run.state.secret_count; i++)
-		run.state.secrets[i].kem_seed[0] ^= 1;
-	mail_open_letter(run.mail, &run.state, &letter);
-	end();
-}
-
-void person_make(struct person *p, unsigned number)
-{
-	p->number = number;
-	dice_fill(&sim.dice, p->identity_seed, MAIL_KEY_SIZE);
-	dice_fill(&sim.dice, p->delivery_seed, MAIL_KEY_SIZE);
-	begin(p);
-	p->keys = run.mail->self;
-	end();
-}
-
-void person_add_device(struct person *p, struct person *further)
-{
-	*further = *p;
-	further->devices.is_further = true;
-	dice_fill(&sim.dice, further->devices.seed, MAIL_KEY_SIZE);
-	begin(further);
-	further->keys = run.mail->self;
-	end();
-	p->further = further;
-	device_list_add(&p->devices.others, further->keys.delivery);
+	datagrams_prepare(p, callee);
+	run->recipient = callee;
+	program_expect(run, br_set(run->br, "no-port-mapping", "yes"));
+	program_expect(run, br_set(run->br, "timeout", "3"));
+	program_wait(run, br_call(run->br, callee->name, NULL, 0, &run->id));
+	return program_end(p) && !run->has_lost_request &&
+	       (run->has_visited_recipient || was_calm(p));
 }

@@ -2,17 +2,21 @@
 // The relays: the unit tests' model for each mailbox, with expiry, backups and attacks.
 #include "tests/sim/messages_sim.h"
 
+#include "endpoint/account/identity.h"
+#include "lib/wire/record.h"
 #include "tests/unit/fixtures/mail_relay.h"
 
-static struct mail_relay *mailboxes[PEOPLE_MAX], *backups[PEOPLE_MAX];
-static const struct person *bundle_forger;
+#include <sys/mman.h>
+
+static struct mail_relay *mailboxes[MAILBOXES], *backups[MAILBOXES];
+static struct person *bundle_forger;
 
 static struct mail_relay *made(struct mail_relay **r)
 {
-	if (*r == NULL)
-		*r = calloc(1, sizeof(**r));
-	if (*r == NULL)
-		abort();
+	if (*r == NULL) // most pages are never touched
+		*r = mmap(NULL, sizeof(**r), PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS,
+			-1, 0);
+	require(*r != MAP_FAILED, "no memory");
 	return *r;
 }
 
@@ -37,13 +41,46 @@ static void expire(struct mail_relay *r)
 			remove_chunk(r, i);
 }
 
-void mailbox_connect(const struct person *owner, uint8_t *node, uint8_t *key)
+void site_make_all(void)
 {
-	const struct relay *relay = &sim.relays[owner->number % RELAYS];
+	for (unsigned i = 0; i < RELAYS; i++) {
+		struct site *site = &sim.relays[i];
+		struct record_signer signer;
+		site->secret[1] = (uint8_t)(1 + i); // as name_relay_make has it
+		crypto_scalarmult_base(site->key, site->secret);
+		record_signer_make(&signer, site->secret);
+		sealed_key_make(&site->sealing, &signer, UINT32_MAX);
+	}
+}
+
+unsigned site_reach(const struct endpoint_transport *address)
+{
+	const struct person *p = sim.current;
+	const uint8_t *own = p->card.relays[0].addresses[0].transport.address;
+	const unsigned site = address->address[3] - 1U;
+
+	require(site < RELAYS &&
+			(p->privacy == PRIVACY_DIRECT || memcmp(address->address, own, 4) == 0),
+		"exposure: person %u shows its address to a foreign host", p->number);
+	return site;
+}
+
+void mailbox_node(unsigned site, uint8_t *node)
+{
+	static struct mail_relay front;
+
+	front.offers = SERVICES_LETTERS | SERVICES_PREKEYS | SERVICES_BLOBS | SERVICES_WAKING |
+		       SERVICES_NAMES;
+	front.now = relay_clock(&sim.relays[site]);
+	relay_node(&front, node);
+}
+
+void mailbox_connect(const struct person *owner)
+{
+	const struct site *relay = &sim.relays[owner->number % RELAYS];
 	struct mail_relay *r = made(&mailboxes[owner->number]);
 
-	r->key[0] = (uint8_t)(1 + owner->number % RELAYS);
-	r->offers = SERVICES_LETTERS | SERVICES_PREKEYS | SERVICES_BLOBS | SERVICES_WAKING;
+	memcpy(r->key, relay->key, sizeof(r->key));
 	r->now = relay_clock(relay);
 	r->disk_full = sim.day < relay->full_until;
 	// The real store's numbers follow its clock, too.
@@ -52,8 +89,6 @@ void mailbox_connect(const struct person *owner, uint8_t *node, uint8_t *key)
 	expire(r);
 	for (unsigned i = 0; i < r->bundle_count; i++)
 		r->bundles[i].taken = 0; // each connection has its own credit
-	relay_node(r, node);
-	memcpy(key, r->key, sizeof(r->key));
 }
 
 // Answers with a bundle that the forger has signed, sealed as the owner's card says.
@@ -64,14 +99,18 @@ static size_t forge_bundle(struct mail_relay *r, const struct person *owner)
 	uint8_t sealed[SERVICES_BUNDLE_SIZE], nonce[BUNDLE_NONCE_SIZE];
 	struct mlkem1024_secret secret;
 	struct bundle_month month;
+	const struct br_storage storage = MEMORY_STORAGE(&bundle_forger->installed.memory);
+	char error[IDENTITY_ERROR_SIZE];
+	struct identity forger;
 
-	memcpy(bundle.identity, bundle_forger->keys.identity, MAIL_KEY_SIZE);
+	require(identity_read(&forger, &storage, error) == 0, "%s", error);
+	memcpy(bundle.identity, bundle_forger->card.identity_key, MAIL_KEY_SIZE);
 	randombytes_buf(nonce, sizeof(nonce));
 	require(mlkem1024_derive(bundle.last_resort, &secret, seed) == 0 &&
-			bundle_month_make(&month, sim_namespace, owner->keys.delivery,
+			bundle_month_make(&month, owner->card.peer.namespace_id,
+				owner->card.peer.delivery_key,
 				services_month(r->now / EPOCH_SECONDS)) == 0 &&
-			bundle_seal(sealed, &bundle, &month, bundle_forger->identity_seed, nonce) ==
-				0,
+			bundle_seal(sealed, &bundle, &month, forger.identity_seed, nonce) == 0,
 		"the forger cannot make a bundle");
 	return services_taken_build(r->answer, sizeof(r->answer),
 		&(struct services_taken){.version = 1, .bundle = sealed});
@@ -90,7 +129,8 @@ struct mailbox_answer mailbox_ask(struct person *owner, const struct mail_reques
 	r->queue_full = r->letter_count == RELAY_LETTERS;
 	if (r->queue_full)
 		sim.people[owner->number].disturbed = sim.day;
-	if (bundle_forger != NULL && strcmp(request->path, "/v1/prekeys/take") == 0)
+	if (bundle_forger != NULL && owner != sim.current &&
+		strcmp(request->path, "/v1/prekeys/take") == 0)
 		answer.size = forge_bundle(r, owner);
 	else
 		answer.status = relay_answer(r, request, &answer.size, &broken);
@@ -99,7 +139,7 @@ struct mailbox_answer mailbox_ask(struct person *owner, const struct mail_reques
 	return answer;
 }
 
-void mailbox_forge_bundles(const struct person *forger)
+void mailbox_forge_bundles(struct person *forger)
 {
 	bundle_forger = forger;
 }
@@ -160,8 +200,7 @@ bool mailbox_peek(const struct person *owner, struct services_pulled_letter *out
 
 void mailbox_free_all(void)
 {
-	for (unsigned i = 0; i < sim.people_count; i++) {
-		relay_free(made(&mailboxes[i]));
-		free(backups[i]);
-	}
+	for (unsigned i = 0; i < MAILBOXES; i++)
+		while (mailboxes[i] != NULL && mailboxes[i]->chunk_count > 0)
+			remove_chunk(mailboxes[i], 0);
 }

@@ -5,10 +5,9 @@
 
 #include <stdlib.h>
 
-enum { BEGIN = 1830000000, AFTERMATH_DAYS = 70, NEIGHBOURS = 2, WITH_DEVICE = 5 };
+enum { AFTERMATH_DAYS = 70, NEIGHBOURS = 2, WITH_DEVICE = 5 };
 
-static const struct disk empty;
-static struct person forger, further_devices[PEOPLE_MAX / WITH_DEVICE + 1];
+static struct person forger, thief, further_devices[PEOPLE_MAX / WITH_DEVICE + 1];
 
 static unsigned days_on(unsigned most)
 {
@@ -47,7 +46,7 @@ static bool disturb_person(struct person *p)
 	if (strikes(p, 150, "restores a part of a backup"))
 		person_restore_part(p);
 	if (strikes(p, 300, "reinstalls"))
-		disk_copy(&p->disk, &empty);
+		disk_copy(&p->disk, &p->installed);
 	if (strikes(p, 200, "goes away"))
 		p->away_until = days_on(70);
 	if (strikes(p, 300, "has a full disk"))
@@ -66,7 +65,7 @@ static bool disturb_person(struct person *p)
 
 static void disturb_relay(unsigned number)
 {
-	struct relay *relay = &sim.relays[number];
+	struct site *relay = &sim.relays[number];
 	const bool backs_up = one_in(10), loses = one_in(120), restores = one_in(120);
 
 	for (unsigned i = number; i < sim.people_count; i += RELAYS) {
@@ -94,12 +93,14 @@ static void disturb_relay(unsigned number)
 
 static void end_faults(struct person *p)
 {
-	struct relay *relay = &sim.relays[p->number % RELAYS];
+	struct site *relay = &sim.relays[p->number % RELAYS];
 
 	if (sim.day >= p->skewed_until)
 		p->skew = 0;
-	if (sim.day >= relay->skewed_until)
-		*relay = (struct relay){.full_until = relay->full_until};
+	if (sim.day >= relay->skewed_until) {
+		relay->skew = 0;
+		relay->stands_at = 0;
+	}
 	if (sim.day < p->skewed_until || sim.day < p->away_until || sim.day < p->full_until ||
 		sim.day < relay->skewed_until || sim.day < relay->full_until)
 		p->disturbed = sim.day;
@@ -116,7 +117,7 @@ static struct person *other(const struct person *p, unsigned most_steps)
 }
 
 // Writes only to neighbours, so that each person has contacts whom no packet may reach.
-static enum outcome write_message(struct person *p, bool may_queue)
+static enum outcome write_message(struct person *p, unsigned flags)
 {
 	struct person *to = other(p, NEIGHBOURS);
 
@@ -124,39 +125,70 @@ static enum outcome write_message(struct person *p, bool may_queue)
 		to = other(p, NEIGHBOURS);
 	sim.people[p->number].in_touch[to->number] = to->in_touch[p->number] = true;
 	const unsigned number = ledger_add(p, to);
-	sim.messages[number].may_queue = may_queue && !sim.messages[number].is_file;
+	struct message *m = &sim.messages[number];
+	if (!m->is_file) // the model has no circuits for hidden live texts
+		m->flags = p->privacy == PRIVACY_HIDDEN ? (flags & BR_QUEUE) | BR_LATER : flags;
+	m->finds_listener = flags != BR_LATER && sim.day >= to->away_until && one_in(2);
 	return person_send(p, number);
+}
+
+static unsigned draw_flags(void)
+{
+	static const unsigned flags[] = {
+		0, 0, 0, BR_NOW, BR_LATER, BR_LATER, BR_QUEUE, BR_QUEUE | BR_LATER};
+
+	return flags[dice_below(&sim.dice, sizeof(flags) / sizeof(flags[0]))];
 }
 
 static void write_messages(struct person *p)
 {
 	if (strikes(p, 150, "goes back to a snapshot between two messages")) {
 		disk_copy(&p->backup, &p->disk);
-		write_message(p, one_in(4));
+		write_message(p, draw_flags());
 		disk_copy(&p->disk, &p->backup);
-		write_message(p, one_in(4));
+		write_message(p, draw_flags());
 	}
 	while (one_in(4))
-		write_message(p, one_in(4));
+		write_message(p, draw_flags());
+}
+
+// Sends a live text with a contact's delivery key, and another identity key.
+static void impersonate(struct person *victim, struct person *to)
+{
+	static const char key[] = "identity-seed = ";
+	const struct memory_record *stolen = memory_find(&victim->disk.memory, "identity");
+	const unsigned number = ledger_add(victim, to);
+
+	thief.number = victim->number;
+	memory_clear(&thief.disk.memory);
+	memory_write(&thief.disk.memory, "identity", stolen->data, stolen->size);
+	char *line = memmem(
+		memory_find(&thief.disk.memory, "identity")->data, stolen->size, key, strlen(key));
+	memset(line + strlen(key), 'A', 8);
+	sim.messages[number] = (struct message){
+		.from = victim, .to = to, .flags = BR_NOW, .forged = true, .finds_listener = true};
+	person_send(&thief, number);
 }
 
 static void attack(struct person *p)
 {
+	if (one_in(80))
+		impersonate(other(p, NEIGHBOURS), p);
 	if (one_in(40)) {
 		const unsigned number = ledger_add(other(p, sim.people_count - 1), p);
 		sim.messages[number].forged = true;
-		disk_copy(&forger.disk, &empty);
+		disk_copy(&forger.disk, &forger.installed);
 		person_send(&forger, number);
 	}
 	if (one_in(80)) {
 		mailbox_forge_bundles(&forger);
-		const enum outcome outcome = write_message(p, false);
+		const enum outcome outcome = write_message(p, BR_LATER);
 		require(outcome == REFUSED || outcome == CRASHED,
 			"identity: a message is sealed for the forger's keys");
 		mailbox_forge_bundles(NULL);
 	}
 	if (one_in(20))
-		person_break_x25519(p);
+		probe_break_x25519(p);
 }
 
 static void play_further(struct person *p, bool eventful)
@@ -193,7 +225,7 @@ static void play_day(void)
 			play_further(p->further, eventful);
 		if (sim.day < p->away_until) {
 			if (one_in(4)) // without a network
-				write_message(p, true);
+				write_message(p, BR_QUEUE);
 			continue;
 		}
 		if (eventful) {
@@ -206,18 +238,35 @@ static void play_day(void)
 	}
 }
 
+static void install(struct person *p)
+{
+	static const enum privacy settings[] = {PRIVACY_DIRECT, PRIVACY_RELAY, PRIVACY_DIRECT,
+		PRIVACY_HIDDEN, PRIVACY_DIRECT, PRIVACY_RELAY, PRIVACY_DIRECT};
+
+	p->privacy = settings[p->number % (sizeof(settings) / sizeof(settings[0]))];
+	for (unsigned steps = 1; steps < sim.people_count; steps++)
+		if (steps <= 2 * NEIGHBOURS || sim.people_count - steps <= 2 * NEIGHBOURS)
+			person_add_contact(p, &sim.people[(p->number + steps) % sim.people_count]);
+	if (p->number % WITH_DEVICE == 0 && !sim.letters_only) {
+		person_add_device(p, &further_devices[p->number / WITH_DEVICE]);
+		person_end_installing(p->further);
+	}
+	person_end_installing(p);
+}
+
 void scenario_play(void)
 {
-	const uint32_t begin = BEGIN + (uint32_t)dice_below(&sim.dice, 30 * DAY);
+	const uint64_t begin = sim.now;
 
-	person_make(&forger, sim.people_count);
+	person_make(&forger, sim.people_count, false);
+	person_end_installing(&forger);
 	for (unsigned i = 0; i < sim.people_count; i++)
-		person_make(&sim.people[i], i);
+		person_make(&sim.people[i], i, i + 1 == sim.people_count);
 	sim.people[0].blocks[1] = true;
-	for (unsigned i = 0; i < sim.people_count && !sim.letters_only; i += WITH_DEVICE)
-		person_add_device(&sim.people[i], &further_devices[i / WITH_DEVICE]);
+	for (unsigned i = 0; i < sim.people_count; i++)
+		install(&sim.people[i]);
 	for (; sim.day <= sim.days + AFTERMATH_DAYS; sim.day += sim.day < sim.days ? 1 : 14) {
-		sim.now = begin + sim.day * DAY;
+		host_move_clock((begin + sim.day * DAY) * 1000);
 		play_day();
 		names_play_day();
 		if (sim.day <= sim.days)

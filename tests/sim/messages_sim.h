@@ -1,13 +1,24 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The simulation of messages: people with the real core of endpoint/mail, and modelled relays.
+// The simulation of messages: people with the real client, and modelled relays.
 #pragma once
 
+#include "endpoint/account/exposure.h"
+#include "endpoint/client.h"
+#include "endpoint/engine/timer.h"
+#include "endpoint/mail/mail_name.h"
 #include "endpoint/mail/mail_wake.h"
 #include "endpoint/mail/private.h"
+#include "lib/wire/sealed.h"
 #include "tests/sim/dice.h"
 #include "tests/unit/fixtures/memory_storage.h"
 
 enum { DAY = MAIL_DAY, PEOPLE_MAX = 64, RELAYS = 3, MESSAGES_MAX = 8192, BODY_MAX = 6000 };
+// The forger and the rivals for names have the numbers after the people's.
+enum {
+	RIVALS = 4,
+	FIRST_RIVAL = (PEOPLE_MAX / RELAYS + 1) * RELAYS,
+	MAILBOXES = FIRST_RIVAL + (RIVALS + 1) * RELAYS
+};
 
 // What the ledger knows that a state holds. It is written and restored with that state.
 enum holds { HOLDS_NOTHING, HOLDS_SENT, HOLDS_TAKEN };
@@ -15,37 +26,76 @@ enum holds { HOLDS_NOTHING, HOLDS_SENT, HOLDS_TAKEN };
 struct disk {
 	struct memory_storage memory;
 	uint8_t holds[MESSAGES_MAX];
+	bool has_seen[MESSAGES_MAX]; // the same for live texts, and the record `seen`
+};
+
+// A person's pushes before a visit at its mailbox.
+struct wake_watch {
+	const struct person *owner;
+	unsigned wakes;
+	bool is_promised;
+};
+
+// The application that runs on a device, or that has run last.
+struct program {
+	struct br *br;
+	br_id id;
+	uint32_t began;
+	struct message *message;  // that it sends
+	struct person *recipient; // of that message, or of a call
+
+	// ---- faults ----
+	unsigned writes_left;
+	enum { DISK_FILLS, CRASH_BEFORE_WRITE, CRASH_AFTER_WRITE } fault; // when no write is left
+	bool is_offline, lacks_trunks, loses_datagrams;
+	bool is_impatient; // the user gives up when a request is lost
+
+	// ---- what has happened ----
+	bool stopped; // by `fault`
+	bool has_crashed, has_lost_request, has_declined, has_receipt, has_visited_recipient;
+	unsigned requests, last_taken;
+	struct person *visited; // the owner of the mailbox that it is at
+	struct wake_watch watch;
+	char device_code[DEVICE_CODE_SIZE];
+	uint8_t holds[MESSAGES_MAX];
 };
 
 struct person {
 	unsigned number;
-	uint8_t identity_seed[MAIL_KEY_SIZE], delivery_seed[MAIL_KEY_SIZE];
-	struct mail_person keys;
-	struct devices devices;
+	char name[24], card_text[ENDPOINT_CONTACT_TEXT_SIZE];
+	struct endpoint_contact card;
+	enum privacy privacy;   // for all contacts
 	struct person *further; // a second device, with the same number; NULL: none
-	struct disk disk, backup;
+	bool is_further;
+	bool is_spared; // its programs do not crash, and lose no request
+	struct program run;
+	struct disk disk, backup, installed;
+	char push[2 * SERVICES_CODE_SIZE + 1];         // the payload for the next fetch, or ""
 	int32_t skew;                                  // of the clock, s
 	unsigned skewed_until, away_until, full_until; // days
 	unsigned disturbed; // the last day with a fault, here or at the relay
 	bool blocks[PEOPLE_MAX], in_touch[PEOPLE_MAX];
 };
 
-struct relay {
+struct site {
+	uint8_t secret[MAIL_KEY_SIZE], key[MAIL_KEY_SIZE];
+	struct sealed_key sealing;
 	int32_t skew;
 	uint32_t stands_at; // 0: its clock runs
 	unsigned skewed_until, full_until;
 };
 
-enum outcome { CRASHED, STORED, UNSURE, REFUSED, QUEUED, OUTCOMES };
+enum outcome { CRASHED, STORED, UNSURE, REFUSED, QUEUED, DELIVERED, OUTCOMES };
 
 struct message {
 	struct person *from, *to;
-	unsigned day, arrivals;
+	char id[2 * MAIL_ID_SIZE + 1];
+	unsigned day, flags, arrivals;
 	enum outcome outcome;
 	bool is_file, forged, told;
 	bool has_reached[2];  // the first device, and the further one
 	bool may_lack_copies; // the sender has restored a part of its outbox
-	bool may_queue;
+	bool finds_listener;
 	bool mistimed; // the sender's clock was wrong during its life
 };
 
@@ -54,14 +104,30 @@ extern struct simulation {
 	bool real_crypto, follows, letters_only;
 	unsigned people_count, days, day, message_count;
 	uint32_t now; // the true time
+	uint64_t now_ms;
+	struct person *current; // whose client runs
 	struct dice dice;
 	struct person people[PEOPLE_MAX];
-	struct relay relays[RELAYS];
+	struct site relays[RELAYS];
 	struct message messages[MESSAGES_MAX];
 	unsigned crashes, faults, requests_to_resend, name_changes, pushes;
 } sim;
 
-static const uint8_t sim_namespace[MAIL_KEY_SIZE] = {7};
+static inline void *sim_allocate(size_t size)
+{
+	void *memory = calloc(1, size);
+
+	if (memory == NULL)
+		abort();
+	return memory;
+}
+
+static inline bool event_has(const struct br_event *event, const char *field, const char *value)
+{
+	const char *text = br_event_text(event, field);
+
+	return text != NULL && strcmp(text, value) == 0;
+}
 
 // Returns true once in so many times.
 static inline bool one_in(unsigned times)
@@ -69,7 +135,7 @@ static inline bool one_in(unsigned times)
 	return dice_below(&sim.dice, times) == 0;
 }
 
-static inline uint32_t relay_clock(const struct relay *relay)
+static inline uint32_t relay_clock(const struct site *relay)
 {
 	return relay->stands_at != 0 ? relay->stands_at : sim.now + (uint32_t)relay->skew;
 }
@@ -80,12 +146,12 @@ static inline uint32_t relay_clock(const struct relay *relay)
 void require(bool holds, const char *format, ...) __attribute__((format(printf, 2, 3)));
 void follow(const char *format, ...) __attribute__((format(printf, 1, 2)));
 unsigned ledger_add(struct person *from, struct person *to);
-void ledger_id(unsigned number, uint8_t id[static MAIL_ID_SIZE]);
-unsigned ledger_number(const uint8_t id[static MAIL_ID_SIZE]);
+unsigned ledger_number(const char *id);
 // Writes the content of a message, which ends with a zero byte. Returns its length.
 size_t ledger_body(unsigned number, char out[static BODY_MAX]);
-void ledger_arrived(const struct person *at, const struct mail_person *from, unsigned number,
-	const void *body, size_t size);
+// Checks a text or a file, and returns its number.
+unsigned ledger_arrived(const struct person *at, const struct br_event *event, const char *body);
+void ledger_receipt(const struct br_event *event);
 void ledger_check_day(void);
 void ledger_check_end(void);
 
@@ -97,8 +163,12 @@ struct mailbox_answer {
 	size_t size;
 };
 
-// Begins a visit: writes the node body and the key of the owner's relay.
-void mailbox_connect(const struct person *owner, uint8_t *node, uint8_t *key);
+void site_make_all(void);
+// Returns the relay behind an address, and checks that the running client may send to it.
+unsigned site_reach(const struct endpoint_transport *address);
+void mailbox_node(unsigned site, uint8_t *node);
+// Begins a visit.
+void mailbox_connect(const struct person *owner);
 struct mailbox_answer mailbox_ask(struct person *owner, const struct mail_request *request);
 void mailbox_lose(const struct person *owner);
 void mailbox_back_up(const struct person *owner);
@@ -106,41 +176,78 @@ void mailbox_restore(const struct person *owner);
 // Drops, alters or repeats a waiting letter.
 void mailbox_tamper(struct person *owner);
 // Serves a bundle of `forger` in the place of each owner's. NULL ends that.
-void mailbox_forge_bundles(const struct person *forger);
+void mailbox_forge_bundles(struct person *forger);
 // Returns false if no letter waits.
 bool mailbox_peek(const struct person *owner, struct services_pulled_letter *out);
 void mailbox_free_all(void);
 
+// ---- messages_host.c, messages_datagrams.c ----
+
+// Moves the clock, but never back.
+void host_move_clock(uint64_t to_ms);
+// Restarts the relays of live traffic, with a trunk between those of two people.
+void datagrams_prepare(const struct person *from, const struct person *to);
+
+static inline struct client_host *host_of(struct uv_loop_s *loop)
+{
+	return (struct client_host *)loop;
+}
+
+// ---- messages_program.c ----
+
+// Opens a client on a person's disk.
+struct br *program_open(struct person *p, br_event_fn *event, void *context);
+// Does the same with the ledger's checks, and draws the faults of the disk.
+struct program *program_begin(struct person *p);
+// Fails unless the result is BR_OK, or the disk is at fault.
+void program_expect(const struct program *run, int result);
+// Waits for the operation run->id, and returns its result. begun: that of its start.
+int program_wait(struct program *run, int begun);
+// Returns false if the program has crashed or could not write.
+bool program_end(struct person *p);
+// Draws whether the application takes a message.
+bool program_can_take(struct person *p);
+
+static inline bool program_is_online(const struct person *p)
+{
+	return !p->run.is_offline && !p->run.has_crashed;
+}
+
+// ---- messages_probes.c ----
+
+void probe_confirmed_texts(struct person *p);
+void probe_key_lives(struct person *p);
+// Attacks a waiting letter with all secrets of its recipient but those of ML-KEM.
+void probe_break_x25519(struct person *p);
+
 // ---- messages_person.c ----
 
-void person_make(struct person *p, unsigned number);
+// has_proxy: the card names its relay by a host of the person's own.
+void person_make(struct person *p, unsigned number, bool has_proxy);
+void person_add_contact(struct person *p, const struct person *contact);
+// Notes the disk for reinstalling, and lets faults begin.
+void person_end_installing(struct person *p);
 // Makes `further` a second device of `p`.
 void person_add_device(struct person *p, struct person *further);
 void disk_copy(struct disk *to, const struct disk *from);
 // Restores a random part of the backup's records.
 void person_restore_part(struct person *p);
-// Runs `send` for a message. If `p` is not its sender, `p` claims the sender's keys.
+// Sends a message. If `p` is not its sender, `p` claims the sender's keys.
 enum outcome person_send(struct person *p, unsigned number);
-// Runs `mail`. Returns false if the program has crashed or could not write.
+// Returns as program_end does.
 bool person_fetch(struct person *p);
-// Runs br_wake, or asks for a push before a call. Returns as person_fetch does.
-bool person_visit_for_waking(struct person *p, struct person *owner, enum mail_waking_goal goal);
-// Attacks a waiting letter with all secrets of its recipient but those of ML-KEM.
-void person_break_x25519(struct person *p);
+void person_subscribe(struct person *p, const char *subscription);
+// Calls an absent contact. Returns false if a fault may have kept the push from it.
+bool person_call(struct person *p, struct person *callee);
 
 // ---- messages_names.c ----
 
 void names_disturb(unsigned relay, bool backs_up, bool loses, bool restores);
+struct mailbox_answer names_ask(const struct mail_request *request);
+void names_note_visit(const struct name_job *done);
 void names_play_day(void);
 
 // ---- messages_waking.c ----
-
-// A person's pushes before a visit at its mailbox.
-struct wake_watch {
-	const struct person *owner;
-	unsigned wakes;
-	bool is_promised;
-};
 
 struct mailbox_answer waking_ask(const struct person *owner, const struct mail_request *request);
 void waking_note_letter(const struct person *owner, const struct mail_request *request);

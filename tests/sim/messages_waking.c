@@ -5,6 +5,8 @@
 
 #include "tests/sim/map.h"
 
+#include <sodium.h>
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -28,7 +30,7 @@ static struct sleeper {
 	unsigned wakes, pending_fetches;
 	bool has_push, was_woken;
 	uint8_t payload[SERVICES_CODE_SIZE];
-} sleepers[PEOPLE_MAX + 1];
+} sleepers[MAILBOXES];
 
 static bool is_withdrawn[SUBSCRIPTIONS_MAX];
 static int subscriptions;
@@ -54,6 +56,12 @@ static int number_of(const struct services_token *token)
 	return (int)strtol(token->device, NULL, 10);
 }
 
+static void code_of(int token, uint8_t code[static SERVICES_CODE_SIZE])
+{
+	memset(code, 0xA5, SERVICES_CODE_SIZE);
+	memcpy(code, &token, sizeof(token));
+}
+
 static bool is_filed(const struct month *month, const uint8_t *address)
 {
 	const uint64_t hash = map_hash(address, EPOCH_ADDRESS_SIZE);
@@ -76,7 +84,7 @@ static uint8_t push(const struct person *owner, int token, bool is_test)
 		return SERVICES_WAKE_OK;
 	dice_fill(&sim.dice, payload, sizeof(payload));
 	if (is_test)
-		ledger_id((unsigned)token, payload);
+		code_of(token, payload);
 	if (is_test || !s->has_push) // a letter's push replaces no test push
 		memcpy(s->payload, payload, sizeof(payload));
 	s->has_push = true;
@@ -104,7 +112,7 @@ static uint8_t file(
 	struct month *month = month_of(owner, put->month);
 	uint8_t code[SERVICES_CODE_SIZE];
 
-	ledger_id((unsigned)token, code);
+	code_of(token, code);
 	if (memcmp(code, put->code, sizeof(code)) != 0)
 		return SERVICES_WAKE_WRONG_CODE;
 	if (put->count == 0 && now->token != token)
@@ -142,7 +150,7 @@ struct mailbox_answer waking_ask(const struct person *owner, const struct mail_r
 		require(services_wake_test_parse(request->body, request->size, &test) == 0,
 			"waking: a test is malformed");
 		body[0] = push(owner, number_of(&test.token), true);
-		ledger_id((unsigned)number_of(&test.token), code);
+		code_of(number_of(&test.token), code);
 		services_code_hash(body + 1, code);
 		answer.size = sizeof(body);
 	} else if (strcmp(request->method, "PUT") == 0) {
@@ -210,8 +218,9 @@ static void check_active(struct person *p)
 		const uint32_t ahead = (uint32_t)dice_below(&sim.dice, SERVICES_WAKE_EPOCHS),
 			       epoch = clock_at(p) / EPOCH_SECONDS + ahead;
 		const struct month *month = month_of(p, services_month(epoch));
-		(void)epoch_public_key(key, sim_namespace, p->keys.delivery, epoch);
-		epoch_address(address, sim_namespace, key, epoch);
+		(void)epoch_public_key(
+			key, p->card.peer.namespace_id, p->card.peer.delivery_key, epoch);
+		epoch_address(address, p->card.peer.namespace_id, key, epoch);
 		require(month->token == token && is_filed(month, address),
 			"waking: person %u is told \"active\", but gets no push in %u hours",
 			p->number, ahead);
@@ -272,34 +281,15 @@ void waking_expect_silence(struct wake_watch watch, const struct person *visitor
 
 // ---- apps ----
 
-// Changes the record as br_wake does, or as br_woken does if there is a payload.
-static void change_record(struct person *p, const struct services_token *token, uint8_t *payload)
-{
-	const struct br_storage storage = MEMORY_STORAGE(&p->disk.memory);
-	char error[RECORD_ERROR_SIZE];
-	struct wake_state state;
-
-	if (wake_state_read(&storage, &state, error) != 0) {
-		if (payload != NULL)
-			return;
-		wake_state_begin(&state);
-	}
-	if (payload != NULL)
-		wake_state_hear(&state, payload);
-	else
-		wake_state_subscribe(&state, token);
-	require(wake_state_close(&storage, &state, error) == 0, "%s", error);
-}
-
 static void subscribe(struct person *p, int number)
 {
-	struct services_token token = {.platform = SERVICES_FCM, .takes_calls = true, .app = "app"};
+	char json[80];
 
 	require(number < SUBSCRIPTIONS_MAX, "the provider is full: take fewer days");
 	follow("person %u subscribes with token %d", p->number, number);
-	snprintf(token.device, sizeof(token.device), "%d", number);
-	change_record(p, number != 0 ? &token : NULL, NULL);
-	person_visit_for_waking(p, p, WAKING_SUBSCRIBE);
+	snprintf(json, sizeof(json), "{\"fcm\": \"%d\", \"project\": \"app\", \"calls\": true}",
+		number);
+	person_subscribe(p, number != 0 ? json : NULL);
 }
 
 void waking_play(struct person *p)
@@ -317,10 +307,11 @@ void waking_play(struct person *p)
 	else if (one_in(100))
 		is_withdrawn[token] = true;
 	if (s->has_push)
-		change_record(p, NULL, s->payload);
+		sodium_bin2hex(p->push, sizeof(p->push), s->payload, sizeof(s->payload));
 	s->was_woken = s->has_push;
 	s->has_push = false;
 	const struct wake_watch watch = waking_watch(callee);
-	if (one_in(10) && person_visit_for_waking(p, callee, WAKING_RING))
+	if (one_in(10) && p->privacy != PRIVACY_HIDDEN && !p->blocks[callee->number] &&
+		person_call(p, callee))
 		waking_expect_push(watch);
 }
