@@ -70,6 +70,7 @@ enum br_event_type {
 	BR_LAN,    // a listener has or lacks a local network, or br_lan has found a contact
 	BR_ROOM,   // we have a seat in a room, or have lost it; also the status
 	BR_MEMBER, // news of another member; br_accept lets it in, and br_end removes it
+	BR_INBOX,  // a message waits in the inbox
 };
 
 // Takes an event, which is valid until the callback returns. Returns true, unless it cannot take a
@@ -97,6 +98,9 @@ int br_open(struct br **out, const char *identity, br_event_fn *event, void *con
 // stay valid until br_close has returned.
 int br_open_storage(
 	struct br **out, const struct br_storage *storage, br_event_fn *event, void *context);
+// Lets such a client keep records in memory. `changed` takes the storage's context, and returns
+// false only if the record is as it was at this client's last call with that name.
+void br_watch_storage(struct br *br, bool (*changed)(void *context, const char *name));
 // Ends all operations, waits up to four seconds for the relays, and frees. NULL is fine.
 // After a covered call, it first waits up to 20 s for the cover traffic to end.
 void br_close(struct br *br);
@@ -187,6 +191,13 @@ int br_outbox(struct br *br, br_event_fn *each, void *context);
 int br_listen(struct br *br, br_id *id);
 // Fetches letters once, and sends the receipts and letters that are due.
 int br_sync(struct br *br, br_id *id);
+// Fetches letters until br_end. It needs only HTTPS, and takes no live messages.
+int br_receive(struct br *br, br_id *id);
+// Calls `each` with the oldest message or receipt that the setting "inbox" has stored, if there is
+// one. It stays in the storage until br_inbox_done.
+int br_inbox(struct br *br, br_event_fn *each, void *context);
+// Removes the oldest message, if its field "number" has this value.
+int br_inbox_done(struct br *br, int64_t number);
 
 // ---- waking ----
 

@@ -152,6 +152,9 @@ int contacts_block(
 int contacts_note_hybrid(struct contacts_store *store,
 	const uint8_t identity_key[ENDPOINT_KEY_SIZE], struct reason *why);
 
+// Notes that contacts have sent a receipt. names: with spaces between; unknown ones are ignored.
+int contacts_confirm(struct contacts_store *store, const char *names, struct reason *why);
+
 // Turns the LAN on or off.
 int contacts_set_lan(struct contacts_store *store, bool on, struct reason *why);
 

@@ -84,10 +84,11 @@ static int mark_key(
 	return mark(book, kind, marks_key(key, text), set, why);
 }
 
-static int forget_hybrid(
+static int forget_history(
 	struct contacts *book, const struct contacts_entry *entry, struct reason *why)
 {
 	(void)mark_key(book, MARK_HYBRID, entry->identity_key, false, why);
+	(void)mark_key(book, MARK_CONFIRMED, entry->identity_key, false, why);
 	return threads_forget(book->storage, entry->identity_key, reason_storage(why));
 }
 
@@ -104,6 +105,28 @@ int contacts_note_hybrid(struct contacts_store *store,
 	const int result = change_book(store, &change, false, why);
 
 	return result == -ENOENT ? 0 : result;
+}
+
+static int make_confirmed(struct contacts *book, const struct change *change, struct reason *why)
+{
+	char name[CONTACTS_NAME_MAX + 1];
+	int result = 0;
+
+	for (const char *at = change->name; result == 0 && *at != 0; at += strspn(at, " ")) {
+		const size_t length = strcspn(at, " ");
+		snprintf(name, sizeof(name), "%.*s", (int)length, at);
+		at += length;
+		const struct contacts_entry *entry = contacts_find_name(book, name);
+		if (entry != NULL)
+			result = mark_key(book, MARK_CONFIRMED, entry->identity_key, true, why);
+	}
+	return result;
+}
+
+int contacts_confirm(struct contacts_store *store, const char *names, struct reason *why)
+{
+	return change_book(
+		store, &(struct change){.name = names, .make = make_confirmed}, true, why);
 }
 
 static int make_token(struct contacts *book, const struct change *change, struct reason *why)
@@ -272,7 +295,7 @@ static int make_accept(struct contacts *book, const struct change *change, struc
 
 	if (entry == NULL)
 		return unknown_name(change->name, why);
-	int result = forget_hybrid(book, entry, why);
+	int result = forget_history(book, entry, why);
 	if (result == 0 && entry->blocked)
 		result = block_key(book, change->contact->identity_key, true, why);
 	if (result == 0)
@@ -316,7 +339,7 @@ static int make_remove(struct contacts *book, const struct change *change, struc
 
 	if (entry == NULL)
 		return unknown_name(change->name, why);
-	int result = forget_hybrid(book, entry, why);
+	int result = forget_history(book, entry, why);
 	if (result == 0 && entry->blocked)
 		result = block_key(book, entry->peer.delivery_key, true, why);
 	if (result != 0)

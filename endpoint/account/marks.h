@@ -3,6 +3,7 @@
 // programs refuse a contacts file with words that they do not know.
 //
 //     blocked = FORM     the user has blocked the key with this form (marks_key_forms)
+//     confirmed = KEY    this contact has sent a receipt, so it has the user's card
 //     hybrid = KEY       this identity has used the hybrid handshake for messages
 //     lan = on           the user has turned the LAN on
 //     named = KEY        the user or a lookup has checked the host in this contact's name
@@ -14,18 +15,19 @@
 
 #include "endpoint/contact.h"
 
-#define MARK_BLOCKED "blocked"
-#define MARK_HYBRID  "hybrid"
-#define MARK_LAN     "lan"
-#define MARK_NAMED   "named"
-#define MARK_TOKEN   "token"
-#define MARK_RELAY   "relay"
+#define MARK_BLOCKED   "blocked"
+#define MARK_CONFIRMED "confirmed"
+#define MARK_HYBRID    "hybrid"
+#define MARK_LAN       "lan"
+#define MARK_NAMED     "named"
+#define MARK_TOKEN     "token"
+#define MARK_RELAY     "relay"
 
 enum {
 	MARK_KIND_SIZE = 16,
 	MARK_VALUE_SIZE = 44,
 	MARK_FORMS = 4,
-	MARKS_MAX = 500000, // four for each contact, and blocked strangers
+	MARKS_MAX = 600000, // five for each contact, and blocked strangers
 	MARK_LINE_MAX = MARK_KIND_SIZE + MARK_VALUE_SIZE + 4,
 };
 

@@ -135,8 +135,10 @@ int operation_find_contact(struct operation *op, const char *word, unsigned flag
 	op->lan = operation_may_use_lan(op, contacts, entry);
 	op->hidden_once = op->privacy == PRIVACY_HIDDEN && privacy_of(entry) != PRIVACY_HIDDEN;
 	contacts_release(contacts);
-	if (result != 0)
-		return operation_fail(op, result == -EKEYREJECTED ? BR_ERROR : BR_INVALID, why);
+	if (result != 0) // a card that is to be stored fails as in br_contact_add
+		return operation_fail(op,
+			result == -EKEYREJECTED && !op->settings.introduce ? BR_ERROR : BR_INVALID,
+			why);
 	if (check_lan_only(op) != BR_OK)
 		return BR_INVALID;
 	operation_check_loan(op);

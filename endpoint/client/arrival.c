@@ -92,9 +92,9 @@ static bool emit(struct operation *op, const struct arrival_from *from, struct b
 	const bool of_contact = json_object_get(event.fields, "name") != NULL;
 
 	event.id = from->offer;
-	const bool taken = operation_emit(op, event) || event.type == BR_FILE;
+	const bool taken = arrival_deliver(op, event) || event.type == BR_FILE;
 
-	if (!taken)
+	if (!taken && !op->settings.inbox)
 		op->notice = REASON(NOT_TAKEN);
 	if (taken && from->id != NULL && !from->letter)
 		seen_add(&op->br->seen, op->storage, proven_key(from), from->id, of_contact);

@@ -27,6 +27,8 @@ const char *arrival_name_in(
 	const struct contacts *book, const struct arrival_from *from, char text[ARRIVAL_NAME_SIZE]);
 // Returns true if this message was emitted before. The caller confirms it, and drops it.
 bool arrival_is_repeat(struct operation *op, const struct arrival_from *from);
+// Emits a message or a receipt, or stores it in the inbox (inbox.c). Returns true if it is taken.
+bool arrival_deliver(struct operation *op, struct br_event event);
 // Emits a text of `size` bytes, with space for one more. Returns false if it was not taken.
 bool arrival_text(struct operation *op, const struct arrival_from *from, char *text, size_t size);
 // Emits bytes in the same way.

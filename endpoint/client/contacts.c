@@ -125,8 +125,8 @@ int br_contact_change(struct br *br, const char *name, const char *action, const
 			REASON(BAD_CONTACT_ACTION, action, card != NULL ? "with" : "without"));
 	if (result == 0 && card != NULL && state_is_own(&br->state, contact.identity_key))
 		operation_tell(op, BR_NOTICE, NULL, REASON(OWN_CARD_STORED, name));
-	if (result == 0)
-		return BR_OK;
+	if (result == 0) // receipts may have become due
+		return br_accept(br, br->receiver);
 	return operation_fail(op,
 		result == -EINVAL || result == -ENOENT || result == -EEXIST ? BR_INVALID : BR_ERROR,
 		why);

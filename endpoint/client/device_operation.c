@@ -457,6 +457,8 @@ static void resume(struct operation *op)
 		code = look(j, false);
 	if (code == BR_OK)
 		code = j->next(j);
+	if (code == BR_OK && op->changes_place) // a waiting pull asks for the former queue
+		(void)br_accept(op->br, op->br->receiver);
 	if (code != BR_RUNNING)
 		operation_finish(op, code);
 }

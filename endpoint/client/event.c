@@ -2,11 +2,14 @@
 // Events: how operations emit them, and how an application reads them.
 #include "endpoint/client/private.h"
 #include "endpoint/transfer.h"
+#include "lib/crypto/blake3.h"
 
 #include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+enum { TOLD_MAX = 1000 };
 
 char *operation_describe(
 	const struct operation *op, const struct reason *why, char text[static REASON_SIZE])
@@ -37,6 +40,24 @@ static json_t *add_reason(json_t *fields, const struct reason *why)
 	return fields;
 }
 
+// Returns true if the client has emitted an event with these fields before, and notes it.
+static bool was_told(struct br *br, const json_t *fields)
+{
+	char *text = json_dumps(fields, JSON_COMPACT);
+	uint8_t hash[BLAKE3_HASH_LENGTH];
+
+	if (text == NULL)
+		return false;
+	blake3_hash(text, strlen(text), hash);
+	free(text);
+	if (id_set_has(&br->told, hash))
+		return true;
+	if (++br->told_count % TOLD_MAX == 0)
+		id_set_clear(&br->told);
+	id_set_add(&br->told, hash);
+	return false;
+}
+
 bool operation_emit(struct operation *op, struct br_event event)
 {
 	struct br *br = op->br;
@@ -48,8 +69,10 @@ bool operation_emit(struct operation *op, struct br_event event)
 	}
 	if (event.id == 0)
 		event.id = op->id;
+	const bool repeats = op->tells_once && event.why != NULL && event.type != BR_DONE &&
+			     was_told(br, event.fields);
 	br->depth++;
-	const bool taken = br->event != NULL && br->event(br->context, &event);
+	const bool taken = !repeats && br->event != NULL && br->event(br->context, &event);
 	br->depth--;
 	json_decref(event.fields);
 	return taken;
@@ -146,17 +169,25 @@ static bool add_text(json_t *object, bool is_text, const char *text, size_t size
 	return result == 0;
 }
 
-char *br_event_json(const struct br_event *event)
+json_t *event_fields(const struct br_event *event)
 {
 	json_t *object = event->fields != NULL ? json_copy(event->fields) : json_object();
-	char *text = NULL;
 
 	// A path need not be UTF-8.
 	if (json_object_set_new(object, "path", json_string(br_event_text(event, "path"))) != 0)
 		json_object_del(object, "path");
 	if (event->text == NULL || add_text(object, event->type == BR_TEXT, event->text,
 					   (size_t)br_event_number(event, "bytes")))
-		text = json_dumps(object, JSON_COMPACT);
+		return object;
+	json_decref(object);
+	return NULL;
+}
+
+char *br_event_json(const struct br_event *event)
+{
+	json_t *object = event_fields(event);
+	char *text = json_dumps(object, JSON_COMPACT);
+
 	json_decref(object);
 	return text;
 }

@@ -75,6 +75,11 @@ int br_open_storage(
 	return BR_OK;
 }
 
+void br_watch_storage(struct br *br, record_changed_fn *changed)
+{
+	br->state.contacts.changed = changed;
+}
+
 static void turn(struct br *br, bool waits)
 {
 	br->depth++;
@@ -100,6 +105,8 @@ void br_close(struct br *br)
 	for (size_t i = 0; i < CLIENT_OPERATIONS_MAX; i++)
 		free(br->results[i].why);
 	presence_hide(&br->presence);
+	id_set_clear(&br->introduced);
+	id_set_clear(&br->told);
 	state_close(&br->state);
 	file_storage_close(&br->files);
 	tdestroy(br->strings, free);

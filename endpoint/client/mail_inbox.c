@@ -5,6 +5,7 @@
 #include "lib/file/file.h"
 #include "endpoint/account/grant.h"
 #include "endpoint/account/trust.h"
+#include "endpoint/client/introduction.h"
 #include "endpoint/client/mail_words.h"
 #include "endpoint/client/arrival.h"
 #include "endpoint/transfer.h"
@@ -88,9 +89,11 @@ static void report_receipt(void *context, const struct mail_sent *sent)
 {
 	struct mail_inbox *inbox = context;
 
-	(void)load_contacts(inbox);
-	operation_emit(inbox->op, (struct br_event){.type = BR_RECEIPT,
-					  .fields = outbox_fields(inbox->contacts, sent)});
+	if (load_contacts(inbox) && (sent->state == MAIL_RECEIVED || sent->received != 0))
+		introduction_confirm(inbox->op, inbox->contacts, sent->to.identity);
+	if (!introduction_hides(inbox->op, sent->kind))
+		arrival_deliver(inbox->op, (struct br_event){.type = BR_RECEIPT,
+						   .fields = outbox_fields(inbox->contacts, sent)});
 }
 
 static void show_expired(void *context, const struct mail_sent *sent)

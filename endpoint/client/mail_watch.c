@@ -2,11 +2,11 @@
 // See mail_watch.h.
 #include "endpoint/client/mail_watch.h"
 
-#include "endpoint/client/presence.h"
-
-#include <unistd.h>
+#include "endpoint/client/private.h"
+#include "endpoint/engine/mailbox.h"
 
 enum { EVERY_MS = 15 * 60 * 1000, LOST_MS = 60000, PATIENCE_MS = 60000, COPY_S = 10 };
+enum { POLL_WAIT_S = 25, POLL_ROUND_MS = 1000, POLL_LOST_MS = 30000, POLL_TIMEOUT_S = 10 };
 
 static void on_due(void *context)
 {
@@ -43,16 +43,13 @@ static void tell_trouble(struct mail_watch *w, const struct mailing_result *resu
 		operation_warn(w->op, REASON_FROM(result->why, LETTERS_NOT_FETCHED));
 }
 
-// A relay that was not reached is asked again soon, and then ever more slowly.
-static unsigned next_round(struct mail_watch *w, const struct mailing_result *result)
+// Returns the pause after a round: 0 after a good one, and ever more after each failed one.
+static unsigned back_off(struct mail_watch *w, bool has_failed, unsigned first_ms, unsigned most_ms)
 {
-	if (result->code != BR_UNREACHABLE || result->trouble != MAIL_NO_TROUBLE)
-		w->lost_ms = 0;
-	else if (w->lost_ms == 0)
-		w->lost_ms = LOST_MS;
-	else if (w->lost_ms < EVERY_MS)
-		w->lost_ms *= 2;
-	return w->lost_ms > 0 && w->lost_ms < EVERY_MS ? w->lost_ms : EVERY_MS;
+	const unsigned next_ms = w->lost_ms == 0 ? first_ms : 2 * w->lost_ms;
+
+	w->lost_ms = !has_failed ? 0 : next_ms < most_ms ? next_ms : most_ms;
+	return w->lost_ms;
 }
 
 static void on_done(void *context, const struct mailing_result *result)
@@ -60,7 +57,9 @@ static void on_done(void *context, const struct mailing_result *result)
 	struct mail_watch *w = context;
 
 	tell_trouble(w, result);
-	timer_start(&w->timer, on_due, next_round(w, result));
+	const bool is_lost = result->code == BR_UNREACHABLE && result->trouble == MAIL_NO_TROUBLE;
+	timer_start(&w->timer, on_due,
+		back_off(w, is_lost, LOST_MS, EVERY_MS) > 0 ? w->lost_ms : EVERY_MS);
 	if (w->again && !w->paused)
 		fetch(w);
 	if (result->shown > 0 || result->failed)
@@ -111,7 +110,73 @@ void mail_watch_end(struct mail_watch *w)
 		return;
 	mailing_close(w->mailing);
 	w->mailing = NULL;
-	if (w->lock >= 0)
-		close(w->lock);
+	presence_hide(&w->lock);
 	timer_close(&w->timer, NULL);
+}
+
+// ---- without a registration ----
+
+static void poll_relay(void *context);
+
+static void on_polled(void *context, const struct mailing_result *result)
+{
+	struct mail_watch *w = context;
+	struct operation *op = w->op;
+	const bool has_failed =
+		result->code != BR_OK && !(result->served && result->code == BR_UNREACHABLE);
+
+	if (!has_failed && w->lost_ms > 0) // the next outage is news again
+		id_set_clear(&op->br->told);
+	if (result->why.code != REASON_UNSPECIFIED && w->lost_ms == 0)
+		operation_warn(op, result->why);
+	unsigned round_ms = back_off(w, has_failed, 2 * POLL_ROUND_MS, POLL_LOST_MS);
+	if (!has_failed && w->waits && !op->has_arrivals) // a busy relay does not wait
+		round_ms = POLL_ROUND_MS;
+	w->waits = true;
+	timer_start_at(&op->timer, poll_relay, w->begun_ms + round_ms);
+	if (op->settings.inbox && !mailbox_is_empty(op->storage)) // another client may add messages
+		operation_emit(op, (struct br_event){.type = BR_INBOX});
+}
+
+// Begins a round with the relays and the tokens that the client has now.
+static void poll_relay(void *context)
+{
+	struct operation *op = context;
+	struct mail_watch *w = op->stage;
+	struct identity identity;
+
+	op->settings.tokens =
+		op->settings.tokens != NULL ? op->settings.tokens : op->br->base.settings.tokens;
+	op->has_arrivals = false;
+	w->begun_ms = host_now_ms();
+	mailing_close(w->mailing);
+	w->mailing = operation_identity(op, &identity) == BR_OK
+			     ? mailing_open(op, &identity, on_polled, w)
+			     : NULL;
+	identity_wipe(&identity);
+	if (w->mailing == NULL) {
+		operation_resume(op, BR_ERROR);
+		return;
+	}
+	mailing_wait(w->mailing, w->waits ? POLL_WAIT_S : 0);
+	mailing_fetch(w->mailing,
+		1000 * (op->settings.timeout_s > 0 ? op->settings.timeout_s : POLL_TIMEOUT_S));
+}
+
+static void stop_polling(void *stage)
+{
+	const struct mail_watch *w = stage;
+
+	mailing_close(w->mailing);
+	operation_resume(w->op, BR_OK);
+}
+
+void mail_watch_poll(struct mail_watch *w, struct operation *op)
+{
+	w->op = op;
+	w->waits = false;
+	op->stage = w;
+	op->stop = stop_polling;
+	timer_stop(&op->timer);
+	poll_relay(op);
 }

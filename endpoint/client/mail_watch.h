@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Letters for a run that is reachable: they are fetched at its beginning, when the relay says that
-// one has come or is there again after a silence, and every 15 minutes. Of the programs with one
-// identity, `listen` comes first.
+// The fetch loop. A listener fetches at its beginning, when the relay says that a letter has come
+// or is there again after a silence, and every 15 minutes. Of the listeners of one identity,
+// br_listen comes first. br_receive hears no relay, so each of its rounds waits at the relay.
 #pragma once
 
 #include "endpoint/client/mailing.h"
@@ -14,8 +14,10 @@ struct mail_watch {
 		    // one
 	bool again; // something has come during the round, or the pause
 	bool paused;
-	bool connected;   // the relay has answered the registration's packets
-	unsigned lost_ms; // no relay was reached, and the next try is after so long; 0: one was
+	uint64_t begun_ms; // of the round, if it polls
+	bool waits;        // that round waits at the relay
+	bool connected;    // the relay has answered the registration's packets
+	unsigned lost_ms;  // no relay was reached, and the next try is after so long; 0: one was
 	enum mail_trouble told;
 	void (*shown)(void *context, bool kept); // a round has brought something; kept: all of it
 	void *context;
@@ -25,6 +27,9 @@ struct mail_watch {
 bool mail_watch_begin(struct mail_watch *watch, struct operation *op,
 	const struct identity *identity, bool listens, void (*shown)(void *context, bool kept),
 	void *context);
+// Runs the loop of br_receive as a stage. A further call drops its round, and begins one that does
+// not wait.
+void mail_watch_poll(struct mail_watch *watch, struct operation *op);
 // A letter has come.
 void mail_watch_notice(struct mail_watch *watch);
 // ENDPOINT_CONNECTED. After a silence, nobody knows what the relay has told meanwhile.

@@ -80,8 +80,10 @@ struct operation {
 	struct operation_relay stun; // of a call that may go directly; each lookup includes it
 	char lane; // operations with the same lane and contact run in order; 0: none
 	int code;
-	bool partial;       // one relay has failed, and the other has served the fetch
-	bool joins;         // it may use the temporary identity of a device that joins
+	bool partial;      // one relay has failed, and the other has served the fetch
+	bool has_arrivals; // a message or a receipt has come
+	bool tells_once;   // it repeats no notice, because each round finds the same lasting states
+	bool joins;        // it may use the temporary identity of a device that joins
 	bool changes_place; // it changes this device's role, so it needs no advice to do that
 	bool is_further;    // this device is not the identity's first
 	bool stopped;       // by br_end
@@ -133,6 +135,8 @@ void operation_tell(
 // Writes a reason in the application's words, and returns text.
 char *operation_describe(
 	const struct operation *op, const struct reason *why, char text[static REASON_SIZE]);
+// Returns a new object with the fields of br_event_json, or NULL.
+json_t *event_fields(const struct br_event *event);
 // Return new strings for fields. size: up to 32.
 json_t *event_key(const uint8_t key[ENDPOINT_KEY_SIZE]);
 json_t *event_hex(const uint8_t *bytes, size_t size);

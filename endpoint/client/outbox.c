@@ -3,6 +3,7 @@
 #include "endpoint/client/outbox.h"
 
 #include "endpoint/client/arrival.h"
+#include "endpoint/client/introduction.h"
 #include "endpoint/client/mail_file.h"
 #include "endpoint/client/mail_words.h"
 #include "endpoint/client/private.h"
@@ -91,7 +92,7 @@ int br_outbox(struct br *br, br_event_fn *each, void *context)
 	(void)operation_contacts(op, &book); // without it, each recipient is "unknown"
 	for (const struct mail_sent *sent;
 		more && (sent = mail_walk_next(&file.state, &walk)) != NULL;) {
-		if (sent->is_unlisted)
+		if (sent->is_unlisted || introduction_hides(op, sent->kind))
 			continue;
 		more = client_item(each, context, outbox_fields(book, sent));
 	}

@@ -2,6 +2,7 @@
 // The client itself. Operations see only operation.h.
 #pragma once
 
+#include "endpoint/client/id_set.h"
 #include "endpoint/client/operation.h"
 #include "endpoint/client/presence.h"
 #include "endpoint/engine/state.h"
@@ -30,6 +31,11 @@ struct br {
 	br_event_fn *event;
 	void *context;
 	struct seen seen;
+	struct id_set introduced; // the contacts that have got our card in this hour
+	uint64_t introduced_until_ms;
+	struct id_set told; // the notices of br_receive
+	unsigned told_count;
+	br_id receiver; // the last br_receive
 	struct mail_wallet wallets[ENDPOINT_CONTACT_RELAYS_MAX];
 	struct lending *borrower; // lending.h; NULL: none
 	struct br_storage storage;

@@ -3,6 +3,7 @@
 #include "endpoint/client/admission.h"
 #include "endpoint/client/send_covered.h"
 #include "endpoint/client/gate_words.h"
+#include "endpoint/client/introduction.h"
 #include "endpoint/client/mail_file.h"
 #include "endpoint/client/naming.h"
 #include "endpoint/client/send_queue.h"
@@ -205,6 +206,10 @@ static void resume(struct operation *op)
 		return;
 	}
 	free_stage(s);
+	if (code == BR_RUNNING && !op->stopped) {
+		run_route(op);
+		return;
+	}
 	if (code < 0 && !s->reported && !op->stopped) {
 		s->message.is_late =
 			s->deadline_ms != 0 && endpoint_driver_now().monotonic_ms >= s->deadline_ms;
@@ -292,6 +297,8 @@ static int submit(struct br *br, const char *to, uint8_t letter_kind, const char
 		code = what == ENDPOINT_OFFER_TEXT
 			       ? copy_text(s, content, size)
 			       : sent_file_open(&s->op, &s->file, content, &s->offer);
+	if (code == BR_OK && s->naming == NULL)
+		code = introduction_store(&s->op);
 	return operation_submit(&s->op, code, id);
 }
 

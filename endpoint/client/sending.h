@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // One message that is sent. Each transport is a stage of its operation. A stage either reports the
-// outcome and resumes with an enum br_result, or resumes with an enum route_failure.
+// outcome and resumes with an enum br_result, or resumes with an enum route_failure. After
+// BR_RUNNING, the same transport runs again.
 #pragma once
 
 #include "endpoint/client/operation.h"
@@ -27,6 +28,7 @@ struct sending {
 	bool accepted;        // by the contact, in this stage
 	bool may_have_arrived; // only the confirmation is missing
 	bool lan_unconfirmed;  // the same of an attempt on the LAN
+	bool introduced;       // a stage has tried to leave the user's card
 	bool reported;         // the outcome
 };
 

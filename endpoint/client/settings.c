@@ -33,6 +33,7 @@ static const struct setting {
 	{"cover-interval", NUMBER, MEMBER(cover_interval_ms), 10, 10000},
 	{"dir", PATH, MEMBER(directory), 0, 0}, {"duration", NUMBER, MEMBER(duration_s), 1, 604800},
 	{"epoch", NUMBER, MEMBER(epoch_seconds), 2, UINT32_MAX},
+	{"inbox", SWITCH, MEMBER(inbox), 0, 0}, {"introduce", SWITCH, MEMBER(introduce), 0, 0},
 	{"known", SWITCH, MEMBER(known_only), 0, 0},
 	{"limit", NUMBER, MEMBER(limit), 0, UINT64_MAX}, {"no-lan", SWITCH, MEMBER(no_lan), 0, 0},
 	{"no-port-mapping", SWITCH, MEMBER(no_port_mapping), 0, 0},

@@ -18,6 +18,7 @@ struct settings {
 	unsigned cover_interval_ms; // default 1000
 	bool cover_always, cover_call;
 	bool no_lan;
+	bool inbox, introduce;
 	bool cancel_echo;
 	bool ask, once, known_only, post_quantum, verbose;
 	bool relay_only, no_port_mapping, no_search, prove_address, quic;

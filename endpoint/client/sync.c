@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// br_sync: fetches letters once.
+// br_sync and br_receive: fetch letters once, or until br_end.
 #include "endpoint/client/mail_round.h"
+#include "endpoint/client/mail_watch.h"
+#include "endpoint/client/private.h"
 
 enum { TIMEOUT_S = 10 };
 
 struct syncing {
 	struct operation op;
 	struct mail_round round;
+	struct mail_watch watch;
 };
 
 static int on_done(struct operation *op, const struct mailing_result *result)
@@ -34,6 +37,33 @@ static void start(struct operation *op)
 int br_sync(struct br *br, br_id *id)
 {
 	static const struct operation_kind kind = {.size = sizeof(struct syncing), .start = start};
+	struct operation *op = operation_create(br, &kind, id);
+
+	return op != NULL ? operation_submit(op, operation_prepare_receiving(op), id) : BR_ERROR;
+}
+
+static void start_receiving(struct operation *op)
+{
+	op->tells_once = true;
+	if (op->settings.once) {
+		start(op);
+		return;
+	}
+	op->br->receiver = op->id;
+	mail_watch_poll(&((struct syncing *)op)->watch, op);
+}
+
+// Ends the wait for letters at br_accept.
+static void hurry(struct operation *op, br_id id, bool yes)
+{
+	if (yes && id == op->id && !op->settings.once)
+		start_receiving(op);
+}
+
+int br_receive(struct br *br, br_id *id)
+{
+	static const struct operation_kind kind = {
+		.size = sizeof(struct syncing), .start = start_receiving, .answer = hurry};
 	struct operation *op = operation_create(br, &kind, id);
 
 	return op != NULL ? operation_submit(op, operation_prepare_receiving(op), id) : BR_ERROR;

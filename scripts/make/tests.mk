@@ -245,7 +245,7 @@ $(peers): $(OUT)/tests/%: $(OUT)/obj/tests/interop/%.o $(OUT)/obj/tests/interop/
 	$(call show,LD)$(CC) $(LDFLAGS) -o $@ $^ $(PORTMAP_LIBS) $(QUIC_LIBS) -luv -ljansson $(LIB_LIBS) $(PEER_LIBS)
 $(OUT)/obj/tests/interop/nice_peer.o: CFLAGS += $(subst -I/,-isystem /,$(call pkg,cflags,nice,nice))
 $(OUT)/tests/nice_peer: PEER_LIBS = $(call pkg,libs,nice,nice)
-$(OUT)/tests/memory_peer: PEER_LIBS = -lcurl -lopus -lm
+$(OUT)/tests/memory_peer $(OUT)/tests/scenario_peer: PEER_LIBS = -lcurl -lopus -lm
 
 # In the place of libc's malloc, in a program that a test runs.
 $(OUT)/tests/scarce-memory.so: tests/interop/scarce_memory.c

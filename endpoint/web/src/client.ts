@@ -2,11 +2,9 @@
 // The client that applications use. docs/applications.md is its manual.
 import {Engine} from "./engine.js";
 import {ADVICE, ownError, toContact, toName, toSent} from "./events.js";
-import {Inbox} from "./inbox.js";
 import type {Platform} from "./platform.js";
 import {Receiver} from "./receiver.js";
 import {Records} from "./records.js";
-import type {BlindrelayError} from "./types.js";
 import type {
   Contact, Device, Join, Name, Options, ReceiveOptions, Received, SendOptions, Sent, Store,
 } from "./types.js";
@@ -47,18 +45,16 @@ export class Client {
   readonly #engine: Engine;
   readonly #receiver: Receiver;
   readonly #onNotice: (text: string, reason: string) => void;
-  readonly #lanes = new Map<string, Queue>();
-  readonly #inbox: Inbox;
-  readonly #introduced = new Map<string, number>();
+  readonly #sends = new Queue(1000); // the engine takes 1,024 operations
+  readonly #uploads = new Map<string, Queue>(); // so that one file for each recipient is in memory
   #own!: Contact;
   #closed = false;
 
   private constructor(platform: Platform, store: Store, options: Options) {
     this.#records = new Records(store);
     this.#onNotice = options.onNotice ?? (() => {});
-    const inbox = this.#inbox = new Inbox(platform, this.#records);
-    this.#engine = new Engine(platform, this.#records, (type, fields) => inbox.add(type, fields, this.#engine.files));
-    this.#receiver = new Receiver(this.#engine, inbox, store, key => this.#contact(undefined, key), this.#onNotice);
+    this.#engine = new Engine(platform, this.#records);
+    this.#receiver = new Receiver(platform, this.#engine, this.#records, this.#onNotice);
   }
 
   /** @internal */
@@ -98,20 +94,15 @@ export class Client {
   async send(to: string, content: string | Uint8Array | ArrayBuffer | Blob, options: SendOptions = {}): Promise<Sent> {
     const body = checked(content), begin = {...options, onNotice: this.#onNotice};
     to = word(to, "the recipient");
-    const contact = await (to.startsWith("@") ? this.findName(to) : this.#engine.turn(() => this.#recipient(to)));
-    const run = async (name: string, ...values: (string | number | Uint8Array)[]) => {
+    const run = (name: string, ...values: (string | number | Uint8Array)[]) => this.#sends.run(async () => {
       if (this.#closed) throw ownError("stopped", "CLOSED", "the client is closed: open another one");
-      return toSent(await this.#engine.run(name, [contact.name, ...values], begin));
-    };
-    const introduce = () => this.#introduce(contact, () => run("br_send_card"));
-    if (!(body instanceof Blob)) {
-      return this.#lane(contact.identity).run(async () => {
-        await introduce();
-        return typeof body === "string" ? run("br_send_text", body, BR_LATER) : run("br_send_bytes", body, body.length);
-      });
-    }
-    await this.#lane(contact.identity).run(introduce);
-    return this.#lane(`files ${contact.identity}`).run(async () => {
+      return toSent(await this.#engine.run(name, [to, ...values], begin));
+    });
+    if (typeof body === "string") return run("br_send_text", body, BR_LATER);
+    if (!(body instanceof Blob)) return run("br_send_bytes", body, body.length);
+    const uploads = this.#uploads.get(to) ?? new Queue();
+    this.#uploads.set(to, uploads);
+    return uploads.run(async () => {
       const handle = this.#engine.files.add(new Uint8Array(await body.arrayBuffer()));
       return run("br_send_file", `${handle}/${(body as File).name || "file"}`, BR_LATER)
         .finally(() => this.#engine.files.drop(handle));
@@ -161,13 +152,10 @@ export class Client {
   }
 
   /** Stores the owner of a name as a contact. Only the first call asks a relay. */
-  findName(name: string): Promise<Contact> {
-    return this.#lane(`name ${name}`).run(async () => {
-      const known = name.startsWith("@") && await this.#contact(word(name, "the name"));
-      if (known) return known;
-      const {contact} = await this.#name("find", name);
-      return this.#engine.turn(() => this.#recipient(contact));
-    });
+  async findName(name: string): Promise<Contact> {
+    const stored = (as: string) => this.#engine.turn(() => toContact(this.#engine.call("web_contact", as)[0]));
+    const find = async () => stored((await this.#name("find", name)).contact);
+    return word(name, "the name").startsWith("@") ? stored(name.trim()).catch(find) : find();
   }
 
   names(): Promise<Name[]> {
@@ -186,7 +174,6 @@ export class Client {
   /** Ends new messages for a device, which keeps the identity. With "first", this device takes that place. */
   async removeDevice(id: string): Promise<void> {
     await this.#devices("remove", word(id, "the id"));
-    this.#receiver.hurry();
   }
 
   /** Returns the `applicationServerKey` for a Web Push subscription. */
@@ -228,8 +215,12 @@ export class Client {
       this.#engine.call("br_reword", reason, word(sentence, `the sentence of ${reason}`));
     }
     demand(Number.isInteger(limit) && limit >= 0 && limit <= FILE_MAX, "the option limit is wrong: give 0 to 2 ** 30");
-    for (const [name, value] of Object.entries({app, known, limit, timeout})) {
+    for (const [name, value] of Object.entries({app, known, limit, timeout, inbox: true, introduce: true})) {
       if (value !== undefined) this.#engine.call("br_set", name, String(value));
+    }
+    if (this.#records.get("confirmed")) { // of release 0.3
+      this.#engine.call("web_confirm", this.#records.getJson<string[]>("confirmed", []).join(" "));
+      this.#records.set("confirmed", undefined);
     }
   }
 
@@ -277,43 +268,7 @@ export class Client {
     return this.#engine.run("br_name", [action, word(name, "the name"), to], {onNotice: this.#onNotice});
   }
 
-  #contact(name?: string, identity?: string): Promise<Contact | undefined> {
-    return this.#engine.turn(() => this.#engine.call("web_contact", name, identity).map(toContact)[0]);
-  }
-
   #change(name: string, action: string, card?: string): void {
     this.#engine.call("br_contact_change", word(name, "the name"), word(action, "the action"), card);
-    if (action === "remove" || action === "accept") this.#inbox.confirm(name.trim(), false);
-    this.#receiver.hurry();
-  }
-
-  /** Returns the contact of a name or a card. Only a contact gets receipts and repeated letters. */
-  #recipient(to: string): Contact {
-    const found = toContact(this.#engine.call("web_recipient", to)[0]);
-    if (found.name) return found;
-    found.name = `contact-${found.safetyNumber.replace(/\W/g, "").slice(0, 12)}`;
-    this.#change(found.name, "add", found.card);
-    return found;
-  }
-
-  /** Sends our card before a message, once an hour, until a receipt shows that the contact has stored it. */
-  async #introduce({name, identity}: Contact, send: () => Promise<unknown>): Promise<void> {
-    if (Date.now() < (this.#introduced.get(identity) ?? 0) + 3600_000) return;
-    if (await this.#engine.turn(() => this.#inbox.confirmed().includes(name))) return;
-    try {
-      await send();
-    } catch (error) {
-      const {code, message, reason, details} = error as BlindrelayError;
-      if (code === "peer") return; // an earlier release reads no cards
-      // The message itself has surely not left, and the outcome's sentence lacks the advice for one that may have.
-      throw ownError(code, reason, details.message as string | undefined ?? message);
-    }
-    this.#introduced.set(identity, Date.now());
-  }
-
-  #lane(name: string): Queue {
-    const lane = this.#lanes.get(name) ?? new Queue();
-    this.#lanes.set(name, lane);
-    return lane;
   }
 }

@@ -11,8 +11,10 @@ import {sleep} from "./waiting.js";
 import {type Argument, Wasm} from "./wasm.js";
 
 export interface Begin extends SendOptions {
-  /** Settings of br_set for this operation alone. */
   onDevice?: (fields: Fields) => void;
+  /** The operation has no end of its own, so its notices do not wait for one. */
+  endless?: boolean;
+  /** Settings of br_set for this operation alone. */
   settings?: Record<string, string>;
   onNotice?: (text: string, reason: string) => void;
 }
@@ -26,6 +28,8 @@ interface Operation extends Begin {
 
 export class Engine {
   readonly files = new Files();
+  /** Runs when a message waits in the inbox. */
+  onInbox = () => {};
   private readonly operations = new Map<number, Operation>();
   private readonly requests = new Map<number, AbortController>();
   private wasm!: Wasm;
@@ -38,12 +42,7 @@ export class Engine {
   private turns = 0; // that wait or run
   private stopped?: BlindrelayError;
 
-  /** `arrive` takes each event within its turn. */
-  constructor(
-    private readonly platform: Platform,
-    private readonly records: Records,
-    private readonly arrive: (type: EventType, fields: Fields) => void,
-  ) {}
+  constructor(private readonly platform: Platform, private readonly records: Records) {}
 
   async start(): Promise<void> {
     const unsupported = () => 52; // ENOSYS; only a failed assertion prints
@@ -57,12 +56,12 @@ export class Engine {
     this.idAt = this.wasm.call("malloc", 8);
   }
 
-  /** Calls a function of client.h within a turn, and returns its BR_ITEM events. */
+  /** Calls a function of client.h within a turn, and returns the events that it lists. */
   call(name: string, ...values: Argument[]): Fields[] {
     this.items = [];
     const code = this.wasm.call(name, this.br, ...values);
     if (code) throw failure(code, this.wasm.text(this.wasm.call("br_error", this.br)), this.notice!);
-    return this.items;
+    return this.items.splice(0);
   }
 
   async turn<T>(work: () => T): Promise<T> {
@@ -97,7 +96,6 @@ export class Engine {
         const settings = Object.entries(options.settings ?? {});
         try {
           for (const [key, value] of settings) this.call("br_set", key, value);
-          this.call("br_set", "tokens", this.records.get("tokens") && "tokens");
           this.call(name, ...values, this.idAt);
         } finally {
           for (const [key] of settings) this.call("br_set", key, undefined);
@@ -136,6 +134,7 @@ export class Engine {
     if (this.stopped) throw this.stopped;
     let result;
     try {
+      if (this.records.get("tokens")) this.call("br_set", "tokens", "tokens");
       result = work();
     } catch (error) {
       if (!(error instanceof BlindrelayError)) throw error;
@@ -146,21 +145,26 @@ export class Engine {
 
   private onEvent(type: EventType, id: number, fields: Fields, description: string): void {
     const operation = this.operations.get(id);
-    this.arrive(type, fields);
-    if (type === EventType.Item) this.items.push(fields);
-    if (type === EventType.Notice && id === 0) this.notice = fields;
+    if (type === EventType.Inbox) {
+      if (fields.path) this.records.setFile(fields.number, this.files.get(parseInt(fields.path))?.data);
+      this.effects.push(() => this.onInbox());
+    } else if (id === 0) {
+      if (type === EventType.Notice) this.notice = fields;
+      else this.items.push(fields);
+    }
     if (!operation) return;
     const warns = type === EventType.Waking && ["gone", "failed"].includes(String(fields.state));
     if (type === EventType.Progress) this.effects.push(() => operation.onProgress?.(fields.done, fields.bytes));
     else if (type === EventType.Device) this.effects.push(() => operation.onDevice?.(fields));
     else if (type === EventType.Notice || warns) operation.notices.push([description, fields.reason]);
     else if (type !== EventType.Done) operation.fields = fields;
-    if (type !== EventType.Done) return;
-    const fails = fields.code !== 0 && !fields.partial;
-    for (const [text, reason] of operation.notices) {
+    if (type !== EventType.Done && !operation.endless) return;
+    const fails = type === EventType.Done && fields.code !== 0 && !fields.partial;
+    for (const [text, reason] of operation.notices.splice(0)) {
       const isFailure = fails && reason === fields.reason && text.startsWith(description);
       if (!isFailure) this.effects.push(() => operation.onNotice?.(text, reason));
     }
+    if (type !== EventType.Done) return;
     this.effects.push(() => {
       this.operations.delete(id);
       if (fails) operation.reject(failure(fields.code, description, {...operation.fields, ...fields}));
@@ -203,6 +207,7 @@ export class Engine {
       },
       event: (type, id, json, words) => this.onEvent(type, id, JSON.parse(text(json)) as Fields, text(words)),
       record_read: (name, out, capacity) => {
+        if (this.records.lacks(text(name))) return -2;
         const data = this.records.get(text(name));
         if (data && data.length <= capacity) bytes(out).set(data);
         return data?.length ?? -1;

@@ -3,7 +3,7 @@
 import {BlindrelayError, type Contact, type Name, type Sent} from "./types.js";
 
 export enum EventType {
-  Notice = 1, Done = 3, Item, Text = 6, File, Receipt = 10, Progress = 15, Bytes = 21, Card, Waking = 24, Device,
+  Notice = 1, Done = 3, Item, Text = 6, File, Receipt = 10, Progress = 15, Bytes = 21, Waking = 24, Device, Inbox = 29,
 }
 
 /** The fields of all events. endpoint_client(3) tells which event has which. */
@@ -22,9 +22,9 @@ export interface Fields {
   id: string;
   identity_key: string;
   key: string;
-  kind: string;
   may_have_arrived?: boolean;
   name: string;
+  number: number;
   partial?: boolean;
   path: string;
   reason: string;
@@ -32,8 +32,9 @@ export interface Fields {
   state?: Sent["state"];
   text?: string;
   to: string;
+  type: EventType;
   until: number;
-  written?: number;
+  written: number;
 }
 
 /** The sentences that name this package's methods and options, by reason code. */

@@ -1,38 +1,21 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The loop behind Client.receive: fetches letters in the background, and hands out the inbox.
-import type {Engine} from "./engine.js";
-import type {FindContact, Inbox} from "./inbox.js";
-import type {BlindrelayError, ReceiveOptions, Received, Store} from "./types.js";
+// Client.receive: runs br_receive, and hands out the engine's inbox.
+import {Engine} from "./engine.js";
+import {EventType, type Fields, toSent} from "./events.js";
+import type {Platform} from "./platform.js";
+import {fileRecord, type Records} from "./records.js";
+import type {Content, ReceiveOptions, Received} from "./types.js";
 import {sleep} from "./waiting.js";
-
-const WAIT_S = 25;
-const ROUND_MS = 1000; // at least, for a round without a message: a busy relay does not wait
-const RETRY_MAX_MS = 30_000;
 
 export class Receiver {
   private readonly loops = new Set<AbortController>();
-  private readonly told = new Set<string>();
-  private round?: AbortController;
-  private wake = () => {};
-  private arrivals = 0;
 
   constructor(
+    private readonly platform: Platform,
     private readonly engine: Engine,
-    private readonly inbox: Inbox,
-    private readonly store: Store,
-    private readonly find: FindContact,
-    private readonly notice: (text: string, reason: string) => void,
-  ) {
-    inbox.onAdded = () => {
-      this.arrivals++;
-      this.wake();
-    };
-  }
-
-  /** Ends the wait for letters, because receipts may have become due. */
-  hurry(): void {
-    this.round?.abort();
-  }
+    private readonly records: Records,
+    private readonly onNotice: (text: string, reason: string) => void,
+  ) {}
 
   close(): void {
     for (const loop of this.loops) loop.abort();
@@ -40,29 +23,28 @@ export class Receiver {
 
   async *receive({once, signal}: ReceiveOptions): AsyncGenerator<Received, void> {
     const loop = new AbortController(), stop = () => loop.abort();
-    let release, fetching;
+    let release, fetching, ended = false;
     this.loops.add(loop);
     signal?.addEventListener("abort", stop);
     try {
       if (signal?.aborted) return;
-      while (!(release = await this.store.tryLock("receive"))) {
+      while (!(release = await this.records.store.tryLock("receive"))) {
         if (once || loop.signal.aborted) return;
         await sleep(500 + Math.random() * 500, loop.signal);
       }
-      loop.signal.addEventListener("abort", () => this.hurry());
-      let ended = false;
-      fetching = once ? this.fetch(0, loop.signal) : this.keepFetching(loop.signal);
+      fetching = this.engine.run("br_receive", [], {
+        signal: loop.signal, onNotice: this.onNotice, endless: !once, settings: {dir: "memory", once: String(!!once)},
+      });
       void fetching.catch(() => {}).then(() => {
         ended = true;
-        this.wake();
+        this.engine.onInbox();
       });
       while (!loop.signal.aborted) {
-        const woken = new Promise<void>(resolve => this.wake = resolve), last = ended;
-        await this.engine.turn(() => {}); // throws if the client has stopped
-        const message = await this.inbox.first(this.find);
+        const woken = new Promise<void>(resolve => this.engine.onInbox = resolve), last = ended;
+        const message = await this.first();
         if (loop.signal.aborted) return; // the message stays for the next loop
         if (message) yield Object.defineProperty(message, "done", {enumerable: false}); // for postMessage
-        else if (last) return await fetching;
+        else if (last) return void await fetching;
         await (message ? message.done() : woken);
       }
     } catch (error) {
@@ -76,31 +58,34 @@ export class Receiver {
     }
   }
 
-  private async fetch(waitS: number, signal: AbortSignal): Promise<void> {
-    const onNotice = (text: string, reason: string) => { // each round repeats those about a lasting state
-      if (!this.told.has(reason + text)) this.notice(text, reason);
-      if (this.told.size >= 1000) this.told.clear();
-      this.told.add(reason + text);
-    };
-    await this.engine.run("br_sync", [], {signal, onNotice, settings: {dir: "memory", wait: String(waitS)}});
+  private async first(): Promise<Received | undefined> {
+    const [entry] = await this.records.withMessages(() => this.engine.turn(() => this.engine.call("web_inbox")));
+    if (!entry) return undefined;
+    const done = () => this.remove(entry.number);
+    if (entry.type === EventType.Receipt) return {type: "receipt", ...toSent(entry), done};
+    const from = {identity: entry.identity_key, name: entry.name, card: entry.card};
+    return {...await this.content(entry), id: entry.id, from, time: new Date(entry.written * 1000), done};
   }
 
-  private async keepFetching(signal: AbortSignal): Promise<void> {
-    let waits = false, failures = 0;
-    while (!signal.aborted) {
-      const round = (this.round = new AbortController()).signal;
-      const begun = performance.now(), arrivals = this.arrivals;
-      try {
-        await this.fetch(waits ? WAIT_S : 0, round);
-        failures = 0;
-      } catch (error) {
-        const {message, reason} = error as BlindrelayError;
-        if (!round.aborted && failures++ === 0) this.notice(message, reason);
-      }
-      this.wake(); // another client of the store may have added messages
-      const leftMs = Math.min(ROUND_MS * 2 ** failures, RETRY_MAX_MS) - (performance.now() - begun);
-      if (leftMs > 0 && (waits || failures > 0) && arrivals === this.arrivals) await sleep(leftMs, round);
-      waits = !round.aborted;
+  /** Removes a message from the inbox. An application may finish with it after it has closed the client. */
+  private async remove(number: number): Promise<void> {
+    const removeBy = (engine: Engine) => engine.turn(() => engine.call("br_inbox_done", BigInt(number)));
+    await removeBy(this.engine).catch(async () => {
+      const engine = new Engine(this.platform, this.records);
+      await engine.start();
+      await removeBy(engine).finally(() => engine.close());
+    });
+  }
+
+  private async content(entry: Fields): Promise<Content> {
+    if (entry.type === EventType.File) {
+      const name = fileRecord(entry.number), data = await this.records.store.read(name);
+      if (!data) throw new Error(`the store lacks ${name}: remove the record ${name.split(".")[0]}`);
+      return {type: "file", file: this.platform.file(data, entry.path.replace(/^\d+\//, ""))};
     }
+    if (entry.text !== undefined) return {type: "text", text: entry.text};
+    const bytes = Uint8Array.from(atob(entry.base64), character => character.charCodeAt(0));
+    if (entry.type === EventType.Bytes) return {type: "bytes", bytes};
+    return {type: "text", text: new TextDecoder().decode(bytes)};
   }
 }

@@ -5,7 +5,10 @@ import type {Store} from "./types.js";
 import {Queue, sleep} from "./waiting.js";
 
 /** Begins the names of records that are not kept in memory. */
-export const UNCACHED = "message-";
+const UNCACHED = "message-";
+
+/** Returns the name of the record with the file of a message in the inbox. */
+export const fileRecord = (number: number) => `${UNCACHED}${number}.file`;
 
 export class Records {
   private readonly queue = new Queue();
@@ -13,15 +16,43 @@ export class Records {
   private readonly seen = new Map<string, Uint8Array | undefined>();
   private changes: [string, Uint8Array | undefined][] = [];
   private revision?: string;
+  private wanted?: string;
+  private loaded?: {name: string; data?: Uint8Array};
 
   constructor(readonly store: Store) {}
 
   get(name: string): Uint8Array | undefined {
-    return this.cache.get(name);
+    return name === this.loaded?.name ? this.loaded.data : this.cache.get(name);
+  }
+
+  /** Returns true if `get` cannot tell, because the record is not in memory. */
+  lacks(name: string): boolean {
+    if (!name.startsWith(UNCACHED) || name === this.loaded?.name) return false;
+    this.wanted = name;
+    return true;
+  }
+
+  /** Runs `read` until it lacks no record. A message never changes, so loading one needs no lock. */
+  async withMessages<T>(read: () => Promise<T>): Promise<T> {
+    for (;;) {
+      this.wanted = undefined;
+      try {
+        return await read().finally(() => this.loaded = undefined);
+      } catch (error) {
+        if (!this.wanted) throw error;
+        this.loaded = {name: this.wanted, data: await this.store.read(this.wanted)};
+      }
+    }
+  }
+
+  /** Stores the file of a message before all other changes, so that no crash leaves the message without it. */
+  setFile(number: number, data: Uint8Array | undefined): void {
+    this.changes.unshift([fileRecord(number), data]);
   }
 
   set(name: string, data: Uint8Array | undefined): void {
     this.changes.push([name, data]);
+    if (!data && name.startsWith(UNCACHED)) this.changes.push([`${name}.file`, undefined]);
     if (data && !name.startsWith(UNCACHED)) this.cache.set(name, data);
     else this.cache.delete(name);
   }

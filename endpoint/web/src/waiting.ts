@@ -14,13 +14,19 @@ export function sleep(ms: number, signal?: AbortSignal): Promise<void> {
   });
 }
 
-/** Runs tasks one after the other. */
+/** Begins tasks in their order, and runs so many of them at once. */
 export class Queue {
-  private last: Promise<unknown> = Promise.resolve();
+  private readonly waiting: (() => void)[] = [];
 
-  run<T>(task: () => T | Promise<T>): Promise<T> {
-    const result = this.last.then(task);
-    this.last = result.catch(() => {});
-    return result;
+  constructor(private free = 1) {}
+
+  async run<T>(task: () => T | Promise<T>): Promise<T> {
+    await new Promise<void>(begin => this.free-- > 0 ? begin() : this.waiting.push(begin));
+    try {
+      return await task();
+    } finally {
+      this.free++;
+      this.waiting.shift()?.();
+    }
   }
 }

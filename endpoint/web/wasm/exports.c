@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The functions of client.h that take callbacks, with those of imports.h filled in.
-#include "endpoint/account/card_json.h"
 #include "endpoint/client/private.h"
 #include "endpoint/web/wasm/imports.h"
 
@@ -9,8 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-_Static_assert(
-	BR_PROGRESS == 15 && BR_CARD == 22 && BR_DEVICE == 25, "src/events.ts has these numbers");
+_Static_assert(BR_PROGRESS == 15 && BR_BYTES == 21 && BR_DEVICE == 25 && BR_INBOX == 29,
+	"src/events.ts has these numbers");
 
 static int read_record(void *context, const char *name, void **data, size_t *size)
 {
@@ -18,7 +17,7 @@ static int read_record(void *context, const char *name, void **data, size_t *siz
 
 	(void)context;
 	if (found < 0)
-		return -ENOENT;
+		return found == -1 ? -ENOENT : -EAGAIN;
 	*size = (size_t)found;
 	*data = malloc(*size + 1);
 	if (*data == NULL)
@@ -61,7 +60,7 @@ struct br *EXPORT(web_open)(void)
 	struct br *br;
 
 	if (br_open_storage(&br, &storage, on_event, NULL) == BR_OK)
-		state_open(&br->state, &br->storage, record_changed);
+		br_watch_storage(br, record_changed);
 	return br;
 }
 
@@ -76,61 +75,31 @@ int EXPORT(web_contacts)(struct br *br)
 	return br_contacts(br, on_event, NULL);
 }
 
-// Emits a BR_ITEM for the contact with this name, if there is one. name NULL: with this identity
-// key.
-int EXPORT(web_contact)(struct br *br, const char *name, const char *identity)
+int EXPORT(web_contact)(struct br *br, const char *name)
 {
-	const struct contacts_entry *entry = NULL;
-	const struct contacts *book;
-	uint8_t key[ENDPOINT_KEY_SIZE];
-	const int code = operation_contacts(&br->base, &book);
-
-	if (code != BR_OK)
-		return code;
-	if (name != NULL)
-		entry = contacts_find_name(book, name);
-	else if (identity != NULL && identity_key_parse(identity, key))
-		entry = contacts_find_identity(book, key);
-	if (entry != NULL)
-		operation_emit(&br->base,
-			(struct br_event){.type = BR_ITEM, .fields = card_json_entry(entry)});
-	contacts_release(book);
-	return BR_OK;
+	return br_contact(br, name, on_event, NULL);
 }
 
-// Emits a BR_ITEM for the recipient of a name or a card. It has a name only if it is a contact.
-int EXPORT(web_recipient)(struct br *br, const char *to)
+int EXPORT(web_inbox)(struct br *br)
 {
-	struct operation *op = &br->base;
-	struct reason why;
-	struct endpoint_contact card;
-	const struct contacts *book;
-	const char *name;
-	int code = operation_contacts(op, &book);
+	return br_inbox(br, on_event, NULL);
+}
 
-	if (code != BR_OK)
-		return code;
-	if (contacts_recipient(book, to, &card, &name, &why) == 0) {
-		char text[ENDPOINT_CONTACT_TEXT_SIZE];
-		endpoint_contact_format(&card, text);
-		json_t *fields = card_json(&card, text);
-		json_object_set_new(fields, "name", json_string(name));
-		operation_emit(op, (struct br_event){.type = BR_ITEM, .fields = fields});
-	} else {
-		code = operation_fail(op, BR_INVALID, why);
-	}
-	contacts_release(book);
-	return code;
+// Takes over the record "confirmed" of release 0.3. names: with spaces between.
+int EXPORT(web_confirm)(struct br *br, const char *names)
+{
+	struct reason why;
+
+	return contacts_confirm(br->base.contacts, names, &why) == 0
+		       ? BR_OK
+		       : operation_fail(&br->base, BR_ERROR, why);
 }
 
 // Passes on only the fields that sent() returns, because JSON takes most of its time.
 static bool on_sent(void *context, const struct br_event *event)
 {
 	static const char *const unused[] = {"kind", "bytes", "time", "text", "name", "received"};
-	const char *kind = br_event_text(event, "kind");
 
-	if (kind != NULL && strcmp(kind, "card") == 0) // the application has not sent it
-		return true;
 	for (size_t i = 0; i < sizeof(unused) / sizeof(unused[0]); i++)
 		json_object_del(event->fields, unused[i]);
 	return on_event(context, event);

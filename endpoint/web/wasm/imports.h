@@ -23,7 +23,8 @@ bool HOST(gcm)(bool seals, const uint8_t *key, const uint8_t *nonce, const void 
 	size_t aad_size, const void *in, size_t size, void *out);
 void HOST(event)(int type, double id, const char *json, const char *description);
 
-// Returns the size of a record, or -1. Copies the record if it fits.
+// Returns the size of a record, -1 if it is missing, or -2 if JavaScript has to load it first.
+// Copies the record if it fits.
 int HOST(record_read)(const char *name, void *out, size_t capacity);
 // Returns false only if a record is as it was at the last call with its name.
 bool HOST(record_changed)(const char *name);

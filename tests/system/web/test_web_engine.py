@@ -1,0 +1,88 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: BSD-3-Clause
+# light
+# limit: 300
+# needs: build/npm/blindrelay.tgz build/tests/scenario_peer build/tests/busy_peer
+"""C and Node have one inbox, one introduction and one fetch loop. web_lab.py draws the network."""
+import json
+import pathlib
+import subprocess
+import sys
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+import lab
+import pairs
+import people
+import web_lab
+from lab import check, expect
+from web_lab import Node, bob
+
+OPTIONS, BOB = web_lab.enter()
+OPTIONS["timeout"] = 60
+SCENARIO = lab.ROOT / "tests/interop/scenario.txt"
+PLAYER = """void (clients = {}, options = $, play = async (who, command, ...words) => {
+    const c = clients[who], card = clients[who == 'bob' ? 'alice' : 'bob']?.card;
+    const show = m => m.type == 'receipt' ? 'receipt ' + m.state : [m.type, m.text ?? Buffer.from(m.bytes), 'from',
+        m.from.name?.split('-')[0] ?? 'stranger', m.from.card == card ? 'with card' : 'without card'].join(' ');
+    const send = async word => (await c.send(card, word[0] == '+' ? Buffer.from(word.slice(1)) : word)).state;
+    if (command == 'send') return Promise.all(words.map(send));
+    if (command == 'fetch') return (await fetched(c)).map(show);
+    if (command == 'sent') return (await c.sent()).map(one => one.state);
+    if (command == 'peek') for await (const m of c.receive()) return [show(m)];
+    if (command == 'reopen') await c?.close(), clients[who] = await open({...options, store: who});
+    else await (command == 'add' ? c.addContact('friend', card) : c.changeContact('friend', command));
+    return [];
+})"""
+
+
+@check("the scenario gives its events in C")
+def _():
+    player = pairs.host("a").popen(lab.ROOT / "build/tests/scenario_peer", SCENARIO, OPTIONS["relay"], OPTIONS["key"],
+                                   cwd=people.folder("scenario"))
+    expect("exit", player.wait(200), 0)
+
+
+@check("it gives the same events in Node")
+def _():
+    wanted, got = [line for line in SCENARIO.read_text().splitlines() if line and line[0] != "#"], []
+    with Node() as node:
+        node(PLAYER, OPTIONS)
+        node("[await play('alice', 'reopen'), await play('bob', 'reopen')]")
+        for line in wanted:
+            if line[0] != ">":
+                got += [line, *(f"> {event}" for event in node("play(...$)", line.split()))]
+    expect("events", got, wanted)
+
+
+@check("a store of release 0.3 gives the messages that its own release gave, and keeps its receipts")
+def _():
+    subprocess.run(["tar", "-C", people.place("app"), "-xf", lab.ROOT / "tests/compat/0.3.0/npm.tar.xz"], check=True)
+    wanted, records = json.loads(people.place("app/old/messages.json").read_text()), people.place("app/old/records")
+    with Node() as node:
+        node("void (c = await open({store: 'old'}), loop = c.receive())")
+        got = [node("(m = (await loop.next()).value, {...m, file: m.file && [m.file.name, await m.file.text()]})") for _ in wanted]
+        friend = node("(await c.contacts())[0].identity")
+        node("(await c.close(), m.done())")
+    expect("messages", got, wanted)
+    expect("files of handled messages", list(records.glob("message-*")), [])
+    assert f"confirmed = {friend}" in (records / "contacts.marks").read_text()
+
+
+@check("a waiting loop sends the receipt when the stranger becomes a contact")
+def _():
+    with Node() as node:
+        card = node("(c = await open($)).card", {**OPTIONS, "store": "waits"})
+        bob("send", "--later", card, "--text", "hello")
+        node("void (loop = c.receive(), await loop.next(), loop.next(), await c.addContact('bob', $))", BOB)
+        lab.wait_for(lambda: not bob("mail") and bob("sent")[-1]["state"] == "received", 60, "the receipt")
+
+
+@check("texts that wait behind another one do not go to a removed contact")
+def _():
+    with Node() as node:
+        node("(c = await open($)).addContact('bob', $)", {**OPTIONS, "store": "removes"}, BOB)
+        expect("outcomes", node("""(sends = ['1', '2', '3'].map(text => c.send('bob', text).then(s => s.state, e => e.code)),
+            await sends[0], await c.changeContact('bob', 'remove'), [await sends[0], await sends[2]])"""), ["stored", "invalid"])
+
+
+lab.run_checks()
