@@ -15,7 +15,7 @@
 
 #define STAGED "joining"
 
-enum { HEAD = GRANT_PART_MAX - GRANT_PIECE, GRANT_MAX = GRANT_PARTS_MAX * GRANT_PIECE };
+enum { HEAD = GRANT_PART_MAX - GRANT_PIECE };
 enum { CONTACTS, MARKS, IDENTITY, SECTIONS };
 
 static const char *const records[] = {[CONTACTS] = CONTACTS_RECORD, [MARKS] = MARKS_RECORD};
@@ -40,7 +40,7 @@ static int refuse(int result, const char *text, char error[RECORD_ERROR_SIZE])
 
 void grant_free(struct grant *grant)
 {
-	record_free(grant->data, GRANT_MAX);
+	record_free(grant->data, grant->size);
 	*grant = (struct grant){0};
 }
 
@@ -68,30 +68,25 @@ static int read_section(const struct br_storage *storage, unsigned section, char
 
 int grant_make(struct grant *out, const struct identity *identity, char error[RECORD_ERROR_SIZE])
 {
-	*out = (struct grant){.data = malloc(GRANT_MAX)};
-	struct native_fields f = {.out = out->data, .room = GRANT_MAX};
-	char text[IDENTITY_TEXT_SIZE];
+	char text[IDENTITY_TEXT_SIZE], *data[SECTIONS] = {[IDENTITY] = text};
+	size_t sizes[SECTIONS] = {[IDENTITY] = identity_format(identity, text)};
+	int result = 0;
 
-	if (out->data == NULL)
-		return refuse(-ENOMEM, "there is no memory", error);
-	for (unsigned i = 0; i < IDENTITY; i++) {
-		char *data = NULL;
-		size_t size = 0;
-		const int result = read_section(identity->storage, i, &data, &size, error);
-		if (result != 0 && result != -ENOENT)
-			return result;
-		write_section(&f, &(struct section){(uint32_t)size, (uint8_t *)data});
-		record_free(data, size);
+	for (unsigned i = 0; i < IDENTITY && result == 0; i++) {
+		result = read_section(identity->storage, i, &data[i], &sizes[i], error);
+		result = result == -ENOENT ? 0 : result;
 	}
-	write_section(
-		&f, &(struct section){(uint32_t)identity_format(identity, text), (uint8_t *)text});
+	out->size = SECTIONS * sizeof(uint32_t) + sizes[CONTACTS] + sizes[MARKS] + sizes[IDENTITY];
+	out->data = malloc(out->size);
+	if (out->data == NULL)
+		result = refuse(-ENOMEM, "there is no memory", error);
+	struct native_fields f = {.out = out->data, .room = out->size};
+	for (unsigned i = 0; i < SECTIONS && result == 0; i++)
+		write_section(&f, &(struct section){(uint32_t)sizes[i], (uint8_t *)data[i]});
+	for (unsigned i = 0; i < IDENTITY; i++)
+		record_free(data[i], sizes[i]);
 	sodium_memzero(text, sizeof(text));
-	out->size = fields_write_end(&f);
-	return out->size > 0 ? 0
-			     : refuse(-E2BIG,
-				       "your contacts exceed 840 KiB, the most that can be copied "
-				       "to a new device: remove some contacts",
-				       error);
+	return result;
 }
 
 size_t grant_part(const struct grant *grant, unsigned number, uint8_t out[static GRANT_PART_MAX])
@@ -142,7 +137,7 @@ static bool read_identity(
 	return result == 0 && memcmp(key, own->joins, sizeof(key)) == 0;
 }
 
-static int install(
+int grant_install(
 	struct identity *identity, const struct grant *grant, char error[RECORD_ERROR_SIZE])
 {
 	struct native_fields f = {.in = cursor_make(grant->data, grant->size)};
@@ -174,7 +169,7 @@ static int read_staged(
 {
 	char *staged;
 	size_t size;
-	const int result = record_read(storage, STAGED, GRANT_MAX, &staged, &size, error);
+	const int result = record_read(storage, STAGED, GRANT_LETTERS_MAX, &staged, &size, error);
 
 	if (result != 0)
 		return result;
@@ -193,9 +188,9 @@ int grant_take(
 		return 0;
 	struct native_fields f = {.in = cursor_make(part + GRANT_HASH_SIZE, sizeof(offset))};
 	field_u32(&f, &offset);
-	if (offset > GRANT_MAX - GRANT_PIECE)
+	if (offset > GRANT_LETTERS_MAX - GRANT_PIECE)
 		return 0;
-	struct grant grant = {.data = malloc(GRANT_MAX), .size = offset};
+	struct grant grant = {.data = malloc(GRANT_LETTERS_MAX), .size = offset};
 	if (grant.data == NULL)
 		return refuse(-ENOMEM, "there is no memory", error);
 	int result = offset > 0 ? read_staged(identity->storage, &grant, error) : 0;
@@ -204,10 +199,10 @@ int grant_take(
 		grant.size += size - HEAD;
 		blake3_hash(grant.data, grant.size, hash);
 		result = memcmp(hash, part, GRANT_HASH_SIZE) == 0
-				 ? install(identity, &grant, error)
+				 ? grant_install(identity, &grant, error)
 				 : record_write(identity->storage, STAGED, grant.data, grant.size,
 					   error);
 	}
-	grant_free(&grant);
+	record_free(grant.data, GRANT_LETTERS_MAX);
 	return result == -ENOENT ? 0 : result;
 }

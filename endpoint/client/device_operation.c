@@ -38,6 +38,7 @@ struct job {
 	struct device_code code; // of the device that is added or removed
 	bool was_listed;
 	struct grant grant;
+	struct sent_file file; // of a large grant
 	unsigned parts_sent;
 	uint8_t part[GRANT_PART_MAX];
 	uint64_t until_ms; // for joining
@@ -296,14 +297,22 @@ static int add_send(struct job *j)
 		return add_fail(j);
 	if (j->parts_sent == 0)
 		(void)end_publishing(j);
+	const bool is_large = j->grant.size > GRANT_LETTERS_MAX;
 	const size_t size = grant_part(&j->grant, j->parts_sent++, j->part);
-	if (size == 0 || has_joined)
+	if (size == 0 || (is_large && j->parts_sent > 1) || has_joined)
 		return report(j, "added", j->code.key, NULL);
 	struct endpoint_contact to = op->self;
 	memcpy(to.identity_key, j->code.identity, ENDPOINT_KEY_SIZE);
 	memcpy(to.peer.delivery_key, j->code.key, ENDPOINT_KEY_SIZE);
 	randombytes_buf(id, sizeof(id));
-	if (begin_round(j, add_send))
+	j->file.memory = j->grant.data;
+	randombytes_buf(&j->file.was, sizeof(j->file.was)); // no two uploads may share a key
+	if (!begin_round(j, add_send))
+		return BR_RUNNING;
+	if (is_large)
+		mailing_leave_file(j->round.mailing, id, &to, MAIL_GRANT_NAME, &j->file,
+			j->grant.size, patience_ms(j));
+	else
 		mailing_leave_text(j->round.mailing, id, &to, 'd', (const char *)j->part, size,
 			patience_ms(j));
 	return BR_RUNNING;

@@ -3,7 +3,6 @@
 #include "endpoint/client/mail_inbox.h"
 
 #include "lib/file/file.h"
-#include "endpoint/account/grant.h"
 #include "endpoint/account/trust.h"
 #include "endpoint/client/introduction.h"
 #include "endpoint/client/mail_words.h"
@@ -16,6 +15,7 @@
 #include <assert.h>
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -27,10 +27,18 @@ static struct arrival_from from_of(const struct mail_person *person, uint32_t wr
 		.written = written};
 }
 
+// Returns true if this device waits for a grant of that person.
+static bool is_granter(const struct mail_inbox *inbox, const struct mail_person *person)
+{
+	return inbox->op->joins &&
+	       memcmp(person->identity, inbox->op->contact.identity_key, MAIL_KEY_SIZE) == 0;
+}
+
 static enum trust check_trust(const struct mail_inbox *inbox, const struct mail_person *person)
 {
 	return trust_check(inbox->contacts, person->identity, NULL,
-		inbox->op->settings.known_only ? TRUST_KNOWN_ONLY : 0, NULL);
+		inbox->op->settings.known_only && !is_granter(inbox, person) ? TRUST_KNOWN_ONLY : 0,
+		NULL);
 }
 
 static bool load_contacts(struct mail_inbox *inbox)
@@ -176,6 +184,7 @@ static void show_standing(void *context, enum mail_standing standing)
 		operation_warn(inbox->op, REASON(DEVICE_UNLISTED));
 }
 
+// Takes a part of a grant, or inbox->grant if content is NULL.
 static bool take_grant(
 	void *context, const struct mail_person *from, const struct letter_content *content)
 {
@@ -186,7 +195,9 @@ static bool take_grant(
 
 	if (result == 0 && identity.is_joining &&
 		memcmp(from->identity, identity.joins, MAIL_KEY_SIZE) == 0)
-		result = grant_take(&identity, content->data, content->size, error);
+		result = content != NULL
+				 ? grant_take(&identity, content->data, content->size, error)
+				 : grant_install(&identity, &inbox->grant, error);
 	identity_wipe(&identity);
 	if (result != 0) {
 		operation_warn(inbox->op, REASON(STORAGE, error));
@@ -196,6 +207,23 @@ static bool take_grant(
 }
 
 // ---- files ----
+
+static void close_file(struct mail_inbox *inbox)
+{
+	if (inbox->open)
+		inbox_close(&inbox->file);
+	inbox->open = false;
+	grant_free(&inbox->grant);
+}
+
+static bool is_grant(const struct mail_inbox *inbox, const struct mail_incoming *file)
+{
+	return file->name_size == strlen(MAIL_GRANT_NAME) &&
+	       memcmp(file->name, MAIL_GRANT_NAME, file->name_size) == 0 &&
+	       (is_granter(inbox, &file->from) ||
+		       memcmp(file->from.identity, inbox->op->self.identity_key, MAIL_KEY_SIZE) ==
+			       0);
+}
 
 // As an offer of a call makes it safe.
 static void safe_name(const struct mail_incoming *file, char name[ENDPOINT_OFFER_NAME_MAX + 1])
@@ -226,6 +254,20 @@ static int64_t leave_there(
 	return -1;
 }
 
+// Keeps a large grant in memory, because it holds the identity.
+static int64_t open_grant(struct mail_inbox *inbox, const struct mail_incoming *file)
+{
+	if (inbox->grant.data != NULL && inbox->grant.size == file->size &&
+		memcmp(inbox->grant_id, file->id, MAIL_ID_SIZE) == 0)
+		return (int64_t)inbox->grant_have;
+	close_file(inbox);
+	inbox->grant = (struct grant){malloc((size_t)file->size), (size_t)file->size};
+	inbox->grant_have = 0;
+	memcpy(inbox->grant_id, file->id, MAIL_ID_SIZE);
+	inbox->failed |= inbox->grant.data == NULL;
+	return inbox->grant.data != NULL ? 0 : operation_fail(inbox->op, -1, REASON(NO_MEMORY));
+}
+
 static int64_t open_file(void *context, const struct mail_incoming *file)
 {
 	struct mail_inbox *inbox = context;
@@ -237,13 +279,15 @@ static int64_t open_file(void *context, const struct mail_incoming *file)
 	const enum mail_trust trust = judge(inbox, &file->from);
 	if (trust == MAIL_TRUST_REFUSED || trust == MAIL_TRUST_UNDECIDED)
 		return -1;
+	if (is_grant(inbox, file)) // only a joining device needs one, and none may reach a folder
+		return is_granter(inbox, &file->from) && file->size <= GRANT_MAX
+			       ? open_grant(inbox, file)
+			       : -1;
 	if (op->settings.directory == NULL || op->settings.ask)
 		return leave_there(inbox, file, REASON(FETCH_NEEDS_FOLDER));
 	if (file->size > op->settings.limit)
 		return leave_there(inbox, file, REASON(FETCH_OVER_LIMIT));
-	if (inbox->open)
-		inbox_close(&inbox->file);
-	inbox->open = false;
+	close_file(inbox);
 	safe_name(file, name);
 	sodium_bin2hex(id, sizeof(id), file->id, MAIL_ID_SIZE);
 	const int result =
@@ -267,6 +311,11 @@ static bool write_file(void *context, uint64_t offset, const uint8_t *data, size
 {
 	struct mail_inbox *inbox = context;
 
+	if (inbox->grant.data != NULL) {
+		memcpy(inbox->grant.data + offset, data, size);
+		inbox->grant_have = offset + size;
+		return true;
+	}
 	while (size > 0) {
 		const ssize_t put = pwrite(inbox->file.fd, data, size, (off_t)offset);
 		if (put < 0 && errno == EINTR)
@@ -288,7 +337,11 @@ static bool write_file(void *context, uint64_t offset, const uint8_t *data, size
 static bool read_file(void *context, uint64_t offset, uint8_t *out, size_t size)
 {
 	const struct mail_inbox *inbox = context;
-	return file_read_at(inbox->file.fd, offset, out, size);
+
+	if (inbox->grant.data == NULL)
+		return file_read_at(inbox->file.fd, offset, out, size);
+	memcpy(out, inbox->grant.data + offset, size);
+	return true;
 }
 
 static bool keep_file(void *context, const struct mail_incoming *file, bool damaged)
@@ -299,7 +352,9 @@ static bool keep_file(void *context, const struct mail_incoming *file, bool dama
 	int result = 0;
 
 	from.id = file->id;
-	if (!damaged && arrival_is_repeat(inbox->op, &from)) {
+	if (!damaged && inbox->grant.data != NULL) {
+		result = take_grant(inbox, &file->from, NULL) ? 0 : -EIO;
+	} else if (!damaged && arrival_is_repeat(inbox->op, &from)) {
 		inbox->file.stays = false;
 	} else if (damaged) {
 		safe_name(file, name);
@@ -315,8 +370,7 @@ static bool keep_file(void *context, const struct mail_incoming *file, bool dama
 		else
 			arrival_file(inbox->op, &from, inbox->file.path, file->size, file->hash);
 	}
-	inbox_close(&inbox->file);
-	inbox->open = false;
+	close_file(inbox);
 	inbox->shown++;
 	inbox->failed = inbox->failed || damaged || result != 0;
 	return result == 0;
@@ -332,8 +386,7 @@ static void lose_file(void *context, const struct mail_incoming *file)
 	safe_name(file, name);
 	operation_warn(inbox->op, REASON(FILE_LOST, name, arrival_name(inbox->op, &from, who)));
 	inbox->file.stays = false;
-	inbox_close(&inbox->file);
-	inbox->open = false;
+	close_file(inbox);
 	inbox->failed = true;
 }
 
@@ -366,7 +419,5 @@ void mail_inbox_end(struct mail_inbox *inbox)
 {
 	contacts_release(inbox->contacts);
 	inbox->contacts = NULL;
-	if (inbox->open)
-		inbox_close(&inbox->file);
-	inbox->open = false;
+	close_file(inbox);
 }

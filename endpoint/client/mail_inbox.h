@@ -4,6 +4,7 @@
 #pragma once
 
 #include "endpoint/account/contacts.h"
+#include "endpoint/account/grant.h"
 #include "endpoint/mail/mail.h"
 #include "endpoint/client/id_set.h"
 #include "lib/file/inbox.h"
@@ -14,6 +15,9 @@ struct mail_inbox {
 	struct operation *op;
 	struct inbox file; // the one that comes
 	bool open;
+	struct grant grant; // takes the place of that file on a device that joins
+	uint8_t grant_id[MAIL_ID_SIZE];
+	uint64_t grant_have;
 	struct id_set told;     // files that were named as waiting; the owner clears it
 	unsigned shown;         // texts and files since the beginning
 	bool failed;            // something could not be kept or shown, is damaged, or is lost

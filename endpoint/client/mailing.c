@@ -32,7 +32,11 @@ static void end_core(struct mailing *g)
 static bool read_sent(void *context, uint64_t offset, uint8_t *out, size_t size)
 {
 	const struct mail_inbox *inbox = context;
-	return sent_file_read(inbox->sent, offset, out, size);
+
+	if (inbox->sent->memory == NULL)
+		return sent_file_read(inbox->sent, offset, out, size);
+	memcpy(out, inbox->sent->memory + offset, size);
+	return true;
 }
 
 // Returns true if a relay of ours has said that it admits by token. It may not have got one yet.

@@ -9,9 +9,10 @@
 #include <sys/stat.h>
 
 struct sent_file {
-	int fd;          // -1: none
-	int writes;      // inotify; -1: none
-	struct stat was; // when it was opened
+	int fd;                // -1: none
+	int writes;            // inotify; -1: none
+	struct stat was;       // when it was opened
+	const uint8_t *memory; // holds the contents in the place of fd; only for letters
 	bool changed;
 	bool spooled; // fd is an encrypted copy: use only sent_file_read
 	uint8_t key[SPOOL_KEY_SIZE];

@@ -18,6 +18,10 @@
 #include "endpoint/contact.h"
 #include "endpoint/mail/mail_store.h"
 
+// The name of a file that holds a grant (account/grant.h). No file of a user has a slash in its
+// name.
+#define MAIL_GRANT_NAME "/grant"
+
 struct mail;
 
 enum { MAIL_TEXT_MAX = SERVICES_LETTER_MAX - LETTER_FIRST_OVERHEAD }; // bytes

@@ -123,7 +123,8 @@ struct mail_sent *mail_outbox_add(
 	sent->state = MAIL_UNSURE;
 	sent->expiry = expiry(m);
 	sent->size = m->size;
-	sent->is_unlisted = m->kind == 'd';
+	sent->is_unlisted =
+		m->kind == 'd' || (m->kind == 'f' && strcmp(m->name, MAIL_GRANT_NAME) == 0);
 	if (sent->is_unlisted) // a grant holds the identity, and is never sent again
 		mail_sent_wipe_copy(sent);
 	return sent;
