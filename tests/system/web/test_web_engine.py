@@ -5,7 +5,9 @@
 # needs: build/npm/blindrelay.tgz build/tests/scenario_peer build/tests/busy_peer
 """C and Node have one inbox, one introduction and one fetch loop. web_lab.py draws the network."""
 import json
+import os
 import pathlib
+import re
 import subprocess
 import sys
 
@@ -19,6 +21,7 @@ from web_lab import Node, bob
 
 OPTIONS, BOB = web_lab.enter()
 OPTIONS["timeout"] = 60
+CONTACTS = int(os.environ.get("CONTACTS", 6000))
 SCENARIO = lab.ROOT / "tests/interop/scenario.txt"
 PLAYER = """void (clients = {}, options = $, play = async (who, command, ...words) => {
     const c = clients[who], card = clients[who == 'bob' ? 'alice' : 'bob']?.card;
@@ -60,7 +63,8 @@ def _():
     wanted, records = json.loads(people.place("app/old/messages.json").read_text()), people.place("app/old/records")
     with Node() as node:
         node("void (c = await open({store: 'old'}), loop = c.receive())")
-        got = [node("(m = (await loop.next()).value, {...m, file: m.file && [m.file.name, await m.file.text()]})") for _ in wanted]
+        got = [node("(m = (await loop.next()).value, {...m, file: m.file && [m.file.name, await m.file.text()]})")
+               for _ in wanted]
         friend = node("(await c.contacts())[0].identity")
         node("(await c.close(), m.done())")
     expect("messages", got, wanted)
@@ -83,6 +87,23 @@ def _():
         node("(c = await open($)).addContact('bob', $)", {**OPTIONS, "store": "removes"}, BOB)
         expect("outcomes", node("""(sends = ['1', '2', '3'].map(text => c.send('bob', text).then(s => s.state, e => e.code)),
             await sends[0], await c.changeContact('bob', 'remove'), [await sends[0], await sends[2]])"""), ["stored", "invalid"])
+
+
+@check("a new device gets more contacts than letters can hold, from relaycall and from Node")
+def _():
+    people.IDENTITIES["bot"], people.IDENTITIES["third"] = people.folder("bot") / "identity", people.folder("third") / "identity"
+    card, people.HOSTS["third"] = web_lab.person("bot", "--app", web_lab.APP), "b"
+    subprocess.run([lab.ROOT / "build/tests/busy_peer", "contacts", people.IDENTITIES["bot"], "1", str(CONTACTS)], check=True)
+    with Node() as node:
+        code = node("new Promise(onCode => joined = open({...$, join: {card: $, onCode}}))",
+                    {**OPTIONS, "store": "second", "known": True}, card)
+        web_lab.relaycall("bot", "devices", "add", code)
+        node("(c = await joined).removeDevice('first')")
+        joining = people.Run("third", "devices", "join", card).says("blindrelay-device:", seconds=60)
+        node("c.addDevice($)", re.search(r"blindrelay-device:\S+", joining.said())[0])
+        joining.ends(0, seconds=120)
+        expect("messages", node("[await c.sent(), await fetched(c)]"), [[], []])
+    assert people.place("third/contacts").read_bytes() == people.place("bot/contacts").read_bytes(), "the contacts differ"
 
 
 lab.run_checks()

@@ -2,6 +2,7 @@
 // An open client parses its contacts only after a change, and misses no change.
 // wrap: contact_parse_stored wrap: file_private_read
 #include "endpoint/account/trust.h"
+#include "endpoint/client/arrival.h"
 #include "endpoint/client/private.h"
 #include "endpoint/contact/stored_card.h"
 #include "lib/file/file.h"
@@ -193,6 +194,67 @@ static void a_stored_card_with_a_bad_key_gets_no_message(void **state)
 	assert_int_equal(br_send_text(br, "bad", "hello", 0, NULL), BR_INVALID);
 }
 
+static bool has_changed;
+
+static bool tell_change(void *context, const char *name)
+{
+	(void)context, (void)name;
+	return has_changed;
+}
+
+static int count_read(void *context, const char *name, void **data, size_t *size)
+{
+	reads++;
+	return memory_read(context, name, data, size);
+}
+
+static void a_watched_storage_is_read_only_after_a_change(void **state)
+{
+	(void)state;
+	br->storage.read = count_read;
+	reads = 0;
+	assert_int_equal(trust_of(1), TRUST_CONTACT);
+	assert_int_not_equal(reads, 0);
+	br_watch_storage(br, tell_change);
+	reads = 0;
+	assert_int_equal(trust_of(1), TRUST_CONTACT);
+	assert_int_equal(reads, 0);
+	change(other, "one", "block", 0);
+	has_changed = true;
+	assert_int_equal(trust_of(1), TRUST_BLOCKED);
+}
+
+static bool copy_text(void *out, const struct br_event *event)
+{
+	memcpy(out, br_event_data(event), (size_t)br_event_number(event, "bytes"));
+	return true;
+}
+
+static void the_inbox_confirms_only_what_it_has_stored(void **state)
+{
+	const struct endpoint_contact card = person(1);
+	const struct arrival_from from = {.identity_key = card.identity_key};
+	char texts[3][4] = {"old", "a\0b", "\xff\xfe!"}, got[4] = "";
+
+	(void)state;
+	assert_int_equal(br_set(br, "inbox", "yes"), BR_OK);
+	for (unsigned i = 0; i < 3; i++)
+		assert_true(arrival_text(&br->base, &from, texts[i], 3));
+	memory.full = true;
+	assert_false(arrival_text(&br->base, &from, texts[0], 3));
+	memory.full = false;
+	memory_write(&memory, "message-0", NULL, 0); // as after a crash in br_inbox_done
+	for (unsigned i = 1; i < 3; i++) {
+		assert_int_equal(br_inbox_done(br, i + 1), BR_OK); // not the oldest
+		assert_int_equal(br_inbox(other, copy_text, got), BR_OK);
+		assert_memory_equal(got, texts[i], 3);
+		assert_int_equal(br_inbox_done(br, i), BR_OK);
+	}
+	got[0] = 0;
+	assert_int_equal(br_inbox(other, copy_text, got), BR_OK);
+	assert_string_equal(got, "");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -203,6 +265,10 @@ int main(void)
 		cmocka_unit_test_setup_teardown(clients_keep_each_others_changes, in_files, end),
 		cmocka_unit_test_setup_teardown(clients_keep_each_others_changes, in_memory, end),
 		cmocka_unit_test_setup_teardown(unchanged_files_are_not_read, in_files, end),
+		cmocka_unit_test_setup_teardown(
+			a_watched_storage_is_read_only_after_a_change, in_memory, end),
+		cmocka_unit_test_setup_teardown(
+			the_inbox_confirms_only_what_it_has_stored, in_memory, end),
 		cmocka_unit_test_setup_teardown(changes_by_hand_apply, in_files, end),
 		cmocka_unit_test_setup_teardown(a_failed_write_changes_nothing, in_memory, end),
 		cmocka_unit_test_setup_teardown(
