@@ -332,29 +332,13 @@ static void on_tick(uv_timer_t *timer)
 
 // ---- opening and closing ----
 
-// True when the socket file is left over from a process that ended.
-static bool is_abandoned(const struct sockaddr_un *address)
-{
-	struct stat st;
-
-	if (lstat(address->sun_path, &st) < 0 || !S_ISSOCK(st.st_mode))
-		return false;
-	int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-	if (fd < 0)
-		return false;
-	bool refused = connect(fd, (const struct sockaddr *)address, sizeof(*address)) < 0 &&
-		       errno == ECONNREFUSED;
-	close(fd);
-	return refused;
-}
-
 static int open_socket(const char *path, struct sockaddr_un *address)
 {
 	*address = (struct sockaddr_un){.sun_family = AF_UNIX};
 	if (strlen(path) >= sizeof(address->sun_path))
 		return -ENAMETOOLONG;
 	strcpy(address->sun_path, path);
-	if (is_abandoned(address))
+	if (listener_is_stale(path))
 		unlink(path);
 	return listener_open(path, ADMIN_SOCKET_MODE);
 }

@@ -19,6 +19,7 @@
 #include "dataplane/port/port_rings.h"
 #include "ebpf/load.h"
 #include "lib/config/footprint.h"
+#include "lib/host/listener.h"
 
 #include <rte_dev.h>
 #include <rte_errno.h>
@@ -59,6 +60,9 @@ static void make_tap(struct port *port, char arguments[static PORT_ARGUMENTS_SIZ
 
 static void make_memif(struct port *port, char arguments[static PORT_ARGUMENTS_SIZE])
 {
+	// DPDK does not replace the socket that a crash has left.
+	if (port->config->memif_server && listener_is_stale(port->config->target))
+		unlink(port->config->target);
 	snprintf(arguments, PORT_ARGUMENTS_SIZE,
 		"role=%s,id=%u,socket=%s,socket-abstract=no,bsize=2048,rsize=10",
 		port->config->memif_server ? "server" : "client", port->config->memif_id,

@@ -35,6 +35,24 @@ int listener_open(const char *path, mode_t mode)
 	return result;
 }
 
+bool listener_is_stale(const char *path)
+{
+	struct sockaddr_un address = {.sun_family = AF_UNIX};
+	struct stat file;
+	if (strlen(path) >= sizeof(address.sun_path) || lstat(path, &file) != 0 ||
+		!S_ISSOCK(file.st_mode))
+		return false;
+	memcpy(address.sun_path, path, strlen(path) + 1);
+	// A living listener refuses this type with EPROTOTYPE.
+	const int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+	if (fd < 0)
+		return false;
+	const bool stale = connect(fd, (const struct sockaddr *)&address, sizeof(address)) != 0 &&
+			   errno == ECONNREFUSED;
+	close(fd);
+	return stale;
+}
+
 int listener_renew(int fd, mode_t mode)
 {
 	struct sockaddr_un address = {0};
