@@ -8,6 +8,7 @@
 #include "lib/config/config.h"
 #include "lib/log/log.h"
 #include "lib/sandbox/sandbox.h"
+#include "lib/sandbox/watchdog.h"
 
 #include <errno.h>
 #include <getopt.h>
@@ -186,6 +187,7 @@ static void on_warnings(uv_timer_t *timer)
 	status_gather(&program.node.desk, FACTS_MS, &now);
 	warnings_log_update(&program.warnings_log, &now, tell_warning, NULL);
 	tell_service_manager();
+	watchdog_feed();
 }
 
 // ---- signals ----
@@ -196,6 +198,7 @@ static void stop(void)
 		return;
 	program.stopping = true;
 	sd_notify(0, "STOPPING=1");
+	watchdog_stop();
 	node_stop(&program.node);
 	uv_close((uv_handle_t *)&program.terminate, NULL);
 	uv_close((uv_handle_t *)&program.interrupt, NULL);

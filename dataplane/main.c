@@ -11,7 +11,7 @@
 #include "dataplane/server/privileges.h"
 #include "dataplane/server/say.h"
 #include "dataplane/server/serve.h"
-#include "dataplane/server/watchdog.h"
+#include "lib/sandbox/watchdog.h"
 #include "lib/config/config.h"
 #include "lib/log/log.h"
 

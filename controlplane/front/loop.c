@@ -4,6 +4,7 @@
 
 #include "controlplane/front/metrics.h"
 #include "controlplane/front/page.h"
+#include "lib/sandbox/watchdog.h"
 
 #include <sys/epoll.h>
 #include <sys/prctl.h>
@@ -74,11 +75,25 @@ static void tick_metrics(struct front *front)
 	page_publish(&offer, open_port(front, offer.udp_port));
 }
 
+// Feeds the watchdog once a second. A replaced front must not hide a hang of the new one.
+static void tick_watchdog(struct front *front)
+{
+	if (front->handover.state == HANDOVER_LEAVES) {
+		watchdog_stop();
+	} else if (front->now_ms >= front->fed_ms + 1000) {
+		front->fed_ms = front->now_ms;
+		watchdog_feed();
+	}
+}
+
 static void tick(struct front *front)
 {
 	clients_tick(front);
-	if (front->number > 0)
+	if (front->number > 0) {
+		watchdog_check_in();
 		return;
+	}
+	tick_watchdog(front);
 	desk_tick(front);
 	links_tick(front);
 	accept_tick(front);

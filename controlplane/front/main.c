@@ -7,6 +7,7 @@
 #include "controlplane/front/metrics.h"
 #include "lib/log/log.h"
 #include "lib/sandbox/sandbox.h"
+#include "lib/sandbox/watchdog.h"
 
 #include <sodium.h>
 #include <sys/epoll.h>
@@ -176,6 +177,7 @@ int main(int argc, char **argv)
 	if (!replace)
 		sd_notify(0, "READY=1");
 	front_serve(&front);
+	watchdog_stop();
 	// One that was replaced does not speak for the service any more.
 	if (front.handover.state == HANDOVER_NONE)
 		sd_notify(0, "STOPPING=1");

@@ -119,6 +119,7 @@ struct links {
 struct front {
 	int epoll;
 	uint64_t now_ms;
+	uint64_t fed_ms;                                // when the watchdog was fed
 	const char *run;                                // folder of the sockets
 	_Atomic uint64_t counters[FRONT_COUNTER_COUNT]; // this thread: w, main thread: ro
 

@@ -8,6 +8,7 @@
 #include "controlplane/services/site_desk.h"
 #include "lib/log/log.h"
 #include "lib/sandbox/sandbox.h"
+#include "lib/sandbox/watchdog.h"
 
 #include <gnutls/gnutls.h>
 #include <sodium.h>
@@ -183,6 +184,7 @@ static void on_tick(uv_timer_t *timer)
 {
 	struct desk_report report = {.type = DESK_REPORT, .version = DESK_VERSION};
 	(void)timer;
+	watchdog_feed();
 	resolver_connect(program.run);
 	if (program.serves) {
 		server_tick(&program.server);
@@ -209,7 +211,9 @@ static void serve(void)
 	program.changed = false;
 	program.server.settings = program.next_settings;
 	program.server.names.settings = *desk_names(program.server.desk);
+	watchdog_pause(); // a large store may take minutes to recover
 	program.serves = server_open(&program.server, trouble) == 0;
+	watchdog_feed();
 	if (program.serves) {
 		say(LOG_INFO, "serving");
 		program.trouble[0] = '\0';

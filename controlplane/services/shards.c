@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // See shards.h. Each thread has an epoll set that holds the epoll sets of its shards.
 #include "controlplane/services/shards.h"
+#include "lib/sandbox/watchdog.h"
 
 #include <sodium.h>
 #include <uv.h>
@@ -194,6 +195,7 @@ static void *work(void *context)
 		const int idle_ms = worker->used ? TICK_MS : -1;
 		const int count =
 			epoll_wait(worker->epoll, events, SHARDS + 1, worker->due ? 0 : idle_ms);
+		watchdog_check_in();
 		for (int i = 0; i < count; i++)
 			if (events[i].data.u64)
 				worker->due |= events[i].data.u64;
@@ -204,6 +206,7 @@ static void *work(void *context)
 			worker->due |= worker->used;
 		last_tick = tick;
 		run_due(worker);
+		watchdog_check_out();
 	}
 	run_due(worker); // the last answers
 	return NULL;

@@ -9,7 +9,7 @@
 #include "dataplane/port/port_kernel.h"
 #include "dataplane/server/host.h"
 #include "dataplane/server/ports.h"
-#include "dataplane/server/watchdog.h"
+#include "lib/sandbox/watchdog.h"
 #include "dataplane/table/held.h"
 #include "dataplane/table/mappings.h"
 

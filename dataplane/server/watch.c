@@ -10,7 +10,7 @@
 #include "dataplane/server/dataplane.h"
 #include "dataplane/server/reopen.h"
 #include "dataplane/server/say.h"
-#include "dataplane/server/watchdog.h"
+#include "lib/sandbox/watchdog.h"
 
 #include <systemd/sd-daemon.h>
 

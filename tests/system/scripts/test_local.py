@@ -95,6 +95,20 @@ def _():
         expect("the relayed datagram", lab.wait_for(arrives, 20, "the call")[2], b"again")
 
 
+@check("the other daemons are replaced when they hang")
+def _():
+    with Relay() as relay:
+        hung = {pid for pid in relay.daemons() if "dataplane" not in pathlib.Path(f"/proc/{pid}/comm").read_text()}
+        expect("daemons", len(hung), 3)
+        for pid in hung:
+            os.kill(int(pid), signal.SIGSTOP)
+        try:
+            lab.wait_for(lambda: len(set(relay.daemons()) - hung) == 4, 30, "the watchdogs")
+        finally:
+            for pid in hung & set(relay.daemons()):
+                os.kill(int(pid), signal.SIGCONT)
+
+
 @check("a second start names the running relay; another folder gets another port and other secrets")
 def _():
     with Relay() as first, Relay("--dir", "other") as second:
