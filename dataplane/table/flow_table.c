@@ -71,10 +71,10 @@ int flow_table_insert(struct flow_table *table, uint64_t hash, uint32_t index)
 		return -ENOSPC;
 	uint16_t signature = flow_table_signature(hash);
 	uint32_t first = flow_table_bucket(table, hash);
-	struct search_node nodes[FLOW_TABLE_SEARCH] = {
-		{.bucket = first, .parent = -1},
-		{.bucket = flow_table_other(table, first, signature), .parent = -1},
-	};
+	struct search_node nodes[FLOW_TABLE_SEARCH]; // zeroing them would cost more than the insert
+	nodes[0] = (struct search_node){.bucket = first, .parent = -1};
+	nodes[1] = (struct search_node){
+		.bucket = flow_table_other(table, first, signature), .parent = -1};
 	unsigned count = 2;
 	for (unsigned at = 0; at < count; at++) {
 		const struct flow_bucket *bucket = &table->buckets[nodes[at].bucket];
