@@ -6,17 +6,14 @@
 // corrects the keeper.
 #include "dataplane/port/lasting.h"
 
-#include "dataplane/api/keeper.h"
-#include "lib/host/descriptors.h"
-
 #include <stdatomic.h>
 
 enum { BITS = 64 };
 
 // A bit for each descriptor. All threads: rw.
-static _Atomic uint64_t members[KEEPER_GROUPS], changed[KEEPER_GROUPS];
+static _Atomic uint64_t members[LASTING_GROUPS], changed[LASTING_GROUPS];
 // A bit for each word of `changed`, and one for all of them.
-static _Atomic uint64_t changed_groups[KEEPER_GROUPS / BITS];
+static _Atomic uint64_t changed_groups[LASTING_GROUPS / BITS];
 static atomic_bool any_changed;
 
 static bool is_inherited; // main: rw, workers: ro
@@ -32,7 +29,7 @@ static void change(int fd, bool is_member)
 {
 	const unsigned group = (unsigned)fd / BITS;
 	const uint64_t bit = 1ull << (unsigned)fd % BITS;
-	if (group >= KEEPER_GROUPS)
+	if (group >= LASTING_GROUPS)
 		return;
 	if (is_member)
 		members[group] |= bit;
@@ -53,35 +50,29 @@ void lasting_remove(int fd)
 
 void lasting_renew(void)
 {
-	for (unsigned group = 0; group < KEEPER_GROUPS; group++)
+	for (unsigned group = 0; group < LASTING_GROUPS; group++)
 		if (members[group])
 			mark(group, members[group]);
 }
 
-static bool send_group(int keeper, unsigned group)
+static bool send_group(int keeper, lasting_sender *send, unsigned group)
 {
-	struct keeper_message message = {.kind = KEEPER_COPIES, .copies.group = group};
-	struct keeper_copies *copies = &message.copies;
-	int fds[BITS] = {0};
-	unsigned count = 0;
 	changed_groups[group / BITS] &= ~(1ull << group % BITS);
-	copies->changed = atomic_exchange(&changed[group], 0);
-	copies->attached = copies->changed & members[group];
-	for (uint64_t left = copies->attached; left; left &= left - 1)
-		fds[count++] = (int)(group * BITS) + __builtin_ctzll(left);
-	if (descriptors_send(keeper, &message, sizeof(message), fds, count) == 0)
+	const uint64_t bits = atomic_exchange(&changed[group], 0);
+	if (send(keeper, group, bits, bits & members[group]))
 		return true;
-	mark(group, copies->changed);
+	mark(group, bits);
 	return false;
 }
 
-void lasting_send(int keeper)
+void lasting_send(int keeper, lasting_sender *send)
 {
 	if (keeper < 0 || !atomic_exchange(&any_changed, false))
 		return;
-	for (unsigned word = 0; word < KEEPER_GROUPS / BITS; word++)
+	for (unsigned word = 0; word < LASTING_GROUPS / BITS; word++)
 		for (uint64_t left = changed_groups[word]; left; left &= left - 1)
-			if (!send_group(keeper, word * BITS + (unsigned)__builtin_ctzll(left)))
+			if (!send_group(
+				    keeper, send, word * BITS + (unsigned)__builtin_ctzll(left)))
 				return;
 }
 

@@ -101,13 +101,26 @@ void restart_report_failure(const struct config *config)
 	leave(&keeper);
 }
 
+static_assert((int)LASTING_GROUPS == KEEPER_GROUPS, "the keeper takes each group");
+
+static bool send_copies(int keeper, unsigned group, uint64_t changed, uint64_t added)
+{
+	const struct keeper_message message = {
+		.kind = KEEPER_COPIES, .copies = {group, changed, added}};
+	int fds[64] = {0};
+	unsigned count = 0;
+	for (; added; added &= added - 1)
+		fds[count++] = (int)group * 64 + __builtin_ctzll(added);
+	return descriptors_send(keeper, &message, sizeof(message), fds, count) == 0;
+}
+
 static void deposit(struct restart *restart)
 {
 	if (restart->keeper >= 0 && descriptors_send(restart->keeper, &restart->deposit,
 					    sizeof(restart->deposit), &restart->memory, 1) != 0)
 		descriptors_close(&restart->keeper, 1);
 	lasting_renew();
-	lasting_send(restart->keeper);
+	lasting_send(restart->keeper, send_copies);
 }
 
 void restart_tick(struct dataplane *dataplane, const struct connection *control, uint64_t now_ms)
@@ -115,7 +128,7 @@ void restart_tick(struct dataplane *dataplane, const struct connection *control,
 	struct restart *restart = &dataplane->restart;
 	if (!restart->ledger.memory)
 		return;
-	lasting_send(restart->keeper);
+	lasting_send(restart->keeper, send_copies);
 	if (!control || (control->serial == restart->control && now_ms < restart->look_ms))
 		return;
 	restart->control = control->serial;
