@@ -34,6 +34,9 @@ int host_timeout(struct client_host *host);
 // Returns a descriptor that is readable when input waits.
 int host_descriptor(const struct client_host *host);
 
+// Runs the timers that are due, and sets the alarm. The engine has it, and the host calls it.
+void timers_run(struct client_host *host);
+
 static inline uint64_t host_now_ms(void)
 {
 	return endpoint_driver_now().monotonic_ms;

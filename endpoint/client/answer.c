@@ -165,8 +165,8 @@ static enum crossing_verdict judge(const struct answering *a, struct caller *cal
 	const bool hears = presence_seen(identity, presence_with(PRESENCE_HEARS, key)) ||
 			   (is_same_caller(a, caller) && conversation_hears(&a->conversation));
 
-	return crossing_judge(&caller->crossing, a->op.self.identity_key, key, calls, hears,
-		phone_driver_now().monotonic_ms);
+	return crossing_judge(
+		&caller->crossing, a->op.self.identity_key, key, calls, hears, host_now_ms());
 }
 
 static void decide_held(struct answering *a)

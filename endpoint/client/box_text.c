@@ -51,7 +51,7 @@ static size_t write_text(void *context, uint8_t *address, uint8_t *payload)
 static void begin(struct boxing *s)
 {
 	if (s->registered && s->ready && !s->left_this_way)
-		hidden_boxes_post(box_way_boxes(s->way), endpoint_driver_now().monotonic_ms);
+		hidden_boxes_post(box_way_boxes(s->way), host_now_ms());
 }
 
 static void on_box(void *context, enum hidden_boxes_event event)
@@ -82,7 +82,7 @@ static void on_box(void *context, enum hidden_boxes_event event)
 
 static void confirmed(struct boxing *s)
 {
-	const double seconds = (double)(endpoint_driver_now().monotonic_ms - s->begun_ms) / 1000;
+	const double seconds = (double)(host_now_ms() - s->begun_ms) / 1000;
 
 	hidden_boxes_received(box_way_boxes(s->way));
 	json_t *fields = json_pack("{s:s,s:f,s:b,s:O,s:b}", "result", "sent", "seconds", seconds,
@@ -145,7 +145,7 @@ static void turn(struct boxing *s)
 static void on_due(struct session *session)
 {
 	struct boxing *s = session->context;
-	const uint64_t now_ms = endpoint_driver_now().monotonic_ms;
+	const uint64_t now_ms = host_now_ms();
 
 	if (now_ms < s->end_ms) {
 		if (s->left)
@@ -211,7 +211,7 @@ static void begin_stage(struct operation *op)
 	memcpy(s->text.id, sending->id, sizeof(s->text.id));
 	if (!session_begin(&s->session, op, sending->route.own, 1))
 		return;
-	s->begun_ms = endpoint_driver_now().monotonic_ms;
+	s->begun_ms = host_now_ms();
 	s->end_ms = s->begun_ms + timeout_s * UINT64_C(1000) / 2; // a session gets the other half
 	wake(s, s->begun_ms);
 	if (open_way(s) == 0)

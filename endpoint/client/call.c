@@ -130,9 +130,8 @@ static void take_theirs(struct outgoing *o)
 static void on_look(void *context)
 {
 	struct outgoing *o = context;
-	const enum crossing_verdict verdict =
-		crossing_judge(&o->crossing, o->op.self.identity_key, o->op.contact.identity_key,
-			o->theirs != 0, talks_elsewhere(o), phone_driver_now().monotonic_ms);
+	const enum crossing_verdict verdict = crossing_judge(&o->crossing, o->op.self.identity_key,
+		o->op.contact.identity_key, o->theirs != 0, talks_elsewhere(o), host_now_ms());
 
 	if (o->calling.ending)
 		return;
@@ -255,7 +254,7 @@ static void report_ringing(struct outgoing *o)
 
 	if (c->record.ringing_ms != 0) // since the call was forked
 		return;
-	c->record.ringing_ms = phone_driver_now().monotonic_ms;
+	c->record.ringing_ms = host_now_ms();
 	call_event(&o->op, &c->record, BR_CALL, "ringing", NULL, "it rings");
 }
 

@@ -5,7 +5,6 @@
 #include "endpoint/phone/phone_driver.h"
 #include "endpoint/phone/phone_quality.h"
 #include "endpoint/client/presence.h"
-#include "endpoint/io/core_io.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -22,11 +21,6 @@ enum {
 };
 
 _Static_assert((int)BR_FRAME_SAMPLES == VOICE_FRAME_SAMPLES, "client.h");
-
-static uint64_t now_ms(void)
-{
-	return phone_driver_now().monotonic_ms;
-}
 
 void conversation_begin(struct conversation *conversation, const struct calling *calling,
 	void (*over)(void *context), void *context)
@@ -162,7 +156,8 @@ static void play_due(struct conversation *c, uint64_t now)
 
 bool conversation_hears(const struct conversation *conversation)
 {
-	return conversation->call != 0 && now_ms() < conversation->heard_ms + PRESENCE_HEARD_MS;
+	return conversation->call != 0 &&
+	       host_now_ms() < conversation->heard_ms + PRESENCE_HEARD_MS;
 }
 
 static void show_hearing(struct conversation *c)
@@ -178,7 +173,7 @@ static void show_hearing(struct conversation *c)
 static void on_timer(void *context)
 {
 	struct conversation *c = context;
-	uint64_t now = now_ms();
+	uint64_t now = host_now_ms();
 
 	send_held(c, now);
 	send_due(c, now);
@@ -223,7 +218,7 @@ void conversation_record(struct conversation *conversation, br_id id, bool incom
 	memset(r, 0, sizeof(*r));
 	clock_gettime(CLOCK_REALTIME, &wall);
 	r->start_wall_ms = (uint64_t)wall.tv_sec * 1000 + (uint64_t)wall.tv_nsec / 1000000;
-	r->start_ms = now_ms();
+	r->start_ms = host_now_ms();
 	r->id = id;
 	r->incoming = incoming;
 	r->known = known;
@@ -235,7 +230,7 @@ void conversation_record(struct conversation *conversation, br_id id, bool incom
 void conversation_start(struct conversation *conversation, uint64_t call)
 {
 	struct conversation *c = conversation;
-	uint64_t now = now_ms();
+	uint64_t now = host_now_ms();
 
 	c->call = call;
 	c->shown = presence_show(c->op->settings.identity, PRESENCE_TALKS);
@@ -263,7 +258,7 @@ void conversation_start(struct conversation *conversation, uint64_t call)
 void conversation_path(struct conversation *conversation, const struct phone_event *event)
 {
 	struct conversation *c = conversation;
-	uint64_t now = now_ms();
+	uint64_t now = host_now_ms();
 
 	call_record_change(&c->record, now, event->path.before, event->path.now, event->path.why);
 	phone_call_info(c->phone, event->call, &c->record.info);
@@ -312,7 +307,7 @@ void conversation_level(struct conversation *c, const struct phone_event *event)
 void conversation_voice(struct conversation *conversation, const struct phone_event *event)
 {
 	struct conversation *c = conversation;
-	uint64_t now = now_ms();
+	uint64_t now = host_now_ms();
 
 	uint64_t *first =
 		event->path.number < 2 ? &c->record.heard_relay_ms : &c->record.heard_direct_ms;
@@ -352,7 +347,7 @@ void conversation_end(struct conversation *conversation, const char *word, struc
 	close_sound(c);
 	for (unsigned i = 0; i < PHONE_COUNTER_COUNT; i++)
 		c->record.counters[i] = phone_counter(c->phone, (enum phone_counter)i);
-	c->record.ended_ms = now_ms();
+	c->record.ended_ms = host_now_ms();
 	c->record.ended = word;
 	json_t *more = json_pack("{s:s,s:o}", "why", word, "call",
 		call_record_json(&c->record, c->op->settings.verbose));

@@ -4,7 +4,6 @@
 
 #include "endpoint/client/cover_relays.h"
 #include "endpoint/client/cover_texts.h"
-#include "endpoint/io/core_io.h"
 
 #include <sodium.h>
 
@@ -48,11 +47,6 @@ struct sealed {
 
 static const uint8_t chaff[THREADED_BOX_SIZE];
 
-static uint64_t now_ms(void)
-{
-	return endpoint_driver_now().monotonic_ms;
-}
-
 static uint64_t wait_ms(const struct cover *c, uint64_t intervals)
 {
 	return LEAST_MS + intervals * c->session->op->settings.cover_interval_ms;
@@ -87,7 +81,7 @@ static void read_records(struct flow *f)
 
 	f->read_ms = ENDPOINT_NEVER;
 	cover_relays_read(&f->cover->relays, loaded ? contacts : &(struct contacts){0},
-		box_way_boxes(f->way), now_ms());
+		box_way_boxes(f->way), host_now_ms());
 	contacts_release(contacts);
 	box_way_wake(f->way);
 }
@@ -97,11 +91,11 @@ static void on_box(void *context, enum hidden_boxes_event event)
 	struct flow *f = context;
 	const struct hidden_boxes *boxes = box_way_boxes(f->way);
 	const bool complete = event == HIDDEN_BOXES_READY &&
-			      cover_relays_store(&f->cover->relays, boxes, now_ms());
+			      cover_relays_store(&f->cover->relays, boxes, host_now_ms());
 
 	if (event == HIDDEN_BOXES_FAILED)
 		report_failure(f, reason_make(hidden_boxes_why(boxes), NULL));
-	f->read_ms = now_ms() + wait_ms(f->cover, complete && !f->failed ? READ : READ_SOON);
+	f->read_ms = host_now_ms() + wait_ms(f->cover, complete && !f->failed ? READ : READ_SOON);
 }
 
 // ---- one box ----
@@ -120,7 +114,7 @@ static bool send_to(const struct flow *f, const struct endpoint_peer *to,
 
 	return seal(f, to, message, size, &sealed) &&
 	       hidden_boxes_send(box_way_boxes(f->way), relay, sealed.address, sealed.payload,
-		       size + SEALED_MESSAGE_OVERHEAD, now_ms()) == 0;
+		       size + SEALED_MESSAGE_OVERHEAD, host_now_ms()) == 0;
 }
 
 static bool send_chaff(const struct flow *f, bool loop, uint8_t hold_s)
@@ -130,8 +124,9 @@ static bool send_chaff(const struct flow *f, bool loop, uint8_t hold_s)
 
 	if (!seal(f, &f->cover->session->op->self.peer, chaff, sizeof(chaff), &sealed))
 		return false;
-	return (loop ? hidden_boxes_loop(boxes, sealed.address, sealed.payload, hold_s, now_ms())
-		     : hidden_boxes_drop(boxes, sealed.payload, now_ms())) == 0;
+	return (loop ? hidden_boxes_loop(
+			       boxes, sealed.address, sealed.payload, hold_s, host_now_ms())
+		     : hidden_boxes_drop(boxes, sealed.payload, host_now_ms())) == 0;
 }
 
 static bool send_receipt(const struct flow *f)
@@ -156,11 +151,11 @@ static bool send_text(const struct flow *f, struct cover_text *text, const struc
 	bool near;
 
 	boxed_text_seal(&request->text, own, message);
-	text->due_ms = now_ms() + wait_ms(f->cover, AGAIN);
+	text->due_ms = host_now_ms() + wait_ms(f->cover, AGAIN);
 	for (unsigned i = 0; i < ENDPOINT_CONTACT_RELAYS_MAX; i++) {
 		const uint8_t *key =
 			request->relays[(text->tries + i) % ENDPOINT_CONTACT_RELAYS_MAX];
-		if (!cover_relays_find(&f->cover->relays, boxes, key, now_ms(), &relay) ||
+		if (!cover_relays_find(&f->cover->relays, boxes, key, host_now_ms(), &relay) ||
 			!send_to(f, &request->to, &relay, message, sizeof(message)))
 			continue;
 		text->tries++;
@@ -179,13 +174,13 @@ static void send_box(struct flow *f, struct cover_text *text)
 	const bool loop = !f->runs || randombytes_uniform(2) == 0;
 	struct box_relay own;
 
-	if (!f->registered || !hidden_boxes_own(box_way_boxes(f->way), now_ms(), &own))
+	if (!f->registered || !hidden_boxes_own(box_way_boxes(f->way), host_now_ms(), &own))
 		return;
 	if (!loop && (send_receipt(f) || (text != NULL && send_text(f, text, &own))))
 		return;
 	if (!send_chaff(f, loop, (uint8_t)(wait_ms(f->cover, HOLD) / 1000))) {
 		if (!f->failed)
-			f->read_ms = now_ms() + wait_ms(f->cover, READ_SOON);
+			f->read_ms = host_now_ms() + wait_ms(f->cover, READ_SOON);
 		report_failure(f, REASON(COVER_TOO_FEW_RELAYS));
 	} else if (!f->runs) {
 		report_running(f);
@@ -210,14 +205,14 @@ static void on_due(void *context)
 	const uint32_t count = (uint32_t)c->session->relay_count;
 	const double chance = (randombytes_random() + 1.0) / 4294967296.0;
 	struct flow *f = &c->flows[randombytes_uniform(count)];
-	struct cover_text *text = cover_texts_next(&c->texts, now_ms());
+	struct cover_text *text = cover_texts_next(&c->texts, host_now_ms());
 
 	send_box(f, text);
 	if (text != NULL && text->tries == 0 && all_failed(c))
 		cover_text_reply(text, &(struct cover_reply){.news = COVER_NO_PATH});
-	if (now_ms() >= f->read_ms)
+	if (host_now_ms() >= f->read_ms)
 		read_records(f);
-	const double now = (double)now_ms();
+	const double now = (double)host_now_ms();
 	if (c->due_ms + LEAST_MS < now) // the process was suspended
 		c->due_ms = now;
 	c->due_ms -= log(chance) * c->session->op->settings.cover_interval_ms / count;

@@ -164,7 +164,7 @@ static enum phone_stream_answer take(struct direct_inbox *inbox, struct direct_f
 	int result = inbox_resume(
 		&file->file, op->settings.directory, thing->name, thing->size, hex, &file->size);
 	file->open = result == 0;
-	file->came_ms = phone_driver_now().monotonic_ms;
+	file->came_ms = host_now_ms();
 	if (result == 0 && show_have(inbox, file))
 		return PHONE_STREAM_GO_ON;
 	if (result == -EBUSY)
@@ -226,7 +226,7 @@ static void data(
 	struct direct_inbox *inbox, struct direct_file *file, const struct phone_event *event)
 {
 	int result = 0;
-	file->came_ms = phone_driver_now().monotonic_ms;
+	file->came_ms = host_now_ms();
 	if (file->text != NULL) {
 		if (event->stream.offset <= file->thing.size &&
 			event->size <= file->thing.size - event->stream.offset)

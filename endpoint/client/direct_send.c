@@ -49,11 +49,6 @@ struct direct {
 	uint8_t bytes[PIECE];
 };
 
-static uint64_t now_ms(void)
-{
-	return phone_driver_now().monotonic_ms;
-}
-
 static void wake(struct direct *s, uint64_t ms);
 
 // Returns true if relays are still to be tried after the LAN.
@@ -97,7 +92,7 @@ static void finish_failed(struct direct *s, enum endpoint_transfer_state state)
 
 static void finish_whole(struct direct *s, const uint8_t *hash)
 {
-	double seconds = s->begun_ms != 0 ? (double)(now_ms() - s->begun_ms) / 1000 : 0;
+	double seconds = s->begun_ms != 0 ? (double)(host_now_ms() - s->begun_ms) / 1000 : 0;
 	const char *way = s->lan ? "lan" : is_direct(s) ? "direct" : "relay";
 	s->at = s->thing.size;
 	show_progress(s);
@@ -146,7 +141,7 @@ static void write_on(struct direct *s)
 	if (s->at > s->furthest) {
 		s->furthest = s->at;
 		s->told = false;
-		s->moved_ms = now_ms();
+		s->moved_ms = host_now_ms();
 	}
 	s->began = s->began || s->at > 0;
 	if (s->lan && s->at == s->thing.size)
@@ -223,7 +218,7 @@ static void call(struct direct *s)
 
 static void tell_silence(struct direct *s)
 {
-	if (s->told || now_ms() - s->moved_ms < TELL_MS)
+	if (s->told || host_now_ms() - s->moved_ms < TELL_MS)
 		return;
 	s->told = true;
 	operation_warn(s->calling.op, REASON(CONTACT_SILENT_YET));
@@ -236,7 +231,7 @@ static bool waits_for_relay(const struct direct *s)
 
 	return !s->lan && !s->connected && s->call != 0 && op->self.relay_count > 0 &&
 	       op->relays[OPERATION_ITS].foreign &&
-	       now_ms() <= s->moved_ms + gate_patience_ms(op) + ANSWER_MS / 2;
+	       host_now_ms() <= s->moved_ms + gate_patience_ms(op) + ANSWER_MS / 2;
 }
 
 static void on_timer(void *context)
@@ -256,7 +251,7 @@ static void on_timer(void *context)
 		calling_finish(&s->calling, unusable(s));
 	} else if (s->sending->text != NULL && !has_fallback(s)) {
 		finish(s, BR_PEER, "silent", REASON(CONTACT_SILENT));
-	} else if (has_fallback(s) || now_ms() - s->moved_ms > GIVE_UP_MS) {
+	} else if (has_fallback(s) || host_now_ms() - s->moved_ms > GIVE_UP_MS) {
 		calling_finish(&s->calling, ROUTE_GONE);
 	} else {
 		tell_silence(s);
@@ -306,7 +301,7 @@ static void on_event(struct calling *calling, const struct phone_event *event)
 		if (event->stream.id == 0) {
 			offer(s);
 		} else if (event->stream.id == s->stream) {
-			s->begun_ms = s->begun_ms == 0 ? now_ms() : s->begun_ms;
+			s->begun_ms = s->begun_ms == 0 ? host_now_ms() : s->begun_ms;
 			write_on(s);
 		}
 		break;
@@ -383,7 +378,7 @@ static void begin(struct operation *op)
 	timer_init(&s->look, op->host, s);
 	on_look(s);
 	timer_repeat(&s->look, on_look, PRESENCE_LOOK_MS);
-	s->moved_ms = now_ms();
+	s->moved_ms = host_now_ms();
 	call(s);
 }
 

@@ -155,7 +155,7 @@ void incoming_answer(struct incoming *in, bool yes)
 		return;
 	}
 	in->asking = false;
-	in->stall_at = endpoint_driver_now().monotonic_ms + STALL_MS;
+	in->stall_at = host_now_ms() + STALL_MS;
 	if (in->accepted && yes) {
 		take(in);
 	} else if (in->accepted) {
@@ -231,7 +231,7 @@ bool incoming_receive(struct incoming *in, const uint8_t *data, size_t size)
 	const struct endpoint_transfer_status status = live_status(in->live).transfer;
 	if (status.arrived > in->arrived || in->asking) {
 		in->arrived = status.arrived;
-		in->stall_at = endpoint_driver_now().monotonic_ms + STALL_MS;
+		in->stall_at = host_now_ms() + STALL_MS;
 	}
 	if (status.state == ENDPOINT_TRANSFER_RUNNING || !in->taken)
 		return false;

@@ -100,7 +100,7 @@ static void lend(struct operation *op)
 
 static bool is_current(const struct borrowed *loan)
 {
-	return loan->until_ms > endpoint_driver_now().monotonic_ms;
+	return loan->until_ms > host_now_ms();
 }
 
 // A running operation keeps its address, so a loan stays with its lender.
@@ -130,8 +130,7 @@ static void on_grant(struct operation *op, const struct lan_contact *contact,
 		return;
 	if (!is_current(loan))
 		tell(op, contact, REASON_CONTACT_LENDS);
-	*loan = (struct borrowed){
-		path->remote, endpoint_driver_now().monotonic_ms + LOAN_LIFETIME_MS};
+	*loan = (struct borrowed){path->remote, host_now_ms() + LOAN_LIFETIME_MS};
 	loan->address.port = message->port;
 	nearby_stop_seeking(op);
 }
@@ -158,7 +157,7 @@ bool lending_is_pending(const struct operation *op)
 	const struct lending *l = op->br->borrower;
 
 	return l->relays[0].until_ms + l->relays[1].until_ms == 0 &&
-	       endpoint_driver_now().monotonic_ms < l->begun_ms + NEARBY_LONG_MS;
+	       host_now_ms() < l->begun_ms + NEARBY_LONG_MS;
 }
 
 bool lending_has_loan(const struct operation *op)
@@ -217,7 +216,7 @@ int lending_begin(struct br *br, bool lends, br_id *id)
 	else if (code == BR_OK && !lends && br->borrower != NULL)
 		code = operation_fail(op, BR_INVALID, REASON(ALREADY_BORROWING));
 	op->lan = false; // a lender passes on no loan of its own
-	l->begun_ms = endpoint_driver_now().monotonic_ms;
+	l->begun_ms = host_now_ms();
 	if (code == BR_OK && !lends)
 		br->borrower = l;
 	return operation_submit(op, code, id);

@@ -49,7 +49,7 @@ static void withdraw(void *context)
 void link_keep(struct link *link)
 {
 	link->user = (struct link_user){0};
-	link->idle_until_ms = endpoint_driver_now().monotonic_ms + IDLE_MS;
+	link->idle_until_ms = host_now_ms() + IDLE_MS;
 	LIST_INSERT_HEAD(&link->br->idle_links, link, idle);
 	timer_start(&link->timer, withdraw, IDLE_MS);
 }
@@ -136,8 +136,8 @@ static bool suits(const struct link *link, const struct endpoint_peer *self,
 		if (!transport_same(&has->relays[i], &wanted->relays[i]))
 			return false;
 	// The timer is late if the application has not turned the loop.
-	return endpoint_driver_now().monotonic_ms < link->idle_until_ms &&
-	       memcmp(&its, self, sizeof(its)) == 0 && has->relay_count == wanted->relay_count &&
+	return host_now_ms() < link->idle_until_ms && memcmp(&its, self, sizeof(its)) == 0 &&
+	       has->relay_count == wanted->relay_count &&
 	       has->relay_key_pinned == wanted->relay_key_pinned &&
 	       memcmp(has->relay_key, wanted->relay_key, ENDPOINT_KEY_SIZE) == 0 &&
 	       has->epoch_seconds == wanted->epoch_seconds &&

@@ -68,7 +68,7 @@ static void tick_all(struct listening *l)
 {
 	uint64_t next = stop_time(l);
 
-	if (endpoint_driver_now().monotonic_ms >= next) {
+	if (host_now_ms() >= next) {
 		session_finish(&l->session, l->code);
 		return;
 	}
@@ -89,7 +89,7 @@ static void came(void *context, bool kept)
 	if (!l->op.settings.once || l->stop_at != ENDPOINT_NEVER)
 		return;
 	l->code = kept ? BR_OK : BR_ERROR;
-	l->stop_at = endpoint_driver_now().monotonic_ms + LINGER_MS;
+	l->stop_at = host_now_ms() + LINGER_MS;
 	tick_all(l);
 }
 
@@ -312,11 +312,6 @@ static void stop_without_relay(void *stage)
 	operation_resume(&l->op, l->code);
 }
 
-static void on_lingered(void *context)
-{
-	stop_without_relay(context);
-}
-
 static void came_by_lan(void *context, bool kept)
 {
 	struct listening *l = context;
@@ -327,7 +322,7 @@ static void came_by_lan(void *context, bool kept)
 	} else if (l->op.settings.once) {
 		l->code = kept ? BR_OK : BR_ERROR;
 		operation_lookup_cancel(&l->op);
-		timer_start(&l->op.timer, on_lingered, LINGER_MS);
+		timer_start(&l->op.timer, stop_without_relay, LINGER_MS);
 	}
 }
 

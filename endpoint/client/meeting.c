@@ -26,11 +26,6 @@ static struct endpoint *core_of(const struct meeting *m)
 	return m->session.relays[0].core;
 }
 
-static uint64_t now_ms(void)
-{
-	return endpoint_driver_now().monotonic_ms;
-}
-
 static void fail(struct meeting *m, int code, struct reason why)
 {
 	session_finish(&m->session, operation_fail(&m->op, code, why));
@@ -52,7 +47,7 @@ static void on_measure(void *context, uint32_t want, unsigned layer)
 
 static void on_voice(void *context, unsigned seat, const uint8_t *payload, size_t size)
 {
-	mixer_receive(&((struct meeting *)context)->mixer, seat, payload, size, now_ms());
+	mixer_receive(&((struct meeting *)context)->mixer, seat, payload, size, host_now_ms());
 }
 
 // ---- the clock ----
@@ -99,7 +94,7 @@ static void follow_contacts(struct meeting *m, uint64_t now)
 static void on_due(struct session *session)
 {
 	struct meeting *m = session->context;
-	const uint64_t now = now_ms();
+	const uint64_t now = host_now_ms();
 
 	for (unsigned due = beat_due(&m->beat, now, FRAMES_AT_ONCE); due > 0; due--)
 		move_frame(m, now);
@@ -125,7 +120,7 @@ static void on_due(struct session *session)
 
 static void seated(struct meeting *m, unsigned seat)
 {
-	const uint64_t now = now_ms();
+	const uint64_t now = host_now_ms();
 
 	group_seat(m->group, seat, m->op.privacy == PRIVACY_HIDDEN, now);
 	m->status_at = now + STATUS_MS;
@@ -177,7 +172,7 @@ static void unseated(struct meeting *m, const struct endpoint_event *event)
 	group_unseat(m->group);
 	m->call = 0;
 	m->status_at = ENDPOINT_NEVER;
-	m->enter_at = now_ms() + AGAIN_MS;
+	m->enter_at = host_now_ms() + AGAIN_MS;
 }
 
 static void measured(struct meeting *m, const struct endpoint_event *event)
@@ -185,7 +180,7 @@ static void measured(struct meeting *m, const struct endpoint_event *event)
 	const struct room_seat_news news = room_seat_news(core_of(m), m->call);
 	const struct judge_reading reading = {
 		.asked_ms = event->measured.asked_ms,
-		.answered_ms = now_ms(),
+		.answered_ms = host_now_ms(),
 		.relay_ms = event->measured.relay_ms,
 		.sent = event->measured.sent,
 		.received = event->measured.received,
@@ -213,7 +208,7 @@ static void on_event(struct session_relay *relay, const struct endpoint_event *e
 		seated(m, event->data[0]);
 		break;
 	case ENDPOINT_DATA:
-		group_receive(m->group, event->data, event->size, now_ms());
+		group_receive(m->group, event->data, event->size, host_now_ms());
 		break;
 	case ENDPOINT_MEASURED:
 		measured(m, event);
@@ -343,7 +338,7 @@ static void answer(struct operation *op, br_id id, bool yes)
 		if (!yes && memcmp(identity, op->self.identity_key, GROUP_KEY_SIZE) == 0)
 			operation_warn(op, REASON(ROOM_OTHER_DEVICE));
 		else
-			group_decide(m->group, identity, yes, now_ms());
+			group_decide(m->group, identity, yes, host_now_ms());
 	}
 }
 

@@ -27,7 +27,7 @@ bool receipts_take(struct receipts *receipts, struct receipt *out)
 		return false;
 	*out = receipts->owed[0];
 	memmove(receipts->owed, receipts->owed + 1, --receipts->owed_count * sizeof(*out));
-	receipts->left_ms = endpoint_driver_now().monotonic_ms;
+	receipts->left_ms = host_now_ms();
 	session_wake(receipts->own->session, receipts->left_ms); // it may wait for that to end
 	return true;
 }
@@ -38,8 +38,8 @@ static void send_all(struct receipts *receipts)
 	struct box_relay own;
 	struct receipt receipt;
 
-	if (receipts->owed_count == 0 || !hidden_boxes_own(box_way_boxes(receipts->way),
-						 endpoint_driver_now().monotonic_ms, &own))
+	if (receipts->owed_count == 0 ||
+		!hidden_boxes_own(box_way_boxes(receipts->way), host_now_ms(), &own))
 		return;
 	while (receipts_take(receipts, &receipt)) {
 		unsigned sent = 0;
@@ -88,8 +88,8 @@ void receipts_confirm(struct receipts *receipts, struct session_relay *relay,
 	} else if (open_way(receipts, relay)) {
 		receipts->owed[receipts->owed_count++] = *receipt;
 		// A text that comes again has got no receipt: our relay may have other keys now.
-		hidden_boxes_renew(box_way_boxes(receipts->way), repeat ? 0 : FRESH_MS,
-			endpoint_driver_now().monotonic_ms);
+		hidden_boxes_renew(
+			box_way_boxes(receipts->way), repeat ? 0 : FRESH_MS, host_now_ms());
 		box_way_wake(receipts->way);
 		send_all(receipts);
 	}

@@ -89,8 +89,7 @@ static void start(struct operation *op)
 	struct sending *s = (struct sending *)op;
 
 	if (op->settings.timeout_s > 0 && s->deadline_ms == 0)
-		s->deadline_ms = endpoint_driver_now().monotonic_ms +
-				 op->settings.timeout_s * UINT64_C(1000);
+		s->deadline_ms = host_now_ms() + op->settings.timeout_s * UINT64_C(1000);
 	if (s->naming != NULL) {
 		naming_begin(op, s->naming);
 		return;
@@ -211,8 +210,7 @@ static void resume(struct operation *op)
 		return;
 	}
 	if (code < 0 && !s->reported && !op->stopped) {
-		s->message.is_late =
-			s->deadline_ms != 0 && endpoint_driver_now().monotonic_ms >= s->deadline_ms;
+		s->message.is_late = s->deadline_ms != 0 && host_now_ms() >= s->deadline_ms;
 		s->route = route_next(&s->message, s->route, code);
 		code = s->route.failure;
 		if (s->route.pair > pair && s->route.transport != ROUTE_NONE &&

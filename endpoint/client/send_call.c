@@ -175,7 +175,7 @@ static void give_up(struct attempt *s)
 
 static void look_after(struct attempt *s)
 {
-	const uint64_t now = endpoint_driver_now().monotonic_ms;
+	const uint64_t now = host_now_ms();
 
 	if (now >= s->look_ms)
 		live_yield(s->live, somebody_talks(s, now), endpoint_driver_now());
@@ -344,7 +344,7 @@ static void send_message(struct attempt *s)
 
 static void send_call(struct attempt *s)
 {
-	const uint64_t now = endpoint_driver_now().monotonic_ms;
+	const uint64_t now = host_now_ms();
 	const unsigned answer_s = s->hidden ? 2 * ANSWER_S : ANSWER_S;
 	const unsigned usual_s = s->sending->route.may_store ? answer_s : TIMEOUT_S;
 	const uint64_t wait_ms = sending_wait_ms(s->sending, usual_s * UINT64_C(1000));
@@ -389,8 +389,7 @@ static void on_event(struct session_relay *relay, const struct endpoint_event *e
 	if (is_not_passed_on(s, event) || session_trouble(relay, event, s->sending->accepted))
 		return;
 	if (event->type == ENDPOINT_CONNECTED && s->at != NULL && !s->passes)
-		session_wake(session,
-			endpoint_driver_now().monotonic_ms + gate_patience_ms(session->op));
+		session_wake(session, host_now_ms() + gate_patience_ms(session->op));
 	if (event->type == ENDPOINT_REACHES) {
 		s->passes = true;
 		send_call(s);
@@ -409,8 +408,7 @@ static void on_event(struct session_relay *relay, const struct endpoint_event *e
 			session_finish(session, ROUTE_DEVICES);
 			break;
 		}
-		live_yield(s->live, somebody_talks(s, endpoint_driver_now().monotonic_ms),
-			endpoint_driver_now());
+		live_yield(s->live, somebody_talks(s, host_now_ms()), endpoint_driver_now());
 		live_opened(s->live, event->data, event->size, endpoint_driver_now());
 		look_after(s);
 		break;
@@ -454,7 +452,7 @@ static void on_due(struct session *session)
 		session_trouble(&session->relays[0], &silence, false);
 		return;
 	}
-	if (endpoint_driver_now().monotonic_ms < s->give_up_ms) {
+	if (host_now_ms() < s->give_up_ms) {
 		if (s->at != NULL)
 			far_probe_ask(
 				&s->probe, session->relays[0].core, s->at, endpoint_driver_now());
@@ -535,9 +533,9 @@ static void begin(struct operation *op)
 		s->at = op->contact.relays[route->its].key;
 		endpoint_connect(s->session.relays[0].core, endpoint_driver_now());
 		endpoint_ask_reach(s->session.relays[0].core, s->at, endpoint_driver_now());
-		session_wake(&s->session, endpoint_driver_now().monotonic_ms +
-						  (is_last ? sending_wait_ms(sending, LAST_MS)
-							   : gate_patience_ms(op)));
+		session_wake(
+			&s->session, host_now_ms() + (is_last ? sending_wait_ms(sending, LAST_MS)
+							      : gate_patience_ms(op)));
 	} else if (s != NULL) {
 		send_call(s);
 	}

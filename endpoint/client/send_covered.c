@@ -77,7 +77,7 @@ static void note_path(struct handover *h, struct cover_reply *reply)
 
 static void confirmed(struct handover *h)
 {
-	const double seconds = (double)(endpoint_driver_now().monotonic_ms - h->begun_ms) / 1000;
+	const double seconds = (double)(host_now_ms() - h->begun_ms) / 1000;
 	json_t *fields = json_pack("{s:s,s:f,s:b,s:O*,s:b,s:b}", "result", "sent", "seconds",
 		seconds, "confirmed", true, "relays", h->relays, "post_quantum", true, "covered",
 		true);
@@ -144,8 +144,7 @@ static bool hand_over(struct sending *s, int fd)
 
 	if (h == NULL)
 		return false;
-	*h = (struct handover){
-		.sending = s, .fd = fd, .begun_ms = endpoint_driver_now().monotonic_ms};
+	*h = (struct handover){.sending = s, .fd = fd, .begun_ms = host_now_ms()};
 	if (!send_request(s, fd) || uv_poll_init(op->host->loop, &h->poll, fd) != 0) {
 		free(h);
 		return false;

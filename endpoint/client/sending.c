@@ -8,7 +8,7 @@ enum { PROGRESS_MS = 250, LEAST_MS = 1000 };
 
 uint64_t sending_wait_ms(const struct sending *s, uint64_t usual_ms)
 {
-	const uint64_t now_ms = endpoint_driver_now().monotonic_ms;
+	const uint64_t now_ms = host_now_ms();
 
 	if (s->deadline_ms == 0)
 		return usual_ms;

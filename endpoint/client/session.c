@@ -6,7 +6,6 @@
 #include "endpoint/client/purse.h"
 #include "endpoint/client/registration.h"
 #include "endpoint/client/way_words.h"
-#include "endpoint/io/core_io.h"
 
 #include <jansson.h>
 #include <sodium.h>

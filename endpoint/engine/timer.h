@@ -26,6 +26,3 @@ void timer_repeat(struct timer *timer, timer_fn *run, uint64_t every_ms);
 void timer_stop(struct timer *timer);
 // Makes a timer ignore later starts and stops. It runs `last` soon, unless that is NULL.
 void timer_close(struct timer *timer, timer_fn *last);
-
-// Runs the timers that are due, and sets the alarm. Only the host calls it.
-void timers_run(struct client_host *host);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Implements host.h on a libuv loop. The client's timers run in the idle phase, because libuv 1.44
 // reads no socket while one of its own timers is due.
-#include "endpoint/engine/timer.h"
+#include "endpoint/host.h"
 
 #include <uv.h>
 

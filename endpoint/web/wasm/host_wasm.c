@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Implements host.h and AES-GCM by JavaScript, which turns the loop by br_process.
-#include "endpoint/engine/timer.h"
+#include "endpoint/host.h"
 #include "endpoint/web/wasm/imports.h"
 #include "lib/crypto/aes256gcm.h"
 
@@ -10,15 +10,20 @@
 #include <string.h>
 #include <time.h>
 
+struct wasm_host {
+	struct client_host host;
+	uint64_t alarm_ms;
+};
+
 struct client_host *host_create(void)
 {
-	return calloc(1, sizeof(struct client_host));
+	return calloc(1, sizeof(struct wasm_host));
 }
 
-// Needs no alarm: JavaScript calls br_process after each other call.
+// Only notes the time, because JavaScript calls br_process after each other call.
 void host_alarm(struct client_host *host, uint64_t at_ms)
 {
-	(void)host, (void)at_ms;
+	((struct wasm_host *)host)->alarm_ms = at_ms;
 }
 
 void host_turn(struct client_host *host, bool waits)
@@ -29,11 +34,11 @@ void host_turn(struct client_host *host, bool waits)
 
 int host_timeout(struct client_host *host)
 {
-	const uint64_t now_ms = host_now_ms();
+	const uint64_t now_ms = host_now_ms(), at_ms = ((struct wasm_host *)host)->alarm_ms;
 
 	if (host->timers == NULL)
 		return -1;
-	return host->timers->due_ms > now_ms ? (int)(host->timers->due_ms - now_ms) : 0;
+	return at_ms > now_ms ? (int)(at_ms - now_ms) : 0;
 }
 
 time_t time(time_t *out)
