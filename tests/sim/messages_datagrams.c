@@ -58,7 +58,11 @@ static struct core_io *core_at(uint16_t port)
 
 static bool passes(const struct core_io *io)
 {
-	return program_is_online(io->person) && !(io->person->run.loses_datagrams && one_in(3));
+	const struct program *run = &io->person->run;
+
+	if (run->loses_confirmation && run->message->arrivals > 0)
+		return false;
+	return program_is_online(io->person) && !(run->loses_datagrams && one_in(3));
 }
 
 static void on_arrived(void *context)

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // sim-messages [--seed N] [--people N] [--days N] [--real-crypto] [--letters-only] [--follow]
+// sim-messages --script tests/interop/scenario.txt
 #include "tests/sim/messages_sim.h"
 
+#include "tests/interop/scenario.h"
 #include "tests/sim/number.h"
 
 #include <sodium.h>
@@ -14,12 +16,31 @@ enum { BEGIN = 1830000000 };
 
 struct simulation sim;
 
+static struct br *open_scripted(unsigned person, br_event_fn *event, void *context)
+{
+	sim.people[person].run.br = NULL; // the script has closed it
+	return program_open(&sim.people[person], event, context);
+}
+
+// Plays the script that the other hosts play, without faults.
+static bool play_script(const char *path)
+{
+	sim.people_count = 2;
+	for (unsigned i = 0; i < 2; i++) {
+		person_make(&sim.people[i], i, false);
+		sim.people[i].in_touch[!i] = true;
+	}
+	return scenario_run(path, open_scripted);
+}
+
 int main(int argc, char **argv)
 {
 	static const struct option options[] = {{"seed", required_argument, NULL, 's'},
 		{"people", required_argument, NULL, 'p'}, {"days", required_argument, NULL, 'd'},
 		{"real-crypto", no_argument, NULL, 'r'}, {"follow", no_argument, NULL, 'f'},
-		{"letters-only", no_argument, NULL, 'l'}, {0}};
+		{"letters-only", no_argument, NULL, 'l'}, {"script", required_argument, NULL, 'c'},
+		{0}};
+	const char *script = NULL;
 
 	sim.seed = 1;
 	sim.people_count = 20;
@@ -37,6 +58,8 @@ int main(int argc, char **argv)
 			sim.follows = true;
 		else if (option == 'l')
 			sim.letters_only = true;
+		else if (option == 'c')
+			script = optarg;
 		else
 			return 2;
 	}
@@ -49,6 +72,8 @@ int main(int argc, char **argv)
 	mallopt(M_TRIM_THRESHOLD, 256 << 20);
 	host_move_clock((BEGIN + dice_below(&sim.dice, 30 * DAY)) * 1000);
 	site_make_all();
+	if (script != NULL)
+		return play_script(script) ? 0 : 1;
 	scenario_play();
 	return 0;
 }

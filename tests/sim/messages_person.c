@@ -11,7 +11,8 @@ enum { SETTLE_MS = 3000 };
 
 static void pause_a_while(void)
 {
-	host_move_clock(sim.now_ms + dice_below(&sim.dice, 90000));
+	if (one_in(2))
+		host_move_clock(sim.now_ms + dice_below(&sim.dice, 90000));
 }
 
 // ---- installing ----
@@ -203,9 +204,14 @@ enum outcome person_send(struct person *p, unsigned number)
 	run->message = m;
 	run->recipient = m->to;
 	run->is_offline |= may_queue && one_in(2);
+	if (one_in(12)) {
+		run->fault = DISK_FILLS;
+		run->writes_left = (unsigned)dice_below(&sim.dice, 4);
+	}
 	run->is_impatient = one_in(2);
 	run->lacks_trunks = one_in(10);
 	run->loses_datagrams = one_in(6);
+	run->loses_confirmation = run->loses_datagrams && one_in(2);
 	const bool follows_queued = may_queue && read_outbox(run).has_queued[m->to->number];
 	const struct wake_watch watch = waking_watch(m->to);
 	program_wait(run, start_sending(run, number));
@@ -233,6 +239,7 @@ bool person_fetch(struct person *p)
 	pause_a_while();
 	struct program *run = program_begin(p);
 	run->began = sim.now;
+	p->stays_open = false;
 	program_expect(run, br_set(run->br, "dir", "/files"));
 	program_wait(run, p->push[0] != 0 ? br_woken(run->br, p->push, &run->id)
 					  : br_sync(run->br, &run->id));
@@ -261,6 +268,7 @@ bool person_call(struct person *p, struct person *callee)
 	program_expect(run, br_set(run->br, "no-port-mapping", "yes"));
 	program_expect(run, br_set(run->br, "timeout", "3"));
 	program_wait(run, br_call(run->br, callee->name, NULL, 0, &run->id));
+	program_expect(run, br_set(run->br, "timeout", NULL));
 	return program_end(p) && !run->has_lost_request &&
 	       (run->has_visited_recipient || was_calm(p));
 }

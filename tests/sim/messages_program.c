@@ -119,9 +119,11 @@ struct br *program_open(struct person *p, br_event_fn *event, void *context)
 		.context = p, .read = read_record, .write = write_record};
 
 	sim.current = p;
-	p->run = (struct program){.writes_left = UINT_MAX, .is_offline = sim.day < p->away_until};
+	p->run = (struct program){
+		.br = p->run.br, .writes_left = UINT_MAX, .is_offline = sim.day < p->away_until};
 	memcpy(p->run.holds, p->disk.holds, sim.message_count);
-	require(br_open_storage(&p->run.br, &storage, event, context) == BR_OK, "no memory");
+	require(p->run.br != NULL || br_open_storage(&p->run.br, &storage, event, context) == BR_OK,
+		"no memory");
 	return p->run.br;
 }
 
@@ -159,8 +161,10 @@ int program_wait(struct program *run, int begun)
 bool program_end(struct person *p)
 {
 	sim.current = p;
-	br_close(p->run.br);
-	p->run.br = NULL;
+	if (!p->stays_open || p->run.stopped) {
+		br_close(p->run.br);
+		p->run.br = NULL;
+	}
 	sim.crashes += p->run.has_crashed;
 	if (p->run.has_receipt && !p->run.stopped)
 		probe_confirmed_texts(p);

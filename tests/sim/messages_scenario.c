@@ -148,6 +148,7 @@ static void write_messages(struct person *p)
 		disk_copy(&p->disk, &p->backup);
 		write_message(p, draw_flags());
 	}
+	p->stays_open = one_in(2); // until its fetch
 	while (one_in(4))
 		write_message(p, draw_flags());
 }
@@ -229,8 +230,8 @@ static void play_day(void)
 			continue;
 		}
 		if (eventful) {
-			write_messages(p);
 			attack(p);
+			write_messages(p);
 		}
 		waking_play(p);
 		while (!person_fetch(p) && sim.day >= p->full_until)

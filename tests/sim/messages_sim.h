@@ -47,7 +47,7 @@ struct program {
 	// ---- faults ----
 	unsigned writes_left;
 	enum { DISK_FILLS, CRASH_BEFORE_WRITE, CRASH_AFTER_WRITE } fault; // when no write is left
-	bool is_offline, lacks_trunks, loses_datagrams;
+	bool is_offline, lacks_trunks, loses_datagrams, loses_confirmation;
 	bool is_impatient; // the user gives up when a request is lost
 
 	// ---- what has happened ----
@@ -67,7 +67,8 @@ struct person {
 	enum privacy privacy;   // for all contacts
 	struct person *further; // a second device, with the same number; NULL: none
 	bool is_further;
-	bool is_spared; // its programs do not crash, and lose no request
+	bool is_spared;  // its programs do not crash, and lose no request
+	bool stays_open; // its next program uses the same client, unless the disk has failed
 	struct program run;
 	struct disk disk, backup, installed;
 	char push[2 * SERVICES_CODE_SIZE + 1];         // the payload for the next fetch, or ""

@@ -1,6 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: BSD-3-Clause
 # The client under faults: two small runs, a short one twice, and a tiny one with the real public-key primitives.
+# The script has to give the same events as in C and Node.
 # computes
 # topic: mail
 # needs: build/tests/sim-messages
@@ -8,6 +9,7 @@ set -euo pipefail
 cd "$(dirname "$0")/../.."
 sim=build/tests/sim-messages
 
+$sim --script tests/interop/scenario.txt
 $sim --seed 1 --people 8
 $sim --seed 2 --people 8
 said=$($sim --seed 3 --people 5 --days 40) || { echo "$said" && exit 1; }
