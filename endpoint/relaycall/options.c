@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The options of relaycall's command line.
-#include "endpoint/relaycall/call_options.h"
 #include "endpoint/account/identity.h"
 #include "endpoint/contact/app.h"
 #include "endpoint/relaycall/qr.h"
@@ -10,6 +9,7 @@
 
 #include <errno.h>
 #include <getopt.h>
+#include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -20,92 +20,101 @@ int relaycall_wrong_usage(const char *what, const char *detail)
 		detail != NULL ? ": " : "", detail != NULL ? detail : "");
 }
 
-bool relaycall_read_number(const char *text, uint64_t least, uint64_t most, uint64_t *out)
-{
-	char *end;
+// The kinds from TEXT on take a value. SWITCH and NUMBER set their member to true.
+enum kind { SWITCH, FLAG, HELP, TEXT, NAME, APP, QR_FILE, NUMBER, RELAY, KEY, STUN, COVER };
 
-	if (text[0] < '0' || text[0] > '9')
-		return false;
+#define AT(name) .member = offsetof(struct relaycall_options, name)
+#define SETTING  .is_setting = true
+
+static const struct row {
+	const char *name;
+	enum kind kind;
+	unsigned takes;  // the verbs that take it; 0: all
+	size_t member;   // 0: none
+	bool is_setting; // of br_set, with the same name
+	char letter;
+	unsigned flag;
+	const char *unit; // of a number
+	uint64_t least, most;
+} rows[] = {
+	{"app", APP, TAKES_ID, AT(app)},
+	{"ask", SWITCH, TAKES_ASKING, AT(ask), SETTING},
+	{"auto", SWITCH, TAKES_ANSWER, AT(automatic)},
+	{"borrow", SWITCH, TAKES_BORROW, AT(borrow)},
+	{"by-address", FLAG, TAKES_SEND, .flag = BR_BY_ADDRESS},
+	{"cover", COVER, .takes = TAKES_COVER},
+	{"cover-interval", NUMBER, TAKES_COVER, AT(has_cover_interval), SETTING,
+		.unit = "milliseconds from 10 to 10000", .least = 10, .most = 10000},
+	{"device", NAME, TAKES_CALL, AT(device)},
+	{"dir", TEXT, TAKES_FILES, SETTING},
+	{"duration", NUMBER, TAKES_CALL, SETTING, .unit = "seconds from 1 to 604800", .least = 1,
+		.most = 604800},
+	{"epoch", NUMBER, TAKES_NETWORK, SETTING, .unit = "seconds, at least 2", .least = 2,
+		.most = UINT32_MAX},
+	{"fingerprint", SWITCH, TAKES_ID, AT(fingerprint)},
+	{"hangup-at-end", SWITCH, TAKES_CALL, AT(hangup_at_end)},
+	{"help", HELP, .letter = 'h'},
+	{"hidden", SWITCH, TAKES_HIDDEN, AT(hidden)},
+	{"identity", TEXT, AT(identity)},
+	{"in", NAME, TAKES_CALL, AT(in)},
+	{"json", SWITCH, AT(json), .letter = 'j'},
+	{"known", SWITCH, TAKES_KNOWN, SETTING},
+	{"later", FLAG, TAKES_SEND, .flag = BR_LATER},
+	{"lend", SWITCH, TAKES_ASKING, AT(lend)},
+	{"limit", NUMBER, TAKES_FILES, SETTING, .unit = "bytes", .most = UINT64_MAX},
+	{"long", SWITCH, TAKES_NETCHECK, AT(patient)},
+	{"nearest", SWITCH, TAKES_ID, AT(nearest)},
+	{"no-lan", SWITCH, TAKES_NETWORK, SETTING},
+	{"no-port-mapping", SWITCH, TAKES_CALL, SETTING},
+	{"no-search", SWITCH, TAKES_CALL, AT(no_search), SETTING},
+	{"no-second-relay", SWITCH, TAKES_ID, AT(no_second_relay)},
+	{"now", FLAG, TAKES_SEND, .flag = BR_NOW},
+	{"once", SWITCH, TAKES_ASKING, SETTING},
+	{"out", NAME, TAKES_CALL, AT(out)},
+	{"post-quantum", SWITCH, TAKES_POST_QUANTUM, SETTING},
+	{"probe-rate", NUMBER, TAKES_CALL, AT(has_probe_rate), SETTING,
+		.unit = "probes per second from 1 to 1000", .least = 1, .most = 1000},
+	{"prove-address", SWITCH, TAKES_CALL, SETTING},
+	{"qr", SWITCH, TAKES_ID, AT(qr)},
+	{"qr-file", QR_FILE, TAKES_ID, AT(qr_file)},
+	{"queue", FLAG, TAKES_SEND, .flag = BR_QUEUE},
+	{"quic", SWITCH, TAKES_CALL, AT(quic), SETTING},
+	{"relay", RELAY, TAKES_RELAY, AT(relays[0])},
+	{"relay-after", NUMBER, TAKES_CALL, AT(has_relay_after), SETTING,
+		.unit = "milliseconds from 0 to 60000", .most = 60000},
+	{"relay-key", KEY, TAKES_KEY, AT(relays[0])},
+	{"relay-only", SWITCH, TAKES_CALL, AT(relay_only), SETTING},
+	{"second-relay", RELAY, TAKES_ID, AT(relays[1])},
+	{"second-relay-key", KEY, TAKES_ID, AT(relays[1])},
+	{"silent", SWITCH, TAKES_ASKING, AT(silent)},
+	{"stats", NAME, TAKES_CALL, AT(stats)},
+	{"stun", STUN, TAKES_CALL, AT(stun)},
+	{"text", TEXT, TAKES_SEND, AT(text)},
+	{"timeout", NUMBER, TAKES_PATIENCE, SETTING, .unit = "seconds from 1 to 86400", .least = 1,
+		.most = 86400},
+	{"tokens", TEXT, TAKES_NETWORK, SETTING},
+	{"verbose", SWITCH, TAKES_VERBOSE, AT(verbose), SETTING, .letter = 'v'},
+	{"version", SWITCH, AT(version)},
+};
+
+enum { ROWS = sizeof(rows) / sizeof(rows[0]), FIRST_ROW = 256 }; // the latter for getopt_long
+_Static_assert((int)ROWS <= RELAYCALL_OPTIONS_MAX, "each row has a value");
+
+// Each function that reads optarg returns -1 to go on, else an exit code.
+
+static int read_number(const struct row *row)
+{
+	char *end, what[128];
+
 	errno = 0;
-	unsigned long long number = strtoull(text, &end, 10);
-	*out = number;
-	return errno == 0 && *end == 0 && number >= least && number <= most;
+	const uint64_t number = strtoull(optarg, &end, 10);
+	if (optarg[0] >= '0' && optarg[0] <= '9' && errno == 0 && *end == 0 &&
+		number >= row->least && number <= row->most)
+		return -1;
+	snprintf(what, sizeof(what), "--%s needs a number of %s", row->name, row->unit);
+	return relaycall_wrong_usage(what, optarg);
 }
 
-enum {
-	OPTION_IDENTITY = 256,
-	OPTION_RELAY,
-	OPTION_RELAY_KEY,
-	OPTION_SECOND_RELAY,
-	OPTION_SECOND_RELAY_KEY,
-	OPTION_NO_SECOND_RELAY,
-	OPTION_NEAREST,
-	OPTION_STUN,
-	OPTION_APP,
-	OPTION_QR,
-	OPTION_QR_FILE,
-	OPTION_FINGERPRINT,
-	OPTION_TOKENS,
-	OPTION_DIR,
-	OPTION_LIMIT,
-	OPTION_ASK,
-	OPTION_ONCE,
-	OPTION_SILENT,
-	OPTION_TEXT,
-	OPTION_BY_ADDRESS,
-	OPTION_NOW,
-	OPTION_LATER,
-	OPTION_QUEUE,
-	OPTION_POST_QUANTUM,
-	OPTION_TIMEOUT,
-	OPTION_EPOCH,
-	OPTION_NO_LAN,
-	OPTION_LEND,
-	OPTION_BORROW,
-	OPTION_LONG,
-	OPTION_VERSION,
-};
-
-static const struct option long_options[] = {
-	{"identity", required_argument, NULL, OPTION_IDENTITY},
-	{"relay", required_argument, NULL, OPTION_RELAY},
-	{"relay-key", required_argument, NULL, OPTION_RELAY_KEY},
-	{"second-relay", required_argument, NULL, OPTION_SECOND_RELAY},
-	{"second-relay-key", required_argument, NULL, OPTION_SECOND_RELAY_KEY},
-	{"no-second-relay", no_argument, NULL, OPTION_NO_SECOND_RELAY},
-	{"nearest", no_argument, NULL, OPTION_NEAREST},
-	{"stun", required_argument, NULL, OPTION_STUN},
-	{"app", required_argument, NULL, OPTION_APP},
-	{"qr", no_argument, NULL, OPTION_QR},
-	{"qr-file", required_argument, NULL, OPTION_QR_FILE},
-	{"fingerprint", no_argument, NULL, OPTION_FINGERPRINT},
-	{"tokens", required_argument, NULL, OPTION_TOKENS},
-	{"dir", required_argument, NULL, OPTION_DIR},
-	{"limit", required_argument, NULL, OPTION_LIMIT},
-	{"ask", no_argument, NULL, OPTION_ASK},
-	{"once", no_argument, NULL, OPTION_ONCE},
-	{"silent", no_argument, NULL, OPTION_SILENT},
-	{"text", required_argument, NULL, OPTION_TEXT},
-	{"by-address", no_argument, NULL, OPTION_BY_ADDRESS},
-	{"now", no_argument, NULL, OPTION_NOW},
-	{"later", no_argument, NULL, OPTION_LATER},
-	{"queue", no_argument, NULL, OPTION_QUEUE},
-	{"post-quantum", no_argument, NULL, OPTION_POST_QUANTUM},
-	{"timeout", required_argument, NULL, OPTION_TIMEOUT},
-	{"epoch", required_argument, NULL, OPTION_EPOCH},
-	{"no-lan", no_argument, NULL, OPTION_NO_LAN},
-	{"lend", no_argument, NULL, OPTION_LEND},
-	{"borrow", no_argument, NULL, OPTION_BORROW},
-	{"long", no_argument, NULL, OPTION_LONG},
-	CALL_OPTIONS,
-	{"json", no_argument, NULL, 'j'},
-	{"verbose", no_argument, NULL, 'v'},
-	{"help", no_argument, NULL, 'h'},
-	{"version", no_argument, NULL, OPTION_VERSION},
-	{0},
-};
-
-// -1: fine.
 static int read_relay(struct endpoint_contact_relay *relay)
 {
 	if (relay->address_count == ENDPOINT_CONTACT_ADDRESSES_MAX)
@@ -144,118 +153,28 @@ static int read_relay_key(struct endpoint_contact_relay *relay)
 		       : relaycall_wrong_usage("--relay-key needs 32 bytes in base64", optarg);
 }
 
-// Of id. -1: fine.
-static int read_id_option(int c, struct relaycall_options *o, unsigned *given)
+static int read_cover(struct relaycall_options *o)
 {
-	*given |= TAKES_ID;
-	switch (c) {
-	case OPTION_SECOND_RELAY:
-		return read_relay(&o->relays[1]);
-	case OPTION_SECOND_RELAY_KEY:
-		return read_relay_key(&o->relays[1]);
-	case OPTION_NO_SECOND_RELAY:
-		o->no_second_relay = true;
-		return -1;
-	case OPTION_NEAREST:
-		o->nearest = true;
-		return -1;
-	case OPTION_APP:
-		o->app = optarg;
-		return app_tag_parse(optarg, &(uint64_t){0})
-			       ? -1
-			       : relaycall_wrong_usage("--app needs " APP_ID_RULE, optarg);
-	case OPTION_QR:
-		o->qr = true;
-		return -1;
-	case OPTION_QR_FILE:
-		o->qr_file = optarg;
-		return qr_format_of(optarg) != QR_NONE
-			       ? -1
-			       : relaycall_wrong_usage(
-					 "--qr-file needs a name that ends with .svg or .pbm",
-					 optarg);
-	case OPTION_FINGERPRINT:
-		o->fingerprint = true;
-		return -1;
-	default:
-		return relaycall_wrong_usage("option not understood", NULL);
-	}
+	if (strcasecmp(optarg, "call") == 0)
+		o->cover_call = true;
+	else if (strcasecmp(optarg, "always") == 0)
+		o->hidden = o->cover = true;
+	else
+		return relaycall_wrong_usage(
+			"--cover must be followed by \"always\" or \"call\"", optarg);
+	return -1;
 }
 
-// Of listen and send. -1: fine.
-static int read_verb_option(int c, struct relaycall_options *o, unsigned *given)
+static int read_text(enum kind kind)
 {
-	uint64_t number;
-
-	switch (c) {
-	case OPTION_DIR:
-		o->directory = optarg;
-		*given |= TAKES_FILES;
-		return -1;
-	case OPTION_LIMIT:
-		if (!relaycall_read_number(optarg, 0, UINT64_MAX, &o->limit))
-			return relaycall_wrong_usage("--limit needs a number of bytes", optarg);
-		o->has_limit = true;
-		*given |= TAKES_FILES;
-		return -1;
-	case OPTION_ASK:
-		o->ask = true;
-		*given |= TAKES_ASKING;
-		return -1;
-	case OPTION_ONCE:
-		o->once = true;
-		*given |= TAKES_ASKING;
-		return -1;
-	case OPTION_LEND:
-		o->lend = true;
-		*given |= TAKES_ASKING;
-		return -1;
-	case OPTION_BORROW:
-		o->borrow = true;
-		*given |= TAKES_BORROW;
-		return -1;
-	case OPTION_SILENT:
-		o->silent = true;
-		*given |= TAKES_ASKING;
-		return -1;
-	case OPTION_TEXT:
-		o->text = optarg;
-		*given |= TAKES_SEND;
-		return -1;
-	case OPTION_BY_ADDRESS:
-		o->flags |= BR_BY_ADDRESS;
-		*given |= TAKES_SEND;
-		return -1;
-	case OPTION_NOW:
-		o->flags |= BR_NOW;
-		*given |= TAKES_SEND;
-		return -1;
-	case OPTION_LATER:
-		o->flags |= BR_LATER;
-		*given |= TAKES_SEND;
-		return -1;
-	case OPTION_QUEUE:
-		o->flags |= BR_QUEUE;
-		*given |= TAKES_SEND;
-		return -1;
-	case OPTION_POST_QUANTUM:
-		o->post_quantum = true;
-		*given |= TAKES_POST_QUANTUM;
-		return -1;
-	case OPTION_TIMEOUT:
-		if (!relaycall_read_number(optarg, 1, 86400, &number))
-			return relaycall_wrong_usage(
-				"--timeout needs a number of seconds from 1 to 86400", optarg);
-		o->timeout_s = (unsigned)number;
-		*given |= TAKES_PATIENCE;
-		return -1;
-	case OPTION_LONG:
-		o->patient = true;
-		*given |= TAKES_NETCHECK;
-		return -1;
-	default:
-		return read_id_option(c, o, given);
-	}
+	if (kind == NAME && optarg[0] == 0)
+		return relaycall_wrong_usage("a name is empty", NULL);
+	if (kind == APP && !app_tag_parse(optarg, &(uint64_t){0}))
+		return relaycall_wrong_usage("--app needs " APP_ID_RULE, optarg);
+	if (kind == QR_FILE && qr_format_of(optarg) == QR_NONE)
+		return relaycall_wrong_usage(
+			"--qr-file needs a name that ends with .svg or .pbm", optarg);
+	return -1;
 }
 
 // What getopt_long has found wrong. word: the last one that it has read.
@@ -271,70 +190,67 @@ static int refuse_option(int c, const char *word)
 		optopt);
 }
 
-// -1: fine.
-static int read_option(int c, struct relaycall_options *o, unsigned *given)
+static int read_option(const struct row *row, struct relaycall_options *o)
 {
-	uint64_t number;
+	void *member = (char *)o + row->member;
 
-	switch (c) {
-	case 'j':
-		o->json = true;
+	o->values[row - rows] = row->kind >= TEXT ? optarg : "yes";
+	switch (row->kind) {
+	case SWITCH:
+	case NUMBER:
+		if (row->member != 0)
+			*(bool *)member = true;
+		return row->kind == NUMBER ? read_number(row) : o->version ? RELAYCALL_OK : -1;
+	case FLAG:
+		o->flags |= row->flag;
 		return -1;
-	case 'v':
-		*given |= TAKES_VERBOSE;
-		o->verbose = true;
-		return -1;
-	case 'h':
+	case HELP:
 		fputs(relaycall_usage, stdout);
 		return RELAYCALL_OK;
-	case OPTION_VERSION:
-		o->version = true;
-		return RELAYCALL_OK;
-	case OPTION_IDENTITY:
-		o->identity = optarg;
-		return -1;
-	case OPTION_RELAY:
-		*given |= TAKES_RELAY;
-		return read_relay(&o->relays[0]);
-	case OPTION_RELAY_KEY:
-		*given |= TAKES_KEY;
-		return read_relay_key(&o->relays[0]);
-	case OPTION_TOKENS:
-		*given |= TAKES_NETWORK;
-		o->tokens = optarg;
-		return -1;
-	case OPTION_NO_LAN:
-		*given |= TAKES_NETWORK;
-		o->no_lan = true;
-		return -1;
-	case OPTION_STUN:
-		*given |= TAKES_CALL;
-		return read_stun(&o->stun);
-	case OPTION_EPOCH:
-		*given |= TAKES_NETWORK;
-		if (!relaycall_read_number(optarg, 2, UINT32_MAX, &number))
-			return relaycall_wrong_usage(
-				"--epoch needs a number of seconds, at least 2", optarg);
-		o->epoch_seconds = (unsigned)number;
-		return -1;
+	case RELAY:
+		return read_relay(member);
+	case KEY:
+		return read_relay_key(member);
+	case STUN:
+		return read_stun(member);
+	case COVER:
+		return read_cover(o);
 	default:
-		return c >= CALL_OPTION_IN && c < CALL_OPTION_END
-			       ? call_option_read(c, optarg, o, given)
-			       : read_verb_option(c, o, given);
+		if (row->member != 0)
+			*(const char **)member = optarg;
+		return read_text(row->kind);
 	}
 }
 
 int relaycall_read_options(int argc, char **argv, struct relaycall_options *o, unsigned *given)
 {
-	for (int c, at = 0; (c = getopt_long(argc, argv, ":jhv", long_options, &at)) != -1;) {
-		const unsigned before = *given;
-		const int code = c == ':' || c == '?' ? refuse_option(c, argv[optind - 1])
-						      : read_option(c, o, given);
-		if (code >= 0)
-			return code;
-		if (*given != before)
-			o->first[__builtin_ctz(*given & ~before)] =
-				c == 'v' ? "verbose" : long_options[at].name;
+	struct option options[ROWS + 1] = {0};
+	int code = -1;
+
+	for (int i = 0; i < ROWS; i++)
+		options[i] = (struct option){rows[i].name,
+			rows[i].kind >= TEXT ? required_argument : no_argument, NULL,
+			FIRST_ROW + i};
+	for (int c; code < 0 && (c = getopt_long(argc, argv, ":jhv", options, NULL)) != -1;) {
+		const struct row *row = rows;
+		while (row < rows + ROWS && c != row->letter && c != FIRST_ROW + (row - rows))
+			row++;
+		if (row == rows + ROWS)
+			return refuse_option(c, argv[optind - 1]);
+		if ((row->takes & ~*given) != 0)
+			o->first[__builtin_ctz(row->takes)] = row->name;
+		*given |= row->takes;
+		code = read_option(row, o);
 	}
-	return -1;
+	return code;
+}
+
+int relaycall_apply_options(const struct relaycall_options *options, struct br *br)
+{
+	int code = BR_OK;
+
+	for (size_t i = 0; code == BR_OK && i < ROWS; i++)
+		if (rows[i].is_setting && options->values[i] != NULL)
+			code = br_set(br, rows[i].name, options->values[i]);
+	return code;
 }

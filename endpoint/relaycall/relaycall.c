@@ -4,7 +4,6 @@
 #include "endpoint/relaycall/core_dump.h"
 #include "endpoint/relaycall/relaycall.h"
 
-#include "endpoint/relaycall/call_options.h"
 #include "endpoint/relaycall/descriptors.h"
 
 #include <sodium.h>
@@ -97,6 +96,40 @@ static int check_id(const struct relaycall_options *o)
 	return -1;
 }
 
+static int check_call(const struct relaycall_options *o)
+{
+	if (o->automatic && o->ask)
+		return relaycall_wrong_usage("give either --auto or --ask, not both", NULL);
+	if (o->device != NULL && o->in != NULL && o->out != NULL)
+		return relaycall_wrong_usage(
+			"--device is for the microphone and loudspeakers, but --in and --out "
+			"replace both: omit one of these options",
+			NULL);
+	if (o->hangup_at_end && o->in == NULL)
+		return relaycall_wrong_usage(
+			"--hangup-at-end needs --in FILE, because a microphone has no end", NULL);
+	if (o->hidden && o->has_relay_after)
+		return relaycall_wrong_usage(
+			"--hidden never uses a direct path: leave --relay-after out", NULL);
+	if (o->hidden && o->quic)
+		return relaycall_wrong_usage("--hidden sends voice in packets of a fixed size and "
+					     "cannot use QUIC: leave --quic out",
+			NULL);
+	if (o->cover_call && (o->quic || o->has_relay_after))
+		return relaycall_wrong_usage("--cover call sends fixed-size frames, and only by "
+					     "the relay: leave --quic and --relay-after out",
+			NULL);
+	if (o->relay_only && o->has_relay_after)
+		return relaycall_wrong_usage(
+			"--relay-only never uses a direct path: leave --relay-after out", NULL);
+	if (o->has_probe_rate && (o->relay_only || o->no_search))
+		return relaycall_wrong_usage(
+			"--probe-rate applies to the search for a direct path: do not combine it "
+			"with --no-search or --relay-only",
+			NULL);
+	return -1;
+}
+
 static int check_cover(const struct relaycall_options *o, const struct verb *verb)
 {
 	if (o->cover_call && (verb->takes & TAKES_CALL) == 0)
@@ -104,7 +137,7 @@ static int check_cover(const struct relaycall_options *o, const struct verb *ver
 	if (o->cover && verb->run == relaycall_answer)
 		return relaycall_wrong_usage(
 			"\"--cover always\" works only with call, listen and send", NULL);
-	if (o->cover_interval_ms != 0 && !(o->cover && verb->run == relaycall_listen))
+	if (o->has_cover_interval && !(o->cover && verb->run == relaycall_listen))
 		return relaycall_wrong_usage(
 			"--cover-interval works only with listen --cover always", NULL);
 	return -1;
@@ -148,7 +181,7 @@ int main(int argc, char **argv)
 		options.operand[i] = argv[optind + 1 + i];
 	code = verb->run == relaycall_send ? check_send(&options, operands)
 	       : verb->run == relaycall_id ? check_id(&options)
-					   : call_options_check(&options);
+					   : check_call(&options);
 	if (code < 0)
 		code = check_cover(&options, verb);
 	return code >= 0 ? code : finish(verb->run(&options));

@@ -16,53 +16,42 @@ enum {
 	RELAYCALL_INTERRUPTED = 130,
 };
 
+enum { RELAYCALL_OPTIONS_MAX = 64 };
+
 struct relaycall_options {
+	const char *values[RELAYCALL_OPTIONS_MAX]; // by the rows of options.c; NULL: not given
 	bool version;
 	const char *identity; // --identity; NULL: the usual place
 	bool json;            // -j
 	// --relay, --relay-key; --second-relay, --second-relay-key. No address: not given
 	struct endpoint_contact_relay relays[ENDPOINT_CONTACT_RELAYS_MAX];
-	bool no_second_relay;   // --no-second-relay
-	bool nearest;           // --nearest
-	bool qr;                // --qr
-	const char *qr_file;    // --qr-file
-	const char *app;        // NULL: not given
-	bool fingerprint;       // --fingerprint
-	unsigned epoch_seconds; // --epoch; 0: as usual
-	const char *tokens;     // --tokens: a tokens file; NULL: none
-	const char *directory;  // --dir; NULL: files are declined
-	bool ask;               // --ask
-	bool silent;            // --silent
-	bool once;              // --once
-	bool has_limit;         // --limit
-	uint64_t limit;         // bytes of a file
-	const char *text;       // --text
-	unsigned flags;         // of br_send_text
-	unsigned timeout_s;     // --timeout; 0: as usual
-	const char *in;         // --in: a file or a signal; NULL: the microphone
-	const char *out;        // --out: a file or "none"; NULL: the loudspeakers
-	const char *device;     // --device: ALSA's name; NULL: "default"
-	const char *stats;      // --stats: a file; NULL: none
-	bool relay_only;        // --relay-only
-	bool hidden;            // --hidden
-	bool cover;             // --cover always
-	bool cover_call;        // --cover call
-	unsigned cover_interval_ms;
-	bool lend, borrow;    // --lend, --borrow
-	bool no_lan;          // --no-lan
-	bool no_port_mapping; // --no-port-mapping
-	bool has_relay_after; // --relay-after
-	unsigned relay_after_ms;
+	bool no_second_relay; // --no-second-relay
+	bool nearest;         // --nearest
+	bool qr;              // --qr
+	const char *qr_file;  // --qr-file
+	const char *app;      // NULL: not given
+	bool fingerprint;     // --fingerprint
+	bool ask;             // --ask
+	bool silent;          // --silent
+	const char *text;     // --text
+	unsigned flags;       // of br_send_text
+	const char *in;       // --in: a file or a signal; NULL: the microphone
+	const char *out;      // --out: a file or "none"; NULL: the loudspeakers
+	const char *device;   // --device: ALSA's name; NULL: "default"
+	const char *stats;    // --stats: a file; NULL: none
+	bool relay_only;      // --relay-only
+	bool hidden;          // --hidden
+	bool cover;           // --cover always
+	bool cover_call;      // --cover call
+	bool has_cover_interval;
+	bool lend, borrow;                  // --lend, --borrow
+	bool has_relay_after;               // --relay-after
 	struct endpoint_contact_relay stun; // --stun
 	bool no_search;                     // --no-search
-	bool prove_address;                 // --prove-address
 	bool quic;                          // --quic
-	unsigned probe_rate;                // --probe-rate; 0: as usual
-	unsigned duration_s;                // --duration; 0: until somebody hangs up
+	bool has_probe_rate;                // --probe-rate
 	bool hangup_at_end;                 // --hangup-at-end
 	bool automatic;                     // --auto
-	bool known_only;                    // --known
-	bool post_quantum;                  // --post-quantum
 	bool verbose;                       // -v
 	bool patient;                       // --long
 	const char *operand[4];             // words behind the verb
@@ -114,11 +103,11 @@ enum {
 // then. -1: go on; else the exit code: everything was said.
 int relaycall_read_options(
 	int argc, char **argv, struct relaycall_options *options, unsigned *given);
+// Passes each given option that is a setting of the client to br_set. Returns its result.
+int relaycall_apply_options(const struct relaycall_options *options, struct br *br);
 // Says what is wrong and where there is help; returns RELAYCALL_USAGE. detail: NULL, none.
 int relaycall_wrong_usage(const char *what, const char *detail);
 extern const char relaycall_usage[];
-// A decimal number, and nothing else, from least to most.
-bool relaycall_read_number(const char *text, uint64_t least, uint64_t most, uint64_t *out);
 
 // "relaycall: ..." and a newline to stderr; returns code.
 int relaycall_fail(int code, const char *format, ...) __attribute__((format(printf, 2, 3)));

@@ -6,7 +6,6 @@
 
 #include <signal.h>
 #include <sodium.h>
-#include <stdio.h>
 #include <string.h>
 
 static bool on_event(void *context, const struct br_event *event)
@@ -77,33 +76,6 @@ static int set_relay(struct br *br, const char *key, const struct endpoint_conta
 int run_open(struct run *run)
 {
 	const struct relaycall_options *o = run->options;
-	const struct {
-		const char *key;
-		unsigned long long value;
-		bool also_zero;
-	} numbers[] = {
-		{"ask", o->ask, false},
-		{"cover-always", o->cover, false},
-		{"cover-call", o->cover_call, false},
-		{"cover-interval", o->cover_interval_ms, false},
-		{"duration", o->duration_s, false},
-		{"epoch", o->epoch_seconds, false},
-		{"known", o->known_only, false},
-		{"limit", o->limit, o->has_limit},
-		{"no-lan", o->no_lan, false},
-		{"no-port-mapping", o->no_port_mapping, false},
-		{"no-search", o->no_search, false},
-		{"prove-address", o->prove_address, false},
-		{"once", o->once, false},
-		{"post-quantum", o->post_quantum, false},
-		{"probe-rate", o->probe_rate, false},
-		{"quic", o->quic, false},
-		{"relay-after", o->relay_after_ms, o->has_relay_after},
-		{"relay-only", o->relay_only, false},
-		{"timeout", o->timeout_s, false},
-		{"verbose", o->verbose, false},
-	};
-	char text[24];
 
 	if (br_open(&run->br, o->identity, on_event, run) != BR_OK)
 		return relaycall_fail(RELAYCALL_FAILED, "%s", br_error(NULL));
@@ -112,18 +84,17 @@ int run_open(struct run *run)
 		code = set_relay(run->br, "relay", &o->relays[0]);
 	if (code == BR_OK)
 		code = set_relay(run->br, "stun", &o->stun);
-	for (size_t i = 0; code == BR_OK && i < sizeof(numbers) / sizeof(numbers[0]); i++) {
-		snprintf(text, sizeof(text), "%llu", numbers[i].value);
-		if (numbers[i].value != 0 || numbers[i].also_zero)
-			code = br_set(run->br, numbers[i].key, text);
-	}
 	if (code == BR_OK)
-		code = br_set(run->br, "dir", o->directory);
+		code = relaycall_apply_options(o, run->br);
+	if (code == BR_OK)
+		code = br_set(run->br, "cover-always", o->cover ? "yes" : NULL);
+	if (code == BR_OK)
+		code = br_set(run->br, "cover-call", o->cover_call ? "yes" : NULL);
 	if (code == BR_OK && o->lend)
 		code = br_lan(run->br, "lend", NULL);
 	if (code == BR_OK && o->borrow)
 		code = br_lan(run->br, "borrow", NULL);
-	return code == BR_OK ? br_set(run->br, "tokens", o->tokens) : code;
+	return code;
 }
 
 static void on_answer(void *context, uint64_t id, bool yes)
