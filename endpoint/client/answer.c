@@ -49,7 +49,8 @@ static void close_call(struct answering *a, struct call_end end)
 {
 
 	a->ringing = a->talking = 0;
-	a->conversation.record.relay_by = way_words_name(phone_driver_way(a->calling.driver));
+	a->conversation.record.relay_by =
+		way_words_name(&phone_driver_base(a->calling.driver)->way);
 	conversation_end(&a->conversation, end.word, end.why);
 	mail_watch_pause(&a->letters, false);
 }
@@ -244,15 +245,15 @@ static void registered(struct answering *a, const struct phone_event *event)
 		return;
 	a->registered[number] = true;
 	a->silence[number].told = false;
-	registration_report(&a->op, relay_text(a, number), phone_driver_way(a->calling.driver),
-		inner, a->seen_as[number]);
+	registration_report(&a->op, relay_text(a, number),
+		&phone_driver_base(a->calling.driver)->way, inner, a->seen_as[number]);
 }
 
 static void silent(struct answering *a, size_t number)
 {
 	char way[WAY_WORDS_SIZE];
 
-	way_words_trouble(&a->op, phone_driver_way(a->calling.driver), way);
+	way_words_trouble(&a->op, &phone_driver_base(a->calling.driver)->way, way);
 	if (number >= PHONE_CORES_MAX || !way_words_is_news(&a->silence[number], way))
 		return;
 	a->seen_as[number][0] = 0; // so that people are told when the relay is back

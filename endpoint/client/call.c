@@ -76,7 +76,8 @@ static void finish(struct outgoing *o, struct call_end end)
 
 	o->call = 0;
 	stop_waiting(o);
-	o->conversation.record.relay_by = way_words_name(phone_driver_way(o->calling.driver));
+	o->conversation.record.relay_by =
+		way_words_name(&phone_driver_base(o->calling.driver)->way);
 	conversation_end(&o->conversation, end.word, end.why);
 	if (!answered && end.code != BR_STOPPED)
 		operation_warn(&o->op, end.why);
@@ -195,9 +196,9 @@ static void trouble(struct outgoing *o, const struct phone_event *event)
 		return;
 	}
 	o->silent |= 1u << number;
-	operation_warn(&o->op,
-		REASON(RELAY_SILENT_YET, text,
-			way_words_trouble(&o->op, phone_driver_way(o->calling.driver), way)));
+	operation_warn(&o->op, REASON(RELAY_SILENT_YET, text,
+				       way_words_trouble(&o->op,
+					       &phone_driver_base(o->calling.driver)->way, way)));
 }
 
 // Returns true if one of the contact's relays has answered this phone.
@@ -231,7 +232,7 @@ static struct call_end blame(const struct outgoing *o, enum phone_end why)
 	if (relay_answers(o) || probe->answered || phone_callee_was_absent(o->calling.phone))
 		return end;
 	if (went_there && why == PHONE_END_UNREACHABLE) {
-		way_words_trouble(&o->op, phone_driver_way(o->calling.driver), way);
+		way_words_trouble(&o->op, &phone_driver_base(o->calling.driver)->way, way);
 		cause = gate_words_network(
 			op, REASON(FAR_RELAYS_SILENT,
 				    way[0] != 0 ? way : ": check that UDP gets there and back"));
@@ -435,7 +436,7 @@ static void on_answer(struct operation *op, br_id id, bool yes)
 static void on_hidden(void *context, enum hidden_event event)
 {
 	struct outgoing *o = context;
-	const struct hidden *hidden = phone_driver_hidden(o->calling.driver);
+	const struct hidden *hidden = phone_driver_base(o->calling.driver)->hidden;
 	char path[HIDING_TEXT_SIZE], text[OPERATION_TEXT_SIZE];
 	int code = BR_OK;
 

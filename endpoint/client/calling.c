@@ -230,7 +230,8 @@ static int begin(struct calling *c, struct phone_config *config)
 		phone_take(c->phone, PHONE_TAKE_VOICE, config->identity_seed);
 	(void)phone_set(c->phone, PHONE_SETTING_QUIC, c->op->settings.quic);
 	(void)phone_set(c->phone, PHONE_SETTING_LEVELS, 1);
-	phone_driver_on_way(c->driver, on_way, c);
+	phone_driver_base(c->driver)->way_told = on_way;
+	phone_driver_base(c->driver)->way_context = c;
 	timer_init(&c->closing, c->op->host, c);
 	c->op->stop = stop;
 	c->op->stage = c;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // See link.h.
 #include "endpoint/client/link.h"
+#include "endpoint/io/driver_base.h"
 
 #include "endpoint/client/private.h"
 #include "endpoint/core/transport.h"
@@ -119,7 +120,8 @@ int link_open(struct link **out, struct operation *op, const struct endpoint_con
 		free(link);
 		return result;
 	}
-	endpoint_driver_on_way(link->driver, on_way, link);
+	endpoint_driver_base(link->driver)->way_told = on_way;
+	endpoint_driver_base(link->driver)->way_context = link;
 	timer_init(&link->timer, op->host, link);
 	*out = link;
 	return 0;

@@ -10,7 +10,8 @@
 #pragma once
 
 #include "endpoint/client/operation.h"
-#include "endpoint/io/driver_way.h"
+#include "endpoint/driver.h"
+#include "endpoint/io/relay_detour.h"
 
 // The lease of a link that may be kept. If the application stops turning the loop, the user seems
 // online for so long.

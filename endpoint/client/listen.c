@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // br_listen: stays reachable, and takes the text messages, files and letters that others send.
 #include "endpoint/client/admission.h"
+#include "endpoint/io/driver_base.h"
 #include "endpoint/client/cover.h"
 #include "endpoint/client/direct_inbox.h"
 #include "endpoint/client/incoming.h"
@@ -213,8 +214,8 @@ static void on_event(struct session_relay *relay, const struct endpoint_event *e
 		break;
 	case ENDPOINT_REGISTERED:
 		expire_threads(l);
-		registration_report(&l->op, relay->text, endpoint_driver_way(relay->driver), event,
-			l->seen_as[relay - l->session.relays]);
+		registration_report(&l->op, relay->text, &endpoint_driver_base(relay->driver)->way,
+			event, l->seen_as[relay - l->session.relays]);
 		break;
 	case ENDPOINT_MESSAGE:
 		message(l, relay, event);

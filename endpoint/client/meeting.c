@@ -7,7 +7,7 @@
 #include "endpoint/client/hiding.h"
 #include "endpoint/client/presence.h"
 #include "endpoint/core/room_seat.h"
-#include "endpoint/io/hidden_way.h"
+#include "endpoint/io/driver_base.h"
 
 #include <errno.h>
 #include <string.h>
@@ -231,7 +231,7 @@ static void on_hidden(void *context, enum hidden_event event)
 
 	if (m->session.ending || m->was_seated)
 		return;
-	const struct hidden *hidden = endpoint_driver_hidden(m->session.relays[0].driver);
+	const struct hidden *hidden = endpoint_driver_base(m->session.relays[0].driver)->hidden;
 	if (event == HIDDEN_EVENT_READY && m->call == 0) {
 		(void)hiding_path(&m->op, hidden, text);
 		enter(m);
@@ -289,7 +289,8 @@ static void looked_up(struct operation *op)
 		tell_exposure(op);
 	if (!hides)
 		enter(m);
-	else if (endpoint_driver_hide(m->session.relays[0].driver, &config, on_hidden, m) != 0)
+	else if (driver_base_hide(endpoint_driver_base(m->session.relays[0].driver), &config,
+			 on_hidden, m) != 0)
 		fail(m, BR_ERROR, REASON(NO_MEMORY));
 }
 

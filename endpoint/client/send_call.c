@@ -11,7 +11,7 @@
 #include "endpoint/client/sending.h"
 #include "endpoint/client/session.h"
 #include "endpoint/core/far_probe.h"
-#include "endpoint/io/hidden_way.h"
+#include "endpoint/io/driver_base.h"
 #include "endpoint/messages/live.h"
 
 #include <jansson.h>
@@ -122,7 +122,8 @@ static void add_short_text_fields(const struct attempt *s, json_t *fields)
 	if (s->hidden || (s->session.op->flags & BR_BY_ADDRESS) != 0)
 		json_object_set_new(fields, "confirmed", json_true());
 	if (s->hidden) {
-		json_t *path = hiding_json(endpoint_driver_hidden(s->session.relays[0].driver));
+		json_t *path =
+			hiding_json(endpoint_driver_base(s->session.relays[0].driver)->hidden);
 		json_object_set(fields, "relays", json_object_get(path, "relays"));
 		json_decref(path);
 	}
@@ -548,7 +549,7 @@ static void on_hidden(void *context, enum hidden_event event)
 
 	if (s->session.ending)
 		return;
-	const struct hidden *hidden = endpoint_driver_hidden(s->session.relays[0].driver);
+	const struct hidden *hidden = endpoint_driver_base(s->session.relays[0].driver)->hidden;
 	if (event == HIDDEN_EVENT_READY) {
 		(void)hiding_path(s->session.op, hidden, text);
 		send_call(s);
@@ -568,7 +569,8 @@ static void begin_hidden(struct operation *op)
 	if (s == NULL)
 		return;
 	s->hidden = true;
-	if (endpoint_driver_hide(s->session.relays[0].driver, &config, on_hidden, s) != 0)
+	if (driver_base_hide(
+		    endpoint_driver_base(s->session.relays[0].driver), &config, on_hidden, s) != 0)
 		fail(s, BR_ERROR, "failed", REASON(NO_MEMORY));
 }
 

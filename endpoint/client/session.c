@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // See session.h.
 #include "endpoint/client/session.h"
+#include "endpoint/io/driver_base.h"
 
 #include "endpoint/client/gate_words.h"
 #include "endpoint/client/purse.h"
@@ -130,7 +131,8 @@ bool session_trouble(struct session_relay *relay, const struct endpoint_event *e
 {
 	if (event->type == ENDPOINT_UNREACHABLE) {
 		char way[WAY_WORDS_SIZE];
-		way_words_trouble(relay->session->op, endpoint_driver_way(relay->driver), way);
+		way_words_trouble(
+			relay->session->op, &endpoint_driver_base(relay->driver)->way, way);
 		if (patient) {
 			if (way_words_is_news(&relay->silence, way))
 				operation_warn(relay->session->op,

@@ -78,11 +78,6 @@ static size_t write_message(void *context, uint8_t *address, uint8_t *payload)
 	return way->calls.write(way->calls.context, address, payload);
 }
 
-static void on_closed(void *context)
-{
-	free(context);
-}
-
 int box_way_open(struct box_way **out, struct uv_loop_s *loop,
 	const struct hidden_boxes_config *config, const struct hidden_boxes_calls *calls)
 {
@@ -135,5 +130,5 @@ void box_way_close(struct box_way *way)
 	hidden_boxes_free(way->boxes);
 	way->boxes = NULL;
 	relay_detour_end(way->detour);
-	core_io_close(way->io, on_closed);
+	core_io_close(way->io, free);
 }

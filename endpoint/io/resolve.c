@@ -10,7 +10,6 @@
 #include <errno.h>
 #include <netdb.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 enum { WELL_KNOWN = 96 };
@@ -119,15 +118,10 @@ size_t endpoint_resolve(const struct endpoint_contact_relay *relay,
 
 // ---- without blocking ----
 
-struct endpoint_lookup {
-	struct background *work;
+// The thread's. A struct endpoint_lookup is its struct background.
+struct job {
 	void (*found)(void *context, const struct endpoint_transport *addresses, size_t count,
 		const char *why);
-	void *context;
-};
-
-// The thread's.
-struct job {
 	struct endpoint_contact_relay relay;
 	struct endpoint_transport addresses[ENDPOINT_RELAYS_MAX];
 	size_t count;
@@ -142,11 +136,8 @@ static void look_up(void *data)
 
 static void done(void *context, const void *data)
 {
-	const struct endpoint_lookup lookup = *(struct endpoint_lookup *)context;
 	const struct job *job = data;
-
-	free(context);
-	lookup.found(lookup.context, job->addresses, job->count, job->why);
+	job->found(context, job->addresses, job->count, job->why);
 }
 
 int endpoint_lookup_start(struct endpoint_lookup **out, struct uv_loop_s *loop,
@@ -155,27 +146,14 @@ int endpoint_lookup_start(struct endpoint_lookup **out, struct uv_loop_s *loop,
 		const char *why),
 	void *context)
 {
-	struct endpoint_lookup *lookup = calloc(1, sizeof(*lookup));
-	const struct job job = {.relay = *relay};
+	const struct job job = {.found = found, .relay = *relay};
 
-	*out = NULL;
-	if (lookup == NULL)
-		return -ENOMEM;
-	lookup->found = found;
-	lookup->context = context;
-	lookup->work = background_start(loop, &job, sizeof(job), look_up, done, lookup);
-	if (lookup->work == NULL) {
-		free(lookup);
-		return -ENOMEM;
-	}
-	*out = lookup;
-	return 0;
+	*out = (void *)background_start(loop, &job, sizeof(job), look_up, done, context);
+	return *out != NULL ? 0 : -ENOMEM;
 }
 
 void endpoint_lookup_cancel(struct endpoint_lookup *lookup)
 {
-	if (lookup == NULL)
-		return;
-	background_abandon(lookup->work);
-	free(lookup);
+	if (lookup != NULL)
+		background_abandon((void *)lookup);
 }

@@ -13,5 +13,3 @@ void phone_hide(struct phone *phone);
 // Returns 0; -EINVAL: no address; -ENOMEM. HIDDEN_EVENT_READY tells when to call.
 int phone_driver_hide(struct phone_driver *driver, const struct hidden_config *config,
 	void (*event)(void *context, enum hidden_event event), void *context);
-// Returns the driver's circuits, or NULL if it uses none.
-const struct hidden *phone_driver_hidden(const struct phone_driver *driver);

@@ -7,7 +7,6 @@
 
 #include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 int phone_relay_resolve(const struct endpoint_contact_relay *relay, struct phone_relay *out,
@@ -54,15 +53,10 @@ int phone_config_contact(const struct phone_config *config, struct endpoint_cont
 
 // ---- without blocking ----
 
-struct phone_lookup {
-	struct background *work;
+// The thread's. A struct phone_lookup is its struct background.
+struct job {
 	void (*found)(
 		void *context, int result, const struct phone_contact *contact, const char *why);
-	void *context;
-};
-
-// The thread's.
-struct job {
 	struct endpoint_contact card;
 	struct phone_contact contact;
 	int result;
@@ -77,11 +71,8 @@ static void look_up(void *data)
 
 static void done(void *context, const void *data)
 {
-	const struct phone_lookup lookup = *(struct phone_lookup *)context;
 	const struct job *job = data;
-
-	free(context);
-	lookup.found(lookup.context, job->result, &job->contact, job->why);
+	job->found(context, job->result, &job->contact, job->why);
 }
 
 int phone_lookup_start(struct phone_lookup **out, struct uv_loop_s *loop,
@@ -90,27 +81,14 @@ int phone_lookup_start(struct phone_lookup **out, struct uv_loop_s *loop,
 		void *context, int result, const struct phone_contact *contact, const char *why),
 	void *context)
 {
-	struct phone_lookup *lookup = calloc(1, sizeof(*lookup));
-	const struct job job = {.card = *card};
+	const struct job job = {.found = found, .card = *card};
 
-	*out = NULL;
-	if (lookup == NULL)
-		return -ENOMEM;
-	lookup->found = found;
-	lookup->context = context;
-	lookup->work = background_start(loop, &job, sizeof(job), look_up, done, lookup);
-	if (lookup->work == NULL) {
-		free(lookup);
-		return -ENOMEM;
-	}
-	*out = lookup;
-	return 0;
+	*out = (void *)background_start(loop, &job, sizeof(job), look_up, done, context);
+	return *out != NULL ? 0 : -ENOMEM;
 }
 
 void phone_lookup_cancel(struct phone_lookup *lookup)
 {
-	if (lookup == NULL)
-		return;
-	background_abandon(lookup->work);
-	free(lookup);
+	if (lookup != NULL)
+		background_abandon((void *)lookup);
 }

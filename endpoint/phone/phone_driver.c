@@ -2,8 +2,7 @@
 // See phone_driver.h.
 #include "endpoint/phone/phone_driver.h"
 
-#include "endpoint/io/core_io.h"
-#include "endpoint/io/hidden_way.h"
+#include "endpoint/io/driver_base.h"
 #include "endpoint/io/socket_address.h"
 #include "endpoint/phone/burst.h"
 #include "endpoint/phone/hiding.h"
@@ -23,24 +22,16 @@ static_assert(
 	(int)CORE_IO_SOCKETS == (int)PHONE_BASES_MAX, "a base is a socket of the same number");
 
 struct phone_driver {
+	struct driver_base base;
 	struct phone *phone;
-	struct core_io *io;
-	struct uv_loop_s *loop;
 	uint8_t hops[PHONE_BASES_MAX];        // of what a base sends; 0: as many as usual
 	struct endpoint_transport towards[2]; // a relay's address of each family
 	bool bursting;
 	struct endpoint_time burst_at;
 	struct interfaces interfaces;
 	struct port_mapping mapping;
-	struct hidden_way hidden;
-	struct relay_detour *detour;
-	struct relay_way_news way; // told last
-	void (*way_told)(void *context, const struct relay_way_news *news);
-	void *way_context;
 	void (*event)(void *context, const struct phone_event *event);
 	void *event_context;
-	void (*closed)(void *context);
-	void *closed_context;
 };
 
 struct endpoint_time phone_driver_now(void)
@@ -60,24 +51,25 @@ static void send_datagram(void *context, unsigned number,
 {
 	struct phone_driver *driver = context;
 
-	if (driver->hidden.hidden != NULL) {
-		hidden_way_send(&driver->hidden, destination, data, size);
-	} else if (quic_is(data[0])) {
-		core_io_send_bulk(driver->io, number, destination, data, size);
-	} else if (core_io_is_open(driver->io, number)) {
-		core_io_send(driver->io, number, destination, data, size, driver->hops[number]);
+	if (driver_base_send_hidden(&driver->base, destination, data, size))
+		return;
+	if (quic_is(data[0])) {
+		core_io_send_bulk(driver->base.io, number, destination, data, size);
+	} else if (core_io_is_open(driver->base.io, number)) {
+		core_io_send(
+			driver->base.io, number, destination, data, size, driver->hops[number]);
 		port_mapping_sent(&driver->mapping, destination);
 	}
 }
 
 static void send_whole(void *context, bool whole)
 {
-	core_io_whole(((struct phone_driver *)context)->io, whole);
+	core_io_whole(((struct phone_driver *)context)->base.io, whole);
 }
 
 static void suspect_relays(void *context)
 {
-	relay_detour_suspect(((struct phone_driver *)context)->detour);
+	relay_detour_suspect(((struct phone_driver *)context)->base.detour);
 }
 
 static void note_observed(void *context, const struct endpoint_transport *observed)
@@ -90,20 +82,10 @@ static bool expect_mapping(void *context)
 	return port_mapping_expected(&((struct phone_driver *)context)->mapping);
 }
 
-static void set_deadline(void *context, uint64_t at)
-{
-	struct phone_driver *driver = context;
-
-	if (driver->hidden.hidden != NULL)
-		hidden_way_deadline(&driver->hidden, at);
-	else
-		core_io_deadline(driver->io, at);
-}
-
 static void tell(void *context, const struct phone_event *event)
 {
 	struct phone_driver *driver = context;
-	if (!core_io_closing(driver->io) && driver->event != NULL)
+	if (!core_io_closing(driver->base.io) && driver->event != NULL)
 		driver->event(driver->event_context, event);
 }
 
@@ -112,7 +94,7 @@ static int open_base(void *context, unsigned family)
 	struct phone_driver *driver = context;
 	const struct udp_socket_options options = {.family = (uint8_t)family};
 
-	int number = core_io_open(driver->io, CORE_IO_ANY, &options);
+	int number = core_io_open(driver->base.io, CORE_IO_ANY, &options);
 	if (number >= 0)
 		driver->hops[number] = 0;
 	return number;
@@ -120,7 +102,7 @@ static int open_base(void *context, unsigned family)
 
 static void close_base(void *context, unsigned number)
 {
-	core_io_shut(((struct phone_driver *)context)->io, number);
+	core_io_shut(((struct phone_driver *)context)->base.io, number);
 }
 
 static void set_hops(void *context, unsigned number, unsigned hops)
@@ -149,24 +131,13 @@ static void tell_hosts(struct phone_driver *driver)
 
 // ---- what it is told ----
 
-static void take(void *context, unsigned socket, const struct endpoint_transport *source,
+static void receive(void *context, unsigned socket, const struct endpoint_transport *source,
 	const uint8_t *data, size_t size)
 {
 	const struct phone_driver *driver = context;
 
 	phone_receive(driver->phone, socket, source, data, size,
 		driver->bursting ? driver->burst_at : phone_driver_now());
-}
-
-static void receive(void *context, unsigned socket, const struct endpoint_transport *source,
-	const uint8_t *data, size_t size)
-{
-	struct phone_driver *driver = context;
-
-	if (driver->hidden.hidden != NULL)
-		hidden_way_receive(&driver->hidden, source, data, size);
-	else
-		take(driver, socket, source, data, size);
 }
 
 static void burst(void *context, bool begins)
@@ -184,12 +155,7 @@ static void burst(void *context, bool begins)
 
 static uint64_t tick(void *context)
 {
-	struct phone_driver *driver = context;
-
-	if (driver->hidden.hidden == NULL)
-		return phone_tick(driver->phone, phone_driver_now());
-	hidden_way_tick(&driver->hidden);
-	return hidden_way_next(&driver->hidden, phone_tick(driver->phone, phone_driver_now()));
+	return phone_tick(((struct phone_driver *)context)->phone, phone_driver_now());
 }
 
 static void network_changed(void *context)
@@ -208,26 +174,13 @@ static void on_way(void *context, const struct relay_way_news *news)
 {
 	struct phone_driver *driver = context;
 
-	relay_way_keep(&driver->way, news);
-	if (driver->way_told != NULL)
-		driver->way_told(driver->way_context, news);
-	if (news->way == RELAY_WAY_NONE)
-		return;
-	hidden_way_moved(&driver->hidden, &news->relay);
 	phone_relay_moved(
 		driver->phone, &news->relay, news->way == RELAY_WAY_TLS, phone_driver_now());
 }
 
-const struct relay_way_news *phone_driver_way(const struct phone_driver *driver)
+struct driver_base *phone_driver_base(struct phone_driver *driver)
 {
-	return &driver->way;
-}
-
-void phone_driver_on_way(struct phone_driver *driver,
-	void (*told)(void *context, const struct relay_way_news *news), void *context)
-{
-	driver->way_told = told;
-	driver->way_context = context;
+	return &driver->base;
 }
 
 // ---- making and closing ----
@@ -259,14 +212,14 @@ static int open_first(struct phone_driver *driver, bool map)
 			failed = number;
 			continue;
 		}
-		uint16_t port = core_io_port(driver->io, (unsigned)number);
-		driver->hidden.sockets[family == 6] = (unsigned)number;
+		uint16_t port = core_io_port(driver->base.io, (unsigned)number);
+		driver->base.sockets[family == 6] = (unsigned)number;
 		phone_base_up(driver->phone, (unsigned)number, family, port);
 		opened = true;
 		if (family == 4 && map)
 			driver->mapping = (struct port_mapping){
 				.phone = driver->phone,
-				.loop = driver->loop,
+				.loop = core_io_loop(driver->base.io),
 				.base = (unsigned)number,
 				.port = port,
 			};
@@ -289,28 +242,23 @@ int phone_driver_create(struct phone_driver **out, struct uv_loop_s *loop,
 		.base_close = close_base,
 		.hops = set_hops,
 		.event = tell,
-		.deadline = set_deadline,
+		.deadline = driver_base_deadline,
 		.observed = note_observed,
 		.mapping_expected = expect_mapping,
 	};
-	driver->loop = loop;
 	driver->event = event;
 	driver->event_context = context;
 	int result = phone_create(&driver->phone, config, &output);
+	if (result == 0)
+		result = driver_base_open(&driver->base, loop, &calls, on_way);
 	if (result != 0) {
-		free(driver);
-		return result;
-	}
-	driver->io = core_io_create(loop, &calls, driver);
-	if (driver->io == NULL) {
 		phone_free(driver->phone);
 		free(driver);
-		return -ENOMEM;
+		return result;
 	}
 	phone_set_clock(driver->phone, uv_hrtime);
 	phone_set_suspect(driver->phone, suspect_relays);
 	phone_set_whole(driver->phone, send_whole);
-	driver->detour = relay_detour_begin(driver->io, on_way, driver);
 	note_relays(driver, config);
 	result = open_first(driver, !config->relay_only && !config->no_port_mapping);
 	if (result != 0) {
@@ -324,50 +272,27 @@ int phone_driver_create(struct phone_driver **out, struct uv_loop_s *loop,
 
 // ---- circuits ----
 
-const struct hidden *phone_driver_hidden(const struct phone_driver *driver)
-{
-	return driver->hidden.hidden;
-}
-
 int phone_driver_hide(struct phone_driver *driver, const struct hidden_config *config,
 	void (*event)(void *context, enum hidden_event event), void *context)
 {
-	driver->hidden.io = driver->io;
-	driver->hidden.deliver = take;
-	driver->hidden.context = driver;
 	phone_hide(driver->phone);
 	// The peer must not be able to cause a probe among cover traffic. There each incoming cell
 	// answers one of ours, so a block of either direction shows as silence.
 	if (config->cover)
 		phone_set_suspect(driver->phone, NULL);
-	return hidden_way_begin(&driver->hidden, config, event, context);
-}
-
-static void on_closed(void *context)
-{
-	struct phone_driver *driver = context;
-	void (*closed)(void *context) = driver->closed;
-	void *closed_context = driver->closed_context;
-
-	free(driver);
-	if (closed != NULL)
-		closed(closed_context);
+	return driver_base_hide(&driver->base, config, event, context);
 }
 
 static void on_mapping_closed(void *context)
 {
-	core_io_release(((struct phone_driver *)context)->io);
+	core_io_release(((struct phone_driver *)context)->base.io);
 }
 
 void phone_driver_close(struct phone_driver *driver, void (*closed)(void *context), void *context)
 {
-	driver->closed = closed;
-	driver->closed_context = context;
-	hidden_way_end(&driver->hidden);
-	relay_detour_end(driver->detour);
-	core_io_close(driver->io, on_closed);
+	driver_base_close(&driver->base, closed, context);
 	phone_free(driver->phone);
 	driver->phone = NULL;
 	if (port_mapping_close(&driver->mapping, on_mapping_closed, driver))
-		core_io_hold(driver->io);
+		core_io_hold(driver->base.io);
 }

@@ -2,7 +2,7 @@
 // A phone whose relays are reached by UDP or by TLS (io/relay_detour.h).
 #pragma once
 
-#include "endpoint/io/relay_detour.h"
+#include "endpoint/io/driver_base.h"
 #include "endpoint/phone/phone_driver.h"
 
 // Tells the phone that the transport to this relay has changed, so the relay sees a new address.
@@ -11,9 +11,3 @@ void phone_relay_moved(struct phone *phone, const struct endpoint_transport *add
 
 // Sets the function that the phone calls when frames through a relay do not arrive. NULL: none.
 void phone_set_suspect(struct phone *phone, void (*suspect)(void *context));
-
-// Returns the latest transport change. Its relay has family 0 if UDP has always worked.
-const struct relay_way_news *phone_driver_way(const struct phone_driver *driver);
-// Sets a callback for each transport change. It runs before the phone learns of the change.
-void phone_driver_on_way(struct phone_driver *driver,
-	void (*told)(void *context, const struct relay_way_news *news), void *context);

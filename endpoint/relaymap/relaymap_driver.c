@@ -2,19 +2,18 @@
 // See relaymap_driver.h.
 #include "endpoint/relaymap/relaymap_driver.h"
 
+#include "endpoint/io/driver_base.h"
 #include "endpoint/io/family_sockets.h"
 
 #include <errno.h>
 #include <stdlib.h>
 
 struct relaymap_driver {
+	struct driver_base base;
 	struct relaymap *map;
-	struct core_io *io;
 	struct family_sockets sockets;
 	void (*event)(void *context, const struct relaymap_event *event);
 	void *event_context;
-	void (*closed)(void *context);
-	void *closed_context;
 };
 
 uint64_t relaymap_driver_now(void)
@@ -39,13 +38,8 @@ static bool send_datagram(void *context, const struct endpoint_transport *destin
 static void tell(void *context, const struct relaymap_event *event)
 {
 	struct relaymap_driver *driver = context;
-	if (!core_io_closing(driver->io) && driver->event != NULL)
+	if (!core_io_closing(driver->base.io) && driver->event != NULL)
 		driver->event(driver->event_context, event);
-}
-
-static void set_deadline(void *context, uint64_t at)
-{
-	core_io_deadline(((struct relaymap_driver *)context)->io, at);
 }
 
 // ---- what it is told ----
@@ -91,22 +85,19 @@ int relaymap_driver_create(struct relaymap_driver **out, struct uv_loop_s *loop,
 		.context = driver,
 		.send = send_datagram,
 		.event = tell,
-		.deadline = set_deadline,
+		.deadline = driver_base_deadline,
 	};
 	driver->event = event;
 	driver->event_context = context;
 	int result = relaymap_create(&driver->map, config, &output);
+	if (result == 0)
+		result = driver_base_open(&driver->base, loop, &calls, NULL);
 	if (result != 0) {
+		relaymap_free(driver->map);
 		free(driver);
 		return result;
 	}
-	driver->io = core_io_create(loop, &calls, driver);
-	if (driver->io == NULL) {
-		relaymap_free(driver->map);
-		free(driver);
-		return -ENOMEM;
-	}
-	result = family_sockets_open(&driver->sockets, driver->io, true, true);
+	result = family_sockets_open(&driver->sockets, driver->base.io, true, true);
 	if (result != 0) {
 		relaymap_driver_close(driver, NULL, NULL);
 		return result;
@@ -115,23 +106,10 @@ int relaymap_driver_create(struct relaymap_driver **out, struct uv_loop_s *loop,
 	return 0;
 }
 
-static void on_closed(void *context)
-{
-	struct relaymap_driver *driver = context;
-	void (*closed)(void *context) = driver->closed;
-	void *closed_context = driver->closed_context;
-
-	free(driver);
-	if (closed != NULL)
-		closed(closed_context);
-}
-
 void relaymap_driver_close(
 	struct relaymap_driver *driver, void (*closed)(void *context), void *context)
 {
-	driver->closed = closed;
-	driver->closed_context = context;
-	core_io_close(driver->io, on_closed);
+	driver_base_close(&driver->base, closed, context);
 	relaymap_free(driver->map);
 	driver->map = NULL;
 }

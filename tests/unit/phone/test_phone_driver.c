@@ -115,7 +115,8 @@ int __wrap_phone_create(
 
 void __wrap_phone_free(struct phone *it)
 {
-	it->freed = true;
+	if (it != NULL)
+		it->freed = true;
 }
 
 void __wrap_phone_base_up(struct phone *it, unsigned base, unsigned family, uint16_t port)
