@@ -2,6 +2,7 @@
 // Entering and leaving the agent: its life, its clock, its deadline, credentials, and what it
 // shows.
 #include "endpoint/agent/private.h"
+#include "lib/net/number.h"
 
 #include <sodium.h>
 
@@ -171,16 +172,11 @@ void ice_enter(struct agent *agent, uint64_t now)
 		agent->now = now;
 }
 
-static uint64_t earlier(uint64_t a, uint64_t b)
-{
-	return a < b ? a : b;
-}
-
 uint64_t ice_deadline(const struct agent *agent)
 {
-	uint64_t deadline = earlier(ice_check_deadline(agent), ice_gather_deadline(agent));
-	deadline = earlier(deadline, agent->guess_due);
-	return earlier(deadline, ice_nominate_deadline(agent));
+	uint64_t deadline = number_min(ice_check_deadline(agent), ice_gather_deadline(agent));
+	deadline = number_min(deadline, agent->guess_due);
+	return number_min(deadline, ice_nominate_deadline(agent));
 }
 
 void ice_leave(struct agent *agent)

@@ -11,6 +11,7 @@
 #include "endpoint/phone/burst.h"
 #include "endpoint/transfer.h"
 #include "lib/crypto/blake3.h"
+#include "lib/file/file.h"
 
 #include <sodium.h>
 
@@ -240,7 +241,7 @@ static void data(
 		file->size = 0;
 	}
 	if (result == 0)
-		result = inbox_write(&file->file, event->data, event->size);
+		result = file_write(file->file.fd, event->data, event->size);
 	file->size += event->size;
 	if (result == 0)
 		return;

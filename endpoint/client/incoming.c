@@ -4,6 +4,7 @@
 
 #include "endpoint/client/admission.h"
 #include "endpoint/client/arrival.h"
+#include "lib/file/file.h"
 
 #include <sodium.h>
 
@@ -45,7 +46,7 @@ static bool write_bytes(void *context, const uint8_t *data, size_t size)
 		in->text_size += size;
 		return true;
 	}
-	int result = inbox_write(&in->file, data, size);
+	int result = file_write(in->file.fd, data, size);
 	if (result != 0)
 		operation_warn(in->relay->session->op,
 			REASON(FOLDER_UNWRITABLE, in->relay->session->op->settings.directory,

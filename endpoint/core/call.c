@@ -173,15 +173,15 @@ uint64_t core_calls_deadline(const struct endpoint *e)
 		const struct call *call = e->calls[i];
 		if (call == NULL || call->state == CALL_DEAD)
 			continue;
-		at = core_earlier(at, core_earlier(call->request.due, call->give_up_at));
+		at = number_min(at, number_min(call->request.due, call->give_up_at));
 		if (call->state == CALL_WAITING)
-			at = core_earlier(at, call->rest_until);
+			at = number_min(at, call->rest_until);
 		if (call->state != CALL_OPEN)
 			continue;
-		at = core_earlier(at, core_earlier(call->keepalive_at, call->alive_until));
-		at = core_earlier(at, core_earlier(call->keepalive.due, call->check.due));
+		at = number_min(at, number_min(call->keepalive_at, call->alive_until));
+		at = number_min(at, number_min(call->keepalive.due, call->check.due));
 		if (call->setup != NULL)
-			at = core_earlier(at, call->setup->wipe_at);
+			at = number_min(at, call->setup->wipe_at);
 	}
 	return at;
 }

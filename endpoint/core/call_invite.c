@@ -245,7 +245,7 @@ void core_invite_refused(struct endpoint *e, struct call *call, const struct nat
 	struct lease *lease = core_lease_of_address(e, call->setup->address);
 	switch (m->reason) {
 	case NATIVE_REFUSED_BUSY:
-		wait = core_earlier(m->detail, BUSY_LONGEST_MS);
+		wait = number_min(m->detail, BUSY_LONGEST_MS);
 		break;
 	case NATIVE_REFUSED_TICKET: // too old; the next INVITE brings another
 		break;

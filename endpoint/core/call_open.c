@@ -262,7 +262,7 @@ void core_open_refused(struct endpoint *e, struct call *call, const struct nativ
 		core_call_end(e, call, ENDPOINT_END_REFUSED, m->reason, m->detail);
 		return;
 	}
-	uint64_t wait = busy ? core_earlier(m->detail, BUSY_LONGEST_MS) : 1000;
+	uint64_t wait = busy ? number_min(m->detail, BUSY_LONGEST_MS) : 1000;
 	core_request_clear(&call->request);
 	call->state = CALL_WAITING;
 	call->rest_until = e->now.monotonic_ms + core_jitter(e, wait + 8);

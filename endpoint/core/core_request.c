@@ -26,7 +26,7 @@ void core_request_sent(struct endpoint *endpoint, struct request *request, unsig
 		request->tries++;
 	request->sent_at = endpoint->now.monotonic_ms;
 	request->due =
-		endpoint->now.monotonic_ms + core_jitter(endpoint, core_earlier(wait, longest_ms));
+		endpoint->now.monotonic_ms + core_jitter(endpoint, number_min(wait, longest_ms));
 }
 
 bool core_request_challenged(struct endpoint *endpoint, struct request *request)

@@ -145,11 +145,11 @@ void core_enter(struct endpoint *e, struct endpoint_time now)
 uint64_t endpoint_deadline(const struct endpoint *endpoint)
 {
 	uint64_t at = core_path_deadline(endpoint);
-	at = core_earlier(at, core_leases_deadline(endpoint));
-	at = core_earlier(at, core_epochs_deadline(endpoint));
-	at = core_earlier(at, core_calls_deadline(endpoint));
-	at = core_earlier(at, core_reaches_deadline(endpoint));
-	return endpoint->withdrawing ? core_earlier(at, endpoint->withdrawn_at) : at;
+	at = number_min(at, core_leases_deadline(endpoint));
+	at = number_min(at, core_epochs_deadline(endpoint));
+	at = number_min(at, core_calls_deadline(endpoint));
+	at = number_min(at, core_reaches_deadline(endpoint));
+	return endpoint->withdrawing ? number_min(at, endpoint->withdrawn_at) : at;
 }
 
 void core_leave(struct endpoint *e)

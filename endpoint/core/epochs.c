@@ -100,6 +100,6 @@ uint64_t core_epochs_deadline(const struct endpoint *e)
 	uint64_t at = e->next_epoch_wanted ? start_of(e, e->epoch + 1) : e->next_epoch_s;
 	if (at <= e->now.wall_s)
 		return e->now.monotonic_ms;
-	uint64_t wait_s = core_earlier(at - e->now.wall_s, 3600);
+	uint64_t wait_s = number_min(at - e->now.wall_s, 3600);
 	return e->now.monotonic_ms + wait_s * 1000;
 }

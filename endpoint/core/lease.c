@@ -279,15 +279,15 @@ uint64_t core_leases_deadline(const struct endpoint *e)
 	for (unsigned i = 0; i < CORE_LEASES_MAX; i++) {
 		const struct lease *lease = &e->leases[i];
 		if (lease->state == LEASE_SOLVING)
-			at = core_earlier(at, e->now.monotonic_ms);
+			at = number_min(at, e->now.monotonic_ms);
 		else if (lease->state == LEASE_ASKING)
-			at = core_earlier(at, lease->request.due);
+			at = number_min(at, lease->request.due);
 		else if (lease->state == LEASE_LEAVING)
-			at = core_earlier(at, core_earlier(lease->request.due, lease->rest_until));
+			at = number_min(at, number_min(lease->request.due, lease->rest_until));
 		else if (lease->state == LEASE_HELD)
-			at = core_earlier(at, core_earlier(lease->renew_at, lease->held_until));
+			at = number_min(at, number_min(lease->renew_at, lease->held_until));
 		else if (lease->state == LEASE_RESTING)
-			at = core_earlier(at, lease->rest_until);
+			at = number_min(at, lease->rest_until);
 	}
 	return at;
 }

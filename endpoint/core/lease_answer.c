@@ -127,7 +127,7 @@ void core_lease_refuse(struct endpoint *e, struct lease *lease, enum endpoint_re
 
 static void refused_epoch(struct endpoint *e, struct lease *lease, uint32_t detail)
 {
-	uint64_t rest_ms = core_earlier(CLOCK_WAIT_MS, (uint64_t)e->config.epoch_seconds * 125);
+	uint64_t rest_ms = number_min(CLOCK_WAIT_MS, (uint64_t)e->config.epoch_seconds * 125);
 	int32_t ahead = (int32_t)(lease->epoch - e->epoch);
 
 	lease->held = false;
@@ -164,7 +164,7 @@ bool core_lease_refused(struct endpoint *e, const struct native_refused *m)
 		return true;
 	case NATIVE_REFUSED_BUSY:
 		core_lease_refuse(e, lease, ENDPOINT_REFUSED_BUSY, m->detail,
-			core_earlier(m->detail < 100 ? 100 : m->detail, BUSY_LONGEST_MS));
+			number_min(m->detail < 100 ? 100 : m->detail, BUSY_LONGEST_MS));
 		return true;
 	case NATIVE_REFUSED_DEVICES: // a place may become free at any moment
 		core_lease_refuse(e, lease, ENDPOINT_REFUSED_DEVICES, m->detail, PLACE_WAIT_MS);

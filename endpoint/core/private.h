@@ -36,6 +36,7 @@
 #include "lib/crypto/blinding.h"
 #include "lib/wire/native.h"
 #include "lib/wire/room.h"
+#include "lib/net/number.h"
 
 enum {
 	CORE_LEASES_MAX = 4,
@@ -386,11 +387,6 @@ uint64_t core_jitter(struct endpoint *e, uint64_t ms);
 void core_count(struct endpoint *e, enum endpoint_counter counter);
 void core_withdrawn_check(struct endpoint *e);
 void core_receive_control(struct endpoint *e, const uint8_t *data, size_t size);
-
-static inline uint64_t core_earlier(uint64_t a, uint64_t b)
-{
-	return a < b ? a : b;
-}
 
 static inline bool core_due(const struct endpoint *e, uint64_t at)
 {

@@ -129,7 +129,7 @@ uint64_t core_reaches_deadline(const struct endpoint *e)
 {
 	uint64_t at = ENDPOINT_NEVER;
 	for (unsigned i = 0; i < CORE_REACHES_MAX; i++)
-		at = core_earlier(at, e->reaches[i].request.due);
+		at = number_min(at, e->reaches[i].request.due);
 	return at;
 }
 

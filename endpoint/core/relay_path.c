@@ -98,7 +98,7 @@ bool core_path_is_own(const struct endpoint *e, const uint8_t relay_key[static N
 void core_path_measure(struct endpoint *e, const struct request *request)
 {
 	if (request->tries == 1) // else it is not known which one was answered (Karn)
-		e->path.round_trip_ms = (unsigned)core_earlier(
+		e->path.round_trip_ms = (unsigned)number_min(
 			UINT32_MAX, e->now.monotonic_ms - request->sent_at + 1);
 }
 
@@ -116,7 +116,7 @@ static void next_round(struct endpoint *e)
 	begin(e);
 	p->rounds++;
 	uint64_t wait =
-		core_earlier(UINT64_C(500) << (p->rounds < 8 ? p->rounds : 8), ROUND_LONGEST_MS);
+		number_min(UINT64_C(500) << (p->rounds < 8 ? p->rounds : 8), ROUND_LONGEST_MS);
 	p->solicit.due += core_jitter(e, wait);
 	core_event(e, &(struct endpoint_event){.type = ENDPOINT_UNREACHABLE});
 }
@@ -179,8 +179,8 @@ void core_path_tick(struct endpoint *e)
 
 uint64_t core_path_deadline(const struct endpoint *e)
 {
-	return core_earlier(
-		e->path.solicit.due, core_earlier(e->path.keepalive.due, e->path.keepalive_at));
+	return number_min(
+		e->path.solicit.due, number_min(e->path.keepalive.due, e->path.keepalive_at));
 }
 
 static void plan_keepalive(struct endpoint *e)

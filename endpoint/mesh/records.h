@@ -10,7 +10,6 @@
 
 enum {
 	HIDDEN_POINTS = 4,
-	HIDDEN_TELLERS = 2, // bits of hidden_relay.told
 };
 
 struct hidden_records {

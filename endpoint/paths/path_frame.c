@@ -1,23 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // See path_frame.h.
 #include "endpoint/paths/path_frame.h"
+#include "lib/net/number.h"
 
 #include <errno.h>
 #include <string.h>
-
-static uint64_t number_read(const uint8_t *in, unsigned bytes)
-{
-	uint64_t value = 0;
-	for (unsigned i = 0; i < bytes; i++)
-		value = value << 8 | in[i];
-	return value;
-}
-
-static void number_write(uint8_t *out, uint64_t value, unsigned bytes)
-{
-	for (unsigned i = 0; i < bytes; i++)
-		out[i] = (uint8_t)(value >> 8 * (bytes - 1 - i));
-}
 
 static int voice_decode(struct frame *frame, const uint8_t *data, size_t size)
 {

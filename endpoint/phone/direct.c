@@ -100,11 +100,6 @@ static void on_event(void *context, const struct agent_event *event)
 	}
 }
 
-static void fill_random(void *context, void *out, size_t size)
-{
-	inside_random(context, out, size);
-}
-
 // ---- into the agent ----
 
 static void add_hosts(struct talk *talk)
@@ -165,7 +160,7 @@ static int make_agent(struct talk *talk)
 		.allow_loopback = phone->config.allow_loopback,
 		.probe_rate = phone->config.probe_rate,
 		.probe_budget = phone->config.probe_budget,
-		.random = fill_random,
+		.random = inside_random,
 		.random_context = phone,
 	};
 	const struct agent_output output = {.context = talk, .send = agent_send, .event = on_event};

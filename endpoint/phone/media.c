@@ -376,12 +376,12 @@ uint64_t media_deadline(const struct talk *talk)
 
 	if (!talk->has_session)
 		return ENDPOINT_NEVER;
-	at = inside_earlier(paths_deadline(&talk->paths, talk->phone->now.monotonic_ms),
+	at = number_min(paths_deadline(&talk->paths, talk->phone->now.monotonic_ms),
 		control_deadline(&talk->control));
-	at = inside_earlier(at, talk->rekey_at);
-	at = inside_earlier(at, levels_deadline(talk));
+	at = number_min(at, talk->rekey_at);
+	at = number_min(at, levels_deadline(talk));
 	if (talk->state == TALK_TALKING)
-		at = inside_earlier(at, talk->heard_at + PHONE_LOST_MS);
+		at = number_min(at, talk->heard_at + PHONE_LOST_MS);
 	return at;
 }
 

@@ -33,8 +33,10 @@ void inside_count(struct phone *phone, enum phone_counter counter)
 	phone->counters[counter]++;
 }
 
-void inside_random(struct phone *phone, void *out, size_t size)
+void inside_random(void *context, void *out, size_t size)
 {
+	const struct phone *phone = context;
+
 	if (phone->config.random != NULL)
 		phone->config.random(phone->config.random_context, out, size);
 	else
@@ -123,8 +125,8 @@ void inside_enter(struct phone *phone, struct endpoint_time now)
 
 uint64_t phone_deadline(const struct phone *phone)
 {
-	uint64_t at = inside_earlier(relays_deadline(phone), talks_deadline(phone));
-	return inside_earlier(at, uplink_deadline(phone));
+	uint64_t at = number_min(relays_deadline(phone), talks_deadline(phone));
+	return number_min(at, uplink_deadline(phone));
 }
 
 void inside_tell_deadline(struct phone *phone)

@@ -41,6 +41,7 @@
 #include "endpoint/phone/talk.h"
 #include "endpoint/phone/token_limit.h"
 #include "lib/crypto/blinding.h"
+#include "lib/net/number.h"
 
 #include <string.h>
 
@@ -196,16 +197,11 @@ void inside_leave(struct phone *phone);
 void inside_tell(struct phone *phone, const struct phone_event *event);
 void inside_tell_deadline(struct phone *phone);
 void inside_count(struct phone *phone, enum phone_counter counter);
-void inside_random(struct phone *phone, void *out, size_t size);
+void inside_random(void *context, void *out, size_t size);
 
 static inline bool inside_due(const struct phone *phone, uint64_t at)
 {
 	return at <= phone->now.monotonic_ms;
-}
-
-static inline uint64_t inside_earlier(uint64_t a, uint64_t b)
-{
-	return a < b ? a : b;
 }
 
 // ---- talk.c ----

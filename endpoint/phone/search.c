@@ -99,11 +99,6 @@ static void on_event(void *context, const struct punch_event *event)
 	waterfall_punch(talk, event);
 }
 
-static void fill_random(void *context, void *out, size_t size)
-{
-	inside_random(context, out, size);
-}
-
 // ---- its life ----
 
 bool search_metered(const struct phone *phone)
@@ -125,7 +120,7 @@ void search_make(struct talk *talk)
 		.rate = phone->config.probe_rate,
 		.relay_ports = DISCOVER_PORTS,
 		.failures = uplink_failures(phone),
-		.random = fill_random,
+		.random = inside_random,
 		.random_context = phone,
 	};
 	const struct punch_output output = {

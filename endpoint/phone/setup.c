@@ -40,14 +40,9 @@ void setup_prologue(uint8_t out[static SETUP_PROLOGUE_SIZE], const uint8_t *call
 	memcpy(out + PHONE_CALL_ID_SIZE, callee_namespace, ENDPOINT_KEY_SIZE);
 }
 
-static void fill_random(void *context, void *out, size_t size)
-{
-	inside_random(context, out, size);
-}
-
 struct handshake_random setup_random(struct phone *phone)
 {
-	return (struct handshake_random){.fill = fill_random, .context = phone};
+	return (struct handshake_random){.fill = inside_random, .context = phone};
 }
 
 void setup_wipe(struct talk *talk)

@@ -225,7 +225,7 @@ static bool budget(struct phone *phone)
 
 	more = (now - phone->offers_at) * OFFERS_A_SECOND / 1000;
 	if (more > 0) {
-		phone->offers = (unsigned)inside_earlier(phone->offers + more, PHONE_OFFERS_BURST);
+		phone->offers = (unsigned)number_min(phone->offers + more, PHONE_OFFERS_BURST);
 		phone->offers_at = now;
 	}
 	if (phone->offers == 0)

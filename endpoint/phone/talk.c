@@ -300,25 +300,25 @@ uint64_t talks_deadline(const struct phone *phone)
 		const struct talk *talk = phone->talks[i];
 		if (talk == NULL || talk->state == TALK_OVER)
 			continue;
-		at = inside_earlier(at, talk->give_up_at);
-		at = inside_earlier(at, media_deadline(talk));
-		at = inside_earlier(at, bulk_deadline(talk));
-		at = inside_earlier(at, talk->second_base_at);
-		at = inside_earlier(at, talk->search_at);
-		at = inside_earlier(at, talk->spare_at);
-		at = inside_earlier(at, talk->itself_at);
-		at = inside_earlier(at, talk->waiting_at);
-		at = inside_earlier(at, talk->fork_at);
-		at = inside_earlier(at, talk->lan.due);
-		at = inside_earlier(at, rivals_deadline(talk));
+		at = number_min(at, talk->give_up_at);
+		at = number_min(at, media_deadline(talk));
+		at = number_min(at, bulk_deadline(talk));
+		at = number_min(at, talk->second_base_at);
+		at = number_min(at, talk->search_at);
+		at = number_min(at, talk->spare_at);
+		at = number_min(at, talk->itself_at);
+		at = number_min(at, talk->waiting_at);
+		at = number_min(at, talk->fork_at);
+		at = number_min(at, talk->lan.due);
+		at = number_min(at, rivals_deadline(talk));
 		if (talk->agent != NULL)
-			at = inside_earlier(at, agent_deadline(talk->agent));
-		at = inside_earlier(at, search_deadline(talk));
+			at = number_min(at, agent_deadline(talk->agent));
+		at = number_min(at, search_deadline(talk));
 		if (talk->setup != NULL)
-			at = inside_earlier(at, talk->setup->due);
+			at = number_min(at, talk->setup->due);
 		for (unsigned j = 0; j < PHONE_LEGS; j++) {
-			at = inside_earlier(at, talk->legs[j].retry_at);
-			at = inside_earlier(at, silence_deadline(&talk->legs[j]));
+			at = number_min(at, talk->legs[j].retry_at);
+			at = number_min(at, silence_deadline(&talk->legs[j]));
 		}
 	}
 	return at;

@@ -60,11 +60,6 @@ static void send(void *context, unsigned socket, const struct endpoint_transport
 		phone->output.send(phone->output.context, (unsigned)base, destination, data, size);
 }
 
-static void fill_random(void *context, void *out, size_t size)
-{
-	inside_random(context, out, size);
-}
-
 static void finish(struct phone *phone)
 {
 	struct uplink *uplink = &phone->uplink;
@@ -85,7 +80,7 @@ void uplink_learn(struct phone *phone)
 	int base = bases_first(phone, 4);
 	struct discover_config config = {
 		.ports = DISCOVER_PORTS,
-		.random = fill_random,
+		.random = inside_random,
 		.random_context = phone,
 	};
 	const struct discover_output output = {.context = phone, .send = send};

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // One router, asked in three ways, from the first question until the last handle is closed.
 #include "endpoint/portmap/private.h"
+#include "lib/net/number.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -42,24 +43,19 @@ static void close_all(struct asking *asking)
 
 // ---- time ----
 
-static uint64_t earlier(uint64_t a, uint64_t b)
-{
-	return a < b ? a : b;
-}
-
 // By the clock of core_io, which stands still while the machine sleeps: so it is looked at the
 // router's again soon after.
 static uint64_t next_deadline(const struct asking *asking)
 {
 	uint64_t now = asking_now(asking), at = pcp_deadline(&asking->pcp.core);
 
-	at = earlier(at, natpmp_way_deadline(asking));
-	at = earlier(at, upnp_way_deadline(asking));
+	at = number_min(at, natpmp_way_deadline(asking));
+	at = number_min(at, upnp_way_deadline(asking));
 	if (asking->giving_back)
-		at = earlier(at, asking->give_up_at);
+		at = number_min(at, asking->give_up_at);
 	if (at == ENDPOINT_NEVER)
 		return ENDPOINT_NEVER;
-	return core_io_now().monotonic_ms + (at > now ? earlier(at - now, LOOK_MS) : 0);
+	return core_io_now().monotonic_ms + (at > now ? number_min(at - now, LOOK_MS) : 0);
 }
 
 void asking_set_timer(struct asking *asking)

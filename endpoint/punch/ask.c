@@ -60,7 +60,7 @@ uint64_t punch_ask_deadline(const struct punch *punch)
 	uint64_t deadline = PUNCH_NEVER;
 	for (unsigned i = 0; i < PUNCH_ASKS; i++)
 		if (punch->asks[i].question != QUESTION_NONE)
-			deadline = punch_earlier(deadline, punch->asks[i].due);
+			deadline = number_min(deadline, punch->asks[i].due);
 	return deadline;
 }
 

@@ -19,6 +19,7 @@
 #include "endpoint/punch/punch.h"
 
 #include "lib/wire/stun.h"
+#include "lib/net/number.h"
 
 #include <string.h>
 
@@ -140,11 +141,6 @@ struct punch {
 	int sockets[PUNCH_SOCKETS_MAX];
 	unsigned socket_count;
 };
-
-static inline uint64_t punch_earlier(uint64_t a, uint64_t b)
-{
-	return a < b ? a : b;
-}
 
 // ---- punch.c ----
 

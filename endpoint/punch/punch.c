@@ -105,7 +105,7 @@ uint64_t punch_tick(struct punch *punch, uint64_t now)
 
 uint64_t punch_deadline(const struct punch *punch)
 {
-	return punch_earlier(punch_ask_deadline(punch), punch_round_deadline(punch));
+	return number_min(punch_ask_deadline(punch), punch_round_deadline(punch));
 }
 
 // ---- what happens ----

@@ -130,8 +130,9 @@ static size_t wanted_words(const struct thing *thing)
 {
 	switch (thing->state) {
 	case HEADING:
-		return thing->heard_size < HEADER ? HEADER
-						  : HEADER + (size_t)get(thing->heard + 2, 2);
+		return thing->heard_size < HEADER
+			       ? HEADER
+			       : HEADER + (size_t)number_read(thing->heard + 2, 2);
 	case OFFERED:
 		return thing->sender ? ANSWER : 0;
 	case TAKING:

@@ -5,6 +5,7 @@
 
 #include "endpoint/quic/streams.h"
 #include "lib/crypto/blake3.h"
+#include "lib/net/number.h"
 
 enum {
 	VERSION_1 = 1,
@@ -59,20 +60,6 @@ struct streams {
 	struct streams_output output;
 	struct thing things[QUIC_STREAMS_MAX];
 };
-
-static inline void put(uint8_t *out, uint64_t number, unsigned size)
-{
-	for (unsigned i = 0; i < size; i++)
-		out[i] = (uint8_t)(number >> 8 * (size - 1 - i));
-}
-
-static inline uint64_t get(const uint8_t *in, unsigned size)
-{
-	uint64_t number = 0;
-	for (unsigned i = 0; i < size; i++)
-		number = number << 8 | in[i];
-	return number;
-}
 
 struct thing *thing_find(struct streams *streams, int64_t id);
 struct thing *thing_add(struct streams *streams, int64_t id, bool sender); // NULL: too many

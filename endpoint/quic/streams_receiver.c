@@ -26,7 +26,7 @@ void streams_answer(struct streams *streams, int64_t id, enum streams_answer ans
 		thing->have = 0;
 		thing_hash_anew(thing);
 	}
-	put(words + 4, thing->have, 8);
+	number_write(words + 4, thing->have, 8);
 	thing_hash(thing, words + 12);
 	bool refused = answer != STREAMS_GO_ON;
 	bool said = quic_write(streams->connection, id, words, ANSWER, refused) == ANSWER;
@@ -63,11 +63,11 @@ void thing_checked(struct streams *streams, struct thing *thing)
 bool thing_headed(struct streams *streams, struct thing *thing)
 {
 	const uint8_t *words = thing->heard;
-	size_t name = (size_t)get(words + 2, 2);
+	size_t name = (size_t)number_read(words + 2, 2);
 	if (words[0] != VERSION_1 || (words[1] != STREAMS_LINE && words[1] != STREAMS_FILE))
 		return false;
 	thing->is.kind = (enum streams_kind)words[1];
-	thing->is.size = get(words + 4, 8);
+	thing->is.size = number_read(words + 4, 8);
 	memcpy(thing->is.id, words + 12, STREAMS_ID_SIZE);
 	memcpy(thing->is.name, words + HEADER, name);
 	if (strlen(thing->is.name) != name)
@@ -83,7 +83,7 @@ bool thing_placed(struct thing *thing)
 {
 	memcpy(thing->message_id, thing->heard + OFFSET, thing->heard_size - OFFSET);
 	thing->heard[0] &= (uint8_t)~HAS_ID;
-	thing->at = get(thing->heard, OFFSET);
+	thing->at = number_read(thing->heard, OFFSET);
 	thing->heard_size = 0;
 	thing->placed = true;
 	if (thing->at == 0)

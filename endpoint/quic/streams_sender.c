@@ -16,8 +16,8 @@ int streams_offer(struct streams *streams, const struct streams_thing *is, int64
 	if (result != 0 || thing == NULL)
 		return result != 0 ? result : -EAGAIN;
 	thing->is = *is;
-	put(words + 2, name, 2);
-	put(words + 4, is->size, 8);
+	number_write(words + 2, name, 2);
+	number_write(words + 4, is->size, 8);
 	memcpy(words + 12, is->id, STREAMS_ID_SIZE);
 	memcpy(words + HEADER, is->name, name);
 	if (quic_write(streams->connection, *id, words, HEADER + name, false) == HEADER + name)
@@ -38,7 +38,7 @@ bool thing_say(struct streams *streams, struct thing *thing)
 
 static void say_offset(struct streams *streams, struct thing *thing)
 {
-	put(thing->said, thing->have, OFFSET);
+	number_write(thing->said, thing->have, OFFSET);
 	thing->said_size = OFFSET;
 	if (thing->says_id) {
 		thing->said[0] |= HAS_ID;
@@ -121,7 +121,7 @@ void thing_answered(struct streams *streams, struct thing *thing, const uint8_t 
 	}
 	thing->says_id =
 		(words[1] & TAKES_ID) != 0 && !sodium_is_zero(thing->message_id, STREAMS_ID_SIZE);
-	thing->have = get(words + 4, 8);
+	thing->have = number_read(words + 4, 8);
 	memcpy(thing->have_hash, words + 12, BLAKE3_HASH_LENGTH);
 	if (thing->have > thing->is.size)
 		thing->have = 0;

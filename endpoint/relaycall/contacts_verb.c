@@ -23,13 +23,6 @@ static int columns(const char *text)
 	return count;
 }
 
-static bool print_json(void *context, const struct br_event *item)
-{
-	(void)context;
-	output_json(output_fields(item));
-	return true;
-}
-
 static bool measure(void *context, const struct br_event *item)
 {
 	struct contacts_run *c = context;
@@ -56,7 +49,7 @@ static int list(struct contacts_run *c)
 {
 	const bool json = c->run.options->json;
 
-	if (br_contacts(c->run.br, json ? print_json : measure, c) != BR_OK)
+	if (br_contacts(c->run.br, json ? output_item : measure, c) != BR_OK)
 		return RELAYCALL_FAILED;
 	if (c->widest == 0 && !json)
 		relaycall_fail(0, "no contacts yet: add one with relaycall contacts add NAME CARD");
@@ -72,7 +65,7 @@ static bool print_name(void *context, const struct br_event *item)
 
 static int list_blocked(struct contacts_run *c)
 {
-	return br_blocks(c->run.br, c->run.options->json ? print_json : print_name, NULL);
+	return br_blocks(c->run.br, c->run.options->json ? output_item : print_name, NULL);
 }
 
 static void print_relays(const struct endpoint_contact *card)
@@ -112,7 +105,7 @@ static bool print_contact(void *context, const struct br_event *item)
 static int show(struct contacts_run *c)
 {
 	const int code = br_contact(
-		c->run.br, c->name, c->run.options->json ? print_json : print_contact, NULL);
+		c->run.br, c->name, c->run.options->json ? output_item : print_contact, NULL);
 
 	return code == BR_OK ? RELAYCALL_OK : RELAYCALL_FAILED;
 }

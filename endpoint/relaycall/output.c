@@ -91,3 +91,10 @@ void output_json(struct json_t *object)
 	fputc('\n', stdout);
 	fflush(stdout);
 }
+
+bool output_item(void *context, const struct br_event *item)
+{
+	(void)context;
+	output_json(output_fields(item));
+	return true;
+}

@@ -16,3 +16,5 @@ void output_line(const char *format, ...) __attribute__((format(printf, 1, 2)));
 void output_status(const char *text, bool stays);
 // Ends the status line. The other functions and relaycall_fail do that themselves.
 void output_end_status(void);
+// Prints an event as JSON. It is a br_event_fn.
+bool output_item(void *context, const struct br_event *item);

@@ -7,13 +7,6 @@
 #include <stdio.h>
 #include <string.h>
 
-static bool print_json(void *context, const struct br_event *item)
-{
-	(void)context;
-	output_json(output_fields(item));
-	return true;
-}
-
 static bool print_line(void *context, const struct br_event *item)
 {
 	const char *kind = br_event_text(item, "kind");
@@ -52,7 +45,7 @@ int relaycall_sent(const struct relaycall_options *options)
 	bool any = false;
 
 	if (code == BR_OK)
-		code = br_outbox(run.br, options->json ? print_json : print_line, &any);
+		code = br_outbox(run.br, options->json ? output_item : print_line, &any);
 	if (code == BR_OK && !any && !options->json)
 		puts("no letter was sent");
 	br_close(run.br);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Entering and leaving the relay map: its life, its clock, its deadline, and what it shows.
 #include "endpoint/relaymap/private.h"
+#include "lib/net/number.h"
 
 #include <sodium.h>
 
@@ -54,11 +55,6 @@ uint64_t map_around(struct relaymap *map, uint64_t after)
 
 // ---- entering and leaving ----
 
-static uint64_t earliest(uint64_t a, uint64_t b)
-{
-	return a < b ? a : b;
-}
-
 void map_enter(struct relaymap *map, uint64_t now)
 {
 	if (map->depth++ == 0)
@@ -76,8 +72,8 @@ uint64_t map_leave(struct relaymap *map)
 	map_measure_tick(map);
 	map_ask_tick(map);
 	map_choose(map);
-	uint64_t deadline = earliest(earliest(expiry, map_measure_deadline(map)),
-		earliest(map_ask_deadline(map), map_choose_deadline(map)));
+	uint64_t deadline = number_min(number_min(expiry, map_measure_deadline(map)),
+		number_min(map_ask_deadline(map), map_choose_deadline(map)));
 	map->depth--;
 	if (deadline != map->deadline) {
 		map->deadline = deadline;

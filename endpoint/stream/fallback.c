@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // See fallback.h.
 #include "endpoint/stream/fallback.h"
+#include "lib/net/number.h"
 
 enum {
 	DOUBT_MS = 1000,  // of silence: UDP is probed
@@ -20,11 +21,6 @@ enum {
 };
 
 #define NEVER UINT64_MAX
-
-static uint64_t earlier(uint64_t a, uint64_t b)
-{
-	return a < b ? a : b;
-}
 
 static uint32_t doubled(uint32_t wait, uint32_t most)
 {
@@ -50,7 +46,7 @@ static void rest(struct fallback *f)
 static void doubt(struct fallback *f, uint64_t now, uint64_t open_at)
 {
 	f->state = FALLBACK_SILENT;
-	f->asked_at = earlier(f->asked_at, now);
+	f->asked_at = number_min(f->asked_at, now);
 	f->probe_at = now;
 	f->wait = PROBE_MS;
 	f->open_at = open_at;
@@ -90,7 +86,7 @@ bool fallback_suspect(struct fallback *f, uint64_t now)
 	if (now >= f->sent_at + DOUBT_MS)
 		return false;
 	if (f->state == FALLBACK_UDP)
-		doubt(f, now, earlier(f->asked_at, now) + SILENT_MS);
+		doubt(f, now, number_min(f->asked_at, now) + SILENT_MS);
 	return true;
 }
 
@@ -130,7 +126,7 @@ void fallback_ended(struct fallback *f, uint64_t now)
 	if (f->state == FALLBACK_STREAM)
 		doubt(f, now, 0);
 	f->failures++;
-	f->open_at = now + earlier((uint64_t)AGAIN_MS << times, AGAIN_LONGEST_MS);
+	f->open_at = now + number_min((uint64_t)AGAIN_MS << times, AGAIN_LONGEST_MS);
 }
 
 void fallback_network_changed(struct fallback *f, bool lost, uint64_t now)
@@ -149,7 +145,7 @@ void fallback_network_changed(struct fallback *f, bool lost, uint64_t now)
 	f->waiting = false;
 	f->probe_at = now;
 	if (f->state == FALLBACK_SILENT && !f->opening)
-		f->open_at = earlier(f->open_at, now + DOUBT_MS);
+		f->open_at = number_min(f->open_at, now + DOUBT_MS);
 }
 
 // ---- time ----
@@ -208,8 +204,9 @@ unsigned fallback_take(struct fallback *f)
 uint64_t fallback_deadline(const struct fallback *f)
 {
 	if (f->state == FALLBACK_UDP)
-		return earlier(f->asked_at == NEVER ? NEVER : f->asked_at + DOUBT_MS, f->shut_at);
-	return earlier(earlier(f->probe_at, f->open_at), f->sent_at + IDLE_MS);
+		return number_min(
+			f->asked_at == NEVER ? NEVER : f->asked_at + DOUBT_MS, f->shut_at);
+	return number_min(number_min(f->probe_at, f->open_at), f->sent_at + IDLE_MS);
 }
 
 bool fallback_idle(const struct fallback *f, uint64_t now)

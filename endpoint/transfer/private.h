@@ -26,6 +26,7 @@
 #include "endpoint/quality/bucket.h"
 #include "endpoint/transfer.h"
 #include "lib/crypto/blake3.h"
+#include "lib/net/number.h"
 
 enum {
 	TRANSFER_CHUNK = 1190,
@@ -82,7 +83,6 @@ struct transfer_receiver {
 	uint64_t acknowledge_at;
 	unsigned unacknowledged;
 	struct blake3 hash;
-	bool has_hash;
 	uint8_t expected[TRANSFER_HASH_SIZE];
 	uint8_t (*chunk)[TRANSFER_CHUNK]; // what has overtaken something, index modulo the window
 	bool there[TRANSFER_WINDOW];
@@ -156,18 +156,4 @@ static inline size_t transfer_piece_size(size_t chunk_size, unsigned which)
 	const size_t before = (size_t)which * TRANSFER_PIECE;
 	const size_t left = before < chunk_size ? chunk_size - before : 0;
 	return left < TRANSFER_PIECE ? left : TRANSFER_PIECE;
-}
-
-static inline void transfer_put(uint8_t *out, uint64_t number, unsigned size)
-{
-	for (unsigned i = 0; i < size; i++)
-		out[i] = (uint8_t)(number >> (8 * (size - 1 - i)));
-}
-
-static inline uint64_t transfer_get(const uint8_t *in, unsigned size)
-{
-	uint64_t number = 0;
-	for (unsigned i = 0; i < size; i++)
-		number = number << 8 | in[i];
-	return number;
 }

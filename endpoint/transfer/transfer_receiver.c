@@ -39,8 +39,8 @@ static void acknowledge(struct transfer_receiver *r)
 {
 	uint8_t frame[TRANSFER_ACK_SIZE] = {TRANSFER_FRAME_ACK};
 
-	transfer_put(frame + 1, r->next, 4);
-	transfer_put(frame + 5, r->latest, 4);
+	number_write(frame + 1, r->next, 4);
+	number_write(frame + 5, r->latest, 4);
 	for (unsigned i = 0; i < TRANSFER_WINDOW; i++)
 		if (r->there[(r->next + i) % TRANSFER_WINDOW])
 			frame[9 + i / 8] |= (uint8_t)(1 << i % 8);
@@ -115,7 +115,7 @@ static void chunk_came(struct transfer_receiver *r, uint32_t index, uint64_t now
 static void receive_data(
 	struct transfer_receiver *r, const uint8_t *data, size_t size, uint64_t now_ms)
 {
-	const uint32_t index = (uint32_t)transfer_get(data + 1, 4);
+	const uint32_t index = (uint32_t)number_read(data + 1, 4);
 	const unsigned each =
 		(data[0] == TRANSFER_FRAME_NARROW ? TRANSFER_NARROW : TRANSFER_CHUNK) - r->margin;
 
@@ -136,7 +136,7 @@ static void receive_data(
 static void receive_piece(
 	struct transfer_receiver *r, const uint8_t *data, size_t size, uint64_t now_ms)
 {
-	const uint32_t index = (uint32_t)transfer_get(data + 1, 4), at = index % TRANSFER_WINDOW;
+	const uint32_t index = (uint32_t)number_read(data + 1, 4), at = index % TRANSFER_WINDOW;
 	const unsigned which = data[5];
 
 	if (r->each <= TRANSFER_NARROW || index >= r->chunks)
@@ -161,7 +161,7 @@ static void receive_finish(struct transfer_receiver *r, const uint8_t *data)
 {
 	uint8_t hash[TRANSFER_HASH_SIZE];
 
-	if (transfer_get(data + 1, 4) != r->chunks || transfer_get(data + 5, 8) != r->size)
+	if (number_read(data + 1, 4) != r->chunks || number_read(data + 5, 8) != r->size)
 		return;
 	if (r->next != r->chunks) { // cannot be, unless our memory was not what it had seen
 		acknowledge(r);

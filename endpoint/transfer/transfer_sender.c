@@ -53,7 +53,7 @@ static void send_pieces(
 	uint8_t frame[TRANSFER_PIECE_HEADER + TRANSFER_PIECE] = {TRANSFER_FRAME_PIECE};
 	size_t part;
 
-	transfer_put(frame + 1, index, 4);
+	number_write(frame + 1, index, 4);
 	for (uint8_t which = 0; (part = transfer_piece_size(size, which)) > 0; which++) {
 		frame[5] = which;
 		memcpy(frame + TRANSFER_PIECE_HEADER, chunk + (size_t)which * TRANSFER_PIECE, part);
@@ -68,7 +68,7 @@ static bool send_chunk(struct transfer_sender *s, uint32_t index, uint64_t now_m
 	size_t size = transfer_chunk_size(s->size, index, s->each);
 
 	frame[0] = s->each > TRANSFER_NARROW ? TRANSFER_FRAME_DATA : TRANSFER_FRAME_NARROW;
-	transfer_put(frame + 1, index, 4);
+	number_write(frame + 1, index, 4);
 	if (!s->output.read(s->output.context, (uint64_t)index * s->each,
 		    frame + TRANSFER_DATA_HEADER, size)) {
 		s->state = ENDPOINT_TRANSFER_UNREAD;
@@ -99,8 +99,8 @@ static bool send_chunk(struct transfer_sender *s, uint32_t index, uint64_t now_m
 static void send_finish(struct transfer_sender *s)
 {
 	uint8_t frame[TRANSFER_FINISH_SIZE] = {TRANSFER_FRAME_FINISH};
-	transfer_put(frame + 1, s->chunks, 4);
-	transfer_put(frame + 5, s->size, 8);
+	number_write(frame + 1, s->chunks, 4);
+	number_write(frame + 5, s->size, 8);
 	blake3_finish(&s->hash, frame + 13, TRANSFER_HASH_SIZE);
 	s->output.send(s->output.context, frame, sizeof(frame));
 }
@@ -206,8 +206,8 @@ static void tell_bucket(struct transfer_sender *s, uint32_t latest, uint32_t nex
 
 static void receive_ack(struct transfer_sender *s, const uint8_t *data, uint64_t now_ms)
 {
-	uint32_t next = (uint32_t)transfer_get(data + 1, 4);
-	uint32_t latest = (uint32_t)transfer_get(data + 5, 4), newest = 0;
+	uint32_t next = (uint32_t)number_read(data + 1, 4);
+	uint32_t latest = (uint32_t)number_read(data + 5, 4), newest = 0;
 	const uint8_t *bits = data + 9;
 
 	if (next > s->next || latest >= s->next)

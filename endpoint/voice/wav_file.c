@@ -5,6 +5,7 @@
 #include "endpoint/voice/shortened.h"
 #include "endpoint/voice/wav.h"
 #include "endpoint/voice/wav_samples.h"
+#include "lib/file/file.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -223,22 +224,6 @@ size_t wav_reader_read(struct wav_reader *reader, int16_t *out, size_t count)
 
 // ---- writing ----
 
-static int write_all(int fd, const void *data, size_t size)
-{
-	const uint8_t *at = data;
-
-	while (size > 0) {
-		ssize_t done = write(fd, at, size);
-		if (done < 0 && errno == EINTR)
-			continue;
-		if (done <= 0)
-			return done < 0 ? -errno : -EIO;
-		at += done;
-		size -= (size_t)done;
-	}
-	return 0;
-}
-
 // Makes the header say what is written.
 static int tell(struct wav_writer *writer)
 {
@@ -269,7 +254,7 @@ int wav_writer_open(struct wav_writer **out, const char *path, char error[static
 	}
 	writer->seekable = lseek(writer->fd, 0, SEEK_CUR) == 0;
 	wav_header_write(header, writer->seekable ? 0 : UINT64_MAX);
-	code = write_all(writer->fd, header, sizeof(header));
+	code = file_write(writer->fd, header, sizeof(header));
 	if (code != 0) {
 		fail(error, path, strerror(-code), code);
 		close(writer->fd);
@@ -294,7 +279,7 @@ int wav_writer_write(struct wav_writer *writer, const int16_t *pcm, size_t count
 			bytes[i * 2] = (uint8_t)pcm[i];
 			bytes[i * 2 + 1] = (uint8_t)((uint16_t)pcm[i] >> 8);
 		}
-		writer->error = write_all(writer->fd, bytes, part * SAMPLE_SIZE);
+		writer->error = file_write(writer->fd, bytes, part * SAMPLE_SIZE);
 		pcm += part;
 		count -= part;
 		if (writer->error != 0)

@@ -60,18 +60,27 @@ bool file_read_at(int fd, uint64_t offset, uint8_t *out, size_t size)
 	return true;
 }
 
+int file_write(int fd, const void *data, size_t size)
+{
+	const uint8_t *at = data;
+
+	while (size > 0) {
+		ssize_t done = write(fd, at, size);
+		if (done < 0 && errno == EINTR)
+			continue;
+		if (done <= 0)
+			return done < 0 ? -errno : -EIO;
+		at += done;
+		size -= (size_t)done;
+	}
+	return 0;
+}
+
 static int write_all(int fd, const char *data, size_t size, mode_t mode)
 {
-	while (size > 0) {
-		ssize_t put = write(fd, data, size);
-		if (put < 0 && errno == EINTR)
-			continue;
-		if (put < 0)
-			return -errno;
-		data += put;
-		size -= (size_t)put;
-	}
-	return fchmod(fd, mode) == 0 && fsync(fd) == 0 ? 0 : -errno;
+	const int result = file_write(fd, data, size);
+
+	return result != 0 || (fchmod(fd, mode) == 0 && fsync(fd) == 0) ? result : -errno;
 }
 
 static int open_folder(const char *path, int flags)

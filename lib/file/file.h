@@ -12,6 +12,8 @@
 int file_read(const char *path, void *out, size_t room, size_t *size);
 // Reads `size` bytes of an open file from offset on. False: it is shorter, or cannot be read.
 bool file_read_at(int fd, uint64_t offset, uint8_t *out, size_t size);
+// Writes all bytes to an open file. Returns 0 or a negative errno.
+int file_write(int fd, const void *data, size_t size);
 // Replaces a file, or makes it, with these bytes and the mode: whole and on the disk, or not at
 // all. Follows symbolic links, which stay.
 int file_replace(const char *path, const void *data, size_t size, mode_t mode);

@@ -201,20 +201,6 @@ int inbox_resume(struct inbox *inbox, const char *directory, const char *name, u
 	return result;
 }
 
-int inbox_write(struct inbox *inbox, const uint8_t *data, size_t size)
-{
-	while (size > 0) {
-		ssize_t put = write(inbox->fd, data, size);
-		if (put < 0 && errno == EINTR)
-			continue;
-		if (put <= 0)
-			return put < 0 ? -errno : -EIO;
-		data += put;
-		size -= (size_t)put;
-	}
-	return 0;
-}
-
 // ---- its own name ----
 
 // -EEXIST: the name is taken. Other errors: not this way.

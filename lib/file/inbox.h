@@ -28,8 +28,6 @@ int inbox_open(struct inbox *inbox, const char *directory, const char *name, uin
 // has. Sets *have to the bytes already received. -EBUSY: another program receives it.
 int inbox_resume(struct inbox *inbox, const char *directory, const char *name, uint64_t size,
 	const char *id, uint64_t *have);
-// Appends to the partial file. Returns 0 or a negative errno.
-int inbox_write(struct inbox *inbox, const uint8_t *data, size_t size);
 // Gives the file its final name, numbered if that is taken, and sets inbox->path. Returns 0 or a
 // negative errno.
 int inbox_keep(struct inbox *inbox);
