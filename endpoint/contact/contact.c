@@ -149,6 +149,15 @@ static uint8_t version_of(const struct endpoint_contact *contact)
 	return app_tag(contact->peer.namespace_id) != 0 ? VERSION_APP : VERSION_2;
 }
 
+static bool decode(const char *card, uint8_t bytes[static BYTES_MAX], size_t *size)
+{
+	// Schemes are compared without case (RFC 3986 section 3.1). The decoder refuses what is not
+	// of the alphabet, padding, and bits that belong to no byte.
+	return strncasecmp(card, ENDPOINT_CONTACT_SCHEME, SCHEME_SIZE) == 0 &&
+	       base64_decode_public(
+		       card + SCHEME_SIZE, strlen(card + SCHEME_SIZE), bytes, BYTES_MAX, size);
+}
+
 int contact_parse_stored(const char *text, struct endpoint_contact *out)
 {
 	uint8_t bytes[BYTES_MAX], check[BLAKE3_HASH_LENGTH];
@@ -156,13 +165,9 @@ int contact_parse_stored(const char *text, struct endpoint_contact *out)
 	size_t size;
 
 	memset(out, 0, sizeof(*out));
-	// Schemes are compared without case (RFC 3986 section 3.1).
-	if (!without_marks(text, card) ||
-		strncasecmp(card, ENDPOINT_CONTACT_SCHEME, SCHEME_SIZE) != 0)
-		return -EINVAL;
-	// Refuses what is not of the alphabet, padding, and bits that belong to no byte.
-	if (!base64_decode_public(
-		    card + SCHEME_SIZE, strlen(card + SCHEME_SIZE), bytes, sizeof(bytes), &size) ||
+	// Most cards have no marks, and looking for them takes as long as decoding.
+	if (!(decode(text, bytes, &size) ||
+		    (without_marks(text, card) && decode(card, bytes, &size))) ||
 		size <= 1 + CHECK_SIZE)
 		return -EINVAL;
 	size -= CHECK_SIZE;

@@ -27,13 +27,23 @@ bool base64_decode_public(const char *text, size_t length, uint8_t *out, size_t 
 		['0'] = 53, 54, 55, 56, 57, 58, 59, 60, 61, 62, ['-'] = 63, ['_'] = 64,
 	};
 	// clang-format on
+	const uint8_t *in = (const uint8_t *)text;
 	unsigned bits = 0, count = 0;
 
 	*size = length / 4 * 3 + length % 4 * 3 / 4;
 	if (length % 4 == 1 || *size > room)
 		return false;
+	for (; length >= 4; length -= 4, in += 4) {
+		const unsigned group = (values[in[0]] - 1u) << 18 | (values[in[1]] - 1u) << 12 |
+				       (values[in[2]] - 1u) << 6 | (values[in[3]] - 1u);
+		if (group >> 24 != 0) // a foreign character sets all high bits
+			return false;
+		*out++ = (uint8_t)(group >> 16);
+		*out++ = (uint8_t)(group >> 8);
+		*out++ = (uint8_t)group;
+	}
 	for (size_t i = 0; i < length; i++) {
-		const unsigned value = values[(unsigned char)text[i]];
+		const unsigned value = values[in[i]];
 		if (value == 0)
 			return false;
 		bits = bits << 6 | (value - 1);
