@@ -100,6 +100,7 @@ void br_close(struct br *br)
 			client_stop(op);
 	(void)br_wait(br, 0, -1);
 	link_end_idle(br);
+	connections_clear(&br->connections);
 	br->depth++;
 	host_destroy(br->base.host);
 	for (size_t i = 0; i < CLIENT_OPERATIONS_MAX; i++)

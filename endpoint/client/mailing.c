@@ -106,12 +106,14 @@ static void end_post(struct mailing *g)
 	if (!g->leaving || g->sealed || g->name_job != NULL || g->mail == NULL ||
 		mail_is_posting(g->mail))
 		return;
-	if (mail_file_read(&g->file) == 0) {
+	if (mail_posted(g->mail) != 0) {
+		outcome = MAIL_STORED;
+	} else if (mail_file_read(&g->file) == 0) {
 		const bool recorded = mail_post_is_recorded(g->mail, &g->file.state);
 		if (mail_file_close(&g->file) == 0 && !recorded)
 			return;
 	}
-	if (mail_file_open(&g->file) == 0) {
+	if (outcome != MAIL_STORED && mail_file_open(&g->file) == 0) {
 		outcome = mail_post_end(g->mail, &g->file.state);
 		if (mail_file_close(&g->file) != 0)
 			outcome = MAIL_UNSURE;
@@ -169,7 +171,7 @@ void mailing_next(struct mailing *g)
 	do
 		g->plan.at = mail_plan_next(&g->plan);
 	while (g->plan.at < g->plan.count && g->leaving &&
-		g->sealed == (mailing_visit(g)->place == MAIL_CONTACT));
+		(g->sealed == (mailing_visit(g)->place == MAIL_CONTACT) || visit_is_needless(g)));
 	begin_visit(g);
 }
 

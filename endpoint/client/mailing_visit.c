@@ -6,17 +6,19 @@
 #include "endpoint/client/private.h"
 #include "endpoint/client/purse.h"
 #include "endpoint/client/hiding.h"
+#include "endpoint/contact/contact_address.h"
 
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
 
 enum {
-	LEAST_MS = 1000,   // for a visit, after earlier ones have used up the time-out
-	DOUBTED_MS = 4000, // for a relay that the mesh has found silent
+	LEAST_MS = 1000,      // for a visit, after earlier ones have used up the time-out
+	PUBLISHED_MS = 60000, // until a letter checks our prekeys again
+	DOUBTED_MS = 4000,    // for a relay that the mesh has found silent
 };
 
-static void go_on(struct mailing *g);
+static void go_on(struct mailing *g, const struct https_answer *answer);
 
 static bool is_forwarded(const struct mailing *g)
 {
@@ -39,12 +41,53 @@ static void settle(struct mailing *g)
 	g->plan.is_settled[mailing_visit(g)->its] = true;
 }
 
+// ---- what outlasts a visit ----
+
+// Returns the subject of the visit's connection, or NULL if no other visit may share it.
+static const uint8_t *subject_of(const struct mailing *g)
+{
+	static const uint8_t own_mailbox[MAIL_KEY_SIZE];
+
+	if (g->name_job == NULL && mailing_visit(g)->place == MAIL_OWN)
+		return own_mailbox;
+	if (g->name_job != NULL || mailing_visit(g)->place != MAIL_CONTACT || g->plan.is_hidden)
+		return NULL;
+	return is_forwarded(g) ? its_relay(g)->key : g->plan.to.identity_key;
+}
+
+static void keep_for_later(struct mailing *g)
+{
+	struct br *br = g->op->br;
+
+	if (g->leaving && g->waking.goal == WAKING_RENEW &&
+		mailing_visit(g)->place == MAIL_OWN_KEYS)
+		br->published[mailing_visit(g)->own] = (struct client_published){
+			*mail_plan_relay(&g->plan), host_now_ms() + PUBLISHED_MS};
+	if (subject_of(g) == NULL || is_forwarded(g) != (g->forward != NULL))
+		return;
+	connections_keep(&br->connections, g->connection);
+	g->connection = NULL;
+}
+
+bool visit_is_needless(const struct mailing *g)
+{
+	const struct client_published *last = &g->op->br->published[mailing_visit(g)->own];
+
+	return mailing_visit(g)->place == MAIL_OWN_KEYS && host_now_ms() < last->until_ms &&
+	       contact_relay_equals(&last->relay, mail_plan_relay(&g->plan));
+}
+
+static struct mailing *user_of(const struct kept_https *connection)
+{
+	return connection->user;
+}
+
 // ---- failures ----
 
 static void on_retry(void *context)
 {
 	const struct mailing *g = context;
-	https_again(g->https);
+	https_again(g->connection->https);
 }
 
 static void retry(
@@ -65,6 +108,7 @@ static void end_visit(struct mailing *g)
 				    mailing_visit(g)->place == MAIL_OWN_CHECKED;
 		if (g->leaving && mail_posted(g->mail) != 0)
 			g->result.code = BR_OK;
+		keep_for_later(g);
 		settle(g);
 		mailing_next(g);
 		return;
@@ -94,14 +138,16 @@ static void give_up_unwritten(struct mailing *g)
 	mailing_give_up(g, BR_ERROR, MAIL_NO_TROUBLE, REASON(MAIL_STATE_UNWRITABLE));
 }
 
-// False: the answer was not kept, so the same request would follow again, and for ever.
-static bool hear(struct mailing *g, const struct https_answer *answer)
+// Opens the state, and gives the core an answer unless that is NULL. Returns false on a failure.
+static bool begin_step(struct mailing *g, const struct https_answer *answer)
 {
 	if (mail_file_open(&g->file) != 0)
 		return false;
-	mail_answer(g->mail, &g->file.state, (uint32_t)time(NULL), answer->status, answer->body,
-		answer->size, !answer->broken);
-	return mail_file_close(&g->file) == 0;
+	mail_set_brief(g->mail, g->yield.talks);
+	if (answer != NULL)
+		mail_answer(g->mail, &g->file.state, (uint32_t)time(NULL), answer->status,
+			answer->body, answer->size, !answer->broken);
+	return true;
 }
 
 // Handles a relay that is not reached. If a relay cannot forward, the next way follows at once.
@@ -124,7 +170,8 @@ static void miss(struct mailing *g, bool may_recover, enum mail_trouble trouble,
 static bool hear_nothing(struct mailing *g)
 {
 	if ((g->forward != NULL && !mail_forward_is_posted(g->forward)) ||
-		hear(g, &(struct https_answer){.broken = true}))
+		(begin_step(g, &(struct https_answer){.broken = true}) &&
+			mail_file_close(&g->file) == 0))
 		return true;
 	give_up_unwritten(g);
 	return false;
@@ -150,7 +197,7 @@ static void fail_forward(struct mailing *g, enum forward_result failure)
 static void on_trouble(void *context, enum https_trouble trouble, const char *text)
 {
 	static const char subject[] = "the relay";
-	struct mailing *g = context;
+	struct mailing *g = user_of(context);
 	const struct plan_visit *visit = mailing_visit(g);
 	char named[REASON_SIZE];
 	if (visit->way != PLAN_OWN) {
@@ -185,13 +232,15 @@ static void on_deadline(void *context)
 
 static void on_again(void *context)
 {
-	go_on(context);
+	go_on(context, NULL);
 }
 
-// Returns the core's next step, or MAIL_NOTHING if the state cannot be written.
-static enum mail_step ask_core(struct mailing *g, struct mail_request *request)
+// Returns the core's next step, or MAIL_NOTHING if the state cannot be written. An answer and the
+// next request share one write.
+static enum mail_step ask_core(
+	struct mailing *g, const struct https_answer *answer, struct mail_request *request)
 {
-	if (mail_file_open(&g->file) != 0)
+	if (!begin_step(g, answer))
 		return MAIL_NOTHING;
 	if (g->forward != NULL)
 		mail_limit_piece(g->mail, mail_forward_piece(g->forward));
@@ -218,12 +267,12 @@ static bool go_on_forwarding(struct mailing *g)
 	return step != MAIL_NOTHING;
 }
 
-static void go_on(struct mailing *g)
+static void go_on(struct mailing *g, const struct https_answer *answer)
 {
 	struct mail_request request;
-	if (g->forward != NULL && go_on_forwarding(g))
+	if (answer == NULL && g->forward != NULL && go_on_forwarding(g))
 		return;
-	const enum mail_step step = ask_core(g, &request);
+	const enum mail_step step = ask_core(g, answer, &request);
 	if (g->mail == NULL) {
 		visit_close(g);
 		visit_start(g);
@@ -275,12 +324,12 @@ static void arrive(struct mailing *g, const uint8_t *node, const uint8_t *relay_
 	g->patience.reached = true;
 	if (mail_trouble(g->mail) == MAIL_NO_TROUBLE)
 		g->result.reached = true;
-	go_on(g);
+	go_on(g, NULL);
 }
 
 static void on_ready(void *context, const uint8_t *node, const uint8_t *relay_key)
 {
-	struct mailing *g = context;
+	struct mailing *g = user_of(context);
 	const struct mail_calls calls = {
 		.token = g->op->settings.tokens != NULL ? purse_take : NULL,
 		.token_context = g->op};
@@ -306,7 +355,7 @@ static void on_ready(void *context, const uint8_t *node, const uint8_t *relay_ke
 	if (kept->is_held || kept->keeps_token)
 		g->credits[mailing_visit(g)->own] = *kept;
 	mail_forward_begin(g->forward, node, relay_key);
-	go_on(g);
+	go_on(g, NULL);
 }
 
 // Opens a forwarded answer. Returns true if it is for the core.
@@ -319,7 +368,7 @@ static bool unseal(struct mailing *g, struct https_answer *answer)
 				  &answer->status, &answer->body, &answer->size);
 	own_wallet(g)->forwarding = g->credits[mailing_visit(g)->own];
 	if (result == FORWARD_GOES_ON)
-		go_on(g);
+		go_on(g, NULL);
 	else if (result == FORWARD_READY)
 		arrive(g, answer->body, its_relay(g)->key);
 	else if (result != FORWARD_ANSWERED)
@@ -329,17 +378,13 @@ static bool unseal(struct mailing *g, struct https_answer *answer)
 
 static void on_answer(void *context, const struct https_answer *answer)
 {
-	struct mailing *g = context;
+	struct mailing *g = user_of(context);
 	struct https_answer whole = *answer;
 	if (g->forward != NULL && !unseal(g, &whole))
 		return;
 	mail_patience_heard(&g->patience, endpoint_driver_now().monotonic_ms);
-	if (!mail_yield_answer(&g->yield, &whole))
-		return;
-	if (hear(g, &whole))
-		go_on(g);
-	else
-		give_up_unwritten(g);
+	if (mail_yield_answer(&g->yield, &whole))
+		go_on(g, &whole);
 }
 
 // ---- beginning and end ----
@@ -386,10 +431,14 @@ void visit_start(struct mailing *g)
 		naming_report_exposure(g);
 	else if (visit->way == PLAN_DIRECT)
 		report_exposure(g);
-	g->https = https_open(g->op->host->loop, &relay, &calls, g);
-	mail_yield_visit(&g->yield, g->https);
-	if (g->https == NULL)
+	g->connection = connections_take(
+		&g->op->br->connections, g->op->host, &relay, subject_of(g), &calls);
+	if (g->connection == NULL) {
 		mailing_give_up(g, BR_ERROR, MAIL_NO_MEMORY, REASON(NO_MEMORY));
+		return;
+	}
+	g->connection->user = g;
+	mail_yield_visit(&g->yield, g->connection->https);
 }
 
 void visit_close(struct mailing *g)
@@ -397,8 +446,8 @@ void visit_close(struct mailing *g)
 	timer_stop(&g->timer);
 	timer_stop(&g->deadline);
 	mail_yield_visit(&g->yield, NULL);
-	https_close(g->https);
+	connections_drop(g->connection);
 	mail_forward_free(g->forward);
-	g->https = NULL;
+	g->connection = NULL;
 	g->forward = NULL;
 }

@@ -10,7 +10,7 @@
 #include "endpoint/client/mail_yield.h"
 #include "endpoint/client/mailing.h"
 #include "endpoint/client/naming.h"
-#include "endpoint/mail/https.h"
+#include "endpoint/engine/connections.h"
 
 struct mailing {
 	struct operation *op;
@@ -31,11 +31,11 @@ struct mailing {
 	bool leaving;        // something for a contact; else our own letters
 	size_t next_contact; // in the book: those before it have had their receipts
 	struct mail_plan plan;
-	uint64_t until_ms;            // for reaching a relay of the contact; 0: no limit
-	struct reason unpassed;       // why our relays have not forwarded
-	bool at_own;                  // the visit talks to a relay of ours
-	struct mail_forward *forward; // of the visit; NULL: it is not forwarded
-	struct https *https;          // of the visit
+	uint64_t until_ms;             // for reaching a relay of the contact; 0: no limit
+	struct reason unpassed;        // why our relays have not forwarded
+	bool at_own;                   // the visit talks to a relay of ours
+	struct mail_forward *forward;  // of the visit; NULL: it is not forwarded
+	struct kept_https *connection; // of the visit
 	struct mail_yield yield;
 	struct mail_waking waking;
 	struct mail_patience patience;
@@ -78,6 +78,8 @@ void mailing_end_waking(struct mailing *g);
 
 // ---- mailing_visit.c ----
 
+// Returns true if the visit would only leave prekeys where this client has just done so.
+bool visit_is_needless(const struct mailing *g);
 void visit_start(struct mailing *g);
 // Closes the connection, if there is one.
 void visit_close(struct mailing *g);

@@ -5,6 +5,7 @@
 #include "endpoint/client/id_set.h"
 #include "endpoint/client/operation.h"
 #include "endpoint/client/presence.h"
+#include "endpoint/engine/connections.h"
 #include "endpoint/engine/state.h"
 #include "endpoint/io/file_storage.h"
 #include "endpoint/mail/mail_credit.h"
@@ -37,6 +38,11 @@ struct br {
 	unsigned told_count;
 	br_id receiver; // the last br_receive
 	struct mail_wallet wallets[ENDPOINT_CONTACT_RELAYS_MAX];
+	struct connections connections;
+	struct client_published { // an own relay that has our prekeys
+		struct endpoint_contact_relay relay;
+		uint64_t until_ms;
+	} published[ENDPOINT_CONTACT_RELAYS_MAX];
 	struct lending *borrower; // lending.h; NULL: none
 	struct br_storage storage;
 	struct state state;

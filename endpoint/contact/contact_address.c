@@ -105,6 +105,17 @@ static bool same_address(
 		       0;
 }
 
+bool contact_relay_equals(
+	const struct endpoint_contact_relay *a, const struct endpoint_contact_relay *b)
+{
+	bool equals = a->address_count == b->address_count && a->has_key == b->has_key &&
+		      (!a->has_key || memcmp(a->key, b->key, sizeof(a->key)) == 0);
+
+	for (size_t i = 0; equals && i < a->address_count; i++)
+		equals = same_address(&a->addresses[i], &b->addresses[i]);
+	return equals;
+}
+
 bool contact_relay_has_address(
 	const struct endpoint_contact_relay *relay, const struct endpoint_contact_address *address)
 {

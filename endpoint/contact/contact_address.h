@@ -7,3 +7,6 @@
 // Returns true if the relay has this address or name, with this port.
 bool contact_relay_has_address(
 	const struct endpoint_contact_relay *relay, const struct endpoint_contact_address *address);
+// Returns true if both have the same key, or none, and the same list of addresses.
+bool contact_relay_equals(
+	const struct endpoint_contact_relay *a, const struct endpoint_contact_relay *b);

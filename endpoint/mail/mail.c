@@ -42,6 +42,7 @@ void mail_random(struct mail *m, void *out, size_t size)
 int mail_ask(struct mail_request *request, const char *method, const char *path, struct mail *m,
 	size_t size)
 {
+	m->kept_size = 0; // the relay still has those letters
 	request->method = method;
 	snprintf(request->path, sizeof(request->path), "%s", path);
 	request->header[0] = 0;
@@ -163,14 +164,16 @@ static enum mail_step next_step(
 {
 	if (m->trouble != MAIL_NO_TROUBLE)
 		return MAIL_FAILED;
-	for (const struct mail_work *const *work = m->works; *work != NULL; work++) {
-		m->current = *work;
+	for (const struct mail_work *const *work = m->works; *work != NULL;) {
+		m->current = *work++;
 		int step = m->current->next(m, state, request);
 		if (step == MAIL_ASK_FOR_CREDIT) {
 			m->current = &buying;
 			step = buying.next(m, state, request);
 		}
-		if (step != MAIL_NOTHING)
+		if (step == MAIL_RESTART)
+			work = m->works;
+		else if (step != MAIL_NOTHING)
 			return (enum mail_step)step;
 	}
 	m->trouble = m->late_trouble;
@@ -285,6 +288,7 @@ void mail_visit(struct mail *m, const uint8_t node[static SERVICES_NODE_SIZE],
 	m->unanswered = 0;
 	m->aged = m->pulled = m->chunk_announced = false;
 	m->from = m->last = 0;
+	m->kept_size = 0;
 	m->flooded_epoch = 0;
 	mail_pairs_end(m);
 	m->has_skipped = false;
@@ -395,6 +399,11 @@ uint64_t mail_progress(const struct mail *m)
 void mail_wait(struct mail *m, uint8_t seconds)
 {
 	m->wait_s = seconds;
+}
+
+void mail_set_brief(struct mail *m, bool is_brief)
+{
+	m->is_brief = is_brief;
 }
 
 void mail_limit_piece(struct mail *m, uint32_t bytes)

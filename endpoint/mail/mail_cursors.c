@@ -26,6 +26,8 @@ bool mail_cursors_add_page(struct mail_state *state, const struct mail_state *pa
 {
 	for (uint32_t i = 0; i < page->sent_count; i++) {
 		const struct mail_sent *sent = &page->sents[i];
+		if (sent->state == MAIL_RECEIVED) // no search or receipt needs it
+			continue;
 		struct mail_cursor *cursor = mail_cursors_find(state, &sent->to);
 		if (cursor == NULL) {
 			cursor = mail_add_cursor(state);

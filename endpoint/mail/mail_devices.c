@@ -189,7 +189,7 @@ static int devices_next(struct mail *m, struct mail_state *state, struct mail_re
 	m->person = s.best;
 	m->devices_visited++;
 	m->skips_device = false;
-	return MAIL_AGAIN;
+	return MAIL_RESTART;
 }
 
 const struct mail_work mail_work_devices = {.next = devices_next};
@@ -227,8 +227,7 @@ static void roster_answer(struct mail *m, struct mail_state *state, unsigned sta
 
 	if (status == 0 || !whole)
 		return;
-	const bool opens = status == 200 &&
-			   mail_open_bundle(m, m->namespace_id, &m->own_card, body, size, &taken);
+	const bool opens = status == 200 && mail_open_bundle(m, &m->own_card, body, size, &taken);
 	struct mail_roster *roster =
 		mail_note_roster(m, state, &m->own_card, opens ? &taken : NULL);
 	if (roster == NULL)

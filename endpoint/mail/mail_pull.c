@@ -14,6 +14,7 @@ static const char path[] = "/v1/letters/pull";
 
 enum {
 	MOST = 64,       // letters of an answer: at most 1 MiB
+	BRIEF = 4,       // letters that a step opens beside a call
 	LOOK_BACK = 168, // epochs; with the last ones in one request
 };
 
@@ -171,10 +172,59 @@ static int ask(struct mail *m, const struct services_pull *wanted, struct mail_r
 	return mail_ask(request, "POST", path, m, size);
 }
 
+static int compare(const void *a, const void *b)
+{
+	const struct services_pulled_letter *first = a, *second = b;
+	return (first->number > second->number) - (first->number < second->number);
+}
+
+// Sorts the letters, because the first one of a thread must come first, whichever queue it is in.
+static bool parse(const uint8_t *body, size_t size, struct services_pulled *out)
+{
+	if (size > MAIL_BODY_MAX || services_pulled_parse(body, size, out) != 0)
+		return false;
+	qsort(out->letters, out->count, sizeof(out->letters[0]), compare);
+	return true;
+}
+
+// Opens the letters of the kept answer, or the next few of them.
+static void open_kept(struct mail *m, struct mail_state *state)
+{
+	const size_t size = m->kept_size;
+	struct services_pulled pulled;
+
+	m->kept_size = 0;
+	if (!parse(m->body, size, &pulled))
+		return;
+	for (unsigned i = 0; m->opened < pulled.count; i++) {
+		if (m->is_brief && i == BRIEF) {
+			m->kept_size = size;
+			return;
+		}
+		const struct services_pulled_letter *letter = &pulled.letters[m->opened++];
+		const uint32_t epoch = m->from + letter->queue;
+		if (epoch > m->to_epoch || letter->number <= seen_of(m, state, epoch))
+			continue; // another program of ours was faster
+		if (!mail_open_letter(m, state, letter)) {
+			m->pulled = true; // later again
+			return;
+		}
+		if (!set_seen(m, state, epoch, letter->number) ||
+			!count_backlog(m, state, epoch, letter->size, pulled.more)) {
+			mail_fail(m, MAIL_NO_MEMORY);
+			return;
+		}
+	}
+}
+
 static int pull_next(struct mail *m, struct mail_state *state, struct mail_request *request)
 {
 	if (m->pulled)
 		return MAIL_NOTHING;
+	if (m->kept_size > 0) {
+		open_kept(m, state);
+		return MAIL_AGAIN;
+	}
 	if (m->last == 0)
 		begin(m, state);
 	struct services_pull pull = {.cookie = m->credit.cookie, .most = MOST};
@@ -198,24 +248,16 @@ static int pull_next(struct mail *m, struct mail_state *state, struct mail_reque
 	return ask(m, &pull, request);
 }
 
-static int compare(const void *a, const void *b)
-{
-	const struct services_pulled_letter *first = a, *second = b;
-	return (first->number > second->number) - (first->number < second->number);
-}
-
-// The first letter of a thread comes before the next ones, whichever queue they are in.
 static void pull_answer(struct mail *m, struct mail_state *state, unsigned status,
 	const uint8_t *body, size_t size, bool whole)
 {
 	struct services_pulled pulled;
 
-	if (status != 200 || !whole || services_pulled_parse(body, size, &pulled) != 0) {
+	if (status != 200 || !whole || !parse(body, size, &pulled)) {
 		if (status != 0)
 			mail_fail(m, MAIL_UNKNOWN);
 		return;
 	}
-	qsort(pulled.letters, pulled.count, sizeof(pulled.letters[0]), compare);
 	if (m->pairs.queues != NULL) {
 		take_pairs(m, state, &pulled);
 		return;
@@ -236,21 +278,11 @@ static void pull_answer(struct mail *m, struct mail_state *state, unsigned statu
 		m->checks_prekeys = true;
 		return;
 	}
-	for (uint16_t i = 0; i < pulled.count; i++) {
-		const struct services_pulled_letter *letter = &pulled.letters[i];
-		const uint32_t epoch = m->from + letter->queue;
-		if (epoch > m->to_epoch || letter->number <= seen_of(m, state, epoch))
-			continue; // another program of ours was faster
-		if (!mail_open_letter(m, state, letter)) {
-			m->pulled = true; // later again
-			return;
-		}
-		if (!set_seen(m, state, epoch, letter->number) ||
-			!count_backlog(m, state, epoch, letter->size, pulled.more)) {
-			mail_fail(m, MAIL_NO_MEMORY);
-			return;
-		}
-	}
+	memcpy(m->body, body, size);
+	m->kept_size = size;
+	m->opened = 0;
+	if (!m->is_brief)
+		open_kept(m, state);
 }
 
 const struct mail_work mail_work_pull = {.next = pull_next, .answer = pull_answer};

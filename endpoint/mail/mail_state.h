@@ -170,7 +170,7 @@ struct mail_seen {
 
 enum mail_search { MAIL_SEARCH_QUEUED, MAIL_SEARCH_DUE, MAIL_SEARCH_OPEN, MAIL_SEARCHES };
 
-// The pages that hold messages for one person.
+// The pages that hold unconfirmed messages for one person.
 struct mail_cursor {
 	struct mail_person to;
 	uint32_t first, last;

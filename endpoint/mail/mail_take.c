@@ -7,34 +7,30 @@
 int mail_ask_bundle(struct mail *m, const uint8_t *namespace_id, const struct mail_person *owner,
 	struct mail_request *request)
 {
-	struct bundle_month month;
-
 	if (!m->credit.is_held)
 		return MAIL_ASK_FOR_CREDIT;
-	if (bundle_month_make(
-		    &month, namespace_id, owner->delivery, services_month(mail_epoch(m))) != 0)
+	if (bundle_month_make(&m->taken_month, namespace_id, owner->delivery,
+		    services_month(mail_epoch(m))) != 0)
 		return mail_fail(m, MAIL_BAD_KEYS);
-	const struct services_take take = {.credit = m->credit.bytes, .address = month.address};
+	const struct services_take take = {
+		.credit = m->credit.bytes, .address = m->taken_month.address};
 	m->taking = true;
 	return mail_ask(request, "POST", "/v1/prekeys/take", m,
 		services_take_build(m->body, MAIL_BODY_MAX, &take));
 }
 
-bool mail_open_bundle(const struct mail *m, const uint8_t *namespace_id,
-	const struct mail_person *owner, const uint8_t *body, size_t size, struct mail_taken *out)
+bool mail_open_bundle(const struct mail *m, const struct mail_person *owner, const uint8_t *body,
+	size_t size, struct mail_taken *out)
 {
-	struct bundle_month month;
 	struct services_taken taken;
 
-	if (services_taken_parse(body, size, &taken) != 0 ||
-		bundle_month_make(
-			&month, namespace_id, owner->delivery, services_month(mail_epoch(m))) != 0)
+	if (services_taken_parse(body, size, &taken) != 0)
 		return false;
 	out->version = taken.version;
 	out->has_item = taken.item != NULL;
-	return bundle_open(&out->bundle, taken.bundle, &month, owner->identity) == 0 &&
-	       (!out->has_item ||
-		       bundle_item_open(&out->item, taken.item, &month, owner->identity) == 0);
+	return bundle_open(&out->bundle, taken.bundle, &m->taken_month, owner->identity) == 0 &&
+	       (!out->has_item || bundle_item_open(&out->item, taken.item, &m->taken_month,
+					  owner->identity) == 0);
 }
 
 static struct mail_writer *find_writer(const struct mail *m, struct mail_state *state)
@@ -93,8 +89,7 @@ enum mail_trouble mail_take_bundle(struct mail *m, struct mail_state *state, con
 {
 	const struct bundle *bundle = &out->bundle;
 
-	if (!mail_open_bundle(m, m->to.peer.namespace_id, &m->person, body, size, out) ||
-		is_stale(m, state, bundle))
+	if (!mail_open_bundle(m, &m->person, body, size, out) || is_stale(m, state, bundle))
 		return MAIL_BAD_KEYS;
 	if (m->now > (uint64_t)bundle->time + MAIL_KEY_LIFE)
 		return MAIL_OLD_KEYS;

@@ -12,6 +12,7 @@
 
 enum {
 	MAIL_ASK_FOR_CREDIT = 100, // a work's answer to mail.c: nothing can be done without
+	MAIL_RESTART,              // a work's answer to mail.c: the first work has its turn again
 	MAIL_BODY_MAX = SERVICES_CHUNK_MAX,
 	MAIL_HASHED = 1 << 20, // bytes of a file that are read and hashed at a time
 	MAIL_RECEIPTS = 128,   // in one letter of 4,032 bytes
@@ -88,6 +89,7 @@ struct mail {
 	enum mail_trouble late_trouble; // reported when all works are done
 	uint32_t busy;
 	unsigned hops; // of mail_set_hops
+	bool is_brief; // of mail_set_brief
 
 	// ---- what is posted ----
 	uint8_t kind; // 0: nothing, or it is sealed
@@ -98,12 +100,13 @@ struct mail {
 	uint8_t id[MAIL_ID_SIZE];    // of the message
 	uint32_t page;               // its record is in no earlier page
 	uint32_t posted;
-	bool taking;                    // the last request was for the contact's keys
-	uint32_t used_item;             // the last one-time item that a letter was sealed with
-	uint8_t leaving[MAIL_ID_SIZE];  // else the letter in it
-	uint32_t leaving_epoch;         // of its address
-	bool is_diverted;               // it goes to the pair queue
-	uint8_t flooded[MAIL_KEY_SIZE]; // the device whose queue this visit has found flooded
+	bool taking;                     // the last request was for the contact's keys
+	struct bundle_month taken_month; // of those keys
+	uint32_t used_item;              // the last one-time item that a letter was sealed with
+	uint8_t leaving[MAIL_ID_SIZE];   // else the letter in it
+	uint32_t leaving_epoch;          // of its address
+	bool is_diverted;                // it goes to the pair queue
+	uint8_t flooded[MAIL_KEY_SIZE];  // the device whose queue this visit has found flooded
 	uint32_t flooded_epoch;
 	unsigned resends_left; // in this visit
 	struct mail_postage postage;
@@ -121,6 +124,8 @@ struct mail {
 	bool pulled, looks_back, has_waited;
 	uint32_t from, to_epoch, last; // the range that is asked for, and the last epoch
 	struct mail_pairs pairs;
+	size_t kept_size; // of a pull's answer in `body` that has unopened letters; 0: none
+	uint16_t opened;  // of its letters
 	unsigned unreadable;
 	uint8_t wait_s; // of mail_wait
 
@@ -142,7 +147,7 @@ struct mail {
 };
 
 struct mail_work {
-	// MAIL_NOTHING, MAIL_ASK, MAIL_AGAIN, MAIL_FAILED, MAIL_ASK_FOR_CREDIT.
+	// MAIL_NOTHING, MAIL_ASK, MAIL_AGAIN, MAIL_FAILED, MAIL_ASK_FOR_CREDIT, MAIL_RESTART.
 	int (*next)(struct mail *m, struct mail_state *state, struct mail_request *request);
 	// status is 0 or 200 to 299, or 404 or 409; for the download of a chunk also 416.
 	void (*answer)(struct mail *m, struct mail_state *state, unsigned status,
@@ -197,8 +202,8 @@ struct mail_taken {
 int mail_ask_bundle(struct mail *m, const uint8_t *namespace_id, const struct mail_person *owner,
 	struct mail_request *request);
 // Opens the answer. Returns false if the prekeys are not the owner's.
-bool mail_open_bundle(const struct mail *m, const uint8_t *namespace_id,
-	const struct mail_person *owner, const uint8_t *body, size_t size, struct mail_taken *out);
+bool mail_open_bundle(const struct mail *m, const struct mail_person *owner, const uint8_t *body,
+	size_t size, struct mail_taken *out);
 // Opens the answer for m->person, refuses an outdated bundle, and notes its time and its devices.
 enum mail_trouble mail_take_bundle(struct mail *m, struct mail_state *state, const uint8_t *body,
 	size_t size, struct mail_taken *out);

@@ -44,8 +44,9 @@ build/wasm/obj/%.o: %.c $(wasm_sources)/done scripts/make/npm.mk
 	$(call show,WASM,$<)$(folder)$(WASM_CC) -std=gnu17 -Wall -Wno-bitwise-instead-of-logical $(werror) -I. -include endpoint/web/wasm/error_numbers.h \
 		-D_GNU_SOURCE -MMD -MP -c -o $@ $<
 
-# The stack comes first, so that an overflow traps.
-build/wasm/blindrelay.wasm: $(wasm_c:%.c=build/wasm/obj/%.o) build/wasm/libraries/done
+# The stack comes first, so that an overflow traps. seal.wasm is a benchmark's baseline.
+build/wasm/seal.wasm: build/wasm/obj/tests/interop/seal_peer.o
+build/wasm/blindrelay.wasm build/wasm/seal.wasm: $(wasm_c:%.c=build/wasm/obj/%.o) build/wasm/libraries/done
 	$(call show,LD)$(CLANG) --target=wasm32-wasi -mexec-model=reactor -o $@ $(filter %.o,$^) build/wasm/libraries/*.o \
 		-Wl,--strip-all,--fatal-warnings,--stack-first,-z,stack-size=1048576,--error-limit=0 $(wasm_exports:%=-Wl,--export=%)
 

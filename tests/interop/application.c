@@ -8,8 +8,38 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 static bool takes = true, heard;
+
+// Intervals between captured frames since the last command "frames". A frame is late if the next
+// one is already due.
+enum { LATE_US = 40000 };
+static struct frames {
+	unsigned count, late;
+	long wall_us, cpu_us, longest_us, busiest_us;
+} frames;
+
+static long lap_us(clockid_t clock, long *last, long *most)
+{
+	struct timespec now;
+
+	clock_gettime(clock, &now);
+	const long now_us = now.tv_sec * 1000000 + now.tv_nsec / 1000;
+	const long lap = *last != 0 ? now_us - *last : 0;
+	*last = now_us;
+	*most = lap > *most ? lap : *most;
+	return lap;
+}
+
+static int report_frames(void)
+{
+	printf("{\"event\":\"frames\",\"count\":%u,\"late\":%u,\"longest_us\":%ld,\"busiest_us\":%"
+	       "ld}\n",
+		frames.count, frames.late, frames.longest_us, frames.busiest_us);
+	frames = (struct frames){0};
+	return BR_OK;
+}
 
 static bool on_event(void *context, const struct br_event *event)
 {
@@ -25,6 +55,9 @@ static bool on_event(void *context, const struct br_event *event)
 static bool capture(void *context, br_id call, int16_t *frame, bool sent)
 {
 	(void)context, (void)call, (void)sent;
+	frames.count++;
+	frames.late += lap_us(CLOCK_MONOTONIC, &frames.wall_us, &frames.longest_us) >= LATE_US;
+	(void)lap_us(CLOCK_THREAD_CPUTIME_ID, &frames.cpu_us, &frames.busiest_us);
 	for (int i = 0; i < BR_FRAME_SAMPLES; i++)
 		frame[i] = (int16_t)(i % 96 * 200 - 9600);
 	return true;
@@ -51,6 +84,8 @@ static int obey(struct br *br, char *line)
 
 	if (strcmp(verb, "add") == 0)
 		return br_contact_add(br, first, rest);
+	if (strcmp(verb, "frames") == 0)
+		return report_frames();
 	if (strcmp(verb, "terse") == 0)
 		return br_reasons(br, reword, br);
 	if (strcmp(verb, "set") == 0)

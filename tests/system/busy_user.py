@@ -30,8 +30,7 @@ class BusyUser(Person):
         self.identify("--app", APP, *pairs.relay(1).options(), *pairs.relay(2).options("--second-relay"))
         self.run("mail", "--timeout", "60")
         self.run("name", "claim", name, "--timeout", "60")
-        for _ in range(1, DEVICES):
-            self.add_device()
+        self.devices = [self.add_device() for _ in range(1, DEVICES)]
         self.set_contacts(CONTACTS)
         self.fill("sent", SENT)
 

@@ -345,6 +345,16 @@ class Destinations(Capture):
         return {str(ipaddress.ip_address(one)) for one in found}
 
 
+class Connections(Capture):
+    """Captures the HTTPS connections that a host opens."""
+
+    def __init__(self, name):
+        super().__init__(name, "dst port 443 and tcp[tcpflags] = tcp-syn")
+
+    def count(self):
+        return len({packet[16:22] for _, packet in self.packets()})
+
+
 def echo(number=1, port=0, family=4):
     """A socket in the core on one of 250 addresses that nobody else has: the rest of the Internet."""
     return lab.udp("core", f"11.0.8.{number}" if family == 4 else f"2a00:b10c:8::{number:x}", port)

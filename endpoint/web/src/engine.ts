@@ -10,6 +10,8 @@ import {BlindrelayError, type SendOptions} from "./types.js";
 import {sleep} from "./waiting.js";
 import {type Argument, Wasm} from "./wasm.js";
 
+const STEPS_MAX = 8; // of the client's loop in one turn
+
 export interface Begin extends SendOptions {
   onDevice?: (fields: Fields) => void;
   /** The operation has no end of its own, so its notices do not wait for one. */
@@ -31,7 +33,7 @@ export class Engine {
   /** Runs when a message waits in the inbox. */
   onInbox = () => {};
   private readonly operations = new Map<number, Operation>();
-  private readonly requests = new Map<number, AbortController>();
+  private readonly requests = new Map<number, AbortController>(); // and connections
   private wasm!: Wasm;
   private br = 0;
   private idAt = 0;
@@ -81,6 +83,9 @@ export class Engine {
       if (done.waitMs > 0) this.timer = setTimeout(() => this.post(), done.waitMs);
       else this.post(); // a browser delays the timers of a hidden tab
     }
+    queueMicrotask(() => { // an idle connection must not keep Node running
+      if (this.operations.size === 0) (this.timer as {unref?(): void} | undefined)?.unref?.();
+    });
     if (done.result instanceof BlindrelayError) throw done.result;
     return done.result;
   }
@@ -140,7 +145,9 @@ export class Engine {
       if (!(error instanceof BlindrelayError)) throw error;
       result = error;
     }
-    return {result, waitMs: this.wasm.call("br_process", this.br), effects: this.effects.splice(0)};
+    let waitMs = 0;
+    for (let i = 0; i < STEPS_MAX && waitMs === 0; i++) waitMs = this.wasm.call("br_process", this.br);
+    return {result, waitMs, effects: this.effects.splice(0)};
   }
 
   private onEvent(type: EventType, id: number, fields: Fields, description: string): void {
@@ -218,9 +225,11 @@ export class Engine {
       file_size: file => this.files.get(file)?.size ?? 0,
       file_copy: (file, writes, offset, data, size) => this.files.copy(file, writes !== 0, offset, bytes(data, size)),
       file_drop: file => this.files.drop(file),
-      request: (handle, delayMs, method, place, path, header, body, size, tlsKey) => {
+      request: (connection, handle, delayMs, method, place, path, header, body, size, tlsKey) => {
         const [name, value] = text(header).split(": ");
+        if (!this.requests.has(connection)) this.requests.set(connection, new AbortController());
         this.request(handle, delayMs, `https://${text(place)}${text(path)}`, {
+          connection: this.requests.get(connection)!.signal,
           method: text(method),
           headers: name ? {[name]: value} : {},
           body: size ? bytes(body, size).slice() : undefined,

@@ -33,7 +33,7 @@ export function open(options: Options = {}): Promise<Client> {
   return Client.open({
     module: async () => compiled ??= await compile(),
     store: openFolder,
-    request: pinnedHttps(),
+    request: pinnedHttps,
     random: out => void randomFillSync(out),
     gcm,
     file: (data, name) => new NodeFile([data], name) as unknown as File,

@@ -8,6 +8,7 @@ import type {HttpAnswer, HttpRequest} from "./platform.js";
 
 const IDLE_MS = 20_000; // the relay closes a connection after 30 s
 const keys = new WeakMap<TLSSocket, Buffer>();
+const agents = new WeakMap<AbortSignal, Agent>();
 
 function keyOf(socket: TLSSocket): Buffer {
   const key = keys.get(socket) ?? createHash("sha256")
@@ -16,14 +17,19 @@ function keyOf(socket: TLSSocket): Buffer {
   return key;
 }
 
-/** Returns a function for requests. Each client has its own, so that two identities share no connection. */
-export function pinnedHttps(): (request: HttpRequest) => Promise<HttpAnswer> {
-  const agent = new Agent({
+function agentOf(connection: AbortSignal): Agent {
+  const agent = agents.get(connection) ?? new Agent({
     keepAlive: true, timeout: IDLE_MS, maxCachedSessions: 0,
     rejectUnauthorized: false, minVersion: "TLSv1.3", ALPNProtocols: ["http/1.1"],
   });
-  return ({url, method, headers, body, tlsKey, signal}) => new Promise((resolve, reject) => {
-    const outgoing = request(url, {agent, method, headers, signal}).on("error", reject);
+  connection.onabort = () => agent.destroy();
+  agents.set(connection, agent);
+  return agent;
+}
+
+export function pinnedHttps({url, method, headers, body, tlsKey, signal, connection}: HttpRequest): Promise<HttpAnswer> {
+  return new Promise((resolve, reject) => {
+    const outgoing = request(url, {agent: agentOf(connection), method, headers, signal}).on("error", reject);
     // Node holds the head back until end() is called.
     const send = (socket: TLSSocket) => {
       try {

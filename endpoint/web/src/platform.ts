@@ -10,6 +10,8 @@ export interface HttpRequest {
   /** The SHA-256 of the only TLS key to accept. */
   tlsKey?: Uint8Array;
   signal: AbortSignal;
+  /** Only requests with the same signal may share a socket, and its abort closes that. A browser cannot follow this. */
+  connection: AbortSignal;
 }
 
 export interface HttpAnswer {

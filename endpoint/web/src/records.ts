@@ -10,6 +10,9 @@ const UNCACHED = "message-";
 /** Returns the name of the record with the file of a message in the inbox. */
 export const fileRecord = (number: number) => `${UNCACHED}${number}.file`;
 
+/** Only running clients compare this record, so it need not survive a power cut. */
+export const REVISION = "revision";
+
 export class Records {
   private readonly queue = new Queue();
   private readonly cache = new Map<string, Uint8Array>();
@@ -94,7 +97,7 @@ export class Records {
   }
 
   private async load(): Promise<void> {
-    const revision = new TextDecoder().decode(await this.store.read("revision"));
+    const revision = new TextDecoder().decode(await this.store.read(REVISION));
     if (revision === this.revision) return;
     this.cache.clear();
     for (const name of await this.store.list()) {
@@ -108,6 +111,6 @@ export class Records {
   private async save(): Promise<void> {
     if (this.changes.length === 0) return;
     this.revision = `${Date.now()} ${Math.random()}`;
-    await this.store.write([["revision", new TextEncoder().encode(this.revision)], ...this.changes]);
+    await this.store.write([[REVISION, new TextEncoder().encode(this.revision)], ...this.changes]);
   }
 }

@@ -38,9 +38,10 @@ double HOST(file_size)(int file);
 bool HOST(file_copy)(int file, bool writes, double offset, const void *bytes, size_t size);
 void HOST(file_drop)(int file);
 
-// Begins a request, which web_answer ends. tls_key: the only one to accept; NULL: any.
-void HOST(request)(void *handle, unsigned delay_ms, const char *method, const char *place,
-	const char *path, const char *header, const uint8_t *body, size_t size,
+// Begins a request, which web_answer ends. tls_key: the only one to accept; NULL: any. Only
+// requests with the same `connection` share a socket.
+void HOST(request)(void *connection, void *handle, unsigned delay_ms, const char *method,
+	const char *place, const char *path, const char *header, const uint8_t *body, size_t size,
 	const uint8_t *tls_key);
-// Ends a request without web_answer.
+// Ends a request without web_answer, or closes a connection.
 void HOST(cancel)(void *handle);

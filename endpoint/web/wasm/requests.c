@@ -49,7 +49,7 @@ void https_again(struct https *https)
 			continue;
 		attempt->https = https;
 		endpoint_contact_address_format(&to, attempt->place, sizeof(attempt->place));
-		host_request(attempt, https->running++ * APART_MS, "GET", attempt->place,
+		host_request(https, attempt, https->running++ * APART_MS, "GET", attempt->place,
 			"/v1/node", NULL, NULL, 0, NULL);
 	}
 }
@@ -69,7 +69,7 @@ struct https *https_open(struct uv_loop_s *loop, const struct endpoint_contact_r
 
 void https_send(struct https *https, const struct https_request *request)
 {
-	host_request(https->chosen, 0, request->method, https->chosen->place, request->path,
+	host_request(https, https->chosen, 0, request->method, https->chosen->place, request->path,
 		request->header, request->body, request->size, https->check.tls_key);
 }
 
@@ -77,6 +77,7 @@ void https_close(struct https *https)
 {
 	if (https != NULL)
 		cancel(https);
+	host_cancel(https);
 	free(https);
 }
 

@@ -13,6 +13,7 @@ import sys
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import busy_user
 import lab
+import pairs
 import people
 import web_lab
 from busy_user import BusyUser
@@ -20,28 +21,34 @@ from clients import Application
 from lab import check, expect
 from web_lab import Node, bob
 
-IN_ACCESS = 1
+IN_ACCESS, IN_MOVE = 1, 0xc0
 _, BOB = web_lab.enter(busy_user.EASY_NAMES)
-web_lab.person("stranger", "--app", web_lab.APP)
+STRANGER = web_lab.person("stranger", "--app", web_lab.APP)
 ALICE = BusyUser("alice", "a")
 ALICE.run("contacts", "add", "bob", BOB)
 bob("contacts", "add", "alice", ALICE.card)
 
 
 @contextlib.contextmanager
-def watch_reads(path):
-    """Yields a function that tells whether any process has read the file since its last call."""
+def watch(path, kinds):
+    """Yields a function that returns the events of inotify since its last call."""
     libc = ctypes.CDLL(None)
     with open(libc.inotify_init1(os.O_NONBLOCK), "rb", buffering=0) as events:
-        assert libc.inotify_add_watch(events.fileno(), bytes(path), IN_ACCESS) >= 0
-        yield lambda: bool(events.read(4096))
+        assert libc.inotify_add_watch(events.fileno(), bytes(path), kinds) >= 0
+        yield lambda: events.read(1 << 20) or b""
+
+
+def writes_of_state(work):
+    with watch(ALICE.records, IN_MOVE) as events:
+        work()
+        return events().count(b"letters\0")
 
 
 @check("texts, a fetch and a stranger beside a call read no contacts")
 def _():
     people.waits("bob", "listen")
     people.waits("bob", "answer", "--auto", *people.QUIET)
-    with watch_reads(ALICE.records / "contacts") as was_read, Application("alice") as alice:
+    with watch(ALICE.records / "contacts", IN_ACCESS) as was_read, Application("alice") as alice:
         alice.say("set known true", "listen", "calls")
         alice.got("REGISTERED", 4)
         assert was_read()
@@ -53,7 +60,35 @@ def _():
         alice.run(*(f"text bob {i}" for i in range(5)), "letter bob hello", "sync")
         expect("texts", [(event["name"], event["text"]) for event in alice.got("TEXT", 2)], [("bob", "live"), ("bob", "stored")])
         knocking.ends(4)
-        expect("the contacts were read again", was_read(), False)
+        expect("the contacts were read again", was_read(), b"")
+
+
+@check("beside a call, a step opens four letters at most")
+def _():
+    people.waits("bob", "answer", "--auto", *people.QUIET)
+    with Application("alice") as alice, Application("stranger") as stranger:
+        stranger.run(*[f"letter {ALICE.card} {number}" for number in range(32)])
+        alice.say("call bob")
+        alice.got("ANSWERED")
+        steps = writes_of_state(lambda: alice.run("sync"))
+        expect("texts", [event["text"] for event in alice.all("TEXT")], [str(number) for number in range(32)])
+        assert steps >= 32 / 4, f"{steps} steps"
+
+
+@check("a letter takes two writes of a small state, and only those for one recipient share a connection")
+def _():
+    with Application("alice") as alice, Node() as node:
+        node("(a = await open({store: $, timeout: 60}), 0)", ALICE.store)
+        for send in (lambda to, count: alice.run(*[f"letter {to} hello"] * count),
+                     lambda to, count: node("Promise.all($.map(to => a.send(to, 'hello')))", [to] * count)):
+            send("bob", 1)
+            opened = pairs.Connections("a")
+            expect("writes", writes_of_state(lambda: send("bob", 8)), {16, 17})  # one may add a page
+            expect("connections", opened.count(), {0, 1, 2})  # a slow relay causes further ones
+            opened = pairs.Connections("a")
+            send(STRANGER, 1)
+            assert opened.count() > 0, "two recipients have shared a connection"
+    assert (ALICE.records / "letters").stat().st_size < 150_000
 
 
 @check("a block that another process stores applies to the next letter")

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # light
 # needs: build/asan/tests/application
-"""Live texts of one client share a registration, and hidden ones share nothing.
+"""Live texts of one client share a registration, and letters a connection. Hidden ones share nothing.
 
   alice, carol -- relay 1 == mesh of three == relay 2 -- bob
 """
@@ -17,7 +17,7 @@ from clients import Application, Capture, Lab, Person
 from lab import check, expect
 
 REGISTER, CREATE, BR_UNREACHABLE = bytes([4, 1, 3, 0]), bytes([4, 1, 22, 0]), 3
-OWN, FAR, _ = Lab("a=none b=none", relays=3, services=None).relays
+OWN, FAR, _ = Lab("a=none b=none", relays=3).relays
 ALICE = Person("a", OWN, name="alice")
 ALICE.add(Person("b", FAR, name="bob"))
 ALICE.add(Person("b", OWN, name="carol"))
@@ -59,6 +59,21 @@ def _():
             alice.run(f"live {who} {'x' * 2000}")  # too long for a box
     shown, hidden = ({port for port, data in sent(captured) if data.startswith(kind)} for kind in (REGISTER, CREATE))
     assert shown and len(hidden) >= 2 and not shown & hidden, (shown, hidden)
+
+
+@check("forwarded letters share a connection, unless they are hidden")
+def _():
+    dave = Person("b", FAR)
+    dave.run("mail")
+    ALICE.add(dave)
+    with Application("alice") as alice:
+        alice.run(f"letter {dave.name} first")
+        for setting, wanted in ("relay", range(3)), ("hidden", range(5, 8)):  # a slow relay causes further ones
+            ALICE.run("contacts", "privacy", dave.name, setting)
+            opened = pairs.Connections("a")
+            alice.run(*[f"letter {dave.name} {setting}"] * 5)
+            expect(f"connections with {setting}", opened.count(), set(wanted))
+    expect("texts", len(dave.texts()), 11)
 
 
 @check("the relay is blamed if it fails between two texts")

@@ -167,7 +167,7 @@ class Application(Run):
             self.say(*commands)
 
     def all(self, name=None):
-        return [event for event in list(self.events) if TYPES.get(event.get("type")) == name]
+        return [event for event in list(self.events) if TYPES.get(event.get("type"), event.get("event")) == name]
 
     def run(self, *commands):
         """Runs operations, which have to succeed."""
