@@ -2,14 +2,18 @@
 // See reasons.h.
 #include "endpoint/reasons.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
 static const struct {
 	const char *name, *sentence;
+	bool is_aside;
 } rows[] = {
-#define ROW(code, sentence) {#code, sentence},
+#define ROW(code, sentence)   {#code, sentence, false},
+#define ASIDE(code, sentence) {#code, sentence, true},
 #include "endpoint/reasons.def"
+#undef ASIDE
 #undef ROW
 };
 
@@ -139,6 +143,34 @@ char *reason_storage(struct reason *out)
 {
 	*out = (struct reason){.code = REASON_STORAGE};
 	return out->values;
+}
+
+int reason_narrow(struct reason *why, int result)
+{
+	if (result >= 0 || why->code != REASON_STORAGE)
+		return result;
+	if (result == -ENOSPC || result == -EDQUOT)
+		why->code = REASON_STORAGE_FULL;
+	else if (result == -EACCES || result == -EPERM || result == -EROFS)
+		why->code = REASON_STORAGE_DENIED;
+	else if (result == -EBADMSG || result == -EINVAL)
+		why->code = REASON_STORAGE_DAMAGED;
+	else if (result == -EPROTONOSUPPORT)
+		why->code = REASON_STORAGE_TOO_NEW;
+	return result;
+}
+
+struct reason reason_of_storage(int result, const char *detail)
+{
+	struct reason why = REASON(STORAGE, detail);
+
+	(void)reason_narrow(&why, result);
+	return why;
+}
+
+bool reason_is_aside(const struct reason *why)
+{
+	return rows[code_at(why, why->effect_count)].is_aside;
 }
 
 // ---- sentences ----

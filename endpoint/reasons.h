@@ -11,12 +11,14 @@
 
 enum reason_code {
 #define ROW(code, sentence) REASON_##code,
+#define ASIDE               ROW
 #include "endpoint/reasons.def"
+#undef ASIDE
 #undef ROW
 	REASON_COUNT
 };
 
-enum { REASON_EFFECTS_MAX = 3, REASON_FIELDS_MAX = 4, REASON_SIZE = 2048, REASON_WORD_SIZE = 24 };
+enum { REASON_EFFECTS_MAX = 4, REASON_FIELDS_MAX = 4, REASON_SIZE = 2048, REASON_WORD_SIZE = 24 };
 
 // All zeros mean REASON_UNSPECIFIED.
 struct reason {
@@ -43,6 +45,12 @@ const char *reason_number(uint64_t number, char text[static REASON_WORD_SIZE]);
 int reason_fail(struct reason *out, int result, struct reason why);
 // Sets REASON_STORAGE, and returns the buffer of its field for a function of account/record.h.
 char *reason_storage(struct reason *out);
+// Returns the reason for a function of account/record.h that has failed with this negative errno.
+struct reason reason_of_storage(int result, const char *detail);
+// Narrows a reason of reason_storage down in the same way after a failure. Returns result.
+int reason_narrow(struct reason *why, int result);
+// Returns true if the last effect, or else the cause, is an ASIDE.
+bool reason_is_aside(const struct reason *why);
 
 const char *reason_name(enum reason_code code);
 // Returns the table's sentence, with the fields in braces.

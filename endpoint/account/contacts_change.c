@@ -49,12 +49,12 @@ static int change_book(
 		return reason_fail(why, -ENOENT, REASON(NO_CONTACTS));
 	const int lock = record_lock(store->storage, CONTACTS_RECORD, reason_storage(why));
 	if (lock < 0)
-		return lock;
+		return reason_narrow(why, lock);
 	int result = contacts_draft(store, &book, reason_storage(why));
 	if (result == 0)
 		result = contacts_commit(store, book, apply(book, change, why));
 	record_unlock(store->storage, lock);
-	return result;
+	return reason_narrow(why, result);
 }
 
 static int unknown_name(const char *name, struct reason *why)

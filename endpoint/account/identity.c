@@ -173,8 +173,8 @@ int identity_begin_joining(
 	const int lock = record_lock(storage, NAME, error);
 
 	if (lock < 0)
-		return lock;
-	const int result = begin_joining(&own, card, why);
+		return reason_narrow(why, lock);
+	const int result = reason_narrow(why, begin_joining(&own, card, why));
 	identity_wipe(&own);
 	record_unlock(storage, lock);
 	return result;

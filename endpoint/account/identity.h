@@ -73,8 +73,8 @@ void identity_wipe(struct identity *identity);
 void identity_contact(const struct identity *identity, struct endpoint_contact *out);
 
 // The file's text there and back. The parser takes anything of `size` bytes with a 0 behind them
-// and writes to it. -EINVAL and error, which begins with the identity's path; *version is 1 or 2:
-// an identity of version 1 has no identity seed yet.
+// and writes to it. -EINVAL or -EPROTONOSUPPORT, and error, which begins with the identity's path;
+// *version is 1 or 2: an identity of version 1 has no identity seed yet.
 int identity_parse(struct identity *identity, char *text, size_t size, unsigned *version,
 	char error[IDENTITY_ERROR_SIZE]);
 // Returns the length.

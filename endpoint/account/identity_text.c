@@ -153,9 +153,11 @@ int identity_parse(struct identity *identity, char *text, size_t size, unsigned 
 
 	while ((more = lines_next(&lines, &key, &value)) > 0) {
 		if (seen == 0 && strcmp(key, "version") == 0) {
-			if (strcmp(value, "2") != 0)
-				return refuse(error, identity,
+			if (strcmp(value, "2") != 0) {
+				(void)refuse(error, identity,
 					" is of another version, which this program cannot read");
+				return -EPROTONOSUPPORT;
+			}
 			seen |= HAS_VERSION;
 			continue;
 		}

@@ -45,9 +45,7 @@ int operation_contacts(struct operation *op, const struct contacts **out)
 {
 	char error[CONTACTS_ERROR_SIZE];
 
-	return contacts_hold(op->contacts, out, error) == 0
-		       ? BR_OK
-		       : operation_fail(op, BR_ERROR, REASON(STORAGE, error));
+	return operation_check_storage(op, contacts_hold(op->contacts, out, error), error);
 }
 
 static void copy_relays(struct operation_relay *to, const struct endpoint_contact *card)
@@ -121,7 +119,7 @@ int operation_find_contact(struct operation *op, const char *word, unsigned flag
 	const char *name;
 
 	if (word == NULL)
-		return operation_fail(op, BR_INVALID, REASON(NULL_CONTACT));
+		return operation_fail(op, BR_INVALID, REASON(NULL_ARGUMENT, "the contact"));
 	int code = operation_contacts(op, &contacts);
 	if (code != BR_OK)
 		return code;

@@ -132,6 +132,6 @@ bool admission_keep_thread(struct operation *op, enum threads_kind kind, const s
 	if (result != 0 &&
 		(op->settings.verbose ||
 			(kind == THREADS_OUTGOING && !record_is_missing(op->storage, "threads"))))
-		operation_warn(op, REASON(STORAGE, error));
+		operation_warn(op, reason_of_storage(result, error));
 	return result == 0;
 }

@@ -241,7 +241,7 @@ static struct call_end blame(const struct outgoing *o, enum phone_end why)
 	} else if (why == PHONE_END_RELAY) {
 		cause = REASON(CALL_RELAY_REFUSES);
 	} else if (far_probe_is_silent(probe)) {
-		cause = REASON(TRUNK_PROBE_SILENT);
+		cause = REASON(FAR_RELAY_TIMEOUT);
 	} else {
 		return end;
 	}

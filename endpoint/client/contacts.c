@@ -47,8 +47,9 @@ int br_relay(struct br *br, unsigned number, const char *addresses, const char *
 		return code;
 	if (number > identity.relay_count)
 		code = operation_fail(op, BR_INVALID, REASON(NO_FIRST_RELAY));
-	else if (identity_change(&identity, change_relay, &change, error) != 0)
-		code = operation_fail(op, BR_ERROR, REASON(STORAGE, error));
+	else
+		code = operation_check_storage(
+			op, identity_change(&identity, change_relay, &change, error), error);
 	identity_wipe(&identity);
 	return code;
 }
@@ -60,7 +61,7 @@ const char *br_card(struct br *br)
 	lan_card_complete(&br->base.self, br->base.contacts);
 	if (endpoint_contact_format(&br->base.self, br->card) == 0)
 		return br->card;
-	operation_warn(&br->base, REASON(CARD_NEEDS_RELAY));
+	operation_warn(&br->base, REASON(NO_RELAY));
 	return NULL;
 }
 

@@ -181,7 +181,7 @@ static void send_box(struct flow *f, struct cover_text *text)
 	if (!send_chaff(f, loop, (uint8_t)(wait_ms(f->cover, HOLD) / 1000))) {
 		if (!f->failed)
 			f->read_ms = host_now_ms() + wait_ms(f->cover, READ_SOON);
-		report_failure(f, REASON(COVER_TOO_FEW_RELAYS));
+		report_failure(f, REASON(BOX_TOO_FEW_RELAYS));
 	} else if (!f->runs) {
 		report_running(f);
 	}

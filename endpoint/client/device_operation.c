@@ -84,7 +84,7 @@ static int change(struct job *j, void (*how)(struct identity *identity, const vo
 	const int result = identity_change(&identity, how, j, error);
 
 	identity_wipe(&identity);
-	return result == 0 ? BR_OK : operation_fail(&j->op, BR_ERROR, REASON(STORAGE, error));
+	return operation_check_storage(&j->op, result, error);
 }
 
 static bool is_listed(const struct job *j, const uint8_t *key)
@@ -335,7 +335,7 @@ static int make_grant(struct job *j)
 		return BR_ERROR;
 	const int result = grant_make(&j->grant, &identity, error);
 	identity_wipe(&identity);
-	return result == 0 ? BR_OK : operation_fail(&j->op, BR_ERROR, REASON(STORAGE, error));
+	return operation_check_storage(&j->op, result, error);
 }
 
 // Lists the device before it gets the identity, so that a repeated command finishes the work.

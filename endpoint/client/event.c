@@ -92,8 +92,14 @@ int operation_fail(struct operation *op, int code, struct reason why)
 		operation_tell(op, BR_NOTICE, NULL, why);
 		op->br->in_notice = false;
 	}
-	op->notice = why;
+	if (code != BR_OK || !reason_is_aside(&why) || op->notice.code == REASON_UNSPECIFIED)
+		op->notice = why;
 	return op->id == 0 ? client_set_error(op->br, code, why) : code;
+}
+
+int operation_check_storage(struct operation *op, int result, const char *error)
+{
+	return result == 0 ? BR_OK : operation_fail(op, BR_ERROR, reason_of_storage(result, error));
 }
 
 bool client_item(br_event_fn *each, void *context, json_t *fields)

@@ -2,6 +2,8 @@
 // See gate_words.h.
 #include "endpoint/client/gate_words.h"
 
+#include <stdio.h>
+
 void gate_words_note(struct operation *op, unsigned own, const struct endpoint_event *why)
 {
 	struct operation_relay *relay = &op->relays[own];
@@ -13,8 +15,8 @@ void gate_words_note(struct operation *op, unsigned own, const struct endpoint_e
 	else if (relay->silent)
 		op->not_passed = REASON(OWN_RELAY_SILENT, relay->text);
 	else if (why->type == ENDPOINT_REFUSED)
-		op->not_passed = REASON(
-			OWN_RELAY_REFUSES, relay->text, endpoint_refusal_text(why->refused.reason));
+		op->not_passed = REASON_FROM(
+			gate_words_refused(why->refused.reason), OWN_RELAY_REFUSES, relay->text);
 	else if ((why->type == ENDPOINT_REACHES ? why->reaches.reason : why->ended.reason) ==
 		 ENDPOINT_RELAY_SILENT)
 		op->not_passed = REASON(TRUNK_SILENT, relay->text);
@@ -71,4 +73,32 @@ struct reason gate_words_network(const struct operation *op, struct reason why)
 	return op->relays[0].silent && (op->self.relay_count == 1 || op->relays[1].silent)
 		       ? REASON_FROM(why, CHECK_NETWORK)
 		       : why;
+}
+
+struct reason gate_words_refused(enum endpoint_refusal refusal)
+{
+	static const struct {
+		enum endpoint_refusal refusal;
+		enum reason_code code;
+	} rows[] = {
+		{ENDPOINT_REFUSED_EPOCH, REASON_WRONG_CLOCK},
+		{ENDPOINT_REFUSED_DEVICES, REASON_NO_DEVICE_SLOT},
+		{ENDPOINT_REFUSED_PUZZLE, REASON_PUZZLE_TOO_HARD},
+		{ENDPOINT_REFUSED_TOKEN_WANTED, REASON_TOKEN_WANTED},
+		{ENDPOINT_REFUSED_TOKEN_BAD, REASON_TOKEN_REFUSED},
+		{ENDPOINT_REFUSED_TOKEN_SPENT, REASON_TOKEN_REFUSED},
+		{ENDPOINT_REFUSED_FULL, REASON_RELAY_FULL},
+		{ENDPOINT_REFUSED_BUSY, REASON_RELAY_BUSY},
+		{ENDPOINT_REFUSED_DRAINING, REASON_RELAY_DRAINING},
+		{ENDPOINT_REFUSED_RELAY_KEY, REASON_WRONG_RELAY_KEY},
+		{ENDPOINT_REFUSED_VERSION, REASON_RELAY_VERSION},
+	};
+	const char *detail = endpoint_refusal_text(refusal);
+	char numbered[128];
+
+	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
+		if (rows[i].refusal == refusal)
+			return reason_make(rows[i].code, REASON_VALUES(detail));
+	snprintf(numbered, sizeof(numbered), "%s (%u)", detail, (unsigned)refusal);
+	return REASON(RELAY_REFUSES, numbered);
 }

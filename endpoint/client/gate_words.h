@@ -17,3 +17,5 @@ struct reason gate_words_refusal(const struct operation *op);
 int gate_words_refuse(struct operation *op, int code);
 // Adds the advice to check the network if all own relays are silent, too.
 struct reason gate_words_network(const struct operation *op, struct reason why);
+// Returns the reason for a relay's refusal.
+struct reason gate_words_refused(enum endpoint_refusal refusal);

@@ -24,7 +24,7 @@ static bool store(struct operation *op, const struct br_event *event)
 	const int result = event->type == BR_CARD ? mailbox_add_card(op->storage, message, error)
 						  : mailbox_add(op->storage, message, error);
 	if (result != 0)
-		operation_warn(op, REASON(STORAGE, error));
+		operation_warn(op, reason_of_storage(result, error));
 	else if (event->type != BR_CARD)
 		operation_emit(op, (struct br_event){.type = BR_INBOX,
 					   .fields = json_pack("{s:O,s:O*}", "number",
@@ -98,8 +98,9 @@ int br_inbox(struct br *br, br_event_fn *each, void *context)
 
 	if (each == NULL)
 		return client_refuse_null(br, "the callback");
-	if (mailbox_first(&br->storage, &event.fields, error) != 0)
-		return operation_fail(&br->base, BR_ERROR, REASON(STORAGE, error));
+	if (operation_check_storage(
+		    &br->base, mailbox_first(&br->storage, &event.fields, error), error) != BR_OK)
+		return BR_ERROR;
 	if (event.fields == NULL)
 		return BR_OK;
 	event.type = (enum br_event_type)br_event_number(&event, "type");
@@ -116,7 +117,6 @@ int br_inbox_done(struct br *br, int64_t number)
 {
 	char error[RECORD_ERROR_SIZE];
 
-	return mailbox_remove(&br->storage, number, error) == 0
-		       ? BR_OK
-		       : operation_fail(&br->base, BR_ERROR, REASON(STORAGE, error));
+	return operation_check_storage(
+		&br->base, mailbox_remove(&br->storage, number, error), error);
 }

@@ -7,7 +7,8 @@
 
 static int report(const struct mail_file *file, int result)
 {
-	return result != 0 ? operation_fail(file->op, result, REASON(STORAGE, file->store.message))
+	return result != 0 ? operation_fail(file->op, result,
+				     reason_of_storage(result, file->store.message))
 			   : 0;
 }
 

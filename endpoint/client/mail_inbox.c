@@ -200,7 +200,7 @@ static bool take_grant(
 				 : grant_install(&identity, &inbox->grant, error);
 	identity_wipe(&identity);
 	if (result != 0) {
-		operation_warn(inbox->op, REASON(STORAGE, error));
+		operation_warn(inbox->op, reason_of_storage(result, error));
 		inbox->failed = true;
 	}
 	return result == 0;
@@ -286,7 +286,7 @@ static int64_t open_file(void *context, const struct mail_incoming *file)
 	if (op->settings.directory == NULL || op->settings.ask)
 		return leave_there(inbox, file, REASON(FETCH_NEEDS_FOLDER));
 	if (file->size > op->settings.limit)
-		return leave_there(inbox, file, REASON(FETCH_OVER_LIMIT));
+		return leave_there(inbox, file, REASON(OVER_LIMIT));
 	close_file(inbox);
 	safe_name(file, name);
 	sodium_bin2hex(id, sizeof(id), file->id, MAIL_ID_SIZE);

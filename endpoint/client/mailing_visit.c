@@ -135,7 +135,8 @@ static void end_visit(struct mailing *g)
 static void give_up_unwritten(struct mailing *g)
 {
 	settle(g);
-	mailing_give_up(g, BR_ERROR, MAIL_NO_TROUBLE, REASON(MAIL_STATE_UNWRITABLE));
+	mailing_give_up(
+		g, BR_ERROR, MAIL_NO_TROUBLE, REASON_FROM(g->op->notice, MAIL_STATE_UNWRITABLE));
 }
 
 // Opens the state, and gives the core an answer unless that is NULL. Returns false on a failure.
@@ -223,7 +224,7 @@ static void on_deadline(void *context)
 	const bool is_own = g->forward == NULL && mailing_visit(g)->way != PLAN_DIRECT;
 	g->result.has_outage = true;
 	miss(g, false, MAIL_NO_TROUBLE,
-		is_own ? REASON(MAIL_TIMEOUT)
+		is_own ? REASON(OWN_RELAY_TIMEOUT)
 		       : mail_words_forward(g->forward != NULL ? mail_forward_silence(g->forward)
 							       : FORWARD_SILENT));
 }

@@ -4,6 +4,7 @@
 
 #include "endpoint/account/room_book.h"
 #include "endpoint/client/gate.h"
+#include "endpoint/client/gate_words.h"
 #include "endpoint/client/hiding.h"
 #include "endpoint/client/presence.h"
 #include "endpoint/core/room_seat.h"
@@ -153,8 +154,7 @@ static struct reason why_no_seat(const struct meeting *m, const struct endpoint_
 		return REASON(TOO_MANY_SEATS);
 	if (event->ended.reason == NATIVE_REFUSED_NO_ROOMS)
 		return REASON(ROOM_NOT_STARTED);
-	return REASON(
-		RELAY_REFUSES, endpoint_refusal_text((enum endpoint_refusal)event->ended.reason));
+	return gate_words_refused((enum endpoint_refusal)event->ended.reason);
 }
 
 static void unseated(struct meeting *m, const struct endpoint_event *event)
@@ -392,7 +392,7 @@ static int prepare(struct meeting *m, const char *room)
 	struct identity identity;
 
 	if (room == NULL)
-		return operation_fail(op, BR_INVALID, REASON(NULL_ROOM));
+		return operation_fail(op, BR_INVALID, REASON(NULL_ARGUMENT, "the room"));
 	if ((op->flags & ~(unsigned)BR_HIDDEN) != 0 || op->settings.cover_call)
 		return operation_fail(op, BR_INVALID, REASON(ROOM_NO_COVER));
 	const int result = room_book_find(op->storage, room, &op->contact, &why);

@@ -72,8 +72,9 @@ int br_names(struct br *br, br_event_fn *each, void *context)
 
 	if (each == NULL)
 		return client_refuse_null(br, "the callback");
-	if (name_book_open(&book, &br->storage, false) != 0)
-		return operation_fail(&br->base, BR_ERROR, REASON(STORAGE, book.error));
+	if (operation_check_storage(
+		    &br->base, name_book_open(&book, &br->storage, false), book.error) != BR_OK)
+		return BR_ERROR;
 	for (void *at = json_object_iter(book.own); more && at != NULL;
 		at = json_object_iter_next(book.own, at)) {
 		const char *text = json_object_iter_key(at);

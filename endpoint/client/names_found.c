@@ -47,8 +47,9 @@ static int recall(struct operation *op, struct naming *naming, const char *addre
 	uint8_t key[ENDPOINT_KEY_SIZE];
 	struct name_book book;
 
-	if (name_book_open(&book, op->storage, false) != 0)
-		return operation_fail(op, BR_ERROR, REASON(STORAGE, book.error));
+	if (operation_check_storage(op, name_book_open(&book, op->storage, false), book.error) !=
+		BR_OK)
+		return BR_ERROR;
 	const bool is_bound =
 		name_book_bytes(json_object_get(book.found, address), key, sizeof(key));
 	(void)name_book_close(&book);
@@ -77,12 +78,13 @@ int names_bind(struct operation *op, struct naming *naming)
 		if (result != 0)
 			return operation_fail(op, result == -EEXIST ? BR_PEER : BR_ERROR, why);
 	}
-	if (name_book_open(&book, op->storage, true) != 0)
-		return operation_fail(op, BR_ERROR, REASON(STORAGE, book.error));
+	if (operation_check_storage(op, name_book_open(&book, op->storage, true), book.error) !=
+		BR_OK)
+		return BR_ERROR;
 	json_object_set_new(
 		book.found, naming->given, name_book_hex(card->identity_key, ENDPOINT_KEY_SIZE));
-	if (name_book_close(&book) != 0)
-		return operation_fail(op, BR_ERROR, REASON(STORAGE, book.error));
+	if (operation_check_storage(op, name_book_close(&book), book.error) != BR_OK)
+		return BR_ERROR;
 	// The lookup may have changed the label of a contact of release 0.3 (name_label.h).
 	return take_contact(op, naming, card->identity_key);
 }

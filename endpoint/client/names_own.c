@@ -80,8 +80,9 @@ int names_note(struct operation *op, const struct name_job *job)
 
 	if (job->outcome != NAME_DONE && !ends)
 		return BR_OK;
-	if (name_book_open(&book, op->storage, true) != 0)
-		return operation_fail(op, BR_ERROR, REASON(STORAGE, book.error));
+	if (operation_check_storage(op, name_book_open(&book, op->storage, true), book.error) !=
+		BR_OK)
+		return BR_ERROR;
 	const bool was_noted = forget(op, &book, &job->address);
 	if (!ends && (was_noted || job->action != NAME_RENEW))
 		json_object_set_new(book.own, name_address_format(&job->address, address),
@@ -89,9 +90,7 @@ int names_note(struct operation *op, const struct name_job *job)
 				(json_int_t)names_expiry(&job->answer.record), "due",
 				(json_int_t)time(NULL) + CHECK_S, "card", hash_of(&job->own),
 				"output", name_book_hex(job->output.bytes, sizeof(job->output))));
-	return name_book_close(&book) == 0
-		       ? BR_OK
-		       : operation_fail(op, BR_ERROR, REASON(STORAGE, book.error));
+	return operation_check_storage(op, name_book_close(&book), book.error);
 }
 
 // ---- renewal ----

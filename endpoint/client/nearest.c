@@ -121,8 +121,9 @@ static int store(struct operation *op, const struct endpoint_contact_relay *rela
 	struct identity identity;
 	int code = operation_identity(op, &identity);
 
-	if (code == BR_OK && identity_change(&identity, put_first, relay, error) != 0)
-		code = operation_fail(op, BR_ERROR, REASON(STORAGE, error));
+	if (code == BR_OK)
+		code = operation_check_storage(
+			op, identity_change(&identity, put_first, relay, error), error);
 	identity_wipe(&identity);
 	return code;
 }

@@ -129,6 +129,8 @@ bool operation_emit(struct operation *op, struct br_event event);
 // Emits a BR_NOTICE, and returns code.
 int operation_fail(struct operation *op, int code, struct reason why);
 #define operation_warn(op, why) ((void)operation_fail(op, BR_OK, why))
+// Returns BR_OK if a function of the storage has returned 0. Else fails with its message.
+int operation_check_storage(struct operation *op, int result, const char *error);
 // Emits an event with a reason that does not explain the operation's result.
 void operation_tell(
 	struct operation *op, enum br_event_type type, json_t *fields, struct reason why);

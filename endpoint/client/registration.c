@@ -3,7 +3,7 @@
 #include "endpoint/client/registration.h"
 
 #include "endpoint/contact.h"
-#include "endpoint/client/operation.h"
+#include "endpoint/client/gate_words.h"
 #include "endpoint/io/relay_names.h"
 
 #include <stdio.h>
@@ -37,17 +37,11 @@ static bool told_before(struct operation *op, const char *relay, const struct en
 bool refusal_tell(struct operation *op, const char *relay, const struct endpoint_event *event)
 {
 	const enum endpoint_refusal reason = event->refused.reason;
-	const char *detail = endpoint_refusal_text(reason);
-	struct reason why = REASON(RELAY_REFUSES, detail);
+	const struct reason why = reason == ENDPOINT_REFUSED_EPOCH_SECONDS
+					  ? REASON(WRONG_EPOCH, endpoint_refusal_text(reason),
+						    REASON_NUMBER(event->refused.detail))
+					  : gate_words_refused(reason);
 
-	if (reason == ENDPOINT_REFUSED_DEVICES)
-		why = REASON(NO_DEVICE_SLOT, detail);
-	else if (reason == ENDPOINT_REFUSED_TOKEN_WANTED)
-		why = REASON(TOKEN_WANTED_TO_REGISTER, detail);
-	else if (reason == ENDPOINT_REFUSED_EPOCH_SECONDS)
-		why = REASON(WRONG_EPOCH, detail, REASON_NUMBER(event->refused.detail));
-	else if (strcmp(detail, endpoint_refusal_text(0)) == 0)
-		why = REASON(RELAY_REFUSES_UNKNOWN, detail, REASON_NUMBER(reason));
 	if (!told_before(op, relay, event))
 		operation_warn(op, REASON_FROM(why, NOT_REGISTERED, relay));
 	return reason != ENDPOINT_REFUSED_DEVICES && reason != ENDPOINT_REFUSED_FULL &&

@@ -74,7 +74,7 @@ static int prepare(struct new_room *r, const char *name)
 	if (code != BR_OK)
 		return code;
 	if (op->self.relay_count == 0)
-		return operation_fail(op, BR_INVALID, REASON(ROOM_NEEDS_RELAY));
+		return operation_fail(op, BR_INVALID, REASON(NO_RELAY));
 	memcpy(r->name, name, strlen(name) + 1);
 	r->nearest.take = make_at_nearest;
 	return BR_OK;

@@ -171,7 +171,7 @@ static void give_up(struct attempt *s)
 	if (s->sending->route.may_store)
 		session_finish(&s->session, ROUTE_SILENT);
 	else
-		fail(s, BR_PEER, "no answer", REASON(NO_ANSWER_IN_TIME));
+		fail(s, BR_PEER, "no answer", REASON(NO_ANSWER));
 }
 
 static void look_after(struct attempt *s)
@@ -237,14 +237,14 @@ static void ended(struct attempt *s, const struct endpoint_event *event)
 					     event->ended.why == ENDPOINT_END_REFUSED)) {
 		session_finish(&s->session,
 			operation_fail(s->session.op, BR_UNREACHABLE,
-				REASON(FAR_RELAY_REFUSES,
+				REASON_FROM(
+					gate_words_refused(event->ended.why == ENDPOINT_END_DRAINING
+								   ? ENDPOINT_REFUSED_DRAINING
+								   : (enum endpoint_refusal)
+									     event->ended.reason),
+					FAR_RELAY_REFUSES,
 					s->session.op->relays[OPERATION_ITS + s->sending->route.its]
-						.text,
-					endpoint_refusal_text(
-						event->ended.why == ENDPOINT_END_DRAINING
-							? ENDPOINT_REFUSED_DRAINING
-							: (enum endpoint_refusal)
-								  event->ended.reason))));
+						.text)));
 		return;
 	}
 	switch (event->ended.why) {
@@ -460,7 +460,7 @@ static void on_due(struct session *session)
 		session_wake(session, s->give_up_ms);
 	} else if (far_probe_is_silent(&s->probe)) {
 		session_finish(session,
-			operation_fail(session->op, BR_UNREACHABLE, REASON(TRUNK_PROBE_SILENT)));
+			operation_fail(session->op, BR_UNREACHABLE, REASON(FAR_RELAY_TIMEOUT)));
 	} else {
 		give_up(s);
 	}

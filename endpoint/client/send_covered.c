@@ -109,7 +109,7 @@ static void on_timeout(void *context)
 	const struct operation *op = context;
 	struct handover *h = op->stage;
 
-	give_up(h, h->relays != NULL ? REASON(COVER_NO_RECEIPT) : REASON(COVER_NO_FREE_BOX));
+	give_up(h, h->relays != NULL ? REASON(NO_RECEIPT) : REASON(COVER_NO_FREE_BOX));
 }
 
 static void stop(void *stage)

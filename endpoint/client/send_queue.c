@@ -26,7 +26,7 @@ static struct reason obstacle(
 	if (contacts_entry_card(entry).relay_count == 0)
 		return REASON(QUEUE_NEEDS_FAR_RELAY);
 	if (op->self.relay_count == 0)
-		return REASON(QUEUE_NEEDS_RELAY);
+		return REASON(NO_RELAY);
 	return REASON(UNSPECIFIED);
 }
 

@@ -46,7 +46,7 @@ static int change_record(struct waking *w)
 	(void)mail_file_close(&lock);
 	return result == 0 || w->goal == WAKING_RENEW
 		       ? BR_OK
-		       : operation_fail(op, BR_ERROR, REASON(STORAGE, error));
+		       : operation_fail(op, BR_ERROR, reason_of_storage(result, error));
 }
 
 // Emits the public VAPID key. Returns false if it is not known yet.

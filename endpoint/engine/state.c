@@ -35,7 +35,7 @@ int state_load_identity(
 		return STATE_KEPT;
 	state->is_checked = result == 0 && !as_stored;
 	if (result != 0)
-		return result;
+		return reason_narrow(why, result);
 	identity_contact(out, &state->card);
 	state->is_further = out->devices.is_further;
 	state->has_devices = devices_are_several(&out->devices);

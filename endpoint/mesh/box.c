@@ -63,7 +63,7 @@ struct hidden_boxes *hidden_boxes_create(const struct hidden_boxes_config *confi
 	boxes->config = *config;
 	boxes->config.relay_key = NULL;
 	boxes->calls = *calls;
-	boxes->why = REASON_BOX_OWN_SILENT;
+	boxes->why = REASON_OWN_RELAY_TIMEOUT;
 	boxes->has_relay = config->relay_key != NULL;
 	if (boxes->has_relay)
 		memcpy(boxes->relay_key, config->relay_key, sizeof(boxes->relay_key));
@@ -314,7 +314,7 @@ static void try(struct hidden_boxes *boxes, uint64_t now_ms)
 	boxes->renewed = false;
 	boxes->tries %= HIDDEN_BOX_TRIES;
 	if (!last || !box_relay_of(boxes, last, now_ms, &to)) {
-		fail(boxes, last ? REASON_BOX_FAR_UNSERVED : REASON_BOX_FAR_UNKNOWN, now_ms);
+		fail(boxes, last ? REASON_BOX_FAR_UNSERVED : REASON_FAR_RELAY_UNKNOWN, now_ms);
 		return;
 	}
 	const size_t size = boxes->calls.write(boxes->calls.context, address, payload);
@@ -356,11 +356,11 @@ static void look(struct hidden_boxes *boxes, uint64_t now_ms)
 	if (!directory->done || boxes->told_ready)
 		return;
 	if (directory->failed)
-		boxes->why = directory->teller.serves_none ? REASON_BOX_OWN_NO_MESH
-							   : REASON_BOX_OWN_SILENT;
+		boxes->why = directory->teller.serves_none ? REASON_CIRCUIT_OWN_UNSERVED
+							   : REASON_OWN_RELAY_TIMEOUT;
 	else if (boxes->config.own_pinned &&
 		 memcmp(own->key, boxes->config.own_key, sizeof(own->key)) != 0)
-		boxes->why = REASON_BOX_OWN_KEY;
+		boxes->why = REASON_OWN_RELAY_KEY;
 	else if (!box_relay_of(boxes, own, now_ms, &ignored))
 		boxes->why = REASON_BOX_OWN_UNSERVED;
 	else {

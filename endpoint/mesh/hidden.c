@@ -51,7 +51,7 @@ struct hidden *hidden_create(
 		hidden->output.lease = &hidden->lease;
 	}
 	hidden->active = -1;
-	hidden->why = REASON_CIRCUIT_OWN_SILENT;
+	hidden->why = REASON_OWN_RELAY_TIMEOUT;
 	hidden->limit_at = config->limit_ms ? now_ms + config->limit_ms : ENDPOINT_NEVER;
 	memcpy(hidden->target.key, config->relay_key, sizeof(hidden->target.key));
 	memcpy(hidden->target.name, "the contact's relay", sizeof("the contact's relay"));

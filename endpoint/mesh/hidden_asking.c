@@ -79,8 +79,8 @@ void hidden_ask_own(struct hidden *hidden, uint64_t now_ms)
 		if (hidden->config.hasty && !hidden->told_ready)
 			hidden->failed += FAILURES_HASTY - 1;
 		hidden_ask_later(hidden,
-			silent  ? REASON_CIRCUIT_OWN_SILENT
-			: other ? REASON_CIRCUIT_OWN_KEY
+			silent  ? REASON_OWN_RELAY_TIMEOUT
+			: other ? REASON_OWN_RELAY_KEY
 				: REASON_CIRCUIT_OWN_UNSERVED,
 			now_ms);
 		if (silent) // the question's own tries were the pause

@@ -39,8 +39,6 @@ static const struct {
 			      "relaycall contacts accept NAME CARD"},
 	{"WRONG_EPOCH", "{what}: use --epoch {epoch}"},
 	{"TOKEN_WANTED", "{what}: get tokens with relaycall token, and add --tokens FILE"},
-	{"TOKEN_WANTED_TO_REGISTER", "{what}: get some with relaycall token, and add --tokens "
-				     "FILE"},
 	{"TOKEN_WANTED_TO_FORWARD", "{what}: get tokens with relaycall token, and add --tokens "
 				    "FILE"},
 	{"TOKEN_WANTED_BY_FAR_RELAY", "{what}: ask its operator for tokens, and add --tokens FILE"},
@@ -57,7 +55,7 @@ static const struct {
 		"to hide all letters to this contact, run relaycall contacts privacy NAME hidden"},
 	{"HIDDEN_TEXT_TOO_LONG", "a text with --hidden and --by-address is limited to {most} "
 				 "bytes: leave out --by-address"},
-	{"CIRCUIT_OWN_SILENT", "{what}; check it with relaycall netcheck"},
+	{"OWN_RELAY_TIMEOUT", "{what}; check it with relaycall netcheck"},
 	{"CIRCUIT_OWN_DRAINING", "{what}; try again later, or add a second relay with relaycall "
 				 "id --second-relay"},
 	{"COVER_LISTENER_HAS_DEVICES", "{what}: leave out --cover, or remove the other devices"},
@@ -96,13 +94,10 @@ static const struct {
 	{"NO_FOLDER", "no folder is set for received files (--dir FOLDER)"},
 	{"FETCH_NEEDS_FOLDER", "fetch it with relaycall mail --dir FOLDER"},
 	{"OVER_LIMIT", "its size is more than --limit allows"},
-	{"FETCH_OVER_LIMIT", "it is larger than --limit allows"},
 	{"FOLDER_FULL", "the --dir folder has too little free space; free some space"},
 	{"SHORT_TEXT_KEY_LOST", "{what}: if the text does not arrive, ask the sender to send it "
 				"again without --by-address"},
 	{"MAIL_NEEDS_OWN_RELAY", "{what}: see relaycall id --relay and --relay-key"},
-	{"MAIL_STATE_UNWRITABLE", "{what}: fix the error reported above, then run the same "
-				  "command again"},
 	{"NO_PREKEYS", "{what}: the contact has to run relaycall listen, answer or mail once"},
 	{"LETTER_OF_STRANGER", "{what}: --known accepts only stored contacts"},
 	{"LETTERS_UNREADABLE",
@@ -116,7 +111,6 @@ static const struct {
 	{"QUEUE_BAD_FLAGS", "{what}: leave out --now and --by-address, or leave out --queue"},
 	{"QUEUE_NEEDS_CONTACT", "{what}: run relaycall contacts add NAME CARD"},
 	{"QUEUE_BLOCKED", "{what}: run relaycall contacts unblock NAME"},
-	{"QUEUE_NEEDS_RELAY", "{what}: run relaycall id --relay ADDRESS"},
 	{"QUEUE_UNTRIED", "{what}: if the text stays queued, send it without --queue while the "
 			  "contact listens"},
 	{"UNKNOWN_DEVICE", "{what}: relaycall devices lists the ids"},
@@ -154,8 +148,6 @@ static const struct {
 	{"CALLEE_ABSENT", "{what}: it may not be running relaycall answer"},
 	{"CALL_CROSSED", "you are already talking to the contact in another relaycall process"},
 	{"UNKNOWN_ROOM", "{what}: list your rooms with relaycall room"},
-	{"ROOM_NEEDS_RELAY", "{what}: set your relay once with relaycall id --relay "
-			     "ADDRESS[:PORT]"},
 	{"ROOM_NOT_NEAREST", "{what}: hidden members need the nearest relay's key, which you can "
 			     "set with relaycall id --relay-key"},
 	{"ROOM_EXPOSED", "{what}; --hidden avoids that"},

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Runs the C client. Each entry into it is a turn: one transaction of the store. Requests and events of a turn
 // leave only when its changes are durable. If they cannot be written, the engine stops, as if it had crashed.
-import {EventType, type Fields, failure, ownError} from "./events.js";
+import {EventType, type Fields, failure, ownError, storageError} from "./events.js";
 import {exchange} from "./exchange.js";
 import {Files} from "./files.js";
 import type {Platform} from "./platform.js";
@@ -72,7 +72,7 @@ export class Engine {
     try {
       done = await this.records.transact(() => this.enter(work));
     } catch (error) {
-      this.stop(ownError("failed", "STORAGE", `the client has stopped (${String(error)}): fix that, and open it anew`));
+      this.stop(storageError(error, `the client has stopped (${String(error)}): fix that, and open it anew`));
     }
     this.turns--;
     if (this.stopped || !done) throw this.stopped!;

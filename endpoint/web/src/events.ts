@@ -41,7 +41,7 @@ export interface Fields {
 export const ADVICE: Record<string, string> = {
   BAD_CONTACT_ACTION: 'there is no action "{action}": use remove, block, unblock or a privacy setting',
   BAD_RELAY: "{what}: give relay addresses as HOST[:PORT]",
-  CARD_NEEDS_RELAY: "{what}: give the options relay and key",
+  NO_RELAY: "{what}: give the options relay and key",
   CONTACT_EXISTS: "{what}: the card's identity is already stored under that name; remove that contact to rename it",
   CONTACT_MOVED: "{what}, and this card names another place: only if {name} gave you the card, call replaceContact()",
   DEVICE_DISPLACED: "{what}: open with the option join",
@@ -81,4 +81,11 @@ export function toName({name, address, until}: Fields): Name {
 
 export function toContact({name, contact, identity_key, safety_number, blocked}: Fields): Contact {
   return {name, card: contact, identity: identity_key, safetyNumber: safety_number, blocked};
+}
+
+/** Makes the error for an exception of a store. */
+export function storageError(cause: unknown, message: string): BlindrelayError {
+  const {code, name} = Object(cause) as {code?: string; name?: string}, kind = `${code} ${name}`;
+  const isFull = /ENOSPC|EDQUOT|QuotaExceeded/.test(kind), isDenied = /EACCES|EPERM|EROFS/.test(kind);
+  return ownError("failed", isFull ? "STORAGE_FULL" : isDenied ? "STORAGE_DENIED" : "STORAGE", message);
 }

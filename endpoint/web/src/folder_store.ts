@@ -9,7 +9,7 @@ import {connect, createServer} from "node:net";
 import {join, resolve} from "node:path";
 import {promisify} from "node:util";
 
-import {ownError} from "./events.js";
+import {ownError, storageError} from "./events.js";
 import {REVISION} from "./records.js";
 import type {Store} from "./types.js";
 
@@ -76,7 +76,7 @@ export async function openFolder(path: string | undefined): Promise<Store> {
   try {
     for (const one of [folder, locks]) await mkdir(one, {recursive: true, mode: 0o700});
   } catch (error) {
-    throw ownError("failed", "STORAGE", `cannot make the store ${path} (${codeOf(error)}): name a writable folder`);
+    throw storageError(error, `cannot make the store ${path} (${codeOf(error)}): name a writable folder`);
   }
   return {
     list: async () => (await readdir(folder)).filter(name => /^[a-z0-9.-]+$/.test(name)),

@@ -13,12 +13,16 @@ import sys
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import calls
 import lab
-from clients import Application
+from clients import Application, Person
 from lab import check, expect
 
 lab.enter(registration_lines="keepalive = 2", front_lines="enabled = yes", services_lines="enabled = yes\n[names]\npuzzle = 8")
 calls.begin()
 DIR = pathlib.Path(lab.LAB_DIR)
+FILE = pathlib.Path(__file__)
+for who, whom in ("alice", "bob"), ("bob", "alice"):
+    calls.Run(who, "contacts", "add", whom, calls.CARDS[whom]).ends(0)
+    calls.Run(who, "mail").ends(0)
 
 
 @check("the programs of the manual have 25 lines at most, and reach a contact who is away")
@@ -86,7 +90,7 @@ def _():
 def _():
     bob = Application("bob", "set ask yes", f"set dir {DIR}/in", "listen")
     bob.got("REGISTERED")
-    alice = Application("alice", "set timeout 600", f"file bob {DIR}/inbox.c", f"file bob {DIR}/tell.c")
+    alice = Application("alice", "set timeout 600", f"file bob {FILE}", f"file bob {lab.__file__}")
     offer = bob.got("OFFER")[0]["of"]
     alice.process.send_signal(signal.SIGSTOP)
     bob.say(f"accept {offer}\nend {offer}\nsync")
@@ -95,10 +99,27 @@ def _():
     offer = bob.got("OFFER", 2)[1]["of"]
     bob.say(f"accept {offer}")
     alice.got("DELIVERED")
-    expect("files", [(event["of"], event["path"]) for event in bob.got("FILE")], [(offer, f"{DIR}/in/tell.c")])
+    expect("files", [(event["of"], event["path"]) for event in bob.got("FILE")], [(offer, f"{DIR}/in/lab.py")])
     expect("failures", len(alice.all("FAILED")), 1)
     alice.quit()
     bob.quit()
+
+
+@check("the reason of a failure is its cause, not a later notice")
+def _():
+    dave, erin = (Person("peer").identify("--relay", lab.RELAY4) for _ in range(2))
+    dave.run("mail")
+    for content in (FILE,), ("--text", "hello"):
+        erin.run("send", dave.card, "--later", *content)
+    with Application(dave.name, "refuse", "sync") as client:
+        expect("reasons", (client.event("DONE")["reason"], client.all("NOTICE")[-1]["effect"]), ("NOT_TAKEN", "FILE_WAITS"))
+
+
+@check("the reason of a relay's refusal tells what to do")
+def _():
+    dave = Person("peer").identify("--relay", lab.RELAY4, "--relay-key", "B" * 42 + "A")
+    with Application(dave.name, "listen") as client:
+        expect("reason", client.event("NOTICE")["reason"], "WRONG_RELAY_KEY")
 
 
 @check("both ends tell causes apart by their codes, with every sentence replaced by x")
@@ -106,7 +127,7 @@ def _():
     for setting, here, there in ("limit 1", "DECLINED_FILES", "NO_FOLDER"), (f"dir {DIR}/in", "DECLINED_SIZE", "OVER_LIMIT"):
         bob = Application("bob", "terse", "set limit 1", f"set {setting}", "listen")
         bob.got("REGISTERED")
-        alice = Application("alice", "terse", "set timeout 600", f"file bob {DIR}/tell.c")
+        alice = Application("alice", "terse", "set timeout 600", f"file bob {lab.__file__}")
         failed, notice = alice.got("FAILED")[0], bob.got("NOTICE")[0]
         expect("the sender", (failed["reason"], failed["message"], alice.got("DONE")[0]["reason"]), (here, "x", here))
         expect("the receiver", (notice["reason"], notice["effect"], notice["name"]), (there, "FILE_DECLINED", "alice"))

@@ -193,7 +193,7 @@ def _():
 
 @check("each failure has its reason code, also with every sentence replaced by x")
 def _():
-    codes = re.findall(r"^ROW\((\w+)", pathlib.Path(lab.ROOT, "endpoint/reasons.def").read_text(), re.M)
+    codes = re.findall(r"^(?:ROW|ASIDE)\((\w+)", pathlib.Path(lab.ROOT, "endpoint/reasons.def").read_text(), re.M)
     terse = {**OPTIONS, "store": "terse", "sentences": dict.fromkeys(codes, "x")}
     people.HOSTS["absent"] = "b"
     absent = web_lab.relaycall("absent", "id", "--app", web_lab.APP, "--relay", OPTIONS["relay"])[0]["contact"]
@@ -204,7 +204,7 @@ def _():
         expect("no prekeys", fails("c.send($, 'a')", absent), ["peer", "NO_PREKEYS", None, None, "x"])
         expect("no name", fails("c.findName($)", "@nobody"), ["peer", "NAME_MISSING", "NAME_FAILED", "nobody", "x"])
         expect("another key", fails("open($)", {**terse, "store": "misled", "key": mesh_lab.key(pairs.relay(2))}),
-               ["unreachable", "MAIL_WRONG_RELAY_KEY", None, None, "x"])
+               ["unreachable", "WRONG_RELAY_KEY", None, None, "x"])
 
 
 @check("wrong input names its cause")

@@ -9,6 +9,7 @@
 
 #include <cmocka.h>
 
+#include <errno.h>
 #include <ftw.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -105,17 +106,58 @@ static void each_cause_has_its_code(void **state)
 	br_close(bob);
 }
 
+struct faulty {
+	const char *identity; // NULL: there is none
+	int write_result;
+	const char *reason;
+};
+
+static int read_faulty(void *context, const char *name, void **data, size_t *size)
+{
+	const struct faulty *faulty = context;
+
+	if (faulty->identity == NULL || strcmp(name, "identity") != 0)
+		return -ENOENT;
+	*data = strdup(faulty->identity);
+	*size = strlen(faulty->identity);
+	return 0;
+}
+
+static int write_faulty(void *context, const char *name, const void *data, size_t size)
+{
+	(void)name, (void)data, (void)size;
+	return ((const struct faulty *)context)->write_result;
+}
+
+static void each_fault_of_the_storage_has_its_code(void **state)
+{
+	struct faulty faults[] = {{NULL, -ENOSPC, "STORAGE_FULL"}, {NULL, -EROFS, "STORAGE_DENIED"},
+		{NULL, -EIO, "STORAGE"}, {"junk\n", 0, "STORAGE_DAMAGED"},
+		{"version = 3\n", 0, "STORAGE_TOO_NEW"}};
+	struct br *client;
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(faults) / sizeof(faults[0]); i++) {
+		const struct br_storage storage = {
+			.context = &faults[i], .read = read_faulty, .write = write_faulty};
+		assert_int_equal(br_open_storage(&client, &storage, NULL, NULL), BR_OK);
+		assert_int_equal(br_relay(client, 0, "127.0.0.1:9", NULL), BR_ERROR);
+		assert_string_equal(br_reason(client), faults[i].reason);
+		br_close(client);
+	}
+}
+
 static void each_level_is_reworded_with_its_own_fields(void **state)
 {
 	const struct reason why =
-		REASON_FROM(REASON(OWN_RELAY_REFUSES, "a", "{relay}"), ADDRESS_EXPOSED, "b");
+		REASON_FROM(REASON(FOLDER_UNWRITABLE, "a", "{relay}"), ADDRESS_EXPOSED, "b");
 	const char *reworded[REASON_COUNT] = {
-		[REASON_OWN_RELAY_REFUSES] = "{what}! {detail} {other} {",
+		[REASON_FOLDER_UNWRITABLE] = "{what}! {detail} {other} {",
 		[REASON_ADDRESS_EXPOSED] = "{cause} <{relay}>"};
 
 	(void)state;
-	assert_string_equal(reason_format(&why, reworded, text),
-		"your own relay a refuses! {relay} {other} { <b>");
+	assert_string_equal(
+		reason_format(&why, reworded, text), "cannot write into a! {relay} {other} { <b>");
 }
 
 static void long_values_are_cut_off(void **state)
@@ -137,6 +179,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(each_cause_has_its_code),
+		cmocka_unit_test(each_fault_of_the_storage_has_its_code),
 		cmocka_unit_test(each_level_is_reworded_with_its_own_fields),
 		cmocka_unit_test(long_values_are_cut_off),
 	};

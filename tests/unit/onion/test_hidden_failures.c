@@ -105,7 +105,7 @@ static void the_own_relay_has_to_show_its_key(void **state)
 	own_key = NULL;
 	pass(10000);
 	assert_int_equal(net.events[HIDDEN_EVENT_FAILED], 1);
-	assert_int_equal(hidden_why(net.hidden), REASON_CIRCUIT_OWN_KEY);
+	assert_int_equal(hidden_why(net.hidden), REASON_OWN_RELAY_KEY);
 	assert_int_equal(net.sizes[0] + net.sizes[1], 0);
 	assert_int_equal(world.relays[OWN].circuit_count, 0);
 }
@@ -117,7 +117,7 @@ static void it_tells_why_there_is_no_way(void **state)
 	start(HOME);
 	pass(60000);
 	assert_int_equal(net.events[HIDDEN_EVENT_FAILED], 1);
-	assert_int_equal(hidden_why(net.hidden), REASON_CIRCUIT_OWN_SILENT);
+	assert_int_equal(hidden_why(net.hidden), REASON_OWN_RELAY_TIMEOUT);
 	net.dead[OWN] = false;
 	pass(70000);
 	assert_int_equal(net.events[HIDDEN_EVENT_READY], 1);
@@ -168,7 +168,7 @@ static void a_dead_last_relay_is_named_in_time(void **state)
 	start(HOME);
 	pass(5100);
 	assert_int_equal(net.events[HIDDEN_EVENT_FAILED], 1);
-	assert_int_equal(hidden_why(net.hidden), REASON_CIRCUIT_FAR_SILENT);
+	assert_int_equal(hidden_why(net.hidden), REASON_FAR_RELAY_TIMEOUT);
 }
 
 static void too_few_relays_cause_no_flood(void **state)

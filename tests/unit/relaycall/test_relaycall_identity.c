@@ -328,7 +328,8 @@ static void wrong(void **state)
 	};
 	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
 		put_file(rows[i].text, 0600);
-		refuse(-EINVAL, rows[i].words);
+		const bool is_newer = strstr(rows[i].words, "another version") != NULL;
+		refuse(is_newer ? -EPROTONOSUPPORT : -EINVAL, rows[i].words);
 		expect_file(rows[i].text);
 	}
 	put_file("\ufeff" HEAD SEEDS "relay = a\r\n \t# a comment\r\n\n  second-relay=b  ", 0600);
