@@ -10,7 +10,7 @@
 #include "endpoint/client/mail_yield.h"
 #include "endpoint/client/mailing.h"
 #include "endpoint/client/naming.h"
-#include "endpoint/engine/connections.h"
+#include "endpoint/client/connections.h"
 
 struct mailing {
 	struct operation *op;

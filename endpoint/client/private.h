@@ -5,7 +5,7 @@
 #include "endpoint/client/id_set.h"
 #include "endpoint/client/operation.h"
 #include "endpoint/client/presence.h"
-#include "endpoint/engine/connections.h"
+#include "endpoint/client/connections.h"
 #include "endpoint/engine/state.h"
 #include "endpoint/io/file_storage.h"
 #include "endpoint/mail/mail_credit.h"

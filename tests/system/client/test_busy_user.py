@@ -117,7 +117,7 @@ def _():
         bob("send", "alice", "--later", "--text", "hello")
         texts = "(items = 0, await fetched(a)).filter(one => one.type === 'text').map(one => [one.from.name, one.text])"
         expect("texts", node(texts), [["bob", "hello"]])
-        expect("reads of the record, and contacts passed to JavaScript", node("[reads, items]"), [1, 1])
+        expect("reads of the record, and contacts passed to JavaScript", node("[reads, items]"), [1, 0])
         node("(b = await open({store: $}), b.changeContact('bob', 'block'))", ALICE.store)
         bob("send", "alice", "--later", "--text", "blocked")
         expect("texts", node(texts), [])

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // See connections.h.
-#include "endpoint/engine/connections.h"
+#include "endpoint/client/connections.h"
 
 #include "endpoint/contact/contact_address.h"
 
