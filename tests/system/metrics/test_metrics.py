@@ -20,6 +20,7 @@ import urllib.parse
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import front_lab
 import lab
+import restart_lab
 from lab import check, expect, wait_for
 
 lab.enter(front_lines="enabled = yes\nmetrics = 127.0.0.1:9478", services_lines="enabled = yes", workers=2)
@@ -178,6 +179,17 @@ def _():
             "eval_time": "30m", "exp_samples": wanted}]}]}))
     result = subprocess.run(["promtool", "test", "rules", path], text=True, capture_output=True, check=False)
     assert result.returncode == 0, result.stdout + result.stderr
+
+
+@check("after a crash of the dataplane, the metrics count it and the mappings that came back, and the relay is ready again")
+def _():
+    restart_lab.Call()
+    restart_lab.restart("KILL")
+    restored = sum(map(int, re.search(r"restored (\d+)\D+(\d+)\D+(\d+)", lab.relayctl("status").stdout).groups()))
+    assert restored >= 3, restored  # the probe has mappings, too
+    names = "dataplane_restarts_total", 'restart_mappings{result="restored"}', 'restart_mappings{result="skipped"}'
+    wait_for(lambda: answers()[0] == 200, 20, answers)
+    wait_for(lambda: list(map(series().get, names)) == [1, restored, 0], 10, lambda: list(map(series().get, names)))
 
 
 @check("a relay that drains is not ready, and its probe gives its allocations back")

@@ -5,8 +5,8 @@ import pathlib
 import sys
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-import lab
-from restart_lab import Call, await_status, run, start
+import lab  # noqa: E402
+from restart_lab import Call, await_status, run, start  # noqa: E402
 
 lab.enter(port="memif", offload="off", front_lines="enabled = yes")
 calls = [Call(transport, channel) for transport in ("udp", "tcp", "tls") for channel in (True, False)]

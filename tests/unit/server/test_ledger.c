@@ -6,7 +6,7 @@
 #include "tests/unit/fixtures/single_step.h"
 
 #include <errno.h>
-#include <sodium.h>
+#include <stdio.h>
 
 static void begin_call(void)
 {
@@ -90,7 +90,7 @@ static void each_flipped_bit_is_found(void **state)
 }
 
 // The next release reads what this one writes. If this fails, raise LEDGER_VERSION, and keep a
-// reader for the released format.
+// reader for the released format. WRITE_LEDGER=FILE writes the file of a new version.
 static void the_format_is_fixed(void **state)
 {
 	static const struct ledger_summary summary = {.drain_deadline_ms = 7,
@@ -101,13 +101,24 @@ static void the_format_is_fixed(void **state)
 		.rule_count = 1,
 		.rules = {{.prefix.length = 8, .action = API_GUARD_BLOCK}},
 		.tenants = {{.name = "acme", .number = 5, .sums.dropped = 6}}};
-	uint8_t hash[crypto_hash_sha256_BYTES];
-	char text[17];
+	static struct ledger_summary read;
+	static uint8_t frozen[1 << 20];
+	const char *path = getenv("WRITE_LEDGER");
+	const size_t size = ledger_size(&world_head);
 	(void)state;
 	begin_call();
 	ledger_write_summary(&world_ledger, &summary);
-	crypto_hash_sha256(hash, (const uint8_t *)world_ledger.memory, ledger_size(&world_head));
-	assert_string_equal(sodium_bin2hex(text, sizeof(text), hash, 8), "faff91442a2ec72b");
+	FILE *file = path ? fopen(path, "w+b") : fopen("tests/compat/ledger-1", "rb");
+	assert_non_null(file);
+	if (path)
+		assert_int_equal(fwrite(world_ledger.memory, 1, size, file), size);
+	assert_int_equal(fseek(file, 0, SEEK_SET), 0);
+	assert_int_equal(fread(frozen, 1, sizeof(frozen), file), size);
+	fclose(file);
+	assert_memory_equal(world_ledger.memory, frozen, size);
+	assert_true(ledger_read_summary(&world_ledger, &read));
+	assert_memory_equal(&read, &summary, sizeof(read));
+	assert_restores(1, 1, 1);
 	world_close();
 }
 
