@@ -22,7 +22,7 @@ def main() -> None:
     for transport, call in calls.items():
         call.goes_on()
         print(f"the call by {transport.upper()} goes on after {time.monotonic() - begun:.1f} s")
-    print(*(line for line in lab.relayctl("status").stdout.splitlines() if line.startswith("restart")))
+    print(next(line for line in lab.relayctl("status").stdout.splitlines() if line.startswith("keeper restart")))
 
 
 if __name__ == "__main__":
