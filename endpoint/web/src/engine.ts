@@ -113,8 +113,13 @@ export class Engine {
 
   /** Ends all operations, so that each reports what has become of its message. */
   async close(): Promise<void> {
+    const ended = new Set<number>(); // the client takes one br_end in each turn, so repeats would pile up
+    const end = (_: Operation, id: number) => {
+      if (!ended.has(id)) this.call("br_end", BigInt(id));
+      ended.add(id);
+    };
     while (this.operations.size > 0 || this.turns > 0) {
-      await this.turn(() => this.operations.forEach((_, id) => this.call("br_end", BigInt(id)))).catch(() => {});
+      await this.turn(() => this.operations.forEach(end)).catch(() => {});
       await sleep(10);
     }
     this.stop(ownError("stopped", "CLOSED", "the client is closed: open another one"));

@@ -16,6 +16,7 @@ import lab
 import pairs
 import people
 import web_lab
+from clients.run import IDENTITIES
 from lab import check, expect
 from web_lab import Node, bob
 
@@ -89,11 +90,23 @@ def _():
             await sends[0], await c.changeContact('bob', 'remove'), [await sends[0], await sends[2]])"""), ["stored", "invalid"])
 
 
+@check("more texts than the engine has operations can wait, and close ends them")
+def _():
+    with Node() as node:
+        node("""void (records = new Map, c = await open({...$, store: {
+            list: async () => [...records.keys()], read: async name => records.get(name), tryLock: async () => async () => {},
+            write: async changes => changes.forEach(([name, data]) => data ? records.set(name, data) : records.delete(name)),
+        }}))""", OPTIONS)
+        node("void (sends = Array.from({length: 1100}, () => c.send(c.card, 'x').then(s => s.state, e => e.code)))")
+        expect("outcomes", node("(await sends[0], await c.close(), [...new Set(await Promise.all(sends))])"),
+               ["stored", "stopped"])
+
+
 @check("a new device gets more contacts than letters can hold, from relaycall and from Node")
 def _():
-    people.IDENTITIES["bot"], people.IDENTITIES["third"] = people.folder("bot") / "identity", people.folder("third") / "identity"
+    IDENTITIES["bot"], IDENTITIES["third"] = people.folder("bot") / "identity", people.folder("third") / "identity"
     card, people.HOSTS["third"] = web_lab.person("bot", "--app", web_lab.APP), "b"
-    subprocess.run([lab.ROOT / "build/tests/busy_peer", "contacts", people.IDENTITIES["bot"], "1", str(CONTACTS)], check=True)
+    subprocess.run([lab.ROOT / "build/tests/busy_peer", "contacts", IDENTITIES["bot"], "1", str(CONTACTS)], check=True)
     with Node() as node:
         code = node("new Promise(onCode => joined = open({...$, join: {card: $, onCode}}))",
                     {**OPTIONS, "store": "second", "known": True}, card)
