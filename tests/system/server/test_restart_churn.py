@@ -104,10 +104,13 @@ def kill_during_replay():
     """Holds the offer back, so that the dataplane waits just before its replay. Returns true if the kill precedes the deposit."""
     offered = ledgers()[0].stat().st_ino
     await_status("calls wait")
+    run('rm $LAB_DIR/run/dataplane.sock; lab_spawn dataplane relay "$LAB_BIN/relay-dataplane" -c "$LAB_CONFIG"')
+    process = lab.pid("dataplane")
+    # The dataplane also asks the keeper once before it opens its ports.
+    lab.wait_for(lambda: "socket:" in pathlib.Path(f"/proc/{process}/maps").read_text(), 30, "the rings of its first port")
     os.kill(lab.pid("controlplane"), signal.SIGSTOP)
     try:
-        run("rm $LAB_DIR/run/dataplane.sock; lab_dataplane_start")
-        process = lab.pid("dataplane")
+        lab.wait_for(pathlib.Path(lab.LAB_DIR, "run/dataplane.sock").exists, 30, "its socket")
         lab.wait_for(lambda: pathlib.Path(f"/proc/{process}/net/unix").read_text().count("ledger.sock") == 2, 10, "it to ask")
     finally:
         os.kill(lab.pid("controlplane"), signal.SIGCONT)
