@@ -33,6 +33,20 @@ static int write_record(void *context, const char *name, const void *data, size_
 	return memory_write(&p->disk.memory, name, data, size);
 }
 
+// A lock may need a new record, so it fails on each second full disk.
+static int lock_record(void *context, const char *name)
+{
+	const struct person *p = context;
+
+	(void)name;
+	return p->run.stopped && p->number % 2 == 0 ? -ENOSPC : 0;
+}
+
+static void unlock_record(void *context, int lock)
+{
+	(void)context, (void)lock;
+}
+
 // ---- events ----
 
 bool program_can_take(struct person *p)
@@ -104,8 +118,9 @@ static bool on_event(void *context, const struct br_event *event)
 		follow("person %u reads: %s", p->number, br_event_text(event, "description"));
 		require(!event_has(event, "reason", "FETCH_DAMAGED"),
 			"delivery: a file is damaged");
-		require(!event_has(event, "reason", "STORAGE") || p->run.stopped, "%s",
-			br_event_text(event, "description"));
+		const char *reason = br_event_text(event, "reason");
+		require(reason == NULL || strstr(reason, "STORAGE") != reason || p->run.stopped,
+			"%s", br_event_text(event, "description"));
 		sim.requests_to_resend += event_has(event, "reason", "LETTER_KEY_LOST");
 	}
 	return true;
@@ -115,8 +130,11 @@ static bool on_event(void *context, const struct br_event *event)
 
 struct br *program_open(struct person *p, br_event_fn *event, void *context)
 {
-	const struct br_storage storage = {
-		.context = p, .read = read_record, .write = write_record};
+	const struct br_storage storage = {.context = p,
+		.read = read_record,
+		.write = write_record,
+		.lock = lock_record,
+		.unlock = unlock_record};
 
 	sim.current = p;
 	p->run = (struct program){
