@@ -17,7 +17,9 @@ struct wasm_host {
 
 struct client_host *host_create(void)
 {
-	return calloc(1, sizeof(struct wasm_host));
+	struct wasm_host *h = calloc(1, sizeof(*h));
+
+	return h != NULL ? &h->host : NULL;
 }
 
 // Only notes the time, because JavaScript calls br_process after each other call.
