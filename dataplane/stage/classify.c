@@ -208,7 +208,6 @@ void stage_classify_hairpins(struct pass *pass, struct rte_mbuf *const *mbufs, u
 	memcpy(pass->burst.mbufs, mbufs, count * sizeof(void *));
 	const struct worker *worker = pass->burst.worker;
 	const struct node_addresses *addresses = worker->addresses;
-	const uint16_t *port_channels = worker->mappings->port_channels;
 	struct relay_range now, earlier;
 	relay_ports_ranges(worker->relay_ports, &now, &earlier);
 	const unsigned first = now.first, span = now.last - first;
@@ -221,7 +220,7 @@ void stage_classify_hairpins(struct pass *pass, struct rte_mbuf *const *mbufs, u
 		if (frame[HEADERS_ETHERNET_LENGTH - 1] != (HEADERS_ETHERTYPE_IPV4 & 0xFF) ||
 			own == OWN_ADDRESS_NONE || h.destination_port - first > span)
 			pass_list_add(&pass->later, at);
-		else if (port_channels[h.destination_port])
+		else if (mappings_port_is_bound(worker->mappings, h.destination_port))
 			pass_key_peer(&pass->flow[PASS_PEER], at, &h, own);
 		else
 			pass_key_peer(&pass->unbound, at, &h, own);

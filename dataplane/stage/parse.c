@@ -44,9 +44,9 @@ static void not_forwarded(struct pass *pass, unsigned at, enum headers_verdict v
 // channel.
 struct known {
 	const struct node_addresses *addresses;
-	const uint16_t *port_channels;
+	const struct mappings *mappings;
 	const struct guard_table *blocked;
-	unsigned port;
+	size_t port;
 	unsigned first[PASS_FLOWS], span[PASS_FLOWS];
 	unsigned native; // bit i: listen address i serves the native protocol
 };
@@ -62,7 +62,7 @@ static void know(struct known *known, const struct pass *pass)
 	const struct worker *worker = pass->burst.worker;
 	struct relay_range now, earlier;
 	known->addresses = worker->addresses;
-	known->port_channels = worker->mappings->port_channels;
+	known->mappings = worker->mappings;
 	known->blocked = rules_of(pass);
 	known->port = worker->addresses->port;
 	known->native = worker->native != NULL && worker->native->served
@@ -125,6 +125,20 @@ static inline const uint8_t *datagram_end(const uint8_t *payload)
 	return payload - HEADERS_UDP_LENGTH + headers_number(payload - 4);
 }
 
+// Hides where a number comes from. Otherwise gcc computes it once for each width that is used.
+static inline size_t widen(size_t number)
+{
+	__asm__("" : "+r"(number));
+	return number;
+}
+
+// Tells if a peer sends to a port without a channel. With mappings_port_is_bound, gcc would branch
+// on the flow.
+static inline bool is_unbound(const struct known *known, size_t port, size_t flow)
+{
+	return !((known->mappings->bound_ports[port / 64] | -flow) >> port % 64 & 1);
+}
+
 // Sorts a plain frame whose payload is at `offset`; a client's has 4 bytes or more. Nearly all go
 // to a relayed port, or with a channel's number to the listen port. Both directions come mixed, so
 // no branch tells them apart: it would be mispredicted for every other packet. False: left to
@@ -145,10 +159,10 @@ static inline __attribute__((always_inline)) bool tell_plain(struct pass *pass,
 		return false;
 	pass->plain_offset[at] = (uint8_t)offset;
 	// Reading the ports again is cheaper than keeping them during the searches.
-	headers_plain_fields(frame, offset, family, &h);
+	const uint8_t *udp = payload - HEADERS_UDP_LENGTH;
 	static_assert(PASS_CHANNEL_DATA == 1 && PASS_PEER == 0, "an index");
-	const unsigned port = h.destination_port, flow = port == known->port;
-	unsigned middle = port ^ ((port ^ headers_number(payload)) & -flow);
+	const size_t port = widen(headers_number(udp + 2)), flow = widen(port == known->port);
+	unsigned middle = (unsigned)(port ^ ((port ^ headers_number(payload)) & -flow));
 	struct mappings_wanted *wanted = &pass->flow[flow];
 	if (__builtin_expect(middle - known->first[flow] > known->span[flow], 0)) {
 		if (flow == PASS_PEER)
@@ -157,17 +171,18 @@ static inline __attribute__((always_inline)) bool tell_plain(struct pass *pass,
 			return family == NET_IPV4 && tell_native(pass, known, at, payload, own);
 		// The attributes before and behind DATA.
 		__builtin_prefetch(payload + STUN_HEADER_LENGTH + 4);
+		__builtin_prefetch(datagram_end(payload) - STUN_FINGERPRINT_LENGTH - 4);
 		__builtin_prefetch(datagram_end(payload) - 1);
 		wanted = &pass->send;
 		middle = 0;
-	} else if (__builtin_expect((flow | known->port_channels[port]) == 0, 0)) {
+	} else if (__builtin_expect(is_unbound(known, port, flow), 0)) {
 		// The longer headers and the padding of a Data indication.
 		__builtin_prefetch(frame - 1);
 		__builtin_prefetch(datagram_end(payload));
 		wanted = &pass->unbound;
 	}
 	const unsigned n = wanted->count++;
-	client_key_set(&wanted->key[n], h.source, family, h.source_port, middle, own);
+	client_key_set(&wanted->key[n], h.source, family, headers_number(udp), middle, own);
 	wanted->at[n] = (uint8_t)at;
 	return true;
 }

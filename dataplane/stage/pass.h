@@ -136,7 +136,8 @@ static inline void pass_key_peer(
 static inline void pass_add_peer(
 	struct pass *pass, unsigned at, const struct headers *h, unsigned own)
 {
-	if (__builtin_expect(pass->burst.worker->mappings->port_channels[h->destination_port], 1))
+	const struct mappings *m = pass->burst.worker->mappings;
+	if (__builtin_expect(mappings_port_is_bound(m, h->destination_port), 1))
 		pass_key_peer(&pass->flow[PASS_PEER], at, h, own);
 	else
 		pass_key_peer(&pass->unbound, at, h, own);

@@ -297,7 +297,6 @@ static inline __attribute__((always_inline)) bool relay_usual_hairpin(struct pas
 		relay_usual_ipv4(p, 0, u, r, headers + u->length);
 	else
 		relay_usual_ipv6(p, worker->mappings, u, r, headers + u->length);
-	__builtin_prefetch(&worker->mappings->port_channels[u->destination_port]);
 	pass->hairpin[pass->hairpin_count++] = mbuf;
 	return true;
 }

@@ -273,6 +273,7 @@ int session_add(struct mappings *m, uint32_t allocation, const struct session_pa
 	a->first_session = i;
 	a->channels++;
 	m->port_channels[s->relayed_port]++;
+	m->bound_ports[s->relayed_port / 64] |= 1ull << s->relayed_port % 64;
 	count(&m->used_channels, 1);
 	*index = i;
 	return 0;
@@ -311,7 +312,8 @@ void session_end(struct mappings *m, uint32_t index)
 	if (chain->next != MAPPINGS_NONE)
 		m->session_chains[chain->next].previous = chain->previous;
 	a->channels--;
-	m->port_channels[s->relayed_port]--;
+	if (--m->port_channels[s->relayed_port] == 0)
+		m->bound_ports[s->relayed_port / 64] &= ~(1ull << s->relayed_port % 64);
 	table_memory_wipe(s, sizeof(*s));
 	table_memory_wipe(chain, sizeof(*chain));
 	table_memory_wipe(&channel, sizeof(channel));

@@ -66,17 +66,25 @@ static inline __attribute__((always_inline)) void try_second(const struct search
 	}
 }
 
-// A candidate with another key shares the signature only; then all of both buckets are compared.
+// Compares all of both buckets, after a candidate that shares only the signature. cold: gcc would
+// otherwise make each matching key take several jumps.
+static __attribute__((noinline, cold)) void search_again(const void *pool,
+	const struct flow_table *table, flow_table_match *match, struct mappings_wanted *w,
+	size_t i)
+{
+	w->session[i] = flow_table_find(table, w->hash[i], match, pool, &w->key[i]);
+}
+
 static inline __attribute__((always_inline)) void compare(const void *pool,
 	const struct flow_table *table, flow_table_match *match, struct mappings_wanted *w)
 {
 	const unsigned count = w->count;
 	fetch_wait(w->line, count);
-	for (unsigned i = 0; i < count; i++) {
+	for (size_t i = 0; i < count; i++) {
 		uint32_t found = w->session[i];
-		if (__builtin_expect(
-			    found != FLOW_TABLE_NONE && !match(pool, found, &w->key[i]), 0))
-			w->session[i] = flow_table_find(table, w->hash[i], match, pool, &w->key[i]);
+		if (__builtin_expect(found != FLOW_TABLE_NONE, 1) &&
+			!match(pool, found, &w->key[i]))
+			search_again(pool, table, match, w, i);
 	}
 }
 

@@ -163,7 +163,15 @@ struct mappings {
 	// worker: rw, any: ro
 	_Atomic uint64_t used_allocations, used_permissions, used_channels;
 	struct ledger_part ledger; // stage/install.c writes records, and entries.c erases them
+	// A bit for each port whose port_channels is not 0. Unlike the counts, these fit in L1.
+	uint64_t bound_ports[(UINT16_MAX + 1) / 64];
 };
+
+// Tells if a relayed port has a channel, on any address.
+static inline bool mappings_port_is_bound(const struct mappings *m, unsigned port)
+{
+	return m->bound_ports[port / 64] >> port % 64 & 1;
+}
 
 static inline uint32_t mappings_handle(uint32_t slot, uint32_t generation)
 {
