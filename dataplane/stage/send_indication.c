@@ -3,10 +3,10 @@
 // never answered; whatever is wrong with it, it is dropped. The allocations of a burst are looked
 // up together, and then its permissions. Only a client's messages are parsed. Owner worker.
 #include "dataplane/stage/elsewhere.h"
+#include "dataplane/stage/fingerprints.h"
 #include "dataplane/stage/hold.h"
 #include "dataplane/stage/meter.h"
 #include "dataplane/stage/relay_usual.h"
-#include "dataplane/table/ciphers.h"
 #include "lib/wire/send_indication.h"
 
 // Replaces an external address of the relay by its listen address.
@@ -19,22 +19,17 @@ static __attribute__((noinline)) void translate(
 	memcpy(send->peer, peer.bytes, sizeof(send->peer));
 }
 
-// Starts to fetch the n-th message if it ends in a FINGERPRINT, because the CRC reads all of it.
-static inline __attribute__((always_inline)) void fetch_for_crc(const struct pass *pass, unsigned n)
+// Prefetches the slot that relay_usual_hop reads after a route has changed.
+static inline void fetch_route_change(const struct pass *pass, const struct send_indication *send)
 {
-	if (n >= pass->send.count)
-		return;
-	const struct rte_mbuf *mbuf = pass->burst.mbufs[pass->send.at[n]];
-	const uint8_t *frame = rte_pktmbuf_mtod(mbuf, const uint8_t *);
-	if (headers_number(frame + mbuf->data_len - STUN_FINGERPRINT_LENGTH) != STUN_FINGERPRINT)
-		return;
-#pragma GCC unroll 4
-	for (size_t i = 2 * RTE_CACHE_LINE_SIZE; i < mbuf->data_len; i += RTE_CACHE_LINE_SIZE)
-		__builtin_prefetch(frame + i);
+	const struct route_changes *changes = &pass->burst.worker->next_hops->changes;
+	if (send->peer_family == NET_IPV4)
+		fetch_start(
+			changes->regions + route_changes_slot(send->peer[0], ROUTE_REGION_IPV4));
 }
 
-static inline __attribute__((always_inline)) bool parse(
-	const struct pass *pass, unsigned n, struct send_indication *send)
+static inline __attribute__((always_inline)) bool parse(const struct pass *pass, unsigned n,
+	struct send_indication *send, struct fingerprints *fingerprints)
 {
 	const unsigned at = pass->send.at[n];
 	const uint8_t *message = pass_frame(pass, at) +
@@ -43,18 +38,16 @@ static inline __attribute__((always_inline)) bool parse(
 	const unsigned size = (unsigned)headers_number(message - 4) - HEADERS_UDP_LENGTH;
 	if (__builtin_expect(!send_indication_parse_usual(message, size, send), 0))
 		return send_indication_parse(message, size, send);
-	if (!send->unchecked)
-		return true;
-	fetch_for_crc(pass, n + 1);
-	return send_indication_crc(message, size) == cipher_crc(cipher_of(pass->burst.worker->id),
-							     message,
-							     size - STUN_FINGERPRINT_LENGTH);
+	if (send->unchecked)
+		fingerprints_add(fingerprints, message, size);
+	return true;
 }
 
 // Parses the messages of live allocations, and makes the keys of their permissions. `at` gets
 // positions in pass->send.
 static __attribute__((noinline)) void want_permissions(struct pass *pass,
-	struct send_indication *restrict sends, struct mappings_wanted *restrict wanted)
+	struct send_indication *restrict sends, struct mappings_wanted *restrict wanted,
+	struct fingerprints *restrict fingerprints)
 {
 	const struct node_addresses *addresses = pass->burst.worker->addresses;
 	const struct allocation *allocations = pass->burst.worker->mappings->allocations;
@@ -67,7 +60,7 @@ static __attribute__((noinline)) void want_permissions(struct pass *pass,
 				pass_drop(pass, pass->send.at[n], DROP_no_allocation);
 		} else if (ticks_passed(allocations[slot].deadline, pass->tick)) {
 			pass_drop(pass, pass->send.at[n], DROP_allocation_expired);
-		} else if (!parse(pass, n, send)) {
+		} else if (!parse(pass, n, send, fingerprints)) {
 			pass_drop(pass, pass->send.at[n], DROP_send_malformed);
 		} else {
 			if (__builtin_expect(addresses->translated, 0))
@@ -75,6 +68,9 @@ static __attribute__((noinline)) void want_permissions(struct pass *pass,
 			permission_key_of_words(&wanted->permission[count], send->peer,
 				send->peer_family,
 				mappings_handle(slot, allocations[slot].generation));
+			fetch_route_change(pass, send);
+			if (pass->meters)
+				fetch_start(&pass->meters->allocations[slot]);
 			wanted->at[count++] = (uint8_t)n;
 		}
 	}
@@ -220,15 +216,21 @@ void stage_send_indication(struct pass *pass)
 	struct mappings_wanted wanted;
 	struct relay_tally tally = {0};
 	struct meter_charge charges[BURST_MAX], *charge = charges;
-	fetch_for_crc(pass, 0);
+	struct fingerprints fingerprints;
+	fingerprints.count = fingerprints.checked = 0;
 	mappings_find_clients(worker->mappings, &pass->send);
-	want_permissions(pass, sends, &wanted);
+	want_permissions(pass, sends, &wanted, &fingerprints);
 	const unsigned count = wanted.count;
 	mappings_find_permissions(worker->mappings, &wanted);
 	for (unsigned i = 0; i < count; i++) {
 		const unsigned n = wanted.at[i];
 		const uint32_t slot = pass->send.session[n], index = wanted.session[i];
 		const struct send_indication *send = &sends[i];
+		if (send->unchecked &&
+			!fingerprints_check_next(&fingerprints, cipher_of(worker->id))) {
+			pass_drop(pass, pass->send.at[n], DROP_send_malformed);
+			continue;
+		}
 		const bool is_sent = __builtin_expect(send->peer_family == NET_IPV4, 1)
 					     ? forward_plain(pass, n, send, index, NET_IPV4)
 					     : forward_plain_ipv6(pass, n, send, index);

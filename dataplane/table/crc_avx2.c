@@ -4,13 +4,15 @@
 // K(d - 32), and added there. That keeps the remainder. A Barrett reduction ends the last lane.
 #include "dataplane/table/crc_avx2.h"
 
+#include "dataplane/table/fetch.h"
+
 #define X86_WHOLE
 #include <immintrin.h>
 #include <zlib.h>
 
 #define WIDE __attribute__((target("avx2,pclmul,vpclmulqdq")))
 
-enum { BLOCK = 32, CHAINS = 4 };
+enum { BLOCK = 32, CHAINS = 4, LINE = 64 };
 
 static inline WIDE __m256i load(const uint8_t *p)
 {
@@ -56,24 +58,39 @@ static inline WIDE uint32_t reduce(__m256i block)
 	return ~(uint32_t)_mm_extract_epi32(lane, 1);
 }
 
-WIDE uint32_t crc_avx2(const void *data, uint64_t size)
+WIDE uint32_t crc_avx2_fetching(
+	const void *data, uint64_t size, const uint8_t *later, uint64_t later_size)
 {
 	if (size < BLOCK || size % 4 != 0) // no Send indication has such a size
 		return (uint32_t)crc32_z(0, data, size);
 	const unsigned head = (unsigned)(size - 1) % BLOCK + 1;
 	const uint8_t *p = (const uint8_t *)data + head, *end = (const uint8_t *)data + size;
 	__m256i block = first_block(data, head);
+	uint64_t fetched = LINE;
 	if (end - p >= (CHAINS - 1) * BLOCK) {
 		// Independent chains hide the latency of a multiplication.
 		__m256i chain[CHAINS] = {block, load(p), load(p + BLOCK), load(p + 2 * BLOCK)};
-		for (p += (CHAINS - 1) * BLOCK; end - p >= CHAINS * BLOCK; p += CHAINS * BLOCK)
+		for (p += (CHAINS - 1) * BLOCK; end - p >= CHAINS * BLOCK; p += CHAINS * BLOCK) {
+			if (fetched + LINE < later_size) {
+				fetch_start(later + fetched);
+				fetch_start(later + fetched + LINE);
+				fetched += 2 * LINE;
+			}
 			for (unsigned i = 0; i < CHAINS; i++)
 				chain[i] = fold(chain[i], 0x1E88EF372, 0x14A7FE880) ^
 					   load(p + i * BLOCK);
+		}
 		block = fold(fold_one_block(chain[0]) ^ chain[1], 0x154442BD4, 0x1C6E41596) ^
 			fold_one_block(chain[2]) ^ chain[3];
 	}
+	for (; fetched < later_size; fetched += LINE)
+		fetch_start(later + fetched);
 	for (; p < end; p += BLOCK)
 		block = fold_one_block(block) ^ load(p);
 	return reduce(block);
+}
+
+uint32_t crc_avx2(const void *data, uint64_t size)
+{
+	return crc_avx2_fetching(data, size, NULL, 0);
 }
