@@ -33,10 +33,12 @@ static inline void fingerprints_add(struct fingerprints *f, const uint8_t *messa
 	f->size[f->count++] = size;
 }
 
-// Tells if the FINGERPRINT of the next message is right.
+// Tells if there is a next message, and its FINGERPRINT is right.
 static inline bool fingerprints_check_next(struct fingerprints *f, const struct cipher *cipher)
 {
 	const unsigned n = f->checked++, ahead = n + FINGERPRINTS_AHEAD;
+	if (n >= f->count)
+		return false;
 	const uint8_t *message = f->message[n];
 	const uint8_t *later = ahead < f->count ? f->message[ahead] : NULL;
 	const unsigned later_size = ahead < f->count ? f->size[ahead] : 0;
