@@ -89,6 +89,7 @@ static bool add_sent(uint32_t count)
 			.size = 40};
 		memcpy(sent->id, &i, sizeof(i));
 	}
+	state.swept = now - 86400; // the daily sweep is due
 	state.changed = true;
 	// The second opening moves the messages into pages.
 	return mail_store_close(&state) == 0 && mail_store_open(&store, &state) == 0 &&

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// A store in a folder, with a file for each record. Short operations are synchronous, because the thread pool costs more
-// than they do.
+// A store in a folder, with a file for each record. Short operations are synchronous, because the thread pool
+// costs more than they do.
 import {randomBytes} from "node:crypto";
 import {once} from "node:events";
 import fs from "node:fs";
@@ -28,7 +28,8 @@ async function sync(path: string, data?: Uint8Array): Promise<void> {
 
 /** Writes in place. Truncating to 0 first would make ext4 flush the file. */
 function overwrite(path: string, data: Uint8Array): void {
-  fs.writeFileSync(path, data, {flag: (fs.constants.O_WRONLY | fs.constants.O_CREAT) as unknown as string, mode: 0o600});
+  const flag = (fs.constants.O_WRONLY | fs.constants.O_CREAT) as unknown as string;
+  fs.writeFileSync(path, data, {flag, mode: 0o600});
   fs.truncateSync(path, data.length);
 }
 

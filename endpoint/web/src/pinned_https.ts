@@ -27,7 +27,9 @@ function agentOf(connection: AbortSignal): Agent {
   return agent;
 }
 
-export function pinnedHttps({url, method, headers, body, tlsKey, signal, connection}: HttpRequest): Promise<HttpAnswer> {
+export function pinnedHttps(
+  {url, method, headers, body, tlsKey, signal, connection}: HttpRequest,
+): Promise<HttpAnswer> {
   return new Promise((resolve, reject) => {
     const outgoing = request(url, {agent: agentOf(connection), method, headers, signal}).on("error", reject);
     // Node holds the head back until end() is called.
