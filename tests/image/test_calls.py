@@ -2,9 +2,11 @@
 """Calls through a relay that took its files from the firmware of a virtual machine, and what they leave behind."""
 import contextlib
 
-from clients import CLIENT, CLIENT_MAC, GATEWAY, PEER, RELAY, SECRET, USER, call
+import deployed_calls
+from clients import CLIENT, CLIENT_MAC, GATEWAY, PEER, RELAY, SECRET, USER, call, files_of_node, takes_letters
 from container import Container
-from machine import run
+from machine import run, wait_for
+from network import add_addresses
 
 # Names and line ends as other systems make them, and a mistake. The relay finds its port and address by itself.
 FILES = {
@@ -29,6 +31,16 @@ def found_in(folders):
         text = file.read_bytes()
         found |= {name for name, word in words.items() if word in text}
     return found
+
+
+def test_calls_survive_the_dataplane(machine):
+    with contextlib.closing(Container(machine)) as box:
+        box.address = RELAY
+        box.start_with({**files_of_node(box.folder), "network": FILES["network"],
+                        "authorized_keys": machine.key.with_suffix(".pub").read_text()})
+        add_addresses("ve-box")
+        wait_for(lambda: takes_letters(RELAY), "the relay", pause=2)
+        deployed_calls.systemd(deployed_calls.Calls(box.ssh, RELAY, CLIENT))
 
 
 def test_calls_leave_nothing_behind(machine):

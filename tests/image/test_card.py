@@ -9,14 +9,16 @@ import mmap
 import os
 import time
 
-from clients import GATEWAY, RELAY, SECRET, call
+from clients import CLIENT, GATEWAY, RELAY, SECRET, call, takes_ssh
+from deployed_calls import Calls
 from machine import partition, wait_for
 from network import tap
 from test_calls import traces
 
 CARD, BONDED, SSH = "52:54:00:77:93:01", "52:54:00:77:93:02", "52:54:00:12:34:56"
 FILES = {
-    "blindrelay.conf": f"[node]\nname = mirabelle\n[turn]\nauth = rest\nsecret = {SECRET}\nchannels = rfc5766\n",
+    "blindrelay.conf": f"[node]\nname = mirabelle\n[turn]\nauth = rest\nsecret = {SECRET}\nchannels = rfc5766\n"
+                       "[front]\nenabled = yes\n",
     "card.network": f"[Match]\nMACAddress={CARD}\n[Network]\nAddress={RELAY}/24\nGateway={GATEWAY}\n",
     "ssh.network": f"[Match]\nMACAddress={SSH}\n[Network]\nDHCP=ipv4\nIPv6AcceptRA=no\n",
     "bond.netdev": "[NetDev]\nName=bond1\nKind=bond\n[Bond]\nMode=active-backup\nMIIMonitorSec=100ms\n",
@@ -65,6 +67,12 @@ def test_calls_through_a_whole_card(machine):
     tell_start(machine, begun, took)
     assert "pci:" in machine.ssh("relayctl config show /etc/blindrelay/blindrelay.conf")
     assert call(400) == 400
+    calls = Calls(machine.ssh, RELAY, CLIENT)
+    calls.survive_command("kill -9", "kill -9 $old")
+    calls.survive_command("systemctl restart", "systemctl restart relay-dataplane")
+    machine.ssh("systemctl stop relay-dataplane")
+    assert ":" not in machine.ssh("ls /sys/bus/pci/drivers/vfio-pci"), "the kernel does not get its NIC back"
+    wait_for(lambda: takes_ssh(RELAY), "ssh through that NIC", pause=2)
 
     wait_for(lambda: addresses(machine).items() >= ADDRESSES.items(), f"the addresses {ADDRESSES}")
     assert int(machine.ssh("df --output=size -B 1M /state").split()[-1]) > 1024

@@ -11,7 +11,7 @@ import pathlib
 import re
 import time
 
-from guest import CLIENT, CONFIG, DAEMONS, PEER, RELAY, ROUTER, WORDS
+from guest import CLIENT, CONFIG, DAEMONS, PEER, RELAY, ROUTER, WORDS, check_calls_survive
 from guest import check_tls_and_a_letter, lay_network, open_channel, serves, shell, start, wait_until_it_serves
 import lab
 import relay_peer
@@ -126,4 +126,5 @@ def _():
 
 
 check("after that second start it relays by TLS and delivers a letter")(check_tls_and_a_letter)
+check("calls by each transport survive kill -9")(lambda: check_calls_survive(lambda: start("dataplane")))
 lab.run_checks()

@@ -11,6 +11,7 @@ import sys
 
 sys.path[:0] = [str(pathlib.Path(__file__).resolve().parent.parent / folder) for folder in ("system", "privacy")]
 import lab  # noqa: E402
+from deployed_calls import Calls  # noqa: E402
 from front_lab import Stream  # noqa: E402
 from turn_client import REQUESTED_ADDRESS_FAMILY, Client, Silence, u8x4  # noqa: E402
 
@@ -80,6 +81,19 @@ def open_channel(relay=RELAY, source=CLIENT, target=PEER, tls=False):
     lab.expect("Allocate", client.allocate((REQUESTED_ADDRESS_FAMILY, u8x4(2 if ":" in relay else 1))).code, 0)
     lab.expect("ChannelBind", client.bind(0x4000, lab.endpoint(peer)).code, 0)
     return client, peer
+
+
+def check_calls_survive(start_dataplane):
+    """Needs the front of check_tls_and_a_letter. No network manager gives a TAP its addresses again."""
+    def relayctl(command):
+        return lab.relayctl(*command.split()[1:], *["--file", str(CONFIG)] * ("credential" in command)).stdout
+
+    def crash():
+        DAEMONS["dataplane"].kill()
+        DAEMONS["dataplane"].wait()
+        start_dataplane()
+        lab.wait_for(serves, 240, "the relay to serve")
+    Calls(relayctl, RELAY, CLIENT, "world").survive("kill -9", crash)
 
 
 def relaycall(person, *words):

@@ -17,7 +17,7 @@ import pathlib
 import re
 import signal
 
-from guest import CONFIG, DAEMONS, RELAY6, ROUTER6, WORDS
+from guest import CONFIG, DAEMONS, RELAY6, ROUTER6, WORDS, check_calls_survive
 from guest import check_tls_and_a_letter, give_addresses, lay_network, open_channel, shell, start, wait_until_it_serves
 import lab
 from lab import check, expect
@@ -42,7 +42,7 @@ def start_dataplane():
 
 
 def stop_dataplane():
-    DAEMONS["dataplane"].terminate()
+    DAEMONS["dataplane"].send_signal(signal.SIGINT)
     expect("exit code", DAEMONS["dataplane"].wait(120), 0)
 
 
@@ -146,7 +146,14 @@ def _():
     open_calls()
     talk()
     check_tls_and_a_letter()
-    stop_dataplane()
+
+
+@check("calls by each transport survive kill -9")
+def _():
+    try:
+        check_calls_survive(start_dataplane)
+    finally:
+        stop_dataplane()
 
 
 @check_if("no-driver" in WORDS, "if DPDK cannot drive the NIC, the log has its reason, and the next start serves by af_xdp")

@@ -52,7 +52,10 @@ def coturn():
 
 @contextlib.contextmanager
 def namespace(name):
-    """This thread is in namespace client, relay or peer within the block."""
+    """This thread is in namespace client, relay or peer within the block. None: it stays where it is."""
+    if name is None:
+        yield
+        return
     with open("/proc/thread-self/ns/net") as own, open(f"/run/netns/{os.environ['LAB_NAME']}-{name}") as there:
         if LIBC.setns(there.fileno(), CLONE_NEWNET):
             raise OSError(ctypes.get_errno(), f"setns to {name}")
