@@ -325,11 +325,35 @@ static void initial_settings_answered(void *context, const struct dataplane_answ
 	node->reload.settings_refused = answer->result < 0 && answer->result != -ENOTCONN;
 }
 
+// Takes over the values of [dataplane] with which a new dataplane has started. The dataplane tells
+// only their digests, so the values come from the file.
+static void follow_dataplane(struct node *node)
+{
+	struct reload_report report = {0};
+	struct config *file = NULL;
+	if (reload_started_alike(node, "dataplane"))
+		return;
+	const bool is_read = read_file(node->reload.file, &file, &report) == 0;
+	for (unsigned key = 0; is_read && key < config_keys(); key++) {
+		if (config_key_restart(key) != CONFIG_RESTART_DATAPLANE ||
+			strcmp(config_key_section(key), "dataplane") != 0 ||
+			dataplane_differs(node, file, key))
+			continue;
+		config_key_copy(key, node->config, file);
+		config_key_copy(key, &node->view.config, file);
+		if (node->reload.next)
+			config_key_copy(key, node->reload.next, file);
+	}
+	config_free(file);
+}
+
 static void keys_answered(void *context, const struct dataplane_answer *answer)
 {
 	struct node *node = context;
-	if (answer->last)
+	if (answer->last) {
+		follow_dataplane(node);
 		return;
+	}
 	struct api_config_key item;
 	memcpy(&item, answer->payload, sizeof(item));
 	item.section[sizeof(item.section) - 1] = item.name[sizeof(item.name) - 1] = '\0';
