@@ -34,11 +34,12 @@ void gap_note_closed(struct front *front, const struct client *client)
 	front->gap.closed = note;
 }
 
-// Follows the allocation to its new worker, as dataplane/stage/restore.h chooses it.
+// Follows the allocation to its new worker.
 static void move(const struct front *front, struct client *client)
 {
 	if (client && front->links.workers > 0)
-		client->worker = (uint16_t)(client->worker % front->links.workers);
+		client->worker = (uint16_t)front_next_worker(
+			client->worker, front->links.workers, client->port);
 }
 
 void gap_end(struct front *front)

@@ -123,6 +123,13 @@ static inline uint32_t front_padded(uint32_t length)
 	       ~(uint32_t)(FRONT_ALIGN - 1);
 }
 
+// Returns the worker that takes over a client's allocation at a restart. All workers share the
+// clients of one that is gone. The lowest bit is left out, because Linux connects from even ports.
+static inline unsigned front_next_worker(unsigned earlier, unsigned workers, uint16_t client_port)
+{
+	return earlier < workers ? earlier : client_port / 2u % workers;
+}
+
 // Returns the number of the front's thread that serves this client. A keyed hash spreads clients
 // evenly, whichever ports they choose.
 static inline unsigned front_thread(

@@ -8,6 +8,7 @@
 #include "dataplane/server/guard_requests.h"
 #include "dataplane/server/host.h"
 #include "dataplane/server/sink_sockets.h"
+#include "dataplane/server/summary.h"
 #include "dataplane/server/ports.h"
 #include "dataplane/table/own_addresses.h"
 #include "dataplane/table/relay_ports.h"
@@ -154,7 +155,32 @@ int settings_set(struct dataplane *dataplane, const struct api_settings *in,
 	next->may_rest = may_rest;
 	publish_all(dataplane, from);
 	guard_settings_changed(dataplane);
+	summary_save(dataplane);
 	return 1;
+}
+
+void settings_restore(struct dataplane *dataplane, const struct ledger_summary *summary)
+{
+	struct node_addresses *addresses = &dataplane->publish.slots[0].addresses;
+	struct ranges before;
+	if (summary->channel_last > addresses->channel_last && summary->channel_last <= 0x7FFF)
+		addresses->channel_last = (uint16_t)summary->channel_last;
+	relay_ports_ranges(dataplane->relay_ports, &before.now, &before.earlier);
+	struct ranges after = before;
+	for (unsigned i = 0; i < 2; i++) {
+		struct relay_range old = summary->relay_ports[i];
+		if (old.first == 0 || old.first > old.last || covers(&after.now, &old))
+			continue;
+		if (!same(&after.now, &after.earlier))
+			old = hull(&after.earlier, &old);
+		if (clear_of_own(&old, addresses))
+			after.earlier = old;
+	}
+	if (same(&after.now, &after.earlier) || steer(dataplane, &after, &before) != 0)
+		return;
+	relay_ports_set(dataplane->relay_ports, &after.now, &after.earlier);
+	tell_steering(dataplane);
+	dataplane->settings.changed_ms = dataplane_now_ms();
 }
 
 // Puts each into the place of its listen address.

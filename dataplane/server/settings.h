@@ -15,6 +15,7 @@
 
 struct command_request;
 struct dataplane;
+struct ledger_summary;
 struct steer_handles;
 
 enum {
@@ -33,6 +34,9 @@ int settings_set(struct dataplane *dataplane, const struct api_settings *setting
 // API_EXTERNAL_SET: the same.
 int settings_external(struct dataplane *dataplane,
 	const struct api_external external[API_EXTERNAL_MAX], const struct command_request *from);
+// Admits the relayed ports and channel numbers that the last dataplane's calls use, even if the
+// configuration file no longer has them. Call it before the replay.
+void settings_restore(struct dataplane *dataplane, const struct ledger_summary *summary);
 // Once per turn of the loop: gives the earlier range up when nobody has a port there any more.
 void settings_tick(struct dataplane *dataplane);
 

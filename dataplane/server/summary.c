@@ -4,6 +4,8 @@
 
 #include "dataplane/server/dataplane.h"
 #include "dataplane/server/guard_requests.h"
+#include "dataplane/server/publish.h"
+#include "dataplane/server/settings.h"
 
 #include <string.h>
 
@@ -35,6 +37,9 @@ void summary_save(const struct dataplane *dataplane)
 		summary.tenant_count++;
 	for (unsigned i = 0; i < FRONTS_MAX; i++)
 		summary.fronts[i] = dataplane->front.places[i].process;
+	relay_ports_ranges(
+		dataplane->relay_ports, &summary.relay_ports[0], &summary.relay_ports[1]);
+	summary.channel_last = publish_current(dataplane)->addresses.channel_last;
 	copy_added_rules(dataplane);
 	ledger_write_summary(&dataplane->restart.ledger, &summary);
 }
@@ -50,6 +55,7 @@ void summary_restore(struct dataplane *dataplane, const struct ledger_view *earl
 		.deadline_ms =
 			dataplane_now_ms() + (uint32_t)(end_ms > now_ms ? end_ms - now_ms : 0),
 	};
+	settings_restore(dataplane, &summary);
 	guard_restore(dataplane, summary.rules, summary.rule_count);
 	bandwidth_set(dataplane, &summary.bandwidth);
 	for (uint32_t i = 0; i < summary.tenant_count; i++)

@@ -5,6 +5,7 @@
 // records go in batches, and each step prefetches for the next one.
 #include "dataplane/stage/restore.h"
 
+#include "dataplane/api/front.h"
 #include "dataplane/stage/install.h"
 #include "dataplane/stage/worker.h"
 #include "dataplane/table/fetch.h"
@@ -96,20 +97,34 @@ static void prefetch_batch(const struct worker *worker, enum ledger_pool pool,
 	fetch_listed(&list);
 }
 
+// The records of an earlier worker.
+struct source {
+	struct ledger_part part;
+	unsigned number, workers; // of that worker; how many there are now
+};
+
+static bool inherits(const struct worker *worker, const struct source *from, uint16_t client_port)
+{
+	return front_next_worker(from->number, from->workers, client_port) == worker->id;
+}
+
 // Returns how many records were restored. An expired record is no loss, and neither is one whose
-// allocation has ended.
-static uint64_t restore_pool(struct worker *worker, const struct ledger_part *part,
+// allocation has ended or has gone to another worker.
+static uint64_t restore_pool(struct worker *worker, const struct source *from,
 	enum ledger_pool pool, uint64_t (*clock)(void), uint64_t *skipped)
 {
-	const uint32_t reached = ledger_reached(part, pool);
+	const uint32_t reached = ledger_reached(&from->part, pool);
 	struct ledger_record records[BATCH] = {0};
 	uint64_t restored = 0;
 	for (uint32_t slot = 0; slot < reached;) {
 		unsigned count = 0;
 		for (; slot < reached && count < BATCH; slot++) {
-			const int result = ledger_read(part, pool, slot, &records[count]);
-			count += result == 0;
-			*skipped += result == -EBADMSG;
+			const int result = ledger_read(&from->part, pool, slot, &records[count]);
+			count += result == 0 &&
+				 (pool != LEDGER_ALLOCATIONS ||
+					 inherits(worker, from,
+						 records[count].allocation.client.port));
+			*skipped += result == -EBADMSG && inherits(worker, from, 0);
 		}
 		prefetch_batch(worker, pool, records, count);
 		const uint64_t now = clock();
@@ -127,12 +142,14 @@ struct keeper_counts restore_mappings(struct worker *worker, unsigned workers,
 	const struct ledger_view *earlier, uint64_t (*clock)(void))
 {
 	struct keeper_counts n = {0};
-	for (unsigned w = worker->id; w < earlier->head.workers; w += workers) {
-		const struct ledger_part part = ledger_part_of(earlier, w);
-		n.allocations += restore_pool(worker, &part, LEDGER_ALLOCATIONS, clock, &n.skipped);
+	for (unsigned w = 0; w < earlier->head.workers; w++) {
+		if (w < workers && w != worker->id)
+			continue;
+		const struct source from = {ledger_part_of(earlier, w), w, workers};
+		n.allocations += restore_pool(worker, &from, LEDGER_ALLOCATIONS, clock, &n.skipped);
 		// Channels precede permissions, because a permission tells them its deadline.
-		n.channels += restore_pool(worker, &part, LEDGER_CHANNELS, clock, &n.skipped);
-		n.permissions += restore_pool(worker, &part, LEDGER_PERMISSIONS, clock, &n.skipped);
+		n.channels += restore_pool(worker, &from, LEDGER_CHANNELS, clock, &n.skipped);
+		n.permissions += restore_pool(worker, &from, LEDGER_PERMISSIONS, clock, &n.skipped);
 	}
 	return n;
 }

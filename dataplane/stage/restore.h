@@ -7,7 +7,7 @@
 
 struct worker;
 
-// Restores the records of each earlier worker whose number modulo `workers` is this worker's.
+// Restores the records that front_next_worker gives to this worker.
 // Runs on the worker's lcore. clock: returns the TSC.
 struct keeper_counts restore_mappings(struct worker *worker, unsigned workers,
 	const struct ledger_view *earlier, uint64_t (*clock)(void));

@@ -15,6 +15,7 @@
 
 #include "dataplane/api/messages.h"
 #include "dataplane/table/limits.h"
+#include "dataplane/table/relay_ports.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -41,11 +42,13 @@ struct ledger_summary {
 	uint32_t tenant_count;
 	uint32_t fronts[FRONTS_MAX]; // the process at each place; 0: none
 	struct api_bandwidth bandwidth;
-	uint64_t rule_count;
+	struct relay_range relay_ports[2]; // the configured range, and the earlier one
+	uint32_t channel_last;
+	uint32_t rule_count;
 	struct api_guard_rule rules[API_GUARD_RULES_MAX]; // those added at run time
 	struct api_tenant tenants[API_TENANTS_MAX];
 };
-static_assert(sizeof(struct ledger_summary) == 56 + 4096 * 28 + 2048 * 104, "format");
+static_assert(sizeof(struct ledger_summary) == 64 + 4096 * 28 + 2048 * 104, "format");
 
 // The body of a permission or a channel. That of an allocation is its install message.
 struct ledger_peer {

@@ -5,6 +5,7 @@
 """TURN calls survive a crash and a restart of the dataplane, and so does the state around them."""
 import os
 import pathlib
+import re
 import signal
 import socket
 import sys
@@ -18,7 +19,7 @@ from turn_client import REFRESH, parse, rest_credentials
 
 SECRET = "a-secret-of-the-tenant"
 lab.enter(workers=2, auth="static rest", front_lines="enabled = yes\nthreads = 2\nmetrics = no",
-          turn_lines=f"tenant = acme secret={SECRET} quota=1")
+          turn_lines=f"tenant = acme secret={SECRET} quota=1\nquota = 0\nprefix-quota = 0")
 
 
 def await_allocations(count):
@@ -90,6 +91,34 @@ def _():
     hang_up(call, blocked)
 
 
+@check("calls keep their ports if the file no longer has them, with or without a reload")
+def _():
+    calls = [Call(), Call("tls")]
+    configure(lab.LAB_RELAY_PORTS, "20000-20099")
+    for command in "true", "lab_ctl reload":
+        run(command)
+        restart()
+        calls.append(Call())
+        for call in calls:
+            call.goes_on()
+    hang_up(*calls)
+    configure("20000-20099", lab.LAB_RELAY_PORTS)
+    run("lab_ctl reload")
+
+
+@check("the remaining workers share the calls of one that is gone")
+def _():
+    configure("workers = 2", "workers = 3\nallocations = 64")
+    restart()
+    calls = [Call("tcp") for _ in range(98)] + [Call()]  # the front takes the workers in turn
+    configure("workers = 3", "workers = 2")
+    restart()
+    await_status("restored 99 allocations, 99 permissions and 99 channels; skipped 0")
+    for call in calls:
+        call.goes_on()
+    hang_up(*calls)
+
+
 @check("a damaged record is skipped, and its client's connection is closed")
 def _():
     damaged, whole = Call("tcp"), Call(address=lab.CLIENT4B)
@@ -119,6 +148,15 @@ def _():
     run("lab_ctl drain --wait")
     restart()
     hang_up(Call())
+
+
+@check("the control plane follows a change of the port type")
+def _():
+    configure("".join(re.findall(r"^port = \D.*\n", pathlib.Path(lab.LAB_CONFIG).read_text(), re.M)), "port = socket\n")
+    call = Call()
+    restart()
+    call.goes_on()
+    wait_for(lambda: "another program" not in lab.relayctl("status").stdout, 10, lab.status)
 
 
 lab.run_checks()

@@ -98,6 +98,8 @@ static void the_format_is_fixed(void **state)
 		.tenant_count = 1,
 		.fronts = {2, 3},
 		.bandwidth.relay = 4,
+		.relay_ports = {{7, 8}, {9, 10}},
+		.channel_last = 11,
 		.rule_count = 1,
 		.rules = {{.prefix.length = 8, .action = API_GUARD_BLOCK}},
 		.tenants = {{.name = "acme", .number = 5, .sums.dropped = 6}}};
