@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """A relay with mixed traffic while everything around it fails, all drawn from a seed: make soak T=MINUTES SEED=n
 
-    clients == TURN, native protocol ==> relay <==> peers        clients.py
+    clients == TURN, native protocol ==> relay <==> peers        lives.py
                    routes, interfaces, reloads, drains, deaths   events.py
 
 In each round some events happen while clients live and die. Then it gets quiet, and both daemons have to believe that
@@ -19,12 +19,12 @@ import traceback
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "system"))
 import beliefs  # noqa: E402
-import clients  # noqa: E402
+import lives  # noqa: E402
 import events  # noqa: E402
 import lab  # noqa: E402
 import short_lifetimes  # noqa: E402
 
-LIVES = [clients.turn_life] * 6 + [clients.native_life] * 2  # one thread each
+LIVES = [lives.turn_life] * 6 + [lives.native_life] * 2  # one thread each
 LIFETIME_MS = 8000
 
 
@@ -55,7 +55,7 @@ def soak(seconds, seed):
     kinds = "allocation", "permission", "channel", "lease", "handle"
     short_lifetimes.ShortLifetimes(**dict.fromkeys(kinds, LIFETIME_MS))
     events.CONFIGURATION.append(events.Configuration())
-    tally, first, end, number = clients.Tally(), {}, time.monotonic() + seconds, 0
+    tally, first, end, number = lives.Tally(), {}, time.monotonic() + seconds, 0
     coming = events.draw(random.Random(seed))
     while time.monotonic() < end:
         happen(coming, tally, f"{seed} {number}")
@@ -101,13 +101,13 @@ def happen(coming, tally, name):
 def serves():
     """One client of each protocol gets what it wants."""
     life = random.Random(0)
-    for what, kind in ("at clients", clients.turn_life), ("by handle", clients.native_life):
-        tally = clients.Tally()
+    for what, kind in ("at clients", lives.turn_life), ("by handle", lives.native_life):
+        tally = lives.Tally()
 
-        def lives():
+        def arrives():
             kind(life, tally)
             return tally.counts[what]
-        lab.wait_for(lives, events.PATIENCE, f"something that arrives {what} after all this")
+        lab.wait_for(arrives, events.PATIENCE, f"something that arrives {what} after all this")
 
 
 def gone():

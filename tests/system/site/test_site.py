@@ -141,7 +141,7 @@ def _():
     wait_for(lambda: well.has(lab.HOME4) and not sick.has(lab.HOME4), 40, "the home address to move")
     well.run("lab_stop services")
     wait_for(lambda: well.told("site")["faults"] == 1, 15, "the fault")
-    expect("exit codes", [well.relayctl("site", *words.split()).returncode for words in ("", "tolerate 0", "tolerate 1")], [0, 1, 0])
+    expect("exits", [well.relayctl("site", *words.split()).returncode for words in ("", "tolerate 0", "tolerate 1")], [0, 1, 0])
     for one in well, sick:
         one.run("lab_services_start")
 
