@@ -75,10 +75,10 @@ static void tick_metrics(struct front *front)
 	page_publish(&offer, open_port(front, offer.udp_port));
 }
 
-// Feeds the watchdog once a second. A replaced front must not hide a hang of the new one.
+// Feeds the watchdog once a second. Of two fronts, only the one that listens speaks for the unit.
 static void tick_watchdog(struct front *front)
 {
-	if (front->handover.state == HANDOVER_LEAVES) {
+	if (front->handover.state != HANDOVER_NONE && front->handover.state != HANDOVER_GIVES) {
 		watchdog_stop();
 	} else if (front->now_ms >= front->fed_ms + 1000) {
 		front->fed_ms = front->now_ms;

@@ -53,7 +53,7 @@ void watchdog_pause(void)
 void watchdog_check_in(void)
 {
 	watchdog_check_out();
-	own_count = &checked_in[turn];
+	own_count = &checked_in[atomic_load(&turn)];
 	++*own_count;
 }
 

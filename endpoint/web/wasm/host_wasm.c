@@ -19,7 +19,7 @@ struct client_host *host_create(void)
 {
 	struct wasm_host *h = calloc(1, sizeof(*h));
 
-	return h != NULL ? &h->host : NULL;
+	return (struct client_host *)h;
 }
 
 // Only notes the time, because JavaScript calls br_process after each other call.
