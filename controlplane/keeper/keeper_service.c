@@ -285,8 +285,7 @@ static void lines(const void *self, struct admin_reply *reply)
 			n->allocations, n->permissions, n->channels, n->skipped);
 	else if (keeper->restarts)
 		admin_reply_line(reply, "restart", "calls ended, because no ledger was replayed");
-	if (dataplane_link_up(keeper->context->link) && keeper->ledger < 0 &&
-		keeper->context->config->dataplane.keep_calls)
+	if (dataplane_link_up(keeper->context->link) && keeper->ledger < 0)
 		admin_reply_line(reply, "ledger",
 			"none: the next restart of relay-dataplane ends all calls, because it is "
 			"of release 0.3 or older, or runs without keep-calls");

@@ -127,7 +127,7 @@ static inline uint32_t front_padded(uint32_t length)
 // clients of one that is gone. The lowest bit is left out, because Linux connects from even ports.
 static inline unsigned front_next_worker(unsigned earlier, unsigned workers, uint16_t client_port)
 {
-	return earlier < workers ? earlier : client_port / 2u % workers;
+	return earlier < workers ? earlier : workers > 1 ? client_port / 2u % workers : 0;
 }
 
 // Returns the number of the front's thread that serves this client. A keyed hash spreads clients

@@ -44,7 +44,8 @@ def replace():
                           env=os.environ | {"NOTIFY_SOCKET": path}, timeout=30)
         os.unlink(path)
         told.setblocking(False)
-        main = re.search(rb"MAINPID=(\d+)", told.recv(4096))[1].decode() if done.returncode == 0 else None
+        notices = (notice for notice in iter(lambda: told.recv(4096), b"") if notice != b"WATCHDOG=1")
+        main = re.search(rb"MAINPID=(\d+)", next(notices))[1].decode() if done.returncode == 0 else None
     if main:
         pathlib.Path(lab.LAB_DIR, "front.pid").write_text(main)
     return done.returncode, main and int(main)
