@@ -164,7 +164,7 @@ class Attempt:
     def check_end(self, run):
         self.wait(run)
         code, party = self.failure or (0, "")
-        expect(f"exit after {errors(run)}", run.process.returncode, code)
+        expect(f"exit after {errors(run)}", run.wait(5), code)  # also reads the rest of its output
         if self.failure:
             party = party.format(own=address(self.sender.relays[0]), far=address(self.receiver.relays[0]))
             assert re.search(party, "".join(errors(run)[-1:])), f"the last error names another party: {errors(run)}"
