@@ -100,6 +100,14 @@ void engine_check_losses(struct engine *engine)
 			engine->calls[i].due = 0;
 }
 
+void engine_shrink(struct engine *engine, unsigned calls)
+{
+	engine->wanted = MIN(engine->wanted, calls);
+	for (unsigned i = calls; i < engine->used; i++)
+		while (engine->calls[i].phase != PHASE_IDLE && !engine->plan->stop)
+			turn(engine, true);
+}
+
 const struct engine_trial *engine_settle(struct engine *engine, unsigned calls)
 {
 	struct engine_trial *trial = &engine->trial;

@@ -81,6 +81,9 @@ unsigned engine_close(struct engine *engine);
 // tenth. The answers tell an overloaded server from one that has ended or refuses these calls.
 void engine_check_losses(struct engine *engine);
 
+// Ends all calls but the first `calls`, and waits until the server has deleted them.
+void engine_shrink(struct engine *engine, unsigned calls);
+
 // Begins or ends calls until `calls` are up, or one fails. Starts a new result, and returns it.
 const struct engine_trial *engine_settle(struct engine *engine, unsigned calls);
 

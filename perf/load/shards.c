@@ -31,6 +31,13 @@ struct shard *shards_open(struct arguments *arguments)
 	return shards;
 }
 
+static void *shrink(void *argument)
+{
+	struct shard *shard = argument;
+	engine_shrink(shard->engine, shard->calls);
+	return NULL;
+}
+
 static void *settle(void *argument)
 {
 	struct shard *shard = argument;
@@ -114,6 +121,8 @@ void shards_trial(struct shard *shards, unsigned calls, struct engine_trial *sum
 	const unsigned count = shards->arguments->plan.engines;
 	for (unsigned i = 0; i < count; i++)
 		shards[i].calls = calls / count + (i < calls % count);
+	// The surplus calls of any shard could take the quota that a new call needs.
+	run_all(shards, shrink, "ending");
 	run_all(shards, settle, "setting up");
 	add_up(shards, sum);
 	if (sum->failure.kind)

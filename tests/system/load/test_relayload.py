@@ -53,13 +53,13 @@ def expect_carried(result):
     assert first["sent"] > 0 and first["replaced_calls"] > 0, first
 
 
-def with_drops(hook):
-    """Runs one call while the client's firewall drops the first three video packets of every thousand."""
-    rules = (f"add table ip t; add chain ip t c {{ type filter hook {hook} priority 0; }};"
-             "add rule ip t c udp length > 500 numgen inc mod 1000 < 3 drop")
+def with_drops(hook, arguments, drops):
+    """Runs a search while the client's firewall drops the first packets of every thousand. drops: {match: count}."""
+    rules = f"add table ip t; add chain ip t c {{ type filter hook {hook} priority 0; }};"
+    rules += "".join(f"add rule ip t c {match} numgen inc mod 1000 < {count} drop;" for match, count in drops.items())
     expect("nft", lab.run_in("client", "nft", rules).returncode, 0)
     try:
-        return finish(start(f"{REST} --calls 1 --video 100 {lab.RELAY4}"))["trials"][0]
+        return finish(start(f"{arguments} {lab.RELAY4}"))
     finally:
         lab.run_in("client", "nft", "delete table ip t")
 
@@ -87,7 +87,7 @@ def _():
 @check("lost packets are counted exactly, and apart from those that could not be sent")
 def _():
     for hook, wanted in ("input", (3, 0, "loss")), ("output", (0, 3, "generator")):
-        trial = with_drops(hook)
+        trial = with_drops(hook, f"{REST} --calls 1 --video 100", {"udp length > 500": 3})["trials"][0]
         expect(hook, (trial["lost"], trial["dropped_here"], trial["verdict"]), wanted)
 
 
@@ -98,6 +98,15 @@ def _():
     assert result["trials"][-1]["sent"] > 0, result
     result = finish(start(f"{REST} --calls 1 {lab.RELAY4}", "prlimit", "--nofile=5"))
     assert result["limit"] == "generator" and "ulimit -n" in result["message"], result
+
+
+@check("the calls of a larger trial do not take the quota of the next one")
+def _():
+    # The first call's Allocates are lost, so the other two fill the quota. Their first deletions are lost too.
+    drops = {"udp dport 3478 @th,64,16 0x0003": 2, "udp dport 3478 @th,64,16 0x0004": 4}
+    for threads in 1, 3:
+        trials = with_drops("output", f"{USER} --paired 100 --calls 3 --threads {threads}", drops)["trials"]
+        expect("refused", [trial["calls"] for trial in trials if trial["verdict"] == "refused"], [3, 3])
 
 
 @check("a wrong secret ends the search at once; there is no default server")
