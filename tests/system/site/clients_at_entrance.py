@@ -83,7 +83,7 @@ def outcome(call):
 
 
 def outcomes():
-    table = {name: [outcome(call) if call else "not tried" for call in calls] for name, calls in CLIENTS.items()}
+    table = {name: [outcome(call) if call else "unknown" for call in calls] for name, calls in CLIENTS.items()}
     for name, row in table.items():
         print(f"| {name} | {' | '.join(row)} |", flush=True)
     return table
@@ -112,14 +112,14 @@ def _():
     table = outcomes()
     del table["aioice"]
     expect("by UDP", [row[0] for row in table.values()], ["follows"] * len(table))
-    expect("by TCP and TLS", sorted({word for row in table.values() for word in row[1:]}), ["in place", "not tried"])
+    expect("by TCP and TLS", sorted({word for row in table.values() for word in row[1:]}), ["in place", "unknown"])
     aioice_gathers(MACHINES[1].own4)
 
 
 @check("with redirect = no, each client is served in place")
 def _():
     switch("udp", "no")
-    expect("outcomes", sorted({word for row in outcomes().values() for word in row}), ["in place", "not tried"])
+    expect("outcomes", sorted({word for row in outcomes().values() for word in row}), ["in place", "unknown"])
 
 
 with browser.Browser(DIR) as CHROMIUM, firefox.Firefox(DIR) as FIREFOX:
