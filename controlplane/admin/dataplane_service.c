@@ -7,6 +7,7 @@
 #include "controlplane/admin/warnings.h"
 #include "controlplane/link/dataplane_link.h"
 #include "controlplane/service.h"
+#include "lib/log/advice.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -36,9 +37,11 @@ const char *dataplane_service_trouble(const struct dataplane_link *link)
 	case DATAPLANE_LINK_FINE:
 		return "exchanging allocations and the kernel's routes with relay-dataplane";
 	case DATAPLANE_LINK_NO_SOCKET:
-		return "relay-dataplane is not running, or is still starting: run \"systemctl "
-		       "start relay-dataplane\", or see \"journalctl -u relay-dataplane\" for why "
-		       "it ended";
+		return ADVICE("relay-dataplane is not running, or is still starting: run "
+			      "\"systemctl start relay-dataplane\", or see \"journalctl -u "
+			      "relay-dataplane\" for why it ended",
+			"relay-dataplane is not running, or is still starting: see the container's "
+			"log");
 	case DATAPLANE_LINK_FORBIDDEN:
 		return "relay-controlplane may not connect to relay-dataplane: run both as the "
 		       "same user";
@@ -155,9 +158,10 @@ static void warn(const void *self, struct warnings *warnings)
 		// told: the name of a driver
 		status_warn(warnings,
 			"port %.63s has fallen back to %.31s on %.15s, which is slower, because "
-			"the NIC is not bound to vfio-pci: see \"journalctl -u relay-dataplane\"",
+			"the NIC is not bound to vfio-pci: %s",
 			dataplane->fallback.name, dataplane->fallback.driver,
-			dataplane->fallback.kernel_interface);
+			dataplane->fallback.kernel_interface,
+			ADVICE_OR_LOG("see \"journalctl -u relay-dataplane\""));
 	if (dataplane->stalled.stalls)
 		status_warn(warnings,
 			"port %s stopped sending and was reopened %u times since relay-dataplane "

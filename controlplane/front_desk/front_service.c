@@ -11,6 +11,7 @@
 #include "controlplane/service.h"
 #include "lib/config/difference.h"
 #include "lib/host/listener.h"
+#include "lib/log/advice.h"
 
 #include <sodium.h>
 #include <sys/socket.h>
@@ -374,8 +375,8 @@ static void warn(const void *self, struct warnings *warnings)
 	if (visitors_are_refused(&desk->visitors))
 		status_tell(warnings, LOG_ERR,
 			"relay-front does not accept the settings and certificates from "
-			"relay-controlplane, which happens if its release is too old: run "
-			"systemctl restart relay-front");
+			"relay-controlplane, which happens if its release is too old: run %s",
+			ADVICE_RESTART("relay-front"));
 	if (!desk->visitors.serving) {
 		if (desk->listen_error)
 			status_tell(warnings, LOG_ERR,
@@ -385,7 +386,8 @@ static void warn(const void *self, struct warnings *warnings)
 		else if (uv_now(desk->context->loop) - desk->visitors.missed_ms >= PATIENCE_MS)
 			status_tell(warnings, LOG_ERR,
 				"clients by TCP and TLS are not served, because relay-front does "
-				"not run: run systemctl start relay-front");
+				"not run: %s",
+				ADVICE_OR_LOG("run systemctl start relay-front"));
 		return;
 	}
 	const struct front_report *report = &desk->visitors.serving->report;
@@ -401,8 +403,10 @@ static void warn(const void *self, struct warnings *warnings)
 	if (report->threads && report->threads != threads)
 		status_warn(warnings,
 			"the number of threads in relay-front (%u) differs from [front] threads "
-			"(%u): run \"systemctl reload relay-front\", which ends no connection",
-			report->threads, threads);
+			"(%u): %s",
+			report->threads, threads,
+			ADVICE("run \"systemctl reload relay-front\", which ends no connection",
+				"restart the container"));
 	for (unsigned i = 0; i < FRONT_PORTS_MAX; i++)
 		warn_port(desk->context->config, "port", desk->context->config->front.ports[i],
 			report->port_errors[i], warnings);

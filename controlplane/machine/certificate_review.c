@@ -3,6 +3,7 @@
 #include "controlplane/machine/certificates.h"
 
 #include "controlplane/admin/warnings.h"
+#include "lib/host/system_ca.h"
 
 #include <arpa/inet.h>
 #include <gnutls/x509.h>
@@ -158,6 +159,8 @@ static void review_leaf(struct certificate *certificate, gnutls_x509_crt_t leaf)
 static gnutls_x509_trust_list_t load_trust(void)
 {
 	const char *file = getenv("SSL_CERT_FILE");
+	if (!file)
+		file = system_ca_file();
 	gnutls_x509_trust_list_t trust;
 	if (gnutls_x509_trust_list_init(&trust, 0) != 0)
 		return NULL;

@@ -9,6 +9,7 @@
 #include "lib/net/address_text.h"
 #include "lib/net/special_ranges.h"
 #include "lib/wire/stun_ports.h"
+#include "lib/log/advice.h"
 
 #include <linux/if_arp.h>
 #include <stdio.h>
@@ -236,9 +237,9 @@ static void check_sockets(
 	if (served)
 		status_warn(warnings,
 			"another program has a socket on the relay's UDP port %u, perhaps another "
-			"TURN server: find it with \"ss -lunp sport = :%u\" and stop it (Debian's "
-			"coturn: systemctl disable --now coturn)",
-			served, served);
+			"TURN server: find it with \"ss -lunp sport = :%u\" and stop it %s",
+			served, served,
+			ADVICE("(Debian's coturn: systemctl disable --now coturn)", "on the host"));
 	if (relayed && !shares_ports(config) && !uses_sockets(config))
 		// told: ports of this machine's own programs
 		status_warn(warnings,

@@ -84,8 +84,7 @@ const struct limit limits_table[] = {
 		"raise [front] prefix-connections" RELOAD},
 	{"front_handshakes", ADMIN_COUNTER_SERVICE, "front_handshakes_waited",
 		"TLS handshakes had to wait", "too many handshakes began in one second",
-		"if they come from many networks, raise [front] threads and run \"systemctl reload "
-		"relay-front\""},
+		"if they come from many networks, raise [front] threads" RELOAD},
 	{"front_proxy_header", ADMIN_COUNTER_SERVICE, "front_proxy_malformed",
 		"connections were refused", "a proxy sent no valid PROXY header",
 		"enable the PROXY protocol in the proxy, or remove the proxy from [front] proxy"},

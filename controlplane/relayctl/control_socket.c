@@ -6,6 +6,7 @@
 
 #include "controlplane/relayctl/relayctl.h"
 #include "dataplane/api/frames.h"
+#include "lib/log/advice.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -191,17 +192,18 @@ static int explain_connection(const char *path, int error)
 	case ENOENT:
 	case ENOTDIR:
 		fprintf(stderr,
-			"relayctl: no socket at %s: is relay-controlplane running (systemctl "
-			"status relay-controlplane)? If [node] run is set to another folder, give "
+			"relayctl: no socket at %s: is relay-controlplane running (%s)? If [node] "
+			"run is set to another folder, give "
 			"the socket's path with -s\n",
-			path);
+			path, ADVICE_OR_LOG("systemctl status relay-controlplane"));
 		break;
 	case ECONNREFUSED:
 		fprintf(stderr,
-			"relayctl: no program listens at %s: relay-controlplane has stopped; start "
-			"it (systemctl start relay-controlplane) and check its log for the "
-			"reason\n",
-			path);
+			"relayctl: no program listens at %s: relay-controlplane has stopped; %s "
+			"for the reason\n",
+			path,
+			ADVICE_OR_LOG(
+				"start it (systemctl start relay-controlplane) and check its log"));
 		break;
 	case EACCES:
 	case EPERM:
@@ -213,9 +215,8 @@ static int explain_connection(const char *path, int error)
 	case EPROTONOSUPPORT:
 		fprintf(stderr,
 			"relayctl: the control plane at %s uses a different protocol version than "
-			"relayctl: restart the control plane after an upgrade (systemctl restart "
-			"relay-controlplane)\n",
-			path);
+			"relayctl: restart the control plane after an upgrade (%s)\n",
+			path, ADVICE_RESTART("relay-controlplane"));
 		break;
 	case ENAMETOOLONG:
 		fprintf(stderr,
@@ -255,8 +256,8 @@ int relayctl_client_explain(const char *path, const char *verb, int error)
 	case ENOTCONN:
 		fprintf(stderr,
 			"relayctl: %s: the control plane is not connected to the "
-			"dataplane: " RELAYCTL_START_DATAPLANE "\n",
-			verb);
+			"dataplane: %s\n",
+			verb, RELAYCTL_START_DATAPLANE);
 		break;
 	case EPERM:
 		fprintf(stderr,

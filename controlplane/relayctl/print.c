@@ -24,7 +24,7 @@ static void add_state(struct relayctl_table *table, const struct admin_status *s
 	if (s->state == ADMIN_STATE_DRAINING && s->drain_left_ms != ADMIN_NO_DEADLINE)
 		relayctl_table_cell(table, "%s, %s left", state, DURATION(s->drain_left_ms));
 	else if (s->state == ADMIN_STATE_UNREACHABLE)
-		relayctl_table_cell(table, "%s: " RELAYCTL_START_DATAPLANE, state);
+		relayctl_table_cell(table, "%s: %s", state, RELAYCTL_START_DATAPLANE);
 	else
 		relayctl_table_cell(table, "%s%s", state,
 			has_errors ? ", but some clients are not served: see the errors below"

@@ -2,14 +2,17 @@
 // What relayctl's verbs share: options of the command line and exit codes. One thread.
 #pragma once
 
+#include "lib/log/advice.h"
+
 #include <stdbool.h>
 
 #define RELAYCTL_CONFIG_FILE "/etc/blindrelay/blindrelay.conf"
 
 // Behind a message that there is no dataplane. The unit's name is that of scripts/install.d.
 #define RELAYCTL_START_DATAPLANE                                                                   \
-	"if relay-dataplane has ended, run \"systemctl start relay-dataplane\", and see "          \
-	"\"journalctl -u relay-dataplane\" for why it ended"
+	ADVICE_OR_LOG(                                                                             \
+		"if relay-dataplane has ended, run \"systemctl start relay-dataplane\", and see "  \
+		"\"journalctl -u relay-dataplane\" for why it ended")
 
 enum {
 	RELAYCTL_OK = 0,

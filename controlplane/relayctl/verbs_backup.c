@@ -8,6 +8,7 @@
 #include "controlplane/relayctl/json.h"
 #include "controlplane/relayctl/place.h"
 #include "controlplane/relayctl/relayctl.h"
+#include "lib/log/advice.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -305,8 +306,9 @@ static int check_stopped(const struct backup *backup)
 	else if (!backup->sums[BACKUP_NAMES][0] || !backup_names_in_use(backup->config))
 		return RELAYCTL_OK;
 	return relayctl_complain(
-		"the relay is running and would keep using its old keys; stop it first: systemctl "
-		"stop relay-controlplane relay-front relay-services");
+		"the relay is running and would keep using its old keys; stop it first: %s",
+		ADVICE("systemctl stop relay-controlplane relay-front relay-services",
+			"run this command in a new container with the same volume"));
 }
 
 // Whether the machine has the same file already.
@@ -406,8 +408,10 @@ static int tell_restored(const struct backup *backup, bool json)
 	printf("\n"
 	       "Next:\n"
 	       "  relayctl config check %s    # checks that the configuration fits this machine\n"
-	       "  systemctl start relay-dataplane relay-controlplane\n",
-		backup->config_file);
+	       "  %s\n",
+		backup->config_file,
+		ADVICE("systemctl start relay-dataplane relay-controlplane",
+			"# Start the relay's container."));
 	if (backup->config->store.rados.pool[0])
 		puts("  relayctl store join CHAIN    # with the file `chain` of another machine");
 	else if (backup->sums[BACKUP_TOKENS][0])

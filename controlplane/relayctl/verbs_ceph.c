@@ -8,6 +8,7 @@
 #include "controlplane/tokens/store.h"
 #include "lib/file/file.h"
 #include "lib/wire/names.h"
+#include "lib/log/advice.h"
 
 #include <sodium.h>
 
@@ -43,8 +44,8 @@ static int open_site(struct site *site, const struct relayctl_options *options)
 	if (!config->store.rados.pool[0])
 		return relayctl_complain(
 			"%s names no Ceph pool: set [store] rados = CONF POOL, then "
-			"run systemctl restart relay-controlplane",
-			file);
+			"run %s",
+			file, ADVICE_RESTART("relay-controlplane"));
 	snprintf(path, sizeof(path), "%s/node.key", config->node.state);
 	const int result = file_read(path, secret, sizeof(secret), &size);
 	if (result != 0 || size != sizeof(secret))
@@ -127,7 +128,8 @@ static int open_tokens(struct site *site, struct store_tokens *out)
 	if (result == -EBUSY)
 		return relayctl_complain(
 			"relay-controlplane still records spent tokens on this machine's disk: run "
-			"systemctl restart relay-controlplane, then repeat this command");
+			"%s, then repeat this command",
+			ADVICE_RESTART("relay-controlplane"));
 	if (result != 0)
 		return relayctl_complain("%s", site->error);
 	site->key_count = token_store_keys(site->tokens, site->keys);

@@ -8,6 +8,7 @@
 #include "controlplane/relayctl/print.h"
 #include "controlplane/relayctl/setup.h"
 #include "lib/net/address_text.h"
+#include "lib/log/advice.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -177,7 +178,11 @@ static void print_next_steps(const struct setup *setup, const struct config *con
 		puts("  # Install the package blindrelay-services, which resolves the external "
 		     "host name.");
 	if (setup->left_out != NULL)
-		puts("  systemctl disable --now coturn");
+		puts(ADVICE("  systemctl disable --now coturn", "  # Stop coturn."));
+	if (advice_in_container()) {
+		puts("  # Restart the container.");
+		return;
+	}
 	if (setup->personal) {
 		print_personal_start(setup->file);
 		return;
@@ -361,7 +366,8 @@ static int run(const struct relayctl_options *options, const char *coturn)
 	struct setup setup = {
 		.options = options,
 		.file = options->write ? relayctl_place_of(file, path) : file,
-		.personal = options->write && options->file != NULL && geteuid() != 0,
+		.personal = options->write && options->file != NULL && geteuid() != 0 &&
+			    !advice_in_container(),
 		.wish = {.interfaces = options->words,
 			.interface_count = options->word_count,
 			.cards = options->cards},

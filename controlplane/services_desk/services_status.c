@@ -5,6 +5,7 @@
 #include "controlplane/admin/admin.h"
 #include "controlplane/admin/warnings.h"
 #include "controlplane/services_desk/lines.h"
+#include "lib/log/advice.h"
 
 #include <string.h>
 
@@ -136,8 +137,9 @@ void services_status_warn(const void *self, struct warnings *warnings)
 			warnings, LOG_ERR, "letters are not accepted: %s", desk->report.trouble);
 	else if (!desk->report.version && now_ms(desk) - desk->missed_ms >= PATIENCE_MS)
 		status_tell(warnings, LOG_ERR,
-			"letters are not accepted, because relay-services does not run: run "
-			"systemctl start relay-services (package blindrelay-services)");
+			"letters are not accepted, because relay-services does not run: %s",
+			ADVICE_OR_LOG("run systemctl start relay-services (package "
+				      "blindrelay-services)"));
 	if (config->node.bandwidth && desk->report.version && !desk->pace.context)
 		status_warn(warnings, "relay-services is too old for [node] bandwidth: update the "
 				      "package blindrelay-services");

@@ -5,12 +5,10 @@
 
 #include "controlplane/front/pacer.h"
 #include "lib/net/special_ranges.h"
+#include "lib/host/system_ca.h"
 
 #include <stdarg.h>
 #include <stdlib.h>
-#include <unistd.h>
-
-#define SYSTEM_CA "/etc/ssl/certs/ca-certificates.crt"
 
 enum { FRAMING_SIZE = 200 }; // about what a request sends beside its HTTP head and body
 
@@ -77,11 +75,9 @@ static size_t on_write(char *data, size_t one, size_t size, void *context)
 bool push_request_begin(struct push_job *job)
 {
 	struct push *push = job->origin->push;
-	const char *ca = push->config.ca;
 	// Debian's libcurl would read the folder of this file, which has each certificate three
 	// times.
-	if (!ca[0] && access(SYSTEM_CA, R_OK) == 0)
-		ca = SYSTEM_CA;
+	const char *ca = push->config.ca[0] ? push->config.ca : system_ca_file();
 	CURL *curl = job->curl =
 		push->spare_count > 0 ? push->spares[--push->spare_count] : curl_easy_init();
 	if (!curl)
@@ -96,14 +92,14 @@ bool push_request_begin(struct push_job *job)
 	curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, (long)PUSH_TIMEOUT_MS);
 	curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
 	curl_easy_setopt(curl, CURLOPT_QUICK_EXIT, 1L); // a time-out does not wait for the resolver
-	if (ca[0])
+	if (ca)
 		curl_easy_setopt(curl, CURLOPT_CAPATH, NULL);
 	curl_easy_setopt(
 		curl, CURLOPT_BUFFERSIZE, (long)PUSH_ANSWER_SIZE); // free() wipes both buffers
 	curl_easy_setopt(curl, CURLOPT_UPLOAD_BUFFERSIZE, 16384L);
 	return curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "https") == CURLE_OK &&
 	       curl_easy_setopt(curl, CURLOPT_PROXY, "") == CURLE_OK &&
-	       (!ca[0] || curl_easy_setopt(curl, CURLOPT_CAINFO, ca) == CURLE_OK);
+	       (!ca || curl_easy_setopt(curl, CURLOPT_CAINFO, ca) == CURLE_OK);
 }
 
 bool push_request_header(struct push_job *job, const char *format, ...)

@@ -10,6 +10,7 @@
 
 #include "controlplane/services/store/rados/copy.h"
 #include "controlplane/services/store/rados/tally.h"
+#include "lib/log/advice.h"
 
 #include <sodium.h>
 
@@ -68,8 +69,8 @@ static int open_folder(struct mover *mover)
 	return pool_fail(mover->error, -EBUSY,
 		"%s is in use by another relayctl, or relay-services still serves it: after you "
 		"set "
-		"[store] rados, run systemctl restart relay-controlplane",
-		folder);
+		"[store] rados, run %s",
+		folder, ADVICE_RESTART("relay-controlplane"));
 }
 
 static struct mover *begin(const struct store_config *config, char *error)

@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Finds the host's CA certificates. A bundled TLS library knows only Debian's path.
+#pragma once
+
+#include <stddef.h>
+#include <unistd.h>
+
+// Returns the path of the PEM file that has all of them, or NULL.
+static inline const char *system_ca_file(void)
+{
+	static const char *const files[] = {
+		"/etc/ssl/certs/ca-certificates.crt",                // Debian, Ubuntu
+		"/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem", // RHEL, Fedora
+		"/etc/ssl/ca-bundle.pem",                            // SUSE
+	};
+	for (size_t i = 0; i < sizeof(files) / sizeof(*files); i++)
+		if (access(files[i], R_OK) == 0)
+			return files[i];
+	return NULL;
+}

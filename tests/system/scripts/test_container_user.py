@@ -1,0 +1,91 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: BSD-3-Clause
+# light
+"""The container's command as an ordinary user on a read-only root. tests/packages/ runs the real image."""
+import json
+import os
+import pathlib
+import signal
+import subprocess
+import sys
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+import lab
+from lab import check, expect, wait_for
+from local_relay import FOLDER, run
+from turn_client import Client
+
+run("ip link add r0 up type veth peer name c0 && ip link set c0 up && ip address add 11.0.0.1/24 dev r0", who=[])
+ROOT = FOLDER / "root"
+run(f"""set -e; umask 022; mkdir {ROOT}; cd {ROOT}; mkdir -p usr opt dev proc sys etc var/lib run/blindrelay
+    ln -s usr/{{bin,lib,lib64}} .; install -d -m 770 state/{{config,relay,store}}; ln -s /state/config etc/blindrelay
+    ln -s /state/relay var/lib/blindrelay; ln -s /state/store var/lib/blindrelay-store""", who=[])
+MOUNTS = f"""mount --bind {ROOT} {ROOT}; cd {ROOT}; for i in usr dev proc sys; do mount --rbind /$i $i; done
+    mount --bind {FOLDER}/usr opt; mount --bind state state; mount -t tmpfs none run/blindrelay
+    mount -o remount,bind,ro {ROOT}; exec chroot . "$@" """
+USER = ["setpriv", "--reuid=4321", "--clear-groups", "--bounding-set=-all", "--no-new-privs",
+        "env", "-i", "PATH=/opt/bin:/opt/sbin:/usr/bin", "BLINDRELAY_CONTAINER=1"]
+
+
+class Container:
+    def __init__(self, drain):
+        self.process = subprocess.Popen(["unshare", "--mount", "sh", "-ec", MOUNTS, "-", *USER, f"DRAIN={drain}",
+                                         "blindrelay-node", "container"])
+
+    def ask(self, *words):
+        assert self.process.poll() is None, "the container has ended"
+        return subprocess.run(["nsenter", "-t", str(self.process.pid), "-m", "-r", *USER, "relayctl", *words], check=False,
+                              text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT).stdout
+
+    def shows(self, text):
+        wait_for(lambda: text in self.ask("status"), 30, text)
+
+    def client(self):
+        login = json.loads(self.ask("-j", "credential", "alice"))
+        return Client(lab.udp(None, "11.0.0.1"), ("11.0.0.1", 3478), login["username"], login["credential"])
+
+    def __enter__(self):
+        for text in "serving", "front connections", "services letters":
+            self.shows(text)
+        return self
+
+    def __exit__(self, *_):
+        self.process.send_signal(signal.SIGCONT)
+        self.process.terminate()
+        self.process.wait(30)
+
+
+@check("it serves on the socket port, and SIGTERM waits for the last call")
+def _():
+    with Container(600) as relay:
+        assert "socket" in relay.ask("ports")
+        wait_for(lambda: "\nerror" not in relay.ask("status"), 30, "a status without errors")
+        expect("Allocate", (caller := relay.client()).allocate().code, 0)
+        relay.process.terminate()
+        relay.shows("draining")
+        assert relay.client().allocate().code != 0, "a draining relay took a call"
+        expect("Refresh", caller.refresh().code, 0)
+        caller.refresh(0)
+        expect("the exit status", relay.process.wait(30), 0)
+
+
+@check("a call does not hold it beyond DRAIN")
+def _():
+    with Container(1) as relay:
+        expect("Allocate", relay.client().allocate().code, 0)
+        relay.process.terminate()
+        expect("the exit status", relay.process.wait(30), 0)
+
+
+@check("its messages do not advise systemd's commands")
+def _():
+    with Container(0) as relay:
+        relay.process.send_signal(signal.SIGSTOP)
+        for daemon, text in ("dataplane", "unreachable"), ("controlplane", "has stopped"):
+            os.kill(int(run(f"pgrep -P {relay.process.pid} -f ^relay-{daemon}", who=[])), signal.SIGKILL)
+            relay.shows(text)
+            said = relay.ask("status") + relay.ask("ports") + relay.ask("setup", "--replace")
+            assert "container's log" in said and "systemctl" not in said and "journalctl" not in said, said
+
+
+lab.run_checks()
