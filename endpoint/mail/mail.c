@@ -43,6 +43,7 @@ int mail_ask(struct mail_request *request, const char *method, const char *path,
 	size_t size)
 {
 	m->kept_size = 0; // the relay still has those letters
+	m->pairs.steps = 0;
 	request->method = method;
 	snprintf(request->path, sizeof(request->path), "%s", path);
 	request->header[0] = 0;

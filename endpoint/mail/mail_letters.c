@@ -32,7 +32,7 @@ static bool is_flooded(const struct mail *m)
 static bool stays_diverted(const struct mail *m, const struct mail_sent *sent)
 {
 	return sent != NULL && mail_sent_is_diverted(sent) &&
-	       ((is_flooded(m) && !mail_is_due(sent->next, m->now)) ||
+	       ((is_flooded(m) && (m->is_surplus || !mail_is_due(sent->next, m->now))) ||
 		       (sent->kind == 'f' &&
 			       memcmp(sent->relay_key, m->relay_key, MAIL_KEY_SIZE) != 0));
 }
@@ -48,6 +48,7 @@ static void notice_flood(struct mail *m, struct mail_state *state, uint32_t at, 
 	if (!is_flood || is_flooded(m) || !mail_is_contact(m, &m->card))
 		return;
 	m->trouble = MAIL_NO_TROUBLE;
+	m->is_surplus = false;
 	m->flooded_epoch = m->leaving_epoch;
 	memcpy(m->flooded, m->person.delivery, MAIL_KEY_SIZE);
 	if (at < state->outgoing_count &&
@@ -303,7 +304,7 @@ static uint32_t find_outgoing(const struct mail *m, struct mail_state *state)
 	return i;
 }
 
-static bool address_of(const struct mail *m, struct mail_state *state, const struct mail_sent *sent,
+static bool address_of(struct mail *m, struct mail_state *state, const struct mail_sent *sent,
 	uint8_t out[static EPOCH_ADDRESS_SIZE])
 {
 	uint8_t secret[MAIL_KEY_SIZE];

@@ -147,8 +147,13 @@ void mail_outbox_stored(
 	sent->next = next_check(m, sent);
 	if (sent->copy != NULL)
 		mail_remind_plan(m, state, sent);
-	if (++sent->letters >= LETTERS_MAX || letter->prekey == 0)
+	if (m->is_diverted && m->is_surplus) { // the next epoch brings a new share
+		sent->next = m->now + m->epoch_seconds - m->relay_now % m->epoch_seconds;
+		if (sent->letters == 0)
+			sent->letters = 1;
+	} else if (++sent->letters >= LETTERS_MAX || letter->prekey == 0) {
 		mail_sent_wipe_copy(sent);
+	}
 	state->changed = true;
 }
 

@@ -6,17 +6,22 @@
 
 #include <sodium.h>
 
+#include <assert.h>
 #include <endian.h>
 #include <errno.h>
+#include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
 
 enum {
-	HIDDEN = 2, // hops, and the number of the first hidden queue
-	QUEUES_PER_LETTER = 4,
-	HELD_MAX = 2048,  // letters in memory; further ones may be opened out of order
-	FLOOD_MIN = 128,  // letters
-	FLOOD_MAX = 4096, // further letters do not enlarge the pull
+	HIDDEN = 2,      // hops, and the number of the first hidden queue
+	HELD_MAX = 2048, // letters in memory; further ones may be opened out of order
+	FLOOD_MIN = 128, // letters
+	SEATS = 1024,    // contacts that every pull has room for
+	SHARE_MIN = 6,   // queues of a contact
+	SHARE_MAX = 16,
+	KEYS_MAX = SEATS * SHARE_MAX / (HIDDEN + 1) + 1,
+	LETTERS_PER_QUEUE = 64, // of the flood, for each queue of a share
 };
 
 void mail_set_hops(struct mail *m, unsigned hops)
@@ -32,10 +37,11 @@ void mail_pair_namespace(
 	struct blake3 hash;
 
 	// An invalid key writes no letter.
-	if (pqxdh_pair_key(m->identity_seed, pair->identity, out) != 0)
-		memcpy(out, pair->identity, MAIL_KEY_SIZE);
+	if (sodium_is_zero(pair->key, MAIL_KEY_SIZE) &&
+		pqxdh_pair_key(m->identity_seed, pair->identity, pair->key) != 0)
+		memcpy(pair->key, pair->identity, MAIL_KEY_SIZE);
 	blake3_begin_derive(&hash, context, strlen(context));
-	blake3_add(&hash, out, MAIL_KEY_SIZE);
+	blake3_add(&hash, pair->key, MAIL_KEY_SIZE);
 	blake3_add(&hash, &number, sizeof(number));
 	blake3_add(&hash, pair->device, MAIL_KEY_SIZE);
 	blake3_finish(&hash, out, MAIL_KEY_SIZE);
@@ -75,14 +81,17 @@ static uint32_t claim_hidden(const struct mail *m, struct mail_state *state, con
 	return number;
 }
 
-void mail_pair_claim(const struct mail *m, struct mail_state *state, const struct mail_sent *sent,
+void mail_pair_claim(struct mail *m, struct mail_state *state, const struct mail_sent *sent,
 	uint8_t out[static MAIL_KEY_SIZE])
 {
-	struct mail_pair pair = {.number = m->hops};
+	struct mail_pair pair = {.number = m->hops, .key = out};
 
+	memset(out, 0, MAIL_KEY_SIZE);
 	memcpy(pair.identity, m->person.identity, MAIL_KEY_SIZE);
 	if (m->hops == HIDDEN) {
 		pair.number = claim_hidden(m, state, sent->id);
+		m->is_surplus =
+			pair.number - HIDDEN >= (SHARE_MAX - HIDDEN) / (1u + m->others.count);
 		if (m->is_further)
 			memcpy(pair.device, m->self.delivery, MAIL_KEY_SIZE);
 	}
@@ -91,22 +100,6 @@ void mail_pair_claim(const struct mail *m, struct mail_state *state, const struc
 
 // ---- the recipient ----
 
-// Gives the queue a secret place for this epoch. A fixed order would link a contact's epochs.
-static void rank(const struct mail *m, uint32_t epoch, struct mail_pair *pair)
-{
-	static const char context[] = "Blindrelay 2026-12 pair order";
-	const uint32_t numbers[] = {epoch, pair->number};
-	struct blake3 hash;
-
-	blake3_begin_derive(&hash, context, strlen(context));
-	blake3_add(&hash, m->identity_seed, MAIL_KEY_SIZE);
-	blake3_add(&hash, pair->identity, MAIL_KEY_SIZE);
-	blake3_add(&hash, pair->device, MAIL_KEY_SIZE);
-	blake3_add(&hash, numbers, sizeof(numbers));
-	blake3_finish(&hash, (uint8_t *)&pair->rank, sizeof(pair->rank));
-	sodium_memzero(&hash, sizeof(hash));
-}
-
 static int compare(const void *a, const void *b)
 {
 	const struct mail_pair *first = a, *second = b;
@@ -114,32 +107,57 @@ static int compare(const void *a, const void *b)
 	return (first->rank > second->rank) - (first->rank < second->rank);
 }
 
-static struct mail_pair *add(struct mail_pairs *pairs, const uint8_t *identity, uint32_t number)
+// Gives the queues a secret order for this epoch. A fixed order would link a contact's epochs.
+static void shuffle(const struct mail *m, struct mail_pairs *pairs)
 {
-	struct mail_pair *pair = &pairs->queues[pairs->count++];
+	static const char context[] = "Blindrelay 2026-12 pair order";
+	uint8_t key[crypto_shorthash_KEYBYTES];
+	struct blake3 hash;
 
-	memcpy(pair->identity, identity, MAIL_KEY_SIZE);
-	pair->number = number;
-	return pair;
+	blake3_begin_derive(&hash, context, strlen(context));
+	blake3_add(&hash, m->identity_seed, MAIL_KEY_SIZE);
+	blake3_add(&hash, &pairs->epoch, sizeof(pairs->epoch));
+	blake3_finish(&hash, key, sizeof(key));
+	for (struct mail_pair *pair = pairs->queues; pair < pairs->queues + pairs->count; pair++)
+		crypto_shorthash((uint8_t *)&pair->rank, (const uint8_t *)pair,
+			offsetof(struct mail_pair, number) + sizeof(pair->number), key);
+	sodium_memzero(&hash, sizeof(hash));
+	sodium_memzero(key, sizeof(key));
+	qsort(pairs->queues, pairs->count, sizeof(*pairs->queues), compare);
 }
 
-// Widens a list of direct queues to `size`. Adds the forwarded queues, and then shares the rest
-// evenly between the hidden queues of all senders' devices.
-static void widen(struct mail_pairs *pairs, const struct mail_state *state, uint32_t size)
+static void add(struct mail_pairs *pairs, const uint8_t *identity, uint32_t number)
 {
-	const uint32_t contacts = pairs->count;
+	memcpy(pairs->queues[pairs->count].identity, identity, MAIL_KEY_SIZE);
+	pairs->queues[pairs->count++].number = number;
+}
 
-	for (uint32_t i = 0; i < HIDDEN * contacts; i++)
-		add(pairs, pairs->queues[i].identity, pairs->queues[i].number + 1);
+static int compare_identities(const void *a, const void *b)
+{
+	static_assert(offsetof(struct mail_pair, identity) == 0, "a pair compares as its key");
+	return memcmp(a, b, MAIL_KEY_SIZE);
+}
+
+// Divides each contact's hidden queues between its devices. The list has `share` queues for each.
+static void divide(struct mail_pairs *pairs, const struct mail_state *state, uint32_t share)
+{
+	const size_t seats = pairs->count / share, size = share * sizeof(*pairs->queues);
+
+	qsort(pairs->queues, seats, size, compare_identities);
 	for (uint32_t i = 0; i < state->roster_count; i++) {
 		const struct mail_roster *roster = &state->rosters[i];
-		for (unsigned k = 0; k < roster->devices.count && pairs->count < size; k++)
-			memcpy(add(pairs, roster->card.identity, HIDDEN)->device,
-				roster->devices.keys[k], MAIL_KEY_SIZE);
-	}
-	for (uint32_t i = HIDDEN * contacts; pairs->count < size; i++) {
-		pairs->queues[pairs->count] = pairs->queues[i];
-		pairs->queues[pairs->count++].number++;
+		const uint32_t devices = 1u + roster->devices.count;
+		struct mail_pair *seat = bsearch(
+			roster->card.identity, pairs->queues, seats, size, compare_identities);
+		for (uint32_t k = 0; seat != NULL && HIDDEN + k < share; k++) {
+			struct mail_pair *pair = &seat[HIDDEN + k];
+			const uint32_t device = (pairs->epoch + k) % devices;
+			pair->number = HIDDEN + k / devices;
+			memset(pair->device, 0, MAIL_KEY_SIZE);
+			if (device > 0)
+				memcpy(pair->device, roster->devices.keys[device - 1],
+					MAIL_KEY_SIZE);
+		}
 	}
 }
 
@@ -154,28 +172,37 @@ int mail_pairs_begin(
 	const int contacts = m->calls.contact(m->calls.context, 0, &identity);
 	if (contacts < 0)
 		return -EIO;
-	// The size of the pull depends on the backlog alone, which the relay knows already. If the
-	// contacts do not fit, they take turns by epoch.
-	const uint32_t places = backlog < FLOOD_MAX ? (uint32_t)backlog : FLOOD_MAX;
-	const uint32_t size = places * QUEUES_PER_LETTER;
+	// The size of the pull and a contact's share depend on the backlog alone, which the relay
+	// knows already. Contacts that outnumber the seats get less, and at last take turns by
+	// epoch.
+	uint32_t share = SHARE_MIN;
+	while (share < SHARE_MAX && share < backlog / LETTERS_PER_QUEUE)
+		share++;
+	const uint32_t size = SEATS * share;
+	while (share > HIDDEN + 1 && size / share < (uint32_t)contacts)
+		share--;
+	const uint32_t places = size / share;
 	const uint64_t first = (uint64_t)epoch * places;
-	*pairs =
-		(struct mail_pairs){.queues = calloc(size, sizeof(*pairs->queues)), .epoch = epoch};
-	if (pairs->queues == NULL)
+	*pairs = (struct mail_pairs){.queues = calloc(size, sizeof(*pairs->queues)),
+		.keys = calloc(KEYS_MAX, MAIL_KEY_SIZE),
+		.epoch = epoch};
+	if (pairs->queues == NULL || pairs->keys == NULL) {
+		mail_pairs_end(m);
 		return -ENOMEM;
+	}
 	for (uint32_t i = 0; i < places && i < (uint32_t)contacts; i++) {
 		identity = NULL;
 		(void)m->calls.contact(
 			m->calls.context, (uint32_t)((first + i) % (uint32_t)contacts), &identity);
-		if (identity != NULL)
-			add(pairs, identity, 0);
+		for (uint32_t number = 0; identity != NULL && number < share; number++)
+			add(pairs, identity, number);
 	}
-	if (pairs->count == 0)
-		add(pairs, m->self.identity, 0);
-	widen(pairs, state, size);
-	for (uint32_t i = 0; i < size; i++)
-		rank(m, epoch, &pairs->queues[i]);
-	qsort(pairs->queues, size, sizeof(*pairs->queues), compare);
+	divide(pairs, state, share);
+	while (pairs->count < size) // queues that nobody writes to
+		add(pairs, m->self.identity, SHARE_MAX + pairs->count);
+	for (uint32_t i = 0; i < size; i++) // an empty seat takes as long as a contact's
+		pairs->queues[i].key = pairs->keys[i / share];
+	shuffle(m, pairs);
 	return 0;
 }
 
@@ -268,6 +295,9 @@ void mail_pairs_end(struct mail *m)
 {
 	for (uint32_t i = 0; i < m->pairs.found; i++)
 		free(m->pairs.queues[i].held);
+	if (m->pairs.keys != NULL)
+		sodium_memzero(m->pairs.keys, KEYS_MAX * sizeof(*m->pairs.keys));
+	free(m->pairs.keys);
 	free(m->pairs.queues);
 	m->pairs = (struct mail_pairs){0};
 }

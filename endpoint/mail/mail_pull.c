@@ -6,6 +6,7 @@
 
 #include <sodium.h>
 
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,6 +16,7 @@ static const char path[] = "/v1/letters/pull";
 enum {
 	MOST = 64,       // letters of an answer: at most 1 MiB
 	BRIEF = 4,       // letters that a step opens beside a call
+	BRIEF_KEYS = 16, // keys or proofs of pair queues that it makes
 	LOOK_BACK = 168, // epochs; with the last ones in one request
 };
 
@@ -139,6 +141,7 @@ static void begin(struct mail *m, struct mail_state *state)
 }
 
 // Sends a pull whose queues have their epochs and `seen`. Adds the addresses and the proofs.
+// Beside a call, a pull of pair queues needs several calls of this function.
 static int ask(struct mail *m, const struct services_pull *wanted, struct mail_request *request)
 {
 	struct services_pull pull = *wanted;
@@ -146,11 +149,21 @@ static int ask(struct mail *m, const struct services_pull *wanted, struct mail_r
 	struct {
 		struct blinding_secret secret;
 		uint8_t namespace_id[MAIL_KEY_SIZE], key[BLINDING_KEY_SIZE],
-			address[EPOCH_ADDRESS_SIZE];
+			address[EPOCH_ADDRESS_SIZE], proof[BLINDING_SIGNATURE_SIZE];
 	} *const owned = (void *)m->part;
+	const unsigned all = 2u * pull.count, from = m->pairs.steps;
+	const unsigned to = m->is_brief && m->pairs.queues != NULL && from + BRIEF_KEYS < all
+				    ? from + BRIEF_KEYS
+				    : all;
 
-	for (uint16_t i = 0; i < pull.count; i++) {
+	static_assert(SERVICES_PULL_COUNT * sizeof(*owned) <= MAIL_HASHED, "they fit");
+	m->pairs.steps = (uint16_t)to;
+	for (unsigned i = 0; i < pull.count && i < to; i++) {
 		struct services_queue *queue = &pull.queues[i];
+		queue->address = owned[i].address;
+		queue->key = owned[i].key;
+		if (i < from)
+			continue;
 		memcpy(owned[i].namespace_id, m->namespace_id, MAIL_KEY_SIZE);
 		if (m->pairs.queues != NULL) {
 			const struct mail_pair *pair = &m->pairs.queues[m->pairs.done + i];
@@ -159,15 +172,21 @@ static int ask(struct mail *m, const struct services_pull *wanted, struct mail_r
 		epoch_secret_key(&owned[i].secret, owned[i].key, &m->delivery,
 			owned[i].namespace_id, m->self.delivery, queue->epoch);
 		epoch_address(owned[i].address, owned[i].namespace_id, owned[i].key, queue->epoch);
-		queue->address = owned[i].address;
-		queue->key = owned[i].key;
 	}
+	if (to <= pull.count && to < all)
+		return MAIL_AGAIN;
 	const size_t size = services_pull_build(m->body, MAIL_BODY_MAX, &pull);
 	const size_t covered = size - pull.count * (size_t)BLINDING_SIGNATURE_SIZE;
 	services_proven_make(&proven, "POST /v1/letters/pull", m->relay_key, m->body, covered);
-	for (uint16_t i = 0; i < pull.count; i++)
-		blinding_sign(m->body + covered + i * (size_t)BLINDING_SIGNATURE_SIZE,
-			proven.message, proven.size, &owned[i].secret, owned[i].key);
+	for (unsigned i = 0; pull.count + i < to; i++) {
+		if (pull.count + i >= from)
+			blinding_sign(owned[i].proof, proven.message, proven.size, &owned[i].secret,
+				owned[i].key);
+		memcpy(m->body + covered + i * sizeof(owned->proof), owned[i].proof,
+			sizeof(owned->proof));
+	}
+	if (to < all)
+		return MAIL_AGAIN;
 	sodium_memzero(owned, pull.count * sizeof(*owned));
 	return mail_ask(request, "POST", path, m, size);
 }

@@ -47,13 +47,16 @@ struct mail_pairs {
 		uint8_t identity[MAIL_KEY_SIZE];
 		uint8_t device[MAIL_KEY_SIZE]; // zeros unless a further device sends hidden
 		uint32_t number;
-		uint64_t rank;                       // orders the queues
+		uint8_t *key;  // of the two identities; zeros until its first use
+		uint64_t rank; // orders the queues
 		struct services_pulled_letter *held; // a copy of its oldest letter, or NULL
 		uint64_t seen; // not stored: a letter that comes again is dropped as a repeat
 	} * queues;            // NULL: none
+	uint8_t (*keys)[MAIL_KEY_SIZE]; // one for each contact
 	uint32_t epoch, count, done;
 	uint32_t found; // queues with letters, which the probe has moved to the front
 	bool is_probed; // only those are left
+	uint16_t steps; // that the next request has had: a key for each queue, then a proof
 };
 
 struct mail {
@@ -106,6 +109,7 @@ struct mail {
 	uint8_t leaving[MAIL_ID_SIZE];   // else the letter in it
 	uint32_t leaving_epoch;          // of its address
 	bool is_diverted;                // it goes to the pair queue
+	bool is_surplus;                 // that queue is beyond our share of the recipient's pull
 	uint8_t flooded[MAIL_KEY_SIZE];  // the device whose queue this visit has found flooded
 	uint32_t flooded_epoch;
 	unsigned resends_left; // in this visit
@@ -227,8 +231,8 @@ void mail_postage_renew(struct mail_state *state, const struct mail_person *to);
 void mail_pair_namespace(
 	const struct mail *m, const struct mail_pair *pair, uint8_t out[static MAIL_KEY_SIZE]);
 // Chooses a message's pair queue, and derives its secret. Each hidden message gets a queue of its
-// own, because the relay could link two in one.
-void mail_pair_claim(const struct mail *m, struct mail_state *state, const struct mail_sent *sent,
+// own, because the relay could link two in one. Sets m->is_surplus.
+void mail_pair_claim(struct mail *m, struct mail_state *state, const struct mail_sent *sent,
 	uint8_t out[static MAIL_KEY_SIZE]);
 // Fills m->pairs if so large a backlog is a flood. Returns 0, -ENOENT if there is nothing to pull,
 // -EIO if the contacts cannot be read, or -ENOMEM.

@@ -49,15 +49,27 @@ static void test_texts_keep_their_order(void **state)
 	assert_int_equal(w.relay->letter_count, 0);
 }
 
+static void test_pair_queue_needs_two_answers(void **state)
+{
+	(void)state;
+	w.bob.wants_numbers = true;
+	queue_numbers(0, 150);
+	say_diverted("number 150");
+	fetch(&w.bob);
+	assert_int_equal(w.bob.texts, 151);
+	assert_int_equal(w.relay->letter_count, 0);
+}
+
 static void test_crash_after_each_request(void **state)
 {
 	(void)state;
-	for (unsigned steps = 1; steps <= 11; steps++) {
+	// Requests 8 to 29 only repeat the probe of request 7.
+	for (unsigned steps = 1, texts = 1; steps <= 33; steps += steps == 7 ? 23 : 1, texts++) {
 		say_diverted("hello");
 		visit(&w.bob, MAIL_OWN, NULL, steps);
 		begin_core(&w.bob);
 		fetch(&w.bob);
-		assert_int_equal(w.bob.texts, steps);
+		assert_int_equal(w.bob.texts, texts);
 		assert_int_equal(w.relay->letter_count, 0);
 		flood(130);
 	}
@@ -143,13 +155,13 @@ static void test_only_a_flood_causes_the_pull(void **state)
 		flood(i == 0 ? 128 : 127);
 		w.relay->queues_pulled = 0;
 		fetch(&w.bob);
-		assert_int_equal(w.relay->queues_pulled / SERVICES_PULL_COUNT, i == 0 ? 2 : 0);
+		assert_int_equal(w.relay->queues_pulled / SERVICES_PULL_COUNT, i == 0 ? 24 : 0);
 	}
 }
 
 static void test_order_links_no_epochs(void **state)
 {
-	bool was_used[2 * SERVICES_PULL_COUNT] = {0};
+	bool was_used[24 * SERVICES_PULL_COUNT] = {0};
 	unsigned places = 0;
 
 	(void)state;
@@ -177,7 +189,7 @@ static int on_book(void *context, uint32_t number, const uint8_t **identity)
 
 static void test_pull_hides_the_number_of_contacts(void **state)
 {
-	static const uint32_t sizes[] = {0, 1, 86, 1000, 100000};
+	static const uint32_t sizes[] = {0, 1000, 100000};
 
 	(void)state;
 	w.bob.mail->calls.contact = on_book;
@@ -186,8 +198,51 @@ static void test_pull_hides_the_number_of_contacts(void **state)
 		flood(128);
 		w.relay->queues_pulled = 0;
 		fetch(&w.bob);
-		assert_int_equal(w.relay->queues_pulled / SERVICES_PULL_COUNT, 2);
+		assert_int_equal(w.relay->queues_pulled / SERVICES_PULL_COUNT, 24);
 	}
+}
+
+static void test_share_hides_the_number_of_contacts(void **state)
+{
+	static const uint32_t sizes[] = {1, 2, 86, 200, 1024};
+	static const struct {
+		unsigned letters, share;
+	} floods[] = {{128, 6}, {512, 8}, {8192, 16}};
+	const struct mail_pairs *pairs = &w.bob.mail->pairs;
+
+	(void)state;
+	w.bob.mail->calls.contact = on_book;
+	for (uint32_t round = 0; round < 15; round++) {
+		unsigned share = 0;
+		book_size = sizes[round % 5];
+		assert_int_equal(
+			mail_pairs_begin(w.bob.mail, &no_state, round, floods[round % 3].letters),
+			0);
+		for (uint32_t i = 0; i < pairs->count; i++)
+			share += memcmp(pairs->queues[i].identity, w.alice.keys.identity,
+					 MAIL_KEY_SIZE) == 0;
+		assert_int_equal(share, floods[round % 3].share);
+		mail_pairs_end(w.bob.mail);
+	}
+}
+
+static void test_short_steps_beside_a_call(void **state)
+{
+	struct mail_request request;
+	unsigned steps = 0;
+
+	(void)state;
+	say_diverted("hello");
+	mail_set_brief(w.bob.mail, true);
+	visit(&w.bob, MAIL_OWN, NULL, 10);
+	struct mail_state stored = load(&w.bob);
+	while (mail_next(w.bob.mail, &stored, clock_of(&w.bob), &request) != MAIL_ASK &&
+		steps < 100)
+		steps++;
+	save(&w.bob, &stored);
+	assert_int_equal(steps, 31);
+	fetch(&w.bob);
+	assert_int_equal(w.bob.texts, 1);
 }
 
 static void test_contacts_take_turns(void **state)
@@ -196,9 +251,9 @@ static void test_contacts_take_turns(void **state)
 
 	(void)state;
 	w.bob.mail->calls.contact = on_book;
-	book_size = 1024;
+	book_size = 8192;
 	for (uint32_t epoch = 1; epoch <= 4; epoch++) {
-		assert_int_equal(mail_pairs_begin(w.bob.mail, &no_state, epoch, 256), 0);
+		assert_int_equal(mail_pairs_begin(w.bob.mail, &no_state, epoch, 384), 0);
 		for (uint32_t i = 0; i < w.bob.mail->pairs.count; i++)
 			turns += w.bob.mail->pairs.queues[i].number == 0 &&
 				 memcmp(w.bob.mail->pairs.queues[i].identity, w.alice.keys.identity,
@@ -218,16 +273,24 @@ static void say_hidden(const char *text)
 				w.relay->letters[k].address, EPOCH_ADDRESS_SIZE);
 }
 
-// Sends so many that a batch of queues needs two answers.
+// Sends more than two shares, while the flooder refills the queue at once.
 static void test_hidden_texts_arrive_in_order(void **state)
 {
 	(void)state;
 	w.bob.wants_numbers = true;
-	queue_numbers(0, 150);
-	say_hidden("number 150");
-	fetch(&w.bob);
-	assert_int_equal(w.bob.texts, 151);
-	assert_int_equal(w.relay->letter_count, 0);
+	queue_numbers(0, 30);
+	say_hidden("number 30");
+	for (unsigned hour = 1; hour <= 3; hour++) {
+		flood(1024);
+		fetch(&w.bob);
+		assert_int_equal(w.bob.texts, hour < 3 ? 14 * hour : 31);
+		w.relay->now += 3600;
+		flood(1024);
+		const unsigned before = w.relay->letter_count;
+		mail_set_hops(w.alice.mail, 2);
+		exchange(&w.alice);
+		assert_in_range(w.relay->letter_count - before, 0, 15);
+	}
 }
 
 static void test_hidden_texts_share_no_queue(void **state)
@@ -252,6 +315,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		FLOODED(test_texts_keep_their_order),
+		FLOODED(test_pair_queue_needs_two_answers),
 		FLOODED(test_crash_after_each_request),
 		FLOODED(test_recipient_cannot_take_it_yet),
 		FLOODED(test_stranger_sends_again_after_a_long_flood),
@@ -261,6 +325,8 @@ int main(void)
 		FLOODED(test_only_a_flood_causes_the_pull),
 		FLOODED(test_order_links_no_epochs),
 		FLOODED(test_pull_hides_the_number_of_contacts),
+		FLOODED(test_share_hides_the_number_of_contacts),
+		FLOODED(test_short_steps_beside_a_call),
 		FLOODED(test_contacts_take_turns),
 		FLOODED(test_hidden_texts_arrive_in_order),
 		FLOODED(test_hidden_texts_share_no_queue),
