@@ -33,6 +33,12 @@ void host_turn(struct client_host *host, bool waits);
 int host_timeout(struct client_host *host);
 // Returns a descriptor that is readable when input waits.
 int host_descriptor(const struct client_host *host);
+// Returns the host for the sockets and frame timers of calls, which each turn of `host` turns too.
+// That may be `host` itself.
+struct client_host *host_for_calls(struct client_host *host);
+// Returns work(data), which may run on another thread while only the host for calls turns.
+// work NULL: turns it once. Within such a turn, it blocks until the running work has ended.
+int host_run_beside_calls(struct client_host *host, int (*work)(void *data), void *data);
 
 // Runs the timers that are due, and sets the alarm. The engine has it, and the host calls it.
 void timers_run(struct client_host *host);

@@ -10,6 +10,7 @@
 #include "endpoint/client/mail_watch.h"
 #include "endpoint/client/nearby.h"
 #include "endpoint/client/presence.h"
+#include "endpoint/client/private.h"
 #include "endpoint/client/registration.h"
 #include "endpoint/client/way_words.h"
 
@@ -33,6 +34,7 @@ struct answering {
 	struct conversation conversation;
 	struct mail_watch letters;
 	struct timer look;         // at a call that rings or is held
+	struct timer note;         // stores where the caller is
 	uint64_t ringing, talking; // calls; 0: none
 	struct caller caller;
 	uint64_t held; // a call that crossing.h has not decided yet; 0: none
@@ -217,7 +219,17 @@ static void incoming(struct answering *a, const struct phone_event *event)
 	a->held = event->call;
 	a->held_caller = caller;
 	timer_repeat(&a->look, on_look, CROSSING_LOOK_MS);
-	decide_held(a);
+	if (!a->op.br->calls
+			.is_nested) // the last call's BR_HUNG_UP comes before the next sound opens
+		decide_held(a);
+}
+
+static void on_note(void *context)
+{
+	struct answering *a = context;
+
+	if (a->caller.noted)
+		calling_note_place(&a->calling, a->caller.identity_key, &a->caller.peer);
 }
 
 // A first message may be an old one that somebody has kept; what comes in the session cannot.
@@ -226,7 +238,7 @@ static void proven(struct answering *a)
 	if (a->caller.noted)
 		return;
 	a->caller.noted = true;
-	calling_note_place(&a->calling, a->caller.identity_key, &a->caller.peer);
+	timer_start(&a->note, on_note, 0);
 }
 
 // ---- relays ----
@@ -355,6 +367,7 @@ static void on_ended(struct calling *calling)
 	struct answering *a = calling->context;
 
 	timer_close(&a->look, NULL);
+	timer_close(&a->note, NULL);
 	presence_hide(&a->shown);
 	mail_watch_end(&a->letters);
 	conversation_close(&a->conversation);
@@ -401,6 +414,7 @@ static void begin(struct operation *op)
 	conversation_begin(&a->conversation, &a->calling, over, a);
 	a->shown = presence_show(op->settings.identity, PRESENCE_ANSWERS);
 	timer_init(&a->look, op->host, a);
+	timer_init(&a->note, op->host, a);
 	if (!op->lan)
 		use_relays(a);
 	else if (op->self.relay_count > 0)
@@ -425,8 +439,7 @@ int br_listen_calls(struct br *br, const struct br_sound *sound, br_id *id)
 
 	if (op == NULL)
 		return BR_ERROR;
-	if (sound != NULL)
-		op->sound = *sound;
+	operation_set_sound(op, sound);
 	gate_admit_stun(op, true);
 	return operation_submit(op, operation_prepare_listening(op), id);
 }

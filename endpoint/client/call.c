@@ -622,7 +622,6 @@ int br_call(struct br *br, const char *to, const struct br_sound *sound, unsigne
 	const int code = (flags & ~(unsigned)(BR_HIDDEN | BR_COVER)) != 0
 				 ? operation_fail(op, BR_INVALID, REASON(BAD_CALL_FLAGS))
 				 : find_callee(o, to, flags != 0 ? flags | BR_HIDDEN : 0);
-	if (sound != NULL)
-		op->sound = *sound;
+	operation_set_sound(op, sound);
 	return operation_submit(op, code, id);
 }

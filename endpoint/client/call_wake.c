@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // See call_wake.h.
 #include "endpoint/client/call_wake.h"
+#include "endpoint/client/private.h"
 
 enum { ASK_MS = 3000, ASK_HIDDEN_MS = 8000, DIAL_MS = 1000, WAIT_S = 30 };
 
@@ -25,6 +26,8 @@ static void on_asked(void *context, const struct mailing_result *result)
 	struct call_wake *wake = context;
 	const unsigned timeout_s = wake->op->settings.timeout_s;
 
+	if (wake->is_stopping)
+		return;
 	timer_start(&wake->timer, on_timer, result->wakes ? DIAL_MS : 0);
 	if (!result->wakes)
 		return;
@@ -84,8 +87,18 @@ bool call_wake_absent(struct call_wake *wake)
 	return true;
 }
 
+static void on_stop(void *wake)
+{
+	call_wake_stop(wake);
+}
+
 void call_wake_stop(struct call_wake *wake)
 {
+	wake->is_stopping = wake->mailing != NULL && wake->op->br->calls.is_nested;
+	if (wake->is_stopping) {
+		timer_start(&wake->timer, on_stop, 0);
+		return;
+	}
 	timer_stop(&wake->timer);
 	mailing_close(wake->mailing);
 	wake->mailing = NULL;

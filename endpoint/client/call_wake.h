@@ -16,6 +16,7 @@ struct call_wake {
 	struct mailing *mailing; // while the relay is asked
 	struct timer timer;
 	uint64_t until_ms; // 0: no push was sent
+	bool is_stopping;  // the timer closes `mailing`
 	bool is_early;     // the relay is asked while the first attempt still runs
 };
 

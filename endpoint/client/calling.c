@@ -194,10 +194,10 @@ void calling_note_place(struct calling *calling, const uint8_t identity_key[ENDP
 		return;
 	struct endpoint_contact contact = contacts_entry_card(entry);
 	contact.peer = *peer;
-	if (contacts_update(calling->op->contacts, &contact, &why) == 0)
-		operation_warn(calling->op, REASON(CARD_UPDATED, entry->name));
-	else
-		operation_warn(calling->op, why);
+	// Another caller may replace the snapshot during the write.
+	const struct reason updated = REASON(CARD_UPDATED, entry->name);
+	const int result = contacts_update(calling->op->contacts, &contact, &why);
+	operation_warn(calling->op, result == 0 ? updated : why);
 }
 
 static bool has_devices(void *context)
@@ -209,7 +209,8 @@ static bool has_devices(void *context)
 
 static int begin(struct calling *c, struct phone_config *config)
 {
-	const int result = phone_driver_create(&c->driver, c->op->host->loop, config, on_event, c);
+	const int result =
+		phone_driver_create(&c->driver, c->op->media_host->loop, config, on_event, c);
 	if (result != 0)
 		return operation_fail(c->op, BR_ERROR, REASON(NO_SOCKET, strerror(-result)));
 	c->phone = phone_driver_phone(c->driver);

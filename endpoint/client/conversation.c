@@ -5,6 +5,7 @@
 #include "endpoint/phone/phone_driver.h"
 #include "endpoint/phone/phone_quality.h"
 #include "endpoint/client/presence.h"
+#include "endpoint/client/private.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -32,7 +33,7 @@ void conversation_begin(struct conversation *conversation, const struct calling 
 	conversation->slots = calling->slots;
 	conversation->over = over;
 	conversation->context = context;
-	timer_init(&conversation->timer, calling->op->host, conversation);
+	timer_init(&conversation->timer, calling->op->media_host, conversation);
 }
 
 void conversation_close(struct conversation *conversation)
@@ -50,15 +51,24 @@ static void close_sound(struct conversation *c)
 	c->receiver = NULL;
 }
 
+static bool open_sound(const struct conversation *c)
+{
+	const struct br_sound *sound = &c->op->sound;
+	const bool may_nest = call_loop_allow(c->op->br, false);
+	const bool is_open = sound->open == NULL || sound->open(sound->context, c->record.id);
+
+	call_loop_allow(c->op->br, may_nest);
+	return is_open;
+}
+
 bool conversation_open(struct conversation *conversation)
 {
 	struct conversation *c = conversation;
-	const struct br_sound *sound = &c->op->sound;
 
 	if (voice_sender_create(&c->sender, &(struct voice_sender_config){0}) != 0 ||
 		voice_receiver_create(&c->receiver, &(struct voice_receiver_config){0}) != 0)
 		operation_warn(c->op, REASON(NO_MEMORY));
-	else if (sound->open == NULL || sound->open(sound->context, c->record.id))
+	else if (open_sound(c))
 		return true;
 	else
 		c->op->notice = REASON(NO_AUDIO);
@@ -232,6 +242,7 @@ void conversation_start(struct conversation *conversation, uint64_t call)
 	struct conversation *c = conversation;
 	uint64_t now = host_now_ms();
 
+	c->op->br->calls.talks += c->call == 0;
 	c->call = call;
 	c->shown = presence_show(c->op->settings.identity, PRESENCE_TALKS);
 	c->heard_ms = now;
@@ -270,7 +281,9 @@ void conversation_path(struct conversation *conversation, const struct phone_eve
 		return;
 	// Not at the next beat of a clock that began at the answer.
 	c->sending.next_ms = now;
+	const bool may_nest = call_loop_allow(c->op->br, false);
 	send_due(c, now);
+	call_loop_allow(c->op->br, may_nest);
 	set_timer(c);
 }
 
@@ -337,8 +350,11 @@ void conversation_end(struct conversation *conversation, const char *word, struc
 
 	timer_stop(&c->timer);
 	if (c->call != 0) {
+		const bool may_nest = call_loop_allow(c->op->br, false);
 		refresh(c);
 		drain(c);
+		call_loop_allow(c->op->br, may_nest);
+		c->op->br->calls.talks--;
 	}
 	c->call = 0;
 	presence_hide(&c->shown);

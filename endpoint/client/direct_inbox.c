@@ -8,6 +8,7 @@
 #include "endpoint/client/nearby.h"
 #include "endpoint/messages/route.h"
 #include "endpoint/client/arrival.h"
+#include "endpoint/client/call_loop.h"
 #include "endpoint/phone/burst.h"
 #include "endpoint/transfer.h"
 #include "lib/crypto/blake3.h"
@@ -267,7 +268,7 @@ static void whole(
 		phone_stream_keep(phone_of(inbox), file->stream, taken, phone_driver_now());
 		return;
 	}
-	int result = inbox_keep(&file->file);
+	int result = call_loop_keep(inbox->op->br, &file->file);
 	if (result == 0)
 		arrival_file(inbox->op, &from, file->file.path, file->thing.size, event->data);
 	else

@@ -58,6 +58,45 @@ static bool was_told(struct br *br, const json_t *fields)
 	return false;
 }
 
+static bool deliver(struct br *br, const struct br_event *event)
+{
+	const bool may_nest = call_loop_allow(br, br->calls.may_nest && event->type == BR_INBOX);
+
+	br->depth++;
+	const bool taken = br->event != NULL && br->event(br->context, event);
+	br->depth--;
+	call_loop_allow(br, may_nest);
+	return taken;
+}
+
+static void deliver_held(void *context)
+{
+	struct br *br = context;
+
+	for (json_t *held; (held = json_incref(json_array_get(br->held_events, 0))) != NULL;) {
+		json_array_remove(br->held_events, 0);
+		(void)deliver(
+			br, &(struct br_event){.type = (enum br_event_type)json_integer_value(
+						       json_array_get(held, 0)),
+				    .id = (br_id)json_integer_value(json_array_get(held, 1)),
+				    .fields = json_array_get(held, 2),
+				    .description = json_string_value(json_array_get(held, 3))});
+		json_decref(held);
+	}
+}
+
+// Keeps an event of a nested turn (call_loop.h), which has no text. Returns false without memory.
+static bool hold(struct br *br, const struct br_event *event)
+{
+	if (br->held_events == NULL)
+		br->held_events = json_array();
+	timer_start(&br->held_timer, deliver_held, 0);
+	return json_array_append_new(br->held_events,
+		       json_pack("[i,I,o,o*]", event->type, (json_int_t)event->id,
+			       event->fields != NULL ? json_incref(event->fields) : json_object(),
+			       json_string_nocheck(event->description))) == 0;
+}
+
 bool operation_emit(struct operation *op, struct br_event event)
 {
 	struct br *br = op->br;
@@ -71,9 +110,10 @@ bool operation_emit(struct operation *op, struct br_event event)
 		event.id = op->id;
 	const bool repeats = op->tells_once && event.why != NULL && event.type != BR_DONE &&
 			     was_told(br, event.fields);
-	br->depth++;
-	const bool taken = !repeats && br->event != NULL && br->event(br->context, &event);
-	br->depth--;
+	if (!br->calls.is_nested)
+		deliver_held(br);
+	const bool taken =
+		!repeats && ((br->calls.is_nested && hold(br, &event)) || deliver(br, &event));
 	json_decref(event.fields);
 	return taken;
 }

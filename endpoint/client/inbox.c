@@ -116,7 +116,9 @@ int br_inbox(struct br *br, br_event_fn *each, void *context)
 int br_inbox_done(struct br *br, int64_t number)
 {
 	char error[RECORD_ERROR_SIZE];
+	const bool may_nest = call_loop_allow(br, br->calls.may_nest || br->depth == 0);
+	const int result = mailbox_remove(&br->storage, number, error);
 
-	return operation_check_storage(
-		&br->base, mailbox_remove(&br->storage, number, error), error);
+	call_loop_allow(br, may_nest);
+	return operation_check_storage(&br->base, result, error);
 }

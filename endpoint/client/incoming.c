@@ -4,6 +4,7 @@
 
 #include "endpoint/client/admission.h"
 #include "endpoint/client/arrival.h"
+#include "endpoint/client/call_loop.h"
 #include "lib/file/file.h"
 
 #include <sodium.h>
@@ -72,7 +73,7 @@ static bool keep(void *context)
 		return true;
 	if (in->text != NULL)
 		return arrival_text(in->relay->session->op, &from, in->text, in->text_size);
-	int result = inbox_keep(&in->file);
+	int result = call_loop_keep(in->relay->session->op->br, &in->file);
 	if (result != 0) {
 		operation_warn(in->relay->session->op,
 			REASON(CANNOT_KEEP, in->offer->name,

@@ -114,7 +114,7 @@ int link_open(struct link **out, struct operation *op, const struct endpoint_con
 	link->config.token = take_token;
 	link->config.token_context = link;
 	const int result = endpoint_driver_create(
-		&link->driver, op->host->loop, &link->config, on_event, link);
+		&link->driver, op->media_host->loop, &link->config, on_event, link);
 	sodium_memzero(link->config.delivery_seed, ENDPOINT_KEY_SIZE);
 	if (result != 0) {
 		free(link);

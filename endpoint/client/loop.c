@@ -26,6 +26,7 @@ static int create(struct br **out, br_event_fn *event, void *context)
 	TAILQ_INIT(&br->operations);
 	STAILQ_INIT(&br->answers);
 	timer_init(&br->work, br->base.host, br);
+	timer_init(&br->held_timer, br->base.host, br);
 	br->base.storage = &br->storage;
 	br->base.contacts = &br->state.contacts;
 	br->presence = -1;
@@ -52,7 +53,7 @@ int br_open(struct br **out, const char *identity, br_event_fn *event, void *con
 	char path[PATH_MAX];
 	// The first read reports a problem.
 	(void)file_storage_init(&br->files, anchor(identity, path));
-	br->storage = br->files.storage;
+	br->storage = call_loop_storage(br);
 	state_open(&br->state, &br->storage, file_storage_changed);
 	br->base.settings.identity = br->files.identity;
 	return BR_OK;
@@ -83,7 +84,9 @@ void br_watch_storage(struct br *br, record_changed_fn *changed)
 static void turn(struct br *br, bool waits)
 {
 	br->depth++;
+	br->calls.may_nest = true;
 	host_turn(br->base.host, waits);
+	br->calls.may_nest = false;
 	br->depth--;
 }
 
@@ -108,6 +111,7 @@ void br_close(struct br *br)
 	presence_hide(&br->presence);
 	id_set_clear(&br->introduced);
 	id_set_clear(&br->told);
+	json_decref(br->held_events);
 	state_close(&br->state);
 	file_storage_close(&br->files);
 	tdestroy(br->strings, free);

@@ -2,7 +2,7 @@
 // See mail_file.h.
 #include "endpoint/client/mail_file.h"
 
-#include "endpoint/client/operation.h"
+#include "endpoint/client/call_loop.h"
 #include "endpoint/mail/mail.h"
 
 static int report(const struct mail_file *file, int result)
@@ -15,6 +15,8 @@ static int report(const struct mail_file *file, int result)
 int mail_file_open(struct mail_file *file)
 {
 	file->store.storage = file->op->storage;
+	file->store.yield = call_loop_yield;
+	file->store.context = file->op->br;
 	return report(file, mail_store_open(&file->store, &file->state));
 }
 

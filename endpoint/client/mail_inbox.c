@@ -7,6 +7,7 @@
 #include "endpoint/client/introduction.h"
 #include "endpoint/client/mail_words.h"
 #include "endpoint/client/arrival.h"
+#include "endpoint/client/call_loop.h"
 #include "endpoint/transfer.h"
 #include "endpoint/client/outbox.h"
 
@@ -362,7 +363,7 @@ static bool keep_file(void *context, const struct mail_incoming *file, bool dama
 			REASON(FETCH_DAMAGED, name, arrival_name(inbox->op, &from, who)));
 		inbox->file.stays = false;
 	} else {
-		result = inbox_keep(&inbox->file);
+		result = call_loop_keep(inbox->op->br, &inbox->file);
 		if (result != 0)
 			operation_warn(
 				inbox->op, REASON(FETCH_CANNOT_KEEP, inbox->op->settings.directory,

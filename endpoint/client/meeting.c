@@ -7,6 +7,7 @@
 #include "endpoint/client/gate_words.h"
 #include "endpoint/client/hiding.h"
 #include "endpoint/client/presence.h"
+#include "endpoint/client/private.h"
 #include "endpoint/core/room_seat.h"
 #include "endpoint/io/driver_base.h"
 
@@ -92,11 +93,13 @@ static void follow_contacts(struct meeting *m, uint64_t now)
 	group_trust_changed(m->group, now);
 }
 
-static void on_due(struct session *session)
+static void on_due(void *context)
 {
-	struct meeting *m = session->context;
+	struct meeting *m = context;
 	const uint64_t now = host_now_ms();
 
+	if (m->session.ending)
+		return;
 	for (unsigned due = beat_due(&m->beat, now, FRAMES_AT_ONCE); due > 0; due--)
 		move_frame(m, now);
 	if (now >= m->status_at) {
@@ -111,10 +114,10 @@ static void on_due(struct session *session)
 	if (m->removed)
 		fail(m, BR_PEER, REASON(ROOM_NOT_ADMITTED));
 	else if (now >= m->leave_at)
-		session_finish(session, BR_OK);
+		session_finish(&m->session, BR_OK);
 	else if (now >= m->enter_at)
 		enter(m);
-	session_wake(session, m->beat.next_ms);
+	timer_start_at(&m->clock, on_due, m->beat.next_ms);
 }
 
 // ---- from the relay ----
@@ -132,7 +135,8 @@ static void seated(struct meeting *m, unsigned seat)
 		m->beat = (struct beat){now, VOICE_FRAME_MS};
 		if (m->op.settings.duration_s > 0)
 			m->leave_at = now + 1000ull * m->op.settings.duration_s;
-		session_wake(&m->session, now);
+		m->op.br->calls.talks++;
+		timer_start_at(&m->clock, on_due, now);
 	}
 	meeting_tell(m, "entered", "you are in the room");
 }
@@ -279,7 +283,6 @@ static void looked_up(struct operation *op)
 	m->session = (struct session){.context = m,
 		.anonymous = true,
 		.event = on_event,
-		.due = on_due,
 		.interrupted = on_interrupted,
 		.open_timeout_ms = timeout_s * (may_hide(m) ? 400 : 1000)};
 	if ((hides && !hiding_config(op, &route, &config)) ||
@@ -347,6 +350,8 @@ static void destroy(struct operation *op)
 {
 	struct meeting *m = (struct meeting *)op;
 
+	timer_stop(&m->clock);
+	op->br->calls.talks -= m->was_seated;
 	presence_hide(&m->shown);
 	group_free(m->group);
 	mixer_end(&m->mixer);
@@ -431,7 +436,7 @@ int br_room_join(
 	m->shown = -1;
 	m->leave_at = ENDPOINT_NEVER;
 	m->op.flags = flags;
-	if (sound != NULL)
-		m->op.sound = *sound;
+	operation_set_sound(&m->op, sound);
+	timer_init(&m->clock, m->op.media_host, m);
 	return operation_submit(&m->op, prepare(m, room), id);
 }

@@ -20,6 +20,7 @@ struct meeting {
 	struct group *group;
 	struct mixer mixer;
 	struct echo *echo; // NULL: not cancelled
+	struct timer clock;
 	struct beat beat;
 	struct meeting_member members[ROOM_MEMBERS];
 	uint64_t call;                          // the seat at the relay; 0: none is asked for

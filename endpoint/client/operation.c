@@ -164,12 +164,19 @@ void *operation_create(struct br *br, const struct operation_kind *kind, br_id *
 		return NULL;
 	}
 	op->br = br;
-	op->host = br->base.host;
+	op->host = op->media_host = br->base.host;
 	op->storage = &br->storage;
 	op->contacts = &br->state.contacts;
 	op->kind = kind;
 	op->settings = br->base.settings;
 	return op;
+}
+
+void operation_set_sound(struct operation *op, const struct br_sound *sound)
+{
+	op->media_host = host_for_calls(op->host);
+	if (sound != NULL)
+		op->sound = *sound;
 }
 
 int operation_submit(struct operation *op, int code, br_id *id)

@@ -62,6 +62,7 @@ struct operation_kind {
 struct operation {
 	struct br *br;
 	struct client_host *host;
+	struct client_host *media_host; // for its datagrams: host_for_calls if it has sound
 	const struct br_storage *storage;
 	struct contacts_store *contacts;
 	br_id id;
@@ -111,6 +112,8 @@ struct operation {
 
 // Makes an operation, and sets *id to 0. NULL: the reason is reported.
 void *operation_create(struct br *br, const struct operation_kind *kind, br_id *id);
+// Makes it an operation with sound. sound NULL: silence.
+void operation_set_sound(struct operation *op, const struct br_sound *sound);
 // Hands the operation to the loop if code is BR_OK, and else destroys it. Returns code.
 int operation_submit(struct operation *op, int code, br_id *id);
 // Ends a stage, whose handles are closed.

@@ -2,6 +2,7 @@
 // The client itself. Operations see only operation.h.
 #pragma once
 
+#include "endpoint/client/call_loop.h"
 #include "endpoint/client/id_set.h"
 #include "endpoint/client/operation.h"
 #include "endpoint/client/presence.h"
@@ -31,6 +32,9 @@ struct br {
 	struct timer work; // active while an operation or an answer waits
 	br_event_fn *event;
 	void *context;
+	struct call_loop calls;
+	json_t *held_events;     // of nested turns, as [type, id, fields, description]
+	struct timer held_timer; // emits them
 	struct seen seen;
 	struct id_set introduced; // the contacts that have got our card in this hour
 	uint64_t introduced_until_ms;

@@ -3,7 +3,7 @@
 #include "endpoint/client/purse.h"
 
 #include "lib/file/file.h"
-#include "endpoint/client/operation.h"
+#include "endpoint/client/call_loop.h"
 #include "endpoint/messages/route.h"
 #include "endpoint/tokens.h"
 #include "endpoint/account/contacts.h"
@@ -39,11 +39,25 @@ static bool may_show(struct operation *op, const struct endpoint_token *token, b
 	return true;
 }
 
-static int take(struct operation *op, bool is_foreign, char *text, struct endpoint_token *out)
+struct purse {
+	const char *path, *text;
+	size_t size;
+};
+
+static int store(void *context)
+{
+	const struct purse *purse = context;
+	return file_replace(purse->path, purse->text, purse->size, 0600);
+}
+
+// Lets calls go on only during the write, so that none of them takes the same token.
+static int take(struct operation *op, bool is_foreign, bool may_nest, char *text,
+	struct endpoint_token *out)
 {
 	const char *path = op->settings.tokens;
 	size_t size;
 
+	call_loop_yield(op->br);
 	int result = file_read(path, text, PURSE_MAX, &size);
 	if (result != 0)
 		return operation_fail(op, result, REASON(FILE_UNREADABLE, path, strerror(-result)));
@@ -56,7 +70,8 @@ static int take(struct operation *op, bool is_foreign, char *text, struct endpoi
 		sodium_memzero(out, sizeof(*out));
 		return operation_fail(op, -EPERM, REASON(TOKENS_OF_OWN_RELAY));
 	}
-	result = file_replace(path, text, size, 0600);
+	call_loop_allow(op->br, may_nest && op->media_host == op->host);
+	result = call_loop_wait(op->br, store, &(struct purse){path, text, size});
 	if (result != 0) {
 		sodium_memzero(out, sizeof(*out));
 		return operation_fail(
@@ -65,12 +80,14 @@ static int take(struct operation *op, bool is_foreign, char *text, struct endpoi
 	return 0;
 }
 
-static bool take_for(void *context, bool is_foreign, struct endpoint_token *out)
+static bool take_for(struct operation *op, bool is_foreign, struct endpoint_token *out)
 {
 	char *text = malloc(PURSE_MAX);
 	if (text == NULL)
 		return false;
-	int result = take(context, is_foreign, text, out);
+	const bool may_nest = call_loop_allow(op->br, false);
+	const int result = take(op, is_foreign, may_nest, text, out);
+	call_loop_allow(op->br, may_nest);
 	sodium_memzero(text, PURSE_MAX);
 	free(text);
 	return result == 0;

@@ -71,7 +71,7 @@ struct slot_clock *slot_clock_open(struct operation *op, struct phone *phone)
 	*clock = (struct slot_clock){.op = op,
 		.phone = phone,
 		.fd = timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK | TFD_CLOEXEC)};
-	if (clock->fd < 0 || uv_poll_init(op->host->loop, &clock->poll, clock->fd) != 0) {
+	if (clock->fd < 0 || uv_poll_init(op->media_host->loop, &clock->poll, clock->fd) != 0) {
 		if (clock->fd >= 0)
 			close(clock->fd);
 		free(clock);

@@ -213,6 +213,8 @@ static void on_readable(uv_poll_t *poll, int status, int events)
 	if (status < 0 || (events & UV_PRIORITIZED) != 0)
 		read_errors(socket);
 	read_socket(socket);
+	// Another loop may do the waiting for this one, and then before_waiting comes too late.
+	datagram_train_go(&socket->io->train);
 	// libuv stops after an error that has been read by now.
 	if (status < 0 && socket->fd >= 0 && socket->io->resting != socket)
 		uv_poll_start(poll, UV_READABLE | UV_PRIORITIZED, on_readable);

@@ -3,6 +3,8 @@
 // reads no socket while one of its own timers is due.
 #include "endpoint/host.h"
 
+#include "endpoint/io/background.h"
+
 #include <uv.h>
 
 #include <stdlib.h>
@@ -13,6 +15,20 @@ struct linux_host {
 	uv_timer_t alarm;
 	uv_idle_t due;
 	uv_async_t alive; // keeps the loop alive, so that it reports its time-out
+	bool is_turning;
+
+	struct linux_host *calls; // NULL until host_for_calls
+	uv_prepare_t calls_turn;
+	uv_poll_t calls_input;
+	uv_timer_t calls_alarm;
+	struct job *job; // that runs beside the calls; NULL: none
+};
+
+struct job {
+	int (*work)(void *data);
+	void *data;
+	int result; // thread: w, until it posts `ended`
+	uv_sem_t ended;
 };
 
 struct client_host *host_create(void)
@@ -31,10 +47,8 @@ struct client_host *host_create(void)
 	return &h->host;
 }
 
-void host_destroy(struct client_host *host)
+static void destroy(struct linux_host *h)
 {
-	struct linux_host *h = (struct linux_host *)host;
-
 	uv_close((uv_handle_t *)&h->alive, NULL);
 	uv_run(&h->loop, UV_RUN_DEFAULT);
 	uv_close((uv_handle_t *)&h->alarm, NULL);
@@ -42,6 +56,19 @@ void host_destroy(struct client_host *host)
 	uv_run(&h->loop, UV_RUN_DEFAULT);
 	uv_loop_close(&h->loop);
 	free(h);
+}
+
+void host_destroy(struct client_host *host)
+{
+	struct linux_host *h = (struct linux_host *)host;
+
+	if (h->calls != NULL) {
+		uv_close((uv_handle_t *)&h->calls_turn, NULL);
+		uv_close((uv_handle_t *)&h->calls_input, NULL);
+		uv_close((uv_handle_t *)&h->calls_alarm, NULL);
+		destroy(h->calls);
+	}
+	destroy(h);
 }
 
 static void on_due(uv_idle_t *due)
@@ -71,16 +98,118 @@ void host_alarm(struct client_host *host, uint64_t at_ms)
 
 void host_turn(struct client_host *host, bool waits)
 {
+	struct linux_host *h = (struct linux_host *)host;
+
+	h->is_turning = true;
 	uv_run(host->loop, waits ? UV_RUN_ONCE : UV_RUN_NOWAIT);
+	h->is_turning = false;
+}
+
+// This and on_calls_input only end the sleep. on_calls_turn follows before the next one.
+static void on_calls_alarm(uv_timer_t *alarm)
+{
+	(void)alarm;
+}
+
+static void on_calls_input(uv_poll_t *input, int status, int events)
+{
+	(void)input, (void)status, (void)events;
+}
+
+static void update_time(struct linux_host *h)
+{
+	uv_update_time(&h->loop);
+	if (h->calls == NULL)
+		return;
+	uv_update_time(&h->calls->loop);
+	const int ms = uv_backend_timeout(&h->calls->loop);
+	if (ms >= 0)
+		uv_timer_start(&h->calls_alarm, on_calls_alarm, (uint64_t)ms, 0);
+	else
+		uv_timer_stop(&h->calls_alarm);
 }
 
 int host_timeout(struct client_host *host)
 {
-	uv_update_time(host->loop);
+	update_time((struct linux_host *)host);
 	return uv_backend_timeout(host->loop);
 }
 
 int host_descriptor(const struct client_host *host)
 {
 	return uv_backend_fd(host->loop);
+}
+
+// ---- calls ----
+
+static void on_calls_turn(uv_prepare_t *turn)
+{
+	struct linux_host *h = turn->data;
+
+	host_turn(&h->calls->host, false);
+	update_time(h);
+}
+
+struct client_host *host_for_calls(struct client_host *host)
+{
+	struct linux_host *h = (struct linux_host *)host;
+
+	if (h->calls != NULL)
+		return &h->calls->host;
+	struct client_host *calls = host_create();
+	if (calls == NULL)
+		return host;
+	if (uv_poll_init(&h->loop, &h->calls_input, host_descriptor(calls)) != 0) {
+		host_destroy(calls);
+		return host;
+	}
+	h->calls = (struct linux_host *)calls;
+	uv_timer_init(&h->loop, &h->calls_alarm);
+	uv_prepare_init(&h->loop, &h->calls_turn);
+	h->calls_turn.data = h;
+	uv_prepare_start(&h->calls_turn, on_calls_turn);
+	uv_poll_start(&h->calls_input, UV_READABLE, on_calls_input);
+	return calls;
+}
+
+static void run_job(void *pointer)
+{
+	struct job *job = *(struct job **)pointer;
+
+	job->result = job->work(job->data);
+	uv_sem_post(&job->ended);
+}
+
+static void on_job_done(void *context, const void *pointer)
+{
+	(void)pointer;
+	((struct linux_host *)context)->job = NULL;
+}
+
+int host_run_beside_calls(struct client_host *host, int (*work)(void *data), void *data)
+{
+	struct linux_host *h = (struct linux_host *)host;
+	struct job job = {.work = work, .data = data};
+
+	if (h->job != NULL) {
+		uv_sem_wait(&h->job->ended);
+		uv_sem_post(&h->job->ended);
+	}
+	if (h->calls == NULL || h->calls->is_turning)
+		return work != NULL ? work(data) : 0;
+	if (work == NULL) {
+		host_turn(&h->calls->host, false);
+		return 0;
+	}
+	uv_sem_init(&job.ended, 0);
+	h->job = &job;
+	if (background_start(&h->calls->loop, &h->job, sizeof(void *), run_job, on_job_done, h) ==
+		NULL) {
+		job.result = work(data);
+		h->job = NULL;
+	}
+	while (h->job != NULL)
+		host_turn(&h->calls->host, true);
+	uv_sem_destroy(&job.ended);
+	return job.result;
 }

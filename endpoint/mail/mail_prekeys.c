@@ -104,6 +104,7 @@ static uint32_t make_secret(struct mail *m, struct mail_state *state, enum mail_
 
 	if (secret == NULL)
 		return 0;
+	mail_store_yield(state);
 	secret->kind = (uint8_t)kind;
 	secret->id = new_id(m);
 	secret->bundle = bundle != 0 ? bundle : secret->id;

@@ -77,6 +77,14 @@ static void write_record(struct mail_store *store, const char *name, const struc
 	record_free(data, size);
 }
 
+void mail_store_yield(const struct mail_state *state)
+{
+	const struct mail_store *store = state->store;
+
+	if (store != NULL && store->writable && store->yield != NULL)
+		store->yield(store->context);
+}
+
 // ---- pages ----
 
 static const char *page_name(uint32_t number, char name[static NAME_SIZE])
@@ -108,6 +116,7 @@ struct mail_state *mail_store_page(struct mail_state *state, uint32_t number)
 	char name[NAME_SIZE];
 
 	if (store->loaded != number) {
+		mail_store_yield(state);
 		unload_page(state);
 		read_record(store, page_name(number, name), &store->page, store->checksum);
 		store->loaded = number;
@@ -244,6 +253,8 @@ static int load(struct mail_store *store, struct mail_state *state, bool writabl
 
 	*store = (struct mail_store){.storage = storage,
 		.page_size = store->page_size,
+		.yield = store->yield,
+		.context = store->context,
 		.writable = writable,
 		.lock = -1,
 		.loaded = MAIL_NO_PAGE};

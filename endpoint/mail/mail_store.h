@@ -18,7 +18,9 @@ enum { MAIL_PAGE_SIZE = 32 };
 // The caller zeroes it and sets `storage`.
 struct mail_store {
 	const struct br_storage *storage;
-	uint32_t page_size; // messages; 0: MAIL_PAGE_SIZE
+	uint32_t page_size;           // messages; 0: MAIL_PAGE_SIZE
+	void (*yield)(void *context); // see mail_store_yield; may be NULL
+	void *context;
 
 	// The first failure since the state was loaded. No record is written after it.
 	int error;
@@ -39,6 +41,8 @@ int mail_store_open(struct mail_store *store, struct mail_state *state);
 int mail_store_read(struct mail_store *store, struct mail_state *state);
 // Writes what has changed, wipes the state and unlocks. Returns 0 or the first failure.
 int mail_store_close(struct mail_state *state);
+// Lets the program do urgent work within a long step. That work leaves the state alone.
+void mail_store_yield(const struct mail_state *state);
 
 // Returns the sent messages of a page as a state, which is empty after a failure. Only one page is
 // in memory, so this call ends the life of all pointers into another page.

@@ -4,13 +4,40 @@
 // FILE run
 #include "endpoint/client.h"
 
+#include <fcntl.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
 #include <time.h>
+#include <unistd.h>
 
-static bool takes = true, heard;
+static bool takes = true;
+static unsigned heard; // frames with sound; each tenth is reported
+
+// A slow disk. The command "slow" delays each flush. After "gate", the next one waits for the lock
+// of a file. With a size, that is the next flush of a file of this size.
+static unsigned flush_ms;
+static int gate = -1;
+static long gate_size;
+
+int fsync(int fd)
+{
+	struct stat file;
+
+	if (gate >= 0 && (gate_size == 0 || (fstat(fd, &file) == 0 && file.st_size == gate_size))) {
+		puts("{\"event\":\"syncs\"}");
+		flock(gate, LOCK_SH);
+		close(gate);
+		gate = -1;
+	}
+	if (flush_ms > 0)
+		usleep(1000 * flush_ms);
+	return (int)syscall(SYS_fsync, fd);
+}
 
 // Intervals between captured frames since the last command "frames". A frame is late if the next
 // one is already due.
@@ -66,9 +93,13 @@ static bool capture(void *context, br_id call, int16_t *frame, bool sent)
 static void play(void *context, br_id call, const int16_t *frame)
 {
 	(void)context, (void)call;
-	for (int i = 0; i < BR_FRAME_SAMPLES && !heard; i++)
-		if (frame[i] > 3000)
-			heard = puts("{\"event\":\"heard\"}") >= 0;
+	for (int i = 0; i < BR_FRAME_SAMPLES; i++) {
+		if (frame[i] <= 3000)
+			continue;
+		if (heard++ % 10 == 0)
+			printf("{\"event\":\"%s\"}\n", heard == 1 ? "heard" : "sounds");
+		return;
+	}
 }
 
 static bool reword(void *br, const struct br_event *item)
@@ -86,6 +117,17 @@ static int obey(struct br *br, char *line)
 		return br_contact_add(br, first, rest);
 	if (strcmp(verb, "frames") == 0)
 		return report_frames();
+	if (strcmp(verb, "slow") == 0) {
+		flush_ms = (unsigned)strtoul(first, NULL, 10);
+		return BR_OK;
+	}
+	if (strcmp(verb, "gate") == 0) {
+		gate_size = strtol(rest, NULL, 10);
+		gate = open(first, O_RDONLY | O_CLOEXEC);
+		return gate >= 0 && puts("{\"event\":\"gate\"}") >= 0 ? BR_OK : BR_ERROR;
+	}
+	if (strcmp(verb, "join") == 0)
+		return br_room_join(br, first, &sound, 0, NULL);
 	if (strcmp(verb, "terse") == 0)
 		return br_reasons(br, reword, br);
 	if (strcmp(verb, "set") == 0)

@@ -76,6 +76,17 @@ void host_destroy(struct client_host *host)
 	free(host);
 }
 
+struct client_host *host_for_calls(struct client_host *host)
+{
+	return host;
+}
+
+int host_run_beside_calls(struct client_host *host, int (*work)(void *data), void *data)
+{
+	(void)host;
+	return work != NULL ? work(data) : 0;
+}
+
 void host_alarm(struct client_host *host, uint64_t at_ms)
 {
 	((struct sim_host *)host)->alarm_ms = at_ms;

@@ -23,6 +23,12 @@ struct client_host *host_create(void)
 }
 
 // Only notes the time, because JavaScript calls br_process after each other call.
+int host_run_beside_calls(struct client_host *host, int (*work)(void *data), void *data)
+{
+	(void)host;
+	return work != NULL ? work(data) : 0;
+}
+
 void host_alarm(struct client_host *host, uint64_t at_ms)
 {
 	((struct wasm_host *)host)->alarm_ms = at_ms;

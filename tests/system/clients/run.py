@@ -169,11 +169,12 @@ class Application(Run):
     def all(self, name=None):
         return [event for event in list(self.events) if TYPES.get(event.get("type"), event.get("event")) == name]
 
-    def run(self, *commands):
+    def run(self, *commands, seconds=15):
         """Runs operations, which have to succeed."""
         before = len(self.all("DONE"))
         self.say(*commands)
-        assert not any(done["code"] for done in self.got("DONE", before + len(commands))[before:]), self.events[-5:]
+        ended = self.got("DONE", before + len(commands), seconds)[before:]
+        assert not any(done["code"] for done in ended), self.events[-5:]
 
     def quit(self, *_):
         self.process.stdin.close()
