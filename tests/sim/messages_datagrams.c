@@ -103,6 +103,35 @@ void datagrams_prepare(const struct person *from, const struct person *to)
 	relays[to->number % RELAYS].trunk = &relays[from->number % RELAYS];
 }
 
+static void pass_onion(const struct core_io *io, const struct onion *onion)
+{
+	static const uint8_t middle_relay[4] = {198, 18, 0, 1};
+	const struct native_by_address box = {
+		.address = onion->box_address, .payload = onion->data, .payload_size = onion->size};
+	struct relay *end = &relays[onion->site];
+	uint8_t out[2048];
+
+	if (box.address == NULL)
+		relay_receive(end,
+			&(struct net_endpoint){
+				.address = net_address_v4(middle_relay), .port = io->port},
+			onion->data, onion->size);
+	for (unsigned i = 0; box.address != NULL && i < RELAY_LEASES; i++)
+		if (end->leases[i].live &&
+			memcmp(end->leases[i].address, box.address, NATIVE_ADDRESS_SIZE) == 0)
+			send_to_client(end, &end->leases[i].client, out,
+				native_delivered_build(out, sizeof(out), &box));
+}
+
+static bool names_recipient(const uint8_t *data, size_t size)
+{
+	struct native_header header;
+
+	return data[0] == NATIVE_FIRST_ADDRESS ||
+	       (native_header_parse(data, size, &header) == 0 &&
+		       (header.type == NATIVE_OPEN || header.type == NATIVE_OPEN_AT));
+}
+
 // ---- sockets ----
 
 int __wrap_core_io_send(struct core_io *io, unsigned number,
@@ -119,7 +148,14 @@ int __wrap_core_io_send(struct core_io *io, unsigned number,
 		relays[i].wall_s = relay_clock(&sim.relays[i]);
 	}
 	relays[site].trunk_down = io->person->run.lacks_trunks;
-	if (passes(io))
+	require(io->person->privacy != PRIVACY_HIDDEN || !names_recipient(data, size),
+		"exposure: person %u is hidden, but names its recipient to a relay",
+		io->person->number);
+	if (!passes(io))
+		return 0;
+	if (*(const uint8_t *)data == CELL_FIRST)
+		pass_onion(io, data);
+	else
 		relay_receive(&relays[site], &from, data, size);
 	return 0;
 }

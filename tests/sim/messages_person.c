@@ -135,7 +135,7 @@ static bool was_calm(const struct person *p)
 
 	return p->skew == 0 && relay_clock(&sim.relays[p->number % RELAYS]) == sim.now &&
 	       !run->stopped && !run->is_offline && !run->lacks_trunks && !run->loses_datagrams &&
-	       !run->has_lost_request && !run->has_declined;
+	       !run->loses_confirmation && !run->has_lost_request && !run->has_declined;
 }
 
 static void start_listening(struct person *p)
@@ -211,7 +211,9 @@ enum outcome person_send(struct person *p, unsigned number)
 	run->is_impatient = one_in(2);
 	run->lacks_trunks = one_in(10);
 	run->loses_datagrams = one_in(6);
-	run->loses_confirmation = run->loses_datagrams && one_in(2);
+	// Only a hidden text is sent again after its arrival.
+	run->loses_confirmation =
+		(run->loses_datagrams || p->privacy == PRIVACY_HIDDEN) && one_in(2);
 	const bool follows_queued = may_queue && read_outbox(run).has_queued[m->to->number];
 	const struct wake_watch watch = waking_watch(m->to);
 	program_wait(run, start_sending(run, number));

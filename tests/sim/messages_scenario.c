@@ -126,8 +126,8 @@ static enum outcome write_message(struct person *p, unsigned flags)
 	sim.people[p->number].in_touch[to->number] = to->in_touch[p->number] = true;
 	const unsigned number = ledger_add(p, to);
 	struct message *m = &sim.messages[number];
-	if (!m->is_file) // the model has no circuits for hidden live texts
-		m->flags = p->privacy == PRIVACY_HIDDEN ? (flags & BR_QUEUE) | BR_LATER : flags;
+	if (!m->is_file)
+		m->flags = flags;
 	m->finds_listener = flags != BR_LATER && sim.day >= to->away_until && one_in(2);
 	return person_send(p, number);
 }

@@ -8,6 +8,7 @@
 #include "endpoint/mail/mail_name.h"
 #include "endpoint/mail/mail_wake.h"
 #include "endpoint/mail/private.h"
+#include "lib/wire/cell.h"
 #include "lib/wire/sealed.h"
 #include "tests/sim/dice.h"
 #include "tests/unit/fixtures/memory_storage.h"
@@ -183,6 +184,15 @@ bool mailbox_peek(const struct person *owner, struct services_pulled_letter *out
 void mailbox_free_all(void);
 
 // ---- messages_host.c, messages_datagrams.c ----
+
+// A cell or a box of messages_onion.c, on its way to the client's own relay.
+struct onion {
+	uint8_t first;              // CELL_FIRST
+	unsigned site;              // at the other end
+	const uint8_t *box_address; // NULL: it is a cell
+	size_t size;
+	uint8_t data[CELL_LARGE_TEXT];
+};
 
 // Moves the clock, but never back.
 void host_move_clock(uint64_t to_ms);
