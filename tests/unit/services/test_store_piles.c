@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <signal.h>
 #include <sys/wait.h>
+#include <time.h>
 
 enum { ITEMS = 40 };
 
@@ -268,6 +269,34 @@ static void test_failed(void **state)
 	assert_int_equal(got.item, 10);
 }
 
+static long page_size; // 0: the machine's
+
+// Replaces glibc's function, by which LMDB chooses the page size of a new file.
+__attribute__((no_sanitize("address"))) long sysconf(int name)
+{
+	return name == _SC_PAGESIZE && page_size ? page_size : __sysconf(name);
+}
+
+// Kernels for arm64 may have larger pages. Their files also open on a machine with other pages.
+static void test_large_pages(void **state)
+{
+	char error[STORE_ERROR_SIZE];
+	for (long size = 16384; size <= 65536; size *= 4) {
+		page_size = size;
+		begin(state);
+		for (unsigned who = 1; who <= 20; who++)
+			assert_int_equal(put(who, MONTH, 1, who, 2), 0);
+		world_close(&world);
+		page_size = 0;
+		assert_int_equal(world_open(&world, error), 0);
+		for (unsigned who = 1; who <= 20; who++) {
+			assert_int_equal(take(who, 100, true), 0);
+			assert_int_equal(got.item, who);
+		}
+		end(state);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest both[] = {
@@ -281,6 +310,7 @@ int main(void)
 		cmocka_unit_test_setup_teardown(test_copy_of_month, begin, end),
 		cmocka_unit_test_setup_teardown(test_clock_was_ahead, begin, end),
 		cmocka_unit_test_setup_teardown(test_failed, begin, end),
+		cmocka_unit_test(test_large_pages),
 	};
 	return WORLD_RUN(both, local);
 }

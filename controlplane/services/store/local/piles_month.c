@@ -174,8 +174,11 @@ static int get(struct piles_month *month, const uint8_t *mark, struct pile_recor
 	int result = piles_error(mdb_get(month->txn, month->records, &key, &value));
 	if (result != 0)
 		return result;
+	MDB_stat file;
 	return pile_record_read(out, value.mv_data, value.mv_size) &&
-			       record_is_whole(value.mv_data, value.mv_size)
+			       mdb_stat(month->txn, month->records, &file) == 0 &&
+			       record_is_whole(
+				       value.mv_data, value.mv_size, key.mv_size, file.ms_psize)
 		       ? 0
 		       : -EIO;
 }

@@ -18,7 +18,8 @@
 #include <unistd.h>
 
 enum {
-	PAGE = 4096,
+	PAGE_MIN = 4096, // a file has the page size of the machine that made it
+	PAGE_MAX = 32768,
 	DEPTH_MAX = 32,
 	KEY_MAX = 511,
 	VALUE_MAX = 16 << 20,
@@ -77,21 +78,24 @@ struct reading {
 
 static bool is_sane(const struct description *one)
 {
+	const uint32_t page_size = one->free.page_size;
 	return one->magic == 0xBEEFC0DE && one->version == 1 && one->address == 0 &&
-	       one->free.page_size == PAGE && (one->free.kind & ~ONE_FILE) == INTEGER_KEYS &&
+	       page_size >= PAGE_MIN && page_size <= PAGE_MAX &&
+	       (page_size & (page_size - 1)) == 0 && (one->free.kind & ~ONE_FILE) == INTEGER_KEYS &&
 	       one->main.kind == 0 && one->main.depth <= DEPTH_MAX &&
 	       one->free.depth <= DEPTH_MAX && one->last_page >= 1 &&
-	       one->last_page < one->map_size / PAGE;
+	       one->last_page < one->map_size / page_size;
 }
 
 // LMDB looks at both, whichever counts.
 static int describe(int fd, struct description *out)
 {
-	struct description both[2];
+	struct description both[2] = {0};
 	for (unsigned i = 0; i < 2; i++)
 		if (pread(fd, &both[i], sizeof(*both),
-			    (off_t)(i * PAGE + sizeof(struct page_head))) != sizeof(*both) ||
-			!is_sane(&both[i]))
+			    (off_t)(i * (size_t)both[0].free.page_size +
+				    sizeof(struct page_head))) != sizeof(*both) ||
+			!is_sane(&both[i]) || both[i].free.page_size != both[0].free.page_size)
 			return -EBADMSG;
 	*out = both[both[1].transaction > both[0].transaction];
 	return 0;
@@ -146,13 +150,13 @@ static bool is_long(const struct node *node)
 }
 
 // Nodes fill the page from `upper` on, and none lies outside.
-static bool has_whole_nodes(const uint8_t *page, const struct page_head *head)
+static bool has_whole_nodes(const uint8_t *page, size_t page_size, const struct page_head *head)
 {
 	size_t sum = 0;
 	for (unsigned i = 0; i < count_of(page); i++) {
 		uint16_t at;
 		memcpy(&at, page + sizeof(*head) + 2 * (size_t)i, sizeof(at));
-		if (at % 2 != 0 || at < head->upper || at > PAGE - sizeof(struct node))
+		if (at % 2 != 0 || at < head->upper || at > page_size - sizeof(struct node))
 			return false;
 		const struct node *node = node_at(page, i);
 		size_t size = sizeof(*node) + node->key_size;
@@ -161,26 +165,27 @@ static bool has_whole_nodes(const uint8_t *page, const struct page_head *head)
 				return false;
 			size += is_long(node) ? sizeof(uint64_t) : size_of(node);
 		}
-		if (node->key_size > KEY_MAX || size > (size_t)PAGE - at)
+		if (node->key_size > KEY_MAX || size > page_size - at)
 			return false;
 		sum += size + size % 2;
 	}
-	return sum == (size_t)PAGE - head->upper;
+	return sum == page_size - head->upper;
 }
 
 static int read_page(struct reading *reading, uint64_t number, unsigned kind, uint8_t *out)
 {
+	const size_t page_size = reading->at.free.page_size;
 	struct page_head head;
 	if (reading->left == 0)
 		return -EBADMSG;
 	reading->left--;
-	if (!use(reading, number, 1) ||
-		pread(reading->fd, out, PAGE, (off_t)(number * PAGE)) != PAGE)
+	if (!use(reading, number, 1) || pread(reading->fd, out, page_size,
+						(off_t)(number * page_size)) != (ssize_t)page_size)
 		return -EBADMSG;
 	memcpy(&head, out, sizeof(head));
 	return head.number == number && head.kind == kind && head.lower > sizeof(head) &&
 			       head.lower % 2 == 0 && head.lower <= head.upper &&
-			       head.upper < PAGE && has_whole_nodes(out, &head)
+			       head.upper < page_size && has_whole_nodes(out, page_size, &head)
 		       ? 0
 		       : -EBADMSG;
 }
@@ -200,32 +205,37 @@ static int compare(
 	return order ? order : (node->key_size > size) - (node->key_size < size);
 }
 
-static size_t pages_of(size_t size)
+static size_t pages_of(size_t size, size_t page_size)
 {
-	return (size + sizeof(struct page_head) + PAGE - 1) / PAGE;
+	return (size + sizeof(struct page_head) + page_size - 1) / page_size;
 }
 
-static bool heads_long_value(const struct page_head *head, size_t size)
+static bool heads_long_value(const struct page_head *head, size_t size, size_t page_size)
 {
-	return head->kind == LONG && (head->lower | (size_t)head->upper << 16) == pages_of(size);
+	return head->kind == LONG &&
+	       (head->lower | (size_t)head->upper << 16) == pages_of(size, page_size);
 }
 
-bool record_is_whole(const void *value, size_t size)
+bool record_is_whole(const void *value, size_t size, size_t key_size, size_t page_size)
 {
 	struct page_head head;
+	// LMDB keeps a value in its leaf if two such nodes and their offsets fit there.
+	if (2 * (sizeof(struct node) + key_size + size + sizeof(uint16_t)) <=
+		page_size - sizeof(head))
+		return true;
 	memcpy(&head, (const uint8_t *)value - sizeof(head), sizeof(head));
 	head.kind &= (uint16_t)~CHANGED;
-	return heads_long_value(&head, size);
+	return heads_long_value(&head, size, page_size);
 }
 
 static int read_long(struct reading *reading, const struct node *node)
 {
-	const size_t size = size_of(node);
+	const size_t size = size_of(node), page_size = reading->at.free.page_size;
 	struct page_head head;
 	uint64_t first;
 	memcpy(&first, node->data + node->key_size, sizeof(first));
-	if (!use(reading, first, pages_of(size)) ||
-		first * PAGE + sizeof(head) + size > reading->size)
+	if (!use(reading, first, pages_of(size, page_size)) ||
+		first * page_size + sizeof(head) + size > reading->size)
 		return -EBADMSG;
 	if (!reading->each)
 		return 0;
@@ -236,9 +246,9 @@ static int read_long(struct reading *reading, const struct node *node)
 		reading->value = grown;
 		reading->value_room = size;
 	}
-	const off_t at = (off_t)(first * PAGE);
+	const off_t at = (off_t)(first * page_size);
 	return pread(reading->fd, &head, sizeof(head), at) == sizeof(head) &&
-			       head.number == first && heads_long_value(&head, size) &&
+			       head.number == first && heads_long_value(&head, size, page_size) &&
 			       pread(reading->fd, reading->value, size, at + (off_t)sizeof(head)) ==
 				       (ssize_t)size
 		       ? 0
@@ -290,7 +300,7 @@ static int read_leaf(struct reading *reading, const struct tree *tree, const uin
 static int read_tree(
 	struct reading *reading, const struct tree *tree, uint64_t number, unsigned depth)
 {
-	uint8_t page[PAGE] __attribute__((aligned(8)));
+	uint8_t page[PAGE_MAX] __attribute__((aligned(8)));
 	const bool is_leaf = depth == tree->depth;
 	int result = read_page(reading, number, is_leaf ? LEAF : BRANCH, page);
 	if (result != 0 || is_stale(reading))
@@ -364,11 +374,11 @@ static void take_free(void *context, const struct record_found *found)
 }
 
 // LMDB also wants the heads of both descriptions.
-static bool has_heads(int fd)
+static bool has_heads(int fd, uint32_t page_size)
 {
 	struct page_head head;
 	for (unsigned i = 0; i < 2; i++)
-		if (pread(fd, &head, sizeof(head), (off_t)i * PAGE) != sizeof(head) ||
+		if (pread(fd, &head, sizeof(head), (off_t)i * page_size) != sizeof(head) ||
 			head.number != i || head.kind != DESCRIPTION)
 			return false;
 	return true;
@@ -379,7 +389,7 @@ int records_check(int fd)
 	struct reading reading = {.fd = fd};
 	struct free_pages free_pages = {.reading = &reading, .sound = true};
 	int result = begin(&reading);
-	if (result != 0 || !has_heads(fd))
+	if (result != 0 || !has_heads(fd, reading.at.free.page_size))
 		return result ? result : -EBADMSG;
 	reading.used = calloc(1, reading.at.last_page / 8 + 1);
 	if (!reading.used)

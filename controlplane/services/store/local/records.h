@@ -25,6 +25,6 @@ int records_read(int fd, record_each each, void *context);
 // write meanwhile. Skips long values, which are most of the file: check each with record_is_whole.
 // Returns 0, -EBADMSG or -ENOMEM.
 int records_check(int fd);
-// Checks the page header of a value that LMDB has returned, and that is longer than half a page.
+// Checks the page header of a value that LMDB has returned, if it has pages of its own.
 // LMDB would free as many pages as that header says.
-bool record_is_whole(const void *value, size_t size);
+bool record_is_whole(const void *value, size_t size, size_t key_size, size_t page_size);
