@@ -99,6 +99,10 @@ static void limit_files(struct filter *filter, enum sandbox_files files)
 		SCMP_SYS(rename), SCMP_SYS(renameat), SCMP_SYS(renameat2));
 	if (files < SANDBOX_FILES_EXISTING)
 		ADD(filter, REFUSE, SCMP_SYS(mkdir), SCMP_SYS(mkdirat), SCMP_SYS(rmdir));
+	// On arm64, this is how rmdir() works.
+	if (files == SANDBOX_FILES_READ)
+		add_if(filter, REFUSE, SCMP_SYS(unlinkat),
+			SCMP_A2(SCMP_CMP_MASKED_EQ, AT_REMOVEDIR, AT_REMOVEDIR));
 	if (files == SANDBOX_FILES_NONE)
 		ADD(filter, REFUSE, SCMP_SYS(unlink), SCMP_SYS(unlinkat), SCMP_SYS(chmod),
 			SCMP_SYS(fchmodat));

@@ -22,6 +22,7 @@ if lab.coturn():
     lab.skip("the sandbox is not coturn's")
 SANITIZED = "asan" in lab.LAB_BIN
 DEADLY = "EPERM" if SANITIZED else "SIGSYS"
+AT_REMOVEDIR = 0x200
 FILE = pathlib.Path(lab.LAB_DIR, "file")
 FILE.touch()
 # Each action, and the daemons that may do it.
@@ -69,6 +70,8 @@ for name in "dataplane", "controlplane", "front", "services":
                "SIGSYS")
         expect("a thread", outcome(program, lambda: threading.Thread().start()), "allowed")
         expect("bpf", outcome(program, call, "bpf"), "EINVAL" if name == "dataplane" else "EPERM")
+        expect("rmdir as on arm64", outcome(program, call, "unlinkat", 0, bytes(FILE), AT_REMOVEDIR),
+               "ENOTDIR" if name in ("dataplane", "services") else "EPERM")
         for action, daemons in RIGHTS:
             expect(action, outcome(program, *action), "allowed" if name in daemons.split() else "EPERM")
 
