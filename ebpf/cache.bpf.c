@@ -227,8 +227,20 @@ static __always_inline bool flows_equal(const union cache_flow *a, const union c
 	return !differs;
 }
 
+// Keeps earlier loads before later ones, as x86-64 does by itself. BPF has no fence, but an atomic
+// exchange is fully ordered. Linux has it on arm64 since 5.18.
+static __always_inline void order_loads(void)
+{
+	barrier();
+#ifndef MACHINE_x86_64
+	volatile __u64 word = 0;
+	__sync_lock_test_and_set(&word, 0);
+	barrier();
+#endif
+}
+
 // Copies the rewrite of the flow's entry. Returns the entry, or NULL if there is no live one or its
-// owner is writing it. x86 keeps loads in order, so the seqlock needs no fence.
+// owner is writing it.
 static __always_inline struct cache_entry *look_up(
 	const union cache_flow *flow, struct cache_rewrite *out)
 {
@@ -238,12 +250,12 @@ static __always_inline struct cache_entry *look_up(
 	for (int way = 0; set && way < CACHE_WAYS; way++) {
 		struct cache_entry *entry = &set->ways[way];
 		const __u32 sequence = *(volatile __u32 *)&entry->sequence;
-		barrier();
+		order_loads();
 		if (!flows_equal(&entry->from, flow))
 			continue;
 		*out = entry->rewrite;
 		const __u64 expires = *(volatile __u64 *)&entry->expires;
-		barrier();
+		order_loads();
 		if (sequence & 1 || *(volatile __u32 *)&entry->sequence != sequence)
 			return NULL;
 		return bpf_ktime_get_coarse_ns() < expires ? entry : NULL;

@@ -28,6 +28,7 @@ void door_flows_add(struct steer_door_workers *map, const struct net_endpoint *c
 		return;
 	flow->redirected = redirected;
 	flow->tag = hash.tag;
+	__atomic_thread_fence(__ATOMIC_RELEASE);
 	flow->socket = (uint8_t)(1 + worker); // last, because a worker reads the others from now on
 }
 

@@ -100,6 +100,7 @@ void steer_guard_enable(struct steer_guard *guard, uint32_t requests, uint16_t c
 
 	settings->request_cost = requests ? SECOND / requests : 0;
 	settings->channel_last = channel_last >> 8;
+	__atomic_thread_fence(__ATOMIC_RELEASE);
 	settings->enabled = 1;
 }
 

@@ -6,6 +6,7 @@
 #include "controlplane/machine/local_ports.h"
 #include "controlplane/machine/sockets.h"
 #include "lib/crypto/cpu.h"
+#include "lib/host/architecture.h"
 #include "lib/net/address_text.h"
 #include "lib/net/special_ranges.h"
 #include "lib/wire/stun_ports.h"
@@ -319,7 +320,8 @@ static void check_memory(
 	if (config->dataplane.hugepages == CONFIG_YES && machine->hugepages * HUGEPAGE_MIB < memory)
 		status_tell(warnings, LOG_ERR,
 			"[dataplane] requires hugepages, but only %u MiB of them are free and %u "
-			"MiB are needed: reserve more with \"sysctl vm.nr_hugepages=%u\", or set "
+			"MiB are needed: reserve more with \"" ARCHITECTURE_RESERVE_HUGEPAGES
+			"\", or set "
 			"hugepages = auto",
 			machine->hugepages * HUGEPAGE_MIB, memory, memory / HUGEPAGE_MIB);
 	else if (machine->hugepages * HUGEPAGE_MIB < memory && machine->memory_mib < memory)

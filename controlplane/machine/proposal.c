@@ -6,6 +6,7 @@
 #include "controlplane/machine/checks.h"
 #include "controlplane/machine/sockets.h"
 #include "lib/crypto/cpu.h"
+#include "lib/host/architecture.h"
 #include "lib/net/address_text.h"
 #include "lib/net/special_ranges.h"
 
@@ -517,7 +518,8 @@ static int write_memory(const struct machine *machine, const struct proposal_wis
 	else
 		because(out,
 			"The relay uses hugepages, which are faster, if %u pages are free when it "
-			"starts. %u are free now; \"sysctl vm.nr_hugepages=%u\" reserves enough.",
+			"starts. %u are free now; \"" ARCHITECTURE_RESERVE_HUGEPAGES
+			"\" reserves enough.",
 			pages, machine->hugepages, pages);
 	fputs("hugepages = auto\n", out);
 	return 0;

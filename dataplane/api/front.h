@@ -17,6 +17,7 @@
 // this one block.
 #pragma once
 
+#include "lib/host/architecture.h"
 #include "lib/net/address.h"
 
 #include <sys/mman.h>
@@ -36,7 +37,7 @@ enum {
 	// The longest datagram from a client. A message to a client may be longer by TURN's
 	// headers.
 	FRONT_DATAGRAM_MAX = 9216,
-	FRONT_ENDS = 4096, // bytes before the first ring
+	FRONT_ENDS = ARCHITECTURE_PAGE_MAX, // bytes before the first ring, which begins a page
 	FRONT_MEMORY = FRONT_ENDS + 2 * FRONT_RING,
 	FRONT_WAYS = 3, // TCP ports of a front
 	FRONT_WORKERS_MAX = 64,

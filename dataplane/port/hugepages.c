@@ -3,6 +3,8 @@
 
 #include "dataplane/port/hugepages.h"
 
+#include "lib/host/architecture.h"
+
 #include <rte_config.h>
 
 #include <errno.h>
@@ -81,9 +83,10 @@ int hugepages_choose(
 	if (demanded && all < memory) {
 		snprintf(error, EAL_ERROR_SIZE,
 			"hugepages = yes, but only %ld MiB of 2 MiB pages are free and memory = "
-			"%ld; reserve them with \"sysctl vm.nr_hugepages=%ld\", or set hugepages = "
+			"%ld; reserve them with \"" ARCHITECTURE_RESERVE_HUGEPAGES
+			"\", or set hugepages = "
 			"auto",
-			all, memory, pages);
+			all, memory, (unsigned)pages);
 		return -ENOMEM;
 	}
 	if (config->dataplane.hugepages == CONFIG_NO || all < memory)

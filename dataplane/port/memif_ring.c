@@ -144,7 +144,11 @@ static inline const uint8_t *packet_of(
 // that are sure to know this instruction. The others pass over it.
 static inline void fetch_to_write(const uint8_t *line)
 {
+#ifdef __x86_64__
 	__asm__ volatile("prefetchw (%0)" : : "r"(line));
+#else
+	__builtin_prefetch(line, 1);
+#endif
 }
 
 void memif_ring_fetch_next(uint16_t port, uint16_t queue, unsigned most)

@@ -75,16 +75,17 @@ static bool holds_packet(const struct tpacket2_hdr *header)
 	return __atomic_load_n(&header->tp_status, __ATOMIC_ACQUIRE) & TP_STATUS_USER;
 }
 
-void packet_ring_prefetch(const struct packet_ring *ring, unsigned most)
+unsigned packet_ring_prefetch(const struct packet_ring *ring, unsigned most)
 {
 	for (uint32_t i = ring->taken; i != ring->taken + most; i++) {
 		const struct tpacket2_hdr *header = frame(ring, ring->receive, i);
 		if (!holds_packet(header))
-			return;
+			return i - ring->taken;
 		__builtin_prefetch(frame(ring, ring->receive, i + HEADERS_AHEAD));
 		for (unsigned at = LINE; at < header->tp_mac + header->tp_snaplen; at += LINE)
 			__builtin_prefetch((const uint8_t *)header + at, 0, 2);
 	}
+	return most;
 }
 
 unsigned packet_ring_count_drops(int socket)

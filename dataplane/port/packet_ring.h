@@ -42,8 +42,8 @@ uint32_t packet_ring_frames(uint32_t frame_size, unsigned queues);
 int packet_ring_find(struct packet_ring *ring, int socket, uint32_t frame_size);
 
 // Prefetches up to `most` packets that wait. The driver copies them one by one, and would wait for
-// each: another core has written them.
-void packet_ring_prefetch(const struct packet_ring *ring, unsigned most);
+// each: another core has written them. Returns how many wait.
+unsigned packet_ring_prefetch(const struct packet_ring *ring, unsigned most);
 
 // Returns the packets that found the receive ring full since the last call.
 unsigned packet_ring_count_drops(int socket);

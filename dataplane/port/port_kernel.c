@@ -17,12 +17,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
-
-enum {
-	// Frames follow each other without a gap if a block has a whole number of them. Blocks have
-	// a whole number of pages: 32 * 128 bytes are one.
-	PACKET_FRAMES_PER_BLOCK = 32,
-};
+#include <unistd.h>
 
 bool port_sits_on_interface(const struct config_port *config)
 {
@@ -109,6 +104,15 @@ static int af_xdp_arguments(struct port *port, const struct interface_facts *fac
 	return 0;
 }
 
+// Computes a block of whole pages and whole frames, so that frames follow each other without a gap.
+static uint32_t block_size(uint32_t frame_size)
+{
+	uint32_t size = 32 * frame_size;
+	while (size % (uint32_t)getpagesize() != 0)
+		size *= 2;
+	return size;
+}
+
 static int af_packet_arguments(struct port *port, char arguments[static PORT_ARGUMENTS_SIZE],
 	char error[static PORT_ERROR_SIZE])
 {
@@ -122,7 +126,7 @@ static int af_packet_arguments(struct port *port, char arguments[static PORT_ARG
 			"memlock=-1)");
 	snprintf(arguments, PORT_ARGUMENTS_SIZE,
 		"iface=%s,qpairs=%u,framesz=%u,blocksz=%u,framecnt=%u", port->config->target,
-		port->queues, port->frame_size, port->frame_size * PACKET_FRAMES_PER_BLOCK, frames);
+		port->queues, port->frame_size, block_size(port->frame_size), frames);
 	return 0;
 }
 

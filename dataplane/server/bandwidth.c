@@ -3,9 +3,9 @@
 #include "dataplane/server/bandwidth.h"
 
 #include "dataplane/server/dataplane.h"
+#include "dataplane/table/tsc.h"
 
 #include <errno.h>
-#include <rte_cycles.h>
 #include <string.h>
 
 void bandwidth_set(struct dataplane *dataplane, const void *payload)
@@ -15,10 +15,10 @@ void bandwidth_set(struct dataplane *dataplane, const void *payload)
 
 	memcpy(&in, payload, sizeof(in));
 	dataplane->bandwidth.rates = in;
-	meter_limit_set(&limits->allocation, in.allocation, rte_get_tsc_hz());
-	meter_limit_set(&limits->relay, in.relay, rte_get_tsc_hz());
+	meter_limit_set(&limits->allocation, in.allocation, tsc_hz());
+	meter_limit_set(&limits->relay, in.relay, tsc_hz());
 	const uint64_t pace = limits->node.pace;
-	meter_limit_set(&limits->node, in.node_kbit * UINT64_C(1000), rte_get_tsc_hz());
+	meter_limit_set(&limits->node, in.node_kbit * UINT64_C(1000), tsc_hz());
 	// A debt is a time, so one from a far too low rate would outlast the correction.
 	if (limits->node.pace != pace)
 		limits->node.full_at[METER_ALL] = limits->node.full_at[METER_CONTROL] = 0;
@@ -30,8 +30,8 @@ struct api_bandwidth_bytes bandwidth_charge(struct dataplane *dataplane, const v
 	struct api_bandwidth_bytes in;
 
 	memcpy(&in, payload, sizeof(in));
-	return (struct api_bandwidth_bytes){meter_limit_share(&dataplane->bandwidth.limits.node,
-		in.bytes, dataplane_now_tsc(), rte_get_tsc_hz())};
+	return (struct api_bandwidth_bytes){meter_limit_share(
+		&dataplane->bandwidth.limits.node, in.bytes, dataplane_now_tsc(), tsc_hz())};
 }
 
 static struct api_tenant_sums sums_of(const struct dataplane *dataplane, uint32_t number)
@@ -56,8 +56,7 @@ int bandwidth_set_tenant(struct dataplane *dataplane, const void *payload)
 			  ? tenant->sums
 			  : sums_of(dataplane, in.number);
 	*tenant = in;
-	meter_limit_set(
-		&dataplane->bandwidth.limits.tenants[in.number], in.bandwidth, rte_get_tsc_hz());
+	meter_limit_set(&dataplane->bandwidth.limits.tenants[in.number], in.bandwidth, tsc_hz());
 	return 0;
 }
 

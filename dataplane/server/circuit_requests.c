@@ -9,8 +9,7 @@
 #include "dataplane/stage/far.h"
 #include "dataplane/table/circuits.h"
 #include "dataplane/table/trunks.h"
-
-#include <rte_cycles.h>
+#include "dataplane/table/tsc.h"
 
 #include <errno.h>
 #include <string.h>
@@ -33,8 +32,7 @@ int circuit_settings(struct dataplane *dataplane, const struct api_circuit_setti
 	if (server->table == NULL && in->circuits == 0)
 		return 0;
 	if (server->table == NULL)
-		server->table =
-			circuits_create(in->circuits, dataplane->worker_count, rte_get_tsc_hz());
+		server->table = circuits_create(in->circuits, dataplane->worker_count, tsc_hz());
 	if (server->table == NULL)
 		return -ENOMEM;
 	// The table stays as large as it was made.

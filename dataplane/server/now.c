@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The clocks that the main lcore goes by, in one place, so that a simulation can put others there.
 #include "dataplane/server/dataplane.h"
-
-#include <rte_cycles.h>
+#include "dataplane/table/tsc.h"
 
 #include <time.h>
 
@@ -15,5 +14,5 @@ uint64_t dataplane_now_ms(void)
 
 uint64_t dataplane_now_tsc(void)
 {
-	return rte_rdtsc();
+	return tsc_now();
 }

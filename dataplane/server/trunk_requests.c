@@ -8,9 +8,8 @@
 #include "dataplane/stage/cookies.h"
 #include "dataplane/stage/far.h"
 #include "dataplane/table/trunks.h"
+#include "dataplane/table/tsc.h"
 #include "lib/wire/cell.h"
-
-#include <rte_cycles.h>
 
 #include <errno.h>
 #include <stdlib.h>
@@ -36,7 +35,7 @@ static int make_table(struct dataplane *dataplane, uint32_t count)
 	if (count > TRUNKS_MAX)
 		return -EINVAL;
 	server->care = calloc(count, sizeof(*server->care));
-	server->table = trunks_create(count, dataplane->worker_count, rte_get_tsc_hz());
+	server->table = trunks_create(count, dataplane->worker_count, tsc_hz());
 	if (server->care != NULL && server->table != NULL &&
 		handles_far_open(dataplane->handles, count))
 		return 0;
@@ -66,9 +65,9 @@ int trunk_settings(struct dataplane *dataplane, const struct api_mesh_settings *
 		return -EAGAIN;
 	next->native.trunks = served ? dataplane->trunk.table : NULL;
 	next->native.trunk_bytes = in->trunk_bytes;
-	next->native.trunk_bytes_tick = (in->trunk_bytes << TICKS_SHIFT) / rte_get_tsc_hz() + 1;
+	next->native.trunk_bytes_tick = (in->trunk_bytes << TICKS_SHIFT) / tsc_hz() + 1;
 	next->native.transit_bytes = in->transit_bytes;
-	next->native.transit_bytes_tick = (in->transit_bytes << TICKS_SHIFT) / rte_get_tsc_hz() + 1;
+	next->native.transit_bytes_tick = (in->transit_bytes << TICKS_SHIFT) / tsc_hz() + 1;
 	memcpy(next->native.relay_id, in->relay_id, sizeof(in->relay_id));
 	publish_all(dataplane, from);
 	return 1;

@@ -37,7 +37,7 @@ struct packet_private {
 };
 // A pseudo port: the receiving worker only encrypts the packet for a trunk.
 enum { PACKET_INTO_TRUNK = 0xFFFE };
-enum { PACKET_PRIVATE_SIZE = 64 }; // room for struct packet_private, one cache line
+enum { PACKET_PRIVATE_SIZE = RTE_CACHE_LINE_SIZE }; // room for struct packet_private
 
 struct burst {
 	struct worker *worker;

@@ -6,8 +6,8 @@
 #include "dataplane/stage/relay_usual.h"
 #include "dataplane/stage/trunk.h"
 #include "dataplane/table/own_addresses.h"
+#include "dataplane/table/tsc.h"
 
-#include <rte_cycles.h>
 #include <rte_prefetch.h>
 
 enum { ROOM_BEFORE = 64 }; // for the headers of a cell, of a frame and of its datagram
@@ -201,7 +201,7 @@ static void seal_burst(struct worker *worker, struct circuits *c, struct rte_mbu
 	unsigned count, uint64_t now)
 {
 	struct circuit *circuits[BURST_MAX];
-	const uint64_t start = rte_rdtsc();
+	const uint64_t start = tsc_now();
 	struct pass pass;
 	pass_begin(&pass, worker, API_NO_PORT, now);
 	for (unsigned i = 0; i < count; i++)
@@ -222,7 +222,7 @@ static void seal_burst(struct worker *worker, struct circuits *c, struct rte_mbu
 void cell_answer(struct worker *worker, struct circuits *c, struct circuit *const circuits[],
 	unsigned count, uint64_t now)
 {
-	const uint64_t start = rte_rdtsc();
+	const uint64_t start = tsc_now();
 	struct pass pass;
 	pass_begin(&pass, worker, API_NO_PORT, now);
 	for (unsigned i = 0; i < count; i++) {

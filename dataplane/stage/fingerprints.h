@@ -20,7 +20,7 @@ struct fingerprints {
 
 static inline void fingerprints_fetch(const uint8_t *message, size_t size)
 {
-	for (size_t at = RTE_CACHE_LINE_SIZE; at < size; at += RTE_CACHE_LINE_SIZE)
+	for (size_t at = RTE_CACHE_LINE_MIN_SIZE; at < size; at += RTE_CACHE_LINE_MIN_SIZE)
 		fetch_start(message + at);
 }
 
@@ -44,8 +44,10 @@ static inline bool fingerprints_check_next(struct fingerprints *f, const struct 
 	const unsigned later_size = ahead < f->count ? f->size[ahead] : 0;
 	const unsigned covered = f->size[n] - STUN_FINGERPRINT_LENGTH;
 	const uint32_t claimed = send_indication_crc(message, f->size[n]);
+#ifdef __x86_64__
 	if (cipher->crc == crc_avx2)
 		return claimed == crc_avx2_fetching(message, covered, later, later_size);
+#endif
 	fingerprints_fetch(later, later_size);
 	return claimed == cipher_crc(cipher, message, covered);
 }

@@ -11,9 +11,9 @@
 #include "dataplane/table/lookup.h"
 #include "dataplane/table/next_hops.h"
 #include "dataplane/table/own_addresses.h"
+#include "dataplane/table/tsc.h"
 #include "lib/wire/headers_plain.h"
 
-#include <rte_cycles.h>
 #include <rte_mbuf.h>
 
 // Positions in the burst.
@@ -177,7 +177,7 @@ static inline void pass_drop(struct pass *pass, unsigned at, enum stats_drop rea
 static inline uint64_t pass_count(
 	struct worker *worker, enum stats_stage stage, unsigned packets, uint64_t start)
 {
-	uint64_t now = rte_rdtsc();
+	uint64_t now = tsc_now();
 	worker->stats.stage[stage].packets += packets;
 	worker->stats.stage[stage].cycles += now - start;
 	return now;

@@ -20,6 +20,7 @@
 #include "dataplane/table/native_settings.h"
 #include "dataplane/table/own_addresses.h"
 #include "dataplane/table/relay_ports.h"
+#include "dataplane/table/tsc.h"
 #include "lib/wire/headers_plain.h"
 
 #include <errno.h>
@@ -108,7 +109,7 @@ static __attribute__((noinline)) void hairpin_run(
 {
 	struct pass pass;
 	pass_begin(&pass, worker, API_NO_PORT, now);
-	uint64_t start = rte_rdtsc();
+	uint64_t start = tsc_now();
 	worker->stats.event[EVENT_hairpin] += count;
 	stage_classify_hairpins(&pass, mbufs, count);
 	start = pass_count(worker, STAGE_classify, count, start);
@@ -183,7 +184,7 @@ static __attribute__((noinline)) void from_circuits(const struct pass *before)
 		else
 			pass_add_native(&pass, i, payload[0] - NATIVE_FIRST_CONTROL, payload);
 	}
-	native_side(&pass, rte_rdtsc());
+	native_side(&pass, tsc_now());
 	stage_transmit(&pass);
 }
 
@@ -227,7 +228,7 @@ static __attribute__((noinline)) uint64_t relays_side(struct pass *pass, uint64_
 	}
 	if (pass->datagram.count) {
 		from_circuits(pass);
-		start = rte_rdtsc();
+		start = tsc_now();
 	}
 	return start;
 }
@@ -288,7 +289,7 @@ static void burst_run(
 	struct pass pass;
 	pass_begin(&pass, worker, port, now);
 	pass_take(&pass, mbufs, count);
-	uint64_t start = rte_rdtsc();
+	uint64_t start = tsc_now();
 	stage_parse(&pass, true);
 	start = pass_count(worker, STAGE_parse, count, start);
 	stage_classify(&pass);
@@ -318,7 +319,7 @@ static __attribute__((noinline)) void aside_run(
 	pass_take(&pass, mbufs, count);
 	pass.from_host = true;
 	pass.way = (uint8_t)(port_way(port) << SERVER_WAY_SHIFT);
-	uint64_t start = rte_rdtsc();
+	uint64_t start = tsc_now();
 	stage_parse(&pass, false);
 	stage_classify(&pass);
 	start = pass_count(worker, STAGE_classify, pass.burst.count, start);
@@ -337,7 +338,7 @@ static __attribute__((noinline)) void seal_run(
 	pass_begin(&pass, worker, API_NO_PORT, now);
 	pass_take(&pass, mbufs, count);
 	pass.handed = true;
-	const uint64_t start = rte_rdtsc();
+	const uint64_t start = tsc_now();
 	trunk_seal_handed(&pass);
 	peers_and_transmit(&pass, false, pass_count(worker, STAGE_trunk_seal, count, start));
 }
@@ -389,7 +390,7 @@ static void handed_run(struct worker *worker, struct rte_mbuf **mbufs, unsigned 
 		return;
 	// A packet is handed over once at most. If this worker does not own it either, it drops it.
 	pass.handed = true;
-	uint64_t start = rte_rdtsc();
+	uint64_t start = tsc_now();
 	stage_parse(&pass, true);
 	stage_classify_handed(&pass);
 	start = pass_count(worker, STAGE_classify, pass.burst.count, start);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// AES-256-GCM for workers, by IPsec-MB: nonces of 12 bytes, tags of 16, always in place.
-// The same library has a CRC-32 by carry-less multiplication.
+// AES-256-GCM for workers: nonces of 12 bytes, tags of 16, always in place.
+// x86-64 takes it and the CRC-32 from IPsec-MB. arm64 takes Nettle, and its CRC instructions.
 //
-// Up to version 1.3 of the library, each call clears its variable imb_errno. Workers that seal and
+// Up to version 1.3 of IPsec-MB, each call clears its variable imb_errno. Workers that seal and
 // open at the same time would wait for that variable's cache line at each packet. So each worker
 // calls a copy of the library, in which the variable is its own (lib/host/library_copy.h).
 #pragma once
@@ -10,16 +10,28 @@
 #include "dataplane/table/limits.h"
 #include "lib/crypto/aes256gcm.h"
 
-#include <intel-ipsec-mb.h>
-
 #include <stdbool.h>
 #include <string.h>
 #include <zlib.h>
+
+#ifdef __x86_64__
+#include <intel-ipsec-mb.h>
 
 struct cipher {
 	aes_gcm_enc_dec_t encrypt, decrypt;
 	crc32_fn_t crc; // NULL: not opened
 };
+#else
+#include "dataplane/table/gcm_nettle.h"
+
+struct gcm_key_data {
+	struct gcm_nettle nettle;
+};
+
+struct cipher {
+	uint32_t (*crc)(const void *data, uint64_t size); // NULL: not opened
+};
+#endif
 
 // Main: w before a worker needs it; workers: ro.
 extern struct cipher ciphers[WORKERS_MAX];
@@ -34,9 +46,14 @@ static inline void cipher_seal(const struct cipher *cipher, const struct gcm_key
 	const uint8_t *nonce, const uint8_t *aad, size_t aad_size, uint8_t *text, size_t size,
 	uint8_t tag[static AES256GCM_TAG_SIZE])
 {
+#ifdef __x86_64__
 	struct gcm_context_data context;
 	cipher->encrypt(
 		key, &context, text, text, size, nonce, aad, aad_size, tag, AES256GCM_TAG_SIZE);
+#else
+	(void)cipher;
+	gcm_nettle_run(&key->nettle, true, nonce, aad, aad_size, text, size, tag);
+#endif
 }
 
 // Decrypts `size` bytes of `text`. Returns false if the tag is wrong; the text is then not to be
@@ -45,10 +62,15 @@ static inline bool cipher_open(const struct cipher *cipher, const struct gcm_key
 	const uint8_t *nonce, const uint8_t *aad, size_t aad_size, uint8_t *text, size_t size,
 	const uint8_t tag[static AES256GCM_TAG_SIZE])
 {
-	struct gcm_context_data context;
 	uint64_t right[2], given[2];
+#ifdef __x86_64__
+	struct gcm_context_data context;
 	cipher->decrypt(key, &context, text, text, size, nonce, aad, aad_size, (uint8_t *)right,
 		sizeof(right));
+#else
+	(void)cipher;
+	gcm_nettle_run(&key->nettle, false, nonce, aad, aad_size, text, size, (uint8_t *)right);
+#endif
 	memcpy(given, tag, sizeof(given));
 	return ((right[0] ^ given[0]) | (right[1] ^ given[1])) == 0;
 }
@@ -62,7 +84,7 @@ static inline uint32_t cipher_crc(const struct cipher *cipher, const uint8_t *da
 // ---- for main ----
 
 // Prepares the ciphers of so many workers. What was opened before stays. Returns false without
-// memory, or on a processor without AES or PCLMULQDQ.
+// memory, or on a processor without AES or carry-less multiplication.
 bool ciphers_open(unsigned workers);
 // Expands a key for all workers. Needs ciphers_open.
 void ciphers_expand(const uint8_t key[static AES256GCM_KEY_SIZE], struct gcm_key_data *out);

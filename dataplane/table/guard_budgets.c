@@ -6,8 +6,7 @@
 #include "dataplane/table/keyed_hash.h"
 #include "dataplane/table/memory.h"
 #include "dataplane/table/ticks.h"
-
-#include <rte_cycles.h>
+#include "dataplane/table/tsc.h"
 
 #include <sodium.h>
 #include <stdatomic.h>
@@ -111,7 +110,7 @@ struct guard *guard_create(unsigned workers, int socket)
 		return NULL;
 	guard->slots = table_memory_take(GUARD_SLOTS, sizeof(*guard->slots), socket);
 	guard->known = table_memory_take(GUARD_KNOWN, sizeof(*guard->known), socket);
-	guard->hz = rte_get_tsc_hz() ? rte_get_tsc_hz() : 1000000000;
+	guard->hz = tsc_hz() ? tsc_hz() : 1000000000;
 	if (guard->slots == NULL || guard->known == NULL ||
 		!byte_budget_open(&guard->senders, guard->hz, socket) ||
 		!byte_budget_open(&guard->addresses, guard->hz, socket)) {

@@ -10,8 +10,8 @@
 #include "dataplane/table/prefix_shares.h"
 #include "dataplane/table/rooms.h"
 #include "dataplane/table/tallies.h"
+#include "dataplane/table/tsc.h"
 
-#include <rte_cycles.h>
 #include <sodium.h>
 
 #include <errno.h>
@@ -60,7 +60,7 @@ struct handles *handles_create(uint32_t count, int socket)
 	if (handles == NULL)
 		return NULL;
 	handles->count = count;
-	handles->hz = rte_get_tsc_hz() ? rte_get_tsc_hz() : 1000000000;
+	handles->hz = tsc_hz() ? tsc_hz() : 1000000000;
 	randombytes_buf(&handles->key, sizeof(handles->key));
 	handles->lines = table_memory_take(count, sizeof(*handles->lines), socket);
 	handles->pairs = table_memory_take(count / 2, sizeof(*handles->pairs), socket);

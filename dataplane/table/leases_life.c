@@ -3,8 +3,8 @@
 #include "dataplane/table/leases_main.h"
 
 #include "dataplane/table/memory.h"
+#include "dataplane/table/tsc.h"
 
-#include <rte_cycles.h>
 #include <sodium.h>
 
 enum { RATE_DEFAULT = 20000 };
@@ -29,7 +29,7 @@ static struct leases_main *main_create(uint32_t capacity, int socket)
 	m->due = table_memory_take(capacity, sizeof(*m->due), socket);
 	m->free_indices = table_memory_take(capacity, sizeof(*m->free_indices), socket);
 	m->place = table_memory_take(capacity, sizeof(*m->place), socket);
-	m->hz = rte_get_tsc_hz() ? rte_get_tsc_hz() : 1000000000;
+	m->hz = tsc_hz() ? tsc_hz() : 1000000000;
 	randombytes_buf(&m->device_key, sizeof(m->device_key));
 	if (m->due == NULL || m->free_indices == NULL || m->place == NULL ||
 		!prefix_shares_open(&m->shares, capacity, socket) ||

@@ -6,8 +6,7 @@
 #include "dataplane/table/memory.h"
 #include "dataplane/table/meters.h"
 #include "dataplane/table/own_addresses.h"
-
-#include <rte_cycles.h>
+#include "dataplane/table/tsc.h"
 
 #include <sodium.h>
 
@@ -46,7 +45,7 @@ struct mappings *mappings_create(unsigned allocations, unsigned entries, int soc
 	struct mappings *m = table_memory_take(1, sizeof(*m), socket);
 	if (m == NULL)
 		return NULL;
-	m->hz = rte_get_tsc_hz() ? rte_get_tsc_hz() : 1000000000;
+	m->hz = tsc_hz() ? tsc_hz() : 1000000000;
 	randombytes_buf(&m->key, sizeof(m->key));
 	uint8_t key[16];
 	randombytes_buf(key, sizeof(key));

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Deadlines in 32 bits: the TSC in units of 2^22 cycles (1 to 2 ms), compared as a signed
+// Deadlines in 32 bits: the TSC in units of 2^22 cycles (1 to 4 ms), compared as a signed
 // difference. Half the range is 38 days at 2.7 GHz; longer lifetimes are cut to 30 days, and to 7/8
 // of half the range where the TSC is faster. The first deadline after a wrap is never 0, because 0
 // marks a free entry in the scan arrays.

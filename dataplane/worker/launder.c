@@ -5,9 +5,9 @@
 
 #include "dataplane/port/buffer.h"
 #include "dataplane/port/scrub.h"
+#include "dataplane/table/tsc.h"
 #include "dataplane/worker/worker_machine.h"
 
-#include <rte_cycles.h>
 #include <rte_ethdev.h>
 #include <rte_lcore.h>
 #include <rte_mbuf.h>
@@ -84,7 +84,7 @@ void launder_idle(struct worker *worker, uint64_t now)
 {
 	struct worker_machine *machine = worker->machine;
 	struct launder *launder = &machine->launder;
-	uint64_t hz = rte_get_tsc_hz(), *count = &worker->stats.event[EVENT_laundered_buffers];
+	uint64_t hz = tsc_hz(), *count = &worker->stats.event[EVENT_laundered_buffers];
 	bool silent = now - launder->last_packet > hz;
 	if (now < launder->next)
 		return;

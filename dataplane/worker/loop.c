@@ -14,12 +14,13 @@
 #include "dataplane/stage/worker.h"
 #include "dataplane/table/cached_channels.h"
 #include "dataplane/table/mappings.h"
+#include "dataplane/table/tsc.h"
 #include "dataplane/worker/front.h"
 #include "dataplane/worker/sockets.h"
 #include "dataplane/worker/taps.h"
 #include "dataplane/worker/worker_machine.h"
+#include "lib/host/architecture.h"
 
-#include <rte_cycles.h>
 #include <rte_ethdev.h>
 #include <rte_mbuf.h>
 #include <rte_ring.h>
@@ -66,9 +67,15 @@ static void fetch_ahead(
 static unsigned receive(struct worker *worker, struct machine_queue *queue, uint64_t *now)
 {
 	struct rte_mbuf *mbufs[BURST_MAX];
-	if (queue->packet_ring.receive)
-		packet_ring_prefetch(&queue->packet_ring, BURST_MAX);
-	uint16_t count = rte_eth_rx_burst(queue->port, queue->queue, mbufs, BURST_MAX);
+	uint16_t most = BURST_MAX;
+	if (queue->packet_ring.receive) {
+		const unsigned waiting = packet_ring_prefetch(&queue->packet_ring, BURST_MAX);
+		// DPDK's driver has no fence between a frame's status and its bytes. We have had
+		// one.
+		if (ARCHITECTURE_REORDERS)
+			most = (uint16_t)waiting;
+	}
+	uint16_t count = rte_eth_rx_burst(queue->port, queue->queue, mbufs, most);
 	if (count < BURST_MAX)
 		queue->full_bursts = 0;
 	else if (queue->full_bursts < BACKLOG_BURSTS)
@@ -82,7 +89,7 @@ static unsigned receive(struct worker *worker, struct machine_queue *queue, uint
 		scrub_note(mbufs, count);
 	if (queue->vlan_reported)
 		count = restore_tags(worker, mbufs, count);
-	uint64_t after = rte_rdtsc();
+	uint64_t after = tsc_now();
 	worker->stats.stage[STAGE_receive].packets += received;
 	worker->stats.stage[STAGE_receive].cycles += after - *now;
 	*now = after;
@@ -145,7 +152,7 @@ static unsigned inbound(struct worker *worker, uint64_t now)
 // A budget per interval; all that were slept through at once, within reason.
 static unsigned expire(struct worker *worker, uint64_t now, uint64_t *next)
 {
-	uint64_t interval = rte_get_tsc_hz() / 1000000 * EXPIRY_INTERVAL_US;
+	uint64_t interval = tsc_hz() / 1000000 * EXPIRY_INTERVAL_US;
 	if (now < *next)
 		return 0;
 	uint64_t budget = ((now - *next) / interval + 1) * EXPIRY_BUDGET;
@@ -160,7 +167,7 @@ static void keep_cache(struct worker *worker)
 	if (cached == NULL)
 		return;
 	const uint64_t kernel_ns = steer_cache_now(cached->shared);
-	cache_upkeep(worker, rte_rdtsc(), kernel_ns);
+	cache_upkeep(worker, tsc_now(), kernel_ns);
 }
 
 unsigned worker_turn(struct worker *worker, uint64_t now, uint64_t *next_expiry)
@@ -198,11 +205,11 @@ int worker_run(void *argument)
 {
 	struct worker *worker = argument;
 	struct worker_machine *machine = worker->machine;
-	uint64_t last = rte_rdtsc(), next_expiry = last;
+	uint64_t last = tsc_now(), next_expiry = last;
 	prctl(PR_SET_TIMERSLACK, 1000ul);
 	real_time_begin(&machine->rest.real_time);
 	while (!atomic_load_explicit(machine->stop, memory_order_relaxed)) {
-		uint64_t now = rte_rdtsc();
+		uint64_t now = tsc_now();
 		if (machine->rest.empty_turns)
 			machine->idle_cycles += now - last;
 		else
@@ -215,7 +222,7 @@ int worker_run(void *argument)
 			launder_dirty(&machine->launder, now);
 			// After less than a burst the queues are empty but for what has come since,
 			// which may gather as well.
-			uint64_t after = rte_rdtsc();
+			uint64_t after = tsc_now();
 			if (packets < BURST_MAX && rest_gather(worker, after, after - now)) {
 				machine->busy_cycles += after - now;
 				last = after;

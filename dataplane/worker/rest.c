@@ -4,12 +4,12 @@
 #include "dataplane/worker/rest.h"
 
 #include "dataplane/stage/worker_settings.h"
+#include "dataplane/table/tsc.h"
 #include "dataplane/worker/front.h"
 #include "dataplane/worker/sockets.h"
 #include "dataplane/worker/taps.h"
 #include "dataplane/worker/worker_machine.h"
 
-#include <rte_cycles.h>
 #include <rte_pause.h>
 #include <rte_ring.h>
 
@@ -57,7 +57,7 @@ void rest_allow(struct rest *rest, const struct worker_settings *settings)
 {
 	rest->may_rest = settings->may_rest;
 	rest->latency_us = settings->may_rest ? settings->latency_us : 0;
-	uint64_t ticks_per_us = rte_get_tsc_hz() / 1000000;
+	uint64_t ticks_per_us = tsc_hz() / 1000000;
 	gather_allow(&rest->gather, ticks_per_us, settings->latency_us);
 	rest->real_time.window = ticks_per_us * REAL_TIME_WINDOW_US;
 }
@@ -65,12 +65,12 @@ void rest_allow(struct rest *rest, const struct worker_settings *settings)
 // since: TSC, right before it gave its core away.
 static void count_rest(struct rest *rest, uint64_t since)
 {
-	rest->real_time.rested += rte_rdtsc() - since;
+	rest->real_time.rested += tsc_now() - since;
 }
 
 static void nap(struct rest *rest, unsigned naps)
 {
-	uint64_t since = rte_rdtsc();
+	uint64_t since = tsc_now();
 	unsigned length = naps * REST_NAP_STEP_NS;
 	struct timespec time = {.tv_nsec = length > REST_NAP_MAX_NS ? REST_NAP_MAX_NS : length};
 	nanosleep(&time, NULL);
@@ -94,13 +94,13 @@ static void let_gather(struct worker_machine *machine, uint64_t now, uint64_t le
 {
 	struct rest *rest = &machine->rest;
 	struct pollfd *bell = &rest->descriptors[BELL];
-	const struct timespec time = {.tv_nsec = (long)(length * 1000000000 / rte_get_tsc_hz())};
+	const struct timespec time = {.tv_nsec = (long)(length * 1000000000 / tsc_hz())};
 	bell->revents = 0;
 	doorbell_announce(&rest->bell);
 	if (!was_told(machine)) {
-		uint64_t since = rte_rdtsc();
+		uint64_t since = tsc_now();
 		if (ppoll(bell, 1, &time, NULL) == 0)
-			gather_lasted(&rest->gather, length, rte_rdtsc() - now);
+			gather_lasted(&rest->gather, length, tsc_now() - now);
 		count_rest(rest, since);
 	}
 	doorbell_awake(&rest->bell, bell->revents & POLLIN);
@@ -163,7 +163,7 @@ static void sleep_until_woken(struct worker_machine *machine)
 		set_timer(rest, launder_done(&machine->launder) ? REST_SLEEP_MS : REST_LAUNDER_MS);
 	rest->descriptors[SOCKETS].fd = machine->sockets ? machine->sockets->wake.fd : -1;
 	rest->descriptors[TAPS].fd = machine->taps ? machine->taps->epoll : -1;
-	uint64_t since = rte_rdtsc();
+	uint64_t since = tsc_now();
 	ppoll(rest->descriptors, rest->descriptor_count, NULL, NULL);
 	count_rest(rest, since);
 	if (machine->sockets && rest->descriptors[SOCKETS].revents)

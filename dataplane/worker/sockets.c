@@ -6,11 +6,11 @@
 #include "dataplane/port/lasting.h"
 #include "dataplane/stage/pipeline.h"
 #include "dataplane/table/own_addresses.h"
+#include "dataplane/table/tsc.h"
 #include "dataplane/worker/udp_errors.h"
 #include "dataplane/worker/worker_machine.h"
 #include "ebpf/door_flows.h"
 
-#include <rte_cycles.h>
 #include <rte_mbuf.h>
 
 #include <errno.h>
@@ -265,7 +265,7 @@ static unsigned read_ready(struct intake *intake, struct worker_sockets *sockets
 static unsigned receive(struct worker *worker, struct worker_sockets *sockets, uint64_t now)
 {
 	struct intake intake = {.worker = worker, .now = now};
-	const uint64_t hz = rte_get_tsc_hz();
+	const uint64_t hz = tsc_hz();
 	const unsigned count = sockets->bound ? read_ready(&intake, sockets)
 					      : read_socket(&intake, &sockets->wake);
 

@@ -3,9 +3,9 @@
 #include "dataplane/worker/taps.h"
 
 #include "dataplane/port/tap_queue.h"
+#include "dataplane/table/tsc.h"
 #include "dataplane/worker/worker_machine.h"
 
-#include <rte_cycles.h>
 #include <rte_mbuf.h>
 #include <rte_ring.h>
 
@@ -119,10 +119,10 @@ unsigned taps_turn(struct worker *worker, uint64_t now)
 	if ((now < taps->read_due && rte_ring_empty(machine->kernel)) ||
 		(now < taps->share_due && has_backlog(machine)))
 		return 0;
-	const uint64_t begin = rte_rdtsc(), hz = rte_get_tsc_hz();
+	const uint64_t begin = tsc_now(), hz = tsc_hz();
 	unsigned count = write_waiting(worker, taps);
 	count += read_ready(worker, taps);
-	taps->share_due = begin + (rte_rdtsc() - begin) * BACKLOG_SHARE;
+	taps->share_due = begin + (tsc_now() - begin) * BACKLOG_SHARE;
 	if (count)
 		taps->read_due = taps->last_frame = now;
 	else

@@ -231,8 +231,8 @@ static struct rte_mbuf *fetch(const struct udp_writer *writer, unsigned at)
 		const struct rte_mbuf *soon = writer->mbufs[(uint16_t)writer->order[at + AHEAD]];
 		rte_prefetch0(writer->mbufs[(uint16_t)writer->order[at + 2 * AHEAD]]);
 		for (size_t line = 0; line < 4; line++)
-			rte_prefetch0(
-				rte_pktmbuf_mtod_offset(soon, void *, line *RTE_CACHE_LINE_SIZE));
+			rte_prefetch0(rte_pktmbuf_mtod_offset(
+				soon, void *, line *RTE_CACHE_LINE_MIN_SIZE));
 	}
 	return writer->mbufs[(uint16_t)writer->order[at]];
 }

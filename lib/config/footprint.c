@@ -106,7 +106,8 @@ struct footprint footprint_of(const struct config *config, const struct footprin
 		out.cards |= ports[i].card;
 	}
 	// A line lies between two buffers, and the pool's ring has up to two places for each.
-	const uint64_t place = 2 * sizeof(void *), dense = FOOTPRINT_BUFFER_HEAD + out.room + LINE;
+	const uint64_t place = 2 * sizeof(void *),
+		       dense = FOOTPRINT_BUFFER_HEAD + out.room + ARCHITECTURE_LINE;
 	const uint64_t roomy = out.cards && dense < FOOTPRINT_PAGE ? FOOTPRINT_PAGE : dense;
 	out.least_mib = in_mib(tables_of(config, 1) + out.buffers * (dense + place));
 	out.ample_mib = in_mib(tables_of(config, LEASES_OF_CLIENT) + out.buffers * (roomy + place));

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "lib/config/config.h"
+#include "lib/host/architecture.h"
 #include "lib/net/interface_verdict.h"
 
 #include <stdbool.h>
@@ -15,7 +16,7 @@ enum {
 	FOOTPRINT_WORKER = 2432,      // a worker's rings, and what waits for a neighbour
 	FOOTPRINT_HANDOFF = 256,      // from one worker to another
 	FOOTPRINT_CACHE = 512,        // of each lcore
-	FOOTPRINT_BUFFER_HEAD = 256,  // bytes before a buffer's room
+	FOOTPRINT_BUFFER_HEAD = 128 + 2 * ARCHITECTURE_LINE, // bytes before a buffer's room
 	FOOTPRINT_PAGE = 4096,
 };
 

@@ -2,6 +2,10 @@
 // See cpu.h.
 #include "lib/crypto/cpu.h"
 
+#ifdef __aarch64__
+#include <sys/auxv.h>
+#endif
+
 bool cpu_has_avx2(void)
 {
 #ifdef __x86_64__
@@ -26,6 +30,8 @@ bool cpu_has_clmul(void)
 {
 #ifdef __x86_64__
 	return __builtin_cpu_supports("pclmul");
+#elif defined(__aarch64__)
+	return getauxval(AT_HWCAP) & HWCAP_PMULL; // it implies AES
 #else
 	return false;
 #endif

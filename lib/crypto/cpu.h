@@ -12,9 +12,11 @@
 #ifdef __x86_64__
 #define CPU_AVX2   __attribute__((target("avx2,bmi,bmi2"), noinline))
 #define CPU_AVX512 __attribute__((target("avx512f,avx512vl,avx2,bmi,bmi2"), noinline))
+#define CPU_CLMUL  "PCLMULQDQ"
 #else
 #define CPU_AVX2   __attribute__((noinline))
 #define CPU_AVX512 __attribute__((noinline))
+#define CPU_CLMUL  "PMULL"
 #endif
 
 // In a file of their own, so that tests can answer instead: every build that can be run is tested.
@@ -24,5 +26,6 @@ bool cpu_has_avx512(void);
 // Tells if the CPU multiplies without carries. The dataplane's AES-GCM needs that.
 bool cpu_has_clmul(void);
 #define CPU_LACKS_CLMUL                                                                            \
-	"this CPU has no PCLMULQDQ instruction, which trunks and circuits need; give a virtual "   \
+	"this CPU has no " CPU_CLMUL                                                               \
+	" instruction, which trunks and circuits need; give a virtual "                            \
 	"machine the CPU type host"

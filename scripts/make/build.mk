@@ -36,13 +36,27 @@ CFLAGS += -std=gnu17 $(WARNINGS) $(MODE_FLAGS) -fPIE -I. -D_GNU_SOURCE -DVERSION
 LDFLAGS += $(MODE_FLAGS) -pie -Wl,-z,relro,-z,now
 
 # What the dataplane is compiled for; MARCH=native is for this machine alone. AES: table/keyed_hash_aes.h.
+machine := $(firstword $(subst -, ,$(shell $(CC) -dumpmachine 2>/dev/null || uname -m)))
+ifeq ($(machine),aarch64)
+# The tests and fuzzers run where char has a sign.
+CFLAGS += -fsigned-char
+DATAPLANE_CPU = -march=$(or $(MARCH),armv8-a+crc)
+CIPHER_LIBS = -lnettle
+other_machines := %_x86_64.c %_avx2.c
+else
 DATAPLANE_CPU = -march=$(or $(MARCH),x86-64-v2) -maes
+CIPHER_LIBS = -lIPSec_MB
+other_machines := %_aarch64.c
+endif
+# It compares both libraries.
+$(OUT)/tests/test_ciphers: CIPHER_LIBS += -lnettle
+PKG_CONFIG ?= pkg-config
 
 # Dependencies appear only after scripts/install has run, so they are asked for lazily and once.
-pkg = $(eval $(1)_$(2) := $$(shell pkg-config --$(1) $(3)))$($(1)_$(2))
+pkg = $(eval $(1)_$(2) := $$(shell $(PKG_CONFIG) --$(1) $(3)))$($(1)_$(2))
 # Its own -march would come behind ours and win.
 DPDK_CFLAGS = -isystem dataplane/x86 $(filter-out -march=%,$(subst -I/,-isystem /,$(call pkg,cflags,dpdk,libdpdk))) -DALLOW_EXPERIMENTAL_API
-DPDK_LIBS = $(call pkg,libs,dpdk,libdpdk) -lrte_net_ring -lIPSec_MB
+DPDK_LIBS = $(call pkg,libs,dpdk,libdpdk) -lrte_net_ring $(CIPHER_LIBS)
 BPF_LIBS = $(call pkg,libs,bpf,libbpf libxdp)
 CLIENT_LIBS = $(BLAKE3_LIBS) $(MLKEM_LIBS) -lgnutls -lsodium -lz
 LIB_LIBS = $(CLIENT_LIBS) -linih
@@ -56,7 +70,7 @@ QUIC_LIBS = -lngtcp2_crypto_gnutls -lngtcp2
 RELAYCALL_LIBS = $(PORTMAP_LIBS) $(QUIC_LIBS) -luv -lcurl -ljansson -lopus -lspeexdsp -lqrencode -lasound -lm $(CLIENT_LIBS)
 
 # A packaged libblake3 rather than our own, where there is one (lib/crypto/blake3.h).
-blake3 := $(shell pkg-config --exists libblake3 2>/dev/null && echo packaged || echo own)
+blake3 := $(shell $(PKG_CONFIG) --exists libblake3 2>/dev/null && echo packaged || echo own)
 ifeq ($(blake3),packaged)
 BLAKE3_CFLAGS = -DPACKAGED_BLAKE3 $(call pkg,cflags,blake3,libblake3)
 BLAKE3_LIBS = $(call pkg,libs,blake3,libblake3)
@@ -64,7 +78,7 @@ CFLAGS += $(BLAKE3_CFLAGS)
 endif
 
 # The same for ML-KEM, which OpenSSL has since 3.5 (lib/crypto/mlkem1024.h).
-mlkem := $(shell pkg-config --exists 'libcrypto >= 3.5' 2>/dev/null && echo packaged || echo own)
+mlkem := $(shell $(PKG_CONFIG) --exists 'libcrypto >= 3.5' 2>/dev/null && echo packaged || echo own)
 ifeq ($(mlkem),packaged)
 MLKEM_CFLAGS = -DPACKAGED_MLKEM $(call pkg,cflags,mlkem,libcrypto)
 MLKEM_LIBS = $(call pkg,libs,mlkem,libcrypto)
@@ -75,7 +89,7 @@ lib_not := $(if $(filter own,$(blake3)),blake3_packaged,blake3 blake3_wide) $(if
 lib_c := $(filter-out $(lib_not:%=lib/crypto/%.c) lib/sandbox/freed_memory.c,$(wildcard lib/*/*.c))
 # What relaycall and libendpoint may use of it: they build without the libraries of the daemons.
 client_lib_c := $(filter-out lib/config/% lib/sandbox/%,$(lib_c))
-dataplane_c := $(filter-out dataplane/main.c,$(wildcard dataplane/*.c dataplane/*/*.c)) $(filter-out %.bpf.c,$(wildcard ebpf/*.c))
+dataplane_c := $(filter-out dataplane/main.c $(other_machines),$(wildcard dataplane/*.c dataplane/*/*.c)) $(filter-out %.bpf.c,$(wildcard ebpf/*.c))
 relayctl_c := $(filter-out controlplane/relayctl/relayctl.c,$(wildcard controlplane/relayctl/*.c controlplane/machine/*.c)) controlplane/admin/warnings.c $(wildcard controlplane/tokens/store*.c)
 front_c := $(filter-out controlplane/front/main.c,$(wildcard controlplane/front/*.c))
 services_c := $(filter-out controlplane/services/main.c,$(wildcard $(patsubst %,controlplane/services/%.c,* */* */*/*)))
@@ -144,7 +158,7 @@ $(OUT)/obj/%.o: %.c $(OUT)/packaged
 
 build/obj/%.bpf.o: %.bpf.c
 	@mkdir -p $(@D)
-	$(call show,BPF,$<)$(CLANG) -std=gnu17 -O2 -g $(filter -ffile-prefix-map=%,$(CFLAGS)) -target bpf -mcpu=v3 -Wall -Wextra $(werror) -I. -I/usr/include/$(shell uname -m)-linux-gnu -MMD -MP -c -o $@ $<
+	$(call show,BPF,$<)$(CLANG) -std=gnu17 -O2 -g $(filter -ffile-prefix-map=%,$(CFLAGS)) -target bpf -mcpu=v3 -DMACHINE_$(machine) -Wall -Wextra $(werror) -I. -I/usr/include/$(shell uname -m)-linux-gnu -MMD -MP -c -o $@ $<
 
 # The test page as relay-front sends it.
 build/obj/controlplane/front/page.http: controlplane/front/page/index.html controlplane/front/page/answer

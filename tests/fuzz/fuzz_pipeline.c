@@ -20,11 +20,11 @@
 #include "dataplane/table/next_hops.h"
 #include "dataplane/table/own_addresses.h"
 #include "dataplane/table/relay_ports.h"
+#include "dataplane/table/tsc.h"
 #include "lib/net/cursor.h"
 #include "lib/wire/stun.h"
 #include "tests/unit/fixtures/install_end_all.h"
 
-#include <rte_cycles.h>
 #include <rte_eal.h>
 #include <rte_mbuf.h>
 
@@ -230,7 +230,7 @@ static void native_end(void)
 			;
 		while (handles_end_next(worker.handles, &position, now, &budget, &ended))
 			;
-		now += rte_get_tsc_hz() * 60;
+		now += tsc_hz() * 60;
 		leases_expire(worker.leases, now, 1000);
 		budget = 1000;
 		while (handles_expire(worker.handles, now, &budget, &ended))
@@ -297,7 +297,7 @@ int LLVMFuzzerInitialize(int *argc, char ***argv)
 			.hops = {{5, address_of(gateway[i])}}};
 		MUST(next_hops_route_set(worker.next_hops, &route) == 0);
 	}
-	now = rte_get_tsc_hz() * 1000;
+	now = tsc_hz() * 1000;
 	return 0;
 }
 
@@ -508,7 +508,7 @@ static void operate(enum operation operation, unsigned choice, const uint8_t *da
 			&worker, API_ALLOCATION_INSTALL + choice % 5, data, (uint32_t)size, now);
 		break;
 	case OPERATION_TIME:
-		now += rte_get_tsc_hz() / 4 * choice;
+		now += tsc_hz() / 4 * choice;
 		expiry_scan(&worker, now, 64);
 		pipeline_held(&worker, now);
 		break;
@@ -557,7 +557,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	rte_pktmbuf_free_bulk(handed, handed_count);
 	handed_count = 0;
 	// What waits gives up, what lives ends: nothing may be left over.
-	now += rte_get_tsc_hz() * 2;
+	now += tsc_hz() * 2;
 	pipeline_held(&worker, now);
 	install_end_all(&worker);
 	native_end();

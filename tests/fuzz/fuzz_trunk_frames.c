@@ -15,9 +15,9 @@
 #include "dataplane/table/next_hops.h"
 #include "dataplane/table/relay_ports.h"
 #include "dataplane/stage/cookies.h"
+#include "dataplane/table/tsc.h"
 #include "lib/wire/far_data.h"
 
-#include <rte_cycles.h>
 #include <rte_eal.h>
 #include <rte_mbuf.h>
 
@@ -188,7 +188,7 @@ int LLVMFuzzerInitialize(int *argc, char ***argv)
 		(char *)"--no-shconf", (char *)"-m", (char *)"64", (char *)"--no-telemetry",
 		(char *)"-l", (char *)"0", (char *)"--log-level=lib.eal:error"};
 	MUST(rte_eal_init((int)RTE_DIM(arguments), arguments) >= 0);
-	now = rte_get_tsc_hz() * 1000;
+	now = tsc_hz() * 1000;
 	addresses = (struct node_addresses){.port = 3478,
 		.relay_first = 50000,
 		.relay_last = 50015,
@@ -205,7 +205,7 @@ int LLVMFuzzerInitialize(int *argc, char ***argv)
 		.transit_bytes_tick = 1 << 10,
 		.cookie_key = {1},
 		.relay_id = {1},
-		.trunks = trunks_create(2, 1, rte_get_tsc_hz()),
+		.trunks = trunks_create(2, 1, tsc_hz()),
 	};
 	worker = (struct worker){
 		.addresses = &addresses,
@@ -328,7 +328,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		} else if (choice % 4 == 2) {
 			client(choice >> 2, data, length);
 		} else {
-			now += length * (rte_get_tsc_hz() / 1000000);
+			now += length * (tsc_hz() / 1000000);
 		}
 		data += length;
 		size -= length;

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What is said of a configuration that does not fit the machine.
 #include "controlplane/machine/checks.h"
+#include "lib/crypto/cpu.h"
+#include "lib/host/architecture.h"
 #include "tests/unit/fixtures/machine_facts.h"
 
 #include <stdlib.h>
@@ -195,8 +197,10 @@ static void memory_and_cpus_that_are_not_there(void **state)
 		say("port = af_xdp:eth0\nhugepages = yes\n", "listen = 185.1.1.1\n"), "");
 	machine.memory_mib = 8000;
 	machine.hugepages = 3;
+	char command[128];
+	snprintf(command, sizeof(command), ARCHITECTURE_RESERVE_HUGEPAGES, 256);
 	expect(say("port = af_xdp:eth0\nhugepages = yes\n", "listen = 185.1.1.1\n"), '3',
-		"6 MiB of them are free", "sysctl vm.nr_hugepages=256");
+		"6 MiB of them are free", command);
 	expect(say("port = af_xdp:eth0\nworkers = 4\n", "listen = 185.1.1.1\n"), '4',
 		"4 CPUs are too few for 4 workers", "idle = sleep");
 	assert_string_equal(
@@ -254,7 +258,7 @@ static void a_federation_on_a_cpu_without_clmul(void **state)
 	machine.lacks_clmul = true;
 	assert_string_equal(say("port = af_xdp:eth0\n", "listen = 185.1.1.1\n"), "");
 	expect(say("port = af_xdp:eth0\n", "listen = 185.1.1.1\n[federation]\nmode = closed\n"),
-		'4', "PCLMULQDQ", "CPU type");
+		'4', CPU_CLMUL, "CPU type");
 }
 
 int main(void)

@@ -4,6 +4,7 @@
 #include "controlplane/machine/checks.h"
 #include "controlplane/machine/proposal.h"
 #include "dataplane/steering/rss_plan.h"
+#include "lib/crypto/cpu.h"
 #include "tests/unit/fixtures/machine_facts.h"
 
 #include <errno.h>
@@ -221,7 +222,7 @@ static void a_cpu_without_clmul_is_named(void **state)
 	machine_add_address("185.1.1.1", "eth0", "eth0");
 	machine.lacks_clmul = true;
 	propose();
-	assert_non_null(strstr(text, "PCLMULQDQ"));
+	assert_non_null(strstr(text, CPU_CLMUL));
 }
 
 static void a_network_of_its_own(void **state)

@@ -196,13 +196,13 @@ static void the_third_relay_reads_and_changes_nothing(void **state)
 	const size_t size = first.size - TRUNK_FRAME_OVERHEAD;
 	const struct trunk_receive *key = trunks_receive(relays[C].trunks, 5000 + 1);
 	struct trunk_frame frame;
-	struct gcm_context_data context;
-	uint8_t nonce[16] = {0}, tag[TRUNK_TAG_SIZE];
+	uint8_t nonce[16] = {0};
 	assert_non_null(key);
 	assert_true(trunk_frame_parse(first.payload, first.size, &frame));
 	trunk_frame_nonce(nonce, &frame);
-	cipher_of(0)->decrypt(&key->key, &context, inside, first.payload + TRUNK_FRAME_HEADER, size,
-		nonce, first.payload, TRUNK_FRAME_HEADER, tag, sizeof(tag));
+	memcpy(inside, first.payload + TRUNK_FRAME_HEADER, size);
+	assert_true(cipher_open(cipher_of(0), &key->key, nonce, first.payload, TRUNK_FRAME_HEADER,
+		inside, size, first.payload + TRUNK_FRAME_HEADER + size));
 	struct trunk_transit transit;
 	assert_int_equal(trunk_transit_parse(inside, size, &transit), 0);
 	assert_memory_equal(transit.relay, relays[B].native.relay_id, TRUNK_ID_SIZE);

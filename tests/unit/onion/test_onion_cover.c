@@ -4,6 +4,7 @@
 //
 // The client's side of the circuit and the stages of all three relays are the real ones. The clock
 // is virtual, and goes in milliseconds.
+#include "dataplane/table/tsc.h"
 #include "tests/unit/fixtures/circuit_world.h"
 #include "tests/unit/fixtures/observer.h"
 
@@ -151,7 +152,7 @@ static void live(const struct habit *habit)
 		next = play.busy && speak < next ? speak : next;
 		next = reply < next ? reply : next;
 		play.now_ms = next > play.now_ms ? next : play.now_ms;
-		world.now = play.began + (play.now_ms - play.began_ms) * (rte_get_tsc_hz() / 1000);
+		world.now = play.began + (play.now_ms - play.began_ms) * (tsc_hz() / 1000);
 		if (play.now_ms >= change) {
 			play.busy = below(2);
 			change = play.now_ms + 1 + below(2 * habit->phase_ms);

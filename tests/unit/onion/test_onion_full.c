@@ -4,6 +4,7 @@
 #include "tests/unit/fixtures/circuit_world.h"
 
 #include "dataplane/table/prefix_shares.h"
+#include "dataplane/table/tsc.h"
 
 #include <errno.h>
 
@@ -52,7 +53,7 @@ static void one_network_gets_a_share(void **state)
 {
 	(void)state;
 	enum { MANY = 4 * PREFIX_SHARES_LEAST + 4 };
-	struct circuits *table = circuits_create(MANY, 1, rte_get_tsc_hz());
+	struct circuits *table = circuits_create(MANY, 1, tsc_hz());
 	struct api_circuit_made made;
 	unsigned given = 0;
 	native_open();

@@ -17,7 +17,7 @@
 
 enum { COUNT = 5000, PAGE = 4096, XDP_HEADROOM = 256, FRAMES = 3840, CARD_RING = 2048 };
 
-static const uint16_t rooms[] = {2176, 2432, 3840};
+static const uint16_t rooms[] = {2176, 2432, PAGE - FOOTPRINT_BUFFER_HEAD};
 static void *buffers[COUNT];
 
 // Returns what the AF_XDP driver tells the kernel of a frame's size.

@@ -3,6 +3,7 @@
 // more work than asked for; and random lives against a model, so that pools and counts stay right.
 #include "dataplane/stage/expiry.h"
 
+#include "dataplane/table/tsc.h"
 #include "tests/unit/fixtures/relay_world.h"
 
 #include <errno.h>
@@ -114,13 +115,13 @@ static void random_lives(void **state)
 				assert_int_equal(result, -EEXIST);
 			if (result == 0) {
 				id_of[who] = a.allocation_id;
-				until[who] = world.now + lifetime * (rte_get_tsc_hz() / 1000);
+				until[who] = world.now + lifetime * (tsc_hz() / 1000);
 			}
 		} else if (what == 2) {
 			struct api_allocation_change c = {
 				.allocation_id = id_of[who], .lifetime_ms = lifetime};
 			if (install(0, API_ALLOCATION_REFRESH, &c, sizeof(c)) == 0)
-				until[who] = world.now + lifetime * (rte_get_tsc_hz() / 1000);
+				until[who] = world.now + lifetime * (tsc_hz() / 1000);
 			else
 				assert_false(lives);
 		} else if (what == 3) {

@@ -7,6 +7,7 @@
 // wrap: install_addresses
 // wrap: next_hops_mark
 
+#include "dataplane/table/tsc.h"
 #include "tests/unit/fixtures/dpdk_env.h"
 #include "tests/unit/fixtures/socket_bench.h"
 
@@ -14,7 +15,6 @@
 #include "dataplane/table/own_addresses.h"
 #include "lib/wire/native.h"
 
-#include <rte_cycles.h>
 #include <sodium.h>
 
 static unsigned delivered, closed_count;
@@ -197,7 +197,7 @@ static void leases_are_set_and_removed(void **state)
 	struct lease_view view[NATIVE_DEVICES_MAX];
 	assert_int_equal(request(control, API_LEASE_SET, &lease, sizeof(lease)), 0);
 	assert_int_equal(
-		leases_look_up(bench->dataplane.leases, lease.address, ticks_of(rte_rdtsc()), view),
+		leases_look_up(bench->dataplane.leases, lease.address, ticks_of(tsc_now()), view),
 		1);
 	lease = lease_of(1, 1, 101);
 	assert_int_equal(request(control, API_LEASE_SET, &lease, sizeof(lease)), 0);
@@ -546,7 +546,7 @@ static void a_paced_circuit_gets_no_seat(void **state)
 {
 	(void)state;
 	struct connection *control = bench_connection(API_ROLE_CONTROL);
-	struct circuits *circuits = circuits_create(2, 1, rte_get_tsc_hz());
+	struct circuits *circuits = circuits_create(2, 1, tsc_hz());
 	bench->dataplane.circuit.table = circuits;
 	for (uint8_t paced = 0; paced < 2; paced++) {
 		const struct api_circuit_set set = {.client = client_of(2 * paced),
@@ -555,7 +555,7 @@ static void a_paced_circuit_gets_no_seat(void **state)
 			.key_away = {paced},
 			.lifetime_ms = 1000};
 		struct api_circuit_made made;
-		assert_int_equal(circuits_set(circuits, &set, 0, NET_IPV4, rte_rdtsc(), &made), 0);
+		assert_int_equal(circuits_set(circuits, &set, 0, NET_IPV4, tsc_now(), &made), 0);
 		const struct api_room_enter enter = {.open_id = {paced},
 			.member = {.client = made.place, .server = server_of(0)},
 			.lifetime_ms = 1000,

@@ -2,6 +2,7 @@
 // wrap: alloc_mb_mgr
 // wrap: dladdr
 #include "dataplane/table/ciphers.h"
+#include "dataplane/table/gcm_nettle.h"
 #include "lib/host/library_copy.h"
 
 #include <sodium.h>
@@ -16,6 +17,7 @@
 
 enum { TEXT = 160, TAG = 16 };
 
+#ifdef __x86_64__
 static uint64_t lacking; // features that the CPU is to be without
 
 IMB_MGR *__real_alloc_mb_mgr(uint64_t flags);
@@ -48,16 +50,16 @@ static void test_a_cpu_without_clmul_has_no_set(void **state)
 	assert_null(cipher_of(0)->encrypt);
 	lacking = 0;
 }
+#endif
 
-static const uint8_t nonce[16] = {7}, voice[TEXT] = "a voice frame";
+static const uint8_t secret[32] = {1, 2, 3}, nonce[16] = {7}, voice[TEXT] = "a voice frame";
 static struct gcm_key_data key;
 
 static void open_all(void)
 {
-	static const uint8_t bytes[32] = {1, 2, 3};
 	assert_true(ciphers_open(2));
 	assert_true(ciphers_open(WORKERS_MAX));
-	ciphers_expand(bytes, &key);
+	ciphers_expand(secret, &key);
 }
 
 static void test_each_worker_opens_what_another_has_sealed(void **state)
@@ -78,6 +80,36 @@ static void test_each_worker_opens_what_another_has_sealed(void **state)
 	}
 }
 
+// Compares this machine's backend with that of arm64, and with the cipher of clients.
+static void test_the_backends_agree_at_every_size(void **state)
+{
+	(void)state;
+	enum { MOST = 1600 };
+	uint8_t plain[MOST], own[MOST + TAG], other[MOST + TAG], tag[TAG];
+	struct gcm_nettle nettle;
+	struct aes256gcm client;
+	open_all();
+	gcm_nettle_expand(secret, &nettle);
+	assert_int_equal(aes256gcm_begin(&client, secret), 0);
+	randombytes_buf(plain, MOST);
+	for (size_t size = 0; size <= MOST; size++) {
+		const uint8_t *iv = plain + size / 2;
+		const size_t aad = size % 37;
+		memcpy(own, plain, size);
+		cipher_seal(cipher_of(1), &key, iv, voice, aad, own, size, own + size);
+		aes256gcm_seal(&client, iv, voice, aad, plain, size, other);
+		assert_memory_equal(own, other, size + TAG);
+		gcm_nettle_run(&nettle, false, iv, voice, aad, other, size, tag);
+		assert_memory_equal(other, plain, size);
+		assert_memory_equal(tag, own + size, TAG);
+		gcm_nettle_run(&nettle, true, iv, voice, aad, other, size, tag);
+		assert_true(cipher_open(cipher_of(0), &key, iv, voice, aad, other, size, tag));
+		assert_memory_equal(other, plain, size);
+	}
+	aes256gcm_end(&client);
+}
+
+#ifdef __x86_64__
 // Reads the error variable of the library that this worker calls.
 static int error_of(unsigned worker)
 {
@@ -124,6 +156,7 @@ static void test_a_replaced_library_is_not_copied(void **state)
 	assert_int_equal(library_copy(function), 0);
 	replaced_by = NULL;
 }
+#endif
 
 // Each message ends with its buffer, so that a sanitizer sees a read behind it.
 static void test_the_crc_equals_zlibs_at_every_size(void **state)
@@ -143,10 +176,13 @@ static void test_the_crc_equals_zlibs_at_every_size(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+#ifdef __x86_64__
 		cmocka_unit_test(test_a_cpu_without_clmul_has_no_set),
-		cmocka_unit_test(test_each_worker_opens_what_another_has_sealed),
 		cmocka_unit_test(test_no_worker_writes_the_variable_of_another),
 		cmocka_unit_test(test_a_replaced_library_is_not_copied),
+#endif
+		cmocka_unit_test(test_each_worker_opens_what_another_has_sealed),
+		cmocka_unit_test(test_the_backends_agree_at_every_size),
 		cmocka_unit_test(test_the_crc_equals_zlibs_at_every_size),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);

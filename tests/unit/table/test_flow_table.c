@@ -2,7 +2,9 @@
 // The flow table against a reference model, at its occupancy limit, and under chosen keys; its hash
 // against libsodium's SipHash; its SIMD compare against the portable one.
 #include "dataplane/table/bucket_match.h"
+#ifdef __x86_64__
 #include "dataplane/table/bucket_match_avx512.h"
+#endif
 #include "dataplane/table/flow_table.h"
 #include "dataplane/table/keyed_hash.h"
 #include "tests/unit/fixtures/dpdk_env.h"
@@ -62,6 +64,7 @@ static void siphash_is_siphash(void **state)
 	}
 }
 
+#ifdef __x86_64__
 static void simd_is_portable(void **state)
 {
 	(void)state;
@@ -79,6 +82,7 @@ static void simd_is_portable(void **state)
 			assert_int_equal(bucket_match_avx512(signatures, signature), want);
 	}
 }
+#endif
 
 static void open_table(struct flow_table *table, uint32_t capacity)
 {
@@ -249,7 +253,9 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(siphash_is_siphash),
+#ifdef __x86_64__
 		cmocka_unit_test(simd_is_portable),
+#endif
 		cmocka_unit_test(random_operations),
 		cmocka_unit_test(fill_to_ninety_percent),
 		cmocka_unit_test(most_keys_take_one_line),

@@ -7,9 +7,8 @@
 
 #include "dataplane/stage/worker.h"
 #include "dataplane/table/ticks.h"
+#include "dataplane/table/tsc.h"
 #include "tests/unit/fixtures/dpdk_env.h"
-
-#include <rte_cycles.h>
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -48,7 +47,7 @@ static const uint8_t *prefix(unsigned number)
 
 static uint32_t tick_after(double s)
 {
-	return ticks_of((uint64_t)(s * (double)rte_get_tsc_hz()));
+	return ticks_of((uint64_t)(s * (double)tsc_hz()));
 }
 
 // How many of `attempts` punts from prefixes first, first+1, ... (each once) are admitted.
@@ -290,7 +289,7 @@ static void workers_share_a_budget(void **state)
 static void flood_rule(void **state)
 {
 	struct guard *guard = guard_small(1);
-	uint64_t hz = rte_get_tsc_hz(), now = hz * 100;
+	uint64_t hz = tsc_hz(), now = hz * 100;
 	unsigned count = 0;
 	(void)state;
 	while (guard_allocation(guard, now))

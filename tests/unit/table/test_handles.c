@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Pairs of handles: the rules of struct api_handles_install, keepalives, moves and ends, fill and
 // drain, and that nothing stays. What others may see meanwhile is in test_handles_race.c.
+#include "dataplane/table/tsc.h"
 #include "tests/unit/fixtures/handles_open.h"
 
 #include <errno.h>
@@ -128,8 +129,7 @@ static void test_keepalives(void **state)
 		assert_int_equal(handles_keepalive(
 					 handles, side_of(&pair, 0), &caller, ticks_of(now), &left),
 			HANDLE_HERE);
-		assert_in_range(
-			ticks_left_ms(ticks_of(now) + left, now, rte_get_tsc_hz()), 59900, 60100);
+		assert_in_range(ticks_left_ms(ticks_of(now) + left, now, tsc_hz()), 59900, 60100);
 		assert_int_equal(handles_keepalive(
 					 handles, side_of(&pair, 1), &callee, ticks_of(now), &left),
 			HANDLE_HERE);

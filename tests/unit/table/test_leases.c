@@ -3,6 +3,7 @@
 // without losing an entry, and that nothing stays. Readers beside the writer: test_leases_race.c.
 #include "dataplane/table/leases_burst.h"
 #include "dataplane/table/next_hops.h"
+#include "dataplane/table/tsc.h"
 #include "tests/unit/fixtures/leases_open.h"
 
 static void assert_empty(struct leases *leases)
@@ -32,7 +33,7 @@ static void test_made_renewed_moved_withdrawn(void **state)
 	assert_true(is_at(&view[0], &first));
 	assert_int_equal(view[0].issued, 100);
 	assert_int_equal(view[0].hop, NEXT_HOP_NONE);
-	assert_in_range(ticks_left_ms(view[0].deadline, now, rte_get_tsc_hz()), 599000, 600100);
+	assert_in_range(ticks_left_ms(view[0].deadline, now, tsc_hz()), 599000, 600100);
 	leases_hop_set(leases, &view[0], 7, 9);
 	assert_int_equal(found(leases, 1, view), 1);
 	assert_int_equal(view[0].hop, 7);
@@ -43,7 +44,7 @@ static void test_made_renewed_moved_withdrawn(void **state)
 	assert_int_equal(set(leases, first), 0);
 	assert_int_equal(found(leases, 1, view), 1);
 	assert_int_equal(view[0].hop, NEXT_HOP_NONE);
-	assert_in_range(ticks_left_ms(view[0].deadline, now, rte_get_tsc_hz()), 599000, 600100);
+	assert_in_range(ticks_left_ms(view[0].deadline, now, tsc_hz()), 599000, 600100);
 	// Moved, to the other family: it does not, and a next hop for where it was is not taken.
 	struct lease_view before = view[0];
 	assert_int_equal(set(leases, moved), 0);

@@ -193,6 +193,13 @@ static void a_client_moves_after_months(void **state)
 
 // ---- clocks ----
 
+// tests/arm64 runs this with a counter of 25 MHz.
+static void a_tick_lasts_less_than_5_ms(void **state)
+{
+	(void)state;
+	assert_true(ticks_of(tsc_hz()) > 200);
+}
+
 // A TSC may run at 5 GHz, and a lifetime be as long as it wants.
 static void no_lifetime_is_over_at_once(void **state)
 {
@@ -247,6 +254,7 @@ int main(void)
 		cmocka_unit_test(a_gateway_lives_for_ever),
 		cmocka_unit_test(a_silent_client_finds_its_gateway),
 		cmocka_unit_test(a_client_moves_after_months),
+		cmocka_unit_test(a_tick_lasts_less_than_5_ms),
 		cmocka_unit_test(no_lifetime_is_over_at_once),
 		cmocka_unit_test(a_question_after_months),
 		cmocka_unit_test(no_request_has_the_number_of_notices),

@@ -7,6 +7,7 @@
 // wrap: rte_eth_tx_done_cleanup
 #include "dataplane/server/pool.h"
 #include "dataplane/stage/burst.h"
+#include "dataplane/table/tsc.h"
 #include "dataplane/worker/worker_machine.h"
 #include "tests/unit/fixtures/dpdk_env.h"
 
@@ -86,7 +87,7 @@ static void send_and_pause(bool pci)
 	}
 	assert_int_equal(driver.sent, PACKETS);
 	for (uint64_t ms = 0; ms < 2000; ms++)
-		launder_idle(&worker, ms * (rte_get_tsc_hz() / 1000));
+		launder_idle(&worker, ms * (tsc_hz() / 1000));
 	assert_true(launder_done(&machine.launder));
 	rte_mempool_obj_iter(worker.pool, expect_clean, NULL);
 	unsigned free_buffers = 0;

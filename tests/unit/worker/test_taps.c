@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Frames for the kernel: which worker writes them, when, and that each lost one is counted. A pair
 // of sockets plays the TAP.
+#include "dataplane/table/tsc.h"
 #include "dataplane/worker/handoff.h"
 #include "dataplane/worker/taps.h"
 #include "dataplane/worker/worker_machine.h"
 #include "tests/unit/fixtures/dpdk_env.h"
 
-#include <rte_cycles.h>
 #include <rte_mbuf.h>
 #include <rte_ring.h>
 
@@ -83,13 +83,13 @@ static void connections_from_one_queue_spread_over_the_workers(void **state)
 static void a_backlog_comes_before_the_next_batch(void **state)
 {
 	(void)state;
-	const uint64_t now = rte_rdtsc();
+	const uint64_t now = tsc_now();
 	worker.machine->queue_count = worker.machine->queues[0].full_bursts = 1;
 	receive_tcp(false, 40000);
 	assert_int_equal(taps_turn(&worker, now), 1);
 	receive_tcp(false, 40000);
 	assert_int_equal(taps_turn(&worker, now), 0);
-	assert_int_equal(taps_turn(&worker, now + 4 * (rte_rdtsc() - now)), 1);
+	assert_int_equal(taps_turn(&worker, now + 4 * (tsc_now() - now)), 1);
 	receive_tcp(false, 40000);
 	worker.machine->queues[0].full_bursts = 0;
 	assert_int_equal(taps_turn(&worker, now), 1);
@@ -105,7 +105,7 @@ static void each_lost_frame_is_counted(void **state)
 	setsockopt(worker.machine->taps->queues[0], SOL_SOCKET, SO_SNDBUF, &least, sizeof(least));
 	for (unsigned i = 0; i < 600; i++)
 		receive_tcp(false, 40000);
-	while (taps_turn(&worker, rte_rdtsc()) > 0)
+	while (taps_turn(&worker, tsc_now()) > 0)
 		;
 	while (read(kernel, &byte, 1) == 1)
 		arrived++;

@@ -1,0 +1,17 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// How memory differs between x86-64 and arm64. One build for arm64 runs on kernels
+// with pages of 4, 16 and 64 KiB.
+#pragma once
+
+// PAGE_MAX: the largest page of a kernel. LINE: the cache line by which DPDK aligns its buffers.
+// REORDERS: a load may overtake an earlier one.
+// RESERVE_HUGEPAGES: the format of a command that reserves so many pages of 2 MiB.
+#ifdef __aarch64__
+enum { ARCHITECTURE_PAGE_MAX = 65536, ARCHITECTURE_LINE = 128, ARCHITECTURE_REORDERS = 1 };
+// vm.nr_hugepages would count pages of up to 512 MiB.
+#define ARCHITECTURE_RESERVE_HUGEPAGES                                                             \
+	"echo %u >/sys/kernel/mm/hugepages/hugepages-2048kB/nr_hugepages"
+#else
+enum { ARCHITECTURE_PAGE_MAX = 4096, ARCHITECTURE_LINE = 64, ARCHITECTURE_REORDERS = 0 };
+#define ARCHITECTURE_RESERVE_HUGEPAGES "sysctl vm.nr_hugepages=%u"
+#endif
