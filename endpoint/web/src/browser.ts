@@ -22,11 +22,6 @@ async function compile(url: string | URL = new URL("./blindrelay.wasm", import.m
   }
 }
 
-async function *partsOf(answer: Response): AsyncGenerator<Uint8Array> {
-  const reader = answer.body?.getReader();
-  for (let part; (part = (await reader?.read())?.value);) yield part;
-}
-
 const LOCAL = ["localhost", "127.0.0.1", "[::1]"];
 const takesPlain = new Set<string>();
 
@@ -48,14 +43,16 @@ async function fetchFromRelay(url: URL, init: RequestInit): Promise<Response> {
 
 const platform: Omit<Platform, "module"> = {
   store: (name, app) => openDatabase(name ?? `blindrelay ${app ?? ""}`.trim()),
-  async request({url, method, headers, body, signal}) {
+  async request({url, method, headers, body, signal}, reader) {
     const answer = await fetchFromRelay(url, {
       method, headers, body: body as BodyInit | undefined, signal,
       credentials: "omit", redirect: "error", referrerPolicy: "no-referrer",
     }).catch(() => {
       throw new Error("no connection, an untrusted certificate, the page's security policy, or a release before 0.3");
     });
-    return {status: answer.status, body: partsOf(answer)};
+    reader.head(answer.status);
+    const parts = answer.body?.getReader();
+    for (let part; (part = (await parts?.read())?.value);) reader.part(part);
   },
   random: out => void crypto.getRandomValues(out),
   gcm: (seals, key, nonce, aad, data) => gcm(key, nonce, aad)[seals ? "encrypt" : "decrypt"](data),

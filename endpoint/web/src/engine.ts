@@ -5,7 +5,7 @@ import {EventType, type Fields, failure, ownError, storageError} from "./events.
 import {exchange} from "./exchange.js";
 import {Files} from "./files.js";
 import type {Platform} from "./platform.js";
-import type {Records} from "./records.js";
+import {BUSY, type Records} from "./records.js";
 import {BlindrelayError, type SendOptions} from "./types.js";
 import {sleep} from "./waiting.js";
 import {type Argument, Wasm} from "./wasm.js";
@@ -107,6 +107,7 @@ export class Engine {
         }
         id = new DataView(this.wasm.bytes(0).buffer).getBigUint64(this.idAt, true);
         this.operations.set(Number(id), {...options, resolve, reject, fields: {} as Fields, notices: []});
+        this.records.store[BUSY]?.(true);
       }).catch(reject);
     }).finally(() => options.signal?.removeEventListener("abort", end));
   }
@@ -132,6 +133,7 @@ export class Engine {
     for (const operation of this.operations.values()) operation.reject(this.stopped);
     this.requests.clear();
     this.operations.clear();
+    this.records.store[BUSY]?.(false);
     this.wasm.bytes(0).fill(0);
   }
 
@@ -179,6 +181,7 @@ export class Engine {
     if (type !== EventType.Done) return;
     this.effects.push(() => {
       this.operations.delete(id);
+      this.records.store[BUSY]?.(this.operations.size > 0);
       if (fails) operation.reject(failure(fields.code, description, {...operation.fields, ...fields}));
       else operation.resolve(operation.fields);
     });
@@ -242,7 +245,7 @@ export class Engine {
         });
       },
       cancel: handle => {
-        this.requests.get(handle)?.abort();
+        this.requests.get(handle)?.abort("cancelled"); // the default reason would collect a stack trace
         this.requests.delete(handle);
       },
     };

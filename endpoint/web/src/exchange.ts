@@ -19,23 +19,25 @@ export async function exchange(
   platform: Platform, url: string, request: Omit<HttpRequest, "url" | "signal">, stop: AbortController,
 ): Promise<Outcome> {
   const outcome: Omit<Outcome, "body"> = {status: 0};
-  const parts = [];
-  const giveUp = () => stop.abort();
+  const parts: {part: Uint8Array; at: number}[] = [];
+  const giveUp = () => stop.abort("time-out");
   let timer = setTimeout(giveUp, request.tlsKey ? STALLED_MS + (request.body?.length ?? 0) / BYTES_PER_MS : CONNECT_MS);
   let size = 0;
   try {
-    const answer = await platform.request({...request, url: new URL(url), signal: stop.signal});
-    outcome.status = answer.status;
-    outcome.tlsKey = answer.tlsKey;
-    for await (const part of answer.body) {
-      if (size + part.length > ANSWER_MAX) throw new Error("its answer is too long");
-      parts.push({part, at: size});
-      size += part.length;
-      clearTimeout(timer);
-      timer = setTimeout(giveUp, STALLED_MS);
-    }
+    await platform.request({...request, url: new URL(url), signal: stop.signal}, {
+      head: (status, tlsKey) => Object.assign(outcome, {status, tlsKey}),
+      part(part) {
+        if (size + part.length > ANSWER_MAX) stop.abort("its answer is too long");
+        if (stop.signal.aborted) return;
+        parts.push({part, at: size});
+        size += part.length;
+        clearTimeout(timer);
+        timer = setTimeout(giveUp, STALLED_MS);
+      },
+    });
+    stop.signal.throwIfAborted();
   } catch (error) {
-    const reason = stop.signal.aborted ? "time-out" : (error as Error).message;
+    const reason = stop.signal.aborted ? String(stop.signal.reason) : (error as Error).message;
     outcome.error = `the relay is not reached at ${url.split("/")[2]} (${reason}): try again, or ask its operator`;
     giveUp();
   }

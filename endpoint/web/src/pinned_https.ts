@@ -4,7 +4,7 @@ import {createHash} from "node:crypto";
 import {Agent, request} from "node:https";
 import type {TLSSocket} from "node:tls";
 
-import type {HttpAnswer, HttpRequest} from "./platform.js";
+import type {HttpReader, HttpRequest} from "./platform.js";
 
 const IDLE_MS = 20_000; // the relay closes a connection after 30 s
 const keys = new WeakMap<TLSSocket, Buffer>();
@@ -28,16 +28,20 @@ function agentOf(connection: AbortSignal): Agent {
 }
 
 export function pinnedHttps(
-  {url, method, headers, body, tlsKey, signal, connection}: HttpRequest,
-): Promise<HttpAnswer> {
+  {url, method, headers, body, tlsKey, signal, connection}: HttpRequest, reader: HttpReader,
+): Promise<void> {
   return new Promise((resolve, reject) => {
-    const outgoing = request(url, {agent: agentOf(connection), method, headers, signal}).on("error", reject);
+    const outgoing = request(url, {agent: agentOf(connection), method, headers}).on("error", reject);
+    signal.addEventListener("abort", () => outgoing.destroy(new Error("aborted")));
     // Node holds the head back until end() is called.
     const send = (socket: TLSSocket) => {
       try {
         const shown = keyOf(socket);
         if (tlsKey && !shown.equals(tlsKey)) throw new Error("its TLS key has changed");
-        outgoing.on("response", answer => resolve({status: answer.statusCode ?? 0, tlsKey: shown, body: answer}));
+        outgoing.on("response", answer => {
+          reader.head(answer.statusCode ?? 0, shown);
+          answer.on("data", (part: Buffer) => reader.part(part)).on("end", resolve).on("error", reject);
+        });
         outgoing.end(body);
       } catch (error) {
         outgoing.destroy(error as Error);

@@ -14,16 +14,17 @@ export interface HttpRequest {
   connection: AbortSignal;
 }
 
-export interface HttpAnswer {
-  status: number;
-  tlsKey?: Uint8Array;
-  body: AsyncIterable<Uint8Array>;
+/** Takes an answer as it comes. */
+export interface HttpReader {
+  head(status: number, tlsKey?: Uint8Array): void;
+  part(data: Uint8Array): void;
 }
 
 export interface Platform {
   module(): Promise<WebAssembly.Module>;
   store(name: string | undefined, app: string | undefined): Promise<Store>;
-  request(request: HttpRequest): Promise<HttpAnswer>;
+  /** Resolves when the reader has the whole answer. */
+  request(request: HttpRequest, reader: HttpReader): Promise<void>;
   random(out: Uint8Array): void;
   /** Seals or opens with AES-256-GCM. Throws if the tag is wrong. */
   gcm(seals: boolean, key: Uint8Array, nonce: Uint8Array, aad: Uint8Array, data: Uint8Array): Uint8Array;

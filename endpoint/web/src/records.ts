@@ -13,6 +13,10 @@ export const fileRecord = (number: number) => `${UNCACHED}${number}.file`;
 /** Only running clients compare this record, so it need not survive a power cut. */
 export const REVISION = "revision";
 
+/** Names the function that tells one of our own stores whether operations run, and so more transactions follow. */
+export const BUSY = Symbol();
+export type OwnStore = Store & {[BUSY]?: (isBusy: boolean) => void};
+
 export class Records {
   private readonly queue = new Queue();
   private readonly cache = new Map<string, Uint8Array>();
@@ -22,7 +26,7 @@ export class Records {
   private wanted?: string;
   private loaded?: {name: string; data?: Uint8Array};
 
-  constructor(readonly store: Store) {}
+  constructor(readonly store: OwnStore) {}
 
   get(name: string): Uint8Array | undefined {
     return name === this.loaded?.name ? this.loaded.data : this.cache.get(name);
