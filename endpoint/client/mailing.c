@@ -25,6 +25,7 @@ static void add_owed(struct mailing *g);
 static void end_core(struct mailing *g)
 {
 	mail_inbox_end(&g->inbox);
+	mail_store_keep_copy(&g->file.store, false);
 	mail_free(g->mail);
 	g->mail = NULL;
 }
@@ -76,6 +77,7 @@ bool mailing_begin_core(struct mailing *g)
 	g->wait_s = 0;
 	if (!g->leaving || g->sealed || g->name_job != NULL || g->waking.goal == WAKING_RING)
 		return true;
+	mail_store_keep_copy(&g->file.store, g->text != NULL);
 	if (g->text != NULL)
 		mail_post_data(g->mail, g->kind, g->text, (size_t)g->size);
 	else

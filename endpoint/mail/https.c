@@ -64,6 +64,7 @@ struct https {
 	bool narrow;     // larger packets seem to vanish
 	unsigned stalls; // requests since the last one that has moved a block
 	struct tcp_pace pace;
+	struct tls_key_cache key_cache;
 	uint8_t tls_key[TLS_KEY_SIZE]; // that the relay has signed
 	char place[PLACE_SIZE];
 	enum https_trouble trouble; // the one that tells most
@@ -99,7 +100,8 @@ static int on_connected(void *context, char *to, char *from, int to_port, int fr
 		return t->pinned || t != &t->https->request ? CURL_PREREQFUNC_OK
 							    : CURL_PREREQFUNC_ABORT;
 	if (curl_easy_getinfo(t->curl, CURLINFO_TLS_SSL_PTR, &session) != CURLE_OK ||
-		session == NULL || !tls_key_read(session->internals, t->tls_key))
+		session == NULL ||
+		!tls_key_read(session->internals, &t->https->key_cache, t->tls_key))
 		return CURL_PREREQFUNC_ABORT;
 	return t != &t->https->request || memcmp(t->tls_key, t->https->tls_key, TLS_KEY_SIZE) == 0
 		       ? CURL_PREREQFUNC_OK

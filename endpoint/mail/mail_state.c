@@ -415,10 +415,16 @@ int mail_state_read(struct mail_state *state, const uint8_t *data, size_t size)
 		return 0;
 	if (size < MAGIC_SIZE + 4 + sizeof(hash) || memcmp(data, magic, MAGIC_SIZE) != 0)
 		return -EBADMSG;
-	size -= sizeof(hash);
-	checksum(data, size, hash);
-	if (memcmp(hash, data + size, sizeof(hash)) != 0)
+	checksum(data, size - sizeof(hash), hash);
+	if (memcmp(hash, data + size - sizeof(hash), sizeof(hash)) != 0)
 		return -EBADMSG;
+	return mail_state_read_checked(state, data, size);
+}
+
+int mail_state_read_checked(struct mail_state *state, const uint8_t *data, size_t size)
+{
+	*state = (struct mail_state){0};
+	size -= BLAKE3_HASH_LENGTH;
 	struct native_fields f = {.in = cursor_make(data + MAGIC_SIZE, size - MAGIC_SIZE)};
 	struct native_fields version = f;
 	if (fields_number(&version, 0, 4) > MAIL_STATE_VERSION)

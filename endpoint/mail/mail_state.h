@@ -240,6 +240,8 @@ void mail_sent_wipe_copy(struct mail_sent *sent);
 // Parses a stored state; size 0 gives an empty one. Returns 0, -EBADMSG if it is damaged,
 // -EPROTONOSUPPORT for a later version, or -ENOMEM. An error leaves nothing to free.
 int mail_state_read(struct mail_state *state, const uint8_t *data, size_t size);
+// Does the same for bytes whose checksum is known to be right.
+int mail_state_read_checked(struct mail_state *state, const uint8_t *data, size_t size);
 // Serialises the state. The caller wipes and frees *out. Returns 0 or -ENOMEM.
 int mail_state_write(const struct mail_state *state, uint8_t **out, size_t *size);
 void mail_state_free(struct mail_state *state);

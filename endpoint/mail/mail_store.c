@@ -37,6 +37,40 @@ static void fail(struct mail_store *store, int error, const char *name)
 		record_location(store->storage, name, location), what);
 }
 
+void mail_store_keep_copy(struct mail_store *store, bool keeps)
+{
+	record_free(store->copy.data, store->copy.size);
+	store->copy = (struct mail_copy){.is_wanted = keeps};
+}
+
+// Frees the bytes of a record, or keeps them as the copy.
+static void release(struct mail_store *store, const char *name, void *data, size_t size)
+{
+	if (store->copy.is_wanted && name == state_name && store->error == 0) {
+		record_free(store->copy.data, store->copy.size);
+		store->copy = (struct mail_copy){true, data, size};
+	} else {
+		record_free(data, size);
+	}
+}
+
+// Compares by words, because WebAssembly's memcmp goes by bytes and is as slow as the checksum.
+static bool is_copy(const struct mail_copy *copy, const char *data, size_t size)
+{
+	const char *known = copy->data;
+	uint64_t difference = 0, a, b;
+	size_t at = 0;
+
+	if (size == 0 || size != copy->size)
+		return false;
+	for (; at + sizeof(a) <= size; at += sizeof(a)) {
+		memcpy(&a, data + at, sizeof(a));
+		memcpy(&b, known + at, sizeof(b));
+		difference |= a ^ b;
+	}
+	return difference == 0 && memcmp(data + at, known + at, size - at) == 0;
+}
+
 // Reads a record, and its checksum unless that is NULL. A missing record is an empty state.
 static void read_record(
 	struct mail_store *store, const char *name, struct mail_state *out, uint8_t *checksum)
@@ -52,12 +86,14 @@ static void read_record(
 		store->error = result != -ENOENT ? result : 0;
 		return;
 	}
-	result = mail_state_read(out, (const uint8_t *)data, size);
+	result = is_copy(&store->copy, data, size)
+			 ? mail_state_read_checked(out, (const uint8_t *)data, size)
+			 : mail_state_read(out, (const uint8_t *)data, size);
 	if (result != 0)
 		fail(store, result, name);
 	else if (size > 0 && checksum != NULL)
 		memcpy(checksum, data + size - MAIL_KEY_SIZE, MAIL_KEY_SIZE);
-	record_free(data, size);
+	release(store, name, data, size);
 }
 
 // Writes a record unless it still has that checksum, which may be NULL.
@@ -74,7 +110,7 @@ static void write_record(struct mail_store *store, const char *name, const struc
 	else if (checksum == NULL ||
 		 memcmp(checksum, data + size - MAIL_KEY_SIZE, MAIL_KEY_SIZE) != 0)
 		store->error = record_write(store->storage, name, data, size, store->message);
-	record_free(data, size);
+	release(store, name, data, size);
 }
 
 void mail_store_yield(const struct mail_state *state)
@@ -255,6 +291,7 @@ static int load(struct mail_store *store, struct mail_state *state, bool writabl
 		.page_size = store->page_size,
 		.yield = store->yield,
 		.context = store->context,
+		.copy = store->copy,
 		.writable = writable,
 		.lock = -1,
 		.loaded = MAIL_NO_PAGE};

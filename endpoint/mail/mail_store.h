@@ -27,6 +27,11 @@ struct mail_store {
 	char message[RECORD_ERROR_SIZE];
 
 	// ---- private ----
+	struct mail_copy {
+		bool is_wanted;
+		void *data;
+		size_t size;
+	} copy; // of `letters`, as it was last read or written
 	bool writable;
 	int lock;
 	uint32_t first, loaded; // page numbers
@@ -41,6 +46,9 @@ int mail_store_open(struct mail_store *store, struct mail_state *state);
 int mail_store_read(struct mail_store *store, struct mail_state *state);
 // Writes what has changed, wipes the state and unlocks. Returns 0 or the first failure.
 int mail_store_close(struct mail_state *state);
+// Sets whether a copy of `letters` stays in memory between steps. Comparing with it is cheaper than
+// the checksum. It has secrets, so the caller ends that soon.
+void mail_store_keep_copy(struct mail_store *store, bool keeps);
 // Lets the program do urgent work within a long step. That work leaves the state alone.
 void mail_store_yield(const struct mail_state *state);
 

@@ -4,6 +4,7 @@
 #include "lib/crypto/blake3.h"
 #include "lib/crypto/blake3_tree.h"
 #include "lib/crypto/blake3_wide.h"
+#include "lib/crypto/cpu.h"
 
 #include <sodium.h>
 
@@ -26,7 +27,7 @@ static uint32_t rotate(uint32_t x, unsigned bits)
 	return x >> bits | x << (32 - bits);
 }
 
-static void mix(uint32_t v[static 16], unsigned a, unsigned b, unsigned c, unsigned d, uint32_t x,
+CPU_BODY void mix(uint32_t v[static 16], unsigned a, unsigned b, unsigned c, unsigned d, uint32_t x,
 	uint32_t y)
 {
 	v[a] += v[b] + x;
@@ -50,6 +51,7 @@ __attribute__((noinline)) static void compress(const struct output *in, uint32_t
 	v[14] = in->block_length;
 	v[15] = in->flags;
 	memcpy(m, in->words, sizeof(m));
+#pragma GCC unroll 7
 	for (unsigned round = 0; round < BLAKE3_ROUNDS; round++) {
 		// Columns, then diagonals.
 		for (unsigned i = 0; i < 4; i++)

@@ -288,6 +288,25 @@ static void test_damaged_page_is_named_and_kept(void **state)
 	assert_int_equal(writes, before);
 }
 
+static void test_copy_hides_no_damage(void **state)
+{
+	struct mail_state loaded;
+
+	(void)state;
+	mail_store_keep_copy(&store, true);
+	fetch(&w.alice);
+	const struct memory_record *record = memory_find(&memory, "letters");
+	uint8_t *stored = (uint8_t *)record->data;
+	const size_t places[] = {record->size / 2, record->size - 1};
+	for (unsigned i = 0; i < 2; i++) {
+		stored[places[i]] ^= 1;
+		assert_int_equal(mail_store_open(&store, &loaded), -EBADMSG);
+		assert_int_equal(mail_store_open(&store, &loaded), -EBADMSG);
+		stored[places[i]] ^= 1;
+	}
+	mail_store_keep_copy(&store, false);
+}
+
 static void test_expiry_without_a_relay(void **state)
 {
 	(void)state;
@@ -337,6 +356,7 @@ int main(void)
 			test_missing_pages_can_be_restored_later, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(
 			test_damaged_page_is_named_and_kept, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(test_copy_hides_no_damage, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_expiry_without_a_relay, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(
 			test_text_queued_before_the_clock_is_set, set_up, tear_down),
