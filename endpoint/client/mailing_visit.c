@@ -144,7 +144,6 @@ static bool begin_step(struct mailing *g, const struct https_answer *answer)
 {
 	if (mail_file_open(&g->file) != 0)
 		return false;
-	mail_set_brief(g->mail, g->yield.talks);
 	if (answer != NULL)
 		mail_answer(g->mail, &g->file.state, (uint32_t)time(NULL), answer->status,
 			answer->body, answer->size, !answer->broken);

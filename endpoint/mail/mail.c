@@ -12,6 +12,7 @@
 
 enum {
 	UNANSWERED_MAX = 3,
+	STEP_PARTS = 8,   // of MAIL_HASHED bytes that one step hashes
 	BUSY_S = 60,      // if the relay does not say how long
 	RESENDS_MAX = 32, // in one visit, so that they do not fill the contact's queue
 };
@@ -42,8 +43,6 @@ void mail_random(struct mail *m, void *out, size_t size)
 int mail_ask(struct mail_request *request, const char *method, const char *path, struct mail *m,
 	size_t size)
 {
-	m->kept_size = 0; // the relay still has those letters
-	m->pairs.steps = 0;
 	request->method = method;
 	snprintf(request->path, sizeof(request->path), "%s", path);
 	request->header[0] = 0;
@@ -91,15 +90,14 @@ void mail_hash_begin(struct mail_hash *hash)
 int mail_hash_up(struct mail *m, uint64_t size,
 	bool (*read)(void *context, uint64_t offset, uint8_t *out, size_t size))
 {
-	const uint64_t left = size - m->hash.done;
-	const size_t now = left < MAIL_HASHED ? (size_t)left : MAIL_HASHED;
-
-	if (now == 0)
-		return MAIL_NOTHING;
-	if (!read(m->calls.context, m->hash.done, m->part, now))
-		return MAIL_FAILED;
-	blake3_add(&m->hash.state, m->part, now);
-	m->hash.done += now;
+	for (unsigned i = 0; i < STEP_PARTS && m->hash.done < size; i++) {
+		const uint64_t left = size - m->hash.done;
+		const size_t now = left < MAIL_HASHED ? (size_t)left : MAIL_HASHED;
+		if (!read(m->calls.context, m->hash.done, m->part, now))
+			return MAIL_FAILED;
+		blake3_add(&m->hash.state, m->part, now);
+		m->hash.done += now;
+	}
 	return m->hash.done == size ? MAIL_NOTHING : MAIL_AGAIN;
 }
 
@@ -289,7 +287,6 @@ void mail_visit(struct mail *m, const uint8_t node[static SERVICES_NODE_SIZE],
 	m->unanswered = 0;
 	m->aged = m->pulled = m->chunk_announced = false;
 	m->from = m->last = 0;
-	m->kept_size = 0;
 	m->flooded_epoch = 0;
 	mail_pairs_end(m);
 	m->has_skipped = false;
@@ -400,11 +397,6 @@ uint64_t mail_progress(const struct mail *m)
 void mail_wait(struct mail *m, uint8_t seconds)
 {
 	m->wait_s = seconds;
-}
-
-void mail_set_brief(struct mail *m, bool is_brief)
-{
-	m->is_brief = is_brief;
 }
 
 void mail_limit_piece(struct mail *m, uint32_t bytes)

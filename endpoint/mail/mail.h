@@ -194,9 +194,6 @@ void mail_answer(struct mail *mail, struct mail_state *state, uint32_t now, unsi
 
 // Lets the relay hold the next pull of the newest queues until a letter comes, at most so long.
 void mail_wait(struct mail *mail, uint8_t seconds);
-// Keeps the steps short while a call runs: each opens few letters, and the daily sweep of the
-// outbox waits. The requests stay the same, so the relay learns nothing of the call.
-void mail_set_brief(struct mail *mail, bool is_brief);
 // Limits the bytes of a file in one request, to a multiple of SERVICES_BLOCK_SIZE.
 void mail_limit_piece(struct mail *mail, uint32_t bytes);
 

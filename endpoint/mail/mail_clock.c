@@ -87,10 +87,8 @@ static void age_outbox(struct mail *m, struct mail_state *state)
 {
 	const bool is_due = state->swept / MAIL_DAY != m->own_now / MAIL_DAY ||
 			    (m->pulled && !state->swept_after_pull);
-	// A client that always has a call must sweep, too.
-	const bool waits = m->is_brief && !mail_clock_beyond(m, state->swept, 2 * MAIL_DAY);
 
-	if (is_due && !waits && state->store != NULL && state->pages > 0) {
+	if (is_due && state->store != NULL && state->pages > 0) {
 		state->swept = m->own_now;
 		state->swept_after_pull = m->pulled;
 		if (mail_store_sweep(state, age_page, m) > 0 && m->calls.forgotten != NULL)

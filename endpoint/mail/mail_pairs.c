@@ -202,6 +202,7 @@ int mail_pairs_begin(
 		add(pairs, m->self.identity, SHARE_MAX + pairs->count);
 	for (uint32_t i = 0; i < size; i++) // an empty seat takes as long as a contact's
 		pairs->queues[i].key = pairs->keys[i / share];
+	mail_store_yield(state);
 	shuffle(m, pairs);
 	return 0;
 }
@@ -252,6 +253,7 @@ static void open_letter(struct mail *m, struct mail_state *state, struct mail_pa
 {
 	if (letter == NULL || m->pulled)
 		return;
+	mail_store_yield(state);
 	m->pulled = !mail_open_letter(m, state, letter); // later again
 	if (!m->pulled)
 		pair->seen = letter->number;

@@ -15,8 +15,6 @@ static const char path[] = "/v1/letters/pull";
 
 enum {
 	MOST = 64,       // letters of an answer: at most 1 MiB
-	BRIEF = 4,       // letters that a step opens beside a call
-	BRIEF_KEYS = 16, // keys or proofs of pair queues that it makes
 	LOOK_BACK = 168, // epochs; with the last ones in one request
 };
 
@@ -141,29 +139,23 @@ static void begin(struct mail *m, struct mail_state *state)
 }
 
 // Sends a pull whose queues have their epochs and `seen`. Adds the addresses and the proofs.
-// Beside a call, a pull of pair queues needs several calls of this function.
-static int ask(struct mail *m, const struct services_pull *wanted, struct mail_request *request)
+static int ask(struct mail *m, const struct mail_state *state, const struct services_pull *wanted,
+	struct mail_request *request)
 {
 	struct services_pull pull = *wanted;
 	struct services_proven proven;
 	struct {
 		struct blinding_secret secret;
 		uint8_t namespace_id[MAIL_KEY_SIZE], key[BLINDING_KEY_SIZE],
-			address[EPOCH_ADDRESS_SIZE], proof[BLINDING_SIGNATURE_SIZE];
+			address[EPOCH_ADDRESS_SIZE];
 	} *const owned = (void *)m->part;
-	const unsigned all = 2u * pull.count, from = m->pairs.steps;
-	const unsigned to = m->is_brief && m->pairs.queues != NULL && from + BRIEF_KEYS < all
-				    ? from + BRIEF_KEYS
-				    : all;
 
 	static_assert(SERVICES_PULL_COUNT * sizeof(*owned) <= MAIL_HASHED, "they fit");
-	m->pairs.steps = (uint16_t)to;
-	for (unsigned i = 0; i < pull.count && i < to; i++) {
+	for (unsigned i = 0; i < pull.count; i++) {
 		struct services_queue *queue = &pull.queues[i];
 		queue->address = owned[i].address;
 		queue->key = owned[i].key;
-		if (i < from)
-			continue;
+		mail_store_yield(state);
 		memcpy(owned[i].namespace_id, m->namespace_id, MAIL_KEY_SIZE);
 		if (m->pairs.queues != NULL) {
 			const struct mail_pair *pair = &m->pairs.queues[m->pairs.done + i];
@@ -173,20 +165,14 @@ static int ask(struct mail *m, const struct services_pull *wanted, struct mail_r
 			owned[i].namespace_id, m->self.delivery, queue->epoch);
 		epoch_address(owned[i].address, owned[i].namespace_id, owned[i].key, queue->epoch);
 	}
-	if (to <= pull.count && to < all)
-		return MAIL_AGAIN;
 	const size_t size = services_pull_build(m->body, MAIL_BODY_MAX, &pull);
 	const size_t covered = size - pull.count * (size_t)BLINDING_SIGNATURE_SIZE;
 	services_proven_make(&proven, "POST /v1/letters/pull", m->relay_key, m->body, covered);
-	for (unsigned i = 0; pull.count + i < to; i++) {
-		if (pull.count + i >= from)
-			blinding_sign(owned[i].proof, proven.message, proven.size, &owned[i].secret,
-				owned[i].key);
-		memcpy(m->body + covered + i * sizeof(owned->proof), owned[i].proof,
-			sizeof(owned->proof));
+	for (size_t i = 0; i < pull.count; i++) {
+		mail_store_yield(state);
+		blinding_sign(m->body + covered + i * BLINDING_SIGNATURE_SIZE, proven.message,
+			proven.size, &owned[i].secret, owned[i].key);
 	}
-	if (to < all)
-		return MAIL_AGAIN;
 	sodium_memzero(owned, pull.count * sizeof(*owned));
 	return mail_ask(request, "POST", path, m, size);
 }
@@ -200,36 +186,26 @@ static int compare(const void *a, const void *b)
 // Sorts the letters, because the first one of a thread must come first, whichever queue it is in.
 static bool parse(const uint8_t *body, size_t size, struct services_pulled *out)
 {
-	if (size > MAIL_BODY_MAX || services_pulled_parse(body, size, out) != 0)
+	if (services_pulled_parse(body, size, out) != 0)
 		return false;
 	qsort(out->letters, out->count, sizeof(out->letters[0]), compare);
 	return true;
 }
 
-// Opens the letters of the kept answer, or the next few of them.
-static void open_kept(struct mail *m, struct mail_state *state)
+static void open_all(struct mail *m, struct mail_state *state, const struct services_pulled *pulled)
 {
-	const size_t size = m->kept_size;
-	struct services_pulled pulled;
-
-	m->kept_size = 0;
-	if (!parse(m->body, size, &pulled))
-		return;
-	for (unsigned i = 0; m->opened < pulled.count; i++) {
-		if (m->is_brief && i == BRIEF) {
-			m->kept_size = size;
-			return;
-		}
-		const struct services_pulled_letter *letter = &pulled.letters[m->opened++];
+	for (unsigned i = 0; i < pulled->count; i++) {
+		const struct services_pulled_letter *letter = &pulled->letters[i];
 		const uint32_t epoch = m->from + letter->queue;
 		if (epoch > m->to_epoch || letter->number <= seen_of(m, state, epoch))
 			continue; // another program of ours was faster
+		mail_store_yield(state);
 		if (!mail_open_letter(m, state, letter)) {
 			m->pulled = true; // later again
 			return;
 		}
 		if (!set_seen(m, state, epoch, letter->number) ||
-			!count_backlog(m, state, epoch, letter->size, pulled.more)) {
+			!count_backlog(m, state, epoch, letter->size, pulled->more)) {
 			mail_fail(m, MAIL_NO_MEMORY);
 			return;
 		}
@@ -240,10 +216,6 @@ static int pull_next(struct mail *m, struct mail_state *state, struct mail_reque
 {
 	if (m->pulled)
 		return MAIL_NOTHING;
-	if (m->kept_size > 0) {
-		open_kept(m, state);
-		return MAIL_AGAIN;
-	}
 	if (m->last == 0)
 		begin(m, state);
 	struct services_pull pull = {.cookie = m->credit.cookie, .most = MOST};
@@ -251,7 +223,7 @@ static int pull_next(struct mail *m, struct mail_state *state, struct mail_reque
 		for (; pull.count < mail_pairs_batch(&m->pairs); pull.count++)
 			pull.queues[pull.count] = (struct services_queue){.epoch = m->pairs.epoch,
 				.seen = m->pairs.queues[m->pairs.done + pull.count].seen};
-		return ask(m, &pull, request);
+		return ask(m, state, &pull, request);
 	}
 	for (uint32_t epoch = m->from; epoch <= m->last && pull.count < SERVICES_PULL_COUNT;
 		epoch++)
@@ -264,7 +236,7 @@ static int pull_next(struct mail *m, struct mail_state *state, struct mail_reque
 		pull.wait = left_s < m->wait_s ? (uint8_t)left_s : m->wait_s;
 	m->wait_s = 0;
 	m->has_waited = pull.wait > 0;
-	return ask(m, &pull, request);
+	return ask(m, state, &pull, request);
 }
 
 static void pull_answer(struct mail *m, struct mail_state *state, unsigned status,
@@ -297,11 +269,7 @@ static void pull_answer(struct mail *m, struct mail_state *state, unsigned statu
 		m->checks_prekeys = true;
 		return;
 	}
-	memcpy(m->body, body, size);
-	m->kept_size = size;
-	m->opened = 0;
-	if (!m->is_brief)
-		open_kept(m, state);
+	open_all(m, state, &pulled);
 }
 
 const struct mail_work mail_work_pull = {.next = pull_next, .answer = pull_answer};

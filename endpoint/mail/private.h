@@ -14,7 +14,7 @@ enum {
 	MAIL_ASK_FOR_CREDIT = 100, // a work's answer to mail.c: nothing can be done without
 	MAIL_RESTART,              // a work's answer to mail.c: the first work has its turn again
 	MAIL_BODY_MAX = SERVICES_CHUNK_MAX,
-	MAIL_HASHED = 1 << 20, // bytes of a file that are read and hashed at a time
+	MAIL_HASHED = 1 << 17, // bytes of a file that are read and hashed at a time
 	MAIL_RECEIPTS = 128,   // in one letter of 4,032 bytes
 
 	// The versions of prekeys have the term on top, so a displaced first device cannot outbid
@@ -56,7 +56,6 @@ struct mail_pairs {
 	uint32_t epoch, count, done;
 	uint32_t found; // queues with letters, which the probe has moved to the front
 	bool is_probed; // only those are left
-	uint16_t steps; // that the next request has had: a key for each queue, then a proof
 };
 
 struct mail {
@@ -92,7 +91,6 @@ struct mail {
 	enum mail_trouble late_trouble; // reported when all works are done
 	uint32_t busy;
 	unsigned hops; // of mail_set_hops
-	bool is_brief; // of mail_set_brief
 
 	// ---- what is posted ----
 	uint8_t kind; // 0: nothing, or it is sealed
@@ -128,8 +126,6 @@ struct mail {
 	bool pulled, looks_back, has_waited;
 	uint32_t from, to_epoch, last; // the range that is asked for, and the last epoch
 	struct mail_pairs pairs;
-	size_t kept_size; // of a pull's answer in `body` that has unopened letters; 0: none
-	uint16_t opened;  // of its letters
 	unsigned unreadable;
 	uint8_t wait_s; // of mail_wait
 

@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 static bool takes = true;
+static bool dwells;    // each text takes longer than a frame, and reports the frames before it
 static unsigned heard; // frames with sound; each tenth is reported
 
 // A slow disk. The command "slow" delays each flush. After "gate", the next one waits for the lock
@@ -76,6 +77,10 @@ static bool on_event(void *context, const struct br_event *event)
 	printf("{\"type\":%d,\"of\":%llu%s%s\n", (int)br_event_type(event),
 		(unsigned long long)br_event_id(event), fields[1] != '}' ? "," : "", fields + 1);
 	free(fields);
+	if (dwells && br_event_type(event) == BR_TEXT) {
+		report_frames();
+		usleep(30000);
+	}
 	return takes;
 }
 
@@ -117,6 +122,10 @@ static int obey(struct br *br, char *line)
 		return br_contact_add(br, first, rest);
 	if (strcmp(verb, "frames") == 0)
 		return report_frames();
+	if (strcmp(verb, "dwell") == 0) {
+		dwells = true;
+		return BR_OK;
+	}
 	if (strcmp(verb, "slow") == 0) {
 		flush_ms = (unsigned)strtoul(first, NULL, 10);
 		return BR_OK;

@@ -63,16 +63,16 @@ def _():
         expect("the contacts were read again", was_read(), b"")
 
 
-@check("beside a call, a step opens four letters at most")
+@check("beside a call, frames move between the letters of one answer")
 def _():
     people.waits("bob", "answer", "--auto", *people.QUIET)
     with Application("alice") as alice, Application("stranger") as stranger:
         stranger.run(*[f"letter {ALICE.card} {number}" for number in range(32)])
-        alice.say("call bob")
+        alice.say("call bob", "dwell")
         alice.got("ANSWERED")
-        steps = writes_of_state(lambda: alice.run("sync"))
+        alice.run("sync")
         expect("texts", [event["text"] for event in alice.all("TEXT")], [str(number) for number in range(32)])
-        assert steps >= 32 / 4, f"{steps} steps"
+        assert all(one["count"] > 0 for one in alice.all("frames")[1:]) and len(alice.all("frames")) == 32, alice.all("frames")
 
 
 @check("a letter takes two writes of a small state, and only those for one recipient share a connection")

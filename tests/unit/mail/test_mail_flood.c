@@ -226,21 +226,25 @@ static void test_share_hides_the_number_of_contacts(void **state)
 	}
 }
 
-static void test_short_steps_beside_a_call(void **state)
+static void count_yield(void *yields)
+{
+	++*(unsigned *)yields;
+}
+
+static void test_a_pull_yields_for_each_key_and_proof(void **state)
 {
 	struct mail_request request;
-	unsigned steps = 0;
+	unsigned yields = 0;
+	struct mail_store store = {.yield = count_yield, .context = &yields, .writable = true};
 
 	(void)state;
 	say_diverted("hello");
-	mail_set_brief(w.bob.mail, true);
 	visit(&w.bob, MAIL_OWN, NULL, 10);
 	struct mail_state stored = load(&w.bob);
-	while (mail_next(w.bob.mail, &stored, clock_of(&w.bob), &request) != MAIL_ASK &&
-		steps < 100)
-		steps++;
+	stored.store = &store;
+	assert_int_equal(mail_next(w.bob.mail, &stored, clock_of(&w.bob), &request), MAIL_ASK);
 	save(&w.bob, &stored);
-	assert_int_equal(steps, 31);
+	assert_int_equal(yields, 2 * SERVICES_PULL_COUNT);
 	fetch(&w.bob);
 	assert_int_equal(w.bob.texts, 1);
 }
@@ -326,7 +330,7 @@ int main(void)
 		FLOODED(test_order_links_no_epochs),
 		FLOODED(test_pull_hides_the_number_of_contacts),
 		FLOODED(test_share_hides_the_number_of_contacts),
-		FLOODED(test_short_steps_beside_a_call),
+		FLOODED(test_a_pull_yields_for_each_key_and_proof),
 		FLOODED(test_contacts_take_turns),
 		FLOODED(test_hidden_texts_arrive_in_order),
 		FLOODED(test_hidden_texts_share_no_queue),
