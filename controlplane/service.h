@@ -118,6 +118,13 @@ struct service_health {
 	bool unprobed[CONFIG_LISTEN_MAX]; // this machine cannot reach that listen address
 };
 
+// The guard's rules that are in force.
+struct service_rules {
+	const struct api_guard_rule *list;
+	unsigned count;
+	uint64_t version; // from 1; grows with each change
+};
+
 // Where the site's home address is.
 enum service_home {
 	SERVICE_HOME_NONE,    // none is configured
@@ -141,6 +148,7 @@ struct service_context {
 	struct service_circuits circuits;
 	struct service_parcels parcels;
 	struct service_guests guests;
+	struct service_rules rules;    // set by guard
 	const struct tenants *tenants; // set by turn
 	// Set by turn. Adds the ports of allocations. Returns false while they are not known.
 	bool (*add_held_ports)(const void *turn, struct port_set *ports);

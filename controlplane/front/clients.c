@@ -3,6 +3,7 @@
 // is ended stays in memory until the end of the turn, because epoll may still have told of it.
 #include "controlplane/front/private.h"
 
+#include "controlplane/front/blocklist.h"
 #include "controlplane/front/tls.h"
 
 #include <sodium.h>
@@ -262,7 +263,9 @@ void clients_flush(struct front *front)
 static void judge(struct front *front, struct client *client)
 {
 	const uint64_t now = front->now_ms;
-	if (client->stuck_ms != 0 && now - client->stuck_ms >= STUCK_MS)
+	if (client->state != CLIENT_PROXY && blocklist_has(&client->address))
+		clients_end(front, client, FRONT_COUNT_none);
+	else if (client->stuck_ms != 0 && now - client->stuck_ms >= STUCK_MS)
 		clients_end(front, client, FRONT_COUNT_closed_slow);
 	else if (now >= client->deadline_ms && now >= client->until_ms)
 		clients_end(front, client,

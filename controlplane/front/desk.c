@@ -4,6 +4,7 @@
 #include "controlplane/front/private.h"
 
 #include "lib/host/descriptors.h"
+#include "controlplane/front/blocklist.h"
 #include "controlplane/front/tls.h"
 
 #include <sodium.h>
@@ -44,7 +45,7 @@ static void report(struct front *front)
 	struct front_report out = {
 		.version = FRONT_SETTINGS_VERSION,
 		.connections = front->limits->live,
-		.paces = 1,
+		.takes = DESK_HELLO_PACES | DESK_HELLO_RULES,
 		.threads = front->threads,
 		.rings_error = front->dataplane.error,
 		.certificate_error = front->desk.certificate_error,
@@ -158,6 +159,11 @@ void desk_ready(struct front *front)
 		return;
 	if (length == sizeof(struct front_replace) && count == 1) {
 		handover_asked(front, fds[0]);
+		return;
+	}
+	if (length == sizeof(uint32_t) && bytes[0] == DESK_RULES && count == 1) {
+		if (!blocklist_load(fds[0]))
+			lose(front);
 		return;
 	}
 	descriptors_close(fds, count);

@@ -89,7 +89,7 @@ struct front_report {
 	int32_t rings_error;                  // errno: why the dataplane's rings cannot be used
 	int32_t certificate_error;            // errno: the certificates cannot be used
 	uint64_t counters[FRONT_COUNTERS_ROOM];
-	uint64_t paces; // 1: the front takes pacer_messages.h; up to release 0.3 an unused counter
+	uint64_t takes; // DESK_HELLO_PACES and _RULES; up to release 0.3 an unused counter
 	// The second part.
 	int32_t extra_errors[FRONT_EXTRA_MAX]; // as port_errors, of [front] listen
 };

@@ -6,6 +6,7 @@
 // pass on a header that its client has forged.
 #include "controlplane/front/private.h"
 
+#include "controlplane/front/blocklist.h"
 #include "controlplane/front/proxy_header.h"
 #include "lib/net/special_ranges.h"
 
@@ -53,7 +54,9 @@ static void admit(struct front *front, struct client *client, const struct net_a
 		choose_listen(settings, client, dialled);
 		client->address = placeholder(settings->listen[client->listen].family);
 	}
-	if (choose_listen(settings, client, dialled)) {
+	if (blocklist_has(&client->address)) {
+		close(client->fd);
+	} else if (choose_listen(settings, client, dialled)) {
 		threads_give(front, client);
 	} else {
 		count(front, FRONT_COUNT_refused_family);

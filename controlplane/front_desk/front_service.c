@@ -396,9 +396,12 @@ static void warn(const void *self, struct warnings *warnings)
 			"clients by TCP and TLS are not served, because relay-front cannot reach "
 			"the dataplane (%s): restart relay-front; it must run as %s",
 			strerror(report->rings_error), FRONT_USER);
-	if (desk->context->config->node.bandwidth && report->version && !report->paces)
+	if (desk->context->config->node.bandwidth && report->version && !report->takes)
 		status_warn(warnings, "relay-front is too old for [node] bandwidth: run systemctl "
 				      "reload relay-front");
+	if (desk->context->rules.count && report->version && !(report->takes & DESK_HELLO_RULES))
+		status_warn(
+			warnings, "relay-front is too old to close blocked connections: reload it");
 	const unsigned threads = desk->context->config->front.threads;
 	if (report->threads && report->threads != threads)
 		status_warn(warnings,

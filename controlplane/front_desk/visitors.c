@@ -178,7 +178,9 @@ static void replace(struct visitor *visitor, const struct front_replace *message
 static void take_report(struct visitor *visitor, const struct front_report *report)
 {
 	visitor->report = *report;
-	if (!report->paces || visitor->pace.context)
+	if (report->takes & DESK_HELLO_RULES)
+		rules_bridge_send(&visitor->all->context->rules, visitor->fd, &visitor->rules);
+	if (!report->takes || visitor->pace.context)
 		return;
 	visitor->pace = (struct pace_bridge){.context = visitor->all->context, .fd = visitor->fd};
 	if (!pace_bridge_announce(&visitor->pace))
@@ -228,6 +230,7 @@ void visitors_add(struct visitors *visitors, int fd)
 	setsockopt(fd, SOL_SOCKET, SO_SNDBUF, &room, sizeof(room));
 	visitor->fd = fd;
 	visitor->polls = true;
+	visitor->rules = 0;
 	visitor->came_ms = now_ms(visitors);
 	visitor->poll.data = visitor;
 	if (!visitors->serving)

@@ -5,6 +5,7 @@
 
 #include "controlplane/front/messages.h"
 #include "controlplane/front_desk/pace_bridge.h"
+#include "controlplane/front_desk/rules_bridge.h"
 
 #include <uv.h>
 
@@ -24,6 +25,7 @@ struct visitor {
 	bool polls;                 // `poll` is in use, or being closed
 	struct front_report report; // zeros: none has come
 	struct pace_bridge pace;
+	uint64_t rules; // the version that it has
 };
 
 struct visitors {

@@ -2,14 +2,15 @@
 // Rules of the guard between relayctl and the dataplane. The dataplane has the rules in force; what
 // is kept here is a copy, so that a dataplane that was restarted gets them again. A control plane
 // that was restarted itself takes the dataplane's, and what its own configuration says otherwise
-// than the dataplane's did. So they outlive either, but not both: nothing is stored, and what is to
-// last stands in [guard] of the configuration.
+// than the dataplane's did. The rules of relayctl are also saved in <state>/guard.rules.
 #include "controlplane/service.h"
 
 #include "controlplane/admin/admin.h"
+#include "controlplane/admin/saved_lines.h"
 #include "controlplane/admin/verbs.h"
 #include "controlplane/admin/warnings.h"
 #include "controlplane/guard/show.h"
+#include "controlplane/guard/tables.h"
 #include "controlplane/link/dataplane_link.h"
 #include "lib/net/address_text.h"
 
@@ -17,8 +18,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+enum { SAVE_AGAIN_MS = 1000 };
+
 struct guard_copy {
-	struct api_guard_rule *own;  // API_GUARD_RULES_MAX places, NULL before the first connection
+	struct api_guard_rule *own;  // API_GUARD_RULES_MAX places
 	struct api_guard_rule *told; // by the dataplane, while its list comes in
 	unsigned own_count, told_count;
 	bool known;    // own is what the dataplane has, or had
@@ -32,6 +35,8 @@ struct guard {
 	// The rules of [guard] as of the last commit, which show what a reload changes.
 	struct api_guard_rule file[2 * CONFIG_PREFIXES_MAX];
 	unsigned file_count;
+	struct saved_lines saved;
+	struct api_guard_rule room[2][API_GUARD_RULES_MAX]; // of the copy
 };
 
 // ---- the copy ----
@@ -64,6 +69,58 @@ static void copy_remove(struct guard_copy *copy, const struct net_prefix *prefix
 	struct api_guard_rule *found = find(copy->own, copy->own_count, prefix);
 	if (found)
 		*found = copy->own[--copy->own_count];
+}
+
+static const char *const action_names[] = {
+	"remove", [API_GUARD_BLOCK] = "block", [API_GUARD_ALLOW] = "allow"};
+
+static void print_added(const void *context, FILE *out)
+{
+	const struct guard_copy *copy = context;
+	char text[GUARD_PREFIX_TEXT_SIZE];
+	for (unsigned i = 0; i < copy->own_count; i++)
+		fprintf(out, "%s %s\n", action_names[copy->own[i].action],
+			guard_prefix_text(&copy->own[i].prefix, text));
+}
+
+static bool take_added(void *copy, const char *line)
+{
+	struct api_guard_rule rule = {.origin = API_GUARD_ADDED};
+	for (; rule.action < sizeof(action_names) / sizeof(*action_names); rule.action++) {
+		const size_t length = strlen(action_names[rule.action]);
+		if (strncmp(line, action_names[rule.action], length) != 0 || line[length] != ' ' ||
+			net_prefix_parse(line + length + 1, &rule.prefix) < 0)
+			continue;
+		if (rule.action)
+			copy_set(copy, &rule);
+		else
+			copy_remove(copy, &rule.prefix);
+		return true;
+	}
+	return false;
+}
+
+// Queues a change for the journal. action 0: relayctl has no rule for the prefix any more.
+static void note(struct guard *guard, unsigned action, const struct net_prefix *prefix)
+{
+	char text[GUARD_PREFIX_TEXT_SIZE];
+	if (action < sizeof(action_names) / sizeof(*action_names))
+		saved_lines_add(
+			&guard->saved, action_names[action], guard_prefix_text(prefix, text));
+}
+
+static uint64_t save(void *self)
+{
+	saved_lines_flush(&((struct guard *)self)->saved);
+	return SAVE_AGAIN_MS;
+}
+
+// Saves the copy, and offers it to relay-front and relay-services.
+static void publish(struct guard *guard)
+{
+	struct service_rules *rules = &guard->context->rules;
+	*rules = (struct service_rules){guard->copy.own, guard->copy.own_count, rules->version + 1};
+	save(guard);
 }
 
 // Each difference is one request; their answers do not matter: a connection that ends takes the
@@ -110,6 +167,8 @@ static struct api_guard_rule configured(
 // is there.
 static void tell(struct guard *guard, enum api_type type, const void *payload, uint32_t size)
 {
+	if (!guard->copy.known) // the first connection sees to it
+		return;
 	// A list that is coming in would undo it, or is about to be compared with the copy anyway.
 	if (guard->copy.fetching && dataplane_link_up(guard->context->link)) {
 		guard->copy.restore = true;
@@ -134,6 +193,10 @@ static void drop_rule(struct guard *guard, const struct net_prefix *prefix)
 
 static void set_rule(struct guard *guard, const struct api_guard_rule *rule)
 {
+	const struct api_guard_rule *old =
+		find(guard->copy.own, guard->copy.own_count, &rule->prefix);
+	if (old && old->origin == API_GUARD_ADDED && rule->origin != API_GUARD_ADDED)
+		note(guard, 0, &rule->prefix);
 	copy_set(&guard->copy, rule);
 	tell(guard, API_GUARD_SET, rule, sizeof(*rule));
 }
@@ -190,12 +253,11 @@ static void commit(void *self)
 	const struct config *now = guard->context->config;
 	if (dataplane_link_up(guard->context->link))
 		tell_limits(guard);
-	if (guard->copy.known) { // else the first connection sees to it
-		drop_missing(guard);
-		set_new(guard, now->guard.block, now->guard.block_count);
-		set_new(guard, now->guard.allow, now->guard.allow_count);
-	}
+	drop_missing(guard);
+	set_new(guard, now->guard.block, now->guard.block_count);
+	set_new(guard, now->guard.allow, now->guard.allow_count);
 	remember_file(guard);
+	publish(guard);
 }
 
 // What the dataplane was told by a configuration that was not ours.
@@ -222,6 +284,23 @@ static void first_rules(struct guard *guard)
 	set_missing(guard, config->guard.allow, config->guard.allow_count);
 }
 
+// Merges the saved rules with those of the dataplane, which may be of a release that saved none.
+static void merge_saved(struct guard *guard, struct api_guard_rule *saved, unsigned count)
+{
+	const struct guard_copy *copy = &guard->copy;
+	for (unsigned i = 0; i < copy->own_count; i++)
+		if (copy->own[i].origin == API_GUARD_ADDED &&
+			!find(saved, count, &copy->own[i].prefix))
+			note(guard, copy->own[i].action, &copy->own[i].prefix);
+	for (unsigned i = 0; i < count; i++) {
+		const struct api_guard_rule *own =
+			find(copy->own, copy->own_count, &saved[i].prefix);
+		if (saved[i].origin == API_GUARD_ADDED &&
+			(!own || memcmp(own, &saved[i], sizeof(*own)) != 0))
+			set_rule(guard, &saved[i]);
+	}
+}
+
 static void rules_told(void *context, const struct dataplane_answer *answer)
 {
 	struct guard *guard = context;
@@ -235,6 +314,7 @@ static void rules_told(void *context, const struct dataplane_answer *answer)
 	copy->fetching = false;
 	if (answer->result)
 		return;
+	const unsigned earlier_count = copy->own_count;
 	if (copy->restore) {
 		restore(guard);
 	} else {
@@ -246,8 +326,11 @@ static void rules_told(void *context, const struct dataplane_answer *answer)
 	bool first = !copy->known;
 	copy->known = true;
 	copy->restore = false;
-	if (first)
+	if (first) {
+		merge_saved(guard, copy->told, earlier_count);
 		first_rules(guard);
+	}
+	publish(guard);
 }
 
 static void connected(void *self, const struct api_hello_answer *hello, bool restarted)
@@ -255,16 +338,11 @@ static void connected(void *self, const struct api_hello_answer *hello, bool res
 	struct guard *guard = self;
 	(void)hello;
 	struct guard_copy *copy = &guard->copy;
-	if (!copy->own)
-		copy->own = calloc(API_GUARD_RULES_MAX, sizeof(*copy->own));
-	if (!copy->told)
-		copy->told = calloc(API_GUARD_RULES_MAX, sizeof(*copy->told));
 	// A restoration that a lost connection has interrupted goes on.
 	copy->restore = copy->known && (restarted || copy->restore);
 	copy->told_count = 0;
 	tell_limits(guard);
-	copy->fetching = copy->own && copy->told &&
-			 dataplane_link_request(guard->context->link, API_GUARD_RULES, NULL, 0,
+	copy->fetching = dataplane_link_request(guard->context->link, API_GUARD_RULES, NULL, 0,
 				 rules_told, guard) != 0;
 	if (!copy->fetching && dataplane_link_up(guard->context->link))
 		dataplane_link_restart(guard->context->link);
@@ -278,6 +356,12 @@ static int open_guard(struct service_context *context, void **self, char error[S
 		return -ENOMEM;
 	guard->context = context;
 	remember_file(guard);
+	guard->copy = (struct guard_copy){.own = guard->room[0], .told = guard->room[1]};
+	saved_lines_open(&guard->saved, context->config, "guard.rules", take_added, print_added,
+		&guard->copy);
+	set_missing(guard, context->config->guard.block, context->config->guard.block_count);
+	set_missing(guard, context->config->guard.allow, context->config->guard.allow_count);
+	publish(guard);
 	*self = guard;
 	return 0;
 }
@@ -285,8 +369,7 @@ static int open_guard(struct service_context *context, void **self, char error[S
 static void free_guard(void *self)
 {
 	struct guard *guard = self;
-	free(guard->copy.own);
-	free(guard->copy.told);
+	saved_lines_close(&guard->saved);
 	free(guard);
 }
 
@@ -350,6 +433,9 @@ static void changed(void *context, const struct dataplane_answer *answer)
 		copy_set(copy, &question->rule);
 	else if (answer->result == 0)
 		copy_remove(copy, &question->rule.prefix);
+	if (answer->result == 0)
+		note(question->guard, question->rule.action, &question->rule.prefix);
+	publish(question->guard);
 	admin_reply_end(question->reply, answer->result);
 	free(question);
 }
@@ -421,6 +507,7 @@ static void warn(const void *self, struct warnings *warnings)
 	const struct guard *guard = self;
 	const struct config *config = guard->context->config;
 	char own[NET_ADDRESS_TEXT_SIZE];
+	saved_lines_warn(&guard->saved, warnings);
 	if (!config->front.metrics.port || !blocks(guard, &config->address.listen[0]))
 		return;
 	net_address_format(&config->address.listen[0], own);
@@ -441,6 +528,7 @@ const struct service guard_service = {
 	.what = "the guard's rules",
 	.open = open_guard,
 	.free = free_guard,
+	.tick = save,
 	.connected = connected,
 	.answers = answers,
 	.commit = commit,

@@ -21,6 +21,8 @@ const struct backup_kind backup_kinds[BACKUP_FILES] = {
 		"the key that identifies the relay to clients and other relays"},
 	[BACKUP_CERTIFICATE] = {"front.pem", "the certificate that the relay generated for itself"},
 	[BACKUP_MESH] = {"mesh.book", "the list of other relays that this relay knows"},
+	[BACKUP_RULES] = {"guard.rules", "the address rules of relayctl guard"},
+	[BACKUP_USERS] = {"guard.users", "the blocked users and tenants"},
 	[BACKUP_TOKENS] = {"tokens.mdb", "the token keys, and the list of spent tokens"},
 	[BACKUP_NAMES] = {"names.mdb", "the names of users, encrypted"},
 	[BACKUP_CONFIG] = {"blindrelay.conf", "the configuration with its secrets"},

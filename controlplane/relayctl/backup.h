@@ -15,6 +15,8 @@ enum backup_file {
 	BACKUP_KEY,
 	BACKUP_CERTIFICATE,
 	BACKUP_MESH,
+	BACKUP_RULES,
+	BACKUP_USERS,
 	BACKUP_TOKENS,
 	BACKUP_NAMES,
 	BACKUP_CONFIG, // the last one to be restored: without it the relay does not start

@@ -54,8 +54,10 @@ static const char usage_text[] =
 	"  guard                        dropped packets by reason, and the active limits and "
 	"rules\n"
 	"  guard block|allow|remove PREFIX\n"
-	"                               change the rule for a source prefix, until the next "
-	"restart\n"
+	"                               change the rule for a source prefix\n"
+	"  guard block|remove [user NAME] [tenant TENANT]\n"
+	"                               end and refuse the calls of a TURN user or a tenant\n"
+	"  guard users                  blocked users and tenants\n"
 	"  token keys                   token keys, with the number of tokens issued and spent\n"
 	"  token public                 id and public key of the issuing key, for clients to pin\n"
 	"  token issue [FILE]           answer a token request from FILE or standard input\n"
@@ -127,16 +129,36 @@ static int read_no_words(unsigned count, char **words, struct relayctl_options *
 	return count > 0 ? wrong_usage("unexpected word", words[0]) : RELAYCTL_OK;
 }
 
+// Reads "block|remove [user NAME] [tenant TENANT]". Returns false for other words.
+static bool read_user_words(unsigned count, char **words, struct relayctl_options *options)
+{
+	const bool has_user = count >= 3 && strcmp(words[1], "user") == 0 && words[2][0] != 0;
+	const bool has_tenant =
+		count >= 3 && strcmp(words[count - 2], "tenant") == 0 && words[count - 1][0] != 0;
+
+	if (count < 3 || count != 1u + 2u * has_user + 2u * has_tenant ||
+		(strcmp(words[0], "block") != 0 && strcmp(words[0], "remove") != 0))
+		return false;
+	options->operand = has_user ? words[2] : "";
+	options->tenant = has_tenant ? words[count - 1] : "";
+	return true;
+}
+
 // The words behind "guard".
 static int read_guard_words(unsigned count, char **words, struct relayctl_options *options)
 {
 	if (count == 0)
 		return RELAYCTL_OK;
+	options->action = words[0];
+	if ((count == 1 && strcmp(words[0], "users") == 0) ||
+		read_user_words(count, words, options))
+		return RELAYCTL_OK;
 	if (count != 2 || (strcmp(words[0], "block") != 0 && strcmp(words[0], "allow") != 0 &&
 				  strcmp(words[0], "remove") != 0))
 		return wrong_usage(
-			"expected: relayctl guard, or guard block|allow|remove PREFIX", NULL);
-	options->action = words[0];
+			"expected: relayctl guard, guard users, guard block|allow|remove PREFIX, "
+			"or guard block|remove [user NAME] [tenant TENANT]",
+			NULL);
 	options->operand = words[1];
 	return RELAYCTL_OK;
 }

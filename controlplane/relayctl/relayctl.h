@@ -14,6 +14,9 @@
 		"if relay-dataplane has ended, run \"systemctl start relay-dataplane\", and see "  \
 		"\"journalctl -u relay-dataplane\" for why it ended")
 
+struct admin_words;
+struct relayctl_client;
+
 enum {
 	RELAYCTL_OK = 0,
 	RELAYCTL_FAILED = 1,
@@ -77,6 +80,10 @@ int relayctl_reload(const struct relayctl_options *options);
 int relayctl_guard(const struct relayctl_options *options);
 int relayctl_token(const struct relayctl_options *options);
 int relayctl_service(const struct relayctl_options *options);
+// Asks for lines, and prints them. words NULL: the list of verbs. Returns an exit code, or a
+// negative errno that is still to be explained.
+int relayctl_service_lines(const struct relayctl_options *options, struct relayctl_client *client,
+	const struct admin_words *words);
 int relayctl_setup(const struct relayctl_options *options);
 int relayctl_credential(const struct relayctl_options *options);
 int relayctl_image(const struct relayctl_options *options);

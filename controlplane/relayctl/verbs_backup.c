@@ -170,6 +170,15 @@ static int explain_save(const struct backup *backup, const char *path, int resul
 	return relayctl_complain("cannot copy %s to %s: %s", path, backup->path, strerror(-result));
 }
 
+// Tells if a file is a journal without blocks. Earlier releases can restore a backup without it.
+static bool is_empty_journal(enum backup_file file, const char *path)
+{
+	struct stat there;
+
+	return (file == BACKUP_RULES || file == BACKUP_USERS) && stat(path, &there) == 0 &&
+	       there.st_size == 0;
+}
+
 static int save_all(struct backup *backup)
 {
 	char path[BACKUP_PATH_SIZE];
@@ -177,7 +186,7 @@ static int save_all(struct backup *backup)
 
 	for (unsigned i = 0; i < BACKUP_FILES; i++) {
 		backup_path(i, backup->config, backup->config_file, path);
-		result = save_file(backup, i, path);
+		result = is_empty_journal(i, path) ? 0 : save_file(backup, i, path);
 		if (result == -ENOENT && i == BACKUP_KEY)
 			return relayctl_complain("%s is missing: the relay creates its key at its "
 						 "first start, so there is nothing to back up yet",

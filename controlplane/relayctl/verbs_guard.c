@@ -61,11 +61,51 @@ static int change(const struct relayctl_options *options, const struct net_prefi
 	if (remove)
 		printf("%s has no rule any more\n", text);
 	else
-		printf("%s %s; existing calls end only when their own timers expire\n", text,
+		printf("%s %s\n", text,
 			rule.action == API_GUARD_BLOCK ? "is blocked" : "is allowed");
-	puts("This change is not saved. To make it permanent, edit [guard] in the configuration "
-	     "file.");
 	return RELAYCTL_OK;
+}
+
+static int explain_user(const struct relayctl_options *options, int error)
+{
+	switch (error) {
+	case -ENXIO:
+		return relayctl_complain(
+			"guard: there is no such tenant: \"relayctl tenants\" lists them");
+	case -ESRCH:
+		return relayctl_complain("guard remove: there is no such block: \"relayctl guard "
+					 "users\" lists them");
+	case -EINVAL:
+		return relayctl_complain("guard: the name is invalid; expected at most 159 bytes "
+					 "for a user, without control characters");
+	case -ENOSPC:
+		return relayctl_complain(
+			"guard: the list of blocked users is full: remove some of them");
+	case -ENOENT:
+		return relayctl_complain(
+			"guard: relay-controlplane is too old to block users: restart it");
+	default:
+		return relayctl_client_explain(options->socket, "guard", error);
+	}
+}
+
+static int change_user(const struct relayctl_options *options)
+{
+	struct admin_words words = {.service = "turn"};
+	struct relayctl_client *client;
+
+	if (strchr(options->tenant, ':') != NULL)
+		return explain_user(options, -ENXIO);
+	snprintf(words.verb, sizeof(words.verb), "%s", options->action);
+	if (snprintf(words.argument, sizeof(words.argument), "%s:%s", options->tenant,
+		    options->operand) >= (int)sizeof(words.argument))
+		return explain_user(options, -EINVAL);
+	int rc = relayctl_client_open(options->socket, &client);
+	if (rc < 0)
+		return relayctl_client_explain(options->socket, NULL, rc);
+	rc = relayctl_service_lines(options, client, &words);
+	relayctl_client_close(client);
+	return rc < 0 ? explain_user(options, rc) : rc;
 }
 
 int relayctl_guard(const struct relayctl_options *options)
@@ -74,6 +114,10 @@ int relayctl_guard(const struct relayctl_options *options)
 
 	if (options->action == NULL)
 		return relayctl_service_table(options, "guard", "guard", "show");
+	if (options->operand == NULL)
+		return relayctl_service_table(options, "guard", "turn", "blocked");
+	if (options->tenant != NULL)
+		return change_user(options);
 	if (net_prefix_parse(options->operand, &prefix) < 0) {
 		fprintf(stderr,
 			"relayctl: guard %s: \"%.100s\" is not a prefix; expected an address, or a "

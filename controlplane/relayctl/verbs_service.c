@@ -33,9 +33,7 @@ static bool read_words(const struct relayctl_options *options, struct admin_word
 	return fits;
 }
 
-// Asks for lines, and prints them. words NULL: the list of verbs. Returns an exit code, or a
-// negative errno that is still to be explained.
-static int print_lines(const struct relayctl_options *options, struct relayctl_client *client,
+int relayctl_service_lines(const struct relayctl_options *options, struct relayctl_client *client,
 	const struct admin_words *words)
 {
 	struct relayctl_list list = {0};
@@ -55,7 +53,7 @@ static int print_lines(const struct relayctl_options *options, struct relayctl_c
 	return rc;
 }
 
-// Asks for a table, and prints it. Returns as print_lines.
+// Asks for a table, and prints it. Returns as relayctl_service_lines.
 static int print_table(const struct relayctl_options *options, struct relayctl_client *client,
 	const struct admin_words *words)
 {
@@ -87,7 +85,7 @@ int relayctl_service(const struct relayctl_options *options)
 	if (rc < 0)
 		return relayctl_client_explain(options->socket, NULL, rc);
 	// Lines first, because an older control plane ends the connection when asked for a table.
-	rc = print_lines(options, client, runs ? &words : NULL);
+	rc = relayctl_service_lines(options, client, runs ? &words : NULL);
 	if (rc == -ENOENT && runs)
 		rc = print_table(options, client, &words);
 	relayctl_client_close(client);

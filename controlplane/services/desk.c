@@ -3,6 +3,7 @@
 #include "controlplane/services/desk.h"
 
 #include "controlplane/services/handover.h"
+#include "controlplane/front/blocklist.h"
 #include "controlplane/front/pacer.h"
 #include "controlplane/services/tls_key.h"
 #include "controlplane/services/wake/backlog.h"
@@ -352,6 +353,9 @@ static void on_message(uv_poll_t *poll, int status, int events)
 		desk->output.token_change(desk->output.context, &message.change);
 	} else if (size == sizeof(message.keys) && message.type == DESK_TOKEN_KEYS) {
 		desk->output.token_keys(desk->output.context, &message.keys);
+	} else if (size == sizeof(message.type) && message.type == DESK_RULES) {
+		if (!blocklist_load(passed))
+			disconnect(desk);
 	} else if (size == sizeof(message.type) && message.type == DESK_OFF) {
 		sodium_memzero(&desk->settings, sizeof(desk->settings));
 		disconnect(desk);
@@ -372,7 +376,7 @@ static void connect_again(uv_timer_t *timer)
 		.version = DESK_VERSION,
 		.valid_until = desk->tls->valid_until,
 		.forwards = 1 | DESK_KNOWS_NAMES | DESK_HELLO_PUSHES | DESK_HELLO_SITE |
-			    DESK_HELLO_PACES | DESK_HELLO_BACKLOG};
+			    DESK_HELLO_PACES | DESK_HELLO_BACKLOG | DESK_HELLO_RULES};
 	if (desk->fd >= 0)
 		return;
 	int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);

@@ -2,6 +2,7 @@
 // See http.h. Holds the connections, the limits of source networks, and the queue to the loop.
 #include "controlplane/services/http_private.h"
 
+#include "controlplane/front/blocklist.h"
 #include "controlplane/services/acceptor.h"
 #include "controlplane/services/desk.h"
 #include "controlplane/services/greetings.h"
@@ -18,6 +19,7 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/queue.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -34,7 +36,9 @@ struct http {
 	struct shards *secure, *tunnels; // with TLS and without
 	struct acceptor *acceptor;       // NULL: there is no listener
 	uv_async_t wake;
+	unsigned rules;       // the blocklist_version that all visitors were judged by
 	pthread_mutex_t lock; // of what follows
+	LIST_HEAD(visitors, visitor) visitors;
 	struct exchange *first, **last;
 	bool draining;
 	atomic_size_t bodies;
@@ -131,7 +135,36 @@ struct visitor {
 	atomic_uint *place;
 	bool has_tls;
 	struct greeting greeting;
+	int fd;
+	const struct sockaddr *address; // libmicrohttpd's
+	LIST_ENTRY(visitor) link;
 };
+
+static void end_if_blocked(const struct visitor *visitor)
+{
+	const struct sockaddr_in *four = (const void *)visitor->address;
+	const struct sockaddr_in6 *six = (const void *)visitor->address;
+	if (!four || (four->sin_family != AF_INET && four->sin_family != AF_INET6))
+		return;
+	struct net_address address = four->sin_family == AF_INET
+					     ? net_address_v4((const uint8_t *)&four->sin_addr)
+					     : net_address_v6(six->sin6_addr.s6_addr);
+	if (blocklist_has(&address))
+		shutdown(visitor->fd, SHUT_RDWR);
+	sodium_memzero(&address, sizeof(address));
+}
+
+void http_end_blocked(struct http *http)
+{
+	if (http->rules == blocklist_version())
+		return;
+	http->rules = blocklist_version();
+	pthread_mutex_lock(&http->lock);
+	for (const struct visitor *one = LIST_FIRST(&http->visitors); one;
+		one = LIST_NEXT(one, link))
+		end_if_blocked(one);
+	pthread_mutex_unlock(&http->lock);
+}
 
 static void count(void *context, struct MHD_Connection *connection, void **own,
 	enum MHD_ConnectionNotificationCode what)
@@ -139,20 +172,30 @@ static void count(void *context, struct MHD_Connection *connection, void **own,
 	struct http *http = context;
 	struct visitor *visitor = *own;
 	if (what == MHD_CONNECTION_NOTIFY_STARTED) {
+		const int fd =
+			MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)
+				->connect_fd;
 		*own = visitor = malloc(sizeof(*visitor));
 		if (!visitor) {
-			shutdown(MHD_get_connection_info(
-					 connection, MHD_CONNECTION_INFO_CONNECTION_FD)
-					 ->connect_fd,
-				SHUT_RDWR);
+			shutdown(fd, SHUT_RDWR);
 			return;
 		}
+		visitor->fd = fd;
+		visitor->address = address_of(connection);
+		pthread_mutex_lock(&http->lock);
+		LIST_INSERT_HEAD(&http->visitors, visitor, link);
+		pthread_mutex_unlock(&http->lock);
+		end_if_blocked(visitor);
 		visitor->place = &place_of(http, http_connection_source(connection))->connections;
 		atomic_fetch_add(visitor->place, 1);
 		visitor->has_tls = http_has_tls(connection);
 		if (visitor->has_tls)
 			greeting_begin(http->greetings, &visitor->greeting, connection);
 	} else if (visitor) {
+		// The library closes the socket only after this call.
+		pthread_mutex_lock(&http->lock);
+		LIST_REMOVE(visitor, link);
+		pthread_mutex_unlock(&http->lock);
 		if (visitor->has_tls)
 			greeting_end(&visitor->greeting);
 		atomic_fetch_sub(visitor->place, 1);

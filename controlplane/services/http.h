@@ -98,6 +98,8 @@ void http_add(struct http *http, int fd, const struct net_address *client, bool 
 unsigned http_connections(const struct http *http);
 // Returns how often the limits on connections and on memory have refused a client.
 uint64_t http_refusals(const struct http *http);
+// Ends the connections of addresses that the guard has blocked since the last call.
+void http_end_blocked(struct http *http);
 // Refuses all requests from now on, also those that have not been run.
 void http_drain(struct http *http);
 // After that, and once everything was answered.

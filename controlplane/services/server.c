@@ -237,6 +237,7 @@ void server_tick(struct server *server)
 {
 	store_tick(server->store, server_epoch(server));
 	look_at_room(server);
+	http_end_blocked(server->http);
 	credit_tick(server);
 	names_tick(&server->names);
 	waiting_tick(server);

@@ -30,6 +30,7 @@ struct services_desk {
 	struct record_signer signer;
 	struct parcel_bridge bridge;
 	struct pace_bridge pace;
+	uint64_t rules;    // the version that relay-services has
 	uint64_t keyed_ms; // when the sealing key was made
 	struct desk_push_report pushes;
 	struct desk_hello hello;

@@ -3,6 +3,7 @@
 #include "controlplane/services_desk/private.h"
 
 #include "lib/host/descriptors.h"
+#include "controlplane/front_desk/rules_bridge.h"
 #include "controlplane/identity/node_key.h"
 #include "controlplane/link/dataplane_link.h"
 #include "controlplane/services_desk/names_settings.h"
@@ -109,6 +110,12 @@ static bool send_message(void *context, const void *message, size_t size)
 {
 	const struct services_desk *desk = context;
 	return send(desk->fd, message, size, MSG_DONTWAIT | MSG_NOSIGNAL) >= 0;
+}
+
+static void send_rules(struct services_desk *desk)
+{
+	if (desk->hello.forwards & DESK_HELLO_RULES)
+		rules_bridge_send(&desk->context->rules, desk->fd, &desk->rules);
 }
 
 static void send_site(struct services_desk *desk)
@@ -246,11 +253,14 @@ static void on_message(uv_poll_t *poll, int status, int events)
 		message.hello.version == DESK_VERSION) {
 		desk->hello = message.hello;
 		desk->greeted = true;
+		desk->rules = 0;
+		send_rules(desk);
 		if (desk->hello.forwards & DESK_HELLO_PACES)
 			desk->pace = (struct pace_bridge){.context = desk->context, .fd = desk->fd};
 		tokens_site_link(desk->context->tokens, send_message, desk);
 		services_link_instruct(desk);
 	} else if (desk->greeted && size == sizeof(message.report) && message.type == DESK_REPORT) {
+		send_rules(desk);
 		desk->report = message.report;
 		desk->report.trouble[DESK_TROUBLE_SIZE - 1] = '\0';
 	} else if (desk->greeted && size == sizeof(message.pushes) &&

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "controlplane/turn/authentication.h"
+#include "controlplane/turn/blocked_users.h"
 #include "controlplane/table/id_table.h"
 #include "controlplane/turn/peer_rules.h"
 #include "controlplane/turn/quota.h"
@@ -87,6 +88,11 @@ struct turn_core {
 	struct turn_history history;
 	struct tenants tenants;
 	struct tenant_search tenant_search;
+	struct {
+		struct blocked_user *list;
+		unsigned count;
+		struct id_table keys; // of users and tenants; valid while `ready`
+	} blocked;
 };
 
 // A punted request being looked at, with what it was parsed into.

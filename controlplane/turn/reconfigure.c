@@ -100,6 +100,7 @@ void turn_core_reconfigure(struct turn_core *core, struct turn_change *change)
 	core->config = config;
 	if (core->ready)
 		tenants_assign(&core->tenants, config);
+	blocked_users_index(core);
 	sodium_memzero(&earlier, sizeof(earlier));
 	turn_change_free(change);
 }

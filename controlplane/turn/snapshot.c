@@ -124,7 +124,9 @@ void turn_core_snapshot_end(struct turn_core *core, uint64_t now_ms)
 	}
 	id_table_free(&core->ended);
 	core->counting = false;
-	if (!core->ready)
+	if (!core->ready) {
 		tenants_assign(&core->tenants, core->config);
+		blocked_users_index(core);
+	}
 	core->ready = true;
 }

@@ -18,6 +18,14 @@ void tenants_learn(struct tenants *tenants, const struct api_tenant *item, bool 
 		tenant->sums = item->sums;
 }
 
+unsigned tenants_number(const struct tenants *tenants, const char *name)
+{
+	for (unsigned number = API_TENANT_FIRST; name[0] && number < API_TENANTS_MAX; number++)
+		if (strcmp(tenants->list[number].name, name) == 0)
+			return number;
+	return API_TENANT_NONE;
+}
+
 bool tenant_is_shown(const struct tenant *tenant)
 {
 	return tenant->name[0] != 0 && (tenant->is_configured || tenant->allocations > 0 ||

@@ -28,5 +28,7 @@ struct tenants {
 void tenants_learn(struct tenants *tenants, const struct api_tenant *item, bool is_first);
 // Gives each tenant of the configuration a number. All live allocations must be counted.
 void tenants_assign(struct tenants *tenants, const struct config *config);
+// Returns the number of a tenant, also of a removed one, or API_TENANT_NONE.
+unsigned tenants_number(const struct tenants *tenants, const char *name);
 // Tells if a number is worth showing: its tenant is configured, or has left something to bill.
 bool tenant_is_shown(const struct tenant *tenant);

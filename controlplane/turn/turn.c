@@ -28,6 +28,7 @@ struct turn_core *turn_core_create(const struct config *config, const struct tur
 	core->credential_quota.told_apart = TURN_TAG_USER_BITS;
 	id_table_init(&core->allocations, sizeof(struct turn_allocation));
 	id_table_init(&core->ended, 0);
+	id_table_init(&core->blocked.keys, 0);
 	reservations_init(&core->reservations);
 	core->tokens.output = &core->output;
 	if (token_keys_init(&core->tokens.keys) != 0 ||
@@ -57,6 +58,8 @@ void turn_core_free(struct turn_core *core)
 	reservations_free(&core->reservations);
 	id_table_free(&core->allocations);
 	id_table_free(&core->ended);
+	id_table_free(&core->blocked.keys);
+	free(core->blocked.list);
 	quota_free(&core->credential_quota);
 	quota_free(&core->prefix_quota);
 	peer_rules_free(&core->peers);
@@ -309,8 +312,9 @@ static void dispatch(struct turn_core *core, struct turn_call *call)
 		turn_reply_unknown(core, &call->request, unknown, count);
 		return;
 	}
-	if (call->request.method == STUN_ALLOCATE &&
-		special_range_tunnel(&call->request.client.address)) {
+	if (blocked_users_match(core, call->request.credential_tag, call->request.tenant) ||
+		(call->request.method == STUN_ALLOCATE &&
+			special_range_tunnel(&call->request.client.address))) {
 		turn_reply_error(core, &call->request, 403);
 		return;
 	}

@@ -5,6 +5,7 @@
 
 #include "controlplane/admin/admin.h"
 #include "controlplane/link/dataplane_link.h"
+#include "controlplane/turn/blocked_users.h"
 #include "controlplane/turn/turn_warnings.h"
 
 #include <errno.h>
@@ -54,8 +55,6 @@ static void core_send(void *context, const struct api_packet_send *send, const u
 
 // ---- snapshot: the core compares what it knows of live allocations with what the dataplane has
 
-static void snapshot_take(struct turn_service *turn);
-
 static void snapshot_answered(void *context, const struct dataplane_answer *answer)
 {
 	struct turn_service *turn = context;
@@ -67,6 +66,7 @@ static void snapshot_answered(void *context, const struct dataplane_answer *answ
 	if (!answer->last) {
 		turn_core_snapshot_item(
 			turn->core, (const struct api_snapshot_item *)answer->payload);
+		turn_blocks_judge(turn, (const struct api_snapshot_item *)answer->payload);
 		return;
 	}
 	turn->snapshot_running = false;
@@ -79,15 +79,16 @@ static void snapshot_answered(void *context, const struct dataplane_answer *answ
 	bool first = !turn->counted;
 	turn->counted = true;
 	turn_core_snapshot_end(turn->core, now_ms());
+	turn->blocked_allocations = blocked_users_allocations(turn->core);
 	if (first) {
 		turn_bandwidth_send(turn);
 		turn->context->is_ready(turn->context->node);
 	}
 	if (turn->snapshot_again)
-		snapshot_take(turn);
+		turn_service_snapshot(turn);
 }
 
-static void snapshot_take(struct turn_service *turn)
+void turn_service_snapshot(struct turn_service *turn)
 {
 	if (turn->snapshot_running) {
 		turn->snapshot_again = true;
@@ -168,7 +169,7 @@ static void connected(void *self, const struct api_hello_answer *hello, bool res
 	if (!turn_bandwidth_read(turn))
 		dataplane_link_restart(turn->context->link);
 	if (dataplane_link_up(turn->context->link))
-		snapshot_take(turn);
+		turn_service_snapshot(turn);
 	turn_core_steering_begin(turn->core);
 	ask(turn, API_STEERING, steering_answered);
 	review_peers(turn);
@@ -212,7 +213,7 @@ static void take_resync(void *self, const void *message, const uint8_t *packet)
 	struct turn_service *turn = self;
 	(void)message, (void)packet;
 	turn->resyncs++;
-	snapshot_take(turn);
+	turn_service_snapshot(turn);
 }
 
 static const struct dataplane_event events[] = {
@@ -270,6 +271,7 @@ static int open_core(struct service_context *context, void **self, char error[SE
 		free(turn);
 		return -ENOMEM;
 	}
+	turn_blocks_load(turn);
 	context->tenants = turn_core_tenants(turn->core);
 	context->add_held_ports = add_held_ports;
 	context->turn = turn;
@@ -281,6 +283,7 @@ static void free_core(void *self)
 {
 	struct turn_service *turn = self;
 	turn_change_free(turn->change);
+	saved_lines_close(&turn->blocks);
 	turn_core_free(turn->core);
 	free(turn);
 }
@@ -290,6 +293,7 @@ static uint64_t tick(void *self)
 	struct turn_service *turn = self;
 	const uint64_t core_ms = turn_core_tick(turn->core, now_ms());
 	const uint64_t sums_ms = turn_bandwidth_tick(turn, now_ms());
+	turn_blocks_tick(turn);
 	return core_ms < sums_ms ? core_ms : sums_ms;
 }
 
@@ -391,12 +395,16 @@ static void warn(const void *self, struct warnings *warnings)
 	if (dataplane_link_up(turn->context->link) && !turn->counted)
 		status_tell(warnings, LOG_INFO,
 			"the dataplane's live allocations are still being counted");
+	saved_lines_warn(&turn->blocks, warnings);
 	turn_bandwidth_warn(turn, warnings);
 	turn_warnings_gather(turn->core, warnings);
 }
 
 static const struct service_verb verbs[] = {
 	{.name = "tenants", .is_table = true, .run = turn_bandwidth_table},
+	{.name = "block", .privileged = true, .run = turn_blocks_add},
+	{.name = "remove", .privileged = true, .run = turn_blocks_remove},
+	{.name = "blocked", .is_table = true, .privileged = true, .run = turn_blocks_table},
 	{0},
 };
 

@@ -3,6 +3,7 @@
 // the store of tokens and the clock. Private to controlplane/turn. The event loop's thread.
 #pragma once
 
+#include "controlplane/admin/saved_lines.h"
 #include "controlplane/service.h"
 #include "controlplane/turn/turn.h"
 
@@ -18,6 +19,8 @@ struct turn_service {
 	bool reading_tenants; // API_TENANTS is in flight
 	uint64_t tenants_due_ms;
 	uint64_t resyncs;
+	struct saved_lines blocks;
+	unsigned blocked_allocations; // that have yet to end
 };
 
 // Users by token, for struct turn_output, whose context is a struct turn_service; empty without a
@@ -35,3 +38,18 @@ void turn_bandwidth_warn(const struct turn_service *turn, struct warnings *warni
 // Answers `relayctl tenants`.
 void turn_bandwidth_table(
 	void *self, const struct admin_request *request, struct admin_reply *reply);
+
+// Takes a snapshot of the dataplane's allocations, after the running one if there is one.
+void turn_service_snapshot(struct turn_service *turn);
+
+// ---- turn_blocks.c ----
+
+void turn_blocks_load(struct turn_service *turn);
+// Repeats a failed save, and a snapshot that has left blocked allocations.
+void turn_blocks_tick(struct turn_service *turn);
+// Ends an allocation if its user or tenant is blocked.
+void turn_blocks_judge(struct turn_service *turn, const struct api_snapshot_item *item);
+// Run the verbs. The argument is "TENANT:USER". -ENXIO: no such tenant; -ESRCH: no such block.
+void turn_blocks_add(void *self, const struct admin_request *request, struct admin_reply *reply);
+void turn_blocks_remove(void *self, const struct admin_request *request, struct admin_reply *reply);
+void turn_blocks_table(void *self, const struct admin_request *request, struct admin_reply *reply);

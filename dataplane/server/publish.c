@@ -5,6 +5,7 @@
 #include "dataplane/server/command_all.h"
 #include "dataplane/server/dataplane.h"
 #include "dataplane/table/guard_rules.h"
+#include "dataplane/table/next_hops.h"
 
 #include <assert.h>
 
@@ -49,6 +50,10 @@ void publish_all(struct dataplane *dataplane, const struct command_request *from
 void publish_reported(struct dataplane *dataplane)
 {
 	assert(dataplane->publish.pending > 0);
-	if (--dataplane->publish.pending == 0)
-		guard_rules_reclaim(dataplane->guard_rules);
+	if (--dataplane->publish.pending > 0)
+		return;
+	// No worker goes by the old rules now, so none can cache a hop to a blocked address again.
+	if (!dataplane->guard_rules->in_use && dataplane->next_hops != NULL)
+		next_hops_invalidate(dataplane->next_hops);
+	guard_rules_reclaim(dataplane->guard_rules);
 }

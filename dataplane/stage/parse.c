@@ -4,7 +4,7 @@
 #include "dataplane/stage/kernel.h"
 #include "dataplane/stage/pass.h"
 #include "dataplane/stage/source.h"
-#include "dataplane/table/guard_table.h"
+#include "dataplane/api/guard_table.h"
 #include "dataplane/table/native_settings.h"
 #include "dataplane/table/relay_ports.h"
 #include "lib/wire/channel_data.h"

@@ -3,6 +3,7 @@
 // waiting.
 #include "dataplane/stage/transmit.h"
 
+#include "dataplane/api/guard_table.h"
 #include "dataplane/stage/cell.h"
 #include "dataplane/stage/fragment.h"
 #include "dataplane/stage/hold.h"
@@ -62,7 +63,8 @@ static void hop_keep(
 	*cache->epoch = epoch;
 }
 
-// Looks the next hop up and remembers it.
+// Looks the next hop up and remembers it. A blocked address has none, so the fast path needs no
+// check of the destination.
 static enum next_hop_verdict hop_refresh(struct worker *worker, const struct hop_cache *cache,
 	const struct datagram *packet, uint32_t flow, struct api_neighbour_wanted *wanted)
 {
@@ -78,6 +80,11 @@ static enum next_hop_verdict hop_refresh(struct worker *worker, const struct hop
 		hop_keep(n, cache, NEXT_HOP_CIRCUITS,
 			atomic_load_explicit(&n->epoch, memory_order_acquire));
 		return NEXT_HOP_FOUND;
+	}
+	if (worker->blocked != NULL &&
+		guard_table_blocks(worker->blocked, packet->destination, packet->family)) {
+		*cache->hop = NEXT_HOP_NONE;
+		return NEXT_HOP_BLOCKED;
 	}
 	if (n->by_sockets)
 		return NEXT_HOP_LOCAL;
@@ -193,6 +200,9 @@ void transmit_unrouted(struct worker *worker, struct rte_mbuf *mbuf, uint64_t no
 		return;
 	case NEXT_HOP_BLACKHOLE:
 		worker_drop(worker, mbuf, DROP_blackhole);
+		return;
+	case NEXT_HOP_BLOCKED:
+		worker_drop(worker, mbuf, DROP_blocked);
 		return;
 	case NEXT_HOP_LINK_DOWN:
 		worker_drop(worker, mbuf, DROP_link_down);

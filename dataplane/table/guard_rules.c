@@ -2,7 +2,7 @@
 // Keeping the rules, and the table that is made of them, see guard_rules.h. Main lcore.
 #include "dataplane/table/guard_rules.h"
 
-#include "dataplane/table/guard_table.h"
+#include "dataplane/api/guard_table.h"
 
 #include <errno.h>
 #include <stdlib.h>

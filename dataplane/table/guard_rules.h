@@ -10,7 +10,7 @@
 #pragma once
 
 #include "dataplane/api/messages.h"
-#include "dataplane/table/guard_table.h"
+#include "dataplane/api/guard_table.h"
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -364,6 +364,13 @@ int next_hops_route_delete(struct next_hops *n, const struct net_prefix *prefix)
 
 // ---- a new mirror ----
 
+void next_hops_invalidate(struct next_hops *n)
+{
+	rte_rwlock_write_lock(&n->lock);
+	routes_changed(n);
+	rte_rwlock_write_unlock(&n->lock);
+}
+
 void next_hops_mark(struct next_hops *n)
 {
 	rte_rwlock_write_lock(&n->lock);

@@ -114,6 +114,8 @@ int next_hops_route_set(struct next_hops *next_hops, const struct api_route *rou
 int next_hops_route_delete(struct next_hops *next_hops, const struct net_prefix *prefix);
 int next_hops_neighbour_set(struct next_hops *next_hops, const struct api_neighbour *neighbour);
 int next_hops_neighbour_delete(struct next_hops *next_hops, const struct api_neighbour *neighbour);
+// Has all cached next hops looked up again.
+void next_hops_invalidate(struct next_hops *next_hops);
 // A new control plane connection starts from nothing: entries not set again until next_hops_sweep
 // is called are deleted by it.
 void next_hops_mark(struct next_hops *next_hops);
@@ -126,6 +128,7 @@ enum next_hop_verdict {
 	NEXT_HOP_UNRESOLVED, // wanted says which neighbour is missing
 	NEXT_HOP_NO_ROUTE,
 	NEXT_HOP_BLACKHOLE,
+	NEXT_HOP_BLOCKED, // by a rule of the guard (stage/transmit.c)
 	NEXT_HOP_LINK_DOWN,
 	NEXT_HOP_BUSY,
 	NEXT_HOP_LOCAL, // the kernel's: to an address of our own, or by an interface that is no

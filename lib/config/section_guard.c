@@ -94,11 +94,9 @@ static const struct config_key keys[] = {
 		.print = print_block,
 		.values = "address or prefix",
 		.example = "198.51.100.0/24",
-		.help = "Sources whose STUN, TURN and native packets are dropped without "
-			"processing.",
-		.details =
-			"A blocked source can still reach the relay's offline messages over TCP, "
-			"and the machine's other services. A `block` rule ends no allocation.",
+		.help = "Addresses that the relay takes nothing from and sends nothing to.",
+		.details = "[A block](firewall.md#block-a-source) holds for all services of the "
+			   "relay, but not for the machine's other programs.",
 	},
 	{
 		.name = "allow",

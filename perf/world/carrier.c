@@ -3,7 +3,7 @@
 // subnets of the even networks. Narrow rules are in the odd subnets, wide ones in the odd networks.
 #include "perf/world/carrier.h"
 
-#include "dataplane/table/guard_table.h"
+#include "dataplane/api/guard_table.h"
 #include "dataplane/table/meters.h"
 #include "dataplane/table/next_hops.h"
 #include "dataplane/table/own_addresses.h"

@@ -45,7 +45,7 @@ _relayctl() {
 		[[ $previous != site ]] || options='tolerate withdraw'
 		;;
 	guard)
-		[[ $previous != guard ]] || options='block allow remove'
+		[[ $previous != guard ]] || options='block allow remove users'
 		;;
 	token)
 		case $previous in

@@ -118,6 +118,7 @@ for descriptor in "/proc/$CONTROL/fd"/*; do
 	/*/control.log | socket:* | pipe:* | anon_inode:* | /dev/*) ;;
 	*/run/external) [ -z "$(tr -d "\\0" <"$descriptor")" ] || fail "external holds something without a host name" ;;
 	*/run/pushes | /memfd:pushes*) [ ! -s "$descriptor" ] || fail "pushes holds something without [push]" ;;
+	*/guard.rules | */guard.users) [ ! -s "$descriptor" ] || fail "a journal holds something without a block" ;;
 	*) fail "open: $(readlink "$descriptor")" ;;
 	esac
 done

@@ -6,7 +6,7 @@
 #include "tests/unit/fixtures/native_world.h"
 
 #include "dataplane/stage/pass.h"
-#include "dataplane/table/guard_table.h"
+#include "dataplane/api/guard_table.h"
 #include "dataplane/table/meters.h"
 
 #include <zlib.h>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// See guard_filter.h. Main lcore.
-#include "dataplane/table/guard_filter.h"
+// See guard_filter.h.
+#include "dataplane/api/guard_filter.h"
 
 static bool is_wide(const struct net_prefix *prefix)
 {

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The table of guard_rules.h. Prefixes nest or are disjoint, so a walk over them in the order of
+// See guard_table.h. Prefixes nest or are disjoint, so a walk over them in the order of
 // their first addresses (the shorter first) with a stack of those that are open cuts the address
 // space into ranges in one pass: each prefix begins one, and the end of a prefix begins another
 // with the rule of the prefix around it. A range is known by its first address; the last one that
 // begins at or below an address is the one that holds it. With n rules there are at most 2n + 1
-// ranges: 4096 rules are 13 comparisons. Create and free: main lcore; the rest: any.
-#include "dataplane/table/guard_table.h"
+// ranges: 4096 rules are 13 comparisons.
+#include "dataplane/api/guard_table.h"
 
 #include <stdlib.h>
 #include <string.h>

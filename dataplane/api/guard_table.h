@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The read-only lookup table that guard_rules.h builds from the block rules.
+// The read-only lookup table of the block rules. The workers, relay-front and relay-services all
+// judge an address by it.
 #pragma once
 
 #include "dataplane/api/messages.h"
-#include "dataplane/table/guard_filter.h"
+#include "dataplane/api/guard_filter.h"
 
 #include <stddef.h>
 
