@@ -173,8 +173,6 @@ static void fill_gauges(const struct status_desk *desk, const struct api_gauges 
 		desk->context->hello.program_version);
 	status->dataplane_uptime_ms = gauges->uptime_ms;
 	status->allocations = gauges->allocations;
-	status->allocations_max =
-		(uint64_t)desk->context->hello.workers * desk->context->hello.allocations_max;
 	status->to_peer_packets = gauges->relayed_to_peer_packets;
 	status->to_peer_bytes = gauges->relayed_to_peer_bytes;
 	status->to_client_packets = gauges->relayed_to_client_packets;

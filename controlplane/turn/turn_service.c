@@ -353,8 +353,9 @@ static void status(const void *self, const struct api_gauges *gauges, struct adm
 {
 	const struct turn_service *turn = self;
 	struct turn_usage usage;
-	(void)gauges;
 	turn_core_usage(turn->core, &usage);
+	if (gauges)
+		out->allocations_max = turn_capacity_of(turn, &usage).allocations;
 	out->relay_ports_free = usage.ports_free;
 	out->relay_ports_total = usage.ports_total;
 	out->relay_ports_ipv4 = 1 + (uint32_t)usage.family_free[0];
@@ -372,21 +373,29 @@ static void health(const void *self, struct service_health *out)
 {
 	const struct turn_service *turn = self;
 	const struct config *config = turn->context->config;
-	const struct api_hello_answer *hello = &turn->context->hello;
 	struct turn_usage usage;
 	if (!config->turn.enabled)
 		return;
 	turn_core_usage(turn->core, &usage);
+	const struct turn_capacity capacity = turn_capacity_of(turn, &usage);
 	if (!turn->counted)
 		out->calls = "the live allocations are still being counted";
 	else if (config->turn.auth & CONFIG_AUTH_REST && !has_secret(config))
 		out->calls = "no secret-file of [turn] is usable";
-	else if (config->turn.total_quota && usage.allocations >= config->turn.total_quota)
-		out->full = "the relay is full: [turn] total-quota";
-	else if (usage.family_free[config_default_family(config) == NET_IPV6] == 0)
-		out->full = "the relay is full: [address] relay-ports";
-	else if (usage.allocations >= (uint64_t)hello->workers * hello->allocations_max)
-		out->full = "the relay is full: [dataplane] allocations";
+	else if (usage.allocations >= capacity.allocations)
+		out->full = capacity.full;
+}
+
+// Names the limit before the alert fires.
+static void lines(const void *self, struct admin_reply *reply)
+{
+	const struct turn_service *turn = self;
+	struct turn_usage usage;
+	turn_core_usage(turn->core, &usage);
+	const struct turn_capacity capacity = turn_capacity_of(turn, &usage);
+	if (turn->counted && usage.allocations > capacity.allocations / 2)
+		admin_reply_line(
+			reply, "capacity", "limited by %s", capacity.full + strlen(TURN_FULL));
 }
 
 static void warn(const void *self, struct warnings *warnings)
@@ -428,6 +437,8 @@ const struct service turn_service = {
 	.verbs = verbs,
 	.counters = counters,
 	.status = status,
+	.before_status = turn_capacity_look,
+	.lines = lines,
 	.warn = warn,
 	.health = health,
 };

@@ -19,6 +19,11 @@ struct turn_service {
 	bool reading_tenants; // API_TENANTS is in flight
 	uint64_t tenants_due_ms;
 	uint64_t resyncs;
+	struct turn_tables {
+		uint64_t allocations;
+		uint64_t receivers;  // workers that clients by UDP reach; 0: not known
+		uint64_t least_free; // allocations that the fullest of them can still take
+	} tables, tables_coming;
 	struct saved_lines blocks;
 	unsigned blocked_allocations; // that have yet to end
 };
@@ -41,6 +46,20 @@ void turn_bandwidth_table(
 
 // Takes a snapshot of the dataplane's allocations, after the running one if there is one.
 void turn_service_snapshot(struct turn_service *turn);
+
+// ---- turn_capacity.c ----
+
+#define TURN_FULL "the relay is full: "
+
+struct turn_capacity {
+	uint64_t allocations;
+	const char *full; // TURN_FULL and the key that sets this limit
+};
+
+// Asks the dataplane how full its workers' tables are.
+void turn_capacity_look(void *self);
+struct turn_capacity turn_capacity_of(
+	const struct turn_service *turn, const struct turn_usage *usage);
 
 // ---- turn_blocks.c ----
 

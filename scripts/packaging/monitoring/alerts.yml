@@ -1,22 +1,30 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # Alerts for Prometheus: name this file in rule_files. They expect a job named blindrelay.
+# A drain silences the critical alerts that it causes, also for a restart of up to 15 minutes.
 groups:
   - name: blindrelay
     rules:
       - alert: BlindrelayDown
-        expr: up{job="blindrelay"} == 0
+        expr: up{job="blindrelay"} == 0 unless on (instance) last_over_time(blindrelay_draining[15m]) == 1
         for: 2m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }}: relay-front does not answer"
           description: "systemctl status relay-front; without it there are no metrics, and no clients by TCP and TLS."
       - alert: BlindrelayNotReady
-        expr: blindrelay_healthy == 0
+        expr: blindrelay_healthy == 0 unless on (instance) last_over_time(blindrelay_draining[15m]) == 1
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }}: the relay does not serve its clients"
           description: "The page /ready has the reason, and relayctl status the command that mends it."
+      - alert: BlindrelayStillDraining
+        expr: blindrelay_draining == 1
+        for: 2h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: the relay has been draining for two hours"
+          description: "Finish the maintenance, or run relayctl undrain."
       - alert: BlindrelayDataplaneRestarted
         expr: increase(blindrelay_dataplane_restarts_total[15m]) > 0
         labels: {severity: warning}
@@ -42,7 +50,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: {{ $value | humanizePercentage }} of the allocations are in use"
-          description: "Raise [dataplane] allocations and mappings, or add a relay."
+          description: "relayctl status names the limit: raise it, or add a relay."
       - alert: BlindrelayLimitReached
         expr: increase(blindrelay_limit_refusals_total[5m]) > 0
         for: 10m
@@ -65,7 +73,7 @@ groups:
           summary: "{{ $labels.instance }}: the certificate for {{ $labels.name }} ends in {{ $value | humanizeDuration }}"
           description: "Renew it. If the files are new already, relayctl status says why they are not in use."
       - alert: BlindrelayNobodyGetsIn
-        expr: sum by (instance) (increase(blindrelay_credentials_refused_total[15m])) > 20 and on (instance) increase(blindrelay_requests_total{method="allocate",code="ok"}[15m]) == 0
+        expr: sum by (instance) (increase(blindrelay_credentials_refused_total[15m])) > 20 and on (instance) increase(blindrelay_requests_total{method="allocate",code="ok"}[15m]) == 0 unless on (instance) max_over_time(blindrelay_draining[15m]) == 1
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }}: all credentials are refused"

@@ -119,7 +119,6 @@ def _():
     text = ask("/metrics")[1]
     wanted = set(re.findall(r"blindrelay_[a-z_]+", "".join(file.read_text() for file in monitoring.glob("*.*[ln]"))))
     expect("series that do not exist", [name for name in sorted(wanted) if not re.search(rf"^{name}[ {{]", text, re.M)], [])
-    expect("alerts", (monitoring / "alerts.yml").read_text().count("- alert: "), 10)
     folder = pathlib.Path(lab.LAB_DIR, "prometheus")
     folder.mkdir()
     (folder / "prometheus.yml").write_text(json.dumps({
@@ -142,7 +141,7 @@ def _():
         --web.listen-address=127.0.0.1:9090 --log.level=warn""")
     wait_for(lambda: value('up{job="blindrelay"}') == "1", 20, "Prometheus to read the relay")
     expect("healthy", value("blindrelay_healthy"), "1")
-    expect("rules", len(query("rules")["groups"][0]["rules"]), 10)
+    expect("rules", len(query("rules")["groups"][0]["rules"]), (monitoring / "alerts.yml").read_text().count("- alert: "))
     lab.shell("lab_stop prometheus")
 
 
@@ -165,20 +164,51 @@ MINUTES = {
 }
 
 
-@check("each alert fires for a relay with every trouble, and none for one without")
-def _():
-    rules = lab.ROOT / "scripts/packaging/monitoring/alerts.yml"
-    series = [{"series": name % f'instance="{instance}"', "values": values[number]}
-              for name, values in MINUTES.items() for number, instance in enumerate(("bad", "good"))]
-    wanted = [{"labels": f'{{alertname="{name}",instance="bad"}}', "value": 1}
-              for name in re.findall("alert: (.*)", rules.read_text())]
+RULES = lab.ROOT / "scripts/packaging/monitoring/alerts.yml"
+
+
+def promtool_test(inputs, expression, results, interval="1m"):
+    """inputs: {series: values}; results: {time: {labels: value}}"""
     path = pathlib.Path(lab.LAB_DIR, "alerts.json")
-    path.write_text(json.dumps({"rule_files": [str(rules)], "evaluation_interval": "1m", "tests": [{
-        "interval": "1m", "input_series": series, "promql_expr_test": [{
-            "expr": 'count by (alertname, instance) (ALERTS{alertstate="firing"})',
-            "eval_time": "30m", "exp_samples": wanted}]}]}))
+    path.write_text(json.dumps({"rule_files": [str(RULES)], "evaluation_interval": interval, "tests": [{
+        "interval": interval, "input_series": [{"series": name, "values": values} for name, values in inputs.items()],
+        "promql_expr_test": [
+            {"expr": expression, "eval_time": time, "exp_samples": [{"labels": key, "value": found[key]} for key in found]}
+            for time, found in results.items()]}]}))
     result = subprocess.run(["promtool", "test", "rules", path], text=True, capture_output=True, check=False)
     assert result.returncode == 0, result.stdout + result.stderr
+
+
+def expect_alerts(inputs, fired):
+    """fired: {time: all alerts that have fired until then}"""
+    promtool_test(inputs, 'group by (alertname, instance) (max_over_time(ALERTS{alertstate="firing"}[1d]))', {
+        time: {f'{{alertname="{name}",instance="bad"}}': 1 for name in names} for time, names in fired.items()})
+
+
+@check("each alert of the file fires for a relay with every trouble, and none for one without")
+def _():
+    inputs = {name % f'instance="{instance}"': values[number]
+              for name, values in MINUTES.items() for number, instance in enumerate(("bad", "good"))}
+    inputs['blindrelay_draining{instance="bad"}'] = "0x40 1x130"
+    expect_alerts(inputs, {"170m": re.findall("- alert: (.*)", RULES.read_text())})
+
+
+@check("a drain and a reboot fire no alert, unless the relay stays away")
+def _():
+    expect_alerts({
+        'up{job="blindrelay",instance="bad"}': "1x40 0x30",
+        'blindrelay_draining{instance="bad"}': "0x4 1x35 stale",
+        'blindrelay_healthy{instance="bad"}': "1x4 0x35 stale",
+        'blindrelay_credentials_refused_total{instance="bad"}': "0+5x40 stale",
+        'blindrelay_requests_total{method="allocate",code="ok",instance="bad"}': "0+9x4 36x35 stale",
+    }, {"54m": [], "60m": ["BlindrelayDown"]})
+
+
+@check("the manual's bill covers 30 days, and is empty if Prometheus has fewer")
+def _():
+    query = re.search(r"(?s)    (sum by \(tenant\).*?)\n\n", (lab.ROOT / "docs/tenants.md").read_text())[1]
+    inputs = {'up{job="blindrelay"}': "1x40", 'blindrelay_tenant_relayed_bytes_total{tenant="acme"}': "0+1000x40"}
+    promtool_test(inputs, f"round({query})", {"15d": {}, "35d": {'{tenant="acme"}': 30000}}, "1d")
 
 
 @check("after a crash of the dataplane, the metrics count it and the mappings that came back, and the relay is ready again")

@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// How many allocations the relay can hold: the lowest of its limits. A client cannot choose its
+// worker, so only workers that receive packets count, and the fullest of them decides.
+#include "controlplane/turn/turn_service.h"
+
+#include "controlplane/link/dataplane_link.h"
+
+#include <string.h>
+#include <sys/param.h>
+
+static uint64_t free_places(const struct api_worker *worker, uint64_t mappings)
+{
+	const uint64_t used = MIN(MAX(worker->permissions, worker->channels), mappings);
+	uint64_t by_mappings = mappings - used;
+	// From half of the table on, the average is a fair guess for the next allocations.
+	if (used > mappings / 2)
+		by_mappings = by_mappings * worker->allocations / used;
+	return MIN(worker->allocations_max - MIN(worker->allocations, worker->allocations_max),
+		by_mappings);
+}
+
+static void take_worker(void *context, const struct dataplane_answer *answer)
+{
+	struct turn_service *turn = context;
+	struct turn_tables *sum = &turn->tables_coming;
+	const struct config *config = turn->context->config;
+	struct api_worker worker;
+	if (answer->last) {
+		turn->tables = answer->result == 0 ? *sum : (struct turn_tables){0};
+		*sum = (struct turn_tables){0};
+		return;
+	}
+	memcpy(&worker, answer->payload, sizeof(worker));
+	sum->allocations += worker.allocations;
+	if (worker.queues == 0 && config->dataplane.ports[0].type != CONFIG_PORT_SOCKET)
+		return;
+	const uint64_t places = free_places(&worker, config->dataplane.mappings);
+	if (sum->receivers++ == 0 || places < sum->least_free)
+		sum->least_free = places;
+}
+
+void turn_capacity_look(void *self)
+{
+	struct turn_service *turn = self;
+	dataplane_link_request(turn->context->link, API_WORKERS, NULL, 0, take_worker, turn);
+}
+
+struct turn_capacity turn_capacity_of(
+	const struct turn_service *turn, const struct turn_usage *usage)
+{
+	const struct config *config = turn->context->config;
+	const struct api_hello_answer *hello = &turn->context->hello;
+	const struct turn_tables *tables = &turn->tables;
+	const uint64_t ports =
+		usage->allocations + usage->family_free[config_default_family(config) == NET_IPV6];
+	struct turn_capacity lowest = {
+		tables->receivers ? tables->allocations + tables->receivers * tables->least_free
+				  : (uint64_t)hello->workers * hello->allocations_max,
+		TURN_FULL "[dataplane] allocations and mappings"};
+	if (ports <= lowest.allocations)
+		lowest = (struct turn_capacity){ports, TURN_FULL "[address] relay-ports"};
+	if (config->turn.total_quota && config->turn.total_quota <= lowest.allocations)
+		lowest = (struct turn_capacity){
+			config->turn.total_quota, TURN_FULL "[turn] total-quota"};
+	return lowest;
+}
