@@ -4,7 +4,6 @@
 #include "controlplane/machine/proposal.h"
 
 #include "controlplane/machine/checks.h"
-#include "controlplane/machine/sockets.h"
 #include "lib/crypto/cpu.h"
 #include "lib/host/architecture.h"
 #include "lib/net/address_text.h"
@@ -26,7 +25,6 @@ enum {
 	LISTEN_MAX = 2,        // of a family: two switch NAT behaviour discovery on
 	// Each family may also have one private address behind 1:1 NAT.
 	CHOSEN_MAX = 2 * (LISTEN_MAX + 1),
-	RELAY_FIRST = 49152,
 	RELAY_LAST = 65535,
 	CONTAINERS_END = 61000,
 	LARGE_MEMORY_MIB = 49152, // more workers need it: buffers may take 850 MiB each
@@ -45,8 +43,10 @@ struct chosen_port {
 
 struct choice {
 	enum machine_rights rights;
-	bool loopback; // the wish names that interface
-	bool sockets;  // one socket port serves all chosen interfaces
+	bool keeps_type;  // the operator has chosen a slower port type
+	unsigned workers; // that the operator has chosen, or 0
+	bool loopback;    // the wish names that interface
+	bool sockets;     // one socket port serves all chosen interfaces
 	struct chosen_port ports[CONFIG_PORTS_MAX];
 	unsigned port_count;
 	const struct machine_address *listen[CHOSEN_MAX];
@@ -228,9 +228,11 @@ static void choose(
 	memset(choice, 0, sizeof(*choice));
 	const struct machine_interface *only =
 		wish->interface_count == 1 ? machine_find(machine, wish->interfaces[0]) : NULL;
-	choice->rights = machine->rights;
+	choice->rights = MAX(machine->rights, wish->fastest);
+	choice->keeps_type = wish->fastest != MACHINE_MAY_XDP;
+	choice->workers = wish->workers;
 	choice->loopback = only && only->facts.hardware == ARPHRD_LOOPBACK;
-	choice->sockets = choice->loopback || machine->rights == MACHINE_MAY_SOCKET;
+	choice->sockets = choice->loopback || choice->rights == MACHINE_MAY_SOCKET;
 	choice->threads_max = most_threads(machine, wish);
 	choose_ports(machine, wish, choice);
 	choose_listen(machine, wish, choice);
@@ -266,7 +268,7 @@ const char *proposal_lacks_rights(const struct machine *machine, const struct pr
 {
 	struct choice choice;
 	choose(machine, wish, &choice);
-	if (choice.loopback || choice.rights == MACHINE_MAY_XDP)
+	if (choice.loopback || choice.keeps_type || choice.rights == MACHINE_MAY_XDP)
 		return NULL;
 	return "af_xdp would be faster, but is not permitted: run setup and the relay as root, and "
 	       "give a container NET_ADMIN, NET_RAW, BPF, PERFMON, SYS_ADMIN and IPC_LOCK";
@@ -287,7 +289,7 @@ __attribute__((format(printf, 2, 3))) static void because(FILE *out, const char 
 static void write_ports(const struct choice *choice, bool cards, FILE *out)
 {
 	if (choice->sockets) {
-		because(out, "Ordinary UDP sockets, which need no privileges.");
+		because(out, PROPOSAL_SOCKETS);
 		fputs("port = socket\n", out);
 		return;
 	}
@@ -322,9 +324,11 @@ static void write_ports(const struct choice *choice, bool cards, FILE *out)
 				"only the relay's UDP packets bypass the kernel.",
 				facts->name, driver[0] ? driver : "unknown driver",
 				ways[choice->ports[i].interface->xdp]);
+		else if (choice->keeps_type)
+			because(out, "%s leads to the clients. The port type is your choice.",
+				facts->name);
 		else
-			because(out, "%s leads to the clients. AF_XDP would be faster, but: %s.",
-				facts->name,
+			because(out, "%s" PROPOSAL_NO_XDP "%s.", facts->name,
 				choice->rights == MACHINE_MAY_XDP ? verdict.text
 								  : "capabilities are missing");
 		fprintf(out, "port = %s:%s\n", xdp ? "af_xdp" : "af_packet", facts->name);
@@ -368,6 +372,8 @@ static unsigned count_workers(const struct machine *machine, const struct choice
 {
 	unsigned queues = 1, cpus = machine->cpus > 1 ? machine->cpus - 1 : 1;
 	bool whole = false;
+	if (choice->workers)
+		return choice->workers;
 	if (choice->loopback)
 		return 1;
 	// If a fifth of the clients use TLS, the front needs about as much time as the workers.
@@ -418,7 +424,7 @@ static int write_workers(const struct machine *machine, const struct choice *cho
 {
 	unsigned workers = count_workers(machine, choice);
 	int node = 0;
-	char cores[(WORKERS_MAX + 1) * sizeof("1023,")];
+	char cores[CPU_SETSIZE * sizeof("1023,")];
 	because(out,
 		"This machine has %u CPU%s. The number of workers is also limited by the ports' "
 		"queues.",
@@ -555,60 +561,32 @@ static void write_listen(const struct machine *machine, const struct proposal_wi
 	}
 }
 
-// Writes the longest part of the usual range that no program of this machine has a socket in.
-// Containers pick ports below CONTAINERS_END, and the kernel's NAT keeps them if it can.
+// Containers pick ports below CONTAINERS_END, and the kernel's NAT keeps them if it can. Sockets of
+// other programs come and go, so the relay avoids their ports while it runs.
 static void write_relay_ports(const struct machine *machine, FILE *out)
 {
-	static const unsigned last = RELAY_LAST;
-	const unsigned lowest = machine->masquerades ? CONTAINERS_END : RELAY_FIRST;
-	unsigned first = lowest, best_first = lowest, best_count = 0;
-	uint16_t taken = 0;
-	for (unsigned port = lowest; port <= last + 1; port++) {
-		bool free = port <= last;
-		for (size_t i = 0; free && i < machine->socket_count; i++)
-			free = machine->sockets[i].port != port;
-		if (free)
-			continue;
-		if (port - first > best_count) {
-			best_first = first;
-			best_count = port - first;
-		}
-		if (port <= last)
-			taken = (uint16_t)port;
-		first = port + 1;
-	}
-	if (machine->masquerades)
-		because(out, "Containers behind this machine's NAT use the ports below this range "
-			     "of relayed ports. A wider range allows more calls, but replies to a "
-			     "container are lost if a call uses the same port.");
-	if (taken)
-		because(out, "Another program on this machine uses UDP port %u.", taken);
-	if (taken || machine->masquerades)
-		fprintf(out, "relay-ports = %u-%u\n", best_first, best_first + best_count - 1);
+	if (!machine->masquerades)
+		return;
+	because(out, "Containers behind this machine's NAT use the ports below this range "
+		     "of relayed ports. A wider range allows more calls, but replies to a "
+		     "container are lost if a call uses the same port.");
+	fprintf(out, "relay-ports = %u-%u\n", CONTAINERS_END, RELAY_LAST);
 }
 
-// The relayed ports of a kept file may be other than the proposed ones.
-static void write_unallocated(const struct machine *machine, const struct proposal_wish *wish,
-	const struct choice *choice, FILE *out)
+bool proposal_is_reason(const char *comment, size_t length)
 {
-	const struct config *kept = wish->kept;
-	struct net_address listen[CHOSEN_MAX];
-	if (!kept || !wish->keeps_ports)
-		return;
-	for (unsigned i = 0; i < choice->listen_count; i++)
-		listen[i] = choice->listen[i]->address;
-	for (size_t i = 0; i < machine->socket_count; i++) {
-		const unsigned port = machine->sockets[i].port;
-		if (port < kept->address.relay_first || port > kept->address.relay_last ||
-			!sockets_meet(&machine->sockets[i], listen, choice->listen_count))
-			continue;
-		because(out,
-			"Another program on this machine uses UDP port %u, which is in the range "
-			"of relayed ports.",
-			port);
-		fputs("unallocated = kernel\n", out);
-		return;
-	}
+	static const char *const marks[] = {PROPOSAL_SOCKETS, PROPOSAL_NO_XDP,
+		" leads to the clients. The ", "The relay does not take over the whole NIC ",
+		"The number of workers is also limited by", "is attached: one for the main thread",
+		"The relay cannot connect to other relays: ",
+		" packet buffers and the tables take ",
+		", and the public address that clients on the",
+		"Only programs on this machine reach this address.",
+		" is private: only clients of this network", "# A public address of "};
+	for (size_t i = 0; i < sizeof(marks) / sizeof(*marks); i++)
+		if (memmem(comment, length, marks[i], strlen(marks[i])))
+			return true;
+	return false;
 }
 
 int proposal_write(const struct machine *machine, const struct proposal_wish *wish, FILE *out,
@@ -657,7 +635,6 @@ int proposal_write(const struct machine *machine, const struct proposal_wish *wi
 		return 0;
 	write_relay_ports(machine, out);
 	fputs("\n[guard]\n", out);
-	write_unallocated(machine, wish, &choice, out);
 	because(out, "The relay receives its packets before the machine's firewall sees them: "
 		     "nftables, ufw and fail2ban do not block them.");
 	because(out,

@@ -10,14 +10,19 @@
 
 enum { PROPOSAL_ERROR_SIZE = 512 };
 
+// Reasons for a slower port type, by which a later run tells that the operator did not choose it.
+#define PROPOSAL_SOCKETS "Ordinary UDP sockets, which need no privileges."
+#define PROPOSAL_NO_XDP  " leads to the clients. AF_XDP would be faster, but: "
+
 struct proposal_wish {
 	const struct config *kept; // its tables have to fit into the memory; NULL: the defaults
-	bool keeps_ports;          // its relay-ports stay
 	bool keeps_threads;        // its [front] threads stay
 	const char *const
 		*interfaces; // to serve on; those that lead to the Internet if there are none
 	size_t interface_count;
-	bool cards; // DPDK takes over each NIC that it can drive
+	enum machine_rights fastest; // limits the port type
+	unsigned workers;            // 0: as many as fit
+	bool cards;                  // DPDK takes over each NIC that it can drive
 	// What the Internet sees in place of the private addresses, of each family: an address, a
 	// host name, or empty.
 	char external[2][CONFIG_HOST_SIZE];
@@ -35,6 +40,9 @@ enum proposal_lack proposal_lacks_external(
 
 // Returns what more privileges would bring, or NULL if they would not change the proposal.
 const char *proposal_lacks_rights(const struct machine *machine, const struct proposal_wish *wish);
+
+// Tells if a comment has a reason that proposal_write gives for a port, an address or a size.
+bool proposal_is_reason(const char *comment, size_t length);
 
 // Writes the configuration. Returns 0, or -errno and one line in error; -ENODEV: the relay cannot
 // serve here.

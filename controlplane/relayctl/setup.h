@@ -16,10 +16,13 @@ struct setup {
 	struct proposal_wish wish;
 	bool declined[2]; // of each family: there are no clients on the Internet
 	struct coturn_addresses named;
-	bool by_users; // coturn has no secret, so there is no application server
-	bool replaces; // a file is there
-	bool served;   // it was complete: it has an address
-	bool personal; // an ordinary user writes a file for a relay without systemd
+	bool by_users;       // coturn has no secret, so there is no application server
+	bool replaces;       // a file is there
+	bool served;         // it was complete: it has an address
+	bool personal;       // an ordinary user writes a file for a relay without systemd
+	struct draft before; // the valid lines of that file
+	struct config *old;  // what they say; NULL without a file
+	const char *interfaces[CONFIG_PORTS_MAX]; // of its ports
 	struct draft kept;
 	struct draft refused; // lines of the old file with a mistake, as comments
 	struct warnings warnings;
@@ -30,13 +33,17 @@ struct setup {
 
 // Each returns an exit code, and has complained unless that is RELAYCTL_OK.
 
-// Keeps the lines of the file that is replaced, but for those about the machine.
+// Keeps the lines of the file that is replaced.
 int relayctl_setup_keep(struct setup *setup);
 // Keeps the lines that serve clients as coturn's file does.
 int relayctl_setup_import(struct setup *setup, const char *file);
 // Makes setup->text.
 int relayctl_setup_compose(struct setup *setup);
 
+// Removes the kept lines about the machine that the proposal is to replace.
+void relayctl_setup_fit(struct setup *setup);
+// Returns a new array with a text for each removed or added line. It holds no secret.
+json_t *relayctl_setup_changes(const struct setup *setup);
 // Names the clients of coturn that the finished configuration does not serve.
 void relayctl_setup_compare(struct setup *setup, const struct config *config);
 // Tells of `config import` if this machine has a file of coturn that lets somebody in.

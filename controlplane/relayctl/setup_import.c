@@ -172,9 +172,37 @@ static void find_pem(
 	}
 }
 
+// Replaces the keys that coturn's file decides, also by its defaults. All other keys stay.
+static void replace_lines(struct setup *setup, struct draft *lines)
+{
+	static const char *const replaced[][16] = {
+		{"address", "port", "alternate-port", "stun-ports", "relay-ports"},
+		{"turn", "enabled", "realm", "auth", "secret", "user", "channels", "max-lifetime",
+			"quota", "prefix-quota", "total-quota", "allocation-bandwidth", "bandwidth",
+			"default-family", "alternate-server"},
+		{"peers", "allow", "deny"},
+		{"front", "enabled", "port", "listen", "proxy", "min-tls-version", "certificate"},
+	};
+	struct draft *kept = &setup->kept;
+
+	for (size_t i = 0; i < sizeof(replaced) / sizeof(*replaced); i++)
+		for (const char *const *key = replaced[i] + 1; *key != NULL; key++)
+			draft_remove(kept, replaced[i][0], *key);
+	// With these two keys, the relay checks no credentials.
+	if ((draft_has(lines, "turn", "auth") || draft_has(lines, "turn", "enabled")) &&
+		(draft_has(kept, "turn", "tenant") || draft_has(kept, "turn", "secret-file"))) {
+		status_warn(&setup->warnings, COTURN_UNSERVED
+			"clients of [turn] tenant and secret-file in the replaced file: copy those "
+			"lines from its .old copy, which the next import overwrites");
+		draft_remove(kept, "turn", "tenant");
+		draft_remove(kept, "turn", "secret-file");
+	}
+	draft_fill(kept, lines);
+	draft_take(kept, lines);
+}
+
 static int translate(struct import *import, const char *path)
 {
-	static const char *const replaced[] = {"address", "turn", "peers", "front"};
 	struct setup *setup = import->setup;
 	const struct coturn_file *file = &import->file;
 	struct draft lines = {0};
@@ -200,14 +228,7 @@ static int translate(struct import *import, const char *path)
 	const int rc = draft_sift(&lines, tell_refused, import, &config, error);
 	config_free(config);
 	coturn_unserved_features(file, &setup->warnings);
-	if (draft_has(&setup->kept, "turn", "tenant") ||
-		draft_has(&setup->kept, "turn", "secret-file"))
-		status_warn(&setup->warnings, COTURN_UNSERVED
-			"clients of [turn] tenant and secret-file in the replaced file: copy those "
-			"lines from its .old copy, which the next import overwrites");
-	for (size_t i = 0; i < sizeof(replaced) / sizeof(*replaced); i++)
-		draft_remove(&setup->kept, replaced[i], NULL);
-	draft_take(&setup->kept, &lines);
+	replace_lines(setup, &lines);
 	if (import->admits_more)
 		return relayctl_complain(
 			"config import: nothing was written, because the relay would admit more "

@@ -46,17 +46,13 @@ static void tell_refused(void *context, const struct draft_line *line, const cha
 		setup->refused.failed = true;
 		return;
 	}
-	draft_read(&setup->refused, comment, true);
+	draft_read(&setup->refused, comment);
 	relayctl_setup_wipe(comment);
 }
 
 int relayctl_setup_keep(struct setup *setup)
 {
-	static const char *const of_machine[][2] = {{"dataplane", "port"}, {"dataplane", "workers"},
-		{"dataplane", "cores"}, {"dataplane", "hugepages"}, {"dataplane", "memory"},
-		{"address", "listen"}, {"address", "external"}};
 	char error[CONFIG_ERROR_SIZE];
-	struct config *config = NULL;
 
 	setup->replaces = setup->options->replace && access(setup->file, F_OK) == 0;
 	if (!setup->replaces)
@@ -64,13 +60,17 @@ int relayctl_setup_keep(struct setup *setup)
 	char *text = relayctl_setup_read(setup->file, false);
 	if (text == NULL)
 		return RELAYCTL_FAILED;
-	draft_read(&setup->kept, text, false);
+	draft_read(&setup->kept, text);
+	draft_read(&setup->before, text);
 	relayctl_setup_wipe(text);
 	setup->served = draft_has(&setup->kept, "address", "listen");
-	for (size_t i = 0; i < sizeof(of_machine) / sizeof(*of_machine); i++)
-		draft_remove(&setup->kept, of_machine[i][0], of_machine[i][1]);
-	const int rc = draft_sift(&setup->kept, tell_refused, setup, &config, error);
-	config_free(config);
+	const int rc = draft_sift(&setup->kept, tell_refused, setup, &setup->old, error);
+	// A refused line has its own warning, and may hold a secret under any key.
+	for (size_t i = 0; i < setup->kept.count && i < setup->before.count; i++)
+		if (setup->kept.lines[i].text == NULL) {
+			setup->kept.lines[i].key = NULL;
+			draft_vacate(&setup->before.lines[i]);
+		}
 	if (rc == -E2BIG)
 		return relayctl_complain("setup: %s has more than %d mistakes and was left alone: "
 					 "move the file away to start with a new configuration",
@@ -157,25 +157,27 @@ static void make_secret(struct setup *setup)
 static void complete_auth(struct setup *setup, const struct config *kept)
 {
 	const bool users = kept->turn.user_count > 0, secrets = config_names_secret(kept);
+	struct draft lines = {0};
 	const unsigned others = kept->turn.auth & ~(unsigned)CONFIG_AUTH_STATIC;
 
 	if (kept->turn.auth & CONFIG_AUTH_STATIC && !users && others != 0) {
 		draft_remove(&setup->kept, "turn", "auth");
-		draft_add(&setup->kept, 0, "turn", "auth", NULL, "%s",
+		draft_add(&lines, 0, "turn", "auth", NULL, "%s",
 			others == CONFIG_AUTH_REST    ? "rest"
 			: others == CONFIG_AUTH_TOKEN ? "token"
 						      : "rest token");
 		status_warn(&setup->warnings, "\"static\" was removed from [turn] auth, because no "
 					      "\"user\" line is left");
 	} else if (kept->turn.auth == 0 && users) {
-		draft_add(
-			&setup->kept, 0, "turn", "auth", NULL, secrets ? "rest static" : "static");
+		draft_add(&lines, 0, "turn", "auth", NULL, secrets ? "rest static" : "static");
 	} else if (kept->turn.auth == 0) {
-		draft_add(&setup->kept, 0, "turn", "auth",
+		draft_add(&lines, 0, "turn", "auth",
 			"Time-limited credentials, which your application server derives from the "
 			"secret. For a test: relayctl credential NAME.",
 			"rest");
 	}
+	draft_fill(&setup->kept, &lines);
+	draft_take(&setup->kept, &lines);
 	if (!secrets && (kept->turn.auth == 0 ? !users : kept->turn.auth & CONFIG_AUTH_REST))
 		make_secret(setup);
 }
@@ -191,13 +193,12 @@ static int propose(struct setup *setup, const struct config *kept, struct draft 
 	if (stream == NULL)
 		return relayctl_complain("setup: %s", strerror(errno));
 	setup->wish.kept = kept;
-	setup->wish.keeps_ports = draft_has(&setup->kept, "address", "relay-ports");
 	setup->wish.keeps_threads = draft_has(&setup->kept, "front", "threads");
 	const int rc = proposal_write(&setup->machine, &setup->wish, stream, error);
 	setup->wish.kept = NULL;
 	out->failed = fclose(stream) == EOF;
 	if (!out->failed)
-		draft_read(out, text, true);
+		draft_read(out, text);
 	free(text);
 	return rc < 0 ? relayctl_complain("setup: %s", error) : RELAYCTL_OK;
 }
@@ -245,6 +246,9 @@ int relayctl_setup_compose(struct setup *setup)
 		code = propose(setup, kept, &proposal);
 	config_free(kept);
 	name_addresses(&setup->named, &proposal);
+	if (draft_has(&setup->kept, "address", "relay-ports"))
+		draft_remove(&proposal, "address", "relay-ports");
+	draft_fill(&setup->kept, &proposal);
 	FILE *out = code == RELAYCTL_OK ? open_memstream(&setup->text, &setup->length) : NULL;
 	if (out != NULL)
 		draft_write(&proposal, &setup->kept, out);

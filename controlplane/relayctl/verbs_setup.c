@@ -205,8 +205,13 @@ static int write_file(const struct setup *setup, const struct config *config)
 			rc == -EACCES
 				? ": run setup as root, or name a file of your own with --file"
 				: "");
-	if (!setup->options->json)
-		print_next_steps(setup, config);
+	if (setup->options->json)
+		return RELAYCTL_OK;
+	json_t *changes = relayctl_setup_changes(setup);
+	for (size_t i = 0; i < json_array_size(changes); i++)
+		puts(json_string_value(json_array_get(changes, i)));
+	json_decref(changes);
+	print_next_steps(setup, config);
 	return RELAYCTL_OK;
 }
 
@@ -232,6 +237,8 @@ static int answer_json(const struct setup *setup)
 	json_object_set_new(answer, "written", json_boolean(setup->options->write));
 	if (!setup->options->write)
 		json_object_set_new(answer, "configuration", json_string(setup->text));
+	if (setup->replaces)
+		json_object_set_new(answer, "changes", relayctl_setup_changes(setup));
 	json_object_set_new(answer, "warnings", warnings);
 	if (setup->left_out != NULL) {
 		json_object_set(answer, "left_out", setup->left_out);
@@ -352,6 +359,8 @@ static int propose(struct setup *setup, const char *coturn)
 		code = relayctl_setup_import(setup, coturn);
 	else if (code == RELAYCTL_OK)
 		relayctl_setup_offer_import(setup);
+	if (code == RELAYCTL_OK)
+		relayctl_setup_fit(setup);
 	if (code == RELAYCTL_OK && setup->options->external_count == 0)
 		code = ask_externals(setup);
 	if (code == RELAYCTL_OK)
@@ -383,6 +392,8 @@ static int run(const struct relayctl_options *options, const char *coturn)
 
 	json_decref(setup.left_out);
 	warnings_clear(&setup.warnings);
+	config_free(setup.old);
+	draft_free(&setup.before);
 	draft_free(&setup.kept);
 	draft_free(&setup.refused);
 	relayctl_setup_wipe(setup.text);

@@ -121,14 +121,27 @@ static void add_comment(struct reading *reading, const char *line, size_t length
 	reading->comment[reading->comment_length++] = '\n';
 }
 
-static void end_comment(struct reading *reading, bool all_comments)
+// Ends a section. The comments right above the next header stay pending, because they describe it.
+static void end_section(struct reading *reading, bool has_next)
 {
-	if (all_comments && reading->comment_length > 0)
+	char *text = reading->comment;
+	const size_t length = reading->comment_length;
+	size_t cut = length;
+
+	while (has_next && reading->header != NULL && cut > 0 &&
+		!(text[cut - 1] == '\n' && (cut == 1 || text[cut - 2] == '\n')))
+		cut--;
+	size_t end = cut;
+	while (end > 0 && text[end - 1] == '\n')
+		end--;
+	reading->comment_length = end + 1;
+	if (end > 0)
 		add_read(reading, NULL, 0);
-	reading->comment_length = 0;
+	reading->comment_length = length - cut;
+	memmove(text, text + cut, length - cut);
 }
 
-void draft_read(struct draft *draft, const char *text, bool all_comments)
+void draft_read(struct draft *draft, const char *text)
 {
 	const size_t size = strlen(text) + 2;
 	struct reading reading = {.draft = draft, .comment = calloc(size, 1)};
@@ -142,21 +155,19 @@ void draft_read(struct draft *draft, const char *text, bool all_comments)
 	for (struct config_lines lines = config_lines_begin(text, size - 2);
 		config_lines_next(&lines, &line, &length);) {
 		reading.number = lines.number;
-		if (length > 0 && (*line == '#' || *line == ';')) {
+		if (length == 0 || *line == '#' || *line == ';') {
 			add_comment(&reading, line, length);
-		} else if (length > 0 && *line != '[') {
+		} else if (*line != '[') {
 			add_read(&reading, line, length);
 		} else {
-			end_comment(&reading, all_comments);
-			if (length == 0)
-				continue;
+			end_section(&reading, true);
 			reading.section = section_of(line, length);
 			reading.header = line;
 			reading.header_length =
 				length < CONFIG_NAME_SIZE ? length : CONFIG_NAME_SIZE;
 		}
 	}
-	end_comment(&reading, all_comments);
+	end_section(&reading, false);
 	sodium_memzero(reading.comment, size);
 	free(reading.comment);
 }
@@ -200,20 +211,64 @@ static bool is_about(const struct draft_line *line, const char *section, const c
 bool draft_has(const struct draft *draft, const char *section, const char *key)
 {
 	for (size_t i = 0; i < draft->count; i++)
-		if (is_about(&draft->lines[i], section, key))
+		if (is_about(&draft->lines[i], section, key) &&
+			(key == NULL || draft->lines[i].text != NULL))
 			return true;
 	return false;
 }
 
+void draft_vacate(struct draft_line *line)
+{
+	wipe(line->text);
+	line->text = NULL;
+}
+
 void draft_remove(struct draft *draft, const char *section, const char *key)
 {
-	size_t kept = 0;
 	for (size_t i = 0; i < draft->count; i++)
 		if (is_about(&draft->lines[i], section, key))
-			line_free(&draft->lines[i]);
-		else
-			draft->lines[kept++] = draft->lines[i];
-	draft->count = kept;
+			draft_vacate(&draft->lines[i]);
+}
+
+// Finds the place behind the key's first unfilled vacancy, or else behind the line that was filled
+// in last. Returns 0 if the key has no vacancy.
+static size_t find_vacancy(const struct draft *draft, const struct draft_line *line)
+{
+	size_t place = 0;
+	for (size_t i = 0; line->key != NULL && line->text != NULL && i < draft->count; i++) {
+		const struct draft_line *old = &draft->lines[i];
+		if (!is_about(old, line->section, line->key))
+			continue;
+		if (old->text == NULL && (i + 1 == draft->count || !old[1].fills))
+			return i + 1;
+		if (old->fills)
+			place = i + 1;
+	}
+	return place;
+}
+
+void draft_fill(struct draft *draft, struct draft *from)
+{
+	size_t left = 0;
+	for (size_t i = 0; i < from->count; i++) {
+		struct draft_line line = from->lines[i];
+		const size_t place = find_vacancy(draft, &line);
+		if (place == 0) {
+			from->lines[left++] = line;
+			continue;
+		}
+		if (draft->lines[place - 1].text == NULL &&
+			strstr(draft->lines[place - 1].comment, line.comment) != NULL)
+			line.comment[0] = 0;
+		line.fills = true;
+		append(draft, &line);
+		if (draft->failed)
+			continue;
+		memmove(draft->lines + place + 1, draft->lines + place,
+			(draft->count - 1 - place) * sizeof(line));
+		draft->lines[place] = line;
+	}
+	from->count = left;
 }
 
 void draft_remove_at(struct draft *draft, size_t index)
@@ -235,15 +290,16 @@ static void write_for_parser(const struct draft *draft, unsigned *places, FILE *
 
 	for (size_t i = 0; i < draft->count; i++) {
 		const struct draft_line *line = &draft->lines[i];
-		if (line->text != NULL && line->header != NULL &&
-			strcmp(line->header, header) != 0) {
+		if (line->text == NULL)
+			continue;
+		if (line->header != NULL && strcmp(line->header, header) != 0) {
 			header = line->header;
 			fprintf(out, "%s\n", header);
 			next++;
 		}
 		for (; next < line->source; next++)
 			fputc('\n', out);
-		fprintf(out, "%s\n", line->text != NULL ? line->text : "");
+		fprintf(out, "%s\n", line->text);
 		places[i] = next++;
 	}
 }
@@ -264,8 +320,11 @@ static int judge(const struct draft *draft, struct config **out, size_t *index,
 			result = config_parse_incomplete(text, out, &number, error);
 	}
 	*index = 0;
-	while (result == -EINVAL && *index + 1 < draft->count && places[*index] < number)
-		++*index;
+	for (size_t i = 0;
+		result == -EINVAL && i < draft->count && places[*index] < (number ? number : 1);
+		i++)
+		if (places[i] != 0)
+			*index = i;
 	wipe(text);
 	free(places);
 	return result;
@@ -278,12 +337,12 @@ int draft_sift(struct draft *draft,
 	for (unsigned mistakes = 0;; mistakes++) {
 		size_t index;
 		const int result = judge(draft, out, &index, error);
-		if (result != -EINVAL || draft->count == 0)
+		if (result != -EINVAL || draft->count == 0 || draft->lines[index].text == NULL)
 			return result;
 		if (mistakes == DRAFT_MISTAKES_MAX)
 			return -E2BIG;
 		refused(context, &draft->lines[index], error);
-		draft_remove_at(draft, index);
+		draft_vacate(&draft->lines[index]);
 	}
 }
 
@@ -310,7 +369,11 @@ static void write_line(const struct draft_line *line, FILE *out)
 void draft_write(const struct draft *base, const struct draft *over, FILE *out)
 {
 	for (size_t i = 0; i < base->count && base->lines[i].section == NULL; i++)
-		write_line(&base->lines[i], out);
+		if (!is_replaced(&base->lines[i], over))
+			write_line(&base->lines[i], out);
+	for (size_t i = 0; i < over->count; i++)
+		if (over->lines[i].section == NULL)
+			write_line(&over->lines[i], out);
 	for (unsigned s = 0; s < config_sections(); s++) {
 		const char *section = config_section_at(s)->name;
 		if (draft_has(base, section, NULL) || draft_has(over, section, NULL))

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // A configuration as lines of text, for programs that write one out of several sources. A line
-// stays as it was typed, with the comments right above it. All text is wiped when it is freed.
+// stays as it was typed, with the comments above it. All text is wiped when it is freed.
 #pragma once
 
 #include "lib/config/config.h"
@@ -13,8 +13,9 @@ struct draft_line {
 	const char *section, *key; // as the manual spells them; NULL: there is no such one
 	char *header;              // "[section]", as it was typed; NULL: the line stands before any
 	char *comment;             // whole lines, or empty
-	char *text;                // NULL: the comment stands alone
+	char *text;                // NULL: only the comment; with a key, the line is a vacancy
 	unsigned source;           // number of the line that it comes from; 0: none
+	bool fills;                // draft_fill has put it here
 };
 
 struct draft {
@@ -23,9 +24,8 @@ struct draft {
 	bool failed; // memory ran out, and something is missing
 };
 
-// Appends the lines of a text in UTF-8. Comments that stand alone are dropped, unless
-// `all_comments` is set.
-void draft_read(struct draft *draft, const char *text, bool all_comments);
+// Appends the lines of a text in UTF-8.
+void draft_read(struct draft *draft, const char *text);
 
 // Appends "key = VALUE". comment: one line without its #, or NULL.
 void draft_add(struct draft *draft, unsigned source, const char *section, const char *key,
@@ -35,11 +35,15 @@ void draft_add(struct draft *draft, unsigned source, const char *section, const 
 void draft_take(struct draft *draft, struct draft *from);
 
 bool draft_has(const struct draft *draft, const char *section, const char *key);
-// Removes the lines of a key, or with NULL those of a whole section.
+// Removes a line's text. Its comment and its place stay.
+void draft_vacate(struct draft_line *line);
+// Moves each line of `from` whose key has a vacancy in `draft` to that place.
+void draft_fill(struct draft *draft, struct draft *from);
+// Vacates the lines of a key, or with NULL those of a whole section.
 void draft_remove(struct draft *draft, const char *section, const char *key);
 void draft_remove_at(struct draft *draft, size_t index);
 
-// Removes each line that the parser refuses, and calls `refused` with it and the parser's message.
+// Vacates each line that the parser refuses, and calls `refused` with it and the parser's message.
 // Keys may be missing. Returns 0 and what the other lines say in *out; -E2BIG and the last mistake
 // in error after DRAFT_MISTAKES_MAX of them; or -ENOMEM.
 int draft_sift(struct draft *draft,

@@ -42,7 +42,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 	DEMAND(text != NULL);
 	const bool good = config_parse_incomplete(text, &whole, &line, error) == 0;
-	draft_read(&draft, text, false);
+	draft_read(&draft, text);
 	const int result = draft_sift(&draft, refused, &mistakes, &sifted, error);
 	DEMAND((result == 0 || result == -E2BIG) && (!good || mistakes == 0));
 	if (result == 0)

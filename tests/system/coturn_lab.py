@@ -49,7 +49,8 @@ def replace_coturn():
     """Imports the last file, and starts the relay. Returns what the import has printed."""
     done = relayctl("config", "import", str(OLD), "--replace", "--file", str(NEW))
     expect(f"config import ({done.stderr})", done.returncode, 0)
-    NEW.write_text(re.sub("(?m)^workers = .*", "workers = 1", NEW.read_text()) + "[front]\nmetrics = no\n")
+    text = re.sub("(?m)^workers = .*", "workers = 1", NEW.read_text())
+    NEW.write_text(text if "\nmetrics = no" in text else text + "[front]\nmetrics = no\n")
     run("rm -f $LAB_DIR/run/*.sock; lab_dataplane_start; lab_controlplane_start; lab_wait 30 status lab_ctl status")
     if "relay-controlplane relay-front" in done.stdout:
         run('lab_spawn front relay "$LAB_BIN/relay-front" -r "$LAB_DIR/run"')

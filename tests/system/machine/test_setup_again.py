@@ -85,6 +85,72 @@ def _():
         expect("a second time", FILE.read_text(), text)
 
 
+CHOSEN = f"""# Managed by the voice team.
+
+[dataplane]
+# The driver hangs with XDP.
+port = af_packet:r0
+workers = 3
+
+#idle = poll
+
+# Ask the network team first.
+[address]
+# Ours.
+listen = {lab.RELAY4}
+listen = 11.0.0.77 home
+listen = 11.9.9.9 entrance
+[turn]
+auth = rest
+# Rotated in May.
+secret = first-0123456789abcdef
+tenant = acme secret=acme-0123456789abcdef
+[front]
+metrics = 127.0.0.1:9999
+# The end.
+"""
+
+
+def lost_by(*words):
+    """Returns the lines that a run removes. It has to print each changed setting, and a second run must change nothing."""
+    old = FILE.read_text().splitlines()
+    done = relayctl(*words, "--replace", "--file", str(FILE))
+    expect(f"{words} ({done.stderr})", (done.returncode, "0123456789abcdef" in done.stdout), (0, False))
+    new = FILE.read_text().splitlines()
+    for line in set(old) ^ set(new):
+        assert line[:1] in "#[" or f"] {'secret' if line.startswith('secret') else line}\n" in done.stdout, (line, done.stdout)
+    changes = json.loads(relayctl("-j", *words, "--replace", "--file", str(FILE)).stdout)["changes"]
+    expect("a second time", (changes, FILE.read_text().splitlines()), ([], new))
+    return [line for line in old if line not in new]
+
+
+@check("setup and import keep comments, the port type and a site's addresses, and print each change")
+def _():
+    lab.run_in("relay", "ip", "address", "add", "11.0.0.77/32", "dev", "r0")
+    for text in CHOSEN.replace("af_packet:r0", "socket"), CHOSEN:
+        write(text)
+        expect("setup", (lost_by("setup"), lost_by("setup", "r0")), ([], []))
+    write(CHOSEN)
+    theirs = FILE.with_name("turnserver.conf")
+    theirs.write_text(f"use-auth-secret\nstatic-auth-secret=other-0123456789abcdef\nlistening-ip={lab.RELAY4}\nno-tls\n")
+    expect("import", lost_by("config", "import", str(theirs)), ["secret = first-0123456789abcdef"])
+    assert "# Rotated in May.\nsecret = other" in FILE.read_text()
+    write(CHOSEN.replace(":r0", ":gone0").replace(f"{lab.RELAY4}\nlisten =", "10.0.0.5"))
+    expect("another machine", lost_by("setup"), ["port = af_packet:gone0", "workers = 3", "listen = 10.0.0.5 11.0.0.77 home"])
+    expect("in their place", [FILE.read_text().count(part) for part in ("af_packet:r0", "11.0.0.77", ".77 home")], [1, 1, 1])
+    lab.run_in("relay", "ip", "address", "del", "11.0.0.77/32", "dev", "r0")
+
+
+@check("a socket that is open during setup leaves no setting")
+def _():
+    for text in OLD, OLD.replace("relay-ports", "#"):
+        write(text)
+        before = understood()
+        with lab.udp("relay", lab.RELAY4, 50500):
+            again()
+        expect("the configuration", understood(), before)
+
+
 @check("a line with a mistake is named, and costs nothing else")
 def _():
     write(OLD)

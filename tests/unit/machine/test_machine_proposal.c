@@ -286,12 +286,8 @@ static void a_range_beside_other_servers(void **state)
 	machine_add_socket("0.0.0.0", 51820);
 	propose();
 	assert_no_warning();
-	assert_int_equal(config->address.relay_first, 51821);
+	assert_int_equal(config->address.relay_first, 49152);
 	assert_int_equal(config->address.relay_last, 65535);
-	machine_add_socket("0.0.0.0", 65535);
-	propose();
-	assert_int_equal(config->address.relay_first, 51821);
-	assert_int_equal(config->address.relay_last, 65534);
 }
 
 static void cpus_beside_the_card(void **state)
