@@ -27,6 +27,7 @@ static void print_lines(const void *core, FILE *out)
 	unsigned count;
 	const struct blocked_user *list = blocked_users_list(core, &count);
 	for (unsigned i = 0; i < count; i++)
+		// told: names that the operator has blocked
 		fprintf(out, "block %s:%s\n", list[i].tenant, list[i].user);
 }
 
@@ -104,9 +105,11 @@ void turn_blocks_table(void *self, const struct admin_request *request, struct a
 	admin_table_list(table, NULL, NULL, "No user or tenant is blocked.");
 	for (unsigned i = 0; i < count; i++) {
 		admin_table_row(table, NULL);
+		// told: only the kind of a block
 		admin_table_text(
 			table, "kind", "BLOCKED", "%s", list[i].user[0] ? "user" : "tenant");
 		admin_table_text(table, "tenant", "TENANT", "%s", list[i].tenant);
+		// told: names that the operator has blocked, to a privileged user
 		admin_table_text(table, "user", "USER", "%s", list[i].user);
 	}
 	admin_reply_end(reply, 0);

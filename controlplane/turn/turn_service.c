@@ -394,6 +394,7 @@ static void lines(const void *self, struct admin_reply *reply)
 	turn_core_usage(turn->core, &usage);
 	const struct turn_capacity capacity = turn_capacity_of(turn, &usage);
 	if (turn->counted && usage.allocations > capacity.allocations / 2)
+		// told: a key of the configuration
 		admin_reply_line(
 			reply, "capacity", "limited by %s", capacity.full + strlen(TURN_FULL));
 }
