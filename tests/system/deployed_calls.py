@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Calls through an installed relay while its dataplane is replaced: for packages, container, image and emulated NICs.
 
-    deployed_calls.py SCENARIO PID     runs at the client 11.0.0.2; PID is the first process of the relay 11.0.0.1
+    deployed_calls.py SCENARIO PID [COMMAND]   runs at the client 11.0.0.2; PID is the first process of the relay 11.0.0.1
 """
 import concurrent.futures
 import json
@@ -35,13 +35,13 @@ class Calls:
     """A call by channel and one by indication for each transport. `shell` runs a command on the relay, and returns its output.
     `where` is the lab's namespace of clients and peers; None: that of this process."""
 
-    def __init__(self, shell, relay, source, where=None, transports=("udp", "tcp", "tls")):
+    def __init__(self, shell, relay, source, where=None, transports=("udp", "tcp", "tls"), port=443):
         self.shell, self.where, self.calls = shell, where, []
         login = json.loads(shell("relayctl -j credential alice"))
         for transport in transports:
             for channel in True, False:
                 sock = lab.udp(where, source) if transport == "udp" else Stream(
-                    relay, 443, transport == "tls" or None, where=where, address=source)
+                    relay, port, transport == "tls" or None, where=where, address=source)
                 client = Client(sock, (relay, 3478), login["username"], login["credential"])
                 self.calls.append(DeployedCall(client, lab.udp(where, source), channel))
         self.go_on()
@@ -103,12 +103,12 @@ def systemd(calls):
     expect("restarts of the other daemons", restarts.split(), ["0"] * 3)
 
 
-def upgrade(calls):
+def upgrade(calls, install="apt-get -qq -y install --reinstall blindrelay blindrelay-services"):
     """Follows the manual. The calls by TCP and TLS stay with the old relay-front."""
     def daemons():
         return set(calls.shell("systemctl show -P MainPID relay-dataplane relay-controlplane relay-front relay-services").split())
     before = daemons()
-    calls.survive_command("an upgrade", """said=$(apt-get -qq -y install --reinstall blindrelay blindrelay-services)
+    calls.survive_command("an upgrade", f"""said=$({install})
         case $said in *'ends all calls'*) echo "$said" >&2; exit 1;; esac
         systemctl restart relay-dataplane""")
     expect("daemons that were not replaced", list(before & daemons()), [])
@@ -127,4 +127,4 @@ def inside(command):
 
 
 if __name__ == "__main__":
-    {"systemd": systemd, "upgrade": upgrade, "container": container}[sys.argv[1]](Calls(inside, "11.0.0.1", "11.0.0.2"))
+    {"systemd": systemd, "upgrade": upgrade, "container": container}[sys.argv[1]](Calls(inside, "11.0.0.1", "11.0.0.2"), *sys.argv[3:])
