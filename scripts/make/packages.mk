@@ -28,6 +28,12 @@ apt: package-dependencies ## a signed repository of them, into build/apt/: KEY=y
 deb13:
 	@[ -e "build/debian13/packages/blindrelay_$$(scripts/version)_amd64.deb" ] || MAKEFLAGS= scripts/debian13 make -s deb
 
+# The root's libraries go into the packages, so the root gets its security updates first.
+.PHONY: bundle
+bundle: package-dependencies deb13 ## a .deb and an .rpm with their own libraries, for other distributions, into build/bundle/
+	@scripts/debian13 sh -ec 'apt-get -qq update; DEBIAN_FRONTEND=noninteractive apt-get -qq upgrade >/dev/null'
+	@scripts/packaging/bundle
+
 .PHONY: container
 container: package-dependencies deb13 ## a container image, build/blindrelay-container.tar
 	@scripts/packaging/container-image
@@ -59,6 +65,15 @@ reproduce-image: image-dependencies deb13 ## the same for the disk image
 test-packages: package-dependencies test-dependencies programs ## install, upgrade and purge them on a new Debian 12 in a container: some minutes
 	@scripts/packaging/deb
 	@tests/packages/run
+
+.PHONY: test-bundle
+test-bundle: bundle test-dependencies programs
+	@tests/packages/bundle bullseye deb
+	@tests/packages/bundle bookworm rpm
+
+.PHONY: test-kubernetes
+test-kubernetes: container test-dependencies
+	@tests/packages/kubernetes
 
 .PHONY: test-container
 test-container: container test-dependencies programs ## run the container image behind a NAT, also by Docker and podman: many minutes

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""Installs the Helm chart, and calls through its pod. tests/packages/kubernetes makes the network, and starts this on the node."""
+"""Installs the Helm chart, and calls through its pod. tests/packages/kubernetes runs this on the node."""
 import json
 import os
 import signal
@@ -60,7 +60,7 @@ def _():
         calls = call(pod, "socket", 5349)
         expect("its rights", run(f"grep -E '^(Uid|CapBnd|NoNewPrivs)' /proc/{pod.pid}/status | cut -f 2").split(),
                ["65532", "0" * 16, "1"])
-        expect("writable folders and tokens", pod.inside("find /tmp /var/tmp /run /api/token -prune -writable 2>/dev/null; ls /api"), "")
+        expect("writable folders and tokens", pod.inside("find /tmp /var/tmp /run -prune -writable; ls /api"), "")
         calls.survive_command("kill -9", "kill -9 $old", "$(pgrep -x relay-dataplane)")
         os.kill(pod.pid, signal.SIGTERM)
         deadline = time.monotonic() + pod.spec["terminationGracePeriodSeconds"]

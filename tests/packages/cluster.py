@@ -88,7 +88,8 @@ class Pod:
         folder, files = pathlib.Path(tempfile.mkdtemp(dir=WORK)), {}
         folder.chmod(0o777)
         if source := volume.get("secret"):
-            files = {name: base64.b64decode(data).decode() for name, data in get(f"secret {source['secretName']}")["data"].items()}
+            secret = get(f"secret {source['secretName']}")
+            files = {name: base64.b64decode(data).decode() for name, data in secret["data"].items()}
         elif source := volume.get("projected"):
             token, authority = source["sources"]
             files = get(f"configmap {authority['configMap']['name']}")["data"]
@@ -105,10 +106,12 @@ class Pod:
         assert rights["capabilities"]["drop"] == ["ALL"]
         added = "".join(f",+{name.lower()}" for name in rights["capabilities"].get("add", []))
         fields = {"spec.nodeName": NODE}
-        variables = [one["name"] + "=" + (expand(one["value"]) if "value" in one else fields[one["valueFrom"]["fieldRef"]["fieldPath"]])
+        variables = [one["name"] + "=" + (expand(one["value"]) if "value" in one
+                                          else fields[one["valueFrom"]["fieldRef"]["fieldPath"]])
                      for one in container["env"]]
-        return ["setpriv", f"--reuid={rights['runAsUser']}", f"--regid={rights['runAsGroup']}", "--clear-groups", "--inh-caps=-all",
-                f"--bounding-set=-all{added}", *["--no-new-privs"] * (not rights.get("allowPrivilegeEscalation", True)),
+        return ["setpriv", f"--reuid={rights['runAsUser']}", f"--regid={rights['runAsGroup']}", "--clear-groups",
+                "--inh-caps=-all", f"--bounding-set=-all{added}",
+                *["--no-new-privs"] * (not rights.get("allowPrivilegeEscalation", True)),
                 "env", "-i", *self.image["env"], "KUBERNETES_SERVICE_HOST=127.0.0.1", "KUBERNETES_SERVICE_PORT=6443", *variables]
 
     def command(self, container):
@@ -130,7 +133,8 @@ class Pod:
         return subprocess.run(self.command(container), input="", text=True, capture_output=True, check=False)
 
     def inside(self, command):
-        return subprocess.check_output(["nsenter", "-t", str(self.pid), "-a", *self.confine(self.main), "sh", "-c", command], text=True)
+        return subprocess.check_output(["nsenter", "-t", str(self.pid), "-a", *self.confine(self.main), "sh", "-c", command],
+                                       text=True)
 
     def probe(self, kind):
         assert self.process.poll() is None, "the container has ended"

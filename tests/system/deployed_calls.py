@@ -127,4 +127,5 @@ def inside(command):
 
 
 if __name__ == "__main__":
-    {"systemd": systemd, "upgrade": upgrade, "container": container}[sys.argv[1]](Calls(inside, "11.0.0.1", "11.0.0.2"), *sys.argv[3:])
+    scenario = {"systemd": systemd, "upgrade": upgrade, "container": container}[sys.argv[1]]
+    scenario(Calls(inside, "11.0.0.1", "11.0.0.2"), *sys.argv[3:])
