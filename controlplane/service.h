@@ -4,6 +4,7 @@
 // callbacks run on the event loop's thread. Each may be NULL, except open.
 #pragma once
 
+#include "controlplane/front/site_probe_messages.h"
 #include "dataplane/api/messages.h"
 #include "lib/config/config.h"
 #include "lib/net/port_set.h"
@@ -11,6 +12,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 
 struct admin_reply;
 struct admin_request;
@@ -110,11 +112,13 @@ struct service_certificate {
 
 // Why a new client would not be served. The reasons are static texts for /ready; NULL: none.
 struct service_health {
-	const char *calls;  // TURN is broken
-	const char *full;   // TURN works, but has no room
-	const char *others; // another configured service serves no client
-	unsigned faults;    // broken services that another machine of a site might offer
-	bool lacks_front;   // [front] is enabled, and no relay-front serves
+	const char *calls;   // TURN is broken
+	const char *full;    // TURN works, but has no room
+	const char *others;  // another configured service serves no client
+	unsigned broken;     // set of enum site_part: another machine of a site might offer these
+	uint16_t front_port; // the TCP port to probe; 0: none
+	bool is_crowded;     // [front] connections are nearly used up
+	bool lacks_front;    // [front] is enabled, and no relay-front serves
 	bool unprobed[CONFIG_LISTEN_MAX]; // this machine cannot reach that listen address
 };
 
@@ -160,6 +164,14 @@ struct service_context {
 	enum service_home home;       // is set before `addresses` is called
 	// Set by metrics: why this machine must not have a site's shared addresses; NULL: it may.
 	const char *unfit;
+	// Set by site: where new TURN clients go while this machine is full; empty otherwise.
+	struct config_machines overflow;
+	// Set by site. Takes what relay-front has probed, and fills the answer.
+	void (*take_findings)(void *site, const struct site_findings *in, struct site_plan *out);
+	// Set by site. Writes its series for Prometheus.
+	void (*write_site_series)(const void *site, FILE *out);
+	void *site;
+	const uint8_t *services_secret; // set by services: the key of credits, or NULL
 	// The credentials with which relay-front probes the relay; empty until a dataplane has
 	// connected. They derive from its secret, so they survive a control plane restart.
 	char probe_user[33], probe_password[33];

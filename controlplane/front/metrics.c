@@ -3,7 +3,9 @@
 // often would tell more of single calls.
 #include "controlplane/front/metrics.h"
 
+#include "controlplane/front/page.h"
 #include "controlplane/front/probes.h"
+#include "controlplane/front/site_probes.h"
 #include "lib/log/log.h"
 #include "lib/net/address_text.h"
 #include "lib/host/descriptors.h"
@@ -22,6 +24,7 @@
 
 enum {
 	AGAIN_MS = 1000,
+	FINDINGS_MS = 500,
 	GONE_MS = 3 * METRICS_EVERY_MS, // without a message
 	RESTART_MS = 3000, // without a connection; clients repeat their requests for longer
 	CONNECTIONS = 16,
@@ -44,6 +47,8 @@ struct metrics {
 	int sockets[CONNECTIONS_MOST]; // of its connections, the oldest first
 	unsigned socket_count;
 	struct probes probes;
+	struct site_probes *site; // NULL: this machine is in no site
+	uint64_t findings_ms;
 	char trouble[METRICS_TROUBLE_SIZE]; // of the control plane's last message
 	char *series;                       // the same; NULL: none
 	struct metrics_offer offer;         // the same
@@ -300,6 +305,7 @@ static void receive_desk(struct metrics *metrics)
 {
 	static union {
 		struct metrics_message message;
+		struct site_plan plan;
 		uint8_t bytes[sizeof(struct metrics_message) + METRICS_TEXT_MAX];
 	} in;
 	if (metrics->desk < 0)
@@ -309,12 +315,33 @@ static void receive_desk(struct metrics *metrics)
 	const ssize_t length = descriptors_receive(metrics->desk, &in, sizeof(in), fds, &count);
 	if (length == -EAGAIN)
 		return;
-	if (length > 0 && sensible(&in.message, (size_t)length))
+	if (length == sizeof(in.plan) && in.plan.version == SITE_PROBE_VERSION && metrics->site)
+		site_probes_plan(metrics->site, &in.plan, now_ms());
+	else if (length > 0 && sensible(&in.message, (size_t)length))
 		adopt(metrics, &in.message, count > 0 ? fds[0] : -1);
 	else
 		lose_desk(metrics);
 	descriptors_close(fds, count);
 	sodium_memzero(&in, sizeof(in.message));
+}
+
+// Starts or stops the probes of a site, and tells their findings.
+static void tick_site(struct metrics *metrics, uint64_t now)
+{
+	struct site_findings findings;
+	if (!metrics->offer.site) {
+		site_probes_close(metrics->site);
+		metrics->site = NULL;
+	} else if (!metrics->site) {
+		metrics->site = site_probes_open(metrics->epoll, &metrics->probes.self);
+	}
+	page_publish_standing(metrics->site ? site_probes_standing(metrics->site, now)
+					    : (struct site_standing){0});
+	if (!metrics->site || metrics->desk < 0 || now < metrics->findings_ms + FINDINGS_MS)
+		return;
+	metrics->findings_ms = now;
+	site_probes_report(metrics->site, &findings);
+	send(metrics->desk, &findings, sizeof(findings), MSG_DONTWAIT | MSG_NOSIGNAL);
 }
 
 // ---- life ----
@@ -341,6 +368,7 @@ void metrics_close(struct metrics *metrics)
 		return;
 	stop_http(metrics);
 	lose_desk(metrics);
+	site_probes_close(metrics->site);
 	probes_close(&metrics->probes);
 	close(metrics->epoll);
 	free(metrics->series);
@@ -355,8 +383,13 @@ int metrics_descriptor(const struct metrics *metrics)
 
 void metrics_ready(struct metrics *metrics)
 {
+	struct epoll_event edges[SITE_MACHINES_MAX];
+	if (metrics->site) // takes the edges of its sockets, or the loop would not sleep
+		epoll_wait(metrics->epoll, edges, SITE_MACHINES_MAX, 0);
 	receive_desk(metrics);
 	probes_ready(&metrics->probes);
+	if (metrics->site)
+		site_probes_run(metrics->site, now_ms());
 	if (metrics->http)
 		MHD_run(metrics->http);
 }
@@ -375,4 +408,5 @@ void metrics_tick(struct metrics *metrics, bool listens)
 		metrics->page_is_healthy != (trouble(metrics) == NULL))
 		make_page(metrics);
 	metrics_ready(metrics); // connections that have been silent for too long end
+	tick_site(metrics, now);
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Messages on <run>/metrics.sock (SOCK_SEQPACKET), from relay-controlplane to relay-front; nothing
-// goes back. Only relay-front's user may connect. Each message replaces the one before: one comes
+// Messages on <run>/metrics.sock (SOCK_SEQPACKET), from relay-controlplane to relay-front.
+// Only relay-front's user may connect. Each message replaces the one before: one comes
 // at once, one every ten seconds, and one when something changes that cannot wait. Little endian.
 // A message may bring a memfd with further series (SCM_RIGHTS).
 #pragma once
@@ -35,7 +35,8 @@ struct metrics_offer {
 	uint8_t hairpin;     // 1: [peers] lets two clients of this relay reach each other
 	uint8_t front;       // [front] enabled
 	uint8_t no_services; // 1: [services] is off; 0 before release 0.4
-	uint8_t reserved[2];
+	uint8_t site;        // 1: the control plane wants the findings of site_probe_messages.h
+	uint8_t reserved;
 };
 
 struct metrics_relay {

@@ -27,12 +27,28 @@ struct health {
 	uint8_t hairpin, no_services;
 };
 
-static _Atomic struct health published; // main thread: writes; all threads: read
+static _Atomic struct health published;                 // main thread: writes; all threads: read
+static _Atomic struct site_standing published_standing; // the same
 
 void page_publish(const struct metrics_offer *offer, uint16_t tcp_port)
 {
 	published = (struct health){
 		offer->udp_port, tcp_port, offer->calls, offer->hairpin, offer->no_services};
+}
+
+void page_publish_standing(struct site_standing standing)
+{
+	published_standing = standing;
+}
+
+static const char *answer_json(const char *body, size_t *size)
+{
+	static _Thread_local char answer[256];
+	*size = (size_t)snprintf(answer, sizeof(answer),
+		"HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nContent-Length: %zu\r\n"
+		"Connection: close\r\nCache-Control: no-store\r\n\r\n%s",
+		strlen(body), body);
+	return answer;
 }
 
 // Writes only what a client could find out by trying, because the answer is public.
@@ -46,18 +62,20 @@ static const char *answer_health(size_t *size)
 		[METRICS_OFF] = "off",
 		[METRICS_FAILING] = "failing",
 	};
-	static _Thread_local char answer[256];
 	const struct health now = published;
 	char body[96];
-	const int length = snprintf(body, sizeof(body),
-		"{\"calls\":\"%s\",\"udp\":%u,\"tcp\":%u,\"hairpin\":%s}\n",
+	snprintf(body, sizeof(body), "{\"calls\":\"%s\",\"udp\":%u,\"tcp\":%u,\"hairpin\":%s}\n",
 		states[now.calls <= METRICS_FAILING ? now.calls : METRICS_UNKNOWN], now.udp_port,
 		now.tcp_port, now.hairpin ? "true" : "false");
-	*size = (size_t)snprintf(answer, sizeof(answer),
-		"HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nContent-Length: %d\r\n"
-		"Connection: close\r\nCache-Control: no-store\r\n\r\n%s",
-		length, body);
-	return answer;
+	return answer_json(body, size);
+}
+
+static const char *answer_standing(struct site_standing standing, size_t *size)
+{
+	char body[32];
+	snprintf(body, sizeof(body), "{\"faults\":%u,\"room\":%s}\n", standing.faults,
+		standing.has_room ? "true" : "false");
+	return answer_json(body, size);
 }
 
 size_t page_head_size(void)
@@ -117,6 +135,9 @@ const char *page_answer(const uint8_t *request, size_t length, size_t *size)
 	}
 	if (asks(request, length, "GET /health"))
 		return answer_health(size);
+	const struct site_standing standing = published_standing;
+	if (standing.is_known && asks(request, length, "GET /site"))
+		return answer_standing(standing, size);
 	const struct health now = published;
 	if (now.no_services && asks(request, length, "GET /v1/node")) {
 		*size = sizeof(misdirected) - 1;

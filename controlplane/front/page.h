@@ -3,6 +3,7 @@
 #pragma once
 
 #include "controlplane/front/metrics_messages.h"
+#include "controlplane/front/site_probe_messages.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -27,6 +28,8 @@ bool page_is_for_services(const uint8_t *request, size_t length);
 bool page_has_local_origin(const uint8_t *head, size_t length);
 // Sets what /health tells the page. tcp_port 0: none is open.
 void page_publish(const struct metrics_offer *offer, uint16_t tcp_port);
+// Sets what /site tells the other machines of a site. Zeros: there is no such path.
+void page_publish_standing(struct site_standing standing);
 // Returns the whole answer, which is valid until this thread's next call. Returns NULL if the
 // request is not whole yet.
 const char *page_answer(const uint8_t *request, size_t length, size_t *size);

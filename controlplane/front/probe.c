@@ -235,6 +235,7 @@ static void arrived(struct probe *probe, const uint8_t *payload, uint64_t now_us
 	count(probe, false);
 	*sent_us = 0;
 	probe->missing = 0;
+	probe->has_heard = true;
 }
 
 void probe_take(
@@ -291,4 +292,13 @@ int probe_loss(const struct probe *probe)
 		lost += probe->recent[i].lost;
 	}
 	return sent ? (int)(lost * 1000 / sent) : -1;
+}
+
+bool probe_round(struct probe *probe)
+{
+	const bool has_passed =
+		probe->has_heard && (sends_bindings(probe) || probe->clients[0].refreshed_us != 0);
+	probe->has_heard = false;
+	probe->clients[0].refreshed_us = 0;
+	return has_passed;
 }

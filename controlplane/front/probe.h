@@ -59,6 +59,7 @@ struct probe {
 	uint64_t sent_us[PROBE_PATIENCE]; // by number; 0: it has come
 	uint32_t number;                  // of the next one
 	unsigned missing;                 // lost since the last one that came
+	bool has_heard;                   // one has come in this round
 	struct probe_histogram histogram;
 	struct {
 		unsigned sent, lost;
@@ -79,3 +80,6 @@ void probe_take(struct probe *probe, unsigned client, const uint8_t *datagram, s
 	uint64_t now_us);
 // Returns the loss of the last 20 to 30 s in thousandths, or -1 if nothing was sent yet.
 int probe_loss(const struct probe *probe);
+// Returns true if a datagram has passed and a request was granted since the last call. Makes the
+// first client refresh its allocation, so each round needs the control plane, too.
+bool probe_round(struct probe *probe);

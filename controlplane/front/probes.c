@@ -20,7 +20,7 @@ static uint64_t now_us(void)
 	return (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000;
 }
 
-static socklen_t write_endpoint(const struct net_endpoint *at, struct sockaddr_storage *out)
+socklen_t probes_socket_address(const struct net_endpoint *at, struct sockaddr_storage *out)
 {
 	struct sockaddr_in v4 = {.sin_family = AF_INET, .sin_port = htons(at->port)};
 	struct sockaddr_in6 v6 = {.sin6_family = AF_INET6, .sin6_port = htons(at->port)};
@@ -59,7 +59,7 @@ static void send_own(void *context, unsigned client, const uint8_t *datagram, si
 static void begin_own(struct probes *probes, const char *user, const char *password)
 {
 	struct sockaddr_storage to;
-	const socklen_t size = write_endpoint(&probes->at, &to);
+	const socklen_t size = probes_socket_address(&probes->at, &to);
 	for (unsigned i = 0; i < PROBE_CLIENTS; i++) {
 		close_socket(&probes->own[i]);
 		probes->own[i] = open_socket(
@@ -138,7 +138,7 @@ static void ask_relay(struct probes *probes, struct relay_probe *relay)
 	struct sockaddr_storage to;
 	uint8_t bytes[64];
 	const bool v6 = relay->relay.at.address.family == NET_IPV6;
-	const socklen_t size = write_endpoint(&relay->relay.at, &to);
+	const socklen_t size = probes_socket_address(&relay->relay.at, &to);
 	if (relay->sent_us)
 		relay->histogram.lost++;
 	if (probes->away[v6] < 0)

@@ -6,6 +6,8 @@
 #include "controlplane/front/metrics_messages.h"
 #include "controlplane/front/probe.h"
 
+#include <sys/socket.h>
+
 #include <stdio.h>
 
 struct relay_probe {
@@ -39,3 +41,5 @@ void probes_write(const struct probes *probes, FILE *out);
 const char *probes_trouble(const struct probes *probes);
 // Forgets the recent loss of the relay's own probe, and checks its allocations.
 void probes_restart(struct probes *probes);
+// Converts an endpoint for connect and sendto. Returns its size.
+socklen_t probes_socket_address(const struct net_endpoint *at, struct sockaddr_storage *out);

@@ -342,6 +342,16 @@ static uint64_t allocations(const struct visitors *visitors)
 	return begun > ended ? begun - ended : 0;
 }
 
+// Returns the first port that relay-front has opened, or else the first configured one.
+static uint16_t first_open_port(const struct front_desk *desk)
+{
+	const struct config *config = desk->context->config;
+	for (unsigned i = 0; desk->visitors.serving && i < FRONT_PORTS_MAX; i++)
+		if (config->front.ports[i] && !desk->visitors.serving->report.port_errors[i])
+			return (uint16_t)config->front.ports[i];
+	return (uint16_t)config->front.ports[0];
+}
+
 static void health(const void *self, struct service_health *out)
 {
 	const struct front_desk *desk = self;
@@ -357,12 +367,17 @@ static void health(const void *self, struct service_health *out)
 	}
 	out->lacks_front = !desk->visitors.serving;
 	const bool lacks_certificate = context->config->front.certificate_count > 0 && !any_valid;
-	out->faults += visitors_are_refused(&desk->visitors) || lacks_certificate;
+	const unsigned most = context->config->front.connections;
+	// The last connections stay free for probes, and for clients that are redirected.
+	out->is_crowded = allocations(&desk->visitors) >= most - most / 16;
+	out->front_port = first_open_port(desk);
+	if (visitors_are_refused(&desk->visitors) || lacks_certificate)
+		out->broken |= 1u << SITE_TLS;
 	if (visitors_are_refused(&desk->visitors))
 		out->others = "relay-front refuses its settings";
 	else if (lacks_certificate)
 		out->others = "no certificate of [front] is valid";
-	else if (allocations(&desk->visitors) >= context->config->front.connections)
+	else if (allocations(&desk->visitors) >= most)
 		out->others = "the relay is full: [front] connections";
 }
 

@@ -12,6 +12,19 @@
 #include <stdalign.h>
 #include <sys/socket.h>
 
+enum { RANK_LIFE_S = 6 };
+
+static const struct pair {
+	const char *link, *peer;
+} entrance = {ENTRANCE_LINK, ENTRANCE_SWITCH};
+
+static const struct pair ranks[ENTRANCE_RANKS] = {
+	{"entrance-rank0", "entrance-peer0"},
+	{"entrance-rank1", "entrance-peer1"},
+	{"entrance-rank2", "entrance-peer2"},
+	{"entrance-rank3", "entrance-peer3"},
+};
+
 struct request {
 	alignas(NLMSG_ALIGNTO) char bytes[256];
 };
@@ -38,11 +51,11 @@ static int take_link(const struct nlmsghdr *header, void *out)
 	return MNL_CB_OK;
 }
 
-static int read_link(struct ifinfomsg *out)
+static int read_link(const char *name, struct ifinfomsg *out)
 {
 	struct request request = {0};
 	struct nlmsghdr *header = begin(&request, RTM_GETLINK, 0);
-	name_link(header, ENTRANCE_LINK);
+	name_link(header, name);
 	return netlink_ask(NETLINK_ROUTE, header, take_link, out);
 }
 
@@ -57,37 +70,40 @@ static int set_link(const char *name, bool up)
 }
 
 // Deletes by the other end's name, so an unrelated interface called entrance0 stays.
-static int delete_pair(void)
+static int delete_pair(const struct pair *pair)
 {
 	struct request request = {0};
 	struct nlmsghdr *header = begin(&request, RTM_DELLINK, NLM_F_ACK);
-	name_link(header, ENTRANCE_SWITCH);
+	name_link(header, pair->peer);
 	const int result = netlink_ask(NETLINK_ROUTE, header, NULL, NULL);
 	return result == -ENODEV ? 0 : result;
 }
 
-static int add_pair(void)
+static int add_pair(const struct pair *pair)
 {
 	struct request request = {0};
 	struct nlmsghdr *header =
 		begin(&request, RTM_NEWLINK, NLM_F_ACK | NLM_F_CREATE | NLM_F_EXCL);
-	name_link(header, ENTRANCE_LINK);
+	name_link(header, pair->link);
 	struct nlattr *info = mnl_attr_nest_start(header, IFLA_LINKINFO);
 	mnl_attr_put_strz(header, IFLA_INFO_KIND, "veth");
 	struct nlattr *data = mnl_attr_nest_start(header, IFLA_INFO_DATA);
 	struct nlattr *peer = mnl_attr_nest_start(header, VETH_INFO_PEER);
-	name_link(header, ENTRANCE_SWITCH);
+	name_link(header, pair->peer);
 	mnl_attr_nest_end(header, peer);
 	mnl_attr_nest_end(header, data);
 	mnl_attr_nest_end(header, info);
 	return netlink_ask(NETLINK_ROUTE, header, NULL, NULL);
 }
 
-static int add_address(int index, const struct net_address *address)
+// Adds or deletes an address. With NLM_F_REPLACE it is that of a rank.
+static int change_address(
+	uint16_t type, uint16_t flags, int index, const struct net_address *address)
 {
+	const struct ifa_cacheinfo life = {.ifa_prefered = RANK_LIFE_S, .ifa_valid = RANK_LIFE_S};
 	const bool is_ipv4 = address->family == NET_IPV4;
 	struct request request = {0};
-	struct nlmsghdr *header = begin(&request, RTM_NEWADDR, NLM_F_ACK | NLM_F_CREATE);
+	struct nlmsghdr *header = begin(&request, type, NLM_F_ACK | flags);
 	struct ifaddrmsg *message = mnl_nlmsg_put_extra_header(header, sizeof(*message));
 	*message = (struct ifaddrmsg){
 		.ifa_family = is_ipv4 ? AF_INET : AF_INET6,
@@ -96,22 +112,76 @@ static int add_address(int index, const struct net_address *address)
 		.ifa_index = (uint32_t)index,
 	};
 	mnl_attr_put(header, IFA_LOCAL, is_ipv4 ? 4 : 16, address->bytes);
+	if (flags & NLM_F_REPLACE) {
+		mnl_attr_put(header, IFA_CACHEINFO, sizeof(life), &life);
+		mnl_attr_put_u32(
+			header, IFA_FLAGS, message->ifa_flags | (uint32_t)IFA_F_NOPREFIXROUTE);
+	}
 	return netlink_ask(NETLINK_ROUTE, header, NULL, NULL);
+}
+
+static int take_route_type(const struct nlmsghdr *header, void *out)
+{
+	if (mnl_nlmsg_get_payload_len(header) >= sizeof(struct rtmsg))
+		*(uint8_t *)out = ((const struct rtmsg *)mnl_nlmsg_get_payload(header))->rtm_type;
+	return MNL_CB_OK;
+}
+
+// Returns true if the kernel would not take packets for this address as its own.
+static bool lacks_local_route(const struct net_address *address)
+{
+	const bool is_ipv4 = address->family == NET_IPV4;
+	struct request request = {0};
+	struct nlmsghdr *header = begin(&request, RTM_GETROUTE, 0);
+	struct rtmsg *route = mnl_nlmsg_put_extra_header(header, sizeof(*route));
+	uint8_t type = RTN_LOCAL;
+	route->rtm_family = is_ipv4 ? AF_INET : AF_INET6;
+	route->rtm_dst_len = is_ipv4 ? 32 : 128;
+	mnl_attr_put(header, RTA_DST, is_ipv4 ? 4 : 16, address->bytes);
+	return netlink_ask(NETLINK_ROUTE, header, take_route_type, &type) == -ENETUNREACH ||
+	       type != RTN_LOCAL;
+}
+
+// Brings a link up if it is down. Returns its index, or a negative errno.
+static int raise_link(const char *name)
+{
+	struct ifinfomsg link = {0};
+	int result = read_link(name, &link);
+	if (result == 0 && !(link.ifi_flags & IFF_UP))
+		result = set_link(name, true);
+	return result ? result : link.ifi_index;
+}
+
+static int replace_pair(const struct pair *pair)
+{
+	const int result = delete_pair(pair);
+	return result ? result : add_pair(pair);
+}
+
+int entrance_restore(const struct net_address *addresses, unsigned count)
+{
+	const int index = raise_link(ENTRANCE_LINK);
+	int added = 0;
+	if (index < 0)
+		return index;
+	for (unsigned i = 0; i < count; i++) {
+		if (lacks_local_route(&addresses[i])) // the kernel makes it with the address
+			change_address(RTM_DELADDR, 0, index, &addresses[i]);
+		const int result = change_address(
+			RTM_NEWADDR, NLM_F_CREATE | NLM_F_EXCL, index, &addresses[i]);
+		if (result != 0 && result != -EEXIST)
+			return result;
+		added += result == 0;
+	}
+	return added;
 }
 
 int entrance_make(const struct net_address *addresses, unsigned count)
 {
-	struct ifinfomsg link = {0};
-	int result = delete_pair();
+	int result = replace_pair(&entrance);
 	if (result == 0)
-		result = add_pair();
-	if (result == 0)
-		result = set_link(ENTRANCE_LINK, true);
-	if (result == 0)
-		result = read_link(&link);
-	for (unsigned i = 0; result == 0 && i < count; i++)
-		result = add_address(link.ifi_index, &addresses[i]);
-	return result;
+		result = entrance_restore(addresses, count);
+	return result < 0 ? result : 0;
 }
 
 int entrance_switch(bool on)
@@ -123,6 +193,43 @@ int entrance_switch(bool on)
 int entrance_carrier(void)
 {
 	struct ifinfomsg link = {0};
-	const int result = read_link(&link);
+	const int result = read_link(ENTRANCE_LINK, &link);
 	return result ? result : (link.ifi_flags & IFF_LOWER_UP) != 0;
+}
+
+// ---- ranks ----
+
+int entrance_renew_rank(unsigned rank, const struct net_address *addresses, unsigned count)
+{
+	const int index = raise_link(ranks[rank].link);
+	int result = index < 0 ? index : 0;
+	for (unsigned i = 0; result == 0 && i < count; i++)
+		result = change_address(
+			RTM_NEWADDR, NLM_F_CREATE | NLM_F_REPLACE, index, &addresses[i]);
+	return result;
+}
+
+int entrance_make_rank(unsigned rank, const struct net_address *addresses, unsigned count)
+{
+	int result = replace_pair(&ranks[rank]);
+	if (result == 0)
+		result = entrance_renew_rank(rank, addresses, count);
+	if (result == 0)
+		result = entrance_drop_ranks(rank);
+	return result < 0 ? result : 0;
+}
+
+int entrance_drop_ranks(unsigned kept)
+{
+	struct ifinfomsg link;
+	int dropped = 0;
+	for (unsigned rank = 0; rank < ENTRANCE_RANKS; rank++) {
+		if (rank == kept || read_link(ranks[rank].peer, &link) != 0)
+			continue;
+		const int result = delete_pair(&ranks[rank]);
+		if (result != 0)
+			return result;
+		dropped++;
+	}
+	return dropped;
 }

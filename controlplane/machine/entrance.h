@@ -2,6 +2,10 @@
 // The interface that holds a site's entrances. It is one end of a veth pair, so it has a carrier
 // while the other end is up. A routing daemon announces its addresses while it has a carrier. Each
 // function asks the kernel by netlink and waits for it. Changes need CAP_NET_ADMIN.
+//
+// A second pair, entrance-rankN, has the same addresses. Its name tells BIRD the machine's rank. It
+// never has a carrier, so a routing daemon that knows no ranks ignores it. Its addresses expire
+// unless they are renewed, so a control plane that hangs loses its rank.
 #pragma once
 
 #include "lib/net/address.h"
@@ -11,6 +15,8 @@
 #define ENTRANCE_LINK   "entrance0"
 #define ENTRANCE_SWITCH "entrance0-peer"
 
+enum { ENTRANCE_RANKS = 4 };
+
 // Makes the pair with these addresses and without a carrier, and replaces an earlier pair. Returns
 // 0 or a negative errno.
 int entrance_make(const struct net_address *addresses, unsigned count);
@@ -18,3 +24,14 @@ int entrance_make(const struct net_address *addresses, unsigned count);
 int entrance_switch(bool on);
 // Returns 1 with a carrier, 0 without, or a negative errno.
 int entrance_carrier(void);
+// Adds the addresses that are missing, or whose local route is. Returns their number, or a negative
+// errno.
+int entrance_restore(const struct net_address *addresses, unsigned count);
+
+// Makes the pair of a rank, and then deletes those of the others. Returns 0 or a negative errno.
+int entrance_make_rank(unsigned rank, const struct net_address *addresses, unsigned count);
+// Gives its addresses some more seconds. Returns 0 or a negative errno; -ENODEV: the pair is gone.
+int entrance_renew_rank(unsigned rank, const struct net_address *addresses, unsigned count);
+// Deletes the pairs of all ranks but `kept`, which may be ENTRANCE_RANKS. Returns their number, or
+// a negative errno.
+int entrance_drop_ranks(unsigned kept);

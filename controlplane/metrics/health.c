@@ -117,7 +117,7 @@ const char *health_unfit(const struct service_context *context, const struct ser
 		return health.calls;
 	if (context->config->address.home_count > 0 && !context->key)
 		return "the relay's key cannot be used";
-	return health.lacks_front ? "relay-front does not run" : NULL;
+	return NULL;
 }
 
 void health_describe(const struct service_context *context, const struct series_facts *facts,
@@ -135,11 +135,12 @@ void health_describe(const struct service_context *context, const struct series_
 		.hairpin = relays_to_itself(config, config_default_family(config)),
 		.front = config->front.enabled != 0,
 		.no_services = !config->services.enabled,
+		.site = config_own_count(config) < config->address.listen_count,
 	};
 	snprintf(out->trouble, sizeof(out->trouble), "%s", find_reason(facts, &health));
 	add_relays(config, facts->status.registration.relay_key, out);
 	// The probe's datagrams need the dataplane's path from the kernel.
-	if (config->front.metrics.port && facts->gauges.host_error == 0 &&
+	if ((config->front.metrics.port || out->offer.site) && facts->gauges.host_error == 0 &&
 		facts->status.state == ADMIN_STATE_SERVING)
 		plan_probe(context, &health, out);
 }

@@ -11,5 +11,5 @@ void health_describe(const struct service_context *context, const struct series_
 	struct metrics_message *out);
 
 // Returns why this machine must not have a site's shared addresses, as a static text, or NULL. A
-// full relay stays fit, and so does one whose store fails. Both can happen to all machines at once.
+// full relay stays fit, and so does one with a broken part: site/standing.h ranks those.
 const char *health_unfit(const struct service_context *context, const struct series_facts *facts);

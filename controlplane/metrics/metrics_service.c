@@ -33,6 +33,7 @@ enum {
 	FRONTS = 4,  // one, and during its restart another
 	MODE = 0666, // any user may connect, and is then asked who it is
 	ROOM = 1 << 20,
+	FINDINGS_MAX = 256, // that one tick reads
 	NOBODY = 65534,
 	AGAIN_MS = 1000,
 	REPORTS_MS = 3000, // until relay-front and relay-services have reported their counters
@@ -98,6 +99,7 @@ static void tell_fronts(struct metrics *metrics)
 		return;
 	series_write(&metrics->facts, context->certificates, context->certificate_count, out);
 	limits_write(&metrics->limits, out);
+	context->write_site_series(context->site, out);
 	if (fclose(out) == 0 && length <= METRICS_TEXT_MAX) {
 		struct metrics_message *message = malloc(sizeof(*message) + length);
 		if (message) {
@@ -121,6 +123,23 @@ static void follow_health(struct metrics *metrics)
 	if (memcmp(&now, metrics->told, sizeof(metrics->told)) != 0)
 		tell_fronts(metrics);
 	sodium_memzero(&now, sizeof(now));
+}
+
+// Answers the newest findings of a front.
+static void answer_findings(const struct service_context *context, int fd)
+{
+	struct site_findings findings;
+	struct site_plan plan;
+	unsigned count = 0;
+	while (count < FINDINGS_MAX &&
+		recv(fd, &findings, sizeof(findings), MSG_DONTWAIT) == sizeof(findings))
+		count++;
+	if (count == 0 || findings.version != SITE_PROBE_VERSION ||
+		findings.machine_count > SITE_MACHINES_MAX)
+		return;
+	context->take_findings(context->site, &findings, &plan);
+	send(fd, &plan, sizeof(plan), MSG_DONTWAIT | MSG_NOSIGNAL);
+	sodium_memzero(&plan, sizeof(plan));
 }
 
 // ---- limits ----
@@ -275,6 +294,9 @@ static uint64_t tick(void *self)
 		metrics->context->unfit = health_unfit(metrics->context, &metrics->facts);
 	else if (is_in_site && now >= metrics->looked_ms + HUNG_MS)
 		metrics->context->unfit = "relay-dataplane does not answer";
+	for (unsigned i = 0; is_in_site && i < FRONTS; i++)
+		if (metrics->fronts[i] >= 0)
+			answer_findings(metrics->context, metrics->fronts[i]);
 	if (now >= metrics->read_due_ms)
 		read_limits(metrics);
 	return SOON_MS;

@@ -13,8 +13,11 @@
 static int withdraw(const struct relayctl_options *options)
 {
 	// A machine without entrances is no failure, because the unit runs this on every machine.
-	const bool was_on = entrance_carrier() == 1;
-	const int rc = was_on ? entrance_switch(false) : 0;
+	const bool had_carrier = entrance_carrier() == 1;
+	int rc = had_carrier ? entrance_switch(false) : 0;
+	if (rc == 0)
+		rc = entrance_drop_ranks(ENTRANCE_RANKS);
+	const bool was_on = had_carrier || rc > 0;
 
 	if (rc < 0)
 		return relayctl_complain("site withdraw: cannot switch " ENTRANCE_LINK " off: %s%s",
@@ -30,8 +33,11 @@ static int print(const struct relayctl_options *options, const struct relayctl_a
 {
 	json_t *object = relayctl_answer_json(answer);
 	const json_int_t faults = json_integer_value(json_object_get(object, "faults"));
-	const bool is_fit = json_is_true(json_object_get(object, "fit")) &&
-			    (options->operand == NULL || faults <= options->operand[0] - '0');
+	// A control plane of release 0.3 tells only "fit".
+	const bool is_fit = json_is_true(json_object_get(object, "fit"));
+	const bool is_usable = is_fit || json_is_true(json_object_get(object, "usable"));
+	const bool passes =
+		options->operand ? is_usable && faults <= options->operand[0] - '0' : is_fit;
 	int code = RELAYCTL_OK;
 
 	if (options->json) {
@@ -40,7 +46,7 @@ static int print(const struct relayctl_options *options, const struct relayctl_a
 		relayctl_answer_print(answer, stdout);
 		json_decref(object);
 	}
-	return is_fit ? code : RELAYCTL_FAILED;
+	return passes ? code : RELAYCTL_FAILED;
 }
 
 int relayctl_site(const struct relayctl_options *options)

@@ -5,6 +5,7 @@
 
 #include "controlplane/services/desk.h"
 #include "lib/wire/native.h"
+#include "lib/wire/services_credit.h"
 
 #include <sodium.h>
 
@@ -24,8 +25,7 @@ enum {
 	DAILY_LEAST_KIB = 64,
 	AHEAD_S = 60, // clocks of relays with one key
 	COOKIE_FIELDS = 4,
-	CREDIT_FIELDS = 16,
-	ID_SIZE = 8,
+	ID_SIZE = SERVICES_CREDIT_ID_SIZE,
 };
 
 static void put_u32(uint8_t *out, uint32_t value)
@@ -39,25 +39,14 @@ static uint32_t get_u32(const uint8_t *from)
 	return (uint32_t)from[0] << 24 | (uint32_t)from[1] << 16 | (uint32_t)from[2] << 8 | from[3];
 }
 
-// Of 16 bytes; a cookie has the first 12.
-static void keyed_hash(const struct server *server, uint8_t kind, const uint8_t *fields,
-	size_t size, uint8_t out[static 16])
-{
-	crypto_generichash_state state;
-	crypto_generichash_init(
-		&state, server->settings.secret, sizeof(server->settings.secret), 16);
-	crypto_generichash_update(&state, &kind, 1);
-	crypto_generichash_update(&state, fields, size);
-	crypto_generichash_final(&state, out, 16);
-}
-
 // ---- cookies ----
 
 static void make_cookie(const struct server *server, uint8_t out[static SERVICES_COOKIE_SIZE])
 {
 	uint8_t hash[16];
 	put_u32(out, server_time());
-	keyed_hash(server, 'k', out, COOKIE_FIELDS, hash);
+	services_keyed_hash(
+		server->settings.secret, SERVICES_HASH_COOKIE, out, COOKIE_FIELDS, hash);
 	memcpy(out + COOKIE_FIELDS, hash, SERVICES_COOKIE_SIZE - COOKIE_FIELDS);
 }
 
@@ -66,7 +55,8 @@ bool credit_cookie_good(
 {
 	const uint32_t now = server_time(), made = get_u32(cookie);
 	uint8_t hash[16];
-	keyed_hash(server, 'k', cookie, COOKIE_FIELDS, hash);
+	services_keyed_hash(
+		server->settings.secret, SERVICES_HASH_COOKIE, cookie, COOKIE_FIELDS, hash);
 	return made <= now + AHEAD_S && made + COOKIE_LIFE_S >= now &&
 	       sodium_memcmp(hash, cookie + COOKIE_FIELDS, SERVICES_COOKIE_SIZE - COOKIE_FIELDS) ==
 		       0;
@@ -77,41 +67,37 @@ bool credit_cookie_good(
 static void make_credit(const struct server *server, const uint8_t id[static ID_SIZE],
 	uint32_t expiry, uint8_t out[static SERVICES_CREDIT_SIZE])
 {
-	memcpy(out, id, ID_SIZE);
-	put_u32(out + 8, expiry);
-	put_u32(out + 12, CREDIT_KIB);
-	keyed_hash(server, 'c', out, CREDIT_FIELDS, out + CREDIT_FIELDS);
+	services_credit_make(
+		out, server->settings.secret, SERVICES_HASH_CREDIT, id, expiry, CREDIT_KIB);
 }
 
 static bool is_issued(const struct server *server, uint8_t kind,
 	const uint8_t credit[static SERVICES_CREDIT_SIZE])
 {
 	uint8_t hash[16];
-	keyed_hash(server, kind, credit, CREDIT_FIELDS, hash);
+	services_keyed_hash(server->settings.secret, kind, credit, SERVICES_CREDIT_FIELDS, hash);
 	return get_u32(credit + 8) > server_time() &&
-	       sodium_memcmp(hash, credit + CREDIT_FIELDS, sizeof(hash)) == 0;
+	       sodium_memcmp(hash, credit + SERVICES_CREDIT_FIELDS, sizeof(hash)) == 0;
 }
 
 bool credit_good(const struct server *server, const struct exchange *exchange,
 	const uint8_t credit[static SERVICES_CREDIT_SIZE])
 {
-	return exchange->hops > 0 || is_issued(server, 'c', credit);
+	return exchange->hops > 0 || is_issued(server, SERVICES_HASH_CREDIT, credit);
 }
 
 void credit_make_pass(
 	const struct server *server, uint64_t source, uint8_t out[static SERVICES_CREDIT_SIZE])
 {
-	memcpy(out, &source, ID_SIZE);
-	put_u32(out + 8, server_time() + CREDIT_LIFE_S);
-	put_u32(out + 12, 0);
-	keyed_hash(server, 'p', out, CREDIT_FIELDS, out + CREDIT_FIELDS);
+	services_credit_make(out, server->settings.secret, SERVICES_HASH_PASS,
+		(const uint8_t *)&source, server_time() + CREDIT_LIFE_S, 0);
 }
 
 bool credit_read_pass(const struct server *server, const uint8_t pass[static SERVICES_CREDIT_SIZE],
 	uint64_t *source)
 {
 	memcpy(source, pass, ID_SIZE);
-	return is_issued(server, 'p', pass);
+	return is_issued(server, SERVICES_HASH_PASS, pass);
 }
 
 bool credit_charge_target(struct server *server, uint64_t source,
@@ -221,7 +207,7 @@ size_t credit_node(const struct server *server, const struct exchange *exchange,
 	randombytes_buf(id, sizeof(id));
 	make_credit(server, id, server_time() + CREDIT_LIFE_S, credit);
 	if (exchange->hops > 0) // the client has paid at its own relay, and needs only an id here
-		memset(credit + CREDIT_FIELDS, 0, sizeof(credit) - CREDIT_FIELDS);
+		memset(credit + SERVICES_CREDIT_FIELDS, 0, sizeof(credit) - SERVICES_CREDIT_FIELDS);
 	const struct services_node node = {
 		.admission = (uint8_t)settings->admission,
 		.difficulty = (uint8_t)settings->difficulty,

@@ -135,6 +135,7 @@ static void take_key(struct services_desk *desk)
 	blake3_add(&state, key->secret, sizeof(key->secret));
 	blake3_finish(&state, desk->secret, sizeof(desk->secret));
 	blake3_wipe(&state);
+	desk->context->services_secret = desk->secret;
 }
 
 static int open_desk(struct service_context *context, void **self, char error[SERVICE_ERROR_SIZE])

@@ -106,7 +106,7 @@ void services_status_health(const void *self, struct service_health *out)
 		out->others = "relay-services takes no letters";
 	else
 		return;
-	out->faults++;
+	out->broken |= 1u << SITE_LETTERS;
 }
 
 void services_status_warn(const void *self, struct warnings *warnings)

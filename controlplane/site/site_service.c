@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// This machine's part in a site: switches the carrier of the entrances with the relay's health, and
-// reports on entrances and the home address. The event loop's thread.
+// This machine's part in a site: adds the probes' findings to its health, announces the entrances
+// by that health, and reports on entrances and the home address. The event loop's thread.
 #include "controlplane/admin/admin.h"
 #include "controlplane/admin/warnings.h"
 #include "controlplane/machine/entrance.h"
 #include "controlplane/service.h"
+#include "controlplane/site/announcer.h"
+#include "controlplane/site/standing.h"
 #include "lib/log/log.h"
 #include "lib/net/address_text.h"
 
@@ -15,77 +17,113 @@
 
 enum {
 	TICK_MS = 100,
-	LOOK_MS = 1000,      // between two readings of the carrier
-	WITHDRAWN_MS = 5000, // the least delay after `relayctl site withdraw`
+	SILENT_MS = 4000, // without findings, until relay-front counts as hung
+};
+
+static const struct {
+	const char *name, *failure;
+} parts[SITE_PARTS] = {
+	[SITE_TURN] = {"turn", "the relay's own TURN call fails"},
+	[SITE_TLS] = {"tls", "the relay's own TLS client gets no answer"},
+	[SITE_LETTERS] = {"letters", "the relay's own letter fails"},
+	[SITE_POOL] = {"pool", NULL},       // most clients may still be served
+	[SITE_NETWORK] = {"network", NULL}, // the others may all be down
+	[SITE_TOKENS] = {"tokens", NULL},
 };
 
 struct site {
 	struct service_context *context;
-	bool made;            // the interface has our addresses
-	bool announced;       // it has a carrier
-	int error;            // of the last change, as a negative errno
-	uint64_t announce_ms; // when the carrier comes on, if the relay stays fit
-	uint64_t look_ms;
-	enum service_home home; // as last logged
+	struct announcer announcer;
+	struct site_findings findings; // version 0: none has come, as from a front of release 0.3
+	uint64_t silent_ms, ticked_ms;
+	enum service_home home;          // as last logged
+	bool is_held[CONFIG_LISTEN_MAX]; // an interface has that listen address
 };
 
-static void hold_down(struct site *site, uint64_t now, uint64_t least_ms)
+// ---- health ----
+
+static bool is_in_site(const struct config *config)
 {
-	const uint64_t delay_ms = site->context->config->address.entrance_delay * 1000ull;
-	const uint64_t until = now + (delay_ms > least_ms ? delay_ms : least_ms);
-	if (until > site->announce_ms)
-		site->announce_ms = until;
+	return config_own_count(config) < config->address.listen_count;
 }
 
-static void note(struct site *site, bool announced, const char *reason)
+static struct service_health ask_health(const struct site *site)
 {
-	if (announced && !site->announced)
-		log_say("relay-controlplane", LOG_NOTICE, "the entrances are announced");
-	else if (!announced && site->announced)
-		log_say("relay-controlplane", LOG_NOTICE, "the entrances are withdrawn: %s",
-			reason);
-	site->announced = announced;
+	struct service_health all = {0};
+	site->context->ask_health(site->context->node, &all);
+	return all;
 }
 
-// Makes the interface if it is missing, and notices what other programs have done to its carrier.
-static void look(struct site *site, uint64_t now)
+// Returns the parts that clients reach through relay-front.
+static unsigned parts_of_front(const struct config *config)
 {
+	const unsigned store =
+		1u << SITE_LETTERS | (config->store.rados.pool[0] ? 1u << SITE_POOL : 0);
+	return 1u << SITE_TLS | (config->services.enabled ? store : 0);
+}
+
+// Runs after the front's service, whose facts it uses.
+static void add_health(const void *self, struct service_health *out)
+{
+	const struct site *site = self;
 	const struct config *config = site->context->config;
-	const unsigned count = config->address.entrance_count;
-	const int carrier = site->made ? entrance_carrier() : -ENODEV;
-	site->look_ms = now + LOOK_MS;
-	if (carrier == -ENODEV) {
-		site->error = entrance_make(
-			&config->address.listen[config->address.listen_count - count], count);
-		site->made = site->error == 0;
-		note(site, false, "another program has deleted " ENTRANCE_LINK);
-		hold_down(site, now, 0);
-	} else if (carrier == 0 && site->announced) {
-		note(site, false, "another program has switched " ENTRANCE_LINK " off");
-		hold_down(site, now, WITHDRAWN_MS);
-	} else if (carrier == 1 && !site->announced) {
-		site->error = entrance_switch(false);
-	}
+	const unsigned by_front = parts_of_front(config);
+	// A full front refuses the probes, but a lower rank would end its calls.
+	const unsigned broken = site->findings.broken & ~(out->is_crowded ? by_front : 0);
+	out->lacks_front |=
+		config->front.enabled && site->findings.version && site->silent_ms >= SILENT_MS;
+	out->broken |= broken | (out->lacks_front ? by_front : 0);
+	for (unsigned part = 0; part < SITE_PARTS && !out->others; part++)
+		if (broken & 1u << part)
+			out->others = parts[part].failure;
+}
+
+// Returns why a routing daemon that knows no ranks must withdraw this machine, or NULL.
+static const char *find_unfit(const struct site *site, const struct service_health *health)
+{
+	if (!is_in_site(site->context->config))
+		return "no [address] listen line has \"entrance\" or \"home\"";
+	if (site->context->unfit)
+		return site->context->unfit;
+	return health->lacks_front ? "relay-front does not run" : NULL;
+}
+
+static void take_findings(void *self, const struct site_findings *in, struct site_plan *out)
+{
+	struct site *site = self;
+	site->findings = *in;
+	site->silent_ms = 0;
+	const struct service_health health = ask_health(site);
+	standing_plan(site->context, &health, out);
+}
+
+// Drops old findings. If our own process was paused, relay-front is not blamed for that time.
+static void age_findings(struct site *site, uint64_t now)
+{
+	site->silent_ms += now - site->ticked_ms < 5ull * TICK_MS ? now - site->ticked_ms : TICK_MS;
+	site->ticked_ms = now;
+	if (site->silent_ms >= SILENT_MS)
+		site->findings = (struct site_findings){.version = site->findings.version};
 }
 
 // The first tick comes when control.sock has shown that no other control plane runs here.
 static uint64_t tick(void *self)
 {
 	struct site *site = self;
-	const struct service_context *context = site->context;
+	struct service_context *context = site->context;
 	const uint64_t now = uv_now(context->loop);
-	if (context->config->address.entrance_count == 0)
+	if (!is_in_site(context->config))
 		return UINT64_MAX;
-	if (now >= site->look_ms)
-		look(site, now);
-	if (context->unfit)
-		hold_down(site, now, 0);
-	const bool wanted = !context->unfit && (site->announced || now >= site->announce_ms);
-	if (site->made && wanted != site->announced) {
-		site->error = entrance_switch(wanted);
-		if (site->error == 0)
-			note(site, wanted, context->unfit);
-	}
+	age_findings(site, now);
+	const struct service_health health = ask_health(site);
+	const struct announcer_wish wish = {.unfit = find_unfit(site, &health),
+		.is_usable = !context->unfit,
+		.rank = standing_rank(standing_faults(&health), &site->findings)};
+	context->overflow.count = 0;
+	if (health.full || health.is_crowded)
+		standing_overflow(&site->findings, &context->overflow);
+	if (context->config->address.entrance_count > 0)
+		announcer_tick(&site->announcer, context->config, &wish, now);
 	return TICK_MS;
 }
 
@@ -93,13 +131,49 @@ static void addresses(void *self, const struct net_address *list, size_t count)
 {
 	struct site *site = self;
 	const enum service_home home = site->context->home;
-	(void)list, (void)count;
+	const struct config *config = site->context->config;
+	memset(site->is_held, 0, sizeof(site->is_held));
+	for (unsigned i = 0; i < config->address.listen_count; i++)
+		for (size_t k = 0; k < count; k++)
+			site->is_held[i] |= net_address_equal(&config->address.listen[i], &list[k]);
 	if (home != site->home)
 		log_say("relay-controlplane", LOG_NOTICE, "%s",
 			home == SERVICE_HOME_HERE
 				? "this machine holds the home address"
 				: "this machine is a standby for the site's home address");
 	site->home = home;
+}
+
+static void write_series(const void *self, FILE *out)
+{
+	const struct site *site = self;
+	const struct config *config = site->context->config;
+	const bool announces = site->announcer.announced || site->announcer.ranked;
+	if (!is_in_site(config))
+		return;
+	fputs("# HELP blindrelay_site_address_held Whether this machine serves a shared address.\n"
+	      "# TYPE blindrelay_site_address_held gauge\n",
+		out);
+	for (unsigned i = config_own_count(config); i < config->address.listen_count; i++) {
+		char text[NET_ADDRESS_TEXT_SIZE];
+		const bool is_home = config_role_of(config, i) == CONFIG_ROLE_HOME;
+		// told: a listen address
+		fprintf(out, "blindrelay_site_address_held{address=\"%s\",role=\"%s\"} %d\n",
+			net_address_format(&config->address.listen[i], text),
+			is_home ? "home" : "entrance", site->is_held[i] && (is_home || announces));
+	}
+	fputs("# HELP blindrelay_site_broken Whether a part of this machine fails its clients.\n"
+	      "# TYPE blindrelay_site_broken gauge\n",
+		out);
+	const unsigned broken = ask_health(site).broken;
+	for (unsigned part = 0; part < SITE_PARTS; part++)
+		fprintf(out, "blindrelay_site_broken{part=\"%s\"} %u\n", parts[part].name,
+			broken >> part & 1);
+	fprintf(out,
+		"# HELP blindrelay_site_repairs_total Times that the entrances were restored.\n"
+		"# TYPE blindrelay_site_repairs_total counter\n"
+		"blindrelay_site_repairs_total %llu\n",
+		(unsigned long long)site->announcer.repairs);
 }
 
 // ---- life ----
@@ -112,6 +186,10 @@ static int open_site(struct service_context *context, void **self, char error[SE
 		return -ENOMEM;
 	site->context = context;
 	site->home = context->home;
+	site->findings.pending = 1u << SITE_TURN;
+	context->site = site;
+	context->take_findings = take_findings;
+	context->write_site_series = write_series;
 	*self = site;
 	return 0;
 }
@@ -119,8 +197,7 @@ static int open_site(struct service_context *context, void **self, char error[SE
 static void stop(void *self)
 {
 	struct site *site = self;
-	if (site->announced && entrance_switch(false) == 0)
-		note(site, false, "relay-controlplane stops");
+	announcer_stop(&site->announcer);
 }
 
 // ---- telling ----
@@ -140,14 +217,19 @@ static void lines(const void *self, struct admin_reply *reply)
 			// told: a listen address
 			admin_reply_line(reply, is_ipv4 ? "home4" : "home6", "%s: %s", text,
 				context->home == SERVICE_HOME_HERE ? "held" : "standby");
-		else if (site->announced)
+		else if (site->announcer.ranked &&
+			 (site->announcer.rank > 0 || !site->announcer.announced))
+			// told: a listen address
+			admin_reply_line(reply, name, "%s: rank %u; see relayctl site", text,
+				site->announcer.rank);
+		else if (site->announcer.announced)
 			// told: a listen address
 			admin_reply_line(reply, name, "%s: announced", text);
 		else
 			// told: a listen address
 			admin_reply_line(reply, name, "%s: withdrawn, because %s", text,
 				context->unfit ? context->unfit
-				: now < site->announce_ms
+				: now < site->announcer.announce_ms
 					? "[address] entrance-delay has not passed"
 					: ENTRANCE_LINK " cannot be used");
 	}
@@ -156,15 +238,31 @@ static void lines(const void *self, struct admin_reply *reply)
 static void warn(const void *self, struct warnings *warnings)
 {
 	const struct site *site = self;
-	if (site->error)
+	if (site->findings.broken & 1u << SITE_NETWORK)
+		status_warn(warnings, "no other machine of the site answers: check them, this "
+				      "machine's network, and [address] machine");
+	if (site->announcer.error)
 		status_tell(warnings, LOG_ERR,
 			"the entrances are not announced, because the veth " ENTRANCE_LINK
 			" cannot be set up (%s): %s",
-			strerror(-site->error),
-			site->error == -EEXIST  ? "delete the interface that has this name"
-			: site->error == -EPERM ? "give relay-controlplane CAP_NET_ADMIN"
-						: "check that the kernel has the module veth, and "
-						  "IPv6 if it is used");
+			strerror(-site->announcer.error),
+			site->announcer.error == -EEXIST ? "delete the interface that has this name"
+			: site->announcer.error == -EPERM
+				? "give relay-controlplane CAP_NET_ADMIN"
+				: "check that the kernel has the module veth, and "
+				  "IPv6 if it is used");
+}
+
+// Adds a field with the names of a set of parts, unless the set is empty.
+static void show_parts(struct admin_table *table, const char *key, unsigned set)
+{
+	char names[64] = "";
+	for (unsigned part = 0; part < SITE_PARTS; part++)
+		if (set & 1u << part)
+			snprintf(names + strlen(names), sizeof(names) - strlen(names), " %s",
+				parts[part].name);
+	if (names[0])
+		admin_table_text(table, key, key, "%s", names + 1);
 }
 
 static void show(void *self, const struct admin_request *request, struct admin_reply *reply)
@@ -172,20 +270,26 @@ static void show(void *self, const struct admin_request *request, struct admin_r
 	const struct site *site = self;
 	const struct service_context *context = site->context;
 	const struct config *config = context->config;
-	const char *unfit = config_own_count(config) < config->address.listen_count
-				    ? context->unfit
-				    : "no [address] listen line has \"entrance\" or \"home\"";
+	const struct service_health health = ask_health(site);
+	const char *unfit = find_unfit(site, &health);
 	struct admin_table *table = admin_reply_table(reply);
-	struct service_health health = {0};
 	(void)request;
-	context->ask_health(context->node, &health);
 	admin_table_record(table, NULL, NULL, NULL);
 	admin_table_flag(table, "fit", "fit", !unfit);
 	if (unfit)
 		admin_table_text(table, "reason", "reason", "%s", unfit);
-	admin_table_count(table, "faults", "broken services", health.faults);
+	if (is_in_site(config)) {
+		admin_table_flag(table, "usable", "usable", !context->unfit);
+		admin_table_count(table, "faults", "broken parts", standing_faults(&health));
+		show_parts(table, "working", site->findings.working & ~health.broken);
+		show_parts(table, "pending", site->findings.pending & ~health.broken);
+		show_parts(table, "broken", health.broken);
+	}
+	if (site->announcer.ranked)
+		admin_table_count(table, "rank", "rank of the entrances", site->announcer.rank);
 	if (config->address.entrance_count > 0)
-		admin_table_flag(table, "announced", "entrances announced", site->announced);
+		admin_table_flag(
+			table, "announced", "entrances announced", site->announcer.announced);
 	if (config->address.home_count > 0)
 		admin_table_flag(table, "home", "holds the home address",
 			context->home == SERVICE_HOME_HERE);
@@ -208,4 +312,5 @@ const struct service site_service = {
 	.verbs = verbs,
 	.lines = lines,
 	.warn = warn,
+	.health = add_health,
 };

@@ -217,7 +217,8 @@ static void health(const void *self, struct service_health *out)
 	if (config->registration.admission == CONFIG_ADMISSION_TOKEN &&
 		(config->registration.enabled || config->services.enabled))
 		out->others = reason;
-	out->faults += out->others == reason;
+	if (out->others == reason)
+		out->broken |= 1u << SITE_TOKENS;
 }
 
 static void warn(const void *self, struct warnings *warnings)

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Sends an Allocate elsewhere with 300 (RFC 8656 7.2, RFC 8489 10): to a server of [turn]
-// alternate-server, or from a site's shared address to this machine's own.
+// alternate-server, or from a site's shared address to this machine's own. A full machine names
+// another one instead.
 //
 // This happens before authentication, so the answer is not signed. libwebrtc would take the nonce
 // of a challenge to the other server, and give up at its 438.
@@ -81,6 +82,21 @@ static struct net_endpoint own_server(
 	return own;
 }
 
+// Returns the next machine that takes a client in the place of this full one, or NULL.
+static const struct net_address *next_machine(struct turn_core *core, const struct turn_call *call)
+{
+	const struct config_machines *others = core->output.overflow;
+	const unsigned family = call->request.server.address.family;
+	unsigned *turn = &core->redirects[transport_of(call)][family == NET_IPV6];
+
+	for (unsigned i = 0; others && i < others->count; i++) {
+		const struct net_address *address = &others->list[(*turn)++ % others->count];
+		if (address->family == family)
+			return address;
+	}
+	return NULL;
+}
+
 bool turn_redirect(struct turn_core *core, const struct turn_call *call)
 {
 	const struct config *config = core->config;
@@ -104,9 +120,13 @@ bool turn_redirect(struct turn_core *core, const struct turn_call *call)
 		turn_count(core, TURN_COUNTER_allocate_delayed);
 		return true;
 	}
-	if (!(config->turn.redirect & 1u << transport_of(call)) || core->draining)
+	// A client that does not follow would be refused anyway, so this applies to each transport.
+	const struct net_address *other = next_machine(core, call);
+	if ((!other && !(config->turn.redirect & 1u << transport_of(call))) || core->draining)
 		return false;
-	const struct net_endpoint own = own_server(config, &request->server);
-	turn_reply_redirect(core, request, &own);
+	struct net_endpoint server = own_server(config, &request->server);
+	if (other)
+		server.address = *other;
+	turn_reply_redirect(core, request, &server);
 	return true;
 }

@@ -43,6 +43,9 @@ struct turn_output {
 	// The relay's own client, which may always allocate. NULL, or an empty name: there is none.
 	const char *own_user, *own_password;
 	const struct busy_ports *busy_ports; // NULL: none
+	// The machines that get the new clients of a site's shared addresses. NULL or empty: this
+	// one.
+	const struct config_machines *overflow;
 };
 
 struct turn_core;

@@ -265,6 +265,7 @@ static int open_core(struct service_context *context, void **self, char error[SE
 		.tokens = turn_service_tokens(turn),
 		.own_user = context->probe_user,
 		.own_password = context->probe_password,
+		.overflow = &context->overflow,
 		.busy_ports = &context->busy_ports};
 	turn->core = turn_core_create(context->config, &output);
 	if (!turn->core) {

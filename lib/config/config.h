@@ -13,6 +13,7 @@
 enum {
 	CONFIG_PORTS_MAX = 16,
 	CONFIG_LISTEN_MAX = 16,
+	CONFIG_MACHINES_MAX = 32,
 	CONFIG_USERS_MAX = 1024,
 	CONFIG_SECRETS_MAX = 8,
 	CONFIG_TENANTS_MAX = 1024,
@@ -169,6 +170,12 @@ struct config_note {
 	uint32_t character; // code point
 };
 
+// Own addresses of a site's machines.
+struct config_machines {
+	struct net_address list[CONFIG_MACHINES_MAX];
+	unsigned count;
+};
+
 // Each member has a row in the section_*.c of its section, with its range, default and meaning.
 struct config {
 	struct {
@@ -205,6 +212,7 @@ struct config {
 		unsigned home_count, entrance_count;
 		unsigned listen_count;   // all three kinds
 		unsigned entrance_delay; // seconds
+		struct config_machines machines;
 		// What the world sees instead of listen[i], behind 1:1 NAT; the same family, or
 		// NET_UNSPECIFIED: none.
 		struct net_address external[CONFIG_LISTEN_MAX];

@@ -385,6 +385,34 @@ static void print_relay_ports(
 	config_print(out, "%u-%u", config->address.relay_first, config->address.relay_last);
 }
 
+static void parse_machine(struct config_parser *parser, const char *value)
+{
+	struct config_machines *machines = &parser->config->address.machines;
+	struct net_address address;
+	char word[WORD_SIZE];
+
+	while (next_word(&value, word)) {
+		if (!config_address_parse(word, &address) || !config_address_is_host(&address)) {
+			config_fail(parser,
+				"\"%.64s\" is not a unicast address; expected one like 192.0.2.11",
+				word);
+			return;
+		}
+		if (machines->count == CONFIG_MACHINES_MAX) {
+			config_fail(parser, "too many; expected at most %d", CONFIG_MACHINES_MAX);
+			return;
+		}
+		machines->list[machines->count++] = address;
+	}
+}
+
+static void print_machine(const struct config *config, unsigned item, struct config_printer *out)
+{
+	char text[NET_ADDRESS_TEXT_SIZE];
+
+	config_print(out, "%s", out->address(&config->address.machines.list[item], text));
+}
+
 static_assert(CONFIG_ALTERNATE_PORT == 3479 && STUN_PORTS_USUAL == 16, "the defaults below");
 
 static const struct config_key keys[] = {
@@ -452,6 +480,21 @@ static const struct config_key keys[] = {
 		.usual = "10",
 		.help = "How long the relay has to be healthy before it announces its entrances "
 			"(the shared addresses of a site).",
+	},
+	{
+		.name = "machine",
+		CONFIG_LIST(address.machines.list, address.machines.count),
+		.repeatable = true,
+		.parse = parse_machine,
+		.print = print_machine,
+		.values = "unicast address",
+		.example = "192.0.2.11 2001:db8::11",
+		.help = "The own addresses of a site's machines, as clients see them. All machines "
+			"may have the same list.",
+		.details =
+			"With `machine` lines and `[front]`, the machines of a site ask each other "
+			"[how healthy they are](sites.md#health). A full machine then passes new "
+			"clients on, and a fault of all machines changes no route.",
 	},
 	{
 		.name = "port",

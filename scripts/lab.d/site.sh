@@ -112,11 +112,14 @@ lab_site_sample() {
 }
 
 lab_site_configure() {
-	local own=LAB_SITE_LINES_$LAB_SITE_NUMBER lines
+	local own=LAB_SITE_LINES_$LAB_SITE_NUMBER lines n
 	lab_configure
 	lines=$(printf '%s\n' '[address]' "listen = $ENTRANCE4 entrance" "listen = $ENTRANCE6 entrance" "listen = $HOME4 home" \
 		"listen = $HOME6 home" "entrance-delay = $LAB_SITE_DELAY" "${LAB_SITE_LINES:-}" "${!own:-}")
 	[[ ${LAB_REGISTRATION_LINES:-}$lines = *keepalive* ]] || lines+=$'\n[registration]\nkeepalive = 3'
+	for ((n = 1; n <= LAB_SITE; n++)); do
+		lines+=$'\n[address]\n'"machine = 11.0.8.$n 2a00:b10c:8::$n"
+	done
 	lines=${lines//@N@/$LAB_SITE_NUMBER}
 	echo "${lines//@DIR@/$LAB_DIR}" >>"$LAB_CONFIG"
 	lab_site_sample bird.conf >"$LAB_DIR/bird.conf"
@@ -166,7 +169,7 @@ lab_site_kill() {
 	done
 	lab_wait 10 "the machine's programs to end" lab_site_is_empty
 	rm -f "$LAB_DIR"/run/*.sock
-	printf '%s\n' "link delete entrance0" "address delete $HOME4/32 dev r0" "address delete $HOME6/128 dev r0" |
+	printf '%s\n' "link delete entrance"{0,-rank{0..3}} "address delete $HOME4/32 dev r0" "address delete $HOME6/128 dev r0" |
 		ip -n "$LAB_NAME-$LAB_RELAY_SPACE" -force -batch - 2>/dev/null || true
 }
 

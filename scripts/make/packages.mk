@@ -65,6 +65,7 @@ reproduce-image: image-dependencies deb13 ## the same for the disk image
 test-packages: package-dependencies test-dependencies programs ## install, upgrade and purge them on a new Debian 12 in a container: some minutes
 	@scripts/packaging/deb
 	@tests/packages/run
+	@tests/packages/site
 
 .PHONY: test-bundle
 test-bundle: bundle test-dependencies programs

@@ -27,6 +27,7 @@ VALUES = {
     "dataplane cores": [None, "0-2"],
     "address listen": ["11.0.0.1\n2a00:b10c:1::1", "2a00:b10c:1::1\n11.0.0.1"],  # external addresses have to follow
     "address external": [None, "11.0.9.1", "11.0.9.2\n2a00:b10c:9::1"],
+    "address machine": [None, "11.0.3.41", "11.0.3.41\n11.0.3.42"],
     "address relay-ports": ["49152-65535", "50000-50999", "60000-60099"],
     "turn realm": [None, "one.example", "two.example"],
     "turn auth": ["open", "static", "rest", "token", "static rest", "static rest token"],

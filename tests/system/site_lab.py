@@ -11,6 +11,7 @@ import subprocess
 import threading
 import time
 
+import front_lab
 import lab
 import turn_client
 
@@ -88,6 +89,14 @@ def wait_until_whole():
     lab.wait_for(lambda: announced() == announced(lab.ENTRANCE6) == everybody, 30, "all machines to be announced")
 
 
+def wait_until_well():
+    """Waits until all probes pass, and all machines are announced with the best rank."""
+    for one in machines():
+        lab.wait_for(lambda: (told := one.told("site")).get("rank") == 0 and not told.keys() & {"broken", "pending"}, 90,
+                     lambda: f"{one} to be well: {one.told('site')}")
+    wait_until_whole()
+
+
 def alternate(response):
     return turn_client.read_address(response.get(ALTERNATE_SERVER))
 
@@ -104,6 +113,18 @@ def allocate(server):
     except turn_client.Silence:
         sock.close()
         raise
+    return client, response
+
+
+def allocate_by_tls(server):
+    """The same by TLS."""
+    client = front_lab.turn(server, port=443, tls=True)
+    response = client.allocate()
+    if response.code == 300:
+        client.close()
+        address, port = alternate(response)
+        client = front_lab.turn(address, port=port, tls=True)
+        response = client.allocate()
     return client, response
 
 

@@ -7,6 +7,7 @@
     client, peer ==== router ==== relay, relay2
 """
 import contextlib
+import json
 import pathlib
 import re
 import subprocess
@@ -17,6 +18,7 @@ import front_lab  # noqa: E402
 import lab  # noqa: E402
 import native  # noqa: E402
 import native_lab  # noqa: E402
+import site_faults  # noqa: E402
 import site_lab  # noqa: E402
 import turn_client  # noqa: E402
 from lab import check, expect, wait_for  # noqa: E402
@@ -33,8 +35,8 @@ def _():
     for one in MACHINES:
         warnings = one.told("status")["warnings"]
         expect(f"warnings of {one}", [text for text in warnings if "listen" in text or "entrance" in text], [])
-        wait_for(lambda one=one: one.told("site")["faults"] == 0, 15, "the report of relay-services")
-        expect(f"site of {one}", one.told("site"), {"fit": True, "faults": 0, "announced": True, "home": one.has(lab.HOME4)})
+        well = {"fit": True, "usable": True, "faults": 0, "working": "turn tls letters network", "rank": 0, "announced": True}
+        wait_for(lambda: one.told("site") == well | {"home": one.has(lab.HOME4)}, 15, lambda: one.told("site"))
 
 
 @check("an entrance and the home address send clients by UDP to a machine's own address")
@@ -133,17 +135,67 @@ def _():
     site_lab.wait_until_whole()
 
 
-@check("the home address leaves a machine without letters, unless all lack them")
+@check("a full machine sends new clients to the other one, and keeps its routes")
+def _():
+    full = site_lab.holder()
+    other = MACHINES[2 - full.number]
+    with site_faults.at_quota(full):
+        wait_for(lambda: site_lab.alternate(lab.client(server=lab.HOME4).allocate())[0] == other.own4, 15, "the redirect")
+        for allocate in site_lab.allocate, site_lab.allocate_by_tls:
+            client, response = allocate(lab.HOME4)
+            expect("Allocate", (response.code, client.server[0], client.refresh(0).code), (0, other.own4, 0))
+            client.close()
+        expect("announced", site_lab.announced(), [1, 2])
+
+
+def series(machine):
+    page = "import urllib.request as r; print(r.urlopen('http://127.0.0.1:9478/metrics').read().decode())"
+    return dict(re.findall(r"^blindrelay_site_(\S+) (\d+)", lab.run_in(machine.space, sys.executable, "-c", page).stdout, re.M))
+
+
+@check("the relay restores an entrance's address and its local route")
+def _():
+    def shown(command):
+        return lab.run_in(ONE.space, "ip", *command.split()).stdout
+    shown(f"address delete {lab.ENTRANCE6}/128 dev entrance0")
+    shown(f"route flush table local {lab.ENTRANCE4}")
+    wait_for(lambda: lab.ENTRANCE6 in shown("address show entrance0") and "local" in shown(f"route get {lab.ENTRANCE4}"), 10,
+             "the repair")
+
+
+@check("all shared addresses leave a machine whose letters hang, unless all machines lack letters")
 def _():
     sick = site_lab.holder()
     well = MACHINES[2 - sick.number]
-    sick.run("lab_stop services")
-    wait_for(lambda: well.has(lab.HOME4) and not sick.has(lab.HOME4), 40, "the home address to move")
-    well.run("lab_stop services")
-    wait_for(lambda: well.told("site")["faults"] == 1, 15, "the fault")
-    expect("exits", [well.relayctl("site", *words.split()).returncode for words in ("", "tolerate 0", "tolerate 1")], [0, 1, 0])
-    for one in well, sick:
-        one.run("lab_services_start")
+    with site_faults.hung(sick.pid("services")):
+        wait_for(lambda: well.has(lab.HOME4) and not sick.has(lab.HOME4), 40, "the home address to move")
+        wait_for(lambda: site_lab.announced() == site_lab.announced(lab.ENTRANCE6) == [well.number], 40, "the lower rank")
+        well.run("lab_stop services")
+        site_lab.wait_until_whole()
+        expect("exits", [well.relayctl("site", *words.split()).returncode for words in ("", "tolerate 0", "tolerate 1")],
+               [0, 1, 0])
+        held = f'address_held{{address="{lab.HOME4}",role="home"}}'
+        for one in MACHINES:
+            one.relayctl("reload")  # renews the series
+            wait_for(lambda: series(one).items() >= {(held, str(int(one.has(lab.HOME4)))), ('broken{part="letters"}', "1")}, 15,
+                     lambda: series(one))
+    well.run("lab_services_start")
+
+
+@check("alerts fire for an address without a holder, a home address with two, and a broken part")
+def _():
+    held = {("a", "home"): "00", ("b", "home"): "01", ("c", "home"): "11", ("d", "entrance"): "00", ("e", "entrance"): "11"}
+    inputs = {f'address_held{{address="{address}",role="{role}",instance="{number}"}}': value
+              for (address, role), values in held.items() for number, value in enumerate(values)} | {"broken": 1}
+    wanted = 'AddressWithoutHolder",address="a', 'AddressWithoutHolder",address="d', 'HomeHeldTwice",address="c', "PartBroken"
+    path = ONE.folder / "alerts.json"
+    path.write_text(json.dumps({"rule_files": [str(lab.ROOT / "scripts/packaging/site/alerts.yml")], "tests": [{
+        "interval": "1m",
+        "input_series": [{"series": "blindrelay_site_" + name, "values": f"{value}x10"} for name, value in inputs.items()],
+        "promql_expr_test": [{"expr": 'count by (alertname, address) (ALERTS{alertstate="firing"})', "eval_time": "9m",
+                              "exp_samples": [{"labels": f'{{alertname="Blindrelay{one}"}}', "value": 1} for one in wanted]}]}]}))
+    done = subprocess.run(["promtool", "test", "rules", path], text=True, capture_output=True, check=False)
+    assert done.returncode == 0, done.stdout + done.stderr
 
 
 @check("relay-upgrade replaces all daemons under load, and no call fails or loses a packet")

@@ -19,7 +19,7 @@ cat >"$dir/ssh" <<-'END'
 	note() { echo "$host $*" >>"$dir/log"; }
 	mktemp() { command mktemp -d "$dir/copy.XXXXXX"; }
 	sleep() { :; }
-	apt-get() { note "$1" $(command cat "${@:3}"); [ -z "${BROKEN:-}" ]; }
+	apt-get() { note "$1" $(command cat "${@:3:2}"); [ -z "${BROKEN:-}" ]; }
 	systemctl() { [ "$*" != '--quiet is-active keepalived' ] || has_lost keepalived || return 0
 		[ "$1" = restart ] || [ "$1" = reboot ] || return 1; note "$1"; touch "$dir/$host.restarted"; }
 	has_lost() { [[ ${LOSES:-} = "$1" && -e $dir/$host.restarted ]]; }
@@ -33,8 +33,11 @@ cat >"$dir/ssh" <<-'END'
 	}
 	relayctl() {
 		case $* in
-		'-j site') ! has_lost letters && [[ ${SICK:-} != *$host* ]]
-			echo "{\"fit\": true, \"faults\": $?, \"announced\": true}" ;;
+		'-j site') probes='"working": "turn tls"'
+			! has_lost tls || probes='"working": "turn"'
+			! has_lost certainty || probes+=', "pending": "letters"'
+			! has_lost letters && [[ ${SICK:-} != *$host* ]]
+			echo "{\"fit\": true, \"usable\": true, $probes, \"faults\": $?, \"announced\": true}" ;;
 		--version) echo relayctl 1 ;;
 		image*) note image $(command cat "$3") ;;
 		drain* | undrain | site*) note "$*" ;;
@@ -65,7 +68,8 @@ BROKEN=1 expect 1 "$(by_packages a),a undrain" "${packages[@]}" a b
 expect 0 "$(by_image a),$(by_image b)" --image "$dir/new.update" a b
 BROKEN=1 expect 1 "$(by_image a)" --image "$dir/new.update" a b
 grep -q 'a runs its previous version again' "$dir/said"
-for loss in 'letters:letters, TLS' 'keepalived:lacks keepalived;' 'bgp:lacks BGP with [2001:db8::1];'; do
+for loss in 'tls:not pass: tls;' 'certainty:not pass: letters;' \
+	'letters:letters, TLS' 'keepalived:lacks keepalived;' 'bgp:lacks BGP with [2001:db8::1];'; do
 	LOSES=${loss%%:*} expect 1 "$(by_packages a),a restart" --patience 0 "${packages[@]}" a b
 	grep -qF "${loss#*:}" "$dir/said"
 done

@@ -23,6 +23,7 @@ static const char everything[] =
 	"hugepages = no\nmemory = 2G\nmappings = 100000\nallocations = 30000\nroutes = 5000\nidle "
 	"= sleep\n"
 	"[address]\nlisten = 10.0.0.5 external=203.0.113.9\nlisten = 10.0.0.6, 2001:db8::1\n"
+	"machine = 203.0.113.11 2001:db8::11\n"
 	"listen = 10.0.0.8 entrance external=203.0.113.8\nlisten = 10.0.0.7 home\nentrance-delay = "
 	"3\n"
 	"[turn]\nredirect = both\nalternate-server = 192.0.2.7 tls udp\n[address]\n"

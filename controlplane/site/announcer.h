@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Keeps the interfaces of machine/entrance.h in line with this machine's health. Each second it
+// compares them with what it has set, and repairs them. The event loop's thread.
+#pragma once
+
+#include "lib/config/config.h"
+
+// All zeros at the start.
+struct announcer {
+	bool made;      // entrance0 exists
+	bool announced; // it has a carrier
+	bool ranked;    // the interface of `rank` exists
+	unsigned rank;
+	int error; // of the last change, as a negative errno
+	uint64_t repairs;
+	uint64_t look_ms;
+	uint64_t announce_ms, rank_ms; // neither the carrier nor a first rank comes earlier
+	uint64_t worse_ms, better_ms;  // since when another rank is wanted
+};
+
+struct announcer_wish {
+	const char *unfit; // why there must be no carrier, or NULL
+	bool is_usable;    // the machine gets a rank
+	unsigned rank;
+};
+
+void announcer_tick(struct announcer *self, const struct config *config,
+	const struct announcer_wish *wish, uint64_t now_ms);
+// Withdraws the entrances.
+void announcer_stop(struct announcer *self);

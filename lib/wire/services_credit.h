@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The keyed hashes of cookies, credits and passes, which only the relay can make. Any thread.
+#pragma once
+
+#include "lib/wire/services.h"
+
+#include <sodium.h>
+
+#include <arpa/inet.h>
+#include <string.h>
+
+enum { SERVICES_CREDIT_ID_SIZE = 8, SERVICES_CREDIT_FIELDS = 16, SERVICES_HASH_SIZE = 16 };
+enum { SERVICES_HASH_COOKIE = 'k', SERVICES_HASH_CREDIT = 'c', SERVICES_HASH_PASS = 'p' };
+
+// Hashes a kind and its fields. A cookie has the first 12 bytes of the result.
+static inline void services_keyed_hash(const uint8_t secret[static SERVICES_KEY_SIZE], uint8_t kind,
+	const uint8_t *fields, size_t size, uint8_t out[static SERVICES_HASH_SIZE])
+{
+	crypto_generichash_state state;
+	crypto_generichash_init(&state, secret, SERVICES_KEY_SIZE, SERVICES_HASH_SIZE);
+	crypto_generichash_update(&state, &kind, 1);
+	crypto_generichash_update(&state, fields, size);
+	crypto_generichash_final(&state, out, SERVICES_HASH_SIZE);
+}
+
+// Makes a credit or a pass. expiry: seconds since 1970.
+static inline void services_credit_make(uint8_t out[static SERVICES_CREDIT_SIZE],
+	const uint8_t secret[static SERVICES_KEY_SIZE], uint8_t kind,
+	const uint8_t id[static SERVICES_CREDIT_ID_SIZE], uint32_t expiry, uint32_t kib)
+{
+	const uint32_t numbers[] = {htonl(expiry), htonl(kib)};
+	memcpy(out, id, SERVICES_CREDIT_ID_SIZE);
+	memcpy(out + SERVICES_CREDIT_ID_SIZE, numbers, sizeof(numbers));
+	services_keyed_hash(
+		secret, kind, out, SERVICES_CREDIT_FIELDS, out + SERVICES_CREDIT_FIELDS);
+}

@@ -1,0 +1,26 @@
+# SPDX-License-Identifier: BSD-3-Clause
+# Alerts for a Prometheus that reads all machines of a site: name this file in rule_files.
+groups:
+  - name: blindrelay-site
+    rules:
+      - alert: BlindrelayAddressWithoutHolder
+        expr: sum by (address, role) (blindrelay_site_address_held) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "No machine of the site serves the {{ $labels.role }} address {{ $labels.address }}"
+          description: "Run relayctl site on each machine. For the home address, also check keepalived."
+      - alert: BlindrelayHomeHeldTwice
+        expr: sum by (address) (blindrelay_site_address_held{role="home"}) > 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} machines hold the home address {{ $labels.address }}"
+          description: "Check that keepalived runs on each machine, and that VRRP passes between them in both directions."
+      - alert: BlindrelayPartBroken
+        expr: blindrelay_site_broken == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: the part {{ $labels.part }} is broken"
+          description: "relayctl site shows whether other machines serve in its place, and relayctl status the remedy."
