@@ -104,7 +104,7 @@ struct endpoint_config {
 	uint8_t relay_key[ENDPOINT_KEY_SIZE];
 
 	uint32_t epoch_seconds;   // 0: 3600. The same for all who want to reach each other
-	uint32_t lease_seconds;   // asked for; 0: 600. The relay may grant less
+	uint32_t lease_seconds;   // asked for; 0: 3600. The relay may grant less
 	uint32_t open_timeout_ms; // how long endpoint_open waits for an answer; 0: 30000
 	uint8_t puzzle_bits_max;  // harder ones are refused; 0: 24
 	uint32_t puzzle_slice;    // tries in one call of endpoint_tick; 0: 2048 (about 2 ms)

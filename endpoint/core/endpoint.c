@@ -64,7 +64,7 @@ int endpoint_create(struct endpoint **out, const struct endpoint_config *config,
 	if (e->config.epoch_seconds == 0)
 		e->config.epoch_seconds = EPOCH_SECONDS;
 	if (e->config.lease_seconds == 0)
-		e->config.lease_seconds = 600;
+		e->config.lease_seconds = 3600;
 	if (e->config.open_timeout_ms == 0)
 		e->config.open_timeout_ms = 30000;
 	if (e->config.puzzle_bits_max == 0)

@@ -99,6 +99,20 @@ static void is_found_over_the_turn_of_epochs(void **state)
 	assert_null(world_find(c, 0, ENDPOINT_REFUSED));
 }
 
+// The sizing in docs/sites.md rests on this count.
+static void a_long_lease_saves_renewals(void **state)
+{
+	(void)state;
+	w.relay.lease_s = 3600;
+	struct world_client *c = registered(0);
+	for (unsigned minute = 0; minute < 24 * 60; minute++) {
+		world_run(&w, 60000);
+		assert_true(found(c, epoch_of(c)));
+	}
+	print_message("%u registrations in a day\n", (unsigned)w.relay.registers);
+	assert_in_range(w.relay.registers, 24, 100);
+}
+
 // The relay tells of letters for an address that we hold, and for no other.
 static void letters_are_told(void **state)
 {
@@ -483,6 +497,7 @@ int main(void)
 		TEST(registers_in_two_round_trips),
 		TEST(is_found_over_the_turn_of_epochs),
 		TEST(letters_are_told),
+		TEST(a_long_lease_saves_renewals),
 		TEST(renews_whatever_is_lost),
 		TEST(all_of_an_identity_take_the_next_address_at_once),
 		TEST(short_epochs),
