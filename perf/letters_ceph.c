@@ -110,7 +110,7 @@ enum bare_kind { BARE_OBJECTS, BARE_KEYS, BARE_COMPARED };
 
 // One letter, as an object or as a key in one of as many objects as the store has.
 struct bare {
-	const struct pool *pool;
+	struct pool *pool;
 	enum bare_kind kind;
 	char name[32], key[33];
 	rados_omap_iter_t values;
@@ -167,7 +167,7 @@ static void start_read(struct bare *bare)
 	librados.release_read_op(read);
 }
 
-static void run_bare(const struct pool *pool, enum bare_kind kind)
+static void run_bare(struct pool *pool, enum bare_kind kind)
 {
 	uint8_t id[16];
 	uv_sem_init(&places, IN_FLIGHT);

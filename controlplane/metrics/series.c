@@ -325,6 +325,8 @@ static void write_letters(const struct series_totals *t, FILE *out)
 		"Number of letters in each group that was written and synced together.");
 	fprintf(out, "blindrelay_group_letters_sum %" PRIu64 "\n", value(t, "services_stored"));
 	fprintf(out, "blindrelay_group_letters_count %" PRIu64 "\n", groups);
+	gauge(out, "store_partly_down", "1 while a part of the Ceph pool does not answer.",
+		value(t, "services_silent_parts") > 0);
 	gauge(out, "store_failed",
 		"Whether the disk that stores letters has failed, so that no letter is accepted.",
 		value(t, "services_failed"));

@@ -4,6 +4,7 @@
 #include "controlplane/services/server.h"
 
 #include "controlplane/services/desk.h"
+#include "controlplane/services/store/site.h"
 #include "lib/wire/native.h"
 #include "lib/wire/services_credit.h"
 
@@ -215,6 +216,7 @@ size_t credit_node(const struct server *server, const struct exchange *exchange,
 			  (desk_drains(server->desk) ? SERVICES_DRAINS : 0) |
 			  (server->names.settings.enabled ? SERVICES_NAMES : 0) |
 			  (server->wake ? SERVICES_WAKING : 0) |
+			  (server->wake && site_has(server->store) ? SERVICES_BUNDLES : 0) |
 			  (settings->blobs > 0 ? SERVICES_BLOBS : 0),
 		.time = server_time(),
 		.epoch_seconds = settings->epoch_seconds,

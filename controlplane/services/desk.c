@@ -345,8 +345,9 @@ static void on_message(uv_poll_t *poll, int status, int events)
 		desk->next_push = message.push;
 		if (passed >= 0)
 			backlog_move(&desk->backlog, passed);
-	} else if (size == sizeof(message.site) && message.type == DESK_SITE) {
-		desk->next_site = message.site;
+	} else if ((size == sizeof(message.site) || size == DESK_SITE_SHORT) &&
+		   message.type == DESK_SITE) {
+		memcpy(&desk->next_site, &message.site, (size_t)size);
 		desk->next_site.conf[SITE_NAME_SIZE - 1] =
 			desk->next_site.pool[SITE_NAME_SIZE - 1] = '\0';
 	} else if (size == sizeof(message.change) && message.type == DESK_TOKEN_CHANGE) {
@@ -376,7 +377,8 @@ static void connect_again(uv_timer_t *timer)
 		.version = DESK_VERSION,
 		.valid_until = desk->tls->valid_until,
 		.forwards = 1 | DESK_KNOWS_NAMES | DESK_HELLO_PUSHES | DESK_HELLO_SITE |
-			    DESK_HELLO_PACES | DESK_HELLO_BACKLOG | DESK_HELLO_RULES};
+			    DESK_HELLO_ENTRANCES | DESK_HELLO_PACES | DESK_HELLO_BACKLOG |
+			    DESK_HELLO_RULES};
 	if (desk->fd >= 0)
 		return;
 	int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);

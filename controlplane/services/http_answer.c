@@ -9,6 +9,7 @@
 #include "lib/wire/native.h"
 #include "lib/wire/services.h"
 
+#include <arpa/inet.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -171,6 +172,17 @@ static void check_preflight(const struct server *server, struct exchange *exchan
 
 const struct route http_preflight = {.method = "OPTIONS", .path = "/v1/", .check = check_preflight};
 
+// Names the site's entrance in the client's address family, which the source's first byte tells.
+static void name_entrance(const struct exchange *exchange, struct MHD_Response *response)
+{
+	const bool is_ipv6 = *(const uint8_t *)&exchange->source == 6;
+	const struct net_address *entrance = &exchange->server->entrances[is_ipv6];
+	char text[INET6_ADDRSTRLEN];
+	if (entrance->family &&
+		inet_ntop(is_ipv6 ? AF_INET6 : AF_INET, entrance->bytes, text, sizeof(text)))
+		MHD_add_response_header(response, SERVICES_ENTRANCE_HEADER, text);
+}
+
 static enum MHD_Result respond(struct exchange *exchange)
 {
 	char seconds[16];
@@ -181,6 +193,8 @@ static enum MHD_Result respond(struct exchange *exchange)
 	MHD_add_response_header(response, MHD_HTTP_HEADER_CACHE_CONTROL, "no-store");
 	if (!http_has_tls(exchange->connection))
 		allow_origins(response, exchange->route == &http_preflight);
+	if (exchange->route && exchange->route->check == credit_check_node)
+		name_entrance(exchange, response);
 	if (exchange->content_range[0])
 		MHD_add_response_header(
 			response, MHD_HTTP_HEADER_CONTENT_RANGE, exchange->content_range);

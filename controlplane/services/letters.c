@@ -188,6 +188,22 @@ static void tell_pulled(struct exchange *exchange, const struct store_found *fou
 				pull.queues[found[i].queue].address);
 }
 
+// Names the queues that cannot be read, so that the client can pull the others. The answer is an
+// error, because a client of release 0.3 takes an answer without letters for the end of all queues.
+static void refuse_silent(
+	struct exchange *exchange, const struct store_found *found, unsigned count)
+{
+	enum { SIZE = SERVICES_ERROR_SIZE + SERVICES_SILENT_SIZE, RETRY_MS = 1000 };
+	uint8_t silent[SERVICES_SILENT_SIZE] = {0}, *body = malloc(SIZE);
+	const struct services_error error = {
+		.reason = NATIVE_REFUSED_BUSY, .detail = RETRY_MS, .silent = silent};
+	for (unsigned i = 0; i < count; i++)
+		silent[found[i].queue / 8] |= (uint8_t)(1u << found[i].queue % 8);
+	server_count(exchange->server, DESK_COUNT_refused_disk);
+	exchange->retry_ms = RETRY_MS;
+	exchange_answer(exchange, 429, body, body ? services_error_build(body, SIZE, &error) : 0);
+}
+
 static void letters_pulled(
 	void *context, int result, const struct store_found *found, unsigned count, bool more)
 {
@@ -195,6 +211,10 @@ static void letters_pulled(
 	if (result == 0 && count == 0 && !more && exchange->wait && waiting_goes_on(exchange))
 		return;
 	waiting_remove(exchange);
+	if (result == -EAGAIN && count > 0) {
+		refuse_silent(exchange, found, count);
+		return;
+	}
 	if (result != 0) {
 		server_refuse_store(exchange->server, exchange, result);
 		return;

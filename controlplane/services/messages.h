@@ -99,7 +99,7 @@ static_assert(sizeof(struct desk_mail) == 1928, "crosses a process boundary");
 // Counters since the start, reported every second. None identifies a client.
 // letters, letter_bytes and waiting (pulls that wait for a letter) are gauges.
 // clock_jumped: 1 while a clock step suspends expiry. failed: 1 while the disk refuses writes.
-// machines: that use the store in Ceph now.
+// machines: that use the store in Ceph now. silent_parts: of its pool, that do not answer.
 // postage_wanted: the part of queue_full that postage would have admitted.
 // clang-format off
 #define DESK_COUNTERS(X) \
@@ -112,7 +112,7 @@ static_assert(sizeof(struct desk_mail) == 1928, "crosses a process boundary");
 	X(waiting_full) X(forwards_busy) X(http_full) \
 	X(names) X(names_asked) X(names_limited) \
 	X(names_claimed) X(names_renewed) X(names_transferred) X(names_released) \
-	X(machines) X(postage_wanted)
+	X(machines) X(postage_wanted) X(silent_parts)
 // clang-format on
 #define DESK_ENUM_COUNTER(name) DESK_COUNT_##name,
 enum desk_counter { DESK_COUNTERS(DESK_ENUM_COUNTER) DESK_COUNTER_COUNT };

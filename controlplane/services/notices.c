@@ -10,15 +10,16 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { PLACES = 4096, MOST = 2048 }; // of addresses in a second; others are not told
+enum { PLACES = 1 << 16, MOST = 1 << 15 }; // of addresses in a second; others are not told
 
 struct notices {
 	uint8_t key[crypto_shorthash_KEYBYTES];
 	unsigned count;
 	struct notice {
 		uint8_t address[EPOCH_ADDRESS_SIZE];
-		bool told, again; // again: another letter has come since
-	} places[PLACES];
+		bool again; // another letter has come since
+	} told[MOST];
+	uint16_t places[PLACES]; // the number in `told` plus 1; 0: free
 };
 
 int notices_open(struct server *server)
@@ -33,18 +34,20 @@ int notices_open(struct server *server)
 void notices_close(struct server *server)
 {
 	if (server->notices)
-		sodium_memzero(server->notices, sizeof(*server->notices));
+		sodium_memzero(
+			server->notices->told, server->notices->count * sizeof(struct notice));
 	free(server->notices);
 	server->notices = NULL;
 }
 
 // The address's place, or the free one that it gets.
-static struct notice *find(struct notices *notices, const uint8_t *address)
+static uint16_t *find(struct notices *notices, const uint8_t *address)
 {
 	uint64_t at;
 	crypto_shorthash((uint8_t *)&at, address, EPOCH_ADDRESS_SIZE, notices->key);
-	while (notices->places[at % PLACES].told &&
-		memcmp(notices->places[at % PLACES].address, address, EPOCH_ADDRESS_SIZE) != 0)
+	while (notices->places[at % PLACES] != 0 &&
+		memcmp(notices->told[notices->places[at % PLACES] - 1].address, address,
+			EPOCH_ADDRESS_SIZE) != 0)
 		at++;
 	return &notices->places[at % PLACES];
 }
@@ -52,13 +55,14 @@ static struct notice *find(struct notices *notices, const uint8_t *address)
 void notices_add(struct server *server, const uint8_t address[static EPOCH_ADDRESS_SIZE])
 {
 	struct notices *notices = server->notices;
-	struct notice *notice = find(notices, address);
-	if (notice->told) {
-		notice->again = true;
+	uint16_t *place = find(notices, address);
+	if (*place != 0) {
+		notices->told[*place - 1].again = true;
 	} else if (notices->count < MOST) {
-		notices->count++;
-		notice->told = true;
-		memcpy(notice->address, address, sizeof(notice->address));
+		struct notice *notice = &notices->told[notices->count++];
+		*place = (uint16_t)notices->count;
+		notice->again = false;
+		memmove(notice->address, address, sizeof(notice->address));
 		desk_mail(server->desk, address);
 	}
 }
@@ -66,16 +70,14 @@ void notices_add(struct server *server, const uint8_t address[static EPOCH_ADDRE
 void notices_tick(struct server *server)
 {
 	struct notices *notices = server->notices;
-	uint8_t again[MOST][EPOCH_ADDRESS_SIZE];
-	unsigned count = 0;
-	if (notices->count == 0)
+	const unsigned count = notices->count;
+	if (count == 0)
 		return;
-	for (unsigned i = 0; i < PLACES; i++)
-		if (notices->places[i].again)
-			memcpy(again[count++], notices->places[i].address, EPOCH_ADDRESS_SIZE);
-	sodium_memzero(notices->places, sizeof(notices->places));
+	memset(notices->places, 0, sizeof(notices->places));
 	notices->count = 0;
 	for (unsigned i = 0; i < count; i++)
-		notices_add(server, again[i]);
-	sodium_memzero(again, count * sizeof(*again));
+		if (notices->told[i].again)
+			notices_add(server, notices->told[i].address);
+	sodium_memzero(
+		notices->told + notices->count, (count - notices->count) * sizeof(*notices->told));
 }

@@ -202,3 +202,25 @@ void prekeys_run_take(struct server *server, struct exchange *exchange)
 	if (result != 0)
 		take_done(exchange, result, &(struct store_pile){0});
 }
+
+static void bundle_done(void *context, int result, const struct store_pile *pile)
+{
+	struct exchange *exchange = context;
+	if (result == 0)
+		answer_take(exchange, pile);
+	else
+		server_refuse_store(exchange->server, exchange, result);
+}
+
+void prekeys_run_bundle(struct server *server, struct exchange *exchange)
+{
+	struct services_take take;
+	services_take_parse(exchange->body, exchange->size, &take);
+	if (!credit_take(server, exchange, take.credit, TAKE_KIB, ROOM_NONE))
+		return;
+	const struct store_pile_take wanted = {
+		.month = month_now(server), .address = take.address, .only_reads = true};
+	const int result = store_pile_take(server->store, &wanted, bundle_done, exchange);
+	if (result != 0)
+		server_refuse_store(server, exchange, result);
+}

@@ -49,6 +49,7 @@ const struct route server_routes[] = {
 	{"PUT", "/v1/prekeys", SERVICES_PREKEYS_MAX, prekeys_check_put, prekeys_run_put, NULL,
 		false},
 	{"POST", "/v1/prekeys/take", 128, prekeys_check_take, prekeys_run_take, NULL, true},
+	{"POST", "/v1/prekeys/bundle", 128, prekeys_check_take, prekeys_run_bundle, NULL, true},
 	{"POST", "/v1/prekeys/left", 256, prekeys_check_left, prekeys_run_left, NULL, false},
 	{"GET", "/v1/names/key", 0, names_check_key, NULL, NULL, true},
 	{"POST", "/v1/names/ask", 128, names_check_ask, names_run_ask, NULL, true},
@@ -128,6 +129,7 @@ static int open_store(struct server *server, char error[static STORE_ERROR_SIZE]
 		.heard = site_desk_heard,
 		.context = server,
 	};
+	memcpy(server->entrances, site->entrances, sizeof(server->entrances));
 	server->epochs = (uint16_t)config.epochs;
 	memcpy(config.lasting_secret, server->names.settings.secret, sizeof(config.lasting_secret));
 	int result = store_open(&config, server->loop, server_epoch(server), &server->store, error);
@@ -273,6 +275,7 @@ void server_report(const struct server *server, struct desk_report *report)
 	report->counters[DESK_COUNT_mended] = counts.mended;
 	report->counters[DESK_COUNT_failed] = counts.failed != 0;
 	report->counters[DESK_COUNT_machines] = counts.machines;
+	report->counters[DESK_COUNT_silent_parts] = counts.silent_parts;
 	report->counters[DESK_COUNT_connections] = http_connections(server->http);
 	report->counters[DESK_COUNT_http_full] = http_refusals(server->http);
 	struct store_day days[STORE_DAYS];

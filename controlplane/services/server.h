@@ -31,6 +31,7 @@ struct server {
 	struct desk *desk;
 	// Constant while the server is open.
 	struct desk_settings settings;
+	struct net_address entrances[2]; // as in struct desk_site
 	struct tls_key *tls;
 	uint16_t epochs;       // how long letters are kept
 	uint8_t share_key[16]; // random and never on disk, so a stored share names no network
@@ -128,6 +129,7 @@ int letters_pull(struct server *server, struct exchange *exchange);
 void prekeys_check_put(const struct server *server, struct exchange *exchange);
 void prekeys_run_put(struct server *server, struct exchange *exchange);
 void prekeys_check_take(const struct server *server, struct exchange *exchange);
+void prekeys_run_bundle(struct server *server, struct exchange *exchange);
 void prekeys_run_take(struct server *server, struct exchange *exchange);
 void prekeys_check_left(const struct server *server, struct exchange *exchange);
 void prekeys_run_left(struct server *server, struct exchange *exchange);

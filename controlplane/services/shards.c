@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // See shards.h. Each thread has an epoll set that holds the epoll sets of its shards.
 #include "controlplane/services/shards.h"
+#include "controlplane/services/cores.h"
 #include "lib/sandbox/watchdog.h"
 
 #include <sodium.h>
@@ -18,9 +19,8 @@
 #include <unistd.h>
 
 enum {
-	THREADS = 2,
 	SHARDS = 64, // of a thread
-	SLOTS = SHARDS_CONNECTIONS / THREADS / SHARDS,
+	SLOTS = 128, // of a shard
 	ARRIVALS_AT_ONCE = 16,
 	TICK_MS = 1000,
 };
@@ -67,7 +67,8 @@ struct worker {
 
 struct shards {
 	struct shards_config config;
-	struct worker workers[THREADS];
+	unsigned threads;
+	struct worker workers[];
 };
 
 // ---- one shard ----
@@ -252,12 +253,14 @@ static void close_worker(struct worker *worker)
 
 int shards_open(const struct shards_config *config, struct shards **out)
 {
-	struct shards *shards = calloc(1, sizeof(*shards));
+	const unsigned threads = cores_count();
+	struct shards *shards = calloc(1, sizeof(*shards) + threads * sizeof(*shards->workers));
 	int result = 0;
 	if (!shards)
 		return -ENOMEM;
 	shards->config = *config;
-	for (unsigned i = 0; i < THREADS && result == 0; i++)
+	shards->threads = threads;
+	for (unsigned i = 0; i < shards->threads && result == 0; i++)
 		result = open_worker(&shards->workers[i], &shards->config);
 	if (result == 0)
 		*out = shards;
@@ -268,7 +271,7 @@ int shards_open(const struct shards_config *config, struct shards **out)
 
 void shards_close(struct shards *shards)
 {
-	for (unsigned i = 0; shards && i < THREADS && shards->workers[i].config; i++)
+	for (unsigned i = 0; shards && i < shards->threads && shards->workers[i].config; i++)
 		close_worker(&shards->workers[i]);
 	free(shards);
 }
@@ -277,7 +280,7 @@ int shards_add(
 	struct shards *shards, int fd, const struct sockaddr_storage *address, socklen_t size)
 {
 	struct worker *worker = &shards->workers[0];
-	for (unsigned i = 1; i < THREADS; i++)
+	for (unsigned i = 1; i < shards->threads; i++)
 		if (shards->workers[i].count < worker->count)
 			worker = &shards->workers[i];
 	const bool is_full = worker->count >= SHARDS * SLOTS;
@@ -300,7 +303,7 @@ int shards_add(
 unsigned shards_count(const struct shards *shards)
 {
 	unsigned count = 0;
-	for (unsigned i = 0; i < THREADS; i++)
+	for (unsigned i = 0; i < shards->threads; i++)
 		count += shards->workers[i].count;
 	return count;
 }

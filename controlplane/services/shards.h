@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// An HTTP server that consists of many small daemons of libmicrohttpd, on two threads of its own.
+// An HTTP server that consists of many small daemons of libmicrohttpd, on a thread for each core.
 // To resume one connection, libmicrohttpd (0.9.75 to 1.0.1) walks all suspended connections of its
 // daemon. So each daemon, a shard, gets 128 connections at most. Shards open as they are needed.
 #pragma once
 
 #include <microhttpd.h>
-
-enum { SHARDS_CONNECTIONS = 16384 };
 
 struct shards;
 

@@ -5,7 +5,10 @@
 // The control plane opens no IP socket, so relay-services keeps its tokens in Ceph for it.
 #pragma once
 
+#include "lib/net/address.h"
+
 #include <assert.h>
+#include <stddef.h>
 #include <stdint.h>
 
 enum {
@@ -13,7 +16,8 @@ enum {
 	DESK_TOKEN_CHANGE,
 	DESK_TOKEN_KEYS,
 	DESK_TOKEN_CHANGED,
-	DESK_HELLO_SITE = 8, // a bit of desk_hello.forwards
+	DESK_HELLO_SITE = 8,        // a bit of desk_hello.forwards
+	DESK_HELLO_ENTRANCES = 128, // the same
 	SITE_TOKEN_KEYS = 8,
 	SITE_NAME_SIZE = 128,
 };
@@ -22,8 +26,11 @@ enum {
 struct desk_site {
 	uint32_t type;
 	char conf[SITE_NAME_SIZE], pool[SITE_NAME_SIZE];
+	struct net_address entrances[2]; // of IPv4 and IPv6, as clients see them; zeros: none
 };
-static_assert(sizeof(struct desk_site) == 260, "crosses a process boundary");
+static_assert(sizeof(struct desk_site) == 300, "crosses a process boundary");
+// The size without DESK_HELLO_ENTRANCES.
+enum { DESK_SITE_SHORT = offsetof(struct desk_site, entrances) };
 
 // The issuer's keys, the oldest first. Ceph holds the same bytes, sealed.
 struct site_token_keys {

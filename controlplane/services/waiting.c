@@ -3,13 +3,15 @@
 // for the first time, so a letter that comes meanwhile makes it look again.
 #include "controlplane/services/server.h"
 
+#include "controlplane/services/cores.h"
+
 #include <sodium.h>
 #include <uv.h>
 
 #include <stdlib.h>
 #include <string.h>
 
-enum { WAITING_MAX = 4096, BUCKETS = 4096 };
+enum { WAITING_A_CORE = 2048, BUCKETS = 1 << 16 };
 
 struct wait {
 	struct wait *next, **link; // of all
@@ -26,7 +28,7 @@ struct wait {
 
 struct waiting {
 	struct wait *first;
-	unsigned count;
+	unsigned count, most;
 	bool closing;
 	uint8_t key[crypto_shorthash_KEYBYTES];
 	struct wait_place *buckets[BUCKETS];
@@ -37,6 +39,7 @@ int waiting_open(struct server *server)
 	server->waiting = calloc(1, sizeof(*server->waiting));
 	if (!server->waiting)
 		return -1;
+	server->waiting->most = WAITING_A_CORE * cores_count();
 	crypto_shorthash_keygen(server->waiting->key);
 	return 0;
 }
@@ -51,8 +54,9 @@ static struct wait_place **bucket_of(struct waiting *waiting, const uint8_t *add
 bool waiting_add(struct server *server, struct exchange *exchange, const struct services_pull *pull)
 {
 	struct waiting *waiting = server->waiting;
-	struct wait *wait =
-		waiting->count < WAITING_MAX && !waiting->closing ? calloc(1, sizeof(*wait)) : NULL;
+	struct wait *wait = waiting->count < waiting->most && !waiting->closing
+				    ? calloc(1, sizeof(*wait))
+				    : NULL;
 	if (!wait)
 		return false;
 	wait->exchange = exchange;

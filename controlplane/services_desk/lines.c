@@ -121,6 +121,9 @@ void services_tell_store(
 		admin_reply_line(reply, "free", "%s of %s",
 			services_room_text(COUNTED(disk_free), room),
 			services_room_text(COUNTED(disk_bytes), all));
-	admin_reply_line(
-		reply, "state", "%s", report->trouble[0] ? report->trouble : "takes letters");
+	admin_reply_line(reply, "state", "%s",
+		report->trouble[0] ? report->trouble
+		: COUNTED(silent_parts) > 0
+			? "takes letters, but a part of the pool does not answer"
+			: "takes letters");
 }

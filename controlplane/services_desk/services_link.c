@@ -124,7 +124,17 @@ static void send_site(struct services_desk *desk)
 	struct desk_site site = {.type = DESK_SITE};
 	snprintf(site.conf, sizeof(site.conf), "%s", config->store.rados.conf);
 	snprintf(site.pool, sizeof(site.pool), "%s", config->store.rados.pool);
-	if (!send_message(desk, &site, sizeof(site)))
+	for (unsigned i = config->address.listen_count;
+		i-- > 0;) { // the first of each family stays
+		const struct net_address *external = &config->address.external[i];
+		const struct net_address *seen =
+			external->family ? external : &config->address.listen[i];
+		if (config_role_of(config, i) == CONFIG_ROLE_ENTRANCE &&
+			!config->address.external_name[i][0])
+			site.entrances[seen->family == NET_IPV6] = *seen;
+	}
+	if (!send_message(desk, &site,
+		    desk->hello.forwards & DESK_HELLO_ENTRANCES ? sizeof(site) : DESK_SITE_SHORT))
 		services_link_drop(desk);
 }
 

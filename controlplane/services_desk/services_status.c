@@ -143,6 +143,9 @@ void services_status_warn(const void *self, struct warnings *warnings)
 	if (config->node.bandwidth && desk->report.version && !desk->pace.context)
 		status_warn(warnings, "relay-services is too old for [node] bandwidth: update the "
 				      "package blindrelay-services");
+	if (desk->report.counters[DESK_COUNT_silent_parts] && !desk->report.trouble[0])
+		status_warn(warnings, "a part of the Ceph pool does not answer, so some letters "
+				      "are delayed: run ceph health detail");
 	if (desk->report.counters[DESK_COUNT_mended])
 		status_tell(warnings, LOG_WARNING,
 			"files in [store] folder were damaged and have been rebuilt from the "

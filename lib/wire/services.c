@@ -84,6 +84,9 @@ static void error_fields(struct native_fields *f, struct services_error *m)
 	field_u32(f, &m->detail);
 	if (m->reason == SERVICES_CREDIT_WANTED)
 		field_bytes(f, &m->node, SERVICES_NODE_SIZE);
+	else if (m->reason == NATIVE_REFUSED_BUSY &&
+		 (fields_writing(f) ? m->silent != NULL : cursor_left(&f->in) > 0))
+		field_bytes(f, &m->silent, SERVICES_SILENT_SIZE);
 }
 BODY(error)
 

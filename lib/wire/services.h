@@ -26,8 +26,9 @@ enum {
 	SERVICES_SOLUTION_SIZE = 8,
 	SERVICES_TOKEN_COVERED = 56, // bytes of a credit request that a token's mac covers
 	SERVICES_MAC_SIZE = 32,
-	SERVICES_PUT_COUNT = 64,       // letters of a request
-	SERVICES_PULL_COUNT = 256,     // queues of a request
+	SERVICES_PUT_COUNT = 64,   // letters of a request
+	SERVICES_PULL_COUNT = 256, // queues of a request
+	SERVICES_SILENT_SIZE = SERVICES_PULL_COUNT / 8,
 	SERVICES_WAIT_MAX = 50,        // seconds
 	SERVICES_WAIT_COUNT = 8,       // queues of a request that waits
 	SERVICES_PULLED_MAX = 1 << 20, // bytes of an answer
@@ -42,12 +43,15 @@ extern const uint16_t services_letter_size[SERVICES_LETTER_SIZES];
 
 // ---- GET /v1/node ----
 
+#define SERVICES_ENTRANCE_HEADER "Blindrelay-Entrance"
+
 enum services_offer {
 	SERVICES_LETTERS = 1,
 	SERVICES_WAKING = 2,
 	SERVICES_BLOBS = 4,
 	SERVICES_PREKEYS = 8,
 	SERVICES_NAMES = 16,
+	SERVICES_BUNDLES = 32, // receipts should use POST /v1/prekeys/bundle
 	SERVICES_DRAINS = 128, // no service: senders should prefer the recipient's other relay
 };
 
@@ -95,6 +99,8 @@ struct services_error {
 	uint16_t reason;
 	uint32_t detail;
 	const uint8_t *node; // SERVICES_NODE_SIZE, with SERVICES_CREDIT_WANTED; else NULL
+	// SERVICES_SILENT_SIZE, or NULL: a bit for each queue of a pull that cannot be read now.
+	const uint8_t *silent;
 };
 int services_error_parse(const uint8_t *data, size_t size, struct services_error *out);
 size_t services_error_build(uint8_t *out, size_t room, const struct services_error *in);

@@ -168,9 +168,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	DEMAND(came == KINDS || !sodium_is_zero(data, size));
 	clocks = (struct clocks){.id = "fedcba9876543210"};
 	DEMAND(clocks_exchange(&clocks, &((struct ceph_store *)store)->pool, 1) >= 0);
-	const struct pool_space space = pool_space_parse((const char *)data, size, "pool");
+	const struct pool_space space = pool_space_parse((const char *)data, size, "pool", size);
 	DEMAND(space.free <= space.bytes);
 	liar_left = 0;
+	for (unsigned i = 0; i < LETTER_SHARDS; i++)
+		((struct ceph_store *)store)->splits[i] = SPLIT_NONE;
 	liar_forget(site_entries);
 	return 0;
 }

@@ -18,7 +18,8 @@ bool site_doubts_clock(const struct store *store);
 // it. Returns 0, or -EAGAIN: then neither is called. `done` gets -EAGAIN if `work` has not run.
 int site_defer(struct store *store, void (*work)(void *context), store_done done, void *context);
 
-// Passes news about an address to store_config.heard on the other machines. News can be lost.
+// Passes news about an address to store_config.heard on the other machines. News of letters is
+// repeated for a machine that has missed it, and other news can be lost.
 void site_tell(struct store *store, enum store_news news, const uint8_t address[static 32]);
 
 // Copies the keys of tokens as they were last read. Returns false if Ceph does not answer now.

@@ -72,7 +72,8 @@ struct store_found {
 
 // No callback may call store_put.
 typedef void (*store_done)(void *context, int result);
-// more: further letters are there.
+// more: further letters are there. With -EAGAIN, `found` has no letters. It then names the queues
+// that cannot be read now, if others can.
 typedef void (*store_pulled)(
 	void *context, int result, const struct store_found *found, unsigned count, bool more);
 
@@ -116,8 +117,9 @@ struct store_counts {
 	bool full;         // less is free than `reserve`, so nothing new is taken
 	bool clock_jumped; // so nothing expires for some minutes
 	// The rest is of a store in Ceph. Its gauges are those of the whole site.
-	bool space_unknown;  // so the figures of the disk are 0
-	unsigned machines;   // that use the store now
+	bool space_unknown;    // so the figures of the disk are 0
+	unsigned machines;     // that use the store now
+	unsigned silent_parts; // of the pool (rados/silence.h)
 	const char *trouble; // why requests get -EAGAIN, and what to do; NULL or empty: they do not
 };
 struct store_counts store_counts(struct store *store);
@@ -159,6 +161,7 @@ struct store_pile_take {
 	const uint8_t *address; // 32
 	uint64_t who;           // the same taker gets the same item for STORE_SAME_ITEM_S
 	bool wants_item;
+	bool only_reads; // a store in Ceph does not count it as missed, which saves a write
 };
 enum { STORE_SAME_ITEM_S = 60 };
 // Fetches a bundle, and a one-time item if wanted. Each item is handed out once, even across a

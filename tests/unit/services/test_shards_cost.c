@@ -1,8 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // To resume a connection costs libmicrohttpd the same, however many others are suspended.
+// Threads grow with the cores.
 // wrap: MHD_run
+// wrap: sched_getaffinity
 #include "controlplane/services/shards.h"
 
+#include <glob.h>
+#include <sched.h>
 #include <semaphore.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -23,6 +27,17 @@ static atomic_bool ends;
 static sem_t suspended;
 static _Atomic(struct MHD_Daemon *) watched;
 static _Thread_local bool has_handled;
+
+static unsigned cores = 2;
+
+int __wrap_sched_getaffinity(pid_t pid, size_t size, cpu_set_t *set)
+{
+	(void)pid;
+	CPU_ZERO_S(size, set);
+	for (unsigned i = 0; i < cores; i++)
+		CPU_SET_S(i, size, set);
+	return 0;
+}
 
 enum MHD_Result __real_MHD_run(struct MHD_Daemon *daemon);
 
@@ -105,6 +120,27 @@ static void a_connection_resumes(void **state)
 	assert_in_range(many, 1, 2 * few);
 }
 
+static size_t count_threads(void)
+{
+	glob_t found;
+	assert_int_equal(glob("/proc/self/task/*", 0, NULL, &found), 0);
+	const size_t threads = found.gl_pathc;
+	globfree(&found);
+	return threads;
+}
+
+static void each_core_gets_a_thread(void **state)
+{
+	const struct shards_config config = {.notify = notify, .handle = handle};
+	const size_t before = count_threads();
+	struct shards *more;
+	(void)state;
+	cores = 16;
+	assert_int_equal(shards_open(&config, &more), 0);
+	assert_int_equal(count_threads() - before, cores);
+	shards_close(more);
+}
+
 static int begin(void **state)
 {
 	const struct shards_config config = {.silent_s = 600, .notify = notify, .handle = handle};
@@ -131,6 +167,7 @@ static int end(void **state)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {cmocka_unit_test(a_connection_resumes)};
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_connection_resumes), cmocka_unit_test(each_core_gets_a_thread)};
 	return cmocka_run_group_tests(tests, begin, end);
 }

@@ -103,14 +103,14 @@ static void test_single_machine_waits_ten_minutes(void **state)
 	assert_int_equal(after(602, 3 * DAY), CLOCK_TRUSTED);
 }
 
-static void expect_space(const char *stats, uint64_t free, uint64_t bytes)
+static void expect_space(const char *stats, uint64_t letters, uint64_t free, uint64_t bytes)
 {
 	char json[256];
 	const int size = snprintf(json, sizeof(json),
 		"{\"pools\":[{\"name\":\"other\",\"stats\":{\"max_avail\":7}},"
 		"{\"name\":\"ours\",\"stats\":{%s}}]}",
 		stats);
-	const struct pool_space space = pool_space_parse(json, (size_t)size, "ours");
+	const struct pool_space space = pool_space_parse(json, (size_t)size, "ours", letters);
 	assert_int_equal(space.free, free);
 	assert_int_equal(space.bytes, bytes);
 }
@@ -118,11 +118,15 @@ static void expect_space(const char *stats, uint64_t free, uint64_t bytes)
 static void test_space(void **state)
 {
 	(void)state;
-	expect_space("\"stored\":100,\"max_avail\":900,\"quota_bytes\":0", 900, 1000);
-	expect_space("\"stored\":100,\"max_avail\":900,\"quota_bytes\":300", 200, 300);
-	expect_space("\"stored\":400,\"max_avail\":900,\"quota_bytes\":300", 0, 300);
-	expect_space("\"stored\":-1,\"max_avail\":\"x\"", 0, 0);
-	expect_space("]", 0, 0);
+	expect_space("\"stored\":100,\"max_avail\":900,\"quota_bytes\":0", 0, 900, 1000);
+	expect_space("\"stored\":100,\"max_avail\":900,\"quota_bytes\":300", 0, 200, 300);
+	expect_space("\"stored\":400,\"max_avail\":900,\"quota_bytes\":300", 0, 0, 300);
+	expect_space("\"stored\":-1,\"max_avail\":\"x\"", 0, 0, 0);
+	// Letters count once, whether or not Ceph reports them.
+	expect_space("\"stored\":100,\"max_avail\":900,\"quota_bytes\":300", 150, 50, 300);
+	expect_space("\"stored\":250,\"stored_omap\":150,\"max_avail\":900,\"quota_bytes\":300",
+		150, 50, 300);
+	expect_space("]", 0, 0, 0);
 }
 
 #define TEST(name) cmocka_unit_test_setup(test_##name, begin)

@@ -12,7 +12,13 @@
 #include <stdlib.h>
 #include <time.h>
 
-enum { SPACE_MS = 5000, TRIES = 8, EPOCHS_AHEAD = SERVICES_CHUNK_EPOCHS + 4 };
+enum {
+	SPACE_MS = 5000,
+	TRIES = 8,
+	PROBES = 16,
+	SPLIT_BEATS = 10,
+	EPOCHS_AHEAD = SERVICES_CHUNK_EPOCHS + 4
+};
 
 // ---- attaching ----
 
@@ -279,27 +285,52 @@ static void look_at_space(struct ceph_store *store)
 	if (jobs_now_ms() < store->space_ms || store->closing)
 		return;
 	store->space_ms = jobs_now_ms() + SPACE_MS;
-	if (pool_space(&store->pool, store->name, &space) != 0)
+	if (pool_space(&store->pool, store->name, ceph_counts(&store->base).bytes, &space) != 0)
 		return;
 	pthread_mutex_lock(&store->lock);
 	store->space = space;
 	pthread_mutex_unlock(&store->lock);
 }
 
-// Returns the verdict on the clock, or a negative errno.
-static int beat(struct ceph_store *store, char *trouble)
+// Returns true if one of some objects in random placement groups answers.
+static bool answers_partly(struct ceph_store *store)
 {
-	const uint32_t now = store->now;
+	struct visit visits[PROBES];
+	bool answers = false;
+	for (unsigned i = 0; i < PROBES; i++) {
+		visit_begin(&visits[i], "probe-%u", randombytes_random());
+		visit_want(&visits[i], "none");
+	}
+	visits_read(&store->pool, visits, PROBES);
+	for (unsigned i = 0; i < PROBES; i++)
+		answers |= visits[i].result == 0;
+	visits_end(visits, PROBES);
+	return answers;
+}
+
+// Returns the verdict on the clock, or a negative errno. While only a part of the pool is silent, a
+// trusted clock stays trusted, but nothing expires. ceph_serves notices if the clock jumps.
+static int beat(struct ceph_store *store, bool *has_site, char *trouble)
+{
+	const uint32_t now = store->now, before = store->trusted_now;
+	struct clocks *clocks = &store->clocks;
 	struct site_progress progress;
-	ceph_news_watch(store);
-	const int verdict = clocks_exchange(&store->clocks, &store->pool, store->config.epochs);
+	int verdict = clocks_exchange(clocks, &store->pool, store->config.epochs);
+	store->trusted_now = verdict == CLOCK_TRUSTED ? now : 0;
+	store->may_split = verdict == CLOCK_TRUSTED && clocks->splitting_beats >= SPLIT_BEATS;
+	if (verdict == -EAGAIN && clocks->trusted_ms != 0 && clocks->doubted_ms == 0 &&
+		!store->closing && answers_partly(store))
+		verdict = CLOCK_TRUSTED;
 	if (verdict < 0)
 		return pool_explain(trouble, verdict);
 	// `now` may be from before a step of the clock, so two beats have to agree on it.
-	const uint32_t before = store->trusted_now;
-	store->trusted_now = verdict == CLOCK_TRUSTED ? now : 0;
 	const uint32_t believed = before < store->trusted_now ? before : store->trusted_now;
 	int result = exchange(store, believed, &progress);
+	*has_site = result == 0;
+	if (result == -EAGAIN && store->keys && !store->closing && answers_partly(store)) {
+		progress = (struct site_progress){0};
+		result = 0;
+	}
 	if (result == -ENOENT || result == -EBADMSG)
 		return pool_fail(trouble, result,
 			"the store has vanished from the Ceph pool \"%s\", or is damaged: check "
@@ -313,29 +344,54 @@ static int beat(struct ceph_store *store, char *trouble)
 	result = move_chain(store, &progress, verdict == CLOCK_TRUSTED ? now : site_now, trouble);
 	if (result != 0)
 		return result;
+	if (*has_site)
+		ceph_news_watch(store);
 	look_at_space(store);
 	explain_clock(store, verdict, trouble);
 	return verdict;
 }
 
+// Connects if necessary. Ceph blocklists a connection by its address and nonce, so a new one works.
+static int connect_pool(struct ceph_store *store, char *trouble)
+{
+	struct pool *pool = &store->pool;
+	if (pool->is_blocklisted && pool->io) {
+		store->answers = store->site_answers = false;
+		if (pool->users > 0)
+			return pool_explain(trouble, -EAGAIN);
+		ceph_news_close(store);
+		pool_close(pool);
+		store->notifying = 0;
+	}
+	return pool->io ? 0 : pool_open(pool, store->conf, store->name, 0, trouble);
+}
+
 void ceph_beat(struct ceph_store *store, char trouble[static STORE_ERROR_SIZE])
 {
+	bool has_site = false;
 	trouble[0] = '\0';
-	int result =
-		store->pool.io ? 0 : pool_open(&store->pool, store->conf, store->name, 0, trouble);
+	int result = connect_pool(store, trouble);
 	if (result == 0 && !store->is_attached)
 		result = attach(store, trouble);
 	if (result == -ECANCELED)
 		result = attach(store, trouble);
 	if (result == 0)
-		result = beat(store, trouble);
+		result = beat(store, &has_site, trouble);
+	if (result < 0 && store->pool.is_blocklisted && store->pool.io)
+		pool_fail(trouble, result,
+			"Ceph has blocklisted this machine, which now connects again: if this "
+			"message stays, run ceph osd blocklist ls");
+	if (result < 0)
+		silence_forget(&store->pool.silence);
 	const struct clocks *clocks = &store->clocks;
 	store->is_outvoted = clocks->doubted_ms != 0;
 	if (result == CLOCK_TRUSTED)
 		store->offset_ms =
 			clocks->own.trusted * INT64_C(1000) - (int64_t)clocks->trusted_ms;
 	store->running = clocks_running(clocks);
+	store->recent = clocks_recent(clocks, NEWS_KEPT_S);
 	store->answers = result >= 0;
+	store->site_answers = result >= 0 && has_site;
 	// A new connection takes a corrected key or caps. No other thread has used this one.
 	if (result == -EACCES && !store->keys && !store->is_attached)
 		pool_close(&store->pool);

@@ -15,7 +15,7 @@ struct pile_job {
 	uint8_t address[32];
 	struct store_pile_put put;
 	uint64_t who;
-	bool wants_item;
+	bool wants_item, only_reads;
 	store_pile_done done;
 	void *context;
 	// Of this run.
@@ -170,7 +170,7 @@ static int run_take(struct job *job)
 	for (uint32_t i = 0; i < 2 && (result == -ENOENT || result == -ERANGE); i++) {
 		struct visit visit;
 		result = read_pile(pile, pile->month + i, &visit);
-		if (result == 0)
+		if (result == 0 && !pile->only_reads)
 			result = take(pile, &visit);
 		visits_end(&visit, 1);
 	}
@@ -229,6 +229,7 @@ int ceph_pile_take(struct store *store, const struct store_pile_take *wanted, st
 	if (pile) {
 		pile->who = wanted->who;
 		pile->wants_item = wanted->wants_item;
+		pile->only_reads = wanted->only_reads;
 	}
 	return add(pile);
 }

@@ -32,7 +32,7 @@ struct pull {
 	void *context;
 	unsigned queue_count, most;
 	size_t room;
-	struct store_found found[STORE_PULL_MOST];
+	struct store_found found[SERVICES_PULL_COUNT];
 	unsigned count;
 	bool more;
 	uint8_t *bodies;
@@ -40,6 +40,10 @@ struct pull {
 	struct wanted {
 		struct store_queue queue;
 		uint8_t address[32];
+		// Of this run.
+		struct letter_shard shard;
+		enum split split;
+		const struct visit *parent; // NULL: it is not read
 	} queues[];
 };
 
@@ -74,21 +78,40 @@ static void add_source(struct search *search, unsigned queue, uint32_t epoch, bo
 	sodium_memzero(&keys, sizeof(keys));
 	if (is_moved)
 		layout_moved_letters(&search->visits[search->visit_count++], &source->place);
-	else if (search->source_count == 0 || source[-1].queue != queue)
-		layout_letters(
-			&search->visits[search->visit_count++], &store->lasting, wanted->address);
 	source->visit = search->visit_count - 1;
 	visit_want(&search->visits[source->visit],
 		layout_letter_key(LETTER_HEAD, &source->place, 0, key));
 	search->source_count++;
 }
 
+// Begins the visit to the queue's parent or child. Returns NULL if its epochs have expired.
+static struct visit *add_object(struct search *search, unsigned queue, bool of_child)
+{
+	const struct wanted *wanted = &search->pull->queues[queue];
+	struct visit *visit = &search->visits[search->visit_count++];
+	layout_letters(visit, wanted->shard, of_child);
+	for (uint32_t i = 0; i < WINDOW; i++)
+		add_source(search, queue, wanted->queue.epoch - 1 + i, false);
+	return visit->count > 0 ? visit : NULL;
+}
+
+// Reads a child only if its parent was closed before this run. Otherwise the pull could return a
+// letter of the child and miss a lower one of the parent, which the next pull would delete.
 static void add_sources(struct search *search, unsigned queue)
 {
-	const struct site_facts *facts = &search->pull->job.store->facts;
-	const uint32_t epoch = search->pull->queues[queue].queue.epoch;
-	for (uint32_t i = 0; i < WINDOW; i++)
-		add_source(search, queue, epoch - 1 + i, false);
+	const struct ceph_store *store = search->pull->job.store;
+	const struct site_facts *facts = &store->facts;
+	struct wanted *wanted = &search->pull->queues[queue];
+	const uint32_t epoch = wanted->queue.epoch;
+	wanted->shard = layout_letter_shard(&store->lasting, wanted->address);
+	wanted->split = store->splits[wanted->shard.parent];
+	struct visit *parent =
+		wanted->split == SPLIT_DRAINED ? NULL : add_object(search, queue, false);
+	if (parent)
+		visit_want(parent, SPLIT_KEY);
+	wanted->parent = parent;
+	if (wanted->split != SPLIT_NONE)
+		add_object(search, queue, true);
 	for (uint32_t i = 0; i < WINDOW; i++)
 		if (epoch - 1 + i <= facts->moved)
 			add_source(search, queue, epoch - 1 + i, true);
@@ -96,6 +119,35 @@ static void add_sources(struct search *search, unsigned queue)
 		if (facts->late[i].epoch > epoch + 1 &&
 			facts->late[i].epoch - epoch - 1 <= facts->late[i].behind)
 			add_source(search, queue, facts->late[i].epoch, true);
+}
+
+// Lists the queues whose objects have not answered, unless that is all of them.
+static void list_silent(const struct search *search)
+{
+	struct pull *pull = search->pull;
+	for (unsigned i = 0; i < search->source_count && pull->count < SERVICES_PULL_COUNT; i++) {
+		const struct source *source = &search->sources[i];
+		if (search->visits[source->visit].result != 0 &&
+			(pull->count == 0 || pull->found[pull->count - 1].queue != source->queue))
+			pull->found[pull->count++] = (struct store_found){.queue = source->queue};
+	}
+	if (pull->count == pull->queue_count)
+		pull->count = 0;
+}
+
+// Returns -ECANCELED if a parent has been split meanwhile.
+static int read_heads(struct search *search)
+{
+	const struct pull *pull = search->pull;
+	int result = visits_read(&pull->job.store->pool, search->visits, search->visit_count);
+	if (result == -EAGAIN)
+		list_silent(search);
+	for (const struct wanted *one = pull->queues; one < pull->queues + pull->queue_count; one++)
+		if (one->parent &&
+			ceph_note_split(pull->job.store, one->shard.parent, one->parent) &&
+			one->split == SPLIT_NONE && result == 0)
+			result = -ECANCELED;
+	return result;
 }
 
 static struct visit_value head_of(const struct search *search, const struct source *source)
@@ -265,7 +317,7 @@ static int read_chosen(struct search *search)
 static int run(struct job *job)
 {
 	struct pull *pull = (struct pull *)job;
-	const size_t most = (size_t)pull->queue_count * (2 * WINDOW + job->store->facts.late_count);
+	const size_t most = (size_t)pull->queue_count * (3 * WINDOW + job->store->facts.late_count);
 	struct search search = {.pull = pull,
 		.sources = calloc(most + 1, sizeof(*search.sources)),
 		.visits = calloc(most + 1, sizeof(*search.visits))};
@@ -273,7 +325,7 @@ static int run(struct job *job)
 	for (unsigned i = 0; i < pull->queue_count && result == 0; i++)
 		add_sources(&search, i);
 	if (result == 0)
-		result = visits_read(&job->store->pool, search.visits, search.visit_count);
+		result = read_heads(&search);
 	if (result == 0)
 		result = delete_seen(&search);
 	// The owner takes an empty answer for the end, so the search goes on behind damaged

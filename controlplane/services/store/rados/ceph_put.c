@@ -48,11 +48,17 @@ static void place_of(
 	crypto_shorthash_siphashx24(out->mark, address, 32, put->keys[at].mark);
 }
 
-static void want(const struct put *put, const uint8_t *address, struct visit *visit)
+// Returns the number of the parent. A write to a parent depends on its missing SPLIT_KEY.
+static unsigned want(
+	const struct put *put, const uint8_t *address, struct visit *visit, bool *is_child)
 {
 	struct letter_place place;
 	char key[VISIT_KEY_SIZE];
-	layout_letters(visit, &put->job.store->lasting, address);
+	const struct letter_shard shard = layout_letter_shard(&put->job.store->lasting, address);
+	*is_child = put->job.store->splits[shard.parent] != SPLIT_NONE;
+	layout_letters(visit, shard, *is_child);
+	if (!*is_child)
+		visit_want(visit, SPLIT_KEY);
 	for (unsigned at = 0; at < EPOCHS; at++) {
 		if (!put->has_keys[at])
 			continue;
@@ -61,6 +67,7 @@ static void want(const struct put *put, const uint8_t *address, struct visit *vi
 		if (at == AROUND)
 			visit_want(visit, layout_letter_key(LETTER_HEAD, &place, 0, key));
 	}
+	return shard.parent;
 }
 
 // ---- judging ----
@@ -139,9 +146,9 @@ static bool is_for(const struct put *put, unsigned i, const uint8_t *address)
 }
 
 // Judges the letters for one address, and prepares the write of those that are new.
-static int add_letters(struct put *put, const uint8_t *address, struct visit *visit)
+static int add_letters(struct put *put, const uint8_t *address, struct visit *visit, bool is_child)
 {
-	struct queue queue = {0};
+	struct queue queue = {.counter = is_child ? CHILD_COUNTERS : 0};
 	char key[VISIT_KEY_SIZE];
 	const struct letter_place *place = &queue.places[AROUND];
 	uint8_t *digests = read_queue(put, address, visit, &queue);
@@ -196,10 +203,11 @@ static void finish(struct put *put, const uint8_t *address)
 static int run(struct job *job)
 {
 	struct put *put = (struct put *)job;
-	const struct pool *pool = &job->store->pool;
+	struct pool *pool = &job->store->pool;
 	const uint8_t *addresses[SERVICES_PUT_COUNT];
 	struct visit visits[SERVICES_PUT_COUNT];
-	unsigned count = 0;
+	unsigned parents[SERVICES_PUT_COUNT], count = 0;
+	bool is_child[SERVICES_PUT_COUNT];
 	put->first = job->store->now - AROUND;
 	for (unsigned at = 0; at < EPOCHS; at++)
 		put->has_keys[at] = ceph_epoch_keys(job->store, put->first + at, &put->keys[at]);
@@ -212,12 +220,15 @@ static int run(struct job *job)
 		if (put->is_done[i] || known < count)
 			continue;
 		addresses[count] = put->letters[i].address;
-		want(put, addresses[count], &visits[count]);
+		parents[count] = want(put, addresses[count], &visits[count], &is_child[count]);
 		count++;
 	}
 	int result = visits_read(pool, visits, count);
+	for (unsigned i = 0; i < count; i++)
+		if (ceph_note_split(job->store, parents[i], &visits[i]) && result == 0)
+			result = -ECANCELED;
 	for (unsigned i = 0; i < count && result == 0; i++)
-		result = add_letters(put, addresses[i], &visits[i]);
+		result = add_letters(put, addresses[i], &visits[i], is_child[i]);
 	if (result == 0) {
 		result = visits_write(pool, visits, count);
 		for (unsigned i = 0; i < count; i++)

@@ -110,6 +110,15 @@ bool ceph_month_keys(
 	return is_known;
 }
 
+bool ceph_note_split(struct ceph_store *store, unsigned parent, const struct visit *visit)
+{
+	const struct visit_value value = visit_value(visit, SPLIT_KEY);
+	if (value.size > 0)
+		store->splits[parent] =
+			value.bytes[0] == SPLIT_DRAINED ? SPLIT_DRAINED : SPLIT_CLOSED;
+	return value.size > 0;
+}
+
 // ---- counts ----
 
 void ceph_count(struct ceph_store *store, uint32_t epoch, struct tally_day change)
@@ -165,6 +174,7 @@ struct store_counts ceph_counts(struct store *base)
 	counts.space_unknown = space.bytes == 0;
 	counts.full = !counts.space_unknown && counts.usable == 0;
 	counts.machines = store->answers ? store->running : 0;
+	counts.silent_parts = silence_count(&store->pool.silence, jobs_now_ms());
 	counts.trouble = store->trouble;
 	return counts;
 }
@@ -220,7 +230,8 @@ static void ran_beat(struct job *job)
 	struct ceph_store *store = job->store;
 	memcpy(store->trouble, ((struct beat *)job)->trouble, sizeof(store->trouble));
 	store->beats = false;
-	if (!store->sweeps && ceph_serves(store))
+	ceph_news_catch_up(store);
+	if (!store->sweeps && store->site_answers && ceph_serves(store))
 		store->sweeps = start(store, sizeof(*job), ceph_sweep, swept);
 	if (store->config.heard && !store->closing)
 		store->config.heard(store->config.context, STORE_NEWS_KEYS, NULL);
@@ -259,6 +270,7 @@ int ceph_open(const struct store_config *config, struct uv_loop_s *loop, uint32_
 	chain_lasting_keys(config->lasting_secret, &store->lasting);
 	randombytes_buf(&store->instance, sizeof(store->instance));
 	store->swept_shard = randombytes_uniform(LASTING_SHARDS);
+	store->swept_slice = randombytes_uniform(POOL_SLICES);
 	store->member = (struct member){.folder = -1, .format = -1, .chain.fd = -1};
 	store->now = epoch;
 	pthread_mutex_init(&store->lock, NULL);
@@ -290,6 +302,7 @@ static void on_jobs_closed(uv_handle_t *handle)
 	if (store->keys)
 		sodium_memzero(store->keys, store->key_count * sizeof(*store->keys));
 	free(store->keys);
+	missed_clear(&store->missed);
 	sodium_memzero(store, sizeof(*store));
 	free(store);
 }
@@ -304,7 +317,7 @@ void ceph_close(struct store *base)
 	struct ceph_store *store = (struct ceph_store *)base;
 	uv_loop_t *loop = store->news_timer.loop;
 	ceph_settle(base);
-	if (store->answers) // adds the last changes to the site's counts
+	if (store->site_answers) // adds the last changes to the site's counts
 		ceph_beat(store, store->trouble);
 	ceph_news_close(store);
 	pool_close(&store->pool);

@@ -37,7 +37,7 @@ bool site_token_keys(struct store *base, struct site_token_keys *out)
 	pthread_mutex_unlock(&store->lock);
 	for (struct site_token_key *key = out->keys; key < out->keys + out->count; key++)
 		key->spent = key->state == SITE_TOKEN_RETIRED ? 0 : tally_spent(&tally, key->id);
-	return store->answers;
+	return store->site_answers;
 }
 
 static struct site_token_key *find(struct site_token_keys *keys, uint32_t id)
@@ -208,7 +208,8 @@ static struct token_job *make_job(
 	struct store *base, int (*run)(struct job *job), store_done done, void *context)
 {
 	struct ceph_store *store = (struct ceph_store *)base;
-	struct token_job *job = store->answers ? ceph_job(store, sizeof(*job), run, ran) : NULL;
+	struct token_job *job =
+		store->site_answers ? ceph_job(store, sizeof(*job), run, ran) : NULL;
 	if (job) {
 		job->job.lane = run == run_change ? 0 : 1;
 		job->done = done;

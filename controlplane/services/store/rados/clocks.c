@@ -5,6 +5,7 @@
 #include "controlplane/services/store/rados/jobs.h"
 #include "controlplane/services/store/rados/layout.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
 
@@ -35,6 +36,14 @@ unsigned clocks_running(const struct clocks *clocks)
 	unsigned count = 1;
 	for (unsigned i = 0; i < clocks->count; i++)
 		count += runs(&clocks->others[i]);
+	return count;
+}
+
+unsigned clocks_recent(const struct clocks *clocks, uint32_t seconds)
+{
+	unsigned count = 1;
+	for (unsigned i = 0; i < clocks->count; i++)
+		count += follows(clocks->own.time, clocks->others[i].entry.time, seconds);
 	return count;
 }
 
@@ -104,6 +113,29 @@ enum clock_verdict clocks_judge(struct clocks *clocks, uint32_t now_s, uint64_t 
 
 // ---- the object ----
 
+// Returns the key under which a machine that knows splits repeats its entry. Release 0.3 ignores
+// this key, so the copy differs after a downgrade.
+static const char *copy_key(const char *id, char out[static VISIT_KEY_SIZE])
+{
+	snprintf(out, VISIT_KEY_SIZE, "~%.*s", CLOCKS_ID_SIZE - 1, id);
+	return out;
+}
+
+static void set_entry(struct visit *visit, const char *id, const void *entry, size_t size)
+{
+	char key[VISIT_KEY_SIZE];
+	visit_set(visit, id, entry, size);
+	visit_set(visit, copy_key(id, key), entry, size);
+}
+
+static bool knows_splits(const struct visit *visit, const struct clock_member *member)
+{
+	char key[VISIT_KEY_SIZE];
+	const struct visit_value copy = visit_value(visit, copy_key(member->id, key));
+	return copy.size == sizeof(member->entry) &&
+	       memcmp(copy.bytes, &member->entry, copy.size) == 0;
+}
+
 static void note_silence(const struct clocks *clocks, struct clock_member *member)
 {
 	member->is_unheard = true;
@@ -121,6 +153,7 @@ static void take_entries(struct clocks *clocks, const struct visit *visit)
 {
 	struct clock_member read[CLOCKS_MAX] = {0};
 	struct clock_entry own = {0};
+	bool all_split = true;
 	unsigned count = 0;
 	for (unsigned i = 0; i < visit->count && i < CLOCKS_MAX; i++) {
 		const struct visit_key *key = &visit->keys[i];
@@ -133,10 +166,12 @@ static void take_entries(struct clocks *clocks, const struct visit *visit)
 		memcpy(read[count].id, key->key, CLOCKS_ID_SIZE);
 		memcpy(&read[count].entry, key->value.bytes, sizeof(own));
 		note_silence(clocks, &read[count]);
+		all_split &= knows_splits(visit, &read[count]);
 		count++;
 	}
 	memcpy(clocks->others, read, sizeof(read));
 	clocks->count = count;
+	clocks->splitting_beats = all_split ? clocks->splitting_beats + 1 : 0;
 	// The entry of an earlier process counts. An operator who removes the object resets it.
 	if (clocks->own.beats == 0 || own.beats == 0) {
 		clocks->own = own;
@@ -144,11 +179,11 @@ static void take_entries(struct clocks *clocks, const struct visit *visit)
 	}
 }
 
-int clocks_exchange(struct clocks *clocks, const struct pool *pool, uint32_t epochs)
+int clocks_exchange(struct clocks *clocks, struct pool *pool, uint32_t epochs)
 {
 	struct visit visit;
 	visit_begin(&visit, CLOCKS_OBJECT);
-	visit_scan(&visit, "", CLOCKS_MAX);
+	visit_scan(&visit, "", 2 * CLOCKS_MAX);
 	int result = visits_read(pool, &visit, 1);
 	if (result != 0) {
 		visits_end(&visit, 1);
@@ -158,11 +193,11 @@ int clocks_exchange(struct clocks *clocks, const struct pool *pool, uint32_t epo
 	clocks->own.epochs = epochs;
 	const enum clock_verdict verdict =
 		clocks_judge(clocks, (uint32_t)time(NULL), jobs_now_ms());
-	visit_set(&visit, clocks->id, &clocks->own, sizeof(clocks->own));
+	set_entry(&visit, clocks->id, &clocks->own, sizeof(clocks->own));
 	for (unsigned i = 0; i < clocks->count && verdict == CLOCK_TRUSTED; i++)
 		if (clocks->others[i].silent >= FORGET_BEATS &&
 			!follows(clocks->own.time, clocks->others[i].entry.trusted, DAY_S))
-			visit_set(&visit, clocks->others[i].id, NULL, 0);
+			set_entry(&visit, clocks->others[i].id, NULL, 0);
 	result = visits_write(pool, &visit, 1);
 	visits_end(&visit, 1);
 	return result != 0 ? result : (int)verdict;

@@ -26,8 +26,9 @@ struct clock_member {
 struct clocks {
 	char id[CLOCKS_ID_SIZE]; // our key
 	struct clock_entry own;
-	uint64_t trusted_ms; // jobs_now_ms at own.trusted; 0: that was an earlier process
-	uint64_t doubted_ms; // since when the clock is not trusted; 0: it is
+	uint64_t trusted_ms;      // jobs_now_ms at own.trusted; 0: that was an earlier process
+	uint64_t doubted_ms;      // since when the clock is not trusted; 0: it is
+	unsigned splitting_beats; // in a row in which all machines knew LAYOUT_FORMAT_SPLIT
 	unsigned count;
 	struct clock_member others[CLOCKS_MAX];
 };
@@ -44,7 +45,9 @@ enum clock_verdict {
 enum clock_verdict clocks_judge(struct clocks *clocks, uint32_t now_s, uint64_t now_ms);
 // Returns how many machines run, with this one.
 unsigned clocks_running(const struct clocks *clocks);
+// Returns how many machines have run within so many seconds, with this one.
+unsigned clocks_recent(const struct clocks *clocks, uint32_t seconds);
 // Returns the most epochs that any machine keeps letters, because it has promised that to senders.
 uint32_t clocks_kept_epochs(const struct clocks *clocks);
 // Reads the entries, judges, and writes ours. Blocks. Returns the verdict or a negative errno.
-int clocks_exchange(struct clocks *clocks, const struct pool *pool, uint32_t epochs);
+int clocks_exchange(struct clocks *clocks, struct pool *pool, uint32_t epochs);

@@ -9,7 +9,7 @@
 enum { COPY_BATCH = 64, COPY_BATCH_BYTES = 16 << 20 };
 
 struct copy {
-	const struct pool *pool;
+	struct pool *pool;
 	const struct member *member;
 	uint32_t now; // epoch
 	struct site_facts facts;

@@ -2,21 +2,15 @@
 // See jobs.h.
 #include "controlplane/services/store/rados/jobs.h"
 
+#include "controlplane/services/cores.h"
+
 #include <sodium.h>
 
 #include <errno.h>
 #include <stdlib.h>
-#include <time.h>
 #include <unistd.h>
 
 enum { STACK_SIZE = 512 << 10, BACK_OFF_US = 500, BACK_OFF_STEPS = 6 };
-
-uint64_t jobs_now_ms(void)
-{
-	struct timespec now;
-	clock_gettime(CLOCK_BOOTTIME, &now);
-	return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
-}
 
 unsigned jobs_lane(const uint8_t bytes[static 32])
 {
@@ -139,6 +133,7 @@ static void on_wake(uv_async_t *wake)
 
 int jobs_open(struct jobs *jobs, uv_loop_t *loop)
 {
+	const unsigned wanted = JOBS_THREADS_A_CORE * cores_count();
 	pthread_attr_t attributes;
 	int result = 0;
 	pthread_mutex_init(&jobs->lock, NULL);
@@ -147,7 +142,7 @@ int jobs_open(struct jobs *jobs, uv_loop_t *loop)
 	jobs->wake.data = jobs;
 	pthread_attr_init(&attributes);
 	pthread_attr_setstacksize(&attributes, STACK_SIZE);
-	while (jobs->started < JOBS_THREADS && result == 0) {
+	while (jobs->started < JOBS_THREADS && jobs->started < wanted && result == 0) {
 		result = -pthread_create(&jobs->threads[jobs->started], &attributes, work, jobs);
 		jobs->started += result == 0;
 	}

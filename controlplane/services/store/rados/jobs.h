@@ -8,8 +8,9 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+#include <time.h>
 
-enum { JOBS_THREADS = 64, JOBS_LANES = 4096, JOBS_MAX = 8192 };
+enum { JOBS_THREADS_A_CORE = 32, JOBS_THREADS = 256, JOBS_LANES = 4096, JOBS_MAX = 8192 };
 
 struct ceph_store;
 
@@ -47,7 +48,13 @@ struct jobs {
 };
 
 // Returns the time of a clock that nobody sets, and that also runs while the machine sleeps.
-uint64_t jobs_now_ms(void);
+static inline uint64_t jobs_now_ms(void)
+{
+	struct timespec now;
+	clock_gettime(CLOCK_BOOTTIME, &now);
+	return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+}
+
 // Returns the lane for some bytes that are evenly distributed.
 unsigned jobs_lane(const uint8_t bytes[static 32]);
 

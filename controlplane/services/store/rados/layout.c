@@ -31,13 +31,32 @@ static const struct {
 	[SITE_PROGRESS] = {"progress", sizeof(struct site_progress)},
 	[SITE_TALLY] = {"tally", sizeof(struct tally)},
 	[SITE_TOKENS] = {"tokens", sizeof(struct site_token_keys)},
+	[SITE_LISTING] = {"listing", sizeof(struct site_listing)},
 };
 static const uint8_t site_mark[SEAL_MARK_SIZE] = SITE_OBJECT;
+
+// Release 0.3 checks the format only at its start, but stops serving when `progress` is missing.
+static const char split_progress[] = "progress.2";
+
+bool layout_has_format(const struct visit *site, const char *format)
+{
+	const struct visit_value value = visit_value(site, "format");
+	return value.size > 0 && value.size == strlen(format) &&
+	       memcmp(value.bytes, format, value.size) == 0;
+}
+
+static const char *key_of(const struct visit *site, enum site_value which)
+{
+	return which == SITE_PROGRESS && layout_has_format(site, LAYOUT_FORMAT_SPLIT)
+		       ? split_progress
+		       : values[which].key;
+}
 
 void layout_want_site(struct visit *visit)
 {
 	visit_begin(visit, SITE_OBJECT);
 	visit_want(visit, "format");
+	visit_want(visit, split_progress);
 	for (unsigned i = 0; i < SITE_VALUES; i++)
 		visit_want(visit, values[i].key);
 }
@@ -45,7 +64,7 @@ void layout_want_site(struct visit *visit)
 int layout_site_value(const struct visit *visit, const struct chain_keys *lasting,
 	enum site_value which, void *out)
 {
-	const struct visit_value value = visit_value(visit, values[which].key);
+	const struct visit_value value = visit_value(visit, key_of(visit, which));
 	const size_t size = values[which].size;
 	memset(out, 0, size);
 	if (value.size == 0)
@@ -58,7 +77,7 @@ int layout_site_value(const struct visit *visit, const struct chain_keys *lastin
 
 void layout_keep_site_value(struct visit *visit, enum site_value which)
 {
-	visit_keep(visit, values[which].key);
+	visit_keep(visit, key_of(visit, which));
 }
 
 void layout_set_site_value(struct visit *visit, const struct chain_keys *lasting,
@@ -66,17 +85,38 @@ void layout_set_site_value(struct visit *visit, const struct chain_keys *lasting
 {
 	uint8_t sealed[sizeof(struct tally) + SEAL_SIZE]; // the largest
 	seal_bytes(lasting, site_mark, which, value, values[which].size, sealed);
-	visit_set(visit, values[which].key, sealed, values[which].size + SEAL_SIZE);
+	visit_set(visit, key_of(visit, which), sealed, values[which].size + SEAL_SIZE);
+}
+
+void layout_allow_splits(
+	struct visit *site, const struct chain_keys *lasting, const struct site_progress *progress)
+{
+	uint8_t sealed[sizeof(*progress) + SEAL_SIZE];
+	seal_bytes(lasting, site_mark, SITE_PROGRESS, (const uint8_t *)progress, sizeof(*progress),
+		sealed);
+	layout_keep_site_value(site, SITE_PROGRESS);
+	visit_set(site, "format", LAYOUT_FORMAT_SPLIT, strlen(LAYOUT_FORMAT_SPLIT));
+	visit_set(site, values[SITE_PROGRESS].key, NULL, 0);
+	visit_set(site, split_progress, sealed, sizeof(sealed));
 }
 
 // ---- letters ----
 
-void layout_letters(
-	struct visit *visit, const struct chain_keys *lasting, const uint8_t address[static 32])
+struct letter_shard layout_letter_shard(
+	const struct chain_keys *lasting, const uint8_t address[static 32])
 {
 	uint8_t hash[crypto_shorthash_BYTES];
 	crypto_shorthash(hash, address, 32, lasting->digest);
-	visit_begin(visit, "letters.%u", shard_of(hash, LETTER_SHARDS));
+	return (struct letter_shard){
+		shard_of(hash, LETTER_SHARDS), shard_of(hash + 2, LETTER_CHILDREN)};
+}
+
+void layout_letters(struct visit *visit, struct letter_shard shard, bool of_child)
+{
+	if (of_child)
+		visit_begin(visit, "letters.%u.%u", shard.parent, shard.child);
+	else
+		visit_begin(visit, "letters.%u", shard.parent);
 }
 
 void layout_moved_letters(struct visit *visit, const struct letter_place *place)

@@ -7,13 +7,15 @@
 #include "controlplane/services/store/rados/visit.h"
 #include "controlplane/services/store/seal.h"
 
-#define LAYOUT_FORMAT "blindrelay ceph store 1"
-#define SITE_OBJECT   "site"
-#define CLOCKS_OBJECT "clocks"
+#define LAYOUT_FORMAT       "blindrelay ceph store 1"
+#define LAYOUT_FORMAT_SPLIT "blindrelay ceph store 2" // objects of letters may be split
+#define SITE_OBJECT         "site"
+#define CLOCKS_OBJECT       "clocks"
 
 // Ceph warns of objects with 200,000 keys. These numbers keep ten million users below that.
 enum {
 	LETTER_SHARDS = 1024, // also of the index of chunks
+	LETTER_CHILDREN = 32, // of each of these, after its split
 	LASTING_SHARDS = 256,
 	MONTH_SHARDS = 65536,
 	TOKEN_SHARDS = 256,
@@ -21,7 +23,7 @@ enum {
 
 // ---- the object `site`: each value is sealed with the lasting keys ----
 
-enum site_value { SITE_FACTS, SITE_PROGRESS, SITE_TALLY, SITE_TOKENS, SITE_VALUES };
+enum site_value { SITE_FACTS, SITE_PROGRESS, SITE_TALLY, SITE_TOKENS, SITE_LISTING, SITE_VALUES };
 enum { SITE_LATE_MAX = 32, TALLY_DAYS = 64 };
 
 // Written once, or by a move.
@@ -47,6 +49,13 @@ struct site_progress {
 };
 static_assert(sizeof(struct site_progress) == 20, "stored");
 
+// The cursor of the monthly sweep.
+struct site_listing {
+	uint32_t month;
+	uint8_t is_swept[POOL_SLICES];
+};
+static_assert(sizeof(struct site_listing) == 260, "stored");
+
 // Counts of the whole site, or one machine's changes to them.
 struct tally {
 	struct tally_day {
@@ -61,6 +70,10 @@ struct tally {
 static_assert(sizeof(struct tally) == 2696, "stored");
 
 void layout_want_site(struct visit *visit);
+bool layout_has_format(const struct visit *site, const char *format);
+// Adds the change to LAYOUT_FORMAT_SPLIT to the write.
+void layout_allow_splits(
+	struct visit *site, const struct chain_keys *lasting, const struct site_progress *progress);
 // Returns 0, -ENOENT and zeros, or -EBADMSG.
 int layout_site_value(const struct visit *visit, const struct chain_keys *lasting,
 	enum site_value which, void *out);
@@ -86,9 +99,24 @@ struct head_entry {
 
 enum { LETTER_HEAD = 'h', LETTER_DIGESTS = 'd', LETTER_BODY = 'l' };
 
-// Begins a visit to the object of all epochs of an address.
-void layout_letters(
-	struct visit *visit, const struct chain_keys *lasting, const uint8_t address[static 32]);
+// The key of a parent object that takes no more letters. It sorts behind the keys of letters, and
+// its value is one byte.
+#define SPLIT_KEY "split"
+enum split {
+	SPLIT_NONE,
+	SPLIT_CLOSED,
+	SPLIT_DRAINED, // it has no letters left
+};
+#define CHILD_COUNTERS UINT32_C(0x80000000) // the counters of a parent are below this
+
+// The objects for all epochs of an address.
+struct letter_shard {
+	unsigned parent, child;
+};
+struct letter_shard layout_letter_shard(
+	const struct chain_keys *lasting, const uint8_t address[static 32]);
+// Begins a visit to one of the two.
+void layout_letters(struct visit *visit, struct letter_shard shard, bool of_child);
 void layout_moved_letters(struct visit *visit, const struct letter_place *place);
 // Returns `out`. `counter` counts only for LETTER_BODY.
 const char *layout_letter_key(char kind, const struct letter_place *place, uint32_t counter,

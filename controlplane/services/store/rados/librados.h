@@ -18,7 +18,8 @@
 	X(create_write_op) X(release_write_op) X(aio_write_op_operate) X(write_op_create) \
 	X(write_op_assert_exists) X(write_op_remove) X(write_op_write) X(write_op_truncate) \
 	X(write_op_omap_cmp) X(write_op_omap_set) X(write_op_omap_rm_keys) X(write_op_omap_rm_range2) \
-	X(nobjects_list_open) X(nobjects_list_next) X(nobjects_list_close) \
+	X(object_list_begin) X(object_list_end) X(object_list_slice) X(object_list) \
+	X(object_list_free) X(object_list_cursor_cmp) X(object_list_cursor_free) \
 	X(aio_watch2) X(unwatch2) X(watch_check) X(aio_notify) X(notify_ack)
 // clang-format on
 

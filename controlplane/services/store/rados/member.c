@@ -150,11 +150,10 @@ void member_set_facts(struct visit *site, const struct chain_keys *lasting,
 int member_read_facts(const struct visit *site, const struct chain_keys *lasting,
 	uint32_t epoch_seconds, struct site_facts *out, char error[static STORE_ERROR_SIZE])
 {
-	const struct visit_value format = visit_value(site, "format");
-	if (format.size == 0)
+	if (visit_value(site, "format").size == 0)
 		return -ENOENT;
-	if (format.size != strlen(LAYOUT_FORMAT) ||
-		memcmp(format.bytes, LAYOUT_FORMAT, format.size) != 0)
+	if (!layout_has_format(site, LAYOUT_FORMAT) &&
+		!layout_has_format(site, LAYOUT_FORMAT_SPLIT))
 		return pool_fail(error, -EPROTONOSUPPORT,
 			"the Ceph pool holds a store in another format: update this machine to the "
 			"release of the other machines");

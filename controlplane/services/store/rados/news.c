@@ -7,12 +7,15 @@
 #include <sodium.h>
 
 #include <errno.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 enum {
 	GATHER_MS = 20,
 	WATCH_S = 10, // Ceph forgets a silent watcher after that
 	NOTIFY_MS = 2000,
+	NOTIFYING_MAX = 1024,
+	REPEATED_MAX = 8 * NEWS_MAX, // in one beat
 	HEAD = sizeof(uint32_t) + SEAL_SIZE + sizeof(uint64_t),
 };
 
@@ -32,6 +35,7 @@ static struct news *make_news(
 	const size_t size = count * sizeof(struct news_item);
 	struct news *news = ceph_job(store, sizeof(*news) + 2 * size + HEAD, run, ran);
 	if (news) {
+		news->job.deadline_ms = jobs_now_ms() + NEWS_KEPT_S * 1000;
 		news->size = HEAD + size;
 		news->sealed = (uint8_t *)news->items + size;
 	}
@@ -50,10 +54,56 @@ static uint8_t *plain_of(struct news *news)
 
 // ---- sending ----
 
+// A notification in flight.
+struct flight {
+	struct ceph_store *store;
+	char *reply; // begins with the number of acknowledgements (4)
+	size_t reply_size, count;
+	struct news_item items[];
+};
+
+// Keeps the addresses of letters if a machine has not heard of them. Other news is not repeated: a
+// late STORE_NEWS_PULLED would cancel the push for a newer letter.
+static void note_hearers(
+	struct ceph_store *store, const struct news_item *items, size_t count, unsigned hearers)
+{
+	const unsigned machines = store->recent;
+	pthread_mutex_lock(&store->lock);
+	store->hearers = hearers;
+	for (size_t i = 0; i < count && hearers < machines && machines > 1; i++)
+		if (items[i].kind == STORE_NEWS_LETTER)
+			missed_add(&store->missed, items[i].address, hearers);
+	pthread_mutex_unlock(&store->lock);
+}
+
 static void notified(rados_completion_t completion, void *context)
 {
+	struct flight *flight = context;
+	uint32_t hearers = 0;
 	(void)completion;
-	((struct ceph_store *)context)->notifying--;
+	if (flight->reply && flight->reply_size >= sizeof(hearers))
+		memcpy(&hearers, flight->reply, sizeof(hearers));
+	librados.buffer_free(flight->reply);
+	note_hearers(flight->store, flight->items, flight->count, hearers);
+	flight->store->notifying--;
+	sodium_memzero(flight->items, flight->count * sizeof(*flight->items));
+	free(flight);
+}
+
+static bool seal_news(struct news *news)
+{
+	struct ceph_store *store = news->job.store;
+	struct chain_keys keys;
+	pthread_mutex_lock(&store->lock);
+	// Every machine has this key, whatever its clock says.
+	const uint32_t epoch = store->chain.epoch + store->key_count - SERVICES_CHUNK_EPOCHS / 2;
+	pthread_mutex_unlock(&store->lock);
+	if (!ceph_epoch_keys(store, epoch, &keys))
+		return false;
+	memcpy(news->sealed, &epoch, sizeof(epoch));
+	seal_bytes(&keys, mark, 0, plain_of(news), plain_size(news), news->sealed + sizeof(epoch));
+	sodium_memzero(&keys, sizeof(keys));
+	return true;
 }
 
 // Does not wait for the watchers, because a dead one would hold a thread for each notification.
@@ -61,24 +111,25 @@ static int notify(struct job *job)
 {
 	struct news *news = (struct news *)job;
 	struct ceph_store *store = job->store;
+	const size_t size = news->size - HEAD, count = size / sizeof(*news->items);
+	struct flight *flight = malloc(sizeof(*flight) + size);
 	rados_completion_t completion;
-	struct chain_keys keys;
-	pthread_mutex_lock(&store->lock);
-	// Every machine has this key, whatever its clock says.
-	const uint32_t epoch = store->chain.epoch + store->key_count - SERVICES_CHUNK_EPOCHS / 2;
-	pthread_mutex_unlock(&store->lock);
-	if (!ceph_epoch_keys(store, epoch, &keys))
-		return 0;
-	memcpy(news->sealed, &epoch, sizeof(epoch));
-	seal_bytes(&keys, mark, 0, plain_of(news), plain_size(news), news->sealed + sizeof(epoch));
-	sodium_memzero(&keys, sizeof(keys));
-	if (librados.aio_create_completion2(store, notified, &completion) != 0)
-		return 0;
-	store->notifying++;
-	if (librados.aio_notify(store->pool.io, SITE_OBJECT, completion, (const char *)news->sealed,
-		    (int)news->size, NOTIFY_MS, NULL, NULL) != 0)
-		store->notifying--;
-	librados.aio_release(completion);
+	if (pool_enter(&store->pool) && flight && store->site_answers &&
+		store->notifying < NOTIFYING_MAX && seal_news(news) &&
+		librados.aio_create_completion2(flight, notified, &completion) == 0) {
+		*flight = (struct flight){.store = store, .count = count};
+		memcpy(flight->items, news->items, size);
+		store->notifying++;
+		if (librados.aio_notify(store->pool.io, SITE_OBJECT, completion,
+			    (const char *)news->sealed, (int)news->size, NOTIFY_MS, &flight->reply,
+			    &flight->reply_size) != 0)
+			notified(completion, flight);
+		librados.aio_release(completion);
+	} else {
+		free(flight);
+		note_hearers(store, news->items, count, 0);
+	}
+	pool_leave(&store->pool);
 	return 0;
 }
 
@@ -90,17 +141,26 @@ static void send_news(uv_timer_t *timer)
 	if (news) {
 		news->instance = store->instance;
 		memcpy(news->items, store->news, size);
-		jobs_add(&store->jobs, &news->job);
 	}
+	if (!news || jobs_add(&store->jobs, &news->job) != 0)
+		note_hearers(store, store->news, store->news_count, 0);
 	sodium_memzero(store->news, size);
 	store->news_count = 0;
 	uv_timer_stop(timer);
 }
 
+// Returns how long news is collected. Each machine acknowledges each notification at one object, so
+// this keeps the acknowledgements of any site near 1,300 a second.
+static unsigned gather_ms(unsigned machines)
+{
+	const unsigned ms = machines * machines * 3 / 4;
+	return ms > GATHER_MS ? ms : GATHER_MS;
+}
+
 void site_tell(struct store *base, enum store_news news, const uint8_t address[static 32])
 {
 	struct ceph_store *store = (struct ceph_store *)base;
-	if (!store->answers || store->closing)
+	if (store->closing)
 		return;
 	struct news_item *item = &store->news[store->news_count++];
 	item->kind = (uint8_t)news;
@@ -108,7 +168,28 @@ void site_tell(struct store *base, enum store_news news, const uint8_t address[s
 	if (store->news_count == NEWS_MAX || news == STORE_NEWS_KEYS)
 		send_news(&store->news_timer);
 	else if (store->news_count == 1)
-		uv_timer_start(&store->news_timer, send_news, GATHER_MS, 0);
+		uv_timer_start(&store->news_timer, send_news, gather_ms(store->running), 0);
+}
+
+void ceph_news_catch_up(struct ceph_store *store)
+{
+	uint8_t address[32];
+	pthread_mutex_lock(&store->lock);
+	missed_review(&store->missed, store->hearers, store->recent);
+	const bool has_missed = store->missed.count > 0;
+	pthread_mutex_unlock(&store->lock);
+	if (!has_missed || store->closing)
+		return;
+	for (unsigned i = 0; i < REPEATED_MAX; i++) {
+		pthread_mutex_lock(&store->lock);
+		const bool is_due = missed_take(&store->missed, address);
+		pthread_mutex_unlock(&store->lock);
+		if (!is_due)
+			break;
+		site_tell(&store->base, STORE_NEWS_LETTER, address);
+	}
+	sodium_memzero(address, sizeof(address));
+	send_news(&store->news_timer); // even an empty one counts the hearers
 }
 
 // ---- receiving ----
@@ -190,7 +271,7 @@ void ceph_news_close(struct ceph_store *store)
 {
 	// The shutdown of librados would drop the last notifications.
 	const uint64_t until_ms = jobs_now_ms() + 2 * NOTIFY_MS;
-	while (store->answers && store->notifying > 0 && jobs_now_ms() < until_ms)
+	while (store->site_answers && store->notifying > 0 && jobs_now_ms() < until_ms)
 		usleep(10000);
 	end_watch(store);
 }

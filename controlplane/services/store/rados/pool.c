@@ -14,7 +14,7 @@
 #include <stdlib.h>
 #include <sys/mman.h>
 
-enum { TIMEOUT_MS = 2000, REMOVED_AT_ONCE = 64, CONF_SIZE = 64 << 10 };
+enum { TIMEOUT_MS = 2000, REMOVED_AT_ONCE = 64, MOST_KEYS = 200000, CONF_SIZE = 64 << 10 };
 
 int pool_fail(char error[static STORE_ERROR_SIZE], int result, const char *format, ...)
 {
@@ -67,6 +67,11 @@ static void configure(struct pool *pool, unsigned least_ms)
 		librados.conf_set(pool->cluster, timeouts[i], text);
 	for (size_t i = 0; i < sizeof(fixed) / sizeof(*fixed); i++)
 		librados.conf_set(pool->cluster, fixed[i][0], fixed[i][1]);
+	pool->most_keys =
+		librados.conf_get(pool->cluster, "osd_deep_scrub_large_omap_object_key_threshold",
+			text, sizeof(text)) == 0
+			? strtoull(text, NULL, 10)
+			: MOST_KEYS;
 }
 
 // Returns a descriptor of a copy that librados can parse, or a negative errno. librados aborts at
@@ -134,6 +139,7 @@ static int connect_to(struct pool *pool, const char *conf, const char *name, cha
 		return pool_explain(error, visit_error(result));
 	librados.ioctx_set_namespace(io, POOL_NAMESPACE);
 	pool->io = io;
+	pool->is_blocklisted = false;
 	return 0;
 }
 
@@ -168,6 +174,17 @@ void pool_close(struct pool *pool)
 	pool->io = pool->cluster = NULL;
 }
 
+bool pool_enter(struct pool *pool)
+{
+	pool->users++;
+	return !pool->is_blocklisted;
+}
+
+void pool_leave(struct pool *pool)
+{
+	pool->users--;
+}
+
 // ---- space ----
 
 static uint64_t number_of(const json_t *stats, const char *name)
@@ -176,7 +193,8 @@ static uint64_t number_of(const json_t *stats, const char *name)
 	return number > 0 ? (uint64_t)number : 0;
 }
 
-struct pool_space pool_space_parse(const char *json, size_t size, const char *name)
+struct pool_space pool_space_parse(
+	const char *json, size_t size, const char *name, uint64_t letter_bytes)
 {
 	struct pool_space space = {0};
 	json_t *answer = json_loadb(json, size, 0, NULL), *pool;
@@ -187,7 +205,9 @@ struct pool_space pool_space_parse(const char *json, size_t size, const char *na
 		const json_t *stats = json_object_get(pool, "stats");
 		if (!own || strcmp(own, name) != 0)
 			continue;
-		const uint64_t stored = number_of(stats, "stored");
+		const uint64_t omap = number_of(stats, "stored_omap");
+		const uint64_t stored = number_of(stats, "stored") +
+					(letter_bytes > omap ? letter_bytes - omap : 0);
 		const uint64_t quota = number_of(stats, "quota_bytes");
 		space.bytes = stored + number_of(stats, "max_avail");
 		if (quota > 0 && quota < space.bytes)
@@ -198,7 +218,7 @@ struct pool_space pool_space_parse(const char *json, size_t size, const char *na
 	return space;
 }
 
-int pool_space(const struct pool *pool, const char *name, struct pool_space *out)
+int pool_space(struct pool *pool, const char *name, uint64_t letter_bytes, struct pool_space *out)
 {
 	const char *command = "{\"prefix\": \"df\", \"detail\": \"detail\", \"format\": \"json\"}";
 	char *json = NULL, *status = NULL;
@@ -206,7 +226,7 @@ int pool_space(const struct pool *pool, const char *name, struct pool_space *out
 	const int result = librados.mon_command(
 		pool->cluster, &command, 1, NULL, 0, &json, &size, &status, &status_size);
 	if (result == 0)
-		*out = pool_space_parse(json, size, name);
+		*out = pool_space_parse(json, size, name, letter_bytes);
 	librados.buffer_free(json);
 	librados.buffer_free(status);
 	return visit_error(result);
@@ -214,29 +234,61 @@ int pool_space(const struct pool *pool, const char *name, struct pool_space *out
 
 // ---- listing ----
 
-int pool_remove_each(const struct pool *pool, bool (*goes)(const void *context, const char *name),
+// Lists one page, and moves the cursor behind it.
+static int remove_page(struct pool *pool, rados_object_list_cursor *at,
+	rados_object_list_cursor end, bool (*goes)(const void *context, const char *name),
+	const void *context)
+{
+	rados_object_list_item items[REMOVED_AT_ONCE] = {0};
+	struct visit visits[REMOVED_AT_ONCE];
+	unsigned count = 0;
+	const int listed =
+		librados.object_list(pool->io, *at, end, REMOVED_AT_ONCE, NULL, 0, items, at);
+	if (listed < 0)
+		return visit_error(listed);
+	for (int i = 0; i < listed; i++) {
+		visit_begin(&visits[count], "%.*s", (int)items[i].oid_length, items[i].oid);
+		if (goes(context, visits[count].name))
+			visit_remove(&visits[count++]);
+	}
+	librados.object_list_free((size_t)listed, items);
+	const int result = visits_write_present(pool, visits, count);
+	visits_end(visits, count);
+	return result;
+}
+
+int pool_remove_slice(struct pool *pool, unsigned slice,
+	bool (*goes)(const void *context, const char *name), const void *context,
+	const _Atomic bool *stops)
+{
+	enum { FIRST, LAST, AT, END, CURSORS };
+	rados_object_list_cursor cursors[CURSORS];
+	int result = 0;
+	if (!pool_enter(pool)) {
+		pool_leave(pool);
+		return -EAGAIN;
+	}
+	for (unsigned i = 0; i < CURSORS; i++)
+		cursors[i] = (i == LAST ? librados.object_list_end : librados.object_list_begin)(
+			pool->io);
+	librados.object_list_slice(pool->io, cursors[FIRST], cursors[LAST], slice, POOL_SLICES,
+		&cursors[AT], &cursors[END]);
+	while (result == 0 &&
+		librados.object_list_cursor_cmp(pool->io, cursors[AT], cursors[END]) < 0)
+		result = stops && *stops
+				 ? -EAGAIN
+				 : remove_page(pool, &cursors[AT], cursors[END], goes, context);
+	for (unsigned i = 0; i < CURSORS; i++)
+		librados.object_list_cursor_free(pool->io, cursors[i]);
+	pool_leave(pool);
+	return result;
+}
+
+int pool_remove_each(struct pool *pool, bool (*goes)(const void *context, const char *name),
 	const void *context, const _Atomic bool *stops)
 {
-	struct visit visits[REMOVED_AT_ONCE];
-	rados_list_ctx_t list;
-	int listed = librados.nobjects_list_open(pool->io, &list), result = 0;
-	if (listed != 0)
-		return visit_error(listed);
-	while (listed == 0 && result == 0) {
-		unsigned count = 0;
-		const char *name;
-		while (count < REMOVED_AT_ONCE && listed == 0) {
-			listed = stops && *stops
-					 ? -ETIMEDOUT
-					 : librados.nobjects_list_next(list, &name, NULL, NULL);
-			if (listed != 0 || !goes(context, name))
-				continue;
-			visit_begin(&visits[count], "%s", name);
-			visit_remove(&visits[count++]);
-		}
-		result = visits_write_present(pool, visits, count);
-		visits_end(visits, count);
-	}
-	librados.nobjects_list_close(list);
-	return result != 0 || listed == -ENOENT ? result : visit_error(listed);
+	int result = 0;
+	for (unsigned slice = 0; slice < POOL_SLICES && result == 0; slice++)
+		result = pool_remove_slice(pool, slice, goes, context, stops);
+	return result;
 }

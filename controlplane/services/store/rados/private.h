@@ -7,12 +7,13 @@
 #include "controlplane/services/store/rados/clocks.h"
 #include "controlplane/services/store/rados/jobs.h"
 #include "controlplane/services/store/rados/member.h"
+#include "controlplane/services/store/rados/missed.h"
 #include "controlplane/services/store/rados/tally.h"
 #include "controlplane/services/store/site.h"
 
 #include <stdatomic.h>
 
-enum { NEWS_MAX = 1024 };
+enum { NEWS_MAX = 1024, NEWS_KEPT_S = 900 };
 
 struct news_item {
 	uint8_t kind, address[32];
@@ -27,7 +28,7 @@ struct ceph_store {
 	uint64_t instance; // tells our own news from that of others
 	struct jobs jobs;
 
-	// The beat writes these. `pool` and `facts` stay the same once `answers` has been true.
+	// The beat writes these. `facts` stays the same once `answers` has been true.
 	struct pool pool;
 	struct site_facts facts;
 	struct member member;
@@ -41,6 +42,10 @@ struct ceph_store {
 	// The sweep writes these.
 	unsigned swept_shard; // of the lasting records
 	char swept_key[VISIT_KEY_SIZE];
+	unsigned swept_slice; // of the monthly sweep
+
+	// Any thread writes these.
+	_Atomic uint8_t splits[LETTER_SHARDS]; // enum split, as last read; never back to SPLIT_NONE
 
 	// The loop writes these.
 	bool beats, beats_again, sweeps;
@@ -53,7 +58,10 @@ struct ceph_store {
 	atomic_bool closing;
 
 	// The beat writes these, and all threads read them.
-	atomic_bool answers;       // the last beat has reached the site
+	atomic_bool answers;       // the last beat has reached a part of the pool
+	atomic_bool site_answers;  // and the object `site`
+	atomic_bool may_split;     // all machines know LAYOUT_FORMAT_SPLIT
+	atomic_uint recent;        // machines of the last NEWS_KEPT_S
 	atomic_bool is_outvoted;   // by the last verdict on the clock
 	_Atomic int64_t offset_ms; // of the trusted clock against jobs_now_ms
 	atomic_uint running;       // machines
@@ -67,6 +75,8 @@ struct ceph_store {
 	struct store_counts counts;         // of this machine
 	struct pool_space space;
 	struct site_token_keys tokens;
+	struct missed missed;
+	unsigned hearers; // machines that have acknowledged the last notification
 };
 
 STORE_FUNCTIONS(STORE_DECLARE, ceph)
@@ -93,6 +103,9 @@ void ceph_tally(const struct ceph_store *store, struct tally *out);
 void ceph_count(struct ceph_store *store, uint32_t epoch, struct tally_day change);
 void ceph_count_lasting(struct ceph_store *store, int64_t change);
 
+// Notes the SPLIT_KEY that a visit to a parent has read. Returns true if the parent is split.
+bool ceph_note_split(struct ceph_store *store, unsigned parent, const struct visit *visit);
+
 // Starts a beat now, or after the one that runs. Only the loop may call it.
 void ceph_start_beat(struct ceph_store *store);
 
@@ -110,6 +123,8 @@ int ceph_sweep(struct job *job);
 
 // Watches the object `site`, again after an error. The beat calls it.
 void ceph_news_watch(struct ceph_store *store);
+// Repeats news that a machine has missed, if that machine is back. The loop calls it each beat.
+void ceph_news_catch_up(struct ceph_store *store);
 // Ends the watch. Its callback may run until the pool is closed.
 void ceph_news_close(struct ceph_store *store);
 

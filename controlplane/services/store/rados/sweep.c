@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Removes what has expired. Its keys are gone already, so this only frees space. All machines
 // sweep, and the progress in the object `site` keeps them from repeating much of each other's work.
+// A sweep passes over objects that do not answer, and a later round removes what they hold.
 #include "controlplane/services/store/rados/private.h"
 
 #include <sodium.h>
@@ -10,7 +11,14 @@
 #include <stdlib.h>
 #include <time.h>
 
-enum { AT_ONCE = 32, PAGE = 256, LASTING_PAGES = 16, DIGEST_EPOCHS = 3 };
+enum {
+	AT_ONCE = 32,
+	PAGE = 256,
+	LASTING_PAGES = 16,
+	DIGEST_EPOCHS = 3,
+	LISTING_MS = 1000,
+	LETTER_KEYS = 3
+};
 
 // ---- each epoch: letters and chunks ----
 
@@ -22,64 +30,80 @@ static void remove_before(struct visit *visit, char kind, uint32_t epoch)
 	visit_remove_keys(visit, first, end);
 }
 
-static int sweep_letters(const struct pool *pool, const struct site_progress *progress)
+// Sweeps objects of letters whose visits have begun. closes: they are parents that are to be split.
+static void sweep_objects(struct pool *pool, const struct site_progress *progress,
+	struct visit *visits, unsigned count, bool closes)
 {
-	struct visit visits[AT_ONCE];
-	for (unsigned i = 0; i < AT_ONCE; i++) {
-		visit_begin(&visits[i], "letters.%u", progress->shard + i);
+	for (unsigned i = 0; i < count; i++)
 		visit_scan(&visits[i], "", 1); // a read costs less than a write that finds nothing
+	visits_read(pool, visits, count);
+	for (struct visit *visit = visits; visit < visits + count; visit++) {
+		const uint8_t split =
+			visit_value(visit, SPLIT_KEY).size > 0 ? SPLIT_DRAINED : SPLIT_CLOSED;
+		if (visit->count > 0) {
+			remove_before(visit, LETTER_DIGESTS, progress->now - DIGEST_EPOCHS);
+			remove_before(visit, LETTER_HEAD, progress->oldest);
+			remove_before(visit, LETTER_BODY, progress->oldest);
+		}
+		if (closes)
+			visit_set(visit, SPLIT_KEY, &split, sizeof(split));
 	}
-	int result = visits_read(pool, visits, AT_ONCE);
-	for (unsigned i = 0; i < AT_ONCE && result == 0; i++) {
-		if (visits[i].count == 0)
-			continue;
-		remove_before(&visits[i], LETTER_DIGESTS, progress->now - DIGEST_EPOCHS);
-		remove_before(&visits[i], LETTER_HEAD, progress->oldest);
-		remove_before(&visits[i], LETTER_BODY, progress->oldest);
-	}
-	if (result == 0)
-		result = visits_write_present(pool, visits, AT_ONCE);
-	visits_end(visits, AT_ONCE);
-	return result;
+	visits_write_present(pool, visits, count);
+	visits_end(visits, count);
 }
 
-// Removes the chunks that one page of an index lists before `end`. Returns how many, or an error.
-static int remove_chunks(const struct pool *pool, struct visit *index, const char *end)
+static void sweep_letters(
+	struct ceph_store *store, const struct site_progress *progress, bool splits)
+{
+	struct visit visits[PAGE];
+	for (unsigned i = 0; i < AT_ONCE; i++)
+		layout_letters(&visits[i], (struct letter_shard){progress->shard + i, 0}, false);
+	sweep_objects(&store->pool, progress, visits, AT_ONCE, splits);
+	static_assert(AT_ONCE * LETTER_CHILDREN % PAGE == 0, "whole pages");
+	for (unsigned i = 0; splits && i < AT_ONCE * LETTER_CHILDREN && !store->closing; i++) {
+		const struct letter_shard shard = {
+			progress->shard + i / LETTER_CHILDREN, i % LETTER_CHILDREN};
+		layout_letters(&visits[i % PAGE], shard, true);
+		if (i % PAGE == PAGE - 1)
+			sweep_objects(&store->pool, progress, visits, PAGE, false);
+	}
+}
+
+// Removes the chunks that one page of an index lists before `end`. Returns true if more may follow.
+static bool remove_chunks(struct pool *pool, struct visit *index, const char *end)
 {
 	struct visit chunks[PAGE];
-	unsigned count = 0;
+	unsigned count = 0, removed = 0;
 	for (; count < index->count && strcmp(index->keys[count].key, end) < 0; count++) {
 		visit_begin(&chunks[count], "%s", index->keys[count].key);
 		visit_remove(&chunks[count]);
-		visit_set(index, index->keys[count].key, NULL, 0);
 	}
-	int result = visits_write_present(pool, chunks, count);
+	visits_write_present(pool, chunks, count);
+	for (unsigned i = 0; i < count; i++)
+		if (chunks[i].result == 0 || chunks[i].result == -ECANCELED) {
+			visit_set(index, index->keys[i].key, NULL, 0);
+			removed++;
+		}
 	visits_end(chunks, count);
-	if (result == 0)
-		result = visits_write_present(pool, index, 1);
-	return result ? result : (int)count;
+	return visits_write_present(pool, index, 1) == 0 && count == PAGE && removed > 0;
 }
 
-static int sweep_chunks(const struct ceph_store *store, const struct site_progress *progress)
+static void sweep_chunks(struct ceph_store *store, const struct site_progress *progress)
 {
 	struct visit indexes[AT_ONCE];
 	char end[VISIT_KEY_SIZE];
-	int result = 0;
 	snprintf(end, sizeof(end), "chunk.%08x", progress->oldest);
-	for (bool has_more = true; has_more && result >= 0;) {
+	for (bool has_more = true; has_more && !store->closing;) {
 		has_more = false;
 		for (unsigned i = 0; i < AT_ONCE; i++) {
 			visit_begin(&indexes[i], "chunks.%u", progress->shard + i);
 			visit_scan(&indexes[i], "", PAGE);
 		}
-		result = store->closing ? -EAGAIN : visits_read(&store->pool, indexes, AT_ONCE);
-		for (unsigned i = 0; i < AT_ONCE && result >= 0; i++) {
-			result = remove_chunks(&store->pool, &indexes[i], end);
-			has_more |= result == PAGE;
-		}
+		visits_read(&store->pool, indexes, AT_ONCE);
+		for (unsigned i = 0; i < AT_ONCE && !store->closing; i++)
+			has_more |= remove_chunks(&store->pool, &indexes[i], end);
 		visits_end(indexes, AT_ONCE);
 	}
-	return result < 0 ? result : 0;
 }
 
 // ---- each month: prekeys, records, and chunks that their index has lost ----
@@ -95,6 +119,20 @@ static bool has_expired(const void *context, const char *name)
 		return false;
 	const unsigned long month = strtoul(dot + 1, NULL, 10);
 	return month != STORE_LASTING && month < services_month(progress->now);
+}
+
+// Sweeps slices of the pool for about a second. Each machine begins at another slice.
+static void sweep_month(struct ceph_store *store, const struct site_progress *progress,
+	struct site_listing *listing)
+{
+	const uint64_t until_ms = jobs_now_ms() + LISTING_MS;
+	for (unsigned i = 0; i < POOL_SLICES && jobs_now_ms() < until_ms; i++) {
+		const unsigned slice = store->swept_slice++ % POOL_SLICES;
+		if (!listing->is_swept[slice])
+			listing->is_swept[slice] =
+				pool_remove_slice(&store->pool, slice, has_expired, progress,
+					&store->closing) == 0;
+	}
 }
 
 // ---- each second: some pages of the lasting records ----
@@ -125,9 +163,10 @@ static int sweep_lasting(struct ceph_store *store, uint32_t now_s)
 			visit_set(&visit, visit.keys[i].key, NULL, 0);
 	if (result == 0)
 		result = visits_write(&store->pool, &visit, 1);
-	if (result == 0) {
-		const bool has_more = visit.more && visit.count > 0;
+	if (result == 0)
 		ceph_count_lasting(store, -gone);
+	if (result != -ECANCELED) {
+		const bool has_more = visit.more && visit.count > 0;
 		snprintf(store->swept_key, sizeof(store->swept_key), "%s",
 			has_more ? visit.keys[visit.count - 1].key : "");
 		store->swept_shard = (store->swept_shard + !has_more) % LASTING_SHARDS;
@@ -139,73 +178,112 @@ static int sweep_lasting(struct ceph_store *store, uint32_t now_s)
 
 // ---- progress ----
 
-// Does the next piece of work, and notes it. Returns 1 if there was none.
-static int step(struct ceph_store *store, struct site_progress *progress)
+struct cursor {
+	struct site_progress progress;
+	struct site_listing listing;
+	bool splits;
+};
+
+// Begins the visit.
+static int read_cursor(struct ceph_store *store, struct visit *site, struct cursor *out)
 {
-	if (progress->shard < LETTER_SHARDS) {
-		int result = sweep_letters(&store->pool, progress);
-		if (result == 0)
-			result = sweep_chunks(store, progress);
-		progress->shard += AT_ONCE;
-		return result;
-	}
-	if (progress->swept_month < services_month(progress->now)) {
-		progress->swept_month = services_month(progress->now);
-		return pool_remove_each(&store->pool, has_expired, progress, &store->closing);
-	}
-	if (progress->sweeping == progress->now)
-		return 1;
-	progress->sweeping = progress->now;
-	progress->shard = 0;
-	return 0;
+	*out = (struct cursor){0};
+	layout_want_site(site);
+	int result = visits_read(&store->pool, site, 1);
+	if (result == 0)
+		result = layout_site_value(site, &store->lasting, SITE_PROGRESS, &out->progress);
+	layout_site_value(site, &store->lasting, SITE_LISTING, &out->listing);
+	if (out->listing.month != services_month(out->progress.now))
+		out->listing = (struct site_listing){.month = services_month(out->progress.now)};
+	out->splits = layout_has_format(site, LAYOUT_FORMAT_SPLIT);
+	return result;
 }
 
-static int read_progress(struct ceph_store *store, struct visit *site, struct site_progress *out)
+// Does the next piece of work. Returns false if there was none.
+static bool step(struct ceph_store *store, struct cursor *cursor)
 {
-	layout_want_site(site);
-	const int result = visits_read(&store->pool, site, 1);
-	return result ? result : layout_site_value(site, &store->lasting, SITE_PROGRESS, out);
+	struct site_progress *progress = &cursor->progress;
+	if (progress->shard < LETTER_SHARDS) {
+		sweep_letters(store, progress, cursor->splits);
+		sweep_chunks(store, progress);
+		progress->shard += AT_ONCE;
+	} else if (progress->sweeping != progress->now) {
+		progress->sweeping = progress->now;
+		progress->shard = 0;
+	} else if (progress->swept_month < cursor->listing.month) {
+		sweep_month(store, progress, &cursor->listing);
+	} else {
+		return false;
+	}
+	return true;
 }
 
 // Notes a step, unless another machine has done so. The epoch may have advanced during a long step.
-static int note_step(struct ceph_store *store, const struct site_progress *before,
-	const struct site_progress *after)
+static int note_step(
+	struct ceph_store *store, const struct cursor *before, const struct cursor *after)
 {
-	struct site_progress progress;
+	struct cursor now;
 	struct visit site;
-	int result = read_progress(store, &site, &progress);
+	int result = read_cursor(store, &site, &now);
 	if (result == 0) {
-		if (progress.sweeping == before->sweeping && progress.shard == before->shard) {
-			progress.sweeping = after->sweeping;
-			progress.shard = after->shard;
+		if (now.splits == before->splits &&
+			now.progress.sweeping == before->progress.sweeping &&
+			now.progress.shard == before->progress.shard) {
+			now.progress.sweeping = after->progress.sweeping;
+			now.progress.shard = after->progress.shard;
 		}
-		if (progress.swept_month < after->swept_month)
-			progress.swept_month = after->swept_month;
+		for (unsigned i = 0; i < POOL_SLICES && now.listing.month == after->listing.month;
+			i++)
+			now.listing.is_swept[i] |= after->listing.is_swept[i];
+		if (!memchr(now.listing.is_swept, 0, POOL_SLICES))
+			now.progress.swept_month = now.listing.month;
 		layout_keep_site_value(&site, SITE_PROGRESS);
-		layout_set_site_value(&site, &store->lasting, SITE_PROGRESS, &progress);
+		layout_keep_site_value(&site, SITE_LISTING);
+		layout_set_site_value(&site, &store->lasting, SITE_PROGRESS, &now.progress);
+		layout_set_site_value(&site, &store->lasting, SITE_LISTING, &now.listing);
 		result = visits_write(&store->pool, &site, 1);
 	}
 	visits_end(&site, 1);
 	return result;
 }
 
+// Returns true if the objects of letters may have a quarter of the keys at which Ceph warns.
+static bool is_crowded(struct ceph_store *store)
+{
+	return 4 * LETTER_KEYS * ceph_counts(&store->base).letters / LETTER_SHARDS >
+	       store->pool.most_keys;
+}
+
+// Returns true if the next step should follow at once.
+static bool advance(struct ceph_store *store)
+{
+	struct cursor before;
+	struct visit site;
+	const int result = read_cursor(store, &site, &before);
+	struct cursor after = before;
+	const bool grows = result == 0 && !before.splits && store->may_split && is_crowded(store);
+	if (grows) {
+		after.progress.shard = 0; // the new round splits each parent
+		layout_allow_splits(&site, &store->lasting, &after.progress);
+		visits_write(&store->pool, &site, 1);
+	}
+	visits_end(&site, 1);
+	if (result != 0 || grows || !step(store, &after) || store->closing)
+		return false;
+	const int noted = note_step(store, &before, &after);
+	return (noted == 0 || noted == -ECANCELED) && after.progress.shard != before.progress.shard;
+}
+
 int ceph_sweep(struct job *job)
 {
 	struct ceph_store *store = job->store;
 	const uint32_t now_s = (uint32_t)time(NULL);
-	int result = ceph_serves(store) ? 0 : -EAGAIN;
-	for (unsigned i = 0; i < LASTING_PAGES && result == 0 && !store->closing; i++)
-		result = sweep_lasting(store, now_s);
-	while ((result == 0 || result == -ECANCELED) && !store->closing) {
-		struct site_progress before, after;
-		struct visit site;
-		result = read_progress(store, &site, &before);
-		visits_end(&site, 1);
-		after = before;
-		if (result == 0)
-			result = step(store, &after);
-		if (result == 0)
-			result = note_step(store, &before, &after);
-	}
+	if (!ceph_serves(store))
+		return 0;
+	for (unsigned i = 0; i < LASTING_PAGES && !store->closing; i++)
+		if (sweep_lasting(store, now_s) != 0)
+			break;
+	while (!store->closing && advance(store))
+		continue;
 	return 0;
 }

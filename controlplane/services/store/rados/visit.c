@@ -2,16 +2,21 @@
 // See visit.h.
 #include "controlplane/services/store/rados/visit.h"
 
+#include "controlplane/services/store/rados/jobs.h"
+
 #include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 
+enum { BLOCKLISTED = ESHUTDOWN }; // Ceph's EBLOCKLISTED
+
 int visit_error(int result)
 {
 	if (result >= 0)
 		return 0;
-	if (result == -ETIMEDOUT || result == -EAGAIN || result == -ENOMEM)
+	if (result == -ETIMEDOUT || result == -EAGAIN || result == -ENOMEM ||
+		result == -BLOCKLISTED)
 		return -EAGAIN;
 	if (result == -ENOSPC || result == -EDQUOT)
 		return -ENOSPC;
@@ -42,7 +47,7 @@ void visits_end(struct visit *visits, size_t count)
 }
 
 // Waits for the operation that has been started, and returns the result of librados.
-static int await(struct visit *visit)
+static int await(struct pool *pool, struct visit *visit)
 {
 	if (!visit->completion)
 		return visit->result;
@@ -50,6 +55,8 @@ static int await(struct visit *visit)
 		librados.aio_wait_for_complete(visit->completion);
 		visit->result = librados.aio_get_return_value(visit->completion);
 	}
+	if (visit->result == -BLOCKLISTED)
+		pool->is_blocklisted = true;
 	librados.aio_release(visit->completion);
 	visit->completion = NULL;
 	return visit->result;
@@ -106,7 +113,7 @@ void visit_want_data(struct visit *visit, uint64_t offset, void *out, size_t siz
 	librados.read_op_read(reading(visit), offset, size, out, &visit->data_size, NULL);
 }
 
-static void start_read(const struct pool *pool, struct visit *visit)
+static void start_read(struct pool *pool, struct visit *visit, bool is_usable, bool *waits)
 {
 	if (visit->count > 0) {
 		const char *keys[visit->count];
@@ -115,7 +122,14 @@ static void start_read(const struct pool *pool, struct visit *visit)
 		librados.read_op_omap_get_vals_by_keys(
 			reading(visit), keys, visit->count, &visit->values, NULL);
 	}
-	if (visit->read && visit->result == 0)
+	if (!visit->read || visit->result != 0)
+		return;
+	visit->part = silence_part(visit->name);
+	// The beat's objects have no dot in their names, and are always tried.
+	if (!is_usable || (strchr(visit->name, '.') && !silence_admits(&pool->silence, visit->part,
+							       jobs_now_ms(), waits)))
+		visit->result = -EAGAIN;
+	else
 		visit->result = librados.aio_create_completion2(NULL, NULL, &visit->completion);
 	if (visit->completion)
 		visit->result = librados.aio_read_op_operate(
@@ -134,19 +148,27 @@ static void take_values(struct visit *visit)
 	}
 }
 
-int visits_read(const struct pool *pool, struct visit *visits, size_t count)
+int visits_read(struct pool *pool, struct visit *visits, size_t count)
 {
 	int result = 0;
+	bool waits = false;
+	const bool is_usable = pool_enter(pool);
 	for (size_t i = 0; i < count; i++)
-		start_read(pool, &visits[i]);
+		start_read(pool, &visits[i], is_usable, &waits);
 	for (struct visit *visit = visits; visit < visits + count; visit++) {
-		visit->is_missing = await(visit) == -ENOENT;
+		const bool was_sent = visit->completion != NULL;
+		visit->is_missing = await(pool, visit) == -ENOENT;
+		if (was_sent)
+			silence_note(&pool->silence, visit->part, jobs_now_ms(),
+				visit->result == -ETIMEDOUT);
 		if (visit->result >= 0 && visit->values)
 			take_values(visit);
 		visit->result = visit->is_missing ? 0 : visit_error(visit->result);
 		if (result == 0)
 			result = visit->result;
 	}
+	silence_leave(&pool->silence, waits);
+	pool_leave(pool);
 	return result;
 }
 
@@ -212,31 +234,35 @@ void visit_remove(struct visit *visit)
 
 // Gives the object a fixed time of change, so that it does not tell when a client came. A full pool
 // refuses the write, where it would otherwise wait.
-static void start_write(const struct pool *pool, struct visit *visit)
+static void start_write(const struct pool *pool, struct visit *visit, bool is_usable)
 {
 	time_t changed = 1;
 	if (visit->write && visit->result == 0)
-		visit->result = librados.aio_create_completion2(NULL, NULL, &visit->completion);
+		visit->result =
+			is_usable ? librados.aio_create_completion2(NULL, NULL, &visit->completion)
+				  : -EAGAIN;
 	if (visit->completion)
 		visit->result = librados.aio_write_op_operate(visit->write, pool->io,
 			visit->completion, visit->name, &changed, LIBRADOS_OPERATION_FULL_TRY);
 }
 
-int visits_write(const struct pool *pool, struct visit *visits, size_t count)
+int visits_write(struct pool *pool, struct visit *visits, size_t count)
 {
 	int result = 0;
+	const bool is_usable = pool_enter(pool);
 	for (size_t i = 0; i < count; i++)
-		start_write(pool, &visits[i]);
+		start_write(pool, &visits[i], is_usable);
 	for (struct visit *visit = visits; visit < visits + count; visit++) {
-		const int own = await(visit);
+		const int own = await(pool, visit);
 		visit->result = own == -ECANCELED || own == -ENOENT ? -ECANCELED : visit_error(own);
 		if (visit->result != 0 && (result == 0 || result == -ECANCELED))
 			result = visit->result;
 	}
+	pool_leave(pool);
 	return result;
 }
 
-int visits_write_present(const struct pool *pool, struct visit *visits, size_t count)
+int visits_write_present(struct pool *pool, struct visit *visits, size_t count)
 {
 	const int result = visits_write(pool, visits, count);
 	return result == -ECANCELED ? 0 : result;

@@ -21,6 +21,7 @@ struct visit_value {
 struct visit {
 	char name[VISIT_NAME_SIZE];
 	int result;
+	unsigned part;      // of silence.h
 	bool is_missing;    // the object; all its values are empty
 	unsigned char more; // of visit_scan: further keys follow
 	size_t data_size;   // that visit_want_data has got
@@ -47,7 +48,7 @@ void visit_want(struct visit *visit, const char *key);
 void visit_scan(struct visit *visit, const char *after, unsigned most);
 void visit_want_data(struct visit *visit, uint64_t offset, void *out, size_t size);
 // Returns 0 or the first error. Visits that want nothing cost nothing.
-int visits_read(const struct pool *pool, struct visit *visits, size_t count);
+int visits_read(struct pool *pool, struct visit *visits, size_t count);
 struct visit_value visit_value(const struct visit *visit, const char *key);
 
 // Makes the write depend on the value that was read. These two precede all changes.
@@ -62,6 +63,6 @@ void visit_remove_keys(struct visit *visit, const char *first, const char *end);
 void visit_remove(struct visit *visit);
 // Returns 0, -ECANCELED if a kept value or the object has gone, or a worse error. Each visit has
 // its own result. After -EAGAIN the write may still happen.
-int visits_write(const struct pool *pool, struct visit *visits, size_t count);
+int visits_write(struct pool *pool, struct visit *visits, size_t count);
 // Does the same for removals, where a missing object is no error.
-int visits_write_present(const struct pool *pool, struct visit *visits, size_t count);
+int visits_write_present(struct pool *pool, struct visit *visits, size_t count);

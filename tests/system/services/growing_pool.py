@@ -1,0 +1,148 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: BSD-3-Clause
+"""Three machines of release 0.3.0 are upgraded under load. Then the pool splits its objects, while machines are killed.
+`make test-long T=ceph`.
+
+    4 senders, 2 readers ==> any of three machines ==> one OSD, whose limit of keys is lowered to 1
+"""
+import concurrent.futures
+import contextlib
+import http.client
+import pathlib
+import random
+import subprocess
+import sys
+import threading
+
+import rados
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+import ceph_lab  # noqa: E402
+import lab  # noqa: E402
+import letters  # noqa: E402
+import shared_store  # noqa: E402
+import waking  # noqa: E402
+from lab import check, expect, run_checks, wait_for  # noqa: E402
+from shared_store import Machine, letter  # noqa: E402
+
+OLD = pathlib.Path(subprocess.check_output([lab.ROOT / "tests/compat/build", "0fc4315"], text=True).strip(), "build/bin")
+waking.isolate()
+LINES = "[registration]\nepoch = 86400\n[letters]\ndays = 2\n[store]\nreserve = 0\n"
+STACK, ENDS, MACHINES = contextlib.ExitStack(), threading.Event(), []
+ANSWERED, DELIVERED = set(), set()
+
+
+def anywhere(ask):
+    def once():
+        machine = random.choice(MACHINES)
+        with contextlib.suppress(OSError, http.client.HTTPException, letters.Refused):
+            with contextlib.closing(letters.Client(machine.key(), machine.place)) as client:
+                return ask(client)
+        return None
+    return wait_for(once, 60, "an answer of any machine")
+
+
+def send():
+    some = [(random.choice(QUEUES)[0].address, letter()) for _ in range(8)]
+    results = anywhere(lambda client: client.put(*some))
+    ANSWERED.update(one for (_, one), result in zip(some, results) if result != letters.QUEUE_FULL)
+
+
+def read(queues):
+    """Deletes up to the last number of each queue, as clients do."""
+    got = anywhere(lambda client: client.pull(*queues))[1]
+    for place, number, one in got:
+        assert number > queues[place][1], "a number did not grow"
+        queues[place][1] = number
+        DELIVERED.add(one)
+    return got
+
+
+def repeat(work, *arguments):
+    while not ENDS.wait(0.3):
+        work(*arguments)
+
+
+def progress():
+    before = len(DELIVERED)
+    wait_for(lambda: len(DELIVERED) > before + 100, 60, "more letters")
+
+
+def keys(name, after=""):
+    try:
+        return shared_store.read_keys(POOL, name, after)
+    except rados.ObjectNotFound:
+        return {}
+
+
+def restart(machine, programs):
+    for name in "services", "controlplane":
+        machine.kill(name)
+    machine.bin = programs
+    return machine.start()
+
+
+@check("the format stays while one machine has the old release")
+def _():
+    for machine in MACHINES[:2]:
+        progress()
+        restart(machine, NEW).says("takes letters")
+    lab.stays(lambda: keys("site")["format"].endswith(b"1"), 15, "format 1")
+
+
+@check("after the last upgrade all objects split, while machines are killed, and no letter is lost")
+def _():
+    restart(MACHINES[2], NEW)
+    wait_for(lambda: keys("site")["format"].endswith(b"2"), 60, "format 2")
+    for number in range(31, 1024, 248):
+        wait_for(lambda n=number: "split" in keys(f"letters.{n}", "s"), 120, "the split")
+        restart(random.choice(MACHINES), NEW)
+    progress()
+    ENDS.set()
+    for client in CLIENTS:
+        client.result()
+    while read(QUEUES):
+        pass
+    expect("lost letters", len(ANSWERED - DELIVERED), 0)
+    children = sum(one.key.count(".") == 2 and one.key.startswith("letters") for one in POOL.list_objects())
+    print(f"        {len(ANSWERED)} letters, {children} new objects")
+    assert children > len(QUEUES) / 2
+
+
+@check("the old release refuses the split pool")
+def _():
+    restart(MACHINES.pop(), OLD).says("a store in another format")
+
+
+@check("letters expire in the new objects, and parents without letters are not needed")
+def _():
+    def empty():
+        return not any(set(keys(one.key)) - {"split"} for one in POOL.list_objects() if one.key.startswith("letters."))
+    send()
+    for machine in MACHINES:
+        machine.kill()
+    for machine in MACHINES:
+        machine.start("services", **shared_store.clock("+5d"))
+    wait_for(empty, 200, "the letters to go")
+    client = MACHINES[0].client()
+    queues = [(letters.owner().at(client.time // 86400), 0) for _ in range(64)]
+    client.put(*[(queue.address, letter()) for queue, _ in queues])
+    expect("new letters", len(MACHINES[1].client().pull(*queues)[1]), 64)
+
+
+with STACK:
+    VALUE = ceph_lab.new_pool()
+    with open(VALUE.split()[0], "a", encoding="utf-8") as conf:
+        conf.write("osd deep scrub large omap object key threshold = 1\n")
+    POOL = STACK.enter_context(rados.Rados(conffile=str(ceph_lab.cluster().conf))).open_ioctx(VALUE.split()[1])
+    STACK.enter_context(POOL).set_namespace(ceph_lab.NAMESPACE)
+    for _ in range(3):
+        added = STACK.enter_context(Machine(LINES, VALUE, *MACHINES[:1]))
+        NEW, added.bin = added.bin, OLD
+        MACHINES.append((added.join(MACHINES[0]) if MACHINES else added).start().says("takes letters"))
+    TODAY = MACHINES[0].client().epoch()
+    QUEUES = [[letters.owner().at(TODAY), 0] for _ in range(96)]  # the owners of the last third are away
+    THREADS = STACK.enter_context(concurrent.futures.ThreadPoolExecutor(6))
+    STACK.callback(ENDS.set)
+    CLIENTS = [THREADS.submit(repeat, *work) for work in [(send,)] * 4 + [(read, QUEUES[:32]), (read, QUEUES[32:64])]]
+    run_checks()
