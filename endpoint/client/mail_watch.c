@@ -5,7 +5,13 @@
 #include "endpoint/client/private.h"
 #include "endpoint/engine/mailbox.h"
 
-enum { EVERY_MS = 15 * 60 * 1000, LOST_MS = 60000, PATIENCE_MS = 60000, COPY_S = 10 };
+enum {
+	EVERY_MS = 15 * 60 * 1000,
+	LOST_MS = 60000,
+	PARTLY_MS = 4000,
+	PATIENCE_MS = 60000,
+	COPY_S = 10
+};
 enum { POLL_WAIT_S = 25, POLL_ROUND_MS = 1000, POLL_LOST_MS = 30000, POLL_TIMEOUT_S = 10 };
 
 static void on_due(void *context)
@@ -57,9 +63,12 @@ static void on_done(void *context, const struct mailing_result *result)
 	struct mail_watch *w = context;
 
 	tell_trouble(w, result);
+	const bool is_partial = result->trouble == MAIL_PARTLY;
 	const bool is_lost = result->code == BR_UNREACHABLE && result->trouble == MAIL_NO_TROUBLE;
 	timer_start(&w->timer, on_due,
-		back_off(w, is_lost, LOST_MS, EVERY_MS) > 0 ? w->lost_ms : EVERY_MS);
+		back_off(w, is_lost || is_partial, is_partial ? PARTLY_MS : LOST_MS, EVERY_MS) > 0
+			? w->lost_ms
+			: EVERY_MS);
 	if (w->again && !w->paused)
 		fetch(w);
 	if (result->shown > 0 || result->failed)

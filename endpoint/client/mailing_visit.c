@@ -3,6 +3,7 @@
 #include "endpoint/client/mailing_visit.h"
 
 #include "endpoint/client/arrival.h"
+#include "endpoint/client/entrance.h"
 #include "endpoint/client/private.h"
 #include "endpoint/client/purse.h"
 #include "endpoint/client/hiding.h"
@@ -389,6 +390,24 @@ static void on_answer(void *context, const struct https_answer *answer)
 
 // ---- beginning and end ----
 
+// Only the holder of a site's home address forwards. A retry goes there, too, because the best
+// machine holds it.
+static bool on_entrance(void *context, struct endpoint_contact_address *out)
+{
+	const struct mailing *g = user_of(context);
+
+	return mailing_visit(g)->way == PLAN_OWN && !g->patience.reached &&
+	       entrance_read(g->op->storage, mail_plan_relay(&g->plan), out);
+}
+
+static void on_named(void *context, const char *entrance)
+{
+	const struct mailing *g = user_of(context);
+
+	if (mailing_visit(g)->way == PLAN_OWN)
+		entrance_note(g->op->storage, mail_plan_relay(&g->plan), entrance);
+}
+
 // Reports once for each contact that its relay learns our IP address.
 static void report_exposure(struct mailing *g)
 {
@@ -404,8 +423,11 @@ static void report_exposure(struct mailing *g)
 
 void visit_start(struct mailing *g)
 {
-	static const struct https_calls calls = {
-		.ready = on_ready, .answer = on_answer, .trouble = on_trouble};
+	static const struct https_calls calls = {.ready = on_ready,
+		.answer = on_answer,
+		.trouble = on_trouble,
+		.entrance = on_entrance,
+		.named = on_named};
 	const struct plan_visit *visit = mailing_visit(g);
 	const bool has_other = mail_plan_has_other(&g->plan);
 	const uint64_t now_ms = host_now_ms();

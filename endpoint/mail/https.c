@@ -12,6 +12,7 @@
 #include "endpoint/mail/tls_key.h"
 #include "endpoint/stream/proxy.h"
 #include "lib/wire/services_blobs.h"
+#include "lib/wire/services.h"
 
 #include <curl/curl.h>
 #include <sodium.h>
@@ -28,10 +29,12 @@ enum {
 	PORT = 443,
 	APART_MS = 250,
 	CONNECT_S = 10,
-	STALLED_S = 30,       // without a byte
-	SEGMENT = 1140,       // of TCP, in packets of at most 1,200 bytes
-	SEGMENT_NARROW = 516, // and of 576
-	TRIES_MAX = 2 * ENDPOINT_CONTACT_ADDRESSES_MAX,
+	STALLED_S = 30,                                // without a byte
+	SEGMENT = 1140,                                // of TCP, in packets of at most 1,200 bytes
+	SEGMENT_NARROW = 516,                          // and of 576
+	ENTRANCE_MS = 1000,                            // its head start
+	ENTRANCE = 2 * ENDPOINT_CONTACT_ADDRESSES_MAX, // its number among the tries
+	TRIES_MAX,
 	ANSWER_MAX = SERVICES_CHUNK_MAX,
 	URL_SIZE = ENDPOINT_CONTACT_NAME_MAX + 128,
 	PLACE_SIZE = ENDPOINT_CONTACT_NAME_MAX + 32, // "HOST:PORT"
@@ -58,7 +61,7 @@ struct https {
 	struct curl_loop *loop;
 	struct transfer tries[TRIES_MAX], request;
 	unsigned begun, running;
-	bool ready;
+	bool ready, has_tried_entrance;
 	bool pins;       // the TLS backend is not GnuTLS
 	bool connected;  // a socket of this round of tries was, when it was closed
 	bool narrow;     // larger packets seem to vanish
@@ -266,8 +269,48 @@ static void try_next(struct https *https)
 	curl_loop_add(https->loop, t->curl);
 }
 
+// Returns true if a try has begun. A pinned key needs two connections to one machine, which an
+// entrance does not give.
+static bool try_entrance(struct https *https)
+{
+	struct transfer *t = &https->tries[ENTRANCE];
+	struct endpoint_contact_address to;
+	char place[sizeof(t->place)];
+
+	https->has_tried_entrance = true;
+	if (https->calls->entrance == NULL || !https->calls->entrance(https->context, &to))
+		return false;
+	endpoint_contact_address_format(&to, place, sizeof(place));
+	if (!make_transfer(t, https, &to, place, "/v1/node") || https->pins) {
+		end_transfer(t);
+		return false;
+	}
+	https->running++;
+	curl_loop_add(https->loop, t->curl);
+	curl_loop_wake(https->loop, ENTRANCE_MS);
+	return true;
+}
+
+// Reports the entrance of a verified answer, with the port that has worked.
+static void report_entrance(const struct https *https, const struct transfer *t)
+{
+	struct curl_header *header = NULL;
+	char place[PLACE_SIZE] = "";
+	const char *port = strrchr(t->place, ':');
+
+	if (port != NULL && curl_easy_header(t->curl, SERVICES_ENTRANCE_HEADER, 0, CURLH_HEADER, -1,
+				    &header) == CURLHE_OK)
+		snprintf(place, sizeof(place),
+			strchr(header->value, ':') != NULL ? "[%.45s]%.6s" : "%.45s%.6s",
+			header->value, port);
+	if (https->calls->named != NULL)
+		https->calls->named(https->context, place);
+}
+
 static void go_on(struct https *https)
 {
+	if (!https->has_tried_entrance && try_entrance(https))
+		return;
 	while (!https->ready && https->begun < 2 * https->relay.address_count) {
 		try_next(https);
 		if (https->running > 0) {
@@ -340,6 +383,14 @@ static void on_tried(struct https *https, struct transfer *t, CURLcode result)
 
 	https->running--;
 	curl_easy_getinfo(t->curl, CURLINFO_RESPONSE_CODE, &status);
+	// Only the relay's own addresses tell what is wrong, because the entrance may be outdated.
+	if (t == &https->tries[ENTRANCE] &&
+		(result != CURLE_OK || !node_check(&(struct node_check){0}, &https->relay, t->bytes,
+					       t->size, t->tls_key))) {
+		end_transfer(t);
+		go_on(https);
+		return;
+	}
 	// The small packets of TCP's handshake have passed, and those of TLS have not.
 	if (!https->narrow && result == CURLE_OPERATION_TIMEDOUT && https->connected) {
 		https->narrow = true;
@@ -356,6 +407,7 @@ static void on_tried(struct https *https, struct transfer *t, CURLcode result)
 		if (is_genuine(https, t, relay_key) && try_pinned(https, t))
 			return;
 	} else if (is_genuine(https, t, relay_key)) {
+		report_entrance(https, t);
 		https->ready = true;
 		memcpy(https->tls_key, t->tls_key, TLS_KEY_SIZE);
 		memcpy(https->place, t->place, sizeof(https->place));
@@ -490,7 +542,7 @@ void https_again(struct https *https)
 	for (unsigned i = 0; i < TRIES_MAX; i++)
 		end_transfer(&https->tries[i]);
 	end_transfer(&https->request);
-	https->ready = https->connected = false;
+	https->ready = https->connected = https->has_tried_entrance = false;
 	https->begun = https->running = 0;
 	https->text[0] = 0;
 	curl_loop_wake(https->loop, 1);

@@ -46,6 +46,11 @@ struct https_calls {
 	void (*answer)(void *context, const struct https_answer *answer);
 	// Reports a failure, with a sentence for the user. https_again can retry.
 	void (*trouble)(void *context, enum https_trouble trouble, const char *text);
+	// Both may be NULL. A site's entrance spreads clients over its machines, and is tried
+	// first. Returns true and the entrance, if the next requests may use it.
+	bool (*entrance)(void *context, struct endpoint_contact_address *out);
+	// Reports the entrance that the relay names, as "ADDRESS:PORT" or empty, before `ready`.
+	void (*named)(void *context, const char *entrance);
 };
 
 // Starts to connect. Copies relay, and borrows calls. Returns NULL without memory.

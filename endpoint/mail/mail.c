@@ -234,7 +234,7 @@ void mail_answer(struct mail *m, struct mail_state *state, uint32_t now, unsigne
 		m->current->answer(m, state, status, body, size, whole);
 		return;
 	}
-	(void)services_error_parse(body, size, &error);
+	m->silent = services_error_parse(body, size, &error) == 0 ? error.silent : NULL;
 	if (status == 401 && error.node != NULL && ++m->unanswered < UNANSWERED_MAX)
 		take_node(m, error.node, now);
 	else

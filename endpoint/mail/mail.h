@@ -59,6 +59,7 @@ enum mail_trouble {
 	MAIL_DISPLACED,  // we were the identity's first device, and another one is now
 	MAIL_SHARE_FULL, // the rest of the contact's queue is for other senders
 	MAIL_FLOODED,    // the letter is in the pair queue, which the contact may not read
+	MAIL_PARTLY,     // a part of the relay's store does not answer, and the rest was fetched
 };
 
 enum { MAIL_FIRST_AWAY_DAYS = 21 };

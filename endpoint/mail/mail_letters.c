@@ -271,7 +271,7 @@ static void take_keys(struct mail *m, struct mail_state *state, const uint8_t *b
 	// The relay gives the same item again for a while, but it opens one letter only.
 	const bool has_item = taken.has_item && taken.item.id != m->used_item &&
 			      (m->wallet == NULL || mail_wallet_use_item(m->wallet, taken.item.id));
-	if (choose(m, state, &content))
+	if (choose(m, state, &content) && (!m->takes_bundle || content.letter.kind == 'r'))
 		seal(m, state, &content, &taken.bundle, has_item ? &taken.item : NULL);
 	if (has_item)
 		m->used_item = taken.item.id;
@@ -407,9 +407,15 @@ static int letters_next(struct mail *m, struct mail_state *state, struct mail_re
 	if (at < state->outgoing_count)
 		return put_letter(m, state, &state->outgoings[at], request);
 	const bool has_content = choose(m, state, &content);
+	// A receipt holds only ids. Without a one-time item it costs a site one write less.
+	m->takes_bundle = content.letter.kind == 'r' && (m->offers & SERVICES_BUNDLES) != 0;
 	sodium_memzero(&content, sizeof(content));
-	return has_content ? mail_ask_bundle(m, m->to.peer.namespace_id, &m->person, request)
-			   : MAIL_NOTHING;
+	if (!has_content)
+		return MAIL_NOTHING;
+	const int step = mail_ask_bundle(m, m->to.peer.namespace_id, &m->person, request);
+	return step == MAIL_ASK && m->takes_bundle
+		       ? mail_ask(request, "POST", "/v1/prekeys/bundle", m, request->size)
+		       : step;
 }
 
 static void letters_answer(struct mail *m, struct mail_state *state, unsigned status,

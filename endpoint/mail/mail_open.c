@@ -193,6 +193,18 @@ static bool open_next(struct mail *m, struct mail_state *state, struct mail_read
 
 // ---- all letters ----
 
+bool mail_letter_is_first(const struct mail *m, const struct services_pulled_letter *letter)
+{
+	const struct letter_owner owner = {m->identity_seed, m->self.identity};
+	struct pqxdh agreement;
+	struct letter_ids ids;
+
+	const int result = letter_read_ids(
+		letter->bytes, services_letter_size[letter->size], &owner, &agreement, &ids);
+	pqxdh_wipe(&agreement);
+	return result == 0;
+}
+
 bool mail_open_letter(
 	struct mail *m, struct mail_state *state, const struct services_pulled_letter *letter)
 {

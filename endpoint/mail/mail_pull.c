@@ -2,6 +2,7 @@
 // Fetches the letters of our queues, epoch by epoch, from the last complete pull on. Letters that
 // were read are deleted with the next request, so a range is asked for until nothing comes.
 // The pair queues of a flooded epoch follow its range.
+// Queues that the relay cannot read now are passed over, and the next pull begins with them.
 #include "endpoint/mail/private.h"
 
 #include <sodium.h>
@@ -62,10 +63,10 @@ void mail_pull_reset(struct mail *m, struct mail_state *state)
 	(void)set_seen(m, state, 0, 1);
 }
 
-// Up to `last` all queues were read to their end.
+// Up to `last` all queues were read to their end, except those from the gap on.
 static void complete(struct mail *m, struct mail_state *state)
 {
-	const uint32_t last = m->last;
+	const uint32_t last = m->gap != 0 && m->gap < m->last ? m->gap + 1 : m->last;
 
 	m->pulled = true;
 	m->looks_back = false;
@@ -76,6 +77,23 @@ static void complete(struct mail *m, struct mail_state *state)
 		if (state->seens[i].epoch != 0 && state->seens[i].epoch + 1 < last &&
 			memcmp(state->seens[i].relay_key, m->relay_key, MAIL_KEY_SIZE) == 0)
 			mail_remove_seen(state, i);
+}
+
+// Notes an unread queue. One that is only looked at again waits for the next day.
+static void note_gap(struct mail *m, uint32_t epoch)
+{
+	if (epoch < m->due)
+		return;
+	if (m->gap == 0 || epoch < m->gap)
+		m->gap = epoch;
+	if (m->late_trouble == MAIL_NO_TROUBLE)
+		m->late_trouble = MAIL_PARTLY;
+}
+
+static void pass_over(struct mail *m, uint32_t epoch)
+{
+	m->is_passed[epoch - m->from] = true;
+	note_gap(m, epoch);
 }
 
 // ---- floods ----
@@ -132,6 +150,9 @@ static void begin(struct mail *m, struct mail_state *state)
 	m->from = done == 0 || done == now + 1 ? now - 1 : done - 1;
 	if (done > now + 1) // its clock was ahead, so that says nothing
 		m->from = 0;
+	m->due = m->from;
+	m->gap = 0;
+	memset(m->is_passed, 0, sizeof(m->is_passed));
 	if (m->looks_back && now - m->from < LOOK_BACK)
 		m->from = now - LOOK_BACK;
 	if (now - m->from > m->epochs)
@@ -196,10 +217,17 @@ static void open_all(struct mail *m, struct mail_state *state, const struct serv
 {
 	for (unsigned i = 0; i < pulled->count; i++) {
 		const struct services_pulled_letter *letter = &pulled->letters[i];
-		const uint32_t epoch = m->from + letter->queue;
-		if (epoch > m->to_epoch || letter->number <= seen_of(m, state, epoch))
+		if (letter->queue >= m->asked_count)
+			continue;
+		const uint32_t epoch = m->from + m->asked[letter->queue];
+		if (m->is_passed[epoch - m->from] || letter->number <= seen_of(m, state, epoch))
 			continue; // another program of ours was faster
 		mail_store_yield(state);
+		// Its thread may begin in the gap. It would then be deleted as unreadable.
+		if (m->gap != 0 && !mail_letter_is_first(m, letter)) {
+			pass_over(m, epoch);
+			continue;
+		}
 		if (!mail_open_letter(m, state, letter)) {
 			m->pulled = true; // later again
 			return;
@@ -210,6 +238,19 @@ static void open_all(struct mail *m, struct mail_state *state, const struct serv
 			return;
 		}
 	}
+}
+
+static void end_range(struct mail *m, struct mail_state *state)
+{
+	if (m->gap == 0 && turn_to_pairs(m, state))
+		return;
+	if (m->to_epoch >= m->last)
+		complete(m, state);
+	m->from = m->to_epoch + 1;
+	if (m->unreadable > 0 && m->calls.unreadable != NULL)
+		m->calls.unreadable(m->calls.context, m->unreadable);
+	m->unreadable = 0;
+	memset(m->is_passed, 0, sizeof(m->is_passed));
 }
 
 static int pull_next(struct mail *m, struct mail_state *state, struct mail_request *request)
@@ -225,11 +266,19 @@ static int pull_next(struct mail *m, struct mail_state *state, struct mail_reque
 				.seen = m->pairs.queues[m->pairs.done + pull.count].seen};
 		return ask(m, state, &pull, request);
 	}
-	for (uint32_t epoch = m->from; epoch <= m->last && pull.count < SERVICES_PULL_COUNT;
-		epoch++)
-		pull.queues[pull.count++] =
-			(struct services_queue){.epoch = epoch, .seen = seen_of(m, state, epoch)};
-	m->to_epoch = m->from + pull.count - 1;
+	for (uint32_t i = 0; m->from + i <= m->last && i < SERVICES_PULL_COUNT; i++) {
+		m->to_epoch = m->from + i;
+		if (m->is_passed[i])
+			continue;
+		m->asked[pull.count] = (uint8_t)i;
+		pull.queues[pull.count++] = (struct services_queue){
+			.epoch = m->to_epoch, .seen = seen_of(m, state, m->to_epoch)};
+	}
+	m->asked_count = pull.count;
+	if (pull.count == 0) {
+		end_range(m, state);
+		return MAIL_AGAIN;
+	}
 	// Letters of the next epoch go into a queue that this request does not name.
 	const uint32_t left_s = m->epoch_seconds - m->relay_now % m->epoch_seconds;
 	if (pull.count <= SERVICES_WAIT_COUNT && m->to_epoch == mail_epoch(m))
@@ -254,14 +303,7 @@ static void pull_answer(struct mail *m, struct mail_state *state, unsigned statu
 		return;
 	}
 	if (pulled.count == 0) {
-		if (turn_to_pairs(m, state))
-			return;
-		if (m->to_epoch >= m->last)
-			complete(m, state);
-		m->from = m->to_epoch + 1;
-		if (m->unreadable > 0 && m->calls.unreadable != NULL)
-			m->calls.unreadable(m->calls.context, m->unreadable);
-		m->unreadable = 0;
+		end_range(m, state);
 		return;
 	}
 	// Another device may have become the first meanwhile, and these letters would be its own.
@@ -272,4 +314,23 @@ static void pull_answer(struct mail *m, struct mail_state *state, unsigned statu
 	open_all(m, state, &pulled);
 }
 
-const struct mail_work mail_work_pull = {.next = pull_next, .answer = pull_answer};
+static void pull_refused(struct mail *m, struct mail_state *state, unsigned status)
+{
+	(void)state;
+	if (status != 429 || m->silent == NULL)
+		return;
+	if (m->pairs.queues != NULL) { // the flood stays noted
+		mail_pairs_end(m);
+		note_gap(m, m->last);
+		m->trouble = MAIL_NO_TROUBLE;
+		return;
+	}
+	for (unsigned i = 0; i < m->asked_count; i++)
+		if ((m->silent[i / 8] >> i % 8 & 1) != 0) {
+			pass_over(m, m->from + m->asked[i]);
+			m->trouble = MAIL_NO_TROUBLE;
+		}
+}
+
+const struct mail_work mail_work_pull = {
+	.next = pull_next, .answer = pull_answer, .refused = pull_refused};

@@ -102,6 +102,7 @@ struct mail {
 	uint32_t page;               // its record is in no earlier page
 	uint32_t posted;
 	bool taking;                     // the last request was for the contact's keys
+	bool takes_bundle;               // and left the one-time items alone, for a receipt
 	struct bundle_month taken_month; // of those keys
 	uint32_t used_item;              // the last one-time item that a letter was sealed with
 	uint8_t leaving[MAIL_ID_SIZE];   // else the letter in it
@@ -125,6 +126,12 @@ struct mail {
 	// ---- queues ----
 	bool pulled, looks_back, has_waited;
 	uint32_t from, to_epoch, last; // the range that is asked for, and the last epoch
+	uint32_t due;                  // the first epoch that no pull has read to its end
+	uint32_t gap; // the first such epoch that this visit has passed over; 0: none
+	bool is_passed[SERVICES_PULL_COUNT]; // for each epoch of the range
+	uint8_t asked[SERVICES_PULL_COUNT];  // for each queue of the request: its epoch less `from`
+	uint16_t asked_count;
+	const uint8_t *silent; // of the services_error, while a work hears of the refusal
 	struct mail_pairs pairs;
 	unsigned unreadable;
 	uint8_t wait_s; // of mail_wait
@@ -276,6 +283,8 @@ void mail_pull_reset(struct mail *m, struct mail_state *state);
 // Opens a letter and acts on it. Returns false if it has to come again.
 bool mail_open_letter(
 	struct mail *m, struct mail_state *state, const struct services_pulled_letter *letter);
+// Returns true if a letter begins a thread, and so opens without any earlier letter.
+bool mail_letter_is_first(const struct mail *m, const struct services_pulled_letter *letter);
 const struct mail_secret *mail_find_secret(
 	const struct mail_state *state, enum mail_secret_kind kind, uint32_t id);
 
