@@ -235,7 +235,9 @@ void draft_remove(struct draft *draft, const char *section, const char *key)
 static size_t find_vacancy(const struct draft *draft, const struct draft_line *line)
 {
 	size_t place = 0;
-	for (size_t i = 0; line->key != NULL && line->text != NULL && i < draft->count; i++) {
+	if (line->section == NULL || line->key == NULL || line->text == NULL)
+		return 0;
+	for (size_t i = 0; i < draft->count; i++) {
 		const struct draft_line *old = &draft->lines[i];
 		if (!is_about(old, line->section, line->key))
 			continue;
