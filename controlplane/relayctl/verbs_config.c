@@ -4,6 +4,7 @@
 
 #include "controlplane/machine/certificates.h"
 #include "controlplane/machine/checks.h"
+#include "controlplane/machine/push_keys.h"
 #include "controlplane/relayctl/config_show.h"
 #include "controlplane/relayctl/json.h"
 #include "controlplane/relayctl/print.h"
@@ -56,6 +57,18 @@ bool relayctl_check_certificates(const struct config *config, struct warnings *w
 	return usable;
 }
 
+static void check_push_keys(const struct config *config, struct warnings *warnings)
+{
+	struct push_keys keys = {0};
+
+	push_keys_read(&keys, &config->push);
+	push_keys_warn(&keys, false, warnings);
+	for (size_t i = 0; i < sizeof(keys.list) / sizeof(*keys.list); i++)
+		if (keys.list[i].state == PUSH_KEY_GOOD)
+			check_visible(keys.list[i].path, warnings);
+	explicit_bzero(&keys, sizeof(keys));
+}
+
 // What may not be meant, and what does not fit the machine that this runs on. False without memory.
 static bool gather(const struct config *config, struct warnings *warnings)
 {
@@ -72,6 +85,7 @@ static bool gather(const struct config *config, struct warnings *warnings)
 	}
 	machine_forget(&machine);
 	relayctl_check_certificates(config, warnings);
+	check_push_keys(config, warnings);
 	relayctl_clean_warnings(warnings->list, warnings->count);
 	return rc != -ENOMEM && !warnings->cut;
 }

@@ -32,6 +32,7 @@ struct services_desk {
 	struct pace_bridge pace;
 	uint64_t rules;    // the version that relay-services has
 	uint64_t keyed_ms; // when the sealing key was made
+	struct push_keys push_keys;
 	struct desk_push_report pushes;
 	struct desk_hello hello;
 	struct desk_report report; // zeros: none has come

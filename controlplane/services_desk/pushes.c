@@ -6,12 +6,12 @@
 #include "controlplane/admin/warnings.h"
 #include "lib/host/descriptors.h"
 #include "lib/config/config.h"
-#include "lib/file/file.h"
 
 #include <sodium.h>
 
 #include <fcntl.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <linux/magic.h>
 #include <stdio.h>
 #include <sys/mman.h>
@@ -40,21 +40,16 @@ void pushes_clean_backlog(int backlog, const struct config *config)
 		(void)!ftruncate(backlog, 0);
 }
 
-static void read_key(const char *path, struct desk_push_key *key)
-{
-	size_t size;
-	key->error = -file_read(path, key->text, sizeof(key->text) - 1, &size);
-	if (key->error)
-		sodium_memzero(key->text, sizeof(key->text));
-}
-
-bool pushes_send_settings(int fd, const struct config_push *config, int backlog)
+bool pushes_send_settings(
+	int fd, const struct config_push *config, const struct push_keys *keys, int backlog)
 {
 	struct desk_push message = {.type = DESK_PUSH, .config = *config};
-	for (unsigned i = 0; i < config->apns_count; i++)
-		read_key(config->apns[i].file, &message.keys[i]);
-	for (unsigned i = 0; i < config->fcm_count; i++)
-		read_key(config->fcm[i], &message.keys[CONFIG_PUSH_APPS + i]);
+	static_assert(sizeof(message.keys[0].text) == sizeof(keys->list[0].text), "copied whole");
+	for (unsigned i = 0; i < PUSH_APPS; i++) {
+		message.keys[i].error =
+			keys->list[i].state == PUSH_KEY_KEPT ? 0 : keys->list[i].error;
+		memcpy(message.keys[i].text, keys->list[i].text, sizeof(message.keys[i].text));
+	}
 	const bool is_sent =
 		descriptors_send(fd, &message, sizeof(message), &backlog, backlog >= 0) == 0;
 	sodium_memzero(&message, sizeof(message));

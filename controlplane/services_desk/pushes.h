@@ -3,6 +3,7 @@
 // that program's report. A report of type 0 means that none has come.
 #pragma once
 
+#include "controlplane/machine/push_keys.h"
 #include "controlplane/services/push/push_messages.h"
 
 struct admin_reply;
@@ -16,7 +17,8 @@ int pushes_open_backlog(const struct config *config);
 void pushes_clean_backlog(int backlog, const struct config *config);
 
 // Sends DESK_PUSH, with the backlog unless it is -1. Returns false if that fails.
-bool pushes_send_settings(int fd, const struct config_push *config, int backlog);
+bool pushes_send_settings(
+	int fd, const struct config_push *config, const struct push_keys *keys, int backlog);
 
 void pushes_tell(const struct config *config, const struct desk_push_report *report,
 	struct admin_reply *reply);

@@ -84,8 +84,9 @@ static void send_settings(struct services_desk *desk)
 	struct desk_settings settings;
 	const struct config_push *push = &desk->context->config->push;
 	const int backlog = desk->hello.forwards & DESK_HELLO_BACKLOG ? desk->backlog : -1;
+	push_keys_read(&desk->push_keys, push);
 	if (push->enabled && (desk->hello.forwards & DESK_HELLO_PUSHES) &&
-		!pushes_send_settings(desk->fd, push, backlog)) {
+		!pushes_send_settings(desk->fd, push, &desk->push_keys, backlog)) {
 		services_link_drop(desk);
 		return;
 	}

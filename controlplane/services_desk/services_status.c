@@ -113,6 +113,7 @@ void services_status_warn(const void *self, struct warnings *warnings)
 {
 	const struct services_desk *desk = self;
 	const struct config *config = desk->context->config;
+	push_keys_warn(&desk->push_keys, true, warnings);
 	pushes_warn(config, &desk->pushes, warnings);
 	if (!config->services.enabled)
 		return;

@@ -241,9 +241,9 @@ static const struct config_key keys[] = {
 		.name = "ca",
 		CONFIG_PATH(push.ca, 0),
 		.example = "/etc/ssl/push-ca.pem",
-		.without = "the system's",
-		.help = "The CA certificates for verifying push servers. The user `relay-services` "
-			"reads this file.",
+		.without = "none",
+		.help = "CA certificates that verify push servers, in addition to the system's. "
+			"The user `relay-services` reads this file.",
 	},
 	{
 		.name = "apns-url",

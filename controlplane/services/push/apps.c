@@ -2,6 +2,8 @@
 // The apps of [push] apns and fcm: their keys, their bearer tokens, and their pauses.
 #include "controlplane/services/push/private.h"
 
+#include <sodium.h>
+
 #include <time.h>
 
 enum {
@@ -9,7 +11,8 @@ enum {
 	DENIED_S = 20 * 60, // APNs refuses more frequent renewals
 	DOWN_LEAST_S = 10,
 	DOWN_MAX_S = 15 * 60,
-	DOWN_WARNING = 3, // pauses in a row
+	DOWN_DEVICES = 5,   // whose pushes fail in a row
+	ERRORS_WARNING = 3, // in a row
 };
 
 static void open_app(struct push_app *app, const char *file, const struct desk_push_key *key)
@@ -81,31 +84,44 @@ bool push_app_authorize(struct push_app *app)
 		       json_pack("{s:s,s:I}", "iss", app->apns->team, "iat", (json_int_t)now));
 }
 
-// Returns the seconds of the pause that an answer causes.
-static unsigned react(struct push_app *app, struct push_verdict verdict, long status)
+// Tells if a failure concerns the whole app. A single device cannot cause that.
+static bool is_outage(struct push_app *app, const struct push_job *job)
 {
-	if (verdict.app == PUSH_APP_DOWN) {
-		const unsigned pause_s =
-			app->failures < 7 ? (unsigned)DOWN_LEAST_S << app->failures : DOWN_MAX_S;
-		if (++app->failures >= DOWN_WARNING || verdict.outcome.result == PUSH_blocked)
-			snprintf(app->trouble, sizeof(app->trouble),
-				"the push provider for the key %s fails or cannot be reached: "
-				"check DNS, the firewall, and [push] allow, deny and ca",
-				app->file);
-		return pause_s;
-	}
+	uint8_t hash[crypto_generichash_BYTES];
+	crypto_generichash(hash, sizeof(hash), (const uint8_t *)job->token.device,
+		strlen(job->token.device), NULL, 0);
+	uint16_t device;
+	memcpy(&device, hash, sizeof(device));
+	app->failed_devices += app->failed_devices == 0 || device != app->last_failed;
+	app->last_failed = device;
+	return !job->done || app->failed_devices >= DOWN_DEVICES;
+}
+
+// Returns the seconds of the pause that a failure causes.
+static unsigned react(struct push_app *app, const struct push_job *job, struct push_verdict verdict)
+{
+	if (++app->errors >= ERRORS_WARNING || verdict.outcome.result == PUSH_blocked)
+		snprintf(app->trouble, sizeof(app->trouble),
+			"pushes with the key %.140s fail: %s: check %s", app->file, job->reason,
+			verdict.app == PUSH_APP_DOWN
+				? "the provider, DNS, the firewall, and [push] allow, deny and ca"
+				: "the app's settings at the provider");
+	if (verdict.app == PUSH_APP_FINE || (verdict.app == PUSH_APP_DOWN && !is_outage(app, job)))
+		return 0;
+	if (verdict.app == PUSH_APP_DOWN)
+		return app->failures < 7 ? (unsigned)DOWN_LEAST_S << app->failures++ : DOWN_MAX_S;
 	app->bearer[0] = 0;
 	if (verdict.app == PUSH_APP_EXPIRED &&
 		(app->apns ? time(NULL) >= app->issued + DENIED_S : app->has_worked))
 		return 0;
 	snprintf(app->trouble, sizeof(app->trouble),
-		"the push provider refuses the key %s (HTTP %ld): check the key, its ids and this "
+		"the push provider refuses the key %.130s: %s: check the key, its ids and this "
 		"machine's clock, then run relayctl reload",
-		app->file, status);
+		app->file, job->reason);
 	return DENIED_S;
 }
 
-void push_app_hear(const struct push_job *job, struct push_verdict verdict, long status)
+void push_app_hear(const struct push_job *job, struct push_verdict verdict)
 {
 	struct push *push = job->origin->push;
 	struct push_app *app = job->origin->app;
@@ -114,11 +130,11 @@ void push_app_hear(const struct push_job *job, struct push_verdict verdict, long
 	if (job->generation != app->generation || now_ms < app->paused_until_ms)
 		return;
 	uv_mutex_lock(&push->lock);
-	if (verdict.app != PUSH_APP_FINE) {
-		app->paused_until_ms = now_ms + react(app, verdict, status) * UINT64_C(1000);
+	app->has_worked |= job->done && verdict.app == PUSH_APP_FINE;
+	if (verdict.app != PUSH_APP_FINE || verdict.outcome.result == PUSH_rejected) {
+		app->paused_until_ms = now_ms + react(app, job, verdict) * UINT64_C(1000);
 	} else if (job->done) {
-		app->has_worked = true;
-		app->failures = 0;
+		app->failures = app->errors = app->failed_devices = app->last_failed = 0;
 		app->trouble[0] = 0;
 	}
 	uv_mutex_unlock(&push->lock);

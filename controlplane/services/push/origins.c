@@ -5,6 +5,7 @@
 
 #include <sodium.h>
 
+#include <ctype.h>
 #include <search.h>
 #include <stdlib.h>
 
@@ -13,7 +14,7 @@ enum {
 	WINDOW_MAX = 256,
 	RUNNING_MAX = 2048,    // of all servers
 	QUEUE_MAX = 8192,      // of one
-	CONNECTIONS_KEPT = 64, // each holds its own copy of the trusted certificates
+	CONNECTIONS_KEPT = 64, // also the widest window without HTTP/2
 	IDLE_MS = 120000,      // libcurl reuses no connection that was idle for longer
 	STACK_USED = 64 * 1024,
 	TICK_MS = 1000,
@@ -47,7 +48,24 @@ static void stop(struct push_job *job, struct push_outcome outcome)
 	push_finish(push, job, outcome);
 }
 
-static struct push_verdict judge(const struct push_job *job, long status)
+// Notes only an error's name, because its message may quote the token.
+static void note_reason(struct push_job *job, const struct push_answer *answer)
+{
+	const json_t *error = json_object_get(answer->body, "error");
+	const json_t *places[] = {json_object_get(answer->body, "reason"),
+		json_object_get(json_array_get(json_object_get(error, "details"), 0), "errorCode"),
+		json_object_get(error, "status"), error};
+	const char *name = "";
+	int length = 0;
+	for (size_t i = 0; i < sizeof(places) / sizeof(places[0]) && !name[0]; i++)
+		if (json_is_string(places[i]))
+			name = json_string_value(places[i]);
+	while (length < 32 && (isalpha((unsigned char)name[length]) || name[length] == '_'))
+		length++;
+	snprintf(job->reason, sizeof(job->reason), "%.*s (HTTP %ld)", length, name, answer->status);
+}
+
+static struct push_verdict judge(struct push_job *job, long status)
 {
 	curl_off_t after_s = 0;
 	if (status < 200)
@@ -65,6 +83,7 @@ static struct push_verdict judge(const struct push_job *job, long status)
 	const struct push_verdict verdict =
 		job->done ? provider_of(job->origin)->judge(&answer)
 			  : push_fcm_take_login(job->origin->app, &answer);
+	note_reason(job, &answer);
 	json_decref(body);
 	return verdict;
 }
@@ -73,19 +92,25 @@ static struct push_verdict judge(const struct push_job *job, long status)
 static void on_done(void *context, CURL *curl, CURLcode result)
 {
 	struct push_job *job = NULL;
-	long status = 0;
+	long status = 0, version = 0;
 	(void)context;
 	curl_easy_getinfo(curl, CURLINFO_PRIVATE, (char **)&job);
 	curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &status);
+	curl_easy_getinfo(curl, CURLINFO_HTTP_VERSION, &version);
+	snprintf(job->reason, sizeof(job->reason), "%s",
+		result == CURLE_ABORTED_BY_CALLBACK ? "untrusted certificate"
+						    : curl_easy_strerror(result));
 	struct push_origin *origin = job->origin;
 	const struct push_verdict verdict = judge(job, status);
 	if (result != CURLE_OK)
 		origin->window = WINDOW_LEAST;
-	else if (verdict.outcome.result == PUSH_accepted && origin->window < WINDOW_MAX)
+	else if (verdict.outcome.result == PUSH_accepted &&
+		 origin->window <
+			 (version >= CURL_HTTP_VERSION_2_0 ? WINDOW_MAX : CONNECTIONS_KEPT))
 		origin->window++;
 	// One broken stream says nothing about the provider.
 	if (origin->app && !(job->done && status == 0 && result == CURLE_HTTP2_STREAM))
-		push_app_hear(job, verdict, status);
+		push_app_hear(job, verdict);
 	stop(job, verdict.outcome);
 	serve(origin);
 }
@@ -145,7 +170,9 @@ static void serve(struct push_origin *origin)
 	struct push_app *app = origin->app;
 	const uint64_t now_ms = uv_now(&push->loop);
 	for (struct push_job *job; (job = TAILQ_FIRST(&origin->queue)) != NULL;) {
-		if (app && app->paused_until_ms > now_ms) {
+		// A call cannot wait, so only a refused key or a failed login holds it back.
+		if (app && app->paused_until_ms > now_ms &&
+			!(job->kind == PUSH_CALL && app->bearer[0])) {
 			const uint32_t after_s =
 				(uint32_t)((app->paused_until_ms - now_ms) / 1000 + 1);
 			push_finish(
@@ -233,9 +260,28 @@ static void disconnect(struct curl_loop **transfers)
 	*transfers = NULL;
 }
 
+// Queues the calls whose next try is due. ends: finishes all instead.
+static void retry_calls(struct push *push, bool ends)
+{
+	struct push_jobs jobs = TAILQ_HEAD_INITIALIZER(jobs);
+	TAILQ_CONCAT(&jobs, &push->retries, link);
+	for (struct push_job *job = TAILQ_FIRST(&jobs), *next; job; job = next) {
+		next = TAILQ_NEXT(job, link);
+		if (ends) {
+			job->rings_until_ms = 0;
+			push_finish(push, job, failed);
+		} else if (job->retry_ms <= uv_now(&push->loop)) {
+			push_origins_add(push, job);
+		} else {
+			TAILQ_INSERT_TAIL(&push->retries, job, link);
+		}
+	}
+}
+
 static void on_tick(uv_timer_t *timer)
 {
 	struct push *push = timer->data;
+	retry_calls(push, false);
 	for (struct push_origin *origin = LIST_FIRST(&push->origins), *next; origin;
 		origin = next) {
 		next = LIST_NEXT(origin, link);
@@ -257,6 +303,7 @@ static void on_tick(uv_timer_t *timer)
 void push_origins_begin(struct push *push)
 {
 	TAILQ_INIT(&push->running);
+	TAILQ_INIT(&push->retries);
 	for (struct push_app *app = push->apps; app < push->apps + PUSH_APPS; app++) {
 		app->origin.app = app;
 		link_origin(push, &app->origin);
@@ -280,6 +327,7 @@ void push_origins_end(struct push *push)
 		else
 			disconnect(&origin->app->curl);
 	}
+	retry_calls(push, true);
 	push_request_free_spares(push);
 	disconnect(&push->curl);
 	uv_close((uv_handle_t *)&push->tick, NULL);

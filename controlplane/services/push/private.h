@@ -4,6 +4,7 @@
 
 #include "controlplane/services/push/jwt.h"
 #include "controlplane/services/push/push.h"
+#include "controlplane/services/push/trust.h"
 #include "controlplane/services/push/vapid.h"
 #include "lib/host/curl_loop.h"
 
@@ -28,6 +29,9 @@ struct push_job {
 
 	struct push_origin *origin;
 	uint64_t queued_ms;
+	uint64_t rings_until_ms, retry_ms; // of a call that is retried; else 0
+	unsigned tries;
+	char reason[64];     // of a failure, in the words of the provider or of libcurl
 	unsigned generation; // of the bearer token that it carries
 	CURL *curl;
 	struct curl_slist *headers;
@@ -63,7 +67,9 @@ struct push_app {
 	char bearer[JWT_SIZE];  // empty: there is none
 	time_t issued, expires;
 	unsigned generation, failures;
-	bool logs_in, has_worked; // has_worked: the provider has accepted this bearer token
+	unsigned errors, failed_devices; // since the last accepted push
+	uint16_t last_failed;            // a short hash of a device
+	bool logs_in, has_worked;        // has_worked: the provider has accepted this bearer token
 
 	// written under push.lock
 	uint64_t paused_until_ms;
@@ -114,6 +120,8 @@ struct push {
 	unsigned running_count;
 	CURL *spares[PUSH_SPARES]; // handles for the next requests
 	unsigned spare_count;
+	struct push_trust trust;
+	struct push_jobs retries; // calls that wait for their next try
 	struct vapid_cache vapid;
 };
 
@@ -144,7 +152,7 @@ int push_apps_find(const struct push *push, const struct services_token *token);
 // Renews an old bearer token of APNs. Returns false if the app has to log in first.
 bool push_app_authorize(struct push_app *app);
 // Pauses or resumes the job's app, as the answer demands.
-void push_app_hear(const struct push_job *job, struct push_verdict verdict, long status);
+void push_app_hear(const struct push_job *job, struct push_verdict verdict);
 
 // ---- request.c ----
 

@@ -10,7 +10,24 @@
 
 enum { JOBS_MAX = 32768 }; // of 2 KiB
 
+enum { RETRY_MS = 25000 }; // a caller dials for 30 s
+
 // ---- the push thread ----
+
+// Plans another try of a call's push, if that comes while the caller still dials.
+static bool plan_retry(struct push *push, struct push_job *job, struct push_outcome outcome)
+{
+	const unsigned least_s = 1u << (job->tries < 2 ? job->tries : 2);
+	job->retry_ms = uv_now(&push->loop) +
+			UINT64_C(1000) * (outcome.after_s > least_s ? outcome.after_s : least_s);
+	if (job->retry_ms > job->rings_until_ms ||
+		(outcome.result != PUSH_failed && outcome.result != PUSH_paused &&
+			outcome.result != PUSH_throttled))
+		return false;
+	job->tries++;
+	TAILQ_INSERT_TAIL(&push->retries, job, link);
+	return true;
+}
 
 void push_finish(struct push *push, struct push_job *job, struct push_outcome outcome)
 {
@@ -20,6 +37,8 @@ void push_finish(struct push *push, struct push_job *job, struct push_outcome ou
 		free(job);
 		return;
 	}
+	if (plan_retry(push, job, outcome))
+		return;
 	job->outcome = outcome;
 	uv_mutex_lock(&push->lock);
 	TAILQ_INSERT_TAIL(&push->finished, job, link);
@@ -85,6 +104,8 @@ bool push_send(struct push *push, const struct services_token *token, enum push_
 	if (!job)
 		return false;
 	*job = (struct push_job){.token = *token, .kind = kind, .done = done, .context = context};
+	if (kind == PUSH_CALL && !payload)
+		job->rings_until_ms = uv_now(push->has_finished.loop) + RETRY_MS;
 	randombytes_buf(random, sizeof(random));
 	sodium_bin2hex(
 		job->payload, sizeof(job->payload), payload ? payload : random, sizeof(random));
@@ -126,6 +147,7 @@ static void on_closed(uv_handle_t *handle)
 		jwt_key_free(&push->apps[i].key);
 		json_decref(push->apps[i].account);
 	}
+	push_trust_free(&push->trust);
 	vapid_cache_free(&push->vapid);
 	uv_loop_close(&push->loop);
 	sodium_memzero(push, sizeof(*push));

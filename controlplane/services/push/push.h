@@ -30,7 +30,8 @@ void push_close(struct push *push);
 // Tells whether the relay has a key for this token's app. Any thread may call it.
 bool push_serves(const struct push *push, const struct services_token *token);
 // Tries a push once. payload NULL: a random one. If too many pushes wait, it returns false.
-// Otherwise `done` is called later, within about 20 s.
+// Otherwise `done` is called later, within about 20 s. A call without a payload began at this
+// relay, and is retried for 25 s before that. A gateway leaves the retries to its sender.
 bool push_send(struct push *push, const struct services_token *token, enum push_kind kind,
 	const uint8_t *payload, push_done done, void *context);
 // Fills all of the report but `wakes`.

@@ -5,7 +5,6 @@
 
 #include "controlplane/front/pacer.h"
 #include "lib/net/special_ranges.h"
-#include "lib/host/system_ca.h"
 
 #include <stdarg.h>
 #include <stdlib.h>
@@ -72,12 +71,21 @@ static size_t on_write(char *data, size_t one, size_t size, void *context)
 	return size;
 }
 
+// Runs after the handshake and before each request, also on a reused connection.
+static int verify_server(void *context, char *ip, char *own_ip, int port, int own_port)
+{
+	struct push_job *job = context;
+	struct push *push = job->origin->push;
+	(void)ip, (void)own_ip, (void)port, (void)own_port;
+	if (push_trust_verify(&push->trust, push->config.ca, job->curl))
+		return CURL_PREREQFUNC_OK;
+	curl_easy_setopt(job->curl, CURLOPT_FORBID_REUSE, 1L);
+	return CURL_PREREQFUNC_ABORT;
+}
+
 bool push_request_begin(struct push_job *job)
 {
 	struct push *push = job->origin->push;
-	// Debian's libcurl would read the folder of this file, which has each certificate three
-	// times.
-	const char *ca = push->config.ca[0] ? push->config.ca : system_ca_file();
 	CURL *curl = job->curl =
 		push->spare_count > 0 ? push->spares[--push->spare_count] : curl_easy_init();
 	if (!curl)
@@ -92,14 +100,18 @@ bool push_request_begin(struct push_job *job)
 	curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, (long)PUSH_TIMEOUT_MS);
 	curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
 	curl_easy_setopt(curl, CURLOPT_QUICK_EXIT, 1L); // a time-out does not wait for the resolver
-	if (ca)
-		curl_easy_setopt(curl, CURLOPT_CAPATH, NULL);
+	// verify_server checks the certificate in libcurl's place.
+	curl_easy_setopt(curl, CURLOPT_SSL_VERIFYPEER, 0L);
+	curl_easy_setopt(curl, CURLOPT_SSL_SESSIONID_CACHE, 0L);
+	curl_easy_setopt(curl, CURLOPT_PREREQDATA, job);
+	curl_easy_setopt(curl, CURLOPT_CAINFO, NULL);
+	curl_easy_setopt(curl, CURLOPT_CAPATH, NULL);
 	curl_easy_setopt(
 		curl, CURLOPT_BUFFERSIZE, (long)PUSH_ANSWER_SIZE); // free() wipes both buffers
 	curl_easy_setopt(curl, CURLOPT_UPLOAD_BUFFERSIZE, 16384L);
 	return curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "https") == CURLE_OK &&
 	       curl_easy_setopt(curl, CURLOPT_PROXY, "") == CURLE_OK &&
-	       (!ca || curl_easy_setopt(curl, CURLOPT_CAINFO, ca) == CURLE_OK);
+	       curl_easy_setopt(curl, CURLOPT_PREREQFUNCTION, verify_server) == CURLE_OK;
 }
 
 bool push_request_header(struct push_job *job, const char *format, ...)
@@ -146,6 +158,11 @@ void push_request_end(struct push *push, struct push_job *job)
 	}
 	curl_slist_free_all(job->headers);
 	free(job->answer);
+	job->curl = NULL;
+	job->headers = NULL;
+	job->answer = NULL;
+	job->answer_size = 0;
+	job->was_blocked = job->has_socket = false;
 }
 
 void push_request_free_spares(struct push *push)

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// POST /v1/wake: a caller has found no lease for an address. The push is tried once, and the answer
-// does not wait for it.
+// POST /v1/wake: a caller has found no lease for an address. The answer does not wait for the push.
 #include "controlplane/services/wake/private.h"
 
 struct ring {

@@ -156,6 +156,8 @@ MINUTES = {
     'blindrelay_probe_lost_total{target="other",%s}': ("0+6x40", "0x40"),
     'blindrelay_allocations{transport="udp",%s}': ("90x40", "9x40"),
     'blindrelay_limit_refusals_total{limit="turn_quota",%s}': ("0+1x40", "5x40"),
+    'blindrelay_pushes_total{provider="fcm",result="failed",%s}': ("0+5x40", "0+5x40"),
+    'blindrelay_pushes_total{provider="fcm",result="accepted",%s}': ("0+1x40", "0+50x40"),
     "blindrelay_allocations_max{%s}": ("100x40", "100x40"),
     'blindrelay_worker_seconds_total{worker="0",state="busy",%s}': ("0+55x40", "0+10x40"),
     'blindrelay_certificate_expiry_timestamp_seconds{name="x",%s}': ("86400x40", "172800x40"),  # of six days

@@ -4,12 +4,14 @@
 # sanitizers
 """A push URL reaches no internal host. Each address is a listener of this test, in a namespace with only loopback."""
 import pathlib
+import re
 import signal
 import socket
 import subprocess
 import sys
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+import authority
 import letters
 import waking
 from lab import check, expect, run_checks, wait_for
@@ -17,10 +19,11 @@ from push_provider import Device, Provider, listen
 from waking import LATER, OK, PUBLIC, REJECTED, Sleeper
 
 INTERNAL = "10.1.2.3", "192.168.7.7", "100.64.7.7", "fd00::7", "64:ff9b::a01:203", "11.0.0.10"
-waking.isolate(*INTERNAL, "11.0.0.11")
+waking.isolate(*INTERNAL, "11.0.0.11", "11.0.0.12")
 RELAY = letters.Relay()
 PROVIDER = Provider(RELAY.folder, PUBLIC)
 LINES = PROVIDER.lines.replace("ca =", "# ca =") + "deny = 11.0.0.10\n"
+NAMES = [f"other{number}.test" for number in range(4)]
 REACHED = []
 
 
@@ -61,6 +64,35 @@ def _():
     expect("reached", (REACHED, target.pushes, PROVIDER.faults), ([], [], []))
 
 
+@check("an unknown CA or an expired certificate gets no request, and [push] ca adds to the system's CAs")
+def _():
+    folder, company = RELAY.folder / "own", authority.Certificate(None, subject="company", extensions=[authority.CA])
+    folder.mkdir()
+    own = Provider(folder, "11.0.0.12")
+
+    def pushed(issuer, **how):
+        authority.Certificate(issuer, "11.0.0.12", *NAMES, **how).write(folder / "chain", folder / "key")
+        own.context.load_cert_chain(folder / "chain", folder / "key")
+        device = Device(own, "web")
+        return Sleeper(RELAY, device).test()[0], len(device.pushes)
+    expect("refused", [pushed(company), pushed(None, subject="self"), pushed(authority.ISSUER, days=(-9, -2))], [(LATER, 0)] * 3)
+    expect("a refused connection is not reused", pushed(authority.ISSUER), (OK, 1))
+    (folder / "company.pem").write_bytes(company.pem)
+    waking.reload(RELAY, LINES + f"ca = {folder}/company.pem")
+    expect("both", (pushed(company), tried(PROVIDER.url)), ((OK, 1), OK))
+
+
+@check("new connections do not read the CAs again")
+def _():
+    def bytes_read():
+        return int(re.search(r"rchar: (\d+)", pathlib.Path(f"/proc/{RELAY.processes['services'].pid}/io").read_text())[1])
+    size = (RELAY.folder / "ca.pem").write_bytes(authority.ROOT.pem + b"\n" * 1000000)
+    before = bytes_read()
+    for name in NAMES:
+        tried(f"https://{name}")
+    assert size <= bytes_read() - before < 2 * size, bytes_read() - before
+
+
 @check("[push] allow opens one server")
 def _():
     waking.reload(RELAY, LINES + "allow = 10.1.2.3")
@@ -83,7 +115,7 @@ def _():
 
 
 with RELAY:
-    (RELAY.folder / "hosts").write_text("10.1.2.3 inside.test\nfd00::7 inside.test\n")
+    (RELAY.folder / "hosts").write_text(f"10.1.2.3 inside.test\nfd00::7 inside.test\n11.0.0.12 {' '.join(NAMES)}\n")
     (RELAY.folder / "resolv").write_text(f"nameserver {PUBLIC}\noptions timeout:30 attempts:5\n")
     for own, usual in ("hosts", "hosts"), ("resolv", "resolv.conf"), ("ca.pem", "ssl/certs/ca-certificates.crt"):
         subprocess.run(["mount", "--bind", RELAY.folder / own, "/etc/" + usual], check=True)  # in this namespace alone

@@ -131,9 +131,14 @@ def _():
     device, file = Device(PROVIDER, "apns"), GATEWAY.folder / "apns.p8"
     one, key = Sleeper(HOME, device, endpoint(device.subscription)), file.read_bytes()
     file.write_text("no key")
-    waking.reload(GATEWAY, GATEWAY_LINES)
+    GATEWAY.relayctl("reload")
     wait_for(lambda: "apns.p8 holds no usable key" in " ".join(GATEWAY.relayctl("status").stdout.split()), 5, "the warning")
-    expect("meanwhile", one.test()[0], LATER)
+    expect("with the earlier key", Sleeper(GATEWAY, Device(PROVIDER, "apns")).test()[0], OK)
+    assert "apns.p8 holds no usable key" in GATEWAY.relayctl("config", "check", str(GATEWAY.folder / "blindrelay.conf")).stdout
+    GATEWAY.kill("controlplane")
+    GATEWAY.start("controlplane")
+    wait_for(lambda: "not woken" in GATEWAY.relayctl("status").stdout, 10, "the end of the earlier key")
+    expect("without a key", one.test()[0], LATER)
     file.write_bytes(key)
     waking.reload(GATEWAY, GATEWAY_LINES)
     one.register()

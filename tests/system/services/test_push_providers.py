@@ -122,14 +122,35 @@ def _():
     expect("further pushes", one.device.pushes, [])
 
 
-@check("a server error pauses the whole app")
+@check("a server error concerns one device; those of five pause the app, and status has the reason")
 def _():
     for platform, reason in ("apns", "ServiceUnavailable"), ("fcm", "UNAVAILABLE"):
-        one, push = failing(platform, (503, reason), (500,))
-        push = comes_after(one.device, push, 10)
+        one, push = failing(platform, (503, reason))
         settle()
-        expect("another device", Sleeper(RELAY, Device(PROVIDER, platform)).test()[0], LATER)
-        comes_after(one.device, push, 20)
+        expect("another device", Sleeper(RELAY, Device(PROVIDER, platform)).test()[0], OK)
+        comes_after(one.device, push, 10)
+        for seconds, count in (10, 6), (20, 1):
+            settle()
+            for _ in range(count):
+                other = Sleeper(RELAY, Device(PROVIDER, platform))
+                other.device.answers = [error(platform, 503, reason)]
+                expect("its own error", other.test()[0], LATER)
+            jump(seconds - 9)
+            expect("in the pause", Sleeper(RELAY, Device(PROVIDER, platform)).test()[0], LATER)
+            jump(10)
+        wait_for(lambda word=reason: word in RELAY.relayctl("status").stdout, 5, "the reason")
+        sleeper(platform)
+
+
+@check("a call's push is repeated after an error")
+def _():
+    for platform in "fcm", "web":
+        one = sleeper(platform, calls=True)
+        one.device.answers = [error(platform, 500)]
+        expect("the call", one.ring(), OK)
+        first = one.device.next()
+        jump(3)
+        expect("the same push", one.device.next().payload, first.payload)
 
 
 @check("one broken stream does not pause the app")
