@@ -41,11 +41,11 @@ int fsync(int fd)
 }
 
 // Intervals between captured frames since the last command "frames". A frame is late if the next
-// one is already due.
+// one is already due. `preempted` counts the late ones that only waited for a CPU.
 enum { LATE_US = 40000 };
 static struct frames {
-	unsigned count, late;
-	long wall_us, cpu_us, longest_us, busiest_us;
+	unsigned count, late, preempted;
+	long wall_us, cpu_us, queued_us, longest_us, busiest_us;
 } frames;
 
 static long lap_us(clockid_t clock, long *last, long *most)
@@ -60,11 +60,24 @@ static long lap_us(clockid_t clock, long *last, long *most)
 	return lap;
 }
 
+// Returns the time that this thread has waited for a CPU, or 0 if the kernel does not tell.
+static long queued_us(void)
+{
+	char text[64] = "";
+	const int fd = open("/proc/thread-self/schedstat", O_RDONLY | O_CLOEXEC);
+
+	if (fd < 0)
+		return 0;
+	const bool has_text = read(fd, text, sizeof(text) - 1) > 0;
+	close(fd);
+	return has_text ? strtol(text + strcspn(text, " "), NULL, 10) / 1000 : 0;
+}
+
 static int report_frames(void)
 {
-	printf("{\"event\":\"frames\",\"count\":%u,\"late\":%u,\"longest_us\":%ld,\"busiest_us\":%"
-	       "ld}\n",
-		frames.count, frames.late, frames.longest_us, frames.busiest_us);
+	printf("{\"event\":\"frames\",\"count\":%u,\"late\":%u,\"preempted\":%u,"
+	       "\"longest_us\":%ld,\"busiest_us\":%ld}\n",
+		frames.count, frames.late, frames.preempted, frames.longest_us, frames.busiest_us);
 	frames = (struct frames){0};
 	return BR_OK;
 }
@@ -88,7 +101,11 @@ static bool capture(void *context, br_id call, int16_t *frame, bool sent)
 {
 	(void)context, (void)call, (void)sent;
 	frames.count++;
-	frames.late += lap_us(CLOCK_MONOTONIC, &frames.wall_us, &frames.longest_us) >= LATE_US;
+	const long lap = lap_us(CLOCK_MONOTONIC, &frames.wall_us, &frames.longest_us);
+	const long queued = queued_us();
+	frames.late += lap >= LATE_US;
+	frames.preempted += lap >= LATE_US && lap - (queued - frames.queued_us) < LATE_US;
+	frames.queued_us = queued;
 	(void)lap_us(CLOCK_THREAD_CPUTIME_ID, &frames.cpu_us, &frames.busiest_us);
 	for (int i = 0; i < BR_FRAME_SAMPLES; i++)
 		frame[i] = (int16_t)(i % 96 * 200 - 9600);
