@@ -2,7 +2,7 @@
 // Our own contact from our secrets, and what people compare of an identity key.
 #include "endpoint/contact.h"
 
-#include "lib/crypto/blake3.h"
+#include "lib/crypto/derive.h"
 #include "lib/crypto/blinding.h"
 
 #include <sodium.h>
@@ -32,14 +32,11 @@ void endpoint_contact_make(struct endpoint_contact *out,
 const char *endpoint_contact_fingerprint(
 	const uint8_t identity_key[ENDPOINT_KEY_SIZE], char text[ENDPOINT_CONTACT_FINGERPRINT_SIZE])
 {
-	static const char context[] = "Blindrelay identity fingerprint 1";
-	struct blake3 state;
 	uint8_t hash[16];
 	char *end = text;
 
-	blake3_begin_derive(&state, context, sizeof(context) - 1);
-	blake3_add(&state, identity_key, ENDPOINT_KEY_SIZE);
-	blake3_finish(&state, hash, sizeof(hash));
+	DERIVE(hash, sizeof(hash), "Blindrelay identity fingerprint 1",
+		{identity_key, ENDPOINT_KEY_SIZE});
 	for (unsigned i = 0; i < sizeof(hash); i += 2)
 		end += sprintf(end, "%s%02x%02x", i == 0 ? "" : " ", hash[i], hash[i + 1]);
 	return text;

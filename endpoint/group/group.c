@@ -2,7 +2,7 @@
 // The seats of a room, and what comes from its relay. See group.h.
 #include "endpoint/group/private.h"
 
-#include "lib/crypto/blake3.h"
+#include "lib/crypto/derive.h"
 
 #include <stdlib.h>
 
@@ -11,12 +11,7 @@ enum { MEASURE_MS = 500, MEASURE_LEAST_MS = 240 }; // the relay answers five a s
 void group_derive(
 	const char *context, const void *in, size_t size, uint8_t out[static GROUP_KEY_SIZE])
 {
-	struct blake3 hash;
-
-	blake3_begin_derive(&hash, context, strlen(context));
-	blake3_add(&hash, in, size);
-	blake3_finish(&hash, out, GROUP_KEY_SIZE);
-	blake3_wipe(&hash);
+	DERIVE(out, GROUP_KEY_SIZE, context, {in, size});
 }
 
 void group_send_to(struct group *g, const struct member *m, const uint8_t *body, size_t size)

@@ -3,7 +3,7 @@
 #include "endpoint/lan/lan_wire.h"
 
 #include "endpoint/core/transport.h"
-#include "lib/crypto/blake3.h"
+#include "lib/crypto/derive.h"
 #include "lib/net/cursor.h"
 
 #include <sodium.h>
@@ -59,20 +59,15 @@ size_t lan_build(const struct lan_message *message, uint8_t out[static LAN_DATAG
 bool lan_pair_key(const struct handshake_identity *self,
 	const uint8_t other[static ENDPOINT_KEY_SIZE], uint8_t out[static ENDPOINT_KEY_SIZE])
 {
-	static const char context[] = "Blindrelay 2026-12 lan";
 	const bool first = memcmp(self->public_key, other, ENDPOINT_KEY_SIZE) < 0;
 	uint8_t point[ENDPOINT_KEY_SIZE], shared[ENDPOINT_KEY_SIZE];
-	struct blake3 hash;
 
 	if (crypto_sign_ed25519_pk_to_curve25519(point, other) != 0 ||
 		crypto_scalarmult(shared, self->exchange.secret, point) != 0)
 		return false;
-	blake3_begin_derive(&hash, context, sizeof(context) - 1);
-	blake3_add(&hash, shared, sizeof(shared));
-	blake3_add(&hash, first ? self->public_key : other, ENDPOINT_KEY_SIZE);
-	blake3_add(&hash, first ? other : self->public_key, ENDPOINT_KEY_SIZE);
-	blake3_finish(&hash, out, ENDPOINT_KEY_SIZE);
-	blake3_wipe(&hash);
+	DERIVE(out, ENDPOINT_KEY_SIZE, "Blindrelay 2026-12 lan", {shared, sizeof(shared)},
+		{first ? self->public_key : other, ENDPOINT_KEY_SIZE},
+		{first ? other : self->public_key, ENDPOINT_KEY_SIZE});
 	sodium_memzero(shared, sizeof(shared));
 	return true;
 }

@@ -2,7 +2,7 @@
 // See bundle.h. Each *_fields function is a table of docs/letters.md.
 #include "endpoint/mail/bundle.h"
 
-#include "lib/crypto/blake3.h"
+#include "lib/crypto/derive.h"
 #include "lib/wire/native_fields.h"
 
 #include <sodium.h>
@@ -30,20 +30,16 @@ int bundle_month_make(struct bundle_month *out,
 	const uint8_t namespace_id[static EPOCH_NAMESPACE_SIZE],
 	const uint8_t delivery_key[static BLINDING_KEY_SIZE], uint32_t month)
 {
-	static const char context[] = "Blindrelay 2026-12 prekeys";
 	const uint32_t epoch = services_month_epoch(month);
 	const uint8_t number[] = {(uint8_t)(month >> 24), (uint8_t)(month >> 16),
 		(uint8_t)(month >> 8), (uint8_t)month};
 	uint8_t blinded[BLINDING_KEY_SIZE];
-	struct blake3 state;
 
 	int result = epoch_public_key(blinded, namespace_id, delivery_key, epoch);
 	epoch_address(out->address, namespace_id, blinded, epoch);
-	blake3_begin_derive(&state, context, sizeof(context) - 1);
-	blake3_add(&state, namespace_id, EPOCH_NAMESPACE_SIZE);
-	blake3_add(&state, delivery_key, BLINDING_KEY_SIZE);
-	blake3_add(&state, number, sizeof(number));
-	blake3_finish(&state, out->key, sizeof(out->key));
+	DERIVE(out->key, sizeof(out->key), "Blindrelay 2026-12 prekeys",
+		{namespace_id, EPOCH_NAMESPACE_SIZE}, {delivery_key, BLINDING_KEY_SIZE},
+		{number, sizeof(number)});
 	return result;
 }
 

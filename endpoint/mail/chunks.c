@@ -3,7 +3,7 @@
 #include "endpoint/mail/chunks.h"
 
 #include "lib/crypto/aes256gcm.h"
-#include "lib/crypto/blake3.h"
+#include "lib/crypto/derive.h"
 
 #include <errno.h>
 #include <string.h>
@@ -64,13 +64,8 @@ static void derive(const char *purpose, const uint8_t secret[static CHUNK_KEY_SI
 {
 	const uint8_t bytes[] = {(uint8_t)(number >> 24), (uint8_t)(number >> 16),
 		(uint8_t)(number >> 8), (uint8_t)number};
-	struct blake3 hash;
 
-	blake3_begin_derive(&hash, purpose, strlen(purpose));
-	blake3_add(&hash, secret, CHUNK_KEY_SIZE);
-	blake3_add(&hash, bytes, sizeof(bytes));
-	blake3_finish(&hash, out, size);
-	blake3_wipe(&hash);
+	DERIVE(out, size, purpose, {secret, CHUNK_KEY_SIZE}, {bytes, sizeof(bytes)});
 }
 
 void chunk_path(struct services_chunk_path *out, uint32_t epoch,

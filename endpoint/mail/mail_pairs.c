@@ -4,6 +4,8 @@
 // address, so a flooder cannot name such a queue.
 #include "endpoint/mail/private.h"
 
+#include "lib/crypto/derive.h"
+
 #include <sodium.h>
 
 #include <assert.h>
@@ -32,20 +34,14 @@ void mail_set_hops(struct mail *m, unsigned hops)
 void mail_pair_namespace(
 	const struct mail *m, const struct mail_pair *pair, uint8_t out[static MAIL_KEY_SIZE])
 {
-	static const char context[] = "Blindrelay 2026-12 pair queue";
 	const uint32_t number = htobe32(pair->number);
-	struct blake3 hash;
 
 	// An invalid key writes no letter.
 	if (sodium_is_zero(pair->key, MAIL_KEY_SIZE) &&
 		pqxdh_pair_key(m->identity_seed, pair->identity, pair->key) != 0)
 		memcpy(pair->key, pair->identity, MAIL_KEY_SIZE);
-	blake3_begin_derive(&hash, context, strlen(context));
-	blake3_add(&hash, pair->key, MAIL_KEY_SIZE);
-	blake3_add(&hash, &number, sizeof(number));
-	blake3_add(&hash, pair->device, MAIL_KEY_SIZE);
-	blake3_finish(&hash, out, MAIL_KEY_SIZE);
-	sodium_memzero(&hash, sizeof(hash));
+	DERIVE(out, MAIL_KEY_SIZE, "Blindrelay 2026-12 pair queue", {pair->key, MAIL_KEY_SIZE},
+		{&number, sizeof(number)}, {pair->device, MAIL_KEY_SIZE});
 }
 
 // ---- the sender ----
@@ -110,18 +106,13 @@ static int compare(const void *a, const void *b)
 // Gives the queues a secret order for this epoch. A fixed order would link a contact's epochs.
 static void shuffle(const struct mail *m, struct mail_pairs *pairs)
 {
-	static const char context[] = "Blindrelay 2026-12 pair order";
 	uint8_t key[crypto_shorthash_KEYBYTES];
-	struct blake3 hash;
 
-	blake3_begin_derive(&hash, context, strlen(context));
-	blake3_add(&hash, m->identity_seed, MAIL_KEY_SIZE);
-	blake3_add(&hash, &pairs->epoch, sizeof(pairs->epoch));
-	blake3_finish(&hash, key, sizeof(key));
+	DERIVE(key, sizeof(key), "Blindrelay 2026-12 pair order", {m->identity_seed, MAIL_KEY_SIZE},
+		{&pairs->epoch, sizeof(pairs->epoch)});
 	for (struct mail_pair *pair = pairs->queues; pair < pairs->queues + pairs->count; pair++)
 		crypto_shorthash((uint8_t *)&pair->rank, (const uint8_t *)pair,
 			offsetof(struct mail_pair, number) + sizeof(pair->number), key);
-	sodium_memzero(&hash, sizeof(hash));
 	sodium_memzero(key, sizeof(key));
 	qsort(pairs->queues, pairs->count, sizeof(*pairs->queues), compare);
 }

@@ -4,6 +4,8 @@
 
 #include "endpoint/mail/private.h"
 #include "lib/wire/native.h"
+#include "lib/crypto/derive.h"
+#include "lib/net/number.h"
 
 #include <sodium.h>
 
@@ -21,15 +23,9 @@ static int settle(const struct mail *m, enum mail_waking_outcome outcome)
 // Derives the name of our registration. It needs no record, so a restored client can remove it.
 static void derive_secret(const struct mail *m, uint8_t out[static SERVICES_KEY_SIZE])
 {
-	static const char context[] = "Blindrelay 2026-12 wake secret";
-	struct blake3 hash;
-
-	blake3_begin_derive(&hash, context, sizeof(context) - 1);
-	blake3_add(&hash, &m->delivery, sizeof(m->delivery));
-	blake3_add(&hash, m->namespace_id, MAIL_KEY_SIZE);
-	blake3_add(&hash, m->relay_key, MAIL_KEY_SIZE);
-	blake3_finish(&hash, out, SERVICES_KEY_SIZE);
-	blake3_wipe(&hash);
+	DERIVE(out, SERVICES_KEY_SIZE, "Blindrelay 2026-12 wake secret",
+		{&m->delivery, sizeof(m->delivery)}, {m->namespace_id, MAIL_KEY_SIZE},
+		{m->relay_key, MAIL_KEY_SIZE});
 }
 
 // ---- requests ----
@@ -90,11 +86,6 @@ static size_t build_put(struct mail *m, struct services_wake_put *put, uint32_t 
 	return size;
 }
 
-static uint32_t least(uint32_t a, uint32_t b)
-{
-	return a < b ? a : b;
-}
-
 // Asks whether the relay still has the token, and then files the epochs that it lacks.
 static int ask_put(struct mail *m, const struct wake_state *state, const struct wake_relay *relay,
 	struct mail_request *request)
@@ -118,7 +109,7 @@ static int ask_put(struct mail *m, const struct wake_state *state, const struct 
 		w->is_news |= first == now;
 		// A letter of a month's last hour may be pushed in the next month.
 		first -= first % SERVICES_MONTH_EPOCHS == 0;
-		w->filed = least(least(end, first + SERVICES_WAKE_COUNT),
+		w->filed = (uint32_t)number_min(number_min(end, first + SERVICES_WAKE_COUNT),
 			(put.month + 1) * SERVICES_MONTH_EPOCHS);
 		put.count = (uint16_t)(w->filed - first);
 	} else if (first > now &&

@@ -16,6 +16,7 @@
 #include "endpoint/punch/private.h"
 
 #include "lib/wire/address_proof.h"
+#include "lib/net/number.h"
 
 #include <errno.h>
 
@@ -26,12 +27,6 @@ enum {
 	ROUND_SIZE = 4,
 	READY_SIZE = 1,
 };
-
-static void put16(uint8_t *at, uint16_t value)
-{
-	at[0] = (uint8_t)(value >> 8);
-	at[1] = (uint8_t)value;
-}
 
 static uint16_t get16(const uint8_t *at)
 {
@@ -48,14 +43,14 @@ void punch_say_profile(struct punch *punch)
 	const struct behaviour *own = &punch->own.behaviour;
 	uint8_t out[PROFILE_SIZE] = {FORM_VERSION, punch->own.unwanted ? FLAG_UNWANTED : 0,
 		own->mapping, own->allocation};
-	put16(out + 4, (uint16_t)own->step);
-	put16(out + 6, own->low);
-	put16(out + 8, own->high);
+	number_write(out + 4, (uint16_t)own->step, 2);
+	number_write(out + 6, own->low, 2);
+	number_write(out + 8, own->high, 2);
 	memcpy(out + 10, own->mapped.address, 4);
-	put16(out + 14, own->mapped.port);
+	number_write(out + 14, own->mapped.port, 2);
 	address_proof_challenge(punch->secret, out + 16);
 	memcpy(out + 32, punch->config.relay.address, 4);
-	put16(out + 36, punch->config.relay.port);
+	number_write(out + 36, punch->config.relay.port, 2);
 	say(punch, PUNCH_PROFILE, out, sizeof(out));
 }
 
@@ -67,7 +62,7 @@ void punch_say_proof(struct punch *punch, const uint8_t proof[static PUNCH_SECRE
 static void say_round(struct punch *punch, unsigned number, enum punch_method method, uint16_t port)
 {
 	uint8_t out[ROUND_SIZE] = {(uint8_t)number, (uint8_t)method};
-	put16(out + 2, port);
+	number_write(out + 2, port, 2);
 	say(punch, PUNCH_ROUND, out, sizeof(out));
 }
 

@@ -2,7 +2,7 @@
 // See names.h.
 #include "lib/wire/names.h"
 
-#include "lib/crypto/blake3.h"
+#include "lib/crypto/derive.h"
 #include "lib/wire/record.h"
 
 #include <sodium.h>
@@ -37,11 +37,7 @@ void names_set_number(uint8_t bytes[static 4], uint32_t number)
 
 void names_derive(uint8_t out[static 32], const char *context, const void *input, size_t size)
 {
-	struct blake3 state;
-	blake3_begin_derive(&state, context, strlen(context));
-	blake3_add(&state, input, size);
-	blake3_finish(&state, out, 32);
-	blake3_wipe(&state);
+	DERIVE(out, 32, context, {input, size});
 }
 
 void names_secret(uint8_t out[static 32], const uint8_t relay_secret[static 32])

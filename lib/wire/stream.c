@@ -4,27 +4,23 @@
 
 #include "lib/wire/channel_data.h"
 #include "lib/wire/stun.h"
+#include "lib/net/number.h"
 
 #include <errno.h>
-
-static uint32_t number(const uint8_t *bytes)
-{
-	return (uint32_t)bytes[0] << 8 | bytes[1];
-}
 
 // Bytes in front of the length's value are in *header. -EBADMSG: none of these.
 static int measure(enum stream_kind kind, const uint8_t *p, uint32_t *header, uint32_t *length)
 {
-	const uint32_t told = number(p + 2);
+	const uint32_t told = (uint32_t)number_read(p + 2, 2);
 	if (kind == STREAM_NATIVE) {
 		*header = STREAM_NATIVE_HEADER;
 		*length = told;
 		return p[0] == STREAM_FIRST_NATIVE && p[1] == 0 && told > 0 ? 0 : -EBADMSG;
 	}
 	*header = 0;
-	if (number(p) >= CHANNEL_NUMBER_FIRST) {
+	if (number_read(p, 2) >= CHANNEL_NUMBER_FIRST) {
 		*length = CHANNEL_DATA_HEADER_LENGTH + told;
-		return number(p) <= CHANNEL_NUMBER_LAST_RFC5766 ? 0 : -EBADMSG;
+		return number_read(p, 2) <= CHANNEL_NUMBER_LAST_RFC5766 ? 0 : -EBADMSG;
 	}
 	*length = STUN_HEADER_LENGTH + told;
 	return told % 4 == 0 ? 0 : -EBADMSG;

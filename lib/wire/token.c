@@ -2,7 +2,7 @@
 // Token keys, macs, and a token as a TURN user; see token.h.
 #include "lib/wire/token.h"
 
-#include "lib/crypto/blake3.h"
+#include "lib/crypto/derive.h"
 #include "lib/wire/base64.h"
 
 #include <errno.h>
@@ -15,11 +15,7 @@ static const char prefix[2] = {'t', '.'};
 
 static void derive(void *out, size_t out_size, const char *context, const void *data, size_t size)
 {
-	struct blake3 state;
-	blake3_begin_derive(&state, context, strlen(context));
-	blake3_add(&state, data, size);
-	blake3_finish(&state, out, out_size);
-	blake3_wipe(&state);
+	DERIVE(out, out_size, context, {data, size});
 }
 
 uint32_t token_key_id(const uint8_t public_key[static VOPRF_ELEMENT_SIZE])
