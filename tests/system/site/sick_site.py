@@ -97,7 +97,7 @@ def watch(site, well):
             started += [(second, *one, control, pool.submit(attempt, site, *one)) for one in clients]
     for second, kind, address, control, future in started:
         seconds, failure = future.result()
-        if failure or seconds > SLOW_S + 2 * control.result()[0]:
+        if failure or seconds > SLOW_S + 4 * control.result()[0]:  # a redirected client connects twice
             failures.append((second, kind.__name__, address, failure or f"took {seconds:.1f} s"))
     return failures
 

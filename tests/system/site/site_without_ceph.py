@@ -45,12 +45,12 @@ def _():
         people.relaycall("peer", "mail")  # leaves prekeys
         # The sender's HTTPS goes to the other machine.
         rules = ("add table ip detour; add chain ip detour out { type nat hook output priority 0; }; "
-                 f"add rule ip detour out ip daddr {lab.HOME4} tcp dport 443 dnat to {other.own4}")
+                 f"add rule ip detour out ip daddr {lab.HOME4} tcp dport 443 counter dnat to {other.own4}")
         expect("nft", lab.run_in("client", "nft", rules).stderr, "")
         people.relaycall("client", "send", people.card, "--later", "--text", "by way of Ceph")
+        expect("no detour", "packets 0 " in lab.run_in("client", "nft", "list table ip detour").stdout, False)
         lab.run_in("client", "nft", "delete table ip detour")
         wait_for(lambda: "by way of Ceph" in people.log.read_text(), 10, "the letter")
-        wait_for(lambda: "stored   1," in other.relayctl("queue").stdout, 10, lambda: other.relayctl("queue").stdout)
 
 
 @check("Ceph is cut off: calls go on, also through a restart of the control plane; no address moves; the token is kept")
