@@ -129,7 +129,16 @@ static enum outcome write_message(struct person *p, unsigned flags)
 	if (!m->is_file)
 		m->flags = flags;
 	m->finds_listener = flags != BR_LATER && sim.day >= to->away_until && one_in(2);
-	return person_send(p, number);
+	const enum outcome outcome = person_send(p, number);
+	// Only a text that follows a hidden session soon goes in a box, and only a box is repeated.
+	if (outcome == DELIVERED && p->privacy == PRIVACY_HIDDEN) {
+		const unsigned next = ledger_add(p, to);
+		sim.messages[next].finds_listener = true;
+		if (!sim.messages[next].is_file)
+			sim.messages[next].flags = 0;
+		(void)person_send(p, next);
+	}
+	return outcome;
 }
 
 static unsigned draw_flags(void)
