@@ -147,6 +147,12 @@ int br_contacts(struct br *br, br_event_fn *each, void *context);
 int br_contact(struct br *br, const char *name, br_event_fn *each, void *context);
 // Calls `each` with a BR_ITEM for each blocked key, until it returns false.
 int br_blocks(struct br *br, br_event_fn *each, void *context);
+// Lists one item: "export", an encrypted copy of the account as text, and its "recovery_code".
+int br_export(struct br *br, br_event_fn *each, void *context);
+// Restores an export. Call it first, because the storage must have no identity.
+int br_import(struct br *br, const char *exported, const char *recovery_code);
+// Stops fetching letters at the relays that the user has left.
+int br_forget_relays(struct br *br);
 
 // ---- names ----
 

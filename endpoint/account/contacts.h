@@ -8,8 +8,8 @@
 //     with cover, too
 //
 // A name is bound to one identity key and that to the name; so is the delivery key. What is noted
-// changes only by contacts_accept (a person has decided) and contacts_update (the contact itself
-// has said so, and proven its identity).
+// changes only by contacts_accept (a person has decided) and by the contact's signed record
+// (contacts_follow.h).
 #pragma once
 
 #include "endpoint/account/exposure.h"
@@ -53,6 +53,7 @@ struct contacts {
 	enum privacy strictest, widest; // of all entries; "direct" if there is none
 	struct marks marks; // from the record "contacts.marks", which the same lock guards
 	bool is_relabelled; // a name differs from the stored one (name_label.h)
+	bool is_shared;     // while the user changes a draft: the identity has other devices
 	bool uses_names;    // a contact's name depends on the record "names"
 	uint8_t digests[CONTACTS_RECORDS][32]; // of the stored texts
 	uint64_t version;    // from 1; each later snapshot of a store has a higher one
@@ -98,7 +99,7 @@ const struct contacts_entry *contacts_find_delivery(
 enum contacts_standing {
 	CONTACTS_UNKNOWN, // nobody of the book
 	CONTACTS_KNOWN,   // *entry, as noted
-	CONTACTS_MOVED,   // *entry's identity, reached elsewhere: contacts_update, if it was proven
+	CONTACTS_MOVED,   // *entry's identity, reached elsewhere
 	CONTACTS_CHANGED, // reached where *entry is, and another identity: refuse
 };
 // *entry: NULL with CONTACTS_UNKNOWN.
@@ -128,14 +129,10 @@ int contacts_card(const char *word, struct endpoint_contact *out, struct reason 
 // Notes somebody new. Again with the same card is harmless.
 int contacts_add(struct contacts_store *store, const char *name,
 	const struct endpoint_contact *contact, struct reason *why);
-// The owner of this card is NAME from now on. Clears the hybrid mark and the threads, also with the
-// same card.
+// The owner of this card is NAME from now on. Clears the hybrid mark, the record's rank and the
+// threads, also with the same card.
 int contacts_accept(struct contacts_store *store, const char *name,
 	const struct endpoint_contact *contact, struct reason *why);
-// The contact with this identity key is reached as its card says from now on. Only for what it has
-// proven: a card alone proves nothing.
-int contacts_update(
-	struct contacts_store *store, const struct endpoint_contact *contact, struct reason *why);
 int contacts_remove(struct contacts_store *store, const char *name, struct reason *why);
 // Stores the privacy setting of NAME. It outlasts contacts_accept.
 int contacts_set_privacy(

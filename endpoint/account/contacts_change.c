@@ -2,6 +2,7 @@
 // Changes of the contacts book, each under its lock; see contacts.h.
 #include "endpoint/account/private.h"
 
+#include "endpoint/account/contacts_follow.h"
 #include "endpoint/account/identity.h"
 #include "endpoint/account/name_label.h"
 #include "endpoint/contact/app.h"
@@ -12,20 +13,21 @@
 #include <stdlib.h>
 #include <string.h>
 
-struct change {
-	const char *name;
-	const struct endpoint_contact *contact;
-	const uint8_t *identity_key;
-	bool hidden, covered, blocked;
-	enum privacy privacy;
-	bool lan;
-	// Returns 1 if it has changed an entry, else 0 or a negative errno.
-	int (*make)(struct contacts *book, const struct change *change, struct reason *why);
-};
+static bool has_devices(const struct br_storage *storage)
+{
+	char error[IDENTITY_ERROR_SIZE];
+	struct identity own;
+	const bool has =
+		identity_read(&own, storage, error) == 0 && devices_are_several(&own.devices);
+
+	identity_wipe(&own);
+	return has;
+}
 
 // Applies a change to a draft, and writes the records that it has changed.
-static int apply(struct contacts *book, const struct change *change, struct reason *why)
+static int apply(struct contacts *book, const struct contacts_change *change, struct reason *why)
 {
+	book->is_shared = change->context == NULL && has_devices(book->storage);
 	const int made = change->make(book, change, why);
 	int result = made < 0 ? made : 0;
 
@@ -39,8 +41,8 @@ static int apply(struct contacts *book, const struct change *change, struct reas
 	return result;
 }
 
-static int change_book(
-	struct contacts_store *store, const struct change *change, bool make, struct reason *why)
+int contacts_apply(struct contacts_store *store, const struct contacts_change *change, bool make,
+	struct reason *why)
 {
 	const bool has_contacts = store->newest != NULL && store->newest->count > 0;
 	struct contacts *book;
@@ -64,7 +66,7 @@ static int unknown_name(const char *name, struct reason *why)
 
 // ---- marks ----
 
-static int mark(
+int contacts_mark(
 	struct contacts *book, const char *kind, const char *value, bool set, struct reason *why)
 {
 	const int result = marks_set(&book->marks, kind, value, set);
@@ -81,7 +83,22 @@ static int mark_key(
 	struct contacts *book, const char *kind, const uint8_t *key, bool set, struct reason *why)
 {
 	char text[MARK_VALUE_SIZE];
-	return mark(book, kind, marks_key(key, text), set, why);
+	return contacts_mark(book, kind, marks_key(key, text), set, why);
+}
+
+// Notes that the user's other devices have to hear of this key.
+static int touch(struct contacts *book, const uint8_t *key, struct reason *why)
+{
+	return book->is_shared ? mark_key(book, MARK_CHANGED, key, true, why) : 0;
+}
+
+static int mark_blocked(struct contacts *book, const char *form, bool blocked, struct reason *why)
+{
+	const bool is_news =
+		book->is_shared && (blocked || marks_has(&book->marks, MARK_BLOCKED, form));
+	const int result = is_news ? contacts_mark(book, MARK_CHANGED, form, true, why) : 0;
+
+	return result != 0 ? result : contacts_mark(book, MARK_BLOCKED, form, blocked, why);
 }
 
 static int forget_history(
@@ -89,10 +106,15 @@ static int forget_history(
 {
 	(void)mark_key(book, MARK_HYBRID, entry->identity_key, false, why);
 	(void)mark_key(book, MARK_CONFIRMED, entry->identity_key, false, why);
-	return threads_forget(book->storage, entry->identity_key, reason_storage(why));
+	contacts_forget_record(book, entry->identity_key);
+	const int result = touch(book, entry->identity_key, why);
+	return result != 0
+		       ? result
+		       : threads_forget(book->storage, entry->identity_key, reason_storage(why));
 }
 
-static int make_hybrid(struct contacts *book, const struct change *change, struct reason *why)
+static int make_hybrid(
+	struct contacts *book, const struct contacts_change *change, struct reason *why)
 {
 	const struct contacts_entry *entry = contacts_find_identity(book, change->identity_key);
 	return entry == NULL ? 0 : mark_key(book, MARK_HYBRID, entry->identity_key, true, why);
@@ -101,13 +123,14 @@ static int make_hybrid(struct contacts *book, const struct change *change, struc
 int contacts_note_hybrid(struct contacts_store *store,
 	const uint8_t identity_key[ENDPOINT_KEY_SIZE], struct reason *why)
 {
-	const struct change change = {.identity_key = identity_key, .make = make_hybrid};
-	const int result = change_book(store, &change, false, why);
+	const struct contacts_change change = {.identity_key = identity_key, .make = make_hybrid};
+	const int result = contacts_apply(store, &change, false, why);
 
 	return result == -ENOENT ? 0 : result;
 }
 
-static int make_confirmed(struct contacts *book, const struct change *change, struct reason *why)
+static int make_confirmed(
+	struct contacts *book, const struct contacts_change *change, struct reason *why)
 {
 	char name[CONTACTS_NAME_MAX + 1];
 	int result = 0;
@@ -125,28 +148,31 @@ static int make_confirmed(struct contacts *book, const struct change *change, st
 
 int contacts_confirm(struct contacts_store *store, const char *names, struct reason *why)
 {
-	return change_book(
-		store, &(struct change){.name = names, .make = make_confirmed}, true, why);
+	return contacts_apply(
+		store, &(struct contacts_change){.name = names, .make = make_confirmed}, true, why);
 }
 
-static int make_token(struct contacts *book, const struct change *change, struct reason *why)
+static int make_token(
+	struct contacts *book, const struct contacts_change *change, struct reason *why)
 {
-	return mark(book, MARK_TOKEN, change->name, true, why);
+	return contacts_mark(book, MARK_TOKEN, change->name, true, why);
 }
 
 int contacts_note_token(struct contacts_store *store, const char *key_id, struct reason *why)
 {
-	return change_book(store, &(struct change){.name = key_id, .make = make_token}, true, why);
+	return contacts_apply(
+		store, &(struct contacts_change){.name = key_id, .make = make_token}, true, why);
 }
 
-static int make_lan(struct contacts *book, const struct change *change, struct reason *why)
+static int make_lan(struct contacts *book, const struct contacts_change *change, struct reason *why)
 {
-	return mark(book, MARK_LAN, "on", change->lan, why);
+	return contacts_mark(book, MARK_LAN, "on", change->lan, why);
 }
 
 int contacts_set_lan(struct contacts_store *store, bool on, struct reason *why)
 {
-	return change_book(store, &(struct change){.lan = on, .make = make_lan}, true, why);
+	return contacts_apply(
+		store, &(struct contacts_change){.lan = on, .make = make_lan}, true, why);
 }
 
 // Blocks the whole key, or unblocks each form of it.
@@ -156,8 +182,8 @@ static int block_key(struct contacts *book, const uint8_t *key, bool blocked, st
 
 	marks_key_forms(key, forms);
 	for (unsigned i = 1; i < MARK_FORMS && !blocked; i++)
-		(void)mark(book, MARK_BLOCKED, forms[i], false, why);
-	return mark(book, MARK_BLOCKED, forms[0], blocked, why);
+		(void)mark_blocked(book, forms[i], false, why);
+	return mark_blocked(book, forms[0], blocked, why);
 }
 
 static int block_form(struct contacts *book, const char *form, bool blocked, struct reason *why)
@@ -174,10 +200,11 @@ static int block_form(struct contacts *book, const char *form, bool blocked, str
 			return reason_fail(
 				why, -EEXIST, REASON(BLOCK_BY_NAME, book->entries[i].name));
 	}
-	return mark(book, MARK_BLOCKED, form, blocked, why);
+	return mark_blocked(book, form, blocked, why);
 }
 
-static int make_block(struct contacts *book, const struct change *change, struct reason *why)
+static int make_block(
+	struct contacts *book, const struct contacts_change *change, struct reason *why)
 {
 	char form[MARK_VALUE_SIZE];
 	struct endpoint_contact card;
@@ -198,8 +225,9 @@ static int make_block(struct contacts *book, const struct change *change, struct
 
 int contacts_block(struct contacts_store *store, const char *word, bool blocked, struct reason *why)
 {
-	const struct change change = {.name = word, .blocked = blocked, .make = make_block};
-	return change_book(store, &change, blocked, why);
+	const struct contacts_change change = {
+		.name = word, .blocked = blocked, .make = make_block};
+	return contacts_apply(store, &change, blocked, why);
 }
 
 // ---- add ----
@@ -213,7 +241,7 @@ static bool same_card(const struct contacts_entry *entry, const struct endpoint_
 	       endpoint_contact_format(b, text_b) == 0 && strcmp(text_a, text_b) == 0;
 }
 
-static int make_add(struct contacts *book, const struct change *change, struct reason *why)
+static int make_add(struct contacts *book, const struct contacts_change *change, struct reason *why)
 {
 	const struct endpoint_contact *contact = change->contact;
 	const struct contacts_entry *named = contacts_find_name(book, change->name), *entry;
@@ -221,7 +249,7 @@ static int make_add(struct contacts *book, const struct change *change, struct r
 	enum contacts_standing standing =
 		contacts_check(book, contact->identity_key, &contact->peer, &entry);
 	if (named != NULL && named == entry && standing != CONTACTS_CHANGED) {
-		if (same_card(named, contact))
+		if (same_card(named, contact) || contacts_is_former(book, contact))
 			return 0;
 		return contacts_moved(named, why);
 	}
@@ -237,6 +265,8 @@ static int make_add(struct contacts *book, const struct change *change, struct r
 	if (result == 0)
 		result = mark_key(book, MARK_NAMED, contact->identity_key,
 			name_label_has_host(change->name), why);
+	if (result == 0)
+		result = touch(book, contact->identity_key, why);
 	return result == 0 ? 1 : result;
 }
 
@@ -260,16 +290,15 @@ static int check_new(const struct br_storage *storage, const char *name,
 int contacts_add(struct contacts_store *store, const char *name,
 	const struct endpoint_contact *contact, struct reason *why)
 {
-	const struct change change = {.name = name, .contact = contact, .make = make_add};
+	const struct contacts_change change = {.name = name, .contact = contact, .make = make_add};
 
 	int result = check_new(store->storage, name, contact, why);
-	return result == 0 ? change_book(store, &change, true, why) : result;
+	return result == 0 ? contacts_apply(store, &change, true, why) : result;
 }
 
-// ---- accept, update, remove ----
+// ---- accept, remove ----
 
-// entry becomes what the card says, unless that is somebody else of the book.
-static int put_card(struct contacts *book, const struct contacts_entry *entry,
+int contacts_put_card(struct contacts *book, const struct contacts_entry *entry,
 	const struct endpoint_contact *contact, struct reason *why)
 {
 	const struct contacts_entry *found[] = {
@@ -289,7 +318,8 @@ static int put_card(struct contacts *book, const struct contacts_entry *entry,
 	return result == 0 ? 1 : result;
 }
 
-static int make_accept(struct contacts *book, const struct change *change, struct reason *why)
+static int make_accept(
+	struct contacts *book, const struct contacts_change *change, struct reason *why)
 {
 	const struct contacts_entry *entry = contacts_find_name(book, change->name);
 
@@ -304,41 +334,23 @@ static int make_accept(struct contacts *book, const struct change *change, struc
 	if (result == 0)
 		result = mark_key(book, MARK_NAMED, change->contact->identity_key,
 			name_label_has_host(entry->name), why);
-	return result != 0 ? result : put_card(book, entry, change->contact, why);
+	if (result == 0)
+		result = touch(book, change->contact->identity_key, why);
+	return result != 0 ? result : contacts_put_card(book, entry, change->contact, why);
 }
 
 int contacts_accept(struct contacts_store *store, const char *name,
 	const struct endpoint_contact *contact, struct reason *why)
 {
-	const struct change change = {.name = name, .contact = contact, .make = make_accept};
+	const struct contacts_change change = {
+		.name = name, .contact = contact, .make = make_accept};
 
 	int result = check_new(store->storage, name, contact, why);
-	return result == 0 ? change_book(store, &change, false, why) : result;
+	return result == 0 ? contacts_apply(store, &change, false, why) : result;
 }
 
-static int make_update(struct contacts *book, const struct change *change, struct reason *why)
+int contacts_drop(struct contacts *book, const struct contacts_entry *entry, struct reason *why)
 {
-	const struct contacts_entry *entry =
-		contacts_find_identity(book, change->contact->identity_key);
-	return entry == NULL ? reason_fail(why, -ENOENT, REASON(UNKNOWN_IDENTITY))
-			     : put_card(book, entry, change->contact, why);
-}
-
-int contacts_update(
-	struct contacts_store *store, const struct endpoint_contact *contact, struct reason *why)
-{
-	const struct change change = {.contact = contact, .make = make_update};
-
-	int result = check_new(store->storage, "name", contact, why);
-	return result == 0 ? change_book(store, &change, false, why) : result;
-}
-
-static int make_remove(struct contacts *book, const struct change *change, struct reason *why)
-{
-	const struct contacts_entry *entry = contacts_find_name(book, change->name);
-
-	if (entry == NULL)
-		return unknown_name(change->name, why);
 	int result = forget_history(book, entry, why);
 	if (result == 0 && entry->blocked)
 		result = block_key(book, entry->peer.delivery_key, true, why);
@@ -355,20 +367,30 @@ static int make_remove(struct contacts *book, const struct change *change, struc
 	return 1;
 }
 
-int contacts_remove(struct contacts_store *store, const char *name, struct reason *why)
+static int make_remove(
+	struct contacts *book, const struct contacts_change *change, struct reason *why)
 {
-	const struct change change = {.name = name, .make = make_remove};
-	return change_book(store, &change, false, why);
+	const struct contacts_entry *entry = contacts_find_name(book, change->name);
+
+	return entry != NULL ? contacts_drop(book, entry, why) : unknown_name(change->name, why);
 }
 
-static int make_hide(struct contacts *book, const struct change *change, struct reason *why)
+int contacts_remove(struct contacts_store *store, const char *name, struct reason *why)
+{
+	const struct contacts_change change = {.name = name, .make = make_remove};
+	return contacts_apply(store, &change, false, why);
+}
+
+static int make_hide(
+	struct contacts *book, const struct contacts_change *change, struct reason *why)
 {
 	const struct contacts_entry *entry = contacts_find_name(book, change->name);
 
 	if (entry == NULL)
 		return unknown_name(change->name, why);
-	if (entry->hidden == change->hidden && entry->covered == change->covered)
-		return 0;
+	const int result = touch(book, entry->identity_key, why);
+	if (result != 0 || (entry->hidden == change->hidden && entry->covered == change->covered))
+		return result;
 	book->entries[entry - book->entries].hidden = change->hidden;
 	book->entries[entry - book->entries].covered = change->covered;
 	return 1;
@@ -377,19 +399,20 @@ static int make_hide(struct contacts *book, const struct change *change, struct 
 int contacts_hide(struct contacts_store *store, const char *name, bool hidden, bool covered,
 	struct reason *why)
 {
-	const struct change change = {
+	const struct contacts_change change = {
 		.name = name, .hidden = hidden, .covered = covered, .make = make_hide};
-	return change_book(store, &change, false, why);
+	return contacts_apply(store, &change, false, why);
 }
 
-static int make_privacy(struct contacts *book, const struct change *change, struct reason *why)
+static int make_privacy(
+	struct contacts *book, const struct contacts_change *change, struct reason *why)
 {
 	const struct contacts_entry *entry = contacts_find_name(book, change->name);
 	const bool hidden = change->privacy == PRIVACY_HIDDEN;
 
 	if (entry == NULL)
 		return unknown_name(change->name, why);
-	const struct change hide = {
+	const struct contacts_change hide = {
 		.name = change->name, .hidden = hidden, .covered = hidden && entry->covered};
 	// Hiding keeps the mark, so a crash between the two records never widens the setting.
 	const int result = hidden ? 0
@@ -401,6 +424,7 @@ static int make_privacy(struct contacts *book, const struct change *change, stru
 int contacts_set_privacy(
 	struct contacts_store *store, const char *name, enum privacy privacy, struct reason *why)
 {
-	const struct change change = {.name = name, .privacy = privacy, .make = make_privacy};
-	return change_book(store, &change, false, why);
+	const struct contacts_change change = {
+		.name = name, .privacy = privacy, .make = make_privacy};
+	return contacts_apply(store, &change, false, why);
 }

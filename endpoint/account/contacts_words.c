@@ -3,6 +3,7 @@
 // has changed; see contacts.h.
 #include "endpoint/account/private.h"
 
+#include "endpoint/account/contacts_follow.h"
 #include "endpoint/contact/contact_address.h"
 
 #include <errno.h>
@@ -83,7 +84,7 @@ int contacts_recipient(const struct contacts *contacts, const char *word,
 		return result;
 	const struct endpoint_contact stored = contacts_entry_card(entry);
 	for (size_t i = 0; i < stored.relay_count; i++) {
-		if (!has_relay(out, &stored.relays[i])) {
+		if (!has_relay(out, &stored.relays[i]) && !contacts_is_former(contacts, out)) {
 			contacts_moved(entry, why);
 			return -EKEYREJECTED;
 		}

@@ -20,7 +20,7 @@ struct device_list {
 
 // What one device stores. Zeros: it is the only one.
 struct devices {
-	uint32_t term;             // rises when another device becomes the first
+	uint32_t term;             // rises with each removal, also of the first device
 	struct device_list others; // on the first device
 	bool is_further;
 	uint8_t seed[ENDPOINT_KEY_SIZE]; // of a further device's queue, prekeys and waking

@@ -13,7 +13,7 @@
 //     second-relay-key = ...
 //     device = ...               on the first device: the key of a further one; up to seven
 //     device-seed = ...          on a further device: its own private key
-//     device-term = N            rises when another device becomes the first
+//     device-term = N            rises with each removal of a device
 //     joins = ...                the identity key that this device waits for; its seeds are
 //     temporary
 //

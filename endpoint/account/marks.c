@@ -79,6 +79,29 @@ int marks_set(struct marks *marks, const char *kind, const char *value, bool set
 	return 0;
 }
 
+size_t marks_range(const struct marks *marks, const char *kind, const char *prefix, size_t *at)
+{
+	(void)find(marks, kind, prefix, at);
+	size_t end = *at;
+	while (end < marks->count && strcmp(marks->all[end].kind, kind) == 0 &&
+		strncmp(marks->all[end].value, prefix, strlen(prefix)) == 0)
+		end++;
+	return end - *at;
+}
+
+void marks_clear(struct marks *marks, const char *kind, const char *prefix)
+{
+	size_t at;
+	const size_t count = marks_range(marks, kind, prefix, &at);
+
+	if (count == 0)
+		return;
+	marks->changed = true;
+	marks->count -= count;
+	memmove(marks->all + at, marks->all + at + count,
+		(marks->count - at) * sizeof(struct mark));
+}
+
 void marks_free(struct marks *marks)
 {
 	free(marks->all);

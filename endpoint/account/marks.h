@@ -3,12 +3,18 @@
 // programs refuse a contacts file with words that they do not know.
 //
 //     blocked = FORM     the user has blocked the key with this form (marks_key_forms)
+//     changed = FORM     the other devices have yet to hear of a change (contacts_share.h)
 //     confirmed = KEY    this contact has sent a receipt, so it has the user's card
+//     former = ...       a card that its owner has replaced (contacts_follow.c)
 //     hybrid = KEY       this identity has used the hybrid handshake for messages
 //     lan = on           the user has turned the LAN on
 //     named = KEY        the user or a lookup has checked the host in this contact's name
+//     rank = ...         a part of the rank of a contact's record
 //     relay = KEY        this identity has the privacy setting "relay", unless it is hidden
+//     round = NUMBER     the other devices were sent this round
+//     shared = FORM      this key has versions
 //     token = NUMBER     an own relay has been shown a token with this key id
+//     version = ...      a hash of such a key, a device, and the time of its last change
 //
 // Other kinds are kept, so that a later release can add some. No I/O; any thread.
 #pragma once
@@ -22,12 +28,18 @@
 #define MARK_NAMED     "named"
 #define MARK_TOKEN     "token"
 #define MARK_RELAY     "relay"
+#define MARK_CHANGED   "changed"
+#define MARK_FORMER    "former"
+#define MARK_RANK      "rank"
+#define MARK_ROUND     "round"
+#define MARK_SHARED    "shared"
+#define MARK_VERSION   "version"
 
 enum {
 	MARK_KIND_SIZE = 16,
 	MARK_VALUE_SIZE = 44,
 	MARK_FORMS = 4,
-	MARKS_MAX = 600000, // five for each contact, and blocked strangers
+	MARKS_MAX = 1100000, // ten for each contact, and blocked strangers
 	MARK_LINE_MAX = MARK_KIND_SIZE + MARK_VALUE_SIZE + 4,
 };
 
@@ -44,6 +56,10 @@ struct marks {
 bool marks_has(const struct marks *marks, const char *kind, const char *value);
 // Adds or removes a mark. Returns 0; adding can fail with -EINVAL (too long), -ENOSPC or -ENOMEM.
 int marks_set(struct marks *marks, const char *kind, const char *value, bool set);
+// Counts the marks of a kind whose value begins with a prefix. Sets *at to the first one's index.
+size_t marks_range(const struct marks *marks, const char *kind, const char *prefix, size_t *at);
+// Removes those marks.
+void marks_clear(struct marks *marks, const char *kind, const char *prefix);
 void marks_free(struct marks *marks);
 
 // Writes a key as base64url, and returns text.

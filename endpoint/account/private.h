@@ -44,3 +44,31 @@ int contacts_commit(struct contacts_store *store, struct contacts *draft, int re
 
 // -EEXIST, and what it means that a card names another place than the one that is noted.
 int contacts_moved(const struct contacts_entry *entry, struct reason *why);
+
+// ---- changes ----
+
+struct contacts_change {
+	const char *name;
+	const struct endpoint_contact *contact;
+	const uint8_t *identity_key;
+	bool hidden, covered, blocked;
+	enum privacy privacy;
+	bool lan;
+	const void *context; // of a change that is not the user's
+	// Returns 1 if it has changed an entry, else 0 or a negative errno.
+	int (*make)(
+		struct contacts *book, const struct contacts_change *change, struct reason *why);
+};
+
+// Makes a change under the lock, and writes it. make: the book may be missing.
+int contacts_apply(struct contacts_store *store, const struct contacts_change *change, bool make,
+	struct reason *why);
+// These change a draft, and return as `make` does.
+int contacts_mark(
+	struct contacts *book, const char *kind, const char *value, bool set, struct reason *why);
+// Gives an entry a card, unless that has a key of another contact.
+int contacts_put_card(struct contacts *book, const struct contacts_entry *entry,
+	const struct endpoint_contact *contact, struct reason *why);
+int contacts_drop(struct contacts *book, const struct contacts_entry *entry, struct reason *why);
+// Removes the marks of contacts_follow.
+void contacts_forget_record(struct contacts *book, const uint8_t *identity_key);

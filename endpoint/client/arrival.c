@@ -49,11 +49,25 @@ const char *arrival_name(
 	return text;
 }
 
+// Returns true if a card is the sender's. The parser skips foreign characters, so `text` gets the
+// card formatted anew.
+static bool check_card(const struct operation *op, const struct arrival_from *from,
+	const char *shown, size_t size, char text[static ENDPOINT_CONTACT_TEXT_SIZE])
+{
+	struct endpoint_contact card;
+
+	snprintf(text, ENDPOINT_CONTACT_TEXT_SIZE, "%.*s", (int)size, shown);
+	return from->identity_key != NULL && endpoint_contact_parse(text, &card) == 0 &&
+	       endpoint_contact_format(&card, text) == 0 &&
+	       memcmp(card.identity_key, from->identity_key, ENDPOINT_KEY_SIZE) == 0 &&
+	       app_tag(card.peer.namespace_id) == app_tag(op->self.peer.namespace_id);
+}
+
 // "from" is a delivery key that was proven, or that is noted with the identity that was.
 static json_t *event_json(struct operation *op, const char *event, const struct arrival_from *from)
 {
 	const struct contacts *book;
-	char name[ARRIVAL_NAME_SIZE];
+	char name[ARRIVAL_NAME_SIZE], card[ENDPOINT_CONTACT_TEXT_SIZE];
 	json_t *object = json_pack("{s:s}", "event", event);
 
 	(void)operation_contacts(op, &book);
@@ -64,6 +78,8 @@ static json_t *event_json(struct operation *op, const char *event, const struct 
 		json_object_set_new(object, "from", event_key(entry->peer.delivery_key));
 	if (entry != NULL)
 		json_object_set_new(object, "name", json_string(entry->name));
+	else if (from->card != NULL && check_card(op, from, from->card, strlen(from->card), card))
+		json_object_set_new(object, "card", json_string(card));
 	if (from->identity_key != NULL)
 		json_object_set_new(object, "identity_key", event_key(from->identity_key));
 	json_object_set_new(object, "post_quantum", json_boolean(from->identity_key != NULL));
@@ -127,13 +143,8 @@ bool arrival_card(
 	struct operation *op, const struct arrival_from *from, const uint8_t *data, size_t size)
 {
 	char text[ENDPOINT_CONTACT_TEXT_SIZE];
-	struct endpoint_contact card;
 
-	snprintf(text, sizeof(text), "%.*s", (int)size, (const char *)data);
-	// The parser skips foreign characters, so the application gets the card formatted anew.
-	if (endpoint_contact_parse(text, &card) != 0 || endpoint_contact_format(&card, text) != 0 ||
-		memcmp(card.identity_key, from->identity_key, ENDPOINT_KEY_SIZE) != 0 ||
-		app_tag(card.peer.namespace_id) != app_tag(op->self.peer.namespace_id))
+	if (!check_card(op, from, (const char *)data, size, text))
 		return true;
 	json_t *fields = event_json(op, "card", from);
 	if (json_object_get(fields, "name") != NULL) { // a contact

@@ -12,6 +12,7 @@ struct arrival_from {
 	const uint8_t *identity_key; // NULL: not proven, and the message is not post-quantum
 	const uint8_t *id;           // of the message; NULL: it has none
 	br_id offer;                 // that the user has accepted; 0: none
+	const char *card;            // that the sender shows, unchecked; may be NULL
 	bool live;
 	bool letter;      // no other transport follows it, so its id is not noted
 	uint32_t written; // of a letter: when, s since 1970; 0: now

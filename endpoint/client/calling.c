@@ -188,16 +188,9 @@ void calling_note_place(struct calling *calling, const uint8_t identity_key[ENDP
 	const struct endpoint_peer *peer)
 {
 	const struct contacts_entry *entry;
-	struct reason why;
 
-	if (contacts_check(calling->contacts, identity_key, peer, &entry) != CONTACTS_MOVED)
-		return;
-	struct endpoint_contact contact = contacts_entry_card(entry);
-	contact.peer = *peer;
-	// Another caller may replace the snapshot during the write.
-	const struct reason updated = REASON(CARD_UPDATED, entry->name);
-	const int result = contacts_update(calling->op->contacts, &contact, &why);
-	operation_warn(calling->op, result == 0 ? updated : why);
+	if (contacts_check(calling->contacts, identity_key, peer, &entry) == CONTACTS_MOVED)
+		operation_warn(calling->op, REASON(CARD_UNPROVEN, entry->name));
 }
 
 static bool has_devices(void *context)

@@ -44,8 +44,7 @@ void calling_finish(struct calling *calling, int code);
 // keys. Returns false if there is none.
 bool calling_contact(const struct operation *op, struct phone_contact *out);
 
-// Notes that the owner of this identity, who has proven it, is reached there: if it is a contact
-// and this is news.
+// Warns if a contact calls with another delivery key than that of its stored card.
 void calling_note_place(struct calling *calling, const uint8_t identity_key[ENDPOINT_KEY_SIZE],
 	const struct endpoint_peer *peer);
 

@@ -2,11 +2,13 @@
 // The functions of client.h for the identity and the contacts.
 #include "endpoint/account/card_json.h"
 #include "endpoint/account/lan_card.h"
+#include "endpoint/account/own_account.h"
 #include "endpoint/client/private.h"
 #include "endpoint/contact/contact_address.h"
 
 #include <errno.h>
 #include <string.h>
+#include <time.h>
 
 struct relay_change {
 	unsigned number;
@@ -29,6 +31,21 @@ static void change_relay(struct identity *identity, const void *context)
 	identity->relay_count = identity->relays[1].address_count > 0 ? 2 : 1;
 }
 
+// Notes the relays at which an earlier release has used letters, so that a change counts as a move.
+static int begin_account(struct operation *op)
+{
+	char error[RECORD_ERROR_SIZE];
+	struct own_account own;
+
+	if (!record_is_missing(op->storage, OWN_ACCOUNT_RECORD) ||
+		record_is_missing(op->storage, "letters"))
+		return BR_OK;
+	const int result =
+		own_account_change(&own, op->storage, (uint32_t)time(NULL), NULL, NULL, error);
+	own_account_wipe(&own);
+	return operation_check_storage(op, result, error);
+}
+
 int br_relay(struct br *br, unsigned number, const char *addresses, const char *key)
 {
 	struct relay_change change = {number, key == NULL,
@@ -47,7 +64,7 @@ int br_relay(struct br *br, unsigned number, const char *addresses, const char *
 		return code;
 	if (number > identity.relay_count)
 		code = operation_fail(op, BR_INVALID, REASON(NO_FIRST_RELAY));
-	else
+	else if ((code = begin_account(op)) == BR_OK)
 		code = operation_check_storage(
 			op, identity_change(&identity, change_relay, &change, error), error);
 	identity_wipe(&identity);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // br_devices. Each action is a chain of steps, with one round of letters between two steps.
 #include "endpoint/account/grant.h"
+#include "endpoint/account/own_account.h"
 #include "endpoint/client/mail_file.h"
 #include "endpoint/client/mail_round.h"
 #include "endpoint/client/mail_words.h"
@@ -13,6 +14,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
+#include <time.h>
 
 #define FIRST "first"
 
@@ -33,6 +35,7 @@ struct job {
 	struct device_list list; // as the first device has published it
 	uint32_t term;           // the highest known one
 	bool is_joining, is_further;
+	bool is_unlisted;  // it has seen a list without itself
 	bool is_displaced; // it was the first device, and another one is now
 
 	struct device_code code; // of the device that is added or removed
@@ -69,8 +72,12 @@ static int look(struct job *j, bool asks_again)
 	j->is_displaced = !j->is_further && roster != NULL && roster->term > j->term;
 	if (roster != NULL && roster->term > j->term)
 		j->term = roster->term;
+	if (j->is_displaced && roster->dated != 0) // its own list may have removed devices
+		j->list = roster->devices;
 	if (roster != NULL && j->is_further) {
 		j->list = roster->devices;
+		j->is_unlisted = roster->dated != 0 &&
+				 device_list_find(&j->list, j->self.key) == j->list.count;
 		roster->checked = asks_again ? 0 : roster->checked;
 		file.state.changed |= asks_again;
 	}
@@ -214,6 +221,24 @@ static int join_wait(struct job *j)
 	return BR_RUNNING;
 }
 
+static void forget_record(struct own_account *own, const void *context)
+{
+	(void)context;
+	own->record.count = 0;
+}
+
+// Lets a removed device take the first device's record, also if that has a new signing key.
+static int rejoin(struct job *j)
+{
+	char error[RECORD_ERROR_SIZE];
+	struct own_account own;
+	const int result = own_account_change(
+		&own, j->op.storage, (uint32_t)time(NULL), forget_record, NULL, error);
+
+	own_account_wipe(&own);
+	return operation_check_storage(&j->op, result, error);
+}
+
 static int join_show_code(struct job *j)
 {
 	char code[DEVICE_CODE_SIZE];
@@ -225,7 +250,7 @@ static int join_show_code(struct job *j)
 	device_code_format(&j->self, j->op.contact.identity_key, code);
 	report(j, "code", j->self.key, code);
 	j->until_ms = host_now_ms() + JOIN_S * UINT64_C(1000);
-	return j->is_joining ? join_poll(j) : BR_OK; // a removed device has the identity already
+	return j->is_joining ? join_poll(j) : rejoin(j); // that has the identity already
 }
 
 static void become_further(struct identity *identity, const void *job)
@@ -374,9 +399,17 @@ static int remove_end(struct job *j)
 	return end_publishing(j);
 }
 
+// Begins a term, so that no list with the device outranks the new one.
+static void remove_device(struct identity *identity, const void *job)
+{
+	unlist_device(identity, job);
+	if (identity->devices.term < DEVICES_TERM_MAX)
+		identity->devices.term++;
+}
+
 static int remove_begin(struct job *j)
 {
-	return change(j, unlist_device) == BR_OK ? publish(j, remove_end) : BR_ERROR;
+	return change(j, remove_device) == BR_OK ? publish(j, remove_end) : BR_ERROR;
 }
 
 static void become_first(struct identity *identity, const void *job)
@@ -413,6 +446,9 @@ static int promote(struct job *j)
 {
 	if (!j->is_displaced && (!j->result.served || j->result.failed))
 		return fail_round(j, REASON_FIRST_NOT_REMOVED);
+	if (j->is_unlisted)
+		return operation_fail(&j->op, BR_INVALID,
+			REASON_FROM(REASON(DEVICE_UNLISTED), FIRST_NOT_REMOVED));
 	return change(j, become_first) == BR_OK ? publish(j, promote_subscribe) : BR_ERROR;
 }
 

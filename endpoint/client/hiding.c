@@ -4,6 +4,7 @@
 
 #include "endpoint/account/identity.h"
 #include "endpoint/client/purse.h"
+#include "endpoint/contact/contact_address.h"
 
 #include <jansson.h>
 
@@ -83,7 +84,7 @@ static bool shares_a_relay(const struct operation *op)
 {
 	for (size_t own = 0; own < op->self.relay_count; own++)
 		for (size_t its = 0; its < op->contact.relay_count; its++)
-			if (route_same_relay(&op->self.relays[own], &op->contact.relays[its]))
+			if (contact_same_relay(&op->self.relays[own], &op->contact.relays[its]))
 				return true;
 	return false;
 }

@@ -20,6 +20,7 @@ static struct arrival_from from_of(const struct incoming *in)
 	return (struct arrival_from){.delivery_key = in->from.delivery_key,
 		.identity_key = live_status(in->live).identity_key,
 		.id = live_status(in->live).id,
+		.card = live_status(in->live).card,
 		.offer = in->id,
 		.live = true};
 }

@@ -6,6 +6,7 @@
 #include "endpoint/account/trust.h"
 #include "endpoint/client/introduction.h"
 #include "endpoint/client/mail_words.h"
+#include "endpoint/client/news.h"
 #include "endpoint/client/arrival.h"
 #include "endpoint/client/call_loop.h"
 #include "endpoint/transfer.h"
@@ -132,6 +133,7 @@ static bool show_text(void *context, const struct mail_person *person, const uin
 	char copy[SERVICES_LETTER_MAX + 1];
 
 	from.id = id;
+	from.card = inbox->card;
 	if (arrival_is_repeat(inbox->op, &from))
 		return true;
 	memcpy(copy, text, size);
@@ -149,11 +151,31 @@ static bool show_data(void *context, const struct mail_person *person,
 	struct arrival_from from = from_of(person, content->time);
 
 	from.id = id;
+	from.card = inbox->card;
 	inbox->shown += content->kind == 'b';
 	const bool shown = (content->kind == 'b' ? arrival_bytes : arrival_card)(
 		inbox->op, &from, content->data, content->size);
 	inbox->failed = inbox->failed || !shown;
 	return shown;
+}
+
+static bool take_news(
+	void *context, const struct mail_person *from, const struct letter_content *content)
+{
+	struct mail_inbox *inbox = context;
+
+	return news_receive(inbox->op, from, content, inbox->card);
+}
+
+// Shows a stranger's card at once, because the file may be fetched by a later program.
+static void show_announced(void *context, const struct mail_incoming *file)
+{
+	const struct mail_inbox *inbox = context;
+	const struct arrival_from from = from_of(&file->from, 0);
+
+	if (inbox->card[0] != 0 && !inbox->op->joins)
+		(void)arrival_card(
+			inbox->op, &from, (const uint8_t *)inbox->card, strlen(inbox->card));
 }
 
 static void show_unreadable(void *context, unsigned count)
@@ -203,6 +225,8 @@ static bool take_grant(
 	if (result != 0) {
 		operation_warn(inbox->op, reason_of_storage(result, error));
 		inbox->failed = true;
+	} else if (content != NULL) { // the record may be our own now
+		(void)take_news(inbox, from, content);
 	}
 	return result == 0;
 }
@@ -407,6 +431,8 @@ struct mail_calls mail_inbox_calls(struct mail_inbox *inbox)
 		.unreadable = show_unreadable,
 		.elsewhere = show_elsewhere,
 		.standing = show_standing,
+		.news = take_news,
+		.announced = show_announced,
 		.grant = take_grant,
 		.open = open_file,
 		.write = write_file,

@@ -23,7 +23,8 @@ struct mail_inbox {
 	bool failed;            // something could not be kept or shown, is damaged, or is lost
 	bool warned;            // of another device
 	struct sent_file *sent; // the file that is left for a contact
-	const struct contacts *contacts; // as of the last letter; NULL: none yet
+	char card[ENDPOINT_CONTACT_TEXT_SIZE]; // in the last letter, if a stranger has written it
+	const struct contacts *contacts;       // as of the last letter; NULL: none yet
 };
 
 // What of struct mail_calls an inbox can do.

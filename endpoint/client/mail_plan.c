@@ -2,7 +2,7 @@
 // See mail_plan.h.
 #include "endpoint/client/mail_plan.h"
 
-#include "endpoint/messages/route.h"
+#include "endpoint/contact/contact_address.h"
 
 #include <string.h>
 
@@ -20,6 +20,13 @@ void mail_plan_add_own(struct mail_plan *plan, enum mail_place place)
 		plan->visits[plan->count++] = (struct plan_visit){place, PLAN_OWN, own, 0};
 }
 
+void mail_plan_add_former(
+	struct mail_plan *plan, const struct endpoint_contact *card, enum mail_place place)
+{
+	plan->to = *card;
+	plan->visits[plan->count++] = (struct plan_visit){place, PLAN_DIRECT, 0, 0};
+}
+
 static void add(struct mail_plan *plan, enum plan_way way, unsigned own, unsigned its)
 {
 	plan->visits[plan->count++] = (struct plan_visit){MAIL_CONTACT, way, own, its};
@@ -29,7 +36,7 @@ static void add_relay(struct mail_plan *plan, enum plan_way way, unsigned its)
 {
 	const struct endpoint_contact_relay *relay = &plan->to.relays[its];
 	for (unsigned own = 0; own < plan->own_count && !plan->is_hidden; own++) {
-		if (!route_same_relay(&plan->own[own], relay))
+		if (!contact_same_relay(&plan->own[own], relay))
 			continue;
 		if (way == PLAN_FORWARDED)
 			add(plan, PLAN_OWN, own, its);

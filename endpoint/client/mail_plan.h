@@ -37,6 +37,9 @@ struct mail_plan {
 // Removes all visits.
 void mail_plan_clear(struct mail_plan *plan);
 void mail_plan_add_own(struct mail_plan *plan, enum mail_place place);
+// Adds the visit of the one relay in a former card of ours.
+void mail_plan_add_former(
+	struct mail_plan *plan, const struct endpoint_contact *card, enum mail_place place);
 // Adds the visits of one contact. Returns false if its setting allows none.
 bool mail_plan_add_contact(
 	struct mail_plan *plan, const struct endpoint_contact *to, enum privacy privacy);

@@ -6,6 +6,7 @@
 #include "endpoint/account/contacts.h"
 #include "endpoint/client/arrival.h"
 #include "endpoint/client/purse.h"
+#include "endpoint/contact/contact_address.h"
 #include "lib/crypto/blake3.h"
 #include "endpoint/client/mailing_visit.h"
 #include "lib/wire/native.h"
@@ -19,6 +20,9 @@
 
 static void begin_visit(struct mailing *g);
 static void add_owed(struct mailing *g);
+static bool refresh_account(struct mailing *g);
+static void plan_mailbox(struct mailing *g);
+static void choose_relays(struct mailing *g, const struct identity *identity);
 
 // ---- the core ----
 
@@ -73,6 +77,9 @@ bool mailing_begin_core(struct mailing *g)
 	identity_wipe(&identity);
 	if (g->mail == NULL)
 		return false;
+	mail_set_record(g->mail, g->news.record, g->news.record_size);
+	if (g->news.is_at_former)
+		return true;
 	mail_wait(g->mail, g->wait_s);
 	g->wait_s = 0;
 	if (!g->leaving || g->sealed || g->name_job != NULL || g->waking.goal == WAKING_RING)
@@ -197,15 +204,34 @@ static void report_stalled(struct mailing *g, struct reason why)
 			       REASON_VALUES(arrival_name(g->op, &from, name))));
 }
 
+// Keeps a move from trying an unreachable contact at each fetch.
+static void postpone_news(struct mailing *g)
+{
+	const struct mail_person to = mail_person_of(&g->plan.to);
+
+	if (!g->news.has_moved || !g->result.served || mail_file_open(&g->file) != 0)
+		return;
+	mail_postpone_news(&g->file.state, &to, (uint32_t)time(NULL));
+	(void)mail_file_close(&g->file);
+}
+
 // What went wrong counts, but not with keys that are left on the way, or with receipts.
 void mailing_give_up(struct mailing *g, int code, enum mail_trouble trouble, struct reason why)
 {
-	if (g->leaving == (mailing_visit(g)->place == MAIL_CONTACT)) {
+	if (g->news.is_at_former) {
+		if (!g->news.had_failed && trouble != MAIL_NOT_OFFERED)
+			operation_tell(
+				g->op, BR_NOTICE, NULL, REASON_FROM(why, FORMER_RELAY_FAILS));
+		g->news.former_failed = true;
+	} else if (g->leaving == (mailing_visit(g)->place == MAIL_CONTACT)) {
 		g->result.code = code;
 		g->result.trouble = trouble;
 		g->result.why = why;
 	} else if (!g->leaving && g->name_job == NULL && !mail_plan_has_other(&g->plan)) {
 		report_stalled(g, why);
+		postpone_news(g);
+		if (code == BR_UNREACHABLE && g->result.served)
+			id_set_add(&g->unreached, g->destination);
 	}
 	mailing_next(g);
 }
@@ -225,6 +251,8 @@ static bool is_done(struct mailing *g)
 static void begin_visit(struct mailing *g)
 {
 	struct mail_plan *plan = &g->plan;
+	if (plan->at == plan->count && g->news.is_at_former)
+		plan_mailbox(g);
 	if (plan->at < plan->count && g->name_job == NULL && is_done(g))
 		plan->at = plan->count;
 	if (plan->at == plan->count && plan->at > 0 && !g->leaving && g->name_job == NULL)
@@ -261,6 +289,20 @@ static void consider_owed(void *context, const uint8_t *identity)
 		search->first = at;
 }
 
+// Returns true if only a move waits for a contact at relays that this round has not reached. One
+// dead relay would otherwise delay the fetch once for each of its contacts.
+static bool skips_move(struct mailing *g, const struct endpoint_contact *to, enum privacy privacy)
+{
+	const struct mail_person person = mail_person_of(to);
+
+	blake3_hash(to->relays, sizeof(to->relays), g->destination);
+	g->destination[0] ^= (uint8_t)privacy;
+	if (!id_set_has(&g->unreached, g->destination))
+		return false;
+	mail_postpone_news(&g->file.state, &person, (uint32_t)time(NULL));
+	return !mail_waits(&g->file.state, &person, (uint32_t)time(NULL));
+}
+
 // Replaces the finished visits by those of the next contact for whom something waits.
 static void add_owed(struct mailing *g)
 {
@@ -268,7 +310,16 @@ static void add_owed(struct mailing *g)
 
 	mail_plan_clear(&g->plan);
 	g->unpassed = REASON(UNSPECIFIED);
-	if (operation_contacts(g->op, &book) != BR_OK)
+	if (!g->has_told_devices && g->op->is_further && g->next_contact == 0 &&
+		refresh_account(g)) { // the first device has moved
+		mail_plan_add_own(&g->plan, MAIL_OWN);
+		return;
+	}
+	// News waits until a new relay works, and until a backup has proven to be current.
+	if (g->result.served && !g->has_told_devices)
+		news_plan_devices(g);
+	g->has_told_devices = true;
+	if (g->plan.count > 0 || operation_contacts(g->op, &book) != BR_OK)
 		return;
 	if (mail_file_open(&g->file) == 0) {
 		while (g->plan.count == 0 && g->next_contact < book->count) {
@@ -279,9 +330,9 @@ static void add_owed(struct mailing *g)
 				break;
 			const struct contacts_entry *entry = &book->entries[g->next_contact++];
 			const struct endpoint_contact to = contacts_entry_card(entry);
-			if (!lan_card_has_no_relay(&to))
-				(void)mail_plan_add_contact(
-					&g->plan, &to, operation_privacy(g->op, entry));
+			const enum privacy privacy = operation_privacy(g->op, entry);
+			if (!lan_card_has_no_relay(&to) && !skips_move(g, &to, privacy))
+				(void)mail_plan_add_contact(&g->plan, &to, privacy);
 		}
 		(void)mail_file_close(&g->file);
 	}
@@ -292,7 +343,8 @@ static void begin_round(struct mailing *g, bool leaving, unsigned patience_ms)
 {
 	g->busy = true;
 	g->leaving = leaving;
-	g->sealed = false;
+	g->sealed = g->has_told_devices = false;
+	id_set_clear(&g->unreached);
 	g->next_contact = 0;
 	memset(g->plan.is_down, 0, sizeof(g->plan.is_down));
 	g->patience.usual_ms = patience_ms;
@@ -306,10 +358,43 @@ void mailing_wait(struct mailing *g, uint8_t seconds)
 	g->wait_s = seconds;
 }
 
+// Takes the relays that another program or device may have changed. Returns true if they differ.
+static bool refresh_account(struct mailing *g)
+{
+	const struct mail_plan before = g->plan;
+	struct identity identity;
+	struct own_account own;
+
+	if (operation_identity(g->op, &identity) != BR_OK)
+		return false;
+	choose_relays(g, &identity);
+	if (news_load(g, &identity, &own)) {
+		g->news.formers_left = own.former_count;
+		news_tell_move(g, &own, OWN_TELLS_DEVICES);
+		own_account_wipe(&own);
+	}
+	identity_wipe(&identity);
+	if (contact_relay_equals(&before.own[0], &g->plan.own[0]) &&
+		contact_relay_equals(&before.own[1], &g->plan.own[1]))
+		return false;
+	memset(g->credits, 0, sizeof(g->credits));
+	operation_tell(g->op, BR_NOTICE, NULL, REASON(RELAYS_CHANGED));
+	return true;
+}
+
+// Plans the next former relay, or else our own ones.
+static void plan_mailbox(struct mailing *g)
+{
+	mail_plan_clear(&g->plan);
+	if (!news_plan_former(g))
+		mail_plan_add_own(&g->plan, MAIL_OWN);
+}
+
 void mailing_fetch(struct mailing *g, unsigned patience_ms)
 {
 	begin_round(g, false, patience_ms);
-	mail_plan_add_own(&g->plan, MAIL_OWN);
+	(void)refresh_account(g);
+	plan_mailbox(g);
 	begin_visit(g);
 }
 
@@ -464,6 +549,9 @@ struct mailing *mailing_open(struct operation *op, const struct identity *identi
 	g->inbox.op = g->file.op = op;
 	g->waking.storage = op->storage;
 	choose_relays(g, identity);
+	struct own_account own;
+	if (news_load(g, identity, &own))
+		own_account_wipe(&own);
 	timer_init(&g->timer, op->host, g);
 	timer_init(&g->deadline, op->host, g);
 	mail_yield_begin(&g->yield, op);
@@ -476,6 +564,7 @@ void mailing_close(struct mailing *g)
 		return;
 	visit_close(g);
 	end_core(g);
+	id_set_clear(&g->unreached);
 	id_set_clear(&g->stalled);
 	id_set_clear(&g->exposed);
 	id_set_clear(&g->inbox.told);

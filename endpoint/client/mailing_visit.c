@@ -16,7 +16,7 @@
 enum {
 	LEAST_MS = 1000,      // for a visit, after earlier ones have used up the time-out
 	PUBLISHED_MS = 60000, // until a letter checks our prekeys again
-	DOUBTED_MS = 4000,    // for a relay that the mesh has found silent
+	DOUBTED_MS = 4000,    // for a relay that the mesh has found silent, or a former one
 };
 
 static void go_on(struct mailing *g, const struct https_answer *answer);
@@ -201,7 +201,7 @@ static void on_trouble(void *context, enum https_trouble trouble, const char *te
 	struct mailing *g = user_of(context);
 	const struct plan_visit *visit = mailing_visit(g);
 	char named[REASON_SIZE];
-	if (visit->way != PLAN_OWN) {
+	if (visit->way != PLAN_OWN && !g->news.is_at_former) {
 		const bool has_subject = strncmp(text, subject, sizeof(subject) - 1) == 0;
 		snprintf(named, sizeof(named), "%s%s%s",
 			is_forwarded(g) ? "your relay" : "the contact's relay",
@@ -221,7 +221,8 @@ static void on_trouble(void *context, enum https_trouble trouble, const char *te
 static void on_deadline(void *context)
 {
 	struct mailing *g = context;
-	const bool is_own = g->forward == NULL && mailing_visit(g)->way != PLAN_DIRECT;
+	const bool is_own = g->news.is_at_former ||
+			    (g->forward == NULL && mailing_visit(g)->way != PLAN_DIRECT);
 	g->result.has_outage = true;
 	miss(g, false, MAIL_NO_TROUBLE,
 		is_own ? REASON(OWN_RELAY_TIMEOUT)
@@ -323,7 +324,7 @@ static void arrive(struct mailing *g, const uint8_t *node, const uint8_t *relay_
 		mail_visit_name(g->mail, g->name_job);
 	mail_add_waking(g->mail, &g->waking);
 	g->patience.reached = true;
-	if (mail_trouble(g->mail) == MAIL_NO_TROUBLE)
+	if (mail_trouble(g->mail) == MAIL_NO_TROUBLE && !g->news.is_at_former)
 		g->result.reached = true;
 	go_on(g, NULL);
 }
@@ -438,7 +439,8 @@ void visit_start(struct mailing *g)
 	}
 	// Keys and receipts only go along, and the next round tries again. So they get no long
 	// wait.
-	const bool goes_along = g->leaving != (visit->place == MAIL_CONTACT);
+	const bool goes_along =
+		g->news.is_at_former || g->leaving != (visit->place == MAIL_CONTACT);
 	mail_patience_begin(
 		&g->patience, endpoint_driver_now().monotonic_ms, has_other || goes_along);
 	uint64_t limit_ms = UINT64_MAX;
@@ -447,11 +449,13 @@ void visit_start(struct mailing *g)
 			   (has_other ? 2 : 1);
 	if (visit->way == PLAN_DIRECT && g->plan.was_silent[0][visit->its] && limit_ms > DOUBTED_MS)
 		limit_ms = DOUBTED_MS;
+	if (g->news.is_at_former)
+		limit_ms = DOUBTED_MS;
 	if (limit_ms != UINT64_MAX)
 		timer_start(&g->deadline, on_deadline, limit_ms);
 	if (visit->way == PLAN_DIRECT && g->name_job != NULL)
 		naming_report_exposure(g);
-	else if (visit->way == PLAN_DIRECT)
+	else if (visit->way == PLAN_DIRECT && !g->news.is_at_former)
 		report_exposure(g);
 	g->connection = connections_take(
 		&g->op->br->connections, g->op->host, &relay, subject_of(g), &calls);

@@ -10,6 +10,7 @@
 #include "endpoint/client/mail_yield.h"
 #include "endpoint/client/mailing.h"
 #include "endpoint/client/naming.h"
+#include "endpoint/client/news.h"
 #include "endpoint/client/connections.h"
 
 struct mailing {
@@ -21,15 +22,19 @@ struct mailing {
 	uint32_t devices; // devices_digest of the identity that it was made from
 	struct mail_file file;
 	struct mail_inbox inbox;
+	struct news news;
 	struct id_set stalled; // contacts whose queued texts were reported
 	struct id_set exposed; // contacts whose relays were reported to see us
 	struct timer timer, deadline;
 
 	// ---- of the round ----
 	bool busy;
-	uint8_t wait_s;      // of mailing_wait, until a relay answers
-	bool leaving;        // something for a contact; else our own letters
-	size_t next_contact; // in the book: those before it have had their receipts
+	uint8_t wait_s;                     // of mailing_wait, until a relay answers
+	bool leaving;                       // something for a contact; else our own letters
+	size_t next_contact;                // in the book: those before it have had their receipts
+	struct id_set unreached;            // hashes of contacts' relays and settings
+	uint8_t destination[MAIL_KEY_SIZE]; // that hash of the visited contact
+	bool has_told_devices;
 	struct mail_plan plan;
 	uint64_t until_ms;             // for reaching a relay of the contact; 0: no limit
 	struct reason unpassed;        // why our relays have not forwarded

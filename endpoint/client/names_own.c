@@ -5,7 +5,6 @@
 #include "endpoint/client/mailing_visit.h"
 #include "endpoint/client/naming.h"
 #include "endpoint/contact/contact_address.h"
-#include "endpoint/messages/route.h"
 #include "lib/crypto/blake3.h"
 
 #include <string.h>
@@ -49,7 +48,7 @@ static bool is_same_relay(const struct operation *op, const struct endpoint_cont
 
 	for (size_t i = 0; i < op->self.relay_count; i++)
 		by_host |= contact_relay_has_address(&op->self.relays[i], &relay->addresses[0]);
-	return by_host ? route_same_relay(noted, relay)
+	return by_host ? contact_same_relay(noted, relay)
 		       : memcmp(noted->key, relay->key, sizeof(relay->key)) == 0;
 }
 
@@ -166,7 +165,7 @@ static void end_renewal(struct mailing *g)
 static void follow_own_relay(const struct mailing *g, struct endpoint_contact_relay *relay)
 {
 	for (size_t i = 0; i < g->plan.own_count; i++)
-		if (g->plan.own[i].has_key && route_same_relay(&g->plan.own[i], relay))
+		if (g->plan.own[i].has_key && contact_same_relay(&g->plan.own[i], relay))
 			*relay = g->plan.own[i];
 }
 

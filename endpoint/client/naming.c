@@ -4,6 +4,7 @@
 
 #include "endpoint/account/name_label.h"
 #include "endpoint/client/mailing_visit.h"
+#include "endpoint/contact/contact_address.h"
 #include "endpoint/messages/route.h"
 
 #include <string.h>
@@ -47,7 +48,7 @@ bool naming_plan(struct mailing *g)
 	bool is_own = false;
 
 	for (size_t i = 0; i < g->plan.own_count; i++)
-		is_own |= route_same_relay(&g->plan.own[i], &to.relays[0]);
+		is_own |= contact_same_relay(&g->plan.own[i], &to.relays[0]);
 	if (operation_contacts(g->op, &book) != BR_OK)
 		return false;
 	if (!is_own && book->strictest > privacy)

@@ -4,7 +4,7 @@
 
 #include "lib/file/file.h"
 #include "endpoint/client/call_loop.h"
-#include "endpoint/messages/route.h"
+#include "endpoint/contact/contact_address.h"
 #include "endpoint/tokens.h"
 #include "endpoint/account/contacts.h"
 
@@ -124,7 +124,7 @@ static bool is_own(const struct operation *op, const struct phone_relay *relay)
 			return true;
 		for (size_t its = 0; its < op->contact.relay_count; its++)
 			if (was_found(&op->relays[OPERATION_ITS + its], relay) &&
-				route_same_relay(&op->relays[own].card, &op->contact.relays[its]))
+				contact_same_relay(&op->relays[own].card, &op->contact.relays[its]))
 				return true;
 	}
 	return false;

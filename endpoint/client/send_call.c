@@ -278,6 +278,17 @@ static void ended(struct attempt *s, const struct endpoint_event *event)
 	fail(s, BR_PEER, result, why);
 }
 
+// Shows our card in the first session with a receiver, which may not have it.
+static void add_card(const struct attempt *s, struct live_config *config)
+{
+	char card[ENDPOINT_CONTACT_TEXT_SIZE];
+
+	if (!s->hidden && !s->shown_hybrid &&
+		endpoint_contact_format(&s->session.op->self, card) == 0 &&
+		strlen(card) < sizeof(config->card))
+		memcpy(config->card, card, strlen(card) + 1);
+}
+
 static int open_call(struct attempt *s)
 {
 	uint8_t offer[ENDPOINT_OFFER_SIZE];
@@ -287,6 +298,7 @@ static int open_call(struct attempt *s)
 		.hybrid_only = s->shown_hybrid || s->session.op->settings.post_quantum,
 		.narrow = s->hidden};
 
+	add_card(s, &config);
 	endpoint_self(s->session.relays[0].core, &config.sender);
 	memcpy(config.id, s->sending->id, sizeof(config.id));
 	memcpy(config.receiver_identity, s->session.op->contact.identity_key, ENDPOINT_KEY_SIZE);

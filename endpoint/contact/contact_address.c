@@ -124,3 +124,12 @@ bool contact_relay_has_address(
 			return true;
 	return false;
 }
+
+bool contact_same_relay(
+	const struct endpoint_contact_relay *a, const struct endpoint_contact_relay *b)
+{
+	for (size_t i = 0; i < b->address_count; i++)
+		if (contact_relay_has_address(a, &b->addresses[i]))
+			return true;
+	return a->has_key && b->has_key && memcmp(a->key, b->key, sizeof(a->key)) == 0;
+}

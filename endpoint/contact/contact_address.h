@@ -10,3 +10,6 @@ bool contact_relay_has_address(
 // Returns true if both have the same key, or none, and the same list of addresses.
 bool contact_relay_equals(
 	const struct endpoint_contact_relay *a, const struct endpoint_contact_relay *b);
+// Returns true if two cards name the same relay, by an address or by its key.
+bool contact_same_relay(
+	const struct endpoint_contact_relay *a, const struct endpoint_contact_relay *b);

@@ -3,7 +3,7 @@
 #include "endpoint/mail/bundle.h"
 
 #include "lib/crypto/derive.h"
-#include "lib/wire/native_fields.h"
+#include "lib/wire/owned_fields.h"
 
 #include <sodium.h>
 
@@ -12,6 +12,7 @@
 
 enum {
 	FORM = 1,
+	TERM_MASK = 0xfff,
 	TAG_SIZE = crypto_aead_xchacha20poly1305_ietf_ABYTES,
 	OVERHEAD = BUNDLE_NONCE_SIZE + TAG_SIZE,
 	BUNDLE_FIELDS = 1872, // what is signed of them
@@ -44,14 +45,6 @@ int bundle_month_make(struct bundle_month *out,
 }
 
 // ---- fields, read and written alike ----
-
-static void field_array(struct native_fields *f, uint8_t *array, size_t size)
-{
-	const uint8_t *bytes = array;
-	field_bytes(f, &bytes, size);
-	if (!fields_writing(f) && !f->failed)
-		memcpy(array, bytes, size);
-}
 
 static void field_id(struct native_fields *f, uint32_t *id)
 {
@@ -174,6 +167,17 @@ int bundle_open(struct bundle *out, const uint8_t sealed[static SERVICES_BUNDLE_
 	bundle_fields(&f, out);
 	fields_require(&f, memcmp(out->identity, identity, PQXDH_KEY_SIZE) == 0);
 	return fields_read_end(&f);
+}
+
+void bundle_set_term(struct bundle *bundle, uint32_t term)
+{
+	bundle->last_resort_id ^= bundle_term(bundle) ^ term;
+	bundle->last_resort_id |= TERM_MASK + 1; // no id is 0
+}
+
+uint32_t bundle_term(const struct bundle *bundle)
+{
+	return (bundle->prekey_id ^ bundle->last_resort_id) & TERM_MASK;
 }
 
 // ---- one-time items ----

@@ -27,7 +27,12 @@ int bundle_month_make(struct bundle_month *out,
 	const uint8_t namespace_id[static EPOCH_NAMESPACE_SIZE],
 	const uint8_t delivery_key[static BLINDING_KEY_SIZE], uint32_t month);
 
-enum bundle_flag { BUNDLE_WANTS_WAKING = 1, BUNDLE_READS_FORMAT_2 = 2 };
+enum bundle_flag {
+	BUNDLE_WANTS_WAKING = 1,
+	BUNDLE_READS_FORMAT_2 = 2,
+	BUNDLE_READS_RECORDS = 4, // and news; the bundle states its term
+	BUNDLE_STANDS_IN = 8,     // a further device has made it for the first one
+};
 
 struct bundle {
 	uint8_t flags; // set of enum bundle_flag; unknown ones are allowed
@@ -63,6 +68,11 @@ int bundle_open(struct bundle *out, const uint8_t sealed[static SERVICES_BUNDLE_
 	const struct bundle_month *month, const uint8_t identity[static PQXDH_KEY_SIZE]);
 int bundle_item_open(struct bundle_item *out, const uint8_t sealed[static SERVICES_ITEM_SIZE],
 	const struct bundle_month *month, const uint8_t identity[static PQXDH_KEY_SIZE]);
+
+// Set and return the first device's term. Released readers allow no new field, so the term is the
+// difference between the low bits of both ids. Setting it changes last_resort_id.
+void bundle_set_term(struct bundle *bundle, uint32_t term);
+uint32_t bundle_term(const struct bundle *bundle);
 
 // For letter_write_first, which borrows both. item: NULL: the last resort has to do.
 void bundle_choose(const struct bundle *bundle, const struct bundle_item *item,

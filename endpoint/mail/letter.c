@@ -100,14 +100,16 @@ static void content_fields(struct native_fields *f, struct letter_content *conte
 	uint32_t size = (uint32_t)content->size;
 
 	field_u8(f, &content->kind);
-	field_zero(f, 3);
+	field_zero(f, 1);
+	field_u16(f, &content->record_size);
 	field_u32(f, &content->time);
 	field_u32(f, &content->expiry);
 	field_u32(f, &size);
-	if (!fields_require(f, size <= room - LETTER_CONTENT_HEAD))
+	if (!fields_require(f, (uint64_t)size + content->record_size <= room - LETTER_CONTENT_HEAD))
 		return;
 	field_bytes(f, &content->data, size);
-	field_zero(f, room - LETTER_CONTENT_HEAD - size);
+	field_bytes(f, &content->record, content->record_size);
+	field_zero(f, room - LETTER_CONTENT_HEAD - size - content->record_size);
 	content->size = size;
 }
 
@@ -188,7 +190,8 @@ int letter_write_first(uint8_t *letter, size_t size, const struct letter_content
 	struct thread_step step;
 	uint8_t secret[PQXDH_KEY_SIZE];
 
-	if (size < overhead || content->size > size - overhead)
+	if (size < overhead || content->size > size - overhead ||
+		content->record_size > size - overhead - content->size)
 		return -EMSGSIZE;
 	int result = pqxdh_send(&agreement, bundle, identity_seed, fresh, letter, letter + AT_KEM);
 	if (result != 0)

@@ -3,7 +3,7 @@
 //
 //     first   E 32, ids 12 + 16, ML-KEM ciphertext 1,568, sender's keys 64 + 16, content + 16
 //     next    tag 16, content + 16
-//     content kind 1, zero 3, time 4, expiry 4, size 4, data, zeros
+//     content kind 1, zero 1, record size 2, time 4, expiry 4, size 4, data, record, zeros
 //
 // A letter of format 2 is a first letter with a message id 16 before the content, and a MAC 16 at
 // its end. The recipient can read its sender and check the MAC without any prekey.
@@ -38,18 +38,27 @@ enum {
 };
 
 struct letter_content {
-	uint8_t kind;    // a message, 'r' receipt, 'a' request to send again, 'd' grant
+	uint8_t kind;    // a message, news, 'r' receipt, 'a' request to send again, 'd' grant
 	uint32_t time;   // s since 1970
 	uint32_t expiry; // the same; 0: none
 	const uint8_t *data;
 	size_t size;
-	const uint8_t *id; // of the message; only in format 2
+	const uint8_t *id;     // of the message; only in format 2
+	const uint8_t *record; // of the sender's account
+	uint16_t record_size;
 };
 
 // Returns true for the kinds that get a receipt: 't' text, 'b' bytes, 'c' card and 'f' file.
 static inline bool letter_is_message(uint8_t kind)
 {
 	return kind == 't' || kind == 'b' || kind == 'c' || kind == 'f';
+}
+
+// Returns true for 'm', a move, and 's', changes for the user's other devices. They get receipts,
+// too.
+static inline bool letter_is_news(uint8_t kind)
+{
+	return kind == 'm' || kind == 's';
 }
 
 enum letter_format { LETTER_FORMAT_1, LETTER_FORMAT_2 };

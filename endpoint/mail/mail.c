@@ -18,9 +18,13 @@ enum {
 };
 
 static const struct mail_work *const own_works[] = {&mail_work_prekeys, &mail_work_pull,
-	&mail_work_wake, &mail_work_fetch, &mail_work_roster, NULL};
+	&mail_work_wake, &mail_work_fetch, &mail_work_roster, &mail_work_stand_in, NULL};
 static const struct mail_work *const own_keys_works[] = {
-	&mail_work_prekeys, &mail_work_roster, NULL};
+	&mail_work_prekeys, &mail_work_roster, &mail_work_stand_in, NULL};
+// The pull comes first, because a former relay may give us no credit. Our devices hear of the move.
+static const struct mail_work *const former_works[] = {&mail_work_pull, &mail_work_fetch,
+	&mail_work_letters, &mail_work_devices, &mail_work_prekeys, NULL};
+static const struct mail_work *const left_works[] = {&mail_work_pull, &mail_work_fetch, NULL};
 static const struct mail_work *const contact_works[] = {&mail_work_readers, &mail_work_upload,
 	&mail_work_letters, &mail_work_remind, &mail_work_devices, NULL};
 
@@ -163,6 +167,8 @@ static enum mail_step next_step(
 {
 	if (m->trouble != MAIL_NO_TROUBLE)
 		return MAIL_FAILED;
+	if (m->is_at_former && mail_is_displaced(m, state))
+		return MAIL_DONE;
 	for (const struct mail_work *const *work = m->works; *work != NULL;) {
 		m->current = *work++;
 		int step = m->current->next(m, state, request);
@@ -260,11 +266,14 @@ void mail_visit(struct mail *m, const uint8_t node[static SERVICES_NODE_SIZE],
 	static const struct mail_work *const *const works[] = {[MAIL_OWN] = own_works,
 		[MAIL_OWN_KEYS] = own_keys_works,
 		[MAIL_OWN_CHECKED] = own_keys_works,
+		[MAIL_FORMER] = former_works,
+		[MAIL_LEFT] = left_works,
 		[MAIL_CONTACT] = contact_works};
 
 	struct mail_person person = m->card;
 
-	if (place == MAIL_CONTACT) {
+	m->is_at_former = place == MAIL_FORMER || place == MAIL_LEFT;
+	if (place == MAIL_CONTACT || m->is_at_former) {
 		m->to = *to;
 		person = mail_person_of(to);
 	}
@@ -275,7 +284,8 @@ void mail_visit(struct mail *m, const uint8_t node[static SERVICES_NODE_SIZE],
 	}
 	m->person = m->card = person;
 	m->devices_visited = 0;
-	m->knows_devices = m->skips_device = false;
+	m->knows_devices = false;
+	m->skips_device = m->is_at_former;
 	if (memcmp(m->relay_key, relay_key, MAIL_KEY_SIZE) != 0)
 		m->credit.keeps_token = false;
 	memcpy(m->relay_key, relay_key, MAIL_KEY_SIZE);
@@ -285,7 +295,8 @@ void mail_visit(struct mail *m, const uint8_t node[static SERVICES_NODE_SIZE],
 			     ? MAIL_NO_TROUBLE
 			     : MAIL_NOT_OFFERED;
 	m->unanswered = 0;
-	m->aged = m->pulled = m->chunk_announced = false;
+	m->aged = m->is_at_former; // its clock wipes no key
+	m->pulled = m->chunk_announced = false;
 	m->from = m->last = 0;
 	m->flooded_epoch = 0;
 	mail_pairs_end(m);

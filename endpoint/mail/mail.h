@@ -116,6 +116,10 @@ struct mail_calls {
 	// reaches only one of the two.
 	void (*elsewhere)(void *context);
 	void (*standing)(void *context, enum mail_standing standing);
+	// Hands over each letter's record and news, before its message. If this is NULL or returns
+	// false, news gets no receipt, and its sender repeats it with a newer record.
+	bool (*news)(void *context, const struct mail_person *from,
+		const struct letter_content *content);
 	// Hands over a part of a grant, as `text` does. NULL: it is dropped.
 	bool (*grant)(void *context, const struct mail_person *from,
 		const struct letter_content *content);
@@ -159,6 +163,8 @@ enum mail_place {
 	MAIL_OWN_KEYS,    // prekeys alone
 	MAIL_CONTACT,     // a relay of `to`
 	MAIL_OWN_CHECKED, // as MAIL_OWN_KEYS, and asks whether the relay still holds them
+	MAIL_FORMER,      // a relay that we have left; `to` is our card
+	MAIL_LEFT,        // the same, without new prekeys
 };
 // Begins a visit with the relay's answer to GET /v1/node. After a broken connection, a second call
 // continues the visit.
@@ -216,6 +222,17 @@ int mail_queue(struct mail_state *state, const struct mail_person *to,
 bool mail_has_queued(struct mail_state *state, const struct mail_person *to);
 // Reports and wipes the expired messages, as a visit does. Call it if no relay has answered.
 void mail_expire(struct mail *mail, struct mail_state *state, uint32_t now);
+
+// Sets the account's record, which letters carry. Borrows it.
+void mail_set_record(struct mail *mail, const uint8_t *record, size_t size);
+// Puts news into the outbox. Returns false without memory, as the next function does.
+bool mail_add_news(struct mail_state *state, const struct mail_person *to,
+	const struct letter_content *content);
+// Notes on the first device which devices get news.
+bool mail_note_own_devices(struct mail_state *state, const struct mail_person *card,
+	const struct device_list *devices);
+// Doubles the pause of a move that has not reached this person's relay, up to a day.
+void mail_postpone_news(struct mail_state *state, const struct mail_person *to, uint32_t now);
 
 // Returns true if this person's relay is to be visited: for a queued text, a letter without an
 // answer, a receipt, or a message that may have to be sent again.

@@ -199,6 +199,9 @@ bool mail_accept(struct mail *m, struct mail_state *state, const struct mail_per
 {
 	if (content->expiry != 0 && content->expiry < mail_clock_earlier(m))
 		return true;
+	if (m->calls.news != NULL && m->calls.news(m->calls.context, from, content) &&
+		letter_is_news(content->kind) && content->id != NULL)
+		owe(m, state, from, content->id, false);
 	if (letter_is_message(content->kind))
 		return take_message(
 			m, state, from, content->id != NULL ? content->id : letter_id, content);

@@ -44,12 +44,18 @@ const struct mail_person *mail_card_of(
 	return NULL;
 }
 
-// Returns true for an older list than the noted one, as a relay serves that has missed a change.
-static bool is_outdated(
-	const struct mail *m, const struct mail_roster *roster, const struct mail_taken *taken)
+static bool has_term(const struct bundle *bundle)
 {
-	return taken->bundle.time < roster->dated && roster->dated <= m->now + MAIL_DAY &&
-	       taken->version >> MAIL_TERM_SHIFT <= roster->term;
+	return (bundle->flags & BUNDLE_READS_RECORDS) != 0;
+}
+
+// Returns true for an older list than the noted one, from a relay or from a restored backup.
+static bool is_outdated(
+	const struct mail *m, const struct mail_roster *roster, const struct bundle *bundle)
+{
+	if (has_term(bundle) && bundle_term(bundle) != roster->term)
+		return bundle_term(bundle) < roster->term;
+	return bundle->time < roster->dated && roster->dated <= m->now + MAIL_DAY;
 }
 
 struct mail_roster *mail_note_roster(struct mail *m, struct mail_state *state,
@@ -66,11 +72,14 @@ struct mail_roster *mail_note_roster(struct mail *m, struct mail_state *state,
 	roster->card = *card;
 	roster->checked = m->now;
 	state->changed = true;
-	if (taken == NULL || is_outdated(m, roster, taken))
+	if (taken == NULL || is_outdated(m, roster, &taken->bundle))
 		return roster;
 	const struct bundle *bundle = &taken->bundle;
 	roster->dated = bundle->time;
-	roster->term = taken->version >> MAIL_TERM_SHIFT;
+	if (has_term(bundle))
+		roster->term = bundle_term(bundle);
+	else if (mail_same_person(card, &m->own_card)) // release 0.3 does not sign it
+		roster->term = taken->version >> MAIL_TERM_SHIFT;
 	roster->devices.count = 0;
 	for (unsigned i = 0; i < bundle->device_count; i++)
 		(void)device_list_add(&roster->devices, bundle->devices[i]);
@@ -203,6 +212,7 @@ void mail_set_devices(struct mail *m, const struct devices *devices)
 	m->others = devices->others;
 	if (!devices->is_further)
 		return;
+	m->card_delivery = m->delivery;
 	blinding_secret_expand(&m->delivery, devices->seed);
 	blinding_secret_public(m->self.delivery, &m->delivery);
 	m->is_further = true;
@@ -232,15 +242,15 @@ static void roster_answer(struct mail *m, struct mail_state *state, unsigned sta
 		mail_note_roster(m, state, &m->own_card, opens ? &taken : NULL);
 	if (roster == NULL)
 		return;
-	enum mail_standing standing = MAIL_FIRST_AWAY;
-	if (opens) {
-		if (device_list_find(&roster->devices, m->self.delivery) == roster->devices.count)
-			standing = MAIL_UNLISTED;
-		else if (!mail_clock_beyond(m, taken.bundle.time, MAIL_FIRST_AWAY_DAYS * MAIL_DAY))
-			return;
-	}
-	if (m->calls.standing != NULL)
-		m->calls.standing(m->calls.context, standing);
+	const bool is_listed =
+		device_list_find(&roster->devices, m->self.delivery) < roster->devices.count;
+	const bool is_away = (opens && (taken.bundle.flags & BUNDLE_STANDS_IN) != 0) ||
+			     mail_clock_beyond(m, roster->dated, MAIL_FIRST_AWAY_DAYS * MAIL_DAY);
+	if (is_listed && is_away)
+		m->stand_ins_left = MAIL_MONTHS;
+	if (m->calls.standing != NULL && (!opens || !is_listed || is_away))
+		m->calls.standing(
+			m->calls.context, opens && !is_listed ? MAIL_UNLISTED : MAIL_FIRST_AWAY);
 }
 
 const struct mail_work mail_work_roster = {.next = roster_next, .answer = roster_answer};

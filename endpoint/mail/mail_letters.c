@@ -208,14 +208,14 @@ static bool note(struct mail *m, struct mail_state *state, const struct content 
 	} else if (sent->state == MAIL_STORED && m->resends_left > 0) {
 		m->resends_left--;
 	}
-	letter->fans_out = sent->state != MAIL_STORED && sent->letters == 0;
+	letter->fans_out = (sent->state != MAIL_STORED || sent->kind == 'm') && sent->letters == 0;
 	letter->page = content->sent != NULL ? content->walk.page : m->page;
 	memcpy(sent->letter, hash, MAIL_ID_SIZE);
 	memcpy(sent->relay_key, m->relay_key, MAIL_KEY_SIZE);
 	return true;
 }
 
-static void seal(struct mail *m, struct mail_state *state, const struct content *content,
+static void seal(struct mail *m, struct mail_state *state, struct content *content,
 	const struct bundle *bundle, const struct bundle_item *item)
 {
 	struct mail_outgoing *letter = mail_add_outgoing(state);
@@ -236,11 +236,13 @@ static void seal(struct mail *m, struct mail_state *state, const struct content 
 	memcpy(sender.delivery, knows_devices ? m->self.delivery : m->own_card.delivery,
 		MAIL_KEY_SIZE);
 	mail_random(m, &fresh, sizeof(fresh));
-	size_t size = LETTER_FORMAT_2_OVERHEAD + content->letter.size;
+	mail_attach_record(m, bundle, &content->letter);
+	const size_t data_size = content->letter.size + content->letter.record_size;
+	size_t size = LETTER_FORMAT_2_OVERHEAD + data_size;
 	if ((bundle->flags & BUNDLE_READS_FORMAT_2) != 0 && size <= SERVICES_LETTER_MAX)
 		ids.format = LETTER_FORMAT_2;
 	else
-		size = LETTER_FIRST_OVERHEAD + content->letter.size;
+		size = LETTER_FIRST_OVERHEAD + data_size;
 	letter->size = size_for(size);
 	const int result = letter_write_first(letter->bytes, services_letter_size[letter->size],
 		&content->letter, &keys, &ids, &sender, m->identity_seed, &fresh, &thread);
@@ -336,9 +338,9 @@ static int put_letter(struct mail *m, struct mail_state *state, struct mail_outg
 	if (!mail_postage_attach(m, &put.letters[0]))
 		return MAIL_AGAIN;
 	static const uint8_t no_wake[SERVICES_WAKE_FIELD_SIZE] = {SERVICES_NO_WAKE};
-	// A browser has to show each push, and a receipt is no news. Only a relay that wakes is
-	// told.
-	if ((m->offers & SERVICES_WAKING) != 0 && sent == NULL)
+	// A browser has to show each push, and a receipt or news shows nothing. Only a relay that
+	// wakes is told.
+	if ((m->offers & SERVICES_WAKING) != 0 && (sent == NULL || letter_is_news(sent->kind)))
 		put.letters[0].wake = no_wake;
 	m->taking = false;
 	letter->unanswered++;
@@ -429,7 +431,7 @@ static void letters_answer(struct mail *m, struct mail_state *state, unsigned st
 		put_answer(m, state, body, size);
 	else if (status != 404 || !m->taking)
 		mail_fail(m, MAIL_UNKNOWN);
-	else if (m->kind != 0 || mail_has_queued(state, &m->person) ||
+	else if (m->kind != 0 || m->is_at_former || mail_has_queued(state, &m->person) ||
 		 !mail_outbox_postpone(m, state))
 		mail_fail(m, MAIL_NO_KEYS);
 	// One device must not hold up the others. The next visit tries it again.

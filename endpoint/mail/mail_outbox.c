@@ -12,7 +12,6 @@
 #include <string.h>
 
 enum {
-	COPY_LIFE = 30 * MAIL_DAY,
 	LETTERS_MAX = 16, // of one message
 	NO_KEYS_PAUSE = 3600,
 	NEW_RECEIPT = 60, // s
@@ -101,7 +100,7 @@ static struct mail_sent *record(struct mail_state *state, struct mail_sent *sent
 		.kind = content->kind,
 		.state = MAIL_REFUSED,
 		.time = content->time,
-		.expiry = content->time + COPY_LIFE,
+		.expiry = content->time + MAIL_COPY_LIFE,
 		.size = content->size};
 	memcpy(sent->id, content->id, MAIL_ID_SIZE);
 	memcpy(sent->letter, content->id, MAIL_ID_SIZE); // until it has one
@@ -145,13 +144,13 @@ void mail_outbox_stored(
 	sent->state = m->is_diverted ? MAIL_UNSURE : MAIL_STORED;
 	sent->prekey = letter->prekey;
 	sent->next = next_check(m, sent);
-	if (sent->copy != NULL)
+	if (sent->copy != NULL && !letter_is_news(sent->kind))
 		mail_remind_plan(m, state, sent);
 	if (m->is_diverted && m->is_surplus) { // the next epoch brings a new share
 		sent->next = m->now + m->epoch_seconds - m->relay_now % m->epoch_seconds;
 		if (sent->letters == 0)
 			sent->letters = 1;
-	} else if (++sent->letters >= LETTERS_MAX || letter->prekey == 0) {
+	} else if (++sent->letters >= LETTERS_MAX || letter->prekey == 0 || sent->received != 0) {
 		mail_sent_wipe_copy(sent);
 	}
 	state->changed = true;
@@ -220,7 +219,7 @@ bool mail_has_queued(struct mail_state *state, const struct mail_person *to)
 static bool can_resend_here(const struct mail *m, const struct mail_sent *sent)
 {
 	return sent->copy != NULL && sent->state == MAIL_STORED &&
-	       mail_same_person(&sent->to, &m->person) &&
+	       mail_same_person(&sent->to, &m->person) && (!m->is_at_former || sent->kind == 'm') &&
 	       (sent->kind != 'f' || memcmp(sent->relay_key, m->relay_key, MAIL_KEY_SIZE) == 0);
 }
 
@@ -253,7 +252,10 @@ struct mail_sent *mail_outbox_due(
 static bool may_be_lost(const struct mail_sent *sent, const struct bundle *bundle)
 {
 	// A contact that has gone back to format 1 would show a second letter, too.
-	return (bundle->flags & BUNDLE_READS_FORMAT_2) != 0 && sent->prekey != bundle->prekey_id;
+	const unsigned needed =
+		letter_is_news(sent->kind) ? BUNDLE_READS_RECORDS : BUNDLE_READS_FORMAT_2;
+
+	return (bundle->flags & needed) != 0 && sent->prekey != bundle->prekey_id;
 }
 
 void mail_outbox_review(const struct mail *m, struct mail_state *state, const struct bundle *bundle)
@@ -357,7 +359,7 @@ static bool is_told(const struct mail_sent *sent)
 struct named {
 	const struct mail_person *from;
 	const struct letter_content *content;
-	bool by_further; // a further device of `from` has written it
+	bool by_other; // another device of `from` has written it
 	size_t missing;
 	bool found[SERVICES_LETTER_MAX / MAIL_ID_SIZE];
 };
@@ -401,11 +403,16 @@ static bool hear_part(const struct mail *m, struct mail_state *state, struct mai
 		}
 		mail_fan_out(state, sent); // the relay's answer may have been lost
 		sent = &part->sents[i];
-		if (!named->by_further)
-			settle(state, sent, MAIL_RECEIVED);
-		if (is_told(sent))
+		if (named->by_other && letter_is_news(sent->kind)) // each device needs it
 			continue;
-		sent->received = content->time != 0 ? content->time : m->now;
+		// New prekeys may be a thief's, so no device gets a second letter from now on.
+		if (!named->by_other || sent->letters > 0)
+			settle(state, sent, MAIL_RECEIVED);
+		const bool was_told = is_told(sent);
+		if (sent->received == 0)
+			sent->received = content->time != 0 ? content->time : m->now;
+		if (was_told)
+			continue;
 		if (sent->kind == 't')
 			sodium_memzero(sent->title, sizeof(sent->title));
 		if (m->calls.received != NULL)
@@ -427,11 +434,11 @@ static void hear_page(const struct mail *m, struct mail_state *state, struct mai
 }
 
 static void hear(const struct mail *m, struct mail_state *state, const struct mail_person *from,
-	const struct letter_content *content, bool by_further)
+	const struct letter_content *content, bool by_other)
 {
 	struct named named = {.from = from,
 		.content = content,
-		.by_further = by_further,
+		.by_other = by_other,
 		.missing = content->size / MAIL_ID_SIZE};
 	struct mail_cursor *cursor = mail_cursors_find(state, from);
 
@@ -455,8 +462,17 @@ void mail_outbox_hear(const struct mail *m, struct mail_state *state,
 
 	mail_postage_renew(state, from);
 	hear(m, state, from, content, false);
-	if (card != NULL && content->kind == 'r')
+	if (content->kind != 'r')
+		return;
+	if (card != NULL)
 		hear(m, state, card, content, true);
+	const struct device_list *devices = mail_devices_of(state, card != NULL ? card : from);
+	for (unsigned i = 0; i < devices->count; i++) {
+		struct mail_person device = *from;
+		memcpy(device.delivery, devices->keys[i], MAIL_KEY_SIZE);
+		if (!mail_same_person(&device, from))
+			hear(m, state, &device, content, true);
+	}
 }
 
 void mail_outbox_expire(const struct mail *m, struct mail_state *state, struct mail_state *part)
@@ -464,8 +480,8 @@ void mail_outbox_expire(const struct mail *m, struct mail_state *state, struct m
 	for (uint32_t i = 0; i < part->sent_count; i++) {
 		struct mail_sent *sent = &part->sents[i];
 		// Without a pull, the receipt may still wait at our relay.
-		const uint64_t grace = m->pulled || sent->state == MAIL_QUEUED ? 0 : COPY_LIFE;
-		if (sent->copy != NULL && m->now > (uint64_t)sent->time + COPY_LIFE) {
+		const uint64_t grace = m->pulled || sent->state == MAIL_QUEUED ? 0 : MAIL_COPY_LIFE;
+		if (sent->copy != NULL && m->now > (uint64_t)sent->time + MAIL_COPY_LIFE) {
 			mail_sent_wipe_copy(sent);
 			state->changed = true;
 		}

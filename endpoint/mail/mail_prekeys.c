@@ -34,14 +34,6 @@ static uint32_t month_now(const struct mail *m)
 
 // ---- proofs ----
 
-// The key of the month's address; its owner wipes the secret.
-static void month_key(const struct mail *m, uint32_t month, struct blinding_secret *secret,
-	uint8_t blinded[static BLINDING_KEY_SIZE])
-{
-	epoch_secret_key(secret, blinded, &m->delivery, m->namespace_id, m->self.delivery,
-		services_month_epoch(month));
-}
-
 static int ask_signed(struct mail *m, struct mail_request *request, const char *method,
 	const char *path, size_t size, const struct blinding_secret *secret,
 	const uint8_t blinded[static BLINDING_KEY_SIZE])
@@ -58,7 +50,31 @@ static int ask_signed(struct mail *m, struct mail_request *request, const char *
 	return mail_ask(request, method, path, m, size);
 }
 
+int mail_put_prekeys(struct mail *m, const struct blinding_secret *delivery, const uint8_t *key,
+	struct services_prekeys body, struct mail_request *request)
+{
+	struct blinding_secret secret;
+	uint8_t blinded[BLINDING_KEY_SIZE];
+
+	epoch_secret_key(
+		&secret, blinded, delivery, m->namespace_id, key, services_month_epoch(body.month));
+	body.cookie = m->credit.cookie;
+	body.credit = m->credit.bytes;
+	body.key = blinded;
+	const int result = ask_signed(m, request, "PUT", "/v1/prekeys",
+		services_prekeys_build(m->body, MAIL_BODY_MAX, &body), &secret, blinded);
+	sodium_memzero(&secret, sizeof(secret));
+	return result;
+}
+
 // ---- an upload ----
+
+// Returns what a pile notes of its bundle. Release 0.3 notes the digest alone, so an upgrade and a
+// downgrade both replace the bundle's flags.
+static uint32_t bundle_digest(const struct mail *m)
+{
+	return m->devices_digest ^ (BUNDLE_READS_RECORDS << 16);
+}
 
 static uint32_t new_id(struct mail *m)
 {
@@ -132,20 +148,25 @@ static bool make_bundle(struct mail *m, struct mail_state *state, const struct b
 	struct mail_pile *pile, uint8_t *sealed)
 {
 	const uint32_t number = pile->month;
-	struct bundle bundle = {.flags = BUNDLE_READS_FORMAT_2, .time = bundle_time(m, state)};
+	struct bundle bundle = {.flags = BUNDLE_READS_FORMAT_2 | BUNDLE_READS_RECORDS,
+		.time = bundle_time(m, state)};
 	uint8_t nonce[BUNDLE_NONCE_SIZE];
 
 	memcpy(bundle.identity, m->self.identity, MAIL_KEY_SIZE);
 	bundle.device_count = m->others.count;
 	static_assert(sizeof(bundle.devices) == sizeof(m->others.keys), "one limit");
 	memcpy(bundle.devices, m->others.keys, sizeof(bundle.devices));
-	pile->devices = m->devices_digest;
+	pile->devices = bundle_digest(m);
 	replace_secrets(m, state, pile->prekey);
 	bundle.prekey_id = make_secret(m, state, MAIL_PREKEY, number, 0, bundle.prekey, NULL);
 	pile->prekey = bundle.prekey_id;
 	pile->dated = bundle.time;
 	bundle.last_resort_id = make_secret(
 		m, state, MAIL_LAST_RESORT, number, pile->prekey, NULL, bundle.last_resort);
+	if (bundle.last_resort_id == 0)
+		return false;
+	bundle_set_term(&bundle, m->term);
+	state->secrets[state->secret_count - 1].id = bundle.last_resort_id;
 	mail_random(m, nonce, sizeof(nonce));
 	return bundle_seal(sealed, &bundle, month, m->identity_seed, nonce) == 0;
 }
@@ -168,13 +189,11 @@ static int upload(
 	struct mail_pile *pile = find_pile(m, state, number);
 	uint8_t *const items = m->part, *const bundle = m->part + ITEMS * SERVICES_ITEM_SIZE;
 	struct bundle_month month;
-	struct blinding_secret secret;
-	uint8_t blinded[BLINDING_KEY_SIZE];
 	static_assert(ITEMS * SERVICES_ITEM_SIZE + SERVICES_BUNDLE_SIZE <= MAIL_HASHED, "room");
 
 	if (!m->credit.is_held)
 		return MAIL_ASK_FOR_CREDIT;
-	if (pile == NULL ? m->devices_digest != 0 : pile->devices != m->devices_digest)
+	if (pile == NULL ? m->devices_digest != 0 : pile->devices != bundle_digest(m))
 		mail_pull_reset(m, state); // our queue may be another one
 	if (pile == NULL)
 		pile = mail_add_pile(state);
@@ -182,8 +201,10 @@ static int upload(
 		return mail_fail(m, MAIL_NO_MEMORY);
 	memcpy(pile->relay_key, m->relay_key, MAIL_KEY_SIZE);
 	pile->month = number;
-	if (pile->version < m->term << MAIL_TERM_SHIFT)
-		pile->version = m->term << MAIL_TERM_SHIFT;
+	// A term's first version is that of a stand-in.
+	const uint32_t least = (m->term << MAIL_TERM_SHIFT) + (m->others.count > 0);
+	if (pile->version < least)
+		pile->version = least;
 	pile->version++;
 	pile->time = 0;
 	bool made = bundle_month_make(&month, m->namespace_id, m->self.delivery, number) == 0 &&
@@ -192,12 +213,8 @@ static int upload(
 		made = make_item(m, state, &month, pile, items + i * SERVICES_ITEM_SIZE);
 	if (!made)
 		return mail_fail(m, MAIL_NO_MEMORY);
-	month_key(m, number, &secret, blinded);
-	const struct services_prekeys body = {.cookie = m->credit.cookie,
-		.credit = m->credit.bytes,
-		.month = number,
+	const struct services_prekeys body = {.month = number,
 		.address = month.address,
-		.key = blinded,
 		.version = pile->version,
 		.count = ITEMS,
 		.bundle = bundle,
@@ -205,10 +222,7 @@ static int upload(
 	m->month = number;
 	m->asks_left = m->checks_prekeys = false;
 	state->changed = true;
-	const int result = ask_signed(m, request, "PUT", "/v1/prekeys",
-		services_prekeys_build(m->body, MAIL_BODY_MAX, &body), &secret, blinded);
-	sodium_memzero(&secret, sizeof(secret));
-	return result;
+	return mail_put_prekeys(m, &m->delivery, m->self.delivery, body, request);
 }
 
 // ---- how many are left ----
@@ -221,7 +235,8 @@ static int ask_left(struct mail *m, uint32_t number, struct mail_request *reques
 
 	if (bundle_month_make(&month, m->namespace_id, m->self.delivery, number) != 0)
 		return mail_fail(m, MAIL_UNKNOWN);
-	month_key(m, number, &secret, blinded);
+	epoch_secret_key(&secret, blinded, &m->delivery, m->namespace_id, m->self.delivery,
+		services_month_epoch(number));
 	const struct services_ask_left body = {.cookie = m->credit.cookie,
 		.month = number,
 		.address = month.address,
@@ -237,35 +252,48 @@ static int ask_left(struct mail *m, uint32_t number, struct mail_request *reques
 
 // ---- the work ----
 
-// Returns true if another device has become the first. We leave its prekeys and its queue alone.
-static bool is_displaced(const struct mail *m, const struct mail_state *state)
+bool mail_is_displaced(const struct mail *m, const struct mail_state *state)
 {
 	const struct mail_roster *roster = mail_find_roster(state, &m->own_card);
 
 	return !m->is_further && roster != NULL && roster->term > m->term;
 }
 
-// Notes a later term in the version that the relay holds. Returns false if there is none.
-static bool note_term(struct mail *m, struct mail_state *state, uint32_t version)
+// Returns true if the relay's version claims a later term, which its bundle then has to prove.
+static bool claims_term(struct mail *m, uint32_t version)
 {
-	if (m->is_further || m->devices_digest == 0 || version >> MAIL_TERM_SHIFT <= m->term)
+	if (m->is_further || m->later_term == TERM_UNPROVEN ||
+		version >> MAIL_TERM_SHIFT <= m->term)
 		return false;
-	struct mail_roster *roster = mail_note_roster(m, state, &m->own_card, NULL);
-	if (roster != NULL)
-		roster->term = version >> MAIL_TERM_SHIFT;
+	m->later_term = TERM_CLAIMED;
 	return true;
+}
+
+// Notes the term of a bundle that another installation has signed.
+static void check_term(struct mail *m, struct mail_state *state, const uint8_t *body, size_t size)
+{
+	struct mail_taken taken;
+
+	m->later_term = TERM_UNPROVEN;
+	if (mail_open_bundle(m, &m->own_card, body, size, &taken) &&
+		mail_find_secret(state, MAIL_PREKEY, taken.bundle.prekey_id) == NULL &&
+		((taken.bundle.flags & BUNDLE_READS_RECORDS) == 0 ||
+			bundle_term(&taken.bundle) > m->term))
+		(void)mail_note_roster(m, state, &m->own_card, &taken);
 }
 
 static int prekeys_next(struct mail *m, struct mail_state *state, struct mail_request *request)
 {
 	const bool checks = m->checks_prekeys && state->secret_count < MANY_SECRETS;
 
-	if (is_displaced(m, state))
+	if (mail_is_displaced(m, state))
 		return mail_fail(m, MAIL_DISPLACED);
-	for (uint32_t i = 0; i < 2 && m->late_trouble == MAIL_NO_TROUBLE; i++) {
+	if (m->later_term == TERM_CLAIMED)
+		return mail_ask_bundle(m, m->namespace_id, &m->own_card, request);
+	for (uint32_t i = 0; i < MAIL_MONTHS && m->late_trouble == MAIL_NO_TROUBLE; i++) {
 		const uint32_t month = month_now(m) + i;
 		const struct mail_pile *pile = find_pile(m, state, month);
-		if (pile == NULL || pile->time == 0 || pile->devices != m->devices_digest ||
+		if (pile == NULL || pile->time == 0 || pile->devices != bundle_digest(m) ||
 			mail_clock_beyond(m, pile->time, RENEWED) ||
 			mail_find_secret(state, MAIL_PREKEY, pile->prekey) == NULL)
 			return upload(m, state, month, request);
@@ -291,7 +319,7 @@ static void renew_all(struct mail *m, struct mail_state *state)
 		roster->checked = 0;
 	mail_pull_reset(m, state);
 	mail_outbox_store_lost(m, state);
-	for (uint32_t i = 0; i < 2; i++) {
+	for (uint32_t i = 0; i < MAIL_MONTHS; i++) {
 		struct mail_pile *pile = find_pile(m, state, m->month + i);
 		if (pile != NULL)
 			pile->time = 0;
@@ -307,10 +335,14 @@ static void prekeys_answer(struct mail *m, struct mail_state *state, unsigned st
 	struct services_error error;
 	struct services_left left;
 
+	if (status != 0 && whole && m->later_term == TERM_CLAIMED) {
+		check_term(m, state, body, size);
+		return;
+	}
 	if (status == 0 || !whole || pile == NULL)
 		return;
 	if (status == 409 && services_error_parse(body, size, &error) == 0) {
-		if (note_term(m, state, error.detail))
+		if (claims_term(m, error.detail))
 			return;
 		// The first one of a month cannot collide with an earlier one of ours.
 		look_elsewhere(m, pile, error.detail + (pile->version == 1 ? 1 : 0));
@@ -322,7 +354,7 @@ static void prekeys_answer(struct mail *m, struct mail_state *state, unsigned st
 		pile->time = pile->checked = m->now;
 	} else if (status != 200 || services_left_parse(body, size, &left) != 0) {
 		mail_fail(m, MAIL_UNKNOWN);
-	} else if (!note_term(m, state, left.version)) {
+	} else if (!claims_term(m, left.version)) {
 		const bool daily = m->asks_left && mail_clock_beyond(m, pile->checked, MAIL_DAY);
 		if (daily || !m->asks_left)
 			pile->checked = m->now;

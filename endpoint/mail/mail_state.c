@@ -3,7 +3,7 @@
 #include "endpoint/mail/mail_state.h"
 
 #include "lib/crypto/blake3.h"
-#include "lib/wire/native_fields.h"
+#include "lib/wire/owned_fields.h"
 
 #include <sodium.h>
 
@@ -114,15 +114,6 @@ bool mail_sent_keep_copy(struct mail_sent *sent, const uint8_t *data, uint16_t s
 }
 
 // ---- fields ----
-
-static void field_array(struct native_fields *f, void *array, size_t size)
-{
-	const uint8_t *bytes = array;
-
-	field_bytes(f, &bytes, size);
-	if (!fields_writing(f) && bytes != NULL)
-		memcpy(array, bytes, size);
-}
 
 static void person_fields(struct native_fields *f, struct mail_person *person)
 {

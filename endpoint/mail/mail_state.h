@@ -107,8 +107,8 @@ enum mail_sent_state {
 	MAIL_QUEUED,
 };
 
-// A message that was sent. Its receipt wipes the copy, and the title of a text. The receipt of a
-// further device only sets `received` and wipes the title, because the first one may still need it.
+// A message that was sent. Its receipt wipes the copy, and the title of a text. If it has had no
+// letter yet, the receipt of another device only sets `received` and wipes the title.
 struct mail_sent {
 	struct mail_person to;
 	uint8_t id[MAIL_ID_SIZE];

@@ -97,7 +97,9 @@ enum mail_trouble mail_take_bundle(struct mail *m, struct mail_state *state, con
 	if (mail_is_at_device(m))
 		return MAIL_NO_TROUBLE;
 	m->knows_devices = true;
-	if (bundle->device_count == 0 && mail_find_roster(state, &m->card) == NULL)
+	const bool had_devices =
+		(bundle->flags & BUNDLE_READS_RECORDS) != 0 && bundle_term(bundle) > 0;
+	if (bundle->device_count == 0 && !had_devices && mail_find_roster(state, &m->card) == NULL)
 		return MAIL_NO_TROUBLE;
 	return mail_note_roster(m, state, &m->card, out) != NULL ? MAIL_NO_TROUBLE : MAIL_NO_MEMORY;
 }

@@ -22,6 +22,8 @@ enum {
 	MAIL_TERM_SHIFT = 20,
 
 	MAIL_DAY = 86400,
+	MAIL_MONTHS = 2, // that have prekeys
+	MAIL_COPY_LIFE = 30 * MAIL_DAY,
 	MAIL_KEY_GRACE = 31 * MAIL_DAY, // a secret outlives its published key by so much
 	MAIL_KEY_LIFE = 60 * MAIL_DAY + MAIL_KEY_GRACE, // and is never older
 	MAIL_PAUSE_MAX = 4 * MAIL_DAY,                  // between two checks of a contact's prekeys
@@ -61,16 +63,19 @@ struct mail_pairs {
 struct mail {
 	struct mail_calls calls;
 	uint8_t namespace_id[MAIL_KEY_SIZE], identity_seed[MAIL_KEY_SIZE];
-	struct mail_person self; // with the key of this device's queue
-	struct blinding_secret delivery;
+	struct mail_person self;                        // with the key of this device's queue
+	struct blinding_secret delivery, card_delivery; // the second only on a further device
 	struct mail_person own_card;
 	bool is_further;
 	uint32_t term, devices_digest;
 	struct device_list others; // that our bundle lists
+	const uint8_t *record;
+	uint16_t record_size;
 
 	// ---- of the visit ----
 	const struct mail_work *const *works, *current;
 	bool aged; // mail_age has run
+	bool is_at_former;
 	uint8_t relay_key[MAIL_KEY_SIZE];
 	struct endpoint_contact to;
 	struct mail_person card;   // the same one
@@ -118,6 +123,8 @@ struct mail {
 
 	// ---- prekeys ----
 	bool asks_left;
+	enum { TERM_OURS, TERM_CLAIMED, TERM_UNPROVEN } later_term; // in the relay's version
+	unsigned stand_ins_left;                                    // months
 	bool checks_prekeys; // this visit has yet to ask whether the relay holds them
 	uint32_t month;      // that the last request was about
 
@@ -165,7 +172,7 @@ struct mail_work {
 extern const struct mail_work mail_work_prekeys, mail_work_pull, mail_work_fetch, mail_work_upload,
 	mail_work_letters;
 extern const struct mail_work mail_work_wake, mail_work_readers, mail_work_devices,
-	mail_work_roster, mail_work_remind;
+	mail_work_roster, mail_work_remind, mail_work_stand_in;
 
 int mail_fail(struct mail *m, enum mail_trouble trouble);
 void mail_random(struct mail *m, void *out, size_t size);
@@ -216,6 +223,20 @@ enum mail_trouble mail_take_bundle(struct mail *m, struct mail_state *state, con
 	size_t size, struct mail_taken *out);
 // Returns the record of m->person at the visited relay, which may be new. NULL: no memory.
 struct mail_writer *mail_ensure_writer(const struct mail *m, struct mail_state *state);
+
+// ---- mail_prekeys.c ----
+
+// Returns true if another device has become the first. We leave its prekeys and its queue alone.
+bool mail_is_displaced(const struct mail *m, const struct mail_state *state);
+// Makes the request of an upload, and adds the credit and the proof of this delivery key.
+int mail_put_prekeys(struct mail *m, const struct blinding_secret *delivery, const uint8_t *key,
+	struct services_prekeys body, struct mail_request *request);
+
+// ---- mail_news.c ----
+
+// Adds our record to a letter if it fits, and if the bundle's owner can and may read it.
+void mail_attach_record(
+	const struct mail *m, const struct bundle *bundle, struct letter_content *content);
 
 // ---- mail_postage.c ----
 

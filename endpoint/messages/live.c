@@ -48,7 +48,7 @@ struct live {
 	struct endpoint_offer offer;
 	struct prologue prologue;
 	struct handshake handshake;
-	uint8_t own_message[OFFER_SIZE]; // of the handshake; the answer is shorter
+	uint8_t own_message[OFFER_SIZE + LIVE_CARD_SIZE]; // of the handshake; the answer is shorter
 	struct fragments fragments;
 	struct envelope_session session;
 	struct endpoint_transfer *transfer;
@@ -78,7 +78,8 @@ static void send_byte(struct live *live, uint8_t frame)
 static void send_handshake(const struct live *live)
 {
 	static const uint8_t id[FRAGMENT_ID_SIZE];
-	const size_t size = live->sends ? OFFER_SIZE : HANDSHAKE_ANSWER_OVERHEAD;
+	const size_t size =
+		live->sends ? OFFER_SIZE + strlen(live->config.card) : HANDSHAKE_ANSWER_OVERHEAD;
 	const unsigned which = live->sends ? FRAGMENT_OFFER : FRAGMENT_ANSWER;
 	uint8_t frame[ENDPOINT_RAW_MAX];
 
@@ -177,9 +178,12 @@ void live_opened(struct live *live, const uint8_t *answer, size_t size, struct e
 			begin_sending(live, now);
 		return;
 	}
+	uint8_t payload[MESSAGE_ID_SIZE + LIVE_CARD_SIZE];
+	memcpy(payload, live->config.id, MESSAGE_ID_SIZE);
+	memcpy(payload + MESSAGE_ID_SIZE, live->config.card, LIVE_CARD_SIZE);
 	const int result = handshake_offer(&live->handshake, live->config.self, live->peer_identity,
-		&live->prologue, sizeof(live->prologue), live->config.random, live->config.id,
-		MESSAGE_ID_SIZE, live->own_message);
+		&live->prologue, sizeof(live->prologue), live->config.random, payload,
+		MESSAGE_ID_SIZE + strlen(live->config.card), live->own_message);
 	if (result == 0)
 		begin_repeating(live, LIVE_HANDSHAKE, now);
 	else
@@ -258,6 +262,8 @@ static void answer_offer(struct live *live, const struct fragment_slot *offer)
 	live->has_id = result == 0 && offer->size >= OFFER_SIZE;
 	if (live->has_id)
 		memcpy(live->config.id, payload, MESSAGE_ID_SIZE);
+	if (live->has_id && offer->size < OFFER_SIZE + LIVE_CARD_SIZE)
+		memcpy(live->config.card, payload + MESSAGE_ID_SIZE, offer->size - OFFER_SIZE);
 	if (result == 0)
 		result = handshake_answer(&live->handshake, live->config.random, "", 0,
 			live->own_message, &live->session);
@@ -414,6 +420,7 @@ struct live_status live_status(const struct live *live)
 		.offer = &live->offer,
 		.name_withheld = live->name_withheld,
 		.id = live->proven && live->has_id ? live->config.id : NULL,
+		.card = live->config.card,
 		.thread_kept = live->thread_kept,
 		.identity_key = live->proven ? live->peer_identity : NULL};
 

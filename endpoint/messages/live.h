@@ -21,6 +21,8 @@
 #define LIVE_ANSWER         "hybrid 1"        // with its zero byte
 #define LIVE_ANSWER_DEVICES LIVE_ANSWER "\0D" // of a receiver whose identity has several devices
 
+enum { LIVE_CARD_SIZE = 1024 };
+
 enum live_state {
 	LIVE_INVITED,
 	LIVE_HANDSHAKE,
@@ -42,8 +44,9 @@ struct live_config {
 	// Only for the sender.
 	uint8_t receiver_identity[ENDPOINT_KEY_SIZE];
 	uint8_t id[MESSAGE_ID_SIZE];
-	bool hybrid_only; // also keeps a file's name out of the invitation
-	bool narrow;      // the call goes through circuits
+	char card[LIVE_CARD_SIZE]; // its own, for an answer; may be empty
+	bool hybrid_only;          // also keeps a file's name out of the invitation
+	bool narrow;               // the call goes through circuits
 
 	// Only for the receiver. Reports once that the offer and the sender's authentication are
 	// complete.
@@ -56,6 +59,7 @@ struct live_status {
 	bool name_withheld; // from the invitation; the receiver has it from LIVE_OFFERED on
 	const uint8_t *identity_key; // the peer's, proven by the hybrid session; else NULL
 	const uint8_t *id;           // of the message; NULL without the hybrid session
+	const char *card;            // that the sender has shown, unchecked
 	bool thread_kept;            // the receiver has stored live_thread_key
 	struct endpoint_transfer_status transfer;
 };

@@ -12,20 +12,11 @@
 
 enum { PAIRS = 4 };
 
-bool route_same_relay(
-	const struct endpoint_contact_relay *a, const struct endpoint_contact_relay *b)
-{
-	for (size_t i = 0; i < b->address_count; i++)
-		if (contact_relay_has_address(a, &b->addresses[i]))
-			return true;
-	return a->has_key && b->has_key && memcmp(a->key, b->key, sizeof(a->key)) == 0;
-}
-
 unsigned route_own_relay(
 	const struct endpoint_contact *self, const struct endpoint_contact_relay *its)
 {
 	for (unsigned i = 0; i < self->relay_count; i++)
-		if (route_same_relay(&self->relays[i], its))
+		if (contact_same_relay(&self->relays[i], its))
 			return i;
 	return ROUTE_NO_RELAY;
 }

@@ -69,7 +69,3 @@ unsigned route_own_relay(
 struct route route_first(const struct route_message *message);
 struct route route_next(
 	const struct route_message *message, struct route route, enum route_failure failure);
-
-// Returns true if two cards name the same relay, by an address or by its key.
-bool route_same_relay(
-	const struct endpoint_contact_relay *a, const struct endpoint_contact_relay *b);

@@ -127,7 +127,11 @@ static const struct {
 			     "relaycall devices remove first"},
 	{"FIRST_DEVICE_AWAY", "{what}: fetch letters on that device, or run relaycall devices "
 			      "remove first"},
-	{"DEVICE_DISPLACED", "{what}: run relaycall devices join with your card"},
+	{"DEVICE_DISPLACED", "{what}: run relaycall devices join with your card, or "
+			     "relaycall devices remove first to make this device the first again"},
+	{"CARD_UNPROVEN", "{what}: ask {name} for the current card, and run relaycall "
+			  "contacts accept"},
+	{"IMPORT_OVER_IDENTITY", "{what}: choose a new file with --identity"},
 	{"DEVICE_UNLISTED", "{what}: run relaycall devices join with your card"},
 	{"NAME_UNSURE", "{what}: {cause}; the change may have been made, so repeat the command"},
 	{"NAME_CARD_TOO_LONG", "{what}: set fewer or shorter relay addresses with relaycall id"},

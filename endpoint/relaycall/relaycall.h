@@ -61,6 +61,7 @@ struct relaycall_options {
 // Each runs one verb, prints to stdout (errors and progress to stderr) and returns the exit code.
 int relaycall_id(const struct relaycall_options *options);
 int relaycall_contacts(const struct relaycall_options *options);
+int relaycall_account(const struct relaycall_options *options);
 int relaycall_devices(const struct relaycall_options *options);
 int relaycall_name(const struct relaycall_options *options);
 int relaycall_lan(const struct relaycall_options *options);

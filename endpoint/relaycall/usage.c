@@ -28,6 +28,8 @@ const char relaycall_usage[] =
 	"  devices                      list the devices of your identity\n"
 	"  devices join CARD            run on a new device with your own card; prints a code\n"
 	"  devices add CODE | remove ID run on your first device to add or remove a device\n"
+	"  account export | import FILE save or restore your identity, contacts and names\n"
+	"  account forget-relays        stop fetching letters at relays that you have left\n"
 	"  call CONTACT [--in FILE] [--out FILE]\n"
 	"                               call and talk; Ctrl-C hangs up\n"
 	"  answer [--in FILE] [--out FILE] [--auto | --ask] [--known] [--once]\n"

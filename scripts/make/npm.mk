@@ -6,15 +6,15 @@ npm_work := build/npm/package
 wasm_sources := build/wasm/sources
 sodium := $(wasm_sources)/libsodium/src/libsodium
 
-wasm_c := $(wildcard endpoint/web/wasm/*.c endpoint/account/*.c endpoint/contact/*.c endpoint/engine/*.c endpoint/client/nam*.c) \
+wasm_c := $(wildcard endpoint/web/wasm/*.c endpoint/account/*.c endpoint/contact/*.c endpoint/engine/*.c endpoint/client/nam*.c endpoint/client/news*.c) \
 	$(wildcard $(patsubst %,lib/%.c,wire/services* wire/app_id wire/names wire/base64 wire/sealed wire/subscription wire/token* net/address*)) \
 	$(filter-out %/https.c %/tcp_pace.c %/tls_key.c,$(wildcard endpoint/mail/*.c)) \
 	$(patsubst %,endpoint/client/%.c,account admission arrival call_loop connections contacts device_operation event failure gate gate_words hiding id_set inbox introduction loop mail_file mail_inbox \
-		mail_patience mail_plan mail_round mail_watch mail_words mailing mailing_visit entrance operation outbox purse send send_later send_queue sending \
+		mail_patience mail_plan mail_round mail_watch mail_words mailing mailing_visit entrance operation outbox purse recovery send send_later send_queue sending \
 		settings sync mailing_wake waking) \
 	$(patsubst %,endpoint/%.c,core/token_files messages/route messages/seen reasons transfer/offer) \
 	$(filter-out %_packaged.c %/aes256gcm.c,$(wildcard lib/crypto/*.c))
-wasm_exports := malloc free $(addprefix br_,contact_change devices end error inbox_done name process receive relay reword send_bytes send_card send_file send_text set sync \
+wasm_exports := malloc free $(addprefix br_,contact_change devices end error forget_relays import inbox_done name process receive relay reword send_bytes send_card send_file send_text set sync \
 	wake wake_key woken)
 
 WASM_CC = $(CLANG) --target=wasm32-wasi -Os -mbulk-memory -ftls-model=local-exec -isystem $(wasm_sources)/include -isystem $(sodium)/include -isystem $(wasm_sources)/jansson/src

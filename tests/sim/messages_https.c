@@ -45,15 +45,15 @@ static struct mailbox_answer forward(unsigned hops, const struct mail_request *r
 	uint8_t *out = answers[hops], *end = out;
 	unsigned site = 0;
 
-	if (sim.current->run.lacks_trunks)
-		return (struct mailbox_answer){502, out,
-			services_error_build(out, sizeof(answers[0]),
-				&(struct services_error){.reason = NATIVE_REFUSED_RELAY_UNKNOWN})};
 	require(services_forward_parse(request->body, SERVICES_FORWARD_SIZE, &to) == 0,
 		"a forwarded request is malformed");
 	while (site + 1 < RELAYS &&
 		memcmp(sim.relays[site].key, to.relay, SERVICES_RELAY_ID_SIZE) != 0)
 		site++;
+	if (sim.current->run.lacks_trunks || sim.relays[site].is_gone)
+		return (struct mailbox_answer){502, out,
+			services_error_build(out, sizeof(answers[0]),
+				&(struct services_error){.reason = NATIVE_REFUSED_RELAY_UNKNOWN})};
 	const struct sealed_key *key = &sim.relays[site].sealing;
 	require(sealed_request_open(&context, key, request->body + SERVICES_FORWARD_SIZE, size,
 			plains[hops]) == 0,
@@ -102,7 +102,7 @@ static void on_connected(void *context)
 	uint8_t node[SERVICES_NODE_SIZE];
 
 	mailbox_node(https->site, node);
-	if (program_is_online(sim.current))
+	if (program_is_online(sim.current) && !sim.relays[https->site].is_gone)
 		https->calls->ready(https->context, node, sim.relays[https->site].key);
 	else
 		https->calls->trouble(https->context, HTTPS_SILENT, "the relay is silent");

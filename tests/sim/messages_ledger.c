@@ -21,8 +21,9 @@ void require(bool holds, const char *format, ...)
 	va_start(list, format);
 	vprintf(format, list);
 	va_end(list);
-	printf("\nagain: make sim-messages SEED=%" PRIu64 " PEOPLE=%u DAYS=%u%s FOLLOW=1\n",
-		sim.seed, sim.people_count, sim.days, sim.real_crypto ? " REAL=1" : "");
+	printf("\nagain: make sim-messages SEED=%" PRIu64 " PEOPLE=%u DAYS=%u%s%s FOLLOW=1\n",
+		sim.seed, sim.people_count, sim.days, sim.real_crypto ? " REAL=1" : "",
+		sim.plays_accounts ? " ACCOUNTS=1" : "");
 	exit(1);
 }
 
@@ -106,7 +107,8 @@ static bool is_owed(unsigned number)
 	return m->arrivals == 0 && !m->forged && m->from->disk.holds[number] == HOLDS_SENT;
 }
 
-// Returns true if a message that has arrived is missing at a device that has been free of faults.
+// Returns true if a message that has arrived is missing at a device. A confirmed message is not
+// sent again, so the device must have had no fault that could cost its one letter.
 static bool lacks_device(unsigned number)
 {
 	const struct message *m = &sim.messages[number];
@@ -114,8 +116,8 @@ static bool lacks_device(unsigned number)
 
 	return further != NULL && m->arrivals > 0 && !m->may_lack_copies &&
 	       m->from->disk.holds[number] == HOLDS_SENT &&
-	       (!m->has_reached[0] ||
-		       (!m->has_reached[1] && sim.day - further->disturbed > REPAIR_DAYS));
+	       ((!m->has_reached[0] && m->day > m->to->disturbed + 1) ||
+		       (!m->has_reached[1] && m->day > further->disturbed + 1));
 }
 
 void ledger_check_day(void)

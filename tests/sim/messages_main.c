@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // sim-messages [--seed N] [--people N] [--days N] [--real-crypto] [--letters-only] [--follow]
+// sim-messages --accounts [--seed N] [--real-crypto] [--follow]
 // sim-messages --script tests/interop/scenario.txt
 #include "tests/sim/messages_sim.h"
 
@@ -39,7 +40,7 @@ int main(int argc, char **argv)
 		{"people", required_argument, NULL, 'p'}, {"days", required_argument, NULL, 'd'},
 		{"real-crypto", no_argument, NULL, 'r'}, {"follow", no_argument, NULL, 'f'},
 		{"letters-only", no_argument, NULL, 'l'}, {"script", required_argument, NULL, 'c'},
-		{0}};
+		{"accounts", no_argument, NULL, 'a'}, {0}};
 	const char *script = NULL;
 
 	sim.seed = 1;
@@ -58,6 +59,8 @@ int main(int argc, char **argv)
 			sim.follows = true;
 		else if (option == 'l')
 			sim.letters_only = true;
+		else if (option == 'a')
+			sim.plays_accounts = true;
 		else if (option == 'c')
 			script = optarg;
 		else
@@ -74,6 +77,9 @@ int main(int argc, char **argv)
 	site_make_all();
 	if (script != NULL)
 		return play_script(script) ? 0 : 1;
-	scenario_play();
+	if (sim.plays_accounts)
+		accounts_play();
+	else
+		scenario_play();
 	return 0;
 }

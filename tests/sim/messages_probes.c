@@ -28,7 +28,10 @@ void __wrap_mail_visit(struct mail *mail, const uint8_t *node, const uint8_t *ke
 	struct person *p = sim.current, *owner = place == MAIL_CONTACT ? owner_of(contact) : p;
 	struct program *run = &p->run;
 
-	require(owner == p || owner == run->recipient ||
+	if (sim.plays_accounts)
+		owner = accounts_mailbox(
+			place == MAIL_CONTACT ? contact->identity_key : mail->self.identity, key);
+	require(sim.plays_accounts || owner->number == p->number || owner == run->recipient ||
 			(sim.people[p->number].in_touch[owner->number] &&
 				!p->blocks[owner->number]),
 		"exposure: person %u connects to the relay of person %u", p->number, owner->number);
@@ -46,11 +49,12 @@ __typeof__(mailing_end_waking) __real_mailing_end_waking;
 void __wrap_mailing_end_waking(struct mailing *g)
 {
 	struct person *p = sim.current;
-	const struct person *owner = p->run.visited;
+	const struct person *owner = sim.plays_accounts ? NULL : p->run.visited;
 
 	if (g->name_job != NULL)
 		names_note_visit(g->name_job);
-	else if (owner == p && !p->is_further && !p->is_spared && p->run.recipient == NULL)
+	else if (owner == p && !p->is_further && !p->is_spared && p->run.recipient == NULL &&
+		 mailing_visit(g)->place != MAIL_CONTACT)
 		waking_note_visit(p, &g->waking);
 	else if (owner != NULL && p->run.recipient == NULL)
 		waking_expect_silence(p->run.watch, p);

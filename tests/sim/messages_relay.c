@@ -172,6 +172,14 @@ void mailbox_restore(const struct person *owner)
 	copy_store(made(&mailboxes[owner->number]), made(&backups[owner->number]));
 }
 
+void mailbox_raise_versions(const struct person *owner, uint32_t by)
+{
+	struct mail_relay *r = made(&mailboxes[owner->number]);
+
+	for (unsigned i = 0; i < r->bundle_count; i++)
+		r->bundles[i].version += by;
+}
+
 void mailbox_tamper(struct person *owner)
 {
 	struct mail_relay *r = made(&mailboxes[owner->number]);

@@ -83,6 +83,7 @@ struct site {
 	uint8_t secret[MAIL_KEY_SIZE], key[MAIL_KEY_SIZE];
 	struct sealed_key sealing;
 	int32_t skew;
+	bool is_gone;
 	uint32_t stands_at; // 0: its clock runs
 	unsigned skewed_until, full_until;
 };
@@ -103,7 +104,7 @@ struct message {
 
 extern struct simulation {
 	uint64_t seed;
-	bool real_crypto, follows, letters_only;
+	bool real_crypto, follows, letters_only, plays_accounts;
 	unsigned people_count, days, day, message_count;
 	uint32_t now; // the true time
 	uint64_t now_ms;
@@ -175,6 +176,7 @@ struct mailbox_answer mailbox_ask(struct person *owner, const struct mail_reques
 void mailbox_lose(const struct person *owner);
 void mailbox_back_up(const struct person *owner);
 void mailbox_restore(const struct person *owner);
+void mailbox_raise_versions(const struct person *owner, uint32_t by);
 // Drops, alters or repeats a waiting letter.
 void mailbox_tamper(struct person *owner);
 // Serves a bundle of `forger` in the place of each owner's. NULL ends that.
@@ -275,3 +277,9 @@ void waking_play(struct person *p);
 // ---- messages_scenario.c ----
 
 void scenario_play(void);
+
+// ---- messages_accounts.c ----
+
+void accounts_play(void);
+// Returns the stand-in owner of an identity's mailbox at one relay.
+struct person *accounts_mailbox(const uint8_t *identity_key, const uint8_t *relay_key);

@@ -6,7 +6,7 @@ import type {Platform} from "./platform.js";
 import {Receiver} from "./receiver.js";
 import {Records} from "./records.js";
 import type {
-  Contact, Device, Join, Name, Options, ReceiveOptions, Received, SendOptions, Sent, Store,
+  Contact, Device, Export, Join, Name, Options, ReceiveOptions, Received, SendOptions, Sent, Store,
 } from "./types.js";
 import {Queue} from "./waiting.js";
 
@@ -49,6 +49,7 @@ export class Client {
   readonly #uploads = new Map<string, Queue>(); // so that one file for each recipient is in memory
   #own!: Contact;
   #closed = false;
+  #isNew = false;
 
   private constructor(platform: Platform, store: Store, options: Options) {
     this.#records = new Records(store);
@@ -68,6 +69,7 @@ export class Client {
       const hasTokens = await client.#engine.turn(() => client.#records.get("tokens"));
       if (options.tokens !== undefined && !hasTokens) await client.addTokens(options.tokens);
       if (options.join) await client.#join(options.join);
+      else await client.#restore(options);
       await client.#engine.turn(() => client.#setRelays(options.join ? {} : options));
       await client.#publish();
     } catch (error) {
@@ -80,6 +82,11 @@ export class Client {
   /** The user's contact card. Others need it to write. */
   get card(): string {
     return this.#own.card;
+  }
+
+  /** True if `open` has made a new identity: at the first start, or because the store was cleared. */
+  get isNew(): boolean {
+    return this.#isNew;
   }
 
   /** The number that contacts see for this card. People compare it in person or on the phone. */
@@ -176,6 +183,17 @@ export class Client {
     await this.#devices("remove", word(id, "the id"));
   }
 
+  /** Returns an encrypted copy of the account for the option `restore`. It holds no messages. */
+  async export(): Promise<Export> {
+    const [item] = await this.#engine.turn(() => this.#engine.call("web_export"));
+    return {data: item.export, recoveryCode: item.recovery_code};
+  }
+
+  /** Stops fetching letters at the relays that the user has left. */
+  async forgetRelays(): Promise<void> {
+    await this.#engine.turn(() => this.#engine.call("br_forget_relays"));
+  }
+
   /** Returns the `applicationServerKey` for a Web Push subscription. */
   async wakeKey(): Promise<string> {
     return (await this.#engine.run("br_wake_key", [])).key;
@@ -234,7 +252,7 @@ export class Client {
       if (secondRelay) store(1, secondRelay, "secondRelay.");
       this.#own = toContact(this.#engine.call("web_card")[0]);
       demand(move || !before || [before, published].includes(this.card),
-        "the store has other relays or keys: leave them out, or set the option move and give contacts the new card",
+        "the store has other relays or keys: leave them out, or set the option move",
         "RELAYS_DIFFER");
     } catch (error) {
       this.#records.set("identity", identity);
@@ -247,6 +265,15 @@ export class Client {
     if (await this.#engine.turn(() => this.#records.getJson("published", "")) === this.card) return;
     await this.#engine.run("br_sync", []);
     await this.#engine.turn(() => this.#records.setJson("published", this.card));
+  }
+
+  async #restore({restore}: Options): Promise<void> {
+    if (await this.#engine.turn(() => this.#records.get("identity"))) return;
+    const saved = await restore?.();
+    this.#isNew = !saved;
+    if (!saved) return;
+    await this.#engine.turn(() =>
+      this.#engine.call("br_import", word(saved.data, "data"), word(saved.recoveryCode, "recoveryCode")));
   }
 
   async #join({card, onCode, signal}: Join): Promise<void> {

@@ -19,6 +19,7 @@ export interface Fields {
   device: string;
   device_code?: string;
   done: number;
+  export: string;
   id: string;
   identity_key: string;
   key: string;
@@ -28,6 +29,7 @@ export interface Fields {
   partial?: boolean;
   path: string;
   reason: string;
+  recovery_code: string;
   safety_number: string;
   state?: Sent["state"];
   text?: string;
@@ -44,7 +46,7 @@ export const ADVICE: Record<string, string> = {
   NO_RELAY: "{what}: give the options relay and key",
   CONTACT_EXISTS: "{what}: the card's identity is already stored under that name; remove that contact to rename it",
   CONTACT_MOVED: "{what}, and this card names another place: only if {name} gave you the card, call replaceContact()",
-  DEVICE_DISPLACED: "{what}: open with the option join",
+  DEVICE_DISPLACED: '{what}: open with the option join, or call removeDevice("first")',
   DEVICE_UNLISTED: "{what}: open with the option join",
   FIRST_DEVICE_AWAY: '{what}: fetch letters on that device, or call removeDevice("first")',
   IDENTITY_CHANGED: "{what}: compare the new card's safety number with {name}. If it matches, call replaceContact()",

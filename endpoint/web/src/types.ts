@@ -18,10 +18,12 @@ export interface Options {
   key?: string;
   /** A relay for when the first one is gone. */
   secondRelay?: {relay: string; key: string};
-  /** Allows other relays than the stored ones. Letters to the old card are then no longer fetched. */
+  /** Allows other relays than the stored ones. Contacts and the other devices follow. */
   move?: boolean;
   /** Makes this store a further device of the user's identity, whose relays it takes over. */
   join?: Join;
+  /** Is called if the store has no identity. Without a result, `open` makes a new identity. */
+  restore?: () => Export | undefined | Promise<Export | undefined>;
   /** In a browser, the URL of blindrelay.wasm. Default: beside browser.js. */
   wasm?: string | URL;
   /** The application's id, such as "org.example.chat". */
@@ -40,6 +42,13 @@ export interface Options {
   onNotice?: (text: string, reason: string) => void;
   /** Replaces the sentences of these reason codes. A sentence may name its code's fields in braces. */
   sentences?: Record<string, string>;
+}
+
+export interface Export {
+  /** The encrypted identity, contacts and names. */
+  data: string;
+  /** Opens each export of this device. The user keeps it apart from the data. */
+  recoveryCode: string;
 }
 
 export interface Join {

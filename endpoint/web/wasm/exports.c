@@ -80,6 +80,11 @@ int EXPORT(web_contact)(struct br *br, const char *name)
 	return br_contact(br, name, on_event, NULL);
 }
 
+int EXPORT(web_export)(struct br *br)
+{
+	return br_export(br, on_event, NULL);
+}
+
 int EXPORT(web_inbox)(struct br *br)
 {
 	return br_inbox(br, on_event, NULL);

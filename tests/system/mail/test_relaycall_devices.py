@@ -140,7 +140,7 @@ def _():
     assert b"identity-seed" not in people.place("desk.id.letters").read_bytes()
 
 
-@check("one receipt is enough, a device that has lost its keys gets the text again, and the last receipt wipes it")
+@check("one receipt is enough, wipes the text, and no new installation gets it")
 def _():
     before = len(rows("alice", "sent"))
     tell("a secret", "tablet")
@@ -150,9 +150,7 @@ def _():
         people.place(f"{who}.id.letters").unlink()
         Run(who, "mail").ends(0, "asked to send it again")
     rows("alice", "mail")
-    expect("texts", [texts(who).count("a secret") for who in ALL], [1, 1, 0])
-    assert b"a secret" in people.place("alice.id.letters").read_bytes()
-    rows("alice", "mail")
+    expect("texts", [texts(who).count("a secret") for who in ALL], [0, 0, 0])
     assert b"a secret" not in people.place("alice.id.letters").read_bytes()
 
 

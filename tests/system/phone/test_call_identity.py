@@ -119,7 +119,7 @@ def not_bob():
     lab.expect("calls that rang", [e for e in bob.events if e.get("event") == "incoming"], [])
 
 
-@lab.check("a contact who is reached elsewhere now: known, and noted when it has talked")
+@lab.check("a contact who is reached elsewhere now: known, but only the user changes its card")
 def moved():
     seeds_of("alice", "alice", "carol")
     assert calls.CARDS["alice"] not in contacts("bob", "list")
@@ -129,10 +129,10 @@ def moved():
     bob.event("ended")
     bob.interrupt()
     lab.expect("bob's exit", bob.wait(10), 0)
-    assert "alice has a new delivery key: the stored card was updated" in bob.errors(), bob.errors()
-    assert calls.CARDS["alice"] in contacts("bob", "list"), contacts("bob", "list")
+    assert "alice shows another card without proof" in bob.errors(), bob.errors()
+    assert calls.CARDS["alice"] not in contacts("bob", "list"), contacts("bob", "list")
     beside = sorted(name for name in os.listdir(lab.LAB_DIR) if name.startswith("bob.id"))
-    lab.expect("files beside bob's identity", beside, ["bob.id", "bob.id.contacts"])
+    lab.expect("files beside bob's identity", beside, ["bob.id", "bob.id.account", "bob.id.contacts"])
 
 
 @lab.check("a blocked contact and a blocked stranger do not ring until they are unblocked")

@@ -119,4 +119,17 @@ def _():
     assert people.place("third/contacts").read_bytes() == people.place("bot/contacts").read_bytes(), "the contacts differ"
 
 
+@check("open tells of a new identity, and an export fills a cleared store")
+def _():
+    with Node() as node:
+        options = {**OPTIONS, "store": "saved"}
+        expect("first and second", [node("(c = await open($)).isNew", options) for _ in range(2)], [True, False])
+        node("(await c.addContact('bob', $), saved = await c.export())", BOB)
+        options["store"] = "cleared"
+        expect("wrong code", node("open({...$, restore: () => ({...saved, recoveryCode: '12'})}).catch(e => e.reason)", options),
+               "BAD_EXPORT")
+        expect("restored", node("""(d = await open({...$, restore: () => saved}), await d.forgetRelays(),
+            [d.isNew, d.card == c.card, (await d.contacts())[0].name])""", options), [False, True, "bob"])
+
+
 lab.run_checks()

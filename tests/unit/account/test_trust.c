@@ -112,8 +112,6 @@ static void no_downgrade_until_the_user_accepts(void **state)
 	assert_int_equal(contacts_note_hybrid(&store, alice.identity_key, &why), 0);
 	assert_string_equal(text_of(path, after), before);
 	assert_int_equal(contacts_add(&store, "alice", &alice, &why), 0);
-	alice.peer = person(3).peer;
-	assert_int_equal(contacts_update(&store, &alice, &why), 0);
 	assert_int_equal(check(NULL, &alice, 0), TRUST_DOWNGRADED);
 	assert_int_equal(check(NULL, &alice, TRUST_INVITATION), TRUST_CONTACT);
 	assert_int_equal(check(&alice, &alice, 0), TRUST_CONTACT);

@@ -105,7 +105,8 @@ static void check_thread(
 	static const size_t sizes[] = {4032, 960, 16320};
 	static uint8_t letter[16320], plain[16320];
 	const struct letter_owner bob = {given("bob"), bundle.identity};
-	struct letter_content content = {'t', TIME, EXPIRY, (const uint8_t *)"hello", 5, NULL},
+	struct letter_content content = {'t', TIME, EXPIRY, (const uint8_t *)"hello", 5, NULL, NULL,
+				      0},
 			      read;
 	struct letter_ids ids, read_ids;
 	struct letter_sender sender;
@@ -153,7 +154,7 @@ static void format_2(void **state)
 	ids.format = LETTER_FORMAT_2;
 	for (const char *kind = "tfra"; *kind != 0; kind++) {
 		const struct letter_content content = {
-			(uint8_t)*kind, TIME, 0, (const uint8_t *)"hello", 5, given("id")};
+			(uint8_t)*kind, TIME, 0, (const uint8_t *)"hello", 5, given("id"), NULL, 0};
 		assert_int_equal(letter_write_first(letter, sizeof(letter), &content, &keys, &ids,
 					 &alice, given("alice"), &fresh, &writer),
 			0);

@@ -145,15 +145,13 @@ static void pinned(void **state)
 	assert_memory_equal(&stored_there, &there, sizeof(there));
 	assert_int_equal(contacts_accept(&store, "alice", &alice, &why), 0);
 
-	// What alice itself has said.
-	assert_int_equal(contacts_update(&store, &moved, &why), 0);
+	assert_int_equal(contacts_accept(&store, "alice", &moved, &why), 0);
 	load(2);
 	const struct endpoint_contact stored_moved =
 		contacts_entry_card(contacts_find_name(&book, "alice"));
 	assert_memory_equal(&stored_moved, &moved, sizeof(moved));
-	const struct endpoint_contact thief = person(1, 2), stranger = person(9, 9);
-	assert_int_equal(contacts_update(&store, &thief, &why), -EEXIST);
-	assert_int_equal(contacts_update(&store, &stranger, &why), -ENOENT);
+	const struct endpoint_contact thief = person(1, 2);
+	assert_int_equal(contacts_accept(&store, "alice", &thief, &why), -EEXIST);
 
 	assert_int_equal(contacts_remove(&store, "carol", &why), -ENOENT);
 	assert_int_equal(contacts_remove(&store, "alice", &why), 0);

@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The signed record that names an account's card and devices. docs/accounts.md has its rules, and
+// docs/client-formats.md its format. Pure functions of any thread.
+#pragma once
+
+#include "endpoint/account/devices.h"
+#include "lib/wire/owned_fields.h"
+
+enum {
+	ACCOUNT_LINKS_MAX = 16,
+	ACCOUNT_SIGNATURE_SIZE = 64,
+	ACCOUNT_RECORD_MAX = 9000, // bytes
+	ACCOUNT_ROOT_SIZE = 16,
+	ACCOUNT_RANK_SIZE = 69, // the root, 3 bytes for each link, the number, zeros
+};
+
+// What one first device has signed.
+struct account_link {
+	uint8_t signer[ENDPOINT_KEY_SIZE];
+	uint16_t term;
+	uint32_t number;
+	struct device_list devices;
+	uint8_t card_hash[32], signature[ACCOUNT_SIGNATURE_SIZE];
+};
+
+struct account_record {
+	uint8_t endorsement[ACCOUNT_SIGNATURE_SIZE]; // of the first signer, by the identity key
+	uint8_t count;                               // 0: there is no record
+	struct account_link links[ACCOUNT_LINKS_MAX];
+	bool has_moved; // the card has had other relays
+	char card[ENDPOINT_CONTACT_TEXT_SIZE];
+};
+
+// All that a contact keeps of a record. Zeros: it has seen none.
+struct account_rank {
+	uint8_t bytes[ACCOUNT_RANK_SIZE];
+};
+
+enum account_order { ACCOUNT_FOREIGN, ACCOUNT_OLDER, ACCOUNT_SAME, ACCOUNT_NEWER };
+
+// Reads or writes a record, also an empty one.
+void account_record_fields(struct native_fields *f, struct account_record *record);
+// Parses a record, and checks no signature. Returns false if it is malformed or empty.
+bool account_record_parse(struct account_record *out, const uint8_t *data, size_t size);
+// Returns the size, which is 0 for an empty record.
+size_t account_record_write(struct account_record *record, uint8_t out[static ACCOUNT_RECORD_MAX]);
+// Returns true and the card if all signatures are valid, and the card has this identity key.
+bool account_record_verify(const struct account_record *record,
+	const uint8_t identity_key[static ENDPOINT_KEY_SIZE], struct endpoint_contact *card);
+// Signs the record's card and these devices. Replaces the signer's own link, or appends one if the
+// signer is listed. Any other signer begins a new record. now: s since 1970.
+void account_record_sign(struct account_record *record, const uint8_t *signer_seed,
+	const uint8_t *identity_seed, const struct devices *devices, uint32_t now);
+// Returns true if the key is that of the first device or of a listed one.
+bool account_record_lists(const struct account_record *record, const uint8_t *key);
+
+struct account_rank account_record_rank(const struct account_record *record);
+enum account_order account_rank_compare(
+	const struct account_rank *shown, const struct account_rank *known);
+
+// Sign and check the BLAKE3-derive of some data under a context.
+void account_sign(uint8_t out[static ACCOUNT_SIGNATURE_SIZE], const char *context, const void *data,
+	size_t size, const uint8_t *seed);
+bool account_is_signed(const uint8_t signature[static ACCOUNT_SIGNATURE_SIZE], const char *context,
+	const void *data, size_t size, const uint8_t *key);

@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Keeps contacts, blocks and privacy settings equal on the user's devices (docs/accounts.md).
+//
+// An item is all that the book says about one key. It has a version vector, so a device can tell a
+// later change from one that has crossed its own. Functions return 0, or a negative errno and a
+// reason.
+#pragma once
+
+#include "endpoint/account/contacts.h"
+
+enum { CONTACTS_SHARE_MAX = 12000 }; // bytes of a batch of items
+
+struct contacts_sharing {
+	uint32_t device; // names this device in version vectors
+	uint32_t now;
+	uint32_t round; // if it changes, recent changes, blocks and settings are sent once more
+	size_t most;    // bytes of a batch: 4,096 to CONTACTS_SHARE_MAX
+	// Takes a batch. After the last one, it makes all durable. Returns false on a failure.
+	bool (*send)(void *context, const uint8_t *items, size_t size, bool is_last);
+	void *context;
+};
+
+bool contacts_share_is_due(const struct contacts *book, uint32_t round);
+// Sends at least one batch, and then notes that its items were sent. -ECANCELED: `send` has failed.
+int contacts_share(
+	struct contacts_store *store, const struct contacts_sharing *sharing, struct reason *why);
+// Merges a batch of another device, up to its first malformed item.
+int contacts_merge(
+	struct contacts_store *store, const uint8_t *items, size_t size, struct reason *why);

@@ -1,0 +1,202 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Puts moves and changes of the contacts into the outbox. See news.h.
+//
+// The outbox is written before the note that the news is told, so a crash only repeats news.
+#include "endpoint/account/contacts_follow.h"
+#include "endpoint/account/contacts_share.h"
+#include "endpoint/client/mailing_visit.h"
+#include "endpoint/client/private.h"
+
+#include <sodium.h>
+
+#include <errno.h>
+#include <time.h>
+
+enum { ROUND_S = 25 * 86400 }; // shorter than a letter's life
+
+bool news_load(struct mailing *g, const struct identity *identity, struct own_account *own)
+{
+	char error[RECORD_ERROR_SIZE];
+	struct identity read;
+
+	if (identity == NULL && operation_identity(g->op, &read) != BR_OK)
+		return false;
+	const int result = own_account_load(own, identity != NULL ? identity : &read,
+		&g->op->br->state.card, (uint32_t)time(NULL), error);
+	identity_wipe(&read);
+	if (result == 0) {
+		g->news.record_size = account_record_write(&own->record, g->news.record);
+		g->news.has_moved = own->record.has_moved;
+		g->news.has_untold = own->untold != 0;
+		return true;
+	}
+	own_account_wipe(own);
+	// The state of letters reports a storage that takes nothing.
+	if (!g->news.has_warned && result != -ENOSPC &&
+		!record_is_missing(g->op->storage, OWN_ACCOUNT_RECORD))
+		operation_tell(g->op, BR_NOTICE, NULL, REASON(ACCOUNT_UNUSABLE, error));
+	g->news.has_warned = true;
+	return false;
+}
+
+static const struct account_link *last_link(const struct own_account *own)
+{
+	return &own->record.links[own->record.count - 1];
+}
+
+// Adds news for each other device to the open state. Returns false without memory.
+static bool add_for_devices(
+	struct mailing *g, const struct own_account *own, const struct letter_content *content)
+{
+	const struct device_list *devices = &last_link(own)->devices;
+	struct mail_person to = mail_person_of(&g->op->br->state.card);
+	uint8_t key[ENDPOINT_KEY_SIZE];
+	bool is_added = g->op->br->state.is_further
+				? mail_add_news(&g->file.state, &to, content)
+				: mail_note_own_devices(&g->file.state, &to, devices);
+
+	device_key(own->seed, key);
+	for (unsigned i = 0; is_added && i < devices->count; i++) {
+		memcpy(to.delivery, devices->keys[i], MAIL_KEY_SIZE);
+		is_added = memcmp(to.delivery, key, sizeof(key)) == 0 ||
+			   mail_add_news(&g->file.state, &to, content);
+	}
+	return is_added;
+}
+
+// ---- moves ----
+
+// A hidden contact learns our relay only if a letter of its own shows that it has our card.
+static bool is_told(
+	const struct operation *op, const struct contacts *book, const struct contacts_entry *entry)
+{
+	const struct account_rank rank = contacts_rank(book, entry->identity_key);
+
+	return !entry->blocked && (operation_privacy(op, entry) != PRIVACY_HIDDEN ||
+					  !sodium_is_zero(rank.bytes, sizeof(rank)));
+}
+
+static bool add_for_contacts(struct mailing *g, const struct letter_content *content)
+{
+	const struct contacts *book;
+	bool is_added = operation_contacts(g->op, &book) == BR_OK;
+	struct mail_person to;
+
+	for (size_t i = 0; is_added && i < book->count; i++) {
+		memcpy(to.identity, book->entries[i].identity_key, MAIL_KEY_SIZE);
+		memcpy(to.delivery, book->entries[i].peer.delivery_key, MAIL_KEY_SIZE);
+		if (is_told(g->op, book, &book->entries[i]))
+			is_added = mail_add_news(&g->file.state, &to, content);
+		if (is_added && g->file.state.sent_count >= MAIL_TABLE_MAX / 2) // pages them out
+			is_added = mail_file_close(&g->file) == 0 && mail_file_open(&g->file) == 0;
+	}
+	contacts_release(book);
+	return is_added;
+}
+
+struct told {
+	uint32_t number;
+	uint8_t whom;
+};
+
+static void note_told(struct own_account *own, const void *context)
+{
+	const struct told *told = context;
+
+	if (own->record.count > 0 && last_link(own)->number == told->number)
+		own->untold &= (uint8_t)~told->whom;
+}
+
+void news_tell_move(struct mailing *g, struct own_account *own, uint8_t whom)
+{
+	const struct letter_content content = {
+		.kind = 'm', .time = (uint32_t)time(NULL), .data = (const uint8_t *)"", .size = 1};
+	char error[RECORD_ERROR_SIZE];
+
+	if ((own->untold & whom) == 0 || own->record.count == 0 || mail_file_open(&g->file) != 0)
+		return;
+	const bool is_added = whom == OWN_TELLS_DEVICES ? add_for_devices(g, own, &content)
+							: add_for_contacts(g, &content);
+	if (g->file.state.store == NULL || mail_file_close(&g->file) != 0 || !is_added)
+		return;
+	(void)operation_check_storage(g->op,
+		own_account_change(own, g->op->storage, content.time, note_told,
+			&(struct told){last_link(own)->number, whom}, error),
+		error);
+}
+
+// ---- contacts, blocks and privacy settings ----
+
+struct sharing {
+	struct mailing *mailing;
+	const struct own_account *own;
+	uint8_t data[NEWS_SHARE_HEAD + CONTACTS_SHARE_MAX];
+};
+
+static bool send_batch(void *context, const uint8_t *items, size_t size, bool is_last)
+{
+	struct sharing *s = context;
+	const struct letter_content content = {.kind = 's',
+		.time = (uint32_t)time(NULL),
+		.data = s->data,
+		.size = NEWS_SHARE_HEAD + size};
+
+	account_sign(s->data + ENDPOINT_KEY_SIZE, NEWS_SHARE_CONTEXT, items, size, s->own->seed);
+	memcpy(s->data + NEWS_SHARE_HEAD, items, size);
+	return add_for_devices(s->mailing, s->own, &content) &&
+	       (!is_last || mail_file_close(&s->mailing->file) == 0);
+}
+
+static void share(struct mailing *g, const struct own_account *own)
+{
+	const size_t room = SERVICES_LETTER_MAX - LETTER_FORMAT_2_OVERHEAD - NEWS_SHARE_HEAD -
+			    g->news.record_size;
+	const uint32_t now = (uint32_t)time(NULL);
+	struct sharing s = {.mailing = g, .own = own};
+	struct contacts_sharing sharing = {.now = now,
+		.round = now / ROUND_S + last_link(own)->number +
+			 device_list_digest(&last_link(own)->devices),
+		.most = room < CONTACTS_SHARE_MAX ? room : CONTACTS_SHARE_MAX,
+		.send = send_batch,
+		.context = &s};
+	const struct contacts *book;
+	struct reason why;
+
+	if (operation_contacts(g->op, &book) != BR_OK)
+		return;
+	const bool is_due = contacts_share_is_due(book, sharing.round);
+	contacts_release(book);
+	// An arriving letter takes the locks in this order, too.
+	if (!is_due || mail_file_open(&g->file) != 0)
+		return;
+	device_key(own->seed, s.data);
+	memcpy(&sharing.device, s.data, sizeof(sharing.device));
+	const int result = contacts_share(g->op->contacts, &sharing, &why);
+	if (g->file.state.store != NULL)
+		(void)mail_file_close(&g->file);
+	if (result != 0 && result != -ECANCELED)
+		operation_warn(g->op, why);
+}
+
+void news_plan_devices(struct mailing *g)
+{
+	const struct state *state = &g->op->br->state;
+	const struct mail_person card = mail_person_of(&state->card);
+	struct own_account own;
+
+	if ((!g->news.has_untold && !state->has_devices) || !news_load(g, NULL, &own))
+		return;
+	if (state->has_devices && own.record.count > 0)
+		share(g, &own);
+	news_tell_move(g, &own, OWN_TELLS_CONTACTS);
+	own_account_wipe(&own);
+	if (!state->has_devices || mail_file_read(&g->file) != 0)
+		return;
+	const bool waits = mail_waits(&g->file.state, &card, (uint32_t)time(NULL));
+	if (mail_file_close(&g->file) != 0 || !waits)
+		return;
+	struct endpoint_contact to = state->card;
+	memcpy(to.relays, g->plan.own, sizeof(to.relays));
+	to.relay_count = g->plan.own_count;
+	(void)mail_plan_add_contact(&g->plan, &to, PRIVACY_RELAY);
+}

@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Sends the account's record and its news: moves, and changes for the user's other devices.
+//
+// News enters the outbox like a device's copy: unlisted, and due for its first letter. So it is
+// sent again until its receipt, holds up no text, and waits for a recipient that can read it.
+#include "endpoint/mail/private.h"
+
+#include <sodium.h>
+
+#include <string.h>
+
+enum { PAUSE_MIN = 60 }; // s
+
+void mail_set_record(struct mail *m, const uint8_t *record, size_t size)
+{
+	m->record = record;
+	m->record_size = (uint16_t)size;
+}
+
+void mail_attach_record(
+	const struct mail *m, const struct bundle *bundle, struct letter_content *content)
+{
+	const bool is_answer = content->kind == 'r' || content->kind == 'a';
+	const size_t room = is_answer ? services_letter_size[1] : SERVICES_LETTER_MAX;
+
+	// The card names our relay, which a hidden letter keeps from its recipient.
+	if (m->hops == 2 && !is_answer && !letter_is_news(content->kind))
+		return;
+	if ((bundle->flags & BUNDLE_READS_RECORDS) == 0 ||
+		LETTER_FORMAT_2_OVERHEAD + content->size + m->record_size > room)
+		return;
+	content->record = m->record;
+	content->record_size = m->record_size;
+}
+
+bool mail_add_news(struct mail_state *state, const struct mail_person *to,
+	const struct letter_content *content)
+{
+	struct mail_sent *sent = mail_add_sent(state);
+
+	if (sent == NULL)
+		return false;
+	*sent = (struct mail_sent){.to = *to,
+		.kind = content->kind,
+		.state = MAIL_STORED,
+		.time = content->time,
+		.expiry = content->time + MAIL_COPY_LIFE,
+		.is_unlisted = true};
+	randombytes_buf(sent->id, MAIL_ID_SIZE);
+	memcpy(sent->letter, sent->id, MAIL_ID_SIZE);
+	return mail_sent_keep_copy(sent, content->data, (uint16_t)content->size);
+}
+
+void mail_postpone_news(struct mail_state *state, const struct mail_person *to, uint32_t now)
+{
+	struct mail_walk walk;
+
+	for (struct mail_sent *sent = mail_cursors_seek(state, to, MAIL_SEARCH_DUE, now, &walk);
+		sent != NULL; sent = mail_cursors_next(state, to, MAIL_SEARCH_DUE, now, &walk)) {
+		if (sent->kind != 'm')
+			continue;
+		sent->next = now + PAUSE_MIN +
+			     (now - sent->time < MAIL_DAY ? now - sent->time : MAIL_DAY);
+		state->changed = true;
+	}
+}
+
+bool mail_note_own_devices(
+	struct mail_state *state, const struct mail_person *card, const struct device_list *devices)
+{
+	struct mail_roster *roster = mail_find_roster(state, card);
+
+	if (roster == NULL && (roster = mail_add_roster(state)) == NULL)
+		return false;
+	roster->card = *card;
+	roster->devices = *devices;
+	state->changed = true;
+	return true;
+}

@@ -1,0 +1,427 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// sim-messages --accounts: the changes in one person's life, in an order from the seed. Alice has
+// three devices. After each change, programs run with crashes and lost requests, then without, and
+// then a promise of docs/accounts.md has to hold.
+#include "tests/sim/messages_sim.h"
+
+#include "endpoint/account/contacts.h"
+#include "endpoint/account/own_account.h"
+
+#include <sodium.h>
+
+#include <inttypes.h>
+
+enum { DEVICES = 3, BOB = DEVICES, CAROL, STRANGER, THIEF, ACTORS, EPISODES = 8 };
+
+static struct actor {
+	struct person person;
+	unsigned last_text;                    // the highest number that it has read
+	char card[ENDPOINT_CONTACT_TEXT_SIZE]; // that came with it
+	char id[DEVICE_ID_SIZE];
+} actors[ACTORS];
+
+static struct actor *devices[DEVICES] = {actors, actors + 1, actors + 2}; // the first one first
+static struct actor *const bob = actors + BOB, *const thief = actors + THIEF;
+static unsigned device_count = DEVICES, texts, home;
+static bool thief_has_mailbox; // of its own, so that it leaves Alice's prekeys alone
+
+static struct person *mailbox_of(unsigned person, unsigned site)
+{
+	sim.people[person * RELAYS + site].number = person * RELAYS + site;
+	return &sim.people[person * RELAYS + site];
+}
+
+struct person *accounts_mailbox(const uint8_t *identity_key, const uint8_t *relay_key)
+{
+	unsigned person = 0, site = 0;
+
+	for (unsigned i = BOB; i < THIEF; i++)
+		if (memcmp(actors[i].person.card.identity_key, identity_key, MAIL_KEY_SIZE) == 0)
+			person = i;
+	while (memcmp(sim.relays[site].key, relay_key, MAIL_KEY_SIZE) != 0)
+		site++;
+	return mailbox_of(person == 0 && thief_has_mailbox ? THIEF : person, site);
+}
+
+// ---- programs ----
+
+static bool on_event(void *context, const struct br_event *event)
+{
+	struct actor *a = context;
+	const char *card = br_event_text(event, "card");
+
+	if (br_event_type(event) == BR_TEXT && !a->person.run.has_crashed) {
+		const unsigned number = (unsigned)strtoul(br_event_data(event), NULL, 10);
+		a->last_text = number > a->last_text ? number : a->last_text;
+		if (number == a->last_text)
+			snprintf(a->card, sizeof(a->card), "%s", card != NULL ? card : "");
+	} else if (br_event_type(event) == BR_DEVICE && br_event_number(event, "current") != 0) {
+		snprintf(a->id, sizeof(a->id), "%s", br_event_text(event, "device"));
+	} else if (br_event_type(event) == BR_NOTICE) {
+		follow("actor %td reads: %s", a - actors, br_event_text(event, "description"));
+	}
+	return !a->person.run.has_crashed;
+}
+
+static struct br *begin(struct actor *a)
+{
+	a->person.is_spared = true;
+	host_move_clock(sim.now_ms + 1000);
+	return program_open(&a->person, on_event, a);
+}
+
+static void end(struct actor *a, int result)
+{
+	program_expect(&a->person.run, result);
+	program_end(&a->person);
+}
+
+static int finish(struct actor *a, int begun)
+{
+	const int result = program_wait(&a->person.run, begun);
+
+	program_end(&a->person);
+	return result;
+}
+
+static int fetch(struct actor *a)
+{
+	return finish(a, br_sync(begin(a), &a->person.run.id));
+}
+
+static int write_text(struct actor *a, const char *to)
+{
+	char text[16];
+
+	snprintf(text, sizeof(text), "%u", ++texts);
+	return finish(a, br_send_text(begin(a), to, text, BR_LATER, &a->person.run.id));
+}
+
+static int change_devices(struct actor *a, const char *action, const char *argument)
+{
+	return finish(a, br_devices(begin(a), action, argument, &a->person.run.id));
+}
+
+static void set_relay(struct actor *a, unsigned site)
+{
+	char address[32], key[MARK_VALUE_SIZE];
+
+	snprintf(address, sizeof(address), "192.0.2.%u", 1 + site);
+	end(a, br_relay(begin(a), 0, address, marks_key(sim.relays[site].key, key)));
+}
+
+static void decide(struct actor *a, const char *action)
+{
+	follow("actor %td decides: %s", a - actors, action);
+	end(a, br_contact_change(begin(a), "carol", action, NULL));
+}
+
+struct view {
+	bool exists, is_blocked;
+	enum privacy privacy;
+	unsigned site;
+};
+
+static struct view view_of(struct actor *a, const char *name)
+{
+	const struct br_storage storage = MEMORY_STORAGE(&a->person.disk.memory);
+	char error[CONTACTS_ERROR_SIZE];
+	struct contacts book;
+	struct view view = {0};
+
+	require(contacts_load(&book, &storage, error) == 0, "%s", error);
+	const struct contacts_entry *entry = contacts_find_name(&book, name);
+	if (entry != NULL)
+		view = (struct view){true, entry->blocked, privacy_of(entry),
+			contacts_entry_card(entry).relays[0].addresses[0].transport.address[3] -
+				1U};
+	contacts_free(&book);
+	return view;
+}
+
+static struct actor *any_device(void)
+{
+	return devices[dice_below(&sim.dice, device_count)];
+}
+
+static void pass_days(unsigned days)
+{
+	sim.day += days;
+	host_move_clock(sim.now_ms + days * (uint64_t)DAY * 1000);
+}
+
+static void fetch_with_faults(struct actor *a)
+{
+	struct program *run = &a->person.run;
+	struct br *br = begin(a);
+
+	a->person.is_spared = false;
+	run->writes_left = (unsigned)dice_wait(&sim.dice, 8);
+	run->fault = one_in(2) ? CRASH_BEFORE_WRITE : CRASH_AFTER_WRITE;
+	finish(a, br_sync(br, &run->id));
+}
+
+static void settle(void)
+{
+	while (!one_in(5))
+		fetch_with_faults(one_in(4) ? bob : any_device());
+	for (unsigned day = 0; day < 4; day++) {
+		pass_days(1);
+		for (unsigned i = 0; i < device_count; i++)
+			require(fetch(devices[i]) == BR_OK, "list: a listed device is stopped");
+		fetch(bob);
+	}
+}
+
+static void expect_delivery(const char *promise)
+{
+	require(write_text(bob, "alice") == BR_OK, "%s: a text is refused", promise);
+	settle();
+	for (unsigned i = 0; i < device_count; i++)
+		require(devices[i]->last_text == texts, "%s: device %u lacks a text", promise, i);
+}
+
+// ---- episodes ----
+
+static void first_message(void)
+{
+	struct actor *stranger = actors + STRANGER, *reader = any_device();
+	char card[ENDPOINT_CONTACT_TEXT_SIZE];
+
+	snprintf(card, sizeof(card), "%s", br_card(begin(reader)));
+	end(reader, BR_OK);
+	write_text(stranger, card);
+	settle();
+	require(reader->card[0] != 0, "answer: a first message has no card");
+	write_text(reader, reader->card);
+	fetch(stranger);
+	require(stranger->last_text == texts, "answer: it does not arrive");
+}
+
+static void move(void)
+{
+	struct site *old = &sim.relays[home];
+	const bool is_lost = home != BOB % RELAYS && one_in(2);
+
+	write_text(bob, "alice");
+	home = (home + (one_in(2) ? 1 : 2)) % RELAYS;
+	old->is_gone = is_lost;
+	for (unsigned i = 0; i < (is_lost ? device_count : 1); i++)
+		set_relay(devices[i], home);
+	if (!is_lost && one_in(2)) {
+		fetch(devices[0]);
+		require(devices[0]->last_text == texts, "move: a waiting text is not fetched");
+	}
+	settle();
+	require(view_of(bob, "alice").site == home, "move: the contact does not follow");
+	require(devices[0]->last_text == texts, "move: a waiting text is lost");
+	expect_delivery("move");
+	old->is_gone = false;
+}
+
+static void expect_shared(bool is_blocked, enum privacy privacy)
+{
+	settle();
+	for (unsigned i = 0; i < device_count; i++) {
+		const struct view view = view_of(devices[i], "carol");
+		require(view.exists && view.is_blocked == is_blocked && view.privacy == privacy,
+			"sharing: device %u has block %d and privacy %d", i, view.is_blocked,
+			view.privacy);
+	}
+}
+
+static void crossing_changes(void)
+{
+	const enum privacy strict = one_in(2) ? PRIVACY_RELAY : PRIVACY_HIDDEN;
+	const unsigned one = (unsigned)dice_below(&sim.dice, device_count);
+	struct actor *other = devices[(one + 1) % device_count], *last = any_device();
+
+	decide(devices[one], privacy_name(strict));
+	decide(other, "block");
+	decide(other, "direct");
+	expect_shared(true, strict);
+	decide(last, "unblock");
+	decide(last, "direct");
+	expect_shared(false, PRIVACY_DIRECT);
+}
+
+static void removed_contact(void)
+{
+	struct actor *a = any_device();
+
+	decide(any_device(), "remove");
+	settle();
+	require(!view_of(a, "carol").exists, "sharing: a removed contact stays");
+	end(a, br_contact_add(begin(a), "carol", actors[CAROL].person.card_text));
+	expect_shared(false, PRIVACY_DIRECT);
+}
+
+static void lying_relay(void)
+{
+	mailbox_raise_versions(mailbox_of(0, home), 16 << MAIL_TERM_SHIFT);
+	expect_delivery("list");
+}
+
+static void first_device_away(void)
+{
+	for (unsigned week = 0; week < 10; week++) {
+		pass_days(7);
+		fetch(devices[1]);
+	}
+	fetch(bob);
+	write_text(bob, "alice");
+	fetch(devices[1]);
+	require(devices[1]->last_text == texts, "alive: no device gets letters");
+	settle();
+	expect_delivery("alive");
+}
+
+static void stolen_identity(void)
+{
+	const unsigned stolen = (unsigned)dice_below(&sim.dice, device_count);
+
+	write_text(bob, "alice");
+	fetch(devices[(stolen + 1) % device_count]);
+	disk_copy(&thief->person.disk, &devices[stolen]->person.disk);
+	memory_write(&thief->person.disk.memory, "letters", NULL, 0);
+	for (unsigned i = 0; i < 3; i++) {
+		fetch(thief);
+		fetch(bob);
+		pass_days(1);
+	}
+	require(thief->last_text < texts, "theft: a new installation gets a confirmed text");
+	settle();
+}
+
+static void claim_first_place(struct identity *identity, const void *context)
+{
+	(void)context;
+	identity->devices = (struct devices){.term = DEVICES_TERM_MAX};
+}
+
+static void forge_term(struct own_account *own, const void *context)
+{
+	(void)context;
+	own->record.links[0].term++;
+}
+
+// Plays an altered program on a removed device, which announces a move. It signs with its device
+// key, with a new key, or on top of a link that it has altered.
+static void thief_moves(const struct actor *removed, unsigned trick)
+{
+	const struct br_storage storage = MEMORY_STORAGE(&thief->person.disk.memory);
+	struct identity identity = {.storage = &storage};
+	char error[IDENTITY_ERROR_SIZE];
+	struct own_account own;
+
+	disk_copy(&thief->person.disk, &removed->person.disk);
+	if (trick == 1)
+		memory_write(&thief->person.disk.memory, OWN_ACCOUNT_RECORD, NULL, 0);
+	if (trick == 2)
+		own_account_change(&own, &storage, sim.now, forge_term, NULL, error);
+	require(identity_change(&identity, claim_first_place, NULL, error) == 0, "%s", error);
+	set_relay(thief, (home + 1) % RELAYS);
+	thief_has_mailbox = true;
+	fetch(thief);
+	thief_has_mailbox = false;
+	fetch(bob);
+	require(view_of(bob, "alice").site == home, "removal: trick %u moves the account", trick);
+}
+
+// Runs the first device's backup from before the removal, at a relay that has lost its store.
+static void roll_back(struct actor *removed)
+{
+	mailbox_lose(mailbox_of(0, home));
+	disk_copy(&thief->person.disk, &devices[0]->person.backup);
+	fetch(thief);
+	fetch(removed);
+	write_text(bob, "alice");
+	fetch(removed);
+	require(removed->last_text < texts, "list: a backup brings a removed device back");
+	mailbox_lose(mailbox_of(0, home));
+}
+
+static void removal(void)
+{
+	if (device_count < DEVICES)
+		return;
+	struct actor *removed = devices[--device_count];
+	change_devices(removed, "list", NULL);
+	disk_copy(&devices[0]->person.backup, &devices[0]->person.disk);
+	change_devices(devices[0], "remove", removed->id);
+	expect_delivery("removal");
+	require(change_devices(removed, "remove", "first") != BR_OK, "removal: it takes over");
+	decide(removed, "block");
+	fetch(removed);
+	expect_shared(false, PRIVACY_DIRECT);
+	for (unsigned trick = 0; trick < 3; trick++)
+		thief_moves(removed, trick);
+	roll_back(removed);
+	settle();
+}
+
+static bool import_to(void *context, const struct br_event *item)
+{
+	struct actor *a = context;
+
+	end(a, br_import(begin(a), br_event_text(item, "export"),
+		       br_event_text(item, "recovery_code")));
+	return true;
+}
+
+static void lost_storage(void)
+{
+	memory_clear(&thief->person.disk.memory);
+	end(devices[0], br_export(begin(devices[0]), import_to, thief));
+	disk_copy(&devices[0]->person.disk, &thief->person.disk);
+	settle();
+	expect_delivery("recovery");
+}
+
+static void takeover(void)
+{
+	struct actor *former = devices[0];
+
+	devices[0] = devices[--device_count];
+	require(change_devices(devices[0], "remove", "first") == BR_OK, "list: no takeover");
+	require(fetch(former) != BR_OK, "list: the former first device goes on");
+	expect_delivery("list");
+	move();
+}
+
+// ---- the run ----
+
+static void install(void)
+{
+	struct actor *alice = devices[0];
+
+	person_make(&alice->person, 0, false);
+	for (unsigned i = BOB; i < THIEF; i++) {
+		person_make(&actors[i].person, i, false);
+		fetch(actors + i);
+	}
+	end(alice, br_contact_add(begin(alice), "bob", bob->person.card_text));
+	end(alice, br_contact_add(begin(alice), "carol", actors[CAROL].person.card_text));
+	end(bob, br_contact_add(begin(bob), "alice", alice->person.card_text));
+	for (unsigned i = 1; i < DEVICES; i++)
+		person_add_device(&alice->person, &devices[i]->person);
+	settle();
+}
+
+void accounts_play(void)
+{
+	static void (*const episodes[])(void) = {first_message, move, crossing_changes,
+		removed_contact, lying_relay, first_device_away, stolen_identity, removal,
+		lost_storage};
+
+	install();
+	for (unsigned i = 0; i < EPISODES; i++) {
+		const size_t episode =
+			dice_below(&sim.dice, sizeof(episodes) / sizeof(episodes[0]));
+		follow("episode %zu begins", episode);
+		episodes[episode]();
+	}
+	takeover();
+	printf("seed %" PRIu64 ": %u texts, %u crashes, %u days\n", sim.seed, texts, sim.crashes,
+		sim.day);
+}

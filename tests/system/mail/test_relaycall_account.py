@@ -1,0 +1,126 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: BSD-3-Clause
+# light
+"""An account keeps the promises of docs/accounts.md. sim-messages --accounts plays the thieves and the months.
+
+  a: everybody -- old relay == mesh == new relay, and a third one for hidden letters
+"""
+import json
+import pathlib
+import re
+import subprocess
+import sys
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+import lab
+import mesh_lab
+import pairs
+import people
+from lab import check, expect
+from people import Run, waits
+
+pairs.enter("a=none b=none", relays=3, front_lines="enabled = yes", services_lines="enabled = yes", quiet=1)
+if lab.coturn():
+    lab.skip("relay-services is not coturn's")
+OLD, NEW, _ = RELAYS = [pairs.relay(number) for number in (1, 2, 3)]
+OLD.configure("[services]", "[names]\npuzzle = 8\n[services]")
+for one in RELAYS:
+    mesh_lab.join(one, *[f"seed = {mesh_lab.key(OLD)} {OLD.address4}"] * (one is not OLD))
+lab.wait_for(lambda: all(mesh_lab.told(one, "mesh")["records"] == 2 for one in RELAYS), 30, "the mesh")
+lab.AFTER_CHECK.append(people.close_all)
+
+
+def rows(who, *arguments):
+    people.HOSTS[who] = "a"
+    return [json.loads(line) for line in Run(who, "--json", *arguments).ends(0).splitlines() if line.startswith("{")]
+
+
+def settle(who, relay):
+    return rows(who, "id", "--relay", relay.address4, "--relay-key", mesh_lab.key(relay))[0]["contact"]
+
+
+def texts(who):
+    return [row["text"] for row in rows(who, "mail") if "text" in row]
+
+
+def write(who, to, text):
+    rows(who, "send", to, "--later", "--text", text)
+
+
+CARDS = {who: settle(who, NEW if who == "hider" else OLD) for who in ("alice", "bob", "carol", "hider")}
+for name in CARDS:
+    rows(name, "mail")
+rows("alice", "name", "claim", "alice")
+
+
+@check("a first letter and a first live text can be answered, and a hidden letter shows no card")
+def _():
+    write("bob", "@alice", "is it free?")
+    Run("alice", "mail").ends(0, f"contacts add NAME {CARDS['bob']}")
+    rows("hider", "contacts", "add", "alice", CARDS["alice"])
+    rows("hider", "contacts", "privacy", "alice", "hidden")
+    write("hider", "alice", "a tip")
+    expect("hidden", [(row["text"], row.get("card")) for row in rows("alice", "mail")], [("a tip", None)])
+    listener = waits("alice", "listen")
+    rows("carol", "send", "@alice", "--now", "--text", "hello")
+    listener.says(CARDS["carol"])
+
+
+@check("contacts, blocks and privacy settings reach the other device, and the stricter of two changes wins")
+def _():
+    people.HOSTS["laptop"] = "a"
+    joining = Run("laptop", "devices", "join", CARDS["alice"]).says("blindrelay-device:")
+    rows("alice", "devices", "add", re.search(r"blindrelay-device:\S+", joining.said())[0])
+    joining.ends(0)
+    for who, contact in ("alice", "bob"), ("alice", "carol"), ("laptop", "carol"):
+        rows(who, "contacts", "add", contact, CARDS[contact])
+    rows("alice", "contacts", "privacy", "carol", "relay")
+    rows("laptop", "contacts", "block", "carol")
+    for who in "laptop", "alice", "laptop":
+        rows(who, "mail")
+    write("carol", "@alice", "unwanted")
+    for who in "alice", "laptop":
+        expect(who, {row["name"]: (row["blocked"], row["privacy"]) for row in rows(who, "contacts")},
+               {"bob": (False, "direct"), "carol": (True, "relay")})
+        expect("texts", texts(who), [])
+
+
+@check("a contact, a name and a device follow a move, a blocked contact does not, and no letter is lost")
+def _():
+    write("bob", "@alice", "before")
+    card = settle("alice", NEW)
+    expect("texts", [texts("alice"), texts("laptop")], [["before"]] * 2)
+    expect("laptop", rows("laptop", "id")[0]["contact"], card)
+    Run("bob", "mail").ends(0, "@alice has changed relays")
+    rows("carol", "mail")
+    settle("dave", OLD)
+    rows("dave", "name", "find", "alice")
+    expect("cards", [rows(who, "contacts")[0]["contact"] for who in ("bob", "dave", "carol")], [card, card, CARDS["alice"]])
+    write("hider", "alice", "by the old card")
+    expect("texts", texts("alice"), ["by the old card"])
+    rows("alice", "account", "forget-relays")
+    write("hider", "alice", "too late")
+    write("bob", CARDS["alice"], "the old card leads to the new one")
+    expect("texts", texts("alice"), ["the old card leads to the new one"])
+
+
+@check("an export and its code bring back identity, contacts, name and the right to move")
+def _():
+    def restore(who, typed):
+        return subprocess.run(people.command(who, "account", "import", file),
+                              input=typed, text=True, capture_output=True).returncode
+
+    file = people.place("export")
+    code = rows("alice", "account", "export", file)[0]["recovery_code"]
+    Run("alice", "account", "export", file).ends(1, "name a new file")
+    expect("exits", [restore("again", code[::-1]), restore("bob", code), restore("again", f" {code.upper()}\r\n")], [2, 2, 0])
+    for verb in "contacts", "name":
+        expect(verb, rows("again", verb), rows("alice", verb))
+    expect("card", settle("again", OLD), CARDS["alice"])
+    rows("again", "mail")
+    Run("bob", "mail").ends(0, "@alice has changed relays")
+    write("bob", "@alice", "welcome back")
+    expect("last text", texts("again")[-1], "welcome back")
+
+
+lab.run_checks()
