@@ -29,7 +29,7 @@ static uint32_t month_now(const struct server *server)
 static bool is_proven(const struct server *server, struct exchange *exchange, const char *request,
 	const uint8_t *cookie, const uint8_t *address, const uint8_t *key, const uint8_t *proof)
 {
-	struct services_proven proven;
+	struct services_proven proven = {0};
 	unsigned reason = 0;
 	if (!credit_cookie_good(server, cookie)) {
 		server_refuse(server, exchange, 401, SERVICES_CREDIT_WANTED, 0);
