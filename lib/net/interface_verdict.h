@@ -3,6 +3,8 @@
 // kernel, so all programs reach the same verdict. No I/O.
 #pragma once
 
+#include "lib/host/architecture.h"
+
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -12,7 +14,7 @@ enum {
 	INTERFACE_TEXT_SIZE = 384,
 	INTERFACE_COMMAND_SIZE = 128,
 	// A frame of an AF_XDP port lies in one page, behind the headers of its buffer.
-	INTERFACE_XDP_MTU_MAX = 3400,
+	INTERFACE_XDP_MTU_MAX = 3528 - 2 * ARCHITECTURE_LINE,
 	INTERFACE_XDP_QUEUES_MAX = 64,
 	INTERFACE_PACKET_MTU_MAX = 65000, // of an AF_PACKET port: a buffer has 16 bits of length
 };

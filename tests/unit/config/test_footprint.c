@@ -69,7 +69,8 @@ static void the_tables_take_what_the_formula_says(void **state)
 		const uint64_t buffers =
 			(uint64_t)need.buffers * (FOOTPRINT_BUFFER_HEAD + need.room);
 		const uint64_t mib = (tables_take(config) + buffers) / MIB + OTHERS_MIB;
-		assert_in_range(need.ample_mib, mib, mib + mib / 20 + 4);
+		const uint64_t wider_gaps = (uint64_t)need.buffers * (ARCHITECTURE_LINE - 64) / MIB;
+		assert_in_range(need.ample_mib, mib, mib + mib / 20 + 4 + wider_gaps);
 		config_free(config);
 	}
 }
