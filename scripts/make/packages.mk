@@ -26,7 +26,7 @@ apt: package-dependencies ## a signed repository of them, into build/apt/: KEY=y
 # Both images are of Debian 13, whatever the machine that builds them runs.
 .PHONY: deb13
 deb13:
-	@[ -e "build/debian13/packages/blindrelay_$$(scripts/version)_amd64.deb" ] || MAKEFLAGS= scripts/debian13 make -s deb
+	@[ -e "build/debian13/packages/blindrelay_$$(scripts/version)_$$(dpkg --print-architecture).deb" ] || MAKEFLAGS= scripts/debian13 make -s deb
 
 # The root's libraries go into the packages, so the root gets its security updates first.
 .PHONY: bundle
@@ -37,6 +37,12 @@ bundle: package-dependencies deb13 ## a .deb and an .rpm with their own librarie
 .PHONY: container
 container: package-dependencies deb13 ## a container image, build/blindrelay-container.tar
 	@scripts/packaging/container-image
+
+.PHONY: arm64
+arm64: package-dependencies ## the packages, the bundle and the container for arm64, cross-compiled, into build/arm64/
+	@scripts/debian13 --arm64 scripts/packaging/deb
+	@scripts/packaging/bundle build/arm64/packages build/arm64/bundle /var/cache/blindrelay/debian13-arm64
+	@scripts/debian13 --arm64 scripts/packaging/container-image build/packages
 
 .PHONY: image test-image
 image: image-dependencies deb13 ## the appliance's disk image, build/image/, and with KEY=FILE an update that is signed with it

@@ -154,15 +154,9 @@ $(OUT)/lab.a: $(call object,$(lab_c))
 $(OUT)/fixtures.a: $(call object,$(fixtures_c))
 
 wraps = $(shell grep '^//' $(1) | grep -oE 'wrap: \w+' | sed 's/wrap: /-Wl,--wrap=/')
-# CLIENT_ONLY=1 builds unit tests without the daemons, which need x86-64 (tests/arm64).
-ifdef CLIENT_ONLY
-archives := $(OUT)/fixtures.a $(OUT)/lab.a $(OUT)/relaycall.a $(OUT)/endpoint.a $(OUT)/client.a
-TEST_LIBS = $(RELAYCALL_LIBS)
-else
 archives := $(OUT)/fixtures.a $(OUT)/lab.a $(OUT)/dataplane.a $(OUT)/front.a $(OUT)/services.a $(OUT)/controlplane.a $(OUT)/relayctl.a $(OUT)/relayload.a $(OUT)/relaycall.a $(OUT)/endpoint.a $(OUT)/lib.a
 TEST_LIBS = $(DPDK_LIBS) $(BPF_LIBS) $(CONTROLPLANE_LIBS) $(SERVICES_LIBS) $(RELAYCTL_LIBS) $(RELAYCALL_LIBS)
 $(OUT)/obj/tests/%.o: CFLAGS += $(DATAPLANE_CPU) $(DPDK_CFLAGS)
-endif
 
 # What they test is optimised; the tests themselves are compiled once and run once. So DPDK's inline functions are calls, and only fuzz targets
 # need to know what was covered. Races need the inline functions as they are shipped.
@@ -176,7 +170,7 @@ $(OUT)/obj/tests/unit/mesh/test_mesh_months.o: CFLAGS += -O1
 $(OUT)/obj/tests/unit/fixtures/cell_relay.o: CFLAGS += $(MODE_FLAGS)
 comma := ,
 # Half of the time that clang needs to link one is its own start. gcc starts at once, and gets the sanitizers' functions by name.
-sanitizers = $(eval sanitizers := $$(shell $(CLANG) -print-file-name=libclang_rt.asan-x86_64.a))$(sanitizers)
+sanitizers = $(eval sanitizers := $$(shell $(CLANG) -print-file-name=libclang_rt.asan-$(machine).a))$(sanitizers)
 link_unit = $(if $(SANITIZE),gcc $(filter -pie -L% -Wl%,$(LDFLAGS)) -fuse-ld=lld -Wl$(comma)--whole-archive $(subst asan-,asan_static-,$(sanitizers)) \
 	$(sanitizers) -Wl$(comma)--no-whole-archive$(comma)--dynamic-list=$(sanitizers).syms -lpthread -lrt -lm -ldl,$(CC) $(LDFLAGS) -fuse-ld=lld -Wl$(comma)--threads=1)
 # The programs of all topics lie in one folder.
