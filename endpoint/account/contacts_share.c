@@ -292,8 +292,14 @@ static int put_flags(struct contacts *book, const struct item *item, struct reas
 		       : contacts_mark(book, MARK_RELAY, item->form, item->flags & RELAYED, why);
 }
 
+struct merging {
+	struct native_fields items;
+	bool stores_versions;
+};
+
 // Returns 1 if the record "contacts" has changed, else 0 or a negative errno.
-static int merge_item(struct contacts *book, struct item *item, struct reason *why)
+static int merge_item(
+	struct contacts *book, struct item *item, bool stores_versions, struct reason *why)
 {
 	struct endpoint_contact card;
 	struct item own;
@@ -307,7 +313,7 @@ static int merge_item(struct contacts *book, struct item *item, struct reason *w
 	const bool is_behind = has_news(item, &own);
 	if (is_ahead && !is_behind)
 		return 0;
-	// Equal versions differ after a crash, a restored file, or a change by an earlier release.
+	// Equal versions differ after a restored file, or a change by an earlier release.
 	const bool crosses = is_ahead || !is_behind;
 	if (crosses)
 		item->flags |= own.flags;
@@ -319,7 +325,7 @@ static int merge_item(struct contacts *book, struct item *item, struct reason *w
 		raise_version(item, own.versions[i]);
 	if (result >= 0)
 		result = put_flags(book, item, why);
-	if (result == 0)
+	if (result == 0 && stores_versions)
 		result = store_versions(book, item, why);
 	read_item(book, own.form, item);
 	return result != 0 ? result
@@ -331,7 +337,8 @@ static int merge_item(struct contacts *book, struct item *item, struct reason *w
 static int make_merged(
 	struct contacts *book, const struct contacts_change *change, struct reason *why)
 {
-	struct native_fields f = *(const struct native_fields *)change->context;
+	const struct merging *merging = change->context;
+	struct native_fields f = merging->items;
 	int made = 0;
 
 	while (made >= 0) {
@@ -339,7 +346,7 @@ static int make_merged(
 		item_fields(&f, &item);
 		if (f.failed)
 			break;
-		const int result = merge_item(book, &item, why);
+		const int result = merge_item(book, &item, merging->stores_versions, why);
 		made = result != 0 ? result : made;
 	}
 	return made;
@@ -348,8 +355,11 @@ static int make_merged(
 int contacts_merge(
 	struct contacts_store *store, const uint8_t *items, size_t size, struct reason *why)
 {
-	const struct native_fields f = {.in = cursor_make(items, size)};
+	struct merging merging = {.items.in = cursor_make(items, size)};
+	const struct contacts_change change = {.context = &merging, .make = make_merged};
+	const int result = contacts_apply(store, &change, true, why);
 
-	return contacts_apply(
-		store, &(struct contacts_change){.context = &f, .make = make_merged}, true, why);
+	// The versions are written last, so that the same batch finishes the change after a crash.
+	merging.stores_versions = true;
+	return result != 0 ? result : contacts_apply(store, &change, true, why);
 }
