@@ -570,7 +570,7 @@ static void write_relay_ports(const struct machine *machine, FILE *out)
 	because(out, "Containers behind this machine's NAT use the ports below this range "
 		     "of relayed ports. A wider range allows more calls, but replies to a "
 		     "container are lost if a call uses the same port.");
-	fprintf(out, "relay-ports = %u-%u\n", CONTAINERS_END, RELAY_LAST);
+	fprintf(out, "relay-ports = %d-%d\n", CONTAINERS_END, RELAY_LAST);
 }
 
 bool proposal_is_reason(const char *comment, size_t length)
