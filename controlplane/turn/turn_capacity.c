@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // How many allocations the relay can hold: the lowest of its limits. A client cannot choose its
-// worker, so only workers that receive packets count, and the fullest of them decides.
+// worker, so only workers that receive packets count, and the fullest of them decides once it is
+// half full.
 #include "controlplane/turn/turn_service.h"
 
 #include "controlplane/link/dataplane_link.h"
@@ -35,6 +36,8 @@ static void take_worker(void *context, const struct dataplane_answer *answer)
 	if (worker.queues == 0 && config->dataplane.ports[0].type != CONFIG_PORT_SOCKET)
 		return;
 	const uint64_t places = free_places(&worker, config->dataplane.mappings);
+	sum->free += places;
+	sum->is_crowded |= places <= worker.allocations;
 	if (sum->receivers++ == 0 || places < sum->least_free)
 		sum->least_free = places;
 }
@@ -53,9 +56,11 @@ struct turn_capacity turn_capacity_of(
 	const struct turn_tables *tables = &turn->tables;
 	const uint64_t ports =
 		usage->allocations + usage->family_free[config_default_family(config) == NET_IPV6];
-	struct turn_capacity lowest = {
-		tables->receivers ? tables->allocations + tables->receivers * tables->least_free
-				  : (uint64_t)hello->workers * hello->allocations_max,
+	const uint64_t places =
+		tables->is_crowded ? tables->receivers * tables->least_free : tables->free;
+	struct turn_capacity lowest = {tables->receivers
+					       ? tables->allocations + places
+					       : (uint64_t)hello->workers * hello->allocations_max,
 		TURN_FULL "[dataplane] allocations and mappings"};
 	if (ports <= lowest.allocations)
 		lowest = (struct turn_capacity){ports, TURN_FULL "[address] relay-ports"};

@@ -23,6 +23,8 @@ struct turn_service {
 		uint64_t allocations;
 		uint64_t receivers;  // workers that clients by UDP reach; 0: not known
 		uint64_t least_free; // allocations that the fullest of them can still take
+		uint64_t free;       // that all of them can
+		bool is_crowded;     // one of them is half full
 	} tables, tables_coming;
 	struct saved_lines blocks;
 	unsigned blocked_allocations; // that have yet to end
