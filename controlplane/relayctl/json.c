@@ -150,7 +150,7 @@ json_t *relayctl_json_status(
 	json_object_set_new(object, "auth", auth_list(s->auth));
 	set_text(object, "realm", s->realm);
 	set_number(object, "allocations", s->allocations);
-	set_number(object, "allocations_max", s->allocations_max);
+	set_number(object, "capacity", s->allocations_max);
 	json_object_set_new(object, "registration", registration(&s->registration));
 	set_number(object, "workers", s->workers);
 	set_number(object, "ports", s->ports);

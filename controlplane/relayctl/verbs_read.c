@@ -69,6 +69,22 @@ static bool can_serve(const struct admin_status *status, const struct relayctl_l
 	return status->state != ADMIN_STATE_UNREACHABLE;
 }
 
+// Returns how many allocations all workers' tables hold, or the capacity if they do not answer.
+static uint64_t fetch_table_size(struct relayctl_client *client, const struct admin_status *status)
+{
+	struct relayctl_list workers = {0};
+	uint64_t sum = 0;
+
+	if (status->state == ADMIN_STATE_UNREACHABLE ||
+		relayctl_client_list(client, ADMIN_WORKERS, sizeof(struct api_worker), &workers) !=
+			0)
+		return status->allocations_max;
+	for (size_t i = 0; i < workers.count; i++)
+		sum += ((const struct api_worker *)workers.items)[i].allocations_max;
+	free(workers.items);
+	return sum;
+}
+
 int relayctl_status(const struct relayctl_options *options)
 {
 	struct relayctl_client *client;
@@ -90,6 +106,8 @@ int relayctl_status(const struct relayctl_options *options)
 		rc = fetch_figures(client, options->socket, "mesh", &mesh);
 	if (rc == 0 && options->json)
 		rc = fetch_figures(client, options->socket, "registration", &rooms);
+	const uint64_t table_size =
+		rc == 0 && options->json ? fetch_table_size(client, &status) : 0;
 	relayctl_client_close(client);
 	if (rc < 0) {
 		json_decref(mesh);
@@ -105,6 +123,8 @@ int relayctl_status(const struct relayctl_options *options)
 	if (options->json) {
 		json_t *object = relayctl_json_status(&status, warnings.items, warnings.count);
 		json_object_set_new(object, "can_serve", json_boolean(serves));
+		json_object_set_new(
+			object, "allocations_max", json_integer((json_int_t)table_size));
 		if (lines.count > 0)
 			json_object_set_new(
 				object, "services", relayctl_json_lines(lines.items, lines.count));

@@ -18,7 +18,7 @@ def fill(count, key, peers=0):
         expect("Allocate", client.allocate().code, 0)
         for number in range(peers):
             expect("ChannelBind", client.bind(0x4000 + number, (lab.PEER4, 5000 + number)).code, 0)
-    expect("the capacity", lab.status()["allocations_max"], count)
+    expect("the capacity", lab.status()["capacity"], count)
     assert f"limited by {key}" in lab.relayctl("status").stdout
     client = lab.client()
     assert client.allocate().code or client.bind(0x4000, (lab.PEER4, 5000)).code, "one more client is served"
@@ -27,20 +27,21 @@ def fill(count, key, peers=0):
 @check("the quota")
 def _():
     with configured("[turn]", "[turn]\ntotal-quota = 5"):
-        expect("idle", lab.status()["allocations_max"], 5)
+        expect("idle", lab.status()["capacity"], 5)
+        expect("the tables", lab.status()["allocations_max"], 3 * 16)
         fill(5, "[turn] total-quota")
 
 
 @check("the relayed ports")
 def _():
     with configured("49152-65535", "61000-61007"):
-        expect("idle", lab.status()["allocations_max"], 8)
+        expect("idle", lab.status()["capacity"], 8)
         fill(8, "[address] relay-ports")
 
 
 @check("a worker without a queue adds nothing, and one full worker fills the relay")
 def _():
-    expect("idle", lab.status()["allocations_max"], 2 * 16)
+    expect("idle", lab.status()["capacity"], 2 * 16)
     fill(16, "[dataplane] allocations")
 
 
