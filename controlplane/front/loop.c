@@ -6,6 +6,8 @@
 #include "controlplane/front/page.h"
 #include "lib/sandbox/watchdog.h"
 
+#include <sodium.h>
+
 #include <sys/epoll.h>
 #include <sys/prctl.h>
 
@@ -124,6 +126,7 @@ void front_serve(struct front *front)
 		if (front->now_ms >= next_tick) {
 			next_tick = front->now_ms + TICK_MS;
 			tick(front);
+			sodium_stackzero(32 << 10); // functions leave clients' addresses there
 		}
 		work += clients_work(front);
 		clients_flush(front);
