@@ -46,13 +46,15 @@ static struct native_settings native;
 static struct api_handles_install pair; // what native_install has installed
 static struct api_handles_installed pair_handles;
 static unsigned transmitted; // bytes
+static unsigned way_port;    // that the control plane has asked for, or 0
 
 void worker_transmit(struct worker *w, struct rte_mbuf **mbufs, unsigned count, uint16_t port)
 {
 	(void)w;
 	for (unsigned i = 0; i < count; i++) {
 		struct rte_mbuf *mbuf = mbufs[i];
-		MUST(port == 0 && mbuf->nb_segs == 1 && mbuf->pkt_len == mbuf->data_len);
+		MUST((port == 0 || port == way_port) && mbuf->nb_segs == 1 &&
+			mbuf->pkt_len == mbuf->data_len);
 		// What leaves must parse, or be an ICMP error of ours.
 		struct headers h;
 		enum headers_verdict verdict =
@@ -518,7 +520,9 @@ static void operate(enum operation operation, unsigned choice, const uint8_t *da
 			break;
 		memcpy(&send, data, sizeof(send));
 		send.length = (uint16_t)(size - sizeof(send));
+		way_port = send.source.reserved ? PORT_FRONT + (unsigned)send.source.reserved : 0;
 		pipeline_send(&worker, &send, data + sizeof(send), now);
+		way_port = 0;
 		break;
 	}
 	case OPERATION_ROUTING:
