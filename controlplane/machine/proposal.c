@@ -364,8 +364,10 @@ static void write_free_cards(const struct machine *machine, const struct choice 
 // Above WORKERS_PLANNED, rules steer the peers' packets. They are even for a power of two.
 static unsigned evenly_loaded(unsigned workers)
 {
+	if (workers <= 8)
+		return workers;
 	const unsigned shares = 32, most = (shares + workers - 1) / workers;
-	return workers <= 8 ? workers : (shares + most - 1) / most;
+	return (shares + most - 1) / most;
 }
 
 static unsigned count_workers(const struct machine *machine, const struct choice *choice)

@@ -70,9 +70,8 @@ static unsigned receive(struct worker *worker, struct machine_queue *queue, uint
 	uint16_t most = BURST_MAX;
 	if (queue->packet_ring.receive) {
 		const unsigned waiting = packet_ring_prefetch(&queue->packet_ring, BURST_MAX);
-		// DPDK's driver has no fence between a frame's status and its bytes. We have had
-		// one.
-		if (ARCHITECTURE_REORDERS)
+		// DPDK's driver has no fence between a frame's status and its bytes.
+		if (waiting < most && ARCHITECTURE_REORDERS)
 			most = (uint16_t)waiting;
 	}
 	uint16_t count = rte_eth_rx_burst(queue->port, queue->queue, mbufs, most);

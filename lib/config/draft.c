@@ -354,7 +354,7 @@ int draft_sift(struct draft *draft,
 static bool is_replaced(const struct draft_line *line, const struct draft *over)
 {
 	if (line->key != NULL)
-		return draft_has(over, line->section, line->key);
+		return line->section != NULL && draft_has(over, line->section, line->key);
 	for (size_t i = 0; i < over->count; i++)
 		if (strstr(over->lines[i].comment, line->comment) != NULL)
 			return true;
