@@ -30,6 +30,7 @@ static const struct {
 	{"error_438", "438, because the nonce is old"},
 	{"error_441", "441, because the allocation belongs to another credential"},
 	{"blocked", "dropped by a rule of [guard]"},
+	{"to_blocked", "dropped, because a rule of [guard] blocks the destination"},
 	{"reply_budget", "dropped, because of [guard] reply-bytes"},
 	{"punt_budget", "dropped, because of [guard] punts"},
 	{"punt_total", "dropped, because of [guard] punts-total"},

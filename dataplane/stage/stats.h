@@ -28,7 +28,7 @@
 	X(cell_malformed) X(cell_unknown) X(cell_source) X(cell_replay) X(cell_forged) X(cell_budget) X(cell_not_joined) X(cell_inside) X(cell_room) X(cell_held) \
 	X(front_gone) X(front_malformed) X(front_ring_full) \
 	X(allocation_bandwidth) X(tenant_bandwidth) X(relay_bandwidth) X(node_bandwidth) \
-	X(room_malformed) X(room_budget) X(socket_receive) X(socket_send)
+	X(room_malformed) X(room_budget) X(socket_receive) X(socket_send) X(to_blocked)
 
 #define STATS_EVENTS(X) \
 	X(allocations_installed) X(allocations_expired) X(allocations_removed) X(permissions_installed) X(channels_bound) \

@@ -202,7 +202,7 @@ void transmit_unrouted(struct worker *worker, struct rte_mbuf *mbuf, uint64_t no
 		worker_drop(worker, mbuf, DROP_blackhole);
 		return;
 	case NEXT_HOP_BLOCKED:
-		worker_drop(worker, mbuf, DROP_blocked);
+		worker_drop(worker, mbuf, DROP_to_blocked);
 		return;
 	case NEXT_HOP_LINK_DOWN:
 		worker_drop(worker, mbuf, DROP_link_down);

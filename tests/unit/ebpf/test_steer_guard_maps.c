@@ -102,7 +102,7 @@ static void blocked_prefixes(void **state)
 	rule("198.51.100.0", 24, STEER_RULE_NONE, STEER_RULE_BLOCK);
 	expect_frame(&client[0], STEER_DROP_BLOCKED, DROP_blocked);
 	expect_frame(&client[1], STEER_TAKE_CLIENT, STATS_DROP_COUNT);
-	expect_frame(&peer[0], STEER_TAKE_PEER, STATS_DROP_COUNT);
+	expect_frame(&peer[0], STEER_TAKE_PEER, DROP_to_blocked);
 	// An exception within it; a narrower block within that; the exception alone.
 	rule("198.51.100.10", 32, STEER_RULE_NONE, STEER_RULE_ALLOW);
 	expect_frame(&client[0], STEER_TAKE_CLIENT, STATS_DROP_COUNT);
@@ -118,7 +118,7 @@ static void blocked_prefixes(void **state)
 	expect_frame(&client[1], STEER_TAKE_CLIENT, STATS_DROP_COUNT);
 	rule("2001:db8:c::", 48, STEER_RULE_NONE, STEER_RULE_BLOCK);
 	expect_frame(&client[1], STEER_DROP_BLOCKED, DROP_blocked);
-	expect_frame(&peer[1], STEER_TAKE_PEER, STATS_DROP_COUNT);
+	expect_frame(&peer[1], STEER_TAKE_PEER, DROP_to_blocked);
 	// What is not the relay's is not looked at.
 	struct frame other = client[1];
 	other.destination.port = 53;

@@ -276,9 +276,14 @@ static void data_takes_the_fast_parser_unless_it_is_blocked(void **state)
 		struct frame f = good_frame(kind, ipv6, ipv6, 20);
 		f.vlan = n & 8 ? VLAN : 0;
 		world.workers[0].blocked = world.workers[1].blocked = rules[near_miss];
+		next_hops_invalidate(world.workers[0].next_hops);
 		run_burst(worker, &(struct rte_mbuf *){frame_make(&f)}, 1);
 		assert_int_equal(world.workers[worker].stats.drop[DROP_blocked], is_blocked);
-		assert_int_equal(world.frame_count, !is_blocked);
+		const uint64_t to_blocked = world.workers[0].stats.drop[DROP_to_blocked] +
+					    world.workers[1].stats.drop[DROP_to_blocked];
+		assert_int_equal(world.frame_count + to_blocked, !is_blocked);
+		if (kind < HAIRPIN || near_miss) // the client or the peer is blocked
+			assert_int_equal(world.frame_count, near_miss);
 		if (!ipv6 || kind < BY_HANDLE) // native data over IPv6 takes the general parser
 			assert_int_equal(left_to_classify, 0);
 	}
