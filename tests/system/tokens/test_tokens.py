@@ -83,8 +83,9 @@ def _():
 @check("turnutils_uclient, which tries its credentials on an allocation before the one it uses, gets one and a 486")
 def _():
     token, before = issue(1)[0], keys()[0]["spent"]
+    # Its allocation can outlive it, so a later client must not draw the same address and port.
     run = lab.run_in("client", "timeout", "--foreground", "30", "turnutils_uclient", "-u", token.user, "-w", token.password,
-                     "-c", "-n", "5", "-m", "1", "-e", lab.PEER4, lab.RELAY4)
+                     "-L", "11.0.2.9", "-c", "-n", "5", "-m", "1", "-e", lab.PEER4, lab.RELAY4)
     assert "error 486" in run.stdout and "tot_recv_msgs" not in run.stdout, run.stdout
     expect("spent", keys()[0]["spent"], before + 1)
 
