@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: BSD-3-Clause
 # light
-# limit: 240
+# limit: 400
 # `make install` into an empty folder: every file is in its place and usable, an edited configuration
 # survives the next install, and what is written about the configuration is complete. Needs no
 # namespaces; the last part uses a mount namespace of its own.

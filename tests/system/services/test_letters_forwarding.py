@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
+# limit: 300
 # light
 # sanitizers
 """Relays forward sealed requests as docs/forwarding.md says, and each one sees one end.

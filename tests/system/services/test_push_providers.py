@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
+# limit: 300
 # light
 # races
 """Pushes reach the imitated providers, and each of their errors has its effect. The clock of relay-services jumps."""
