@@ -319,16 +319,34 @@ static void migrate_version_1(struct mail_state *state)
 
 // ---- the whole file ----
 
+// Allocates a table that is about to be read, with the capacity that add_item expects.
+static void *allocate_table(struct native_fields *f, uint32_t count, size_t size)
+{
+	size_t capacity = 1;
+
+	// Each item holds at least an id.
+	if (!fields_require(
+		    f, count <= MAIL_TABLE_MAX && count <= cursor_left(&f->in) / MAIL_ID_SIZE))
+		return NULL;
+	while (capacity < count)
+		capacity *= 2;
+	void *items = calloc(capacity, size);
+	fields_require(f, items != NULL);
+	return items;
+}
+
+// flatten: each step of a visit reads and writes all tables.
 #define X(name, plural)                                                                            \
-	static void name##_table(struct native_fields *f, struct mail_state *state)                \
+	__attribute__((flatten)) static void name##_table(                                         \
+		struct native_fields *f, struct mail_state *state)                                 \
 	{                                                                                          \
 		uint32_t count = state->name##_count;                                              \
 		field_u32(f, &count);                                                              \
+		if (!fields_writing(f) && count > 0)                                               \
+			state->plural = allocate_table(f, count, sizeof(*state->plural));          \
 		for (uint32_t i = 0; i < count && !f->failed; i++) {                               \
-			struct mail_##name *item =                                                 \
-				fields_writing(f) ? &state->plural[i] : mail_add_##name(state);    \
-			if (fields_require(f, item != NULL))                                       \
-				name##_fields(f, item);                                            \
+			state->name##_count += !fields_writing(f);                                 \
+			name##_fields(f, &state->plural[i]);                                       \
 		}                                                                                  \
 	}
 MAIL_TABLES(X)
