@@ -254,6 +254,8 @@ int letter_read_first(const uint8_t *letter, size_t size, const struct letter_ow
 	struct letter_sender *sender, struct letter_content *content, struct thread_reader *thread)
 {
 	struct letter_ids ids;
+	struct thread_writer chain;
+	struct thread_step step;
 	uint8_t keys[LETTER_SENDER_SIZE], secret[PQXDH_KEY_SIZE];
 
 	if (open_ids(letter, size, owner->identity, agreement, &ids) != 0)
@@ -272,17 +274,21 @@ int letter_read_first(const uint8_t *letter, size_t size, const struct letter_ow
 	if (result != 0)
 		return result;
 	pqxdh_key(agreement, PQXDH_THREAD, secret);
-	thread_reader_begin(thread, secret);
-	sodium_memzero(secret, sizeof(secret));
-	const struct thread_step *step = &thread->kept[0].step;
-	result = open_part(plain, letter, AT_CONTENT, room, owner->identity, step->key);
+	thread_writer_begin(&chain, secret);
+	thread_writer_next(&chain, &step);
+	result = open_part(plain, letter, AT_CONTENT, room, owner->identity, step.key);
 	if (result == 0)
 		result = read_content(plain + layout->id_size, room - layout->id_size, content);
-	if (result != 0) {
-		sodium_memzero(thread, sizeof(*thread));
-		return result;
+	sodium_memzero(thread, sizeof(*thread));
+	if (result == 0 && ids.format == LETTER_FORMAT_1) { // format 2 has no further letters
+		thread_reader_begin(thread, secret);
+		thread_reader_used(thread, &thread->kept[0].step);
 	}
-	thread_reader_used(thread, step);
+	sodium_memzero(secret, sizeof(secret));
+	sodium_memzero(&chain, sizeof(chain));
+	sodium_memzero(&step, sizeof(step));
+	if (result != 0)
+		return result;
 	content->id = layout->id_size > 0 ? plain : NULL;
 	memcpy(sender->identity, keys, PQXDH_KEY_SIZE);
 	memcpy(sender->delivery, keys + PQXDH_KEY_SIZE, PQXDH_KEY_SIZE);
