@@ -39,6 +39,7 @@ bool mail_file_has_devices(const struct operation *op)
 
 	if (mail_store_read(&store, &state) != 0)
 		return false;
+	mail_archive_recall(&state, card.identity);
 	const bool has = mail_devices_of(&state, &card)->count > 0;
 	(void)mail_store_close(&state);
 	return has;

@@ -162,6 +162,12 @@ static const struct mail_work buying = {
 
 // ---- steps ----
 
+static void recall_contact(const struct mail *m, struct mail_state *state)
+{
+	if (!sodium_is_zero(m->card.identity, MAIL_KEY_SIZE))
+		mail_archive_recall(state, m->card.identity);
+}
+
 static enum mail_step next_step(
 	struct mail *m, struct mail_state *state, struct mail_request *request)
 {
@@ -189,6 +195,7 @@ enum mail_step mail_next(
 	struct mail *m, struct mail_state *state, uint32_t now, struct mail_request *request)
 {
 	mail_clock_set(m, now);
+	recall_contact(m, state);
 	// At our own relay letters come first, because a wrong clock would wipe their keys.
 	if (!m->aged && (m->works != own_works || m->pulled))
 		mail_age(m, state);
@@ -233,6 +240,7 @@ void mail_answer(struct mail *m, struct mail_state *state, uint32_t now, unsigne
 	struct services_error error = {0};
 
 	mail_clock_set(m, now);
+	recall_contact(m, state);
 	// A sender can leave a chunk that is too short. That must not hold up the other files.
 	const bool is_short = status == 416 && m->current == &mail_work_fetch;
 	if (status == 0 || status / 100 == 2 || status == 404 || status == 409 || is_short) {

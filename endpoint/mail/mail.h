@@ -16,7 +16,7 @@
 #pragma once
 
 #include "endpoint/contact.h"
-#include "endpoint/mail/mail_store.h"
+#include "endpoint/mail/mail_archive.h"
 
 // The name of a file that holds a grant (account/grant.h). No file of a user has a slash in its
 // name.
@@ -151,7 +151,8 @@ struct mail *mail_create(const struct mail_owner *owner, const struct mail_calls
 void mail_free(struct mail *mail);
 // Tells which device of the owner this is. Call it before the first visit.
 void mail_set_devices(struct mail *mail, const struct devices *devices);
-// Returns NULL if no further device of this card was seen.
+// Returns NULL if no further device of this card was seen. For a contact, call
+// mail_archive_recall first.
 struct mail_roster *mail_find_roster(
 	const struct mail_state *state, const struct mail_person *card);
 // Returns the same list, or an empty one.

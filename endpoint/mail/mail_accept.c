@@ -20,7 +20,7 @@ bool mail_is_contact(const struct mail *m, const struct mail_person *person)
 
 // ---- repeats ----
 
-static struct mail_read *find_read(const struct mail_state *state, const uint8_t *id)
+struct mail_read *mail_find_read(const struct mail_state *state, const uint8_t *id)
 {
 	for (uint32_t i = 0; i < state->read_count; i++)
 		if (memcmp(state->reads[i].id, id, MAIL_ID_SIZE) == 0)
@@ -30,7 +30,7 @@ static struct mail_read *find_read(const struct mail_state *state, const uint8_t
 
 bool mail_was_read(const struct mail_state *state, const uint8_t *id)
 {
-	return find_read(state, id) != NULL;
+	return mail_find_read(state, id) != NULL || mail_archive_has_read(state, id);
 }
 
 static struct mail_read *first_to_expire(const struct mail_state *state)
@@ -43,20 +43,27 @@ static struct mail_read *first_to_expire(const struct mail_state *state)
 	return first;
 }
 
-static void remember(
-	const struct mail *m, struct mail_state *state, const uint8_t *id, uint32_t seconds)
+bool mail_put_read(struct mail_state *state, const uint8_t *id, uint32_t until)
 {
-	const uint64_t until = (uint64_t)mail_clock_later(m) + seconds;
-	struct mail_read *read = find_read(state, id);
+	struct mail_read *read = mail_find_read(state, id);
 
 	if (read == NULL)
 		read = state->read_count < MAIL_TABLE_MAX ? mail_add_read(state)
 							  : first_to_expire(state);
 	if (read == NULL)
-		return;
+		return false;
 	memcpy(read->id, id, MAIL_ID_SIZE);
-	read->until = until < UINT32_MAX ? (uint32_t)until : UINT32_MAX;
+	read->until = until;
 	state->changed = true;
+	return true;
+}
+
+static void remember(
+	const struct mail *m, struct mail_state *state, const uint8_t *id, uint32_t seconds)
+{
+	const uint64_t until = (uint64_t)mail_clock_later(m) + seconds;
+
+	(void)mail_put_read(state, id, until < UINT32_MAX ? (uint32_t)until : UINT32_MAX);
 }
 
 void mail_remember_letter(const struct mail *m, struct mail_state *state, const uint8_t *id)
@@ -81,7 +88,9 @@ static bool has_reached(const struct mail_state *state, const struct mail_person
 	uint8_t record[BLAKE3_HASH_LENGTH];
 
 	record_id(from, id, stage, record);
-	return mail_was_read(state, record);
+	// The archive may be newer than a restored state, which then lacks the announced file.
+	return stage == TAKEN ? mail_was_read(state, record)
+			      : mail_find_read(state, record) != NULL;
 }
 
 static void reach(const struct mail *m, struct mail_state *state, const struct mail_person *from,

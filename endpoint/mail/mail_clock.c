@@ -82,13 +82,23 @@ static void age_page(void *context, struct mail_state *state, struct mail_state 
 	mail_state_expire(page, mail_clock_earlier(context));
 }
 
-// Ages the pages at the first visit and at the first pull of each day, and other messages always.
+static void age_archive(void *context, struct mail_state *part)
+{
+	const struct mail *m = context;
+
+	if (m->aged) // a clock that no relay has confirmed must not remove ids
+		mail_state_expire(part, mail_clock_earlier(m));
+}
+
+// Ages the pages and the archive at the first visit and at the first pull of each day, and other
+// messages always.
 static void age_outbox(struct mail *m, struct mail_state *state)
 {
 	const bool is_due = state->swept / MAIL_DAY != m->own_now / MAIL_DAY ||
 			    (m->pulled && !state->swept_after_pull);
 
-	if (is_due && state->store != NULL && state->pages > 0) {
+	if (is_due && state->store != NULL &&
+		(mail_archive_each(state, age_archive, m) || state->pages > 0)) {
 		state->swept = m->own_now;
 		state->swept_after_pull = m->pulled;
 		if (mail_store_sweep(state, age_page, m) > 0 && m->calls.forgotten != NULL)
@@ -104,6 +114,7 @@ void mail_age(struct mail *m, struct mail_state *state)
 	mail_state_expire_keys(state, m->now);
 	age_outbox(m, state);
 	mail_state_expire(state, mail_clock_earlier(m));
+	mail_archive_people(state, m->self.identity, m->card.identity);
 }
 
 void mail_expire(struct mail *m, struct mail_state *state, uint32_t now)

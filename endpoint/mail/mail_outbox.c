@@ -458,6 +458,7 @@ static void hear(const struct mail *m, struct mail_state *state, const struct ma
 void mail_outbox_hear(const struct mail *m, struct mail_state *state,
 	const struct mail_person *from, const struct letter_content *content)
 {
+	mail_archive_recall(state, from->identity);
 	const struct mail_person *card = mail_card_of(state, from);
 
 	mail_postage_renew(state, from);

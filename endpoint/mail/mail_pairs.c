@@ -129,12 +129,17 @@ static int compare_identities(const void *a, const void *b)
 	return memcmp(a, b, MAIL_KEY_SIZE);
 }
 
-// Divides each contact's hidden queues between its devices. The list has `share` queues for each.
-static void divide(struct mail_pairs *pairs, const struct mail_state *state, uint32_t share)
+struct division {
+	struct mail_pairs *pairs; // sorted by identity
+	uint32_t share;
+};
+
+static void divide_by_rosters(const struct division *division, const struct mail_state *state)
 {
+	struct mail_pairs *pairs = division->pairs;
+	const uint32_t share = division->share;
 	const size_t seats = pairs->count / share, size = share * sizeof(*pairs->queues);
 
-	qsort(pairs->queues, seats, size, compare_identities);
 	for (uint32_t i = 0; i < state->roster_count; i++) {
 		const struct mail_roster *roster = &state->rosters[i];
 		const uint32_t devices = 1u + roster->devices.count;
@@ -150,6 +155,22 @@ static void divide(struct mail_pairs *pairs, const struct mail_state *state, uin
 					MAIL_KEY_SIZE);
 		}
 	}
+}
+
+static void divide_by_archive(void *division, struct mail_state *part)
+{
+	divide_by_rosters(division, part);
+}
+
+// Divides each contact's hidden queues between its devices. The list has `share` queues for each.
+static void divide(struct mail_pairs *pairs, const struct mail_state *state, uint32_t share)
+{
+	struct division division = {pairs, share};
+
+	qsort(pairs->queues, pairs->count / share, share * sizeof(*pairs->queues),
+		compare_identities);
+	(void)mail_archive_each(state, divide_by_archive, &division);
+	divide_by_rosters(&division, state);
 }
 
 int mail_pairs_begin(

@@ -20,11 +20,19 @@ enum {
 
 // ---- tables ----
 
-static void *add_item(void **items, uint32_t *count, size_t size)
+// clang-format off
+#define LIMIT_OF(items) _Generic(items, \
+	struct mail_writer *: MAIL_PEOPLE_MAX, \
+	struct mail_cursor *: MAIL_PEOPLE_MAX, \
+	struct mail_roster *: MAIL_PEOPLE_MAX, \
+	default: MAIL_TABLE_MAX)
+// clang-format on
+
+static void *add_item(void **items, uint32_t *count, uint32_t limit, size_t size)
 {
 	uint8_t *all = *items;
 
-	if (*count >= MAIL_TABLE_MAX)
+	if (*count >= limit)
 		return NULL;
 	if ((*count & (*count - 1)) == 0) { // a power of two, or none: it is full
 		const size_t room = *count == 0 ? 1 : 2 * (size_t)*count;
@@ -54,8 +62,8 @@ static void remove_item(void *items, uint32_t *count, size_t size, uint32_t at)
 	struct mail_##name *mail_add_##name(struct mail_state *state)                              \
 	{                                                                                          \
 		void *items = state->plural;                                                       \
-		struct mail_##name *added =                                                        \
-			add_item(&items, &state->name##_count, sizeof(*added));                    \
+		struct mail_##name *added = add_item(                                              \
+			&items, &state->name##_count, LIMIT_OF(state->plural), sizeof(*added));    \
 		state->plural = items;                                                             \
 		state->changed = true;                                                             \
 		return added;                                                                      \
@@ -325,8 +333,7 @@ static void *allocate_table(struct native_fields *f, uint32_t count, size_t size
 	size_t capacity = 1;
 
 	// Each item holds at least an id.
-	if (!fields_require(
-		    f, count <= MAIL_TABLE_MAX && count <= cursor_left(&f->in) / MAIL_ID_SIZE))
+	if (!fields_require(f, count <= cursor_left(&f->in) / MAIL_ID_SIZE))
 		return NULL;
 	while (capacity < count)
 		capacity *= 2;
@@ -342,7 +349,8 @@ static void *allocate_table(struct native_fields *f, uint32_t count, size_t size
 	{                                                                                          \
 		uint32_t count = state->name##_count;                                              \
 		field_u32(f, &count);                                                              \
-		if (!fields_writing(f) && count > 0)                                               \
+		if (!fields_writing(f) && count > 0 &&                                             \
+			fields_require(f, count <= LIMIT_OF(state->plural)))                       \
 			state->plural = allocate_table(f, count, sizeof(*state->plural));          \
 		for (uint32_t i = 0; i < count && !f->failed; i++) {                               \
 			state->name##_count += !fields_writing(f);                                 \

@@ -21,6 +21,8 @@ enum {
 	MAIL_TITLE_SIZE = 96,
 	MAIL_STATE_VERSION = 4,
 	MAIL_TABLE_MAX = 65536, // items
+	// Writers, cursors and rosters have room for all devices of all contacts.
+	MAIL_PEOPLE_MAX = 1 << 21,
 };
 
 #define MAIL_NO_PAGE UINT32_MAX
@@ -218,7 +220,7 @@ struct mail_state {
 };
 
 // mail_add_NAME appends an item of zeros, which is valid until the next change of its table; NULL:
-// no memory, or MAIL_TABLE_MAX. mail_remove_NAME removes and wipes one; the later ones move up.
+// no memory, or a full table. mail_remove_NAME removes and wipes one; the later ones move up.
 #define X(name, plural)                                                                            \
 	struct mail_##name *mail_add_##name(struct mail_state *state);                             \
 	void mail_remove_##name(struct mail_state *state, uint32_t at);

@@ -16,8 +16,7 @@ static const char state_name[] = "letters", first_name[] = "sent-first";
 
 // ---- records ----
 
-// Notes a failure of mail_state_read, or a lack of memory.
-static void fail(struct mail_store *store, int error, const char *name)
+void mail_store_fail(struct mail_store *store, int error, const char *name)
 {
 	const char *what = "does not fit into memory";
 	char location[PATH_MAX];
@@ -29,6 +28,9 @@ static void fail(struct mail_store *store, int error, const char *name)
 	else if (error == -EBADMSG && name == state_name)
 		what = "is damaged: restore it from a backup, or remove it; if you remove it, "
 		       "letters now on their way to you cannot be opened";
+	else if (error == -EBADMSG && strstr(name, MAIL_ARCHIVE_PREFIX) == name)
+		what = "is damaged: restore it from a backup, or remove it; if you remove it, an "
+		       "old message may be shown again";
 	else if (error == -EBADMSG)
 		what = "is damaged: restore it from a backup, or remove it; if you remove it, the "
 		       "messages in the outbox are lost";
@@ -71,8 +73,7 @@ static bool is_copy(const struct mail_copy *copy, const char *data, size_t size)
 	return difference == 0 && memcmp(data + at, known + at, size - at) == 0;
 }
 
-// Reads a record, and its checksum unless that is NULL. A missing record is an empty state.
-static void read_record(
+void mail_store_get(
 	struct mail_store *store, const char *name, struct mail_state *out, uint8_t *checksum)
 {
 	char *data = NULL;
@@ -90,14 +91,13 @@ static void read_record(
 			 ? mail_state_read_checked(out, (const uint8_t *)data, size)
 			 : mail_state_read(out, (const uint8_t *)data, size);
 	if (result != 0)
-		fail(store, result, name);
+		mail_store_fail(store, result, name);
 	else if (size > 0 && checksum != NULL)
 		memcpy(checksum, data + size - MAIL_KEY_SIZE, MAIL_KEY_SIZE);
 	release(store, name, data, size);
 }
 
-// Writes a record unless it still has that checksum, which may be NULL.
-static void write_record(struct mail_store *store, const char *name, const struct mail_state *state,
+void mail_store_put(struct mail_store *store, const char *name, const struct mail_state *state,
 	const uint8_t *checksum)
 {
 	uint8_t *data = NULL;
@@ -106,7 +106,7 @@ static void write_record(struct mail_store *store, const char *name, const struc
 	if (store->error != 0 || !store->writable)
 		return;
 	if (mail_state_write(state, &data, &size) != 0)
-		fail(store, -ENOMEM, name);
+		mail_store_fail(store, -ENOMEM, name);
 	else if (checksum == NULL ||
 		 memcmp(checksum, data + size - MAIL_KEY_SIZE, MAIL_KEY_SIZE) != 0)
 		store->error = record_write(store->storage, name, data, size, store->message);
@@ -140,7 +140,8 @@ static void unload_page(const struct mail_state *state)
 	char name[NAME_SIZE];
 
 	if (store->page.changed || (state->changed && page_exists(store)))
-		write_record(store, page_name(store->loaded, name), &store->page, store->checksum);
+		mail_store_put(
+			store, page_name(store->loaded, name), &store->page, store->checksum);
 	mail_state_free(&store->page);
 	memset(store->checksum, 0, sizeof(store->checksum));
 	store->loaded = MAIL_NO_PAGE;
@@ -154,7 +155,7 @@ struct mail_state *mail_store_page(struct mail_state *state, uint32_t number)
 	if (store->loaded != number) {
 		mail_store_yield(state);
 		unload_page(state);
-		read_record(store, page_name(number, name), &store->page, store->checksum);
+		mail_store_get(store, page_name(number, name), &store->page, store->checksum);
 		store->loaded = number;
 	}
 	return &store->page;
@@ -179,7 +180,7 @@ struct mail_sent *mail_walk_next(struct mail_state *state, struct mail_walk *wal
 static void index_page(struct mail_state *state, const struct mail_state *page, uint32_t number)
 {
 	if (!mail_cursors_add_page(state, page, number))
-		fail(state->store, -ENOMEM, state_name);
+		mail_store_fail(state->store, -ENOMEM, state_name);
 }
 
 // Moves the oldest messages of the state into new pages. At least a page's worth stays.
@@ -192,7 +193,7 @@ static void add_pages(struct mail_state *state)
 
 	for (; state->sent_count - moved >= 2 * size; moved += size) {
 		const struct mail_state page = {.sents = state->sents + moved, .sent_count = size};
-		write_record(store, page_name(state->pages, name), &page, NULL);
+		mail_store_put(store, page_name(state->pages, name), &page, NULL);
 		index_page(state, &page, state->pages++);
 	}
 	mail_remove_sents(state, 0, moved);
@@ -238,7 +239,7 @@ static void adopt_restored(struct mail_state *state)
 	}
 	if (store->first == first)
 		return;
-	write_record(store, first_name, &(struct mail_state){.pages = store->first}, NULL);
+	mail_store_put(store, first_name, &(struct mail_state){.pages = store->first}, NULL);
 	state->swept = 0;
 	state->changed = true;
 }
@@ -247,7 +248,7 @@ static void remove_pages_before(struct mail_store *store, uint32_t first)
 {
 	char name[NAME_SIZE];
 
-	write_record(store, first_name, &(struct mail_state){.pages = first}, NULL);
+	mail_store_put(store, first_name, &(struct mail_state){.pages = first}, NULL);
 	for (; store->writable && store->error == 0 && store->first < first; store->first++)
 		store->error = record_write(
 			store->storage, page_name(store->first, name), NULL, 0, store->message);
@@ -289,6 +290,7 @@ static int load(struct mail_store *store, struct mail_state *state, bool writabl
 
 	*store = (struct mail_store){.storage = storage,
 		.page_size = store->page_size,
+		.recent_rows = store->recent_rows,
 		.yield = store->yield,
 		.context = store->context,
 		.copy = store->copy,
@@ -299,9 +301,9 @@ static int load(struct mail_store *store, struct mail_state *state, bool writabl
 		store->lock = record_lock(storage, state_name, store->message);
 		store->error = store->lock < 0 ? store->lock : 0;
 	}
-	read_record(store, state_name, state, NULL);
+	mail_store_get(store, state_name, state, NULL);
 	state->store = store;
-	read_record(store, first_name, &removed, NULL);
+	mail_store_get(store, first_name, &removed, NULL);
 	store->first = removed.pages;
 	mail_state_free(&removed);
 	if (state->pages < store->first)
@@ -311,8 +313,10 @@ static int load(struct mail_store *store, struct mail_state *state, bool writabl
 	unload_page(state);
 	// Pages are added here, so the next step repeats an interrupted write and leaves no part of
 	// it.
-	if (writable)
+	if (writable) {
 		add_pages(state);
+		mail_archive_reads(state);
+	}
 	return store->error != 0 ? mail_store_close(state) : 0;
 }
 
@@ -332,7 +336,7 @@ int mail_store_close(struct mail_state *state)
 
 	unload_page(state);
 	if (state->changed)
-		write_record(state->store, state_name, state, NULL);
+		mail_store_put(state->store, state_name, state, NULL);
 	mail_state_free(state);
 	if (store->lock >= 0)
 		record_unlock(store->storage, store->lock);

@@ -5,6 +5,7 @@
 //     letters      the state, with the newest sent messages
 //     sent-N       page N: older sent messages, in the order of sending
 //     sent-first   the number of pages that have expired and were removed
+//     archive-N    see mail_archive.h
 //
 // A step writes pages first and `letters` last. So each change of a sent message has to be safe
 // without the rest of its step. README.md has the reasons. One thread.
@@ -13,12 +14,15 @@
 #include "endpoint/account/record.h"
 #include "endpoint/mail/mail_state.h"
 
-enum { MAIL_PAGE_SIZE = 32 };
+enum { MAIL_PAGE_SIZE = 32, MAIL_RECENT_ROWS = 128 };
+
+#define MAIL_ARCHIVE_PREFIX "archive-"
 
 // The caller zeroes it and sets `storage`.
 struct mail_store {
 	const struct br_storage *storage;
 	uint32_t page_size;           // messages; 0: MAIL_PAGE_SIZE
+	uint32_t recent_rows;         // that are not archived; 0: MAIL_RECENT_ROWS
 	void (*yield)(void *context); // see mail_store_yield; may be NULL
 	void *context;
 
@@ -51,6 +55,15 @@ int mail_store_close(struct mail_state *state);
 void mail_store_keep_copy(struct mail_store *store, bool keeps);
 // Lets the program do urgent work within a long step. That work leaves the state alone.
 void mail_store_yield(const struct mail_state *state);
+
+// Reads a record, and its checksum unless that is NULL. A missing record is an empty state.
+void mail_store_get(
+	struct mail_store *store, const char *name, struct mail_state *out, uint8_t *checksum);
+// Writes a record unless it still has that checksum, which may be NULL.
+void mail_store_put(struct mail_store *store, const char *name, const struct mail_state *state,
+	const uint8_t *checksum);
+// Notes a failure of mail_state_read, or a lack of memory.
+void mail_store_fail(struct mail_store *store, int error, const char *name);
 
 // Returns the sent messages of a page as a state, which is empty after a failure. Only one page is
 // in memory, so this call ends the life of all pointers into another page.

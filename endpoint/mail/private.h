@@ -320,6 +320,10 @@ void mail_acknowledge(struct mail *m, struct mail_state *state, const struct mai
 // Owes a request to send a letter again.
 void mail_ask_again(struct mail *m, struct mail_state *state, const struct mail_person *from,
 	const uint8_t *letter_id);
+// Looks only at the given rows, not at the archive. Returns NULL if the id is not there.
+struct mail_read *mail_find_read(const struct mail_state *state, const uint8_t *id);
+// Adds or renews an id. A full table loses the id that expires first. Returns false without memory.
+bool mail_put_read(struct mail_state *state, const uint8_t *id, uint32_t until);
 bool mail_was_read(const struct mail_state *state, const uint8_t *id);
 void mail_remember_letter(const struct mail *m, struct mail_state *state, const uint8_t *id);
 bool mail_is_contact(const struct mail *m, const struct mail_person *person);

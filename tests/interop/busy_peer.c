@@ -3,6 +3,7 @@
 //
 //     busy_peer contacts IDENTITY SEED COUNT   appends contacts at the identity's relays
 //     busy_peer sent IDENTITY SEED COUNT       appends confirmed texts to the first 1,000 of them
+//     busy_peer talks IDENTITY SEED COUNT      replaces the rows that talks with contacts leave
 #include "endpoint/account/marks.h"
 #include "endpoint/io/file_storage.h"
 #include "endpoint/mail/mail.h"
@@ -16,7 +17,7 @@
 #include <sys/stat.h>
 #include <time.h>
 
-enum { RECIPIENTS = 1000, MONTH_S = 30 * 86400 };
+enum { RECIPIENTS = 1000, DEVICES = 3, IDS = 10, MONTH_S = 30 * 86400 };
 
 static struct file_storage files;
 static struct identity identity;
@@ -96,9 +97,51 @@ static bool add_sent(uint32_t count)
 	       mail_store_close(&state) == 0;
 }
 
+static void clear_rows(void *own, struct mail_state *state)
+{
+	while (state->writer_count > 0)
+		mail_remove_writer(state, state->writer_count - 1);
+	while (state->read_count > 0)
+		mail_remove_read(state, state->read_count - 1);
+	for (uint32_t i = state->roster_count; i-- > 0;)
+		if (memcmp(state->rosters[i].card.identity, own, MAIL_KEY_SIZE) != 0)
+			mail_remove_roster(state, i);
+}
+
+static bool set_talks(uint32_t count)
+{
+	struct mail_store store = {.storage = &files.storage};
+	const uint32_t now = (uint32_t)time(NULL);
+	struct endpoint_contact own;
+	struct mail_state state;
+
+	identity_contact(&identity, &own);
+	if (mail_store_open(&store, &state) != 0)
+		return false;
+	clear_rows(own.identity_key, &state);
+	(void)mail_archive_each(&state, clear_rows, own.identity_key);
+	for (uint32_t i = 0; i < count; i++) {
+		const struct endpoint_contact card = person(i);
+		struct mail_person to = mail_person_of(&card);
+		*mail_add_roster(&state) = (struct mail_roster){
+			.card = to, .checked = now, .devices.count = DEVICES - 1};
+		for (unsigned k = 0; k < DEVICES; k++, to.delivery[0]++)
+			*mail_add_writer(&state) = (struct mail_writer){.to = to, .begun = now};
+		for (unsigned k = 0; k < IDS; k++) {
+			struct mail_read *read = mail_add_read(&state);
+			memcpy(read->id, to.identity + k, MAIL_ID_SIZE);
+			read->until = now + MONTH_S;
+		}
+	}
+	mail_archive_reads(&state);
+	mail_archive_people(&state, own.identity_key, own.identity_key);
+	return mail_store_close(&state) == 0;
+}
+
 int main(int argc, char **argv)
 {
-	char error[IDENTITY_ERROR_SIZE] = "usage: busy_peer contacts|sent IDENTITY SEED COUNT";
+	char error[IDENTITY_ERROR_SIZE] =
+		"usage: busy_peer contacts|sent|talks IDENTITY SEED COUNT";
 
 	if (argc != 5 || sodium_init() < 0 || file_storage_init(&files, argv[2]) != NULL ||
 		identity_read(&identity, &files.storage, error) != 0) {
@@ -108,5 +151,7 @@ int main(int argc, char **argv)
 	umask(077);
 	seed = (uint32_t)strtoul(argv[3], NULL, 10);
 	const uint32_t count = (uint32_t)strtoul(argv[4], NULL, 10);
+	if (strcmp(argv[1], "talks") == 0)
+		return set_talks(count) ? 0 : 1;
 	return (strcmp(argv[1], "sent") == 0 ? add_sent(count) : add_contacts(count)) ? 0 : 1;
 }

@@ -105,6 +105,8 @@ static struct outbox read_outbox(const struct program *run)
 
 void person_restore_part(struct person *p)
 {
+	bool has_old_archive = false;
+
 	for (unsigned i = 0; i < MEMORY_RECORDS; i++) {
 		const struct memory_record now = p->disk.memory.records[i];
 		if (now.data == NULL || one_in(2))
@@ -113,6 +115,7 @@ void person_restore_part(struct person *p)
 		memory_write(&p->disk.memory, now.name, then->data, then->size);
 		if (strcmp(now.name, "letters") == 0)
 			memcpy(p->disk.holds, p->backup.holds, MESSAGES_MAX);
+		has_old_archive |= strstr(now.name, MAIL_ARCHIVE_PREFIX) != NULL;
 		if (strcmp(now.name, "seen") == 0)
 			memcpy(p->disk.has_seen, p->backup.has_seen, MESSAGES_MAX);
 	}
@@ -121,7 +124,7 @@ void person_restore_part(struct person *p)
 	for (unsigned i = 0; i < sim.message_count; i++) {
 		sim.messages[i].may_lack_copies |=
 			sim.messages[i].from == p && sim.messages[i].to->further != NULL;
-		if (p->disk.holds[i] == HOLDS_SENT && !outbox.lists[i])
+		if (p->disk.holds[i] == HOLDS_SENT ? !outbox.lists[i] : has_old_archive)
 			p->disk.holds[i] = HOLDS_NOTHING;
 	}
 }

@@ -65,11 +65,13 @@ void __wrap_mailing_end_waking(struct mailing *g)
 	__real_mailing_end_waking(g);
 }
 
-// Makes the pages of the outbox small, so that most messages are in pages.
+// Makes the pages of the outbox small, so that most messages are in pages. Gives each third
+// person an archive.
 __typeof__(mail_store_open) __real_mail_store_open;
 int __wrap_mail_store_open(struct mail_store *store, struct mail_state *state)
 {
 	store->page_size = 2U << sim.current->number % 4;
+	store->recent_rows = sim.current->number % 3 == 0 ? 1 : 0;
 	return __real_mail_store_open(store, state);
 }
 

@@ -17,7 +17,7 @@ from clients import Person
 from clients.run import IDENTITIES
 from web_lab import APP, relaycall
 
-CONTACTS, SENT, DEVICES = 1000, 10000, 3
+CONTACTS, SENT, DEVICES, TALKS = 1000, 10000, 3, 4000
 EASY_NAMES = "\n[names]\npuzzle = 8"  # for web_lab.enter
 SEED = int(os.environ.get("SEED", 1))
 
@@ -38,11 +38,12 @@ class BusyUser(Person):
         subprocess.run([lab.ROOT / "build/tests/busy_peer", what, self.records / "identity", str(SEED), str(count)], check=True)
 
     def set_contacts(self, count, *friends):
-        """Replaces the contacts by so many, of which the friends are the last."""
+        """Replaces the contacts by so many, of which the friends are the last. Up to TALKS have written with the user."""
         marks = self.records / "contacts.marks"
         for path in marks, self.records / "contacts":
             path.unlink(missing_ok=True)
         self.fill("contacts", count - len(friends))
+        self.fill("talks", min(count - len(friends), TALKS))
         marks.write_text("".join(sorted(marks.read_text().splitlines(keepends=True))))  # as the client writes them
         for friend in friends:
             self.add(friend)
