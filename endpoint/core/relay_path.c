@@ -104,8 +104,13 @@ void core_path_measure(struct endpoint *e, const struct request *request)
 
 bool core_path_suspicious(const struct endpoint *e, const struct request *request)
 {
+	// A gap that has let the cookie grow old may hide a restart. Only rare keepalives explain
+	// it.
+	const bool had_gap =
+		request->tries > 1 || e->path.keepalive_s * 1000 < CORE_COOKIE_CONTROL_MS;
+
 	return e->path.has_cookie && request->sent_at >= e->path.cookie_at &&
-	       request->sent_at - e->path.cookie_at < CORE_COOKIE_CONTROL_MS;
+	       (had_gap || request->sent_at - e->path.cookie_at < CORE_COOKIE_CONTROL_MS);
 }
 
 static void next_round(struct endpoint *e)

@@ -196,6 +196,21 @@ static void relay_starts_anew(void **state)
 	assert_true(found(c, epoch_of(c)));
 }
 
+static void restart_is_noticed_after_any_outage(void **state)
+{
+	(void)state;
+	struct world_client *c = registered(0);
+	for (unsigned outage_ms = 1000; outage_ms < 40000; outage_ms += 1000) {
+		w.relay.deaf = true;
+		world_run(&w, outage_ms);
+		relay_restart(&w.relay);
+		w.relay.deaf = false;
+		world_run(&w, 20100);
+		assert_true(found(c, epoch_of(c)));
+		c->event_count = 0;
+	}
+}
+
 static void nat_rebinds(void **state)
 {
 	(void)state;
@@ -502,6 +517,7 @@ int main(void)
 		TEST(all_of_an_identity_take_the_next_address_at_once),
 		TEST(short_epochs),
 		TEST(relay_starts_anew),
+		TEST(restart_is_noticed_after_any_outage),
 		TEST(nat_rebinds),
 		TEST(silence_is_told_and_borne),
 		TEST(another_address_of_the_relay),
