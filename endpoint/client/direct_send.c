@@ -145,7 +145,7 @@ static void write_on(struct direct *s)
 	}
 	s->began = s->began || s->at > 0;
 	if (s->lan && s->at == s->thing.size)
-		s->sending->lan_unconfirmed = true;
+		s->sending->was_unconfirmed = true;
 	show_progress(s);
 	if (taken > 0 && read >= AT_ONCE)
 		wake(s, 0);
@@ -174,7 +174,7 @@ static void stream_ended(struct direct *s, const struct phone_event *event)
 	};
 	unsigned answer = event->stream.answer;
 	if (s->lan && event->stream.result != PHONE_STREAM_BROKEN)
-		s->sending->lan_unconfirmed = false;
+		s->sending->was_unconfirmed = false;
 	switch (event->stream.result) {
 	case PHONE_STREAM_KEPT:
 		finish_whole(s, event->data);

@@ -12,6 +12,7 @@
 #include "endpoint/client/session.h"
 #include "endpoint/core/far_probe.h"
 #include "endpoint/io/driver_base.h"
+#include "endpoint/mail/mail.h"
 #include "endpoint/messages/live.h"
 
 #include <jansson.h>
@@ -25,6 +26,7 @@ enum {
 	LAST_MS = 10000, // for our last relay, if the gate allows no other
 	PROBE_MS = 1000, // of silence, until the relay behind the trunk is probed
 	NARROW_MS = 5000,
+	STALLED_MS = 15000, // of silence in a text's session
 	TOO_OLD_MS = 10000, // a contact that takes nothing through circuits
 };
 
@@ -38,6 +40,7 @@ struct attempt {
 	bool thread_noted;
 	uint64_t call;
 	uint64_t opened_ms;  // when the transfer began; 0: not yet
+	uint64_t heard_ms;   // the contact's last packet
 	uint64_t look_ms;    // when to look again whether the user talks
 	uint64_t give_up_ms; // if the contact has not answered by then
 	struct far_probe probe;
@@ -90,6 +93,23 @@ static void leave_own_relay(struct attempt *s, const struct endpoint_event *why)
 {
 	gate_words_note(s->session.op, s->sending->route.own, why);
 	session_finish(&s->session, ROUTE_UNUSABLE);
+}
+
+// Returns true if another transport can take the text of a broken session. Only a contact with the
+// hybrid handshake drops a repeat.
+static bool can_fall_back(const struct attempt *s)
+{
+	const struct sending *sending = s->sending;
+
+	return sending->accepted && sending->route.may_store && sending->text != NULL &&
+	       sending->offer.size <= MAIL_TEXT_MAX && (s->shown_hybrid || s->opened_ms == 0);
+}
+
+static void fall_back(struct attempt *s)
+{
+	s->sending->was_unconfirmed |= s->opened_ms != 0;
+	s->sending->may_have_arrived = false;
+	session_finish(&s->session, ROUTE_SILENT);
 }
 
 // ---- the transfer ----
@@ -178,6 +198,10 @@ static void look_after(struct attempt *s)
 {
 	const uint64_t now = host_now_ms();
 
+	if (now >= s->heard_ms + STALLED_MS && can_fall_back(s)) {
+		fall_back(s);
+		return;
+	}
 	if (now >= s->look_ms)
 		live_yield(s->live, somebody_talks(s, now), endpoint_driver_now());
 	const uint64_t at = live_tick(s->live, endpoint_driver_now());
@@ -270,6 +294,10 @@ static void ended(struct attempt *s, const struct endpoint_event *event)
 		why = REASON(TRANSFER_REFUSED, REASON_NUMBER(event->ended.reason));
 		break;
 	default:
+		if (can_fall_back(s)) {
+			fall_back(s);
+			return;
+		}
 		result = "broken off";
 		why = REASON(TRANSFER_BROKEN, REASON_NUMBER(transfer_of(s).arrived),
 			REASON_NUMBER(s->sending->offer.size));
@@ -413,6 +441,8 @@ static void on_event(struct session_relay *relay, const struct endpoint_event *e
 		send_message(s);
 	if (event->call == 0 || event->call != s->call)
 		return;
+	if (event->type == ENDPOINT_OPENED || event->type == ENDPOINT_DATA)
+		s->heard_ms = host_now_ms();
 	switch (event->type) {
 	case ENDPOINT_OPENED:
 		if (s->sending->route.may_store && event->size >= sizeof(LIVE_ANSWER_DEVICES) &&

@@ -40,7 +40,7 @@ int sending_succeed(struct sending *s, enum br_event_type type, json_t *more)
 
 static bool may_have_arrived(const struct sending *s)
 {
-	return s->may_have_arrived || s->route.boxed || s->lan_unconfirmed;
+	return s->may_have_arrived || s->route.boxed || s->was_unconfirmed;
 }
 
 static void report_failure(struct sending *s, const char *result, struct reason why)

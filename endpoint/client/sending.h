@@ -27,7 +27,7 @@ struct sending {
 	bool covered_only;    // the application has given BR_COVER
 	bool accepted;        // by the contact, in this stage
 	bool may_have_arrived; // only the confirmation is missing
-	bool lan_unconfirmed;  // the same of an attempt on the LAN
+	bool was_unconfirmed;  // the same of an earlier attempt, or one on the LAN
 	bool introduced;       // a stage has tried to leave the user's card
 	bool reported;         // the outcome
 };
