@@ -112,8 +112,10 @@ static bool emit(struct operation *op, const struct arrival_from *from, struct b
 
 	if (!taken && !op->settings.inbox)
 		op->notice = REASON(NOT_TAKEN);
-	if (taken && from->id != NULL && !from->letter)
-		seen_add(&op->br->seen, op->storage, proven_key(from), from->id, of_contact);
+	// The state of letters stores a letter's id, unless that write fails.
+	if (taken && from->id != NULL)
+		seen_add(&op->br->seen, from->letter ? NULL : op->storage, proven_key(from),
+			from->id, of_contact);
 	return taken;
 }
 

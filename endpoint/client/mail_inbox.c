@@ -152,6 +152,8 @@ static bool show_data(void *context, const struct mail_person *person,
 
 	from.id = id;
 	from.card = inbox->card;
+	if (arrival_is_repeat(inbox->op, &from))
+		return true;
 	inbox->shown += content->kind == 'b';
 	const bool shown = (content->kind == 'b' ? arrival_bytes : arrival_card)(
 		inbox->op, &from, content->data, content->size);

@@ -65,7 +65,7 @@ void seen_add(struct seen *seen, const struct br_storage *storage, const uint8_t
 
 	hash_of(sender, id, hash);
 	prepend(seen->hashes[of_contact], hash);
-	const int lock = record_lock(storage, NAME, error);
+	const int lock = storage != NULL ? record_lock(storage, NAME, error) : -1;
 	if (lock < 0)
 		return;
 	struct seen *stored = load(storage);

@@ -20,6 +20,6 @@ struct seen {
 // proven.
 bool seen_has(const struct seen *seen, const struct br_storage *storage, const uint8_t *sender,
 	const uint8_t id[static MESSAGE_ID_SIZE]);
-// Notes a message in memory, and in the storage if that can be written.
+// Notes a message in memory, and in the storage if that is not NULL and can be written.
 void seen_add(struct seen *seen, const struct br_storage *storage, const uint8_t *sender,
 	const uint8_t id[static MESSAGE_ID_SIZE], bool of_contact);
