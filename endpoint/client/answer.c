@@ -392,7 +392,7 @@ static void begin_letters(struct answering *a)
 static void use_relays(struct answering *a)
 {
 	begin_letters(a);
-	phone_listen(a->calling.phone, phone_driver_now());
+	registration_begin_phone(a->calling.phone, presence_seed(a->shown, PRESENCE_ANSWERS));
 }
 
 static void on_found_later(struct operation *op)

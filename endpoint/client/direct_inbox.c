@@ -9,6 +9,7 @@
 #include "endpoint/messages/route.h"
 #include "endpoint/client/arrival.h"
 #include "endpoint/client/call_loop.h"
+#include "endpoint/client/registration.h"
 #include "endpoint/phone/burst.h"
 #include "endpoint/transfer.h"
 #include "lib/crypto/blake3.h"
@@ -404,7 +405,8 @@ bool direct_inbox_begin_lan(struct direct_inbox *inbox, struct operation *op,
 }
 
 void direct_inbox_begin(struct direct_inbox *inbox, struct session *session,
-	const struct identity *identity, void (*came)(void *context, bool kept), void *context)
+	const struct identity *identity, uint64_t seed, void (*came)(void *context, bool kept),
+	void *context)
 {
 	const struct endpoint_config *its = &session->relays[0].config;
 	struct phone_config config = {
@@ -430,7 +432,7 @@ void direct_inbox_begin(struct direct_inbox *inbox, struct session *session,
 		operation_warn(inbox->op, REASON(NO_DIRECT_TRANSFERS, strerror(-result)));
 		return;
 	}
-	phone_listen(phone_of(inbox), phone_driver_now());
+	registration_begin_phone(phone_of(inbox), seed);
 }
 
 bool direct_inbox_leave(struct direct_inbox *inbox)

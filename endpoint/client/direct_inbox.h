@@ -37,9 +37,10 @@ struct direct_inbox {
 };
 
 // Begins on the session's loop, with its relays. came: a file is over, and not broken off. Without
-// it, files come by the relay: a failure is said, and no more.
+// it, files come by the relay: a failure is said, and no more. seed: of presence_seed.
 void direct_inbox_begin(struct direct_inbox *inbox, struct session *session,
-	const struct identity *identity, void (*came)(void *context, bool kept), void *context);
+	const struct identity *identity, uint64_t seed, void (*came)(void *context, bool kept),
+	void *context);
 // Begins to listen on the LAN. Returns false after a reported failure.
 bool direct_inbox_begin_lan(struct direct_inbox *inbox, struct operation *op,
 	void (*came)(void *context, bool kept), void *context);

@@ -9,6 +9,7 @@
 #include "endpoint/client/short_text.h"
 #include "endpoint/client/arrival.h"
 #include "endpoint/client/registration.h"
+#include "endpoint/client/presence.h"
 
 #include <jansson.h>
 #include <sodium.h>
@@ -232,6 +233,10 @@ static void on_event(struct session_relay *relay, const struct endpoint_event *e
 	case ENDPOINT_CONNECTED:
 		mail_watch_connected(&l->letters);
 		break;
+	case ENDPOINT_REFUSED:
+		if (event->refused.reason == ENDPOINT_REFUSED_DEVICES)
+			mail_watch_unregistered(&l->letters);
+		break;
 	case ENDPOINT_MAIL:
 		mail_watch_notice(&l->letters);
 		break;
@@ -291,12 +296,13 @@ static void on_found(struct operation *op)
 	if ((l->cover != NULL || !op->settings.cover_always) &&
 		operation_identity(op, &identity) == BR_OK &&
 		mail_watch_begin(&l->letters, op, &identity, true, came_unconfirmed, l)) {
+		const uint64_t seed = presence_seed(l->letters.lock, PRESENCE_LISTENS);
 		handshake_identity_make(&l->self, identity.identity_seed);
 		if (op->settings.directory != NULL && !op->settings.ask &&
 			!devices_are_several(&identity.devices))
-			direct_inbox_begin(&l->direct, &l->session, &identity, came, l);
+			direct_inbox_begin(&l->direct, &l->session, &identity, seed, came, l);
 		for (size_t i = 0; i < l->session.relay_count; i++)
-			endpoint_register(l->session.relays[i].core, endpoint_driver_now());
+			registration_begin(l->session.relays[i].core, seed, i);
 	} else {
 		session_finish(&l->session, BR_ERROR);
 	}

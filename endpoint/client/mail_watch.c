@@ -9,6 +9,7 @@ enum {
 	EVERY_MS = 15 * 60 * 1000,
 	LOST_MS = 60000,
 	PARTLY_MS = 4000,
+	UNREGISTERED_MS = 5000,
 	PATIENCE_MS = 60000,
 	COPY_S = 10
 };
@@ -28,6 +29,7 @@ static bool is_ours(const struct mail_watch *w)
 static void fetch(struct mail_watch *w)
 {
 	w->again = false;
+	w->begun_ms = host_now_ms();
 	// Without `listen`, a further device hears only of the first one's letter. Its own follows
 	// that.
 	if (w->op->is_further && w->lock < 0)
@@ -90,6 +92,12 @@ void mail_watch_connected(struct mail_watch *w)
 	if (w->connected || w->lost_ms > 0)
 		mail_watch_notice(w);
 	w->connected = true;
+}
+
+void mail_watch_unregistered(struct mail_watch *w)
+{
+	if (host_now_ms() - w->begun_ms >= UNREGISTERED_MS)
+		mail_watch_notice(w);
 }
 
 void mail_watch_pause(struct mail_watch *w, bool paused)

@@ -14,7 +14,7 @@ struct mail_watch {
 		    // one
 	bool again; // something has come during the round, or the pause
 	bool paused;
-	uint64_t begun_ms; // of the round, if it polls
+	uint64_t begun_ms; // of the last round
 	bool waits;        // that round waits at the relay
 	bool connected;    // the relay has answered the registration's packets
 	unsigned lost_ms;  // no relay was reached, and the next try is after so long; 0: one was
@@ -34,6 +34,8 @@ void mail_watch_poll(struct mail_watch *watch, struct operation *op);
 void mail_watch_notice(struct mail_watch *watch);
 // ENDPOINT_CONNECTED. After a silence, nobody knows what the relay has told meanwhile.
 void mail_watch_connected(struct mail_watch *watch);
+// Fetches every few seconds while it is called, because the relay cannot announce letters.
+void mail_watch_unregistered(struct mail_watch *watch);
 // While there is something else to look at, nothing more is fetched.
 void mail_watch_pause(struct mail_watch *watch, bool paused);
 void mail_watch_end(struct mail_watch *watch);

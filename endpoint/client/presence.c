@@ -2,10 +2,13 @@
 // See presence.h.
 #include "endpoint/client/presence.h"
 
+#include "lib/crypto/blake3.h"
+
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 int presence_in_memory(char path[static PRESENCE_PATH_SIZE])
@@ -32,6 +35,32 @@ int presence_show(const char *identity, uint64_t what)
 	if (file >= 0)
 		(void)fcntl(file, F_OFD_SETLK, &lock);
 	return file;
+}
+
+uint64_t presence_seed(int shown, uint64_t what)
+{
+	struct flock lock = {
+		.l_type = F_WRLCK, .l_whence = SEEK_SET, .l_start = (off_t)what, .l_len = 1};
+	struct stat file;
+	uint8_t hash[BLAKE3_HASH_LENGTH];
+	uint64_t seed;
+
+	if (fcntl(shown, F_OFD_GETLK, &lock) != 0 || lock.l_type != F_UNLCK ||
+		fstat(shown, &file) != 0)
+		return 0;
+	// A copy of the identity has another inode, or runs on another kernel.
+	struct {
+		uint64_t what, device, inode;
+		char boot[40];
+	} source = {what, file.st_dev, file.st_ino, ""};
+	const int boot = open("/proc/sys/kernel/random/boot_id", O_RDONLY | O_CLOEXEC);
+	if (boot < 0)
+		return 0;
+	const ssize_t size = read(boot, source.boot, sizeof(source.boot));
+	close(boot);
+	blake3_hash(&source, sizeof(source), hash);
+	memcpy(&seed, hash, sizeof(seed));
+	return size > 0 ? seed : 0;
 }
 
 void presence_hide(int *shown)

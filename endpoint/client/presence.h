@@ -27,6 +27,9 @@ int presence_in_memory(char path[static PRESENCE_PATH_SIZE]);
 // Announces an activity until presence_hide or the program's end. identity: the path of the
 // identity file. Returns a descriptor, or -1.
 int presence_show(const char *identity, uint64_t what);
+// Returns a seed that the next program with this activity gets again, while the machine runs and
+// the identity file stays. Returns 0 if another program has announced the activity, too.
+uint64_t presence_seed(int shown, uint64_t what);
 // Ends the announcement that presence_show has returned, and sets *shown to -1.
 void presence_hide(int *shown);
 bool presence_seen(const char *identity, uint64_t what);

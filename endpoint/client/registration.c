@@ -4,7 +4,9 @@
 
 #include "endpoint/contact.h"
 #include "endpoint/client/gate_words.h"
+#include "endpoint/core/device_seed.h"
 #include "endpoint/io/relay_names.h"
+#include "endpoint/phone/phone_driver.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -46,6 +48,21 @@ bool refusal_tell(struct operation *op, const char *relay, const struct endpoint
 		operation_warn(op, REASON_FROM(why, NOT_REGISTERED, relay));
 	return reason != ENDPOINT_REFUSED_DEVICES && reason != ENDPOINT_REFUSED_FULL &&
 	       reason != ENDPOINT_REFUSED_BUSY;
+}
+
+void registration_begin(struct endpoint *core, uint64_t seed, size_t number)
+{
+	if (seed != 0)
+		core_set_device_seed(core, seed + PHONE_RELAYS_MAX + number);
+	endpoint_register(core, endpoint_driver_now());
+}
+
+void registration_begin_phone(struct phone *phone, uint64_t seed)
+{
+	for (size_t i = 0; seed != 0 && i < PHONE_RELAYS_MAX; i++)
+		if (phone_core(phone, i) != NULL)
+			core_set_device_seed(phone_core(phone, i), seed + i);
+	phone_listen(phone, phone_driver_now());
 }
 
 void registration_report(struct operation *op, const char *relay, const struct relay_way_news *way,

@@ -10,6 +10,13 @@ bool refusal_may_pass(const struct endpoint_event *event);
 // help, unless something changes here or there.
 bool refusal_tell(struct operation *op, const char *relay, const struct endpoint_event *event);
 
+struct phone;
+
+// Registers a listener with a seed of presence_seed, so that a crash uses up no place at the relay.
+// number: of the relay.
+void registration_begin(struct endpoint *core, uint64_t seed, size_t number);
+void registration_begin_phone(struct phone *phone, uint64_t seed);
+
 enum { REGISTRATION_SEEN_SIZE = 64 };
 
 // Emits BR_REGISTERED for a new lease or a new address. Only a new address has a description.

@@ -9,7 +9,9 @@
 // it was, byte by byte, and anything new shows a newer cookie.
 #include "endpoint/core/private.h"
 
+#include "endpoint/core/device_seed.h"
 #include "endpoint/core/register_message.h"
+#include "lib/crypto/blake3.h"
 #include "lib/crypto/epoch.h"
 
 #include <sodium.h>
@@ -31,6 +33,23 @@ void core_lease_drop(struct lease *lease)
 	core_request_clear(&lease->request);
 }
 
+void core_set_device_seed(struct endpoint *e, uint64_t seed)
+{
+	e->device_seed = seed;
+}
+
+static void derive_device(struct lease *lease, uint64_t seed)
+{
+	static const char label[] = "Blindrelay lease device";
+	struct blake3 hash;
+
+	blake3_begin_keyed(&hash, lease->secret.scalar);
+	blake3_add(&hash, label, sizeof(label));
+	blake3_add(&hash, &seed, sizeof(seed));
+	blake3_finish(&hash, lease->device, sizeof(lease->device));
+	blake3_wipe(&hash);
+}
+
 void core_lease_make(struct endpoint *e, struct lease *lease, uint32_t epoch)
 {
 	core_lease_drop(lease);
@@ -41,6 +60,8 @@ void core_lease_make(struct endpoint *e, struct lease *lease, uint32_t epoch)
 	epoch_secret_key(&lease->secret, lease->key, &e->secret, e->identity.public.namespace_id,
 		e->identity.public.delivery_key, epoch);
 	epoch_address(lease->address, e->identity.public.namespace_id, lease->key, epoch);
+	if (e->device_seed != 0)
+		derive_device(lease, e->device_seed);
 }
 
 struct lease *core_lease_of_epoch(struct endpoint *e, uint32_t epoch)

@@ -167,6 +167,7 @@ bool core_lease_refused(struct endpoint *e, const struct native_refused *m)
 			number_min(m->detail < 100 ? 100 : m->detail, BUSY_LONGEST_MS));
 		return true;
 	case NATIVE_REFUSED_DEVICES: // a place may become free at any moment
+		lease->had_gap = true;
 		core_lease_refuse(e, lease, ENDPOINT_REFUSED_DEVICES, m->detail, PLACE_WAIT_MS);
 		return true;
 	case NATIVE_REFUSED_OLD: // cookies overtook each other

@@ -97,8 +97,8 @@ void core_path_elsewhere(struct endpoint *e);
 bool core_path_challenge(struct endpoint *e, const struct native_challenge *m);
 bool core_path_alive(struct endpoint *e, const struct native_alive *m);
 bool core_path_unsupported(struct endpoint *e, const struct native_unsupported *m);
-// A request was challenged: whether it had shown a young cookie, so that the relay sees us
-// elsewhere now, or is a new one.
+// Returns true if the challenge of this request may mean that the relay sees us elsewhere now, or
+// has restarted.
 bool core_path_suspicious(const struct endpoint *e, const struct request *request);
 // Whether that key is our relay's.
 bool core_path_is_own(const struct endpoint *e, const uint8_t relay_key[static NATIVE_KEY_SIZE]);
@@ -364,6 +364,7 @@ struct endpoint {
 	bool measures;          // the relay has answered one
 	struct reach reaches[CORE_REACHES_MAX];
 	struct lease leases[CORE_LEASES_MAX];
+	uint64_t device_seed;
 	uint32_t epoch;         // at the last look
 	uint64_t next_epoch_s;  // wall time at which the next address is registered
 	bool next_epoch_wanted; // since then

@@ -1,0 +1,9 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Lets a program that starts again take over the leases of its last run.
+#pragma once
+
+#include "endpoint/endpoint.h"
+
+// Derives the device of each later lease from the seed and the epoch's secret key. Two running
+// endpoints must not share a seed. With 0, devices are random.
+void core_set_device_seed(struct endpoint *e, uint64_t seed);
