@@ -352,7 +352,7 @@ static void *allocate_table(struct native_fields *f, uint32_t count, size_t size
 		if (!fields_writing(f) && count > 0 &&                                             \
 			fields_require(f, count <= LIMIT_OF(state->plural)))                       \
 			state->plural = allocate_table(f, count, sizeof(*state->plural));          \
-		for (uint32_t i = 0; i < count && !f->failed; i++) {                               \
+		for (uint32_t i = 0; i < count && state->plural != NULL && !f->failed; i++) {      \
 			state->name##_count += !fields_writing(f);                                 \
 			name##_fields(f, &state->plural[i]);                                       \
 		}                                                                                  \
