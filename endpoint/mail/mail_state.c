@@ -20,13 +20,16 @@ enum {
 
 // ---- tables ----
 
-// clang-format off
-#define LIMIT_OF(items) _Generic(items, \
-	struct mail_writer *: MAIL_PEOPLE_MAX, \
-	struct mail_cursor *: MAIL_PEOPLE_MAX, \
-	struct mail_roster *: MAIL_PEOPLE_MAX, \
-	default: MAIL_TABLE_MAX)
-// clang-format on
+#define LIMIT_OF(plural) limit_at(offsetof(struct mail_state, plural))
+
+static uint32_t limit_at(size_t table)
+{
+	const bool is_of_people = table == offsetof(struct mail_state, writers) ||
+				  table == offsetof(struct mail_state, cursors) ||
+				  table == offsetof(struct mail_state, rosters);
+
+	return is_of_people ? MAIL_PEOPLE_MAX : MAIL_TABLE_MAX;
+}
 
 static void *add_item(void **items, uint32_t *count, uint32_t limit, size_t size)
 {
@@ -62,8 +65,8 @@ static void remove_item(void *items, uint32_t *count, size_t size, uint32_t at)
 	struct mail_##name *mail_add_##name(struct mail_state *state)                              \
 	{                                                                                          \
 		void *items = state->plural;                                                       \
-		struct mail_##name *added = add_item(                                              \
-			&items, &state->name##_count, LIMIT_OF(state->plural), sizeof(*added));    \
+		struct mail_##name *added =                                                        \
+			add_item(&items, &state->name##_count, LIMIT_OF(plural), sizeof(*added));  \
 		state->plural = items;                                                             \
 		state->changed = true;                                                             \
 		return added;                                                                      \
@@ -350,7 +353,7 @@ static void *allocate_table(struct native_fields *f, uint32_t count, size_t size
 		uint32_t count = state->name##_count;                                              \
 		field_u32(f, &count);                                                              \
 		if (!fields_writing(f) && count > 0 &&                                             \
-			fields_require(f, count <= LIMIT_OF(state->plural)))                       \
+			fields_require(f, count <= LIMIT_OF(plural)))                              \
 			state->plural = allocate_table(f, count, sizeof(*state->plural));          \
 		for (uint32_t i = 0; i < count && state->plural != NULL && !f->failed; i++) {      \
 			state->name##_count += !fields_writing(f);                                 \
