@@ -164,7 +164,7 @@ static const struct mail_work buying = {
 
 static void recall_contact(const struct mail *m, struct mail_state *state)
 {
-	if (!sodium_is_zero(m->card.identity, MAIL_KEY_SIZE))
+	if (state != NULL && !sodium_is_zero(m->card.identity, MAIL_KEY_SIZE))
 		mail_archive_recall(state, m->card.identity);
 }
 
