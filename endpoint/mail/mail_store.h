@@ -14,7 +14,7 @@
 #include "endpoint/account/record.h"
 #include "endpoint/mail/mail_state.h"
 
-enum { MAIL_PAGE_SIZE = 32, MAIL_RECENT_ROWS = 128 };
+enum { MAIL_PAGE_SIZE = 32, MAIL_RECENT_ROWS = 64 };
 
 #define MAIL_ARCHIVE_PREFIX "archive-"
 
