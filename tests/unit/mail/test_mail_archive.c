@@ -185,7 +185,8 @@ static void test_crash_loses_no_row(void **unused)
 		writes_left = limit;
 		if (mail_store_open(&store, &state) == 0) {
 			mail_archive_people(&state, w.alice.keys.identity, w.bob.keys.identity);
-			assert_int_equal(mail_store_close(&state) == 0, writes_left > 0);
+			const int result = mail_store_close(&state);
+			assert_int_equal(result == 0, writes_left > 0);
 		}
 		assert_remembered(true);
 	}
