@@ -406,7 +406,9 @@ static bool hear_part(const struct mail *m, struct mail_state *state, struct mai
 		if (named->by_other && letter_is_news(sent->kind)) // each device needs it
 			continue;
 		// New prekeys may be a thief's, so no device gets a second letter from now on.
-		if (!named->by_other || sent->letters > 0)
+		// A request that came before this receipt is still answered.
+		const bool is_asked = sent->copy != NULL && sent->prekey == 0;
+		if (!named->by_other || (sent->letters > 0 && !is_asked))
 			settle(state, sent, MAIL_RECEIVED);
 		const bool was_told = is_told(sent);
 		if (sent->received == 0)
