@@ -5,6 +5,7 @@
 #include "endpoint/account/lan_card.h"
 #include "endpoint/account/contacts.h"
 #include "endpoint/client/arrival.h"
+#include "endpoint/client/private.h"
 #include "endpoint/client/purse.h"
 #include "endpoint/contact/contact_address.h"
 #include "lib/crypto/blake3.h"
@@ -270,23 +271,17 @@ static void begin_visit(struct mailing *g)
 struct owed_search {
 	struct mailing *mailing;
 	const struct contacts *book;
-	size_t first; // the earliest contact from next_contact on for whom something waits
 };
 
 static void consider_owed(void *context, const uint8_t *identity)
 {
-	struct owed_search *search = context;
+	const struct owed_search *search = context;
 	const struct contacts_entry *entry = contacts_find_identity(search->book, identity);
-	struct mail_person person;
 
-	if (entry == NULL || entry->blocked)
+	if (entry == NULL)
 		return;
 	const size_t at = (size_t)(entry - search->book->entries);
-	memcpy(person.identity, identity, MAIL_KEY_SIZE);
-	memcpy(person.delivery, entry->peer.delivery_key, MAIL_KEY_SIZE);
-	if (at >= search->mailing->next_contact && at < search->first &&
-		mail_waits(&search->mailing->file.state, &person, (uint32_t)time(NULL)))
-		search->first = at;
+	search->mailing->pending[at / 8] |= (uint8_t)(1u << at % 8);
 }
 
 // Returns true if only a move waits for a contact at relays that this round has not reached. One
@@ -301,6 +296,30 @@ static bool skips_move(struct mailing *g, const struct endpoint_contact *to, enu
 		return false;
 	mail_postpone_news(&g->file.state, &person, (uint32_t)time(NULL));
 	return !mail_waits(&g->file.state, &person, (uint32_t)time(NULL));
+}
+
+static void plan_contact(struct mailing *g, const struct contacts *book)
+{
+	const uint32_t now = (uint32_t)time(NULL);
+	struct mail_state *state = &g->file.state;
+
+	if (g->next_contact == 0) {
+		memset(g->pending, 0, sizeof(g->pending));
+		mail_each_pending(state, now, consider_owed, &(struct owed_search){g, book});
+	}
+	while (g->plan.count == 0 && g->next_contact < book->count) {
+		const size_t at = g->next_contact++;
+		const struct contacts_entry *entry = &book->entries[at];
+		if ((g->pending[at / 8] >> at % 8 & 1) == 0 || entry->blocked)
+			continue;
+		const struct endpoint_contact to = contacts_entry_card(entry);
+		const struct mail_person person = mail_person_of(&to);
+		const enum privacy privacy = operation_privacy(g->op, entry);
+		mail_archive_people(state, g->op->br->state.card.identity_key, person.identity);
+		if (mail_waits(state, &person, now) && !lan_card_has_no_relay(&to) &&
+			!skips_move(g, &to, privacy))
+			(void)mail_plan_add_contact(&g->plan, &to, privacy);
+	}
 }
 
 // Replaces the finished visits by those of the next contact for whom something waits.
@@ -321,19 +340,8 @@ static void add_owed(struct mailing *g)
 	g->has_told_devices = true;
 	if (g->plan.count > 0 || operation_contacts(g->op, &book) != BR_OK)
 		return;
-	if (mail_file_open(&g->file) == 0) {
-		while (g->plan.count == 0 && g->next_contact < book->count) {
-			struct owed_search search = {g, book, book->count};
-			mail_each_pending(&g->file.state, consider_owed, &search);
-			g->next_contact = search.first;
-			if (search.first == book->count)
-				break;
-			const struct contacts_entry *entry = &book->entries[g->next_contact++];
-			const struct endpoint_contact to = contacts_entry_card(entry);
-			const enum privacy privacy = operation_privacy(g->op, entry);
-			if (!lan_card_has_no_relay(&to) && !skips_move(g, &to, privacy))
-				(void)mail_plan_add_contact(&g->plan, &to, privacy);
-		}
+	if (g->next_contact < book->count && mail_file_open(&g->file) == 0) {
+		plan_contact(g, book);
 		(void)mail_file_close(&g->file);
 	}
 	contacts_release(book);

@@ -29,11 +29,12 @@ struct mailing {
 
 	// ---- of the round ----
 	bool busy;
-	uint8_t wait_s;                     // of mailing_wait, until a relay answers
-	bool leaving;                       // something for a contact; else our own letters
-	size_t next_contact;                // in the book: those before it have had their receipts
-	struct id_set unreached;            // hashes of contacts' relays and settings
-	uint8_t destination[MAIL_KEY_SIZE]; // that hash of the visited contact
+	uint8_t wait_s;      // of mailing_wait, until a relay answers
+	bool leaving;        // something for a contact; else our own letters
+	size_t next_contact; // in the book: those before it have had their receipts
+	uint8_t pending[CONTACTS_MAX / 8 + 1]; // a bit for each contact for whom something may wait
+	struct id_set unreached;               // hashes of contacts' relays and settings
+	uint8_t destination[MAIL_KEY_SIZE];    // that hash of the visited contact
 	bool has_told_devices;
 	struct mail_plan plan;
 	uint64_t until_ms;             // for reaching a relay of the contact; 0: no limit

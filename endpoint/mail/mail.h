@@ -239,5 +239,5 @@ void mail_postpone_news(struct mail_state *state, const struct mail_person *to, 
 // answer, a receipt, or a message that may have to be sent again.
 bool mail_waits(struct mail_state *state, const struct mail_person *to, uint32_t now);
 // Passes each identity key for which mail_waits can be true, and some others. Keys may repeat.
-void mail_each_pending(const struct mail_state *state,
+void mail_each_pending(struct mail_state *state, uint32_t now,
 	void (*each)(void *context, const uint8_t *identity), void *context);

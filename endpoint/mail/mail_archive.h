@@ -8,7 +8,7 @@
 
 #include "endpoint/mail/mail_store.h"
 
-// Brings the writers and rosters of an identity back into the state. It may move both tables.
+// Brings the writers, rosters and cursors of an identity back. It may move these tables.
 void mail_archive_recall(struct mail_state *state, const uint8_t identity[static MAIL_KEY_SIZE]);
 // Returns true if a letter or message with this id was read, and also after a failure.
 bool mail_archive_has_read(const struct mail_state *state, const uint8_t id[static MAIL_ID_SIZE]);
@@ -16,11 +16,18 @@ bool mail_archive_has_read(const struct mail_state *state, const uint8_t id[stat
 // Archives the oldest ids. Call it before a step, because an id must not reach the disk before the
 // other effects of its letter.
 void mail_archive_reads(struct mail_state *state);
-// Archives the oldest people, except for these two identities and those with a reminder.
+// Archives the cursors of people who have no other row in the state. Call it before a step.
+void mail_archive_cursors(struct mail_state *state);
+// Archives the oldest people, except for these two identities.
 void mail_archive_people(struct mail_state *state, const uint8_t own[static MAIL_KEY_SIZE],
 	const uint8_t visited[static MAIL_KEY_SIZE]);
 
-// Calls `each` for all parts of the archive, and writes those that it changes. Returns false if
-// there is no archive.
-bool mail_archive_each(const struct mail_state *state,
+// Passes each identity whose reminder or cursor is due, in the state or in the archive. It reads
+// only the parts that have one.
+void mail_archive_pending(struct mail_state *state, uint32_t now,
+	void (*each)(void *context, const uint8_t *identity), void *context);
+
+bool mail_archive_exists(struct mail_store *store);
+// Calls `each` for all parts of the archive, and writes those that it changes.
+void mail_archive_each(struct mail_state *state,
 	void (*each)(void *context, struct mail_state *part), void *context);

@@ -82,12 +82,27 @@ static void age_page(void *context, struct mail_state *state, struct mail_state 
 	mail_state_expire(page, mail_clock_earlier(context));
 }
 
+struct sweep {
+	const struct mail *mail;
+	const struct mail_state *state; // has the cursors of all pages
+};
+
 static void age_archive(void *context, struct mail_state *part)
 {
-	const struct mail *m = context;
+	const struct sweep *sweep = context;
+	uint32_t kept = 0;
 
-	if (m->aged) // a clock that no relay has confirmed must not remove ids
-		mail_state_expire(part, mail_clock_earlier(m));
+	if (sweep->mail->aged) // a clock that no relay has confirmed must not remove ids
+		mail_state_expire(part, mail_clock_earlier(sweep->mail));
+	for (uint32_t i = 0; i < part->cursor_count; i++) {
+		const struct mail_cursor *fresh =
+			mail_cursors_find(sweep->state, &part->cursors[i].to);
+		if (fresh != NULL)
+			part->cursors[kept++] = *fresh;
+		part->changed = true;
+	}
+	while (part->cursor_count > kept)
+		mail_remove_cursor(part, part->cursor_count - 1);
 }
 
 // Ages the pages and the archive at the first visit and at the first pull of each day, and other
@@ -98,11 +113,12 @@ static void age_outbox(struct mail *m, struct mail_state *state)
 			    (m->pulled && !state->swept_after_pull);
 
 	if (is_due && state->store != NULL &&
-		(mail_archive_each(state, age_archive, m) || state->pages > 0)) {
+		(state->pages > 0 || mail_archive_exists(state->store))) {
 		state->swept = m->own_now;
 		state->swept_after_pull = m->pulled;
 		if (mail_store_sweep(state, age_page, m) > 0 && m->calls.forgotten != NULL)
 			m->calls.forgotten(m->calls.context);
+		mail_archive_each(state, age_archive, &(struct sweep){m, state});
 	}
 	age_messages(m, state, state);
 }

@@ -179,10 +179,9 @@ static bool search(struct mail_state *state, struct search *s, uint32_t now)
 
 bool mail_waits(struct mail_state *state, const struct mail_person *to, uint32_t now)
 {
-	if (mail_outbox_waits(state, to, now))
-		return true;
 	mail_archive_recall(state, to->identity);
-	return search(state, &(struct search){.card = to}, now);
+	return mail_outbox_waits(state, to, now) ||
+	       search(state, &(struct search){.card = to}, now);
 }
 
 bool mail_is_at_device(const struct mail *m)

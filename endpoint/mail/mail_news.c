@@ -68,6 +68,7 @@ void mail_postpone_news(struct mail_state *state, const struct mail_person *to, 
 bool mail_note_own_devices(
 	struct mail_state *state, const struct mail_person *card, const struct device_list *devices)
 {
+	mail_archive_recall(state, card->identity);
 	struct mail_roster *roster = mail_find_roster(state, card);
 
 	if (roster == NULL && (roster = mail_add_roster(state)) == NULL)

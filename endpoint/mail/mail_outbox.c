@@ -300,6 +300,15 @@ bool mail_outbox_postpone(const struct mail *m, struct mail_state *state)
 	return all;
 }
 
+static void rewind_cursors(void *unused, struct mail_state *part)
+{
+	(void)unused;
+	for (uint32_t i = 0; i < part->cursor_count; i++) {
+		part->cursors[i].page[MAIL_SEARCH_DUE] = part->cursors[i].first;
+		part->changed = true;
+	}
+}
+
 void mail_outbox_store_lost(const struct mail *m, struct mail_state *state)
 {
 	struct mail_walk walk = {0};
@@ -308,8 +317,8 @@ void mail_outbox_store_lost(const struct mail *m, struct mail_state *state)
 	for (struct mail_sent *sent; (sent = mail_walk_next(state, &walk)) != NULL;)
 		if (sent->copy != NULL && memcmp(sent->relay_key, m->relay_key, MAIL_KEY_SIZE) == 0)
 			sent->next = 0;
-	for (uint32_t i = 0; i < state->cursor_count; i++)
-		state->cursors[i].page[MAIL_SEARCH_DUE] = state->cursors[i].first;
+	rewind_cursors(NULL, state);
+	mail_archive_each(state, rewind_cursors, NULL);
 }
 
 bool mail_outbox_waits(struct mail_state *state, const struct mail_person *to, uint32_t now)
@@ -328,23 +337,18 @@ bool mail_outbox_waits(struct mail_state *state, const struct mail_person *to, u
 }
 
 // Covers each table that mail_outbox_waits reads.
-void mail_each_pending(const struct mail_state *state,
+void mail_each_pending(struct mail_state *state, uint32_t now,
 	void (*each)(void *context, const uint8_t *identity), void *context)
 {
 	for (uint32_t i = 0; i < state->outgoing_count; i++)
 		each(context, state->outgoings[i].to.identity);
 	for (uint32_t i = 0; i < state->owed_count; i++)
 		each(context, state->oweds[i].to.identity);
-	for (uint32_t i = 0; i < state->writer_count; i++)
-		if (state->writers[i].reminder.next != 0)
-			each(context, state->writers[i].to.identity);
 	for (uint32_t i = 0; i < state->sent_count; i++)
-		if (state->sents[i].copy != NULL)
+		if (state->sents[i].copy != NULL && (state->sents[i].state != MAIL_STORED ||
+							    mail_is_due(state->sents[i].next, now)))
 			each(context, state->sents[i].to.identity);
-	for (uint32_t i = 0; i < state->cursor_count; i++)
-		if (state->cursors[i].page[MAIL_SEARCH_QUEUED] != MAIL_NO_PAGE ||
-			state->cursors[i].page[MAIL_SEARCH_DUE] != MAIL_NO_PAGE)
-			each(context, state->cursors[i].to.identity);
+	mail_archive_pending(state, now, each, context);
 }
 
 // ---- receipts, requests and expiry ----

@@ -163,18 +163,17 @@ static void divide_by_archive(void *division, struct mail_state *part)
 }
 
 // Divides each contact's hidden queues between its devices. The list has `share` queues for each.
-static void divide(struct mail_pairs *pairs, const struct mail_state *state, uint32_t share)
+static void divide(struct mail_pairs *pairs, struct mail_state *state, uint32_t share)
 {
 	struct division division = {pairs, share};
 
 	qsort(pairs->queues, pairs->count / share, share * sizeof(*pairs->queues),
 		compare_identities);
-	(void)mail_archive_each(state, divide_by_archive, &division);
+	mail_archive_each(state, divide_by_archive, &division);
 	divide_by_rosters(&division, state);
 }
 
-int mail_pairs_begin(
-	struct mail *m, const struct mail_state *state, uint32_t epoch, uint64_t backlog)
+int mail_pairs_begin(struct mail *m, struct mail_state *state, uint32_t epoch, uint64_t backlog)
 {
 	struct mail_pairs *pairs = &m->pairs;
 	const uint8_t *identity = NULL;

@@ -163,7 +163,8 @@ struct mail_owed {
 
 // How far the queues of one of our relays were read. epoch 0: up to which all were. With the top
 // bit of the epoch: the backlog of that queue (mail_pull.c). With a label instead of a relay's key:
-// the message that has claimed a hidden pair queue (mail_pairs.c).
+// the message that has claimed a hidden pair queue (mail_pairs.c), or when a part of the archive
+// has work (mail_archive.c).
 struct mail_seen {
 	uint8_t relay_key[MAIL_KEY_SIZE];
 	uint32_t epoch;

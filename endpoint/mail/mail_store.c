@@ -275,6 +275,7 @@ uint32_t mail_store_sweep(struct mail_state *state,
 		if (number == first && page->sent_count == 0)
 			first++;
 	}
+	mail_cursors_sort(state);
 	unload_page(state);
 	if (first > store->first)
 		remove_pages_before(store, first);
@@ -313,9 +314,12 @@ static int load(struct mail_store *store, struct mail_state *state, bool writabl
 	unload_page(state);
 	// Pages are added here, so the next step repeats an interrupted write and leaves no part of
 	// it.
-	if (writable) {
+	if (writable)
 		add_pages(state);
+	mail_cursors_sort(state);
+	if (writable) {
 		mail_archive_reads(state);
+		mail_archive_cursors(state);
 	}
 	return store->error != 0 ? mail_store_close(state) : 0;
 }

@@ -38,7 +38,8 @@ struct mail_store {
 	} copy; // of `letters`, as it was last read or written
 	bool writable;
 	int lock;
-	uint32_t first, loaded; // page numbers
+	uint32_t first, loaded;          // page numbers
+	uint8_t recalled[MAIL_KEY_SIZE]; // the last identity that the archive was asked for
 	struct mail_state page;
 	uint8_t checksum[MAIL_KEY_SIZE]; // of the loaded page; zeros if its record is missing
 };

@@ -260,8 +260,7 @@ void mail_pair_claim(struct mail *m, struct mail_state *state, const struct mail
 	uint8_t out[static MAIL_KEY_SIZE]);
 // Fills m->pairs if so large a backlog is a flood. Returns 0, -ENOENT if there is nothing to pull,
 // -EIO if the contacts cannot be read, or -ENOMEM.
-int mail_pairs_begin(
-	struct mail *m, const struct mail_state *state, uint32_t epoch, uint64_t backlog);
+int mail_pairs_begin(struct mail *m, struct mail_state *state, uint32_t epoch, uint64_t backlog);
 // Returns how many queues the next request names, from `done` on.
 uint16_t mail_pairs_batch(const struct mail_pairs *pairs);
 // Takes the sorted answer for a batch. A first pass finds the queues with letters, and a second
@@ -331,8 +330,12 @@ bool mail_is_contact(const struct mail *m, const struct mail_person *person);
 // ---- mail_cursors.c ----
 
 // Returns NULL if no page has a message for this person.
-struct mail_cursor *mail_cursors_find(struct mail_state *state, const struct mail_person *to);
-// Notes the messages of a page that follows all noted ones. Returns false without memory.
+struct mail_cursor *mail_cursors_find(const struct mail_state *state, const struct mail_person *to);
+// Takes over what an archived cursor knows of the pages before this one's first.
+void mail_cursor_extend(struct mail_cursor *cursor, const struct mail_cursor *older);
+// Sorts the cursors, and joins those of one person.
+void mail_cursors_sort(struct mail_state *state);
+// Notes the messages of a page. mail_cursors_sort has to follow. Returns false without memory.
 bool mail_cursors_add_page(
 	struct mail_state *state, const struct mail_state *page, uint32_t number);
 // Returns the person's oldest message that the search is for, or NULL. `walk` goes on behind it.

@@ -119,7 +119,7 @@ static bool set_talks(uint32_t count)
 	if (mail_store_open(&store, &state) != 0)
 		return false;
 	clear_rows(own.identity_key, &state);
-	(void)mail_archive_each(&state, clear_rows, own.identity_key);
+	mail_archive_each(&state, clear_rows, own.identity_key);
 	for (uint32_t i = 0; i < count; i++) {
 		const struct endpoint_contact card = person(i);
 		struct mail_person to = mail_person_of(&card);

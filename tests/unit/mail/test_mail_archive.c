@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The archive of people and read letters: cost, recall, crashes, damage and expiry.
+#define MEMORY_RECORDS 256
 #include "endpoint/mail/private.h"
 #include "tests/unit/fixtures/mail_world.h"
 #include "tests/unit/fixtures/memory_storage.h"
@@ -140,7 +141,7 @@ static void test_old_bundle_is_refused(void **unused)
 	assert_int_equal(say(&w.alice, &w.bob, "second"), MAIL_BAD_KEYS);
 }
 
-static void test_own_devices_and_reminders_stay(void **unused)
+static void test_own_devices_stay_and_reminders_return(void **unused)
 {
 	struct mail_state state = load(&w.alice);
 
@@ -152,9 +153,89 @@ static void test_own_devices_and_reminders_stay(void **unused)
 	archive_all();
 	state = load(&w.alice);
 	assert_non_null(mail_find_roster(&state, &w.alice.keys));
-	assert_int_equal(state.writer_count, 1);
+	assert_int_equal(state.writer_count, 0);
 	assert_true(mail_waits(&state, &w.bob.keys, w.relay->now));
 	save(&w.alice, &state);
+}
+
+// Gives each of these people an unconfirmed message and a reminder.
+static void broadcast(uint32_t first, uint32_t end)
+{
+	struct mail_state state = load(&w.alice);
+	const uint32_t now = w.relay->now;
+
+	for (uint32_t i = first; i < end; i++) {
+		*mail_add_writer(&state) = (struct mail_writer){
+			.to = person(i), .begun = now, .reminder.next = now + 600 + i};
+		*mail_add_sent(&state) = (struct mail_sent){.to = person(i),
+			.state = MAIL_STORED,
+			.time = now,
+			.expiry = now + 9 * DAY};
+	}
+	save(&w.alice, &state);
+}
+
+static void test_cost_with_open_messages(void **state)
+{
+	(void)state;
+	broadcast(0, FEW);
+	const size_t few = cost_of_a_talk();
+	broadcast(FEW, MANY);
+	const size_t many = cost_of_a_talk();
+	print_message("%zu and %zu bytes\n", few, many);
+	assert_true(many < few + few / 5);
+}
+
+static void count(void *context, const uint8_t *identity)
+{
+	(void)identity;
+	++*(unsigned *)context;
+}
+
+static unsigned pending_in(uint32_t seconds)
+{
+	struct mail_state state = load(&w.alice);
+	unsigned found = 0;
+
+	bytes = 0;
+	mail_each_pending(&state, w.relay->now + seconds, count, &found);
+	save(&w.alice, &state);
+	return found;
+}
+
+static void test_archived_work_is_found(void **unused)
+{
+	const struct mail_person away = person(MANY);
+	uint32_t until;
+
+	(void)unused;
+	say(&w.alice, &w.bob, "first");
+	begin_core(&w.alice);
+	store.recent_rows = 1;
+	broadcast(0, FEW);
+	fetch(&w.alice);
+	assert_int_equal(pending_in(0), 0);
+	assert_int_equal(pending_in(0) + bytes, 0);
+	assert_int_equal(pending_in(609), 10);
+
+	struct mail_state state = load(&w.alice);
+	assert_null(mail_cursors_find(&state, &w.bob.keys));
+	assert_int_equal(mail_queue(&state, &away, away.identity, "hi", w.relay->now, &until), 0);
+	save(&w.alice, &state);
+	broadcast(FEW, 2 * FEW);
+	exchange(&w.bob);
+	fetch(&w.alice);
+	assert_int_equal(w.alice.receipts, 1);
+	assert_int_equal(pending_in(0), 1);
+	state = load(&w.alice);
+	assert_null(mail_cursors_find(&state, &away));
+	assert_true(mail_has_queued(&state, &away));
+	save(&w.alice, &state);
+
+	w.relay->now += DAY; // the sweep makes all cursors anew
+	fetch(&w.alice);
+	assert_int_equal(pending_in(0), 2 * FEW + 1);
+	store.recent_rows = 0;
 }
 
 static void assert_remembered(bool expected)
@@ -219,16 +300,23 @@ static void test_damage_is_named(void **unused)
 	assert_int_equal(say(&w.alice, &w.bob, "hello"), MAIL_NO_TROUBLE);
 }
 
+static void count_cursors(void *sum, struct mail_state *part)
+{
+	*(uint32_t *)sum += part->cursor_count;
+}
+
 static void test_all_contacts_can_owe_a_receipt(void **unused)
 {
 	struct mail_state state = load(&w.alice);
 
 	(void)unused;
 	for (uint32_t i = 0; i < 100000; i++)
-		assert_non_null(mail_add_cursor(&state));
+		mail_add_cursor(&state)->to = person(i);
 	save(&w.alice, &state);
 	state = load(&w.alice);
-	assert_int_equal(state.cursor_count, 100000);
+	uint32_t cursors = state.cursor_count;
+	mail_archive_each(&state, count_cursors, &cursors);
+	assert_int_equal(cursors, 100000);
 	save(&w.alice, &state);
 }
 
@@ -238,9 +326,11 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST(test_cost_does_not_grow),
+		TEST(test_cost_with_open_messages),
+		TEST(test_archived_work_is_found),
 		TEST(test_replay_is_dropped),
 		TEST(test_old_bundle_is_refused),
-		TEST(test_own_devices_and_reminders_stay),
+		TEST(test_own_devices_stay_and_reminders_return),
 		TEST(test_crash_loses_no_row),
 		TEST(test_rows_expire),
 		TEST(test_damage_is_named),
