@@ -160,8 +160,9 @@ int contacts_parse(
 	(void)contacts_reserve(
 		contacts, size / LINE_MIN < CONTACTS_MAX ? size / LINE_MIN : CONTACTS_MAX);
 	while ((more = lines_next(&lines, &name, &card)) > 0) {
-		const bool covered = take_word(card, " covered");
-		const bool hidden = take_word(card, " hidden");
+		const char *blank = strchr(card, ' ');
+		const bool covered = blank != NULL && take_word(card, " covered");
+		const bool hidden = blank != NULL && take_word(card, " hidden");
 		int result = contacts_name_valid(name) && hidden >= covered
 				     ? contact_parse_stored(card, &contact)
 				     : -EINVAL;
@@ -172,18 +173,16 @@ int contacts_parse(
 				contacts->path, lines.number);
 		if (result != 0)
 			break;
-		if (contacts_find_name(contacts, name) != NULL ||
-			contacts_find_identity(contacts, contact.identity_key) != NULL ||
-			contacts_find_delivery(contacts, contact.peer.delivery_key) != NULL)
+		// Behind a blank, the end of a card could be taken for a setting later.
+		result = append(contacts, name, &contact,
+			blank == NULL || *blank == 0 ? card : NULL, error);
+		if (result != 0)
+			return result;
+		if (contacts->index.repeats > 0)
 			return contacts_fail(error, -EINVAL,
 				"%s, line %u: an earlier line has the same name, or a card with "
 				"the same key",
 				contacts->path, lines.number);
-		// Behind a blank, the end of a card could be taken for a setting later.
-		result = append(
-			contacts, name, &contact, strchr(card, ' ') == NULL ? card : NULL, error);
-		if (result != 0)
-			return result;
 		contacts->entries[contacts->count - 1].hidden = hidden;
 		contacts->entries[contacts->count - 1].covered = covered;
 	}

@@ -42,6 +42,7 @@ struct contacts_index {
 	uint32_t *slots;
 	size_t size, used; // slots of each table
 	uint8_t seed[16];
+	size_t repeats; // keys that were indexed again
 };
 
 struct contacts {

@@ -92,6 +92,7 @@ static void insert(struct contacts *contacts, size_t at)
 	for (enum table table = 0; table < TABLES; table++) {
 		uint32_t tag,
 			*slot = probe(contacts, table, key_of(&contacts->entries[at], table), &tag);
+		contacts->index.repeats += *slot != 0;
 		*slot = tag | ((uint32_t)at + 1);
 	}
 	contacts->index.used++;

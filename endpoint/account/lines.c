@@ -33,13 +33,14 @@ int lines_next(struct lines *lines, char **key, char **value)
 		lines->number++;
 		if (memchr(line, 0, (size_t)(end - line)) != NULL)
 			return -EILSEQ;
-		line = trim(line, end);
+		*end = 0;
+		line += strspn(line, " \t\r");
 		if (*line == 0 || *line == '#')
 			continue;
 		char *equals = strchr(line, '=');
 		if (equals == NULL)
 			return -EINVAL;
-		*value = trim(equals + 1, equals + 1 + strlen(equals + 1));
+		*value = trim(equals + 1, end);
 		*key = trim(line, equals);
 		return **key != 0 && **value != 0 ? 1 : -EINVAL;
 	}

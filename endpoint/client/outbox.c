@@ -21,7 +21,7 @@ static bool is_received(const struct mail_sent *sent)
 	return sent->state == MAIL_RECEIVED || sent->received != 0;
 }
 
-static const char *state_word(const struct mail_sent *sent)
+const char *outbox_state(const struct mail_sent *sent)
 {
 	if (is_received(sent))
 		return "received";
@@ -62,7 +62,7 @@ json_t *outbox_fields(const struct contacts *book, const struct mail_sent *sent)
 			"id", sodium_bin2hex(id, sizeof(id), sent->id, sizeof(sent->id)), "kind",
 			mail_words_kind(sent->kind), "bytes", (json_int_t)sent->size, "time",
 			(json_int_t)sent->time, "until", (json_int_t)sent->expiry, "state",
-			state_word(sent));
+			outbox_state(sent));
 
 	if (title_of(sent, title))
 		json_object_set_new(line, "shortened", json_true());
@@ -77,10 +77,8 @@ json_t *outbox_fields(const struct contacts *book, const struct mail_sent *sent)
 	return line;
 }
 
-int br_outbox(struct br *br, br_event_fn *each, void *context)
+int outbox_list(struct br *br, outbox_fn *each, void *context)
 {
-	if (each == NULL)
-		return client_refuse_null(br, "the callback");
 	struct operation *op = &br->base;
 	struct mail_file file = {.op = op};
 	struct mail_walk walk = {0};
@@ -94,8 +92,26 @@ int br_outbox(struct br *br, br_event_fn *each, void *context)
 		more && (sent = mail_walk_next(&file.state, &walk)) != NULL;) {
 		if (sent->is_unlisted || introduction_hides(op, sent->kind))
 			continue;
-		more = client_item(each, context, outbox_fields(book, sent));
+		more = each(context, book, sent);
 	}
 	contacts_release(book);
 	return mail_file_close(&file) == 0 ? BR_OK : BR_ERROR;
+}
+
+struct listener {
+	br_event_fn *each;
+	void *context;
+};
+
+static bool emit(void *context, const struct contacts *book, const struct mail_sent *sent)
+{
+	const struct listener *to = context;
+
+	return client_item(to->each, to->context, outbox_fields(book, sent));
+}
+
+int br_outbox(struct br *br, br_event_fn *each, void *context)
+{
+	return each != NULL ? outbox_list(br, emit, &(struct listener){each, context})
+			    : client_refuse_null(br, "the callback");
 }

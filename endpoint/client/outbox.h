@@ -7,3 +7,9 @@
 
 // Returns a new object with the fields of such an event.
 json_t *outbox_fields(const struct contacts *book, const struct mail_sent *sent);
+// Returns the field "state".
+const char *outbox_state(const struct mail_sent *sent);
+
+typedef bool outbox_fn(void *context, const struct contacts *book, const struct mail_sent *sent);
+// Passes the messages that br_outbox lists, until `each` returns false.
+int outbox_list(struct br *br, outbox_fn *each, void *context);

@@ -82,7 +82,7 @@ void endpoint_printable(char *text, bool lines)
 			continue;
 		if (harms)
 			memset(out, '?', size);
-		else
+		else if (out != c)
 			memmove(out, c, size);
 		out += size;
 	}

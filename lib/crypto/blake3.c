@@ -262,8 +262,36 @@ void blake3_wipe(struct blake3 *state)
 	sodium_memzero(state, sizeof(*state));
 }
 
+// Hashes at most one chunk. Clearing and wiping the state of a tree would take longer than that.
+static void hash_chunk(const uint8_t *data, size_t length, uint8_t out[static BLAKE3_HASH_LENGTH])
+{
+	struct output node = {.block_length = BLAKE3_BLOCK_LENGTH, .flags = BLAKE3_CHUNK_START};
+
+	memcpy(node.chain, blake3_initial, sizeof(node.chain));
+	for (; length > BLAKE3_BLOCK_LENGTH; length -= BLAKE3_BLOCK_LENGTH) {
+		load_words(node.words, data, 16);
+		chain_of(&node, node.chain);
+		node.flags = 0;
+		data += BLAKE3_BLOCK_LENGTH;
+	}
+	memset(node.words, 0, sizeof(node.words));
+	load_words(node.words, data, (unsigned)length / 4);
+	for (size_t i = length / 4 * 4; i < length; i++)
+		node.words[i / 4] |= (uint32_t)data[i] << 8 * (i % 4);
+	node.block_length = (uint32_t)length;
+	node.flags |= BLAKE3_CHUNK_END | BLAKE3_ROOT;
+	compress(&node, node.words);
+	for (unsigned i = 0; i < BLAKE3_HASH_LENGTH; i++)
+		out[i] = (uint8_t)(node.words[i / 4] >> 8 * (i % 4));
+	sodium_memzero(&node, sizeof(node));
+}
+
 void blake3_hash(const void *data, size_t length, uint8_t out[static BLAKE3_HASH_LENGTH])
 {
+	if (length <= BLAKE3_CHUNK_LENGTH) {
+		hash_chunk(data, length, out);
+		return;
+	}
 	struct blake3 state;
 	blake3_begin(&state);
 	blake3_add(&state, data, length);

@@ -221,6 +221,10 @@ export class Engine {
         }
       },
       event: (type, id, json, words) => this.onEvent(type, id, JSON.parse(text(json)) as Fields, text(words)),
+      sent: (words, until) => {
+        const [id, state, to] = text(words).split("\n");
+        this.items.push({id, to, state, until} as Fields);
+      },
       record_read: (name, out, capacity) => {
         if (this.records.lacks(text(name))) return -2;
         const data = this.records.get(text(name));

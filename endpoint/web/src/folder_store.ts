@@ -10,6 +10,7 @@ import {ownError, storageError} from "./events.js";
 import {codeOf, FolderLocks} from "./folder_locks.js";
 import {BUSY, type OwnStore, REVISION} from "./records.js";
 
+const SHORT_READ = 1 << 18; // bytes
 const flush = promisify(fs.fsync);
 
 async function sync(path: string, data?: Uint8Array): Promise<void> {
@@ -45,7 +46,8 @@ export async function openFolder(path: string | undefined): Promise<OwnStore> {
     list: async () => (await readdir(folder)).filter(name => /^[a-z0-9.-]+$/.test(name)),
     async read(name) {
       try {
-        return name === REVISION ? fs.readFileSync(join(folder, name)) : await readFile(join(folder, name));
+        const file = join(folder, name), isShort = name === REVISION || fs.statSync(file).size <= SHORT_READ;
+        return isShort ? fs.readFileSync(file) : await readFile(file);
       } catch (error) {
         if (codeOf(error) !== "ENOENT") throw error;
         return undefined;

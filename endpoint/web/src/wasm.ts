@@ -6,6 +6,8 @@ export type Argument = number | bigint | string | Uint8Array | undefined;
 const decoder = new TextDecoder();
 
 export class Wasm {
+  private memory: Uint8Array = new Uint8Array();
+
   constructor(private readonly exports: WebAssembly.Exports) {}
 
   /** Returns a view, which the next call may detach. */
@@ -14,7 +16,8 @@ export class Wasm {
   }
 
   text(at: number): string {
-    return at ? decoder.decode(this.bytes(at, this.bytes(at).indexOf(0))) : "";
+    if (this.memory.length === 0) this.memory = this.bytes(0); // it has grown
+    return at ? decoder.decode(this.memory.subarray(at >>> 0, this.memory.indexOf(0, at >>> 0))) : "";
   }
 
   /** Passes strings and arrays as pointers to copies, and undefined as NULL. */

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The functions of client.h that take callbacks, with those of imports.h filled in.
+#include "endpoint/client/arrival.h"
+#include "endpoint/client/outbox.h"
 #include "endpoint/client/private.h"
 #include "endpoint/web/wasm/imports.h"
 
@@ -100,19 +102,26 @@ int EXPORT(web_confirm)(struct br *br, const char *names)
 		       : operation_fail(&br->base, BR_ERROR, why);
 }
 
-// Passes on only the fields that sent() returns, because JSON takes most of its time.
-static bool on_sent(void *context, const struct br_event *event)
+// Passes the fields that sent() returns. JSON would take most of its time.
+static bool on_sent(void *context, const struct contacts *book, const struct mail_sent *sent)
 {
-	static const char *const unused[] = {"kind", "bytes", "time", "text", "name", "received"};
+	const struct arrival_from to = {
+		.delivery_key = sent->to.delivery, .identity_key = sent->to.identity};
+	char words[4 * MAIL_ID_SIZE + ARRIVAL_NAME_SIZE], *at = words + 2 * sizeof(sent->id);
 
-	for (size_t i = 0; i < sizeof(unused) / sizeof(unused[0]); i++)
-		json_object_del(event->fields, unused[i]);
-	return on_event(context, event);
+	(void)context;
+	sodium_bin2hex(words, sizeof(words), sent->id, sizeof(sent->id));
+	*at++ = '\n';
+	at = stpcpy(at, outbox_state(sent));
+	*at++ = '\n';
+	arrival_name_in(book, &to, at);
+	host_sent(words, sent->expiry);
+	return true;
 }
 
 int EXPORT(web_outbox)(struct br *br)
 {
-	return br_outbox(br, on_sent, NULL);
+	return outbox_list(br, on_sent, NULL);
 }
 
 int EXPORT(web_names)(struct br *br)
