@@ -392,7 +392,8 @@ static void begin_letters(struct answering *a)
 static void use_relays(struct answering *a)
 {
 	begin_letters(a);
-	registration_begin_phone(a->calling.phone, presence_seed(a->shown, PRESENCE_ANSWERS));
+	registration_begin_phone(
+		a->calling.phone, registration_seed(a->calling.op, a->shown, PRESENCE_ANSWERS));
 }
 
 static void on_found_later(struct operation *op)

@@ -37,7 +37,7 @@ struct direct_inbox {
 };
 
 // Begins on the session's loop, with its relays. came: a file is over, and not broken off. Without
-// it, files come by the relay: a failure is said, and no more. seed: of presence_seed.
+// it, files come by the relay: a failure is said, and no more. seed: of registration_seed.
 void direct_inbox_begin(struct direct_inbox *inbox, struct session *session,
 	const struct identity *identity, uint64_t seed, void (*came)(void *context, bool kept),
 	void *context);

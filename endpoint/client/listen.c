@@ -296,7 +296,7 @@ static void on_found(struct operation *op)
 	if ((l->cover != NULL || !op->settings.cover_always) &&
 		operation_identity(op, &identity) == BR_OK &&
 		mail_watch_begin(&l->letters, op, &identity, true, came_unconfirmed, l)) {
-		const uint64_t seed = presence_seed(l->letters.lock, PRESENCE_LISTENS);
+		const uint64_t seed = registration_seed(op, l->letters.lock, PRESENCE_LISTENS);
 		handshake_identity_make(&l->self, identity.identity_seed);
 		if (op->settings.directory != NULL && !op->settings.ask &&
 			!devices_are_several(&identity.devices))

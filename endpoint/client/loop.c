@@ -30,6 +30,8 @@ static int create(struct br **out, br_event_fn *event, void *context)
 	br->base.storage = &br->storage;
 	br->base.contacts = &br->state.contacts;
 	br->presence = -1;
+	for (size_t i = 0; i < PRESENCE_KINDS; i++)
+		br->claims[i] = -1;
 	*out = br;
 	return BR_OK;
 }
@@ -109,6 +111,8 @@ void br_close(struct br *br)
 	for (size_t i = 0; i < CLIENT_OPERATIONS_MAX; i++)
 		free(br->results[i].why);
 	presence_hide(&br->presence);
+	for (size_t i = 0; i < PRESENCE_KINDS; i++)
+		presence_hide(&br->claims[i]);
 	id_set_clear(&br->introduced);
 	id_set_clear(&br->told);
 	json_decref(br->held_events);

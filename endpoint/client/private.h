@@ -50,8 +50,9 @@ struct br {
 	struct lending *borrower; // lending.h; NULL: none
 	struct br_storage storage;
 	struct state state;
-	struct file_storage files; // of br_open
-	int presence;              // of br_open_storage; else -1
+	struct file_storage files;  // of br_open
+	int presence;               // of br_open_storage; else -1
+	int claims[PRESENCE_KINDS]; // of registration_seed; else -1
 	char presence_path[PRESENCE_PATH_SIZE];
 	struct operation base; // never runs; has the settings, and reports for other functions
 	TAILQ_HEAD(operation_list, operation) operations;

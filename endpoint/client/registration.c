@@ -4,9 +4,11 @@
 
 #include "endpoint/contact.h"
 #include "endpoint/client/gate_words.h"
+#include "endpoint/client/private.h"
 #include "endpoint/core/device_seed.h"
 #include "endpoint/io/relay_names.h"
 #include "endpoint/phone/phone_driver.h"
+#include "lib/crypto/blake3.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -48,6 +50,31 @@ bool refusal_tell(struct operation *op, const char *relay, const struct endpoint
 		operation_warn(op, REASON_FROM(why, NOT_REGISTERED, relay));
 	return reason != ENDPOINT_REFUSED_DEVICES && reason != ENDPOINT_REFUSED_FULL &&
 	       reason != ENDPOINT_REFUSED_BUSY;
+}
+
+// A storage has no file, so its clients lock a byte of their program's file instead. Other users
+// can see that offset, so it derives from a secret.
+uint64_t registration_seed(struct operation *op, int shown, unsigned what)
+{
+	static const char context[] = "Blindrelay presence";
+	const uint64_t seed = presence_seed(shown, what);
+	struct identity identity;
+	struct blake3 hash;
+	uint64_t place;
+
+	if (seed == 0 || op->br->presence < 0)
+		return seed;
+	if (operation_identity(op, &identity) != BR_OK)
+		return 0;
+	blake3_begin_derive(&hash, context, sizeof(context));
+	blake3_add(&hash, identity.delivery_seed, sizeof(identity.delivery_seed));
+	blake3_finish(&hash, (uint8_t *)&place, sizeof(place));
+	blake3_wipe(&hash);
+	identity_wipe(&identity);
+	place = (place >> 2) + what;
+	if (op->br->claims[what] < 0)
+		op->br->claims[what] = presence_show("/proc/self/exe", place);
+	return presence_seed(op->br->claims[what], place);
 }
 
 void registration_begin(struct endpoint *core, uint64_t seed, size_t number)

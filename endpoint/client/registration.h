@@ -12,7 +12,9 @@ bool refusal_tell(struct operation *op, const char *relay, const struct endpoint
 
 struct phone;
 
-// Registers a listener with a seed of presence_seed, so that a crash uses up no place at the relay.
+// Returns the seed of an activity that `shown` announces, as presence_seed does.
+uint64_t registration_seed(struct operation *op, int shown, unsigned what);
+// Registers a listener with that seed, so that a crash uses up no place at the relay.
 // number: of the relay.
 void registration_begin(struct endpoint *core, uint64_t seed, size_t number);
 void registration_begin_phone(struct phone *phone, uint64_t seed);

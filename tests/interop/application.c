@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // An application of client.h on its own poll loop. It reads commands by lines, and prints each
 // event as JSON, with "type" and its id as "of". Usage, as relaycall: application -j --identity
-// FILE run
+// FILE run. With OWN_STORAGE in its environment, it passes the files to br_open_storage.
 #include "endpoint/client.h"
+#include "endpoint/io/file_storage.h"
 
 #include <fcntl.h>
 #include <poll.h>
@@ -184,6 +185,16 @@ static int obey(struct br *br, char *line)
 	return strcmp(verb, "refuse") == 0 ? BR_OK : BR_INVALID;
 }
 
+static int open_client(struct br **out, const char *identity)
+{
+	static struct file_storage files;
+
+	if (getenv("OWN_STORAGE") == NULL)
+		return br_open(out, identity, on_event, NULL);
+	(void)file_storage_init(&files, identity);
+	return br_open_storage(out, &files.storage, on_event, NULL);
+}
+
 int main(int argc, char **argv)
 {
 	char line[4096];
@@ -191,7 +202,7 @@ int main(int argc, char **argv)
 
 	setvbuf(stdin, NULL, _IONBF, 0);
 	setvbuf(stdout, NULL, _IOLBF, 0);
-	if (argc != 5 || br_open(&br, argv[3], on_event, NULL) != BR_OK)
+	if (argc != 5 || open_client(&br, argv[3]) != BR_OK)
 		return 2;
 	for (;;) {
 		struct pollfd inputs[] = {

@@ -4,6 +4,7 @@
 # needs: build/asan/tests/application
 """Texts arrive once although their receiver crashes, finds no place at the relay, or cannot write."""
 import fcntl
+import os
 import pathlib
 import resource
 import signal
@@ -34,8 +35,8 @@ def kill(run):
 @check("a listener in a crash loop keeps its places")
 def _():
     alice, bob = friends()
-    for _ in range(PLACES + 1):
-        client = Application(bob.name, f"set dir {bob.folder}", "listen", "calls")
+    for storage in [{}, {"OWN_STORAGE": "1"}] * (PLACES + 1):
+        client = Application(bob.name, f"set dir {bob.folder}", "listen", "calls", env=os.environ | storage)
         client.got("REGISTERED", 2)
         kill(client)
     listener = bob.waits("listen", until="registered")
@@ -52,6 +53,19 @@ def _():
     for text in "first", "second":
         alice.send(bob, "--later", "--text", text)
         listener.says(text, seconds=30)
+
+
+@check("two clients of one storage both ring")
+def _():
+    alice, bob = friends()
+    own = os.environ | {"OWN_STORAGE": "1"}
+    with Application(bob.name, "calls", env=own) as first, Application(bob.name, env=own) as second:
+        first.got("REGISTERED")
+        second.say("calls")
+        second.got("REGISTERED")
+        with Application(alice.name, f"call {bob.name}"):
+            first.got("INCOMING")
+            second.got("INCOMING")
 
 
 @check("a text becomes a letter if its receiver dies during the session")
