@@ -11,6 +11,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#define IMPORTED "# From coturn.\n"
+
 struct import {
 	struct setup *setup;
 	struct coturn_file file;
@@ -172,28 +174,93 @@ static void find_pem(
 	}
 }
 
+static bool is_key(const struct draft_line *line, const char *section, const char *key)
+{
+	return line->text != NULL && line->key != NULL && line->section != NULL &&
+	       strcmp(line->section, section) == 0 && strcmp(line->key, key) == 0;
+}
+
+// Returns true for a limit of 0 that no line of coturn's file has set.
+static bool is_no_limit(const struct draft_line *line)
+{
+	return line->source == 0 && strcmp(line->text + strlen(line->key), " = 0") == 0;
+}
+
+// Returns true if the import replaces a line: its own earlier one, or one that coturn's file sets.
+static bool is_replaced(const struct draft_line *old, const struct draft *lines)
+{
+	for (size_t i = 0; i < lines->count; i++) {
+		const struct draft_line *line = &lines->lines[i];
+		if (is_key(line, old->section, old->key) &&
+			(strcmp(line->text, old->text) == 0 ||
+				(strcmp(old->key, "deny") != 0 && !is_no_limit(line))))
+			return true;
+	}
+	return strstr(old->comment, IMPORTED) != NULL;
+}
+
+// Keeps the operator's own lines of a key, and marks the imported ones for the next import.
+static void keep_own(struct setup *setup, struct draft *lines, const char *section, const char *key)
+{
+	struct draft *kept = &setup->kept;
+	char *marked;
+
+	for (size_t i = 0; i < kept->count; i++) {
+		struct draft_line *old = &kept->lines[i];
+		if (!is_key(old, section, key) || !is_replaced(old, lines))
+			continue;
+		char *mark = strstr(old->comment, IMPORTED);
+		if (mark != NULL)
+			memmove(mark, mark + strlen(IMPORTED), strlen(mark + strlen(IMPORTED)) + 1);
+		draft_vacate(old);
+	}
+	const bool has_own = draft_has(kept, section, key);
+	if (has_own)
+		status_warn(&setup->warnings,
+			"[%s] %s of the replaced file stays, although coturn's file lacks it: "
+			"delete it if you do not want it",
+			section, key);
+	for (size_t i = lines->count; i-- > 0;) {
+		struct draft_line *line = &lines->lines[i];
+		if (!is_key(line, section, key))
+			continue;
+		if (is_no_limit(line)) {
+			if (has_own)
+				draft_remove_at(lines, i);
+		} else if (asprintf(&marked, "%s%s", line->comment, IMPORTED) >= 0) {
+			free(line->comment);
+			line->comment = marked;
+		}
+	}
+}
+
 // Replaces the keys that coturn's file decides, also by its defaults. All other keys stay.
 static void replace_lines(struct setup *setup, struct draft *lines)
 {
 	static const char *const replaced[][16] = {
 		{"address", "port", "alternate-port", "stun-ports", "relay-ports"},
 		{"turn", "enabled", "realm", "auth", "secret", "user", "channels", "max-lifetime",
-			"quota", "prefix-quota", "total-quota", "allocation-bandwidth", "bandwidth",
 			"default-family", "alternate-server"},
-		{"peers", "allow", "deny"},
-		{"front", "enabled", "port", "listen", "proxy", "min-tls-version", "certificate"},
+		{"peers", "allow"},
+		{"front", "enabled", "port", "listen", "proxy", "min-tls-version"},
 	};
+	static const char *const limits[] = {
+		"quota", "prefix-quota", "total-quota", "allocation-bandwidth", "bandwidth"};
 	struct draft *kept = &setup->kept;
 
 	for (size_t i = 0; i < sizeof(replaced) / sizeof(*replaced); i++)
 		for (const char *const *key = replaced[i] + 1; *key != NULL; key++)
 			draft_remove(kept, replaced[i][0], *key);
+	for (size_t i = 0; i < sizeof(limits) / sizeof(*limits); i++)
+		keep_own(setup, lines, "turn", limits[i]);
+	keep_own(setup, lines, "front", "certificate");
+	keep_own(setup, lines, "peers", "deny");
 	// With these two keys, the relay checks no credentials.
 	if ((draft_has(lines, "turn", "auth") || draft_has(lines, "turn", "enabled")) &&
 		(draft_has(kept, "turn", "tenant") || draft_has(kept, "turn", "secret-file"))) {
 		status_warn(&setup->warnings, COTURN_UNSERVED
 			"clients of [turn] tenant and secret-file in the replaced file: copy those "
-			"lines from its .old copy, which the next import overwrites");
+			"lines from its .old copy, which the next change overwrites");
 		draft_remove(kept, "turn", "tenant");
 		draft_remove(kept, "turn", "secret-file");
 	}

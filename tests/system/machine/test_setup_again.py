@@ -141,6 +141,17 @@ def _():
     lab.run_in("relay", "ip", "address", "del", "11.0.0.77/32", "dev", "r0")
 
 
+@check("import keeps limits and denied peers, and a repeat keeps the old file")
+def _():
+    text = CHOSEN + "[turn]\nquota = 7\nprefix-quota = 100\ntotal-quota = 900\n[peers]\ndeny = 11.7.0.0/16\n"
+    write(text)
+    theirs = FILE.with_name("turnserver.conf")
+    theirs.write_text("static-auth-secret=first-0123456789abcdef\ntotal-quota=50\ndenied-peer-ip=11.6.0.1\n")
+    expect("import", lost_by("config", "import", str(theirs)), ["total-quota = 900"])
+    expect("denied peers", len(understood()["peers"]["deny"]), 2)
+    expect("the old file", pathlib.Path(f"{FILE}.old").read_text(), text)
+
+
 @check("a socket that is open during setup leaves no setting")
 def _():
     for text in OLD, OLD.replace("relay-ports", "#"):
