@@ -12,13 +12,14 @@ enum {
 	AGAIN_US = 500000,     // until a request is repeated
 	REFUSED_US = 1000000,  // after a refusal
 	LIMITED_US = 10000000, // after a refusal by a limit
-	RENEW_US = 240000000,  // permissions last 300 s, allocations at least 600
-	BEGIN_US = 3000000,    // until an allocation that is missing counts as loss
-	MISSING = 10,          // in a row, before allocations are looked after
+	RENEW_US = 240000000,  // permissions last 300 s
+	REFRESH_US = 10000000,
+	BEGIN_US = 3000000, // until an allocation that is missing counts as loss
+	MISSING = 10,       // in a row, before allocations are looked after
 	NUMBER_SIZE = 4,
 	PAYLOAD = NUMBER_SIZE + sizeof(((struct probe *)0)->mark),
 	PROTOCOL_UDP = 17,
-	LIFETIME_S = 600,
+	LIFETIME_S = 30, // the relay grants this only to its probe
 };
 
 const double probe_bounds[PROBE_BUCKETS] = {0.0005, 0.001, 0.005, 0.02, 0.05, 0.1, 0.5};
@@ -89,7 +90,7 @@ static void ask(struct probe *probe, unsigned i, uint16_t method, uint64_t now_u
 		stun_add_u32(&b, STUN_REQUESTED_TRANSPORT, (uint32_t)PROTOCOL_UDP << 24);
 	if (method == STUN_ALLOCATE && probe->family == NET_IPV6)
 		stun_add_u32(&b, STUN_REQUESTED_ADDRESS_FAMILY, (uint32_t)STUN_FAMILY_IPV6 << 24);
-	if (method == STUN_REFRESH)
+	if (method == STUN_ALLOCATE || method == STUN_REFRESH)
 		stun_add_u32(&b, STUN_LIFETIME, probe->wanted ? LIFETIME_S : 0);
 	if (method == STUN_CREATE_PERMISSION)
 		stun_add_xor_address(&b, STUN_XOR_PEER_ADDRESS, &probe->clients[!i].relayed);
@@ -112,7 +113,7 @@ static uint16_t next_request(const struct probe *probe, unsigned i, uint64_t now
 		return client->relayed.port ? STUN_REFRESH : 0;
 	if (!client->relayed.port)
 		return STUN_ALLOCATE;
-	if (!client->refreshed_us || now_us - client->refreshed_us >= RENEW_US)
+	if (!client->refreshed_us || now_us - client->refreshed_us >= REFRESH_US)
 		return STUN_REFRESH;
 	if (probe->clients[!i].relayed.port &&
 		(!client->permitted_us || now_us - client->permitted_us >= RENEW_US))

@@ -132,7 +132,7 @@ static unsigned read_wishes(struct turn_core *core, struct turn_call *call)
 	if ((has_token && token.length != 8) || (has_even && even.length != 1) ||
 		turn_family_attribute(m, STUN_REQUESTED_ADDRESS_FAMILY, &family) != 0 ||
 		additional_family(m, &additional_type, &additional) != 0 ||
-		turn_lifetime(core, m, &request->lifetime_s, &zero) != 0)
+		turn_lifetime(core, call, &zero) != 0)
 		return 400;
 	// Checks 5 and 6.
 	struct stun_attribute ignored;

@@ -5,13 +5,12 @@
 
 #include <errno.h>
 
-int turn_lifetime(const struct turn_core *core, const struct stun_message *message,
-	uint32_t *seconds, bool *zero)
+int turn_lifetime(const struct turn_core *core, struct turn_call *call, bool *zero)
 {
 	struct stun_attribute attribute;
 	uint32_t asked = TURN_DEFAULT_LIFETIME_S;
 	*zero = false;
-	if (stun_find(message, STUN_LIFETIME, &attribute)) {
+	if (stun_find(call->message, STUN_LIFETIME, &attribute)) {
 		if (stun_read_u32(&attribute, &asked) != 0)
 			return -EBADMSG;
 		*zero = asked == 0;
@@ -19,7 +18,10 @@ int turn_lifetime(const struct turn_core *core, const struct stun_message *messa
 	// RFC 8656 7.2: at most our maximum, at least the default.
 	if (asked > core->config->turn.max_lifetime)
 		asked = core->config->turn.max_lifetime;
-	*seconds = asked > TURN_DEFAULT_LIFETIME_S ? asked : TURN_DEFAULT_LIFETIME_S;
+	// The probe asks for less, so a crash of relay-front leaves no allocation for long.
+	const bool is_granted =
+		asked > (call->request.tenant == API_TENANT_PROBE ? 0 : TURN_DEFAULT_LIFETIME_S);
+	call->request.lifetime_s = is_granted ? asked : TURN_DEFAULT_LIFETIME_S;
 	return 0;
 }
 

@@ -145,10 +145,9 @@ bool turn_install(struct turn_core *core, const struct turn_request *request, en
 // For a request on an existing allocation: 437 without one, 441 with somebody else's
 // (RFC 8656 5). True when it may go on.
 bool turn_owns_allocation(struct turn_core *core, struct turn_call *call);
-// LIFETIME of Allocate and Refresh (RFC 8656 7.2, 8.2): seconds granted; *zero: 0 was asked for.
+// Grants the lifetime of an Allocate or Refresh (RFC 8656 7.2, 8.2). *zero: 0 was asked for.
 // -EBADMSG when malformed.
-int turn_lifetime(const struct turn_core *core, const struct stun_message *message,
-	uint32_t *seconds, bool *zero);
+int turn_lifetime(const struct turn_core *core, struct turn_call *call, bool *zero);
 // REQUESTED-ADDRESS-FAMILY and ADDITIONAL-ADDRESS-FAMILY: 0 and *family 0 when absent, -EBADMSG
 // with a wrong length. Any value is returned.
 int turn_family_attribute(const struct stun_message *message, uint16_t type, uint8_t *family);

@@ -33,7 +33,7 @@ void turn_refresh(struct turn_core *core, struct turn_call *call)
 	int slot;
 	bool zero;
 	unsigned code = read_family(call, &slot);
-	if (turn_lifetime(core, call->message, &request->lifetime_s, &zero) != 0)
+	if (turn_lifetime(core, call, &zero) != 0)
 		code = 400;
 	if (code != 0) {
 		turn_reply_error(core, request, code);

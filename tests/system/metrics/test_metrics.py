@@ -225,6 +225,15 @@ def _():
     wait_for(lambda: list(map(series().get, names)) == [1, restored, 0], 10, lambda: list(map(series().get, names)))
 
 
+@check("the probe of a crashed front loses its allocations soon")
+def _():
+    lab.release()
+    wait_for(lambda: lab.status()["allocations"] == 2, 30, lab.status)
+    lab.shell("lab_stop front KILL; lab_front_start")
+    for count in 4, 2:
+        wait_for(lambda wanted=count: lab.status()["allocations"] == wanted, 90, lab.status)
+
+
 @check("a relay that drains is not ready, and its probe gives its allocations back")
 def _():
     lab.release()

@@ -144,7 +144,7 @@ static void test_measures(void **state)
 	// An hour: allocations and permissions are renewed in time.
 	const unsigned before = world.requests;
 	run(3600);
-	assert_in_range(world.requests - before, 4 * 12, 4 * 16);
+	assert_in_range(world.requests - before, 2 * (359 + 12), 2 * (361 + 16));
 	assert_int_equal(world.probe.histogram.lost, 0);
 }
 
