@@ -11,6 +11,7 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 static int explain_change(const struct relayctl_options *options, const char *text, int error)
@@ -74,7 +75,8 @@ static int explain_user(const struct relayctl_options *options, int error)
 			"guard: there is no such tenant: \"relayctl tenants\" lists them");
 	case -ESRCH:
 		return relayctl_complain("guard remove: there is no such block: \"relayctl guard "
-					 "users\" lists them");
+					 "users\" lists them. To lift one of [turn] block-user, "
+					 "delete its line and reload");
 	case -EINVAL:
 		return relayctl_complain("guard: the name is invalid; expected at most 159 bytes "
 					 "for a user, without control characters");
@@ -116,6 +118,10 @@ int relayctl_guard(const struct relayctl_options *options)
 		return relayctl_service_table(options, "guard", "guard", "show");
 	if (options->operand == NULL)
 		return relayctl_service_table(options, "guard", "turn", "blocked");
+	if (getenv("BLINDRELAY_POD") != NULL)
+		fputs("relayctl: guard: this changes only this pod; for all present and future "
+		      "pods, set the chart's config.guard.block or config.turn.block-user\n",
+			stderr);
 	if (options->tenant != NULL)
 		return change_user(options);
 	if (net_prefix_parse(options->operand, &prefix) < 0) {

@@ -10,6 +10,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+enum { EXPIRY_DIGITS = 10, KEYS_OF_ENTRY = 8 };
+
 bool blocked_user_parse(const char *text, struct blocked_user *out)
 {
 	const size_t length = strcspn(text, ":");
@@ -19,7 +21,8 @@ bool blocked_user_parse(const char *text, struct blocked_user *out)
 			return false;
 	if (text[length] != ':' || text[1] == 0 || length >= sizeof(out->tenant))
 		return false;
-	memcpy(out->tenant, text, length);
+	for (size_t i = 0; i < length; i++)
+		out->tenant[i] = (char)tolower((unsigned char)text[i]);
 	return snprintf(out->user, sizeof(out->user), "%s", text + length + 1) < BLOCKED_USER_SIZE;
 }
 
@@ -42,33 +45,78 @@ static void index_name(
 		user_key(turn_tag(core, domain, name, strlen(name)) ^ tenant, tenant));
 }
 
-// Adds two keys at most, for which blocked_users_add has reserved memory.
-static void index_entry(struct turn_core *core, const struct blocked_user *entry)
+// Skips "EXPIRY:" in a name that was pasted from a credential.
+static const char *without_expiry(const char *user)
 {
-	char long_name[sizeof(*entry)];
-	const unsigned tenant = tenants_number(&core->tenants, entry->tenant);
-	if (!entry->tenant[0]) {
-		index_name(core, TURN_TAG_REST_USER, entry->user, API_TENANT_NONE);
-		index_name(core, TURN_TAG_CREDENTIAL, entry->user, API_TENANT_NONE);
-	} else if (tenant != API_TENANT_NONE && !entry->user[0]) {
-		id_table_insert(&core->blocked.keys, tenant_key(tenant));
-	} else if (tenant != API_TENANT_NONE) {
-		snprintf(long_name, sizeof(long_name), "%s@%s", entry->user, entry->tenant);
-		index_name(core, TURN_TAG_REST_USER, entry->user, tenant);
-		index_name(core, TURN_TAG_REST_USER, long_name, tenant);
+	const size_t digits = strspn(user, "0123456789");
+	return digits >= EXPIRY_DIGITS && user[digits] == ':' ? user + digits + 1 : user;
+}
+
+// Adds a tenant's user as NAME and as NAME@TENANT.
+static void index_of_tenant(struct turn_core *core, const char *user, const char *tenant_name)
+{
+	char name[sizeof(struct blocked_user)];
+	const unsigned tenant = tenants_number(&core->tenants, tenant_name);
+	const char *at = strrchr(user, '@');
+	if (tenant == API_TENANT_NONE)
+		return;
+	if (at && strcasecmp(at + 1, tenant_name) == 0)
+		snprintf(name, sizeof(name), "%.*s", (int)(at - user), user);
+	else
+		snprintf(name, sizeof(name), "%s@%s", user, tenant_name);
+	index_name(core, TURN_TAG_REST_USER, user, tenant);
+	index_name(core, TURN_TAG_REST_USER, name, tenant);
+}
+
+static void index_user(struct turn_core *core, const char *user, const char *tenant_name)
+{
+	if (tenant_name[0]) {
+		index_of_tenant(core, user, tenant_name);
+		return;
 	}
+	const char *at = strrchr(user, '@');
+	const struct config_tenant *named =
+		at ? config_tenant_find(core->config, at + 1, strlen(at + 1)) : NULL;
+	index_name(core, TURN_TAG_REST_USER, user, API_TENANT_NONE);
+	index_name(core, TURN_TAG_CREDENTIAL, user, API_TENANT_NONE);
+	if (named)
+		index_of_tenant(core, user, named->name);
+}
+
+// Adds at most KEYS_OF_ENTRY keys.
+static void index_entry(struct turn_core *core, const char *user, const char *tenant_name)
+{
+	const unsigned tenant = tenants_number(&core->tenants, tenant_name);
+	if (user[0])
+		index_user(core, user, tenant_name);
+	else if (tenant != API_TENANT_NONE)
+		id_table_insert(&core->blocked.keys, tenant_key(tenant));
+	if (without_expiry(user) != user)
+		index_user(core, without_expiry(user), tenant_name);
+}
+
+static bool has_blocks(const struct turn_core *core)
+{
+	return core->blocked.count > 0 || core->config->turn.blocked_count > 0;
+}
+
+bool blocked_users_reserve(struct turn_core *core, unsigned count)
+{
+	return id_table_reserve(&core->blocked.keys, KEYS_OF_ENTRY * (count + CONFIG_BLOCKED_MAX));
 }
 
 void blocked_users_index(struct turn_core *core)
 {
 	id_table_clear(&core->blocked.keys);
 	for (unsigned i = 0; i < core->blocked.count; i++)
-		index_entry(core, &core->blocked.list[i]);
+		index_entry(core, core->blocked.list[i].user, core->blocked.list[i].tenant);
+	for (unsigned i = 0; i < core->config->turn.blocked_count; i++)
+		index_entry(core, core->config->turn.blocked[i], "");
 }
 
 bool blocked_users_match(const struct turn_core *core, uint64_t credential_tag, unsigned tenant)
 {
-	return core->blocked.count > 0 && core->ready &&
+	return has_blocks(core) && core->ready &&
 	       (id_table_find(&core->blocked.keys, tenant_key(tenant)) ||
 		       id_table_find(&core->blocked.keys, user_key(credential_tag, tenant)));
 }
@@ -78,8 +126,7 @@ unsigned blocked_users_allocations(const struct turn_core *core)
 	uint32_t position = 0, count = 0;
 	uint64_t id;
 	void *value;
-	while (core->blocked.count > 0 &&
-		id_table_next(&core->allocations, &position, &id, &value)) {
+	while (has_blocks(core) && id_table_next(&core->allocations, &position, &id, &value)) {
 		const struct turn_allocation *allocation = value;
 		count += blocked_users_match(core, allocation->credential_tag, allocation->tenant);
 	}
@@ -109,14 +156,14 @@ int blocked_users_add(struct turn_core *core, const struct blocked_user *entry)
 		return 0;
 	if (count > BLOCKED_USERS_MAX)
 		return -ENOSPC;
-	if (!id_table_reserve(&core->blocked.keys, 2 * count))
+	if (!blocked_users_reserve(core, count))
 		return -ENOMEM;
 	struct blocked_user *list = reallocarray(core->blocked.list, count, sizeof(*list));
 	if (!list)
 		return -ENOMEM;
 	core->blocked.list = list;
 	list[core->blocked.count++] = *entry;
-	index_entry(core, entry);
+	index_entry(core, entry->user, entry->tenant);
 	return 0;
 }
 

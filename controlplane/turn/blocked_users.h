@@ -5,7 +5,7 @@
 
 #include "controlplane/turn/turn.h"
 
-enum { BLOCKED_USERS_MAX = 4096, BLOCKED_USER_SIZE = 160 };
+enum { BLOCKED_USERS_MAX = 4096, BLOCKED_USER_SIZE = CONFIG_BLOCKED_SIZE };
 
 struct blocked_user {
 	char tenant[CONFIG_NAME_SIZE]; // empty: a user of [turn] itself
@@ -20,7 +20,9 @@ const struct blocked_user *blocked_users_list(const struct turn_core *core, unsi
 int blocked_users_add(struct turn_core *core, const struct blocked_user *entry);
 // Removes an entry. Returns 0 or -ESRCH.
 int blocked_users_remove(struct turn_core *core, const struct blocked_user *entry);
-// Hashes the list anew, after the tenants have got their numbers.
+// Makes room for a list of this length, beside any configuration. Returns false without memory.
+bool blocked_users_reserve(struct turn_core *core, unsigned count);
+// Hashes the list and [turn] block-user anew, after the tenants have got their numbers.
 void blocked_users_index(struct turn_core *core);
 // Tells if a request or an allocation is of a blocked user or tenant.
 bool blocked_users_match(const struct turn_core *core, uint64_t credential_tag, unsigned tenant);

@@ -33,7 +33,7 @@ struct turn_core *turn_core_create(const struct config *config, const struct tur
 	core->tokens.output = &core->output;
 	if (token_keys_init(&core->tokens.keys) != 0 ||
 		authentication_init(&core->authentication, config) != 0 ||
-		turn_in_flight_init(&core->in_flight) != 0) {
+		turn_in_flight_init(&core->in_flight) != 0 || !blocked_users_reserve(core, 0)) {
 		turn_core_free(core);
 		return NULL;
 	}

@@ -75,6 +75,9 @@ void turn_blocks_add(void *self, const struct admin_request *request, struct adm
 		turn->blocked_allocations = blocked_users_allocations(turn->core);
 		admin_reply_line(reply, "blocked", "allocations that end now: %u",
 			turn->blocked_allocations);
+		if (turn->blocked_allocations == 0 && !entry.tenant[0] &&
+			turn->context->config->turn.tenant_count > 0)
+			admin_reply_line(reply, "note", "for a user of a tenant, add: tenant NAME");
 		turn_blocks_tick(turn);
 	}
 	admin_reply_end(reply, result);
@@ -98,19 +101,20 @@ void turn_blocks_remove(void *self, const struct admin_request *request, struct 
 void turn_blocks_table(void *self, const struct admin_request *request, struct admin_reply *reply)
 {
 	const struct turn_service *turn = self;
+	const struct config *config = turn->context->config;
 	struct admin_table *table = admin_reply_table(reply);
 	unsigned count;
 	const struct blocked_user *list = blocked_users_list(turn->core, &count);
 	(void)request;
 	admin_table_list(table, NULL, NULL, "No user or tenant is blocked.");
-	for (unsigned i = 0; i < count; i++) {
+	for (unsigned i = 0; i < count + config->turn.blocked_count; i++) {
+		const char *user = i < count ? list[i].user : config->turn.blocked[i - count];
 		admin_table_row(table, NULL);
 		// told: only the kind of a block
-		admin_table_text(
-			table, "kind", "BLOCKED", "%s", list[i].user[0] ? "user" : "tenant");
-		admin_table_text(table, "tenant", "TENANT", "%s", list[i].tenant);
+		admin_table_text(table, "kind", "BLOCKED", "%s", user[0] ? "user" : "tenant");
+		admin_table_text(table, "tenant", "TENANT", "%s", i < count ? list[i].tenant : "");
 		// told: names that the operator has blocked, to a privileged user
-		admin_table_text(table, "user", "USER", "%s", list[i].user);
+		admin_table_text(table, "user", "USER", "%s", user);
 	}
 	admin_reply_end(reply, 0);
 }

@@ -313,6 +313,7 @@ static void commit(void *self)
 	struct turn_service *turn = self;
 	turn_core_reconfigure(turn->core, turn->change);
 	turn->change = NULL;
+	turn->blocked_allocations = blocked_users_allocations(turn->core);
 	review_peers(turn);
 	if (turn->metered) // the last tenant may have gone
 		(void)turn_bandwidth_read(turn);

@@ -14,6 +14,8 @@ enum {
 	CONFIG_PORTS_MAX = 16,
 	CONFIG_LISTEN_MAX = 16,
 	CONFIG_MACHINES_MAX = 32,
+	CONFIG_BLOCKED_MAX = 256,
+	CONFIG_BLOCKED_SIZE = 160,
 	CONFIG_USERS_MAX = 1024,
 	CONFIG_SECRETS_MAX = 8,
 	CONFIG_TENANTS_MAX = 1024,
@@ -236,6 +238,8 @@ struct config {
 		uint64_t allocation_bandwidth, bandwidth; // bit/s; 0: no limit
 		struct config_user *users;
 		unsigned user_count;
+		char blocked[CONFIG_BLOCKED_MAX][CONFIG_BLOCKED_SIZE];
+		unsigned blocked_count;
 		uint16_t channel_last;   // the highest channel number that clients may bind
 		unsigned max_lifetime;   // seconds
 		unsigned quota;          // 0: no limit

@@ -40,6 +40,18 @@ static void parse_realm(struct config_parser *parser, const char *value)
 			parser, realm.text, parser->config->turn.realm, CONFIG_REALM_SIZE, "realm");
 }
 
+static void parse_blocked(struct config_parser *parser, const char *value)
+{
+	struct config *config = parser->config;
+	struct typed_text user;
+
+	if (config->turn.blocked_count == CONFIG_BLOCKED_MAX)
+		config_fail(parser, "too many; expected at most %d", CONFIG_BLOCKED_MAX);
+	else if (take_text(parser, value, strlen(value), &user))
+		config_copy(parser, user.text, config->turn.blocked[config->turn.blocked_count++],
+			CONFIG_BLOCKED_SIZE, "name");
+}
+
 static const struct config_choice methods[] = {
 	{.name = "open", .value = CONFIG_AUTH_OPEN},
 	{.name = "static", .value = CONFIG_AUTH_STATIC},
@@ -233,6 +245,11 @@ static void print_realm(const struct config *config, unsigned item, struct confi
 {
 	(void)item;
 	out->text(out, config->turn.realm);
+}
+
+static void print_blocked(const struct config *config, unsigned item, struct config_printer *out)
+{
+	out->text(out, config->turn.blocked[item]);
 }
 
 static void print_auth(const struct config *config, unsigned item, struct config_printer *out)
@@ -429,6 +446,17 @@ static const struct config_key keys[] = {
 			   "a password hash is valid for one realm only. No SHA-256 key can be "
 			   "derived from the hash, so all clients use MD5 keys while any user has "
 			   "a hashed password. Put a password that looks like a hash in quotes.",
+	},
+	{
+		.name = "block-user",
+		CONFIG_LIST(turn.blocked, turn.blocked_count),
+		.repeatable = true,
+		.free_text = true,
+		.parse = parse_blocked,
+		.print = print_blocked,
+		.values = "`NAME` or `NAME@TENANT`",
+		.example = "mallory",
+		.help = "A user whose allocations the relay ends and refuses.",
 	},
 	{
 		.name = "channels",

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Any text as a line of guard.users. Held: an accepted entry is saved as the same single line.
+// Any text as a line of guard.users. Held: an accepted entry is saved as the same single line,
+// with its tenant in lower case.
 //
 // topic: turn
 #include "controlplane/turn/blocked_users.h"
@@ -15,7 +16,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	DEMAND(text != NULL);
 	if (blocked_user_parse(text, &entry)) {
 		snprintf(saved, sizeof(saved), "%s:%s", entry.tenant, entry.user);
-		DEMAND(strcmp(saved, text) == 0 && !strpbrk(saved, "\r\n"));
+		DEMAND(strcasecmp(saved, text) == 0 && !strpbrk(saved, "\r\n"));
+		DEMAND(strcmp(entry.user, text + strlen(entry.tenant) + 1) == 0);
 		DEMAND(entry.tenant[0] || entry.user[0]);
 	}
 	free(text);

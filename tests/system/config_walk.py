@@ -32,6 +32,7 @@ VALUES = {
     "turn realm": [None, "one.example", "two.example"],
     "turn auth": ["open", "static", "rest", "token", "static rest", "static rest token"],
     "turn secret": [*SECRETS, "\n".join(SECRETS)],
+    "turn block-user": [None, "mallory", "eve@one\nmallory"],
     "turn secret-file": [None, "@/walk.secret"],
     "turn tenant": [None, "one secret=of-the-first-tenant", "two secret=of-the-second-tenant quota=9 bandwidth=1Gbit"],
     "turn allocation-bandwidth": ["0", "100Mbit"],

@@ -159,4 +159,21 @@ def _():
     Call(**login("mallory")).goes_on()
 
 
+@check("a name blocks as it is pasted, and from the configuration")
+def _():
+    def ends(how, block):
+        call = Call(**how)
+        block()
+        wait_for(lambda: not reaches_client(call), 10, f"the end of {how['user']}")
+        expect("Allocate", lab.client(**how).allocate().code, 403)
+
+    for how in login("pasted"), login("pasted@acme", "acme"):
+        ends(how, lambda user=how["user"]: guard(f"block user {user}"))
+    CONFIG.write_text(CONFIG.read_text() + 'block-user = "listed@acme"\n')
+    ends(login("listed", "acme"), lambda: run("lab_ctl reload"))
+    run("lab_controlplane_stop; lab_controlplane_start")
+    expect("after a restart", [lab.client(**login("listed", tenant)).allocate().code for tenant in ("acme", None)], [403, 0])
+    ends(login("bob", "acme"), lambda: guard("block tenant Acme"))
+
+
 lab.run_checks()

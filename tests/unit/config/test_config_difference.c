@@ -83,6 +83,7 @@ static const struct change {
 	{"peers", "allow", NULL, "10.0.0.0/9", 0},
 	{"peers", "deny", "10.0.0.0-10.0.0.7", "10.0.0.0-10.0.0.8", 0},
 	{"guard", "block", "10.0.0.0/8", "10.0.0.0/9", 0},
+	{"turn", "block-user", "eve", "mallory", 0},
 	{"guard", "block", NULL, "10.0.0.0/9", 0},
 	{"guard", "allow", "10.0.0.0/8", "11.0.0.0/8", 0},
 	{"guard", "reply-bytes", "2000", "2001", 0},

@@ -31,6 +31,7 @@ static const char everything[] =
 	"[turn]\nrealm = example.org\nauth = static rest token\nchannels = rfc5766\n"
 	"max-lifetime = 20m\nquota = 7\nprefix-quota = 8\ndefault-family = ipv6\n"
 	"[peers]\nallow = 10.0.0.0/8, fd00::1\ndeny = 198.51.100.7-198.51.100.9\n"
+	"[turn]\nblock-user = eve@acme\n"
 	"[guard]\nblock = 198.51.100.0/24, ::/0\nallow = 198.51.100.7\nreply-bytes = 2K\n"
 	"punts = 1\npunts-with-allocation = 200\npunts-total = 300\nnew-allocations = 400\n"
 	"[registration]\nenabled = no\nadmission = pow\nlease = 61\nkeepalive = 62\nepoch = 63\n"
