@@ -324,9 +324,11 @@ static void warn_port(const struct config *config, const char *key, unsigned num
 	else if (error)
 		status_tell(warnings, LOG_ERR, "relay-front cannot listen on TCP port %u: %s%s",
 			number, strerror(error),
-			error == EACCES
-				? "; start it with its systemd unit, which grants the privilege"
-				: "");
+			error == EACCES ? ADVICE("; start it with its systemd unit, which grants "
+						 "the privilege",
+						  "; choose a port above 1023, or run the "
+						  "container as root")
+					: "");
 }
 
 // Counts the connections that have an allocation. The others give way to a new client.

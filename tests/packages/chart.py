@@ -45,6 +45,8 @@ def key(pod):
 def _():
     for values, word in ("image=", "image is"), ("turnSecret=", "turnSecret is"), ("config.services.enabled=yes", "statePath"):
         assert word in helm(values, fails=True)
+    for values in "drainSeconds=10m", "fullSpeed=no", "drainseconds=5":
+        assert values.split("=")[0] in helm(values, fails=True)
     for values, word in ("", "has no ExternalIP"), (f"external=none,config.peers.denny={CLIENT}", "denny"):
         helm(values)
         done = Pod().initialise()
@@ -55,7 +57,7 @@ def _():
 def _():
     patch = json.dumps({"status": {"addresses": [{"type": "ExternalIP", "address": PUBLIC}]}})
     run(f"kubectl patch node {NODE} --subresource status -p '{patch}'")
-    helm("drainSeconds=15")
+    helm("drainSeconds=15,config.dataplane.port=socket,config.address.listen=172.17.0.2")
     with Pod() as pod:
         calls = call(pod, "socket", 5349)
         expect("its rights", run(f"grep -E '^(Uid|CapBnd|NoNewPrivs)' /proc/{pod.pid}/status | cut -f 2").split(),

@@ -9,6 +9,7 @@ fullSpeed: false
 drainSeconds: 600
 statePath: ""
 nodeSelector: {}
+affinity: {}
 tolerations: []
 resources:
   requests: {cpu: 500m, memory: 768Mi}

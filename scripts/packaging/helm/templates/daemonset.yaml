@@ -53,6 +53,7 @@ spec:
       automountServiceAccountToken: false
       imagePullSecrets: {{ toJson .Values.imagePullSecrets }}
       nodeSelector: {{ toJson .Values.nodeSelector }}
+      affinity: {{ toJson .Values.affinity }}
       tolerations: {{ toJson .Values.tolerations }}
       initContainers:
         - name: configure
@@ -69,6 +70,7 @@ spec:
           {{- include "blindrelay.container" . }}
           env:
             - {name: DRAIN, value: {{ int .Values.drainSeconds | quote }}}
+            - {name: BLINDRELAY_POD, value: "1"}
           ports:
             - {name: turn, protocol: UDP, containerPort: {{ .Values.config.address.port | default 3478 }}}
             - {name: metrics, containerPort: {{ $metrics }}}
