@@ -238,8 +238,6 @@ struct config {
 		uint64_t allocation_bandwidth, bandwidth; // bit/s; 0: no limit
 		struct config_user *users;
 		unsigned user_count;
-		char blocked[CONFIG_BLOCKED_MAX][CONFIG_BLOCKED_SIZE];
-		unsigned blocked_count;
 		uint16_t channel_last;   // the highest channel number that clients may bind
 		unsigned max_lifetime;   // seconds
 		unsigned quota;          // 0: no limit
@@ -248,6 +246,8 @@ struct config {
 		unsigned default_family; // NET_UNSPECIFIED: auto; see config_default_family
 		unsigned alternate_count;
 		struct config_alternate alternates[CONFIG_ALTERNATES_MAX];
+		char blocked[CONFIG_BLOCKED_MAX][CONFIG_BLOCKED_SIZE];
+		unsigned blocked_count;
 	} turn;
 	struct {
 		struct net_range allow[CONFIG_RULES_MAX];
