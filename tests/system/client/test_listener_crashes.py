@@ -55,17 +55,17 @@ def _():
         listener.says(text, seconds=30)
 
 
-@check("two clients of one storage both ring")
+@check("a second client of one storage leaves the first its place")
 def _():
     alice, bob = friends()
     own = os.environ | {"OWN_STORAGE": "1"}
-    with Application(bob.name, "calls", env=own) as first, Application(bob.name, env=own) as second:
+    with Application(bob.name, "calls", env=own) as first:
         first.got("REGISTERED")
-        second.say("calls")
+        second = Application(bob.name, "calls", env=own)
         second.got("REGISTERED")
+        kill(second)
         with Application(alice.name, f"call {bob.name}"):
             first.got("INCOMING")
-            second.got("INCOMING")
 
 
 @check("a text becomes a letter if its receiver dies during the session")
