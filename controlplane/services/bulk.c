@@ -2,6 +2,7 @@
 // See bulk.h.
 #include "controlplane/services/bulk.h"
 
+#include "controlplane/front/blocklist.h"
 #include "lib/host/curl_loop.h"
 #include "lib/net/address_text.h"
 
@@ -134,7 +135,8 @@ bool bulk_begin(struct bulk *bulk, struct bulk_request *request)
 	if (request->port < place->port)
 		request->port = place->port;
 	if (memcmp(place->relay.relay, request->relay, SERVICES_RELAY_ID_SIZE) != 0 ||
-		!place->relay.is_direct || request->port >= PORTS)
+		!place->relay.is_direct || request->port >= PORTS ||
+		blocklist_has(&place->relay.place.address))
 		return false;
 	request->curl = curl_easy_init();
 	request->answer = malloc(SERVICES_FORWARDED_MAX);

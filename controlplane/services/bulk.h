@@ -40,7 +40,8 @@ void bulk_tick(struct bulk *bulk);
 // Notes what a relay has answered through its trunk.
 void bulk_learn(struct bulk *bulk, const struct parcel_sender *from,
 	const struct services_forwarded *answer);
-// Begins a request. Returns false if no TCP connection to the relay is known to be possible.
+// Begins a request. Returns false if no TCP connection to the relay is known to be possible, or if
+// the guard blocks its address.
 bool bulk_begin(struct bulk *bulk, struct bulk_request *request);
 // Goes on after `ready` has grown.
 void bulk_resume(struct bulk_request *request);

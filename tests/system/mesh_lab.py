@@ -8,6 +8,12 @@ from lab import expect
 told, key, join = pairs.Relay.told, pairs.Relay.key, pairs.Relay.join
 
 
+def counted(relay, kind, name):
+    """Returns one of the events or drops of `relayctl stats`, for all workers together."""
+    stats = told(relay, "stats")
+    return sum(part[kind].get(name, 0) for part in (*stats["workers"], stats["system"]))
+
+
 def ip(space, *words):
     done = lab.run_in(space, "ip", *words)
     expect(f"ip {' '.join(words)}: {done.stderr}", done.returncode, 0)

@@ -8,9 +8,11 @@
   a -- own relay == mesh, with a middle relay == far relay -- b
 """
 import base64
+import contextlib
 import os
 import pathlib
 import re
+import ssl
 import sys
 import time
 from unittest import mock
@@ -155,6 +157,29 @@ def _():
     lab.wait_for(lambda: mesh_lab.told(OWN, "stats")["services"]["services_paced_bytes"] > 4 * letter_files.BLOCK,
                  10, "the charge")
     reload(OWN, "bandwidth = 2Mbit", "")
+
+
+@check("a blocked relay gets no chunk by TCP, and no frame by its trunk")
+def _():
+    def dropped():
+        return mesh_lab.counted(OWN, "drops", "to_blocked")
+
+    sender, size = through(FAR).through, 2 * letter_files.BLOCK
+    witness = at(OWN, "b").connection.sock
+    for address in FAR.address4, pairs.host("b").address4:
+        expect("block", OWN.ctl("guard", "block", address).returncode, 0)
+    with contextlib.suppress(ConnectionError, ssl.SSLError):
+        expect("relay-services has the rules", witness.recv(1), b"")
+    seen, before = pairs.Capture("relay2", f"src {OWN.address4} and ip and (udp or greater 200)"), dropped()
+    head = b"POST /v1/forward HTTP/1.1\r\nHost: relay\r\nContent-Length: %d\r\n\r\n" % size
+    sender.connection.sock.sendall(head + (sender.credit + KEYS[FAR][:16]).ljust(size, b"\0"))
+    try:
+        lab.wait_for(lambda: dropped() > before + 8 or seen.path.stat().st_size > 200, 30, "the chunk's parcels")
+        expect("packets to the blocked relay", len(seen.packets()), 0)
+    finally:
+        sender.close()
+        for address in FAR.address4, pairs.host("b").address4:
+            OWN.ctl("guard", "remove", address)
 
 
 @check("without TCP a chunk takes the trunk, which loses each 20th frame")
