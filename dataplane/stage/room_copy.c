@@ -201,6 +201,18 @@ static inline struct model model_of(
 	};
 }
 
+// Tells if a receiver can get a clone. A next hop that is as young as the model's is valid, too,
+// unless the route to this receiver has changed.
+static inline bool fits_model(
+	const struct pass *copies, const struct model *model, const struct receiver *to)
+{
+	const uint32_t address = to->address;
+	return to->route == model->route && (int32_t)(to->epoch - model->epoch) >= 0 &&
+	       (__builtin_expect((int32_t)(to->epoch - copies->routes_epoch) >= 0, 1) ||
+		       !route_changes_since(&copies->burst.worker->next_hops->changes, NET_IPV4,
+			       (const uint8_t *)&address, to->epoch));
+}
+
 // Copies at least 32 bytes. With a call of memcpy, a clone costs a seventh more.
 static inline void copy_frame(uint8_t *to, const uint8_t *from, unsigned length)
 {
@@ -260,9 +272,7 @@ static void fan_out(struct pass *copies, const struct room *room, uint32_t recei
 		return;
 	for (unsigned i = 0; i < count; i++, receivers &= receivers - 1) {
 		const struct receiver to = receiver_of(&room->exits[__builtin_ctz(receivers)]);
-		// A next hop that is as young as the model's is valid, too.
-		if (__builtin_expect(
-			    to.route == model.route && (int32_t)(to.epoch - model.epoch) >= 0, 1)) {
+		if (__builtin_expect(fits_model(copies, &model, &to), 1)) {
 			send_clone(copies, copies->burst.mbufs[i], &model, &to);
 			continue;
 		}

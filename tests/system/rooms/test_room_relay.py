@@ -68,6 +68,34 @@ def _():
     expect("copies, and the next seat", (came, Member(registered(), a.room).seat), ([True, True], 3))
 
 
+@check("a block or a null route cuts off one member, and not another one behind the same router")
+def _():
+    def run(command):
+        lab.shell(command).check_returncode()
+
+    def wait_for_copies(*wanted):
+        for _ in range(3):  # the first copy caches the next hop
+            lab.wait_for(lambda: (payload := a.send(os.urandom(50))) and
+                         tuple(bool(arrived(one.client, payload, 3 if comes else 0.1))
+                               for one, comes in zip((b, c), wanted)) == wanted, 10, f"copies {wanted}")
+
+    room, abuser = Owner(), "11.0.77.1"
+    run(f"lab_in peer ip address add {abuser} dev lo && lab_in relay ip route add 11.0.77.0/24 via {lab.PEER4}")
+    a, b, c = (Member(client, room) for client in (registered(), registered("peer"), registered("peer", abuser)))
+    for member in a, b, c:
+        member.measure()
+    wait_for_copies(True, True)
+    run(f"lab_ctl guard block {abuser}")
+    wait_for_copies(True, False)
+    expect("from the blocked member", arrived(b.client, c.send(os.urandom(50)), 0.1), None)
+    run(f"lab_ctl guard remove {abuser}")
+    wait_for_copies(True, True)
+    run(f"lab_in relay ip route add blackhole {abuser}")
+    wait_for_copies(True, False)
+    run(f"lab_in relay ip route delete blackhole {abuser}")
+    wait_for_copies(True, True)
+
+
 @check("a member that renews the room's keys after a restart gets no second seat")
 def _():
     member = Member(registered(), Owner())
