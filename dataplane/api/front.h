@@ -105,6 +105,8 @@ struct front_ends {
 	_Atomic uint32_t keeps;
 };
 static_assert(2 * sizeof(struct front_ends) <= FRONT_ENDS, "before the rings");
+static_assert(FRONT_ENDS % ARCHITECTURE_PAGE_MAX == 0 && FRONT_RING % ARCHITECTURE_PAGE_MAX == 0,
+	"each ring is mapped twice, so it consists of whole pages");
 
 // One side's view of one ring.
 struct front_ring {
