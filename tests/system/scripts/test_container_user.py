@@ -28,9 +28,9 @@ USER = ["setpriv", "--reuid=4321", "--clear-groups", "--bounding-set=-all", "--n
 
 
 class Container:
-    def __init__(self, drain):
+    def __init__(self, drain, log=None):
         self.process = subprocess.Popen(["unshare", "--mount", "sh", "-ec", MOUNTS, "-", *USER, f"DRAIN={drain}",
-                                         "blindrelay-node", "container"])
+                                         "blindrelay-node", "container"], stdout=log, stderr=log)
 
     def ask(self, *words):
         assert self.process.poll() is None, "the container has ended"
@@ -75,6 +75,15 @@ def _():
         expect("Allocate", relay.client().allocate().code, 0)
         relay.process.terminate()
         expect("the exit status", relay.process.wait(30), 0)
+
+
+@check("the log tells how a daemon has ended")
+def _():
+    path = FOLDER / "log"
+    with path.open("w") as log, Container(0, log) as relay:
+        for daemon, how, text in ("dataplane", signal.SIGKILL, "by SIGKILL"), ("services", signal.SIGTERM, "with status 0"):
+            os.kill(int(run(f"pgrep -P {relay.process.pid} -of ^relay-{daemon}", who=[])), how)
+            wait_for(lambda: f"relay-{daemon} has ended {text}" in path.read_text(), 10, path.read_text)
 
 
 @check("its messages do not advise systemd's commands")
