@@ -18,7 +18,7 @@ import calls
 import lab
 import pairs
 from lab import expect
-from mesh_lab import join, key, people, ring, talk, told
+from mesh_lab import counted, hang_up, join, key, people, ring, talk, told
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "privacy"))
 from search import Search
@@ -94,6 +94,29 @@ def _():
         found = seen[what]
         if found[size] < 100 or found[size] < 0.9 * (found.total() - sum(found[other] for other in (1148, 1180, 72))):
             raise AssertionError(f"sizes of {what}: {json.dumps(found)}")
+
+
+@lab.check("a block at either end's relay stops a hidden call in both directions, until it is lifted")
+def _():
+    def dropped(relay):
+        return counted(relay, "drops", "to_blocked")
+
+    calling, answering, _said = ring("a", "b", HOMES, "--hidden")
+    try:
+        for relay, address in (RELAYS[0], CALLER), (RELAYS[2], CALLEE):
+            expect("block", relay.ctl("guard", "block", address).returncode, 0)
+            try:
+                lab.wait_for(lambda: dropped(relay) > 0, 10, "the block")
+                seen, before = pairs.Capture(f"relay{relay.number}", f"udp and dst {address}"), dropped(relay)
+                lab.wait_for(lambda: dropped(relay) > before + 10, 10, "more voice")
+                expect("packets to the blocked address", len(seen.packets()), 0)
+                assert counted(relay, "events", "steer_drop_blocked") + counted(relay, "drops", "blocked") > 0
+            finally:
+                relay.ctl("guard", "remove", address)
+            so_far = {run: heard(run) for run in (calling, answering)}
+            lab.wait_for(lambda: all(heard(run) > count + 20 for run, count in so_far.items()), 30, "voice")
+    finally:
+        hang_up(calling, answering)
 
 
 @lab.check("nobody is asked where the callee's relay is: its name need not exist")

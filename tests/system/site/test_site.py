@@ -182,6 +182,39 @@ def _():
     well.run("lab_services_start")
 
 
+@check("a block on each machine holds at the own addresses, the entrance and the home address")
+def _():
+    def guard(*words):
+        expect(words, [one.relayctl("guard", *words).returncode for one in MACHINES], [0, 0])
+
+    def by_tls(server):
+        return lab.run_in("client", "curl", "-sk", "--noproxy", "*", "-m", "20", f"https://{server}/").returncode == 0
+
+    def fed(seconds):
+        for client in clients:
+            peer.sendto(b"ping", client.relayed[0])
+        return [client.receive(seconds) is not None for client in clients]
+
+    servers, peer = [*OWN4, lab.ENTRANCE4, lab.HOME4], lab.udp("peer", lab.PEER4)
+    clients = [site_lab.allocate(server)[0] for server in servers]
+    expect("ChannelBind", [client.bind(0x4000, lab.endpoint(peer)).code for client in clients], [0] * 4)
+    expect("before", fed(3) + list(map(by_tls, servers)), [True] * 8)
+    guard("block", lab.CLIENT4)
+    try:
+        wait_for(lambda: not any(map(by_tls, servers)), 10, "TLS to be refused")
+        for client, server in zip(clients, servers):
+            client.send_channel(0x4000, b"ping")
+            client.sock.sendto(bytes.fromhex("000100002112a442") + bytes(12), (server, 3478))  # Binding
+            peer.sendto(b"ping", client.relayed[0])
+        expect("datagrams", [lab.receive(sock, 0.1)[0] for sock in (peer, *(one.sock for one in clients))], [None] * 5)
+    finally:
+        guard("remove", lab.CLIENT4)
+        afterwards = fed(3)
+        for client in clients:
+            client.refresh(0)
+    expect("afterwards", afterwards, [True] * 4)
+
+
 @check("alerts fire for an address without a holder, a home address with two, and a broken part")
 def _():
     held = {("a", "home"): "00", ("b", "home"): "01", ("c", "home"): "11", ("d", "entrance"): "00", ("e", "entrance"): "11"}
