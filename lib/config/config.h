@@ -232,6 +232,8 @@ struct config {
 		char secrets[CONFIG_SECRETS_MAX][CONFIG_SECRET_SIZE];
 		unsigned secret_count;
 		char secret_file[CONFIG_PATH_SIZE]; // empty: none; see config_read_secrets
+		char blocked[CONFIG_BLOCKED_MAX][CONFIG_BLOCKED_SIZE];
+		unsigned blocked_count;
 		struct config_tenant *tenants;
 		unsigned tenant_count;
 		unsigned redirect;                        // set of enum config_transport
@@ -246,8 +248,6 @@ struct config {
 		unsigned default_family; // NET_UNSPECIFIED: auto; see config_default_family
 		unsigned alternate_count;
 		struct config_alternate alternates[CONFIG_ALTERNATES_MAX];
-		char blocked[CONFIG_BLOCKED_MAX][CONFIG_BLOCKED_SIZE];
-		unsigned blocked_count;
 	} turn;
 	struct {
 		struct net_range allow[CONFIG_RULES_MAX];
