@@ -221,6 +221,8 @@ int mail_queue(struct mail_state *state, const struct mail_person *to,
 	const uint8_t id[static MAIL_ID_SIZE], const char *text, uint32_t now, uint32_t *until);
 // Returns true if a text for this person is queued.
 bool mail_has_queued(struct mail_state *state, const struct mail_person *to);
+// Does the same without the texts that the next visit will expire.
+bool mail_holds_back(struct mail_state *state, const struct mail_person *to, uint32_t now);
 // Reports and wipes the expired messages, as a visit does. Call it if no relay has answered.
 void mail_expire(struct mail *mail, struct mail_state *state, uint32_t now);
 

@@ -133,6 +133,17 @@ void mail_age(struct mail *m, struct mail_state *state)
 	mail_archive_people(state, m->self.identity, m->card.identity);
 }
 
+bool mail_holds_back(struct mail_state *state, const struct mail_person *to, uint32_t now)
+{
+	struct mail_walk walk;
+	const struct mail_sent *sent = mail_cursors_seek(state, to, MAIL_SEARCH_QUEUED, now, &walk);
+
+	while (sent != NULL && sent->state == MAIL_QUEUED && sent->expiry < now &&
+		sent->time >= CLOCK_IS_SET)
+		sent = mail_cursors_next(state, to, MAIL_SEARCH_QUEUED, now, &walk);
+	return sent != NULL;
+}
+
 void mail_expire(struct mail *m, struct mail_state *state, uint32_t now)
 {
 	mail_clock_set(m, now);

@@ -229,7 +229,8 @@ static void test_archived_work_is_found(void **unused)
 	assert_int_equal(pending_in(0), 1);
 	state = load(&w.alice);
 	assert_null(mail_cursors_find(&state, &away));
-	assert_true(mail_has_queued(&state, &away));
+	assert_true(mail_holds_back(&state, &away, until));
+	assert_false(mail_holds_back(&state, &away, until + 1));
 	save(&w.alice, &state);
 
 	w.relay->now += DAY; // the sweep makes all cursors anew
