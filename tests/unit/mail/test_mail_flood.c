@@ -3,7 +3,7 @@
 #include "endpoint/mail/private.h"
 #include "tests/unit/fixtures/mail_world.h"
 
-static const struct mail_state no_state;
+static struct mail_state no_state;
 
 // Fills this epoch's queue of Bob.
 static void flood(unsigned letters)
