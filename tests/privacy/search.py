@@ -16,6 +16,7 @@ CHUNK = 1 << 22
 LINE = 64  # most lines of memory are zero, and hold no pattern
 PAGE = os.sysconf("SC_PAGE_SIZE")
 MOST = 8  # places of a pattern that are told for each piece of data
+RANDOMISED = 1 << 46  # ASLR maps above this. A smaller word may be an address followed by zeros.
 PAGEMAP_HAS_CONTENT = 0b11 << 6  # of an entry's last byte: in memory, or in swap
 
 
@@ -52,7 +53,7 @@ class Search:
                 table[numpy.frombuffer(pattern, numpy.uint16, 1, at)] = True
             self.by_start.setdefault(pattern[:4], []).append(pattern)
 
-    def places(self, data):
+    def places(self, data, mappings=()):
         """(pattern, place) of all patterns in one go, which takes little longer for a hundred than for one."""
         octets, seen = numpy.frombuffer(data, numpy.uint8), collections.Counter()
         for odd in 0, 1:
@@ -61,12 +62,12 @@ class Search:
             likely = likely[self.second[pairs[likely + 1]]]
             for at in (2 * likely + odd).tolist():
                 for pattern in self.by_start.get(data[at:at + 4], ()):
-                    if seen[pattern] < MOST and data.startswith(pattern, at):
+                    if seen[pattern] < MOST and data.startswith(pattern, at) and not in_pointer(data, at, pattern, mappings):
                         seen[pattern] += 1
                         yield pattern, at
 
-    def in_bytes(self, data, place):
-        return [f"{self.names[pattern]} {place(at)}" for pattern, at in self.places(data)]
+    def in_bytes(self, data, place, mappings=()):
+        return [f"{self.names[pattern]} {place(at)}" for pattern, at in self.places(data, mappings)]
 
     def in_text(self, text, what):
         return self.in_bytes(text if isinstance(text, bytes) else text.encode(), lambda at: f"in {what} at {at}")
@@ -84,6 +85,7 @@ class Search:
         buffer, behind = numpy.zeros(LINE + CHUNK, numpy.uint8), self.longest - 1
         with open(f"/proc/{pid}/maps") as maps:
             regions = [re.match(r"([0-9a-f]+)-([0-9a-f]+) (\S+) \S+ \S+ \S+\s*(.*)", line).groups() for line in maps]
+        mappings = [range(int(first, 16), int(last, 16)) for first, last, rights, _ in regions if "r" in rights]
         with open(f"/proc/{pid}/mem", "rb", 0) as memory, open(f"/proc/{pid}/pagemap", "rb", 0) as pagemap:
             for first, last, rights, name in regions:
                 begin, end = int(first, 16), int(last, 16)
@@ -102,7 +104,7 @@ class Search:
                     data, lines = written(buffer[:LINE + size])
                     hits += self.in_bytes(data, lambda o, s=at - LINE, n=name, b=begin, d=data, w=lines:
                                           f"at {s + place_of(o, w):x} in {n or 'anonymous'}+{s + place_of(o, w) - b:x}"
-                                          f" [{d[max(0, o - 16):o + 24].hex(' ', 4)}]")
+                                          f" [{d[max(0, o - 16):o + 24].hex(' ', 4)}]", mappings)
                     buffer[LINE - behind:LINE] = buffer[LINE + size - behind:LINE + size].copy()
         return sorted(set(hits)), searched, unreadable
 
@@ -133,6 +135,16 @@ class Search:
             except OSError:
                 continue
         return hits, len(paths)
+
+
+def in_pointer(data, at, pattern, mappings):
+    """Tells whether a match is the middle of an aligned pointer into a mapping. ASLR makes those bytes random, so they
+    sometimes spell an IPv4 address. A match in the low half counts: an address may have overwritten an old pointer."""
+    if len(pattern) != 4 or at % 8 not in (1, 2):
+        return False
+    start = at - at % 8
+    word = int.from_bytes(data[start:start + 8], "little")
+    return word >= RANDOMISED and any(word in mapping for mapping in mappings)
 
 
 def written(data):
