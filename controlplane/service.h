@@ -129,6 +129,9 @@ struct service_rules {
 	uint64_t version; // from 1; grows with each change
 };
 
+// Tells if the longest rule for an address is a block.
+bool service_rules_block(const struct service_rules *rules, const struct net_address *address);
+
 // Where the site's home address is.
 enum service_home {
 	SERVICE_HOME_NONE,    // none is configured

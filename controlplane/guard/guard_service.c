@@ -481,12 +481,11 @@ static const struct service_verb verbs[] = {
 	{0},
 };
 
-// The probe of relay-front comes from the first listen address.
-static bool blocks(const struct guard *guard, const struct net_address *address)
+bool service_rules_block(const struct service_rules *rules, const struct net_address *address)
 {
 	const struct api_guard_rule *longest = NULL;
-	for (unsigned i = 0; i < guard->copy.own_count; i++) {
-		const struct api_guard_rule *rule = &guard->copy.own[i];
+	for (unsigned i = 0; i < rules->count; i++) {
+		const struct api_guard_rule *rule = &rules->list[i];
 		if (net_prefix_contains(&rule->prefix, address) &&
 			(!longest || rule->prefix.length > longest->prefix.length))
 			longest = rule;
@@ -499,7 +498,8 @@ static void health(const void *self, struct service_health *out)
 	const struct guard *guard = self;
 	const struct config *config = guard->context->config;
 	for (unsigned i = 0; i < config->address.listen_count; i++)
-		out->unprobed[i] |= blocks(guard, &config->address.listen[i]);
+		out->unprobed[i] |=
+			service_rules_block(&guard->context->rules, &config->address.listen[i]);
 }
 
 static void warn(const void *self, struct warnings *warnings)
@@ -508,7 +508,9 @@ static void warn(const void *self, struct warnings *warnings)
 	const struct config *config = guard->context->config;
 	char own[NET_ADDRESS_TEXT_SIZE];
 	saved_lines_warn(&guard->saved, warnings);
-	if (!config->front.metrics.port || !blocks(guard, &config->address.listen[0]))
+	// The probe of relay-front comes from the first listen address.
+	if (!config->front.metrics.port ||
+		!service_rules_block(&guard->context->rules, &config->address.listen[0]))
 		return;
 	net_address_format(&config->address.listen[0], own);
 	status_warn(warnings,

@@ -66,10 +66,7 @@ static bool find_places(struct mesh_core *core, struct mesh_relay *relay)
 	if (!relay->carried || !mesh_is_public(core, relay->id))
 		add_own_place(core, relay);
 	for (unsigned i = 0; i < relay->address_count + relay->known_count; i++) {
-		struct mesh_place place = {
-			.remote = i < relay->address_count
-					  ? relay->addresses[i]
-					  : relay->known[i - relay->address_count]};
+		struct mesh_place place = {.remote = *mesh_address(relay, i)};
 		if (find_server(core, &place))
 			mesh_dial_add(core, relay, &place);
 	}

@@ -380,6 +380,16 @@ static uint64_t next_look(const struct mesh_core *core)
 	return core->now_ms + (settled ? MESH_SETTLED_MS : MESH_LOOK_MS);
 }
 
+static bool evades_guard(const struct mesh_core *core, struct mesh_relay *relay)
+{
+	enum { AGAIN_MS = 2000 };
+
+	if (!relay->live || !relay->carried || core->now_ms < relay->guard_ms)
+		return false;
+	relay->guard_ms = core->now_ms + AGAIN_MS;
+	return mesh_is_blocked(core, relay);
+}
+
 uint64_t mesh_core_tick(struct mesh_core *core, uint64_t now_ms, uint64_t wall_ms)
 {
 	core->wall_offset_ms = wall_ms - now_ms;
@@ -405,6 +415,11 @@ uint64_t mesh_core_tick(struct mesh_core *core, uint64_t now_ms, uint64_t wall_m
 		struct mesh_relay *relay = core->relays[i];
 		if (relay->heard)
 			core->met_ms = now_ms;
+		if (evades_guard(core, relay)) {
+			mesh_end_trunk(core, &relay->trunk, 0);
+			mesh_ended(core, relay);
+			continue;
+		}
 		mesh_neighbours_link(core, relay);
 		if (is_over(core, relay)) {
 			mesh_dismiss(core, relay, TRUNK_BYE_IDLE);

@@ -38,6 +38,8 @@ struct mesh_output {
 	// The keys for boxes that our record tells: of *day and the day after it, or if they are
 	// not known, of today and tomorrow, and *day becomes today. False, or NULL: there are none.
 	bool (*box_keys)(void *context, uint16_t *day, uint8_t keys[static RECORD_BOXES_SIZE]);
+	// Tells if the guard blocks an address. NULL: it blocks none.
+	bool (*blocks)(void *context, const struct net_address *address);
 };
 
 struct mesh_core;

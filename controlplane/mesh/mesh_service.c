@@ -120,6 +120,12 @@ static void reconfigure(struct mesh *mesh)
 	sodium_memzero(&pair, sizeof(pair));
 }
 
+static bool blocks(void *self, const struct net_address *address)
+{
+	const struct mesh *mesh = self;
+	return service_rules_block(&mesh->context->rules, address);
+}
+
 static int open_mesh(struct service_context *context, void **self, char error[SERVICE_ERROR_SIZE])
 {
 	(void)error;
@@ -132,7 +138,8 @@ static int open_mesh(struct service_context *context, void **self, char error[SE
 		.call = take_call,
 		.circuit = take_circuit,
 		.parcel = take_parcel,
-		.box_keys = box_keys};
+		.box_keys = box_keys,
+		.blocks = blocks};
 	mesh->context = context;
 	mesh->core = mesh_core_create(&output);
 	if (!mesh->core) {

@@ -80,7 +80,8 @@ struct mesh_relay {
 	struct mesh_dial *dial;
 	uint64_t rest_ms; // until then nothing is dialled
 	uint64_t renew_ms;
-	uint32_t set_id; // API_TRUNK_SET under way; 0: none
+	uint64_t guard_ms; // when a trunk in transit is next compared with the guard's rules
+	uint32_t set_id;   // API_TRUNK_SET under way; 0: none
 	unsigned failures;
 	struct mesh_reservation reservation;
 	struct mesh_meeting meeting;
@@ -194,12 +195,17 @@ unsigned mesh_admission(
 bool mesh_is_peer_address(const struct mesh_core *core, const struct net_address *address);
 // Whether it may have a trunk at all, and a record here.
 bool mesh_admits(void *core, const uint8_t *id);
+// Tells if the guard blocks an address of the relay's record or configuration. The dataplane cannot
+// see that for a trunk in transit.
+bool mesh_is_blocked(const struct mesh_core *core, const struct mesh_relay *relay);
 // The relay of that id. If it is not there yet, but a seed or in the book, it is made, and dialled
 // at once. Until then (now) it is wanted. NULL: not known, or there is no room for it.
 struct mesh_relay *mesh_reach(struct mesh_core *core, const uint8_t *id, uint64_t until_ms);
 // The same for what a client sends: its trunk is kept.
 struct mesh_relay *mesh_carry(struct mesh_core *core, const uint8_t *id);
 bool mesh_has_address(const struct mesh_relay *relay);
+// Returns a configured address, or behind those one of the record.
+const struct net_endpoint *mesh_address(const struct mesh_relay *relay, unsigned i);
 // Whether it can be dialled, perhaps by way of another relay.
 bool mesh_has_way(const struct mesh_relay *relay);
 // Takes addresses from the book; another one than before is tried at once.

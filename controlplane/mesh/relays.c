@@ -98,6 +98,15 @@ bool mesh_admits(void *context, const uint8_t *id)
 	       (mode == CONFIG_FEDERATION_OPEN || configured(core->config, id));
 }
 
+bool mesh_is_blocked(const struct mesh_core *core, const struct mesh_relay *relay)
+{
+	const struct mesh_output *output = &core->output;
+	for (unsigned i = 0; output->blocks && i < relay->address_count + relay->known_count; i++)
+		if (output->blocks(output->context, &mesh_address(relay, i)->address))
+			return true;
+	return false;
+}
+
 // Whether it has proven its key again and again, for a week.
 static bool is_old(const struct mesh_core *core, const uint8_t *id)
 {
@@ -156,6 +165,12 @@ bool mesh_is_peer_address(const struct mesh_core *core, const struct net_address
 bool mesh_has_address(const struct mesh_relay *relay)
 {
 	return relay->address_count + relay->known_count > 0;
+}
+
+const struct net_endpoint *mesh_address(const struct mesh_relay *relay, unsigned i)
+{
+	return i < relay->address_count ? &relay->addresses[i]
+					: &relay->known[i - relay->address_count];
 }
 
 bool mesh_has_way(const struct mesh_relay *relay)

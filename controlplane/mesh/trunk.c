@@ -56,6 +56,8 @@ static unsigned flags_of(const struct mesh_core *core, const struct mesh_relay *
 bool mesh_install(struct mesh_core *core, struct mesh_relay *relay,
 	const struct mesh_handshake *handshake, const struct mesh_place *place)
 {
+	if (handshake->carried && mesh_is_blocked(core, relay))
+		return false;
 	relay->set_id = request_set(core, relay->live ? &relay->trunk : NULL, handshake, place,
 		MESH_KEYS_MS, flags_of(core, relay, place));
 	relay->set_index = handshake->own.index;

@@ -8,6 +8,7 @@ Each relay is in the LAN of its client's router. No port is open there.
 """
 # light
 import base64
+import itertools
 import pathlib
 import subprocess
 import sys
@@ -110,6 +111,27 @@ def _():
 @lab.check("and so does a call")
 def _():
     talk("a", "b", {who: (home.address4, KEYS[home.number - 1]) for who, home in HOMES.items()})
+
+
+@lab.check("a blocked relay gets no trunk through the anchor, until the block is lifted")
+def _():
+    sender, receiver, numbers = client("a"), client("b"), itertools.count()
+    expect("REGISTER", native_lab.kind_of(receiver.register()), "REGISTERED")
+
+    def arrives():
+        payload = b"message %d" % next(numbers)
+        sender.solicit()
+        send(sender, receiver, payload)
+        return heard(receiver, payload, 0.3)
+
+    lab.wait_for(arrives, 10, "a message")
+    expect("block", RELAYS[1].ctl("guard", "block", RELAYS[2].address4).returncode, 0)
+    try:
+        lab.wait_for(lambda: way(RELAYS[1], RELAYS[2]) != "transit", 10, "the trunk to end")
+        lab.stays(lambda: not arrives(), 3, "the block")
+    finally:
+        RELAYS[1].ctl("guard", "remove", RELAYS[2].address4)
+    lab.wait_for(arrives, 40, "a message afterwards")
 
 
 @lab.check("drain --wait at the anchor waits for the trunks that lead through it, until its deadline")
