@@ -2,7 +2,7 @@
 // guard block, allow and remove. Without these words, guard prints the tables of its service.
 
 #include "controlplane/guard/tables.h"
-#include "controlplane/relayctl/control_socket.h"
+#include "controlplane/relayctl/ask_table.h"
 #include "controlplane/relayctl/json.h"
 #include "controlplane/relayctl/relayctl.h"
 
@@ -30,6 +30,23 @@ static int explain_change(const struct relayctl_options *options, const char *te
 	}
 }
 
+// Says that a change has not reached the other machines, if this one is in a site.
+static void warn_in_site(const struct relayctl_options *options, struct relayctl_client *client)
+{
+	const struct admin_words words = {.service = "site", .verb = "show"};
+	struct relayctl_answer answer;
+
+	relayctl_answer_begin(&answer);
+	const bool answered = relayctl_ask_table(client, options->socket, &words, &answer) == 0;
+	for (size_t i = 0; answered && i < answer.count; i++)
+		if (strcmp(answer.fields[i].key, "usable") == 0)
+			fputs("relayctl: guard: this has changed only this machine: run the "
+			      "command "
+			      "on each machine of the site\n",
+				stderr);
+	relayctl_answer_free(&answer);
+}
+
 static int change(const struct relayctl_options *options, const struct net_prefix *prefix)
 {
 	struct api_guard_rule rule = {
@@ -49,6 +66,8 @@ static int change(const struct relayctl_options *options, const struct net_prefi
 			client, ADMIN_GUARD_REMOVE, prefix, sizeof(*prefix), NULL, 0);
 	else
 		rc = relayctl_client_ask(client, ADMIN_GUARD_SET, &rule, sizeof(rule), NULL, 0);
+	if (rc >= 0)
+		warn_in_site(options, client);
 	relayctl_client_close(client);
 	guard_prefix_text(prefix, text);
 	if (rc < 0)
@@ -106,6 +125,8 @@ static int change_user(const struct relayctl_options *options)
 	if (rc < 0)
 		return relayctl_client_explain(options->socket, NULL, rc);
 	rc = relayctl_service_lines(options, client, &words);
+	if (rc >= 0)
+		warn_in_site(options, client);
 	relayctl_client_close(client);
 	return rc < 0 ? explain_user(options, rc) : rc;
 }

@@ -235,8 +235,8 @@ static FILE *open_report(const char *path)
 {
 	int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 	if (fd < 0) {
-		relayctl_complain("report: cannot create %s: %s%s", path, strerror(errno),
-			errno == EEXIST ? "; name another file" : "");
+		relayctl_complain(
+			"report: cannot create %s: %s; name another file", path, strerror(errno));
 		return NULL;
 	}
 	return fdopen(fd, "w");

@@ -182,11 +182,34 @@ def _():
     well.run("lab_services_start")
 
 
+def guard(*words):
+    for one in MACHINES:
+        done = one.relayctl("guard", *words)
+        expect(words, (done.returncode, "each machine of the site" in done.stderr), (0, True))
+
+
+@check("a blocked user loses all calls, and is refused at each address of the site")
+def _():
+    servers = [*OWN4, lab.ENTRANCE4, lab.HOME4]
+    calls, peer = [site_lab.allocate(server)[0] for server in servers], lab.udp("peer", lab.PEER4)
+
+    def fed(seconds):
+        for call in calls:
+            peer.sendto(b"ping", call.relayed[0])
+        return [call.receive(seconds) is not None for call in calls]
+
+    expect("ChannelBind", [call.bind(0x4000, lab.endpoint(peer)).code for call in calls], [0] * 4)
+    expect("before", fed(3), [True] * 4)
+    guard("block", "user", lab.LAB_USER)
+    try:
+        wait_for(lambda: not any(fed(0.1)), 10, "the calls to end")
+        expect("Allocate", [site_lab.allocate(server)[1].code for server in servers], [403] * 4)
+    finally:
+        guard("remove", "user", lab.LAB_USER)
+
+
 @check("a block on each machine holds at the own addresses, the entrance and the home address")
 def _():
-    def guard(*words):
-        expect(words, [one.relayctl("guard", *words).returncode for one in MACHINES], [0, 0])
-
     def by_tls(server):
         return lab.run_in("client", "curl", "-sk", "--noproxy", "*", "-m", "20", f"https://{server}/").returncode == 0
 
