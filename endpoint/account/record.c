@@ -5,6 +5,7 @@
 #include <sodium.h>
 
 #include <errno.h>
+#include <malloc.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -36,6 +37,14 @@ int record_read(const struct br_storage *storage, const char *name, size_t most,
 	*data = NULL;
 	*size = 0;
 	int result = storage->read(storage->context, name, &stored, size);
+#ifdef __wasm__
+	// Saves the copy. Elsewhere the application may have its own malloc, which tells no sizes.
+	if (result == 0 && *size <= most && malloc_usable_size(stored) > *size) {
+		*data = stored;
+		(*data)[*size] = 0;
+		return 0;
+	}
+#endif
 	if (result == 0) {
 		*data = *size <= most ? malloc(*size + 1) : NULL;
 		if (*data != NULL)

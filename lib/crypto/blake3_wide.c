@@ -9,8 +9,9 @@
 // Vectors are arguments of inlined functions only, so no calling convention matters.
 #pragma GCC diagnostic ignored "-Wpsabi"
 
-enum { HALF = 8, BLOCK = 64, CHUNK = 1024 };
+enum { QUARTER = 4, HALF = 8, BLOCK = 64, CHUNK = 1024 };
 
+typedef uint32_t few_lanes __attribute__((vector_size(4 * QUARTER)));
 typedef uint32_t lanes __attribute__((vector_size(4 * HALF)));
 typedef uint64_t halves __attribute__((vector_size(4 * HALF)));
 typedef uint32_t all_lanes __attribute__((vector_size(4 * BLAKE3_WIDE_CHUNKS)));
@@ -28,6 +29,10 @@ static const uint8_t schedule[BLAKE3_ROUNDS][16] = {
 
 #define LANES    lanes
 #define OF(name) name
+#include "lib/crypto/blake3_lanes.h"
+
+#define LANES    few_lanes
+#define OF(name) few_##name
 #include "lib/crypto/blake3_lanes.h"
 
 #define LANES    all_lanes
@@ -122,12 +127,53 @@ CPU_BODY void all_chunks(lanes a[static 8], lanes b[static 8], const uint8_t *da
 	}
 }
 
+// Puts word n of four chunks into out[n].
+CPU_BODY void load_quarter(few_lanes out[static 4], const uint8_t *data)
+{
+	few_lanes row[4], mixed[4];
+	for (unsigned i = 0; i < 4; i++)
+		memcpy(&row[i], data + i * CHUNK, sizeof(row[i]));
+	for (unsigned i = 0; i < 2; i++) {
+		mixed[2 * i] = __builtin_shufflevector(row[i], row[i + 2], 0, 4, 1, 5);
+		mixed[2 * i + 1] = __builtin_shufflevector(row[i], row[i + 2], 2, 6, 3, 7);
+	}
+	for (unsigned i = 0; i < 2; i++) {
+		out[2 * i] = __builtin_shufflevector(mixed[i], mixed[i + 2], 0, 4, 1, 5);
+		out[2 * i + 1] = __builtin_shufflevector(mixed[i], mixed[i + 2], 2, 6, 3, 7);
+	}
+}
+
+// Works like chunks, in two passes. The state of eight chunks would not fit 128-bit registers.
+static __attribute__((noinline)) void few_chunks(lanes out[static 8], const uint8_t *data,
+	const uint32_t key[static 8], uint32_t flags, uint64_t first)
+{
+	for (unsigned lane = 0; lane < HALF; lane += QUARTER) {
+		const few_lanes counter[2] = {(uint32_t)first + lane + (few_lanes){0, 1, 2, 3},
+			few_all((uint32_t)(first >> 32))};
+		few_lanes words[16], chain[8];
+		for (unsigned i = 0; i < 8; i++)
+			chain[i] = few_all(key[i]);
+		for (unsigned at = 0; at < CHUNK; at += BLOCK) {
+			uint32_t more = at == 0 ? BLAKE3_CHUNK_START : 0;
+			more |= at == CHUNK - BLOCK ? BLAKE3_CHUNK_END : 0;
+			for (unsigned i = 0; i < 16; i += 4)
+				load_quarter(words + i, data + lane * CHUNK + at + 4 * i);
+			few_compress(chain, words, counter, flags | more);
+		}
+		for (unsigned i = 0; i < 8; i++)
+			memcpy((uint8_t *)&out[i] + 4 * lane, &chain[i], sizeof(chain[i]));
+	}
+}
+
 CPU_BODY void subtree(const uint8_t *data, const uint32_t key[static 8], uint32_t flags,
-	uint64_t counter, uint32_t out[static 8], bool together)
+	uint64_t counter, uint32_t out[static 8], unsigned width)
 {
 	lanes a[8], b[8];
-	if (together) {
+	if (width == BLAKE3_WIDE_CHUNKS) {
 		all_chunks(a, b, data, key, flags, counter);
+	} else if (width == QUARTER) {
+		few_chunks(a, data, key, flags, counter);
+		few_chunks(b, data + HALF * CHUNK, key, flags, counter + HALF);
 	} else {
 		chunks(a, data, key, flags, counter);
 		chunks(b, data + HALF * CHUNK, key, flags, counter + HALF);
@@ -142,19 +188,19 @@ CPU_BODY void subtree(const uint8_t *data, const uint32_t key[static 8], uint32_
 static __attribute__((noinline)) void subtree_any(const uint8_t *data, const uint32_t key[static 8],
 	uint32_t flags, uint64_t counter, uint32_t out[static 8])
 {
-	subtree(data, key, flags, counter, out, false);
+	subtree(data, key, flags, counter, out, QUARTER);
 }
 
 static CPU_AVX2 void subtree_avx2(const uint8_t *data, const uint32_t key[static 8], uint32_t flags,
 	uint64_t counter, uint32_t out[static 8])
 {
-	subtree(data, key, flags, counter, out, false);
+	subtree(data, key, flags, counter, out, HALF);
 }
 
 static CPU_AVX512 void subtree_avx512(const uint8_t *data, const uint32_t key[static 8],
 	uint32_t flags, uint64_t counter, uint32_t out[static 8])
 {
-	subtree(data, key, flags, counter, out, true);
+	subtree(data, key, flags, counter, out, BLAKE3_WIDE_CHUNKS);
 }
 
 void blake3_wide(const uint8_t *data, const uint32_t key[static 8], uint32_t flags,

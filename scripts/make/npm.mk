@@ -38,8 +38,9 @@ build/wasm/libraries/done: $(wasm_sources)/done
 	@touch $@
 
 # These take most of the time with many contacts, or besides the cryptography of a letter.
-$(patsubst %,build/wasm/obj/%.o,lib/crypto/blake3 lib/wire/base64 endpoint/account/contacts_index endpoint/mail/mail_state): WASM_CC += -O3
-build/wasm/obj/lib/crypto/blake3_wide.o build/wasm/obj/endpoint/web/wasm/scan.o: WASM_CC += -msimd128
+$(patsubst %,build/wasm/obj/%.o,lib/crypto/blake3 lib/crypto/blake3_wide lib/wire/base64 endpoint/account/contacts_index \
+	endpoint/mail/mail_state endpoint/mail/mail_store): WASM_CC += -O3
+$(patsubst %,build/wasm/obj/%.o,lib/crypto/blake3_wide endpoint/web/wasm/scan endpoint/mail/mail_state endpoint/mail/mail_store): WASM_CC += -msimd128
 build/wasm/obj/%.o: %.c $(wasm_sources)/done scripts/make/npm.mk
 	$(call show,WASM,$<)$(folder)$(WASM_CC) -std=gnu17 -Wall -Wno-bitwise-instead-of-logical $(werror) -I. -include endpoint/web/wasm/error_numbers.h \
 		-D_GNU_SOURCE -MMD -MP -c -o $@ $<
