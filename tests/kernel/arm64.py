@@ -129,6 +129,14 @@ def _():
     wait_for(is_cached, 60, "the channel cache")
 
 
+@check("calls survive kill -9 of the dataplane")
+def _():
+    def replace():
+        shell("kill -9 $(pgrep -of ^relay-dataplane)")
+        wait_for(lambda: "restored" in shell("sleep 3; relayctl status || true"), 200, "the new dataplane")
+    Calls(shell, ARM, ROUTER, "client").survive("kill -9", replace)
+
+
 @check("a trunk with an x86-64 relay carries datagrams of many sizes in both directions")
 def _():
     keys = {ARM: told("status")["registration"]["relay_key"], lab.RELAY4: lab.status()["registration"]["relay_key"]}
