@@ -64,6 +64,15 @@ static void test_silent_prekeys_hold_up_no_letter(void **state)
 	assert_int_equal(w.bob.texts, 2);
 }
 
+static void test_silent_prekeys_hold_up_no_further_device(void **state)
+{
+	(void)state;
+	mail_set_devices(w.bob.mail, &(struct devices){.is_further = true, .seed = {1}});
+	assert_int_equal(fetch(&w.bob), MAIL_NO_TROUBLE);
+	w.relay->silent_prekeys = true;
+	assert_int_equal(fetch(&w.bob), MAIL_PARTLY);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(test_##name, begin, end)
 
 int main(void)
@@ -73,6 +82,7 @@ int main(void)
 		TEST(an_unreadable_letter_waits_for_the_gap),
 		TEST(a_queue_that_was_read_is_no_gap),
 		TEST(silent_prekeys_hold_up_no_letter),
+		TEST(silent_prekeys_hold_up_no_further_device),
 	};
 	if (sodium_init() < 0)
 		return 1;
