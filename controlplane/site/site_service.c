@@ -3,6 +3,7 @@
 // by that health, and reports on entrances and the home address. The event loop's thread.
 #include "controlplane/admin/admin.h"
 #include "controlplane/admin/warnings.h"
+#include "controlplane/machine/bgp.h"
 #include "controlplane/machine/entrance.h"
 #include "controlplane/service.h"
 #include "controlplane/site/announcer.h"
@@ -17,6 +18,7 @@
 
 enum {
 	TICK_MS = 100,
+	BGP_MS = 5000,
 	SILENT_MS = 4000, // without findings, until relay-front counts as hung
 };
 
@@ -35,7 +37,9 @@ struct site {
 	struct service_context *context;
 	struct announcer announcer;
 	struct site_findings findings; // version 0: none has come, as from a front of release 0.3
-	uint64_t silent_ms, ticked_ms;
+	uint64_t silent_ms, ticked_ms, bgp_due_ms;
+	struct inet_diag_msg bgp_socket;
+	int bgp;                         // of bgp_is_connected
 	enum service_home home;          // as last logged
 	bool is_held[CONFIG_LISTEN_MAX]; // an interface has that listen address
 };
@@ -122,8 +126,13 @@ static uint64_t tick(void *self)
 	context->overflow.count = 0;
 	if (health.full || health.is_crowded)
 		standing_overflow(&site->findings, &context->overflow);
-	if (context->config->address.entrance_count > 0)
-		announcer_tick(&site->announcer, context->config, &wish, now);
+	if (context->config->address.entrance_count == 0)
+		return TICK_MS;
+	announcer_tick(&site->announcer, context->config, &wish, now);
+	if (now >= site->bgp_due_ms) {
+		site->bgp = bgp_is_connected(&site->bgp_socket);
+		site->bgp_due_ms = now + BGP_MS;
+	}
 	return TICK_MS;
 }
 
@@ -174,6 +183,12 @@ static void write_series(const void *self, FILE *out)
 		"# TYPE blindrelay_site_repairs_total counter\n"
 		"blindrelay_site_repairs_total %llu\n",
 		(unsigned long long)site->announcer.repairs);
+	if (config->address.entrance_count > 0 && site->bgp >= 0)
+		fprintf(out,
+			"# HELP blindrelay_site_bgp_connected Whether a BGP connection is open.\n"
+			"# TYPE blindrelay_site_bgp_connected gauge\n"
+			"blindrelay_site_bgp_connected %d\n",
+			site->bgp);
 }
 
 // ---- life ----

@@ -17,6 +17,13 @@ groups:
         annotations:
           summary: "{{ $value }} machines hold the home address {{ $labels.address }}"
           description: "Check that keepalived runs on each machine, and that VRRP passes between them in both directions."
+      - alert: BlindrelayEntranceWithoutBgp
+        expr: blindrelay_site_bgp_connected == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has no BGP connection, so no router knows its entrance"
+          description: "Check BIRD or FRR on that machine, and the router. If you announce without BGP, remove this alert."
       - alert: BlindrelayPartBroken
         expr: blindrelay_site_broken == 1
         for: 5m

@@ -182,6 +182,17 @@ def _():
     well.run("lab_services_start")
 
 
+@check("a metric shows that the router has dropped a hung BIRD")
+def _():
+    def shows(value):
+        wait_for(lambda: series(ONE)["bgp_connected"] == value, 90, lambda: series(ONE))
+    shows("1")
+    with site_faults.hung(ONE.pid("bird")):
+        shows("0")
+    shows("1")
+    site_lab.wait_until_whole()
+
+
 def guard(*words):
     for one in MACHINES:
         done = one.relayctl("guard", *words)
@@ -238,12 +249,13 @@ def _():
     expect("afterwards", afterwards, [True] * 4)
 
 
-@check("alerts fire for an address without a holder, a home address with two, and a broken part")
+@check("alerts fire for an address without a holder, a home address with two, a broken part, and a lack of BGP")
 def _():
     held = {("a", "home"): "00", ("b", "home"): "01", ("c", "home"): "11", ("d", "entrance"): "00", ("e", "entrance"): "11"}
     inputs = {f'address_held{{address="{address}",role="{role}",instance="{number}"}}': value
-              for (address, role), values in held.items() for number, value in enumerate(values)} | {"broken": 1}
-    wanted = 'AddressWithoutHolder",address="a', 'AddressWithoutHolder",address="d', 'HomeHeldTwice",address="c', "PartBroken"
+              for (address, role), values in held.items() for number, value in enumerate(values)} | {"broken": 1, "bgp_connected": 0}
+    wanted = ('AddressWithoutHolder",address="a', 'AddressWithoutHolder",address="d', 'HomeHeldTwice",address="c', "PartBroken",
+              "EntranceWithoutBgp")
     path = ONE.folder / "alerts.json"
     path.write_text(json.dumps({"rule_files": [str(lab.ROOT / "scripts/packaging/site/alerts.yml")], "tests": [{
         "interval": "1m",
