@@ -188,7 +188,7 @@ struct store_key {
 
 // Valid until the callback returns. All zeros unless the result is 0.
 struct store_record {
-	uint32_t version; // counts the changes, from 1
+	uint32_t version; // counts the changes, from 1; equal data for waking may not count
 	const uint8_t *data;
 	size_t size;
 };
@@ -207,7 +207,7 @@ struct store_change {
 	size_t size; // 0 deletes the record
 };
 // Copies the changes, makes them in order, and syncs them in one group. If one fails, the earlier
-// ones stay and the later ones are not made. Returns 0, or -EAGAIN, -EMSGSIZE or an error of the
+// ones stay and the later ones may be missing. Returns 0, or -EAGAIN, -EMSGSIZE or an error of the
 // disk. `done` may also get: -ESTALE another version is there; -ERANGE the month is over, or more
 // than STORE_MONTHS_AHEAD ahead; -ENOSPC the store is too full for a new record.
 int store_swap(struct store *store, const struct store_change *changes, unsigned count,

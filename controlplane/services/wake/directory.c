@@ -9,6 +9,7 @@
 #include "controlplane/services/wake/private.h"
 
 #include "lib/crypto/blake3.h"
+#include "lib/crypto/derive.h"
 
 enum {
 	HEAD = 2,
@@ -17,10 +18,13 @@ enum {
 	SEAL = NONCE + crypto_secretbox_MACBYTES,
 };
 
-// Writes size + SEAL bytes, and makes them the value of the change.
+// Writes size + SEAL bytes, and makes them the value of the change. The nonce is a keyed hash of
+// month and content, so the store can see that a record is unchanged.
 static void seal(struct store_change *change, uint8_t *out, const uint8_t *plain, size_t size)
 {
-	randombytes_buf(out, NONCE);
+	DERIVE(out, NONCE, "Blindrelay 2027-01 wake nonce",
+		{change->key.id, sizeof(change->key.id)},
+		{&change->key.month, sizeof(change->key.month)}, {plain, size});
 	crypto_secretbox_easy(out + NONCE, plain, size, out, change->key.id);
 	change->expected = STORE_ANY_VERSION;
 	change->data = out;

@@ -52,7 +52,9 @@ def operations():
     counts = collections.Counter()
     log = (CEPH.folder / "osd.0.log").read_text(errors="replace")
     for kind, steps in re.findall(r"--> .* osd_op_reply\(\d+ (letters|pile|records)\.\S+ \[(.*?)\]", log):
-        if "omap-cmp" in steps:
+        if "truncate" in steps:  # if a month begins on this day
+            counts["uploads of prekeys"] += 1
+        elif "omap-cmp" in steps:
             counts[f"writes of {kind}"] += 1
         elif "by-keys" in steps:
             counts[f"reads of {kind}"] += 1
@@ -77,6 +79,24 @@ def _():
     assert counts["writes of letters"] <= 4 * len(USERS) * TEXTS
 
 
+def subscribe(who):
+    device = Device(PROVIDER, "apns")
+    run(who, "wake", "on", "-", text=json.dumps(device.subscription))
+    run(who, "wake", "push", device.next().payload)
+    return device
+
+
+@check("a new push token rewrites no hourly address, and wakes")
+def _():
+    earlier = operations()
+    device = subscribe("bob")
+    run("alice", "send", "bob", "--later", "--text", "wake up")
+    device.next()
+    writes = (operations() - earlier)["writes of records"]
+    print(f"        {writes} writes")
+    assert 0 < writes <= 3  # the token in two months, and an hour that may have begun
+
+
 with shared_store.Machine("", ceph_lab.new_pool()) as RELAY:
     PROVIDER = Provider(RELAY.folder, waking.PUBLIC)
     RELAY.write_config(f"{PROVIDER.lines}{PROVIDER.key_lines}allow = {waking.PUBLIC}\n")
@@ -87,8 +107,6 @@ with shared_store.Machine("", ceph_lab.new_pool()) as RELAY:
     RELAY.client().close()
     CARDS = {user: run(user, "id", *RELAY.options())[0]["contact"] for user in USERS}
     for user, contact in USERS.items():
-        device = Device(PROVIDER, "apns")
         run(user, "contacts", "add", contact, CARDS[contact])
-        run(user, "wake", "on", "-", text=json.dumps(device.subscription))
-        run(user, "wake", "push", device.next().payload)
+        subscribe(user)
     run_checks()

@@ -23,6 +23,7 @@ import letters  # noqa: E402
 import shared_store  # noqa: E402
 import waking  # noqa: E402
 from lab import check, expect, run_checks, wait_for  # noqa: E402
+from push_provider import Device, Provider  # noqa: E402
 from shared_store import Machine, letter  # noqa: E402
 
 OLD = pathlib.Path(subprocess.check_output([lab.ROOT / "tests/compat/build", "0fc4315"], text=True).strip(), "build/bin")
@@ -82,6 +83,15 @@ def restart(machine, programs):
     return machine.start()
 
 
+def skip_days(days):
+    for machine in MACHINES:
+        machine.kill()
+    for machine in MACHINES:
+        machine.start("services", **shared_store.clock(f"+{days}d"))
+    for machine in MACHINES:
+        machine.says("takes letters")
+
+
 @check("the format stays while one machine has the old release")
 def _():
     for machine in MACHINES[:2]:
@@ -118,16 +128,27 @@ def _():
 def _():
     def empty():
         return not any(set(keys(one.key)) - {"split"} for one in POOL.list_objects() if one.key.startswith("letters."))
+    expect("the old release's push subscription", SLEEPER.put(last=SLEEPER.key.address), waking.OK)
     send()
-    for machine in MACHINES:
-        machine.kill()
-    for machine in MACHINES:
-        machine.start("services", **shared_store.clock("+5d"))
+    skip_days(5)
     wait_for(empty, 200, "the letters to go")
     client = MACHINES[0].client()
     queues = [(letters.owner().at(client.time // 86400), 0) for _ in range(64)]
     client.put(*[(queue.address, letter()) for queue, _ in queues])
     expect("new letters", len(MACHINES[1].client().pull(*queues)[1]), 64)
+
+
+@check("push subscriptions take twice the objects from the fourth month on, and another machine finds them")
+def _():
+    skip_days(3 * 720)
+    addresses = [letters.owner().at(1) for _ in range(40)]
+    for ahead in 0, 1:
+        SLEEPER.relay = MACHINES[0]
+        expect("stored", SLEEPER.put(*addresses, months_ahead=ahead), waking.OK)
+        SLEEPER.relay = MACHINES[1]
+        expect("found", [SLEEPER.put(months_ahead=ahead, last=key.address) for key in addresses], [waking.OK] * 40)
+    names = [found.key.split(".") for found in POOL.list_objects() if found.key.startswith("records.")]
+    expect("wide months", list({int(month) for _, month, number in names if int(number) > 65535}), [TODAY // 720 + 4])
 
 
 with STACK:
@@ -136,10 +157,14 @@ with STACK:
         conf.write("osd deep scrub large omap object key threshold = 1\n")
     POOL = STACK.enter_context(rados.Rados(conffile=str(ceph_lab.cluster().conf))).open_ioctx(VALUE.split()[1])
     STACK.enter_context(POOL).set_namespace(ceph_lab.NAMESPACE)
+    PROVIDER = None
     for _ in range(3):
         added = STACK.enter_context(Machine(LINES, VALUE, *MACHINES[:1]))
+        PROVIDER = PROVIDER or Provider(added.folder, waking.PUBLIC)
+        added.write_config(LINES + PROVIDER.lines)
         NEW, added.bin = added.bin, OLD
         MACHINES.append((added.join(MACHINES[0]) if MACHINES else added).start().says("takes letters"))
+    SLEEPER = waking.Sleeper(MACHINES[0], Device(PROVIDER, "web")).register()
     TODAY = MACHINES[0].client().epoch()
     QUEUES = [[letters.owner().at(TODAY), 0] for _ in range(96)]  # the owners of the last third are away
     THREADS = STACK.enter_context(concurrent.futures.ThreadPoolExecutor(6))

@@ -21,9 +21,10 @@ import letters  # noqa: E402
 import shared_store  # noqa: E402
 import waking  # noqa: E402
 from lab import check, expect, run_checks, wait_for  # noqa: E402
-from shared_store import Machine, letter, refusal  # noqa: E402
+from shared_store import Machine, letter, refusal, spend  # noqa: E402
 
 waking.isolate()
+LINES = "[tokens]\nissue = yes\n"
 STACK, THREADS = contextlib.ExitStack(), concurrent.futures.ThreadPoolExecutor(16)
 
 
@@ -104,6 +105,21 @@ for NAME in "clocks", "site":
                 stored = sum(THREADS.map(stores, [A] * 100))
                 assert stored > 80, f"{stored} of 100"
 
+    @check(f"machines start while `{NAME}` hangs: a token is spent once, and a wrong clock is refused")
+    def _(name=NAME):
+        tokens = A.issue(8)
+        with hanging(name):
+            for machine in A, B:
+                machine.kill()
+            A.start("services").says("takes letters")
+            client = A.client()
+            first, second = shared_store.cookies(client, 2)
+            spent = wait_for(lambda: [one for one in tokens if not refusal(spend, client, one, first)], 30, "spent tokens")
+            expect("a second purchase", refusal(spend, client, spent[0], second), shared_store.TOKEN_SPENT)
+            B.start("services", **shared_store.clock("+5h")).says("clock differs").kill()
+            B.start("services").says("takes letters")
+            wait_for(lambda: stores(B), 30, "a letter to be stored")
+
 
 @check("a machine that has lost its watch hears of the letters of that time")
 def _():
@@ -172,6 +188,6 @@ with STACK:
     mon("osd pool set", pool="p", var="size", val="1", yes_i_really_mean_it=True)
     CEPH.rados("p", "ls")
     OTHER = next(name for name in "abcdef" if group_of(name) not in (group_of("site"), group_of("clocks")))
-    A = STACK.enter_context(Machine("", f"{CEPH.client_conf()} p")).start().says("takes letters")
-    B = STACK.enter_context(Machine("", A.rados, A)).join(A).start().says("takes letters")
+    A = STACK.enter_context(Machine(LINES, f"{CEPH.client_conf()} p")).start().says("takes letters")
+    B = STACK.enter_context(Machine(LINES, A.rados, A)).join(A).start().says("takes letters")
     run_checks()

@@ -199,7 +199,7 @@ def _():
 def _():
     objects = shared_store.dump(CEPH, POOL)
     expect("kinds", sorted({name.split(".")[0] for name in objects}),
-           ["chunk", "chunks", "clocks", "letters", "pile", "records", "site", "tokens"])
+           ["chunk", "chunks", "clocks", "letters", "pile", "records", "site", "spare-clocks", "spare-site", "tokens"])
     shared_store.expect_unreadable(objects, SECRETS)
     expect("with a time of change", [name for name, (_, _, changed) in objects.items() if changed.tm_year > 1970], [])
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What a machine remembers of a partial outage: silent placement groups, and missed news.
+#include "controlplane/services/store/rados/layout.h"
 #include "controlplane/services/store/rados/missed.h"
 #include "controlplane/services/store/rados/silence.h"
 
@@ -19,6 +20,14 @@ static void test_parts_follow_placement_groups(void **state)
 	assert_int_equal(silence_part("letters.1023.31"), 0x182bfa9e % SILENCE_PARTS);
 	assert_int_equal(silence_part("pile.694.00112233445566778899aabbccddeeff"),
 		0x0d1da217 % SILENCE_PARTS);
+}
+
+static void test_a_spare_is_in_another_group(void **state)
+{
+	(void)state;
+	assert_int_not_equal(silence_part(SITE_OBJECT) % 2, silence_part(SPARE SITE_OBJECT) % 2);
+	assert_int_not_equal(
+		silence_part(CLOCKS_OBJECT) % 2, silence_part(SPARE CLOCKS_OBJECT) % 2);
 }
 
 static void test_few_threads_wait_for_a_silent_part(void **state)
@@ -63,6 +72,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_parts_follow_placement_groups),
+		cmocka_unit_test(test_a_spare_is_in_another_group),
 		cmocka_unit_test(test_few_threads_wait_for_a_silent_part),
 		cmocka_unit_test(test_news_is_repeated_for_each_returning_machine),
 	};

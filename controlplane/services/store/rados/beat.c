@@ -101,6 +101,10 @@ static int attach(struct ceph_store *store, char *trouble)
 	struct visit site;
 	layout_want_site(&site);
 	int result = visits_read(&store->pool, &site, 1);
+	if (result == -EAGAIN) {
+		visits_end(&site, 1);
+		result = ceph_spare_read(store, &site);
+	}
 	if (result != 0)
 		pool_explain(trouble, result);
 	else
@@ -126,6 +130,31 @@ struct site {
 	struct site_token_keys tokens;
 };
 
+// Takes the values that `site` and its spare both have.
+static int take_values(
+	struct ceph_store *store, const struct visit *visit, struct site_token_keys *tokens)
+{
+	uint32_t wide_month;
+	if (layout_site_value(visit, &store->lasting, SITE_WIDE_MONTH, &wide_month) == -EBADMSG ||
+		layout_site_value(visit, &store->lasting, SITE_TOKENS, tokens) == -EBADMSG)
+		return -EBADMSG;
+	if (wide_month != 0)
+		store->wide_month = wide_month;
+	ceph_tokens_note(store, tokens);
+	return 0;
+}
+
+static bool read_spare(struct ceph_store *store)
+{
+	struct site_token_keys tokens;
+	struct visit spare;
+	const bool is_read =
+		ceph_spare_read(store, &spare) == 0 && take_values(store, &spare, &tokens) == 0;
+	visits_end(&spare, 1);
+	sodium_memzero(&tokens, sizeof(tokens));
+	return is_read;
+}
+
 static int read_site(struct ceph_store *store, struct visit *visit, struct site *out)
 {
 	layout_want_site(visit);
@@ -133,7 +162,7 @@ static int read_site(struct ceph_store *store, struct visit *visit, struct site 
 	if (result != 0)
 		return result;
 	layout_site_value(visit, &store->lasting, SITE_TALLY, &out->tally);
-	if (layout_site_value(visit, &store->lasting, SITE_TOKENS, &out->tokens) == -EBADMSG)
+	if (take_values(store, visit, &out->tokens) != 0)
 		return -EBADMSG;
 	return layout_site_value(visit, &store->lasting, SITE_PROGRESS, &out->progress);
 }
@@ -190,8 +219,6 @@ static int exchange(struct ceph_store *store, uint32_t believed, struct site_pro
 		result = read_site(store, &visit, &site);
 		visits_end(&visit, 1);
 	}
-	if (result == 0)
-		ceph_tokens_note(store, &site.tokens);
 	*out = site.progress;
 	sodium_memzero(&site, sizeof(site));
 	return result;
@@ -310,14 +337,14 @@ static bool answers_partly(struct ceph_store *store)
 
 // Returns the verdict on the clock, or a negative errno. While only a part of the pool is silent, a
 // trusted clock stays trusted, but nothing expires. ceph_serves notices if the clock jumps.
-static int beat(struct ceph_store *store, bool *has_site, char *trouble)
+static int beat(struct ceph_store *store, bool *has_site, bool *has_spare, char *trouble)
 {
 	const uint32_t now = store->now, before = store->trusted_now;
 	struct clocks *clocks = &store->clocks;
 	struct site_progress progress;
 	int verdict = clocks_exchange(clocks, &store->pool, store->config.epochs);
-	store->trusted_now = verdict == CLOCK_TRUSTED ? now : 0;
-	store->may_split = verdict == CLOCK_TRUSTED && clocks->splitting_beats >= SPLIT_BEATS;
+	store->trusted_now = verdict == CLOCK_TRUSTED && !clocks->uses_spare ? now : 0;
+	store->may_split = store->trusted_now != 0 && clocks->splitting_beats >= SPLIT_BEATS;
 	if (verdict == -EAGAIN && clocks->trusted_ms != 0 && clocks->doubted_ms == 0 &&
 		!store->closing && answers_partly(store))
 		verdict = CLOCK_TRUSTED;
@@ -327,7 +354,9 @@ static int beat(struct ceph_store *store, bool *has_site, char *trouble)
 	const uint32_t believed = before < store->trusted_now ? before : store->trusted_now;
 	int result = exchange(store, believed, &progress);
 	*has_site = result == 0;
-	if (result == -EAGAIN && store->keys && !store->closing && answers_partly(store)) {
+	const bool is_silent = result == -EAGAIN && !store->closing;
+	*has_spare = is_silent && read_spare(store);
+	if (*has_spare || (is_silent && store->keys && answers_partly(store))) {
 		progress = (struct site_progress){0};
 		result = 0;
 	}
@@ -356,7 +385,7 @@ static int connect_pool(struct ceph_store *store, char *trouble)
 {
 	struct pool *pool = &store->pool;
 	if (pool->is_blocklisted && pool->io) {
-		store->answers = store->site_answers = false;
+		store->answers = store->site_answers = store->knows_tokens = false;
 		if (pool->users > 0)
 			return pool_explain(trouble, -EAGAIN);
 		ceph_news_close(store);
@@ -368,7 +397,7 @@ static int connect_pool(struct ceph_store *store, char *trouble)
 
 void ceph_beat(struct ceph_store *store, char trouble[static STORE_ERROR_SIZE])
 {
-	bool has_site = false;
+	bool has_site = false, has_spare = false;
 	trouble[0] = '\0';
 	int result = connect_pool(store, trouble);
 	if (result == 0 && !store->is_attached)
@@ -376,7 +405,7 @@ void ceph_beat(struct ceph_store *store, char trouble[static STORE_ERROR_SIZE])
 	if (result == -ECANCELED)
 		result = attach(store, trouble);
 	if (result == 0)
-		result = beat(store, &has_site, trouble);
+		result = beat(store, &has_site, &has_spare, trouble);
 	if (result < 0 && store->pool.is_blocklisted && store->pool.io)
 		pool_fail(trouble, result,
 			"Ceph has blocklisted this machine, which now connects again: if this "
@@ -392,6 +421,7 @@ void ceph_beat(struct ceph_store *store, char trouble[static STORE_ERROR_SIZE])
 	store->recent = clocks_recent(clocks, NEWS_KEPT_S);
 	store->answers = result >= 0;
 	store->site_answers = result >= 0 && has_site;
+	store->knows_tokens = result >= 0 && (has_site || has_spare);
 	// A new connection takes a corrected key or caps. No other thread has used this one.
 	if (result == -EACCES && !store->keys && !store->is_attached)
 		pool_close(&store->pool);

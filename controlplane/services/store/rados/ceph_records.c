@@ -40,7 +40,7 @@ static bool want(struct ceph_store *store, const struct store_key *key, struct s
 	else if (!ceph_month_keys(store, key->month, true, &slot->keys))
 		return false;
 	seal_record_mark(&slot->keys, key, slot->mark);
-	layout_record(visit, key->month, slot->mark, slot->key);
+	layout_record(visit, key->month, store->wide_month, slot->mark, slot->key);
 	visit_want(visit, slot->key);
 	return true;
 }
@@ -74,10 +74,17 @@ static int prepare(struct records_job *swap, const struct store_change *change,
 	const struct slot *slot, struct visit *visit)
 {
 	uint8_t sealed[SEALED_RECORD_MAX];
-	const uint32_t version = open_record(swap, slot, visit) < 0 ? 0 : swap->record.version;
+	if (visit->result != 0) // a silent object holds up no other
+		return 0;
+	const int size = open_record(swap, slot, visit);
+	const uint32_t version = size < 0 ? 0 : swap->record.version;
 	if (change->expected != STORE_ANY_VERSION && change->expected != version)
 		return -ESTALE;
 	if (change->size == 0 && visit_value(visit, slot->key).size == 0)
+		return 0;
+	// A new push token comes with the same 720 addresses, and a renewal with the same token.
+	if (change->key.kind != STORE_NAME && size > 0 && (size_t)size == change->size &&
+		memcmp(swap->record.data, change->data, change->size) == 0)
 		return 0;
 	if (change->size > 0 && version == 0 && ceph_is_full(swap->job.store))
 		return -ENOSPC;
@@ -102,8 +109,8 @@ static int make_changes(
 	} while (refusal == 0 && ++count < left && !first[count].is_made &&
 		 first->change.expected == STORE_ANY_VERSION &&
 		 first[count].change.expected == STORE_ANY_VERSION);
-	int result = visits_read(&store->pool, visits, count);
-	for (; prepared < count && result == 0; prepared++) {
+	const int unread = visits_read(&store->pool, visits, count);
+	for (; prepared < count; prepared++) {
 		const int own =
 			prepare(swap, &first[prepared].change, &slots[prepared], &visits[prepared]);
 		if (own != 0) {
@@ -111,8 +118,7 @@ static int make_changes(
 			break;
 		}
 	}
-	if (result == 0)
-		result = visits_write(&store->pool, visits, prepared);
+	const int result = visits_write(&store->pool, visits, prepared);
 	for (size_t i = 0; i < prepared; i++) {
 		const struct store_change *change = &first[i].change;
 		first[i].is_made = visits[i].result == 0;
@@ -122,7 +128,7 @@ static int make_changes(
 					       (visit_value(&visits[i], slots[i].key).size > 0));
 	}
 	visits_end(visits, count);
-	return result ? result : refusal;
+	return unread ? unread : result ? result : refusal;
 }
 
 static int run_swap(struct job *job)

@@ -37,7 +37,7 @@ bool site_token_keys(struct store *base, struct site_token_keys *out)
 	pthread_mutex_unlock(&store->lock);
 	for (struct site_token_key *key = out->keys; key < out->keys + out->count; key++)
 		key->spent = key->state == SITE_TOKEN_RETIRED ? 0 : tally_spent(&tally, key->id);
-	return store->site_answers;
+	return store->knows_tokens;
 }
 
 static struct site_token_key *find(struct site_token_keys *keys, uint32_t id)
@@ -49,9 +49,10 @@ static struct site_token_key *find(struct site_token_keys *keys, uint32_t id)
 }
 
 // Begins the visit.
-static int read_keys(struct ceph_store *store, struct visit *site, struct site_token_keys *out)
+static int read_keys(
+	struct ceph_store *store, struct visit *site, bool of_spare, struct site_token_keys *out)
 {
-	layout_want_site(site);
+	(of_spare ? layout_want_spare : layout_want_site)(site);
 	const int result = visits_read(&store->pool, site, 1);
 	if (layout_site_value(site, &store->lasting, SITE_TOKENS, out) == -EBADMSG ||
 		(result == 0 && site->is_missing))
@@ -75,7 +76,7 @@ static int run_issued(struct job *job)
 {
 	struct token_job *own = (struct token_job *)job;
 	struct visit site;
-	int result = read_keys(job->store, &site, &own->keys);
+	int result = read_keys(job->store, &site, false, &own->keys);
 	struct site_token_key *key = find(&own->keys, own->change.key_id);
 	if (result == 0 && key)
 		key->issued += own->change.count;
@@ -89,7 +90,7 @@ static int run_swap(struct job *job)
 {
 	struct site_token_keys stored, next = ((struct token_job *)job)->keys;
 	struct visit site;
-	int result = read_keys(job->store, &site, &stored);
+	int result = read_keys(job->store, &site, false, &stored);
 	if (result == 0 && stored.version != next.version)
 		result = -ESTALE;
 	for (struct site_token_key *key = next.keys; key < next.keys + next.count; key++) {
@@ -112,7 +113,7 @@ static int run_removal(struct job *job)
 {
 	const struct site_token_keys *keys = &((struct token_job *)job)->keys;
 	struct visit visits[REMOVED_AT_ONCE];
-	int result = 0;
+	int result = ceph_spare_renew(job->store); // check_key may read only the spare
 	for (unsigned at = 0; at < keys->count * TOKEN_SHARDS && result == 0;
 		at += REMOVED_AT_ONCE) {
 		const struct site_token_key *key = &keys->keys[at / TOKEN_SHARDS];
@@ -135,7 +136,8 @@ static int run_removal(struct job *job)
 static int check_key(struct token_job *job)
 {
 	struct visit site;
-	const int result = read_keys(job->job.store, &site, &job->keys);
+	const int result =
+		read_keys(job->job.store, &site, !job->job.store->site_answers, &job->keys);
 	const struct site_token_key *key = find(&job->keys, job->change.key_id);
 	visits_end(&site, 1);
 	return result ? result : key && key->state != SITE_TOKEN_RETIRED ? 0 : -ESTALE;
@@ -208,8 +210,8 @@ static struct token_job *make_job(
 	struct store *base, int (*run)(struct job *job), store_done done, void *context)
 {
 	struct ceph_store *store = (struct ceph_store *)base;
-	struct token_job *job =
-		store->site_answers ? ceph_job(store, sizeof(*job), run, ran) : NULL;
+	const bool can_run = run == run_change ? store->knows_tokens : store->site_answers;
+	struct token_job *job = can_run ? ceph_job(store, sizeof(*job), run, ran) : NULL;
 	if (job) {
 		job->job.lane = run == run_change ? 0 : 1;
 		job->done = done;

@@ -179,26 +179,40 @@ static void take_entries(struct clocks *clocks, const struct visit *visit)
 	}
 }
 
-int clocks_exchange(struct clocks *clocks, struct pool *pool, uint32_t epochs)
+// Writes our entry to both objects, and removes machines that are gone.
+static void set_entries(
+	const struct clocks *clocks, struct visit *first, struct visit *spare, bool forgets)
 {
-	struct visit visit;
-	visit_begin(&visit, CLOCKS_OBJECT);
-	visit_scan(&visit, "", 2 * CLOCKS_MAX);
-	int result = visits_read(pool, &visit, 1);
-	if (result != 0) {
-		visits_end(&visit, 1);
-		return result;
-	}
-	take_entries(clocks, &visit);
-	clocks->own.epochs = epochs;
-	const enum clock_verdict verdict =
-		clocks_judge(clocks, (uint32_t)time(NULL), jobs_now_ms());
-	set_entry(&visit, clocks->id, &clocks->own, sizeof(clocks->own));
-	for (unsigned i = 0; i < clocks->count && verdict == CLOCK_TRUSTED; i++)
+	set_entry(first, clocks->id, &clocks->own, sizeof(clocks->own));
+	for (unsigned i = 0; i < clocks->count && forgets; i++)
 		if (clocks->others[i].silent >= FORGET_BEATS &&
 			!follows(clocks->own.time, clocks->others[i].entry.trusted, DAY_S))
-			set_entry(&visit, clocks->others[i].id, NULL, 0);
-	result = visits_write(pool, &visit, 1);
-	visits_end(&visit, 1);
+			set_entry(first, clocks->others[i].id, NULL, 0);
+	for (unsigned i = 0; i < spare->count && !clocks->uses_spare; i++)
+		if (visit_value(first, spare->keys[i].key).size == 0)
+			visit_set(spare, spare->keys[i].key, NULL, 0);
+	visit_set(spare, clocks->id, &clocks->own, sizeof(clocks->own));
+}
+
+int clocks_exchange(struct clocks *clocks, struct pool *pool, uint32_t epochs)
+{
+	struct visit visits[2], *first = &visits[0], *spare = &visits[1];
+	enum clock_verdict verdict = CLOCK_COMPARES;
+	visit_begin(first, CLOCKS_OBJECT);
+	visit_scan(first, "", 2 * CLOCKS_MAX);
+	visit_begin(spare, SPARE CLOCKS_OBJECT);
+	visit_scan(spare, "", CLOCKS_MAX);
+	visits_read(pool, visits, 2);
+	clocks->uses_spare = first->result == -EAGAIN && spare->count > 0;
+	const struct visit *used = clocks->uses_spare ? spare : first;
+	if (used->result == 0) {
+		take_entries(clocks, used);
+		clocks->own.epochs = epochs;
+		verdict = clocks_judge(clocks, (uint32_t)time(NULL), jobs_now_ms());
+		set_entries(clocks, first, spare, verdict == CLOCK_TRUSTED);
+		visits_write(pool, visits, 2); // skips a visit whose read has failed
+	}
+	const int result = used->result;
+	visits_end(visits, 2);
 	return result != 0 ? result : (int)verdict;
 }

@@ -325,7 +325,7 @@ static void copy_record(void *context, const struct record_found *found)
 	if (found->key_size != SEAL_MARK_SIZE || copy->result != 0)
 		return;
 	struct visit *visit = copy_next(copy, 0);
-	layout_record(visit, month->number, found->key, key);
+	layout_record(visit, month->number, 0, found->key, key);
 	visit_set(visit, key, found->value, found->value_size);
 	copy->tally.lasting += month->number == STORE_LASTING;
 	copy->moved->records++;

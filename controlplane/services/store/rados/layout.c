@@ -16,9 +16,10 @@ static const char *hex(const uint8_t mark[static SEAL_MARK_SIZE], char out[stati
 	return sodium_bin2hex(out, HEX_SIZE, mark, SEAL_MARK_SIZE);
 }
 
+// shards: a power of two.
 static unsigned shard_of(const uint8_t *mark, unsigned shards)
 {
-	return (unsigned)(mark[0] << 8 | mark[1]) % shards;
+	return (unsigned)(mark[2] << 16 | mark[0] << 8 | mark[1]) % shards;
 }
 
 // ---- the object `site` ----
@@ -32,6 +33,7 @@ static const struct {
 	[SITE_TALLY] = {"tally", sizeof(struct tally)},
 	[SITE_TOKENS] = {"tokens", sizeof(struct site_token_keys)},
 	[SITE_LISTING] = {"listing", sizeof(struct site_listing)},
+	[SITE_WIDE_MONTH] = {"wide", sizeof(uint32_t)},
 };
 static const uint8_t site_mark[SEAL_MARK_SIZE] = SITE_OBJECT;
 
@@ -59,6 +61,15 @@ void layout_want_site(struct visit *visit)
 	visit_want(visit, split_progress);
 	for (unsigned i = 0; i < SITE_VALUES; i++)
 		visit_want(visit, values[i].key);
+}
+
+void layout_want_spare(struct visit *visit)
+{
+	visit_begin(visit, SPARE SITE_OBJECT);
+	visit_want(visit, "format");
+	visit_want(visit, values[SITE_FACTS].key);
+	visit_want(visit, values[SITE_TOKENS].key);
+	visit_want(visit, values[SITE_WIDE_MONTH].key);
 }
 
 int layout_site_value(const struct visit *visit, const struct chain_keys *lasting,
@@ -98,6 +109,9 @@ void layout_allow_splits(
 	visit_set(site, "format", LAYOUT_FORMAT_SPLIT, strlen(LAYOUT_FORMAT_SPLIT));
 	visit_set(site, values[SITE_PROGRESS].key, NULL, 0);
 	visit_set(site, split_progress, sealed, sizeof(sealed));
+	// All machines have a month to read this before any may write a record of that month.
+	const uint32_t wide_month = services_month(progress->now) + STORE_MONTHS_AHEAD + 2;
+	layout_set_site_value(site, lasting, SITE_WIDE_MONTH, &wide_month);
 }
 
 // ---- letters ----
@@ -154,11 +168,13 @@ void layout_pile(struct visit *visit, uint32_t month, const uint8_t mark[static 
 	visit_begin(visit, "pile.%u.%s", month, hex(mark, text));
 }
 
-void layout_record(struct visit *visit, uint32_t month, const uint8_t mark[static SEAL_MARK_SIZE],
-	char key[static VISIT_KEY_SIZE])
+void layout_record(struct visit *visit, uint32_t month, uint32_t wide_month,
+	const uint8_t mark[static SEAL_MARK_SIZE], char key[static VISIT_KEY_SIZE])
 {
+	const bool is_wide = wide_month != 0 && month >= wide_month;
 	visit_begin(visit, "records.%u.%u", month,
-		shard_of(mark, month == STORE_LASTING ? LASTING_SHARDS : MONTH_SHARDS));
+		shard_of(mark,
+			month == STORE_LASTING ? LASTING_SHARDS : (1u + is_wide) * MONTH_SHARDS));
 	hex(mark, key);
 }
 

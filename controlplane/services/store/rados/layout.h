@@ -11,19 +11,30 @@
 #define LAYOUT_FORMAT_SPLIT "blindrelay ceph store 2" // objects of letters may be split
 #define SITE_OBJECT         "site"
 #define CLOCKS_OBJECT       "clocks"
+// The copy of each has this prefix. It flips the lowest bit of both hashes, so the copy is in
+// another placement group.
+#define SPARE "spare-"
 
 // Ceph warns of objects with 200,000 keys. These numbers keep ten million users below that.
 enum {
 	LETTER_SHARDS = 1024, // also of the index of chunks
 	LETTER_CHILDREN = 32, // of each of these, after its split
 	LASTING_SHARDS = 256,
-	MONTH_SHARDS = 65536,
+	MONTH_SHARDS = 65536, // twice as many from the month SITE_WIDE_MONTH on
 	TOKEN_SHARDS = 256,
 };
 
 // ---- the object `site`: each value is sealed with the lasting keys ----
 
-enum site_value { SITE_FACTS, SITE_PROGRESS, SITE_TALLY, SITE_TOKENS, SITE_LISTING, SITE_VALUES };
+enum site_value {
+	SITE_FACTS,
+	SITE_PROGRESS,
+	SITE_TALLY,
+	SITE_TOKENS,
+	SITE_LISTING,
+	SITE_WIDE_MONTH,
+	SITE_VALUES
+};
 enum { SITE_LATE_MAX = 32, TALLY_DAYS = 64 };
 
 // Written once, or by a move.
@@ -70,6 +81,7 @@ struct tally {
 static_assert(sizeof(struct tally) == 2696, "stored");
 
 void layout_want_site(struct visit *visit);
+void layout_want_spare(struct visit *visit);
 bool layout_has_format(const struct visit *site, const char *format);
 // Adds the change to LAYOUT_FORMAT_SPLIT to the write.
 void layout_allow_splits(
@@ -140,9 +152,9 @@ void layout_pile(struct visit *visit, uint32_t month, const uint8_t mark[static 
 
 // ---- records and tokens ----
 
-// These begin the visit, and write the key.
-void layout_record(struct visit *visit, uint32_t month, const uint8_t mark[static SEAL_MARK_SIZE],
-	char key[static VISIT_KEY_SIZE]);
+// These begin the visit, and write the key. wide_month: SITE_WIDE_MONTH, or 0 if there is none.
+void layout_record(struct visit *visit, uint32_t month, uint32_t wide_month,
+	const uint8_t mark[static SEAL_MARK_SIZE], char key[static VISIT_KEY_SIZE]);
 void layout_token(struct visit *visit, uint32_t key_id, const uint8_t tag[static 16],
 	char key[static VISIT_KEY_SIZE]);
 

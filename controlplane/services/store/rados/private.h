@@ -60,6 +60,8 @@ struct ceph_store {
 	// The beat writes these, and all threads read them.
 	atomic_bool answers;       // the last beat has reached a part of the pool
 	atomic_bool site_answers;  // and the object `site`
+	atomic_bool knows_tokens;  // and `site` or its spare
+	atomic_uint wide_month;    // SITE_WIDE_MONTH
 	atomic_bool may_split;     // all machines know LAYOUT_FORMAT_SPLIT
 	atomic_uint recent;        // machines of the last NEWS_KEPT_S
 	atomic_bool is_outvoted;   // by the last verdict on the clock
@@ -113,6 +115,13 @@ void ceph_start_beat(struct ceph_store *store);
 
 // Runs one beat. Blocks. `trouble` is empty afterwards if requests are taken.
 void ceph_beat(struct ceph_store *store, char trouble[static STORE_ERROR_SIZE]);
+
+// ---- spare.c: these block ----
+
+// Begins the visit, and reads the spare of `site`. Returns -EAGAIN if there is none.
+int ceph_spare_read(struct ceph_store *store, struct visit *spare);
+// Makes the spare equal to `site`. Returns as visits_write does.
+int ceph_spare_renew(struct ceph_store *store);
 
 // ---- sweep.c ----
 

@@ -280,6 +280,7 @@ int ceph_sweep(struct job *job)
 	const uint32_t now_s = (uint32_t)time(NULL);
 	if (!ceph_serves(store))
 		return 0;
+	ceph_spare_renew(store);
 	for (unsigned i = 0; i < LASTING_PAGES && !store->closing; i++)
 		if (sweep_lasting(store, now_s) != 0)
 			break;
