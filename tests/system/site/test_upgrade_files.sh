@@ -22,7 +22,7 @@ cat >"$dir/ssh" <<-'END'
 	apt-get() { note "$1" $(command cat "${@:3:2}"); [ -z "${BROKEN:-}" ]; }
 	systemctl() { [ "$*" != '--quiet is-active keepalived' ] || has_lost keepalived || return 0
 		[ "$1" = restart ] || [ "$1" = reboot ] || return 1; note "$1"; touch "$dir/$host.restarted"; }
-	has_lost() { [[ ${LOSES:-} = "$1" && -e $dir/$host.restarted ]]; }
+	has_lost() { [[ ${LACKS:-} = "$host $1" || ${LOSES:-} = "$1" && -e $dir/$host.restarted ]]; }
 	ss() { has_lost bgp || echo "0 0 [2001:db8::11]:179 [2001:db8::1]:$RANDOM  "; }
 	cat() {
 		case ${1:-} in
@@ -72,6 +72,10 @@ for loss in 'tls:not pass: tls;' 'certainty:not pass: letters;' \
 	'letters:letters, TLS' 'keepalived:lacks keepalived;' 'bgp:lacks BGP with [2001:db8::1];'; do
 	LOSES=${loss%%:*} expect 1 "$(by_packages a),a restart" --patience 0 "${packages[@]}" a b
 	grep -qF "${loss#*:}" "$dir/said"
+done
+for lack in 'keepalived:keepalived' 'bgp:BGP by IPv6'; do
+	LACKS="b ${lack%:*}" expect 1 '' a b
+	grep -qF "only a has ${lack#*:}," "$dir/said"
 done
 SICK=a expect 1 "$(by_packages a),a restart" --patience 0 "${packages[@]}" a b
 SICK=ab expect 0 "$(by_packages a),a restart,$(by_packages b),b restart" "${packages[@]}" a b
