@@ -54,6 +54,7 @@ done <<-FILES
 	644 /usr/share/man/man3/endpoint.3
 	644 /usr/share/man/man1/relaycall.1
 	644 /usr/share/bash-completion/completions/relaycall
+	644 /usr/lib/systemd/system/keepalived.service.d/blindrelay.conf
 	644 /usr/lib/systemd/system/relay-dataplane.service
 	644 /usr/lib/systemd/system/relay-controlplane.service
 	644 /usr/lib/systemd/system/relay-front.service
