@@ -216,9 +216,10 @@ static int take_route(const struct nlmsghdr *message, void *context)
 
 int network_way_out(const struct net_address *from)
 {
-	// Documentation addresses (RFC 5737, RFC 3849): only a default route leads there.
-	static const uint8_t host_v4[4] = {198, 51, 100, 1};
-	static const uint8_t host_v6[16] = {0x20, 0x01, 0x0d, 0xb8, [15] = 1};
+	// a.root-servers.net: a default route leads there, and so does a full BGP table.
+	static const uint8_t host_v4[4] = {198, 41, 0, 4};
+	static const uint8_t host_v6[16] = {
+		0x20, 0x01, 0x05, 0x03, 0xba, 0x3e, [13] = 2, [15] = 0x30};
 	bool v4 = from->family == NET_IPV4;
 	uint16_t length = v4 ? 4 : 16;
 	char buffer[REQUEST_SIZE];

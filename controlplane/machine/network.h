@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The kernel's interfaces and addresses, for machine.c.
+// The kernel's interfaces and addresses.
 #pragma once
 
 #include "controlplane/machine/machine.h"

@@ -5,11 +5,13 @@
 #include "controlplane/admin/warnings.h"
 #include "controlplane/machine/bgp.h"
 #include "controlplane/machine/entrance.h"
+#include "controlplane/machine/network.h"
 #include "controlplane/service.h"
 #include "controlplane/site/announcer.h"
 #include "controlplane/site/standing.h"
 #include "lib/log/log.h"
 #include "lib/net/address_text.h"
+#include "lib/net/special_ranges.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -19,6 +21,8 @@
 enum {
 	TICK_MS = 100,
 	BGP_MS = 5000,
+	ROUTES_MS = 1000,
+	UNROUTED_CHECKS = 3,
 	SILENT_MS = 4000, // without findings, until relay-front counts as hung
 };
 
@@ -37,7 +41,9 @@ struct site {
 	struct service_context *context;
 	struct announcer announcer;
 	struct site_findings findings; // version 0: none has come, as from a front of release 0.3
-	uint64_t silent_ms, ticked_ms, bgp_due_ms;
+	uint64_t silent_ms, ticked_ms, bgp_due_ms, routes_due_ms;
+	unsigned routed_families; // a bit for each that should reach the Internet
+	unsigned unrouted;        // checks in a row in which one did not
 	struct inet_diag_msg bgp_socket;
 	int bgp;                         // of bgp_is_connected
 	enum service_home home;          // as last logged
@@ -77,6 +83,8 @@ static void add_health(const void *self, struct service_health *out)
 	out->lacks_front |=
 		config->front.enabled && site->findings.version && site->silent_ms >= SILENT_MS;
 	out->broken |= broken | (out->lacks_front ? by_front : 0);
+	if (site->unrouted >= UNROUTED_CHECKS)
+		out->broken |= 1u << SITE_NETWORK;
 	for (unsigned part = 0; part < SITE_PARTS && !out->others; part++)
 		if (broken & 1u << part)
 			out->others = parts[part].failure;
@@ -110,6 +118,24 @@ static void age_findings(struct site *site, uint64_t now)
 		site->findings = (struct site_findings){.version = site->findings.version};
 }
 
+// Checks the routes to clients, because all probes stay on the local segment. A family in a closed
+// network needs no route to the Internet, unless it has had one.
+static void check_routes(struct site *site)
+{
+	const struct config *config = site->context->config;
+	unsigned routed = 0;
+	for (unsigned i = 0; i < config_own_count(config); i++) {
+		const struct net_address *own = &config->address.listen[i];
+		const unsigned family = own->family == NET_IPV4 ? 1 : 2;
+		if (!(routed & family) && network_way_out(own) != 0)
+			routed |= family;
+		if (routed & family || !special_range_denied(own, NULL) ||
+			config->address.external[i].family != NET_UNSPECIFIED)
+			site->routed_families |= family;
+	}
+	site->unrouted = routed == site->routed_families ? 0 : site->unrouted + 1;
+}
+
 // The first tick comes when control.sock has shown that no other control plane runs here.
 static uint64_t tick(void *self)
 {
@@ -119,6 +145,10 @@ static uint64_t tick(void *self)
 	if (!is_in_site(context->config))
 		return UINT64_MAX;
 	age_findings(site, now);
+	if (now >= site->routes_due_ms) {
+		check_routes(site);
+		site->routes_due_ms = now + ROUTES_MS;
+	}
 	const struct service_health health = ask_health(site);
 	const struct announcer_wish wish = {.unfit = find_unfit(site, &health),
 		.is_usable = !context->unfit,
@@ -254,8 +284,11 @@ static void warn(const void *self, struct warnings *warnings)
 {
 	const struct site *site = self;
 	if (site->findings.broken & 1u << SITE_NETWORK)
-		status_warn(warnings, "no other machine of the site answers: check them, this "
-				      "machine's network, and [address] machine");
+		status_warn(warnings, "no other machine of the site answers by IPv4 or IPv6: "
+				      "check them, this machine's network, and [address] machine");
+	if (site->unrouted >= UNROUTED_CHECKS)
+		status_warn(warnings, "this machine has no route to the Internet by IPv4 or IPv6: "
+				      "check \"ip route\" and \"ip -6 route\"");
 	if (site->announcer.error)
 		status_tell(warnings, LOG_ERR,
 			"the entrances are not announced, because the veth " ENTRANCE_LINK
@@ -294,10 +327,11 @@ static void show(void *self, const struct admin_request *request, struct admin_r
 	if (unfit)
 		admin_table_text(table, "reason", "reason", "%s", unfit);
 	if (is_in_site(config)) {
+		const unsigned doubted = site->unrouted > 0 ? 1u << SITE_NETWORK : 0;
 		admin_table_flag(table, "usable", "usable", !context->unfit);
 		admin_table_count(table, "faults", "broken parts", standing_faults(&health));
-		show_parts(table, "working", site->findings.working & ~health.broken);
-		show_parts(table, "pending", site->findings.pending & ~health.broken);
+		show_parts(table, "working", site->findings.working & ~health.broken & ~doubted);
+		show_parts(table, "pending", (site->findings.pending | doubted) & ~health.broken);
 		show_parts(table, "broken", health.broken);
 	}
 	if (site->announcer.ranked)

@@ -133,6 +133,9 @@ def faults():
     yield "link to one OSD cut_outwards", without_an_osd
     for address in f"{lab.HOME4}/32", f"{lab.HOME6}/128":
         yield f"{address} deleted", lambda one, lost=address: site_faults.changed(one.space, f"ip address del {lost} dev r0", ":")
+    for router in "11.0.8.254", "2a00:b10c:8::254":
+        yield f"route by {router} deleted", lambda one, via=router: site_faults.changed(
+            one.space, f"ip route del default via {via}", f"ip route add default via {via}")
 
 
 def share_a_fault(site):

@@ -182,6 +182,14 @@ def _():
     well.run("lab_services_start")
 
 
+@check("a machine without its IPv6 default route warns, and loses the entrances")
+def _():
+    with site_faults.changed(ONE.space, "ip -6 route del default", "ip route add default via 2a00:b10c:8::254"):
+        wait_for(lambda: site_lab.announced(lab.ENTRANCE6) == [TWO.number] and "no route to the" in ONE.relayctl("status").stdout,
+                 40, "the lower rank and the warning")
+    site_lab.wait_until_well()
+
+
 @check("a metric shows that the router has dropped a hung BIRD")
 def _():
     def shows(value):
@@ -249,7 +257,7 @@ def _():
     expect("afterwards", afterwards, [True] * 4)
 
 
-@check("alerts fire for an address without a holder, a home address with two, a broken part, and a lack of BGP")
+@check("alerts fire for an address without a holder or with two, a broken part, and a lack of BGP")
 def _():
     held = {("a", "home"): "00", ("b", "home"): "01", ("c", "home"): "11", ("d", "entrance"): "00", ("e", "entrance"): "11"}
     inputs = {f'address_held{{address="{address}",role="{role}",instance="{number}"}}': value
