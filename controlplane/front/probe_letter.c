@@ -6,7 +6,8 @@
 
 #define PULL "POST /v1/letters/pull"
 
-enum { QUEUES = 16, LETTER_S = 10, PULLED_MOST = 3, SHARE_USED_MS = 60000 };
+// All machines read the same queues, so that they notice a shared fault together.
+enum { QUEUES = 64, LETTER_S = 10, PULLED_MOST = 3, SHARE_USED_MS = 60000 };
 
 void probe_letter_begin(struct probe_letter *probe, struct probe_stream *stream)
 {

@@ -23,7 +23,7 @@ struct probe_stream {
 	bool has_reached; // the other machine has accepted or refused the connection
 	bool has_shaken;
 	size_t request_size, answer_size;
-	uint8_t request[2560], answer[4096];
+	uint8_t request[9216], answer[4096];
 };
 
 // Starts to connect, and adds the socket to epoll. Returns false if the stream stays closed.

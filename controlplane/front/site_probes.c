@@ -122,7 +122,13 @@ static void run_attempt(struct site_probes *probes, struct attempt *attempt, enu
 	attempt->letter.failures += outcome != PROBE_PASSED;
 	if (outcome != PROBE_PASSED)
 		attempt->standing = (struct site_standing){0};
-	if (part != SITE_NETWORK)
+	if (part == SITE_NETWORK)
+		return;
+	// A late pass excuses no failure. Else a daemon that runs only in bursts would seem well.
+	if (outcome == PROBE_PASSED && now_ms > attempt->begun_ms + EVERY_MS &&
+		!probes->verdicts[part].is_broken)
+		probes->verdicts[part].has_passed = true;
+	else
 		judge(&probes->verdicts[part],
 			outcome == PROBE_RUNS ? TIMEOUT_MS / 1000 : outcome == PROBE_FAILED);
 }

@@ -108,6 +108,7 @@ lab_site_sample() {
 	sed -e "s/192\.0\.2\.11\b/$RELAY4/; s/192\.0\.2\.10\b/$HOME4/; s/192\.0\.2\.1\b/$ROUTER4/" \
 		-e "s/2001:db8::11\b/$RELAY6/; s/2001:db8::10\b/$HOME6/; s/2001:db8::1\b/$ROUTER6/" \
 		-e "s/eth0/r0/; s/log syslog/log stderr/; s/interval 300 ms/interval $LAB_SITE_BFD ms/" \
+		-e "s/hold time 9/hold time $((LAB_SITE_BFD > 1000 ? 90 : 9))/" \
 		-e "s|/usr/bin/relayctl|$LAB_BIN/relayctl -s $LAB_CONTROL|; /enable_script_security/d" "$LAB_ROOT/scripts/packaging/site/$1"
 }
 

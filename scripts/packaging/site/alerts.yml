@@ -24,6 +24,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has no BGP connection, so no router knows its entrance"
           description: "Check BIRD or FRR on that machine, and the router. If you announce without BGP, remove this alert."
+      - alert: BlindrelayStorePartlyDown
+        expr: max_over_time(blindrelay_store_partly_down[3m]) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: a part of the Ceph pool does not answer"
+          description: "Run ceph health detail. If only this machine reports it, drain it, and check its links to the OSDs."
       - alert: BlindrelayPartBroken
         expr: blindrelay_site_broken == 1
         for: 5m

@@ -111,6 +111,17 @@ def without_an_osd(machine):
     return site_faults.cut_outwards("back", f"to-{machine.space}", f"tcp dport {{ {ports} }}")
 
 
+@contextlib.contextmanager
+def cut_without_bfd(machine):
+    """BGP comes back although BFD stays down, so BFD cannot report the cut that follows."""
+    with site_faults.cut_outwards("router", f"to-{machine.space}", "udp dport 3784"):
+        wait_for(lambda: machine.number not in site_lab.announced(), 20, "BFD to end the session")
+        time.sleep(2)  # the other family's session ends within one BFD interval
+        site_lab.wait_until_whole()
+        with site_faults.cut_inwards("router", f"to-{machine.space}"), site_faults.cut_inwards(machine.space, "r0"):
+            yield
+
+
 def faults():
     """Yields the name of each fault, and a function that makes it for a machine."""
     def of_daemon(fault, daemon, machine):
@@ -130,6 +141,7 @@ def faults():
         for fault in (site_faults.silent, site_faults.delayed, site_faults.saturated, site_faults.cut_inwards,
                       site_faults.cut_outwards):
             yield f"{link} {fault.__name__}", functools.partial(of_link, fault, space)
+    yield "uplink silent without BFD", cut_without_bfd
     yield "link to one OSD cut_outwards", without_an_osd
     for address in f"{lab.HOME4}/32", f"{lab.HOME6}/128":
         yield f"{address} deleted", lambda one, lost=address: site_faults.changed(one.space, f"ip address del {lost} dev r0", ":")
@@ -167,11 +179,12 @@ def main(stack, selected):
         victim = site_lab.holder()
         with fault(victim):
             failures = watch(site, site.machines[victim.number % 3])
+            broken = {one.name: one.relayctl("site").stdout for one in site.machines if failures and failures[-1][0] >= PROMISED_S}
         seconds = failures[-1][0] + 1 if failures else 0
         print(f"{victim}: {name}: {len(failures)} clients failed, and all are served after {seconds} s", flush=True)
         if seconds > PROMISED_S:
             late.append(name)
-            print(*failures[-8:], sep="\n")
+            print(*failures[-8:], broken, sep="\n")
         front_lab.release()
         site_lab.wait_until_well()
     if re.search(selected, "shared"):

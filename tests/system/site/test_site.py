@@ -263,11 +263,12 @@ def _():
     inputs = {f'address_held{{address="{address}",role="{role}",instance="{number}"}}': value
               for (address, role), values in held.items() for number, value in enumerate(values)} | {"broken": 1, "bgp_connected": 0}
     wanted = ('AddressWithoutHolder",address="a', 'AddressWithoutHolder",address="d', 'HomeHeldTwice",address="c', "PartBroken",
-              "EntranceWithoutBgp")
+              "EntranceWithoutBgp", "StorePartlyDown")
     path = ONE.folder / "alerts.json"
     path.write_text(json.dumps({"rule_files": [str(lab.ROOT / "scripts/packaging/site/alerts.yml")], "tests": [{
         "interval": "1m",
-        "input_series": [{"series": "blindrelay_site_" + name, "values": f"{value}x10"} for name, value in inputs.items()],
+        "input_series": [{"series": "blindrelay_site_" + name, "values": f"{value}x10"} for name, value in inputs.items()] + [
+            {"series": "blindrelay_store_partly_down", "values": "1x10"}],
         "promql_expr_test": [{"expr": 'count by (alertname, address) (ALERTS{alertstate="firing"})', "eval_time": "9m",
                               "exp_samples": [{"labels": f'{{alertname="Blindrelay{one}"}}', "value": 1} for one in wanted]}]}]}))
     done = subprocess.run(["promtool", "test", "rules", path], text=True, capture_output=True, check=False)
