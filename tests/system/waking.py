@@ -66,7 +66,8 @@ class Sleeper:
         month = client.time // client.epoch_seconds // 720 + months_ahead
         body = client.cookie + self.secret + self.code + struct.pack("!IH2x", month, len(keys)) + self.token
         body += b"".join(key.address + key.public for key in keys) or last
-        return body + b"".join(key.sign(letters.proof_of("PUT /v1/wake", client.relay_key, body), b"") for key in keys)
+        proof = letters.proof_of("PUT /v1/wake", client.relay_key, body)
+        return body + b"".join(key.sign(proof, b"") for key in keys)
 
     def put(self, *keys, **more):
         return self.ask("PUT", "/v1/wake", lambda client: self.body(client, keys, **more))[0]

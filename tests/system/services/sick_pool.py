@@ -21,6 +21,7 @@ import letters  # noqa: E402
 import shared_store  # noqa: E402
 import waking  # noqa: E402
 from lab import check, expect, run_checks, wait_for  # noqa: E402
+from push_provider import Device, Provider  # noqa: E402
 from shared_store import Machine, letter, refusal, spend  # noqa: E402
 
 waking.isolate()
@@ -95,6 +96,18 @@ def _():
         expect("letters of the other queues", len(A.client().pull(*rest)[1]), len(rest))
         wait_for(lambda: "a part of the Ceph pool" in A.relayctl("status").stdout, 20, "the warning")
     expect("letters afterwards", len(A.client().pull(*queues)[1]), 255)
+
+
+@check("a push subscription is refused while a group hangs, but most of its addresses are stored")
+def _():
+    provider = Provider(A.folder, waking.PUBLIC)
+    waking.reload(A, LINES + provider.lines)
+    sleeper = waking.Sleeper(A.says("takes letters"), Device(provider, "web")).register()
+    keys = [letters.owner().at(1) for _ in range(256)]
+    with hanging(OTHER):
+        expect("the refusal", refusal(sleeper.put, *keys), shared_store.BUSY)
+    stored = [sleeper.put(last=key.address) for key in keys[:40]].count(waking.OK)
+    assert stored > 30, f"{stored} of 40"
 
 
 for NAME in "clocks", "site":

@@ -179,12 +179,12 @@ def main(stack, selected):
         victim = site_lab.holder()
         with fault(victim):
             failures = watch(site, site.machines[victim.number % 3])
-            broken = {one.name: one.relayctl("site").stdout for one in site.machines if failures and failures[-1][0] >= PROMISED_S}
+            states = [one.relayctl("site").stdout for one in site.machines if failures and failures[-1][0] >= PROMISED_S]
         seconds = failures[-1][0] + 1 if failures else 0
         print(f"{victim}: {name}: {len(failures)} clients failed, and all are served after {seconds} s", flush=True)
         if seconds > PROMISED_S:
             late.append(name)
-            print(*failures[-8:], broken, sep="\n")
+            print(*failures[-8:], *states, sep="\n")
         front_lab.release()
         site_lab.wait_until_well()
     if re.search(selected, "shared"):

@@ -261,7 +261,8 @@ def _():
 def _():
     held = {("a", "home"): "00", ("b", "home"): "01", ("c", "home"): "11", ("d", "entrance"): "00", ("e", "entrance"): "11"}
     inputs = {f'address_held{{address="{address}",role="{role}",instance="{number}"}}': value
-              for (address, role), values in held.items() for number, value in enumerate(values)} | {"broken": 1, "bgp_connected": 0}
+              for (address, role), values in held.items() for number, value in enumerate(values)}
+    inputs |= {"broken": 1, "bgp_connected": 0}
     wanted = ('AddressWithoutHolder",address="a', 'AddressWithoutHolder",address="d', 'HomeHeldTwice",address="c', "PartBroken",
               "EntranceWithoutBgp", "StorePartlyDown")
     path = ONE.folder / "alerts.json"
