@@ -308,7 +308,7 @@ void mail_visit(struct mail *m, const uint8_t node[static SERVICES_NODE_SIZE],
 	m->from = m->last = 0;
 	m->flooded_epoch = 0;
 	mail_pairs_end(m);
-	m->has_skipped = false;
+	m->has_skipped = m->may_be_displaced = false;
 	m->checks_prekeys = place == MAIL_OWN || place == MAIL_OWN_CHECKED;
 	m->late_trouble = MAIL_NO_TROUBLE;
 	// A program that only posts has not fetched its receipts.

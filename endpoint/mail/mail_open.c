@@ -193,7 +193,8 @@ static bool open_next(struct mail *m, struct mail_state *state, struct mail_read
 
 // ---- all letters ----
 
-bool mail_letter_is_first(const struct mail *m, const struct services_pulled_letter *letter)
+bool mail_letter_is_first(const struct mail *m, const struct mail_state *state,
+	const struct services_pulled_letter *letter)
 {
 	const struct letter_owner owner = {m->identity_seed, m->self.identity};
 	struct pqxdh agreement;
@@ -202,7 +203,8 @@ bool mail_letter_is_first(const struct mail *m, const struct services_pulled_let
 	const int result = letter_read_ids(
 		letter->bytes, services_letter_size[letter->size], &owner, &agreement, &ids);
 	pqxdh_wipe(&agreement);
-	return result == 0;
+	return result == 0 &&
+	       (!m->may_be_displaced || mail_find_secret(state, MAIL_PREKEY, ids.prekey) != NULL);
 }
 
 bool mail_open_letter(

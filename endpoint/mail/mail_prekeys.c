@@ -376,13 +376,13 @@ static void prekeys_answer(struct mail *m, struct mail_state *state, unsigned st
 
 // Lets the visit go on if the relay's disk is full, because fetching letters frees space there.
 // A fetch also goes on if the store does not answer for the prekeys. The first of several devices
-// must not, because the prekeys tell whose queue this is.
+// then cannot tell whose queue this is, and takes only the letters that it can open.
 static void prekeys_refused(struct mail *m, struct mail_state *state, unsigned status)
 {
 	const struct mail_pile *pile = find_pile(m, state, m->month);
 
-	if (status == 429 && (m->is_further || m->devices_digest == 0) &&
-		m->works[1] == &mail_work_pull) {
+	if (status == 429 && m->later_term != TERM_CLAIMED && m->works[1] == &mail_work_pull) {
+		m->may_be_displaced = !m->is_further && m->devices_digest != 0;
 		m->late_trouble = m->asks_left ? MAIL_PARTLY : m->trouble;
 		m->trouble = MAIL_NO_TROUBLE;
 	}

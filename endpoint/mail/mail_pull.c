@@ -223,8 +223,10 @@ static void open_all(struct mail *m, struct mail_state *state, const struct serv
 		if (m->is_passed[epoch - m->from] || letter->number <= seen_of(m, state, epoch))
 			continue; // another program of ours was faster
 		mail_store_yield(state);
-		// Its thread may begin in the gap. It would then be deleted as unreadable.
-		if (m->gap != 0 && !mail_letter_is_first(m, letter)) {
+		// An unreadable letter is deleted. But its thread may begin in the gap, or it may
+		// be for our successor.
+		if ((m->gap != 0 || m->may_be_displaced) &&
+			!mail_letter_is_first(m, state, letter)) {
 			pass_over(m, epoch);
 			continue;
 		}
@@ -242,7 +244,7 @@ static void open_all(struct mail *m, struct mail_state *state, const struct serv
 
 static void end_range(struct mail *m, struct mail_state *state)
 {
-	if (m->gap == 0 && turn_to_pairs(m, state))
+	if (m->gap == 0 && !m->may_be_displaced && turn_to_pairs(m, state))
 		return;
 	if (m->to_epoch >= m->last)
 		complete(m, state);

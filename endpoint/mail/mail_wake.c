@@ -92,7 +92,7 @@ static int ask_put(struct mail *m, const struct wake_state *state, const struct 
 {
 	struct mail_waking *w = m->waking;
 	const uint32_t now = mail_epoch(m), end = now + SERVICES_WAKE_EPOCHS,
-		       filed = wake_number(relay->filed);
+		       filed = w->tried != 0 ? w->tried : wake_number(relay->filed);
 	uint32_t first = filed > now && filed <= end + 1 ? filed : now;
 	struct services_wake_put put = {
 		.cookie = m->credit.cookie, .code = relay->code, .month = services_month(first)};
@@ -102,6 +102,8 @@ static int ask_put(struct mail *m, const struct wake_state *state, const struct 
 	if (now == 0 || now > INT32_MAX) // the relay names the epoch, and the sums must not wrap
 		return settle(m, WAKING_REFUSED);
 	if (w->is_checked && first >= end) {
+		if (w->tried != 0)
+			return settle(m, WAKING_REFUSED);
 		w->until = first * m->epoch_seconds;
 		return settle(m, WAKING_ACTIVE);
 	}
@@ -162,7 +164,7 @@ static int wake_next(struct mail *m, struct mail_state *letters, struct mail_req
 	struct wake_state state;
 
 	(void)letters;
-	if (w == NULL || w->outcome != WAKING_UNSETTLED)
+	if (w == NULL || w->outcome != WAKING_UNSETTLED || m->may_be_displaced)
 		return MAIL_NOTHING;
 	const int result = wake_state_read(w->storage, &state, w->error);
 	if (result != 0)
@@ -187,7 +189,9 @@ static void take_success(struct mail *m, struct wake_state *state, struct wake_r
 		relay->phase = WAKE_REMOVED;
 	} else if (w->asked == WAKING_ASKED_PUT) {
 		w->is_checked = true;
-		if (w->filed != 0)
+		if (w->tried != 0)
+			w->tried = w->filed;
+		else if (w->filed != 0)
 			wake_set_number(relay->filed, w->filed);
 	} else if (!w->is_tested) {
 		settle(m, WAKING_REFUSED);
@@ -254,10 +258,17 @@ static void wake_answer(struct mail *m, struct mail_state *letters, unsigned sta
 
 static void wake_refused(struct mail *m, struct mail_state *letters, unsigned status)
 {
-	(void)letters, (void)status;
+	struct mail_waking *w = m->waking;
+
+	(void)letters;
 	hear(m, NULL, 0);
-	if (m->trouble != MAIL_NO_TROUBLE)
+	// A store that is partly silent keeps most addresses. The next fetch repeats them all.
+	if (status == 429 && w->asked == WAKING_ASKED_PUT && w->filed != 0) {
+		w->tried = w->filed;
+		w->is_checked = true;
+	} else if (m->trouble != MAIL_NO_TROUBLE) {
 		settle(m, WAKING_REFUSED);
+	}
 	m->trouble = MAIL_NO_TROUBLE;
 }
 

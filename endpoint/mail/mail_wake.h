@@ -37,6 +37,7 @@ struct mail_waking {
 	enum { WAKING_ASKED_KEY, WAKING_ASKED_REMOVE, WAKING_ASKED_TEST, WAKING_ASKED_PUT } asked;
 	uint8_t token_hash[32]; // at the time of the request
 	uint32_t filed;         // if the request succeeds; 0: it only asks
+	uint32_t tried;         // the same, once the relay has stored only a part of a request
 	bool is_checked, is_tested;
 	unsigned rung; // devices of the contact
 };

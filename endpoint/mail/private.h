@@ -125,8 +125,9 @@ struct mail {
 	bool asks_left;
 	enum { TERM_OURS, TERM_CLAIMED, TERM_UNPROVEN } later_term; // in the relay's version
 	unsigned stand_ins_left;                                    // months
-	bool checks_prekeys; // this visit has yet to ask whether the relay holds them
-	uint32_t month;      // that the last request was about
+	bool may_be_displaced; // the prekeys are silent, so the queue may be another device's
+	bool checks_prekeys;   // this visit has yet to ask whether the relay holds them
+	uint32_t month;        // that the last request was about
 
 	struct mail_waking *waking; // NULL: the visit leaves waking alone
 
@@ -303,8 +304,10 @@ void mail_pull_reset(struct mail *m, struct mail_state *state);
 // Opens a letter and acts on it. Returns false if it has to come again.
 bool mail_open_letter(
 	struct mail *m, struct mail_state *state, const struct services_pulled_letter *letter);
-// Returns true if a letter begins a thread, and so opens without any earlier letter.
-bool mail_letter_is_first(const struct mail *m, const struct services_pulled_letter *letter);
+// Returns true if a letter begins a thread, and so opens without any earlier letter. If we may
+// be displaced, it must also be for one of our prekeys.
+bool mail_letter_is_first(const struct mail *m, const struct mail_state *state,
+	const struct services_pulled_letter *letter);
 const struct mail_secret *mail_find_secret(
 	const struct mail_state *state, enum mail_secret_kind kind, uint32_t id);
 

@@ -73,6 +73,35 @@ static void test_silent_prekeys_hold_up_no_further_device(void **state)
 	assert_int_equal(fetch(&w.bob), MAIL_PARTLY);
 }
 
+// The successor has the same identity and a state of its own.
+static void test_silent_prekeys_leave_the_letters_of_a_successor(void **state)
+{
+	(void)state;
+	mail_set_devices(w.bob.mail, &(struct devices){.term = 1});
+	fetch(&w.bob);
+	assert_int_equal(say(&w.alice, &w.bob, "for the first"), MAIL_NO_TROUBLE);
+	struct person successor = w.bob;
+	successor.mail = NULL;
+	successor.stored = NULL;
+	successor.stored_size = 0;
+	begin_core(&successor);
+	mail_set_devices(successor.mail, &(struct devices){.term = 2});
+	assert_int_equal(visit(&successor, MAIL_OWN_KEYS, NULL, 0), MAIL_NO_TROUBLE);
+	assert_int_equal(say(&w.alice, &w.bob, "for the successor"), MAIL_NO_TROUBLE);
+	assert_int_equal(w.relay->letter_count, 2);
+
+	w.relay->silent_prekeys = true;
+	for (unsigned i = 0; i < 2; i++)
+		assert_int_equal(fetch(&w.bob), MAIL_PARTLY);
+	assert_string_equal(w.bob.text, "for the first");
+	assert_int_equal(w.relay->letter_count, 1);
+	assert_int_equal(w.bob.asked + w.bob.unreadable, 0);
+	w.relay->silent_prekeys = false;
+	assert_int_equal(fetch(&w.bob), MAIL_DISPLACED);
+	mail_free(successor.mail);
+	free(successor.stored);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(test_##name, begin, end)
 
 int main(void)
@@ -83,6 +112,7 @@ int main(void)
 		TEST(a_queue_that_was_read_is_no_gap),
 		TEST(silent_prekeys_hold_up_no_letter),
 		TEST(silent_prekeys_hold_up_no_further_device),
+		TEST(silent_prekeys_leave_the_letters_of_a_successor),
 	};
 	if (sodium_init() < 0)
 		return 1;
