@@ -100,14 +100,38 @@ def _():
 
 @check("a push subscription is refused while a group hangs, but most of its addresses are stored")
 def _():
-    provider = Provider(A.folder, waking.PUBLIC)
-    waking.reload(A, LINES + provider.lines)
-    sleeper = waking.Sleeper(A.says("takes letters"), Device(provider, "web")).register()
+    waking.reload(A, f"{LINES}{PROVIDER.lines}{PROVIDER.key_lines}allow = {waking.PUBLIC}\n")
+    sleeper = waking.Sleeper(A.says("takes letters"), Device(PROVIDER, "web")).register()
     keys = [letters.owner().at(1) for _ in range(256)]
     with hanging(OTHER):
         expect("the refusal", refusal(sleeper.put, *keys), shared_store.BUSY)
     stored = [sleeper.put(last=key.address) for key in keys[:40]].count(waking.OK)
     assert stored > 30, f"{stored} of 40"
+
+
+@check("relaycall goes on with the rest of the month then, and its next fetch fills the gaps")
+def _():
+    def records():
+        total = 0
+        for name in [one.key for one in context.list_objects() if one.key.startswith("records.")]:
+            with rados.ReadOpCtx() as operation:
+                keys, _ = context.get_omap_keys(operation, "", 1000)
+                context.operate_read_op(operation, name)
+                total += len(list(keys))
+        return total
+
+    def run(*words, **how):
+        return waking.relaycall(A, "bob/identity", *words, **how)
+    context, device = ADMIN.open_ioctx("p"), Device(PROVIDER, "apns")
+    context.set_namespace(ceph_lab.NAMESPACE)
+    run("id", *A.options())
+    run("wake", "on", "-", text=json.dumps(device.subscription))
+    before = records()
+    with hanging(OTHER):
+        expect("the state", run("wake", "push", device.next().payload)[0]["state"], "failed")
+    assert 640 < records() - before < 720, records() - before
+    run("mail")
+    assert records() - before > 720, records() - before
 
 
 for NAME in "clocks", "site":
@@ -132,6 +156,17 @@ for NAME in "clocks", "site":
             B.start("services", **shared_store.clock("+5h")).says("clock differs").kill()
             B.start("services").says("takes letters")
             wait_for(lambda: stores(B), 30, "a letter to be stored")
+
+
+@check("tokens are issued while `site` hangs, and counted afterwards")
+def _():
+    def issued():
+        return sum(map(int, re.findall(r'"issued": ?(\d+)', B.relayctl("-j", "token", "keys").stdout)))
+    before = issued()
+    with hanging("site"):
+        tokens, client = A.issue(8), A.client()
+        wait_for(lambda: any(not refusal(spend, client, one, client.cookie) for one in tokens), 30, "a spent token")
+    wait_for(lambda: issued() == before + 8, 30, "the count")
 
 
 @check("a machine that has lost its watch hears of the letters of that time")
@@ -203,4 +238,5 @@ with STACK:
     OTHER = next(name for name in "abcdef" if group_of(name) not in (group_of("site"), group_of("clocks")))
     A = STACK.enter_context(Machine(LINES, f"{CEPH.client_conf()} p")).start().says("takes letters")
     B = STACK.enter_context(Machine(LINES, A.rados, A)).join(A).start().says("takes letters")
+    PROVIDER = Provider(A.folder, waking.PUBLIC)
     run_checks()

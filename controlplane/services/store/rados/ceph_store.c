@@ -231,6 +231,7 @@ static void ran_beat(struct job *job)
 	memcpy(store->trouble, ((struct beat *)job)->trouble, sizeof(store->trouble));
 	store->beats = false;
 	ceph_news_catch_up(store);
+	ceph_tokens_catch_up(store);
 	if (!store->sweeps && store->site_answers && ceph_serves(store))
 		store->sweeps = start(store, sizeof(*job), ceph_sweep, swept);
 	if (store->config.heard && !store->closing)

@@ -143,6 +143,11 @@ static int check_key(struct token_job *job)
 	return result ? result : key && key->state != SITE_TOKEN_RETIRED ? 0 : -ESTALE;
 }
 
+static int run_issued_by_spare(struct job *job)
+{
+	return check_key((struct token_job *)job);
+}
+
 static int change_token(struct token_job *job, struct visit *visit, const char *key)
 {
 	struct ceph_store *store = job->job.store;
@@ -202,18 +207,25 @@ static void ran(struct job *job)
 		jobs_add(&store->jobs, &removal->job);
 	}
 	const int result = job->result;
-	own->done(own->context,
-		result == 0 || result == -EALREADY || result == -ESTALE ? result : -EAGAIN);
+	if (job->run == run_issued_by_spare && result == 0) {
+		const uint32_t earlier =
+			store->uncounted.key_id == own->change.key_id ? store->uncounted.count : 0;
+		store->uncounted = own->change;
+		store->uncounted.count += earlier;
+	}
+	if (own->done)
+		own->done(own->context,
+			result == 0 || result == -EALREADY || result == -ESTALE ? result : -EAGAIN);
 }
 
 static struct token_job *make_job(
 	struct store *base, int (*run)(struct job *job), store_done done, void *context)
 {
 	struct ceph_store *store = (struct ceph_store *)base;
-	const bool can_run = run == run_change ? store->knows_tokens : store->site_answers;
+	const bool can_run = run == run_swap ? store->site_answers : store->knows_tokens;
 	struct token_job *job = can_run ? ceph_job(store, sizeof(*job), run, ran) : NULL;
 	if (job) {
-		job->job.lane = run == run_change ? 0 : 1;
+		job->job.lane = run == run_swap || run == run_issued;
 		job->done = done;
 		job->context = context;
 	}
@@ -223,12 +235,23 @@ static struct token_job *make_job(
 int site_token_change(
 	struct store *store, const struct desk_token_change *change, store_done done, void *context)
 {
-	struct token_job *job = make_job(
-		store, change->kind == SITE_TOKEN_ISSUED ? run_issued : run_change, done, context);
+	const bool has_site = ((struct ceph_store *)store)->site_answers;
+	struct token_job *job = make_job(store,
+		change->kind != SITE_TOKEN_ISSUED ? run_change
+		: has_site                        ? run_issued
+						  : run_issued_by_spare,
+		done, context);
 	if (!job)
 		return -EAGAIN;
 	job->change = *change;
 	return jobs_add(&job->job.store->jobs, &job->job);
+}
+
+void ceph_tokens_catch_up(struct ceph_store *store)
+{
+	if (store->uncounted.count > 0 && store->site_answers && !store->closing &&
+		site_token_change(&store->base, &store->uncounted, NULL, NULL) == 0)
+		store->uncounted.count = 0;
 }
 
 int site_token_swap(

@@ -68,6 +68,8 @@ struct ceph_store {
 	_Atomic int64_t offset_ms; // of the trusted clock against jobs_now_ms
 	atomic_uint running;       // machines
 
+	struct desk_token_change uncounted; // issued while `site` was silent; on the loop
+
 	pthread_mutex_t lock; // of what follows
 	struct chain chain;   // a copy without the file
 	// The keys of all epochs from chain.epoch on. Deriving one takes up to 720 hashes.
@@ -141,3 +143,5 @@ void ceph_news_close(struct ceph_store *store);
 
 // Keeps keys that were read, unless newer ones are known. Any thread.
 void ceph_tokens_note(struct ceph_store *store, const struct site_token_keys *keys);
+// Counts the tokens that were issued while `site` was silent. On the loop.
+void ceph_tokens_catch_up(struct ceph_store *store);

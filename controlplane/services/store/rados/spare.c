@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// The copy of `site` in another placement group. A machine starts from it and spends tokens by it
-// while `site` is silent. It has no progress, so nothing expires by it.
+// The copy of `site` in another placement group. A machine starts from it, and issues and spends
+// tokens by it, while `site` is silent. It has no progress, so nothing expires by it.
 #include "controlplane/services/store/rados/private.h"
 
 #include <errno.h>
