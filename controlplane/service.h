@@ -118,6 +118,7 @@ struct service_health {
 	unsigned broken;     // set of enum site_part: another machine of a site might offer these
 	uint16_t front_port; // the TCP port to probe; 0: none
 	bool is_crowded;     // [front] connections are nearly used up
+	bool doubts_pool;    // requests to a part of the Ceph pool time out
 	bool lacks_front;    // [front] is enabled, and no relay-front serves
 	bool unprobed[CONFIG_LISTEN_MAX]; // this machine cannot reach that listen address
 };

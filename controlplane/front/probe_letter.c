@@ -27,7 +27,8 @@ static void take_node(
 static void address_of(const struct probe_letter *probe, const struct site_plan *plan,
 	unsigned queue, uint8_t out[static EPOCH_ADDRESS_SIZE])
 {
-	epoch_address(out, plan->relay_key, probe->key, (probe->failures + queue) % QUEUES);
+	epoch_address(out, plan->relay_key, probe->key,
+		probe->set * QUEUES + (probe->failures + queue) % QUEUES);
 }
 
 static void put(struct probe_letter *probe, const struct site_plan *plan, uint32_t time_s,

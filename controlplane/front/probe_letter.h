@@ -17,6 +17,7 @@ enum probe_outcome { PROBE_RUNS, PROBE_PASSED, PROBE_FAILED };
 
 struct probe_letter {
 	bool is_wide;
+	unsigned set;      // chooses other queues
 	unsigned failures; // counted by the caller
 	enum { PROBE_LETTER_NODE, PROBE_LETTER_PUT, PROBE_LETTER_PULL, PROBE_LETTER_LAST } step;
 	uint32_t epoch;

@@ -12,7 +12,8 @@
 enum {
 	SITE_PROBE_VERSION = 0x101, // differs from each METRICS_VERSION
 	SITE_MACHINES_MAX = 32,
-	SITE_UNUSABLE = 9, // the number of faults of a machine that serves no new client
+	SITE_POOL_DOUBTED = 2, // as site_plan.has_pool: requests to a part of it time out
+	SITE_UNUSABLE = 9,     // the number of faults of a machine that serves no new client
 };
 
 // The parts that can fail on one machine alone. A set has the bit 1 << part.
@@ -39,7 +40,7 @@ struct site_plan {
 	struct site_standing own;
 	struct net_endpoint tls, letters;     // port 0: not probed
 	uint8_t tls_proxied, letters_proxied; // 1: that port wants a PROXY header from us
-	uint8_t has_pool;                     // 1: the store is in Ceph
+	uint8_t has_pool;                     // not 0: the store is in Ceph
 	uint8_t machine_count;
 	struct net_address machines[SITE_MACHINES_MAX]; // the others; they have the port of `tls`
 	uint8_t relay_key[32], credit[32];

@@ -10,6 +10,7 @@
 
 enum {
 	EVERY_MS = 1000,
+	SEARCH_MS = 250,
 	TIMEOUT_MS = 2000,
 	PLAN_LIFE_MS = 3000,
 	BROKEN_S = 3, // a part is broken after so many seconds of failure, until as many passes
@@ -29,6 +30,15 @@ struct attempt {
 	bool is_unreachable;           // the same
 };
 
+// Looks for queues that this machine cannot read, but another one can. The fixed queues miss half
+// of a hundred OSDs. Each machine finds other queues, so only that comparison may lower its rank.
+struct search {
+	struct attempt attempt;
+	unsigned witness, witnesses_left; // the machine to ask; 0 left: we ask this machine
+	bool is_readable;                 // at another machine, after it has failed here
+	struct verdict verdict;
+};
+
 struct site_probes {
 	int epoll;
 	struct probe *turn;
@@ -36,6 +46,7 @@ struct site_probes {
 	uint64_t planned_ms, round_ms, ran_ms; // planned_ms 0: there is no plan yet
 	struct verdict verdicts[SITE_PARTS];
 	struct attempt tls, letters, pool, machines[SITE_MACHINES_MAX];
+	struct search search;
 };
 
 // Counts a probe that has passed (0), or has failed for so many seconds.
@@ -133,6 +144,63 @@ static void run_attempt(struct site_probes *probes, struct attempt *attempt, enu
 			outcome == PROBE_RUNS ? TIMEOUT_MS / 1000 : outcome == PROBE_FAILED);
 }
 
+// ---- the search ----
+
+static void judge_search(struct search *search, bool has_passed, unsigned machines)
+{
+	if (search->witnesses_left > 0) {
+		search->is_readable = has_passed;
+		search->witness += !has_passed;
+		search->witnesses_left = has_passed ? 0 : search->witnesses_left - 1;
+		if (has_passed || search->witnesses_left > 0)
+			return;
+		search->verdict = (struct verdict){0}; // the fault is shared
+	} else if (has_passed) {
+		search->is_readable = false;
+		judge(&search->verdict, 0);
+	} else {
+		if (search->is_readable)
+			judge(&search->verdict, BROKEN_S);
+		search->witnesses_left = machines;
+		return;
+	}
+	search->attempt.letter.set += !search->verdict.is_broken;
+}
+
+static void run_search(struct site_probes *probes, uint64_t now_ms)
+{
+	const struct site_plan *plan = &probes->plan;
+	struct search *search = &probes->search;
+	struct attempt *attempt = &search->attempt;
+	struct net_endpoint to = plan->letters;
+	bool is_open = attempt->stream.session != NULL;
+	if (plan->has_pool != SITE_POOL_DOUBTED || plan->machine_count == 0 ||
+		probes->verdicts[SITE_POOL].is_broken) {
+		if (is_open)
+			probe_stream_close(&attempt->stream);
+		search->verdict = (struct verdict){0};
+		search->witnesses_left = 0;
+		search->is_readable = false;
+		return;
+	}
+	if (!is_open) {
+		if (now_ms < attempt->begun_ms + SEARCH_MS)
+			return;
+		if (search->witnesses_left > 0)
+			to.address = plan->machines[search->witness % plan->machine_count];
+		attempt->begun_ms = now_ms;
+		is_open = begin(probes, attempt, SITE_POOL, &to);
+	}
+	const enum probe_outcome outcome =
+		is_open ? advance(probes, attempt, SITE_POOL) : PROBE_FAILED;
+	if (outcome == PROBE_RUNS && now_ms < attempt->begun_ms + TIMEOUT_MS)
+		return;
+	probe_stream_close(&attempt->stream);
+	judge_search(search, outcome == PROBE_PASSED, plan->machine_count);
+}
+
+// ---- rounds ----
+
 // Returns true if no other machine of a family is reachable. One silent machine proves nothing,
 // because the fault may be its own.
 static bool is_isolated(const struct site_probes *probes, enum net_family family)
@@ -168,6 +236,7 @@ void site_probes_run(struct site_probes *probes, uint64_t now_ms)
 	run_attempt(probes, &probes->letters, SITE_LETTERS, &plan->letters, now_ms);
 	if (plan->has_pool)
 		run_attempt(probes, &probes->pool, SITE_POOL, &plan->letters, now_ms);
+	run_search(probes, now_ms);
 	for (unsigned i = 0; i < plan->machine_count; i++) {
 		const struct net_endpoint to = {
 			.address = plan->machines[i], .port = plan->tls.port};
@@ -211,6 +280,7 @@ void site_probes_close(struct site_probes *probes)
 	probe_stream_close(&probes->tls.stream);
 	probe_stream_close(&probes->letters.stream);
 	probe_stream_close(&probes->pool.stream);
+	probe_stream_close(&probes->search.attempt.stream);
 	forget_machines(probes);
 	sodium_memzero(probes, sizeof(*probes));
 	free(probes);
@@ -235,7 +305,9 @@ void site_probes_report(const struct site_probes *probes, struct site_findings *
 		.machine_count = probes->plan.machine_count};
 	for (unsigned part = 0; part < SITE_PARTS; part++) {
 		const struct verdict *verdict = &probes->verdicts[part];
-		uint8_t *set = verdict->is_broken    ? &out->broken
+		const bool is_broken = verdict->is_broken ||
+				       (part == SITE_POOL && probes->search.verdict.is_broken);
+		uint8_t *set = is_broken             ? &out->broken
 			       : verdict->has_passed ? &out->working
 						     : &out->pending;
 		*set |= (uint8_t)(verdict->is_probed << part);

@@ -98,6 +98,7 @@ void services_status_health(const void *self, struct service_health *out)
 	const struct config *config = desk->context->config;
 	if (!config->services.enabled)
 		return;
+	out->doubts_pool = desk->report.counters[DESK_COUNT_silent_parts] != 0;
 	if (!config->front.enabled && config->services.listen.port == 0)
 		out->others = "relay-services has no TCP port";
 	else if (!desk->report.version)

@@ -69,6 +69,8 @@ void standing_plan(const struct service_context *context, const struct service_h
 	plan_front(context->config, health, out);
 	if (context->config->services.enabled && context->services_secret)
 		plan_letter(context, out);
+	if (out->has_pool && health->doubts_pool)
+		out->has_pool = SITE_POOL_DOUBTED;
 }
 
 unsigned standing_faults(const struct service_health *health)

@@ -156,8 +156,8 @@ class Ceph:
         return self
 
     def add_pool(self, pool: str) -> None:
-        groups = 8 if self.osds > 1 else 1
-        self.run("ceph", "osd", "pool", "create", pool, str(groups), str(groups))
+        groups = os.environ.get("LAB_SITE_GROUPS", "8" if self.osds > 1 else "1")
+        self.run("ceph", "osd", "pool", "create", pool, groups, groups)
         self.run("rados", "-p", pool, "ls")  # asks each placement group, so it waits until all are active
 
     def client_conf(self, timeout: float = 0) -> pathlib.Path:

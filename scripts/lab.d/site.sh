@@ -16,6 +16,7 @@
 #   LAB_SITE_LINES            further lines for each relay, with their section headers. @N@ is the relay's number, @DIR@ its folder
 #   LAB_SITE_LINES_2          the same for relay 2 alone
 #   LAB_SITE_OSDS=1           the relays share their store in a Ceph with that many OSDs, at 10.0.7.100 in the namespace "ceph"
+#   LAB_SITE_GROUPS=8         placement groups of its pool
 #   LAB_SITE_DELAY=1          [address] entrance-delay
 #   LAB_SITE_KEEPALIVED=no    no machine gets the home addresses
 #   LAB_SITE_BFD=300          ms between BFD packets
@@ -213,7 +214,7 @@ lab_site_start() {
 lab_site_far() {
 	lab_site_host far r0 2
 	LAB_DIR=$LAB_SITE_DIR/relay9 LAB_RELAY_SPACE=far RELAY4=11.0.2.2 RELAY6=2a00:b10c:3::2
-	LAB_FEDERATION_LINES=$1 LAB_FRONT_LINES='' LAB_SERVICES_LINES=''
+	LAB_FEDERATION_LINES=$1
 	lab_files
 	lab_configure
 	lab_relay_start
