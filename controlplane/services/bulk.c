@@ -16,6 +16,7 @@ enum {
 	PORTS = 2,     // 443, then the relay's own
 	CONNECT_MS = 2500,
 	KNOWN_MS = 300000,
+	IDLE_MAX = 256, // connections, once lanes are in use
 	BUFFER = 256 << 10,
 };
 
@@ -99,14 +100,11 @@ static size_t on_write(char *data, size_t one, size_t size, void *context)
 }
 
 static bool set_options(
-	const struct bulk *bulk, struct bulk_request *request, const struct place *place)
+	const struct bulk *bulk, struct bulk_request *request, const struct lane_end *to)
 {
 	CURL *curl = request->curl;
-	struct net_endpoint to = place->relay.place;
 	char host[NET_ENDPOINT_TEXT_SIZE], url[NET_ENDPOINT_TEXT_SIZE + 32];
-	if (request->port == 0)
-		to.port = 443;
-	snprintf(url, sizeof(url), "https://%s/v1/sealed", net_endpoint_format(&to, host));
+	snprintf(url, sizeof(url), "https://%s/v1/sealed", net_endpoint_format(&to->place, host));
 	curl_loop_prepare(curl, url, request);
 	curl_easy_setopt(curl, CURLOPT_NOPROXY, "*");
 	curl_easy_setopt(curl, CURLOPT_HTTPHEADER, bulk->headers);
@@ -121,7 +119,7 @@ static bool set_options(
 	curl_easy_setopt(curl, CURLOPT_WRITEDATA, request);
 	curl_easy_setopt(curl, CURLOPT_FAILONERROR, 1L);
 	curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT_MS, (long)CONNECT_MS);
-	return curl_loop_pin(curl, place->tls_key);
+	return curl_loop_pin(curl, to->tls_key);
 }
 
 static void on_turn(void *request)
@@ -129,26 +127,43 @@ static void on_turn(void *request)
 	bulk_resume(request);
 }
 
-bool bulk_begin(struct bulk *bulk, struct bulk_request *request)
+static bool begin(struct bulk *bulk, struct bulk_request *request, const struct lane_end *to)
 {
-	const struct place *place = place_of(bulk, request->relay);
-	if (request->port < place->port)
-		request->port = place->port;
-	if (memcmp(place->relay.relay, request->relay, SERVICES_RELAY_ID_SIZE) != 0 ||
-		!place->relay.is_direct || request->port >= PORTS ||
-		blocklist_has(&place->relay.place.address))
+	if (blocklist_has(&to->place.address))
 		return false;
 	request->curl = curl_easy_init();
 	request->answer = malloc(SERVICES_FORWARDED_MAX);
-	if (!request->curl || !request->answer || !set_options(bulk, request, place)) {
+	if (!request->curl || !request->answer || !set_options(bulk, request, to)) {
 		bulk_end(bulk, request);
 		return false;
 	}
-	memcpy(request->bytes, place->pass, sizeof(place->pass));
+	memcpy(request->bytes, to->pass, sizeof(to->pass));
 	request->pacer = bulk->pacer;
 	request->flow = (struct pacer_flow){.resume = on_turn, .context = request};
 	curl_loop_add(bulk->curl, request->curl);
 	return true;
+}
+
+bool bulk_begin(struct bulk *bulk, struct bulk_request *request)
+{
+	const struct place *place = place_of(bulk, request->relay);
+	struct lane_end to = {.place = place->relay.place};
+	if (request->port < place->port)
+		request->port = place->port;
+	if (request->port == 0)
+		to.place.port = 443;
+	memcpy(to.pass, place->pass, sizeof(to.pass));
+	memcpy(to.tls_key, place->tls_key, sizeof(to.tls_key));
+	request->by_lane = false;
+	return memcmp(place->relay.relay, request->relay, SERVICES_RELAY_ID_SIZE) == 0 &&
+	       place->relay.is_direct && request->port < PORTS && begin(bulk, request, &to);
+}
+
+bool bulk_begin_lane(struct bulk *bulk, struct bulk_request *request, const struct lane_end *to)
+{
+	request->by_lane = begin(bulk, request, to);
+	curl_loop_keep(bulk->curl, IDLE_MAX);
+	return request->by_lane;
 }
 
 void bulk_resume(struct bulk_request *request)
@@ -193,7 +208,8 @@ static void on_done(void *context, CURL *curl, CURLcode result)
 	const size_t size = result == CURLE_OK ? request->answer_size : 0;
 	// A later failure can be the fault of a slow client, and must not close the port for
 	// others.
-	const bool is_closed = result != CURLE_OK && request->sent == 0;
+	request->is_refused = result != CURLE_OK && request->sent == 0;
+	const bool is_closed = request->is_refused && !request->by_lane;
 	request->answer = NULL;
 	bulk_end(bulk, request);
 	if (is_closed)

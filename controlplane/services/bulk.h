@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Sends large forwarded requests to other relays by HTTPS, which is much faster than parcels. An
 // answer through the trunk gives the address, the TLS key and a pass. So this connects only to
-// where a relay has proven its key, and only to the ports that clients use. On the loop's thread.
+// where a relay has proven its key, and only to the ports that clients use. It also sends the
+// requests of lanes, whatever their size. On the loop's thread.
 #pragma once
 
 #include "controlplane/front/pacer.h"
-#include "lib/wire/services_forward.h"
-#include "lib/wire/trunk_parcel.h"
+#include "controlplane/services/lanes.h"
 
 #include <uv.h>
 
@@ -25,7 +25,8 @@ struct bulk_request {
 	size_t sent, answer_size;
 	uint8_t *answer;
 	unsigned port; // its number in the order of tries
-	bool is_paused;
+	bool is_paused, by_lane;
+	bool is_refused; // it has failed before its first byte left
 	struct pacer *pacer;
 	struct pacer_flow flow;
 };
@@ -43,6 +44,8 @@ void bulk_learn(struct bulk *bulk, const struct parcel_sender *from,
 // Begins a request. Returns false if no TCP connection to the relay is known to be possible, or if
 // the guard blocks its address.
 bool bulk_begin(struct bulk *bulk, struct bulk_request *request);
+// Begins a request through a lane. Returns false if the guard blocks its address.
+bool bulk_begin_lane(struct bulk *bulk, struct bulk_request *request, const struct lane_end *to);
 // Goes on after `ready` has grown.
 void bulk_resume(struct bulk_request *request);
 // Ends a request without a callback, if it is under way.

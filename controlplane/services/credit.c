@@ -91,7 +91,13 @@ void credit_make_pass(
 	const struct server *server, uint64_t source, uint8_t out[static SERVICES_CREDIT_SIZE])
 {
 	services_credit_make(out, server->settings.secret, SERVICES_HASH_PASS,
-		(const uint8_t *)&source, server_time() + CREDIT_LIFE_S, 0);
+		(const uint8_t *)&source, server_time() + CREDIT_LIFE_S,
+		server_has_entrance(server));
+}
+
+bool credit_is_of_site(const uint8_t pass[static SERVICES_CREDIT_SIZE])
+{
+	return (get_u32(pass + 12) & 1) != 0;
 }
 
 bool credit_read_pass(const struct server *server, const uint8_t pass[static SERVICES_CREDIT_SIZE],

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // POST /v1/forward: passes a sealed request on to another relay, and returns the sealed answer. A
 // small one goes as parcels through the trunk. A large one goes by TCP while it still arrives, so
-// that both links work at once, and through the trunk if TCP fails.
+// that both links work at once, and through the trunk if TCP fails. A lane takes both.
 //
 // A thread of the HTTP server appends the body and posts its progress to the loop. The loop does
 // all else, and frees a forward after its exchange has ended.
@@ -24,6 +24,7 @@ enum {
 	TICK_MS = 20,
 	PATIENCE_MS = 24000, // after the last byte; a client waits for 30 s
 	HOP_MS = 3000,       // a middle relay gives up earlier
+	LANE_MS = 3500,      // for a small request; a site's store gives up after 2 s
 	BUSY_MS = 60000,
 	CHAINS = 1 << 14,
 };
@@ -43,8 +44,8 @@ struct forward {
 	uint8_t relay[SERVICES_RELAY_ID_SIZE];
 	struct exchange outcome;  // without a connection: is charged, and holds an early answer
 	struct exchange *waiting; // NULL: the body is not whole yet
-	uint64_t until_ms;
-	bool is_active, by_trunk;
+	uint64_t until_ms, lane_until_ms;
+	bool is_active, by_trunk, may_take_lane;
 	struct bulk_request bulk;
 	struct parcel_flow flow;
 };
@@ -182,10 +183,12 @@ static void take_answer(struct forward *forward, const struct parcel_sender *fro
 		fail(forward, 502, NATIVE_REFUSED_MALFORMED);
 		return;
 	}
-	if (from)
+	if (from) {
 		bulk_learn(server->forwards->bulk, from, &answer);
-	else
+		lanes_learn(server->lanes, from, &answer);
+	} else {
 		server_count(server, DESK_COUNT_forwarded_by_tcp);
+	}
 	if (answer.size == 0) {
 		fail(forward, 502, SERVICES_CONFLICT);
 		return;
@@ -244,14 +247,20 @@ void forward_take_parcel(
 			send_parcels(forward);
 		return;
 	}
+	lanes_take_parcel(server->lanes, from, parcel);
 }
 
 static void on_bulk_done(void *context, const uint8_t *answer, size_t size)
 {
-	if (size > 0)
-		take_answer(context, NULL, answer, size);
-	else
-		send_parcels(context);
+	struct forward *forward = context;
+	if (size > 0) {
+		take_answer(forward, NULL, answer, size);
+		return;
+	}
+	// A large request can fail because its client is slow.
+	if (forward->bulk.by_lane && (forward->size <= LARGE || forward->bulk.is_refused))
+		lanes_fail(forward->outcome.server->lanes, forward->relay);
+	send_parcels(forward);
 }
 
 static void on_timer(uv_timer_t *timer)
@@ -260,7 +269,12 @@ static void on_timer(uv_timer_t *timer)
 	for (struct forward *next, *one = LIST_FIRST(&all->active); one; one = next) {
 		next = LIST_NEXT(one, entry);
 		const bool is_late = one->waiting && uv_now(timer->loop) >= one->until_ms;
-		if (is_late && one->bulk.curl && one->size < SLOW)
+		if (one->bulk.curl && one->bulk.by_lane && one->size <= LARGE &&
+			uv_now(timer->loop) >= one->lane_until_ms) {
+			bulk_end(all->bulk, &one->bulk);
+			lanes_fail(one->outcome.server->lanes, one->relay);
+		}
+		if (is_late && one->bulk.curl && !one->bulk.by_lane && one->size < SLOW)
 			bulk_avoid(all->bulk, &one->bulk);
 		if (all->drains)
 			fail(one, 503, NATIVE_REFUSED_DRAINING);
@@ -286,7 +300,7 @@ static void charge(struct server *server, struct forward *forward)
 	struct exchange *outcome = &forward->outcome;
 	const bool is_free =
 		outcome->hops > 0 || forward->size == SERVICES_FORWARD_SIZE + SEALED_GREETING_SIZE;
-	struct services_forward head;
+	struct services_forward head = {0};
 	if (services_forward_parse(forward->bytes, SERVICES_FORWARD_SIZE, &head) != 0)
 		server_refuse(server, outcome, 400, NATIVE_REFUSED_MALFORMED, 0);
 	else if (!is_free && (!head.credit || !credit_good(server, outcome, head.credit)))
@@ -298,6 +312,7 @@ static void charge(struct server *server, struct forward *forward)
 	else if (credit_take(server, outcome, is_free ? NULL : head.credit,
 			 (uint32_t)(forward->size + 1023) / 1024, ROOM_NONE))
 		memcpy(forward->relay, head.relay, sizeof(forward->relay));
+	forward->may_take_lane = head.hops == 1;
 }
 
 static void admit(struct server *server, struct forward *forward)
@@ -319,7 +334,11 @@ static void admit(struct server *server, struct forward *forward)
 		.size = forward->size,
 		.done = on_bulk_done,
 		.context = forward};
-	if (forward->size > LARGE)
+	const struct lane_end *lane =
+		forward->may_take_lane ? lanes_find(server->lanes, forward->relay) : NULL;
+	if (lane && bulk_begin_lane(all->bulk, &forward->bulk, lane))
+		forward->lane_until_ms = uv_now(server->loop) + LANE_MS;
+	else if (forward->size > LARGE)
 		(void)bulk_begin(all->bulk, &forward->bulk);
 }
 
@@ -387,12 +406,14 @@ int forward_open(struct server *server)
 	uv_async_init(server->loop, &all->wake, on_wake);
 	uv_timer_init(server->loop, &all->timer);
 	all->wake.data = all->timer.data = server->forwards = all;
-	return 0;
+	server->lanes = lanes_open(server);
+	return server->lanes ? 0 : -ENOMEM;
 }
 
 void forward_tick(struct server *server)
 {
 	bulk_tick(server->forwards->bulk);
+	lanes_tick(server->lanes);
 }
 
 void forward_drain(struct server *server)
@@ -419,6 +440,8 @@ void forward_close(struct server *server)
 		return;
 	on_wake(&all->wake);
 	bulk_close(all->bulk);
+	lanes_close(server->lanes);
+	server->lanes = NULL;
 	uv_close((uv_handle_t *)&all->wake, on_closed);
 	uv_close((uv_handle_t *)&all->timer, on_closed);
 	server->forwards = NULL;

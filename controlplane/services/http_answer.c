@@ -172,15 +172,25 @@ static void check_preflight(const struct server *server, struct exchange *exchan
 
 const struct route http_preflight = {.method = "OPTIONS", .path = "/v1/", .check = check_preflight};
 
+static void add_address(
+	struct MHD_Response *response, const char *name, const struct net_address *address)
+{
+	char text[INET6_ADDRSTRLEN];
+	if (address->family && inet_ntop(address->family == NET_IPV6 ? AF_INET6 : AF_INET,
+				       address->bytes, text, sizeof(text)))
+		MHD_add_response_header(response, name, text);
+}
+
 // Names the site's entrance in the client's address family, which the source's first byte tells.
 static void name_entrance(const struct exchange *exchange, struct MHD_Response *response)
 {
 	const bool is_ipv6 = *(const uint8_t *)&exchange->source == 6;
-	const struct net_address *entrance = &exchange->server->entrances[is_ipv6];
-	char text[INET6_ADDRSTRLEN];
-	if (entrance->family &&
-		inet_ntop(is_ipv6 ? AF_INET6 : AF_INET, entrance->bytes, text, sizeof(text)))
-		MHD_add_response_header(response, SERVICES_ENTRANCE_HEADER, text);
+	if (!exchange->server->entrances[is_ipv6].family)
+		return;
+	add_address(response, SERVICES_ENTRANCE_HEADER, &exchange->server->entrances[is_ipv6]);
+	add_address(response, SERVICES_MACHINE_HEADER, &exchange->server->own[is_ipv6]);
+	MHD_add_response_header(
+		response, "Access-Control-Expose-Headers", SERVICES_ENTRANCE_HEADER);
 }
 
 static enum MHD_Result respond(struct exchange *exchange)

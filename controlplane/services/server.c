@@ -130,6 +130,7 @@ static int open_store(struct server *server, char error[static STORE_ERROR_SIZE]
 		.context = server,
 	};
 	memcpy(server->entrances, site->entrances, sizeof(server->entrances));
+	memcpy(server->own, site->own, sizeof(server->own));
 	server->epochs = (uint16_t)config.epochs;
 	memcpy(config.lasting_secret, server->names.settings.secret, sizeof(config.lasting_secret));
 	int result = store_open(&config, server->loop, server_epoch(server), &server->store, error);

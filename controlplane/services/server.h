@@ -31,7 +31,7 @@ struct server {
 	struct desk *desk;
 	// Constant while the server is open.
 	struct desk_settings settings;
-	struct net_address entrances[2]; // as in struct desk_site
+	struct net_address entrances[2], own[2]; // as in struct desk_site
 	struct tls_key *tls;
 	uint16_t epochs;       // how long letters are kept
 	uint8_t share_key[16]; // random and never on disk, so a stored share names no network
@@ -43,6 +43,7 @@ struct server {
 	struct notices *notices;
 	struct wake *wake; // NULL: [push] is off
 	struct forwards *forwards;
+	struct lanes *lanes;
 	struct target *target;
 	struct exchange *middles; // requests that wait for middle relays
 	struct budget targets;    // parts of our daily share at another relay, for each source
@@ -81,6 +82,11 @@ void server_refuse(const struct server *server, struct exchange *exchange, unsig
 // Refuses a request because the store has failed with this negative errno.
 void server_refuse_store(const struct server *server, struct exchange *exchange, int result);
 
+static inline bool server_has_entrance(const struct server *server)
+{
+	return server->entrances[0].family || server->entrances[1].family;
+}
+
 // ---- credit.c ----
 size_t credit_node(const struct server *server, const struct exchange *exchange,
 	uint8_t out[static SERVICES_NODE_SIZE]);
@@ -101,6 +107,8 @@ void credit_return(struct server *server, struct exchange *exchange,
 // Makes a pass, by which a relay shows over TCP which source its trunk has proven.
 void credit_make_pass(
 	const struct server *server, uint64_t source, uint8_t out[static SERVICES_CREDIT_SIZE]);
+// Returns true if another relay's pass says that it is a site with an entrance.
+bool credit_is_of_site(const uint8_t pass[static SERVICES_CREDIT_SIZE]);
 bool credit_read_pass(const struct server *server, const uint8_t pass[static SERVICES_CREDIT_SIZE],
 	uint64_t *source);
 // Charges a source with what it has taken of our share at another relay. Returns false if the rest

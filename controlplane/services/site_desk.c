@@ -3,6 +3,7 @@
 #include "controlplane/services/site_desk.h"
 
 #include "controlplane/services/desk.h"
+#include "controlplane/services/lanes.h"
 #include "controlplane/services/store/site.h"
 #include "controlplane/services/wake/wake.h"
 
@@ -31,6 +32,8 @@ void site_desk_heard(void *context, enum store_news news, const uint8_t *address
 		wake_pulled_address(server, address);
 	} else if (news == STORE_NEWS_KEYS) {
 		send_keys(server);
+	} else {
+		lanes_hear(server->lanes, news - STORE_NEWS_LANE, address);
 	}
 }
 

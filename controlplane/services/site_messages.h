@@ -27,8 +27,9 @@ struct desk_site {
 	uint32_t type;
 	char conf[SITE_NAME_SIZE], pool[SITE_NAME_SIZE];
 	struct net_address entrances[2]; // of IPv4 and IPv6, as clients see them; zeros: none
+	struct net_address own[2];       // the same for this machine alone
 };
-static_assert(sizeof(struct desk_site) == 300, "crosses a process boundary");
+static_assert(sizeof(struct desk_site) == 340, "crosses a process boundary");
 // The size without DESK_HELLO_ENTRANCES.
 enum { DESK_SITE_SHORT = offsetof(struct desk_site, entrances) };
 

@@ -130,9 +130,10 @@ static void send_site(struct services_desk *desk)
 		const struct net_address *external = &config->address.external[i];
 		const struct net_address *seen =
 			external->family ? external : &config->address.listen[i];
-		if (config_role_of(config, i) == CONFIG_ROLE_ENTRANCE &&
-			!config->address.external_name[i][0])
-			site.entrances[seen->family == NET_IPV6] = *seen;
+		const enum config_role role = config_role_of(config, i);
+		struct net_address *list = role == CONFIG_ROLE_OWN ? site.own : site.entrances;
+		if (role != CONFIG_ROLE_HOME && !config->address.external_name[i][0])
+			list[seen->family == NET_IPV6] = *seen;
 	}
 	if (!send_message(desk, &site,
 		    desk->hello.forwards & DESK_HELLO_ENTRANCES ? sizeof(site) : DESK_SITE_SHORT))

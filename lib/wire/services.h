@@ -44,6 +44,7 @@ extern const uint16_t services_letter_size[SERVICES_LETTER_SIZES];
 // ---- GET /v1/node ----
 
 #define SERVICES_ENTRANCE_HEADER "Blindrelay-Entrance"
+#define SERVICES_MACHINE_HEADER  "Blindrelay-Machine"
 
 enum services_offer {
 	SERVICES_LETTERS = 1,

@@ -21,7 +21,7 @@ enum {
 struct services_forward {
 	const uint8_t *credit; // SERVICES_CREDIT_SIZE: a client's credit, a relay's pass, or NULL
 	const uint8_t *relay;  // SERVICES_RELAY_ID_SIZE: the target
-	uint8_t hops;          // relays that have forwarded it
+	uint8_t hops;          // relays that have forwarded it; 1 from a client: it may take a lane
 };
 int services_forward_parse(const uint8_t *data, size_t size, struct services_forward *out);
 size_t services_forward_build(uint8_t *out, size_t room, const struct services_forward *in);

@@ -26,7 +26,9 @@ enum store_news {
 	STORE_NEWS_LETTER, // another machine has stored a letter for the address
 	STORE_NEWS_PULLED, // another machine has given letters of the address to their owner
 	STORE_NEWS_KEYS,   // site_token_keys may have changed; there is no address
+	STORE_NEWS_LANE, // and the next kinds: parts of a notice of lanes.c, which arrive together
 };
+enum { STORE_NEWS_LANE_PARTS = 3 };
 
 struct store_config {
 	const char *folder;  // made if it is missing

@@ -162,6 +162,8 @@ void site_tell(struct store *base, enum store_news news, const uint8_t address[s
 	struct ceph_store *store = (struct ceph_store *)base;
 	if (store->closing)
 		return;
+	if (news == STORE_NEWS_LANE && store->news_count + STORE_NEWS_LANE_PARTS > NEWS_MAX)
+		send_news(&store->news_timer);
 	struct news_item *item = &store->news[store->news_count++];
 	item->kind = (uint8_t)news;
 	memcpy(item->address, address, sizeof(item->address));
