@@ -54,7 +54,7 @@ void connections_keep(struct connections *idle, struct kept_https *c)
 
 struct kept_https *connections_take(struct connections *idle, struct client_host *host,
 	const struct endpoint_contact_relay *relay, const uint8_t *subject,
-	const struct https_calls *calls)
+	const struct https_calls *calls, void *user)
 {
 	struct kept_https *c;
 
@@ -62,11 +62,16 @@ struct kept_https *connections_take(struct connections *idle, struct client_host
 	for (c = LIST_FIRST(idle); c != NULL && subject != NULL; c = LIST_NEXT(c, link))
 		if (host_now_ms() < c->idle.due_ms && contact_relay_equals(&c->relay, relay) &&
 			memcmp(c->subject, subject, sizeof(c->subject)) == 0) {
+			c->user = user;
 			https_again(c->https);
 			return end_idling(c);
 		}
 	c = calloc(1, sizeof(*c));
-	if (c == NULL || (c->https = https_open(host->loop, relay, calls, c)) == NULL) {
+	if (c == NULL)
+		return NULL;
+	c->user = user;
+	c->https = https_open(host->loop, relay, calls, c);
+	if (c->https == NULL) {
 		free(c);
 		return NULL;
 	}

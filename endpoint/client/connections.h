@@ -25,7 +25,7 @@ LIST_HEAD(connections, kept_https);
 // subject NULL: it is always a new one. calls: always the same. Returns NULL without memory.
 struct kept_https *connections_take(struct connections *idle, struct client_host *host,
 	const struct endpoint_contact_relay *relay, const uint8_t *subject,
-	const struct https_calls *calls);
+	const struct https_calls *calls, void *user);
 // Keeps a connection that has a subject and no running request.
 void connections_keep(struct connections *idle, struct kept_https *connection);
 // Closes a connection that is not idle. Accepts NULL.

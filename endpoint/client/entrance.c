@@ -16,8 +16,7 @@ static const char *name_of(const struct endpoint_contact_relay *relay, char out[
 	return out;
 }
 
-// Accepts no host name, by which a relay could watch the client's resolver.
-static bool parse(const char *text, struct endpoint_contact_address *out)
+bool entrance_parse(const char *text, struct endpoint_contact_address *out)
 {
 	return endpoint_contact_address_parse(text, out) == 0 && out->name[0] == 0;
 }
@@ -42,7 +41,7 @@ bool entrance_read(const struct br_storage *storage, const struct endpoint_conta
 	char text[TEXT_MAX];
 
 	load(storage, relay, text);
-	return parse(text, out);
+	return entrance_parse(text, out);
 }
 
 void entrance_note(const struct br_storage *storage, const struct endpoint_contact_relay *relay,
@@ -51,7 +50,7 @@ void entrance_note(const struct br_storage *storage, const struct endpoint_conta
 	char known[TEXT_MAX], name[NAME_SIZE], error[RECORD_ERROR_SIZE];
 	struct endpoint_contact_address address;
 
-	if (!relay->has_key || !parse(text, &address))
+	if (!relay->has_key || !entrance_parse(text, &address))
 		text = "";
 	load(storage, relay, known);
 	if (strcmp(known, text) != 0)

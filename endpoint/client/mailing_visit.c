@@ -83,6 +83,44 @@ static struct mailing *user_of(const struct kept_https *connection)
 	return connection->user;
 }
 
+// ---- a site's entrance ----
+
+// Only the holder of a site's home address knows middle relays. A retry goes there, too, because
+// the best machine holds it.
+static bool wants_entrance(const struct mailing *g)
+{
+	return g->has_entrance && !g->patience.reached && g->forward == NULL &&
+	       !(is_forwarded(g) && g->plan.is_hidden);
+}
+
+// Without a key, an impostor on one network could name an entrance that follows the user to others.
+static bool remembers_entrance(const struct mailing *g)
+{
+	return mailing_visit(g)->way != PLAN_DIRECT && mail_plan_relay(&g->plan)->has_key;
+}
+
+static bool on_entrance(void *context, struct endpoint_contact_address *out)
+{
+	struct mailing *g = user_of(context);
+
+	if (remembers_entrance(g))
+		g->has_entrance =
+			entrance_read(g->op->storage, mail_plan_relay(&g->plan), &g->entrance);
+	*out = g->entrance;
+	g->tries_entrance = wants_entrance(g);
+	return g->tries_entrance;
+}
+
+static void on_named(void *context, const char *entrance)
+{
+	struct mailing *g = user_of(context);
+
+	if (remembers_entrance(g))
+		entrance_note(g->op->storage, mail_plan_relay(&g->plan), entrance);
+	else
+		g->has_entrance = entrance_parse(entrance, &g->entrance);
+}
+
 // ---- failures ----
 
 static void on_retry(void *context)
@@ -178,8 +216,20 @@ static bool hear_nothing(struct mailing *g)
 	return false;
 }
 
+// Returns true if forwarding has failed at an entrance, and goes on at the machine with the trunks.
+static bool returns_home(struct mailing *g)
+{
+	if (!g->tries_entrance || g->forward == NULL)
+		return false;
+	if (hear_nothing(g))
+		timer_start(&g->timer, on_retry, 0);
+	return true;
+}
+
 static void fail_forward(struct mailing *g, enum forward_result failure)
 {
+	if ((failure == FORWARD_UNKNOWN || failure == FORWARD_OWN_BUSY) && returns_home(g))
+		return;
 	const struct plan_visit *visit = mailing_visit(g);
 	const bool may_recover =
 		failure == FORWARD_SILENT || failure == FORWARD_BUSY ||
@@ -201,6 +251,8 @@ static void on_trouble(void *context, enum https_trouble trouble, const char *te
 	struct mailing *g = user_of(context);
 	const struct plan_visit *visit = mailing_visit(g);
 	char named[REASON_SIZE];
+	if (trouble == HTTPS_BROKEN && returns_home(g))
+		return;
 	if (visit->way != PLAN_OWN && !g->news.is_at_former) {
 		const bool has_subject = strncmp(text, subject, sizeof(subject) - 1) == 0;
 		snprintf(named, sizeof(named), "%s%s%s",
@@ -335,6 +387,10 @@ static void on_ready(void *context, const uint8_t *node, const uint8_t *relay_ke
 	const struct mail_calls calls = {
 		.token = g->op->settings.tokens != NULL ? purse_take : NULL,
 		.token_context = g->op};
+	if (wants_entrance(g) && !g->tries_entrance) {
+		timer_start(&g->timer, on_retry, 0);
+		return;
+	}
 	if (is_forwarded(g))
 		g->plan.is_down[mailing_visit(g)->own] = false;
 	if (!is_forwarded(g) || (!g->plan.is_hidden && g->forward == NULL &&
@@ -391,24 +447,6 @@ static void on_answer(void *context, const struct https_answer *answer)
 
 // ---- beginning and end ----
 
-// Only the holder of a site's home address forwards. A retry goes there, too, because the best
-// machine holds it.
-static bool on_entrance(void *context, struct endpoint_contact_address *out)
-{
-	const struct mailing *g = user_of(context);
-
-	return mailing_visit(g)->way == PLAN_OWN && !g->patience.reached &&
-	       entrance_read(g->op->storage, mail_plan_relay(&g->plan), out);
-}
-
-static void on_named(void *context, const char *entrance)
-{
-	const struct mailing *g = user_of(context);
-
-	if (mailing_visit(g)->way == PLAN_OWN)
-		entrance_note(g->op->storage, mail_plan_relay(&g->plan), entrance);
-}
-
 // Reports once for each contact that its relay learns our IP address.
 static void report_exposure(struct mailing *g)
 {
@@ -458,12 +496,11 @@ void visit_start(struct mailing *g)
 	else if (visit->way == PLAN_DIRECT && !g->news.is_at_former)
 		report_exposure(g);
 	g->connection = connections_take(
-		&g->op->br->connections, g->op->host, &relay, subject_of(g), &calls);
+		&g->op->br->connections, g->op->host, &relay, subject_of(g), &calls, g);
 	if (g->connection == NULL) {
 		mailing_give_up(g, BR_ERROR, MAIL_NO_MEMORY, REASON(NO_MEMORY));
 		return;
 	}
-	g->connection->user = g;
 	mail_yield_visit(&g->yield, g->connection->https);
 }
 
@@ -476,4 +513,5 @@ void visit_close(struct mailing *g)
 	mail_forward_free(g->forward);
 	g->connection = NULL;
 	g->forward = NULL;
+	g->has_entrance = g->tries_entrance = false;
 }

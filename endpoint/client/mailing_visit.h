@@ -37,11 +37,13 @@ struct mailing {
 	uint8_t destination[MAIL_KEY_SIZE];    // that hash of the visited contact
 	bool has_told_devices;
 	struct mail_plan plan;
-	uint64_t until_ms;             // for reaching a relay of the contact; 0: no limit
-	struct reason unpassed;        // why our relays have not forwarded
-	bool at_own;                   // the visit talks to a relay of ours
-	struct mail_forward *forward;  // of the visit; NULL: it is not forwarded
-	struct kept_https *connection; // of the visit
+	uint64_t until_ms;      // for reaching a relay of the contact; 0: no limit
+	struct reason unpassed; // why our relays have not forwarded
+	bool at_own;            // the visit talks to a relay of ours
+	struct endpoint_contact_address entrance; // of the visit's relay, if has_entrance
+	bool has_entrance, tries_entrance;        // the second: for this connection
+	struct mail_forward *forward;             // of the visit; NULL: it is not forwarded
+	struct kept_https *connection;            // of the visit
 	struct mail_yield yield;
 	struct mail_waking waking;
 	struct mail_patience patience;

@@ -269,8 +269,7 @@ static void try_next(struct https *https)
 	curl_loop_add(https->loop, t->curl);
 }
 
-// Returns true if a try has begun. A pinned key needs two connections to one machine, which an
-// entrance does not give.
+// Returns true if a try has begun.
 static bool try_entrance(struct https *https)
 {
 	struct transfer *t = &https->tries[ENTRANCE];
@@ -281,7 +280,7 @@ static bool try_entrance(struct https *https)
 	if (https->calls->entrance == NULL || !https->calls->entrance(https->context, &to))
 		return false;
 	endpoint_contact_address_format(&to, place, sizeof(place));
-	if (!make_transfer(t, https, &to, place, "/v1/node") || https->pins) {
+	if (!make_transfer(t, https, &to, place, "/v1/node")) {
 		end_transfer(t);
 		return false;
 	}
@@ -291,20 +290,14 @@ static bool try_entrance(struct https *https)
 	return true;
 }
 
-// Reports the entrance of a verified answer, with the port that has worked.
-static void report_entrance(const struct https *https, const struct transfer *t)
+// Writes the address in a header of the answer, with the port that has worked, or an empty text.
+static const char *place_in(const struct transfer *t, const char *name, char out[static PLACE_SIZE])
 {
 	struct curl_header *header = NULL;
-	char place[PLACE_SIZE] = "";
-	const char *port = strrchr(t->place, ':');
+	const bool has_it =
+		curl_easy_header(t->curl, name, 0, CURLH_HEADER, -1, &header) == CURLHE_OK;
 
-	if (port != NULL && curl_easy_header(t->curl, SERVICES_ENTRANCE_HEADER, 0, CURLH_HEADER, -1,
-				    &header) == CURLHE_OK)
-		snprintf(place, sizeof(place),
-			strchr(header->value, ':') != NULL ? "[%.45s]%.6s" : "%.45s%.6s",
-			header->value, port);
-	if (https->calls->named != NULL)
-		https->calls->named(https->context, place);
+	return node_check_place(out, has_it ? header->value : NULL, t->place);
 }
 
 static void go_on(struct https *https)
@@ -376,17 +369,38 @@ static bool try_pinned(struct https *https, struct transfer *t)
 	return true;
 }
 
+// Returns true if the answer from an entrance is the relay's. Only the relay's own addresses tell
+// what is wrong, because the entrance may be outdated.
+static bool is_usable_entrance(const struct https *https, struct transfer *t)
+{
+	const bool will_pin = https->pins && !t->pinned;
+	struct endpoint_contact_address machine;
+	char place[PLACE_SIZE], url[URL_SIZE];
+
+	if (!node_check(&(struct node_check){0}, &https->relay, t->bytes, t->size,
+		    will_pin ? NULL : t->tls_key))
+		return false;
+	if (!will_pin)
+		return true;
+	// The pinned connection must reach the same machine.
+	if (endpoint_contact_address_parse(place_in(t, SERVICES_MACHINE_HEADER, place), &machine) !=
+			0 ||
+		machine.name[0] != 0)
+		return false;
+	endpoint_contact_address_format(&machine, t->place, sizeof(t->place));
+	snprintf(url, sizeof(url), "https://%s/v1/node", t->place);
+	return curl_easy_setopt(t->curl, CURLOPT_URL, url) == CURLE_OK;
+}
+
 static void on_tried(struct https *https, struct transfer *t, CURLcode result)
 {
 	uint8_t node[SERVICES_NODE_SIZE], relay_key[ENDPOINT_KEY_SIZE];
+	char place[PLACE_SIZE];
 	long status = 0;
 
 	https->running--;
 	curl_easy_getinfo(t->curl, CURLINFO_RESPONSE_CODE, &status);
-	// Only the relay's own addresses tell what is wrong, because the entrance may be outdated.
-	if (t == &https->tries[ENTRANCE] &&
-		(result != CURLE_OK || !node_check(&(struct node_check){0}, &https->relay, t->bytes,
-					       t->size, t->tls_key))) {
+	if (t == &https->tries[ENTRANCE] && (result != CURLE_OK || !is_usable_entrance(https, t))) {
 		end_transfer(t);
 		go_on(https);
 		return;
@@ -407,7 +421,9 @@ static void on_tried(struct https *https, struct transfer *t, CURLcode result)
 		if (is_genuine(https, t, relay_key) && try_pinned(https, t))
 			return;
 	} else if (is_genuine(https, t, relay_key)) {
-		report_entrance(https, t);
+		if (https->calls->named != NULL)
+			https->calls->named(
+				https->context, place_in(t, SERVICES_ENTRANCE_HEADER, place));
 		https->ready = true;
 		memcpy(https->tls_key, t->tls_key, TLS_KEY_SIZE);
 		memcpy(https->place, t->place, sizeof(https->place));

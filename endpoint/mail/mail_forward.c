@@ -32,7 +32,7 @@ struct mail_forward {
 		struct hpke_context context;
 		struct sealed_answer answer;
 	} hops[SERVICES_HOPS_MAX];
-	unsigned hop_count, greeted;
+	unsigned hop_count, greeted, attempts;
 	uint8_t ephemeral[HPKE_KEY_SIZE]; // of the greeting
 
 	bool is_listed;
@@ -63,7 +63,9 @@ static size_t address_to(const struct mail_forward *f, unsigned hop, uint8_t *bu
 {
 	const struct services_forward forward = {
 		.credit = hop == 0 && f->greeted > 0 ? f->credit->bytes : NULL,
-		.relay = f->hops[hop].relay_key};
+		.relay = f->hops[hop].relay_key,
+		// A lane may end at a machine without trunks, or with a fault.
+		.hops = f->hop_count == 1 && f->attempts == 1};
 	write_head(buffer, "POST", "/v1/forward", "");
 	services_forward_build(buffer + FORWARD_AT, SERVICES_FORWARD_SIZE, &forward);
 	return SEALED_AT + size;
@@ -309,6 +311,7 @@ void mail_forward_begin(struct mail_forward *f, const uint8_t node[static SERVIC
 	memcpy(f->own_key, own_key, MAIL_KEY_SIZE);
 	f->greeted = 0;
 	f->is_listed = false;
+	f->attempts++;
 	end_post(f, UINT64_MAX);
 	(void)take_node(f, node, SERVICES_NODE_SIZE);
 }

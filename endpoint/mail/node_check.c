@@ -6,6 +6,7 @@
 
 #include <sodium.h>
 
+#include <stdio.h>
 #include <string.h>
 #include <time.h>
 
@@ -36,4 +37,16 @@ bool node_check(struct node_check *out, const struct endpoint_contact_relay *rel
 			"the clock of this machine differs by days from the relay's: correct the "
 			"clock");
 	return fail(out, HTTPS_STRANGER, NODE_CHECK_OTHER_KEY);
+}
+
+const char *node_check_place(
+	char out[static NODE_CHECK_PLACE_SIZE], const char *address, const char *place)
+{
+	const char *port = strrchr(place, ':');
+
+	out[0] = 0;
+	if (address != NULL && port != NULL)
+		snprintf(out, NODE_CHECK_PLACE_SIZE,
+			strchr(address, ':') != NULL ? "[%.45s]%.6s" : "%.45s%.6s", address, port);
+	return out;
 }

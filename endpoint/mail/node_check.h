@@ -20,3 +20,9 @@ struct node_check {
 // Returns true if the relay's key has signed tls_key. NULL stands for the key that the body names.
 bool node_check(struct node_check *out, const struct endpoint_contact_relay *relay,
 	const uint8_t *body, size_t size, const uint8_t *tls_key);
+
+enum { NODE_CHECK_PLACE_SIZE = 64 };
+
+// Joins the address of a header and the port of "HOST:PORT". address NULL gives an empty text.
+const char *node_check_place(
+	char out[static NODE_CHECK_PLACE_SIZE], const char *address, const char *place);

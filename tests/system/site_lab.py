@@ -215,6 +215,15 @@ def runs_from(machine):
     return {pathlib.Path(os.readlink(f"/proc/{machine.pid(daemon)}/exe")).parent for daemon in DAEMONS}
 
 
+def relaycall(who, *words, preload=""):
+    """Runs relaycall for a user in the namespace of the client, and returns its output."""
+    done = lab.run_in("client", "env", f"LD_PRELOAD={preload}", lab.LAB_BIN + "/relaycall",
+                      "--identity", f"{lab.LAB_SITE_DIR}/{who}/identity", *words, stdin=subprocess.DEVNULL,
+                      start_new_session=True, timeout=180)
+    assert done.returncode == 0, done.stderr
+    return done.stdout.strip()
+
+
 class People:
     """Two users of relaycall whose cards name the home address. One listens; the other can send it a text message, which is a
     call of the native protocol."""

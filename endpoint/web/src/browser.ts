@@ -42,6 +42,7 @@ async function fetchFromRelay(url: URL, init: RequestInit): Promise<Response> {
 }
 
 const platform: Omit<Platform, "module"> = {
+  checksNames: true,
   store: (name, app) => openDatabase(name ?? `blindrelay ${app ?? ""}`.trim()),
   async request({url, method, headers, body, signal}, reader) {
     const answer = await fetchFromRelay(url, {
@@ -50,7 +51,7 @@ const platform: Omit<Platform, "module"> = {
     }).catch(() => {
       throw new Error("no connection, an untrusted certificate, the page's security policy, or a release before 0.3");
     });
-    reader.head(answer.status);
+    reader.head(answer.status, answer.headers.get("blindrelay-entrance") ?? undefined);
     const parts = answer.body?.getReader();
     for (let part; (part = (await parts?.read())?.value);) reader.part(part);
   },

@@ -192,12 +192,12 @@ export class Engine {
     const send = async () => {
       if (delayMs > 0) await sleep(delayMs, stop.signal);
       if (stop.signal.aborted) return;
-      const {status, body, tlsKey, error} = await exchange(this.platform, url, request, stop);
+      const {status, body, tlsKey, error, entrance} = await exchange(this.platform, url, request, stop);
       if (this.requests.get(handle) !== stop) return;
       this.post(() => {
         if (this.requests.get(handle) !== stop) return;
         this.requests.delete(handle);
-        this.wasm.call("web_answer", handle, status, body, body.length, tlsKey, error);
+        this.wasm.call("web_answer", handle, status, body, body.length, tlsKey, error, entrance);
       });
     };
     this.requests.set(handle, stop);
@@ -237,6 +237,7 @@ export class Engine {
       file_size: file => this.files.get(file)?.size ?? 0,
       file_copy: (file, writes, offset, data, size) => this.files.copy(file, writes !== 0, offset, bytes(data, size)),
       file_drop: file => this.files.drop(file),
+      checks_names: () => this.platform.checksNames ?? false,
       request: (connection, handle, delayMs, method, place, path, header, body, size, tlsKey) => {
         const [name, value] = text(header).split(": ");
         if (!this.requests.has(connection)) this.requests.set(connection, new AbortController());

@@ -11,6 +11,7 @@ export interface Outcome {
   status: number;
   body: Uint8Array;
   tlsKey?: Uint8Array;
+  entrance?: string;
   error?: string;
 }
 
@@ -25,7 +26,7 @@ export async function exchange(
   let size = 0;
   try {
     await platform.request({...request, url: new URL(url), signal: stop.signal}, {
-      head: (status, tlsKey) => Object.assign(outcome, {status, tlsKey}),
+      head: (status, entrance, tlsKey) => Object.assign(outcome, {status, entrance, tlsKey}),
       part(part) {
         if (size + part.length > ANSWER_MAX) stop.abort("its answer is too long");
         if (stop.signal.aborted) return;

@@ -39,7 +39,7 @@ export function pinnedHttps(
         const shown = keyOf(socket);
         if (tlsKey && !shown.equals(tlsKey)) throw new Error("its TLS key has changed");
         outgoing.on("response", answer => {
-          reader.head(answer.statusCode ?? 0, shown);
+          reader.head(answer.statusCode ?? 0, answer.headers["blindrelay-entrance"]?.toString(), shown);
           answer.on("data", (part: Buffer) => reader.part(part)).on("end", resolve).on("error", reject);
         });
         outgoing.end(body);

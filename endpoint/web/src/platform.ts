@@ -16,11 +16,13 @@ export interface HttpRequest {
 
 /** Takes an answer as it comes. */
 export interface HttpReader {
-  head(status: number, tlsKey?: Uint8Array): void;
+  head(status: number, entrance?: string, tlsKey?: Uint8Array): void;
   part(data: Uint8Array): void;
 }
 
 export interface Platform {
+  /** Tells if a relay needs a certificate for its host name. */
+  checksNames?: boolean;
   module(): Promise<WebAssembly.Module>;
   store(name: string | undefined, app: string | undefined): Promise<Store>;
   /** Resolves when the reader has the whole answer. */

@@ -40,6 +40,8 @@ double HOST(file_size)(int file);
 bool HOST(file_copy)(int file, bool writes, double offset, const void *bytes, size_t size);
 void HOST(file_drop)(int file);
 
+// Returns true if a relay needs a certificate for its host name, as in a browser.
+bool HOST(checks_names)(void);
 // Begins a request, which web_answer ends. tls_key: the only one to accept; NULL: any. Only
 // requests with the same `connection` share a socket.
 void HOST(request)(void *connection, void *handle, unsigned delay_ms, const char *method,

@@ -10,7 +10,6 @@ import base64
 import contextlib
 import glob
 import pathlib
-import re
 import select
 import socket
 import ssl
@@ -20,23 +19,11 @@ import threading
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import letters
+from curl_shim import shim
 from lab import check, expect, patient, run_checks
 
 RELAY = letters.Relay().start()
 PROGRAM, OTHER_PEM = RELAY.bin / "relaycall", RELAY.folder / "other.pem"
-
-
-def shim(library):
-    """Builds a preload that sends relaycall's calls to another libcurl, whose symbols have other versions."""
-    names = re.findall(r"\bcurl_\w+", subprocess.check_output(["nm", "-Du", PROGRAM], text=True))
-    lines = ["#include <dlfcn.h>", f"__attribute__((used)) static void *real[{len(names)}];"]
-    lines += [f'__asm__(".text; .globl {name}; {name}: jmp *real+{8 * n}(%rip)");' for n, name in enumerate(names)]
-    lines += ["__attribute__((constructor)) static void load(void) {",
-              f'void *library = dlopen("{library}", RTLD_NOW | RTLD_DEEPBIND);',
-              *(f'real[{n}] = dlsym(library, "{name}");' for n, name in enumerate(names)), "}"]
-    path = RELAY.folder / "shim.so"
-    subprocess.run(["gcc", "-O1", "-shared", "-fPIC", "-xc", "-", "-o", path], input="\n".join(lines), text=True, check=True)
-    return str(path)
 
 
 def encrypted_records(stream):
@@ -83,7 +70,7 @@ def impostor(genuine):
 
 
 def with_backend(library):
-    preload, name = shim(library), pathlib.Path(library).name
+    preload, name = shim(library, PROGRAM, RELAY.folder), pathlib.Path(library).name
 
     def run(who, *words, code=0):
         done = subprocess.run([PROGRAM, "--identity", RELAY.folder / f"{who}-{name}", *words], env={"LD_PRELOAD": preload},
