@@ -45,7 +45,8 @@ struct lane {
 	uint64_t renew_ms, tell_ms, search_ms;
 	unsigned answers;                             // up to BUSY
 	uint8_t transaction[NATIVE_TRANSACTION_SIZE]; // of the renewal
-	struct lane_end end;                          // port 0: the lane is closed
+	bool renews;
+	struct lane_end end; // port 0: the lane is closed
 	// The search for a machine.
 	CURL *curl; // NULL: none runs
 	enum step { AT_HOME, AT_ENTRANCE, AT_MACHINE } step;
@@ -179,6 +180,7 @@ static struct lane *note(struct lanes *lanes, const struct notice *notice)
 	if (!lane)
 		return NULL;
 	lane->notice = *notice;
+	lane->renews = false;
 	lane->until_ms = uv_now(lanes->server->loop) + LIFE_MS;
 	lane->renew_ms = uv_now(lanes->server->loop) + RENEW_MS;
 	memcpy(lane->end.pass, notice->pass, sizeof(notice->pass));
@@ -224,8 +226,9 @@ static void renew(const struct lanes *lanes, struct lane *lane)
 {
 	uint8_t bytes[SERVICES_FORWARD_SIZE + SEALED_GREETING_SIZE];
 	lane->renew_ms = uv_now(lanes->server->loop) + AGAIN_MS;
-	if (sodium_is_zero(lane->transaction, sizeof(lane->transaction)))
+	if (!lane->renews)
 		randombytes_buf(lane->transaction, sizeof(lane->transaction));
+	lane->renews = true;
 	randombytes_buf(bytes, sizeof(bytes));
 	services_forward_build(bytes, SERVICES_FORWARD_SIZE,
 		&(struct services_forward){.relay = lane->notice.relay, .hops = 1});
@@ -241,7 +244,7 @@ void lanes_take_parcel(
 {
 	const struct lane *lane = lane_of(lanes, from->relay, false);
 	struct services_forwarded answer;
-	if (lane && parcel->kind == PARCEL_ANSWER &&
+	if (lane && lane->renews && parcel->kind == PARCEL_ANSWER &&
 		memcmp(lane->transaction, parcel->transaction, sizeof(lane->transaction)) == 0 &&
 		services_forwarded_parse(parcel->bytes, parcel_piece_size(parcel), &answer) == 0)
 		lanes_learn(lanes, from, &answer);

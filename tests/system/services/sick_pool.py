@@ -100,8 +100,7 @@ def _():
 
 @check("a push subscription is refused while a group hangs, but most of its addresses are stored")
 def _():
-    waking.reload(A, f"{LINES}{PROVIDER.lines}{PROVIDER.key_lines}allow = {waking.PUBLIC}\n")
-    sleeper = waking.Sleeper(A.says("takes letters"), Device(PROVIDER, "web")).register()
+    sleeper = waking.Sleeper(A, Device(PROVIDER, "web")).register()
     keys = [letters.owner().at(1) for _ in range(256)]
     with hanging(OTHER):
         expect("the refusal", refusal(sleeper.put, *keys), shared_store.BUSY)
@@ -129,9 +128,11 @@ def _():
     before = records()
     with hanging(OTHER):
         expect("the state", run("wake", "push", device.next().payload)[0]["state"], "failed")
-    assert 640 < records() - before < 720, records() - before
+    partly = records() - before
     run("mail")
-    assert records() - before > 720, records() - before
+    whole = records() - before
+    print(f"        {partly} of {whole} keys")
+    assert whole > 720 and 0.9 * whole < partly < whole
 
 
 for NAME in "clocks", "site":
@@ -239,4 +240,6 @@ with STACK:
     A = STACK.enter_context(Machine(LINES, f"{CEPH.client_conf()} p")).start().says("takes letters")
     B = STACK.enter_context(Machine(LINES, A.rados, A)).join(A).start().says("takes letters")
     PROVIDER = Provider(A.folder, waking.PUBLIC)
+    waking.reload(A, f"{LINES}{PROVIDER.lines}{PROVIDER.key_lines}allow = {waking.PUBLIC}\n")
+    A.says("takes letters")
     run_checks()

@@ -83,8 +83,22 @@ if os.environ.get("LONG"):
             for sender in OTHER:
                 exchange(sender)
         by_trunk, by_lane, loop_ns = (now - then for now, then in zip(counts(), before))
-        print(f"        {by_trunk} requests at the holder, {by_lane} at the standby; {loop_ns / by_lane / 1000:.0f} us of its loop")
+        print(f"        {by_trunk} requests at the holder, {by_lane} at the standby; {loop_ns / by_lane / 1000:.0f} us each")
         assert by_trunk * 20 < by_lane
+
+    @check("a relay follows a site to a public entrance, but not to a private one")
+    def _():
+        line = f"{lab.ENTRANCE4} entrance"
+        for address, is_asked in ("11.0.7.7", True), ("10.7.7.7", False):
+            lab.run_in("far", "nft", "flush ruleset; add table ip seen; add chain ip seen out { type filter hook output "
+                       f"priority 0; }}; add rule ip seen out ip daddr {address} counter drop")
+            HOLDER.reload(line, f"{line} external={address}")
+            STANDBY.run("lab_stop services; lab_services_start")  # ends the lane
+            for _ in range(15):
+                exchange("bob")
+                time.sleep(1)
+            expect(address, "packets 0 " not in lab.run_in("far", "nft", "list ruleset").stdout, is_asked)
+            HOLDER.reload(f" external={address}", "")
 
     @check("a refused relay loses its lane")
     def _():
