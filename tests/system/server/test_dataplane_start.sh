@@ -74,10 +74,17 @@ start() {
 # A stale socket may lie there, so its file says nothing.
 serves_or_death() { grep -q "serving UDP" "$LAB_DIR/dataplane.log" || lab_gone "$PID"; }
 
+# Prints what tells a lost signal from a hang: the log, and each thread's pending signals and kernel function.
+describe_process() {
+	cat "$LAB_DIR/dataplane.log"
+	ps -L -o comm,stat,pending,wchan:32 -p "$PID"
+	grep ShdPnd "/proc/$PID/status"
+}
+
 ends() { # SIGNAL
 	local code=0
 	kill -"$1" "$PID"
-	lab_wait 10 "relay-dataplane to end" lab_gone "$PID" || fail "SIG$1 did not end it"
+	lab_wait 10 "relay-dataplane to end" lab_gone "$PID" || fail "SIG$1 did not end it: $(describe_process)"
 	wait "$PID" || code=$?
 	PID=
 	[ $code = 0 ] || fail "exit code $code after SIG$1: $(cat "$LAB_DIR/dataplane.log")"
@@ -183,9 +190,12 @@ for delay in 0.02 0.06 0.1 0.15 0.2 0.3 0.4 0.6; do
 	# A child of this shell, whose exit code it may ask for.
 	ip netns exec "$NAME-relay" "$PROGRAM" -c "$CONFIG" >"$LAB_DIR/dataplane.log" 2>&1 </dev/null &
 	PID=$!
+	# Until its exec, the child has this shell's signal handlers, which can swallow the signal.
+	while [ "/proc/$PID/exe" -ef /proc/$$/exe ]; do lab_pause 1; done
 	sleep $delay
 	kill -TERM "$PID"
-	lab_wait 10 "the end after an early SIGTERM" lab_gone "$PID" || fail "SIGTERM after $delay s did not end it"
+	lab_wait 10 "the end after an early SIGTERM" lab_gone "$PID" ||
+		fail "SIGTERM after $delay s did not end it: $(describe_process)"
 	wait "$PID" 2>/dev/null || true
 	PID=
 	xdp_is_off || fail "SIGTERM after $delay s left the XDP program on r0"
