@@ -133,7 +133,7 @@ static int add_allocation(struct worker *worker, const struct api_allocation_ins
 		.credential_tag = install->credential_tag,
 		.prefix_tag = install->prefix_tag,
 	};
-	memcpy(a.client, install->client.address.bytes, 16);
+	mappings_copy_address(a.client, install->client.address.bytes, family);
 	memcpy(a.transaction, install->transaction, sizeof(a.transaction));
 	if (server < 0 || install->worker != worker->id || install->allocation_id == 0 ||
 		relayed_of(worker, install->relayed, &a) < 0)

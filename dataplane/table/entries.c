@@ -152,7 +152,7 @@ int permission_add(struct mappings *m, uint32_t allocation, const struct net_add
 		.peer_family = peer->family,
 		.peer_ours = peer_ours,
 	};
-	memcpy(p->peer, peer->bytes, 16);
+	mappings_copy_address(p->peer, peer->bytes, peer->family);
 	if (flow_table_insert(&m->by_permission, permission_hash(m, p), i) < 0) {
 		table_memory_wipe(p, sizeof(*p));
 		pool_give(&m->permission_pool, i);
@@ -257,7 +257,7 @@ int session_add(struct mappings *m, uint32_t allocation, const struct session_pa
 				   parts->peer_ours * SESSION_PEER_OURS),
 	};
 	memcpy(s->client, a->client, 16);
-	memcpy(s->peer, parts->peer.address.bytes, 16);
+	mappings_copy_address(s->peer, parts->peer.address.bytes, parts->peer.address.family);
 	s->delta = session_delta(s, parts);
 	struct client_key channel;
 	struct peer_key peer;
