@@ -147,8 +147,9 @@ int br_contacts(struct br *br, br_event_fn *each, void *context);
 int br_contact(struct br *br, const char *name, br_event_fn *each, void *context);
 // Calls `each` with a BR_ITEM for each blocked key, until it returns false.
 int br_blocks(struct br *br, br_event_fn *each, void *context);
-// Lists one item: "export", an encrypted copy of the account as text, and its "recovery_code".
-int br_export(struct br *br, br_event_fn *each, void *context);
+// Lists one item: "export", an encrypted copy of the account as text. It has a "recovery_code" at
+// first, and with new_code. The device forgets that code once `each` has returned true.
+int br_export(struct br *br, bool new_code, br_event_fn *each, void *context);
 // Restores an export. Call it first, because the storage must have no identity.
 int br_import(struct br *br, const char *exported, const char *recovery_code);
 // Stops fetching letters at the relays that the user has left.
@@ -170,6 +171,8 @@ int br_names(struct br *br, br_event_fn *each, void *context);
 //     "join"    the user's card, on a device without an identity; emits a code, and waits for "add"
 //     "add"     that code, on the first device; sends the identity and the contacts
 //     "remove"  a device's id, on the first device; or "first", whose place this device then takes
+//     "recover" the recovery code; removes all other devices, and outranks them
+// A removal replaces the keys, and so the card.
 int br_devices(struct br *br, const char *action, const char *argument, br_id *id);
 
 // ---- messages ----

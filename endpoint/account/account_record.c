@@ -7,11 +7,12 @@
 #include <sodium.h>
 
 #include <assert.h>
+#include <sys/param.h>
 
-#define ROOT_CONTEXT "Blindrelay 2026-12 account key"
+#define KEY_CONTEXT  "Blindrelay 2026-12 account key"
 #define LINK_CONTEXT "Blindrelay 2026-12 account link"
 
-enum { FORM = 1, SIGNED_MAX = sizeof(struct account_link) };
+enum { FORM = 2, DAY_S = 86400, SIGNED_MAX = sizeof(struct account_link) };
 
 static_assert(sizeof(struct account_record) + 3 <= ACCOUNT_RECORD_MAX, "each record fits");
 static_assert(ACCOUNT_ROOT_SIZE + 3 * ACCOUNT_LINKS_MAX + 4 <= ACCOUNT_RANK_SIZE, "and its rank");
@@ -35,7 +36,6 @@ void account_record_fields(struct native_fields *f, struct account_record *recor
 	uint8_t version = FORM;
 
 	field_u8(f, &version);
-	field_array(f, record->endorsement, sizeof(record->endorsement));
 	field_u8(f, &record->count);
 	fields_require(f, version == FORM && record->count <= ACCOUNT_LINKS_MAX);
 	for (unsigned i = 0; !f->failed && i < record->count; i++) {
@@ -44,6 +44,12 @@ void account_record_fields(struct native_fields *f, struct account_record *recor
 	}
 	field_bool(f, &record->has_moved);
 	field_string(f, record->card, sizeof(record->card));
+	field_u8(f, &record->key_count);
+	fields_require(f, record->key_count <= KEYRING_MAX);
+	for (unsigned i = 0; !f->failed && i < record->key_count; i++) {
+		field_array(f, record->keys[i], ENDPOINT_KEY_SIZE);
+		field_array(f, record->endorsements[i], ACCOUNT_SIGNATURE_SIZE);
+	}
 }
 
 bool account_record_parse(struct account_record *out, const uint8_t *data, size_t size)
@@ -52,7 +58,7 @@ bool account_record_parse(struct account_record *out, const uint8_t *data, size_
 
 	memset(out, 0, sizeof(*out));
 	account_record_fields(&f, out);
-	return fields_read_end(&f) == 0 && out->count > 0;
+	return fields_read_end(&f) == 0 && out->count > 0 && out->key_count > 0;
 }
 
 size_t account_record_write(struct account_record *record, uint8_t out[static ACCOUNT_RECORD_MAX])
@@ -90,7 +96,8 @@ static size_t covered(
 	const struct account_record *record, unsigned at, uint8_t out[static SIGNED_MAX])
 {
 	struct native_fields f = {.out = out, .room = SIGNED_MAX};
-	const uint8_t *before = at > 0 ? record->links[at - 1].signature : record->endorsement;
+	static const uint8_t none[ACCOUNT_SIGNATURE_SIZE];
+	const uint8_t *before = at > 0 ? record->links[at - 1].signature : none;
 	struct account_link link = record->links[at];
 
 	field_bytes(&f, &before, ACCOUNT_SIGNATURE_SIZE);
@@ -102,7 +109,8 @@ static void hash_card(const struct account_record *record, uint8_t out[static 32
 {
 	DERIVE(out, 32,
 		record->has_moved ? "Blindrelay 2026-12 moved card" : "Blindrelay 2026-12 card",
-		{record->card, strlen(record->card)});
+		{record->card, strlen(record->card) + 1},
+		{record->keys, record->key_count * sizeof(record->keys[0])});
 }
 
 // Returns the key's place in the link's list from 1, or 0.
@@ -113,14 +121,15 @@ static uint8_t place_in(const struct account_link *link, const uint8_t *key)
 	return at < link->devices.count ? (uint8_t)(at + 1) : 0;
 }
 
-bool account_record_verify(const struct account_record *record,
-	const uint8_t identity_key[static ENDPOINT_KEY_SIZE], struct endpoint_contact *card)
+bool account_record_verify(const struct account_record *record, struct endpoint_contact *card)
 {
 	uint8_t hash[32], bytes[SIGNED_MAX];
 
-	if (!account_is_signed(record->endorsement, ROOT_CONTEXT, record->links[0].signer,
-		    ENDPOINT_KEY_SIZE, identity_key))
-		return false;
+	for (unsigned i = 0; i < record->key_count; i++)
+		if (!account_is_signed(record->endorsements[i], KEY_CONTEXT,
+			    account_record_last(record)->signature, ACCOUNT_SIGNATURE_SIZE,
+			    record->keys[i]))
+			return false;
 	for (unsigned i = 0; i < record->count; i++) {
 		const struct account_link *link = &record->links[i];
 		if (i > 0 && place_in(link - 1, link->signer) == 0)
@@ -130,49 +139,66 @@ bool account_record_verify(const struct account_record *record,
 			return false;
 	}
 	hash_card(record, hash);
-	return memcmp(hash, record->links[record->count - 1].card_hash, sizeof(hash)) == 0 &&
+	return memcmp(hash, account_record_last(record)->card_hash, sizeof(hash)) == 0 &&
 	       endpoint_contact_parse(record->card, card) == 0 &&
-	       memcmp(card->identity_key, identity_key, ENDPOINT_KEY_SIZE) == 0;
+	       memcmp(card->identity_key, record->keys[0], ENDPOINT_KEY_SIZE) == 0;
 }
 
-// Returns the index of the link that this key writes.
-static unsigned link_of(const struct account_record *record, const uint8_t *key)
+unsigned account_record_find_signer(const struct account_record *record, const uint8_t *key)
 {
-	for (unsigned i = 0; i < record->count; i++)
-		if (memcmp(record->links[i].signer, key, ENDPOINT_KEY_SIZE) == 0)
-			return i;
-	return record->count < ACCOUNT_LINKS_MAX && account_record_lists(record, key)
-		       ? record->count
-		       : 0;
+	unsigned at = 0;
+
+	while (at < record->count && memcmp(record->links[at].signer, key, ENDPOINT_KEY_SIZE) != 0)
+		at++;
+	return at;
 }
 
 void account_record_sign(struct account_record *record, const uint8_t *signer_seed,
-	const uint8_t *identity_seed, const struct devices *devices, uint32_t now)
+	const struct keyring *ring, const struct device_list *devices, bool revokes, uint32_t now)
 {
-	struct account_link link = {.term = (uint16_t)devices->term, .devices = devices->others};
+	struct account_link link = {.number = 1, .devices = *devices};
 	uint8_t bytes[SIGNED_MAX];
 
 	device_key(signer_seed, link.signer);
-	const unsigned at = link_of(record, link.signer);
-	const uint32_t last = at < record->count ? record->links[at].number : 0;
-	// The clock keeps the number rising after a backup was restored. The first number would
-	// only show the account's age.
-	link.number = last > 0 && now > last ? now : last + 1;
+	unsigned at = account_record_find_signer(record, link.signer);
+	if (at < record->count) { // the clock keeps both numbers rising after a restored backup
+		const struct account_link *last = &record->links[at];
+		link.number = MAX(now, last->number + 1);
+		link.term = revokes ? (uint16_t)MAX(now / DAY_S, last->term + 1U) : last->term;
+	} else if (at == ACCOUNT_LINKS_MAX || !account_record_lists(record, link.signer)) {
+		at = 0;
+	}
+	record->key_count = ring->count;
+	for (unsigned i = 0; i < ring->count; i++)
+		memcpy(record->keys[i], ring->keys[i].identity_key, ENDPOINT_KEY_SIZE);
 	hash_card(record, link.card_hash);
-	if (at == 0)
-		account_sign(record->endorsement, ROOT_CONTEXT, link.signer, ENDPOINT_KEY_SIZE,
-			identity_seed);
 	record->links[at] = link;
 	record->count = (uint8_t)(at + 1);
 	account_sign(record->links[at].signature, LINK_CONTEXT, bytes, covered(record, at, bytes),
 		signer_seed);
+	for (unsigned i = 0; i < ring->count; i++)
+		account_sign(record->endorsements[i], KEY_CONTEXT, record->links[at].signature,
+			ACCOUNT_SIGNATURE_SIZE, ring->keys[i].identity_seed);
+}
+
+const struct account_link *account_record_last(const struct account_record *record)
+{
+	return &record->links[record->count - 1];
+}
+
+bool account_record_has_key(const struct account_record *record, const uint8_t *identity_key)
+{
+	for (unsigned i = 0; i < record->key_count; i++)
+		if (memcmp(record->keys[i], identity_key, ENDPOINT_KEY_SIZE) == 0)
+			return true;
+	return false;
 }
 
 bool account_record_lists(const struct account_record *record, const uint8_t *key)
 {
 	if (record->count == 0)
 		return false;
-	const struct account_link *last = &record->links[record->count - 1];
+	const struct account_link *last = account_record_last(record);
 	return memcmp(last->signer, key, ENDPOINT_KEY_SIZE) == 0 || place_in(last, key) != 0;
 }
 
@@ -204,6 +230,16 @@ enum account_order account_rank_compare(
 		return ACCOUNT_NEWER;
 	if (memcmp(shown->bytes, known->bytes, ACCOUNT_ROOT_SIZE) != 0)
 		return ACCOUNT_FOREIGN;
+	for (unsigned at = ACCOUNT_ROOT_SIZE + 2; at < ACCOUNT_ROOT_SIZE + 3 * ACCOUNT_LINKS_MAX;
+		at += 3) {
+		const uint8_t *a = shown->bytes + at, *b = known->bytes + at;
+		if (memcmp(shown->bytes, known->bytes, at) != 0 || *a == 0 || *b == 0)
+			break;
+		// Two devices have taken over. One that has begun a term may have removed the
+		// other.
+		if (*a != *b && (a[1] | a[2] | b[1] | b[2]) != 0)
+			return (b[1] | b[2]) != 0 ? ACCOUNT_FOREIGN : ACCOUNT_NEWER;
+	}
 	const int order = memcmp(shown->bytes, known->bytes, ACCOUNT_RANK_SIZE);
 	return order < 0 ? ACCOUNT_OLDER : order == 0 ? ACCOUNT_SAME : ACCOUNT_NEWER;
 }

@@ -3,13 +3,12 @@
 // docs/client-formats.md its format. Pure functions of any thread.
 #pragma once
 
-#include "endpoint/account/devices.h"
-#include "lib/wire/owned_fields.h"
+#include "endpoint/account/keyring.h"
 
 enum {
 	ACCOUNT_LINKS_MAX = 16,
 	ACCOUNT_SIGNATURE_SIZE = 64,
-	ACCOUNT_RECORD_MAX = 9000, // bytes
+	ACCOUNT_RECORD_MAX = 9800, // bytes
 	ACCOUNT_ROOT_SIZE = 16,
 	ACCOUNT_RANK_SIZE = 69, // the root, 3 bytes for each link, the number, zeros
 };
@@ -24,11 +23,13 @@ struct account_link {
 };
 
 struct account_record {
-	uint8_t endorsement[ACCOUNT_SIGNATURE_SIZE]; // of the first signer, by the identity key
-	uint8_t count;                               // 0: there is no record
+	uint8_t count; // 0: there is no record
 	struct account_link links[ACCOUNT_LINKS_MAX];
-	bool has_moved; // the card has had other relays
+	bool has_moved; // the card has had other relays or keys
 	char card[ENDPOINT_CONTACT_TEXT_SIZE];
+	// The card's identity key and then former ones. Each has signed the last link's signature.
+	uint8_t key_count, keys[KEYRING_MAX][ENDPOINT_KEY_SIZE];
+	uint8_t endorsements[KEYRING_MAX][ACCOUNT_SIGNATURE_SIZE];
 };
 
 // All that a contact keeps of a record. Zeros: it has seen none.
@@ -44,13 +45,19 @@ void account_record_fields(struct native_fields *f, struct account_record *recor
 bool account_record_parse(struct account_record *out, const uint8_t *data, size_t size);
 // Returns the size, which is 0 for an empty record.
 size_t account_record_write(struct account_record *record, uint8_t out[static ACCOUNT_RECORD_MAX]);
-// Returns true and the card if all signatures are valid, and the card has this identity key.
-bool account_record_verify(const struct account_record *record,
-	const uint8_t identity_key[static ENDPOINT_KEY_SIZE], struct endpoint_contact *card);
+// Returns true and the card if all signatures are valid.
+bool account_record_verify(const struct account_record *record, struct endpoint_contact *card);
 // Signs the record's card and these devices. Replaces the signer's own link, or appends one if the
-// signer is listed. Any other signer begins a new record. now: s since 1970.
+// signer is listed. Any other signer begins a new record. revokes: the new link outranks all that
+// the replaced one allows. now: s since 1970.
 void account_record_sign(struct account_record *record, const uint8_t *signer_seed,
-	const uint8_t *identity_seed, const struct devices *devices, uint32_t now);
+	const struct keyring *ring, const struct device_list *devices, bool revokes, uint32_t now);
+// Returns the last link of a record that is not empty.
+const struct account_link *account_record_last(const struct account_record *record);
+// Returns the place of the link that this key has signed, or record->count.
+unsigned account_record_find_signer(const struct account_record *record, const uint8_t *key);
+// Returns true if the record names this identity key as the current or a former one.
+bool account_record_has_key(const struct account_record *record, const uint8_t *identity_key);
 // Returns true if the key is that of the first device or of a listed one.
 bool account_record_lists(const struct account_record *record, const uint8_t *key);
 

@@ -107,6 +107,7 @@ static int forget_history(
 	(void)mark_key(book, MARK_HYBRID, entry->identity_key, false, why);
 	(void)mark_key(book, MARK_CONFIRMED, entry->identity_key, false, why);
 	contacts_forget_record(book, entry->identity_key);
+	contacts_forget_keys(book, entry->identity_key, false);
 	const int result = touch(book, entry->identity_key, why);
 	return result != 0
 		       ? result
@@ -246,6 +247,11 @@ static int make_add(struct contacts *book, const struct contacts_change *change,
 	const struct endpoint_contact *contact = change->contact;
 	const struct contacts_entry *named = contacts_find_name(book, change->name), *entry;
 
+	entry = contacts_find_account(book, contact->identity_key);
+	if (entry != NULL && contacts_is_retired(book, contact->identity_key))
+		return entry == named
+			       ? 0
+			       : reason_fail(why, -EEXIST, REASON(CONTACT_EXISTS, entry->name));
 	enum contacts_standing standing =
 		contacts_check(book, contact->identity_key, &contact->peer, &entry);
 	if (named != NULL && named == entry && standing != CONTACTS_CHANGED) {
@@ -267,6 +273,8 @@ static int make_add(struct contacts *book, const struct contacts_change *change,
 			name_label_has_host(change->name), why);
 	if (result == 0)
 		result = touch(book, contact->identity_key, why);
+	if (result == 0)
+		result = contacts_meet(book, contact->identity_key, why);
 	return result == 0 ? 1 : result;
 }
 
@@ -336,6 +344,8 @@ static int make_accept(
 			name_label_has_host(entry->name), why);
 	if (result == 0)
 		result = touch(book, change->contact->identity_key, why);
+	if (result == 0)
+		result = contacts_meet(book, change->contact->identity_key, why);
 	return result != 0 ? result : contacts_put_card(book, entry, change->contact, why);
 }
 

@@ -4,6 +4,7 @@
 #include "endpoint/account/contacts_follow.h"
 
 #include "endpoint/account/private.h"
+#include "endpoint/account/threads.h"
 #include "lib/crypto/blake3.h"
 #include "lib/wire/base64.h"
 
@@ -11,21 +12,14 @@
 
 #include <assert.h>
 
-enum { STEM = 11, PIECE = 23, FORMERS_MAX = 16 };
+enum { STEM = CONTACTS_STEM, PIECE = 23, FORMERS_MAX = 16 };
 
 static_assert(ACCOUNT_RANK_SIZE % PIECE == 0, "a rank has whole pieces");
-
-static char *prefix_of(const uint8_t *identity_key, char value[static MARK_VALUE_SIZE])
-{
-	marks_key(identity_key, value);
-	value[STEM] = 0;
-	return value;
-}
 
 static char *value_of(const uint8_t *identity_key, size_t number, const uint8_t *piece,
 	char value[static MARK_VALUE_SIZE])
 {
-	prefix_of(identity_key, value)[STEM] = (char)('0' + number);
+	contacts_stem(identity_key, value)[STEM] = (char)('0' + number);
 	sodium_bin2base64(value + STEM + 1, MARK_VALUE_SIZE - STEM - 1, piece, PIECE,
 		sodium_base64_VARIANT_URLSAFE_NO_PADDING);
 	return value;
@@ -37,7 +31,7 @@ struct account_rank contacts_rank(const struct contacts *book, const uint8_t *id
 	char prefix[MARK_VALUE_SIZE];
 	size_t at, size;
 	const size_t count =
-		marks_range(&book->marks, MARK_RANK, prefix_of(identity_key, prefix), &at);
+		marks_range(&book->marks, MARK_RANK, contacts_stem(identity_key, prefix), &at);
 
 	for (size_t i = 0; i < count && i < ACCOUNT_RANK_SIZE / PIECE; i++) {
 		const char *text = book->marks.all[at + i].value + STEM + 1;
@@ -68,19 +62,150 @@ void contacts_forget_record(struct contacts *book, const uint8_t *identity_key)
 {
 	char prefix[MARK_VALUE_SIZE];
 
-	marks_clear(&book->marks, MARK_RANK, prefix_of(identity_key, prefix));
+	marks_clear(&book->marks, MARK_RANK, contacts_stem(identity_key, prefix));
 	marks_clear(&book->marks, MARK_FORMER, prefix);
+}
+
+// ---- following ----
+
+struct following {
+	const struct account_record *record;
+	struct account_rank rank;
+};
+
+// Returns the contact who has pinned the record's first key, or NULL.
+static const struct contacts_entry *find_pinned(
+	const struct contacts *book, const struct account_record *record)
+{
+	const struct account_rank rank = account_record_rank(record);
+	const struct contacts_entry *entry = NULL;
+	char value[MARK_VALUE_SIZE];
+	size_t at;
+
+	value_of(record->keys[0], 0, rank.bytes, value);
+	for (size_t left = marks_range(&book->marks, MARK_RANK, "", &at); left > 0 && entry == NULL;
+		left--, at++)
+		if (memcmp(book->marks.all[at].value + STEM, value + STEM,
+			    1 + ACCOUNT_ROOT_SIZE * 4 / 3) == 0)
+			entry = contacts_find_stem(book, book->marks.all[at].value);
+	return entry;
+}
+
+const struct contacts_entry *contacts_find_replaced(
+	const struct contacts *book, const struct account_record *record)
+{
+	const bool is_known = contacts_find_identity(book, record->keys[0]) != NULL;
+	const struct contacts_entry *entry = NULL;
+
+	if (record->key_count == 1 || contacts_is_retired(book, record->keys[0]))
+		return NULL;
+	for (unsigned i = 1; entry == NULL && i < record->key_count; i++)
+		entry = (is_known ? contacts_find_identity : contacts_find_account)(
+			book, record->keys[i]);
+	return entry != NULL || is_known ? entry : find_pinned(book, record);
 }
 
 // Returns the contact if the change has a higher rank for it, and else NULL.
 static const struct contacts_entry *outranked(
 	const struct contacts *book, const struct contacts_change *change)
 {
-	const struct account_rank known = contacts_rank(book, change->contact->identity_key);
+	const struct following *following = change->context;
+	const struct account_rank known = contacts_rank(book, change->identity_key);
 
-	return account_rank_compare(change->context, &known) == ACCOUNT_NEWER
-		       ? contacts_find_identity(book, change->contact->identity_key)
+	return account_rank_compare(&following->rank, &known) == ACCOUNT_NEWER &&
+			       (contacts_follows(book, change->identity_key) ||
+				       account_record_has_key(
+					       following->record, change->identity_key))
+		       ? contacts_find_identity(book, change->identity_key)
 		       : NULL;
+}
+
+static int put_rank(struct contacts *book, const uint8_t *key, const struct account_rank *rank,
+	struct reason *why)
+{
+	char value[MARK_VALUE_SIZE];
+	int result = 0;
+
+	marks_clear(&book->marks, MARK_RANK, contacts_stem(key, value));
+	for (size_t at = 0; result == 0 && !sodium_is_zero(rank->bytes + at, sizeof(*rank) - at);
+		at += PIECE)
+		result = contacts_mark(book, MARK_RANK,
+			value_of(key, at / PIECE, rank->bytes + at, value), true, why);
+	return result;
+}
+
+// Copies the marks of a key to another one, or removes them if `to` is NULL.
+static int move_marks(struct contacts *book, const uint8_t *key, const char *to, struct reason *why)
+{
+	static const char *const kinds[] = {
+		MARK_BLOCKED, MARK_CHANGED, MARK_CONFIRMED, MARK_HYBRID, MARK_NAMED, MARK_RELAY};
+	char from[MARK_VALUE_SIZE];
+	int result = contacts_move_versions(book, marks_key(key, from), to, why);
+
+	for (size_t i = 0; result == 0 && i < sizeof(kinds) / sizeof(kinds[0]); i++)
+		if (marks_has(&book->marks, kinds[i], from))
+			result = contacts_mark(
+				book, kinds[i], to != NULL ? to : from, to != NULL, why);
+	return result;
+}
+
+static int retire_all(
+	struct contacts *book, const struct contacts_change *change, struct reason *why)
+{
+	const struct account_record *record = ((const struct following *)change->context)->record;
+	uint8_t former[ENDPOINT_KEY_SIZE];
+	int result = contacts_retire(book, change->identity_key, record->keys[0], why);
+
+	for (unsigned i = 1; result == 0 && i < record->key_count; i++)
+		if (contacts_find_account(book, record->keys[i]) == NULL)
+			result = contacts_retire(book, record->keys[i], record->keys[0], why);
+	for (unsigned i = 0;
+		result == 0 && contacts_former_key(book, change->identity_key, i, former); i++)
+		result = contacts_retire(book, former, record->keys[0], why);
+	return result;
+}
+
+// Drops the entry under which the new card was stored before its record came. Its stricter settings
+// stay.
+static int absorb(
+	struct contacts *book, struct contacts_entry *entry, const uint8_t *key, struct reason *why)
+{
+	const struct contacts_entry *twin = contacts_find_identity(book, key);
+	char value[MARK_VALUE_SIZE];
+
+	if (twin == NULL)
+		return 0;
+	entry->hidden |= twin->hidden;
+	entry->covered |= twin->covered;
+	const bool is_relayed = twin->relayed;
+	const int result = contacts_drop(book, twin, why);
+	return result < 0 ? result
+			  : contacts_mark(book, MARK_RELAY, marks_key(key, value), is_relayed, why);
+}
+
+// Gives a contact new keys. The former key keeps its marks until the card is written.
+static int make_keys(
+	struct contacts *book, const struct contacts_change *change, struct reason *why)
+{
+	const struct contacts_entry *entry = outranked(book, change);
+	const uint8_t *former = change->identity_key, *key = change->contact->identity_key;
+	const struct account_rank rank = contacts_rank(book, former);
+	char value[MARK_VALUE_SIZE];
+
+	if (entry == NULL)
+		return 0;
+	int result = absorb(book, &book->entries[entry - book->entries], key, why);
+	if (result == 0)
+		result = move_marks(book, former, marks_key(key, value), why);
+	if (result == 0)
+		result = put_rank(book, key, &rank, why);
+	if (result == 0)
+		result = retire_all(book, change, why);
+	if (result == 0)
+		result = threads_forget(book->storage, former, reason_storage(why));
+	return result != 0 ? result
+			   : contacts_put_card(book, contacts_find_identity(book, former),
+				     change->contact, why);
 }
 
 static int make_move(
@@ -94,7 +219,7 @@ static int make_move(
 	if (entry == NULL || memcmp(&entry->peer, &change->contact->peer, sizeof(entry->peer)) != 0)
 		return 0;
 	const struct endpoint_contact old = contacts_entry_card(entry);
-	if (marks_range(&book->marks, MARK_FORMER, prefix_of(old.identity_key, value), &at) <
+	if (marks_range(&book->marks, MARK_FORMER, contacts_stem(old.identity_key, value), &at) <
 		FORMERS_MAX)
 		result = contacts_mark(book, MARK_FORMER, former_of(&old, value), true, why);
 	(void)marks_set(&book->marks, MARK_FORMER, former_of(change->contact, value), false);
@@ -104,29 +229,35 @@ static int make_move(
 static int make_rank(
 	struct contacts *book, const struct contacts_change *change, struct reason *why)
 {
-	const struct account_rank *rank = change->context;
-	const uint8_t *key = change->contact->identity_key;
-	char value[MARK_VALUE_SIZE];
-	int result = 0;
+	const struct following *following = change->context;
+	uint8_t former[ENDPOINT_KEY_SIZE];
 
 	if (outranked(book, change) == NULL)
 		return 0;
-	marks_clear(&book->marks, MARK_RANK, prefix_of(key, value));
-	for (size_t at = 0; result == 0 && !sodium_is_zero(rank->bytes + at, sizeof(*rank) - at);
-		at += PIECE)
-		result = contacts_mark(book, MARK_RANK,
-			value_of(key, at / PIECE, rank->bytes + at, value), true, why);
-	return result;
+	for (unsigned i = 0; contacts_former_key(book, change->identity_key, i, former); i++) {
+		if (!contacts_is_retired(book, former))
+			continue;
+		(void)move_marks(book, former, NULL, why);
+		contacts_forget_record(book, former);
+		contacts_forget_keys(book, former, true);
+	}
+	return put_rank(book, change->identity_key, &following->rank, why);
 }
 
-int contacts_follow(struct contacts_store *store, const struct account_record *record,
-	const struct endpoint_contact *card, struct reason *why)
+int contacts_follow(struct contacts_store *store, const uint8_t *identity_key,
+	const struct account_record *record, const struct endpoint_contact *card,
+	struct reason *why)
 {
-	const struct account_rank rank = account_record_rank(record);
-	struct contacts_change change = {.contact = card, .context = &rank, .make = make_move};
+	const struct following following = {record, account_record_rank(record)};
+	const bool has_new_keys = memcmp(identity_key, card->identity_key, ENDPOINT_KEY_SIZE) != 0;
+	struct contacts_change change = {.identity_key = identity_key,
+		.contact = card,
+		.context = &following,
+		.make = has_new_keys ? make_keys : make_move};
 	// The rank is written last, so that the same record finishes the move after a crash.
 	const int result = record->has_moved ? contacts_apply(store, &change, true, why) : 0;
 
+	change.identity_key = card->identity_key;
 	change.make = make_rank;
 	return result != 0 ? result : contacts_apply(store, &change, true, why);
 }

@@ -128,6 +128,17 @@ static int store_versions(struct contacts *book, const struct item *item, struct
 	return result;
 }
 
+int contacts_move_versions(
+	struct contacts *book, const char *from, const char *to, struct reason *why)
+{
+	struct item item = {0};
+
+	if (to != NULL)
+		read_item(book, from, &item);
+	snprintf(item.form, sizeof(item.form), "%s", to != NULL ? to : from);
+	return store_versions(book, &item, why);
+}
+
 // ---- sending ----
 
 static char *round_of(uint32_t round, char value[static MARK_VALUE_SIZE])
@@ -237,6 +248,21 @@ int contacts_share(
 
 // ---- merging ----
 
+// Gives an item the keys that its contact has now, which the other device may not know yet.
+static void follow_keys(const struct contacts *book, struct item *item)
+{
+	uint8_t key[ENDPOINT_KEY_SIZE];
+
+	if (!identity_key_parse(item->form, key) || !contacts_is_retired(book, key))
+		return;
+	const struct contacts_entry *entry = contacts_find_account(book, key);
+	if (entry == NULL)
+		return;
+	marks_key(entry->identity_key, item->form);
+	if (item->card[0] != 0)
+		snprintf(item->card, sizeof(item->card), "%s", entry->card);
+}
+
 // Checks an item, and parses its card if it has one.
 static bool is_valid(const struct item *item, struct endpoint_contact *card)
 {
@@ -263,10 +289,13 @@ static int put_contact(struct contacts *book, struct item *item,
 	if (entry == NULL && contacts_find_name(book, item->name) != NULL)
 		snprintf(item->name, sizeof(item->name), "contact-%.12s", item->form);
 	const bool is_free = contacts_find_name(book, item->name) == NULL;
-	if (entry == NULL)
-		return is_free && book->count < CONTACTS_MAX
-			       ? contacts_append(book, item->name, card, reason_storage(why))
-			       : 0;
+	if (entry == NULL && (!is_free || book->count == CONTACTS_MAX))
+		return 0;
+	if (entry == NULL) {
+		const int result = contacts_meet(book, card->identity_key, why);
+		return result != 0 ? result
+				   : contacts_append(book, item->name, card, reason_storage(why));
+	}
 	if (is_free) {
 		memcpy(book->entries[entry - book->entries].name, item->name, sizeof(item->name));
 		contacts_index_rebuild(book);
@@ -305,6 +334,7 @@ static int merge_item(
 	struct item own;
 	int result = 0;
 
+	follow_keys(book, item);
 	if (!is_valid(item, &card))
 		return 0;
 	read_item(book, item->form, &own);

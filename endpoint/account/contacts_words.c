@@ -42,6 +42,9 @@ int contacts_meant(const struct contacts *contacts, const char *word, struct end
 			why, -ENOENT, REASON(UNKNOWN_RECIPIENT, word, ENDPOINT_CONTACT_SCHEME));
 	if (result != 0)
 		return result;
+	entry = contacts_find_account(contacts, out->identity_key);
+	if (entry != NULL && contacts_is_retired(contacts, out->identity_key))
+		*out = contacts_entry_card(entry);
 	switch (contacts_check(contacts, out->identity_key, &out->peer, &entry)) {
 	case CONTACTS_CHANGED:
 		contacts_explain(entry, out->identity_key, why);

@@ -15,7 +15,6 @@
 #define BLANKS " \t\r\n"
 
 enum {
-	SECRET_SIZE = 20,
 	NONCE_SIZE = crypto_aead_xchacha20poly1305_ietf_NPUBBYTES,
 	OVERHEAD = NONCE_SIZE + crypto_aead_xchacha20poly1305_ietf_ABYTES,
 	BASE64 = sodium_base64_VARIANT_URLSAFE_NO_PADDING,
@@ -27,33 +26,33 @@ enum {
 static const char *const records[SECTIONS] = {
 	CONTACTS_RECORD, MARKS_RECORD, NAMES_RECORD, "rooms", OWN_ACCOUNT_RECORD, "identity"};
 
-void export_code(const uint8_t seed[static 32], char code[static EXPORT_CODE_SIZE])
+char *export_code_format(const uint8_t code[static 32], char text[static EXPORT_CODE_SIZE])
 {
-	uint8_t secret[32];
-
-	DERIVE(secret, 32, "Blindrelay 2026-12 recovery code", {seed, 32});
-	for (size_t group = 0; group < SECRET_SIZE / 2; group++)
-		sodium_bin2hex(code + 5 * group, 5, secret + 2 * group, 2)[4] = '-';
-	code[EXPORT_CODE_SIZE - 1] = 0;
-	sodium_memzero(secret, sizeof(secret));
+	for (size_t group = 0; group < 8; group++)
+		sodium_bin2hex(text + 9 * group, 9, code + 4 * group, 4)[8] = '-';
+	text[EXPORT_CODE_SIZE - 1] = 0;
+	return text;
 }
 
-// A malformed code gives a key that opens nothing.
-static void key_of(const char *code, uint8_t key[static 32])
+void export_code_parse(const char *text, uint8_t code[static 32])
 {
-	uint8_t secret[SECRET_SIZE] = {0};
+	size_t size;
 
-	if (sodium_hex2bin(secret, sizeof(secret), code, strlen(code), "-" BLANKS, NULL, NULL) != 0)
-		randombytes_buf(secret, sizeof(secret));
-	DERIVE(key, 32, "Blindrelay 2026-12 export", {secret, sizeof(secret)});
-	sodium_memzero(secret, sizeof(secret));
+	if (sodium_hex2bin(code, 32, text, strlen(text), "-\xef\xbb\xbf" BLANKS, &size, NULL) !=
+			0 ||
+		size != 32)
+		randombytes_buf(code, 32);
+}
+
+void export_key(const uint8_t code[static 32], uint8_t key[static 32])
+{
+	DERIVE(key, 32, "Blindrelay 2026-12 export", {code, 32});
 }
 
 // Returns NULL without memory.
-static char *seal(char *const data[static SECTIONS], const size_t *sizes, const char *code)
+static char *seal(char *const data[static SECTIONS], const size_t *sizes, const uint8_t *key)
 {
 	size_t size = OVERHEAD;
-	uint8_t key[32];
 
 	for (unsigned i = 0; i < SECTIONS; i++)
 		size += sizeof(uint32_t) + sizes[i];
@@ -66,11 +65,9 @@ static char *seal(char *const data[static SECTIONS], const size_t *sizes, const 
 		field_u32(&f, &(uint32_t){(uint32_t)sizes[i]});
 		field_array(&f, data[i], sizes[i]);
 	}
-	key_of(code, key);
 	randombytes_buf(sealed, NONCE_SIZE);
 	crypto_aead_xchacha20poly1305_ietf_encrypt(
 		plain, NULL, plain, size - OVERHEAD, NULL, 0, NULL, sealed, key);
-	sodium_memzero(key, sizeof(key));
 	const size_t room = sodium_base64_encoded_len(size, BASE64);
 	char *text = malloc(sizeof(SCHEME) + room);
 	if (text != NULL)
@@ -79,7 +76,8 @@ static char *seal(char *const data[static SECTIONS], const size_t *sizes, const 
 	return text;
 }
 
-int export_make(const struct br_storage *storage, const char *code, char **text, struct reason *why)
+int export_make(
+	const struct br_storage *storage, const uint8_t *key, char **text, struct reason *why)
 {
 	char *data[SECTIONS] = {0};
 	size_t sizes[SECTIONS] = {0};
@@ -90,7 +88,7 @@ int export_make(const struct br_storage *storage, const char *code, char **text,
 			storage, records[i], SECTION_MAX, &data[i], &sizes[i], reason_storage(why));
 		result = result == -ENOENT ? 0 : result;
 	}
-	if (result == 0 && (*text = seal(data, sizes, code)) == NULL)
+	if (result == 0 && (*text = seal(data, sizes, key)) == NULL)
 		result = reason_fail(why, -ENOMEM, REASON(NO_MEMORY));
 	for (unsigned i = 0; i < SECTIONS; i++)
 		record_free(data[i], sizes[i]);
@@ -139,7 +137,8 @@ int export_restore(
 	if (sealed == NULL)
 		return reason_fail(why, -ENOMEM, REASON(NO_MEMORY));
 	uint8_t *plain = sealed + NONCE_SIZE;
-	key_of(code, key);
+	export_code_parse(code, key);
+	export_key(key, key);
 	const bool opens = sodium_base642bin(sealed, length, start, length, BLANKS, &size, NULL,
 				   BASE64) == 0 &&
 			   size >= OVERHEAD &&

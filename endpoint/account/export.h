@@ -8,13 +8,16 @@
 
 #include <stdint.h>
 
-enum { EXPORT_CODE_SIZE = 50 }; // ten groups of four hexadecimal digits
+enum { EXPORT_CODE_SIZE = 72 }; // eight groups of eight hexadecimal digits
 
-// Derives the recovery code from a device's signing key, so one code opens all its exports.
-void export_code(const uint8_t seed[static 32], char code[static EXPORT_CODE_SIZE]);
+char *export_code_format(const uint8_t code[static 32], char text[static EXPORT_CODE_SIZE]);
+// Reads a recovery code. A malformed one gives a code that opens and signs nothing.
+void export_code_parse(const char *text, uint8_t code[static 32]);
+// Derives the key that encrypts exports. It does not reveal the code.
+void export_key(const uint8_t code[static 32], uint8_t key[static 32]);
 // These return 0, or a negative errno and a reason. *text is from malloc.
 int export_make(
-	const struct br_storage *storage, const char *code, char **text, struct reason *why);
+	const struct br_storage *storage, const uint8_t *key, char **text, struct reason *why);
 // -EEXIST: the storage has an identity; -EINVAL: the code or the text is wrong.
 int export_restore(
 	const struct br_storage *storage, const char *code, const char *text, struct reason *why);

@@ -3,6 +3,7 @@
 // and blocks of the contacts.
 #include "endpoint/account/grant.h"
 
+#include "endpoint/account/keyring.h"
 #include "endpoint/account/private.h"
 #include "lib/crypto/blake3.h"
 #include "lib/wire/native_fields.h"
@@ -119,7 +120,8 @@ static void adopt(struct identity *identity, const void *context)
 	identity_wipe(&granted);
 }
 
-// Returns true if the section holds the identity that the device has asked to join.
+// Returns true if the section holds the identity that the device has asked to join, or new keys of
+// it.
 static bool read_identity(
 	const struct identity *own, const struct section *section, struct identity *out)
 {
@@ -134,7 +136,9 @@ static bool read_identity(
 	const int result = identity_parse(out, text, section->size, &version, error);
 	sodium_memzero(text, sizeof(text));
 	device_key(out->identity_seed, key);
-	return result == 0 && memcmp(key, own->joins, sizeof(key)) == 0;
+	return result == 0 &&
+	       (memcmp(key, own->joins, sizeof(key)) == 0 ||
+		       card_keys_are_replacement(out->identity_seed, out->delivery_seed));
 }
 
 int grant_install(

@@ -147,7 +147,9 @@ static int begin_joining(
 	if (result != 0 && result != -ENOENT)
 		return result;
 	device_key(own->identity_seed, key);
-	if (result == 0 && memcmp(key, card->identity_key, sizeof(key)) == 0)
+	// A removed device does not know the keys that have replaced its own.
+	if (result == 0 && (memcmp(key, card->identity_key, sizeof(key)) == 0 ||
+				   devices_digest(&own->devices) != 0))
 		return 0;
 	if (result == 0 ? !own->is_joining : !record_is_missing(own->storage, CONTACTS_RECORD)) {
 		*why = REASON(IDENTITY_IN_USE);

@@ -56,8 +56,8 @@ int identity_load_app(struct identity *identity, const struct br_storage *storag
 // Reads the record, also while the device joins. Makes none.
 int identity_read(struct identity *identity, const struct br_storage *storage,
 	char error[IDENTITY_ERROR_SIZE]);
-// Stores a temporary identity at the card's relays, unless the storage has the card's identity.
-// -EEXIST: it has another identity, or contacts.
+// Stores a temporary identity at the card's relays, unless the storage has the card's identity,
+// or has had other devices. -EEXIST: it has another identity, or contacts.
 int identity_begin_joining(
 	const struct br_storage *storage, const struct endpoint_contact *card, struct reason *why);
 // Reads the file of an identity that was loaded again, lets `change` change it, and writes it, all

@@ -7,14 +7,17 @@
 //     confirmed = KEY    this contact has sent a receipt, so it has the user's card
 //     former = ...       a card that its owner has replaced (contacts_follow.c)
 //     hybrid = KEY       this identity has used the hybrid handshake for messages
+//     knows = ...        which own key a contact knows (contacts_keys.c)
 //     lan = on           the user has turned the LAN on
 //     named = KEY        the user or a lookup has checked the host in this contact's name
 //     rank = ...         a part of the rank of a contact's record
 //     relay = KEY        this identity has the privacy setting "relay", unless it is hidden
+//     retired = KEY      a contact has replaced this identity key
 //     round = NUMBER     the other devices were sent this round
 //     shared = FORM      this key has versions
 //     token = NUMBER     an own relay has been shown a token with this key id
 //     version = ...      a hash of such a key, a device, and the time of its last change
+//     was-STEM = KEY     the contact whose key begins so has replaced this one
 //
 // Other kinds are kept, so that a later release can add some. No I/O; any thread.
 #pragma once
@@ -34,6 +37,9 @@
 #define MARK_ROUND     "round"
 #define MARK_SHARED    "shared"
 #define MARK_VERSION   "version"
+#define MARK_KNOWS     "knows"
+#define MARK_RETIRED   "retired"
+#define MARK_WAS       "was-"
 
 enum {
 	MARK_KIND_SIZE = 16,

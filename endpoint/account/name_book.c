@@ -28,6 +28,9 @@ static int parse(struct name_book *book, const char *text, size_t size)
 			    : json_pack("{s:i,s:{},s:{}}", "version", BOOK_VERSION, "own", "found");
 	book->own = json_object_get(book->all, "own");
 	book->found = json_object_get(book->all, "found");
+	if (!json_is_object(json_object_get(book->all, "changes")))
+		json_object_set_new(book->all, "changes", json_object());
+	book->changes = json_object_get(book->all, "changes");
 	if (json_integer_value(json_object_get(book->all, "version")) == BOOK_VERSION &&
 		json_is_object(book->own) && json_is_object(book->found))
 		return 0;

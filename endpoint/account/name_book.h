@@ -3,7 +3,8 @@
 //
 //     {"version": 1,
 //      "own": {ADDRESS: {"until": s, "due": s, "card": hash, "output": of the VOPRF}},
-//      "found": {ADDRESS: identity key}}
+//      "found": {ADDRESS: identity key},
+//      "changes": {ADDRESS: time of the claim, or minus that of the release}, "told": hash}
 //
 // Bytes are hexadecimal. Functions return 0, or a negative errno and a message in book->error.
 #pragma once
@@ -15,7 +16,7 @@
 
 struct name_book {
 	const struct br_storage *storage;
-	json_t *all, *own, *found;
+	json_t *all, *own, *found, *changes;
 	int lock; // -1: none
 	char error[RECORD_ERROR_SIZE];
 };

@@ -72,3 +72,20 @@ int contacts_put_card(struct contacts *book, const struct contacts_entry *entry,
 int contacts_drop(struct contacts *book, const struct contacts_entry *entry, struct reason *why);
 // Removes the marks of contacts_follow.
 void contacts_forget_record(struct contacts *book, const uint8_t *identity_key);
+// Copies the versions of contacts_share to a new key, or removes them if `to` is NULL.
+int contacts_move_versions(
+	struct contacts *book, const char *from, const char *to, struct reason *why);
+
+// ---- contacts_keys.c ----
+
+enum { CONTACTS_STEM = 11 }; // the characters of a key by which a mark names a contact
+
+char *contacts_stem(const uint8_t *identity_key, char value[static MARK_VALUE_SIZE]);
+const struct contacts_entry *contacts_find_stem(const struct contacts *book, const char *stem);
+// Notes that a contact has replaced a key. Only its first 32 such keys are kept.
+int contacts_retire(struct contacts *book, const uint8_t *former, const uint8_t *identity_key,
+	struct reason *why);
+// Removes a contact's marks. has_successor: its former keys stay retired.
+void contacts_forget_keys(struct contacts *book, const uint8_t *identity_key, bool has_successor);
+// Notes that a new contact knows the user's current keys.
+int contacts_meet(struct contacts *book, const uint8_t *identity_key, struct reason *why);

@@ -2,6 +2,8 @@
 // See trust.h.
 #include "endpoint/account/trust.h"
 
+#include "endpoint/account/contacts_keys.h"
+
 static bool key_blocked(const struct contacts *contacts, const uint8_t *key)
 {
 	char forms[MARK_FORMS][MARK_VALUE_SIZE];
@@ -36,6 +38,8 @@ enum trust trust_check(const struct contacts *contacts, const uint8_t *identity_
 	if (found != NULL ? found->blocked
 			  : key_blocked(contacts, identity_key) ||
 				    key_blocked(contacts, delivery_key))
+		return TRUST_BLOCKED;
+	if (identity_key != NULL && contacts_is_retired(contacts, identity_key))
 		return TRUST_BLOCKED;
 	if (changed)
 		return TRUST_CHANGED;

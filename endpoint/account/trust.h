@@ -9,7 +9,7 @@ enum trust {
 	TRUST_CONTACT,         // admitted under the contact's name
 	TRUST_STRANGER,        // admitted without a name
 	TRUST_UNKNOWN_REFUSED, // a stranger, with TRUST_KNOWN_ONLY
-	TRUST_BLOCKED,         // the user has blocked this contact or stranger
+	TRUST_BLOCKED,         // the user has blocked this key, or its owner has replaced it
 	TRUST_CHANGED,         // a contact's delivery key with another identity key
 	TRUST_DOWNGRADED,      // the X25519 handshake where the hybrid one is required
 };

@@ -4,12 +4,14 @@
 #include "endpoint/client/hiding.h"
 #include "endpoint/client/private.h"
 
+#include "endpoint/account/contacts_keys.h"
 #include "endpoint/account/lan_card.h"
 #include "endpoint/contact/app.h"
 #include "lib/file/inbox.h"
 
 #include <errno.h>
 #include <string.h>
+#include <time.h>
 
 static int load_identity(struct operation *op, unsigned flags, struct identity *out)
 {
@@ -34,6 +36,92 @@ static int load_identity(struct operation *op, unsigned flags, struct identity *
 int operation_identity(struct operation *op, struct identity *out)
 {
 	return load_identity(op, STATE_SEEDS, out);
+}
+
+int operation_account(struct operation *op, struct own_account *out)
+{
+	char error[RECORD_ERROR_SIZE];
+	struct identity identity;
+
+	if (operation_identity(op, &identity) != BR_OK)
+		return BR_ERROR;
+	const int result =
+		own_account_load(out, &identity, &op->br->state.card, (uint32_t)time(NULL), error);
+	identity_wipe(&identity);
+	if (result != 0)
+		own_account_wipe(out);
+	return operation_check_storage(op, result, error);
+}
+
+int operation_change_account(
+	struct operation *op, struct own_account *out, own_change_fn *change, const void *context)
+{
+	char error[RECORD_ERROR_SIZE];
+
+	return operation_check_storage(op,
+		own_account_change(out, op->storage, (uint32_t)time(NULL), change, context, error),
+		error);
+}
+
+int operation_keys(struct operation *op, struct identity *out)
+{
+	struct own_account own;
+
+	if (operation_identity(op, out) != BR_OK)
+		return BR_ERROR;
+	if (!op->br->state.has_new_keys || operation_account(op, &own) != BR_OK)
+		return BR_OK;
+	const struct card_keys *keys = keyring_find(&own.ring, op->self.identity_key);
+	if (keys != NULL)
+		card_keys_write(keys, out);
+	own_account_wipe(&own);
+	return BR_OK;
+}
+
+void operation_note_known(struct operation *op, const uint8_t *identity_key, const uint8_t *own_key)
+{
+	struct reason why;
+
+	if (op->br->state.has_new_keys &&
+		contacts_note_known(op->contacts, identity_key, own_key, &why) != 0)
+		operation_warn(op, why);
+}
+
+int operation_follow_key(struct operation *op, uint8_t identity_key[static ENDPOINT_KEY_SIZE])
+{
+	const struct contacts *book;
+	struct own_account own;
+
+	if (operation_contacts(op, &book) != BR_OK)
+		return BR_ERROR;
+	const struct contacts_entry *entry = contacts_find_account(book, identity_key);
+	if (entry != NULL)
+		memcpy(identity_key, entry->identity_key, ENDPOINT_KEY_SIZE);
+	contacts_release(book);
+	if (op->br->state.has_new_keys && operation_account(op, &own) == BR_OK &&
+		keyring_find(&own.ring, identity_key) != NULL)
+		memcpy(identity_key, own.ring.keys[0].identity_key, ENDPOINT_KEY_SIZE);
+	own_account_wipe(&own);
+	return BR_OK;
+}
+
+// Gives op->self the keys that the contact knows. A note to an own former card goes to the current
+// one.
+static void choose_keys(struct operation *op)
+{
+	const uint8_t *key = op->contact.identity_key;
+	const struct contacts *book = NULL;
+	struct own_account own;
+
+	if (!op->br->state.has_new_keys || operation_account(op, &own) != BR_OK)
+		return;
+	if (keyring_find(&own.ring, key) != NULL)
+		card_keys_show(own.ring.keys, &op->contact);
+	else if (own.ring.count > 1 && operation_contacts(op, &book) == BR_OK &&
+		 contacts_find_identity(book, key) != NULL && !contacts_follows(book, key))
+		card_keys_show(contacts_known_keys(book, key, &own.ring), &op->self);
+	contacts_release(book);
+	own_account_wipe(&own);
 }
 
 bool operation_has_devices(const struct operation *op)
@@ -147,6 +235,7 @@ int operation_find_contact(struct operation *op, const char *word, unsigned flag
 		code = operation_fail(op, BR_INVALID, REASON(CARD_OF_OTHER_APP));
 	if (code != BR_OK)
 		return code;
+	choose_keys(op);
 	if (!known &&
 		memcmp(op->self.identity_key, op->contact.identity_key, ENDPOINT_KEY_SIZE) == 0)
 		operation_warn(op, REASON(OWN_CARD));

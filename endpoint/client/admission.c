@@ -63,6 +63,7 @@ static bool admits(struct operation *op, const uint8_t *identity_key,
 							     : REASON(REFUSED_DOWNGRADE, name));
 	} else if (trust == TRUST_CONTACT && identity_key != NULL) {
 		note_hybrid(op, contacts, identity_key);
+		operation_note_known(op, identity_key, op->self.identity_key);
 	}
 	contacts_release(contacts);
 	return trust_admits(trust);

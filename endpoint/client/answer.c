@@ -12,6 +12,7 @@
 #include "endpoint/client/presence.h"
 #include "endpoint/client/private.h"
 #include "endpoint/client/registration.h"
+#include "endpoint/client/twins.h"
 #include "endpoint/client/way_words.h"
 
 #include <jansson.h>
@@ -172,12 +173,23 @@ static enum crossing_verdict judge(const struct answering *a, struct caller *cal
 		&caller->crossing, a->op.self.identity_key, key, calls, hears, host_now_ms());
 }
 
+static bool is_twin_busy(const struct answering *a)
+{
+	for (const struct operation *op = NULL; (op = twins_next(&a->op, op)) != NULL;) {
+		const struct answering *twin = (const struct answering *)op;
+		if (twin->talking != 0 || twin->ringing != 0)
+			return true;
+	}
+	return false;
+}
+
 static void decide_held(struct answering *a)
 {
 	const uint64_t current = a->talking != 0 ? a->talking : a->ringing;
-	const enum crossing_verdict verdict = current != 0 && !is_same_caller(a, &a->held_caller)
-						      ? CROSSING_BUSY
-						      : judge(a, &a->held_caller);
+	const enum crossing_verdict verdict =
+		is_twin_busy(a) || (current != 0 && !is_same_caller(a, &a->held_caller))
+			? CROSSING_BUSY
+			: judge(a, &a->held_caller);
 
 	if (verdict == CROSSING_WAIT)
 		return;
@@ -391,7 +403,10 @@ static void begin_letters(struct answering *a)
 
 static void use_relays(struct answering *a)
 {
-	begin_letters(a);
+	if (a->op.leader != NULL)
+		mail_watch_join(&a->letters, &((struct answering *)a->op.leader)->letters);
+	else
+		begin_letters(a);
 	registration_begin_phone(
 		a->calling.phone, registration_seed(a->calling.op, a->shown, PRESENCE_ANSWERS));
 }

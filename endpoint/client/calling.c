@@ -189,6 +189,7 @@ void calling_note_place(struct calling *calling, const uint8_t identity_key[ENDP
 {
 	const struct contacts_entry *entry;
 
+	operation_note_known(calling->op, identity_key, calling->op->self.identity_key);
 	if (contacts_check(calling->contacts, identity_key, peer, &entry) == CONTACTS_MOVED)
 		operation_warn(calling->op, REASON(CARD_UNPROVEN, entry->name));
 }
@@ -250,7 +251,7 @@ bool calling_begin(struct calling *calling, struct operation *op, bool listening
 
 	calling->op = op;
 	if (code == BR_OK)
-		code = operation_identity(op, &identity);
+		code = operation_keys(op, &identity);
 	memcpy(config.namespace_id, identity.namespace_id, ENDPOINT_KEY_SIZE);
 	memcpy(config.identity_seed, identity.identity_seed, ENDPOINT_KEY_SIZE);
 	memcpy(config.delivery_seed, identity.delivery_seed, ENDPOINT_KEY_SIZE);

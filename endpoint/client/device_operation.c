@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // br_devices. Each action is a chain of steps, with one round of letters between two steps.
+#include "endpoint/account/export.h"
 #include "endpoint/account/grant.h"
-#include "endpoint/account/own_account.h"
 #include "endpoint/client/mail_file.h"
 #include "endpoint/client/mail_round.h"
 #include "endpoint/client/mail_words.h"
@@ -38,8 +38,11 @@ struct job {
 	bool is_unlisted;  // it has seen a list without itself
 	bool is_displaced; // it was the first device, and another one is now
 
-	struct device_code code; // of the device that is added or removed
-	bool was_listed;
+	struct device_code code;          // of the device that is added or removed
+	uint8_t owner[ENDPOINT_KEY_SIZE]; // the identity key for which that code was made
+	uint8_t recovery_code[ENDPOINT_KEY_SIZE];
+	bool insists; // the user takes the first place back
+	bool was_listed, has_rival, returns;
 	struct grant grant;
 	struct sent_file file; // of a large grant
 	unsigned parts_sent;
@@ -72,8 +75,10 @@ static int look(struct job *j, bool asks_again)
 	j->is_displaced = !j->is_further && roster != NULL && roster->term > j->term;
 	if (roster != NULL && roster->term > j->term)
 		j->term = roster->term;
-	if (j->is_displaced && roster->dated != 0) // its own list may have removed devices
-		j->list = roster->devices;
+	// A backup's list may have removed devices, and a thief's list may have its own.
+	for (unsigned i = j->list.count; j->is_displaced && roster->dated != 0 && i-- > 0;)
+		if (device_list_find(&roster->devices, j->list.keys[i]) == roster->devices.count)
+			device_list_remove(&j->list, j->list.keys[i]);
 	if (roster != NULL && j->is_further) {
 		j->list = roster->devices;
 		j->is_unlisted = roster->dated != 0 &&
@@ -92,6 +97,15 @@ static int change(struct job *j, void (*how)(struct identity *identity, const vo
 
 	identity_wipe(&identity);
 	return operation_check_storage(&j->op, result, error);
+}
+
+static int change_account(struct job *j, own_change_fn *how)
+{
+	struct own_account own;
+	const int code = operation_change_account(&j->op, &own, how, j);
+
+	own_account_wipe(&own);
+	return code;
 }
 
 static bool is_listed(const struct job *j, const uint8_t *key)
@@ -150,6 +164,14 @@ static int fetch(struct job *j, uint8_t wait_s, step_fn *next)
 		mailing_wait(j->round.mailing, wait_s);
 		mailing_fetch(j->round.mailing, patience_ms(j));
 	}
+	return BR_RUNNING;
+}
+
+// Replaces the keys after a removal, and tells the devices, the contacts and the names.
+static int announce(struct job *j, step_fn *next)
+{
+	if (begin_round(j, next))
+		mailing_announce(j->round.mailing, j->insists, patience_ms(j));
 	return BR_RUNNING;
 }
 
@@ -221,22 +243,21 @@ static int join_wait(struct job *j)
 	return BR_RUNNING;
 }
 
-static void forget_record(struct own_account *own, const void *context)
+// Lets a removed device take the first device's record, also if that has a new signing key.
+static void forget_record(struct own_account *own, const void *job)
 {
-	(void)context;
 	own->record.count = 0;
+	memcpy(own->joins, ((const struct job *)job)->op.contact.identity_key, ENDPOINT_KEY_SIZE);
 }
 
-// Lets a removed device take the first device's record, also if that has a new signing key.
-static int rejoin(struct job *j)
+// Returns true if the card that the user has given is one of this account.
+static bool joins_own_card(struct job *j)
 {
-	char error[RECORD_ERROR_SIZE];
-	struct own_account own;
-	const int result = own_account_change(
-		&own, j->op.storage, (uint32_t)time(NULL), forget_record, NULL, error);
+	uint8_t key[ENDPOINT_KEY_SIZE];
 
-	own_account_wipe(&own);
-	return operation_check_storage(&j->op, result, error);
+	memcpy(key, j->op.contact.identity_key, sizeof(key));
+	return operation_follow_key(&j->op, key) == BR_OK &&
+	       memcmp(key, j->self.identity, sizeof(key)) == 0;
 }
 
 static int join_show_code(struct job *j)
@@ -245,12 +266,31 @@ static int join_show_code(struct job *j)
 
 	if (!j->result.served)
 		return fail_round(j, REASON_NOT_JOINED);
-	if (is_listed(j, j->self.key))
+	if (is_listed(j, j->self.key) && joins_own_card(j))
 		return join_end(j);
+	if (j->has_rival) // that device does not know the keys that this one has made
+		memcpy(j->self.identity, j->owner, ENDPOINT_KEY_SIZE);
 	device_code_format(&j->self, j->op.contact.identity_key, code);
 	report(j, "code", j->self.key, code);
 	j->until_ms = host_now_ms() + JOIN_S * UINT64_C(1000);
-	return j->is_joining ? join_poll(j) : rejoin(j); // that has the identity already
+	return j->is_joining ? join_poll(j) : change_account(j, forget_record);
+}
+
+// Looks for a former card whose first place another device has taken.
+static void find_rival(struct job *j)
+{
+	struct endpoint_contact card;
+	struct own_account own;
+
+	if (operation_account(&j->op, &own) != BR_OK)
+		return;
+	own_account_wipe(&own);
+	for (unsigned i = 0; i < own.former_count && !j->has_rival; i++) {
+		j->has_rival = own.formers[i].is_taken &&
+			       endpoint_contact_parse(own.formers[i].card, &card) == 0;
+		if (j->has_rival)
+			memcpy(j->owner, card.identity_key, ENDPOINT_KEY_SIZE);
+	}
 }
 
 static void become_further(struct identity *identity, const void *job)
@@ -263,8 +303,13 @@ static void become_further(struct identity *identity, const void *job)
 static int join_as_first(struct job *j)
 {
 	if (!j->is_displaced)
-		return operation_fail(&j->op, BR_INVALID, REASON(JOIN_ON_FIRST_DEVICE));
-	return change(j, become_further) == BR_OK ? publish(j, join_show_code) : BR_ERROR;
+		find_rival(j);
+	if (!j->is_displaced && !j->has_rival)
+		return operation_fail(&j->op, BR_INVALID,
+			joins_own_card(j) ? REASON(JOIN_ON_FIRST_DEVICE) : REASON(IDENTITY_IN_USE));
+	return change(j, become_further) == BR_OK
+		       ? (j->has_rival ? announce : publish)(j, join_show_code)
+		       : BR_ERROR;
 }
 
 static int join_begin(struct job *j)
@@ -310,6 +355,19 @@ static int add_fail(struct job *j)
 	return fail_round(j, REASON_DEVICE_NOT_ADDED);
 }
 
+// Gives op->self the keys of the card that the new device was given.
+static int take_owner(struct job *j)
+{
+	struct identity identity;
+
+	memcpy(j->op.self.identity_key, j->owner, ENDPOINT_KEY_SIZE);
+	if (operation_keys(&j->op, &identity) != BR_OK)
+		return BR_ERROR;
+	identity_contact(&identity, &j->op.self);
+	identity_wipe(&identity);
+	return BR_OK;
+}
+
 // Sends the next part of the grant.
 static int add_send(struct job *j)
 {
@@ -326,6 +384,8 @@ static int add_send(struct job *j)
 	const size_t size = grant_part(&j->grant, j->parts_sent++, j->part);
 	if (size == 0 || (is_large && j->parts_sent > 1) || has_joined)
 		return report(j, "added", j->code.key, NULL);
+	if (take_owner(j) != BR_OK)
+		return BR_ERROR;
 	struct endpoint_contact to = op->self;
 	memcpy(to.identity_key, j->code.identity, ENDPOINT_KEY_SIZE);
 	memcpy(to.peer.delivery_key, j->code.key, ENDPOINT_KEY_SIZE);
@@ -363,6 +423,17 @@ static int make_grant(struct job *j)
 	return operation_check_storage(&j->op, result, error);
 }
 
+// Serves the card that a device had at its removal, so that it gets the new keys there.
+static void serve_returning(struct own_account *own, const void *job)
+{
+	const struct card_keys *keys =
+		keyring_find(&own->ring, ((const struct job *)job)->code.identity);
+
+	if (keys != NULL)
+		own_formers_serve(own, keys, (uint32_t)time(NULL));
+	own->keys_round = 0;
+}
+
 // Lists the device before it gets the identity, so that a repeated command finishes the work.
 static int add_begin(struct job *j)
 {
@@ -371,17 +442,27 @@ static int add_begin(struct job *j)
 	j->was_listed = is_listed(j, j->code.key);
 	if (code == BR_OK && !device_list_add(&j->list, j->code.key))
 		code = operation_fail(&j->op, BR_INVALID, REASON(TOO_MANY_DEVICES));
-	if (code == BR_OK && memcmp(j->code.identity, j->self.identity, ENDPOINT_KEY_SIZE) != 0)
-		code = make_grant(j);
+	if (code == BR_OK)
+		code = j->returns ? change_account(j, serve_returning) : make_grant(j);
 	if (code == BR_OK)
 		code = change(j, list_device);
-	return code == BR_OK ? publish(j, add_send) : code;
+	return code == BR_OK ? (j->op.br->state.has_new_keys ? announce : publish)(j, add_send)
+			     : code;
 }
 
 static int add_prepare(struct job *j, const char *code)
 {
-	const char *wrong = device_code_parse(code, j->self.identity, &j->code);
+	const char *wrong = "";
+	struct own_account own;
 
+	if (operation_account(&j->op, &own) != BR_OK)
+		return BR_ERROR;
+	for (unsigned i = 0; wrong != NULL && i < own.ring.count; i++) {
+		memcpy(j->owner, own.ring.keys[i].identity_key, ENDPOINT_KEY_SIZE);
+		wrong = device_code_parse(code, j->owner, &j->code);
+	}
+	j->returns = keyring_find(&own.ring, j->code.identity) != NULL;
+	own_account_wipe(&own);
 	j->next = add_begin;
 	return wrong == NULL ? BR_OK
 			     : operation_fail(&j->op, BR_INVALID, REASON(BAD_DEVICE_CODE, wrong));
@@ -409,7 +490,10 @@ static void remove_device(struct identity *identity, const void *job)
 
 static int remove_begin(struct job *j)
 {
-	return change(j, remove_device) == BR_OK ? publish(j, remove_end) : BR_ERROR;
+	// The account has to exist before, or it would not notice the removal.
+	return change_account(j, NULL) == BR_OK && change(j, remove_device) == BR_OK
+		       ? announce(j, remove_end)
+		       : BR_ERROR;
 }
 
 static void become_first(struct identity *identity, const void *job)
@@ -423,23 +507,43 @@ static void become_first(struct identity *identity, const void *job)
 	device_list_remove(&identity->devices.others, j->self.key);
 }
 
+// Makes the next export take a new code, because a removed device may know this one's key.
+static void demand_keys(struct own_account *own, const void *job)
+{
+	(void)job;
+	own->keys_due = (uint32_t)time(NULL) + OWN_SETTLE_S;
+	sodium_memzero(own->code, sizeof(own->code));
+	sodium_memzero(own->export_key, sizeof(own->export_key));
+}
+
 static int promote_end(struct job *j)
 {
+	if (j->is_displaced)
+		return demand_first(j);
 	report(j, "promoted", NULL, NULL);
 	report_list(j); // it may be an old one, if the relay has lost the bundle
 	return end_publishing(j);
 }
 
-// Moves this device's push subscription to the card's addresses.
-static int promote_subscribe(struct job *j)
+static int promote_announce(struct job *j)
 {
-	if (j->is_displaced)
-		return demand_first(j);
-	if (record_is_missing(j->op.storage, "waking"))
-		return promote_end(j);
-	if (begin_round(j, promote_end))
-		mailing_subscribe(j->round.mailing, WAKING_SUBSCRIBE, patience_ms(j));
+	return announce(j, promote_end);
+}
+
+// Waits for a device that takes the first place at the same time, so that only one makes new keys.
+static int promote_settle(struct job *j)
+{
+	j->next = promote_announce;
+	timer_start(&j->op.timer, on_paused,
+		j->list.count > 0 && !j->insists ? OWN_SETTLE_S * 1000 : 0);
 	return BR_RUNNING;
+}
+
+static int take_first_place(struct job *j)
+{
+	return change(j, become_first) == BR_OK && change_account(j, demand_keys) == BR_OK
+		       ? publish(j, promote_settle)
+		       : BR_ERROR;
 }
 
 static int promote(struct job *j)
@@ -449,7 +553,8 @@ static int promote(struct job *j)
 	if (j->is_unlisted)
 		return operation_fail(&j->op, BR_INVALID,
 			REASON_FROM(REASON(DEVICE_UNLISTED), FIRST_NOT_REMOVED));
-	return change(j, become_first) == BR_OK ? publish(j, promote_subscribe) : BR_ERROR;
+	j->insists = j->is_displaced;
+	return take_first_place(j);
 }
 
 // Empties this device's own queue, which it will not read again.
@@ -486,6 +591,47 @@ static int remove_prepare(struct job *j, const char *text)
 	return operation_fail(&j->op, BR_INVALID, REASON(UNKNOWN_DEVICE));
 }
 
+// ---- recover ----
+
+static void delegate(struct own_account *own, const void *job)
+{
+	const struct job *j = job;
+
+	if (!j->is_further) // the device of an imported export has the same key
+		randombytes_buf(own->seed, sizeof(own->seed));
+	own_account_delegate(own, j->recovery_code, &j->list, (uint32_t)time(NULL));
+}
+
+// Keeps no other device, because a thief in the first place may have added some.
+static int recover(struct job *j)
+{
+	uint8_t key[ENDPOINT_KEY_SIZE];
+	struct own_account own;
+
+	if (operation_account(&j->op, &own) != BR_OK)
+		return BR_ERROR;
+	own_account_wipe(&own);
+	device_key(j->recovery_code, key);
+	if (account_record_find_signer(&own.record, key) == own.record.count)
+		return operation_fail(&j->op, BR_INVALID, REASON(BAD_RECOVERY_CODE));
+	j->list.count = 0;
+	j->insists = true;
+	return change_account(j, delegate) == BR_OK ? take_first_place(j) : BR_ERROR;
+}
+
+static int recover_begin(struct job *j)
+{
+	return j->is_further ? fetch(j, 0, recover) : publish(j, recover);
+}
+
+static int recover_prepare(struct job *j, const char *code)
+{
+	export_code_parse(code, j->recovery_code);
+	j->op.changes_place = true;
+	j->next = recover_begin;
+	return BR_OK;
+}
+
 // ---- the operation ----
 
 static void start(struct operation *op)
@@ -502,7 +648,8 @@ static void resume(struct operation *op)
 		code = look(j, false);
 	if (code == BR_OK)
 		code = j->next(j);
-	if (code == BR_OK && op->changes_place) // a waiting pull asks for the former queue
+	if (code == BR_OK &&
+		(op->changes_place || j->was_listed)) // a waiting pull asks for the former queue
 		(void)br_accept(op->br, op->br->receiver);
 	if (code != BR_RUNNING)
 		operation_finish(op, code);
@@ -516,9 +663,10 @@ static void destroy(struct operation *op)
 static int prepare(struct job *j, const char *action, const char *argument)
 {
 	const bool joins = strcmp(action, "join") == 0, adds = strcmp(action, "add") == 0;
+	const bool recovers = strcmp(action, "recover") == 0;
 
 	if (argument == NULL ? strcmp(action, "list") != 0
-			     : !joins && !adds && strcmp(action, "remove") != 0)
+			     : !joins && !adds && !recovers && strcmp(action, "remove") != 0)
 		return operation_fail(&j->op, BR_INVALID, REASON(BAD_DEVICE_ACTION));
 	if (!joins && record_is_missing(j->op.storage, "identity"))
 		return operation_fail(&j->op, BR_INVALID, REASON(NO_IDENTITY));
@@ -529,7 +677,7 @@ static int prepare(struct job *j, const char *action, const char *argument)
 		code = operation_prepare_receiving(&j->op);
 	if (code != BR_OK || joins || argument == NULL)
 		return code;
-	return adds ? add_prepare(j, argument) : remove_prepare(j, argument);
+	return (adds ? add_prepare : recovers ? recover_prepare : remove_prepare)(j, argument);
 }
 
 int br_devices(struct br *br, const char *action, const char *argument, br_id *id)

@@ -392,7 +392,7 @@ bool direct_inbox_begin_lan(struct direct_inbox *inbox, struct operation *op,
 	inbox->op = op;
 	inbox->came = came;
 	inbox->context = context;
-	if (operation_identity(op, &identity) != BR_OK)
+	if (operation_keys(op, &identity) != BR_OK)
 		return false;
 	const int result = open_phone(inbox, &config, &identity);
 	identity_wipe(&identity);

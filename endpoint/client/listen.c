@@ -293,9 +293,12 @@ static void on_found(struct operation *op)
 		return;
 	if (op->settings.cover_always)
 		l->cover = cover_begin(&l->session, &l->receipts, &l->cover_socket);
+	if (op->leader != NULL)
+		mail_watch_join(&l->letters, &((struct listening *)op->leader)->letters);
 	if ((l->cover != NULL || !op->settings.cover_always) &&
-		operation_identity(op, &identity) == BR_OK &&
-		mail_watch_begin(&l->letters, op, &identity, true, came_unconfirmed, l)) {
+		operation_keys(op, &identity) == BR_OK &&
+		(op->leader != NULL ||
+			mail_watch_begin(&l->letters, op, &identity, true, came_unconfirmed, l))) {
 		const uint64_t seed = registration_seed(op, l->letters.lock, PRESENCE_LISTENS);
 		handshake_identity_make(&l->self, identity.identity_seed);
 		if (op->settings.directory != NULL && !op->settings.ask &&
@@ -359,7 +362,7 @@ static void destroy(struct operation *op)
 {
 	const struct listening *l = (struct listening *)op;
 
-	if (l->cover_socket >= 0)
+	if (op->leader == NULL && l->cover_socket >= 0)
 		close(l->cover_socket);
 }
 

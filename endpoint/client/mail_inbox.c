@@ -161,14 +161,6 @@ static bool show_data(void *context, const struct mail_person *person,
 	return shown;
 }
 
-static bool take_news(
-	void *context, const struct mail_person *from, const struct letter_content *content)
-{
-	struct mail_inbox *inbox = context;
-
-	return news_receive(inbox->op, from, content, inbox->card);
-}
-
 // Shows a stranger's card at once, because the file may be fetched by a later program.
 static void show_announced(void *context, const struct mail_incoming *file)
 {
@@ -228,7 +220,7 @@ static bool take_grant(
 		operation_warn(inbox->op, reason_of_storage(result, error));
 		inbox->failed = true;
 	} else if (content != NULL) { // the record may be our own now
-		(void)take_news(inbox, from, content);
+		(void)news_receive(inbox, from, content, &(struct mail_successor){0});
 	}
 	return result == 0;
 }
@@ -433,7 +425,8 @@ struct mail_calls mail_inbox_calls(struct mail_inbox *inbox)
 		.unreadable = show_unreadable,
 		.elsewhere = show_elsewhere,
 		.standing = show_standing,
-		.news = take_news,
+		.news = news_receive,
+		.own_keys = news_own_keys,
 		.announced = show_announced,
 		.grant = take_grant,
 		.open = open_file,

@@ -13,7 +13,8 @@
 // Zeros and the op: empty.
 struct mail_inbox {
 	struct operation *op;
-	struct inbox file; // the one that comes
+	uint8_t own_key[MAIL_KEY_SIZE]; // the identity key of the visited mailbox
+	struct inbox file;              // the one that comes
 	bool open;
 	struct grant grant; // takes the place of that file on a device that joins
 	uint8_t grant_id[MAIL_ID_SIZE];

@@ -20,11 +20,25 @@ void mail_plan_add_own(struct mail_plan *plan, enum mail_place place)
 		plan->visits[plan->count++] = (struct plan_visit){place, PLAN_OWN, own, 0};
 }
 
+unsigned mail_plan_find_own(
+	const struct mail_plan *plan, const struct endpoint_contact_relay *relay)
+{
+	unsigned own = 0;
+
+	while (own < plan->own_count && !contact_same_relay(&plan->own[own], relay))
+		own++;
+	return own;
+}
+
 void mail_plan_add_former(
 	struct mail_plan *plan, const struct endpoint_contact *card, enum mail_place place)
 {
+	const unsigned own = mail_plan_find_own(plan, card->relays);
+
 	plan->to = *card;
-	plan->visits[plan->count++] = (struct plan_visit){place, PLAN_DIRECT, 0, 0};
+	plan->visits[plan->count++] = own < plan->own_count
+					      ? (struct plan_visit){place, PLAN_OWN, own, 0}
+					      : (struct plan_visit){place, PLAN_DIRECT, 0, 0};
 }
 
 static void add(struct mail_plan *plan, enum plan_way way, unsigned own, unsigned its)

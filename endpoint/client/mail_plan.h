@@ -37,6 +37,9 @@ struct mail_plan {
 // Removes all visits.
 void mail_plan_clear(struct mail_plan *plan);
 void mail_plan_add_own(struct mail_plan *plan, enum mail_place place);
+// Returns the number of this relay among ours, or plan->own_count.
+unsigned mail_plan_find_own(
+	const struct mail_plan *plan, const struct endpoint_contact_relay *relay);
 // Adds the visit of the one relay in a former card of ours.
 void mail_plan_add_former(
 	struct mail_plan *plan, const struct endpoint_contact *card, enum mail_place place);

@@ -3,6 +3,7 @@
 #include "endpoint/client/mail_watch.h"
 
 #include "endpoint/client/private.h"
+#include "endpoint/client/twins.h"
 #include "endpoint/engine/mailbox.h"
 
 enum {
@@ -11,6 +12,7 @@ enum {
 	PARTLY_MS = 4000,
 	UNREGISTERED_MS = 5000,
 	PATIENCE_MS = 60000,
+	LOOK_MS = 5000,
 	COPY_S = 10
 };
 enum { POLL_WAIT_S = 25, POLL_ROUND_MS = 1000, POLL_LOST_MS = 30000, POLL_TIMEOUT_S = 10 };
@@ -18,6 +20,25 @@ enum { POLL_WAIT_S = 25, POLL_ROUND_MS = 1000, POLL_LOST_MS = 30000, POLL_TIMEOU
 static void on_due(void *context)
 {
 	mail_watch_notice(context);
+}
+
+// No letter tells a listener that another program has replaced the keys.
+static void on_look(void *context)
+{
+	struct mail_watch *w = context;
+	struct state *state = &w->op->br->state;
+
+	if (!state_has_new_keys(state) || state_is_own(state, w->own_key))
+		return;
+	memcpy(w->own_key, state->card.identity_key, MAIL_KEY_SIZE);
+	twins_update(w->op);
+}
+
+static void follow_keys(struct mail_watch *w)
+{
+	twins_update(w->op);
+	if (operation_has_devices(w->op))
+		timer_repeat(&w->look, on_look, LOOK_MS);
 }
 
 // Letters belong where lines and files are shown, if there is such a program.
@@ -34,6 +55,7 @@ static void fetch(struct mail_watch *w)
 	// that.
 	if (w->op->is_further && w->lock < 0)
 		mailing_wait(w->mailing, COPY_S);
+	follow_keys(w);
 	if (is_ours(w))
 		mailing_fetch(w->mailing, PATIENCE_MS);
 	else
@@ -65,6 +87,7 @@ static void on_done(void *context, const struct mailing_result *result)
 	struct mail_watch *w = context;
 
 	tell_trouble(w, result);
+	follow_keys(w);
 	const bool is_partial = result->trouble == MAIL_PARTLY;
 	const bool is_lost = result->code == BR_UNREACHABLE && result->trouble == MAIL_NO_TROUBLE;
 	timer_start(&w->timer, on_due,
@@ -77,8 +100,19 @@ static void on_done(void *context, const struct mailing_result *result)
 		w->shown(w->context, !result->failed);
 }
 
+void mail_watch_join(struct mail_watch *w, struct mail_watch *leader)
+{
+	*w = (struct mail_watch){.leader = leader, .lock = leader->lock, .connected = true};
+}
+
+static struct mail_watch *fetcher(struct mail_watch *w)
+{
+	return w->leader != NULL ? w->leader : w;
+}
+
 void mail_watch_notice(struct mail_watch *w)
 {
+	w = fetcher(w);
 	if (w->mailing == NULL)
 		return;
 	if (w->paused || mailing_busy(w->mailing))
@@ -96,12 +130,13 @@ void mail_watch_connected(struct mail_watch *w)
 
 void mail_watch_unregistered(struct mail_watch *w)
 {
-	if (host_now_ms() - w->begun_ms >= UNREGISTERED_MS)
+	if (host_now_ms() - fetcher(w)->begun_ms >= UNREGISTERED_MS)
 		mail_watch_notice(w);
 }
 
 void mail_watch_pause(struct mail_watch *w, bool paused)
 {
+	w = fetcher(w);
 	w->paused = paused;
 	if (!paused && w->again)
 		mail_watch_notice(w);
@@ -117,6 +152,7 @@ bool mail_watch_begin(struct mail_watch *w, struct operation *op, const struct i
 	if (listens)
 		w->lock = presence_show(op->settings.identity, PRESENCE_LISTENS);
 	timer_init(&w->timer, op->host, w);
+	timer_init(&w->look, op->host, w);
 	fetch(w);
 	return true;
 }
@@ -129,6 +165,7 @@ void mail_watch_end(struct mail_watch *w)
 	w->mailing = NULL;
 	presence_hide(&w->lock);
 	timer_close(&w->timer, NULL);
+	timer_close(&w->look, NULL);
 }
 
 // ---- without a registration ----

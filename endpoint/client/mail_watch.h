@@ -7,8 +7,10 @@
 #include "endpoint/client/mailing.h"
 
 struct mail_watch {
-	struct mailing *mailing; // NULL: not begun
-	struct timer timer;
+	struct mailing *mailing;   // NULL: not begun
+	struct mail_watch *leader; // fetches for a twin; else NULL
+	struct timer timer, look;
+	uint8_t own_key[MAIL_KEY_SIZE]; // the identity key at the last look
 	struct operation *op;
 	int lock;   // on the identity file, if this is `listen`; else -1: nothing is fetched beside
 		    // one
@@ -27,6 +29,8 @@ struct mail_watch {
 bool mail_watch_begin(struct mail_watch *watch, struct operation *op,
 	const struct identity *identity, bool listens, void (*shown)(void *context, bool kept),
 	void *context);
+// Makes a twin pass its notices on.
+void mail_watch_join(struct mail_watch *watch, struct mail_watch *leader);
 // Runs the loop of br_receive as a stage. A further call drops its round, and begins one that does
 // not wait.
 void mail_watch_poll(struct mail_watch *watch, struct operation *op);

@@ -54,6 +54,32 @@ static bool own_wants_tokens(const struct mailing *g)
 	return false;
 }
 
+// Makes the core with the keys of the visited mailbox.
+static void create_core(
+	struct mailing *g, struct identity *identity, const struct mail_calls *calls)
+{
+	const struct card_keys *keys = NULL;
+	struct own_account own;
+
+	memcpy(g->inbox.own_key, g->op->br->state.card.identity_key, MAIL_KEY_SIZE);
+	// Another program may have replaced the keys, and a letter needs their record.
+	if (g->op->br->state.has_new_keys && news_load(g, identity, &own))
+		keys = keyring_find(&own.ring, g->news.is_at_former
+						       ? g->plan.to.identity_key
+						       : own.ring.keys[0].identity_key);
+	if (keys != NULL) {
+		card_keys_write(keys, identity);
+		memcpy(g->inbox.own_key, keys->identity_key, MAIL_KEY_SIZE);
+	}
+	g->mail = mail_create(&(struct mail_owner){.namespace_id = identity->namespace_id,
+				      .identity_seed = identity->identity_seed,
+				      .delivery_seed = identity->delivery_seed},
+		calls);
+	if (g->mail != NULL && keys != NULL)
+		mail_set_keyring(g->mail, &own.ring);
+	own_account_wipe(&own);
+}
+
 bool mailing_begin_core(struct mailing *g)
 {
 	struct mail_calls calls = mail_inbox_calls(&g->inbox);
@@ -68,10 +94,7 @@ bool mailing_begin_core(struct mailing *g)
 		calls.token = g->at_own ? purse_take : purse_take_foreign;
 		calls.token_context = g->op;
 	}
-	g->mail = mail_create(&(struct mail_owner){.namespace_id = identity.namespace_id,
-				      .identity_seed = identity.identity_seed,
-				      .delivery_seed = identity.delivery_seed},
-		&calls);
+	create_core(g, &identity, &calls);
 	if (g->mail != NULL)
 		mail_set_devices(g->mail, &identity.devices);
 	g->devices = devices_digest(&identity.devices);
@@ -79,8 +102,12 @@ bool mailing_begin_core(struct mailing *g)
 	if (g->mail == NULL)
 		return false;
 	mail_set_record(g->mail, g->news.record, g->news.record_size);
+	if (g->announces)
+		mail_skip_fetching(g->mail);
 	if (g->news.is_at_former)
 		return true;
+	if (g->news.needs_keys)
+		mail_survey_devices(g->mail, &g->news.survey);
 	mail_wait(g->mail, g->wait_s);
 	g->wait_s = 0;
 	if (!g->leaving || g->sealed || g->name_job != NULL || g->waking.goal == WAKING_RING)
@@ -219,6 +246,7 @@ static void postpone_news(struct mailing *g)
 // What went wrong counts, but not with keys that are left on the way, or with receipts.
 void mailing_give_up(struct mailing *g, int code, enum mail_trouble trouble, struct reason why)
 {
+	g->news.is_displaced |= trouble == MAIL_DISPLACED;
 	if (g->news.is_at_former) {
 		if (!g->news.had_failed && trouble != MAIL_NOT_OFFERED)
 			operation_tell(
@@ -322,6 +350,22 @@ static void plan_contact(struct mailing *g, const struct contacts *book)
 	}
 }
 
+// Plans our mailboxes once more if the card has changed. Returns false if it has not. New keys get
+// their prekeys first, so that the other devices find their list.
+static bool plan_new_card(struct mailing *g)
+{
+	const bool had_replaced = g->news.has_replaced;
+
+	g->news.has_replaced = news_replace_keys(g);
+	if (g->news.has_replaced)
+		g->result = (struct mailing_result){0};
+	if (had_replaced)
+		plan_mailbox(g);
+	else if ((g->news.has_replaced || g->op->is_further) && refresh_account(g))
+		mail_plan_add_own(&g->plan, MAIL_OWN);
+	return g->plan.count > 0;
+}
+
 // Replaces the finished visits by those of the next contact for whom something waits.
 static void add_owed(struct mailing *g)
 {
@@ -329,11 +373,8 @@ static void add_owed(struct mailing *g)
 
 	mail_plan_clear(&g->plan);
 	g->unpassed = REASON(UNSPECIFIED);
-	if (!g->has_told_devices && g->op->is_further && g->next_contact == 0 &&
-		refresh_account(g)) { // the first device has moved
-		mail_plan_add_own(&g->plan, MAIL_OWN);
+	if (!g->has_told_devices && g->next_contact == 0 && plan_new_card(g))
 		return;
-	}
 	// News waits until a new relay works, and until a backup has proven to be current.
 	if (g->result.served && !g->has_told_devices)
 		news_plan_devices(g);
@@ -351,7 +392,7 @@ static void begin_round(struct mailing *g, bool leaving, unsigned patience_ms)
 {
 	g->busy = true;
 	g->leaving = leaving;
-	g->sealed = g->has_told_devices = false;
+	g->sealed = g->has_told_devices = g->news.is_displaced = false;
 	id_set_clear(&g->unreached);
 	g->next_contact = 0;
 	memset(g->plan.is_down, 0, sizeof(g->plan.is_down));
@@ -366,12 +407,13 @@ void mailing_wait(struct mailing *g, uint8_t seconds)
 	g->wait_s = seconds;
 }
 
-// Takes the relays that another program or device may have changed. Returns true if they differ.
+// Takes the card that another program or device may have changed. Returns true if it differs.
 static bool refresh_account(struct mailing *g)
 {
 	const struct mail_plan before = g->plan;
 	struct identity identity;
 	struct own_account own;
+	bool has_new_keys = false;
 
 	if (operation_identity(g->op, &identity) != BR_OK)
 		return false;
@@ -379,12 +421,17 @@ static bool refresh_account(struct mailing *g)
 	if (news_load(g, &identity, &own)) {
 		g->news.formers_left = own.former_count;
 		news_tell_move(g, &own, OWN_TELLS_DEVICES);
+		news_tell_keys(g, &own);
+		g->news.needs_keys = news_keys_are_due(g, &own);
+		has_new_keys = keyring_find(&own.ring, g->news.own_key) != own.ring.keys &&
+			       own.ring.count > 1;
+		memcpy(g->news.own_key, own.ring.keys[0].identity_key, MAIL_KEY_SIZE);
 		own_account_wipe(&own);
 	}
 	identity_wipe(&identity);
 	if (contact_relay_equals(&before.own[0], &g->plan.own[0]) &&
 		contact_relay_equals(&before.own[1], &g->plan.own[1]))
-		return false;
+		return has_new_keys;
 	memset(g->credits, 0, sizeof(g->credits));
 	operation_tell(g->op, BR_NOTICE, NULL, REASON(RELAYS_CHANGED));
 	return true;
@@ -404,6 +451,13 @@ void mailing_fetch(struct mailing *g, unsigned patience_ms)
 	(void)refresh_account(g);
 	plan_mailbox(g);
 	begin_visit(g);
+}
+
+void mailing_announce(struct mailing *g, bool insists, unsigned patience_ms)
+{
+	g->announces = true;
+	g->insists = insists;
+	mailing_fetch(g, patience_ms);
 }
 
 // Our own keys go along, so that receipts and answers find some.

@@ -49,7 +49,8 @@ static const uint8_t *subject_of(const struct mailing *g)
 {
 	static const uint8_t own_mailbox[MAIL_KEY_SIZE];
 
-	if (g->name_job == NULL && mailing_visit(g)->place == MAIL_OWN)
+	if (g->name_job == NULL && (mailing_visit(g)->place == MAIL_OWN ||
+					   mailing_visit(g)->place == MAIL_FORMER_KEYS))
 		return own_mailbox;
 	if (g->name_job != NULL || mailing_visit(g)->place != MAIL_CONTACT || g->plan.is_hidden)
 		return NULL;
@@ -374,7 +375,8 @@ static void arrive(struct mailing *g, const uint8_t *node, const uint8_t *relay_
 		mail_use_wallet(g->mail, own_wallet(g));
 	if (g->name_job != NULL)
 		mail_visit_name(g->mail, g->name_job);
-	mail_add_waking(g->mail, &g->waking);
+	if (!g->news.is_at_former || g->news.wakes_former)
+		mail_add_waking(g->mail, &g->waking);
 	g->patience.reached = true;
 	if (mail_trouble(g->mail) == MAIL_NO_TROUBLE && !g->news.is_at_former)
 		g->result.reached = true;

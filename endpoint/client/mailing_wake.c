@@ -31,7 +31,7 @@ static void report(struct mailing *g)
 		g->result.why = why;
 	}
 	g->result.wakes |= w->outcome != WAKING_UNSETTLED && !has_failed;
-	if (meaning->state == NULL || w->goal == WAKING_GET_KEY ||
+	if (meaning->state == NULL || g->news.is_at_former || w->goal == WAKING_GET_KEY ||
 		(w->goal == WAKING_RENEW && !w->is_news &&
 			(!has_failed || w->outcome == WAKING_NOT_OFFERED)))
 		return;

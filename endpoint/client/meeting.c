@@ -408,9 +408,11 @@ static int prepare(struct meeting *m, const char *room)
 		return operation_fail(op, BR_ERROR, REASON(NO_MEMORY));
 	int code = operation_find_self(op);
 	if (code == BR_OK)
+		code = operation_follow_key(op, op->contact.identity_key);
+	if (code == BR_OK)
 		code = apply_gate(op);
 	if (code == BR_OK)
-		code = operation_identity(op, &identity);
+		code = operation_keys(op, &identity);
 	if (code != BR_OK)
 		return code;
 	m->group = group_create(&(struct group_config){identity.identity_seed,

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Binds a name to the contact that it has led to. A relay or a later owner of the name then cannot
 // redirect messages. See naming.h.
+#include "endpoint/account/contacts_keys.h"
 #include "endpoint/account/name_book.h"
 #include "endpoint/client/naming.h"
 
@@ -30,7 +31,7 @@ static int take_contact(struct operation *op, struct naming *naming, const uint8
 		return BR_ERROR;
 	const struct contacts_entry *entry = contacts_find_name(contacts, naming->given);
 	if (entry == NULL && identity_key != NULL)
-		entry = contacts_find_identity(contacts, identity_key);
+		entry = contacts_find_account(contacts, identity_key);
 	// A label with a key binds the name at that relay, whatever host the address has.
 	if (entry == NULL && has_key)
 		entry = contacts_find_name(contacts, naming->label);

@@ -52,22 +52,25 @@ static bool is_same_relay(const struct operation *op, const struct endpoint_cont
 		       : memcmp(noted->key, relay->key, sizeof(relay->key)) == 0;
 }
 
-// Removes the entries of a name, under each address of its relay. Returns false if there is none.
-static bool forget(
-	const struct operation *op, struct name_book *book, const struct name_address *name)
+const char *names_find(const struct operation *op, json_t *table, const struct name_address *name)
 {
-	const size_t before = json_object_size(book->own);
 	struct name_address noted;
 
-	for (void *at = json_object_iter(book->own), *next; at != NULL; at = next) {
-		const char *text = json_object_iter_key(at);
-		next = json_object_iter_next(book->own, at);
-		if (name_address_parse(text, &noted) == NULL &&
+	for (void *at = json_object_iter(table); at != NULL; at = json_object_iter_next(table, at))
+		if (name_address_parse(json_object_iter_key(at), &noted) == NULL &&
 			strcmp(noted.name, name->name) == 0 &&
 			is_same_relay(op, &noted.relay, &name->relay))
-			json_object_del(book->own, text);
-	}
-	return json_object_size(book->own) < before;
+			return json_object_iter_key(at);
+	return NULL;
+}
+
+bool names_forget(const struct operation *op, json_t *table, const struct name_address *name)
+{
+	const size_t before = json_object_size(table);
+
+	for (const char *text; (text = names_find(op, table, name)) != NULL;)
+		json_object_del(table, text);
+	return json_object_size(table) < before;
 }
 
 int names_note(struct operation *op, const struct name_job *job)
@@ -82,7 +85,10 @@ int names_note(struct operation *op, const struct name_job *job)
 	if (operation_check_storage(op, name_book_open(&book, op->storage, true), book.error) !=
 		BR_OK)
 		return BR_ERROR;
-	const bool was_noted = forget(op, &book, &job->address);
+	const bool was_noted = names_forget(op, book.own, &job->address);
+	if (job->action == NAME_RELEASE ? was_noted || job->outcome == NAME_DONE
+					: job->action == NAME_CLAIM && !ends)
+		names_note_change(op, &book, &job->address, ends);
 	if (!ends && (was_noted || job->action != NAME_RENEW))
 		json_object_set_new(book.own, name_address_format(&job->address, address),
 			json_pack("{s:I,s:I,s:o,s:o}", "until",

@@ -45,10 +45,8 @@ bool naming_plan(struct mailing *g)
 		.relays = {g->name_job->address.relay}, .relay_count = 1};
 	enum privacy privacy = operation_privacy(g->op, NULL);
 	const struct contacts *book;
-	bool is_own = false;
+	const bool is_own = mail_plan_find_own(&g->plan, to.relays) < g->plan.own_count;
 
-	for (size_t i = 0; i < g->plan.own_count; i++)
-		is_own |= contact_same_relay(&g->plan.own[i], &to.relays[0]);
 	if (operation_contacts(g->op, &book) != BR_OK)
 		return false;
 	if (!is_own && book->strictest > privacy)

@@ -3,6 +3,7 @@
 // visits a contact's, so forwarding and the privacy settings apply.
 #pragma once
 
+#include "endpoint/account/name_book.h"
 #include "endpoint/client/mail_round.h"
 #include "endpoint/mail/mail_name.h"
 
@@ -46,3 +47,18 @@ bool names_own_card(struct operation *op, struct name_card *out);
 int names_note(struct operation *op, const struct name_job *job);
 // Ends the last renewal of a round, and adds the visits of the next one that is due.
 void names_renew_next(struct mailing *g);
+// Returns the key of a name in a table of the book, under any address of its relay, or NULL.
+const char *names_find(const struct operation *op, json_t *table, const struct name_address *name);
+// Removes all such keys. Returns false if there is none.
+bool names_forget(const struct operation *op, json_t *table, const struct name_address *name);
+
+// ---- names_share.c ----
+
+// Notes the time of a claim or a release for the user's other devices.
+void names_note_change(const struct operation *op, struct name_book *book,
+	const struct name_address *name, bool ends);
+// Passes the user's names and releases to `send` in batches, if they or the round have changed.
+void names_share(struct operation *op, uint32_t round,
+	bool (*send)(void *context, const uint8_t *items, size_t size), void *context);
+// Takes a batch of another device.
+int names_merge(struct operation *op, const uint8_t *items, size_t size);

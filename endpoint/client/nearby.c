@@ -235,7 +235,7 @@ static struct nearby *create(struct operation *op, enum lan_role role, bool list
 	struct identity identity;
 
 	nearby_close(op);
-	if (operation_identity(op, &identity) != BR_OK)
+	if (operation_keys(op, &identity) != BR_OK)
 		return NULL;
 	struct nearby *n = calloc(1, sizeof(*n));
 	if (n != NULL)

@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The account's part in rounds of letters (docs/accounts.md).
 //
-//     a fetch: former relays -> own relays -> the user's other devices -> contacts
+//     a fetch: former mailboxes -> own relays -> new keys -> the user's other devices -> contacts
 #pragma once
 
 #include "endpoint/account/own_account.h"
 #include "endpoint/client/operation.h"
 #include "endpoint/mail/mail.h"
 
-// A letter of kind 's' begins with the device's key and its signature of the rest.
+// A letter of kind 's' or 'n' begins with the device's key and its signature of the rest.
 #define NEWS_SHARE_CONTEXT "Blindrelay 2026-12 own devices"
+#define NEWS_NAMES_CONTEXT "Blindrelay 2026-12 own names"
 enum { NEWS_SHARE_HEAD = ENDPOINT_KEY_SIZE + ACCOUNT_SIGNATURE_SIZE };
 
 struct mailing;
@@ -18,7 +19,12 @@ struct news {
 	uint8_t record[ACCOUNT_RECORD_MAX];
 	size_t record_size;
 	bool has_moved, has_untold, has_warned;
-	unsigned formers_left;                        // in this round
+	uint8_t own_key[ENDPOINT_KEY_SIZE]; // the identity key for which the round was planned
+	bool needs_keys, is_displaced, has_replaced; // in this round
+	struct mail_survey survey;
+	bool is_needed;        // a contact knows only the keys of the visited former mailbox
+	bool wakes_former;     // the visited former mailbox has a push subscription
+	unsigned formers_left; // in this round
 	bool is_at_former, former_failed, had_failed; // in this visit, and in the one before
 	unsigned shown;                               // messages before that visit
 };
@@ -33,15 +39,33 @@ void news_tell_move(struct mailing *g, struct own_account *own, uint8_t whom);
 // Puts all news into the outbox, and plans a visit if something waits for the user's other devices.
 void news_plan_devices(struct mailing *g);
 
+// Returns a number that changes with the record, and before a letter expires.
+uint32_t news_round(const struct own_account *own);
+
+// ---- news_keys.c ----
+
+bool news_keys_are_due(const struct mailing *g, const struct own_account *own);
+// Replaces the keys if this round's survey allows it. Returns true if it has.
+bool news_replace_keys(struct mailing *g);
+// Puts the keys for the further devices into the outbox, once in each news_round.
+void news_tell_keys(struct mailing *g, struct own_account *own);
+// Adds a letter's keys to an update. Returns false if the letter has none for its record.
+bool news_open_keys(const struct own_account *own, const struct letter_content *content,
+	struct own_update *update);
+// Makes the messages due that a further device has sent under replaced keys.
+bool news_repeat_messages(struct mailing *g, const struct own_account *own);
+// Serves as `own_keys` of struct mail_calls, for a struct mail_inbox.
+const struct card_keys *news_own_keys(void *context, const struct keyring *ring,
+	const uint8_t *identity_key, bool reads_records, bool has_record);
+
 // ---- news_formers.c ----
 
-// Notes the outcome of a former relay's visit, and plans the next one. Returns false if none is
+// Notes the outcome of a former mailbox's visit, and plans the next one. Returns false if none is
 // left.
 bool news_plan_former(struct mailing *g);
 
 // ---- news_receive.c ----
 
-// Acts on a letter's record and on its news. Writes a stranger's card, or else an empty text.
-// Returns true if the news deserves a receipt.
-bool news_receive(struct operation *op, const struct mail_person *from,
-	const struct letter_content *content, char card[static ENDPOINT_CONTACT_TEXT_SIZE]);
+// Serves as `news` of struct mail_calls, for a struct mail_inbox. Sets its card.
+bool news_receive(void *context, const struct mail_person *from,
+	const struct letter_content *content, struct mail_successor *sender);

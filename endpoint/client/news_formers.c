@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Reads the relays that the user has left. See news.h.
+// Reads the relays that the user has left, and the cards with replaced keys. See news.h.
 //
 // Senders stop when the prekeys there have expired. So reading outlasts the last upload by the life
 // of prekeys, and by that of the last letter.
+#include "endpoint/account/contacts_keys.h"
 #include "endpoint/client/mailing_visit.h"
 
 #include <time.h>
 
-enum { DAY_S = 86400, UPLOAD_S = 90 * DAY_S, READ_S = UPLOAD_S + 91 * DAY_S };
+enum { DAY_S = 86400, READ_S = OWN_SERVED_S + 91 * DAY_S };
 enum { PAUSE_MIN_S = 60, PAUSE_REACHED_S = 3600 };
 
 static uint32_t since(uint32_t then)
@@ -26,7 +27,8 @@ static void note_visit(struct own_account *own, const void *context)
 
 	if (g->news.formers_left >= own->former_count)
 		return;
-	if (g->inbox.shown > g->news.shown)
+	former->is_taken = g->news.is_displaced;
+	if (g->inbox.shown > g->news.shown || g->news.is_needed)
 		former->used = now;
 	if (!g->news.former_failed)
 		former->failed = former->retry = 0;
@@ -36,27 +38,64 @@ static void note_visit(struct own_account *own, const void *context)
 	if (former->failed != 0)
 		former->retry = now + (pause < most ? pause : most);
 	if (since(former->used) > READ_S)
-		own_account_drop_former(own, g->news.formers_left);
+		own_formers_drop(own, g->news.formers_left);
 }
 
 static void end_former(struct mailing *g, struct own_account *own)
 {
 	const struct own_former *former = &own->formers[g->news.formers_left];
-	char error[RECORD_ERROR_SIZE];
 
+	if (g->news.is_displaced && (!former->is_taken || g->announces))
+		operation_tell(g->op, BR_NOTICE, NULL, REASON(FORMER_CARD_TAKEN));
 	if (g->news.former_failed || former->failed != 0 || g->inbox.shown > g->news.shown ||
+		g->news.is_needed || g->news.is_displaced != former->is_taken ||
 		since(former->used) > READ_S)
-		(void)operation_check_storage(g->op,
-			own_account_change(
-				own, g->op->storage, (uint32_t)time(NULL), note_visit, g, error),
-			error);
+		(void)operation_change_account(g->op, own, note_visit, g);
+}
+
+// Returns true if a contact with a released program may still use these keys.
+static bool is_needed(struct mailing *g, const struct keyring *ring, const struct card_keys *keys)
+{
+	const struct contacts *book;
+	bool needs = operation_contacts(g->op, &book) != BR_OK;
+
+	for (size_t i = 0; !needs && i < book->count; i++) {
+		const struct contacts_entry *entry = &book->entries[i];
+		needs = !entry->blocked && !contacts_follows(book, entry->identity_key) &&
+			contacts_known_keys(book, entry->identity_key, ring) == keys;
+	}
+	contacts_release(book);
+	return needs;
+}
+
+// Returns false if the mailbox gets no visit now.
+static bool plan(struct mailing *g, const struct own_account *own, const struct own_former *former)
+{
+	const uint32_t now = (uint32_t)time(NULL);
+	struct endpoint_contact card;
+
+	if (endpoint_contact_parse(former->card, &card) != 0)
+		return false;
+	const struct card_keys *keys = keyring_find(&own->ring, card.identity_key);
+	const bool is_own = mail_plan_find_own(&g->plan, card.relays) < g->plan.own_count;
+	if (keys == NULL || (!is_own && former->retry > now && former->retry <= now + DAY_S))
+		return false;
+	g->news.is_needed =
+		is_own && since(former->used) > OWN_SERVED_S / 2 && is_needed(g, &own->ring, keys);
+	// The record "waking" has room for two cards, and released programs know the oldest.
+	g->news.wakes_former =
+		is_own && own_formers_served(own, now) >> (keys - own->ring.keys) == 1;
+	g->news.had_failed = is_own || former->failed != 0;
+	enum mail_place place = is_own ? MAIL_FORMER_KEYS : MAIL_FORMER;
+	if (since(former->used) >= OWN_SERVED_S && !g->news.is_needed)
+		place = MAIL_LEFT;
+	mail_plan_add_former(&g->plan, &card, place);
+	return true;
 }
 
 bool news_plan_former(struct mailing *g)
 {
-	const uint32_t now = (uint32_t)time(NULL);
 	const bool was_at_former = g->news.is_at_former;
-	struct endpoint_contact card;
 	struct own_account own;
 
 	g->news.is_at_former = false;
@@ -64,18 +103,10 @@ bool news_plan_former(struct mailing *g)
 		return false;
 	if (was_at_former)
 		end_former(g, &own);
+	while (!g->news.is_at_former && g->news.formers_left > 0)
+		g->news.is_at_former = plan(g, &own, &own.formers[--g->news.formers_left]);
 	own_account_wipe(&own);
-	while (!g->news.is_at_former && g->news.formers_left > 0) {
-		const struct own_former *former = &own.formers[--g->news.formers_left];
-		if ((former->retry > now && former->retry <= now + DAY_S) ||
-			endpoint_contact_parse(former->card, &card) != 0)
-			continue;
-		mail_plan_add_former(
-			&g->plan, &card, since(former->used) < UPLOAD_S ? MAIL_FORMER : MAIL_LEFT);
-		g->news.is_at_former = true;
-		g->news.had_failed = former->failed != 0;
-	}
-	g->news.former_failed = false;
+	g->news.former_failed = g->news.is_displaced = false;
 	g->news.shown = g->inbox.shown;
 	return g->news.is_at_former;
 }

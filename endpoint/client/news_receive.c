@@ -4,7 +4,11 @@
 
 #include "endpoint/account/contacts_follow.h"
 #include "endpoint/account/contacts_share.h"
+#include "endpoint/client/mail_inbox.h"
+#include "endpoint/client/naming.h"
 #include "endpoint/client/private.h"
+
+#include <sodium.h>
 
 #include <time.h>
 
@@ -17,42 +21,76 @@ static bool follow_contact(struct operation *op, const struct contacts *book,
 				  known = contacts_rank(book, entry->identity_key);
 	const enum account_order order = account_rank_compare(&shown, &known);
 	const bool differs = record->has_moved && strcmp(record->card, entry->card) != 0;
+	const bool has_new_keys = memcmp(record->keys[0], entry->identity_key, MAIL_KEY_SIZE) != 0;
 	struct endpoint_contact card;
 	struct reason why;
 
-	if (entry->blocked || order == ACCOUNT_OLDER)
+	// A block follows its contact to new keys.
+	if ((entry->blocked && (!has_new_keys || order != ACCOUNT_NEWER)) || order == ACCOUNT_OLDER)
 		return false;
 	if (order == ACCOUNT_SAME || (order == ACCOUNT_FOREIGN && !(is_move && differs)))
 		return true;
-	if (!account_record_verify(record, entry->identity_key, &card))
+	if (!account_record_verify(record, &card))
 		return false;
-	if (order == ACCOUNT_FOREIGN || memcmp(&card.peer, &entry->peer, sizeof(card.peer)) != 0) {
+	if (order == ACCOUNT_FOREIGN ||
+		(!has_new_keys && memcmp(&card.peer, &entry->peer, sizeof(card.peer)) != 0)) {
 		if (is_move)
 			operation_tell(op, BR_NOTICE, NULL, REASON(CARD_UNPROVEN, entry->name));
 		return true;
 	}
-	if (contacts_follow(op->contacts, record, &card, &why) != 0)
+	if (contacts_follow(op->contacts, entry->identity_key, record, &card, &why) != 0)
 		return operation_fail(op, false, why);
-	if (differs)
-		operation_tell(op, BR_NOTICE, NULL, REASON(CARD_UPDATED, entry->name));
+	if (differs && !entry->blocked)
+		operation_tell(op, BR_NOTICE, NULL,
+			has_new_keys ? REASON(KEYS_UPDATED, entry->name)
+				     : REASON(CARD_UPDATED, entry->name));
 	return true;
 }
 
+// Returns false if the contacts cannot be read, which the trust check reports.
+static bool hear_contact(struct operation *op, const struct account_record *record, bool is_move)
+{
+	char error[CONTACTS_ERROR_SIZE];
+	const struct contacts *book;
+	bool is_heard = false;
+
+	for (unsigned pass = 0; pass < 2 && contacts_hold(op->contacts, &book, error) == 0;
+		pass++) {
+		const struct contacts_entry *entry =
+			pass == 0 ? contacts_find_replaced(book, record)
+				  : contacts_find_identity(book, record->keys[0]);
+		is_heard = entry != NULL && follow_contact(op, book, entry, record, is_move);
+		contacts_release(book);
+	}
+	return is_heard;
+}
+
+// Notes a stranger's card, or a contact's former keys. The record may be empty.
+static void describe(struct mail_inbox *inbox, const uint8_t *identity_key,
+	const struct account_record *record, struct mail_successor *out)
+{
+	char error[CONTACTS_ERROR_SIZE];
+	const struct contacts *book;
+
+	if (contacts_hold(inbox->op->contacts, &book, error) != 0)
+		return;
+	const struct contacts_entry *entry = contacts_find_identity(book, identity_key);
+	if (entry != NULL) {
+		memcpy(out->card.identity, identity_key, MAIL_KEY_SIZE);
+		memcpy(out->card.delivery, entry->peer.delivery_key, MAIL_KEY_SIZE);
+		out->devices = record->count > 0 ? account_record_last(record)->devices
+						 : (struct device_list){0};
+		while (out->count < sizeof(out->formers) / MAIL_KEY_SIZE &&
+			contacts_former_key(
+				book, identity_key, out->count, out->formers[out->count]))
+			out->count++;
+	} else if (record->count > 0) {
+		memcpy(inbox->card, record->card, sizeof(record->card));
+	}
+	contacts_release(book);
+}
+
 // ---- own devices ----
-
-static bool is_newer(const struct account_record *record, const struct own_account *own)
-{
-	const struct account_rank shown = account_record_rank(record),
-				  known = account_record_rank(&own->record);
-
-	return account_rank_compare(&shown, &known) == ACCOUNT_NEWER;
-}
-
-static void adopt_record(struct own_account *own, const void *record)
-{
-	if (is_newer(record, own))
-		own->record = *(const struct account_record *)record;
-}
 
 static void adopt_relays(struct identity *identity, const void *context)
 {
@@ -62,78 +100,82 @@ static void adopt_relays(struct identity *identity, const void *context)
 	identity->relay_count = card->relay_count;
 }
 
-// Loads the account. A further device first takes a newer record, and its relays.
-static int follow_own(
-	struct operation *op, const struct account_record *record, struct own_account *own)
+// Takes the first device's record, with its relays and its keys.
+static int follow_own(struct operation *op, struct own_account *own,
+	const struct account_record *record, const struct letter_content *news)
 {
-	const uint32_t now = (uint32_t)time(NULL);
+	struct own_update update = {
+		.record = record, .written = news->time, .now = (uint32_t)time(NULL)};
+	struct identity identity = {.storage = op->storage};
 	char error[RECORD_ERROR_SIZE];
-	struct endpoint_contact card;
-	struct identity identity;
+	int code = BR_OK;
 
-	if (operation_identity(op, &identity) != BR_OK)
-		return BR_ERROR;
-	int result = own_account_load(own, &identity, &op->br->state.card, now, error);
-	if (result == 0 && identity.devices.is_further && record != NULL && is_newer(record, own) &&
-		account_record_verify(record, own->identity_key, &card)) {
-		const bool moves = record->has_moved && strcmp(record->card, own->card) != 0 &&
-				   strcmp(record->card, own->record.card) != 0;
-		if (moves)
-			result = identity_change(&identity, adopt_relays, &card, error);
-		if (result == 0)
-			result = own_account_change(
-				own, op->storage, now, adopt_record, record, error);
-	}
+	if (own_account_compare(own, record) < (news->kind == 'k' ? ACCOUNT_SAME : ACCOUNT_NEWER) ||
+		!account_record_verify(record, &update.card) ||
+		(!news_open_keys(own, news, &update) &&
+			keyring_find(&own->ring, record->keys[0]) == NULL))
+		return BR_OK;
+	const bool moves = record->has_moved && strcmp(record->card, own->card) != 0 &&
+			   strcmp(record->card, own->record.card) != 0;
+	if (moves)
+		code = operation_check_storage(
+			op, identity_change(&identity, adopt_relays, &update.card, error), error);
+	const bool replaces = keyring_find(&own->ring, record->keys[0]) == NULL;
+	if (code == BR_OK)
+		code = operation_change_account(op, own, own_account_adopt, &update);
+	if (code == BR_OK && replaces)
+		operation_tell(op, BR_NOTICE, NULL, REASON(KEYS_REPLACED));
 	identity_wipe(&identity);
-	own_account_wipe(own);
-	return operation_check_storage(op, result, error);
+	sodium_memzero(&update.ring, sizeof(update.ring));
+	return code;
 }
 
-// A removed device still has the identity key, so a change needs the signature of a listed one.
+// A removed device may have the identity key, so a change needs the signature of a listed one.
 static bool hear_device(struct operation *op, const struct account_record *record,
 	const struct letter_content *news)
 {
 	struct own_account own;
 	struct reason why;
+	int code = operation_account(op, &own);
 
-	if (follow_own(op, record, &own) != BR_OK)
-		return false;
-	if (news->kind != 's' || news->size < NEWS_SHARE_HEAD)
-		return true;
+	if (code == BR_OK && op->br->state.is_further && record->count > 0)
+		code = follow_own(op, &own, record, news);
+	own_account_wipe(&own);
+	if (code != BR_OK || (news->kind != 's' && news->kind != 'n') ||
+		news->size < NEWS_SHARE_HEAD)
+		return code == BR_OK;
 	const uint8_t *key = news->data, *items = key + NEWS_SHARE_HEAD;
 	const size_t size = news->size - NEWS_SHARE_HEAD;
 	if (!account_record_lists(&own.record, key) ||
-		!account_is_signed(key + ENDPOINT_KEY_SIZE, NEWS_SHARE_CONTEXT, items, size, key))
+		!account_is_signed(key + ENDPOINT_KEY_SIZE,
+			news->kind == 's' ? NEWS_SHARE_CONTEXT : NEWS_NAMES_CONTEXT, items, size,
+			key))
 		return false;
+	if (news->kind == 'n')
+		return names_merge(op, items, size) == BR_OK;
 	return contacts_merge(op->contacts, items, size, &why) == 0
 		       ? true
 		       : operation_fail(op, false, why);
 }
 
-bool news_receive(struct operation *op, const struct mail_person *from,
-	const struct letter_content *content, char card[static ENDPOINT_CONTACT_TEXT_SIZE])
+bool news_receive(void *context, const struct mail_person *from,
+	const struct letter_content *content, struct mail_successor *sender)
 {
+	struct mail_inbox *inbox = context;
+	struct operation *op = inbox->op;
 	struct account_record record;
-	const bool has_record =
-		content->record_size > 0 &&
-		account_record_parse(&record, content->record, content->record_size);
-	char error[CONTACTS_ERROR_SIZE];
-	bool result = false;
-	const struct contacts *book;
 
-	card[0] = 0;
-	if (op->joins ? state_is_own(&op->br->state, from->identity)
-		      : memcmp(from->identity, op->self.identity_key, MAIL_KEY_SIZE) == 0)
-		return hear_device(op, has_record ? &record : NULL, content);
-	if (!has_record)
-		return result;
-	if (contacts_hold(op->contacts, &book, error) != 0) // the trust check reports that
-		return false;
-	const struct contacts_entry *entry = contacts_find_identity(book, from->identity);
-	if (entry != NULL)
-		result = follow_contact(op, book, entry, &record, content->kind == 'm');
-	else
-		memcpy(card, record.card, sizeof(record.card));
-	contacts_release(book);
-	return result;
+	inbox->card[0] = 0;
+	if (content->record_size == 0 ||
+		!account_record_parse(&record, content->record, content->record_size))
+		record.count = 0;
+	if (memcmp(from->identity, inbox->own_key, MAIL_KEY_SIZE) == 0 ||
+		(op->joins && record.count > 0 && state_is_own(&op->br->state, record.keys[0])))
+		return hear_device(op, &record, content);
+	if (record.count > 0 && memcmp(from->identity, record.keys[0], MAIL_KEY_SIZE) != 0)
+		record.count = 0;
+	const bool is_heard = record.count > 0 && hear_contact(op, &record, content->kind == 'm');
+	operation_note_known(op, from->identity, inbox->own_key);
+	describe(inbox, from->identity, &record, sender);
+	return is_heard;
 }

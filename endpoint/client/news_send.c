@@ -7,8 +7,6 @@
 #include "endpoint/client/mailing_visit.h"
 #include "endpoint/client/private.h"
 
-#include <sodium.h>
-
 #include <errno.h>
 #include <time.h>
 
@@ -39,21 +37,25 @@ bool news_load(struct mailing *g, const struct identity *identity, struct own_ac
 	return false;
 }
 
-static const struct account_link *last_link(const struct own_account *own)
+uint32_t news_round(const struct own_account *own)
 {
-	return &own->record.links[own->record.count - 1];
+	const struct account_link *link = account_record_last(&own->record);
+	uint32_t signature;
+
+	memcpy(&signature, link->signature, sizeof(signature));
+	return (uint32_t)time(NULL) / ROUND_S + signature;
 }
 
 // Adds news for each other device to the open state. Returns false without memory.
 static bool add_for_devices(
 	struct mailing *g, const struct own_account *own, const struct letter_content *content)
 {
-	const struct device_list *devices = &last_link(own)->devices;
+	const struct device_list *devices = &account_record_last(&own->record)->devices;
 	struct mail_person to = mail_person_of(&g->op->br->state.card);
 	uint8_t key[ENDPOINT_KEY_SIZE];
 	bool is_added = g->op->br->state.is_further
 				? mail_add_news(&g->file.state, &to, content)
-				: mail_note_own_devices(&g->file.state, &to, devices);
+				: mail_note_devices(&g->file.state, &to, devices);
 
 	device_key(own->seed, key);
 	for (unsigned i = 0; is_added && i < devices->count; i++) {
@@ -67,13 +69,14 @@ static bool add_for_devices(
 // ---- moves ----
 
 // A hidden contact learns our relay only if a letter of its own shows that it has our card.
+// A further device writes only to learn whether a contact can follow to new keys.
 static bool is_told(
 	const struct operation *op, const struct contacts *book, const struct contacts_entry *entry)
 {
-	const struct account_rank rank = contacts_rank(book, entry->identity_key);
+	const bool follows = contacts_follows(book, entry->identity_key);
 
-	return !entry->blocked && (operation_privacy(op, entry) != PRIVACY_HIDDEN ||
-					  !sodium_is_zero(rank.bytes, sizeof(rank)));
+	return !entry->blocked && (follows ? !op->br->state.is_further
+					   : operation_privacy(op, entry) != PRIVACY_HIDDEN);
 }
 
 static bool add_for_contacts(struct mailing *g, const struct letter_content *content)
@@ -103,7 +106,7 @@ static void note_told(struct own_account *own, const void *context)
 {
 	const struct told *told = context;
 
-	if (own->record.count > 0 && last_link(own)->number == told->number)
+	if (own->record.count > 0 && account_record_last(&own->record)->number == told->number)
 		own->untold &= (uint8_t)~told->whom;
 }
 
@@ -111,37 +114,39 @@ void news_tell_move(struct mailing *g, struct own_account *own, uint8_t whom)
 {
 	const struct letter_content content = {
 		.kind = 'm', .time = (uint32_t)time(NULL), .data = (const uint8_t *)"", .size = 1};
-	char error[RECORD_ERROR_SIZE];
 
-	if ((own->untold & whom) == 0 || own->record.count == 0 || mail_file_open(&g->file) != 0)
+	if ((own->untold & whom) == 0 || own->record.count == 0 ||
+		(g->op->br->state.is_further && !news_repeat_messages(g, own)) ||
+		mail_file_open(&g->file) != 0)
 		return;
 	const bool is_added = whom == OWN_TELLS_DEVICES ? add_for_devices(g, own, &content)
 							: add_for_contacts(g, &content);
 	if (g->file.state.store == NULL || mail_file_close(&g->file) != 0 || !is_added)
 		return;
-	(void)operation_check_storage(g->op,
-		own_account_change(own, g->op->storage, content.time, note_told,
-			&(struct told){last_link(own)->number, whom}, error),
-		error);
+	(void)operation_change_account(g->op, own, note_told,
+		&(struct told){account_record_last(&own->record)->number, whom});
 }
 
-// ---- contacts, blocks and privacy settings ----
+// ---- contacts, blocks, privacy settings and names ----
 
 struct sharing {
 	struct mailing *mailing;
 	const struct own_account *own;
+	uint8_t kind;
 	uint8_t data[NEWS_SHARE_HEAD + CONTACTS_SHARE_MAX];
 };
 
 static bool send_batch(void *context, const uint8_t *items, size_t size, bool is_last)
 {
 	struct sharing *s = context;
-	const struct letter_content content = {.kind = 's',
+	const struct letter_content content = {.kind = s->kind,
 		.time = (uint32_t)time(NULL),
 		.data = s->data,
 		.size = NEWS_SHARE_HEAD + size};
 
-	account_sign(s->data + ENDPOINT_KEY_SIZE, NEWS_SHARE_CONTEXT, items, size, s->own->seed);
+	account_sign(s->data + ENDPOINT_KEY_SIZE,
+		s->kind == 's' ? NEWS_SHARE_CONTEXT : NEWS_NAMES_CONTEXT, items, size,
+		s->own->seed);
 	memcpy(s->data + NEWS_SHARE_HEAD, items, size);
 	return add_for_devices(s->mailing, s->own, &content) &&
 	       (!is_last || mail_file_close(&s->mailing->file) == 0);
@@ -152,10 +157,9 @@ static void share(struct mailing *g, const struct own_account *own)
 	const size_t room = SERVICES_LETTER_MAX - LETTER_FORMAT_2_OVERHEAD - NEWS_SHARE_HEAD -
 			    g->news.record_size;
 	const uint32_t now = (uint32_t)time(NULL);
-	struct sharing s = {.mailing = g, .own = own};
+	struct sharing s = {.mailing = g, .own = own, .kind = 's'};
 	struct contacts_sharing sharing = {.now = now,
-		.round = now / ROUND_S + last_link(own)->number +
-			 device_list_digest(&last_link(own)->devices),
+		.round = news_round(own),
 		.most = room < CONTACTS_SHARE_MAX ? room : CONTACTS_SHARE_MAX,
 		.send = send_batch,
 		.context = &s};
@@ -178,20 +182,40 @@ static void share(struct mailing *g, const struct own_account *own)
 		operation_warn(g->op, why);
 }
 
+static bool send_names(void *context, const uint8_t *items, size_t size)
+{
+	struct sharing *s = context;
+
+	if (mail_file_open(&s->mailing->file) != 0)
+		return false;
+	const bool is_added = send_batch(s, items, size, false);
+	return mail_file_close(&s->mailing->file) == 0 && is_added;
+}
+
+static void share_names(struct mailing *g, const struct own_account *own)
+{
+	struct sharing s = {.mailing = g, .own = own, .kind = 'n'};
+
+	device_key(own->seed, s.data);
+	names_share(g->op, news_round(own), send_names, &s);
+}
+
 void news_plan_devices(struct mailing *g)
 {
 	const struct state *state = &g->op->br->state;
-	const struct mail_person card = mail_person_of(&state->card);
 	struct own_account own;
 
 	if ((!g->news.has_untold && !state->has_devices) || !news_load(g, NULL, &own))
 		return;
-	if (state->has_devices && own.record.count > 0)
+	if (state->has_devices && own.record.count > 0) {
 		share(g, &own);
+		share_names(g, &own);
+	}
 	news_tell_move(g, &own, OWN_TELLS_CONTACTS);
 	own_account_wipe(&own);
 	if (!state->has_devices || mail_file_read(&g->file) != 0)
 		return;
+	const struct mail_person card = mail_person_of(&state->card);
 	const bool waits = mail_waits(&g->file.state, &card, (uint32_t)time(NULL));
 	if (mail_file_close(&g->file) != 0 || !waits)
 		return;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Starts, resumes and ends operations. See operation.h.
 #include "endpoint/client/private.h"
+#include "endpoint/client/twins.h"
 
 #include <sodium.h>
 #include <stdlib.h>
@@ -32,7 +33,7 @@ static void destroy(void *context)
 	free(op);
 }
 
-static void retire(struct operation *op)
+static void report_done(struct operation *op)
 {
 	struct br *br = op->br;
 	struct client_result *result = &br->results[br->result_count++ % CLIENT_OPERATIONS_MAX];
@@ -43,12 +44,28 @@ static void retire(struct operation *op)
 		op->id, op->code, op->code != BR_OK ? malloc(sizeof(why)) : NULL};
 	if (result->why != NULL)
 		*result->why = why;
-	TAILQ_REMOVE(&br->operations, op, link);
-	br->operation_count--;
 	operation_emit(op, (struct br_event){.type = BR_DONE,
 				   .fields = json_pack("{s:i,s:o*}", "code", op->code, "partial",
 					   op->partial ? json_true() : NULL),
 				   .why = op->code != BR_OK ? &why : NULL});
+}
+
+static void retire(struct operation *op)
+{
+	struct br *br = op->br;
+
+	// A twin that has taken the one message or call of the setting "once" ends its leader.
+	if (op->leader == NULL ? op->has_twins
+			       : op->settings.once && !op->stopped && op->code != BR_UNREACHABLE)
+		for (struct operation *other = NULL; (other = twins_next(op, other)) != NULL;)
+			if (!other->stopped)
+				client_stop(other);
+	if (op->has_twins && twins_next(op, NULL) != NULL)
+		return;
+	TAILQ_REMOVE(&br->operations, op, link);
+	br->operation_count--;
+	if (op->leader == NULL)
+		report_done(op);
 	timer_close(&op->timer, destroy);
 	work_soon(br); // its lane is free
 }
@@ -187,7 +204,7 @@ int operation_submit(struct operation *op, int code, br_id *id)
 		destroy(op);
 		return code;
 	}
-	op->id = operation_new_id(op);
+	op->id = op->leader != NULL ? op->leader->id : operation_new_id(op);
 	if (id != NULL)
 		*id = op->id;
 	timer_init(&op->timer, op->host, op);

@@ -10,7 +10,7 @@
 #pragma once
 
 #include "endpoint/account/contacts.h"
-#include "endpoint/account/identity.h"
+#include "endpoint/account/own_account.h"
 #include "endpoint/client.h"
 #include "endpoint/client/settings.h"
 #include "endpoint/engine/timer.h"
@@ -66,6 +66,7 @@ struct operation {
 	const struct br_storage *storage;
 	struct contacts_store *contacts;
 	br_id id;
+	struct operation *leader; // of a twin (twins.h); else NULL
 	const struct operation_kind *kind;
 	struct settings settings;
 	unsigned flags;        // of client.h, with those that the contact demands
@@ -81,7 +82,8 @@ struct operation {
 	struct operation_relay stun; // of a call that may go directly; each lookup includes it
 	char lane; // operations with the same lane and contact run in order; 0: none
 	int code;
-	bool partial;      // one relay has failed, and the other has served the fetch
+	bool partial; // one relay has failed, and the other has served the fetch
+	bool has_twins;
 	bool has_arrivals; // a message or a receipt has come
 	bool tells_once;   // it repeats no notice, because each round finds the same lasting states
 	bool joins;        // it may use the temporary identity of a device that joins
@@ -150,6 +152,17 @@ json_t *event_hex(const uint8_t *bytes, size_t size);
 
 // Reads the identity, or makes it. The caller wipes it.
 int operation_identity(struct operation *op, struct identity *out);
+// Does the same with the keys of op->self, which may be former ones.
+int operation_keys(struct operation *op, struct identity *out);
+// Read and change the account. The caller wipes it.
+int operation_account(struct operation *op, struct own_account *out);
+int operation_change_account(
+	struct operation *op, struct own_account *out, own_change_fn *change, const void *context);
+// Notes which of our identity keys a contact uses.
+void operation_note_known(
+	struct operation *op, const uint8_t *identity_key, const uint8_t *own_key);
+// Replaces a former identity key of the user or of a contact by the current one.
+int operation_follow_key(struct operation *op, uint8_t identity_key[static ENDPOINT_KEY_SIZE]);
 // Returns true if the identity has several devices.
 bool operation_has_devices(const struct operation *op);
 // Takes a snapshot of the contacts. The caller passes it to contacts_release.

@@ -64,7 +64,7 @@ uint64_t registration_seed(struct operation *op, int shown, unsigned what)
 
 	if (seed == 0 || op->br->presence < 0)
 		return seed;
-	if (operation_identity(op, &identity) != BR_OK)
+	if (operation_keys(op, &identity) != BR_OK)
 		return 0;
 	blake3_begin_derive(&hash, context, sizeof(context));
 	blake3_add(&hash, identity.delivery_seed, sizeof(identity.delivery_seed));

@@ -536,7 +536,7 @@ static struct attempt *begin_at(struct sending *sending, size_t relay)
 	struct identity identity;
 
 	if (admission_of_receiver(op, &op->contact, &s->shown_hybrid) != BR_OK ||
-		operation_identity(op, &identity) != BR_OK) {
+		operation_keys(op, &identity) != BR_OK) {
 		operation_resume(op, BR_ERROR);
 		return NULL;
 	}

@@ -249,7 +249,7 @@ static int open_relay(struct session_relay *relay, const struct identity *identi
 bool session_begin(struct session *session, struct operation *op, size_t first, size_t count)
 {
 	struct identity identity;
-	int code = operation_identity(op, &identity);
+	int code = operation_keys(op, &identity);
 
 	session->op = op;
 	for (size_t i = first; code == BR_OK && i < first + count; i++) {

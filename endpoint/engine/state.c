@@ -2,6 +2,7 @@
 // See state.h.
 #include "endpoint/engine/state.h"
 
+#include "endpoint/account/keyring.h"
 #include "endpoint/contact/app.h"
 
 #include <string.h>
@@ -39,6 +40,7 @@ int state_load_identity(
 	identity_contact(out, &state->card);
 	state->is_further = out->devices.is_further;
 	state->has_devices = devices_are_several(&out->devices);
+	state->has_new_keys = card_keys_are_replacement(out->identity_seed, out->delivery_seed);
 	return made ? STATE_MADE : STATE_READ;
 }
 
@@ -62,4 +64,9 @@ bool state_is_own(struct state *state, const uint8_t identity_key[ENDPOINT_KEY_S
 {
 	return peek(state) &&
 	       memcmp(state->card.identity_key, identity_key, ENDPOINT_KEY_SIZE) == 0;
+}
+
+bool state_has_new_keys(struct state *state)
+{
+	return peek(state) && state->has_new_keys;
 }

@@ -11,8 +11,8 @@
 
 struct state {
 	struct contacts_store contacts;
-	struct endpoint_contact card; // valid after state_load_identity, as are the next two
-	bool is_further, has_devices;
+	struct endpoint_contact card; // valid after state_load_identity, as are the next three
+	bool is_further, has_devices, has_new_keys;
 	bool is_checked; // by identity_load_app
 };
 
@@ -35,3 +35,5 @@ int state_load_identity(struct state *state, uint64_t app, unsigned flags, struc
 bool state_has_devices(struct state *state);
 // Returns true if the storage has an identity with this key.
 bool state_is_own(struct state *state, const uint8_t identity_key[ENDPOINT_KEY_SIZE]);
+// Returns true if the storage has an identity whose keys have replaced others.
+bool state_has_new_keys(struct state *state);

@@ -54,11 +54,11 @@ static inline bool letter_is_message(uint8_t kind)
 	return kind == 't' || kind == 'b' || kind == 'c' || kind == 'f';
 }
 
-// Returns true for 'm', a move, and 's', changes for the user's other devices. They get receipts,
-// too.
+// Returns true for 'm', a new card, and for what the user's devices tell each other: 's' contacts,
+// 'n' names and 'k' keys.
 static inline bool letter_is_news(uint8_t kind)
 {
-	return kind == 'm' || kind == 's';
+	return kind == 'm' || kind == 's' || kind == 'n' || kind == 'k';
 }
 
 enum letter_format { LETTER_FORMAT_1, LETTER_FORMAT_2 };

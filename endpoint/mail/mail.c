@@ -17,13 +17,18 @@ enum {
 	RESENDS_MAX = 32, // in one visit, so that they do not fill the contact's queue
 };
 
-static const struct mail_work *const own_works[] = {&mail_work_prekeys, &mail_work_pull,
-	&mail_work_wake, &mail_work_fetch, &mail_work_roster, &mail_work_stand_in, NULL};
+static const struct mail_work *const own_works[] = {&mail_work_survey, &mail_work_prekeys,
+	&mail_work_pull, &mail_work_wake, &mail_work_fetch, &mail_work_roster, &mail_work_stand_in,
+	NULL};
 static const struct mail_work *const own_keys_works[] = {
 	&mail_work_prekeys, &mail_work_roster, &mail_work_stand_in, NULL};
 // The pull comes first, because a former relay may give us no credit. Our devices hear of the move.
 static const struct mail_work *const former_works[] = {&mail_work_pull, &mail_work_fetch,
 	&mail_work_letters, &mail_work_devices, &mail_work_prekeys, NULL};
+// Our devices get the new keys first, because a thief may have taken the rest of this card.
+static const struct mail_work *const former_keys_works[] = {&mail_work_letters, &mail_work_devices,
+	&mail_work_prekeys, &mail_work_pull, &mail_work_wake, &mail_work_fetch, &mail_work_roster,
+	&mail_work_stand_in, NULL};
 static const struct mail_work *const left_works[] = {&mail_work_pull, &mail_work_fetch, NULL};
 static const struct mail_work *const contact_works[] = {&mail_work_readers, &mail_work_upload,
 	&mail_work_letters, &mail_work_remind, &mail_work_devices, NULL};
@@ -173,10 +178,13 @@ static enum mail_step next_step(
 {
 	if (m->trouble != MAIL_NO_TROUBLE)
 		return MAIL_FAILED;
-	if (m->is_at_former && mail_is_displaced(m, state))
+	if (m->is_at_former && !m->is_at_own && mail_is_displaced(m, state))
 		return MAIL_DONE;
 	for (const struct mail_work *const *work = m->works; *work != NULL;) {
 		m->current = *work++;
+		if (m->skips_fetching &&
+			(m->current == &mail_work_pull || m->current == &mail_work_fetch))
+			continue;
 		int step = m->current->next(m, state, request);
 		if (step == MAIL_ASK_FOR_CREDIT) {
 			m->current = &buying;
@@ -276,11 +284,13 @@ void mail_visit(struct mail *m, const uint8_t node[static SERVICES_NODE_SIZE],
 		[MAIL_OWN_CHECKED] = own_keys_works,
 		[MAIL_FORMER] = former_works,
 		[MAIL_LEFT] = left_works,
+		[MAIL_FORMER_KEYS] = former_keys_works,
 		[MAIL_CONTACT] = contact_works};
 
 	struct mail_person person = m->card;
 
-	m->is_at_former = place == MAIL_FORMER || place == MAIL_LEFT;
+	m->is_at_former = place == MAIL_FORMER || place == MAIL_LEFT || place == MAIL_FORMER_KEYS;
+	m->is_at_own = place == MAIL_OWN || place == MAIL_FORMER_KEYS;
 	if (place == MAIL_CONTACT || m->is_at_former) {
 		m->to = *to;
 		person = mail_person_of(to);
@@ -297,6 +307,8 @@ void mail_visit(struct mail *m, const uint8_t node[static SERVICES_NODE_SIZE],
 	if (memcmp(m->relay_key, relay_key, MAIL_KEY_SIZE) != 0)
 		m->credit.keeps_token = false;
 	memcpy(m->relay_key, relay_key, MAIL_KEY_SIZE);
+	for (unsigned i = 0; i < MAIL_KEY_SIZE; i++)
+		m->mailbox[i] = relay_key[i] ^ (m->has_new_keys ? m->self.identity[i] : 0);
 	take_node(m, node, now);
 	m->works = works[place];
 	m->trouble = (m->offers & SERVICES_LETTERS) != 0 && (m->offers & SERVICES_PREKEYS) != 0
@@ -309,7 +321,7 @@ void mail_visit(struct mail *m, const uint8_t node[static SERVICES_NODE_SIZE],
 	m->flooded_epoch = 0;
 	mail_pairs_end(m);
 	m->has_skipped = m->may_be_displaced = false;
-	m->checks_prekeys = place == MAIL_OWN || place == MAIL_OWN_CHECKED;
+	m->checks_prekeys = m->is_at_own || place == MAIL_OWN_CHECKED;
 	m->late_trouble = MAIL_NO_TROUBLE;
 	// A program that only posts has not fetched its receipts.
 	m->resends_left = mail_is_posting(m) ? 0 : RESENDS_MAX;
@@ -372,6 +384,7 @@ struct mail *mail_create(const struct mail_owner *owner, const struct mail_calls
 	blinding_secret_expand(&m->delivery, owner->delivery_seed);
 	blinding_secret_public(m->self.delivery, &m->delivery);
 	m->own_card = m->self;
+	m->has_new_keys = card_keys_are_replacement(owner->identity_seed, owner->delivery_seed);
 	return m;
 }
 
@@ -411,6 +424,11 @@ uint32_t mail_posted(const struct mail *m)
 uint64_t mail_progress(const struct mail *m)
 {
 	return m->progress;
+}
+
+void mail_skip_fetching(struct mail *m)
+{
+	m->skips_fetching = true;
 }
 
 void mail_wait(struct mail *m, uint8_t seconds)

@@ -15,7 +15,7 @@
 // mail_store_close. One thread; times are seconds since 1970.
 #pragma once
 
-#include "endpoint/contact.h"
+#include "endpoint/account/keyring.h"
 #include "endpoint/mail/mail_archive.h"
 
 // The name of a file that holds a grant (account/grant.h). No file of a user has a slash in its
@@ -78,6 +78,21 @@ enum mail_trust {
 	MAIL_TRUST_UNDECIDED, // the contacts cannot be read: the letter stays at the relay
 };
 
+// A contact who has replaced keys.
+struct mail_successor {
+	struct mail_person card;
+	struct device_list devices;
+	unsigned count;
+	uint8_t formers[32][MAIL_KEY_SIZE]; // identity keys
+};
+
+// What the bundles of our further devices show.
+struct mail_survey {
+	bool is_done;
+	char outdated[DEVICE_ID_SIZE]; // a device that cannot take new keys, or ""
+	unsigned count;                // private
+};
+
 // Callbacks come from inside mail_next and mail_answer, and may not call them.
 struct mail_calls {
 	void *context;
@@ -117,9 +132,13 @@ struct mail_calls {
 	void (*elsewhere)(void *context);
 	void (*standing)(void *context, enum mail_standing standing);
 	// Hands over each letter's record and news, before its message. If this is NULL or returns
-	// false, news gets no receipt, and its sender repeats it with a newer record.
+	// false, news gets no receipt, and its sender repeats it with a newer record. Fills *sender
+	// if that has replaced keys.
 	bool (*news)(void *context, const struct mail_person *from,
-		const struct letter_content *content);
+		const struct letter_content *content, struct mail_successor *sender);
+	// Returns the keys under which a letter goes to this identity, or NULL for the owner's.
+	const struct card_keys *(*own_keys)(void *context, const struct keyring *ring,
+		const uint8_t *identity, bool reads_records, bool has_record);
 	// Hands over a part of a grant, as `text` does. NULL: it is dropped.
 	bool (*grant)(void *context, const struct mail_person *from,
 		const struct letter_content *content);
@@ -166,6 +185,7 @@ enum mail_place {
 	MAIL_OWN_CHECKED, // as MAIL_OWN_KEYS, and asks whether the relay still holds them
 	MAIL_FORMER,      // a relay that we have left; `to` is our card
 	MAIL_LEFT,        // the same, without new prekeys
+	MAIL_FORMER_KEYS, // our relay, for a card with replaced keys; `to` is that card
 };
 // Begins a visit with the relay's answer to GET /v1/node. After a broken connection, a second call
 // continues the visit.
@@ -228,11 +248,19 @@ void mail_expire(struct mail *mail, struct mail_state *state, uint32_t now);
 
 // Sets the account's record, which letters carry. Borrows it.
 void mail_set_record(struct mail *mail, const uint8_t *record, size_t size);
+// Sets the account's keys, for contacts and names that know former ones. Copies them.
+void mail_set_keyring(struct mail *mail, const struct keyring *ring);
+// Makes visits of the place MAIL_OWN fill a zeroed survey first. Borrows it.
+void mail_survey_devices(struct mail *mail, struct mail_survey *survey);
+// Makes all visits leave our letters and files at the relay.
+void mail_skip_fetching(struct mail *mail);
+// Makes each unconfirmed message since that time due for a new letter.
+void mail_repeat_since(struct mail_state *state, uint32_t since);
 // Puts news into the outbox. Returns false without memory, as the next function does.
 bool mail_add_news(struct mail_state *state, const struct mail_person *to,
 	const struct letter_content *content);
-// Notes on the first device which devices get news.
-bool mail_note_own_devices(struct mail_state *state, const struct mail_person *card,
+// Notes the devices that a record lists.
+bool mail_note_devices(struct mail_state *state, const struct mail_person *card,
 	const struct device_list *devices);
 // Doubles the pause of a move that has not reached this person's relay, up to a day.
 void mail_postpone_news(struct mail_state *state, const struct mail_person *to, uint32_t now);

@@ -82,15 +82,23 @@ static void record_id(const struct mail_person *from, const uint8_t *id, enum st
 	blake3_hash(input, sizeof(input), out);
 }
 
-static bool has_reached(const struct mail_state *state, const struct mail_person *from,
-	const uint8_t *id, enum stage stage)
+// Looks under the sender's former keys, too.
+static bool has_reached(const struct mail *m, const struct mail_state *state,
+	struct mail_person from, const uint8_t *id, enum stage stage)
 {
 	uint8_t record[BLAKE3_HASH_LENGTH];
 
-	record_id(from, id, stage, record);
-	// The archive may be newer than a restored state, which then lacks the announced file.
-	return stage == TAKEN ? mail_was_read(state, record)
-			      : mail_find_read(state, record) != NULL;
+	for (unsigned i = 0; i <= m->sender.count; i++) {
+		if (i > 0)
+			memcpy(from.identity, m->sender.formers[i - 1], MAIL_KEY_SIZE);
+		record_id(&from, id, stage, record);
+		// The archive may be newer than a restored state, which then lacks the announced
+		// file.
+		if (stage == TAKEN ? mail_was_read(state, record)
+				   : mail_find_read(state, record) != NULL)
+			return true;
+	}
+	return false;
 }
 
 static void reach(const struct mail *m, struct mail_state *state, const struct mail_person *from,
@@ -153,7 +161,7 @@ static bool take_file(struct mail *m, struct mail_state *state, const struct mai
 	struct services_file file;
 
 	if (services_file_parse(content->data, content->size, &file) != 0 ||
-		has_reached(state, from, id, ANNOUNCED) || is_incoming(state, id))
+		has_reached(m, state, *from, id, ANNOUNCED) || is_incoming(state, id))
 		return true;
 	struct mail_incoming *incoming = mail_add_incoming(state);
 	if (incoming == NULL)
@@ -189,7 +197,7 @@ static bool take_message(struct mail *m, struct mail_state *state, const struct 
 			m->calls.refused(m->calls.context, from);
 		return true;
 	}
-	if (!has_reached(state, from, id, TAKEN)) {
+	if (!has_reached(m, state, *from, id, TAKEN)) {
 		if (content->kind == 'f')
 			return take_file(m, state, from, id, content);
 		if (content->kind != 't' && m->calls.data == NULL)
@@ -208,9 +216,11 @@ bool mail_accept(struct mail *m, struct mail_state *state, const struct mail_per
 {
 	if (content->expiry != 0 && content->expiry < mail_clock_earlier(m))
 		return true;
-	if (m->calls.news != NULL && m->calls.news(m->calls.context, from, content) &&
+	m->sender.count = 0;
+	if (m->calls.news != NULL && m->calls.news(m->calls.context, from, content, &m->sender) &&
 		letter_is_news(content->kind) && content->id != NULL)
 		owe(m, state, from, content->id, false);
+	mail_follow(m, state, &m->sender);
 	if (letter_is_message(content->kind))
 		return take_message(
 			m, state, from, content->id != NULL ? content->id : letter_id, content);

@@ -141,6 +141,7 @@ void mail_fan_out(struct mail_state *state, const struct mail_sent *sent)
 
 struct search {
 	const struct mail_person *card, *after;
+	const struct device_list *devices;
 	struct mail_person best;
 	bool found;
 };
@@ -160,7 +161,7 @@ static void consider(struct search *s, const struct mail_person *device)
 // receipt before we know the list.
 static bool search(struct mail_state *state, struct search *s, uint32_t now)
 {
-	const struct device_list *devices = mail_devices_of(state, s->card);
+	const struct device_list *devices = s->devices;
 	struct mail_person device = *s->card;
 
 	for (unsigned i = 0; i < devices->count; i++) {
@@ -181,7 +182,8 @@ bool mail_waits(struct mail_state *state, const struct mail_person *to, uint32_t
 {
 	mail_archive_recall(state, to->identity);
 	return mail_outbox_waits(state, to, now) ||
-	       search(state, &(struct search){.card = to}, now);
+	       search(state, &(struct search){.card = to, .devices = mail_devices_of(state, to)},
+		       now);
 }
 
 bool mail_is_at_device(const struct mail *m)
@@ -191,7 +193,11 @@ bool mail_is_at_device(const struct mail *m)
 
 static int devices_next(struct mail *m, struct mail_state *state, struct mail_request *request)
 {
-	struct search s = {.card = &m->card, .after = mail_is_at_device(m) ? &m->person : NULL};
+	// A removed device can publish its own list under a former card.
+	const bool is_own = !m->is_further && mail_same_person(&m->card, &m->own_card);
+	struct search s = {.card = &m->card,
+		.devices = is_own ? &m->others : mail_devices_of(state, &m->card),
+		.after = mail_is_at_device(m) ? &m->person : NULL};
 
 	(void)request;
 	if (mail_is_posting(m) || m->devices_visited == VISITED_MAX || !search(state, &s, m->now))
@@ -249,7 +255,7 @@ static void roster_answer(struct mail *m, struct mail_state *state, unsigned sta
 			     mail_clock_beyond(m, roster->dated, MAIL_FIRST_AWAY_DAYS * MAIL_DAY);
 	if (is_listed && is_away)
 		m->stand_ins_left = MAIL_MONTHS;
-	if (m->calls.standing != NULL && (!opens || !is_listed || is_away))
+	if (m->calls.standing != NULL && !m->is_at_former && (!opens || !is_listed || is_away))
 		m->calls.standing(
 			m->calls.context, opens && !is_listed ? MAIL_UNLISTED : MAIL_FIRST_AWAY);
 }

@@ -230,13 +230,9 @@ static void seal(struct mail *m, struct mail_state *state, struct content *conte
 		return;
 	}
 	bundle_choose(bundle, item, &keys, &ids);
-	memcpy(sender.identity, m->self.identity, MAIL_KEY_SIZE);
-	// The receipt goes to this key. Release 0.2 knows only the one in our card.
-	const bool knows_devices = (bundle->flags & BUNDLE_READS_FORMAT_2) != 0;
-	memcpy(sender.delivery, knows_devices ? m->self.delivery : m->own_card.delivery,
-		MAIL_KEY_SIZE);
 	mail_random(m, &fresh, sizeof(fresh));
 	mail_attach_record(m, bundle, &content->letter);
+	const uint8_t *seed = mail_choose_sender(m, bundle, &content->letter, &sender);
 	const size_t data_size = content->letter.size + content->letter.record_size;
 	size_t size = LETTER_FORMAT_2_OVERHEAD + data_size;
 	if ((bundle->flags & BUNDLE_READS_FORMAT_2) != 0 && size <= SERVICES_LETTER_MAX)
@@ -245,7 +241,7 @@ static void seal(struct mail *m, struct mail_state *state, struct content *conte
 		size = LETTER_FIRST_OVERHEAD + data_size;
 	letter->size = size_for(size);
 	const int result = letter_write_first(letter->bytes, services_letter_size[letter->size],
-		&content->letter, &keys, &ids, &sender, m->identity_seed, &fresh, &thread);
+		&content->letter, &keys, &ids, &sender, seed, &fresh, &thread);
 	sodium_memzero(&fresh, sizeof(fresh));
 	sodium_memzero(&thread, sizeof(thread));
 	if (result == 0 && note(m, state, content, &ids, letter))
@@ -339,8 +335,10 @@ static int put_letter(struct mail *m, struct mail_state *state, struct mail_outg
 		return MAIL_AGAIN;
 	static const uint8_t no_wake[SERVICES_WAKE_FIELD_SIZE] = {SERVICES_NO_WAKE};
 	// A browser has to show each push, and a receipt or news shows nothing. Only a relay that
-	// wakes is told.
-	if ((m->offers & SERVICES_WAKING) != 0 && (sent == NULL || letter_is_news(sent->kind)))
+	// wakes is told. A device gets no letters for a new card until it has fetched the keys.
+	const bool is_quiet = sent == NULL || (letter_is_news(sent->kind) &&
+						      !(sent->kind == 'k' && m->is_at_former));
+	if ((m->offers & SERVICES_WAKING) != 0 && is_quiet)
 		put.letters[0].wake = no_wake;
 	m->taking = false;
 	letter->unanswered++;

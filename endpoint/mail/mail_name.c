@@ -103,7 +103,7 @@ static bool is_up_to_date(const struct mail *m, struct name_job *job)
 	       names_number(job->answer.time) < names_number(job->answer.record.time) + RENEW_S;
 }
 
-static void make_record(struct mail *m, struct name_job *job, bool is_ours)
+static void make_record(struct mail *m, struct name_job *job, enum name_action action)
 {
 	const struct names_record *current = &job->answer.record;
 	const uint32_t now = names_number(job->answer.time);
@@ -116,14 +116,14 @@ static void make_record(struct mail *m, struct name_job *job, bool is_ours)
 	names_set_number(record->time, now - now % NAMES_TIME_STEP_S);
 	memcpy(record->relay_key, m->relay_key, sizeof(record->relay_key));
 	mail_random(m, record->nonce, sizeof(record->nonce));
-	if (job->action == NAME_RELEASE)
+	if (action == NAME_RELEASE)
 		record->kind = NAMES_RELEASE;
 	else
 		name_card_seal(record, &job->own, &job->output);
-	if (job->action == NAME_GIVE) {
+	if (action == NAME_GIVE) {
 		record->kind = NAMES_OFFER;
 		name_owner_key(record->next_owner, job->heir, &job->output);
-	} else if (job->action == NAME_RENEW && is_ours) { // an offer stays
+	} else if (action == NAME_RENEW) { // an offer stays
 		record->kind = current->kind;
 		memcpy(record->next_owner, current->next_owner, sizeof(record->next_owner));
 	}
@@ -132,13 +132,43 @@ static void make_record(struct mail *m, struct name_job *job, bool is_ours)
 	sodium_memzero(&owner, sizeof(owner));
 }
 
+// Replaces the new record if former keys of ours own the name: they offer it, and then the current
+// ones take it. Returns false otherwise.
+static bool make_move(struct mail *m, struct name_job *job, const uint8_t *key)
+{
+	const struct names_record *current = &job->answer.record;
+	struct names_record *record = &job->put.record;
+	struct blinding_secret owner;
+	uint8_t former[32];
+
+	for (unsigned i = 1; i < m->ring.count; i++) {
+		name_owner_key(former, m->ring.keys[i].identity_key, &job->output);
+		if (memcmp(former, current->owner, sizeof(former)) != 0)
+			continue;
+		if (memcmp(current->next_owner, key, sizeof(current->next_owner)) == 0) {
+			make_record(m, job, NAME_CLAIM);
+			return true;
+		}
+		record->kind = NAMES_OFFER;
+		memcpy(record->next_owner, key, sizeof(record->next_owner));
+		memcpy(record->nonce, current->nonce, sizeof(record->nonce));
+		memcpy(record->card, current->card, sizeof(record->card));
+		name_owner_secret(&owner, m->ring.keys[i].identity_seed, &job->output);
+		names_sign(record, &owner);
+		sodium_memzero(&owner, sizeof(owner));
+		return true;
+	}
+	return false;
+}
+
 // Decides what follows from the relay's record. Returns NAME_OPEN if a new one is to be put.
 static enum name_outcome change(struct mail *m, struct name_job *job)
 {
 	const struct names_record *current = &job->answer.record;
 	uint8_t key[32];
 
-	if (job->puts > 0 && memcmp(current, &job->put.record, sizeof(*current)) == 0)
+	if (job->puts > 0 && !job->is_moving &&
+		memcmp(current, &job->put.record, sizeof(*current)) == 0)
 		return NAME_DONE;
 	name_owner_key(key, m->self.identity, &job->output);
 	const bool is_ours = memcmp(key, current->owner, sizeof(key)) == 0;
@@ -146,7 +176,8 @@ static enum name_outcome change(struct mail *m, struct name_job *job)
 		return is_ours && job->action == NAME_RELEASE ? NAME_DONE : NAME_MISSING;
 	if (is_ours && job->action == NAME_RENEW && is_up_to_date(m, job))
 		return NAME_DONE;
-	make_record(m, job, is_ours);
+	make_record(m, job, job->action == NAME_RENEW && !is_ours ? NAME_CLAIM : job->action);
+	job->is_moving = make_move(m, job, key);
 	// A renewal takes no name back, or two owners would take turns for ever.
 	const bool takes = job->action == NAME_CLAIM && job->answer.policy == NAMES_LAST_WRITER;
 	const enum names_verdict verdict = names_judge(

@@ -53,6 +53,7 @@ struct name_job {
 	struct names_find find;
 	struct names_put put;
 	unsigned puzzle, puts, cut_answers;
+	bool is_moving; // the last new record only brings the name to our current keys
 };
 
 // Makes the visit that mail_visit has just begun do only this job. Borrows the job. After a broken

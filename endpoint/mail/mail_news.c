@@ -65,7 +65,7 @@ void mail_postpone_news(struct mail_state *state, const struct mail_person *to, 
 	}
 }
 
-bool mail_note_own_devices(
+bool mail_note_devices(
 	struct mail_state *state, const struct mail_person *card, const struct device_list *devices)
 {
 	mail_archive_recall(state, card->identity);

@@ -219,7 +219,8 @@ bool mail_has_queued(struct mail_state *state, const struct mail_person *to)
 static bool can_resend_here(const struct mail *m, const struct mail_sent *sent)
 {
 	return sent->copy != NULL && sent->state == MAIL_STORED &&
-	       mail_same_person(&sent->to, &m->person) && (!m->is_at_former || sent->kind == 'm') &&
+	       mail_same_person(&sent->to, &m->person) &&
+	       (!m->is_at_former || sent->kind == 'm' || sent->kind == 'k') &&
 	       (sent->kind != 'f' || memcmp(sent->relay_key, m->relay_key, MAIL_KEY_SIZE) == 0);
 }
 

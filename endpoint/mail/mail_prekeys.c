@@ -22,7 +22,7 @@ static struct mail_pile *find_pile(const struct mail *m, struct mail_state *stat
 {
 	for (uint32_t i = 0; i < state->pile_count; i++)
 		if (state->piles[i].month == month &&
-			memcmp(state->piles[i].relay_key, m->relay_key, MAIL_KEY_SIZE) == 0)
+			memcmp(state->piles[i].relay_key, m->mailbox, MAIL_KEY_SIZE) == 0)
 			return &state->piles[i];
 	return NULL;
 }
@@ -199,7 +199,7 @@ static int upload(
 		pile = mail_add_pile(state);
 	if (pile == NULL)
 		return mail_fail(m, MAIL_NO_MEMORY);
-	memcpy(pile->relay_key, m->relay_key, MAIL_KEY_SIZE);
+	memcpy(pile->relay_key, m->mailbox, MAIL_KEY_SIZE);
 	pile->month = number;
 	// A term's first version is that of a stand-in.
 	const uint32_t least = (m->term << MAIL_TERM_SHIFT) + (m->others.count > 0);
@@ -344,6 +344,8 @@ static void prekeys_answer(struct mail *m, struct mail_state *state, unsigned st
 	if (status == 409 && services_error_parse(body, size, &error) == 0) {
 		if (claims_term(m, error.detail))
 			return;
+		if (error.detail == UINT32_MAX) // no upload can outbid it
+			mail_fail(m, MAIL_UNKNOWN);
 		// The first one of a month cannot collide with an earlier one of ours.
 		look_elsewhere(m, pile, error.detail + (pile->version == 1 ? 1 : 0));
 		pile->version = error.detail;
@@ -381,7 +383,7 @@ static void prekeys_refused(struct mail *m, struct mail_state *state, unsigned s
 {
 	const struct mail_pile *pile = find_pile(m, state, m->month);
 
-	if (status == 429 && m->later_term != TERM_CLAIMED && m->works[1] == &mail_work_pull) {
+	if (status == 429 && m->later_term != TERM_CLAIMED && m->is_at_own) {
 		m->may_be_displaced = !m->is_further && m->devices_digest != 0;
 		m->late_trouble = m->asks_left ? MAIL_PARTLY : m->trouble;
 		m->trouble = MAIL_NO_TROUBLE;

@@ -27,7 +27,7 @@ static struct mail_seen *find_seen(struct mail *m, struct mail_state *state, uin
 {
 	for (uint32_t i = 0; i < state->seen_count; i++)
 		if (state->seens[i].epoch == epoch &&
-			memcmp(state->seens[i].relay_key, m->relay_key, MAIL_KEY_SIZE) == 0)
+			memcmp(state->seens[i].relay_key, m->mailbox, MAIL_KEY_SIZE) == 0)
 			return &state->seens[i];
 	return NULL;
 }
@@ -46,7 +46,7 @@ static bool set_seen(struct mail *m, struct mail_state *state, uint32_t epoch, u
 		seen = mail_add_seen(state);
 	if (seen == NULL)
 		return false;
-	memcpy(seen->relay_key, m->relay_key, MAIL_KEY_SIZE);
+	memcpy(seen->relay_key, m->mailbox, MAIL_KEY_SIZE);
 	seen->epoch = epoch;
 	seen->number = number;
 	state->changed = true;
@@ -58,7 +58,7 @@ void mail_pull_reset(struct mail *m, struct mail_state *state)
 	// A new store may number its letters lower than the old one did.
 	for (uint32_t i = state->seen_count; i-- > 0;)
 		if (state->seens[i].epoch < BACKLOG &&
-			memcmp(state->seens[i].relay_key, m->relay_key, MAIL_KEY_SIZE) == 0)
+			memcmp(state->seens[i].relay_key, m->mailbox, MAIL_KEY_SIZE) == 0)
 			mail_remove_seen(state, i);
 	(void)set_seen(m, state, 0, 1);
 }
@@ -75,7 +75,7 @@ static void complete(struct mail *m, struct mail_state *state)
 	(void)set_seen(m, state, 0, last);
 	for (uint32_t i = state->seen_count; i-- > 0;)
 		if (state->seens[i].epoch != 0 && state->seens[i].epoch + 1 < last &&
-			memcmp(state->seens[i].relay_key, m->relay_key, MAIL_KEY_SIZE) == 0)
+			memcmp(state->seens[i].relay_key, m->mailbox, MAIL_KEY_SIZE) == 0)
 			mail_remove_seen(state, i);
 }
 
@@ -115,7 +115,7 @@ static bool turn_to_pairs(struct mail *m, struct mail_state *state)
 	for (uint32_t i = 0; i < state->seen_count; i++) { // the oldest flood first
 		const struct mail_seen *seen = &state->seens[i];
 		if (seen->epoch < BACKLOG || seen->epoch - BACKLOG > m->to_epoch ||
-			memcmp(seen->relay_key, m->relay_key, MAIL_KEY_SIZE) != 0)
+			memcmp(seen->relay_key, m->mailbox, MAIL_KEY_SIZE) != 0)
 			continue;
 		const int result = mail_pairs_begin(m, state, seen->epoch - BACKLOG, seen->number);
 		if (result != -ENOENT) {

@@ -142,7 +142,7 @@ static int decide(struct mail *m, struct wake_state *state, struct mail_request 
 		w->asked = WAKING_ASKED_KEY;
 		return mail_ask(request, "POST", "/v1/wake/key", m, sizeof(state->vapid));
 	}
-	struct wake_relay *relay = wake_state_relay(state, m->relay_key);
+	struct wake_relay *relay = wake_state_relay(state, m->mailbox);
 	if (relay->phase == WAKE_REMOVED)
 		return settle(m, WAKING_OFF);
 	if (state->removes) {
@@ -201,7 +201,7 @@ static void take_success(struct mail *m, struct wake_state *state, struct wake_r
 static void take_result(struct mail *m, struct wake_state *state, const uint8_t *body, size_t size)
 {
 	struct mail_waking *w = m->waking;
-	struct wake_relay *relay = wake_state_relay(state, m->relay_key);
+	struct wake_relay *relay = wake_state_relay(state, m->mailbox);
 	const bool was_put = w->asked == WAKING_ASKED_PUT, was_test = w->asked == WAKING_ASKED_TEST;
 
 	if (was_test && size == SERVICES_WAKE_ANSWER_SIZE) {
@@ -237,7 +237,7 @@ static void hear(struct mail *m, const uint8_t *body, size_t size)
 	}
 	blake3_hash(state.token, sizeof(state.token), hash);
 	if (body == NULL)
-		wake_set_number(wake_state_relay(&state, m->relay_key)->tested, 0);
+		wake_set_number(wake_state_relay(&state, m->mailbox)->tested, 0);
 	else if (memcmp(hash, w->token_hash, sizeof(hash)) == 0)
 		take_result(m, &state, body, size);
 	if (wake_state_close(w->storage, &state, w->error) != 0)

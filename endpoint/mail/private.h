@@ -71,12 +71,17 @@ struct mail {
 	struct device_list others; // that our bundle lists
 	const uint8_t *record;
 	uint16_t record_size;
+	struct keyring ring;        // empty: the keys were never replaced
+	struct mail_survey *survey; // NULL: none
+	bool has_new_keys, skips_fetching;
+	struct mail_successor sender; // of the letter that is read
 
 	// ---- of the visit ----
 	const struct mail_work *const *works, *current;
 	bool aged; // mail_age has run
-	bool is_at_former;
+	bool is_at_former, is_at_own;
 	uint8_t relay_key[MAIL_KEY_SIZE];
+	uint8_t mailbox[MAIL_KEY_SIZE]; // stands for that key in the rows that each own card has
 	struct endpoint_contact to;
 	struct mail_person card;   // the same one
 	struct mail_person person; // its device that is served now
@@ -173,7 +178,7 @@ struct mail_work {
 extern const struct mail_work mail_work_prekeys, mail_work_pull, mail_work_fetch, mail_work_upload,
 	mail_work_letters;
 extern const struct mail_work mail_work_wake, mail_work_readers, mail_work_devices,
-	mail_work_roster, mail_work_remind, mail_work_stand_in;
+	mail_work_roster, mail_work_remind, mail_work_stand_in, mail_work_survey;
 
 int mail_fail(struct mail *m, enum mail_trouble trouble);
 void mail_random(struct mail *m, void *out, size_t size);
@@ -238,6 +243,14 @@ int mail_put_prekeys(struct mail *m, const struct blinding_secret *delivery, con
 // Adds our record to a letter if it fits, and if the bundle's owner can and may read it.
 void mail_attach_record(
 	const struct mail *m, const struct bundle *bundle, struct letter_content *content);
+
+// ---- mail_follow.c ----
+
+// Moves all that waits for a contact's former keys to its card, once.
+void mail_follow(const struct mail *m, struct mail_state *state, struct mail_successor *s);
+// Chooses the keys that a letter shows, and returns the identity's seed.
+const uint8_t *mail_choose_sender(const struct mail *m, const struct bundle *bundle,
+	const struct letter_content *content, struct letter_sender *out);
 
 // ---- mail_postage.c ----
 

@@ -44,17 +44,30 @@ static bool save_export(void *context, const struct br_event *item)
 			"cannot create %s: %s; name a new file in a writable folder", path,
 			strerror(result));
 	else if (r->run.options->json)
-		output_json(json_pack("{s:s}", "recovery_code", code));
+		output_json(json_pack("{s:s*}", "recovery_code", code));
+	else if (code == NULL)
+		output_line("your recovery code opens this file; if it is lost, run relaycall "
+			    "account new-code FILE");
 	else
-		output_line(
-			"write this recovery code down, and keep it apart from the file: %s", code);
-	return true;
+		output_line("this recovery code is shown once: write it down, and keep it apart "
+			    "from the file: %s",
+			code);
+	return result == 0;
 }
 
-// Reads the code from standard input, because other users can see a command line.
+int relaycall_read_code(char code[static RELAYCALL_CODE_SIZE])
+{
+	if (isatty(STDIN_FILENO))
+		fputs("recovery code: ", stderr);
+	return fgets(code, RELAYCALL_CODE_SIZE, stdin) != NULL
+		       ? BR_OK
+		       : relaycall_fail(RELAYCALL_USAGE,
+				 "the recovery code is missing: give it on standard input");
+}
+
 static int import(const struct run *run, const char *path)
 {
-	char recovery[256] = "", *text = NULL;
+	char recovery[RELAYCALL_CODE_SIZE] = "", *text = NULL;
 	FILE *file = fopen(path, "re");
 	size_t room = 0;
 
@@ -63,13 +76,9 @@ static int import(const struct run *run, const char *path)
 			RELAYCALL_FAILED, "cannot read %s: %s", path, strerror(errno));
 	const bool has_text = getdelim(&text, &room, 0, file) > 0;
 	fclose(file);
-	if (isatty(STDIN_FILENO))
-		fputs("recovery code: ", stderr);
-	const int code =
-		fgets(recovery, sizeof(recovery), stdin) != NULL
-			? br_import(run->br, has_text ? text : "", recovery)
-			: relaycall_fail(RELAYCALL_USAGE,
-				  "the recovery code is missing: give it on standard input");
+	int code = relaycall_read_code(recovery);
+	if (code == BR_OK)
+		code = br_import(run->br, has_text ? text : "", recovery);
 	sodium_memzero(recovery, sizeof(recovery));
 	free(text);
 	if (code == BR_OK && !run->options->json)
@@ -80,18 +89,21 @@ static int import(const struct run *run, const char *path)
 int relaycall_account(const struct relaycall_options *options)
 {
 	const char *action = options->operand[0], *path = options->operand[1];
-	const bool exports = strcmp(action, "export") == 0;
+	const bool renews = strcmp(action, "new-code") == 0;
+	const bool exports = renews || strcmp(action, "export") == 0;
 	struct account_run r = {.run.options = options};
 
 	if (path == NULL ? strcmp(action, "forget-relays") != 0
 			 : !exports && strcmp(action, "import") != 0)
 		return relaycall_wrong_usage(
-			"account needs export FILE, import FILE or forget-relays", NULL);
+			"account needs export FILE, new-code FILE, import FILE or forget-relays",
+			NULL);
 	int code = run_open(&r.run);
 	if (code == BR_OK && path == NULL)
 		code = br_forget_relays(r.run.br);
 	else if (code == BR_OK)
-		code = exports ? br_export(r.run.br, save_export, &r) : import(&r.run, path);
+		code = exports ? br_export(r.run.br, renews, save_export, &r)
+			       : import(&r.run, path);
 	br_close(r.run.br);
 	return code == BR_OK ? r.code : code;
 }

@@ -2,12 +2,9 @@
 // relaycall devices: lists, joins, adds and removes the devices of an identity.
 #include "endpoint/relaycall/run.h"
 
-#include <string.h>
+#include <sodium.h>
 
-#define KEEPS_IDENTITY                                                                             \
-	"the removed device keeps your identity, and can still take calls and write as you: if "   \
-	"it "                                                                                      \
-	"was stolen, make a new identity"
+#include <string.h>
 
 static void on_event(struct run *run, const struct br_event *event)
 {
@@ -29,11 +26,8 @@ static void on_event(struct run *run, const struct br_event *event)
 		output_line("device %s is added", id);
 	} else if (strcmp(result, "removed") == 0) {
 		output_line("device %s gets no new messages", id);
-		output_line(KEEPS_IDENTITY);
 	} else {
-		output_line("this device is now your identity's first (main) device; restart "
-			    "relaycall listen if it runs here, and claim your names again");
-		output_line(KEEPS_IDENTITY);
+		output_line("this device is now your identity's first (main) device");
 		output_line("check that these are your devices:");
 	}
 }
@@ -42,10 +36,16 @@ int relaycall_devices(const struct relaycall_options *options)
 {
 	struct run run = {.options = options, .event = on_event};
 	const char *action = options->operand[0] != NULL ? options->operand[0] : "list";
+	const bool asks = strcmp(action, "recover") == 0 && options->operand[1] == NULL;
+	char recovery[RELAYCALL_CODE_SIZE];
 	int code = run_open(&run);
 
+	if (code == BR_OK && asks)
+		code = relaycall_read_code(recovery);
 	if (code == BR_OK)
-		code = run_wait(&run, br_devices(run.br, action, options->operand[1], &run.id));
+		code = run_wait(&run,
+			br_devices(run.br, action, asks ? recovery : options->operand[1], &run.id));
+	sodium_memzero(recovery, sizeof(recovery));
 	br_close(run.br);
 	return code;
 }

@@ -26,7 +26,8 @@ static const struct verb verbs[] = {
 	{"contacts", 0, 0, 3, "", relaycall_contacts},
 	{"name", TAKES_PATIENCE | TAKES_NETWORK, 0, 3, "", relaycall_name},
 	{"devices", TAKES_PATIENCE | TAKES_NETWORK, 0, 2, "", relaycall_devices},
-	{"account", 0, 1, 2, " export FILE, import FILE or forget-relays", relaycall_account},
+	{"account", 0, 1, 2, " export FILE, new-code FILE, import FILE or forget-relays",
+		relaycall_account},
 	{"call",
 		TAKES_BORROW | TAKES_CALL | TAKES_VERBOSE | TAKES_HIDDEN | TAKES_COVER |
 			TAKES_PATIENCE | TAKES_NETWORK,

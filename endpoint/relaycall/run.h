@@ -33,3 +33,7 @@ struct run_relay run_format_relay(const struct endpoint_contact_relay *relay);
 void run_read_answers(struct run *run);
 // Waits for run->id, if code is BR_OK. Returns the exit code. The verb then calls br_close.
 int run_wait(struct run *run, int code);
+
+enum { RELAYCALL_CODE_SIZE = 256 };
+// Reads a recovery code from standard input, because other users can see a command line.
+int relaycall_read_code(char code[static RELAYCALL_CODE_SIZE]);

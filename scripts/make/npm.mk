@@ -11,7 +11,7 @@ wasm_c := $(wildcard endpoint/web/wasm/*.c endpoint/account/*.c endpoint/contact
 	$(filter-out %/https.c %/tcp_pace.c %/tls_key.c,$(wildcard endpoint/mail/*.c)) \
 	$(patsubst %,endpoint/client/%.c,account admission arrival call_loop connections contacts device_operation event failure gate gate_words hiding id_set inbox introduction loop mail_file mail_inbox \
 		mail_patience mail_plan mail_round mail_watch mail_words mailing mailing_visit entrance operation outbox purse recovery send send_later send_queue sending \
-		settings sync mailing_wake waking) \
+		settings sync twins mailing_wake waking) \
 	$(patsubst %,endpoint/%.c,core/token_files messages/route messages/seen reasons transfer/offer) \
 	$(filter-out %_packaged.c %/aes256gcm.c,$(wildcard lib/crypto/*.c))
 wasm_exports := malloc free $(addprefix br_,contact_change devices end error forget_relays import inbox_done name process receive relay reword send_bytes send_card send_file send_text set sync \

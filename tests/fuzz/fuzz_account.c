@@ -49,7 +49,7 @@ static void make_samples(void)
 	}
 	const struct memory_record *stored = memory_find(&memory, OWN_ACCOUNT_RECORD);
 	keep(&own_sample, stored->data, stored->size, true);
-	account_record_sign(&own.record, heir, identity.identity_seed, &(struct devices){0}, 1);
+	account_record_sign(&own.record, heir, &own.ring, &(struct device_list){0}, false, 1);
 	record_sample.size = account_record_write(&own.record, record_sample.bytes);
 	identity_contact(&identity, &card);
 	DEMAND(contacts_add(&store, "alice", &card, &why) == 0);
@@ -72,7 +72,7 @@ static void try_record(const uint8_t *data, size_t size)
 		return;
 	DEMAND(account_record_write(&record, again) == size && memcmp(again, data, size) == 0);
 	(void)account_record_rank(&record);
-	DEMAND(account_record_verify(&record, card.identity_key, &shown) ==
+	DEMAND(account_record_verify(&record, &shown) ==
 		(size == record_sample.size && memcmp(data, record_sample.bytes, size) == 0));
 }
 

@@ -372,7 +372,7 @@ static bool import_to(void *context, const struct br_event *item)
 static void lost_storage(void)
 {
 	memory_clear(&thief->person.disk.memory);
-	end(devices[0], br_export(begin(devices[0]), import_to, thief));
+	end(devices[0], br_export(begin(devices[0]), true, import_to, thief));
 	disk_copy(&devices[0]->person.disk, &thief->person.disk);
 	settle();
 	expect_delivery("recovery");

@@ -48,6 +48,7 @@ export class Client {
   readonly #sends = new Queue(1000); // the engine takes 1,024 operations
   readonly #uploads = new Map<string, Queue>(); // so that one file for each recipient is in memory
   #own!: Contact;
+  #identity?: Uint8Array; // the record that #own was made from
   #closed = false;
   #isNew = false;
 
@@ -71,6 +72,7 @@ export class Client {
       if (options.join) await client.#join(options.join);
       else await client.#restore(options);
       await client.#engine.turn(() => client.#setRelays(options.join ? {} : options));
+      client.#engine.onTurn = () => client.#followCard();
       await client.#publish();
     } catch (error) {
       await client.close();
@@ -79,7 +81,7 @@ export class Client {
     return client;
   }
 
-  /** The user's contact card. Others need it to write. */
+  /** The user's contact card. Others need it to write. It changes when a device is removed. */
   get card(): string {
     return this.#own.card;
   }
@@ -178,14 +180,19 @@ export class Client {
     return (await this.#devices("add", word(code, "the code")))[0];
   }
 
-  /** Ends new messages for a device, which keeps the identity. With "first", this device takes that place. */
+  /** Removes a device, and replaces the keys and the card. With "first", this device takes that place. */
   async removeDevice(id: string): Promise<void> {
     await this.#devices("remove", word(id, "the id"));
   }
 
+  /** Removes all other devices. The recovery code outranks a stolen first device. */
+  async recover(recoveryCode: string): Promise<void> {
+    await this.#devices("recover", word(recoveryCode, "the recovery code"));
+  }
+
   /** Returns an encrypted copy of the account for the option `restore`. It holds no messages. */
-  async export(): Promise<Export> {
-    const [item] = await this.#engine.turn(() => this.#engine.call("web_export"));
+  async export({newCode = false} = {}): Promise<Export> {
+    const [item] = await this.#engine.turn(() => this.#engine.call("web_export", Number(newCode)));
     return {data: item.export, recoveryCode: item.recovery_code};
   }
 
@@ -258,6 +265,13 @@ export class Client {
       this.#records.set("identity", identity);
       throw error;
     }
+  }
+
+  #followCard(): void {
+    const identity = this.#records.get("identity");
+    if (!identity || identity === this.#identity) return;
+    this.#identity = identity;
+    this.#own = toContact(this.#engine.call("web_card")[0]);
   }
 
   /** Leaves prekeys at the relays of a new card, because no letter can be written without them. */

@@ -32,6 +32,8 @@ export class Engine {
   readonly files = new Files();
   /** Runs when a message waits in the inbox. */
   onInbox = () => {};
+  /** Runs at the end of each turn, and within it. */
+  onTurn = () => {};
   private readonly operations = new Map<number, Operation>();
   private readonly requests = new Map<number, AbortController>(); // and connections
   private wasm!: Wasm;
@@ -154,6 +156,7 @@ export class Engine {
     }
     let waitMs = 0;
     for (let i = 0; i < STEPS_MAX && waitMs === 0; i++) waitMs = this.wasm.call("br_process", this.br);
+    this.onTurn();
     return {result, waitMs, effects: this.effects.splice(0)};
   }
 

@@ -47,8 +47,8 @@ export interface Options {
 export interface Export {
   /** The encrypted identity, contacts and names. */
   data: string;
-  /** Opens each export of this device. The user keeps it apart from the data. */
-  recoveryCode: string;
+  /** Opens this export and the later ones. Only the first export has it, and one with `newCode`. */
+  recoveryCode?: string;
 }
 
 export interface Join {

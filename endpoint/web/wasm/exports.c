@@ -82,9 +82,9 @@ int EXPORT(web_contact)(struct br *br, const char *name)
 	return br_contact(br, name, on_event, NULL);
 }
 
-int EXPORT(web_export)(struct br *br)
+int EXPORT(web_export)(struct br *br, int new_code)
 {
-	return br_export(br, on_event, NULL);
+	return br_export(br, new_code != 0, on_event, NULL);
 }
 
 int EXPORT(web_inbox)(struct br *br)

@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// The secret keys of the user's current and former cards. A removal of a device replaces them
+// (docs/accounts.md). The structs hold secrets, so their owners wipe them. Pure functions.
+#pragma once
+
+#include "endpoint/account/identity.h"
+#include "lib/wire/owned_fields.h"
+
+enum { KEYRING_MAX = 8 };
+
+struct card_keys {
+	uint8_t identity_key[ENDPOINT_KEY_SIZE], namespace_id[ENDPOINT_KEY_SIZE];
+	uint8_t identity_seed[ENDPOINT_KEY_SIZE], delivery_seed[ENDPOINT_KEY_SIZE];
+};
+
+struct keyring {
+	uint8_t count;
+	struct card_keys keys[KEYRING_MAX]; // the newest first
+};
+
+void card_keys_read(struct card_keys *out, const struct identity *identity);
+void card_keys_write(const struct card_keys *keys, struct identity *identity);
+// Gives a card these keys, and keeps its relays.
+void card_keys_show(const struct card_keys *keys, struct endpoint_contact *card);
+// Returns true if keyring_replace has made these seeds. It derives the second from the first, so
+// the record "identity" needs no line that released programs would refuse.
+bool card_keys_are_replacement(const uint8_t *identity_seed, const uint8_t *delivery_seed);
+
+void keyring_fields(struct native_fields *f, struct keyring *ring);
+// Returns NULL if the ring lacks this identity key.
+const struct card_keys *keyring_find(const struct keyring *ring, const uint8_t *identity_key);
+// Adds former keys to a ring that has current ones. A full ring loses its second oldest keys,
+// because contacts with a released program know the oldest.
+void keyring_keep(struct keyring *ring, const struct card_keys *keys);
+// Replaces the current keys by random ones, and keeps them as former ones.
+void keyring_replace(struct keyring *ring);
