@@ -85,7 +85,7 @@ int name_book_close(struct name_book *book)
 
 json_t *name_book_hex(const uint8_t *bytes, size_t size)
 {
-	char text[2 * 64 + 1];
+	char text[2 * 2048 + 1];
 
 	return json_string(sodium_bin2hex(text, sizeof(text), bytes, size));
 }

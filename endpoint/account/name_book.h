@@ -2,9 +2,9 @@
 // The record "names": the user's own names, and the identities to which other names have led.
 //
 //     {"version": 1,
-//      "own": {ADDRESS: {"until": s, "due": s, "card": hash, "output": of the VOPRF}},
-//      "found": {ADDRESS: identity key},
-//      "changes": {ADDRESS: time of the claim, or minus that of the release}, "told": hash}
+//      "own": {ADDRESS: {"until": s, "due": s, "card": hash, "output": of the VOPRF, "proof":
+//      bytes}}, "found": {ADDRESS: identity key}, "changes": {ADDRESS: time of the claim, or minus
+//      that of the release}, "told": hash}
 //
 // Bytes are hexadecimal. Functions return 0, or a negative errno and a message in book->error.
 #pragma once
@@ -26,7 +26,7 @@ int name_book_open(struct name_book *book, const struct br_storage *storage, boo
 // Writes the record if it was opened for changes, and frees the book.
 int name_book_close(struct name_book *book);
 
-// Returns a new string for up to 64 bytes.
+// Returns a new string for up to 2,048 bytes.
 json_t *name_book_hex(const uint8_t *bytes, size_t size);
 // Returns false unless the value is such a string for `size` bytes.
 bool name_book_bytes(const json_t *value, uint8_t *out, size_t size);

@@ -10,8 +10,8 @@
 
 enum {
 	OWN_FORMERS_MAX = 10,
-	OWN_SERVED_S = 90 * 86400, // an unused former mailbox gets prekeys so long
-	OWN_SETTLE_S = 2,          // from a removal to the new keys; a rival takeover shows by then
+	OWN_SERVED_S = 365 * 86400, // an unused card with replaced keys gets prekeys so long
+	OWN_SETTLE_S = 2, // from a removal to the new keys; a rival takeover shows by then
 };
 enum { OWN_TELLS_DEVICES = 1, OWN_TELLS_CONTACTS = 2 };
 

@@ -2,6 +2,7 @@
 // See arrival.h.
 #include "endpoint/client/arrival.h"
 
+#include "endpoint/account/name_label.h"
 #include "endpoint/client/private.h"
 #include "endpoint/contact/app.h"
 #include "endpoint/transfer.h"
@@ -13,6 +14,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 static const struct contacts_entry *find(
 	const struct contacts *book, const struct arrival_from *from)
@@ -63,6 +65,22 @@ static bool check_card(const struct operation *op, const struct arrival_from *fr
 	       app_tag(card.peer.namespace_id) == app_tag(op->self.peer.namespace_id);
 }
 
+// Returns the name that a stranger has proven, or NULL. Only a name at our first relay has no key.
+static json_t *proven_name(const struct operation *op, const struct arrival_from *from)
+{
+	char label[CONTACTS_NAME_MAX + 1];
+	struct name_address name;
+
+	if (from->proof == NULL || from->identity_key == NULL ||
+		!name_proof_check(from->proof, from->identity_key,
+			app_tag(op->self.peer.namespace_id), (uint32_t)time(NULL), &name))
+		return NULL;
+	name.relay.has_key = !op->self.relays[0].has_key ||
+			     memcmp(name.relay.key, op->self.relays[0].key, ENDPOINT_KEY_SIZE) != 0;
+	name_label(&name, &op->self, label);
+	return json_string(label);
+}
+
 // "from" is a delivery key that was proven, or that is noted with the identity that was.
 static json_t *event_json(struct operation *op, const char *event, const struct arrival_from *from)
 {
@@ -80,6 +98,8 @@ static json_t *event_json(struct operation *op, const char *event, const struct 
 		json_object_set_new(object, "name", json_string(entry->name));
 	else if (from->card != NULL && check_card(op, from, from->card, strlen(from->card), card))
 		json_object_set_new(object, "card", json_string(card));
+	if (entry == NULL)
+		json_object_set_new(object, "proven_name", proven_name(op, from));
 	if (from->identity_key != NULL)
 		json_object_set_new(object, "identity_key", event_key(from->identity_key));
 	json_object_set_new(object, "post_quantum", json_boolean(from->identity_key != NULL));

@@ -4,15 +4,17 @@
 
 #include "endpoint/account/contacts.h"
 #include "endpoint/client/operation.h"
+#include "endpoint/mail/name_proof.h"
 #include "endpoint/transfer.h"
 
 // The sender, by the key that was proven.
 struct arrival_from {
-	const uint8_t *delivery_key; // proven if there is no identity key, or if `live`
-	const uint8_t *identity_key; // NULL: not proven, and the message is not post-quantum
-	const uint8_t *id;           // of the message; NULL: it has none
-	br_id offer;                 // that the user has accepted; 0: none
-	const char *card;            // that the sender shows, unchecked; may be NULL
+	const uint8_t *delivery_key;    // proven if there is no identity key, or if `live`
+	const uint8_t *identity_key;    // NULL: not proven, and the message is not post-quantum
+	const uint8_t *id;              // of the message; NULL: it has none
+	br_id offer;                    // that the user has accepted; 0: none
+	const char *card;               // that the sender shows, unchecked; may be NULL
+	const struct name_proof *proof; // the same
 	bool live;
 	bool letter;      // no other transport follows it, so its id is not noted
 	uint32_t written; // of a letter: when, s since 1970; 0: now

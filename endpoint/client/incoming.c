@@ -21,6 +21,9 @@ static struct arrival_from from_of(const struct incoming *in)
 		.identity_key = live_status(in->live).identity_key,
 		.id = live_status(in->live).id,
 		.card = live_status(in->live).card,
+		.proof = live_status(in->live).proof_size == sizeof(struct name_proof)
+				 ? (const void *)(strchr(live_status(in->live).card, 0) + 1)
+				 : NULL,
 		.offer = in->id,
 		.live = true};
 }

@@ -134,6 +134,7 @@ static bool show_text(void *context, const struct mail_person *person, const uin
 
 	from.id = id;
 	from.card = inbox->card;
+	from.proof = inbox->proof;
 	if (arrival_is_repeat(inbox->op, &from))
 		return true;
 	memcpy(copy, text, size);
@@ -152,6 +153,7 @@ static bool show_data(void *context, const struct mail_person *person,
 
 	from.id = id;
 	from.card = inbox->card;
+	from.proof = inbox->proof;
 	if (arrival_is_repeat(inbox->op, &from))
 		return true;
 	inbox->shown += content->kind == 'b';
@@ -165,8 +167,9 @@ static bool show_data(void *context, const struct mail_person *person,
 static void show_announced(void *context, const struct mail_incoming *file)
 {
 	const struct mail_inbox *inbox = context;
-	const struct arrival_from from = from_of(&file->from, 0);
+	struct arrival_from from = from_of(&file->from, 0);
 
+	from.proof = inbox->proof;
 	if (inbox->card[0] != 0 && !inbox->op->joins)
 		(void)arrival_card(
 			inbox->op, &from, (const uint8_t *)inbox->card, strlen(inbox->card));

@@ -25,6 +25,7 @@ struct mail_inbox {
 	bool warned;            // of another device
 	struct sent_file *sent; // the file that is left for a contact
 	char card[ENDPOINT_CONTACT_TEXT_SIZE]; // in the last letter, if a stranger has written it
+	const struct name_proof *proof;        // in the letter that is being read, or NULL
 	const struct contacts *contacts;       // as of the last letter; NULL: none yet
 };
 

@@ -75,6 +75,8 @@ static void create_core(
 				      .identity_seed = identity->identity_seed,
 				      .delivery_seed = identity->delivery_seed},
 		calls);
+	if (keys != NULL && g->name_job != NULL)
+		names_guard(g, &own);
 	if (g->mail != NULL && keys != NULL)
 		mail_set_keyring(g->mail, &own.ring);
 	own_account_wipe(&own);
@@ -101,7 +103,7 @@ bool mailing_begin_core(struct mailing *g)
 	identity_wipe(&identity);
 	if (g->mail == NULL)
 		return false;
-	mail_set_record(g->mail, g->news.record, g->news.record_size);
+	mail_set_record(g->mail, g->news.record, g->news.record_size, news_add_proof(g));
 	if (g->announces)
 		mail_skip_fetching(g->mail);
 	if (g->news.is_at_former)
@@ -453,10 +455,10 @@ void mailing_fetch(struct mailing *g, unsigned patience_ms)
 	begin_visit(g);
 }
 
-void mailing_announce(struct mailing *g, bool insists, unsigned patience_ms)
+void mailing_announce(struct mailing *g, const uint8_t *senior, unsigned patience_ms)
 {
 	g->announces = true;
-	g->insists = insists;
+	g->senior = senior;
 	mailing_fetch(g, patience_ms);
 }
 

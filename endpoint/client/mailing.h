@@ -56,9 +56,10 @@ void mailing_name(struct mailing *mailing, struct name_job *job, unsigned patien
 void mailing_subscribe(struct mailing *mailing, enum mail_waking_goal goal, unsigned patience_ms);
 // Visits our own relays for prekeys and the list of devices alone.
 void mailing_publish(struct mailing *mailing, unsigned patience_ms);
-// Works as mailing_fetch, but leaves our letters at the relay. insists: it replaces the keys also
-// if another device holds the first place. No other round may follow.
-void mailing_announce(struct mailing *mailing, bool insists, unsigned patience_ms);
+// Works as mailing_fetch, but leaves our letters at the relay. No other round may follow. senior:
+// NULL, or the signing seed that takes the account and its names back from another device. Borrows
+// it.
+void mailing_announce(struct mailing *mailing, const uint8_t *senior, unsigned patience_ms);
 // Asks a contact's relays to wake it for a call.
 void mailing_ring(struct mailing *mailing, const struct endpoint_contact *contact,
 	enum privacy privacy, unsigned limit_ms);

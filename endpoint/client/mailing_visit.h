@@ -36,7 +36,8 @@ struct mailing {
 	struct id_set unreached;               // hashes of contacts' relays and settings
 	uint8_t destination[MAIL_KEY_SIZE];    // that hash of the visited contact
 	bool has_told_devices;
-	bool announces, insists; // of mailing_announce
+	bool announces;
+	const uint8_t *senior; // of mailing_announce
 	struct mail_plan plan;
 	uint64_t until_ms;      // for reaching a relay of the contact; 0: no limit
 	struct reason unpassed; // why our relays have not forwarded

@@ -7,6 +7,8 @@
 #include "endpoint/contact/contact_address.h"
 #include "lib/crypto/blake3.h"
 
+#include <sodium.h>
+
 #include <string.h>
 #include <time.h>
 
@@ -91,11 +93,60 @@ int names_note(struct operation *op, const struct name_job *job)
 		names_note_change(op, &book, &job->address, ends);
 	if (!ends && (was_noted || job->action != NAME_RENEW))
 		json_object_set_new(book.own, name_address_format(&job->address, address),
-			json_pack("{s:I,s:I,s:o,s:o}", "until",
-				(json_int_t)names_expiry(&job->answer.record), "due",
+			json_pack("{s:o,s:I,s:I,s:o,s:o}", "proof",
+				name_book_hex((const uint8_t *)&job->proof, sizeof(job->proof)),
+				"until", (json_int_t)names_expiry(&job->answer.record), "due",
 				(json_int_t)time(NULL) + CHECK_S, "card", hash_of(&job->own),
 				"output", name_book_hex(job->output.bytes, sizeof(job->output))));
 	return operation_check_storage(op, name_book_close(&book), book.error);
+}
+
+void names_guard(struct mailing *g, struct own_account *own)
+{
+	struct card_keys senior = {0};
+
+	g->name_job->has_guard = own->record.count > 0;
+	memcpy(g->name_job->guard, own->record.links[0].signer, ENDPOINT_KEY_SIZE);
+	if (g->senior == NULL)
+		return;
+	memcpy(senior.identity_seed, g->senior, ENDPOINT_KEY_SIZE);
+	device_key(g->senior, senior.identity_key);
+	keyring_keep(&own->ring, &senior);
+	sodium_memzero(&senior, sizeof(senior));
+}
+
+// ---- proofs ----
+
+static bool read_proof(const json_t *entry, struct name_proof *out)
+{
+	return name_book_bytes(json_object_get(entry, "proof"), (uint8_t *)out, sizeof(*out));
+}
+
+bool names_own_proof(
+	const struct operation *op, const struct endpoint_contact *to, struct name_proof *out)
+{
+	struct name_proof proof;
+	struct name_book book;
+	unsigned best = 0;
+
+	if (name_book_open(&book, op->storage, false) != 0)
+		return false;
+	for (void *at = json_object_iter(book.own); at != NULL;
+		at = json_object_iter_next(book.own, at)) {
+		if (!read_proof(json_object_iter_value(at), &proof))
+			continue;
+		const unsigned worth = memcmp(proof.answer.record.relay_key, to->relays[0].key,
+					       ENDPOINT_KEY_SIZE) == 0
+					       ? 2
+					       : 1;
+		if (worth > best ||
+			(worth == best && memcmp(proof.name, out->name, sizeof(proof.name)) < 0)) {
+			*out = proof;
+			best = worth;
+		}
+	}
+	(void)name_book_close(&book);
+	return best > 0;
 }
 
 // ---- renewal ----
@@ -127,7 +178,7 @@ static int take_due(struct mailing *g, struct name_book *book)
 {
 	struct name_job *job = &g->renewal;
 
-	*job = (struct name_job){.action = NAME_RENEW};
+	*job = (struct name_job){.action = NAME_RENEW, .wants_proof = true};
 	int result = name_book_open(book, g->op->storage, false);
 	if (result != 0)
 		return result;
@@ -138,8 +189,9 @@ static int take_due(struct mailing *g, struct name_book *book)
 	if (!is_due || (result = name_book_open(book, g->op->storage, true)) != 0)
 		return result;
 	json_t *entry = find_due(book, job);
-	job->has_output = name_book_bytes(
-		json_object_get(entry, "output"), job->output.bytes, sizeof(job->output));
+	job->has_output =
+		read_proof(entry, &job->proof) && name_book_bytes(json_object_get(entry, "output"),
+							  job->output.bytes, sizeof(job->output));
 	memcpy(job->relay_key, job->address.relay.key, sizeof(job->relay_key));
 	g->renewal_until = (uint32_t)json_integer_value(json_object_get(entry, "until"));
 	const bool is_taken =
@@ -182,7 +234,9 @@ void names_renew_next(struct mailing *g)
 
 	if (g->name_job != NULL)
 		end_renewal(g);
-	while (g->result.reached && (result = take_due(g, &book)) > 0) {
+	// A displaced device keeps its names, because it may take the account back.
+	while (g->result.reached && g->result.trouble != MAIL_DISPLACED &&
+		(result = take_due(g, &book)) > 0) {
 		g->name_job = &g->renewal;
 		follow_own_relay(g, &g->renewal.address.relay);
 		mail_plan_clear(&g->plan);

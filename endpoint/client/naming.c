@@ -19,6 +19,7 @@ int naming_prepare(struct operation *op, struct naming *naming, const char *name
 
 	if (wrong != NULL)
 		return operation_fail(op, BR_INVALID, REASON(BAD_NAME, wrong));
+	job->wants_proof = job->action == NAME_CLAIM;
 	name_address_format(&job->address, naming->given);
 	int code = operation_find_self(op);
 	name_label(&job->address, &op->self, naming->label);

@@ -45,6 +45,11 @@ int names_bind(struct operation *op, struct naming *naming);
 bool names_own_card(struct operation *op, struct name_card *out);
 // Notes after a job whether the name is the user's.
 int names_note(struct operation *op, const struct name_job *job);
+// Finds the proof of the alphabetically first name, at the recipient's first relay if possible.
+bool names_own_proof(
+	const struct operation *op, const struct endpoint_contact *to, struct name_proof *out);
+// Gives g->name_job the record's first key as its guard, and adds g->senior to the ring in memory.
+void names_guard(struct mailing *g, struct own_account *own);
 // Ends the last renewal of a round, and adds the visits of the next one that is due.
 void names_renew_next(struct mailing *g);
 // Returns the key of a name in a table of the book, under any address of its relay, or NULL.

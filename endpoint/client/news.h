@@ -6,7 +6,7 @@
 
 #include "endpoint/account/own_account.h"
 #include "endpoint/client/operation.h"
-#include "endpoint/mail/mail.h"
+#include "endpoint/mail/mail_name.h"
 
 // A letter of kind 's' or 'n' begins with the device's key and its signature of the rest.
 #define NEWS_SHARE_CONTEXT "Blindrelay 2026-12 own devices"
@@ -16,12 +16,13 @@ enum { NEWS_SHARE_HEAD = ENDPOINT_KEY_SIZE + ACCOUNT_SIGNATURE_SIZE };
 struct mailing;
 
 struct news {
-	uint8_t record[ACCOUNT_RECORD_MAX];
+	uint8_t record[ACCOUNT_RECORD_MAX + sizeof(struct name_proof)];
 	size_t record_size;
 	bool has_moved, has_untold, has_warned;
 	uint8_t own_key[ENDPOINT_KEY_SIZE]; // the identity key for which the round was planned
 	bool needs_keys, is_displaced, has_replaced; // in this round
 	struct mail_survey survey;
+	bool is_last_visit;
 	bool is_needed;        // a contact knows only the keys of the visited former mailbox
 	bool wakes_former;     // the visited former mailbox has a push subscription
 	unsigned formers_left; // in this round
@@ -34,6 +35,9 @@ struct news {
 // Reads the account into *own and g->news. identity NULL: reads that, too. Returns false after a
 // failure. Otherwise the caller wipes *own.
 bool news_load(struct mailing *g, const struct identity *identity, struct own_account *own);
+// Writes a name's proof behind the record if the visited person has never answered. Returns its
+// size.
+size_t news_add_proof(struct mailing *g);
 // Puts a move into the outbox, unless that is done. whom: OWN_TELLS_*.
 void news_tell_move(struct mailing *g, struct own_account *own, uint8_t whom);
 // Puts all news into the outbox, and plans a visit if something waits for the user's other devices.

@@ -8,7 +8,7 @@
 
 #include <time.h>
 
-enum { DAY_S = 86400, READ_S = OWN_SERVED_S + 91 * DAY_S };
+enum { DAY_S = 86400, LEFT_S = 90 * DAY_S, READ_S = 91 * DAY_S };
 enum { PAUSE_MIN_S = 60, PAUSE_REACHED_S = 3600 };
 
 static uint32_t since(uint32_t then)
@@ -37,7 +37,7 @@ static void note_visit(struct own_account *own, const void *context)
 	const uint32_t pause = PAUSE_MIN_S + since(former->failed);
 	if (former->failed != 0)
 		former->retry = now + (pause < most ? pause : most);
-	if (since(former->used) > READ_S)
+	if (g->news.is_last_visit && former->used != now)
 		own_formers_drop(own, g->news.formers_left);
 }
 
@@ -49,7 +49,7 @@ static void end_former(struct mailing *g, struct own_account *own)
 		operation_tell(g->op, BR_NOTICE, NULL, REASON(FORMER_CARD_TAKEN));
 	if (g->news.former_failed || former->failed != 0 || g->inbox.shown > g->news.shown ||
 		g->news.is_needed || g->news.is_displaced != former->is_taken ||
-		since(former->used) > READ_S)
+		g->news.is_last_visit)
 		(void)operation_change_account(g->op, own, note_visit, g);
 }
 
@@ -87,7 +87,9 @@ static bool plan(struct mailing *g, const struct own_account *own, const struct 
 		is_own && own_formers_served(own, now) >> (keys - own->ring.keys) == 1;
 	g->news.had_failed = is_own || former->failed != 0;
 	enum mail_place place = is_own ? MAIL_FORMER_KEYS : MAIL_FORMER;
-	if (since(former->used) >= OWN_SERVED_S && !g->news.is_needed)
+	const uint32_t served_s = is_own ? OWN_SERVED_S : LEFT_S;
+	g->news.is_last_visit = since(former->used) > served_s + READ_S;
+	if (since(former->used) >= served_s && !g->news.is_needed)
 		place = MAIL_LEFT;
 	mail_plan_add_former(&g->plan, &card, place);
 	return true;

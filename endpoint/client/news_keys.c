@@ -47,7 +47,7 @@ bool news_replace_keys(struct mailing *g)
 	struct own_account own;
 
 	g->news.survey = (struct mail_survey){0};
-	if (!survey.is_done || (g->news.is_displaced && !g->insists))
+	if (!survey.is_done || (g->news.is_displaced && g->senior == NULL))
 		return false;
 	const int code = operation_change_account(g->op, &own, replace, &survey);
 	own_account_wipe(&own);

@@ -158,6 +158,19 @@ static bool hear_device(struct operation *op, const struct account_record *recor
 		       : operation_fail(op, false, why);
 }
 
+// Parses a letter's record, which a name's proof may follow. The record is empty after a failure.
+static void parse(const struct letter_content *content, struct account_record *out,
+	const struct name_proof **proof)
+{
+	const size_t size = content->record_size, before = size - sizeof(**proof);
+
+	*proof = NULL;
+	if (size > sizeof(**proof) && account_record_parse(out, content->record, before))
+		*proof = (const struct name_proof *)(content->record + before);
+	else if (size == 0 || !account_record_parse(out, content->record, size))
+		out->count = 0;
+}
+
 bool news_receive(void *context, const struct mail_person *from,
 	const struct letter_content *content, struct mail_successor *sender)
 {
@@ -166,9 +179,7 @@ bool news_receive(void *context, const struct mail_person *from,
 	struct account_record record;
 
 	inbox->card[0] = 0;
-	if (content->record_size == 0 ||
-		!account_record_parse(&record, content->record, content->record_size))
-		record.count = 0;
+	parse(content, &record, &inbox->proof);
 	if (memcmp(from->identity, inbox->own_key, MAIL_KEY_SIZE) == 0 ||
 		(op->joins && record.count > 0 && state_is_own(&op->br->state, record.keys[0])))
 		return hear_device(op, &record, content);

@@ -37,6 +37,22 @@ bool news_load(struct mailing *g, const struct identity *identity, struct own_ac
 	return false;
 }
 
+size_t news_add_proof(struct mailing *g)
+{
+	const struct contacts *book;
+
+	if (g->news.record_size == 0 || g->plan.at == g->plan.count ||
+		mailing_visit(g)->place != MAIL_CONTACT ||
+		operation_contacts(g->op, &book) != BR_OK)
+		return 0;
+	const bool has_answered = contacts_follows(book, g->plan.to.identity_key);
+	contacts_release(book);
+	return !has_answered && names_own_proof(g->op, &g->plan.to,
+					(void *)(g->news.record + g->news.record_size))
+		       ? sizeof(struct name_proof)
+		       : 0;
+}
+
 uint32_t news_round(const struct own_account *own)
 {
 	const struct account_link *link = account_record_last(&own->record);

@@ -8,6 +8,7 @@
 #include "endpoint/client/presence.h"
 #include "endpoint/client/private.h"
 #include "endpoint/client/hiding.h"
+#include "endpoint/client/naming.h"
 #include "endpoint/client/sending.h"
 #include "endpoint/client/session.h"
 #include "endpoint/core/far_probe.h"
@@ -306,15 +307,20 @@ static void ended(struct attempt *s, const struct endpoint_event *event)
 	fail(s, BR_PEER, result, why);
 }
 
-// Shows our card in the first session with a receiver, which may not have it.
+// Shows our card and a name in the first session with a receiver, which may not have them.
 static void add_card(const struct attempt *s, struct live_config *config)
 {
+	const struct operation *op = s->session.op;
 	char card[ENDPOINT_CONTACT_TEXT_SIZE];
 
-	if (!s->hidden && !s->shown_hybrid &&
-		endpoint_contact_format(&s->session.op->self, card) == 0 &&
-		strlen(card) < sizeof(config->card))
-		memcpy(config->card, card, strlen(card) + 1);
+	if (s->hidden || s->shown_hybrid || endpoint_contact_format(&op->self, card) != 0)
+		return;
+	const size_t size = strlen(card) + 1;
+	if (size <= sizeof(config->card))
+		memcpy(config->card, card, size);
+	if (size + sizeof(struct name_proof) < sizeof(config->card) &&
+		names_own_proof(op, &op->contact, (void *)(config->card + size)))
+		config->proof_size = sizeof(struct name_proof);
 }
 
 static int open_call(struct attempt *s)

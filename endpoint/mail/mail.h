@@ -246,8 +246,9 @@ bool mail_holds_back(struct mail_state *state, const struct mail_person *to, uin
 // Reports and wipes the expired messages, as a visit does. Call it if no relay has answered.
 void mail_expire(struct mail *mail, struct mail_state *state, uint32_t now);
 
-// Sets the account's record, which letters carry. Borrows it.
-void mail_set_record(struct mail *mail, const uint8_t *record, size_t size);
+// Sets the account's record, which letters carry. Borrows it. Messages also carry `extra` bytes
+// behind it, if those fit.
+void mail_set_record(struct mail *mail, const uint8_t *record, size_t size, size_t extra);
 // Sets the account's keys, for contacts and names that know former ones. Copies them.
 void mail_set_keyring(struct mail *mail, const struct keyring *ring);
 // Makes visits of the place MAIL_OWN fill a zeroed survey first. Borrows it.

@@ -60,7 +60,9 @@ static int next(struct mail *m, struct mail_state *state, struct mail_request *r
 	struct name_job *job = m->name_job;
 
 	(void)state;
-	if (job->outcome != NAME_OPEN)
+	if (job->outcome == NAME_DONE && job->step == NAME_AT_PUT && job->wants_proof)
+		job->step = NAME_AT_FIND;
+	else if (job->outcome != NAME_OPEN)
 		return MAIL_NOTHING;
 	switch (job->step) {
 	case NAME_AT_KEY:
@@ -98,12 +100,13 @@ static bool is_up_to_date(const struct mail *m, struct name_job *job)
 {
 	struct name_card card;
 
-	return open_card(m, job) == NAME_DONE && name_card_pack(&card, &job->found) &&
+	return !(job->has_guard && job->answer.record.kind == NAMES_SET) &&
+	       open_card(m, job) == NAME_DONE && name_card_pack(&card, &job->found) &&
 	       memcmp(&card, &job->own, sizeof(card)) == 0 &&
 	       names_number(job->answer.time) < names_number(job->answer.record.time) + RENEW_S;
 }
 
-static void make_record(struct mail *m, struct name_job *job, enum name_action action)
+static void make_record(struct mail *m, struct name_job *job, enum name_action action, bool is_ours)
 {
 	const struct names_record *current = &job->answer.record;
 	const uint32_t now = names_number(job->answer.time);
@@ -123,42 +126,59 @@ static void make_record(struct mail *m, struct name_job *job, enum name_action a
 	if (action == NAME_GIVE) {
 		record->kind = NAMES_OFFER;
 		name_owner_key(record->next_owner, job->heir, &job->output);
-	} else if (action == NAME_RENEW) { // an offer stays
+	} else if (action == NAME_RENEW && is_ours) { // an offer stays
 		record->kind = current->kind;
 		memcpy(record->next_owner, current->next_owner, sizeof(record->next_owner));
+	}
+	if (is_ours && record->kind == NAMES_SET && job->has_guard) {
+		record->kind = NAMES_OFFER;
+		name_owner_key(record->next_owner, job->guard, &job->output);
 	}
 	name_owner_secret(&owner, m->identity_seed, &job->output);
 	names_sign(record, &owner);
 	sodium_memzero(&owner, sizeof(owner));
 }
 
-// Replaces the new record if former keys of ours own the name: they offer it, and then the current
-// ones take it. Returns false otherwise.
+// Returns the former keys of ours that have this owner key, or NULL.
+static const struct card_keys *find_former(
+	const struct mail *m, const struct name_job *job, const uint8_t *owner)
+{
+	uint8_t key[32];
+
+	for (unsigned i = 1; i < m->ring.count; i++) {
+		name_owner_key(key, m->ring.keys[i].identity_key, &job->output);
+		if (memcmp(key, owner, sizeof(key)) == 0)
+			return &m->ring.keys[i];
+	}
+	return NULL;
+}
+
+// Makes the next record of a name's move: former keys take an offer, they offer the name to the
+// current ones, and those take it. Returns false if no former keys have a right to the name.
 static bool make_move(struct mail *m, struct name_job *job, const uint8_t *key)
 {
 	const struct names_record *current = &job->answer.record;
+	const struct card_keys *owner = find_former(m, job, current->owner);
+	const struct card_keys *signer =
+		owner != NULL ? owner : find_former(m, job, current->next_owner);
 	struct names_record *record = &job->put.record;
-	struct blinding_secret owner;
-	uint8_t former[32];
+	struct blinding_secret secret;
 
-	for (unsigned i = 1; i < m->ring.count; i++) {
-		name_owner_key(former, m->ring.keys[i].identity_key, &job->output);
-		if (memcmp(former, current->owner, sizeof(former)) != 0)
-			continue;
-		if (memcmp(current->next_owner, key, sizeof(current->next_owner)) == 0) {
-			make_record(m, job, NAME_CLAIM);
-			return true;
-		}
+	if (signer == NULL)
+		return false;
+	make_record(m, job, NAME_CLAIM, false);
+	if (memcmp(current->next_owner, key, sizeof(current->next_owner)) == 0)
+		return true;
+	if (owner != NULL) {
 		record->kind = NAMES_OFFER;
 		memcpy(record->next_owner, key, sizeof(record->next_owner));
-		memcpy(record->nonce, current->nonce, sizeof(record->nonce));
-		memcpy(record->card, current->card, sizeof(record->card));
-		name_owner_secret(&owner, m->ring.keys[i].identity_seed, &job->output);
-		names_sign(record, &owner);
-		sodium_memzero(&owner, sizeof(owner));
-		return true;
 	}
-	return false;
+	memcpy(record->nonce, current->nonce, sizeof(record->nonce));
+	memcpy(record->card, current->card, sizeof(record->card));
+	name_owner_secret(&secret, signer->identity_seed, &job->output);
+	names_sign(record, &secret);
+	sodium_memzero(&secret, sizeof(secret));
+	return true;
 }
 
 // Decides what follows from the relay's record. Returns NAME_OPEN if a new one is to be put.
@@ -176,8 +196,9 @@ static enum name_outcome change(struct mail *m, struct name_job *job)
 		return is_ours && job->action == NAME_RELEASE ? NAME_DONE : NAME_MISSING;
 	if (is_ours && job->action == NAME_RENEW && is_up_to_date(m, job))
 		return NAME_DONE;
-	make_record(m, job, job->action == NAME_RENEW && !is_ours ? NAME_CLAIM : job->action);
-	job->is_moving = make_move(m, job, key);
+	job->is_moving = !is_ours && make_move(m, job, key);
+	if (!job->is_moving)
+		make_record(m, job, job->action, is_ours);
 	// A renewal takes no name back, or two owners would take turns for ever.
 	const bool takes = job->action == NAME_CLAIM && job->answer.policy == NAMES_LAST_WRITER;
 	const enum names_verdict verdict = names_judge(
@@ -195,9 +216,9 @@ static enum name_outcome change(struct mail *m, struct name_job *job)
 
 static enum name_outcome take_key(struct name_job *job, const void *body, size_t size)
 {
-	if (size != sizeof(job->certificate) || !names_is_certified(body, job->relay_key))
+	if (size != sizeof(job->proof.certificate) || !names_is_certified(body, job->relay_key))
 		return NAME_FORGED;
-	memcpy(&job->certificate, body, size);
+	memcpy(&job->proof.certificate, body, size);
 	job->step = job->has_output ? NAME_AT_FIND : NAME_AT_ASK;
 	return NAME_OPEN;
 }
@@ -208,9 +229,14 @@ static enum name_outcome take_output(struct name_job *job, const void *body, siz
 
 	job->has_output = size == sizeof(*evaluated) &&
 			  voprf_finalize(&job->output, &job->pending, &evaluated->element, 1,
-				  evaluated->proof, job->certificate.voprf_key) == 0;
+				  evaluated->proof, job->proof.certificate.voprf_key) == 0;
+	if (!job->has_output)
+		return NAME_FORGED;
 	job->step = NAME_AT_FIND;
-	return job->has_output ? NAME_OPEN : NAME_FORGED;
+	job->proof.evaluated = *evaluated;
+	memcpy(job->proof.blind, job->pending.blind, sizeof(job->proof.blind));
+	memcpy(job->proof.name, job->address.name, strlen(job->address.name) + 1);
+	return NAME_OPEN;
 }
 
 static enum name_outcome take_record(
@@ -220,7 +246,7 @@ static enum name_outcome take_record(
 	const struct names_record *record = &job->answer.record;
 
 	if (size != sizeof(job->answer) ||
-		!names_is_stamped(body, m->body, asked, job->certificate.stamp_key))
+		!names_is_stamped(body, m->body, asked, job->proof.certificate.stamp_key))
 		return NAME_FORGED;
 	memcpy(&job->answer, body, size);
 	if (!sodium_is_zero((const uint8_t *)record, sizeof(*record)) &&
@@ -239,7 +265,11 @@ static void answer(struct mail *m, struct mail_state *state, unsigned status, co
 	(void)state;
 	if (status != 0 && !whole && ++job->cut_answers > CUT_MAX)
 		mail_fail(m, MAIL_UNKNOWN);
-	if (status == 0 || !whole)
+	if (status == 200 && whole && job->step == NAME_AT_FIND && size == sizeof(job->answer)) {
+		memcpy(job->proof.challenge, job->find.challenge, sizeof(job->proof.challenge));
+		memcpy(&job->proof.answer, body, size);
+	}
+	if (status == 0 || !whole || job->outcome == NAME_DONE)
 		return;
 	if (status == 404)
 		job->outcome = NAME_NOT_OFFERED;
@@ -255,7 +285,7 @@ static void refused(struct mail *m, struct mail_state *state, unsigned status)
 {
 	(void)state;
 	m->name_job->unsure &= status == 503;
-	if (status == 429) { // the wait can take an hour
+	if (status == 429 && m->name_job->outcome != NAME_DONE) { // the wait can take an hour
 		m->name_job->outcome = NAME_BUSY;
 		m->trouble = MAIL_NO_TROUBLE;
 	}

@@ -7,6 +7,7 @@
 #include "endpoint/account/name_address.h"
 #include "endpoint/mail/mail.h"
 #include "endpoint/mail/name_card.h"
+#include "endpoint/mail/name_proof.h"
 
 enum name_action {
 	NAME_FIND,
@@ -35,9 +36,15 @@ struct name_job {
 	struct name_address address;
 	struct name_card own;        // unless it finds or releases
 	uint8_t heir[MAIL_KEY_SIZE]; // the identity key that NAME_GIVE offers the name to
+	bool wants_proof; // a new record is read once more, because the answer to a PUT covers our
+			  // credit
+	// An own name stays offered to this key, so that its holder can take it back from new keys.
+	bool has_guard;
+	uint8_t guard[MAIL_KEY_SIZE];
 	// A visit sets these. The caller may bring them from an earlier one, which saves a lookup.
 	bool has_output;
 	struct voprf_output output;
+	struct name_proof proof; // as of the last lookup
 	uint8_t relay_key[MAIL_KEY_SIZE];
 
 	enum name_outcome outcome;
@@ -47,7 +54,6 @@ struct name_job {
 
 	// ---- private ----
 	enum { NAME_AT_KEY, NAME_AT_ASK, NAME_AT_FIND, NAME_AT_PUT } step;
-	struct names_certificate certificate;
 	uint8_t input[32 + NAME_MOST];
 	struct voprf_pending pending;
 	struct names_find find;

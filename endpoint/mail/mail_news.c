@@ -11,10 +11,11 @@
 
 enum { PAUSE_MIN = 60 }; // s
 
-void mail_set_record(struct mail *m, const uint8_t *record, size_t size)
+void mail_set_record(struct mail *m, const uint8_t *record, size_t size, size_t extra)
 {
 	m->record = record;
 	m->record_size = (uint16_t)size;
+	m->record_extra = (uint16_t)extra;
 }
 
 void mail_attach_record(
@@ -31,6 +32,9 @@ void mail_attach_record(
 		return;
 	content->record = m->record;
 	content->record_size = m->record_size;
+	if (letter_is_message(content->kind) &&
+		LETTER_FORMAT_2_OVERHEAD + content->size + m->record_size + m->record_extra <= room)
+		content->record_size += m->record_extra;
 }
 
 bool mail_add_news(struct mail_state *state, const struct mail_person *to,

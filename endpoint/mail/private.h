@@ -70,7 +70,7 @@ struct mail {
 	uint32_t term, devices_digest;
 	struct device_list others; // that our bundle lists
 	const uint8_t *record;
-	uint16_t record_size;
+	uint16_t record_size, record_extra;
 	struct keyring ring;        // empty: the keys were never replaced
 	struct mail_survey *survey; // NULL: none
 	bool has_new_keys, skips_fetching;

@@ -55,6 +55,11 @@ struct live {
 	uint64_t repeat_at, repeat_ms, silent_at;
 };
 
+static size_t card_size(const struct live_config *config)
+{
+	return strlen(config->card) + (config->proof_size > 0 ? 1 + config->proof_size : 0);
+}
+
 // ---- frames ----
 
 static void send_frame(void *context, const uint8_t *data, size_t size)
@@ -79,7 +84,7 @@ static void send_handshake(const struct live *live)
 {
 	static const uint8_t id[FRAGMENT_ID_SIZE];
 	const size_t size =
-		live->sends ? OFFER_SIZE + strlen(live->config.card) : HANDSHAKE_ANSWER_OVERHEAD;
+		live->sends ? OFFER_SIZE + card_size(&live->config) : HANDSHAKE_ANSWER_OVERHEAD;
 	const unsigned which = live->sends ? FRAGMENT_OFFER : FRAGMENT_ANSWER;
 	uint8_t frame[ENDPOINT_RAW_MAX];
 
@@ -183,7 +188,7 @@ void live_opened(struct live *live, const uint8_t *answer, size_t size, struct e
 	memcpy(payload + MESSAGE_ID_SIZE, live->config.card, LIVE_CARD_SIZE);
 	const int result = handshake_offer(&live->handshake, live->config.self, live->peer_identity,
 		&live->prologue, sizeof(live->prologue), live->config.random, payload,
-		MESSAGE_ID_SIZE + strlen(live->config.card), live->own_message);
+		MESSAGE_ID_SIZE + card_size(&live->config), live->own_message);
 	if (result == 0)
 		begin_repeating(live, LIVE_HANDSHAKE, now);
 	else
@@ -262,8 +267,11 @@ static void answer_offer(struct live *live, const struct fragment_slot *offer)
 	live->has_id = result == 0 && offer->size >= OFFER_SIZE;
 	if (live->has_id)
 		memcpy(live->config.id, payload, MESSAGE_ID_SIZE);
-	if (live->has_id && offer->size < OFFER_SIZE + LIVE_CARD_SIZE)
+	if (live->has_id && offer->size < OFFER_SIZE + LIVE_CARD_SIZE) {
 		memcpy(live->config.card, payload + MESSAGE_ID_SIZE, offer->size - OFFER_SIZE);
+		const size_t end = OFFER_SIZE + strlen(live->config.card) + 1;
+		live->config.proof_size = offer->size > end ? offer->size - end : 0;
+	}
 	if (result == 0)
 		result = handshake_answer(&live->handshake, live->config.random, "", 0,
 			live->own_message, &live->session);
@@ -421,6 +429,7 @@ struct live_status live_status(const struct live *live)
 		.name_withheld = live->name_withheld,
 		.id = live->proven && live->has_id ? live->config.id : NULL,
 		.card = live->config.card,
+		.proof_size = live->config.proof_size,
 		.thread_kept = live->thread_kept,
 		.identity_key = live->proven ? live->peer_identity : NULL};
 

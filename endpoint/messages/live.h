@@ -21,7 +21,7 @@
 #define LIVE_ANSWER         "hybrid 1"        // with its zero byte
 #define LIVE_ANSWER_DEVICES LIVE_ANSWER "\0D" // of a receiver whose identity has several devices
 
-enum { LIVE_CARD_SIZE = 1024 };
+enum { LIVE_CARD_SIZE = 1760 }; // what the eight fragments of an offer leave
 
 enum live_state {
 	LIVE_INVITED,
@@ -45,6 +45,7 @@ struct live_config {
 	uint8_t receiver_identity[ENDPOINT_KEY_SIZE];
 	uint8_t id[MESSAGE_ID_SIZE];
 	char card[LIVE_CARD_SIZE]; // its own, for an answer; may be empty
+	size_t proof_size;         // of the bytes that follow its zero byte there
 	bool hybrid_only;          // also keeps a file's name out of the invitation
 	bool narrow;               // the call goes through circuits
 
@@ -60,7 +61,8 @@ struct live_status {
 	const uint8_t *identity_key; // the peer's, proven by the hybrid session; else NULL
 	const uint8_t *id;           // of the message; NULL without the hybrid session
 	const char *card;            // that the sender has shown, unchecked
-	bool thread_kept;            // the receiver has stored live_thread_key
+	size_t proof_size;
+	bool thread_kept; // the receiver has stored live_thread_key
 	struct endpoint_transfer_status transfer;
 };
 

@@ -60,6 +60,9 @@ static void print_rows(const struct br_event *event)
 	output_end_status();
 	rows_print(stdout, first, text,
 		ioctl(STDOUT_FILENO, TIOCGWINSZ, &window) == 0 ? window.ws_col : 0);
+	if (br_event_text(event, "proven_name") != NULL && fflush(stdout) == 0)
+		relaycall_fail(0, "the sender has proven the name %s",
+			br_event_text(event, "proven_name"));
 	if (br_event_type(event) != BR_CARD && br_event_text(event, "card") != NULL &&
 		fflush(stdout) == 0)
 		relaycall_fail(0, "to answer, store the sender: relaycall contacts add NAME %s",

@@ -277,13 +277,21 @@ int voprf_key_load(struct voprf_key *key, const uint8_t secret[static VOPRF_SCAL
 
 int voprf_blind(struct voprf_pending *pending, const void *input, size_t input_size)
 {
+	if (input_size <= VOPRF_INPUT_MAX)
+		crypto_core_ristretto255_scalar_random(pending->blind);
+	return voprf_blind_again(pending, input, input_size);
+}
+
+int voprf_blind_again(struct voprf_pending *pending, const void *input, size_t input_size)
+{
 	uint8_t element[VOPRF_ELEMENT_SIZE];
+	// The multiplication ignores the top bit, and the inversion does not.
+	pending->blind[VOPRF_SCALAR_SIZE - 1] &= 0x7f;
 	if (input_size > VOPRF_INPUT_MAX)
 		return -EINVAL;
 	pending->input = input;
 	pending->input_size = input_size;
 	hash_to_group(element, input, input_size);
-	crypto_core_ristretto255_scalar_random(pending->blind);
 	int failed =
 		crypto_scalarmult_ristretto255(pending->blinded.bytes, pending->blind, element);
 	sodium_memzero(element, sizeof(element));

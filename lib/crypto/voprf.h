@@ -62,6 +62,8 @@ int voprf_key_load(struct voprf_key *key, const uint8_t secret[static VOPRF_SCAL
 // Blinds an input, with randomness of its own. -EINVAL: the input is longer than VOPRF_INPUT_MAX,
 // or hashes to the identity, for which nobody knows an input.
 int voprf_blind(struct voprf_pending *pending, const void *input, size_t input_size);
+// Does the same with the blind in *pending, to check another client's evaluation.
+int voprf_blind_again(struct voprf_pending *pending, const void *input, size_t input_size);
 
 // BlindEvaluate of section 3.3.2, for `count` elements with one proof. -EINVAL: count is 0 or above
 // VOPRF_BATCH_MAX. -EBADMSG: an element is no canonical encoding, or is the identity; evaluated and

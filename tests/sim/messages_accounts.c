@@ -31,6 +31,22 @@ static struct person *mailbox_of(unsigned person, unsigned site)
 	return &sim.people[person * RELAYS + site];
 }
 
+// Gives each later card of Alice a mailbox of its own, because the model has few bundles.
+static unsigned person_of_card(const uint8_t *identity_key)
+{
+	static uint8_t keys[PEOPLE_MAX / RELAYS][MAIL_KEY_SIZE];
+	unsigned at = ACTORS;
+
+	if (sim.day == 0 ||
+		memcmp(identity_key, actors->person.card.identity_key, MAIL_KEY_SIZE) == 0)
+		return 0;
+	while (!sodium_is_zero(keys[at], MAIL_KEY_SIZE) &&
+		memcmp(keys[at], identity_key, MAIL_KEY_SIZE) != 0)
+		require(++at < PEOPLE_MAX / RELAYS, "too many cards");
+	memcpy(keys[at], identity_key, MAIL_KEY_SIZE);
+	return at;
+}
+
 struct person *accounts_mailbox(const uint8_t *identity_key, const uint8_t *relay_key)
 {
 	unsigned person = 0, site = 0;
@@ -40,7 +56,9 @@ struct person *accounts_mailbox(const uint8_t *identity_key, const uint8_t *rela
 			person = i;
 	while (memcmp(sim.relays[site].key, relay_key, MAIL_KEY_SIZE) != 0)
 		site++;
-	return mailbox_of(person == 0 && thief_has_mailbox ? THIEF : person, site);
+	if (person == 0)
+		person = thief_has_mailbox ? THIEF : person_of_card(identity_key);
+	return mailbox_of(person, site);
 }
 
 // ---- programs ----

@@ -29,6 +29,7 @@ static struct job {
 	unsigned who;
 	enum name_action action;
 	bool has_changed, has_crashed, is_forged, has_rival, has_ended;
+	bool has_put; // the client has its outcome, and only fetches the proof
 } job;
 
 static void run_job(struct name *name, unsigned who, enum name_action action);
@@ -128,7 +129,11 @@ struct mailbox_answer names_ask(const struct mail_request *request)
 	static struct name_reply kept; // meddle may run another job
 	struct name_reply reply = name_relay_serve(&job.name->relay, request);
 
-	meddle(request, &reply);
+	if (!job.has_put)
+		meddle(request, &reply);
+	job.has_put |= request->size == sizeof(struct names_put) && reply.status == 200 &&
+		       memcmp(&((const struct names_put *)request->body)->record,
+			       &job.name->relay.record, sizeof(struct names_record)) == 0;
 	kept = reply;
 	return (struct mailbox_answer){kept.status, kept.bytes, kept.size};
 }

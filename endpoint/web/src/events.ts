@@ -28,6 +28,7 @@ export interface Fields {
   number: number;
   partial?: boolean;
   path: string;
+  proven_name?: string;
   reason: string;
   recovery_code: string;
   safety_number: string;

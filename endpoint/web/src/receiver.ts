@@ -63,7 +63,7 @@ export class Receiver {
     if (!entry) return undefined;
     const done = () => this.remove(entry.number);
     if (entry.type === EventType.Receipt) return {type: "receipt", ...toSent(entry), done};
-    const from = {identity: entry.identity_key, name: entry.name, card: entry.card};
+    const from = {identity: entry.identity_key, name: entry.name, card: entry.card, provenName: entry.proven_name};
     return {...await this.content(entry), id: entry.id, from, time: new Date(entry.written * 1000), done};
   }
 

@@ -101,6 +101,8 @@ export interface Sender {
   name?: string;
   /** The card for an answer. A stranger has one only if it has sent it. */
   card?: string;
+  /** The @name that a stranger has proven. */
+  provenName?: string;
 }
 
 export interface Sent {

@@ -50,20 +50,20 @@ def write(who, to, text):
 CARDS = {who: settle(who, NEW if who == "hider" else OLD) for who in ("alice", "bob", "carol", "hider")}
 for name in CARDS:
     rows(name, "mail")
-rows("alice", "name", "claim", "alice")
+    rows(name, "name", "claim", f"@{name}@{OLD.address4}#{mesh_lab.key(OLD)}")
 
 
-@check("a first letter and a first live text can be answered, and a hidden letter shows no card")
+@check("a first letter and a first live text show a card and a proven name, and a hidden letter shows neither")
 def _():
     write("bob", "@alice", "is it free?")
-    Run("alice", "mail").ends(0, f"contacts add NAME {CARDS['bob']}")
+    Run("alice", "mail").ends(0, f"contacts add NAME {CARDS['bob']}").index("proven the name @bob\n")
     rows("hider", "contacts", "add", "alice", CARDS["alice"])
     rows("hider", "contacts", "privacy", "alice", "hidden")
     write("hider", "alice", "a tip")
-    expect("hidden", [(row["text"], row.get("card")) for row in rows("alice", "mail")], [("a tip", None)])
+    expect("hidden", [(row["text"], row.get("card", row.get("proven_name"))) for row in rows("alice", "mail")], [("a tip", None)])
     listener = waits("alice", "listen")
     rows("carol", "send", "@alice", "--now", "--text", "hello")
-    listener.says(CARDS["carol"])
+    listener.says(CARDS["carol"]).says("proven the name @carol\n")
 
 
 @check("contacts, blocks and privacy settings reach the other device, and the stricter of two changes wins")
@@ -83,6 +83,15 @@ def _():
         expect(who, {row["name"]: (row["blocked"], row["privacy"]) for row in rows(who, "contacts")},
                {"bob": (False, "direct"), "carol": (True, "relay")})
         expect("texts", texts(who), [])
+
+
+@check("a claim and a release reach the other device")
+def _():
+    for actor, other, action, names in ("alice", "laptop", "claim", 2), ("laptop", "alice", "release", 1):
+        rows(actor, "name", action, "spare")
+        for who in actor, other, actor:
+            rows(who, "mail")
+        expect(action, [len(rows(who, "name")) for who in (actor, other)], [names] * 2)
 
 
 @check("a contact, a name and a device follow a move, a blocked contact does not, and no letter is lost")

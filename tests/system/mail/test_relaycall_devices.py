@@ -37,10 +37,10 @@ ALL, IDS = ("desk", "phone", "tablet"), {}
 
 
 def rows(who, *arguments):
-    """Returns the JSON lines of a run. A notice fails the test."""
+    """Returns the JSON lines of a run. A notice fails the test, unless it tells of new keys."""
     said = Run(who, "--json", *arguments).ends(0)
-    assert "relaycall:" not in said, said
-    return [json.loads(line) for line in said.splitlines()]
+    assert not re.search("relaycall: (?!a device was removed|bob has removed a device)", said), said
+    return [json.loads(line) for line in said.splitlines() if line.startswith("{")]
 
 
 def person(who, host, relay):
@@ -195,7 +195,7 @@ def _():
 def _():
     desk = waits("desk", "listen", "--dir", people.place("desk"))
     rows("alice", "send", "bob", people.file("busy", 20_000_000))  # the listener's visit has begun with the old list
-    Run("desk", "devices", "remove", f" {IDS['tablet'].upper()}\r").ends(0, "keeps your identity")
+    Run("desk", "devices", "remove", f" {IDS['tablet'].upper()}\r").ends(0, "your card are new")
     desk.says("busy", seconds=60)
     rows("alice", "send", "bob", "--text", "two")
     desk.says("two").close()

@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Proves to the reader of a first message that its sender owns a name. The proof holds the relay's
+// signed answers, so the reader sends no request, and the sender cannot make it visit a relay.
+#pragma once
+
+#include "endpoint/account/name_address.h"
+#include "lib/wire/names.h"
+
+// Has the layout of the wire.
+struct name_proof {
+	char name[32]; // ends with zeros
+	struct names_certificate certificate;
+	uint8_t blind[VOPRF_SCALAR_SIZE];
+	struct names_evaluated evaluated;
+	uint8_t challenge[16];
+	struct names_answer answer;
+};
+
+// Returns true if this identity has owned the name within the last week. Sets the name and its
+// relay's key. app: the reader's tag; now: s since 1970. A pure function.
+bool name_proof_check(const struct name_proof *proof, const uint8_t identity_key[static 32],
+	uint64_t app, uint32_t now, struct name_address *out);

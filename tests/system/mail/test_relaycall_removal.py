@@ -1,0 +1,239 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: BSD-3-Clause
+# light
+# limit: 400
+"""A removed device loses the account, and all others keep it (docs/accounts.md#new-keys).
+
+  a: Alice's desk, phone and laptop; Bob; Olga, who never hears of it -- relay -- b: the push provider
+
+With RELEASE=0fc4315, Olga and one device run that release.
+"""
+import json
+import os
+import pathlib
+import re
+import subprocess
+import sys
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+import lab
+import mesh_lab
+import pairs
+import people
+from clients.run import BUILDS
+from lab import check, expect
+from people import QUIET, Run, waits
+from push_provider import Device, Provider
+
+OLD = os.environ.get("RELEASE") and subprocess.check_output([lab.ROOT / "tests/compat/build", os.environ["RELEASE"]], text=True)
+pairs.enter("a=none b=none", relays=2, front_lines="enabled = yes", services_lines="enabled = yes", quiet=1)
+if lab.coturn():
+    lab.skip("relay-services is not coturn's")
+RELAY, OTHER = pairs.relay(1), pairs.relay(2)
+with lab.namespace("b"):
+    PROVIDER = Provider(people.folder("push"), pairs.host("b").address4)
+RELAY.configure("[services]", PROVIDER.lines + "[names]\npuzzle = 8\n[services]")
+mesh_lab.join(RELAY)
+lab.wait_for(lambda: "accepted" in RELAY.ctl("push").stdout, 10, "relay-services")
+lab.AFTER_CHECK.append(people.close_all)
+if OLD:
+    BUILDS["olga"] = BUILDS["antique"] = OLD.strip() + "/build/bin"
+
+
+def rows(who, *arguments):
+    people.HOSTS[who] = "a"
+    return [json.loads(line) for line in Run(who, "--json", *arguments).ends(0).splitlines() if line.startswith("{")]
+
+
+def card(who, *options):
+    return rows(who, "id", *options)[0]["contact"]
+
+
+def person(who, relay=RELAY):
+    made = card(who, "--relay", relay.address4, "--relay-key", mesh_lab.key(relay))
+    rows(who, "mail")
+    return made
+
+
+def texts(who):
+    return [(row.get("name"), row["text"]) for row in rows(who, "mail") if "text" in row]
+
+
+def write(who, to, text):
+    rows(who, "send", to, "--later", "--text", text)
+
+
+def join(who, first, given):
+    people.HOSTS[who] = "a"
+    run = Run(who, "devices", "join", given).says("blindrelay-device:")
+    added = rows(first, "devices", "add", re.search(r"blindrelay-device:\S+", run.said())[0])
+    run.ends(0)
+    return added[-1]["device"]
+
+
+def typed(who, text, *arguments):
+    run = Run(who, *arguments, stdin=subprocess.PIPE, text=True)
+    run.say(text)
+    return run
+
+
+def call(who, to, *options):
+    return Run(who, "call", to, *QUIET, "--duration", "1", *options)
+
+
+def owner_of_name():
+    rows("finder", "name", "find", "alice")
+    found = rows("finder", "contacts")[0]["contact"]
+    rows("finder", "contacts", "remove", "@alice")
+    return found
+
+
+FIRST = person("desk")
+person("finder")
+for name in "bob", "olga", "foe":
+    rows("desk", "contacts", "add", name, person(name))
+    rows(name, "contacts", "add", "alice", FIRST)
+IDS = {name: join(name, "desk", FIRST) for name in ("phone", "laptop")}
+rows("laptop", "name", "claim", "alice")
+rows("foe", "contacts", "block", "alice")
+rows("bob", "contacts", "privacy", "alice", "relay")
+write("desk", "bob", "hello")
+for name in "laptop", "bob", "desk", "phone":
+    rows(name, "mail")
+
+
+@check("a removal replaces the keys; devices, contacts and the name follow, and no text is lost or repeated")
+def _():
+    write("bob", "alice", "waits")
+    write("phone", "bob", "before")
+    Run("desk", "devices", "remove", IDS["laptop"]).ends(0, "your card are new")
+    write("phone", "bob", "under former keys")
+    said = Run("bob", "mail").ends(0, "alice has removed a device")
+    expect(said, ["before" in said, "under former keys" in said], [True, False])
+    expect("phone", texts("phone"), [("bob", "waits")])
+    expect("bob", texts("bob"), [("alice", "under former keys")])
+    expect("desk", texts("desk"), [("bob", "waits")])
+    expect("repeats", [texts("phone"), texts("bob")], [[], []])
+    expect("outboxes", [row["state"] for who in ("bob", "phone") for row in rows(who, "sent")], ["received"] * 3)
+    assert card("desk") != FIRST
+    expect("cards", [card("phone"), owner_of_name()], [card("desk")] * 2)
+    expect("contact", [(row["contact"], row["privacy"]) for row in rows("bob", "contacts")], [(card("desk"), "relay")])
+    write("desk", "foe", "still blocked")
+    expect("foe", texts("foe"), [])
+
+
+@check("the removed device can neither write, call, answer nor change the name")
+def _():
+    write("laptop", "bob", "forged")
+    expect("letter", texts("bob"), [])
+    listeners = waits("bob", "listen"), waits("bob", "answer", "--auto", *QUIET), waits("laptop", "answer", "--auto", *QUIET)
+    for run in Run("laptop", "send", "bob", "--now", "--text", "forged"), call("laptop", "bob"):
+        run.ends(4)
+    call("bob", FIRST, "--timeout", "2").ends(4)
+    for listener in listeners:
+        assert "forged" not in listener.said() and "is calling" not in listener.said(), listener.said()
+    for action in "claim", "release":
+        Run("laptop", "name", action, "alice").ends(4)
+
+
+@check("the former card still takes letters, live texts and calls, beside the new one")
+def _():
+    write("olga", "alice", "a letter")
+    expect("letters", [texts("desk"), texts("phone")], [[("olga", "a letter")]] * 2)
+    listener = waits("desk", "listen", "--once", relays=2)
+    rows("olga", "send", "alice", "--now", "--text", "live")
+    listener.ends(0, "live")
+    phone = waits("phone", "answer", "--auto", *QUIET, relays=2)
+    for caller in "olga", "bob":
+        call(caller, "alice").ends(0)
+        phone.says(f"{caller} is calling")
+    phone.interrupt().ends(0)
+
+
+def released():
+    for who in "desk", "phone":
+        write(who, "olga", who)
+    expect("letters", texts("olga"), [("alice", "desk"), ("alice", "phone")])
+    expect("receipt", rows("olga", "sent")[0]["state"], "received")
+    rows("desk", "mail")
+    expect("receipt", rows("desk", "sent")[-1]["state"], "received")
+    olga = waits("olga", "answer", "--auto", "--once", *QUIET)
+    call("phone", "olga").ends(0)
+    olga.ends(0, "alice is calling")
+    before = card("desk")
+    antique = join("antique", "desk", before)
+    Run("desk", "devices", "remove", join("spare", "desk", before)).ends(0, f"device {antique} cannot")
+    expect("card", card("desk"), before)
+    Run("desk", "devices", "remove", antique).ends(0, "your card are new")
+    rows("phone", "mail")
+
+
+if OLD:
+    check("a released program gets letters and calls under the card that it has, and such a device delays new keys")(released)
+
+
+@check("a removed device comes back, a running listener follows new keys, and a sleeping device is woken for them")
+def _():
+    join("laptop", "desk", card("desk"))
+    rows("laptop", "mail")
+    expect("card", card("laptop"), card("desk"))
+    device = Device(PROVIDER, "web")
+    people.place("subscription").write_text(json.dumps(device.subscription))
+    rows("phone", "wake", "on", people.place("subscription"))
+    rows("phone", "wake", "push", device.next().payload)
+    rows("phone", "wake", "push", device.next().payload)  # the test of the former card
+    cards = 3 if OLD else 2
+    desk = waits("desk", "answer", "--auto", *QUIET, relays=cards)
+    rows("desk", "devices", "remove", IDS["laptop"])
+    rows("phone", "wake", "push", device.next().payload)
+    expect("card", card("phone"), card("desk"))
+    rows("bob", "mail")
+    desk.says("registered at", cards + 1, seconds=30)
+    call("bob", "alice").ends(0)
+    rows("phone", "wake", "off")
+
+
+@check("the first device takes the account and the name back from a thief who was faster")
+def _():
+    join("laptop", "desk", card("desk"))
+    rows("laptop", "mail")
+    rows("laptop", "devices", "remove", "first")
+    for who in "phone", "bob":
+        rows(who, "mail")
+    expect("stolen", [card("phone"), owner_of_name()], [card("laptop")] * 2)
+    rows("desk", "devices", "remove", "first")
+    for who in "phone", "bob":
+        rows(who, "mail")
+    expect("cards", [card("phone"), rows("bob", "contacts")[0]["contact"], owner_of_name()], [card("desk")] * 3)
+
+
+@check("the recovery code is not on the first device, and outranks its thief")
+def _():
+    code = rows("desk", "account", "export", people.place("export"))[0]["recovery_code"]
+    expect("second export", rows("desk", "account", "export", people.place("later")), [{}])
+    people.HOSTS["new"] = "a"
+    typed("new", code, "account", "import", people.place("later")).ends(0)
+    for who in "desk", "new":
+        assert bytes.fromhex(code.replace("-", "")) not in people.place(f"{who}.id.account").read_bytes()
+    rows("desk", "devices", "remove", IDS["phone"])
+    typed("new", code[::-1], "devices", "recover").ends(2, "cannot sign")
+    typed("new", code, "devices", "recover").ends(0, "your card are new")
+    write("desk", "bob", "from the thief")
+    write("new", "bob", "from the owner")
+    expect("texts", texts("bob"), [("alice", "from the owner")])
+    expect("cards", [rows("bob", "contacts")[0]["contact"], owner_of_name()], [card("new")] * 2)
+
+
+@check("after a move, a contact that has not heard of it still writes")
+def _():
+    before = person("mover")
+    rows("olga", "contacts", "add", "mover", before)
+    rows("mover", "contacts", "add", "olga", card("olga"))
+    person("mover", OTHER)
+    write("olga", "mover", "found you")
+    expect("texts", texts("mover"), [("olga", "found you")])
+    write("mover", "olga", "yes")
+    expect("answer", texts("olga")[-1], ("mover", "yes"))
+
+
+lab.run_checks()
