@@ -35,9 +35,20 @@ static json_t *hash_of(const struct name_card *card)
 	return name_book_hex(hash, sizeof(hash));
 }
 
+// Returns true if other keys of this account own the name.
+static bool is_recoverable(const struct name_job *job)
+{
+	uint8_t key[ENDPOINT_KEY_SIZE];
+
+	if (job->outcome != NAME_TAKEN || !job->has_guard)
+		return false;
+	name_owner_key(key, job->guard, &job->output);
+	return memcmp(key, job->answer.record.next_owner, sizeof(key)) == 0;
+}
+
 static bool is_lost(const struct name_job *job)
 {
-	return job->outcome == NAME_TAKEN || job->outcome == NAME_HELD ||
+	return (job->outcome == NAME_TAKEN && !is_recoverable(job)) || job->outcome == NAME_HELD ||
 	       (job->outcome == NAME_MISSING && job->action == NAME_RENEW);
 }
 
@@ -213,6 +224,8 @@ static void end_renewal(struct mailing *g)
 	if (is_lost(job)) {
 		operation_warn(g->op, REASON(NAME_LOST, job->address.name));
 		naming_emit(g->op, job, "lost", "");
+	} else if (is_recoverable(job)) {
+		operation_warn(g->op, REASON(NAME_RECOVERABLE, job->address.name));
 	} else if (job->outcome != NAME_DONE && g->renewal_until < time(NULL) + WARN_S) {
 		operation_warn(g->op,
 			REASON(NAME_EXPIRES, mail_words_day(g->renewal_until, day), address));

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Any bytes as a record, a stored account, a batch of another device, and an export. The input also
-// alters a valid one of each. Held: a record has one form, no altered record verifies, and no batch
-// leaves a book that cannot be read.
+// Any bytes as a record, a stored account, a batch or the keys of another device, and an export.
+// The input also alters a valid one of each. Held: a record has one form, no altered record
+// verifies, and no batch leaves a book that cannot be read.
 //
 // topic: mail
 // inputs: 300
@@ -21,7 +21,8 @@ static struct endpoint_contact card;
 static struct sample {
 	uint8_t bytes[CONTACTS_SHARE_MAX];
 	size_t size;
-} record_sample, own_sample, batch_sample;
+} record_sample, own_sample, batch_sample, keys_sample;
+static struct account_record signed_record;
 
 static bool keep(void *context, const uint8_t *data, size_t size, bool is_last)
 {
@@ -51,6 +52,11 @@ static void make_samples(void)
 	keep(&own_sample, stored->data, stored->size, true);
 	account_record_sign(&own.record, heir, &own.ring, &(struct device_list){0}, false, 1);
 	record_sample.size = account_record_write(&own.record, record_sample.bytes);
+	struct native_fields f = {.out = keys_sample.bytes, .room = sizeof(keys_sample.bytes)};
+	field_zero(&f, 1);
+	keyring_fields(&f, &own.ring);
+	keys_sample.size = fields_write_end(&f);
+	signed_record = own.record;
 	identity_contact(&identity, &card);
 	DEMAND(contacts_add(&store, "alice", &card, &why) == 0);
 	DEMAND(contacts_block(&store, "unknown 0123 4567", true, &why) == 0);
@@ -81,6 +87,15 @@ static void try_own(const uint8_t *data, size_t size)
 	struct own_account own;
 
 	DEMAND(!own_account_parse(&own, data, size) || own.former_count <= OWN_FORMERS_MAX);
+}
+
+static void try_keys(const uint8_t *data, size_t size)
+{
+	struct own_update update = {.record = &signed_record, .card = card};
+
+	DEMAND(own_update_parse(&update, data, size) ==
+		(size == keys_sample.size &&
+			memcmp(data + 1, keys_sample.bytes + 1, size - 1) == 0));
 }
 
 static void try_batch(const uint8_t *data, size_t size)
@@ -115,6 +130,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		make_samples();
 	try_both(try_record, record_sample, data, size);
 	try_both(try_own, own_sample, data, size);
+	try_both(try_keys, keys_sample, data, size);
 	if (size % 2 == 1)
 		try_batch(batch_sample.bytes, batch_sample.size);
 	try_both(try_batch, batch_sample, data, size);

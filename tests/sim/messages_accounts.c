@@ -5,6 +5,7 @@
 #include "tests/sim/messages_sim.h"
 
 #include "endpoint/account/contacts.h"
+#include "endpoint/account/export.h"
 #include "endpoint/account/own_account.h"
 
 #include <sodium.h>
@@ -18,11 +19,14 @@ static struct actor {
 	unsigned last_text;                    // the highest number that it has read
 	char card[ENDPOINT_CONTACT_TEXT_SIZE]; // that came with it
 	char id[DEVICE_ID_SIZE];
+	unsigned shown;       // texts
+	bool is_from_contact; // the highest one
 } actors[ACTORS];
 
 static struct actor *devices[DEVICES] = {actors, actors + 1, actors + 2}; // the first one first
 static struct actor *const bob = actors + BOB, *const thief = actors + THIEF;
 static unsigned device_count = DEVICES, texts, home;
+static char recovery_code[EXPORT_CODE_SIZE];
 static bool thief_has_mailbox; // of its own, so that it leaves Alice's prekeys alone
 
 static struct person *mailbox_of(unsigned person, unsigned site)
@@ -70,6 +74,9 @@ static bool on_event(void *context, const struct br_event *event)
 
 	if (br_event_type(event) == BR_TEXT && !a->person.run.has_crashed) {
 		const unsigned number = (unsigned)strtoul(br_event_data(event), NULL, 10);
+		a->shown++;
+		if (number >= a->last_text)
+			a->is_from_contact = br_event_text(event, "name") != NULL;
 		a->last_text = number > a->last_text ? number : a->last_text;
 		if (number == a->last_text)
 			snprintf(a->card, sizeof(a->card), "%s", card != NULL ? card : "");
@@ -168,15 +175,20 @@ static void pass_days(unsigned days)
 	host_move_clock(sim.now_ms + days * (uint64_t)DAY * 1000);
 }
 
-static void fetch_with_faults(struct actor *a)
+static struct br *begin_with_faults(struct actor *a, unsigned writes)
 {
 	struct program *run = &a->person.run;
 	struct br *br = begin(a);
 
 	a->person.is_spared = false;
-	run->writes_left = (unsigned)dice_wait(&sim.dice, 8);
+	run->writes_left = (unsigned)dice_wait(&sim.dice, writes);
 	run->fault = one_in(2) ? CRASH_BEFORE_WRITE : CRASH_AFTER_WRITE;
-	finish(a, br_sync(br, &run->id));
+	return br;
+}
+
+static void fetch_with_faults(struct actor *a)
+{
+	finish(a, br_sync(begin_with_faults(a, 8), &a->person.run.id));
 }
 
 static void settle(void)
@@ -311,6 +323,22 @@ static void stolen_identity(void)
 	settle();
 }
 
+// Checks that Bob and Alice's devices reach each other, and that the removed one does not.
+static void expect_locked_out(struct actor *removed, const char *promise)
+{
+	write_text(removed, "bob");
+	fetch(bob);
+	require(bob->last_text < texts || !bob->is_from_contact, "%s: a removed device writes",
+		promise);
+	write_text(any_device(), "bob");
+	fetch(bob);
+	require(bob->last_text == texts && bob->is_from_contact, "%s: the owner is a stranger",
+		promise);
+	expect_delivery(promise);
+	fetch(removed);
+	require(removed->last_text < texts, "%s: a removed device reads", promise);
+}
+
 static void claim_first_place(struct identity *identity, const void *context)
 {
 	(void)context;
@@ -320,7 +348,7 @@ static void claim_first_place(struct identity *identity, const void *context)
 static void forge_term(struct own_account *own, const void *context)
 {
 	(void)context;
-	own->record.links[0].term++;
+	own->record.links[0].term = UINT16_MAX;
 }
 
 // Plays an altered program on a removed device, which announces a move. It signs with its device
@@ -337,9 +365,13 @@ static void thief_moves(const struct actor *removed, unsigned trick)
 		memory_write(&thief->person.disk.memory, OWN_ACCOUNT_RECORD, NULL, 0);
 	if (trick == 2)
 		own_account_change(&own, &storage, sim.now, forge_term, NULL, error);
+	if (trick == 1)
+		own_account_change(&own, &storage, sim.now, NULL, NULL, error);
 	require(identity_change(&identity, claim_first_place, NULL, error) == 0, "%s", error);
 	set_relay(thief, (home + 1) % RELAYS);
 	thief_has_mailbox = true;
+	fetch(thief);
+	pass_days(1);
 	fetch(thief);
 	thief_has_mailbox = false;
 	fetch(bob);
@@ -359,15 +391,65 @@ static void roll_back(struct actor *removed)
 	mailbox_lose(mailbox_of(0, home));
 }
 
+// Removes a device while texts of both directions are on their way.
+static void remove_amid_texts(const struct actor *removed)
+{
+	const unsigned shown = bob->shown;
+
+	write_text(devices[1], "bob");
+	change_devices(devices[0], "remove", removed->id);
+	write_text(devices[1], "bob"); // under the former keys
+	write_text(bob, "alice");
+	fetch(devices[1]);
+	mailbox_lose(mailbox_of(0, home));
+	fetch(bob);
+	fetch(devices[0]);
+	require(bob->shown == shown + 2 && bob->is_from_contact, "removal: %u of 2 texts arrive",
+		bob->shown - shown);
+}
+
+static void remove_with_faults(const struct actor *removed)
+{
+	struct actor *first = devices[0];
+
+	write_text(bob, "alice");
+	mailbox_lose(mailbox_of(0, home)); // as the removed device can
+	fetch(devices[1]);
+	finish(first, br_devices(begin_with_faults(first, 12), "remove", removed->id,
+			      &first->person.run.id));
+	const int begun = br_devices(begin(first), "remove", removed->id, &first->person.run.id);
+	if (begun == BR_INVALID) // the first try has unlisted it, so a fetch has to do the rest
+		end(first, BR_OK);
+	else
+		finish(first, begun);
+	settle();
+	require(first->last_text == texts, "removal: a waiting text is lost");
+}
+
+static void remove_after_takeover(struct actor *removed)
+{
+	change_devices(removed, "remove", "first");
+	fetch(one_in(2) ? bob : devices[1]);
+	require(change_devices(devices[0], "remove", "first") == BR_OK, "removal: the thief stays");
+}
+
 static void removal(void)
 {
 	if (device_count < DEVICES)
 		return;
 	struct actor *removed = devices[--device_count];
+	const unsigned way = (unsigned)dice_below(&sim.dice, 3);
+	expect_delivery("removal"); // Bob pins the record
 	change_devices(removed, "list", NULL);
 	disk_copy(&devices[0]->person.backup, &devices[0]->person.disk);
-	change_devices(devices[0], "remove", removed->id);
-	expect_delivery("removal");
+	if (way == 0)
+		remove_amid_texts(removed);
+	else if (way == 1)
+		remove_with_faults(removed);
+	else
+		remove_after_takeover(removed);
+	settle();
+	expect_locked_out(removed, "removal");
 	require(change_devices(removed, "remove", "first") != BR_OK, "removal: it takes over");
 	decide(removed, "block");
 	fetch(removed);
@@ -382,15 +464,17 @@ static bool import_to(void *context, const struct br_event *item)
 {
 	struct actor *a = context;
 
-	end(a, br_import(begin(a), br_event_text(item, "export"),
-		       br_event_text(item, "recovery_code")));
+	if (br_event_text(item, "recovery_code") != NULL)
+		snprintf(recovery_code, sizeof(recovery_code), "%s",
+			br_event_text(item, "recovery_code"));
+	end(a, br_import(begin(a), br_event_text(item, "export"), recovery_code));
 	return true;
 }
 
 static void lost_storage(void)
 {
 	memory_clear(&thief->person.disk.memory);
-	end(devices[0], br_export(begin(devices[0]), true, import_to, thief));
+	end(devices[0], br_export(begin(devices[0]), false, import_to, thief));
 	disk_copy(&devices[0]->person.disk, &thief->person.disk);
 	settle();
 	expect_delivery("recovery");
@@ -398,13 +482,42 @@ static void lost_storage(void)
 
 static void takeover(void)
 {
-	struct actor *former = devices[0];
+	struct actor *former = devices[0], *last = devices[DEVICES - 1];
 
-	devices[0] = devices[--device_count];
+	expect_delivery("list");
+	devices[0] = devices[1];
 	require(change_devices(devices[0], "remove", "first") == BR_OK, "list: no takeover");
 	require(fetch(former) != BR_OK, "list: the former first device goes on");
-	expect_delivery("list");
+	if (device_count == DEVICES) { // the former first device's link still lists it, and later
+		change_devices(last, "list", NULL);
+		change_devices(devices[0], "remove", last->id);
+	}
+	device_count = 1;
+	settle();
+	thief_moves(last, 0);
+	// An export raises the term of the former device's record, which names replaced keys.
+	memory_clear(&thief->person.disk.memory);
+	end(former, br_export(begin(former), true, import_to, thief));
+	expect_locked_out(former, "list");
 	move();
+}
+
+static void stolen_first_device(void)
+{
+	struct actor *stolen = devices[0];
+
+	lost_storage();
+	change_devices(devices[1], "list", NULL);
+	change_devices(stolen, "remove", devices[1]->id);
+	fetch(bob);
+	devices[0] = devices[1];
+	device_count = 1;
+	require(change_devices(devices[0], "recover", recovery_code) == BR_OK,
+		"recovery: it fails");
+	settle();
+	set_relay(stolen, (home + 1) % RELAYS);
+	fetch(stolen);
+	expect_locked_out(stolen, "recovery");
 }
 
 // ---- the run ----
@@ -439,7 +552,10 @@ void accounts_play(void)
 		follow("episode %zu begins", episode);
 		episodes[episode]();
 	}
-	takeover();
+	if (one_in(2))
+		takeover();
+	else
+		stolen_first_device();
 	printf("seed %" PRIu64 ": %u texts, %u crashes, %u days\n", sim.seed, texts, sim.crashes,
 		sim.day);
 }
