@@ -107,7 +107,6 @@ static int forget_history(
 	(void)mark_key(book, MARK_HYBRID, entry->identity_key, false, why);
 	(void)mark_key(book, MARK_CONFIRMED, entry->identity_key, false, why);
 	contacts_forget_record(book, entry->identity_key);
-	contacts_forget_keys(book, entry->identity_key, false);
 	const int result = touch(book, entry->identity_key, why);
 	return result != 0
 		       ? result
@@ -333,6 +332,11 @@ static int make_accept(
 
 	if (entry == NULL)
 		return unknown_name(change->name, why);
+	if (contacts_find_identity(book, change->contact->identity_key) != entry)
+		contacts_forget_keys(book, entry->identity_key, false);
+	else if (contacts_follows(book, entry->identity_key)) // its mark is outdated
+		marks_clear(&book->marks, MARK_KNOWS,
+			contacts_stem(entry->identity_key, (char[MARK_VALUE_SIZE]){0}));
 	int result = forget_history(book, entry, why);
 	if (result == 0 && entry->blocked)
 		result = block_key(book, change->contact->identity_key, true, why);
@@ -361,6 +365,7 @@ int contacts_accept(struct contacts_store *store, const char *name,
 
 int contacts_drop(struct contacts *book, const struct contacts_entry *entry, struct reason *why)
 {
+	contacts_forget_keys(book, entry->identity_key, false);
 	int result = forget_history(book, entry, why);
 	if (result == 0 && entry->blocked)
 		result = block_key(book, entry->peer.delivery_key, true, why);

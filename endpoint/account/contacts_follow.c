@@ -154,7 +154,7 @@ static int retire_all(
 {
 	const struct account_record *record = ((const struct following *)change->context)->record;
 	uint8_t former[ENDPOINT_KEY_SIZE];
-	int result = contacts_retire(book, change->identity_key, record->keys[0], why);
+	int result = 0;
 
 	for (unsigned i = 1; result == 0 && i < record->key_count; i++)
 		if (contacts_find_account(book, record->keys[i]) == NULL)
@@ -200,6 +200,8 @@ static int make_keys(
 	if (result == 0)
 		result = put_rank(book, key, &rank, why);
 	if (result == 0)
+		result = contacts_retire(book, former, key, why);
+	if (result == 0)
 		result = retire_all(book, change, why);
 	if (result == 0)
 		result = threads_forget(book->storage, former, reason_storage(why));
@@ -241,7 +243,8 @@ static int make_rank(
 		contacts_forget_record(book, former);
 		contacts_forget_keys(book, former, true);
 	}
-	return put_rank(book, change->identity_key, &following->rank, why);
+	const int result = retire_all(book, change, why); // the user may have stored the new card
+	return result != 0 ? result : put_rank(book, change->identity_key, &following->rank, why);
 }
 
 int contacts_follow(struct contacts_store *store, const uint8_t *identity_key,

@@ -7,7 +7,10 @@
 
 #include <stdio.h>
 
-enum { RETIRED_MAX = 32 }; // keys of one contact
+enum { RETIRED_MAX = 32 };     // keys of one contact
+enum { STRANGERS_MAX = 1000 }; // who have written to a former card, and may become contacts
+
+#define GUESS "?"
 
 char *contacts_stem(const uint8_t *identity_key, char value[static MARK_VALUE_SIZE])
 {
@@ -127,8 +130,8 @@ const struct card_keys *contacts_known_keys(
 	if (marks_range(&book->marks, MARK_KNOWS, contacts_stem(identity_key, value), &at) == 0)
 		return &ring->keys[ring->count - 1];
 	for (unsigned i = 1; i < ring->count; i++)
-		if (marks_has(&book->marks, MARK_KNOWS,
-			    pair_of(identity_key, ring->keys[i].identity_key, value)))
+		if (marks_range(&book->marks, MARK_KNOWS,
+			    pair_of(identity_key, ring->keys[i].identity_key, value), &at) > 0)
 			return &ring->keys[i];
 	return ring->keys;
 }
@@ -143,37 +146,52 @@ static int make_known(
 		book, MARK_KNOWS, pair_of(change->identity_key, change->context, value), true, why);
 }
 
+static bool is_news(
+	const struct contacts *book, const struct contacts_change *change, bool is_current)
+{
+	const uint8_t *key = change->identity_key;
+	char value[MARK_VALUE_SIZE];
+	size_t at;
+
+	if (contacts_follows(book, key) ||
+		marks_has(&book->marks, MARK_KNOWS, pair_of(key, change->context, value)))
+		return false;
+	if (marks_range(&book->marks, MARK_KNOWS, contacts_stem(key, value), &at) > 0)
+		return is_current || strstr(book->marks.all[at].value, GUESS) != NULL;
+	return contacts_find_identity(book, key) != NULL ||
+	       (!is_current && marks_range(&book->marks, MARK_KNOWS, "", &at) <
+				       book->count + STRANGERS_MAX);
+}
+
 int contacts_note_known(struct contacts_store *store, const uint8_t *identity_key,
-	const uint8_t *own_key, struct reason *why)
+	const uint8_t *own_key, bool is_current, struct reason *why)
 {
 	const struct contacts_change change = {
 		.identity_key = identity_key, .context = own_key, .make = make_known};
 	const struct contacts *book;
-	char value[MARK_VALUE_SIZE];
 	const int result = contacts_hold(store, &book, reason_storage(why));
 
 	if (result != 0)
 		return reason_narrow(why, result);
-	const bool is_news =
-		contacts_find_identity(book, identity_key) != NULL &&
-		!contacts_follows(book, identity_key) &&
-		!marks_has(&book->marks, MARK_KNOWS, pair_of(identity_key, own_key, value));
+	const bool changes = is_news(book, &change, is_current);
 	contacts_release(book);
-	return is_news ? contacts_apply(store, &change, true, why) : 0;
+	return changes ? contacts_apply(store, &change, true, why) : 0;
 }
 
 int contacts_meet(struct contacts *book, const uint8_t *identity_key, struct reason *why)
 {
+	char error[IDENTITY_ERROR_SIZE], value[MARK_VALUE_SIZE];
 	uint8_t own_key[ENDPOINT_KEY_SIZE];
-	const struct contacts_change change = {.identity_key = identity_key, .context = own_key};
-	char error[IDENTITY_ERROR_SIZE];
 	struct identity own;
 	int result = 0;
+	size_t at;
 
-	if (identity_read(&own, book->storage, error) == 0 &&
+	if (marks_range(&book->marks, MARK_KNOWS, contacts_stem(identity_key, value), &at) == 0 &&
+		identity_read(&own, book->storage, error) == 0 &&
 		card_keys_are_replacement(own.identity_seed, own.delivery_seed)) {
 		device_key(own.identity_seed, own_key);
-		result = make_known(book, &change, why);
+		memcpy(strchr(pair_of(identity_key, own_key, value), 0), GUESS, sizeof(GUESS));
+		result = contacts_mark(book, MARK_KNOWS, value, true, why);
 	}
 	identity_wipe(&own);
 	return result;

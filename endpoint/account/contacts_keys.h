@@ -20,7 +20,7 @@ bool contacts_follows(const struct contacts *book, const uint8_t *identity_key);
 // Returns the own keys that this contact knows without following.
 const struct card_keys *contacts_known_keys(
 	const struct contacts *book, const uint8_t *identity_key, const struct keyring *ring);
-// Notes which own key a contact knows, unless it follows. Returns 0, or a negative errno and a
-// reason.
+// Notes which own key a person uses, unless it follows. A former key replaces only a guess, because
+// letters come in any order. Returns 0, or a negative errno and a reason.
 int contacts_note_known(struct contacts_store *store, const uint8_t *identity_key,
-	const uint8_t *own_key, struct reason *why);
+	const uint8_t *own_key, bool is_current, struct reason *why);

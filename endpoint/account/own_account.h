@@ -13,7 +13,7 @@ enum {
 	OWN_SERVED_S = 365 * 86400, // an unused card with replaced keys gets prekeys so long
 	OWN_SETTLE_S = 2, // from a removal to the new keys; a rival takeover shows by then
 };
-enum { OWN_TELLS_DEVICES = 1, OWN_TELLS_CONTACTS = 2 };
+enum { OWN_TELLS_DEVICES = 1, OWN_TELLS_CONTACTS = 2, OWN_TELLS_CODE = 4 };
 
 struct own_former {
 	char card[ENDPOINT_CONTACT_TEXT_SIZE]; // the user's of that time, with this relay alone
@@ -32,9 +32,9 @@ struct own_account {
 	char card[ENDPOINT_CONTACT_TEXT_SIZE];
 	uint32_t devices, term; // the first is a devices_digest
 
-	uint32_t keys_due;                // when to replace the keys; 0: no removal demands it
-	uint32_t keys_round;              // in which the other devices were last sent the ring
-	uint32_t replaced;                // when the first device may have replaced the keys
+	uint32_t keys_due;   // when to replace the keys; 0: no removal demands it
+	uint32_t keys_round; // in which the other devices were last sent the ring
+	uint32_t replaced;   // when the keys were replaced; 0 once the contacts are told
 	uint8_t joins[ENDPOINT_KEY_SIZE]; // the identity key that has to endorse a first record
 	uint8_t untold;                   // who has yet to be told of a new card: OWN_TELLS_*
 	struct account_record record;

@@ -50,6 +50,13 @@ static unsigned find(const struct own_account *own, const struct endpoint_contac
 void own_formers_add(struct own_account *own, const struct endpoint_contact *old,
 	const struct endpoint_contact *card, uint32_t now)
 {
+	struct endpoint_contact mailbox;
+
+	// A relay that is left now has fresh prekeys of former keys, too.
+	for (unsigned i = 0; i < own->former_count; i++)
+		if (contact_parse_stored(own->formers[i].card, &mailbox) == 0 &&
+			is_at(&mailbox, old) && !is_at(&mailbox, card))
+			own->formers[i].used = now;
 	for (unsigned at; (at = find(own, card)) < own->former_count;)
 		own_formers_drop(own, at);
 	for (size_t i = 0; i < old->relay_count; i++) {

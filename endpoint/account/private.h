@@ -87,5 +87,5 @@ int contacts_retire(struct contacts *book, const uint8_t *former, const uint8_t 
 	struct reason *why);
 // Removes a contact's marks. has_successor: its former keys stay retired.
 void contacts_forget_keys(struct contacts *book, const uint8_t *identity_key, bool has_successor);
-// Notes that a new contact knows the user's current keys.
+// Guesses that a new contact knows the user's current keys.
 int contacts_meet(struct contacts *book, const uint8_t *identity_key, struct reason *why);

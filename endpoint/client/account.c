@@ -83,7 +83,9 @@ void operation_note_known(struct operation *op, const uint8_t *identity_key, con
 	struct reason why;
 
 	if (op->br->state.has_new_keys &&
-		contacts_note_known(op->contacts, identity_key, own_key, &why) != 0)
+		contacts_note_known(op->contacts, identity_key, own_key,
+			memcmp(own_key, op->br->state.card.identity_key, ENDPOINT_KEY_SIZE) == 0,
+			&why) != 0)
 		operation_warn(op, why);
 }
 
@@ -103,6 +105,21 @@ int operation_follow_key(struct operation *op, uint8_t identity_key[static ENDPO
 		memcpy(identity_key, own.ring.keys[0].identity_key, ENDPOINT_KEY_SIZE);
 	own_account_wipe(&own);
 	return BR_OK;
+}
+
+void operation_follow_contact(struct operation *op)
+{
+	char error[CONTACTS_ERROR_SIZE];
+	const struct contacts *book;
+
+	if (contacts_hold(op->contacts, &book, error) != 0)
+		return;
+	const struct contacts_entry *entry = contacts_find_account(book, op->contact.identity_key);
+	if (entry != NULL && contacts_is_retired(book, op->contact.identity_key)) {
+		memcpy(op->contact.identity_key, entry->identity_key, ENDPOINT_KEY_SIZE);
+		op->contact.peer = entry->peer;
+	}
+	contacts_release(book);
 }
 
 // Gives op->self the keys that the contact knows. A note to an own former card goes to the current

@@ -59,14 +59,18 @@ static int join_show_code(struct job *j)
 
 	if (!j->result.served)
 		return device_fail_round(j, REASON_NOT_JOINED);
-	if (device_is_listed(j, j->self.key) && joins_own_card(j))
+	const bool is_listed = device_is_listed(j, j->self.key);
+	if (is_listed && joins_own_card(j))
 		return join_end(j);
+	if (is_listed && !j->op.br->state.has_new_keys) // new ones may be a thief's
+		return operation_fail(&j->op, BR_INVALID, REASON(IDENTITY_IN_USE));
 	if (j->has_rival) // that device does not know the keys that this one has made
 		memcpy(j->self.identity, j->owner, ENDPOINT_KEY_SIZE);
 	device_code_format(&j->self, j->op.contact.identity_key, code);
 	device_report(j, "code", j->self.key, code);
 	j->until_ms = host_now_ms() + JOIN_S * UINT64_C(1000);
-	return j->is_joining ? join_poll(j) : device_change_account(j, forget_record);
+	return j->is_joining ? join_poll(j)
+			     : device_change_account(j, is_listed ? NULL : forget_record);
 }
 
 // Looks for a former card whose first place another device has taken.

@@ -42,14 +42,34 @@ static int look(struct job *j, bool asks_again)
 	return mail_file_close(&file) == 0 ? BR_OK : BR_ERROR;
 }
 
+struct change {
+	struct job *job;
+	void (*how)(struct identity *identity, const void *job);
+	int *result;
+	char *error;
+};
+
+static void change_identity(struct own_account *own, const void *context)
+{
+	const struct change *change = context;
+	struct identity identity = {.storage = change->job->op.storage};
+
+	(void)own;
+	*change->result = identity_change(&identity, change->how, change->job, change->error);
+	identity_wipe(&identity);
+}
+
+// Holds the account's lock, because new keys come with the list that the account has.
 int device_change(struct job *j, void (*how)(struct identity *identity, const void *job))
 {
-	struct identity identity = {.storage = j->op.storage};
-	char error[IDENTITY_ERROR_SIZE];
-	const int result = identity_change(&identity, how, j, error);
+	char error[IDENTITY_ERROR_SIZE] = "";
+	struct own_account own;
+	int result = 0;
+	const int code = operation_change_account(
+		&j->op, &own, change_identity, &(struct change){j, how, &result, error});
 
-	identity_wipe(&identity);
-	return operation_check_storage(&j->op, result, error);
+	own_account_wipe(&own);
+	return code != BR_OK ? code : operation_check_storage(&j->op, result, error);
 }
 
 int device_change_account(struct job *j, own_change_fn *how)

@@ -31,10 +31,7 @@ static void remove_device(struct identity *identity, const void *job)
 
 static int remove_begin(struct job *j)
 {
-	// The account has to exist before, or it would not notice the removal.
-	return device_change_account(j, NULL) == BR_OK && device_change(j, remove_device) == BR_OK
-		       ? device_announce(j, remove_end)
-		       : BR_ERROR;
+	return device_change(j, remove_device) == BR_OK ? device_announce(j, remove_end) : BR_ERROR;
 }
 
 static void become_first(struct identity *identity, const void *job)

@@ -3,6 +3,7 @@
 #include "endpoint/client/mail_inbox.h"
 
 #include "lib/file/file.h"
+#include "endpoint/account/contacts_keys.h"
 #include "endpoint/account/trust.h"
 #include "endpoint/client/introduction.h"
 #include "endpoint/client/mail_words.h"
@@ -73,6 +74,13 @@ static enum mail_trust judge(void *context, const struct mail_person *person)
 	if (!trust_admits(trust))
 		return MAIL_TRUST_REFUSED;
 	return trust == TRUST_CONTACT ? MAIL_TRUST_CONTACT : MAIL_TRUST_STRANGER;
+}
+
+static bool is_retired(void *context, const uint8_t *identity)
+{
+	struct mail_inbox *inbox = context;
+
+	return load_contacts(inbox) && contacts_is_retired(inbox->contacts, identity);
 }
 
 static void show_refused(void *context, const struct mail_person *person)
@@ -417,6 +425,7 @@ struct mail_calls mail_inbox_calls(struct mail_inbox *inbox)
 	return (struct mail_calls){
 		.context = inbox,
 		.trust = judge,
+		.is_retired = is_retired,
 		.contact = find_contact,
 		.refused = show_refused,
 		.asked = show_asked,

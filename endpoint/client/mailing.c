@@ -103,7 +103,7 @@ bool mailing_begin_core(struct mailing *g)
 	identity_wipe(&identity);
 	if (g->mail == NULL)
 		return false;
-	mail_set_record(g->mail, g->news.record, g->news.record_size, news_add_proof(g));
+	news_set_record(g);
 	if (g->announces)
 		mail_skip_fetching(g->mail);
 	if (g->news.is_at_former)
@@ -249,8 +249,13 @@ static void postpone_news(struct mailing *g)
 void mailing_give_up(struct mailing *g, int code, enum mail_trouble trouble, struct reason why)
 {
 	g->news.is_displaced |= trouble == MAIL_DISPLACED;
-	if (g->news.is_at_former) {
-		if (!g->news.had_failed && trouble != MAIL_NOT_OFFERED)
+	if (mailing_visit(g)->place == MAIL_FORMER_KEYS &&
+		(trouble == MAIL_NO_TROUBLE || trouble == MAIL_BUSY || trouble == MAIL_PARTLY)) {
+		g->result.code = code; // so a listener tries again soon
+		g->result.trouble = trouble;
+		g->result.why = why;
+	} else if (g->news.is_at_former) {
+		if (!g->news.had_failed && trouble != MAIL_DISPLACED && trouble != MAIL_NOT_OFFERED)
 			operation_tell(
 				g->op, BR_NOTICE, NULL, REASON_FROM(why, FORMER_RELAY_FAILS));
 		g->news.former_failed = true;

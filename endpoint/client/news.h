@@ -18,7 +18,8 @@ struct mailing;
 struct news {
 	uint8_t record[ACCOUNT_RECORD_MAX + sizeof(struct name_proof)];
 	size_t record_size;
-	bool has_moved, has_untold, has_warned;
+	uint8_t untold;
+	bool has_moved, has_warned;
 	uint8_t own_key[ENDPOINT_KEY_SIZE]; // the identity key for which the round was planned
 	bool needs_keys, is_displaced, has_replaced; // in this round
 	struct mail_survey survey;
@@ -35,9 +36,9 @@ struct news {
 // Reads the account into *own and g->news. identity NULL: reads that, too. Returns false after a
 // failure. Otherwise the caller wipes *own.
 bool news_load(struct mailing *g, const struct identity *identity, struct own_account *own);
-// Writes a name's proof behind the record if the visited person has never answered. Returns its
-// size.
-size_t news_add_proof(struct mailing *g);
+// Gives the core the record for this visit. A person who has never answered gets a name's proof,
+// too.
+void news_set_record(struct mailing *g);
 // Puts a move into the outbox, unless that is done. whom: OWN_TELLS_*.
 void news_tell_move(struct mailing *g, struct own_account *own, uint8_t whom);
 // Puts all news into the outbox, and plans a visit if something waits for the user's other devices.
@@ -56,7 +57,7 @@ void news_tell_keys(struct mailing *g, struct own_account *own);
 // Adds a letter's keys to an update. Returns false if the letter has none for its record.
 bool news_open_keys(const struct own_account *own, const struct letter_content *content,
 	struct own_update *update);
-// Makes the messages due that a further device has sent under replaced keys.
+// Makes the messages due that contacts may have refused for their replaced keys.
 bool news_repeat_messages(struct mailing *g, const struct own_account *own);
 // Serves as `own_keys` of struct mail_calls, for a struct mail_inbox.
 const struct card_keys *news_own_keys(void *context, const struct keyring *ring,

@@ -85,7 +85,7 @@ static bool plan(struct mailing *g, const struct own_account *own, const struct 
 	// The record "waking" has room for two cards, and released programs know the oldest.
 	g->news.wakes_former =
 		is_own && own_formers_served(own, now) >> (keys - own->ring.keys) == 1;
-	g->news.had_failed = is_own || former->failed != 0;
+	g->news.had_failed = former->failed != 0;
 	enum mail_place place = is_own ? MAIL_FORMER_KEYS : MAIL_FORMER;
 	const uint32_t served_s = is_own ? OWN_SERVED_S : LEFT_S;
 	g->news.is_last_visit = since(former->used) > served_s + READ_S;

@@ -37,8 +37,10 @@ static void replace(struct own_account *own, const void *context)
 	if (own->keys_due == 0) // another program was faster
 		return;
 	own->keys_due = survey->outdated[0] != 0 ? (uint32_t)time(NULL) + RETRY_S : 0;
-	if (own->keys_due == 0)
-		keyring_replace(&own->ring);
+	if (own->keys_due != 0)
+		return;
+	keyring_replace(&own->ring);
+	own->replaced = (uint32_t)time(NULL);
 }
 
 bool news_replace_keys(struct mailing *g)

@@ -26,13 +26,14 @@ static bool follow_contact(struct operation *op, const struct contacts *book,
 	struct reason why;
 
 	// A block follows its contact to new keys.
-	if ((entry->blocked && (!has_new_keys || order != ACCOUNT_NEWER)) || order == ACCOUNT_OLDER)
+	if ((entry->blocked && (!has_new_keys || order != ACCOUNT_NEWER)) ||
+		(order == ACCOUNT_OLDER && !(is_move && has_new_keys)))
 		return false;
 	if (order == ACCOUNT_SAME || (order == ACCOUNT_FOREIGN && !(is_move && differs)))
 		return true;
 	if (!account_record_verify(record, &card))
 		return false;
-	if (order == ACCOUNT_FOREIGN ||
+	if (order != ACCOUNT_NEWER ||
 		(!has_new_keys && memcmp(&card.peer, &entry->peer, sizeof(card.peer)) != 0)) {
 		if (is_move)
 			operation_tell(op, BR_NOTICE, NULL, REASON(CARD_UNPROVEN, entry->name));
@@ -75,6 +76,7 @@ static void describe(struct mail_inbox *inbox, const uint8_t *identity_key,
 	if (contacts_hold(inbox->op->contacts, &book, error) != 0)
 		return;
 	const struct contacts_entry *entry = contacts_find_identity(book, identity_key);
+	out->is_contact = entry != NULL;
 	if (entry != NULL) {
 		memcpy(out->card.identity, identity_key, MAIL_KEY_SIZE);
 		memcpy(out->card.delivery, entry->peer.delivery_key, MAIL_KEY_SIZE);
@@ -86,6 +88,8 @@ static void describe(struct mail_inbox *inbox, const uint8_t *identity_key,
 			out->count++;
 	} else if (record->count > 0) {
 		memcpy(inbox->card, record->card, sizeof(record->card));
+		out->count = record->key_count - 1U;
+		memcpy(out->formers, record->keys + 1, out->count * sizeof(out->formers[0]));
 	}
 	contacts_release(book);
 }

@@ -25,7 +25,7 @@ bool news_load(struct mailing *g, const struct identity *identity, struct own_ac
 	if (result == 0) {
 		g->news.record_size = account_record_write(&own->record, g->news.record);
 		g->news.has_moved = own->record.has_moved;
-		g->news.has_untold = own->untold != 0;
+		g->news.untold = own->untold;
 		return true;
 	}
 	own_account_wipe(own);
@@ -37,20 +37,27 @@ bool news_load(struct mailing *g, const struct identity *identity, struct own_ac
 	return false;
 }
 
-size_t news_add_proof(struct mailing *g)
+void news_set_record(struct mailing *g)
 {
+	const size_t size = g->news.record_size;
 	const struct contacts *book;
 
-	if (g->news.record_size == 0 || g->plan.at == g->plan.count ||
-		mailing_visit(g)->place != MAIL_CONTACT ||
+	mail_set_record(g->mail, g->news.record, size, 0);
+	if (size == 0 || g->plan.at == g->plan.count || mailing_visit(g)->place != MAIL_CONTACT ||
 		operation_contacts(g->op, &book) != BR_OK)
-		return 0;
-	const bool has_answered = contacts_follows(book, g->plan.to.identity_key);
+		return;
+	const struct contacts_entry *entry = contacts_find_identity(book, g->plan.to.identity_key);
+	if (entry == NULL || !contacts_follows(book, entry->identity_key)) {
+		if (names_own_proof(g->op, &g->plan.to, (void *)(g->news.record + size)))
+			mail_set_record(g->mail, g->news.record, size, sizeof(struct name_proof));
+	} else if (g->leaving && g->news.untold == OWN_TELLS_CODE) {
+		// The record would outrank a takeover by a device that does not have it yet.
+		mail_set_record(g->mail, NULL, 0, 0);
+	} else if (g->op->br->state.has_new_keys && !entry->blocked) {
+		mail_show_record(
+			g->mail); // a message may overtake the news, which has the card, too
+	}
 	contacts_release(book);
-	return !has_answered && names_own_proof(g->op, &g->plan.to,
-					(void *)(g->news.record + g->news.record_size))
-		       ? sizeof(struct name_proof)
-		       : 0;
 }
 
 uint32_t news_round(const struct own_account *own)
@@ -124,6 +131,8 @@ static void note_told(struct own_account *own, const void *context)
 
 	if (own->record.count > 0 && account_record_last(&own->record)->number == told->number)
 		own->untold &= (uint8_t)~told->whom;
+	if ((own->untold & OWN_TELLS_CONTACTS) == 0)
+		own->replaced = 0;
 }
 
 void news_tell_move(struct mailing *g, struct own_account *own, uint8_t whom)
@@ -132,11 +141,12 @@ void news_tell_move(struct mailing *g, struct own_account *own, uint8_t whom)
 		.kind = 'm', .time = (uint32_t)time(NULL), .data = (const uint8_t *)"", .size = 1};
 
 	if ((own->untold & whom) == 0 || own->record.count == 0 ||
-		(g->op->br->state.is_further && !news_repeat_messages(g, own)) ||
+		(whom == OWN_TELLS_CONTACTS && own->replaced != 0 &&
+			!news_repeat_messages(g, own)) ||
 		mail_file_open(&g->file) != 0)
 		return;
-	const bool is_added = whom == OWN_TELLS_DEVICES ? add_for_devices(g, own, &content)
-							: add_for_contacts(g, &content);
+	const bool is_added = whom != OWN_TELLS_CONTACTS ? add_for_devices(g, own, &content)
+							 : add_for_contacts(g, &content);
 	if (g->file.state.store == NULL || mail_file_close(&g->file) != 0 || !is_added)
 		return;
 	(void)operation_change_account(g->op, own, note_told,
@@ -221,12 +231,13 @@ void news_plan_devices(struct mailing *g)
 	const struct state *state = &g->op->br->state;
 	struct own_account own;
 
-	if ((!g->news.has_untold && !state->has_devices) || !news_load(g, NULL, &own))
+	if ((g->news.untold == 0 && !state->has_devices) || !news_load(g, NULL, &own))
 		return;
 	if (state->has_devices && own.record.count > 0) {
 		share(g, &own);
 		share_names(g, &own);
 	}
+	news_tell_move(g, &own, OWN_TELLS_CODE);
 	news_tell_move(g, &own, OWN_TELLS_CONTACTS);
 	own_account_wipe(&own);
 	if (!state->has_devices || mail_file_read(&g->file) != 0)

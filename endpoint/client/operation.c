@@ -55,8 +55,15 @@ static void retire(struct operation *op)
 	struct br *br = op->br;
 
 	// A twin that has taken the one message or call of the setting "once" ends its leader.
-	if (op->leader == NULL ? op->has_twins
-			       : op->settings.once && !op->stopped && op->code != BR_UNREACHABLE)
+	const bool ends_leader = op->leader != NULL && op->settings.once && !op->stopped &&
+				 op->code != BR_UNREACHABLE;
+	if (ends_leader) {
+		op->leader->twin_code = op->code;
+		op->leader->notice = op->notice;
+	}
+	if (op->twin_code != BR_OK)
+		op->code = op->twin_code;
+	if (ends_leader || op->has_twins)
 		for (struct operation *other = NULL; (other = twins_next(op, other)) != NULL;)
 			if (!other->stopped)
 				client_stop(other);

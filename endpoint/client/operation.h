@@ -80,9 +80,9 @@ struct operation {
 	uint64_t circuits_until; // when the search for a first circuit ends; 0: it has not begun
 	struct operation_relay relays[OPERATION_RELAYS]; // ours, then the contact's
 	struct operation_relay stun; // of a call that may go directly; each lookup includes it
-	char lane; // operations with the same lane and contact run in order; 0: none
-	int code;
-	bool partial; // one relay has failed, and the other has served the fetch
+	char lane;           // operations with the same lane and contact run in order; 0: none
+	int code, twin_code; // the second: of a twin that has ended this operation
+	bool partial;        // one relay has failed, and the other has served the fetch
 	bool has_twins;
 	bool has_arrivals; // a message or a receipt has come
 	bool tells_once;   // it repeats no notice, because each round finds the same lasting states
@@ -161,6 +161,8 @@ int operation_change_account(
 // Notes which of our identity keys a contact uses.
 void operation_note_known(
 	struct operation *op, const uint8_t *identity_key, const uint8_t *own_key);
+// Gives op->contact the keys that have replaced its own since the operation began.
+void operation_follow_contact(struct operation *op);
 // Replaces a former identity key of the user or of a contact by the current one.
 int operation_follow_key(struct operation *op, uint8_t identity_key[static ENDPOINT_KEY_SIZE]);
 // Returns true if the identity has several devices.

@@ -36,6 +36,8 @@ static void make_code(struct own_account *own, const void *is_further)
 		randombytes_buf(own->code, sizeof(own->code));
 	} else {
 		memcpy(own->code, own->seed, sizeof(own->code));
+		if (account_record_last(&own->record)->devices.count > 0)
+			own->untold |= OWN_TELLS_CODE;
 		randombytes_buf(own->seed, sizeof(own->seed));
 		own_account_delegate(own, own->code, &account_record_last(&own->record)->devices,
 			(uint32_t)time(NULL));

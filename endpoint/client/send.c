@@ -94,6 +94,7 @@ static void start(struct operation *op)
 		naming_begin(op, s->naming);
 		return;
 	}
+	operation_follow_contact(op);
 	if ((op->flags & BR_QUEUE) != 0 && send_queue_has_earlier(s))
 		op->flags |= BR_LATER; // a live session would overtake them
 	s->message = (struct route_message){.from = &op->self,
@@ -200,6 +201,8 @@ static void resume(struct operation *op)
 	int code = op->code == BR_UNREACHABLE && !s->accepted ? ROUTE_UNREACHABLE : op->code;
 	const unsigned pair = s->route.pair;
 
+	if (code != BR_OK) // another route may follow
+		operation_follow_contact(op);
 	if (s->naming != NULL) {
 		end_naming(s);
 		return;

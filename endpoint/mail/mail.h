@@ -78,8 +78,9 @@ enum mail_trust {
 	MAIL_TRUST_UNDECIDED, // the contacts cannot be read: the letter stays at the relay
 };
 
-// A contact who has replaced keys.
+// A sender who has replaced keys.
 struct mail_successor {
+	bool is_contact; // else its former keys are unproven, and only serve to drop its repeats
 	struct mail_person card;
 	struct device_list devices;
 	unsigned count;
@@ -136,6 +137,8 @@ struct mail_calls {
 	// if that has replaced keys.
 	bool (*news)(void *context, const struct mail_person *from,
 		const struct letter_content *content, struct mail_successor *sender);
+	// Returns true if a contact has replaced this identity key. May be NULL.
+	bool (*is_retired)(void *context, const uint8_t *identity);
 	// Returns the keys under which a letter goes to this identity, or NULL for the owner's.
 	const struct card_keys *(*own_keys)(void *context, const struct keyring *ring,
 		const uint8_t *identity, bool reads_records, bool has_record);
@@ -249,6 +252,8 @@ void mail_expire(struct mail *mail, struct mail_state *state, uint32_t now);
 // Sets the account's record, which letters carry. Borrows it. Messages also carry `extra` bytes
 // behind it, if those fit.
 void mail_set_record(struct mail *mail, const uint8_t *record, size_t size, size_t extra);
+// Lets hidden messages carry the record, too.
+void mail_show_record(struct mail *mail);
 // Sets the account's keys, for contacts and names that know former ones. Copies them.
 void mail_set_keyring(struct mail *mail, const struct keyring *ring);
 // Makes visits of the place MAIL_OWN fill a zeroed survey first. Borrows it.

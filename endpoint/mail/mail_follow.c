@@ -73,12 +73,14 @@ void mail_follow(const struct mail *m, struct mail_state *state, struct mail_suc
 {
 	uint8_t id[BLAKE3_HASH_LENGTH];
 
-	if (s->count == 0)
+	if (s->count == 0 || !s->is_contact)
 		return;
 	// The contacts are written first, so the state itself has to tell whether it has followed.
 	DERIVE(id, sizeof(id), "Blindrelay 2026-12 followed", {&s->card, sizeof(s->card)});
-	if (mail_was_read(state, id))
+	if (mail_was_read(state, id)) {
+		readdress(s, state, state); // a message may have been on its way then
 		return;
+	}
 	mail_archive_recall(state, s->card.identity);
 	if (s->devices.count > 0 && mail_find_roster(state, &s->card) == NULL)
 		(void)mail_note_devices(state, &s->card, &s->devices);
@@ -96,7 +98,8 @@ static void repeat(void *since, struct mail_state *state, struct mail_state *par
 {
 	for (uint32_t i = 0; i < part->sent_count; i++) {
 		struct mail_sent *sent = &part->sents[i];
-		if (sent->copy != NULL && sent->time >= *(const uint32_t *)since) {
+		if (sent->copy != NULL && !letter_is_news(sent->kind) &&
+			sent->time >= *(const uint32_t *)since) {
 			seal_again(state, sent);
 			part->changed = true;
 		}

@@ -258,6 +258,10 @@ static void take_keys(struct mail *m, struct mail_state *state, const uint8_t *b
 	struct mail_taken taken;
 
 	m->trouble = mail_take_bundle(m, state, body, size, &taken);
+	// An upload can outlast its recipient's keys.
+	if (m->kind == 'f' && m->calls.is_retired != NULL &&
+		m->calls.is_retired(m->calls.context, m->card.identity))
+		m->trouble = MAIL_BAD_KEYS;
 	if (m->trouble != MAIL_NO_TROUBLE)
 		return;
 	if ((m->kind == 'b' || m->kind == 'c') &&

@@ -18,6 +18,11 @@ void mail_set_record(struct mail *m, const uint8_t *record, size_t size, size_t 
 	m->record_extra = (uint16_t)extra;
 }
 
+void mail_show_record(struct mail *m)
+{
+	m->shows_record = true;
+}
+
 void mail_attach_record(
 	const struct mail *m, const struct bundle *bundle, struct letter_content *content)
 {
@@ -25,7 +30,7 @@ void mail_attach_record(
 	const size_t room = is_answer ? services_letter_size[1] : SERVICES_LETTER_MAX;
 
 	// The card names our relay, which a hidden letter keeps from its recipient.
-	if (m->hops == 2 && !is_answer && !letter_is_news(content->kind))
+	if (m->hops == 2 && !m->shows_record && !is_answer && !letter_is_news(content->kind))
 		return;
 	if ((bundle->flags & BUNDLE_READS_RECORDS) == 0 ||
 		LETTER_FORMAT_2_OVERHEAD + content->size + m->record_size > room)

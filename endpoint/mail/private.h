@@ -73,7 +73,7 @@ struct mail {
 	uint16_t record_size, record_extra;
 	struct keyring ring;        // empty: the keys were never replaced
 	struct mail_survey *survey; // NULL: none
-	bool has_new_keys, skips_fetching;
+	bool has_new_keys, skips_fetching, shows_record;
 	struct mail_successor sender; // of the letter that is read
 
 	// ---- of the visit ----

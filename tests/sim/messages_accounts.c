@@ -426,6 +426,14 @@ static void remove_with_faults(const struct actor *removed)
 	require(first->last_text == texts, "removal: a waiting text is lost");
 }
 
+// Bob has seen only the former card's new list.
+static void remove_unheard(struct actor *removed)
+{
+	change_devices(devices[0], "remove", removed->id);
+	write_text(bob, "alice");
+	roll_back(removed);
+}
+
 static void remove_after_takeover(struct actor *removed)
 {
 	change_devices(removed, "remove", "first");
@@ -438,7 +446,7 @@ static void removal(void)
 	if (device_count < DEVICES)
 		return;
 	struct actor *removed = devices[--device_count];
-	const unsigned way = (unsigned)dice_below(&sim.dice, 3);
+	const unsigned way = (unsigned)dice_below(&sim.dice, 4);
 	expect_delivery("removal"); // Bob pins the record
 	change_devices(removed, "list", NULL);
 	disk_copy(&devices[0]->person.backup, &devices[0]->person.disk);
@@ -446,6 +454,8 @@ static void removal(void)
 		remove_amid_texts(removed);
 	else if (way == 1)
 		remove_with_faults(removed);
+	else if (way == 2)
+		remove_unheard(removed);
 	else
 		remove_after_takeover(removed);
 	settle();
@@ -515,8 +525,7 @@ static void stolen_first_device(void)
 	require(change_devices(devices[0], "recover", recovery_code) == BR_OK,
 		"recovery: it fails");
 	settle();
-	set_relay(stolen, (home + 1) % RELAYS);
-	fetch(stolen);
+	thief_moves(stolen, 0);
 	expect_locked_out(stolen, "recovery");
 }
 
