@@ -121,10 +121,10 @@ static void sign(struct own_account *own, const struct devices *devices, bool re
 	const bool moves = own->record.count > 0 && strcmp(own->record.card, own->card) != 0;
 
 	if (removes)
-		own->keys_due = now + OWN_SETTLE_S;
+		own->keys_due = now;
 	if (moves) {
 		own->record.has_moved = true;
-		own->untold = OWN_TELLS_DEVICES | OWN_TELLS_CONTACTS;
+		own->untold |= OWN_TELLS_DEVICES | OWN_TELLS_CONTACTS;
 	}
 	memcpy(own->record.card, own->card, sizeof(own->card));
 	// The backup of an only device has to move the account, also if it is older than an export.
@@ -292,7 +292,7 @@ void own_account_adopt(struct own_account *own, const void *context)
 		return;
 	struct card_keys current = own->ring.keys[0];
 	if (keyring_find(&heard->ring, current.identity_key) != heard->ring.keys) {
-		own->untold = OWN_TELLS_CONTACTS;
+		own->untold |= OWN_TELLS_CONTACTS;
 		own->replaced = heard->written;
 	}
 	own->ring = heard->ring;

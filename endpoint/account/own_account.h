@@ -11,9 +11,9 @@
 enum {
 	OWN_FORMERS_MAX = 10,
 	OWN_SERVED_S = 365 * 86400, // an unused card with replaced keys gets prekeys so long
-	OWN_SETTLE_S = 2, // from a removal to the new keys; a rival takeover shows by then
+	OWN_SETTLE_S = 2,           // from a takeover to the new keys; a rival one shows by then
 };
-enum { OWN_TELLS_DEVICES = 1, OWN_TELLS_CONTACTS = 2, OWN_TELLS_CODE = 4 };
+enum { OWN_TELLS_DEVICES = 1, OWN_TELLS_CONTACTS = 2, OWN_TELLS_CODE = 4, OWN_TELLS_IMPORT = 8 };
 
 struct own_former {
 	char card[ENDPOINT_CONTACT_TEXT_SIZE]; // the user's of that time, with this relay alone

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Adds a device: "join" on the new one, and "add" on the first. See device_job.h.
 #include "endpoint/client/device_job.h"
+#include "endpoint/client/mail_file.h"
 #include "endpoint/contact/app.h"
 
 #include <sodium.h>
@@ -53,6 +54,17 @@ static bool joins_own_card(struct job *j)
 	       memcmp(key, j->self.identity, sizeof(key)) == 0;
 }
 
+// Keeps what a thief has written on the removed device from leaving under the new keys.
+static int rejoin(struct job *j)
+{
+	struct mail_file file = {.op = &j->op};
+
+	if (mail_file_open(&file) != 0)
+		return BR_ERROR;
+	mail_abandon_all(&file.state);
+	return mail_file_close(&file) == 0 ? device_change_account(j, forget_record) : BR_ERROR;
+}
+
 static int join_show_code(struct job *j)
 {
 	char code[DEVICE_CODE_SIZE];
@@ -69,8 +81,7 @@ static int join_show_code(struct job *j)
 	device_code_format(&j->self, j->op.contact.identity_key, code);
 	device_report(j, "code", j->self.key, code);
 	j->until_ms = host_now_ms() + JOIN_S * UINT64_C(1000);
-	return j->is_joining ? join_poll(j)
-			     : device_change_account(j, is_listed ? NULL : forget_record);
+	return j->is_joining ? join_poll(j) : is_listed ? BR_OK : rejoin(j);
 }
 
 // Looks for a former card whose first place another device has taken.

@@ -8,6 +8,7 @@
 #include "endpoint/client/introduction.h"
 #include "endpoint/client/mail_words.h"
 #include "endpoint/client/news.h"
+#include "endpoint/client/private.h"
 #include "endpoint/client/arrival.h"
 #include "endpoint/client/call_loop.h"
 #include "endpoint/transfer.h"
@@ -204,7 +205,10 @@ static void show_standing(void *context, enum mail_standing standing)
 	const struct mail_inbox *inbox = context;
 
 	static_assert(MAIL_FIRST_AWAY_DAYS == 21, "as the message says");
-	if (inbox->op->changes_place)
+	// This visit may have brought the keys.
+	if (standing == MAIL_KEYS_MISSED && state_is_own(&inbox->op->br->state, inbox->own_key))
+		operation_warn(inbox->op, REASON(KEYS_MISSED));
+	if (standing == MAIL_KEYS_MISSED || inbox->op->changes_place)
 		return;
 	if (standing == MAIL_FIRST_AWAY)
 		operation_warn(inbox->op, REASON(FIRST_DEVICE_AWAY));

@@ -19,6 +19,8 @@
 #include <sys/stat.h>
 #include <time.h>
 
+enum { REFETCH_MS = 10000 };
+
 static void begin_visit(struct mailing *g);
 static void add_owed(struct mailing *g);
 static bool refresh_account(struct mailing *g);
@@ -63,7 +65,7 @@ static void create_core(
 
 	memcpy(g->inbox.own_key, g->op->br->state.card.identity_key, MAIL_KEY_SIZE);
 	// Another program may have replaced the keys, and a letter needs their record.
-	if (g->op->br->state.has_new_keys && news_load(g, identity, &own))
+	if ((g->op->br->state.has_new_keys || g->name_job != NULL) && news_load(g, identity, &own))
 		keys = keyring_find(&own.ring, g->news.is_at_former
 						       ? g->plan.to.identity_key
 						       : own.ring.keys[0].identity_key);
@@ -239,7 +241,7 @@ static void postpone_news(struct mailing *g)
 {
 	const struct mail_person to = mail_person_of(&g->plan.to);
 
-	if (!g->news.has_moved || !g->result.served || mail_file_open(&g->file) != 0)
+	if (!g->news.may_wait || !g->result.served || mail_file_open(&g->file) != 0)
 		return;
 	mail_postpone_news(&g->file.state, &to, (uint32_t)time(NULL));
 	(void)mail_file_close(&g->file);
@@ -291,7 +293,12 @@ static void begin_visit(struct mailing *g)
 		plan_mailbox(g);
 	if (plan->at < plan->count && g->name_job == NULL && is_done(g))
 		plan->at = plan->count;
-	if (plan->at == plan->count && plan->at > 0 && !g->leaving && g->name_job == NULL)
+	const bool goes_on = plan->at > 0 && !g->leaving;
+	// A removed device can give a name away until it has moved, so names do not wait for
+	// contacts.
+	if (plan->at == plan->count && g->news.has_replaced)
+		names_renew_next(g);
+	if (plan->at == plan->count && goes_on && g->name_job == NULL)
 		add_owed(g);
 	if (plan->at == plan->count && !g->leaving && g->waking.goal == WAKING_RENEW)
 		names_renew_next(g);
@@ -386,7 +393,16 @@ static void add_owed(struct mailing *g)
 	if (g->result.served && !g->has_told_devices)
 		news_plan_devices(g);
 	g->has_told_devices = true;
-	if (g->plan.count > 0 || operation_contacts(g->op, &book) != BR_OK)
+	// News for thousands of contacts takes minutes, and our own letters must not wait for that.
+	if (g->plan.count == 0 && g->news.may_wait && !g->announces && g->next_contact > 0 &&
+		g->next_contact != SIZE_MAX && g->result.served && host_now_ms() >= g->refetch_ms) {
+		g->refetch_ms = UINT64_MAX;
+		mail_plan_add_own(&g->plan, MAIL_OWN);
+	} else if (g->next_contact == 0 || g->refetch_ms == UINT64_MAX) {
+		g->refetch_ms = host_now_ms() + REFETCH_MS;
+	}
+	if (g->plan.count > 0 || (g->announces && !g->news.has_told) ||
+		operation_contacts(g->op, &book) != BR_OK)
 		return;
 	if (g->next_contact < book->count && mail_file_open(&g->file) == 0) {
 		plan_contact(g, book);
@@ -402,6 +418,7 @@ static void begin_round(struct mailing *g, bool leaving, unsigned patience_ms)
 	g->sealed = g->has_told_devices = g->news.is_displaced = false;
 	id_set_clear(&g->unreached);
 	g->next_contact = 0;
+	g->news.survey = (struct mail_survey){0};
 	memset(g->plan.is_down, 0, sizeof(g->plan.is_down));
 	g->patience.usual_ms = patience_ms;
 	mail_plan_clear(&g->plan);

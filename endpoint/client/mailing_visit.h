@@ -35,6 +35,7 @@ struct mailing {
 	uint8_t pending[CONTACTS_MAX / 8 + 1]; // a bit for each contact for whom something may wait
 	struct id_set unreached;               // hashes of contacts' relays and settings
 	uint8_t destination[MAIL_KEY_SIZE];    // that hash of the visited contact
+	uint64_t refetch_ms;                   // when our own relays come between the contacts
 	bool has_told_devices;
 	bool announces;
 	const uint8_t *senior; // of mailing_announce

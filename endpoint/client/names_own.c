@@ -40,7 +40,7 @@ static bool is_recoverable(const struct name_job *job)
 {
 	uint8_t key[ENDPOINT_KEY_SIZE];
 
-	if (job->outcome != NAME_TAKEN || !job->has_guard)
+	if (job->outcome != NAME_TAKEN || job->answer.record.kind != NAMES_OFFER)
 		return false;
 	name_owner_key(key, job->guard, &job->output);
 	return memcmp(key, job->answer.record.next_owner, sizeof(key)) == 0;
@@ -116,7 +116,7 @@ void names_guard(struct mailing *g, struct own_account *own)
 {
 	struct card_keys senior = {0};
 
-	g->name_job->has_guard = own->record.count > 0;
+	g->name_job->has_guard = own->record.count > 0 && own->ring.count > 1;
 	memcpy(g->name_job->guard, own->record.links[0].signer, ENDPOINT_KEY_SIZE);
 	if (g->senior == NULL)
 		return;

@@ -19,7 +19,9 @@ struct news {
 	uint8_t record[ACCOUNT_RECORD_MAX + sizeof(struct name_proof)];
 	size_t record_size;
 	uint8_t untold;
-	bool has_moved, has_warned;
+	bool has_told; // this mailing has put news for the contacts into the outbox
+	bool may_wait; // for contacts, after a new card or an import
+	bool has_warned;
 	uint8_t own_key[ENDPOINT_KEY_SIZE]; // the identity key for which the round was planned
 	bool needs_keys, is_displaced, has_replaced; // in this round
 	struct mail_survey survey;

@@ -7,6 +7,8 @@
 #include "endpoint/client/mailing_visit.h"
 #include "endpoint/client/private.h"
 
+#include <sodium.h>
+
 #include <errno.h>
 #include <time.h>
 
@@ -24,8 +26,10 @@ bool news_load(struct mailing *g, const struct identity *identity, struct own_ac
 	identity_wipe(&read);
 	if (result == 0) {
 		g->news.record_size = account_record_write(&own->record, g->news.record);
-		g->news.has_moved = own->record.has_moved;
+		g->news.may_wait = own->record.has_moved ||
+				   !sodium_is_zero(own->export_key, sizeof(own->export_key));
 		g->news.untold = own->untold;
+		g->inbox.warned |= (own->untold & OWN_TELLS_IMPORT) != 0; // of the replaced device
 		return true;
 	}
 	own_account_wipe(own);
@@ -94,12 +98,13 @@ static bool add_for_devices(
 // A hidden contact learns our relay only if a letter of its own shows that it has our card.
 // A further device writes only to learn whether a contact can follow to new keys.
 static bool is_told(
-	const struct operation *op, const struct contacts *book, const struct contacts_entry *entry)
+	const struct mailing *g, const struct contacts *book, const struct contacts_entry *entry)
 {
 	const bool follows = contacts_follows(book, entry->identity_key);
 
-	return !entry->blocked && (follows ? !op->br->state.is_further
-					   : operation_privacy(op, entry) != PRIVACY_HIDDEN);
+	return !entry->blocked &&
+	       (follows ? !g->op->br->state.is_further || (g->news.untold & OWN_TELLS_IMPORT) != 0
+			: operation_privacy(g->op, entry) != PRIVACY_HIDDEN);
 }
 
 static bool add_for_contacts(struct mailing *g, const struct letter_content *content)
@@ -108,10 +113,11 @@ static bool add_for_contacts(struct mailing *g, const struct letter_content *con
 	bool is_added = operation_contacts(g->op, &book) == BR_OK;
 	struct mail_person to;
 
+	g->news.has_told = true;
 	for (size_t i = 0; is_added && i < book->count; i++) {
 		memcpy(to.identity, book->entries[i].identity_key, MAIL_KEY_SIZE);
 		memcpy(to.delivery, book->entries[i].peer.delivery_key, MAIL_KEY_SIZE);
-		if (is_told(g->op, book, &book->entries[i]))
+		if (is_told(g, book, &book->entries[i]))
 			is_added = mail_add_news(&g->file.state, &to, content);
 		if (is_added && g->file.state.sent_count >= MAIL_TABLE_MAX / 2) // pages them out
 			is_added = mail_file_close(&g->file) == 0 && mail_file_open(&g->file) == 0;
@@ -141,12 +147,12 @@ void news_tell_move(struct mailing *g, struct own_account *own, uint8_t whom)
 		.kind = 'm', .time = (uint32_t)time(NULL), .data = (const uint8_t *)"", .size = 1};
 
 	if ((own->untold & whom) == 0 || own->record.count == 0 ||
-		(whom == OWN_TELLS_CONTACTS && own->replaced != 0 &&
+		((whom & OWN_TELLS_CONTACTS) != 0 && own->replaced != 0 &&
 			!news_repeat_messages(g, own)) ||
 		mail_file_open(&g->file) != 0)
 		return;
-	const bool is_added = whom != OWN_TELLS_CONTACTS ? add_for_devices(g, own, &content)
-							 : add_for_contacts(g, &content);
+	const bool is_added = (whom & OWN_TELLS_CONTACTS) == 0 ? add_for_devices(g, own, &content)
+							       : add_for_contacts(g, &content);
 	if (g->file.state.store == NULL || mail_file_close(&g->file) != 0 || !is_added)
 		return;
 	(void)operation_change_account(g->op, own, note_told,
@@ -238,7 +244,7 @@ void news_plan_devices(struct mailing *g)
 		share_names(g, &own);
 	}
 	news_tell_move(g, &own, OWN_TELLS_CODE);
-	news_tell_move(g, &own, OWN_TELLS_CONTACTS);
+	news_tell_move(g, &own, OWN_TELLS_CONTACTS | OWN_TELLS_IMPORT);
 	own_account_wipe(&own);
 	if (!state->has_devices || mail_file_read(&g->file) != 0)
 		return;

@@ -84,6 +84,14 @@ int br_export(struct br *br, bool new_code, br_event_fn *each, void *context)
 	return code;
 }
 
+// Writes to all contacts, because their receipts bring the keys that they have made since the
+// export.
+static void note_import(struct own_account *own, const void *unused)
+{
+	forget_code(own, unused);
+	own->untold |= OWN_TELLS_IMPORT;
+}
+
 int br_import(struct br *br, const char *exported, const char *recovery_code)
 {
 	struct reason why;
@@ -92,7 +100,7 @@ int br_import(struct br *br, const char *exported, const char *recovery_code)
 		return client_refuse_null(br, "the export or the recovery code");
 	const int result = export_restore(&br->storage, recovery_code, exported, &why);
 	if (result == 0)
-		return change_account(&br->base, forget_code, NULL);
+		return change_account(&br->base, note_import, NULL);
 	return operation_fail(
 		&br->base, result == -EINVAL || result == -EEXIST ? BR_INVALID : BR_ERROR, why);
 }

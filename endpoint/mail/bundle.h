@@ -32,6 +32,7 @@ enum bundle_flag {
 	BUNDLE_READS_FORMAT_2 = 2,
 	BUNDLE_READS_RECORDS = 4, // and news; the bundle states its term
 	BUNDLE_STANDS_IN = 8,     // a further device has made it for the first one
+	BUNDLE_IS_FORMER = 16,    // its card has replaced keys
 };
 
 struct bundle {

@@ -67,6 +67,7 @@ enum { MAIL_FIRST_AWAY_DAYS = 21 };
 // Why a further device gets no letters, or soon will not.
 enum mail_standing {
 	MAIL_UNLISTED,
+	MAIL_KEYS_MISSED,
 	MAIL_FIRST_AWAY, // the first device's prekeys are missing, or older than
 			 // MAIL_FIRST_AWAY_DAYS
 };
@@ -262,6 +263,8 @@ void mail_survey_devices(struct mail *mail, struct mail_survey *survey);
 void mail_skip_fetching(struct mail *mail);
 // Makes each unconfirmed message since that time due for a new letter.
 void mail_repeat_since(struct mail_state *state, uint32_t since);
+// Sends no message of the outbox again. Each one expires unless its receipt comes.
+void mail_abandon_all(struct mail_state *state);
 // Puts news into the outbox. Returns false without memory, as the next function does.
 bool mail_add_news(struct mail_state *state, const struct mail_person *to,
 	const struct letter_content *content);

@@ -255,7 +255,11 @@ static void roster_answer(struct mail *m, struct mail_state *state, unsigned sta
 			     mail_clock_beyond(m, roster->dated, MAIL_FIRST_AWAY_DAYS * MAIL_DAY);
 	if (is_listed && is_away)
 		m->stand_ins_left = MAIL_MONTHS;
-	if (m->calls.standing != NULL && !m->is_at_former && (!opens || !is_listed || is_away))
+	if (m->calls.standing == NULL || m->is_at_former)
+		return;
+	if (opens && is_listed && (taken.bundle.flags & BUNDLE_IS_FORMER) != 0)
+		m->calls.standing(m->calls.context, MAIL_KEYS_MISSED);
+	else if (!opens || !is_listed || is_away)
 		m->calls.standing(
 			m->calls.context, opens && !is_listed ? MAIL_UNLISTED : MAIL_FIRST_AWAY);
 }

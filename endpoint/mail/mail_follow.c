@@ -111,6 +111,21 @@ void mail_repeat_since(struct mail_state *state, uint32_t since)
 	sweep(state, repeat, &since);
 }
 
+static void abandon(void *unused, struct mail_state *state, struct mail_state *part)
+{
+	(void)unused;
+	for (uint32_t i = 0; i < part->sent_count; i++) {
+		mail_sent_wipe_copy(&part->sents[i]);
+		seal_again(state, &part->sents[i]);
+		part->changed = true;
+	}
+}
+
+void mail_abandon_all(struct mail_state *state)
+{
+	sweep(state, abandon, NULL);
+}
+
 void mail_set_keyring(struct mail *m, const struct keyring *ring)
 {
 	m->ring = *ring;

@@ -63,7 +63,8 @@ static struct mail_sent *find(
 	struct mail_walk walk = {.page = page};
 
 	for (struct mail_sent *sent; (sent = mail_walk_next(state, &walk)) != NULL;)
-		if (memcmp(sent->id, id, MAIL_ID_SIZE) == 0 && mail_same_person(&sent->to, to))
+		if (memcmp(sent->id, id, MAIL_ID_SIZE) == 0 &&
+			(to != NULL ? mail_same_person(&sent->to, to) : !sent->is_unlisted))
 			return sent;
 	return NULL;
 }
@@ -73,7 +74,11 @@ struct mail_sent *mail_outbox_posted(struct mail *m, struct mail_state *state)
 	// Other programs may move the record into a page while this one waits for the relay.
 	if (m->page > state->pages)
 		m->page = state->pages;
-	return find(state, m->page, &m->card, m->id);
+	struct mail_sent *sent = find(state, m->page, &m->card, m->id);
+	// They may also give it the recipient's new keys.
+	return sent != NULL || m->kind != 0 || sodium_is_zero(m->id, sizeof(m->id))
+		       ? sent
+		       : find(state, m->page, NULL, m->id);
 }
 
 struct mail_sent *mail_outbox_of(struct mail_state *state, const struct mail_outgoing *letter)
@@ -297,7 +302,9 @@ bool mail_outbox_postpone(const struct mail *m, struct mail_state *state)
 	for (struct mail_sent *sent = mail_outbox_due(m, state, &walk); sent != NULL;
 		sent = mail_walk_next(state, &walk))
 		if (can_resend_here(m, sent))
-			sent->next = m->now + NO_KEYS_PAUSE;
+			sent->next = sent->kind == 'm' && !mail_is_at_device(m)
+					     ? next_check(m, sent)
+					     : m->now + NO_KEYS_PAUSE;
 	return all;
 }
 

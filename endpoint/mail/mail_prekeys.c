@@ -69,11 +69,18 @@ int mail_put_prekeys(struct mail *m, const struct blinding_secret *delivery, con
 
 // ---- an upload ----
 
+static bool is_former(const struct mail *m)
+{
+	return !m->is_further && m->ring.count > 1 &&
+	       keyring_find(&m->ring, m->self.identity) != m->ring.keys;
+}
+
 // Returns what a pile notes of its bundle. Release 0.3 notes the digest alone, so an upgrade and a
 // downgrade both replace the bundle's flags.
 static uint32_t bundle_digest(const struct mail *m)
 {
-	return m->devices_digest ^ (BUNDLE_READS_RECORDS << 16);
+	return m->devices_digest ^ (BUNDLE_READS_RECORDS | (is_former(m) ? BUNDLE_IS_FORMER : 0U))
+					   << 16;
 }
 
 static uint32_t new_id(struct mail *m)
@@ -152,6 +159,8 @@ static bool make_bundle(struct mail *m, struct mail_state *state, const struct b
 		.time = bundle_time(m, state)};
 	uint8_t nonce[BUNDLE_NONCE_SIZE];
 
+	if (is_former(m))
+		bundle.flags |= BUNDLE_IS_FORMER;
 	memcpy(bundle.identity, m->self.identity, MAIL_KEY_SIZE);
 	bundle.device_count = m->others.count;
 	static_assert(sizeof(bundle.devices) == sizeof(m->others.keys), "one limit");

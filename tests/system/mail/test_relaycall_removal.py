@@ -177,6 +177,7 @@ def _():
     join("laptop", "desk", card("desk"))
     rows("laptop", "mail")
     expect("card", card("laptop"), card("desk"))
+    expect("the thief's text", texts("bob"), [])
     device = Device(PROVIDER, "web")
     people.place("subscription").write_text(json.dumps(device.subscription))
     rows("phone", "wake", "on", people.place("subscription"))
@@ -216,6 +217,8 @@ def _():
     for who in "desk", "new":
         assert bytes.fromhex(code.replace("-", "")) not in people.place(f"{who}.id.account").read_bytes()
     rows("desk", "devices", "remove", IDS["phone"])
+    names = people.place("new.id.names")
+    names.write_text(re.sub(r'"due": \d+', '"due": 0', names.read_text()))  # a day later
     typed("new", code[::-1], "devices", "recover").ends(2, "cannot sign")
     typed("new", code, "devices", "recover").ends(0, "your card are new")
     write("desk", "bob", "from the thief")

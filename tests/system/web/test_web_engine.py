@@ -106,7 +106,10 @@ def _():
 def _():
     IDENTITIES["bot"], IDENTITIES["third"] = people.folder("bot") / "identity", people.folder("third") / "identity"
     card, people.HOSTS["third"] = web_lab.person("bot", "--app", web_lab.APP), "b"
+    identity = IDENTITIES["bot"].read_text()
+    web_lab.relaycall("bot", "id", "--relay", "127.0.0.1:9")  # the takeover writes to each contact whose relay answers
     subprocess.run([lab.ROOT / "build/tests/busy_peer", "contacts", IDENTITIES["bot"], "1", str(CONTACTS)], check=True)
+    IDENTITIES["bot"].write_text(identity)
     with Node() as node:
         code = node("new Promise(onCode => joined = open({...$, join: {card: $, onCode}}))",
                     {**OPTIONS, "store": "second", "known": True}, card)

@@ -146,7 +146,7 @@ static void test_own_devices_stay_and_reminders_return(void **unused)
 	struct mail_state state = load(&w.alice);
 
 	(void)unused;
-	assert_true(mail_note_own_devices(&state, &w.alice.keys, &(struct device_list){0}));
+	assert_true(mail_note_devices(&state, &w.alice.keys, &(struct device_list){0}));
 	*mail_add_writer(&state) = (struct mail_writer){
 		.to = w.bob.keys, .begun = w.relay->now, .reminder.next = w.relay->now};
 	save(&w.alice, &state);

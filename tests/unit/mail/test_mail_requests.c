@@ -15,7 +15,7 @@ static bool sends_again(const char *order)
 	further.delivery[0] ^= 1;
 	(void)device_list_add(&devices, further.delivery);
 	struct mail_state state = load(&w.alice);
-	assert_true(mail_note_own_devices(&state, &w.bob.keys, &devices));
+	assert_true(mail_note_devices(&state, &w.bob.keys, &devices));
 	for (; *order != 0; order++) {
 		const struct letter_content content = {
 			.kind = (uint8_t)*order, .data = state.sents[0].id, .size = MAIL_ID_SIZE};
