@@ -56,6 +56,16 @@ static bool own_wants_tokens(const struct mailing *g)
 	return false;
 }
 
+// Returns a number that changes with all that the first device's bundles tell.
+static uint32_t digest_of(const struct identity *identity)
+{
+	uint32_t card = 0;
+
+	if (!identity->devices.is_further)
+		memcpy(&card, identity->namespace_id, sizeof(card));
+	return devices_digest(&identity->devices) + card;
+}
+
 // Makes the core with the keys of the visited mailbox.
 static void create_core(
 	struct mailing *g, struct identity *identity, const struct mail_calls *calls)
@@ -98,10 +108,10 @@ bool mailing_begin_core(struct mailing *g)
 		calls.token = g->at_own ? purse_take : purse_take_foreign;
 		calls.token_context = g->op;
 	}
+	g->devices = digest_of(&identity);
 	create_core(g, &identity, &calls);
 	if (g->mail != NULL)
 		mail_set_devices(g->mail, &identity.devices);
-	g->devices = devices_digest(&identity.devices);
 	identity_wipe(&identity);
 	if (g->mail == NULL)
 		return false;
@@ -131,7 +141,7 @@ bool mailing_drop_outdated_core(struct mailing *g)
 	struct identity identity;
 	const bool is_outdated = mailing_visit(g)->place != MAIL_CONTACT &&
 				 identity_read(&identity, g->op->storage, error) == 0 &&
-				 devices_digest(&identity.devices) != g->devices;
+				 digest_of(&identity) != g->devices;
 
 	identity_wipe(&identity);
 	if (is_outdated)
@@ -373,9 +383,11 @@ static bool plan_new_card(struct mailing *g)
 	g->news.has_replaced = news_replace_keys(g);
 	if (g->news.has_replaced)
 		g->result = (struct mailing_result){0};
-	if (had_replaced)
+	const bool is_own_change = g->news.has_replaced || g->op->is_further;
+	// Another program's new keys may have cut the visit of the former card short.
+	if (had_replaced || (!is_own_change && g->op->br->state.has_new_keys && refresh_account(g)))
 		plan_mailbox(g);
-	else if ((g->news.has_replaced || g->op->is_further) && refresh_account(g))
+	else if (is_own_change && refresh_account(g))
 		mail_plan_add_own(&g->plan, MAIL_OWN);
 	return g->plan.count > 0;
 }

@@ -19,7 +19,7 @@ struct mailing {
 	void *context;
 	struct mail_credit credits[PLAN_RELAYS]; // for forwarding; kept, because each costs a token
 	struct mail *mail;                       // has secrets, so only while a relay answers
-	uint32_t devices; // devices_digest of the identity that it was made from
+	uint32_t devices;                        // a digest of the identity that it was made from
 	struct mail_file file;
 	struct mail_inbox inbox;
 	struct news news;
@@ -75,7 +75,8 @@ static inline const struct plan_visit *mailing_visit(const struct mailing *g)
 
 // Makes g->mail, unless it exists.
 bool mailing_begin_core(struct mailing *g);
-// Ends g->mail and returns true if another program has changed our devices since it was made.
+// Ends g->mail and returns true if another program has changed our devices or keys since it was
+// made.
 bool mailing_drop_outdated_core(struct mailing *g);
 // Ends the visit, and begins the next one.
 void mailing_next(struct mailing *g);

@@ -99,8 +99,9 @@ int names_note(struct operation *op, const struct name_job *job)
 		BR_OK)
 		return BR_ERROR;
 	const bool was_noted = names_forget(op, book.own, &job->address);
-	if (job->action == NAME_RELEASE ? was_noted || job->outcome == NAME_DONE
-					: job->action == NAME_CLAIM && !ends)
+	if (job->action == NAME_RELEASE
+			? (was_noted && job->outcome != NAME_TAKEN) || job->outcome == NAME_DONE
+			: job->action == NAME_CLAIM && !ends)
 		names_note_change(op, &book, &job->address, ends);
 	if (!ends && (was_noted || job->action != NAME_RENEW))
 		json_object_set_new(book.own, name_address_format(&job->address, address),

@@ -135,7 +135,7 @@ const uint8_t *mail_choose_sender(const struct mail *m, const struct bundle *bun
 	const struct letter_content *content, struct letter_sender *out)
 {
 	const struct card_keys *keys = NULL;
-	struct mail_person card = m->own_card;
+	struct mail_person card = m->is_further ? m->own_card : m->self;
 
 	if (m->ring.count > 1 && !m->is_at_former && m->calls.own_keys != NULL)
 		keys = m->calls.own_keys(m->calls.context, &m->ring, m->card.identity,

@@ -293,7 +293,9 @@ static void check_term(struct mail *m, struct mail_state *state, const uint8_t *
 
 static int prekeys_next(struct mail *m, struct mail_state *state, struct mail_request *request)
 {
-	const bool checks = m->checks_prekeys && state->secret_count < MANY_SECRETS;
+	const bool checks =
+		m->checks_prekeys &&
+		state->secret_count < MANY_SECRETS * (m->ring.count > 1 ? m->ring.count : 1U);
 
 	if (mail_is_displaced(m, state))
 		return mail_fail(m, MAIL_DISPLACED);
