@@ -43,10 +43,11 @@ struct job {
 
 // ---- device_operation.c ----
 
+// Change the stored identity, or the account. `how` gets the job.
 int device_change(struct job *j, void (*how)(struct identity *identity, const void *job));
 int device_change_account(struct job *j, own_change_fn *how);
 bool device_is_listed(const struct job *j, const uint8_t *key);
-// key NULL: the first device. Returns BR_OK.
+// Emits BR_DEVICE, and returns BR_OK. key NULL: the first device.
 int device_report(struct job *j, const char *result, const uint8_t *key, const char *code);
 unsigned device_patience_ms(const struct job *j);
 bool device_begin_round(struct job *j, step_fn *next);

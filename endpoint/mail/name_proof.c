@@ -27,7 +27,7 @@ bool name_proof_check(const struct name_proof *proof, const uint8_t identity_key
 {
 	const struct names_record *record = &proof->answer.record;
 	struct voprf_output output;
-	struct names_find find;
+	struct names_find find = {0};
 	uint8_t owner[32];
 
 	names_group(find.slot.group, app);

@@ -277,8 +277,9 @@ int voprf_key_load(struct voprf_key *key, const uint8_t secret[static VOPRF_SCAL
 
 int voprf_blind(struct voprf_pending *pending, const void *input, size_t input_size)
 {
-	if (input_size <= VOPRF_INPUT_MAX)
-		crypto_core_ristretto255_scalar_random(pending->blind);
+	if (input_size > VOPRF_INPUT_MAX)
+		return -EINVAL;
+	crypto_core_ristretto255_scalar_random(pending->blind);
 	return voprf_blind_again(pending, input, input_size);
 }
 

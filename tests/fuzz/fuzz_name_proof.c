@@ -21,7 +21,7 @@ static void make_proof(void)
 	static const uint8_t secret[32] = {0, 1}, seed[32] = {2};
 	struct names_record *record = &valid.answer.record;
 	struct names_find find = {0};
-	struct voprf_pending pending;
+	struct voprf_pending pending = {0};
 	struct record_signer signer;
 	struct voprf_output output;
 	struct names_keys keys;

@@ -95,6 +95,8 @@ for name in "bob", "olga", "foe":
     rows(name, "contacts", "add", "alice", FIRST)
 IDS = {name: join(name, "desk", FIRST) for name in ("phone", "laptop")}
 rows("laptop", "name", "claim", "alice")
+rows("desk", "room", "new", "team")
+ROOM = rows("desk", "room")[0]["card"]
 rows("foe", "contacts", "block", "alice")
 rows("bob", "contacts", "privacy", "alice", "relay")
 write("desk", "bob", "hello")
@@ -136,6 +138,15 @@ def _():
         Run("laptop", "name", action, "alice").ends(4)
 
 
+@check("a room keeps its owner, and excludes the removed device")
+def _():
+    bob = Run("bob", "room", "join", ROOM, "--auto", *QUIET, as_json=True)
+    Run("desk", "room", "join", "team", *QUIET)
+    expect("owner", [bob.event("joined")[field] for field in ("name", "owner")], ["alice", True])
+    Run("laptop", "room", "join", ROOM, *QUIET)
+    expect("thief", bob.event("removed")["owner"], False)
+
+
 @check("the former card still takes letters, live texts and calls, beside the new one")
 def _():
     write("olga", "alice", "a letter")
@@ -157,6 +168,9 @@ def released():
     expect("receipt", rows("olga", "sent")[0]["state"], "received")
     rows("desk", "mail")
     expect("receipt", rows("desk", "sent")[-1]["state"], "received")
+    olga = waits("olga", "listen", "--once")
+    rows("phone", "send", "olga", "--now", "--text", "with a name's proof")
+    olga.ends(0, "alice: with a name")
     olga = waits("olga", "answer", "--auto", "--once", *QUIET)
     call("phone", "olga").ends(0)
     olga.ends(0, "alice is calling")
