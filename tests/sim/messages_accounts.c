@@ -508,6 +508,7 @@ static void takeover(void)
 	// An export raises the term of the former device's record, which names replaced keys.
 	memory_clear(&thief->person.disk.memory);
 	end(former, br_export(begin(former), true, import_to, thief));
+	set_relay(former, (home + 1) % RELAYS);
 	expect_locked_out(former, "list");
 	move();
 }

@@ -113,8 +113,9 @@ static void check_outcome(const struct name *name, const struct name_job *done)
 		return;
 	}
 	// The answer to an offer was lost, and the heir has taken the name before the next request.
-	if (job.action == NAME_GIVE && job.has_changed && job.has_rival &&
-		title->owner == job.who + 1)
+	// A renewal repeats an offer.
+	if ((job.action == NAME_GIVE || job.action == NAME_RENEW) && job.has_changed &&
+		job.has_rival && title->owner == job.who + 1)
 		return;
 	require(succeeds == is_allowed(title) && (!succeeds || title->owner == job.who),
 		"names: person %u is told %d about the name of person %u", job.who, done->outcome,
