@@ -6,6 +6,8 @@
 // wrap: mailing_close
 // wrap: presence_show
 // wrap: timer_start
+// wrap: twins_update
+// wrap: operation_has_devices
 #include "endpoint/client/mail_watch.h"
 
 #include "endpoint/client/presence.h"
@@ -32,6 +34,8 @@ bool __wrap_mailing_busy(const struct mailing *mailing);
 void __wrap_mailing_close(struct mailing *mailing);
 int __wrap_presence_show(const char *identity, uint64_t what);
 void __wrap_timer_start(struct timer *timer, timer_fn *run, uint64_t after);
+void __wrap_twins_update(struct operation *leader);
+bool __wrap_operation_has_devices(const struct operation *op);
 
 struct mailing *__wrap_mailing_open(struct operation *op, const struct identity *identity,
 	void (*done)(void *context, const struct mailing_result *result), void *context)
@@ -70,6 +74,17 @@ void __wrap_timer_start(struct timer *timer, timer_fn *run, uint64_t after)
 {
 	(void)timer, (void)run;
 	played.next_ms = after;
+}
+
+void __wrap_twins_update(struct operation *leader)
+{
+	(void)leader;
+}
+
+bool __wrap_operation_has_devices(const struct operation *op)
+{
+	(void)op;
+	return false;
 }
 
 static void shown(void *context, bool kept)
