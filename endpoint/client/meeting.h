@@ -7,6 +7,8 @@
 #include "endpoint/group/mixer.h"
 #include "endpoint/voice/beat.h"
 
+enum { MEETING_STATUS_MS = 1000 };
+
 struct meeting_member {
 	br_id id; // 0: the seat has no proven member
 	uint8_t identity[GROUP_KEY_SIZE];
@@ -16,6 +18,7 @@ struct meeting_member {
 
 struct meeting {
 	struct operation op;
+	bool is_signed; // the owner has signed the room; else op.contact only claims an owner
 	struct session session;
 	struct group *group;
 	struct mixer mixer;
@@ -32,6 +35,27 @@ struct meeting {
 	bool refused, removed; // by the relay; by the owner
 	int shown;             // presence.h
 };
+
+// Starts the clock at the first seat.
+void meeting_begin(struct meeting *m, uint64_t now);
+
+// ---- meeting_seat.c ----
+
+// Chooses the privacy setting. Returns a code of client.h.
+int meeting_seat_prepare(struct operation *op);
+void meeting_seat_start(struct operation *op);
+void meeting_seat_resume(struct operation *op);
+void meeting_seat_tick(struct meeting *m, uint64_t now);
+// Work as the callbacks of struct group_output.
+void meeting_seat_send(void *context, const uint8_t *data, size_t size);
+void meeting_seat_measure(void *context, uint32_t want, unsigned layer);
+
+// ---- meeting_sound.c ----
+
+// Moves the frames that are due. Returns the time of the next call.
+uint64_t meeting_sound_tick(struct meeting *m, uint64_t now);
+// Works as group_output.voice.
+void meeting_sound_receive(void *context, unsigned seat, const uint8_t *payload, size_t size);
 
 // ---- meeting_events.c ----
 
