@@ -281,8 +281,11 @@ int br_end(struct br *br, br_id id);
 // user owns.
 int br_room_new(struct br *br, const char *name, br_id *id);
 // Changes the stored rooms. action: "add" with a room's card, or "remove" with NULL. A new card
-// replaces a room of the same name and owner.
+// replaces a room of the same name and owner. The owner's actions "admit", "exclude" and "invite"
+// take a person in place of the card: see endpoint_client(3).
 int br_room_change(struct br *br, const char *name, const char *action, const char *card);
+// Begins to send the user's decisions to absent members, as the next fetch of letters would.
+int br_room_announce(struct br *br, br_id *id);
 // Calls `each` with a BR_ITEM for each stored room, until it returns false.
 int br_rooms(struct br *br, br_event_fn *each, void *context);
 // Talks in a room until br_end. room: a name or a card. flags: BR_HIDDEN or 0. BR_DONE ends the use

@@ -5,157 +5,80 @@
 #include "endpoint/account/lines.h"
 #include "endpoint/account/private.h"
 #include "endpoint/account/record.h"
+#include "lib/crypto/derive.h"
 
 #include <sodium.h>
 
 #include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define RECORD "rooms"
+#define SHARED "shared:"
+#define URGENT "urgent: "
 
-enum { RECORD_MAX = 1 << 18 };
+enum { RECORD_MAX = 1 << 23, LINE_BASE = CONTACTS_NAME_MAX + ROOM_CARD_SIZE + 80 };
 
-// ---- cards ----
+// ---- rooms ----
 
-void room_card_make(struct endpoint_contact *out, const uint8_t owner[static ENDPOINT_KEY_SIZE],
-	const struct endpoint_contact_relay *relay)
+struct room *room_book_find_name(const struct room_book *book, const char *name)
 {
-	uint8_t seed[ENDPOINT_KEY_SIZE];
-
-	randombytes_buf(seed, sizeof(seed));
-	endpoint_contact_make(out, seed, seed, seed);
-	sodium_memzero(seed, sizeof(seed));
-	memcpy(out->identity_key, owner, ENDPOINT_KEY_SIZE);
-	out->relays[0] = *relay;
-	out->relay_count = 1;
+	for (size_t i = 0; i < book->count; i++)
+		if (strcasecmp(book->rooms[i].name, name) == 0)
+			return &book->rooms[i];
+	return NULL;
 }
 
-bool room_card_parse(const char *text, struct endpoint_contact *out)
+static bool has_owner(const struct room *room, const struct endpoint_contact *card)
 {
-	const char *scheme = strcasestr(text, ROOM_CARD_SCHEME);
-	const uint8_t *seed = out->peer.namespace_id;
-	struct endpoint_contact derived;
-	char card[ROOM_CARD_SIZE];
-
-	if (scheme == NULL)
-		return false;
-	snprintf(card, sizeof(card), ENDPOINT_CONTACT_SCHEME "%s",
-		scheme + strlen(ROOM_CARD_SCHEME));
-	card[strcspn(card, "\"'>")] = 0;
-	const int result = endpoint_contact_parse(card, out);
-	sodium_memzero(card, sizeof(card));
-	if (result != 0 || out->relay_count != 1)
-		return false;
-	endpoint_contact_make(&derived, seed, seed, seed);
-	sodium_memzero(derived.peer.namespace_id, ENDPOINT_KEY_SIZE);
-	return memcmp(derived.peer.delivery_key, out->peer.delivery_key, ENDPOINT_KEY_SIZE) == 0;
+	return memcmp(room->record.card.identity_key, card->identity_key, ENDPOINT_KEY_SIZE) == 0;
 }
 
-bool room_card_format(const struct endpoint_contact *room, char text[ROOM_CARD_SIZE])
+static bool is_room(const struct room *room, const struct endpoint_contact *card)
 {
-	enum { LONGER = sizeof(ROOM_CARD_SCHEME) - sizeof(ENDPOINT_CONTACT_SCHEME) };
-
-	if (endpoint_contact_format(room, text + LONGER) != 0)
-		return false;
-	memcpy(text, ROOM_CARD_SCHEME, sizeof(ROOM_CARD_SCHEME) - 1);
-	return true;
+	return has_owner(room, card) && memcmp(room->record.card.peer.delivery_key,
+						card->peer.delivery_key, ENDPOINT_KEY_SIZE) == 0;
 }
 
-// ---- the record ----
-
-int room_book_each(const struct br_storage *storage,
-	bool (*each)(void *context, const char *name, const struct endpoint_contact *room),
-	void *context, struct reason *why)
+struct room *room_book_find_card(const struct room_book *book, const struct endpoint_contact *card)
 {
-	char *text, *name, *card, path[PATH_MAX];
-	struct endpoint_contact room;
-	size_t size;
+	for (size_t i = 0; i < book->count; i++)
+		if (is_room(&book->rooms[i], card))
+			return &book->rooms[i];
+	return NULL;
+}
 
-	int result = record_read(storage, RECORD, RECORD_MAX, &text, &size, reason_storage(why));
-	if (result != 0)
-		return result == -ENOENT ? 0 : reason_refine_storage(why, result);
-	struct lines lines = lines_make(text, size);
-	while ((result = lines_next(&lines, &name, &card)) > 0) {
-		if (!contacts_name_valid(name) || !room_card_parse(card, &room))
-			result = -EINVAL;
-		if (result < 0 || !each(context, name, &room))
-			break;
+// Returns a new room without a card, or NULL. Cards are secret, so it does not use realloc.
+static struct room *append(struct room_book *book, const char *name)
+{
+	if ((book->count & (book->count - 1)) == 0) {
+		struct room *grown = calloc(2 * book->count + 1, sizeof(*grown));
+		if (grown == NULL)
+			return NULL;
+		if (book->count > 0)
+			memcpy(grown, book->rooms, book->count * sizeof(*grown));
+		record_free(book->rooms, book->count * sizeof(*grown));
+		book->rooms = grown;
 	}
-	sodium_memzero(&room, sizeof(room));
-	record_free(text, size);
-	if (result >= 0)
-		return 0;
-	return reason_fail(why, -EBADMSG,
-		REASON(ROOMS_DAMAGED, REASON_NUMBER(lines.number),
-			record_location(storage, RECORD, path)));
+	struct room *room = &book->rooms[book->count++];
+	snprintf(room->name, sizeof(room->name), "%s", name);
+	return room;
 }
 
-struct search {
-	const char *name;
-	struct endpoint_contact *found; // without relays until it is found
-	char *others;                   // gets the other lines; may be NULL
-	size_t size;                    // of those; RECORD_MAX or more: they do not fit
-};
-
-static void append(struct search *s, const char *name, const struct endpoint_contact *room)
+// Removes a name. The room's next name, if it has one, gets the entries.
+static void drop(struct room_book *book, struct room *room)
 {
-	char card[ROOM_CARD_SIZE];
+	struct room_record record = room->record;
 
-	if (s->size < RECORD_MAX && room_card_format(room, card))
-		s->size += (size_t)snprintf(
-			s->others + s->size, RECORD_MAX - s->size, "%s = %s\n", name, card);
-	sodium_memzero(card, sizeof(card));
-}
-
-static bool look_at(void *context, const char *name, const struct endpoint_contact *room)
-{
-	struct search *s = context;
-
-	if (strcasecmp(name, s->name) == 0)
-		*s->found = *room;
-	else if (s->others != NULL)
-		append(s, name, room);
-	return true;
-}
-
-int room_book_find(const struct br_storage *storage, const char *word, struct endpoint_contact *out,
-	struct reason *why)
-{
-	if (room_card_parse(word, out))
-		return 0;
-	if (strcasestr(word, ROOM_CARD_SCHEME) != NULL)
-		return reason_fail(why, -ENOENT, REASON(BAD_ROOM_CARD));
-	if (strcasestr(word, ENDPOINT_CONTACT_SCHEME) != NULL)
-		return reason_fail(why, -ENOENT, REASON(CARD_OF_PERSON, ROOM_CARD_SCHEME));
-	out->relay_count = 0;
-	const int result =
-		room_book_each(storage, look_at, &(struct search){.name = word, .found = out}, why);
-	return result != 0 || out->relay_count > 0
-		       ? result
-		       : reason_fail(why, -ENOENT, REASON(UNKNOWN_ROOM, word));
-}
-
-static int rewrite(const struct br_storage *storage, struct search *s,
-	const struct endpoint_contact *room, struct reason *why)
-{
-	const int result = room_book_each(storage, look_at, s, why);
-	const bool exists = s->found->relay_count > 0;
-
-	if (result != 0)
-		return result;
-	if (room == NULL && !exists)
-		return reason_fail(why, -ENOENT, REASON(UNKNOWN_ROOM, s->name));
-	if (room != NULL && exists &&
-		memcmp(room->identity_key, s->found->identity_key, ENDPOINT_KEY_SIZE) != 0)
-		return reason_fail(why, -EEXIST, REASON(ROOM_EXISTS, s->name));
-	if (room != NULL)
-		append(s, s->name, room);
-	if (s->size >= RECORD_MAX)
-		return reason_fail(why, -ENOSPC, REASON(TOO_MANY_ROOMS));
-	return reason_refine_storage(
-		why, record_write(storage, RECORD, s->others, s->size, reason_storage(why)));
+	memmove(room, room + 1, (size_t)(book->rooms + --book->count - room) * sizeof(*room));
+	sodium_memzero(&book->rooms[book->count], sizeof(*room));
+	struct room *heir = room_book_find_card(book, &record.card);
+	if (heir != NULL) {
+		room_record_merge(&heir->record, &record);
+		heir->record.is_urgent |= record.is_urgent;
+	}
+	room_record_free(&record);
 }
 
 int room_book_check_name(const char *name, struct reason *why)
@@ -165,21 +88,141 @@ int room_book_check_name(const char *name, struct reason *why)
 	return reason_fail(why, -EINVAL, REASON(BAD_ROOM_NAME));
 }
 
-int room_book_set(const struct br_storage *storage, const char *name,
-	const struct endpoint_contact *room, struct reason *why)
+int room_book_set(struct room_book *book, const char *name, const struct endpoint_contact *card,
+	struct reason *why)
 {
-	struct endpoint_contact found = {0};
+	struct room *room = room_book_find_name(book, name);
 
 	if (room_book_check_name(name, why) != 0)
 		return -EINVAL;
-	const int lock = record_lock(storage, RECORD, reason_storage(why));
-	if (lock < 0)
-		return reason_refine_storage(why, lock);
-	struct search s = {.name = name, .found = &found, .others = malloc(RECORD_MAX)};
-	const int result = s.others != NULL ? rewrite(storage, &s, room, why)
-					    : reason_fail(why, -ENOMEM, REASON(NO_MEMORY));
-	record_unlock(storage, lock);
-	record_free(s.others, RECORD_MAX);
-	sodium_memzero(&found, sizeof(found));
+	if (card == NULL && room == NULL)
+		return reason_fail(why, -ENOENT, REASON(UNKNOWN_ROOM, name));
+	if (card != NULL && room != NULL && !has_owner(room, card))
+		return reason_fail(why, -EEXIST, REASON(ROOM_EXISTS, name));
+	if (card != NULL && room != NULL && is_room(room, card))
+		return 0;
+	if (room != NULL)
+		drop(book, room);
+	if (card == NULL)
+		return 0;
+	room = append(book, name);
+	if (room == NULL)
+		return reason_fail(why, -ENOMEM, REASON(NO_MEMORY));
+	room->record.card = *card;
+	return 0;
+}
+
+// ---- the stored text ----
+
+static uint64_t digest_of(const char *text, size_t size)
+{
+	uint64_t digest = 0;
+
+	if (size > 0)
+		DERIVE((uint8_t *)&digest, sizeof(digest), "Blindrelay 2027-01 rooms",
+			{text, size});
+	return digest;
+}
+
+uint64_t room_book_digest(const struct br_storage *storage)
+{
+	char *text, error[RECORD_ERROR_SIZE];
+	size_t size;
+
+	if (record_read(storage, ROOM_BOOK_RECORD, RECORD_MAX, &text, &size, error) != 0)
+		return 0;
+	const uint64_t digest = digest_of(text, size);
+	record_free(text, size);
+	return digest;
+}
+
+static bool parse_line(struct room_book *book, const char *name, const char *value)
+{
+	struct room *room = contacts_name_valid(name) ? append(book, name) : NULL;
+	const char *shared = strstr(value, SHARED);
+
+	if (room == NULL)
+		return false;
+	room->shared = shared != NULL ? strtoull(shared + strlen(SHARED), NULL, 10) : 0;
+	room->record.is_urgent = strstr(value, URGENT) != NULL;
+	return room_card_parse(value, &room->record.card) &&
+	       room_text_read(&room->record, value, false);
+}
+
+int room_book_open(
+	struct room_book *book, const struct br_storage *storage, bool locks, struct reason *why)
+{
+	char *text, *name, *value, path[PATH_MAX];
+	size_t size;
+
+	*book = (struct room_book){
+		.lock = locks ? record_lock(storage, ROOM_BOOK_RECORD, reason_storage(why)) : 0};
+	if (book->lock < 0)
+		return reason_refine_storage(why, book->lock);
+	book->storage = locks ? storage : NULL;
+	int result = record_read(
+		storage, ROOM_BOOK_RECORD, RECORD_MAX, &text, &size, reason_storage(why));
+	if (result != 0)
+		return result == -ENOENT ? 0 : reason_refine_storage(why, result);
+	book->digest = digest_of(text, size);
+	struct lines lines = lines_make(text, size);
+	do
+		result = lines_next(&lines, &name, &value);
+	while (result > 0 && parse_line(book, name, value));
+	record_free(text, size);
+	if (result == 0)
+		return 0;
+	return reason_fail(why, -EBADMSG,
+		REASON(ROOMS_DAMAGED, REASON_NUMBER(lines.number),
+			record_location(storage, ROOM_BOOK_RECORD, path)));
+}
+
+// Writes a line, and returns its end. Release 0.3 skips all words before the card.
+static char *format_line(const struct room *room, char *end, uint8_t *scratch)
+{
+	size_t size = 0;
+
+	for (unsigned i = 0; i < room->record.count; i++)
+		size += room_entry_write(&room->record.entries[i], scratch + size, ROOM_ENTRY_MAX);
+	end += snprintf(end, LINE_BASE, "%s = %s" SHARED "%" PRIu64 " ", room->name,
+		room->record.is_urgent ? URGENT : "", room->shared);
+	end = stpcpy(room_text_write(end, scratch, size), " ");
+	room_card_of(&room->record, end);
+	return stpcpy(end + strlen(end), "\n");
+}
+
+static int store(const struct room_book *book, struct reason *why)
+{
+	size_t capacity = 1;
+	int result = 0;
+
+	for (size_t i = 0; i < book->count; i++)
+		capacity += LINE_BASE +
+			    (size_t)book->rooms[i].record.count * (ROOM_ENTRY_MAX / 3 + 1) * 4;
+	char *text = malloc(capacity + (size_t)ROOM_ENTRIES_MAX * ROOM_ENTRY_MAX), *end = text;
+	if (text == NULL)
+		return reason_fail(why, -ENOMEM, REASON(NO_MEMORY));
+	*end = 0;
+	for (size_t i = 0; i < book->count; i++)
+		end = format_line(&book->rooms[i], end, (uint8_t *)text + capacity);
+	const size_t size = (size_t)(end - text);
+	if (size >= RECORD_MAX)
+		result = reason_fail(why, -ENOSPC, REASON(TOO_MANY_ROOMS));
+	else if (digest_of(text, size) != book->digest)
+		result = reason_refine_storage(why, record_write(book->storage, ROOM_BOOK_RECORD,
+							    text, size, reason_storage(why)));
+	record_free(text, size);
+	return result;
+}
+
+int room_book_close(struct room_book *book, bool stores, struct reason *why)
+{
+	const int result = book->storage != NULL && stores ? store(book, why) : 0;
+
+	if (book->storage != NULL)
+		record_unlock(book->storage, book->lock);
+	for (size_t i = 0; i < book->count; i++)
+		room_record_free(&book->rooms[i].record);
+	free(book->rooms);
 	return result;
 }

@@ -4,6 +4,7 @@
 
 #include "endpoint/account/name_label.h"
 #include "endpoint/client/private.h"
+#include "endpoint/client/rooms.h"
 #include "endpoint/contact/app.h"
 #include "endpoint/transfer.h"
 
@@ -146,9 +147,11 @@ bool arrival_text(struct operation *op, const struct arrival_from *from, char *t
 	json_t *fields = arrival_fields(op, "text", from);
 
 	text[size] = 0;
+	const char *shown = strlen(text) == size ? rooms_take_invitation(op, text, fields) : text;
+	size -= (size_t)(shown - text);
 	json_object_set_new(fields, "bytes", json_integer((json_int_t)size));
 	return fields != NULL &&
-	       emit(op, from, (struct br_event){.type = BR_TEXT, .fields = fields, .text = text});
+	       emit(op, from, (struct br_event){.type = BR_TEXT, .fields = fields, .text = shown});
 }
 
 bool arrival_bytes(

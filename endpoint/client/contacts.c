@@ -5,6 +5,7 @@
 #include "endpoint/account/own_account.h"
 #include "endpoint/client/news.h"
 #include "endpoint/client/private.h"
+#include "endpoint/client/rooms.h"
 #include "endpoint/contact/contact_address.h"
 
 #include <errno.h>
@@ -138,6 +139,8 @@ int br_contact_change(struct br *br, const char *name, const char *action, const
 	if (code != BR_OK)
 		return code;
 	const int result = apply(op->contacts, name, action, card != NULL ? &contact : NULL, &why);
+	if (result == 0 && strstr(action, "block") != NULL)
+		(void)rooms_follow_blocks(op, contacts);
 	contacts_release(contacts);
 	if (result > 0)
 		return operation_fail(op, BR_INVALID,

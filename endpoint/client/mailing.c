@@ -117,7 +117,7 @@ bool mailing_begin_core(struct mailing *g)
 		return false;
 	news_set_record(g);
 	if (g->announces)
-		mail_skip_fetching(g->mail);
+		mail_skip_fetching(g->mail, g->peeks);
 	if (g->news.is_at_former)
 		return true;
 	if (g->news.needs_keys)
@@ -523,6 +523,12 @@ void mailing_announce(struct mailing *g, const uint8_t *senior, unsigned patienc
 	g->announces = true;
 	g->senior = senior;
 	mailing_fetch(g, patience_ms);
+}
+
+void mailing_rooms(struct mailing *g, unsigned patience_ms)
+{
+	g->peeks = true;
+	mailing_announce(g, NULL, patience_ms);
 }
 
 // Our own keys go along, so that receipts and answers find some.

@@ -38,7 +38,7 @@ struct mailing {
 	uint8_t destination[MAIL_KEY_SIZE];    // that hash of the visited contact
 	uint64_t refetch_ms;                   // when our own relays come between the contacts
 	bool has_told_devices;
-	bool announces;
+	bool announces, peeks;
 	const uint8_t *senior; // of mailing_announce
 	struct mail_plan plan;
 	uint64_t until_ms;      // for reaching a relay of the contact; 0: no limit

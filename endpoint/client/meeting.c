@@ -2,23 +2,11 @@
 // br_room_join: begins and ends a meeting, and runs its clock.
 #include "endpoint/client/meeting.h"
 
-#include "endpoint/account/room_book.h"
+#include "endpoint/client/mailing.h"
 #include "endpoint/client/presence.h"
 #include "endpoint/client/private.h"
 
-#include <errno.h>
 #include <string.h>
-
-// Applies a block, or a new contact, to the members who are present.
-static void follow_contacts(struct meeting *m, uint64_t now)
-{
-	const uint64_t version = contacts_version(m->op.contacts);
-
-	if (version == m->contacts_version)
-		return;
-	m->contacts_version = version;
-	group_trust_changed(m->group, now);
-}
 
 static void on_due(void *context)
 {
@@ -30,7 +18,6 @@ static void on_due(void *context)
 	const uint64_t next = meeting_sound_tick(m, now);
 	if (now >= m->status_at) {
 		m->status_at = now + MEETING_STATUS_MS;
-		follow_contacts(m, now);
 		meeting_tell_status(m);
 	}
 	if (m->removed)
@@ -61,7 +48,34 @@ static void start(struct operation *op)
 	if (op->sound.open != NULL && !op->sound.open(op->sound.context, op->id))
 		operation_resume(op, operation_fail(op, BR_ERROR, REASON(NO_AUDIO)));
 	else
+		meeting_record_begin((struct meeting *)op);
+}
+
+static void resume(struct operation *op)
+{
+	struct meeting *m = (struct meeting *)op;
+
+	if (m->room.stage == MEETING_SITS) {
+		meeting_seat_resume(op);
+		if (op->state != OPERATION_OVER)
+			return;
+		m->room.stage = MEETING_TELLS;
+		meeting_record_end(m);
+		return;
+	}
+	int code = op->code;
+	if (m->room.stage == MEETING_READS && code == BR_OK) {
+		meeting_record_update(m);
+		code = op->stopped ? BR_STOPPED : BR_OK;
+		m->room.stage = MEETING_SITS;
+	}
+	if (m->room.stage == MEETING_SITS && code == BR_OK) {
 		meeting_seat_start(op);
+		return;
+	}
+	timer_stop(&m->room.timer);
+	mailing_close(m->room.mailing);
+	operation_finish(op, code);
 }
 
 static void answer(struct operation *op, br_id id, bool yes)
@@ -76,6 +90,7 @@ static void answer(struct operation *op, br_id id, bool yes)
 			operation_warn(op, REASON(ROOM_OTHER_DEVICE));
 		else
 			group_decide(m->group, identity, yes, host_now_ms());
+		meeting_record_update(m);
 	}
 }
 
@@ -87,6 +102,7 @@ static void destroy(struct operation *op)
 	op->br->calls.talks -= m->was_seated;
 	presence_hide(&m->shown);
 	group_free(m->group);
+	room_record_free(&m->room.record);
 	mixer_end(&m->mixer);
 	echo_free(m->echo);
 }
@@ -94,32 +110,28 @@ static void destroy(struct operation *op)
 static int prepare(struct meeting *m, const char *room)
 {
 	struct operation *op = &m->op;
-	struct reason why;
 	struct identity identity;
 
 	if (room == NULL)
 		return operation_fail(op, BR_INVALID, REASON(NULL_ARGUMENT, "the room"));
 	if ((op->flags & ~(unsigned)BR_HIDDEN) != 0 || op->settings.cover_call)
 		return operation_fail(op, BR_INVALID, REASON(ROOM_NO_COVER));
-	const int result = room_book_find(op->storage, room, &op->contact, &why);
-	if (result != 0)
-		return operation_fail(op, result == -ENOENT ? BR_INVALID : BR_ERROR, why);
+	int code = meeting_record_load(m, room);
+	if (code != BR_OK)
+		return code;
 	m->echo = op->settings.cancel_echo ? echo_create() : NULL;
 	if (op->settings.cancel_echo && m->echo == NULL)
 		return operation_fail(op, BR_ERROR, REASON(NO_MEMORY));
-	int code = operation_find_self(op);
-	if (code == BR_OK)
-		code = operation_follow_key(op, op->contact.identity_key);
+	code = operation_find_self(op);
 	if (code == BR_OK)
 		code = meeting_seat_prepare(op);
 	if (code == BR_OK)
 		code = operation_keys(op, &identity);
 	if (code != BR_OK)
 		return code;
-	m->group = group_create(&(struct group_config){identity.identity_seed,
-					op->contact.peer.namespace_id, op->contact.identity_key},
+	m->group = group_create(&(struct group_config){identity.identity_seed, &m->room.record},
 		&(struct group_output){m, meeting_seat_send, meeting_seat_measure, meeting_trust,
-			meeting_member_event, meeting_sound_receive});
+			meeting_member_event, meeting_sound_receive, meeting_record_sign});
 	identity_wipe(&identity);
 	return m->group != NULL ? BR_OK : operation_fail(op, BR_ERROR, REASON(NO_MEMORY));
 }
@@ -129,7 +141,7 @@ int br_room_join(
 {
 	static const struct operation_kind kind = {.size = sizeof(struct meeting),
 		.start = start,
-		.resume = meeting_seat_resume,
+		.resume = resume,
 		.answer = answer,
 		.destroy = destroy};
 	struct meeting *m = operation_create(br, &kind, id);

@@ -2,6 +2,7 @@
 // The operation of br_room_join. op.contact is the room's card.
 #pragma once
 
+#include "endpoint/client/rooms.h"
 #include "endpoint/client/session.h"
 #include "endpoint/voice/echo.h"
 #include "endpoint/group/mixer.h"
@@ -16,10 +17,24 @@ struct meeting_member {
 	bool known;
 };
 
+// The state of meeting_record.c.
+struct meeting_room {
+	struct room_record record;
+	uint8_t seed[GROUP_KEY_SIZE]; // of the identity, if the user owns the room
+	struct timer timer;
+	struct mailing *mailing; // NULL: no round of letters runs
+	uint64_t seen;           // changes with the record, the stored rooms and the contacts
+	bool is_stored;
+	bool tells, is_telling; // absent members need a further round; they need this one
+	int code;               // the meeting's result, while letters leave
+	enum { MEETING_READS, MEETING_SITS, MEETING_TELLS } stage;
+};
+
 struct meeting {
 	struct operation op;
 	bool is_signed; // the owner has signed the room; else op.contact only claims an owner
 	struct session session;
+	struct meeting_room room;
 	struct group *group;
 	struct mixer mixer;
 	struct echo *echo; // NULL: not cancelled
@@ -29,8 +44,7 @@ struct meeting {
 	uint64_t call;                          // the seat at the relay; 0: none is asked for
 	uint64_t enter_at, status_at, leave_at; // or ENDPOINT_NEVER
 	uint64_t answered_at; // the relay's last MEASURED; ENDPOINT_NEVER: its silence was told
-	uint64_t contacts_version; // that the group has applied
-	unsigned first_hop;        // which own relay begins the circuits
+	unsigned first_hop;   // which own relay begins the circuits
 	bool was_seated;
 	bool refused, removed; // by the relay; by the owner
 	int shown;             // presence.h
@@ -38,6 +52,19 @@ struct meeting {
 
 // Starts the clock at the first seat.
 void meeting_begin(struct meeting *m, uint64_t now);
+
+// ---- meeting_record.c ----
+
+// Sets the record, op.contact and is_signed from a room's name or card. Returns a code of client.h.
+int meeting_record_load(struct meeting *m, const char *word);
+// Run the stages that read the owner's letters before the meeting, and send ours after it.
+void meeting_record_begin(struct meeting *m);
+void meeting_record_end(struct meeting *m);
+// Merges the record with the stored one, and begins the letters that are due.
+void meeting_record_update(struct meeting *m);
+// Work as the callbacks of struct group_output.
+enum group_standing meeting_trust(void *context, const uint8_t *identity);
+bool meeting_record_sign(void *context, const uint8_t *identity, bool in, bool by_user);
 
 // ---- meeting_seat.c ----
 
@@ -59,8 +86,9 @@ void meeting_sound_receive(void *context, unsigned seat, const uint8_t *payload,
 
 // ---- meeting_events.c ----
 
-// Work as the callbacks of struct group_output.
-enum group_standing meeting_trust(void *context, const uint8_t *identity);
+// Renews the names after a change of the contacts or the record.
+void meeting_name_members(struct meeting *m);
+// Works as group_output.event.
 void meeting_member_event(
 	void *context, enum group_event event, unsigned seat, const uint8_t *identity);
 // Emit a BR_ROOM.

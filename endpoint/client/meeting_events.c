@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Names the members of a room by the contacts, and emits its events. See meeting.h.
-#include "endpoint/account/trust.h"
 #include "endpoint/client/meeting.h"
 
 #include <stdio.h>
@@ -11,44 +10,31 @@ static bool same(const uint8_t *identity, const struct endpoint_contact *card)
 	return memcmp(identity, card->identity_key, GROUP_KEY_SIZE) == 0;
 }
 
-enum group_standing meeting_trust(void *context, const uint8_t *identity)
+static void name(struct meeting *m, struct meeting_member *member, const uint8_t *identity)
 {
-	struct operation *op = context;
 	const struct contacts *contacts;
 
-	if (same(identity, &op->self))
-		return GROUP_IN;
-	if (operation_contacts(op, &contacts) != BR_OK)
-		return GROUP_OUT;
-	const enum trust trust = trust_check(
-		contacts, identity, NULL, op->settings.known_only ? TRUST_KNOWN_ONLY : 0, NULL);
-	contacts_release(contacts);
-	return trust == TRUST_CONTACT ? GROUP_IN
-	       : trust_admits(trust)  ? GROUP_UNDECIDED
-				      : GROUP_OUT;
-}
-
-static void name(struct operation *op, struct meeting_member *member, const uint8_t *identity)
-{
-	char fingerprint[ENDPOINT_CONTACT_FINGERPRINT_SIZE];
-	const struct contacts *contacts;
-
-	*member = (struct meeting_member){.id = operation_new_id(op)};
-	memcpy(member->identity, identity, GROUP_KEY_SIZE);
-	if (same(identity, &op->self)) {
+	if (member->id == 0) {
+		*member =
+			(struct meeting_member){.id = operation_new_id(&m->op), .name = "unknown"};
+		memcpy(member->identity, identity, GROUP_KEY_SIZE);
+	}
+	if (same(identity, &m->op.self)) {
 		member->known = true;
 		snprintf(member->name, sizeof(member->name), "your other device");
-		return;
+	} else if (operation_contacts(&m->op, &contacts) == BR_OK) {
+		member->known =
+			rooms_name_person(contacts, &m->room.record, identity, member->name);
+		contacts_release(contacts);
 	}
-	snprintf(member->name, sizeof(member->name), "unknown %s",
-		endpoint_contact_fingerprint(identity, fingerprint));
-	if (operation_contacts(op, &contacts) != BR_OK)
-		return;
-	const struct contacts_entry *entry = contacts_find_identity(contacts, identity);
-	member->known = entry != NULL;
-	if (member->known)
-		memcpy(member->name, entry->name, sizeof(member->name));
-	contacts_release(contacts);
+}
+
+void meeting_name_members(struct meeting *m)
+{
+	for (struct meeting_member *member = m->members; member < m->members + ROOM_MEMBERS;
+		member++)
+		if (member->id != 0)
+			name(m, member, member->identity);
 }
 
 static bool has_other_seat(const struct meeting *m, unsigned seat)
@@ -82,8 +68,7 @@ void meeting_member_event(
 	const bool owner = same(identity, &m->op.contact);
 	char text[OPERATION_TEXT_SIZE];
 
-	if (member->id == 0)
-		name(&m->op, member, identity);
+	name(m, member, identity);
 	snprintf(text, sizeof(text), "%s%s %s", member->name,
 		owner && !member->known ? " (the owner)" : "",
 		event == GROUP_LEFT && has_other_seat(m, seat)

@@ -44,6 +44,9 @@ bool news_load(struct mailing *g, const struct identity *identity, struct own_ac
 void news_set_record(struct mailing *g);
 // Puts a move into the outbox, unless that is done. whom: OWN_TELLS_*.
 void news_tell_move(struct mailing *g, struct own_account *own, uint8_t whom);
+// Adds news for each other device to the open state. Returns false without memory.
+bool news_add_for_devices(
+	struct mailing *g, const struct own_account *own, const struct letter_content *content);
 // Puts all news into the outbox, and plans a visit if something waits for the user's other devices.
 void news_plan_devices(struct mailing *g);
 

@@ -8,6 +8,7 @@
 #include "endpoint/client/mail_inbox.h"
 #include "endpoint/client/naming.h"
 #include "endpoint/client/private.h"
+#include "endpoint/client/rooms.h"
 
 #include <sodium.h>
 
@@ -211,7 +212,8 @@ bool news_receive(void *context, const struct mail_person *from,
 	parse(content, &record, &inbox->proof);
 	if (memcmp(from->identity, inbox->own_key, MAIL_KEY_SIZE) == 0 ||
 		(op->joins && record.count > 0 && state_is_own(&op->br->state, record.keys[0])))
-		return hear_device(op, &record, content);
+		return hear_device(op, &record, content) &&
+		       (content->kind != 'g' || news_hear_room(op, from->identity, content));
 	if (record.count > 0 && memcmp(from->identity, record.keys[0], MAIL_KEY_SIZE) != 0)
 		record.count = 0;
 	const bool is_heard = record.count > 0 && hear_contact(op, &record, content->kind == 'm');
@@ -219,5 +221,5 @@ bool news_receive(void *context, const struct mail_person *from,
 	describe(inbox, from->identity, &record, sender);
 	if (inbox->card[0] != 0)
 		remember_stranger(op, &record);
-	return is_heard;
+	return content->kind == 'g' ? news_hear_room(op, from->identity, content) : is_heard;
 }

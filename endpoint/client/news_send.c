@@ -6,6 +6,7 @@
 #include "endpoint/account/contacts_share.h"
 #include "endpoint/client/mailing_visit.h"
 #include "endpoint/client/private.h"
+#include "endpoint/client/rooms.h"
 
 #include <sodium.h>
 
@@ -76,8 +77,7 @@ uint32_t news_round(const struct own_account *own)
 	return (uint32_t)time(NULL) / ROUND_S + signature;
 }
 
-// Adds news for each other device to the open state. Returns false without memory.
-static bool add_for_devices(
+bool news_add_for_devices(
 	struct mailing *g, const struct own_account *own, const struct letter_content *content)
 {
 	const struct device_list *devices = &account_record_last(&own->record)->devices;
@@ -154,8 +154,9 @@ void news_tell_move(struct mailing *g, struct own_account *own, uint8_t whom)
 			!news_repeat_messages(g, own)) ||
 		mail_file_open(&g->file) != 0)
 		return;
-	const bool is_added = (whom & OWN_TELLS_CONTACTS) == 0 ? add_for_devices(g, own, &content)
-							       : add_for_contacts(g, &content);
+	const bool is_added = (whom & OWN_TELLS_CONTACTS) == 0
+				      ? news_add_for_devices(g, own, &content)
+				      : add_for_contacts(g, &content);
 	if (g->file.state.store == NULL || mail_file_close(&g->file) != 0 || !is_added)
 		return;
 	(void)operation_change_account(g->op, own, note_told,
@@ -183,7 +184,7 @@ static bool send_batch(void *context, const uint8_t *items, size_t size, bool is
 		s->kind == 's' ? NEWS_SHARE_CONTEXT : NEWS_NAMES_CONTEXT, items, size,
 		s->own->seed);
 	memcpy(s->data + NEWS_SHARE_HEAD, items, size);
-	return add_for_devices(s->mailing, s->own, &content) &&
+	return news_add_for_devices(s->mailing, s->own, &content) &&
 	       (!is_last || mail_file_close(&s->mailing->file) == 0);
 }
 
@@ -238,9 +239,10 @@ static void share_names(struct mailing *g, const struct own_account *own)
 void news_plan_devices(struct mailing *g)
 {
 	const struct state *state = &g->op->br->state;
+	const bool has_rooms = !record_is_missing(g->op->storage, ROOM_BOOK_RECORD);
 	struct own_account own;
 
-	if ((g->news.untold == 0 && !state->has_devices) || !news_load(g, NULL, &own))
+	if ((g->news.untold == 0 && !state->has_devices && !has_rooms) || !news_load(g, NULL, &own))
 		return;
 	if (state->has_devices && own.record.count > 0) {
 		share(g, &own);
@@ -248,6 +250,8 @@ void news_plan_devices(struct mailing *g)
 	}
 	news_tell_move(g, &own, OWN_TELLS_CODE);
 	news_tell_move(g, &own, OWN_TELLS_CONTACTS | OWN_TELLS_IMPORT);
+	if (has_rooms)
+		news_tell_rooms(g, &own);
 	own_account_wipe(&own);
 	if (!state->has_devices || mail_file_read(&g->file) != 0)
 		return;

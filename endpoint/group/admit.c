@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Decides who gets our key: by the contacts, our own verdicts and the owner's. Any refusal wins.
+// Decides who gets our key: by the contacts, our own verdicts and the record. Any refusal wins.
 #include "endpoint/group/private.h"
 
 enum {
-	ASK_MS = 2000,     // the owner's verdict may spare the user a question
-	UNKNOWN_MS = 3000, // a seat without a HELLO may be the owner's
-	BRIEFING_MS = 30000,
+	ASK_MS = 2000,      // the owner's verdict may spare the user a question
+	UNKNOWN_MS = 3000,  // a seat without a HELLO may be the owner's
+	OWNER_MS = 30000,   // the longest wait for the record of the owner
+	MEMBERS_MS = 10000, // and for those of other members
 };
 
 static enum group_standing verdict_on(const struct verdicts *verdicts, const uint8_t *identity)
@@ -18,33 +19,52 @@ static enum group_standing verdict_on(const struct verdicts *verdicts, const uin
 	return GROUP_UNDECIDED;
 }
 
-void admit_note(struct verdicts *verdicts, const uint8_t *identity, bool in)
+static void note(struct verdicts *verdicts, const uint8_t *identity, bool in)
 {
 	const enum group_standing standing = in ? GROUP_IN : GROUP_OUT;
-	const enum group_standing before = verdict_on(verdicts, identity);
 
-	// A removal is final. An owner that comes back has forgotten it, and would undo it.
-	if (before == standing || before == GROUP_OUT)
+	if (verdict_on(verdicts, identity) == standing)
 		return;
 	uint8_t *verdict = verdicts->all[verdicts->count++ % GROUP_VERDICTS];
 	memcpy(verdict, identity, GROUP_KEY_SIZE);
 	verdict[GROUP_KEY_SIZE] = (uint8_t)standing;
 }
 
-static enum group_standing standing_of(const struct group *g, const struct member *m)
+void admit_note_owners(struct group *g, const uint8_t *identity, bool in)
+{
+	// Such an owner forgets a removal when it leaves, and would undo it.
+	if (verdict_on(&g->owners, identity) != GROUP_OUT)
+		note(&g->owners, identity, in);
+}
+
+static bool needs_no_admission(const struct group *g, const struct member *m)
+{
+	return group_is_owner(g, m->identity) ||
+	       memcmp(m->identity, g->self.public_key, GROUP_KEY_SIZE) == 0;
+}
+
+enum group_standing admit_merit(const struct group *g, const struct member *m)
 {
 	const enum group_standing own = verdict_on(&g->own, m->identity);
 	const enum group_standing owners = verdict_on(&g->owners, m->identity);
+	const enum room_standing recorded = room_record_standing(g->record, m->identity);
 
-	if (m->trust == GROUP_OUT || own == GROUP_OUT || owners == GROUP_OUT)
+	if (m->trust == GROUP_OUT || own == GROUP_OUT || owners == GROUP_OUT ||
+		recorded > ROOM_ADMITTED)
 		return GROUP_OUT;
-	if (group_is_owner(g, m->identity) ||
-		memcmp(m->identity, g->self.public_key, GROUP_KEY_SIZE) == 0)
-		return GROUP_IN;
+	return m->trust == GROUP_IN || own == GROUP_IN || owners == GROUP_IN ||
+			       recorded == ROOM_ADMITTED || needs_no_admission(g, m)
+		       ? GROUP_IN
+		       : GROUP_UNDECIDED;
+}
+
+static enum group_standing standing_of(const struct group *g, const struct member *m)
+{
+	const enum group_standing merit = admit_merit(g, m);
+
 	// The owner may have removed even a contact before we came.
-	if (g->briefed && (m->trust == GROUP_IN || own == GROUP_IN || owners == GROUP_IN))
-		return GROUP_IN;
-	return GROUP_UNDECIDED;
+	return g->briefed || merit == GROUP_OUT || needs_no_admission(g, m) ? merit
+									    : GROUP_UNDECIDED;
 }
 
 static uint32_t roster_term(unsigned seat, const uint8_t *identity)
@@ -62,6 +82,12 @@ static void review(struct group *g, struct member *m)
 	const bool was_audible = m->audible;
 
 	if (standing != m->standing && standing != GROUP_UNDECIDED) {
+		const enum room_standing recorded = room_record_standing(g->record, m->identity);
+		if (group_is_owner(g, g->self.public_key) && !needs_no_admission(g, m) &&
+			(recorded == ROOM_UNDECIDED ||
+				(recorded == ROOM_ADMITTED && standing == GROUP_OUT)))
+			(void)g->output.sign(
+				g->output.context, m->identity, standing == GROUP_IN, false);
 		if (m->standing == GROUP_IN)
 			key_exchange_renew(g);
 		if (standing == GROUP_IN) {
@@ -88,57 +114,72 @@ void admit_review(struct group *g)
 	}
 }
 
+void admit_record_changed(struct group *g)
+{
+	const uint32_t before = g->told.count;
+
+	for (unsigned i = 0; i < g->record->count && group_is_owner(g, g->self.public_key); i++) {
+		const struct room_entry *entry = &g->record->entries[i];
+		if (entry->subject == ROOM_PERSON && entry->standing != ROOM_UNDECIDED)
+			note(&g->told, entry->key, entry->standing == ROOM_ADMITTED);
+	}
+	for (struct member *m = group_from(g, 0); m != NULL; m = group_next(g, m))
+		if (g->told.count != before && m->standing == GROUP_IN && !group_has_records(m))
+			key_exchange_tell(m);
+	group_trust_changed(g, g->now);
+}
+
 void group_decide(struct group *g, const uint8_t *identity, bool in, uint64_t now)
 {
 	g->now = now;
-	admit_note(&g->own, identity, in);
-	for (struct member *m = group_from(g, 0); m != NULL; m = group_next(g, m))
-		if (m->standing == GROUP_IN && group_is_owner(g, g->self.public_key))
-			key_exchange_tell(m);
+	if (!group_is_owner(g, g->self.public_key) ||
+		!g->output.sign(g->output.context, identity, in, true))
+		note(&g->own, identity, in);
 	admit_review(g);
-}
-
-static void apply_trust(struct group *g, struct member *m, enum group_standing trust)
-{
-	m->trust = trust;
-	if (group_is_owner(g, g->self.public_key) && standing_of(g, m) == GROUP_IN)
-		group_decide(g, m->identity, true, g->now);
-	else
-		admit_review(g);
 }
 
 void admit_proven(struct group *g, struct member *m)
 {
 	m->state = MEMBER_PROVEN;
 	m->proven_at = g->now;
+	m->version = GROUP_FIRST_VERSION;
+	m->trust = g->output.trust(g->output.context, m->identity);
 	key_exchange_tell(m);
-	apply_trust(g, m, g->output.trust(g->output.context, m->identity));
+	admit_review(g);
 }
 
 void group_trust_changed(struct group *g, uint64_t now)
 {
 	g->now = now;
-	for (struct member *m = group_from(g, 0); m != NULL; m = group_next(g, m)) {
-		if (m->state != MEMBER_PROVEN)
-			continue;
-		const enum group_standing trust = g->output.trust(g->output.context, m->identity);
-		if (trust != m->trust)
-			apply_trust(g, m, trust);
-	}
+	for (struct member *m = group_from(g, 0); m != NULL; m = group_next(g, m))
+		if (m->state == MEMBER_PROVEN)
+			m->trust = g->output.trust(g->output.context, m->identity);
+	admit_review(g);
 }
 
-static bool awaits_owner(const struct group *g)
+// Returns true while a member who was here before us may still tell of a removal.
+static bool awaits_news(const struct group *g)
 {
 	const uint64_t waited = g->now - g->seated_at;
-	bool awaits = g->answer_of == 0;
+	bool awaits = g->answer_of == 0 && waited < OWNER_MS;
 
 	for (const struct member *m = group_from(g, 0); m != NULL; m = group_next(g, m)) {
-		if (group_is_owner(g, m->identity) && m->briefed)
+		const bool is_owner = group_is_owner(g, m->identity);
+		const bool has_told = group_has_records(m) ? record_exchange_is_done(g, m)
+							   : m->their_version != 0;
+		// The owner shows its record only after it has decided on us.
+		if (is_owner && has_told &&
+			(group_has_records(m) ? m->record.theirs != 0 : m->briefed))
 			return false;
-		awaits = awaits || (m->state == MEMBER_UNKNOWN ? waited < UNKNOWN_MS
-							       : group_is_owner(g, m->identity));
+		if (m->state == MEMBER_UNKNOWN)
+			awaits |= waited < UNKNOWN_MS;
+		else if (is_owner)
+			awaits |= waited < OWNER_MS && m->our_standing != GROUP_OUT &&
+				  !group_is_owner(g, g->self.public_key);
+		else if (m->seen_at < g->seated_at + UNKNOWN_MS)
+			awaits |= !has_told && waited < MEMBERS_MS;
 	}
-	return awaits && waited < BRIEFING_MS;
+	return awaits;
 }
 
 void admit_tick(struct group *g)
@@ -146,7 +187,7 @@ void admit_tick(struct group *g)
 	const unsigned wait_ms = group_is_owner(g, g->self.public_key) ? 0 : ASK_MS;
 
 	if (!g->briefed) {
-		if (awaits_owner(g))
+		if (awaits_news(g))
 			return;
 		g->briefed = true;
 		admit_review(g);

@@ -93,9 +93,10 @@ struct group *group_create(const struct group_config *config, const struct group
 		return NULL;
 	g->output = *output;
 	handshake_identity_make(&g->self, config->identity_seed);
-	memcpy(g->owner, config->owner, GROUP_KEY_SIZE);
-	group_derive(
-		"Blindrelay 2026-12 room hello", config->room_seed, GROUP_KEY_SIZE, g->hello_key);
+	g->record = config->record;
+	memcpy(g->owner, g->record->card.identity_key, GROUP_KEY_SIZE);
+	group_derive("Blindrelay 2026-12 room hello", g->record->card.peer.namespace_id,
+		GROUP_KEY_SIZE, g->hello_key);
 	return g;
 }
 
@@ -129,7 +130,7 @@ void group_seat(struct group *g, unsigned seat, bool hidden, uint64_t now)
 	g->seat = seat;
 	g->now = g->seated_at = now;
 	g->asked_at = g->answer_of = g->number = 0;
-	g->briefed = group_is_owner(g, g->self.public_key);
+	g->briefed = false;
 	sender_key_renew(&g->key);
 	layers_begin(&g->layers, hidden, now);
 }
@@ -185,7 +186,8 @@ void group_receive(struct group *g, const uint8_t *data, size_t size, uint64_t n
 	case ENVELOPE_FIRST_BYTE:
 		if (greeting_open(g, m, body, body_size, plain) &&
 			group_word_parse(plain, body_size - ENVELOPE_OVERHEAD, &word))
-			key_exchange_word(g, m, &word);
+			(word.kind >= GROUP_ASK ? record_exchange_word : key_exchange_word)(
+				g, m, &word);
 		break;
 	case GROUP_FRAME:
 		if (m->audible && sender_keys_open(&m->keys, data, size, plain) &&
@@ -227,6 +229,7 @@ unsigned group_tick(struct group *g, unsigned loudness, uint64_t now)
 	measure(g);
 	for (struct member *m = group_from(g, 0); m != NULL; m = group_next(g, m))
 		greeting_tick(g, m);
+	record_exchange_tick(g);
 	admit_tick(g);
 	key_exchange_tick(g);
 	return speakers_tick(g, loudness);

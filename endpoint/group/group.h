@@ -3,6 +3,7 @@
 // speakers. No I/O; one thread at a time. Times are monotonic ms. Callbacks must not call back.
 #pragma once
 
+#include "endpoint/account/room_record.h"
 #include "endpoint/quality/judge.h"
 #include "endpoint/quality/levels.h"
 #include "lib/wire/room.h"
@@ -36,10 +37,14 @@ struct group_output {
 	void (*event)(
 		void *context, enum group_event event, unsigned seat, const uint8_t *identity);
 	void (*voice)(void *context, unsigned seat, const uint8_t *payload, size_t size);
+	// Signs the owner's decision into the record. by_user false: it follows from `trust`.
+	// Returns false if it has not. Only the owner needs this callback.
+	bool (*sign)(void *context, const uint8_t *identity, bool in, bool by_user);
 };
 
 struct group_config {
-	const uint8_t *identity_seed, *room_seed, *owner; // GROUP_KEY_SIZE each; copied
+	const uint8_t *identity_seed; // copied
+	struct room_record *record;   // borrowed; both the group and its user may add entries
 };
 
 struct group_status {
@@ -75,7 +80,7 @@ unsigned group_tick(struct group *group, unsigned loudness, uint64_t now);
 // Sends a payload of voice.h in one of those layers.
 void group_voice(struct group *group, unsigned layer, const uint8_t *payload, size_t size);
 
-// Admits an identity, or removes it for good. The other members follow if we own the room.
+// Admits an identity, or removes it. The other members follow if we own the room.
 void group_decide(struct group *group, const uint8_t *identity, bool in, uint64_t now);
 // Asks group_output.trust about each member again.
 void group_trust_changed(struct group *group, uint64_t now);

@@ -11,6 +11,14 @@ static void word_fields(struct native_fields *f, struct group_word *m)
 	field_u32(f, &m->position);
 	if (m->kind == GROUP_ACK)
 		return;
+	if (m->kind == GROUP_ASK || m->kind == GROUP_PAGE) {
+		field_u64(f, &m->weight);
+		field_u64(f, &m->echo);
+		if (!fields_writing(f))
+			m->entries_size = cursor_left(&f->in);
+		field_bytes(f, &m->entries, m->entries_size);
+		return;
+	}
 	field_u8(f, &m->standing);
 	fields_require(f, m->kind == GROUP_STATE && m->standing <= GROUP_OUT);
 	if (m->standing != GROUP_IN)

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Tells each member its standing, our sender key and the owner's verdicts. STATE is made anew for
-// each repetition, so no queue holds a key for a member that has been removed since.
+// Tells each member its standing and our sender key. Release 0.3 also gets the owner's verdicts.
+// STATE is made anew for each repetition, so no queue holds a key for a member that has been
+// removed since.
 #include "endpoint/group/private.h"
 
 enum { SWITCH_MS = 300, REPEAT_MS = 200, REPEAT_NARROW_MS = 400, BACKOFF_MOST = 8 };
@@ -40,7 +41,7 @@ void key_exchange_step(struct group *g)
 	switch_key(g);
 }
 
-static void send_word(struct group *g, struct member *m, struct group_word word)
+void key_exchange_send(struct group *g, struct member *m, struct group_word word)
 {
 	uint8_t plain[GROUP_BODY_MAX - ENVELOPE_OVERHEAD], sealed[GROUP_BODY_MAX];
 	const size_t size = group_word_build(plain, sizeof(plain), word);
@@ -52,10 +53,9 @@ static void send_word(struct group *g, struct member *m, struct group_word word)
 
 static uint32_t verdicts_due(const struct group *g, const struct member *m)
 {
-	if (m->standing != GROUP_IN || !group_is_owner(g, g->self.public_key) ||
-		m->verdicts_told >= g->own.count)
+	if (m->standing != GROUP_IN || group_has_records(m) || m->verdicts_told >= g->told.count)
 		return 0;
-	const uint32_t due = g->own.count - m->verdicts_told;
+	const uint32_t due = g->told.count - m->verdicts_told;
 	return due < GROUP_VERDICTS ? due : GROUP_VERDICTS;
 }
 
@@ -67,7 +67,7 @@ static void send_state(struct group *g, struct member *m)
 	const struct group_word word = {
 		.kind = GROUP_STATE,
 		.version = m->version,
-		.position = due > 0 ? g->own.count - due : 0,
+		.position = due > 0 ? g->told.count - due : 0,
 		.standing = (uint8_t)m->standing,
 		.generation = {g->key.generation, next->generation},
 		.key = {g->key.secret, next->secret},
@@ -81,15 +81,16 @@ static void send_state(struct group *g, struct member *m)
 
 	for (size_t i = 0; i < word.verdict_count; i++)
 		memcpy(verdicts + i * GROUP_VERDICT_SIZE,
-			g->own.all[(word.position + i) % GROUP_VERDICTS], GROUP_VERDICT_SIZE);
-	send_word(g, m, word);
+			g->told.all[(word.position + i) % GROUP_VERDICTS], GROUP_VERDICT_SIZE);
+	key_exchange_send(g, m, word);
 	m->tries += m->tries < BACKOFF_MOST;
 	m->state_at = g->now + repeat_ms * m->tries;
 }
 
 static void take_verdicts(struct group *g, struct member *m, const struct group_word *word)
 {
-	const bool counts = group_is_owner(g, m->identity) && m->standing == GROUP_IN;
+	const bool counts =
+		group_is_owner(g, m->identity) && m->standing == GROUP_IN && !group_has_records(m);
 
 	for (uint32_t i = 0; i < word->verdict_count; i++) {
 		const uint8_t *verdict = word->verdicts + (size_t)i * GROUP_VERDICT_SIZE;
@@ -97,7 +98,7 @@ static void take_verdicts(struct group *g, struct member *m, const struct group_
 			continue;
 		m->verdicts_heard = word->position + i + 1;
 		if (counts)
-			admit_note(&g->owners, verdict, verdict[GROUP_KEY_SIZE] == GROUP_IN);
+			admit_note_owners(g, verdict, verdict[GROUP_KEY_SIZE] == GROUP_IN);
 	}
 	m->briefed = !word->more && word->standing != GROUP_UNDECIDED;
 }
@@ -119,7 +120,7 @@ void key_exchange_word(struct group *g, struct member *m, const struct group_wor
 	if (word->kind == GROUP_STATE) {
 		if (word->version > m->their_version)
 			take_state(g, m, word);
-		send_word(g, m,
+		key_exchange_send(g, m,
 			(struct group_word){.kind = GROUP_ACK,
 				.version = m->their_version,
 				.position = m->verdicts_heard});

@@ -49,6 +49,16 @@ struct member {
 	uint64_t state_at;
 	struct sender_keys keys;
 
+	// record_exchange.c
+	struct {
+		bool is_heard, is_answered;
+		uint64_t theirs, confirmed; // its weight; our weight that it knows
+		uint64_t fetching,
+			fetched; // its weight at the start of this fetch (0: none) and the last
+		uint32_t position, tries;
+		uint64_t tell_at, fetch_at;
+	} record;
+
 	// speakers.c
 	uint64_t heard_at, chosen_at, differs_since;
 	unsigned missed; // the relay's answers since its last frame, while we asked for its frames
@@ -67,11 +77,14 @@ struct group {
 	struct handshake_identity self;
 	uint8_t owner[GROUP_KEY_SIZE], hello_key[GROUP_KEY_SIZE];
 	bool seated;
-	bool briefed; // the owner's verdicts have come, or none will
+	bool briefed; // the members who were here first have told what they know
 	unsigned seat;
 	uint64_t now, seated_at, admitted_at, part_at;
 	struct member *members[ROOM_MEMBERS];
-	struct verdicts own, owners;
+	struct room_record *record;
+	uint64_t weight, fetch_at;
+	// The user's verdicts; those of an owner without records; the record for members without.
+	struct verdicts own, owners, told;
 	uint32_t roster;
 
 	struct sender_key key, next_key;
@@ -107,6 +120,12 @@ static inline bool group_is_owner(const struct group *g, const uint8_t *identity
 	return memcmp(g->owner, identity, GROUP_KEY_SIZE) == 0;
 }
 
+// Returns false for a member of release 0.3, and before a member's first STATE.
+static inline bool group_has_records(const struct member *m)
+{
+	return m->their_version >= GROUP_FIRST_VERSION;
+}
+
 // ---- group.c ----
 
 void group_derive(
@@ -129,7 +148,11 @@ void greeting_tick(struct group *g, struct member *m);
 // ---- admit.c ----
 
 void admit_proven(struct group *g, struct member *m);
-void admit_note(struct verdicts *verdicts, const uint8_t *identity, bool in);
+// Notes the verdict of an owner that runs release 0.3.
+void admit_note_owners(struct group *g, const uint8_t *identity, bool in);
+// Returns the standing that a member gets if no further news comes.
+enum group_standing admit_merit(const struct group *g, const struct member *m);
+void admit_record_changed(struct group *g);
 // Applies contacts and verdicts to all members.
 void admit_review(struct group *g);
 void admit_tick(struct group *g);
@@ -143,7 +166,17 @@ void key_exchange_step(struct group *g);
 // Begins the change to a random key.
 void key_exchange_renew(struct group *g);
 void key_exchange_word(struct group *g, struct member *m, const struct group_word *word);
+void key_exchange_send(struct group *g, struct member *m, struct group_word word);
 void key_exchange_tick(struct group *g);
+
+// ---- record_exchange.c ----
+
+// Applies a change of the record, if there is one.
+void record_exchange_follow(struct group *g);
+// Returns true if the member has no further entries for us.
+bool record_exchange_is_done(const struct group *g, const struct member *m);
+void record_exchange_word(struct group *g, struct member *m, const struct group_word *word);
+void record_exchange_tick(struct group *g);
 
 // ---- speakers.c ----
 

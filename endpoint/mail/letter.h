@@ -54,11 +54,17 @@ static inline bool letter_is_message(uint8_t kind)
 	return kind == 't' || kind == 'b' || kind == 'c' || kind == 'f';
 }
 
-// Returns true for 'm', a new card, and for what the user's devices tell each other: 's' contacts,
+// Returns true for news that each device of a contact gets: 'm', a new card, and 'g', a room.
+static inline bool letter_is_for_contacts(uint8_t kind)
+{
+	return kind == 'm' || kind == 'g';
+}
+
+// Returns true for those kinds, and for what the user's devices tell each other: 's' contacts,
 // 'n' names and 'k' keys.
 static inline bool letter_is_news(uint8_t kind)
 {
-	return kind == 'm' || kind == 's' || kind == 'n' || kind == 'k';
+	return letter_is_for_contacts(kind) || kind == 's' || kind == 'n' || kind == 'k';
 }
 
 enum letter_format { LETTER_FORMAT_1, LETTER_FORMAT_2 };

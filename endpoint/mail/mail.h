@@ -278,8 +278,9 @@ void mail_set_keyring(struct mail *mail, const struct keyring *ring);
 // Makes MAIL_OWN visits first check the user's other devices, and write the result to *survey.
 // Borrows the survey, which the caller has zeroed.
 void mail_survey_devices(struct mail *mail, struct mail_survey *survey);
-// Makes all visits leave our letters and files at the relay.
-void mail_skip_fetching(struct mail *mail);
+// Makes all visits leave our letters and files at the relay. peeks: they still pass letters
+// about rooms to the callback `news`.
+void mail_skip_fetching(struct mail *mail, bool peeks);
 // Schedules each unconfirmed message from the time `since` on to be sent again in a new letter.
 void mail_repeat_since(struct mail_state *state, uint32_t since);
 // Stops resending the messages in the outbox. Each message expires unless its receipt arrives.

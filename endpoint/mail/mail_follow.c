@@ -53,7 +53,7 @@ static void readdress(void *context, struct mail_state *state, struct mail_state
 		if (!is_former(s, &sent->to))
 			continue;
 		memcpy(sent->to.identity, s->card.identity, MAIL_KEY_SIZE);
-		if (!sent->is_unlisted || sent->kind == 'm')
+		if (!sent->is_unlisted || letter_is_for_contacts(sent->kind))
 			sent->to = s->card;
 		seal_again(state, sent);
 		part->changed = true;

@@ -208,7 +208,8 @@ static bool note(struct mail *m, struct mail_state *state, const struct content 
 	} else if (sent->state == MAIL_STORED && m->resends_left > 0) {
 		m->resends_left--;
 	}
-	letter->fans_out = (sent->state != MAIL_STORED || sent->kind == 'm') && sent->letters == 0;
+	letter->fans_out = (sent->state != MAIL_STORED || letter_is_for_contacts(sent->kind)) &&
+			   sent->letters == 0;
 	letter->page = content->sent != NULL ? content->walk.page : m->page;
 	memcpy(sent->letter, hash, MAIL_ID_SIZE);
 	memcpy(sent->relay_key, m->relay_key, MAIL_KEY_SIZE);

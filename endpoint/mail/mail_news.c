@@ -30,7 +30,8 @@ void mail_attach_record(
 	const size_t room = is_answer ? services_letter_size[1] : SERVICES_LETTER_MAX;
 
 	// The card names our relay, which a hidden letter keeps from its recipient.
-	if (m->hops == 2 && !m->shows_record && !is_answer && !letter_is_news(content->kind))
+	if (m->hops == 2 && !m->shows_record && !is_answer &&
+		(!letter_is_news(content->kind) || content->kind == 'g'))
 		return;
 	if ((bundle->flags & BUNDLE_READS_RECORDS) == 0 ||
 		LETTER_FORMAT_2_OVERHEAD + content->size + m->record_size > room)
@@ -66,7 +67,7 @@ void mail_postpone_news(struct mail_state *state, const struct mail_person *to, 
 
 	for (struct mail_sent *sent = mail_cursors_seek(state, to, MAIL_SEARCH_DUE, now, &walk);
 		sent != NULL; sent = mail_cursors_next(state, to, MAIL_SEARCH_DUE, now, &walk)) {
-		if (sent->kind != 'm')
+		if (!letter_is_for_contacts(sent->kind))
 			continue;
 		sent->next = now + PAUSE_MIN +
 			     (now - sent->time < MAIL_DAY ? now - sent->time : MAIL_DAY);

@@ -207,6 +207,22 @@ bool mail_letter_is_first(const struct mail *m, const struct mail_state *state,
 	       (!m->may_be_displaced || mail_find_secret(state, MAIL_PREKEY, ids.prekey) != NULL);
 }
 
+void mail_peek_letter(
+	struct mail *m, const struct mail_state *state, const struct services_pulled_letter *letter)
+{
+	struct mail_reader reader = {0};
+	struct letter_content content;
+	struct letter_ids ids;
+
+	m->sender.count = 0;
+	if (read_first(m, state, letter->bytes, services_letter_size[letter->size], &ids, &content,
+		    &reader) == 0 &&
+		content.kind == 'g')
+		(void)m->calls.news(m->calls.context, &reader.from, &content, &m->sender);
+	sodium_memzero(&reader, sizeof(reader));
+	sodium_stackzero(STACK_WIPED);
+}
+
 bool mail_open_letter(
 	struct mail *m, struct mail_state *state, const struct services_pulled_letter *letter)
 {

@@ -302,7 +302,7 @@ bool mail_outbox_postpone(const struct mail *m, struct mail_state *state)
 	for (struct mail_sent *sent = mail_outbox_due(m, state, &walk); sent != NULL;
 		sent = mail_walk_next(state, &walk))
 		if (can_resend_here(m, sent))
-			sent->next = sent->kind == 'm' && !mail_is_at_device(m)
+			sent->next = letter_is_for_contacts(sent->kind) && !mail_is_at_device(m)
 					     ? next_check(m, sent)
 					     : m->now + NO_KEYS_PAUSE;
 	return all;

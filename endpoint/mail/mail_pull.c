@@ -70,7 +70,7 @@ static void complete(struct mail *m, struct mail_state *state)
 
 	m->pulled = true;
 	m->looks_back = false;
-	if (seen_of(m, state, 0) == last)
+	if (m->peeks || seen_of(m, state, 0) == last)
 		return;
 	(void)set_seen(m, state, 0, last);
 	for (uint32_t i = state->seen_count; i-- > 0;)
@@ -242,9 +242,30 @@ static void open_all(struct mail *m, struct mail_state *state, const struct serv
 	}
 }
 
+// Looks at letters without deleting them, so only the first answer of a queue can be had.
+static void peek_all(struct mail *m, struct mail_state *state, const struct services_pulled *pulled)
+{
+	unsigned first = m->asked_count, last = 0;
+
+	for (unsigned i = 0; i < pulled->count; i++) {
+		const struct services_pulled_letter *letter = &pulled->letters[i];
+		if (letter->queue >= m->asked_count)
+			continue;
+		mail_store_yield(state);
+		mail_peek_letter(m, state, letter);
+		m->is_passed[m->asked[letter->queue]] = true;
+		first = letter->queue < first ? letter->queue : first;
+		last = letter->queue > last ? letter->queue : last;
+	}
+	if (!pulled->more)
+		memset(m->is_passed, true, sizeof(m->is_passed));
+	else if (first < last) // the answer may end within this queue
+		m->is_passed[m->asked[last]] = false;
+}
+
 static void end_range(struct mail *m, struct mail_state *state)
 {
-	if (m->gap == 0 && !m->may_be_displaced && turn_to_pairs(m, state))
+	if (!m->peeks && m->gap == 0 && !m->may_be_displaced && turn_to_pairs(m, state))
 		return;
 	if (m->to_epoch >= m->last)
 		complete(m, state);
@@ -313,7 +334,7 @@ static void pull_answer(struct mail *m, struct mail_state *state, unsigned statu
 		m->checks_prekeys = true;
 		return;
 	}
-	open_all(m, state, &pulled);
+	(m->peeks ? peek_all : open_all)(m, state, &pulled);
 }
 
 static void pull_refused(struct mail *m, struct mail_state *state, unsigned status)

@@ -73,7 +73,7 @@ struct mail {
 	uint16_t record_size, record_extra;
 	struct keyring ring;        // empty: the keys were never replaced
 	struct mail_survey *survey; // NULL: none
-	bool has_new_keys, skips_fetching, shows_record;
+	bool has_new_keys, skips_fetching, peeks, shows_record;
 	struct mail_successor sender; // of the letter that is read
 
 	// ---- of the visit ----
@@ -319,6 +319,9 @@ void mail_pull_reset(struct mail *m, struct mail_state *state);
 // Opens a letter and acts on it. Returns false if it has to come again.
 bool mail_open_letter(
 	struct mail *m, struct mail_state *state, const struct services_pulled_letter *letter);
+// Passes a letter about a room to the callback `news`, and changes no state.
+void mail_peek_letter(struct mail *m, const struct mail_state *state,
+	const struct services_pulled_letter *letter);
 // Returns true if a letter begins a thread, and so opens without any earlier letter. If we may
 // be displaced, it must also be for one of our prekeys.
 bool mail_letter_is_first(const struct mail *m, const struct mail_state *state,

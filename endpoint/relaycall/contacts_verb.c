@@ -161,6 +161,8 @@ static int change(struct contacts_run *c)
 		printf("calls to %s are %s from now on\n", c->name, c->result);
 	else
 		printf("%s %s\n", c->result, c->name);
+	if (strstr(c->result, "blocked") != NULL)
+		relaycall_room_announce(&c->run);
 	return RELAYCALL_OK;
 }
 

@@ -37,3 +37,5 @@ int run_wait(struct run *run, int code);
 enum { RELAYCALL_CODE_SIZE = 256 };
 // Reads a recovery code from standard input, because other users can see a command line.
 int relaycall_read_code(char code[static RELAYCALL_CODE_SIZE]);
+// Sends the decisions that absent members of the user's rooms need. Only reports a failure.
+void relaycall_room_announce(struct run *run);

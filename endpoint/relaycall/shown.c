@@ -42,7 +42,11 @@ static void print_rows(const struct br_event *event)
 	if (at != 0 && localtime_r(&at, &local) != NULL)
 		(void)strftime(written, sizeof(written), " (%a %e %b %H:%M)", &local);
 	snprintf(first, sizeof(first), "%s%s: ", sender, written);
-	if (br_event_type(event) == BR_TEXT) {
+	if (br_event_text(event, "room") != NULL) {
+		snprintf(text, sizeof(text),
+			"invites you to a room. To enter it, run:\nrelaycall room join %s",
+			br_event_text(event, "room"));
+	} else if (br_event_type(event) == BR_TEXT) {
 		snprintf(text, sizeof(text), "%s", br_event_text(event, "text"));
 		endpoint_printable(text, true);
 	} else if (br_event_type(event) == BR_BYTES) {

@@ -205,7 +205,7 @@ $(OUT)/tests/sim-mesh: $(call object,$(mesh_sim_c)) $(OUT)/fixtures.a $(OUT)/end
 
 $(OUT)/tests/sim-rooms: $(call object,$(rooms_sim_c) tests/sim/number.c) $(OUT)/lab.a $(OUT)/endpoint.a $(OUT)/lib.a
 	@mkdir -p $(@D)
-	$(call show,LD)$(CC) $(LDFLAGS) -o $@ $^ $(LIB_LIBS) -lm
+	$(call show,LD)$(CC) $(LDFLAGS) -o $@ $^ $(LIB_LIBS) -ljansson -lm
 
 messages_sim_parts := $(call object,$(messages_sim_c) $(patsubst %,tests/sim/%.c,dice map number)) $(OUT)/endpoint.a $(OUT)/lib.a
 $(OUT)/tests/sim-messages: $(messages_sim_parts)

@@ -12,6 +12,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 enum { QUEUE = 64 };
 
+static const uint8_t seeds[2][GROUP_KEY_SIZE] = {{1}, {2}};
+static struct room_record records[2];
 static struct group *groups[2];
 static struct {
 	uint8_t data[ROOM_PAYLOAD_MAX];
@@ -84,6 +86,13 @@ static void on_voice(void *context, unsigned seat, const uint8_t *payload, size_
 	heard++;
 }
 
+static bool on_sign(void *context, const uint8_t *identity, bool in, bool by_user)
+{
+	(void)context;
+	require(in && !by_user);
+	return room_record_decide(&records[0], identity, ROOM_ADMITTED, NULL, 0, seeds[0]);
+}
+
 static void run(void)
 {
 	for (unsigned turn = 0; turn < 30; turn++, now += 20) {
@@ -110,7 +119,6 @@ static void send_sealed(const uint8_t *data, size_t size)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	static const uint8_t seeds[2][GROUP_KEY_SIZE] = {{1}, {2}};
 	struct handshake_identity owner;
 
 	require(sodium_init() >= 0);
@@ -119,10 +127,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	now = 100000;
 	heard = 0;
 	for (unsigned i = 0; i < 2; i++) {
-		groups[i] =
-			group_create(&(struct group_config){seeds[i], seeds[0], owner.public_key},
-				&(struct group_output){
-					NULL, on_send, on_measure, on_trust, on_event, on_voice});
+		memcpy(records[i].card.identity_key, owner.public_key, GROUP_KEY_SIZE);
+		groups[i] = group_create(&(struct group_config){seeds[i], &records[i]},
+			&(struct group_output){
+				NULL, on_send, on_measure, on_trust, on_event, on_voice, on_sign});
 		group_seat(groups[i], i, false, now);
 		group_measured(groups[i],
 			&(struct judge_reading){.asked_ms = now, .answered_ms = now}, 3, 1);
@@ -134,8 +142,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	if (size <= GROUP_BODY_MAX - ENVELOPE_OVERHEAD)
 		send_sealed(data, size);
 	run();
-	require(heard <= 1);
-	group_free(groups[0]);
-	group_free(groups[1]);
+	require(heard <= 1 && records[1].count == 1);
+	for (unsigned i = 0; i < 2; i++) {
+		group_free(groups[i]);
+		room_record_free(&records[i]);
+	}
 	return 0;
 }

@@ -112,9 +112,11 @@ static void join(const json_t *wish)
 		endpoint_driver_create(&driver, uv_default_loop(), &config, on_event, NULL) != 0)
 		abort();
 	core = endpoint_driver_core(driver);
-	group = group_create(
-		&(struct group_config){identity_seed, room.peer.namespace_id, room.identity_key},
-		&(struct group_output){NULL, on_send, on_measure, on_trust, on_member, on_voice});
+	static struct room_record record;
+	record.card = room;
+	group = group_create(&(struct group_config){identity_seed, &record},
+		&(struct group_output){
+			NULL, on_send, on_measure, on_trust, on_member, on_voice, NULL});
 	endpoint_register(core, endpoint_driver_now());
 	if (group == NULL ||
 		room_seat_enter(core, room.peer.namespace_id, &call, endpoint_driver_now()) != 0)

@@ -24,13 +24,15 @@ static bool is_in(const struct person *p)
 
 static bool agree(void)
 {
-	uint32_t in = 0;
+	uint32_t in = 0, roster = 0;
 
-	for (const struct person *p = people; p < people + PEOPLE; p++)
+	for (const struct person *p = people; p < people + PEOPLE; p++) {
 		in |= (uint32_t)is_in(p) << p->seat;
+		roster = is_in(p) ? p->group->roster : roster;
+	}
 	for (const struct person *p = people; p < people + PEOPLE; p++)
 		if (is_in(p) && ((group_status(p->group).audible | 1u << p->seat) != in ||
-					p->group->roster != people[OWNER].group->roster))
+					p->group->roster != roster))
 			return false;
 	return true;
 }
@@ -298,6 +300,70 @@ static void turmoil(void)
 	settle(60000, "the room recovers from loss and a lying relay");
 }
 
+static void adjourn(void)
+{
+	for (struct person *p = people; p < people + PEOPLE; p++) {
+		if (p->seated)
+			world_leave(p);
+		p->deaf_from = 0;
+		memset(p->events, 0, sizeof(p->events));
+	}
+	world.now += 7 * UINT64_C(86400000);
+}
+
+// Begins the next meeting with the guests from `witness` on. `outcast` comes first, and is deaf.
+static void convene(unsigned witness, struct person *outcast)
+{
+	adjourn();
+	world_join(outcast);
+	outcast->deaf_from = 1;
+	for (unsigned i = 0; i < members - 1; i++) {
+		struct person *p = &people[1 + (witness - 1 + i) % (members - 1)];
+		if (p != outcast)
+			world_join(p);
+		world_run((unsigned)dice_below(&world.dice, 400));
+	}
+}
+
+// Each meeting restarts all programs. Only the records remain.
+static void later_meetings(void)
+{
+	struct person *owner = &people[OWNER], *witness = any_guest(), *outcast = &people[members];
+	struct room_record backup = {.card = owner->record.card};
+
+	convene(1, outcast);
+	settle(12000, "admissions and a removal hold a week later, without the owner");
+	world_run(3000);
+	for (unsigned i = 1; i < members; i++)
+		world_require(people[i].events[GROUP_ASKS] == 0, "nobody is asked again");
+
+	group_decide(owner->group, outcast->identity, true, world.now);
+	room_record_merge(&witness->record, &owner->record);
+	outcast->deaf_from = 0;
+	settle(12000, "one member passes an undone removal on");
+
+	room_record_merge(&backup, &owner->record);
+	group_decide(owner->group, outcast->identity, false, world.now);
+	room_record_merge(&witness->record, &owner->record);
+	convene((unsigned)(witness - people), outcast);
+	settle(12000, "one member passes a removal on, before the others share keys");
+
+	room_record_free(&owner->record);
+	owner->record = backup;
+	group_decide(owner->group, witness->identity, true, world.now);
+	if (members == ROOM_MEMBERS)
+		world_leave(outcast);
+	world_join(owner);
+	settle(12000, "an owner with an old backup undoes no removal");
+	world_run(8000);
+	for (unsigned i = 0; i < members; i++)
+		world_require(room_record_weight(&people[i].record) ==
+					      room_record_weight(&owner->record) &&
+				      room_record_standing(&people[i].record, outcast->identity) ==
+					      ROOM_EXCLUDED,
+			"all records become equal");
+}
+
 int main(int argc, char **argv)
 {
 	static const struct option options[] = {{"seed", required_argument, NULL, 's'},
@@ -342,6 +408,7 @@ int main(int argc, char **argv)
 		lasting_bottleneck();
 	}
 	turmoil();
+	later_meetings();
 	printf("seed %" PRIu64
 	       ": %u members; the last joined in %u ms, one on 28 kbit/s in %u ms; %" PRIu64
 	       " frames heard, %" PRIu64 " stayed closed\n",

@@ -202,13 +202,21 @@ static void on_voice(void *context, unsigned seat, const uint8_t *payload, size_
 	world.frames += size > 0;
 }
 
+static bool on_sign(void *context, const uint8_t *identity, bool in, bool by_user)
+{
+	struct person *p = context;
+
+	return room_record_decide(&p->record, identity, in ? ROOM_ADMITTED : ROOM_EXCLUDED,
+		"colleague", by_user ? (uint32_t)(world.now / 1000) : 0, p->seed);
+}
+
 void world_join(struct person *p)
 {
-	static const uint8_t room[GROUP_KEY_SIZE] = {1};
-
 	group_free(p->group);
-	p->group = group_create(&(struct group_config){p->seed, room, world.people[OWNER].identity},
-		&(struct group_output){p, on_send, on_measure, on_trust, on_event, on_voice});
+	memcpy(p->record.card.identity_key, world.people[OWNER].identity, GROUP_KEY_SIZE);
+	p->group = group_create(&(struct group_config){p->seed, &p->record},
+		&(struct group_output){
+			p, on_send, on_measure, on_trust, on_event, on_voice, on_sign});
 	world_require(p->group != NULL, "memory");
 	do
 		p->seat = next_seat++ % ROOM_MEMBERS;
@@ -284,6 +292,8 @@ void world_run(unsigned ms)
 void world_close(void)
 {
 	wire_heap_clear(&heap, NULL);
-	for (unsigned i = 0; i < PEOPLE; i++)
+	for (unsigned i = 0; i < PEOPLE; i++) {
 		group_free(world.people[i].group);
+		room_record_free(&world.people[i].record);
+	}
 }

@@ -9,7 +9,8 @@
 enum { PEOPLE = ROOM_MEMBERS + 2, OWNER = 0 };
 
 struct person {
-	struct group *group; // stays after leaving, with all its keys
+	struct group *group;       // stays after leaving, with all its keys
+	struct room_record record; // outlasts the group, as on a disk
 	uint8_t seed[GROUP_KEY_SIZE], identity[GROUP_KEY_SIZE];
 	struct wire up, down;
 	bool seated;

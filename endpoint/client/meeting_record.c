@@ -1,0 +1,224 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Keeps a meeting's record equal to the stored one, and exchanges it by letters. See meeting.h.
+//
+// The group changes the record on the loop of calls. Only the main loop writes it to the storage.
+#include "endpoint/account/contacts_keys.h"
+#include "endpoint/account/trust.h"
+#include "endpoint/client/mailing.h"
+#include "endpoint/client/meeting.h"
+#include "endpoint/client/private.h"
+
+#include <sodium.h>
+
+#include <time.h>
+
+enum { LOOK_MS = 500, READ_MS = 3000, TELL_MS = 10000 };
+
+// ---- the group's callbacks ----
+
+// Returns true if the owner has excluded this contact under a former key.
+static bool was_excluded(
+	const struct room_record *record, const struct contacts *book, const uint8_t *identity)
+{
+	uint8_t former[ENDPOINT_KEY_SIZE];
+
+	for (unsigned i = 0; contacts_former_key(book, identity, i, former); i++) {
+		const enum room_standing standing = room_record_standing(record, former);
+		if (standing == ROOM_BLOCKED || standing == ROOM_EXCLUDED)
+			return true;
+	}
+	return false;
+}
+
+enum group_standing meeting_trust(void *context, const uint8_t *identity)
+{
+	struct meeting *m = context;
+	const struct contacts *book;
+
+	if (memcmp(identity, m->op.self.identity_key, GROUP_KEY_SIZE) == 0)
+		return GROUP_IN;
+	if (operation_contacts(&m->op, &book) != BR_OK)
+		return GROUP_OUT;
+	const enum trust trust = trust_check(
+		book, identity, NULL, m->op.settings.known_only ? TRUST_KNOWN_ONLY : 0, NULL);
+	const bool is_out = !trust_admits(trust) || was_excluded(&m->room.record, book, identity);
+	contacts_release(book);
+	return is_out ? GROUP_OUT : trust == TRUST_CONTACT ? GROUP_IN : GROUP_UNDECIDED;
+}
+
+bool meeting_record_sign(void *context, const uint8_t *identity, bool in, bool by_user)
+{
+	struct meeting *m = context;
+	const struct contacts_entry *contact;
+	const struct contacts *book;
+	bool is_signed = false;
+
+	if (operation_contacts(&m->op, &book) != BR_OK)
+		return false;
+	const bool is_blocked = trust_check(book, identity, NULL, 0, &contact) == TRUST_BLOCKED;
+	const bool is_new = room_record_find(&m->room.record, ROOM_PERSON, identity) == NULL;
+	const enum room_standing out = by_user ? ROOM_EXCLUDED : ROOM_BLOCKED;
+	if (in && is_blocked) {
+		operation_warn(&m->op,
+			REASON(MEMBER_BLOCKED, contact != NULL ? contact->name : "this person"));
+	} else if (in || by_user || is_blocked) { // the setting "known" excludes nobody for good
+		is_signed = room_record_decide(&m->room.record, identity, in ? ROOM_ADMITTED : out,
+			in && is_new && contact != NULL ? contact->name : NULL,
+			in && !by_user ? 0 : (uint32_t)time(NULL), m->room.seed);
+		if (!is_signed)
+			operation_warn(&m->op, REASON(ROOM_RECORD_FULL));
+	}
+	contacts_release(book);
+	return is_signed;
+}
+
+// ---- the storage ----
+
+static void adopt_relays(struct meeting *m)
+{
+	struct endpoint_contact card;
+
+	if (room_record_relays(&m->room.record, &card)) {
+		m->op.contact = card;
+		m->is_signed = true;
+	}
+	sodium_memzero(&card, sizeof(card));
+}
+
+int meeting_record_load(struct meeting *m, const char *word)
+{
+	struct room_record *record = &m->room.record;
+	struct reason why;
+	struct rooms rooms;
+
+	int code = rooms_open(&rooms, &m->op, false);
+	const struct room *named = room_book_find_name(&rooms.book, word);
+	if (named != NULL)
+		record->card = named->record.card;
+	else if (code == BR_OK)
+		code = rooms_report(&m->op, rooms_parse(&m->op, word, record, &why), &why);
+	struct room *room = code == BR_OK ? rooms_keep(&rooms, record, NULL) : NULL;
+	if (room != NULL) {
+		room_record_free(record);
+		*record = room->record;
+		record->is_urgent = false;
+		room->record = (struct room_record){0};
+		m->room.is_stored = true;
+	}
+	if (rooms_is_own(&m->op, record))
+		memcpy(m->room.seed, rooms.identity.identity_seed, sizeof(m->room.seed));
+	m->is_signed = room_record_relays(record, &m->op.contact);
+	return rooms_close(&rooms, code);
+}
+
+// Merges the meeting's record and the stored one, if either or the contacts have changed.
+static void store(struct meeting *m)
+{
+	struct meeting_room *r = &m->room;
+	const uint64_t seen = room_book_digest(m->op.storage) + room_record_weight(&r->record) +
+			      contacts_version(m->op.contacts);
+	struct rooms rooms;
+
+	if (seen == r->seen)
+		return;
+	r->seen = seen;
+	const bool adds =
+		!r->is_stored &&
+		(r->record.is_urgent || room_record_find(&r->record, ROOM_NAME, NULL) != NULL);
+	if (adds || r->is_stored) {
+		const int code = rooms_open(&rooms, &m->op, true);
+		struct room *room =
+			code == BR_OK ? rooms_keep(&rooms, &r->record, adds ? "room" : NULL) : NULL;
+		if (room != NULL) {
+			room_record_merge(&r->record, &room->record);
+			r->tells = room->record.is_urgent |= r->record.is_urgent;
+			r->record.is_urgent = false;
+		}
+		r->is_stored |= rooms_close(&rooms, code) == BR_OK && room != NULL;
+	}
+	adopt_relays(m);
+	meeting_name_members(m);
+	group_trust_changed(m->group, host_now_ms());
+}
+
+// ---- letters ----
+
+static void resume(void *op)
+{
+	operation_resume(op, ((const struct meeting *)op)->room.code);
+}
+
+static void begin_letters(struct meeting *m);
+
+static void on_letters(void *context, const struct mailing_result *result)
+{
+	struct meeting *m = context;
+
+	(void)result;
+	mailing_close(m->room.mailing);
+	m->room.mailing = NULL;
+	if (m->room.tells)
+		begin_letters(m);
+	if (m->room.mailing == NULL && m->op.stop == resume)
+		resume(m);
+}
+
+static void begin_letters(struct meeting *m)
+{
+	struct identity identity;
+
+	if (m->room.mailing != NULL || m->op.self.relay_count == 0)
+		return;
+	m->room.is_telling = m->room.tells;
+	m->room.tells = false;
+	if (operation_identity(&m->op, &identity) == BR_OK)
+		m->room.mailing = mailing_open(&m->op, &identity, on_letters, m);
+	identity_wipe(&identity);
+	if (m->room.mailing != NULL)
+		mailing_rooms(m->room.mailing, TELL_MS);
+}
+
+// Runs a stage that ends with the round of letters, or after a time.
+static void wait_for_letters(struct meeting *m, unsigned ms)
+{
+	m->op.state = OPERATION_RUNS;
+	m->op.stage = m;
+	m->op.stop = resume;
+	timer_start(&m->op.timer, resume, m->room.mailing != NULL ? ms : 0);
+}
+
+static void on_look(void *context)
+{
+	struct meeting *m = context;
+
+	store(m);
+	if (m->room.tells)
+		begin_letters(m);
+}
+
+void meeting_record_begin(struct meeting *m)
+{
+	const bool may_have_news =
+		!rooms_is_own(&m->op, &m->room.record) || operation_has_devices(&m->op);
+
+	timer_init(&m->room.timer, m->op.host, m);
+	timer_repeat(&m->room.timer, on_look, LOOK_MS);
+	on_look(m);
+	if (may_have_news && m->room.is_stored && !record_is_missing(m->op.storage, "letters"))
+		begin_letters(m);
+	wait_for_letters(m, READ_MS);
+}
+
+void meeting_record_update(struct meeting *m)
+{
+	on_look(m);
+}
+
+void meeting_record_end(struct meeting *m)
+{
+	timer_stop(&m->room.timer);
+	on_look(m);
+	m->room.code = m->op.code;
+	wait_for_letters(
+		m, (m->room.tells || m->room.is_telling) && !m->op.br->closing ? TELL_MS : 0);
+}

@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: BSD-3-Clause
+// Sends and takes the records of rooms in letters. See rooms.h.
+#include "endpoint/client/mailing_visit.h"
+#include "endpoint/client/private.h"
+#include "endpoint/client/rooms.h"
+
+#include <sodium.h>
+
+#include <stdio.h>
+#include <time.h>
+
+bool rooms_are_urgent(const struct rooms *rooms)
+{
+	for (size_t i = 0; i < rooms->book.count; i++)
+		if (rooms->book.rooms[i].record.is_urgent)
+			return true;
+	return false;
+}
+
+static bool add_for_members(struct mailing *g, const struct rooms *rooms,
+	const struct room_record *record, const struct letter_content *content)
+{
+	g->news.has_told = true;
+	for (unsigned i = 0; i < record->count; i++) {
+		const struct room_entry *e = &record->entries[i];
+		const struct contacts_entry *contact =
+			contacts_find_identity(rooms->contacts, e->key);
+		struct mail_person to;
+		if (e->subject != ROOM_PERSON || e->standing != ROOM_ADMITTED || contact == NULL)
+			continue;
+		memcpy(to.identity, e->key, MAIL_KEY_SIZE);
+		memcpy(to.delivery, contact->peer.delivery_key, MAIL_KEY_SIZE);
+		if (!mail_add_news(&g->file.state, &to, content))
+			return false;
+	}
+	return true;
+}
+
+// Returns the value of room.shared once the user's other devices have been told.
+static uint64_t shared_mark(
+	const struct mailing *g, const struct own_account *own, const struct room *room)
+{
+	return g->op->br->state.has_devices && own->record.count > 0
+		       ? room_record_weight(&room->record) + news_round(own)
+		       : room->shared;
+}
+
+static bool tell(struct mailing *g, const struct own_account *own, const struct rooms *rooms,
+	struct room *room)
+{
+	const uint64_t mark = shared_mark(g, own, room);
+	char text[ROOM_INVITATION_SIZE];
+	unsigned position = 0;
+	bool is_added;
+
+	do {
+		room_invitation_write(&room->record, &position, text);
+		const struct letter_content content = {.kind = 'g',
+			.time = (uint32_t)time(NULL),
+			.data = (const uint8_t *)text,
+			.size = strlen(text)};
+		is_added = (mark == room->shared || news_add_for_devices(g, own, &content)) &&
+			   (!room->record.is_urgent ||
+				   add_for_members(g, rooms, &room->record, &content));
+	} while (is_added && position < room->record.count);
+	sodium_memzero(text, sizeof(text));
+	room->shared = mark;
+	room->record.is_urgent = false;
+	return is_added;
+}
+
+static bool is_due(const struct mailing *g, const struct own_account *own)
+{
+	struct rooms rooms;
+	const int code = rooms_open(&rooms, g->op, false);
+	bool due = rooms_are_urgent(&rooms);
+
+	for (size_t i = 0; i < rooms.book.count; i++)
+		due |= shared_mark(g, own, &rooms.book.rooms[i]) != rooms.book.rooms[i].shared;
+	return rooms_close(&rooms, code) == BR_OK && due;
+}
+
+void news_tell_rooms(struct mailing *g, const struct own_account *own)
+{
+	struct rooms rooms;
+
+	// An arriving letter takes the locks in this order, too.
+	if (!is_due(g, own) || mail_file_open(&g->file) != 0)
+		return;
+	bool is_added = rooms_open(&rooms, g->op, true) == BR_OK;
+	for (size_t i = 0; is_added && i < rooms.book.count; i++)
+		is_added = tell(g, own, &rooms, &rooms.book.rooms[i]);
+	(void)rooms_close(&rooms, mail_file_close(&g->file) == 0 && is_added ? BR_OK : BR_ERROR);
+}
+
+bool news_hear_room(
+	struct operation *op, const uint8_t *sender, const struct letter_content *content)
+{
+	char text[ROOM_INVITATION_SIZE];
+	struct room_record record;
+	struct reason why;
+	struct rooms rooms;
+
+	snprintf(text, sizeof(text), "%.*s", (int)content->size, (const char *)content->data);
+	const int result = rooms_parse(op, text, &record, &why);
+	sodium_memzero(text, sizeof(text));
+	if (result != 0)
+		return false;
+	const bool is_own = state_is_own(&op->br->state, sender);
+	const int code = rooms_open(&rooms, op, true);
+	if (code == BR_OK)
+		(void)rooms_keep(&rooms, &record, is_own ? "room" : NULL);
+	room_record_free(&record);
+	const struct contacts_entry *contact =
+		code == BR_OK ? contacts_find_identity(rooms.contacts, sender) : NULL;
+	const bool confirms = is_own || (contact != NULL && !contact->blocked);
+	return rooms_close(&rooms, code) == BR_OK && confirms;
+}

@@ -1,0 +1,177 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: BSD-3-Clause
+# light
+# limit: 400
+"""A room remembers its owner's decisions (docs/rooms.md#admission). All guests know Alice, and not each other.
+
+With RELEASE=0fc4315, Olga runs that release.
+"""
+import base64
+import os
+import pathlib
+import re
+import subprocess
+import sys
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+import calls
+import lab
+import mesh_lab
+import pairs
+from lab import check, expect
+from room_lab import done, join, leave, members, together
+
+OLD = os.environ.get("RELEASE") and subprocess.check_output([lab.ROOT / "tests/compat/build", os.environ["RELEASE"]], text=True)
+pairs.enter("a=none", relays=2, front_lines="enabled = yes", services_lines="enabled = yes", quiet=1)
+if lab.coturn():
+    lab.skip("coturn has no rooms")
+if OLD:
+    calls.BUILDS["olga"] = OLD.strip() + "/build/bin"
+lab.AFTER_CHECK.append(calls.close_all)
+
+
+def settle(who, relay):
+    calls.PLACES[who] = "a"
+    card = done(who, "id", "--relay", relay.address4, "--relay-key", mesh_lab.key(relay)).events[0]["contact"]
+    done(who, "mail")
+    return card
+
+
+CARDS = {who: settle(who, pairs.relay(1)) for who in ("alice", "bob", "eve", "olga")}
+for guest in "bob", "eve", "olga":
+    done("alice", "contacts", "add", guest, CARDS[guest])
+    done(guest, "contacts", "add", "alice", CARDS["alice"])
+
+
+def invite(who, room="work", by="alice"):
+    done(by, "room", "invite", room, who)
+    return done(who, "mail").event("text")
+
+
+def stored(who, room="work"):
+    return done(who, "room", "show", room).events[0]
+
+
+def standings(who):
+    return {member["name"]: member["standing"] for member in stored(who)["members"]}
+
+
+def meet(*names):
+    """Returns the names that the first one sees, when all hear each other."""
+    runs = [join(who, "work") for who in names]
+    together(runs)
+    seen = sorted(members(runs[0]))
+    leave(*runs)
+    return seen
+
+
+def shuns(who, outcast="eve"):
+    runs = join(outcast, "work", "--auto"), join(who, "work", "--auto")
+    runs[0].event("refuses", seconds=40)
+    expect("who has got a key", runs[1].all("admitted"), [])
+    calls.close_all()
+
+
+def add_device(who, first):
+    calls.PLACES[who] = "a"
+    run = calls.Run(who, "devices", "join", done(first, "id").events[0]["contact"]).says("blindrelay-device:")
+    added = done(first, "devices", "add", re.search(r"blindrelay-device:[\w-]+", run.said())[0])
+    run.ends(0)
+    done(first, "mail")
+    done(who, "mail")
+    return added.all()[-1]["device"]
+
+
+@check("invited guests type only the room's name, and meet by their names without the owner")
+def _():
+    done("alice", "room", "new", "work")
+    expect("the stored names", [invite(who)["room"] for who in ("bob", "eve")], ["work", "work"])
+    expect("whom bob sees", meet("bob", "eve"), ["eve"])
+    expect("what he has kept", standings("bob"), {"bob": "admitted", "eve": "admitted"})
+    assert "only the room's owner" in done("bob", "room", "exclude", "work", "eve", code=2).errors()
+
+
+@check("an exclusion reaches an absent member who fetches no letters, and takes none of his texts")
+def _():
+    done("alice", "send", "bob", "--later", "--text", "before")
+    done("alice", "room", "exclude", "work", "EVE")
+    shuns("bob")
+    expect("his texts", [event["text"] for event in done("bob", "mail").all("text")], ["before"])
+    done("alice", "room", "admit", "work", "eve=Eva")
+    expect("whom bob sees after the undoing", meet("bob", "eve"), ["Eva"])
+
+
+@check("a block excludes until it is undone, and a removal just before leaving is sent")
+def _():
+    for action, standing in ("block", "blocked"), ("unblock", "admitted"):
+        done("alice", "contacts", action, "eve")
+        done("bob", "mail")
+        expect(f"after {action}", standings("bob")["Eva"], standing)
+    alice, eve = join("alice", "work"), join("eve", "work")
+    together([alice, eve])
+    alice.say("remove eve")
+    leave(alice)
+    done("bob", "mail")
+    expect("after the removal", standings("bob")["Eva"], "excluded")
+
+
+@check("neither an old nor an edited invitation brings an excluded member back")
+def _():
+    text = stored("bob")["invitation"]
+    word = text.split()[0].split(":")[1]
+    entries = bytearray(base64.urlsafe_b64decode(word + "=="))
+    at = entries.index(b"\0\3Eva") - 37
+    expect("the standing in the invitation", entries[at], 3)
+    entries[at:at + 2] = 1, 255
+    done("bob", "room", "add", "work", text.replace(word, base64.urlsafe_b64encode(entries).decode().rstrip("=")))
+    done("bob", "room", "add", "work", stored("eve")["invitation"])
+    expect("her standing", standings("bob")["Eva"], "excluded")
+
+
+@check("a member of the last release joins by the invitation, and follows the owner's stored decisions")
+def _():
+    done("olga", "room", "add", "work", invite("olga")["text"])
+    runs = [join(who, "work", *["--auto"] * (who == "olga")) for who in ("alice", "olga", "bob")]
+    together(runs)
+    leave(runs[0])
+    join("eve", "work", "--auto").event("refuses", 2, 40)
+
+
+@check("a name cannot run a command or take another room's place, and a new room replaces its predecessor")
+def _():
+    for name, kept in ("a;$(id)", "a___id_"), ("work", "work-2"):
+        if name == "work":
+            done("eve", "room", "remove", "work")
+        done("eve", "room", "new", name)
+        expect("the stored name", invite("alice", name, "eve")["room"], kept)
+    card = done("eve", "room", "new", "work").events[0]["card"]
+    expect("the successor", (invite("alice", "work", "eve")["room"], stored("alice", "work-2")["card"]), ("work-2", card))
+    done("eve", "room", "remove", "work")
+    done("eve", "room", "add", "work", stored("alice")["card"])
+
+
+@check("two devices of the owner share the room and lose no decision, and a removed one decides nothing")
+def _():
+    laptop = add_device("laptop", "alice")
+    done("laptop", "room", "exclude", "work", "olga")
+    done("alice", "room", "admit", "work", "bob=Robert")
+    for who in "alice", "bob":
+        done(who, "mail")
+    decided = {"Robert": "admitted", "Eva": "excluded", "olga": "excluded"}
+    expect("bob's record", standings("bob"), decided)
+    done("alice", "devices", "remove", laptop)
+    done("bob", "mail")
+    done("laptop", "room", "admit", "work", "eve")
+    done("bob", "room", "add", "work", stored("laptop")["invitation"])
+    expect("bob's record after new keys", standings("bob"), decided)
+    expect("whom bob sees", meet("bob", "alice"), ["alice"])
+
+
+@check("the room follows its owner to another relay")
+def _():
+    settle("alice", pairs.relay(2))
+    expect("whom bob sees", meet("bob", "alice"), ["alice"])
+    expect("his room's relay", stored("bob")["relay"], pairs.relay(2).address4 + ":3478")
+
+
+lab.run_checks()
