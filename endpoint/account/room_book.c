@@ -18,7 +18,7 @@
 #define SHARED "shared:"
 #define URGENT "urgent: "
 
-enum { RECORD_MAX = 1 << 23, LINE_BASE = CONTACTS_NAME_MAX + ROOM_CARD_SIZE + 80 };
+enum { RECORD_MAX = 1 << 25, LINE_BASE = CONTACTS_NAME_MAX + ROOM_CARD_SIZE + 80 };
 
 // ---- rooms ----
 

@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/param.h>
+#include <time.h>
 
 #define CONTEXT "Blindrelay 2027-01 room entry"
 
@@ -147,6 +148,16 @@ static bool put(struct room_record *record, const struct room_entry *entry)
 	return true;
 }
 
+bool room_record_copy(struct room_record *record, const struct room_record *from)
+{
+	room_record_free(record);
+	record->card = from->card;
+	for (unsigned i = 0; i < from->count; i++)
+		if (!put(record, &from->entries[i]))
+			return false;
+	return true;
+}
+
 bool room_record_sign(struct room_record *record, struct room_entry entry, const uint8_t *seed)
 {
 	const struct room_entry *before = room_record_find(record, entry.subject, entry.key);
@@ -173,10 +184,22 @@ bool room_record_decide(struct room_record *record, const uint8_t *key, enum roo
 	const struct room_entry *before = room_record_find(record, ROOM_PERSON, key);
 	struct room_entry entry = {.standing = (uint8_t)standing, .number = number};
 
+	if (before == NULL && standing == ROOM_ADMITTED && record->count >= ROOM_ADMISSIONS_MAX)
+		return false;
 	memcpy(entry.key, key, sizeof(entry.key));
 	if (name != NULL || before != NULL)
 		snprintf(entry.text, sizeof(entry.text), "%s", name != NULL ? name : before->text);
 	return room_record_sign(record, entry, seed);
+}
+
+static bool stays(const struct room_record *record, const struct room_entry *before,
+	const struct room_entry *entry)
+{
+	if (room_record_is_current(record, before))
+		return rank_of(before) >= rank_of(entry);
+	// The device that has made the new key may have missed an exclusion.
+	return before->standing > ROOM_ADMITTED && before->number > entry->number &&
+	       before->number <= time(NULL);
 }
 
 // Stores an entry if it is newer. Returns false for a forgery, or if the record is full.
@@ -186,8 +209,7 @@ static bool take(struct room_record *record, const struct room_entry *entry)
 	uint8_t bytes[SIGNED_MAX];
 
 	if (!room_record_is_current(record, entry) ||
-		(before != NULL && room_record_is_current(record, before) &&
-			rank_of(before) >= rank_of(entry)))
+		(before != NULL && stays(record, before, entry)))
 		return true;
 	return account_is_signed(entry->signature, CONTEXT, bytes, covered(record, entry, bytes),
 		       record->card.identity_key) &&
@@ -264,9 +286,13 @@ bool room_record_relays(const struct room_record *record, struct endpoint_contac
 	       (second == NULL || room_record_is_current(record, second));
 }
 
-void room_record_forget_other_relays(struct room_record *record)
+void room_record_take_card(struct room_record *record, const struct room_record *given)
 {
 	struct endpoint_contact_relay first;
+
+	if (given->count > 0)
+		return;
+	record->card = given->card;
 
 	if (!read_relay(room_record_find(record, ROOM_FIRST_RELAY, NULL), &first) ||
 		contact_same_relay(&first, &record->card.relays[0]))

@@ -8,6 +8,7 @@
 
 enum {
 	ROOM_ENTRIES_MAX = 512,
+	ROOM_ADMISSIONS_MAX = 403, // with so many entries, only exclusions add more
 	ROOM_TEXT_SIZE = 300,
 	ROOM_ENTRY_MAX = 107 + ROOM_TEXT_SIZE, // bytes on the wire
 	ROOM_SIGNER_SIZE = 4,
@@ -44,6 +45,8 @@ struct room_record {
 
 // Frees the entries, and wipes the card.
 void room_record_free(struct room_record *record);
+// Replaces a record by a copy of `from`. Returns false without memory.
+bool room_record_copy(struct room_record *record, const struct room_record *from);
 // Returns the entry on a subject, or NULL. key: a person's identity key, else NULL.
 const struct room_entry *room_record_find(
 	const struct room_record *record, enum room_subject subject, const uint8_t *key);
@@ -55,8 +58,8 @@ enum room_standing room_record_standing(const struct room_record *record, const 
 uint64_t room_record_weight(const struct room_record *record);
 // Writes the card with the relays of the entries. Returns true if the owner has signed them.
 bool room_record_relays(const struct room_record *record, struct endpoint_contact *out);
-// Makes the record unsigned if its first relay is not its card's.
-void room_record_forget_other_relays(struct room_record *record);
+// Moves the room to the relay of a card without entries. It is unsigned then, unless it was there.
+void room_record_take_card(struct room_record *record, const struct room_record *given);
 
 // Signs and stores an entry. Its number becomes at least one more than the replaced entry's. A
 // user's decision has the time as its number. An automatic one has 0, so that an outdated device

@@ -116,7 +116,7 @@ bool mailing_begin_core(struct mailing *g)
 	if (g->mail == NULL)
 		return false;
 	news_set_record(g);
-	if (g->announces)
+	if (g->announces || g->peeks)
 		mail_skip_fetching(g->mail, g->peeks);
 	if (g->news.is_at_former)
 		return true;
@@ -208,7 +208,7 @@ static void expire_offline(struct mailing *g)
 static void finish(struct mailing *g)
 {
 	visit_close(g);
-	if (!g->leaving && !g->downloads && !g->result.reached)
+	if (!g->leaving && !g->downloads && !g->peeks && !g->result.reached)
 		expire_offline(g);
 	timer_start(&g->timer, on_finished, 0);
 }
@@ -322,7 +322,7 @@ static void begin_visit(struct mailing *g)
 {
 	if (g->downloads)
 		mailing_plan_source(g);
-	else
+	else if (!g->peeks)
 		plan_letters(g);
 	if (g->plan.at == g->plan.count)
 		finish(g);
@@ -525,10 +525,12 @@ void mailing_announce(struct mailing *g, const uint8_t *senior, unsigned patienc
 	mailing_fetch(g, patience_ms);
 }
 
-void mailing_rooms(struct mailing *g, unsigned patience_ms)
+void mailing_peek(struct mailing *g, unsigned patience_ms)
 {
+	begin_round(g, false, patience_ms);
 	g->peeks = true;
-	mailing_announce(g, NULL, patience_ms);
+	mail_plan_add_own(&g->plan, MAIL_OWN);
+	begin_visit(g);
 }
 
 // Our own keys go along, so that receipts and answers find some.

@@ -67,8 +67,9 @@ void mailing_publish(struct mailing *mailing, unsigned patience_ms);
 // NULL, or the signing seed that takes the account and its names back from another device. Borrows
 // it.
 void mailing_announce(struct mailing *mailing, const uint8_t *senior, unsigned patience_ms);
-// Works as mailing_announce, and reads the waiting letters about rooms.
-void mailing_rooms(struct mailing *mailing, unsigned patience_ms);
+// Reads the letters about rooms at our relays, and changes nothing there. No other round may
+// follow.
+void mailing_peek(struct mailing *mailing, unsigned patience_ms);
 // Asks a contact's relays to wake it for a call.
 void mailing_ring(struct mailing *mailing, const struct endpoint_contact *contact,
 	enum privacy privacy, unsigned limit_ms);

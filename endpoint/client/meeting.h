@@ -24,9 +24,11 @@ struct meeting_room {
 	struct timer timer;
 	struct mailing *mailing; // NULL: no round of letters runs
 	uint64_t seen;           // changes with the record, the stored rooms and the contacts
+	uint64_t retry_at;       // after a failed write; else ENDPOINT_NEVER
 	bool is_stored;
 	bool tells, is_telling; // absent members need a further round; they need this one
 	int code;               // the meeting's result, while letters leave
+	struct reason notice;   // and its reason
 	enum { MEETING_READS, MEETING_SITS, MEETING_TELLS } stage;
 };
 

@@ -12,7 +12,7 @@
 
 #include <time.h>
 
-enum { LOOK_MS = 500, READ_MS = 3000, TELL_MS = 10000 };
+enum { LOOK_MS = 500, READ_MS = 3000, TELL_MS = 10000, RETRY_MS = 30000 };
 
 // ---- the group's callbacks ----
 
@@ -85,13 +85,23 @@ static void adopt_relays(struct meeting *m)
 	sodium_memzero(&card, sizeof(card));
 }
 
+// Returns true if the stored relays are at least as new as those of any card.
+static bool hears_of_moves(const struct rooms *rooms, const struct room_record *record)
+{
+	return room_record_find(record, ROOM_FIRST_RELAY, NULL) != NULL &&
+	       (rooms_is_own(rooms->op, record) ||
+		       contacts_find_identity(rooms->contacts, record->card.identity_key) != NULL);
+}
+
 int meeting_record_load(struct meeting *m, const char *word)
 {
 	struct room_record *record = &m->room.record;
 	struct reason why;
 	struct rooms rooms;
 
-	int code = rooms_open(&rooms, &m->op, false);
+	const bool may_move =
+		strchr(word, ':') != NULL && !record_is_missing(m->op.storage, ROOM_BOOK_RECORD);
+	int code = rooms_open(&rooms, &m->op, may_move);
 	const struct room *named = room_book_find_name(&rooms.book, word);
 	if (named != NULL)
 		record->card = named->record.card;
@@ -99,10 +109,10 @@ int meeting_record_load(struct meeting *m, const char *word)
 		code = rooms_report(&m->op, rooms_parse(&m->op, word, record, &why), &why);
 	struct room *room = code == BR_OK ? rooms_keep(&rooms, record, NULL) : NULL;
 	if (room != NULL) {
-		room_record_free(record);
-		*record = room->record;
-		record->is_urgent = false;
-		room->record = (struct room_record){0};
+		if (named == NULL && !hears_of_moves(&rooms, &room->record))
+			room_record_take_card(&room->record, record);
+		if (!room_record_copy(record, &room->record))
+			code = operation_fail(&m->op, BR_ERROR, REASON(NO_MEMORY));
 		m->room.is_stored = true;
 	}
 	if (rooms_is_own(&m->op, record))
@@ -119,9 +129,12 @@ static void store(struct meeting *m)
 			      contacts_version(m->op.contacts);
 	struct rooms rooms;
 
-	if (seen == r->seen)
+	if (seen == r->seen && host_now_ms() < r->retry_at)
 		return;
 	r->seen = seen;
+	r->retry_at = ENDPOINT_NEVER;
+	(void)operation_follow_key(&m->op, r->record.card.identity_key);
+	memcpy(m->op.contact.identity_key, r->record.card.identity_key, ENDPOINT_KEY_SIZE);
 	const bool adds =
 		!r->is_stored &&
 		(r->record.is_urgent || room_record_find(&r->record, ROOM_NAME, NULL) != NULL);
@@ -134,7 +147,12 @@ static void store(struct meeting *m)
 			r->tells = room->record.is_urgent |= r->record.is_urgent;
 			r->record.is_urgent = false;
 		}
-		r->is_stored |= rooms_close(&rooms, code) == BR_OK && room != NULL;
+		if (rooms_close(&rooms, code) == BR_OK) {
+			r->is_stored |= room != NULL;
+		} else {
+			r->record.is_urgent |= r->tells;
+			r->retry_at = host_now_ms() + RETRY_MS;
+		}
 	}
 	adopt_relays(m);
 	meeting_name_members(m);
@@ -143,9 +161,12 @@ static void store(struct meeting *m)
 
 // ---- letters ----
 
-static void resume(void *op)
+static void resume(void *context)
 {
-	operation_resume(op, ((const struct meeting *)op)->room.code);
+	struct meeting *m = context;
+
+	m->op.notice = m->room.notice;
+	operation_resume(&m->op, m->room.code);
 }
 
 static void begin_letters(struct meeting *m);
@@ -174,8 +195,10 @@ static void begin_letters(struct meeting *m)
 	if (operation_identity(&m->op, &identity) == BR_OK)
 		m->room.mailing = mailing_open(&m->op, &identity, on_letters, m);
 	identity_wipe(&identity);
-	if (m->room.mailing != NULL)
-		mailing_rooms(m->room.mailing, TELL_MS);
+	if (m->room.mailing != NULL && m->room.is_telling)
+		mailing_announce(m->room.mailing, NULL, TELL_MS);
+	else if (m->room.mailing != NULL)
+		mailing_peek(m->room.mailing, TELL_MS);
 }
 
 // Runs a stage that ends with the round of letters, or after a time.
@@ -192,7 +215,9 @@ static void on_look(void *context)
 	struct meeting *m = context;
 
 	store(m);
-	if (m->room.tells)
+	if (m->op.br->closing && m->op.stop == resume)
+		resume(m);
+	else if (m->room.tells && !m->op.br->closing)
 		begin_letters(m);
 }
 
@@ -216,9 +241,11 @@ void meeting_record_update(struct meeting *m)
 
 void meeting_record_end(struct meeting *m)
 {
-	timer_stop(&m->room.timer);
-	on_look(m);
 	m->room.code = m->op.code;
+	m->room.notice = m->op.notice;
+	if (m->room.retry_at != ENDPOINT_NEVER)
+		m->room.retry_at = 0;
+	on_look(m);
 	wait_for_letters(
 		m, (m->room.tells || m->room.is_telling) && !m->op.br->closing ? TELL_MS : 0);
 }

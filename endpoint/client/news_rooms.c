@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Sends and takes the records of rooms in letters. See rooms.h.
+#include "endpoint/account/contacts_keys.h"
 #include "endpoint/client/mailing_visit.h"
 #include "endpoint/client/private.h"
 #include "endpoint/client/rooms.h"
@@ -27,6 +28,10 @@ static bool add_for_members(struct mailing *g, const struct rooms *rooms,
 			contacts_find_identity(rooms->contacts, e->key);
 		struct mail_person to;
 		if (e->subject != ROOM_PERSON || e->standing != ROOM_ADMITTED || contact == NULL)
+			continue;
+		// The record would tell such a contact of a move, which the account keeps from it.
+		if (g->news.may_wait && operation_privacy(g->op, contact) == PRIVACY_HIDDEN &&
+			!contacts_follows(rooms->contacts, e->key))
 			continue;
 		memcpy(to.identity, e->key, MAIL_KEY_SIZE);
 		memcpy(to.delivery, contact->peer.delivery_key, MAIL_KEY_SIZE);

@@ -111,11 +111,8 @@ static int add(struct rooms *rooms, const char *name, const char *card)
 	if (result == 0)
 		result = room_book_set(&rooms->book, name, &given.card, &why);
 	struct room *room = result == 0 ? rooms_keep(rooms, &given, NULL) : NULL;
-	if (room != NULL && given.count == 0 &&
-		!rooms_is_own(rooms->op, &given)) { // it may have moved
-		room->record.card = given.card;
-		room_record_forget_other_relays(&room->record);
-	}
+	if (room != NULL && !rooms_is_own(rooms->op, &given))
+		room_record_take_card(&room->record, &given);
 	room_record_free(&given);
 	return rooms_report(rooms->op, result, &why);
 }
@@ -188,7 +185,7 @@ static void announce(struct operation *op)
 	if (!is_due || code != BR_OK || op->self.relay_count == 0)
 		operation_resume(op, code);
 	else if (mail_round_begin(round))
-		mailing_rooms(round->mailing, ANNOUNCE_MS);
+		mailing_announce(round->mailing, NULL, ANNOUNCE_MS);
 }
 
 int br_room_announce(struct br *br, br_id *id)

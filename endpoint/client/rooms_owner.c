@@ -8,8 +8,9 @@
 
 #include <sodium.h>
 
-#include <sys/param.h>
 #include <time.h>
+
+enum { DAY_S = 86400 };
 
 bool rooms_is_own(const struct operation *op, const struct room_record *record)
 {
@@ -79,7 +80,7 @@ static void review_person(
 	const uint8_t *seed = rooms->identity.identity_seed;
 
 	if (contact != NULL && contacts_is_retired(rooms->contacts, e.key)) {
-		(void)room_record_decide(record, e.key, ROOM_RETIRED, "", now, seed);
+		(void)room_record_decide(record, e.key, ROOM_RETIRED, "", 0, seed);
 		memcpy(e.key, contact->identity_key, sizeof(e.key));
 		const struct room_entry *later = room_record_find(record, ROOM_PERSON, e.key);
 		if (later != NULL && later->number >= e.number)
@@ -101,8 +102,8 @@ void rooms_review(const struct rooms *rooms, struct room *room)
 
 	for (unsigned i = record->count; i-- > 0;) {
 		struct room_entry entry = record->entries[i];
-		entry.number =
-			MIN(entry.number, now); // a thief of the former key may have chosen it
+		if (entry.number > now + DAY_S) // a thief of the former key has chosen it
+			entry.number = now;
 		if (!room_record_is_current(record, &entry))
 			(void)room_record_sign(record, entry, rooms->identity.identity_seed);
 	}

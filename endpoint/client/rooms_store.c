@@ -117,6 +117,18 @@ struct room *rooms_keep(struct rooms *rooms, const struct room_record *record, c
 	return room;
 }
 
+// Returns true if another person owns the room, and has signed or sent its relay.
+static bool is_genuine(
+	const struct rooms *rooms, const struct room_record *record, const char *sender)
+{
+	const struct contacts_entry *owner =
+		contacts_find_identity(rooms->contacts, record->card.identity_key);
+
+	return sender != NULL && !rooms_is_own(rooms->op, record) &&
+	       (room_record_find(record, ROOM_FIRST_RELAY, NULL) != NULL ||
+		       (owner != NULL && strcmp(owner->name, sender) == 0));
+}
+
 const char *rooms_take_invitation(struct operation *op, const char *text, json_t *fields)
 {
 	const char *command = room_invitation_command(text);
@@ -128,7 +140,10 @@ const char *rooms_take_invitation(struct operation *op, const char *text, json_t
 	if (command == NULL || rooms_parse(op, text, &record, &why) != 0)
 		return text;
 	const int code = rooms_open(&rooms, op, true);
-	const struct room *room = code == BR_OK ? rooms_keep(&rooms, &record, contact) : NULL;
+	const struct room *room =
+		code == BR_OK ? rooms_keep(&rooms, &record,
+					is_genuine(&rooms, &record, contact) ? contact : NULL)
+			      : NULL;
 	if (room != NULL)
 		json_object_set_new(fields, "room", json_string(room->name));
 	if (rooms_close(&rooms, code) != BR_OK)

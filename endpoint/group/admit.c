@@ -164,7 +164,8 @@ static bool awaits_news(const struct group *g)
 	bool awaits = g->answer_of == 0 && waited < OWNER_MS;
 
 	for (const struct member *m = group_from(g, 0); m != NULL; m = group_next(g, m)) {
-		const bool is_owner = group_is_owner(g, m->identity);
+		const bool is_owner =
+			group_is_owner(g, m->identity) && !group_is_owner(g, g->self.public_key);
 		const bool has_told = group_has_records(m) ? record_exchange_is_done(g, m)
 							   : m->their_version != 0;
 		// The owner shows its record only after it has decided on us.
@@ -174,8 +175,7 @@ static bool awaits_news(const struct group *g)
 		if (m->state == MEMBER_UNKNOWN)
 			awaits |= waited < UNKNOWN_MS;
 		else if (is_owner)
-			awaits |= waited < OWNER_MS && m->our_standing != GROUP_OUT &&
-				  !group_is_owner(g, g->self.public_key);
+			awaits |= waited < OWNER_MS && m->our_standing != GROUP_OUT;
 		else if (m->seen_at < g->seated_at + UNKNOWN_MS)
 			awaits |= !has_told && waited < MEMBERS_MS;
 	}

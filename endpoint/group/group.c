@@ -94,7 +94,6 @@ struct group *group_create(const struct group_config *config, const struct group
 	g->output = *output;
 	handshake_identity_make(&g->self, config->identity_seed);
 	g->record = config->record;
-	memcpy(g->owner, g->record->card.identity_key, GROUP_KEY_SIZE);
 	group_derive("Blindrelay 2026-12 room hello", g->record->card.peer.namespace_id,
 		GROUP_KEY_SIZE, g->hello_key);
 	return g;

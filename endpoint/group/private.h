@@ -75,7 +75,7 @@ struct verdicts {
 struct group {
 	struct group_output output;
 	struct handshake_identity self;
-	uint8_t owner[GROUP_KEY_SIZE], hello_key[GROUP_KEY_SIZE];
+	uint8_t hello_key[GROUP_KEY_SIZE];
 	bool seated;
 	bool briefed; // the members who were here first have told what they know
 	unsigned seat;
@@ -117,7 +117,7 @@ static inline struct member *group_next(const struct group *g, const struct memb
 
 static inline bool group_is_owner(const struct group *g, const uint8_t *identity)
 {
-	return memcmp(g->owner, identity, GROUP_KEY_SIZE) == 0;
+	return memcmp(g->record->card.identity_key, identity, GROUP_KEY_SIZE) == 0;
 }
 
 // Returns false for a member of release 0.3, and before a member's first STATE.

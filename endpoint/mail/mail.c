@@ -183,8 +183,9 @@ static enum mail_step next_step(
 		return MAIL_DONE;
 	for (const struct mail_work *const *work = m->works; *work != NULL;) {
 		m->current = *work++;
-		if (m->skips_fetching && ((m->current == &mail_work_pull && !m->peeks) ||
-						 m->current == &mail_work_fetch))
+		if (m->peeks ? m->current != &mail_work_pull
+			     : m->skips_fetching && (m->current == &mail_work_pull ||
+							    m->current == &mail_work_fetch))
 			continue;
 		int step = m->current->next(m, state, request);
 		if (step == MAIL_ASK_FOR_CREDIT) {

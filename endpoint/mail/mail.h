@@ -278,7 +278,7 @@ void mail_set_keyring(struct mail *mail, const struct keyring *ring);
 // Makes MAIL_OWN visits first check the user's other devices, and write the result to *survey.
 // Borrows the survey, which the caller has zeroed.
 void mail_survey_devices(struct mail *mail, struct mail_survey *survey);
-// Makes all visits leave our letters and files at the relay. peeks: they still pass letters
+// Makes all visits leave our letters and files at the relay. peeks: they only pass letters
 // about rooms to the callback `news`.
 void mail_skip_fetching(struct mail *mail, bool peeks);
 // Schedules each unconfirmed message from the time `since` on to be sent again in a new letter.

@@ -159,12 +159,14 @@ def _():
         done(who, "mail")
     decided = {"Robert": "admitted", "Eva": "excluded", "olga": "excluded"}
     expect("bob's record", standings("bob"), decided)
-    done("alice", "devices", "remove", laptop)
+    done("alice", "room", "admit", "work", "eve")
     done("bob", "mail")
+    done("alice", "devices", "remove", laptop)
+    done("alice", "room", "exclude", "work", "eve")
+    shuns("bob")
     done("laptop", "room", "admit", "work", "eve")
     done("bob", "room", "add", "work", stored("laptop")["invitation"])
     expect("bob's record after new keys", standings("bob"), decided)
-    expect("whom bob sees", meet("bob", "alice"), ["alice"])
 
 
 @check("the room follows its owner to another relay")
