@@ -8,6 +8,8 @@
 #include <uv.h>
 
 #include <stdlib.h>
+#include <sys/timerfd.h>
+#include <unistd.h>
 
 struct linux_host {
 	struct client_host host;
@@ -16,6 +18,8 @@ struct linux_host {
 	uv_idle_t due;
 	uv_async_t alive; // keeps the loop alive, so that it reports its time-out
 	bool is_turning;
+	int exact_fd; // see set_exact; -1: none
+	uv_poll_t exact;
 
 	struct linux_host *calls; // NULL until host_for_calls
 	uv_prepare_t calls_turn;
@@ -40,6 +44,7 @@ struct client_host *host_create(void)
 		return NULL;
 	}
 	h->host.loop = &h->loop;
+	h->exact_fd = -1;
 	uv_timer_init(&h->loop, &h->alarm);
 	uv_idle_init(&h->loop, &h->due);
 	uv_async_init(&h->loop, &h->alive, NULL);
@@ -53,6 +58,10 @@ static void destroy(struct linux_host *h)
 	uv_run(&h->loop, UV_RUN_DEFAULT);
 	uv_close((uv_handle_t *)&h->alarm, NULL);
 	uv_close((uv_handle_t *)&h->due, NULL);
+	if (h->exact_fd >= 0) {
+		uv_close((uv_handle_t *)&h->exact, NULL);
+		close(h->exact_fd);
+	}
 	uv_run(&h->loop, UV_RUN_DEFAULT);
 	uv_loop_close(&h->loop);
 	free(h);
@@ -82,6 +91,44 @@ static void on_alarm(uv_timer_t *alarm)
 	host_alarm(alarm->data, 0);
 }
 
+// libuv sleeps for whole milliseconds from the end of the last work. So a held packet would still
+// show the fraction of a millisecond that its encoding took. A timerfd ends that sleep on time.
+static void set_exact(const struct linux_host *h, uint64_t at_ms)
+{
+	const uint64_t now_ns = uv_hrtime(), at_ns = at_ms * 1000000;
+	const uint64_t ns = at_ns > now_ns ? at_ns - now_ns : 1;
+	const struct itimerspec after = {
+		.it_value = {(time_t)(ns / 1000000000), (long)(ns % 1000000000)}};
+
+	(void)timerfd_settime(h->exact_fd, 0, &after, NULL);
+}
+
+static void on_exact(uv_poll_t *exact, int status, int events)
+{
+	struct linux_host *h = exact->data;
+	uint64_t count;
+
+	(void)status, (void)events;
+	if (read(h->exact_fd, &count, sizeof(count)) > 0)
+		host_alarm(&h->host, 0);
+}
+
+static void open_exact(struct linux_host *h)
+{
+	const int fd = timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK | TFD_CLOEXEC);
+
+	if (fd < 0)
+		return;
+	if (uv_poll_init(&h->loop, &h->exact, fd) != 0) {
+		close(fd);
+		return;
+	}
+	h->exact_fd = fd;
+	h->exact.data = h;
+	uv_poll_start(&h->exact, UV_READABLE, on_exact);
+	uv_unref((uv_handle_t *)&h->exact);
+}
+
 void host_alarm(struct client_host *host, uint64_t at_ms)
 {
 	struct linux_host *h = (struct linux_host *)host;
@@ -92,8 +139,11 @@ void host_alarm(struct client_host *host, uint64_t at_ms)
 		return;
 	}
 	uv_idle_stop(&h->due);
-	if (at_ms != ENDPOINT_NEVER)
-		uv_timer_start(&h->alarm, on_alarm, at_ms - uv_now(&h->loop), 0);
+	if (at_ms == ENDPOINT_NEVER)
+		return;
+	uv_timer_start(&h->alarm, on_alarm, at_ms - uv_now(&h->loop), 0);
+	if (h->exact_fd >= 0)
+		set_exact(h, at_ms);
 }
 
 void host_turn(struct client_host *host, bool waits)
@@ -164,6 +214,7 @@ struct client_host *host_for_calls(struct client_host *host)
 		return host;
 	}
 	h->calls = (struct linux_host *)calls;
+	open_exact(h->calls);
 	uv_timer_init(&h->loop, &h->calls_alarm);
 	uv_prepare_init(&h->loop, &h->calls_turn);
 	h->calls_turn.data = h;
