@@ -292,6 +292,9 @@ int br_rooms(struct br *br, br_event_fn *each, void *context);
 // of the sound.
 int br_room_join(
 	struct br *br, const char *room, const struct br_sound *sound, unsigned flags, br_id *id);
+// Mutes or unmutes the user in a room, and tells its members. id: of br_room_join. To join muted,
+// call it before the loop's next turn.
+int br_room_mute(struct br *br, br_id id, bool muted);
 
 // ---- the loop ----
 

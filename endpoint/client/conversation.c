@@ -13,12 +13,12 @@
 #include <time.h>
 
 enum {
-	SEND_AT_ONCE = CONVERSATION_HELD, // frames after a late timer; older ones are not said
-	ENCODE_MS = 3,                    // longer than it takes, whatever is said
-	PLAY_AT_ONCE = 100,               // and 2 s of what is heard
-	DRAIN_MS = 1000,                  // of the buffer, at the end
-	LOOK_MS = 1000,                   // how it goes
-	TAIL_MS = 500,                    //   for the last words to arrive
+	SEND_AT_ONCE = HELD_MAX, // frames after a late timer; older ones are not said
+	ENCODE_MS = 3,           // longer than it takes, whatever is said
+	PLAY_AT_ONCE = 100,      // and 2 s of what is heard
+	DRAIN_MS = 1000,         // of the buffer, at the end
+	LOOK_MS = 1000,          // how it goes
+	TAIL_MS = 500,           //   for the last words to arrive
 };
 
 _Static_assert((int)BR_FRAME_SAMPLES == VOICE_FRAME_SAMPLES, "client.h");
@@ -96,39 +96,21 @@ static void refresh(struct conversation *c)
 }
 
 // The phone may tell that the call is over, and then nothing is held any more.
-static void send_first(struct conversation *c)
+static void send_packet(void *context, const struct held_packet *packet)
 {
-	const struct held_packet first = c->held[0];
+	struct conversation *c = context;
 
-	memmove(c->held, c->held + 1, --c->held_count * sizeof(c->held[0]));
-	if (phone_voice(c->phone, c->call, first.payload, first.size, phone_driver_now()) == 0)
-		c->record.sent += first.frames;
+	if (phone_voice(c->phone, c->call, packet->payload, packet->size, phone_driver_now()) == 0)
+		c->record.sent += packet->frames;
 	else
-		c->record.unsent += first.frames;
-}
-
-static void send_held(struct conversation *c, uint64_t now)
-{
-	while (c->held_count > 0 && c->held[0].at_ms <= now)
-		send_first(c);
-}
-
-static void hold(struct conversation *c, const uint8_t *payload, size_t size, uint64_t at_ms)
-{
-	if (c->held_count == CONVERSATION_HELD)
-		send_first(c);
-	struct held_packet *held = &c->held[c->held_count++];
-	held->at_ms = at_ms;
-	held->frames = c->frames;
-	held->size = size;
-	memcpy(held->payload, payload, size);
+		c->record.unsent += packet->frames;
 }
 
 static void send_frame(struct conversation *c, uint64_t now)
 {
 	const struct br_sound *sound = &c->op->sound;
 	int16_t pcm[VOICE_FRAME_SAMPLES] = {0};
-	uint8_t payload[VOICE_PAYLOAD_MAX];
+	struct held_packet packet = {.at_ms = c->sending.next_ms - VOICE_FRAME_MS + ENCODE_MS};
 
 	if (sound->capture != NULL &&
 		!sound->capture(sound->context, c->record.id, pcm, c->has_path) &&
@@ -138,11 +120,11 @@ static void send_frame(struct conversation *c, uint64_t now)
 		return;
 	if (c->echo != NULL)
 		echo_cancel(c->echo, pcm, c->played);
-	c->frames++;
-	size_t size = voice_sender_encode(c->sender, pcm, payload);
-	if (size == 0) // a longer packet is not full yet
+	packet.frames = ++c->frames;
+	packet.size = voice_sender_encode(c->sender, pcm, packet.payload);
+	if (packet.size == 0) // a longer packet is not full yet
 		return;
-	hold(c, payload, size, c->sending.next_ms - VOICE_FRAME_MS + ENCODE_MS);
+	held_add(&c->held, &packet, send_packet, c);
 	c->frames = 0;
 }
 
@@ -192,7 +174,7 @@ static void on_timer(void *context)
 	struct conversation *c = context;
 	uint64_t now = host_now_ms();
 
-	send_held(c, now);
+	held_send_due(&c->held, now, send_packet, c);
 	move_due(c, now);
 	if (c->call != 0) {
 		refresh(c);
@@ -218,9 +200,7 @@ static void set_timer(struct conversation *c)
 
 	if (c->call == 0)
 		return;
-	if (c->held_count > 0 && c->held[0].at_ms < at)
-		at = c->held[0].at_ms;
-	timer_start_at(&c->timer, on_timer, at);
+	timer_start_at(&c->timer, on_timer, held_next_ms(&c->held, at));
 }
 
 // ---- what happens ----
@@ -365,7 +345,7 @@ void conversation_end(struct conversation *conversation, const char *word, struc
 	c->call = 0;
 	presence_hide(&c->shown);
 	presence_hide(&c->shown_hears);
-	c->held_count = c->frames = 0;
+	c->held.count = c->frames = 0;
 	close_sound(c);
 	for (unsigned i = 0; i < PHONE_COUNTER_COUNT; i++)
 		c->record.counters[i] = phone_counter(c->phone, (enum phone_counter)i);

@@ -1,25 +1,16 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // The voice of one call: sound is read and encoded every 20 ms, and what the phone gives is decoded
-// and written every 20 ms, both by the clock, which no late timer moves. A packet leaves a few
-// milliseconds after it was begun to be encoded, because speech takes longer than silence, and its
-// time on the wire must not tell which it is. Keeps the record of the call.
+// and written every 20 ms, both by the clock, which no late timer moves. Keeps the record of the
+// call.
 #pragma once
 
 #include "endpoint/phone/phone_quality.h"
 #include "endpoint/voice/beat.h"
 #include "endpoint/voice/echo.h"
+#include "endpoint/voice/held.h"
 #include "endpoint/client/call_record.h"
 #include "endpoint/client/call_events.h"
 #include "endpoint/client/calling.h"
-
-enum { CONVERSATION_HELD = 5 };
-
-struct held_packet {
-	uint64_t at_ms;  // to be sent
-	unsigned frames; // of 20 ms
-	size_t size;
-	uint8_t payload[VOICE_PAYLOAD_MAX];
-};
 
 struct conversation {
 	struct operation *op;
@@ -36,8 +27,7 @@ struct conversation {
 	uint64_t heard_ms; // it was last
 	bool has_path;     // there was one
 	struct beat sending, playing;
-	struct held_packet held[CONVERSATION_HELD]; // in order
-	unsigned held_count;
+	struct held held;
 	unsigned frames; // encoded, of a packet that is not full
 	uint64_t look_at, end_at;
 	struct call_record record;

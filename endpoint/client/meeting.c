@@ -136,15 +136,16 @@ static int prepare(struct meeting *m, const char *room)
 	return m->group != NULL ? BR_OK : operation_fail(op, BR_ERROR, REASON(NO_MEMORY));
 }
 
+const struct operation_kind meeting_kind = {.size = sizeof(struct meeting),
+	.start = start,
+	.resume = resume,
+	.answer = answer,
+	.destroy = destroy};
+
 int br_room_join(
 	struct br *br, const char *room, const struct br_sound *sound, unsigned flags, br_id *id)
 {
-	static const struct operation_kind kind = {.size = sizeof(struct meeting),
-		.start = start,
-		.resume = resume,
-		.answer = answer,
-		.destroy = destroy};
-	struct meeting *m = operation_create(br, &kind, id);
+	struct meeting *m = operation_create(br, &meeting_kind, id);
 
 	if (m == NULL)
 		return BR_ERROR;

@@ -42,6 +42,8 @@ struct meeting {
 	struct echo *echo; // NULL: not cancelled
 	struct timer clock;
 	struct beat beat;
+	struct held held;
+	bool muted;
 	struct meeting_member members[ROOM_MEMBERS];
 	uint64_t call;                          // the seat at the relay; 0: none is asked for
 	uint64_t enter_at, status_at, leave_at; // or ENDPOINT_NEVER
@@ -51,6 +53,8 @@ struct meeting {
 	bool refused, removed; // by the relay; by the owner
 	int shown;             // presence.h
 };
+
+extern const struct operation_kind meeting_kind;
 
 // Starts the clock at the first seat.
 void meeting_begin(struct meeting *m, uint64_t now);

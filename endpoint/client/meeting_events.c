@@ -111,8 +111,9 @@ void meeting_tell_status(struct meeting *m)
 		const bool speaks = status.speaking >> seat & 1;
 		speaker = speaks ? m->members[seat].name : speaker;
 		json_array_append_new(members,
-			json_pack("{s:i,s:s,s:b,s:i,s:I,s:I}", "seat", (int)seat, "name",
-				m->members[seat].name, "speaks", speaks, "layer",
+			json_pack("{s:i,s:s,s:b,s:b,s:i,s:I,s:I}", "seat", (int)seat, "name",
+				m->members[seat].name, "speaks", speaks, "muted",
+				(int)(status.muted >> seat & 1), "layer",
 				(int)m->mixer.inputs[seat].layer, "received",
 				(json_int_t)counts.received, "lost", (json_int_t)counts.lost));
 	}
@@ -121,7 +122,7 @@ void meeting_tell_status(struct meeting *m)
 	operation_emit(&m->op,
 		(struct br_event){.type = BR_ROOM,
 			.description = text,
-			.fields = json_pack("{s:s,s:i,s:i,s:i,s:o}", "event", "status", "layer",
+			.fields = json_pack("{s:s,s:i,s:i,s:i,s:b,s:o}", "event", "status", "layer",
 				(int)status.layer, "sent_layer", (int)status.sent_layer, "waiting",
-				waiting, "members", members)});
+				waiting, "muted", m->muted, "members", members)});
 }

@@ -219,10 +219,10 @@ static void measure(struct group *g)
 	g->output.measure(g->output.context, g->want, g->layer);
 }
 
-unsigned group_tick(struct group *g, unsigned loudness, uint64_t now)
+void group_tick(struct group *g, uint64_t now)
 {
 	if (!g->seated)
-		return 0;
+		return;
 	g->now = now;
 	layers_running(&g->layers, now);
 	measure(g);
@@ -231,7 +231,7 @@ unsigned group_tick(struct group *g, unsigned loudness, uint64_t now)
 	record_exchange_tick(g);
 	admit_tick(g);
 	key_exchange_tick(g);
-	return speakers_tick(g, loudness);
+	speakers_tick(g);
 }
 
 struct group_status group_status(const struct group *g)
@@ -243,6 +243,7 @@ struct group_status group_status(const struct group *g)
 		status.present |= 1u << m->seat;
 		status.audible |= (uint32_t)m->audible << m->seat;
 		status.speaking |= (uint32_t)speakers_speaks(g, m) << m->seat;
+		status.muted |= (uint32_t)speakers_is_muted(g, m) << m->seat;
 	}
 	return status;
 }

@@ -13,6 +13,7 @@ enum {
 	GROUP_SMALL = 8,     // up to so many members send all the time
 	GROUP_SPEAKERS = 4,  // in larger rooms so many do
 	GROUP_SPEAKING = 50, // the least loudness of speech: dB above one bit of 16
+	GROUP_MUTED = 1,     // in place of a loudness; an open microphone has more
 	GROUP_VOICE_MAX = 4 + LEVELS_BYTES_MAX,
 };
 
@@ -50,6 +51,7 @@ struct group_config {
 struct group_status {
 	unsigned layer, sent_layer;                // taken; the highest that the uplink may carry
 	uint32_t present, audible, want, speaking; // a bit for each seat
+	uint32_t muted;                            // the same, of the members whose frames arrive
 };
 
 struct group;
@@ -75,8 +77,10 @@ void group_measured(struct group *group, const struct judge_reading *reading, ui
 // Takes a payload from the relay, which may be any bytes.
 void group_receive(struct group *group, const uint8_t *data, size_t size, uint64_t now);
 
-// Does what is due. Call it for each 20 ms of sound. Returns a bit for each layer to encode.
-unsigned group_tick(struct group *group, unsigned loudness, uint64_t now);
+// Sends what is due. Call it for each 20 ms of sound, before any work that depends on the sound.
+void group_tick(struct group *group, uint64_t now);
+// Takes the loudness of those 20 ms, and sends nothing. Returns a bit for each layer to encode.
+unsigned group_speak(struct group *group, unsigned loudness);
 // Sends a payload of voice.h in one of those layers.
 void group_voice(struct group *group, unsigned layer, const uint8_t *payload, size_t size);
 

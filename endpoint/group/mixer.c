@@ -10,7 +10,7 @@ enum {
 	KNEE = 24000,  // the limiter leaves smaller samples alone
 };
 
-static unsigned loudness_of(const int16_t *pcm)
+unsigned mixer_loudness(const int16_t *pcm)
 {
 	double energy = 0, sum = 0;
 
@@ -19,14 +19,13 @@ static unsigned loudness_of(const int16_t *pcm)
 		sum += pcm[i];
 	}
 	energy -= sum * sum / VOICE_FRAME_SAMPLES; // a microphone's DC offset is not heard
-	return (unsigned)(10 * log10(1 + energy / VOICE_FRAME_SAMPLES));
+	return (unsigned)fmax(GROUP_MUTED + 1, 10 * log10(1 + energy / VOICE_FRAME_SAMPLES));
 }
 
-void mixer_send(struct mixer *mixer, struct group *group, const int16_t *pcm, uint64_t now)
+void mixer_encode(struct mixer *mixer, unsigned layers, const int16_t *pcm,
+	struct held_packet out[static ROOM_LAYERS])
 {
 	const struct voice_sender_config config = {.first_number = mixer->number++};
-	const unsigned layers = group_tick(group, loudness_of(pcm), now);
-	uint8_t payload[VOICE_PAYLOAD_MAX];
 
 	for (unsigned layer = 0; layer < ROOM_LAYERS; layer++) {
 		struct voice_sender **sender = &mixer->senders[layer];
@@ -37,10 +36,9 @@ void mixer_send(struct mixer *mixer, struct group *group, const int16_t *pcm, ui
 			(void)voice_sender_set_packet(
 				*sender, group_level(layer).ms, group_level(layer).bytes);
 		}
-		const size_t size =
-			*sender != NULL ? voice_sender_encode(*sender, pcm, payload) : 0;
-		if (size > 0)
-			group_voice(group, layer, payload, size);
+		out[layer] = (struct held_packet){.layer = layer};
+		if (*sender != NULL)
+			out[layer].size = voice_sender_encode(*sender, pcm, out[layer].payload);
 	}
 }
 

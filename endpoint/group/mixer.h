@@ -4,7 +4,7 @@
 #pragma once
 
 #include "endpoint/group/group.h"
-#include "endpoint/voice/voice.h"
+#include "endpoint/voice/held.h"
 
 // Counts one member's audio in frames of 20 ms.
 struct mixer_counts {
@@ -24,8 +24,11 @@ struct mixer {
 	struct mixer_input inputs[ROOM_MEMBERS];
 };
 
-// Calls group_tick, and sends 20 ms of audio in each quality layer that group_tick asks for.
-void mixer_send(struct mixer *mixer, struct group *group, const int16_t *pcm, uint64_t now);
+// Returns the loudness of 20 ms of audio for group_speak, which is above GROUP_MUTED.
+unsigned mixer_loudness(const int16_t *pcm);
+// Encodes 20 ms of audio in a set of layers. A layer without a full packet gets the size 0.
+void mixer_encode(struct mixer *mixer, unsigned layers, const int16_t *pcm,
+	struct held_packet out[static ROOM_LAYERS]);
 void mixer_receive(
 	struct mixer *mixer, unsigned seat, const uint8_t *payload, size_t size, uint64_t now);
 // Mixes the next 20 ms of all members' audio into pcm.

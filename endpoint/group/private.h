@@ -63,7 +63,7 @@ struct member {
 	uint64_t heard_at, chosen_at, differs_since;
 	unsigned missed; // the relay's answers since its last frame, while we asked for its frames
 	uint8_t loudness;
-	bool narrow, differs;
+	bool narrow, differs, muted;
 };
 
 // A ring; the newest verdict on an identity counts.
@@ -185,8 +185,9 @@ void speakers_frame(struct group *g, struct member *m, const struct group_frame 
 void speakers_measured(struct group *g);
 // Returns how many other members take part: they are audible, and have not stopped sending.
 unsigned speakers_alive(const struct group *g);
-// Returns the set of layers to encode.
-unsigned speakers_tick(struct group *g, unsigned loudness);
+// Sends a frame without voice, if one is due.
+void speakers_tick(struct group *g);
 // Returns the set of members to take.
 uint32_t speakers_choose(const struct group *g);
+bool speakers_is_muted(const struct group *g, const struct member *m);
 bool speakers_speaks(const struct group *g, const struct member *m);

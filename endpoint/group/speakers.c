@@ -34,6 +34,11 @@ bool speakers_speaks(const struct group *g, const struct member *m)
 	return m->audible && m->loudness >= GROUP_SPEAKING && g->now < m->heard_at + FRESH_MS;
 }
 
+bool speakers_is_muted(const struct group *g, const struct member *m)
+{
+	return m->audible && m->muted && g->now < m->heard_at + FRESH_MS;
+}
+
 // Writes the seats of the loudest speakers, with our own.
 static void rank(const struct group *g, uint8_t out[static GROUP_SPEAKERS])
 {
@@ -99,19 +104,28 @@ static bool has_floor(const struct group *g)
 	       memchr(loudest, (int)g->seat, sizeof(loudest)) != NULL;
 }
 
-unsigned speakers_tick(struct group *g, unsigned loudness)
+static bool has_listener(const struct group *g)
 {
-	bool has_listener = false;
+	for (const struct member *m = group_from(g, 0); m != NULL; m = group_next(g, m))
+		if (m->standing == GROUP_IN)
+			return true;
+	return false;
+}
 
+void speakers_tick(struct group *g)
+{
+	if (g->sending == 0 && g->now >= g->frame_at + QUIET_MS && has_listener(g))
+		send_frame(g, ROOM_ALL_LAYERS, NULL, 0);
+}
+
+unsigned group_speak(struct group *g, unsigned loudness)
+{
 	// Falls by 1 dB a frame, which bridges the pauses between words.
-	g->loudness = loudness >= g->loudness ? loudness : g->loudness - 1;
+	g->loudness =
+		loudness >= g->loudness || loudness == GROUP_MUTED ? loudness : g->loudness - 1;
 	if (g->loudness < GROUP_SPEAKING)
 		g->quiet_at = g->now;
-	for (const struct member *m = group_from(g, 0); m != NULL; m = group_next(g, m))
-		has_listener = has_listener || m->standing == GROUP_IN;
-	g->sending = has_listener && has_floor(g) ? layers_to_send(&g->layers, g->taken) : 0;
-	if (has_listener && g->sending == 0 && g->now >= g->frame_at + QUIET_MS)
-		send_frame(g, ROOM_ALL_LAYERS, NULL, 0);
+	g->sending = has_listener(g) && has_floor(g) ? layers_to_send(&g->layers, g->taken) : 0;
 	return g->sending;
 }
 
@@ -137,6 +151,8 @@ void speakers_frame(struct group *g, struct member *m, const struct group_frame 
 	compare_rosters(g, m, frame->roster);
 	m->heard_at = g->now;
 	m->missed = 0;
+	// The falling loudness of an older client passes this value, but only for one frame.
+	m->muted = frame->loudness == GROUP_MUTED && m->loudness == GROUP_MUTED;
 	m->loudness = frame->loudness;
 	m->narrow = frame->narrow;
 	if (!frame->narrow) {

@@ -96,8 +96,10 @@ static bool on_sign(void *context, const uint8_t *identity, bool in, bool by_use
 static void run(void)
 {
 	for (unsigned turn = 0; turn < 30; turn++, now += 20) {
-		for (unsigned i = 0; i < 2; i++)
-			group_tick(groups[i], 0, now);
+		for (unsigned i = 0; i < 2; i++) {
+			group_tick(groups[i], now);
+			(void)group_speak(groups[i], 0);
+		}
 		for (unsigned i = 0; i < queued; i++)
 			group_receive(groups[!queue[i].data[ROOM_AT_FROM]], queue[i].data,
 				queue[i].size, now);

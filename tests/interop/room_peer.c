@@ -94,7 +94,8 @@ static void on_event(void *context, const struct endpoint_event *event)
 static void on_tick(void *context)
 {
 	(void)context;
-	(void)group_tick(group, 0, endpoint_driver_now().monotonic_ms);
+	group_tick(group, endpoint_driver_now().monotonic_ms);
+	(void)group_speak(group, 0);
 	io_timer_set(&timer, io_now() + TICK_MS);
 }
 

@@ -239,7 +239,8 @@ void world_leave(struct person *p)
 
 static void speak(struct person *p)
 {
-	const unsigned layers = group_tick(p->group, p->loudness, world.now);
+	group_tick(p->group, world.now);
+	const unsigned layers = group_speak(p->group, p->loudness);
 
 	for (unsigned layer = 0; layer < ROOM_LAYERS; layer++) {
 		const struct voice v = {world.now, (unsigned)(p - world.people), layer};
