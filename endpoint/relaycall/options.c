@@ -63,6 +63,7 @@ static const struct row {
 	{"lend", SWITCH, TAKES_ASKING, AT(lend)},
 	{"limit", NUMBER, TAKES_FILES, SETTING, .unit = "bytes", .most = UINT64_MAX},
 	{"long", SWITCH, TAKES_NETCHECK, AT(patient)},
+	{"muted", SWITCH, TAKES_MUTED, AT(muted)},
 	{"nearest", SWITCH, TAKES_ID, AT(nearest)},
 	{"no-lan", SWITCH, TAKES_NETWORK, SETTING},
 	{"no-port-mapping", SWITCH, TAKES_CALL, SETTING},

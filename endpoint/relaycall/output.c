@@ -2,6 +2,8 @@
 // See output.h.
 #include "endpoint/relaycall/output.h"
 
+#include "endpoint/relaycall/keyboard.h"
+#include "endpoint/relaycall/rows.h"
 #include "endpoint/transfer.h"
 
 #include "lib/log/log.h"
@@ -10,32 +12,96 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/ioctl.h>
 #include <unistd.h>
 
 #define ERASE "\r\033[K"
 
 enum { FAIL_TEXT_SIZE = 2048 };
 
-static const char *status_end; // ends the status line; NULL: there is none
+static struct {
+	char status[OUTPUT_STATUS_SIZE];
+	bool stays;
+	const char *prompt, *typed;
+	unsigned rows; // on the screen; the cursor is in the last one
+} footer;
+
+struct winsize output_window(void)
+{
+	struct winsize size = {0};
+
+	(void)ioctl(STDERR_FILENO, TIOCGWINSZ, &size);
+	return (struct winsize){.ws_row = size.ws_row > 1 ? size.ws_row : 24,
+		.ws_col = size.ws_col > 1 ? size.ws_col : 80};
+}
+
+// Returns false if no footer may be drawn now.
+static bool erase(void)
+{
+	const enum keyboard_state state = footer.prompt != NULL ? keyboard_take() : KEYBOARD_KEPT;
+
+	for (unsigned row = 0; state == KEYBOARD_KEPT && row < footer.rows; row++)
+		fputs(row > 0 ? "\033[A" ERASE : ERASE, stderr);
+	footer.rows = 0;
+	return state != KEYBOARD_NONE && isatty(STDERR_FILENO);
+}
+
+// Returns the columns that are left. A line that the terminal has broken could not be erased.
+static unsigned draw_row(const char *text)
+{
+	unsigned columns = output_window().ws_col - 1u;
+	const int size = rows_fit(text, &columns);
+
+	fprintf(stderr, "%s%.*s", footer.rows++ > 0 ? "\n" : ERASE, size, text);
+	return columns;
+}
+
+// Returns the longest end of a line that fits.
+static const char *end_of(const char *line, unsigned columns)
+{
+	while ((*line & 0xc0) == 0x80 || line[rows_fit(line, &(unsigned){columns})] != 0)
+		line++;
+	return line;
+}
+
+void output_redraw(void)
+{
+	if (!erase())
+		return;
+	for (const char *row = footer.status; *row != 0 && footer.rows + 1 < output_window().ws_row;
+		row += *row == '\n') {
+		(void)draw_row(row);
+		row = strchrnul(row, '\n');
+	}
+	if (footer.prompt != NULL && (footer.prompt[0] != 0 || footer.typed[0] != 0))
+		fputs(end_of(footer.typed, draw_row(footer.prompt)), stderr);
+}
 
 void output_end_status(void)
 {
-	if (status_end != NULL)
-		fputs(status_end, stderr);
-	status_end = NULL;
+	if (footer.stays && footer.rows > 0) {
+		fputc('\n', stderr);
+		footer.rows = 0;
+	}
+	footer.status[0] = 0;
+	(void)erase();
 }
 
 void output_status(const char *text, bool stays)
 {
-	struct winsize size;
+	snprintf(footer.status, sizeof(footer.status), "%s", text);
+	footer.stays = stays;
+	output_redraw();
+}
 
-	if (ioctl(STDERR_FILENO, TIOCGWINSZ, &size) != 0)
-		return;
-	// A line that the terminal has broken cannot be erased.
-	fprintf(stderr, "%s%.*s", stays ? "\r" : ERASE, size.ws_col > 1 ? size.ws_col - 1 : 79,
-		text);
-	status_end = stays ? "\n" : ERASE;
+void output_input(const char *prompt, const char *typed)
+{
+	if (prompt == NULL)
+		output_end_status();
+	footer.prompt = prompt;
+	footer.typed = typed;
+	output_redraw();
+	if (prompt == NULL)
+		keyboard_release();
 }
 
 void output_line(const char *format, ...)
@@ -48,6 +114,7 @@ void output_line(const char *format, ...)
 	va_end(list);
 	putchar('\n');
 	fflush(stdout);
+	output_redraw();
 }
 
 json_t *output_fields(const struct br_event *event)
@@ -70,6 +137,7 @@ int relaycall_fail(int code, const char *format, ...)
 	endpoint_printable(text, true);
 	output_end_status();
 	log_say("relaycall", LOG_ERR, "%s", text);
+	output_redraw();
 	return code;
 }
 
@@ -78,6 +146,7 @@ void output_json(struct json_t *object)
 	char *text = json_dumps(object, JSON_COMPACT);
 	char *shown = text != NULL ? strdup(text) : NULL;
 
+	output_end_status();
 	// JSON escapes no control characters above ASCII and no marks of direction by itself.
 	if (shown != NULL)
 		endpoint_printable(shown, false);
@@ -90,6 +159,7 @@ void output_json(struct json_t *object)
 	json_decref(object);
 	fputc('\n', stdout);
 	fflush(stdout);
+	output_redraw();
 }
 
 bool output_item(void *context, const struct br_event *item)

@@ -2,6 +2,9 @@
 // See question.h.
 #include "endpoint/relaycall/question.h"
 
+#include "endpoint/relaycall/keyboard.h"
+#include "endpoint/relaycall/output.h"
+
 #include <ctype.h>
 #include <errno.h>
 #include <poll.h>
@@ -26,64 +29,37 @@ static bool is_answer(const char *line)
 	       strcasecmp(line, "n") == 0 || strcasecmp(line, "no") == 0;
 }
 
-// Passes on the commands among whole lines. Returns the first letter of the first answer, or 0.
-static char take_commands(struct questions *q, const char *bytes, size_t size)
+static const char *prompt_of(const struct questions *q)
 {
-	char first = 0;
-
-	for (size_t i = 0; i < size; i++) {
-		if (q->typed < sizeof(q->line) - 1)
-			q->line[q->typed++] = bytes[i];
-		if (bytes[i] != '\n')
-			continue;
-		while (q->typed > 0 && isspace((unsigned char)q->line[q->typed - 1]))
-			q->typed--;
-		q->line[q->typed] = 0;
-		q->typed = 0;
-		const char *line = q->line + strspn(q->line, " \t");
-		if (q->count == 0 || !is_answer(line))
-			q->command(q->context, line);
-		else if (first == 0)
-			first = line[0];
-	}
-	return first;
+	if (q->command != NULL)
+		return q->count > 0 ? "[y/n] " : "> ";
+	return q->count > 0 ? "[y/N] " : "";
 }
 
-// Discards the answers that were typed so far, also the line that the terminal still holds.
-static void discard_input(struct questions *q)
+static void show_input(const struct questions *q)
 {
-	char bytes[4096];
-	int left = 0;
-
-	q->first = 0;
-	if (isatty(STDIN_FILENO)) {
-		const pid_t foreground = tcgetpgrp(STDIN_FILENO);
-		if (foreground < 0 || foreground == getpgrp()) // or the input is the shell's
-			(void)tcflush(STDIN_FILENO, TCIFLUSH);
-		return;
-	}
-	(void)ioctl(STDIN_FILENO, FIONREAD, &left);
-	for (ssize_t got = 1; left > 0 && got > 0; left -= (int)got) {
-		got = read(STDIN_FILENO, bytes,
-			left < (int)sizeof(bytes) ? (size_t)left : sizeof(bytes));
-		if (got > 0 && q->command != NULL)
-			(void)take_commands(q, bytes, (size_t)got);
-	}
+	if (q->is_terminal)
+		output_input(q->over ? NULL : prompt_of(q), q->line);
 }
 
-static void prompt(const struct questions *q)
+static void print_question(const struct questions *q)
 {
-	fprintf(stderr, "%s %s [y/%c] ", q->queue[0].text, q->asks ? q->asks : "Accept?",
-		q->command != NULL ? 'n' : 'N');
-	fflush(stderr);
+	output_end_status();
+	fprintf(stderr, "%s %s %s", q->queue[0].text, q->asks ? q->asks : "Accept?",
+		q->is_terminal ? "\n" : prompt_of(q));
 }
 
 static void show_first(struct questions *q)
 {
+	int unread = 0;
+
+	show_input(q); // takes the keyboard, so that FIONREAD counts an unfinished line
 	if (q->count == 0)
 		return;
-	discard_input(q);
-	prompt(q);
+	(void)ioctl(STDIN_FILENO, FIONREAD, &unread);
+	q->asked_at = q->read_at + (unsigned)unread;
+	print_question(q);
+	show_input(q);
 }
 
 static void remove_at(struct questions *q, unsigned i)
@@ -105,18 +81,86 @@ static void end_of_input(struct questions *q)
 {
 	q->over = true;
 	uv_poll_stop(&q->poll);
+	show_input(q);
 	while (q->count > 0)
 		answer(q, false);
 }
 
 static void end_of_line(struct questions *q)
 {
-	if (now_ms() >= q->noticed_at) {
-		answer(q, q->first == 'y' || q->first == 'Y');
-		return;
+	char whole[QUESTION_LINE_SIZE];
+
+	while (q->typed > 0 && q->line[q->typed - 1] == ' ')
+		q->line[--q->typed] = 0;
+	memcpy(whole, q->line, sizeof(whole));
+	q->typed = 0;
+	q->line[0] = 0;
+	if (q->is_terminal && isatty(STDERR_FILENO)) {
+		output_end_status();
+		fprintf(stderr, "%s%s\n", prompt_of(q), whole);
 	}
-	fputs("The question has just changed; answer again.\n", stderr);
-	show_first(q);
+	const char *line = whole + strspn(whole, " ");
+	if (q->command != NULL && (q->count == 0 || !is_answer(line))) {
+		q->command(q->context, line);
+		if (q->count > 0)
+			print_question(q);
+	} else if (q->count > 0 && q->line_at >= q->asked_at && now_ms() >= q->noticed_at) {
+		answer(q, line[0] == 'y' || line[0] == 'Y');
+	} else if (q->count > 0 && q->is_terminal) {
+		fputs("This question is new; answer again.\n", stderr);
+		print_question(q);
+	}
+}
+
+// Returns true if a terminal's key has edited the line, or is to be ignored.
+static bool edit(struct questions *q, char key)
+{
+	if (key == '\033') {
+		q->escape = ESCAPE_BEGUN;
+		return true;
+	}
+	if (q->escape == ESCAPE_BEGUN && (key == '[' || key == 'O')) {
+		q->escape = ESCAPE_LONG;
+		return true;
+	}
+	if (q->escape == ESCAPE_LONG && isprint((unsigned char)key)) {
+		q->escape = key < '@' ? ESCAPE_LONG : ESCAPE_NONE;
+		return true;
+	}
+	q->escape = ESCAPE_NONE;
+	if (keyboard_is(key, VERASE) || key == '\b') {
+		while (q->typed > 0 && (q->line[--q->typed] & 0xc0) == 0x80)
+			;
+	} else if (keyboard_is(key, VWERASE)) {
+		while (q->typed > 0 && q->line[q->typed - 1] == ' ')
+			q->typed--;
+		while (q->typed > 0 && q->line[q->typed - 1] != ' ')
+			q->typed--;
+	} else if (keyboard_is(key, VKILL)) {
+		q->typed = 0;
+	} else if (keyboard_is(key, VEOF) && q->typed == 0) {
+		end_of_input(q);
+	} else {
+		return false;
+	}
+	q->line[q->typed] = 0;
+	return true;
+}
+
+static void take_byte(struct questions *q, char byte, uint64_t at)
+{
+	if (q->is_terminal && edit(q, byte))
+		return;
+	if (q->typed == 0)
+		q->line_at = at;
+	if (byte == '\t')
+		byte = ' ';
+	if (byte == '\n') {
+		end_of_line(q);
+	} else if (!iscntrl((unsigned char)byte) && q->typed < sizeof(q->line) - 1) {
+		q->line[q->typed++] = byte;
+		q->line[q->typed] = 0;
+	}
 }
 
 static void on_readable(uv_poll_t *handle, int status, int events)
@@ -136,17 +180,11 @@ static void on_readable(uv_poll_t *handle, int status, int events)
 		end_of_input(q);
 		return;
 	}
-	if (q->command != NULL)
-		q->first = take_commands(q, bytes, (size_t)got);
-	else if (q->count > 0 && q->first == 0)
-		q->first = bytes[0];
-	if (q->count == 0 || memchr(bytes, '\n', (size_t)got) == NULL)
-		return;
-	// Further lines were written before the next question was shown.
-	if (q->command == NULL || q->first != 0)
-		end_of_line(q);
-	else
-		prompt(q);
+	const uint64_t at = q->read_at;
+	q->read_at += (size_t)got;
+	for (size_t i = 0; i < (size_t)got && !q->over; i++)
+		take_byte(q, bytes[i], at + i);
+	show_input(q);
 }
 
 void questions_begin(struct questions *questions, uv_loop_t *loop,
@@ -162,6 +200,8 @@ void questions_begin(struct questions *questions, uv_loop_t *loop,
 	questions->open = epoll_ctl(questions->watch, EPOLL_CTL_ADD, STDIN_FILENO, &wanted) == 0 &&
 			  uv_poll_init(loop, &questions->poll, questions->watch) == 0;
 	questions->over = !questions->open;
+	questions->is_terminal = isatty(STDIN_FILENO);
+	show_input(questions);
 	questions->poll.data = questions;
 	if (questions->open)
 		uv_poll_start(&questions->poll, UV_READABLE, on_readable);
@@ -191,8 +231,9 @@ void questions_forget(struct questions *questions, uint64_t call)
 	remove_at(questions, i);
 	if (i > 0)
 		return;
+	output_end_status();
 	fputs("(gone)\n", stderr);
-	if (isatty(STDIN_FILENO))
+	if (questions->is_terminal)
 		questions->noticed_at = now_ms() + NOTICE_MS;
 	show_first(questions);
 }
@@ -204,4 +245,6 @@ void questions_end(struct questions *questions)
 	uv_close((uv_handle_t *)&questions->poll, NULL);
 	close(questions->watch);
 	questions->open = false;
+	questions->over = true;
+	show_input(questions);
 }

@@ -2,8 +2,8 @@
 // Asks on the terminal, one question after the other, whether a call is to be accepted, or made. A
 // line that begins with y is a yes; the end of input is a no to everything.
 //
-// An answer counts only for the question that was shown before it was typed. On a terminal, none
-// counts in the second after a question has gone by itself.
+// An answer counts only for the question that was shown before its first letter was typed. On a
+// terminal, none counts in the second after a question has gone by itself. No input is discarded.
 #pragma once
 
 #include <uv.h>
@@ -24,13 +24,17 @@ struct questions {
 		uint64_t call;
 		char text[QUESTION_SIZE];
 	} queue[QUESTIONS_MAX];
-	char first;          // of the line that is being typed; 0: none yet
+	bool is_terminal;
+	enum { ESCAPE_NONE, ESCAPE_BEGUN, ESCAPE_LONG } escape; // of a key such as an arrow
+	// Offsets in the input: of the next read, of the line, and of the first byte that may
+	// answer.
+	uint64_t read_at, line_at, asked_at;
 	uint64_t noticed_at; // monotonic ms: answers count from then on
 	void (*answered)(void *context, uint64_t call, bool yes);
 	// Takes each line that answers no question, trimmed. If it is set, only y, yes, n and no
 	// are answers. May be NULL.
 	void (*command)(void *context, const char *line);
-	char line[QUESTION_LINE_SIZE]; // that is being typed, if there are commands
+	char line[QUESTION_LINE_SIZE]; // that is being typed
 	size_t typed;
 	void *context;
 };

@@ -38,7 +38,7 @@ static const struct verb verbs[] = {
 		0, 0, "", relaycall_answer},
 	{"room",
 		TAKES_BORROW | TAKES_CALL | TAKES_HIDDEN | TAKES_KNOWN | TAKES_ANSWER |
-			TAKES_PATIENCE | TAKES_NETWORK,
+			TAKES_MUTED | TAKES_PATIENCE | TAKES_NETWORK,
 		0, 3, "", relaycall_room},
 	{"listen",
 		TAKES_BORROW | TAKES_RELAY | TAKES_KEY | TAKES_FILES | TAKES_KNOWN |

@@ -51,11 +51,12 @@ struct relaycall_options {
 	bool quic;                          // --quic
 	bool has_probe_rate;                // --probe-rate
 	bool hangup_at_end;                 // --hangup-at-end
+	bool muted;                         // --muted
 	bool automatic;                     // --auto
 	bool verbose;                       // -v
 	bool patient;                       // --long
 	const char *operand[4];             // words behind the verb
-	const char *first[17]; // the first option of each kind (TAKES_, by its bit); NULL: none
+	const char *first[18]; // the first option of each kind (TAKES_, by its bit); NULL: none
 };
 
 // Each runs one verb, prints to stdout (errors and progress to stderr) and returns the exit code.
@@ -98,6 +99,7 @@ enum {
 	TAKES_FILES = 16384,   // --dir, --limit
 	TAKES_POST_QUANTUM = 32768,
 	TAKES_BORROW = 65536,
+	TAKES_MUTED = 131072,
 };
 
 // Reads the options of the command line and sets TAKES_ bits of *given; optind is the first word

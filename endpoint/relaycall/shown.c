@@ -64,6 +64,7 @@ static void print_rows(const struct br_event *event)
 	output_end_status();
 	rows_print(stdout, first, text,
 		ioctl(STDOUT_FILENO, TIOCGWINSZ, &window) == 0 ? window.ws_col : 0);
+	output_redraw();
 	if (br_event_text(event, "proven_name") != NULL && fflush(stdout) == 0)
 		relaycall_fail(0, "the sender has proven the name %s",
 			br_event_text(event, "proven_name"));

@@ -82,8 +82,12 @@ _relaycall() {
 		;;
 	answer) options+=" $talking --relay --relay-key --cover --lend --auto --ask --known --once --silent" ;;
 	room)
-		options+=' --in --out --device --duration --hangup-at-end --auto --known --hidden --borrow --timeout --tokens --epoch'
-		[[ $operands -gt 0 || $word == -* ]] || options='list new show invite add remove join'
+		options+=' --in --out --device --duration --hangup-at-end --auto --known --muted --hidden --borrow --timeout --tokens --epoch'
+		[[ $operands -gt 0 || $word == -* ]] || options='list new show invite admit exclude members add remove join'
+		if [[ $operands -eq 2 && $word != -* && ${COMP_WORDS[COMP_CWORD - 2]} =~ ^(invite|admit|exclude)$ ]]; then
+			_relaycall_names
+			return
+		fi
 		;;
 	listen) options+=' --relay --relay-key --dir --limit --ask --known --post-quantum --cover --cover-interval --no-lan --lend --borrow --once --silent --tokens --epoch' ;;
 	send)

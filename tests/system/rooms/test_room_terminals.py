@@ -1,0 +1,93 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: BSD-3-Clause
+# light
+# limit: 240
+"""People at terminals of 80 columns. alice owns the room, bob is her contact, and carol is a stranger.
+
+Each meeting is a check, and finds what the earlier ones have stored. With RELEASE=0fc4315, a member of that release takes part.
+"""
+import os
+import pathlib
+import subprocess
+import sys
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+import lab
+import pairs
+import people
+from people import QUIET, Run
+from terminals import Terminal
+
+OLD = os.environ.get("RELEASE") and subprocess.check_output([lab.ROOT / "tests/compat/build", os.environ["RELEASE"]], text=True)
+pairs.enter("a=cone b=cone")
+people.meet(alice="a", bob="b")
+people.meet(carol="b")
+CARD = max(Run("alice", "room", "new", "work").ends(0).split(), key=len)
+
+
+def join(who, room, *options, **how):
+    return Terminal(who, "room", "join", room, *QUIET, *options, **how).shows_text("you are in the room")
+
+
+def invited(who):
+    """Returns the room in the command that the guest would paste."""
+    guest = Terminal(who, "listen").shows_text("registered at")
+    Run("alice", "room", "invite", "work", who).ends(0)
+    guest.says("relaycall room join").close()
+    return guest.said().split("relaycall room join")[1].splitlines()[0].strip()
+
+
+@lab.check("the first meeting: the screen shows each member's state, and keeps what is being typed")
+def _():
+    room = invited("bob")
+    alice, bob = join("alice", "work"), join("bob", room, "--muted")
+    alice.types("mu").shows_members(you="here", bob="muted").shows_input("> mu")
+    bob.shows_members(you="muted", alice="SPEAKS").types("y").shows_input("> y")
+
+    carol = join("carol", CARD, "--auto")
+    alice.shows_members(you="here", bob="muted", unknown="waits").shows_text("Accept?").shows_input("[y/n] mu")
+    alice.types("tä\x7f\x1b[De\n").shows_text("your microphone is off")
+    bob.shows_input("[y/n] y").types("\n").shows_text("answer again")
+    bob.shows_members(you="muted", alice="muted", unknown="waits")
+
+    alice.types("leave\x15admit nobody\x17unknown\n").shows_members(you="muted", bob="muted", unknown="SPEAKS")
+    bob.shows_members(you="muted", alice="muted", unknown="SPEAKS").shows_input(">")
+    carol.shows(lambda rows: [row[:5] for row in rows[-4:]] == ["here ", "muted", "muted", ">"], "two muted members")
+    assert "SPEAKS bob" not in alice.said(), alice.said()
+
+    carol.process.kill()
+    bob.types("unmute\n")
+    alice.shows_members(you="muted", bob="SPEAKS", unknown="here")
+    alice.leaves()
+    bob.leaves()
+
+
+@lab.check("a call's question keeps half-typed text, and does not take it as a yes")
+def _():
+    bob = Terminal("bob", "answer", "--silent", *QUIET).shows_text("registered at")
+    bob.types("ver").shows_input("ver")
+    alice = Run("alice", "call", "bob", *QUIET)
+    bob.shows_text("Accept?").shows_input("[y/N] ver").types("y\n").shows_text("answer again")
+    bob.types("n\nyes")
+    alice.ends(4, "has declined")
+    alice = Run("alice", "call", "bob", *QUIET)
+    bob.shows_input("[y/N] yes").types("terday\nn\n")
+    alice.ends(4, "has declined")
+
+
+if OLD:
+    @lab.check("a member of the release takes part beside a muted one")
+    def _():
+        program = f"{OLD.strip()}/build/bin/relaycall"
+        people.HOSTS["olga"] = "b"
+        Run("olga", "id", "--relay", pairs.relay().address4, program=program).ends(0)
+        card = max(Run("olga", "room", "new", "old", program=program).ends(0).split(), key=len)
+        olga = Run("olga", "room", "join", card, "--auto", *QUIET, program=program, as_json=True)
+        alice = join("alice", card, "--muted").shows_members(you="muted", unknown="SPEAKS")
+        for speaks in False, True:
+            lab.wait_for(lambda: any(member["received"] > 50 and member["speaks"] == speaks
+                                     for member in olga.last("status").get("members", [])), 20, olga.said)
+            alice.types("unmute\n")
+
+
+lab.run_checks()
