@@ -81,6 +81,8 @@ static void end_of_input(struct questions *q)
 {
 	q->over = true;
 	uv_poll_stop(&q->poll);
+	if (q->command != NULL) // in a room, the owner's no would last
+		q->count = 0;
 	show_input(q);
 	while (q->count > 0)
 		answer(q, false);

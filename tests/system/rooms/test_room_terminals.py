@@ -13,6 +13,7 @@ import sys
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 import lab
+import names
 import pairs
 import people
 from people import QUIET, Run
@@ -55,11 +56,37 @@ def _():
     carol.shows(lambda rows: [row[:5] for row in rows[-4:]] == ["here ", "muted", "muted", ">"], "two muted members")
     assert "SPEAKS bob" not in alice.said(), alice.said()
 
+    lab.wait_for(lambda: "work" in Run("carol", "room").ends(0), 20, "the stored room")
     carol.process.kill()
     bob.types("unmute\n")
     alice.shows_members(you="muted", bob="SPEAKS", unknown="here")
     alice.leaves()
     bob.leaves()
+
+
+@lab.check("a week later: guests meet by name before the owner comes, and her removal holds and can be undone")
+def _():
+    later = {"env": os.environ | names.days_later(7)}
+    bob, carol = (join(who, "work", "--muted", **later) for who in ("bob", "carol"))
+    carol.shows_members(you="muted", bob="muted")
+    for person in "me=Alice", "unknown=Carol":
+        Run("alice", "room", "admit", "work", person, **later).ends(0)
+    alice = join("alice", "work", "--muted", **later)
+    carol.shows_members(you="muted", bob="muted", Alice="muted")
+    bob.shows_members(you="muted", alice="muted", Carol="muted")
+    alice.shows_members(you="muted", bob="muted", Carol="muted").types("remove carol\n")
+    carol.ends(4)
+    bob.says("Carol is excluded")
+    alice.leaves()
+
+    carol = join("carol", "work", "--muted", **later)
+    bob.says("Carol is excluded", 2).shows_members(you="muted", Carol="out")
+    carol.leaves()
+    alice = join("alice", "work", "--muted", **later).types("admit carol\n").shows_text("admitted from now on")
+    alice.shows_members(you="muted", bob="muted")
+    lab.wait_for(lambda: "admitted  Carol" in Run("bob", "room", "members", "work").ends(0), 20, "the undoing")
+    join("carol", "work", "--muted", **later).shows_members(you="muted", bob="muted", Alice="muted")
+    assert "Accept?" not in alice.said() + bob.said(), alice.said() + bob.said()
 
 
 @lab.check("a call's question keeps half-typed text, and does not take it as a yes")
