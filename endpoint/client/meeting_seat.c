@@ -42,7 +42,7 @@ static void enter(struct meeting *m)
 {
 	m->enter_at = ENDPOINT_NEVER;
 	endpoint_register(core_of(m), endpoint_driver_now());
-	if (room_seat_enter(core_of(m), m->op.contact.peer.namespace_id, &m->call,
+	if (room_seat_enter(core_of(m), m->op.contact.peer.namespace_id, NULL, &m->call,
 		    endpoint_driver_now()) != 0)
 		fail(m, BR_ERROR, REASON(NO_MEMORY));
 }

@@ -69,7 +69,7 @@ void core_room_opened(struct endpoint *e, struct call *call, const struct native
 }
 
 int room_seat_enter(struct endpoint *endpoint, const uint8_t seed[static ENDPOINT_KEY_SIZE],
-	uint64_t *id, struct endpoint_time now)
+	const uint8_t *relay_key, uint64_t *id, struct endpoint_time now)
 {
 	int result = -ENOTCONN;
 
@@ -85,6 +85,9 @@ int room_seat_enter(struct endpoint *endpoint, const uint8_t seed[static ENDPOIN
 		core_random(endpoint, call->open_id, sizeof(call->open_id));
 		blinding_secret_expand(&call->room.secret, seed);
 		blinding_secret_public(call->peer.delivery_key, &call->room.secret);
+		call->setup->far = relay_key != NULL;
+		if (relay_key != NULL)
+			memcpy(call->setup->relay_key, relay_key, NATIVE_KEY_SIZE);
 		result = 0;
 	}
 	core_leave(endpoint);

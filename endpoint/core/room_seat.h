@@ -12,9 +12,12 @@ struct room_seat_news {
 	uint8_t layers;
 };
 
-// Asks for a seat, as endpoint_open asks for a call. seed: of the room's delivery key.
+// Asks for a seat, as endpoint_open_at asks for a call. seed: of the room's delivery key.
+// relay_key: of the room's relay; NULL or our own relay's key: the room is here. If the request
+// cannot be passed on, ENDPOINT_END_REFUSED follows with ENDPOINT_RELAY_SILENT or
+// ENDPOINT_RELAY_UNKNOWN. The latter also means that either relay is too old.
 int room_seat_enter(struct endpoint *endpoint, const uint8_t seed[static ENDPOINT_KEY_SIZE],
-	uint64_t *call, struct endpoint_time now);
+	const uint8_t *relay_key, uint64_t *call, struct endpoint_time now);
 // Requests the relay's packet counts, as endpoint_measure does. Also selects the senders (`want`)
 // and the quality layer to receive, and keeps the room reachable in the next epoch.
 void room_seat_measure(struct endpoint *endpoint, uint64_t call, uint32_t want, unsigned layer,

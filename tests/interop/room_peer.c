@@ -119,8 +119,8 @@ static void join(const json_t *wish)
 		&(struct group_output){
 			NULL, on_send, on_measure, on_trust, on_member, on_voice, NULL});
 	endpoint_register(core, endpoint_driver_now());
-	if (group == NULL ||
-		room_seat_enter(core, room.peer.namespace_id, &call, endpoint_driver_now()) != 0)
+	if (group == NULL || room_seat_enter(core, room.peer.namespace_id, NULL, &call,
+				     endpoint_driver_now()) != 0)
 		abort();
 	io_timer_init(&timer, on_tick, NULL);
 	on_tick(NULL);
