@@ -86,10 +86,10 @@ static struct registration_party party_of(
 
 void registration_far_open(struct registration_core *core, const struct registration_party *caller,
 	const struct native_open_at *message, const struct api_trunk_name *trunk,
-	const uint8_t path_key[static NATIVE_PATH_KEY_SIZE])
+	const uint8_t path_key[static NATIVE_PATH_KEY_SIZE], bool enters)
 {
 	uint8_t transaction[NATIVE_TRANSACTION_SIZE], sealed[TRUNK_REFERENCE_SIZE];
-	struct registration_reference reference = {.caller = *caller};
+	struct registration_reference reference = {.caller = *caller, .enters = enters};
 	struct envelope out;
 	memcpy(reference.path_key, path_key, sizeof(reference.path_key));
 	int result = registration_reference_seal(sealed, &reference, core->config, core->ticket_key,
@@ -129,11 +129,13 @@ void registration_far_answer(struct registration_core *core, const struct regist
 
 // ---- CALL: a client of another relay wants one of ours ----
 
-static void take_call(struct registration_core *core, const struct api_trunk_name *trunk,
-	const struct trunk_call *message)
+static void take_call(struct registration_core *core, const uint8_t *relay,
+	const struct api_trunk_name *trunk, const struct trunk_call *message)
 {
-	struct registration_request request = {
-		.type = TRUNK_CALL, .core = core, .from = party_of(trunk, message->transaction)};
+	const bool enters = registration_names_room(message->callee);
+	struct registration_request request = {.type = enters ? NATIVE_ENTER : TRUNK_CALL,
+		.core = core,
+		.from = party_of(trunk, message->transaction)};
 	struct registration_ticket ticket = {
 		.caller = request.from, .until_ms = core->now_ms + NATIVE_TICKET_S * 1000};
 	const struct registration_invitation invitation = {.open_id = message->open_id,
@@ -146,12 +148,14 @@ static void take_call(struct registration_core *core, const struct api_trunk_nam
 	registration_count(core, REGISTRATION_COUNTER_calls_from_relays);
 	if (!registration_served(core))
 		registration_far_answer(core, &request.from, &request, NATIVE_REFUSED_NOT_SERVED);
-	else if (core->draining)
+	else if (core->draining && !enters) // a member may still renew its room's keys
 		registration_far_answer(core, &request.from, &request, NATIVE_REFUSED_DRAINING);
-	else if (registration_flight_duplicate(&core->flight, &request.from, TRUNK_CALL) != NULL)
+	else if (registration_flight_duplicate(&core->flight, &request.from, request.type) != NULL)
 		registration_count(core, REGISTRATION_COUNTER_retransmissions);
 	else if (core->flight.unused_count == 0)
 		registration_far_answer(core, &request.from, &request, NATIVE_REFUSED_BUSY);
+	else if (enters)
+		registration_enter_from(core, &request, relay, message);
 	else
 		registration_invite(core, &request, &invitation, &ticket);
 	sodium_memzero(&ticket, sizeof(ticket));
@@ -177,6 +181,13 @@ static bool refuses_call(unsigned reason)
 	return reason == NATIVE_REFUSED_FULL || reason == NATIVE_REFUSED_BUSY ||
 	       reason == NATIVE_REFUSED_DRAINING || reason == NATIVE_REFUSED_NO_ADDRESS ||
 	       reason == NATIVE_REFUSED_DECLINED || reason == NATIVE_REFUSED_NOT_SERVED;
+}
+
+static bool refuses_seat(unsigned reason)
+{
+	return reason == NATIVE_REFUSED_OLD || reason == NATIVE_REFUSED_TAKEN ||
+	       reason == NATIVE_REFUSED_ROOM_FULL || reason == NATIVE_REFUSED_NO_ROOMS ||
+	       reason == NATIVE_REFUSED_SEATS;
 }
 
 static void install(struct registration_core *core, const struct registration_request *request)
@@ -217,7 +228,10 @@ static void take_answer(struct registration_core *core, const uint8_t *relay,
 		registration_count(core, REGISTRATION_COUNTER_retransmissions);
 	else if (message->result == 0)
 		install(core, &request); // without room the callee repeats itself
-	else if (refuses_call(message->result))
+	else if (reference.enters && message->result == NATIVE_REFUSED_NO_ADDRESS) // an older relay
+		registration_refuse(core, &request.caller, NATIVE_REFUSED_RELAY_UNKNOWN, 0);
+	else if (refuses_call(message->result) ||
+		 (reference.enters && refuses_seat(message->result)))
 		registration_refuse(core, &request.caller, (enum native_reason)message->result,
 			message->result == NATIVE_REFUSED_BUSY ? REGISTRATION_BUSY_MS : 0);
 	else
@@ -304,7 +318,7 @@ void registration_core_relay(struct registration_core *core,
 	if (!core->connected)
 		return;
 	if (trunk_call_parse(message, size, &call) == 0)
-		take_call(core, trunk, &call);
+		take_call(core, relay, trunk, &call);
 	else if (trunk_answer_parse(message, size, &answer) == 0)
 		take_answer(core, relay, trunk, &answer);
 	else if (trunk_join_parse(message, size, &join) == 0)

@@ -144,13 +144,16 @@ void registration_open_at(struct registration_core *core, struct registration_ca
 		open_here(core, call, &message.open);
 		return;
 	}
+	// Otherwise a client could choose the holder of its seat.
+	if (registration_names_room(message.open.callee))
+		reason = NATIVE_REFUSED_NO_ADDRESS;
 	if (reason != 0) {
 		registration_refuse(core, from, (enum native_reason)reason, 0);
 		return;
 	}
 	// While the trunk is being made, the caller repeats itself.
 	if (trunk.generation != 0 && caller_is_proven(core, call, &message.open, key))
-		registration_far_open(core, from, &message, &trunk, key);
+		registration_far_open(core, from, &message, &trunk, key, false);
 	sodium_memzero(key, sizeof(key));
 }
 

@@ -76,8 +76,13 @@ bool registration_accept_done(struct registration_core *core, struct registratio
 
 void registration_list(struct registration_core *core, struct registration_call *call);
 void registration_enter(struct registration_core *core, struct registration_call *call);
-void registration_enter_done(struct registration_core *core,
-	const struct registration_request *request, int result, const void *payload, uint32_t size);
+// Tells if a CALL with this callee carries an ENTER.
+bool registration_names_room(const uint8_t callee[static NATIVE_ADDRESS_SIZE]);
+// Handles such a CALL. relay: the id of its sender.
+void registration_enter_from(struct registration_core *core, struct registration_request *request,
+	const uint8_t *relay, const struct trunk_call *call);
+void registration_enter_done(struct registration_core *core, struct registration_request *request,
+	int result, const void *payload, uint32_t size);
 
 // Derives the path key of one side. False: its ephemeral key is a point of small order.
 bool registration_path_key(const struct registration_core *core,
@@ -100,10 +105,10 @@ void registration_reach(struct registration_core *core, const struct registratio
 // itself: its trunk is none.
 unsigned registration_reaches(const struct registration_core *core, const uint8_t *relay,
 	bool *itself, struct api_trunk_name *trunk);
-// Passes an OPEN_AT on, whose caller is proven.
+// Passes an OPEN_AT on, whose caller is proven. enters: it wraps an ENTER.
 void registration_far_open(struct registration_core *core, const struct registration_party *caller,
 	const struct native_open_at *message, const struct api_trunk_name *trunk,
-	const uint8_t path_key[static NATIVE_PATH_KEY_SIZE]);
+	const uint8_t path_key[static NATIVE_PATH_KEY_SIZE], bool enters);
 static inline bool registration_is_far(const struct registration_party *party)
 {
 	return party->client.address.family == NET_TRUNK;

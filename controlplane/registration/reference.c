@@ -20,6 +20,7 @@ enum {
 	AT_TRANSACTION = AT_PATH_KEY + NATIVE_PATH_KEY_SIZE,
 	AT_UNTIL = AT_TRANSACTION + NATIVE_TRANSACTION_SIZE,
 
+	ENTERS = 0x80,
 	ALTERNATE_PORT = 0x80,
 	WAY_SHIFT = 4, // dataplane/api/messages.h
 	WAY_MASK = 7,
@@ -68,7 +69,7 @@ int registration_reference_seal(uint8_t out[static TRUNK_REFERENCE_SIZE],
 	int server = server_number(config, &reference->caller.server);
 	if (server < 0)
 		return server;
-	plain[0] = client->address.family;
+	plain[0] = (uint8_t)(client->address.family | (reference->enters ? ENTERS : 0));
 	plain[AT_SERVER] = (uint8_t)server;
 	memcpy(plain + AT_PORT, &client->port, sizeof(client->port));
 	memcpy(plain + AT_ADDRESS, client->address.bytes, sizeof(client->address.bytes));
@@ -95,7 +96,9 @@ int registration_reference_open(struct registration_reference *reference,
 	if (crypto_aead_xchacha20poly1305_ietf_decrypt(plain, NULL, NULL, in + NONCE_SIZE,
 		    TRUNK_REFERENCE_SIZE - NONCE_SIZE, bound, sizeof(bound), in, key) != 0)
 		return -EBADMSG;
-	*reference = (struct registration_reference){.caller.client.address.family = plain[0]};
+	*reference = (struct registration_reference){
+		.caller.client.address.family = plain[0] & (ENTERS - 1),
+		.enters = plain[0] & ENTERS};
 	struct net_endpoint *client = &reference->caller.client;
 	memcpy(&client->port, plain + AT_PORT, sizeof(client->port));
 	memcpy(client->address.bytes, plain + AT_ADDRESS, sizeof(client->address.bytes));

@@ -18,6 +18,7 @@
 struct registration_reference {
 	struct registration_party caller; // its worker is not told
 	uint8_t path_key[NATIVE_PATH_KEY_SIZE];
+	bool enters; // it asks for a seat in a room; the highest bit of the family
 };
 
 // relay: the id of the relay that will bring it back. 0; -ENOENT: the caller has come by an address

@@ -178,7 +178,8 @@ static unsigned end_lost(struct dataplane *dataplane)
 	while ((worker = teller(dataplane)) != NULL &&
 		handles_far_end_lost(dataplane->handles, dataplane_now_tsc(), &budget, &out)) {
 		for (unsigned side = 0; side < 2; side++)
-			if (out.end[side].family != NET_TRUNK)
+			if (out.end[side].family != NET_TRUNK &&
+				out.end[side].family != NET_UNSPECIFIED)
 				tell_client(dataplane, worker, &out, side);
 		dataplane->native.counters[NATIVE_handles_trunk_ended] += 2;
 		ended++;

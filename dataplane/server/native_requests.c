@@ -112,10 +112,10 @@ int native_lease(struct dataplane *dataplane, uint32_t type, const struct api_le
 
 // 0, also if no end is at another relay.
 static int far_end_lives(
-	const struct dataplane *dataplane, const struct api_handles_install *install)
+	const struct dataplane *dataplane, const struct api_handle_end *ends, unsigned sides)
 {
-	for (unsigned side = 0; side < 2; side++) {
-		const struct net_address *client = &install->end[side].client.address;
+	for (unsigned side = 0; side < sides; side++) {
+		const struct net_address *client = &ends[side].client.address;
 		struct api_trunk_place place;
 		memcpy(&place, client->bytes, sizeof(place));
 		if (client->family != NET_TRUNK)
@@ -131,7 +131,7 @@ static int far_end_lives(
 int native_install(struct dataplane *dataplane, const struct api_handles_install *install,
 	struct api_handles_installed *out)
 {
-	int result = far_end_lives(dataplane, install);
+	int result = far_end_lives(dataplane, install->end, 2);
 	if (result == 0)
 		result = handles_install(dataplane->handles, &publish_current(dataplane)->addresses,
 			install, dataplane->drain.on, dataplane_now_tsc(), out);
@@ -157,8 +157,10 @@ int native_enter(
 	struct dataplane *dataplane, const struct api_room_seat *seat, struct api_room_entered *out)
 {
 	const uint32_t before = rooms_used(dataplane->handles);
-	int result = -EINVAL;
-	if (!is_paced(dataplane, &seat->enter.member.client))
+	int result = is_paced(dataplane, &seat->enter.member.client)
+			     ? -EINVAL
+			     : far_end_lives(dataplane, &seat->enter.member, 1);
+	if (result == 0)
 		result = rooms_enter(dataplane->handles, &publish_current(dataplane)->addresses,
 			seat, dataplane->drain.on, dataplane_now_tsc(), out);
 	if (rooms_used(dataplane->handles) > before)

@@ -9,6 +9,7 @@
 #include "dataplane/stage/cell.h"
 #include "dataplane/stage/datagram.h"
 #include "dataplane/stage/native_punt.h"
+#include "dataplane/table/handles_far.h"
 #include "dataplane/table/leases.h"
 #include "lib/wire/onion.h"
 #include "lib/wire/room.h"
@@ -48,9 +49,9 @@ static void malformed(struct pass *pass, unsigned at, const struct native_header
 }
 
 // What a request is about. address: NULL, nobody's (LIST, REACH, RECORDS). device: NULL, or of
-// REGISTER.
+// REGISTER. handle: NULL, or of a far room's member, which shows it in the place of a lease.
 struct subject {
-	const uint8_t *address, *device;
+	const uint8_t *address, *device, *handle;
 };
 
 static bool subject_of(
@@ -70,38 +71,51 @@ static bool subject_of(
 	case NATIVE_REGISTER:
 		if (native_register_parse(message, size, &m.registration) < 0)
 			return false;
-		*out = (struct subject){m.registration.address, m.registration.device};
+		*out = (struct subject){
+			.address = m.registration.address, .device = m.registration.device};
 		return true;
 	case NATIVE_OPEN:
 		if (native_open_parse(message, size, &m.open) < 0)
 			return false;
-		*out = (struct subject){m.open.caller, NULL};
+		*out = (struct subject){.address = m.open.caller};
 		return true;
 	case NATIVE_OPEN_AT:
 		if (native_open_at_parse(message, size, &m.open_at) < 0)
 			return false;
-		*out = (struct subject){m.open_at.open.caller, NULL};
+		*out = (struct subject){.address = m.open_at.open.caller};
 		return true;
 	case NATIVE_ENTER:
 		if (room_enter_parse(message, size, &m.enter) < 0)
 			return false;
-		*out = (struct subject){m.enter.address, NULL};
+		*out = (struct subject){.address = m.enter.address};
+		if (m.enter.again && m.enter.relay != NULL)
+			out->handle = m.enter.address;
 		return true;
 	case NATIVE_LIST:
-		*out = (struct subject){NULL, NULL};
+		*out = (struct subject){0};
 		return native_list_parse(message, size, &m.list) == 0;
 	case NATIVE_REACH:
-		*out = (struct subject){NULL, NULL};
+		*out = (struct subject){0};
 		return native_reach_parse(message, size, &m.reach) == 0;
 	case NATIVE_RECORDS:
-		*out = (struct subject){NULL, NULL};
+		*out = (struct subject){0};
 		return onion_records_parse(message, size, &m.records) == 0;
 	default:
 		if (native_accept_parse(message, size, &m.accept) < 0)
 			return false;
-		*out = (struct subject){m.accept.callee, NULL};
+		*out = (struct subject){.address = m.accept.callee};
 		return true;
 	}
+}
+
+static bool has_far_handle(
+	const struct pass *pass, const uint8_t *handle, const struct client_key *source)
+{
+	struct handle_fields line;
+	uint32_t sequence;
+	return handles_read(pass->burst.worker->handles, handles_far_decode(handle), source,
+		       pass->tick, &line, &sequence) == HANDLE_HERE &&
+	       line.flags & HANDLE_PEER_FAR;
 }
 
 // What the leases say of the source and the device. *deadline: of the device's lease, 0: none.
@@ -114,9 +128,11 @@ static unsigned context(
 	*deadline = 0;
 	if (subject->address == NULL)
 		return 0;
+	native_source(&source, pass, at, &pass->burst.headers[at]);
+	if (subject->handle != NULL)
+		return has_far_handle(pass, subject->handle, &source) ? API_NATIVE_PUNT_HERE : 0;
 	int count =
 		leases_look_up(pass->burst.worker->leases, subject->address, pass->tick, devices);
-	native_source(&source, pass, at, &pass->burst.headers[at]);
 	for (int i = 0; i < count; i++) {
 		if (lease_is_at(&devices[i], &source))
 			flags |= API_NATIVE_PUNT_HERE;

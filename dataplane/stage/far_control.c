@@ -1,11 +1,16 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // What the relays at both ends of a trunk tell each other about a call: that its client is there
-// (KEEPALIVE), and that it is over (CLOSE, CLOSED). See far.h. Owner worker.
+// (KEEPALIVE), and that it is over (CLOSE, CLOSED). For a seat in a room, they also pass MEASURE
+// and MEASURED on. See far.h. Owner worker.
 #include "dataplane/stage/cell.h"
 #include "dataplane/stage/control.h"
+#include "dataplane/stage/deliver.h"
 #include "dataplane/stage/far.h"
+#include "dataplane/stage/originate.h"
 #include "dataplane/stage/pipeline.h"
 #include "dataplane/stage/trunk.h"
+#include "dataplane/table/rooms.h"
+#include "dataplane/table/tallies.h"
 
 #include <sodium.h>
 
@@ -103,6 +108,69 @@ static enum handle_verdict end(struct pass *pass, struct native_handle handle, u
 	return verdict;
 }
 
+// Answers the MEASURE of a member at another relay.
+static enum handle_verdict measure(
+	struct pass *pass, const struct room_measure *asked, uint64_t trunk)
+{
+	struct worker *worker = pass->burst.worker;
+	struct room_measured answer = {.transaction = asked->transaction, .has_handle = true};
+	struct api_trunk_place place;
+	struct tally_reading unused;
+	struct handle_fields line;
+	uint8_t message[FAR_MESSAGE_MAX];
+	uint32_t sequence;
+	const enum handle_verdict verdict = handles_far_read(
+		worker->handles, asked->handle, trunk, pass->tick, &line, &sequence);
+	if (verdict != HANDLE_HERE)
+		return verdict;
+	if (!(line.flags & HANDLE_ROOM))
+		return HANDLE_NONE;
+	if (tallies_read(worker->handles, asked->handle, &line, pass->burst.now, &unused) !=
+		HANDLE_HERE) {
+		worker->stats.drop[DROP_measure_budget]++;
+		return HANDLE_HERE;
+	}
+	rooms_measure(worker->handles, &line, asked, pass->burst.now, &answer);
+	memcpy(&place, line.client, sizeof(place));
+	answer.handle = handles_far_decode(place.far_handle);
+	if (place.far_handle[0] != 0) {
+		far_say(worker, &place, message,
+			room_measured_build(message, sizeof(message), &answer), pass->burst.now);
+		worker->stats.event[EVENT_measured]++;
+	}
+	return HANDLE_HERE;
+}
+
+// Passes the answer of a room's relay on to our client.
+static enum handle_verdict measured(struct pass *pass, struct room_measured answer, uint64_t trunk)
+{
+	struct worker *worker = pass->burst.worker;
+	struct handle_fields line;
+	uint8_t message[FAR_MESSAGE_MAX];
+	uint32_t sequence;
+	const enum handle_verdict verdict = handles_far_read(
+		worker->handles, answer.handle, trunk, pass->tick, &line, &sequence);
+	if (verdict != HANDLE_HERE)
+		return verdict;
+	// The far relay may send one for each question, because it leaves as a control message.
+	if (line.flags & HANDLE_ROOM || !(line.flags & HANDLE_COUNTED) ||
+		!tally_take_answer(worker->handles, answer.handle.index ^ 1))
+		return HANDLE_NONE;
+	struct datagram out = {
+		.source = deliver_source(worker, line.peer_server),
+		.destination = line.peer,
+		.source_port = own_server_port(worker->addresses, line.peer_server),
+		.destination_port = line.peer_port,
+		.family = line.flags & HANDLE_PEER_IPV6 ? NET_IPV6 : NET_IPV4,
+		.way = server_way(line.peer_server),
+	};
+	answer.has_handle = false;
+	const size_t size = room_measured_build(message, sizeof(message), &answer);
+	if (originate(worker, &out, message, (unsigned)size, pass->burst.now) < 0)
+		worker->stats.drop[DROP_no_mbuf]++;
+	return HANDLE_HERE;
+}
+
 bool far_control(struct pass *pass, unsigned at, uint32_t slot, uint16_t generation)
 {
 	const struct headers *h = &pass->burst.headers[at];
@@ -114,10 +182,13 @@ bool far_control(struct pass *pass, unsigned at, uint32_t slot, uint16_t generat
 		struct native_keepalive keepalive;
 		struct native_close close;
 		struct native_closed closed;
+		struct room_measure measure;
+		struct room_measured measured;
 	} m;
 	if (native_header_parse(message, size, &header) < 0 ||
 		(header.type != NATIVE_KEEPALIVE && header.type != NATIVE_CLOSE &&
-			header.type != NATIVE_CLOSED))
+			header.type != NATIVE_CLOSED && header.type != NATIVE_MEASURE &&
+			header.type != NATIVE_MEASURED))
 		return false;
 	if (native_keepalive_parse(message, size, &m.keepalive) == 0 && m.keepalive.has_handle &&
 		are_zeros(m.keepalive.cookie, NATIVE_COOKIE_SIZE))
@@ -129,6 +200,11 @@ bool far_control(struct pass *pass, unsigned at, uint32_t slot, uint16_t generat
 		 are_zeros(m.closed.proof, NATIVE_PROOF_SIZE))
 		done(pass, at,
 			end(pass, m.closed.handle, trunk, m.closed.reason, m.closed.transaction));
+	else if (room_measure_parse(message, size, &m.measure) == 0 &&
+		 are_zeros(m.measure.cookie, NATIVE_COOKIE_SIZE))
+		done(pass, at, measure(pass, &m.measure, trunk));
+	else if (room_measured_parse(message, size, &m.measured) == 0 && m.measured.has_handle)
+		done(pass, at, measured(pass, m.measured, trunk));
 	else
 		pass_drop(pass, at, DROP_trunk_inside);
 	return true;

@@ -7,6 +7,7 @@
 #include "dataplane/stage/handle_line.h"
 #include "dataplane/stage/icmp_reply.h"
 #include "dataplane/stage/native_answer.h"
+#include "dataplane/stage/room_copy.h"
 #include "dataplane/stage/trunk.h"
 #include "dataplane/table/tallies.h"
 
@@ -169,6 +170,10 @@ static __attribute__((noinline)) bool one_unusual(
 		refuse(pass, at, trunk, handle, verdict);
 		return false;
 	}
+	if (line.flags & HANDLE_ROOM) {
+		pass_add_room(pass, at, &line);
+		return true;
+	}
 	struct deliver_to to = {
 		.client = line.peer,
 		.port = line.peer_port,
@@ -192,6 +197,7 @@ void stage_from_far(struct pass *pass)
 	const struct trunks *trunks = trunks_of(worker);
 	const struct pass_list *list = &pass->from_far;
 	struct relay_tally tally = {0};
+	pass->room.count = 0;
 	for (unsigned i = 0; i < list->count; i++) {
 		const unsigned at = list->at[i];
 		const uint32_t slot = pass->trunk_slot[at];
@@ -206,4 +212,6 @@ void stage_from_far(struct pass *pass)
 	}
 	worker->stats.event[EVENT_from_relay_packets] += tally.packets;
 	worker->stats.event[EVENT_from_relay_bytes] += tally.bytes;
+	if (pass->room.count > 0)
+		stage_room_copy(pass);
 }

@@ -80,8 +80,10 @@ static void answer_measured(struct pass *pass, unsigned at, const struct room_me
 	const struct handle_fields *line, const struct tally_reading *reading)
 {
 	uint8_t message[NATIVE_ANSWER_MAX];
-	struct room_measured answer = {
-		asked->transaction, reading->ms, reading->in, reading->out, 0, 0};
+	struct room_measured answer = {.transaction = asked->transaction,
+		.time = reading->ms,
+		.in = reading->in,
+		.out = reading->out};
 	if (line->flags & HANDLE_ROOM) {
 		rooms_measure(pass->burst.worker->handles, line, asked, pass->burst.now, &answer);
 	} else if (asked->want != 0 || asked->layer != 0) {
@@ -91,6 +93,26 @@ static void answer_measured(struct pass *pass, unsigned at, const struct room_me
 	const size_t size = room_measured_build(message, sizeof(message), &answer);
 	if (native_answer(pass, at, message, size, NATIVE_PROVEN))
 		pass->burst.worker->stats.event[EVENT_measured]++;
+}
+
+// The room's relay answers, so the counts cover the trunk too (far_control.c).
+static void ask_far_room(
+	struct pass *pass, unsigned at, struct room_measure asked, const struct handle_fields *line)
+{
+	static const uint8_t zeros[NATIVE_COOKIE_SIZE];
+	struct api_trunk_place place;
+	uint8_t message[FAR_MESSAGE_MAX];
+	if (!(line->flags & HANDLE_PEER_FAR)) {
+		pass_drop(pass, at, DROP_native_malformed);
+		return;
+	}
+	memcpy(&place, line->peer, sizeof(place));
+	pass->burst.worker->handles->tallies[asked.handle.index].owed++;
+	asked.cookie = zeros;
+	asked.handle = handles_far_decode(place.far_handle);
+	far_say(pass->burst.worker, &place, message,
+		room_measure_build(message, sizeof(message), &asked), pass->burst.now);
+	rte_pktmbuf_free(pass->burst.mbufs[at]);
 }
 
 void control_measure(struct pass *pass, unsigned at, const uint8_t *message, size_t size)
@@ -112,7 +134,10 @@ void control_measure(struct pass *pass, unsigned at, const uint8_t *message, siz
 				    pass->burst.now, &reading);
 	switch (verdict) {
 	case HANDLE_HERE:
-		answer_measured(pass, at, &m, &line, &reading);
+		if (m.far)
+			ask_far_room(pass, at, m, &line);
+		else
+			answer_measured(pass, at, &m, &line, &reading);
 		return;
 	case HANDLE_ELSEWHERE:
 		pass_drop(pass, at, DROP_measure_budget);

@@ -70,7 +70,7 @@ struct pass {
 	struct rte_mbuf *hairpin[BURST_MAX];
 	struct mappings_wanted send;    // Send indications, with the keys of their clients
 	struct mappings_wanted unbound; // peers' datagrams without a live channel, with their keys
-	struct pass_list room;          // data of members, within stage_by_handle
+	struct pass_list room;          // data of members, within by_handle and from_far
 	uint32_t room_place[BURST_MAX]; // their struct room_place
 };
 

@@ -5,6 +5,7 @@
 #include "dataplane/stage/deliver.h"
 #include "dataplane/stage/meter.h"
 #include "dataplane/stage/relay_usual.h"
+#include "dataplane/stage/trunk.h"
 #include "dataplane/table/fetch.h"
 #include "dataplane/table/rooms.h"
 #include "dataplane/table/tallies.h"
@@ -98,6 +99,32 @@ static inline __attribute__((always_inline)) bool send_cached(struct pass *copie
 	return relay_usual_write(copies, at, family, &u, &begins);
 }
 
+// Queues a copy for a member at another relay. That member has not paid here, so its copies count
+// against the trunk's rate limit.
+static void send_far(
+	struct pass *copies, unsigned at, unsigned length, const struct handle_fields *line)
+{
+	const struct worker *worker = copies->burst.worker;
+	const struct trunks *trunks = trunks_of(worker);
+	struct api_trunk_place to;
+	memcpy(&to, line->peer, sizeof(to));
+	struct trunk_line *trunk = trunks ? trunks_line(trunks, worker->id, to.slot) : NULL;
+	if (trunk == NULL || trunk->generation != to.generation) {
+		pass_drop(copies, at, DROP_trunk_down);
+	} else if (to.far_handle[0] == 0) {
+		pass_drop(copies, at, DROP_handle_not_joined);
+	} else if (!trunk_affords(worker, trunk, length, copies->tick)) {
+		pass_drop(copies, at, DROP_trunk_budget);
+	} else {
+		memcpy(pass_frame(copies, at), to.far_handle, sizeof(to.far_handle));
+		(void)rte_pktmbuf_append(copies->burst.mbufs[at], (uint16_t)length);
+		(void)rte_pktmbuf_prepend(copies->burst.mbufs[at], TRUNK_FRAME_HEADER);
+		copies->burst.headers[at] = (struct headers){
+			.payload_offset = TRUNK_FRAME_HEADER, .payload_length = (uint16_t)length};
+		trunk_seal_later(copies, at, to.slot);
+	}
+}
+
 // Sends any other copy, and caches its next hop.
 static __attribute__((noinline)) void send_other(
 	struct pass *copies, unsigned at, const struct original *original, uint64_t handle)
@@ -115,6 +142,10 @@ static __attribute__((noinline)) void send_other(
 	}
 	if (!(line.flags & HANDLE_ROOM)) {
 		pass_drop(copies, at, DROP_handle_unknown);
+		return;
+	}
+	if (line.flags & HANDLE_PEER_FAR) {
+		send_far(copies, at, original->length, &line);
 		return;
 	}
 	const struct receiver ipv6 = {.handle = handle,
@@ -290,8 +321,10 @@ static void fan_out(struct pass *copies, const struct room *room, uint32_t recei
 			send_other(copies, i, &original, to.handle);
 		}
 	}
+	if (copies->seal.count > 0)
+		stage_trunk_seal(copies);
 	stage_transmit(copies);
-	copies->out_count = 0;
+	copies->out_count = copies->seal.count = 0;
 	worker->stats.event[EVENT_room_copies] += count;
 	worker->stats.event[EVENT_room_bytes] += (uint64_t)count * size;
 }

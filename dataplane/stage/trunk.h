@@ -96,6 +96,29 @@ static inline void trunk_header(
 	*(trunk_pair *)out = (trunk_pair){first, __builtin_bswap64(frame->number)};
 }
 
+// Bytes a second of one trunk, of this worker; a second's worth at once.
+static inline bool trunk_affords(
+	const struct worker *worker, struct trunk_line *line, unsigned bytes, uint32_t tick)
+{
+	const struct native_settings *native = worker->native;
+	const uint32_t elapsed = tick - line->spent_tick;
+	line->used_tick = tick;
+	if (line->flags & API_TRUNK_PEER)
+		return true;
+	if (elapsed != 0) {
+		if (__builtin_expect(line->spent == UINT32_MAX, 0))
+			line->spent = (uint32_t)(native->trunk_bytes -
+						 native->trunk_bytes / TRUNK_FIRST_PART);
+		const uint64_t regained = elapsed * native->trunk_bytes_tick;
+		line->spent = line->spent > regained ? line->spent - (uint32_t)regained : 0;
+		line->spent_tick = tick;
+	}
+	if ((uint64_t)line->spent + bytes > native->trunk_bytes)
+		return false;
+	line->spent += bytes;
+	return true;
+}
+
 // Hands a packet from a client, as received, to a worker that has a lane in that trunk. Returns
 // false if this worker has a lane, or the packet was handed over before.
 static inline bool trunk_hand_off(struct pass *pass, unsigned at, const struct trunk_line *line)

@@ -63,29 +63,6 @@ static inline void heard(
 	line->received_bytes += h->payload_length;
 }
 
-// Bytes a second of one trunk, of this worker; a second's worth at once.
-static inline bool affords(
-	const struct worker *worker, struct trunk_line *line, unsigned bytes, uint32_t tick)
-{
-	const struct native_settings *native = worker->native;
-	const uint32_t elapsed = tick - line->spent_tick;
-	line->used_tick = tick;
-	if (line->flags & API_TRUNK_PEER)
-		return true;
-	if (elapsed != 0) {
-		if (__builtin_expect(line->spent == UINT32_MAX, 0))
-			line->spent = (uint32_t)(native->trunk_bytes -
-						 native->trunk_bytes / TRUNK_FIRST_PART);
-		const uint64_t regained = elapsed * native->trunk_bytes_tick;
-		line->spent = line->spent > regained ? line->spent - (uint32_t)regained : 0;
-		line->spent_tick = tick;
-	}
-	if ((uint64_t)line->spent + bytes > native->trunk_bytes)
-		return false;
-	line->spent += bytes;
-	return true;
-}
-
 // headers[at] describes what was inside.
 static inline __attribute__((always_inline)) void inside(
 	struct pass *pass, struct trunk_line *line, const struct opening *o, bool carried)
@@ -98,13 +75,13 @@ static inline __attribute__((always_inline)) void inside(
 		pass->trunk_slot[o->at] = o->receive->slot;
 		pass_list_add(&pass->from_far, o->at);
 	} else if (far_data_inner_parse(data, h->payload_length, &far) == 0) {
-		if (affords(pass->burst.worker, line, h->payload_length, pass->tick))
+		if (trunk_affords(pass->burst.worker, line, h->payload_length, pass->tick))
 			pass_list_add(&pass->from_relay, o->at);
 		else
 			pass_drop(pass, o->at, DROP_trunk_budget);
 	} else if (h->payload_length >= NATIVE_HEADER_SIZE && data[0] == NATIVE_FIRST_CONTROL) {
 		if (!trunk_is_parcel(data) ||
-			affords(pass->burst.worker, line, h->payload_length, pass->tick))
+			trunk_affords(pass->burst.worker, line, h->payload_length, pass->tick))
 			trunk_control(pass, o->at, o->receive->slot, line->generation, carried);
 		else
 			pass_drop(pass, o->at, DROP_trunk_budget);
@@ -114,7 +91,7 @@ static inline __attribute__((always_inline)) void inside(
 	} else if (!carried && h->payload_length >= TRUNK_TRANSIT_HEADER &&
 		   data[0] == TRUNK_FIRST && data[1] == TRUNK_TRANSIT) {
 		pass->trunk_slot[o->at] = o->receive->slot;
-		if (affords(pass->burst.worker, line, h->payload_length, pass->tick))
+		if (trunk_affords(pass->burst.worker, line, h->payload_length, pass->tick))
 			pass_list_add(&pass->transit, o->at);
 		else
 			pass_drop(pass, o->at, DROP_trunk_budget);

@@ -16,6 +16,8 @@
 
 #include <errno.h>
 
+enum { NO_SERVER = -1 }; // of the end that is a room
+
 struct handles_main {
 	struct flow_table by_open; // mark -> pair, live and closed
 	uint32_t *free_pairs;
@@ -155,7 +157,7 @@ static void pair_fill(struct handles *handles, const struct node_addresses *addr
 	for (unsigned side = 0; side < 2; side++) {
 		memcpy(pair->key[side], in->end[side].key, NATIVE_PATH_KEY_SIZE);
 		handles->lines[2 * index + side].fields = (struct handle_fields){
-			.generation = pair->generation,
+			.generation = server[side] != NO_SERVER ? pair->generation : 0,
 			.deadline = deadline,
 			.lifetime = deadline - ticks_of(now),
 			.to_peer = NEXT_HOP_NONE,
@@ -164,7 +166,7 @@ static void pair_fill(struct handles *handles, const struct node_addresses *addr
 	for (unsigned side = 0; side < 2; side++)
 		if (server[side] == HANDLE_SERVER_FAR)
 			handles_far_bind(handles, 2 * index + side, &in->end[side].client);
-		else
+		else if (server[side] != NO_SERVER)
 			handle_bind(handles, addresses, 2 * index + side,
 				in->end[side].client.address.bytes, in->end[side].client.port,
 				(unsigned)server[side]);
@@ -205,17 +207,28 @@ static bool shares_have(const struct prefix_shares *shares, const uint16_t place
 	       prefix_shares_has(shares, place[1], same ? 2 : 1);
 }
 
-int handles_install(struct handles *handles, const struct node_addresses *addresses,
-	const struct api_handles_install *in, bool draining, uint64_t now,
+// Returns the place of the network that an end counts for. A far end counts for its peer's, which
+// asked for the call or took it. The seats of all trunks together count as one network.
+static uint16_t share_of(const struct handles *handles, const struct api_handles_install *in,
+	int side, int far, bool seat)
+{
+	static const struct net_address trunks = {.family = NET_TRUNK};
+	if (seat)
+		return handles_network_of(handles, far == 0 ? &trunks : &in->end[0].client.address);
+	return handles_network_of(handles, &in->end[side == far ? !side : side].client.address);
+}
+
+int handle_pair_make(struct handles *handles, const struct node_addresses *addresses,
+	const struct api_handles_install *in, bool seat, bool draining, uint64_t now,
 	struct api_handles_installed *out)
 {
 	struct handles_main *m = handles->main;
 	uint16_t place[2];
-	int server[2];
+	int server[2] = {NO_SERVER, NO_SERVER};
 	const int far = handles_far_end(handles, in);
 	if (far < 0 && far != -ENOENT)
 		return far;
-	for (int side = 0; side < 2; side++) {
+	for (int side = 0; side < (seat ? 1 : 2); side++) {
 		server[side] = side == far ? HANDLE_SERVER_FAR
 					   : own_server_of_client(addresses, &in->end[side].client,
 						     &in->end[side].server);
@@ -233,10 +246,8 @@ int handles_install(struct handles *handles, const struct node_addresses *addres
 		return install_again(handles, index, in, out);
 	if (draining)
 		return -ESHUTDOWN;
-	// A far end counts as one of its peer's network, which asked for the call or took it.
 	for (int side = 0; side < 2; side++)
-		place[side] = prefix_shares_place(
-			&m->shares, &in->end[side == far ? !side : side].client.address);
+		place[side] = share_of(handles, in, side, far, seat);
 	if (m->free_count == 0 || !shares_have(&m->shares, place))
 		return -ENOSPC;
 	index = m->free_pairs[m->free_count - 1];
@@ -251,6 +262,13 @@ int handles_install(struct handles *handles, const struct node_addresses *addres
 	pair_fill(handles, addresses, index, in, server, now);
 	installed(&handles->pairs[index], index, false, out);
 	return 0;
+}
+
+int handles_install(struct handles *handles, const struct node_addresses *addresses,
+	const struct api_handles_install *in, bool draining, uint64_t now,
+	struct api_handles_installed *out)
+{
+	return handle_pair_make(handles, addresses, in, false, draining, now, out);
 }
 
 // ---- ending ----

@@ -94,3 +94,8 @@ enum handle_cause {
 // Ends a live pair with both lines taken: fills in *out, wipes, leaves it closed.
 void handle_end(struct handles *handles, uint32_t index, enum handle_cause cause, uint32_t tick,
 	struct handles_ended *out);
+
+// Does what handles_install does. seat: only end[0] is bound, and the other end is a room.
+int handle_pair_make(struct handles *handles, const struct node_addresses *addresses,
+	const struct api_handles_install *in, bool seat, bool draining, uint64_t now,
+	struct api_handles_installed *out);

@@ -89,8 +89,8 @@ void handle_end(struct handles *handles, uint32_t index, enum handle_cause cause
 	out->handle = (struct native_handle){pair->generation, even};
 	const uint8_t counted = handles->lines[even].fields.flags & HANDLE_COUNTED;
 	tallies_wipe(handles, even);
-	const bool in_room = handles->lines[even].fields.flags & HANDLE_ROOM;
-	if (in_room)
+	const bool in_room = handles->lines[even + 1].fields.generation == 0;
+	if (handles->lines[even].fields.flags & HANDLE_ROOM)
 		rooms_leave(handles, &handles->lines[even].fields);
 	for (unsigned side = 0; side < 2; side++) {
 		struct handle_fields *f = &handles->lines[even + side].fields;

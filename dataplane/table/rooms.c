@@ -225,10 +225,7 @@ static void seat(struct handles *handles, uint32_t index, unsigned number)
 	do
 		place.seat = entry->next_seat++ % ROOM_MEMBERS;
 	while (room->present >> place.seat & 1);
-	memset(even->peer, 0, sizeof(even->peer));
 	memcpy(even->peer, &place, sizeof(place));
-	even->peer_port = odd->client_port = odd->generation = 0;
-	memset(odd->client, 0, sizeof(odd->client));
 	even->flags |= HANDLE_ROOM | HANDLE_COUNTED;
 	odd->flags |= HANDLE_ROOM | HANDLE_COUNTED;
 	native_handle_write((uint8_t *)&handle, &(struct native_handle){even->generation, index});
@@ -243,10 +240,10 @@ static int make_pair(struct handles *handles, const struct node_addresses *addre
 	const struct api_room_enter *in, bool only_again, uint64_t now,
 	struct api_handles_installed *out)
 {
-	struct api_handles_install install = {
-		.end = {in->member, in->member}, .lifetime_ms = in->lifetime_ms};
+	struct api_handles_install install = {.end = {in->member}, .lifetime_ms = in->lifetime_ms};
 	memcpy(install.open_id, in->open_id, sizeof(install.open_id));
-	const int result = handles_install(handles, addresses, &install, only_again, now, out);
+	const int result =
+		handle_pair_make(handles, addresses, &install, true, only_again, now, out);
 	table_memory_wipe(&install, sizeof(install));
 	return result;
 }
@@ -257,8 +254,6 @@ int rooms_enter(struct handles *handles, const struct node_addresses *addresses,
 {
 	const struct api_room_enter *in = &request->enter;
 	struct api_handles_installed made;
-	if (in->member.client.address.family == NET_TRUNK)
-		return -EINVAL;
 	if (handles->rooms == NULL)
 		handles->rooms = table_pages_take(1, sizeof(*handles->rooms));
 	struct rooms *rooms = handles->rooms;

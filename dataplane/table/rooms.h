@@ -4,6 +4,7 @@
 // A member is a pair of handles, so it moves, expires and is wiped as a call is. The even line is
 // bound to the client, and has a struct room_place as `peer`. The odd line has generation 0, so no
 // packet can name it. Its `peer` and next hop lead to the client, which is all that a copy needs.
+// A member at another relay is bound to its trunk instead (handles_far.h).
 //
 // A room holds no key, and an address only while its member is there. Its names are keyed hashes.
 // Main wipes it within a second after its last member. The table is mapped at the first entry, and

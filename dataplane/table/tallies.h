@@ -22,6 +22,7 @@ struct tally {
 	_Atomic uint32_t came;  // datagrams from the client
 	_Atomic uint32_t went;  // how many of them were forwarded to the peer
 	_Atomic uint32_t asked; // tick of its last MEASURE that was answered; 0: none
+	_Atomic uint32_t owed;  // answers to its MEASURE that another relay may still send
 } __attribute__((aligned(64)));
 static_assert(sizeof(struct tally) == 64, "one cache line");
 
@@ -46,6 +47,14 @@ static inline void tally_came(const struct handles *handles, uint32_t index)
 static inline void tally_went(const struct handles *handles, uint32_t index)
 {
 	tally_add(&handles->tallies[index].went);
+}
+
+// Returns true if the client waits for an answer from another relay, and counts that answer.
+static inline bool tally_take_answer(const struct handles *handles, uint32_t index)
+{
+	uint32_t owed = handles->tallies[index].owed;
+	return owed != 0 &&
+	       atomic_compare_exchange_strong(&handles->tallies[index].owed, &owed, owed - 1);
 }
 
 // Wipes the tallies of a pair, if it has any. The caller has locked both lines. index: of either.

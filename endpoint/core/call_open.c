@@ -64,6 +64,7 @@ static void send_open(struct endpoint *e, struct call *call)
 		return;
 	}
 	if (call->in_room) {
+		call->room.far = is_passed_on(e, call);
 		core_room_send(e, call);
 		return;
 	}
@@ -246,6 +247,11 @@ void core_open_refused(struct endpoint *e, struct call *call, const struct nativ
 	}
 	if (m->reason == NATIVE_REFUSED_NO_ADDRESS && !call->in_room) {
 		aim_elsewhere(e, call);
+		return;
+	}
+	// An older relay cannot parse an ENTER for another relay.
+	if (m->reason == NATIVE_REFUSED_MALFORMED && call->room.far) {
+		core_call_end(e, call, ENDPOINT_END_REFUSED, NATIVE_REFUSED_RELAY_UNKNOWN, 0);
 		return;
 	}
 	if (m->reason == NATIVE_REFUSED_DECLINED) {

@@ -37,7 +37,7 @@ static int ask(struct endpoint *e, struct call *call)
 	core_random(e, measure->transaction, sizeof(measure->transaction));
 	size_t size = room_measure_build(message, sizeof(message),
 		&(struct room_measure){measure->transaction, core_path_show(e), call->handle,
-			call->room.want, call->room.layer});
+			call->room.want, call->room.layer, call->room.far});
 	core_send(e, message, size);
 	return 0;
 }

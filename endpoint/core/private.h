@@ -276,6 +276,8 @@ struct call {
 	struct {
 		struct blinding_secret secret;
 		uint8_t ephemeral[NATIVE_KEY_SIZE];
+		bool far; // the room is at another relay
+		uint8_t relay[NATIVE_RELAY_ID_SIZE];
 		uint32_t epoch; // of ENTER's first key
 		uint32_t want;
 		uint8_t layer;

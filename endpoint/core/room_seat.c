@@ -20,7 +20,7 @@ static uint32_t first_epoch(const struct endpoint *e)
 
 void core_room_send(struct endpoint *e, struct call *call)
 {
-	static const uint8_t no_address[NATIVE_ADDRESS_SIZE];
+	uint8_t handle[NATIVE_ADDRESS_SIZE] = {0}, covered[ROOM_ENTER_FAR_SIZE];
 	uint8_t message[NATIVE_MESSAGE_MAX], keys[ROOM_KEYS][NATIVE_KEY_SIZE],
 		input[sizeof(NATIVE_SIGNATURE_CONTEXT) + NATIVE_MESSAGE_MAX];
 	struct blinding_secret secrets[ROOM_KEYS];
@@ -30,29 +30,37 @@ void core_room_send(struct endpoint *e, struct call *call)
 	core_request_sent(e, &call->request, LONGEST_MS);
 	if (lease == NULL && !again)
 		return;
-	if (call->setup != NULL)
+	if (call->setup != NULL) {
 		memcpy(call->room.ephemeral, call->setup->ephemeral, NATIVE_KEY_SIZE);
+		memcpy(call->room.relay, call->setup->relay_key, NATIVE_RELAY_ID_SIZE);
+	}
 	for (unsigned i = 0; i < ROOM_KEYS; i++)
 		epoch_secret_key(&secrets[i], keys[i], &call->room.secret, call->peer.namespace_id,
 			call->peer.delivery_key, call->room.epoch + i);
-	const size_t size = room_enter_build(message, sizeof(message),
-		&(struct room_enter){
-			.transaction = call->request.transaction,
-			.cookie = core_path_show(e),
-			.open_id = call->open_id,
-			.address = again ? no_address : lease->address,
-			.ephemeral = call->room.ephemeral,
-			.key = {keys[0], keys[1]},
-			.again = again,
-		});
+	if (again && call->room.far)
+		native_handle_write(handle, &call->handle);
+	struct room_enter enter = {
+		.transaction = call->request.transaction,
+		.cookie = core_path_show(e),
+		.open_id = call->open_id,
+		.address = again ? handle : lease->address,
+		.ephemeral = call->room.ephemeral,
+		.key = {keys[0], keys[1]},
+		.again = again,
+		.relay = call->room.far ? call->room.relay : NULL,
+	};
+	const size_t size = room_enter_build(covered, sizeof(covered), &enter);
+	if (call->room.far)
+		room_enter_mask(covered, &enter, e->path.relay_key);
 	for (unsigned i = 0; i < ROOM_KEYS; i++) {
 		const size_t end = room_signature_end(size, i);
-		const size_t input_size = native_signature_input(input, message, end);
+		const size_t input_size = native_signature_input(input, covered, end);
 		blinding_sign(
-			message + native_signed(end), input, input_size, &secrets[i], keys[i]);
+			covered + native_signed(end), input, input_size, &secrets[i], keys[i]);
+		enter.signature[i] = covered + native_signed(end);
 	}
 	sodium_memzero(secrets, sizeof(secrets));
-	core_send(e, message, size);
+	core_send(e, message, room_enter_build(message, sizeof(message), &enter));
 }
 
 void core_room_opened(struct endpoint *e, struct call *call, const struct native_opened *m)
@@ -94,6 +102,13 @@ int room_seat_enter(struct endpoint *endpoint, const uint8_t seed[static ENDPOIN
 	return result;
 }
 
+// If JOIN got lost in the trunk, the room's relay cannot answer. Another ENTER repeats it.
+static bool lacks_join(const struct call *call)
+{
+	return call->room.far && call->room.news.present == 0 && call->next_measure == 1 &&
+	       call->request.due == ENDPOINT_NEVER;
+}
+
 void room_seat_measure(struct endpoint *endpoint, uint64_t id, uint32_t want, unsigned layer,
 	struct endpoint_time now)
 {
@@ -102,7 +117,7 @@ void room_seat_measure(struct endpoint *endpoint, uint64_t id, uint32_t want, un
 	if (call != NULL && call->state == CALL_OPEN) {
 		call->room.want = want;
 		call->room.layer = (uint8_t)layer;
-		if (call->room.epoch != first_epoch(endpoint)) {
+		if (call->room.epoch != first_epoch(endpoint) || lacks_join(call)) {
 			call->room.epoch = first_epoch(endpoint);
 			core_request_begin(endpoint, &call->request);
 		}

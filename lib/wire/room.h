@@ -12,6 +12,7 @@ enum {
 	ROOM_KEYS = 2, // of two epochs in a row
 	ROOMS_MAX = 4096,
 	ROOM_FIRST = 11,
+	ROOM_ENTER_FAR_SIZE = 316,
 	ROOM_PAYLOAD_MAX = 512, // of data by handle, with the header below
 };
 
@@ -39,9 +40,17 @@ struct room_enter {
 	const uint8_t *key[ROOM_KEYS];
 	uint8_t again;                       // 1: only for the seat that the open id has
 	const uint8_t *signature[ROOM_KEYS]; // each covers all bytes before it
+	// NULL, or the id of the relay that has the room. Then the signatures cover the masked
+	// message, and with `again` the address begins with the member's handle.
+	const uint8_t *relay;
 };
 int room_enter_parse(const uint8_t *data, size_t size, struct room_enter *out);
 size_t room_enter_build(uint8_t *out, size_t room, const struct room_enter *in);
+
+// Writes an ENTER for another relay as that relay gets it. A hash replaces transaction, cookie and
+// address, and `address` begins with `home`, the id of the member's relay.
+void room_enter_mask(uint8_t out[static ROOM_ENTER_FAR_SIZE], const struct room_enter *in,
+	const uint8_t home[static NATIVE_RELAY_ID_SIZE]);
 
 // Returns where a signature ends in an ENTER of this size.
 static inline size_t room_signature_end(size_t size, unsigned which)
@@ -55,6 +64,7 @@ struct room_measure {
 	struct native_handle handle;
 	uint32_t want; // a bit for each seat
 	uint8_t layer;
+	bool far; // for the relay at the other end of the trunk
 };
 int room_measure_parse(const uint8_t *data, size_t size, struct room_measure *out);
 size_t room_measure_build(uint8_t *out, size_t room, const struct room_measure *in);
@@ -64,6 +74,8 @@ struct room_measured {
 	uint32_t time, in, out;
 	uint32_t present; // a bit for each seat
 	uint8_t layers;   // a bit for each layer that another member takes
+	bool has_handle;  // only inside a trunk
+	struct native_handle handle;
 };
 int room_measured_parse(const uint8_t *data, size_t size, struct room_measured *out);
 size_t room_measured_build(uint8_t *out, size_t room, const struct room_measured *in);

@@ -25,6 +25,7 @@ import mesh_lab  # noqa: E402
 import native  # noqa: E402
 import native_lab  # noqa: E402
 import pairs  # noqa: E402
+import room_member  # noqa: E402
 from lab import expect  # noqa: E402
 from push_provider import Device, Provider  # noqa: E402
 
@@ -158,6 +159,14 @@ def send_by_trunk():
         assert came, f"nothing came from relay {here.number}"
 
 
+def refuse_far_room():
+    for here, there, reason in ("today", RELEASE, room_member.RELAY_UNKNOWN), (RELEASE, "today", native.MALFORMED):
+        client = native.Client(pairs.host("a").udp(), (RELAYS[here].address4, 3478))
+        client.register()
+        member = room_member.Member(client, client.owner, relay=base64.b64decode(RELAYS[there].key())[:ID_BYTES])
+        expect(f"refusal at the relay of {here}", member.refusal, reason)
+
+
 def new_people(relay, **builds):
     calls.BUILDS.update({who: BUILDS[build] for who, build in builds.items()})
     for old in pathlib.Path(lab.LAB_DIR).glob("[ab].id*"):
@@ -213,6 +222,8 @@ if RELEASE == "24132ca":
     lab.check(f"relaycall says that a relay of {RELEASE} has no names and wakes no device")(ask_released_relay)
 if RELEASE != WITHOUT_TRUNKS:
     lab.check(f"a trunk joins a relay of today and one of {RELEASE}, both ways")(send_by_trunk)
+if RELEASE == "0fc4315":
+    lab.check(f"a room across a trunk with {RELEASE} is refused, both ways")(refuse_far_room)
 if RELEASE in RELEASES[:3]:
     lab.check(f"a contact that returns to {RELEASE} is refused until its card is accepted")(return_to_release)
     lab.check(f"reload says that a dataplane of {RELEASE} keeps live channels")(reload_with_released_dataplane)

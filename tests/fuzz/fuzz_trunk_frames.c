@@ -290,15 +290,19 @@ static void about_call(unsigned choice, const uint8_t *bytes, size_t size)
 		memcpy(message + NATIVE_BY_HANDLE_HEADER, bytes, size);
 		size += NATIVE_BY_HANDLE_HEADER;
 	} else {
-		static const uint8_t types[] = {NATIVE_KEEPALIVE, NATIVE_CLOSE, NATIVE_CLOSED};
-		const unsigned type = (choice >> 2) % 3;
+		static const struct {
+			uint8_t type, handle_at, size;
+		} kinds[] = {{NATIVE_KEEPALIVE, 24, 48}, {NATIVE_CLOSE, 12, 40},
+			{NATIVE_CLOSED, 12, 40}, {NATIVE_MEASURE, 24, 48},
+			{NATIVE_MEASURED, 32, 40}};
+		const unsigned type = (choice >> 2) % 5;
 		message[0] = NATIVE_FIRST_CONTROL;
 		message[1] = NATIVE_VERSION;
-		message[2] = types[type];
-		native_handle_write(message + NATIVE_HEADER_SIZE + (type ? 0 : 12), &handle);
+		message[2] = kinds[type].type;
+		native_handle_write(message + kinds[type].handle_at, &handle);
 		for (size_t i = 0; i < size && i < 48; i++)
 			message[i] ^= bytes[i];
-		size = type ? 40 : 48;
+		size = kinds[type].size;
 	}
 	if (side)
 		frame(message, size);

@@ -47,10 +47,10 @@ LAYOUT = {
     LIST: "cookie:12 first:B zero:1 n:H padding:n",
     LISTED: "first:B total:B n:H relays:n",
     OPEN_AT: "cookie:12 open_id:16 caller:32 callee:32 key:32 ephemeral:32 relay:16 n:H zero:2 sealed:n zero:4 signature:64",
-    MEASURE: "cookie:12 handle:8 want:I layer:B zero:11",
+    MEASURE: "cookie:12 handle:8 want:I layer:B far:B zero:10",
     MEASURED: "time:I received:I sent:I present:I layers:B zero:11",
     MAIL: "address:32",
-    ENTER: "cookie:12 open_id:16 address:32 ephemeral:32 keys:64 again:B zero:3 signatures:128",
+    ENTER: "cookie:12 open_id:16 address:32 ephemeral:32 keys:64 again:B far:B zero:2 signatures:128",
 }
 SIZES = {SOLICIT: {40}, CHALLENGE: {36}, REGISTER: {172, 180, 240}, REGISTERED: {88}, REFUSED: {20}, KEEPALIVE: {48}, ALIVE: {48},
          PATH_CHALLENGE: {32}, PATH_RESPONSE: {48}, CLOSE: {40}, CLOSED: {40}, UNSUPPORTED: {16},

@@ -4,26 +4,35 @@ import os
 
 import lab
 import native
-from native_keys import Ephemeral, Owner
+from native_keys import Ephemeral, Owner, blake3_derive
 from native_lab import registered, settle, take
 
-ROOM_FULL, NO_ROOMS, SEATS, ALL = 22, 23, 24, 0xFFFFFFFF
+RELAY_UNKNOWN, ROOM_FULL, NO_ROOMS, SEATS, ALL = 20, 22, 23, 24, 0xFFFFFFFF
 
 
 class Member:
-    def __init__(self, client, room, epoch=7, forged=None):
-        """room: a native_keys.Owner. forged: which signature is the client's own."""
+    def __init__(self, client, room, epoch=7, forged=None, relay=None):
+        """room: a native_keys.Owner. forged: which signature is the client's own. relay: the id of the room's, if it is far."""
         self.client, self.room, self.open_id, self.forged = client, room, os.urandom(16), forged
+        self.relay = relay
         client.ephemerals[self.open_id] = Ephemeral()
         self.enter(epoch)
 
     def message(self, number, epoch, again):
+        def unsigned(number, cookie, address):
+            return native.build(native.ENTER, number, cookie=cookie, open_id=self.open_id, address=address, again=again,
+                                far=bool(self.relay), ephemeral=client.ephemerals[self.open_id].public,
+                                keys=keys[0].public + keys[1].public)[:-128] + (self.relay or b"")
+
         client, keys = self.client, [self.room.at(epoch), self.room.at(epoch + 1)]
-        raw = native.build(native.ENTER, number, cookie=client.cookie, open_id=self.open_id, address=client.address, again=again,
-                           ephemeral=client.ephemerals[self.open_id].public, keys=keys[0].public + keys[1].public)[:-128]
+        private = number, client.cookie, self.handle.raw + bytes(24) if again and self.relay else client.address
+        covered = unsigned(*private)
+        if self.relay:
+            mask = blake3_derive("Blindrelay 2027-01 masked enter", *private)
+            covered = unsigned(bytes(8), bytes(12), client.lease.relay_key[:16] + mask[:16])
         for which, key in enumerate(keys):
-            raw += (client.key if which == self.forged else key).sign(raw)
-        return raw
+            covered += (client.key if which == self.forged else key).sign(covered)
+        return unsigned(*private) + covered[-128:]
 
     def enter(self, epoch, again=0):
         answer = self.client.exchange(lambda number: self.message(number, epoch, again))
@@ -32,7 +41,7 @@ class Member:
             self.handle, self.seat = self.client.opened(answer, self.open_id, False), answer.sealed[0]
 
     def measure(self, want=ALL, layer=0):
-        return self.client.exchange(lambda number: native.build(native.MEASURE, number, cookie=self.client.cookie,
+        return self.client.exchange(lambda number: native.build(native.MEASURE, number, cookie=self.client.cookie, far=bool(self.relay),
                                                                 handle=self.handle.raw, want=want, layer=layer))
 
     def send(self, body, layers=7, to=None, claimed=0):

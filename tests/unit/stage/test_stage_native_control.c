@@ -78,7 +78,7 @@ static size_t message_of(enum native_type type, const uint8_t *cookie, uint8_t o
 	case NATIVE_ENTER:
 		return room_enter_build(out, 2048,
 			&(struct room_enter){transaction, cookie, filler, filler, filler,
-				{filler, filler}, 0, {filler, filler}});
+				{filler, filler}, 0, {filler, filler}, NULL});
 	case NATIVE_RECORDS:
 		return onion_records_build(
 			out, 2048, &(struct onion_records){transaction, cookie, filler, 100});
