@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // Scenario room: cycles of a copy in a room, beside a packet by handle among as many clients. A
 // copy pays for its buffer and for its share of the frame that came. Both alternate in slices.
+// The pool is that of an af_xdp port, so both pay for the wipe of each buffer.
 //
 // wrap: worker_transmit
+#include "dataplane/port/scrub.h"
+#include "dataplane/server/pool.h"
 #include "dataplane/stage/pipeline.h"
 #include "dataplane/table/rooms.h"
 #include "lib/wire/headers_plain.h"
@@ -12,15 +15,17 @@
 #include <rte_eal.h>
 #include <rte_random.h>
 
-enum { SIZE = 121, POOL = 8191, CACHE = 256, BURSTS = 2000, SLICE = 50 };
+enum { SIZE = 121, POOL = 8191, BURSTS = 2000, SLICE = 50 };
+enum { BUFFER_ROOM = 128 + 2048 }; // as with an MTU of 1,500 (lib/config/footprint.c)
 
-// Frees as a NIC does that has one pool.
+// Frees the buffers one by one, as the AF_XDP driver does.
 void __wrap_worker_transmit(
 	struct worker *worker, struct rte_mbuf **mbufs, unsigned count, uint16_t port)
 {
-	(void)port;
+	(void)worker, (void)port;
 	finished += count;
-	rte_mempool_put_bulk(worker->pool, (void **)mbufs, count);
+	for (unsigned i = 0; i < count; i++)
+		rte_pktmbuf_free(mbufs[i]);
 }
 
 static void shuffle(uint32_t order[static ROOMS_MAX])
@@ -85,6 +90,7 @@ static double time_burst(
 	}
 	finished = 0;
 	const uint64_t start = rte_rdtsc_precise();
+	scrub_note(mbufs, BURST_MAX);
 	pipeline_run(worker, 0, mbufs, BURST_MAX, world->now);
 	const uint64_t cycles = rte_rdtsc_precise() - start;
 	if (finished != copies * BURST_MAX)
@@ -134,9 +140,8 @@ int main(int argc, char **argv)
 		fprintf(stderr, "usage: room [EAL OPTIONS] -- REPEATS\n");
 		return 2;
 	}
-	struct rte_mempool *pool = rte_pktmbuf_pool_create("packets", POOL, CACHE,
-		PACKET_PRIVATE_SIZE, RTE_MBUF_DEFAULT_BUF_SIZE, SOCKET_ID_ANY);
-	if (pool == NULL)
+	struct rte_mempool *pool;
+	if (pool_create(POOL, BUFFER_ROOM, POOL_ONE_PIECE | POOL_SCRUBBED | POOL_PAGED, &pool) != 0)
 		return 1;
 	measure(pool, 8, strtoul(argv[used + 1], NULL, 10));
 	measure(pool, ROOM_MEMBERS, strtoul(argv[used + 1], NULL, 10));
