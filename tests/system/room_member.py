@@ -35,14 +35,14 @@ class Member:
         return unsigned(*private) + covered[-128:]
 
     def enter(self, epoch, again=0):
-        answer = self.client.exchange(lambda number: self.message(number, epoch, again))
+        answer = self.client.exchange(lambda number: self.message(number, epoch, again), 40)  # a new trunk takes seconds
         self.refusal = answer.get("reason")
         if answer.kind == native.OPENED:
             self.handle, self.seat = self.client.opened(answer, self.open_id, False), answer.sealed[0]
 
     def measure(self, want=ALL, layer=0):
-        return self.client.exchange(lambda number: native.build(native.MEASURE, number, cookie=self.client.cookie, far=bool(self.relay),
-                                                                handle=self.handle.raw, want=want, layer=layer))
+        fields = {"handle": self.handle.raw, "want": want, "layer": layer, "far": bool(self.relay)}
+        return self.client.exchange(lambda number: native.build(native.MEASURE, number, cookie=self.client.cookie, **fields))
 
     def send(self, body, layers=7, to=None, claimed=0):
         """Returns the payload that the receivers are to get."""
