@@ -19,7 +19,7 @@ static void enter_fields(struct native_fields *f, struct room_enter *m)
 	field_bool(f, &far);
 	field_zero(f, 2);
 	if (far)
-		field_bytes(f, &m->relay, NATIVE_RELAY_ID_SIZE);
+		field_computed(f, &m->relay, NATIVE_RELAY_ID_SIZE);
 	for (unsigned i = 0; i < ROOM_KEYS; i++)
 		field_signature(f, &m->signature[i]);
 }
