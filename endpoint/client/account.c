@@ -153,7 +153,7 @@ int operation_contacts(struct operation *op, const struct contacts **out)
 	return operation_check_storage(op, contacts_hold(op->contacts, out, error), error);
 }
 
-static void copy_relays(struct operation_relay *to, const struct endpoint_contact *card)
+void operation_copy_relays(struct operation_relay *to, const struct endpoint_contact *card)
 {
 	for (size_t i = 0; i < card->relay_count; i++) {
 		to[i].card = card->relays[i];
@@ -180,7 +180,7 @@ int operation_find_self(struct operation *op)
 		op->self.relays[0].has_key = true;
 		memcpy(op->self.relays[0].key, given->key, ENDPOINT_KEY_SIZE);
 	}
-	copy_relays(op->relays, &op->self);
+	operation_copy_relays(op->relays, &op->self);
 	return BR_OK;
 }
 
@@ -245,7 +245,7 @@ int operation_find_contact(struct operation *op, const char *word, unsigned flag
 	if (check_lan_only(op) != BR_OK)
 		return BR_INVALID;
 	operation_check_loan(op);
-	copy_relays(op->relays + OPERATION_ITS, &op->contact);
+	operation_copy_relays(op->relays + OPERATION_ITS, &op->contact);
 	code = operation_find_self(op);
 	if (code == BR_OK &&
 		app_tag(op->contact.peer.namespace_id) != app_tag(op->self.peer.namespace_id))

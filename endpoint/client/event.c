@@ -127,7 +127,7 @@ void operation_emit_reason(
 int operation_fail(struct operation *op, int code, struct reason why)
 {
 	// A callback may answer a notice with a function that fails again.
-	if (!op->br->in_notice) {
+	if (!op->br->in_notice && !op->quiet) {
 		op->br->in_notice = true;
 		operation_emit_reason(op, BR_NOTICE, NULL, why);
 		op->br->in_notice = false;

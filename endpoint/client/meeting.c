@@ -13,7 +13,7 @@ static void on_due(void *context)
 	struct meeting *m = context;
 	const uint64_t now = host_now_ms();
 
-	if (m->session.ending)
+	if (m->ending)
 		return;
 	const uint64_t next = meeting_sound_tick(m, now);
 	if (now >= m->status_at) {
@@ -21,10 +21,9 @@ static void on_due(void *context)
 		meeting_tell_status(m);
 	}
 	if (m->removed)
-		session_finish(
-			&m->session, operation_fail(&m->op, BR_PEER, REASON(ROOM_NOT_ADMITTED)));
+		meeting_seat_leave(m, operation_fail(&m->op, BR_PEER, REASON(ROOM_NOT_ADMITTED)));
 	else if (now >= m->leave_at)
-		session_finish(&m->session, BR_OK);
+		meeting_seat_leave(m, BR_OK);
 	else
 		meeting_seat_tick(m, now);
 	timer_start_at(&m->clock, on_due, next);

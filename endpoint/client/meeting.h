@@ -35,7 +35,8 @@ struct meeting_room {
 struct meeting {
 	struct operation op;
 	bool is_signed; // the owner has signed the room; else op.contact only claims an owner
-	struct session session;
+	struct seat *seats[ENDPOINT_CONTACT_RELAYS_MAX]; // by the room's relays; NULL: not started
+	struct seat *talking;                            // the group's seat, or NULL
 	struct meeting_room room;
 	struct group *group;
 	struct mixer mixer;
@@ -45,13 +46,14 @@ struct meeting {
 	struct held held;
 	bool muted;
 	struct meeting_member members[ROOM_MEMBERS];
-	uint64_t call;                          // the seat at the relay; 0: none is asked for
-	uint64_t enter_at, status_at, leave_at; // or ENDPOINT_NEVER
-	uint64_t answered_at; // the relay's last MEASURED; ENDPOINT_NEVER: its silence was told
-	unsigned first_hop;   // which own relay begins the circuits
-	bool was_seated;
-	bool refused, removed; // by the relay; by the owner
-	int shown;             // presence.h
+	uint64_t status_at, leave_at; // or ENDPOINT_NEVER
+	uint64_t second_at;           // when the second seat starts
+	uint64_t settled_at;          // when the other relay was last no better
+	unsigned moves;               // away from a relay that answered
+	bool was_seated, at_second, ending;
+	bool told_silence, told_waiting;
+	bool removed; // by the owner
+	int shown;    // presence.h
 };
 
 extern const struct operation_kind meeting_kind;
@@ -74,10 +76,16 @@ bool meeting_record_sign(void *context, const uint8_t *identity, bool in, bool b
 
 // ---- meeting_seat.c ----
 
-// Chooses the privacy setting. Returns a code of client.h.
+// Chooses the privacy setting, and a second relay for an unsigned card. Returns a code of client.h.
 int meeting_seat_prepare(struct operation *op);
 void meeting_seat_start(struct operation *op);
 void meeting_seat_resume(struct operation *op);
+// Ends the meeting. The first code counts.
+void meeting_seat_leave(struct meeting *m, int code);
+// Notes that a seat was taken, lost or refused.
+void meeting_seat_changed(struct seat *s);
+// Takes any other event of a seat's call.
+void meeting_seat_event(struct seat *s, const struct endpoint_event *event);
 void meeting_seat_tick(struct meeting *m, uint64_t now);
 // Work as the callbacks of struct group_output.
 void meeting_seat_send(void *context, const uint8_t *data, size_t size);

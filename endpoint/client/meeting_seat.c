@@ -1,118 +1,169 @@
 // SPDX-License-Identifier: BSD-3-Clause
-// Keeps a meeting's seat at the room's relay, and chooses the route. See meeting.h.
-#include "endpoint/client/gate.h"
-#include "endpoint/client/gate_words.h"
-#include "endpoint/client/hiding.h"
+// Chooses the relay at which a meeting talks. See meeting.h.
+//
+// A member holds a seat at each of the room's relays, and talks in one. So a relay's seats count
+// the members who can reach it, and all members read the same two counts. The rule:
+//
+// 1. Talk at a relay that answers.
+// 2. If both do, talk at the one with more seats.
+// 3. If both have as many, talk at the second if any member does, and else at the first.
+//
+// Step 3 follows a member who has lost the first relay, although its seat there has not expired. A
+// talking member greets each silent seat every second, so the rule needs no message of its own.
 #include "endpoint/client/meeting.h"
+#include "endpoint/client/meeting_route.h"
 #include "endpoint/client/private.h"
+#include "endpoint/client/twins.h"
+#include "endpoint/contact/contact_address.h"
 #include "endpoint/core/room_seat.h"
-#include "endpoint/io/driver_base.h"
 
 #include <string.h>
 
-enum { TIMEOUT_S = 20, AGAIN_MS = 1000, SILENT_MS = 4000 };
+enum {
+	REVIEW_MS = 250,
+	HEAD_START_MS = 2000, // of the first relay
+	SPARE_MS = 1000,      // between the MEASUREs of the seat that does not talk
+	RECENT_MS = 2500,
+	SILENT_MS = 4000,
+	SETTLE_MS = 3000, // a member takes and leaves its two seats at different times
+	MOVES_MAX = 8, // each two of them double that time, because any card holder can add seats
+};
 
-static struct endpoint *core_of(const struct meeting *m)
+static bool is_taken(const struct seat *s)
 {
-	return m->session.relays[0].core;
-}
-
-static void fail(struct meeting *m, int code, struct reason why)
-{
-	session_finish(&m->session, operation_fail(&m->op, code, why));
+	return s != NULL && s->is_taken && !s->session.ending;
 }
 
 // ---- from the group ----
 
 void meeting_seat_send(void *context, const uint8_t *data, size_t size)
 {
-	const struct meeting *m = context;
-	(void)endpoint_send(core_of(m), m->call, data, size, endpoint_driver_now());
+	const struct seat *s = ((const struct meeting *)context)->talking;
+
+	if (is_taken(s))
+		(void)endpoint_send(
+			s->session.relays[0].core, s->call, data, size, endpoint_driver_now());
 }
 
 void meeting_seat_measure(void *context, uint32_t want, unsigned layer)
 {
-	const struct meeting *m = context;
-	room_seat_measure(core_of(m), m->call, want, layer, endpoint_driver_now());
+	struct seat *s = ((const struct meeting *)context)->talking;
+
+	if (is_taken(s))
+		meeting_route_measure(s, want, layer);
 }
 
-// ---- the clock ----
+// ---- the choice ----
 
-static void enter(struct meeting *m)
+static void talk_in(struct meeting *m, struct seat *s, uint64_t now)
 {
-	m->enter_at = ENDPOINT_NEVER;
-	endpoint_register(core_of(m), endpoint_driver_now());
-	if (room_seat_enter(core_of(m), m->op.contact.peer.namespace_id, NULL, &m->call,
-		    endpoint_driver_now()) != 0)
-		fail(m, BR_ERROR, REASON(NO_MEMORY));
-}
-
-void meeting_seat_tick(struct meeting *m, uint64_t now)
-{
-	if (m->status_at != ENDPOINT_NEVER && m->answered_at != ENDPOINT_NEVER &&
-		now >= m->answered_at + SILENT_MS) {
-		m->answered_at = ENDPOINT_NEVER;
-		operation_warn(&m->op, REASON(ROOM_SILENT_YET));
-	}
-	if (now >= m->enter_at)
-		enter(m);
-}
-
-// ---- from the relay ----
-
-static void seated(struct meeting *m, unsigned seat)
-{
-	const uint64_t now = host_now_ms();
-
-	group_seat(m->group, seat, m->op.privacy == PRIVACY_HIDDEN, now);
+	if (m->at_second != (s == m->seats[1]))
+		operation_warn(&m->op, REASON(ROOM_MOVED, s->op.relays[OPERATION_ITS].text));
+	m->at_second = s == m->seats[1];
+	m->talking = s;
+	m->settled_at = now;
 	m->status_at = now + MEETING_STATUS_MS;
-	m->answered_at = now;
+	m->told_silence = m->told_waiting = false;
+	group_seat(m->group, s->number, s->route.transport == ROUTE_CIRCUIT, now);
 	if (!m->was_seated)
 		meeting_begin(m, now);
 	meeting_tell(m, "entered", "you are in the room");
 }
 
-static struct reason why_no_seat(const struct meeting *m, const struct endpoint_event *event)
+static void interrupt(struct meeting *m, const char *description)
 {
-	struct endpoint_usage usage;
-
-	endpoint_usage(core_of(m), &usage);
-	if (event->ended.why == ENDPOINT_END_NO_ANSWER)
-		return usage.leases > 0 ? REASON(ROOM_RELAY_OLD) : REASON(ROOM_RELAY_SILENT);
-	if (event->ended.why != ENDPOINT_END_REFUSED)
-		return REASON(RELAY_REFUSES, endpoint_end_text(event->ended.why));
-	if (event->ended.reason == NATIVE_REFUSED_ROOM_FULL)
-		return REASON(ROOM_FULL);
-	if (event->ended.reason == NATIVE_REFUSED_TOKEN_WANTED)
-		return REASON(ROOM_NEEDS_TOKEN);
-	if (event->ended.reason == NATIVE_REFUSED_SEATS)
-		return REASON(TOO_MANY_SEATS);
-	if (event->ended.reason == NATIVE_REFUSED_NO_ROOMS)
-		return REASON(ROOM_NOT_STARTED);
-	return gate_words_refused((enum endpoint_refusal)event->ended.reason);
-}
-
-static void unseated(struct meeting *m, const struct endpoint_event *event)
-{
-	if (!m->was_seated) {
-		m->refused = event->ended.why != ENDPOINT_END_NO_ANSWER;
-		session_finish(&m->session, operation_fail(&m->op, BR_UNREACHABLE,
-						    REASON_FROM(why_no_seat(m, event), NO_SEAT,
-							    m->session.relays[0].text)));
-		return;
-	}
-	if (m->status_at != ENDPOINT_NEVER)
-		meeting_tell(m, "interrupted",
-			"the relay has dropped you from the room; entering again");
-	group_unseat(m->group);
-	m->call = 0;
+	m->talking = NULL;
 	m->status_at = ENDPOINT_NEVER;
-	m->enter_at = host_now_ms() + AGAIN_MS;
+	meeting_tell(m, "interrupted", description);
+	group_unseat(m->group);
 }
 
-static void measured(struct meeting *m, const struct endpoint_event *event)
+static bool answers(const struct seat *s, uint64_t now)
 {
-	const struct room_seat_news news = room_seat_news(core_of(m), m->call);
+	return is_taken(s) && now < s->answered_at + RECENT_MS;
+}
+
+static bool prefers(const struct meeting *m, const struct seat *spare, uint64_t now)
+{
+	if (!answers(spare, now))
+		return false;
+	if (!answers(m->talking, now))
+		return true;
+	if (spare->present != m->talking->present)
+		return spare->present > m->talking->present;
+	return !m->at_second && now < spare->heard_at + RECENT_MS;
+}
+
+static void choose(struct meeting *m, uint64_t now)
+{
+	struct seat *s = m->talking, *spare = m->seats[!m->at_second];
+	const unsigned settle_ms =
+		answers(s, now) ? (unsigned)SETTLE_MS << m->moves / 2 : SILENT_MS - RECENT_MS;
+
+	if (!prefers(m, spare, now)) {
+		m->settled_at = now;
+	} else if (now >= m->settled_at + settle_ms) {
+		m->moves += answers(s, now) && m->moves < MOVES_MAX;
+		interrupt(m, "changing to the room's other relay");
+		meeting_route_renew(s);
+		talk_in(m, spare, now);
+	}
+}
+
+void meeting_seat_tick(struct meeting *m, uint64_t now)
+{
+	if (m->status_at != ENDPOINT_NEVER && !is_taken(m->talking))
+		interrupt(m, "the relay has dropped you from the room; entering again");
+	for (size_t i = 0; i < ENDPOINT_CONTACT_RELAYS_MAX; i++) {
+		struct seat *s = m->seats[i];
+		if (m->talking == NULL && answers(s, now))
+			talk_in(m, s, now);
+		else if (s != m->talking && is_taken(s) && now >= s->asked_at + SPARE_MS)
+			meeting_route_measure(s, 0, 0);
+	}
+	if (m->talking == NULL)
+		return;
+	choose(m, now);
+	if (!m->told_silence && now >= m->talking->answered_at + SILENT_MS) {
+		m->told_silence = true;
+		operation_warn(&m->op, REASON(ROOM_SILENT_YET));
+	}
+}
+
+// ---- from the seats ----
+
+static bool all_have_failed(const struct meeting *m)
+{
+	for (size_t i = 0; i < m->op.contact.relay_count; i++)
+		if (m->seats[i] == NULL || m->seats[i]->failure == BR_OK)
+			return false;
+	return true;
+}
+
+void meeting_seat_changed(struct seat *s)
+{
+	struct meeting *m = s->meeting;
+
+	if (m->ending)
+		return;
+	m->second_at = 0;
+	if (s->failure == BR_OK) {
+		meeting_seat_tick(m, host_now_ms());
+	} else if (!m->was_seated &&
+		   (all_have_failed(m) || s->op.notice.code == REASON_ROOM_FULL)) {
+		m->op.notice = s->op.notice;
+		meeting_seat_leave(m, s->failure);
+	}
+	if (s->waits && m->talking == NULL && !m->told_waiting) {
+		m->told_waiting = true;
+		operation_warn(&m->op, REASON(ROOM_NOT_BEGUN_YET));
+	}
+}
+
+static void measured(struct seat *s, const struct endpoint_event *event)
+{
+	struct meeting *m = s->meeting;
+	const struct room_seat_news news = room_seat_news(s->session.relays[0].core, s->call);
 	const struct judge_reading reading = {
 		.asked_ms = event->measured.asked_ms,
 		.answered_ms = host_now_ms(),
@@ -123,165 +174,130 @@ static void measured(struct meeting *m, const struct endpoint_event *event)
 		.got = event->measured.got,
 	};
 
-	if (m->answered_at == ENDPOINT_NEVER)
+	s->unanswered = 0;
+	s->answered_at = reading.answered_ms;
+	s->present = (unsigned)__builtin_popcount(news.present);
+	if (s != m->talking)
+		return;
+	if (m->told_silence)
 		operation_warn(&m->op, REASON(RELAY_ANSWERS_AGAIN));
-	m->answered_at = reading.answered_ms;
+	m->told_silence = false;
 	group_measured(m->group, &reading, news.present, news.layers);
 }
 
-static void on_event(struct session_relay *relay, const struct endpoint_event *event)
+void meeting_seat_event(struct seat *s, const struct endpoint_event *event)
 {
-	struct meeting *m = relay->session->context;
+	const struct meeting *m = s->meeting;
 
-	// A draining relay refuses circuits too.
-	m->refused |= event->type == ENDPOINT_REFUSED &&
-		      event->refused.reason == ENDPOINT_REFUSED_DRAINING;
-	if (session_trouble(relay, event, m->was_seated) || event->call != m->call)
-		return;
-	switch (event->type) {
-	case ENDPOINT_OPENED:
-		seated(m, event->data[0]);
-		break;
-	case ENDPOINT_DATA:
+	if (event->type == ENDPOINT_MEASURED)
+		measured(s, event);
+	else if (event->type == ENDPOINT_DATA && s == m->talking)
 		group_receive(m->group, event->data, event->size, host_now_ms());
-		break;
-	case ENDPOINT_MEASURED:
-		measured(m, event);
-		break;
-	case ENDPOINT_PATH_CHANGED:
+	else if (event->type == ENDPOINT_DATA)
+		s->heard_at = host_now_ms();
+	else if (event->type == ENDPOINT_PATH_CHANGED && s == m->talking)
 		group_path_changed(m->group);
-		break;
-	case ENDPOINT_ENDED:
-		unseated(m, event);
-		break;
-	default:
-		break;
-	}
-}
-
-static void on_hidden(void *context, enum hidden_event event)
-{
-	struct meeting *m = context;
-	char text[HIDING_TEXT_SIZE];
-
-	if (m->session.ending || m->was_seated)
-		return;
-	const struct hidden *hidden = endpoint_driver_base(m->session.relays[0].driver)->hidden;
-	if (event == HIDDEN_EVENT_READY && m->call == 0) {
-		(void)hiding_path(&m->op, hidden, text);
-		enter(m);
-	} else if (event == HIDDEN_EVENT_FAILED) {
-		(void)hiding_failed(&m->op, hidden);
-		session_finish(&m->session, BR_UNREACHABLE);
-	}
-}
-
-// Leaving is the usual end, and no failure.
-static void on_interrupted(struct session *session)
-{
-	if (((const struct meeting *)session->context)->was_seated)
-		session_finish(session, BR_OK);
 }
 
 // ---- the operation ----
 
-static void tell_exposure(struct operation *op)
+void meeting_seat_leave(struct meeting *m, int code)
 {
-	const char *relay = op->relays[OPERATION_ITS].text;
-
-	operation_emit_reason(op, BR_NOTICE, json_pack("{s:s}", "exposed_to", relay),
-		REASON(ROOM_EXPOSED, relay));
-}
-
-// Returns true if circuits are left to try for another's relay.
-static bool may_hide(const struct meeting *m)
-{
-	const struct operation *op = &m->op;
-
-	return op->privacy != PRIVACY_HIDDEN && op->relays[OPERATION_ITS].foreign &&
-	       op->contact.relays[0].has_key && op->self.relay_count > 0;
-}
-
-static void looked_up(struct operation *op)
-{
-	struct meeting *m = (struct meeting *)op;
-	const bool hides = op->privacy == PRIVACY_HIDDEN;
-	const unsigned timeout_s = op->settings.timeout_s > 0 ? op->settings.timeout_s : TIMEOUT_S;
-	const struct route route = {
-		.own = m->first_hop, .has_other = m->first_hop + 1 < op->self.relay_count};
-	struct hidden_config config;
-
-	m->session = (struct session){.context = m,
-		.anonymous = true,
-		.event = on_event,
-		.interrupted = on_interrupted,
-		.open_timeout_ms = timeout_s * (may_hide(m) ? 400 : 1000)};
-	if ((hides && !hiding_config(op, &route, &config)) ||
-		!session_begin(&m->session, op, OPERATION_ITS, 1))
+	if (m->ending)
 		return;
-	if (!hides && op->relays[OPERATION_ITS].foreign)
-		tell_exposure(op);
-	if (!hides)
-		enter(m);
-	else if (driver_base_hide(endpoint_driver_base(m->session.relays[0].driver), &config,
-			 on_hidden, m) != 0)
-		fail(m, BR_ERROR, REASON(NO_MEMORY));
+	m->ending = true;
+	m->talking = NULL;
+	operation_resume(&m->op, code);
+}
+
+void meeting_seat_resume(struct operation *op)
+{
+	twins_stop(op);
+	operation_finish(op, op->code);
+}
+
+// Leaving is the usual end, and no failure.
+static void stop(void *stage)
+{
+	struct meeting *m = stage;
+
+	meeting_seat_leave(m, m->was_seated ? BR_OK : BR_STOPPED);
+}
+
+// Keeps one seat for each relay of op.contact, which may change during the meeting.
+static void review_seats(void *context)
+{
+	struct meeting *m = context;
+	const struct endpoint_contact *room = &m->op.contact;
+
+	for (size_t i = 0; i < ENDPOINT_CONTACT_RELAYS_MAX && !m->ending; i++) {
+		struct seat *s = m->seats[i];
+		const bool wanted = i < room->relay_count;
+		if (s == NULL && wanted && (i == 0 || host_now_ms() >= m->second_at)) {
+			m->seats[i] = meeting_route_start(m, &room->relays[i]);
+			if (m->seats[i] == NULL && !m->was_seated)
+				meeting_seat_leave(m, operation_fail(&m->op, BR_ERROR,
+							      REASON(TOO_MANY_OPERATIONS)));
+		} else if (s != NULL && !(wanted && contact_same_relay(s->op.contact.relays,
+							    &room->relays[i]))) {
+			m->seats[i] = NULL;
+			m->talking = m->talking == s ? NULL : m->talking;
+			client_stop(&s->op);
+		}
+	}
 }
 
 void meeting_seat_start(struct operation *op)
 {
-	const unsigned own = op->privacy == PRIVACY_HIDDEN ? OPERATION_OWN_SET : 0;
-	operation_lookup(op, 1u << OPERATION_ITS | own, false, looked_up);
-}
-
-// Circuits also reach a relay behind a NAT, in the other address family, or with tokens of its own.
-void meeting_seat_resume(struct operation *op)
-{
 	struct meeting *m = (struct meeting *)op;
-	const int code = op->code == ROUTE_UNUSABLE ? BR_UNREACHABLE : op->code;
-	const bool again = code == BR_UNREACHABLE && !op->stopped && !m->was_seated && !m->refused;
 
-	m->call = 0;
-	if (again && may_hide(m) && hiding_prepare(op) == BR_OK) {
-		op->privacy = PRIVACY_HIDDEN;
-		operation_warn(op, REASON(ROOM_BY_CIRCUITS));
-		meeting_seat_start(op);
-	} else if (again && op->privacy == PRIVACY_HIDDEN &&
-		   ++m->first_hop < op->self.relay_count) {
-		meeting_seat_start(op);
-	} else {
-		operation_finish(op, code);
-	}
+	op->stage = m;
+	op->stop = stop;
+	m->status_at = ENDPOINT_NEVER;
+	m->second_at = host_now_ms() + HEAD_START_MS;
+	timer_repeat(&op->timer, review_seats, REVIEW_MS);
+	review_seats(m);
 }
 
-// Applies the owner's privacy setting to the room's relay. An unknown owner gets the strictest one,
-// because each contact can make a room under a new identity.
+// Adds the owner's other relay to an unsigned card that names one of the owner's two.
+static void add_second_relay(struct endpoint_contact *room, const struct endpoint_contact *owner)
+{
+	const unsigned first = route_own_relay(owner, &room->relays[0]);
+
+	if (room->relay_count == 1 && owner->relay_count == 2 && first != ROUTE_NO_RELAY &&
+		!contact_same_relay(&room->relays[0], &owner->relays[!first]))
+		room->relays[room->relay_count++] = owner->relays[!first];
+}
+
+// Applies the privacy setting of an owner who has signed the room. Any other room gets the
+// strictest one, because each contact can name a false owner, or make a room under a new identity.
 int meeting_seat_prepare(struct operation *op)
 {
-	struct operation_relay *relay = &op->relays[OPERATION_ITS];
+	const bool is_signed = ((const struct meeting *)op)->is_signed;
+	struct endpoint_contact *room = &op->contact;
+	const bool is_ours = memcmp(room->identity_key, op->self.identity_key, GROUP_KEY_SIZE) == 0;
+	const bool at_home = route_own_relay(&op->self, &room->relays[0]) != ROUTE_NO_RELAY;
 	const struct contacts *contacts;
 
-	relay->card = op->contact.relays[0];
-	endpoint_contact_address_format(
-		&relay->card.addresses[0], relay->text, sizeof(relay->text));
 	if (operation_contacts(op, &contacts) != BR_OK)
 		return BR_ERROR;
-	op->privacy = privacy_of_caller(contacts, op->contact.identity_key);
-	const bool at_home = route_own_relay(&op->self, &relay->card) != ROUTE_NO_RELAY;
-	// A loan leads only to an own relay.
-	op->lan = at_home && op->privacy == PRIVACY_DIRECT &&
-		  operation_may_use_lan(op, contacts, NULL);
+	const struct contacts_entry *entry = contacts_find_identity(contacts, room->identity_key);
+	if (!is_signed && (is_ours || entry != NULL)) {
+		const struct endpoint_contact owner =
+			is_ours ? op->self : contacts_entry_card(entry);
+		add_second_relay(room, &owner);
+	}
+	op->privacy =
+		is_signed ? privacy_of_caller(contacts, room->identity_key) : contacts->strictest;
+	op->lan = op->privacy == PRIVACY_DIRECT && operation_may_use_lan(op, contacts, NULL);
 	contacts_release(contacts);
-	if (at_home)
-		operation_check_loan(op);
-	if (at_home && memcmp(op->contact.identity_key, op->self.identity_key, GROUP_KEY_SIZE) == 0)
+	operation_check_loan(op);
+	if (is_signed && is_ours && at_home)
 		op->privacy = PRIVACY_RELAY;
-	const bool allowed = at_home || exposure_allows(op->privacy, EXPOSURE_ITS_RELAY);
-	if ((op->flags & BR_HIDDEN) || (!allowed && relay->card.has_key))
+	if (op->flags & BR_HIDDEN)
 		op->privacy = PRIVACY_HIDDEN;
-	if (op->privacy == PRIVACY_HIDDEN)
-		return hiding_prepare(op);
-	if (!allowed)
+	if (op->privacy == PRIVACY_RELAY && !at_home && room->relay_count == 1 &&
+		!room->relays[0].has_key)
 		return operation_fail(op, BR_INVALID, REASON(ROOM_NEEDS_KEY));
-	return gate_prepare(op);
+	return meeting_route_prepare(op);
 }

@@ -65,9 +65,7 @@ static void retire(struct operation *op)
 	if (op->twin_code != BR_OK)
 		op->code = op->twin_code;
 	if (ends_leader || op->has_twins)
-		for (struct operation *other = NULL; (other = twins_next(op, other)) != NULL;)
-			if (!other->stopped)
-				client_stop(other);
+		twins_stop(op);
 	if (op->has_twins && twins_next(op, NULL) != NULL)
 		return;
 	TAILQ_REMOVE(&br->operations, op, link);

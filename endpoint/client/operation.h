@@ -84,6 +84,8 @@ struct operation {
 	int code, twin_code; // twin_code: the result of a twin that has ended this operation
 	bool partial;        // one relay has failed, and the other has served the fetch
 	bool has_twins;
+	bool quiet;        // operation_fail emits no notice
+	bool spent_token;  // set by purse.h
 	bool defers_files; // its fetches leave files for mailing_download
 	bool has_arrivals; // a message or a receipt has come
 	bool tells_once;   // it repeats no notice, because each round finds the same lasting states
@@ -171,6 +173,8 @@ int operation_follow_key(struct operation *op, uint8_t identity_key[static ENDPO
 bool operation_has_devices(const struct operation *op);
 // Takes a snapshot of the contacts. The caller passes it to contacts_release.
 int operation_contacts(struct operation *op, const struct contacts **out);
+// Sets the card and the text of one entry for each relay of `card`.
+void operation_copy_relays(struct operation_relay *to, const struct endpoint_contact *card);
 // Sets op->self and our relays.
 int operation_find_self(struct operation *op);
 // Resolves `word`, a name or a card. Sets op->contact, its relays, op->flags and op->privacy. Then

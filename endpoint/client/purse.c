@@ -90,6 +90,7 @@ static bool take_for(struct operation *op, bool is_foreign, struct endpoint_toke
 	call_loop_allow(op->br, may_nest);
 	sodium_memzero(text, PURSE_MAX);
 	free(text);
+	op->spent_token |= result == 0;
 	return result == 0;
 }
 

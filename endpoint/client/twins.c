@@ -16,6 +16,13 @@ struct operation *twins_next(const struct operation *op, const struct operation 
 	return other;
 }
 
+void twins_stop(const struct operation *op)
+{
+	for (struct operation *other = NULL; (other = twins_next(op, other)) != NULL;)
+		if (!other->stopped)
+			client_stop(other);
+}
+
 static unsigned bit_of(const struct keyring *ring, const struct operation *op)
 {
 	const struct card_keys *keys = keyring_find(ring, op->self.identity_key);
@@ -23,16 +30,25 @@ static unsigned bit_of(const struct keyring *ring, const struct operation *op)
 	return keys != NULL ? 1U << (keys - ring->keys) : 0;
 }
 
-static void start_twin(struct operation *leader, const struct card_keys *keys)
+void *twins_create(struct operation *leader, const struct operation_kind *kind)
 {
-	struct operation *twin = operation_create(leader->br, leader->kind, NULL);
+	struct operation *twin = operation_create(leader->br, kind, NULL);
 
 	if (twin == NULL)
-		return;
+		return NULL;
 	leader->has_twins = true;
 	twin->leader = leader;
 	twin->settings = leader->settings;
 	twin->media_host = leader->media_host;
+	return twin;
+}
+
+static void start_twin(struct operation *leader, const struct card_keys *keys)
+{
+	struct operation *twin = twins_create(leader, leader->kind);
+
+	if (twin == NULL)
+		return;
 	twin->sound = leader->sound;
 	twin->stun = leader->stun;
 	const int code = operation_prepare_listening(twin);

@@ -45,7 +45,7 @@ SITUATIONS = {
     "dead-far": Situation(receiver=("dead",), fails=lambda cell: FAR_RELAY),
     "dead-other": Situation(others=("dead",)),
     "draining-own": Situation(sender=("draining", "first")),
-    "draining-far": Situation(receiver=("draining", "second"), fails=lambda cell: FAR_RELAY if cell.kind == "room" else None),
+    "draining-far": Situation(receiver=("draining", "second")),
     "asleep": Situation(away=True, asleep=True),
     "lan": Situation(lan=True),
 }

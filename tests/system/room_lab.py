@@ -45,6 +45,17 @@ def together(runs, seconds=40):
                  lambda: f"all members: {[(list(members(run)), run.errors()) for run in runs]}")
 
 
+def meet_again(runs, seconds=60):
+    """Waits until each lists all others and gets new frames. Members may leave and return meanwhile."""
+    def hears_all(run, begin):
+        counts = [{one["name"]: one["received"] for one in status["members"]} for status in run.all("status")[begin:][-2:]]
+        return [len(one) for one in counts] == [len(runs) - 1] * 2 and counts[0] != counts[1]
+
+    begins = [len(run.all("status")) for run in runs]
+    lab.wait_for(lambda: all(map(hears_all, runs, begins)), seconds,
+                 lambda: f"one meeting: {[(list(members(run)), run.errors()) for run in runs]}")
+
+
 def hear(runs, frames=75):
     """Waits until each has got so many more frames of each other one."""
     before = [{name: member["received"] for name, member in members(run).items()} for run in runs]

@@ -97,13 +97,7 @@ class Party(Person):
         self.run("wake", "push", self.device.next().payload)
 
     def make_room(self):
-        """Returns the card of a room at the first relay. Of two relays, `room new` would take the faster one."""
-        if len(self.relays) > 1:
-            self.run("id", "--no-second-relay")
-        room = self.run("room", "new", "work")[0]
-        if len(self.relays) > 1:
-            self.choose_relays(on_card=False)
-        return room["card"]
+        return next(one["card"] for one in self.run("room", "new", "work") if "card" in one)
 
     def shown(self, name):
         return [event for run in self.runs for event in run.all(name)]
@@ -123,8 +117,6 @@ class Party(Person):
                 allowed |= lan_lab.link_local(other.host) if self.lan else set()
             if not (self.has_relay and other.has_relay) and any(re.search(SAYS_DETOUR, run.said()) for run in self.runs):
                 allowed |= addresses(other.relays)
-            if any("the room's relay" in line and "sees your address" in line for run in self.runs for line in errors(run)):
-                allowed |= addresses(other.relays[:1])
         names = {one: f"relay {name}" for name in RELAYS for one in addresses([name])} | {other.machine.outside4: "the contact"}
         assert seen <= allowed, f"the {self.role} ({self.setting}) sent to {sorted(names.get(a, a) for a in seen - allowed)}"
         if self.has_relay or self.role == "sender":
@@ -259,12 +251,13 @@ class Attempt:
                            for status in run.all("status")) for run in runs)
 
         card, alone = self.receiver.make_room(), self.failure or self.situation.away
-        runs = [] if alone else [self.receiver.start("room", "join", card, *people.QUIET).says('"entered"')]
+        runs = [] if alone else [self.receiver.start("room", "join", "work", *people.QUIET).says('"entered"')]
         self.to = "join"
         runs.append(self.start("room", card, *people.QUIET))
         self.wait(runs[-1], all_hear)
         self.check_end(runs[-1].interrupt())
         assert self.failure or all_hear(), f"the room has ended without voice: {errors(runs[-1])}"
+        assert self.failure or "through circuits" not in runs[-1].errors(), f"no trunk has served: {errors(runs[-1])}"
 
     def letter(self):
         self.send(["letter", FILES[SMALL]], "--later")
