@@ -2,7 +2,8 @@
 """Imitates Web Push (RFC 8030, 8291, 8292), APNs and FCM from their documentation, by HTTP/2. A request that breaks their
 rules gets 400 and a line in `faults`. A test scripts the errors of a device in its `answers`.
 
-A platform may also accept a push and hold it back. For a device that is `asleep`, that is a fault, too. The sources:
+A platform may also accept a push and hold it back. For a device that is `asleep`, that is a fault, too.
+Only behind FCM, where no sender can recognise an iPhone, such a push goes to `dropped`. The sources:
 
     Doze; priority 5 for iPhones   Firebase, cloud-messaging/customize-messages/setting-message-priority
     Doze for Chrome                measured in github.com/horang-labs/tessera/issues/318
@@ -89,7 +90,7 @@ class Device:
     """vapid: the only key that may push to it; None: any. system: "android", "iphone", "safari", "edge" or None."""
 
     def __init__(self, provider, platform, vapid=None, url=None, system=None, **more):
-        self.system, self.asleep = system, False
+        self.system, self.asleep, self.dropped = system, False, []
         self.background, self.collapsible_full_at, self.throttled_until, self.silent = [], 0, 0, 0
         self.name, self.auth, self.key = os.urandom(32).hex(), os.urandom(16), ec.generate_private_key(ec.SECP256R1())
         self.pushes, self.answers, self.vapid, self.provider = [], [], vapid, provider
@@ -118,13 +119,15 @@ class Device:
             assert self.collapsible_full_at <= now + 20 * 180, "FCM delays a collapsible message"
 
     def reach_iphone(self, headers, aps):
+        """Returns False if iOS holds the push back. Such a push counts, too."""
         kind, now = headers["apns-push-type"], self.provider.now()
         assert headers["apns-priority"] == {"background": "5", "alert": "10", "voip": "10"}[kind]
         assert (aps == {"content-available": 1}) == (kind == "background") and ("alert" in aps) == (kind == "alert")
         assert int(headers["apns-expiration"]) > now
         if kind == "background" and self.asleep:
             self.background = [then for then in self.background if then > now - 3600] + [now]
-            assert len(self.background) <= 3, "iOS holds back the fourth background push of an hour"
+            return len(self.background) <= 3
+        return True
 
     def refusal_of_browser(self, subject):
         """Returns the error with which the browser's push service answers, or None."""
@@ -247,7 +250,7 @@ class Provider:
         device = self.devices.get(headers[":path"].removeprefix("/3/device/"))
         if not device:  # each Provider is one environment
             return error("apns", 400, "BadDeviceToken")
-        device.reach_iphone(headers, message["aps"])
+        assert device.reach_iphone(headers, message["aps"]), "iOS holds back the fourth background push of an hour"
         return self.deliver(device, message["w"], headers, message, 200)
 
     def login(self, headers, body):
@@ -275,7 +278,9 @@ class Provider:
             aps = apns.get("payload", {}).get("aps", {})
             if "alert" not in aps and apns.get("headers", {}).get("apns-priority", "10") != "5":
                 return error("fcm", 400, "INVALID_ARGUMENT")
-            device.reach_iphone(apns["headers"], aps)
+            if not device.reach_iphone(apns["headers"], aps):
+                device.dropped.append(message)
+                return 200, {}, b""
         else:
             device.reach_android(android["priority"], "collapse_key" in android)
         return self.deliver(device, message["data"]["w"], headers, message, 200)

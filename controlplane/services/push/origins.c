@@ -18,6 +18,7 @@ enum {
 	STACK_USED = 64 * 1024,
 	TICK_MS = 1000,
 	RETRY_AFTER_MAX_S = 86400,
+	APPLE_LIMIT_S = 3600, // the period in which iOS takes two or three background pushes
 };
 
 static const struct push_outcome failed = {.result = PUSH_failed}, paused = {.result = PUSH_paused},
@@ -63,6 +64,17 @@ static void pass_on(struct push *push, struct push_job *job, struct push_outcome
 	push_finish(push, job, outcome);
 }
 
+// Returns the time after which an accepted push is worth repeating, or 0. FCM does not tell whether
+// a token is an iPhone's, nor whether iOS drops the push. A gateway passes this time on.
+static uint32_t repeat_after(const struct push_job *job, uint32_t retry_after_s)
+{
+	if (job->kind != PUSH_LETTER && job->kind != PUSH_BURST)
+		return 0;
+	if (job->token.platform == SERVICES_FCM)
+		return job->token.is_visible ? 0 : APPLE_LIMIT_S;
+	return push_is_gateway(&job->token) ? retry_after_s : 0;
+}
+
 static struct push_verdict judge(struct push_job *job, CURLcode result, long status)
 {
 	curl_off_t after_s = 0;
@@ -74,13 +86,15 @@ static struct push_verdict judge(struct push_job *job, CURLcode result, long sta
 		return (struct push_verdict){.outcome = {.result = PUSH_failed,
 						     .reason = push_failure_of_transfer(result)},
 			.app = PUSH_APP_DOWN};
-	if (status < 300 && job->done)
-		return (struct push_verdict){.outcome.result = PUSH_accepted};
 	curl_easy_getinfo(job->curl, CURLINFO_RETRY_AFTER, &after_s);
 	if (after_s > RETRY_AFTER_MAX_S)
 		after_s = RETRY_AFTER_MAX_S;
+	const uint32_t retry_after_s = after_s > 0 ? (uint32_t)after_s : 0;
+	if (status < 300 && job->done)
+		return (struct push_verdict){.outcome = {.result = PUSH_accepted,
+						     .after_s = repeat_after(job, retry_after_s)}};
 	json_t *body = json_loadb(job->answer, job->answer_size, 0, NULL);
-	const struct push_answer answer = {status, after_s > 0 ? (uint32_t)after_s : 0, body};
+	const struct push_answer answer = {status, retry_after_s, body};
 	struct push_verdict verdict = job->done ? provider_of(job->origin)->judge(&answer)
 						: push_fcm_take_login(job->origin->app, &answer);
 	if (verdict.outcome.result != PUSH_accepted)

@@ -19,7 +19,9 @@ enum push_kind { PUSH_LETTER, PUSH_CALL, PUSH_TEST, PUSH_BURST };
 
 struct push_outcome {
 	enum push_result result;
-	uint32_t after_s; // the least time until the next try
+	// The least time until the next try. With PUSH_accepted, it is 0 unless the device may drop
+	// a letter's push.
+	uint32_t after_s;
 	struct services_wake_reason reason;
 };
 typedef void (*push_done)(void *context, struct push_outcome outcome);

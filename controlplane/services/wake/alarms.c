@@ -4,8 +4,11 @@
 //     letter -> WAITING -> BUSY (find the token, push) -> SENT -> gone after a pull or a minute
 //                  ^--------' a limit, a failure, or a newer letter
 //
+// If the device may have dropped the push, the alarm is UNSURE instead of SENT, and later becomes
+// BUSY once more.
+//
 // A pull ends an alarm. So the store is not asked about devices that are online. The backlog
-// has the address of each WAITING or BUSY alarm, for the next process.
+// has the address of each alarm that is not SENT, for the next process.
 #include "controlplane/services/wake/private.h"
 
 #include "controlplane/services/desk.h"
@@ -23,7 +26,7 @@ enum {
 	FLUSH_MS = 2000,
 };
 
-enum alarm_state { SENT, WAITING, BUSY }; // a new alarm is SENT
+enum alarm_state { SENT, UNSURE, WAITING, BUSY }; // a new alarm is SENT
 
 struct alarm {
 	uint8_t address[EPOCH_ADDRESS_SIZE]; // first: the key of the tree
@@ -33,9 +36,11 @@ struct alarm {
 	enum alarm_state state;
 	uint32_t slot;              // in the backlog
 	bool was_pulled, has_newer; // since it became BUSY
+	bool is_repeated;           // it was UNSURE since the last letter
 	bool has_reason;            // in the store
 	uint16_t status;            // of that reason
 	unsigned failures;
+	uint64_t accepted_ms;
 };
 
 static void on_due(uv_timer_t *timer);
@@ -56,18 +61,22 @@ static void release(void *alarm)
 	uv_close((uv_handle_t *)&((struct alarm *)alarm)->timer, on_closed);
 }
 
+static bool is_pending(enum alarm_state state)
+{
+	return state == WAITING || state == BUSY;
+}
+
 static void set_state(struct alarm *alarm, enum alarm_state state)
 {
 	const struct server *server = alarm->search.server;
 	struct wake *wake = server->wake;
 	const int fd = desk_backlog(server->desk);
-	if (alarm->state == SENT && state != SENT) {
-		wake->counters[WAKE_waiting]++;
+	if (alarm->state == SENT && state != SENT)
 		alarm->slot = backlog_add(&wake->backlog, fd, alarm->address);
-	} else if (alarm->state != SENT && state == SENT) {
-		wake->counters[WAKE_waiting]--;
+	else if (alarm->state != SENT && state == SENT)
 		backlog_remove(&wake->backlog, fd, alarm->slot);
-	}
+	wake->counters[WAKE_waiting] -= is_pending(alarm->state);
+	wake->counters[WAKE_waiting] += is_pending(state);
 	wake->busy_count -= alarm->state == BUSY;
 	wake->busy_count += state == BUSY;
 	alarm->state = state;
@@ -117,14 +126,19 @@ static uint64_t retry(struct alarm *alarm, uint32_t least_s)
 	return ms;
 }
 
-static void note_accepted(struct wake *wake, struct alarm *alarm)
+static void note_accepted(struct wake *wake, struct alarm *alarm, uint32_t repeat_s)
 {
 	alarm->failures = 0;
+	alarm->accepted_ms = uv_now(alarm->timer.loop);
 	wake->counters[WAKE_followed] += alarm->was_pulled;
 	if (alarm->has_newer) {
 		wait_for(alarm, delay_ms(wake));
 	} else if (alarm->was_pulled || wake->alarm_count > ALARMS_MAX / 2) {
 		end(alarm);
+	} else if (repeat_s > 0 && !alarm->is_repeated) {
+		alarm->is_repeated = true;
+		set_state(alarm, UNSURE);
+		uv_timer_start(&alarm->timer, on_due, repeat_s * UINT64_C(1000), 0);
 	} else {
 		set_state(alarm, SENT);
 		uv_timer_start(&alarm->timer, on_due, FOLLOWED_MS, 0);
@@ -154,7 +168,7 @@ static void on_pushed(void *context, struct push_outcome outcome)
 	note_reason(alarm, &outcome);
 	switch (outcome.result) {
 	case PUSH_accepted:
-		note_accepted(server->wake, alarm);
+		note_accepted(server->wake, alarm, outcome.after_s);
 		break;
 	case PUSH_gone:
 		directory_revoke(&alarm->search);
@@ -242,7 +256,10 @@ static void arm(struct server *server, const uint8_t *address, uint64_t later_ms
 	struct alarm *alarm = known ? *known : add(server, address);
 	if (!alarm) {
 		wake->counters[WAKE_full]++;
-	} else if (alarm->state != SENT) {
+		return;
+	}
+	alarm->is_repeated = false;
+	if (is_pending(alarm->state)) {
 		wake->counters[WAKE_merged]++;
 		alarm->has_newer = true;
 	} else {
@@ -312,7 +329,8 @@ void wake_pulled_address(struct server *server, const uint8_t address[static EPO
 	struct alarm *alarm = *known;
 	alarm->was_pulled = true;
 	alarm->has_newer = false;
-	wake->counters[WAKE_followed] += alarm->state == SENT;
+	wake->counters[WAKE_followed] += !is_pending(alarm->state) &&
+					 uv_now(server->loop) - alarm->accepted_ms <= FOLLOWED_MS;
 	if (alarm->state != BUSY)
 		end(alarm);
 }

@@ -114,6 +114,39 @@ def _():
         one.device.next()
 
 
+@check("FCM repeats a background push once if no fetch follows, so an iPhone beyond its limit wakes later")
+def _():
+    iphones, androids, loud = ([asleep(route, "fcm", **more) for route in (direct, by_gateway)]
+                               for more in ({"system": "iphone"}, {}, {"system": "iphone", "visible": True}))
+    for number in range(4):
+        for one in androids + iphones * (number < 3):
+            one.letter().next()
+            one.pull()
+        jump(31, "fcm")
+    for one in iphones + loud:
+        one.letter()
+    wait_for(lambda: all(one.device.dropped for one in iphones), 10, "the fourth push")
+    for one in loud:
+        one.device.next()
+    for seconds, woken in (3000, []), (700, iphones), (3700, []):
+        jump(seconds, "fcm")
+        for one in woken:
+            one.device.next()
+        settle("fcm")
+        expect("other pushes", [one.device.pushes for one in iphones + androids + loud], [[]] * 6)
+
+
+@check("a push that waits for its repetition outlasts a reload")
+def _():
+    device = asleep(direct, "fcm").letter()
+    device.next()
+    settle("fcm")
+    waking.reload(GATEWAY, GATEWAY_LINES + "\ndeny = 11.0.0.99")
+    device.next()
+    jump(3700, "fcm")
+    device.next()
+
+
 @check("failed background pushes do not count at a gateway")
 def _():
     one = by_gateway(Device(PROVIDER, "apns")).register()

@@ -22,6 +22,8 @@ CLOCK = RELAY.folder / "clock"
 
 
 def sleeper(platform, **more):
+    if platform == "fcm":
+        more["visible"] = True  # or its push would be repeated during a later check
     return Sleeper(RELAY, Device(PROVIDER, platform, **more)).register()
 
 
