@@ -2,21 +2,22 @@
 // A store in a folder, with a file for each record. Short operations are synchronous, because the thread pool
 // costs more than they do.
 import fs from "node:fs";
-import {mkdir, readdir, readFile, rm} from "node:fs/promises";
+import {mkdir, readdir, readFile, unlink} from "node:fs/promises";
 import {join, resolve} from "node:path";
 import {promisify} from "node:util";
 
 import {ownError, storageError} from "./events.js";
 import {codeOf, FolderLocks} from "./folder_locks.js";
-import {BUSY, type OwnStore, READ_NOW, REVISION} from "./records.js";
+import {BUSY, type OwnStore, READ_NOW, REVISION, TAKEN_OVER} from "./records.js";
 
-const SHORT_READ = 1 << 18; // bytes
-const flush = promisify(fs.fsync);
+const SHORT = 1 << 18; // bytes
+const flush = promisify(fs.fsync), writeLong = promisify(fs.writeFile);
 
 async function sync(path: string, data?: Uint8Array): Promise<void> {
   const file = fs.openSync(path, data ? "w" : "r", 0o600);
   try {
-    if (data) fs.writeFileSync(file, data);
+    if (data && data.length > SHORT) await writeLong(file, data); // a blocked process would lose its locks
+    else if (data) fs.writeFileSync(file, data);
     await flush(file);
   } catch (error) {
     if (data) fs.ftruncateSync(file); // a part of a large file would keep the disk full
@@ -36,9 +37,28 @@ function overwrite(path: string, data: Uint8Array): void {
   }
 }
 
+/** Replaces or removes a record. Only a rename touches the record: see folder_locks.ts. */
+async function change(record: string, data: Uint8Array | undefined, draft: string): Promise<void> {
+  try {
+    if (data) {
+      await sync(draft, data);
+      fs.renameSync(draft, record);
+    } else if (fs.existsSync(record)) {
+      fs.renameSync(record, draft);
+      await unlink(draft);
+    }
+  } catch (error) {
+    throw codeOf(error) === "ENOENT" ? TAKEN_OVER : error;
+  }
+}
+
+function ignoreMissing(error: unknown): undefined {
+  if (codeOf(error) !== "ENOENT") throw error;
+}
+
 export async function openFolder(path: string | undefined): Promise<OwnStore> {
   if (!path) throw ownError("invalid", "BAD_ARGUMENT", "the option store is missing: name a folder for the keys");
-  const folder = resolve(path, "records"), locks = resolve(path, "locks"), part = join(folder, "_new");
+  const folder = resolve(path, "records"), locks = resolve(path, "locks");
   try {
     for (const one of [folder, locks]) await mkdir(one, {recursive: true, mode: 0o700});
   } catch (error) {
@@ -49,23 +69,26 @@ export async function openFolder(path: string | undefined): Promise<OwnStore> {
     list: async () => (await readdir(folder)).filter(name => /^[a-z0-9.-]+$/.test(name)),
     async read(name) {
       try {
-        const file = join(folder, name), isShort = name === REVISION || fs.statSync(file).size <= SHORT_READ;
+        const file = join(folder, name), isShort = name === REVISION || fs.statSync(file).size <= SHORT;
         return isShort ? fs.readFileSync(file) : await readFile(file);
       } catch (error) {
-        if (codeOf(error) !== "ENOENT") throw error;
-        return undefined;
+        return ignoreMissing(error);
       }
     },
-    [READ_NOW]: name => fs.statSync(join(folder, name), {throwIfNoEntry: false}) && fs.readFileSync(join(folder, name)),
+    [READ_NOW](name) {
+      try {
+        return fs.statSync(join(folder, name), {throwIfNoEntry: false}) && fs.readFileSync(join(folder, name));
+      } catch (error) {
+        return ignoreMissing(error);
+      }
+    },
     async write(changes) {
       for (const [name, data] of changes) {
-        if (name === REVISION) {
+        if (name === REVISION) { // a late one only makes all clients read the store again
           overwrite(join(folder, name), data!);
           continue;
         }
-        if (data) await sync(part, data);
-        if (data) fs.renameSync(part, join(folder, name));
-        else await rm(join(folder, name), {force: true});
+        await change(join(folder, name), data, sockets.draft());
         await sync(folder);
       }
     },

@@ -24,7 +24,7 @@ export interface OwnStore extends Store {
   tryLock(name: string): Promise<Lock | undefined>;
 }
 
-/** Releases a lock. In a browser, another context takes it over if this one is frozen. */
+/** Releases a lock. Another tab or process takes it over if this one is frozen. */
 export interface Lock {
   (): Promise<void>;
   lost?: AbortSignal;
@@ -32,9 +32,9 @@ export interface Lock {
   holds?(): Promise<boolean>;
 }
 
-/** The failure of a write that has come too late, and has changed nothing. */
+/** The failure of a write that has come too late. The store is as after a crash. */
 export const TAKEN_OVER = ownError("stopped", "TAKEN_OVER",
-  "another tab has taken the store over while this one was frozen: try again, and give a message its former id");
+  "another client has taken the store over while this one was frozen: try again, and give a message its former id");
 
 export class Records {
   private readonly queue = new Queue();
@@ -107,6 +107,8 @@ export class Records {
           await this.load();
           if (await lock.holds?.() ?? true) {
             const result = work();
+            // A synchronous read may have seen the records of the next holder.
+            if (READ_NOW in this.store && !await lock.holds!()) throw TAKEN_OVER;
             await this.save();
             return result;
           }

@@ -8,6 +8,7 @@ import contextlib
 import ctypes
 import os
 import pathlib
+import re
 import sys
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
@@ -21,7 +22,7 @@ from clients import Application
 from lab import check, expect
 from web_lab import Node, bob
 
-IN_ACCESS, IN_MOVE = 1, 0xc0
+IN_ACCESS, IN_OPEN, IN_MOVE = 1, 0x20, 0xc0
 _, BOB = web_lab.enter(busy_user.EASY_NAMES)
 STRANGER = web_lab.person("stranger", "--app", web_lab.APP)
 ALICE = BusyUser("alice", "a")
@@ -39,9 +40,10 @@ def watch(path, kinds):
 
 
 def writes_of_state(work):
-    with watch(ALICE.records, IN_MOVE) as events:
+    # inotify merges equal events in a row. The opening of the folder for each fsync keeps the renames apart.
+    with watch(ALICE.records, IN_MOVE | IN_OPEN) as events:
         work()
-        return events().count(b"letters\0")
+        return len(re.findall(rb"(?s)\x80\0{3}.{8}[\w.]*letters\0", events()))  # IN_MOVED_TO, cookie, length, name
 
 
 @check("texts, a fetch and a stranger beside a call read no contacts")

@@ -11,8 +11,8 @@ import json
 import os
 import pathlib
 import re
+import resource
 import select
-import shutil
 import socket
 import ssl
 import subprocess
@@ -142,11 +142,9 @@ def _():
 @check("a store that cannot write stops the client, and the letter stays at the relay")
 def _():
     bob("send", "--later", "alice", "--text", "full disk")
-    obstacle = people.place("app/alice/records/_new")
     with opened("alice") as node:
-        obstacle.mkdir()
+        resource.prlimit(node.process.pid, resource.RLIMIT_FSIZE, (64, 64))
         assert node("failure(fetched(c))").startswith("failed: the client has stopped")
-    shutil.rmtree(obstacle)
     with opened("alice") as node:
         expect("texts", texts(node), ["full disk"])
 
