@@ -26,8 +26,8 @@ people.meet(carol="b")
 CARD = max(Run("alice", "room", "new", "work").ends(0).split(), key=len)
 
 
-def join(who, room, *options, **how):
-    return Terminal(who, "room", "join", room, *QUIET, *options, **how).shows_text("you are in the room")
+def join(who, room, *options):
+    return Terminal(who, "room", "join", room, *QUIET, *options).shows_text("you are in the room")
 
 
 def invited(who):
@@ -66,12 +66,14 @@ def _():
 
 @lab.check("a week later: guests meet by name before the owner comes, and her removal holds and can be undone")
 def _():
-    later = {"env": os.environ | names.days_later(7)}
-    bob, carol = (join(who, "work", "--muted", **later) for who in ("bob", "carol"))
+    pairs.relay().stop_controlplane("TERM")
+    os.environ.update(names.days_later(7))  # for all further programs
+    pairs.relay().start_controlplane()
+    bob, carol = (join(who, "work", "--muted") for who in ("bob", "carol"))
     carol.shows_members(you="muted", bob="muted")
     for person in "me=Alice", "unknown=Carol":
-        Run("alice", "room", "admit", "work", person, **later).ends(0)
-    alice = join("alice", "work", "--muted", **later)
+        Run("alice", "room", "admit", "work", person).ends(0)
+    alice = join("alice", "work", "--muted")
     carol.shows_members(you="muted", bob="muted", Alice="muted")
     bob.shows_members(you="muted", alice="muted", Carol="muted")
     alice.shows_members(you="muted", bob="muted", Carol="muted").types("remove carol\n")
@@ -79,13 +81,13 @@ def _():
     bob.says("Carol is excluded")
     alice.leaves()
 
-    carol = join("carol", "work", "--muted", **later)
+    carol = join("carol", "work", "--muted")
     bob.says("Carol is excluded", 2).shows_members(you="muted", Carol="out")
     carol.leaves()
-    alice = join("alice", "work", "--muted", **later).types("admit carol\n").shows_text("admitted from now on")
+    alice = join("alice", "work", "--muted").types("admit carol\n").shows_text("admitted from now on")
     alice.shows_members(you="muted", bob="muted")
     lab.wait_for(lambda: "admitted  Carol" in Run("bob", "room", "members", "work").ends(0), 20, "the undoing")
-    join("carol", "work", "--muted", **later).shows_members(you="muted", bob="muted", Alice="muted")
+    join("carol", "work", "--muted").shows_members(you="muted", bob="muted", Alice="muted")
     assert "Accept?" not in alice.said() + bob.said(), alice.said() + bob.said()
 
 
