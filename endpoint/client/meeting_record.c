@@ -196,9 +196,9 @@ static void begin_letters(struct meeting *m)
 		m->room.mailing = mailing_open(&m->op, &identity, on_letters, m);
 	identity_wipe(&identity);
 	if (m->room.mailing != NULL && m->room.is_telling)
-		mailing_announce(m->room.mailing, NULL, TELL_MS);
+		mailing_announce(m->room.mailing, NULL, ROOMS_PATIENCE_MS);
 	else if (m->room.mailing != NULL)
-		mailing_peek(m->room.mailing, TELL_MS);
+		mailing_peek(m->room.mailing, ROOMS_PATIENCE_MS);
 }
 
 // Runs a stage that ends with the round of letters, or after a time.
@@ -231,7 +231,7 @@ void meeting_record_begin(struct meeting *m)
 	on_look(m);
 	if (may_have_news && m->room.is_stored && !record_is_missing(m->op.storage, "letters"))
 		begin_letters(m);
-	wait_for_letters(m, READ_MS);
+	wait_for_letters(m, m->room.is_telling ? 0 : READ_MS);
 }
 
 void meeting_record_update(struct meeting *m)

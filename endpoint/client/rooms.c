@@ -11,8 +11,6 @@
 #include <sys/param.h>
 #include <time.h>
 
-enum { ANNOUNCE_MS = 10000 };
-
 // ---- a new room ----
 
 struct new_room {
@@ -185,7 +183,7 @@ static void announce(struct operation *op)
 	if (!is_due || code != BR_OK || op->self.relay_count == 0)
 		operation_resume(op, code);
 	else if (mail_round_begin(round))
-		mailing_announce(round->mailing, NULL, ANNOUNCE_MS);
+		mailing_announce(round->mailing, NULL, ROOMS_PATIENCE_MS);
 }
 
 int br_room_announce(struct br *br, br_id *id)

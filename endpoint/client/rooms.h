@@ -6,6 +6,9 @@
 #include "endpoint/account/room_book.h"
 #include "endpoint/client/operation.h"
 
+// A round for rooms tries each relay once, because a relay may keep no letters at all.
+enum { ROOMS_PATIENCE_MS = 1 };
+
 // ---- rooms_store.c ----
 
 struct rooms {
