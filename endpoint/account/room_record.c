@@ -150,7 +150,7 @@ static bool put(struct room_record *record, const struct room_entry *entry)
 
 bool room_record_copy(struct room_record *record, const struct room_record *from)
 {
-	room_record_free(record);
+	record->count = 0;
 	record->card = from->card;
 	for (unsigned i = 0; i < from->count; i++)
 		if (!put(record, &from->entries[i]))

@@ -201,8 +201,8 @@ static json_t *describe(const struct rooms *rooms, const struct room *named)
 {
 	const struct room_record *record =
 		&room_book_find_card(&rooms->book, &named->record.card)->record;
-	char text[ROOM_INVITATION_SIZE], relay[ENDPOINT_CONTACT_NAME_MAX + 8],
-		owner[CONTACTS_NAME_MAX + 1];
+	char text[ROOM_INVITATION_SIZE] = "", relay[ENDPOINT_CONTACT_NAME_MAX + 8],
+	     owner[CONTACTS_NAME_MAX + 1];
 	struct endpoint_contact card;
 
 	(void)room_record_relays(record, &card);

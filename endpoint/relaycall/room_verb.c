@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-3-Clause
 // relaycall room: lists, makes, stores and passes on rooms.
-#include "endpoint/account/room_book.h"
 #include "endpoint/relaycall/run.h"
+#include "endpoint/transfer.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -10,7 +10,7 @@ struct room_list {
 	struct run run;
 	const char *name; // NULL: all
 	bool invites, shows_members, found;
-	char invitation[ROOM_INVITATION_SIZE];
+	char invitation[ENDPOINT_OFFER_TEXT_MAX];
 };
 
 static void print_members(const struct br_event *item)
