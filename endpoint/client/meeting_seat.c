@@ -132,8 +132,15 @@ void meeting_seat_tick(struct meeting *m, uint64_t now)
 
 // ---- from the seats ----
 
-static bool all_have_failed(const struct meeting *m)
+// Returns true if this seat's failure ends the meeting. A guest who waits outlasts an outage.
+static bool is_hopeless(const struct seat *s)
 {
+	const struct meeting *m = s->meeting;
+
+	if (m->was_seated || (m->told_waiting && host_now_ms() < s->wait_until))
+		return false;
+	if (s->op.notice.code == REASON_ROOM_FULL)
+		return true;
 	for (size_t i = 0; i < m->op.contact.relay_count; i++)
 		if (m->seats[i] == NULL || m->seats[i]->failure == BR_OK)
 			return false;
@@ -149,8 +156,7 @@ void meeting_seat_changed(struct seat *s)
 	m->second_at = 0;
 	if (s->failure == BR_OK) {
 		meeting_seat_tick(m, host_now_ms());
-	} else if (!m->was_seated &&
-		   (all_have_failed(m) || s->op.notice.code == REASON_ROOM_FULL)) {
+	} else if (is_hopeless(s)) {
 		m->op.notice = s->op.notice;
 		meeting_seat_leave(m, s->failure);
 	}

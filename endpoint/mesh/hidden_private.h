@@ -32,6 +32,7 @@ struct hidden {
 	struct hidden_output output; // of circuits
 	struct entry_lease lease;
 	bool end_wants_token; // the last relay has not accepted the circuit's admission
+	bool has_entered;     // ENTER was sent, whose REFUSED 8 only means that no room has begun
 	struct hidden_records records;
 	struct hidden_teller own, end; // our own relay, and the one to reach
 	size_t own_at;                 // of config.own: the one that is asked

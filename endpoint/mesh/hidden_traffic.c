@@ -77,7 +77,7 @@ static void waive_token(struct hidden *hidden, uint8_t *data, size_t size)
 	uint8_t copy[CELL_LARGE_TEXT];
 	struct native_challenge challenge;
 	struct native_refused refused;
-	if (native_refused_parse(data, size, &refused) == 0)
+	if (!hidden->has_entered && native_refused_parse(data, size, &refused) == 0)
 		hidden->end_wants_token |= refused.reason == NATIVE_REFUSED_TOKEN_WANTED;
 	if (hidden->end_wants_token || native_challenge_parse(data, size, &challenge) != 0 ||
 		challenge.admission != NATIVE_ADMISSION_TOKEN)
@@ -95,6 +95,8 @@ bool hidden_send(struct hidden *hidden, const struct endpoint_transport *destina
 		ours |= transport_same(&hidden->config.relay[i], destination);
 	if (!ours || size == 0 || data[0] < NATIVE_FIRST_CONTROL || data[0] > NATIVE_FIRST_HANDLE)
 		return false;
+	hidden->has_entered |=
+		size > 2 && data[0] == NATIVE_FIRST_CONTROL && data[2] == NATIVE_ENTER;
 	if (hidden->active >= 0 && data[0] == NATIVE_FIRST_HANDLE) {
 		send_by_handle(hidden, data, size, now_ms);
 	} else if (hidden->active >= 0) {
