@@ -40,7 +40,7 @@ struct room_record {
 	struct endpoint_contact card; // see room_book.h; its identity key verifies the entries
 	struct room_entry *entries;   // in the order of their arrival
 	unsigned count;
-	bool is_urgent; // we have signed a change that absent members need
+	bool is_urgent; // absent members, or the owner, need this record by letter
 };
 
 // Frees the entries, and wipes the card.

@@ -14,7 +14,7 @@ struct meeting_member {
 	br_id id; // 0: the seat has no proven member
 	uint8_t identity[GROUP_KEY_SIZE];
 	char name[CONTACTS_NAME_MAX + 1];
-	bool known;
+	bool known, refuses;
 };
 
 // The state of meeting_record.c.
@@ -22,9 +22,10 @@ struct meeting_room {
 	struct room_record record;
 	uint8_t seed[GROUP_KEY_SIZE]; // of the identity, if the user owns the room
 	struct timer timer;
-	struct mailing *mailing; // NULL: no round of letters runs
-	uint64_t seen;           // changes with the record, the stored rooms and the contacts
-	uint64_t retry_at;       // after a failed write; else ENDPOINT_NEVER
+	struct mailing *mailing;    // NULL: no round of letters runs
+	uint64_t seen;              // changes with the record, the stored rooms and the contacts
+	uint64_t retry_at;          // after a failed write; else ENDPOINT_NEVER
+	uint64_t begun_at, peek_at; // the last round of letters; the next look at them
 	bool is_stored;
 	bool tells, is_telling; // absent members need a further round; they need this one
 	int code;               // the meeting's result, while letters leave

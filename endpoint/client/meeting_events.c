@@ -47,6 +47,26 @@ static bool has_other_seat(const struct meeting *m, unsigned seat)
 	return false;
 }
 
+// Returns a more exact description of an event, or `usual`.
+static const char *describe(
+	const struct meeting *m, enum group_event event, unsigned seat, const char *usual)
+{
+	const uint8_t *identity = m->members[seat].identity, *self = m->op.self.identity_key;
+	const bool is_ours = same(self, &m->op.contact);
+
+	if (event == GROUP_LEFT && has_other_seat(m, seat))
+		return "has closed one connection, and is still here";
+	if (event == GROUP_ASKS && is_ours)
+		return "is not a contact, and asks to join. The room remembers your answer.";
+	if (event == GROUP_REFUSED &&
+		room_record_standing(&m->room.record, identity) <= ROOM_ADMITTED)
+		return "cannot hear you, but may hear the others";
+	if (event == GROUP_ADMITTED && !is_ours && same(identity, &m->op.contact) &&
+		room_record_standing(&m->room.record, self) != ROOM_ADMITTED)
+		return "sees that you wait to be admitted";
+	return usual;
+}
+
 void meeting_member_event(
 	void *context, enum group_event event, unsigned seat, const uint8_t *identity)
 {
@@ -58,7 +78,8 @@ void meeting_member_event(
 		[GROUP_REFUSED] = {"removed", "is excluded from the room, and cannot hear you"},
 		[GROUP_AUDIBLE] = {"joined", "is here"},
 		[GROUP_LEFT] = {"left", "has left"},
-		[GROUP_REFUSES_US] = {"refuses", "does not let you listen"},
+		[GROUP_REFUSES_US] = {"refuses",
+			"does not let you listen: this member or the owner has removed you"},
 		[GROUP_DIFFERS] = {"differs",
 			"is not heard by the same members as you: another member is joining, has "
 			"lost its connection, or was let in by only one of you two"},
@@ -69,19 +90,19 @@ void meeting_member_event(
 	char text[OPERATION_TEXT_SIZE];
 
 	name(m, member, identity);
+	if (event == GROUP_REFUSES_US || event == GROUP_AUDIBLE)
+		member->refuses = event == GROUP_REFUSES_US;
 	snprintf(text, sizeof(text), "%s%s %s", member->name,
 		owner && !member->known ? " (the owner)" : "",
-		event == GROUP_LEFT && has_other_seat(m, seat)
-			? "has closed one connection, and is still here"
-			: words[event].text);
+		describe(m, event, seat, words[event].text));
 	operation_emit(&m->op,
 		(struct br_event){.type = BR_MEMBER,
 			.id = member->id,
 			.description = text,
-			.fields = json_pack("{s:s,s:I,s:i,s:s,s:o,s:b,s:b}", "event",
+			.fields = json_pack("{s:s,s:I,s:i,s:s,s:o,s:b,s:b,s:b}", "event",
 				words[event].event, "room", (json_int_t)m->op.id, "seat", (int)seat,
 				"name", member->name, "identity_key", event_key(identity), "known",
-				member->known, "owner", owner)});
+				member->known, "owner", owner, "refuses", member->refuses)});
 	m->removed = m->removed || (owner && event == GROUP_REFUSES_US);
 	if (event == GROUP_LEFT) {
 		member->id = 0;

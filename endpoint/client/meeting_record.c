@@ -10,9 +10,17 @@
 
 #include <sodium.h>
 
+#include <sys/param.h>
 #include <time.h>
 
-enum { LOOK_MS = 500, READ_MS = 3000, TELL_MS = 10000, RETRY_MS = 30000 };
+enum {
+	LOOK_MS = 500,
+	READ_MS = 3000,
+	TELL_MS = 10000,
+	RETRY_MS = 30000,
+	PEEK_MS = 15000,
+	PEEK_SHARE = 10
+};
 
 // ---- the group's callbacks ----
 
@@ -178,6 +186,9 @@ static void on_letters(void *context, const struct mailing_result *result)
 	(void)result;
 	mailing_close(m->room.mailing);
 	m->room.mailing = NULL;
+	// Each look downloads all waiting letters, which must not fill a narrow link.
+	m->room.peek_at = host_now_ms() +
+			  MAX((uint64_t)PEEK_MS, PEEK_SHARE * (host_now_ms() - m->room.begun_at));
 	if (m->room.tells)
 		begin_letters(m);
 	if (m->room.mailing == NULL && m->op.stop == resume)
@@ -190,6 +201,7 @@ static void begin_letters(struct meeting *m)
 
 	if (m->room.mailing != NULL || m->op.self.relay_count == 0)
 		return;
+	m->room.begun_at = host_now_ms();
 	m->room.is_telling = m->room.tells;
 	m->room.tells = false;
 	if (operation_identity(&m->op, &identity) == BR_OK)
@@ -210,6 +222,21 @@ static void wait_for_letters(struct meeting *m, unsigned ms)
 	timer_start(&m->op.timer, resume, m->room.mailing != NULL ? ms : 0);
 }
 
+// Returns true if only a letter can bring us the owner's latest decisions.
+static bool should_peek(const struct meeting *m)
+{
+	for (unsigned seat = 0; seat < ROOM_MEMBERS; seat++)
+		if (m->members[seat].id != 0 &&
+			memcmp(m->members[seat].identity, m->op.contact.identity_key,
+				GROUP_KEY_SIZE) == 0)
+			return false;
+	if (m->room.stage != MEETING_READS && rooms_is_own(&m->op, &m->room.record) &&
+		!operation_has_devices(&m->op))
+		return false;
+	return m->room.is_stored && m->room.stage != MEETING_TELLS &&
+	       !record_is_missing(m->op.storage, "letters");
+}
+
 static void on_look(void *context)
 {
 	struct meeting *m = context;
@@ -217,20 +244,16 @@ static void on_look(void *context)
 	store(m);
 	if (m->op.br->closing && m->op.stop == resume)
 		resume(m);
-	else if (m->room.tells && !m->op.br->closing)
+	else if (!m->op.br->closing &&
+		 (m->room.tells || (host_now_ms() >= m->room.peek_at && should_peek(m))))
 		begin_letters(m);
 }
 
 void meeting_record_begin(struct meeting *m)
 {
-	const bool may_have_news =
-		!rooms_is_own(&m->op, &m->room.record) || operation_has_devices(&m->op);
-
 	timer_init(&m->room.timer, m->op.host, m);
 	timer_repeat(&m->room.timer, on_look, LOOK_MS);
 	on_look(m);
-	if (may_have_news && m->room.is_stored && !record_is_missing(m->op.storage, "letters"))
-		begin_letters(m);
 	wait_for_letters(m, m->room.is_telling ? 0 : READ_MS);
 }
 

@@ -221,5 +221,7 @@ bool news_receive(void *context, const struct mail_person *from,
 	describe(inbox, from->identity, &record, sender);
 	if (inbox->card[0] != 0)
 		remember_stranger(op, &record);
+	if (is_heard && content->kind == 'm')
+		news_return_rooms(op, from->identity);
 	return content->kind == 'g' ? news_hear_room(op, from->identity, content) : is_heard;
 }

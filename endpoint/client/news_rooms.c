@@ -18,24 +18,33 @@ bool rooms_are_urgent(const struct rooms *rooms)
 	return false;
 }
 
+static bool add_for_person(struct mailing *g, const struct contacts *book, const uint8_t *key,
+	const struct letter_content *content)
+{
+	const struct contacts_entry *contact = contacts_find_identity(book, key);
+	struct mail_person to;
+
+	// The record would tell such a hidden contact of a move, which the account keeps from it.
+	if (contact == NULL ||
+		(g->news.may_wait && operation_privacy(g->op, contact) == PRIVACY_HIDDEN &&
+			!contacts_follows(book, key)))
+		return true;
+	memcpy(to.identity, key, MAIL_KEY_SIZE);
+	memcpy(to.delivery, contact->peer.delivery_key, MAIL_KEY_SIZE);
+	g->news.has_told = true;
+	return mail_add_news(&g->file.state, &to, content);
+}
+
+// Writes to the members of an own room, or to the owner of another.
 static bool add_for_members(struct mailing *g, const struct rooms *rooms,
 	const struct room_record *record, const struct letter_content *content)
 {
-	g->news.has_told = true;
+	if (!rooms_is_own(g->op, record))
+		return add_for_person(g, rooms->contacts, record->card.identity_key, content);
 	for (unsigned i = 0; i < record->count; i++) {
 		const struct room_entry *e = &record->entries[i];
-		const struct contacts_entry *contact =
-			contacts_find_identity(rooms->contacts, e->key);
-		struct mail_person to;
-		if (e->subject != ROOM_PERSON || e->standing != ROOM_ADMITTED || contact == NULL)
-			continue;
-		// The record would tell such a contact of a move, which the account keeps from it.
-		if (g->news.may_wait && operation_privacy(g->op, contact) == PRIVACY_HIDDEN &&
-			!contacts_follows(rooms->contacts, e->key))
-			continue;
-		memcpy(to.identity, e->key, MAIL_KEY_SIZE);
-		memcpy(to.delivery, contact->peer.delivery_key, MAIL_KEY_SIZE);
-		if (!mail_add_news(&g->file.state, &to, content))
+		if (e->subject == ROOM_PERSON && e->standing == ROOM_ADMITTED &&
+			!add_for_person(g, rooms->contacts, e->key, content))
 			return false;
 	}
 	return true;
@@ -120,4 +129,21 @@ bool news_hear_room(
 		code == BR_OK ? contacts_find_identity(rooms.contacts, sender) : NULL;
 	const bool confirms = is_own || (contact != NULL && !contact->blocked);
 	return rooms_close(&rooms, code) == BR_OK && confirms;
+}
+
+void news_return_rooms(struct operation *op, const uint8_t *owner)
+{
+	struct rooms rooms;
+
+	if (record_is_missing(op->storage, ROOM_BOOK_RECORD))
+		return;
+	const int code = rooms_open(&rooms, op, true);
+	for (size_t i = 0; code == BR_OK && i < rooms.book.count; i++) {
+		struct room_record *record = &rooms.book.rooms[i].record;
+		record->is_urgent |=
+			memcmp(record->card.identity_key, owner, ENDPOINT_KEY_SIZE) == 0 &&
+			room_record_standing(record, op->br->state.card.identity_key) ==
+				ROOM_ADMITTED;
+	}
+	(void)rooms_close(&rooms, code);
 }

@@ -74,3 +74,5 @@ void news_tell_rooms(struct mailing *g, const struct own_account *own);
 // Merges a letter of kind 'g'. Only a device of the user can add a room in this way.
 bool news_hear_room(
 	struct operation *op, const uint8_t *sender, const struct letter_content *content);
+// Makes the records of a contact's rooms due for that contact, who may have restored a backup.
+void news_return_rooms(struct operation *op, const uint8_t *owner);

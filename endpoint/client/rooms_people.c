@@ -10,15 +10,19 @@
 // The owner's own name has a key of zeros, which outlasts new keys.
 static const uint8_t owner_key[ENDPOINT_KEY_SIZE];
 
-static bool is_ambiguous(
-	const struct contacts *book, const struct room_record *record, const struct room_entry *e)
+// Returns true if a contact or a member with another key has this name.
+static bool is_anothers(const struct contacts *book, const struct room_record *record,
+	const char *name, const uint8_t *key)
 {
-	for (const struct room_entry *other = record->entries;
-		other < record->entries + record->count; other++)
-		if (other != e && other->subject == ROOM_PERSON &&
-			strcasecmp(other->text, e->text) == 0)
+	const struct contacts_entry *contact = contacts_find_name(book, name);
+
+	for (unsigned i = 0; i < record->count; i++) {
+		const struct room_entry *e = &record->entries[i];
+		if (e->subject == ROOM_PERSON && strcasecmp(e->text, name) == 0 &&
+			memcmp(e->key, key, sizeof(e->key)) != 0)
 			return true;
-	return contacts_find_name(book, e->text) != NULL;
+	}
+	return contact != NULL && memcmp(contact->identity_key, key, ENDPOINT_KEY_SIZE) != 0;
 }
 
 bool rooms_name_person(const struct contacts *book, const struct room_record *record,
@@ -32,7 +36,7 @@ bool rooms_name_person(const struct contacts *book, const struct room_record *re
 	const bool is_named = e != NULL && e->text[0] != 0;
 
 	endpoint_contact_fingerprint(key, fingerprint);
-	if (contact != NULL || (is_named && !is_ambiguous(book, record, e)))
+	if (contact != NULL || (is_named && !is_anothers(book, record, e->text, e->key)))
 		snprintf(out, CONTACTS_NAME_MAX + 1, "%.64s",
 			contact != NULL ? contact->name : e->text);
 	else if (is_named && strlen(e->text) <= 54) // so nobody passes for a contact
@@ -55,8 +59,9 @@ json_t *rooms_list_people(const struct rooms *rooms, const struct room_record *r
 			continue;
 		const bool known = rooms_name_person(rooms->contacts, record, key, name);
 		json_array_append_new(
-			people, json_pack("{s:s,s:s,s:b,s:o}", "name", name, "standing", standing,
-					"known", known, "identity_key", event_key(key)));
+			people, json_pack("{s:s,s:s,s:s,s:b,s:o}", "name", name, "shown",
+					record->entries[i].text, "standing", standing, "known",
+					known, "identity_key", event_key(key)));
 	}
 	return people;
 }
@@ -114,6 +119,9 @@ int rooms_decide(struct rooms *rooms, struct room_record *record, const char *pe
 	if ((!find_person(rooms, record, word, key) && strcasecmp(word, "me") != 0) ||
 		state_is_own(&op->br->state, key))
 		return operation_fail(op, BR_INVALID, REASON(UNKNOWN_MEMBER, word));
+	if (is_anothers(rooms->contacts, record, name != NULL ? name : word, key))
+		return operation_fail(
+			op, BR_INVALID, REASON(MEMBER_NAME_TAKEN, name != NULL ? name : word));
 	if (memcmp(key, owner_key, sizeof(key)) == 0)
 		standing = ROOM_UNDECIDED;
 	if (standing == ROOM_ADMITTED &&

@@ -194,7 +194,7 @@ void admit_tick(struct group *g)
 	}
 	for (struct member *m = group_from(g, 0); m != NULL; m = group_next(g, m)) {
 		if (m->state == MEMBER_PROVEN && m->standing == GROUP_UNDECIDED && !m->asked &&
-			g->now >= m->proven_at + wait_ms) {
+			m->our_standing != GROUP_OUT && g->now >= m->proven_at + wait_ms) {
 			m->asked = true;
 			group_emit(g, m, GROUP_ASKS);
 		}

@@ -82,7 +82,8 @@ static int import(const struct run *run, const char *path)
 	sodium_memzero(recovery, sizeof(recovery));
 	free(text);
 	if (code == BR_OK && !run->options->json)
-		output_line("your identity, contacts and names are restored: run relaycall mail");
+		output_line("your identity, contacts, names and rooms are restored: run relaycall "
+			    "mail");
 	return code;
 }
 

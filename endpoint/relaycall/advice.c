@@ -151,7 +151,8 @@ static const struct {
 	{"LOAN_NEEDS_KEY", "{what}: run relaycall id --relay HOST --relay-key KEY"},
 	{"CALLEE_ABSENT", "{what}: it may not be running relaycall answer"},
 	{"CALL_CROSSED", "you are already talking to the contact in another relaycall process"},
-	{"UNKNOWN_ROOM", "{what}: list your rooms with relaycall room"},
+	{"UNKNOWN_ROOM", "{what}: list your rooms with relaycall room, or fetch invitations with "
+			 "relaycall mail"},
 	{"ROOM_NOT_NEAREST", "{what}: hidden members need the nearest relay's key, which you can "
 			     "set with relaycall id --relay-key"},
 	{"ROOM_EXPOSED", "{what}; --hidden avoids that"},

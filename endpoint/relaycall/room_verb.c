@@ -20,10 +20,15 @@ static void print_members(const struct br_event *item)
 
 	output_line("owner     %s",
 		br_event_number(item, "own") != 0 ? "you" : br_event_text(item, "owner"));
-	for (size_t i = 0; i < json_array_size(members); i++)
-		output_line("%-8s  %s",
-			json_string_value(json_object_get(json_array_get(members, i), "standing")),
-			json_string_value(json_object_get(json_array_get(members, i), "name")));
+	for (size_t i = 0; i < json_array_size(members); i++) {
+		const char *standing, *name, *shown;
+		if (json_unpack(json_array_get(members, i), "{s:s,s:s,s:s}", "standing", &standing,
+			    "name", &name, "shown", &shown) != 0)
+			continue;
+		const bool differs = shown[0] != 0 && strcmp(shown, name) != 0;
+		output_line("%-8s  %s%s%s", standing, name, differs ? ", shown as " : "",
+			differs ? shown : "");
+	}
 	json_decref(fields);
 }
 

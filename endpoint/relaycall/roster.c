@@ -42,7 +42,7 @@ void roster_note_member(struct roster *roster, const struct br_event *event)
 	else if (strcmp(what, "asks") == 0)
 		member->state = ROSTER_WAITS;
 	else if (strcmp(what, "admitted") == 0)
-		member->state = ROSTER_JOINS;
+		member->state = br_event_number(event, "refuses") != 0 ? ROSTER_OUT : ROSTER_JOINS;
 	else if (strcmp(what, "joined") == 0)
 		member->state = ROSTER_HERE;
 	else if (strcmp(what, "removed") == 0 || strcmp(what, "refuses") == 0)

@@ -101,6 +101,16 @@ def _():
     expect("whom bob sees after the undoing", meet("bob", "eve"), ["Eva"])
 
 
+@check("an absent owner's exclusion reaches a running meeting, and no name means two people")
+def _():
+    bob, eve = join("bob", "work"), join("eve", "work")
+    together([bob, eve])
+    assert "would mean two people" in done("alice", "room", "admit", "work", "eve=Bob", code=2).errors()
+    done("alice", "room", "exclude", "work", "Eva")
+    eve.event("refuses", seconds=90)
+    done("alice", "room", "admit", "work", "Eva")
+
+
 @check("a block excludes until it is undone, and a removal just before leaving is sent")
 def _():
     for action, standing in ("block", "blocked"), ("unblock", "admitted"):
@@ -174,6 +184,22 @@ def _():
     settle("alice", pairs.relay(2))
     expect("whom bob sees", meet("bob", "alice"), ["alice"])
     expect("his room's relay", stored("bob")["relay"], pairs.relay(2).address4 + ":3478")
+
+
+@check("a member returns the decisions that the owner's export lacks")
+def _():
+    done("alice", "room", "admit", "work", "eve")
+    code = done("alice", "account", "export", calls.path("export")).events[0]["recovery_code"]
+    done("alice", "room", "exclude", "work", "eve")
+    done("bob", "mail")
+    calls.PLACES["restored"] = "a"
+    run = calls.Run("restored", "account", "import", calls.path("export"), stdin=subprocess.PIPE)
+    run.say(code)
+    run.ends(0)
+    expect("in the export", standings("restored")["eve"], "admitted")
+    for who in "restored", "bob", "restored":
+        done(who, "mail")
+    expect("after the fetches", standings("restored")["eve"], "excluded")
 
 
 lab.run_checks()

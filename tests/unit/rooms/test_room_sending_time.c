@@ -115,7 +115,7 @@ static struct seen meet(bool muted)
 	listener = seated(NULL, 1);
 	run_until(END_MS);
 	speaker.muted = muted;
-	run_until(END_MS + 200);
+	run_until(END_MS + 2u * group_level(0).ms + VOICE_FRAME_MS); // muting takes two packets
 	assert_int_equal(group_status(listener).muted, muted);
 	assert_int_equal(group_status(listener).speaking, !muted);
 	run_until(END_MS + 1000);
